@@ -23,6 +23,8 @@ const (
 	copiedKey = 'i'
 	// holderKey is the key of the name of the node that has a copy of this ledger.
 	holderKey = 'r'
+	// takenKey is the key of the time of this ledger's newest copy: 8 bytes, big-endian.
+	takenKey = 't'
 
 	// maxCopyBytes limits the size of all copies. The oldest ones are deleted beyond it.
 	maxCopyBytes = 16 << 20
@@ -75,11 +77,11 @@ type Record struct {
 // Export writes a copy of the ledger, and all copies that it has, for Import. Requests are counted meanwhile.
 func (l *Ledger) Export(w io.Writer) error {
 	l.mu.Lock()
-	disk, hour, now, copies := l.disk, l.hour, l.now().Unix(), []copied(nil)
+	disk, hour, taken, copies := l.disk, l.hour, int64(0), []copied(nil)
 	current, day, err := period(nil), period(nil), errNoDisk
 	if disk != nil {
 		l.collect()
-		current = maps.Clone(l.current)
+		current, taken = maps.Clone(l.current), l.nextCopyTime()
 		day, err = l.dayOf(hour, current)
 	}
 	if err == nil {
@@ -89,7 +91,7 @@ func (l *Ledger) Export(w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	own, today := Record{Disk: disk.DiskID(), Taken: now, Kind: hourKey}, hour/hoursPerDay
+	own, today := Record{Disk: disk.DiskID(), Taken: taken, Kind: hourKey}, hour/hoursPerDay
 	out := exporter{disk, gob.NewEncoder(w)}
 	err = errors.Join(out.write(own, hour, current), out.records(own, nil, hour))
 	own.Kind = dayKey
@@ -100,6 +102,24 @@ func (l *Ledger) Export(w io.Writer) error {
 		}
 	}
 	return err
+}
+
+// nextCopyTime returns the time for a new copy of the ledger, in seconds since 1970. Nodes choose the newest copy by
+// this time. So it is later than that of the last copy, even within one second or after the clock was set back. The
+// caller holds mu, and there is a disk.
+func (l *Ledger) nextCopyTime() int64 {
+	taken := l.now().Unix()
+	last, err := l.disk.Get([]byte{takenKey})
+	if len(last) == 8 {
+		taken = max(taken, int64(binary.BigEndian.Uint64(last))+1)
+	}
+	if err == nil {
+		err = l.disk.Write(nil, [][2][]byte{{{takenKey}, binary.BigEndian.AppendUint64(nil, uint64(taken))}})
+	}
+	if err != nil { // the hand-over goes on, since a failing disk may lose the ledger
+		l.log.Warn("storing the time of a copy of the savings ledger failed", "err", err)
+	}
+	return taken
 }
 
 // exporter writes records for another node.
@@ -142,8 +162,7 @@ func (l *Ledger) Import(r io.Reader) error {
 			if err := next.end(); err != nil {
 				return err
 			}
-			isOwn := next == nil // a ledger comes before the copies that it has
-			if next, err = l.begin(record.Disk, record.Taken, isOwn); err != nil {
+			if next, err = l.begin(record.Disk, record.Taken); err != nil {
 				return err
 			}
 		}
@@ -157,14 +176,13 @@ func (l *Ledger) Import(r io.Reader) error {
 type incoming struct {
 	copied
 	ledger *Ledger
-	known  bool // a newer copy is stored already, or it is the ledger itself
+	known  bool // this copy or a newer one is stored already, or it is the ledger itself
 	batch  [][2][]byte
 	size   int64 // of batch
 }
 
-// begin deletes an older copy of a disk. Of two copies from the same second, the one that comes from the disk's
-// own node (isOwn) is newer.
-func (l *Ledger) begin(disk [16]byte, taken int64, isOwn bool) (*incoming, error) {
+// begin deletes an older copy of a disk.
+func (l *Ledger) begin(disk [16]byte, taken int64) (*incoming, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.disk == nil {
@@ -176,7 +194,7 @@ func (l *Ledger) begin(disk [16]byte, taken int64, isOwn bool) (*incoming, error
 		return nil, err
 	}
 	for _, other := range copies {
-		c.known = c.known || other.disk == disk && (other.taken > taken || other.taken == taken && !isOwn)
+		c.known = c.known || other.disk == disk && other.taken >= taken
 	}
 	if c.known {
 		return c, nil

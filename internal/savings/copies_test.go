@@ -132,18 +132,42 @@ func TestRemovedNodesKeepCounting(t *testing.T) {
 	})
 }
 
-// TestHandOversInOneSecond stops a node, starts it again while the holder of its copy is away, and stops it once more,
-// all within a second. The second copy replaces the first one.
-func TestHandOversInOneSecond(t *testing.T) {
-	c := newCluster(t, []*disk{newDisk(t), newDisk(t), newDisk(t)}, "savings")
-	c.read(1)
-	c.stop(1, 2)
-	c.stop(2, 0) // with its copy of node 1
-	c.start(1)
-	c.read(1)
-	c.stop(1, 0)
-	if got := c.total(ByBucket); got != 2 {
-		t.Errorf("%d reads, want 2", got)
+// TestTheNewestCopyCounts stops a node, starts it again while the holder of its copy is away, and stops it once more.
+// The second copy must count, whichever nodes have the two copies, and whatever the node's clock says.
+func TestTheNewestCopyCounts(t *testing.T) {
+	stores, runs := []*disk{newDisk(t), newDisk(t), newDisk(t)}, 0
+	for _, clock := range []time.Duration{0, time.Minute, -time.Minute} {
+		for _, order := range [][2]int{{1, 2}, {2, 1}} {
+			for _, holder := range order {
+				runs++
+				c := newCluster(t, stores, fmt.Sprintf("savings%08d", runs))
+				c.read(0)
+				c.stop(0, order[0])
+				c.stop(order[0], order[1]) // with its copy of node 0
+				c.disks[0].now = c.disks[0].now.Add(clock)
+				c.start(0)
+				c.start(order[0])
+				c.read(0)
+				c.stop(0, holder)
+				apart := c.total(ByBucket)
+				c.stop(1, 2)
+				if together := c.total(ByBucket); apart != 2 || together != 2 {
+					t.Errorf("clock moved by %s, first copy on nodes %v, second on %d: %d reads on two nodes and %d on one, want 2",
+						clock, order, holder, apart, together)
+				}
+			}
+		}
+	}
+}
+
+// TestAFailedWriteDoesNotPreventAHandOver stops a node whose disk can only be read.
+func TestAFailedWriteDoesNotPreventAHandOver(t *testing.T) {
+	c := newCluster(t, []*disk{newDisk(t), newDisk(t)}, "savings")
+	c.read(0)
+	c.disks[0].fault = "before"
+	c.stop(0, 1)
+	if got := c.total(ByBucket); got != 1 {
+		t.Errorf("%d reads, want 1", got)
 	}
 }
 
@@ -170,7 +194,7 @@ func TestTheOldestCopiesMakeRoom(t *testing.T) {
 	l := newDisk(t).open()
 	const records, room = 256, maxCopyBytes / 256 / maxCopiedRecord
 	for n := range int64(2 * room) {
-		c, err := l.begin([16]byte{1, byte(n)}, l.now().Unix()+n, true)
+		c, err := l.begin([16]byte{1, byte(n)}, l.now().Unix()+n)
 		if err != nil {
 			t.Fatal(err)
 		}
