@@ -2,3 +2,6 @@ package gateway
 
 // WaitingForClients returns how many answers wait for slow clients.
 func (c *Core) WaitingForClients() int { return int(c.slow.count.Load()) }
+
+// FirstIdle is the time after which a Front checks an idle connection.
+const FirstIdle = firstIdle

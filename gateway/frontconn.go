@@ -35,8 +35,8 @@ type frontConn struct {
 
 	exchange *exchange // nil while the connection is idle
 	next     step      // the result of onReadable
-	used     bool      // a request was read
-	looked   bool      // see recheck
+	used     bool      // onReadable has read bytes before
+	checkDue bool      // the read deadline is that of firstIdle
 	reads    lazyDeadline
 	out      frontSocket
 }

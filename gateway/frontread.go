@@ -92,17 +92,17 @@ func (c *frontConn) onReadable(fd uintptr) bool {
 // firstIdle is the time after which an idle connection is checked once. A client that closes its end
 // together with its last request wakes the poller only once, so the close can go unnoticed. After
 // the first request of a connection, where that is most common, there is a second read at once.
+// Connections with TLS need no check, because they always read before they wait.
 const firstIdle = 5 * time.Second
 
 // recheck lets a connection whose first deadline has passed stay idle if its client is still
 // connected.
 func (c *frontConn) recheck(err error) step {
-	rest := c.front.patience.Idle - firstIdle
-	if !errors.Is(err, os.ErrDeadlineExceeded) || c.exchange != nil || !c.used || c.looked || rest <= 0 || closedByClient(c.socket) {
+	if !errors.Is(err, os.ErrDeadlineExceeded) || c.exchange != nil || !c.checkDue || closedByClient(c.socket) {
 		return endHere
 	}
-	c.looked = true
-	c.reads.extend(time.Now(), rest)
+	c.checkDue = false
+	c.reads.extend(time.Now(), c.front.patience.Idle-firstIdle)
 	return readOn
 }
 
@@ -177,8 +177,11 @@ func (c *frontConn) rest() bool {
 	if c.counted != nil {
 		c.counted.turn(c.counted.all.at(now))
 	}
-	c.looked = false
-	c.reads.extend(now, min(c.front.patience.Idle, firstIdle))
+	idle := c.front.patience.Idle
+	if c.checkDue = c.used && idle > firstIdle; c.checkDue {
+		idle = firstIdle
+	}
+	c.reads.extend(now, idle)
 	c.state.CompareAndSwap(connBusy, connIdle)
 	return !c.front.closing.Load()
 }
