@@ -93,6 +93,9 @@ func (c *serveCmd) serve(ctx context.Context, p *process) (json bool, err error)
 		file = c.Config
 	}
 	reloads.begin(ctx, n, file, was, log)
+	if err := releaseProgramPages(); err != nil {
+		log.Debug("releasing the program's pages failed", "err", err)
+	}
 	<-ctx.Done()
 	out.Hurry() // a second signal ends the process at once
 	manager.stopping()
