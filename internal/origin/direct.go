@@ -196,7 +196,7 @@ func (d *direct) url(r *request, at *target) *url.URL {
 
 // header returns the signed header fields.
 func (d *direct) header(r *request) http.Header {
-	h := make(http.Header, 16)
+	h := make(http.Header, 14) // enough for a signed request; a map for more fields has twice the size
 	for name, values := range d.signed {
 		h[name] = values
 	}
@@ -236,7 +236,7 @@ func (d *direct) correct(h http.Header, sent time.Time) {
 	if d.credentials == nil || d.skewless || h.Get("Age") != "" || now.Sub(sent) > 15*time.Minute {
 		return
 	}
-	if theirs, err := http.ParseTime(h.Get("Date")); err == nil {
+	if theirs, err := parseDate(h.Get("Date")); err == nil {
 		d.skew.Store(int64(theirs.Sub(now)))
 	}
 }

@@ -137,9 +137,17 @@ func hasControl(v string) bool {
 	return strings.ContainsFunc(v, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f })
 }
 
+// parseDate also accepts the slightly malformed dates that http.ParseTime does.
+func parseDate(text string) (time.Time, error) {
+	if at, ok := object.ParseDate(text); ok {
+		return at, nil
+	}
+	return http.ParseTime(text)
+}
+
 // lastModified returns the zero time if the date is missing or invalid.
 func lastModified(h http.Header) time.Time {
-	t, err := http.ParseTime(h.Get("Last-Modified"))
+	t, err := parseDate(h.Get("Last-Modified"))
 	if err != nil {
 		return time.Time{}
 	}
