@@ -19,9 +19,10 @@ const (
 	scrubEntriesPerTick = 1024
 )
 
-// scrubber stores the position of the scrub. Only the keeper uses it.
+// scrubber stores the state of the scrub. Only the keeper uses it.
 type scrubber struct {
-	next []byte // the next index key; nil means the first one
+	next    []byte // the next index key; nil means the first one
+	payload []byte // reused for each record
 }
 
 // indexEntry is a copy of an index entry. It stays valid after the iterator is closed.
@@ -107,7 +108,10 @@ func (s *Store) scrubRecord(seg *segment, at location, entryKey []byte) error {
 	if h.segment != seg.id || h.payload != at.payload || !bytes.Equal(want, entryKey) {
 		return errNoRecord
 	}
-	return readRecordPayload(seg, at, &h, make([]byte, h.payload))
+	if len(s.scrub.payload) < int(h.payload) {
+		s.scrub.payload = make([]byte, h.payload)
+	}
+	return readRecordPayload(seg, at, &h, s.scrub.payload[:h.payload])
 }
 
 // dropDangling deletes an index entry whose record does not exist.
