@@ -1,7 +1,7 @@
 // Package http1 parses the simplest HTTP/1.1 requests: GET and HEAD without a body, in a
 // grammar stricter than the standard's. It refuses nothing. Requests that do not fit are
 // left to a complete HTTP engine, so the two can never disagree about where a request
-// ends. It allocates one string for each head.
+// ends. With a reused Head it allocates one string for each request.
 package http1
 
 import (
@@ -33,14 +33,13 @@ type Head struct {
 	// Size is the size in bytes, counted with one space after each colon.
 	Size int64
 
-	names, values [MaxFields]string // in the order in which they arrived
-	fields        int
+	names, values []string // in the order in which they arrived
+	lengths       uint64   // the lengthBit of each name
 }
 
 var (
 	getStart  = []byte("GET /")
 	headStart = []byte("HEAD /")
-	version   = []byte(" HTTP/1.1")
 	endOfHead = []byte("\r\n\r\n")
 )
 
@@ -105,11 +104,17 @@ func bareLineFeed(b []byte) bool {
 
 // parse parses all lines of a head, each with its line end.
 func (h *Head) parse(text string) bool {
-	line, rest, _ := strings.Cut(text, "\r\n")
-	if !h.requestLine(line) {
+	end := strings.IndexByte(text, '\r')
+	line, rest := text[:end], text[end+2:]
+	if text[end+1] != '\n' || !h.requestLine(line) {
 		return false
 	}
-	h.Host, h.Close, h.fields = "", false, 0
+	h.Host, h.Close, h.names, h.values, h.lengths = "", false, h.names[:0], h.values[:0], 0
+	if h.names == nil { // a reused Head grows by append
+		n := min(strings.Count(rest, "\n"), MaxFields)
+		room := make([]string, 2*n)
+		h.names, h.values = room[:0:n], room[n:n]
+	}
 	h.Size = int64(len(line) + len("\r\n\r\n"))
 	for rest != "" {
 		used := h.field(rest)
@@ -121,17 +126,17 @@ func (h *Head) parse(text string) bool {
 	return h.Host != ""
 }
 
-// requestLine parses "GET /target HTTP/1.1".
+// requestLine parses "GET /target HTTP/1.1". Parse has checked the line up to the slash.
 func (h *Head) requestLine(line string) bool {
-	method, target, _ := strings.Cut(line, " ")
-	target, ok := strings.CutSuffix(target, string(version))
+	method := "GET"
+	if line[0] == 'H' {
+		method = "HEAD"
+	}
+	target, ok := strings.CutSuffix(line[len(method)+1:], " HTTP/1.1")
 	if !ok || !plainTarget(target) {
 		return false
 	}
-	h.Method, h.Target = "GET", target
-	if len(method) == len("HEAD") {
-		h.Method = "HEAD"
-	}
+	h.Method, h.Target = method, target
 	return true
 }
 
@@ -199,11 +204,11 @@ func (h *Head) add(name, value string) bool {
 			return false
 		}
 	}
-	if changesFraming(name) || h.fields == MaxFields {
+	if changesFraming(name) || len(h.names) == MaxFields {
 		return false
 	}
-	h.names[h.fields], h.values[h.fields] = name, value
-	h.fields++
+	h.names, h.values = append(h.names, name), append(h.values, value)
+	h.lengths |= lengthBit(name)
 	return true
 }
 
