@@ -138,7 +138,7 @@ func (c *Core) Serve(ctx context.Context, r *Request) *Answer {
 	a := new(Answer)
 	c.serve(ctx, r, a)
 	if a.ofObject() {
-		a.Header = a.objectFields()
+		a.Header = a.objectFields(nil)
 	}
 	return a
 }

@@ -27,14 +27,14 @@ func (t *fieldText) text(s string) { t.bytes = append(t.bytes, s...) }
 
 func (t *fieldText) number(n int64) { t.bytes = strconv.AppendInt(t.bytes, n, 10) }
 
-func (t *fieldText) date(at time.Time) { t.bytes = at.UTC().AppendFormat(t.bytes, http.TimeFormat) }
+func (t *fieldText) date(at time.Time) { t.bytes = object.AppendDate(t.bytes, at) }
 
 // objectFields returns the header block of a 200, 206 or 304: the origin's fields that the status
 // allows, and the gateway's own. A HEAD gets the fields of a GET. Date is left out for signed
-// requests, where the connection's is used.
-func (a *Answer) objectFields() []object.Field {
-	var t fieldText
-	fields := a.lastingFields(&t)
+// requests, where the connection's is used. The result uses the memory of room if that is large enough.
+func (a *Answer) objectFields(room []object.Field) []object.Field {
+	t := fieldText{make([]byte, 0, 64)}
+	fields := a.lastingFields(room, &t)
 	if a.signed {
 		fields = fields[1:]
 	}
@@ -48,9 +48,9 @@ func (a *Answer) objectFields() []object.Field {
 }
 
 // lastingFields are the fields that stay the same for as long as the object does. Date is the first.
-func (a *Answer) lastingFields(t *fieldText) []object.Field {
+func (a *Answer) lastingFields(room []object.Field, t *fieldText) []object.Field {
 	info, v := &a.found.Info, a.verdict
-	fields := make([]object.Field, 0, len(info.Header)+14)
+	fields := slices.Grow(room[:0], len(info.Header)+14)
 	t.date(a.made())
 	fields = append(fields, object.Field{Name: "Date", Value: t.take()})
 	typed := false

@@ -4,7 +4,6 @@ import (
 	"io"
 	"net/http"
 	"strconv"
-	"strings"
 
 	"rookery/internal/object"
 )
@@ -100,8 +99,11 @@ func (w plainWriter) WriteSpan(span object.Span) (sent int64, err error) {
 
 func appendStatus(dst []byte, status int) []byte {
 	dst = append(dst, "HTTP/1.1 "...)
-	if status == http.StatusOK {
+	switch status {
+	case http.StatusOK:
 		return append(dst, "200 OK\r\n"...)
+	case http.StatusNotModified:
+		return append(dst, "304 Not Modified\r\n"...)
 	}
 	dst = append(strconv.AppendInt(dst, int64(status), 10), ' ')
 	return append(append(dst, http.StatusText(status)...), "\r\n"...)
@@ -109,11 +111,12 @@ func appendStatus(dst []byte, status int) []byte {
 
 // appendField writes a header line. Line ends within the value become spaces (RFC 9110 §5.5).
 func appendField(dst []byte, f object.Field) []byte {
-	dst = append(append(dst, f.Name...), ": "...)
-	if strings.ContainsAny(f.Value, "\r\n\x00") {
-		f.Value = lineEnds.Replace(f.Value)
+	dst = append(append(append(dst, f.Name...), ": "...), f.Value...)
+	value := dst[len(dst)-len(f.Value):]
+	for i, c := range value {
+		if c < ' ' && (c == '\r' || c == '\n' || c == 0) {
+			value[i] = ' '
+		}
 	}
-	return append(append(dst, f.Value...), "\r\n"...)
+	return append(dst, "\r\n"...)
 }
-
-var lineEnds = strings.NewReplacer("\r", " ", "\n", " ", "\x00", " ")

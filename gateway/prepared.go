@@ -24,11 +24,12 @@ func (a *Answer) appendHeader(dst []byte, now string) []byte {
 	}
 	place := a.prepared()
 	if place == nil {
-		return appendFields(dst, a.objectFields())
+		var room [24]object.Field
+		return appendFields(dst, a.objectFields(room[:0]))
 	}
 	lasting := place.Load()
 	if lasting == nil {
-		made := appendFields(nil, a.lastingFields(new(fieldText)))
+		made := appendFields(nil, a.lastingFields(nil, new(fieldText)))
 		lasting = &made
 		place.Store(lasting)
 	}

@@ -48,9 +48,12 @@ func (r *Request) first(name string) string {
 // list joins the lines of a field (RFC 9110 §5.3). For a field that may occur only once, several lines
 // become an invalid value.
 func (r *Request) list(name string) string {
-	v := r.Header.Values(name)
-	if len(v) == 1 {
+	switch v := r.Header.Values(name); len(v) {
+	case 0:
+		return ""
+	case 1:
 		return v[0]
+	default:
+		return strings.Join(v, ", ")
 	}
-	return strings.Join(v, ", ")
 }

@@ -117,8 +117,7 @@ func (t *routes) virtual(host string) (*route, bool) {
 // byPath finds the longest prefix of path that ends at a slash or at the end of path. The name is the
 // rest after the prefix and one slash.
 func (t *routes) byPath(path string) (b *route, name string) {
-	b, rest := t.byPrefix[""], path
-	end := 0
+	rest, end := path, 0
 	for range t.depth {
 		next := strings.IndexByte(path[end+1:], '/')
 		if next < 0 {
@@ -132,6 +131,9 @@ func (t *routes) byPath(path string) (b *route, name string) {
 		if end == len(path) {
 			break
 		}
+	}
+	if b == nil {
+		b = t.byPrefix[""]
 	}
 	if b == nil {
 		return t.every.byPath(path)

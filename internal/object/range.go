@@ -33,6 +33,9 @@ var (
 // everything but a single byte range: other units, several ranges, a last position before the
 // first, and invalid syntax. Clients that assume an empty object send "bytes=0--1", for example.
 func ParseRange(header string) Range {
+	if header == "" {
+		return Range{}
+	}
 	unit, spec, _ := strings.Cut(header, "=")
 	if !strings.EqualFold(strings.TrimSpace(unit), "bytes") {
 		return Range{}
