@@ -237,7 +237,7 @@ func (n *Node) startCall(ctx context.Context, key object.Key, w need, prev *call
 	c := &call{done: make(chan struct{}), prev: prev, isGet: w.request != headRequest, need: w, refs: 2}
 	c.ctx, c.fetch = trace.Share(n.ctx, ctx, "fetch")
 	n.calls[key.Hash()] = c
-	n.work.Go(func() { n.answer(c, key) })
+	n.work.Go(func() { growStack(); n.answer(c, key) })
 	return share{call: c}, nil
 }
 

@@ -77,8 +77,13 @@ func (n *Node) floor(key object.Key, info *object.Info) object.Note {
 	return n.purges.Floor(key, n.tags(key, info))
 }
 
+// tags returns an object's tags. Most objects have none. For these it returns nil, which needs no allocation.
 func (n *Node) tags(key object.Key, info *object.Info) purge.Tags {
-	return info.Tags(n.policy(key).TagHeaders)
+	headers := n.policy(key).TagHeaders
+	for range info.Tags(headers) {
+		return info.Tags(headers)
+	}
+	return nil
 }
 
 // awaitFloor waits until this node has applied the purge that an ask names.
