@@ -143,6 +143,7 @@ plants: ## Plant bugs and check that the tests detect them (ARGS='.ci/plants.d/X
 
 .PHONY: bench
 bench: build ## Compare with nginx and Varnish, in requests per CPU second (ARGS='-only 4k,64k')
+	@bench/speed/install
 	CGO_ENABLED=0 go run ./bench/speed $(ARGS)
 
 # Go optimises cmd/rookery and its packages for the functions that default.pgo shows as busy.
