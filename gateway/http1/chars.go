@@ -1,5 +1,7 @@
 package http1
 
+import "encoding/binary"
+
 // The classes of characters, as bits.
 const (
 	inToken  = 1 << iota // in a field's name (RFC 9110 §5.6.2)
@@ -31,10 +33,30 @@ var classes = func() (table [256]uint8) {
 	return table
 }()
 
+// valueLength returns how many bytes at the front of text may be in a field's value. It checks eight at a time,
+// because tokens, signatures and cookies have hundreds.
+func valueLength(text string) (n int) {
+	const each = 0x0101010101010101
+	for ; n+8 <= len(text); n += 8 {
+		word := binary.LittleEndian.Uint64([]byte(text[n : n+8]))
+		// A byte below ' ' gets its highest bit from the subtraction, and DEL from the addition.
+		if (word|(word-' '*each)|(word+each))&(0x80*each) != 0 {
+			break
+		}
+	}
+	for n < len(text) && classes[text[n]]&inValue != 0 {
+		n++
+	}
+	return n
+}
+
 // equalFold compares ASCII strings, ignoring case.
 func equalFold(a, b string) bool {
 	if len(a) != len(b) {
 		return false
+	}
+	if a == b {
+		return true
 	}
 	for i := range len(a) {
 		if x, y := a[i], b[i]; x != y && (x|0x20 != y|0x20 || x|0x20 < 'a' || x|0x20 > 'z') {

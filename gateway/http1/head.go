@@ -169,10 +169,7 @@ func (h *Head) field(text string) int {
 	if colon == 0 || colon == len(text) || text[colon] != ':' {
 		return 0
 	}
-	end := colon + 1
-	for classes[text[end]]&inValue != 0 { // stops at the line end, which every line has
-		end++
-	}
+	end := colon + 1 + valueLength(text[colon+1:]) // at the latest at the line end, which every line has
 	if text[end] != '\r' || text[end+1] != '\n' {
 		return 0
 	}
