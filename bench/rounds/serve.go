@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strings"
 	"syscall"
 	"time"
 
@@ -48,8 +49,8 @@ func Open(dir string, buckets map[string]node.Bucket) (*Alone, error) {
 // Close ends the node and its store.
 func (a *Alone) Close() error { return errors.Join(a.Node.Close(), a.store.Close()) }
 
-// Serve serves a gateway at a free port of loopback until the context ends. It also serves the handlers of mux,
-// and the CPU time of this process at /-/usage. It prints its address, and then the lines.
+// Serve serves a gateway at a free port of loopback until the context ends. It also serves the handlers of mux
+// below /-/, and the CPU time of this process at /-/usage. It prints its address, and then the lines.
 func Serve(ctx context.Context, core *gateway.Core, mux *http.ServeMux, lines ...string) error {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -57,18 +58,22 @@ func Serve(ctx context.Context, core *gateway.Core, mux *http.ServeMux, lines ..
 	}
 	mux.Handle("/", core.Handler())
 	mux.HandleFunc("GET "+usagePath, usage)
-	server := gateway.NewServer(mux, gateway.ServerOptions{})
-	stop := context.AfterFunc(ctx, func() { _ = server.Close() }) // the process ends anyway
+	front := gateway.NewFront(core, gateway.NewServer(mux, gateway.ServerOptions{}), ln)
+	front.Leave(isControl)
+	stop := context.AfterFunc(ctx, func() { _ = front.Close() }) // the process ends anyway
 	defer stop()
 	fmt.Println(ln.Addr())
 	for _, line := range lines {
 		fmt.Println(line)
 	}
-	if err := server.Serve(ln); !errors.Is(err, http.ErrServerClosed) {
+	if err := front.Serve(); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
 	return nil
 }
+
+// isControl reports whether a request is for the benchmark's own handlers and not for the gateway.
+func isControl(target string) bool { return strings.HasPrefix(target, "/-/") }
 
 const usagePath = "/-/usage"
 

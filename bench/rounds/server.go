@@ -90,6 +90,7 @@ func (s *Server) Ask(ctx context.Context, method, path string, header http.Heade
 	if header != nil {
 		q.Header = header
 	}
+	q.Close = isControl(path) // net/http would keep the connection, and answer later hits instead of the Front
 	answer, err := s.client.Do(q)
 	if err != nil {
 		return nil, err
