@@ -37,6 +37,8 @@ type body struct {
 	key    object.Key
 	data   data // the current data frame
 	blocks bool // counted in the client's blockReaders
+	// mayResend is set until the head arrives, if the request is sent again when the connection is stuck.
+	mayResend bool
 
 	buf     []byte // nil if no bytes are pending
 	pending []byte // verified but unread bytes; part of buf
@@ -92,7 +94,8 @@ func (b *body) Close() error {
 // the node may be silent for FirstByte. If it shows a sign of life on another connection
 // in that time, it is busy or packets were lost, and header waits longer. If those end
 // too, header gives up the connection but does not mark the node as silent, because it
-// may simply have had no other request since.
+// may simply have had no other request since. If the request may be sent again, header
+// returns errStuck instead of waiting on a stuck connection.
 func (b *body) header(deadline time.Time) (frameType, int, error) {
 	c := b.client
 	began, left := c.opts.Now(), c.opts.FirstByte
@@ -113,12 +116,15 @@ func (b *body) header(deadline time.Time) (frameType, int, error) {
 			}
 		case err == nil && t == frameHead:
 			c.liveness.heard(b.node)
+			b.mayResend = false
 			return t, length, nil
 		case err == nil || !deadline.IsZero() || !errors.Is(err, os.ErrDeadlineExceeded):
 			return t, length, err
 		case !c.liveness.alive(b.node, began):
 			c.lost(b.ctx, b.node, fmt.Errorf("answer: %w", err))
 			return t, length, err
+		case b.mayResend && c.isStuck(b.node, began):
+			return t, length, errStuck
 		default:
 			left = c.silenceLeft(b.node, began)
 			if left <= 0 || errors.Is(err, io.ErrUnexpectedEOF) { // in the middle of a header

@@ -77,8 +77,8 @@ type Client struct {
 	done    sync.WaitGroup
 }
 
-// errSilence means that a connection was closed before any byte of the answer.
-var errSilence = errors.New("connection closed before the answer")
+// errSilence means that a connection was closed or got stuck before any byte of the answer.
+var errSilence = errors.New("connection lost before the answer")
 
 // NewClient returns a client, which the caller must close. It opens connections only when
 // needed.
@@ -161,9 +161,9 @@ func (c *Client) Open(ctx context.Context, node string, ask *object.Ask) (*objec
 	return answer, nil
 }
 
-// open sends a request on a pooled connection, and on a new one if the other side had
-// closed the pooled one while it was idle. A node that is known to be silent gets no request,
-// except for one now and then as a probe.
+// open sends a request on a pooled connection, and on a new one if the pooled one is stuck or
+// the other side had closed it. A node that is known to be silent gets no request, except for
+// one now and then as a probe.
 func (c *Client) open(ctx context.Context, node string, ask *object.Ask) (*object.Answer, error) {
 	probe, err := c.liveness.admit(node)
 	if err != nil {
@@ -185,7 +185,8 @@ func (c *Client) open(ctx context.Context, node string, ask *object.Ask) (*objec
 		if reused {
 			c.reused.Inc()
 		}
-		answer, err := c.exchange(ctx, conn, ask)
+		// Only the first attempt leaves a stuck connection, because a busy node looks the same.
+		answer, err := c.exchange(ctx, conn, ask, reused && tries == 1)
 		if err == nil {
 			answer.Owner = node
 		}
@@ -202,8 +203,9 @@ const maxTries = 3
 
 // exchange sends a request and reads the head of the answer. It returns the connection to
 // the pool or closes it, unless the answer has a body, which then does so.
-func (c *Client) exchange(ctx context.Context, conn *conn, ask *object.Ask) (*object.Answer, error) {
+func (c *Client) exchange(ctx context.Context, conn *conn, ask *object.Ask, mayResend bool) (*object.Answer, error) {
 	b := c.start(ctx, conn)
+	b.mayResend = mayResend
 	if ask.MaxSize > 0 && !conn.maxSize { // it might send a large object
 		b.finish(true)
 		return nil, object.ErrNotHeld
@@ -273,7 +275,7 @@ func (c *Client) sendAsk(conn *conn, r request) error {
 	return nil
 }
 
-// silence marks the error of a connection that was closed before any byte of the answer.
+// silence marks the error of a connection that was closed or got stuck before any byte of the answer.
 // A timeout is not marked: the node is there but slow.
 func silence(err error) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, io.ErrUnexpectedEOF) {

@@ -281,14 +281,14 @@ func TestASilentConnectionToALiveNode(t *testing.T) {
 			}
 		}
 		slow.Wait()
-		// There is a limit to the wait.
+		// There is a limit to the wait: 3 s on the pooled connection, and 15 s on a new one.
 		slow.Go(func() {
-			within(t, 15*time.Second, func() {
+			within(t, 18*time.Second, func() {
 				_, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o), RequestID: "never"})
 				wantUnreachable(t, err)
 			})
 		})
-		for range 16 {
+		for range 19 {
 			time.Sleep(time.Second)
 			_ = headOf(t, client)
 		}

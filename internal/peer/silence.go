@@ -2,6 +2,7 @@ package peer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -21,6 +22,17 @@ func (c *Client) silenceLeft(node string, began time.Time) time.Duration {
 		until = most
 	}
 	return until.Sub(c.opts.Now())
+}
+
+var errStuck = errors.New("the connection is silent while the node answers on others")
+
+// isStuck reports whether the node has shown a sign of life elsewhere long after a connection
+// fell silent at began. An earlier sign may be the last one of a node that has stopped.
+//
+// Connections that outlast a network fault can get stuck: TCP takes the fault's duration for a
+// round-trip time, and may then hold back an answer for longer than that.
+func (c *Client) isStuck(node string, began time.Time) bool {
+	return c.liveness.alive(node, began.Add(c.opts.FirstByte/2))
 }
 
 // handshakeTimer closes a connection if the node is silent for FirstByte during the
