@@ -158,5 +158,5 @@ func (s *documents) cache(q object.Query, d *document) {
 		s.budget.Move(d.bucket, "", d.size())
 		d.bucket = ""
 	}
-	s.cached.Add(q, d.hold())
+	s.cached.Add(q.Clone(), d.hold())
 }

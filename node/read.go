@@ -25,7 +25,7 @@ const maxRestarts = 2
 // ErrUnknownBucket, ErrBusy, ErrGone (S3 replaced the object faster than it could be read),
 // ErrBroken, or the context's.
 //
-// Open sets Key.Place of the ask.
+// Open changes the ask's Key: it sets Place, and may replace the strings by copies.
 func (s *Buckets) Open(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
 	b := s.configured(ask.Key.Bucket)
 	if b == nil {
@@ -36,6 +36,7 @@ func (s *Buckets) Open(ctx context.Context, ask *object.Ask) (*object.Answer, er
 	if a, err := n.openHot(ask); a != nil || err != nil {
 		return a, err
 	}
+	ask.Key = ask.Key.Clone() // the caches keep it
 	ctx = b.within(ctx)
 	for restarts := 0; ; restarts++ {
 		a, from, err := n.openCopy(ctx, ask)

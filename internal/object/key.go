@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"strconv"
+	"strings"
 
 	"github.com/zeebo/xxh3"
 )
@@ -29,6 +30,13 @@ type Key struct {
 	// differs, so that objects stored from the old bucket are not found for the new one. 0 if the
 	// bucket never changed.
 	Place uint64
+}
+
+// Clone returns a key whose name and version share no memory with k's. A key from a client is a part
+// of the whole request, which must not be kept with it.
+func (k Key) Clone() Key {
+	k.Name, k.Version = strings.Clone(k.Name), strings.Clone(k.Version)
+	return k
 }
 
 // MaxPart is the highest part number of S3 (API reference, "UploadPart").

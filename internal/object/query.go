@@ -1,6 +1,9 @@
 package object
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // Operation is the type of a Query.
 type Operation uint8
@@ -25,6 +28,16 @@ type Query struct {
 
 // IsList reports whether the query is a list of objects.
 func (q *Query) IsList() bool { return q.Operation == ListObjectsV2 || q.Operation == ListObjects }
+
+// Clone returns a copy of a query for a cache. See Key.Clone.
+func (q *Query) Clone() Query {
+	c := *q
+	c.Key = q.Key.Clone()
+	for _, text := range []*string{&c.List.Prefix, &c.List.Delimiter, &c.List.After, &c.List.Token, &c.Attributes.Names} {
+		*text = strings.Clone(*text)
+	}
+	return c
+}
 
 // MaxListKeys is the largest number of names on a page of S3's.
 const MaxListKeys = 1000

@@ -1,0 +1,56 @@
+package node_test
+
+import (
+	"runtime"
+	"strings"
+	"testing"
+	"unsafe"
+	"weak"
+
+	"rookery/internal/object"
+	"rookery/internal/s3test"
+)
+
+// The gateway passes names that are parts of a request's head, which may have 8 KiB and a token.
+// No limit counts that memory, so nothing that a node caches may keep it.
+func TestCachesDoNotKeepTheRequest(t *testing.T) {
+	open := func(ask func(name string) *object.Ask) func(*testing.T, *testNode, string) {
+		return func(t *testing.T, n *testNode, name string) {
+			if a, err := n.Open(t.Context(), ask(name)); err == nil && a.Body != nil {
+				a.Body.Close()
+			}
+			n.awaitFlights(t)
+		}
+	}
+	for _, c := range []struct {
+		what, name string
+		request    func(t *testing.T, n *testNode, name string)
+	}{
+		{"object", "small", open(get)},
+		{"info", "large", open(head)},
+		{"range", "large", open(func(name string) *object.Ask { return getRange(name, 0, 99) })},
+		{"404", "absent", open(get)},
+		{"list", "sm", func(t *testing.T, n *testNode, prefix string) {
+			if _, _, err := n.readDocument(t.Context(), listOf(prefix), nil); err != nil {
+				t.Error(err)
+			}
+		}},
+	} {
+		t.Run(c.what, func(t *testing.T) {
+			cluster := newCluster(t, []string{"a", "b"}, cacheLists(listLifetime))
+			cluster.put("small", "1", 100, s3test.Meta{})
+			cluster.put("large", "1", 2*mib, s3test.Meta{})
+			for _, n := range cluster.nodes { // the owner and another node
+				for range 4 { // until the object is popular
+					text := c.name + strings.Repeat(" ", 8<<10)
+					kept := weak.Make(unsafe.StringData(text))
+					c.request(t, n, text[:len(c.name)])
+					eventually(t, "the request's memory is free", func() bool {
+						runtime.GC()
+						return kept.Value() == nil
+					})
+				}
+			}
+		})
+	}
+}
