@@ -33,21 +33,30 @@ var classes = func() (table [256]uint8) {
 	return table
 }()
 
-// valueLength returns how many bytes at the front of text may be in a field's value. It checks eight at a time,
+// valueLength returns how many bytes at the front of text may be in a field's value. It checks many at a time,
 // because tokens, signatures and cookies have hundreds.
 func valueLength(text string) (n int) {
-	const each = 0x0101010101010101
-	for ; n+8 <= len(text); n += 8 {
-		word := binary.LittleEndian.Uint64([]byte(text[n : n+8]))
-		// A byte below ' ' gets its highest bit from the subtraction, and DEL from the addition.
-		if (word|(word-' '*each)|(word+each))&(0x80*each) != 0 {
+	for ; n+32 <= len(text); n += 32 {
+		part := text[n : n+32]
+		if unprintable(part[:8])|unprintable(part[8:16])|unprintable(part[16:24])|unprintable(part[24:]) != 0 {
 			break
 		}
+	}
+	for n+8 <= len(text) && unprintable(text[n:n+8]) == 0 {
+		n += 8
 	}
 	for n < len(text) && classes[text[n]]&inValue != 0 {
 		n++
 	}
 	return n
+}
+
+// unprintable returns 0 if all eight bytes are printable ASCII or spaces.
+func unprintable(eight string) uint64 {
+	const each = 0x0101010101010101
+	word := binary.LittleEndian.Uint64([]byte(eight))
+	// A byte below ' ' gets its highest bit from the subtraction, and DEL from the addition.
+	return (word | (word - ' '*each) | (word + each)) & (0x80 * each)
 }
 
 // equalFold compares ASCII strings, ignoring case.
