@@ -23,20 +23,23 @@ func (g *Guard) OnAuthorizationAlone(r *Request, who *Identity) bool {
 
 // byAuthorization reports whether the client's credentials were in the Authorization header.
 func (g *Guard) byAuthorization(r *Request, who *Identity) bool {
-	values := r.Header.Values("Authorization")
 	switch who.Scheme {
 	case schemeSignedURL:
 		return false
 	case schemeSigV4:
+		values := r.Header.Values("Authorization")
 		return len(values) == 1 && strings.HasPrefix(values[0], "AWS")
 	}
 	for _, s := range g.schemes {
 		if tokens, ok := s.(*JWT); ok {
-			return tokens.inAuthorization(r)
+			return who.Scheme == schemeJWT && tokens.hasOnlyBearer() || tokens.inAuthorization(r)
 		}
 	}
-	return len(values) > 0
+	return len(r.Header.Values("Authorization")) > 0
 }
+
+// hasOnlyBearer reports whether tokens are accepted only as "Authorization: Bearer".
+func (j *JWT) hasOnlyBearer() bool { return len(j.sources) == 1 && j.sources[0].Type == Bearer }
 
 // inAuthorization reports whether the Authorization header has a token.
 func (j *JWT) inAuthorization(r *Request) bool {

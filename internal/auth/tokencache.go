@@ -4,8 +4,6 @@ import (
 	"hash/maphash"
 	"strings"
 	"sync"
-
-	"github.com/golang/groupcache/lru"
 )
 
 // The memory limits for cached tokens. The sizes are estimates: decoded claims take several
@@ -13,12 +11,12 @@ import (
 const (
 	tokenCacheBytes = 8 << 20
 	shards          = 16
-	valueBytes      = 512 // of an entry, without its token and claims
+	valueBytes      = 768 // of an entry with its results, without its token and claims
 	claimsFactor    = 5   // the size of the token and its claims, as a multiple of the token's length
 )
 
-// TokenCache is the memory for tokens that were verified recently. It evicts the least recently
-// used first. Several JWTs may share one, and none gets the results of another. Safe for
+// TokenCache is the memory for tokens that were verified recently. It evicts those that
+// were not used lately. Several JWTs may share one, and none gets the results of another. Safe for
 // concurrent use.
 type TokenCache struct{ shards [shards]shard }
 
@@ -29,10 +27,12 @@ type tokenCache struct {
 	seed maphash.Seed
 }
 
+// shard evicts by second chance, so a hit changes no list.
 type shard struct {
-	mu    sync.Mutex
-	lru   lru.Cache // of *cachedToken by the token's hash
-	bytes int
+	mu     sync.Mutex
+	tokens map[uint64]*cachedToken // by hash
+	queue  []uint64                // of the hashes, the oldest first
+	bytes  int
 }
 
 type cachedToken struct {
@@ -40,6 +40,7 @@ type cachedToken struct {
 	token    string
 	issuer   *issuer
 	verified *verified
+	used     bool // since it was last at the front of the queue
 }
 
 func (m *cachedToken) bytes() int { return valueBytes + claimsFactor*len(m.token) }
@@ -48,8 +49,7 @@ func (m *cachedToken) bytes() int { return valueBytes + claimsFactor*len(m.token
 func NewTokenCache() *TokenCache {
 	r := new(TokenCache)
 	for i := range r.shards {
-		s := &r.shards[i]
-		s.lru.OnEvicted = func(_ lru.Key, value any) { s.bytes -= value.(*cachedToken).bytes() }
+		r.shards[i].tokens = make(map[uint64]*cachedToken)
 	}
 	return r
 }
@@ -67,14 +67,14 @@ func (r *tokenCache) get(token string) (*issuer, *verified) {
 	s, hash := r.find(token)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	value, ok := s.lru.Get(hash)
-	if !ok {
+	m := s.tokens[hash]
+	if m == nil {
 		return nil, nil
 	}
-	m := value.(*cachedToken)
 	if m.of != r || m.token != token {
 		return nil, nil
 	}
+	m.used = true
 	return m.issuer, m.verified
 }
 
@@ -84,9 +84,27 @@ func (r *tokenCache) put(token string, i *issuer, v *verified) {
 	s, hash := r.find(token)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lru.Remove(hash)
-	s.lru.Add(hash, m)
-	for s.bytes += m.bytes(); s.bytes > tokenCacheBytes/shards; {
-		s.lru.RemoveOldest()
+	if former := s.tokens[hash]; former != nil {
+		s.bytes -= former.bytes()
+	} else {
+		s.queue = append(s.queue, hash)
 	}
+	s.tokens[hash] = m
+	for s.bytes += m.bytes(); s.bytes > tokenCacheBytes/shards; {
+		s.evictOldest(m)
+	}
+}
+
+// evictOldest removes the oldest token, or moves it to the end of the queue if it was used or is the new one. The
+// caller holds mu.
+func (s *shard) evictOldest(added *cachedToken) {
+	hash := s.queue[0]
+	s.queue = s.queue[1:]
+	m := s.tokens[hash]
+	if m.used || m == added {
+		m.used, s.queue = false, append(s.queue, hash)
+		return
+	}
+	delete(s.tokens, hash)
+	s.bytes -= m.bytes()
 }

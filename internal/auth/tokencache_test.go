@@ -98,12 +98,46 @@ func TestTokenCacheIsBounded(t *testing.T) {
 	}
 }
 
+// TestTokensInUseStayCached sends one token again and again, among more than the cache can hold.
+func TestTokensInUseStayCached(t *testing.T) {
+	now := time.Unix(2_000_000_000, 0)
+	j := aJWT(t, func() time.Time { return now })
+	verify := func(more any) *Identity {
+		who, err := j.Verify(t.Context(), aToken(t, more, now.Add(time.Hour)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return who
+	}
+	used, unused := verify("used"), verify("unused")
+	for i := range 2000 {
+		verify(fmt.Sprint(i, strings.Repeat("x", 2000)))
+		if verify("used") != used {
+			t.Fatalf("the token in use was evicted after %d others", i+1)
+		}
+	}
+	if verify("unused") == unused {
+		t.Error("the unused token is still cached")
+	}
+}
+
+// TestAReplacedTokenCountsOnce verifies a cached token again, as after a change of its key.
+func TestAReplacedTokenCountsOnce(t *testing.T) {
+	cache := NewTokenCache().part()
+	for range 3 {
+		cache.put("token", nil, new(verified))
+	}
+	if entries, bytes := cache.size(); entries != 1 || bytes != valueBytes+claimsFactor*len("token") {
+		t.Errorf("%d entries of %d bytes", entries, bytes)
+	}
+}
+
 // size returns the number of cached tokens and their estimated size.
 func (r *tokenCache) size() (entries, bytes int) {
 	for i := range r.shards {
 		s := &r.shards[i]
 		s.mu.Lock()
-		entries, bytes = entries+s.lru.Len(), bytes+s.bytes
+		entries, bytes = entries+len(s.queue), bytes+s.bytes
 		s.mu.Unlock()
 	}
 	return entries, bytes
