@@ -29,16 +29,16 @@ func verdictOf(is bool) verdict {
 
 // Condition is a condition on a token's claims and on the requested name. Immutable.
 type Condition interface {
-	evaluate(r *Request, claims map[string]any) verdict
+	evaluate(r *Request, who *Identity) verdict
 }
 
 // All is met if all conditions are, and if there are none.
 type All []Condition
 
-func (all All) evaluate(r *Request, claims map[string]any) verdict {
+func (all All) evaluate(r *Request, who *Identity) verdict {
 	worst := met
 	for _, c := range all {
-		if worst = min(worst, c.evaluate(r, claims)); worst == unmet {
+		if worst = min(worst, c.evaluate(r, who)); worst == unmet {
 			break
 		}
 	}
@@ -48,10 +48,10 @@ func (all All) evaluate(r *Request, claims map[string]any) verdict {
 // Any is met if one condition is.
 type Any []Condition
 
-func (any Any) evaluate(r *Request, claims map[string]any) verdict {
+func (any Any) evaluate(r *Request, who *Identity) verdict {
 	best := unmet
 	for _, c := range any {
-		if best = max(best, c.evaluate(r, claims)); best == met {
+		if best = max(best, c.evaluate(r, who)); best == met {
 			break
 		}
 	}
@@ -61,8 +61,8 @@ func (any Any) evaluate(r *Request, claims map[string]any) verdict {
 // Not is met if the condition is unmet.
 type Not struct{ Condition }
 
-func (n Not) evaluate(r *Request, claims map[string]any) verdict {
-	is := n.Condition.evaluate(r, claims)
+func (n Not) evaluate(r *Request, who *Identity) verdict {
+	is := n.Condition.evaluate(r, who)
 	if r.Action == Buckets && ofNames(n.Condition) {
 		return is // a client that may not read some names may still read others in the bucket
 	}
@@ -149,8 +149,13 @@ func comparison(operator string, values []any) (func(any) verdict, error) {
 	}, nil
 }
 
-func (c *claim) evaluate(_ *Request, claims map[string]any) verdict {
-	return c.compare(find(claims, c.path))
+func (c *claim) evaluate(_ *Request, who *Identity) verdict {
+	if known := who.results.get(&c.path); known != nil {
+		return known.verdict
+	}
+	is := c.compare(find(who.Claims, c.path))
+	who.results.add(result{path: &c.path, verdict: is})
+	return is
 }
 
 // find returns the claim at a path, and nil if there is none.

@@ -6,12 +6,14 @@ import (
 	"slices"
 )
 
-// Identity is the authenticated client. It is immutable: many requests may share one.
+// Identity is the authenticated client. Its exported fields never change: many requests may share one.
 type Identity struct {
 	Scheme  string         // the scheme that authenticated the client: "jwt", "sigv4", "signed_url"; "" if none did
 	Subject string         // unique within its issuer
 	Issuer  string         // "" for schemes without issuers
 	Claims  map[string]any // as encoding/json decodes them; nil without a token
+
+	results results // of conditions on Claims
 }
 
 var anonymous = new(Identity)

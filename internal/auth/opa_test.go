@@ -247,7 +247,7 @@ func TestDecisionsAreRemembered(t *testing.T) {
 		func(_ *auth.Request, i *auth.Identity) { i.Scheme = "sigv4" },
 		func(_ *auth.Request, i *auth.Identity) { i.Claims = map[string]any{"sub": "ann"} },
 	} {
-		r, who := *readOf("o"), *ann
+		r, who := *readOf("o"), auth.Identity{Scheme: ann.Scheme, Subject: ann.Subject, Issuer: ann.Issuer, Claims: ann.Claims}
 		change(&r, &who)
 		ask(&r, &who, n+2, auth.Policy)
 	}

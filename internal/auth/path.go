@@ -30,8 +30,8 @@ type PathSegment struct {
 // A name with a "." or ".." segment is always unknown: S3 uses such names unchanged, but
 // servers behind S3 may resolve them. A name with an empty segment is never unmet, because some
 // servers drop empty segments.
-func (p *PathPattern) evaluate(r *Request, claims map[string]any) verdict {
-	is := p.compare(r, claims)
+func (p *PathPattern) evaluate(r *Request, who *Identity) verdict {
+	is := p.compare(r, who)
 	switch {
 	case r.Action == Buckets:
 	case hasDots(r.Name), is == unmet && (strings.HasPrefix(r.Name, "/") || strings.Contains(r.Name, "//")):
@@ -40,14 +40,14 @@ func (p *PathPattern) evaluate(r *Request, claims map[string]any) verdict {
 	return is
 }
 
-func (p *PathPattern) compare(r *Request, claims map[string]any) verdict {
+func (p *PathPattern) compare(r *Request, who *Identity) verdict {
 	if r.Action == Buckets {
-		return p.compareBucket(claims)
+		return p.compareBucket(who)
 	}
 	prefix := r.Action == List || r.Action.Changes() && r.Name == ""
 	rest, more := r.Name, true // more means that another segment follows, which may be empty
 	for i := range p.Segments {
-		want, fixed, ok := p.Segments[i].value(claims)
+		want, fixed, ok := p.Segments[i].value(who)
 		if !ok {
 			return unknown
 		}
@@ -78,9 +78,9 @@ func fits(got, want string, fixed bool) bool {
 
 // compareBucket is met if all claims in the pattern have a usable value, since some name in the
 // bucket can then match.
-func (p *PathPattern) compareBucket(claims map[string]any) verdict {
+func (p *PathPattern) compareBucket(who *Identity) verdict {
 	for i := range p.Segments {
-		if _, _, ok := p.Segments[i].value(claims); !ok {
+		if _, _, ok := p.Segments[i].value(who); !ok {
 			return unknown
 		}
 	}
@@ -89,14 +89,20 @@ func (p *PathPattern) compareBucket(claims map[string]any) verdict {
 
 // value returns the text that the segment must equal, or fixed == false if any text matches. ok
 // is false if the claim is missing or cannot be used as a segment.
-func (s *PathSegment) value(claims map[string]any) (text string, fixed, ok bool) {
+func (s *PathSegment) value(who *Identity) (text string, fixed, ok bool) {
 	if s.Any {
 		return "", false, true
 	}
 	if s.Claim == nil {
 		return s.Before, true, true
 	}
-	value, ok := segmentOf(find(claims, s.Claim))
+	if known := who.results.get(&s.Claim); known != nil {
+		return s.Before + known.segment + s.After, true, true
+	}
+	value, ok := segmentOf(find(who.Claims, s.Claim))
+	if ok {
+		who.results.add(result{path: &s.Claim, segment: value})
+	}
 	return s.Before + value + s.After, true, ok
 }
 

@@ -16,13 +16,13 @@ func (g *Guard) WithRights(rights Rights) *Guard {
 	return &other
 }
 
-// allow reports whether a token with these claims allows the request, which changes the bucket.
-func (r *Rights) allow(q *Request, claims map[string]any) bool {
+// allow reports whether the client's token allows the request, which changes the bucket.
+func (r *Rights) allow(q *Request, who *Identity) bool {
 	conditions := r.Write
 	if q.Action == Delete {
 		conditions = r.Delete
 	}
-	return len(conditions) > 0 && (q.NamesFollow || All(conditions).evaluate(q, claims) == met)
+	return len(conditions) > 0 && (q.NamesFollow || All(conditions).evaluate(q, who) == met)
 }
 
 // mayChange reports whether the client's scheme and rights suffice to change the bucket. The actions of SigV4 keys
@@ -32,7 +32,7 @@ func (g *Guard) mayChange(r *Request, who *Identity) bool {
 	case schemeSigV4:
 		return true
 	case schemeJWT:
-		return r.Form == nil && g.rights.allow(r, who.Claims)
+		return r.Form == nil && g.rights.allow(r, who)
 	}
 	return false
 }
