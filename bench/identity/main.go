@@ -33,7 +33,7 @@ type options struct {
 
 func defineFlags(set *flag.FlagSet, o *options) {
 	set.StringVar(&o.serve, "serve", "", "serve with the store in this directory (for the measured process)")
-	set.IntVar(&o.rounds, "rounds", 80, "pairs of rounds")
+	set.IntVar(&o.rounds, "rounds", 400, "pairs of rounds")
 	set.IntVar(&o.requests, "requests", 3000, "requests in each round")
 	set.IntVar(&o.clients, "clients", 8, "number of clients, each with one request at a time")
 	set.IntVar(&o.objects, "objects", 100, "number of objects of each subject")
