@@ -6,8 +6,8 @@ import (
 	"rookery/internal/object"
 )
 
-// door admits large objects to a nearly full hot set only when they are offered a second time, because
-// each would displace many small objects, and most are read only once.
+// door admits objects above the average size to a nearly full hot set only when they are offered a second
+// time, because each would displace several small objects, and most are read only once.
 type door struct {
 	mu      sync.Mutex
 	offered returns // large objects that were not admitted

@@ -165,7 +165,7 @@ func TestHotAdmission(t *testing.T) {
 		name  byte
 		bytes int64
 		in    bool
-	}{{1, 1000, true}, {2, 1000, true}, {3, 1400, true}, {4, 5000, false}, {4, 5000, true}, {5, 9000, false}, {6, 1000, true}} {
+	}{{1, 1000, true}, {2, 1000, true}, {3, 1100, false}, {4, 5000, false}, {4, 5000, true}, {5, 9000, false}, {6, 1000, true}} {
 		if in := d.admits(object.Hash{test.name}, test.bytes, 1<<20); in != test.in {
 			t.Errorf("offer %d, of %d bytes: %v", i, test.bytes, in)
 		}

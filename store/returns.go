@@ -68,5 +68,5 @@ func (a *average) add(n int64) {
 	}
 }
 
-// exceeded reports whether n bytes are more than one and a half times the average.
-func (a *average) exceeded(n int64) bool { return 2*n*a.count > 3*a.bytes }
+// exceeded reports whether n bytes are more than the average.
+func (a *average) exceeded(n int64) bool { return n*a.count > a.bytes }
