@@ -123,7 +123,7 @@ func (b *body) header(deadline time.Time) (frameType, int, error) {
 		case !c.liveness.alive(b.node, began):
 			c.lost(b.ctx, b.node, fmt.Errorf("answer: %w", err))
 			return t, length, err
-		case b.mayResend && c.isStuck(b.node, began):
+		case b.shouldResend(began):
 			return t, length, errStuck
 		default:
 			left = c.silenceLeft(b.node, began)

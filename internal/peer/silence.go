@@ -26,13 +26,15 @@ func (c *Client) silenceLeft(node string, began time.Time) time.Duration {
 
 var errStuck = errors.New("the connection is silent while the node answers on others")
 
-// isStuck reports whether the node has shown a sign of life elsewhere long after a connection
-// fell silent at began. An earlier sign may be the last one of a node that has stopped.
+// shouldResend reports whether the request may be sent again and its connection is stuck: it has
+// been silent since began, and the node has shown a sign of life elsewhere long after that. An
+// earlier sign may be the last one of a node that has stopped.
 //
 // Connections that outlast a network fault can get stuck: TCP takes the fault's duration for a
 // round-trip time, and may then hold back an answer for longer than that.
-func (c *Client) isStuck(node string, began time.Time) bool {
-	return c.liveness.alive(node, began.Add(c.opts.FirstByte/2))
+func (b *body) shouldResend(began time.Time) bool {
+	c := b.client
+	return b.mayResend && c.liveness.alive(b.node, began.Add(c.opts.FirstByte/2))
 }
 
 // handshakeTimer closes a connection if the node is silent for FirstByte during the
