@@ -172,6 +172,19 @@ func TestHotAdmission(t *testing.T) {
 	}
 }
 
+// Objects of one size differ a little in weight, by their names and headers. None of them is large.
+func TestObjectsOfOneSizeAreAdmittedAtOnce(t *testing.T) {
+	for _, size := range []int{0, 4 << 10, 64 << 10, HotMax} {
+		var d door
+		for i := range 2000 {
+			key := object.Key{Bucket: "b", Name: fmt.Sprint("images/", i)}
+			if !d.admits(key.Hash(), hotWeight(key, &object.Info{}, size), 64<<20) {
+				t.Fatalf("%s of %d bytes must wait for a second offer", key, size)
+			}
+		}
+	}
+}
+
 func TestHotLookupsDoNotAllocate(t *testing.T) {
 	s := mustOpen(t, small(t.TempDir(), newClock()))
 	defer mustClose(t, s)

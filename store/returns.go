@@ -68,5 +68,6 @@ func (a *average) add(n int64) {
 	}
 }
 
-// exceeded reports whether n bytes are more than the average.
-func (a *average) exceeded(n int64) bool { return n*a.count > a.bytes }
+// exceeded reports whether n bytes are more than the average and a 64th of it. The margin is for objects of
+// one size, whose names and headers differ in length.
+func (a *average) exceeded(n int64) bool { return n*a.count > a.bytes+a.bytes/64 }
