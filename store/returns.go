@@ -68,6 +68,6 @@ func (a *average) add(n int64) {
 	}
 }
 
-// exceeded reports whether n bytes are more than the average and a 64th of it. The margin is for objects of
-// one size, whose names and headers differ in length.
+// exceeded reports whether n exceeds the average by more than 1/64. The margin keeps objects of one size
+// from counting as large when only their names or headers are longer.
 func (a *average) exceeded(n int64) bool { return n*a.count > a.bytes+a.bytes/64 }

@@ -26,9 +26,9 @@ func (c *Client) silenceLeft(node string, began time.Time) time.Duration {
 
 var errStuck = errors.New("the connection is silent while the node answers on others")
 
-// shouldResend reports whether the request may be sent again and its connection is stuck: it has
-// been silent since began, and the node has shown a sign of life elsewhere long after that. An
-// earlier sign may be the last one of a node that has stopped.
+// shouldResend reports whether to send the request again because its connection is stuck. A
+// connection is stuck if it has been silent since began, and the node answered on another one
+// more than FirstByte/2 later. An earlier answer may be the last one of a node that has stopped.
 //
 // Connections that outlast a network fault can get stuck: TCP takes the fault's duration for a
 // round-trip time, and may then hold back an answer for longer than that.
