@@ -36,10 +36,11 @@ type place struct{ bucket, name string }
 
 // Counter counts reads. Safe for concurrent use.
 type Counter struct {
-	depth int // how many segments of a name are its prefix
-	now   func() time.Time
-	began time.Time
-	skip  atomic.Uint32 // one of skip+1 reads is counted; skip+1 is a power of two
+	depth  int // how many segments of a name are its prefix
+	now    func() time.Time
+	random func() uint32 // picks the reads that are counted; tests seed it
+	began  time.Time
+	skip   atomic.Uint32 // one of skip+1 reads is counted; skip+1 is a power of two
 
 	mu sync.Mutex // guards everything below
 	// A read at a time t has the weight 2^((t-epoch)/halfLife). So older reads weigh less without
@@ -54,13 +55,17 @@ type Counter struct {
 // time.Now, except in tests.
 func New(depth int, now func() time.Time) *Counter {
 	at := now()
-	return &Counter{depth: depth, now: now, began: at, epoch: at, since: at, keys: map[place]float64{}, prefixes: map[place]float64{}}
+	return &Counter{
+		depth: depth, now: now, random: rand.Uint32,
+		began: at, epoch: at, since: at,
+		keys: map[place]float64{}, prefixes: map[place]float64{},
+	}
 }
 
 // Add counts a read. It keeps no reference to the texts.
 func (c *Counter) Add(bucket, name string) {
 	skip := c.skip.Load()
-	if skip == 0 || rand.Uint32()&skip == 0 {
+	if skip == 0 || c.random()&skip == 0 {
 		c.count(place{bucket, name}, float64(skip+1))
 	}
 }

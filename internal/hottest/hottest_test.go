@@ -3,6 +3,7 @@ package hottest
 import (
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"testing"
 	"time"
 )
@@ -12,9 +13,12 @@ type clock struct{ at time.Time }
 
 func (c *clock) now() time.Time { return c.at }
 
+// newCounter returns a counter with seeded sampling, so that its estimates are the same in every run.
 func newCounter(depth int) (*Counter, *clock) {
 	c := &clock{at: time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)}
-	return New(depth, c.now), c
+	counter := New(depth, c.now)
+	counter.random = rand.New(rand.NewPCG(1, 2)).Uint32
+	return counter, c
 }
 
 func near(got, want, tolerance float64) bool { return math.Abs(got-want) <= want*tolerance }
