@@ -93,7 +93,7 @@ func copyOf(prefix []byte, kind byte, n int64) []byte {
 // ends that hour now.
 func (l *Ledger) load() error {
 	last, lastHour, thisHour := int64(-1), period{}, period{}
-	err := l.scan(nil, hourKey, l.hour-maxHours, l.hour+1, func(hour int64, p period) {
+	err := l.scan(nil, hourKey, 0, l.hour+1, func(hour int64, p period) {
 		if hour == l.hour {
 			thisHour = p
 		} else {

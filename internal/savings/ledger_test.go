@@ -112,6 +112,15 @@ func sum(t testing.TB, l *Ledger, from, to time.Time, by Group) map[time.Time]ma
 	return all
 }
 
+// longAgo is longer than hours are kept, so a query that reaches back this far adds up days.
+const longAgo = (maxHours + hoursPerDay) * time.Hour
+
+// hotReads returns the number of reads from memory in a time.
+func hotReads(t testing.TB, l *Ledger, from, to time.Time) uint64 {
+	t.Helper()
+	return sum(t, l, from, to, ByBucket)[time.Time{}][Place{Bucket: "b"}][HotRequests]
+}
+
 func TestCountsByBucketPrefixDayAndHour(t *testing.T) {
 	d := newDisk(t)
 	l := d.open()
@@ -196,14 +205,10 @@ func TestNothingIsLostOrCountedTwice(t *testing.T) {
 		}
 		d.fault = ""
 		to := d.now.Add(time.Hour)
-		total := uint64(0)
-		for _, p := range sum(t, l, begin, to, ByBucket) {
-			for _, c := range p {
-				total += c[HotRequests]
+		for _, from := range []time.Time{begin, begin.Add(-longAgo)} {
+			if total := hotReads(t, l, from, to); total != stored+unstored {
+				r.Fatalf("since %s: %d reads, want %d and %d", from, total, stored, unstored)
 			}
-		}
-		if total != stored+unstored {
-			r.Fatalf("%d reads, want %d and %d", total, stored, unstored)
 		}
 		days[d.now.Truncate(24*time.Hour)] += unstored
 		for _, source := range []string{"hours", "days"} {
@@ -218,6 +223,40 @@ func TestNothingIsLostOrCountedTwice(t *testing.T) {
 			l = d.open()
 		}
 	})
+}
+
+// TestDaysCountEachHourOnce checks queries that add up days, after events that store a day with its
+// current hour, or without its last one.
+func TestDaysCountEachHourOnce(t *testing.T) {
+	for name, event := range map[string]func(*disk, *Ledger) *Ledger{
+		"none":                    func(_ *disk, l *Ledger) *Ledger { return l },
+		"restart within the hour": func(d *disk, _ *Ledger) *Ledger { return d.open() },
+		"restart after the hours have expired": func(d *disk, _ *Ledger) *Ledger {
+			d.now = d.now.Add(longAgo)
+			return d.open()
+		},
+		"the disk stores the hour's end but reports an error": func(d *disk, l *Ledger) *Ledger {
+			d.now, d.fault = d.now.Add(time.Hour), "after"
+			if err := l.Flush(); !errors.Is(err, errFault) {
+				d.t.Errorf("flush: %v, want the disk's error", err)
+			}
+			return l
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newDisk(t)
+			l, begin := d.open(), d.now
+			l.Add("b", "o", Counts{HotRequests: 1})
+			d.now = d.now.Add(time.Hour)
+			d.flush(l)
+			l.Add("b", "o", Counts{HotRequests: 10})
+			d.flush(l)
+			l = event(d, l)
+			if got := hotReads(t, l, begin.Add(-longAgo), d.now); got != 11 {
+				t.Errorf("%d reads, want 11", got)
+			}
+		})
+	}
 }
 
 func TestOldHoursAndDaysAreDropped(t *testing.T) {

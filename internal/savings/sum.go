@@ -78,17 +78,41 @@ func (s Sum) addPeriod(by Group, hour int64, p period) {
 	}
 }
 
+// span is the hours or days from <= n < to that answer a query.
+type span struct {
+	by       Group
+	kind     byte  // of the records
+	hours    int64 // in one record
+	from, to int64
+}
+
+// span returns the hours that contain the query's time, or the days if some of these hours have expired.
+func (q Query) span(now time.Time) span {
+	s := span{by: q.By, kind: dayKey, hours: hoursPerDay}
+	if q.hasHours(now) {
+		s.kind, s.hours = hourKey, 1
+	}
+	s.from, s.to = hourOf(q.From)/s.hours, hourOf(q.To.Add(-1))/s.hours+1
+	return s
+}
+
 // Sums adds up what this node has counted, and the copies that it has of other ledgers. The hours that
 // contain From and To count as a whole, or the days where there are no hours any more.
 func (l *Ledger) Sums(q Query) ([]DiskSum, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.collect()
-	own, from, to := DiskSum{Sum: Sum{}}, hourOf(q.From), hourOf(q.To.Add(-1))+1
+	s := q.span(l.now())
+	own := DiskSum{Sum: Sum{}}
+	if err := l.addCurrent(own.Sum, s); err != nil {
+		return nil, err
+	}
 	var all []DiskSum
 	if l.disk != nil {
 		own.Disk = l.disk.DiskID()
-		if err := l.addStored(own.Sum, q, nil, min(to, l.hour)); err != nil {
+		ended := s
+		ended.to = min(s.to, l.hour/s.hours)
+		if err := l.addStored(own.Sum, ended, nil); err != nil {
 			return nil, err
 		}
 		copies, err := l.copies()
@@ -97,28 +121,35 @@ func (l *Ledger) Sums(q Query) ([]DiskSum, error) {
 		}
 		for _, c := range copies {
 			sum := Sum{}
-			if err := l.addStored(sum, q, c.prefix(), to); err != nil {
+			if err := l.addStored(sum, s, c.prefix()); err != nil {
 				return nil, err
 			}
 			all = append(all, DiskSum{Disk: c.disk, Taken: c.taken, Sum: sum.bounded(q.By)})
 		}
 	}
-	if from <= l.hour && l.hour < to {
-		own.Sum.addPeriod(q.By, l.hour, l.current)
-	}
 	own.Sum = own.Sum.bounded(q.By)
 	return append(all, own), nil
 }
 
-// addStored adds the stored records of the query's time: hours before the hour to, or days if there are
-// no hours any more.
-func (l *Ledger) addStored(sum Sum, q Query, prefix []byte, to int64) error {
-	from := hourOf(q.From)
-	if q.hasHours(l.now()) {
-		return l.scan(prefix, hourKey, from, to, func(hour int64, p period) { sum.addPeriod(q.By, hour, p) })
+// addCurrent adds the current hour or day, if it is in the span. The current day is added up from its
+// hours, because its record may or may not include a part of the current hour.
+func (l *Ledger) addCurrent(sum Sum, s span) (err error) {
+	if n := l.hour / s.hours; n < s.from || n >= s.to {
+		return nil
 	}
-	days := hourOf(q.To.Add(-1))/hoursPerDay + 1
-	return l.scan(prefix, dayKey, from/hoursPerDay, days, func(day int64, p period) { sum.addPeriod(q.By, day*hoursPerDay, p) })
+	current := l.current
+	if s.kind == dayKey && l.disk != nil {
+		if current, err = l.dayOf(l.hour, current); err != nil {
+			return err
+		}
+	}
+	sum.addPeriod(s.by, l.hour, current)
+	return nil
+}
+
+// addStored adds the stored records of a span. prefix is that of a copy, or nil.
+func (l *Ledger) addStored(sum Sum, s span, prefix []byte) error {
+	return l.scan(prefix, s.kind, s.from, s.to, func(n int64, p period) { sum.addPeriod(s.by, n*s.hours, p) })
 }
 
 // bounded limits the number of prefixes.
