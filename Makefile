@@ -138,7 +138,7 @@ purge-sim: ## Simulate purges, overwrites and reads with failures (OPS=1000000; 
 	CGO_ENABLED=0 go test -count=1 -timeout 0 -v ./bench/purge/sim -args -operations $(OPS) -seed $(SEED)
 
 .PHONY: plants
-plants: ## Plant bugs and check that the tests detect them (ARGS='.ci/plants.d/X.patch')
+plants: ## Plant bugs and check that the tests detect them (ARGS='NAME...', ARGS=-check)
 	.ci/plants $(ARGS)
 
 .PHONY: bench

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// binary is the compiled tests of one package.
+type binary struct {
+	path string
+	dir  string // the package's folder, in which its tests run
+}
+
+// build compiles the tests of pkg into the folder scratch, with sources in place of the module's
+// files of the same paths.
+func build(ctx context.Context, root, pkg, scratch string, sources map[string]string) (binary, error) {
+	overlay, err := writeOverlay(scratch, sources)
+	if err != nil {
+		return binary{}, fmt.Errorf("writing the overlay: %w", err)
+	}
+	b := binary{path: filepath.Join(scratch, "tests"), dir: filepath.Join(root, pkg)}
+	// The compiler's settings are those of make test, so both use the same cached packages.
+	cmd := exec.CommandContext(ctx, "go", "test", "-c", "-overlay", overlay, "-pgo=off", "-vet=off", "-ldflags=-s -w", "-o", b.path, pkg)
+	cmd.Dir = root
+	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0")
+	if output, err := cmd.CombinedOutput(); err != nil {
+		return binary{}, fmt.Errorf("%s does not build: %w\n%s", pkg, err, lastLines(string(output)))
+	}
+	return b, nil
+}
+
+// writeOverlay writes sources into scratch and returns the path of a file for go's -overlay flag.
+func writeOverlay(scratch string, sources map[string]string) (string, error) {
+	replace := map[string]string{}
+	for file, source := range sources {
+		path := filepath.Join(scratch, strconv.Itoa(len(replace))+"-"+filepath.Base(file))
+		if err := os.WriteFile(path, []byte(source), 0o600); err != nil {
+			return "", err
+		}
+		replace[file] = path
+	}
+	text, err := json.Marshal(map[string]any{"Replace": replace})
+	if err != nil {
+		return "", err
+	}
+	path := filepath.Join(scratch, "overlay.json")
+	return path, os.WriteFile(path, text, 0o600)
+}
+
+// outcome is the result of one run of a test.
+type outcome int
+
+const (
+	// undecided means that the test was skipped, does not exist, hung, or crashed without a result.
+	undecided outcome = iota
+	passed
+	failed
+)
+
+// runTest runs one test, because a panic would end the others too. It stops after the first
+// failed subtest, because each may take long to fail. It also returns the end of the output.
+func (b binary) runTest(ctx context.Context, t test, timeout time.Duration) (outcome, string) {
+	ctx, cancel := context.WithTimeout(ctx, timeout+10*time.Second)
+	defer cancel()
+	name := regexp.QuoteMeta(t.name)
+	pattern := "^" + strings.ReplaceAll(name, "/", "$/^") + "$"
+	cmd := exec.CommandContext(ctx, b.path, "-test.run", pattern, "-test.v", "-test.failfast", "-test.timeout", timeout.String())
+	cmd.Dir = b.dir
+	cmd.WaitDelay = time.Second                              // a child of the test may keep the output open
+	cmd.Env = append(cmd.Environ(), "RAPID_NOFAILFILE=true") // rapid would save the failed case in the source tree
+	bytes, err := cmd.CombinedOutput()
+	output := string(bytes)
+	switch {
+	case err != nil && strings.Contains(output, "--- FAIL: "+t.function()+" "):
+		return failed, lastLines(output)
+	case err != nil:
+		return undecided, lastLines(output + err.Error())
+	case regexp.MustCompile("--- PASS: " + name + "[ /]").MatchString(output):
+		return passed, lastLines(output)
+	}
+	return undecided, lastLines(output)
+}
+
+func lastLines(output string) string {
+	lines := strings.Split(strings.TrimSpace(output), "\n")
+	return strings.Join(lines[max(0, len(lines)-20):], "\n")
+}

@@ -1,0 +1,80 @@
+// Command plants plants known bugs and checks that the tests detect them. This finds tests that
+// cannot fail. Each bug is one file in .ci/plants.d, whose format docs/testing.md describes.
+//
+// The command runs in the module's root. It never changes the source: the compiler gets the edited
+// files through -overlay.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"runtime"
+	"syscall"
+	"time"
+)
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	code := run(ctx, ".", os.Args[1:], os.Stdout)
+	stop()
+	os.Exit(code)
+}
+
+// run runs the command for the module in root. It returns 0 if all plants are in order, 1 if one
+// is not, and 2 for a usage error.
+func run(ctx context.Context, root string, args []string, out io.Writer) int {
+	flags := flag.NewFlagSet("plants", flag.ContinueOnError)
+	flags.SetOutput(out)
+	flags.Usage = func() {
+		fmt.Fprintln(out, "usage: .ci/plants [FLAG...] [NAME...]\nA name may be a pattern such as 'council-*'. Without names all plants run.")
+		flags.PrintDefaults()
+	}
+	checkOnly := flags.Bool("check", false, "only check that each old text occurs once and that each test exists")
+	jobs := flags.Uint("jobs", uint(runtime.GOMAXPROCS(0)), "how many builds and tests run at once")
+	timeout := flags.Duration("timeout", 90*time.Second, "the limit for one run of one test")
+	if err := flags.Parse(args); errors.Is(err, flag.ErrHelp) {
+		return 0
+	} else if err != nil {
+		return 2
+	}
+	names, err := selectNames(root, flags.Args())
+	if err != nil {
+		fmt.Fprintln(out, err)
+		return 2
+	}
+
+	plants := loadAll(root, names, out)
+	good, outcome := len(plants), "invalid"
+	if !*checkOnly {
+		r := runner{root: root, jobs: max(1, int(*jobs)), timeout: *timeout, out: out}
+		if good, err = r.runAll(ctx, plants); err != nil {
+			fmt.Fprintln(out, err)
+			return 1
+		}
+		outcome = "not caught"
+	}
+	fmt.Fprintf(out, "%d plants, %d %s\n", len(names), len(names)-good, outcome)
+	if good < len(names) {
+		return 1
+	}
+	return 0
+}
+
+// loadAll returns the plants that apply to the source, and reports the others.
+func loadAll(root string, names []string, out io.Writer) []*plant {
+	var plants []*plant
+	for _, name := range names {
+		p, err := load(root, name)
+		if err != nil {
+			fmt.Fprintf(out, "INVALID  %s: %v\n", name, err)
+			continue
+		}
+		plants = append(plants, p)
+	}
+	return plants
+}
