@@ -20,9 +20,11 @@ type Bucket struct {
 	// the bucket for all paths without another one. It is compared with decoded paths.
 	PathPrefix string
 	NameInPath bool // /<Name>/ selects the bucket too
-	S3         S3
-	Freshness  Freshness
-	Rules      object.FreshnessRules
+	// PlusIsSpace reads "+" in paths and copy sources as a space, as AWS does.
+	PlusIsSpace bool
+	S3          S3
+	Freshness   Freshness
+	Rules       object.FreshnessRules
 	// StaleWithoutLease serves cached objects while the node is cut off and may miss purges.
 	StaleWithoutLease     bool
 	TagHeaders            []string // in canonical form
@@ -97,6 +99,8 @@ func (b *Bucket) keys(c *Config) keys {
 			"A path that also selects the bucket, in whole segments. The longest prefix wins. `/` selects the bucket for all paths that select no other"),
 		key("name_in_path", boolean(&b.NameInPath, true).shownIf(func() bool { return b.Name != object.Every }), "false",
 			"`/<name>/<key>` selects the bucket, as S3's path style does. `false`: in paths, only `path_prefix` selects it"),
+		key("plus_is_space", boolean(&b.PlusIsSpace, false), "true",
+			"Read `+` in paths and copy sources as a space, as AWS does. Clients then write a plus sign as `%2B`. `false`: `+` is a plus sign"),
 		key("anonymous_lists", boolean(&b.AnonymousLists, false), "true",
 			"In a bucket without `auth`, clients may list objects without credentials too. Otherwise they can read its objects, and each list gets 403"),
 		nested("s3", part(b.S3.keys(), b.checkS3, func(s *section) { b.S3.checkRouting(s, c.Node.Zone) })),

@@ -89,6 +89,7 @@ observability: {tracing: {enabled: true, endpoint: "https://traces.example.test/
 buckets:
   - name: products
     path_prefix: /shop/products/
+    plus_is_space: true
     anonymous_lists: true
     uploads: {max_size: 1MB, max_concurrent: 6}
     s3:
@@ -98,6 +99,7 @@ buckets:
       access_key: ${AK}
       secret_key: ${SK}
       path_style: false
+      requester_pays: true
       ca_file: /etc/minio-ca.pem
       timeout: 5s
       prefix: team-a/
@@ -109,7 +111,7 @@ buckets:
       rate_limit: {requests_per_second: 300}
       hedge: {enabled: true, quantile: 0.9, max_extra: 0.02}
       replicas:
-        - {name: far, bucket: acme-far, region: us-west-2, weight: 9, zone: eu-1a, endpoint: "http://far:9000", access_key: FAR, secret_key: far-s3cret, priority: 7, timeout: 2}
+        - {name: far, bucket: acme-far, region: us-west-2, weight: 9, zone: eu-1a, endpoint: "http://far:9000", access_key: FAR, secret_key: far-s3cret, priority: 7, timeout: 2, requester_pays: true}
         - {name: near, bucket: copy, region: eu-central-1}
     auth: {enabled: false}
     cache:
@@ -167,7 +169,7 @@ func TestEveryKeyArrives(t *testing.T) {
 		Cache: Cache{MemoryBytes: 1 << 30, DiskBytes: 50e9, Freshness: freshness},
 		Buckets: []Bucket{
 			{
-				Name: "products", PathPrefix: "/shop/products", NameInPath: true, Freshness: own, ClientCacheControl: true, Lists: 5 * time.Second, OnWrite: true, AnonymousLists: true,
+				Name: "products", PathPrefix: "/shop/products", NameInPath: true, PlusIsSpace: true, Freshness: own, ClientCacheControl: true, Lists: 5 * time.Second, OnWrite: true, AnonymousLists: true,
 				StaleWithoutLease: true, TagHeaders: []string{"X-Amz-Meta-Tags", "Edge-Tag"}, Identity: "products-1", Uploads: Uploads{1_000_000, 6},
 				CORS: []CORSRule{
 					{
@@ -179,13 +181,13 @@ func TestEveryKeyArrives(t *testing.T) {
 				S3: S3{
 					Place: Place{
 						Choice: Choice{Weight: 3}, Bucket: "acme-products", Region: "eu-central-1", Endpoint: "https://minio.example.test:9000",
-						AccessKey: "AKIA", SecretKey: "s3cret", CAFile: "/etc/minio-ca.pem", Timeout: 5 * time.Second,
+						AccessKey: "AKIA", SecretKey: "s3cret", CAFile: "/etc/minio-ca.pem", Timeout: 5 * time.Second, RequesterPays: true,
 					},
 					Replicas: []Replica{
 						{Name: "near", Priority: 2, Place: Place{Bucket: "copy", Region: "eu-central-1", Timeout: 20 * time.Second}},
 						{Name: "far", Priority: 7, Place: Place{
 							Choice: Choice{Weight: 9, Zone: "eu-1a"}, Bucket: "acme-far", Region: "us-west-2", Endpoint: "http://far:9000", AccessKey: "FAR", SecretKey: "far-s3cret",
-							PathStyle: true, Timeout: 2 * time.Second,
+							PathStyle: true, Timeout: 2 * time.Second, RequesterPays: true,
 						}},
 					},
 					Prefix:   "team-a/",

@@ -35,6 +35,8 @@ type Place struct {
 	PathStyle   bool
 	CAFile      string        // CAs for Endpoint's certificate; "" for the system's
 	Timeout     time.Duration // until the response's headers, and for each wait within its body
+	// RequesterPays sends x-amz-request-payer, so that the account of the credentials pays.
+	RequesterPays bool
 }
 
 // CredentialsFile is the file that a place's keys are from.
@@ -97,6 +99,8 @@ func (o *Place) keys() keys {
 			"A file with the credentials, in place of both keys: AWS's shared credentials file with the profile `default` or a single one, or a directory with a file for each of `aws_access_key_id`, `aws_secret_access_key` and, if there is one, `aws_session_token`. A changed file is [used while the node runs](operations.md#change-secrets)"),
 		key("anonymous", boolean(&o.Anonymous, false), "true", "Do not sign requests"),
 		key("path_style", boolean(&o.PathStyle, false).as("", "`false`; with `endpoint` `true`"), "true", "Ask S3 for `/<bucket>/<key>` instead of `<bucket>.<host>`"),
+		key("requester_pays", boolean(&o.RequesterPays, false), "true",
+			"Send `x-amz-request-payer` to S3, so that the node's account pays for a requester-pays bucket. The same header from a client is ignored"),
 		key("ca_file", text(&o.CAFile, filePath, "").as("", "the system's"), "/etc/rookery/minio-ca.pem",
 			"PEM file of the CAs for the certificate of `endpoint`. A changed file counts for new connections, without a reload. `AWS_CA_BUNDLE` counts where this is not set"),
 		key("timeout", seconds(&o.Timeout, 20*time.Second, 100*time.Millisecond, 10*time.Minute), "5s",
@@ -194,7 +198,7 @@ func (o *S3) check(s *section) {
 
 // takeFirst removes s3 itself from the replicas.
 func (o *S3) takeFirst(s *section) {
-	alone := slices.ContainsFunc([]string{"bucket", "region", "endpoint", "access_key", "secret_key", "credentials_file", "anonymous", "path_style", "timeout", "weight", "zone"}, s.has)
+	alone := slices.ContainsFunc([]string{"bucket", "region", "endpoint", "access_key", "secret_key", "credentials_file", "anonymous", "path_style", "requester_pays", "timeout", "weight", "zone"}, s.has)
 	if !alone && len(o.Replicas) > 0 {
 		o.Place, o.Replicas = o.Replicas[0].Place, o.Replicas[1:]
 		return

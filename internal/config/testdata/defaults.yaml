@@ -84,12 +84,14 @@ buckets:
   - name: b
     path_prefix: /b
     name_in_path: true
+    plus_is_space: false
     anonymous_lists: false
     s3:
       bucket: o
       region: us-east-1
       anonymous: false
       path_style: false
+      requester_pays: false
       timeout: 20s
       connection_pool_size: 50
       retry:
