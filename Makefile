@@ -126,7 +126,7 @@ test-purge: build ## Purge, overwrite and read while nodes are killed and stoppe
 		CGO_ENABLED=0 go test -count=1 -timeout 0 -v -run '^TestPurge$$' ./bench/faults
 
 .PHONY: test-compat
-test-compat: build ## Compare with the last release: commands, keys, routes, disks, an upgrade and a rollback
+test-compat: build ## Compare with 0.1.0 and 0.2.0: commands, keys, routes, disks, an upgrade and a rollback
 	ROOKERY_COMPAT='$(CURDIR)/bin/rookery' CGO_ENABLED=0 go test -count=1 -timeout 10m -v -run '^TestCompat$$' ./bench/compat
 
 .PHONY: test-yatagarasu

@@ -25,7 +25,7 @@ func TestDeleteMarkersAreSent(t *testing.T) {
 	}
 }
 
-// TestDeleteMarkersNeedSupport checks the flag in the hello. Nodes of earlier releases
+// TestDeleteMarkersNeedSupport checks the flag in the hello. Nodes of 0.1.0
 // reject the failure as unknown.
 func TestDeleteMarkersNeedSupport(t *testing.T) {
 	for _, markers := range []bool{true, false} {

@@ -8,7 +8,7 @@ import (
 	"rookery/internal/object"
 )
 
-// A node of an earlier release would ignore MaxSize and send a large object.
+// A node of 0.1.0 would ignore MaxSize and send a large object.
 func TestMaxSizeNeedsSupport(t *testing.T) {
 	asked := 0
 	client, _ := startPair(t, func(context.Context, *object.Ask) (*object.Answer, error) {

@@ -61,7 +61,7 @@ func TestTracesAndWaitsTravel(t *testing.T) {
 	}
 }
 
-// Nodes of earlier releases reject a longer request, so they must not get one.
+// Nodes of 0.1.0 reject a longer request, so they must not get one.
 func TestObservedNeedsSupport(t *testing.T) {
 	for _, supported := range []bool{true, false} {
 		h, err := decodeHello((&hello{name: "a", observed: supported}).append(nil))

@@ -15,7 +15,7 @@ import (
 	"rookery/ring"
 )
 
-// network connects the tasks of several nodes. Nodes without tasks are of an earlier release.
+// network connects the tasks of several nodes. Nodes without tasks are of 0.1.0.
 type network struct {
 	names []string
 	tasks map[string]*prewarm.Tasks
@@ -68,7 +68,7 @@ func (l link) Nudge(ctx context.Context, node string) error {
 	return t.Learn(ctx, l.from)
 }
 
-// newNetwork returns nodes a, b and so on, of which the last old ones are of an earlier release.
+// newNetwork returns nodes a, b and so on, of which the last old ones are of 0.1.0.
 func newNetwork(t *testing.T, nodes, old int, objects ...object.Listed) *network {
 	n := &network{tasks: map[string]*prewarm.Tasks{}, fakes: map[string]*fakeNode{}}
 	for i := range nodes {
@@ -122,7 +122,7 @@ func (n *network) reads() (all int) {
 	return all
 }
 
-func TestNodesOfTheLastReleaseAreReplaced(t *testing.T) {
+func TestNodesOfRelease010AreReplaced(t *testing.T) {
 	for old := range 3 {
 		t.Run(fmt.Sprint(old, " of 3"), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -5,14 +5,14 @@ import (
 	"iter"
 )
 
-// A snapshot has a first bucket that no configuration can have, with the table. The last release
+// A snapshot has a first bucket that no configuration can have, with the table. Release 0.1.0
 // does not know the table, but reads that bucket like any other, and never uses it. For its sake,
 // the trim mark of each real bucket in a snapshot also covers the bucket's floors in the table: it
 // has S3 confirm the older objects.
 //
 // The bucket's own floor is the applied number. In place of objects it has blocks of the table, and
 // in place of tags the real buckets, each with its own trim mark and the newest number that it has
-// in the table. A node of the last release that applies more entries writes the same bucket again,
+// in the table. A node of 0.1.0 that applies more entries writes the same bucket again,
 // but now the applied number differs. Then the bucket is ignored.
 const (
 	tableBucket = "\x00"

@@ -136,7 +136,7 @@ func (r *snapshotReader) state() (applied uint64, all floor, buckets map[string]
 func (r *snapshotReader) bucket(b *bucketFloors) {
 	for name := range r.names() {
 		f := r.named(b)
-		if f.hard > 0 { // of the last release
+		if f.hard > 0 { // of 0.1.0
 			b.raiseObject(r.table, name, f.hard)
 		}
 		if f.soft > 0 {

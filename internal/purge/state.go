@@ -99,7 +99,7 @@ func (s *State) Pass(number uint64) {
 // From then on objects in the bucket with a note below mark are Suspect. number is the index of the trim's own log
 // entry; a higher mark is lowered to it.
 func (s *State) Trim(number uint64, bucket string, mark uint64) {
-	if bucket == tableBucket { // to a leader of the last release, the table was the largest bucket
+	if bucket == tableBucket { // to a leader of 0.1.0, the table was the largest bucket
 		s.Pass(number)
 		return
 	}

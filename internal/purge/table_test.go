@@ -45,7 +45,7 @@ func TestFullLine(t *testing.T) {
 	}
 }
 
-// TestLatePurgeOfAFullLine adds an older floor than the line has, as snapshots of the last release do.
+// TestLatePurgeOfAFullLine adds an older floor than the line has, as snapshots of 0.1.0 do.
 func TestLatePurgeOfAFullLine(t *testing.T) {
 	names, s := neighbours(lineFloors+1), joined()
 	b := s.bucket("b")
@@ -66,18 +66,18 @@ func TestNumberThatDoesNotFit(t *testing.T) {
 	}
 }
 
-// lastRelease is the state of a node of the last release, which has floors of objects by their names.
-type lastRelease struct {
+// release010 is the state of a node of 0.1.0, which has floors of objects by their names.
+type release010 struct {
 	applied uint64
 	all     floor
 	buckets map[string]*bucketFloors
 }
 
-// readLastRelease reads a snapshot as the last release does.
-func readLastRelease(t *testing.T, b []byte) *lastRelease {
+// readRelease010 reads a snapshot as 0.1.0 does.
+func readRelease010(t *testing.T, b []byte) *release010 {
 	t.Helper()
 	r := snapshotReader{b: b[1:]}
-	s := &lastRelease{applied: r.uvarint(), buckets: make(map[string]*bucketFloors)}
+	s := &release010{applied: r.uvarint(), buckets: make(map[string]*bucketFloors)}
 	r.applied = s.applied
 	s.all = r.floor()
 	for name := range r.names() {
@@ -95,12 +95,12 @@ func readLastRelease(t *testing.T, b []byte) *lastRelease {
 		s.buckets[name] = f
 	}
 	if r.bad || len(r.b) > 0 {
-		t.Fatal("the last release cannot read the snapshot")
+		t.Fatal("0.1.0 cannot read the snapshot")
 	}
 	return s
 }
 
-func (s *lastRelease) appendSnapshot() []byte {
+func (s *release010) appendSnapshot() []byte {
 	dst := s.all.append(binary.AppendUvarint([]byte{snapshotFormat}, s.applied))
 	dst = binary.AppendUvarint(dst, uint64(len(s.buckets)))
 	for _, name := range slices.Sorted(maps.Keys(s.buckets)) {
@@ -109,16 +109,16 @@ func (s *lastRelease) appendSnapshot() []byte {
 	return dst
 }
 
-// TestSnapshotsOfTheLastRelease passes a snapshot through a node of the last release, which applies
+// TestSnapshotsOfRelease010 passes a snapshot through a node of 0.1.0, which applies
 // another purge. Whatever was purged must be recognized, here and there.
-func TestSnapshotsOfTheLastRelease(t *testing.T) {
+func TestSnapshotsOfRelease010(t *testing.T) {
 	s := joined()
 	for i := range uint64(3000) {
 		s.Apply(10+i, order(false, Scope{Object, "b", fmt.Sprint(i)}))
 	}
 	s.Apply(4000, order(false, Scope{Prefix, "b", "p"}, Scope{Tag, "c", "t"}))
-	s.Trim(4001, tableBucket, 4000) // by a leader of the last release
-	old := readLastRelease(t, s.AppendSnapshot(nil))
+	s.Trim(4001, tableBucket, 4000) // by a leader of 0.1.0
+	old := readRelease010(t, s.AppendSnapshot(nil))
 	if b := old.buckets["b"]; b.trim != 3009 || old.buckets["c"].trim != 0 {
 		t.Errorf("trim marks %d and %d", b.trim, old.buckets["c"].trim)
 	}
@@ -141,7 +141,7 @@ func TestSnapshotsOfTheLastRelease(t *testing.T) {
 			t.Errorf("untouched object: verdict %d, want %d", got, want)
 		}
 		if got := again.Judge(keyOf("b", "later"), nil, noted(4999)); later && got != Dead {
-			t.Errorf("object that the last release purged: verdict %d", got)
+			t.Errorf("object that 0.1.0 purged: verdict %d", got)
 		}
 	}
 }
