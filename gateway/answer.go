@@ -33,6 +33,8 @@ type Answer struct {
 	body   io.ReadCloser // nil for HEAD, 304 and errors
 	text   string        // the body of errors and probes
 	length int64         // bytes that Send will write
+	// sentEarly is how many bytes of the body were sent before Send; see earlyAnswer.
+	sentEarly int64
 
 	method, requestID, resource, rangeHeader, remote, agent string
 	key                                                     object.Key
@@ -45,6 +47,7 @@ type Answer struct {
 	probe       bool          // a load balancer's request for /health or /ready
 	overrides   []object.Field
 	cors        []object.Field // CORS fields for pages of other origins
+	corsOfS3    bool           // S3's rules allow the page to send this write
 	checksums   bool           // the client asked for them
 	signed      bool           // the request has an AWS signature, checked or not
 	private     bool           // the answer is for this client only, which shared caches cannot tell from the request
@@ -81,7 +84,11 @@ func (a *Answer) refuse(ctx context.Context, err error) {
 		a.core.slow.endSlowest(atS3Of(nil))
 	}
 	if p.status >= 500 && p.status != http.StatusNotImplemented {
-		a.core.log.LogAttrs(ctx, levelOf(p), "read failed", attrsOf(a, err)...)
+		message := "read failed"
+		if isWrite(a.method) {
+			message = "write failed"
+		}
+		a.core.log.LogAttrs(ctx, levelOf(p), message, attrsOf(a, err)...)
 	}
 	a.Status = p.status
 	if p.status == statusClientGone {

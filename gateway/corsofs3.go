@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 	"net/http"
+	"slices"
 
 	"rookery/internal/object"
 )
@@ -23,9 +24,37 @@ func (a *Answer) addCORSOfS3(ctx context.Context, r *Request, b *route, w *wante
 }
 
 // addCORSOfWrite adds the CORS fields to the answer to a request that S3 answers. They are those of a preflight, since
-// the request itself is sent to S3 without the page's origin.
+// the node may refuse the request before S3 gets it.
 func (a *Answer) addCORSOfWrite(ctx context.Context, r *Request, b *route) {
 	a.addCORSOfS3(ctx, r, b, nil, false)
+}
+
+// sendOrigin adds the page's origin to a write that S3's rules allow, because some stores name the fields that a page
+// may read only in the answer to the request itself. A form is left out: S3 gets it with another method.
+func (a *Answer) sendOrigin(r *Request, b *route, w *object.Write) {
+	allowed := b.CORSOfS3 != nil && slices.ContainsFunc(a.cors, isNamed("Access-Control-Allow-Origin"))
+	if allowed && r.Method == w.Method && !slices.ContainsFunc(w.Header, isNamed("Origin")) {
+		w.Header = append(w.Header, object.Field{Name: "Origin", Value: r.list("Origin")})
+	}
+	a.corsOfS3 = allowed
+}
+
+// exposeAsS3 lets the page read the fields that S3's answer to its write exposes, such as the ETag of a part.
+func (a *Answer) exposeAsS3(header []object.Field) {
+	exposes := isNamed("Access-Control-Expose-Headers")
+	if !a.corsOfS3 || !slices.ContainsFunc(header, exposes) {
+		return
+	}
+	a.cors = slices.DeleteFunc(a.cors, exposes)
+	for _, f := range header {
+		if exposes(f) {
+			a.cors = append(a.cors, f)
+		}
+	}
+}
+
+func isNamed(name string) func(object.Field) bool {
+	return func(f object.Field) bool { return f.Name == name }
 }
 
 // preflightAtS3 answers a preflight as S3 does.

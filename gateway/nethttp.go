@@ -118,18 +118,16 @@ func (c *Core) Handler() http.Handler {
 		if isWrite(r.Method) {
 			body := c.uploadOf(w, r)
 			defer body.end()
-			request.Body = body
+			request.Body, request.early = body, &earlyAnswer{w: w, r: r}
 		}
 		a := c.Serve(r.Context(), &request)
-		setHeader(w.Header(), a.Header)
-		switch {
-		case isLast(r) && !(a.kept && r.ProtoAtLeast(1, 1)):
-			w.Header().Set("Connection", "close")
+		if request.early.hasBegun() {
+			request.early.finish(a)
+		} else {
+			c.prepareHeader(w, r, a)
+		}
+		if a.endsConnection(r) {
 			defer leaveBody(w)
-		case !c.ready():
-			// The load balancer should send the next request to another node. Closing an idle connection
-			// later could race with that request. HTTP/2 sends a GOAWAY.
-			w.Header().Set("Connection", "close")
 		}
 		out := &patientWriter{w: w, bundle: bundleOf(r, a), cuts: r.ProtoMajor == 2, left: a.length}
 		out.patience, out.now = c.patience, time.Now
@@ -138,7 +136,9 @@ func (c *Core) Handler() http.Handler {
 			out.begin() // otherwise the first piece of the body does
 		}
 		out.bundle.hold()
-		w.WriteHeader(a.Status)
+		if !request.early.hasBegun() {
+			w.WriteHeader(a.Status)
+		}
 		if err := a.Send(r.Context(), out); err != nil {
 			panic(http.ErrAbortHandler) // aborts the connection; Send has logged the error
 		}
@@ -146,6 +146,21 @@ func (c *Core) Handler() http.Handler {
 			out.Flush()
 		}
 	})
+}
+
+// prepareHeader gives net/http the answer's header, and tells it whether to close the connection afterwards.
+func (c *Core) prepareHeader(w http.ResponseWriter, r *http.Request, a *Answer) {
+	setHeader(w.Header(), a.Header)
+	// If the node is not ready, the load balancer should send the next request to another one. Closing an idle
+	// connection later could race with that request. HTTP/2 sends a GOAWAY.
+	if a.endsConnection(r) || !c.ready() {
+		w.Header().Set("Connection", "close")
+	}
+}
+
+// endsConnection reports whether the request rules out another one on its connection.
+func (a *Answer) endsConnection(r *http.Request) bool {
+	return isLast(r) && !(a.kept && r.ProtoAtLeast(1, 1))
 }
 
 // targetOf returns the raw target. For an HTTP/2 stream whose path or host HTTP/1.1 would not allow

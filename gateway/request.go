@@ -33,6 +33,8 @@ type Request struct {
 
 	from   netip.Addr // the address in Remote, if the engine has parsed it
 	client netip.Addr // the client's address according to the policy; the zero Addr if unknown
+
+	early *earlyAnswer // for writes; nil if the engine cannot begin an answer before Serve returns
 }
 
 // isPreflight reports whether this is a browser's CORS preflight.

@@ -35,7 +35,7 @@ func (a *Answer) Send(ctx context.Context, w io.Writer) error {
 	if err != nil {
 		a.failure = failureOf(ctx, err)
 	}
-	a.core.finish(ctx, a, sent, err)
+	a.core.finish(ctx, a, a.sentEarly+sent, err)
 	return err
 }
 

@@ -1,6 +1,12 @@
 package object
 
-import "io"
+import (
+	"errors"
+	"io"
+)
+
+// ErrAfter200 accompanies the *OriginError of a write for which S3 sent a 200 and then an error document.
+var ErrAfter200 = errors.New("an error inside a 200")
 
 // Write is a request that changes a bucket, or that belongs to an upload.
 type Write struct {
@@ -8,7 +14,7 @@ type Write struct {
 	Method string
 	Query  string // encoded, for S3
 	Header []Field
-	// Body has Length bytes. The request is sent at most once, since the body cannot be read again.
+	// Body has Length bytes, and is read once. If it fails or has another length, S3 does not get all of it.
 	Body   io.Reader
 	Length int64
 	// Hash is the request's X-Amz-Content-Sha256.
@@ -23,6 +29,9 @@ type Write struct {
 	// Signed is set for a request that its client has signed for S3; nil if the node signs. S3 gets such a request with
 	// exactly this Query, Header and Body. Length may be -1, and Hash, Trailer and Source are not used.
 	Signed *Signed
+	// Working is called with the header of S3's 200 whenever S3 sends blanks in place of its document. It is called on
+	// the goroutine that sends the write, and must not block. It is nil unless S3 must answer with a document.
+	Working func(header []Field)
 }
 
 // Signed has the parts of a client's own signature that are not in the Write.
