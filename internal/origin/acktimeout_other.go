@@ -2,7 +2,10 @@
 
 package origin
 
-import "syscall"
+import (
+	"syscall"
+	"time"
+)
 
 // limitAcks does nothing: only Linux has this limit.
-func limitAcks(syscall.RawConn) error { return nil }
+func limitAcks(syscall.RawConn, time.Duration) error { return nil }

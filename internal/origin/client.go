@@ -28,6 +28,8 @@ type Options struct {
 	Anonymous                          bool
 
 	PathStyle bool // bucket in the path instead of the host
+	// RequesterPays adds x-amz-request-payer to the node's own requests to the bucket.
+	RequesterPays bool
 	// Timeout limits the wait for the header of an answer, including the connection, and each wait
 	// for more of a body. 0 means DefaultTimeout.
 	Timeout  time.Duration
@@ -48,7 +50,10 @@ type Options struct {
 	// Used is called for every use of S3 that may cost money, with the names of the bucket and of the object, as clients
 	// see them. It must be safe for concurrent use and not block. nil: none.
 	Used func(bucket, name string, u Usage)
-	Now  func() time.Time // nil is time.Now
+	// Reserve reserves memory for the body of a write, so that the write can be repeated. It returns false if there is no
+	// room, and must be safe for concurrent use. nil: there is never room.
+	Reserve func(bucket string, size int64) (free func(), ok bool)
+	Now     func() time.Time // nil is time.Now
 
 	// dial replaces the network in tests of virtual-host names.
 	dial func(ctx context.Context, network, address string) (net.Conn, error)
@@ -73,6 +78,7 @@ type Client struct {
 	now        func() time.Time
 	count      counters
 	used       func(bucket, name string, u Usage)
+	reserve    func(bucket string, size int64) (free func(), ok bool)
 	every      *every // for object.Every, whose requests are sent by the clients that of returns; else nil
 }
 
@@ -98,6 +104,7 @@ func New(ctx context.Context, o Options) (*Client, error) {
 		now:        o.Now,
 		count:      newCounters(newLabels(o)),
 		used:       o.Used,
+		reserve:    o.Reserve,
 	}
 	if o.Bucket == object.Every {
 		c.every = newEvery(o)

@@ -149,7 +149,7 @@ func (c *Client) askCORS(ctx context.Context, q object.CORSQuery, name string) (
 	if name != "" {
 		send = c.readAsPage
 	}
-	res, err := send(ctx, q, name)
+	res, err := c.followingRegion(ctx, func() (*http.Response, error) { return send(ctx, q, name) })
 	if err != nil {
 		_ = x.unanswered(err)
 		return nil, corsRetry

@@ -27,6 +27,7 @@ const (
 	enabled      = "ENABLED"
 	invocation   = "Amz-Sdk-Invocation-Id"
 	payloadHash  = "X-Amz-Content-Sha256"
+	requestPayer = "X-Amz-Request-Payer"
 )
 
 // direct signs requests with the SDK's signer and sends them itself, which takes a quarter of the
@@ -45,6 +46,10 @@ type direct struct {
 	// inRegion returns the target for the same bucket in another AWS region, or nil if there is
 	// none. It is nil if the endpoint is configured.
 	inRegion func(ctx context.Context, region string) *target
+	// anyRegion says that the bucket is one of object.Every, so the operator cannot configure its region.
+	anyRegion bool
+	// refusesExpect says that S3, or a proxy before it, has answered the node's Expect with a 417.
+	refusesExpect atomic.Bool
 
 	front atomic.Int32 // the type of front end that was detected
 
@@ -146,7 +151,7 @@ func (d *direct) send(ctx context.Context, r *request) (*http.Response, error) {
 	if res.StatusCode == http.StatusOK && front(d.front.Load()) == unknown && looksPacked(res) {
 		return d.asStored(ctx, r, at, res)
 	}
-	if to := d.redirected(ctx, res, r, at); to != nil {
+	if to := d.redirected(ctx, res, r.Key.Name, at); to != nil {
 		drop(res)
 		return d.once(ctx, r, to, d.encodings())
 	}

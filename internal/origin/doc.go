@@ -13,5 +13,5 @@
 // The package does not retry a failed request at the same S3, follow redirects to other
 // hosts, resume a body, or decode or verify one. Other packages are responsible for these.
 // (net/http itself repeats a request if a kept connection turns out to be closed before any
-// answer; S3 sees only one attempt.)
+// answer; S3 sees only one attempt.) A write is repeated only if S3 cannot have done it (delivery.go).
 package origin

@@ -120,7 +120,7 @@ func errorAfter200(text []byte) error {
 	if len(text) > maxErrorBytes || xml.Unmarshal(text, &document) != nil {
 		return nil
 	}
-	return &object.OriginError{Status: http.StatusInternalServerError, Code: document.Code, Message: document.Message}
+	return &object.OriginError{Status: http.StatusInternalServerError, Code: document.Code, Message: document.Message, Details: document.details(isAboutRequest)}
 }
 
 // noName is the error for an empty name. S3 would take it for a request for the bucket.

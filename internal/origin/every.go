@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
@@ -21,6 +22,9 @@ const (
 	bucketsAgain = 5 * time.Second
 	// maxNamed is for how many buckets the target of requests is kept.
 	maxNamed = 1000
+	// bucketsPerPage is the size of a page of ListBuckets. AWS sends pages only to requests that name a size, and
+	// refuses other requests of accounts that may have more than 10,000 buckets.
+	bucketsPerPage = 1000
 )
 
 // every belongs to the client of object.Every. The clients of single buckets share its connections, credentials and
@@ -77,6 +81,9 @@ func (c *Client) named(ctx context.Context, bucket string) *Client {
 	one := *c
 	one.every, one.view = nil, object.View{Name: bucket, Bucket: bucket, Prefix: o.Prefix}
 	one.objects, one.owners, one.pages = newSender(ctx, c.sdk, &o, wire{c.http}), newOwners(), newPages()
+	if d, ok := one.objects.(*direct); ok {
+		d.anyRegion = true
+	}
 	e.clients[bucket] = &one
 	return &one
 }
@@ -134,7 +141,8 @@ func (c *Client) listBuckets(ctx context.Context) (names []string, err error) {
 	defer x.cancel(nil)
 	defer noPanic(&err)
 	names = []string{}
-	for in := (s3.ListBucketsInput{}); ; {
+	for in := (s3.ListBucketsInput{MaxBuckets: aws.Int32(bucketsPerPage)}); ; {
+		x.silence.arm()
 		out, err := c.sdk.ListBuckets(ctx, &in)
 		if err != nil {
 			return nil, x.bucketsRefused(err)
@@ -144,9 +152,11 @@ func (c *Client) listBuckets(ctx context.Context) (names []string, err error) {
 				names = append(names, *b.Name)
 			}
 		}
-		if in.ContinuationToken = out.ContinuationToken; in.ContinuationToken == nil || *in.ContinuationToken == "" {
+		next := aws.ToString(out.ContinuationToken)
+		if next == "" || next == aws.ToString(in.ContinuationToken) { // a last page may repeat the request's token
 			break
 		}
+		in.ContinuationToken = &next
 	}
 	x.answered(nil)
 	slices.Sort(names)

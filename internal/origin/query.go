@@ -29,7 +29,7 @@ func (c *Client) Query(ctx context.Context, q object.Query) (*object.Document, e
 		return nil, err
 	}
 	ctx, x := c.begin(ctx, kindOf(q.Operation), q.Key.Name)
-	res, err := c.send(ctx, &q)
+	res, err := c.followingRegion(ctx, func() (*http.Response, error) { return c.send(ctx, &q) })
 	if err != nil {
 		return nil, x.unanswered(err)
 	}
@@ -93,7 +93,7 @@ func (c *Client) ask(ctx context.Context, q *object.Query) (middleware.Metadata,
 	return middleware.Metadata{}, fmt.Errorf("operation %d is not implemented", q.Operation)
 }
 
-// inRegion directs a query to the region in which objects were found.
+// inRegion directs a query to the region in which the bucket was found.
 func (c *Client) inRegion(o *s3.Options) {
 	if d, ok := c.objects.(*direct); ok && d.inRegion != nil {
 		o.Region = d.at.Load().region

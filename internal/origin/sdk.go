@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"net/netip"
-	"net/url"
 	"os"
 	"runtime/debug"
 	"strings"
@@ -22,8 +20,6 @@ import (
 	"github.com/aws/smithy-go/logging"
 	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
-
-	"rookery/internal/netguard"
 )
 
 // complete checks the options and fills in the defaults.
@@ -62,22 +58,6 @@ func (o *Options) check() error {
 	return o.checkEndpoint()
 }
 
-func (o *Options) checkEndpoint() error {
-	if o.Endpoint == "" {
-		return nil
-	}
-	u, err := url.Parse(o.Endpoint)
-	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" {
-		return fmt.Errorf("origin: endpoint %q is not an http or https URL", o.Endpoint)
-	}
-	if a, err := netip.ParseAddr(u.Hostname()); err == nil {
-		if why := netguard.Refuses(a, o.AllowLinkLocal); why != "" {
-			return fmt.Errorf("origin: endpoint %q: %s", o.Endpoint, why)
-		}
-	}
-	return nil
-}
-
 func (o *Options) fillDefaults() {
 	o.Replica = orElse(o.Replica, primary)
 	if o.CAFile == "" && !strings.HasPrefix(o.Endpoint, "http:") {
@@ -95,6 +75,9 @@ func (o *Options) fillDefaults() {
 	if o.Used == nil {
 		o.Used = func(string, string, Usage) {}
 	}
+	if o.Reserve == nil {
+		o.Reserve = func(string, int64) (func(), bool) { return nil, false }
+	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
@@ -111,9 +94,10 @@ func newSDK(cfg aws.Config, o *Options, transport *http.Transport) *s3.Client {
 		so.ResponseChecksumValidation = aws.ResponseChecksumValidationWhenRequired
 		so.Logger = sdkLog{o.Log}
 		so.APIOptions = append(so.APIOptions, leaveAnswer, encodingAfterSigning)
-		if o.Endpoint != "" {
-			so.BaseEndpoint = &o.Endpoint
+		if o.RequesterPays {
+			so.APIOptions = append(so.APIOptions, payAsRequester)
 		}
+		chooseEndpoint(so, o.Endpoint)
 	})
 }
 
@@ -176,6 +160,15 @@ func encodingAfterSigning(stack *middleware.Stack) error {
 		return err
 	}
 	return stack.Finalize.Insert(setter, "Signing", middleware.After)
+}
+
+// payAsRequester adds x-amz-request-payer to the requests for a bucket, before they are signed. The requests that this
+// package sends itself copy it from their sample.
+func payAsRequester(stack *middleware.Stack) error {
+	if emptyResult(stack.ID()) == nil {
+		return nil
+	}
+	return smithyhttp.SetHeaderValue(requestPayer, "requester")(stack)
 }
 
 type standIn struct{ result any }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 
 	"rookery/internal/object"
@@ -45,13 +44,18 @@ func (c *Client) permit(ctx context.Context, w *object.Write) (*object.Permissio
 	if !ok {
 		return nil, errNotPassedOn
 	}
+	if err := checkFraming(w); err != nil {
+		return nil, err
+	}
 	ctx, x := c.begin(ctx, permissionKind, w.Key.Name)
 	defer x.cancel(nil)
-	q, err := d.signedRequest(ctx, w, x)
-	if err != nil {
-		return nil, x.unanswered(err)
-	}
-	res, err := d.http.Do(q)
+	res, err := c.followingRegion(ctx, func() (*http.Response, error) {
+		q, err := signedRequest(ctx, w, d.at.Load(), http.NoBody)
+		if err != nil {
+			return nil, err
+		}
+		return withoutUpgrade(d.http.Do(q))
+	})
 	if err != nil {
 		return nil, x.unanswered(fmt.Errorf("%s: %w", w.Method, err))
 	}
@@ -66,32 +70,6 @@ func (c *Client) permit(ctx context.Context, w *object.Write) (*object.Permissio
 		return nil, err
 	}
 	return &object.Permission{Status: res.StatusCode, ETag: res.Header.Get("ETag")}, nil
-}
-
-// signedRequest returns a request as its client has signed it.
-func (d *direct) signedRequest(ctx context.Context, w *object.Write, x *exchange) (*http.Request, error) {
-	path, err := url.PathUnescape(w.Signed.Path)
-	if err != nil {
-		return nil, err
-	}
-	at := d.at.Load().request
-	q := at.WithContext(ctx)
-	q.Method, q.Host = w.Method, w.Signed.Host
-	q.URL = &url.URL{Scheme: at.URL.Scheme, Host: at.URL.Host, Path: path, RawPath: w.Signed.Path, RawQuery: w.Query}
-	q.Header = http.Header{}
-	for _, f := range w.Header {
-		q.Header[f.Name] = append(q.Header[f.Name], f.Value)
-	}
-	if q.Header["User-Agent"] == nil {
-		q.Header["User-Agent"] = []string{""} // net/http would add its own
-	}
-	if w.Body != nil && w.Length != 0 {
-		q.Body, q.ContentLength = &upload{from: w.Body, x: x}, w.Length
-		if w.Length < 0 || w.Length >= expectFrom {
-			q.Header["Expect"] = []string{"100-continue"}
-		}
-	}
-	return q, nil
 }
 
 // refusalOfClient returns S3's refusal of a client's own request; nil for a 2xx. It says nothing about the node's

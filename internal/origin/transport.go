@@ -14,7 +14,8 @@ import (
 
 // ackTimeout is how long S3's host may take to acknowledge what was sent to it, a new connection
 // included. Without it, TCP would wait ever longer between its attempts, and a node that was cut off
-// from S3 would need up to twice the time until its requests continue.
+// from S3 would need up to twice the time until its requests continue. Uploads suspend this
+// limit: see lenientConn.beginUpload.
 const ackTimeout = 3 * time.Second
 
 // dialer returns the dialer of every connection to S3.
@@ -24,7 +25,7 @@ func (o *Options) dialer() *net.Dialer {
 		if err := allowed(network, address, c); err != nil {
 			return err
 		}
-		return limitAcks(c)
+		return limitAcks(c, ackTimeout)
 	}}
 }
 

@@ -20,7 +20,7 @@ func (n *Node) placeOptions(b *config.Bucket, replica string, p *config.Place) o
 		Name: b.Name, Replica: replica, Bucket: p.Bucket, Prefix: b.S3.Prefix, Region: p.Region, Endpoint: p.Endpoint,
 		AccessKey: string(p.AccessKey), SecretKey: string(p.SecretKey), SessionToken: string(p.Credentials.SessionToken), Anonymous: p.Anonymous,
 		Near: p.Zone != "" && p.Zone == n.cfg.Node.Zone, Weight: p.Weight, PathStyle: p.PathStyle, CAFile: p.CAFile, AllowLinkLocal: n.cfg.Network.AllowLinkLocal, Timeout: p.Timeout, MaxConns: b.S3.MaxConns, Log: n.log, Metrics: n.metrics,
-		Used: n.countS3(b.Name),
+		RequesterPays: p.RequesterPays, Used: n.countS3(b.Name), Reserve: n.reserveUpload,
 	}
 }
 

@@ -39,6 +39,11 @@ func (n *Node) sendWrite(ctx context.Context, w *object.Write) (*object.Written,
 	return at.Write(ctx, w)
 }
 
+// reserveUpload reserves memory for the body of a write. Origins are opened before n.node exists.
+func (n *Node) reserveUpload(bucket string, size int64) (free func(), ok bool) {
+	return n.node.ReserveUpload(bucket, size)
+}
+
 // sourceAtS3 returns the object to copy with its bucket and key at S3.
 func sourceAtS3(cfg *config.Config, w *object.Write) (*object.Key, error) {
 	from, to := cfg.Bucket(w.Source.Bucket), cfg.Bucket(w.Key.Bucket)
