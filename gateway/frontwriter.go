@@ -85,17 +85,9 @@ func (w *writer) send(b []byte, span object.Span) (int64, error) {
 // plainWriter is a writer without TLS, which can send pieces of files.
 type plainWriter struct{ *writer }
 
-// WriteSpan implements spanWriter.
-func (w plainWriter) WriteSpan(span object.Span) (sent int64, err error) {
-	for sent < span.Length {
-		n, err := w.send(nil, object.Span{FD: span.FD, Offset: span.Offset + sent, Length: span.Length - sent})
-		sent += n
-		if err != nil || n == 0 { // the file was truncated
-			return sent, err
-		}
-	}
-	return sent, nil
-}
+// WriteSpan implements spanWriter. It returns after it had to wait for the client, so that the file is
+// checked again before more is sent.
+func (w plainWriter) WriteSpan(span object.Span) (int64, error) { return w.send(nil, span) }
 
 func appendStatus(dst []byte, status int) []byte {
 	dst = append(dst, "HTTP/1.1 "...)

@@ -65,15 +65,17 @@ func (a *Answer) sendBody(w io.Writer) (sent int64, err error) {
 func (a *Answer) copyBody(w io.Writer) (sent int64, err error) {
 	file, inFile := a.body.(object.SpanReader)
 	direct, sends := w.(spanWriter)
+	if !inFile || !sends {
+		return a.copyPieces(w, 0, nil)
+	}
+	spans := spanSender{to: direct, body: file}
 	for sent < a.length {
-		if inFile && sends {
-			n, err := sendSpans(direct, file, a.length-sent)
-			sent += n
-			if err != nil || sent == a.length {
-				return sent, err
-			}
+		n, err := spans.send(a.length - sent)
+		sent += n
+		if err != nil || sent == a.length {
+			return sent, err
 		}
-		n, err := a.copyPieces(w, sent, inFile && sends)
+		n, err = a.copyPieces(w, sent, &spans)
 		sent += n
 		if err != nil {
 			return sent, err
@@ -82,40 +84,18 @@ func (a *Answer) copyBody(w io.Writer) (sent int64, err error) {
 	return sent, nil
 }
 
-// spanWriter sends part of a file without copying it. If the file was truncated it sends less, without
-// an error.
-type spanWriter interface {
-	WriteSpan(object.Span) (int64, error)
-}
-
-// sendSpans sends the following bytes for as long as they are in a file.
-func sendSpans(w spanWriter, body object.SpanReader, most int64) (sent int64, err error) {
-	for sent < most {
-		span := body.Span(most - sent)
-		if span.Length == 0 {
-			break
-		}
-		n, err := w.WriteSpan(span)
-		body.Skip(n)
-		sent += n
-		if err != nil {
-			return sent, fmt.Errorf("%w: %w", errClientGone, err)
-		}
-		if n < span.Length {
-			break
-		}
-	}
-	return sent, nil
-}
-
-// copyPieces copies the body from byte from to its end, or one piece with once.
-func (a *Answer) copyPieces(w io.Writer, from int64, once bool) (sent int64, err error) {
+// copyPieces copies the body from byte from to its end. If spans is not nil, it copies one piece, because
+// the next one may be in a file.
+func (a *Answer) copyPieces(w io.Writer, from int64, spans *spanSender) (sent int64, err error) {
 	buffer := a.core.buffers.get()
 	defer a.core.buffers.put(buffer)
 	flush, _ := w.(flusher)
 	for left := a.length - from; sent < left; {
 		piece := buffer[:min(int64(len(buffer)), left-sent)]
 		n, readErr := a.readBody(piece)
+		if spans != nil && sent+int64(n) == left && !spans.isIntact() {
+			return sent, errFileChanged
+		}
 		if n > 0 {
 			wrote, err := w.Write(piece[:n])
 			sent += int64(wrote)
@@ -129,7 +109,7 @@ func (a *Answer) copyPieces(w io.Writer, from int64, once bool) (sent int64, err
 		case n < len(piece) && flush != nil:
 			flush.Flush()
 		}
-		if once && n > 0 {
+		if spans != nil && n > 0 {
 			return sent, nil
 		}
 	}
