@@ -97,7 +97,9 @@ func BenchmarkDiskOpen1M(b *testing.B) {
 	}
 	open(true)
 	n.awaitFlights(b)
-	open(true)
+	for open(false) == 0 { // until the segment's file has settled
+		open(true)
+	}
 	measureCPU(b, func() {
 		if open(false) != o.Size {
 			b.Fatal("some bytes are not in a file")

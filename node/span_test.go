@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"rookery/internal/object"
 	"rookery/internal/pattern"
@@ -107,6 +108,7 @@ func TestMixOfSpansAndReads(t *testing.T) {
 					applyPurge(state, false, purge.Scope{Kind: purge.Object, Bucket: bucket, Name: o.Key})
 					purging.Unlock()
 				}
+				c.clock.pass(time.Second) // so that the segments' files settle
 				from := rng.Int64N(o.Size)
 				a, err := n.Open(context.Background(), getRange(o.Key, from, from+rng.Int64N(o.Size-from)))
 				if err != nil {

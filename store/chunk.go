@@ -148,6 +148,7 @@ func (c *Chunk) readSome(p []byte, off int64) (int, error) {
 // readBlocks reads whole blocks into p, starting with block number first, and verifies them.
 func (c *Chunk) readBlocks(p []byte, first int) error {
 	from, to := int64(first)*object.BlockBytes, int64(first)*object.BlockBytes+int64(len(p))
+	state := c.seg.settledState()
 	err := readFull(c.seg.file, p, c.start+from)
 	for n := first; err == nil && len(p) > 0; n++ {
 		block := p[:min(len(p), object.BlockBytes)]
@@ -157,7 +158,7 @@ func (c *Chunk) readBlocks(p []byte, first int) error {
 		p = p[len(block):]
 	}
 	if err == nil {
-		c.noteVerified(from, to)
+		c.noteVerified(state, from, to)
 		return nil
 	}
 	return c.s.badRecord(&found{ix: c.ix, seg: c.seg, at: c.at}, c.entry[:chunkKeyBytes], err)

@@ -31,6 +31,8 @@ type segment struct {
 	refs   atomic.Int64
 	marks  []atomic.Uint64
 	heat   heat
+	// state is nil until the first Span of the segment is requested.
+	state atomic.Pointer[fileState]
 	// verified is nil until a block of the segment is verified.
 	verified atomic.Pointer[verified]
 	// closed is called after the file was closed and its space is free.

@@ -7,19 +7,22 @@ import (
 )
 
 // Span returns the position, in the segment's file, of at most max bytes of the chunk from off on.
-// It includes only blocks that were verified within verifiedFor and that are still in the kernel's
-// page cache. So the kernel sends verified bytes and does not read the disk. If there are no such
-// blocks, Length is 0, and the caller uses ReadAt, which verifies the bytes. The file stays open
-// until Close.
+// It includes only blocks that were verified within verifiedFor and since the file was last changed,
+// and that are still in the kernel's page cache. So the kernel sends verified bytes and does not read
+// the disk. If there are no such blocks, Length is 0, and the caller uses ReadAt, which verifies the
+// bytes. The file stays open until Close.
 //
 // If the kernel dropped a page and read it from the disk again without ReadAt, the page cannot be
 // distinguished from one that stayed in the cache. The time limit verifiedFor bounds this risk.
 func (c *Chunk) Span(off, max int64) object.Span {
-	fd, v := c.seg.file.Fd(), c.seg.verified.Load()
-	if fd == vfs.InvalidFd || v == nil || off < 0 {
+	if !c.hasSpans() || off < 0 {
 		return object.Span{}
 	}
-	now, length := minuteOf(c.s.now()), int64(c.at.payload)
+	state, v := c.s.observe(c.seg), c.seg.verified.Load()
+	if v == nil || v.file != state {
+		return object.Span{}
+	}
+	fd, now, length := c.seg.file.Fd(), minuteOf(c.s.now()), int64(c.at.payload)
 	end := off - off%object.BlockBytes
 	for end < min(off+max, length) && v.holds(c.start+end, now) {
 		end += object.BlockBytes
@@ -28,7 +31,35 @@ func (c *Chunk) Span(off, max int64) object.Span {
 	if n <= 0 || !inPageCache(fd, c.start+off, n) {
 		return object.Span{}
 	}
-	return object.Span{FD: fd, Offset: c.start + off, Length: n}
+	return object.Span{FD: fd, Offset: c.start + off, Length: n, Source: c, Generation: v.file.generation}
+}
+
+// IsIntact implements object.SpanSource, also after Close. If the file was changed since Span returned
+// the span, it verifies the span's blocks again. An evicted segment cannot be checked, and counts as
+// intact.
+func (c *Chunk) IsIntact(span object.Span) bool {
+	if c.s.segments.acquire(c.seg.id) == nil {
+		return true
+	}
+	defer c.s.release(c.seg)
+	if state := c.s.observe(c.seg); state != nil && state.generation == span.Generation {
+		return true
+	}
+	buf := c.s.buffer()
+	defer c.s.buffers.Put(buf)
+	from := span.Offset - c.start
+	for off := from - from%object.BlockBytes; off < from+span.Length; off += object.BlockBytes {
+		if c.readBlocks(buf[:min(object.BlockBytes, int64(c.at.payload)-off)], int(off/object.BlockBytes)) != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// hasSpans reports whether the kernel may send the chunk. Copying a chunk that is smaller than a block
+// costs no more than sending it from its file.
+func (c *Chunk) hasSpans() bool {
+	return c.at.payload >= object.BlockBytes && c.seg.file.Fd() != vfs.InvalidFd
 }
 
 // Blocks returns the position, in the segment's file, of the chunk's whole blocks from off on, at
@@ -52,14 +83,14 @@ func (c *Chunk) Blocks(off, max int64) (object.Span, []byte) {
 	return object.Span{FD: fd, Offset: c.start + off, Length: n}, c.sums[4*first:][:4*blocks]
 }
 
-// noteVerified records that the blocks of [from, to) were verified. It ignores chunks that are
-// smaller than a block: copying them costs no more than sending them from their file.
-func (c *Chunk) noteVerified(from, to int64) {
-	if c.at.payload < object.BlockBytes || c.seg.file.Fd() == vfs.InvalidFd {
+// noteVerified records that the blocks of [from, to) were verified. state is the file's settled state
+// before they were read, or nil.
+func (c *Chunk) noteVerified(state *fileState, from, to int64) {
+	if state == nil || !c.hasSpans() {
 		return
 	}
 	now := c.s.now()
 	for ; from < to; from += object.BlockBytes {
-		c.s.verified.add(c.seg, c.start+from, now)
+		c.s.verified.add(c.seg, state, c.start+from, now)
 	}
 }

@@ -53,6 +53,7 @@ func TestSpanReturnsVerifiedBlocks(t *testing.T) {
 	o := newThing("k", "v", 5*object.BlockBytes+100)
 	o.put(t, s)
 	c := mustChunk(t, s, o, 0)
+	settleFile(t, c, clock)
 	expect := func(what string, off, most, want int64) {
 		t.Helper()
 		at := c.Span(off, most)
@@ -95,6 +96,14 @@ func TestSpanOfManyRecords(t *testing.T) {
 			o.put(t, s)
 			things = append(things, o)
 		}
+		for _, o := range things {
+			c, err := s.Chunk(o.key(), o.version(), 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			settleFile(t, c, clock)
+			c.Close()
+		}
 		verified := map[[2]int64]time.Time{}
 		var given int64
 		for range 400 {
@@ -135,11 +144,13 @@ func TestSpanOfEvictedPages(t *testing.T) {
 	if err := unix.Statfs(dir, &fs); err != nil || fs.Type == unix.TMPFS_MAGIC {
 		t.Skipf("the pages of %s never go: %v", dir, err)
 	}
-	s := mustOpen(t, small(dir, newClock()))
+	clock := newClock()
+	s := mustOpen(t, small(dir, clock))
 	t.Cleanup(func() { mustClose(t, s) })
 	o := newThing("k", "v", object.ChunkBytes)
 	o.put(t, s)
 	c := mustChunk(t, s, o, 0)
+	settleFile(t, c, clock)
 	verify(t, c, 0, o.Size)
 	fd, from, pages := c.seg.file.Fd(), c.start&^int64(os.Getpagesize()-1), o.Size/int64(os.Getpagesize())
 	if c.Span(0, o.Size).Length != o.Size || !inCore(int(fd), from, pages) {
@@ -159,11 +170,13 @@ func TestSpanOfEvictedPages(t *testing.T) {
 }
 
 func TestSpanOfATruncatedFile(t *testing.T) {
-	s := mustOpen(t, small(t.TempDir(), newClock()))
+	clock := newClock()
+	s := mustOpen(t, small(t.TempDir(), clock))
 	t.Cleanup(func() { mustClose(t, s) })
 	o := newThing("k", "v", object.ChunkBytes)
 	o.put(t, s)
 	c := mustChunk(t, s, o, 0)
+	settleFile(t, c, clock)
 	verify(t, c, 0, o.Size)
 	files, err := filepath.Glob(filepath.Join(s.segmentDir(), "*"+segmentSuffix))
 	if err != nil || len(files) != 1 {
@@ -206,11 +219,12 @@ func TestVerifiedBlockMarksAreBounded(t *testing.T) {
 	}
 	given := func() (n int) {
 		for _, o := range things {
-			o.mustHave(t, s)
 			c, err := s.Chunk(o.key(), o.version(), 0)
 			if err != nil {
 				t.Fatal(err)
 			}
+			settleFile(t, c, clock)
+			o.mustHave(t, s)
 			if c.Span(0, 1).Length == 1 {
 				n++
 			}

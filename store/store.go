@@ -33,16 +33,17 @@ type Store struct {
 	sizes indexSizes
 	lock  io.Closer
 
-	index     atomic.Pointer[index] // nil while no index is open
-	disk      disk
-	segments  segments
-	verified  verifiedMarks
-	writer    writer
-	budget    reinsertBudget
-	requests  *requestCounts
-	newcomers newcomers
-	hot       *hotSet
-	counts    counters
+	index       atomic.Pointer[index] // nil while no index is open
+	disk        disk
+	segments    segments
+	verified    verifiedMarks
+	generations atomic.Uint64 // the last one of a fileState
+	writer      writer
+	budget      reinsertBudget
+	requests    *requestCounts
+	newcomers   newcomers
+	hot         *hotSet
+	counts      counters
 
 	// outage is when the index was last reopened after a failure, in Unix nanoseconds, or 0 if it
 	// never was.

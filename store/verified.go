@@ -19,7 +19,8 @@ const verifiedFor = 10 * time.Minute
 // another one. The cell then belongs to the block that was verified last, and the other one is
 // verified again.
 type verified struct {
-	began int64 // minutes since 1970, before the first mark
+	file  *fileState // in which the blocks were read
+	began int64      // minutes since 1970, before the first mark
 	last  atomic.Int64
 	cells []atomic.Uint32
 }
@@ -55,13 +56,13 @@ type verifiedMarks struct {
 	used atomic.Int64
 }
 
-// add marks the block at offset of a segment as verified. It does nothing if the limit leaves no
-// room for the segment's marks.
-func (m *verifiedMarks) add(g *segment, offset int64, at time.Time) {
+// add marks the block at offset of a segment as verified in a state of its file. It does nothing if the
+// limit leaves no room for the segment's marks.
+func (m *verifiedMarks) add(g *segment, file *fileState, offset int64, at time.Time) {
 	now := minuteOf(at)
 	v := g.verified.Load()
-	if v == nil || now <= v.began || now-v.began > maxMinute {
-		if v = m.begin(g, v, now); v == nil {
+	if v == nil || v.file != file || now <= v.began || now-v.began > maxMinute {
+		if v = m.begin(g, v, file, now); v == nil {
 			return
 		}
 	}
@@ -70,8 +71,8 @@ func (m *verifiedMarks) add(g *segment, offset int64, at time.Time) {
 
 // begin replaces old, which is a segment's marks or nil, with new marks. It returns nil if the
 // limit leaves no room for them, or if another goroutine has replaced them first.
-func (m *verifiedMarks) begin(g *segment, old *verified, now int64) *verified {
-	v := &verified{began: now - 1, cells: make([]atomic.Uint32, g.bytes/object.BlockBytes+1)}
+func (m *verifiedMarks) begin(g *segment, old *verified, file *fileState, now int64) *verified {
+	v := &verified{file: file, began: now - 1, cells: make([]atomic.Uint32, g.bytes/object.BlockBytes+1)}
 	m.drop(g, old)
 	if m.used.Add(v.bytes()) > m.max || !g.verified.CompareAndSwap(nil, v) {
 		m.used.Add(-v.bytes())
