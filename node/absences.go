@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"sync"
 	"time"
 
@@ -25,6 +26,17 @@ type absence struct {
 	err   *object.OriginError
 	note  object.Note
 	until time.Time
+}
+
+// refusesOnlyBytes reports whether an error is S3's answer to a GET of an archived object, while the reader
+// needs only the info. S3 answers a HEAD of such an object with 200: that is how clients wait for a
+// restore (S3 API reference, RestoreObject).
+func refusesOnlyBytes(ask *object.Ask, err error) bool {
+	if !ask.HeadOnly {
+		return false
+	}
+	refused, ok := errors.AsType[*object.OriginError](err)
+	return ok && refused.Code == "InvalidObjectState"
 }
 
 func newAbsences(now func() time.Time) *absences {

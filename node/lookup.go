@@ -23,6 +23,16 @@ type found struct {
 // lookup finds the object's current info: in the store if it is fresh, or at S3. Only the key's
 // owner, or the node that acts as the owner, does this.
 func (n *Node) lookup(ctx context.Context, ask *object.Ask) (found, error) {
+	f, err := n.lookupShared(ctx, ask)
+	if refusesOnlyBytes(ask, err) { // the reader has shared another one's GET, and could do so again
+		n.absences.remove(ask.Key) // the HEAD may say that the object is restored
+		return n.lookupNoStore(ctx, ask)
+	}
+	return f, err
+}
+
+// lookupShared is lookup with the answers that other readers have got from S3, or are waiting for.
+func (n *Node) lookupShared(ctx context.Context, ask *object.Ask) (found, error) {
 	// The lease is checked after the read has arrived, and before the floors are read.
 	w := need{arrived: n.requests.now(), afterArrival: !n.isLeased(ask.Key)}
 	changes := n.changes.now(ask.Key)
@@ -31,7 +41,7 @@ func (n *Node) lookup(ctx context.Context, ask *object.Ask) (found, error) {
 	} else if n.verdict(ask.Key, &info) != purge.Dead && n.isUsable(ask.Key, &info, !ask.HeadOnly) {
 		return n.useInfo(ctx, ask, &info, w)
 	}
-	if err, note := n.absences.get(ask.Key); err != nil && !w.afterArrival && n.purges.Judge(ask.Key, nil, note) == purge.Alive && !ask.Wish.Strict() {
+	if err, note := n.absences.get(ask.Key); err != nil && !refusesOnlyBytes(ask, err) && !w.afterArrival && n.purges.Judge(ask.Key, nil, note) == purge.Alive && !ask.Wish.Strict() {
 		return found{}, err
 	}
 	if f, done, err := n.lookupWithoutCall(ctx, ask); done {

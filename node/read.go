@@ -83,6 +83,7 @@ func (n *Node) openAtOwner(ctx context.Context, ask *object.Ask) (a *object.Answ
 		switch {
 		case s.ifShared && errors.Is(err, object.ErrNotHeld):
 			notShared = true
+		case refusesOnlyBytes(ask, err): // a node of 0.2.0 answers so while the refusal of a GET is cached
 		case isPassedOver(ctx, err):
 			n.passedOver.unreachable(s.node)
 		default:
