@@ -1,6 +1,10 @@
 package gateway
 
-import "rookery/internal/object"
+import (
+	"net/http"
+
+	"rookery/internal/object"
+)
 
 // Ledger adds up what clients read, by bucket and object name or list prefix. It must be safe for
 // concurrent use and not block.
@@ -8,7 +12,7 @@ type Ledger interface {
 	// CountRead counts an answer with an object or its headers. from is where the bytes came from.
 	CountRead(bucket, name string, from object.Source, bytes int64)
 	CountList(bucket, prefix string, bytes int64)
-	// CountOther counts errors, and answers from the configuration.
+	// CountOther counts errors, and answers from the configuration. Refused requests are not counted.
 	CountOther(bucket, name string, bytes int64)
 }
 
@@ -20,10 +24,28 @@ func (c *Core) countInLedger(a *Answer, sent int64) {
 	case a.document:
 		c.ledger.CountList(bucket, a.key.Name, sent)
 	case !a.cached:
-		c.ledger.CountOther(bucket, a.key.Name, sent)
+		c.countOther(a, sent)
 	case a.source == object.SourcePeer && a.ownerSource == object.SourceOrigin:
 		c.ledger.CountRead(bucket, a.key.Name, object.SourceOrigin, sent)
 	default:
 		c.ledger.CountRead(bucket, a.key.Name, a.source, sent)
 	}
+}
+
+// countOther counts an answer without an object or a list. The ledger has a limited number of rows, so
+// clients must not be able to fill it with refused requests, or with names of buckets that do not exist.
+func (c *Core) countOther(a *Answer, sent int64) {
+	switch {
+	case a.isRefusal(), a.failure == noSuchBucket.code:
+	case a.bucket.bucket == object.Every && a.Status != http.StatusNotFound: // the bucket may not exist
+		c.ledger.CountOther(object.Every, "", sent)
+	default:
+		c.ledger.CountOther(a.name, a.key.Name, sent)
+	}
+}
+
+// isRefusal reports whether the request was denied, or got its error before the node was called. It
+// is also true for preflights, which no guard checks.
+func (a *Answer) isRefusal() bool {
+	return a.Status == http.StatusForbidden || a.Status >= 400 && a.answered.IsZero() || a.method == http.MethodOptions
 }

@@ -66,7 +66,7 @@ func (l *live) cell(p Place) *cell {
 	if c := l.cells[p]; c != nil {
 		return c
 	}
-	p.Prefix = strings.Clone(p.Prefix) // it may be part of a request's buffer, which is reused
+	p.Bucket, p.Prefix = strings.Clone(p.Bucket), strings.Clone(p.Prefix) // they may be part of a request's buffer, which is reused
 	c = new(cell)
 	l.cells[p] = c
 	return c
