@@ -19,11 +19,13 @@ func Reader(text io.Reader) io.Reader {
 	start, _ := from.Peek(3) // an error comes again with the next read
 	switch {
 	case bytes.HasPrefix(start, []byte{0xff, 0xfe}):
+		_, _ = from.Discard(2) // they are in the buffer
 		return &utf16Reader{from: from, order: binary.LittleEndian}
 	case bytes.HasPrefix(start, []byte{0xfe, 0xff}):
+		_, _ = from.Discard(2)
 		return &utf16Reader{from: from, order: binary.BigEndian}
 	case bytes.HasPrefix(start, []byte("\ufeff")):
-		_, _ = from.Discard(3) // they are in the buffer
+		_, _ = from.Discard(3)
 	}
 	return from
 }
@@ -33,8 +35,8 @@ type utf16Reader struct {
 	from  *bufio.Reader
 	order binary.ByteOrder
 	high  rune   // the first half of a surrogate pair; 0 for none
-	rest  []byte // decoded, not read yet
-	begun bool   // whether the byte order mark has been read
+	text  []byte // decoded
+	read  int    // how much of text has been read
 }
 
 // invalid stands for what is not a character.
@@ -42,42 +44,50 @@ const invalid = 0xff
 
 // Read implements io.Reader.
 func (u *utf16Reader) Read(p []byte) (int, error) {
-	for len(u.rest) == 0 {
-		var unit [2]byte
-		n, err := io.ReadFull(u.from, unit[:])
-		switch {
-		case errors.Is(err, io.ErrUnexpectedEOF) && n == 1, errors.Is(err, io.EOF) && u.high != 0:
-			u.high, u.rest = 0, []byte{invalid}
-		case err != nil:
+	for u.read == len(u.text) {
+		u.text, u.read = u.text[:0], 0
+		if err := u.decodeBuffered(); err != nil {
 			return 0, err
-		case !u.begun:
-			u.begun = true
-		default:
-			u.decode(rune(u.order.Uint16(unit[:])))
 		}
 	}
-	n := copy(p, u.rest)
-	u.rest = u.rest[n:]
+	n := copy(p, u.text[u.read:])
+	u.read += n
 	return n, nil
+}
+
+// decodeBuffered waits for one code unit, and decodes all that have arrived.
+func (u *utf16Reader) decodeBuffered() error {
+	units, err := u.from.Peek(max(2, u.from.Buffered()&^1))
+	switch {
+	case errors.Is(err, io.EOF) && (len(units) == 1 || u.high != 0):
+		u.high, u.text = 0, append(u.text, invalid)
+	case err != nil:
+		return err
+	}
+	for i := 0; i+1 < len(units); i += 2 {
+		u.decode(rune(u.order.Uint16(units[i:])))
+	}
+	_, err = u.from.Discard(len(units))
+	return err
 }
 
 func (u *utf16Reader) decode(r rune) {
 	high := u.high
-	u.high, u.rest = 0, u.rest[:0]
+	u.high = 0
 	switch {
 	case high != 0 && utf16.DecodeRune(high, r) != utf8.RuneError:
-		u.rest = utf8.AppendRune(u.rest, utf16.DecodeRune(high, r))
+		u.text = utf8.AppendRune(u.text, utf16.DecodeRune(high, r))
 		return
 	case high != 0:
-		u.rest = append(u.rest, invalid)
+		u.text = append(u.text, invalid)
 	}
 	switch {
 	case r >= 0xd800 && r < 0xdc00:
 		u.high = r
 	case utf16.IsSurrogate(r):
-		u.rest = append(u.rest, invalid)
+		u.text = append(u.text, invalid)
 	default:
-		u.rest = utf8.AppendRune(u.rest, r)
+		u.text = utf8.AppendRune(u.text, r)
 	}
 }
 
