@@ -37,7 +37,7 @@ func sendKeys(ctx context.Context, node *client, body map[string]any, list strin
 	read, write := io.Pipe()
 	listed := make(chan error, 1)
 	go func() {
-		err := writeKeys(write, body, list, stdin)
+		err := writeKeys(ctx, write, body, list, stdin)
 		write.CloseWithError(err)
 		listed <- err
 	}()
@@ -50,7 +50,7 @@ func sendKeys(ctx context.Context, node *client, body map[string]any, list strin
 }
 
 // writeKeys writes the request's JSON.
-func writeKeys(w io.Writer, body map[string]any, list string, stdin io.Reader) error {
+func writeKeys(ctx context.Context, w io.Writer, body map[string]any, list string, stdin io.Reader) error {
 	head, err := json.Marshal(body)
 	if err != nil {
 		return err
@@ -82,7 +82,7 @@ func writeKeys(w io.Writer, body map[string]any, list string, stdin io.Reader) e
 			return err
 		},
 	}
-	if err := reader.Read(list); err != nil {
+	if err := reader.Read(ctx, list); err != nil {
 		return err
 	}
 	if separator != "," {

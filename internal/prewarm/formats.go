@@ -1,9 +1,8 @@
 package prewarm
 
 import (
-	"bufio"
-	"compress/gzip"
-	"fmt"
+	"cmp"
+	"context"
 	"io"
 	"path"
 	"strings"
@@ -18,7 +17,8 @@ import (
 //	.json  the manifest of an S3 Inventory, which names CSV files
 //	other  a text with a key in each line
 //
-// Each file may be compressed with gzip. Only one goroutine may use a ListReader, for one list.
+// Each file may be compressed with gzip. All files together may unpack to MaxListBytes.
+// Only one goroutine may use a ListReader, for one list.
 type ListReader struct {
 	// Open opens a file: first the list, then the files that it names.
 	Open func(name string) (io.ReadCloser, error)
@@ -30,20 +30,20 @@ type ListReader struct {
 	// Add gets the objects one by one. The size of most is not known.
 	Add func(object.Listed) error
 
-	read int64 // how many bytes of text
+	size textSize
 }
 
-// Read reads the list with that name, until Add returns an error.
-func (r *ListReader) Read(name string) error {
+// Read reads the list with that name, until Add returns an error or ctx ends.
+func (r *ListReader) Read(ctx context.Context, name string) error {
 	switch ending := path.Ext(strings.TrimSuffix(strings.ToLower(name), ".gz")); ending {
 	case ".csv":
-		return r.readFile(name, func(text io.Reader) error { return r.readCSV(text, batchColumns) })
+		return r.readFile(ctx, name, func(text io.Reader) error { return r.readCSV(text, batchColumns) })
 	case ".json":
-		return r.readInventory(name)
+		return r.readInventory(ctx, name)
 	case ".orc", ".parquet":
 		return formatError(ending[1:])
 	}
-	return r.readFile(name, r.readText)
+	return r.readFile(ctx, name, r.readText)
 }
 
 func (r *ListReader) readText(text io.Reader) error {
@@ -58,31 +58,17 @@ func (r *ListReader) readText(text io.Reader) error {
 	return nil
 }
 
-// readFile passes the text of a file to use. All files together may have MaxListBytes.
-func (r *ListReader) readFile(name string, use func(text io.Reader) error) error {
+// readFile passes the text of a file to use.
+func (r *ListReader) readFile(ctx context.Context, name string, use func(text io.Reader) error) error {
 	body, err := r.Open(name)
 	if err != nil {
 		return err
 	}
 	defer body.Close()
-	text, err := decompress(body)
+	text, err := unpack(ctx, body, &r.size)
 	if err != nil {
 		return err
 	}
-	limited := &io.LimitedReader{R: text, N: MaxListBytes - r.read}
-	err = use(limited)
-	r.read = MaxListBytes - limited.N
-	if limited.N == 0 { // the last line may have been cut
-		return fmt.Errorf("the list is longer than %d bytes", MaxListBytes)
-	}
-	return err
-}
-
-// decompress returns the text of a body that may be compressed with gzip.
-func decompress(body io.Reader) (io.Reader, error) {
-	from := bufio.NewReader(body)
-	if start, _ := from.Peek(2); string(start) != "\x1f\x8b" { // an error comes again with the next read
-		return from, nil
-	}
-	return gzip.NewReader(from)
+	err = use(text)
+	return cmp.Or(ctx.Err(), r.size.check(), err) // the first two may have cut a line, and so caused err
 }

@@ -3,6 +3,7 @@ package prewarm_test
 import (
 	"bytes"
 	"compress/gzip"
+	"context"
 	"fmt"
 	"io"
 	"io/fs"
@@ -27,7 +28,7 @@ func readList(files map[string]string, name string) (all []object.Listed, err er
 		IsSource: func(bucket string) bool { return bucket == "acme" },
 		Add:      func(o object.Listed) error { all = append(all, o); return nil },
 	}
-	return all, r.Read(name)
+	return all, r.Read(context.Background(), name)
 }
 
 func gzipped(text string) string {
@@ -89,10 +90,10 @@ func TestListsOfAnS3BucketWithPrefixes(t *testing.T) {
 		Source:   object.View{Prefix: "team-a/"}, Files: object.View{Prefix: "lists/"},
 		Add: func(o object.Listed) error { all = append(all, o); return nil },
 	}
-	if err := r.Read("manifest.json"); err != nil || !reflect.DeepEqual(all, []object.Listed{{Name: "x", Size: 1}}) {
+	if err := r.Read(t.Context(), "manifest.json"); err != nil || !reflect.DeepEqual(all, []object.Listed{{Name: "x", Size: 1}}) {
 		t.Errorf("%+v %v", all, err)
 	}
-	if err := r.Read("far.json"); err == nil || !strings.Contains(err.Error(), "does not show this file") {
+	if err := r.Read(t.Context(), "far.json"); err == nil || !strings.Contains(err.Error(), "does not show this file") {
 		t.Error(err)
 	}
 }

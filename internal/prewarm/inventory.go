@@ -1,47 +1,70 @@
 package prewarm
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
+	"rookery/internal/object"
 	"rookery/internal/savedtext"
 )
 
 // inventory is the manifest.json of an S3 Inventory.
 type inventory struct {
-	SourceBucket string `json:"sourceBucket"`
-	FileFormat   string `json:"fileFormat"`
-	FileSchema   string `json:"fileSchema"` // the columns, separated by commas
-	Files        []struct {
-		Key string `json:"key"`
-	} `json:"files"`
+	SourceBucket string          `json:"sourceBucket"`
+	FileFormat   string          `json:"fileFormat"`
+	FileSchema   string          `json:"fileSchema"` // the columns, separated by commas
+	Files        []inventoryFile `json:"files"`
 }
 
-// maxManifest is the most bytes that a manifest.json may have: it names a file for about a million objects.
-const maxManifest = 16 << 20
+// inventoryFile is the key at S3 of a file with rows.
+type inventoryFile string
+
+// UnmarshalJSON implements json.Unmarshaler. It refuses an entry without a valid key at once, because
+// empty entries need far more memory than their text.
+func (f *inventoryFile) UnmarshalJSON(text []byte) error {
+	var entry struct {
+		Key string `json:"key"`
+	}
+	if err := json.Unmarshal(text, &entry); err != nil {
+		return err
+	}
+	if entry.Key == "" || len(entry.Key) > object.MaxNameBytes {
+		return fmt.Errorf("a file has a key of %d bytes, and names have 1 to %d", len(entry.Key), object.MaxNameBytes)
+	}
+	*f = inventoryFile(entry.Key)
+	return nil
+}
+
+// maxManifest is the most bytes that a manifest.json may have, because it is in memory as a whole. That
+// is enough for about 20,000 files, and S3 writes one for about a million objects.
+const maxManifest = 4 << 20
 
 // formatError refuses the files of an inventory.
 func formatError(format string) error {
-	return fmt.Errorf("the files of the inventory are %s: choose CSV as the output format in the inventory's configuration at S3", format)
+	return fmt.Errorf("the files of the inventory are %.20s: choose CSV as the output format in the inventory's configuration at S3", format)
 }
 
-func (r *ListReader) readInventory(name string) error {
+func (m *inventory) decode(text io.Reader) error {
+	limited := &io.LimitedReader{R: savedtext.Reader(text), N: maxManifest}
+	err := json.NewDecoder(limited).Decode(m)
+	switch {
+	case errors.Is(err, io.ErrUnexpectedEOF) && limited.N == 0:
+		return fmt.Errorf("the manifest is longer than %d bytes when it is unpacked", maxManifest)
+	case err != nil:
+		return fmt.Errorf("not the manifest of an S3 Inventory: %w", err)
+	case m.SourceBucket == "" || m.FileFormat == "":
+		return errors.New("not the manifest of an S3 Inventory: sourceBucket or fileFormat is missing")
+	}
+	return nil
+}
+
+func (r *ListReader) readInventory(ctx context.Context, name string) error {
 	var m inventory
-	err := r.readFile(name, func(text io.Reader) error {
-		err := json.NewDecoder(io.LimitReader(savedtext.Reader(text), maxManifest)).Decode(&m)
-		if err == nil && (m.SourceBucket == "" || m.FileFormat == "") {
-			err = errors.New("sourceBucket or fileFormat is missing")
-		}
-		if err != nil {
-			return fmt.Errorf("not the manifest of an S3 Inventory: %w", err)
-		}
-		return nil
-	})
-	if err != nil {
+	if err := r.readFile(ctx, name, m.decode); err != nil {
 		return err
 	}
 	c, err := m.columns()
@@ -49,14 +72,14 @@ func (r *ListReader) readInventory(name string) error {
 		return err
 	}
 	if !r.IsSource(m.SourceBucket) {
-		return fmt.Errorf("it is an inventory of the bucket %q, not of the one to read", m.SourceBucket)
+		return fmt.Errorf("it is an inventory of the bucket %.255q, not of the one to read", m.SourceBucket)
 	}
 	for _, file := range m.Files {
-		name, ok := r.Files.ShownAs(file.Key)
+		name, ok := r.Files.ShownAs(string(file))
 		if !ok {
-			return fmt.Errorf("%s: the bucket with the manifest does not show this file", file.Key)
+			return fmt.Errorf("%s: the bucket with the manifest does not show this file", file)
 		}
-		if err := r.readFile(name, func(text io.Reader) error { return r.readCSV(text, c) }); err != nil {
+		if err := r.readFile(ctx, name, func(text io.Reader) error { return r.readCSV(text, c) }); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
@@ -68,9 +91,15 @@ func (m *inventory) columns() (columns, error) {
 	if !strings.EqualFold(m.FileFormat, "CSV") {
 		return columns{}, formatError(m.FileFormat)
 	}
-	names := strings.Split(m.FileSchema, ",")
 	place := func(name string) int {
-		return slices.IndexFunc(names, func(one string) bool { return strings.TrimSpace(one) == name })
+		column := 0
+		for one := range strings.SplitSeq(m.FileSchema, ",") {
+			if strings.TrimSpace(one) == name {
+				return column
+			}
+			column++
+		}
+		return -1
 	}
 	c := columns{bucket: place("Bucket"), key: place("Key"), latest: place("IsLatest"), deleted: place("IsDeleteMarker"), size: place("Size")}
 	if c.bucket < 0 || c.key < 0 {

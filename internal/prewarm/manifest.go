@@ -21,7 +21,7 @@ func (t *task) listManifest(w *listWriter) error {
 		Files:    object.View{Prefix: t.order.ManifestPrefix},
 		Add:      func(o object.Listed) error { return t.add(w, o) },
 	}
-	err := r.Read(t.order.Manifest)
+	err := r.Read(t.ctx, t.order.Manifest)
 	if err == nil && w.Objects == 0 {
 		err = errNoKeys
 	}
