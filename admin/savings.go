@@ -155,10 +155,22 @@ func nodeFaults(missing map[string]string) []NodeFault {
 	return all
 }
 
+// inJSONRange returns the nearest time in UTC whose year has four digits, as RFC 3339 requires. The day
+// 9999-12-31 ends in the year 10000.
+func inJSONRange(t time.Time) time.Time {
+	switch t = t.UTC(); {
+	case t.Year() < 0:
+		return time.Date(0, time.January, 1, 0, 0, 0, 0, time.UTC)
+	case t.Year() > 9999:
+		return time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC)
+	}
+	return t
+}
+
 // savingsView turns sums into rows. Days and hours are in their order, other rows begin with the
 // largest.
 func savingsView(q savings.Query, l *Ledgers) *Savings {
-	v := &Savings{From: q.From.UTC(), To: q.To.UTC(), By: string(q.By), Currency: l.Currency, Nodes: slices.Sorted(slices.Values(l.Nodes)), Missing: nodeFaults(l.Missing), Rows: []SavingsRow{}}
+	v := &Savings{From: inJSONRange(q.From), To: inJSONRange(q.To), By: string(q.By), Currency: l.Currency, Nodes: slices.Sorted(slices.Values(l.Nodes)), Missing: nodeFaults(l.Missing), Rows: []SavingsRow{}}
 	var total savings.Counts
 	l.Sum.Each(func(at time.Time, place savings.Place, counts savings.Counts) {
 		total.Add(&counts)

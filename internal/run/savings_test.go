@@ -98,3 +98,24 @@ func TestSavingsAreTheCountsOfAllNodes(t *testing.T) {
 	c.awaitReady()
 	check(1)
 }
+
+func TestSavingsOfFarDates(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2, fastGossip)
+	c.read(0, c.put("dir/k", 100, s3test.Meta{}))
+	until(t, "the read is counted", func() bool { return c.savings(1, "").Total.Requests.Origin == 1 })
+	for query, want := range map[string]uint64{
+		"from=2020-01-01&to=9999-12-31":                1,
+		"from=0000-01-01&to=9999-12-31&by=day":         1,
+		"from=0000-01-01T00:00:00%2B23:00&by=prefix":   1,
+		"from=2020-01-01&to=9999-12-31T23:59:59-23:00": 1,
+		"to=9999-12-31":         0,
+		"to=9999-12-31&by=hour": 0,
+		"from=9999-12-31T23:00:00-12:00&to=9999-12-31T23:30:00-12:00": 0,
+		"to=0000-01-01": 0,
+	} {
+		if v := c.savings(1, query); v.Total.Requests.Objects() != want || len(v.Nodes) != 2 {
+			t.Errorf("%s: %d reads from the nodes %v, want %d", query, v.Total.Requests.Objects(), v.Nodes, want)
+		}
+	}
+}
