@@ -11,7 +11,7 @@ type Settings struct {
 
 // has reports whether a bucket is configured, or could be one of those that object.Every stands for.
 func (s *Settings) has(bucket string) bool {
-	return s.buckets[bucket] && bucket != object.Every || s.buckets[object.Every] && object.IsBucketName(bucket)
+	return s.buckets[bucket] && bucket != object.Every || s.buckets[object.Every] && object.IsBucketName(bucket) && !s.views.Hides(bucket)
 }
 
 // NewSettings returns Settings with these values of Options.

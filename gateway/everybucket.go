@@ -26,7 +26,7 @@ func newEveryBucket(r *route, others *routes) *everyBucket {
 	return &everyBucket{route: r, others: others, made: map[string]*route{}}
 }
 
-// named returns the route of a bucket; nil if another Route has this name, or if no bucket can have it.
+// named returns the route of a bucket; nil if the name is hidden, if another Route has it, or if no bucket can have it.
 func (e *everyBucket) named(bucket string) *route {
 	if e == nil {
 		return nil
@@ -34,17 +34,17 @@ func (e *everyBucket) named(bucket string) *route {
 	e.mu.RLock()
 	r := e.made[bucket]
 	e.mu.RUnlock()
-	if r != nil || !object.IsBucketName(bucket) || e.others.byHost[bucket] != nil {
+	if r != nil || !object.IsBucketName(bucket) || e.others.byHost[bucket] != nil || slices.Contains(e.Hidden, bucket) {
 		return r
 	}
 	own := *e.route
-	own.Bucket = bucket
+	own.Bucket = strings.Clone(bucket) // it may be part of a request's buffer, which is reused
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if len(e.made) >= maxMade {
 		clear(e.made)
 	}
-	e.made[strings.Clone(bucket)] = &own
+	e.made[own.Bucket] = &own
 	return &own
 }
 

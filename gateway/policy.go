@@ -94,6 +94,8 @@ type Route struct {
 	OwnedBy func(ctx context.Context, bucket, account string) (bool, error)
 	// Buckets returns the sorted names of the buckets that object.Every stands for; nil for other routes.
 	Buckets func(ctx context.Context) ([]string, error)
+	// Hidden are the names that object.Every does not stand for, although S3 may have such buckets.
+	Hidden []string
 	// S3Connections is the bucket's limit of connections to S3; 0: unknown.
 	S3Connections int
 	// MaxRequests limits the bucket's requests under way, as Policy.MaxRequests does for the node.

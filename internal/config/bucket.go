@@ -81,11 +81,11 @@ func (c *Config) Bucket(name string) (found *Bucket) {
 
 // Views returns which objects at S3 the buckets show, replicas included.
 func (c *Config) Views() (all object.Views) {
+	every := c.Bucket(object.Every)
 	for i := range c.Buckets {
 		b := &c.Buckets[i]
-		all = append(all, object.View{Name: b.Name, Bucket: b.S3.Bucket, Prefix: b.S3.Prefix})
-		for _, r := range b.S3.Replicas {
-			all = append(all, object.View{Name: b.Name, Bucket: r.Bucket, Prefix: b.S3.Prefix})
+		for _, at := range b.S3.places() {
+			all = append(all, object.View{Name: b.Name, Bucket: at.Bucket, Prefix: b.S3.Prefix, Protected: b.hides(at, every)})
 		}
 	}
 	return all

@@ -90,6 +90,9 @@ func readConfig(root *section) *Config {
 	checkRoutes(buckets, c)
 	warnHidden(server, buckets, c)
 	warnNameInPath(buckets, c)
+	if len(root.doc.errors) == 0 { // otherwise buckets may be incomplete
+		warnOverlaps(buckets, c)
+	}
 	for i, b := range c.Buckets {
 		if b.AuditReads && !c.AuditLog.Enabled {
 			buckets[i].fail("audit", "no audit log is kept: say audit_log.enabled: true and where")

@@ -38,8 +38,8 @@ buckets:
       jwt:
         claims:
           - path: ["/users/${sub}/**", "/u-${https://one.test/x.y}-z/*/${a.b}", "/**", "//a/", "/x${y}"]
-  - {name: c, s3: {bucket: o}, auth: {enabled: false, jwt: {claims: [{claim: a, operator: exists}]}}}
-  - {name: d, s3: {bucket: o}, auth: {enabled: true, jwt: {token_sources: [{type: cookie, name: d}], algorithm: HS256, secret: ` + longSecret + `d}}}
+  - {name: c, s3: {bucket: p}, auth: {enabled: false, jwt: {claims: [{claim: a, operator: exists}]}}}
+  - {name: d, s3: {bucket: q}, auth: {enabled: true, jwt: {token_sources: [{type: cookie, name: d}], algorithm: HS256, secret: ` + longSecret + `d}}}
 `
 
 func TestJWTKeysArrive(t *testing.T) {

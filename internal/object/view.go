@@ -12,6 +12,8 @@ type View struct {
 	Name   string // the configured bucket's
 	Bucket string // at S3
 	Prefix string // "", or a text that ends with a slash
+	// Protected says that Every must not show this bucket at S3, because it would bypass the access rules.
+	Protected bool
 }
 
 // Key returns the key at S3 of an object, or the prefix at S3 of a list. It returns false if the name could lead out
@@ -54,6 +56,26 @@ func IsBucketName(name string) bool {
 
 // Views are the views of all configured buckets, with one for each replica.
 type Views []View
+
+// Hides reports whether a name is that of a protected bucket at S3, and no configured bucket has it. Clients and
+// operators must not reach anything by this name.
+//
+// The other methods ignore this, so that purges still cover the name: a reload may show it again, and other
+// nodes may show it now.
+func (all Views) Hides(name string) bool {
+	return slices.ContainsFunc(all, func(v View) bool { return v.Protected && v.Bucket == name }) &&
+		!slices.ContainsFunc(all, func(v View) bool { return v.Name == name })
+}
+
+// Hidden returns the names for which Hides is true.
+func (all Views) Hidden() (names []string) {
+	for _, v := range all {
+		if v.Protected && all.Hides(v.Bucket) {
+			names = append(names, v.Bucket)
+		}
+	}
+	return names
+}
 
 // Named returns the views of the bucket that clients know by a name, that of its first replica first; nil if there is
 // none.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,6 +22,7 @@ import (
 type operators struct {
 	*auth.Operators
 	buckets map[string]bucketAccess
+	hidden  []string // the names that object.Every does not stand for
 }
 
 // bucketAccess says who may read a bucket, and where clients may send their tokens.
@@ -34,7 +36,7 @@ func newOperators(tokens *auth.Operators, cfg *config.Config, routes []gateway.R
 	if tokens == nil {
 		return nil
 	}
-	o := &operators{Operators: tokens, buckets: make(map[string]bucketAccess, len(routes))}
+	o := &operators{Operators: tokens, buckets: make(map[string]bucketAccess, len(routes)), hidden: cfg.Views().Hidden()}
 	for i := range routes { // in the order of cfg.Buckets
 		access := bucketAccess{guard: routes[i].Guard}
 		if all := sourcesOf(cfg, &cfg.Buckets[i]); len(all) > 0 {
@@ -49,7 +51,7 @@ func newOperators(tokens *auth.Operators, cfg *config.Config, routes []gateway.R
 // with a client's request.
 func (o *operators) Allowed(ctx context.Context, token string, r auth.Request) bool {
 	access, ok := o.buckets[r.Bucket]
-	if !ok {
+	if !ok && !slices.Contains(o.hidden, r.Bucket) {
 		access, ok = o.buckets[object.Every]
 	}
 	if !ok {

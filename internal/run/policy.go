@@ -34,6 +34,7 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 		MaxHeaderBytes: cfg.Server.SecurityLimits.MaxHeaderBytes, MaxURIBytes: cfg.Server.SecurityLimits.MaxURIBytes, AnswerWithin: cfg.Server.RequestTimeout,
 		MaxBodyBytes: cfg.Server.SecurityLimits.MaxBodyBytes, RefuseParents: cfg.Server.RefuseParents, Uploads: gateway.UploadLimits(cfg.Server.Uploads),
 	}
+	hidden := cfg.Views().Hidden()
 	for i := range cfg.Buckets {
 		b := &cfg.Buckets[i]
 		guard, err := n.guardOf(ctx, tokens, cfg, b)
@@ -50,6 +51,7 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 			OwnedBy:    n.isOwnedBy,
 			CORSOfS3:   n.corsOfS3(b),
 			Buckets:    n.bucketsOfS3(b),
+			Hidden:     hidden,
 			AuditReads: b.AuditReads, S3Connections: b.S3.MaxConns, MaxRequests: b.MaxConcurrentRequests, Rates: rates(&b.RateLimits), CORS: corsOf(b.CORS),
 			PrefixOnly: !b.NameInPath, Writes: b.Writes, Passthrough: gateway.Passthrough(b.Passthrough), Uploads: gateway.UploadLimits(b.Uploads),
 			IndexDocument: b.IndexDocument, ErrorDocument: b.ErrorDocument,

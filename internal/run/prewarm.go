@@ -34,11 +34,24 @@ type prewarmNode struct{ *Node }
 
 func (n prewarmNode) Open(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
 	n.turns.Wait(ctx)
+	if n.isHidden(ask.Key.Bucket) {
+		return nil, object.ErrUnknownBucket
+	}
 	return n.node.Open(ctx, ask)
+}
+
+// isHidden reports whether "*" must not show a bucket. A task may have begun before the reload that
+// protected the bucket, or at a node with another configuration.
+func (n prewarmNode) isHidden(bucket string) bool {
+	cfg := n.current().cfg
+	return cfg.Bucket(object.Every) != nil && cfg.Views().Hides(bucket)
 }
 
 // List requests the page from S3 even if lists are cached, because objects may be new.
 func (n prewarmNode) List(ctx context.Context, bucket, prefix, token string) ([]object.Listed, string, error) {
+	if n.isHidden(bucket) {
+		return nil, "", object.ErrUnknownBucket
+	}
 	q := object.Query{Key: object.Key{Bucket: bucket}, List: object.List{Prefix: prefix, Token: token, MaxKeys: object.MaxListKeys}}
 	a, err := n.node.Query(ctx, q, &object.Wish{NoCache: true, NoStore: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit})
 	if err != nil {

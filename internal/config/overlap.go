@@ -1,0 +1,120 @@
+package config
+
+import (
+	"net/netip"
+	"net/url"
+	"reflect"
+	"slices"
+	"strings"
+
+	"rookery/internal/object"
+)
+
+// places returns the bucket's places at S3, the first replica first.
+func (o *S3) places() []*Place {
+	all := []*Place{&o.Place}
+	for i := range o.Replicas {
+		all = append(all, &o.Replicas[i].Place)
+	}
+	return all
+}
+
+// server returns a name for the endpoint that is equal for its usual spellings: "" for all endpoints of
+// AWS, whose buckets have one namespace.
+func (o *Place) server() string {
+	u, err := url.Parse(o.Endpoint)
+	if err != nil {
+		return o.Endpoint
+	}
+	host, port := strings.TrimSuffix(strings.ToLower(u.Hostname()), "."), u.Port()
+	if host == "" || strings.HasSuffix(host, ".amazonaws.com") {
+		return ""
+	}
+	if address, err := netip.ParseAddr(host); err == nil && address.IsLoopback() {
+		host = "localhost"
+	}
+	if port == "80" || port == "443" {
+		port = ""
+	}
+	return host + ":" + port
+}
+
+// sharesKeysWith reports whether some key at S3 has the prefixes of both buckets.
+func (b *Bucket) sharesKeysWith(other *Bucket) bool {
+	return strings.HasPrefix(b.S3.Prefix, other.S3.Prefix) || strings.HasPrefix(other.S3.Prefix, b.S3.Prefix)
+}
+
+// isProtectedFrom reports whether the bucket "*" needs no credentials, and would bypass a rule of b.
+func (b *Bucket) isProtectedFrom(every *Bucket) bool {
+	filters := len(b.IPFilter.Allow)+len(b.IPFilter.Block) > 0 && !reflect.DeepEqual(b.IPFilter, every.IPFilter)
+	return b != every && !every.Auth.Enabled && (b.Auth.Enabled || b.OPA != nil || b.OpenFGA != nil || filters)
+}
+
+// hides reports whether "*" must not show the S3 bucket at a place of b. every is nil if there is no "*".
+func (b *Bucket) hides(at *Place, every *Bucket) bool {
+	return every != nil && b.isProtectedFrom(every) && b.sharesKeysWith(every) && at.server() == every.S3.server()
+}
+
+// otherRules returns the keys in which the access rules of two buckets differ.
+func (b *Bucket) otherRules(other *Bucket) (names []string) {
+	own, others := b.Auth, other.Auth
+	own.Challenge, others.Challenge = Challenge{}, Challenge{} // only the form of a refusal
+	for _, rule := range []struct {
+		name    string
+		differs bool
+	}{
+		{"auth", !reflect.DeepEqual(own, others)},
+		{"authorization", !reflect.DeepEqual(b.Authorization, other.Authorization)},
+		{"ip_filter", !reflect.DeepEqual(b.IPFilter, other.IPFilter)},
+		{"anonymous_lists", b.AnonymousLists != other.AnonymousLists},
+		{"writes", b.Writes != other.Writes},
+		{"passthrough", b.Passthrough != other.Passthrough},
+	} {
+		if rule.differs {
+			names = append(names, rule.name)
+		}
+	}
+	return names
+}
+
+// warnOverlaps gives a warning for each S3 bucket whose objects two buckets show under different rules.
+// sections are those of c.Buckets.
+func warnOverlaps(sections []*section, c *Config) {
+	every, views := c.Bucket(object.Every), c.Views()
+	for i, s := range sections {
+		b := &c.Buckets[i]
+		if b == every {
+			continue
+		}
+		for _, at := range b.S3.places() {
+			for k := range c.Buckets[:i] {
+				if other := &c.Buckets[k]; other.shows(at) {
+					b.warnOverlap(s, at, other, "")
+				}
+			}
+			switch {
+			case every == nil, !object.IsBucketName(at.Bucket), c.Bucket(at.Bucket) != every, views.Hides(at.Bucket):
+			case at.server() == every.S3.server():
+				b.warnOverlap(s, at, every, "")
+			case b.isProtectedFrom(every): // two endpoints may lead to one server
+				b.warnOverlap(s, at, every, "if both endpoints lead to the same S3, ")
+			}
+		}
+	}
+}
+
+// shows reports whether the bucket or one of its replicas is the S3 bucket at a place.
+func (b *Bucket) shows(at *Place) bool {
+	return slices.ContainsFunc(b.S3.places(), func(own *Place) bool { return own.Bucket == at.Bucket && own.server() == at.server() })
+}
+
+// warnOverlap is for a bucket other that has the same S3 bucket as a place of b.
+func (b *Bucket) warnOverlap(s *section, at *Place, other *Bucket, condition string) {
+	if !b.sharesKeysWith(other) {
+		return
+	}
+	if rules := b.otherRules(other); len(rules) > 0 {
+		s.doc.warn(s.where("name"), "%s: %sthe buckets %q and %q both show objects of the S3 bucket %s, with different %s: a client needs to pass the rules of only one of them",
+			s.path, condition, b.Name, other.Name, at.Bucket, strings.Join(rules, ", "))
+	}
+}

@@ -1,0 +1,66 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestOverlappingBuckets(t *testing.T) {
+	const (
+		keys   = "auth: {enabled: true, sigv4: {keys: [{access_key: AKID, secret_key: 0123456789abcdef}]}}"
+		other  = "auth: {enabled: true, sigv4: {keys: [{access_key: OTHER, secret_key: 0123456789abcdef}]}}"
+		office = "ip_filter: {allowlist: [192.0.2.0/24]}"
+		opa    = "authorization: {type: opa, opa_url: 'http://opa', opa_policy_path: a/b}"
+		every  = `name: "*", s3: {}`
+		pay    = "name: pay, s3: {bucket: acme}, "
+	)
+	for _, c := range []struct {
+		name    string
+		buckets []string
+		hidden  []string
+		warning string // "" for none
+	}{
+		{"credentials", []string{every, pay + keys}, []string{"acme"}, ""},
+		{"the other order", []string{pay + keys, every}, []string{"acme"}, ""},
+		{"addresses", []string{every, pay + office}, []string{"acme"}, ""},
+		{"a policy server", []string{every, pay + opa}, []string{"acme"}, ""},
+		{"* checks only addresses", []string{every + ", " + office, pay + keys}, []string{"acme"}, ""},
+		{"a part", []string{every, "name: pay, s3: {bucket: acme, prefix: hr/}, " + keys}, []string{"acme"}, ""},
+		{"a replica", []string{every, "name: pay, s3: {bucket: acme, replicas: [{name: r, bucket: copy}]}, " + keys}, []string{"acme", "copy"}, ""},
+		{"an endpoint of AWS", []string{every, "name: pay, s3: {bucket: acme, endpoint: 'https://s3.eu-west-1.amazonaws.com'}, " + keys}, []string{"acme"}, ""},
+		{"two spellings", []string{`name: "*", s3: {endpoint: 'http://S3.test'}`, "name: pay, s3: {bucket: acme, endpoint: 'https://s3.test:443'}, " + keys}, []string{"acme"}, ""},
+		{"loopback", []string{`name: "*", s3: {endpoint: 'http://localhost:9'}`, "name: pay, s3: {bucket: acme, endpoint: 'http://127.0.0.1:9'}, " + keys}, []string{"acme"}, ""},
+
+		{"no rules", []string{every, "name: pay, s3: {bucket: acme}"}, nil, ""},
+		{"the same addresses", []string{every + ", " + office, pay + office}, nil, ""},
+		{"the same keys", []string{every + ", " + keys, pay + keys}, nil, ""},
+		{"the same name", []string{every, "name: acme, s3: {bucket: acme}, " + keys}, nil, ""},
+		{"the name of another bucket", []string{every, pay + keys, "name: acme, s3: {bucket: else}"}, nil, ""},
+		{"* shows another part", []string{`name: "*", s3: {prefix: www/}`, "name: pay, s3: {bucket: acme, prefix: hr/}, " + keys}, nil, ""},
+		{"two parts", []string{"name: a, s3: {bucket: acme, prefix: a/}", "name: b, s3: {bucket: acme, prefix: b/}, " + keys}, nil, ""},
+		{"two servers", []string{"name: a, s3: {bucket: acme, endpoint: 'http://s3.test'}", pay + keys}, nil, ""},
+
+		{"* has other keys", []string{every + ", " + other, pay + keys}, nil, `the buckets "pay" and "*" both show objects of the S3 bucket acme, with different auth:`},
+		{"* is stricter", []string{every + ", " + keys, "name: pay, s3: {bucket: acme}"}, nil, `"pay" and "*"`},
+		{"* allows lists", []string{every + ", anonymous_lists: true", "name: pay, s3: {bucket: acme}"}, nil, "different anonymous_lists:"},
+		{"* has another endpoint", []string{every, "name: pay, s3: {bucket: acme, endpoint: 'http://s3.test'}, " + keys}, nil, "if both endpoints lead to the same S3"},
+		{"two names", []string{"name: a, s3: {bucket: acme}, " + office, pay + opa}, nil, `"pay" and "a" both show objects of the S3 bucket acme, with different authorization, ip_filter:`},
+		{"a part and the whole", []string{pay + keys, "name: a, s3: {bucket: acme, prefix: a/}"}, nil, `"a" and "pay"`},
+		{"the replica of another", []string{"name: a, s3: {bucket: else, replicas: [{name: r, bucket: acme}]}", pay + keys}, nil, `"pay" and "a"`},
+	} {
+		text := "node: {name: n}\nbuckets:\n- {" + strings.Join(c.buckets, "}\n- {") + "}\n"
+		cfg, warnings, err := Parse("f", []byte(text), environment())
+		if err != nil {
+			t.Errorf("%s: %v", c.name, err)
+			continue
+		}
+		if got := cfg.Views().Hidden(); !slices.Equal(got, c.hidden) {
+			t.Errorf("%s: hidden are %q, want %q", c.name, got, c.hidden)
+		}
+		if len(warnings) != min(len(c.warning), 1) || !strings.Contains(fmt.Sprint(warnings), c.warning) {
+			t.Errorf("%s: warnings %v, want %q", c.name, warnings, c.warning)
+		}
+	}
+}
