@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -36,16 +37,14 @@ func (h *handler) prewarm(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		q, err = h.readPrewarm(w, r)
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		q.drop()
-		badRequest(w, err)
+		refusePrewarm(w, err)
 		return
-	case q.order.Manifest != "":
-		if key := (object.Key{Bucket: q.order.ManifestBucket, Name: q.order.Manifest}); !mayRead(r.Context(), key) {
-			forbidden(w, key)
-			return
-		}
+	}
+	if key := (object.Key{Bucket: q.order.ManifestBucket, Name: q.order.Manifest}); key.Name != "" && !mayRead(r.Context(), key) {
+		forbidden(w, key)
+		return
 	}
 	task, err := h.Prewarm.Start(q.order, q.keys)
 	switch {
@@ -55,8 +54,17 @@ func (h *handler) prewarm(w http.ResponseWriter, r *http.Request) {
 		h.Log.Error("starting to prewarm failed", "bucket", q.order.Bucket, "err", err)
 		writeError(w, http.StatusServiceUnavailable, codeUnavailable, err.Error())
 	default:
-		writeJSON(w, http.StatusAccepted, visibleTask(r, &task))
+		writeJSON(w, http.StatusAccepted, task)
 	}
+}
+
+// refusePrewarm answers a request that starts no task.
+func refusePrewarm(w http.ResponseWriter, err error) {
+	if errors.Is(err, errMayNotList) {
+		writeError(w, http.StatusForbidden, codeForbidden, err.Error())
+		return
+	}
+	badRequest(w, err)
 }
 
 // prewarmTasks answers GET /admin/cache/prewarm/tasks.
@@ -66,8 +74,11 @@ func (h *handler) prewarmTasks(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	v := PrewarmTasks{Tasks: []prewarm.Task{}}
+	sees := taskSight(r.Context())
 	for _, task := range h.Prewarm.All() {
-		v.Tasks = append(v.Tasks, visibleTask(r, &task))
+		if sees(&task.Order) {
+			v.Tasks = append(v.Tasks, task)
+		}
 	}
 	writeJSON(w, http.StatusOK, v)
 }
@@ -79,24 +90,23 @@ func (h *handler) prewarmTask(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	id := strings.TrimPrefix(r.URL.Path, prewarmPath+"/")
-	find := h.Prewarm.Get
-	if r.Method == http.MethodDelete {
-		find = h.Prewarm.Cancel
+	task, ok := h.Prewarm.Get(id)
+	ok = ok && taskSight(r.Context())(&task.Order)
+	if ok && r.Method == http.MethodDelete {
+		task, ok = h.Prewarm.Cancel(id)
 	}
-	task, ok := find(id)
 	if !ok {
 		writeError(w, http.StatusNotFound, codeUnknownTask, fmt.Sprintf("no prewarming task %q is known: it may have ended long ago", id))
 		return
 	}
-	writeJSON(w, http.StatusOK, visibleTask(r, &task))
+	writeJSON(w, http.StatusOK, task)
 }
 
-// visibleTask returns the task without names that the sender of the request may not see.
-func visibleTask(r *http.Request, t *prewarm.Task) prewarm.Task {
-	v := *t
-	sees := sight(r.Context())
-	if !sees(t.Bucket) || t.Manifest != "" && !sees(t.ManifestBucket) { // the errors have lines of the manifest
-		v.Prefix, v.Manifest, v.S3Buckets, v.S3Prefix, v.ManifestPrefix, v.Reason, v.Errors = "", "", nil, "", "", "", []prewarm.Failure{}
+// taskSight returns a function that reports whether the sender of a request may see a task. Its counts and
+// errors tell which objects exist, and the errors contain lines of its manifest.
+func taskSight(ctx context.Context) func(*prewarm.Order) bool {
+	sees := sight(ctx)
+	return func(o *prewarm.Order) bool {
+		return sees(o.Bucket) && (o.Manifest == "" || sees(o.ManifestBucket) && mayRead(ctx, object.Key{Bucket: o.ManifestBucket, Name: o.Manifest}))
 	}
-	return v
 }

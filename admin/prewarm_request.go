@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
@@ -15,6 +16,8 @@ import (
 	"rookery/internal/prewarm"
 	"rookery/internal/savedtext"
 )
+
+var errMayNotList = errors.New("do not allow your token to list it")
 
 // prewarmRequest is a task that an operator requests.
 type prewarmRequest struct {
@@ -47,10 +50,10 @@ func (h *handler) readPrewarm(w http.ResponseWriter, r *http.Request) (prewarmRe
 			return q, fmt.Errorf("%q: %w", name, err)
 		}
 	}
-	return q, h.parsePrewarm(f, &q)
+	return q, h.parsePrewarm(r.Context(), f, &q)
 }
 
-func (h *handler) parsePrewarm(f fields, q *prewarmRequest) error {
+func (h *handler) parsePrewarm(ctx context.Context, f fields, q *prewarmRequest) error {
 	o := &q.order
 	var prefix, manifest, source *string
 	err := errors.Join(
@@ -68,6 +71,8 @@ func (h *handler) parsePrewarm(f fields, q *prewarmRequest) error {
 		return err
 	case !h.Settings().has(o.Bucket):
 		return fmt.Errorf("no bucket %q is configured on this node", o.Bucket)
+	case !sight(ctx)(o.Bucket): // before all errors that depend on the bucket's settings
+		return fmt.Errorf("the access rules of bucket %s %w", o.Bucket, errMayNotList)
 	case sources > 1:
 		return errors.New("give one of prefix, keys and manifest")
 	case prefix != nil:
@@ -75,7 +80,7 @@ func (h *handler) parsePrewarm(f fields, q *prewarmRequest) error {
 			return fmt.Errorf("the prefix has %d bytes: it needs 1 to %d, and without it the whole bucket is read", len(o.Prefix), object.MaxNameBytes)
 		}
 	case manifest != nil:
-		if err := h.setManifest(o, *manifest); err != nil {
+		if err := h.setManifest(ctx, o, *manifest); err != nil {
 			return err
 		}
 	}
@@ -101,16 +106,17 @@ func (h *handler) setSource(q *prewarmRequest, source string) error {
 }
 
 // setManifest accepts the name of an object in the same bucket, or s3://bucket/name with S3's name of a configured bucket.
-func (h *handler) setManifest(o *prewarm.Order, manifest string) error {
+func (h *handler) setManifest(ctx context.Context, o *prewarm.Order, manifest string) error {
 	o.Manifest, o.ManifestBucket = manifest, o.Bucket
 	views := h.Settings().views
 	of, _ := views.Of(o.Bucket)
 	o.S3Buckets, o.S3Prefix = views.Buckets(o.Bucket), of.Prefix
 	if place, ok := strings.CutPrefix(manifest, "s3://"); ok {
 		bucket, key, _ := strings.Cut(place, "/")
-		shown := views.Shown(bucket, key)
+		sees := sight(ctx)
+		shown := slices.DeleteFunc(views.Shown(bucket, key), func(k object.Key) bool { return views.Hides(k.Bucket) || !sees(k.Bucket) })
 		if len(shown) == 0 {
-			return fmt.Errorf("the manifest is in the S3 bucket %q, and no configured bucket shows it", bucket)
+			return fmt.Errorf("the manifest is in the S3 bucket %q, and no configured bucket that you may list shows it", bucket)
 		}
 		o.Manifest, o.ManifestBucket = shown[0].Name, shown[0].Bucket
 	}

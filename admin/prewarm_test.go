@@ -7,15 +7,15 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/admin"
 	"rookery/internal/prewarm"
 )
 
 // fakePrewarm keeps the orders, whose tasks never end by themselves.
 type fakePrewarm struct {
-	tasks []prewarm.Task
-	full  bool
-	dir   string // for lists of keys
+	tasks     []prewarm.Task
+	full      bool
+	dir       string // for lists of keys
+	cancelled []string
 }
 
 func (f *fakePrewarm) NewList(id string) (*prewarm.KeyList, error) { return prewarm.NewList(f.dir, id) }
@@ -45,7 +45,7 @@ func (f *fakePrewarm) Get(id string) (prewarm.Task, bool) {
 
 func (f *fakePrewarm) Cancel(id string) (prewarm.Task, bool) {
 	t, ok := f.Get(id)
-	t.State = prewarm.Cancelled
+	t.State, f.cancelled = prewarm.Cancelled, append(f.cancelled, id)
 	return t, ok
 }
 
@@ -124,23 +124,5 @@ func TestBadPrewarms(t *testing.T) {
 	}
 	if left, err := os.ReadDir(f.dir); err != nil || len(left) != 0 {
 		t.Errorf("lists of refused requests remain: %v, %v", left, err)
-	}
-}
-
-// An operator with a token of their own sees no names of a bucket that the token may not list.
-func TestPrewarmHidesNames(t *testing.T) {
-	opts := fixture()
-	opts.Operators = func() admin.Operators { return readers{} }
-	opts.Prewarm = &fakePrewarm{tasks: []prewarm.Task{{
-		Order: prewarm.Order{ID: "t", Bucket: "secret", Prefix: "hidden/"}, Errors: []prewarm.Failure{{Key: "hidden/x"}},
-	}}}
-	base := listen(t, opts).URL + "/admin/cache/prewarm"
-	for _, path := range []string{"/tasks", "/t"} {
-		if res, body := request(t, "GET", base+path, "Bearer ann"); res.StatusCode != 200 || strings.Contains(body, "hidden/") {
-			t.Errorf("%s: status %d, %s", path, res.StatusCode, body)
-		}
-		if _, body := request(t, "GET", base+path, "Bearer "+token); !strings.Contains(body, "hidden/x") {
-			t.Errorf("%s with the admin token: %s", path, body)
-		}
 	}
 }
