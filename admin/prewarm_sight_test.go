@@ -13,7 +13,7 @@ import (
 )
 
 // An operator's token sees no task that reads a bucket which it may not list, and cannot cancel one.
-func TestPrewarmHidesTasks(t *testing.T) {
+func TestPrewarmHidesNames(t *testing.T) {
 	opts := fixture()
 	opts.Operators = func() admin.Operators { return readers{} }
 	f := &fakePrewarm{tasks: []prewarm.Task{

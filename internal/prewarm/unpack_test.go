@@ -129,6 +129,7 @@ func TestCancelStopsUnpacking(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		body := &endless{member: packed(strings.Repeat(c.repeated, 1000)), onRead: func(read int) error {
 			if ctx.Err() != nil {
+				t.Errorf("%s with %q: %v", c.name, c.repeated, errReadOn)
 				return errReadOn
 			}
 			if read > 1000 {
