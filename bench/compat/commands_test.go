@@ -4,9 +4,11 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	"rookery/internal/pattern"
 	"rookery/internal/s3test"
 )
 
@@ -117,9 +119,21 @@ var exits = []exit{
 	{1, "drain NODE"}, // it has ended
 }
 
+var exitsSince020 = []exit{
+	{0, "--version"},
+	{0, "--config DIR/good.yaml --test"},
+	{0, "migrate DIR/good.yaml"},
+	{1, "migrate DIR/none.yaml"},
+	{0, "savings NODE --by day"},
+	{2, "savings NODE --by year"},
+	{0, "warm NODE --bucket kept --prefix a"},
+	{1, "warm NODE --bucket nobucket"},
+}
+
 // exitCodes runs the commands of each build against nodes of each.
 func (l *lab) exitCodes(t *testing.T) {
 	s3 := s3test.Start(t)
+	s3.Put(pattern.Object{Bucket: "kept", Key: "a", Size: 10}, s3test.Meta{})
 	for _, of := range l.both() {
 		for _, b := range l.both() {
 			n := newNode(t, 0, "server: {address: "+address(0)+", drain: 0s}\n", bucketAt(s3, "kept"))
@@ -132,7 +146,7 @@ func (l *lab) exitCodes(t *testing.T) {
 				}
 			}
 			given := strings.NewReplacer("DIR", dir, "ADDRESS", n.address, "NODE", "--admin "+n.operators("")+" --token "+token)
-			for _, e := range exits {
+			for _, e := range slices.Concat(l.of.exits, exits) {
 				if b != of && !strings.Contains(e.line, "NODE") {
 					continue
 				}

@@ -1,34 +1,31 @@
 package compat
 
-import (
-	"os"
-	"path/filepath"
-	"testing"
-)
+import "testing"
 
-// TestCompat holds the program that ROOKERY_COMPAT names to the release.
+// TestCompat compares the program that ROOKERY_COMPAT names with each release.
 func TestCompat(t *testing.T) {
-	program := os.Getenv("ROOKERY_COMPAT")
-	if program == "" {
-		t.Skip("ROOKERY_COMPAT names no program: make test-compat does")
+	today := build{"today", programFrom(t, "ROOKERY_COMPAT")}
+	for _, r := range releases {
+		t.Run(r.number, func(t *testing.T) {
+			l := &lab{today: today, of: r, source: r.unpack(t)}
+			l.release = r.build(t, l.source)
+			t.Run("commands", l.commands)
+			t.Run("configuration", l.configuration)
+			t.Run("surface", l.surface)
+			t.Run("disk", l.disks)
+			t.Run("cluster", l.cluster)
+			if r.number == release020.number {
+				t.Run("api", l.api)
+			}
+		})
 	}
-	program, err := filepath.Abs(program)
-	if err != nil {
-		t.Fatal(err)
-	}
-	l := &lab{today: build{"today", program}}
-	l.release, l.source = buildRelease(t)
-	t.Run("commands", l.commands)
-	t.Run("configuration", l.configuration)
-	t.Run("surface", l.surface)
-	t.Run("disk", l.disks)
-	t.Run("cluster", l.cluster)
 }
 
-// lab is what all parts need.
+// lab is what all parts of the comparison with one release need.
 type lab struct {
 	release, today build
-	source         string // directory of the release's source
+	of             release
+	source         string // folder of the release's source
 }
 
 // build is one program.

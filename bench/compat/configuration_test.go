@@ -20,12 +20,6 @@ import (
 	"github.com/goccy/go-yaml"
 )
 
-// corrected are the keys whose effective value differs from the release's on purpose,
-// each with the reason. Lists are written [].
-var corrected = map[string]string{
-	"prices.egress_per_gb": "had no effect; 0 is right in the region of S3",
-}
-
 // configuration: each key that the release's manual has is taken by both builds, and
 // `rookery check` says that the whole file means the same.
 func (l *lab) configuration(t *testing.T) {
@@ -95,7 +89,7 @@ func (l *lab) compare(t *testing.T, file string, d *differences) {
 	for path, value := range released {
 		if got, there := now[path]; !there {
 			d.add(file, "%s: the release says %q, today's build nothing", path, value)
-		} else if got != value && corrected[path] == "" {
+		} else if got != value && l.of.corrected[path] == "" {
 			d.add(file, "%s: the release says %q, today's build %q", path, value, got)
 		}
 	}
@@ -143,12 +137,12 @@ func flatten(value any) map[string]string {
 // that leaves out. It returns the manual's keys and the files.
 func (l *lab) files(t *testing.T, dir string) (keys, files []string) {
 	t.Helper()
-	const kit = "testdata/files_test.go.txt"
-	if err := os.WriteFile(filepath.Join(l.source, "config", "compat_files_test.go"), []byte(read(t, kit)), 0o600); err != nil {
+	kit := "testdata/files-" + l.of.number + ".go.txt"
+	if err := os.WriteFile(filepath.Join(l.source, l.of.configPackage, "compat_files_test.go"), []byte(read(t, kit)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("ROOKERY_COMPAT_FILES", dir)
-	inSource(t, l.source, "go", "test", "-trimpath", "-count=1", "-run", "^TestWriteFiles$", "./config")
+	inSource(t, l.source, "go", "test", "-vet=off", "-count=1", "-run", "^TestWriteFiles$", "./"+l.of.configPackage)
 	if err := json.Unmarshal([]byte(read(t, filepath.Join(dir, "keys.json"))), &keys); err != nil {
 		t.Fatal(err)
 	}
@@ -161,7 +155,9 @@ func (l *lab) files(t *testing.T, dir string) (keys, files []string) {
 	if err != nil || len(files) < 150 {
 		t.Fatalf("%d files, %v", len(files), err)
 	}
-	here := strings.NewReplacer("/tls/", dir+"/", "/keys/", dir+"/", "DIR", dir)
+	here := strings.NewReplacer("/tls/admin.", dir+"/tls.", "/tls/", dir+"/", "/keys/", dir+"/", "DIR", dir,
+		"/secrets/s3/", dir+"/", "/secrets/", dir+"/", "/etc/rookery/minio-", dir+"/", "/etc/rookery/opa-", dir+"/",
+		`"/c"`, `"`+dir+`/tls.crt"`, `"/k"`, `"`+dir+`/tls.key"`, `"/a"`, `"`+dir+`/ca.crt"`)
 	for _, file := range files {
 		if err := os.WriteFile(file, []byte(here.Replace(read(t, file))), 0o600); err != nil {
 			t.Fatal(err)
@@ -178,7 +174,7 @@ func (l *lab) writeKeys(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if code, text := l.release.run(t, "certs", "--dir", dir, "--also", host, "tls", "admin", "operators"); code != 0 {
+	if code, text := l.release.run(t, "certs", "--dir", dir, "--also", host, "tls", "operators"); code != 0 {
 		t.Fatal(text)
 	}
 	rsaKey, err := rsa.GenerateKey(rand.Reader, 2048)
@@ -194,6 +190,10 @@ func (l *lab) writeKeys(t *testing.T, dir string) {
 		t.Fatal(err)
 	}
 	files := map[string]string{"gossip": gossipKey + "\n", "ca.pem": read(t, filepath.Join(dir, "ca.crt"))}
+	files["credentials"] = "[default]\naws_access_key_id = AKIA\naws_secret_access_key = s3cret\n"
+	for _, name := range []string{"admin-token", "jwt-secret", "opa-token", "shop-key", "url-key"} {
+		files[name] = longSecret + "\n"
+	}
 	for name, key := range map[string]any{"rsa.pem": rsaKey.Public(), "ecdsa.pem": ecdsaKey.Public(), "ed25519.pem": ed25519Key} {
 		der, err := x509.MarshalPKIXPublicKey(key)
 		if err != nil {

@@ -1,9 +1,8 @@
-// Package compat holds today's build to the last release: commands, configuration
-// keys, routes, headers and metrics that it offered are still there, disks that it
-// filled open whole and the other way round, and nodes of both builds are one cluster
-// while they are upgraded and rolled back.
+// Package compat compares today's build with the releases 0.1.0 and 0.2.0. Their commands,
+// configuration keys, routes, headers and metrics must still exist, each build must open the
+// other's disks, and nodes of both must form one cluster during an upgrade and a rollback. Go
+// programs that import the public packages of 0.2.0 must still compile.
 //
-// It has only tests, because it needs the scripted S3. `make test-compat` runs it. It
-// builds the release from the repository's history, and is skipped where that is
-// shallow.
+// The package has only tests, because it needs the scripted S3. `make test-compat` runs them. They
+// build the releases from the repository's history, and are skipped in a shallow clone.
 package compat

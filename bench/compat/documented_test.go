@@ -8,13 +8,10 @@ import (
 	"testing"
 )
 
-// manual tells of routes, and in the release of metrics too.
-const manual = "docs/operations.md"
-
 // documentedMetrics: a metric that shows itself in trouble alone is in the manual of both, with
 // its labels. Other tests hold the manual to the source.
 func (l *lab) documentedMetrics(t *testing.T) {
-	today, released := metricsOf(read(t, "../../docs/metrics.md")), metricsOf(read(t, filepath.Join(l.source, manual)))
+	today, released := metricsOf(read(t, "../../docs/metrics.md")), metricsOf(read(t, filepath.Join(l.source, l.of.metricsPage)))
 	if len(released) < 80 {
 		t.Errorf("only %d metrics are found in the release's manual", len(released))
 	}
@@ -51,19 +48,19 @@ func metricsOf(text string) map[string][]string {
 	return all
 }
 
-var route = regexp.MustCompile("(POST )?`(/admin/[a-z0-9/]+)")
+var route = regexp.MustCompile("(POST )?`(/admin/[a-z0-9/-]+)")
 
 // documentedRoutes: each route that the release's manual has is among those that both
 // builds are asked for.
 func (l *lab) documentedRoutes(t *testing.T) {
 	count := 0
-	for line := range strings.Lines(read(t, filepath.Join(l.source, manual))) {
+	for line := range strings.Lines(read(t, filepath.Join(l.source, l.of.routesPage))) {
 		if !strings.HasPrefix(line, "| `/admin/") && !strings.HasPrefix(line, "| POST `/admin/") {
 			continue
 		}
 		for _, found := range route.FindAllStringSubmatch(strings.Split(line, "|")[1], -1) {
 			count++
-			if !slices.ContainsFunc(append(adminRequests, drain), func(q request) bool { return strings.HasPrefix(q.path, found[2]) }) {
+			if !slices.ContainsFunc(append(l.adminRequests(), drain), func(q request) bool { return strings.HasPrefix(q.path, found[2]) }) {
 				t.Errorf("%s is not asked for", found[2])
 			}
 		}

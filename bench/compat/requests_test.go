@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -175,8 +176,12 @@ func (l *lab) signed(t *testing.T) request {
 
 const operator = "Authorization: Bearer " + token
 
-// adminRequests are to each of the admin listener's paths but the one that ends the node.
-var adminRequests = []request{
+// adminRequests returns requests for each admin route of the release, except the one that ends the node.
+func (l *lab) adminRequests() []request {
+	return slices.Concat(l.of.adminRequests, adminRequestsSince010) // these purge, so they come last
+}
+
+var adminRequestsSince010 = []request{
 	{method: "GET", path: "/health"},
 	{method: "GET", path: "/ready"},
 	{method: "HEAD", path: "/ready"},
@@ -207,6 +212,20 @@ var adminRequests = []request{
 	{method: "POST", path: "/admin/council/new", header: operator},
 	{method: "GET", path: "/admin/debug/pprof/heap", header: operator},
 	{method: "GET", path: "/admin/debug/pprof/nothing", header: operator},
+}
+
+var adminRequestsSince020 = []request{
+	{method: "GET", path: "/admin/nodes", header: operator},
+	{method: "GET", path: "/admin/cache/copies?key=open:large", header: operator},
+	{method: "GET", path: "/admin/cache/hottest?bucket=open", header: operator},
+	{method: "GET", path: "/admin/savings?by=bucket", header: operator},
+	{method: "GET", path: "/admin/savings?format=csv", header: operator},
+	{method: "GET", path: "/admin/savings?by=nothing", header: operator},
+	{method: "GET", path: "/admin/savings/what-if", header: operator},
+	{method: "GET", path: "/admin/cache/prewarm/tasks", header: operator},
+	{method: "GET", path: "/admin/cache/prewarm/none", header: operator},
+	{method: "DELETE", path: "/admin/cache/prewarm/none", header: operator},
+	{method: "POST", path: "/admin/cache/prewarm", header: operator, body: `{"bucket": "nobucket"}`},
 }
 
 // drain ends the node.

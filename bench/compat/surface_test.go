@@ -173,7 +173,7 @@ func (l *lab) observe(t *testing.T, b build) seen {
 			return response.StatusCode == http.StatusTooManyRequests
 		})
 	}
-	for _, q := range adminRequests {
+	for _, q := range l.adminRequests() {
 		all.admin(t, q, q.send(t, nodes[0].operators(q.path)))
 	}
 	for _, n := range nodes {

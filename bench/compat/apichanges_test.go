@@ -1,0 +1,87 @@
+package compat
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// oldModule and newModule are two versions of a small module, by package.
+var (
+	oldModule = map[string]string{
+		"pub": `import "example/internal/key"
+			type Alias = key.Aliased
+			type Request struct { Keys map[string][]*key.Key; Size int; hidden key.Hidden }
+			type Open interface { Get(string) error }
+			type OpenByAlias interface { Get(Alias) error }
+			type Closed interface { Get(key.Key) error; Drop() }
+			func Gone() {}
+			func Changed(int) {}`,
+		"pub/sub": `const Gone = 1`,
+		"tool":    `func Gone() {}`,
+		"internal/key": `type Aliased int
+			type Key struct { Name string }
+			func (*Key) Part() Part { return Part{} }
+			func (*Key) Hash() int { return 0 }
+			type Part struct { Number int }
+			type Hidden struct { Gone int }
+			func Parse() {}`,
+		"internal/gone": `func Gone() {}`,
+	}
+	newModule = map[string]string{
+		"pub": `import "example/internal/key"
+			type Alias = key.Aliased
+			type Request struct { Keys map[string][]*key.Key; Added int; hidden key.Hidden }
+			type Open interface { Get(string) error; Put() }
+			type OpenByAlias interface { Get(Alias) error; Put() }
+			type Closed interface { Get(key.Key) error; Put() }
+			func Added() {}
+			func Changed(string) {}`,
+		"tool": ``,
+		"internal/key": `type Aliased int
+			type Key struct { Added string }
+			func (*Key) Part() Part { return Part{} }
+			type Part struct{}
+			type Hidden struct{}`,
+	}
+)
+
+func TestBreakingChanges(t *testing.T) {
+	got := breakingChanges(t, writeModule(t, oldModule), writeModule(t, newModule), []string{"./pub/..."})
+	slices.Sort(got)
+	want := []string{
+		"./internal/key.(*Key).Hash: removed",
+		"./internal/key.Key.Name: removed",
+		"./internal/key.Part.Number: removed",
+		"./pub.Changed: changed from func(int) to func(string)",
+		"./pub.Closed.Drop: removed",
+		"./pub.Gone: removed",
+		"./pub.Open.Put: added",
+		"./pub.OpenByAlias.Put: added",
+		"./pub.Request.Size: removed",
+		"package example/pub/sub: removed",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}
+
+func writeModule(t *testing.T, packages map[string]string) string {
+	dir := t.TempDir()
+	files := map[string]string{"go.mod": "module example\n\ngo 1.26\n"}
+	for path, text := range packages {
+		files[path+"/source.go"] = "package " + filepath.Base(path) + "\n" + text + "\n"
+	}
+	for name, text := range files {
+		path := filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
