@@ -35,7 +35,8 @@ func run(ctx context.Context, root string, args []string, out io.Writer) int {
 		flags.PrintDefaults()
 	}
 	checkOnly := flags.Bool("check", false, "only check that each old text occurs once and that each test exists")
-	jobs := flags.Uint("jobs", uint(runtime.GOMAXPROCS(0)), "how many builds and tests run at once")
+	// Many tests mostly wait, so there are more jobs than processors.
+	jobs := flags.Uint("jobs", uint(2*runtime.GOMAXPROCS(0)), "how many plants run at once")
 	timeout := flags.Duration("timeout", 90*time.Second, "the limit for one run of one test")
 	if err := flags.Parse(args); errors.Is(err, flag.ErrHelp) {
 		return 0
