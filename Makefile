@@ -16,6 +16,10 @@ SEED     ?= 0
 ARGS     ?=
 # For go test, as the shell reads it: TESTARGS='-run ^TestKubernetes$/^helm$'
 TESTARGS ?=
+PACKAGES ?= ./...
+
+# -pgo=off avoids that cmd/rookery's tests compile all packages a second time. make lint runs vet.
+GOTEST = go test -pgo=off -vet=off
 
 .DEFAULT_GOAL := help
 
@@ -51,24 +55,26 @@ test-packages: PLATFORMS = linux/$(shell go env GOARCH)
 test-packages: dist ## Install each package in a clean root and run the demo there (root)
 	deploy/packages/check
 
-# The race detector needs a C compiler. Building one package shows whether it works.
-# -pgo=off avoids that cmd/rookery's tests compile all packages a second time.
+# The gateway's tests run once more on net/http alone.
+define run-tests
+	$(1) -timeout 20m $(value TESTARGS) $(PACKAGES)
+	$(if $(filter ./... ./gateway ./gateway/...,$(PACKAGES)),ROOKERY_ENGINE=nethttp $(1) -timeout 20m $(value TESTARGS) ./gateway)
+endef
+
 .PHONY: test
-test: ## Run all tests, with the race detector if there is a C compiler
-	@if CGO_ENABLED=1 go build -race ./internal/object 2>/dev/null; then \
-		export CGO_ENABLED=1; set -- -race; \
-	else \
-		echo 'No working C compiler: the tests run without the race detector.'; \
-		export CGO_ENABLED=0; set --; \
-	fi; \
-	go test "$$@" -pgo=off -timeout 20m $(value TESTARGS) ./... && \
-	ROOKERY_ENGINE=nethttp go test "$$@" -timeout 20m $(value TESTARGS) ./gateway
+test: ## Run all tests (PACKAGES='./node ./store')
+	$(call run-tests,CGO_ENABLED=0 $(GOTEST))
+
+# With the detector, internal/sockets uses portable code, and tests that count allocations are skipped.
+.PHONY: test-race
+test-race: ## Run all tests with the race detector, which needs a C compiler (PACKAGES='./node ./store')
+	$(call run-tests,CGO_ENABLED=1 $(GOTEST) -race)
 
 .PHONY: lint
 lint: ## Check formatting, the linter's rules and the import rules
 	@.ci/tools gofumpt golangci-lint
 	@unformatted=$$(.tools/gofumpt -l .); [ -z "$$unformatted" ] || { echo "make fmt would change:"; echo "$$unformatted"; exit 1; }
-	.tools/golangci-lint run ./...
+	CGO_ENABLED=0 .tools/golangci-lint run ./...
 	@.ci/sleeps
 
 .PHONY: fmt
@@ -83,59 +89,62 @@ fuzz: ## Fuzz every target (FUZZTIME=1m each)
 .PHONY: test-real
 test-real: ## Test against versitygw and MinIO, each in its own process
 	@.ci/tools versitygw minio
-	ROOKERY_REAL_ORIGINS='$(CURDIR)/.tools' CGO_ENABLED=0 go test -count=1 -timeout 10m -run Real -v ./internal/origin ./admin ./internal/run
+	ROOKERY_REAL_ORIGINS='$(CURDIR)/.tools' AWS_EC2_METADATA_DISABLED=true CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -run Real -v \
+		./internal/origin ./admin ./internal/run ./gateway $(wildcard ./bench/access)
 
 .PHONY: test-clients
 test-clients: build ## Test with aws-cli, boto3, rclone, s3cmd, mc, restic, docker-registry, the Go and JavaScript SDKs
 	@.ci/tools versitygw mc
 	ROOKERY_CLIENTS='$(CURDIR)/bin/rookery' ROOKERY_CLIENTS_TOOLS='$(CURDIR)/.tools' \
-		CGO_ENABLED=0 go test -count=1 -timeout 10m -parallel 2 -v ./bench/clients
+		CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -parallel 2 -v ./bench/clients
 
 .PHONY: test-fronts
 test-fronts: ## Test behind Debian's nginx and haproxy
-	ROOKERY_FRONTS=1 CGO_ENABLED=0 go test -count=1 -timeout 10m -v -run 'Front|ThroughProxies|FromHAProxy' ./internal/run
+	ROOKERY_FRONTS=1 CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run 'Front|ThroughProxies|FromHAProxy' ./internal/run
 
 .PHONY: test-page
 test-page: ## Test the operators' page in Debian's Chromium
-	ROOKERY_BROWSER="$$(command -v chromium)" CGO_ENABLED=0 go test -count=1 -timeout 10m -v -run '^TestPage$$' ./internal/run
+	ROOKERY_BROWSER="$$(command -v chromium)" CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run '^TestPage$$' ./internal/run
 
 .PHONY: test-dashboards
 test-dashboards: build ## Test all dashboards and alerts with Debian's Prometheus
-	ROOKERY_DASHBOARDS='$(CURDIR)/bin/rookery' CGO_ENABLED=0 go test -count=1 -timeout 10m -v ./bench/dashboards
+	ROOKERY_DASHBOARDS='$(CURDIR)/bin/rookery' CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v ./bench/dashboards
 
 .PHONY: test-compose
 test-compose: image ## Test docker-compose.cluster.yml with a Docker engine
 	@.ci/tools versitygw
-	ROOKERY_COMPOSE=1 CGO_ENABLED=0 go test -count=1 -timeout 10m -v ./bench/compose
+	ROOKERY_COMPOSE=1 CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v ./bench/compose
 
 .PHONY: test-k8s
 test-k8s: ## Install, scale, upgrade and break nodes in KUBECONFIG's cluster (ROOKERY_K8S_LOAD='kind load image-archive')
 	@test -n "$$KUBECONFIG" || { echo 'KUBECONFIG names no cluster'; exit 1; }
 	@if [ -n "$$ROOKERY_K8S_LOAD" ]; then $(MAKE) image IMAGE=rookery:test && $$ROOKERY_K8S_LOAD bin/image/rookery.tar; \
 	else echo 'ROOKERY_K8S_LOAD is not set: the cluster must have the image rookery:test.'; fi
-	CGO_ENABLED=0 go test -count=1 -timeout 40m -v ./bench/kubernetes $(value TESTARGS)
+	CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 40m -v ./bench/kubernetes $(value TESTARGS)
 
 .PHONY: test-cluster
 test-cluster: build ## Kill, stop and disconnect nodes under load (root; DURATION=4m, FAULTS='kill -9,stop')
 	ROOKERY_FAULTS='$(CURDIR)/bin/rookery' ROOKERY_FAULTS_DURATION='$(DURATION)' ROOKERY_FAULTS_ONLY='$(FAULTS)' \
-		CGO_ENABLED=0 go test -count=1 -timeout 0 -v ./bench/faults
+		CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 0 -v ./bench/faults
 
 .PHONY: test-purge
 test-purge: build ## Purge, overwrite and read while nodes are killed and stopped (DURATION=4m; as root also with network failures)
 	ROOKERY_PURGE='$(CURDIR)/bin/rookery' ROOKERY_PURGE_DURATION='$(DURATION)' \
-		CGO_ENABLED=0 go test -count=1 -timeout 0 -v -run '^TestPurge$$' ./bench/faults
+		CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 0 -v -run '^TestPurge$$' ./bench/faults
 
 .PHONY: test-compat
-test-compat: build ## Compare with 0.1.0 and 0.2.0: commands, keys, routes, disks, an upgrade and a rollback
-	ROOKERY_COMPAT='$(CURDIR)/bin/rookery' CGO_ENABLED=0 go test -count=1 -timeout 10m -v -run '^TestCompat$$' ./bench/compat
+test-compat: build ## Compare with 0.1.0 and 0.2.0: commands, keys, routes, disks, an upgrade, a rollback and the Go API
+	@.ci/tools apidiff
+	ROOKERY_COMPAT='$(CURDIR)/bin/rookery' ROOKERY_APIDIFF='$(CURDIR)/.tools/apidiff' \
+		CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 15m -v $(value TESTARGS) ./bench/compat
 
 .PHONY: test-yatagarasu
 test-yatagarasu: build ## Start nodes on configuration files of Yatagarasu (ROOKERY_YATAGARASU_FILES=FOLDER adds files)
-	ROOKERY_YATAGARASU='$(CURDIR)/bin/rookery' CGO_ENABLED=0 go test -count=1 -timeout 10m -v ./internal/yatagarasu/acceptance
+	ROOKERY_YATAGARASU='$(CURDIR)/bin/rookery' CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v ./internal/yatagarasu/acceptance
 
 .PHONY: purge-sim
 purge-sim: ## Simulate purges, overwrites and reads with failures (OPS=1000000; SEED=0 uses the time)
-	CGO_ENABLED=0 go test -count=1 -timeout 0 -v ./bench/purge/sim -args -operations $(OPS) -seed $(SEED)
+	CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 0 -v ./bench/purge/sim -args -operations $(OPS) -seed $(SEED)
 
 .PHONY: plants
 plants: ## Plant bugs and check that the tests detect them (ARGS='NAME...', ARGS=-check)
@@ -211,7 +220,7 @@ bench-slow: build ## Show that 2,000 slow connections do not slow down other cli
 
 .PHONY: bench-purge
 bench-purge: ## Measure the duration of a purge on three nodes with real disks, and the cost of purge marks for a lookup
-	CGO_ENABLED=0 go test -run '^$$' -bench 'Purge|Judge|Events' -benchtime 2s ./internal/council ./internal/purge ./admin
+	CGO_ENABLED=0 $(GOTEST) -run '^$$' -bench 'Purge|Judge|Events' -benchtime 2s ./internal/council ./internal/purge ./admin
 
 .PHONY: bench-parts
 bench-parts: build ## Compare a cold object read in parts with the same reads from the origin
@@ -219,11 +228,11 @@ bench-parts: build ## Compare a cold object read in parts with the same reads fr
 
 .PHONY: bench-scale
 bench-scale: ## Simulate the ring and the gossip of 10, 100 and 1,000 nodes
-	CGO_ENABLED=0 go test -count=1 -v -timeout 60m ./bench/sim -args -keys 4000000 -sizes $(SIZES)
+	CGO_ENABLED=0 $(GOTEST) -count=1 -v -timeout 60m ./bench/sim -args -keys 4000000 -sizes $(SIZES)
 
 .PHONY: ci
-ci: ## Run all checks that a release needs
-	bash .ci/run
+ci: ## Run the checks for each change (ARGS=all for a release, ARGS='STEP...' for some)
+	bash .ci/run $(ARGS)
 
 .PHONY: clean
 clean: ## Remove all built files
