@@ -131,31 +131,6 @@ func (s *replica) leads() (*leadership, error) {
 	return nil, errNotLeader
 }
 
-// standing is what a node needs to track a purge: the members, which of them can hold
-// no lease, and the longest lease that may run.
-type standing struct {
-	Members   []string // raft ids
-	Leaseless []string
-	Largest   time.Duration
-	Applied   uint64 // by the leader
-}
-
-func (s *replica) standing(f *leadership) standing {
-	_, largest := s.machine.leases()
-	now := s.c.o.Now()
-	st := standing{Largest: largest, Applied: s.c.o.State.Note().Applied}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for _, m := range s.members() {
-		id := string(m.ID)
-		st.Members = append(st.Members, id)
-		if f.leaseless(id, now, largest) {
-			st.Leaseless = append(st.Leaseless, id)
-		}
-	}
-	return st
-}
-
 func memberOf(members []raft.Server, id string) bool {
 	for _, m := range members {
 		if string(m.ID) == id {

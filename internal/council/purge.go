@@ -92,80 +92,6 @@ func (c *Council) purge(ctx context.Context, s *replica, batch []purge.Order, as
 	return reports, nil
 }
 
-// commitTimeout is how long a purge looks for a leader that can commit it.
-func (o *Options) commitTimeout() time.Duration { return 4 * o.Heartbeat }
-
-// commit sends a batch to the leader until it is committed. The leader may change
-// meanwhile.
-func (s *replica) commit(ctx context.Context, batch []purge.Order) (*answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.c.o.commitTimeout())
-	defer cancel()
-	stop := context.AfterFunc(s.ctx, cancel)
-	defer stop()
-	entries := [][]byte{encodeOrders(batch)}
-	why := errNotLeader
-	for {
-		a, err := s.send(ctx, entries)
-		if err == nil && len(a.Outcomes) != len(batch) {
-			err = errEntry
-		}
-		if err == nil {
-			return a, nil
-		}
-		if ctx.Err() == nil {
-			why = err
-		}
-		if !pause(ctx, s.c.o.Heartbeat/20) {
-			return nil, why
-		}
-	}
-}
-
-// send sends entries to the leader, which may be this node.
-func (s *replica) send(ctx context.Context, entries [][]byte) (*answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.c.o.commitTimeout()/2) // leaves time to try another leader
-	defer cancel()
-	switch leader := s.leader(); leader {
-	case "":
-		return nil, errNotLeader
-	case s.c.id:
-		return s.propose(ctx, entries)
-	default:
-		return s.call(ctx, leader, &request{Op: opPurge, Entries: entries})
-	}
-}
-
-// propose commits entries of orders. Only the leader can.
-func (s *replica) propose(ctx context.Context, entries [][]byte) (*answer, error) {
-	f := s.leadership.Load()
-	if f == nil {
-		return nil, errNotLeader
-	}
-	a := new(answer)
-	for _, e := range entries {
-		if _, err := decodeAny(e); err != nil {
-			return nil, err
-		}
-		_, response, err := s.apply(ctx, e)
-		if err != nil {
-			return nil, err
-		}
-		outcomes, ok := response.([]outcome)
-		if !ok {
-			return nil, errEntry
-		}
-		a.Outcomes = append(a.Outcomes, outcomes...)
-	}
-	if s.leadership.Load() != f { // another leader may have granted leases since
-		return nil, errNotLeader
-	}
-	// Read the members after the commit: a node that joins later applies these
-	// orders before it can get a lease.
-	st := s.standing(f)
-	a.Standing = &st
-	return a, nil
-}
-
 // commitQueued commits the queued purges when there is a leader again.
 func (s *replica) commitQueued() {
 	for pause(s.ctx, s.c.o.Heartbeat) {
@@ -227,37 +153,4 @@ func (c *Council) Progress(ctx context.Context, id string) (*Report, error) {
 	order := purge.Order{ID: id, Soft: o.soft, Scopes: o.scopes}
 	r := c.tracker.track(s, &order, &committed{o.number, st, c.o.Now()})
 	return c.tracker.wait(ctx, r, c.o.Heartbeat/4), nil
-}
-
-// ownStanding returns the standing without asking a leader. It is sufficient for purges
-// that this node has applied: every node that might have served the purged objects was
-// a member then, and the length of every lease granted before is in the log.
-func (s *replica) ownStanding() *standing {
-	_, largest := s.machine.leases()
-	st := &standing{Largest: largest}
-	for _, m := range s.members() {
-		st.Members = append(st.Members, string(m.ID))
-	}
-	return st
-}
-
-// askStanding gets the standing from the leader.
-func (s *replica) askStanding(ctx context.Context) (*standing, error) {
-	leader := s.leader()
-	if leader == s.c.id {
-		f, err := s.leads()
-		if err != nil {
-			return nil, err
-		}
-		st := s.standing(f)
-		return &st, nil
-	}
-	if leader == "" {
-		return nil, errNotLeader
-	}
-	a, err := s.call(ctx, leader, &request{Op: opStanding})
-	if err == nil && a.Standing == nil {
-		err = errFrame
-	}
-	return a.Standing, err
 }
