@@ -2,18 +2,22 @@ package council
 
 import (
 	"context"
+	"sync"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"rookery/internal/purge"
 )
 
-// commitTimeout is how long a purge looks for a leader that can commit it.
+// commitTimeout is how long a purge looks for a leader at least.
 func (o *Options) commitTimeout() time.Duration { return 4 * o.Heartbeat }
 
 // commit sends a batch to the leader until it is committed. The leader may change
-// meanwhile.
-func (s *replica) commit(ctx context.Context, batch []purge.Order) (*answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.c.o.commitTimeout())
+// meanwhile. It tries for commitTimeout, and then up to wait while a quorum is running.
+func (s *replica) commit(ctx context.Context, batch []purge.Order, wait time.Duration) (*answer, error) {
+	began := s.c.o.Now()
+	ctx, cancel := context.WithTimeout(ctx, max(wait, s.c.o.commitTimeout()))
 	defer cancel()
 	stop := context.AfterFunc(s.ctx, cancel)
 	defer stop()
@@ -30,24 +34,62 @@ func (s *replica) commit(ctx context.Context, batch []purge.Order) (*answer, err
 		if ctx.Err() == nil {
 			why = err
 		}
-		if !pause(ctx, s.c.o.Heartbeat/20) {
+		late := s.c.o.Now().Sub(began) >= s.c.o.commitTimeout()
+		if late && !s.quorumIsUp() || !pause(ctx, s.c.o.Heartbeat/20) {
 			return nil, why
 		}
 	}
 }
 
-// send sends entries to the leader, which may be this node.
+// send sends entries to the leader.
 func (s *replica) send(ctx context.Context, entries [][]byte) (*answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.c.o.commitTimeout()/2) // leaves time to try another leader
+	ctx, cancel := context.WithTimeout(ctx, s.c.o.commitTimeout()/2) // leaves time to try again
 	defer cancel()
-	switch leader := s.leader(); leader {
+	return s.callLeader(ctx, &request{Op: opPurge, Entries: entries})
+}
+
+// callLeader sends a request to the leader, which may be this node. It gives up as soon as
+// another node leads, because a leader that hangs keeps its connections open.
+func (s *replica) callLeader(ctx context.Context, q *request) (*answer, error) {
+	leader := s.leader()
+	switch leader {
 	case "":
-		return nil, errNotLeader
+		return &answer{}, errNotLeader
 	case s.c.id:
-		return s.propose(ctx, entries)
-	default:
-		return s.call(ctx, leader, &request{Op: opPurge, Entries: entries})
+		return s.handle(ctx, s.c.id, q)
 	}
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	watching.Go(func() {
+		for pause(ctx, s.c.o.Heartbeat/20) {
+			if now := s.leader(); now != leader && now != "" {
+				cancel()
+			}
+		}
+	})
+	return s.call(ctx, leader, q)
+}
+
+// quorumIsUp reports whether gossip lists a majority of the voters as running, so that they
+// can elect a leader.
+func (s *replica) quorumIsUp() bool {
+	running := make(map[string]bool)
+	for _, n := range s.c.directory() {
+		running[n.RaftID] = !n.Failed && n.Council == s.own.council
+	}
+	voters, up := 0, 0
+	for _, m := range s.members() {
+		if m.Suffrage != raft.Voter {
+			continue
+		}
+		voters++
+		if running[string(m.ID)] {
+			up++
+		}
+	}
+	return 2*up > voters
 }
 
 // propose commits entries of orders. Only the leader can.
@@ -71,12 +113,9 @@ func (s *replica) propose(ctx context.Context, entries [][]byte) (*answer, error
 		}
 		a.Outcomes = append(a.Outcomes, outcomes...)
 	}
-	if s.leadership.Load() != f { // another leader may have granted leases since
-		return nil, errNotLeader
-	}
 	// Read the members after the commit: a node that joins later applies these
 	// orders before it can get a lease.
-	st := s.standing(f)
-	a.Standing = &st
-	return a, nil
+	var err error
+	a.Standing, err = s.standing(f)
+	return a, err
 }

@@ -2,6 +2,7 @@ package council
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
@@ -20,6 +21,8 @@ var errClosed = errors.New("the council is closed")
 type Council struct {
 	o          Options
 	id         string // this node's raft id
+	process    string // random: tells this Council from earlier and later ones with the same id
+	lease      ownLease
 	pool       *pool
 	queue      *queue
 	tracker    *tracker
@@ -56,7 +59,7 @@ func Open(o Options) (*Council, error) {
 		return nil, fmt.Errorf("open the council: %w", err)
 	}
 	o.State.Join([16]byte{}) // discards floors of an earlier disk: the state must not be ahead of the log
-	c := &Council{o: o, id: id, own: own, ready: make(chan struct{})}
+	c := &Council{o: o, id: id, process: rand.Text(), lease: ownLease{state: o.State}, own: own, ready: make(chan struct{})}
 	c.closing, c.close = context.WithCancel(context.Background())
 	c.pool = newPool(c.connect, o.Now)
 	if c.queue, err = openQueue(o.Disk); err != nil {
@@ -134,7 +137,7 @@ func (c *Council) Close() error {
 	c.running.Wait()
 	if !again {
 		c.counts.close()
-		c.o.State.Revoke()
+		c.lease.release()
 	}
 	return nil
 }

@@ -149,7 +149,7 @@ func TestForgetCanceledWhileTheRemovalRuns(t *testing.T) {
 		if err := leader.Forget(ctx, gone.name); !errors.Is(err, context.DeadlineExceeded) {
 			t.Fatal(err)
 		}
-		got, err := l.grant(t.Context(), gone.ID())
+		got, err := l.grant(t.Context(), holder{member: gone.ID()})
 		if err == nil && !memberOf(l.members(), gone.ID()) {
 			t.Errorf("a member that is being removed got a lease for %v, but purges do not wait for it", got.lease)
 		}

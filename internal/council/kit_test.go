@@ -465,3 +465,19 @@ func (w *world) purge(n *node, id string, longest time.Duration) *Report {
 func (n *node) floor(name string) uint64 {
 	return n.state.Floor(object.Key{Bucket: "b", Name: name}, nil).Applied
 }
+
+// waitFor returns how long the leader tells purges to wait for a member.
+func (w *world) waitFor(leader, member *node) time.Duration {
+	w.t.Helper()
+	s, _ := leader.present()
+	st, err := s.askStanding(context.Background())
+	if err != nil {
+		w.t.Fatalf("the standing at %s: %v", leader.name, err)
+	}
+	return st.wait(member.ID())
+}
+
+// others returns all nodes but one.
+func (w *world) others(but *node) []*node {
+	return slices.DeleteFunc(w.all(), func(n *node) bool { return n == but })
+}

@@ -1,6 +1,7 @@
 package council
 
 import (
+	"crypto/rand"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,15 +12,14 @@ import (
 // leadership is one period in which this node is the leader. It records the leases
 // that were granted in it.
 type leadership struct {
-	since time.Time
+	id string // random
 	// open is set once this node has applied an entry of its own term, and so all
 	// entries that earlier leaders committed. Only then is the longest lease that they
 	// may have granted certain.
 	open atomic.Bool
 
-	mu       sync.Mutex     // guards all below
-	requests map[string]int // lease requests in progress, by raft id
-	granted  map[string]time.Time
+	mu       sync.Mutex // guards all below
+	grants   grants
 	removing map[string]bool
 	gone     map[string]time.Time // when a member was first missing
 	late     map[string]time.Time // when a member last failed to become a voter
@@ -34,7 +34,7 @@ func (s *replica) watchLeadership(notify <-chan bool) {
 			var now *leadership
 			if leads {
 				now = &leadership{
-					since: s.c.o.Now(), requests: map[string]int{}, granted: map[string]time.Time{},
+					id: rand.Text(), grants: grants{inherited: *s.lastTick.Load(), members: map[string]*memberGrants{}},
 					removing: map[string]bool{}, gone: map[string]time.Time{}, late: map[string]time.Time{},
 				}
 			}
@@ -53,45 +53,33 @@ func (s *replica) watchLeadership(notify <-chan bool) {
 // It fails if the node is no member or is being removed. It must be called before the
 // tick is proposed: a purge that is committed between the tick and the grant has to
 // wait for this member, and the member must not be removed meanwhile.
-func (f *leadership) beginRequest(id string, s *replica) (answered func(), err error) {
+func (f *leadership) beginRequest(h holder, s *replica) (answered func(), err error) {
+	_, largest := s.machine.leases()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.removing[id] || !memberOf(s.members(), id) {
+	if f.removing[h.member] || !memberOf(s.members(), h.member) {
 		return nil, errNotMember
 	}
-	f.requests[id]++
+	l := f.grants.of(h)
+	l.requests++
+	f.grants.dropEnded(h, s.c.o.Now(), largest)
 	return func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		if f.requests[id]--; f.requests[id] == 0 {
-			delete(f.requests, id)
-		}
+		l.requests--
 	}, nil
 }
 
 // grant records that a member gets a lease now. It returns false if this leadership
 // has ended.
-func (f *leadership) grant(id string, s *replica) bool {
+func (f *leadership) grant(h holder, s *replica) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if s.leadership.Load() != f {
 		return false
 	}
-	f.granted[id] = s.c.o.Now()
+	f.grants.of(h).granted = s.c.o.Now()
 	return true
-}
-
-// leaseless reports whether a member can hold no lease, from this leader or an earlier
-// one: none was granted for longer than the longest lease. The caller holds mu.
-func (f *leadership) leaseless(id string, now time.Time, largest time.Duration) bool {
-	if f.requests[id] > 0 {
-		return false
-	}
-	last := f.since
-	if g, ok := f.granted[id]; ok {
-		last = g
-	}
-	return now.Sub(last) > margin(largest)
 }
 
 // beginRemoval stops leases for a member that is to be removed. It returns false if
@@ -99,7 +87,7 @@ func (f *leadership) leaseless(id string, now time.Time, largest time.Duration) 
 func (f *leadership) beginRemoval(id string, now time.Time, largest time.Duration) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !f.leaseless(id, now, largest) {
+	if f.grants.remaining(id, now, largest) > 0 {
 		return false
 	}
 	f.removing[id] = true

@@ -13,13 +13,13 @@ var (
 	errNotMember = errors.New("not a member")
 )
 
-// grant gives a member a lease. Only the leader can.
-func (s *replica) grant(ctx context.Context, id string) (tick, error) {
+// grant gives a process of a member a lease. Only the leader can.
+func (s *replica) grant(ctx context.Context, h holder) (tick, error) {
 	f := s.leadership.Load()
 	if f == nil {
 		return tick{}, errNotLeader
 	}
-	answered, err := f.beginRequest(id, s)
+	answered, err := f.beginRequest(h, s)
 	if err != nil {
 		return tick{}, err
 	}
@@ -28,15 +28,15 @@ func (s *replica) grant(ctx context.Context, id string) (tick, error) {
 	switch {
 	case got.err != nil:
 		return tick{}, got.err
-	case !f.grant(id, s):
+	case !f.grant(h, s):
 		return tick{}, errNotLeader
 	}
 	return got, nil
 }
 
-// keepLease renews this node's lease until the replica closes.
+// keepLease renews this node's lease until the replica closes or the lease is released.
 func (s *replica) keepLease() {
-	for {
+	for !s.c.lease.isReleased() {
 		wait := s.c.o.renewEvery()
 		if err := s.renewLease(); err != nil {
 			s.c.counts.leaseErrors.Inc()
@@ -59,28 +59,16 @@ func (s *replica) renewLease() error {
 	ctx, cancel := context.WithTimeout(s.ctx, s.c.o.Lease/2)
 	defer cancel()
 	sent := s.c.o.Now()
-	got, err := s.requestLease(ctx)
+	got, err := s.callLeader(ctx, &request{Op: opLease, Process: s.c.process})
 	if err != nil {
 		return err
 	}
-	if err := s.c.o.State.Await(ctx, object.Note{Council: s.own.council, Applied: got.number}); err != nil {
+	if err := s.c.o.State.Await(ctx, object.Note{Council: s.own.council, Applied: got.Number}); err != nil {
 		return err
 	}
-	s.c.o.State.Grant(s.own.council, sent, got.lease)
+	s.c.lease.extend(s.own.council, sent, got.Lease)
 	s.c.readyOnce.Do(func() { close(s.c.ready) })
 	return nil
-}
-
-func (s *replica) requestLease(ctx context.Context) (tick, error) {
-	leader := s.leader()
-	switch leader {
-	case "":
-		return tick{}, errNotLeader
-	case s.c.id:
-		return s.grant(ctx, s.c.id)
-	}
-	a, err := s.call(ctx, leader, &request{Op: opLease})
-	return tick{number: a.Number, lease: a.Lease}, err
 }
 
 // pause waits for d. It returns false if ctx ends first.

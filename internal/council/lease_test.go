@@ -86,7 +86,7 @@ func TestLeaseTickFollowsTheRequest(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, err := l.grant(t.Context(), nodes[2].ID())
+			got, err := l.grant(t.Context(), holder{member: nodes[2].ID()})
 			if err != nil || got.number <= r.Number || got.lease != testLease {
 				t.Fatalf("after purge %d: %+v, %v", r.Number, got, err)
 			}
@@ -105,7 +105,7 @@ func TestOneTickServesManyRequests(t *testing.T) {
 		done := make(chan error)
 		for range 500 {
 			go func() {
-				_, err := l.grant(t.Context(), leader.ID())
+				_, err := l.grant(t.Context(), holder{member: leader.ID()})
 				done <- err
 			}()
 		}
@@ -142,7 +142,7 @@ func TestARemovedMemberHasNoLease(t *testing.T) {
 		if took := time.Since(began); took < testLease/2 || took > margin(testLease)+testHeartbeat {
 			t.Errorf("it was removed after %v", took)
 		}
-		if got, err := l.grant(t.Context(), gone.ID()); !errors.Is(err, errNotMember) {
+		if got, err := l.grant(t.Context(), holder{member: gone.ID()}); !errors.Is(err, errNotMember) {
 			t.Errorf("a removed member is granted %+v, %v", got, err)
 		}
 		if err := leader.Forget(t.Context(), gone.name); !errors.Is(err, ErrNoMember) {
@@ -234,14 +234,14 @@ func TestPendingLeaseRequestCountsAsALease(t *testing.T) {
 		time.Sleep(2 * testLease)
 		l, _ := leader.present()
 		f := l.leadership.Load()
-		leaseless := func() bool { return slices.Contains(l.standing(f).Leaseless, gone.ID()) }
+		leaseless := func() bool { return w.waitFor(leader, gone) == 0 }
 		if !leaseless() {
 			t.Fatal("a member that was gone for long counts as leased")
 		}
 		leader.disk.slow(time.Second)
 		granted := make(chan error)
 		go func() {
-			_, err := l.grant(t.Context(), gone.ID())
+			_, err := l.grant(t.Context(), holder{member: gone.ID()})
 			granted <- err
 		}()
 		time.Sleep(500 * time.Millisecond)

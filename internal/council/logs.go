@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,6 +18,7 @@ type logs struct {
 	disk      Disk
 	failing   func(error) // called with every disk error
 	silence   func(bool)  // called with true when raft starts to wait for the disk, and with false after it
+	ticked    func()      // called before a tick is stored
 	closing   <-chan struct{}
 	slowAfter time.Duration // a disk operation that takes longer counts as failing; 0: never
 	aborted   chan struct{} // closed when raft's goroutine was ended while it waited for the disk
@@ -38,7 +40,10 @@ const diskPause = 200 * time.Millisecond
 
 // openLogs opens the log on a disk. closing ends the retries on a failing disk.
 func openLogs(d Disk, failing func(error), closing <-chan struct{}) (*logs, error) {
-	l := &logs{disk: d, failing: failing, silence: func(bool) {}, closing: closing, aborted: make(chan struct{}), long: make(chan struct{}, 1)}
+	l := &logs{
+		disk: d, failing: failing, silence: func(bool) {}, ticked: func() {}, closing: closing,
+		aborted: make(chan struct{}), long: make(chan struct{}, 1),
+	}
 	keys := span(logKeys)
 	err := d.Scan(keys[0], keys[1], func(key, value []byte) bool {
 		l.grown += int64(len(value))
@@ -115,6 +120,9 @@ func (l *logs) StoreLog(e *raft.Log) error { return l.StoreLogs([]*raft.Log{e}) 
 // first new index on, so a replaced tail is never half gone. That includes entries of
 // a write that failed, because they may have reached the disk.
 func (l *logs) StoreLogs(entries []*raft.Log) error {
+	if slices.ContainsFunc(entries, isTick) {
+		l.ticked()
+	}
 	set := make([][2][]byte, len(entries))
 	var size int64
 	for i, e := range entries {

@@ -15,7 +15,8 @@ import (
 // machine is raft's state machine. It applies committed entries to the node's
 // purge.State and records the newest purge ids.
 type machine struct {
-	log *slog.Logger
+	log      *slog.Logger
+	restored func() // called when a snapshot has arrived
 
 	mu      sync.Mutex // guards all below
 	state   *purge.State
@@ -130,6 +131,7 @@ func (m *machine) Restore(from io.ReadCloser) error {
 	if err != nil {
 		return err
 	}
+	m.restored()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.decode(b)

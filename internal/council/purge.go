@@ -12,10 +12,11 @@ import (
 )
 
 // Purge commits an order and waits, at most for wait, until no node serves the purged
-// objects any more. The report says how far it got. If there is no quorum, the report's
-// Number is 0: the order is then stored on this node's disk and committed once there
-// is a quorum, also after a restart. Repeating an order with the same id and content
-// has no further effect. An order is not lost when ctx ends: it is stored as well.
+// objects any more. That includes waiting for the next leader while a quorum is running.
+// The report says how far it got. If there is no quorum, the report's Number is 0: the
+// order is then stored on this node's disk and committed once there is a quorum, also
+// after a restart. Repeating an order with the same id and content has no further
+// effect. An order is not lost when ctx ends: it is stored as well.
 func (c *Council) Purge(ctx context.Context, o purge.Order, wait time.Duration) (*Report, error) {
 	reports, err := c.PurgeMany(ctx, []purge.Order{o}, wait)
 	if err != nil {
@@ -43,7 +44,7 @@ func (c *Council) PurgeMany(ctx context.Context, orders []purge.Order, wait time
 	committing, stop := context.WithCancel(ctx)
 	defer stop()
 	for _, batch := range batches(orders) {
-		some, err := c.purge(committing, s, batch, asked)
+		some, err := c.purge(committing, s, batch, asked, wait)
 		if err != nil && !errors.Is(err, ErrConflict) {
 			return nil, err
 		}
@@ -63,8 +64,8 @@ func (c *Council) PurgeMany(ctx context.Context, orders []purge.Order, wait time
 }
 
 // purge commits one batch, or queues it if there is no quorum.
-func (c *Council) purge(ctx context.Context, s *replica, batch []purge.Order, asked time.Time) ([]*Report, error) {
-	a, err := s.commit(ctx, batch)
+func (c *Council) purge(ctx context.Context, s *replica, batch []purge.Order, asked time.Time, wait time.Duration) ([]*Report, error) {
+	a, err := s.commit(ctx, batch, wait-c.o.Now().Sub(asked))
 	if err == nil {
 		reports := make([]*Report, len(batch))
 		for i, o := range a.Outcomes {
@@ -96,7 +97,7 @@ func (c *Council) purge(ctx context.Context, s *replica, batch []purge.Order, as
 func (s *replica) commitQueued() {
 	for pause(s.ctx, s.c.o.Heartbeat) {
 		for batch := s.c.queue.next(); batch != nil && s.ctx.Err() == nil; batch = s.c.queue.next() {
-			a, err := s.commit(s.ctx, batch)
+			a, err := s.commit(s.ctx, batch, 0)
 			if err != nil {
 				break
 			}
@@ -149,6 +150,9 @@ func (c *Council) Progress(ctx context.Context, id string) (*Report, error) {
 	o, ok := s.machine.find(id)
 	if !ok {
 		return nil, fmt.Errorf("%w: %q", ErrUnknown, id)
+	}
+	if o.number > st.Applied { // the standing is older than the purge
+		st = s.ownStanding()
 	}
 	order := purge.Order{ID: id, Soft: o.soft, Scopes: o.scopes}
 	r := c.tracker.track(s, &order, &committed{o.number, st, c.o.Now()})

@@ -23,6 +23,8 @@ type replica struct {
 	logs       *logs
 	machine    *machine
 	ticks      *ticks
+	notices    notices
+	lastTick   atomic.Pointer[time.Time]  // see noteTick
 	leadership atomic.Pointer[leadership] // nil unless this node is the leader
 	elected    chan struct{}              // receives a value when leadership changes; room for one
 
@@ -40,12 +42,14 @@ func (c *Council) newReplica(a membership) (*replica, error) {
 	c.o.State.Join(a.council)
 	s := &replica{c: c, own: a, elected: make(chan struct{}, 1), down: make(chan struct{})}
 	s.ctx, s.cancel = context.WithCancel(c.closing)
-	s.machine = &machine{state: c.o.State, log: c.o.Log}
+	s.machine = &machine{state: c.o.State, log: c.o.Log, restored: s.noteTick}
+	s.notices.s = s
+	s.noteTick()
 	log, err := openLogs(c.o.Disk, c.diskFails, s.ctx.Done())
 	if err != nil {
 		return nil, err
 	}
-	s.logs = log
+	s.logs, log.ticked = log, s.noteTick
 	snaps := &snapshots{disk: c.o.Disk, failing: c.diskFails}
 	s.stream = newStream(c.id, func(ctx context.Context, id string) (net.Conn, error) {
 		return c.connect(ctx, id, hello{purpose: forRaft, council: a.council})
@@ -171,6 +175,7 @@ func (s *replica) close() {
 	}
 	close(s.down)
 	s.watch.Wait()
+	s.notices.close()
 	s.machine.retire()
 }
 
@@ -226,6 +231,7 @@ func (s *replica) apply(ctx context.Context, entry []byte) (number uint64, respo
 			done <- result{err: err}
 			return
 		}
+		s.notices.committed()
 		done <- result{number: f.Index(), response: f.Response()}
 	}) {
 		return 0, nil, errClosed

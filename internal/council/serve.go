@@ -103,18 +103,19 @@ func (c *Council) handle(h hello, b []byte) (*answer, error) {
 	if s.own.council != h.council {
 		return nil, errOtherCouncil
 	}
-	return s.handle(h.from, q)
+	ctx, cancel := context.WithTimeout(s.ctx, longestWait)
+	defer cancel()
+	return s.handle(ctx, h.from, q)
 }
 
 // longestWait bounds how long a request may wait for its answer.
 const longestWait = time.Minute
 
-func (s *replica) handle(from string, q *request) (*answer, error) {
-	ctx, cancel := context.WithTimeout(s.ctx, longestWait)
-	defer cancel()
+// handle answers a request of a member, which may be this node.
+func (s *replica) handle(ctx context.Context, from string, q *request) (*answer, error) {
 	switch q.Op {
 	case opLease:
-		got, err := s.grant(ctx, from)
+		got, err := s.grant(ctx, holder{from, q.Process})
 		return &answer{Number: got.number, Lease: got.lease}, err
 	case opPurge:
 		return s.propose(ctx, q.Entries)
@@ -123,8 +124,10 @@ func (s *replica) handle(from string, q *request) (*answer, error) {
 		if err != nil {
 			return nil, err
 		}
-		st := s.standing(f)
-		return &answer{Standing: &st}, nil
+		st, err := s.standing(f)
+		return &answer{Standing: st}, err
+	case opRelease:
+		return &answer{}, s.noteRelease(holder{from, q.Process}, q.Leadership)
 	case opApplied:
 		return s.applied(ctx, q)
 	case opForget:

@@ -2,32 +2,55 @@ package council
 
 import (
 	"context"
+	"slices"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
-// standing is what a node needs to track a purge: the members, which of them can hold
-// no lease, and the longest lease that may run.
+// standing is what a node needs to track a purge: the members, and how long each of them may
+// hold a lease without having applied it. It is valid for purges up to Applied.
 type standing struct {
-	Members   []string // raft ids
-	Leaseless []string
-	Largest   time.Duration
-	Applied   uint64 // by the leader
+	Members []string // raft ids
+	// Waits is the remaining wait for each member, from when the standing is received. A leader
+	// of 0.2.0 sends none.
+	Waits map[string]time.Duration `json:",omitempty"`
+	// Leaseless are the members without a wait. Nodes of 0.2.0 read only this.
+	Leaseless  []string
+	Largest    time.Duration // the longest lease that may run
+	Applied    uint64        // by the leader
+	Leadership string        `json:",omitempty"` // its id; "" from a leader of 0.2.0
 }
 
-func (s *replica) standing(f *leadership) standing {
-	_, largest := s.machine.leases()
+// wait returns how long a purge waits for a member that does not report it.
+func (st *standing) wait(id string) time.Duration {
+	if wait, ok := st.Waits[id]; ok {
+		return wait
+	}
+	if slices.Contains(st.Leaseless, id) {
+		return 0
+	}
+	return margin(st.Largest)
+}
+
+// standing returns the standing in a leadership, or errNotLeader if that has ended.
+func (s *replica) standing(f *leadership) (*standing, error) {
+	st := &standing{Applied: s.c.o.State.Note().Applied, Leadership: f.id, Waits: make(map[string]time.Duration)}
+	if s.raft.State() != raft.Leader || s.leadership.Load() != f { // Applied may cover ticks of a later leader
+		return nil, errNotLeader
+	}
+	_, st.Largest = s.machine.leases()
 	now := s.c.o.Now()
-	st := standing{Largest: largest, Applied: s.c.o.State.Note().Applied}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, m := range s.members() {
 		id := string(m.ID)
 		st.Members = append(st.Members, id)
-		if f.leaseless(id, now, largest) {
+		if st.Waits[id] = f.grants.remaining(id, now, st.Largest); st.Waits[id] == 0 {
 			st.Leaseless = append(st.Leaseless, id)
 		}
 	}
-	return st
+	return st, nil
 }
 
 // ownStanding returns the standing without asking a leader. It is sufficient for purges
@@ -44,21 +67,12 @@ func (s *replica) ownStanding() *standing {
 
 // askStanding gets the standing from the leader.
 func (s *replica) askStanding(ctx context.Context) (*standing, error) {
-	leader := s.leader()
-	if leader == s.c.id {
-		f, err := s.leads()
-		if err != nil {
-			return nil, err
-		}
-		st := s.standing(f)
-		return &st, nil
-	}
-	if leader == "" {
-		return nil, errNotLeader
-	}
-	a, err := s.call(ctx, leader, &request{Op: opStanding})
+	a, err := s.callLeader(ctx, &request{Op: opStanding})
 	if err == nil && a.Standing == nil {
 		err = errFrame
 	}
-	return a.Standing, err
+	if err != nil {
+		return nil, err
+	}
+	return a.Standing, nil
 }

@@ -140,7 +140,7 @@ func (a address) String() string  { return string(a) }
 
 // caller is raft's transport with a shorter retry delay. raft doubles its delay after
 // every failed call, up to ten seconds, and a returning member gets no lease until the
-// leader calls it.
+// leader calls it. caller also passes acknowledgements on to the notices.
 type caller struct {
 	*raft.NetworkTransport
 	s *replica
@@ -152,6 +152,9 @@ func (c caller) AppendEntries(id raft.ServerID, to raft.ServerAddress, q *raft.A
 	longest := c.s.c.o.Heartbeat / 2 // the interval of raft's heartbeats
 	for wait := 10 * time.Millisecond; ; wait = min(2*wait, longest) {
 		err := c.NetworkTransport.AppendEntries(id, to, q, a)
+		if err == nil && a.Success {
+			c.s.notices.acknowledged(id, q)
+		}
 		if err == nil || !pause(c.s.ctx, wait) || !c.s.leadsIn(q.Term, string(id)) {
 			return err
 		}

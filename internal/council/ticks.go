@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 // ticks proposes ticks: log entries whose commit proves that this node was still the
@@ -71,4 +73,15 @@ func (t *ticks) propose(ctx context.Context) tick {
 	}
 	t.s.c.counts.ticks.Inc()
 	return tick{number: number, lease: response.(time.Duration)}
+}
+
+// noteTick records that a tick has reached this node's log, or may have: in a snapshot, or
+// before the replica started.
+func (s *replica) noteTick() {
+	now := s.c.o.Now()
+	s.lastTick.Store(&now)
+}
+
+func isTick(e *raft.Log) bool {
+	return e.Type == raft.LogCommand && len(e.Data) > 0 && e.Data[0] == entryTick
 }

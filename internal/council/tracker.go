@@ -2,7 +2,6 @@ package council
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -41,11 +40,20 @@ type trackedOrder struct {
 type trackedIndex struct {
 	at       logPosition
 	asked    time.Time
-	end      time.Time // every lease granted before the purge has ended by then
-	shares   map[string]*Progress
+	end      time.Time         // every lease granted before the purge has ended by then
+	shares   map[string]*share // by raft id
 	complete bool
 	done     chan struct{} // closed when it is complete
 }
+
+// share is the progress of a log entry on one member.
+type share struct {
+	Progress
+	end time.Time // from then on the member has no lease unless it has applied the entry
+}
+
+// isAwaited reports whether the entry cannot be complete because of this member.
+func (s *share) isAwaited() bool { return !s.Applied && !s.Excused }
 
 // committed describes a commit to the node that proposed it.
 type committed struct {
@@ -79,12 +87,13 @@ func (f *tracker) track(s *replica, o *purge.Order, got *committed) *Report {
 
 // startIndex starts to track a log entry and polls the members. The caller holds mu.
 func (f *tracker) startIndex(at logPosition, got *committed) *trackedIndex {
+	now := f.c.o.Now()
 	p := &trackedIndex{
-		at: at, asked: got.asked, end: f.c.o.Now().Add(margin(got.standing.Largest)),
-		shares: make(map[string]*Progress), done: make(chan struct{}),
+		at: at, asked: got.asked, end: now.Add(margin(got.standing.Largest)),
+		shares: make(map[string]*share), done: make(chan struct{}),
 	}
 	for _, id := range got.standing.Members {
-		p.shares[id] = &Progress{Name: nameOf(id), Excused: slices.Contains(got.standing.Leaseless, id)}
+		p.shares[id] = &share{Progress{Name: nameOf(id)}, now.Add(got.standing.wait(id))}
 	}
 	f.pending[at] = p
 	if here := f.c.o.State.Note(); here.Council == at.council {
@@ -138,14 +147,13 @@ func (f *tracker) updateComplete(p *trackedIndex) {
 	if p.complete {
 		return
 	}
-	over := !f.c.o.Now().Before(p.end)
+	now, awaited := f.c.o.Now(), false
 	for _, share := range p.shares {
-		if over && !share.Applied {
-			share.Excused = true
-		}
-		if !share.Applied && !share.Excused {
-			return
-		}
+		share.Excused = !share.Applied && !now.Before(share.end)
+		awaited = awaited || share.isAwaited()
+	}
+	if awaited {
+		return
 	}
 	p.complete = true
 	f.c.counts.completed(f.c.o.Now().Sub(p.asked))
@@ -159,7 +167,7 @@ func (f *tracker) reportOf(o *trackedOrder) *Report {
 	for _, share := range o.of.shares {
 		node, twice := byName[share.Name]
 		if !twice || !share.Applied {
-			node = *share // a node may be listed with an old and a new disk: report the one that is behind
+			node = share.Progress // a node may be listed with an old and a new disk: report the one that is behind
 		}
 		byName[share.Name] = node
 	}
@@ -188,14 +196,32 @@ func (f *tracker) wait(ctx context.Context, r *Report, longest time.Duration) *R
 	if o == nil || longest <= 0 || r.Complete {
 		return r
 	}
-	timer := time.NewTimer(min(longest, o.of.end.Sub(f.c.o.Now())))
-	defer timer.Stop()
-	select {
-	case <-o.of.done:
-	case <-timer.C:
-	case <-ctx.Done():
+	ctx, cancel := context.WithTimeout(ctx, longest)
+	defer cancel()
+	for {
+		f.mu.Lock()
+		r, next := f.reportOf(o), o.of.nextEnd()
+		f.mu.Unlock()
+		if r.Complete || ctx.Err() != nil {
+			return r
+		}
+		timer := time.NewTimer(max(next.Sub(f.c.o.Now()), time.Millisecond))
+		select {
+		case <-o.of.done:
+		case <-timer.C:
+		case <-ctx.Done():
+		}
+		timer.Stop()
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.reportOf(o)
+}
+
+// nextEnd returns when the next wait for a member ends. The caller holds the tracker's mu.
+func (p *trackedIndex) nextEnd() time.Time {
+	next := p.end
+	for _, share := range p.shares {
+		if share.isAwaited() && share.end.Before(next) {
+			next = share.end
+		}
+	}
+	return next
 }

@@ -14,7 +14,9 @@ func (f *tracker) poll(id string) {
 			return
 		}
 		if err == nil {
-			err = f.pollOnce(s, id, p)
+			if err = f.pollOnce(s, id, p); err != nil && f.awaits(id) {
+				f.shortenWaits(s, id)
+			}
 		}
 		rest := p.end.Sub(f.c.o.Now())
 		if err != nil && !pause(f.c.closing, min(f.c.o.Heartbeat/10, max(0, rest))) {
@@ -68,4 +70,37 @@ func (f *tracker) pollOnce(s *replica, id string, p *trackedIndex) error {
 		}
 	}
 	return nil
+}
+
+// awaits reports whether a tracked purge is incomplete because of a member.
+func (f *tracker) awaits(id string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, p := range f.pending {
+		if share := p.shares[id]; share != nil && share.isAwaited() {
+			return true
+		}
+	}
+	return false
+}
+
+// shortenWaits asks the leader again how long to wait for a member that does not answer. The
+// member may have released its lease and stopped after the purges were committed.
+func (f *tracker) shortenWaits(s *replica, id string) {
+	ctx, cancel := context.WithTimeout(s.ctx, f.c.o.Heartbeat)
+	defer cancel()
+	st, err := s.askStanding(ctx)
+	if err != nil || st.Leadership == "" {
+		return // the waits stay as they are
+	}
+	end := f.c.o.Now().Add(st.wait(id))
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for at, p := range f.pending {
+		share := p.shares[id]
+		if share != nil && at.council == s.own.council && at.number <= st.Applied && end.Before(share.end) {
+			share.end = end
+			f.updateComplete(p)
+		}
+	}
 }

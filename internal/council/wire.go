@@ -8,6 +8,7 @@ import (
 // The requests that a member can send.
 const (
 	opLease    = "lease"    // to the leader: grant a lease
+	opRelease  = "release"  // to the leader: this process holds no lease any more
 	opPurge    = "purge"    // to the leader: commit orders
 	opStanding = "standing" // to the leader: return the standing
 	opApplied  = "applied"  // to any member: answer when an index is applied
@@ -24,6 +25,9 @@ type request struct {
 	Wait    time.Duration `json:",omitempty"`
 	Name    string        `json:",omitempty"` // for opForget
 	Before  []byte        `json:",omitempty"` // for opInvite: the council and the ones it succeeds
+
+	Process    string `json:",omitempty"` // for opLease and opRelease: the sender's process
+	Leadership string `json:",omitempty"` // for opRelease: the leadership that it is meant for
 }
 
 // answer is the reply to a request.

@@ -132,8 +132,8 @@ func (n *Node) closeCouncil() {
 	}
 }
 
-// leaveCouncil passes this node's vote to another member, if it has one, and closes the
-// council.
+// leaveCouncil passes this node's vote to another member, if it has one, releases its lease and
+// closes the council. The listeners for clients are closed by then.
 func (n *Node) leaveCouncil(ctx context.Context) error {
 	c, err := n.council.get()
 	if err != nil {
@@ -141,6 +141,9 @@ func (n *Node) leaveCouncil(ctx context.Context) error {
 	}
 	if err := c.Leave(ctx); err != nil {
 		n.log.Warn("passing on this node's vote failed", "err", err)
+	}
+	if err := c.Release(context.WithoutCancel(ctx)); err != nil { // ctx may have expired while answers were finishing
+		n.log.Info("releasing the lease failed: purges wait until it would have ended", "err", err)
 	}
 	n.closeCouncil()
 	return nil

@@ -1,0 +1,91 @@
+package council
+
+import "time"
+
+// holder is one process of a member. A member that restarts keeps its raft id, and messages of
+// its earlier process may still arrive.
+type holder struct {
+	member  string // raft id
+	process string // "" for nodes of 0.2.0, which never release a lease
+}
+
+// holding is a leader's record of the lease of one process.
+type holding struct {
+	requests int       // lease requests in progress
+	granted  time.Time // the last grant; zero if there was none
+	released bool      // the process has given up its lease for good
+}
+
+// grants records which members may hold a lease, during one leadership. The leadership's mu
+// guards it.
+type grants struct {
+	// inherited is a time after every request for a lease that an earlier leader granted.
+	inherited time.Time
+	members   map[string]*memberGrants // by raft id
+}
+
+type memberGrants struct {
+	processes map[string]*holding
+	// released is set once a process has released its lease in this leadership. Leases from
+	// earlier leaders belong to that process or to ones that ended before it.
+	released bool
+}
+
+// of returns the record of a process, and creates it if there is none.
+func (g *grants) of(h holder) *holding {
+	m := g.members[h.member]
+	if m == nil {
+		m = &memberGrants{processes: make(map[string]*holding)}
+		g.members[h.member] = m
+	}
+	if m.processes[h.process] == nil {
+		m.processes[h.process] = new(holding)
+	}
+	return m.processes[h.process]
+}
+
+// release records that a process holds no lease, whatever it was or will be granted.
+func (g *grants) release(h holder) {
+	g.of(h).released = true
+	g.members[h.member].released = true
+}
+
+// dropEnded drops the records of a member's other processes whose leases have ended, so that
+// restarts do not add up. The record of h must exist.
+func (g *grants) dropEnded(h holder, now time.Time, largest time.Duration) {
+	m := g.members[h.member]
+	for process, l := range m.processes {
+		if process != h.process && l.requests == 0 && leaseLeft(l.granted, now, largest) == 0 {
+			delete(m.processes, process)
+		}
+	}
+}
+
+// remaining returns how long a member may still hold a lease whose tick is already in the log.
+// The duration is valid on every node's clock.
+func (g *grants) remaining(id string, now time.Time, largest time.Duration) time.Duration {
+	m := g.members[id]
+	var left time.Duration
+	if m == nil || !m.released {
+		left = leaseLeft(g.inherited, now, largest)
+	}
+	if m == nil {
+		return left
+	}
+	for _, l := range m.processes {
+		switch {
+		case l.released:
+		case l.requests > 0:
+			return margin(largest)
+		default:
+			left = max(left, leaseLeft(l.granted, now, largest))
+		}
+	}
+	return left
+}
+
+// leaseLeft returns how long a lease may still last that was requested before since.
+func leaseLeft(since, now time.Time, largest time.Duration) time.Duration {
+	passed := max(0, now.Sub(since))
+	return max(0, margin(largest)-passed)
+}

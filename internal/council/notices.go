@@ -1,0 +1,107 @@
+package council
+
+import (
+	"sync"
+
+	"github.com/hashicorp/raft"
+)
+
+// notices tells followers of a commit at once. raft itself sends the commit index only with the
+// next entry or after its CommitTimeout, and every purge waits until all members have applied it.
+//
+// A notice is an AppendEntries request without entries, as raft sends after that timeout. It
+// refers to the last entry that the follower has acknowledged and commits nothing beyond it, so
+// it may be lost, late or overtaken (Raft paper, figure 2).
+type notices struct {
+	s *replica
+
+	mu        sync.Mutex // guards all below
+	term      uint64
+	followers map[raft.ServerID]*follower // in that term
+	closed    bool
+	sending   sync.WaitGroup
+}
+
+// follower is the state of one member's log, as it was acknowledged in one term.
+type follower struct {
+	// In notice, PrevLogEntry is the last entry that the member has acknowledged, and
+	// LeaderCommitIndex the highest commit index that was sent to it.
+	notice raft.AppendEntriesRequest
+	busy   bool // a notice is under way
+}
+
+// acknowledged records a request of raft that a member has accepted.
+func (n *notices) acknowledged(id raft.ServerID, q *raft.AppendEntriesRequest) {
+	notice := *q
+	if len(q.Entries) > 0 {
+		last := q.Entries[len(q.Entries)-1]
+		notice.PrevLogEntry, notice.PrevLogTerm, notice.Entries = last.Index, last.Term, nil
+	}
+	if notice.PrevLogEntry == 0 { // a heartbeat, which says nothing about the log
+		return
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if q.Term < n.term {
+		return
+	}
+	if q.Term > n.term {
+		n.term, n.followers = q.Term, make(map[raft.ServerID]*follower)
+	}
+	f := n.followers[id]
+	if f == nil {
+		f = new(follower)
+		n.followers[id] = f
+	}
+	notice.LeaderCommitIndex = max(min(q.LeaderCommitIndex, notice.PrevLogEntry), f.notice.LeaderCommitIndex)
+	f.notice = notice
+	n.start(id, f)
+}
+
+// committed sends notices after the commit index has advanced.
+func (n *notices) committed() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for id, f := range n.followers {
+		n.start(id, f)
+	}
+}
+
+// start sends a notice to a follower if one is due and none is under way. The caller holds mu.
+func (n *notices) start(id raft.ServerID, f *follower) {
+	if f.busy {
+		return
+	}
+	q := n.next(f)
+	if q == nil {
+		return
+	}
+	f.busy = true
+	n.sending.Go(func() {
+		_ = n.s.network.AppendEntries(id, raft.ServerAddress(id), q, new(raft.AppendEntriesResponse)) // raft repeats it
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		f.busy = false
+		n.start(id, f)
+	})
+}
+
+// next returns the notice that is due for a follower, or nil. The caller holds mu.
+func (n *notices) next(f *follower) *raft.AppendEntriesRequest {
+	commit := min(n.s.raft.CommitIndex(), f.notice.PrevLogEntry)
+	// The term is read second: a commit index of a later term may refer to other entries.
+	if n.closed || commit <= f.notice.LeaderCommitIndex || n.s.raft.CurrentTerm() != f.notice.Term {
+		return nil
+	}
+	f.notice.LeaderCommitIndex = commit
+	q := f.notice
+	return &q
+}
+
+// close waits for the notices under way. raft's network must be closed.
+func (n *notices) close() {
+	n.mu.Lock()
+	n.closed = true
+	n.mu.Unlock()
+	n.sending.Wait()
+}

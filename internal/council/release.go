@@ -1,0 +1,89 @@
+package council
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"rookery/internal/purge"
+)
+
+// ownLease is this node's lease. Once it is released, no grant restores it.
+type ownLease struct {
+	state *purge.State
+
+	mu       sync.Mutex // guards released, and is held while the lease changes
+	released bool
+}
+
+// extend is purge.State.Grant, unless the lease is released.
+func (l *ownLease) extend(council [16]byte, sent time.Time, length time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.released {
+		l.state.Grant(council, sent, length)
+	}
+}
+
+func (l *ownLease) release() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.released = true
+	l.state.Revoke()
+}
+
+func (l *ownLease) isReleased() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.released
+}
+
+// Release gives up this node's lease for good and then tells the leader, so that purges do not
+// wait for the node after it has stopped. It takes a heartbeat at most. If it fails, or under a
+// leader of 0.2.0, purges wait as for a node that has failed.
+//
+// No other Council may be opened on the same disk before Release has returned.
+func (c *Council) Release(ctx context.Context) error {
+	c.lease.release()
+	s, err := c.present()
+	if err != nil {
+		return nil // no leader waits for this node
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.o.Heartbeat)
+	defer cancel()
+	err = s.reportRelease(ctx)
+	for errors.Is(err, errNotLeader) && pause(ctx, c.o.Heartbeat/20) {
+		err = s.reportRelease(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("report the released lease: %w", err)
+	}
+	return nil
+}
+
+// reportRelease tells the leader that this process holds no lease. The message names the
+// leadership, to prove that the process still ran after the election. So a later process of
+// this member cannot have a lease from an earlier leader.
+func (s *replica) reportRelease(ctx context.Context) error {
+	st, err := s.askStanding(ctx)
+	if err != nil || st.Leadership == "" {
+		return err
+	}
+	_, err = s.callLeader(ctx, &request{Op: opRelease, Process: s.c.process, Leadership: st.Leadership})
+	return err
+}
+
+// noteRelease records that a process holds no lease. It returns errNotLeader if the message was
+// meant for another leadership.
+func (s *replica) noteRelease(h holder, leadership string) error {
+	f := s.leadership.Load()
+	if f == nil || f.id != leadership {
+		return errNotLeader
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.grants.release(h)
+	return nil
+}
