@@ -26,6 +26,18 @@ func (n *Node) isLeasedAt(now time.Time, key object.Key) bool {
 	return n.purges.Leased(now) || n.policy(key).StaleWithoutLease
 }
 
+// withNoCache returns a client's directives, which may be nil, with no-cache added. It is for
+// objects that were written through this node and are not purged everywhere yet. Their owner may
+// hold a lease, so it must be told to ask S3.
+func withNoCache(wish *object.Wish) *object.Wish {
+	strict := object.Wish{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+	if wish != nil {
+		strict = *wish
+	}
+	strict.NoCache = true
+	return &strict
+}
+
 // notRevalidated returns the error for an object that may have been purged and that S3 could not
 // revalidate. It is always a 503.
 func notRevalidated(err error) error {

@@ -30,6 +30,9 @@ func (n *Node) Query(ctx context.Context, q object.Query, wish *object.Wish) (*o
 }
 
 func (n *Node) query(ctx context.Context, b *bucket, q *object.Query, wish *object.Wish) (*object.Answer, error) {
+	if n.purges.IsPending(q.Key) {
+		wish = withNoCache(wish)
+	}
 	life := object.Lifetime{Strict: true}
 	if q.IsList() {
 		life.Fresh = b.Lists

@@ -115,6 +115,8 @@ func TestPurgeDropsCachedLists(t *testing.T) {
 			c.states["a"].Grant([16]byte{2}, time.Now(), time.Hour)
 		}, true},
 		{"no lease", func(c *purgedCluster) { c.revokeLeases("a") }, true},
+		{"a pending write", func(c *purgedCluster) { c.states["a"].AddPending(writeOf("zzz")) }, true},
+		{"a write that is no longer pending", func(c *purgedCluster) { c.states["a"].AddPending(writeOf("zzz"))() }, false},
 		{"its age", func(c *purgedCluster) { c.clock.pass(listLifetime) }, true},
 		{"almost its age", func(c *purgedCluster) { c.clock.pass(listLifetime - 1) }, false},
 	}

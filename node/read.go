@@ -33,6 +33,11 @@ func (s *Buckets) Open(ctx context.Context, ask *object.Ask) (*object.Answer, er
 	}
 	ask.Key.Place = b.Place
 	n := s.node
+	if n.purges.IsPending(ask.Key) {
+		revalidating := *ask
+		revalidating.Wish = withNoCache(ask.Wish)
+		ask = &revalidating
+	}
 	if a, err := n.openHot(ask); a != nil || err != nil {
 		return a, err
 	}

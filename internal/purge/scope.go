@@ -76,14 +76,15 @@ func (o *Order) Check() error {
 		return fmt.Errorf("%w: %d scopes; it must have 1 to %d", ErrOrder, len(o.Scopes), MaxScopes)
 	}
 	for _, s := range o.Scopes {
-		if err := s.check(); err != nil {
+		if err := s.Check(); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s Scope) check() error {
+// Check returns an ErrOrder if the scope is malformed.
+func (s Scope) Check() error {
 	bucket, name, longest := true, true, object.MaxNameBytes
 	switch s.Kind {
 	case Object, Prefix:

@@ -31,7 +31,8 @@ const (
 // State is one node's copy of the floors, and its lease. The council writes it and the
 // node reads it. It is safe for concurrent use.
 type State struct {
-	lease lease
+	lease   lease
+	pending pending
 
 	// writing is held by changes and by operations that read all floors, which take
 	// long. mu guards all fields below. Changes hold mu only while they write, so that

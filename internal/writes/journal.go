@@ -4,12 +4,9 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
-
-	"rookery/internal/purge"
 )
 
 // Disk is durable storage, as store.Durable.
@@ -80,29 +77,22 @@ func (j *journal) write(ctx context.Context, set [][2][]byte) error {
 	return nil
 }
 
-// recover returns the entries of former processes.
-func (j *journal) recover(ctx context.Context) (left []entry, err error) {
+// recover returns the entries of former processes. An entry that cannot be decoded purges everything.
+func (j *journal) recover(ctx context.Context) (left []*entry, err error) {
 	disk, err := j.disk(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var broken error
 	err = disk.Scan([]byte{0}, []byte{0xff}, func(key, value []byte) bool {
-		e := entry{id: string(key)}
+		e := &entry{id: string(key)}
 		if strings.HasPrefix(e.id, j.process) {
 			return true
 		}
-		var orders []purge.Order
-		if broken = json.Unmarshal(value, &orders); broken != nil {
-			broken = fmt.Errorf("entry %s: %w", key, broken)
-			return false
+		if json.Unmarshal(value, &e.orders) != nil {
+			e.orders = purgeAll()
 		}
-		e.orders = orders
 		left = append(left, e)
 		return true
 	})
-	if err == nil {
-		err = broken
-	}
 	return left, err
 }

@@ -2,7 +2,8 @@
 // written, through any node: the changed objects are purged from the cluster before the answer.
 //
 // The names of the objects are on the disk before S3 gets the request. After a crash, or when it is unclear whether
-// S3 has done what was asked, they are purged later.
+// S3 has done what was asked, they are purged later. Until a purge is complete, this node revalidates its objects for
+// every read.
 package writes
 
 import (
@@ -12,6 +13,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -23,18 +25,16 @@ import (
 const (
 	// purgeWait is how long a write waits for its purge. A purge that a failed node delays takes 1.1 leases.
 	purgeWait = 15 * time.Second
-	// settles is how long S3 may take to finish a request whose answer got lost.
-	settles = time.Minute
 	// retryEvery is the interval in which purges that failed or are due are tried.
 	retryEvery = 5 * time.Second
 )
 
-// Options are the parts of a Writer. All but Now, Log and ticks are required.
+// Options are the parts of a Writer. All but Now are required.
 type Options struct {
 	// Send sends a request to S3. An *object.OriginError with a status below 500 says that nothing has changed.
 	Send func(ctx context.Context, w *object.Write) (*object.Written, error)
-	// Leased reports whether this node has a lease. Without one, it takes no writes.
-	Leased func(now time.Time) bool
+	// State is this node's purge state. Without a lease, the node takes no writes.
+	State *purge.State
 	// Purge commits orders, as council.Council.PurgeMany does.
 	Purge func(ctx context.Context, orders []purge.Order, wait time.Duration) ([]*council.Report, error)
 	// Disk returns the durable storage for the names.
@@ -43,28 +43,18 @@ type Options struct {
 	Twins func(of object.Key) []object.Key
 	Now   func() time.Time // nil is time.Now
 	Log   *slog.Logger
-
-	ticks <-chan time.Time // nil is a ticker
 }
 
 // Writer sends writes. It is safe for concurrent use.
 type Writer struct {
 	o       Options
 	journal journal
+	closing context.Context
 	cancel  context.CancelFunc
 	done    sync.WaitGroup
 
 	mu    sync.Mutex
-	later []entry // to be purged again
-}
-
-// entry is a write that is recorded on the disk.
-type entry struct {
-	id     string
-	orders []purge.Order
-	due    time.Time
-	// unclear says that S3 may do the write after the next purge, so that another one must follow.
-	unclear bool
+	later []*entry // to be purged again
 }
 
 // New returns a Writer, which first purges what a former process has left on the disk.
@@ -73,9 +63,9 @@ func New(o Options) *Writer {
 		o.Now = time.Now
 	}
 	w := &Writer{o: o, journal: journal{disk: o.Disk, process: rand.Text()}}
-	ctx, cancel := context.WithCancel(context.Background())
-	w.cancel = cancel
-	w.done.Go(func() { w.run(ctx) })
+	w.closing, w.cancel = context.WithCancel(context.Background())
+	recovered := o.State.AddPending(purgeAll()) // until the journal is read, any object may be in it
+	w.done.Go(func() { w.run(w.closing, recovered) })
 	return w
 }
 
@@ -83,6 +73,7 @@ func New(o Options) *Writer {
 func (w *Writer) Close() {
 	w.cancel()
 	w.done.Wait()
+	w.journal.flush(w.closing) // the next process would purge finished writes again
 }
 
 // Write implements gateway.Writer. ctx must not end when the client leaves.
@@ -90,13 +81,13 @@ func (w *Writer) Write(ctx context.Context, ask *object.Write) (*object.Written,
 	switch {
 	case ask.Method == http.MethodGet:
 		return w.o.Send(ctx, ask)
-	case !w.o.Leased(w.o.Now()):
+	case !w.o.State.Leased(w.o.Now()):
 		return nil, fmt.Errorf("a node without a lease takes no writes: %w", object.ErrUnreachable)
 	case len(ask.Changes) == 0:
 		return w.o.Send(ctx, ask)
 	}
-	e := entry{id: w.journal.newID(), orders: w.ordersOf(ask)}
-	if err := w.journal.add(ctx, &e); err != nil {
+	e := &entry{id: w.journal.newID(), orders: w.ordersOf(ask)}
+	if err := w.journal.add(ctx, e); err != nil {
 		return nil, fmt.Errorf("record a write: %w: %w", object.ErrUnreachable, err)
 	}
 	written, err := w.o.Send(ctx, ask)
@@ -104,17 +95,19 @@ func (w *Writer) Write(ctx context.Context, ask *object.Write) (*object.Written,
 		w.journal.finish(e.id)
 		return nil, err
 	}
-	complete := w.purge(ctx, e.orders)
-	switch {
-	case err != nil: // S3 may still be doing it
-		w.postpone(e, settles)
-		return nil, err
-	case complete == notStored:
-		w.postpone(e, 0)
-	default:
-		w.journal.finish(e.id)
+	if err != nil { // S3 may still be doing it
+		e.repeatFrom(w.o.Now())
 	}
-	written.Pending = complete != purged
+	_, complete := w.purge(ctx, e.orders)
+	if complete {
+		w.advance(e)
+	} else {
+		w.retry(e)
+	}
+	if err != nil {
+		return nil, err
+	}
+	written.Pending = !complete
 	return written, nil
 }
 
@@ -125,13 +118,20 @@ func isRefused(err error) bool {
 }
 
 // ordersOf returns the purges for a write.
-func (w *Writer) ordersOf(ask *object.Write) (orders []purge.Order) {
+func (w *Writer) ordersOf(ask *object.Write) []purge.Order {
 	var scopes []purge.Scope
 	for _, name := range ask.Changes {
 		for _, twin := range w.o.Twins(object.Key{Bucket: ask.Key.Bucket, Name: name}) {
 			scopes = append(scopes, purge.Scope{Kind: purge.Object, Bucket: twin.Bucket, Name: twin.Name})
 		}
 	}
+	return newOrders(scopes)
+}
+
+// newOrders returns purges with new ids. It leaves out names that no object can have, such as
+// empty ones: the council would refuse them, and all that is sent with them.
+func newOrders(scopes []purge.Scope) (orders []purge.Order) {
+	scopes = slices.DeleteFunc(scopes, func(s purge.Scope) bool { return s.Check() != nil })
 	for len(scopes) > 0 {
 		n := min(len(scopes), purge.MaxScopes)
 		orders = append(orders, purge.Order{ID: "write-" + rand.Text(), Scopes: scopes[:n]})
@@ -140,104 +140,24 @@ func (w *Writer) ordersOf(ask *object.Write) (orders []purge.Order) {
 	return orders
 }
 
-// progress is how far a purge got.
-type progress int
+// purgeAll returns the orders for a write whose objects are unknown.
+func purgeAll() []purge.Order {
+	return newOrders([]purge.Scope{{Kind: purge.All}})
+}
 
-const (
-	notStored progress = iota // it has to be repeated
-	stored                    // the council completes it
-	purged                    // no node serves the former objects
-)
-
-func (w *Writer) purge(ctx context.Context, orders []purge.Order) progress {
+// purge commits orders and waits for them. It returns the highest of their numbers, and whether
+// all are complete.
+func (w *Writer) purge(ctx context.Context, orders []purge.Order) (number uint64, complete bool) {
 	reports, err := w.o.Purge(ctx, orders, purgeWait)
 	if err != nil {
 		w.o.Log.Warn("purging written objects failed; it will be repeated", "error", err)
-		return notStored
+		return 0, false
 	}
 	for _, r := range reports {
 		if !r.Complete {
-			return stored
+			return 0, false
 		}
+		number = max(number, r.Number)
 	}
-	return purged
-}
-
-// postpone purges an entry again, after some time.
-func (w *Writer) postpone(e entry, after time.Duration) {
-	e.due = w.o.Now().Add(after)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.later = append(w.later, e)
-}
-
-// run purges postponed entries, after those of the former process.
-func (w *Writer) run(ctx context.Context) {
-	ticks := w.o.ticks
-	if ticks == nil {
-		t := time.NewTicker(retryEvery)
-		defer t.Stop()
-		ticks = t.C
-	}
-	recovered := false
-	for {
-		if !recovered {
-			recovered = w.recover(ctx)
-		}
-		w.purgeDue(ctx)
-		select {
-		case <-ticks:
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-// recover postpones the entries of the former process. It returns false if the disk cannot be read yet.
-func (w *Writer) recover(ctx context.Context) bool {
-	left, err := w.journal.recover(ctx)
-	if err != nil {
-		if ctx.Err() == nil {
-			w.o.Log.Warn("reading the recorded writes failed; it will be repeated", "error", err)
-		}
-		return false
-	}
-	if len(left) > 0 {
-		w.o.Log.Info("purging objects that were being written when the node ended", "writes", len(left))
-	}
-	for _, e := range left {
-		e.unclear = true
-		w.postpone(e, 0)
-	}
-	return true
-}
-
-func (w *Writer) purgeDue(ctx context.Context) {
-	w.mu.Lock()
-	var due, rest []entry
-	for _, e := range w.later {
-		if e.due.After(w.o.Now()) {
-			rest = append(rest, e)
-		} else {
-			due = append(due, e)
-		}
-	}
-	w.later = rest
-	w.mu.Unlock()
-	for _, e := range due {
-		for i := range e.orders { // the id of an order that was committed would have no effect
-			e.orders[i].ID = "write-" + rand.Text()
-		}
-		if w.purge(ctx, e.orders) == notStored {
-			w.postpone(e, retryEvery)
-			continue
-		}
-		if e.unclear {
-			e.unclear = false
-			w.postpone(e, settles)
-			continue
-		}
-		w.journal.finish(e.id)
-	}
-	w.journal.flush(ctx)
+	return number, true
 }

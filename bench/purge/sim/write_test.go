@@ -39,7 +39,7 @@ type upload struct {
 // newWriter returns what sends the writes of a process.
 func (h *host) newWriter(i *instance) *writes.Writer {
 	return writes.New(writes.Options{
-		Leased: i.state.Leased, Now: h.now, Log: slog.New(slog.DiscardHandler),
+		State: i.state, Now: h.now, Log: slog.New(slog.DiscardHandler),
 		Send:  h.send,
 		Disk:  func(ctx context.Context) (writes.Disk, error) { return i.store.Durable(ctx, "writes") },
 		Twins: func(of object.Key) []object.Key { return []object.Key{of} },

@@ -1,0 +1,148 @@
+package writes
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"rookery/internal/purge"
+)
+
+// repeatAfter says when a write is purged again after its answer was lost. S3 may go on with a
+// request for minutes, above all with a copy or the completion of an upload in parts.
+var repeatAfter = [...]time.Duration{time.Minute, 5 * time.Minute, 15 * time.Minute}
+
+// entry is a write that is recorded on the disk. One goroutine uses it at a time.
+type entry struct {
+	id     string
+	orders []purge.Order
+	due    time.Time // of the next attempt; zero: at once
+	// repeats are the times of the purges that must follow the current one.
+	repeats []time.Time
+	// removePending is set while this node revalidates the objects for every read.
+	removePending func()
+}
+
+// repeatFrom plans the purges of a write that S3 may still be doing.
+func (e *entry) repeatFrom(lost time.Time) {
+	for _, after := range repeatAfter {
+		e.repeats = append(e.repeats, lost.Add(after))
+	}
+}
+
+// renewIDs makes the orders new purges. The id of an order that was committed has no effect.
+func (e *entry) renewIDs() {
+	var scopes []purge.Scope
+	for _, o := range e.orders {
+		scopes = append(scopes, o.Scopes...)
+	}
+	e.orders = newOrders(scopes)
+}
+
+// retry keeps an entry whose purge is not complete. The orders keep their ids, so that the council
+// stores them once however long it has no quorum.
+func (w *Writer) retry(e *entry) {
+	if e.removePending == nil {
+		e.removePending = w.o.State.AddPending(e.orders)
+	}
+	w.postpone(e)
+}
+
+// advance plans the next purge of an entry whose purge is complete, or finishes the entry.
+func (w *Writer) advance(e *entry) {
+	if e.removePending != nil {
+		e.removePending()
+		e.removePending = nil
+	}
+	if len(e.repeats) == 0 {
+		w.journal.finish(e.id)
+		return
+	}
+	e.due, e.repeats = e.repeats[0], e.repeats[1:]
+	e.renewIDs()
+	w.postpone(e)
+}
+
+func (w *Writer) postpone(e *entry) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.later = append(w.later, e)
+}
+
+// run purges postponed entries, after those of the former process. It calls recovered when it has
+// read these.
+func (w *Writer) run(ctx context.Context, recovered func()) {
+	ticker := time.NewTicker(retryEvery)
+	defer ticker.Stop()
+	for {
+		if recovered != nil && w.recover(ctx) {
+			recovered()
+			recovered = nil
+		}
+		w.purgeDue(ctx)
+		w.journal.flush(ctx)
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// recover postpones the entries of the former process. It returns false if the disk cannot be read yet.
+func (w *Writer) recover(ctx context.Context) bool {
+	left, err := w.journal.recover(ctx)
+	if err != nil {
+		if ctx.Err() == nil {
+			w.o.Log.Warn("reading the recorded writes failed; it will be repeated", "error", err)
+		}
+		return false
+	}
+	if len(left) > 0 {
+		w.o.Log.Info("purging objects that were being written when the node ended", "writes", len(left))
+	}
+	for _, e := range left {
+		e.repeatFrom(w.o.Now())
+		e.renewIDs()
+		w.retry(e)
+	}
+	return true
+}
+
+// purgeDue purges all entries that are due together, so that they share one wait.
+func (w *Writer) purgeDue(ctx context.Context) {
+	due := w.takeDue()
+	if len(due) == 0 {
+		return
+	}
+	var orders []purge.Order
+	for _, e := range due {
+		orders = append(orders, e.orders...)
+	}
+	number, complete := w.purge(ctx, orders)
+	// A purge can be complete without this node. A read that has just found its lease valid then
+	// depends on the objects being pending.
+	done := complete && w.o.State.Note().Applied >= number
+	for _, e := range due {
+		if done {
+			w.advance(e)
+		} else {
+			w.retry(e)
+		}
+	}
+}
+
+// takeDue removes the entries that are due from the postponed ones.
+func (w *Writer) takeDue() (due []*entry) {
+	now := w.o.Now()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.later = slices.DeleteFunc(w.later, func(e *entry) bool {
+		if e.due.After(now) {
+			return false
+		}
+		due = append(due, e)
+		return true
+	})
+	return due
+}
