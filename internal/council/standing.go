@@ -16,10 +16,11 @@ type standing struct {
 	// of 0.2.0 sends none.
 	Waits map[string]time.Duration `json:",omitempty"`
 	// Leaseless are the members without a wait. Nodes of 0.2.0 read only this.
-	Leaseless  []string
-	Largest    time.Duration // the longest lease that may run
-	Applied    uint64        // by the leader
-	Leadership string        `json:",omitempty"` // its id; "" from a leader of 0.2.0
+	Leaseless []string
+	Largest   time.Duration // the longest lease that may run
+	Applied   uint64        // by the leader
+	// Leader is a raft id, and Leadership the id of its leadership. A leader of 0.2.0 sends neither.
+	Leader, Leadership string `json:",omitempty"`
 }
 
 // wait returns how long a purge waits for a member that does not report it.
@@ -35,7 +36,7 @@ func (st *standing) wait(id string) time.Duration {
 
 // standing returns the standing in a leadership, or errNotLeader if that has ended.
 func (s *replica) standing(f *leadership) (*standing, error) {
-	st := &standing{Applied: s.c.o.State.Note().Applied, Leadership: f.id, Waits: make(map[string]time.Duration)}
+	st := &standing{Applied: s.c.o.State.Note().Applied, Leader: s.c.id, Leadership: f.id, Waits: make(map[string]time.Duration)}
 	if s.raft.State() != raft.Leader || s.leadership.Load() != f { // Applied may cover ticks of a later leader
 		return nil, errNotLeader
 	}

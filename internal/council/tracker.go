@@ -96,6 +96,7 @@ func (f *tracker) startIndex(at logPosition, got *committed) *trackedIndex {
 		p.shares[id] = &share{Progress{Name: nameOf(id)}, now.Add(got.standing.wait(id))}
 	}
 	f.pending[at] = p
+	f.noteApplied(p, got.standing.Leader, got.standing.Applied)
 	if here := f.c.o.State.Note(); here.Council == at.council {
 		f.noteApplied(p, f.c.id, here.Applied)
 	}
