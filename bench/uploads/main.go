@@ -1,6 +1,6 @@
 // Command uploads measures uploads through one node: its memory while many clients upload at once, and the
 // processor time that they cost, compared with nginx as a proxy without buffering. The node's memory is full of cached
-// objects before the first upload.
+// objects before the first upload. It also compares the time of small uploads through three nodes with that through one.
 //
 // The node and nginx are processes of their own. The clients and the S3 that receives the uploads are this process. Every
 // upload is checked by its checksum.
@@ -34,6 +34,8 @@ type options struct {
 	uploads   int   // in each round
 	parallel  int   // uploads at once in a round
 	bar       float64
+	smallBar  float64 // 0 leaves out the small uploads
+	onlySmall bool
 }
 
 func defineFlags(set *flag.FlagSet, o *options) {
@@ -46,11 +48,21 @@ func defineFlags(set *flag.FlagSet, o *options) {
 	set.IntVar(&o.uploads, "uploads", 16, "uploads in each round")
 	set.IntVar(&o.parallel, "parallel", 4, "uploads at once in a round")
 	set.Float64Var(&o.bar, "bar", 0.5, "lowest ratio of the node's throughput per CPU second to nginx's")
+	set.Float64Var(&o.smallBar, "small-bar", 2.5, "highest ratio of a small upload's time through three nodes to that through one; 0 leaves it out")
+	set.BoolVar(&o.onlySmall, "only-small", false, "measure only the small uploads")
 }
 
 func main() { nodes.Main("uploads", defineFlags, run) }
 
-func run(ctx context.Context, o options) (err error) {
+func run(ctx context.Context, o options) error {
+	if o.onlySmall {
+		return small(ctx, os.Stdout, o)
+	}
+	return errors.Join(large(ctx, o), small(ctx, os.Stdout, o))
+}
+
+// large measures the memory and the processor time of large uploads.
+func large(ctx context.Context, o options) (err error) {
 	if o.clients < 1 || o.objectMiB < 1 || o.uploads < 1 || o.parallel < 1 {
 		return errors.New("clients, sizes and uploads must be above zero")
 	}
