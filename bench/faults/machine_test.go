@@ -154,19 +154,28 @@ func (m *machine) ready(ctx context.Context) bool {
 	return response.StatusCode == http.StatusOK
 }
 
-// sees counts the members that the node sees ready.
-func (m *machine) sees(ctx context.Context) int {
+// cluster returns the node's view of the cluster, which is empty if the node does not answer.
+func (m *machine) cluster(ctx context.Context) (seen admin.Cluster) {
 	response, err := m.get(ctx, m.operatorsURL+"/admin/cluster")
 	if err != nil {
-		return 0
+		return admin.Cluster{}
 	}
 	defer response.Body.Close()
-	var seen admin.Cluster
 	if json.NewDecoder(response.Body).Decode(&seen) != nil {
-		return 0
+		return admin.Cluster{}
 	}
+	return seen
+}
+
+// leads reports whether the node sees itself as the council's leader.
+func (m *machine) leads(ctx context.Context) bool {
+	return m.cluster(ctx).Council.Leader == m.name
+}
+
+// sees counts the members that the node sees ready.
+func (m *machine) sees(ctx context.Context) int {
 	count := 0
-	for _, member := range seen.Members {
+	for _, member := range m.cluster(ctx).Members {
 		if member.State == "ready" {
 			count++
 		}

@@ -137,8 +137,10 @@ func (p *purging) one(ctx context.Context, r *rand.Rand) {
 			_ = p.get(ctx, r, p.any(r), s) // errors are counted
 		}
 	case 3, 4:
-		p.write(ctx, r, p.any(r), s)
-		for range 3 {
+		writer := p.any(r)
+		p.write(ctx, r, writer, s)
+		_ = p.get(ctx, r, writer, s)
+		for range 2 {
 			_ = p.get(ctx, r, p.any(r), s)
 		}
 	default:

@@ -16,7 +16,9 @@ import (
 // bringTrouble does one thing after the other to the nodes, the network and S3
 // until ctx ends, with rest between them.
 func (p *purging) bringTrouble(ctx context.Context, r *rand.Rand) error {
-	all := []func(context.Context, *rand.Rand) error{p.kill, p.kill, p.stop, p.stop, p.stop, p.restart, p.originAway, p.slowBodies, p.slowBodies, p.many}
+	all := []func(context.Context, *rand.Rand) error{
+		p.kill, p.kill, p.stop, p.stop, p.stopLeader, p.stopLeader, p.restart, p.originAway, p.slowBodies, p.slowBodies, p.many,
+	}
 	if p.network.spaces != nil {
 		all = append(all, p.partition, p.partition, p.cutOff)
 	}
@@ -75,7 +77,22 @@ func (p *purging) restart(ctx context.Context, r *rand.Rand) error {
 
 func (p *purging) stop(ctx context.Context, r *rand.Rand) error {
 	p.noted("stop")
-	m := p.any(r)
+	return hang(ctx, r, p.any(r))
+}
+
+// stopLeader makes the leader hang, or any node if none reports that it leads.
+func (p *purging) stopLeader(ctx context.Context, r *rand.Rand) error {
+	for _, m := range p.machines[:members] {
+		if m.leads(ctx) {
+			p.noted("hung leader")
+			return hang(ctx, r, m)
+		}
+	}
+	return p.stop(ctx, r)
+}
+
+// hang stops a node's process for some time.
+func hang(ctx context.Context, r *rand.Rand, m *machine) error {
 	if err := m.signal(syscall.SIGSTOP); err != nil {
 		return err
 	}

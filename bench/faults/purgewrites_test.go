@@ -111,6 +111,7 @@ func (p *purging) write(ctx context.Context, r *rand.Rand, m *machine, s *purgeS
 	id, w := p.writes.begin(s, r)
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
+	life := m.life()
 	pending, err := p.upload(ctx, m, id, w)
 	if err != nil {
 		_ = nodes.Pause(ctx, time.Duration(r.Int64N(int64(afterRefusal))))
@@ -121,7 +122,7 @@ func (p *purging) write(ctx context.Context, r *rand.Rand, m *machine, s *purgeS
 	h := history.Purge{Write: history.Acknowledged, Scopes: w.scopes(), Invoked: w.stored, Via: "written through " + m.name}
 	p.writes.mu.Unlock()
 	if pending {
-		h.Write = history.Pending
+		h.Write, h.Seen = history.Pending, []history.Sight{{Node: life, At: p.record.Now()}}
 	} else {
 		h.Completed = p.record.Now()
 	}

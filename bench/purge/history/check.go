@@ -98,6 +98,9 @@ type begin struct {
 // everywhere stands for all nodes.
 const everywhere = ""
 
+// asWriter stands for a node as far as its own writes bind it.
+func asWriter(node string) string { return "writer " + node }
+
 // begins returns from when on the purges bind, in order.
 func (r *Recorder) begins() (all []begin) {
 	for i := range r.purges {
@@ -109,6 +112,9 @@ func (r *Recorder) begins() (all []begin) {
 			all = append(all, begin{p.Completed, everywhere, p})
 		}
 		for _, s := range p.Seen {
+			if p.Write == Pending {
+				s.Node = asWriter(s.Node)
+			}
 			all = append(all, begin{s.At, s.Node, p})
 		}
 	}
@@ -143,6 +149,9 @@ func (r *Recorder) judge(v *Verdict, bindings map[string]*binding, g Get) {
 	p := bindings[everywhere].over(g.Key, tags)
 	if own := bindings[g.Node]; own != nil && g.Version != 0 {
 		p = later(p, own.over(g.Key, tags))
+	}
+	if written := bindings[asWriter(g.Node)]; written != nil {
+		p = later(p, written.over(g.Key, tags))
 	}
 	oldest := 0 // the version that the purge demands; 0 while there was none
 	if p != nil {

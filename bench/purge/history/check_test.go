@@ -448,3 +448,22 @@ func TestOneInAMillion(t *testing.T) {
 		t.Errorf("found %v", v.Violations)
 	}
 }
+
+func TestPendingWriteBindsOnlyItsNode(t *testing.T) {
+	key := object.Key{Bucket: "b", Name: "k"}
+	for _, c := range []struct {
+		node                string
+		version, violations int
+	}{{"writer", 2, 0}, {"writer", 1, 1}, {"writer", 0, 1}, {"other", 1, 0}, {"other", 0, 0}} {
+		var r Recorder
+		for version := 1; version <= 2; version++ {
+			r.Overwrite(Overwrite{Key: key, Version: version, Invoked: r.Now(), Completed: r.Now()})
+		}
+		scopes := []purge.Scope{{Kind: purge.Object, Bucket: "b", Name: "k"}}
+		r.Purge(Purge{Write: Pending, Scopes: scopes, Invoked: r.Now(), Seen: []Sight{{Node: "writer", At: r.Now()}}})
+		r.Get(Get{Key: key, Node: c.node, Version: c.version, Invoked: r.Now(), Completed: r.Now()})
+		if v, err := r.Check(); err != nil || len(v.Violations) != c.violations {
+			t.Errorf("%+v: %v, %v", c, v, err)
+		}
+	}
+}

@@ -60,7 +60,8 @@ const (
 	NoWrite Write = iota
 	// Acknowledged writes are seen by every later read. Completed is set.
 	Acknowledged
-	// Pending writes are answered with "X-Rookery-Purge: pending", and bind nobody.
+	// Pending writes are answered with "X-Rookery-Purge: pending", and bind only the node in Seen,
+	// which took the write. They bind its absences too.
 	Pending
 	// Interrupted writes got no answer, but S3 has done them. Completed is when their node
 	// must have purged the object.

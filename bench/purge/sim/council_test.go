@@ -24,6 +24,8 @@ type assembly interface {
 	lost(h *host)
 	// trim forgets old floors of a bucket.
 	trim(bucket string)
+	// leader returns the host that leads, or nil.
+	leader() *host
 }
 
 // seat is one process's part in the council.
@@ -36,6 +38,8 @@ type seat interface {
 	complete(ctx context.Context, order *purge.Order, number object.Note) error
 	// PurgeMany is as that of council.Council.
 	PurgeMany(ctx context.Context, orders []purge.Order, wait time.Duration) ([]*council.Report, error)
+	// Release is as that of council.Council.
+	Release(ctx context.Context) error
 	// leave ends it, as abruptly as a process ends.
 	leave()
 }
@@ -111,6 +115,9 @@ func (m *model) found(ctx context.Context) (bool, error) {
 // lost tells nothing to who keeps nothing there.
 func (m *model) lost(*host) {}
 
+// leader returns nil: the list is on no host.
+func (m *model) leader() *host { return nil }
+
 func (m *model) sit(h *host, state *purge.State) (seat, error) {
 	s := &modelSeat{model: m, host: h, state: state}
 	var ctx context.Context
@@ -131,6 +138,14 @@ type modelSeat struct {
 func (s *modelSeat) leave() {
 	s.cancel()
 	s.work.Wait()
+}
+
+// Release ends the lease and tells nobody: the model waits 1.1 leases for every node, as a
+// leader of 0.2.0 does.
+func (s *modelSeat) Release(context.Context) error {
+	s.leave()
+	s.state.Revoke()
+	return nil
 }
 
 // follow brings entries to the node, and reports what it has applied.

@@ -108,6 +108,18 @@ func (h *host) end() error {
 	return errors.Join(i.node.Close(), i.store.Close())
 }
 
+// shutDown releases the lease and ends the process. In between, clients go on reading and purges
+// reach the host late, so that a lease that survived would show. struck is held.
+func (h *host) shutDown() error {
+	if i := h.running(); i != nil && i.seat.Release(i.life) == nil {
+		h.world.noted("lease released")
+		h.lag.Store(int64(lease / 4))
+		time.Sleep(rand.N(lease / 4))
+		h.lag.Store(0)
+	}
+	return h.end()
+}
+
 // kill ends the process at once: of what it has not synced, the disk has some.
 // struck is held.
 func (h *host) kill() error {

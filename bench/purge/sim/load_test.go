@@ -112,10 +112,10 @@ func (w *world) one(r *rand.Rand) {
 	case 3, 4:
 		w.list(r, w.any(r), key)
 	case 5, 6:
-		w.write(r, w.any(r), key)
-		for range 2 {
-			w.get(r, w.any(r), key)
-		}
+		writer := w.any(r)
+		w.write(r, writer, key)
+		w.get(r, writer, key)
+		w.get(r, w.any(r), key)
 		w.list(r, w.any(r), key)
 		w.left.Add(-3)
 	case 2:
@@ -158,13 +158,31 @@ func (w *world) purge(r *rand.Rand, name string, scopes []purge.Scope, soft bool
 			w.get(r, w.any(r), w.under(r, scopes))
 		}
 	}
-	if i.seat.complete(ctx, order, number) != nil || h.gate.pass(ctx) != nil {
+	if i.seat.complete(ctx, order, number) != nil {
+		return
+	}
+	w.checkLeases(number)
+	if h.gate.pass(ctx) != nil {
 		return
 	}
 	p.Completed = w.record.Now()
 	w.counts.mu.Lock()
 	defer w.counts.mu.Unlock()
 	w.counts.took = append(w.counts.took, time.Since(began))
+}
+
+// checkLeases fails if a node holds a lease without a complete purge, whether or not a client
+// reads through it at that time.
+func (w *world) checkLeases(number object.Note) {
+	for _, h := range w.hosts {
+		i := h.running()
+		if i == nil || !i.state.Leased(h.now()) {
+			continue
+		}
+		if n := i.state.Note(); n.Council == number.Council && n.Applied < number.Applied {
+			w.fail(fmt.Errorf("purge %d is complete, but %s holds a lease and has applied %d", number.Applied, i.name, n.Applied))
+		}
+	}
 }
 
 // sights are the nodes that have a purge in place.

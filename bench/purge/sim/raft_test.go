@@ -174,6 +174,16 @@ func (c *raftCouncil) led() bool {
 	return false
 }
 
+func (c *raftCouncil) leader() *host {
+	for _, name := range hostNames {
+		h := c.world.hosts[name]
+		if i := h.running(); i != nil && i.seat.(*raftSeat).Status().Leader == name {
+			return h
+		}
+	}
+	return nil
+}
+
 func (c *raftCouncil) lost(h *host) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

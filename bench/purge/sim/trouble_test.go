@@ -11,7 +11,8 @@ import (
 
 // troubles are all that may happen, the frequent ones several times.
 var troubles = []func(*world, context.Context, *rand.Rand){
-	kill, kill, restart, loseDisk, stop, stop, stop, split, split, turn, turn, trim, trim, lag, lag, originAway, newCouncil, reload, reload,
+	kill, kill, restart, restart, loseDisk, stop, stop, stopLeader, stopLeader,
+	split, split, turn, turn, trim, trim, lag, lag, originAway, newCouncil, reload, reload,
 }
 
 // trouble brings about whatever may happen to a cluster, until ctx ends, and waits
@@ -38,7 +39,7 @@ func kill(w *world, ctx context.Context, r *rand.Rand) {
 
 func restart(w *world, ctx context.Context, r *rand.Rand) {
 	h := w.hosts[w.any(r)]
-	w.strike(ctx, "restart", h, long(r)/4, h.end, h.start)
+	w.strike(ctx, "restart", h, long(r)/4, h.shutDown, h.start)
 }
 
 func loseDisk(w *world, ctx context.Context, r *rand.Rand) {
@@ -49,6 +50,15 @@ func loseDisk(w *world, ctx context.Context, r *rand.Rand) {
 func stop(w *world, ctx context.Context, r *rand.Rand) {
 	h := w.hosts[w.any(r)]
 	w.strike(ctx, "stop", h, long(r), h.gate.stop, h.gate.goOn)
+}
+
+// stopLeader makes the leader hang, or any host if none leads.
+func stopLeader(w *world, ctx context.Context, r *rand.Rand) {
+	h, what, lasts := w.hosts[w.any(r)], "stop", long(r)
+	if leader := w.council.leader(); leader != nil {
+		h, what = leader, "hung leader"
+	}
+	w.strike(ctx, what, h, lasts, h.gate.stop, h.gate.goOn)
 }
 
 // lag makes messages slow, each as it comes: of two, the second may be there first.

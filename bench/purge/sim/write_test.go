@@ -116,7 +116,7 @@ func (w *world) write(r *rand.Rand, name string, key object.Key) {
 		Via: "written through " + i.name,
 	}
 	if written.Pending {
-		p.Write = history.Pending
+		p.Write, p.Seen = history.Pending, []history.Sight{{Node: i.name, At: w.record.Now()}}
 	} else {
 		p.Completed = w.record.Now()
 	}
