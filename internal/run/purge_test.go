@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"rookery/admin"
+	"rookery/internal/config"
+	"rookery/internal/run"
 )
 
 // TestPurgeOnOneNode checks that a single node is its own council: a purge is complete as soon
@@ -142,6 +144,23 @@ func TestPurgeOnTwoNodes(t *testing.T) {
 	c.completes(voter, "kept")
 	c.awaitReady()
 	c.checkVersion("k", 3)
+}
+
+// TestPurgeAfterAnOrderlyStop waits for much less than a lease.
+func TestPurgeAfterAnOrderlyStop(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2, func(cfg *config.Config, o *run.Options) {
+		fastGossip(cfg, o)
+		cfg.Cluster.Lease = time.Minute
+	})
+	c.awaitMembers(0, 1)
+	c.awaitMembers(1, 1)
+	voter := c.leader()
+	until(t, "a lease", func() bool { _, lease := c.council(1 - voter); return lease.Held })
+	c.close(1 - voter)
+	if p := c.purged(voter, `"key": "k"`); !p.Nodes[1-voter].Excused {
+		t.Errorf("nodes: %+v", p.Nodes)
+	}
 }
 
 // completes waits until node i reports that a purge is complete.
