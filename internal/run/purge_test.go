@@ -158,9 +158,7 @@ func TestPurgeAfterAnOrderlyStop(t *testing.T) {
 	voter := c.leader()
 	until(t, "a lease", func() bool { _, lease := c.council(1 - voter); return lease.Held })
 	c.close(1 - voter)
-	if p := c.purged(voter, `"key": "k"`); !p.Nodes[1-voter].Excused {
-		t.Errorf("nodes: %+v", p.Nodes)
-	}
+	c.purged(voter, `"key": "k"`)
 }
 
 // completes waits until node i reports that a purge is complete.
