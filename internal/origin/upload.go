@@ -106,7 +106,7 @@ func (u *upload) readAt(p []byte, offset int64) (int, error) {
 		return 0, u.end
 	}
 	n, err := u.readChecked(p)
-	if err != nil && err != io.EOF {
+	if err != nil && err != io.EOF { //nolint:errorlint // an error that wraps io.EOF is a failure, not the end
 		failure := fmt.Errorf("%w: %w", object.ErrUpload, err)
 		u.failure.Store(&failure)
 		n, err = 0, failure
