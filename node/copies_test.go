@@ -224,6 +224,7 @@ func TestSpansOfCopiedChunks(t *testing.T) {
 	c.readUntilCopied(t, n, getRange(key, 62*mib, 64*mib-1), o)
 	var spans int64
 	for seed := range uint64(5) {
+		c.clock.pass(2 * time.Second) // so that the segment's file settles
 		a, err := n.Open(t.Context(), getRange(key, 62*mib+int64(seed), 65*mib))
 		if err != nil {
 			t.Fatal(err)

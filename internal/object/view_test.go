@@ -6,7 +6,7 @@ import (
 )
 
 func TestViewOfAPrefix(t *testing.T) {
-	whole, part := View{"all", "acme", ""}, View{"team", "acme", "team-a/"}
+	whole, part := View{"all", "acme", "", false}, View{"team", "acme", "team-a/", false}
 	for _, c := range []struct {
 		view      View
 		name, key string
@@ -36,7 +36,7 @@ func TestViewOfAPrefix(t *testing.T) {
 }
 
 func TestObjectsThatSeveralBucketsShow(t *testing.T) {
-	all := Views{{"all", "acme", ""}, {"all", "copy", ""}, {"team", "acme", "team-a/"}, {"team", "acme", "team-a/"}, {"part", "acme", "team-a/x/"}, {"else", "other", ""}}
+	all := Views{{"all", "acme", "", false}, {"all", "copy", "", false}, {"team", "acme", "team-a/", false}, {"team", "acme", "team-a/", false}, {"part", "acme", "team-a/x/", false}, {"else", "other", "", false}}
 	for _, c := range []struct {
 		of   Key
 		want []Key
@@ -58,7 +58,7 @@ func TestObjectsThatSeveralBucketsShow(t *testing.T) {
 }
 
 func TestEveryBucket(t *testing.T) {
-	all := Views{{"products", "acme", ""}, {Every, Every, "x/"}, {"other", "far", ""}}
+	all := Views{{"products", "acme", "", false}, {Every, Every, "x/", false}, {"other", "far", "", false}}
 	for _, c := range []struct {
 		bucket, key string
 		want        []Key
