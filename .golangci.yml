@@ -136,9 +136,10 @@ linters:
             - "${base-path}/internal/config/*.go"
             - "${base-path}/internal/certs/*.go"
             - "${base-path}/internal/savings/*.go"
+            - "${base-path}/internal/s3api/*.go"
             - "!$test"
           list-mode: lax
-          allow: [rookery/internal/object$, rookery/internal/netguard$, rookery/internal/obs, rookery/internal/savedtext, rookery/internal/yatagarasu$]
+          allow: [rookery/internal/object$, rookery/internal/s3api$, rookery/internal/netguard$, rookery/internal/obs, rookery/internal/savedtext, rookery/internal/yatagarasu$]
           deny: [{pkg: rookery, desc: this package imports object and no other package}]
         peer:
           files: ["${base-path}/internal/peer/*.go", "!$test"]
@@ -172,8 +173,8 @@ linters:
         gateway:
           files: ["${base-path}/gateway/**/*.go", "${base-path}/gateway/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/object$, rookery/node$, rookery/internal/auth$, rookery/internal/limit$, rookery/internal/audit$, rookery/internal/obs, rookery/internal/turns$, rookery/internal/sockets$, rookery/gateway]
-          deny: [{pkg: rookery, desc: "gateway knows node, auth, limit, audit and object"}]
+          allow: [rookery/internal/object$, rookery/node$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/limit$, rookery/internal/audit$, rookery/internal/obs, rookery/internal/turns$, rookery/internal/sockets$, rookery/gateway]
+          deny: [{pkg: rookery, desc: "gateway knows node, s3api, auth, limit, audit and object"}]
         admin:
           files: ["${base-path}/admin/*.go", "!$test"]
           list-mode: lax

@@ -24,6 +24,8 @@ type Write struct {
 	TrailerValue func() string
 	// Source is the object that the request copies; nil for none. For S3 its Bucket is the name there.
 	Source *Key
+	// Deletes is the body of DeleteObjects, in place of Body, unless Signed is set.
+	Deletes *Deletes
 	// Changes are the names of the objects that may have changed afterwards.
 	Changes []string
 	// Signed is set for a request that its client has signed for S3; nil if the node signs. S3 gets such a request with
@@ -34,6 +36,21 @@ type Write struct {
 	Working func(header []Field)
 }
 
+// Deletes is the body of DeleteObjects (S3 API reference).
+type Deletes struct {
+	Objects []Deleted
+	Quiet   string
+}
+
+// Deleted is an object to delete, with the conditions for that.
+type Deleted struct {
+	Key              string
+	VersionID        string `xml:"VersionId,omitempty"`
+	ETag             string `xml:",omitempty"`
+	LastModifiedTime string `xml:",omitempty"`
+	Size             string `xml:",omitempty"`
+}
+
 // Signed has the parts of a client's own signature that are not in the Write.
 type Signed struct {
 	Host string // the Host header
@@ -42,7 +59,7 @@ type Signed struct {
 
 // Permission is S3's answer to a client's own request for an object, without the object.
 type Permission struct {
-	Status int    // 2xx, 304, 412 or 416: S3 checks conditions and ranges after the client's rights
+	Status int    // 2xx or 304
 	ETag   string // of the present version; "" if S3 did not send it
 }
 

@@ -1,0 +1,128 @@
+package s3api
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"rookery/internal/object"
+)
+
+// Request is the part of a request that selects its operation.
+type Request struct {
+	Method string
+	Name   string // the object's; "" for the bucket
+	Query  string // raw
+	// Tokens are the names of the parameters in which clients may send a token. They belong to no operation.
+	Tokens []string
+}
+
+// Operation is a parsed request.
+type Operation struct {
+	Kind Kind
+	Name string // the object's; "" for the bucket
+	// Right is what the client must be allowed. For DeleteObjects its name is "", and each name in the body needs it.
+	Right Right
+	// Also are further actions that the client must be allowed on the same name.
+	Also []Action
+	// Changes says that the object may be another one afterwards.
+	Changes bool
+	// HasUnknown says that the query has parameters that the operation does not take.
+	HasUnknown bool
+	// Err is the first fault in the request, an *Error. Only authorised clients may learn of it, so the fields above
+	// are valid even then.
+	Err error
+
+	Version   string         // versionId; "" for none
+	Part      int            // partNumber; 0 for none
+	Overrides []object.Field // response-*, by the header field that each replaces
+	List      object.List    // for ListObjects; the other lists only have a Prefix
+	ListV2    bool
+
+	// The following are set if Kind.IsForS3.
+
+	// Query is the query for S3: the operation's own parameters in canonical form, without any credentials.
+	Query string
+	// Settings are the x-amz-* parameters, which stand for header fields in presigned URLs. The names are canonical.
+	Settings []object.Field
+}
+
+// Parse returns the operation of a request with the method GET, HEAD, PUT, POST or DELETE. A read of an object without
+// a query allocates nothing.
+func Parse(r *Request) Operation {
+	if r.Query == "" && r.Name != "" && (r.Method == get || r.Method == http.MethodHead) {
+		return ReadOf(r.Name)
+	}
+	o := Operation{Name: r.Name}
+	resource, isForeign := o.findResource(r)
+	rule, listed := ruleFor(r.Method, resource, r.Name != "")
+	if isForeign && resource == "" && rule.kind != PostObject {
+		rule, listed = unlisted(r.Method, r.Name != ""), false
+	}
+	o.Kind, o.Right, o.Also, o.Changes = rule.kind, Right{rule.action, r.Name}, rule.also, rule.changes
+	switch {
+	case o.Kind.IsForS3():
+		o.readForS3(r, &rule, listed)
+	case r.Name != "":
+		o.readForObject(r)
+	case o.Kind == ListObjects && r.Method == http.MethodHead: // also with a list's query
+		o.Kind, o.Right.Action = HeadBucket, Buckets
+	case o.Kind == ListObjects:
+		o.readList(r)
+	}
+	if r.Method == http.MethodHead && !o.Kind.IsForS3() && resource != "" {
+		o.fail(ErrGetOnly)
+	}
+	if len(r.Name) > object.MaxNameBytes {
+		o.fail(ErrKeyTooLong)
+	}
+	return o
+}
+
+// ReadOf returns the operation that reads the present version of an object.
+func ReadOf(name string) Operation {
+	o := Operation{Kind: GetObject, Name: name, Right: Right{Read, name}}
+	if len(name) > object.MaxNameBytes {
+		o.Err = ErrKeyTooLong
+	}
+	return o
+}
+
+// findResource returns the sub-resource in the query; "" for none. isForeign says that a write has a parameter that
+// looks like a sub-resource of another store, such as Ceph's ?append. Without it the write would do something else.
+func (o *Operation) findResource(r *Request) (resource string, isForeign bool) {
+	isWrite := r.Method != get && r.Method != http.MethodHead
+	for p := range Parameters(r.Query) {
+		switch {
+		case slices.Contains(r.Tokens, p.Name):
+		case !isResource(p.Name):
+			isForeign = isForeign || isWrite && p.isFlag() && isForeignName(p.Name)
+		case resource != "":
+			o.fail(errTwoResources)
+		default:
+			resource = p.Name
+		}
+	}
+	return resource, isForeign
+}
+
+// isForeignName reports whether no listed write takes a parameter of that name.
+func isForeignName(name string) bool {
+	switch name {
+	case "", "versionId", "partNumber", "id", "x-id", "select-type":
+		return false
+	}
+	return !isAmz(name)
+}
+
+func isAmz(name string) bool {
+	const prefix = "x-amz-"
+	return len(name) >= len(prefix) && strings.EqualFold(name[:len(prefix)], prefix)
+}
+
+// fail records a fault, unless there is an earlier one.
+func (o *Operation) fail(err *Error) {
+	if o.Err == nil {
+		o.Err = err
+	}
+}

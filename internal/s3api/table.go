@@ -1,0 +1,170 @@
+package s3api
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+)
+
+// Kind groups operations by the way in which a node answers them.
+type Kind uint8
+
+// The kinds that a node answers from its cache or its configuration.
+const (
+	GetObject Kind = iota // and HeadObject
+	GetAttributes
+	GetTagging
+	ListObjects // in both versions
+	HeadBucket
+	GetLocation
+)
+
+// The kinds that only S3 can answer.
+const (
+	ChangeObject Kind = iota + GetLocation + 1 // uploads, copies and deletions, tags, ACLs and locks
+	DeleteObjects
+	PostObject // a form
+	ListParts
+	ListUploads
+	ListVersions
+	Other // all further operations, also those that the table does not list
+	// The following are never sent to S3.
+	CreateBucket
+	DeleteBucket
+	Refused // may change objects, or the bucket, that the request does not name
+)
+
+// IsForS3 reports whether a node cannot answer the operation by itself.
+func (k Kind) IsForS3() bool { return k >= ChangeObject }
+
+// rule describes one operation. Lists of parameters are separated by spaces.
+type rule struct {
+	kind    Kind
+	action  Action
+	also    []Action // further actions that it needs
+	changes bool     // the object may be another one afterwards
+	// required must have a value. allowed may be there. S3 gets no other parameters, apart from the sub-resource.
+	required, allowed string
+}
+
+// selector is the part of a request that selects its operation.
+type selector struct {
+	method, resource string
+}
+
+const (
+	get  = http.MethodGet
+	put  = http.MethodPut
+	post = http.MethodPost
+	del  = http.MethodDelete
+)
+
+// ofObjects are the operations on an object (S3 API reference).
+//
+// A store that does not know a sub-resource ignores it, and does what the plain method says. So an operation that
+// needs less than its plain method is listed only if all stores know it. DeleteObjectAnnotation, for example, is not.
+var ofObjects = map[selector]rule{
+	{get, ""}:           {kind: GetObject, action: Read},
+	{get, "attributes"}: {kind: GetAttributes, action: Read},
+	{get, "tagging"}:    {kind: GetTagging, action: Read},
+	{get, "uploadId"}:   {kind: ListParts, action: Write, required: "uploadId", allowed: "max-parts part-number-marker encoding-type"},
+
+	{put, ""}:             {kind: ChangeObject, action: Write, changes: true}, // PutObject, CopyObject
+	{put, "acl"}:          {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
+	{put, "legal-hold"}:   {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
+	{put, "retention"}:    {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
+	{put, "tagging"}:      {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
+	{put, "uploadId"}:     {kind: ChangeObject, action: Write, required: "uploadId partNumber"}, // UploadPart, UploadPartCopy
+	{put, "renameObject"}: {kind: Refused, action: Write},
+
+	{post, "uploads"}:  {kind: ChangeObject, action: Write},                                      // CreateMultipartUpload
+	{post, "uploadId"}: {kind: ChangeObject, action: Write, changes: true, required: "uploadId"}, // CompleteMultipartUpload
+	{post, "restore"}:  {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
+	{post, "select"}:   {kind: Other, action: Write, also: []Action{Read}, allowed: "select-type"},
+
+	{del, ""}:         {kind: ChangeObject, action: Delete, changes: true, allowed: "versionId"},
+	{del, "tagging"}:  {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
+	{del, "uploadId"}: {kind: ChangeObject, action: Write, required: "uploadId"}, // AbortMultipartUpload
+}
+
+// ofBuckets are the operations on a bucket. A PUT or DELETE that is not listed is refused, since a store may take it
+// for CreateBucket or DeleteBucket.
+var ofBuckets = withSettings(map[selector]rule{
+	{get, ""}:         {kind: ListObjects, action: List},
+	{get, "location"}: {kind: GetLocation, action: Buckets},
+	{get, "uploads"}:  {kind: ListUploads, action: Write, allowed: "prefix delimiter encoding-type key-marker upload-id-marker max-uploads"},
+	{get, "versions"}: {kind: ListVersions, action: List, allowed: "prefix delimiter encoding-type key-marker version-id-marker max-keys"},
+	{post, ""}:        {kind: PostObject, action: Write},
+	{post, "delete"}:  {kind: DeleteObjects, action: Delete},
+	{put, ""}:         {kind: CreateBucket, action: Write},
+	{del, ""}:         {kind: DeleteBucket, action: Delete},
+})
+
+// withSettings adds the operations that change a bucket's settings.
+func withSettings(rules map[selector]rule) map[selector]rule {
+	const (
+		deletable = "analytics cors encryption intelligent-tiering inventory lifecycle metrics ownershipControls policy " +
+			"publicAccessBlock replication tagging website"
+		others = "abac accelerate acl logging metadataAnnotationTable metadataInventoryTable metadataJournalTable notification " +
+			"object-lock requestPayment versioning"
+	)
+	setting := rule{kind: Other, action: Write, allowed: "id"}
+	for resource := range strings.FieldsSeq(deletable + " " + others) {
+		rules[selector{put, resource}] = setting
+	}
+	for resource := range strings.FieldsSeq(deletable) {
+		rules[selector{del, resource}] = setting
+	}
+	return rules
+}
+
+// ruleFor returns the rule for a request, and whether the table lists it.
+func ruleFor(method, resource string, isObject bool) (r rule, listed bool) {
+	rules := ofBuckets
+	if isObject {
+		rules = ofObjects
+	}
+	if method == http.MethodHead {
+		method = get
+	}
+	if r, listed = rules[selector{method, resource}]; listed {
+		return r, true
+	}
+	return unlisted(method, isObject), false
+}
+
+// unlisted returns the rule for an operation that the table does not list. It needs the right for its plain method too.
+func unlisted(method string, isObject bool) rule {
+	switch {
+	case method == get && isObject:
+		return rule{kind: Other, action: Read}
+	case method == get:
+		return rule{kind: Other, action: List}
+	case !isObject && method != post:
+		return rule{kind: Refused, action: Write}
+	case method == del:
+		return rule{kind: Other, action: Write, also: []Action{Delete}, changes: true}
+	}
+	return rule{kind: Other, action: Write, changes: isObject}
+}
+
+// takes reports whether S3 gets the parameter.
+func (r *rule) takes(name string) bool {
+	return slices.Contains(strings.Fields(r.required+" "+r.allowed), name)
+}
+
+// isResource reports whether a parameter is one of the sub-resources in the S3 API reference.
+func isResource(name string) bool {
+	switch name {
+	case "abac", "accelerate", "acl", "analytics", "annotation", "attributes", "cors", "delete", "encryption",
+		"intelligent-tiering", "inventory", "legal-hold", "lifecycle", "location",
+		"logging", "metadataAnnotationTable", "metadataConfiguration", "metadataInventoryTable", "metadataJournalTable",
+		"metadataTable", "metrics", "notification",
+		"object-lock", "ownershipControls", "policy", "policyStatus",
+		"publicAccessBlock", "renameObject", "replication", "requestPayment", "restore",
+		"retention", "select", "session", "tagging", "torrent", "uploadId", "uploads",
+		"versioning", "versions", "website":
+		return true
+	}
+	return false
+}
