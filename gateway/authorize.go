@@ -7,28 +7,35 @@ import (
 
 	"rookery/internal/audit"
 	"rookery/internal/auth"
+	"rookery/internal/s3api"
 )
 
 // authorize calls the bucket's guard. A refused client gets the same answer for every object, so
 // it cannot learn which objects exist.
 func (c *Core) authorize(ctx context.Context, r *Request, b *route, w *wanted, a *Answer) (*auth.Identity, error) {
-	a.asked = r.authRequest(b, w.action, w.name)
-	a.asked.NamesFollow, a.asked.Form = w.many, w.form
+	a.asked = r.authRequest(b, w.Right.Action, w.Right.Name)
+	a.asked.NamesFollow, a.asked.Form = w.Kind == s3api.DeleteObjects, w.form
 	who, err := b.Guard.Authorize(ctx, &a.asked)
-	if err == nil && w.action == auth.List && !b.AnonymousLists && who.Anonymous() {
+	if err == nil && w.Right.Action == auth.List && !b.AnonymousLists && who.Anonymous() {
 		err = &auth.Denied{Reason: auth.NoCredentials}
 	}
 	if denied, ok := errors.AsType[*auth.Denied](err); ok {
-		refusal := c.deny(a, r, denied, audit.Entry{Bucket: b.Bucket, Action: w.action.String(), Key: w.name, Version: w.version})
+		refusal := c.deny(a, r, denied, w.entry(b))
 		if p := challenge(denied, b.Bucket); b.BearerChallenge && p != nil {
 			return nil, p
 		}
 		return nil, refusal
 	}
 	if b.AuditReads && c.audit != nil && err == nil {
-		a.audited = &audited{action: w.action, name: w.name, who: who}
+		a.audited = &audited{action: w.Right.Action, name: w.Right.Name, who: who}
 	}
 	return who, err
+}
+
+// authorizeRight asks the guard for a further right of a request that it has allowed.
+func (c *Core) authorizeRight(ctx context.Context, r *Request, b *route, right s3api.Right, a *Answer) error {
+	_, err := c.authorize(ctx, r, b, &wanted{Operation: s3api.Operation{Right: right}}, a)
+	return err
 }
 
 // deny counts and records a guard's refusal, and returns the error for the client.
@@ -47,7 +54,7 @@ func (c *Core) deny(a *Answer, r *Request, denied *auth.Denied, e audit.Entry) e
 func (r *Request) authRequest(b *route, action auth.Action, name string) auth.Request {
 	return auth.Request{
 		Method: r.Method, Target: r.Target, Host: r.Host, Header: r.Header, Remote: r.client, Secure: r.Secure,
-		Bucket: b.Bucket, Action: action, Name: name,
+		Bucket: b.Bucket, Action: action, Name: name, PlusIsSpace: r.plusIsSpace,
 	}
 }
 

@@ -1,48 +1,15 @@
 package gateway
 
 import (
-	"strconv"
 	"strings"
 
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
-// maxBuckets is the size of the largest page of ListBuckets.
-const maxBuckets = 10000
-
-// bucketList has the parameters of ListBuckets (S3 API reference).
-type bucketList struct {
-	prefix, region string
-	after          string // the last name of the page before, which is the continuation token
-	most           int    // names on the page
-}
-
-// parseBucketList returns an error for an invalid number. Other parameters are ignored.
-func parseBucketList(query string) (l bucketList, err error) {
-	l.most = maxBuckets
-	for pair := range strings.SplitSeq(query, "&") {
-		name, raw, _ := strings.Cut(pair, "=")
-		switch value := decodedValue(strings.ReplaceAll(raw, "+", " ")); name {
-		case "prefix":
-			l.prefix = value
-		case "bucket-region":
-			l.region = value
-		case "continuation-token":
-			l.after = value
-		case "max-buckets":
-			if l.most, err = strconv.Atoi(value); err != nil || l.most < 1 || l.most > maxBuckets {
-				p := *invalidMaxBuckets
-				p.details = invalidArgument(name, value)
-				return l, &p
-			}
-		}
-	}
-	return l, nil
-}
-
-// has reports whether a bucket is on this page or a later one.
-func (l *bucketList) has(b *route) bool {
-	return b.Bucket != object.Every && b.Bucket > l.after && strings.HasPrefix(b.Bucket, l.prefix) && (l.region == "" || l.region == b.region())
+// isIn reports whether a bucket is on the requested page of ListBuckets or on a later one.
+func (r *route) isIn(l *s3api.BucketList) bool {
+	return r.Bucket != object.Every && r.Bucket > l.After && strings.HasPrefix(r.Bucket, l.Prefix) && (l.Region == "" || l.Region == r.region())
 }
 
 // bucketPage is the text of a page.
@@ -65,10 +32,10 @@ func (p *bucketPage) add(b *route, most int) {
 }
 
 // document returns the answer to ListBuckets.
-func (p *bucketPage) document(l *bucketList) string {
+func (p *bucketPage) document(l *s3api.BucketList) string {
 	text := `<ListAllMyBucketsResult xmlns="` + s3Namespace + `"><Owner><ID>rookery</ID><DisplayName>rookery</DisplayName></Owner><Buckets>` +
 		p.buckets.String() + "</Buckets>"
-	for _, f := range [...]object.Field{{Name: "Prefix", Value: l.prefix}, {Name: "ContinuationToken", Value: p.next()}} {
+	for _, f := range [...]object.Field{{Name: "Prefix", Value: l.Prefix}, {Name: "ContinuationToken", Value: p.next()}} {
 		if f.Value != "" {
 			text += "<" + f.Name + ">" + escaped(f.Value) + "</" + f.Name + ">"
 		}

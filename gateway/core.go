@@ -15,6 +15,7 @@ import (
 	"rookery/internal/audit"
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
+	"rookery/internal/s3api"
 	"rookery/internal/turns"
 )
 
@@ -37,6 +38,10 @@ type Options struct {
 	Metrics   *metrics.Set
 	// Writer sends writes; nil refuses them.
 	Writer Writer
+	// HoldBody reserves memory for a body that is read before S3 gets it, and waits for it until ctx ends. nil: no limit.
+	HoldBody func(ctx context.Context, bytes int64) (free func(), err error)
+	// SpoolDir is the folder for the files of forms that find no memory; "" is the system's temporary folder.
+	SpoolDir string
 	// Audit records every refused read, and all reads of buckets with AuditReads.
 	Audit *audit.Log
 	// Ledger counts the requests for buckets; nil: none.
@@ -82,7 +87,8 @@ type Core struct {
 	ledger        Ledger     // nil for none
 	patience      Patience
 	slow          *slowReaders
-	heldForms     atomic.Int64 // bytes of forms in memory
+	holdBody      func(ctx context.Context, bytes int64) (free func(), err error)
+	spoolDir      string
 	tracer        *trace.Tracer
 	exemplar      func(bucket, source string, seconds float64, traceID string)
 	answered      func(bucket, method string, status int, failure string)
@@ -114,7 +120,7 @@ func New(o Options) (*Core, error) {
 		meter: newMeter(o.Metrics), ready: o.Ready, health: o.Health, now: o.Now, newRequestID: o.NewRequestID,
 		metrics: o.Metrics, audit: o.Audit, ledger: o.Ledger, turns: o.Turns, buffers: newBuffers(o.BufferBytes, o.Metrics),
 		patience: o.Patience.orDefault(), slow: newSlowReaders(o.Now),
-		tracer: o.Tracer, exemplar: o.Exemplar, answered: o.Answered,
+		tracer: o.Tracer, exemplar: o.Exemplar, answered: o.Answered, holdBody: o.HoldBody, spoolDir: o.SpoolDir,
 	}
 	if err := c.SetPolicy(o.Policy); err != nil {
 		return nil, err
@@ -177,15 +183,15 @@ func (c *Core) answer(ctx context.Context, p *policy, r *Request, a *Answer) err
 	if err != nil {
 		return err
 	}
-	bucket, virtual := p.routes.virtual(t.host)
-	name := t.path[1:]
+	bucket, virtual := p.routes.virtual(t.Host)
+	name := t.Path[1:]
 	if !virtual {
-		if probe := c.probe(p, t.path); probe != nil && !isWrite(r.Method) {
+		if probe := c.probe(p, t.Path); probe != nil && !isWrite(r.Method) {
 			a.probe = true
 			a.plain(probe(), strings.Contains(r.first("Accept"), "application/json"))
 			return nil
 		}
-		bucket, name = p.routes.byPath(t.path)
+		bucket, name = p.routes.byPath(t.Path)
 	}
 	if err := c.admit(ctx, p, r, a); err != nil {
 		return err
@@ -193,7 +199,7 @@ func (c *Core) answer(ctx context.Context, p *policy, r *Request, a *Answer) err
 	switch {
 	case bucket != nil:
 		a.bucket, a.name = bucket.bucketMeter, bucket.Bucket
-	case virtual || t.path != "/":
+	case virtual || t.Path != "/":
 		return noSuchBucket
 	}
 	if err := c.shed(p, a); err != nil {
@@ -202,13 +208,15 @@ func (c *Core) answer(ctx context.Context, p *policy, r *Request, a *Answer) err
 	if err := c.admitToBucket(bucket, a); err != nil {
 		return err
 	}
-	t.path = name
+	if r.plusIsSpace = bucket != nil && bucket.PlusIsSpace; r.plusIsSpace {
+		name = t.WithSpaces(name)
+	}
+	r.name = name
 	return c.dispatch(ctx, p, r, bucket, &t, a)
 }
 
-// dispatch answers an admitted request by its method. bucket is nil if it names none, and the target's path is the
-// object's name.
-func (c *Core) dispatch(ctx context.Context, p *policy, r *Request, bucket *route, t *target, a *Answer) error {
+// dispatch answers an admitted request by its method. bucket is nil if it names none.
+func (c *Core) dispatch(ctx context.Context, p *policy, r *Request, bucket *route, t *s3api.Target, a *Answer) error {
 	switch {
 	case r.isPreflight():
 		return a.preflight(ctx, r, bucket)
@@ -217,28 +225,35 @@ func (c *Core) dispatch(ctx context.Context, p *policy, r *Request, bucket *rout
 	case isWrite(r.Method) && (bucket == nil || !bucket.Writes):
 		return methodNotAllowed
 	case bucket == nil && !p.routes.every.isOfS3(t):
-		return c.answerService(ctx, p, r, t.query, a)
+		return c.answerService(ctx, p, r, t.Query, a)
 	case bucket == nil:
 		bucket = p.routes.every.route
 	}
 	a.cors = bucket.corsFields(r)
-	w := parseOperation(r.Method, bucket, t.path, t.query)
-	w.reader = p.reader
+	w := p.parseOperation(r, bucket, t.Query)
 	if bucket.S3Access != nil {
 		return c.answerSigned(ctx, r, bucket, &w, t, a)
 	}
-	if isForm(r, &w) {
-		a.addCORSOfWrite(ctx, r, bucket)
-		return c.answerForm(ctx, r, bucket, &w, a)
+	return c.answerOperation(ctx, r, bucket, &w, t.Query, a)
+}
+
+// answerOperation answers a request for a bucket whose guard decides.
+func (c *Core) answerOperation(ctx context.Context, r *Request, b *route, w *wanted, query string, a *Answer) error {
+	if b.isForBrowser(r, w, query) {
+		return c.answerPage(ctx, r, b, w, query, a)
 	}
-	if bucket.forwards(r.Method, &w) {
-		a.addCORSOfWrite(ctx, r, bucket)
-		return c.answerWrite(ctx, r, bucket, &w, t.query, a)
+	isForwarded := b.forwards(r.Method, w.Kind)
+	if w.Kind.IsForS3() && !isWrite(r.Method) {
+		w.Right = b.readRight(w, isForwarded)
 	}
-	if bucket.isForBrowser(r, &w) {
-		return c.answerPage(ctx, r, bucket, &w, a)
+	if !isForwarded && !isWrite(r.Method) {
+		return c.answerInBucket(ctx, r, b, w, a)
 	}
-	return c.answerInBucket(ctx, r, bucket, &w, a)
+	a.addCORSOfWrite(ctx, r, b)
+	if w.Kind == s3api.PostObject && r.hasForm() {
+		return c.answerForm(ctx, r, b, w, a)
+	}
+	return c.answerWrite(ctx, r, b, w, a)
 }
 
 // answerInBucket authorises the request before anything is looked up.
@@ -248,14 +263,14 @@ func (c *Core) answerInBucket(ctx context.Context, r *Request, bucket *route, w 
 	switch {
 	case err != nil:
 		return err
-	case w.err != nil:
-		return w.err
+	case w.Err != nil:
+		return w.Err
 	}
 	a.timing.setAuthorised(c)
 	if err := r.refuseUnsupported(ctx, bucket); err != nil {
 		return err
 	}
-	if w.operation != readObject {
+	if w.Kind != s3api.GetObject {
 		return c.answerBucket(ctx, r, bucket, w, a)
 	}
 	return c.answerObject(ctx, r, bucket, who, w, a)
@@ -283,21 +298,21 @@ func (p *policy) allows(r *Request) bool {
 }
 
 // parse refuses methods that no bucket accepts, and parses the target.
-func (p *policy) parse(r *Request, a *Answer) (target, error) {
+func (p *policy) parse(r *Request, a *Answer) (s3api.Target, error) {
 	if err := p.tooLarge(r); err != nil {
-		return target{}, err
+		return s3api.Target{}, err
 	}
-	t, err := parseTarget(r.Target, r.Host)
+	t, err := s3api.ParseTarget(r.Target, r.Host)
 	if err == nil {
-		a.resource = t.path
+		a.resource = t.Path
 	}
 	switch {
 	case !p.allows(r):
-		return target{}, methodNotAllowed
+		return s3api.Target{}, methodNotAllowed
 	case err != nil:
-		return target{}, err
-	case p.noParents && object.HasParent(t.path):
-		return target{}, invalidURI
+		return s3api.Target{}, err
+	case p.refusesName(t.Path):
+		return s3api.Target{}, s3api.ErrInvalidURI
 	}
 	if isWrite(r.Method) {
 		return t, nil

@@ -223,7 +223,7 @@ func TestHeadersThatAreNotPassedOn(t *testing.T) {
 	}{
 		{"x-amz-server-side-encryption-customer-algorithm", "AES256", 501, "NotImplemented"},
 		{"x-amz-server-side-encryption-customer-key", "a2V5", 501, "NotImplemented"},
-		{"x-amz-request-payer", "requester", 501, "NotImplemented"},
+		{"x-amz-request-payer", "requester", 200, ""},
 		{"x-amz-expected-bucket-owner", "111122223333", 501, "NotImplemented"},
 		{"x-amz-expected-bucket-owner", "me", 400, "InvalidBucketOwnerAWSAccountID"},
 		{"x-amz-user-agent", "sdk", 200, ""},

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // addCORSOfS3 adds the CORS fields that S3 sends to the page, if the bucket has S3's rules. S3 is asked with a
@@ -17,8 +18,8 @@ func (a *Answer) addCORSOfS3(ctx context.Context, r *Request, b *route, w *wante
 		return
 	}
 	key := object.Key{Bucket: b.Bucket}
-	if allowed && w.err == nil && w.operation == readObject {
-		key.Name = w.name
+	if allowed && w.Err == nil && w.Kind == s3api.GetObject {
+		key.Name = w.Name
 	}
 	a.cors = append(a.cors, b.CORSOfS3(ctx, object.CORSQuery{Origin: origin, Method: r.Method}, key)...)
 }

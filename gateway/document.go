@@ -11,6 +11,7 @@ import (
 	"rookery/internal/audit"
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 const s3Namespace = "http://s3.amazonaws.com/doc/2006-03-01/"
@@ -18,31 +19,13 @@ const s3Namespace = "http://s3.amazonaws.com/doc/2006-03-01/"
 // answerBucket answers operations other than reads of objects, from the configuration or with a
 // document from S3.
 func (c *Core) answerBucket(ctx context.Context, r *Request, b *route, w *wanted, a *Answer) error {
-	if err := b.mustExist(ctx, w); err != nil {
-		return err
-	}
-	switch w.operation {
-	case headBucket:
-		a.Status = http.StatusOK
-		a.Header = a.appendIDs([]object.Field{xmlType, {Name: "x-amz-bucket-region", Value: b.region()}})
-		return nil
-	case getLocation:
-		a.sendOwn(b.location())
-		return nil
-	case unsupported:
-		return notImplemented
-	}
-	q := w.query
-	if len(q.Key.Name) > object.MaxNameBytes {
-		return keyTooLong
-	}
-	var err error
 	switch {
-	case q.Operation == object.GetObjectAttributes:
-		q.Attributes, err = attributesOf(r)
-	case q.IsList():
-		q.List.RestoreStatus, err = restoreStatus(r)
+	case w.Kind.IsForS3():
+		return notImplemented
+	case w.Kind == s3api.HeadBucket, w.Kind == s3api.GetLocation:
+		return b.answerItself(ctx, w.Kind, a)
 	}
+	q, err := w.queryOf(r, b)
 	if err != nil {
 		return err
 	}
@@ -51,7 +34,7 @@ func (c *Core) answerBucket(ctx context.Context, r *Request, b *route, w *wanted
 		wish = wishOf(r)
 	}
 	a.key = q.Key
-	found, err := w.reader.Query(ctx, q, wish)
+	found, err := w.policy.reader.Query(ctx, q, wish)
 	a.setAnswered(found)
 	if err != nil {
 		return err
@@ -60,15 +43,40 @@ func (c *Core) answerBucket(ctx context.Context, r *Request, b *route, w *wanted
 	return nil
 }
 
-// restoreStatus reports whether a list asks for RestoreStatus, the only optional attribute there is.
-func restoreStatus(r *Request) (asked bool, err error) {
-	for name := range commaList(r.list("X-Amz-Optional-Object-Attributes")) {
-		if name != "RestoreStatus" {
-			return false, invalidAttributes
-		}
-		asked = true
+// answerItself answers HeadBucket and GetBucketLocation from the configuration.
+func (r *route) answerItself(ctx context.Context, kind s3api.Kind, a *Answer) error {
+	switch exists, err := r.exists(ctx); {
+	case err != nil:
+		return err
+	case !exists:
+		return noSuchBucket
+	case kind == s3api.GetLocation:
+		a.sendOwn(r.location())
+	default:
+		a.Status = http.StatusOK
+		a.Header = a.appendIDs([]object.Field{xmlType, {Name: "x-amz-bucket-region", Value: r.region()}})
 	}
-	return asked, nil
+	return nil
+}
+
+// queryOf returns the node's query for a document of S3.
+func (w *wanted) queryOf(r *Request, b *route) (q object.Query, err error) {
+	q.Key, q.List = w.key(b), w.List
+	switch {
+	case w.Kind == s3api.GetTagging:
+		q.Operation = object.GetObjectTagging
+		return q, nil
+	case w.Kind == s3api.GetAttributes:
+		q.Operation = object.GetObjectAttributes
+		q.Attributes, err = attributesOf(r)
+		return q, err
+	case w.ListV2:
+		q.Operation = object.ListObjectsV2
+	default:
+		q.Operation = object.ListObjects
+	}
+	q.List.RestoreStatus, err = restoreStatus(r)
+	return q, err
 }
 
 var xmlType = object.Field{Name: "Content-Type", Value: "application/xml"}
@@ -130,10 +138,9 @@ const created = "1970-01-01T00:00:00.000Z"
 // answerService answers ListBuckets with the buckets whose guards allow the client to see them. A
 // client that may see none is refused.
 func (c *Core) answerService(ctx context.Context, p *policy, r *Request, query string, a *Answer) error {
-	parameters, err := parseQuery(query)
-	list, listErr := parseBucketList(query)
+	list, err := s3api.ParseBucketList(query)
 	if r.Method != http.MethodGet {
-		err = getOnly
+		err = s3api.ErrGetOnly
 	}
 	var page bucketPage
 	seen, denied := false, &auth.Denied{Reason: auth.NoCredentials}
@@ -150,16 +157,16 @@ func (c *Core) answerService(ctx context.Context, p *policy, r *Request, query s
 			continue
 		}
 		seen = true
-		if list.has(bucket) {
-			page.add(bucket, list.most)
+		if bucket.isIn(&list) {
+			page.add(bucket, list.Most)
 		}
 	}
 	switch {
 	case !seen:
 		return c.deny(a, r, denied, audit.Entry{Path: a.resource, Action: auth.Buckets.String()})
-	case errors.Join(err, listErr, existErr) != nil:
-		return errors.Join(err, listErr, existErr)
-	case parameters.resource != "":
+	case errors.Join(err, existErr) != nil:
+		return errors.Join(err, existErr)
+	case list.HasResource:
 		return notImplemented
 	}
 	a.sendOwn(xml.Header + page.document(&list))

@@ -87,14 +87,12 @@ func (t *routes) existing(ctx context.Context) (all []*route, err error) {
 	return all, err
 }
 
-// mustExist returns an error if a request that the node answers itself is for a bucket that S3 does not have.
-func (r *route) mustExist(ctx context.Context, w *wanted) error {
-	if r.Buckets == nil || w.operation != headBucket && w.operation != getLocation {
-		return nil
+// exists reports whether S3 has the bucket. A bucket with a Route of its own counts as existing.
+func (r *route) exists(ctx context.Context) (bool, error) {
+	if r.Buckets == nil {
+		return true, nil
 	}
 	names, err := r.Buckets(ctx)
-	if _, ok := slices.BinarySearch(names, r.Bucket); !ok && err == nil {
-		return noSuchBucket
-	}
-	return err
+	_, found := slices.BinarySearch(names, r.Bucket)
+	return found, err
 }

@@ -6,20 +6,22 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"mime"
 	"mime/multipart"
+	"os"
+	"slices"
 	"strings"
 
 	"rookery/internal/auth"
+	"rookery/internal/object"
 )
 
 const (
 	// maxFormFields is the size of everything before a form's file, as in S3.
 	maxFormFields = 20 << 10
-	// maxHeldForm is the size of a form whose file is read into memory before S3 gets it.
+	// maxHeldForm is the size of a form whose file is read to its end before S3 gets it.
 	maxHeldForm = 8 << 20
-	// maxHeldForms is the memory for all such files.
-	maxHeldForms = 32 << 20
 )
 
 var (
@@ -28,10 +30,11 @@ var (
 	fieldsTooLong = &problem{status: 400, code: "MaxPostPreDataLengthExceeded", message: "Your POST request fields preceding the upload file were too large."}
 )
 
-// isForm reports whether a request to a bucket uploads a file by a form.
-func isForm(r *Request, w *wanted) bool {
-	kind, _, _ := strings.Cut(r.first("Content-Type"), ";")
-	return r.Method == "POST" && w.query.Key.Name == "" && w.resource == "" && strings.EqualFold(strings.TrimSpace(kind), "multipart/form-data")
+// hasForm reports whether the request is a POST with the body of a form.
+func (r *Request) hasForm() bool {
+	return r.Method == "POST" && slices.ContainsFunc(r.Header.Values("Content-Type"), func(value string) bool {
+		return strings.Contains(strings.ToLower(value), "multipart/form-data")
+	})
 }
 
 // form is a body with fields and, after them, a file. Everything after the file is ignored, as in S3.
@@ -130,12 +133,23 @@ func (f *form) replaceFileName() {
 
 // hold reads the whole file into memory.
 func (f *form) hold() (io.Reader, int64, error) {
-	var held bytes.Buffer
-	held.Grow(int(f.rest))
-	if _, err := io.Copy(&held, f.file); err != nil {
+	held := bytes.NewBuffer(make([]byte, 0, f.rest+bytes.MinRead)) // never grows
+	if _, err := held.ReadFrom(f.file); err != nil {
 		return nil, 0, formError(err)
 	}
-	return &held, int64(held.Len()), nil
+	return held, int64(held.Len()), nil
+}
+
+// spool copies the whole file to an empty one.
+func (f *form) spool(to *os.File) (io.Reader, int64, error) {
+	size, err := io.Copy(struct{ io.Writer }{to}, f.file) // File.ReadFrom would wrap the errors of the body too
+	if _, ofDisk := errors.AsType[*fs.PathError](err); ofDisk {
+		return nil, 0, fmt.Errorf("spool a form: %w: %w", object.ErrBusy, err)
+	}
+	if err != nil {
+		return nil, 0, formError(err)
+	}
+	return io.NewSectionReader(to, 0, size), size, nil
 }
 
 // stream returns the file and its size, which S3 must know first. It is computed from that of the form, so the file

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"rookery/internal/s3api"
 )
 
 // maxHops is the largest number of proxies in a request's headers. With more, the client's address
@@ -50,7 +52,7 @@ func (p *policy) readHost(r *Request) {
 		return
 	}
 	r.Host = strings.TrimSpace(lastOf(hosts))
-	if _, rest, ok := absoluteForm(r.Target); ok && r.Target[0] != '/' {
+	if _, rest, ok := s3api.AbsoluteForm(r.Target); ok && r.Target[0] != '/' {
 		r.Target = rest
 	}
 }

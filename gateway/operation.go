@@ -1,121 +1,114 @@
 package gateway
 
 import (
+	"context"
 	"net/http"
-	"slices"
 
+	"rookery/internal/audit"
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
-// operation is the kind of a request.
-type operation uint8
-
-const (
-	readObject  operation = iota // GetObject and HeadObject
-	askDocument                  // an object.Query, which S3 answers with a document
-	getLocation
-	headBucket
-	unsupported
-)
-
-// wanted is a request's operation with its parameters.
+// wanted is a request's operation in its bucket.
 type wanted struct {
-	reader Reader // of the request's policy
-	parameters
-	operation operation
-	query     object.Query // for askDocument, without the parts from the header
-	action    auth.Action
-	name      string    // what the action is on: an object's name or a list's prefix
-	many      bool      // the names are in the body
-	form      auth.Form // nil if it is none
-	err       error     // a fault in the request, reported only to authorised clients
+	s3api.Operation
+	policy *policy   // in force when the request arrived
+	form   auth.Form // nil if it is none
+	isPage bool      // a browser reads a website
 	// For buckets with S3Access: isChanged says that S3 may have another version than the cache, and isDecrypted that S3
 	// has sent the client some of the object.
 	isChanged, isDecrypted bool
 }
 
-// parseOperation finds the operation of a request from its method, path and query. The bucket's guard
-// needs it, so errors are stored in wanted.err. name is the object's, "" for the bucket.
-func parseOperation(method string, bucket *route, name, query string) wanted {
-	w := wanted{name: name}
-	w.parameters, w.err = parseQuery(query)
-	w.query.Key = object.Key{Bucket: bucket.Bucket, Name: name, Version: w.version}
-	if name == "" {
-		w.ofBucket(method)
-	} else {
-		w.ofObject(method)
+// parseOperation returns the operation of a request in a bucket.
+func (p *policy) parseOperation(r *Request, b *route, query string) wanted {
+	w := wanted{policy: p}
+	w.Operation = s3api.Parse(&s3api.Request{Method: r.Method, Name: r.name, Query: query, Tokens: b.Guard.TokenPlaces().Parameters})
+	if w.Err == nil && p.refusesName(w.List.Prefix) {
+		w.Err = s3api.ErrInvalidURI
 	}
 	return w
 }
 
-// ofObject sets the operation on an object. All of them need permission to read it.
-func (w *wanted) ofObject(method string) {
-	w.action = auth.Read
-	switch w.resource {
-	case "":
-		w.operation = readObject
-		return
-	case "attributes":
-		w.operation, w.query.Operation = askDocument, object.GetObjectAttributes
-	case "tagging":
-		w.operation, w.query.Operation = askDocument, object.GetObjectTagging
-	default:
-		w.operation = unsupported
-		return
-	}
-	w.refuseHead(method)
+// refusesName reports whether a name must not reach S3, wherever the request has it.
+func (p *policy) refusesName(name string) bool { return p.noParents && object.HasParent(name) }
+
+// key returns the key of the object, without a part.
+func (w *wanted) key(b *route) object.Key {
+	return object.Key{Bucket: b.Bucket, Name: w.Name, Version: w.Version}
 }
 
-// ofBucket sets the operation on a bucket. A HEAD is always HeadBucket, even with a list's query.
-func (w *wanted) ofBucket(method string) {
-	w.action = auth.Buckets
+// entry returns the audit entry of a request that is refused.
+func (w *wanted) entry(b *route) audit.Entry {
+	return audit.Entry{Bucket: b.Bucket, Action: w.Right.Action.String(), Key: w.Right.Name, Version: w.Version}
+}
+
+// isWrite reports whether a method changes something.
+func isWrite(method string) bool {
+	return method == http.MethodPut || method == http.MethodPost || method == http.MethodDelete
+}
+
+// Passthrough says which other requests go to S3.
+type Passthrough uint8
+
+// The kinds of Passthrough.
+const (
+	NoPassthrough Passthrough = iota
+	PassLists                 // ListObjectVersions and ListMultipartUploads
+	PassAll                   // everything that S3 understands
+)
+
+// forwards reports whether the bucket sends an operation to S3 with the node's credentials. The bucket accepts writes
+// if the request is one.
+func (r *route) forwards(method string, kind s3api.Kind) bool {
+	if method == http.MethodHead {
+		return false
+	}
+	switch kind {
+	case s3api.ChangeObject, s3api.DeleteObjects:
+		return true
+	case s3api.ListParts:
+		return r.Writes || r.Passthrough == PassAll
+	case s3api.ListUploads:
+		return r.Writes || r.Passthrough != NoPassthrough
+	case s3api.ListVersions:
+		return r.Passthrough != NoPassthrough
+	}
+	return kind == s3api.Other && r.Passthrough == PassAll
+}
+
+// readRight returns the right for a GET or HEAD that the node cannot answer by itself.
+func (r *route) readRight(w *wanted, isForwarded bool) s3api.Right {
 	switch {
-	case w.resource == "location":
-		w.operation = getLocation
-		w.refuseHead(method)
-	case w.resource != "":
-		w.operation = unsupported
-	case method == http.MethodHead:
-		w.operation = headBucket
-	default:
-		w.operation, w.action, w.name = askDocument, auth.List, w.list.prefix
-		w.query.Operation, w.query.List = w.list.operation()
-		w.query.Key.Version = ""
-		if w.err == nil {
-			w.err = w.list.err
-		}
+	case isForwarded && r.Passthrough == NoPassthrough: // only writers see uploads
+		return w.Right
+	case w.Name != "":
+		return s3api.Right{Action: auth.Read, Name: w.Name}
+	case isForwarded:
+		return s3api.Right{Action: auth.List, Name: w.List.Prefix}
 	}
+	return s3api.Right{Action: auth.Buckets}
 }
 
-// refuseHead refuses a HEAD for operations that S3 only has as GET.
-func (w *wanted) refuseHead(method string) {
-	if method == http.MethodHead && w.err == nil {
-		w.err = getOnly
-	}
-}
+var (
+	bucketExists = &problem{status: 409, code: "BucketAlreadyOwnedByYou", message: "Your previous request to create the named bucket succeeded and you already own it."}
+	bucketIsNew  = &problem{status: 405, code: "MethodNotAllowed", message: "The bucket does not exist, and the cache creates none. Create it at S3.", fields: methodNotAllowed.fields}
+)
 
-// attributeNames are the attributes that GetObjectAttributes knows (S3 API reference).
-var attributeNames = []string{"ETag", "Checksum", "ObjectParts", "StorageClass", "ObjectSize"}
-
-// attributesOf parses the header fields of GetObjectAttributes.
-func attributesOf(r *Request) (a object.Attributes, err error) {
-	var names []string
-	for name := range commaList(r.list("X-Amz-Object-Attributes")) {
-		if !slices.Contains(attributeNames, name) {
-			return a, invalidAttributes
-		}
-		names = append(names, name)
+// refusal returns the answer to a write that S3 does not get. The operator decides which buckets there are.
+func (r *route) refusal(ctx context.Context, kind s3api.Kind) error {
+	if kind == s3api.DeleteBucket {
+		return methodNotAllowed
 	}
-	if len(names) == 0 {
-		return a, noAttributes
+	if kind != s3api.CreateBucket {
+		return notImplemented
 	}
-	a.Names = joinSorted(names)
-	if a.MaxParts, err = smallNumber(r.first("X-Amz-Max-Parts")); err != nil {
-		return a, invalidMaxParts
+	switch exists, err := r.exists(ctx); {
+	case err != nil:
+		return err
+	case !exists:
+		return bucketIsNew
 	}
-	if a.PartsFrom, err = smallNumber(r.first("X-Amz-Part-Number-Marker")); err != nil {
-		return a, invalidMaxParts
-	}
-	return a, nil
+	return bucketExists
 }

@@ -9,12 +9,13 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // readPermitted answers a read after S3 has allowed the client's own request. The object then comes from the cache, or
 // from S3 with the node's credentials, so that one fetch serves all clients.
 func (c *Core) readPermitted(ctx context.Context, r *Request, b *route, w *wanted, q *signedRequest, a *Answer) error {
-	if err := r.refuseHeaders(); err != nil {
+	if err := refuseCustomerKeys(r.Header); err != nil {
 		return err
 	}
 	err := c.permit(ctx, b, w, q)
@@ -25,15 +26,15 @@ func (c *Core) readPermitted(ctx context.Context, r *Request, b *route, w *wante
 	a.timing.setAuthorised(c)
 	who := q.Identity()
 	if b.AuditReads && c.audit != nil {
-		a.audited = &audited{action: w.action, name: w.name, who: who}
+		a.audited = &audited{action: w.Right.Action, name: w.Right.Name, who: who}
 	}
 	if err := c.countIdentity(a, who); err != nil {
 		return err
 	}
 	switch {
-	case w.err != nil:
-		return w.err
-	case w.operation == headBucket:
+	case w.Err != nil:
+		return w.Err
+	case w.Kind == s3api.HeadBucket:
 		return c.answerBucket(ctx, r, b, w, a)
 	}
 	return c.answerObject(ctx, r, b, who, w, a)
@@ -41,17 +42,28 @@ func (c *Core) readPermitted(ctx context.Context, r *Request, b *route, w *wante
 
 // permit returns nil if S3 allows the request, or has lately allowed the identical one. It also finds out whether the
 // cached version is still S3's.
+//
+// Only a 2xx and a 304, which stands for a 200 (RFC 9110 §15.4.5), prove the right. Stores may refuse a range or a
+// condition before they look at the client's rights, so the client gets such a refusal as it is.
 func (c *Core) permit(ctx context.Context, b *route, w *wanted, q *signedRequest) error {
 	id, now := q.id(), c.now()
 	if known, ok := b.granted.get(id, now); ok {
 		w.isDecrypted = known.isDecrypted
 		return nil
 	}
-	stored, isStored := c.stored(ctx, w)
-	asked, comparesETag := q.question(stored, w.part != 0)
+	stored, isStored := c.stored(ctx, b, w)
+	firstByte := w.Part == 0 && !q.signs("Range") && (stored == nil || stored.Size > 0)
+	asked, comparesETag := q.question(stored, firstByte)
 	answer, err := b.S3Access.Permit(ctx, asked)
+	if refused, ok := errors.AsType[*object.OriginError](err); ok && firstByte && refused.Status == http.StatusRequestedRangeNotSatisfiable {
+		asked, comparesETag = q.question(stored, false) // the object may be empty
+		answer, err = b.S3Access.Permit(ctx, asked)
+	}
 	if err != nil {
 		return err
+	}
+	if answer.Status >= 300 && answer.Status != http.StatusNotModified {
+		return &object.OriginError{Status: answer.Status}
 	}
 	isSame := stored != nil && stored.ETag != "" && (answer.ETag == stored.ETag || comparesETag && answer.Status == http.StatusNotModified)
 	w.isChanged, w.isDecrypted = isStored && !isSame, answer.Status < 300
@@ -65,13 +77,13 @@ func (c *Core) permit(ctx context.Context, b *route, w *wanted, q *signedRequest
 
 // stored returns the info of the object's cached version, fresh or stale; nil if there is none. isStored is also true if
 // another answer of S3 is cached, such as a 404.
-func (c *Core) stored(ctx context.Context, w *wanted) (info *object.Info, isStored bool) {
-	if w.operation != readObject || w.err != nil {
+func (c *Core) stored(ctx context.Context, b *route, w *wanted) (info *object.Info, isStored bool) {
+	if w.Kind != s3api.GetObject || w.Err != nil {
 		return nil, false
 	}
-	key := w.query.Key
-	key.Part = w.part
-	found, err := w.reader.Open(ctx, &object.Ask{
+	key := w.key(b)
+	key.Part = w.Part
+	found, err := w.policy.reader.Open(ctx, &object.Ask{
 		Key: key, HeadOnly: true, Wish: &object.Wish{OnlyIfCached: true, MaxAge: object.NoLimit, MaxStale: math.MaxUint32 * time.Second},
 	})
 	if err != nil {

@@ -19,7 +19,7 @@ type Policy struct {
 	// Reader serves the requests of this policy, so that they see the same buckets as its guards; nil is
 	// Options.Reader.
 	Reader Reader
-	// RefuseParents answers paths that have a ".." segment with 400.
+	// RefuseParents answers names that have a ".." segment with 400, wherever a request has them.
 	RefuseParents bool
 	// NoAccessLog turns Options.AccessLog off.
 	NoAccessLog bool
@@ -67,6 +67,8 @@ type Route struct {
 	// IndexDocument is the name of the object that answers for a folder, and ErrorDocument that of the object with the
 	// page for 403 and 404. They are for requests without an AWS signature. "" is none.
 	IndexDocument, ErrorDocument string
+	// PlusIsSpace reads a plus in paths and copy sources as a space, as AWS does.
+	PlusIsSpace bool
 	// Region is the bucket's region at S3, for clients that ask for it; "" is us-east-1.
 	Region string
 	// Guard authorises requests before anything is looked up; nil allows everybody to read.

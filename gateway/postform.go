@@ -1,16 +1,21 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"encoding/xml"
 	"io"
 	"net/http"
 	"net/url"
+	"os"
 	"strconv"
 	"strings"
+	"time"
+	"unicode/utf8"
 
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // answerForm uploads the file of a browser's form (S3 API reference, "POST Object"). The proof of who sends it is in
@@ -18,26 +23,19 @@ import (
 func (c *Core) answerForm(ctx context.Context, r *Request, b *route, w *wanted, a *Answer) error {
 	a.context.withoutLimit()
 	if r.BodyBytes < 0 {
-		return lengthNeeded
+		return s3api.ErrLengthNeeded
 	}
 	f, err := readForm(r)
 	if err != nil {
 		return c.bodyFailed(r, a, err)
 	}
 	name := f.fields["key"]
-	w.query.Key.Name, w.form = name, f.fields
-	if err := c.admitWrite(ctx, r, b, w, auth.Write, a); err != nil {
+	w.Name, w.Right.Name, w.form = name, name, f.fields
+	if err := c.admitWrite(ctx, r, b, w, a); err != nil {
 		return err
 	}
-	if name == "" {
-		return keyNeeded
-	}
-	asked := *r
-	asked.Header, err = f.header()
-	if err == nil {
-		err = asked.checkWrite(name)
-	}
-	if err != nil {
+	header, err := f.header()
+	if err = cmp.Or(w.policy.checkFormKey(name), err, refuseInWrite(header)); err != nil {
 		return err
 	}
 	end, err := c.beginUpload(b)
@@ -47,10 +45,8 @@ func (c *Core) answerForm(ctx context.Context, r *Request, b *route, w *wanted, 
 	defer end()
 	a.key = object.Key{Bucket: b.Bucket, Name: name}
 	write := &object.Write{Key: a.key, Method: http.MethodPut, Changes: []string{name}, Hash: auth.UnsignedPayload}
-	if write.Header, err = fieldsForS3(asked.Header); err != nil {
-		return err
-	}
-	release, err := c.openFile(b, f, write, a)
+	write.Header = fieldsForS3(header, nil)
+	release, err := c.openFile(ctx, b, f, write, a)
 	defer release()
 	if err != nil {
 		return c.bodyFailed(r, a, err)
@@ -64,18 +60,44 @@ func (c *Core) answerForm(ctx context.Context, r *Request, b *route, w *wanted, 
 
 var keyNeeded = &problem{status: 400, code: "InvalidArgument", message: "Bucket POST must contain a field named 'key'.  If it is specified, please check the order of the fields."}
 
-// openFile sets the body of a write to the form's file. Small files are held in memory while there is room, since the
-// size of a file is only certain at its end. The caller calls release when S3 has answered.
-func (c *Core) openFile(b *route, f *form, w *object.Write, a *Answer) (release func(), err error) {
-	release = func() {}
-	open := f.stream
-	if f.rest <= maxHeldForm {
-		if c.heldForms.Add(f.rest) <= maxHeldForms {
-			open, release = f.hold, func() { c.heldForms.Add(-f.rest) }
-		} else {
-			c.heldForms.Add(-f.rest)
-		}
+// checkFormKey refuses a name that a path could not have.
+func (p *policy) checkFormKey(name string) error {
+	switch {
+	case name == "":
+		return keyNeeded
+	case len(name) > object.MaxNameBytes:
+		return s3api.ErrKeyTooLong
+	case !utf8.ValidString(name), p.refusesName(name):
+		return s3api.ErrInvalidURI
 	}
+	return nil
+}
+
+// formWait is how long a form waits for memory before its file goes to the disk.
+const formWait = 50 * time.Millisecond
+
+// roomFor returns the way to read a form's file. The size of a file is only certain at its end, so small files are
+// read first: into memory, or into a file without a name if slow forms hold all of it. The caller calls release when S3
+// has answered.
+func (c *Core) roomFor(ctx context.Context, f *form) (open func() (io.Reader, int64, error), release func()) {
+	if f.rest > maxHeldForm {
+		return f.stream, func() {}
+	}
+	if free, err := c.hold(ctx, f.rest, formWait); err == nil {
+		return f.hold, free
+	}
+	file, err := os.CreateTemp(c.spoolDir, "form-")
+	if err != nil {
+		c.log.Warn("creating a file for a form failed", "err", err)
+		return f.stream, func() {}
+	}
+	_ = os.Remove(file.Name()) // it was just created
+	return func() (io.Reader, int64, error) { return f.spool(file) }, func() { file.Close() }
+}
+
+// openFile sets the body of a write to the form's file. The caller calls release when S3 has answered.
+func (c *Core) openFile(ctx context.Context, b *route, f *form, w *object.Write, a *Answer) (release func(), err error) {
+	open, release := c.roomFor(ctx, f)
 	var body io.Reader
 	if body, w.Length, err = open(); err == nil {
 		err = f.fields.CheckSize(w.Length)
@@ -126,7 +148,7 @@ func taggingHeader(document string) (name, value string, err error) {
 		} `xml:"TagSet>Tag"`
 	}
 	if xml.Unmarshal([]byte(document), &tagging) != nil {
-		return "", "", malformedXML
+		return "", "", s3api.ErrMalformedXML
 	}
 	tags := url.Values{}
 	for _, t := range tagging.Tags {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // problem is an error answer.
@@ -25,12 +26,7 @@ func (p *problem) Error() string { return p.code + ": " + p.message }
 
 // The gateway's own refusals, with S3's codes and messages (S3 API reference, "Error responses").
 var (
-	invalidURI        = &problem{status: 400, code: "InvalidURI", message: "Couldn't parse the specified URI."}
-	keyTooLong        = &problem{status: 400, code: "KeyTooLongError", message: "Your key is too long."}
-	invalidVersionID  = &problem{status: 400, code: "InvalidArgument", message: "Invalid version id specified."}
-	invalidPart       = &problem{status: 400, code: "InvalidArgument", message: "Part number must be an integer between 1 and 10000, inclusive."}
 	rangeOfPart       = &problem{status: 400, code: "InvalidRequest", message: "Cannot specify both Range header and partNumber query parameter"}
-	invalidOverride   = &problem{status: 400, code: "InvalidArgument", message: "A response-* parameter has a value that no header may have."}
 	anonymousOverride = &problem{status: 400, code: "InvalidRequest", message: "Request specific response headers cannot be used for anonymous GET requests: a response-* parameter needs an authenticated request."}
 	accessDenied      = &problem{status: 403, code: "AccessDenied", message: "Access Denied"}
 	noSuchBucket      = &problem{status: 404, code: "NoSuchBucket", message: "The specified bucket does not exist."}
@@ -43,14 +39,6 @@ var (
 	invalidRange      = &problem{status: 416, code: "InvalidRange", message: "The requested range is not satisfiable"}
 	slowDown          = &problem{status: 429, code: "SlowDown", message: "Please reduce your request rate."}
 	notImplemented    = &problem{status: 501, code: "NotImplemented", message: "The request implies functionality that is not implemented."}
-	getOnly           = &problem{status: 405, code: "MethodNotAllowed", message: "The specified method is not allowed against this resource.", fields: []object.Field{{Name: "Allow", Value: "GET"}}}
-	twoResources      = &problem{status: 400, code: "InvalidRequest", message: "Conflicting query string parameters."}
-	repeatedParameter = &problem{status: 400, code: "InvalidArgument", message: "A query string parameter is given twice."}
-	invalidListType   = &problem{status: 400, code: "InvalidArgument", message: "Invalid List Type: list-type must be 2."}
-	invalidToken      = &problem{status: 400, code: "InvalidArgument", message: "The continuation token provided is incorrect."}
-	invalidMaxKeys    = &problem{status: 400, code: "InvalidArgument", message: "Argument max-keys must be an integer between 0 and 2147483647."}
-	invalidMaxBuckets = &problem{status: 400, code: "InvalidArgument", message: "Argument max-buckets must be an integer between 1 and 10000."}
-	invalidEncoding   = &problem{status: 400, code: "InvalidArgument", message: "Invalid Encoding Method specified in Request."}
 	invalidAttributes = &problem{status: 400, code: "InvalidArgument", message: "Invalid attribute name specified."}
 	noAttributes      = &problem{status: 400, code: "InvalidRequest", message: "The x-amz-object-attributes header specifying the attributes to be retrieved is either missing or empty"}
 	invalidMaxParts   = &problem{status: 400, code: "InvalidArgument", message: "x-amz-max-parts and x-amz-part-number-marker must be integers between 0 and 2147483647."}
@@ -87,10 +75,13 @@ var problems = []struct {
 // clientGone.
 func problemOf(ctx context.Context, err error) *problem {
 	var own *problem
+	var fault *s3api.Error
 	var origin *object.OriginError
 	switch {
 	case errors.As(err, &own):
 		return own
+	case errors.As(err, &fault):
+		return problemOfFault(fault)
 	case errors.Is(ctx.Err(), context.Canceled):
 		return clientGone
 	case errors.As(err, &origin):
@@ -102,6 +93,14 @@ func problemOf(ctx context.Context, err error) *problem {
 		}
 	}
 	return internalError
+}
+
+func problemOfFault(e *s3api.Error) *problem {
+	p := &problem{status: e.Status, code: e.Code, message: e.Message, details: e.Details}
+	if e.Allow != "" {
+		p.fields = []object.Field{{Name: "Allow", Value: e.Allow}}
+	}
+	return p
 }
 
 // originProblem passes on 4xx statuses and the 501 of the origin. Its other failures become a 502, 503
@@ -133,11 +132,6 @@ func originProblem(e *object.OriginError) *problem {
 		return &problem{status: 504, code: "ServiceUnavailable", message: "The origin did not answer in time."}
 	}
 	return &problem{status: 502, code: "InternalError", message: "The origin failed."}
-}
-
-// invalidArgument returns the elements that S3 adds to the error InvalidArgument.
-func invalidArgument(name, value string) []object.Field {
-	return []object.Field{{Name: "ArgumentName", Value: name}, {Name: "ArgumentValue", Value: value}}
 }
 
 // refusedByS3 returns the answer for a write that S3 has refused, or a request that was passed on. S3's message and

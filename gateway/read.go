@@ -9,19 +9,23 @@ import (
 
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // answerObject gets the object of an authorised request from the node, and answers with it.
 func (c *Core) answerObject(ctx context.Context, r *Request, b *route, who *auth.Identity, w *wanted, a *Answer) error {
 	q := &a.question
-	if err := q.parse(r, b, who, w.name, &w.parameters); err != nil {
+	if w.isPage && who.Anonymous() {
+		w.Overrides = nil // they belong to the page's query
+	}
+	if err := q.parse(r, b, who, &w.Operation); err != nil {
 		return err
 	}
 	if w.isChanged {
 		q.revalidate()
 	}
 	a.key, a.rangeHeader, a.signed = q.key, q.rangeHeader, auth.SignedForAWS(r.Target, r.Header)
-	q.requestID, q.reader = a.requestID, w.reader
+	q.requestID, q.reader = a.requestID, w.policy.reader
 	read := c.read
 	if q.key.Part != 0 {
 		read = c.readPart
@@ -69,15 +73,12 @@ type question struct {
 }
 
 // parse fills q from a request for an object.
-func (q *question) parse(r *Request, bucket *route, who *auth.Identity, name string, p *parameters) error {
-	switch {
-	case len(name) > object.MaxNameBytes:
-		return keyTooLong
-	case p.overrides != nil && who.Anonymous():
+func (q *question) parse(r *Request, bucket *route, who *auth.Identity, o *s3api.Operation) error {
+	if o.Overrides != nil && who.Anonymous() {
 		return anonymousOverride
 	}
-	q.key = object.Key{Bucket: bucket.Bucket, Name: name, Version: p.version, Part: p.part}
-	q.headOnly, q.overrides, q.checksums = r.Method == "HEAD", p.overrides, strings.EqualFold(r.first("X-Amz-Checksum-Mode"), "ENABLED")
+	q.key = object.Key{Bucket: bucket.Bucket, Name: o.Name, Version: o.Version, Part: o.Part}
+	q.headOnly, q.overrides, q.checksums = r.Method == "HEAD", o.Overrides, strings.EqualFold(r.first("X-Amz-Checksum-Mode"), "ENABLED")
 	if bucket.ClientCacheControl {
 		q.wish = wishOf(r)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // refusals are the error answers for a guard's refusals, with S3's codes and messages (S3 API reference,
@@ -73,7 +74,7 @@ func refusalOf(denied *auth.Denied, now time.Time) *problem {
 		}
 	case auth.WrongHash:
 		if value, ok := errors.AsType[auth.InvalidHash](denied.Err); ok {
-			p.details = invalidArgument("x-amz-content-sha256", string(value))
+			p.details = s3api.InvalidArgument(p.message, "x-amz-content-sha256", string(value)).Details
 		}
 	case auth.WrongClock:
 		p.details = []object.Field{

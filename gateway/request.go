@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"io"
+	"net/http"
 	"net/netip"
 	"strings"
 )
@@ -34,11 +35,23 @@ type Request struct {
 	from   netip.Addr // the address in Remote, if the engine has parsed it
 	client netip.Addr // the client's address according to the policy; the zero Addr if unknown
 
+	// Routing sets the following.
+	name        string // the object's; "" for the bucket
+	plusIsSpace bool   // the bucket's setting
+
 	early *earlyAnswer // for writes; nil if the engine cannot begin an answer before Serve returns
 }
 
 // isPreflight reports whether this is a browser's CORS preflight.
 func (r *Request) isPreflight() bool { return r.Method == "OPTIONS" && r.first("Origin") != "" }
+
+// body returns Body, which may be nil for an empty one.
+func (r *Request) body() io.Reader {
+	if r.BodyBytes == 0 {
+		return http.NoBody
+	}
+	return r.Body
+}
 
 func (r *Request) first(name string) string {
 	if v := r.Header.Values(name); len(v) > 0 {

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"rookery/internal/audit"
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // S3Access lets S3 decide who may do what in a bucket. Clients sign for S3, with credentials whose secrets the node
@@ -31,26 +31,25 @@ type S3Access struct {
 
 // isSignedFor reports whether the host and the path of a request mean the same object at S3 as for the node. name is ""
 // for the bucket itself.
-func (s *S3Access) isSignedFor(t *target, bucket, name string) bool {
-	host := t.host
+func (s *S3Access) isSignedFor(t *s3api.Target, bucket, name string) bool {
+	host := t.Host
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
 	}
 	host = strings.ToLower(host)
-	path, _ := decodeOnce(t.raw) // parseTarget has checked it
 	return slices.ContainsFunc(s.Hosts, func(endpoint string) bool {
 		switch host {
 		case endpoint:
-			return path == "/"+bucket+"/"+name || name == "" && path == "/"+bucket || path == "/" && bucket == object.Every
+			return t.Path == "/"+bucket+"/"+name || name == "" && t.Path == "/"+bucket || t.Path == "/" && bucket == object.Every
 		case bucket + "." + endpoint:
-			return path == "/"+name
+			return t.Path == "/"+name
 		}
 		return false
 	})
 }
 
 // isOfS3 reports whether a request for no bucket asks S3 for all of them.
-func (e *everyBucket) isOfS3(t *target) bool {
+func (e *everyBucket) isOfS3(t *s3api.Target) bool {
 	return e != nil && e.S3Access != nil && e.S3Access.isSignedFor(t, object.Every, "")
 }
 
@@ -67,11 +66,12 @@ var (
 )
 
 // answerSigned answers a request for a bucket with S3Access.
-func (c *Core) answerSigned(ctx context.Context, r *Request, b *route, w *wanted, t *target, a *Answer) error {
-	isForObject := w.query.Key.Name != ""
-	if isWrite(r.Method) {
-		operation, _ := writeOperationOf(r.Method, w.query.Key.Name, w.resource)
-		w.action, w.name = operation.action, w.query.Key.Name
+func (c *Core) answerSigned(ctx context.Context, r *Request, b *route, w *wanted, t *s3api.Target, a *Answer) error {
+	if w.Kind.IsForS3() && !isWrite(r.Method) {
+		w.Right = s3api.Right{Action: auth.Read, Name: w.Name}
+		if w.Name == "" {
+			w.Right = s3api.Right{Action: auth.List, Name: w.List.Prefix}
+		}
 	}
 	q, err := c.readSigned(r, b, w, t, a)
 	if err != nil {
@@ -80,26 +80,28 @@ func (c *Core) answerSigned(ctx context.Context, r *Request, b *route, w *wanted
 	switch {
 	case isWrite(r.Method):
 		return c.writeSigned(ctx, r, b, w, q, a)
-	case w.operation == readObject && !isPlainRead(t.query):
+	case w.Kind == s3api.GetObject && w.HasUnknown: // S3 might allow another operation than to read the object
 		return unknownParameter
-	case w.operation == readObject, w.operation == headBucket:
+	case w.Kind == s3api.GetObject, w.Kind == s3api.HeadBucket:
 		return c.readPermitted(ctx, r, b, w, q, a)
-	case r.Method == http.MethodHead && isForObject:
-		return getOnly
+	case r.Method == http.MethodHead && w.Name != "":
+		return s3api.ErrGetOnly
+	case w.policy.refusesName(w.List.Prefix):
+		return s3api.ErrInvalidURI
 	}
 	return c.passOn(ctx, r, b, w, q, a)
 }
 
 // readSigned parses a request that S3 will verify. It refuses requests that are not signed for the bucket's S3.
-func (c *Core) readSigned(r *Request, b *route, w *wanted, t *target, a *Answer) (*signedRequest, error) {
-	a.asked = r.authRequest(b, w.action, w.name)
+func (c *Core) readSigned(r *Request, b *route, w *wanted, t *s3api.Target, a *Answer) (*signedRequest, error) {
+	a.asked = r.authRequest(b, w.Right.Action, w.Right.Name)
 	a.private = a.private || b.S3Access.Addresses != nil
 	var signed *auth.ForS3
 	err := b.S3Access.Addresses.Allow(context.Background(), &a.asked, nil)
 	if err == nil {
 		signed, err = auth.ReadForS3(&a.asked)
 	}
-	if err == nil && !b.S3Access.isSignedFor(t, b.Bucket, w.query.Key.Name) {
+	if err == nil && !b.S3Access.isSignedFor(t, b.Bucket, t.Path[len(t.Path)-len(w.Name):]) {
 		err = &auth.Denied{Reason: auth.OtherEndpoint}
 	}
 	if denied, ok := errors.AsType[*auth.Denied](err); ok {
@@ -109,19 +111,28 @@ func (c *Core) readSigned(r *Request, b *route, w *wanted, t *target, a *Answer)
 		return nil, err
 	}
 	a.private = a.private || signed.Presigned
-	via := r.Header.Values("Via")
-	if strings.Contains(strings.Join(via, ","), b.hop) {
-		return nil, loopDetected
+	q := &signedRequest{ForS3: signed}
+	if q.via, err = q.hopField(r, b.hop); err != nil {
+		return nil, err
 	}
-	q := &signedRequest{ForS3: signed, via: object.Field{Name: "Via", Value: strings.Join(append(slices.Clone(via), "1.1 "+b.hop), ", ")}}
-	q.write = object.Write{Key: w.query.Key, Method: r.Method, Query: t.query, Signed: &object.Signed{Host: t.host, Path: t.raw}}
+	path, query := t.Unambiguous(b.PlusIsSpace)
+	q.write = object.Write{Key: w.key(b), Method: r.Method, Query: query, Signed: &object.Signed{Host: t.Host, Path: path}}
 	q.write.Header, err = q.fields(r.Header, isWrite(r.Method))
 	return q, err
 }
 
-// entry returns the audit entry of a request that is refused.
-func (w *wanted) entry(b *route) audit.Entry {
-	return audit.Entry{Bucket: b.Bucket, Action: w.action.String(), Key: w.name, Version: w.version}
+// hopField returns the field that names this node to S3, and an error if the request has passed this node before. It
+// is Via, or CDN-Loop (RFC 8586) if the client has signed Via.
+func (q *signedRequest) hopField(r *Request, hop string) (object.Field, error) {
+	name, own := "Via", "1.1 "+hop
+	if q.signs(name) {
+		name, own = "Cdn-Loop", hop
+	}
+	before := r.Header.Values(name)
+	if q.signs(name) || strings.Contains(strings.Join(before, ","), hop) {
+		return object.Field{}, loopDetected
+	}
+	return object.Field{Name: name, Value: strings.Join(append(slices.Clone(before), own), ", ")}, nil
 }
 
 // refusedClient returns the error for a request that S3 has refused or not answered. The client gets S3's own words,

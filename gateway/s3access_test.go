@@ -70,7 +70,7 @@ func (j *judge) verify(w *object.Write) error {
 		action = auth.Write
 	}
 	h := headerOf(w)
-	if w.Length > 0 {
+	if w.Length > 0 && h["Content-Length"] == nil {
 		h.Set("Content-Length", strconv.FormatInt(w.Length, 10)) // as net/http sends it
 	}
 	_, err := j.keys.Identify(context.Background(), &auth.Request{Method: w.Method, Target: w.Signed.Path + "?" + w.Query, Host: w.Signed.Host, Header: h, Action: action})
@@ -327,7 +327,11 @@ func TestWritesSignedForS3(t *testing.T) {
 	}{
 		{"PUT", "/acme/k", "text", 200, []string{"k"}},
 		{"PUT", "/acme/k?uploadId=u&partNumber=1", "part", 200, nil},
-		{"PUT", "/acme/k?uploadId=u", "part", 200, []string{"k"}},
+		{"PUT", "/acme/k?uploadId=u", "part", 400, nil},
+		{"PUT", "/acme/k?uploadId=u&partNumber=1&new=1", "part", 200, []string{"k"}},
+		{"DELETE", "/acme?acl=", "", 501, nil},
+		{"PUT", "/acme?new=", "", 501, nil},
+		{"POST", "/acme?delete=", "<Delete>" + strings.Repeat("<Object><Key>k</Key></Object>", 1001) + "</Delete>", 400, nil},
 		{"PUT", "/acme/k?new=", "text", 200, []string{"k"}},
 		{"POST", "/acme/k?uploads=", "", 200, nil},
 		{"POST", "/acme/k?uploadId=u", "<x/>", 200, []string{"k"}},

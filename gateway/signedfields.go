@@ -9,10 +9,13 @@ import (
 	"rookery/internal/object"
 )
 
-// fields returns the header fields of a request that S3 gets: all that are signed, and others that S3 acts on. They are
-// sorted by their names.
+// fields returns the header fields of a request that S3 gets: all that are signed, and others that S3 acts on. The same
+// request gives the same order.
 func (q *signedRequest) fields(h Header, changes bool) (fields []object.Field, err error) {
 	names, err := auth.FieldNames(h)
+	if q.signs("Expect") && len(h.Values("Expect")) == 0 { // net/http removes it from HTTP/2 requests
+		fields = append(fields, object.Field{Name: "Expect", Value: "100-continue"})
+	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
 		if !q.isSent(name, changes) {
@@ -27,8 +30,8 @@ func (q *signedRequest) fields(h Header, changes bool) (fields []object.Field, e
 
 func (q *signedRequest) isSent(name string, changes bool) bool {
 	switch name {
-	case "Connection", "Content-Length", "Expect", "Host", "Keep-Alive", "Proxy-Connection", "Te", "Trailer", "Transfer-Encoding", "Upgrade", "Via":
-		return false // they belong to the connection, and the one to S3 has its own
+	case "Host":
+		return false // it is in object.Signed
 	case "Authorization", "Referer", "User-Agent": // policies of S3 can depend on the last two
 		return true
 	}
@@ -42,8 +45,8 @@ func (q *signedRequest) signs(name string) bool {
 
 // question returns the request with conditions under which S3 sends at most one byte of the object. SigV4 allows
 // unsigned fields apart from x-amz-*. stored is the cached version's info; nil if there is none. If comparesETag is
-// true, a 304 says that S3 still has that version.
-func (q *signedRequest) question(stored *object.Info, isPart bool) (w *object.Write, comparesETag bool) {
+// true, a 304 says that S3 still has that version. A Range is added if firstByte is true.
+func (q *signedRequest) question(stored *object.Info, firstByte bool) (w *object.Write, comparesETag bool) {
 	asked := q.write
 	asked.Header = append(slices.Clone(asked.Header), q.via)
 	if asked.Method != http.MethodGet || asked.Key.Name == "" {
@@ -53,7 +56,7 @@ func (q *signedRequest) question(stored *object.Info, isPart bool) (w *object.Wr
 		comparesETag = true
 		asked.Header = append(asked.Header, object.Field{Name: "If-None-Match", Value: stored.ETag})
 	}
-	if !isPart && !q.signs("Range") {
+	if firstByte {
 		asked.Header = append(asked.Header, object.Field{Name: "Range", Value: "bytes=0-0"})
 	}
 	return &asked, comparesETag
@@ -63,19 +66,4 @@ func (q *signedRequest) question(stored *object.Info, isPart bool) (w *object.Wr
 // some of it.
 func isOfKMS(info *object.Info) bool {
 	return strings.HasPrefix(info.Get("X-Amz-Server-Side-Encryption"), "aws:kms")
-}
-
-// isPlainRead reports whether a query has only parameters of GetObject and HeadObject. S3 might take any other for
-// another operation, and its permission would not be one to read the object.
-func isPlainRead(query string) bool {
-	for pair := range strings.SplitSeq(query, "&") {
-		name, _, _ := strings.Cut(pair, "=")
-		name, _ = decodeOnce(name)
-		switch {
-		case name == "", name == "versionId", name == "partNumber", name == "x-id", overrideField(name) != "":
-		case !strings.HasPrefix(strings.ToLower(name), "x-amz-"):
-			return false
-		}
-	}
-	return true
 }

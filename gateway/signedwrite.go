@@ -1,30 +1,26 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
-	"encoding/xml"
-	"errors"
+	"fmt"
 	"io"
 	"net/http"
-	"strconv"
-	"strings"
 
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // writeSigned sends a client's own write to S3, with its body as it arrives. The changed objects are purged before the
 // client gets the answer.
 func (c *Core) writeSigned(ctx context.Context, r *Request, b *route, w *wanted, q *signedRequest, a *Answer) error {
-	name := w.query.Key.Name
-	operation, err := writeOperationOf(r.Method, name, w.resource)
-	switch {
-	case errors.Is(err, bucketExists), errors.Is(err, methodNotAllowed):
-		return err // the operator decides which buckets there are
-	case isForm(r, w): // the signature is in the body
-		return notImplemented
+	switch w.Kind {
+	case s3api.CreateBucket, s3api.DeleteBucket, s3api.Refused, s3api.PostObject: // a form has its signature in the body
+		return b.refusal(ctx, w.Kind)
 	}
-	if err := r.checkWrite(name); err != nil {
+	body, err := signedBody(r, b, w, q)
+	if err != nil {
 		return err
 	}
 	if r.BodyBytes != 0 {
@@ -33,73 +29,50 @@ func (c *Core) writeSigned(ctx context.Context, r *Request, b *route, w *wanted,
 			return err
 		}
 		defer end()
-		if r.Method == http.MethodPut {
-			if err := b.checkSize(r.contentBytes()); err != nil {
-				return err
-			}
-		}
-		q.write.Length = r.BodyBytes
-		q.write.Body = a.charges.chargeBody(a.started, r.Body, max(0, r.BodyBytes))
+		q.write.Length, q.write.Body = body.Sent, a.charges.chargeBody(a.started, body.Checked(r.Body), body.Length)
 	}
-	if changesObject(r.Method, w, operation, err) {
-		q.write.Changes = []string{name}
+	if w.Name != "" && (w.Changes || w.HasUnknown) { // S3 gets unknown parameters, and may do another operation
+		q.write.Changes = []string{w.Name}
 	}
-	if operation.many {
-		if err := c.readDeletes(r, q, a); err != nil {
-			return err
+	switch {
+	case w.Kind == s3api.DeleteObjects:
+		free, err := c.readDeletes(ctx, w.policy, &q.write)
+		defer free()
+		if err != nil {
+			return c.bodyFailed(r, a, err)
 		}
+	case body.Sent == 0 && r.BodyBytes != 0: // nobody else would read the body, and see whether it is really empty
+		if _, err := io.Copy(io.Discard, q.write.Body); err != nil {
+			return c.bodyFailed(r, a, fmt.Errorf("%w: %w", object.ErrUpload, err))
+		}
+	}
+	if r.BodyBytes < 0 && q.signs("Transfer-Encoding") {
+		q.write.Length = -1
 	}
 	return c.passOn(ctx, r, b, w, q, a)
 }
 
-// changesObject reports whether the object may be another one afterwards. err says that the operation is not known.
-func changesObject(method string, w *wanted, known writeOperation, err error) bool {
-	switch {
-	case w.query.Key.Name == "":
-		return false
-	case err != nil, w.err != nil, method == http.MethodPut && w.part == 0: // S3 may take it for another operation
-		return true
+// signedBody makes every check of a client's own write that does not need the body, and returns the body's length.
+func signedBody(r *Request, b *route, w *wanted, q *signedRequest) (s3api.Body, error) {
+	header, err := r.headerOfWrite(w)
+	if err = cmp.Or(w.Err, err); err != nil {
+		return s3api.Body{}, err
 	}
-	return known.changes
-}
-
-// contentBytes is the size of an upload without the encoding "aws-chunked". S3 verifies it.
-func (r *Request) contentBytes() int64 {
-	if n, err := strconv.ParseInt(r.first("X-Amz-Decoded-Content-Length"), 10, 64); err == nil {
-		return n
-	}
-	return r.BodyBytes
-}
-
-// readDeletes reads the names in the body of DeleteObjects, which is signed and stays as it is.
-func (c *Core) readDeletes(r *Request, q *signedRequest, a *Answer) error {
-	switch {
-	case strings.HasPrefix(r.first("X-Amz-Content-Sha256"), "STREAMING-"):
-		return notImplemented
-	case q.write.Body == nil || q.write.Length > maxDeletesBytes:
-		return malformedXML
-	}
-	text, err := io.ReadAll(io.LimitReader(q.write.Body, maxDeletesBytes))
-	if err != nil {
-		return c.bodyFailed(r, a, errors.Join(object.ErrUpload, err))
-	}
-	q.write.Body, q.write.Length = strings.NewReader(string(text)), int64(len(text))
-	var list struct {
-		XMLName xml.Name `xml:"Delete"`
-		Objects []struct {
-			Keys []string `xml:"Key"`
-		} `xml:"Object"`
-	}
-	if xml.Unmarshal(text, &list) != nil {
-		return malformedXML
-	}
-	for _, o := range list.Objects {
-		if len(o.Keys) != 1 || len(o.Keys[0]) > object.MaxNameBytes { // S3 might delete another one of two
-			return malformedXML
+	if sources := header.Values("X-Amz-Copy-Source"); len(sources) > 0 && w.policy.noParents {
+		source, err := s3api.ParseCopySource(sources, func(string) bool { return false })
+		if err != nil || w.policy.refusesName(source.Bucket+"/"+source.Name) {
+			return s3api.Body{}, s3api.InvalidArgument("Invalid copy source object key", "x-amz-copy-source", sources[0])
 		}
-		q.write.Changes = append(q.write.Changes, o.Keys[0])
 	}
-	return nil
+	body, err := s3api.ParseBody(r.BodyBytes, q.Hash, header.Values("X-Amz-Decoded-Content-Length"))
+	switch {
+	case err != nil:
+	case body.IsEncoded && w.Kind == s3api.DeleteObjects:
+		err = notImplemented
+	case r.Method == http.MethodPut:
+		err = b.checkSize(body.Length)
+	}
+	return body, err
 }
 
 // passOn sends a client's own request to S3, and passes the answer on. Nothing is cached: what a list shows may depend
@@ -107,16 +80,16 @@ func (c *Core) readDeletes(r *Request, q *signedRequest, a *Answer) error {
 func (c *Core) passOn(ctx context.Context, r *Request, b *route, w *wanted, q *signedRequest, a *Answer) error {
 	a.context.withoutLimit()
 	a.addCORSOfWrite(ctx, r, b)
-	if err := r.refuseHeaders(); err != nil {
+	if err := refuseCustomerKeys(r.Header); err != nil {
 		return err
 	}
 	if c.audit != nil && (isWrite(r.Method) || b.AuditReads) {
-		a.audited = &audited{action: w.action, name: w.name, who: new(auth.Identity)}
-		if w.query.Key.Name == "" {
+		a.audited = &audited{action: w.Right.Action, name: w.Right.Name, who: new(auth.Identity)}
+		if w.Name == "" {
 			a.audited.names = q.write.Changes
 		}
 	}
-	a.key = w.query.Key
+	a.key = w.key(b)
 	q.write.Header = append(q.write.Header, q.via)
 	if err := c.send(ctx, r, b, &q.write, a); err != nil {
 		return c.refusedClient(r, b, w, a, err)

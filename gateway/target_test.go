@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"net/url"
-	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -10,48 +9,8 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
-
-func TestParseTarget(t *testing.T) {
-	cases := []struct {
-		raw, host         string
-		path, query, from string // from is the resulting host
-	}{
-		{"/a/b", "h", "/a/b", "", "h"},
-		{"/", "h", "/", "", "h"},
-		{"//a", "h", "//a", "", "h"},
-		{"/a//b/../c/./d/", "h", "/a//b/../c/./d/", "", "h"},
-		{"/a%2Fb", "h", "/a/b", "", "h"},
-		{"/a%2fb", "h", "/a/b", "", "h"},
-		{"/a%252Fb", "h", "/a%2Fb", "", "h"},
-		{"/a+b%2Bc%20d", "h", "/a+b+c d", "", "h"},
-		{"/%E2%82%AC/\u20ac", "h", "/\u20ac/\u20ac", "", "h"},
-		{"/nul%00", "h", "/nul\x00", "", "h"},
-		{"/a?b=c?d", "h", "/a", "b=c?d", "h"},
-		{"/a%3Fb", "h", "/a?b", "", "h"},
-		{"/a#b", "h", "/a#b", "", "h"},
-		{"http://other:81/a%20b?q", "h", "/a b", "q", "other:81"},
-		{"HTTPS://other", "h", "/", "", "other"},
-		{"http://other?q=1", "h", "/", "q=1", "other"},
-		{"http://other//a", "h", "//a", "", "other"},
-	}
-	for _, c := range cases {
-		got, err := parseTarget(c.raw, c.host)
-		raw, _, _ := strings.Cut(c.raw, "?")
-		if _, after, isAbsolute := strings.Cut(raw, "://"); isAbsolute {
-			_, after, _ = strings.Cut(after, "/")
-			raw = "/" + after
-		}
-		if want := (target{host: c.from, raw: raw, path: c.path, query: c.query}); err != nil || got != want {
-			t.Errorf("%q: %+v, %v, want %+v", c.raw, got, err, want)
-		}
-	}
-	for _, raw := range []string{"", "*", "a/b", "host:443", "/%", "/%2", "/%zz", "/%2z", "/%z2", "/%ff", "/\xff", "/%C0%AF", "http:///a", "http://u:p@h/a", "ftp://h/a"} {
-		if got, err := parseTarget(raw, "h"); err != invalidURI {
-			t.Errorf("%q: %+v, %v, want InvalidURI", raw, got, err)
-		}
-	}
-}
 
 func TestRoutes(t *testing.T) {
 	routes, err := newRoutes([]Route{
@@ -188,32 +147,31 @@ func FuzzPath(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, raw string, which uint64) {
-		_, _ = parseQuery(raw)
-		got, err := parseTarget(raw, "h")
+		got, err := s3api.ParseTarget(raw, "h")
 		if err != nil {
 			checkRefused(t, raw)
 			return
 		}
-		if !strings.HasPrefix(got.path, "/") || !utf8.ValidString(got.path) {
-			t.Fatalf("%q: path %q", raw, got.path)
+		if !strings.HasPrefix(got.Path, "/") || !utf8.ValidString(got.Path) {
+			t.Fatalf("%q: path %q", raw, got.Path)
 		}
 		if strings.HasPrefix(raw, "/") {
 			rawPath, _, _ := strings.Cut(raw, "?")
-			if want, err := url.PathUnescape(rawPath); err != nil || want != got.path {
-				t.Fatalf("%q: %q, net/url: %q, %v", raw, got.path, want, err)
+			if want, err := url.PathUnescape(rawPath); err != nil || want != got.Path {
+				t.Fatalf("%q: %q, net/url: %q, %v", raw, got.Path, want, err)
 			}
 		}
-		again, err := parseTarget(encode(got.path, which), "h")
-		if err != nil || again.path != got.path {
-			t.Fatalf("%q written as %q: %q, %v", got.path, encode(got.path, which), again.path, err)
+		again, err := s3api.ParseTarget(encode(got.Path, which), "h")
+		if err != nil || again.Path != got.Path {
+			t.Fatalf("%q written as %q: %q, %v", got.Path, encode(got.Path, which), again.Path, err)
 		}
-		b, name := routes.byPath(got.path)
+		b, name := routes.byPath(got.Path)
 		whole := "/" + name
 		if b.bucket == "public" {
 			whole = "/public" + whole
 		}
-		if whole != got.path && whole != got.path+"/" {
-			t.Fatalf("%q: bucket %q and key %q do not make the path again", got.path, b.bucket, name)
+		if whole != got.Path && whole != got.Path+"/" {
+			t.Fatalf("%q: bucket %q and key %q do not make the path again", got.Path, b.bucket, name)
 		}
 	})
 }
@@ -241,59 +199,4 @@ func encode(path string, which uint64) string {
 		b.WriteByte(c)
 	}
 	return b.String()
-}
-
-func TestParseQuery(t *testing.T) {
-	cases := []struct {
-		query, version string
-		want           error
-	}{
-		{"", "", nil},
-		{"&&", "", nil},
-		{"versionId=null", "null", nil},
-		{"a=b&versionId=x%2By", "x+y", nil},
-		{"versionid=x", "", nil}, // names are case-sensitive
-		{"x-id=GetObject", "", nil},
-		{"X-Amz-Signature=abc&X-Amz-Date=1", "", nil},
-		{"unknown=%zz", "", nil},
-		{"%zz=1", "", invalidURI},
-		{"versionId=", "", invalidVersionID},
-		{"versionId", "", invalidVersionID},
-		{"versionId=%zz", "", invalidVersionID},
-		{"versionId=a%0Ab", "", invalidVersionID},
-		{"versionId=a%20b", "", invalidVersionID},
-		{"versionId=%C3%A9", "", invalidVersionID},
-		{"versionId=a&versionId=a", "", invalidVersionID},
-		{"versionId=" + strings.Repeat("a", 1024), strings.Repeat("a", 1024), nil},
-		{"versionId=" + strings.Repeat("a", 1025), "", invalidVersionID},
-		{"acl", "", nil},
-		{"%61cl=", "", nil},
-		{"acl&policy", "", twoResources},
-		{"versionId=&acl&policy", "", twoResources},
-		{"partNumber=0&%zz", "", invalidURI},
-		{"tagging&versionId=x", "x", nil},
-		{"partNumber=0", "", invalidPart},
-		{"partNumber=10001", "", invalidPart},
-		{"partNumber=+1", "", invalidPart},
-		{"partNumber=1&partNumber=1", "", invalidPart},
-		{"partNumber", "", invalidPart},
-		{"uploadId=x", "", nil},
-		{"list-type=2", "", nil},
-		{"response-content-type=a%0Ab", "", invalidOverride},
-		{"response-content-type=%zz", "", invalidOverride},
-	}
-	for _, c := range cases {
-		p, err := parseQuery(c.query)
-		if err != c.want || err == nil && p.version != c.version {
-			t.Errorf("%.60q: %q, %v, want %q, %v", c.query, p.version, err, c.version, c.want)
-		}
-	}
-	if p, _ := parseQuery("versionId=&tagging"); p.resource != "tagging" {
-		t.Errorf("after an empty versionId: %+v", p)
-	}
-	p, err := parseQuery("partNumber=17&a=b&response-expires=0&response-content-disposition=attachment%3B+filename%3D%22a%2Bb%22")
-	want := []object.Field{{Name: "Expires", Value: "0"}, {Name: "Content-Disposition", Value: `attachment; filename="a+b"`}}
-	if err != nil || p.part != 17 || !slices.Equal(p.overrides, want) {
-		t.Errorf("%+v, %v", p, err)
-	}
 }

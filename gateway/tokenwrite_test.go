@@ -88,7 +88,7 @@ func TestTokensWriteWithARight(t *testing.T) {
 		{"a part from a secret", "editor", "PUT", "/drafts/k?partNumber=1&uploadId=u", "", []string{"X-Amz-Copy-Source", "/secret/a"}, 403, ""},
 		{"a deletion", "editor", "DELETE", "/drafts/tmp/k", "", nil, 200, `DELETE tmp/k? "" changes ["tmp/k"]`},
 		{"a deletion elsewhere", "editor", "DELETE", "/drafts/k", "", nil, 403, ""},
-		{"two deletions", "editor", "POST", "/drafts?delete=", two("tmp/a", "tmp/b"), nil, 200, `POST ?delete= "` + two("tmp/a", "tmp/b") + `" changes ["tmp/a" "tmp/b"]`},
+		{"two deletions", "editor", "POST", "/drafts?delete=", two("tmp/a", "tmp/b"), nil, 200, `POST ?delete= "tmp/a,tmp/b," changes ["tmp/a" "tmp/b"]`},
 		{"two deletions, one elsewhere", "editor", "POST", "/drafts?delete=", two("tmp/a", "b"), nil, 403, ""},
 		{"two deletions by a reader", "reader", "POST", "/drafts?delete=", two("tmp/a", "tmp/b"), nil, 403, ""},
 	} {

@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 )
 
@@ -10,7 +11,7 @@ import (
 // header would give the client something other than it asked for.
 var (
 	customerKeys = &problem{status: 501, code: "NotImplemented", message: "Objects that are encrypted with customer-provided keys cannot be read or written through this cache: x-amz-server-side-encryption-customer-* is not passed on."}
-	requestPayer = &problem{status: 501, code: "NotImplemented", message: "x-amz-request-payer is not passed on: S3 would charge the cache's own account. Leave it out."}
+	otherObjects = &problem{status: 501, code: "NotImplemented", message: "Writes that rename objects or unpack archives cannot be sent through this cache."}
 	unknownOwner = &problem{status: 501, code: "NotImplemented", message: "The cache cannot tell whose its bucket is: leave out x-amz-expected-bucket-owner."}
 	invalidOwner = &problem{status: 400, code: "InvalidBucketOwnerAWSAccountID", message: "The value of the expected bucket owner parameter must be an AWS account ID"}
 )
@@ -18,21 +19,31 @@ var (
 // ErrOwnerUnknown says that S3 does not reveal the account that owns a bucket.
 var ErrOwnerUnknown = errors.New("the bucket's owner is unknown")
 
-// refuseHeaders refuses the headers that neither reads nor writes may have.
-func (r *Request) refuseHeaders() error {
-	switch {
-	case r.first("X-Amz-Server-Side-Encryption-Customer-Algorithm") != "", r.first("X-Amz-Server-Side-Encryption-Customer-Key") != "":
+// refuseCustomerKeys refuses the headers that neither reads nor writes may have.
+func refuseCustomerKeys(h Header) error {
+	if hasValue(h, "X-Amz-Server-Side-Encryption-Customer-Algorithm") || hasValue(h, "X-Amz-Server-Side-Encryption-Customer-Key") {
 		return customerKeys
-	case r.first("X-Amz-Request-Payer") != "":
-		return requestPayer
 	}
 	return nil
+}
+
+// refuseInWrite also refuses headers with which S3 changes objects that the request does not name: the guard could
+// not check them, and they would not be purged.
+func refuseInWrite(h Header) error {
+	if hasValue(h, "X-Amz-Meta-Snowball-Auto-Extract") || hasValue(h, "X-Amz-Rename-Source") {
+		return otherObjects
+	}
+	return refuseCustomerKeys(h)
+}
+
+func hasValue(h Header, name string) bool {
+	return slices.ContainsFunc(h.Values(name), func(value string) bool { return value != "" })
 }
 
 // refuseUnsupported refuses a request with a header that the cache cannot honour, and one whose
 // expected bucket owner is not the bucket's.
 func (r *Request) refuseUnsupported(ctx context.Context, b *route) error {
-	if err := r.refuseHeaders(); err != nil {
+	if err := refuseCustomerKeys(r.Header); err != nil {
 		return err
 	}
 	owner := r.first("X-Amz-Expected-Bucket-Owner")

@@ -4,36 +4,63 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // A bucket with an index or error document answers browsers as S3's website endpoints do (S3 User Guide, "Configuring
 // an index document" and "Configuring a custom error document").
 
-// isForBrowser reports whether a request gets pages instead of S3's lists and errors: it has no AWS signature, and no
-// parameter of a list.
-func (r *route) isForBrowser(q *Request, w *wanted) bool {
-	return (r.IndexDocument != "" || r.ErrorDocument != "") && w.resource == "" && (w.query.Key.Name != "" || w.list.seen == nil) &&
-		!auth.SignedForAWS(q.Target, q.Header)
+// isForBrowser reports whether a request gets pages instead of S3's lists and errors. It has no AWS signature, and its
+// query is not one with which S3 clients call an operation that the bucket offers.
+func (r *route) isForBrowser(q *Request, w *wanted, query string) bool {
+	switch {
+	case r.IndexDocument == "" && r.ErrorDocument == "", isWrite(q.Method), auth.SignedForAWS(q.Target, q.Header):
+		return false
+	case w.Name == "" && r.IndexDocument == "": // there is no page; an error of the list gets the error document
+		return w.Kind != s3api.GetLocation && !w.Kind.IsForS3() && !s3api.IsCall(s3api.ListObjects, query)
+	case w.Kind == s3api.GetObject, strings.HasSuffix(w.Name, "/") && r.IndexDocument != "":
+		return true
+	}
+	return !r.offers(q, w.Kind) || !s3api.IsCall(w.Kind, query)
+}
+
+// offers reports whether any client without an AWS signature can call an operation.
+func (r *route) offers(q *Request, kind s3api.Kind) bool {
+	switch {
+	case kind.IsForS3():
+		return r.forwards(q.Method, kind)
+	case kind == s3api.ListObjects:
+		return r.AnonymousLists || r.Guard != nil
+	}
+	return true
 }
 
 // answerPage answers a browser. The index document of a folder has to be readable for its client, like every object.
-func (c *Core) answerPage(ctx context.Context, r *Request, b *route, w *wanted, a *Answer) error {
-	name := w.query.Key.Name
+func (c *Core) answerPage(ctx context.Context, r *Request, b *route, w *wanted, query string, a *Answer) error {
+	name := w.Name
 	isFolder := name == "" || strings.HasSuffix(name, "/")
 	switch {
+	case b.IndexDocument == "" && name == "":
 	case b.IndexDocument == "" || !isFolder:
+		w.Operation = s3api.ParsePage(name, query)
 	case !strings.HasSuffix(a.resource, "/"): // relative links in the document would lead elsewhere
 		a.redirectToFolder(r)
 		return nil
 	default:
-		w.operation, w.action, w.name = readObject, auth.Read, name+b.IndexDocument
+		w.Operation = s3api.ParsePage(name+b.IndexDocument, query)
+		w.Version, w.Part = "", 0 // of a folder
 	}
+	w.isPage = true
 	err := c.answerInBucket(ctx, r, b, w, a)
+	if w.Kind == s3api.GetObject && w.Version == "" && a.redirectAsStored(name) {
+		return nil
+	}
 	refused, isOfS3 := errors.AsType[*object.OriginError](err)
 	if isOfS3 && isAbsent(refused.Status) && !isFolder && b.IndexDocument != "" {
 		if index := c.openBeside(ctx, r, b, w, &object.Ask{Key: object.Key{Name: name + "/" + b.IndexDocument}, HeadOnly: true}, a); index != nil {
@@ -64,7 +91,7 @@ func (c *Core) openBeside(ctx context.Context, r *Request, b *route, w *wanted, 
 	}
 	a.notePermission(b, &asked, who)
 	ask.Key.Bucket, ask.RequestID = b.Bucket, a.requestID
-	found, err := w.reader.Open(ctx, ask)
+	found, err := w.policy.reader.Open(ctx, ask)
 	if err != nil {
 		return nil
 	}
@@ -74,7 +101,7 @@ func (c *Core) openBeside(ctx context.Context, r *Request, b *route, w *wanted, 
 // redirectToFolder sends the client to the same path with a slash at the end.
 func (a *Answer) redirectToFolder(r *Request) {
 	target := r.Target
-	if _, rest, ok := absoluteForm(target); ok {
+	if _, rest, ok := s3api.AbsoluteForm(target); ok {
 		target = rest
 	}
 	path, query, hasQuery := strings.Cut(target, "?")
@@ -85,8 +112,33 @@ func (a *Answer) redirectToFolder(r *Request) {
 	if hasQuery {
 		path += "?" + query
 	}
-	a.Status = http.StatusFound
-	a.Header = a.appendIDs([]object.Field{{Name: "Location", Value: path}, {Name: "Content-Length", Value: "0"}})
+	a.redirect(http.StatusFound, path)
+}
+
+// redirectAsStored answers with the redirect that the object has in place of its content, and reports whether it has one
+// (S3 User Guide, "Configuring a webpage redirect"). A path in it begins at the bucket's root. name is the one in the
+// request's path.
+func (a *Answer) redirectAsStored(name string) bool {
+	if a.found == nil {
+		return false
+	}
+	to := a.found.Info.Get("X-Amz-Website-Redirect-Location")
+	switch {
+	case strings.HasPrefix(to, "/"):
+		root := url.URL{Path: strings.TrimSuffix(a.resource[:len(a.resource)-len(name)], "/")}
+		to = root.EscapedPath() + to
+	case !strings.HasPrefix(to, "http://") && !strings.HasPrefix(to, "https://"):
+		return false
+	}
+	a.drop()
+	a.verdict = verdict{}
+	a.redirect(http.StatusMovedPermanently, to)
+	return true
+}
+
+func (a *Answer) redirect(status int, to string) {
+	a.Status = status
+	a.Header = a.appendIDs([]object.Field{{Name: "Location", Value: to}, {Name: "Content-Length", Value: "0"}})
 }
 
 // setErrorPage makes refuse send an object instead of S3's XML; nil changes nothing.

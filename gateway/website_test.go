@@ -138,3 +138,51 @@ func TestWebsiteWithoutTheRightToListAtS3(t *testing.T) {
 		t.Errorf("%d %s", got.status, got.body)
 	}
 }
+
+func TestPagesAreServedWhateverTheirQuery(t *testing.T) {
+	f := newWebsite(t, func(b *gateway.Route) { b.AnonymousLists = false })
+	for _, query := range []string{
+		"location=berlin", "session=abc", "select=red&policy=privacy", "website=", "acl", "tagging=new", "partNumber=AB-12", "versionId=", "50%=1&a;b",
+		"response-content-type=text/css", "prefix=dr", "uploadId=7",
+	} {
+		for path, page := range map[string]string{"/public/": "index.html", "/public/docs/": "docs/index.html", "/public/file": "file"} {
+			if got := f.do(http.MethodGet, path+"?"+query); got.status != 200 || got.header.Get("ETag") != `"`+page+`"` || got.header.Get("Content-Type") != "text/plain" {
+				t.Errorf("%s?%s: %d %v", path, query, got.status, got.header)
+			}
+		}
+	}
+	f.node.query = func(object.Query, *object.Wish) (string, error) { return "<Tagging/>", nil }
+	for target, want := range map[string]string{"/public/?location": "<LocationConstraint", "/public/file?tagging=": "<Tagging/>"} {
+		if got := f.do(http.MethodGet, target); !strings.Contains(string(got.body), want) {
+			t.Errorf("a call of an S3 client, %s: %d %s", target, got.status, got.body)
+		}
+	}
+}
+
+func TestWebsiteFollowsStoredRedirects(t *testing.T) {
+	f := newWebsite(t, nil)
+	for name, to := range map[string]string{"old": "/new/", "moved/index.html": "https://example.test/a?b", "odd": "javascript:alert(1)"} {
+		f.node.hold(key(name), name, 3).answer.Info.Header = []object.Field{{Name: "X-Amz-Website-Redirect-Location", Value: to}}
+	}
+	for _, c := range []struct {
+		target   string
+		header   []string
+		status   int
+		location string
+	}{
+		{"/public/old", nil, 301, "/public/new/"},
+		{"/old", []string{"Host", "public.s3.test"}, 301, "/new/"},
+		{"/public/old", []string{"If-None-Match", `"old"`}, 301, "/public/new/"},
+		{"/public/old", []string{"Range", "bytes=7-"}, 301, "/public/new/"},
+		{"/public/moved/?a=b", nil, 301, "https://example.test/a?b"},
+		{"/public/odd", nil, 200, ""},
+		{"/public/old", []string{"Authorization", "AWS4-HMAC-SHA256 Credential=x"}, 200, ""},
+	} {
+		for _, method := range []string{http.MethodGet, http.MethodHead} {
+			got := f.do(method, c.target, c.header...)
+			if got.status != c.status || got.header.Get("Location") != c.location || c.status == 301 && len(got.body) > 0 {
+				t.Errorf("%s %s %q: %d %v %q", method, c.target, c.header, got.status, got.header, got.body)
+			}
+		}
+	}
+}

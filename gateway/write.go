@@ -10,6 +10,7 @@ import (
 
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // Writer sends requests that change buckets to S3. It must be safe for concurrent use.
@@ -20,37 +21,24 @@ type Writer interface {
 }
 
 var (
-	bucketExists = &problem{status: 409, code: "BucketAlreadyOwnedByYou", message: "Your previous request to create the named bucket succeeded and you already own it."}
-	lengthNeeded = &problem{status: 411, code: "MissingContentLength", message: "You must provide the Content-Length HTTP header."}
 	incomplete   = &problem{status: 400, code: "IncompleteBody", message: "The request body terminated unexpectedly"}
-	wrongLength  = &problem{status: 400, code: "IncompleteBody", message: "You did not provide the number of bytes specified by the Content-Length HTTP header"}
 	wrongTrailer = &problem{status: 400, code: "MalformedTrailerError", message: "The request contained trailing data that was not well-formed or did not conform to our published schema."}
-	malformedXML = &problem{status: 400, code: "MalformedXML", message: "The XML you provided was not well-formed or did not validate against our published schema"}
 )
 
-// answerWrite authorises a request that S3 answers, sends it, and passes S3's answer on.
-func (c *Core) answerWrite(ctx context.Context, r *Request, b *route, w *wanted, query string, a *Answer) error {
+// answerWrite authorises a request that S3 answers, sends it, and passes S3's answer on. The body is read after every
+// check that does not need it.
+func (c *Core) answerWrite(ctx context.Context, r *Request, b *route, w *wanted, a *Answer) error {
 	a.context.withoutLimit()
-	operation, unsupported := b.forwarded(r.Method, w)
-	w.many = operation.many
-	if err := c.admitWrite(ctx, r, b, w, operation.action, a); err != nil {
+	if err := c.admitWrite(ctx, r, b, w, a); err != nil {
 		return err
 	}
-	name := w.query.Key.Name
-	if unsupported != nil {
-		return unsupported
+	if !b.forwards(r.Method, w.Kind) {
+		return b.refusal(ctx, w.Kind)
 	}
-	if err := r.checkWrite(name); err != nil {
-		return err
-	}
-	fields, err := fieldsForS3(r.Header)
+	a.key = w.key(b)
+	write, err := c.writeOf(ctx, r, b, w, a)
 	if err != nil {
 		return err
-	}
-	a.key = object.Key{Bucket: b.Bucket, Name: name, Version: w.version}
-	write := &object.Write{Key: a.key, Method: r.Method, Query: queryForS3(query), Header: fields}
-	if operation.changes {
-		write.Changes = []string{name}
 	}
 	if r.BodyBytes != 0 {
 		end, err := c.beginUpload(b)
@@ -62,60 +50,60 @@ func (c *Core) answerWrite(ctx context.Context, r *Request, b *route, w *wanted,
 	if err := c.readPayload(ctx, r, b, write, a); err != nil {
 		return err
 	}
-	if operation.many {
+	if w.Kind == s3api.DeleteObjects {
+		free, err := c.readDeletes(ctx, w.policy, write)
+		defer free()
+		if err != nil {
+			return c.bodyFailed(r, a, err)
+		}
 		if err := c.admitDeletes(ctx, r, b, write, a); err != nil {
 			return err
 		}
 	}
-	if write.Source, err = c.copySource(ctx, r, a); err != nil {
-		return err
-	}
 	return c.send(ctx, r, b, write, a)
 }
 
-// admitWrite asks the bucket's guard, and returns an error in the request only to clients that may send it.
-func (c *Core) admitWrite(ctx context.Context, r *Request, b *route, w *wanted, action auth.Action, a *Answer) error {
-	w.action, w.name = action, w.query.Key.Name
-	if action == auth.List {
-		w.name = w.list.prefix
-	}
+// admitWrite asks the bucket's guard for each right that the operation needs. It returns a fault in the request only
+// to clients that may send it.
+func (c *Core) admitWrite(ctx context.Context, r *Request, b *route, w *wanted, a *Answer) error {
 	who, err := c.enter(ctx, r, b, w, a)
 	if err != nil {
 		return err
 	}
-	if c.audit != nil && (action.Changes() || b.AuditReads) {
-		a.audited = &audited{action: action, name: w.name, who: who}
+	for _, action := range w.Also {
+		if err := c.authorizeRight(ctx, r, b, s3api.Right{Action: action, Name: w.Right.Name}, a); err != nil {
+			return err
+		}
 	}
-	switch {
-	case w.err != nil && !isValueError(w.err): // S3 gets the values, and may accept an empty versionId
-		return w.err
-	case w.query.Key.Name == "": // S3 might use another prefix than the guard if there are two
-		return w.list.err
+	if c.audit != nil && (w.Right.Action.Changes() || b.AuditReads) {
+		a.audited = &audited{action: w.Right.Action, name: w.Right.Name, who: who}
 	}
-	return nil
+	return w.Err
 }
 
-// checkWrite refuses requests that S3 would refuse, or whose header cannot be passed on.
-func (r *Request) checkWrite(name string) error {
-	switch {
-	case len(name) > object.MaxNameBytes:
-		return keyTooLong
-	case r.BodyBytes < 0 && r.first("X-Amz-Decoded-Content-Length") == "":
-		return lengthNeeded
+// writeOf encodes the request for S3 from the operation, without its body.
+func (c *Core) writeOf(ctx context.Context, r *Request, b *route, w *wanted, a *Answer) (*object.Write, error) {
+	header, err := r.headerOfWrite(w)
+	if err != nil {
+		return nil, err
 	}
-	return r.refuseHeaders()
+	write := &object.Write{Key: a.key, Method: r.Method, Query: w.Query, Header: fieldsForS3(header, b.Guard.TokenPlaces().Headers)}
+	if w.Changes {
+		write.Changes = []string{w.Name}
+	}
+	if values := header.Values("X-Amz-Copy-Source"); len(values) > 0 {
+		write.Source, err = c.copySource(ctx, r, w.policy, values, a)
+	}
+	return write, err
 }
 
 // readPayload sets the body of a write.
 func (c *Core) readPayload(ctx context.Context, r *Request, b *route, w *object.Write, a *Answer) error {
-	if r.BodyBytes == 0 {
+	if !isWrite(r.Method) {
 		w.Hash = auth.EmptyPayload
-		if hash := r.first("X-Amz-Content-Sha256"); len(hash) == len(auth.EmptyPayload) {
-			w.Hash = hash // S3 refuses it if it is not that of an empty body
-		}
 		return nil
 	}
-	p, err := b.Guard.Payload(ctx, &a.asked, r.Body, r.BodyBytes)
+	p, err := b.Guard.Payload(ctx, &a.asked, r.body(), r.BodyBytes)
 	if err != nil {
 		return c.bodyFailed(r, a, err)
 	}
@@ -126,9 +114,9 @@ func (c *Core) readPayload(ctx context.Context, r *Request, b *route, w *object.
 	}
 	w.Length, w.Hash, w.Trailer, w.TrailerValue = p.Length, p.Hash, p.Trailer, p.TrailerValue
 	w.Body = a.charges.chargeBody(a.started, p.Body, p.Length)
-	if p.Length == 0 { // the signatures in an encoded body without content have to be verified too
+	if p.Length == 0 { // nobody else would read the body, and see whether it is really empty
 		if _, err := io.Copy(io.Discard, p.Body); err != nil {
-			return c.bodyFailed(r, a, err)
+			return c.bodyFailed(r, a, fmt.Errorf("%w: %w", object.ErrUpload, err))
 		}
 		w.Body = strings.NewReader("")
 	}
@@ -136,12 +124,8 @@ func (c *Core) readPayload(ctx context.Context, r *Request, b *route, w *object.
 }
 
 // bodyProblems are the answers to malformed bodies; the first match applies.
-var bodyProblems = []struct {
-	is error
-	p  *problem
-}{
-	{auth.ErrLength, wrongLength},
-	{auth.ErrDecodedLength, lengthNeeded},
+var bodyProblems = []struct{ is, answer error }{
+	{auth.ErrLength, s3api.ErrWrongLength},
 	{auth.ErrTrailer, wrongTrailer},
 	{auth.ErrBody, incomplete},
 	{object.ErrUpload, incomplete},
@@ -155,13 +139,16 @@ func (c *Core) bodyFailed(r *Request, a *Answer, err error) error {
 	if slow := c.slowUpload(err); slow != nil {
 		return slow
 	}
+	if _, ok := errors.AsType[*s3api.Error](err); ok {
+		return err
+	}
 	if errors.Is(err, auth.ErrChecksum) {
 		p := &problem{status: 400, code: "InvalidRequest", message: "Value for " + r.first("X-Amz-Trailer") + " trailing header is invalid."}
 		return fmt.Errorf("%w (%w)", p, err)
 	}
 	for _, row := range bodyProblems {
 		if errors.Is(err, row.is) {
-			return fmt.Errorf("%w (%w)", row.p, err)
+			return fmt.Errorf("%w (%w)", row.answer, err)
 		}
 	}
 	return err

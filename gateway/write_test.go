@@ -39,6 +39,11 @@ func (w *fakeWriter) Write(_ context.Context, ask *object.Write) (*object.Writte
 		}
 		body = string(text)
 	}
+	if ask.Deletes != nil {
+		for _, o := range ask.Deletes.Objects {
+			body += o.Key + ","
+		}
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.asked = append(w.asked, fmt.Sprintf("%s %s?%s %q changes %q", ask.Method, ask.Key.Name, ask.Query, body, ask.Changes))
@@ -55,6 +60,17 @@ const (
 // newWritable returns a front with a bucket that accepts writes, and more buckets.
 func newWritable(t *testing.T, more ...func(gateway.Route) gateway.Route) (*front, *fakeWriter) {
 	t.Helper()
+	return newWritableWith(t, func(o *gateway.Options) {
+		written := o.Policy.Routes[len(o.Policy.Routes)-1]
+		for _, another := range more {
+			o.Policy.Routes = append(o.Policy.Routes, another(written))
+		}
+	})
+}
+
+// newWritableWith is newWritable with other options.
+func newWritableWith(t *testing.T, change func(*gateway.Options)) (*front, *fakeWriter) {
+	t.Helper()
 	keys, err := auth.NewSigV4([]auth.SigV4Key{
 		{AccessKey: writerKey, Secret: writerSecret, Actions: []auth.Action{auth.Read, auth.Write, auth.Delete}},
 		{AccessKey: readerKey, Secret: readerSecret},
@@ -67,9 +83,7 @@ func newWritable(t *testing.T, more ...func(gateway.Route) gateway.Route) (*fron
 		o.Writer = w
 		written := gateway.Route{Bucket: "written", Writes: true, Guard: auth.NewGuard(false, []auth.Scheme{keys}, nil)}
 		o.Policy.Routes = append(o.Policy.Routes, written)
-		for _, another := range more {
-			o.Policy.Routes = append(o.Policy.Routes, another(written))
-		}
+		change(o)
 	}), w
 }
 
@@ -111,10 +125,10 @@ func TestWritesReachS3(t *testing.T) {
 		{"DELETE", "/written/k?versionId=v", "", `DELETE k?versionId=v "" changes ["k"]`},
 		{"DELETE", "/written/k?uploadId=u", "", `DELETE k?uploadId=u "" changes []`},
 		{"DELETE", "/written/k?versionId=", "", `DELETE k?versionId= "" changes ["k"]`},
-		{"PUT", "/written/k?partNumber=0&uploadId=u", "part", `PUT k?partNumber=0&uploadId=u "part" changes []`},
+		{"DELETE", "/written/k?uploadId=%3B&v=3", "", `DELETE k?uploadId=%3B "" changes []`},
 		{"PUT", "/written/k?tagging=", "<x/>", `PUT k?tagging= "<x/>" changes ["k"]`},
-		{"POST", "/written?delete=", "<Delete/>", `POST ?delete= "<Delete/>" changes []`},
-		{"POST", "/written?delete=", twoObjects, fmt.Sprintf(`POST ?delete= %q changes ["a" "b/c & d"]`, twoObjects)},
+		{"POST", "/written?delete=", "<Delete/>", `POST ?delete= "" changes []`},
+		{"POST", "/written?delete=", twoObjects, `POST ?delete= "a,b/c & d," changes ["a" "b/c & d"]`},
 	} {
 		f, w := newWritable(t)
 		got := sendSigned(t, f, c.method, c.target, writerKey, writerSecret, c.body, nil)
@@ -143,6 +157,8 @@ func TestRefusedWrites(t *testing.T) {
 		{"the bucket itself", "PUT", "/written", "", writerKey, writerSecret, 409, "BucketAlreadyOwnedByYou"},
 		{"a bucket's policy", "PUT", "/written?policy=", "{}", writerKey, writerSecret, 501, "NotImplemented"},
 		{"a list of uploads with two prefixes", "GET", "/written?uploads=&prefix=a&prefix=", "", writerKey, writerSecret, 400, "InvalidArgument"},
+		{"a part without a number", "PUT", "/written/k?partNumber=0&uploadId=u", "part", writerKey, writerSecret, 400, "InvalidArgument"},
+		{"a call of another store", "PUT", "/written/k?append=&position=4", "text", writerKey, writerSecret, 501, "NotImplemented"},
 		{"an unknown call", "POST", "/written/k?select=", "", writerKey, writerSecret, 501, "NotImplemented"},
 		{"a broken list", "POST", "/written?delete=", "<Delete>", writerKey, writerSecret, 400, "MalformedXML"},
 		{"two resources", "PUT", "/written/k?versionId=&acl=&tagging=", "", writerKey, writerSecret, 400, "InvalidRequest"},
@@ -192,7 +208,7 @@ func TestHeadersOfAWrite(t *testing.T) {
 	f, w := newWritable(t)
 	got := sendSigned(t, f, "PUT", "/written/k", writerKey, writerSecret, "text", http.Header{
 		"Content-Type": {"text/plain"}, "Content-Encoding": {"aws-chunked, gzip"}, "If-None-Match": {"*"}, "X-Amz-Meta-A": {"b"}, "X-Amz-Meta-Empty": {""}, "Content-Md5": {""}, "X-Amz-Storage-Class": {"STANDARD_IA"},
-		"Cookie": {"secret"}, "X-Forwarded-For": {"10.0.0.1"}, "Origin": {"https://a.test"},
+		"Cookie": {"secret"}, "X-Forwarded-For": {"10.0.0.1"}, "Origin": {"https://a.test"}, "X-Amz-Request-Payer": {"requester"},
 	})
 	want := []object.Field{
 		{Name: "Content-Encoding", Value: "gzip"},

@@ -2,44 +2,64 @@ package gateway
 
 import (
 	"context"
-	"encoding/xml"
 	"errors"
-	"io"
+	"maps"
+	"net/http"
 	"slices"
 	"strings"
 
 	"rookery/internal/audit"
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
-// queryForS3 returns the query without the client's signature.
-func queryForS3(query string) string {
-	kept := slices.DeleteFunc(strings.Split(query, "&"), func(pair string) bool {
-		name, _, _ := strings.Cut(pair, "=")
-		name, _ = decodeOnce(name)
-		return name == "" || strings.HasPrefix(strings.ToLower(name), "x-amz-")
-	})
-	return strings.Join(kept, "&")
+var (
+	twoSettings  = &problem{status: 400, code: "InvalidArgument", message: "An x-amz-* setting has different values in the header and in the query."}
+	formWithCall = &problem{status: 400, code: "InvalidRequest", message: "A form cannot be sent with a sub-resource."}
+)
+
+// headerOfWrite returns the request's header together with the settings in its query. It refuses a header that cannot
+// be passed on.
+func (r *Request) headerOfWrite(w *wanted) (http.Header, error) {
+	names, err := auth.FieldNames(r.Header)
+	if err != nil {
+		return nil, err
+	}
+	header := http.Header{}
+	for _, f := range w.Settings {
+		header.Add(f.Name, f.Value)
+	}
+	for _, name := range names {
+		values := r.Header.Values(name)
+		if header[name] != nil && !slices.Equal(header[name], values) {
+			return nil, twoSettings
+		}
+		header[name] = values
+	}
+	if w.Name == "" && r.hasForm() { // a store could take it for PostObject, whose key the guard has not seen
+		return nil, formWithCall
+	}
+	return header, refuseInWrite(header)
 }
 
-// fieldsForS3 returns the header fields that S3 stores with an object or that change what a write does.
-func fieldsForS3(h Header) (fields []object.Field, err error) {
-	names, err := auth.FieldNames(h)
-	slices.Sort(names)
-	for _, name := range names {
-		for _, value := range h.Values(name) {
+// fieldsForS3 returns the header fields that S3 stores with an object or that change what a write does, sorted by
+// their names. It leaves out the fields in which clients send tokens.
+func fieldsForS3(h http.Header, tokens []string) (fields []object.Field) {
+	for _, name := range slices.Sorted(maps.Keys(h)) {
+		if !isForS3(name) || slices.Contains(tokens, name) {
+			continue
+		}
+		for _, value := range h[name] {
 			if name == "Content-Encoding" {
-				if value = withoutChunked(value); value == "" {
-					continue
-				}
+				value = withoutChunked(value)
 			}
-			if isForS3(name) {
+			if name != "Content-Encoding" || value != "" {
 				fields = append(fields, object.Field{Name: name, Value: value})
 			}
 		}
 	}
-	return fields, err
+	return fields
 }
 
 func isForS3(name string) bool {
@@ -47,7 +67,8 @@ func isForS3(name string) bool {
 	case "Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language", "Content-Md5", "Content-Type", "Expires",
 		"If-Match", "If-None-Match":
 		return true
-	case "X-Amz-Date", "X-Amz-Content-Sha256", "X-Amz-Security-Token", "X-Amz-Decoded-Content-Length", "X-Amz-Trailer", "X-Amz-Copy-Source", "X-Amz-Cf-Id":
+	case "X-Amz-Date", "X-Amz-Content-Sha256", "X-Amz-Security-Token", "X-Amz-S3session-Token", "X-Amz-Decoded-Content-Length", "X-Amz-Trailer",
+		"X-Amz-Copy-Source", "X-Amz-Cf-Id", "X-Amz-Request-Payer":
 		return false
 	}
 	return strings.HasPrefix(name, "X-Amz-")
@@ -64,88 +85,36 @@ func withoutChunked(encodings string) string {
 	return strings.Join(kept, ",")
 }
 
-const (
-	maxDeletes      = 1000
-	maxDeletesBytes = 8 << 20 // 1,000 names of 1,024 bytes, each of them escaped
-)
-
-// admitDeletes reads the names in the body of DeleteObjects, and asks the guard for each. Unlike S3, it refuses the
-// whole request if the client may not delete one of them.
-func (c *Core) admitDeletes(ctx context.Context, r *Request, b *route, w *object.Write, a *Answer) error {
-	if w.Length == 0 || w.Length > maxDeletesBytes {
-		return malformedXML
-	}
-	text, err := io.ReadAll(w.Body)
+// copySource returns the object that a request copies, which its client must be allowed to read. values are those of
+// x-amz-copy-source.
+func (c *Core) copySource(ctx context.Context, r *Request, p *policy, values []string, a *Answer) (*object.Key, error) {
+	key, err := s3api.ParseCopySource(values, func(bucket string) bool {
+		b := p.routes.named(bucket)
+		return b != nil && b.PlusIsSpace
+	})
 	if err != nil {
-		return c.bodyFailed(r, a, err)
+		return nil, err
 	}
-	w.Body = strings.NewReader(string(text))
-	var list struct {
-		XMLName xml.Name `xml:"Delete"`
-		Objects []struct {
-			Key string `xml:"Key"`
-		} `xml:"Object"`
-	}
-	if xml.Unmarshal(text, &list) != nil || len(list.Objects) > maxDeletes {
-		return malformedXML
-	}
-	for _, o := range list.Objects {
-		if o.Key == "" || len(o.Key) > object.MaxNameBytes {
-			return malformedXML
-		}
-		if _, err := c.authorize(ctx, r, b, &wanted{action: auth.Delete, name: o.Key}, a); err != nil {
-			return err
-		}
-		w.Changes = append(w.Changes, o.Key)
-	}
-	if a.audited != nil {
-		a.audited.names = w.Changes
-	}
-	return nil
-}
-
-// invalidSource returns S3's error for a source that names no object. value is the part of the header that is wrong.
-func invalidSource(message, value string) error {
-	return &problem{status: 400, code: "InvalidArgument", message: message, details: invalidArgument("x-amz-copy-source", value)}
-}
-
-// copySource returns the object that a request copies, which its client must be allowed to read; nil for none.
-func (c *Core) copySource(ctx context.Context, r *Request, a *Answer) (*object.Key, error) {
-	values := r.Header.Values("X-Amz-Copy-Source")
-	if len(values) == 0 {
-		return nil, nil
-	}
-	path, version, _ := strings.Cut(values[0], "?versionId=")
-	path, ok := decodeOnce(strings.TrimPrefix(path, "/"))
-	bucket, name, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	from := p.routes.named(key.Bucket)
 	switch {
-	case len(values) > 1 || !ok:
-		return nil, invalidSource("Invalid copy source encoding", values[0])
-	case name == "":
-		return nil, invalidSource("Invalid copy source object key", name)
-	case version != "" && !validVersionID(version):
-		return nil, invalidVersionID
-	}
-	routes := c.policy.Load().routes
-	from := routes.named(bucket)
-	switch {
-	case from == nil && !object.IsBucketName(bucket):
-		return nil, invalidSource("Invalid copy source bucket name", values[0])
+	case from == nil && !object.IsBucketName(key.Bucket):
+		return nil, s3api.InvalidArgument("Invalid copy source bucket name", "x-amz-copy-source", values[0])
 	case from == nil:
 		return nil, noSuchBucket
+	case p.refusesName(key.Name):
+		return nil, s3api.InvalidArgument("Invalid copy source object key", "x-amz-copy-source", values[0])
 	}
-	asked := r.authRequest(from, auth.Read, name)
-	entry := audit.Entry{Bucket: bucket, Action: auth.Read.String(), Key: name, Version: version}
+	asked := r.authRequest(from, auth.Read, key.Name)
+	entry := audit.Entry{Bucket: key.Bucket, Action: auth.Read.String(), Key: key.Name, Version: key.Version}
 	who, err := from.Guard.Authorize(ctx, &asked)
-	if err != nil {
-		denied, ok := errors.AsType[*auth.Denied](err)
-		if !ok {
-			return nil, err
-		}
+	if denied, ok := errors.AsType[*auth.Denied](err); ok {
 		return nil, c.deny(a, r, denied, entry)
+	}
+	if err != nil {
+		return nil, err
 	}
 	if from.AuditReads && c.audit != nil {
 		c.recordSource(a, r, who, entry)
 	}
-	return &object.Key{Bucket: bucket, Name: name, Version: version}, nil
+	return &key, nil
 }

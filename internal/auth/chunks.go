@@ -79,7 +79,7 @@ func (c *chunkReader) read(p []byte) (int, error) {
 	return n, err
 }
 
-// finish reads the last chunk, which is empty, and the trailer.
+// finish reads the last chunk, which is empty, and the trailer. Only line ends may follow.
 func (c *chunkReader) finish() error {
 	if err := c.next(); err != nil {
 		return err
@@ -90,7 +90,14 @@ func (c *chunkReader) finish() error {
 	if err := c.signatures.endChunk(); err != nil {
 		return err
 	}
-	return c.readTrailer()
+	if err := c.readTrailer(); err != nil {
+		return err
+	}
+	rest, err := io.ReadAll(io.LimitReader(c.from, maxChunkLine))
+	if err == nil && (len(rest) == maxChunkLine || strings.Trim(string(rest), "\r\n") != "") {
+		return ErrLength
+	}
+	return err
 }
 
 // next reads the line before a chunk, and verifies the chunk before it.

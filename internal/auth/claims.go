@@ -12,7 +12,7 @@ type Claims []Condition
 
 // Allow refuses the request unless every condition is met. An unknown result is not enough.
 func (c Claims) Allow(_ context.Context, r *Request, who *Identity) error {
-	if who.Scheme != schemeJWT || All(c).evaluate(r, who) == met {
+	if who.Scheme != schemeJWT || All(c).allows(r, who) {
 		return nil
 	}
 	return &Denied{Reason: BadClaims}

@@ -45,6 +45,37 @@ func (all All) evaluate(r *Request, who *Identity) verdict {
 	return worst
 }
 
+// allows reports whether all conditions are met. If the names follow, it reports whether they can be.
+func (all All) allows(r *Request, who *Identity) bool {
+	if r.NamesFollow {
+		return withNames(met, all, r, who) == met
+	}
+	return all.evaluate(r, who) == met
+}
+
+// withNames evaluates a condition as if each condition on names had the given result.
+func withNames(names verdict, c Condition, r *Request, who *Identity) verdict {
+	switch c := c.(type) {
+	case *PathPattern:
+		return names
+	case Not:
+		return -withNames(-names, c.Condition, r, who)
+	case All:
+		worst := met
+		for _, one := range c {
+			worst = min(worst, withNames(names, one, r, who))
+		}
+		return worst
+	case Any:
+		best := unmet
+		for _, one := range c {
+			best = max(best, withNames(names, one, r, who))
+		}
+		return best
+	}
+	return c.evaluate(r, who)
+}
+
 // Any is met if one condition is.
 type Any []Condition
 

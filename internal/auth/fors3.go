@@ -12,6 +12,7 @@ type ForS3 struct {
 	Headers   []string  // the names of the signed header fields, in lower case
 	Presigned bool      // the signature is in the URL
 	Ends      time.Time // from when S3 refuses the signature
+	Hash      string    // X-Amz-Content-Sha256, from the header or the URL
 }
 
 // RefusedByS3 and OtherEndpoint are the reasons for refusing requests that clients have signed for S3.
@@ -30,7 +31,7 @@ func ReadForS3(r *Request) (*ForS3, error) {
 	case q == nil:
 		return nil, &Denied{Reason: NoCredentials}
 	}
-	s := &ForS3{AccessKey: q.accessKey, Headers: strings.Split(q.signedHeaders, ";"), Presigned: q.presigned, Ends: q.at.Add(MaxSkew)}
+	s := &ForS3{AccessKey: q.accessKey, Headers: strings.Split(q.signedHeaders, ";"), Presigned: q.presigned, Ends: q.at.Add(MaxSkew), Hash: q.payload}
 	if q.presigned {
 		s.Ends = q.at.Add(q.expires)
 	}

@@ -75,12 +75,13 @@ type Guard struct {
 	rules   []Rule
 	first   []Rule // checked before authentication
 	rights  Rights
+	places  TokenPlaces
 }
 
 // NewGuard returns a guard. Unless it is open, it refuses requests without credentials. A guard
 // that is not open and has no schemes refuses every request.
 func NewGuard(open bool, schemes []Scheme, rules []Rule) *Guard {
-	return &Guard{open: open, schemes: schemes, rules: rules}
+	return &Guard{open: open, schemes: schemes, rules: rules, places: tokenPlacesOf(schemes)}
 }
 
 // Behind returns a guard that checks the rule before authentication. The rule must not depend
@@ -126,10 +127,10 @@ func (g *Guard) Authorize(ctx context.Context, r *Request) (*Identity, error) {
 	if refusal := g.checkScheme(r, who); refusal != nil {
 		return nil, refusal
 	}
-	if r.NamesFollow {
-		return who, nil
-	}
 	for _, rule := range g.rules {
+		if _, ofClaims := rule.(Claims); r.NamesFollow && !ofClaims {
+			continue // a policy server decides about each name
+		}
 		if err := rule.Allow(ctx, r, who); err != nil {
 			d := *denied(err) // a copy: the rule may return the same *Denied to other requests
 			d.Who = who

@@ -5,14 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
+
+	"rookery/internal/s3api"
 )
 
 // Payload is the body of a request, without the encoding "aws-chunked".
 type Payload struct {
-	// Body returns Length bytes. If the client has signed parts of the body, the last byte comes only after
-	// all signatures are verified, so that S3 never receives a whole body that was changed on the way.
+	// Body returns Length bytes. The last byte comes only after the end of the body is seen and all signatures of
+	// chunks are verified, so that S3 never receives all of a body that was too long or was changed on the way.
 	Body   io.Reader
 	Length int64
 	// Hash is the X-Amz-Content-Sha256 with which to send the body to S3: its SHA-256, which S3 verifies, or
@@ -32,13 +33,9 @@ func (p *Payload) TrailerValue() string {
 	return p.chunks.trailer
 }
 
-// unencoded returns a body as it arrived.
-func unencoded(hash string, body io.Reader, length int64) *Payload {
-	return &Payload{Body: body, Length: length, Hash: hash}
-}
-
 // Payload returns the body of a request that Authorize has allowed. length is the announced length of the
-// encoded body. The error is a *Denied if a signature does not match, also while Body is read.
+// encoded body, -1 if unknown. The error is a *Denied if a signature does not match, and an *s3api.Error or ErrBody if
+// the body is not what its header announces, also while Body is read.
 func (g *Guard) Payload(_ context.Context, r *Request, body io.Reader, length int64) (*Payload, error) {
 	signed, err := readSigned(r)
 	if err != nil {
@@ -78,22 +75,20 @@ func (s *SigV4) payload(r *Request, signed *signedRequest, body io.Reader, lengt
 // decodePayload returns a body in the given form, which is a value of X-Amz-Content-Sha256. signatures verifies
 // signed chunks.
 func decodePayload(r *Request, form string, signatures *chunkSignatures, body io.Reader, length int64) (*Payload, error) {
-	switch form {
-	case signedChunks, signedChunksTrailer:
-		if signatures == nil {
-			return nil, fmt.Errorf("%w: its chunks are signed, but the request is not", ErrBody)
-		}
-	case unsignedChunksTrailer:
-	default:
-		return unencoded(form, body, length), nil
-	}
-	decoded, err := decodedLength(r)
-	if err != nil {
+	b, err := s3api.ParseBody(length, form, r.Header.Values("X-Amz-Decoded-Content-Length"))
+	switch {
+	case err != nil:
 		return nil, err
+	case length == 0 && len(form) != len(EmptyPayload):
+		return &Payload{Body: strings.NewReader(""), Hash: EmptyPayload}, nil
+	case !b.IsEncoded:
+		return &Payload{Body: b.Checked(body), Length: b.Length, Hash: form}, nil
+	case form != unsignedChunksTrailer && signatures == nil:
+		return nil, fmt.Errorf("%w: its chunks are signed, but the request is not", ErrBody)
 	}
-	c := newChunkReader(body, decoded)
+	c := newChunkReader(body, b.Length)
 	c.signatures = signatures
-	p := &Payload{Body: c, Length: decoded, Hash: unsignedPayload, chunks: c}
+	p := &Payload{Body: c, Length: b.Length, Hash: unsignedPayload, chunks: c}
 	if form != signedChunks {
 		if p.Trailer, err = trailerOf(r); err != nil {
 			return nil, err
@@ -108,24 +103,11 @@ const EmptyPayload = emptySum
 
 // ErrBody says that a body is not what its header announces. The others are ErrBody too.
 var (
-	ErrBody          = errors.New("malformed body")
-	ErrLength        = fmt.Errorf("%w: it does not have the announced length", ErrBody)
-	ErrDecodedLength = fmt.Errorf("%w: X-Amz-Decoded-Content-Length is not a length", ErrBody)
-	ErrChecksum      = fmt.Errorf("%w: the trailer has no checksum", ErrBody)
-	ErrTrailer       = fmt.Errorf("%w: the trailer is not the announced one", ErrBody)
+	ErrBody     = errors.New("malformed body")
+	ErrLength   = fmt.Errorf("%w: it does not have the announced length", ErrBody)
+	ErrChecksum = fmt.Errorf("%w: the trailer has no checksum", ErrBody)
+	ErrTrailer  = fmt.Errorf("%w: the trailer is not the announced one", ErrBody)
 )
-
-func decodedLength(r *Request) (int64, error) {
-	text, err := onlyValue("X-Amz-Decoded-Content-Length", r.Header.Values("X-Amz-Decoded-Content-Length"))
-	if err != nil {
-		return 0, fmt.Errorf("%w: %w", ErrDecodedLength, err)
-	}
-	n, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || n < 0 || text[0] == '+' {
-		return 0, ErrDecodedLength
-	}
-	return n, nil
-}
 
 // trailerOf returns the name in X-Amz-Trailer; "" if there is none. S3 knows only checksums as trailers.
 func trailerOf(r *Request) (string, error) {

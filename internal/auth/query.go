@@ -2,10 +2,10 @@ package auth
 
 import (
 	"errors"
-	"iter"
-	"net/url"
 	"slices"
 	"strings"
+
+	"rookery/internal/s3api"
 )
 
 // parameter is a decoded query parameter.
@@ -28,37 +28,14 @@ func splitTarget(target string) (authority, path, query string) {
 	return authority, path, query
 }
 
-// rawParameters yields the parameters of a raw query in order, without decoding them. It skips
-// empty ones.
-func rawParameters(query string) iter.Seq2[string, string] {
-	return func(yield func(name, value string) bool) {
-		for pair := range strings.SplitSeq(query, "&") {
-			if name, value, _ := strings.Cut(pair, "="); pair != "" && !yield(name, value) {
-				return
-			}
-		}
-	}
-}
-
-// parseParameters decodes a query. A plus means a space, as in S3 and in forms. versionId is
-// the exception: S3's version IDs may contain a plus, and the gateway uses them unchanged.
+// parseParameters decodes a query.
 func parseParameters(query string) (all []parameter, err error) {
-	for rawName, rawValue := range rawParameters(query) {
-		name, err := url.PathUnescape(rawName)
-		if err != nil {
+	for p := range s3api.Parameters(query) {
+		value, ok := p.Value()
+		if !ok {
 			return nil, errEncoding
 		}
-		if name != "versionId" {
-			name, rawValue = strings.ReplaceAll(rawName, "+", " "), strings.ReplaceAll(rawValue, "+", " ")
-			if name, err = url.PathUnescape(name); err != nil {
-				return nil, errEncoding
-			}
-		}
-		value, err := url.PathUnescape(rawValue)
-		if err != nil {
-			return nil, errEncoding
-		}
-		all = append(all, parameter{name, value})
+		all = append(all, parameter{p.Name, value})
 	}
 	return all, nil
 }
@@ -67,11 +44,8 @@ func parseParameters(query string) (all []parameter, err error) {
 // encoding. The names are in lower case. So credentials in an unusual spelling are checked, not
 // ignored.
 func hasParameter(query string, names ...string) bool {
-	for name := range rawParameters(query) {
-		if strings.Contains(name, "%") {
-			name, _ = url.PathUnescape(name)
-		}
-		if slices.Contains(names, strings.ToLower(name)) {
+	for p := range s3api.Parameters(query) {
+		if slices.Contains(names, strings.ToLower(p.Name)) {
 			return true
 		}
 	}

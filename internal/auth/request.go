@@ -1,6 +1,10 @@
 package auth
 
-import "net/netip"
+import (
+	"net/netip"
+
+	"rookery/internal/s3api"
+)
 
 // Header returns all values of a request header in their order. The name is in canonical form.
 // http.Header implements it.
@@ -8,29 +12,17 @@ type Header interface {
 	Values(name string) []string
 }
 
-// Action is the kind of a request.
-type Action uint8
+// Action is what a client must be allowed to do.
+type Action = s3api.Action
 
 // The actions.
 const (
-	Read    Action = iota // read one object: its data, metadata, attributes or tags
-	List                  // list the names of a bucket that begin with a prefix
-	Buckets               // learn whether the bucket exists
-	Write                 // create or replace an object, its tags or its other properties
-	Delete                // delete an object
+	Read    = s3api.Read
+	List    = s3api.List
+	Buckets = s3api.Buckets
+	Write   = s3api.Write
+	Delete  = s3api.Delete
 )
-
-var actionNames = [...]string{"read", "list", "buckets", "write", "delete"}
-
-// Changes reports whether the action changes the bucket.
-func (a Action) Changes() bool { return a == Write || a == Delete }
-
-func (a Action) String() string {
-	if int(a) < len(actionNames) {
-		return actionNames[a]
-	}
-	return "unknown"
-}
 
 // Request is a request as it was received, and what the gateway parsed from it. Nothing has
 // been looked up yet. It is immutable.
@@ -50,7 +42,9 @@ type Request struct {
 	// Form has the fields of a form that uploads a file; nil for other requests. Its signature is the client's only
 	// credential.
 	Form Form
-	// NamesFollow says that the body has the names of the objects. The rules do not apply to this request, but to one
-	// for each name, which must follow.
+	// NamesFollow says that the body has the names of the objects. The guard then only refuses a client that no name
+	// would help. A request for each name must follow.
 	NamesFollow bool
+	// PlusIsSpace says that a plus in the target's path stands for a space.
+	PlusIsSpace bool
 }

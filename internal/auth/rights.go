@@ -22,7 +22,7 @@ func (r *Rights) allow(q *Request, who *Identity) bool {
 	if q.Action == Delete {
 		conditions = r.Delete
 	}
-	return len(conditions) > 0 && (q.NamesFollow || All(conditions).evaluate(q, who) == met)
+	return len(conditions) > 0 && All(conditions).allows(q, who)
 }
 
 // mayChange reports whether the client's scheme and rights suffice to change the bucket. The actions of SigV4 keys

@@ -80,6 +80,9 @@ func parseSigned(r *Request, sessions bool) (*signedRequest, error) {
 	if authority != "" {
 		q.host = authority
 	}
+	if r.PlusIsSpace {
+		rawPath = strings.ReplaceAll(rawPath, "+", " ")
+	}
 	if q.path, err = url.PathUnescape(rawPath); err != nil {
 		return nil, q.malformed(errEncoding)
 	}

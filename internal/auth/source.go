@@ -3,8 +3,9 @@ package auth
 import (
 	"errors"
 	"net/http"
-	"net/url"
 	"strings"
+
+	"rookery/internal/s3api"
 )
 
 // SourceType is a part of a request that may contain a token.
@@ -72,18 +73,14 @@ func (s *Source) prefixed(values []string, to *found) {
 	}
 }
 
-// query parses the raw target, as the gateway does.
 func (s *Source) query(target string, to *found) error {
 	_, query, _ := strings.Cut(target, "?")
-	for query != "" {
-		var pair string
-		pair, query, _ = strings.Cut(query, "&")
-		rawName, rawValue, _ := strings.Cut(pair, "=")
-		if name, err := url.PathUnescape(rawName); err != nil || name != s.Name {
+	for p := range s3api.Parameters(query) {
+		if p.Name != s.Name {
 			continue
 		}
-		token, err := url.PathUnescape(rawValue)
-		if err != nil {
+		token, ok := p.Value()
+		if !ok {
 			return errors.New("the token in the query has an invalid percent-encoding")
 		}
 		to.add(token)
@@ -101,4 +98,33 @@ func (s *Source) cookies(values []string, to *found) {
 			}
 		}
 	}
+}
+
+// TokenPlaces are the names of the parameters and header fields in which a guard looks for tokens. S3 must not get them.
+type TokenPlaces struct{ Parameters, Headers []string }
+
+// TokenPlaces returns the guard's places, with canonical names of header fields. The caller must not change them.
+func (g *Guard) TokenPlaces() TokenPlaces {
+	if g == nil {
+		return TokenPlaces{}
+	}
+	return g.places
+}
+
+func tokenPlacesOf(schemes []Scheme) (places TokenPlaces) {
+	for _, scheme := range schemes {
+		tokens, ok := scheme.(*JWT)
+		if !ok {
+			continue
+		}
+		for _, s := range tokens.sources {
+			switch s.Type {
+			case InQuery:
+				places.Parameters = append(places.Parameters, s.Name)
+			case InHeader:
+				places.Headers = append(places.Headers, http.CanonicalHeaderKey(s.Name))
+			}
+		}
+	}
+	return places
 }

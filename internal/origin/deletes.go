@@ -7,72 +7,70 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/xml"
-	"fmt"
 	"io"
-	"net/http"
 	"slices"
 
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
-// deletes is the body of DeleteObjects (S3 API reference). Elements that are not known are an error: S3 might delete
-// more without them.
-type deletes struct {
-	XMLName xml.Name        `xml:"Delete"`
-	Objects []deletedObject `xml:"Object"`
-	Quiet   string          `xml:"Quiet,omitempty"`
-	Unknown []anyElement    `xml:",any"`
-}
-
-type deletedObject struct {
-	Key              string
-	VersionID        string       `xml:"VersionId,omitempty"`
-	ETag             string       `xml:",omitempty"`
-	LastModifiedTime string       `xml:",omitempty"`
-	Size             string       `xml:",omitempty"`
-	Unknown          []anyElement `xml:",any"`
-}
-
-type anyElement struct{ XMLName xml.Name }
-
-var errDeletes = &object.OriginError{
-	Status: http.StatusBadRequest, Code: "MalformedXML", Message: "The XML you provided was not well-formed or did not validate against our published schema",
-}
-
-var errDigest = &object.OriginError{Status: http.StatusBadRequest, Code: "BadDigest", Message: "The Content-MD5 or checksum value that you specified did not match what the server received."}
-
 // deletesAtS3 writes the body of DeleteObjects anew, with keys at S3. So S3 deletes the objects that the gateway has
-// read in it, even if S3 would read an odd document in another way. S3 could no longer compare the body with the hash
-// that the client has signed and with its checksums, so this is done here.
+// read in it, even if S3 would read an odd document in another way. The body is encoded twice and never held in memory:
+// first for its length and checksums, and then for S3.
 func (c *Client) deletesAtS3(w *object.Write) error {
-	body, err := io.ReadAll(w.Body)
-	if err != nil {
-		return fmt.Errorf("%w: %w", object.ErrUpload, err)
-	}
-	if !isAsSent(w, body) {
-		return errDigest
-	}
-	var list deletes
-	if xml.Unmarshal(body, &list) != nil || len(list.Unknown) > 0 {
-		return errDeletes
-	}
+	list := object.Deletes{Objects: slices.Clone(w.Deletes.Objects), Quiet: w.Deletes.Quiet}
 	for i := range list.Objects {
-		o := &list.Objects[i]
-		key, err := c.keyOf(object.Key{Name: o.Key})
+		key, err := c.keyOf(object.Key{Name: list.Objects[i].Key})
 		if err != nil {
 			return err
 		}
-		if len(o.Unknown) > 0 {
-			return errDeletes
-		}
-		o.Key = key.Name
+		list.Objects[i].Key = key.Name
 	}
-	if body, err = xml.Marshal(&list); err != nil {
-		return errDeletes
+	sum, digest := sha256.New(), md5.New()
+	length, err := io.Copy(io.MultiWriter(sum, digest), newDeletesBody(list))
+	if err != nil {
+		return err
 	}
-	sum, digest := sha256.Sum256(body), md5.Sum(body)
-	w.Body, w.Length, w.Hash, w.Trailer, w.TrailerValue = bytes.NewReader(body), int64(len(body)), hex.EncodeToString(sum[:]), "", nil
-	w.Header = slices.DeleteFunc(slices.Clone(w.Header), func(f object.Field) bool { return isChecksumField(f.Name) })
-	w.Header = append(w.Header, object.Field{Name: "Content-Md5", Value: base64.StdEncoding.EncodeToString(digest[:])})
+	w.Body, w.Length, w.Hash, w.Trailer, w.TrailerValue = newDeletesBody(list), length, hex.EncodeToString(sum.Sum(nil)), "", nil
+	w.Header = slices.DeleteFunc(slices.Clone(w.Header), func(f object.Field) bool { return s3api.IsChecksumField(f.Name) })
+	w.Header = append(w.Header, object.Field{Name: "Content-Md5", Value: base64.StdEncoding.EncodeToString(digest.Sum(nil))})
 	return nil
+}
+
+// deletesBody encodes a list while it is read, one object at a time.
+type deletesBody struct {
+	left    object.Deletes
+	text    bytes.Buffer // encoded and not yet read
+	encoder *xml.Encoder // writes to text; nil after the end
+}
+
+func newDeletesBody(list object.Deletes) *deletesBody {
+	b := &deletesBody{left: list}
+	b.encoder = xml.NewEncoder(&b.text)
+	b.text.WriteString("<Delete>")
+	return b
+}
+
+func (b *deletesBody) Read(p []byte) (int, error) {
+	for b.text.Len() < len(p) && b.encoder != nil {
+		if err := b.encodeNext(); err != nil {
+			return 0, err
+		}
+	}
+	return b.text.Read(p)
+}
+
+func (b *deletesBody) encodeNext() (err error) {
+	switch {
+	case len(b.left.Objects) > 0:
+		err = b.encoder.EncodeElement(&b.left.Objects[0], xml.StartElement{Name: xml.Name{Local: "Object"}})
+		b.left.Objects = b.left.Objects[1:]
+	case b.left.Quiet != "":
+		err = b.encoder.EncodeElement(b.left.Quiet, xml.StartElement{Name: xml.Name{Local: "Quiet"}})
+		b.left.Quiet = ""
+	default:
+		b.text.WriteString("</Delete>")
+		b.encoder = nil
+	}
+	return err
 }

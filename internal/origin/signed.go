@@ -12,7 +12,7 @@ import (
 var errNotPassedOn = &object.OriginError{Status: http.StatusNotImplemented, Code: "NotImplemented", Message: "Buckets with special signing cannot be read with credentials of S3."}
 
 // Permit sends a client's own GET or HEAD of an object to the first replica, which verifies its signature and checks
-// the client's rights. Errors are S3's refusals (*object.OriginError) and those of Head.
+// the client's rights. Errors are S3's refusals (*object.OriginError), 412 and 416 included, and those of Head.
 func (o *Origin) Permit(ctx context.Context, w *object.Write) (*object.Permission, error) {
 	m := o.members[0]
 	if m.pace != nil {
@@ -60,9 +60,7 @@ func (c *Client) permit(ctx context.Context, w *object.Write) (*object.Permissio
 		return nil, x.unanswered(fmt.Errorf("%s: %w", w.Method, err))
 	}
 	defer drop(res)
-	switch res.StatusCode {
-	case http.StatusNotModified, http.StatusPreconditionFailed, http.StatusRequestedRangeNotSatisfiable:
-	default:
+	if res.StatusCode != http.StatusNotModified {
 		err = c.refusalOfClient(res)
 	}
 	x.answered(err)

@@ -3,9 +3,9 @@ package origin
 import (
 	"net/http"
 	"net/url"
-	"slices"
 
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // writeAtS3 returns the request with keys at S3 in place of the names that clients use.
@@ -16,7 +16,7 @@ func (c *Client) writeAtS3(w *object.Write) (*object.Write, error) {
 	atS3 := *w
 	var err error
 	switch query, malformed := url.ParseQuery(w.Query); {
-	case w.Key.Name == "" && w.Method == http.MethodPost && query.Has("delete"):
+	case w.Deletes != nil:
 		err = c.deletesAtS3(&atS3)
 	case c.view.Prefix == "":
 		return w, nil
@@ -39,14 +39,15 @@ func (c *Client) listQueryAtS3(query url.Values) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for name, values := range query {
-		query[name] = slices.Clip(values[:1])
-	}
 	query.Set("prefix", prefix)
 	if after != "" {
 		query.Set("key-marker", after)
 	}
-	return query.Encode(), nil
+	var parameters []object.Field
+	for name := range query {
+		parameters = append(parameters, object.Field{Name: name, Value: query.Get(name)})
+	}
+	return s3api.EncodeQuery(parameters), nil
 }
 
 // ownNames replaces the keys in S3's answer to a write by the names that clients see.

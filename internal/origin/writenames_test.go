@@ -1,11 +1,7 @@
 package origin
 
 import (
-	"bytes"
-	"encoding/base64"
 	"errors"
-	"fmt"
-	"hash/crc64"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -14,6 +10,7 @@ import (
 	"testing"
 
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // TestWritesBelowAPrefix compares what S3 gets, and what the client gets, with the names that the client uses.
@@ -63,7 +60,7 @@ func TestWritesBelowAPrefix(t *testing.T) {
 		},
 	} {
 		asked, answer = "", test.answer
-		w := &object.Write{Method: test.method, Key: object.Key{Name: test.name}, Query: test.query, Body: strings.NewReader(test.body), Length: int64(len(test.body)), Hash: "UNSIGNED-PAYLOAD"}
+		w := writeOf(t, test.method, test.name, test.query, test.body)
 		written, err := c.write(within(t), w)
 		if err != nil || asked != test.asked || string(written.Document) != test.want {
 			t.Errorf("%s %s?%s: S3 was asked for\n%s, want\n%s; the client got %+v %v", test.method, test.name, test.query, asked, test.asked, written, err)
@@ -75,23 +72,17 @@ func TestWritesBelowAPrefix(t *testing.T) {
 	}
 }
 
-// TestOnlyCheckedNamesAreDeleted sends a document in which S3 might read another name than the gateway.
-func TestOnlyCheckedNamesAreDeleted(t *testing.T) {
-	var got string
-	s3 := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		body, err := io.ReadAll(r.Body)
-		if err != nil {
-			t.Error(err)
+// writeOf returns a write as the gateway makes it.
+func writeOf(t *testing.T, method, name, query, body string) *object.Write {
+	t.Helper()
+	w := &object.Write{Method: method, Key: object.Key{Name: name}, Query: query, Body: strings.NewReader(body), Length: int64(len(body)), Hash: "UNSIGNED-PAYLOAD"}
+	if query == "delete=" {
+		var err error
+		if w.Deletes, err = s3api.ReadDeletes(w.Body); err != nil {
+			t.Fatal(err)
 		}
-		got = string(body)
-	}))
-	defer s3.Close()
-	c := connect(t, s3.URL, func(*Options) {})
-	const body = "<Delete><Object><Key>secret</Key><Key>own<!-- -->ed</Key></Object></Delete>"
-	w := &object.Write{Method: "POST", Query: "delete", Body: strings.NewReader(body), Length: int64(len(body)), Hash: "UNSIGNED-PAYLOAD"}
-	if _, err := c.write(within(t), w); err != nil || got != "<Delete><Object><Key>owned</Key></Object></Delete>" {
-		t.Errorf("S3 got %s, %v", got, err)
 	}
+	return w
 }
 
 // TestWritesDoNotLeaveThePrefix expects that S3 gets none of these.
@@ -114,40 +105,10 @@ func TestWritesDoNotLeaveThePrefix(t *testing.T) {
 		{"PUT", "", "lifecycle=", "<x/>", 501},
 		{"DELETE", "", "", "", 501},
 		{"POST", "", "delete=", deletes("<Key>../team-b/k</Key>"), 400},
-		{"POST", "", "delete=", deletes("<Key></Key>"), 404},
-		{"POST", "", "delete=", deletes("<Key>k</Key><OnlyIf>x</OnlyIf>"), 400},
-		{"POST", "", "delete=", "<Delete>", 400},
 	} {
-		w := &object.Write{Method: test.method, Key: object.Key{Name: test.name}, Query: test.query, Body: strings.NewReader(test.body), Length: int64(len(test.body)), Hash: "UNSIGNED-PAYLOAD"}
+		w := writeOf(t, test.method, test.name, test.query, test.body)
 		if _, err := c.write(within(t), w); asOriginError(err) == nil || asOriginError(err).Status != test.status {
 			t.Errorf("%s %s?%s %s: %v, want %d", test.method, test.name, test.query, test.body, err, test.status)
 		}
 	}
-}
-
-// TestChecksumsOfRewrittenBodies changes a body on its way. S3 cannot notice it, since it gets another body.
-func TestChecksumsOfRewrittenBodies(t *testing.T) {
-	if sum := crc64.Checksum([]byte("123456789"), crc64.MakeTable(nvme)); sum != 0xae8b14860a799888 { // the check value of CRC-64/NVME
-		t.Errorf("%x", sum)
-	}
-	body := []byte("<Delete/>")
-	for _, name := range []string{"Content-Md5", "X-Amz-Checksum-Crc32", "X-Amz-Checksum-Crc32c", "X-Amz-Checksum-Crc64nvme", "X-Amz-Checksum-Sha1", "X-Amz-Checksum-Sha256"} {
-		sum := newSum(strings.ToLower(name))
-		_, _ = sum.Write(body)
-		value := base64.StdEncoding.EncodeToString(sum.Sum(nil))
-		inHeader := &object.Write{Header: []object.Field{{Name: name, Value: value}}}
-		behind := &object.Write{Trailer: name, TrailerValue: func() string { return value }}
-		signed := &object.Write{Hash: fmt.Sprintf("%x", newSummed("x-amz-checksum-sha256", body))}
-		for _, w := range []*object.Write{inHeader, behind, signed} {
-			if !isAsSent(w, body) || isAsSent(w, bytes.ToLower(body)) {
-				t.Errorf("%s: %+v", name, w)
-			}
-		}
-	}
-}
-
-func newSummed(name string, body []byte) []byte {
-	sum := newSum(name)
-	_, _ = sum.Write(body)
-	return sum.Sum(nil)
 }

@@ -54,7 +54,7 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 			Hidden:     hidden,
 			AuditReads: b.AuditReads, S3Connections: b.S3.MaxConns, MaxRequests: b.MaxConcurrentRequests, Rates: rates(&b.RateLimits), CORS: corsOf(b.CORS),
 			PrefixOnly: !b.NameInPath, Writes: b.Writes, Passthrough: gateway.Passthrough(b.Passthrough), Uploads: gateway.UploadLimits(b.Uploads),
-			IndexDocument: b.IndexDocument, ErrorDocument: b.ErrorDocument,
+			IndexDocument: b.IndexDocument, ErrorDocument: b.ErrorDocument, PlusIsSpace: b.PlusIsSpace,
 		})
 	}
 	return p, newOperators(auth.NewOperators(tokens[""], claims), cfg, p.Routes), nil

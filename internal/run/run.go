@@ -320,7 +320,7 @@ func (n *Node) servePublic(context.Context) error {
 	o := gateway.Options{
 		Reader: n.node, Writer: cachingWriter{n.writer, n}, Policy: policy,
 		BufferBytes: divideMemory(n.cfg.Cache.MemoryBytes).buffers, Turns: n.turns, Log: n.log, AccessLog: n.options.AccessLog, Metrics: n.metrics, Ready: n.Ready, Audit: n.audit, Ledger: n.readCounter(),
-		Patience: n.patience(), Tracer: n.tracer, Exemplar: n.exemplars.Add,
+		Patience: n.patience(), Tracer: n.tracer, Exemplar: n.exemplars.Add, HoldBody: n.node.HoldBody, SpoolDir: n.cfg.Node.DataDir,
 	}
 	if n.facade != nil {
 		o.Answered = n.facade.Answered

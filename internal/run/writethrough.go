@@ -5,7 +5,6 @@ import (
 	"context"
 	"io"
 	"net/http"
-	"net/url"
 	"time"
 
 	"rookery/internal/object"
@@ -52,12 +51,8 @@ func (c cachingWriter) Write(ctx context.Context, w *object.Write) (*object.Writ
 // isCached reports whether a write is a PutObject in a bucket with cache.on_write.
 func (c cachingWriter) isCached(w *object.Write) bool {
 	b := c.node.current().cfg.Bucket(w.Key.Bucket)
-	if b == nil || !b.OnWrite || w.Method != http.MethodPut || len(w.Changes) != 1 || w.Source != nil || w.Signed != nil || w.Length > node.MaxUpload {
-		return false
-	}
-	parameters, err := url.ParseQuery(w.Query)
-	parameters.Del("x-id") // SDKs name the operation here
-	return err == nil && len(parameters) == 0
+	isPut := w.Method == http.MethodPut && w.Query == "" && len(w.Changes) == 1 && w.Source == nil
+	return b != nil && b.OnWrite && isPut && w.Signed == nil && w.Length <= node.MaxUpload
 }
 
 func etagOf(w *object.Written) string {

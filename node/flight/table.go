@@ -57,7 +57,8 @@ type Table struct {
 	gate        *Gate
 	now         func() time.Time
 	finishBytes int64
-	budget      *Budget   // of the memory of all fills
+	budget      *Budget // of the memory of all fills
+	bodies      heldBodies
 	buffers     sync.Pool // of *[object.ChunkBytes]byte
 	sequences   *sequences
 	work        sync.WaitGroup // the goroutines of runs
@@ -75,7 +76,8 @@ func New(o Options) *Table {
 	return &Table{
 		node: o.Node, ctx: o.Context, store: o.Store, purges: o.Purges, gate: o.Gate, now: o.Now, finishBytes: o.FinishBytes,
 		budget: NewBudget(o.Bytes, object.ChunkBytes), unstored: unstored{max: o.Bytes / 4}, sequences: newSequences(),
-		runs: make(map[versionKey][]*Run),
+		bodies: newHeldBodies(o.Bytes),
+		runs:   make(map[versionKey][]*Run),
 	}
 }
 

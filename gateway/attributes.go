@@ -1,0 +1,58 @@
+package gateway
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"rookery/internal/object"
+	"rookery/internal/s3api"
+)
+
+// attributeNames are the attributes that GetObjectAttributes knows (S3 API reference).
+var attributeNames = []string{"ETag", "Checksum", "ObjectParts", "StorageClass", "ObjectSize"}
+
+// attributesOf parses the header fields of GetObjectAttributes.
+func attributesOf(r *Request) (a object.Attributes, err error) {
+	var names []string
+	for name := range commaList(r.list("X-Amz-Object-Attributes")) {
+		if !slices.Contains(attributeNames, name) {
+			return a, invalidAttributes
+		}
+		names = append(names, name)
+	}
+	if len(names) == 0 {
+		return a, noAttributes
+	}
+	slices.Sort(names) // the same names in another order are the same query
+	a.Names = strings.Join(slices.Compact(names), ",")
+	most, isNumber := s3api.SmallNumber(r.first("X-Amz-Max-Parts"))
+	from, isMarker := s3api.SmallNumber(r.first("X-Amz-Part-Number-Marker"))
+	if !isNumber || !isMarker {
+		return a, invalidMaxParts
+	}
+	a.MaxParts, a.PartsFrom = most, from
+	return a, nil
+}
+
+// restoreStatus reports whether a list asks for RestoreStatus, the only optional attribute there is.
+func restoreStatus(r *Request) (asked bool, err error) {
+	for name := range commaList(r.list("X-Amz-Optional-Object-Attributes")) {
+		if name != "RestoreStatus" {
+			return false, invalidAttributes
+		}
+		asked = true
+	}
+	return asked, nil
+}
+
+// commaList yields the non-empty elements of a list in a header field (RFC 9110 §5.6.1).
+func commaList(field string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for element := range strings.SplitSeq(field, ",") {
+			if element = strings.TrimSpace(element); element != "" && !yield(element) {
+				return
+			}
+		}
+	}
+}
