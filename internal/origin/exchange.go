@@ -58,7 +58,11 @@ func (x *exchange) answered(err error) {
 	x.silence.disarm()
 	x.ignore()
 	x.client.count.request(x.kind, err, x.client.now().Sub(x.start))
-	x.client.used(x.client.view.Name, x.name, usageOf(x.kind, err))
+	name := x.name
+	if x.kind == permissionKind && err != nil { // anybody may have chosen the name
+		name = ""
+	}
+	x.client.used(x.client.view.Name, name, usageOf(x.kind, err))
 }
 
 // receive counts bytes of a body.

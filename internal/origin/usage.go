@@ -1,5 +1,12 @@
 package origin
 
+import (
+	"errors"
+	"net/http"
+
+	"rookery/internal/object"
+)
+
 // Usage is what S3 charges for. AWS also charges for requests that fail, except for its own failures.
 type Usage struct {
 	Gets, Heads int
@@ -9,6 +16,10 @@ type Usage struct {
 }
 
 func usageOf(k kind, err error) (u Usage) {
+	refused, _ := errors.AsType[*object.OriginError](err)
+	if k == permissionKind && refused != nil && refused.Status >= 400 && refused.Status <= http.StatusForbidden {
+		return u // the request of a stranger, for which AWS does not charge the bucket's owner
+	}
 	switch k {
 	case getKind, permissionKind:
 		u.Gets = 1

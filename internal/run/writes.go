@@ -12,7 +12,7 @@ import (
 // openWrites creates the part that sends clients' writes to S3.
 func (n *Node) openWrites(context.Context) error {
 	n.writer = writes.New(writes.Options{
-		Send: n.sendWrite, State: n.purges, Purge: n.council.PurgeMany, Twins: n.twins, Log: n.log,
+		Send: n.sendWrite, State: n.purges, Purge: n.council.PurgeMany, Twins: n.twins, Watch: n.watchVersion, Log: n.log,
 		Disk: func(ctx context.Context) (writes.Disk, error) { return n.store.Durable(ctx, "writes") },
 	})
 	n.onClose("writes", func(context.Context) error { n.writer.Close(); return nil })

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,6 +26,9 @@ type world struct {
 	began time.Time
 	state *purge.State // of the newest process
 	s3    func() error // what S3 answers
+	// document is S3's answer to a write that succeeds, and changed is what a comparison with S3 finds.
+	document string
+	changed  atomic.Bool
 
 	mu      sync.Mutex
 	events  []string
@@ -85,10 +89,13 @@ func (w *world) startWith(disk func(context.Context) (Disk, error)) *Writer {
 			if err := w.s3(); err != nil {
 				return nil, err
 			}
-			return &object.Written{Status: 200}, nil
+			return &object.Written{Status: 200, Document: []byte(w.document)}, nil
 		},
 		Purge: func(_ context.Context, orders []purge.Order, _ time.Duration) ([]*council.Report, error) {
 			return w.purge(state, orders)
+		},
+		Watch: func(context.Context, object.Key) func(context.Context) bool {
+			return func(context.Context) bool { return !w.changed.Load() }
 		},
 		Twins: func(of object.Key) []object.Key { return []object.Key{of, {Bucket: "twin", Name: of.Name}} },
 	})

@@ -21,6 +21,17 @@ type entry struct {
 	repeats []time.Time
 	// removePending is set while this node revalidates the objects for every read.
 	removePending func()
+	// isUnchanged reports whether S3 still has the version from before the write; nil if that is unknown.
+	isUnchanged func(context.Context) bool
+}
+
+// needsPurge reports whether S3 may have changed the objects.
+func (e *entry) needsPurge(ctx context.Context) bool {
+	if len(e.orders) == 0 || e.isUnchanged != nil && e.isUnchanged(ctx) {
+		return false
+	}
+	e.isUnchanged = nil
+	return true
 }
 
 // repeatFrom plans the purges of a write that S3 may still be doing.
@@ -111,13 +122,17 @@ func (w *Writer) recover(ctx context.Context) bool {
 
 // purgeDue purges all entries that are due together, so that they share one wait.
 func (w *Writer) purgeDue(ctx context.Context) {
-	due := w.takeDue()
+	var due []*entry
+	var orders []purge.Order
+	for _, e := range w.takeDue() {
+		if e.needsPurge(ctx) {
+			due, orders = append(due, e), append(orders, e.orders...)
+		} else {
+			w.advance(e)
+		}
+	}
 	if len(due) == 0 {
 		return
-	}
-	var orders []purge.Order
-	for _, e := range due {
-		orders = append(orders, e.orders...)
 	}
 	number, complete := w.purge(ctx, orders)
 	// A purge can be complete without this node. A read that has just found its lease valid then

@@ -9,11 +9,12 @@ package writes
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
+	"path"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -29,7 +30,7 @@ const (
 	retryEvery = 5 * time.Second
 )
 
-// Options are the parts of a Writer. All but Now are required.
+// Options are the parts of a Writer. All but Now and Watch are required.
 type Options struct {
 	// Send sends a request to S3. An *object.OriginError with a status below 500 says that nothing has changed.
 	Send func(ctx context.Context, w *object.Write) (*object.Written, error)
@@ -41,6 +42,9 @@ type Options struct {
 	Disk func(ctx context.Context) (Disk, error)
 	// Twins returns an object under all names with which clients can read it: several buckets may show it.
 	Twins func(of object.Key) []object.Key
+	// Watch is called before S3 gets a write that its client has signed for S3, and that anybody may have sent. If S3
+	// fails or gives no answer, the object is purged only once the returned function, if any, reports a change.
+	Watch func(ctx context.Context, key object.Key) (isUnchanged func(context.Context) bool)
 	Now   func() time.Time // nil is time.Now
 	Log   *slog.Logger
 }
@@ -86,42 +90,55 @@ func (w *Writer) Write(ctx context.Context, ask *object.Write) (*object.Written,
 	case len(ask.Changes) == 0:
 		return w.o.Send(ctx, ask)
 	}
-	e := &entry{id: w.journal.newID(), orders: w.ordersOf(ask)}
+	e := &entry{id: w.journal.newID(), orders: w.ordersOf(ask.Key.Bucket, ask.Changes)}
 	if err := w.journal.add(ctx, e); err != nil {
 		return nil, fmt.Errorf("record a write: %w: %w", object.ErrUnreachable, err)
 	}
+	var isUnchanged func(context.Context) bool
+	if ask.Signed != nil && ask.Key.Name != "" && w.o.Watch != nil {
+		isUnchanged = w.o.Watch(ctx, ask.Key)
+	}
 	written, err := w.o.Send(ctx, ask)
-	if isRefused(err) {
+	switch {
+	case isRefused(err):
 		w.journal.finish(e.id)
-		return nil, err
-	}
-	if err != nil { // S3 may still be doing it
+	case err != nil: // S3 may still be doing it
 		e.repeatFrom(w.o.Now())
+		e.isUnchanged = isUnchanged
+		w.purgeNow(ctx, e)
+	default:
+		if changed := changedBy(ask, written); len(changed) < len(ask.Changes) {
+			e.orders = w.ordersOf(ask.Key.Bucket, changed)
+		}
+		written.Pending = !w.purgeNow(ctx, e)
+		return written, nil
 	}
-	_, complete := w.purge(ctx, e.orders)
+	return nil, err
+}
+
+// purgeNow purges the objects of a write for the first time, and reports whether that is complete.
+func (w *Writer) purgeNow(ctx context.Context, e *entry) (complete bool) {
+	if complete = !e.needsPurge(ctx); !complete {
+		_, complete = w.purge(ctx, e.orders)
+	}
 	if complete {
 		w.advance(e)
 	} else {
 		w.retry(e)
 	}
-	if err != nil {
-		return nil, err
-	}
-	written.Pending = !complete
-	return written, nil
+	return complete
 }
 
-// isRefused reports whether S3 has changed nothing: it has refused the request, or has not received all of it.
-func isRefused(err error) bool {
-	var refused *object.OriginError
-	return errors.Is(err, object.ErrUpload) || errors.As(err, &refused) && (refused.Status < 500 || refused.Unsent)
-}
-
-// ordersOf returns the purges for a write.
-func (w *Writer) ordersOf(ask *object.Write) []purge.Order {
+// ordersOf returns the purges for objects of a bucket.
+func (w *Writer) ordersOf(bucket string, names []string) []purge.Order {
 	var scopes []purge.Scope
-	for _, name := range ask.Changes {
-		for _, twin := range w.o.Twins(object.Key{Bucket: ask.Key.Bucket, Name: name}) {
+	for _, name := range names {
+		twins := w.o.Twins(object.Key{Bucket: bucket, Name: name})
+		// Stores that keep objects in files take "a//b" and "/a/./b" for "a/b".
+		if cleaned := path.Clean("/" + name)[1:]; cleaned != strings.TrimSuffix(name, "/") && cleaned != "" {
+			twins = append(twins, w.o.Twins(object.Key{Bucket: bucket, Name: cleaned})...)
+		}
+		for _, twin := range twins {
 			scopes = append(scopes, purge.Scope{Kind: purge.Object, Bucket: twin.Bucket, Name: twin.Name})
 		}
 	}

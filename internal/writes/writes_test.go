@@ -35,7 +35,7 @@ func TestNodeWithoutALeaseTakesNoWrites(t *testing.T) {
 }
 
 func TestRefusedWriteIsNotPurged(t *testing.T) {
-	for _, refusal := range []error{&object.OriginError{Status: 412}, fmt.Errorf("%w: unexpected EOF", object.ErrUpload)} {
+	for _, refusal := range []error{&object.OriginError{Status: 412}, &object.OriginError{Status: 501}, fmt.Errorf("%w: unexpected EOF", object.ErrUpload)} {
 		bubble(t, func(t *testing.T, w *world) {
 			w.s3 = func() error { return refusal }
 			if _, err := w.start().Write(t.Context(), ask); !errors.Is(err, refusal) {

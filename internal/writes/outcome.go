@@ -1,0 +1,49 @@
+package writes
+
+import (
+	"encoding/xml"
+	"errors"
+	"net/http"
+	"slices"
+
+	"rookery/internal/object"
+)
+
+// isRefused reports whether S3 has changed nothing: it has refused the request, or has not received all of it. Stores
+// answer 501 and 505 before they look at the signature.
+func isRefused(err error) bool {
+	if errors.Is(err, object.ErrUpload) {
+		return true
+	}
+	refused, ok := errors.AsType[*object.OriginError](err)
+	return ok && (refused.Status < 500 || refused.Unsent || refused.Status == http.StatusNotImplemented || refused.Status == http.StatusHTTPVersionNotSupported)
+}
+
+// changedBy returns the names of the objects that a write has changed, according to S3's answer. S3 answers
+// DeleteObjects with a 200 even if the client may delete nothing, and lists the refusals in it.
+func changedBy(ask *object.Write, written *object.Written) []string {
+	if written.Status == http.StatusNotModified {
+		return nil
+	}
+	var result struct {
+		XMLName xml.Name                     `xml:"DeleteResult"`
+		Errors  []struct{ Key, Code string } `xml:"Error"`
+	}
+	if ask.Key.Name != "" || xml.Unmarshal(written.Document, &result) != nil {
+		return ask.Changes
+	}
+	refusals, all := map[string]int{}, 0 // a name is there once for each of its versions
+	for _, e := range result.Errors {
+		if e.Code != "InternalError" {
+			refusals[e.Key]++
+			all++
+		}
+	}
+	if all >= len(ask.Changes) { // also if the store spells the names in another way
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(ask.Changes), func(name string) bool {
+		refusals[name]--
+		return refusals[name] >= 0
+	})
+}
