@@ -83,6 +83,8 @@ func TestWritesNameAllTheirObjects(t *testing.T) {
 		{"PUT", "/all/open/a.tar", "X-Amz-Meta-Snowball-Auto-Extract", "true", 501},
 		{"PUT", "/all/open/a.tar?x-amz-meta-snowball-auto-extract=true", "X-Other", "", 501},
 		{"PUT", "/all/open/a", "X-Amz-Rename-Source", "/all/secret", 501},
+		{"POST", "/all/open/a?delete", "X-Other", "", 501},
+		{"POST", "/all/open/a", "Content-Type", "multipart/form-data; boundary=b", 400},
 		{"POST", "/all?new=1&acl", "Content-Type", "multipart/form-data; boundary=b", 400},
 	} {
 		f, w := newForRoles(t, nil)

@@ -16,7 +16,7 @@ import (
 
 var (
 	twoSettings  = &problem{status: 400, code: "InvalidArgument", message: "An x-amz-* setting has different values in the header and in the query."}
-	formWithCall = &problem{status: 400, code: "InvalidRequest", message: "A form cannot be sent with a sub-resource."}
+	formWithCall = &problem{status: 400, code: "InvalidRequest", message: "A form must be sent to the bucket, without a sub-resource."}
 )
 
 // headerOfWrite returns the request's header together with the settings in its query. It refuses a header that cannot
@@ -37,7 +37,7 @@ func (r *Request) headerOfWrite(w *wanted) (http.Header, error) {
 		}
 		header[name] = values
 	}
-	if w.Name == "" && r.hasForm() { // a store could take it for PostObject, whose key the guard has not seen
+	if w.Kind != s3api.ChangeObject && r.hasForm() { // a store could take it for PostObject, whose key the guard has not seen
 		return nil, formWithCall
 	}
 	return header, refuseInWrite(header)

@@ -53,7 +53,7 @@ func TestOperationsForS3(t *testing.T) {
 		{"DELETE k?annotation&annotationName=a", Other, `[write delete] "k"`, true, "annotation=&annotationName=a"},
 		{"DELETE k?new&token=t", Other, `[write delete] "k"`, true, "new="},
 		{"PUT k?append&position=5", Other, `[write] "k"`, true, "append=&position=5"},
-		{"PUT k?uploads", Other, `[write] "k"`, true, "uploads="},
+		{"PUT k?restore", Other, `[write] "k"`, true, "restore="},
 		{"GET k?acl", Other, `[read] "k"`, false, "acl="},
 		{"GET ?policy&prefix=users/7/", Other, `[list] ""`, false, "policy=&prefix=users%2F7%2F"},
 		{"DELETE ?acl", Refused, `[write] ""`, false, "acl="},
@@ -61,6 +61,9 @@ func TestOperationsForS3(t *testing.T) {
 		{"DELETE ?new", Refused, `[write] ""`, false, "new="},
 		{"PUT ?location", Refused, `[write] ""`, false, "location="},
 		{"PUT k?renameObject", Refused, `[write] "k"`, false, "renameObject="},
+		{"POST k?delete", Refused, `[write] "k"`, false, "delete="},
+		{"GET k?versions", Refused, `[write] "k"`, false, "versions="},
+		{"GET k?uploads", Refused, `[write] "k"`, false, "uploads="},
 		{"PUT ?a=b", CreateBucket, `[write] ""`, false, ""},
 		{"DELETE ?a=b", DeleteBucket, `[delete] ""`, false, ""},
 	} {

@@ -69,13 +69,12 @@ var ofObjects = map[selector]rule{
 	{get, "tagging"}:    {kind: GetTagging, action: Read},
 	{get, "uploadId"}:   {kind: ListParts, action: Write, required: "uploadId", allowed: "max-parts part-number-marker encoding-type"},
 
-	{put, ""}:             {kind: ChangeObject, action: Write, changes: true}, // PutObject, CopyObject
-	{put, "acl"}:          {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
-	{put, "legal-hold"}:   {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
-	{put, "retention"}:    {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
-	{put, "tagging"}:      {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
-	{put, "uploadId"}:     {kind: ChangeObject, action: Write, required: "uploadId partNumber"}, // UploadPart, UploadPartCopy
-	{put, "renameObject"}: {kind: Refused, action: Write},
+	{put, ""}:           {kind: ChangeObject, action: Write, changes: true}, // PutObject, CopyObject
+	{put, "acl"}:        {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
+	{put, "legal-hold"}: {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
+	{put, "retention"}:  {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
+	{put, "tagging"}:    {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
+	{put, "uploadId"}:   {kind: ChangeObject, action: Write, required: "uploadId partNumber"}, // UploadPart, UploadPartCopy
 
 	{post, "uploads"}:  {kind: ChangeObject, action: Write},                                      // CreateMultipartUpload
 	{post, "uploadId"}: {kind: ChangeObject, action: Write, changes: true, required: "uploadId"}, // CompleteMultipartUpload
@@ -130,7 +129,20 @@ func ruleFor(method, resource string, isObject bool) (r rule, listed bool) {
 	if r, listed = rules[selector{method, resource}]; listed {
 		return r, true
 	}
+	if isObject && !isOfObjects(resource) { // MinIO takes POST /bucket/key?delete for DeleteObjects
+		return rule{kind: Refused, action: Write}, false
+	}
 	return unlisted(method, isObject), false
+}
+
+// isOfObjects reports whether a sub-resource may be passed on for an object with any method. A store may ignore the
+// object's name for the others.
+func isOfObjects(resource string) bool {
+	switch resource {
+	case "", "acl", "annotation", "attributes", "encryption", "legal-hold", "restore", "retention", "select", "tagging", "torrent":
+		return true
+	}
+	return false
 }
 
 // unlisted returns the rule for an operation that the table does not list. It needs the right for its plain method too.
