@@ -57,7 +57,7 @@ func TestOperationsForS3(t *testing.T) {
 		{"GET k?acl", Other, `[read] "k"`, false, "acl="},
 		{"GET ?policy&prefix=users/7/", Other, `[list] ""`, false, "policy=&prefix=users%2F7%2F"},
 		{"DELETE ?acl", Refused, `[write] ""`, false, "acl="},
-		{"DELETE ?metadataTable", Refused, `[write] ""`, false, "metadataTable="},
+		{"DELETE ?analytics&id=a", Refused, `[write] ""`, false, "analytics=&id=a"},
 		{"DELETE ?new", Refused, `[write] ""`, false, "new="},
 		{"PUT ?location", Refused, `[write] ""`, false, "location="},
 		{"PUT k?renameObject", Refused, `[write] "k"`, false, "renameObject="},

@@ -99,13 +99,13 @@ var ofBuckets = withSettings(map[selector]rule{
 	{del, ""}:         {kind: DeleteBucket, action: Delete},
 })
 
-// withSettings adds the operations that change a bucket's settings.
+// withSettings adds the operations that change a bucket's settings. The DELETE of the others is left out even where AWS
+// has one: MinIO deletes the bucket for ?analytics, ?inventory and more.
 func withSettings(rules map[selector]rule) map[selector]rule {
 	const (
-		deletable = "analytics cors encryption intelligent-tiering inventory lifecycle metrics ownershipControls policy " +
-			"publicAccessBlock replication tagging website"
-		others = "abac accelerate acl logging metadataAnnotationTable metadataInventoryTable metadataJournalTable notification " +
-			"object-lock requestPayment versioning"
+		deletable = "cors encryption lifecycle policy replication tagging website"
+		others    = "abac accelerate acl analytics intelligent-tiering inventory logging metadataAnnotationTable metadataInventoryTable " +
+			"metadataJournalTable metrics notification object-lock ownershipControls publicAccessBlock requestPayment versioning"
 	)
 	setting := rule{kind: Other, action: Write, allowed: "id"}
 	for resource := range strings.FieldsSeq(deletable + " " + others) {
