@@ -100,11 +100,11 @@ func (o *Place) keys() keys {
 		key("anonymous", boolean(&o.Anonymous, false), "true", "Do not sign requests"),
 		key("path_style", boolean(&o.PathStyle, false).as("", "`false`; with `endpoint` `true`"), "true", "Ask S3 for `/<bucket>/<key>` instead of `<bucket>.<host>`"),
 		key("requester_pays", boolean(&o.RequesterPays, false), "true",
-			"Send `x-amz-request-payer` to S3, so that the node's account pays for a requester-pays bucket. The same header from a client is ignored"),
+			"Send `x-amz-request-payer` to S3, so that the node's account pays for a requester-pays bucket. The same header from a client is ignored, unless the client signs it for S3 (`auth.s3`)"),
 		key("ca_file", text(&o.CAFile, filePath, "").as("", "the system's"), "/etc/rookery/minio-ca.pem",
 			"PEM file of the CAs for the certificate of `endpoint`. A changed file counts for new connections, without a reload. `AWS_CA_BUNDLE` counts where this is not set"),
 		key("timeout", seconds(&o.Timeout, 20*time.Second, 100*time.Millisecond, 10*time.Minute), "5s",
-			"How long S3 may take until the headers of its answer, and for each wait within a body. While another replica is healthy, none may be silent for more than 2 s"),
+			"How long S3 may take until the headers of its answer, and for each wait within a body, also between the blanks of a slow copy. While another replica is healthy, none may be silent for more than 2 s"),
 	}, o.Choice.keys()...)
 }
 

@@ -62,7 +62,7 @@ func (s *Server) keys() keys {
 		key("probes", text(&s.Probes, probes, "/").live(), "/-/",
 			"Directory of `/health` and `/ready`: `/-/health` and `/-/ready` in the example. A bucket at `/` then shows its own objects of these names"),
 		key("refuse_parents", boolean(&s.RefuseParents, false).live(), "true",
-			"Answer a path with a segment `..` with 400. For S3 such a segment is part of a name, but a server behind Rookery that resolves it could send another bucket's object"),
+			"Answer a name with a segment `..` with 400: in a path, a form, a copy source, DeleteObjects or the prefix of a list. For S3 such a segment is part of a name, but a server behind Rookery that resolves it could send another bucket's object"),
 		key("drain", duration(&s.Drain, 5*time.Second, 0, 10*time.Minute).live(), "15s",
 			"How long a node that is told to end goes on serving, out of the ring and not ready, before its port closes. Set it to the time that your balancer takes to notice. Other nodes take over the node's objects meanwhile: before you scale down, allow enough time for that"),
 		key("body_drain", duration(&s.BodyDrain, 30*time.Second, 0, time.Hour).live(), "5m",
