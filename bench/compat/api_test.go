@@ -38,18 +38,22 @@ func breakingChanges(t *testing.T, oldSource, newSource string, public []string)
 	inSource(t, newSource, apidiff, "-m", "-allow-internal", "-w", newData, module)
 	report := inSource(t, dir, apidiff, "-m", "-allow-internal", "-incompatible", oldData, newData)
 
-	usable := usableAPI(module, loadPackages(t, oldSource, public))
-	var changes []string
+	oldPackages, _ := loadPackages(t, oldSource, public)
+	_, importNew := loadPackages(t, newSource, public)
+	usable := usableAPI(module, oldPackages)
+	moved := usable.findMoves(importNew)
+	changes := moved.losses()
 	for line := range strings.Lines(report) {
-		if change := strings.TrimSpace(strings.TrimPrefix(line, "- ")); usable.isBrokenBy(change) {
+		if change := strings.TrimSpace(strings.TrimPrefix(line, "- ")); usable.isBrokenBy(change) && !moved.explains(change) {
 			changes = append(changes, change)
 		}
 	}
 	return changes
 }
 
-// loadPackages returns the types of the importable packages that match the patterns.
-func loadPackages(t *testing.T, source string, patterns []string) []*types.Package {
+// loadPackages returns the types of the importable packages that match the patterns, and an
+// importer for their dependencies.
+func loadPackages(t *testing.T, source string, patterns []string) ([]*types.Package, types.Importer) {
 	t.Helper()
 	list := []string{"go", "list", "-export", "-deps", "-f", "{{.ImportPath}}\t{{.Export}}\t{{.DepOnly}}"}
 	exports := map[string]string{}
@@ -70,7 +74,7 @@ func loadPackages(t *testing.T, source string, patterns []string) []*types.Packa
 	if len(packages) < len(patterns) {
 		t.Fatalf("%v match only the packages %v", patterns, packages)
 	}
-	return packages
+	return packages, imports
 }
 
 func isInternal(path string) bool { return slices.Contains(strings.Split(path, "/"), "internal") }

@@ -22,7 +22,11 @@ var (
 		"pub/sub": `const Gone = 1`,
 		"tool":    `func Gone() {}`,
 		"internal/key": `type Aliased int
-			type Key struct { Name string }
+			type Key struct { Name string; Action Action; Mode Mode }
+			type Action int
+			func (Action) Next() Action { return 0 }
+			type Mode struct { Kept, Lost int }
+			func (Mode) Gone() {}
 			func (*Key) Part() Part { return Part{} }
 			func (*Key) Hash() int { return 0 }
 			type Part struct { Number int }
@@ -40,8 +44,14 @@ var (
 			func Added() {}
 			func Changed(string) {}`,
 		"tool": ``,
-		"internal/key": `type Aliased int
-			type Key struct { Added string }
+		"internal/moved": `type Action int
+			func (Action) Next() Action { return 0 }
+			type Mode struct { Kept int }`,
+		"internal/key": `import "example/internal/moved"
+			type Aliased int
+			type Action = moved.Action
+			type Mode = moved.Mode
+			type Key struct { Added string; Action Action; Mode Mode }
 			func (*Key) Part() Part { return Part{} }
 			type Part struct{}
 			type Hidden struct{}`,
@@ -54,6 +64,8 @@ func TestBreakingChanges(t *testing.T) {
 	want := []string{
 		"./internal/key.(*Key).Hash: removed",
 		"./internal/key.Key.Name: removed",
+		"./internal/key.Mode: moved without the field Lost int",
+		"./internal/key.Mode: moved without the method Gone func()",
 		"./internal/key.Part.Number: removed",
 		"./pub.Changed: changed from func(int) to func(string)",
 		"./pub.Closed.Drop: removed",

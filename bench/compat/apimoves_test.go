@@ -1,0 +1,82 @@
+package compat
+
+import (
+	"go/types"
+	"slices"
+	"strings"
+)
+
+// moves has the usable internal types that are now in another package, by their old keys. apidiff
+// reports each use of such a type as changed, although other modules could never name it.
+type moves map[string]move
+
+type move struct{ from, to *types.Named }
+
+// findMoves returns the internal types of a whose old names are aliases in the new source.
+func (a *api) findMoves(importNew types.Importer) moves {
+	found := moves{}
+	for key, from := range a.types {
+		path, name := from.Obj().Pkg().Path(), from.Obj().Name()
+		pkg, err := importNew.Import(path)
+		if err != nil || !isInternal(path) {
+			continue // apidiff reports what is missing
+		}
+		if alias, ok := pkg.Scope().Lookup(name).(*types.TypeName); ok && alias.IsAlias() {
+			if to, ok := types.Unalias(alias.Type()).(*types.Named); ok {
+				found[key] = move{from, to}
+			}
+		}
+	}
+	return found
+}
+
+// explains reports whether a change is nothing but the new package of a moved type.
+func (m moves) explains(change string) bool {
+	_, both, _ := strings.Cut(change, ": changed from ")
+	from, to, ok := strings.Cut(both, " to ")
+	return ok && m.unqualified(from) == m.unqualified(to)
+}
+
+// unqualified removes the packages from the names of moved types in text.
+func (m moves) unqualified(text string) string {
+	for _, one := range m {
+		for _, named := range []*types.Named{one.from, one.to} {
+			text = strings.ReplaceAll(text, named.String(), one.from.Obj().Name())
+		}
+	}
+	return text
+}
+
+// losses returns the fields and methods that types have lost in their moves. apidiff does not
+// compare them.
+func (m moves) losses() (changes []string) {
+	for key, one := range m {
+		kept := m.members(one.to)
+		for _, member := range m.members(one.from) {
+			if !slices.Contains(kept, member) {
+				changes = append(changes, key+": moved without "+member)
+			}
+		}
+	}
+	return changes
+}
+
+// members describes the exported fields and methods of a type, and what it is if not a struct.
+func (m moves) members(named *types.Named) (all []string) {
+	add := func(name string, t types.Type) { all = append(all, name+" "+m.unqualified(t.String())) }
+	if fields, ok := named.Underlying().(*types.Struct); ok {
+		for field := range fields.Fields() {
+			if field.Exported() {
+				add("the field "+field.Name(), field.Type())
+			}
+		}
+	} else {
+		add("the underlying type", named.Underlying())
+	}
+	for method := range types.NewMethodSet(types.NewPointer(named)).Methods() {
+		if method.Obj().Exported() {
+			add("the method "+method.Obj().Name(), method.Type())
+		}
+	}
+	return all
+}
