@@ -42,9 +42,6 @@ func (c *Core) readPermitted(ctx context.Context, r *Request, b *route, w *wante
 
 // permit returns nil if S3 allows the request, or has lately allowed the identical one. It also finds out whether the
 // cached version is still S3's.
-//
-// Only a 2xx and a 304, which stands for a 200 (RFC 9110 §15.4.5), prove the right. Stores may refuse a range or a
-// condition before they look at the client's rights, so the client gets such a refusal as it is.
 func (c *Core) permit(ctx context.Context, b *route, w *wanted, q *signedRequest) error {
 	id, now := q.id(), c.now()
 	if known, ok := b.granted.get(id, now); ok {
@@ -52,18 +49,9 @@ func (c *Core) permit(ctx context.Context, b *route, w *wanted, q *signedRequest
 		return nil
 	}
 	stored, isStored := c.stored(ctx, b, w)
-	firstByte := w.Part == 0 && !q.signs("Range") && (stored == nil || stored.Size > 0)
-	asked, comparesETag := q.question(stored, firstByte)
-	answer, err := b.S3Access.Permit(ctx, asked)
-	if refused, ok := errors.AsType[*object.OriginError](err); ok && firstByte && refused.Status == http.StatusRequestedRangeNotSatisfiable {
-		asked, comparesETag = q.question(stored, false) // the object may be empty
-		answer, err = b.S3Access.Permit(ctx, asked)
-	}
+	answer, comparesETag, err := q.ask(ctx, b.S3Access, stored, w.Part != 0)
 	if err != nil {
 		return err
-	}
-	if answer.Status >= 300 && answer.Status != http.StatusNotModified {
-		return &object.OriginError{Status: answer.Status}
 	}
 	isSame := stored != nil && stored.ETag != "" && (answer.ETag == stored.ETag || comparesETag && answer.Status == http.StatusNotModified)
 	w.isChanged, w.isDecrypted = isStored && !isSame, answer.Status < 300
@@ -73,6 +61,23 @@ func (c *Core) permit(ctx context.Context, b *route, w *wanted, q *signedRequest
 	}
 	b.granted.add(id, permission{until, w.isDecrypted}, now)
 	return nil
+}
+
+// ask sends the client's request to S3, and returns an error unless the answer proves the client's right. Only a 2xx
+// and a 304, which stands for a 200 (RFC 9110 §15.4.5), do so. Stores may refuse a range or a condition before they
+// look at the rights. stored and comparesETag are as for question.
+func (q *signedRequest) ask(ctx context.Context, s3 *S3Access, stored *object.Info, isPart bool) (answer *object.Permission, comparesETag bool, err error) {
+	firstByte := !isPart && !q.signs("Range") && (stored == nil || stored.Size > 0)
+	asked, comparesETag := q.question(stored, firstByte)
+	answer, err = s3.Permit(ctx, asked)
+	if refused, ok := errors.AsType[*object.OriginError](err); ok && firstByte && refused.Status == http.StatusRequestedRangeNotSatisfiable {
+		asked, comparesETag = q.question(stored, false) // the object may be empty
+		answer, err = s3.Permit(ctx, asked)
+	}
+	if err == nil && answer.Status >= 300 && answer.Status != http.StatusNotModified {
+		err = &object.OriginError{Status: answer.Status}
+	}
+	return answer, comparesETag, err
 }
 
 // stored returns the info of the object's cached version, fresh or stale; nil if there is none. isStored is also true if

@@ -45,18 +45,11 @@ func (r *route) offers(q *Request, kind s3api.Kind) bool {
 func (c *Core) answerPage(ctx context.Context, r *Request, b *route, w *wanted, query string, a *Answer) error {
 	name := w.Name
 	isFolder := name == "" || strings.HasSuffix(name, "/")
-	switch {
-	case b.IndexDocument == "" && name == "":
-	case b.IndexDocument == "" || !isFolder:
-		w.Operation = s3api.ParsePage(name, query)
-	case !strings.HasSuffix(a.resource, "/"): // relative links in the document would lead elsewhere
+	if b.IndexDocument != "" && isFolder && !strings.HasSuffix(a.resource, "/") { // relative links would lead elsewhere
 		a.redirectToFolder(r)
 		return nil
-	default:
-		w.Operation = s3api.ParsePage(name+b.IndexDocument, query)
-		w.Version, w.Part = "", 0 // of a folder
 	}
-	w.isPage = true
+	w.readAsPage(b, query, isFolder)
 	err := c.answerInBucket(ctx, r, b, w, a)
 	if w.Kind == s3api.GetObject && w.Version == "" && a.redirectAsStored(name) {
 		return nil
@@ -73,6 +66,18 @@ func (c *Core) answerPage(ctx context.Context, r *Request, b *route, w *wanted, 
 		a.setErrorPage(c.openBeside(ctx, r, b, w, &object.Ask{Key: object.Key{Name: b.ErrorDocument}, HeadOnly: r.Method == http.MethodHead}, a))
 	}
 	return err
+}
+
+// readAsPage replaces the operation by the read of a page. The root of a bucket without an index document stays a list.
+func (w *wanted) readAsPage(b *route, query string, isFolder bool) {
+	w.isPage = true
+	switch {
+	case isFolder && b.IndexDocument != "":
+		w.Operation = s3api.ParsePage(w.Name+b.IndexDocument, query)
+		w.Version, w.Part = "", 0 // a folder has neither
+	case w.Name != "":
+		w.Operation = s3api.ParsePage(w.Name, query)
+	}
 }
 
 // isAbsent reports whether a status says that there is no such object for the client. S3 answers 403 instead of 404 if

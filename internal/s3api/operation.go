@@ -60,9 +60,22 @@ func Parse(r *Request) Operation {
 		rule, listed = unlisted(r.Method, r.Name != ""), false
 	}
 	o.Kind, o.Right, o.Also, o.Changes = rule.kind, Right{rule.action, r.Name}, rule.also, rule.changes
-	switch {
-	case o.Kind.IsForS3():
+	if o.Kind.IsForS3() {
 		o.readForS3(r, &rule, listed)
+	} else {
+		o.readForNode(r, resource)
+	}
+	if len(r.Name) > object.MaxNameBytes {
+		o.fail(ErrKeyTooLong)
+	}
+	return o
+}
+
+// readForNode parses the query of an operation that the node answers itself.
+func (o *Operation) readForNode(r *Request, resource string) {
+	switch {
+	case r.Method == http.MethodHead && resource != "":
+		o.fail(ErrGetOnly)
 	case r.Name != "":
 		o.readForObject(r)
 	case o.Kind == ListObjects && r.Method == http.MethodHead: // also with a list's query
@@ -70,13 +83,6 @@ func Parse(r *Request) Operation {
 	case o.Kind == ListObjects:
 		o.readList(r)
 	}
-	if r.Method == http.MethodHead && !o.Kind.IsForS3() && resource != "" {
-		o.fail(ErrGetOnly)
-	}
-	if len(r.Name) > object.MaxNameBytes {
-		o.fail(ErrKeyTooLong)
-	}
-	return o
 }
 
 // ReadOf returns the operation that reads the present version of an object.
