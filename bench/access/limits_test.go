@@ -6,10 +6,12 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -62,7 +64,12 @@ func TestRealLimits(t *testing.T) {
 	run("a list for prewarming that unpacks to over 1 GiB", node.Admin,
 		asOperator("POST", "/admin/cache/prewarm", `{"bucket": "own", "manifest": "endless.txt.gz"}`), http.StatusAccepted)
 	until(t, "the tasks have failed", func() bool {
-		return strings.Count(asOperator("GET", "/admin/cache/prewarm/tasks", "").must(t, node.Admin).body, `"state": "failed"`) == atOnce
+		type task struct{ State string }
+		var all struct{ Tasks []task }
+		if err := json.Unmarshal([]byte(asOperator("GET", "/admin/cache/prewarm/tasks", "").must(t, node.Admin).body), &all); err != nil {
+			t.Fatal(err)
+		}
+		return slices.Equal(all.Tasks, slices.Repeat([]task{{"failed"}}, atOnce))
 	})
 	run("a small upload afterwards", node.Client, asRoot("PUT", "/own/k").with("text"), http.StatusOK)
 }
