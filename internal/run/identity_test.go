@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -241,7 +242,10 @@ func TestCAsRotateUnderLoad(t *testing.T) {
 		writeFile(t, c.file(0, name), text)
 	}
 	until(t, "the other's certificate is refused", func() bool {
-		return c.figure(0, `rookery_file_reload_errors_total{files="peer_tls"}`) == "1"
+		// The files are written one by one, so an attempt before this one may have failed too.
+		isRefused := slices.ContainsFunc(c.logs[0].lines(), func(line map[string]any) bool { return strings.Contains(fmt.Sprint(line), "rook-7") })
+		count := c.figure(0, `rookery_file_reload_errors_total{files="peer_tls"}`)
+		return isRefused && count != "" && count != "0"
 	})
 	c.read(0, fresh)
 	var health struct{ State string }

@@ -46,9 +46,11 @@ func TestSavingsAreTheCountsOfAllNodes(t *testing.T) {
 	const objects, size, rounds = 6, 300_000, 4
 	for k := range objects {
 		o := c.put(fmt.Sprintf("dir%d/%d", k%2, k), size, s3test.Meta{})
+		owner, _ := c.owner(o.Key, 0)
 		for range rounds {
 			for i := range c.nodes {
 				c.read(i, o)
+				until(t, "the owner has stored the object", func() bool { return c.has(owner, o, 0) })
 			}
 		}
 	}
