@@ -12,6 +12,10 @@ import (
 // depending on the file system), and a write sets it before it changes the bytes.
 const settleTime = 2 * time.Second
 
+// settleAfterAppend replaces settleTime if the last write is the store's own, which has ended, and the file system
+// keeps fractions of a second. Its change times then follow the kernel's tick, which is 10 ms at most.
+const settleAfterAppend = 20 * time.Millisecond
+
 // stamp changes with every write to a file. A program can set back the modification time, but not the
 // change time.
 type stamp struct {
@@ -25,23 +29,42 @@ type stamp struct {
 type fileState struct {
 	stamp      stamp
 	generation uint64 // unique in the store
-	since      time.Time
-	settled    atomic.Bool // the stamp has lasted for settleTime
+	settles    time.Time
+	settled    atomic.Bool // the stamp was still the same at settles or later
 }
 
-// observe returns the current state of a segment's file; nil if it cannot be read. It costs one fstat.
-func (s *Store) observe(seg *segment) *fileState {
+// stamp returns the stamp of a segment's file. It costs one fstat.
+func (g *segment) stamp() (stamp, bool) {
 	var stat unix.Stat_t
-	if err := unix.Fstat(int(seg.file.Fd()), &stat); err != nil {
+	err := unix.Fstat(int(g.file.Fd()), &stat)
+	return stamp{stat.Size, stat.Ctim}, err == nil
+}
+
+// observe returns the current state of a segment's file; nil if it cannot be read.
+func (s *Store) observe(seg *segment) *fileState {
+	current, ok := seg.stamp()
+	state := seg.state.Load()
+	switch {
+	case !ok:
 		return nil
-	}
-	current, state := stamp{stat.Size, stat.Ctim}, seg.state.Load()
-	if state == nil || state.stamp != current {
-		state = &fileState{stamp: current, generation: s.generations.Add(1), since: s.now()}
-		seg.state.Store(state)
-	} else if !state.settled.Load() && s.now().Sub(state.since) >= settleTime {
+	case state == nil || state.stamp != current:
+		return s.beginState(seg, current, settleTime)
+	case !state.settled.Load() && !s.now().Before(state.settles):
 		state.settled.Store(true)
 	}
+	return state
+}
+
+// observeAppend begins the state after an append, so that a new object is soon sent from its file.
+func (s *Store) observeAppend(seg *segment) {
+	if current, ok := seg.stamp(); ok && current.changed.Nsec != 0 {
+		s.beginState(seg, current, settleAfterAppend)
+	}
+}
+
+func (s *Store) beginState(seg *segment, current stamp, settle time.Duration) *fileState {
+	state := &fileState{stamp: current, generation: s.generations.Add(1), settles: s.now().Add(settle)}
+	seg.state.Store(state)
 	return state
 }
 

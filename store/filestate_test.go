@@ -120,16 +120,27 @@ func TestNoSpanUntilAFileHasSettled(t *testing.T) {
 	o := newThing("k", "v", object.BlockBytes)
 	o.put(t, s)
 	c := mustChunk(t, s, o, 0)
-	c.Span(0, 1)
-	clock.Advance(settleTime - 1)
-	c.Span(0, 1)
-	verify(t, c, 0, o.Size)
-	clock.Advance(1)
-	if at := c.Span(0, 1); at.Length != 0 {
-		t.Error("a block that was read before the file had settled may be sent unchecked")
+	expectAfter := func(settle time.Duration) {
+		t.Helper()
+		c.Span(0, 1)
+		clock.Advance(settle - 1)
+		c.Span(0, 1)
+		verify(t, c, 0, o.Size)
+		clock.Advance(1)
+		if at := c.Span(0, 1); at.Length != 0 {
+			t.Errorf("a block that was read within %s of a write may be sent unchecked", settle)
+		}
+		verify(t, c, 0, o.Size)
+		if at := c.Span(0, 1); at.Length != 1 {
+			t.Errorf("a block that was read %s after a write must be copied", settle)
+		}
 	}
-	verify(t, c, 0, o.Size)
-	if at := c.Span(0, 1); at.Length != 1 {
-		t.Error("a block that was read after the file had settled must be copied")
+	if own, _ := c.seg.stamp(); own.changed.Nsec != 0 { // not on file systems with whole seconds
+		expectAfter(settleAfterAppend)
 	}
+	settleFile(t, c, clock)
+	if err := os.Chmod(c.seg.path, 0o640); err != nil {
+		t.Fatal(err)
+	}
+	expectAfter(settleTime)
 }

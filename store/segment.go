@@ -31,7 +31,7 @@ type segment struct {
 	refs   atomic.Int64
 	marks  []atomic.Uint64
 	heat   heat
-	// state is nil until the first Span of the segment is requested.
+	// state is nil until the first append or Span.
 	state atomic.Pointer[fileState]
 	// verified is nil until a block of the segment is verified.
 	verified atomic.Pointer[verified]

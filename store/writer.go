@@ -125,6 +125,7 @@ func (s *Store) append(ix *index, entryKey []byte, h *header, payload []byte, en
 		w.active = nil
 		return errors.Join(err, s.discardEmpty(seg))
 	}
+	s.observeAppend(seg)
 	seg.count(h)
 	end := seg.size.Add(h.recordBytes())
 	var scratch [maxEntryBytes]byte
