@@ -12,7 +12,7 @@ import (
 	"rookery/admin"
 )
 
-// tally counts the requests and the received bytes of a client.
+// tally counts the requests and the received bytes of a client. Like the savings, it leaves out refused requests.
 type tally struct {
 	*http.Transport
 	requests, bytes atomic.Uint64
@@ -21,7 +21,7 @@ type tally struct {
 // RoundTrip implements http.RoundTripper.
 func (t *tally) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, err := t.Transport.RoundTrip(r)
-	if err == nil {
+	if err == nil && response.StatusCode != http.StatusForbidden {
 		t.requests.Add(1)
 		response.Body = &talliedBody{response.Body, t}
 	}
@@ -55,7 +55,7 @@ type counted struct {
 
 // checkSavings compares what the savings have counted since before with the client's own count.
 func checkSavings(ctx context.Context, o Options, before counted, sent *tally) error {
-	ctx, cancel := context.WithTimeout(ctx, countedWithin)
+	late, cancel := context.WithTimeout(ctx, countedWithin)
 	defer cancel()
 	again := time.NewTicker(50 * time.Millisecond)
 	defer again.Stop()
@@ -70,7 +70,7 @@ func checkSavings(ctx context.Context, o Options, before counted, sent *tally) e
 		}
 		select {
 		case <-again.C:
-		case <-ctx.Done():
+		case <-late.Done():
 			return fmt.Errorf("the savings have %d requests and %d bytes, but the client received %d and %d", requests, bytes, sent.requests.Load(), sent.bytes.Load())
 		}
 	}
