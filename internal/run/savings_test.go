@@ -78,6 +78,10 @@ func TestSavingsAreTheCountsOfAllNodes(t *testing.T) {
 			t.Errorf("rook-%d: %d prefixes, missing %v, %d bytes between zones", i, len(v.Rows), v.Missing, v.Total.ZoneBytes)
 		}
 	}
+	until(t, "the last read is counted", func() bool { // a node counts an answer after it has sent it
+		v := c.savings(0, "")
+		return v.Total.Requests.Objects() >= uint64(objects*rounds*len(c.nodes))
+	})
 	for i := range c.nodes {
 		check(i)
 	}
