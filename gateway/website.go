@@ -51,7 +51,7 @@ func (c *Core) answerPage(ctx context.Context, r *Request, b *route, w *wanted, 
 	}
 	w.readAsPage(b, query, isFolder)
 	err := c.answerInBucket(ctx, r, b, w, a)
-	if w.Kind == s3api.GetObject && w.Version == "" && a.redirectAsStored(name) {
+	if a.redirectAsStored(w, name) {
 		return nil
 	}
 	refused, isOfS3 := errors.AsType[*object.OriginError](err)
@@ -123,8 +123,8 @@ func (a *Answer) redirectToFolder(r *Request) {
 // redirectAsStored answers with the redirect that the object has in place of its content, and reports whether it has one
 // (S3 User Guide, "Configuring a webpage redirect"). A path in it begins at the bucket's root. name is the one in the
 // request's path.
-func (a *Answer) redirectAsStored(name string) bool {
-	if a.found == nil {
+func (a *Answer) redirectAsStored(w *wanted, name string) bool {
+	if w.Kind != s3api.GetObject || w.Version != "" || a.found == nil {
 		return false
 	}
 	to := a.found.Info.Get("X-Amz-Website-Redirect-Location")
