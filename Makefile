@@ -55,10 +55,11 @@ test-packages: PLATFORMS = linux/$(shell go env GOARCH)
 test-packages: dist ## Install each package in a clean root and run the demo there (root)
 	deploy/packages/check
 
-# The gateway's tests run once more on net/http alone.
+# The gateway's tests run once more on net/http alone, unless NETHTTP is empty.
+NETHTTP ?= yes
 define run-tests
 	$(1) -timeout 20m $(value TESTARGS) $(PACKAGES)
-	$(if $(filter ./... ./gateway ./gateway/...,$(PACKAGES)),ROOKERY_ENGINE=nethttp $(1) -timeout 20m $(value TESTARGS) ./gateway)
+	$(if $(and $(NETHTTP),$(filter ./... ./gateway ./gateway/...,$(PACKAGES))),ROOKERY_ENGINE=nethttp $(1) -timeout 20m $(value TESTARGS) ./gateway)
 endef
 
 .PHONY: test
