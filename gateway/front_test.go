@@ -4,15 +4,20 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
 	"rookery/gateway"
 	"rookery/internal/auth"
@@ -70,12 +75,15 @@ func hits(t testing.TB, size int, header string, change ...func(*gateway.Policy)
 			}
 			n += more
 			head := bytes.Index(answer[:n], []byte("\r\n\r\n"))
-			if whole := head + 4 + size; head > 0 && (n == whole || header != "") {
+			if whole := head + 4 + size; head > 0 && (n == whole || strings.Contains(header, "If-None-Match")) {
 				return n
 			}
 		}
 	}
 	length := read()
+	if !bytes.HasPrefix(answer, []byte("HTTP/1.1 200")) && !bytes.HasPrefix(answer, []byte("HTTP/1.1 304")) {
+		t.Fatalf("%s", answer[:length])
+	}
 	return func() {
 		if n := read(); n != length {
 			t.Fatalf("an answer has %d bytes, the first had %d", n, length)
@@ -92,6 +100,22 @@ func listenFor(t testing.TB) net.Listener {
 	return ln
 }
 
+// signedHead returns the header lines with which an SDK signs the request of hits.
+func signedHead(t *testing.T) string {
+	t.Helper()
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://h/b/k", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Header = http.Header{"X-Amz-Content-Sha256": {auth.EmptyPayload}, "Amz-Sdk-Request": {"attempt=1; max=3"}}
+	keys := aws.Credentials{AccessKeyID: readerKey, SecretAccessKey: readerSecret}
+	var lines strings.Builder
+	if err := errors.Join(v4.NewSigner().SignHTTP(t.Context(), keys, r, auth.EmptyPayload, "s3", "eu-1", clock), r.Header.Write(&lines)); err != nil {
+		t.Fatal(err)
+	}
+	return lines.String()
+}
+
 // A hit allocates only the head's string and the request id.
 func TestAHitAllocatesTwice(t *testing.T) {
 	if raceEnabled {
@@ -100,7 +124,13 @@ func TestAHitAllocatesTwice(t *testing.T) {
 	listed := func(p *gateway.Policy) {
 		p.Addresses = auth.NewAddresses([]netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, nil)
 	}
+	keys, err := auth.NewSigV4([]auth.SigV4Key{{AccessKey: readerKey, Secret: readerSecret}}, func() time.Time { return clock })
+	if err != nil {
+		t.Fatal(err)
+	}
+	withKeys := func(p *gateway.Policy) { p.Routes[0].Guard = auth.NewGuard(false, []auth.Scheme{keys}, nil) }
 	for name, once := range map[string]func(){
+		"signed":  hits(t, 4<<10, signedHead(t), withKeys),
 		"private": hits(t, 4<<10, "", listed), "private 304": hits(t, 4<<10, "If-None-Match: \"e\"\r\n", listed),
 		"4 KiB": hits(t, 4<<10, ""), "64 KiB": hits(t, 64<<10, ""), "304": hits(t, 4<<10, "If-None-Match: \"e\"\r\n"),
 	} {

@@ -26,6 +26,9 @@ func (h *Head) Values(name string) []string {
 // lengthBit returns a bit that depends only on the length of a name.
 func lengthBit(name string) uint64 { return 1 << (len(name) % 64) }
 
+// RawNames returns the names of all fields as they were sent. The slice is valid until the next Parse.
+func (h *Head) RawNames() []string { return h.names }
+
 // Names returns the names of all fields in canonical form, repeated ones several times.
 func (h *Head) Names() []string {
 	names := make([]string, len(h.names))

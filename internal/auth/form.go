@@ -36,15 +36,12 @@ func (s *SigV4) identifyForm(r *Request) (*Identity, error) {
 	if key == nil {
 		return nil, &Denied{Reason: UnknownKey, Told: UnknownAccessKey}
 	}
-	scope := scopeOfKey{signed.accessKey, signed.date, signed.region}
-	signing, known := s.signingKey(scope, key.secret)
-	mac := hmacSHA256(signing[:], r.Form["policy"])
+	signing := s.derived.of(key, signed)
+	mac := hmacSHA256(signing.key[:], r.Form["policy"])
 	if subtle.ConstantTimeCompare([]byte(hex.EncodeToString(mac[:])), []byte(signed.given)) != 1 {
 		return nil, &Denied{Reason: BadSignature, Told: WrongSignature}
 	}
-	if !known {
-		s.keep(scope, signing)
-	}
+	s.derived.keep(key, signing)
 	if !slices.Contains(key.actions, r.Action) {
 		return nil, &Denied{Reason: NoRight, Who: &key.identity}
 	}

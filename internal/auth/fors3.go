@@ -35,7 +35,7 @@ func ReadForS3(r *Request) (*ForS3, error) {
 	if q.presigned {
 		s.Ends = q.at.Add(q.expires)
 	}
-	if err := q.checkSigned(r, s.Headers); err != nil {
+	if err := q.checkSigned(r.Header); err != nil {
 		return nil, q.malformed(err)
 	}
 	return s, nil

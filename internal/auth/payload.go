@@ -68,8 +68,8 @@ func (s *SigV4) payload(r *Request, signed *signedRequest, body io.Reader, lengt
 	if key == nil {
 		return nil, &Denied{Reason: UnknownKey, Told: UnknownAccessKey}
 	}
-	signing, _ := s.signingKey(scopeOfKey{signed.accessKey, signed.date, signed.region}, key.secret)
-	return decodePayload(r, signed.payload, &chunkSignatures{key: signing, scope: signed.timestamp + "\n" + signed.scope(), last: signed.given}, body, length)
+	scope := string(signed.appendScope(appendLines(nil, signed.timestamp)))
+	return decodePayload(r, signed.payload, &chunkSignatures{key: s.derived.of(key, signed).key, scope: scope, last: signed.given}, body, length)
 }
 
 // decodePayload returns a body in the given form, which is a value of X-Amz-Content-Sha256. signatures verifies

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"rookery/internal/s3api"
 )
 
 const schemeSignedURL = "signed_url"
@@ -216,7 +218,7 @@ func (k *SignedURLKey) Sign(u *URLToSign) (string, error) {
 	case u.Bucket == "" || u.Name == "":
 		return "", errors.New("a signed URL is for an object in a bucket")
 	}
-	query := paramKey + "=" + encode(k.ID, "") + "&" + paramExpires + "=" + strconv.FormatInt(u.Expires.Unix(), 10)
+	query := paramKey + "=" + s3api.Escape(k.ID) + "&" + paramExpires + "=" + strconv.FormatInt(u.Expires.Unix(), 10)
 	if u.Query != "" {
 		query = u.Query + "&" + query
 	}
@@ -224,7 +226,7 @@ func (k *SignedURLKey) Sign(u *URLToSign) (string, error) {
 		if _, err := parseAddresses(u.From); err != nil {
 			return "", err
 		}
-		query += "&" + paramIP + "=" + encode(u.From, "")
+		query += "&" + paramIP + "=" + s3api.Escape(u.From)
 	}
 	parameters, err := parseParameters(query)
 	if err != nil {

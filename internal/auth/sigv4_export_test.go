@@ -15,13 +15,12 @@ func SuiteSignature(r *Request, secret, timestamp, signedHeaders string) (string
 	}
 	q := &signedRequest{
 		date: timestamp[:8], region: "us-east-1", service: "service", timestamp: timestamp,
-		signedHeaders: signedHeaders, host: r.Host, query: canonicalQuery(parameters),
+		signedHeaders: signedHeaders, host: r.Host, path: path, query: canonicalQuery(parameters),
 		payload: "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855",
 	}
-	header, err := q.canonicalHeader(r)
-	if err != nil {
+	if err := q.checkSigned(r.Header); err != nil {
 		return "", err
 	}
-	key := deriveKey(secret, q.date, q.region, q.service)
-	return q.signature(&key, r.Method, encodePath(path), header), nil
+	signature, err := newSigningKey(secret, q).signers.Get().(*signer).sign(r, q, false)
+	return string(signature[:]), err
 }

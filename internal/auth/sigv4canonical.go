@@ -7,28 +7,42 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"rookery/internal/s3api"
 )
 
-const unreserved = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~"
-
-// encode is AWS's UriEncode. It encodes every byte except the unreserved ones of RFC 3986 §2.3
-// and those in keep.
-func encode(s, keep string) string {
-	const hexDigits = "0123456789ABCDEF"
-	var b strings.Builder
-	b.Grow(len(s) + 16)
-	for i := range len(s) {
-		if c := s[i]; strings.IndexByte(unreserved, c) >= 0 || strings.IndexByte(keep, c) >= 0 {
-			b.WriteByte(c)
-		} else {
-			b.Write([]byte{'%', hexDigits[c>>4], hexDigits[c&15]})
-		}
-	}
-	return b.String()
+// isUnreserved reports whether a byte is one of the unreserved characters of RFC 3986 §2.3.
+func isUnreserved(c byte) bool {
+	return 'a' <= c|0x20 && c|0x20 <= 'z' || '0' <= c && c <= '9' || c == '-' || c == '.' || c == '_' || c == '~'
 }
 
-// encodePath encodes a path once and does not clean it, like S3.
-func encodePath(decoded string) string { return encode(decoded, "/") }
+func allUnreserved(s string) bool {
+	for i := range len(s) {
+		if !isUnreserved(s[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+// appendPath appends a path with AWS's UriEncode. It encodes the path once and does not clean it, like S3.
+func appendPath(b []byte, decoded string) []byte {
+	const hexDigits = "0123456789ABCDEF"
+	for i := range len(decoded) {
+		if c := decoded[i]; isUnreserved(c) || c == '/' {
+			b = append(b, c)
+		} else {
+			b = append(b, '%', hexDigits[c>>4], hexDigits[c&15])
+		}
+	}
+	return b
+}
+
+// isCanonical reports whether a query is empty or one parameter without escapes, as in the reads of most SDKs.
+func isCanonical(query string) bool {
+	name, value, ok := strings.Cut(query, "=")
+	return query == "" || ok && name != paramSignature && allUnreserved(name) && allUnreserved(value)
+}
 
 // canonicalQuery returns the encoded parameters, sorted by name and value, without the
 // signature itself.
@@ -36,7 +50,7 @@ func canonicalQuery(all []parameter) string {
 	encoded := make([]parameter, 0, len(all))
 	for _, p := range all {
 		if p.name != paramSignature {
-			encoded = append(encoded, parameter{encode(p.name, ""), encode(p.value, "")})
+			encoded = append(encoded, parameter{s3api.Escape(p.name), s3api.Escape(p.value)})
 		}
 	}
 	slices.SortFunc(encoded, func(a, b parameter) int {
@@ -55,32 +69,43 @@ func canonicalQuery(all []parameter) string {
 	return b.String()
 }
 
-// canonicalHeader returns a line for each signed header. It returns an error if a signed header
-// is missing, or if a header that must be signed is not.
-func (q *signedRequest) canonicalHeader(r *Request) (string, error) {
-	names := strings.Split(q.signedHeaders, ";")
-	if err := q.checkSigned(r, names); err != nil {
-		return "", err
-	}
-	var b strings.Builder
-	for _, name := range names {
-		values := []string{q.host}
-		if name != "host" {
-			values = r.Header.Values(http.CanonicalHeaderKey(name))
+// appendRequest appends the canonical request after its path. It returns an error if a signed header is missing.
+func (q *signedRequest) appendRequest(b []byte, h Header) ([]byte, error) {
+	b = appendLines(append(b, '\n'), q.query)
+	for name := range strings.SplitSeq(q.signedHeaders, ";") {
+		b = append(append(b, name...), ':')
+		if name == "host" {
+			b = append(appendCollapsed(b, q.host), '\n')
+			continue
 		}
+		values := valuesOf(h, name)
 		if len(values) == 0 {
-			return "", fmt.Errorf("the header %q is signed but missing", name)
+			return b, fmt.Errorf("the header %q is signed but missing", name)
 		}
-		b.WriteString(name + ":")
-		for i, value := range values {
-			if i > 0 {
-				b.WriteByte(',')
-			}
-			b.WriteString(collapse(value))
+		for _, value := range values {
+			b = append(appendCollapsed(b, value), ',')
 		}
-		b.WriteByte('\n')
+		b[len(b)-1] = '\n'
 	}
-	return b.String(), nil
+	return append(appendLines(b, "", q.signedHeaders), q.payload...), nil
+}
+
+func appendLines(b []byte, lines ...string) []byte {
+	for _, line := range lines {
+		b = append(append(b, line...), '\n')
+	}
+	return b
+}
+
+// rawHeader is a Header that keeps names as they were sent. Its Values takes names in any case.
+type rawHeader interface{ RawNames() []string }
+
+// valuesOf returns the values of a field whose name is in lower case.
+func valuesOf(h Header, name string) []string {
+	if _, anyCase := h.(rawHeader); !anyCase {
+		name = http.CanonicalHeaderKey(name)
+	}
+	return h.Values(name)
 }
 
 // addedByCDN is a request id that CloudFront adds on the way. It does not change the request's
@@ -89,24 +114,27 @@ const addedByCDN = "x-amz-cf-id"
 
 // checkSigned requires that the names are sorted, in lower case, and include host and every
 // x-amz-* header of the request.
-func (q *signedRequest) checkSigned(r *Request, names []string) error {
-	for i, name := range names {
-		if name == "" || name != strings.ToLower(name) || i > 0 && names[i-1] >= name {
+func (q *signedRequest) checkSigned(h Header) (err error) {
+	last := ""
+	for name := range strings.SplitSeq(q.signedHeaders, ";") {
+		if name <= last || name != strings.ToLower(name) {
 			return errors.New("the signed headers are not sorted names in lower case")
 		}
+		last = name
 	}
-	if !slices.Contains(names, "host") {
+	if !q.signs("host") {
 		return errors.New("host is not signed")
 	}
-	present, err := FieldNames(r.Header)
-	if err != nil {
+	var present []string
+	if raw, ok := h.(rawHeader); ok {
+		present = raw.RawNames()
+	} else if present, err = FieldNames(h); err != nil {
 		return err
 	}
 	var unsigned UnsignedHeaders
 	for _, name := range present {
-		name = strings.ToLower(name)
-		if strings.HasPrefix(name, "x-amz-") && name != addedByCDN && !slices.Contains(names, name) {
-			unsigned = append(unsigned, name)
+		if s3api.IsAmz(name) && !q.signs(name) && !strings.EqualFold(name, addedByCDN) {
+			unsigned = append(unsigned, strings.ToLower(name))
 		}
 	}
 	if unsigned == nil {
@@ -114,6 +142,16 @@ func (q *signedRequest) checkSigned(r *Request, names []string) error {
 	}
 	slices.Sort(unsigned)
 	return &Denied{Reason: BadRequestSignature, Err: unsigned, Told: HeadersNotSigned}
+}
+
+// signs reports whether a field is among the signed ones. Its name has only ASCII, in any case.
+func (q *signedRequest) signs(field string) bool {
+	for name := range strings.SplitSeq(q.signedHeaders, ";") {
+		if len(name) == len(field) && strings.EqualFold(name, field) {
+			return true
+		}
+	}
+	return false
 }
 
 // UnsignedHeaders are the names of headers that must be signed and are not.
@@ -132,17 +170,16 @@ func FieldNames(h Header) ([]string, error) {
 	return nil, errors.New("the headers of this request cannot be listed")
 }
 
-// collapse trims a value and replaces several spaces by one.
-func collapse(value string) string {
+// appendCollapsed appends a value without the blanks around it, and with one space in place of several.
+func appendCollapsed(b []byte, value string) []byte {
 	value = strings.Trim(value, " \t")
 	if !strings.Contains(value, "  ") {
-		return value
+		return append(b, value...)
 	}
-	var b strings.Builder
 	for i := range len(value) {
 		if value[i] != ' ' || value[i-1] != ' ' {
-			b.WriteByte(value[i])
+			b = append(b, value[i])
 		}
 	}
-	return b.String()
+	return b
 }

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -58,43 +59,56 @@ func readSigned(r *Request) (*signedRequest, error) { return parseSigned(r, fals
 
 // parseSigned is readSigned, and also accepts session tokens if sessions is true.
 func parseSigned(r *Request, sessions bool) (*signedRequest, error) {
+	q := &signedRequest{sessions: sessions}
+	if isSigned, err := q.parse(r); !isSigned || err != nil {
+		return nil, err
+	}
+	return q, nil
+}
+
+// parse fills q. It allocates nothing for a usual read with the signature in its header.
+func (q *signedRequest) parse(r *Request) (isSigned bool, err error) {
 	authority, rawPath, query := splitTarget(r.Target)
 	inHeader, err := signatureHeader(r.Header.Values("Authorization"))
-	presigned := hasParameter(query, proofsInQuery...)
+	q.presigned = hasParameter(query, proofsInQuery...)
+	switch {
+	case err != nil, inHeader == "" && !q.presigned:
+		return false, err
+	case inHeader != "" && q.presigned:
+		return false, &Denied{Reason: TwoCredentials}
+	case !q.sessions && len(r.Header.Values("X-Amz-Security-Token")) > 0:
+		return false, sessionToken()
+	}
+	q.host = cmp.Or(authority, r.Host)
+	parameters, err := q.readTarget(rawPath, query, r.PlusIsSpace)
 	switch {
 	case err != nil:
-		return nil, err
-	case inHeader == "" && !presigned:
-		return nil, nil
-	case inHeader != "" && presigned:
-		return nil, &Denied{Reason: TwoCredentials}
-	case !sessions && len(r.Header.Values("X-Amz-Security-Token")) > 0:
-		return nil, sessionToken()
-	}
-	q := &signedRequest{host: r.Host, rawPath: rawPath, presigned: presigned, sessions: sessions}
-	parameters, err := parseParameters(query)
-	if err != nil {
-		return nil, q.malformed(err)
-	}
-	q.query = canonicalQuery(parameters)
-	if authority != "" {
-		q.host = authority
-	}
-	if r.PlusIsSpace {
-		rawPath = strings.ReplaceAll(rawPath, "+", " ")
-	}
-	if q.path, err = url.PathUnescape(rawPath); err != nil {
-		return nil, q.malformed(errEncoding)
-	}
-	if presigned {
+	case q.presigned:
 		err = q.readQuery(r, parameters)
-	} else {
+	default:
 		err = q.readHeader(r, inHeader)
 	}
 	if err != nil {
-		return nil, q.malformed(err)
+		return false, q.malformed(err)
 	}
-	return q, nil
+	return true, nil
+}
+
+// readTarget sets the path and the canonical query. It returns the parameters of a presigned URL.
+func (q *signedRequest) readTarget(rawPath, query string, plusIsSpace bool) (parameters []parameter, err error) {
+	if q.rawPath, q.query = rawPath, query; q.presigned || !isCanonical(query) {
+		if parameters, err = parseParameters(query); err != nil {
+			return nil, err
+		}
+		q.query = canonicalQuery(parameters)
+	}
+	if plusIsSpace {
+		rawPath = strings.ReplaceAll(rawPath, "+", " ")
+	}
+	if q.path, err = url.PathUnescape(rawPath); err != nil {
+		return nil, errEncoding
+	}
+	return parameters, nil
 }
 
 func (q *signedRequest) malformed(err error) error {
@@ -146,18 +160,10 @@ func unsupportedAlgorithm(name string) error {
 
 // readHeader parses an Authorization header.
 func (q *signedRequest) readHeader(r *Request, value string) (err error) {
-	fields := map[string]string{}
-	for field := range strings.SplitSeq(value, ",") {
-		name, value, ok := strings.Cut(strings.Trim(field, " \t"), "=")
-		if _, twice := fields[name]; twice || !ok {
-			return errors.New("the Authorization header has a repeated or malformed field")
-		}
-		fields[name] = value
+	credential, err := q.readFields(value)
+	if err != nil {
+		return err
 	}
-	if len(fields) != 3 || fields["Signature"] == "" {
-		return errors.New("the Authorization header has fields other than Credential, SignedHeaders and Signature")
-	}
-	q.signedHeaders, q.given = fields["SignedHeaders"], fields["Signature"]
 	if q.payload, err = onlyValue("X-Amz-Content-Sha256", r.Header.Values("X-Amz-Content-Sha256")); err == nil {
 		err = checkPayload(q.payload)
 	}
@@ -165,9 +171,33 @@ func (q *signedRequest) readHeader(r *Request, value string) (err error) {
 		err = q.readDate(r)
 	}
 	if err == nil {
-		err = q.readCredential(fields["Credential"])
+		err = q.readCredential(credential)
 	}
 	return err
+}
+
+// readFields stores the signed headers and the signature of an Authorization header, and returns its credential.
+func (q *signedRequest) readFields(value string) (credential string, err error) {
+	names := [...]string{"Credential", "SignedHeaders", "Signature"}
+	var values [len(names)]string
+	var seen [len(names)]bool
+	hasOthers := false
+	for field := range strings.SplitSeq(value, ",") {
+		name, value, ok := strings.Cut(strings.Trim(field, " \t"), "=")
+		switch i := slices.Index(names[:], name); {
+		case !ok, i >= 0 && seen[i]:
+			return "", errors.New("the Authorization header has a repeated or malformed field")
+		case i < 0:
+			hasOthers = true
+		default:
+			values[i], seen[i] = value, true
+		}
+	}
+	if hasOthers || slices.Contains(seen[:], false) || values[2] == "" {
+		return "", errors.New("the Authorization header has fields other than Credential, SignedHeaders and Signature")
+	}
+	q.signedHeaders, q.given = values[1], values[2]
+	return values[0], nil
 }
 
 // readDate prefers X-Amz-Date to Date.
@@ -199,13 +229,17 @@ func (q *signedRequest) setTime(value string) (err error) {
 
 // readCredential parses <access key>/<date>/<region>/s3/aws4_request.
 func (q *signedRequest) readCredential(value string) error {
-	parts := strings.Split(value, "/")
+	var parts [5]string
+	rest := value
+	for i := range parts {
+		parts[i], rest, _ = strings.Cut(rest, "/")
+	}
 	switch {
-	case len(parts) != 5 || parts[0] == "" || parts[2] == "" || len(parts[2]) > 64:
+	case strings.Count(value, "/") != len(parts)-1 || parts[0] == "" || parts[2] == "" || len(parts[2]) > 64:
 		return errors.New("the credential is not <access key>/<date>/<region>/s3/aws4_request")
 	case parts[3] != serviceS3 || parts[4] != terminator:
 		return errors.New("the credential is not for s3")
-	case !strings.HasPrefix(q.timestamp, parts[1]+"T"):
+	case q.timestamp[:len("20060102")] != parts[1]:
 		return errors.New("the credential's date differs from the request's")
 	}
 	q.accessKey, q.date, q.region, q.service = parts[0], parts[1], parts[2], parts[3]
@@ -272,7 +306,7 @@ func checkPayload(value string) error {
 		"STREAMING-AWS4-HMAC-SHA256-PAYLOAD", "STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER":
 		return nil
 	}
-	if len(value) == 64 && strings.Trim(value, "0123456789abcdef") == "" {
+	if value == emptySum || len(value) == 64 && strings.Trim(value, "0123456789abcdef") == "" {
 		return nil
 	}
 	return &Denied{Reason: BadRequestSignature, Err: InvalidHash(value), Told: WrongHash}

@@ -22,7 +22,7 @@ func (o *Operation) readForS3(r *Request, rule *rule, listed bool) {
 		case !ok:
 			o.fail(ErrInvalidURI)
 		case p.Name == "", p.Name == "x-id", isCredential(p.Name), slices.Contains(r.Tokens, p.Name): // SDKs name the operation in x-id
-		case isAmz(p.Name):
+		case IsAmz(p.Name):
 			o.addSetting(p.Name, value)
 		case again:
 			o.fail(errRepeatedParameter)

@@ -118,10 +118,11 @@ func isForeignName(name string) bool {
 	case "", "versionId", "partNumber", "id", "x-id", "select-type":
 		return false
 	}
-	return !isAmz(name)
+	return !IsAmz(name)
 }
 
-func isAmz(name string) bool {
+// IsAmz reports whether the name of a parameter or a header field begins with "x-amz-", in any case.
+func IsAmz(name string) bool {
 	const prefix = "x-amz-"
 	return len(name) >= len(prefix) && strings.EqualFold(name[:len(prefix)], prefix)
 }

@@ -228,7 +228,7 @@ func checkQueryForS3(t *testing.T, r Request, o *Operation) {
 		t.Fatalf("%+v: net/url reads %q as %q, %v", r, o.Query, values.Encode(), err)
 	}
 	for name, all := range values {
-		if len(all) != 1 || name == "token" || isAmz(name) {
+		if len(all) != 1 || name == "token" || IsAmz(name) {
 			t.Fatalf("%+v: S3 gets %s=%q", r, name, all)
 		}
 	}

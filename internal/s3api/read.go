@@ -48,7 +48,7 @@ func (o *Operation) readOne(p Parameter) *Error {
 
 // isOfRead reports whether S3 takes a GET with this parameter for GetObject.
 func isOfRead(name string) bool {
-	return name == "" || name == "versionId" || name == "partNumber" || name == "x-id" || isAmz(name) || overrideField(name) != ""
+	return name == "" || name == "versionId" || name == "partNumber" || name == "x-id" || IsAmz(name) || overrideField(name) != ""
 }
 
 // ParsePage returns the read of an object for a browser. A page's query belongs to the page, so only valid parameters
