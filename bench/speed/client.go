@@ -21,7 +21,9 @@ type target struct {
 	request []byte
 	status  string
 	object  pattern.Object
-	body    []byte // the whole object
+	// The answer has length bytes of the object, from the byte at from on.
+	from, length int64
+	body         []byte // these bytes; nil computes them for each check
 }
 
 // newTarget returns a request for the whole object of a path such as /bench/4k/17.
@@ -29,7 +31,7 @@ func newTarget(path string) *target {
 	object, _ := objectAt(path)
 	return &target{
 		request: []byte("GET " + path + " HTTP/1.1\r\nHost: bench\r\n\r\n"),
-		status:  "200", object: object, body: object.Bytes(0, object.Size),
+		status:  "200", object: object, length: object.Size, body: object.Bytes(0, object.Size),
 	}
 }
 
@@ -94,19 +96,22 @@ func (c *client) get(t *target) error {
 // readBody reads the rest of a body. piece is its beginning, which has been read already.
 func (c *client) readBody(t *target, piece []byte) error {
 	check := c.sent%checked == 1
-	for at := 0; ; {
-		if at+len(piece) > len(t.body) {
-			return fmt.Errorf("%s: more than %d bytes", t.object.Key, len(t.body))
+	for at := int64(0); ; {
+		end := at + int64(len(piece))
+		if end > t.length {
+			return fmt.Errorf("%s: more than %d bytes", t.object.Key, t.length)
 		}
-		if check && !bytes.Equal(piece, t.body[at:at+len(piece)]) {
-			return t.object.Check(piece, int64(at))
+		if check && (t.body == nil || !bytes.Equal(piece, t.body[at:end])) {
+			if err := t.object.Check(piece, t.from+at); err != nil {
+				return err
+			}
 		}
-		if at += len(piece); at == len(t.body) {
+		if at = end; at == t.length {
 			return nil
 		}
 		n, err := c.conn.Read(c.buffer)
 		if err != nil {
-			return fmt.Errorf("%s: byte %d of %d: %w", t.object.Key, at, len(t.body), err)
+			return fmt.Errorf("%s: byte %d of %d: %w", t.object.Key, at, t.length, err)
 		}
 		piece = c.buffer[:n]
 	}
@@ -117,12 +122,12 @@ func (t *target) checkHead(head []byte) error {
 	if !bytes.HasPrefix(head, []byte("HTTP/1.1 ")) || !bytes.HasPrefix(head[len("HTTP/1.1 "):], []byte(t.status)) {
 		return fmt.Errorf("%s is answered %q", t.object.Key, head)
 	}
-	if len(t.body) == 0 {
+	if t.length == 0 {
 		return nil // a 304 may have the Content-Length of a 200
 	}
 	length := field(head, "\r\ncontent-length:")
-	if n, err := strconv.Atoi(string(length)); err != nil || n != len(t.body) {
-		return fmt.Errorf("%s has %d bytes, not %q", t.object.Key, len(t.body), length)
+	if n, err := strconv.Atoi(string(length)); err != nil || int64(n) != t.length {
+		return fmt.Errorf("%s has %d bytes, not %q", t.object.Key, t.length, length)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -76,5 +77,10 @@ buckets:
   - name: %[8]s
     path_prefix: /%[8]s
     s3: {bucket: %[8]s, region: us-east-1, endpoint: "http://%[9]s", anonymous: true, path_style: true}
-`, filepath.Join(dir, "data"), port(address), encryption, port(admin), memoryMiB, diskMiB, shared.logs, bucket, shared.origin.Address, level)
+  - name: signed
+    path_prefix: /%[8]s/signed
+    s3: {bucket: %[8]s, prefix: signed/, region: us-east-1, endpoint: "http://%[9]s", anonymous: true, path_style: true}
+    auth: {enabled: true, sigv4: {keys: [{access_key: %[11]s, secret_key: %[12]s}]}}
+`, filepath.Join(dir, "data"), port(address), encryption, port(admin), cmp.Or(shared.memoryMiB, memoryMiB), diskMiB, shared.logs, bucket,
+		shared.origin.Address, level, accessKey, secretKey)
 }

@@ -30,6 +30,8 @@ type setup struct {
 	origin *origin
 	logs   bool  // write access logs
 	keys   *keys // nil without TLS
+	// memoryMiB replaces the usual cache.memory of a node, unless it is 0.
+	memoryMiB int
 }
 
 // server is one of the compared servers.

@@ -23,7 +23,7 @@ func chosen(only string, rows []row) []row {
 // checkRows returns an error if -only has an unknown name.
 func checkRows(only string) error {
 	var names []string
-	for _, r := range slices.Concat(plain(), encrypted(), new(cluster).rows(), (&cluster{clear: true}).rows()) {
+	for _, r := range slices.Concat(beyondMemory(), farBeyondMemory(), plain(), encrypted(), new(cluster).rows(), (&cluster{clear: true}).rows()) {
 		names = append(names, r.name)
 	}
 	for name := range strings.SplitSeq(only, ",") {
@@ -38,7 +38,7 @@ func checkRows(only string) error {
 func compare(ctx context.Context, o *options, shared *setup) ([]*result, error) {
 	var all []*result
 	stages := []func(context.Context, *options, *setup) ([]*result, error){
-		comparePlain, compareEncrypted, new(cluster).compare, (&cluster{clear: true}).compare,
+		comparePlain, compareWork, compareEncrypted, new(cluster).compare, (&cluster{clear: true}).compare,
 	}
 	for _, stage := range stages {
 		results, err := stage(ctx, o, shared)
@@ -54,6 +54,19 @@ func comparePlain(ctx context.Context, o *options, shared *setup) ([]*result, er
 	rows := chosen(o.only, plain())
 	starts := []start{startRookery, startNginx, startVarnish}
 	return compareServers(ctx, o, shared, "plain", rows, starts)
+}
+
+// compareWork compares Rookery and nginx for data that does not fit into a node's memory, and for signed requests.
+// Varnish would keep all data in memory, and pass signed requests on to the origin.
+func compareWork(ctx context.Context, o *options, shared *setup) ([]*result, error) {
+	starts, small := []start{startRookery, startNginx}, *shared
+	small.memoryMiB = 128
+	results, err := compareServers(ctx, o, &small, "work", chosen(o.only, beyondMemory()), starts)
+	if err != nil {
+		return results, err
+	}
+	more, err := compareServers(ctx, o, shared, "large", chosen(o.only, farBeyondMemory()), starts)
+	return append(results, more...), err
 }
 
 // compareEncrypted compares only Rookery and nginx, because Varnish has no TLS.

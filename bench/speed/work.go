@@ -1,0 +1,100 @@
+package main
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"fmt"
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+)
+
+// beyondMemory returns the rows for a node with 128 MiB of cache.memory.
+func beyondMemory() []row {
+	return []row{
+		{name: "signed", title: "4 KiB, memory, SigV4", bar: 1.3, contenders: eachAtRandom("signed", 64, newSigned)},
+		{name: "8k", title: "8 KiB, 60,000 objects", bar: 1.2, contenders: eachAtRandom("8k", 60_000, newWhole)},
+		{name: "range", title: "16 KiB ranges in 768 MiB", bar: 1, contenders: eachAtRandom("64m", 12, newRange)},
+	}
+}
+
+// farBeyondMemory returns the rows for a node with the usual cache.memory.
+func farBeyondMemory() []row {
+	return []row{{name: "8k-large", title: "8 KiB, 240,000 objects", bar: 1.2, contenders: eachAtRandom("8k", 240_000, newWhole)}}
+}
+
+// fillWithin is how long a server may take to cache all objects of a row.
+const fillWithin = 15 * time.Minute
+
+// eachAtRandom returns contenders that cache all objects first, and then read them in a uniformly random order. request
+// makes each request anew.
+func eachAtRandom(kind string, objects int, request func(path string, random *rand.Rand) *target) func(context.Context, []*server, int) ([]*contender, error) {
+	path := func(i int) string { return fmt.Sprintf("/%s/%s/%d", bucket, kind, i) }
+	return func(ctx context.Context, servers []*server, clients int) ([]*contender, error) {
+		all, err := each(ctx, servers, clients, func() func(client, request int) *target {
+			var filled atomic.Int64
+			return func(int, int) *target {
+				if i := int(filled.Add(1)) - 1; i < objects {
+					return newSigned(path(i), nil) // the whole object, in every bucket
+				}
+				return nil
+			}
+		})
+		for _, c := range all {
+			if err == nil {
+				_, err = c.load.run(ctx, fillWithin)
+			}
+			randoms := make([]*rand.Rand, clients)
+			for i := range randoms {
+				randoms[i] = rand.New(rand.NewPCG(1, uint64(i)))
+			}
+			c.load.next = func(client, _ int) *target { return request(path(randoms[client].IntN(objects)), randoms[client]) }
+		}
+		return all, err
+	}
+}
+
+// withFields returns a request for a whole object with further header lines.
+func withFields(path, lines string) *target {
+	object, _ := objectAt(path)
+	return &target{request: []byte("GET " + path + " HTTP/1.1\r\nHost: bench\r\n" + lines + "\r\n"), status: "200", object: object, length: object.Size}
+}
+
+func newWhole(path string, _ *rand.Rand) *target { return withFields(path, "") }
+
+// newRange returns a request for 16 KiB from any byte on.
+func newRange(path string, random *rand.Rand) *target {
+	const length = 16 << 10
+	object, _ := objectAt(path)
+	from := random.Int64N(object.Size - length + 1)
+	t := withFields(path, fmt.Sprintf("Range: bytes=%d-%d\r\n", from, from+length-1))
+	t.status, t.from, t.length = "206", from, length
+	return t
+}
+
+// The key of the bucket "signed".
+const accessKey, secretKey = "AKBENCH", "a-secret-of-thirty-two-bytes-or-more"
+
+// invocations makes every signature differ, as the SDKs' ids do.
+var invocations atomic.Uint64
+
+// newSigned returns a request with the header fields that AWS's SDKs sign.
+func newSigned(path string, _ *rand.Rand) *target {
+	const (
+		names   = "amz-sdk-invocation-id;amz-sdk-request;host;x-amz-content-sha256;x-amz-date"
+		payload = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
+	)
+	now := time.Now().UTC().Format("20060102T150405Z")
+	id, scope := fmt.Sprintf("%036d", invocations.Add(1)), now[:8]+"/us-east-1/s3/aws4_request"
+	canonical := sha256.Sum256(fmt.Appendf(nil,
+		"GET\n%s\n\namz-sdk-invocation-id:%s\namz-sdk-request:attempt=1\nhost:bench\nx-amz-content-sha256:%s\nx-amz-date:%s\n\n%s\n%[3]s", path, id, payload, now, names))
+	signature := []byte("AWS4" + secretKey)
+	for _, text := range []string{now[:8], "us-east-1", "s3", "aws4_request", fmt.Sprintf("AWS4-HMAC-SHA256\n%s\n%s\n%x", now, scope, canonical)} {
+		mac := hmac.New(sha256.New, signature)
+		mac.Write([]byte(text))
+		signature = mac.Sum(nil)
+	}
+	return withFields(path, fmt.Sprintf("Amz-Sdk-Invocation-Id: %s\r\nAmz-Sdk-Request: attempt=1\r\nX-Amz-Content-Sha256: %s\r\nX-Amz-Date: %s\r\n"+
+		"Authorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%x\r\n", id, payload, now, accessKey, scope, names, signature))
+}
