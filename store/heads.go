@@ -52,8 +52,8 @@ func (h *head) small() bool {
 }
 
 // heads caches the heads of large objects that were read recently. So a lookup does not need to
-// read the index and the record's header. (Small objects are read from the disk once, and then from
-// the hot set.) Every change of an index entry removes the entry's head before the writer
+// read the index and the record's header. (Small objects are in locations, which
+// needs less memory.) Every change of an index entry removes the entry's head before the writer
 // continues, so heads are never older than the index.
 type heads struct {
 	sets   [][headWays]atomic.Pointer[head]

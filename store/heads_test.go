@@ -11,12 +11,14 @@ import (
 
 // TestHeadsReturnTheLatestWrite lets readers compare the results with what was written before
 // their request.
-func TestHeadsReturnTheLatestWrite(t *testing.T) {
+func TestHeadsReturnTheLatestWrite(t *testing.T) { checkLatestWrite(t, HotMax+1) }
+
+func checkLatestWrite(t *testing.T, size int64) {
 	opt := small(t.TempDir(), newClock())
 	opt.Capacity = 64 << 20
 	s := mustOpen(t, opt)
 	defer mustClose(t, s)
-	o := newThing("k", "v", HotMax+1)
+	o := newThing("k", "v", size)
 	info, body := o.info(), o.chunk(0)
 	var written atomic.Int64
 	write := func(n int64) error {

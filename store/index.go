@@ -30,8 +30,9 @@ type index struct {
 	log  *slog.Logger
 	disk [16]byte // the database's random id, see Store.DiskID
 
-	heads  *heads
-	filter filter
+	heads     *heads
+	locations *locations
+	filter    filter
 
 	mu     sync.RWMutex // held for reading by each use of db, for writing by close
 	closed bool
@@ -51,13 +52,15 @@ func (e *indexFailure) Error() string { return "index: " + e.err.Error() }
 func (e *indexFailure) Unwrap() error { return e.err }
 
 // indexSizes is the division of Options.IndexMemory between its uses, in bytes.
-type indexSizes struct{ memtable, cache, heads, filter, verified, requests int64 }
+type indexSizes struct{ memtable, cache, locations, heads, filter, verified, requests int64 }
 
 func sizesFor(memory int64) indexSizes {
 	sizes := indexSizes{
 		memtable: min(max(memory/8, 64<<10), 4<<20), heads: memory / 8, filter: memory / 8, verified: memory / 16, requests: memory / 16,
 	}
-	sizes.cache = max(memory-memtables*sizes.memtable-sizes.heads-sizes.filter-sizes.verified-sizes.requests, 64<<10)
+	rest := max(memory-memtables*sizes.memtable-sizes.heads-sizes.filter-sizes.verified-sizes.requests, 0)
+	sizes.locations = min(rest, memory/4)
+	sizes.cache = memtables*sizes.memtable + rest - sizes.locations // Pebble takes its memtables out of the cache
 	return sizes
 }
 
@@ -67,7 +70,7 @@ const memtables = 3
 // openIndex opens the database in dir. Every error is an *indexFailure. It is marked as corrupt if
 // Pebble could not open the database although no disk operation failed.
 func openIndex(inner vfs.FS, dir string, sizes indexSizes, log *slog.Logger) (*index, error) {
-	ix := &index{log: log, heads: newHeads(sizes.heads), filter: filter{max: sizes.filter}}
+	ix := &index{log: log, heads: newHeads(sizes.heads), locations: newLocations(sizes.locations), filter: filter{max: sizes.filter}}
 	guard, err := newFuse(inner, dir, func(err error) { ix.fail(err, false) })
 	if err != nil {
 		return nil, &indexFailure{err: err}
@@ -199,11 +202,11 @@ func (ix *index) update(key, value []byte) error {
 }
 
 // writeEntry writes the entry of a record. It adds the key to the filter before the write, and
-// removes the entry's head after it.
+// removes the entry from the caches after it.
 func (ix *index) writeEntry(key []byte, fill func(*pebble.Batch) error) error {
 	ix.filter.add(key)
 	defer ix.filter.added()
-	defer ix.heads.forget(key)
+	defer ix.forget(key)
 	return ix.write(fill, pebble.NoSync)
 }
 
@@ -215,8 +218,16 @@ func (ix *index) setTail(t tail) error {
 }
 
 func (ix *index) delete(key []byte) error {
-	defer ix.heads.forget(key)
+	defer ix.forget(key)
 	return ix.write(func(b *pebble.Batch) error { return b.Delete(key, nil) }, pebble.NoSync)
+}
+
+// forget removes an entry from the caches in front of Pebble.
+func (ix *index) forget(key []byte) {
+	ix.heads.forget(key)
+	if isRecord(key) {
+		ix.locations.forget(key)
+	}
 }
 
 func (ix *index) write(fill func(*pebble.Batch) error, opts *pebble.WriteOptions) error {

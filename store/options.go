@@ -42,7 +42,7 @@ type Options struct {
 	SegmentBytes int64
 	// IndexMemory limits the memory for data about the records on the disk, in bytes: Pebble's
 	// block cache and memtables, the filter of stored keys, the headers of recently read records,
-	// the request counts, and the marks of verified blocks. 0 means 32 MiB.
+	// the locations of small objects, the request counts, and the marks of verified blocks. 0 means 32 MiB.
 	IndexMemory int64
 	// HotBytes limits the memory of the hot set, in bytes, including all metadata. 0 disables the
 	// hot set.

@@ -93,6 +93,11 @@ type found struct {
 // found.seg. Every error is an ErrMiss.
 func (s *Store) lookup(ix *index, entryKey, key, buf []byte) (found, error) {
 	f := found{ix: ix}
+	cached, since, ok := ix.locations.get(entryKey)
+	if ok && s.readCached(&f, &cached, entryKey, key, buf) {
+		s.countRead(f.seg, f.at, entryKey)
+		return f, nil
+	}
 	if err := s.locate(&f, entryKey); err != nil {
 		return f, err
 	}
@@ -106,12 +111,51 @@ func (s *Store) lookup(ix *index, entryKey, key, buf []byte) (found, error) {
 		err = errShortRecord
 	}
 	if err == nil {
+		f.cacheLocation(entryKey, since)
 		s.countRead(f.seg, f.at, entryKey)
 		return f, nil
 	}
 	err = s.badRecord(&f, entryKey, err)
 	s.release(f.seg)
 	return f, err
+}
+
+// readCached fills f from a cached entry. It returns false unless the record there is intact and is the wanted one. The
+// index then decides what is wrong.
+func (s *Store) readCached(f *found, e *infoEntry, entryKey, key, buf []byte) bool {
+	seg := s.segments.acquire(e.segment)
+	if seg == nil {
+		return false
+	}
+	left := max(seg.size.Load()-int64(e.offset), 0)
+	b := buf[:min(int64(headerBytes(len(key), HotMax)), left)]
+	var h header
+	err := readFull(seg.file, b, int64(e.offset))
+	if err == nil {
+		h, err = parseHeader(b)
+	}
+	var scratch [maxEntryKey]byte
+	if err != nil || h.segment != seg.id || h.recordBytes() > left || !bytes.Equal(h.key, key) ||
+		!bytes.Equal(h.entryKey(scratch[:0], object.Hash(entryKey[1:infoKeyBytes])), entryKey) {
+		s.release(seg)
+		return false
+	}
+	e.payload, e.version = h.payload, h.version
+	e.append(f.value[:0])
+	f.seg, f.at, f.h = seg, e.location, h
+	return true
+}
+
+// cacheLocation caches the index entry of a small object's record. since is from before the lookup in the index.
+func (f *found) cacheLocation(entryKey []byte, since uint64) {
+	if f.h.size > HotMax {
+		return
+	}
+	if entryKey[0] == chunkPrefix {
+		f.ix.locations.put(entryKey, &infoEntry{location: f.at}, since)
+	} else if e, err := parseInfoEntry(f.value[:]); err == nil && e.version == f.h.version {
+		f.ix.locations.put(entryKey, &e, since)
+	}
 }
 
 // countRead counts a request for the record at a location.
