@@ -114,7 +114,7 @@ func (n *Node) addBody(ctx context.Context, ask *object.Ask, f found, a *object.
 	if a.Length == 0 {
 		return nil
 	}
-	if !n.setCallBody(f.call, floor, a) && !n.setSmallBody(ask.Key, f.info, a) {
+	if !n.setCallBody(f.call, floor, a) && !n.setSmallBody(ask.Key, &f, a) {
 		if err := n.openBody(ctx, ask, f, f.info.Pin(), floor, a); err != nil {
 			return err
 		}

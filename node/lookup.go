@@ -17,7 +17,9 @@ type found struct {
 	changed   bool          // Answer.Changed
 	requested bool          // Answer.Requested
 	collapsed bool          // Answer.Collapsed
-	call      *call         // that fetched the info; the reader releases it. nil if there was none
+	// changes is the key's number of changes from before the info was read from the store; 0 for another info.
+	changes uint64
+	call    *call // that fetched the info; the reader releases it. nil if there was none
 }
 
 // lookup finds the object's current info: in the store if it is fresh, or at S3. Only the key's
@@ -39,7 +41,11 @@ func (n *Node) lookupShared(ctx context.Context, ask *object.Ask) (found, error)
 	if info, ok := n.store.Info(ask.Key); !ok {
 		w.absentAt = changes
 	} else if n.verdict(ask.Key, &info) != purge.Dead && n.isUsable(ask.Key, &info, !ask.HeadOnly) {
-		return n.useInfo(ctx, ask, &info, w)
+		f, err := n.useInfo(ctx, ask, &info, w)
+		if f.info == &info {
+			f.changes = changes
+		}
+		return f, err
 	}
 	if err, note := n.absences.get(ask.Key); err != nil && !refusesOnlyBytes(ask, err) && !w.afterArrival && n.purges.Judge(ask.Key, nil, note) == purge.Alive && !ask.Wish.Strict() {
 		return found{}, err

@@ -70,7 +70,8 @@ func (n *Node) setCallBody(c *call, floor object.Note, a *object.Answer) bool {
 
 // setSmallBody reads a small object from disk, answers with it, and offers it to the hot set. It
 // returns false if the object is not small or not stored.
-func (n *Node) setSmallBody(key object.Key, info *object.Info, a *object.Answer) bool {
+func (n *Node) setSmallBody(key object.Key, f *found, a *object.Answer) bool {
+	info := f.info
 	if info.Size > store.HotMax {
 		return false
 	}
@@ -79,7 +80,7 @@ func (n *Node) setSmallBody(key object.Key, info *object.Info, a *object.Answer)
 		return false
 	}
 	if n.spread.owns(key, 0, info.Size) {
-		n.putHot(key, info, body, 0)
+		n.putHot(key, info, body, f.changes)
 	}
 	a.Source, a.Stored = object.SourceDisk, false
 	a.SetBytes(a.Offset, body[a.Offset:a.Offset+a.Length])
