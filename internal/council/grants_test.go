@@ -37,7 +37,7 @@ func (w *world) checkWait(leader, member *node) {
 }
 
 // TestAFailedNodeDelaysPurgesOnce begins a purge every 500 ms after a node has hung. All that
-// wait for it are complete 1.1 leases after it hung, whoever was the leader.
+// wait for it are complete 1.1 leases after it hung, under any leader.
 func TestAFailedNodeDelaysPurgesOnce(t *testing.T) {
 	for _, role := range []string{"follower", "leader"} {
 		t.Run(role, func(t *testing.T) {

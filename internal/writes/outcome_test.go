@@ -32,7 +32,8 @@ func TestRefusedDeletionsAreNotPurged(t *testing.T) {
 	}
 }
 
-// TestFailedWriteOfAStranger has S3 fail before it is clear who has signed the write. S3 does the write 2 minutes later.
+// TestFailedWriteOfAStranger sends a write that its client has signed for S3. S3 answers 500, and stores the object
+// 2 minutes later.
 func TestFailedWriteOfAStranger(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		w.s3 = func() error { return &object.OriginError{Status: 500} }
