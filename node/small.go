@@ -1,0 +1,42 @@
+package node
+
+import (
+	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/store"
+)
+
+// setSmallBody reads a small object from disk, answers with it, and offers it to the hot set. It
+// returns false if the object is not small or not stored.
+func (n *Node) setSmallBody(key object.Key, f *found, a *object.Answer) bool {
+	info := f.info
+	if info.Size > store.HotMax {
+		return false
+	}
+	body, err := n.smallBody(key, info)
+	if err != nil {
+		return false
+	}
+	if n.spread.owns(key, 0, info.Size) {
+		n.putHot(key, info, body, f.changes)
+	}
+	a.Source, a.Stored = object.SourceDisk, false
+	a.SetBytes(a.Offset, body[a.Offset:a.Offset+a.Length])
+	return true
+}
+
+// smallBody reads an object of one chunk from disk. It returns an error if the object is not stored, or was
+// purged.
+func (n *Node) smallBody(key object.Key, info *object.Info) ([]byte, error) {
+	chunk, err := n.store.Chunk(key, info.Version, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer chunk.Close()
+	if purge.DeadUnder(chunk.Note(), n.floor(key, info)) {
+		return nil, object.ErrNotHeld
+	}
+	body := make([]byte, info.Size)
+	_, err = chunk.ReadAt(body, 0)
+	return body, err
+}
