@@ -12,18 +12,27 @@ import (
 // Has reports whether the index has an entry for the chunk. It reads no segment, so Chunk may still
 // return a miss.
 func (s *Store) Has(key object.Key, v object.Version, chunk int64) bool {
-	ix := s.usable()
-	if ix == nil || chunk < 0 || chunk >= maxChunksStored {
+	if chunk < 0 || chunk >= maxChunksStored {
 		return false
+	}
+	_, ok := s.indexed(key.Hash(), v, uint32(chunk))
+	return ok
+}
+
+// indexed returns the location of a chunk or block run, if the index has it and its segment exists.
+func (s *Store) indexed(hash object.Hash, v object.Version, number uint32) (location, bool) {
+	ix := s.usable()
+	if ix == nil {
+		return location{}, false
 	}
 	var keys [maxEntryKey]byte
 	var values [maxEntryBytes]byte
-	value, err := ix.get(values[:0], chunkKey(keys[:0], key.Hash(), v, uint32(chunk)))
+	value, err := ix.get(values[:0], chunkKey(keys[:0], hash, v, number))
 	if err != nil {
-		return false
+		return location{}, false
 	}
 	at, err := parseLocation(value)
-	return err == nil && s.segments.has(at.segment)
+	return at, err == nil && s.segments.has(at.segment)
 }
 
 // PutChunk stores one whole chunk of an object of size bytes. The caller may reuse data after
@@ -32,15 +41,19 @@ func (s *Store) PutChunk(key object.Key, v object.Version, size, chunk int64, no
 	if chunk < 0 || chunk >= min(object.Chunks(size), maxChunksStored) || len(data) != object.ChunkLen(size, chunk) {
 		return fmt.Errorf("store: %d bytes cannot be chunk %d of an object of %d bytes", len(data), chunk, size)
 	}
+	h := header{kind: kindChunk, version: v, chunk: uint32(chunk), size: size, note: note, payload: uint32(len(data))}
+	return s.putBytes(key, &h, data)
+}
+
+// putBytes stores a chunk or block run. It adds the key, the time and the checksums to its header.
+func (s *Store) putBytes(key object.Key, described *header, data []byte) error {
 	var keys [512]byte
 	canonical, hash := appendKey(keys[:0], key)
 	var sums [4 * object.ChunkBytes / object.BlockBytes]byte
-	h := header{
-		kind: kindChunk, version: v, chunk: uint32(chunk), size: size, note: note,
-		payload: uint32(len(data)), written: s.now(), key: canonical, sums: appendSums(sums[:0], data),
-	}
+	h := *described
+	h.written, h.key, h.sums = s.now(), canonical, appendSums(sums[:0], data)
 	var entry [maxEntryKey]byte
-	return s.put(chunkKey(entry[:0], hash, v, uint32(chunk)), &h, data,
+	return s.put(chunkKey(entry[:0], hash, h.version, h.chunk), &h, data,
 		func(dst []byte, at location) []byte { return at.append(dst) })
 }
 
@@ -50,6 +63,11 @@ func (s *Store) Chunk(key object.Key, v object.Version, chunk int64) (*Chunk, er
 	if chunk < 0 || chunk >= maxChunksStored {
 		return nil, ErrMiss
 	}
+	return s.openBytes(key, v, uint32(chunk))
+}
+
+// openBytes opens a chunk or block run.
+func (s *Store) openBytes(key object.Key, v object.Version, number uint32) (*Chunk, error) {
 	ix := s.usable()
 	if ix == nil {
 		return nil, fmt.Errorf("%w: %w", ErrMiss, errIndexClosed)
@@ -57,7 +75,7 @@ func (s *Store) Chunk(key object.Key, v object.Version, chunk int64) (*Chunk, er
 	var keys [512]byte
 	canonical, hash := appendKey(keys[:0], key)
 	var scratch [maxEntryKey]byte
-	entryKey := chunkKey(scratch[:0], hash, v, uint32(chunk))
+	entryKey := chunkKey(scratch[:0], hash, v, number)
 	if h, seg := s.recall(ix, entryKey, key); h != nil {
 		return &Chunk{s: s, ix: ix, seg: seg, head: h}, nil
 	}
@@ -68,8 +86,7 @@ func (s *Store) Chunk(key object.Key, v object.Version, chunk int64) (*Chunk, er
 	if err != nil {
 		return nil, err
 	}
-	if f.h.kind != kindChunk || f.h.version != v || f.h.chunk != uint32(chunk) ||
-		int(f.h.payload) != object.ChunkLen(f.h.size, chunk) {
+	if f.h.kind != kindChunk || f.h.version != v || f.h.chunk != number || !f.h.hasValidLength() {
 		err := s.badRecord(&f, entryKey, errNoRecord)
 		s.release(f.seg)
 		return nil, err
@@ -79,7 +96,7 @@ func (s *Store) Chunk(key object.Key, v object.Version, chunk int64) (*Chunk, er
 	return &Chunk{s: s, ix: ix, seg: f.seg, head: h}, nil
 }
 
-// Chunk is an open stored chunk. ReadAt is safe for concurrent use.
+// Chunk is an open stored chunk or block run. ReadAt is safe for concurrent use.
 type Chunk struct {
 	*head
 	s   *Store

@@ -11,7 +11,7 @@ import (
 // The index maps the hash of a key to the location of a record. Its keys:
 //
 //	i hash           the info of a key
-//	c hash ver chunk one chunk of one version of a key (chunk big-endian)
+//	c hash ver chunk one chunk of one version of a key (chunk big-endian), or a block run
 //	m tail           the position up to which the segments are indexed
 //	m disk           the random id of the database (16 bytes, no format byte)
 //	r NAME 0 key     the data of a Durable, with values in its own format
@@ -21,6 +21,7 @@ import (
 const (
 	entryFormat     = 1
 	infoFormat      = 2 // of an info's entry; in format 1 it has no note
+	partialFormat   = 3 // infoFormat for a partial info, which releases up to 0.2.0 must take for a miss
 	infoKeyBytes    = 1 + 16
 	chunkKeyBytes   = 1 + 16 + 16 + 4
 	locationBytes   = 1 + 8 + 4 + 4
@@ -33,7 +34,7 @@ const (
 	durablePrefix   = 'r'
 	tailKey         = "m tail"
 	diskKey         = "m disk"
-	maxChunksStored = 1 << 32
+	maxChunksStored = runFlag
 )
 
 var errEntry = errors.New("malformed index entry")
@@ -55,6 +56,7 @@ type infoEntry struct {
 	version   object.Version
 	validated time.Time
 	note      object.Note
+	partial   bool // object.Info.Partial
 }
 
 // confirm records a revalidation of the info. If both notes are from the same council, it keeps the
@@ -92,7 +94,7 @@ func (l location) append(dst []byte) []byte {
 
 // parseLocation reads the location from the entry of an info or a chunk.
 func parseLocation(b []byte) (location, error) {
-	if len(b) < locationBytes || b[0] != entryFormat && b[0] != infoFormat {
+	if len(b) < locationBytes || b[0] < entryFormat || b[0] > partialFormat {
 		return location{}, errEntry
 	}
 	le := binary.LittleEndian
@@ -103,6 +105,9 @@ func (e *infoEntry) append(dst []byte) []byte {
 	start := len(dst)
 	dst = append(e.location.append(dst), e.version[:]...)
 	dst[start] = infoFormat
+	if e.partial {
+		dst[start] = partialFormat
+	}
 	var ns int64
 	if !e.validated.IsZero() {
 		ns = e.validated.UnixNano()
@@ -112,11 +117,11 @@ func (e *infoEntry) append(dst []byte) []byte {
 
 func parseInfoEntry(b []byte) (infoEntry, error) {
 	loc, err := parseLocation(b)
-	noted := err == nil && b[0] == infoFormat
+	noted := err == nil && b[0] != entryFormat
 	if err != nil || len(b) < infoEntryBytes && (noted || len(b) < unnotedBytes) {
 		return infoEntry{}, errEntry
 	}
-	e := infoEntry{location: loc, version: object.Version(b[locationBytes : locationBytes+16])}
+	e := infoEntry{location: loc, version: object.Version(b[locationBytes : locationBytes+16]), partial: b[0] == partialFormat}
 	if ns := int64(binary.LittleEndian.Uint64(b[locationBytes+16:])); ns != 0 {
 		e.validated = time.Unix(0, ns).UTC()
 	}

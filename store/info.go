@@ -86,7 +86,7 @@ func (s *Store) PutInfo(key object.Key, info *object.Info) error {
 		kind: kindInfo, version: info.Version, size: info.Size, note: info.Note,
 		payload: uint32(len(payload)), written: s.now(), key: canonical, sums: appendSums(sums[:0], payload),
 	}
-	e := infoEntry{version: info.Version, validated: info.Validated, note: info.Note}
+	e := infoEntry{version: info.Version, validated: info.Validated, note: info.Note, partial: info.Partial}
 	var entry [maxEntryKey]byte
 	return s.put(infoKey(entry[:0], hash), &h, payload, func(dst []byte, at location) []byte {
 		e.location = at

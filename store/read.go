@@ -148,7 +148,7 @@ func (s *Store) readCached(f *found, e *infoEntry, entryKey, key, buf []byte) bo
 
 // cacheLocation caches the index entry of a small object's record. since is from before the lookup in the index.
 func (f *found) cacheLocation(entryKey []byte, since uint64) {
-	if f.h.size > HotMax {
+	if f.h.size > HotMax || f.h.chunk != 0 {
 		return
 	}
 	if entryKey[0] == chunkPrefix {

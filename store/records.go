@@ -14,12 +14,14 @@ import (
 // InfoRecord is the value of Record.Chunk for an info.
 const InfoRecord = -1
 
-// Record describes a stored record: an info, or a chunk of one version.
+// Record describes a stored record: an info, or a chunk or block run of one version.
 type Record struct {
 	Key     object.Key
 	Version object.Version
 	Size    int64 // of the whole object, in bytes
 	Chunk   int64 // the chunk's number, or InfoRecord
+	// From and To are the bytes of a block run in the object. Both are 0 for other records.
+	From, To int64
 	// Note is the purge note that a chunk was stored with. For an info it may be a newer note.
 	Note object.Note
 	// Read is true if the record was read since it was written, or is in memory.
@@ -121,6 +123,9 @@ func (w *recordWalk) segment(id uint64, marks []uint64, read bool) bool {
 		r := Record{Key: key, Version: h.version, Size: h.size, Chunk: int64(h.chunk), Note: h.note, Read: read}
 		if h.kind == kindInfo {
 			r.Chunk = InfoRecord
+		} else if h.chunk&runFlag != 0 {
+			r.From = offsetOf(h.chunk)
+			r.Chunk, r.To = object.ChunkOf(r.From), r.From+int64(h.payload)
 		}
 		if !w.yield(r) {
 			return errStopWalk

@@ -22,6 +22,15 @@ func ChunkLen(size, n int64) int { return int(min(ChunkBytes, size-n*ChunkBytes)
 // ChunkOf returns the chunk that holds the byte at offset.
 func ChunkOf(offset int64) int64 { return offset / ChunkBytes }
 
+// ChunkEnd returns the offset just past the chunk that holds the byte at offset, at most size.
+func ChunkEnd(offset, size int64) int64 { return min((ChunkOf(offset)+1)*ChunkBytes, size) }
+
+// BlockStart returns the offset of the block that holds the byte at offset.
+func BlockStart(offset int64) int64 { return offset - offset%BlockBytes }
+
+// BlockEnd returns the offset just past the block that holds the byte at offset, at most size.
+func BlockEnd(offset, size int64) int64 { return min(BlockStart(offset)+BlockBytes, size) }
+
 // ExtentOf returns the extent that holds the byte at offset.
 func ExtentOf(offset int64) int64 { return offset / ExtentBytes }
 

@@ -32,8 +32,7 @@ func OnlyVersion() Version {
 // Field is one response header, its name in canonical form.
 type Field struct{ Name, Value string }
 
-// Info is the metadata of one version of an object. It comes from a 200 or a HEAD of the origin,
-// never from a 206. Treat it as immutable once shared.
+// Info is the metadata of one version of an object. Treat it as immutable once shared.
 type Info struct {
 	Version      Version
 	Size         int64     // bytes
@@ -51,6 +50,8 @@ type Info struct {
 	Note Note
 	// Replica says that the info came from a replica other than the first, which may lag behind.
 	Replica bool
+	// Partial says that the info came from a 206, so Header lacks the checksums of the whole object.
+	Partial bool
 }
 
 // Strong reports whether the version has a strong validator (RFC 9110 §8.8.3). Without one, its
@@ -105,10 +106,11 @@ func (p *Pin) Strong() bool { return StrongETag(p.ETag) }
 const MaxInfoBytes = 64 << 10
 
 const (
-	infoFormat = 1
-	// replicaFormat is the format of an info with Replica set. It is otherwise identical, so older
-	// nodes only reject infos of replicas.
-	replicaFormat = 2
+	// The first byte of an info is infoFormat plus its flags. The layout is always the same, so older
+	// releases only reject the infos with a flag that they do not know.
+	infoFormat    = 1
+	replicaFlag   = 1
+	partialFlag   = 2
 	maxInfoFields = 512
 )
 
@@ -123,7 +125,10 @@ func (i *Info) Append(dst []byte) ([]byte, error) {
 	start := len(dst)
 	format := byte(infoFormat)
 	if i.Replica {
-		format = replicaFormat
+		format += replicaFlag
+	}
+	if i.Partial {
+		format += partialFlag
 	}
 	dst = append(dst, format)
 	dst = append(dst, i.Version[:]...)
@@ -147,11 +152,12 @@ const infoFixedBytes = 1 + 16 + 8 + 8 + 8 + NoteBytes
 // DecodeInfo decodes an info that Append has encoded. b must contain nothing else. The result
 // shares no memory with b.
 func DecodeInfo(b []byte) (Info, error) {
-	if len(b) < infoFixedBytes || len(b) > MaxInfoBytes || b[0] != infoFormat && b[0] != replicaFormat {
+	if len(b) < infoFixedBytes || len(b) > MaxInfoBytes || b[0]-infoFormat > replicaFlag|partialFlag {
 		return Info{}, errInfo
 	}
 	var i Info
-	i.Replica = b[0] == replicaFormat
+	flags := b[0] - infoFormat
+	i.Replica, i.Partial = flags&replicaFlag != 0, flags&partialFlag != 0
 	i.Version = Version(b[1:17])
 	i.Size = int64(binary.LittleEndian.Uint64(b[17:]))
 	i.LastModified = decodeTime(b[25:])

@@ -99,7 +99,7 @@ func TestDecodeInfoRefuses(t *testing.T) {
 	}
 	for name, b := range map[string][]byte{
 		"a byte too many": append(bytes.Clone(whole), 0),
-		"another format":  change(0, replicaFormat+1),
+		"another format":  change(0, infoFormat+replicaFlag+partialFlag+1),
 		"a negative size": change(17+7, 0x80),
 	} {
 		if i, err := DecodeInfo(b); err == nil {
@@ -168,5 +168,20 @@ func TestInfoGetAndPin(t *testing.T) {
 	}
 	if want := (Pin{Version: i.Version, Size: 42, ETag: `"abc"`, Note: i.Note}); i.Pin() != want {
 		t.Errorf("%+v, want %+v", i.Pin(), want)
+	}
+}
+
+// Releases up to 0.2.0 accept the formats 1 and 2, and must reject a partial info.
+func TestInfoFlags(t *testing.T) {
+	for format, flags := range map[byte][2]bool{1: {false, false}, 2: {true, false}, 3: {false, true}, 4: {true, true}} {
+		in := sampleInfo()
+		in.Replica, in.Partial = flags[0], flags[1]
+		b, err := in.Append(nil)
+		if err != nil || b[0] != format {
+			t.Fatalf("%v has format %d, want %d: %v", flags, b[0], format, err)
+		}
+		if out, err := DecodeInfo(b); err != nil || [2]bool{out.Replica, out.Partial} != flags {
+			t.Errorf("%v is decoded as %+v: %v", flags, out, err)
+		}
 	}
 }

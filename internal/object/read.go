@@ -12,6 +12,9 @@ type Ask struct {
 	Key      Key
 	HeadOnly bool  // only the info is needed; Range is ignored
 	Range    Range // with a Pin always FromTo, and within the pinned size
+	// AcceptsPartial says that the reader needs no checksums of the whole object, so the answer's info may be
+	// Partial.
+	AcceptsPartial bool
 	// Pin names the version to read. Without it the receiving node is the key's owner and decides info and
 	// freshness.
 	Pin *Pin

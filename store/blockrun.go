@@ -1,0 +1,82 @@
+package store
+
+import (
+	"fmt"
+	"iter"
+
+	"rookery/internal/object"
+)
+
+// A block run is a part of a chunk: consecutive whole blocks, fetched for a small read. Its record is
+// that of a chunk, and its chunk number is runFlag plus the number of its first block in the object.
+// No object has so many chunks. So releases up to 0.2.0 never look such a record up, and evict it like
+// any other.
+const runFlag = 1 << 31
+
+// runNumber returns the chunk number of the block run that begins at offset. ok is false if none can
+// begin there.
+func runNumber(offset int64) (n uint32, ok bool) {
+	block := offset / object.BlockBytes
+	return runFlag | uint32(block), offset >= 0 && offset%object.BlockBytes == 0 && block < runFlag
+}
+
+// offsetOf returns the position in the object at which the record with a chunk number begins.
+func offsetOf(number uint32) int64 {
+	if number&runFlag != 0 {
+		return int64(number&^runFlag) * object.BlockBytes
+	}
+	return int64(number) * object.ChunkBytes
+}
+
+// hasValidLength reports whether the payload is a whole chunk or, for a block run, whole blocks of one
+// chunk.
+func (h *header) hasValidLength() bool {
+	from := offsetOf(h.chunk)
+	to, chunkEnd := from+int64(h.payload), object.ChunkEnd(from, h.size)
+	return from < to && (to == chunkEnd || h.chunk&runFlag != 0 && to < chunkEnd && to%object.BlockBytes == 0)
+}
+
+// PutBlocks stores whole blocks of one chunk, which begin at offset in an object of size bytes. If
+// they are the whole chunk, it is PutChunk. Otherwise they replace the block run that begins at the
+// same offset. The errors are those of PutChunk.
+func (s *Store) PutBlocks(key object.Key, v object.Version, size, offset int64, note object.Note, data []byte) error {
+	if offset%object.ChunkBytes == 0 && offset+int64(len(data)) == object.ChunkEnd(offset, size) {
+		return s.PutChunk(key, v, size, object.ChunkOf(offset), note, data)
+	}
+	number, ok := runNumber(offset)
+	h := header{kind: kindChunk, version: v, chunk: number, size: size, note: note, payload: uint32(len(data))}
+	if !ok || len(data) > object.ChunkBytes || !h.hasValidLength() {
+		return fmt.Errorf("store: %d bytes at %d are not whole blocks of one chunk of an object of %d bytes", len(data), offset, size)
+	}
+	return s.putBytes(key, &h, data)
+}
+
+// BlockRuns returns the bytes [from, to) of each block run in a chunk, ordered by from. They may overlap.
+// Like Has it reads no segment, so BlockRun may still return a miss.
+func (s *Store) BlockRuns(key object.Key, v object.Version, size, chunk int64) iter.Seq2[int64, int64] {
+	return func(yield func(from, to int64) bool) {
+		hash, start := key.Hash(), chunk*object.ChunkBytes
+		end := object.ChunkEnd(start, size)
+		if end-start <= object.BlockBytes { // a single block is the whole chunk
+			return
+		}
+		for from := start; from < end; from += object.BlockBytes {
+			number, ok := runNumber(from)
+			if !ok {
+				return
+			}
+			if at, ok := s.indexed(hash, v, number); ok && !yield(from, from+int64(at.payload)) {
+				return
+			}
+		}
+	}
+}
+
+// BlockRun opens the block run that begins at offset. The result is used like a chunk that begins there.
+func (s *Store) BlockRun(key object.Key, v object.Version, offset int64) (*Chunk, error) {
+	number, ok := runNumber(offset)
+	if !ok {
+		return nil, ErrMiss
+	}
+	return s.openBytes(key, v, number)
+}
