@@ -232,7 +232,7 @@ func (c *Client) exchange(ctx context.Context, conn *conn, ask *object.Ask, mayR
 
 // roundTrip sends a request and returns the head, checked against the request.
 func (c *Client) roundTrip(ctx context.Context, b *body, ask *object.Ask) (head, error) {
-	r := request{ask: ask, blocks: c.acceptBlocks(b)}
+	r := request{ask: ask, blocks: c.acceptBlocks(b), partial: b.conn.partial}
 	if deadline, ok := ctx.Deadline(); ok {
 		r.budget = max(time.Millisecond, time.Until(deadline))
 	}

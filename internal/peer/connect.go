@@ -83,7 +83,7 @@ func (c *Client) sayHello(conn *conn) error {
 	defer c.buffers.put(buf)
 	self := hello{
 		protocol: Protocol, minProtocol: MinProtocol, council: c.opts.CouncilID(),
-		name: c.opts.Self, want: conn.node, fingerprint: c.opts.Fingerprint, clear: c.opts.ClearBodies, markers: true, observed: true, maxSize: true,
+		name: c.opts.Self, want: conn.node, fingerprint: c.opts.Fingerprint, clear: c.opts.ClearBodies, markers: true, observed: true, maxSize: true, partial: true,
 	}
 	conn.council = self.council
 	frame := endFrame(self.append(beginFrame(buf[:0], frameHello)), 0)
@@ -104,7 +104,7 @@ func (c *Client) sayHello(conn *conn) error {
 	if why != accepted {
 		return &refusal{why: why}
 	}
-	conn.observed, conn.maxSize = other.observed, other.maxSize
+	conn.observed, conn.maxSize, conn.partial = other.observed, other.maxSize, other.partial
 	if !self.clear || !other.clear {
 		conn.clear = nil
 	}

@@ -20,6 +20,7 @@ type hello struct {
 	markers               bool   // the node supports failedMarked
 	observed              bool   // the node supports observed
 	maxSize               bool   // the node supports object.Ask.MaxSize
+	partial               bool   // the node supports object.Ask.AcceptsPartial
 }
 
 const (
@@ -30,6 +31,7 @@ const (
 	helloMarkers        = 1 << 1
 	helloObserved       = 1 << 2
 	helloMaxSize        = 1 << 3
+	helloPartial        = 1 << 4
 )
 
 func (h *hello) append(dst []byte) []byte {
@@ -53,6 +55,9 @@ func (h *hello) append(dst []byte) []byte {
 	if h.maxSize {
 		flags |= helloMaxSize
 	}
+	if h.partial {
+		flags |= helloPartial
+	}
 	if flags != 0 {
 		dst = append(dst, flags)
 	}
@@ -73,7 +78,7 @@ func decodeHello(b []byte) (hello, error) {
 	if len(f.b) > 0 {
 		flags := f.u8()
 		h.clear, h.markers, h.observed = flags&helloClear != 0, flags&helloMarkers != 0, flags&helloObserved != 0
-		h.maxSize = flags&helloMaxSize != 0
+		h.maxSize, h.partial = flags&helloMaxSize != 0, flags&helloPartial != 0
 	}
 	return h, nil
 }

@@ -27,16 +27,18 @@ const (
 	askSpare      = 1 << 6
 	askBlocks     = 1 << 7
 
-	// askMaxSize is a flag beside the kind of the range. It is only sent to nodes whose hello says that
-	// they support it.
+	// These flags are beside the kind of the range. They are only sent to nodes whose hello says that
+	// they support them.
 	askMaxSize = 1 << 7
+	askPartial = 1 << 6
 )
 
 // request is an object.Ask with what else is sent along.
 type request struct {
-	ask    *object.Ask
-	budget time.Duration // how long the client waits for the whole answer; 0: no limit
-	blocks bool          // the answer may contain whole blocks, which the client verifies
+	ask     *object.Ask
+	budget  time.Duration // how long the client waits for the whole answer; 0: no limit
+	blocks  bool          // the answer may contain whole blocks, which the client verifies
+	partial bool          // the other node supports object.Ask.AcceptsPartial
 	// observed is only sent to nodes whose hello says that they support it.
 	observed
 }
@@ -73,6 +75,9 @@ func appendAsk(dst []byte, r request) ([]byte, error) {
 	if ask.MaxSize > 0 {
 		kind, maxSize = kind|askMaxSize, appendInt(nil, ask.MaxSize)
 	}
+	if ask.AcceptsPartial && r.partial {
+		kind |= askPartial
+	}
 	dst = append(dst, flags, kind)
 	dst = binary.LittleEndian.AppendUint32(dst, milliseconds(r.budget))
 	dst = appendInt(appendInt(dst, ask.Range.First), ask.Range.Last)
@@ -101,7 +106,7 @@ func appendAsk(dst []byte, r request) ([]byte, error) {
 func decodeAsk(b []byte) (request, error) {
 	f := fields{b: b}
 	flags, kindByte := f.u8(), f.u8()
-	kind := object.RangeKind(kindByte &^ askMaxSize)
+	kind := object.RangeKind(kindByte &^ (askMaxSize | askPartial))
 	budget := time.Duration(f.u32()) * time.Millisecond
 	ask := &object.Ask{
 		HeadOnly:   flags&askHeadOnly != 0,
@@ -114,6 +119,7 @@ func decodeAsk(b []byte) (request, error) {
 		Floor:      f.note(),
 		RequestID:  f.str(maxRequestIDBytes),
 	}
+	ask.AcceptsPartial = kindByte&askPartial != 0
 	key, err := object.ParseKey(f.bytes(maxKeyBytes))
 	if flags&askWish != 0 {
 		ask.Wish = f.wish()
@@ -131,7 +137,7 @@ func decodeAsk(b []byte) (request, error) {
 		return request{}, fmt.Errorf("%w: request", errFrame)
 	}
 	ask.Key = key
-	return request{ask: ask, budget: budget, blocks: flags&askBlocks != 0, observed: seen}, nil
+	return request{ask: ask, budget: budget, blocks: flags&askBlocks != 0, partial: ask.AcceptsPartial, observed: seen}, nil
 }
 
 // milliseconds rounds up, because 0 would mean that there is no limit.

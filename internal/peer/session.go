@@ -189,7 +189,7 @@ func (s *session) greet() error {
 	opts := &s.server.opts
 	self := hello{
 		protocol: Protocol, minProtocol: MinProtocol, council: opts.CouncilID(),
-		name: opts.Self, fingerprint: opts.Fingerprint, clear: opts.ClearBodies, markers: true, observed: true, maxSize: true,
+		name: opts.Self, fingerprint: opts.Fingerprint, clear: opts.ClearBodies, markers: true, observed: true, maxSize: true, partial: true,
 	}
 	s.council = self.council
 	other, err := decodeHello(payload)
