@@ -23,7 +23,7 @@ func chosen(only string, rows []row) []row {
 // checkRows returns an error if -only has an unknown name.
 func checkRows(only string) error {
 	var names []string
-	for _, r := range slices.Concat(beyondMemory(), farBeyondMemory(), plain(), encrypted(), new(cluster).rows(), (&cluster{clear: true}).rows()) {
+	for _, r := range slices.Concat(beyondMemory(), farBeyondMemory(), plain(), encrypted(), new(smallHop).rows(), new(cluster).rows(), (&cluster{clear: true}).rows()) {
 		names = append(names, r.name)
 	}
 	for name := range strings.SplitSeq(only, ",") {
@@ -38,7 +38,7 @@ func checkRows(only string) error {
 func compare(ctx context.Context, o *options, shared *setup) ([]*result, error) {
 	var all []*result
 	stages := []func(context.Context, *options, *setup) ([]*result, error){
-		comparePlain, compareWork, compareEncrypted, new(cluster).compare, (&cluster{clear: true}).compare,
+		comparePlain, compareWork, new(smallHop).compare, compareEncrypted, new(cluster).compare, (&cluster{clear: true}).compare,
 	}
 	for _, stage := range stages {
 		results, err := stage(ctx, o, shared)
