@@ -163,6 +163,10 @@ profile: build ## Renew the CPU profile for which builds are optimised, in about
 	CGO_ENABLED=0 go run ./bench/speed -profiles bin/profiles -rounds 2 -for 3s $(ARGS)
 	go tool pprof -proto -output=cmd/rookery/default.pgo bin/profiles/*
 
+.PHONY: bench-traces
+bench-traces: build ## Replay data tools' requests straight to a simulated S3, cold and warm (ARGS='-dir DIR -only NAME')
+	CGO_ENABLED=0 go run ./bench/traces $(ARGS)
+
 .PHONY: bench-ratio
 bench-ratio: ## Compare the hit ratios of memory and disk with simulated LRU, S3-FIFO, SIEVE and W-TinyLFU
 	CGO_ENABLED=0 go run ./bench/ratio $(ARGS)

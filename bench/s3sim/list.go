@@ -1,0 +1,71 @@
+package s3sim
+
+import (
+	"encoding/xml"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"rookery/internal/s3test"
+)
+
+// listResult is the document of ListObjectsV2.
+type listResult struct {
+	XMLName        xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ ListBucketResult"`
+	Name, Prefix   string
+	KeyCount       int
+	MaxKeys        int
+	EncodingType   string `xml:",omitempty"`
+	IsTruncated    bool
+	Contents       []listedObject
+	CommonPrefixes []listedPrefix
+}
+
+type listedObject struct {
+	Key, LastModified, ETag string
+	Size                    int64
+}
+
+type listedPrefix struct{ Prefix string }
+
+// List returns the first page of the list that a query requests.
+func (s *Server) List(query url.Values) []byte {
+	s.mu.Lock()
+	sizes := maps.Clone(s.sizes)
+	s.mu.Unlock()
+	prefix, delimiter := query.Get("prefix"), query.Get("delimiter")
+	page := listResult{Name: Bucket, MaxKeys: 1000, EncodingType: query.Get("encoding-type")}
+	page.Prefix = page.encode(prefix)
+	if most, err := strconv.Atoi(query.Get("max-keys")); err == nil {
+		page.MaxKeys = min(page.MaxKeys, most)
+	}
+	for _, key := range slices.Sorted(maps.Keys(sizes)) {
+		rest, below := strings.CutPrefix(key, prefix)
+		folder, _, nested := strings.Cut(rest, delimiter)
+		nested = nested && delimiter != ""
+		common := listedPrefix{page.encode(prefix + folder + delimiter)}
+		switch {
+		case !below, key <= query.Get("start-after"), nested && slices.Contains(page.CommonPrefixes, common):
+		case page.KeyCount >= page.MaxKeys:
+			page.IsTruncated = true
+		case nested:
+			page.CommonPrefixes = append(page.CommonPrefixes, common)
+		default:
+			page.Contents = append(page.Contents, listedObject{
+				page.encode(key), s3test.LastModified.Format("2006-01-02T15:04:05.000Z"), s3test.ETag(Object(key, sizes[key])), sizes[key],
+			})
+		}
+		page.KeyCount = len(page.Contents) + len(page.CommonPrefixes)
+	}
+	text, _ := xml.Marshal(page) // texts and numbers cannot fail
+	return append([]byte(xml.Header), text...)
+}
+
+func (l *listResult) encode(name string) string {
+	if l.EncodingType != "url" {
+		return name
+	}
+	return strings.ReplaceAll(url.QueryEscape(name), "%2F", "/")
+}

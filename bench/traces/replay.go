@@ -1,0 +1,101 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"rookery/bench/reads"
+	"rookery/bench/s3sim"
+	"rookery/internal/s3test"
+)
+
+const (
+	// idleAfter is how long S3 must be idle before its counts are final.
+	idleAfter    = 500 * time.Millisecond
+	answerWithin = 5 * time.Minute
+)
+
+// pass is the result of one replay.
+type pass struct {
+	took time.Duration
+	s3sim.Counts
+}
+
+// replay sends the trace's requests to the URLs in turn, and checks every answer.
+func replay(ctx context.Context, t *trace, s3 *s3sim.Server, urls []string) (p pass, err error) {
+	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 256, DisableCompression: true}, Timeout: answerWithin}
+	defer client.CloseIdleConnections()
+	p.took, err = schedule(ctx, t.requests, func(ctx context.Context, i int) error {
+		r := &t.requests[i]
+		if err := r.send(ctx, client, urls[i%len(urls)], s3); err != nil {
+			return fmt.Errorf("request %d, %s %s %s: %w", i, r.method, r.key, r.byteRange, err)
+		}
+		return nil
+	})
+	if err != nil {
+		return p, err
+	}
+	p.Counts, err = s3.Settle(ctx, idleAfter)
+	return p, err
+}
+
+func (r *request) send(ctx context.Context, client *http.Client, base string, s3 *s3sim.Server) error {
+	object := s3sim.Object(r.key, r.size)
+	method, url := r.method, base+reads.PathOf(object)
+	if r.method == methodList {
+		method, url = http.MethodGet, base+"/"+s3sim.Bucket+"?"+r.key
+	}
+	sent, err := http.NewRequestWithContext(ctx, method, url, nil)
+	if err != nil {
+		return err
+	}
+	if r.byteRange != "" {
+		sent.Header.Set("Range", r.byteRange)
+	}
+	if r.ifMatch {
+		sent.Header.Set("If-Match", s3test.ETag(object))
+	}
+	response, err := client.Do(sent)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != r.status {
+		return fmt.Errorf("%s, want %d", response.Status, r.status)
+	}
+	if r.exists() && r.status != http.StatusRequestedRangeNotSatisfiable {
+		return r.checkObject(response)
+	}
+	body, err := io.ReadAll(response.Body)
+	if err == nil && r.method == methodList && !bytes.Equal(body, s3.List(sent.URL.Query())) {
+		return errors.New("the list differs from S3's")
+	}
+	return err
+}
+
+// checkObject checks the ETag, the range and every byte of an answer.
+func (r *request) checkObject(response *http.Response) error {
+	object := s3sim.Object(r.key, r.size)
+	from, to, _, err := r.span()
+	if err != nil {
+		return err
+	}
+	contentRange := ""
+	if r.status == http.StatusPartialContent {
+		contentRange = fmt.Sprintf("bytes %d-%d/%d", from, to-1, r.size)
+	}
+	const form = "ETag %s, %d bytes, range %q"
+	got := fmt.Sprintf(form, response.Header.Get("ETag"), response.ContentLength, response.Header.Get("Content-Range"))
+	if want := fmt.Sprintf(form, s3test.ETag(object), to-from, contentRange); got != want {
+		return fmt.Errorf("%s, want %s", got, want)
+	}
+	if r.method == http.MethodGet {
+		_, err = object.CheckReader(response.Body, from, to)
+	}
+	return err
+}

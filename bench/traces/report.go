@@ -1,0 +1,68 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strings"
+)
+
+// The bars of a cold replay, as multiples of the straight one.
+const (
+	timeBar      = 1.15
+	bytesBar     = 1.1
+	bytesPerRead = 128 << 10 // in addition to bytesBar
+)
+
+// result is the replays of one trace.
+type result struct {
+	name                 string
+	reads                int64
+	straight, cold, warm pass
+}
+
+func (r *result) allowedBytes() float64 {
+	return bytesBar*float64(r.straight.Bytes) + float64(r.reads*bytesPerRead)
+}
+
+func (r *result) slower() float64 { return r.cold.took.Seconds() / r.straight.took.Seconds() }
+
+// missed returns the names of the bars that are missed.
+func (r *result) missed() (names []string) {
+	for _, bar := range []struct {
+		name string
+		met  bool
+	}{
+		{"requests", r.cold.Requests() <= r.straight.Requests()},
+		{"time", r.slower() <= timeBar},
+		{"bytes", float64(r.cold.Bytes) <= r.allowedBytes()},
+		{"warm GETs", r.warm.Gets == 0},
+		{"warm HEADs", r.warm.Heads <= r.straight.Heads},
+	} {
+		if !bar.met {
+			names = append(names, bar.name)
+		}
+	}
+	return names
+}
+
+// rowForm is a line of a Markdown table, with padding to align it in a terminal.
+const rowForm = "| %-17s | %-8s | %-7s | %-11s | %-13s | %-21s | %-6s | %-9s | %-10s | %s |\n"
+
+func printHead(w io.Writer) {
+	fmt.Fprint(w, "Requests and bytes are those at S3. In brackets: the bar, which is the highest value allowed.\n\n")
+	fmt.Fprintf(w, rowForm, "trace", "straight", "cold", "cold time", "cold requests", "cold MB; straight", "warm", "warm GETs", "warm HEADs", "bars")
+	fmt.Fprintf(w, rowForm, "---", "---", "---", "---", "---", "---", "---", "---", "---", "---")
+}
+
+func (r *result) print(w io.Writer) {
+	verdict := "met"
+	if missed := r.missed(); len(missed) > 0 {
+		verdict = "missed: " + strings.Join(missed, ", ")
+	}
+	seconds := func(p pass) string { return fmt.Sprintf("%.2f s", p.took.Seconds()) }
+	fmt.Fprintf(w, rowForm, r.name, seconds(r.straight), seconds(r.cold),
+		fmt.Sprintf("%.2f (%.2f)", r.slower(), timeBar),
+		fmt.Sprintf("%d (%d)", r.cold.Requests(), r.straight.Requests()),
+		fmt.Sprintf("%.1f (%.1f); %.1f", float64(r.cold.Bytes)/1e6, r.allowedBytes()/1e6, float64(r.straight.Bytes)/1e6),
+		seconds(r.warm), fmt.Sprintf("%d (0)", r.warm.Gets), fmt.Sprintf("%d (%d)", r.warm.Heads, r.straight.Heads), verdict)
+}

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"regexp"
+	"strconv"
+	"time"
+
+	"rookery/bench/s3sim"
+)
+
+// methodList is the method of a list in a trace. Its key is the query.
+const methodList = "LIST"
+
+// trace is the requests of one run of a tool.
+type trace struct {
+	name     string
+	link     s3sim.Link
+	requests []request
+}
+
+// request is a request of a trace, with the answer that it must get.
+type request struct {
+	start, end time.Duration // since the trace began
+	method     string
+	key        string
+	byteRange  string // the header field; "" for none
+	ifMatch    bool
+	status     int
+	size       int64 // of the object
+}
+
+// exists reports whether the request is for an object that exists.
+func (r *request) exists() bool { return r.method != methodList && r.status != http.StatusNotFound }
+
+var rangeForm = regexp.MustCompile(`^bytes=(?:(\d{1,18})-(\d{0,18})|-(\d{1,18}))$`)
+
+// span returns the bytes [from, to) of the object that the request selects, and the status of S3's answer.
+func (r *request) span() (from, to int64, status int, err error) {
+	if r.byteRange == "" {
+		return 0, r.size, http.StatusOK, nil
+	}
+	parts := rangeForm.FindStringSubmatch(r.byteRange)
+	if parts == nil {
+		return 0, 0, 0, fmt.Errorf("range %q is not bytes=FIRST-LAST, bytes=FIRST- or bytes=-LENGTH", r.byteRange)
+	}
+	number := func(digits string) int64 {
+		n, _ := strconv.ParseInt(digits, 10, 64) // 18 digits fit
+		return n
+	}
+	from, to = number(parts[1]), r.size
+	switch {
+	case parts[3] != "":
+		from = max(0, r.size-number(parts[3]))
+	case parts[2] != "":
+		to = min(r.size, number(parts[2])+1)
+	}
+	if from >= to {
+		return 0, 0, http.StatusRequestedRangeNotSatisfiable, nil
+	}
+	return from, to, http.StatusPartialContent, nil
+}
+
+// reads returns the number of GETs of existing objects.
+func (t *trace) reads() (n int64) {
+	for _, r := range t.requests {
+		if r.method == http.MethodGet && r.exists() {
+			n++
+		}
+	}
+	return n
+}
