@@ -152,7 +152,7 @@ plants: ## Plant bugs and check that the tests detect them (ARGS='NAME...', ARGS
 	.ci/plants $(ARGS)
 
 .PHONY: bench
-bench: build ## Compare with nginx and Varnish, in requests per CPU second (ARGS='-only 4k,64k')
+bench: build ## Compare with nginx, Varnish and Traffic Server, and cold reads with S3 (ARGS='-only 4k,64k')
 	@bench/speed/install
 	CGO_ENABLED=0 go run ./bench/speed $(ARGS)
 

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 
@@ -42,17 +40,13 @@ func (c *cluster) compare(ctx context.Context, o *options, shared *setup) (resul
 
 // start starts the nodes. The caller stops them, also after an error.
 func (c *cluster) start(ctx context.Context, shared *setup) error {
-	name, keys := "cluster", ""
+	keys := ""
 	if c.clear {
-		name, keys = "cluster-clear", "peer_encryption: none"
-	}
-	dir := filepath.Join(shared.dir, name)
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return err
+		keys = "peer_encryption: none"
 	}
 	err := shared.cores.onServerCore(func() (err error) {
 		c.nodes, err = nodes.Start(ctx, nodes.Options{
-			Program: shared.binary, Nodes: 2, Dir: dir, OriginURL: "http://" + shared.origin.Address, Bucket: bucket,
+			Program: shared.binary, Nodes: 2, Dir: shared.dir, OriginURL: "http://" + shared.origin.Address, Bucket: bucket,
 			MemoryMiB: memoryMiB, DiskMiB: diskMiB, Cluster: keys,
 		})
 		return err

@@ -1,5 +1,6 @@
-// Command speed compares Rookery with nginx and Varnish as caching proxies. It measures the requests for each
-// second of CPU time of the server, for the same objects from the same origin, in interleaved rounds of one run.
+// Command speed compares Rookery with nginx, Varnish and Traffic Server as caching proxies. It measures the requests
+// for each second of CPU time of the server, for the same objects from the same origin, in interleaved rounds of one
+// run. It also measures the time of cold reads, and the reads from the disk for each hit.
 //
 // The servers share one core, and only one of them is busy at a time. The origin and the clients are this
 // process, on the other cores.
@@ -56,6 +57,7 @@ func run(ctx context.Context, o *options) (ok bool, err error) {
 		return false, fmt.Errorf("origin: %w", err)
 	}
 	defer func() { err = errors.Join(err, from.Close()) }()
+	o.fetches = from.requests.Load
 	shared := &setup{cores: &c, dir: dir, binary: o.binary, origin: from, logs: o.logs}
 	switch {
 	case o.memory:

@@ -14,8 +14,10 @@ import (
 type result struct {
 	Row     string
 	Title   string
-	Bar     float64 `json:",omitempty"`
-	Columns []column
+	Bar     float64  `json:",omitempty"`
+	Columns []column `json:",omitempty"`
+	Fault   string   `json:",omitempty"` // why the columns cannot be compared
+	Cost    *cost    `json:",omitempty"` // in place of Bar and Columns
 }
 
 // column is one contender's part of a result: the requests for each second of CPU time, and the latencies in
@@ -38,17 +40,21 @@ func (r *result) ratio(column, to int) float64 {
 	return rounds.Median(ratios)
 }
 
-// met reports whether the ratio of the first two columns reaches the bar.
-func (r *result) met() bool { return r.Bar == 0 || len(r.Columns) < 2 || r.ratio(0, 1) >= r.Bar }
+// met reports whether the row is valid and reaches its bar. The bar of columns is for the ratio of the first two.
+func (r *result) met() bool {
+	if r.Cost != nil {
+		return r.Cost.met()
+	}
+	return r.Fault == "" && (r.Bar == 0 || len(r.Columns) < 2 || r.ratio(0, 1) >= r.Bar)
+}
+
+// hitsPerMiss is the lowest number of answers for each request to the origin in a row of hits.
+const hitsPerMiss = 1000
 
 // measure runs interleaved rounds of all contenders, after a round to warm up.
 func (r *row) measure(ctx context.Context, servers []*server, o *options) (*result, error) {
 	all, err := r.contenders(ctx, servers, o.clients)
-	defer func() {
-		for _, c := range all {
-			c.load.close()
-		}
-	}()
+	defer closeAll(all)
 	if err != nil {
 		return nil, err
 	}
@@ -63,6 +69,7 @@ func (r *row) measure(ctx context.Context, servers []*server, o *options) (*resu
 			if !warm {
 				warm = true
 				c.load.latencies.Reset()
+				c.answers, c.fetches = 0, 0
 			}
 			return rate, nil
 		}
@@ -77,6 +84,9 @@ func (r *row) measure(ctx context.Context, servers []*server, o *options) (*resu
 	}
 	for i, c := range all {
 		found.Columns = append(found.Columns, c.column(rounds.Column(rates, i)))
+		if !r.misses && c.fetches*hitsPerMiss > c.answers {
+			found.Fault = fmt.Sprintf("invalid: %s had %d misses in %d requests", c.name, c.fetches, c.answers)
+		}
 	}
 	return found, nil
 }
@@ -113,6 +123,7 @@ func (r *row) run(ctx context.Context, c *contender, o *options) (answered int64
 	if err != nil {
 		return 0, 0, err
 	}
+	fetched := o.fetches()
 	if r.open {
 		answered, err = c.load.runAt(ctx, o.rate, o.duration)
 	} else {
@@ -122,6 +133,7 @@ func (r *row) run(ctx context.Context, c *contender, o *options) (answered int64
 		return 0, 0, err
 	}
 	after, err := c.cpu()
+	c.answers, c.fetches = c.answers+answered, c.fetches+o.fetches()-fetched
 	return answered, after - before, err
 }
 

@@ -4,13 +4,15 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
+	"os"
 	"time"
 )
 
 // errHelp is the error of parseOptions after it has printed the help text.
 var errHelp = flag.ErrHelp
 
-// options are the flags.
+// options are the flags, and what all rows need.
 type options struct {
 	binary    string
 	only      string
@@ -26,10 +28,13 @@ type options struct {
 	beside    besides
 	json, svg string
 	profiles  string
+
+	out     io.Writer    // for the tables
+	fetches func() int64 // returns the number of requests that the origin has received
 }
 
 func parseOptions(args []string) (options, error) {
-	var o options
+	o := options{out: os.Stdout}
 	set := flag.NewFlagSet("speed", flag.ContinueOnError)
 	set.StringVar(&o.binary, "binary", "bin/rookery", "the rookery binary to measure")
 	set.StringVar(&o.only, "only", "", "rows to measure, such as 4k,64k,1m; all if empty")

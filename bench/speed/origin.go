@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -54,5 +53,5 @@ func (s *origin) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	header := w.Header()
 	header["Content-Type"] = []string{"application/octet-stream"}
 	header["Etag"] = []string{etagOf(object)}
-	http.ServeContent(w, r, "", modified, bytes.NewReader(object.Bytes(0, object.Size)))
+	http.ServeContent(w, r, "", modified, object.Reader())
 }

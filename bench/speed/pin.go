@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"runtime"
 	"strconv"
@@ -36,7 +37,12 @@ func splitCores() (c cores, err error) {
 // start later inherit them.
 func (c *cores) pinLoad() error {
 	runtime.GOMAXPROCS(c.load.Count())
-	threads, err := os.ReadDir("/proc/self/task")
+	return pinThreads(os.Getpid(), &c.load)
+}
+
+// pinThreads moves every thread of a process to the cores.
+func pinThreads(pid int, to *unix.CPUSet) error {
+	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
 	if err != nil {
 		return err
 	}
@@ -45,7 +51,7 @@ func (c *cores) pinLoad() error {
 		if err != nil {
 			return err
 		}
-		if err := unix.SchedSetaffinity(id, &c.load); err != nil && !errors.Is(err, unix.ESRCH) {
+		if err := unix.SchedSetaffinity(id, to); err != nil && !errors.Is(err, unix.ESRCH) {
 			return err
 		}
 	}

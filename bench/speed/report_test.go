@@ -68,3 +68,22 @@ func TestPlotIsXMLWithTheRatios(t *testing.T) {
 		t.Error("a row without a bar is drawn")
 	}
 }
+
+func TestFaultsFailARow(t *testing.T) {
+	withMisses := sample()[0]
+	withMisses.Fault = "invalid: nginx had misses"
+	for name, c := range map[string]struct {
+		r   *result
+		met bool
+	}{
+		"hits":             {sample()[0], true},
+		"misses":           {withMisses, false},
+		"a cost at bar":    {&result{Cost: &cost{Figure: 1.15, Bar: 1.15}}, true},
+		"a cost above":     {&result{Cost: &cost{Figure: 1.16, Bar: 1.15}}, false},
+		"a second request": {&result{Cost: &cost{Figure: 1, Bar: 1.15, Fault: "not 1 request"}}, false},
+	} {
+		if c.r.met() != c.met {
+			t.Errorf("%s: met is %t", name, !c.met)
+		}
+	}
+}

@@ -21,7 +21,7 @@ const (
 // node is a single Rookery node, which can be restarted with its cache.
 type node struct {
 	*server
-	program, dir, config string
+	program, config string
 }
 
 // startRookery starts a single node.
@@ -47,7 +47,7 @@ func newNode(shared *setup) (*node, error) {
 		return nil, err
 	}
 	s.admin = admin
-	n := &node{server: s, program: program, dir: dir, config: filepath.Join(dir, "rookery.yaml")}
+	n := &node{server: s, program: program, config: filepath.Join(dir, "rookery.yaml")}
 	return n, os.WriteFile(n.config, []byte(rookeryConfig(shared, dir, s.address, admin)), 0o600)
 }
 

@@ -14,6 +14,7 @@ type row struct {
 	// contenders opens a load for each column. The caller closes them.
 	contenders func(ctx context.Context, servers []*server, clients int) ([]*contender, error)
 	open       bool // send requests at the fixed rate of -rate (an open loop)
+	misses     bool // the requests are meant to reach the origin
 }
 
 // contender is a column of a row: a load, and the servers whose CPU time counts.
@@ -22,6 +23,14 @@ type contender struct {
 	servers []*server
 	load    *load
 	prepare func(ctx context.Context) error // runs before each round and is not measured; may be nil
+	// answers and fetches count the measured requests, and those that the origin received meanwhile.
+	answers, fetches int64
+}
+
+func closeAll(all []*contender) {
+	for _, c := range all {
+		c.load.close()
+	}
 }
 
 // plain returns the rows for servers without TLS. The smallest answers come first, because large ones leave the kernel's
@@ -32,7 +41,8 @@ func plain() []row {
 		{name: "304", title: "304, 4 KiB object", bar: 1.7, contenders: eachReads("4k", 64, newUnchanged)},
 		{name: "64k", title: "64 KiB, memory", bar: 1.05, contenders: eachReads("64k", 64, newTarget)},
 		{name: "1m", title: "1 MiB, disk", bar: 0.9, contenders: eachReadsNew("1m", 32)},
-		{name: "cold", title: "2 KiB, cold", bar: 0.6, contenders: eachCold},
+		{name: "1m-one", title: "1 MiB, disk, one object", bar: 0.9, contenders: eachReadsNew("1m/one", 1)},
+		{name: "cold", title: "2 KiB, cold", bar: 0.6, contenders: eachCold, misses: true},
 		{name: "open", title: "4 KiB, open loop", contenders: eachReads("4k", 64, newTarget), open: true},
 	}
 }
@@ -46,16 +56,22 @@ func encrypted() []row {
 	}
 }
 
-// eachReads returns contenders that read the same objects repeatedly. After the first round they are all cached.
+// eachReads returns contenders that cache some objects, and then read them repeatedly.
 func eachReads(kind string, objects int, request func(path string) *target) func(context.Context, []*server, int) ([]*contender, error) {
 	return func(ctx context.Context, servers []*server, clients int) ([]*contender, error) {
 		targets := make([]*target, objects)
 		for i := range targets {
 			targets[i] = request(fmt.Sprintf("/%s/%s/%d", bucket, kind, i))
 		}
-		return each(ctx, servers, clients, func() func(client, request int) *target {
+		all, err := each(ctx, servers, clients, func() func(client, request int) *target {
 			return func(client, request int) *target { return targets[(client+request)%len(targets)] }
 		})
+		for _, c := range all {
+			if err == nil {
+				err = c.load.pass(ctx, objects, func(_, n int) *target { return targets[n] })
+			}
+		}
+		return all, err
 	}
 }
 

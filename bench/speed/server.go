@@ -34,10 +34,18 @@ type setup struct {
 	memoryMiB int
 }
 
+// inDirectory returns a copy of the setup with a new directory below its own.
+func (s *setup) inDirectory(name string) (*setup, error) {
+	own := *s
+	own.dir = filepath.Join(s.dir, name)
+	return &own, os.Mkdir(own.dir, 0o755)
+}
+
 // server is one of the compared servers.
 type server struct {
 	name string
 	endpoint
+	dir   string         // has its cache; "" if another package or the user has started it
 	admin string         // address for operators; only nodes have one
 	pids  []int          // processes whose CPU time counts, with their descendants
 	stops []func() error // in the order in which they are called
@@ -65,7 +73,7 @@ func (s *setup) newServer(name string) (*server, string, error) {
 		return nil, "", err
 	}
 	dir := filepath.Join(s.dir, name)
-	planned := &server{name: name, endpoint: endpoint{address: address}}
+	planned := &server{name: name, dir: dir, endpoint: endpoint{address: address}}
 	if s.keys != nil {
 		planned.encryption = s.keys.client
 	}

@@ -34,12 +34,7 @@ func (h *smallHop) compare(ctx context.Context, o *options, shared *setup) (resu
 	if len(rows) == 0 {
 		return nil, nil
 	}
-	own := *shared
-	own.dir = filepath.Join(shared.dir, "small-hop")
-	if err := os.Mkdir(own.dir, 0o755); err != nil {
-		return nil, err
-	}
-	started, err := h.startNodes(ctx, &own)
+	started, err := h.startNodes(ctx, shared)
 	defer func() { err = errors.Join(err, nodes.Stop(started)) }()
 	if err != nil {
 		return nil, err
@@ -48,12 +43,12 @@ func (h *smallHop) compare(ctx context.Context, o *options, shared *setup) (resu
 	if o.profiles != "" {
 		return measureAll(ctx, o, rows, entries)
 	}
-	second, err := startNginx(ctx, &own)
+	second, err := startNginx(ctx, shared)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = joinStop(err, second) }()
-	first, ownThird, err := startHashingNginx(ctx, &own, second.address)
+	first, ownThird, err := startHashingNginx(ctx, shared, second.address)
 	if err != nil {
 		return nil, err
 	}
@@ -81,17 +76,9 @@ func (h *smallHop) startNodes(ctx context.Context, shared *setup) (started []*no
 	return started, err
 }
 
-// contenders reads all objects twice through each entry before the measurement: as misses, and then as hits.
+// contenders reads 60,000 objects at random through each entry.
 func (h *smallHop) contenders(ctx context.Context, entries []*server, clients int) ([]*contender, error) {
-	readAll := eachAtRandom("8k", 60_000, newWhole)
-	all, err := readAll(ctx, entries, clients)
-	if err != nil {
-		return all, err
-	}
-	for _, c := range all {
-		c.load.close()
-	}
-	all, err = readAll(ctx, entries, clients)
+	all, err := eachAtRandom("8k", 60_000, newWhole)(ctx, entries, clients)
 	for i, c := range all {
 		c.servers = h.counted[i]
 	}

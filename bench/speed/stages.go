@@ -1,29 +1,33 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 )
 
-// chosen returns the rows of -only, or all rows if it is empty.
+// isChosen reports whether -only has a row, or is empty.
+func isChosen(only, name string) bool {
+	return only == "" || slices.Contains(strings.Split(only, ","), name)
+}
+
+// chosen returns the rows of -only.
 func chosen(only string, rows []row) []row {
-	if only == "" {
-		return rows
-	}
-	names := strings.Split(only, ",")
-	return slices.DeleteFunc(rows, func(r row) bool { return !slices.Contains(names, r.name) })
+	return slices.DeleteFunc(rows, func(r row) bool { return !isChosen(only, r.name) })
 }
 
 // checkRows returns an error if -only has an unknown name.
 func checkRows(only string) error {
-	var names []string
-	for _, r := range slices.Concat(beyondMemory(), farBeyondMemory(), plain(), encrypted(), new(smallHop).rows(), new(cluster).rows(), (&cluster{clear: true}).rows()) {
+	names := []string{diskRow}
+	for _, r := range coldReads() {
+		names = append(names, r.name)
+	}
+	for _, r := range slices.Concat(beyondMemory(), farBeyondMemory(), new(smallHop).rows(), plain(), encrypted(), new(cluster).rows(), (&cluster{clear: true}).rows()) {
 		names = append(names, r.name)
 	}
 	for name := range strings.SplitSeq(only, ",") {
@@ -34,16 +38,42 @@ func checkRows(only string) error {
 	return nil
 }
 
-// compare measures the rows in stages, each with servers of its own.
+// stage measures and prints rows, with servers of its own.
+type stage func(context.Context, *options, *setup) ([]*result, error)
+
+// compare runs the stages. The plain rows are measured first, because large answers disturb them, but they are printed
+// after the rows for data beyond memory and for cold reads.
 func compare(ctx context.Context, o *options, shared *setup) ([]*result, error) {
-	var all []*result
-	stages := []func(context.Context, *options, *setup) ([]*result, error){
-		comparePlain, compareWork, new(smallHop).compare, compareEncrypted, new(cluster).compare, (&cluster{clear: true}).compare,
+	var held bytes.Buffer
+	quiet := *o
+	quiet.out = &held
+	if o.only == "" {
+		fmt.Fprint(os.Stderr, "The first table follows in about five minutes.\n\n")
 	}
-	for _, stage := range stages {
-		results, err := stage(ctx, o, shared)
+	plainResults, err := runStages(ctx, &quiet, shared, comparePlain)
+	var leading []*result
+	if err == nil {
+		leading, err = runStages(ctx, o, shared, compareWork, compareLarge, new(smallHop).compare, compareColdReads, compareDiskReads)
+	}
+	fmt.Fprint(o.out, &held)
+	if err != nil {
+		return nil, err
+	}
+	last, err := runStages(ctx, o, shared, compareEncrypted, new(cluster).compare, (&cluster{clear: true}).compare)
+	return slices.Concat(leading, plainResults, last), err
+}
+
+// runStages runs each stage in a directory of its own. It removes the directory afterwards, so that the kernel need not
+// write the caches to the disk during the next stage.
+func runStages(ctx context.Context, o *options, shared *setup, stages ...stage) (all []*result, err error) {
+	for _, run := range stages {
+		own, err := shared.inDirectory("stage")
 		if err != nil {
-			return all, err
+			return nil, err
+		}
+		results, err := run(ctx, o, own)
+		if err := errors.Join(err, os.RemoveAll(own.dir)); err != nil {
+			return nil, err
 		}
 		all = append(all, results...)
 	}
@@ -51,25 +81,23 @@ func compare(ctx context.Context, o *options, shared *setup) ([]*result, error) 
 }
 
 func comparePlain(ctx context.Context, o *options, shared *setup) ([]*result, error) {
-	rows := chosen(o.only, plain())
-	starts := []start{startRookery, startNginx, startVarnish}
-	return compareServers(ctx, o, shared, "plain", rows, starts)
+	return compareServers(ctx, o, shared, chosen(o.only, plain()), startRookery, startNginx, startVarnish, startTrafficServer)
 }
 
-// compareWork compares Rookery and nginx for data that does not fit into a node's memory, and for signed requests.
-// Varnish would keep all data in memory, and pass signed requests on to the origin.
+// compareWork compares data that does not fit into a node's memory, and signed requests. Varnish and Traffic Server keep
+// all of that data in their own memory.
 func compareWork(ctx context.Context, o *options, shared *setup) ([]*result, error) {
-	starts, small := []start{startRookery, startNginx}, *shared
+	small := *shared
 	small.memoryMiB = 128
-	results, err := compareServers(ctx, o, &small, "work", chosen(o.only, beyondMemory()), starts)
-	if err != nil {
-		return results, err
-	}
-	more, err := compareServers(ctx, o, shared, "large", chosen(o.only, farBeyondMemory()), starts)
-	return append(results, more...), err
+	return compareServers(ctx, o, &small, chosen(o.only, beyondMemory()), startRookery, startNginx, startVarnish, startTrafficServer)
 }
 
-// compareEncrypted compares only Rookery and nginx, because Varnish has no TLS.
+// compareLarge compares only Rookery and nginx, because each server takes a minute to fill.
+func compareLarge(ctx context.Context, o *options, shared *setup) ([]*result, error) {
+	return compareServers(ctx, o, shared, chosen(o.only, farBeyondMemory()), startRookery, startNginx)
+}
+
+// compareEncrypted leaves out Varnish, which has no TLS.
 func compareEncrypted(ctx context.Context, o *options, shared *setup) ([]*result, error) {
 	rows := chosen(o.only, encrypted())
 	if len(rows) == 0 {
@@ -80,24 +108,31 @@ func compareEncrypted(ctx context.Context, o *options, shared *setup) ([]*result
 	if own.keys, err = newKeys(shared.dir); err != nil {
 		return nil, err
 	}
-	return compareServers(ctx, o, &own, "tls", rows, []start{startRookery, startNginx})
+	return compareServers(ctx, o, &own, rows, startRookery, startNginx, startTrafficServer)
 }
 
 // start starts a server. Where it returns one beside an error, that has ended.
 type start func(context.Context, *setup) (*server, error)
 
-func compareServers(ctx context.Context, o *options, shared *setup, name string, rows []row, starts []start) (results []*result, err error) {
+func compareServers(ctx context.Context, o *options, shared *setup, rows []row, starts ...start) (results []*result, err error) {
 	if len(rows) == 0 {
 		return nil, nil
-	}
-	own := *shared
-	own.dir = filepath.Join(shared.dir, name)
-	if err := os.Mkdir(own.dir, 0o755); err != nil {
-		return nil, err
 	}
 	if o.profiles != "" {
 		starts = starts[:1]
 	}
+	err = withServers(ctx, shared, starts, func(servers []*server) (err error) {
+		if shared.keys == nil {
+			servers = append(servers, o.beside...)
+		}
+		results, err = measureAll(ctx, o, rows, servers)
+		return err
+	})
+	return results, err
+}
+
+// withServers starts the servers, calls use, and stops them.
+func withServers(ctx context.Context, shared *setup, starts []start, use func([]*server) error) (err error) {
 	var servers []*server
 	defer func() {
 		for _, s := range servers {
@@ -105,19 +140,16 @@ func compareServers(ctx context.Context, o *options, shared *setup, name string,
 		}
 	}()
 	for _, start := range starts {
-		s, err := start(ctx, &own)
+		s, err := start(ctx, shared)
 		if errors.Is(err, exec.ErrNotFound) {
-			err = fmt.Errorf("%w: apt-get install nginx-light varnish", err)
+			err = fmt.Errorf("%w: apt-get install nginx-light varnish trafficserver", err)
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
 		servers = append(servers, s)
 	}
-	if own.keys == nil {
-		servers = append(servers, o.beside...)
-	}
-	return measureAll(ctx, o, rows, servers)
+	return use(servers)
 }
 
 // measureAll measures and prints the rows.
@@ -133,13 +165,13 @@ func measureAll(ctx context.Context, o *options, rows []row, servers []*server) 
 			for _, c := range r.Columns {
 				names = append(names, c.Name)
 			}
-			printHead(os.Stdout, "requests per CPU second", names)
+			printHead(o.out, "requests per CPU second", names)
 		}
-		printResult(os.Stdout, r)
+		printResult(o.out, r)
 		results = append(results, r)
 	}
-	fmt.Println()
-	printLatencies(os.Stdout, results)
-	fmt.Println()
+	fmt.Fprintln(o.out)
+	printLatencies(o.out, results)
+	fmt.Fprintln(o.out)
 	return results, nil
 }

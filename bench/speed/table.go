@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -40,7 +41,7 @@ func printResult(w io.Writer, r *result) {
 		bar, verdict = fmt.Sprintf("%.2f", r.Bar), "met"
 	}
 	if !r.met() {
-		verdict = "missed"
+		verdict = cmp.Or(r.Fault, "missed")
 	}
 	cells = append(cells, ratio, bar, verdict)
 	for i := 2; i < len(r.Columns); i++ {

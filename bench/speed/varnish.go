@@ -33,10 +33,11 @@ func varnishArguments(work, file, address string) []string {
 	}
 }
 
-// varnishConfig returns a configuration with only the origin. Varnish's built-in rules do the rest.
+// varnishConfig returns a configuration with the origin. It ignores signatures, as nginx does; the built-in rules, which do
+// the rest, would pass signed requests on.
 func varnishConfig(origin string) string {
 	host, port, _ := net.SplitHostPort(origin) // its own listener's address
-	return fmt.Sprintf("vcl 4.1;\nbackend origin { .host = %q; .port = %q; }\n", host, port)
+	return fmt.Sprintf("vcl 4.1;\nbackend origin { .host = %q; .port = %q; }\nsub vcl_recv { unset req.http.Authorization; }\n", host, port)
 }
 
 // log starts the program that writes Varnish's access log. Its CPU time counts too.

@@ -24,35 +24,63 @@ func farBeyondMemory() []row {
 	return []row{{name: "8k-large", title: "8 KiB, 240,000 objects", bar: 1.2, contenders: eachAtRandom("8k", 240_000, newWhole)}}
 }
 
-// fillWithin is how long a server may take to cache all objects of a row.
-const fillWithin = 15 * time.Minute
+const (
+	// passWithin is how long a server may take for a pass before the measurement.
+	passWithin = 15 * time.Minute
+	// warmRequests is the length of the last of these passes. It reads each 64 KiB of the row "range" about five times.
+	warmRequests = 60_000
+)
 
-// eachAtRandom returns contenders that cache all objects first, and then read them in a uniformly random order. request
-// makes each request anew.
+// eachAtRandom returns contenders that read objects in a uniformly random order. request makes each request anew.
+//
+// Three passes bring each server to its steady state first: it reads all objects as misses, then all as hits, and then
+// it gets the row's own requests.
 func eachAtRandom(kind string, objects int, request func(path string, random *rand.Rand) *target) func(context.Context, []*server, int) ([]*contender, error) {
 	path := func(i int) string { return fmt.Sprintf("/%s/%s/%d", bucket, kind, i) }
+	whole := func(_, n int) *target {
+		if kind == "signed" {
+			return newSigned(path(n), nil)
+		}
+		return newWhole(path(n), nil)
+	}
 	return func(ctx context.Context, servers []*server, clients int) ([]*contender, error) {
 		all, err := each(ctx, servers, clients, func() func(client, request int) *target {
-			var filled atomic.Int64
-			return func(int, int) *target {
-				if i := int(filled.Add(1)) - 1; i < objects {
-					return newSigned(path(i), nil) // the whole object, in every bucket
-				}
-				return nil
-			}
-		})
-		for _, c := range all {
-			if err == nil {
-				_, err = c.load.run(ctx, fillWithin)
-			}
 			randoms := make([]*rand.Rand, clients)
 			for i := range randoms {
 				randoms[i] = rand.New(rand.NewPCG(1, uint64(i)))
 			}
-			c.load.next = func(client, _ int) *target { return request(path(randoms[client].IntN(objects)), randoms[client]) }
+			return func(client, _ int) *target { return request(path(randoms[client].IntN(objects)), randoms[client]) }
+		})
+		if err != nil {
+			return all, err
 		}
-		return all, err
+		for _, c := range all {
+			for _, pass := range []struct {
+				requests int
+				next     func(client, n int) *target
+			}{{objects, whole}, {objects, whole}, {warmRequests, c.load.next}} {
+				if err := c.load.pass(ctx, pass.requests, pass.next); err != nil {
+					return all, fmt.Errorf("warm up %s: %w", c.name, err)
+				}
+			}
+		}
+		return all, nil
 	}
+}
+
+// pass sends a number of requests in place of the load's own. next gets their numbers, counted over all clients.
+func (l *load) pass(ctx context.Context, requests int, next func(client, n int) *target) error {
+	own := l.next
+	defer func() { l.next = own }()
+	var sent atomic.Int64
+	l.next = func(client, _ int) *target {
+		if n := int(sent.Add(1)) - 1; n < requests {
+			return next(client, n)
+		}
+		return nil
+	}
+	_, err := l.run(ctx, passWithin)
+	return err
 }
 
 // withFields returns a request for a whole object with further header lines.
