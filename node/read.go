@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"rookery/internal/object"
+	"rookery/store"
 )
 
 // maxRestarts is how often a read starts again because S3 has another version by now.
@@ -114,6 +115,9 @@ func (n *Node) complete(ctx context.Context, ask *object.Ask, a *object.Answer, 
 	}
 	if from == to || node == n.name && a.Offset == from && a.Length == to-from {
 		return nil
+	}
+	if a.InMemory() && a.Info.Size <= store.HotMax && a.Offset == from && a.Length == to-from { // no node has to continue it
+		return n.keepHotCopy(ask, a)
 	}
 	if err := n.extend(ctx, ask, a, node, from, to); err != nil {
 		return err

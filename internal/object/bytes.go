@@ -3,9 +3,21 @@ package object
 import "bytes"
 
 // bytesBody is a body in memory. It writes itself in one piece (io.WriterTo).
-type bytesBody struct{ bytes.Reader }
+type bytesBody struct {
+	bytes.Reader
+	lender Lender // nil if the bytes are not borrowed
+}
 
-func (*bytesBody) Close() error { return nil }
+// Lender owns the memory of a body, and reuses it after Release.
+type Lender interface{ Release() }
+
+func (b *bytesBody) Close() error {
+	if lender := b.lender; lender != nil {
+		*b = bytesBody{}
+		lender.Release()
+	}
+	return nil
+}
 
 // SetBytes sets the answer's body to p, which begins at that offset of the object. The answer must
 // not be copied while its body is read.
@@ -17,8 +29,15 @@ func (a *Answer) SetBytes(offset int64, p []byte) {
 	}
 }
 
-// NewAnswer returns a zero Answer for an object in this node's memory. It reuses the caller's Lent
-// if there is one.
+// SetBorrowedBytes is SetBytes for memory of a lender. The first Close of the body releases it. p must
+// not be empty.
+func (a *Answer) SetBorrowedBytes(offset int64, p []byte, from Lender) {
+	a.SetBytes(offset, p)
+	a.inMemory.lender = from
+}
+
+// NewAnswer returns a zero Answer for a hit whose bytes are in this node's memory. It reuses the caller's Lent
+// if there is one. The node must then keep no pointer to the ask, the answer or their context.
 func (a *Ask) NewAnswer() *Answer {
 	if a.Lent == nil {
 		return new(Answer)

@@ -137,6 +137,9 @@ type Answer struct {
 	inMemory bytesBody // Body points to it after SetBytes
 }
 
+// InMemory reports whether the body is in memory, so that reading it cannot fail or wait.
+func (a *Answer) InMemory() bool { return a.Body == &a.inMemory }
+
 // Prepared caches the header lines that a gateway sends with each answer for an object, for as long
 // as the object is in memory. Safe for concurrent use.
 type Prepared struct {

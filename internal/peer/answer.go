@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"time"
 
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
@@ -13,17 +12,17 @@ import (
 var errBodyLong = errors.New("the body is longer than the announced length")
 
 // answer answers one request. It returns false if the connection must be closed.
-func (s *session) answer(ctx context.Context, r request) bool {
+func (s *session) answer(own *answerContext, r *request) bool {
 	if !s.server.opts.Member(s.peer) || s.server.opts.CouncilID() != s.council || !s.trusted() {
 		return false // the client reconnects, and the new hello gets the reason
 	}
 	s.server.counters.requests.Inc()
-	// The client may read the answer slowly, so the next request has no deadline yet.
-	if s.wire.SetReadDeadline(time.Time{}) != nil {
-		return false
+	var ctx context.Context = own
+	if r.budget > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, r.budget)
+		defer cancel()
 	}
-	ctx, cancel := withBudget(ctx, r.budget)
-	defer cancel()
 	var times *trace.Times
 	if r.timed {
 		times = new(trace.Times)
@@ -31,7 +30,7 @@ func (s *session) answer(ctx context.Context, r request) bool {
 	ctx, span := s.server.opts.Tracer.Continue(ctx, r.remote, times, "answer a node")
 	defer span.End(nil)
 	span.Text(trace.Node, s.peer)
-	w := &reply{session: s, ctx: ctx, ask: r.ask, blocks: r.blocks, times: times}
+	w := &reply{session: s, own: own, ctx: ctx, ask: r.ask, blocks: r.blocks, times: times}
 	defer w.release()
 	defer s.server.answers.Add(-1)
 	if n, most := s.server.answers.Add(1), s.server.maxAnswers.Load(); most > 0 && n > most {
@@ -50,13 +49,6 @@ func (s *session) answer(ctx context.Context, r request) bool {
 	return w.send(a)
 }
 
-func withBudget(ctx context.Context, budget time.Duration) (context.Context, context.CancelFunc) {
-	if budget > 0 {
-		return context.WithTimeout(ctx, budget)
-	}
-	return context.WithCancel(ctx)
-}
-
 // turnBytes is the length from which a body waits for its turn when the processors are
 // busy.
 const turnBytes = 256 << 10
@@ -70,7 +62,8 @@ const minClearBytes = 16 << 10
 // waits for S3 holds none.
 type reply struct {
 	session *session
-	ctx     context.Context // the handler's
+	own     *answerContext
+	ctx     context.Context // the handler's, derived from own
 	ask     *object.Ask
 	out     []byte       // nil until the first frame
 	left    bool         // a frame has been sent, so an error can no longer go into the head
@@ -103,19 +96,22 @@ func (w *reply) send(a *object.Answer) bool {
 	if a.Length >= turnBytes {
 		w.session.server.opts.Turns.Wait(w.ctx)
 	}
+	if a.Length == 0 {
+		w.own.ending() // a long head is sent at once
+	}
 	if sent, err := w.head(a); err != nil {
 		return w.fail(err)
 	} else if !sent {
 		return false
 	}
 	if a.Length == 0 {
-		return w.flush()
+		return w.flushLast()
 	}
 	if a.Body == nil {
 		return w.fail(io.ErrUnexpectedEOF)
 	}
 	w.pos = a.Offset
-	if w.blocks && w.session.socket != nil {
+	if w.blocks && w.session.link.socket != nil {
 		w.file, _ = a.Body.(blockBody)
 	}
 	for left := a.Length; left > 0; {
@@ -124,15 +120,15 @@ func (w *reply) send(a *object.Answer) bool {
 			return w.fail(err)
 		}
 		w.pos += n
-		if left -= n; (left > 0 || w.span.Length > 0) && !w.flush() {
+		if left -= n; (left > 0 || w.span.Length > 0) && !w.flush(false) {
 			return false
 		}
 	}
-	if err := drained(a.Body); err != nil {
+	if err := drained(a.Body, w.session.spare[:]); err != nil {
 		return w.fail(err)
 	}
 	w.end(nil)
-	return w.flush()
+	return w.flushLast()
 }
 
 // head writes the head. One that leaves no room for data is sent at once, from its own
@@ -217,7 +213,7 @@ func (w *reply) fail(err error) bool {
 		}
 		w.out = endFrame(appendFailure(w.out, err), 0)
 	}
-	return w.flush()
+	return w.flushLast()
 }
 
 // isFault reports whether the owner logs an error: a failure of its own, or an answer of S3. Errors that it
@@ -229,12 +225,15 @@ func isFault(kind string, err error) bool {
 	return kind == "unreachable" || kind == "canceled" || kind == "broken"
 }
 
+// flushLast sends the last frames of the answer.
+func (w *reply) flushLast() bool { return w.flush(!w.own.ending()) }
+
 // flush sends the collected frames. It returns false if the connection must be closed.
-func (w *reply) flush() bool {
+func (w *reply) flush(beforeRead bool) bool {
 	if len(w.out) == 0 {
 		return true
 	}
-	err := w.session.send(parcel{frames: w.out, clearFrom: w.clearFrom, clearTo: w.clearTo, span: w.span})
+	err := w.session.send(parcel{frames: w.out, clearFrom: w.clearFrom, clearTo: w.clearTo, span: w.span, beforeRead: beforeRead})
 	if w.span.Length > 0 {
 		w.file.Skip(w.span.Length)
 	}
@@ -243,9 +242,8 @@ func (w *reply) flush() bool {
 }
 
 // drained checks that a body ends after its announced length, without an error.
-func drained(body io.Reader) error {
-	var one [1]byte
-	switch _, err := io.ReadAtLeast(body, one[:], 1); {
+func drained(body io.Reader, room []byte) error {
+	switch _, err := io.ReadAtLeast(body, room, 1); {
 	case err == nil:
 		return errBodyLong
 	case errors.Is(err, io.EOF):

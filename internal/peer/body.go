@@ -30,7 +30,7 @@ type body struct {
 	node   string
 	conn   *conn           // nil after the exchange
 	ctx    context.Context // of the request
-	stop   func() bool     // stops watching ctx
+	stop   func() bool     // stops watching ctx; nil until the watch begins
 	closed bool
 	left   int64 // bytes not yet received
 	length int64 // of the body; 0 if the answer has none
@@ -99,14 +99,8 @@ func (b *body) Close() error {
 func (b *body) header(deadline time.Time) (frameType, int, error) {
 	c := b.client
 	began, left := c.opts.Now(), c.opts.FirstByte
-	for {
-		limit := deadline
-		if limit.IsZero() {
-			limit = time.Now().Add(left)
-		}
-		// It fails only on a closed connection, and then the read returns a better error.
-		_ = b.conn.SetReadDeadline(limit)
-		asked := c.opts.Now()
+	for asked := began; ; asked = c.opts.Now() {
+		b.expect(left, deadline)
 		t, length, err := b.conn.readHeader()
 		switch {
 		case err == nil && t == frameWait:
@@ -172,10 +166,7 @@ func (b *body) receive(p []byte, deadline time.Time) (int, error) {
 // either the connection can be reused.
 func (b *body) nextFrame(deadline time.Time) error {
 	if b.data.left > 0 {
-		if deadline.IsZero() {
-			deadline = time.Now().Add(b.client.opts.FirstByte)
-		}
-		_ = b.conn.SetReadDeadline(deadline) // as in header
+		b.expect(b.client.opts.FirstByte, deadline)
 		return nil
 	}
 	t, length, err := b.header(deadline)
@@ -231,7 +222,7 @@ func (b *body) readClear(p []byte, deadline time.Time) error {
 		if left <= 0 || !deadline.IsZero() || !errors.Is(err, os.ErrDeadlineExceeded) {
 			return noEOF(err)
 		}
-		_ = b.conn.SetReadDeadline(time.Now().Add(left)) // as in header
+		b.expect(left, time.Time{})
 	}
 	return nil
 }
@@ -254,12 +245,12 @@ func (b *body) finish(whole bool) {
 	if b.conn == nil {
 		return
 	}
-	conn := b.conn
+	conn, isOpen := b.conn, b.unwatch()
 	b.conn = nil
 	if received := b.client.opts.Received; received != nil && b.length > 0 {
 		received(b.node, b.key, b.length-b.left)
 	}
-	if b.stop() && whole {
+	if isOpen && whole {
 		b.client.pool.put(conn, b.client.opts.Now())
 	} else {
 		b.client.pool.drop(conn)

@@ -161,9 +161,8 @@ func TestShutdownAbortsAnswersAtItsDeadline(t *testing.T) {
 	a.Body.Close()
 }
 
-// TestPipelinedRequestsCloseTheConnection sends several requests ahead. The owner reads
-// while it answers, to detect that the client has disconnected, so it must limit these
-// requests.
+// TestPipelinedRequestsCloseTheConnection sends a request ahead. The owner reads while its answer waits, to detect
+// that the client has disconnected, so it cannot keep such requests for later.
 func TestPipelinedRequestsCloseTheConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		canceled := make(chan struct{})
@@ -184,7 +183,7 @@ func TestPipelinedRequestsCloseTheConnection(t *testing.T) {
 			t.Fatal(err)
 		}
 		endFrame(ask, 0)
-		for range 3 {
+		for range 2 {
 			if _, err := near.Write(ask); err != nil {
 				t.Fatal(err)
 			}

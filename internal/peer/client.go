@@ -137,8 +137,9 @@ func (c *Client) fits(conn *conn) bool {
 	return c.opts.Identity.trusts(latest, conn.Conn.(*tls.Conn).ConnectionState(), x509.ExtKeyUsageServerAuth)
 }
 
-// Open reads from a node. ctx bounds the whole answer: when it ends, Open and the body's
-// Read return its error at once. The caller closes the Body.
+// Open reads from a node. ctx bounds the whole answer: when it ends, Open returns its error within twice
+// promptTime, and a Read that needs the connection at once. The caller closes the Body. A hit with all bytes of a small
+// object may use the ask's Lent.
 //
 // Errors of package object, including *object.OriginError, are returned as the node sent
 // them. object.ErrUnreachable, from Open or in the middle of the body, means that the
@@ -165,6 +166,9 @@ func (c *Client) Open(ctx context.Context, node string, ask *object.Ask) (*objec
 // the other side had closed it. A node that is known to be silent gets no request, except for
 // one now and then as a probe.
 func (c *Client) open(ctx context.Context, node string, ask *object.Ask) (*object.Answer, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, unreachable(ctx, err)
+	}
 	probe, err := c.liveness.admit(node)
 	if err != nil {
 		return nil, err
@@ -204,7 +208,7 @@ const maxTries = 3
 // exchange sends a request and reads the head of the answer. It returns the connection to
 // the pool or closes it, unless the answer has a body, which then does so.
 func (c *Client) exchange(ctx context.Context, conn *conn, ask *object.Ask, mayResend bool) (*object.Answer, error) {
-	b := c.start(ctx, conn)
+	b := c.startPrompt(ctx, conn)
 	b.mayResend = mayResend
 	if ask.MaxSize > 0 && !conn.maxSize { // it might send a large object
 		b.finish(true)
@@ -217,17 +221,16 @@ func (c *Client) exchange(ctx context.Context, conn *conn, ask *object.Ask, mayR
 		return nil, unreachable(ctx, err)
 	}
 	if h.err == nil && h.length > 0 {
-		b.left, b.length, b.key = h.length, h.length, ask.Key
-		answer := h.answer(ask)
-		answer.Body = b
-		return answer, nil
+		return b.answer(&h, ask), nil
 	}
 	b.finish(true)
 	c.refuseBlocks(b)
 	if h.err != nil {
 		return nil, h.err
 	}
-	return h.answer(ask), nil
+	answer := new(object.Answer)
+	h.fill(answer, ask)
+	return answer, nil
 }
 
 // roundTrip sends a request and returns the head, checked against the request.
@@ -239,10 +242,11 @@ func (c *Client) roundTrip(ctx context.Context, b *body, ask *object.Ask) (head,
 	if b.conn.observed {
 		r.observed = observedBy(ctx)
 	}
-	if err := c.sendAsk(b.conn, r); err != nil {
+	if err := c.sendAsk(b, r); err != nil {
 		return head{}, err
 	}
 	t, length, err := b.header(time.Time{})
+	b.conn.link.flush() // the header may have been there before the request
 	if err != nil {
 		return head{}, silence(err)
 	}
@@ -262,14 +266,21 @@ func (c *Client) roundTrip(ctx context.Context, b *body, ask *object.Ask) (head,
 	return h, err
 }
 
-func (c *Client) sendAsk(conn *conn, r request) error {
+// sendAsk sends a request. A short one is written by the read of its answer.
+func (c *Client) sendAsk(b *body, r request) error {
 	buf := c.buffers.get()
 	defer c.buffers.put(buf)
 	frame, err := appendAsk(beginFrame(buf[:0], frameAsk), r)
 	if err != nil {
 		return err
 	}
-	if err := conn.send(endFrame(frame, 0), c.opts.StallTimeout); err != nil {
+	if frame = endFrame(frame, 0); b.conn.link.hold(len(frame)) {
+		_, err = b.conn.Write(frame)
+	} else {
+		b.watch()
+		err = b.conn.send(frame, c.opts.StallTimeout)
+	}
+	if err != nil {
 		return silence(err)
 	}
 	return nil

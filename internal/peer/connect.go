@@ -61,12 +61,13 @@ func (c *Client) greet(ctx context.Context, node string, raw net.Conn) (*conn, e
 	timer := c.watchHandshake(ctx, node, raw)
 	defer timer.stop()
 	credentials := c.opts.Identity.latest()
-	below := &recordReader{Conn: raw, off: !c.opts.ClearBodies}
+	link := newLink(raw, c.buffers, c.opts.StallTimeout)
+	below := &recordReader{Conn: link, off: !c.opts.ClearBodies}
 	secure := tls.Client(below, c.opts.Identity.readTLS(credentials, node))
 	if err := secure.HandshakeContext(ctx); err != nil {
 		return nil, asRefusal(err)
 	}
-	conn := &conn{wire: wire{Conn: secure, raw: raw, clear: below.readClear}, node: node, credentials: credentials}
+	conn := &conn{wire: wire{Conn: secure, raw: raw, clear: below.readClear}, link: link, node: node, credentials: credentials}
 	if err := c.sayHello(conn); err != nil {
 		return nil, asRefusal(err)
 	}

@@ -145,13 +145,13 @@ func (h *head) fits(ask *object.Ask) bool {
 	return err == nil && h.offset == from && h.length <= to-from && (h.length > 0 || mayBeNone)
 }
 
-// answer returns the object.Answer for the head, without a body.
-func (h *head) answer(ask *object.Ask) *object.Answer {
+// fill sets a to the answer for the head, without a body.
+func (h *head) fill(a *object.Answer, ask *object.Ask) {
 	info := h.info
 	if ask.Pin != nil {
 		info.Size, info.ETag = ask.Pin.Size, ask.Pin.ETag
 	}
-	return &object.Answer{
+	*a = object.Answer{
 		Info: info, Offset: h.offset, Length: h.length,
 		Source: object.SourcePeer, OwnerSource: h.source,
 		Outcome: h.outcome, Collapsed: h.collapsed, Stored: h.stored, TTL: h.ttl,

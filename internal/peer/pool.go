@@ -11,6 +11,7 @@ import (
 // conn is a client's connection to a node.
 type conn struct {
 	wire
+	link        *link // below TLS
 	node        string
 	observed    bool         // the node supports observed
 	maxSize     bool         // the node supports object.Ask.MaxSize

@@ -129,6 +129,7 @@ func Serve(o ServerOptions) *Server {
 	s.drain = sync.OnceFunc(func() {
 		close(s.draining)
 		o.Listener.Close()
+		s.each((*session).wake)
 	})
 	go s.run()
 	return s
@@ -168,10 +169,15 @@ func (s *Server) Close() error {
 
 func (s *Server) abort() {
 	s.cancel()
+	s.each(func(one *session) { one.wire.abort() })
+}
+
+// each calls f for all sessions.
+func (s *Server) each(f func(*session)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for session := range s.sessions {
-		session.wire.abort()
+		f(session)
 	}
 }
 

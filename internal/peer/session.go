@@ -7,24 +7,23 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"sync"
-	"syscall"
 	"time"
 
 	"rookery/internal/object"
 )
 
-// session is the server's side of one connection. One goroutine reads requests and so
-// detects, even while an answer is being sent, that the client has disconnected. Another
-// one, in run, sends the answers.
+// session is the server's side of one connection. One goroutine reads the requests and answers them. A second one
+// reads only while an answer waits; see answerContext.
 type session struct {
 	server *Server
 	wire   wire
 	secure *tls.Conn
 	below  *gatherer
-	socket syscall.RawConn // below's socket, for sendfile; nil if it has none
-	clear  bool            // objects' bytes are sent outside of TLS
+	link   *link // below the gatherer
+	clear  bool  // objects' bytes are sent outside of TLS
 	// markers is set if the client supports failedMarked.
 	markers     bool
 	peer        string       // the client node's name; "" until the hello
@@ -37,8 +36,14 @@ type session struct {
 	handedOver bool          // the council or the HTTP server closes the connection
 
 	writing   chan struct{} // full while frames are written
-	waiting   bool          // an answer is being prepared; guarded by writing
-	keepalive *time.Timer
+	keepalive keepalive
+	spare     [1]byte // for the read that finds the end of a body
+
+	ctx    context.Context // ends with the connection; set by serve
+	cancel context.CancelFunc
+
+	mu   sync.Mutex
+	idle bool // the session waits for a request
 }
 
 // maxHandshake bounds a handshake even if StallTimeout is longer, because the other side
@@ -52,11 +57,12 @@ const recordBytes = 16 << 10
 var errFull = errors.New("too many connections from nodes")
 
 func newSession(s *Server, raw net.Conn) *session {
-	below := &gatherer{Conn: raw}
+	link := newLink(raw, s.buffers, s.opts.StallTimeout)
+	below := &gatherer{Conn: link}
 	credentials := s.opts.Identity.latest()
 	secure := tls.Server(below, credentials.server)
 	return &session{
-		server: s, credentials: credentials, wire: wire{Conn: secure, raw: raw}, secure: secure, below: below, socket: socketOf(raw),
+		server: s, credentials: credentials, wire: wire{Conn: secure, raw: raw}, secure: secure, below: below, link: link,
 		writing: make(chan struct{}, 1),
 	}
 }
@@ -87,66 +93,78 @@ func (s *session) begin() error {
 
 // serve answers the requests of a connection after the hellos.
 func (s *session) serve() {
-	ctx, cancel := context.WithCancel(s.server.ctx)
-	s.keepalive = time.AfterFunc(s.server.opts.keepalive, s.sendKeepalive)
-	defer s.stopKeepalive()
-	asks := make(chan request, 1)
-	var reader sync.WaitGroup
-	defer reader.Wait()
-	defer s.wire.abort() // unblocks the reader
-	defer cancel()
-	reader.Go(func() {
-		defer cancel()
-		defer s.wire.abort() // unblocks an answer that is being written
-		s.read(asks)
-	})
-	for s.idle() {
-		select {
-		case <-ctx.Done():
-			return
-		case <-s.server.draining:
-			return
-		case r := <-asks:
-			if !s.answer(ctx, r) {
-				return
-			}
+	s.ctx, s.cancel = context.WithCancel(s.server.ctx)
+	s.keepalive.timer = time.AfterFunc(math.MaxInt64, s.sendKeepalive) // startKeepalive sets the time
+	defer s.keepalive.timer.Stop()
+	var next <-chan *request // not nil if another goroutine reads the next request
+	var r request
+	for ok := true; ok && s.setIdle(true); {
+		if next == nil {
+			ok = s.readAsk(&r)
+			s.link.flush() // the request may have been there before the last answer
+		} else if read := <-next; read != nil {
+			r = *read
+		} else {
+			ok = false
 		}
+		if next = nil; ok && s.setIdle(false) {
+			ctx := &answerContext{session: s}
+			ok = s.answer(ctx, &r)
+			next = ctx.close()
+		}
+	}
+	s.link.flush()
+	s.abort()
+	if next != nil {
+		<-next
 	}
 }
 
-// idle sets the deadline for the next request. It returns false if the connection is
-// closed.
-func (s *session) idle() bool {
-	return s.wire.SetReadDeadline(time.Now().Add(s.server.opts.IdleTimeout)) == nil
+// setIdle begins or ends the wait for a request. It returns false if the server drains.
+func (s *session) setIdle(idle bool) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	select {
+	case <-s.server.draining:
+		return false
+	default:
+	}
+	if s.idle = idle; idle {
+		timeout := s.server.opts.IdleTimeout
+		s.link.extendRead(time.Now().Add(timeout), min(timeout/8, time.Second/2))
+	}
+	return true
 }
 
-// read receives requests until the connection is closed. It never waits for an answer,
-// because it must detect that the client has disconnected. One request may arrive while
-// the end of the last answer is on its way; a second one violates the protocol.
-func (s *session) read(asks chan<- request) {
-	for {
-		r, err := s.readAsk()
-		if err != nil {
-			if errors.Is(err, errFrame) {
-				s.server.opts.Log.Warn("malformed request from a peer", "peer", s.peer, "err", err)
-			}
-			return
-		}
-		select {
-		case asks <- r:
-		default:
-			s.server.opts.Log.Warn("a peer has sent a request before the last answer ended", "peer", s.peer)
-			return
-		}
+// wake ends the wait for a request. The server calls it when it drains.
+func (s *session) wake() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.idle {
+		_ = s.wire.raw.SetReadDeadline(time.Unix(1, 0)) // it fails only on a closed connection
 	}
 }
 
-// readAsk reads a request. It takes a buffer only when the first bytes have arrived.
-func (s *session) readAsk() (request, error) {
+// abort closes the connection and cancels the answer in progress.
+func (s *session) abort() {
+	s.cancel()
+	s.wire.abort()
+}
+
+// readAsk reads a request into r. It returns false if the connection must be closed.
+func (s *session) readAsk(r *request) bool {
 	t, length, err := s.wire.readHeader()
-	if err != nil {
-		return request{}, err
+	if err == nil {
+		*r, err = s.decodeAsk(t, length)
 	}
+	if errors.Is(err, errFrame) {
+		s.server.opts.Log.Warn("malformed request from a peer", "peer", s.peer, "err", err)
+	}
+	return err == nil
+}
+
+// decodeAsk reads the payload of a request. Only now does the session need a buffer.
+func (s *session) decodeAsk(t frameType, length int) (request, error) {
 	buf := s.server.buffers.get()
 	defer s.server.buffers.put(buf)
 	payload, err := s.wire.readPayload(frameAsk, t, length, buf[:])
@@ -241,50 +259,12 @@ func (s *session) trusted() bool {
 	return id.trusts(latest, s.secure.ConnectionState(), x509.ExtKeyUsageClientAuth)
 }
 
-// startKeepalive sends keep-alive frames from now on, until stopKeepalive, however long
-// the answer takes.
-func (s *session) startKeepalive() {
-	s.writing <- struct{}{}
-	defer s.written()
-	s.waiting = true
-	s.keepalive.Reset(s.server.opts.keepalive)
-}
-
-// stopKeepalive ends the keep-alive frames. None is sent after it returns.
-func (s *session) stopKeepalive() {
-	s.keepalive.Stop()
-	s.writing <- struct{}{}
-	defer s.written()
-	s.waiting = false
-}
-
-func (s *session) written() { <-s.writing }
-
-// sendKeepalive sends a keep-alive frame, unless other frames are being written, which
-// serve the same purpose.
-func (s *session) sendKeepalive() {
-	select {
-	case s.writing <- struct{}{}:
-	default:
-		s.keepalive.Reset(s.server.opts.keepalive)
-		return
-	}
-	defer s.written()
-	if !s.waiting {
-		return
-	}
-	if s.wire.send(beginFrame(nil, frameWait), s.server.opts.StallTimeout) != nil {
-		s.wire.abort()
-		return
-	}
-	s.keepalive.Reset(s.server.opts.keepalive)
-}
-
 // parcel is the data of one send.
 type parcel struct {
 	frames             []byte
 	clearFrom, clearTo int         // range of the bytes in frames that are sent outside of TLS
 	span               object.Span // bytes of a file, sent after frames outside of TLS
+	beforeRead         bool        // the same goroutine reads the next request afterwards
 }
 
 // send writes whole frames, with one system call where TLS would need several. If it
@@ -295,11 +275,16 @@ func (s *session) send(p parcel) (err error) {
 	defer s.written()
 	defer func() {
 		if err != nil {
-			s.wire.abort()
+			s.abort()
 		}
 	}()
 	within := s.server.opts.StallTimeout
 	if len(p.frames) <= recordBytes && p.clearTo == 0 && p.span.Length == 0 {
+		if p.beforeRead && s.link.hold(len(p.frames)) {
+			s.keepalive.due = time.Time{}
+			_, err = s.wire.Write(p.frames)
+			return err
+		}
 		return s.wire.send(p.frames, within)
 	}
 	buf := s.server.buffers.get()
@@ -313,7 +298,7 @@ func (s *session) send(p parcel) (err error) {
 		_, err = s.wire.Write(p.frames[p.clearTo:])
 	}
 	if err == nil && p.span.Length > 0 {
-		return s.below.flushWith(s.socket, p.span, within)
+		return s.below.flushWith(s.link.socket, p.span, within)
 	}
 	if flushed := s.below.flush(); err == nil {
 		err = flushed

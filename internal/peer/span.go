@@ -13,9 +13,9 @@ import (
 	"rookery/internal/sockets"
 )
 
-// socketOf returns the socket of a TCP connection, or nil for any other connection.
+// socketOf returns the socket of a connection, or nil if it has none.
 func socketOf(conn net.Conn) syscall.RawConn {
-	tcp, ok := conn.(*net.TCPConn)
+	tcp, ok := conn.(syscall.Conn)
 	if !ok {
 		return nil
 	}

@@ -1,0 +1,32 @@
+//go:build !race
+
+package peer
+
+import (
+	"io"
+	"testing"
+
+	"rookery/internal/object"
+)
+
+// Both sides count. The asker allocates its exchange and the info. The owner allocates the request with its strings, its
+// context, and the handler's answer.
+func TestAllocationsOfASmallAnswer(t *testing.T) {
+	const most = 13
+	o := testObject(5000)
+	client, _ := startPair(t, fromMemory(o))
+	ask, got := &object.Ask{Key: keyOf(o), RequestID: "an id", Lent: new(object.Answer)}, make([]byte, o.Size)
+	n := testing.AllocsPerRun(500, func() {
+		a, err := client.Open(t.Context(), "owner", ask)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer a.Body.Close()
+		if _, err := io.ReadFull(a.Body, got); err != nil {
+			t.Fatal(err)
+		}
+	})
+	if err := o.Check(got, 0); err != nil || n > most {
+		t.Errorf("%v allocations, want %d at most: %v", n, most, err)
+	}
+}

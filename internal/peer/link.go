@@ -1,0 +1,153 @@
+package peer
+
+import (
+	"errors"
+	"io"
+	"net"
+	"os"
+	"syscall"
+	"time"
+
+	"rookery/internal/sockets"
+)
+
+// maxHeldBytes is the length of the longest message that a link holds back. With its overhead, the
+// message's TLS record fits into a small buffer.
+const maxHeldBytes = smallBufferBytes - 64
+
+// link is the socket below TLS. It makes an exchange of short messages cost one write and one read.
+//
+// A Read of package net begins with a system call, which finds nothing if the other side has only just got
+// the message that it must reply to. So a link holds such a message back until the next Read. That registers with the
+// runtime's poller, writes the message, and waits before it reads. The reply cannot have come earlier.
+//
+// One goroutine may read while another one writes, unless a message is held.
+type link struct {
+	net.Conn
+	socket  syscall.RawConn // nil if the connection has none; the link then holds nothing back
+	buffers *buffers
+	stall   time.Duration // limits the write of a held message
+	// slow, unless it is nil, is told when a Read has reached the deadline or the send buffer is full. It must
+	// set a new read deadline, and slow to nil. The Read then continues.
+	slow interface{ watch() }
+
+	held      []byte    // nil if nothing is held
+	heldSent  int       // bytes of held that have been written
+	readUntil time.Time // the read deadline, if extendRead has set it
+
+	// The Read in progress.
+	onReady func(fd uintptr) bool // l.transfer
+	into    []byte
+	got     int
+	failed  error
+}
+
+func newLink(raw net.Conn, b *buffers, stall time.Duration) *link {
+	l := &link{Conn: raw, socket: socketOf(raw), buffers: b, stall: stall}
+	l.onReady = l.transfer
+	return l
+}
+
+// hold makes the link keep the next message, of that length, for the next Read or flush. It returns false if the
+// message will be written at once instead.
+func (l *link) hold(length int) bool {
+	if l.socket == nil || length > maxHeldBytes {
+		return false
+	}
+	l.held = l.buffers.leaseSmall()[:0]
+	return true
+}
+
+func (l *link) Write(p []byte) (int, error) {
+	if l.held == nil {
+		return l.Conn.Write(p)
+	}
+	l.held = append(l.held, p...)
+	return len(p), nil
+}
+
+// flush writes what is still held. If that fails it closes the connection, so the next Read fails too.
+func (l *link) flush() {
+	if l.held == nil {
+		return
+	}
+	defer l.release()
+	if l.slow != nil {
+		l.slow.watch()
+	}
+	_ = l.SetWriteDeadline(time.Now().Add(l.stall)) // it fails only on a closed connection
+	if _, err := l.Conn.Write(l.held[l.heldSent:]); err != nil {
+		l.Close()
+	}
+}
+
+func (l *link) release() {
+	l.buffers.giveBack(l.held)
+	l.held, l.heldSent = nil, 0
+}
+
+// Read writes a held message, and returns the next bytes.
+func (l *link) Read(p []byte) (int, error) {
+	if l.socket == nil || len(p) == 0 {
+		return l.Conn.Read(p)
+	}
+	for {
+		l.into, l.got, l.failed = p, 0, nil
+		err := l.socket.Read(l.onReady)
+		l.into = nil
+		switch {
+		case l.slow != nil && errors.Is(err, os.ErrDeadlineExceeded):
+			l.slow.watch()
+		case l.held != nil:
+			l.flush()
+		case err != nil:
+			return 0, err
+		default:
+			return l.got, l.failed
+		}
+	}
+}
+
+// transfer is called by the runtime's poller, first at once and then whenever bytes have arrived, until it
+// returns true.
+func (l *link) transfer(fd uintptr) bool {
+	if l.held != nil {
+		n, _ := sockets.Write(fd, l.held[l.heldSent:]) // flush gets the error again
+		if l.heldSent += max(n, 0); l.heldSent < len(l.held) {
+			return true
+		}
+		l.release()
+		return false
+	}
+	for {
+		n, err := sockets.Read(fd, l.into)
+		switch {
+		case err == nil && n == 0:
+			l.failed = io.EOF
+		case err == nil:
+			l.got = n
+		case errors.Is(err, syscall.EINTR):
+			continue
+		case errors.Is(err, syscall.EAGAIN):
+			return false
+		default:
+			l.failed = os.NewSyscallError("read", err)
+		}
+		return true
+	}
+}
+
+// SetReadDeadline implements net.Conn.
+func (l *link) SetReadDeadline(t time.Time) error {
+	l.readUntil = time.Time{}
+	return l.Conn.SetReadDeadline(t)
+}
+
+// extendRead moves the read deadline to at least need. It sets one that is later by slack, so that most calls
+// change no timer.
+func (l *link) extendRead(need time.Time, slack time.Duration) {
+	if l.readUntil.Before(need) {
+		l.readUntil = need.Add(slack)
+		_ = l.Conn.SetReadDeadline(l.readUntil) // it fails only on a closed connection, and then so does the read
+	}
+}

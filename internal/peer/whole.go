@@ -1,0 +1,100 @@
+package peer
+
+import (
+	"context"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// promptTime is how long an exchange waits for its answer before it watches its context; at most twice as long. To
+// watch a context costs timers and allocations, and hits come sooner.
+const promptTime = 20 * time.Millisecond
+
+// startPrompt begins an exchange on conn that watches ctx only if the answer is late or long.
+func (c *Client) startPrompt(ctx context.Context, conn *conn) *body {
+	if conn.link.socket == nil {
+		return c.start(ctx, conn)
+	}
+	b := &body{client: c, node: conn.node, conn: conn, ctx: ctx}
+	conn.link.slow = b
+	conn.link.extendRead(time.Now().Add(promptTime), promptTime)
+	return b
+}
+
+// watch makes the end of the context close the connection, and starts the time that the node may be silent.
+func (b *body) watch() {
+	if b.stop != nil || b.conn == nil {
+		return
+	}
+	b.conn.link.slow = nil
+	b.stop = context.AfterFunc(b.ctx, b.conn.abort)
+	b.expect(b.client.opts.FirstByte, time.Time{})
+}
+
+// unwatch ends the watch. It returns false if the context has closed the connection.
+func (b *body) unwatch() bool {
+	if b.stop != nil {
+		return b.stop()
+	}
+	b.conn.link.slow = nil
+	return true
+}
+
+// expect limits the wait for the next bytes: to the deadline, or if that is zero to d from now. Before watch is called,
+// promptTime applies instead.
+func (b *body) expect(d time.Duration, deadline time.Time) {
+	if b.stop == nil {
+		return
+	}
+	if deadline.IsZero() {
+		deadline = time.Now().Add(d)
+	}
+	_ = b.conn.SetReadDeadline(deadline) // it fails only on a closed connection, and then the read returns a better error
+}
+
+// answer returns the answer for a head with a body. A body that is complete in its first frame is verified and kept in
+// memory, so the connection is free at once. Any other is read from the connection, and so is the error of one that fails.
+func (b *body) answer(h *head, ask *object.Ask) *object.Answer {
+	b.left, b.length, b.key = h.length, h.length, ask.Key
+	whole := b.receiveWhole()
+	var a *object.Answer
+	if whole != nil && h.outcome == object.Hit && ask.Pin == nil && h.length == h.info.Size {
+		a = ask.NewAnswer()
+	} else {
+		a = new(object.Answer)
+	}
+	h.fill(a, ask)
+	if whole != nil {
+		a.SetBorrowedBytes(h.offset, whole, b)
+	} else {
+		b.watch()
+		a.Body = b
+	}
+	return a
+}
+
+// receiveWhole returns the bytes of a body that has one frame, if there is memory for them. Otherwise it returns nil.
+func (b *body) receiveWhole() []byte {
+	c := b.client
+	isShort := c.opts.BufferBytes > 0 && c.buffers.used.Load()+bufferBytes > c.opts.BufferBytes
+	if b.length > maxDataBytes || b.length > smallBufferBytes && isShort {
+		return nil
+	}
+	if err := b.nextFrame(time.Time{}); err != nil {
+		_ = b.fail(err) // Read returns it
+		return nil
+	}
+	if int64(b.data.left) < b.length {
+		return nil
+	}
+	whole := b.room(b.data.left)[:b.length]
+	if _, err := b.receive(whole, time.Time{}); err != nil {
+		return nil
+	}
+	c.refuseBlocks(b)
+	return whole
+}
+
+// Release implements object.Lender for the bytes of receiveWhole.
+func (b *body) Release() { b.release() }
