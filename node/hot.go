@@ -100,7 +100,7 @@ func (n *Node) isWorthHotCopy(ask *object.Ask, a *object.Answer) bool {
 	if !whole || !stored || a.Source != object.SourcePeer || a.TTL <= 0 || !a.Info.Strong() {
 		return false
 	}
-	return n.popular.count(ask.Key.Hash()) >= popularFrom || n.store.HotHasRoom(a.Length)
+	return n.popular.countSmall(ask.Key.Hash(), a.Length, n.hotBytes) >= popularFrom || n.store.HotHasRoom(a.Length)
 }
 
 // updateCopies updates or drops this node's copies of an object after its owner has answered.

@@ -90,6 +90,7 @@ type Node struct {
 	lagging    *lagging
 	absences   *absences
 	popular    popular
+	hotBytes   int64 // the hot set's capacity
 	copies     *copies
 	gate       *flight.Gate
 	documents  *documents
@@ -127,7 +128,7 @@ func New(o Options) (*Node, error) {
 	}
 	n := &Node{
 		name: o.Name, store: o.Store, spread: newSpread(&o), purges: o.Purges, peers: o.Peers, metrics: o.Metrics,
-		now: o.Now, log: o.Log, absences: newAbsences(o.Now),
+		now: o.Now, log: o.Log, absences: newAbsences(o.Now), hotBytes: o.Store.Stats().HotCapacity,
 		calls: make(map[object.Hash]*call), queries: make(map[object.Query]*queryCall),
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())

@@ -17,6 +17,11 @@ const (
 	// popularAge is the number of reads after which all counts are halved, so that they
 	// describe recent reads (aging as in TinyLFU, Einziger et al. 2017 §3.3).
 	popularAge = 8 * popularColumns
+	// popularHotSets is how many times the hot set's size is read before the counts of small objects are halved. The
+	// hot set would drop most objects that are read more rarely before their next read.
+	popularHotSets = 4
+	// maxPopularWeight limits how much one read ages the counts, because halving them takes time.
+	maxPopularWeight = 32
 )
 
 // popular counts recent reads by key in a count-min sketch of 256 KiB. A count may be too high,
@@ -27,8 +32,18 @@ type popular struct {
 }
 
 // count adds one read of a key and returns the new count.
-func (p *popular) count(h object.Hash) uint32 {
-	if p.reads.Add(1)%popularAge == 0 {
+func (p *popular) count(h object.Hash) uint32 { return p.add(h, 1) }
+
+// countSmall is count for an object of that length that may be copied to a hot set of hotBytes. The smaller the hot set
+// is, the sooner reads are no longer recent.
+func (p *popular) countSmall(h object.Hash, length, hotBytes int64) uint32 {
+	weight := popularAge * length / max(1, popularHotSets*hotBytes)
+	return p.add(h, uint64(min(max(1, weight), maxPopularWeight)))
+}
+
+// add adds one read of a key, and ages all counts as that many reads do.
+func (p *popular) add(h object.Hash, weight uint64) uint32 {
+	if p.reads.Add(weight)%popularAge < weight {
 		p.age()
 	}
 	least := ^uint32(0)
@@ -43,8 +58,9 @@ func (p *popular) count(h object.Hash) uint32 {
 func (p *popular) age() {
 	for row := range p.counts {
 		for column := range p.counts[row] {
-			count := &p.counts[row][column]
-			count.Store(count.Load() / 2)
+			if count := &p.counts[row][column]; count.Load() > 0 {
+				count.Store(count.Load() / 2)
+			}
 		}
 	}
 }
