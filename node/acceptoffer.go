@@ -53,22 +53,26 @@ func (n *Node) acceptInfo(ctx context.Context, ask *object.Ask) error {
 	}
 }
 
-// acceptChunk copies the chunk in which the offered bytes begin, unless this node has it or it is
-// dead.
+// acceptChunk copies the offered blocks of one chunk, unless this node has them or they are dead.
 func (n *Node) acceptChunk(ctx context.Context, ask *object.Ask) error {
 	pin, chunk, floor := ask.Pin, object.ChunkOf(ask.Range.First), n.floor(ask.Key, nil)
-	if chunk >= object.Chunks(pin.Size) || purge.DeadUnder(pin.Note, floor) || n.flights.Has(ask.Key, pin.Version, chunk, floor) {
+	if ask.Range.Kind != object.FromTo || ask.Range.First >= pin.Size || purge.DeadUnder(pin.Note, floor) {
+		return nil
+	}
+	last := min(ask.Range.Last, object.ChunkEnd(ask.Range.First, pin.Size)-1)
+	blocks := interval{object.BlockStart(ask.Range.First), object.BlockEnd(last, pin.Size)}
+	if n.isStored(ask.Key, *pin, blocks.from, blocks.to, floor) {
 		return nil
 	}
 	if owners := n.spread.owners(ask.Key, chunk/object.ExtentChunks, pin.Size); len(owners) > 0 && owners[0] != n.name && owners[0] != ask.Asker {
 		n.passedOver.add(owners[0]) // the chunk was offered to the owner first, and it did not answer
 	}
-	err := n.copyChunk(ctx, &chunkCopy{from: ask.Asker, key: ask.Key, pin: pin, chunk: chunk, note: pin.Note})
+	err := n.copyBlocks(ctx, &blockCopy{from: ask.Asker, key: ask.Key, pin: pin, bytes: blocks, note: pin.Note})
 	if errors.Is(err, flight.ErrPurged) {
 		return nil
 	}
 	if err == nil {
-		n.policy(ask.Key).count.formerBytes.Add(object.ChunkLen(pin.Size, chunk))
+		n.policy(ask.Key).count.formerBytes.Add(int(blocks.to - blocks.from))
 	}
 	return err
 }

@@ -81,7 +81,7 @@ func (n *Node) hasCopy(ask *object.Ask, info *object.Info) bool {
 		return true
 	}
 	from, to, err := ask.Range.Resolve(info.Size)
-	return err == nil && from < to && n.flights.Has(ask.Key, info.Version, object.ChunkOf(from), n.floor(ask.Key, info))
+	return err == nil && from < to && n.isStored(ask.Key, info.Pin(), from, from+1, n.floor(ask.Key, info))
 }
 
 // answerFromCopy answers with the owner's last info. It returns nil if that is not fresh or may

@@ -1,14 +1,10 @@
 package node
 
 import (
-	"context"
 	"encoding/binary"
 	"errors"
-	"io"
 
 	"rookery/internal/object"
-	"rookery/internal/purge"
-	"rookery/node/flight"
 )
 
 // maxCopying limits how many objects are copied at the same time. Others are copied when they
@@ -25,8 +21,11 @@ type copyJob struct {
 	info   *object.Info // from the key's owner
 	from   string       // the node that has the chunks
 	floor  object.Note
-	chunks []int64
+	reads  []interval // popular blocks, each within one chunk
 }
+
+// interval is the bytes [from, to) of an object.
+type interval struct{ from, to int64 }
 
 // countRead counts the bytes [from, to) that another node sends to a reader here, and starts to
 // copy the chunks that have become popular.
@@ -36,20 +35,20 @@ func (c *copies) countRead(job *copyJob, from, to int64) {
 	}
 	job.copies, job.floor = c, c.node.floor(job.key, job.info)
 	hash, hasCopy := job.key.Hash(), false
-	for ; from < to; from = (object.ChunkOf(from) + 1) * object.ChunkBytes {
-		chunk := object.ChunkOf(from)
+	for ; from < to; from = object.ChunkEnd(from, to) {
+		read := interval{object.BlockStart(from), object.BlockEnd(object.ChunkEnd(from, to)-1, job.pin.Size)}
 		switch {
 		case c.popular.count(blockHash(hash, job.pin.Version, from)) < popularFrom:
-		case c.node.flights.Has(job.key, job.pin.Version, chunk, job.floor):
+		case c.node.isStored(job.key, job.pin, read.from, read.to, job.floor):
 			hasCopy = true
 		default:
-			job.chunks = append(job.chunks, chunk)
+			job.reads = append(job.reads, read)
 		}
 	}
 	if hasCopy && c.info(job.key) == nil { // the info was evicted
 		c.setInfo(job.key, job.info)
 	}
-	if len(job.chunks) > 0 {
+	if len(job.reads) > 0 {
 		c.start(job)
 	}
 }
@@ -95,70 +94,37 @@ func (c *copies) start(job *copyJob) {
 
 // run copies one chunk after the other. It stops at the first error.
 func (j *copyJob) run() {
-	for _, chunk := range j.chunks {
-		if err := j.copy(chunk); err != nil {
-			j.copies.node.log.Debug("cannot copy a chunk from its owner", "key", j.key.String(), "chunk", chunk, "from", j.from, "err", err)
+	for _, read := range j.reads {
+		if err := j.copy(read); err != nil {
+			j.copies.node.log.Debug("cannot copy a chunk from its owner", "key", j.key.String(), "chunk", object.ChunkOf(read.from), "from", j.from, "err", err)
 			return
 		}
 		j.copies.setInfo(j.key, j.info)
 	}
 }
 
-// copy stores one chunk. Its note is the floor that the owner has answered under, so every later
-// purge covers the copy.
-func (j *copyJob) copy(chunk int64) error {
-	n, length := j.copies.node, int64(object.ChunkLen(j.pin.Size, chunk))
+// copy stores the chunk of a popular read or, if the owner has only a part of it, the read's blocks.
+func (j *copyJob) copy(read interval) error {
+	start := object.ChunkOf(read.from) * object.ChunkBytes
+	chunk := interval{start, object.ChunkEnd(start, j.pin.Size)}
+	err := j.copyBlocks(chunk)
+	if errors.Is(err, object.ErrNotHeld) && read != chunk {
+		return j.copyBlocks(read)
+	}
+	return err
+}
+
+// copyBlocks stores blocks of one chunk. Their note is the floor that the owner has answered under, so
+// every later purge covers the copy.
+func (j *copyJob) copyBlocks(blocks interval) error {
+	n, length := j.copies.node, blocks.to-blocks.from
 	if !n.canStore() || j.copies.disk.left(n.store.Stats()) < length {
 		return errNoRoom
 	}
-	err := n.copyChunk(n.ctx, &chunkCopy{from: j.from, key: j.key, info: j.info, pin: &j.pin, chunk: chunk, floor: j.floor, note: j.floor})
+	err := n.copyBlocks(n.ctx, &blockCopy{from: j.from, key: j.key, info: j.info, pin: &j.pin, bytes: blocks, floor: j.floor, note: j.floor})
 	if err != nil {
 		return err
 	}
 	j.copies.disk.add(n.store.Stats(), length)
 	return nil
-}
-
-// chunkCopy is a chunk to copy from another node.
-type chunkCopy struct {
-	from  string // the node that has the chunk
-	key   object.Key
-	info  *object.Info // nil if it is not known
-	pin   *object.Pin
-	chunk int64
-	floor object.Note // that the other node must have applied; zero for none
-	note  object.Note // the copy's
-}
-
-// copyChunk stores a chunk that another node has stored. S3 is not asked.
-func (n *Node) copyChunk(ctx context.Context, c *chunkCopy) error {
-	from, length := c.chunk*object.ChunkBytes, object.ChunkLen(c.pin.Size, c.chunk)
-	a, cancel, err := n.handOff.ask(ctx, c.from, &object.Ask{
-		Key: c.key, Pin: c.pin, Floor: c.floor, OnlyIfHave: true,
-		Range: object.Range{Kind: object.FromTo, First: from, Last: from + int64(length) - 1},
-	})
-	if err != nil {
-		return err
-	}
-	defer cancel()
-	defer context.AfterFunc(ctx, cancel)()
-	defer closeBody(a)
-	if a.Offset != from || a.Length != int64(length) {
-		return object.ErrNotHeld
-	}
-	// Memory may be short for long, if the bucket's S3 hangs.
-	bounded, stop := context.WithTimeout(ctx, ownerWait)
-	defer stop()
-	buf, free, err := n.flights.Buffer(bounded, c.key.Bucket, length)
-	if err != nil {
-		return err
-	}
-	defer free()
-	if _, err := io.ReadFull(a.Body, buf); err != nil {
-		return err
-	}
-	if purge.DeadUnder(c.note, n.floor(c.key, c.info)) {
-		return flight.ErrPurged // a dead chunk must not replace a newer one
-	}
-	return n.store.PutChunk(c.key, c.pin.Version, c.pin.Size, c.chunk, c.note, buf)
 }

@@ -34,7 +34,7 @@ func (a *asked) read(from, to int64) {
 	}
 }
 
-// Random parts of a 10 GiB object are read through all nodes. Each chunk is fetched from S3 once,
+// Random chunks of a 10 GiB object are read through all nodes. Each chunk is fetched from S3 once,
 // and only its extent's owner stores it.
 func TestLargeObjectIsSpreadOverAllNodes(t *testing.T) {
 	const size, ranges = 10 << 30, 200
@@ -45,10 +45,10 @@ func TestLargeObjectIsSpreadOverAllNodes(t *testing.T) {
 	want := asked{chunks: make([]bool, object.Chunks(size))}
 	r := rand.New(rand.NewPCG(10, 1))
 	for i := range ranges {
-		length := 1 + r.Int64N(2*mib)
-		first := r.Int64N(size - length)
+		length := (1 + r.Int64N(2)) * mib
+		first := r.Int64N(size/mib-2) * mib
 		if i%4 == 0 { // across the border of two extents
-			first = (1+r.Int64N(8))*object.ExtentBytes - r.Int64N(length)
+			first = (1+r.Int64N(8))*object.ExtentBytes - r.Int64N(length/mib)*mib
 		}
 		c.nodes[three[i%3]].read(t, getRange("huge", first, first+length-1), o)
 		want.read(first, first+length)

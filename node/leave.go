@@ -71,10 +71,20 @@ func (l *leaving) isOwned(r *store.Record) bool {
 
 func extentOf(r *store.Record) int64 { return max(0, r.Chunk) / object.ExtentChunks }
 
+// bytesOf returns the bytes of a chunk or block run.
+func bytesOf(r *store.Record) interval {
+	if r.To != 0 {
+		return interval{r.From, r.To}
+	}
+	from := r.Chunk * object.ChunkBytes
+	return interval{from, object.ChunkEnd(from, r.Size)}
+}
+
 // offer offers a record to its new owner.
 func (l *leaving) offer(ctx context.Context, r *store.Record) {
 	if r.Chunk != store.InfoRecord {
-		l.bytes.Add(int64(object.ChunkLen(r.Size, r.Chunk)))
+		bytes := bytesOf(r)
+		l.bytes.Add(bytes.to - bytes.from)
 	}
 	l.records.Add(1)
 	if l.node.offer(ctx, r) != nil {
@@ -89,8 +99,8 @@ func (n *Node) offer(ctx context.Context, r *store.Record) error {
 		Offer: true, Spare: !r.Read, HeadOnly: true, OnlyIfHave: true, Asker: n.name,
 	}
 	if r.Chunk != store.InfoRecord {
-		first, length := r.Chunk*object.ChunkBytes, int64(object.ChunkLen(r.Size, r.Chunk))
-		ask.Range = object.Range{Kind: object.FromTo, First: first, Last: first + length - 1}
+		bytes := bytesOf(r)
+		ask.Range = object.Range{Kind: object.FromTo, First: bytes.from, Last: bytes.to - 1}
 	}
 	err := object.ErrUnreachable
 	for _, name := range n.spread.owners(r.Key, extentOf(r), r.Size) {

@@ -108,7 +108,7 @@ func (n *Node) addBody(ctx context.Context, ask *object.Ask, f found, a *object.
 	}
 	a.Offset, a.Length = from, n.ownedEnd(ask.Key, f.info, from, to)-from
 	floor := purge.Lower(n.floor(ask.Key, f.info), f.info.Note)
-	if ask.OnlyStored() && !ask.OnlyIfHave && (a.Length != to-from || !n.isStored(ask.Key, f.info.Version, from, to, floor)) {
+	if ask.OnlyStored() && !ask.OnlyIfHave && (a.Length != to-from || !n.isStored(ask.Key, f.info.Pin(), from, to, floor)) {
 		return object.ErrNotHeld // the client allows no request to S3, and another node would send one
 	}
 	if a.Length == 0 {
@@ -142,7 +142,7 @@ func (n *Node) openPinned(ctx context.Context, ask *object.Ask) (*object.Answer,
 	}
 	floor := purge.Higher(n.floor(ask.Key, nil), ask.Floor)
 	if ask.OnlyIfHave {
-		a.Length = n.storedEnd(ask, from, to, floor) - from
+		a.Length = n.flights.StoredEnd(ask.Key, pin, floor, from, to) - from
 		if a.Length == 0 {
 			return nil, object.ErrNotHeld
 		}

@@ -146,5 +146,5 @@ func (n *Node) isUsable(key object.Key, info *object.Info, needsBytes bool) bool
 	if !n.lifetime(key, info).Keep {
 		return false
 	}
-	return info.Strong() || !needsBytes || n.isStored(key, info.Version, 0, info.Size, n.floor(key, info))
+	return info.Strong() || !needsBytes || n.isStored(key, info.Pin(), 0, info.Size, n.floor(key, info))
 }

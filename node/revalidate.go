@@ -95,7 +95,7 @@ func (n *Node) infoToConfirm(c *call, key object.Key) *object.Info {
 	return &info
 }
 
-// hasSomeChunk reports whether a chunk of the object's first extent is stored.
+// hasSomeChunk reports whether a whole chunk of the object's first extent is stored.
 func (n *Node) hasSomeChunk(key object.Key, info *object.Info) bool {
 	floor := n.floor(key, info)
 	for c := range min(object.Chunks(info.Size), object.ExtentChunks) {

@@ -114,8 +114,9 @@ func TestPurgeCoversReadAhead(t *testing.T) {
 	old, now := heldObject{testObject("k", "1", 20*mib), `"x"`, "red"}, heldObject{testObject("k", "2", 20*mib), `"x"`, "red"}
 	s3.put(old)
 	n.read(t, getRange("k", 0, mib-1), old.Object)
+	n.read(t, getRange("k", mib, 2*mib-1), old.Object)
 	s3.hold(true)
-	second := n.background(getRange("k", mib, 2*mib-1), old.Object)
+	second := n.background(getRange("k", 2*mib, 3*mib-1), old.Object)
 	first := s3.nextRequest(t)
 	third := s3.nextRequest(t) // the read-ahead, or the part itself
 	s3.put(now)
@@ -123,8 +124,8 @@ func TestPurgeCoversReadAhead(t *testing.T) {
 	s3.hold(false)
 	first()
 	third()
-	second.end(t, "the second part")
-	for at := int64(2); at < 6; at++ {
+	second.end(t, "the third part")
+	for at := int64(3); at < 6; at++ {
 		n.read(t, getRange("k", at*mib, (at+1)*mib-1), now.Object)
 	}
 	n.awaitFlights(t)

@@ -23,31 +23,16 @@ func (n *Node) ownedEnd(key object.Key, info *object.Info, from, to int64) int64
 	return end
 }
 
-// storedEnd returns how far the bytes of the pinned version are stored without a gap, from the
-// byte at from on.
-func (n *Node) storedEnd(ask *object.Ask, from, to int64, floor object.Note) int64 {
-	end := from
-	for end < to && n.flights.Has(ask.Key, ask.Pin.Version, object.ChunkOf(end), floor) {
-		end = min(to, (object.ChunkOf(end)+1)*object.ChunkBytes)
-	}
-	return end
-}
-
 // IsStored reports whether this node has stored an extent of an object, and no purge covers its bytes.
 func (n *Node) IsStored(key object.Key, info *object.Info, extent int64) bool {
 	from := extent * object.ExtentBytes
 	key = n.Placed(key)
-	return n.isStored(key, info.Version, from, min(from+object.ExtentBytes, info.Size), n.floor(key, info))
+	return n.isStored(key, info.Pin(), from, min(from+object.ExtentBytes, info.Size), n.floor(key, info))
 }
 
 // isStored reports whether all bytes of [from, to) are stored and not dead under the floor.
-func (n *Node) isStored(key object.Key, v object.Version, from, to int64, floor object.Note) bool {
-	for ; from < to; from = (object.ChunkOf(from) + 1) * object.ChunkBytes {
-		if !n.flights.Has(key, v, object.ChunkOf(from), floor) {
-			return false
-		}
-	}
-	return true
+func (n *Node) isStored(key object.Key, pin object.Pin, from, to int64, floor object.Note) bool {
+	return n.flights.StoredEnd(key, pin, floor, from, to) == to
 }
 
 // setCallBody answers with the bytes of a small object that the reader's call has fetched. It

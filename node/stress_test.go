@@ -361,8 +361,8 @@ func TestRandomColdReadsFetchEachChunkOnce(t *testing.T) {
 		for range 8 {
 			ask, n := get(key), c.nodes[three[r.IntN(3)]]
 			if r.IntN(3) > 0 {
-				first := r.Int64N(o.Size)
-				ask = getRange(key, first, first+r.Int64N(3*mib))
+				first := r.Int64N(object.Chunks(o.Size)) * mib
+				ask = getRange(key, first, first+(1+r.Int64N(3))*mib-1)
 			}
 			from, to, _ := ask.Range.Resolve(o.Size)
 			for chunk := object.ChunkOf(from); chunk <= object.ChunkOf(to-1); chunk++ {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"rookery/internal/object"
@@ -80,12 +81,16 @@ func (s *Server) Bytes(bucket, key string) (promised, sent int64) {
 	return promised, sent
 }
 
-// Fetches returns, for each chunk of an object, the number of answers with at least one byte of it.
-// The list ends with the last chunk that was in an answer.
+// Fetches returns, for each chunk of an object, the highest number of answers with bytes of one of
+// its blocks. The list ends with the last chunk that was in an answer.
 func (s *Server) Fetches(bucket, key string) []int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return append([]int(nil), s.fetches[name{bucket, key}]...)
+	var chunks []int
+	for blocks := range slices.Chunk(s.fetches[name{bucket, key}], object.ChunkBytes/object.BlockBytes) {
+		chunks = append(chunks, slices.Max(blocks))
+	}
+	return chunks
 }
 
 // Await waits until until returns true for the log. It calls until whenever a request arrives or
@@ -133,11 +138,11 @@ func (s *Server) start(q *Request, status int, from, to int64) {
 	}
 	n := name{q.Bucket, q.Key}
 	counts := s.fetches[n]
-	for int64(len(counts)) <= object.ChunkOf(to-1) {
+	for int64(len(counts)) <= (to-1)/object.BlockBytes {
 		counts = append(counts, 0)
 	}
-	for c := object.ChunkOf(from); c <= object.ChunkOf(to-1); c++ {
-		counts[c]++
+	for block := from / object.BlockBytes; block <= (to-1)/object.BlockBytes; block++ {
+		counts[block]++
 	}
 	s.fetches[n] = counts
 }

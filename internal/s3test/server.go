@@ -25,8 +25,8 @@ type Server struct {
 	bandwidth int64
 	store     func(*Request, []byte) (etag string) // answers PUTs
 	log       []*Request
-	fetches   map[name][]int
-	changed   chan struct{} // closed and replaced whenever a request begins or ends
+	fetches   map[name][]int // answers for each block
+	changed   chan struct{}  // closed and replaced whenever a request begins or ends
 }
 
 // name is a bucket and a key.

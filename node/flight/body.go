@@ -7,7 +7,6 @@ import (
 	"io"
 
 	"rookery/internal/object"
-	"rookery/internal/purge"
 	"rookery/store"
 )
 
@@ -21,9 +20,12 @@ type Part struct {
 	From, To int64       // bytes
 	// OnlyStored: do not ask S3.
 	OnlyStored bool
+	// Ahead: the bytes are a part of a longer read, which has not reached them yet. They get a GET of
+	// their own, and nothing more is read ahead.
+	Ahead bool
 	// CallRun is the run of the call that the reader has waited for; nil if there was none. If
-	// this run failed before its first chunk, the reader fails too, because all attempts have
-	// been made.
+	// this run was for the reader's first byte and failed at once, the reader fails too, because
+	// all attempts have been made.
 	CallRun *Run
 }
 
@@ -34,27 +36,31 @@ type Body struct {
 	table   *Table
 	ctx     context.Context
 	part    Part
+	target  target
 	version versionKey
 	pos     int64
 
-	chunk  *store.Chunk  // the chunk at pos if it is stored
-	fill   *fill         // the chunk at pos if it is being fetched
-	run    *Run          // in which the reader has a place
-	joined bool          // another reader started that run
-	source object.Source // of the first bytes
-	tries  int           // to find the chunk at pos
+	chunk      *store.Chunk  // the chunk or block run at pos if it is stored
+	fill       *fill         // the bytes at pos if they are being fetched
+	start, end int64         // of chunk or fill, in the object
+	run        *Run          // in which the reader has a place
+	joined     bool          // another reader started that run
+	source     object.Source // of the first bytes
+	tries      int           // to find the chunk at pos
 	// admitted: the read has passed the gate, or its first bytes were stored.
 	admitted bool
 	// unreadable: the store can open the chunk at pos, but not read it.
 	unreadable bool
+	// sequential: the reader has read the ranges before this one in order.
+	sequential bool
 }
 
 // Open returns a body when its first bytes are available. If the reader has read earlier
 // parts of the version in order, Open also starts to fetch what follows this part.
 func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
-	b := &Body{table: t, ctx: ctx, part: p, version: versionKey{p.Key.Hash(), p.Pin.Version}, pos: p.From}
-	if !p.OnlyStored {
-		t.readAhead(b)
+	b := &Body{table: t, ctx: ctx, part: p, target: target{p.Key, p.Pin, p.Floor}, version: versionKey{p.Key.Hash(), p.Pin.Version}, pos: p.From}
+	if !p.OnlyStored && !p.Ahead {
+		b.sequential = t.readAhead(b)
 	}
 	if err := b.locate(); err != nil {
 		b.Close()
@@ -70,7 +76,7 @@ func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
 		b.source = object.SourceDisk
 	}
 	if b.run == nil && !p.OnlyStored {
-		b.run = t.joinAny(b.version, p.Floor, object.ChunkOf(b.pos), object.Chunks(p.To))
+		b.run = t.joinAny(b.version, p.Floor, b.pos, p.To)
 	}
 	return b, nil
 }
@@ -82,14 +88,10 @@ func (b *Body) Source() object.Source { return b.source }
 // IsShared reports whether another reader's run fetches some of the bytes.
 func (b *Body) IsShared() bool { return b.joined || b.source == object.SourceDisk && b.run != nil }
 
-// RestIsStored reports whether all chunks after the first are stored.
+// RestIsStored reports whether the index has all bytes after the open chunk. It reads no records, so
+// it does not see which of them are dead.
 func (b *Body) RestIsStored() bool {
-	for c := object.ChunkOf(b.pos) + 1; c < object.Chunks(b.part.To); c++ {
-		if !b.table.store.Has(b.part.Key, b.part.Pin.Version, c) {
-			return false
-		}
-	}
-	return true
+	return b.table.storedEnd(&target{key: b.part.Key, pin: b.part.Pin}, b.end, b.part.To) == b.part.To
 }
 
 // Read implements io.Reader. It reads at most to the end of a chunk, and waits for chunks
@@ -104,8 +106,8 @@ func (b *Body) Read(p []byte) (n int, err error) {
 				return 0, err
 			}
 		}
-		off := b.pos % object.ChunkBytes
-		room := p[:min(int64(len(p)), b.part.To-b.pos, object.ChunkBytes-off)]
+		off := b.pos - b.start
+		room := p[:min(int64(len(p)), b.part.To-b.pos, b.end-b.pos)]
 		if b.chunk != nil {
 			n, err = b.chunk.ReadAt(room, off)
 			if err != nil && !errors.Is(err, store.ErrMiss) {
@@ -131,9 +133,8 @@ const maxTries = 8
 // locate finds the chunk at pos: stored, in memory because it could not be stored, or in a
 // run. It waits for the first byte that the reader needs.
 func (b *Body) locate() error {
-	c := object.ChunkOf(b.pos)
 	for ; b.tries < maxTries; b.tries++ {
-		if b.openStored(c) {
+		if b.openStored() {
 			return nil
 		}
 		if b.part.OnlyStored {
@@ -146,43 +147,39 @@ func (b *Body) locate() error {
 			b.admitted = true
 			defer b.table.gate.Leave()
 		}
-		if b.fill = b.table.unstoredChunk(b.version, c, b.part.Floor); b.fill == nil {
+		if b.fill = b.table.unstoredChunk(b.version, b.pos, b.part.Floor); b.fill == nil {
 			var err error
-			if b.fill, err = b.awaitRun(c); err != nil {
+			if b.fill, err = b.awaitRun(); err != nil {
 				return err
 			}
 		}
 		b.unreadable = false
 		if b.fill != nil {
+			b.start, b.end = b.fill.from, b.fill.to
 			return nil
 		}
 	}
-	return fmt.Errorf("chunk %d of %s is evicted as fast as it is fetched: %w", c, b.part.Key, object.ErrBusy)
+	return fmt.Errorf("chunk %d of %s is evicted as fast as it is fetched: %w", object.ChunkOf(b.pos), b.part.Key, object.ErrBusy)
 }
 
-// openStored opens chunk c if it is stored, readable and not dead.
-func (b *Body) openStored(c int64) bool {
+// openStored opens the chunk or block run at pos if it is stored, readable and not dead.
+func (b *Body) openStored() bool {
 	if b.unreadable {
 		return false
 	}
-	chunk, err := b.table.store.Chunk(b.part.Key, b.part.Pin.Version, c)
-	if err != nil {
-		return false
+	if b.chunk, b.start = b.table.open(&b.target, b.pos); b.chunk != nil {
+		b.end = b.start + int64(b.chunk.Len())
 	}
-	if purge.DeadUnder(chunk.Note(), b.part.Floor) {
-		chunk.Close()
-		return false
-	}
-	b.chunk = chunk
-	return true
+	return b.chunk != nil
 }
 
-// awaitRun waits until a run has fetched the first byte that the reader needs of chunk c. It
-// starts a run if there is none. If the fill is nil, the reader must look into the store again.
-func (b *Body) awaitRun(c int64) (*fill, error) {
+// awaitRun waits until a run has fetched the byte at pos. It starts a run if there is none. If
+// the fill is nil, the reader must look into the store again.
+func (b *Body) awaitRun() (*fill, error) {
 	p := &b.part
 	r, how, err := b.table.join(want{
-		ctx: b.ctx, s3: p.S3, key: p.Key, info: p.Info, pin: p.Pin, floor: p.Floor, from: c, to: object.Chunks(p.To), refetch: b.unreadable, callRun: p.CallRun,
+		target: b.target, ctx: b.ctx, s3: p.S3, info: p.Info, from: b.pos, to: p.To,
+		refetch: b.unreadable, sequential: b.sequential, ahead: p.Ahead, callRun: p.CallRun,
 	})
 	if err != nil || how == lookAgain {
 		return nil, err
@@ -191,11 +188,11 @@ func (b *Body) awaitRun(c int64) (*fill, error) {
 	b.run, b.joined = r, how == joinedRun
 	wait := r.fetched.Await(b.ctx, b.joined)
 	defer wait.End()
-	f, err := r.await(b.ctx, c, p.Floor)
+	f, err := r.await(b.ctx, b.pos, p.Floor)
 	if f == nil {
 		return nil, err
 	}
-	_, freed, err := f.read(b.ctx, nil, int(b.pos%object.ChunkBytes))
+	_, freed, err := f.read(b.ctx, nil, int(b.pos-f.from))
 	if freed {
 		return nil, nil
 	}
@@ -208,7 +205,7 @@ func (b *Body) Span(most int64) object.Span {
 	if !b.inFile() {
 		return object.Span{}
 	}
-	return b.chunk.Span(b.pos%object.ChunkBytes, min(most, b.part.To-b.pos))
+	return b.chunk.Span(b.pos-b.start, min(most, b.part.To-b.pos))
 }
 
 // Blocks returns the file range of the next whole blocks and their CRC32Cs, for another node
@@ -217,12 +214,12 @@ func (b *Body) Blocks(most int64) (object.Span, []byte) {
 	if !b.inFile() {
 		return object.Span{}, nil
 	}
-	return b.chunk.Blocks(b.pos%object.ChunkBytes, min(most, b.part.To-b.pos))
+	return b.chunk.Blocks(b.pos-b.start, min(most, b.part.To-b.pos))
 }
 
 // inFile reports whether the next bytes are in a stored chunk, and opens it.
 func (b *Body) inFile() bool {
-	return b.pos < b.part.To && b.fill == nil && (b.chunk != nil || b.openStored(object.ChunkOf(b.pos)))
+	return b.pos < b.part.To && b.fill == nil && (b.chunk != nil || b.openStored())
 }
 
 // Skip implements object.SpanReader. It moves the body past n bytes of the last Span or
@@ -237,7 +234,7 @@ func (b *Body) Skip(n int64) {
 func (b *Body) advance(n int64) {
 	b.pos += n
 	b.tries = 0
-	if b.pos == b.part.To || b.pos%object.ChunkBytes == 0 {
+	if b.pos == b.part.To || b.pos == b.end {
 		b.release()
 	}
 }

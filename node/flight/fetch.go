@@ -42,20 +42,22 @@ func (r *Run) Fetch() {
 
 // fetch fetches the run's chunks one after the other, for the store and for waiting readers.
 func (r *Run) fetch() error {
-	s := &stream{run: r, offset: r.next * object.ChunkBytes, body: r.opened, end: r.pin.Size}
+	s := &stream{run: r, offset: r.first, body: r.opened}
 	defer s.close()
-	if r.opened == nil && !r.refetch && r.table.canOpen(r.key, r.pin.Version, r.next, r.floor) {
+	if r.opened != nil {
+		s.end = r.opened.Offset + r.opened.Length
+	} else if !r.refetch && r.table.canOpen(&r.target, r.needed) {
 		return nil // it was stored after the reader looked and before the run began
 	}
 	r.shorten()
 	t := r.table
 	for {
 		t.mu.Lock()
-		chunk, step, wake := r.next, r.nextStep(), r.wake
+		step, wake := r.nextStep(), r.wake
 		t.mu.Unlock()
 		switch step {
 		case fetchNext:
-			if err := r.fetchChunk(s, chunk); err != nil {
+			if err := r.fetchChunk(s); err != nil {
 				return err
 			}
 		case awaitReader:
@@ -70,23 +72,25 @@ func (r *Run) fetch() error {
 	}
 }
 
-// shorten ends the run before the first chunk that was stored after the reader looked. The
-// run that fetched this chunk may have left the table before this one was added.
+// shorten ends the run before bytes that were stored after the reader looked. The run that
+// fetched them may have left the table before this one was added.
 func (r *Run) shorten() {
-	if r.opened != nil || r.singleGet {
+	if r.opened != nil || r.pin.Size <= smallBody {
 		return
 	}
 	t := r.table
 	t.mu.Lock()
-	c, end := r.next+1, r.end
+	end := r.end
 	t.mu.Unlock()
-	for c < end && !t.Has(r.key, r.pin.Version, c, r.floor) {
-		c++
+	last := r.needed // that is fetched whether it is stored or not
+	if r.refetch {
+		last = object.ChunkEnd(last, end) - 1
 	}
+	end = t.endBeforeStored(&r.target, last, end)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if c < r.end {
-		r.end = c
+	if end < r.end {
+		r.end = end
 		r.changed()
 	}
 }
@@ -121,22 +125,24 @@ func (r *Run) nextStep() step {
 // continuesAlone reports whether the run continues without readers: if little is left, or if
 // it reads ahead and there is enough memory. The caller holds Table.mu.
 func (r *Run) continuesAlone() bool {
-	left := min(r.end*object.ChunkBytes, r.pin.Size) - r.next*object.ChunkBytes
-	return !r.unstored && (left <= r.table.finishBytes || r.readAhead && r.table.budget.HalfFree())
+	return !r.unstored && (r.end-r.next <= r.table.finishBytes || r.readAhead && r.table.budget.HalfFree())
 }
 
 // readStep is how much of a chunk is read before its readers are woken.
 const readStep = 128 << 10
 
-// fetchChunk fetches and stores one chunk.
-func (r *Run) fetchChunk(s *stream, c int64) error {
+// fetchChunk fetches and stores the run's part of the next chunk.
+func (r *Run) fetchChunk(s *stream) error {
 	t := r.table
 	// S3 is asked before memory is reserved: the request may have to wait, and other buckets
 	// need the memory.
 	if err := s.open(); err != nil {
 		return err
 	}
-	f, err := t.newFill(r.ctx, r.key.Bucket, c, object.ChunkLen(r.pin.Size, c))
+	t.mu.Lock()
+	from, to := r.next, object.ChunkEnd(r.next, r.end)
+	t.mu.Unlock()
+	f, err := t.newFill(r.ctx, r.key.Bucket, from, to)
 	if err != nil {
 		return err
 	}
@@ -161,7 +167,7 @@ func (r *Run) fetchChunk(s *stream, c int64) error {
 // readers that wait for it and for the hot set.
 const smallBody = store.HotMax
 
-// keep stores a complete chunk and frees its buffer. If the chunk cannot be stored, it stays
+// keep stores a complete fill and frees its buffer. If the fill cannot be stored, it stays
 // in memory for a while.
 func (r *Run) keep(f *fill) {
 	t := r.table
@@ -172,19 +178,19 @@ func (r *Run) keep(f *fill) {
 	// version, so a dead one is stored too, for the readers that came before the purge.
 	err := ErrPurged
 	if r.singleGet || !purge.DeadUnder(f.note, t.node.Floor(r.key, r.info)) {
-		err = t.store.PutChunk(r.key, r.pin.Version, r.pin.Size, f.chunk, f.note, f.buf)
+		err = t.store.PutBlocks(r.key, r.pin.Version, r.pin.Size, f.from, f.note, f.buf)
 	}
-	if r.singleGet && err == nil && f.chunk+1 == object.Chunks(r.pin.Size) {
+	if r.singleGet && err == nil && f.to == r.pin.Size {
 		r.complete()
 	}
 	var small []byte
-	if r.info != nil && r.pin.Size <= smallBody {
+	if r.info != nil && r.pin.Size <= smallBody && f.to-f.from == r.pin.Size {
 		small = f.buf
 		t.node.KeepHot(r.key, r.info, small, r.changes)
 	}
 	unused := []*fill{f}
 	t.mu.Lock()
-	r.next, r.filling, r.small, r.unstored = r.next+1, nil, small, err != nil
+	r.next, r.filling, r.small, r.unstored = f.to, nil, small, err != nil
 	if r.unstored {
 		t.budget.Move(f.bucket, "", int64(len(f.buf)))
 		f.bucket = ""

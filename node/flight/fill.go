@@ -9,41 +9,44 @@ import (
 	"rookery/internal/purge"
 )
 
-// fill is a chunk that is being fetched: a buffer that grows while readers copy from it. The
-// buffer is freed as soon as the chunk is stored. A slower reader then continues from the
-// store, so it holds no memory.
+// fill is a chunk, or some blocks of one, that is being fetched: a buffer that grows while
+// readers copy from it. The buffer is freed as soon as it is stored. A slower reader then
+// continues from the store, so it holds no memory.
 type fill struct {
-	bucket string // that the memory counts for; "" if the chunk could not be stored
-	chunk  int64
-	note   object.Note // set when the chunk is complete
+	bucket   string      // that the memory counts for; "" if the chunk could not be stored
+	from, to int64       // bytes of the object
+	note     object.Note // set when the chunk is complete
 
 	mu   sync.Mutex
-	buf  []byte // as long as the chunk; nil when it is freed
+	buf  []byte // of to-from bytes; nil when it is freed
 	n    int    // bytes that have arrived
 	err  error
 	wake chan struct{} // made by readers that wait, closed by the next event
 }
 
-// newFill waits for the memory of a whole chunk, so that no run waits for memory while it
-// holds a part of a chunk.
-func (t *Table) newFill(ctx context.Context, bucket string, c int64, length int) (*fill, error) {
-	if err := t.budget.Acquire(ctx, bucket, int64(length)); err != nil {
+// has reports whether the byte at offset in the object belongs to the fill.
+func (f *fill) has(offset int64) bool { return f.from <= offset && offset < f.to }
+
+// newFill waits for all memory of a fill, so that no run waits for memory while it holds some.
+func (t *Table) newFill(ctx context.Context, bucket string, from, to int64) (*fill, error) {
+	length := to - from
+	if err := t.budget.Acquire(ctx, bucket, length); err != nil {
 		return nil, ErrClosed
 	}
 	if length < object.ChunkBytes/2 {
-		return &fill{bucket: bucket, chunk: c, buf: make([]byte, length)}, nil
+		return &fill{bucket: bucket, from: from, to: to, buf: make([]byte, length)}, nil
 	}
 	buf, ok := t.buffers.Get().(*[object.ChunkBytes]byte)
 	if !ok {
 		buf = new([object.ChunkBytes]byte)
 	}
-	return &fill{bucket: bucket, chunk: c, buf: buf[:length]}, nil
+	return &fill{bucket: bucket, from: from, to: to, buf: buf[:length]}, nil
 }
 
 // Buffer waits for the memory of a chunk that another node sends. The caller calls free when
 // it no longer uses the buffer.
 func (t *Table) Buffer(ctx context.Context, bucket string, length int) (buf []byte, free func(), err error) {
-	f, err := t.newFill(ctx, bucket, 0, length)
+	f, err := t.newFill(ctx, bucket, 0, int64(length))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -171,19 +174,19 @@ func (u *unstored) trim(before time.Time) (removed []*fill) {
 	return removed
 }
 
-// get returns a chunk that is not dead under the floor, or nil.
-func (u *unstored) get(v versionKey, c int64, floor object.Note) *fill {
+// get returns a fill that has the byte at offset and is not dead under the floor, or nil.
+func (u *unstored) get(v versionKey, offset int64, floor object.Note) *fill {
 	for _, e := range u.chunks {
-		if e.version == v && e.fill.chunk == c && !purge.DeadUnder(e.fill.note, floor) {
+		if e.version == v && e.fill.has(offset) && !purge.DeadUnder(e.fill.note, floor) {
 			return e.fill
 		}
 	}
 	return nil
 }
 
-// unstoredChunk returns a chunk from unstored, or nil.
-func (t *Table) unstoredChunk(v versionKey, c int64, floor object.Note) *fill {
+// unstoredChunk is unstored.get for callers that do not hold mu.
+func (t *Table) unstoredChunk(v versionKey, offset int64, floor object.Note) *fill {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.unstored.get(v, c, floor)
+	return t.unstored.get(v, offset, floor)
 }

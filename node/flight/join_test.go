@@ -73,10 +73,10 @@ func newTestTable(t *testing.T) (*Table, *testOrigin, want) {
 	})
 	origin := new(testOrigin)
 	return table, origin, want{
-		ctx: ctx,
-		s3:  &S3{Getter: origin, Retries: NewRetries(Retry{}, "b", time.Now, set), Context: ctx, FormerBytes: set.NewCounter("former")},
-		key: object.Key{Bucket: "b", Name: "k"}, to: 64,
-		pin: object.Pin{Version: object.VersionOf(`"x"`, testSize), Size: testSize, ETag: `"x"`},
+		ctx:    ctx,
+		s3:     &S3{Getter: origin, Retries: NewRetries(Retry{}, "b", time.Now, set), Context: ctx, FormerBytes: set.NewCounter("former")},
+		to:     testSize,
+		target: target{key: object.Key{Bucket: "b", Name: "k"}, pin: object.Pin{Version: object.VersionOf(`"x"`, testSize), Size: testSize, ETag: `"x"`}},
 	}
 }
 
@@ -84,7 +84,7 @@ func newTestTable(t *testing.T) (*Table, *testOrigin, want) {
 func (w *want) store(t *testing.T, table *Table) {
 	t.Helper()
 	data := bytes.Repeat([]byte{1}, object.ChunkBytes)
-	if err := table.store.PutChunk(w.key, w.pin.Version, w.pin.Size, w.from, w.pin.Note, data); err != nil {
+	if err := table.store.PutChunk(w.key, w.pin.Version, w.pin.Size, object.ChunkOf(w.from), w.pin.Note, data); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -128,7 +128,7 @@ func TestJoinLooksForUnstoredChunks(t *testing.T) {
 	for _, etag := range []string{w.pin.ETag, ""} {
 		w.pin.ETag = etag
 		table.mu.Lock()
-		table.unstored.add(versionKey{w.key.Hash(), w.pin.Version}, &fill{chunk: w.from, buf: []byte{1}, n: 1}, table.now())
+		table.unstored.add(versionKey{w.key.Hash(), w.pin.Version}, &fill{from: w.from, to: w.from + 1, buf: []byte{1}, n: 1}, table.now())
 		table.mu.Unlock()
 		if r, _, err := table.join(w); r != nil || err != nil {
 			t.Errorf("etag %q: got run %v and %v for a chunk that is in memory", etag, r, err)
@@ -141,7 +141,7 @@ func TestRunLooksIntoStoreFirst(t *testing.T) {
 	table, origin, w := newTestTable(t)
 	origin.refuses = true
 	w.store(t, table)
-	r := &Run{table: table, key: w.key, pin: w.pin, end: 64, readers: 1, wake: make(chan struct{})}
+	r := &Run{table: table, target: w.target, end: testSize, readers: 1, wake: make(chan struct{})}
 	if err := r.fetch(); err != nil {
 		t.Error(err)
 	}
@@ -154,9 +154,9 @@ func TestRunLooksIntoStoreFirst(t *testing.T) {
 func TestRunEndsBeforeStoredChunk(t *testing.T) {
 	table, origin, w := newTestTable(t)
 	origin.answers = true
-	w.from = 2
+	w.from = 2 * object.ChunkBytes
 	w.store(t, table)
-	r := &Run{version: versionKey{w.key.Hash(), w.pin.Version}, s3: w.s3, key: w.key, pin: w.pin, end: 4, readers: 1}
+	r := &Run{version: versionKey{w.key.Hash(), w.pin.Version}, s3: w.s3, target: w.target, end: 4 * object.ChunkBytes, readers: 1}
 	table.mu.Lock()
 	err := table.start(t.Context(), r)
 	table.mu.Unlock()

@@ -8,37 +8,36 @@ import (
 	"rookery/internal/purge"
 )
 
-// Run fetches consecutive chunks of one version, with one GET unless that breaks. It belongs
+// Run fetches consecutive blocks of one version, with one GET unless that breaks. It belongs
 // to the node, so it continues when the reader that started it leaves.
 type Run struct {
+	target  // its floor is the newest purge over the object that the first reader knew
 	table   *Table
 	ctx     context.Context // the table's, with fetched as the parent of new spans
 	fetched *trace.Fetch    // of the reader that started the run
 	version versionKey
 	s3      *S3
-	key     object.Key
-	pin     object.Pin
 	info    *object.Info // nil except on the key's owner
 	changes uint64       // Whole.Changes
-	floor   object.Note  // the newest purge over the object that the first reader knew
-	first   int64        // the first chunk
+	first   int64        // the first byte
+	needed  int64        // the byte that the run was started for
 	opened  *Get         // the open GET that the run began with; nil if there was none
 	// singleGet: the version has no strong ETag, so its GET cannot be resumed. complete is
 	// called when the last chunk is stored.
 	singleGet bool
 	complete  func()
-	// refetch: the first chunk is fetched although it is stored.
+	// refetch: the needed byte is fetched although it is stored.
 	refetch bool
 	// readAhead: the run continues without readers, because they are expected.
 	readAhead bool
 
 	// Guarded by Table.mu:
 
-	next, end  int64       // the chunks that are still to come
-	wanted     int64       // the farthest chunk that a reader waits for
+	next, end  int64       // the bytes that are still to be stored
+	wanted     int64       // the farthest byte that a reader waits for
 	readers    int         // places
-	filling    *fill       // chunk next while it arrives
-	unstored   bool        // the last chunk could not be stored
+	filling    *fill       // the bytes from next on, while they arrive
+	unstored   bool        // the last fill could not be stored
 	fromFormer bool        // the bytes come from a former owner at present, not from S3
 	small      []byte      // all bytes of a small object when they have arrived; read-only
 	note       object.Note // of the chunks, taken before S3 was asked
@@ -82,10 +81,19 @@ func (r *Run) changed() {
 // floor does not join the run. The caller holds Table.mu.
 func (r *Run) isDead(floor object.Note) bool { return purge.DeadUnder(r.note, floor) }
 
-// failure returns why the run ended without a single chunk. It returns nil for other runs,
-// and for a nil run. The caller holds Table.mu.
-func (r *Run) failure() error {
-	if r != nil && r.done && r.next == r.first {
+// isComing reports whether the run will fetch more bytes, which are not dead under the floor. The
+// caller holds Table.mu.
+func (r *Run) isComing(floor object.Note) bool { return !r.done && r.next < r.end && !r.isDead(floor) }
+
+// willFetch is isComing for the byte at offset.
+func (r *Run) willFetch(offset int64, floor object.Note) bool {
+	return r.isComing(floor) && r.next <= offset && offset < r.end
+}
+
+// failure returns why a run for the byte at offset ended before it stored anything. It returns nil
+// for other runs, and for a nil run. The caller holds Table.mu.
+func (r *Run) failure(offset int64) error {
+	if r != nil && r.done && r.next == r.first && r.first <= offset && offset < r.end {
 		return r.err
 	}
 	return nil
@@ -101,17 +109,17 @@ func (r *Run) Leave() {
 	}
 }
 
-// await waits until chunk c begins to arrive and returns its fill. The fill is nil if the run
-// will not bring the chunk, or has already: then the reader looks into the store again.
-func (r *Run) await(ctx context.Context, c int64, floor object.Note) (*fill, error) {
+// await waits until the fill with the byte at offset begins to arrive. The fill is nil if the run
+// will not bring the byte, or has already: then the reader looks into the store again.
+func (r *Run) await(ctx context.Context, offset int64, floor object.Note) (*fill, error) {
 	t := r.table
 	for {
 		t.mu.Lock()
-		if c > r.wanted {
-			r.wanted = c
+		if offset > r.wanted {
+			r.wanted = offset
 			r.changed()
 		}
-		filling, passed, ended, err := r.filling, c < r.next || r.isDead(floor), c >= r.end || r.done, r.err
+		filling, passed, ended, err := r.filling, offset < r.next || r.isDead(floor), offset >= r.end || r.done, r.err
 		wake := r.wake
 		t.mu.Unlock()
 		switch {
@@ -121,7 +129,7 @@ func (r *Run) await(ctx context.Context, c int64, floor object.Note) (*fill, err
 			return nil, err
 		case ended:
 			return nil, nil
-		case filling != nil && filling.chunk == c:
+		case filling != nil && filling.has(offset):
 			return filling, nil
 		}
 		select {
@@ -145,7 +153,14 @@ func (r *Run) Wait() {
 	}
 }
 
-// HasEnded reports whether the run brings no more chunks.
+// Fetched returns the bytes [from, to) that the run has fetched so far.
+func (r *Run) Fetched() (from, to int64) {
+	r.table.mu.Lock()
+	defer r.table.mu.Unlock()
+	return r.first, r.next
+}
+
+// HasEnded reports whether the run brings no more bytes.
 func (r *Run) HasEnded() bool {
 	r.table.mu.Lock()
 	defer r.table.mu.Unlock()

@@ -77,7 +77,7 @@ func (s *stream) open() error {
 	r, t := s.run, s.run.table
 	for s.body == nil {
 		t.mu.Lock()
-		s.end = min(r.end*object.ChunkBytes, r.pin.Size)
+		s.end = r.end
 		t.mu.Unlock()
 		if s.source == unasked {
 			if body, end := t.node.FormerOwner(r.ctx, r.key, r.pin, r.floor, s.offset, s.end); body != nil {

@@ -47,8 +47,8 @@ type Options struct {
 	FinishBytes int64
 }
 
-// Table holds the runs in progress, by version. A reader that needs a chunk joins the run
-// that will fetch it, or starts one. Safe for concurrent use.
+// Table holds the runs in progress, by version. A reader that needs bytes joins the run
+// that will fetch them, or starts one. Safe for concurrent use.
 type Table struct {
 	node        Node
 	ctx         context.Context
@@ -110,23 +110,4 @@ func (t *Table) Load() Load {
 		}
 	}
 	return l
-}
-
-// Has reports whether a chunk is stored and not dead under the floor.
-func (t *Table) Has(key object.Key, v object.Version, chunk int64, floor object.Note) bool {
-	if floor.Applied == 0 {
-		return t.store.Has(key, v, chunk)
-	}
-	return t.canOpen(key, v, chunk, floor)
-}
-
-// canOpen is like Has, but also reads the chunk's header: the index may point to a lost
-// record.
-func (t *Table) canOpen(key object.Key, v object.Version, chunk int64, floor object.Note) bool {
-	c, err := t.store.Chunk(key, v, chunk)
-	if err != nil {
-		return false
-	}
-	defer c.Close()
-	return !purge.DeadUnder(c.Note(), floor)
 }

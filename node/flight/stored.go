@@ -1,0 +1,139 @@
+package flight
+
+import (
+	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/store"
+)
+
+// target is one version of an object as a reader may use it.
+type target struct {
+	key   object.Key
+	pin   object.Pin
+	floor object.Note // bytes with a lower note are dead
+}
+
+// Has reports whether a whole chunk is stored and not dead under the floor.
+func (t *Table) Has(key object.Key, v object.Version, chunk int64, floor object.Note) bool {
+	if floor.Applied == 0 {
+		return t.store.Has(key, v, chunk)
+	}
+	c, err := t.store.Chunk(key, v, chunk)
+	return closed(alive(c, err, floor))
+}
+
+// StoredEnd returns how far the bytes [from, to) are stored without a gap, and not dead under the
+// floor. It returns from if the first byte is missing.
+func (t *Table) StoredEnd(key object.Key, pin object.Pin, floor object.Note, from, to int64) int64 {
+	return t.storedEnd(&target{key, pin, floor}, from, to)
+}
+
+func (t *Table) storedEnd(g *target, from, to int64) int64 {
+	for from < to {
+		blocks, chunkEnd := t.storedBlocks(g, object.ChunkOf(from)), object.ChunkEnd(from, to)
+		for ; from < chunkEnd; from = object.BlockEnd(from, to) {
+			if !blocks.has(from) {
+				return from
+			}
+		}
+	}
+	return to
+}
+
+// HeldEnd is StoredEnd for the bytes that are stored or that a run in progress will fetch.
+func (t *Table) HeldEnd(key object.Key, pin object.Pin, floor object.Note, from, to int64) int64 {
+	for from < to {
+		end, _ := t.endOfRun(versionKey{key.Hash(), pin.Version}, floor, from) // first, because a run stores its bytes before it ends
+		if end == from {
+			end = t.StoredEnd(key, pin, floor, from, to)
+		}
+		if end == from {
+			return from
+		}
+		from = end
+	}
+	return to
+}
+
+// blockSet is the stored blocks of one chunk.
+type blockSet struct {
+	bits uint16 // one for each block
+	runs int    // how many block runs have them
+}
+
+// has reports whether the set has the block of the byte at offset in the object.
+func (s blockSet) has(offset int64) bool { return s.bits&blockBit(offset) != 0 }
+
+func blockBit(offset int64) uint16 { return 1 << (offset % object.ChunkBytes / object.BlockBytes) }
+
+// storedBlocks returns the blocks of a chunk that are stored and not dead.
+func (t *Table) storedBlocks(g *target, chunk int64) (s blockSet) {
+	if t.Has(g.key, g.pin.Version, chunk, g.floor) {
+		return blockSet{bits: ^uint16(0)}
+	}
+	for from, to := range t.store.BlockRuns(g.key, g.pin.Version, g.pin.Size, chunk) {
+		if g.floor.Applied != 0 && !closed(t.openBlockRun(g, from)) {
+			continue
+		}
+		for s.runs++; from < to; from += object.BlockBytes {
+			s.bits |= blockBit(from)
+		}
+	}
+	return s
+}
+
+// open opens the stored chunk or block run that has the byte at offset and is not dead, and returns
+// where it begins. c is nil if there is none.
+func (t *Table) open(g *target, offset int64) (c *store.Chunk, start int64) {
+	chunk := object.ChunkOf(offset)
+	c, err := t.store.Chunk(g.key, g.pin.Version, chunk)
+	if c = alive(c, err, g.floor); c != nil {
+		return c, chunk * object.ChunkBytes
+	}
+	for from, to := range t.store.BlockRuns(g.key, g.pin.Version, g.pin.Size, chunk) {
+		if from > offset {
+			break
+		}
+		if to <= offset {
+			continue
+		}
+		if c = t.openBlockRun(g, from); c != nil && offset < from+int64(c.Len()) {
+			return c, from
+		}
+		closed(c) // a shorter run may have replaced it
+	}
+	return nil, 0
+}
+
+func (t *Table) openBlockRun(g *target, from int64) *store.Chunk {
+	c, err := t.store.BlockRun(g.key, g.pin.Version, from)
+	return alive(c, err, g.floor)
+}
+
+// canOpen reports whether the byte at offset is stored and not dead. Unlike storedEnd it always reads
+// the record's header: the index may point to a lost record.
+func (t *Table) canOpen(g *target, offset int64) bool {
+	c, _ := t.open(g, offset)
+	return closed(c)
+}
+
+// alive returns a chunk that the store has opened, or nil if that failed or the chunk is dead under
+// the floor.
+func alive(c *store.Chunk, err error, floor object.Note) *store.Chunk {
+	if err != nil {
+		return nil
+	}
+	if purge.DeadUnder(c.Note(), floor) {
+		c.Close()
+		return nil
+	}
+	return c
+}
+
+// closed closes a chunk, and reports whether there was one.
+func closed(c *store.Chunk) bool {
+	if c != nil {
+		c.Close()
+	}
+	return c != nil
+}
