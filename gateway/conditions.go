@@ -17,6 +17,11 @@ type conditions struct {
 
 func (c *conditions) present() bool { return *c != conditions{} }
 
+// onlyPins reports whether the conditions can only refuse a changed object, and never choose another answer.
+func (c *conditions) onlyPins() bool {
+	return c.ifNoneMatch == "" && c.ifModifiedSince == "" && c.ifRange == ""
+}
+
 // precondition returns http.StatusOK, StatusNotModified or StatusPreconditionFailed for a GET or
 // HEAD of an object with that info, in the order of RFC 9110 §13.2.2. Invalid dates are ignored,
 // and so are all dates if the object has no Last-Modified (§13.1.3, §13.1.4).

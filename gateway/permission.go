@@ -89,7 +89,7 @@ func (c *Core) stored(ctx context.Context, b *route, w *wanted) (info *object.In
 	key := w.key(b)
 	key.Part = w.Part
 	found, err := w.policy.reader.Open(ctx, &object.Ask{
-		Key: key, HeadOnly: true, Wish: &object.Wish{OnlyIfCached: true, MaxAge: object.NoLimit, MaxStale: math.MaxUint32 * time.Second},
+		Key: key, HeadOnly: true, AcceptsPartial: true, Wish: &object.Wish{OnlyIfCached: true, MaxAge: object.NoLimit, MaxStale: math.MaxUint32 * time.Second},
 	})
 	if err != nil {
 		return nil, !errors.Is(err, object.ErrNotHeld)

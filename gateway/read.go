@@ -105,7 +105,16 @@ func (q *question) ask(headOnly bool, rng object.Range) *object.Ask {
 		q.sent, ask.Lent = true, &q.given
 	}
 	ask.Key, ask.HeadOnly, ask.Range, ask.Wish, ask.RequestID = q.key, headOnly, rng, q.wish, q.requestID
+	ask.AcceptsPartial = !q.sendsChecksums(headOnly, rng)
 	return ask
+}
+
+// sendsChecksums reports whether the client gets the checksums from the info of an ask. Only a 200 has them.
+func (q *question) sendsChecksums(headOnly bool, rng object.Range) bool {
+	if headOnly {
+		return q.checksums && q.headOnly
+	}
+	return q.checksums && rng.Kind == object.Whole
 }
 
 // verdict is the outcome of a question for one version of an object: a status, and for a 200 or 206 the
@@ -145,10 +154,11 @@ func (q *question) evaluate(info *object.Info) verdict {
 const maxOpens = 3
 
 // read answers a question. Without conditions that takes one Open. With conditions it first gets the
-// info alone, so that a 304 or 412 transfers no body. The verdict always belongs to the info that is
+// info alone, so that a 304 or 412 transfers no body. A range that only pins its version is opened at once,
+// so that a cold one costs a single request to S3. The verdict always belongs to the info that is
 // returned with it, and if the verdict has no body, neither has the answer.
 func (c *Core) read(ctx context.Context, q *question) (*object.Answer, verdict, error) {
-	look := q.headOnly || q.conditions.present()
+	look := q.headOnly || q.conditions.present() && (q.rng.Kind == object.Whole || !q.conditions.onlyPins())
 	for opens := 1; ; opens++ {
 		rng := q.rng
 		if look {

@@ -3,6 +3,7 @@ package gateway_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -39,8 +40,11 @@ func TestConditionsGetTheInfoFirst(t *testing.T) {
 		{"200", []string{"If-None-Match", `"v2"`}, 200, 100, "hb"},
 		{"two lines of one field", []string{"If-None-Match", `"v2"`, "If-None-Match", `"v1"`}, 304, 0, "h"},
 		{"304 goes before 416", []string{"If-None-Match", `"v1"`, "Range", "bytes=500-"}, 304, 0, "h"},
-		{"416 without a body's Open", []string{"If-Match", `"v1"`, "Range", "bytes=500-"}, 416, -1, "h"},
-		{"206", []string{"If-Match", `"v1"`, "Range", someRange}, 206, 10, "hb"},
+		{"416 without a body's Open", []string{"If-None-Match", `"v2"`, "Range", "bytes=500-"}, 416, -1, "h"},
+		{"206", []string{"If-None-Match", `"v2"`, "Range", someRange}, 206, 10, "hb"},
+		{"206 of a pinned version", []string{"If-Match", `"v1"`, "Range", someRange}, 206, 10, "b"},
+		{"412 for a range", []string{"If-Match", `"v2"`, "Range", someRange}, 412, -1, "b"},
+		{"412 goes before 416", []string{"If-Match", `"v2"`, "Range", "bytes=500-"}, 412, -1, "bh"},
 		{"If-Range holds", []string{"If-Range", `"v1"`, "Range", someRange}, 206, 10, "hb"},
 		{"If-Range fails", []string{"If-Range", `"v2"`, "Range", someRange}, 200, 100, "hb"},
 		{"If-Range fails, range past the end", []string{"If-Range", `"v2"`, "Range", "bytes=500-"}, 200, 100, "hb"},
@@ -65,6 +69,36 @@ func TestConditionsGetTheInfoFirst(t *testing.T) {
 			if got.header.Get(name) != want {
 				t.Errorf("%s: %s is %q, want %q", c.name, name, got.header.Get(name), want)
 			}
+		}
+	}
+}
+
+// Only a 200 to a client that asks for checksums needs a complete info.
+func TestWhichAsksAcceptAPartialInfo(t *testing.T) {
+	f := newFront(t, nil)
+	f.node.hold(key("o"), "v1", 100)
+	const mode = "X-Amz-Checksum-Mode"
+	for _, c := range []struct {
+		method string
+		header []string
+		want   string
+	}{
+		{"GET", nil, "[true]"},
+		{"HEAD", nil, "[true]"},
+		{"GET", []string{mode, "ENABLED"}, "[false]"},
+		{"HEAD", []string{mode, "ENABLED"}, "[false]"},
+		{"GET", []string{mode, "ENABLED", "Range", someRange}, "[true]"},
+		{"GET", []string{mode, "ENABLED", "Range", someRange, "If-Range", `"v1"`}, "[true true]"},
+		{"GET", []string{mode, "ENABLED", "Range", someRange, "If-Range", `"v2"`}, "[true false]"},
+	} {
+		f.node.forget()
+		f.do(c.method, "/public/o", c.header...)
+		var accepts []bool
+		for _, ask := range f.node.asked() {
+			accepts = append(accepts, ask.AcceptsPartial)
+		}
+		if got := fmt.Sprint(accepts); got != c.want {
+			t.Errorf("%s %v: %s, want %s", c.method, c.header, got, c.want)
 		}
 	}
 }

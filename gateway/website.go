@@ -56,7 +56,7 @@ func (c *Core) answerPage(ctx context.Context, r *Request, b *route, w *wanted, 
 	}
 	refused, isOfS3 := errors.AsType[*object.OriginError](err)
 	if isOfS3 && isAbsent(refused.Status) && !isFolder && b.IndexDocument != "" {
-		if index := c.openBeside(ctx, r, b, w, &object.Ask{Key: object.Key{Name: name + "/" + b.IndexDocument}, HeadOnly: true}, a); index != nil {
+		if index := c.openBeside(ctx, r, b, w, &object.Ask{Key: object.Key{Name: name + "/" + b.IndexDocument}, HeadOnly: true, AcceptsPartial: true}, a); index != nil {
 			drop(index)
 			a.redirectToFolder(r)
 			return nil

@@ -41,6 +41,9 @@ func (n *Node) answer(c *call, key object.Key) {
 		c.run.Wait()
 		n.removeCall(c, key)
 	}
+	if c.run != nil {
+		n.offerToExtentOwner(c, key)
+	}
 }
 
 // smallBodyWait is how long the readers of a small object wait for all of its bytes. After that
@@ -69,8 +72,8 @@ func (n *Node) answerWithoutS3(c *call, key object.Key) bool {
 	w, isGet := c.need, c.isGet
 	n.mu.Unlock()
 	answered := c.prev != nil && n.answerFromPrevious(c, key) ||
-		w.offeredBy == "" && n.answerFromStore(c, key, w.seen, isGet) ||
-		!w.isNewer() && n.answerFromFormerOwner(c, key)
+		w.offeredBy == "" && n.answerFromStore(c, key, &w, isGet) ||
+		!w.isNewer() && n.answerFromFormerOwner(c, key, w.complete)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	c.prev = nil
@@ -96,10 +99,13 @@ func (n *Node) answerFromPrevious(c *call, key object.Key) bool {
 }
 
 // answerFromStore answers a call with an info that was stored after its first reader looked. The
-// info must be fresh and newer than seen.
-func (n *Node) answerFromStore(c *call, key object.Key, seen time.Time, needsBytes bool) bool {
+// info must be fresh, newer than w.seen, and complete if w needs that.
+func (n *Node) answerFromStore(c *call, key object.Key, w *need, needsBytes bool) bool {
 	info, ok := n.currentInfo(c, key)
-	if !ok || !info.Validated.After(seen) || n.ttl(n.now(), &info, n.lifetime(key, &info)) <= 0 || !n.isUsable(key, &info, needsBytes) || n.verdict(key, &info) != purge.Alive {
+	if !ok || !info.Validated.After(w.seen) || w.complete && info.Partial {
+		return false
+	}
+	if n.ttl(n.now(), &info, n.lifetime(key, &info)) <= 0 || !n.isUsable(key, &info, needsBytes) || n.verdict(key, &info) != purge.Alive {
 		return false
 	}
 	c.info = &info
@@ -108,7 +114,7 @@ func (n *Node) answerFromStore(c *call, key object.Key, seen time.Time, needsByt
 
 // answerFromFormerOwner answers a call with a former owner's info, if this node has none. The
 // info of a leaving node that offers it is also used if it is newer than the stored one.
-func (n *Node) answerFromFormerOwner(c *call, key object.Key) bool {
+func (n *Node) answerFromFormerOwner(c *call, key object.Key, complete bool) bool {
 	n.mu.Lock()
 	offeredBy := c.offeredBy
 	n.mu.Unlock()
@@ -117,7 +123,7 @@ func (n *Node) answerFromFormerOwner(c *call, key object.Key) bool {
 		return false
 	}
 	n.markSent(c)
-	c.info = n.handOff.info(c.ctx, key, offeredBy)
+	c.info = n.handOff.info(c.ctx, key, offeredBy, complete)
 	c.fromFormer = c.info != nil && n.lifetime(key, c.info).Keep && c.info.Validated.After(stored.Validated)
 	if c.fromFormer && n.isLatest(c, key) {
 		n.putInfo(c, key, c.info)
@@ -137,9 +143,12 @@ func (n *Node) markSent(c *call) object.Note {
 func (n *Node) askS3(c *call, key object.Key) {
 	var err error
 	for failures := 1; ; failures++ {
-		if c.isGet {
+		switch {
+		case c.isGet:
 			err = n.getObject(c, key)
-		} else {
+		case c.part.Kind != object.Whole && !c.complete:
+			err = n.getRange(c, key)
+		default:
 			c.info, err = n.headObject(c, key)
 		}
 		if err == nil || c.bucket.s3.Retry(c.ctx, failures, err) != nil {
@@ -173,8 +182,7 @@ func (n *Node) headObject(c *call, key object.Key) (*object.Info, error) {
 }
 
 // getObject sends a GET for the whole object, and stores the info. The GET is conditional if the
-// object is stored. The body becomes a run, unless it has several extents: these belong to
-// several nodes, and each fetches its own.
+// object is stored.
 func (n *Node) getObject(c *call, key object.Key) error {
 	stored := n.infoToConfirm(c, key)
 	note := n.markSent(c)
@@ -185,15 +193,21 @@ func (n *Node) getObject(c *call, key object.Key) error {
 	if err != nil {
 		return err
 	}
+	get.Info.Note = note
+	return n.useGet(c, key, get)
+}
+
+// useGet answers a call with a GET that has an info. The body becomes a run, which ends with its first
+// extent: the next one may belong to another node.
+func (n *Node) useGet(c *call, key object.Key, get *flight.Get) (err error) {
 	info := get.Info
-	info.Note = note
 	c.info, c.status = info, http.StatusOK
 	switch {
 	case !n.lifetime(key, info).Keep:
 		n.storeInfo(c, key, info)
 		c.bypass = get
 		return nil
-	case info.Size == 0 || info.Strong() && (info.Size > object.ExtentBytes || n.flights.Has(key, info.Version, 0, n.floor(key, info))):
+	case !n.isWorthRun(key, get):
 		get.Close()
 		n.storeInfo(c, key, info)
 		return nil
@@ -207,4 +221,14 @@ func (n *Node) getObject(c *call, key object.Key) error {
 	}
 	c.isUnstored = !isStored
 	return nil
+}
+
+// isWorthRun reports whether the body of a GET should be stored. Without a strong ETag that needs the
+// whole object. With one, it is not worth it if the bytes in its first chunk are stored already.
+func (n *Node) isWorthRun(key object.Key, get *flight.Get) bool {
+	info, from := get.Info, get.Offset
+	if !info.Strong() {
+		return get.Length == info.Size && info.Size > 0
+	}
+	return !n.isStored(key, info.Pin(), from, object.ChunkEnd(from, from+get.Length), n.floor(key, info))
 }

@@ -18,6 +18,8 @@ type Bucket struct {
 	Freshness object.Freshness
 	Rules     object.FreshnessRules // instead of Freshness, for the names that match
 	Retry     Retry
+	// Parallel is how many parts of a large object are fetched at once for one reader; 0 means 1.
+	Parallel int
 	// TagHeaders are the response headers that contain an object's cache tags, in canonical form.
 	TagHeaders []string
 	// StaleWithoutLease allows stored objects to be served without a lease, even if they were

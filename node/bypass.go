@@ -39,22 +39,26 @@ func (n *Node) openBypass(ctx context.Context, ask *object.Ask, f found, a *obje
 	return a, nil
 }
 
-// getBypass starts the GET. Without a strong ETag it always gets the whole object, because a part
-// could be of another version.
+// getBypass takes the GET of the reader's call, or starts one. Without a strong ETag it starts one for
+// the whole object, because a part could be of another version.
 func (n *Node) getBypass(ctx context.Context, b *bucket, ask *object.Ask, f found) (get *flight.Get, err error) {
-	if f.info.Strong() && ask.Range.Kind != object.Whole {
-		from, to, err := ask.Range.Resolve(f.info.Size)
-		if err != nil {
-			return nil, err
-		}
-		get, err = b.s3.Part(ctx, object.Fetch{Key: ask.Key, From: from, To: to}, f.info.Pin())
-		return get, flight.AsOrigin(err)
+	from, to, err := ask.Range.Resolve(f.info.Size)
+	if err != nil {
+		return nil, err
 	}
-	if get = n.takeBypass(f.call); get != nil {
+	isPart := f.info.Strong() && ask.Range.Kind != object.Whole
+	fits := func(g *flight.Get) bool {
+		return g.Offset <= from && to <= g.Offset+g.Length && (!isPart || from-g.Offset <= object.BlockBytes)
+	}
+	if get = n.takeBypass(f.call, fits); get != nil {
 		get.EndWith(ctx)
 		return get, nil
 	}
-	get, err = b.s3.Whole(ctx, ask.Key, nil)
+	if isPart {
+		get, err = b.s3.Part(ctx, object.Fetch{Key: ask.Key, From: from, To: to}, f.info.Pin())
+	} else {
+		get, err = b.s3.Whole(ctx, ask.Key, nil)
+	}
 	return get, flight.AsOrigin(err)
 }
 
@@ -79,7 +83,7 @@ func setBypassBody(get *flight.Get, a *object.Answer, r object.Range) error {
 		get.Close()
 		return nil
 	}
-	a.Body = &bypassBody{get, a.Length}
+	a.Body = &bypassBody{get, a.Length, get.Offset + get.Length - a.Offset - a.Length}
 	return nil
 }
 
@@ -87,6 +91,7 @@ func setBypassBody(get *flight.Get, a *object.Answer, r object.Range) error {
 type bypassBody struct {
 	*flight.Get
 	left int64
+	rest int64 // bytes of the GET after the reader's
 }
 
 // Read implements io.Reader.
@@ -99,8 +104,12 @@ func (b *bypassBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Close implements io.Closer.
+// Close implements io.Closer. It reads the rest of the reader's last block, so that the connection to S3
+// can be used again.
 func (b *bypassBody) Close() error {
+	if b.left == 0 && b.rest < object.BlockBytes {
+		_, _ = io.Copy(io.Discard, b.Body) // the reader has its bytes
+	}
 	b.Get.Close()
 	return nil
 }

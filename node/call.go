@@ -31,7 +31,11 @@ const (
 type need struct {
 	bucket  *bucket // whose S3 is asked; a call asks that of its first reader
 	request request
-	arrived uint64 // requestClock when the reader arrived
+	// part is the range that a GET may fetch instead of the HEAD; zero for none. See coldRange.
+	part object.Range
+	// complete: a partial info will not do.
+	complete bool
+	arrived  uint64 // requestClock when the reader arrived
 	// seen is when S3 confirmed the stored info that the reader could not use; zero if none was
 	// stored.
 	seen time.Time
@@ -57,8 +61,8 @@ type requestClock struct{ sent atomic.Uint64 }
 func (c *requestClock) now() uint64  { return c.sent.Load() + 1 }
 func (c *requestClock) tick() uint64 { return c.sent.Add(1) + 1 }
 
-// call is one request to S3 about a key that several readers share: a HEAD, or a GET of the
-// whole object whose body becomes a run. Its states are:
+// call is one request to S3 about a key that several readers share: a HEAD, or a GET whose
+// body becomes a run. Its states are:
 //
 //	waiting   Not sent yet, perhaps because of the previous call. All readers join. The call is
 //	          changed to meet their needs too.
@@ -142,6 +146,7 @@ func (n *Node) fetchInfo(ctx context.Context, key object.Key, w need) (share, er
 		case c.err != nil:
 			n.release(c.call)
 			return share{}, c.err
+		case w.complete && c.info.Partial:
 		case c.fromFormer && w.isNewer(): // the reader has seen this info already
 		case c.joined && n.verdictSince(key, c.info, arrival) >= purge.Suspect: // purged by a tag, which was not known before
 		default:
@@ -186,7 +191,7 @@ const (
 // entryTo decides how a reader enters the key's call. The caller holds Node.mu.
 func (n *Node) entryTo(c *call, key object.Key, w *need) callEntry {
 	switch {
-	case c == nil, n.isOver(c, key), w.request == getOnly && !c.isGet:
+	case c == nil, n.isOver(c, key), w.request == getOnly && !c.isGet, w.complete && c.isPartial():
 		return startCall
 	case c.sent == 0:
 		return joinWaiting
@@ -219,7 +224,7 @@ func (n *Node) enterCall(ctx context.Context, key object.Key, w need) (share, er
 // add makes a waiting call meet another reader's needs. The caller holds Node.mu.
 func (c *call) add(w *need) {
 	c.isGet = c.isGet || w.request != headRequest
-	c.afterArrival = c.afterArrival || w.afterArrival
+	c.afterArrival, c.complete = c.afterArrival || w.afterArrival, c.complete || w.complete
 	if w.offeredBy == "" {
 		c.offeredBy = ""
 	}
@@ -247,6 +252,16 @@ func (n *Node) isOver(c *call, key object.Key) bool {
 	select {
 	case <-c.done:
 		return c.run != nil && (c.run.HasEnded() || n.ttl(n.now(), c.info, n.lifetime(key, c.info)) <= 0)
+	default:
+		return false
+	}
+}
+
+// isPartial reports whether a call is answered, with a partial info.
+func (c *call) isPartial() bool {
+	select {
+	case <-c.done:
+		return c.info != nil && c.info.Partial
 	default:
 		return false
 	}
@@ -306,15 +321,18 @@ func (n *Node) release(c *call) {
 	}
 }
 
-// takeBypass returns the body that must not be stored to the first reader that wants it. For
+// takeBypass returns the body that must not be stored to the first reader for which it fits. For
 // others, and without a call, it returns nil.
-func (n *Node) takeBypass(c *call) *flight.Get {
+func (n *Node) takeBypass(c *call, fits func(*flight.Get) bool) *flight.Get {
 	if c == nil { // the object was stored, and must not be stored any more after a reload
 		return nil
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	body := c.bypass
+	if body == nil || !fits(body) {
+		return nil
+	}
 	c.bypass = nil
 	return body
 }

@@ -26,8 +26,12 @@ type clusterBody struct {
 	pos, end int64
 	part     io.ReadCloser // the bytes [pos, partEnd); nil between two parts
 	partEnd  int64
-	partFrom string          // the node that sends part
-	failed   map[string]bool // nodes that have failed during this read
+	partFrom string // the node that sends part
+	// isFetching: that node fetches some of the part from S3, and stores it.
+	isFetching bool
+	endPart    func()          // is called when the part is closed; may be nil
+	failed     map[string]bool // nodes that have failed during this read
+	parallel   *parallel       // nil if the body is never fetched in parallel
 }
 
 // extend replaces the body of an answer, which a node has begun, by a clusterBody for all of
@@ -59,12 +63,28 @@ func (n *Node) extend(ctx context.Context, ask *object.Ask, a *object.Answer, no
 			a.Outcome = first.Outcome
 		}
 	}
+	if n.mayFetchInParallel(ctx, ask, a, to-from) {
+		b.parallel = &parallel{pace: pace{from: from, began: n.now()}, limit: n.from(ctx, ask.Key).Parallel}
+	}
 	a.Offset, a.Length, a.Body = from, to-from, b
 	return nil
 }
 
 // Read implements io.Reader.
 func (b *clusterBody) Read(p []byte) (int, error) {
+	if b.parallel == nil {
+		return b.read(p)
+	}
+	began := b.node.now()
+	n, err := b.read(p)
+	b.timeWait(began)
+	if err == nil {
+		b.fetchAhead()
+	}
+	return n, err
+}
+
+func (b *clusterBody) read(p []byte) (int, error) {
 	for len(p) > 0 {
 		if b.pos == b.end {
 			return 0, io.EOF
@@ -110,6 +130,7 @@ func (b *clusterBody) Skip(n int64) {
 	if b.pos += n; b.pos == b.partEnd {
 		b.closePart()
 	}
+	b.fetchAhead()
 }
 
 // fail ends a body after its first bytes have been sent. If S3 no longer has the version, it tells
@@ -117,7 +138,7 @@ func (b *clusterBody) Skip(n int64) {
 // is stale.
 func (b *clusterBody) fail(err error) error {
 	if errors.Is(err, object.ErrGone) {
-		ask := &object.Ask{Key: b.key, HeadOnly: true, Suspect: b.pin.Version, RequestID: b.requestID}
+		ask := &object.Ask{Key: b.key, HeadOnly: true, AcceptsPartial: true, Suspect: b.pin.Version, RequestID: b.requestID}
 		_, _, _ = b.node.openAtOwner(b.ctx, ask) // there is no body to close, and no use for an error
 	}
 	return err
@@ -149,14 +170,14 @@ func (b *clusterBody) setFailed(node string) {
 	}
 }
 
-// openNext opens the part at pos. It tries this node's disk, then the extent's owner and its
-// successors, and then this node with S3.
+// openNext opens the part at pos. It tries a part that was opened ahead, this node's disk, the
+// extent's owner and its successors, and then this node with S3.
 func (b *clusterBody) openNext() (*object.Answer, error) {
 	n := b.node
-	ask := &object.Ask{
-		Key: b.key, Pin: &b.pin, Floor: b.floor, RequestID: b.requestID,
-		Range: object.Range{Kind: object.FromTo, First: b.pos, Last: object.ExtentEnd(b.pos, b.end) - 1},
+	if a := b.useAhead(); a != nil {
+		return a, nil
 	}
+	ask := b.askFor(interval{b.pos, object.ExtentEnd(b.pos, b.nextAhead())})
 	if a, err := b.openStored(ask); err == nil {
 		return b.use(a, n.name), nil
 	}
@@ -167,7 +188,7 @@ func (b *clusterBody) openNext() (*object.Answer, error) {
 			continue
 		}
 		a, err := retryBusy(b.ctx, func() (*object.Answer, error) { return n.openAt(b.ctx, name, ask) })
-		if err == nil && (a.Offset != b.pos || a.Length <= 0 || a.Length > ask.Range.Last+1-b.pos) {
+		if err == nil && !fitsAsk(a, ask) {
 			closeBody(a)
 			err = object.ErrUnreachable
 		}
@@ -186,6 +207,19 @@ func (b *clusterBody) openNext() (*object.Answer, error) {
 	return b.use(a, n.name), nil
 }
 
+// askFor returns the ask for bytes of one extent.
+func (b *clusterBody) askFor(bytes interval) *object.Ask {
+	return &object.Ask{
+		Key: b.key, Pin: &b.pin, Floor: b.floor, RequestID: b.requestID,
+		Range: object.Range{Kind: object.FromTo, First: bytes.from, Last: bytes.to - 1},
+	}
+}
+
+// fitsAsk reports whether an answer has the first bytes of the range in an ask of askFor.
+func fitsAsk(a *object.Answer, ask *object.Ask) bool {
+	return a.Offset == ask.Range.First && a.Length > 0 && a.Length <= ask.Range.Last+1-a.Offset
+}
+
 // openStored opens what this node has stored of another node's extent. It does not ask S3 for the
 // rest, because that is the owner's task.
 func (b *clusterBody) openStored(ask *object.Ask) (*object.Answer, error) {
@@ -200,6 +234,7 @@ func (b *clusterBody) openStored(ask *object.Ask) (*object.Answer, error) {
 // use makes an answer the part to read next.
 func (b *clusterBody) use(a *object.Answer, from string) *object.Answer {
 	b.part, b.partEnd, b.partFrom = a.Body, b.pos+a.Length, from
+	b.isFetching = a.Stored
 	if b.info != nil && from != b.node.name {
 		b.node.copies.countRead(&copyJob{key: b.key, pin: b.pin, info: b.info, from: from}, b.pos, b.partEnd)
 	}
@@ -211,10 +246,15 @@ func (b *clusterBody) closePart() {
 		b.part.Close()
 		b.part = nil
 	}
+	if b.endPart != nil {
+		b.endPart()
+		b.endPart = nil
+	}
 }
 
-// Close closes the current part. It may be called more than once.
+// Close closes the open parts. It may be called more than once.
 func (b *clusterBody) Close() error {
 	b.closePart()
+	b.closeAhead()
 	return nil
 }

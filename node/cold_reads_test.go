@@ -65,8 +65,7 @@ func TestExtentsAreStoredByTheirOwners(t *testing.T) {
 			}
 		}
 	}
-	// One GET finds out the size and is closed. The others fetch the extents.
-	c.expectRequests("large", 0, 5)
+	c.expectRequests("large", 0, 4) // the GET of the whole object is closed after the first extent
 }
 
 func TestReaderJoinsFetchInProgress(t *testing.T) {

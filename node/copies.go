@@ -90,7 +90,7 @@ func (n *Node) answerFromCopy(ask *object.Ask, info *object.Info) *object.Answer
 	life := n.lifetime(ask.Key, info)
 	ttl := n.ttl(n.now(), info, life)
 	refused := ask.Wish.Strict() && life.For(life.Fresh-ttl, ask.Wish) != object.UseFresh
-	if !life.Keep || ttl <= 0 || refused || ask.Suspect == info.Version || n.verdict(ask.Key, info) != purge.Alive {
+	if !life.Keep || ttl <= 0 || refused || !ask.Accepts(info) || ask.Suspect == info.Version || n.verdict(ask.Key, info) != purge.Alive {
 		return nil
 	}
 	a := &object.Answer{Info: *info, Source: object.SourceDisk, Outcome: object.Hit, TTL: ttl}

@@ -133,8 +133,9 @@ func (h *handOff) newerSince(key object.Key) time.Time {
 
 // info returns a former owner's info of a key, or that of the node that offers it if offeredBy is
 // not empty. The info may be stale. It is nil if no node has one, or if S3 has told this node more
-// since. Infos without a strong ETag are not used, because the bytes could not be completed.
-func (h *handOff) info(ctx context.Context, key object.Key, offeredBy string) *object.Info {
+// since. Infos without a strong ETag are not used, because the bytes could not be completed. If
+// complete is set, partial infos are not used either.
+func (h *handOff) info(ctx context.Context, key object.Key, offeredBy string, complete bool) *object.Info {
 	newer, names := h.newerSince(key), []string{offeredBy}
 	switch {
 	case offeredBy == "" && !newer.IsZero():
@@ -144,7 +145,7 @@ func (h *handOff) info(ctx context.Context, key object.Key, offeredBy string) *o
 	}
 	for _, name := range names {
 		before := h.node.purges.Note()
-		a, cancel, err := h.ask(ctx, name, &object.Ask{Key: key, HeadOnly: true, OnlyIfHave: true})
+		a, cancel, err := h.ask(ctx, name, &object.Ask{Key: key, HeadOnly: true, OnlyIfHave: true, AcceptsPartial: !complete})
 		if err != nil {
 			continue
 		}

@@ -15,7 +15,7 @@ func (n *Node) openHot(ask *object.Ask) (*object.Answer, error) {
 	if !ok || !ask.HeadOnly && int64(len(hot.Body)) != hot.Info.Size { // the set may have the info alone
 		return nil, nil
 	}
-	if ask.MaxSize > 0 && hot.Info.Size > ask.MaxSize {
+	if ask.MaxSize > 0 && hot.Info.Size > ask.MaxSize || !ask.Accepts(&hot.Info) {
 		return nil, nil
 	}
 	life := n.lifetime(ask.Key, &hot.Info)

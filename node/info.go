@@ -62,7 +62,7 @@ func (n *Node) putInfo(c *call, key object.Key, info *object.Info) bool {
 
 // isSameObject reports whether two infos have the same bytes and headers.
 func isSameObject(a, b *object.Info) bool {
-	return a.Version == b.Version && a.LastModified.Equal(b.LastModified) && a.Replica == b.Replica && slices.Equal(a.Header, b.Header)
+	return a.Version == b.Version && a.LastModified.Equal(b.LastModified) && a.Replica == b.Replica && a.Partial == b.Partial && slices.Equal(a.Header, b.Header)
 }
 
 // isSameVersion reports whether b confirms a: both have the same strong ETag and Last-Modified.

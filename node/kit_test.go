@@ -50,6 +50,12 @@ func infoOf(o pattern.Object, etag string, header ...object.Field) *object.Info 
 
 // fetched returns the correct answer to a GET.
 func fetched(o pattern.Object, info *object.Info, f object.Fetch) *object.Fetched {
+	if f.Range.Kind != object.Whole {
+		from, to, _ := f.Range.Resolve(o.Size)
+		answer := fetched(o, info, object.Fetch{From: from, To: to})
+		answer.Info, info.Partial = info, true
+		return answer
+	}
 	if f.To == 0 {
 		return &object.Fetched{
 			Info: info, ETag: info.ETag, Length: o.Size, Size: o.Size,

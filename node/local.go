@@ -106,8 +106,14 @@ func (n *Node) addBody(ctx context.Context, ask *object.Ask, f found, a *object.
 	if err != nil {
 		return err
 	}
-	a.Offset, a.Length = from, n.ownedEnd(ask.Key, f.info, from, to)-from
+	end := n.ownedEnd(ask.Key, f.info, from, to)
+	// This node sends the GET of a cold range, whoever owns its extent, and answers with these bytes later too.
+	mayHold := end == from && (f.call != nil && f.call.run != nil || n.isLeased(ask.Key))
 	floor := purge.Lower(n.floor(ask.Key, f.info), f.info.Note)
+	if mayHold {
+		end = n.flights.HeldEnd(ask.Key, f.info.Pin(), floor, from, object.ExtentEnd(from, to))
+	}
+	a.Offset, a.Length = from, end-from
 	if ask.OnlyStored() && !ask.OnlyIfHave && (a.Length != to-from || !n.isStored(ask.Key, f.info.Pin(), from, to, floor)) {
 		return object.ErrNotHeld // the client allows no request to S3, and another node would send one
 	}
@@ -140,6 +146,9 @@ func (n *Node) openPinned(ctx context.Context, ask *object.Ask) (*object.Answer,
 	if from == to {
 		return a, nil
 	}
+	if ask.Ahead && (!n.HalfFree() || !n.canStore()) {
+		return nil, object.ErrBusy
+	}
 	floor := purge.Higher(n.floor(ask.Key, nil), ask.Floor)
 	if ask.OnlyIfHave {
 		a.Length = n.flights.StoredEnd(ask.Key, pin, floor, from, to) - from
@@ -159,7 +168,7 @@ func (n *Node) openPinned(ctx context.Context, ask *object.Ask) (*object.Answer,
 func (n *Node) openBody(ctx context.Context, ask *object.Ask, f found, pin object.Pin, floor object.Note, a *object.Answer) error {
 	part := flight.Part{
 		S3: n.from(ctx, ask.Key).s3, Key: ask.Key, Info: f.info, Pin: pin, Floor: floor,
-		From: a.Offset, To: a.Offset + a.Length, OnlyStored: ask.OnlyStored(),
+		From: a.Offset, To: a.Offset + a.Length, OnlyStored: ask.OnlyStored(), Ahead: ask.Ahead,
 	}
 	if f.call != nil {
 		part.CallRun = f.call.run

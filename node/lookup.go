@@ -36,7 +36,7 @@ func (n *Node) lookup(ctx context.Context, ask *object.Ask) (found, error) {
 // lookupShared is lookup with the answers that other readers have got from S3, or are waiting for.
 func (n *Node) lookupShared(ctx context.Context, ask *object.Ask) (found, error) {
 	// The lease is checked after the read has arrived, and before the floors are read.
-	w := need{arrived: n.requests.now(), afterArrival: !n.isLeased(ask.Key)}
+	w := need{arrived: n.requests.now(), afterArrival: !n.isLeased(ask.Key), complete: !ask.AcceptsPartial}
 	changes := n.changes.now(ask.Key)
 	if info, ok := n.store.Info(ask.Key); !ok {
 		w.absentAt = changes
@@ -79,7 +79,7 @@ const (
 	// useAsStored: the info may be stale, and is checked like one from the store. It came from a
 	// former owner, or S3 sent it before the reader arrived.
 	useAsStored
-	// needsGet: a HEAD was sent. Without a strong ETag its answer does not identify the bytes,
+	// needsGet: a HEAD was sent, or a GET of a part. Without a strong ETag its answer does not identify the bytes,
 	// so the reader needs a GET.
 	needsGet
 	// needsNewCall: S3 sent the answer before the reader arrived, and it must not be stored.
@@ -90,6 +90,7 @@ const (
 // with needsGet, and one with needsNewCall.
 func (n *Node) lookupAtS3(ctx context.Context, ask *object.Ask, w need) (found, error) {
 	first := w
+	w.part = coldRange(ask)
 	w.afterArrival = w.afterArrival || ask.Wish.Strict()
 	if !ask.HeadOnly && ask.Range.Kind == object.Whole {
 		w.request = getRequest
@@ -134,9 +135,9 @@ func (n *Node) useOf(c share, ask *object.Ask, life object.Lifetime) answerUse {
 	return useAnswer
 }
 
-// isWeakHead reports whether the call was a HEAD of a version without a strong ETag.
+// isWeakHead reports whether the call has brought only the info of a version without a strong ETag.
 func (c *call) isWeakHead() bool {
-	return !c.isGet && !c.info.Strong() && c.info.Size > 0
+	return !c.isGet && c.run == nil && !c.info.Strong() && c.info.Size > 0
 }
 
 // isUsable reports whether a stored info can be used for a reader, who may need the bytes too.

@@ -113,10 +113,11 @@ func (n *Node) complete(ctx context.Context, ask *object.Ask, a *object.Answer, 
 		closeBody(a)
 		return err
 	}
-	if from == to || node == n.name && a.Offset == from && a.Length == to-from {
+	hasAll := a.Offset == from && a.Length == to-from
+	if from == to || hasAll && node == n.name && !(a.Stored && n.mayFetchInParallel(ctx, ask, a, a.Length)) {
 		return nil
 	}
-	if a.InMemory() && a.Info.Size <= store.HotMax && a.Offset == from && a.Length == to-from { // no node has to continue it
+	if hasAll && a.InMemory() && a.Info.Size <= store.HotMax { // no node has to continue it
 		return n.keepHotCopy(ask, a)
 	}
 	if err := n.extend(ctx, ask, a, node, from, to); err != nil {

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"rookery/internal/object"
-	"rookery/internal/obs/trace"
 	"rookery/internal/purge"
 	"rookery/node/flight"
 )
@@ -16,7 +15,8 @@ import (
 // conditional GET costs the same, returns no headers if the version is the same, and the new
 // version otherwise. So a reader of a whole object sends a GET, and a reader of a part or of the
 // info sends a HEAD: for them, what S3 sends of a new body would be lost. If the object has
-// headers that can change without a new Last-Modified, the request is always a HEAD.
+// headers that can change without a new Last-Modified, the request is always a HEAD. So it is
+// if the info is partial and the reader needs all of it.
 
 // changingHeaders are the headers for tags, replication, locks, restores and lifecycle rules. S3
 // changes them without a new ETag or Last-Modified.
@@ -37,7 +37,7 @@ func revalidationRequest(ask *object.Ask, info *object.Info) request {
 		return headRequest
 	case !info.Strong() && info.Size > 0:
 		return getOnly
-	case ask.Range.Kind == object.Whole && info.Size <= object.ExtentBytes && !hasChangingHeaders(info):
+	case ask.Range.Kind == object.Whole && info.Size <= object.ExtentBytes && !hasChangingHeaders(info) && ask.Accepts(info):
 		return getRequest
 	}
 	return headRequest
@@ -84,7 +84,7 @@ func (n *Node) infoToConfirm(c *call, key object.Key) *object.Info {
 		return nil
 	}
 	info, ok := n.store.Info(key)
-	if !ok || !info.Strong() || n.verdict(key, &info) == purge.Dead {
+	if !ok || !info.Strong() || info.Partial && c.complete || n.verdict(key, &info) == purge.Dead {
 		return nil
 	}
 	hasBytes := info.Size == 0 || n.hasSomeChunk(key, &info) ||
@@ -119,38 +119,6 @@ func (n *Node) renewInfo(c *call, key object.Key, stored *object.Info, same *obj
 	c.info, c.status = &info, http.StatusNotModified
 	n.storeInfo(c, key, &info)
 	return nil
-}
-
-// lookupNoStore asks S3 for a client that sent no-store. The answer is for this client alone, and
-// nothing of it is stored.
-func (n *Node) lookupNoStore(ctx context.Context, ask *object.Ask) (found, error) {
-	if err := n.gate.Enter(); err != nil {
-		return found{}, err
-	}
-	defer n.gate.Leave()
-	note := n.purges.Note()
-	b := n.from(ctx, ask.Key)
-	c := &call{refs: 1, isGet: !ask.HeadOnly && ask.Range.Kind == object.Whole}
-	var err error
-	if c.isGet {
-		if c.bypass, err = b.s3.Whole(ctx, ask.Key, nil); err == nil {
-			c.info = c.bypass.Info
-		}
-	} else {
-		b.s3.CountRequest()
-		_, wait := trace.Begin(ctx, trace.S3, "")
-		c.info, err = b.Origin.Head(ctx, ask.Key, "")
-		wait.End(nil)
-	}
-	switch {
-	case ctx.Err() != nil:
-		n.release(c)
-		return found{}, ctx.Err()
-	case err != nil:
-		return found{}, flight.AsOrigin(err)
-	}
-	c.info.Note = note
-	return found{info: c.info, source: object.SourceOrigin, call: c}, nil
 }
 
 // isServerError reports whether the client would get a 5xx for an error (RFC 5861 §4): S3 did not

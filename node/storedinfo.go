@@ -25,6 +25,9 @@ type storedInfo struct {
 func (n *Node) useInfo(ctx context.Context, ask *object.Ask, info *object.Info, w need) (found, error) {
 	f := found{info: info, life: n.lifetime(ask.Key, info), outcome: object.Hit, source: object.SourceDisk}
 	if ask.OnlyIfHave { // the asking node checks the answer itself
+		if !ask.Accepts(info) {
+			return found{}, object.ErrNotHeld
+		}
 		return f, nil
 	}
 	s := n.checkInfo(ask.Key, f, w.afterArrival)
@@ -45,7 +48,7 @@ func (n *Node) useInfo(ctx context.Context, ask *object.Ask, info *object.Info, 
 		return other, err
 	}
 	s.requested = s.age < s.life.Fresh && ask.Wish.Strict()
-	c, err := n.revalidate(ctx, ask, info, need{arrived: w.arrived, afterArrival: s.isSuspect || s.requested})
+	c, err := n.revalidate(ctx, ask, info, need{arrived: w.arrived, afterArrival: s.isSuspect || s.requested, complete: w.complete})
 	if err != nil {
 		return s.withoutS3(ctx, ask, err)
 	}
@@ -66,9 +69,10 @@ func (n *Node) checkInfo(key object.Key, f found, unleased bool) storedInfo {
 	return s
 }
 
-// use returns how the info may be used before it is revalidated.
+// use returns how the info may be used before it is revalidated. The revalidation of a partial info
+// completes it.
 func (s *storedInfo) use(ask *object.Ask) object.Use {
-	if s.isSuspect || ask.Suspect == s.info.Version {
+	if s.isSuspect || ask.Suspect == s.info.Version || !ask.Accepts(s.info) && !ask.OnlyStored() {
 		return object.UseNot
 	}
 	return s.life.For(s.age, ask.Wish)

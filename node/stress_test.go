@@ -150,6 +150,7 @@ func (s *stress) readOnce(r *rand.Rand, key string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	ask := get(key)
+	ask.AcceptsPartial = r.IntN(4) > 0
 	switch r.IntN(5) {
 	case 0:
 		ask.HeadOnly = true

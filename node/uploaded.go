@@ -94,7 +94,7 @@ type upload struct {
 
 // Get implements Origin.
 func (u *upload) Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, error) {
-	if fetch.Key != u.key || fetch.From != 0 || fetch.To != 0 {
+	if fetch.Key != u.key || !fetch.IsWhole() {
 		return u.Origin.Get(ctx, fetch)
 	}
 	info, err := u.Head(ctx, fetch.Key, "")

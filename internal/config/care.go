@@ -8,6 +8,7 @@ type Care struct {
 	Breaker           Breaker
 	RequestsPerSecond int // to each replica; 0: no limit
 	Hedge             Hedge
+	Parallel          int // GETs at once for one reader of a large object
 }
 
 // Retry bounds how often and when a failed request to S3 is sent again.
@@ -39,6 +40,8 @@ func (c *Care) keys() keys {
 		nested("rate_limit", part(keys{key("requests_per_second", integer(&c.RequestsPerSecond, 0, 1_000_000), "500",
 			"Requests to S3 in a second. Requests that would wait for more than 10 s get 503 with `Retry-After`")})),
 		nested("hedge", part(c.Hedge.keys())),
+		key("parallel", integer(&c.Parallel, 8, 64), "4",
+			"How many parts of 8 MiB are fetched at once for a reader of a large object who waits for S3. `1` turns it off"),
 	}
 }
 

@@ -110,6 +110,7 @@ buckets:
       circuit_breaker: {failure_threshold: 7, success_threshold: 1, timeout_seconds: 30, half_open_max_requests: 9}
       rate_limit: {requests_per_second: 300}
       hedge: {enabled: true, quantile: 0.9, max_extra: 0.02}
+      parallel: 3
       replicas:
         - {name: far, bucket: acme-far, region: us-west-2, weight: 9, zone: eu-1a, endpoint: "http://far:9000", access_key: FAR, secret_key: far-s3cret, priority: 7, timeout: 2, requester_pays: true}
         - {name: near, bucket: copy, region: eu-central-1}
@@ -198,6 +199,7 @@ func TestEveryKeyArrives(t *testing.T) {
 						Breaker:           Breaker{FailureThreshold: 7, SuccessThreshold: 1, Timeout: 30 * time.Second, HalfOpenRequests: 9},
 						RequestsPerSecond: 300,
 						Hedge:             Hedge{Enabled: true, Quantile: 0.9, MaxExtra: 0.02},
+						Parallel:          3,
 					},
 				},
 			},

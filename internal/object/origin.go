@@ -58,6 +58,9 @@ type Fetch struct {
 	// From and To are the half-open byte interval. If To is 0 the whole object is fetched without a
 	// Range header, and From is 0.
 	From, To int64
+	// Range replaces From and To, which are 0, for an object whose size is not known. The answer has a
+	// Partial info, and the bytes that the range selects.
+	Range Range
 	// IfMatch pins the version by its ETag as S3 wrote it, with the quotes; "" for none. It must be
 	// set whenever the version is known.
 	IfMatch string
@@ -66,10 +69,12 @@ type Fetch struct {
 	IfNoneMatch string
 }
 
+// IsWhole reports whether the GET has no Range header.
+func (f *Fetch) IsWhole() bool { return f.To == 0 && f.Range.Kind == Whole }
+
 // Fetched is the origin's answer to a Fetch. The caller closes Body.
 type Fetched struct {
-	// Info is the metadata of a whole answer (a 200); nil for a range, whose headers describe only
-	// the part. The caller sets its Note.
+	// Info is the object's metadata; it may be nil if the Fetch has From and To. The caller sets its Note.
 	Info *Info
 	// ETag is the answer's ETag; "" if it had none.
 	ETag string

@@ -13,7 +13,7 @@ type Ask struct {
 	HeadOnly bool  // only the info is needed; Range is ignored
 	Range    Range // with a Pin always FromTo, and within the pinned size
 	// AcceptsPartial says that the reader needs no checksums of the whole object, so the answer's info may be
-	// Partial.
+	// Partial. Other readers get a partial info only if S3 fails, or if their Wish allows no request to it.
 	AcceptsPartial bool
 	// Pin names the version to read. Without it the receiving node is the key's owner and decides info and
 	// freshness.
@@ -36,6 +36,9 @@ type Ask struct {
 	// Spare says that nobody has read the offered bytes since they were stored, so nothing should
 	// be evicted for them.
 	Spare bool
+	// Ahead says that the bytes are a part of a longer read, which has not reached them yet. The answer is
+	// ErrBusy if the receiving node lacks the memory or the disk for them. It needs a Pin.
+	Ahead bool
 	// Asker is the requesting node according to its certificate; "" if a client sent the request.
 	Asker string
 	// Floor is the purge that invalidated an earlier answer. The answering node must have applied
@@ -52,6 +55,9 @@ type Ask struct {
 
 // OnlyStored reports whether S3 must not be asked.
 func (a *Ask) OnlyStored() bool { return a.OnlyIfHave || a.Wish != nil && a.Wish.OnlyIfCached }
+
+// Accepts reports whether an info has all that the reader needs.
+func (a *Ask) Accepts(info *Info) bool { return a.AcceptsPartial || !info.Partial }
 
 // Source is where an answer's first bytes came from, from the view of the node that serves the client.
 type Source uint8

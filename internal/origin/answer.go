@@ -41,6 +41,9 @@ func (c *Client) checkGet(res *http.Response, f object.Fetch, sent time.Time) (*
 	if err := checkETag(res.Header.Get("ETag"), f.IfMatch); err != nil {
 		return nil, err
 	}
+	if f.Range.Kind != object.Whole {
+		return fetchedRange(res, f.Range, sent)
+	}
 	return fetched(res, f, sent)
 }
 

@@ -212,7 +212,7 @@ func (d *direct) header(r *request) http.Header {
 			h[f.name] = []string{f.value}
 		}
 	}
-	if r.To == 0 {
+	if r.IsWhole() {
 		h[checksumMode] = []string{enabled}
 	}
 	return h

@@ -57,7 +57,7 @@ func (o *Origin) forMetadata() plan {
 // besidesFirst returns the replica that sends a whole object while the first one confirms its version; nil if the
 // first one should send it.
 func (o *Origin) besidesFirst(f *object.Fetch) *member {
-	if !o.router.chooses || f.To != 0 || f.IfNoneMatch != "" {
+	if !o.router.chooses || !f.IsWhole() || f.IfNoneMatch != "" {
 		return nil
 	}
 	p := o.forBytes()

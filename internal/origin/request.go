@@ -2,6 +2,7 @@ package origin
 
 import (
 	"context"
+	"math"
 	"net/http"
 	"strconv"
 
@@ -28,7 +29,14 @@ func (r *request) part() int {
 
 // ranged returns the Range header, "" for the whole object.
 func (r *request) ranged() string {
-	if r.To == 0 {
+	switch {
+	case r.Range.Kind == object.Suffix:
+		return "bytes=-" + strconv.FormatInt(r.Range.Last, 10)
+	case r.Range.Kind == object.FromTo && r.Range.Last == math.MaxInt64:
+		return "bytes=" + strconv.FormatInt(r.Range.First, 10) + "-"
+	case r.Range.Kind == object.FromTo:
+		return "bytes=" + strconv.FormatInt(r.Range.First, 10) + "-" + strconv.FormatInt(r.Range.Last, 10)
+	case r.To == 0:
 		return ""
 	}
 	return "bytes=" + strconv.FormatInt(r.From, 10) + "-" + strconv.FormatInt(r.To-1, 10)
@@ -51,7 +59,7 @@ func (b bySDK) send(ctx context.Context, r *request) (res *http.Response, err er
 	defer noPanic(&err)
 	// The header is set directly, because the input's ChecksumMode would make the SDK verify the body.
 	var with []func(*s3.Options)
-	if r.To == 0 {
+	if r.IsWhole() {
 		with = append(with, s3.WithAPIOptions(smithyhttp.SetHeaderValue(checksumMode, enabled)))
 	}
 	if r.method == http.MethodHead {

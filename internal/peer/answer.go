@@ -141,6 +141,9 @@ func (w *reply) head(a *object.Answer) (sent bool, err error) {
 	if w.times != nil {
 		waited = new(waitsOf(w.times))
 	}
+	if !w.session.partial { // the info is partial only if S3 could not complete it, and an older node would reject it
+		a.Info.Partial = false
+	}
 	frame, err := appendHead(beginFrame(buf[:0], frameHead), a, w.ask.Pin == nil, waited)
 	if err != nil {
 		return true, err

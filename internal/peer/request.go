@@ -31,6 +31,7 @@ const (
 	// they support them.
 	askMaxSize = 1 << 7
 	askPartial = 1 << 6
+	askAhead   = 1 << 5
 )
 
 // request is an object.Ask with what else is sent along.
@@ -38,7 +39,7 @@ type request struct {
 	ask     *object.Ask
 	budget  time.Duration // how long the client waits for the whole answer; 0: no limit
 	blocks  bool          // the answer may contain whole blocks, which the client verifies
-	partial bool          // the other node supports object.Ask.AcceptsPartial
+	partial bool          // the other node supports object.Ask.AcceptsPartial and Ahead
 	// observed is only sent to nodes whose hello says that they support it.
 	observed
 }
@@ -78,6 +79,9 @@ func appendAsk(dst []byte, r request) ([]byte, error) {
 	if ask.AcceptsPartial && r.partial {
 		kind |= askPartial
 	}
+	if ask.Ahead && r.partial {
+		kind |= askAhead
+	}
 	dst = append(dst, flags, kind)
 	dst = binary.LittleEndian.AppendUint32(dst, milliseconds(r.budget))
 	dst = appendInt(appendInt(dst, ask.Range.First), ask.Range.Last)
@@ -106,7 +110,7 @@ func appendAsk(dst []byte, r request) ([]byte, error) {
 func decodeAsk(b []byte) (request, error) {
 	f := fields{b: b}
 	flags, kindByte := f.u8(), f.u8()
-	kind := object.RangeKind(kindByte &^ (askMaxSize | askPartial))
+	kind := object.RangeKind(kindByte &^ (askMaxSize | askPartial | askAhead))
 	budget := time.Duration(f.u32()) * time.Millisecond
 	ask := &object.Ask{
 		HeadOnly:   flags&askHeadOnly != 0,
@@ -119,7 +123,7 @@ func decodeAsk(b []byte) (request, error) {
 		Floor:      f.note(),
 		RequestID:  f.str(maxRequestIDBytes),
 	}
-	ask.AcceptsPartial = kindByte&askPartial != 0
+	ask.AcceptsPartial, ask.Ahead = kindByte&askPartial != 0, kindByte&askAhead != 0
 	key, err := object.ParseKey(f.bytes(maxKeyBytes))
 	if flags&askWish != 0 {
 		ask.Wish = f.wish()
@@ -137,7 +141,7 @@ func decodeAsk(b []byte) (request, error) {
 		return request{}, fmt.Errorf("%w: request", errFrame)
 	}
 	ask.Key = key
-	return request{ask: ask, budget: budget, blocks: flags&askBlocks != 0, partial: ask.AcceptsPartial, observed: seen}, nil
+	return request{ask: ask, budget: budget, blocks: flags&askBlocks != 0, partial: ask.AcceptsPartial || ask.Ahead, observed: seen}, nil
 }
 
 // milliseconds rounds up, because 0 would mean that there is no limit.

@@ -24,6 +24,8 @@ type session struct {
 	below  *gatherer
 	link   *link // below the gatherer
 	clear  bool  // objects' bytes are sent outside of TLS
+	// partial is set if the client supports partial infos.
+	partial bool
 	// markers is set if the client supports failedMarked.
 	markers     bool
 	peer        string       // the client node's name; "" until the hello
@@ -224,7 +226,7 @@ func (s *session) greet() error {
 		return fmt.Errorf("%q: %w", other.name, &refusal{why: why})
 	}
 	s.server.refusals.forget(s.peer)
-	s.clear, s.markers = self.clear && other.clear, other.markers
+	s.clear, s.markers, s.partial = self.clear && other.clear, other.markers, other.partial
 	return s.wire.SetDeadline(time.Time{})
 }
 

@@ -90,6 +90,7 @@ func sameOrigin(before []config.Bucket, b *config.Bucket) bool {
 		}
 		was, is := before[i].S3, b.S3
 		was.Care.Retry, is.Care.Retry = config.Retry{}, config.Retry{} // the node does the retries
+		was.Care.Parallel, is.Care.Parallel = 0, 0                     // and divides the fetches
 		was, is = was.WithoutSecretsOfFiles(), is.WithoutSecretsOfFiles()
 		return reflect.DeepEqual(was, is)
 	}
@@ -135,7 +136,7 @@ func nodeBuckets(g *generation) map[string]node.Bucket {
 		b := &g.cfg.Buckets[i]
 		all[b.Name] = node.Bucket{
 			Origin: g.origins[b.Name], Place: b.Place(), Freshness: b.Freshness, Rules: b.Rules, Retry: node.Retry(b.S3.Care.Retry),
-			TagHeaders: b.TagHeaders, StaleWithoutLease: b.StaleWithoutLease, Lists: b.Lists,
+			TagHeaders: b.TagHeaders, StaleWithoutLease: b.StaleWithoutLease, Lists: b.Lists, Parallel: b.S3.Care.Parallel,
 		}
 	}
 	return all

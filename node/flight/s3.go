@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -45,6 +46,16 @@ func NewGet(f *object.Fetched, cancel func()) *Get { return &Get{f, cancel} }
 func (g *Get) Close() {
 	g.Body.Close()
 	g.cancel()
+}
+
+// SkipToBlock discards the bytes before the first block that begins in the body.
+func (g *Get) SkipToBlock() error {
+	if g.Offset%object.BlockBytes == 0 {
+		return nil
+	}
+	n, err := io.CopyN(io.Discard, g.Body, object.BlockEnd(g.Offset, g.Offset+g.Length)-g.Offset)
+	g.Offset, g.Length = g.Offset+n, g.Length-n
+	return err
 }
 
 // EndWith ends the GET when ctx ends.
@@ -96,6 +107,30 @@ func (s *S3) Whole(ctx context.Context, key object.Key, stored *object.Info) (*G
 		info.Version = object.OnlyVersion()
 	}
 	return g, nil
+}
+
+// Range sends a GET for a range of the current version, whose partial info is in the answer. See
+// LacksInfo for its errors.
+func (s *S3) Range(ctx context.Context, key object.Key, r object.Range) (*Get, error) {
+	g, err := s.get(ctx, object.Fetch{Key: key, Range: r})
+	if err != nil {
+		return nil, err
+	}
+	if g.Info == nil || g.Size != g.Info.Size {
+		g.Close()
+		return nil, object.ErrBroken
+	}
+	if !g.Info.Strong() {
+		g.Info.Version = object.OnlyVersion()
+	}
+	return g, nil
+}
+
+// LacksInfo reports whether an error of Range leaves it to a HEAD to describe the object: S3 has
+// refused the range, or its answer does not name the size.
+func LacksInfo(err error) bool {
+	refused, ok := errors.AsType[*object.OriginError](err)
+	return ok && refused.Status == http.StatusRequestedRangeNotSatisfiable || errors.Is(err, object.ErrBroken)
 }
 
 // Part sends a GET for the bytes [fetch.From, fetch.To) of the version that pin names. The

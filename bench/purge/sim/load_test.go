@@ -215,7 +215,7 @@ func (w *world) under(r *rand.Rand, scopes []purge.Scope) object.Key {
 // get reads through a host and notes what it says. It reports whether it gave an
 // answer that is no error.
 func (w *world) get(r *rand.Rand, name string, key object.Key) bool {
-	ask := &object.Ask{Key: key, HeadOnly: r.IntN(6) == 0}
+	ask := &object.Ask{Key: key, HeadOnly: r.IntN(6) == 0, AcceptsPartial: r.IntN(4) > 0}
 	if strings.HasSuffix(key.Name, "extents") { // the last bytes of one and the first of the next
 		ask.Range = object.Range{Kind: object.FromTo, First: object.ExtentBytes - 1000, Last: object.ExtentBytes}
 	} else if r.IntN(6) == 0 {

@@ -191,6 +191,11 @@ func (o *origin) Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, 
 		return nil, object.ErrGone
 	case fetch.IfNoneMatch != "" && fetch.IfNoneMatch == v.etag:
 		return nil, &object.NotModified{ETag: v.etag, LastModified: info.LastModified}
+	case fetch.Range.Kind != object.Whole:
+		if fetch.From, to, err = fetch.Range.Resolve(v.object.Size); err != nil {
+			return nil, &object.OriginError{Status: http.StatusRequestedRangeNotSatisfiable, Code: "InvalidRange"}
+		}
+		info.Partial = true
 	case to == 0:
 		to = v.object.Size
 	case to > v.object.Size:

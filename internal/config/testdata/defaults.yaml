@@ -107,6 +107,7 @@ buckets:
         enabled: false
         quantile: 0.95
         max_extra: 0.05
+      parallel: 8
       routing: priority
     auth:
       enabled: false

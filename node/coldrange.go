@@ -1,0 +1,70 @@
+package node
+
+import (
+	"rookery/internal/object"
+	"rookery/node/flight"
+	"rookery/store"
+)
+
+// This file reads a range of an object whose info is not stored. One GET yields both: its 206 has
+// the size, the ETag and all headers but the checksums of the whole object.
+
+// maxColdOffset is beyond the end of any object. A range from there on gets its 416 after a HEAD.
+const maxColdOffset = 1 << 46
+
+// coldRange returns the range of the first GET for a reader: the reader's blocks in the first extent
+// that it needs. It returns the zero Range if the reader needs another request.
+func coldRange(ask *object.Ask) object.Range {
+	switch r := ask.Range; {
+	case ask.HeadOnly || !ask.AcceptsPartial:
+	case r.Kind == object.FromTo && r.First < maxColdOffset:
+		last := min(r.Last, object.ExtentEnd(r.First, maxColdOffset)-1)
+		return object.Range{Kind: object.FromTo, First: object.BlockStart(r.First), Last: object.BlockEnd(last, maxColdOffset) - 1}
+	case r.Kind == object.Suffix && r.Last > 0: // without the size, the start of its first block is not known
+		return object.Range{Kind: object.Suffix, Last: min(r.Last, maxColdOffset) + object.BlockBytes}
+	}
+	return object.Range{}
+}
+
+// getRange sends a GET for the call's range, and stores the info. The body becomes a run. If S3's
+// answer does not describe the object, as for an empty one, a HEAD follows.
+func (n *Node) getRange(c *call, key object.Key) (err error) {
+	note := n.markSent(c)
+	get, err := c.bucket.s3.Range(c.ctx, key, c.part)
+	if flight.LacksInfo(err) {
+		c.part = object.Range{} // for further attempts
+		c.info, err = n.headObject(c, key)
+		return err
+	}
+	if err != nil {
+		return err
+	}
+	if get.Info.Strong() && n.lifetime(key, get.Info).Keep {
+		if err := get.SkipToBlock(); err != nil {
+			get.Close()
+			return err
+		}
+	}
+	get.Info.Note = note
+	return n.useGet(c, key, get)
+}
+
+// offerToExtentOwner gives the bytes of a call's run to the owner of their extent, if that is another
+// node. Otherwise the owner would fetch them again for a reader that begins before them.
+func (n *Node) offerToExtentOwner(c *call, key object.Key) {
+	from, _ := c.run.Fetched()
+	if extent := object.ExtentOf(from); extent == 0 || n.peers == nil || n.spread.owns(key, extent, c.info.Size) {
+		return
+	}
+	c.run.Wait()
+	for from, to := c.run.Fetched(); from < to; from = object.ChunkEnd(from, to) {
+		r := store.Record{
+			Key: key, Version: c.info.Version, Size: c.info.Size, Note: c.info.Note, Read: true,
+			Chunk: object.ChunkOf(from), From: from, To: object.ChunkEnd(from, to),
+		}
+		if err := n.offer(n.ctx, &r); err != nil {
+			n.log.Debug("cannot give bytes to the owner of their extent", "key", key.String(), "err", err)
+			return
+		}
+	}
+}

@@ -1,0 +1,53 @@
+package node
+
+import (
+	"context"
+
+	"rookery/internal/object"
+	"rookery/internal/obs/trace"
+	"rookery/node/flight"
+)
+
+// lookupNoStore asks S3 for a client that sent no-store. The answer is for this client alone, and
+// nothing of it is stored.
+func (n *Node) lookupNoStore(ctx context.Context, ask *object.Ask) (found, error) {
+	if err := n.gate.Enter(); err != nil {
+		return found{}, err
+	}
+	defer n.gate.Leave()
+	note := n.purges.Note()
+	c := &call{refs: 1}
+	var err error
+	c.info, c.bypass, err = n.from(ctx, ask.Key).askAlone(ctx, ask)
+	switch {
+	case ctx.Err() != nil:
+		n.release(c)
+		return found{}, ctx.Err()
+	case err != nil:
+		return found{}, flight.AsOrigin(err)
+	}
+	c.info.Note = note
+	return found{info: c.info, source: object.SourceOrigin, call: c}, nil
+}
+
+// askAlone sends the request that one reader needs. get is nil if that is a HEAD.
+func (b *bucket) askAlone(ctx context.Context, ask *object.Ask) (info *object.Info, get *flight.Get, err error) {
+	switch {
+	case !ask.HeadOnly && ask.Range.Kind == object.Whole:
+		if get, err = b.s3.Whole(ctx, ask.Key, nil); err != nil {
+			return nil, nil, err
+		}
+	case coldRange(ask).Kind != object.Whole:
+		if get, err = b.s3.Range(ctx, ask.Key, ask.Range); err != nil && !flight.LacksInfo(err) {
+			return nil, nil, err
+		}
+	}
+	if get != nil {
+		return get.Info, get, nil
+	}
+	b.s3.CountRequest()
+	_, wait := trace.Begin(ctx, trace.S3, "")
+	defer wait.End(nil)
+	info, err = b.Origin.Head(ctx, ask.Key, "")
+	return info, nil, err
+}

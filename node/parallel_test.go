@@ -1,0 +1,182 @@
+package node_test
+
+import (
+	"context"
+	"errors"
+	"io"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/pattern"
+	"rookery/node"
+	"rookery/ring"
+)
+
+// farS3 is an S3 with one object and a latency of 30 ms, on synctest's clock.
+type farS3 struct {
+	object pattern.Object
+	rate   time.Duration // bytes per second and connection
+	goneAt int64         // parts from this byte on are of a replaced version; 0 for none
+
+	mu               sync.Mutex
+	gets, open, most int // most is the maximum of open
+	sent             int64
+	unpinned         int // GETs without If-Match
+}
+
+func (s *farS3) count(change func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change()
+}
+
+func (s *farS3) head(context.Context, object.Key) (*object.Info, error) {
+	return infoOf(s.object, `"x"`), nil
+}
+
+func (s *farS3) get(_ context.Context, f object.Fetch) (*object.Fetched, error) {
+	if s.goneAt != 0 && f.From >= s.goneAt {
+		return nil, object.ErrGone
+	}
+	s.count(func() {
+		s.gets, s.open, s.most = s.gets+1, s.open+1, max(s.most, s.open+1)
+		if f.IfMatch == "" {
+			s.unpinned++
+		}
+	})
+	time.Sleep(30 * time.Millisecond)
+	answer := fetched(s.object, infoOf(s.object, `"x"`), f)
+	answer.Body = &farBody{answer.Body, s}
+	return answer, nil
+}
+
+type farBody struct {
+	io.Reader
+	s3 *farS3
+}
+
+func (b *farBody) Read(p []byte) (int, error) {
+	n, err := b.Reader.Read(p)
+	b.s3.count(func() { b.s3.sent += int64(n) })
+	time.Sleep(time.Duration(n) * time.Second / b.s3.rate)
+	return n, err
+}
+
+func (b *farBody) Close() error {
+	b.s3.count(func() { b.s3.open-- })
+	return nil
+}
+
+// startFar returns nodes in front of a farS3, with the key of an object whose first extents have different owners.
+func startFar(t *testing.T, s3 *farS3, names []string, adjust func(*node.Options)) *testCluster {
+	c := &testCluster{ring: new(ring.Ring), names: names, nodes: make(map[string]*testNode)}
+	c.ring.Store(ring.Build(names))
+	for _, name := range names {
+		c.nodes[name] = newSingleNode(t, &fakeOrigin{s3.head, s3.get}, func(o *node.Options) {
+			o.Name, o.Ring, o.Peers = name, c.ring, &fakePeers{cluster: c, name: name}
+			b := o.Buckets[bucket]
+			b.Parallel = 8
+			o.Buckets[bucket] = b
+		}, adjust)
+	}
+	s3.object.Bucket, s3.object.Key = bucket, "k"
+	if len(names) > 1 {
+		s3.object.Key, _, _ = c.splitKey(t)
+	}
+	return c
+}
+
+func withParallel(parts int) func(*node.Options) {
+	return func(o *node.Options) {
+		b := o.Buckets[bucket]
+		b.Parallel = parts
+		o.Buckets[bucket] = b
+	}
+}
+
+// slowReader takes its time after each read, from the byte at from on.
+type slowReader struct {
+	io.ReadCloser
+	from int64
+	rate time.Duration // bytes per second
+}
+
+func (r *slowReader) Read(p []byte) (int, error) {
+	n, err := r.ReadCloser.Read(p)
+	if r.from -= int64(n); r.from < 0 && r.rate > 0 {
+		time.Sleep(time.Duration(n) * time.Second / r.rate)
+	}
+	return n, err
+}
+
+func TestLargeObjectIsFetchedInParallel(t *testing.T) {
+	const rate = 40e6
+	alone := []string{"alone"}
+	cases := map[string]struct {
+		names      []string
+		size       int64
+		s3, reader time.Duration // bytes per second; 0 is no limit
+		adjust     func(*node.Options)
+		most       int     // GETs at once
+		time       float64 // at most, as a share of one connection's
+	}{
+		"three nodes":   {three, 160 * mib, rate, 0, withParallel(8), 8, 0.3},
+		"one node":      {alone, 50*mib + 3, rate, 0, withParallel(3), 3, 0.6},
+		"turned off":    {alone, 25 * mib, rate, 0, withParallel(1), 1, 1.1},
+		"two parts":     {alone, 16 * mib, rate, 0, withParallel(8), 1, 1.1},
+		"a slow reader": {alone, 25 * mib, rate, 10e6, withParallel(8), 1, 4.1},
+		"a fast S3":     {alone, 25 * mib, 1e9, 0, withParallel(8), 1, 2.2},
+		"little memory": {alone, 25 * mib, rate, 0, func(o *node.Options) { o.FlightBytes = mib }, 1, 1.2},
+	}
+	for name, s := range cases {
+		synctest.Test(t, func(t *testing.T) {
+			s3 := &farS3{object: pattern.Object{Size: s.size}, rate: s.s3}
+			c := startFar(t, s3, s.names, s.adjust)
+			began := time.Now()
+			a, err := c.nodes[s.names[0]].Open(t.Context(), get(s3.object.Key))
+			if err != nil {
+				t.Fatal(err)
+			}
+			a.Body = &slowReader{a.Body, 4 * mib, s.reader} // as if a socket took the first bytes at once
+			if err := check(a, s3.object); err != nil {
+				t.Fatal(err)
+			}
+			share := time.Since(began).Seconds() / (float64(s.size) / float64(s.s3))
+			synctest.Wait()
+			if s3.most != s.most || share > s.time || s3.sent != s.size || s3.unpinned != 1 {
+				t.Errorf("%s: %d GETs, %d at once and %d without If-Match, sent %d bytes of %d in %.2f times the time of one",
+					name, s3.gets, s3.most, s3.unpinned, s3.sent, s.size, share)
+			}
+		})
+	}
+}
+
+// A reader that leaves, or whose version S3 has replaced, keeps no place in a run.
+func TestParallelFetchEnds(t *testing.T) {
+	for goneAt, want := range map[int64]error{0: nil, 24 * mib: object.ErrGone} {
+		synctest.Test(t, func(t *testing.T) {
+			s3 := &farS3{object: pattern.Object{Size: 200 * mib}, rate: 40e6, goneAt: goneAt}
+			c := startFar(t, s3, three, withParallel(4))
+			a, err := c.nodes[three[0]].Open(t.Context(), get(s3.object.Key))
+			if err != nil {
+				t.Fatal(err)
+			}
+			n, err := s3.object.CheckReader(io.LimitReader(a.Body, 25*mib), 0, 25*mib)
+			if a.Body.Close(); !errors.Is(err, want) || err != nil && n != goneAt {
+				t.Errorf("got %v after %d bytes, want %v", err, n, want)
+			}
+			time.Sleep(time.Minute)
+			for name, n := range c.nodes {
+				if runs, held := n.Flights(); runs != 0 || held != 0 || n.RunReaders() != 0 {
+					t.Errorf("%s has %d runs with %d bytes", name, runs, held)
+				}
+			}
+			if s3.open != 0 || s3.sent > (25+4*8)*mib {
+				t.Errorf("%d GETs are open, and %d bytes were sent", s3.open, s3.sent)
+			}
+		})
+	}
+}
