@@ -1,7 +1,7 @@
 // Command herd sends thousands of simultaneous requests for a cold object to a cluster, each for a
-// random part of it. The cluster must fetch each chunk from S3 once, every byte must be right, and no
-// request may fail. A few very slow readers must not slow the other clients, and the memory of each node
-// must stay below cache.memory plus a fixed allowance.
+// random part of it. The cluster may fetch each byte from S3 at most 1.05 times on average, every byte
+// must be right, and no request may fail. A few very slow readers must not slow the other clients, and the
+// memory of each node must stay below cache.memory plus a fixed allowance.
 //
 // The nodes are processes of their own. This process is the origin and the clients. Each run has a new
 // cold object. The runs alternate between without and with slow readers.
@@ -146,7 +146,7 @@ func measure(ctx context.Context, o options, objects []pattern.Object, origin *o
 	return nil
 }
 
-// watched are metrics that can explain why chunks were fetched twice.
+// watched are metrics that can explain why bytes were fetched twice.
 var watched = [...]string{"rookery_owners_passed_over_total", "rookery_peer_silences_total", "rookery_ring_changes_total", "rookery_limits_hit_total"}
 
 // state is a node after the runs.

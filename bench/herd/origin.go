@@ -4,16 +4,11 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
-	"slices"
 	"sync"
-	"sync/atomic"
 
 	"rookery/bench/nodes"
 	"rookery/internal/pattern"
 )
-
-// chunkBytes is the unit in which a node fetches.
-const chunkBytes = mib
 
 // origin is an S3 endpoint with the requests that nodes send. It counts them.
 type origin struct {
@@ -23,32 +18,28 @@ type origin struct {
 
 // counted is an object with counts of its requests.
 type counted struct {
-	object pattern.Object
-	body   []byte
-	sent   atomic.Int64
+	object  pattern.Object
+	body    []byte
+	fetches nodes.Fetches
 
-	mu     sync.Mutex
-	asked  asked
-	chunks []int // number of requests for each chunk
+	mu    sync.Mutex
+	asked asked
 }
 
 // asked counts the requests for one object.
 type asked struct {
 	heads, gets    int
-	fetched        int   // chunks that were requested at least once
-	again          int   // chunks that were requested more than once
-	most           int   // highest number of requests for a chunk
-	sentBytes      int64 // of bodies
+	sent, distinct int64 // bytes of bodies, and how many different ones they were
 	unconditional  int   // GETs without If-Match
 	wholeOrStrange int   // GETs whose Range is not one plain range
 }
 
+func (a asked) fetchesPerByte() float64 { return float64(a.sent) / float64(max(1, a.distinct)) }
+
 func startOrigin(objects []pattern.Object) (s *origin, err error) {
 	s = &origin{objects: make(map[string]*counted)}
 	for _, o := range objects {
-		s.objects[pathOf(o)] = &counted{
-			object: o, body: o.Bytes(0, o.Size), chunks: make([]int, (o.Size+chunkBytes-1)/chunkBytes),
-		}
+		s.objects[pathOf(o)] = &counted{object: o, body: o.Bytes(0, o.Size)}
 	}
 	s.Server, err = nodes.Serve(nodes.FreePort, s)
 	return s, err
@@ -62,10 +53,10 @@ func (s *origin) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	c.count(r)
-	nodes.ServeObject(&countingWriter{w, &c.sent}, r, c.object.Key, bytes.NewReader(c.body))
+	nodes.ServeObject(w, r, c.object.Key, c.fetches.Record(bytes.NewReader(c.body), c.object.Size))
 }
 
-// count adds a request to the counts of the chunks in its Range.
+// count adds a request to the counts.
 func (c *counted) count(r *http.Request) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -77,12 +68,9 @@ func (c *counted) count(r *http.Request) {
 	if r.Header.Get("If-Match") == "" {
 		c.asked.unconditional++
 	}
-	from, to := int64(0), c.object.Size-1
+	var from, to int64
 	if _, err := fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-%d", &from, &to); err != nil {
 		c.asked.wholeOrStrange++
-	}
-	for n := from / chunkBytes; n <= min(to, c.object.Size-1)/chunkBytes; n++ {
-		c.chunks[n]++
 	}
 }
 
@@ -92,25 +80,6 @@ func (s *origin) counts(object pattern.Object) asked {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	a := c.asked
-	a.sentBytes, a.most = c.sent.Load(), slices.Max(c.chunks)
-	for _, times := range c.chunks {
-		if times > 0 {
-			a.fetched++
-		}
-		if times > 1 {
-			a.again++
-		}
-	}
+	a.sent, a.distinct = c.fetches.Bytes()
 	return a
-}
-
-type countingWriter struct {
-	http.ResponseWriter
-	sent *atomic.Int64
-}
-
-func (w *countingWriter) Write(p []byte) (int, error) {
-	n, err := w.ResponseWriter.Write(p)
-	w.sent.Add(int64(n))
-	return n, err
 }

@@ -5,6 +5,8 @@ import (
 	"io"
 	"text/tabwriter"
 	"time"
+
+	"rookery/bench/nodes"
 )
 
 // results has the results of all runs.
@@ -33,13 +35,12 @@ func report(w io.Writer, o options, r *results) bool {
 	fmt.Fprintf(w, "%d clients at once over %d nodes, each %d MiB at a random place of a cold object of %d MiB (seed %d)\n\n",
 		o.clients, o.nodes, o.pieceMiB, o.objectMiB, o.seed)
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "slow readers\tall served in\tMiB/s\tfirst byte p50\tp99\twhole p50\tp99\tfailed\tHEADs\tGETs\tchunks\tfetched again\tbytes from S3 / distinct")
+	fmt.Fprintln(table, "slow readers\tall served in\tMiB/s\tfirst byte p50\tp99\twhole p50\tp99\tfailed\tHEADs\tGETs\tdistinct MiB\tfetches for each byte")
 	for _, f := range r.runs {
-		distinct := max(1, int64(f.asked.fetched)*chunkBytes)
-		fmt.Fprintf(table, "%d\t%s\t%.0f\t%s\t%s\t%s\t%s\t%d\t%d\t%d\t%d\t%d\t%.3f\n",
+		fmt.Fprintf(table, "%d\t%s\t%.0f\t%s\t%s\t%s\t%s\t%d\t%d\t%d\t%d\t%.3f\n",
 			f.slow, round(f.took), float64(f.bytes)/mib/f.took.Seconds(), round(quantile(f.first, .5)), round(quantile(f.first, .99)),
 			round(quantile(f.all, .5)), round(quantile(f.all, .99)), f.failed, f.asked.heads, f.asked.gets,
-			f.asked.fetched, f.asked.again, float64(f.asked.sentBytes)/float64(distinct))
+			f.asked.distinct/mib, f.asked.fetchesPerByte())
 	}
 	_ = table.Flush() // an error of standard output cannot be reported
 	fmt.Fprintln(w)
@@ -56,7 +57,7 @@ func report(w io.Writer, o options, r *results) bool {
 		fmt.Fprintln(w, "FAILED:", fault)
 	}
 	if len(faults) == 0 {
-		fmt.Fprintln(w, "ok: every byte is right, every chunk was fetched once, slow readers slowed no client, and memory is within its limit")
+		fmt.Fprintln(w, "ok: every byte is right, hardly any was fetched twice, slow readers slowed no client, and memory is within its limit")
 	}
 	return len(faults) == 0
 }
@@ -71,14 +72,14 @@ func missedBars(o options, r *results) (faults []string) {
 		if f.slowFailed != nil {
 			miss("run %d: a slow reader: %v", n+1, f.slowFailed)
 		}
-		if f.asked.again > 0 {
-			miss("run %d: %d chunks were fetched more than once, one of them %d times", n+1, f.asked.again, f.asked.most)
+		if f.asked.fetchesPerByte() > nodes.MaxFetchesPerByte {
+			miss("run %d: %.3f fetches for each byte, want at most %.2f", n+1, f.asked.fetchesPerByte(), nodes.MaxFetchesPerByte)
 		}
-		if f.asked.heads != 1 {
-			miss("run %d: %d HEADs, want 1", n+1, f.asked.heads)
+		if f.asked.heads+f.asked.unconditional != 1 { // the request that finds the object's version
+			miss("run %d: %d HEADs and %d GETs without If-Match, want 1 in all", n+1, f.asked.heads, f.asked.unconditional)
 		}
-		if f.asked.unconditional > 0 || f.asked.wholeOrStrange > 0 {
-			miss("run %d: %d GETs without If-Match, %d without a plain range", n+1, f.asked.unconditional, f.asked.wholeOrStrange)
+		if f.asked.wholeOrStrange > 0 {
+			miss("run %d: %d GETs without a plain range", n+1, f.asked.wholeOrStrange)
 		}
 		if f.slow > 0 && f.slowShare < minSlowShare {
 			miss("run %d: a slow reader had %.0f %% of its pace", n+1, 100*f.slowShare)

@@ -4,7 +4,7 @@
 //
 // The nodes are processes of their own, so that the origin and the clients, which are this process, do
 // not count. Every byte is checked. A run also fails if the clients were not served at their pace,
-// because an idle node needs no memory.
+// because an idle node needs no memory, or if bytes were fetched again although the disks had room.
 package main
 
 import (
@@ -89,7 +89,7 @@ func measure(ctx context.Context, o options, origin *origin, all []*nodes.Proces
 	if err := errors.Join(err, watchErr, ctx.Err()); err != nil {
 		return err
 	}
-	if !report(os.Stdout, o, memory, read, origin.sent.Load()) {
+	if !report(os.Stdout, o, memory, read, origin.fetched()) {
 		return errors.New("the run failed")
 	}
 	return nil

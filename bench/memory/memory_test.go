@@ -9,7 +9,7 @@ import (
 )
 
 func TestVerdict(t *testing.T) {
-	o := options{clients: 2, rateMiB: 1, duration: 10 * time.Second, memoryMiB: 256, beyondMiB: 128}
+	o := options{clients: 2, rateMiB: 1, duration: 10 * time.Second, memoryMiB: 256, beyondMiB: 128, nodes: 1, diskMiB: 1}
 	paced := o
 	paced.originMiB = 1
 	within, above := []resident{{max: 384 * mib}}, []resident{{max: 384 * mib}, {max: 384*mib + 1}}
@@ -25,9 +25,12 @@ func TestVerdict(t *testing.T) {
 		"held up by a paced origin": {paced, within, readings{bytes: 17 * mib}, true},
 		"a reader failed":           {o, within, readings{bytes: 20 * mib, failed: 1, err: errors.New("wrong byte")}, false},
 	} {
-		if got := report(io.Discard, c.o, c.memory, c.read, 0); got != c.want {
+		if got := report(io.Discard, c.o, c.memory, c.read, fetched{105, 100}); got != c.want {
 			t.Errorf("%s: %t, want %t", name, got, c.want)
 		}
+	}
+	if report(io.Discard, o, within, readings{bytes: 20 * mib}, fetched{106, 100}) {
+		t.Error("1.06 fetches for each byte have passed")
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"io"
 	"net/http"
-	"sync/atomic"
 
 	"rookery/bench/nodes"
 	"rookery/internal/pattern"
@@ -14,12 +13,12 @@ import (
 // each read.
 type origin struct {
 	*nodes.Server
-	sent atomic.Int64 // bytes of bodies
-	pace pace
+	fetches map[string]*nodes.Fetches // by path
+	pace    pace
 }
 
 func startOrigin(o options) (s *origin, err error) {
-	s = &origin{pace: pace{bytesPerSecond: o.originMiB * mib}}
+	s = &origin{fetches: map[string]*nodes.Fetches{}, pace: pace{bytesPerSecond: o.originMiB * mib}}
 	objects := make(map[string]pattern.Object, o.objects+o.smalls())
 	for n := range o.objects {
 		objects[pathOf(o.largeAt(n))] = o.largeAt(n)
@@ -27,15 +26,30 @@ func startOrigin(o options) (s *origin, err error) {
 	for n := range o.smalls() {
 		objects[pathOf(o.smallAt(n))] = o.smallAt(n)
 	}
+	for path := range objects {
+		s.fetches[path] = new(nodes.Fetches)
+	}
 	s.Server, err = nodes.Serve(nodes.FreePort, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		object, ok := objects[r.URL.Path]
 		if !ok {
 			http.NotFound(w, r)
 			return
 		}
-		nodes.ServeObject(w, r, object.Key, &pacedBody{ReadSeeker: object.Reader(), ctx: r.Context(), origin: s})
+		body := s.fetches[r.URL.Path].Record(object.Reader(), object.Size)
+		nodes.ServeObject(w, r, object.Key, &pacedBody{ReadSeeker: body, ctx: r.Context(), origin: s})
 	}))
 	return s, err
+}
+
+// fetched is the bytes that the origin has sent, and how many different ones they were.
+type fetched struct{ sent, distinct int64 }
+
+func (s *origin) fetched() (sum fetched) {
+	for _, f := range s.fetches {
+		sent, distinct := f.Bytes()
+		sum = fetched{sum.sent + sent, sum.distinct + distinct}
+	}
+	return sum
 }
 
 // pacedBody is the body of an answer, limited to the origin's pace.
@@ -47,7 +61,6 @@ type pacedBody struct {
 
 func (b *pacedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadSeeker.Read(p)
-	b.origin.sent.Add(int64(n))
 	if late := b.origin.pace.wait(b.ctx, n); late != nil {
 		return 0, late
 	}
