@@ -163,7 +163,7 @@ func DecodeInfo(b []byte) (Info, error) {
 	i.LastModified = decodeTime(b[25:])
 	i.Validated = decodeTime(b[33:])
 	i.Note = DecodeNote(b[41:])
-	r := fieldReader{b: b[infoFixedBytes:]}
+	r := fieldReader{b: b[infoFixedBytes:], text: string(b[infoFixedBytes:])}
 	i.ETag = r.str()
 	n := r.uvarint()
 	if r.bad || n > maxInfoFields || i.Size < 0 {
@@ -202,8 +202,9 @@ func appendString(dst []byte, s string) []byte {
 
 // fieldReader decodes length-prefixed fields. bad is set after the first invalid one.
 type fieldReader struct {
-	b   []byte
-	bad bool
+	b    []byte
+	text string // a copy of all fields, which the strings share
+	bad  bool
 }
 
 func (r *fieldReader) uvarint() uint64 {
@@ -222,7 +223,7 @@ func (r *fieldReader) str() string {
 		r.bad, r.b = true, nil
 		return ""
 	}
-	s := string(r.b[:n])
+	s := r.text[len(r.text)-len(r.b):][:n]
 	r.b = r.b[n:]
 	return s
 }
