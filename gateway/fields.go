@@ -27,14 +27,12 @@ func (t *fieldText) text(s string) { t.bytes = append(t.bytes, s...) }
 
 func (t *fieldText) number(n int64) { t.bytes = strconv.AppendInt(t.bytes, n, 10) }
 
-func (t *fieldText) date(at time.Time) { t.bytes = object.AppendDate(t.bytes, at) }
-
 // objectFields returns the header block of a 200, 206 or 304: the origin's fields that the status
 // allows, and the gateway's own. A HEAD gets the fields of a GET. Date is left out for signed
 // requests, where the connection's is used. The result uses the memory of room if that is large enough.
 func (a *Answer) objectFields(room []object.Field) []object.Field {
 	t := fieldText{make([]byte, 0, 64)}
-	fields := a.lastingFields(room, &t)
+	fields := a.lastingFields(room)
 	if a.signed {
 		fields = fields[1:]
 	}
@@ -48,11 +46,11 @@ func (a *Answer) objectFields(room []object.Field) []object.Field {
 }
 
 // lastingFields are the fields that stay the same for as long as the object does. Date is the first.
-func (a *Answer) lastingFields(room []object.Field, t *fieldText) []object.Field {
+func (a *Answer) lastingFields(room []object.Field) []object.Field {
 	info, v := &a.found.Info, a.verdict
 	fields := slices.Grow(room[:0], len(info.Header)+14)
-	t.date(a.made())
-	fields = append(fields, object.Field{Name: "Date", Value: t.take()})
+	date, modified, length, contentRange := a.formatValues()
+	fields = append(fields, object.Field{Name: "Date", Value: date})
 	typed := false
 	for _, f := range info.Header {
 		typed = typed || f.Name == "Content-Type"
@@ -68,21 +66,36 @@ func (a *Answer) lastingFields(room []object.Field, t *fieldText) []object.Field
 		if !typed {
 			fields = append(fields, object.Field{Name: "Content-Type", Value: defaultContentType})
 		}
-		t.number(v.to - v.from)
-		fields = append(fields, object.Field{Name: "Content-Length", Value: t.take()}, object.Field{Name: "Accept-Ranges", Value: "bytes"})
+		fields = append(fields, object.Field{Name: "Content-Length", Value: length}, object.Field{Name: "Accept-Ranges", Value: "bytes"})
 	}
 	if v.status == http.StatusPartialContent {
-		t.contentRange(v.from, v.to, info.Size)
-		fields = append(fields, object.Field{Name: "Content-Range", Value: t.take()})
+		fields = append(fields, object.Field{Name: "Content-Range", Value: contentRange})
 	}
 	if info.ETag != "" {
 		fields = append(fields, object.Field{Name: "ETag", Value: info.ETag})
 	}
 	if !info.LastModified.IsZero() {
-		t.date(info.LastModified)
-		fields = append(fields, object.Field{Name: "Last-Modified", Value: t.take()})
+		fields = append(fields, object.Field{Name: "Last-Modified", Value: modified})
 	}
 	return a.keepPrivate(fields)
+}
+
+// formatValues returns the values of Date, Last-Modified, Content-Length and Content-Range. They share one allocation.
+func (a *Answer) formatValues() (date, modified, length, contentRange string) {
+	info, v := &a.found.Info, a.verdict
+	var room [160]byte
+	dates := object.AppendDate(room[:0], a.made())
+	first := len(dates)
+	dates = object.AppendDate(dates, info.LastModified)
+	b := strconv.AppendInt(dates, v.to-v.from, 10)
+	last := len(b)
+	if v.status == http.StatusPartialContent {
+		b = strconv.AppendInt(append(b, "bytes "...), v.from, 10)
+		b = strconv.AppendInt(append(b, '-'), v.to-1, 10)
+		b = strconv.AppendInt(append(b, '/'), info.Size, 10)
+	}
+	all := string(b)
+	return all[:first], all[first:len(dates)], all[len(dates):last], all[last:]
 }
 
 // made is the time at which the origin made or last confirmed the answer. Shared caches compute an
@@ -161,15 +174,6 @@ func wireName(name string) string {
 		return "ETag"
 	}
 	return name
-}
-
-func (t *fieldText) contentRange(from, to, size int64) {
-	t.text("bytes ")
-	t.number(from)
-	t.text("-")
-	t.number(to - 1)
-	t.text("/")
-	t.number(size)
 }
 
 // errorFields is the header block of a problem. Only if the node was called does it have the cache's

@@ -13,8 +13,7 @@ func (a *Answer) ofObject() bool { return a.verdict.status != 0 && a.failure == 
 // dateLine is the length of a Date line.
 const dateLine = len("Date: " + http.TimeFormat + "\r\n")
 
-// appendHeader appends all header lines. For an object in memory the lasting lines are built once and
-// cached with it. now is the Date of answers that have none of their own.
+// appendHeader appends all header lines. now is the Date of answers that have none of their own.
 func (a *Answer) appendHeader(dst []byte, now string) []byte {
 	if !a.ofObject() || a.signed {
 		dst = append(append(append(dst, "Date: "...), now...), "\r\n"...)
@@ -22,22 +21,7 @@ func (a *Answer) appendHeader(dst []byte, now string) []byte {
 	if !a.ofObject() {
 		return appendFields(dst, a.Header)
 	}
-	place := a.prepared()
-	if place == nil {
-		var room [24]object.Field
-		return appendFields(dst, a.objectFields(room[:0]))
-	}
-	lasting := place.Load()
-	if lasting == nil {
-		made := appendFields(nil, a.lastingFields(nil, new(fieldText)))
-		lasting = &made
-		place.Store(lasting)
-	}
-	own := *lasting
-	if a.signed {
-		own = own[dateLine:]
-	}
-	t := fieldText{append(dst, own...)}
+	t := fieldText{a.appendLasting(dst)}
 	if a.ages() {
 		t.text("Age: ")
 		t.number(a.age())
@@ -53,6 +37,30 @@ func (a *Answer) appendHeader(dst []byte, now string) []byte {
 	t.text(a.requestID)
 	t.text("\r\n")
 	return appendFields(t.bytes, a.cors)
+}
+
+// appendLasting appends the lines that stay the same for as long as the object does. For an object in memory they are
+// built once and cached with it.
+func (a *Answer) appendLasting(dst []byte) []byte {
+	place := a.prepared()
+	if place == nil {
+		var room [24]object.Field
+		fields := a.lastingFields(room[:0])
+		if a.signed {
+			fields = fields[1:]
+		}
+		return appendFields(dst, fields)
+	}
+	lasting := place.Load()
+	if lasting == nil {
+		made := appendFields(nil, a.lastingFields(nil))
+		lasting = &made
+		place.Store(lasting)
+	}
+	if a.signed {
+		return append(dst, (*lasting)[dateLine:]...)
+	}
+	return append(dst, *lasting...)
 }
 
 // prepared returns the place where the lasting lines of such an answer are cached. It returns nil if
