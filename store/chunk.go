@@ -117,7 +117,7 @@ func (c *Chunk) Note() object.Note { return c.note }
 func (c *Chunk) Close() error { return c.seg.release() }
 
 // ReadAt reads the chunk's bytes at offset off (io.ReaderAt). It verifies each 64 KiB block before
-// it returns any of the block's bytes. If a block is bad or cannot be read, the error is ErrMiss,
+// it returns any of the block's bytes, unless it needs only a part of a block that Span would return. If a block is bad or cannot be read, the error is ErrMiss,
 // and the bytes before that block are valid.
 func (c *Chunk) ReadAt(p []byte, off int64) (int, error) {
 	length := int64(c.at.payload)
@@ -140,8 +140,8 @@ func (c *Chunk) ReadAt(p []byte, off int64) (int, error) {
 }
 
 // readSome reads the next bytes into p. If off is the start of a block that fits into p, it reads
-// as many whole blocks as fit, directly into p. Otherwise it reads one block into a buffer and
-// copies the requested part.
+// as many whole blocks as fit, directly into p. Otherwise it reads only the requested bytes if they are
+// trusted, or reads one block into a buffer and copies the requested part.
 func (c *Chunk) readSome(p []byte, off int64) (int, error) {
 	length := int64(c.at.payload)
 	first := off / object.BlockBytes
@@ -152,6 +152,9 @@ func (c *Chunk) readSome(p []byte, off int64) (int, error) {
 	}
 	if off == from && whole > 0 {
 		return int(whole), c.readBlocks(p[:whole], int(first))
+	}
+	if n := c.readTrusted(p[:min(int64(len(p)), length-off, object.BlockBytes)], off); n > 0 {
+		return n, nil
 	}
 	buf := c.s.buffer()
 	defer c.s.buffers.Put(buf)

@@ -58,5 +58,10 @@ func (s *Store) appendCopy(ix *index, entryKey []byte, h *header, payload []byte
 	seg.count(h)
 	seg.size.Add(h.recordBytes())
 	var scratch [maxEntryBytes]byte
-	return ix.update(entryKey, entry(scratch[:0], at))
+	value := entry(scratch[:0], at)
+	if err := ix.update(entryKey, value); err != nil {
+		return err
+	}
+	ix.cacheLocation(entryKey, h, value)
+	return nil
 }

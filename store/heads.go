@@ -37,18 +37,24 @@ func newHead(entryKey []byte, key object.Key, f *found) *head {
 }
 
 // headBytesMax is the largest size of a cached head, in bytes.
-const headBytesMax = 1 << 10
+const headBytesMax = 4 << 10
 
-// small reports whether the head is small enough to be cached.
-func (h *head) small() bool {
-	n := 400 + len(h.key.Bucket) + len(h.key.Name) + len(h.key.Version)
+// headBytes is the size of a head without its strings and its info, in bytes.
+const headBytes = 256
+
+// bytes returns the memory that a cached head takes; 0 for nil.
+func (h *head) bytes() int64 {
+	if h == nil {
+		return 0
+	}
+	n := headBytes + len(h.key.Bucket) + len(h.key.Name) + len(h.key.Version)
 	if h.info != nil {
-		n += len(h.info.ETag)
+		n += 160 + len(h.info.ETag)
 		for _, f := range h.info.Header {
 			n += hotFieldOverhead + len(f.Name) + len(f.Value)
 		}
 	}
-	return n <= headBytesMax
+	return int64(n)
 }
 
 // heads caches the heads of large objects that were read recently. So a lookup does not need to
@@ -56,39 +62,61 @@ func (h *head) small() bool {
 // needs less memory.) Every change of an index entry removes the entry's head before the writer
 // continues, so heads are never older than the index.
 type heads struct {
-	sets   [][headWays]atomic.Pointer[head]
+	sets   []headSet
 	shards [32]headShard
 	turn   atomic.Uint32 // chooses the slot to replace in a full set
+	free   atomic.Int64  // bytes for more heads
 }
 
 // headWays is the number of slots in each set. A head can be in any slot of its set.
-const headWays = 4
+const headWays = 8
 
-// headShard serialises changes to the heads of some of the index keys.
+// headSet has a part of the index key's hash beside each head, so that a lookup loads only one head.
+type headSet struct {
+	tags  [headWays]atomic.Uint32
+	heads [headWays]atomic.Pointer[head]
+}
+
+// headSetBytes is the size of a headSet.
+const headSetBytes = headWays * (4 + 8)
+
+// headShard serialises changes to some of the sets.
 type headShard struct {
 	mu      sync.Mutex
 	changes atomic.Uint64 // of index entries
 }
 
 func newHeads(memory int64) *heads {
-	return &heads{sets: make([][headWays]atomic.Pointer[head], max(memory/headBytesMax/headWays, 1))}
+	c := &heads{sets: make([]headSet, max(memory/headBytes/headWays, 1))}
+	c.free.Store(max(memory-int64(len(c.sets))*headSetBytes, headBytesMax))
+	return c
 }
 
-// at returns the set for an index key's head, and the shard that guards the head.
-func (c *heads) at(entryKey []byte) (*[headWays]atomic.Pointer[head], *headShard) {
-	n := xxh3.Hash(entryKey)
-	return &c.sets[n%uint64(len(c.sets))], &c.shards[n>>32%uint64(len(c.shards))]
+// at returns the set for an index key's head, the shard that guards the set, and the key's tag.
+func (c *heads) at(entryKey []byte) (set *headSet, shard *headShard, tag uint32) {
+	hash := xxh3.Hash(entryKey)
+	n := hash % uint64(len(c.sets))
+	return &c.sets[n], &c.shards[n%uint64(len(c.shards))], uint32(hash >> 32)
 }
 
-func (h *head) is(entryKey []byte) bool { return bytes.Equal(h.entry[:len(entryKey)], entryKey) }
+// find returns the head of an index key and its slot; nil if the set does not have it.
+func (set *headSet) find(entryKey []byte, tag uint32) (h *head, way int) {
+	for i := range set.tags {
+		if set.tags[i].Load() != tag {
+			continue
+		}
+		if h := set.heads[i].Load(); h != nil && bytes.Equal(h.entry[:len(entryKey)], entryKey) {
+			return h, i
+		}
+	}
+	return nil, 0
+}
 
 // get returns the head of the key's record, or nil if it is not cached.
 func (c *heads) get(entryKey []byte, key object.Key) *head {
-	set, _ := c.at(entryKey)
-	for i := range set {
-		if h := set[i].Load(); h != nil && h.is(entryKey) && h.key == key {
-			return h
-		}
+	set, _, tag := c.at(entryKey)
+	if h, _ := set.find(entryKey, tag); h != nil && h.key == key {
+		return h
 	}
 	return nil
 }
@@ -96,43 +124,59 @@ func (c *heads) get(entryKey []byte, key object.Key) *head {
 // changes returns a counter of changed index entries. Call it before a lookup in the index, and
 // pass the result to put.
 func (c *heads) changes(entryKey []byte) uint64 {
-	_, shard := c.at(entryKey)
+	_, shard, _ := c.at(entryKey)
 	return shard.changes.Load()
 }
 
 // put caches the head of a large object, unless the head is too large. since is the result of
 // changes from before the lookup. If the index entry may have changed after that, put does nothing.
 func (c *heads) put(entryKey []byte, h *head, since uint64) {
-	if h.size <= HotMax || !h.small() {
+	if h.size <= HotMax || h.bytes() > headBytesMax {
 		return
 	}
 	h.key.Bucket, h.key.Name, h.key.Version = strings.Clone(h.key.Bucket), strings.Clone(h.key.Name), strings.Clone(h.key.Version)
-	set, shard := c.at(entryKey)
+	set, shard, tag := c.at(entryKey)
 	shard.mu.Lock()
 	defer shard.mu.Unlock()
 	if shard.changes.Load() != since {
 		return
 	}
-	place := &set[c.turn.Add(1)%headWays]
-	for i := range set {
-		if old := set[i].Load(); old == nil || old.is(entryKey) {
-			place = &set[i]
-			break
+	old, way := set.find(entryKey, tag)
+	if old == nil {
+		way = c.choose(set, c.free.Load() >= h.bytes())
+	}
+	c.remove(set, way)
+	if c.free.Add(-h.bytes()) < 0 {
+		c.free.Add(h.bytes())
+		return
+	}
+	set.tags[way].Store(tag)
+	set.heads[way].Store(h)
+}
+
+// choose returns the slot for a new head. If the set has both kinds, that is a free slot if there is memory for another
+// head, and otherwise a used one.
+func (c *heads) choose(set *headSet, hasMemory bool) int {
+	first := int(c.turn.Add(1) % headWays)
+	for i := range headWays {
+		if way := (first + i) % headWays; (set.heads[way].Load() == nil) == hasMemory {
+			return way
 		}
 	}
-	place.Store(h)
+	return first
 }
+
+// remove frees a slot. The caller holds the lock of the set's shard.
+func (c *heads) remove(set *headSet, way int) { c.free.Add(set.heads[way].Swap(nil).bytes()) }
 
 // forget removes the head of an entry that was changed or deleted.
 func (c *heads) forget(entryKey []byte) {
-	set, shard := c.at(entryKey)
+	set, shard, tag := c.at(entryKey)
 	shard.mu.Lock()
 	defer shard.mu.Unlock()
 	shard.changes.Add(1)
-	for i := range set {
-		if h := set[i].Load(); h != nil && h.is(entryKey) {
-			set[i].Store(nil)
-		}
+	if h, way := set.find(entryKey, tag); h != nil {
+		c.remove(set, way)
 	}
 }
 

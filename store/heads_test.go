@@ -1,6 +1,7 @@
 package store
 
 import (
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -87,5 +88,26 @@ func TestHeadsRefuseOlderRecords(t *testing.T) {
 	other := object.Key{Bucket: "b", Name: "of the same hash"}
 	if chunk := chunkKey(nil, o.key().Hash(), o.version(), 0); ix.heads.get(chunk, o.key()) == nil || ix.heads.get(chunk, other) != nil {
 		t.Error("a chunk is recalled by its hash alone, or not at all")
+	}
+}
+
+// With the least memory of a node, the heads of thousands of chunks are cached. Long names do not exceed it.
+func TestHeadsUseTheirMemory(t *testing.T) {
+	const memory, chunks = 2 << 20, 4000
+	for name, least := range map[string]int{"short": chunks * 98 / 100, strings.Repeat("n", 1000): chunks / 3} {
+		c, key := newHeads(memory), object.Key{Bucket: "b", Name: name}
+		entryKey := func(n uint32) []byte { return chunkKey(nil, key.Hash(), object.Version{}, n) }
+		for n := range uint32(chunks) {
+			c.put(entryKey(n), newHead(entryKey(n), key, &found{h: header{size: 1 << 40}}), 0)
+		}
+		cached, used := 0, int64(len(c.sets))*headSetBytes
+		for n := range uint32(chunks) {
+			if h := c.get(entryKey(n), key); h != nil {
+				cached, used = cached+1, used+h.bytes()
+			}
+		}
+		if cached < least || used > memory || used+c.free.Load() != memory {
+			t.Errorf("names of %d bytes: %d heads in %d bytes, %d are free", len(name), cached, used, c.free.Load())
+		}
 	}
 }

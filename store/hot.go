@@ -38,11 +38,12 @@ const (
 // otter decides which ones to evict (W-TinyLFU by weight). Otter can exceed its own limit by the
 // size of its write buffer, so used is counted separately and never exceeds max.
 type hotSet struct {
-	max    int64
-	used   atomic.Int64
-	cache  *otter.Cache[object.Hash, *HotObject]
-	door   door
-	counts counters
+	max     int64
+	used    atomic.Int64
+	cache   *otter.Cache[object.Hash, *HotObject]
+	door    door
+	rereads *rereads
+	counts  counters
 }
 
 // newHotSet returns a hot set of at most max bytes. If max is 0, it stores nothing.
@@ -51,6 +52,7 @@ func newHotSet(max int64, counts counters) *hotSet {
 	if max <= 0 {
 		return h
 	}
+	h.rereads = newRereads(max)
 	h.cache = otter.Must(&otter.Options[object.Hash, *HotObject]{
 		// The limit is below max, so that otter evicts objects before reserve fails. A completely
 		// full hot set would accept no new objects.
@@ -113,6 +115,21 @@ func (s *Store) PutHot(key object.Key, info *object.Info, body []byte) {
 	if _, held := h.cache.GetEntryQuietly(hash); held || s.HotHasRoom(o.weight) || h.door.admits(hash, o.weight, h.max) {
 		h.put(o)
 	}
+}
+
+// IsWorthHot records that a small object was read from the disk, and reports whether to offer it to PutHot: if the
+// hot set has room, has an outdated entry for the key, or if the object was read shortly before.
+func (s *Store) IsWorthHot(key object.Key, info *object.Info) bool {
+	h := s.hot
+	if h.cache == nil {
+		return false
+	}
+	hash, weight := key.Hash(), hotWeight(key, info, int(info.Size))
+	if s.HotHasRoom(weight) || h.rereads.isSoon(hash, weight) {
+		return true
+	}
+	_, held := h.cache.GetEntryQuietly(hash)
+	return held
 }
 
 // PutHotInfo stores the info of an object of any size in memory, without the body.

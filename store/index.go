@@ -51,16 +51,16 @@ type indexFailure struct {
 func (e *indexFailure) Error() string { return "index: " + e.err.Error() }
 func (e *indexFailure) Unwrap() error { return e.err }
 
-// indexSizes is the division of Options.IndexMemory between its uses, in bytes.
+// indexSizes is the division of Options.IndexMemory and LocationMemory between their uses, in bytes.
 type indexSizes struct{ memtable, cache, locations, heads, filter, verified, requests int64 }
 
-func sizesFor(memory int64) indexSizes {
+func sizesFor(memory, locations int64) indexSizes {
 	sizes := indexSizes{
-		memtable: min(max(memory/8, 64<<10), 4<<20), heads: memory / 8, filter: memory / 8, verified: memory / 16, requests: memory / 16,
+		memtable: min(max(memory/8, 64<<10), 4<<20), heads: memory / 4, filter: memory / 8, verified: memory / 16, requests: memory / 16,
+		locations: locations,
 	}
 	rest := max(memory-memtables*sizes.memtable-sizes.heads-sizes.filter-sizes.verified-sizes.requests, 0)
-	sizes.locations = min(rest, memory/4)
-	sizes.cache = memtables*sizes.memtable + rest - sizes.locations // Pebble takes its memtables out of the cache
+	sizes.cache = memtables*sizes.memtable + rest // Pebble takes its memtables out of the cache
 	return sizes
 }
 
@@ -225,9 +225,7 @@ func (ix *index) delete(key []byte) error {
 // forget removes an entry from the caches in front of Pebble.
 func (ix *index) forget(key []byte) {
 	ix.heads.forget(key)
-	if isRecord(key) {
-		ix.locations.forget(key)
-	}
+	ix.locations.forget(key)
 }
 
 func (ix *index) write(fill func(*pebble.Batch) error, opts *pebble.WriteOptions) error {

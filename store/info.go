@@ -101,8 +101,7 @@ func (s *Store) PutInfo(key object.Key, info *object.Info) error {
 func (s *Store) Renew(key object.Key, v object.Version, validated time.Time, note object.Note) error {
 	return s.changeInfo(key, v, func(ix *index, entryKey []byte, e infoEntry) error {
 		e.confirm(validated, note)
-		var scratch [maxEntryBytes]byte
-		return ix.update(entryKey, e.append(scratch[:0]))
+		return ix.renew(entryKey, &e)
 	})
 }
 

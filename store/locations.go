@@ -10,10 +10,10 @@ import (
 	"rookery/internal/object"
 )
 
-// locations caches the index entries of small objects that were read, so that a hit from the disk needs no lookup in
-// Pebble. One slot has the entries of an object's info and of its only chunk. A slot has no key: the reader compares
-// that of the record. Every change of an index entry removes its object's slot before the writer continues, so slots are
-// never older than the index. Safe for concurrent use.
+// locations caches the index entries of small objects, so that a hit from the disk needs no lookup in Pebble. One slot
+// has the entries of an object's info and of its only chunk. A slot has no key: the reader compares that of the record.
+// Every change of an index entry removes it from the slot before the writer continues, so slots are never older than the
+// index. Safe for concurrent use.
 type locations struct{ shards [64]locationShard }
 
 type locationShard struct {
@@ -27,18 +27,26 @@ type locationShard struct {
 const (
 	slotBytes = 32
 	slotWays  = 16 // slots in a set; an object can be in any slot of its set
-	noChunk   = math.MaxUint32
+	bodyUnit  = 8  // bytes
 	// A slot's note has the council's position in locationShard.councils in its highest bits.
 	appliedBits = 60
 	maxCouncils = 1 << (64 - appliedBits)
 )
 
 type slot struct {
-	tag         uint32 // a part of the key's hash; 0 if the slot is free
+	tag         uint16 // a part of the key's hash; 0 if the slot is free
+	body        uint16 // length of the chunk's payload in bodyUnits, rounded up; 0 without a chunk
 	segment     uint32
 	info, chunk uint32 // offsets in the segment
 	validated   int64  // nanoseconds since 1970; 0 for none
 	note        uint64
+}
+
+// located is the content of a slot.
+type located struct {
+	info infoEntry // without the payload's length and the version
+	// chunk is in the info's segment. Its payload's length is rounded up, and is 0 if the chunk's location is not known.
+	chunk location
 }
 
 func newLocations(memory int64) *locations {
@@ -50,16 +58,16 @@ func newLocations(memory int64) *locations {
 }
 
 // lock locks the shard of an index key's object, and returns it with the object's set and tag.
-func (l *locations) lock(entryKey []byte) (shard *locationShard, set *[slotWays]slot, tag uint32) {
+func (l *locations) lock(entryKey []byte) (shard *locationShard, set *[slotWays]slot, tag uint16) {
 	hash := entryKey[1:infoKeyBytes]
 	n := binary.LittleEndian.Uint64(hash)
 	shard = &l.shards[n%uint64(len(l.shards))]
 	shard.mu.Lock()
-	return shard, &shard.sets[n>>8%uint64(len(shard.sets))], binary.LittleEndian.Uint32(hash[8:]) | 1
+	return shard, &shard.sets[n>>8%uint64(len(shard.sets))], max(binary.LittleEndian.Uint16(hash[8:]), 1)
 }
 
 // slotWith returns the slot that has a tag; nil if there is none.
-func slotWith(set *[slotWays]slot, tag uint32) *slot {
+func slotWith(set *[slotWays]slot, tag uint16) *slot {
 	for i := range set {
 		if set[i].tag == tag {
 			return &set[i]
@@ -68,46 +76,71 @@ func slotWith(set *[slotWays]slot, tag uint32) *slot {
 	return nil
 }
 
-// get returns the cached entry for an index key, without the payload's length and the version. since counts the changes
-// of entries so far: pass it to put after a lookup in the index.
-func (l *locations) get(entryKey []byte) (e infoEntry, since uint64, ok bool) {
+// get returns the slot of an index key's object. since counts the changes of entries so far: pass it to put after a
+// lookup in the index.
+func (l *locations) get(entryKey []byte) (at located, since uint64, ok bool) {
 	shard, set, tag := l.lock(entryKey)
 	defer shard.mu.Unlock()
 	s := slotWith(set, tag)
-	switch {
-	case s == nil:
-		return e, shard.changes, false
-	case entryKey[0] == chunkPrefix:
-		e.location = location{segment: uint64(s.segment), offset: s.chunk}
-		return e, shard.changes, s.chunk != noChunk
-	case s.validated != 0:
-		e.validated = time.Unix(0, s.validated).UTC()
+	if s == nil {
+		return at, shard.changes, false
 	}
-	e.location = location{segment: uint64(s.segment), offset: s.info}
-	e.note = object.Note{Council: shard.councils[s.note>>appliedBits], Applied: s.note % (1 << appliedBits)}
-	return e, shard.changes, true
+	if s.validated != 0 {
+		at.info.validated = time.Unix(0, s.validated).UTC()
+	}
+	at.info.location = location{segment: uint64(s.segment), offset: s.info}
+	at.info.note = object.Note{Council: shard.councils[s.note>>appliedBits], Applied: s.note % (1 << appliedBits)}
+	at.chunk = location{segment: uint64(s.segment), offset: s.chunk, payload: uint32(s.body) * bodyUnit}
+	return at, shard.changes, true
 }
 
-// put caches the entry of a small object's record, unless an entry may have changed after get returned since. A chunk is
-// cached only beside its info, and only if both are in one segment.
+// entry returns the one of the two entries that an index key names, and whether the slot has it.
+func (at *located) entry(entryKey []byte) (infoEntry, bool) {
+	if entryKey[0] == infoPrefix {
+		return at.info, true
+	}
+	return infoEntry{location: at.chunk}, at.chunk.payload > 0 && isInSlots(entryKey)
+}
+
+// isInSlots reports whether an index key may belong to a small object: that of an info, or of a first chunk.
+func isInSlots(entryKey []byte) bool {
+	return entryKey[0] == infoPrefix || entryKey[0] == chunkPrefix && binary.BigEndian.Uint32(entryKey[len(entryKey)-4:]) == 0
+}
+
+// put caches the entry of a small object's record, unless an entry may have changed after get returned since.
 func (l *locations) put(entryKey []byte, e *infoEntry, since uint64) {
 	shard, set, tag := l.lock(entryKey)
 	defer shard.mu.Unlock()
-	if shard.changes != since || e.segment > math.MaxUint32 || e.note.Applied >= 1<<appliedBits {
+	if shard.changes == since {
+		shard.store(set, tag, entryKey, e)
+	}
+}
+
+// set is put for callers that hold the entry's stripe lock, so that the entry cannot change.
+func (l *locations) set(entryKey []byte, e *infoEntry) {
+	shard, set, tag := l.lock(entryKey)
+	defer shard.mu.Unlock()
+	shard.store(set, tag, entryKey, e)
+}
+
+// store writes an entry into its object's slot. A chunk is cached only beside its info, and only if both are in one
+// segment.
+func (h *locationShard) store(set *[slotWays]slot, tag uint16, entryKey []byte, e *infoEntry) {
+	if !isInSlots(entryKey) || e.segment > math.MaxUint32 || e.note.Applied >= 1<<appliedBits {
 		return
 	}
 	s := slotWith(set, tag)
 	if entryKey[0] == chunkPrefix {
 		if s != nil && s.segment == uint32(e.segment) {
-			s.chunk = e.offset
+			s.chunk, s.body = e.offset, uint16((e.payload+bodyUnit-1)/bodyUnit)
 		}
 		return
 	}
-	note := shard.council(e.note.Council)<<appliedBits | e.note.Applied
+	note := h.council(e.note.Council)<<appliedBits | e.note.Applied
 	if s == nil {
-		s = shard.freeSlot(set)
+		s = h.freeSlot(set)
 	}
-	*s = slot{tag: tag, segment: uint32(e.segment), info: e.offset, chunk: noChunk, note: note}
+	*s = slot{tag: tag, segment: uint32(e.segment), info: e.offset, note: note}
 	if !e.validated.IsZero() {
 		s.validated = e.validated.UnixNano()
 	}
@@ -134,12 +167,58 @@ func (h *locationShard) council(id [16]byte) uint64 {
 	return uint64(len(h.councils) - 1)
 }
 
-// forget removes the slot of an entry that was changed or deleted.
+// forget removes an entry that was changed or deleted. With an info it removes the whole slot.
 func (l *locations) forget(entryKey []byte) {
+	if !isInSlots(entryKey) {
+		return
+	}
 	shard, set, tag := l.lock(entryKey)
 	defer shard.mu.Unlock()
 	shard.changes++
-	if s := slotWith(set, tag); s != nil {
+	switch s := slotWith(set, tag); {
+	case s == nil:
+	case entryKey[0] == chunkPrefix:
+		s.body = 0
+	default:
 		*s = slot{}
 	}
 }
+
+// cacheLocation caches the index entry of a small object's record that was just written. The caller holds the entry's
+// stripe lock.
+func (ix *index) cacheLocation(entryKey []byte, h *header, value []byte) {
+	if e, ok := slotEntry(h, value); ok {
+		ix.locations.set(entryKey, &e)
+	}
+}
+
+// slotEntry parses the index entry of a record. It returns false unless the record belongs to a small object.
+func slotEntry(h *header, value []byte) (infoEntry, bool) {
+	if h.size > HotMax {
+		return infoEntry{}, false
+	}
+	if h.kind == kindChunk {
+		at, err := parseLocation(value)
+		return infoEntry{location: at}, err == nil
+	}
+	e, err := parseInfoEntry(value)
+	return e, err == nil && e.version == h.version
+}
+
+// renew writes the entry of an info whose record stays where it is, and keeps the object's slot. The caller holds the
+// entry's stripe lock.
+func (ix *index) renew(entryKey []byte, e *infoEntry) error {
+	at, _, cached := ix.locations.get(entryKey)
+	var scratch [maxEntryBytes]byte
+	if err := ix.update(entryKey, e.append(scratch[:0])); err != nil {
+		return err
+	}
+	if cached && at.info.same(e.location) {
+		ix.locations.set(entryKey, e)
+		ix.locations.set(chunkKey(scratch[:0], hashOf(entryKey), e.version, 0), &infoEntry{location: at.chunk})
+	}
+	return nil
+}
+
+// hashOf returns the hash of the object that an index key belongs to.
+func hashOf(entryKey []byte) object.Hash { return object.Hash(entryKey[1:infoKeyBytes]) }

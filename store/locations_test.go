@@ -18,14 +18,8 @@ func TestASlotHas32Bytes(t *testing.T) {
 	}
 }
 
-// TestSmallHitsNeedNoIndex makes Pebble unusable after the first read.
-func TestSmallHitsNeedNoIndex(t *testing.T) {
-	s := mustOpen(t, small(t.TempDir(), newClock()))
-	defer mustClose(t, s)
-	read, unread := newThing("read", "v", 8<<10), newThing("unread", "v", 8<<10)
-	read.put(t, s)
-	unread.put(t, s)
-	read.mustHave(t, s)
+// withoutPebble makes Pebble unusable while f runs.
+func withoutPebble(s *Store, f func()) {
 	ix := s.usable()
 	setClosed := func(closed bool) {
 		ix.mu.Lock()
@@ -34,10 +28,30 @@ func TestSmallHitsNeedNoIndex(t *testing.T) {
 	}
 	setClosed(true)
 	defer setClosed(false)
-	read.mustHave(t, s)
-	if _, ok := s.Info(unread.key()); ok {
-		t.Error("the index still answers")
+	f()
+}
+
+// An object gets its slot when it is written, or at its first read if it has lost the slot.
+func TestSmallHitsNeedNoIndex(t *testing.T) {
+	s := mustOpen(t, small(t.TempDir(), newClock()))
+	defer mustClose(t, s)
+	read, unread, written := newThing("read", "v", 8<<10), newThing("unread", "v", 8<<10), newThing("written", "v", 8<<10)
+	for _, o := range []thing{read, unread, written} {
+		o.put(t, s)
 	}
+	for _, o := range []thing{read, unread} {
+		s.usable().locations.forget(infoKey(nil, o.key().Hash()))
+	}
+	read.mustHave(t, s)
+	withoutPebble(s, func() {
+		for _, o := range []thing{read, written} {
+			o.mustHave(t, s)
+			o.mustReadSmall(t, s)
+		}
+		if _, ok := s.Info(unread.key()); ok {
+			t.Error("the index still answers")
+		}
+	})
 }
 
 // TestLocationsFollowEveryChange reads twice after each change: through the index, and from the slot.

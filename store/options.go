@@ -42,8 +42,11 @@ type Options struct {
 	SegmentBytes int64
 	// IndexMemory limits the memory for data about the records on the disk, in bytes: Pebble's
 	// block cache and memtables, the filter of stored keys, the headers of recently read records,
-	// the locations of small objects, the request counts, and the marks of verified blocks. 0 means 32 MiB.
+	// the request counts, and the marks of verified blocks. 0 means 32 MiB.
 	IndexMemory int64
+	// LocationMemory limits the memory for the locations of small objects, in bytes. Each takes 32 bytes.
+	// 0 means a quarter of IndexMemory, in addition to it.
+	LocationMemory int64
 	// HotBytes limits the memory of the hot set, in bytes, including all metadata. 0 disables the
 	// hot set.
 	HotBytes int64
@@ -89,6 +92,9 @@ func (o *Options) complete() error {
 	}
 	if o.IndexMemory == 0 {
 		o.IndexMemory = defaultIndexMemory
+	}
+	if o.LocationMemory == 0 {
+		o.LocationMemory = o.IndexMemory / 4
 	}
 	if o.ReinsertShare == 0 {
 		o.ReinsertShare = defaultReinsertShare

@@ -93,8 +93,8 @@ type found struct {
 // found.seg. Every error is an ErrMiss.
 func (s *Store) lookup(ix *index, entryKey, key, buf []byte) (found, error) {
 	f := found{ix: ix}
-	cached, since, ok := ix.locations.get(entryKey)
-	if ok && s.readCached(&f, &cached, entryKey, key, buf) {
+	slot, since, ok := ix.locations.get(entryKey)
+	if cached, has := slot.entry(entryKey); ok && has && s.readCached(&f, &cached, entryKey, key, buf) {
 		s.countRead(f.seg, f.at, entryKey)
 		return f, nil
 	}
@@ -111,7 +111,9 @@ func (s *Store) lookup(ix *index, entryKey, key, buf []byte) (found, error) {
 		err = errShortRecord
 	}
 	if err == nil {
-		f.cacheLocation(entryKey, since)
+		if e, ok := slotEntry(&f.h, f.value[:]); ok {
+			ix.locations.put(entryKey, &e, since)
+		}
 		s.countRead(f.seg, f.at, entryKey)
 		return f, nil
 	}
@@ -136,7 +138,7 @@ func (s *Store) readCached(f *found, e *infoEntry, entryKey, key, buf []byte) bo
 	}
 	var scratch [maxEntryKey]byte
 	if err != nil || h.segment != seg.id || h.recordBytes() > left || !bytes.Equal(h.key, key) ||
-		!bytes.Equal(h.entryKey(scratch[:0], object.Hash(entryKey[1:infoKeyBytes])), entryKey) {
+		!bytes.Equal(h.entryKey(scratch[:0], hashOf(entryKey)), entryKey) {
 		s.release(seg)
 		return false
 	}
@@ -144,18 +146,6 @@ func (s *Store) readCached(f *found, e *infoEntry, entryKey, key, buf []byte) bo
 	e.append(f.value[:0])
 	f.seg, f.at, f.h = seg, e.location, h
 	return true
-}
-
-// cacheLocation caches the index entry of a small object's record. since is from before the lookup in the index.
-func (f *found) cacheLocation(entryKey []byte, since uint64) {
-	if f.h.size > HotMax || f.h.chunk != 0 {
-		return
-	}
-	if entryKey[0] == chunkPrefix {
-		f.ix.locations.put(entryKey, &infoEntry{location: f.at}, since)
-	} else if e, err := parseInfoEntry(f.value[:]); err == nil && e.version == f.h.version {
-		f.ix.locations.put(entryKey, &e, since)
-	}
 }
 
 // countRead counts a request for the record at a location.

@@ -2,7 +2,6 @@ package store
 
 import (
 	"errors"
-	"hash/crc32"
 	"io/fs"
 	"sync/atomic"
 
@@ -192,11 +191,8 @@ func readRecordPayload(seg *segment, at location, h *header, p []byte) error {
 	if err := readFull(seg.file, p, int64(at.offset)+int64(h.bytes())); err != nil {
 		return err
 	}
-	for n := range blocks(h.payload) {
-		block := p[n*object.BlockBytes : min((n+1)*object.BlockBytes, len(p))]
-		if crc32.Checksum(block, castagnoli) != h.sum(n) {
-			return errBadBlock
-		}
+	if !h.matches(p) {
+		return errBadBlock
 	}
 	return nil
 }

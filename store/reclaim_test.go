@@ -73,7 +73,8 @@ func TestCapacityIsNeverExceeded(t *testing.T) {
 					t.Fatalf("after %d objects: %d bytes on the disk, %d counted, capacity %d", i, peak, st.Used, st.Capacity)
 				}
 			}
-			if st := s.Stats(); st.EvictedRecords == 0 || st.ReinsertedBytes == 0 {
+			mayBeCopied := size < opt.SegmentBytes/copiedShare
+			if st := s.Stats(); st.EvictedRecords == 0 || mayBeCopied && st.ReinsertedBytes == 0 {
 				t.Errorf("nothing was evicted or copied: %+v", st)
 			}
 			t.Logf("peak %d of %d", peak, opt.Capacity)

@@ -83,6 +83,17 @@ func (h *header) recordBytes() int64 { return int64(h.bytes()) + int64(h.payload
 // sum returns the stored CRC32C of block n of the payload.
 func (h *header) sum(n int) uint32 { return binary.LittleEndian.Uint32(h.sums[4*n:]) }
 
+// matches reports whether each block of the whole payload has its CRC32C.
+func (h *header) matches(payload []byte) bool {
+	for n := range blocks(h.payload) {
+		block := payload[n*object.BlockBytes : min((n+1)*object.BlockBytes, len(payload))]
+		if crc32.Checksum(block, castagnoli) != h.sum(n) {
+			return false
+		}
+	}
+	return true
+}
+
 // append appends the encoded header to dst.
 func (h *header) append(dst []byte) []byte {
 	start := len(dst)

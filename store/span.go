@@ -22,16 +22,44 @@ func (c *Chunk) Span(off, max int64) object.Span {
 	if v == nil || v.file != state {
 		return object.Span{}
 	}
-	fd, now, length := c.seg.file.Fd(), minuteOf(c.s.now()), int64(c.at.payload)
+	n := c.trustedBytes(v, off, max)
+	if n == 0 {
+		return object.Span{}
+	}
+	return object.Span{FD: c.seg.file.Fd(), Offset: c.start + off, Length: n, Source: c, Generation: v.file.generation}
+}
+
+// trustedBytes returns how many bytes from off on, at most max, have a recent mark in v and are in the page cache.
+func (c *Chunk) trustedBytes(v *verified, off, max int64) int64 {
+	now, length := minuteOf(c.s.now()), int64(c.at.payload)
 	end := off - off%object.BlockBytes
 	for end < min(off+max, length) && v.holds(c.start+end, now) {
 		end += object.BlockBytes
 	}
 	n := min(end, off+max, length) - off
-	if n <= 0 || !inPageCache(fd, c.start+off, n) {
-		return object.Span{}
+	if n <= 0 || !inPageCache(c.seg.file.Fd(), c.start+off, n) {
+		return 0
 	}
-	return object.Span{FD: fd, Offset: c.start + off, Length: n, Source: c, Generation: v.file.generation}
+	return n
+}
+
+// readTrusted reads as many bytes at off into p as Span would return, and does not verify them again. It checks the file
+// after the read, so it also notices a change during the read.
+func (c *Chunk) readTrusted(p []byte, off int64) int {
+	if !c.hasSpans() {
+		return 0
+	}
+	var n int64
+	v := c.seg.verified.Load()
+	if v != nil && v.file == c.seg.state.Load() {
+		n = c.trustedBytes(v, off, int64(len(p)))
+	}
+	isRead := n > 0 && readFull(c.seg.file, p[:n], c.start+off) == nil
+	// The file is observed in any case, because blocks get marks only after its state has settled.
+	if now := c.s.observe(c.seg); !isRead || now != v.file {
+		return 0
+	}
+	return int(n)
 }
 
 // IsIntact implements object.SpanSource, also after Close. If the file was changed since Span returned

@@ -82,7 +82,7 @@ func Open(opt Options) (*Store, error) {
 	if err := opt.complete(); err != nil {
 		return nil, err
 	}
-	sizes := sizesFor(opt.IndexMemory)
+	sizes := sizesFor(opt.IndexMemory, opt.LocationMemory)
 	s := &Store{
 		opt: opt, fs: opt.FS, log: opt.Log, now: opt.Now, sizes: sizes,
 		segments:  segments{byID: make(map[uint64]*segment)},

@@ -119,6 +119,16 @@ func (s *Store) append(ix *index, entryKey []byte, h *header, payload []byte, en
 	if err := s.fit(h.recordBytes()); err != nil {
 		return err
 	}
+	if err := s.bringInfoNear(ix, entryKey, h); err != nil {
+		return err
+	}
+	return s.appendActive(ix, entryKey, h, payload, entry)
+}
+
+// appendActive writes a record to the active segment, which has room for it, and indexes it. The caller holds the
+// entry's stripe lock and writer.mu.
+func (s *Store) appendActive(ix *index, entryKey []byte, h *header, payload []byte, entry entryOf) error {
+	w := &s.writer
 	seg := w.active
 	at := location{segment: seg.id, offset: uint32(seg.size.Load()), payload: h.payload}
 	if err := s.write(seg, h, payload); err != nil {
@@ -129,7 +139,12 @@ func (s *Store) append(ix *index, entryKey []byte, h *header, payload []byte, en
 	seg.count(h)
 	end := seg.size.Add(h.recordBytes())
 	var scratch [maxEntryBytes]byte
-	return ix.set(entryKey, entry(scratch[:0], at), tail{segment: seg.id, end: uint32(end)})
+	value := entry(scratch[:0], at)
+	if err := ix.set(entryKey, value, tail{segment: seg.id, end: uint32(end)}); err != nil {
+		return err
+	}
+	ix.cacheLocation(entryKey, h, value)
+	return nil
 }
 
 // write writes the record at the end of the segment. It does not increase the segment's size, so a

@@ -46,12 +46,14 @@ func runMemory(l *load, dir string, capacity int64) (figures, error) {
 	f := figures{scale: scaleFor(capacity, minMemory, store.HotMax/slices.Max(l.sizes))}
 	err := withStore(dir, store.Options{Capacity: 64 << 20, HotBytes: capacity * f.scale}, func(s *store.Store) error {
 		t := newStoredObjects(l, f.scale)
+		onDisk := make([]bool, len(l.sizes)) // as in a node, an object comes from S3 first, and from the disk later
 		for _, id := range l.requests {
 			_, hit := s.Hot(t.keys[id])
 			f.count(hit, l.sizes[id])
-			if !hit {
+			if !hit && (!onDisk[id] || s.IsWorthHot(t.keys[id], &t.infos[id])) {
 				s.PutHot(t.keys[id], &t.infos[id], make([]byte, t.infos[id].Size))
 			}
+			onDisk[id] = true
 		}
 		for id, size := range l.sizes {
 			if _, ok := s.Hot(t.keys[id]); ok {

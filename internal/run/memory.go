@@ -2,25 +2,27 @@ package run
 
 // memoryShares is the division of cache.memory, in bytes.
 type memoryShares struct {
-	index   int64 // Pebble's block cache and memtables
-	flights int64 // chunks that are being fetched from S3
-	hot     int64 // whole small objects
-	lists   int64 // S3's documents, such as lists; cached ones use half of it
-	buffers int64 // large buffers for bodies sent to clients, and as much again for other nodes
+	index     int64 // Pebble's block cache and memtables
+	locations int64 // where small objects are on the disk
+	flights   int64 // chunks that are being fetched from S3
+	hot       int64 // whole small objects
+	lists     int64 // S3's documents, such as lists; cached ones use half of it
+	buffers   int64 // large buffers for bodies sent to clients, and as much again for other nodes
 }
 
 const mib = 1 << 20
 
-// divideMemory divides cache.memory: a sixteenth for the index (8 to 64 MiB), a quarter for
-// flights, a thirty-second for lists (at least 8 MiB), and a sixteenth for the buffers of
-// connections, which get smaller ones beyond that. The hot set uses the rest.
+// divideMemory divides cache.memory: a sixteenth for the index (8 to 64 MiB), a thirty-second for
+// the locations of small objects, a quarter for flights, a thirty-second for lists (at least 8 MiB), and a
+// sixteenth for the buffers of connections, which get smaller ones beyond that. The hot set uses the rest.
 func divideMemory(memory int64) memoryShares {
 	s := memoryShares{
-		index:   min(max(memory/16, 8*mib), 64*mib),
-		flights: memory / 4,
-		lists:   max(memory/32, 8*mib),
+		index:     min(max(memory/16, 8*mib), 64*mib),
+		locations: memory / 32,
+		flights:   memory / 4,
+		lists:     max(memory/32, 8*mib),
 	}
-	s.hot = memory - s.index - s.flights - s.lists - memory/16
+	s.hot = memory - s.index - s.locations - s.flights - s.lists - memory/16
 	s.buffers = memory / 32
 	return s
 }

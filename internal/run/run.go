@@ -277,7 +277,8 @@ func (n *Node) openStore(ctx context.Context) error {
 	n.forecast.SmallSize = n.sharedSize
 	s, err := store.Open(store.Options{
 		Dir: filepath.Join(n.cfg.Node.DataDir, "cache"), Capacity: n.cfg.Cache.DiskBytes,
-		IndexMemory: share.index, HotBytes: share.hot, Dead: n.isPurged, OnRead: n.forecast.Read, Log: n.log, Metrics: n.metrics, Stop: ctx.Done(),
+		IndexMemory: share.index, LocationMemory: share.locations, HotBytes: share.hot,
+		Dead: n.isPurged, OnRead: n.forecast.Read, Log: n.log, Metrics: n.metrics, Stop: ctx.Done(),
 	})
 	if err != nil {
 		return fmt.Errorf("open store: %w", err)

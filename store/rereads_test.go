@@ -1,0 +1,35 @@
+package store
+
+import (
+	"fmt"
+	"testing"
+)
+
+func TestAFullHotSetWantsObjectsThatAreReadAgainSoon(t *testing.T) {
+	s := mustOpen(t, small(t.TempDir(), newClock()))
+	defer mustClose(t, s)
+	const size = 8 << 10
+	isWorth := func(name string) bool {
+		o := newThing(name, "v", size)
+		return s.IsWorthHot(o.key(), new(o.info()))
+	}
+	if !isWorth("first") {
+		t.Error("an empty hot set refuses an object")
+	}
+	for i := 0; s.HotHasRoom(size); i++ {
+		o := newThing(fmt.Sprint("hot", i), "v", size)
+		s.PutHot(o.key(), new(o.info()), o.chunk(0))
+	}
+	if isWorth("k") || !isWorth("k") {
+		t.Error("an object is wanted at its first read, or not at its second")
+	}
+	for range s.hot.max / size {
+		isWorth("other")
+	}
+	if isWorth("k") {
+		t.Error("an object is wanted although the hot set's size was read since its last read")
+	}
+	if !isWorth("hot0") {
+		t.Error("an entry of the hot set is not replaced")
+	}
+}

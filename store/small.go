@@ -1,0 +1,137 @@
+package store
+
+import (
+	"bytes"
+	"sync"
+
+	"rookery/internal/object"
+)
+
+// nearBytes is how far a small object's info may begin before its chunk, so that one read gets both.
+const nearBytes = 4 << 10
+
+// bringInfoNear prepares the append of a record to the active segment. If it is the chunk of a small object, and other
+// records were written after the object's info, bringInfoNear writes the info again. The caller holds the entry's stripe
+// lock, which also covers the info, and writer.mu.
+func (s *Store) bringInfoNear(ix *index, entryKey []byte, chunk *header) error {
+	if chunk.kind != kindChunk || chunk.size > HotMax || !isInSlots(entryKey) {
+		return nil
+	}
+	at, _, ok := ix.locations.get(entryKey)
+	active := s.writer.active
+	if !ok || at.info.segment == active.id && active.size.Load()-int64(at.info.offset) <= nearBytes {
+		return nil
+	}
+	buf := s.buffer()
+	defer s.buffers.Put(buf)
+	var f found
+	key := infoKey(make([]byte, 0, infoKeyBytes), hashOf(entryKey))
+	if !s.readCached(&f, &at.info, key, chunk.key, buf[:maxHeaderBytes]) {
+		return nil
+	}
+	defer s.release(f.seg)
+	payload, both := buf[maxHeaderBytes:][:f.h.payload], f.h.recordBytes()+chunk.recordBytes()
+	if f.h.version != chunk.version || f.h.recordBytes() > nearBytes || both > s.opt.SegmentBytes ||
+		readRecordPayload(f.seg, f.at, &f.h, payload) != nil {
+		return nil
+	}
+	if err := s.fit(both); err != nil {
+		return err
+	}
+	s.counts.written.Add(int(f.h.recordBytes()))
+	return s.appendActive(ix, key, &f.h, payload, func(dst []byte, to location) []byte { return relocate(dst, f.value[:], to) })
+}
+
+// Small is a small object that was read from the disk and verified. Info stays valid after Release.
+type Small struct {
+	Info object.Info // as Store.Info returns it
+	Note object.Note // that the bytes were stored with
+	Body []byte
+
+	buffer []byte
+}
+
+// smallStep is the difference between the sizes of the buffers in smalls.
+const smallStep = 16 << 10
+
+// smalls has a pool of *Small for each size of a buffer.
+var smalls [(nearBytes+maxHeaderBytes+HotMax)/smallStep + 1]sync.Pool
+
+// newSmall returns a Small with a buffer of at least n bytes.
+func newSmall(n int64) *Small {
+	class := (n - 1) / smallStep
+	if o, ok := smalls[class].Get().(*Small); ok {
+		return o
+	}
+	return &Small{buffer: make([]byte, (class+1)*smallStep)}
+}
+
+// Release lets the store reuse the object's memory. Call it exactly once.
+func (o *Small) Release() {
+	*o = Small{buffer: o.buffer}
+	smalls[len(o.buffer)/smallStep-1].Put(o)
+}
+
+// ReadSmall reads the info and the bytes of a small object with one read from the disk, and without the index. It returns
+// the object if accept returns true for it. Only then does the read count as a request.
+//
+// A nil result is not a miss. The object's location may not be in memory, or its records may be far apart or damaged.
+// Info and Chunk then decide.
+func (s *Store) ReadSmall(key object.Key, accept func(*Small) bool) *Small {
+	ix := s.usable()
+	if ix == nil {
+		return nil
+	}
+	var keys [512]byte
+	canonical, hash := appendKey(keys[:0], key)
+	var scratch [maxEntryKey]byte
+	at, _, ok := ix.locations.get(infoKey(scratch[:0], hash))
+	gap := int64(at.chunk.offset) - int64(at.info.offset)
+	if !ok || at.chunk.payload == 0 || gap <= 0 || gap > nearBytes || len(canonical) > maxKeyBytes {
+		return nil
+	}
+	seg := s.segments.acquire(at.info.segment)
+	if seg == nil {
+		return nil
+	}
+	defer s.release(seg)
+	n := gap + int64(headerBytes(len(canonical), at.chunk.payload)) + int64(at.chunk.payload)
+	o := newSmall(n)
+	b := o.buffer[:min(n, max(seg.size.Load()-int64(at.info.offset), 0))]
+	if int64(len(b)) <= gap || readFull(seg.file, b, int64(at.info.offset)) != nil || !o.parse(b[:gap], b[gap:], canonical, &at) || !accept(o) {
+		o.Release()
+		return nil
+	}
+	at.chunk.payload = uint32(len(o.Body))
+	seg.mark(at.info.offset)
+	s.countRead(seg, at.chunk, chunkKey(scratch[:0], hash, o.Info.Version, 0))
+	return o
+}
+
+// parse fills o from the bytes at the two locations of a slot. It reports whether these are the intact records of one
+// version of the key.
+func (o *Small) parse(infoRecord, chunkRecord, key []byte, at *located) bool {
+	h, payload, ok := parseRecord(infoRecord, key, at.info.segment)
+	if !ok || h.kind != kindInfo {
+		return false
+	}
+	var err error
+	if o.Info, err = object.DecodeInfo(payload); err != nil || o.Info.Version != h.version {
+		return false
+	}
+	o.Info.Validated, o.Info.Note = at.info.validated, at.info.note
+	h, o.Body, ok = parseRecord(chunkRecord, key, at.info.segment)
+	o.Note = h.note
+	return ok && h.kind == kindChunk && h.chunk == 0 && h.version == o.Info.Version && int64(len(o.Body)) == o.Info.Size
+}
+
+// parseRecord parses the whole record at the start of b. It returns false unless the record is intact, has the key, and
+// was written to the segment.
+func parseRecord(b, key []byte, segment uint64) (h header, payload []byte, ok bool) {
+	h, err := parseHeader(b)
+	if err != nil || h.segment != segment || h.recordBytes() > int64(len(b)) || !bytes.Equal(h.key, key) {
+		return h, nil, false
+	}
+	payload = b[h.bytes():h.recordBytes():h.recordBytes()]
+	return h, payload, h.matches(payload)
+}

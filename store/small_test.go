@@ -1,0 +1,219 @@
+package store
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"reflect"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"rookery/internal/object"
+)
+
+func acceptAll(*Small) bool { return true }
+
+// mustReadSmall checks that ReadSmall returns the object's info and bytes.
+func (o thing) mustReadSmall(t *testing.T, s *Store) {
+	t.Helper()
+	got := s.ReadSmall(o.key(), acceptAll)
+	if got == nil {
+		t.Fatalf("%s of %d bytes cannot be read at once", o.Key, o.Size)
+	}
+	defer got.Release()
+	if !reflect.DeepEqual(got.Info, o.info()) || got.Note != o.note() || !bytes.Equal(got.Body, o.chunk(0)) {
+		t.Fatalf("%s: %+v, %v, %d bytes", o.Key, got.Info, got.Note, len(got.Body))
+	}
+}
+
+func (o thing) putInfo(t *testing.T, s *Store) {
+	t.Helper()
+	if err := s.PutInfo(o.key(), new(o.info())); err != nil {
+		t.Error(err)
+	}
+}
+
+func (o thing) putBody(t *testing.T, s *Store) {
+	t.Helper()
+	if err := s.PutChunk(o.key(), o.version(), o.Size, 0, o.note(), o.chunk(0)); err != nil {
+		t.Error(err)
+	}
+}
+
+// countingFS counts the reads of segments that were created through it, and their bytes.
+type countingFS struct {
+	vfs.FS
+	reads, bytes atomic.Int64
+}
+
+func (f *countingFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	file, err := f.FS.Create(name, category)
+	if err != nil || !strings.HasSuffix(name, segmentSuffix) {
+		return file, err
+	}
+	return countingFile{file, f}, nil
+}
+
+type countingFile struct {
+	vfs.File
+	disk *countingFS
+}
+
+func (f countingFile) ReadAt(p []byte, off int64) (int, error) {
+	f.disk.reads.Add(1)
+	f.disk.bytes.Add(int64(len(p)))
+	return f.File.ReadAt(p, off)
+}
+
+// The writers' records are interleaved, and some objects do not fit into the segment of their info.
+func TestSmallObjectsTakeOneRead(t *testing.T) {
+	opt, disk := small(t.TempDir(), newClock()), &countingFS{FS: vfs.Default}
+	opt.FS, opt.SegmentBytes = disk, 512<<10
+	s := mustOpen(t, opt)
+	defer mustClose(t, s)
+	var all []thing
+	for i := range 4 {
+		for _, size := range []int64{1, 7, 8 << 10, smallStep - 300, object.BlockBytes + 1, HotMax} {
+			o := newThing(fmt.Sprint(strings.Repeat("k", 300*i), size), "v", size)
+			o.putInfo(t, s)
+			all = append(all, o)
+		}
+	}
+	var writers sync.WaitGroup
+	for _, o := range all {
+		writers.Go(func() { o.putBody(t, s) })
+	}
+	writers.Wait()
+	for _, o := range all {
+		disk.reads.Store(0)
+		o.mustReadSmall(t, s)
+		if n := disk.reads.Load(); n != 1 {
+			t.Errorf("%d reads for %d bytes", n, o.Size)
+		}
+	}
+}
+
+func TestReadSmallFollowsEveryChange(t *testing.T) {
+	s := mustOpen(t, small(t.TempDir(), newClock()))
+	defer mustClose(t, s)
+	old, o := newThing("k", "old", 1000), newThing("k", "new", 1000)
+	mustRefuse := func(what string) {
+		t.Helper()
+		if got := s.ReadSmall(o.key(), acceptAll); got != nil {
+			t.Fatalf("%s: %+v", what, got.Info)
+		}
+	}
+	old.put(t, s)
+	o.putInfo(t, s)
+	mustRefuse("an info without bytes")
+	old.putBody(t, s)
+	mustRefuse("the bytes of another version")
+	o.putBody(t, s)
+	o.mustReadSmall(t, s)
+
+	validated, note := time.Unix(1_800_000_000, 7).UTC(), object.Note{Council: [16]byte{1}, Applied: 5000}
+	if err := s.Renew(o.key(), o.version(), validated, note); err != nil {
+		t.Fatal(err)
+	}
+	check := func(what string) {
+		t.Helper()
+		if got := s.ReadSmall(o.key(), acceptAll); got == nil || !got.Info.Validated.Equal(validated) || got.Info.Note != note || got.Note != o.note() {
+			t.Fatalf("%s: %+v", what, got)
+		}
+	}
+	check("after a renewal")
+	newThing("between", "v", nearBytes).put(t, s)
+	o.putBody(t, s)
+	check("after the info was written again")
+	s.usable().locations.forget(infoKey(nil, o.key().Hash()))
+	if got, ok := s.Info(o.key()); !ok || !got.Validated.Equal(validated) || got.Note != note {
+		t.Errorf("the index has %+v", got)
+	}
+
+	if err := s.DropInfo(o.key(), o.version()); err != nil {
+		t.Fatal(err)
+	}
+	newThing("between", "v", nearBytes).put(t, s)
+	o.putBody(t, s)
+	mustRefuse("a dropped info")
+}
+
+func TestReadSmallChecksEveryByte(t *testing.T) {
+	s := mustOpen(t, small(t.TempDir(), newClock()))
+	defer mustClose(t, s)
+	o := newThing("k", "v", 100)
+	o.put(t, s)
+	seg := s.writer.active
+	for off := range seg.size.Load() {
+		flip(t, seg.path, off)
+		if s.ReadSmall(o.key(), acceptAll) != nil {
+			t.Errorf("byte %d is wrong, and the object was returned", off)
+		}
+		flip(t, seg.path, off)
+	}
+	o.mustReadSmall(t, s)
+	if err := os.Truncate(seg.path, seg.size.Load()-1); err != nil {
+		t.Fatal(err)
+	}
+	if s.ReadSmall(o.key(), acceptAll) != nil {
+		t.Error("a truncated object was returned")
+	}
+}
+
+// A slot has only a part of the key's hash, so it may be that of another key.
+func TestReadSmallComparesTheKey(t *testing.T) {
+	s := mustOpen(t, small(t.TempDir(), newClock()))
+	defer mustClose(t, s)
+	o, other := newThing("a", "v", 100), newThing("b", "v", 100)
+	o.put(t, s)
+	l := s.usable().locations
+	at, _, _ := l.get(infoKey(nil, o.key().Hash()))
+	l.set(infoKey(nil, other.key().Hash()), &at.info)
+	l.set(chunkKey(nil, other.key().Hash(), other.version(), 0), &infoEntry{location: at.chunk})
+	if s.ReadSmall(other.key(), acceptAll) != nil {
+		t.Error("another key's object was returned")
+	}
+}
+
+func TestOnlyAcceptedSmallReadsCount(t *testing.T) {
+	opt := small(t.TempDir(), newClock())
+	var reads []string
+	opt.OnRead = func(hash uint64, bytes int, stored bool) { reads = append(reads, fmt.Sprint(hash, bytes, stored)) }
+	s := mustOpen(t, opt)
+	defer mustClose(t, s)
+	o := newThing("k", "v", 1001)
+	o.put(t, s)
+	reads = nil
+	if s.ReadSmall(o.key(), func(*Small) bool { return false }) != nil || reads != nil {
+		t.Errorf("a refused object was returned or counted: %v", reads)
+	}
+	o.mustReadSmall(t, s)
+	o.mustHave(t, s)
+	if len(reads) != 2 || reads[0] != reads[1] {
+		t.Errorf("ReadSmall and Chunk have counted %v", reads)
+	}
+}
+
+func TestCopiedSmallObjectsTakeOneRead(t *testing.T) {
+	opt := tiny(nil, t.TempDir(), newClock())
+	opt.ReinsertShare = 0.5
+	s := mustOpen(t, opt)
+	defer mustClose(t, s)
+	popular := newThing("popular", "v", 5000)
+	popular.put(t, s)
+	first, _, _ := placeOf(t, s, infoKey(nil, popular.key().Hash()), popular.key())
+	for i := range 10 {
+		popular.mustReadSmall(t, s)
+		newThing(fmt.Sprint(i), "v", 20_000).put(t, s)
+	}
+	s.retireAll(s.usable(), s.segments.sorted()[0])
+	if now, _, _ := placeOf(t, s, infoKey(nil, popular.key().Hash()), popular.key()); now == first {
+		t.Fatal("the object was not copied")
+	}
+	withoutPebble(s, func() { popular.mustReadSmall(t, s) })
+}
