@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"io"
+	"time"
 
 	"rookery/internal/object"
 	"rookery/store"
@@ -15,13 +16,9 @@ func (n *Node) openHot(ask *object.Ask) (*object.Answer, error) {
 	if !ok || !ask.HeadOnly && int64(len(hot.Body)) != hot.Info.Size { // the set may have the info alone
 		return nil, nil
 	}
-	if ask.MaxSize > 0 && hot.Info.Size > ask.MaxSize || !ask.Accepts(&hot.Info) {
-		return nil, nil
-	}
-	life := n.lifetime(ask.Key, &hot.Info)
 	now := n.now()
-	ttl := n.ttl(now, &hot.Info, life)
-	if !life.Keep || ttl <= 0 || ask.Suspect == hot.Info.Version || ask.Wish.Strict() && life.For(life.Fresh-ttl, ask.Wish) != object.UseFresh {
+	ttl := n.freshFor(ask, &hot.Info, now)
+	if ttl <= 0 {
 		return nil, nil
 	}
 	if !n.isLeasedAt(now, ask.Key) || !n.isAlive(ask.Key, hot) {
@@ -39,6 +36,20 @@ func (n *Node) openHot(ask *object.Ask) (*object.Answer, error) {
 	}
 	a.SetBytes(from, hot.Body[from:to])
 	return a, nil
+}
+
+// freshFor returns how much longer a stored info is fresh. It returns 0 if the info is stale, or if the ask does not
+// accept it as it is. It does not check purges.
+func (n *Node) freshFor(ask *object.Ask, info *object.Info, now time.Time) time.Duration {
+	if ask.MaxSize > 0 && info.Size > ask.MaxSize || !ask.Accepts(info) {
+		return 0
+	}
+	life := n.lifetime(ask.Key, info)
+	ttl := n.ttl(now, info, life)
+	if !life.Keep || ask.Suspect == info.Version || ask.Wish.Strict() && life.For(life.Fresh-ttl, ask.Wish) != object.UseFresh {
+		return 0
+	}
+	return max(ttl, 0)
 }
 
 // putHot offers a complete small object to the hot set, which then owns body. known is the

@@ -51,6 +51,9 @@ func (n *Node) openLocal(ctx context.Context, ask *object.Ask) (*object.Answer, 
 	if a, err := n.openHot(ask); a != nil || err != nil {
 		return a, err
 	}
+	if a := n.openSmall(ask); a != nil {
+		return a, nil
+	}
 	for restarts := 0; ; restarts++ {
 		a, err := n.openAsOwner(ctx, ask)
 		if !errors.Is(err, object.ErrGone) || restarts == maxRestarts {
