@@ -17,6 +17,7 @@ type result struct {
 	Bar     float64  `json:",omitempty"`
 	Columns []column `json:",omitempty"`
 	Fault   string   `json:",omitempty"` // why the columns cannot be compared
+	Warning string   `json:",omitempty"`
 	Cost    *cost    `json:",omitempty"` // in place of Bar and Columns
 }
 
@@ -48,8 +49,25 @@ func (r *result) met() bool {
 	return r.Fault == "" && (r.Bar == 0 || len(r.Columns) < 2 || r.ratio(0, 1) >= r.Bar)
 }
 
-// hitsPerMiss is the lowest number of answers for each request to the origin in a row of hits.
-const hitsPerMiss = 1000
+const (
+	// hitsPerMiss is the lowest number of answers for each request to the origin in a row of hits.
+	hitsPerMiss = 1000
+	// fewDiskBytes for each answer do not change a figure. More mean that the kernel has evicted a server's files.
+	fewDiskBytes = 256
+)
+
+// checkHits sets Fault or Warning if a contender's answers were not all hits from memory or from the page cache.
+func (r *result) checkHits(all []*contender) {
+	for i, c := range all {
+		m := c.measured
+		if m.fetches*hitsPerMiss > m.answers {
+			r.Fault = fmt.Sprintf("invalid: %s had %d misses in %d requests", c.name, m.fetches, m.answers)
+		}
+		if i < 2 && m.diskBytes > fewDiskBytes*m.answers { // only the columns of the bar
+			r.Warning += fmt.Sprintf("; %s read %d bytes from the disk for each hit", c.name, m.diskBytes/max(1, m.answers))
+		}
+	}
+}
 
 // measure runs interleaved rounds of all contenders, after a round to warm up.
 func (r *row) measure(ctx context.Context, servers []*server, o *options) (*result, error) {
@@ -69,7 +87,7 @@ func (r *row) measure(ctx context.Context, servers []*server, o *options) (*resu
 			if !warm {
 				warm = true
 				c.load.latencies.Reset()
-				c.answers, c.fetches = 0, 0
+				c.measured = traffic{}
 			}
 			return rate, nil
 		}
@@ -84,9 +102,9 @@ func (r *row) measure(ctx context.Context, servers []*server, o *options) (*resu
 	}
 	for i, c := range all {
 		found.Columns = append(found.Columns, c.column(rounds.Column(rates, i)))
-		if !r.misses && c.fetches*hitsPerMiss > c.answers {
-			found.Fault = fmt.Sprintf("invalid: %s had %d misses in %d requests", c.name, c.fetches, c.answers)
-		}
+	}
+	if !r.misses {
+		found.checkHits(all)
 	}
 	return found, nil
 }
@@ -123,7 +141,7 @@ func (r *row) run(ctx context.Context, c *contender, o *options) (answered int64
 	if err != nil {
 		return 0, 0, err
 	}
-	fetched := o.fetches()
+	fetched, read := o.fetches(), c.diskBytes()
 	if r.open {
 		answered, err = c.load.runAt(ctx, o.rate, o.duration)
 	} else {
@@ -133,8 +151,19 @@ func (r *row) run(ctx context.Context, c *contender, o *options) (answered int64
 		return 0, 0, err
 	}
 	after, err := c.cpu()
-	c.answers, c.fetches = c.answers+answered, c.fetches+o.fetches()-fetched
+	c.measured.answers += answered
+	c.measured.fetches += o.fetches() - fetched
+	c.measured.diskBytes += c.diskBytes() - read
 	return answered, after - before, err
+}
+
+// diskBytes returns how many bytes the servers have read from the disk.
+func (c *contender) diskBytes() (sum int64) {
+	for _, s := range c.servers {
+		read, _ := sumOf(s.pids, storageBytes) // another user's processes do not tell; it is only for a warning
+		sum += read
+	}
+	return sum
 }
 
 func (c *contender) cpu() (sum time.Duration, err error) {

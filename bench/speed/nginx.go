@@ -23,7 +23,8 @@ func startNginx(ctx context.Context, shared *setup) (*server, error) {
 
 // nginxConfig returns a configuration with sendfile, as in Debian, that keeps connections open during the whole bench. It
 // does not enable tcp_nopush. With that, nginx would wait 40 ms for an acknowledgement in each answer of 64 KiB, which is
-// the size of a segment on loopback.
+// the size of a segment on loopback. The cache loader, which runs a minute after the start, makes no pauses, so that it
+// disturbs one round at most.
 func nginxConfig(shared *setup, dir, address string) string {
 	access, encryption, listen := "off", "", address+" backlog=4096"
 	if shared.logs {
@@ -50,7 +51,7 @@ http {
 	scgi_temp_path %[1]s/scgi;
 	uwsgi_temp_path %[1]s/uwsgi;
 	proxy_temp_path %[1]s/proxy;
-	proxy_cache_path %[1]s/cache levels=1:2 keys_zone=bench:64m max_size=4g inactive=1d use_temp_path=off;
+	proxy_cache_path %[1]s/cache levels=1:2 keys_zone=bench:64m max_size=4g inactive=1d use_temp_path=off loader_files=1000000 loader_threshold=1m;
 	upstream origin { server %[3]s; keepalive 64; keepalive_timeout 1h; keepalive_requests 1000000000; }
 	server {
 		listen %[2]s;

@@ -19,12 +19,18 @@ type row struct {
 
 // contender is a column of a row: a load, and the servers whose CPU time counts.
 type contender struct {
-	name    string
-	servers []*server
-	load    *load
-	prepare func(ctx context.Context) error // runs before each round and is not measured; may be nil
-	// answers and fetches count the measured requests, and those that the origin received meanwhile.
-	answers, fetches int64
+	name     string
+	servers  []*server
+	load     *load
+	prepare  func(ctx context.Context) error // runs before each round and is not measured; may be nil
+	measured traffic
+}
+
+// traffic is what a contender has done in the rounds.
+type traffic struct {
+	answers   int64
+	fetches   int64 // requests to the origin
+	diskBytes int64 // that were read from outside the page cache
 }
 
 func closeAll(all []*contender) {

@@ -124,7 +124,7 @@ http {
 	scgi_temp_path %[1]s/scgi;
 	uwsgi_temp_path %[1]s/uwsgi;
 	proxy_temp_path %[1]s/proxy;
-	proxy_cache_path %[1]s/cache levels=1:2 keys_zone=bench:64m max_size=4g inactive=1d use_temp_path=off;
+	proxy_cache_path %[1]s/cache levels=1:2 keys_zone=bench:64m max_size=4g inactive=1d use_temp_path=off loader_files=1000000 loader_threshold=1m;
 	proxy_http_version 1.1;
 	proxy_set_header Connection "";
 	proxy_buffer_size 16k;

@@ -43,7 +43,7 @@ func printResult(w io.Writer, r *result) {
 	if !r.met() {
 		verdict = cmp.Or(r.Fault, "missed")
 	}
-	cells = append(cells, ratio, bar, verdict)
+	cells = append(cells, ratio, bar, verdict+r.Warning)
 	for i := 2; i < len(r.Columns); i++ {
 		cells = append(cells, fmt.Sprintf("%.2f", r.ratio(0, i)))
 	}

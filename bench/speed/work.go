@@ -54,12 +54,14 @@ func eachAtRandom(kind string, objects int, request func(path string, random *ra
 		if err != nil {
 			return all, err
 		}
-		for _, c := range all {
-			for _, pass := range []struct {
-				requests int
-				next     func(client, n int) *target
-			}{{objects, whole}, {objects, whole}, {warmRequests, c.load.next}} {
-				if err := c.load.pass(ctx, pass.requests, pass.next); err != nil {
+		// All servers finish a pass before the next one begins, so that no server's pages are idle for long before the rounds.
+		for pass, requests := range []int{objects, objects, warmRequests} {
+			for _, c := range all {
+				next := whole
+				if pass == 2 {
+					next = c.load.next
+				}
+				if err := c.load.pass(ctx, requests, next); err != nil {
 					return all, fmt.Errorf("warm up %s: %w", c.name, err)
 				}
 			}
