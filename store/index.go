@@ -33,6 +33,7 @@ type index struct {
 	heads     *heads
 	locations *locations
 	filter    filter
+	preloaded sync.Once
 
 	mu     sync.RWMutex // held for reading by each use of db, for writing by close
 	closed bool

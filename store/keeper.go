@@ -27,7 +27,7 @@ func (s *Store) runKeeper() {
 
 // tick does the background work that is due: it reopens a failed index, retries a full disk,
 // reclaims segments if Pebble's files have grown into their space, removes old marks of verified
-// blocks, builds the index's filter, and scrubs some records.
+// blocks, builds the index's filter, loads the locations of a newly opened index, and scrubs some records.
 func (s *Store) tick() {
 	s.verified.expire(s.segments.sorted(), s.now())
 	ix := s.usable()
@@ -42,6 +42,11 @@ func (s *Store) tick() {
 		s.makeRoom()
 	}
 	s.updateFilter()
+	ix.preloaded.Do(func() {
+		if err := ix.preload(s.stop); err != nil {
+			s.log.Warn("loading the locations of small objects failed; they are loaded at their first reads", "error", err)
+		}
+	})
 	s.scrubSome(ix)
 }
 

@@ -14,7 +14,7 @@ import (
 // has the entries of an object's info and of its only chunk. A slot has no key: the reader compares that of the record.
 // Every change of an index entry removes it from the slot before the writer continues, so slots are never older than the
 // index. Safe for concurrent use.
-type locations struct{ shards [64]locationShard }
+type locations struct{ shards [locationShards]locationShard }
 
 type locationShard struct {
 	mu       sync.Mutex
@@ -25,9 +25,10 @@ type locationShard struct {
 }
 
 const (
-	slotBytes = 32
-	slotWays  = 16 // slots in a set; an object can be in any slot of its set
-	bodyUnit  = 8  // bytes
+	locationShards = 64
+	slotBytes      = 32
+	slotWays       = 16 // slots in a set; an object can be in any slot of its set
+	bodyUnit       = 8  // bytes
 	// A slot's note has the council's position in locationShard.councils in its highest bits.
 	appliedBits = 60
 	maxCouncils = 1 << (64 - appliedBits)
@@ -61,10 +62,12 @@ func newLocations(memory int64) *locations {
 func (l *locations) lock(entryKey []byte) (shard *locationShard, set *[slotWays]slot, tag uint16) {
 	hash := entryKey[1:infoKeyBytes]
 	n := binary.LittleEndian.Uint64(hash)
-	shard = &l.shards[n%uint64(len(l.shards))]
+	shard = &l.shards[shardOf(entryKey)]
 	shard.mu.Lock()
 	return shard, &shard.sets[n>>8%uint64(len(shard.sets))], max(binary.LittleEndian.Uint16(hash[8:]), 1)
 }
+
+func shardOf(entryKey []byte) int { return int(entryKey[1]) % locationShards }
 
 // slotWith returns the slot that has a tag; nil if there is none.
 func slotWith(set *[slotWays]slot, tag uint16) *slot {

@@ -1,0 +1,98 @@
+package store
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// preloadPage is the number of chunks' entries that preloadSome reads at once. The longer that takes, the more of them
+// are discarded because an entry of their shard has changed.
+const preloadPage = 512
+
+// preload fills the slots of small objects from a newly opened index, so that their first reads do not need Pebble. It
+// ends when it has found as many objects as there are slots, or when stop is closed. Reads and writes continue meanwhile.
+func (ix *index) preload(stop <-chan struct{}) error {
+	left := ix.locations.slots()
+	for from := []byte{chunkPrefix}; from != nil && left > 0; {
+		select {
+		case <-stop:
+			return nil
+		default:
+		}
+		err := ix.use(func(db *pebble.DB) (err error) {
+			var found int
+			from, found, err = ix.preloadSome(db, from)
+			left -= found
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// preloadSome fills the slots of one page. It returns the key at which the next page begins, or nil after the last one,
+// and the number of small objects.
+func (ix *index) preloadSome(db *pebble.DB, from []byte) (rest []byte, found int, err error) {
+	since := ix.locations.changes()
+	chunks, err := db.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: []byte{chunkPrefix + 1}})
+	if err != nil {
+		return nil, 0, err
+	}
+	defer func() { err = errors.Join(err, chunks.Close()) }()
+	infos, err := db.NewIter(nil)
+	if err != nil {
+		return nil, 0, err
+	}
+	var scratch [infoKeyBytes]byte
+	more := chunks.First()
+	for n := 0; more && n < preloadPage; n, more = n+1, chunks.Next() {
+		key := chunks.Key()
+		chunk, err := parseLocation(chunks.Value())
+		if err != nil || len(key) != chunkKeyBytes || !isInSlots(key) || chunk.payload > HotMax {
+			continue
+		}
+		if wanted := infoKey(scratch[:0], hashOf(key)); !infos.SeekGE(wanted) || !bytes.Equal(infos.Key(), wanted) {
+			continue
+		}
+		if info, err := parseInfoEntry(infos.Value()); err == nil && bytes.HasPrefix(key[infoKeyBytes:], info.version[:]) {
+			ix.locations.preload(key, &located{info: info, chunk: chunk}, &since)
+			found++
+		}
+	}
+	if more {
+		rest = slices.Clone(chunks.Key())
+	}
+	return rest, found, infos.Close()
+}
+
+// shardChanges are the numbers of changes in all shards of locations at one time.
+type shardChanges [locationShards]uint64
+
+func (l *locations) changes() (all shardChanges) {
+	for i := range l.shards {
+		l.shards[i].mu.Lock()
+		all[i] = l.shards[i].changes
+		l.shards[i].mu.Unlock()
+	}
+	return all
+}
+
+func (l *locations) slots() int { return len(l.shards) * len(l.shards[0].sets) * slotWays }
+
+// preload caches both entries of an object, unless one may have changed after since. It uses only free slots, because
+// the others belong to objects that were requested.
+func (l *locations) preload(chunkKey []byte, at *located, since *shardChanges) {
+	shard, set, tag := l.lock(chunkKey)
+	defer shard.mu.Unlock()
+	if shard.changes != since[shardOf(chunkKey)] || slotWith(set, tag) != nil || slotWith(set, 0) == nil {
+		return
+	}
+	var scratch [infoKeyBytes]byte
+	shard.store(set, tag, infoKey(scratch[:0], hashOf(chunkKey)), &at.info)
+	shard.store(set, tag, chunkKey, &infoEntry{location: at.chunk})
+}
