@@ -51,7 +51,7 @@ func (n *Node) openLocal(ctx context.Context, ask *object.Ask) (*object.Answer, 
 	if a, err := n.openHot(ask); a != nil || err != nil {
 		return a, err
 	}
-	if a := n.openSmall(ask); a != nil {
+	if a := n.openDiskHit(ask); a != nil {
 		return a, nil
 	}
 	for restarts := 0; ; restarts++ {

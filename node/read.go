@@ -13,7 +13,7 @@ const maxRestarts = 2
 
 // Open reads an object for a client of this node. It tries, in this order:
 //
-//  1. the hot set of this node (hot.go)
+//  1. the hot set of this node (hot.go), and a plain hit on its disk if it is the key's owner (diskhit.go)
 //  2. copies of other nodes' objects on this node's disk (copies.go)
 //  3. the key's owner, or a successor if the owner does not answer (peers.go)
 //  4. this node, if it is the owner or no other node answers (local.go); it fetches from S3
@@ -41,6 +41,9 @@ func (s *Buckets) Open(ctx context.Context, ask *object.Ask) (*object.Answer, er
 	}
 	if a, err := n.openHot(ask); a != nil || err != nil {
 		return a, err
+	}
+	if a := n.openOwnDiskHit(ctx, ask); a != nil {
+		return a, nil
 	}
 	ask.Key = ask.Key.Clone() // the caches keep it
 	ctx = b.within(ctx)

@@ -26,8 +26,12 @@ func (s *Store) indexed(hash object.Hash, v object.Version, number uint32) (loca
 		return location{}, false
 	}
 	var keys [maxEntryKey]byte
+	entryKey := chunkKey(keys[:0], hash, v, number)
+	if h := ix.heads.byEntry(entryKey); h != nil {
+		return h.at, s.segments.has(h.at.segment)
+	}
 	var values [maxEntryBytes]byte
-	value, err := ix.get(values[:0], chunkKey(keys[:0], hash, v, number))
+	value, err := ix.get(values[:0], entryKey)
 	if err != nil {
 		return location{}, false
 	}

@@ -114,11 +114,17 @@ func (set *headSet) find(entryKey []byte, tag uint32) (h *head, way int) {
 
 // get returns the head of the key's record, or nil if it is not cached.
 func (c *heads) get(entryKey []byte, key object.Key) *head {
-	set, _, tag := c.at(entryKey)
-	if h, _ := set.find(entryKey, tag); h != nil && h.key == key {
+	if h := c.byEntry(entryKey); h != nil && h.key == key {
 		return h
 	}
 	return nil
+}
+
+// byEntry is get for callers that need only the index entry, which may be that of another key with the same hash.
+func (c *heads) byEntry(entryKey []byte) *head {
+	set, _, tag := c.at(entryKey)
+	h, _ := set.find(entryKey, tag)
+	return h
 }
 
 // changes returns a counter of changed index entries. Call it before a lookup in the index, and

@@ -2,7 +2,6 @@ package store
 
 import (
 	"bytes"
-	"sync"
 
 	"rookery/internal/object"
 )
@@ -42,42 +41,12 @@ func (s *Store) bringInfoNear(ix *index, entryKey []byte, chunk *header) error {
 	return s.appendActive(ix, key, &f.h, payload, func(dst []byte, to location) []byte { return relocate(dst, f.value[:], to) })
 }
 
-// Small is a small object that was read from the disk and verified. Info stays valid after Release.
-type Small struct {
-	Info object.Info // as Store.Info returns it
-	Note object.Note // that the bytes were stored with
-	Body []byte
-
-	buffer []byte
-}
-
-// smallStep is the difference between the sizes of the buffers in smalls.
-const smallStep = 16 << 10
-
-// smalls has a pool of *Small for each size of a buffer.
-var smalls [(nearBytes+maxHeaderBytes+HotMax)/smallStep + 1]sync.Pool
-
-// newSmall returns a Small with a buffer of at least n bytes.
-func newSmall(n int64) *Small {
-	class := (n - 1) / smallStep
-	if o, ok := smalls[class].Get().(*Small); ok {
-		return o
-	}
-	return &Small{buffer: make([]byte, (class+1)*smallStep)}
-}
-
-// Release lets the store reuse the object's memory. Call it exactly once.
-func (o *Small) Release() {
-	*o = Small{buffer: o.buffer}
-	smalls[len(o.buffer)/smallStep-1].Put(o)
-}
-
 // ReadSmall reads the info and the bytes of a small object with one read from the disk, and without the index. It returns
 // the object if accept returns true for it. Only then does the read count as a request.
 //
 // A nil result is not a miss. The object's location may not be in memory, or its records may be far apart or damaged.
 // Info and Chunk then decide.
-func (s *Store) ReadSmall(key object.Key, accept func(*Small) bool) *Small {
+func (s *Store) ReadSmall(key object.Key, accept func(*Hit) bool) *Hit {
 	ix := s.usable()
 	if ix == nil {
 		return nil
@@ -96,9 +65,9 @@ func (s *Store) ReadSmall(key object.Key, accept func(*Small) bool) *Small {
 	}
 	defer s.release(seg)
 	n := gap + int64(headerBytes(len(canonical), at.chunk.payload)) + int64(at.chunk.payload)
-	o := newSmall(n)
+	o := newHit(n)
 	b := o.buffer[:min(n, max(seg.size.Load()-int64(at.info.offset), 0))]
-	if int64(len(b)) <= gap || readFull(seg.file, b, int64(at.info.offset)) != nil || !o.parse(b[:gap], b[gap:], canonical, &at) || !accept(o) {
+	if int64(len(b)) <= gap || readFull(seg.file, b, int64(at.info.offset)) != nil || !o.parseSmall(b[:gap], b[gap:], canonical, &at) || !accept(o) {
 		o.Release()
 		return nil
 	}
@@ -108,9 +77,9 @@ func (s *Store) ReadSmall(key object.Key, accept func(*Small) bool) *Small {
 	return o
 }
 
-// parse fills o from the bytes at the two locations of a slot. It reports whether these are the intact records of one
+// parseSmall fills o from the bytes at the two locations of a slot. It reports whether these are the intact records of one
 // version of the key.
-func (o *Small) parse(infoRecord, chunkRecord, key []byte, at *located) bool {
+func (o *Hit) parseSmall(infoRecord, chunkRecord, key []byte, at *located) bool {
 	h, payload, ok := parseRecord(infoRecord, key, at.info.segment)
 	if !ok || h.kind != kindInfo {
 		return false

@@ -16,7 +16,7 @@ import (
 	"rookery/internal/object"
 )
 
-func acceptAll(*Small) bool { return true }
+func acceptAll(*Hit) bool { return true }
 
 // mustReadSmall checks that ReadSmall returns the object's info and bytes.
 func (o thing) mustReadSmall(t *testing.T, s *Store) {
@@ -78,7 +78,7 @@ func TestSmallObjectsTakeOneRead(t *testing.T) {
 	defer mustClose(t, s)
 	var all []thing
 	for i := range 4 {
-		for _, size := range []int64{1, 7, 8 << 10, smallStep - 300, object.BlockBytes + 1, HotMax} {
+		for _, size := range []int64{1, 7, 8 << 10, hitStep - 300, object.BlockBytes + 1, HotMax} {
 			o := newThing(fmt.Sprint(strings.Repeat("k", 300*i), size), "v", size)
 			o.putInfo(t, s)
 			all = append(all, o)
@@ -189,7 +189,7 @@ func TestOnlyAcceptedSmallReadsCount(t *testing.T) {
 	o := newThing("k", "v", 1001)
 	o.put(t, s)
 	reads = nil
-	if s.ReadSmall(o.key(), func(*Small) bool { return false }) != nil || reads != nil {
+	if s.ReadSmall(o.key(), func(*Hit) bool { return false }) != nil || reads != nil {
 		t.Errorf("a refused object was returned or counted: %v", reads)
 	}
 	o.mustReadSmall(t, s)

@@ -70,6 +70,9 @@ func Begin(ctx context.Context, phase Phase, name string) (context.Context, Step
 	return ctx, step
 }
 
+// IsTraced reports whether the steps in ctx are recorded as spans.
+func IsTraced(ctx context.Context) bool { return of(ctx).Span != nil }
+
 // CountAs changes the phase that the step's time is added to.
 func (s *Step) CountAs(p Phase) { s.phase = p }
 

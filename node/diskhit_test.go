@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -9,15 +10,16 @@ import (
 	"rookery/store"
 )
 
-// smallOnDisk returns a node without a hot set that has stored a small object with the tag "t".
-func smallOnDisk(t *testing.T) (*purgedCluster, *testNode, pattern.Object) {
+// onDisk returns a node without a hot set that has stored and read an object with the tag "t".
+func onDisk(t *testing.T, size int64) (*purgedCluster, *testNode, pattern.Object) {
 	c := newPurged(t, []string{"a"}, func(c *testCluster) {
 		c.fresh.StaleWhileRevalidate = 0
 		c.adjust = func(o *store.Options) { o.HotBytes = 0 }
 	})
-	n, o := c.nodes["a"], c.put("k", "1", 8<<10, withTags("t"))
+	n, o := c.nodes["a"], c.put("k", "1", size, withTags("t"))
 	n.read(t, get("k"), o)
 	n.awaitFlights(t)
+	n.read(t, get("k"), o)
 	return c, n, o
 }
 
@@ -27,24 +29,37 @@ func lending(ask *object.Ask) *object.Ask {
 	return ask
 }
 
-func TestSmallHitFromDisk(t *testing.T) {
-	c, n, o := smallOnDisk(t)
-	c.clock.pass(10 * time.Minute)
-	for _, ask := range []*object.Ask{lending(get("k")), lending(getRange("k", 5, 3000))} {
-		a := n.read(t, ask, o)
-		if a != ask.Lent || a.Source != object.SourceDisk || a.Outcome != object.Hit || a.TTL != 50*time.Minute || a.Stored || a.Info.Get(tagHeader) != "t" {
-			t.Errorf("%+v", a)
+// diskHitSizes are the sizes of a small object, and of a large one whose short ranges take one read.
+var diskHitSizes = []int64{8 << 10, mib + 5000}
+
+func TestDiskHit(t *testing.T) {
+	for _, size := range diskHitSizes {
+		c, n, o := onDisk(t, size)
+		c.clock.pass(10 * time.Minute)
+		last := get("k")
+		if size > store.HotMax {
+			last = getRange("k", size-100, size+100)
 		}
+		for _, ask := range []*object.Ask{lending(getRange("k", 5, 3000)), lending(last)} {
+			a := n.read(t, ask, o)
+			if a != ask.Lent || a.Source != object.SourceDisk || a.Outcome != object.Hit || a.TTL != 50*time.Minute || a.Stored || a.Info.Get(tagHeader) != "t" {
+				t.Errorf("%+v", a)
+			}
+		}
+		fromPeer := lending(getRange("k", 7, 7))
+		if a, err := n.OpenLocal(t.Context(), fromPeer); err != nil || a != fromPeer.Lent || check(a, o) != nil {
+			t.Errorf("another node got %+v, %v", a, err)
+		}
+		if reads := n.Reads()[bucket]; reads.Disk != 4 || reads.Hot != 0 || reads.Misses != 1 {
+			t.Errorf("%+v", reads)
+		}
+		c.expectRequests("k", 0, 1)
 	}
-	if reads := n.Reads()[bucket]; reads.Disk != 2 || reads.Hot != 0 || reads.Misses != 1 {
-		t.Errorf("%+v", reads)
-	}
-	c.expectRequests("k", 0, 1)
 }
 
 // Open bodies share no memory, even if an earlier one was closed twice.
 func TestSmallBodiesKeepTheirBytes(t *testing.T) {
-	c, n, o := smallOnDisk(t)
+	c, n, o := onDisk(t, 8<<10)
 	other := c.put("other", "1", o.Size, withTags("t"))
 	n.read(t, get("other"), other)
 	n.awaitFlights(t)
@@ -59,7 +74,7 @@ func TestSmallBodiesKeepTheirBytes(t *testing.T) {
 	}
 }
 
-func TestSmallHitIsRefused(t *testing.T) {
+func TestDiskHitIsRefused(t *testing.T) {
 	for name, change := range map[string]func(*purgedCluster, *object.Ask){
 		"purged":        func(c *purgedCluster, _ *object.Ask) { c.purge(objectScope("k")) },
 		"purged by tag": func(c *purgedCluster, _ *object.Ask) { c.purge(tagScope("t")) },
@@ -74,30 +89,36 @@ func TestSmallHitIsRefused(t *testing.T) {
 			ask.Suspect = info.Version
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			c, n, _ := smallOnDisk(t)
-			replaced, ask := c.put("k", "2", 8<<10, withTags("t")), get("k")
-			change(c, ask)
-			n.read(t, ask, replaced)
-		})
+		for _, size := range diskHitSizes {
+			t.Run(fmt.Sprint(name, " ", size), func(t *testing.T) {
+				c, n, _ := onDisk(t, size)
+				replaced, ask := c.put("k", "2", size, withTags("t")), getRange("k", 0, 5000)
+				change(c, ask)
+				n.read(t, ask, replaced)
+			})
+		}
 	}
 }
 
 // The info was fetched again after a purge, but the bytes are from before it.
-func TestSmallHitNeedsUnpurgedBytes(t *testing.T) {
-	c, n, o := smallOnDisk(t)
-	c.purge(objectScope("k"))
-	info, _ := n.store.Info(get("k").Key)
-	if err := n.store.Renew(get("k").Key, info.Version, c.clock.now(), c.states["a"].Note()); err != nil {
-		t.Fatal(err)
-	}
-	if a := n.read(t, get("k"), o); a.Source != object.SourceOrigin {
-		t.Errorf("the bytes came from %v", a.Source)
+func TestDiskHitNeedsUnpurgedBytes(t *testing.T) {
+	for _, size := range diskHitSizes {
+		c, n, o := onDisk(t, size)
+		c.purge(objectScope("k"))
+		ask := getRange("k", 0, 5000)
+		info, _ := n.store.Info(ask.Key)
+		if err := n.store.Renew(ask.Key, info.Version, c.clock.now(), c.states["a"].Note()); err != nil {
+			t.Fatal(err)
+		}
+		n.store.Info(ask.Key)
+		if a := n.read(t, ask, o); a.Source != object.SourceOrigin {
+			t.Errorf("the bytes of an object of %d bytes came from %v", size, a.Source)
+		}
 	}
 }
 
 func TestSmallHitWithAPartialInfo(t *testing.T) {
-	_, n, o := smallOnDisk(t)
+	_, n, o := onDisk(t, 8<<10)
 	ask := lending(getRange("k", 0, 99))
 	info, _ := n.store.Info(ask.Key)
 	info.Partial, ask.AcceptsPartial = true, true

@@ -1,0 +1,71 @@
+package store
+
+import "rookery/internal/object"
+
+// shortRangeBytes is the length of the longest short range. Longer ones are cheaper if the kernel sends them from the file.
+const shortRangeBytes = 32 << 10
+
+// ReadShortRange is ReadSmall for a short range in one chunk of a large object with a strong ETag. accept gets the hit
+// before its bytes are read.
+//
+// It returns nil unless the info and the chunk were read lately, and the next chunk of the extent too. So a sequential
+// reader that may need a read-ahead does not get its bytes here.
+func (s *Store) ReadShortRange(key object.Key, r object.Range, accept func(*Hit) bool) *Hit {
+	ix := s.usable()
+	if ix == nil {
+		return nil
+	}
+	var scratch [maxEntryKey]byte
+	hash := key.Hash()
+	known := ix.heads.get(infoKey(scratch[:0], hash), key)
+	if known == nil || !known.info.Strong() {
+		return nil
+	}
+	info := known.info
+	from, to, err := r.Resolve(info.Size)
+	chunk, end := object.ChunkOf(from), object.ChunkEnd(from, info.Size)
+	if err != nil || from == to || to-from > shortRangeBytes || to > end || chunk >= maxChunksStored {
+		return nil
+	}
+	if end < object.ExtentEnd(from, info.Size) && ix.heads.byEntry(chunkKey(scratch[:0], hash, info.Version, uint32(chunk+1))) == nil {
+		return nil
+	}
+	h := ix.heads.get(chunkKey(scratch[:0], hash, info.Version, uint32(chunk)), key)
+	if h == nil {
+		return nil
+	}
+	o := newHit(to - from)
+	o.Info, o.Note, o.Offset, o.Body = *info, h.note, from, o.buffer[:to-from]
+	if !accept(o) || !s.countInfo(known) || !s.readFrom(ix, h, o.Body, from%object.ChunkBytes) {
+		o.Release()
+		return nil
+	}
+	return o
+}
+
+// countInfo counts a request for the info of a head. It returns false if the info was evicted.
+func (s *Store) countInfo(h *head) bool {
+	seg := s.segments.acquire(h.at.segment)
+	if seg == nil {
+		return false
+	}
+	s.countRead(seg, h.at, h.entry[:infoKeyBytes])
+	s.release(seg)
+	return true
+}
+
+// readFrom fills p from the chunk of a head, and counts the request. It returns false if the chunk was evicted or is
+// damaged.
+func (s *Store) readFrom(ix *index, h *head, p []byte, off int64) bool {
+	seg := s.segments.acquire(h.at.segment)
+	if seg == nil {
+		return false
+	}
+	defer s.release(seg)
+	c := Chunk{s: s, ix: ix, seg: seg, head: h}
+	if _, err := c.ReadAt(p, off); err != nil {
+		return false
+	}
+	s.countRead(seg, h.at, h.entry[:chunkKeyBytes])
+	return true
+}
