@@ -29,7 +29,6 @@ type clusterBody struct {
 	partFrom string // the node that sends part
 	// isFetching: that node fetches some of the part from S3, and stores it.
 	isFetching bool
-	endPart    func()          // is called when the part is closed; may be nil
 	failed     map[string]bool // nodes that have failed during this read
 	parallel   *parallel       // nil if the body is never fetched in parallel
 }
@@ -64,7 +63,7 @@ func (n *Node) extend(ctx context.Context, ask *object.Ask, a *object.Answer, no
 		}
 	}
 	if n.mayFetchInParallel(ctx, ask, a, to-from) {
-		b.parallel = &parallel{pace: pace{from: from, began: n.now()}, limit: n.from(ctx, ask.Key).Parallel}
+		b.parallel = &parallel{parts: n.from(ctx, ask.Key).Parallel, from: from, began: n.now()}
 	}
 	a.Offset, a.Length, a.Body = from, to-from, b
 	return nil
@@ -77,10 +76,10 @@ func (b *clusterBody) Read(p []byte) (int, error) {
 	}
 	began := b.node.now()
 	n, err := b.read(p)
-	b.timeWait(began)
-	if err == nil {
-		b.fetchAhead()
+	if b.isFetching {
+		b.parallel.waited += b.node.now().Sub(began)
 	}
+	b.fetchAhead()
 	return n, err
 }
 
@@ -170,14 +169,11 @@ func (b *clusterBody) setFailed(node string) {
 	}
 }
 
-// openNext opens the part at pos. It tries a part that was opened ahead, this node's disk, the
-// extent's owner and its successors, and then this node with S3.
+// openNext opens the part at pos. It tries this node's disk, then the extent's owner and its
+// successors, and then this node with S3.
 func (b *clusterBody) openNext() (*object.Answer, error) {
 	n := b.node
-	if a := b.useAhead(); a != nil {
-		return a, nil
-	}
-	ask := b.askFor(interval{b.pos, object.ExtentEnd(b.pos, b.nextAhead())})
+	ask := b.askFor(b.pos, object.ExtentEnd(b.pos, b.end))
 	if a, err := b.openStored(ask); err == nil {
 		return b.use(a, n.name), nil
 	}
@@ -188,7 +184,7 @@ func (b *clusterBody) openNext() (*object.Answer, error) {
 			continue
 		}
 		a, err := retryBusy(b.ctx, func() (*object.Answer, error) { return n.openAt(b.ctx, name, ask) })
-		if err == nil && !fitsAsk(a, ask) {
+		if err == nil && (a.Offset != b.pos || a.Length <= 0 || a.Length > ask.Range.Last+1-b.pos) {
 			closeBody(a)
 			err = object.ErrUnreachable
 		}
@@ -207,17 +203,12 @@ func (b *clusterBody) openNext() (*object.Answer, error) {
 	return b.use(a, n.name), nil
 }
 
-// askFor returns the ask for bytes of one extent.
-func (b *clusterBody) askFor(bytes interval) *object.Ask {
+// askFor returns the ask for the bytes [from, to) of one extent.
+func (b *clusterBody) askFor(from, to int64) *object.Ask {
 	return &object.Ask{
 		Key: b.key, Pin: &b.pin, Floor: b.floor, RequestID: b.requestID,
-		Range: object.Range{Kind: object.FromTo, First: bytes.from, Last: bytes.to - 1},
+		Range: object.Range{Kind: object.FromTo, First: from, Last: to - 1},
 	}
-}
-
-// fitsAsk reports whether an answer has the first bytes of the range in an ask of askFor.
-func fitsAsk(a *object.Answer, ask *object.Ask) bool {
-	return a.Offset == ask.Range.First && a.Length > 0 && a.Length <= ask.Range.Last+1-a.Offset
 }
 
 // openStored opens what this node has stored of another node's extent. It does not ask S3 for the
@@ -246,15 +237,10 @@ func (b *clusterBody) closePart() {
 		b.part.Close()
 		b.part = nil
 	}
-	if b.endPart != nil {
-		b.endPart()
-		b.endPart = nil
-	}
 }
 
-// Close closes the open parts. It may be called more than once.
+// Close closes the current part. It may be called more than once.
 func (b *clusterBody) Close() error {
 	b.closePart()
-	b.closeAhead()
 	return nil
 }

@@ -77,13 +77,7 @@ func (c *copies) start(job *copyJob) {
 	if busy {
 		return
 	}
-	n := c.node
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.ctx.Err() != nil {
-		return
-	}
-	n.work.Go(func() {
+	c.node.inBackground(func() {
 		defer close(ended)
 		job.run()
 		c.mu.Lock()

@@ -45,6 +45,9 @@ func (n *Node) openLocal(ctx context.Context, ask *object.Ask) (*object.Answer, 
 	if err := n.awaitFloor(ctx, ask.Floor); err != nil {
 		return nil, err
 	}
+	if ask.Pin != nil && ask.Ahead {
+		return n.fetchParts(ctx, ask)
+	}
 	if ask.Pin != nil {
 		return n.openPinned(ctx, ask)
 	}
@@ -149,9 +152,6 @@ func (n *Node) openPinned(ctx context.Context, ask *object.Ask) (*object.Answer,
 	if from == to {
 		return a, nil
 	}
-	if ask.Ahead && (!n.HalfFree() || !n.canStore()) {
-		return nil, object.ErrBusy
-	}
 	floor := purge.Higher(n.floor(ask.Key, nil), ask.Floor)
 	if ask.OnlyIfHave {
 		a.Length = n.flights.StoredEnd(ask.Key, pin, floor, from, to) - from
@@ -171,7 +171,7 @@ func (n *Node) openPinned(ctx context.Context, ask *object.Ask) (*object.Answer,
 func (n *Node) openBody(ctx context.Context, ask *object.Ask, f found, pin object.Pin, floor object.Note, a *object.Answer) error {
 	part := flight.Part{
 		S3: n.from(ctx, ask.Key).s3, Key: ask.Key, Info: f.info, Pin: pin, Floor: floor,
-		From: a.Offset, To: a.Offset + a.Length, OnlyStored: ask.OnlyStored(), Ahead: ask.Ahead,
+		From: a.Offset, To: a.Offset + a.Length, OnlyStored: ask.OnlyStored(),
 	}
 	if f.call != nil {
 		part.CallRun = f.call.run

@@ -155,6 +155,15 @@ func (n *Node) Close() error {
 	return nil
 }
 
+// inBackground runs f in a goroutine for which Close waits, unless the node is closed.
+func (n *Node) inBackground(f func()) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.ctx.Err() == nil {
+		n.work.Go(f)
+	}
+}
+
 // Flights returns how many fetches from S3 are in progress, and the memory that they use.
 func (n *Node) Flights() (count int, bytes int64) {
 	l := n.flights.Load()

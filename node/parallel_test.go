@@ -49,28 +49,35 @@ func (s *farS3) get(_ context.Context, f object.Fetch) (*object.Fetched, error) 
 	})
 	time.Sleep(30 * time.Millisecond)
 	answer := fetched(s.object, infoOf(s.object, `"x"`), f)
-	answer.Body = &farBody{answer.Body, s}
+	answer.Body = &farBody{answer.Body, s, answer.Length}
 	return answer, nil
 }
 
+// farBody is open until its last byte is sent, or until it is closed.
 type farBody struct {
 	io.Reader
-	s3 *farS3
+	s3   *farS3
+	left int64
 }
 
 func (b *farBody) Read(p []byte) (int, error) {
 	n, err := b.Reader.Read(p)
 	b.s3.count(func() { b.s3.sent += int64(n) })
 	time.Sleep(time.Duration(n) * time.Second / b.s3.rate)
+	if b.left -= int64(n); b.left == 0 && n > 0 {
+		b.s3.count(func() { b.s3.open-- })
+	}
 	return n, err
 }
 
 func (b *farBody) Close() error {
-	b.s3.count(func() { b.s3.open-- })
+	if b.left > 0 {
+		b.s3.count(func() { b.s3.open-- })
+	}
 	return nil
 }
 
-// startFar returns nodes in front of a farS3, with the key of an object whose first extents have different owners.
+// startFar returns nodes in front of a farS3. The first two extents of its object have different owners.
 func startFar(t *testing.T, s3 *farS3, names []string, adjust func(*node.Options)) *testCluster {
 	c := &testCluster{ring: new(ring.Ring), names: names, nodes: make(map[string]*testNode)}
 	c.ring.Store(ring.Build(names))
@@ -95,6 +102,24 @@ func withParallel(parts int) func(*node.Options) {
 		b.Parallel = parts
 		o.Buckets[bucket] = b
 	}
+}
+
+// A GET is not closed early while S3 is faster than the node, because the bytes on their way would be lost.
+func TestFastGetIsNotSplit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s3 := &farS3{object: pattern.Object{Size: 32 * mib}, rate: 1e9}
+		n := startFar(t, s3, []string{"alone"}, withParallel(8)).nodes["alone"]
+		a, err := n.Open(t.Context(), get("k"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(6 * time.Millisecond)
+		ahead := &object.Ask{Key: get("k").Key, Pin: new(a.Info.Pin()), HeadOnly: true, Ahead: true, Range: getRange("k", 16*mib, 32*mib).Range}
+		_, err = n.OpenLocal(t.Context(), ahead)
+		if err := errors.Join(err, check(a, s3.object)); err != nil || s3.gets != 1 {
+			t.Errorf("%d GETs: %v", s3.gets, err)
+		}
+	})
 }
 
 // slowReader takes its time after each read, from the byte at from on.
@@ -154,7 +179,7 @@ func TestLargeObjectIsFetchedInParallel(t *testing.T) {
 	}
 }
 
-// A reader that leaves, or whose version S3 has replaced, keeps no place in a run.
+// The fetches end soon after a reader has left, or after S3 has replaced its version.
 func TestParallelFetchEnds(t *testing.T) {
 	for goneAt, want := range map[int64]error{0: nil, 24 * mib: object.ErrGone} {
 		synctest.Test(t, func(t *testing.T) {

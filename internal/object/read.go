@@ -36,8 +36,8 @@ type Ask struct {
 	// Spare says that nobody has read the offered bytes since they were stored, so nothing should
 	// be evicted for them.
 	Spare bool
-	// Ahead says that the bytes are a part of a longer read, which has not reached them yet. The answer is
-	// ErrBusy if the receiving node lacks the memory or the disk for them. It needs a Pin.
+	// Ahead asks the receiving node to fetch the bytes that Pin and Range name in parallel, for a reader
+	// that will get there later. The answer has no bytes. HeadOnly is also set.
 	Ahead bool
 	// Asker is the requesting node according to its certificate; "" if a client sent the request.
 	Asker string

@@ -210,7 +210,7 @@ const maxTries = 3
 func (c *Client) exchange(ctx context.Context, conn *conn, ask *object.Ask, mayResend bool) (*object.Answer, error) {
 	b := c.startPrompt(ctx, conn)
 	b.mayResend = mayResend
-	if ask.MaxSize > 0 && !conn.maxSize { // it might send a large object
+	if ask.MaxSize > 0 && !conn.maxSize || ask.Ahead && !conn.partial { // it would not do what is asked
 		b.finish(true)
 		return nil, object.ErrNotHeld
 	}

@@ -9,10 +9,10 @@ import (
 	"rookery/internal/object"
 )
 
-// A node of 0.2.0 would reject a request with the flag.
+// A node of 0.2.0 would reject a request with one of these flags.
 func TestAcceptsPartialNeedsSupport(t *testing.T) {
 	client, _ := startPair(t, func(_ context.Context, ask *object.Ask) (*object.Answer, error) {
-		return &object.Answer{Info: object.Info{Partial: ask.AcceptsPartial}}, nil
+		return &object.Answer{Info: object.Info{Partial: ask.AcceptsPartial}, Collapsed: ask.Ahead}, nil
 	})
 	isPartial := func(accepts bool) bool {
 		a, err := client.Open(t.Context(), "owner", &object.Ask{HeadOnly: true, AcceptsPartial: accepts})
@@ -24,6 +24,10 @@ func TestAcceptsPartialNeedsSupport(t *testing.T) {
 	if isPartial(false) || !isPartial(true) {
 		t.Error("the owner does not see what the reader accepts")
 	}
+	ahead := &object.Ask{HeadOnly: true, Ahead: true}
+	if a, err := client.Open(t.Context(), "owner", ahead); err != nil || !a.Collapsed {
+		t.Errorf("the owner does not see Ahead: %v", err)
+	}
 	client.pool.mu.Lock()
 	for conn := range client.pool.all {
 		conn.partial = false
@@ -31,6 +35,9 @@ func TestAcceptsPartialNeedsSupport(t *testing.T) {
 	client.pool.mu.Unlock()
 	if isPartial(true) {
 		t.Error("the flag was sent to a node that does not support it")
+	}
+	if _, err := client.Open(t.Context(), "owner", ahead); !errors.Is(err, object.ErrNotHeld) {
+		t.Errorf("an older node was asked to fetch ahead: %v", err)
 	}
 }
 

@@ -39,7 +39,7 @@ type request struct {
 	ask     *object.Ask
 	budget  time.Duration // how long the client waits for the whole answer; 0: no limit
 	blocks  bool          // the answer may contain whole blocks, which the client verifies
-	partial bool          // the other node supports object.Ask.AcceptsPartial and Ahead
+	partial bool          // the other node supports object.Ask.AcceptsPartial
 	// observed is only sent to nodes whose hello says that they support it.
 	observed
 }
@@ -79,7 +79,7 @@ func appendAsk(dst []byte, r request) ([]byte, error) {
 	if ask.AcceptsPartial && r.partial {
 		kind |= askPartial
 	}
-	if ask.Ahead && r.partial {
+	if ask.Ahead {
 		kind |= askAhead
 	}
 	dst = append(dst, flags, kind)
@@ -141,7 +141,7 @@ func decodeAsk(b []byte) (request, error) {
 		return request{}, fmt.Errorf("%w: request", errFrame)
 	}
 	ask.Key = key
-	return request{ask: ask, budget: budget, blocks: flags&askBlocks != 0, partial: ask.AcceptsPartial || ask.Ahead, observed: seen}, nil
+	return request{ask: ask, budget: budget, blocks: flags&askBlocks != 0, partial: ask.AcceptsPartial, observed: seen}, nil
 }
 
 // milliseconds rounds up, because 0 would mean that there is no limit.

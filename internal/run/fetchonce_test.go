@@ -63,12 +63,9 @@ func oneByte(c *testCluster) {
 			c.t.Errorf("chunk %d was fetched %d times", chunk, times)
 		}
 	}
-	c.requests("large", 1, 1) // the HEAD is for the size
-	until(c.t, "the owner has the chunk", func() bool { return c.has(owner, o, 200) })
-	for _, i := range others {
-		if c.has(i, o, 200) {
-			c.t.Errorf("rook-%d has the chunk, its owner is rook-%d", i, owner)
-		}
+	c.requests("large", 0, 1)
+	if announced, _ := c.s3.Bytes(bucket, "large"); announced != 64<<10 {
+		c.t.Errorf("one byte has cost %d, want one block", announced)
 	}
 }
 

@@ -20,9 +20,6 @@ type Part struct {
 	From, To int64       // bytes
 	// OnlyStored: do not ask S3.
 	OnlyStored bool
-	// Ahead: the bytes are a part of a longer read, which has not reached them yet. They get a GET of
-	// their own, and nothing more is read ahead.
-	Ahead bool
 	// CallRun is the run of the call that the reader has waited for; nil if there was none. If
 	// this run was for the reader's first byte and failed at once, the reader fails too, because
 	// all attempts have been made.
@@ -59,7 +56,7 @@ type Body struct {
 // parts of the version in order, Open also starts to fetch what follows this part.
 func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
 	b := &Body{table: t, ctx: ctx, part: p, target: target{p.Key, p.Pin, p.Floor}, version: versionKey{p.Key.Hash(), p.Pin.Version}, pos: p.From}
-	if !p.OnlyStored && !p.Ahead {
+	if !p.OnlyStored {
 		b.sequential = t.readAhead(b)
 	}
 	if err := b.locate(); err != nil {
@@ -179,7 +176,7 @@ func (b *Body) awaitRun() (*fill, error) {
 	p := &b.part
 	r, how, err := b.table.join(want{
 		target: b.target, ctx: b.ctx, s3: p.S3, info: p.Info, from: b.pos, to: p.To,
-		refetch: b.unreadable, sequential: b.sequential, ahead: p.Ahead, callRun: p.CallRun,
+		refetch: b.unreadable, sequential: b.sequential, callRun: p.CallRun,
 	})
 	if err != nil || how == lookAgain {
 		return nil, err

@@ -3,6 +3,7 @@ package flight
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
@@ -150,6 +151,7 @@ func (r *Run) fetchChunk(s *stream) error {
 	r.filling = f
 	r.changed()
 	t.mu.Unlock()
+	began := t.now()
 	for have := 0; have < len(f.buf); {
 		n, err := s.read(f.buf[have:min(have+readStep, len(f.buf))])
 		if err != nil {
@@ -159,7 +161,7 @@ func (r *Run) fetchChunk(s *stream) error {
 		have += n
 		f.grow(n)
 	}
-	r.keep(f)
+	r.keep(f, t.now().Sub(began))
 	return nil
 }
 
@@ -168,11 +170,12 @@ func (r *Run) fetchChunk(s *stream) error {
 const smallBody = store.HotMax
 
 // keep stores a complete fill and frees its buffer. If the fill cannot be stored, it stays
-// in memory for a while.
-func (r *Run) keep(f *fill) {
+// in memory for a while. took is how long its bytes took to arrive.
+func (r *Run) keep(f *fill, took time.Duration) {
 	t := r.table
 	t.mu.Lock()
 	f.note = r.note
+	r.waits.add(took)
 	t.mu.Unlock()
 	// A dead chunk must not replace a newer one. Without a strong ETag no other chunk can have this
 	// version, so a dead one is stored too, for the readers that came before the purge.

@@ -17,8 +17,6 @@ type want struct {
 	refetch bool
 	// sequential: the reader reads one range after the other.
 	sequential bool
-	// ahead is Part.Ahead.
-	ahead bool
 	// callRun is Part.CallRun.
 	callRun *Run
 }
@@ -102,26 +100,19 @@ func (t *Table) Await(key object.Key, v object.Version) {
 	}
 }
 
-// maxLead is how many bytes a reader may be ahead of a run and still wait for it. Beyond
-// that, another GET is faster. A reader that is ahead on purpose waits for less.
-const (
-	maxLead      = 8 * object.ChunkBytes
-	maxAheadLead = object.ChunkBytes
-)
+// maxLead is how many chunks a reader may be ahead of a run and still wait for it. Beyond
+// that, another GET is faster.
+const maxLead = 8
 
 // joinRun gives the caller a place in the run that will fetch the byte at w.from soon, or
 // returns nil. It ends a run that is still far away there, where the reader starts its own.
 // The caller holds mu.
 func (t *Table) joinRun(w *want) *Run {
-	lead := int64(maxLead)
-	if w.ahead {
-		lead = maxAheadLead
-	}
 	for _, r := range t.runs[w.version()] {
 		if !r.willFetch(w.from, w.floor) {
 			continue
 		}
-		if object.ChunkOf(w.from)-object.ChunkOf(r.next) > object.Chunks(lead) && !r.singleGet {
+		if object.ChunkOf(w.from)-object.ChunkOf(r.next) > maxLead && !r.singleGet {
 			r.end = object.BlockStart(w.from)
 			r.changed()
 			continue

@@ -89,17 +89,24 @@ func (t *Table) fetchAhead(w want) {
 		}
 		w.from = end
 	}
-	if t.store.Healthy() != nil {
-		return
+	if t.store.Healthy() == nil {
+		t.startAhead(&w, false)
 	}
-	end := t.endBeforeStored(&w.target, w.from, w.to)
+}
 
+// startAhead starts a run without a reader for the first missing bytes of [w.from, w.to). If another
+// run will fetch the first byte, it starts none, unless it may and can split that run.
+func (t *Table) startAhead(w *want, maySplit bool) {
+	v, end := w.version(), t.endBeforeStored(&w.target, w.from, w.to)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.readAheads == maxReadAheads || t.isFetched(v, w.floor, w.from) || t.findRun(v, w.floor, w.from) != nil {
+	if t.readAheads == maxReadAheads || t.isFetched(v, w.floor, w.from) {
 		return
 	}
-	r := t.newRun(&w, w.from, end)
+	if other := t.findRun(v, w.floor, w.from); other != nil && (!maySplit || !other.split(w.from)) {
+		return
+	}
+	r := t.newRun(w, w.from, end)
 	r.readAhead = true
 	if t.start(w.ctx, r) == nil {
 		t.readAheads++

@@ -33,8 +33,9 @@ type Run struct {
 
 	// Guarded by Table.mu:
 
-	next, end  int64       // the bytes that are still to be stored
-	wanted     int64       // the farthest byte that a reader waits for
+	next, end  int64 // the bytes that are still to be stored
+	wanted     int64 // the farthest byte that a reader waits for
+	waits      waits
 	readers    int         // places
 	filling    *fill       // the bytes from next on, while they arrive
 	unstored   bool        // the last fill could not be stored
