@@ -74,17 +74,10 @@ log: {access: false}
 // owner, and all nodes name the same one.
 func readAcross(t *testing.T, s3 *s3test.Server, all []*node) {
 	t.Helper()
-	owners := map[string]bool{}
-	for i := 0; len(owners) < len(all); i++ {
-		o := pattern.Object{Bucket: "across", Key: fmt.Sprintf("%s/%d", rand.Text(), i), Size: hotMost + 1}
-		owner := ownerOf(t, all, o)
-		if owner == nil {
-			return
-		}
-		if owners[owner.name] {
-			continue
-		}
-		owners[owner.name] = true
+	for owner, o := range oneForEachOwner(t, all, rangedBytes) {
+		rangeAcross(t, s3, all, o, owner)
+	}
+	for owner, o := range oneForEachOwner(t, all, hotMost+1) {
 		s3.Put(o, s3test.Meta{})
 		owner.read(o, "MISS")
 		for _, n := range all {
@@ -94,6 +87,21 @@ func readAcross(t *testing.T, s3 *s3test.Server, all []*node) {
 			t.Errorf("S3 sent %d bytes of an object of %d that %s (%s) owns: the others did not read from it", sent, o.Size, owner.name, owner.running.name)
 		}
 	}
+}
+
+// oneForEachOwner returns a new object for each node to own.
+func oneForEachOwner(t *testing.T, all []*node, size int64) map[*node]pattern.Object {
+	t.Helper()
+	owned := make(map[*node]pattern.Object)
+	for len(owned) < len(all) {
+		o := pattern.Object{Bucket: "across", Key: rand.Text(), Size: size}
+		owner := ownerOf(t, all, o)
+		if owner == nil {
+			return nil
+		}
+		owned[owner] = o
+	}
+	return owned
 }
 
 // ownerOf asks all nodes who owns an object.

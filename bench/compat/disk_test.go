@@ -36,6 +36,7 @@ func (l *lab) disks(t *testing.T) {
 			n.serves(1)
 			d.holds()
 			d.fill(round)
+			d.rangedHit = b == l.release
 			n.stop()
 		})
 		if n.t = t; !ok {
@@ -50,6 +51,10 @@ type disk struct {
 	s3    *s3test.Server
 	heads []pattern.Object // infos alone
 	kept  []pattern.Object // whole objects
+	// ranged is the object of which the last build has read a range. It is a hit for the next build only if
+	// a release has stored it.
+	ranged    pattern.Object
+	rangedHit bool
 	// purged are the objects of which the disk has an older version than S3.
 	purged []pattern.Object
 }
@@ -60,6 +65,9 @@ func (d *disk) fill(round int) {
 	head := d.put("kept", fmt.Sprintf("%d/head", round), 5000)
 	d.head(head, "MISS")
 	d.heads = append(d.heads, head)
+	d.ranged = pattern.Object{Bucket: "kept", Key: fmt.Sprintf("%d/ranged", round), Size: rangedBytes}
+	d.s3.Put(d.ranged, withChecksum)
+	until(d.t, "the range is on the disk", func() bool { return d.readRange(d.ranged) == "HIT" })
 	for _, size := range []int64{0, 1, 5000, hotMost, hotMost + 1, 3<<20 + 7, extentBytes + 1} {
 		o := d.put("kept", fmt.Sprintf("%d/of %d bytes", round, size), size)
 		d.store(o)
@@ -112,6 +120,12 @@ func (d *disk) holds() {
 	}
 	for _, o := range d.purged {
 		d.read(o, "MISS")
+	}
+	if d.ranged.Key != "" {
+		if got := d.readRange(d.ranged); got == "HIT" != d.rangedHit {
+			d.t.Errorf("%s: the range that the last build has read is a %s", d.running.name, got)
+		}
+		d.readWithChecksum(d.ranged)
 	}
 	d.purged = nil // the disk has S3's versions of them now
 	for _, metric := range []string{"rookery_corrupt_records_total", "rookery_index_resets_total", "rookery_disk_errors_total"} {

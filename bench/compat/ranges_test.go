@@ -1,0 +1,73 @@
+package compat
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+
+	"rookery/internal/pattern"
+	"rookery/internal/s3test"
+)
+
+// Today's build stores a cold range as blocks, with an info that lacks the object's checksums. The
+// releases know neither, and must not serve that info as if it were complete.
+
+const (
+	rangedBytes        = 2<<20 + 7
+	rangeFrom, rangeTo = 1<<20 + 100, 1<<20 + 70_000
+	checksumField      = "X-Amz-Checksum-Crc32"
+	checksum           = "AAAAAA=="
+)
+
+var withChecksum = s3test.Meta{Header: http.Header{checksumField: {checksum}}}
+
+// readRange reads a part of an object, checks each byte, and returns X-Cache.
+func (n *node) readRange(o pattern.Object) string {
+	n.t.Helper()
+	response := n.get(o, "Range", fmt.Sprintf("bytes=%d-%d", rangeFrom, rangeTo-1))
+	defer response.Body.Close()
+	if _, err := o.CheckReader(response.Body, rangeFrom, rangeTo); err != nil {
+		n.t.Errorf("%s: %s: %v", n.running.name, response.Status, err)
+	}
+	return response.Header.Get("X-Cache")
+}
+
+// readWithChecksum reads a whole object, and checks each byte and its checksum's field.
+func (n *node) readWithChecksum(o pattern.Object) {
+	n.t.Helper()
+	response := n.get(o, "X-Amz-Checksum-Mode", "ENABLED")
+	defer response.Body.Close()
+	if _, err := o.CheckReader(response.Body, 0, o.Size); err != nil || response.Header.Get(checksumField) != checksum {
+		n.t.Errorf("%s: %s with the checksum %q: %v", n.running.name, response.Status, response.Header.Get(checksumField), err)
+	}
+}
+
+func (n *node) get(o pattern.Object, field, value string) *http.Response {
+	n.t.Helper()
+	request, err := http.NewRequestWithContext(n.t.Context(), http.MethodGet, n.public(pathOf(o)), nil)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	request.Header.Set(field, value)
+	response, err := operatorsClient.Do(request)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	return response
+}
+
+// rangeAcross reads a cold range at its owner, and then through every node: also the whole object.
+func rangeAcross(t *testing.T, s3 *s3test.Server, all []*node, o pattern.Object, owner *node) {
+	t.Helper()
+	s3.Put(o, withChecksum)
+	owner.readRange(o)
+	for _, n := range all {
+		n.readRange(o)
+	}
+	if gets := s3.Count(http.MethodGet, o.Bucket, o.Key); gets != 1 {
+		t.Errorf("a range that %s (%s) owns has cost %d GETs", owner.name, owner.running.name, gets)
+	}
+	for _, n := range all {
+		n.readWithChecksum(o)
+	}
+}
