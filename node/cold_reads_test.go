@@ -36,17 +36,14 @@ func TestParallelColdReadsFetchEachByteOnce(t *testing.T) {
 	c.expectRequests("cold", 0, 1)
 }
 
-func TestColdReadOfOneByteFetchesOneChunk(t *testing.T) {
+func TestColdReadOfOneByteFetchesOneBlock(t *testing.T) {
 	c := newCluster(t, three)
 	o := c.put("large", "1", 256*mib, s3test.Meta{})
 	at := int64(200*mib + 12345)
 	c.nodes["rook-1"].read(t, getRange("large", at, at), o)
-	for n, times := range c.s3.Fetches(bucket, "large") {
-		if want := 0; n == 200 && times != 1 || n != 200 && times != want {
-			t.Errorf("chunk %d was fetched %d times", n, times)
-		}
+	if got := c.cost("large"); got != (cost{1, 1, object.BlockBytes}) { // this reader accepts no partial info
+		t.Errorf("one byte has cost %+v", got)
 	}
-	c.expectRequests("large", 1, 1)
 }
 
 func TestExtentsAreStoredByTheirOwners(t *testing.T) {
