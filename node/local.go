@@ -112,14 +112,8 @@ func (n *Node) addBody(ctx context.Context, ask *object.Ask, f found, a *object.
 	if err != nil {
 		return err
 	}
-	end := n.ownedEnd(ask.Key, f.info, from, to)
-	// This node sends the GET of a cold range, whoever owns its extent, and answers with these bytes later too.
-	mayHold := end == from && (f.call != nil && f.call.run != nil || n.isLeased(ask.Key))
+	a.Offset, a.Length = from, n.answeredEnd(ask.Key, &f, from, to)-from
 	floor := purge.Lower(n.floor(ask.Key, f.info), f.info.Note)
-	if mayHold {
-		end = n.flights.HeldEnd(ask.Key, f.info.Pin(), floor, from, object.ExtentEnd(from, to))
-	}
-	a.Offset, a.Length = from, end-from
 	if ask.OnlyStored() && !ask.OnlyIfHave && (a.Length != to-from || !n.isStored(ask.Key, f.info.Pin(), from, to, floor)) {
 		return object.ErrNotHeld // the client allows no request to S3, and another node would send one
 	}

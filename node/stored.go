@@ -5,7 +5,19 @@ import "rookery/internal/object"
 // canStore reports whether the disk can store what comes from S3.
 func (n *Node) canStore() bool { return n.store.Healthy() == nil }
 
-// ownedEnd returns how far this node answers a read of [from, to) as the key's owner: through
+// answeredEnd returns how far this node answers a read of [from, to) as the key's owner. It sends the
+// GET of a cold range whoever owns the extent, so it also answers with what it has of such an extent.
+func (n *Node) answeredEnd(key object.Key, f *found, from, to int64) int64 {
+	if end := n.ownedEnd(key, f.info, from, to); end > from {
+		return end
+	}
+	if isFetching := f.call != nil && f.call.run != nil; !isFetching && !n.isLeased(key) { // as for other copies
+		return from
+	}
+	return n.flights.HeldEnd(key, f.info.Pin(), n.floor(key, f.info), from, object.ExtentEnd(from, to))
+}
+
+// ownedEnd returns how far this node owns the bytes [from, to) as the key's owner: through
 // extent 0 and each further extent that it owns. A version without a strong ETag is never split
 // over nodes.
 func (n *Node) ownedEnd(key object.Key, info *object.Info, from, to int64) int64 {

@@ -72,17 +72,7 @@ func appendAsk(dst []byte, r request) ([]byte, error) {
 	if r.blocks {
 		flags |= askBlocks
 	}
-	kind, maxSize := byte(ask.Range.Kind), []byte(nil)
-	if ask.MaxSize > 0 {
-		kind, maxSize = kind|askMaxSize, appendInt(nil, ask.MaxSize)
-	}
-	if ask.AcceptsPartial && r.partial {
-		kind |= askPartial
-	}
-	if ask.Ahead {
-		kind |= askAhead
-	}
-	dst = append(dst, flags, kind)
+	dst = append(dst, flags, r.kindByte())
 	dst = binary.LittleEndian.AppendUint32(dst, milliseconds(r.budget))
 	dst = appendInt(appendInt(dst, ask.Range.First), ask.Range.Last)
 	dst = append(dst, ask.Suspect[:]...)
@@ -103,7 +93,25 @@ func appendAsk(dst []byte, r request) ([]byte, error) {
 		dst = ask.Pin.Note.Append(appendInt(dst, ask.Pin.Size))
 		dst = appendBytes(dst, ask.Pin.ETag)
 	}
-	return r.observed.append(append(dst, maxSize...)), nil
+	if ask.MaxSize > 0 {
+		dst = appendInt(dst, ask.MaxSize)
+	}
+	return r.observed.append(dst), nil
+}
+
+// kindByte returns the kind of the range with the flags beside it.
+func (r *request) kindByte() byte {
+	kind := byte(r.ask.Range.Kind)
+	if r.ask.MaxSize > 0 {
+		kind |= askMaxSize
+	}
+	if r.ask.AcceptsPartial && r.partial {
+		kind |= askPartial
+	}
+	if r.ask.Ahead {
+		kind |= askAhead
+	}
+	return kind
 }
 
 // decodeAsk decodes a request of appendAsk. The result shares no memory with b.
