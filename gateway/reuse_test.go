@@ -1,0 +1,80 @@
+package gateway_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"rookery/gateway"
+	"rookery/internal/object"
+)
+
+// diskNode answers with hits from the disk. For names that begin with "lent" it uses the gateway's memory and lends the
+// body. For the others it keeps the ask.
+type diskNode struct {
+	gateway.Reader // Query is not called
+	released       atomic.Int64
+
+	mu   sync.Mutex
+	kept map[string]*object.Ask
+}
+
+func (n *diskNode) Release() { n.released.Add(1) }
+
+func (n *diskNode) Open(_ context.Context, ask *object.Ask) (*object.Answer, error) {
+	name, a := strings.Clone(ask.Key.Name), new(object.Answer)
+	if strings.HasPrefix(name, "lent") {
+		a = ask.NewAnswer()
+		a.SetBorrowedBytes(0, []byte(name), n)
+	} else {
+		a.SetBytes(0, []byte(name))
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.kept[name] = ask
+	}
+	a.Info, a.Source, a.Outcome = object.Info{Size: a.Length, ETag: `"e"`}, object.SourceDisk, object.Hit
+	return a, nil
+}
+
+// The Front reuses a request's memory after a hit from the disk only if the node has used it for the answer.
+func TestAsksOfDiskHitsStayUnchanged(t *testing.T) {
+	node := &diskNode{kept: make(map[string]*object.Ask)}
+	core, err := gateway.New(gateway.Options{Reader: node, Policy: gateway.Policy{Routes: []gateway.Route{{Bucket: "b", PathPrefix: "/b"}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	front := gateway.NewFront(core, gateway.NewServer(core.Handler(), gateway.ServerOptions{}), listenFor(t))
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = front.Serve() })
+	defer serving.Wait()
+	defer front.Close()
+	transport := new(http.Transport)
+	defer transport.CloseIdleConnections()
+	for i := range 20 {
+		name := fmt.Sprint([]string{"lent", "kept"}[i%2], i)
+		res, err := transport.RoundTrip(requestWith(t.Context(), t, "http://"+front.Listener().Addr().String()+"/b/"+name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, err := io.ReadAll(res.Body)
+		res.Body.Close()
+		if status := res.Header.Get("Cache-Status"); string(body) != name || err != nil || status != "rookery; hit; ttl=0; detail=disk" {
+			t.Errorf("%s: %q, %q, %v", name, body, status, err)
+		}
+	}
+	node.mu.Lock()
+	defer node.mu.Unlock()
+	for name, ask := range node.kept {
+		if ask.Key.Name != name {
+			t.Errorf("the ask for %s is now for %q", name, ask.Key.Name)
+		}
+	}
+	if n := node.released.Load(); n != 10 {
+		t.Errorf("%d of 10 bodies were released", n)
+	}
+}
