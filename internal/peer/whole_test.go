@@ -106,7 +106,7 @@ func TestABrokenWholeAnswerGivesNoBytes(t *testing.T) {
 // Prompt and late answers take turns on one connection. Each handler's context ends after its answer.
 func TestPromptAndLateAnswers(t *testing.T) {
 	o := testObject(3000)
-	contexts := make(chan context.Context, 1)
+	contexts := make(chan context.Context, 100) // also for requests that are sent again
 	client, _ := startPair(t, func(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
 		contexts <- ctx
 		if ask.RequestID == "late" {
