@@ -89,7 +89,9 @@ func (o *Options) raft(id string, notify chan<- bool) *raft.Config {
 	config.LocalID = raft.ServerID(id)
 	config.HeartbeatTimeout, config.ElectionTimeout = o.Heartbeat+electionSlack, o.Heartbeat+electionSlack
 	config.LeaderLeaseTimeout = o.Heartbeat // tolerates late answers from a busy machine
-	config.CommitTimeout = 10 * time.Millisecond
+	// After this time an idle leader sends a request to each member, which costs CPU time on both. Notices tell the members of
+	// commits, so the request matters only if one was lost.
+	config.CommitTimeout = o.Heartbeat / 10
 	config.ShutdownOnRemove = false // a node that was removed in error is added again
 	config.SnapshotThreshold, config.TrailingLogs = o.SnapshotEvery, o.KeepEntries
 	config.SnapshotInterval = 30 * o.Heartbeat
