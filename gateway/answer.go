@@ -125,7 +125,7 @@ func (a *Answer) trimForHead() {
 // reusable reports whether no other goroutine can still use the answer or its context. The node
 // may keep pointers to them unless the object came from memory, or the node has used the memory lent to it.
 func (a *Answer) reusable() bool {
-	plainHit := a.found != nil && a.outcome == object.Hit && (a.source == object.SourceHot || a.source == object.SourceDisk && a.found == &a.question.given)
+	plainHit := a.found != nil && a.outcome == object.Hit && (a.source == object.SourceHot || a.found == &a.question.given)
 	return !a.context.waitedFor() && a.page == nil && (a.answered.IsZero() || plainHit)
 }
 
