@@ -24,6 +24,16 @@ func inPageCache(fd uintptr, off, n int64) bool {
 	return err == nil && stat.Cache >= uint64(pages)
 }
 
+// readFromPageCache reads len(p) bytes at off, and returns false unless they all were in the page cache. It never waits for
+// the disk, so it does not prepare Go's scheduler for a wait. That would wake the runtime's monitor thread whenever the
+// process had been idle, and cost more than the read.
+func readFromPageCache(fd uintptr, p []byte, off int64) bool {
+	part := unix.Iovec{Base: unsafe.SliceData(p)}
+	part.SetLen(len(p))
+	n, _, failed := unix.RawSyscall6(unix.SYS_PREADV2, fd, uintptr(unsafe.Pointer(&part)), 1, uintptr(off), uintptr(off>>32), unix.RWF_NOWAIT)
+	return failed == 0 && int(n) == len(p)
+}
+
 // inCore does the work of inPageCache with mincore. from is the start of a page.
 func inCore(fd int, from, pages int64) bool {
 	mapped, err := unix.Mmap(fd, from, int(pages)*os.Getpagesize(), unix.PROT_READ, unix.MAP_SHARED)

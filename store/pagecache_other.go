@@ -5,3 +5,6 @@ package store
 // inPageCache returns false, because the page cache can only be checked on Linux. So every read is
 // verified.
 func inPageCache(uintptr, int64, int64) bool { return false }
+
+// readFromPageCache returns false, because only Linux can read without waiting for the disk.
+func readFromPageCache(uintptr, []byte, int64) bool { return false }

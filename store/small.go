@@ -3,6 +3,8 @@ package store
 import (
 	"bytes"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"rookery/internal/object"
 )
 
@@ -67,7 +69,7 @@ func (s *Store) ReadSmall(key object.Key, accept func(*Hit) bool) *Hit {
 	n := gap + int64(headerBytes(len(canonical), at.chunk.payload)) + int64(at.chunk.payload)
 	o := newHit(n)
 	b := o.buffer[:min(n, max(seg.size.Load()-int64(at.info.offset), 0))]
-	if int64(len(b)) <= gap || readFull(seg.file, b, int64(at.info.offset)) != nil || !o.parseSmall(b[:gap], b[gap:], canonical, &at) || !accept(o) {
+	if int64(len(b)) <= gap || seg.readSmall(b, int64(at.info.offset)) != nil || !o.parseSmall(b[:gap], b[gap:], canonical, &at) || !accept(o) {
 		o.Release()
 		return nil
 	}
@@ -75,6 +77,14 @@ func (s *Store) ReadSmall(key object.Key, accept func(*Hit) bool) *Hit {
 	seg.mark(at.info.offset)
 	s.countRead(seg, at.chunk, chunkKey(scratch[:0], hash, o.Info.Version, 0))
 	return o
+}
+
+// readSmall is readFull for a few pages, which are usually in the page cache.
+func (g *segment) readSmall(p []byte, off int64) error {
+	if fd := g.file.Fd(); fd != vfs.InvalidFd && readFromPageCache(fd, p, off) {
+		return nil
+	}
+	return readFull(g.file, p, off)
 }
 
 // parseSmall fills o from the bytes at the two locations of a slot. It reports whether these are the intact records of one

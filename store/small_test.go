@@ -49,6 +49,7 @@ func (o thing) putBody(t *testing.T, s *Store) {
 type countingFS struct {
 	vfs.FS
 	reads, bytes atomic.Int64
+	hidesFd      bool // so that no read bypasses ReadAt
 }
 
 func (f *countingFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
@@ -64,6 +65,13 @@ type countingFile struct {
 	disk *countingFS
 }
 
+func (f countingFile) Fd() uintptr {
+	if f.disk.hidesFd {
+		return vfs.InvalidFd
+	}
+	return f.File.Fd()
+}
+
 func (f countingFile) ReadAt(p []byte, off int64) (int, error) {
 	f.disk.reads.Add(1)
 	f.disk.bytes.Add(int64(len(p)))
@@ -72,7 +80,7 @@ func (f countingFile) ReadAt(p []byte, off int64) (int, error) {
 
 // The writers' records are interleaved, and some objects do not fit into the segment of their info.
 func TestSmallObjectsTakeOneRead(t *testing.T) {
-	opt, disk := small(t.TempDir(), newClock()), &countingFS{FS: vfs.Default}
+	opt, disk := small(t.TempDir(), newClock()), &countingFS{FS: vfs.Default, hidesFd: true}
 	opt.FS, opt.SegmentBytes = disk, 512<<10
 	s := mustOpen(t, opt)
 	defer mustClose(t, s)
