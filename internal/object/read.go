@@ -49,7 +49,7 @@ type Ask struct {
 	Wish *Wish
 	// RequestID is only for logs.
 	RequestID string
-	// Lent is memory for an answer from this process's own node; nil if the node must allocate one.
+	// Lent is memory for the answer to a client of this process; nil if the node must allocate one.
 	Lent *Answer
 }
 
