@@ -150,6 +150,23 @@ func TestScrubRemovesCorruptAndMissingRecords(t *testing.T) {
 	}
 }
 
+func TestScrubYieldsToReads(t *testing.T) {
+	opt, disk := small(t.TempDir(), newClock()), &countingFS{FS: vfs.Default, hidesFd: true}
+	opt.FS = disk
+	s := mustOpen(t, opt)
+	defer mustClose(t, s)
+	for _, o := range sized("k", 600*10, 10) {
+		o.put(t, s)
+	}
+	for _, entries := range []int64{scrubEntriesIfBusy, scrubEntriesPerTick} {
+		disk.reads.Store(0)
+		s.scrubSome(s.usable())
+		if got := disk.reads.Load(); got != 2*entries { // a header and a payload each
+			t.Errorf("%d reads, want those of %d entries", got, entries)
+		}
+	}
+}
+
 // TestScrubReachesEveryRecord checks that each tick scrubs a limited share, and that the last
 // record is reached.
 func TestScrubReachesEveryRecord(t *testing.T) {

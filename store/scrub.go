@@ -17,12 +17,16 @@ import (
 const (
 	scrubBytesPerTick   = 4 << 20
 	scrubEntriesPerTick = 1024
+	// scrubEntriesIfBusy replaces that limit after a tick with more requests than it. Each entry is a
+	// random read, which clients need more, and their reads verify records too.
+	scrubEntriesIfBusy = 64
 )
 
 // scrubber stores the state of the scrub. Only the keeper uses it.
 type scrubber struct {
 	next    []byte // the next index key; nil means the first one
 	payload []byte // reused for each record
+	clock   int64  // Store.clock at the last tick
 }
 
 // indexEntry is a copy of an index entry. It stays valid after the iterator is closed.
@@ -32,7 +36,12 @@ type indexEntry struct{ key, value []byte }
 // the entries whose records are corrupt or missing. After the last entry it starts again with the
 // first.
 func (s *Store) scrubSome(ix *index) {
-	entries, err := s.scrubBatch(ix)
+	most, now := scrubEntriesPerTick, s.clock.Load()
+	if now-s.scrub.clock > scrubEntriesIfBusy {
+		most = scrubEntriesIfBusy
+	}
+	s.scrub.clock = now
+	entries, err := s.scrubBatch(ix, most)
 	if err != nil {
 		s.log.Warn("reading the index for the scrub failed", "error", err)
 		return
@@ -53,7 +62,7 @@ func (s *Store) scrubSome(ix *index) {
 }
 
 // scrubBatch copies the next entries, so that no iterator stays open after a tick.
-func (s *Store) scrubBatch(ix *index) ([]indexEntry, error) {
+func (s *Store) scrubBatch(ix *index, most int) ([]indexEntry, error) {
 	var entries []indexEntry
 	from := s.scrub.next
 	if from == nil {
@@ -64,7 +73,7 @@ func (s *Store) scrubBatch(ix *index) ([]indexEntry, error) {
 		if err != nil {
 			return err
 		}
-		for ok := it.First(); ok && len(entries) < scrubEntriesPerTick; ok = it.Next() {
+		for ok := it.First(); ok && len(entries) < most; ok = it.Next() {
 			entries = append(entries, indexEntry{bytes.Clone(it.Key()), bytes.Clone(it.Value())})
 		}
 		return it.Close()
