@@ -45,10 +45,11 @@ func (s *setup) inDirectory(name string) (*setup, error) {
 type server struct {
 	name string
 	endpoint
-	dir   string         // has its cache; "" if another package or the user has started it
-	admin string         // address for operators; only nodes have one
-	pids  []int          // processes whose CPU time counts, with their descendants
-	stops []func() error // in the order in which they are called
+	dir   string                // has its cache; "" if another package or the user has started it
+	admin string                // address for operators; only nodes have one
+	pids  []int                 // processes whose CPU time counts, with their descendants
+	used  map[int]time.Duration // the last known CPU time of each of them
+	stops []func() error        // in the order in which they are called
 }
 
 // stop ends the processes of start.
@@ -61,9 +62,21 @@ func (s *server) stop() error {
 	return errors.Join(errs...)
 }
 
-// cpu returns the CPU time of the server's processes.
-func (s *server) cpu() (time.Duration, error) {
-	return sumOf(s.pids, nodes.CPU)
+// cpu returns the CPU time of the server's processes. Those that have ended, such as nginx's cache loader,
+// count with their last known time.
+func (s *server) cpu() (sum time.Duration, err error) {
+	if s.used == nil {
+		s.used = make(map[int]time.Duration)
+	}
+	_, err = sumOf(s.pids, func(pid int) (time.Duration, error) {
+		used, err := nodes.CPU(pid)
+		s.used[pid] = max(s.used[pid], used)
+		return used, err
+	})
+	for _, used := range s.used {
+		sum += used
+	}
+	return sum, err
 }
 
 // newServer plans a server with a directory of its own.
