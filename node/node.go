@@ -54,8 +54,11 @@ type Options struct {
 	// math.MaxInt64 if all have. nil: each object has an owner in each zone.
 	SharedSize func() int64
 	// Purges is this node's copy of the purges and its lease. The council updates it.
-	Purges  *purge.State
-	Peers   Peers
+	Purges *purge.State
+	Peers  Peers
+	// Purge orders a purge in the whole cluster, and returns when it is complete or ctx has ended. The node
+	// calls it when S3 has replaced a stored version. nil: the node only drops that version.
+	Purge   func(ctx context.Context, o purge.Order) error
 	Buckets map[string]Bucket
 	// FlightBytes limits the memory of fetches from S3. It must be at least one chunk.
 	FlightBytes int64

@@ -20,9 +20,25 @@ type Freshness struct {
 	// 0 is no limit.
 	Unstored bool
 	MaxSize  int64
+	// OnHead says when a client's HEAD is confirmed at S3.
+	OnHead OnHead
+	// Immutable says that the objects never change, as the directive of RFC 8246 does.
+	Immutable bool
 
 	Override, Max Windows
 }
+
+// OnHead says when a client's HEAD of a fresh object is confirmed at S3. Tools open a file with a HEAD, and then
+// read ranges that must all be of that version.
+type OnHead uint8
+
+// The values of OnHead. No HEAD is confirmed if S3 has confirmed the object within the last second, or if it is
+// immutable.
+const (
+	ConfirmNever   OnHead = iota
+	ConfirmPartial        // if some of the object's bytes are not cached, or if it expires soon
+	ConfirmAlways
+)
 
 // Windows are the three times of an answer; nil leaves a time as it is. Override.Fresh overrides no-cache,
 // but no field overrides no-store or private.
@@ -60,6 +76,7 @@ func (f Freshness) Lifetime(i *Info) Lifetime {
 		d = directivesOf(i)
 	}
 	d.apply(&l)
+	l.Immutable = l.Immutable || f.Immutable
 	for _, h := range i.Header {
 		if h.Name == "Vary" && strings.Contains(h.Value, "*") {
 			l.Keep = false // matches no later request

@@ -1,0 +1,23 @@
+package object
+
+import "time"
+
+// Listing is what one page of a list says about its objects. Every node compares it with its cache.
+type Listing struct {
+	// Bucket and Place are those of the objects' keys.
+	Bucket string
+	Place  uint64
+	// Sent is when the list was requested from S3 at the earliest, by the clock of the node that compares.
+	Sent time.Time
+	// Replica is as in Info. Such a list renews nothing.
+	Replica bool
+	Entries []ListEntry
+}
+
+// ListEntry is one object in a list.
+type ListEntry struct {
+	Name         string    // as in a Key
+	ETag         string    // with or without its quotes; "" if the list has none
+	Size         int64     // bytes; negative if the list has none
+	LastModified time.Time // zero if the list has none
+}
