@@ -137,6 +137,7 @@ linters:
             - "${base-path}/internal/certs/*.go"
             - "${base-path}/internal/savings/*.go"
             - "${base-path}/internal/s3api/*.go"
+            - "${base-path}/internal/listings/*.go"
             - "!$test"
           list-mode: lax
           allow: [rookery/internal/object$, rookery/internal/s3api$, rookery/internal/netguard$, rookery/internal/obs, rookery/internal/savedtext, rookery/internal/yatagarasu$]

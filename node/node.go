@@ -56,6 +56,8 @@ type Options struct {
 	// Purges is this node's copy of the purges and its lease. The council updates it.
 	Purges *purge.State
 	Peers  Peers
+	// Announcer may be nil for a single node.
+	Announcer Announcer
 	// Purge orders a purge in the whole cluster, and returns when it is complete or ctx has ended. The node
 	// calls it when S3 has replaced a stored version. nil: the node only drops that version.
 	Purge   func(ctx context.Context, o purge.Order) error
@@ -82,6 +84,7 @@ type Node struct {
 	spread     spread
 	purges     *purge.State
 	peers      Peers
+	announcer  Announcer
 	buckets    atomic.Pointer[Buckets]
 	now        func() time.Time
 	metrics    *metrics.Set
@@ -134,6 +137,7 @@ func New(o Options) (*Node, error) {
 		now: o.Now, log: o.Log, absences: newAbsences(o.Now), hotBytes: o.Store.Stats().HotCapacity,
 		calls: make(map[object.Hash]*call), queries: make(map[object.Query]*queryCall),
 	}
+	n.announcer = o.Announcer
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.gate, n.documents = flight.NewGate(o.MaxWaiting, o.Metrics), newDocuments(o.DocumentBytes, o.Metrics)
 	n.flights = flight.New(flight.Options{

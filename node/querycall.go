@@ -15,7 +15,8 @@ import (
 // next queryCall, which waits for this one.
 type queryCall struct {
 	bucket   *bucket       // of the first client
-	done     chan struct{} // closed when document and err are set
+	fetched  chan struct{} // closed when err is set
+	done     chan struct{} // closed when document is set too, and all nodes have its entries
 	prev     *queryCall    // to wait for; nil if there is none
 	document *document     // held until the last client has left
 	err      error
@@ -71,7 +72,7 @@ func (n *Node) enterQuery(ctx context.Context, b *bucket, q *object.Query, w que
 	if n.ctx.Err() != nil {
 		return nil, false, flight.ErrClosed
 	}
-	next := &queryCall{bucket: b, done: make(chan struct{}), prev: c, clients: 1, cache: w.cache}
+	next := &queryCall{bucket: b, fetched: make(chan struct{}), done: make(chan struct{}), prev: c, clients: 1, cache: w.cache}
 	ctx, next.fetch = trace.Share(n.ctx, ctx, "fetch")
 	next.ctx, next.cancel = context.WithCancel(ctx)
 	n.queries[*q] = next
@@ -111,10 +112,15 @@ func (n *Node) removeQuery(c *queryCall, q *object.Query) {
 func (n *Node) answerQuery(c *queryCall, q object.Query) {
 	defer c.cancel()
 	d, err := n.queryS3(c, &q)
+	c.err = err
+	close(c.fetched)
+	if d != nil {
+		n.announceDocument(d, q.Key, c.sent)
+	}
 	c.fetch.End(err)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	c.document, c.err, c.answered = d, err, true
+	c.document, c.answered = d, true
 	n.removeQuery(c, &q)
 	if d != nil {
 		if c.cache {
@@ -131,7 +137,7 @@ func (n *Node) answerQuery(c *queryCall, q object.Query) {
 // that error, to avoid more load on S3.
 func (n *Node) queryS3(c *queryCall, q *object.Query) (*document, error) {
 	if c.prev != nil {
-		<-c.prev.done
+		<-c.prev.fetched
 		if failed, ok := errors.AsType[*object.OriginError](c.prev.err); ok && failed.Temporary() {
 			return nil, c.prev.err
 		}

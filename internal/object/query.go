@@ -71,4 +71,6 @@ type Document struct {
 	Header    []Field // S3's header fields that clients may see
 	Validated time.Time
 	Replica   bool // as in Info
+	// Entries are the objects in a list that S3 has just answered.
+	Entries []ListEntry
 }

@@ -68,6 +68,8 @@ type Written struct {
 	Status   int
 	Header   []Field
 	Document []byte // nil for none
+	// Listing is set if the document answers a GET of a bucket that its client has signed for S3. Its Place is not set.
+	Listing *Listing
 	// Pending says that other nodes may still serve the former content, because the cluster has lost its quorum.
 	Pending bool
 }

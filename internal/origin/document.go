@@ -26,7 +26,19 @@ const maxDepth = 16
 
 var errDocument = errors.New("not a document of S3")
 
-// rewrite checks that text is a well-formed document of the type that the query requests. It
+// readDocument returns the answer to a query as clients see it.
+func readDocument(text []byte, q *object.Query, view *object.View) (*object.Document, error) {
+	s, err := scan(text)
+	if err != nil {
+		return nil, err
+	}
+	if text, err = s.rewrite(q, view); err != nil {
+		return nil, err
+	}
+	return &object.Document{Text: text, Entries: s.entries(view)}, nil
+}
+
+// rewrite checks that the document is of the type that the query requests. It
 // returns a copy in which the text of each Name directly below the root (a list's bucket) is
 // replaced by the configured bucket, and keys by the names that clients see. All other bytes stay as S3
 // wrote them. A list with a key that does not begin with the query's prefix is an error, because the
@@ -35,16 +47,12 @@ var errDocument = errors.New("not a document of S3")
 // encoding/xml cannot be used. S3 writes control characters in names as references (&#x1;) that XML
 // 1.0 does not allow. That package refuses them, while S3 clients accept them, and it would not
 // reproduce the input exactly.
-func rewrite(text []byte, q *object.Query, view *object.View) ([]byte, error) {
-	s, err := scan(text)
-	if err != nil {
-		return nil, err
-	}
+func (s *scanner) rewrite(q *object.Query, view *object.View) ([]byte, error) {
 	if root := roots[q.Operation]; !strings.EqualFold(string(s.root), root) {
 		return nil, fmt.Errorf("%w: <%s> in place of <%s>", errDocument, s.root, root)
 	}
 	for _, key := range s.keys {
-		if key.isListed && !beginsWith(string(text[key.from:key.to]), &q.List) {
+		if key.isListed && !beginsWith(string(s.text[key.from:key.to]), &q.List) {
 			return nil, fmt.Errorf("%w: it lists what does not begin with the prefix that was asked for", errDocument)
 		}
 	}
@@ -59,7 +67,7 @@ func rewrite(text []byte, q *object.Query, view *object.View) ([]byte, error) {
 			edits = append(edits, edit{old.from, old.to, name.Bytes()})
 		}
 	}
-	return edited(text, edits), nil
+	return edited(s.text, edits), nil
 }
 
 // edit replaces a part of a text.
@@ -108,6 +116,10 @@ type scanner struct {
 	open  [][]byte // the names of the open elements, the root first
 	names []span   // the text of each Name below the root
 	keys  []span   // the text of each key, and of each prefix and marker
+
+	leaf       int        // where the text after the latest start tag begins
+	contents   []contents // the objects of a list
+	urlEncoded bool       // a list says that its keys are URL-encoded
 }
 
 // span is a part of a document.
@@ -204,7 +216,10 @@ func (s *scanner) begin(rest []byte) error {
 	if empty {
 		return nil
 	}
-	s.open = append(s.open, name)
+	s.open, s.leaf = append(s.open, name), s.at
+	if len(s.open) == 2 && string(name) == "Contents" {
+		s.contents = append(s.contents, contents{})
+	}
 	if spans, isListed := s.spans(); spans != nil {
 		*spans = append(*spans, span{s.at, s.at, isListed})
 	}
@@ -224,6 +239,7 @@ func (s *scanner) close(rest []byte) error {
 	if spans, _ := s.spans(); spans != nil {
 		(*spans)[len(*spans)-1].to = s.at
 	}
+	s.recordListField(s.text[s.leaf:s.at])
 	s.open = s.open[:len(s.open)-1]
 	s.at += end + 1
 	return nil

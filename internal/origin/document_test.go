@@ -228,3 +228,12 @@ func TestNamesWithoutThePrefix(t *testing.T) {
 		t.Errorf("tags: %s %v", got, err)
 	}
 }
+
+// rewrite returns the text of readDocument.
+func rewrite(text []byte, q *object.Query, view *object.View) ([]byte, error) {
+	d, err := readDocument(text, q, view)
+	if err != nil {
+		return nil, err
+	}
+	return d.Text, nil
+}

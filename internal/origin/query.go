@@ -168,13 +168,14 @@ func (c *Client) checkQuery(res *http.Response, q *object.Query, x *exchange) (*
 	if err != nil {
 		return nil, err
 	}
-	d := &object.Document{Validated: x.start}
-	if d.Text, err = rewrite(text, q, &c.view); err != nil {
+	d, err := readDocument(text, q, &c.view)
+	if err != nil {
 		if failed := errorAfter200(text); failed != nil {
 			return nil, failed
 		}
 		return nil, fmt.Errorf("%w: %w", object.ErrBroken, err)
 	}
+	d.Validated = x.start
 	for _, name := range passedOn {
 		if v := res.Header.Get(name); v != "" && !hasControl(v) {
 			d.Header = append(d.Header, object.Field{Name: name, Value: v})

@@ -45,6 +45,11 @@ func (x *exchange) readWritten(res *http.Response, asked *object.Write) (*object
 	if w.Document, err = c.ownNames(document, strings.Contains(asked.Query, "encoding-type=url")); err != nil {
 		return nil, fmt.Errorf("%w: %w", object.ErrBroken, err)
 	}
+	if asked.Signed != nil && asked.Method == http.MethodGet && asked.Key.Name == "" {
+		if s, err := scan(document); err == nil { // S3's answer is passed on whatever it is
+			w.Listing = &object.Listing{Bucket: asked.Key.Bucket, Sent: x.start, Entries: s.entries(&c.view)}
+		}
+	}
 	return w, nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"rookery/cluster"
+	"rookery/internal/listings"
 	"rookery/internal/peer"
 )
 
@@ -81,6 +82,7 @@ func (n *Node) serveNodes() {
 	mux.HandleFunc("DELETE "+ledgerPath, n.dropCopy)
 	n.answerViews(mux)
 	n.answerPrewarm(mux)
+	listings.Handle(mux, n.node)
 	server := &http.Server{
 		Handler: mux, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute,
 		ErrorLog: slog.NewLogLogger(n.log.Handler(), slog.LevelDebug),

@@ -296,11 +296,12 @@ func (n *Node) openNode(context.Context) error {
 		MaxWaiting:    maxWaitingReads(n.cfg.Server.MaxConcurrentRequests),
 		Log:           n.log, Metrics: n.metrics,
 	}
+	lists := n.openListings()
 	if !n.cfg.Cluster.Alone() {
 		if err := n.openPeerClient(); err != nil {
 			return err
 		}
-		o.Peers = n.client
+		o.Peers, o.Announcer = n.client, lists
 	}
 	if n.cfg.Cluster.Spread == "auto" {
 		o.SharedSize = n.sharedSize

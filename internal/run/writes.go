@@ -36,7 +36,12 @@ func (n *Node) sendWrite(ctx context.Context, w *object.Write) (*object.Written,
 		}
 		w.Source = source
 	}
-	return at.Write(ctx, w)
+	written, err := at.Write(ctx, w)
+	if err == nil && written.Listing != nil {
+		written.Listing.Place = now.cfg.Bucket(w.Key.Bucket).Place()
+		n.node.Announce(written.Listing)
+	}
+	return written, err
 }
 
 // reserveUpload reserves memory for the body of a write. Origins are opened before n.node exists.

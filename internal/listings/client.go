@@ -1,0 +1,124 @@
+// Package listings carries lists of names between nodes, over their HTTP connections. It announces
+// the entries of a list to all nodes before a client gets the list. Package node decides what
+// the entries mean for the cache.
+package listings
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+)
+
+// Member is another node. A change of any field means that it may run another release now.
+type Member struct {
+	Name, Version string
+	Since         time.Time // when it entered its state
+}
+
+// Options are the arguments of NewClient. All are required.
+type Options struct {
+	// Members returns the other nodes that have not failed.
+	Members func() []Member
+	// Dial opens a connection to the node whose name is the host in address.
+	Dial    func(ctx context.Context, network, address string) (net.Conn, error)
+	Log     *slog.Logger
+	Metrics *metrics.Set
+}
+
+// Client sends requests about lists to other nodes. Safe for concurrent use.
+type Client struct {
+	members   func() []Member
+	transport *http.Transport
+	log       *slog.Logger
+	count     messageCounters
+
+	ctx    context.Context // ends with Close
+	cancel context.CancelFunc
+	work   sync.WaitGroup
+
+	mu    sync.Mutex
+	peers map[Member]*peer
+}
+
+// peer is the state of the requests to one member.
+type peer struct {
+	name   string
+	slots  chan struct{} // one for each message that is being sent
+	queued atomic.Int64  // bytes of the messages that are being sent or wait for a slot
+	isOld  atomic.Bool   // its release does not have this package's paths
+}
+
+// NewClient returns a client, which the caller closes.
+func NewClient(o Options) *Client {
+	c := &Client{
+		members: o.Members, log: o.Log, count: newMessageCounters(o.Metrics),
+		transport: &http.Transport{DialContext: o.Dial, IdleConnTimeout: time.Minute, MaxIdleConnsPerHost: maxSending, DisableCompression: true},
+	}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	return c
+}
+
+// Close abandons the messages that are not delivered yet.
+func (c *Client) Close() {
+	c.mu.Lock() // goroutines start under mu, and only while ctx has not ended
+	c.cancel()
+	c.mu.Unlock()
+	c.work.Wait()
+	c.transport.CloseIdleConnections()
+}
+
+// currentPeers returns the state of each member, and drops that of former ones. The caller holds mu.
+func (c *Client) currentPeers() map[Member]*peer {
+	members := c.members()
+	peers := make(map[Member]*peer, len(members))
+	for _, m := range members {
+		if peers[m] = c.peers[m]; peers[m] == nil {
+			peers[m] = &peer{name: m.Name, slots: make(chan struct{}, maxSending)}
+		}
+	}
+	c.peers = peers
+	return peers
+}
+
+var errOldRelease = errors.New("the node's release does not exchange lists")
+
+// post sends the parts as one body. It returns a 200, whose body the caller closes, or an error.
+func (c *Client) post(ctx context.Context, p *peer, path string, parts ...[]byte) (*http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+p.name+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	request.GetBody = func() (io.ReadCloser, error) {
+		readers := make([]io.Reader, len(parts))
+		for i, part := range parts {
+			readers[i] = bytes.NewReader(part)
+		}
+		return io.NopCloser(io.MultiReader(readers...)), nil
+	}
+	request.Body, _ = request.GetBody() // it does not fail
+	for _, part := range parts {
+		request.ContentLength += int64(len(part))
+	}
+	request.Header["Idempotency-Key"] = nil // lets net/http repeat the request if an idle connection was closed
+	response, err := c.transport.RoundTrip(request)
+	if err != nil || response.StatusCode == http.StatusOK {
+		return response, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode == http.StatusNotFound {
+		p.isOld.Store(true)
+		return nil, errOldRelease
+	}
+	reason, _ := io.ReadAll(io.LimitReader(response.Body, 200)) // the status says enough without it
+	return nil, fmt.Errorf("%s: %s", response.Status, reason)
+}

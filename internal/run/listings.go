@@ -1,0 +1,26 @@
+package run
+
+import (
+	"context"
+
+	"rookery/cluster"
+	"rookery/internal/listings"
+)
+
+// openListings creates the client that exchanges lists with other nodes.
+func (n *Node) openListings() *listings.Client {
+	c := listings.NewClient(listings.Options{Members: n.otherLiveMembers, Dial: n.dialNode, Log: n.log, Metrics: n.metrics})
+	n.onClose("lists for other nodes", func(context.Context) error { c.Close(); return nil })
+	return c
+}
+
+// otherLiveMembers includes the nodes that join or drain, since they may serve clients too.
+func (n *Node) otherLiveMembers() (others []listings.Member) {
+	all, _ := n.members.all()
+	for i := range all {
+		if m := &all[i]; m.State != cluster.Failed && m.Name != n.cfg.Node.Name {
+			others = append(others, listings.Member{Name: m.Name, Version: m.Version, Since: m.Since})
+		}
+	}
+	return others
+}
