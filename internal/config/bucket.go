@@ -23,6 +23,7 @@ type Bucket struct {
 	// PlusIsSpace reads "+" in paths and copy sources as a space, as AWS does.
 	PlusIsSpace bool
 	S3          S3
+	Profile     string // "" for none. Freshness and Rules include it
 	Freshness   Freshness
 	Rules       object.FreshnessRules
 	// StaleWithoutLease serves cached objects while the node is cut off and may miss purges.
@@ -105,7 +106,7 @@ func (b *Bucket) keys(c *Config) keys {
 			"In a bucket without `auth`, clients may list objects without credentials too. Otherwise they can read its objects, and each list gets 403"),
 		nested("s3", part(b.S3.keys(), b.checkS3, func(s *section) { b.S3.checkRouting(s, c.Node.Zone) })),
 		nested("auth", part(b.Auth.keys(c), b.Auth.check)),
-		nested("cache", part(b.cacheKeys(c))),
+		nested("cache", part(b.cacheKeys(c), b.addProfileRules)),
 		nested("authorization", b.Authorization.section()),
 		key("writes", boolean(&b.Writes, false), "true",
 			"Accept uploads, deletions and the other requests that change the bucket, from clients with [the right to do so](writes.md#who-may-write)"),
@@ -160,6 +161,8 @@ func (b *Bucket) cacheKeys(c *Config) keys {
 	freshness := part(inherited(freshnessKeys(&b.Freshness), "cache.freshness"))
 	freshness.reset = func() { b.Freshness = c.Cache.Freshness }
 	return append(keys{
+		key("profile", choice(&b.Profile, "", oneOf(immutableProfile, lakehouseProfile, strictProfile)...).after(b.applyProfile), "lakehouse",
+			"A [named set](consistency.md#profiles) of freshness settings and rules. It replaces the lifetimes of `cache.freshness`. The bucket's own `freshness` and `rules` override it"),
 		key("freshness", freshness, "", ""),
 		nested("rules", list((*[]object.FreshnessRule)(&b.Rules), b.ruleKeys)),
 		key("stale_without_lease", boolean(&b.StaleWithoutLease, false), "true",

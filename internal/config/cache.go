@@ -39,6 +39,8 @@ func (c *Cache) keys(n *Node) keys {
 	}, obsolete("cache")...)
 }
 
+var onHeadWords = []word[object.OnHead]{{"partial", object.ConfirmPartial}, {"always", object.ConfirmAlways}, {"never", object.ConfirmNever}}
+
 func freshnessKeys(f *Freshness) keys {
 	lifetime := func(to *time.Duration, initial time.Duration) value { return duration(to, initial, 0, longest) }
 	return keys{
@@ -56,6 +58,10 @@ func freshnessKeys(f *Freshness) keys {
 		key("negative_404", lifetime(&f.NotFound, 10*time.Second), "1s", "How long a 404 is cached, if not as long as `negative`"),
 		key("negative_403", lifetime(&f.Forbidden, 10*time.Second), "0s", "How long a 403 is cached, if not as long as `negative`"),
 		key("ignore_origin", boolean(&f.IgnoreOrigin, false), "true", "Ignore S3's Cache-Control, CDN-Cache-Control and Expires, even `no-store` and `private`"),
+		key("ignore_lifetimes", boolean(&f.IgnoreLifetimes, false), "true", "As `ignore_origin`, but `no-store` and `private` still apply"),
+		key("on_head", choice(&f.OnHead, object.ConfirmPartial, onHeadWords...), "always",
+			"When S3 confirms a client's HEAD of a fresh object. `partial`: if the object is only partly cached, or expires soon. See [consistency.md](consistency.md#ranges-and-heads)"),
+		key("immutable", boolean(&f.Immutable, false), "true", "Treat objects as if S3 sent `Cache-Control: immutable`: while they are fresh, neither `on_head` nor a client's `max-age` causes a request to S3"),
 		key("no_store", boolean(&f.Unstored, false), "true", "Keep nothing in the cache. Each read gets the object from S3"),
 		key("max_size", size(&f.MaxSize, 0, 0, math.MaxInt64).as("", "no limit"), "10GiB", "Larger objects are not stored, as with `no_store`"),
 		nested("override", part(windowKeys(&f.Override, "Replaces what S3 says, even `no-cache`, but not `no-store` and `private`", "Replaces what S3 says, even `must-revalidate`"))),

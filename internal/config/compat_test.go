@@ -37,7 +37,7 @@ func TestCompatReadsAnOldFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := c.Buckets[0]
-	if !c.IsOld() || c.Server.Listen() != "127.0.0.1:8088" || b.S3.Bucket != "b" || b.PathPrefix != "/" || b.NameInPath {
+	if !c.IsOld() || c.Server.Listen() != "127.0.0.1:8088" || b.S3.Bucket != "b" || b.PathPrefix != "/" || b.NameInPath || b.Freshness.OnHead != object.ConfirmPartial {
 		t.Errorf("%+v", c)
 	}
 	for _, header := range []string{"", "max-age=60, stale-while-revalidate=60, stale-if-error=60"} {

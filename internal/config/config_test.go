@@ -79,7 +79,7 @@ cache:
   memory: 1GiB
   disk: 50GB
   finish_abandoned: 0
-  freshness: {default: 10m, stale_while_revalidate: 0s, stale_if_error: 1h, negative: 1s}
+  freshness: {default: 10m, stale_while_revalidate: 0s, stale_if_error: 1h, negative: 1s, on_head: always, immutable: true, ignore_lifetimes: true}
 reload: {watch: false}
 prices: {preset: internet, currency: EUR, get_per_1000: 0.0005, list_per_1000: 0.006, kms_per_10000: 0.03, egress_per_gb: 0.08, serve_per_gb: 0.01, gateway_per_gb: 0.045, cross_zone_per_gb: 0.03, node_per_hour: 0.4}
 savings: {prefix_depth: 2}
@@ -144,7 +144,7 @@ func everythingEnvironment() Getenv {
 
 func TestEveryKeyArrives(t *testing.T) {
 	got := mustParse(t, everything, everythingEnvironment())
-	freshness := Freshness{Default: 10 * time.Minute, StaleIfError: time.Hour, NotFound: time.Second, Forbidden: time.Second}
+	freshness := Freshness{Default: 10 * time.Minute, StaleIfError: time.Hour, NotFound: time.Second, Forbidden: time.Second, OnHead: object.ConfirmAlways, Immutable: true, IgnoreLifetimes: true}
 	own := freshness
 	own.Default, own.IgnoreOrigin, own.Forbidden = 30*time.Second, true, 3*time.Second
 	never, minute, two, day := time.Duration(0), time.Minute, 2*time.Minute, 24*time.Hour

@@ -50,6 +50,7 @@ func TestBadValuesAreRefused(t *testing.T) {
 		{`cache: {freshness: {default: 1d}}`, `1:30: cache.freshness.default: want a duration with its unit, such as 30s, 5m or 24h, got "1d"`},
 		{`cache: {freshness: {negative: -1s}}`, `1:31: cache.freshness.negative: -1s is out of range: want 0s to 8760h`},
 		{`cache: {freshness: {default: 9000h}}`, `1:30: cache.freshness.default: 9000h is out of range: want 0s to 8760h`},
+		{`cache: {freshness: {on_head: often}}`, `1:30: cache.freshness.on_head: want one of partial, always, never, got "often"`},
 		{`cache: {freshness: 1h}`, `1:20: cache.freshness: want a section of keys and values, got text`},
 		{`prices: {get_per_1000: -1}`, `1:24: prices.get_per_1000: want a number that is not negative, got "-1"`},
 		{`prices: {egress_per_gb: .inf}`, `1:25: prices.egress_per_gb: want a number that is not negative, got ".inf"`},

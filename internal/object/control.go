@@ -125,12 +125,15 @@ func (d *directives) lifetime() time.Duration {
 	return first(d.sharedMaxAge, first(d.maxAge, d.expires))
 }
 
+// storable reports whether a shared cache may store the answer. must-understand overrides no-store, since a 200
+// is understood (RFC 9111 §5.2.2.3).
+func (d *directives) storable() bool { return !d.private && (!d.noStore || d.understand) }
+
 // apply replaces the policy's defaults by the directives. If the origin gave a lifetime, the default
 // stale-while-revalidate does not apply, because the origin has decided when to revalidate. s-maxage
-// implies proxy-revalidate (RFC 9111 §5.2.2.10). must-understand overrides no-store, since a 200 is
-// understood (§5.2.2.3).
+// implies proxy-revalidate (RFC 9111 §5.2.2.10).
 func (d *directives) apply(l *Lifetime) {
-	l.Keep = !d.private && (!d.noStore || d.understand)
+	l.Keep = d.storable()
 	l.Immutable = d.immutable
 	l.Strict = d.strict || d.noCache || d.sharedMaxAge != notGiven
 	if fresh := d.lifetime(); fresh != notGiven {

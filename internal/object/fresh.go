@@ -16,6 +16,8 @@ type Freshness struct {
 	// IgnoreOrigin ignores all of the origin's caching directives, no-store and private included, except
 	// "Vary: *".
 	IgnoreOrigin bool
+	// IgnoreLifetimes ignores them too, but follows no-store and private.
+	IgnoreLifetimes bool
 	// Unstored keeps nothing in the cache, whatever the origin says. MaxSize does so for objects that are larger;
 	// 0 is no limit.
 	Unstored bool
@@ -75,7 +77,11 @@ func (f Freshness) Lifetime(i *Info) Lifetime {
 	if !f.IgnoreOrigin {
 		d = directivesOf(i)
 	}
-	d.apply(&l)
+	if f.IgnoreLifetimes {
+		l.Keep = d.storable()
+	} else {
+		d.apply(&l)
+	}
 	l.Immutable = l.Immutable || f.Immutable
 	for _, h := range i.Header {
 		if h.Name == "Vary" && strings.Contains(h.Value, "*") {
@@ -159,17 +165,21 @@ func (r FreshnessRules) For(name string, other *Freshness) *Freshness {
 	return other
 }
 
+// matches runs on each hit, so it does not allocate. It compares the ends first, where most names differ.
 func (r *FreshnessRule) matches(name string) bool {
-	parts := strings.Split(r.Match, "*")
-	last := len(parts) - 1
-	rest, ok := strings.CutPrefix(name, parts[0])
-	if !ok || last == 0 {
-		return ok && rest == ""
+	last := strings.LastIndexByte(r.Match, '*')
+	if last < 0 {
+		return name == r.Match
 	}
-	for _, part := range parts[1:last] {
-		if _, rest, ok = strings.Cut(rest, part); !ok {
-			return false
-		}
+	name, ok := strings.CutSuffix(name, r.Match[last+1:])
+	if !ok {
+		return false
 	}
-	return strings.HasSuffix(rest, parts[last])
+	part, inner, _ := strings.Cut(r.Match[:last], "*")
+	name, ok = strings.CutPrefix(name, part)
+	for ok && inner != "" {
+		part, inner, _ = strings.Cut(inner, "*")
+		_, name, ok = strings.Cut(name, part)
+	}
+	return ok
 }

@@ -139,6 +139,8 @@ func TestLifetimeOfABucketsRules(t *testing.T) {
 		want    Lifetime
 	}{
 		{"ignored", func(f *Freshness) { f.IgnoreOrigin = true }, "no-store, private, max-age=1, must-revalidate", Lifetime{Keep: true, Fresh: time.Hour, StaleWhileRevalidate: 2 * time.Minute, StaleIfError: time.Hour}},
+		{"lifetimes ignored", func(f *Freshness) { f.IgnoreLifetimes = true }, "max-age=1, must-revalidate, immutable", Lifetime{Keep: true, Fresh: time.Hour, StaleWhileRevalidate: 2 * time.Minute, StaleIfError: time.Hour}},
+		{"lifetimes ignored, but not private", func(f *Freshness) { f.IgnoreLifetimes = true }, "private", Lifetime{Fresh: time.Hour, StaleWhileRevalidate: 2 * time.Minute, StaleIfError: time.Hour}},
 		{"overridden", func(f *Freshness) { f.Override.Fresh = &minute }, "no-cache", Lifetime{Keep: true, Fresh: time.Minute, Strict: true}},
 		{"overridden, but not no-store", func(f *Freshness) { f.Override.Fresh = &minute }, "no-store", Lifetime{Fresh: time.Minute, StaleWhileRevalidate: 2 * time.Minute, StaleIfError: time.Hour}},
 		{"stale windows overridden", func(f *Freshness) { f.Override = Windows{StaleWhileRevalidate: &second, StaleIfError: &minute} }, "max-age=5, must-revalidate", Lifetime{Keep: true, Fresh: 5 * time.Second, StaleWhileRevalidate: time.Second, StaleIfError: time.Minute, Strict: true}},
@@ -244,6 +246,9 @@ func TestFreshnessRules(t *testing.T) {
 	}
 	if got := rules[:1].For("other", &Freshness{Default: 9}).Default; got != 9 {
 		t.Errorf("no rule matches: %d", got)
+	}
+	if n := testing.AllocsPerRun(10, func() { rules.For("live/a/b/latest-2.json", nil) }); n != 0 {
+		t.Errorf("%v allocations", n)
 	}
 }
 

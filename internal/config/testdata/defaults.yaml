@@ -46,6 +46,9 @@ cache:
     negative_404: 10s
     negative_403: 10s
     ignore_origin: false
+    ignore_lifetimes: false
+    on_head: partial
+    immutable: false
     no_store: false
     max_size: "0"
 network:
@@ -119,6 +122,9 @@ buckets:
         negative_404: 10s
         negative_403: 10s
         ignore_origin: false
+        ignore_lifetimes: false
+        on_head: partial
+        immutable: false
         no_store: false
         max_size: "0"
       stale_without_lease: false

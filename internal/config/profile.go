@@ -1,0 +1,74 @@
+package config
+
+import (
+	"slices"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// The values of buckets[].cache.profile.
+const (
+	immutableProfile = "immutable"
+	lakehouseProfile = "lakehouse"
+	strictProfile    = "strict"
+)
+
+// tableFileLifetime is how long the lakehouse profile keeps table files fresh.
+const tableFileLifetime = 24 * time.Hour
+
+// pointerNames are overwritten in place, and say which other objects are current. They have rules of their own so
+// that they are still confirmed if the bucket sets a lifetime.
+var pointerNames = []string{
+	"*_last_checkpoint",  // Delta
+	"*version-hint.text", // Iceberg
+	"*.manifest",         // Lance: a re-created table has the same names
+	"*zarr.json", "*.zarray", "*.zattrs", "*.zgroup", "*.zmetadata",
+	"*.tfstate", "*.tflock", "*.lock",
+}
+
+// tableFileNames either contain a random identifier, or are opened with a HEAD or a list, which shows a new version.
+var tableFileNames = []string{
+	"*.parquet", "*.orc",
+	"*_delta_log/*.json", "*deletion_vector_*.bin", // Delta: readers list the log
+	// Iceberg, without v1.metadata.json: a re-created table has that name too, and readers do not list it.
+	"*metadata/0*-*.metadata.json", "*metadata/*.avro", "*data/*-*-*-*-*.avro", "*.puffin",
+	"*.lance", "*/_deletions/*", "*/_indices/*",
+}
+
+// applyProfile replaces the settings that the bucket has inherited from cache.freshness, except those that limit
+// what is cached. The bucket's own keys are read afterwards.
+func (b *Bucket) applyProfile(*section) {
+	f := &b.Freshness
+	f.IgnoreLifetimes, f.Override = true, object.Windows{}
+	switch b.Profile {
+	case immutableProfile:
+		f.Default, f.OnHead, f.Immutable = longest, object.ConfirmNever, true
+	case lakehouseProfile, strictProfile:
+		f.Default, f.StaleWhileRevalidate, f.StaleIfError, f.NotFound, f.Forbidden = 0, 0, 0, 0, 0
+		f.OnHead, f.Immutable = object.ConfirmAlways, false
+	}
+}
+
+// addProfileRules appends the profile's rules to the bucket's own.
+func (b *Bucket) addProfileRules(*section) {
+	if b.Profile != lakehouseProfile {
+		return
+	}
+	var zero time.Duration
+	pointer, tableFile := b.Freshness, b.Freshness
+	pointer.NotFound, pointer.Forbidden = 0, 0
+	pointer.Max = object.Windows{Fresh: &zero, StaleWhileRevalidate: &zero, StaleIfError: &zero}
+	tableFile.Default = tableFileLifetime
+	b.addRules(pointerNames, pointer)
+	b.addRules(tableFileNames, tableFile)
+}
+
+// addRules appends a rule for each pattern that has none yet.
+func (b *Bucket) addRules(patterns []string, f Freshness) {
+	for _, pattern := range patterns {
+		if !slices.ContainsFunc(b.Rules, func(r object.FreshnessRule) bool { return r.Match == pattern }) {
+			b.Rules = append(b.Rules, object.FreshnessRule{Match: pattern, Freshness: f})
+		}
+	}
+}

@@ -1,0 +1,150 @@
+package config
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// withCache parses a file with one bucket. global is cache.freshness, and own is the bucket's section cache.
+func withCache(t *testing.T, global, own string) *Config {
+	t.Helper()
+	return mustParse(t, "node: {name: n}\ncache: {freshness: {"+global+"}}\nbuckets: [{name: b, s3: {bucket: o}, cache: {"+own+"}}]", environment())
+}
+
+func policyOf(c *Config, name string) *Freshness {
+	return c.Buckets[0].Rules.For(name, &c.Buckets[0].Freshness)
+}
+
+func lifetimeOf(c *Config, name, cacheControl string) object.Lifetime {
+	return policyOf(c, name).Lifetime(&object.Info{Header: []object.Field{{Name: "Cache-Control", Value: cacheControl}}})
+}
+
+const (
+	uuid = "02c5e188-91a6-43cc-971b-38b1b6bcfdfa"
+	// generous are global settings and originDirectives are headers that no profile may follow.
+	generous = "default: 2h, negative: 1m, on_head: never, immutable: true, override: {fresh: 3h, stale_while_revalidate: 1h}"
+)
+
+var (
+	originDirectives = []string{"", "no-cache", "max-age=60, immutable, stale-while-revalidate=60, stale-if-error=60"}
+
+	tableFiles = []string{
+		"lineitem/part-000.parquet", "sales/year=2026/000000_0.orc",
+		"events/part-00000-" + uuid + "-c000.snappy.parquet", "events/deletion_vector_" + uuid + ".bin",
+		"events/_delta_log/00000000000000000029.json", "_delta_log/00000000000000000000.json",
+		"events/_delta_log/00000000000000000010.checkpoint.parquet",
+		"db/t/data/00000-0-" + uuid + ".parquet", "db/t/data/00000-0-" + uuid + "-00001.avro", "db/t/data/00000-0-" + uuid + "-00001-deletes.puffin",
+		"db/t/metadata/00001-" + uuid + ".metadata.json", "db/t/metadata/" + uuid + "-m0.avro", "db/t/metadata/snap-3051729675574597004-0-" + uuid + ".avro",
+		"emb.lance/data/001000010110011110110100234e7d4e8eaa88c6b86f1d2441.lance", "emb.lance/_deletions/0-1-7453417392.arrow", "emb.lance/_indices/" + uuid + "/index.idx",
+	}
+	pointers = []string{
+		"events/_delta_log/_last_checkpoint", "db/t/metadata/version-hint.text", "emb.lance/_versions/1.manifest", "emb.lance/_latest.manifest",
+		"cube.zarr/zarr.json", "zarr.json", "cube.zarr/t/.zarray", "cube.zarr/.zattrs", "cube.zarr/.zgroup", "cube.zarr/.zmetadata",
+		"env:/prod/terraform.tfstate", "terraform.tfstate.tflock", "jobs/nightly.lock",
+	}
+	otherNames = []string{
+		"cube.zarr/c/0/1", "cube.zarr/t/0.1", "db/t/metadata/v1.metadata.json", "emb.lance/_refs/tags/prod.json", "lineitem/_SUCCESS",
+		"lineitem/_metadata", "export.csv", "data/users.avro", "model.safetensors", "locks/" + uuid,
+	}
+	allNames = slices.Concat(tableFiles, pointers, otherNames)
+)
+
+func TestProfiles(t *testing.T) {
+	for _, c := range []struct {
+		profile string
+		names   []string
+		fresh   time.Duration
+	}{
+		{"strict", allNames, 0},
+		{"lakehouse", pointers, 0},
+		{"lakehouse", otherNames, 0},
+		{"lakehouse", tableFiles, 24 * time.Hour},
+	} {
+		cfg := withCache(t, generous, "profile: "+c.profile)
+		for _, name := range c.names {
+			if f := policyOf(cfg, name); f.NotFound != 0 || f.Forbidden != 0 || f.OnHead != object.ConfirmAlways {
+				t.Errorf("%s, %s: absences or HEADs are not confirmed: %+v", c.profile, name, f)
+			}
+			for _, directives := range originDirectives {
+				if got := lifetimeOf(cfg, name, directives); got != (object.Lifetime{Keep: true, Fresh: c.fresh}) {
+					t.Errorf("%s, %s, %q: %+v, want fresh for %v", c.profile, name, directives, got, c.fresh)
+				}
+			}
+		}
+		if cfg.Buckets[0].Lists != 0 {
+			t.Errorf("%s caches lists", c.profile)
+		}
+	}
+}
+
+func TestImmutableProfile(t *testing.T) {
+	cfg := withCache(t, "override: {fresh: 1s}", "profile: immutable")
+	for _, name := range allNames {
+		for _, directives := range originDirectives {
+			if got := lifetimeOf(cfg, name, directives); !got.Keep || got.Fresh != longest || !got.Immutable {
+				t.Errorf("%s, %q: %+v", name, directives, got)
+			}
+		}
+	}
+}
+
+func TestProfilesKeepLimits(t *testing.T) {
+	for _, profile := range []string{"immutable", "lakehouse", "strict"} {
+		cfg := withCache(t, "max: {fresh: 1m}, max_size: 1MiB", "profile: "+profile)
+		if lifetimeOf(cfg, "a.parquet", "no-store").Keep || lifetimeOf(cfg, "a.parquet", "private").Keep {
+			t.Errorf("%s stores what the origin forbids", profile)
+		}
+		if lifetimeOf(cfg, "a.parquet", "").Fresh > time.Minute || policyOf(cfg, "a.parquet").MaxSize != mib {
+			t.Errorf("%s ignores the limits of cache.freshness", profile)
+		}
+	}
+}
+
+const overridden = `rules: [{match: "tmp/*", freshness: {default: 2s}}, {match: "*.orc", freshness: {default: 3s}}],
+  freshness: {default: 10m, on_head: partial}, profile: lakehouse`
+
+func TestOwnKeysOverrideTheProfile(t *testing.T) {
+	cfg := withCache(t, "", overridden)
+	for name, want := range map[string]time.Duration{
+		"tmp/a.parquet": 2 * time.Second, "a.orc": 3 * time.Second, "a.csv": 10 * time.Minute, "a.parquet": 24 * time.Hour, "a.tfstate": 0,
+	} {
+		if got := lifetimeOf(cfg, name, "").Fresh; got != want || policyOf(cfg, name).OnHead != object.ConfirmPartial {
+			t.Errorf("%s: fresh for %v, want %v: %+v", name, got, want, policyOf(cfg, name))
+		}
+	}
+}
+
+func TestProfilesArePrinted(t *testing.T) {
+	for _, own := range []string{"profile: immutable", "profile: strict", "profile: lakehouse", overridden} {
+		cfg := withCache(t, generous, own)
+		printed := string(cfg.Effective())
+		if again := mustParse(t, printed, environment()); !reflect.DeepEqual(again, cfg) {
+			t.Errorf("%s: the printed file means something else:\n%s", own, printed)
+		}
+		if strings.Contains(printed, "*_last_checkpoint") != strings.Contains(own, "lakehouse") {
+			t.Errorf("%s: wrong rules:\n%s", own, printed)
+		}
+	}
+}
+
+func TestProfileIsReloadable(t *testing.T) {
+	changed, fixed := Compare(withCache(t, "", ""), withCache(t, "on_head: never", "profile: lakehouse"))
+	if len(fixed) > 0 || !slices.Contains(changed, "buckets.b.cache.profile") || !slices.Contains(changed, "cache.freshness.on_head") {
+		t.Errorf("changed %v, fixed %v", changed, fixed)
+	}
+}
+
+func TestOnHeadIsInherited(t *testing.T) {
+	const rules = `rules: [{match: a, freshness: {on_head: always}}, {match: b}]`
+	for global, want := range map[string]object.OnHead{"": object.ConfirmPartial, "on_head: never": object.ConfirmNever} {
+		cfg := withCache(t, global, rules)
+		if policyOf(cfg, "a").OnHead != object.ConfirmAlways || policyOf(cfg, "b").OnHead != want || policyOf(cfg, "c").OnHead != want {
+			t.Errorf("%q: %+v", global, cfg.Buckets[0])
+		}
+	}
+}
