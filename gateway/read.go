@@ -31,6 +31,9 @@ func (c *Core) answerObject(ctx context.Context, r *Request, b *route, who *auth
 		read = c.readPart
 	}
 	found, v, err := read(ctx, q)
+	if q.failsAgainstCache(found, v, err) && q.hasChanged(ctx, found) {
+		found, v, err = read(ctx, q)
+	}
 	a.setAnswered(found)
 	if err == nil && b.S3Access != nil {
 		err = w.mayDecrypt(found)
@@ -105,8 +108,20 @@ func (q *question) ask(headOnly bool, rng object.Range) *object.Ask {
 		q.sent, ask.Lent = true, &q.given
 	}
 	ask.Key, ask.HeadOnly, ask.Range, ask.Wish, ask.RequestID = q.key, headOnly, rng, q.wish, q.requestID
-	ask.AcceptsPartial = !q.sendsChecksums(headOnly, rng)
+	ask.AcceptsPartial, ask.Purpose = !q.sendsChecksums(headOnly, rng), q.purpose()
 	return ask
+}
+
+func (q *question) purpose() object.Purpose {
+	switch {
+	case q.key.Part != 0: // readPart compares the versions itself
+		return object.ToRead
+	case q.headOnly:
+		return object.ToOpen
+	case q.conditions.ifRange != "" || q.conditions.ifMatch != "" && q.conditions.ifMatch != "*":
+		return object.ToReadPinned
+	}
+	return object.ToRead
 }
 
 // sendsChecksums reports whether the client gets the checksums from the info of an ask. Only a 200 has them.

@@ -135,7 +135,7 @@ func (n *Node) answerFromFormerOwner(c *call, key object.Key, complete bool) boo
 func (n *Node) markSent(c *call) object.Note {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	c.sent, c.note = n.requests.tick(), n.purges.Note()
+	c.sent, c.note, c.listed = n.requests.tick(), n.purges.Note(), nil
 	return c.note
 }
 
@@ -159,8 +159,12 @@ func (n *Node) askS3(c *call, key object.Key) {
 		return
 	}
 	c.err = flight.AsOrigin(err)
+	c.info = nil
+	if isAbsent(c.err) {
+		n.endReplaced(c, key, nil, c.err)
+	}
 	if n.isLatest(c, key) && c.bucket.Origin == n.policy(key).Origin {
-		n.cacheAbsence(key, c.err, c.note)
+		n.cacheAbsence(c, key)
 	}
 }
 
@@ -177,6 +181,7 @@ func (n *Node) headObject(c *call, key object.Key) (*object.Info, error) {
 		info.Version = object.OnlyVersion()
 	}
 	info.Note = note
+	n.endReplaced(c, key, info, nil)
 	n.storeInfo(c, key, info)
 	return info, nil
 }
@@ -200,6 +205,9 @@ func (n *Node) getObject(c *call, key object.Key) error {
 // useGet answers a call with a GET that has an info. The body becomes a run, which ends with its first
 // extent: the next one may belong to another node.
 func (n *Node) useGet(c *call, key object.Key, get *flight.Get) (err error) {
+	if n.endReplaced(c, key, get.Info, nil) {
+		n.keepAfterPurge(c, key, get)
+	}
 	info := get.Info
 	c.info, c.status = info, http.StatusOK
 	switch {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -98,9 +99,13 @@ type call struct {
 	// nevertheless. Guarded by Node.mu until the call is sent.
 	inBackground bool
 
+	// storing is held while the answer is compared with listed and stored.
+	storing sync.Mutex
+
 	// Guarded by Node.mu:
 
-	need // of all readers that joined before the call was sent
+	listed *listedEntry // nil if no list has named the key since the last request was sent
+	need                // of all readers that joined before the call was sent
 	// sent is requestClock when S3 or a former owner was asked; 0 if the call is waiting, and 1
 	// if it was answered from the store.
 	sent     uint64
@@ -141,7 +146,7 @@ func (n *Node) fetchInfo(ctx context.Context, key object.Key, w need) (share, er
 		}
 		switch {
 		case errors.Is(c.err, errNoOffer):
-		case n.isOldAbsence(key, c):
+		case n.isOldAbsence(key, c), c.joined && n.isOlderThanList(c.call, w.arrived):
 			w.afterArrival = true
 		case c.err != nil:
 			n.release(c.call)
@@ -164,6 +169,12 @@ func (n *Node) isOldAbsence(key object.Key, c share) bool {
 	}
 	cached, _ := n.absences.get(key)
 	return cached == nil
+}
+
+func (n *Node) isOlderThanList(c *call, arrived uint64) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return c.isOlderThanList(arrived)
 }
 
 // isAbsent reports whether S3 has answered that there is no such object, or that it is
@@ -191,7 +202,7 @@ const (
 // entryTo decides how a reader enters the key's call. The caller holds Node.mu.
 func (n *Node) entryTo(c *call, key object.Key, w *need) callEntry {
 	switch {
-	case c == nil, n.isOver(c, key), w.request == getOnly && !c.isGet, w.complete && c.isPartial():
+	case c == nil, n.isOver(c, key), w.request == getOnly && !c.isGet, w.complete && c.isPartial(), c.isOlderThanList(w.arrived):
 		return startCall
 	case c.sent == 0:
 		return joinWaiting

@@ -21,6 +21,7 @@ type clusterBody struct {
 	floor     object.Note  // the newest purge over the object when the read began
 	leased    bool         // when the read began, so copies on this node's disk may be used
 	info      *object.Info // from the key's owner; nil if the bytes must not be copied
+	listed    uint64       // the key's count in Node.listed before its owner was asked
 	requestID string
 
 	pos, end int64
@@ -34,8 +35,9 @@ type clusterBody struct {
 }
 
 // extend replaces the body of an answer, which a node has begun, by a clusterBody for all of
-// [from, to).
-func (n *Node) extend(ctx context.Context, ask *object.Ask, a *object.Answer, node string, from, to int64) error {
+// the bytes.
+func (n *Node) extend(ctx context.Context, ask *object.Ask, a *object.Answer, by answerer, bytes interval) error {
+	node, from, to := by.node, bytes.from, bytes.to
 	if a.Length > 0 && a.Offset != from || a.Length < 0 || a.Length > to-from {
 		closeBody(a)
 		return fmt.Errorf("%s answered from byte %d instead of %d: %w", node, a.Offset, from, object.ErrUnreachable)
@@ -43,7 +45,7 @@ func (n *Node) extend(ctx context.Context, ask *object.Ask, a *object.Answer, no
 	leased := n.isLeased(ask.Key) // before the floors are read
 	b := &clusterBody{
 		node: n, ctx: ctx, key: ask.Key, pin: a.Info.Pin(), floor: purge.Lower(n.floor(ask.Key, &a.Info), a.Info.Note), leased: leased,
-		requestID: ask.RequestID, pos: from, end: to,
+		listed: by.listed, requestID: ask.RequestID, pos: from, end: to,
 	}
 	if isCopyable(a) && (ask.Wish == nil || !ask.Wish.NoStore) {
 		info := a.Info
@@ -227,7 +229,7 @@ func (b *clusterBody) use(a *object.Answer, from string) *object.Answer {
 	b.part, b.partEnd, b.partFrom = a.Body, b.pos+a.Length, from
 	b.isFetching = a.Stored
 	if b.info != nil && from != b.node.name {
-		b.node.copies.countRead(&copyJob{key: b.key, pin: b.pin, info: b.info, from: from}, b.pos, b.partEnd)
+		b.node.copies.countRead(&copyJob{key: b.key, pin: b.pin, info: b.info, from: from, listed: b.listed}, b.pos, b.partEnd)
 	}
 	return a
 }

@@ -87,10 +87,8 @@ func (n *Node) hasCopy(ask *object.Ask, info *object.Info) bool {
 // answerFromCopy answers with the owner's last info. It returns nil if that is not fresh or may
 // have been purged. The caller has checked the lease.
 func (n *Node) answerFromCopy(ask *object.Ask, info *object.Info) *object.Answer {
-	life := n.lifetime(ask.Key, info)
-	ttl := n.ttl(n.now(), info, life)
-	refused := ask.Wish.Strict() && life.For(life.Fresh-ttl, ask.Wish) != object.UseFresh
-	if !life.Keep || ttl <= 0 || refused || !ask.Accepts(info) || ask.Suspect == info.Version || n.verdict(ask.Key, info) != purge.Alive {
+	ttl := n.freshFor(ask, info, n.now(), false)
+	if ttl <= 0 || n.verdict(ask.Key, info) != purge.Alive {
 		return nil
 	}
 	a := &object.Answer{Info: *info, Source: object.SourceDisk, Outcome: object.Hit, TTL: ttl}
@@ -113,8 +111,9 @@ func (c *copies) info(key object.Key) *object.Info {
 	return nil
 }
 
-// setInfo keeps the owner's info of an object that is copied here.
-func (c *copies) setInfo(key object.Key, info *object.Info) {
+// setInfo keeps the owner's info of an object that is copied here, unless a list has named the key since
+// its count in Node.listed was listed.
+func (c *copies) setInfo(key object.Key, info *object.Info, listed uint64) {
 	size := 0
 	for _, f := range info.Header {
 		size += len(f.Name) + len(f.Value)
@@ -125,21 +124,30 @@ func (c *copies) setInfo(key object.Key, info *object.Info) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.infos.Add(key.Hash(), &copiedInfo{key, *info})
-	c.count.Store(int64(c.infos.Len()))
+	c.count.Store(int64(c.infos.Len())) // before the list's count is read: a list raises that before it looks here
+	if listed != c.node.listed.now(key) {
+		c.infos.Remove(key.Hash())
+		c.count.Store(int64(c.infos.Len()))
+	}
 }
 
 // update replaces or drops the kept info after the owner has answered.
-func (c *copies) update(key object.Key, a *object.Answer, err error) {
+func (c *copies) update(key object.Key, a *object.Answer, err error, listed uint64) {
 	info := c.info(key)
 	switch {
 	case info == nil, err != nil && !isAbsent(err):
 		return
 	case err == nil && isCopyable(a):
-		c.setInfo(key, &a.Info)
+		c.setInfo(key, &a.Info, listed)
 		return
 	case err == nil && a.Outcome == object.Stale && a.Info.Version == info.Version:
 		return // the kept info is not fresher than the answer
 	}
+	c.drop(key)
+}
+
+// drop drops the kept info of a key.
+func (c *copies) drop(key object.Key) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.infos.Remove(key.Hash())

@@ -21,6 +21,7 @@ type copyJob struct {
 	info   *object.Info // from the key's owner
 	from   string       // the node that has the chunks
 	floor  object.Note
+	listed uint64     // the key's count in Node.listed before its owner was asked
 	reads  []interval // popular blocks, each within one chunk
 }
 
@@ -46,7 +47,7 @@ func (c *copies) countRead(job *copyJob, from, to int64) {
 		}
 	}
 	if hasCopy && c.info(job.key) == nil { // the info was evicted
-		c.setInfo(job.key, job.info)
+		c.setInfo(job.key, job.info, job.listed)
 	}
 	if len(job.reads) > 0 {
 		c.start(job)
@@ -93,7 +94,7 @@ func (j *copyJob) run() {
 			j.copies.node.log.Debug("cannot copy a chunk from its owner", "key", j.key.String(), "chunk", object.ChunkOf(read.from), "from", j.from, "err", err)
 			return
 		}
-		j.copies.setInfo(j.key, j.info)
+		j.copies.setInfo(j.key, j.info, j.listed)
 	}
 }
 

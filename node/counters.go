@@ -19,6 +19,8 @@ type bucketCounters struct {
 	hot, disk, former, misses, bypassed, collapsed *metrics.Counter
 	documentHits, documentMisses, documentsShared  *metrics.Counter
 	formerBytes                                    *metrics.Counter // copied from former owners
+	replaced                                       *metrics.Counter // versions that were purged because S3 had replaced them
+	listedSuspect, listedRenewed                   *metrics.Counter
 	// Answers of other nodes to this one, by whether the other node had the object.
 	peerHits, peerMisses *metrics.Counter
 }
@@ -44,6 +46,10 @@ func newBucketCounters(set *metrics.Set, name string) *bucketCounters {
 		documentsShared: counter(`rookery_documents_total{bucket=%q,outcome="shared"}`),
 
 		formerBytes: counter(`rookery_handed_over_bytes_total{bucket=%q}`),
+
+		replaced:      counter(`rookery_replaced_versions_total{bucket=%q}`),
+		listedSuspect: counter(`rookery_listed_objects_total{bucket=%q,outcome="suspect"}`),
+		listedRenewed: counter(`rookery_listed_objects_total{bucket=%q,outcome="renewed"}`),
 
 		peerHits:   counter(`rookery_peer_reads_total{bucket=%q,outcome="hit"}`),
 		peerMisses: counter(`rookery_peer_reads_total{bucket=%q,outcome="miss"}`),

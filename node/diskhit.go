@@ -35,7 +35,7 @@ func (n *Node) openDiskHit(ask *object.Ask) *object.Answer {
 	accept := func(o *store.Hit) bool {
 		var err error
 		from, to, err = ask.Range.Resolve(o.Info.Size)
-		ttl = n.freshFor(ask, &o.Info, n.now())
+		ttl = n.freshFor(ask, &o.Info, n.now(), false)
 		return err == nil && from < to && ttl > 0 && n.isUnpurged(ask.Key, o)
 	}
 	var o *store.Hit

@@ -115,3 +115,6 @@ func (n *Node) AwaitSharing() {
 		runtime.Gosched()
 	}
 }
+
+// WaitForPurges changes how long answers wait for the purge of a replaced version.
+func (n *Node) WaitForPurges(d time.Duration) { n.replaced.wait = d }

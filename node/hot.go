@@ -17,7 +17,7 @@ func (n *Node) openHot(ask *object.Ask) (*object.Answer, error) {
 		return nil, nil
 	}
 	now := n.now()
-	ttl := n.freshFor(ask, &hot.Info, now)
+	ttl := n.freshFor(ask, &hot.Info, now, int64(len(hot.Body)) == hot.Info.Size)
 	if ttl <= 0 {
 		return nil, nil
 	}
@@ -39,14 +39,17 @@ func (n *Node) openHot(ask *object.Ask) (*object.Answer, error) {
 }
 
 // freshFor returns how much longer a stored info is fresh. It returns 0 if the info is stale, or if the ask does not
-// accept it as it is. It does not check purges.
-func (n *Node) freshFor(ask *object.Ask, info *object.Info, now time.Time) time.Duration {
-	if ask.MaxSize > 0 && info.Size > ask.MaxSize || !ask.Accepts(info) {
+// accept it as it is. It does not check purges. isWhole says that the caller has all bytes of the object.
+func (n *Node) freshFor(ask *object.Ask, info *object.Info, now time.Time, isWhole bool) time.Duration {
+	if ask.MaxSize > 0 && info.Size > ask.MaxSize || !ask.Accepts(info) || ask.Purpose == object.ToRecheck {
 		return 0
 	}
 	life := n.lifetime(ask.Key, info)
 	ttl := n.ttl(now, info, life)
 	if !life.Keep || ask.Suspect == info.Version || ask.Wish.Strict() && life.For(life.Fresh-ttl, ask.Wish) != object.UseFresh {
+		return 0
+	}
+	if ask.HeadOnly && n.confirmsHead(ask, life, life.Fresh-ttl, func() bool { return isWhole }) {
 		return 0
 	}
 	return max(ttl, 0)
@@ -59,11 +62,14 @@ func (n *Node) freshFor(ask *object.Ask, info *object.Info, now time.Time) time.
 // hot set. Whoever learns of another version changes the stored info first and the hot set
 // second, and putHot does it in the opposite order, so one of the two notices the other.
 func (n *Node) putHot(key object.Key, info *object.Info, body []byte, known uint64) {
-	n.store.PutHot(key, info, body)
-	if known != 0 && known == n.changes.now(key) {
+	isKnown := func() bool { return known != 0 && known == n.changes.now(key) }
+	if !isKnown() && n.hasChanged(key, info) {
 		return
 	}
-	n.recheckHot(key, info)
+	n.store.PutHot(key, info, body)
+	if !isKnown() {
+		n.recheckHot(key, info)
+	}
 }
 
 // putHotInfo offers the info alone to the hot set, for clients that need no more: they have the
@@ -78,17 +84,23 @@ func (n *Node) putHotInfo(key object.Key, info *object.Info) {
 
 // recheckHot drops the object from the hot set if the stored info has changed.
 func (n *Node) recheckHot(key object.Key, info *object.Info) {
-	now, ok := n.store.Info(key)
-	if ok && !isSameObject(&now, info) || !ok && n.store.Healthy() == nil {
+	if n.hasChanged(key, info) {
 		n.store.DropHot(key)
 	}
+}
+
+// hasChanged reports whether the stored info is another one by now, or is suspect.
+func (n *Node) hasChanged(key object.Key, info *object.Info) bool {
+	now, ok := n.store.Info(key)
+	return ok && (!isSameObject(&now, info) || isSuspect(&now)) || !ok && n.store.Healthy() == nil
 }
 
 // keepHotCopy keeps a small object of another node in the hot set if it is popular, or if there
 // is room. So a popular key does not overload its owner. The copy is fresh for as long as the
 // owner said. keepHotCopy reads the whole body before the client gets any of it, so an error
-// can still be answered.
-func (n *Node) keepHotCopy(ask *object.Ask, a *object.Answer) error {
+// can still be answered. listed is the key's count in Node.listed from before the owner was asked: the
+// answer may be older than a later list.
+func (n *Node) keepHotCopy(ask *object.Ask, a *object.Answer, listed uint64) error {
 	if !n.isWorthHotCopy(ask, a) {
 		return nil
 	}
@@ -98,7 +110,12 @@ func (n *Node) keepHotCopy(ask *object.Ask, a *object.Answer) error {
 	if err != nil {
 		return fmt.Errorf("read a copy of %s: %w", ask.Key, err)
 	}
-	n.store.PutHot(ask.Key, &a.Info, body)
+	if listed == n.listed.now(ask.Key) {
+		n.store.PutHot(ask.Key, &a.Info, body)
+	}
+	if listed != n.listed.now(ask.Key) {
+		n.store.DropHot(ask.Key)
+	}
 	a.SetBytes(0, body)
 	return nil
 }
@@ -115,8 +132,8 @@ func (n *Node) isWorthHotCopy(ask *object.Ask, a *object.Answer) bool {
 }
 
 // updateCopies updates or drops this node's copies of an object after its owner has answered.
-func (n *Node) updateCopies(key object.Key, a *object.Answer, err error) {
-	n.copies.update(key, a, err)
+func (n *Node) updateCopies(key object.Key, a *object.Answer, err error, listed uint64) {
+	n.copies.update(key, a, err, listed)
 	hot, ok := n.store.Hot(key)
 	if !ok {
 		return

@@ -37,6 +37,12 @@ func (n *Node) putInfo(c *call, key object.Key, info *object.Info) bool {
 		n.dropInfo(key, object.Version{})
 		return false
 	}
+	c.storing.Lock()
+	defer c.storing.Unlock()
+	if n.isListedOtherwise(c, info) {
+		suspect := *info
+		suspect.Validated, info = time.Time{}, &suspect
+	}
 	old, ok := n.currentInfo(c, key)
 	changes := n.changes.now(key)
 	var err error
@@ -45,7 +51,7 @@ func (n *Node) putInfo(c *call, key object.Key, info *object.Info) bool {
 	} else {
 		err = n.store.PutInfo(key, info)
 	}
-	if n.changes.add(key) == changes+1 && err == nil { // otherwise another info may have been stored last
+	if n.changes.add(key) == changes+1 && err == nil && !isSuspect(info) { // otherwise another info may have been stored last
 		c.changes = changes + 1
 	}
 	if err != nil {
@@ -88,10 +94,10 @@ func (n *Node) dropInfo(key object.Key, v object.Version) {
 	}
 }
 
-// cacheAbsence caches S3's answer if it is a 404 or 403.
-func (n *Node) cacheAbsence(key object.Key, err error, note object.Note) {
+// cacheAbsence caches a call's error if it is a 404 or 403.
+func (n *Node) cacheAbsence(c *call, key object.Key) {
 	var origin *object.OriginError
-	if !errors.As(err, &origin) {
+	if !errors.As(c.err, &origin) {
 		return
 	}
 	policy := n.freshness(key)
@@ -108,7 +114,11 @@ func (n *Node) cacheAbsence(key object.Key, err error, note object.Note) {
 		ttl = min(ttl, object.ReplicaLifetime)
 	}
 	n.dropInfo(key, object.Version{})
-	n.absences.put(key, origin, note, ttl)
+	c.storing.Lock()
+	defer c.storing.Unlock()
+	if origin.Status != http.StatusNotFound || !n.isListedOtherwise(c, nil) {
+		n.absences.put(key, origin, c.note, ttl)
+	}
 }
 
 func (n *Node) lifetime(key object.Key, info *object.Info) object.Lifetime {
@@ -120,9 +130,9 @@ func (n *Node) freshness(key object.Key) *object.Freshness {
 	return b.Rules.For(key.Name, &b.Freshness)
 }
 
-// changes counts how often the store was given an info or told to drop one, in 4096 counters
-// that keys share. A caller that found no info in the store need not look again while the key's
-// count stays the same. Safe for concurrent use.
+// changes counts events for keys, in 4096 counters that keys share. Node.changes counts how often the
+// store was given an info or told to drop one: a caller that found no info in the store need not look
+// again while the key's count stays the same. Safe for concurrent use.
 type changes [4096]atomic.Uint64
 
 func (c *changes) counter(h object.Hash) *atomic.Uint64 {

@@ -51,6 +51,9 @@ func (n *Node) openLocal(ctx context.Context, ask *object.Ask) (*object.Answer, 
 	if ask.Pin != nil {
 		return n.openPinned(ctx, ask)
 	}
+	if ask.Purpose == object.ToRecheck {
+		return n.recheck(ctx, ask)
+	}
 	if a, err := n.openHot(ask); a != nil || err != nil {
 		return a, err
 	}

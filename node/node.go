@@ -58,9 +58,9 @@ type Options struct {
 	Peers  Peers
 	// Announcer may be nil for a single node.
 	Announcer Announcer
-	// Purge orders a purge in the whole cluster, and returns when it is complete or ctx has ended. The node
+	// Purge orders a purge in the whole cluster, and returns when it is complete or after wait. The node
 	// calls it when S3 has replaced a stored version. nil: the node only drops that version.
-	Purge   func(ctx context.Context, o purge.Order) error
+	Purge   func(ctx context.Context, o purge.Order, wait time.Duration) error
 	Buckets map[string]Bucket
 	// FlightBytes limits the memory of fetches from S3. It must be at least one chunk.
 	FlightBytes int64
@@ -85,6 +85,7 @@ type Node struct {
 	purges     *purge.State
 	peers      Peers
 	announcer  Announcer
+	purge      func(context.Context, purge.Order, time.Duration) error
 	buckets    atomic.Pointer[Buckets]
 	now        func() time.Time
 	metrics    *metrics.Set
@@ -100,6 +101,9 @@ type Node struct {
 	copies     *copies
 	gate       *flight.Gate
 	documents  *documents
+	replaced   *replacements
+	rechecks   *rechecks
+	renewals   *renewals
 
 	ctx    context.Context // ends with the node; fetches use it
 	cancel context.CancelFunc
@@ -107,6 +111,7 @@ type Node struct {
 
 	requests requestClock
 	changes  changes
+	listed   changes // counts the lists that have named a key
 
 	mu      sync.Mutex
 	sharing int // how many objects are being given to the owner for all zones
@@ -133,7 +138,7 @@ func New(o Options) (*Node, error) {
 		o.Metrics = metrics.NewSet()
 	}
 	n := &Node{
-		name: o.Name, store: o.Store, spread: newSpread(&o), purges: o.Purges, peers: o.Peers, metrics: o.Metrics,
+		name: o.Name, store: o.Store, spread: newSpread(&o), purges: o.Purges, peers: o.Peers, purge: o.Purge, metrics: o.Metrics,
 		now: o.Now, log: o.Log, absences: newAbsences(o.Now), hotBytes: o.Store.Stats().HotCapacity,
 		calls: make(map[object.Hash]*call), queries: make(map[object.Query]*queryCall),
 	}
@@ -145,6 +150,7 @@ func New(o Options) (*Node, error) {
 		Bytes: o.FlightBytes, FinishBytes: o.FinishBytes,
 	})
 	n.handOff, n.passedOver, n.lagging, n.copies = newHandOff(n), newPassedOver(n.now), newLagging(n.now), newCopies(n)
+	n.replaced, n.rechecks, n.renewals = newReplacements(), newRechecks(), newRenewals(n)
 	n.count = newCounters(o.Metrics, n.flights)
 	n.Use(&Buckets{node: n})
 	n.Use(n.Prepare(o.Buckets))
@@ -188,7 +194,7 @@ func (f flightNode) Floor(key object.Key, info *object.Info) object.Note {
 	return f.node.floor(key, info)
 }
 
-func (f flightNode) DropInfo(key object.Key, v object.Version) { f.node.dropInfo(key, v) }
+func (f flightNode) DropInfo(key object.Key, v object.Version) { f.node.noteGone(key, v) }
 
 func (f flightNode) KeepHot(key object.Key, info *object.Info, body []byte, changes uint64) {
 	if f.node.spread.owns(key, 0, info.Size) {

@@ -24,8 +24,10 @@ func (n *Node) lookupNoStore(ctx context.Context, ask *object.Ask) (found, error
 		n.release(c)
 		return found{}, ctx.Err()
 	case err != nil:
+		n.endReplaced(c, ask.Key, nil, err)
 		return found{}, flight.AsOrigin(err)
 	}
+	n.endReplaced(c, ask.Key, c.info, nil)
 	c.info.Note = note
 	return found{info: c.info, source: object.SourceOrigin, call: c}, nil
 }

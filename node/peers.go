@@ -26,7 +26,7 @@ func (n *Node) openAt(ctx context.Context, node string, ask *object.Ask) (*objec
 		}
 		defer n.gate.Leave()
 	}
-	before := n.purges.Note()
+	before, listed := n.purges.Note(), n.listed.now(ask.Key)
 	a, err := n.send(ctx, node, ask)
 	if again := n.askAgain(ask, a, before); again != nil {
 		closeBody(a)
@@ -39,7 +39,8 @@ func (n *Node) openAt(ctx context.Context, node string, ask *object.Ask) (*objec
 		a.Info.Note = purge.Lower(a.Info.Note, before)
 	}
 	if ask.Pin == nil {
-		n.updateCopies(ask.Key, a, err)
+		n.endReplacedCopy(ctx, ask.Key, a, err)
+		n.updateCopies(ask.Key, a, err, listed)
 	}
 	if err != nil {
 		n.count.failedOwner(ctx, err)

@@ -48,6 +48,7 @@ func (s *Buckets) Open(ctx context.Context, ask *object.Ask) (*object.Answer, er
 	ask.Key = ask.Key.Clone() // the caches keep it
 	ctx = b.within(ctx)
 	for restarts := 0; ; restarts++ {
+		listed := n.listed.now(ask.Key)
 		a, from, err := n.openCopy(ctx, ask)
 		if a == nil && err == nil {
 			a, from, err = n.openAtOwner(ctx, ask)
@@ -55,7 +56,7 @@ func (s *Buckets) Open(ctx context.Context, ask *object.Ask) (*object.Answer, er
 		if err != nil {
 			return nil, err
 		}
-		err = n.complete(ctx, ask, a, from)
+		err = n.complete(ctx, ask, a, answerer{from, listed})
 		if err == nil {
 			return a, nil
 		}
@@ -105,9 +106,15 @@ func (n *Node) openAtOwner(ctx context.Context, ask *object.Ask) (a *object.Answ
 	return a, n.name, err
 }
 
+// answerer says where an answer came from.
+type answerer struct {
+	node   string
+	listed uint64 // the key's count in Node.listed before that node was asked
+}
+
 // complete extends a node's answer to the whole range, and keeps a copy of a popular small
 // object in the hot set. On an error the answer's body is closed.
-func (n *Node) complete(ctx context.Context, ask *object.Ask, a *object.Answer, node string) error {
+func (n *Node) complete(ctx context.Context, ask *object.Ask, a *object.Answer, by answerer) error {
 	if ask.HeadOnly || a.Outcome == object.Bypass {
 		return nil
 	}
@@ -117,16 +124,16 @@ func (n *Node) complete(ctx context.Context, ask *object.Ask, a *object.Answer, 
 		return err
 	}
 	hasAll := a.Offset == from && a.Length == to-from
-	if from == to || hasAll && node == n.name && !(a.Stored && n.mayFetchInParallel(ctx, ask, a, a.Length)) {
+	if from == to || hasAll && by.node == n.name && !(a.Stored && n.mayFetchInParallel(ctx, ask, a, a.Length)) {
 		return nil
 	}
 	if hasAll && a.InMemory() && a.Info.Size <= store.HotMax { // no node has to continue it
-		return n.keepHotCopy(ask, a)
+		return n.keepHotCopy(ask, a, by.listed)
 	}
-	if err := n.extend(ctx, ask, a, node, from, to); err != nil {
+	if err := n.extend(ctx, ask, a, by, interval{from, to}); err != nil {
 		return err
 	}
-	return n.keepHotCopy(ask, a)
+	return n.keepHotCopy(ask, a, by.listed)
 }
 
 func closeBody(a *object.Answer) {

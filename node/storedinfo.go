@@ -14,8 +14,8 @@ type storedInfo struct {
 	// age is the time since S3 confirmed the info. It is higher if a soft purge or a failure of
 	// the index has made the info stale.
 	age time.Duration
-	// isSuspect: a purge that this node has not applied may cover the info. It must be
-	// revalidated before it is used.
+	// isSuspect: a purge that this node has not applied may cover the info, or a list has contradicted
+	// it. It must be revalidated before it is used.
 	isSuspect bool
 }
 
@@ -31,25 +31,24 @@ func (n *Node) useInfo(ctx context.Context, ask *object.Ask, info *object.Info, 
 		return f, nil
 	}
 	s := n.checkInfo(ask.Key, f, w.afterArrival)
-	switch s.use(ask) {
-	case object.UseFresh:
-		return f, nil
-	case object.UseWhileRevalidating:
-		if !ask.OnlyStored() {
+	use := s.use(ask)
+	// The info would do, and S3 is asked only so that a download does not mix versions.
+	isPrecaution := use != object.UseNot && n.confirmsHead(ask, s.life, s.age, func() bool { return n.isWhollyStored(ask.Key, info) })
+	if use != object.UseNot && !isPrecaution {
+		if use == object.UseWhileRevalidating && !ask.OnlyStored() {
 			n.revalidateLater(ctx, ask.Key, info)
 		}
-		f.outcome = object.Stale
-		return f, nil
-	case object.UseStale:
-		f.outcome = object.Stale
-		return f, nil
+		return s.usedAs(use), nil
 	}
 	if other, done, err := n.lookupWithoutCall(ctx, ask); done {
 		return other, err
 	}
 	s.requested = s.age < s.life.Fresh && ask.Wish.Strict()
 	c, err := n.revalidate(ctx, ask, info, need{arrived: w.arrived, afterArrival: s.isSuspect || s.requested, complete: w.complete})
-	if err != nil {
+	switch {
+	case isPrecaution && isServerError(err) && ctx.Err() == nil:
+		return s.usedAs(use), nil
+	case err != nil:
 		return s.withoutS3(ctx, ask, err)
 	}
 	return s.revalidated(c, n.lifetime(ask.Key, c.info)), nil
@@ -65,7 +64,7 @@ func (n *Node) checkInfo(key object.Key, f found, unleased bool) storedInfo {
 	if verdict == purge.Stale {
 		s.age = max(s.age, f.life.Fresh)
 	}
-	s.isSuspect = unleased || verdict == purge.Suspect
+	s.isSuspect = unleased || verdict == purge.Suspect || isSuspect(f.info)
 	return s
 }
 
@@ -75,7 +74,20 @@ func (s *storedInfo) use(ask *object.Ask) object.Use {
 	if s.isSuspect || ask.Suspect == s.info.Version || !ask.Accepts(s.info) && !ask.OnlyStored() {
 		return object.UseNot
 	}
-	return s.life.For(s.age, ask.Wish)
+	use := s.life.For(s.age, ask.Wish)
+	if use == object.UseWhileRevalidating && mayMixVersions(ask, s.info.Size) { // the next range would be of the new version
+		return object.UseNot
+	}
+	return use
+}
+
+// usedAs returns the result if the info is used without a revalidation.
+func (s *storedInfo) usedAs(use object.Use) found {
+	f := s.found
+	if use != object.UseFresh {
+		f.outcome = object.Stale
+	}
+	return f
 }
 
 // withoutS3 returns the stale info if S3 could not revalidate it and stale-if-error allows that.

@@ -105,6 +105,26 @@ func (s *Store) Renew(key object.Key, v object.Version, validated time.Time, not
 	})
 }
 
+// Suspect erases the time of validation of the key's info, until the next Renew. The errors are those of Renew.
+func (s *Store) Suspect(key object.Key, v object.Version) error {
+	return s.changeInfo(key, v, func(ix *index, entryKey []byte, e infoEntry) error {
+		e.validated = time.Time{}
+		return ix.renew(entryKey, &e)
+	})
+}
+
+// Extend is Renew for weaker evidence than an answer about the object itself. It keeps the note, never
+// lowers the time, and does not undo Suspect.
+func (s *Store) Extend(key object.Key, v object.Version, validated time.Time) error {
+	return s.changeInfo(key, v, func(ix *index, entryKey []byte, e infoEntry) error {
+		if e.validated.IsZero() || !validated.After(e.validated) {
+			return nil
+		}
+		e.validated = validated
+		return ix.renew(entryKey, &e)
+	})
+}
+
 // DropInfo deletes the key's info if it is of version v, and does nothing otherwise. The version's
 // chunks are then no longer requested, and are evicted with their segments.
 func (s *Store) DropInfo(key object.Key, v object.Version) error {

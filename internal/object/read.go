@@ -15,6 +15,7 @@ type Ask struct {
 	// AcceptsPartial says that the reader needs no checksums of the whole object, so the answer's info may be
 	// Partial. Other readers get a partial info only if S3 fails, or if their Wish allows no request to it.
 	AcceptsPartial bool
+	Purpose        Purpose
 	// Pin names the version to read. Without it the receiving node is the key's owner and decides info and
 	// freshness.
 	Pin *Pin
@@ -52,6 +53,18 @@ type Ask struct {
 	// Lent is memory for the answer to a client of this process; nil if the node must allocate one.
 	Lent *Answer
 }
+
+// Purpose says why a reader asks, where that decides how old the answer may be.
+type Purpose uint8
+
+// The purposes. The numbers are part of the peer protocol.
+const (
+	ToRead       Purpose = 0
+	ToReadPinned Purpose = 1 // a range whose client names the version, with If-Match or If-Range
+	ToOpen       Purpose = 2 // a client's HEAD, after which it may read ranges; see OnHead
+	// ToRecheck is for the info of an object that seems to have changed. S3 confirms it, at most once a second.
+	ToRecheck Purpose = 3
+)
 
 // OnlyStored reports whether S3 must not be asked.
 func (a *Ask) OnlyStored() bool { return a.OnlyIfHave || a.Wish != nil && a.Wish.OnlyIfCached }

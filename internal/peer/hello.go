@@ -20,7 +20,7 @@ type hello struct {
 	markers               bool   // the node supports failedMarked
 	observed              bool   // the node supports observed
 	maxSize               bool   // the node supports object.Ask.MaxSize
-	partial               bool   // the node supports partial infos, and object.Ask.AcceptsPartial and Ahead
+	partial               bool   // the node supports partial infos, and object.Ask.AcceptsPartial, Ahead and Purpose
 }
 
 const (

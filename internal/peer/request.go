@@ -32,6 +32,9 @@ const (
 	askMaxSize = 1 << 7
 	askPartial = 1 << 6
 	askAhead   = 1 << 5
+	// The object.Purpose has the two bits above the kind.
+	purposeShift = 2
+	askPurpose   = 3 << purposeShift
 )
 
 // request is an object.Ask with what else is sent along.
@@ -39,7 +42,7 @@ type request struct {
 	ask     *object.Ask
 	budget  time.Duration // how long the client waits for the whole answer; 0: no limit
 	blocks  bool          // the answer may contain whole blocks, which the client verifies
-	partial bool          // the other node supports object.Ask.AcceptsPartial
+	partial bool          // the other node supports object.Ask.AcceptsPartial and Purpose
 	// observed is only sent to nodes whose hello says that they support it.
 	observed
 }
@@ -108,6 +111,9 @@ func (r *request) kindByte() byte {
 	if r.ask.AcceptsPartial && r.partial {
 		kind |= askPartial
 	}
+	if r.partial {
+		kind |= byte(r.ask.Purpose) << purposeShift
+	}
 	if r.ask.Ahead {
 		kind |= askAhead
 	}
@@ -118,7 +124,7 @@ func (r *request) kindByte() byte {
 func decodeAsk(b []byte) (request, error) {
 	f := fields{b: b}
 	flags, kindByte := f.u8(), f.u8()
-	kind := object.RangeKind(kindByte &^ (askMaxSize | askPartial | askAhead))
+	kind := object.RangeKind(kindByte &^ (askMaxSize | askPartial | askAhead | askPurpose))
 	budget := time.Duration(f.u32()) * time.Millisecond
 	ask := &object.Ask{
 		HeadOnly:   flags&askHeadOnly != 0,
@@ -132,6 +138,7 @@ func decodeAsk(b []byte) (request, error) {
 		RequestID:  f.str(maxRequestIDBytes),
 	}
 	ask.AcceptsPartial, ask.Ahead = kindByte&askPartial != 0, kindByte&askAhead != 0
+	ask.Purpose = object.Purpose(kindByte & askPurpose >> purposeShift)
 	key, err := object.ParseKey(f.bytes(maxKeyBytes))
 	if flags&askWish != 0 {
 		ask.Wish = f.wish()
@@ -149,7 +156,7 @@ func decodeAsk(b []byte) (request, error) {
 		return request{}, fmt.Errorf("%w: request", errFrame)
 	}
 	ask.Key = key
-	return request{ask: ask, budget: budget, blocks: flags&askBlocks != 0, partial: ask.AcceptsPartial, observed: seen}, nil
+	return request{ask: ask, budget: budget, blocks: flags&askBlocks != 0, partial: kindByte&(askPartial|askPurpose) != 0, observed: seen}, nil
 }
 
 // milliseconds rounds up, because 0 would mean that there is no limit.

@@ -290,7 +290,7 @@ func (n *Node) openStore(ctx context.Context) error {
 
 func (n *Node) openNode(context.Context) error {
 	o := node.Options{
-		Name: n.cfg.Node.Name, Store: n.store, Ring: n.ring, AllZones: n.allZones, Purges: n.purges, Buckets: nodeBuckets(n.current()),
+		Name: n.cfg.Node.Name, Store: n.store, Ring: n.ring, AllZones: n.allZones, Purges: n.purges, Purge: n.purgeReplaced, Buckets: nodeBuckets(n.current()),
 		FlightBytes: divideMemory(n.cfg.Cache.MemoryBytes).flights, FinishBytes: n.cfg.Cache.FinishAbandonedBytes,
 		DocumentBytes: divideMemory(n.cfg.Cache.MemoryBytes).lists,
 		MaxWaiting:    maxWaitingReads(n.cfg.Server.MaxConcurrentRequests),

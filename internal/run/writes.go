@@ -2,17 +2,21 @@ package run
 
 import (
 	"context"
+	"errors"
 	"net/http"
+	"time"
 
 	"rookery/internal/config"
+	"rookery/internal/council"
 	"rookery/internal/object"
+	"rookery/internal/purge"
 	"rookery/internal/writes"
 )
 
 // openWrites creates the part that sends clients' writes to S3.
 func (n *Node) openWrites(context.Context) error {
 	n.writer = writes.New(writes.Options{
-		Send: n.sendWrite, State: n.purges, Purge: n.council.PurgeMany, Twins: n.twins, Watch: n.watchVersion, Log: n.log,
+		Send: n.sendWrite, State: n.purges, Purge: n.council.PurgeMany, Twins: n.twins, Watch: n.watchVersion, Recheck: n.recheck, Log: n.log,
 		Disk: func(ctx context.Context) (writes.Disk, error) { return n.store.Durable(ctx, "writes") },
 	})
 	n.onClose("writes", func(context.Context) error { n.writer.Close(); return nil })
@@ -42,6 +46,22 @@ func (n *Node) sendWrite(ctx context.Context, w *object.Write) (*object.Written,
 		n.node.Announce(written.Listing)
 	}
 	return written, err
+}
+
+// recheck has S3 confirm an object. If that fails, the cache stays as it is.
+func (n *Node) recheck(ctx context.Context, key object.Key) {
+	ctx, cancel := context.WithTimeout(ctx, compareFor)
+	defer cancel()
+	_, _ = n.node.Open(ctx, &object.Ask{Key: key, HeadOnly: true, AcceptsPartial: true, Purpose: object.ToRecheck})
+}
+
+// purgeReplaced implements node.Options.Purge.
+func (n *Node) purgeReplaced(ctx context.Context, o purge.Order, wait time.Duration) error {
+	_, err := n.council.PurgeMany(ctx, []purge.Order{o}, wait)
+	if errors.Is(err, council.ErrNoCouncil) { // no node has a lease
+		return nil
+	}
+	return err
 }
 
 // reserveUpload reserves memory for the body of a write. Origins are opened before n.node exists.

@@ -9,6 +9,7 @@ package writes
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -45,8 +46,10 @@ type Options struct {
 	// Watch is called before S3 gets a write that its client has signed for S3, and that anybody may have sent. If S3
 	// fails or gives no answer, the object is purged only once the returned function, if any, reports a change.
 	Watch func(ctx context.Context, key object.Key) (isUnchanged func(context.Context) bool)
-	Now   func() time.Time // nil is time.Now
-	Log   *slog.Logger
+	// Recheck has S3 confirm a cached object. It is called before a 412 is answered; nil for no such call.
+	Recheck func(ctx context.Context, key object.Key)
+	Now     func() time.Time // nil is time.Now
+	Log     *slog.Logger
 }
 
 // Writer sends writes. It is safe for concurrent use.
@@ -98,10 +101,12 @@ func (w *Writer) Write(ctx context.Context, ask *object.Write) (*object.Written,
 	if ask.Signed != nil && ask.Key.Name != "" && w.o.Watch != nil {
 		isUnchanged = w.o.Watch(ctx, ask.Key)
 	}
+	source := ask.Source // Send may replace it
 	written, err := w.o.Send(ctx, ask)
 	switch {
 	case isRefused(err):
 		w.journal.finish(e.id)
+		w.recheck(ctx, err, &ask.Key, source)
 	case err != nil: // S3 may still be doing it
 		e.repeatFrom(w.o.Now())
 		e.isUnchanged = isUnchanged
@@ -114,6 +119,22 @@ func (w *Writer) Write(ctx context.Context, ask *object.Write) (*object.Written,
 		return written, nil
 	}
 	return nil, err
+}
+
+// recheck has the objects of a write revalidated if one of its conditions has failed. The client may have
+// taken the condition from an outdated cache, and would fail again. Keys may be nil.
+func (w *Writer) recheck(ctx context.Context, err error, keys ...*object.Key) {
+	if refused, ok := errors.AsType[*object.OriginError](err); !ok || refused.Status != http.StatusPreconditionFailed || w.o.Recheck == nil {
+		return
+	}
+	for _, key := range keys {
+		if key == nil || key.Name == "" {
+			continue
+		}
+		for _, twin := range w.o.Twins(object.Key{Bucket: key.Bucket, Name: key.Name}) {
+			w.o.Recheck(ctx, twin)
+		}
+	}
 }
 
 // purgeNow purges the objects of a write for the first time, and reports whether that is complete.

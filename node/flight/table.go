@@ -21,7 +21,7 @@ type Node interface {
 	// Floor returns the newest purge that covers an object and that the node has applied.
 	// Bytes with a lower note are dead. If info is nil, purges by tag are ignored.
 	Floor(key object.Key, info *object.Info) object.Note
-	// DropInfo removes the info of a version that S3 has replaced or deleted.
+	// DropInfo ends the use of the info of a version that S3 has refused to send.
 	DropInfo(key object.Key, v object.Version)
 	// KeepHot offers a complete small object to the hot set, which then owns body. For
 	// changes see Whole.Changes.

@@ -1,0 +1,61 @@
+package node
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/golang/groupcache/lru"
+
+	"rookery/internal/object"
+)
+
+const (
+	// recheckEvery is how often clients' failed conditions may make S3 confirm one key.
+	recheckEvery = time.Second
+	// maxRechecks limits the keys whose last recheck is remembered. Each needs about 250 bytes.
+	maxRechecks = 10_000
+)
+
+// rechecks limits the asks with object.ToRecheck that reach S3. Safe for concurrent use.
+type rechecks struct {
+	mu   sync.Mutex
+	last *lru.Cache // object.Hash → recheck
+}
+
+type recheck struct {
+	began time.Time
+	done  chan struct{}
+}
+
+func newRechecks() *rechecks { return &rechecks{last: lru.New(maxRechecks)} }
+
+// begin returns the key's last recheck if that is recent. Otherwise it returns a new one, and the caller closes done.
+func (r *rechecks) begin(key object.Hash, now time.Time) (done chan struct{}, isNew bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if found, ok := r.last.Get(key); ok && now.Sub(found.(recheck).began) < recheckEvery {
+		return found.(recheck).done, false
+	}
+	done = make(chan struct{})
+	r.last.Add(key, recheck{now, done})
+	return done, true
+}
+
+// recheck answers an ask with object.ToRecheck on the key's owner. If another recheck began a moment
+// ago, it waits for that one, and answers from the cache.
+func (n *Node) recheck(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+	own := *ask
+	own.Purpose = object.ToRead
+	if done, isNew := n.rechecks.begin(ask.Key.Hash(), n.now()); isNew {
+		defer close(done)
+		own.Wish = withNoCache(ask.Wish)
+	} else {
+		select {
+		case <-done:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	return n.openLocal(ctx, &own)
+}

@@ -1,0 +1,175 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"net/http"
+	"sync"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/node/flight"
+)
+
+// This file ends a version on all nodes when one node learns that S3 has replaced or deleted it. Other
+// nodes may have copies, and would contradict the answer with the new version.
+
+const (
+	// replacedWait is how long an answer with the new version waits for the purge of the old one.
+	replacedWait = 250 * time.Millisecond
+	// keepWait is how long it waits for the HEAD that keeps the new bytes after that purge.
+	keepWait = time.Second
+)
+
+// replacements are the purges of replaced versions that answers still wait for. Safe for concurrent use.
+type replacements struct {
+	wait time.Duration // replacedWait
+
+	mu      sync.Mutex
+	pending map[object.Hash]*replacement // by key
+}
+
+type replacement struct {
+	version object.Version
+	done    chan struct{} // closed when the purge is complete, or after replacedWait
+}
+
+func newReplacements() *replacements {
+	return &replacements{wait: replacedWait, pending: make(map[object.Hash]*replacement)}
+}
+
+// begin records the purge of a version, and returns the function that ends it. end is nil if the
+// version is being purged already.
+func (r *replacements) begin(key object.Hash, v object.Version) (end func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if other := r.pending[key]; other != nil && other.version == v {
+		return nil
+	}
+	own := &replacement{version: v, done: make(chan struct{})}
+	r.pending[key] = own
+	return sync.OnceFunc(func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.pending[key] == own {
+			delete(r.pending, key)
+		}
+		close(own.done)
+	})
+}
+
+// await waits for the key's purge, and reports whether there was one.
+func (r *replacements) await(ctx context.Context, key object.Hash) bool {
+	r.mu.Lock()
+	p := r.pending[key]
+	r.mu.Unlock()
+	if p == nil {
+		return false
+	}
+	select {
+	case <-p.done:
+	case <-ctx.Done():
+	}
+	return true
+}
+
+// endReplaced compares S3's answer about a key, an info or an error, with the version that is cached here.
+// If that is replaced, it is purged. endReplaced waits for the purge, also for one that another answer
+// has begun, and reports whether it did. It must be called before the answer is stored or shown.
+func (n *Node) endReplaced(c *call, key object.Key, now *object.Info, err error) (waited bool) {
+	if old, ok := n.currentInfo(c, key); ok {
+		n.purgeIfReplaced(key, &old, now, err)
+	} else if old := n.copiedInfo(key); old != nil {
+		n.purgeIfReplaced(key, old, now, err)
+	}
+	return n.replaced.await(n.ctx, key.Hash())
+}
+
+// endReplacedCopy is endReplaced for the answer of the key's owner. The owner has not noticed the change
+// if it had evicted the old version.
+func (n *Node) endReplacedCopy(ctx context.Context, key object.Key, a *object.Answer, err error) {
+	old := n.copiedInfo(key)
+	if old == nil || err == nil && (a.Changed || a.Info.Validated.Before(old.Validated)) {
+		return
+	}
+	var now *object.Info
+	if err == nil {
+		now = &a.Info
+	}
+	if isReplaced(old, now, err) && n.ttl(n.now(), old, n.lifetime(key, old)) > 0 { // stale copies are not served
+		n.purgeIfReplaced(key, old, now, err)
+		n.replaced.await(ctx, key.Hash())
+	}
+}
+
+// copiedInfo returns the info of the key in the hot set or of a copy on the disk, or nil.
+func (n *Node) copiedInfo(key object.Key) *object.Info {
+	if hot, ok := n.store.Hot(key); ok {
+		return &hot.Info
+	}
+	return n.copies.info(key)
+}
+
+// isReplaced reports whether an answer proves that S3 no longer has a version: the first replica names
+// another strong ETag, or no object. Other replicas may lag behind.
+func isReplaced(old, now *object.Info, err error) bool {
+	if err == nil {
+		return old.Strong() && now.Strong() && !now.Replica && now.Version != old.Version
+	}
+	refused, ok := errors.AsType[*object.OriginError](err)
+	return ok && old.Strong() && refused.Status == http.StatusNotFound && !refused.Replica
+}
+
+// purgeIfReplaced starts the purge of a replaced version, unless a purge has covered it already.
+func (n *Node) purgeIfReplaced(key object.Key, old, now *object.Info, err error) {
+	if n.purge == nil || !isReplaced(old, now, err) || n.verdict(key, old) == purge.Dead {
+		return
+	}
+	end := n.replaced.begin(key.Hash(), old.Version)
+	if end == nil {
+		return
+	}
+	timer := time.AfterFunc(n.replaced.wait, end)
+	n.policy(key).count.replaced.Inc()
+	n.dropInfo(key, old.Version)
+	order := purge.Order{ID: "change-" + rand.Text(), Scopes: []purge.Scope{{Kind: purge.Object, Bucket: key.Bucket, Name: key.Name}}}
+	n.inBackground(func() {
+		defer timer.Stop()
+		defer end()
+		if err := n.purge(n.ctx, order, n.replaced.wait); err != nil && n.ctx.Err() == nil {
+			n.log.Warn("cannot purge a version that S3 has replaced; other nodes may serve it until it expires", "key", key.String(), "err", err)
+		}
+	})
+}
+
+// keepAfterPurge saves the bytes of a GET from the purge of the version before, which covers them too.
+// If a HEAD after the purge names the same version, they get its info and its note.
+func (n *Node) keepAfterPurge(c *call, key object.Key, get *flight.Get) {
+	if !get.Info.Strong() || !n.lifetime(key, get.Info).Keep || n.verdict(key, get.Info) != purge.Dead {
+		return
+	}
+	n.mu.Lock()
+	note := n.purges.Note()
+	c.note = note // readers may join again
+	n.mu.Unlock()
+	ctx, cancel := context.WithTimeout(c.ctx, keepWait)
+	defer cancel()
+	c.bucket.s3.CountRequest()
+	if info, err := c.bucket.Origin.Head(ctx, key, ""); err == nil && !info.Replica && isSameVersion(get.Info, info) {
+		info.Note, get.Info = note, info
+	}
+}
+
+// noteGone acts on S3's refusal of the bytes of a version. A replica may have refused them, so the key's
+// owner asks the first one, and ends the version if it is replaced. Without a strong ETag there is
+// nothing to confirm.
+func (n *Node) noteGone(key object.Key, v object.Version) {
+	info, ok := n.store.Info(key)
+	if !ok || info.Version != v || !info.Strong() || n.purge == nil {
+		n.dropInfo(key, v)
+		return
+	}
+	n.markSuspect(key, v)
+}
