@@ -36,15 +36,15 @@ func TestConditionsGetTheInfoFirst(t *testing.T) {
 	}{
 		{"304", []string{"If-None-Match", `"v1"`}, 304, 0, "h"},
 		{"304 by date", []string{"If-Modified-Since", "Sun, 01 Mar 2026 10:00:00 GMT"}, 304, 0, "h"},
-		{"412", []string{"If-Match", `"v2"`}, 412, -1, "h"},
+		{"412", []string{"If-Match", `"v2"`}, 412, -1, "hh"}, // the second is the recheck
 		{"200", []string{"If-None-Match", `"v2"`}, 200, 100, "hb"},
 		{"two lines of one field", []string{"If-None-Match", `"v2"`, "If-None-Match", `"v1"`}, 304, 0, "h"},
 		{"304 goes before 416", []string{"If-None-Match", `"v1"`, "Range", "bytes=500-"}, 304, 0, "h"},
 		{"416 without a body's Open", []string{"If-None-Match", `"v2"`, "Range", "bytes=500-"}, 416, -1, "h"},
 		{"206", []string{"If-None-Match", `"v2"`, "Range", someRange}, 206, 10, "hb"},
 		{"206 of a pinned version", []string{"If-Match", `"v1"`, "Range", someRange}, 206, 10, "b"},
-		{"412 for a range", []string{"If-Match", `"v2"`, "Range", someRange}, 412, -1, "b"},
-		{"412 goes before 416", []string{"If-Match", `"v2"`, "Range", "bytes=500-"}, 412, -1, "bh"},
+		{"412 for a range", []string{"If-Match", `"v2"`, "Range", someRange}, 412, -1, "bh"},
+		{"412 goes before 416", []string{"If-Match", `"v2"`, "Range", "bytes=500-"}, 412, -1, "bhh"},
 		{"If-Range holds", []string{"If-Range", `"v1"`, "Range", someRange}, 206, 10, "hb"},
 		{"If-Range fails", []string{"If-Range", `"v2"`, "Range", someRange}, 200, 100, "hb"},
 		{"If-Range fails, range past the end", []string{"If-Range", `"v2"`, "Range", "bytes=500-"}, 200, 100, "hb"},
@@ -129,7 +129,7 @@ func TestVersionChangesBetweenInfoAndBody(t *testing.T) {
 		opens   string
 	}{
 		{"to one the client has", []string{"If-None-Match", `"v2"`}, map[int]string{2: "v2"}, 304, "v2", 0, 0, "hb"},
-		{"to one it does not want", []string{"If-Match", `"v1"`}, map[int]string{2: "v2"}, 412, "", 0, 0, "hb"},
+		{"to one it does not want", []string{"If-Match", `"v1"`}, map[int]string{2: "v2"}, 412, "", 0, 0, "hbh"},
 		{"to another that it may have", []string{"If-None-Match", `"v0"`}, map[int]string{2: "v2"}, 200, "v2", 0, 100, "hb"},
 		{"If-Range no longer holds", []string{"If-Range", `"v1"`, "Range", someRange}, map[int]string{2: "v2"}, 200, "v2", 0, 100, "hbhb"},
 		{"If-Range holds at last: the whole is right too", []string{"If-Range", `"v2"`, "Range", someRange}, map[int]string{2: "v2"}, 200, "v2", 0, 100, "hb"},

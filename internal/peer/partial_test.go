@@ -12,7 +12,7 @@ import (
 // A node of 0.2.0 would reject a request with one of these flags.
 func TestAcceptsPartialNeedsSupport(t *testing.T) {
 	client, _ := startPair(t, func(_ context.Context, ask *object.Ask) (*object.Answer, error) {
-		return &object.Answer{Info: object.Info{Partial: ask.AcceptsPartial}, Collapsed: ask.Ahead}, nil
+		return &object.Answer{Info: object.Info{Partial: ask.AcceptsPartial}, Collapsed: ask.Ahead, Changed: ask.Purpose == object.ToRecheck}, nil
 	})
 	isPartial := func(accepts bool) bool {
 		a, err := client.Open(t.Context(), "owner", &object.Ask{HeadOnly: true, AcceptsPartial: accepts})
@@ -24,6 +24,13 @@ func TestAcceptsPartialNeedsSupport(t *testing.T) {
 	if isPartial(false) || !isPartial(true) {
 		t.Error("the owner does not see what the reader accepts")
 	}
+	seesPurpose := func() bool {
+		a, err := client.Open(t.Context(), "owner", &object.Ask{HeadOnly: true, Purpose: object.ToRecheck})
+		return err != nil || a.Changed
+	}
+	if !seesPurpose() {
+		t.Error("the owner does not see the purpose")
+	}
 	ahead := &object.Ask{HeadOnly: true, Ahead: true}
 	if a, err := client.Open(t.Context(), "owner", ahead); err != nil || !a.Collapsed {
 		t.Errorf("the owner does not see Ahead: %v", err)
@@ -33,8 +40,8 @@ func TestAcceptsPartialNeedsSupport(t *testing.T) {
 		conn.partial = false
 	}
 	client.pool.mu.Unlock()
-	if isPartial(true) {
-		t.Error("the flag was sent to a node that does not support it")
+	if isPartial(true) || seesPurpose() {
+		t.Error("a flag was sent to a node that does not support it")
 	}
 	if _, err := client.Open(t.Context(), "owner", ahead); !errors.Is(err, object.ErrNotHeld) {
 		t.Errorf("an older node was asked to fetch ahead: %v", err)

@@ -97,7 +97,8 @@ func (w *world) startWith(disk func(context.Context) (Disk, error)) *Writer {
 		Watch: func(context.Context, object.Key) func(context.Context) bool {
 			return func(context.Context) bool { return !w.changed.Load() }
 		},
-		Twins: func(of object.Key) []object.Key { return []object.Key{of, {Bucket: "twin", Name: of.Name}} },
+		Recheck: func(_ context.Context, key object.Key) { w.note("recheck " + key.Bucket + ":" + key.Name) },
+		Twins:   func(of object.Key) []object.Key { return []object.Key{of, {Bucket: "twin", Name: of.Name}} },
 	})
 	w.t.Cleanup(made.Close)
 	return made

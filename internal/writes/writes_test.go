@@ -35,7 +35,7 @@ func TestNodeWithoutALeaseTakesNoWrites(t *testing.T) {
 }
 
 func TestRefusedWriteIsNotPurged(t *testing.T) {
-	for _, refusal := range []error{&object.OriginError{Status: 412}, &object.OriginError{Status: 501}, fmt.Errorf("%w: unexpected EOF", object.ErrUpload)} {
+	for _, refusal := range []error{&object.OriginError{Status: 403}, &object.OriginError{Status: 501}, fmt.Errorf("%w: unexpected EOF", object.ErrUpload)} {
 		bubble(t, func(t *testing.T, w *world) {
 			w.s3 = func() error { return refusal }
 			if _, err := w.start().Write(t.Context(), ask); !errors.Is(err, refusal) {
@@ -45,6 +45,20 @@ func TestRefusedWriteIsNotPurged(t *testing.T) {
 			w.expect("0s S3 k")
 		})
 	}
+}
+
+// A failed condition may come from an outdated cache: that of the object, or of a copy's source.
+func TestFailedConditionCausesARecheck(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world) {
+		w.s3 = func() error { return &object.OriginError{Status: 412} }
+		copied := *ask
+		copied.Source = &object.Key{Bucket: "b", Name: "source"}
+		if _, err := w.start().Write(t.Context(), &copied); err == nil {
+			t.Error("the write has succeeded")
+		}
+		w.pass(20 * time.Minute)
+		w.expect("0s S3 k", "0s recheck b:k", "0s recheck twin:k", "0s recheck b:source", "0s recheck twin:source")
+	})
 }
 
 // TestImpossibleNamesAreNotPurged deletes objects with names that the council would refuse.

@@ -1,0 +1,70 @@
+package gateway_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// An If-Match that fails against the cache is answered after S3 has confirmed the object.
+func TestFailedIfMatchIsRechecked(t *testing.T) {
+	cached404 := &object.OriginError{Status: 404, Code: "NoSuchKey", Remembered: time.Second}
+	cases := map[string]struct {
+		before, after error // of the node, until the recheck and from then on
+		outcome       object.Outcome
+		version       string // after the recheck
+		status        int
+		rechecks      int
+	}{
+		"changed":        {nil, nil, object.Hit, "v2", 200, 1},
+		"unchanged":      {nil, nil, object.Stale, "v1", 412, 1},
+		"just fetched":   {nil, nil, object.Miss, "v2", 412, 0},
+		"deleted":        {nil, cached404, object.Hit, "v1", 404, 1},
+		"created":        {cached404, nil, object.Hit, "v2", 200, 1},
+		"S3 fails":       {nil, &object.OriginError{Status: 500}, object.Hit, "v2", 412, 1},
+		"a 404 from S3":  {&object.OriginError{Status: 404}, nil, object.Hit, "v2", 404, 0},
+		"still not made": {cached404, cached404, object.Hit, "v2", 404, 1},
+	}
+	for name, c := range cases {
+		for _, method := range []string{"GET", "HEAD"} {
+			f := newFront(t, nil)
+			f.node.hold(key("o"), "v1", 100).answer.Outcome = c.outcome
+			rechecks, failure := 0, c.before
+			f.node.fail = func(ask *object.Ask) error {
+				if ask.Purpose == object.ToRecheck {
+					rechecks, failure = rechecks+1, c.after
+					f.node.hold(key("o"), c.version, 100)
+				}
+				return failure
+			}
+			if got := f.do(method, "/public/o", "If-Match", `"v2"`); got.status != c.status || rechecks != c.rechecks {
+				t.Errorf("%s, %s: %d after %d rechecks, want %d after %d", method, name, got.status, rechecks, c.status, c.rechecks)
+			}
+		}
+	}
+}
+
+func TestPurposeOfAsks(t *testing.T) {
+	f := newFront(t, nil)
+	f.node.hold(key("o"), "v1", 100)
+	for _, c := range []struct {
+		method string
+		header []string
+		want   object.Purpose
+	}{
+		{"HEAD", nil, object.ToOpen},
+		{"GET", []string{"If-None-Match", `"v1"`}, object.ToRead},
+		{"GET", []string{"Range", someRange}, object.ToRead},
+		{"GET", []string{"Range", someRange, "If-Match", "*"}, object.ToRead},
+		{"GET", []string{"Range", someRange, "If-Match", `"v1"`}, object.ToReadPinned},
+		{"GET", []string{"Range", someRange, "If-Range", `"v1"`}, object.ToReadPinned},
+	} {
+		f.node.forget()
+		f.do(c.method, "/public/o", c.header...)
+		if asks := f.node.asked(); asks[len(asks)-1].Purpose != c.want {
+			t.Errorf("%s: %+v, want the purpose %d", fmt.Sprint(c.method, c.header), asks, c.want)
+		}
+	}
+}
