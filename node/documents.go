@@ -120,7 +120,7 @@ func (s *documents) add(bucket string, from *object.Document, note object.Note, 
 	return d.hold(), nil
 }
 
-// get returns a cached list, unless something in its bucket was purged since, or nil. The caller
+// get returns a cached list, unless something with its prefix was purged since, or nil. The caller
 // releases the list.
 func (s *documents) get(q object.Query, purges *purge.State) *document {
 	s.mu.Lock()
@@ -130,7 +130,7 @@ func (s *documents) get(q object.Query, purges *purge.State) *document {
 		return nil
 	}
 	d := found.(*document)
-	if !purges.Untouched(q.Key.Bucket, d.note) {
+	if !purges.Untouched(q.Key.Bucket, q.List.Prefix, d.note) {
 		s.cached.Remove(q)
 		return nil
 	}

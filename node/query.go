@@ -12,7 +12,7 @@ import (
 // Query returns a document from S3: a list of names, or data about one object. The node asks S3
 // itself, never another node. Clients that send the same query at the same time share the answer.
 // If the bucket allows it, lists are cached. A cached list is only used under a lease, and until
-// something in the bucket is purged.
+// a purge covers a name with its prefix.
 //
 // The errors are those of Open.
 func (s *Buckets) Query(ctx context.Context, q object.Query, wish *object.Wish) (*object.Answer, error) {
@@ -30,7 +30,7 @@ func (n *Node) Query(ctx context.Context, q object.Query, wish *object.Wish) (*o
 }
 
 func (n *Node) query(ctx context.Context, b *bucket, q *object.Query, wish *object.Wish) (*object.Answer, error) {
-	if n.purges.IsPending(q.Key) {
+	if n.isPending(q) {
 		wish = withNoCache(wish)
 	}
 	life := object.Lifetime{Strict: true}
@@ -61,6 +61,14 @@ func (n *Node) query(ctx context.Context, b *bucket, q *object.Query, wish *obje
 		a.Outcome, a.Stored, a.TTL = object.Miss, w.cache, documentLifetime(d, life).Fresh-n.now().Sub(d.Validated)
 	}
 	return n.answerDocument(b, d, a), nil
+}
+
+// isPending reports whether a write through this node, whose purge is not complete, affects a query.
+func (n *Node) isPending(q *object.Query) bool {
+	if q.IsList() {
+		return n.purges.IsListPending(q.Key.Bucket, q.List.Prefix)
+	}
+	return n.purges.IsPending(q.Key)
 }
 
 // documentLifetime returns how long a document may be used. A replica's data may be outdated.

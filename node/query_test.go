@@ -88,7 +88,7 @@ func TestListsAreNotCachedByDefault(t *testing.T) {
 	}
 }
 
-// Any purge in a bucket drops its cached lists.
+// A purge drops the cached lists whose prefix it may cover.
 func TestPurgeDropsCachedLists(t *testing.T) {
 	scope := func(s purge.Scope) func(*purgedCluster) { return func(c *purgedCluster) { c.purge(s) } }
 	other := purge.Scope{Kind: purge.Bucket, Bucket: "other"}
@@ -100,8 +100,10 @@ func TestPurgeDropsCachedLists(t *testing.T) {
 		{"nothing", func(*purgedCluster) {}, false},
 		{"another bucket", scope(other), false},
 		{"an object", scope(objectScope("k1")), true},
-		{"an object that is not listed", scope(objectScope("zzz")), true},
-		{"a prefix", scope(purge.Scope{Kind: purge.Prefix, Bucket: bucket, Name: "zzz"}), true},
+		{"an object that is not listed", scope(objectScope("k2")), true},
+		{"an object with another prefix", scope(objectScope("zzz")), false},
+		{"a prefix", scope(purge.Scope{Kind: purge.Prefix, Bucket: bucket, Name: "kk"}), true},
+		{"another prefix", scope(purge.Scope{Kind: purge.Prefix, Bucket: bucket, Name: "zzz"}), false},
 		{"a tag", scope(tagScope("t")), true},
 		{"the bucket", scope(purge.Scope{Kind: purge.Bucket, Bucket: bucket}), true},
 		{"everything", scope(everything), true},
@@ -115,8 +117,9 @@ func TestPurgeDropsCachedLists(t *testing.T) {
 			c.states["a"].Grant([16]byte{2}, time.Now(), time.Hour)
 		}, true},
 		{"no lease", func(c *purgedCluster) { c.revokeLeases("a") }, true},
-		{"a pending write", func(c *purgedCluster) { c.states["a"].AddPending(writeOf("zzz")) }, true},
-		{"a write that is no longer pending", func(c *purgedCluster) { c.states["a"].AddPending(writeOf("zzz"))() }, false},
+		{"a pending write", func(c *purgedCluster) { c.states["a"].AddPending(writeOf("k2")) }, true},
+		{"a pending write with another prefix", func(c *purgedCluster) { c.states["a"].AddPending(writeOf("zzz")) }, false},
+		{"a write that is no longer pending", func(c *purgedCluster) { c.states["a"].AddPending(writeOf("k2"))() }, false},
 		{"its age", func(c *purgedCluster) { c.clock.pass(listLifetime) }, true},
 		{"almost its age", func(c *purgedCluster) { c.clock.pass(listLifetime - 1) }, false},
 	}
@@ -179,7 +182,8 @@ func TestParallelLists(t *testing.T) {
 		{"lists are not cached", 0, nil, nil, 2},
 		{"cached", listLifetime, nil, nil, 1},
 		{"cached, without a lease", listLifetime, nil, func(c *purgedCluster) { c.revokeLeases("a") }, 2},
-		{"cached, purged since", listLifetime, nil, func(c *purgedCluster) { c.purge(objectScope("zzz")) }, 2},
+		{"cached, purged since", listLifetime, nil, func(c *purgedCluster) { c.purge(objectScope("k2")) }, 2},
+		{"cached, another prefix purged", listLifetime, nil, func(c *purgedCluster) { c.purge(objectScope("zzz")) }, 1},
 		{"cached, another bucket purged", listLifetime, nil, func(c *purgedCluster) { c.purge(purge.Scope{Kind: purge.Bucket, Bucket: "other"}) }, 1},
 		{"cached, sent long ago", listLifetime, nil, func(c *purgedCluster) { c.clock.pass(listLifetime) }, 2},
 		{"cached, no-cache", listLifetime, noCache, nil, 2},
@@ -191,7 +195,7 @@ func TestParallelLists(t *testing.T) {
 			n, gate := c.nodes["a"], c.s3.Hold(bucket, "", s3test.BeforeHeaders)
 			var wait sync.WaitGroup
 			read := func() {
-				if _, text, err := n.readDocument(t.Context(), listOf(""), k.wish); err != nil || !strings.Contains(text, "<Key>k1</Key>") {
+				if _, text, err := n.readDocument(t.Context(), listOf("k"), k.wish); err != nil || !strings.Contains(text, "<Key>k1</Key>") {
 					t.Errorf("%v: %s", err, text)
 				}
 			}
@@ -203,7 +207,7 @@ func TestParallelLists(t *testing.T) {
 			for range 3 {
 				wait.Go(read)
 			}
-			eventually(t, "three more wait", func() bool { return n.QueryClients(listOf("")) == 5-k.lists })
+			eventually(t, "three more wait", func() bool { return n.QueryClients(listOf("k")) == 5-k.lists })
 			c.expectQueries(t, 1)
 			gate.Open()
 			wait.Wait()

@@ -37,6 +37,8 @@ type bucketFloors struct {
 	// trim is the highest trim mark. A floor below it may have been removed.
 	trim   uint64
 	newest uint64 // highest number above: objects with at least this note are alive
+	// unnamed is the highest number of a purge that State.recent does not have. It ends all older lists.
+	unnamed uint64
 }
 
 func newBucketFloors(seed uint64) *bucketFloors {
@@ -94,7 +96,7 @@ func (b *bucketFloors) overTags(tags Tags) (f floor) {
 // after returns the floors that are newer than mark, with mark as their trim mark.
 func (b *bucketFloors) after(mark uint64) *bucketFloors {
 	kept := newBucketFloors(b.seed)
-	kept.written = b.written
+	kept.written, kept.unnamed = b.written, b.unnamed
 	kept.whole, kept.trim, kept.newest = b.whole, max(b.trim, mark), max(b.newest, mark)
 	for name, f := range b.objects {
 		if f.newest() > mark {

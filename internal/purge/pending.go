@@ -1,6 +1,7 @@
 package purge
 
 import (
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -8,7 +9,7 @@ import (
 )
 
 // pending counts the writes through this node whose purge is not complete yet, by what they have
-// changed. A write of an object also counts for its bucket's lists, under the empty name.
+// changed.
 type pending struct {
 	writes atomic.Int64 // 0 nearly always, so that reads need no lock
 
@@ -16,7 +17,7 @@ type pending struct {
 	names map[pendingName]int
 }
 
-// pendingName is an object, the lists of a bucket if name is "", or everything if both are "".
+// pendingName is an object, or everything if both are "".
 type pendingName struct{ bucket, name string }
 
 // AddPending records that objects were changed through this node, and that their purge is not
@@ -27,7 +28,7 @@ func (s *State) AddPending(orders []Order) (remove func()) {
 	for i := range orders {
 		for _, scope := range orders[i].Scopes {
 			if scope.Kind == Object {
-				names = append(names, pendingName{scope.Bucket, scope.Name}, pendingName{scope.Bucket, ""})
+				names = append(names, pendingName{scope.Bucket, scope.Name})
 			} else {
 				names = append(names, pendingName{})
 			}
@@ -51,8 +52,8 @@ func (p *pending) add(names []pendingName, delta int) {
 	p.writes.Add(int64(delta))
 }
 
-// IsPending reports whether any node's cache may be outdated by a write through this node. A key
-// without a name stands for the lists of its bucket. It must be called before the floors are read.
+// IsPending reports whether any node's cache may be outdated by a write through this node. It must
+// be called before the floors are read.
 func (s *State) IsPending(key object.Key) bool {
 	p := &s.pending
 	if p.writes.Load() == 0 {
@@ -61,4 +62,20 @@ func (s *State) IsPending(key object.Key) bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	return p.names[pendingName{key.Bucket, key.Name}] > 0 || p.names[pendingName{}] > 0
+}
+
+// IsListPending is IsPending for the lists with a prefix.
+func (s *State) IsListPending(bucket, prefix string) bool {
+	p := &s.pending
+	if p.writes.Load() == 0 {
+		return false
+	}
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	for written := range p.names {
+		if written == (pendingName{}) || written.bucket == bucket && strings.HasPrefix(written.name, prefix) {
+			return true
+		}
+	}
+	return false
 }

@@ -11,7 +11,10 @@ func TestPendingWrites(t *testing.T) {
 	expect := func(when string, want ...bool) {
 		t.Helper()
 		for i, key := range []object.Key{{Bucket: "b", Name: "k", Version: "7"}, {Bucket: "b"}, {Bucket: "b", Name: "other"}, {Bucket: "c"}} {
-			if got := s.IsPending(key); got != want[i] {
+			if got := s.IsListPending(key.Bucket, key.Name); got != want[i] {
+				t.Errorf("%s: lists of %v are pending: %v", when, key, got)
+			}
+			if got := s.IsPending(key); key.Name != "" && got != want[i] {
 				t.Errorf("%s: %v is pending: %v", when, key, got)
 			}
 		}

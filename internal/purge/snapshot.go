@@ -87,11 +87,11 @@ func (s *State) Restore(b []byte) error {
 	}
 	newest := all.newest()
 	for _, b := range buckets {
-		newest = max(newest, b.newest)
+		newest, b.unnamed = max(newest, b.newest), b.newest
 	}
 	defer s.change()()
 	if applied > s.applied {
-		s.all, s.buckets, s.table, s.newest = all, buckets, r.table, newest
+		s.all, s.buckets, s.table, s.newest, s.recent = all, buckets, r.table, newest, recent{}
 		s.advance(applied)
 	}
 	return nil

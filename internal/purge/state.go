@@ -45,6 +45,7 @@ type State struct {
 	newest  uint64 // highest number in any floor or trim mark
 	buckets map[string]*bucketFloors
 	table   *table
+	recent  recent
 	moved   chan struct{} // closed and replaced when council or applied changes
 
 	note atomic.Pointer[object.Note] // council and applied, readable without mu
@@ -78,6 +79,7 @@ func (s *State) Apply(number uint64, o *Order) {
 			s.all.raise(number, o.Soft)
 			continue
 		}
+		s.recordName(scope, number)
 		if b := s.bucket(scope.Bucket); scope.Kind == Object && !o.Soft {
 			b.raiseObject(s.table, scope.Name, number)
 		} else {
@@ -164,7 +166,7 @@ func (s *State) Join(council [16]byte) {
 	}
 	s.lease.revoke()
 	s.council, s.applied, s.newest, s.all = council, 0, 0, floor{}
-	s.buckets, s.table = make(map[string]*bucketFloors), new(table)
+	s.buckets, s.table, s.recent = make(map[string]*bucketFloors), new(table), recent{}
 	s.publish()
 }
 

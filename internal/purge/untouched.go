@@ -1,19 +1,72 @@
 package purge
 
-import "rookery/internal/object"
+import (
+	"strings"
 
-// Untouched reports whether no purge in the bucket, hard or soft, is newer than the note.
-// It is Judge for data about a whole bucket, such as a cached list of names. A trim mark
-// counts as a purge. The result is only reliable if the node held a lease before the call.
-func (s *State) Untouched(bucket string, note object.Note) bool {
+	"rookery/internal/object"
+)
+
+// Untouched reports whether no purge, hard or soft, that is newer than the note can cover a name
+// with the prefix. It is Judge for a list of names. Tag purges, trim marks, and purges whose names
+// are no longer recorded cover every prefix. The result is only reliable if the node held a lease
+// before the call.
+func (s *State) Untouched(bucket, prefix string, note object.Note) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if note.Council != s.council {
+	if note.Council != s.council || note.Applied < s.all.newest() {
 		return false
 	}
-	newest := s.all.newest()
-	if b := s.buckets[bucket]; b != nil {
-		newest = max(newest, b.newest)
+	b := s.buckets[bucket]
+	if b == nil || note.Applied >= b.newest {
+		return true
 	}
-	return note.Applied >= newest
+	return note.Applied >= max(b.trim, b.unnamed) && !s.recent.covers(bucket, prefix, note.Applied)
+}
+
+// maxRecent is how many purged names and prefixes are recorded, for all buckets together. They
+// need 0.5 MiB with usual names, and 4 MiB with the longest.
+const maxRecent = 4096
+
+// recent is a ring with the latest purges of objects and prefixes. Lists need it, because the
+// table has only the hashes of names.
+type recent struct {
+	purges []recentPurge
+	oldest int // index in purges
+}
+
+type recentPurge struct {
+	Scope
+	number uint64
+}
+
+// recordName records a scope within one bucket for Untouched. The caller holds mu.
+func (s *State) recordName(scope Scope, number uint64) {
+	if scope.Kind != Object && scope.Kind != Prefix {
+		s.bucket(scope.Bucket).unnamed = number
+		return
+	}
+	scope.Name = strings.Clone(scope.Name) // it may be a part of a whole request
+	r, added := &s.recent, recentPurge{scope, number}
+	if len(r.purges) < maxRecent {
+		r.purges = append(r.purges, added)
+		return
+	}
+	lost := r.purges[r.oldest]
+	b := s.bucket(lost.Bucket)
+	b.unnamed = max(b.unnamed, lost.number)
+	r.purges[r.oldest], r.oldest = added, (r.oldest+1)%maxRecent
+}
+
+// covers reports whether a purge with a number above after can cover a name with the prefix.
+func (r *recent) covers(bucket, prefix string, after uint64) bool {
+	for i := len(r.purges) - 1; i >= 0; i-- {
+		p := &r.purges[(r.oldest+i)%maxRecent]
+		if p.number <= after {
+			break
+		}
+		if p.Bucket == bucket && (strings.HasPrefix(p.Name, prefix) || p.Kind == Prefix && strings.HasPrefix(prefix, p.Name)) {
+			return true
+		}
+	}
+	return false
 }

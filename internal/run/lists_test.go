@@ -103,7 +103,7 @@ func TestLists(t *testing.T) {
 }
 
 // TestPurgesRemoveCachedLists checks that a cached list costs each node one request to S3,
-// until anything in the bucket is purged, through any node and with any scope. After that, no
+// until a purge through any node may cover a name with its prefix. After that, no
 // node serves the old list.
 func TestPurgesRemoveCachedLists(t *testing.T) {
 	t.Parallel()
@@ -121,7 +121,7 @@ func TestPurgesRemoveCachedLists(t *testing.T) {
 		}
 	}
 	for n, scope := range []string{
-		`"key": "dir/1"`, `"key": "none"`, `"keys": ["a", "b"]`, `"prefix": "elsewhere/"`, `"tags": ["t"]`, `"soft": false`, `"key": "x", "soft": true`,
+		`"key": "dir/1"`, `"key": "dir/none"`, `"keys": ["a", "dir/b"]`, `"prefix": "d"`, `"tags": ["t"]`, `"soft": false`, `"key": "dir/x", "soft": true`,
 	} {
 		c.s3.Delete(s3Bucket, fmt.Sprintf("dir/%d", n))
 		name := fmt.Sprintf("dir/%d", n+1)
@@ -129,6 +129,7 @@ func TestPurgesRemoveCachedLists(t *testing.T) {
 		c.purged(n%3, scope)
 		c.s3.Forget()
 		everywhere(name, "MISS")
+		c.purged(n%3, `"keys": ["dir", "elsewhere/k"]`)
 		everywhere(name, "HIT")
 		if asked := c.s3.Queries(s3Bucket); len(asked) != 3 {
 			t.Errorf("%s: S3 was asked %d times, want once for each node", scope, len(asked))

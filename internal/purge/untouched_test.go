@@ -1,0 +1,66 @@
+package purge
+
+import (
+	"fmt"
+	"testing"
+
+	"rookery/internal/object"
+)
+
+func TestPurgesThatEndAList(t *testing.T) {
+	for scope, ends := range map[Scope]bool{
+		{Object, "b", "dir/k"}: true, {Object, "b", "dir/"}: true, {Object, "b", "dir"}: false, {Object, "b", "other"}: false,
+		{Prefix, "b", "dir/sub/"}: true, {Prefix, "b", "d"}: true, {Prefix, "b", "dirt"}: false,
+		{Tag, "b", "t"}: true, {Bucket, "b", ""}: true, {All, "", ""}: true,
+		{Object, "c", "dir/k"}: false, {Tag, "c", "t"}: false, {Bucket, "c", ""}: false,
+	} {
+		for _, soft := range []bool{false, true} {
+			s := NewState()
+			before := s.Note()
+			s.Apply(1, &Order{Scopes: []Scope{scope}, Soft: soft})
+			after := s.Note()
+			s.Apply(2, &Order{Scopes: []Scope{{Object, "b", "elsewhere"}}})
+			if s.Untouched("b", "dir/", before) == ends || !s.Untouched("b", "dir/", after) {
+				t.Errorf("%+v, soft %v: want it to end earlier lists: %v, and no later ones", scope, soft, ends)
+			}
+		}
+	}
+}
+
+// A purge whose name is lost ends all earlier lists of its bucket, and no others.
+func TestPurgesWithoutNamesEndAllLists(t *testing.T) {
+	fill := func(s *State, names int) {
+		for n := range names {
+			s.Apply(s.Note().Applied+1, &Order{Scopes: []Scope{{Object, "c", fmt.Sprint(n)}}})
+		}
+	}
+	for name, lose := range map[string]func(*State) *State{
+		"overflow":          func(s *State) *State { fill(s, 1); return s },
+		"overflow and trim": func(s *State) *State { fill(s, 1); s.Trim(2*maxRecent, "b", 0); return s },
+		"merged mark":       func(s *State) *State { s.Trim(2*maxRecent, "b", 1); return s },
+		"snapshot": func(s *State) *State {
+			restored := NewState()
+			if err := restored.Restore(s.AppendSnapshot(nil)); err != nil {
+				t.Fatal(err)
+			}
+			return restored
+		},
+	} {
+		s := NewState()
+		s.Apply(1, &Order{Scopes: []Scope{{Object, "b", "k"}}})
+		fill(s, maxRecent-1)
+		var before object.Note
+		if !s.Untouched("b", "dir/", before) || s.Untouched("b", "k", before) {
+			t.Fatal("a full record has lost a name")
+		}
+		s = lose(s)
+		if s.Untouched("b", "dir/", before) || !s.Untouched("d", "", before) || !s.Untouched("b", "", object.Note{Applied: 1}) {
+			t.Errorf("%s: the wrong lists have ended", name)
+		}
+		note := s.Note()
+		s.Apply(note.Applied+1, &Order{Scopes: []Scope{{Object, "b", "new"}}})
+		if s.Untouched("b", "n", note) || !s.Untouched("b", "dir/", note) || len(s.recent.purges) > maxRecent {
+			t.Errorf("%s: a later purge is not recorded within the limit", name)
+		}
+	}
+}
