@@ -58,6 +58,8 @@ type Options struct {
 	Peers  Peers
 	// Announcer may be nil for a single node.
 	Announcer Announcer
+	// ListOwners may be nil. Then this node fetches all its lists itself.
+	ListOwners ListOwners
 	// Purge orders a purge in the whole cluster, and returns when it is complete or after wait. The node
 	// calls it when S3 has replaced a stored version. nil: the node only drops that version.
 	Purge   func(ctx context.Context, o purge.Order, wait time.Duration) error
@@ -85,6 +87,7 @@ type Node struct {
 	purges     *purge.State
 	peers      Peers
 	announcer  Announcer
+	listOwners ListOwners
 	purge      func(context.Context, purge.Order, time.Duration) error
 	buckets    atomic.Pointer[Buckets]
 	now        func() time.Time
@@ -112,6 +115,8 @@ type Node struct {
 	requests requestClock
 	changes  changes
 	listed   changes // counts the lists that have named a key
+	// listFetches are the requests to the owners of lists: object.Query → *listFetch.
+	listFetches sync.Map
 
 	mu      sync.Mutex
 	sharing int // how many objects are being given to the owner for all zones
@@ -142,7 +147,7 @@ func New(o Options) (*Node, error) {
 		now: o.Now, log: o.Log, absences: newAbsences(o.Now), hotBytes: o.Store.Stats().HotCapacity,
 		calls: make(map[object.Hash]*call), queries: make(map[object.Query]*queryCall),
 	}
-	n.announcer = o.Announcer
+	n.announcer, n.listOwners = o.Announcer, o.ListOwners
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.gate, n.documents = flight.NewGate(o.MaxWaiting, o.Metrics), newDocuments(o.DocumentBytes, o.Metrics)
 	n.flights = flight.New(flight.Options{

@@ -9,10 +9,10 @@ import (
 	"rookery/internal/object"
 )
 
-// Query returns a document from S3: a list of names, or data about one object. The node asks S3
-// itself, never another node. Clients that send the same query at the same time share the answer.
-// If the bucket allows it, lists are cached. A cached list is only used under a lease, and until
-// a purge covers a name with its prefix.
+// Query returns a document from S3: a list of names, or data about one object. Clients that send the
+// same query at the same time share the answer. If the bucket allows it, lists are cached, and their
+// owner fetches them for all nodes. A cached list is only used under a lease, and until a purge
+// covers a name with its prefix.
 //
 // The errors are those of Open.
 func (s *Buckets) Query(ctx context.Context, q object.Query, wish *object.Wish) (*object.Answer, error) {
@@ -21,7 +21,11 @@ func (s *Buckets) Query(ctx context.Context, q object.Query, wish *object.Wish) 
 		return nil, object.ErrUnknownBucket
 	}
 	q.Key.Place = b.Place
-	return s.node.query(ctx, b, &q, wish)
+	a, err := s.node.query(ctx, b, &q, wish, s.node.listOwner(b, &q))
+	if err == nil {
+		b.count.document(a)
+	}
+	return a, err
 }
 
 // Query is Buckets.Query for the buckets in use.
@@ -29,24 +33,23 @@ func (n *Node) Query(ctx context.Context, q object.Query, wish *object.Wish) (*o
 	return n.buckets.Load().Query(ctx, q, wish)
 }
 
-func (n *Node) query(ctx context.Context, b *bucket, q *object.Query, wish *object.Wish) (*object.Answer, error) {
+// query tries this node's cache, then the owner unless that is this node, and then S3.
+func (n *Node) query(ctx context.Context, b *bucket, q *object.Query, wish *object.Wish, owner string) (*object.Answer, error) {
 	if n.isPending(q) {
 		wish = withNoCache(wish)
 	}
-	life := object.Lifetime{Strict: true}
-	if q.IsList() {
-		life.Fresh = b.Lists
-	}
-	w := queryNeed{cache: life.Fresh > 0 && (wish == nil || !wish.NoStore)}
-	if life.Fresh > 0 && n.isLeased(q.Key) {
-		if d := n.documents.get(*q, n.purges); d != nil {
-			if age := n.now().Sub(d.Validated); documentLifetime(d, life).For(age, wish) == object.UseFresh {
-				return n.answerDocument(b, d, object.Answer{Source: object.SourceHot, Outcome: object.Hit, TTL: documentLifetime(d, life).Fresh - age}), nil
-			}
-			d.release()
+	isCacheable := q.IsList() && b.Lists > 0
+	w := queryNeed{cache: isCacheable && (wish == nil || !wish.NoStore)}
+	if isCacheable && n.isLeased(q.Key) {
+		a := n.cachedList(b, q, wish)
+		if a == nil && owner != n.name {
+			a = n.askListOwner(ctx, b, q, wish, owner)
+		}
+		if a != nil {
+			return a, nil
 		}
 		if !wish.Strict() {
-			w.maxAge = life.Fresh
+			w.maxAge = b.Lists
 		}
 	}
 	if wish != nil && wish.OnlyIfCached {
@@ -57,10 +60,24 @@ func (n *Node) query(ctx context.Context, b *bucket, q *object.Query, wish *obje
 		return nil, err
 	}
 	a := object.Answer{Source: object.SourceOrigin, Outcome: object.Bypass, Collapsed: joined}
-	if life.Fresh > 0 {
-		a.Outcome, a.Stored, a.TTL = object.Miss, w.cache, documentLifetime(d, life).Fresh-n.now().Sub(d.Validated)
+	if isCacheable {
+		a.Outcome, a.Stored, a.TTL = object.Miss, w.cache, listLifetime(b, d).Fresh-n.now().Sub(d.Validated)
 	}
-	return n.answerDocument(b, d, a), nil
+	return answerDocument(d, a), nil
+}
+
+// cachedList returns a list from this node's memory, or nil. The caller has checked the lease.
+func (n *Node) cachedList(b *bucket, q *object.Query, wish *object.Wish) *object.Answer {
+	d := n.documents.get(*q, n.purges)
+	if d == nil {
+		return nil
+	}
+	life, age := listLifetime(b, d), n.now().Sub(d.Validated)
+	if life.For(age, wish) != object.UseFresh {
+		d.release()
+		return nil
+	}
+	return answerDocument(d, object.Answer{Source: object.SourceHot, Outcome: object.Hit, TTL: life.Fresh - age})
 }
 
 // isPending reports whether a write through this node, whose purge is not complete, affects a query.
@@ -71,8 +88,9 @@ func (n *Node) isPending(q *object.Query) bool {
 	return n.purges.IsPending(q.Key)
 }
 
-// documentLifetime returns how long a document may be used. A replica's data may be outdated.
-func documentLifetime(d *document, l object.Lifetime) *object.Lifetime {
+// listLifetime returns how long a list may be used. A replica's data may be outdated.
+func listLifetime(b *bucket, d *document) *object.Lifetime {
+	l := object.Lifetime{Strict: true, Fresh: b.Lists}
 	if d.Replica {
 		l.Fresh = min(l.Fresh, object.ReplicaLifetime)
 	}
@@ -81,9 +99,8 @@ func documentLifetime(d *document, l object.Lifetime) *object.Lifetime {
 
 // answerDocument completes an answer with a document, and releases the document when the body is
 // closed.
-func (n *Node) answerDocument(b *bucket, d *document, a object.Answer) *object.Answer {
-	b.count.document(&a)
-	a.Info = object.Info{Header: d.Header, Validated: d.Validated, Size: int64(len(d.Text))}
+func answerDocument(d *document, a object.Answer) *object.Answer {
+	a.Info = object.Info{Header: d.Header, Validated: d.Validated, Size: int64(len(d.Text)), Note: d.note, Replica: d.Replica}
 	a.Length = a.Info.Size
 	body := &documentBody{release: sync.OnceFunc(d.release)}
 	body.Reset(d.Text)

@@ -172,7 +172,7 @@ func (b *Bucket) cacheKeys(c *Config) keys {
 		key("client_cache_control", boolean(&b.ClientCacheControl, false), "true",
 			"Follow a client's Cache-Control (`no-cache`, `no-store`, `max-age`, `max-stale`, `min-fresh`, `only-if-cached`). Clients can then cause requests to S3, which cost money"),
 		key("lists", duration(&b.Lists, 0, 0, 5*time.Minute), "5s",
-			"How long the node that was asked keeps a page of names (ListObjects) in memory. Any purge in the bucket drops it, and without a lease S3 is asked. `0s`: S3 is asked each time"),
+			"How long a page of names (ListObjects) is kept in memory. One node fetches it for the cluster or zone. A write or purge of a name with its prefix drops it, and without a lease S3 is asked. `0s`: S3 is asked each time"),
 		key("on_write", boolean(&b.OnWrite, false), "true",
 			"Cache uploaded objects of up to 16 MiB at once, so that the first read needs no request to S3. With `writes: true`"),
 		key("identity", text(&b.Identity, named, "").as("", "from `s3.endpoint` and `s3.bucket`"), "products-2026",

@@ -37,6 +37,7 @@ func newMessageCounters(set *metrics.Set) messageCounters {
 
 // message is an encoded listing on its way to all nodes.
 type message struct {
+	bucket   string
 	body     []byte
 	sent     time.Time     // of the list
 	deadline time.Time     // when the list stops waiting
@@ -46,7 +47,7 @@ type message struct {
 // Announce implements node.Announcer. It waits for 250 ms at most. Messages that are not delivered
 // by then may still arrive later.
 func (c *Client) Announce(ctx context.Context, l *object.Listing) {
-	m := &message{body: appendListing(nil, l), sent: l.Sent, deadline: time.Now().Add(maxWait)}
+	m := &message{bucket: l.Bucket, body: appendListing(nil, l), sent: l.Sent, deadline: time.Now().Add(maxWait)}
 	ctx, cancel := context.WithDeadline(ctx, m.deadline)
 	defer cancel()
 	for range c.startDeliveries(m) {
@@ -99,6 +100,7 @@ func (c *Client) deliver(p *peer, m *message) error {
 	if err != nil {
 		return err
 	}
+	c.transferred(p.name, m.bucket, int64(len(m.body)))
 	return response.Body.Close()
 }
 

@@ -1,6 +1,6 @@
 // Package listings carries lists of names between nodes, over their HTTP connections. It announces
-// the entries of a list to all nodes before a client gets the list. Package node decides what
-// the entries mean for the cache.
+// the entries of a list to all nodes before a client gets the list, and reads cached pages from their
+// owners. Package node decides what the entries mean for the cache, and which pages clients may get.
 package listings
 
 import (
@@ -30,17 +30,23 @@ type Options struct {
 	// Members returns the other nodes that have not failed.
 	Members func() []Member
 	// Dial opens a connection to the node whose name is the host in address.
-	Dial    func(ctx context.Context, network, address string) (net.Conn, error)
-	Log     *slog.Logger
-	Metrics *metrics.Set
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Timeout is how long an owner may take to accept a request, and how long a silent one is passed over.
+	Timeout time.Duration
+	// Transferred counts the bytes of a message to a node, or of a page from it.
+	Transferred func(node, bucket string, bytes int64)
+	Log         *slog.Logger
+	Metrics     *metrics.Set
 }
 
 // Client sends requests about lists to other nodes. Safe for concurrent use.
 type Client struct {
-	members   func() []Member
-	transport *http.Transport
-	log       *slog.Logger
-	count     messageCounters
+	members     func() []Member
+	transport   *http.Transport
+	timeout     time.Duration
+	transferred func(node, bucket string, bytes int64)
+	log         *slog.Logger
+	count       messageCounters
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -56,12 +62,14 @@ type peer struct {
 	slots  chan struct{} // one for each message that is being sent
 	queued atomic.Int64  // bytes of the messages that are being sent or wait for a slot
 	isOld  atomic.Bool   // its release does not have this package's paths
+
+	silentUntil atomic.Pointer[time.Time] // it is not asked for pages until then
 }
 
 // NewClient returns a client, which the caller closes.
 func NewClient(o Options) *Client {
 	c := &Client{
-		members: o.Members, log: o.Log, count: newMessageCounters(o.Metrics),
+		members: o.Members, timeout: o.Timeout, transferred: o.Transferred, log: o.Log, count: newMessageCounters(o.Metrics),
 		transport: &http.Transport{DialContext: o.Dial, IdleConnTimeout: time.Minute, MaxIdleConnsPerHost: maxSending, DisableCompression: true},
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
@@ -88,6 +96,18 @@ func (c *Client) currentPeers() map[Member]*peer {
 	}
 	c.peers = peers
 	return peers
+}
+
+// peer returns the state of a member, or nil.
+func (c *Client) peer(name string) *peer {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, p := range c.currentPeers() {
+		if p.name == name {
+			return p
+		}
+	}
+	return nil
 }
 
 var errOldRelease = errors.New("the node's release does not exchange lists")

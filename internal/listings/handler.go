@@ -1,6 +1,7 @@
 package listings
 
 import (
+	"context"
 	"io"
 	"net/http"
 	"time"
@@ -8,18 +9,27 @@ import (
 	"rookery/internal/object"
 )
 
-// entriesPath receives a time and a listing. Another format needs another path.
-const entriesPath = "/lists/entries"
+// Another format needs another path, so that older nodes answer with a 404.
+const (
+	entriesPath = "/lists/entries" // receives a time and a listing
+	pagePath    = "/lists/page"    // receives a query, and answers with a head and a text
+)
 
 // Node is the node that receives the requests of the others. Safe for concurrent use.
 type Node interface {
 	ApplyListing(l *object.Listing)
+	OpenOwnList(ctx context.Context, q object.Query, onlyIfCached bool) (*object.Answer, error)
 }
 
 // Handle registers this package's paths. Only other nodes may be able to reach mux.
 func Handle(mux *http.ServeMux, n Node) {
 	mux.HandleFunc("POST "+entriesPath, func(w http.ResponseWriter, r *http.Request) {
 		if err := applyEntries(n, r); err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+		}
+	})
+	mux.HandleFunc("POST "+pagePath, func(w http.ResponseWriter, r *http.Request) {
+		if err := servePage(n, w, r); err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 		}
 	})

@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -37,5 +38,21 @@ func TestEntriesOfLists(t *testing.T) {
 		} else if !slices.Equal(d.Entries, c.want) {
 			t.Errorf("%s: got %+v, want %+v", name, d.Entries, c.want)
 		}
+	}
+}
+
+// BenchmarkListEntries measures what the entries of 1,000 names add to the scan of a list.
+func BenchmarkListEntries(b *testing.B) {
+	text := []byte("<ListBucketResult><EncodingType>url</EncodingType>")
+	for n := range 1000 {
+		text = fmt.Appendf(text, "<Contents><Key>warehouse/events/day%%3D2026-01-01/part-%05d.parquet</Key><LastModified>2026-03-04T05:06:07.000Z"+
+			"</LastModified><ETag>&quot;%032x&quot;</ETag><Size>123456789</Size><StorageClass>STANDARD</StorageClass></Contents>", n, n)
+	}
+	s, err := scan(append(text, "</ListBucketResult>"...))
+	if err != nil {
+		b.Fatal(err)
+	}
+	for b.Loop() {
+		s.entries(new(object.View))
 	}
 }

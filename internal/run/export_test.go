@@ -73,3 +73,9 @@ func ReopenCouncil(ctx context.Context, s *store.Store) (joined func() bool, end
 	}()
 	return func() bool { _, err := n.council.get(); return err == nil }, done
 }
+
+// Announce applies a list on all nodes.
+func (n *Node) Announce(l *object.Listing) {
+	l.Place = n.node.Placed(object.Key{Bucket: l.Bucket}).Place
+	n.node.Announce(l)
+}

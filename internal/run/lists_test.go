@@ -102,7 +102,7 @@ func TestLists(t *testing.T) {
 	}
 }
 
-// TestPurgesRemoveCachedLists checks that a cached list costs each node one request to S3,
+// TestPurgesRemoveCachedLists checks that a cached list costs the cluster one request to S3,
 // until a purge through any node may cover a name with its prefix. After that, no
 // node serves the old list.
 func TestPurgesRemoveCachedLists(t *testing.T) {
@@ -111,13 +111,14 @@ func TestPurgesRemoveCachedLists(t *testing.T) {
 		otherS3Bucket(cfg, o)
 		cfg.Buckets[0].Lists = 5 * time.Minute
 	})
-	everywhere := func(name, cache string) {
+	everywhere := func(name, cache string) { // cache is for the first node
 		t.Helper()
 		for i := range c.nodes {
 			page, res := c.list(i, "list-type=2&prefix=dir/")
 			if !slices.Equal(page.keys(), []string{name}) || res.Header.Get("X-Cache") != cache {
 				t.Errorf("rook-%d lists %q, %s; want %s, %s", i, page.keys(), res.Header.Get("X-Cache"), name, cache)
 			}
+			cache = "HIT"
 		}
 	}
 	for n, scope := range []string{
@@ -131,8 +132,8 @@ func TestPurgesRemoveCachedLists(t *testing.T) {
 		everywhere(name, "MISS")
 		c.purged(n%3, `"keys": ["dir", "elsewhere/k"]`)
 		everywhere(name, "HIT")
-		if asked := c.s3.Queries(s3Bucket); len(asked) != 3 {
-			t.Errorf("%s: S3 was asked %d times, want once for each node", scope, len(asked))
+		if asked := c.s3.Queries(s3Bucket); len(asked) != 1 {
+			t.Errorf("%s: S3 was asked %d times, want once", scope, len(asked))
 		}
 	}
 }

@@ -301,7 +301,7 @@ func (n *Node) openNode(context.Context) error {
 		if err := n.openPeerClient(); err != nil {
 			return err
 		}
-		o.Peers, o.Announcer = n.client, lists
+		o.Peers, o.Announcer, o.ListOwners = n.client, lists, lists
 	}
 	if n.cfg.Cluster.Spread == "auto" {
 		o.SharedSize = n.sharedSize

@@ -92,12 +92,20 @@ func (n *Node) countS3(configured string) func(bucket, name string, u origin.Usa
 
 // countZoneBytes counts bytes from a node in another zone, if both zones are known.
 func (n *Node) countZoneBytes(node string, key object.Key, bytes int64) {
-	own, other := n.cfg.Node.Zone, n.members.zone(node)
-	if own != "" && other != "" && own != other {
-		n.ledger.Add(key.Bucket, key.Name, savings.Counts{savings.ZoneBytes: uint64(bytes)})
-		n.zoneBytes(n.bucketSettings(key.Bucket).Name).AddInt64(bytes)
+	if n.addZoneBytes(node, key, bytes) {
 		n.forecast.ReadFromZone(bytes)
 	}
+}
+
+// addZoneBytes adds bytes to the ledger and the metrics if the node is in another zone, and reports whether it is.
+func (n *Node) addZoneBytes(node string, key object.Key, bytes int64) bool {
+	own, other := n.cfg.Node.Zone, n.members.zone(node)
+	if own == "" || other == "" || own == other {
+		return false
+	}
+	n.ledger.Add(key.Bucket, key.Name, savings.Counts{savings.ZoneBytes: uint64(bytes)})
+	n.zoneBytes(n.bucketSettings(key.Bucket).Name).AddInt64(bytes)
+	return true
 }
 
 // prices returns the prices in use and their currency.

@@ -1,0 +1,119 @@
+package listings
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"rookery/internal/object"
+)
+
+// testNode records the listings that it gets, and answers every query with one page.
+type testNode struct {
+	delay    time.Duration // before it reads a request
+	s3Delay  time.Duration
+	isOld    bool
+	isBusy   bool
+	mu       sync.Mutex
+	requests int
+	applied  []*object.Listing
+}
+
+func (n *testNode) ApplyListing(l *object.Listing) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.applied = append(n.applied, l)
+}
+
+func (n *testNode) OpenOwnList(_ context.Context, q object.Query, _ bool) (*object.Answer, error) {
+	if n.isBusy {
+		return nil, object.ErrBusy
+	}
+	a := &object.Answer{Body: io.NopCloser(strings.NewReader(q.List.Prefix)), Length: int64(len(q.List.Prefix))}
+	a.Info.Validated = time.Now().Add(-time.Minute)
+	time.Sleep(n.s3Delay)
+	return a, nil
+}
+
+func (n *testNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	n.mu.Lock()
+	n.requests++
+	n.mu.Unlock()
+	time.Sleep(n.delay)
+	mux := http.NewServeMux()
+	if !n.isOld {
+		Handle(mux, n)
+	}
+	mux.ServeHTTP(w, r)
+}
+
+func (n *testNode) counts() (requests, applied int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.requests, len(n.applied)
+}
+
+// pipeListener accepts connections in memory, which work with the clock of synctest.
+type pipeListener chan net.Conn
+
+func (l pipeListener) Accept() (net.Conn, error) {
+	if conn, ok := <-l; ok {
+		return conn, nil
+	}
+	return nil, net.ErrClosed
+}
+
+func (l pipeListener) Close() error   { close(l); return nil }
+func (l pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
+
+const ownerTimeout = 3 * time.Second
+
+// connect returns a client of nodes that are named "0", "1" and so on, and its members.
+func connect(t *testing.T, nodes ...*testNode) (*Client, []Member) {
+	t.Helper()
+	var members []Member
+	listeners := make(map[string]pipeListener)
+	for i, n := range nodes {
+		l := make(pipeListener)
+		members, listeners[fmt.Sprintf("%d:80", i)] = append(members, Member{Name: fmt.Sprint(i)}), l
+		s := &http.Server{Handler: n, ReadHeaderTimeout: time.Hour}
+		go func() { _ = s.Serve(l) }()                         // until Close
+		t.Cleanup(func() { time.Sleep(time.Hour); s.Close() }) // the handlers end first
+	}
+	c := NewClient(Options{
+		Members: func() []Member { return members }, Timeout: ownerTimeout, Transferred: func(string, string, int64) {},
+		Log: slog.New(slog.DiscardHandler), Metrics: metrics.NewSet(),
+		Dial: func(_ context.Context, _, address string) (net.Conn, error) {
+			if listeners[address] == nil {
+				return nil, errors.New("no such node")
+			}
+			near, far := net.Pipe()
+			listeners[address] <- far
+			return near, nil
+		},
+	})
+	t.Cleanup(c.Close)
+	return c, members
+}
+
+func listingOf(names int) *object.Listing {
+	l := &object.Listing{Bucket: "b", Place: 1<<63 | 5, Replica: true, Sent: time.Now().Add(-time.Second)}
+	for n := range names {
+		l.Entries = append(l.Entries, object.ListEntry{
+			Name: fmt.Sprintf("table/day=%d/part-ä.parquet", n), ETag: fmt.Sprintf(`"%032x"`, n), Size: int64(n) << 30,
+			LastModified: time.UnixMilli(1_700_000_000_123).UTC(),
+		})
+	}
+	l.Entries = append(l.Entries, object.ListEntry{Name: "only a name", Size: -1})
+	return l
+}

@@ -1,0 +1,116 @@
+package listings
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// maxPageWait is how long an owner that has accepted a request may take for the page. It may be
+// waiting for S3.
+const maxPageWait = 10 * time.Second
+
+var errNoPage = errors.New("the owner has no page to send")
+
+// OpenList implements node.ListOwners. The error is object.ErrUnreachable if the node does not answer.
+func (c *Client) OpenList(ctx context.Context, node string, q object.Query, onlyIfCached bool) (*object.Answer, error) {
+	p, sent := c.peer(node), time.Now()
+	switch {
+	case p == nil, p.isSilent(sent):
+		return nil, object.ErrUnreachable
+	case p.isOld.Load():
+		return nil, errOldRelease
+	}
+	bounded, cancel := context.WithCancel(ctx)
+	timer := time.AfterFunc(c.timeout, cancel)
+	end := func() { timer.Stop(); cancel() }
+	response, err := c.post(bounded, p, pagePath, appendQuery(nil, &q, onlyIfCached))
+	if err != nil {
+		end()
+		return nil, c.ownerFailed(ctx, p, err)
+	}
+	timer.Reset(maxPageWait)
+	body := &pageBody{response.Body, end}
+	a, err := readHead(body, sent)
+	if err != nil {
+		body.Close()
+		return nil, c.ownerFailed(ctx, p, err)
+	}
+	c.transferred(node, q.Key.Bucket, a.Length)
+	a.Body = body
+	return a, nil
+}
+
+// ownerFailed passes a silent owner over for a while, so that not every list waits for it.
+func (c *Client) ownerFailed(ctx context.Context, p *peer, err error) error {
+	if ctx.Err() != nil || errors.Is(err, errOldRelease) || errors.Is(err, errNoPage) {
+		return err
+	}
+	until := time.Now().Add(c.timeout)
+	p.silentUntil.Store(&until)
+	return fmt.Errorf("ask %s for a list: %w: %w", p.name, err, object.ErrUnreachable)
+}
+
+func (p *peer) isSilent(now time.Time) bool {
+	until := p.silentUntil.Load()
+	return until != nil && now.Before(*until)
+}
+
+// readHead reads the length of a page's head, and the head.
+func readHead(from io.Reader, sent time.Time) (*object.Answer, error) {
+	var length [4]byte
+	if _, err := io.ReadFull(from, length[:]); errors.Is(err, io.EOF) {
+		return nil, errNoPage
+	} else if err != nil {
+		return nil, err
+	}
+	head, err := readBody(from, int64(binary.BigEndian.Uint32(length[:])))
+	if err != nil {
+		return nil, err
+	}
+	return decodeHead(head, sent)
+}
+
+// pageBody is the text of a page.
+type pageBody struct {
+	io.ReadCloser
+	end func() // ends the request
+}
+
+// Close implements io.Closer.
+func (b *pageBody) Close() error {
+	defer b.end()
+	_, _ = b.Read(make([]byte, 1)) // net/http keeps the connection only if it has seen the body's end
+	return b.ReadCloser.Close()
+}
+
+// servePage accepts a request at once, so that the other node can tell a slow S3 from a silent owner. The body
+// stays empty if there is no page, whatever the reason: the other node then asks S3 itself.
+func servePage(n Node, w http.ResponseWriter, r *http.Request) error {
+	arrived := time.Now()
+	body, err := readBody(r.Body, r.ContentLength)
+	if err != nil {
+		return err
+	}
+	q, onlyIfCached, err := decodeQuery(body)
+	if err != nil {
+		return err
+	}
+	// The writes fail only if the other node has disconnected or stopped reading.
+	control := http.NewResponseController(w)
+	_ = control.SetWriteDeadline(arrived.Add(maxPageWait))
+	_ = control.Flush()
+	if a, err := n.OpenOwnList(r.Context(), q, onlyIfCached); err == nil {
+		defer a.Body.Close()
+		head := appendHead(nil, a, arrived)
+		_, _ = w.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(head))), head...))
+		_, _ = io.Copy(w, a.Body)
+	}
+	return nil
+}

@@ -1,0 +1,76 @@
+package listings
+
+import (
+	"encoding/binary"
+	"math"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// maxFields exceeds the number of header fields that a list has.
+const maxFields = 16
+
+// appendQuery appends the request for a page of a list.
+func appendQuery(dst []byte, q *object.Query, onlyIfCached bool) []byte {
+	l := &q.List
+	dst = binary.AppendUvarint(appendText(dst, q.Key.Bucket), q.Key.Place)
+	for _, text := range [...]string{l.Prefix, l.Delimiter, l.After, l.Token} {
+		dst = appendText(dst, text)
+	}
+	dst = binary.AppendVarint(dst, int64(l.MaxKeys))
+	for _, flag := range [...]bool{l.URLEncoded, l.FetchOwner, l.RestoreStatus, q.Operation == object.ListObjects, onlyIfCached} {
+		dst = appendFlag(dst, flag)
+	}
+	return dst
+}
+
+func decodeQuery(message []byte) (q object.Query, onlyIfCached bool, err error) {
+	r := reader{rest: message}
+	q.Key = object.Key{Bucket: r.text(), Place: r.upTo(math.MaxUint64)}
+	q.List = object.List{
+		Prefix: r.text(), Delimiter: r.text(), After: r.text(), Token: r.text(), MaxKeys: int(r.number()),
+		URLEncoded: r.flag(), FetchOwner: r.flag(), RestoreStatus: r.flag(),
+	}
+	if r.flag() {
+		q.Operation = object.ListObjects
+	}
+	onlyIfCached = r.flag()
+	return q, onlyIfCached, r.end()
+}
+
+// appendHead appends everything about a page but its text. Its age is that when the request arrived.
+func appendHead(dst []byte, a *object.Answer, arrived time.Time) []byte {
+	dst = binary.AppendVarint(dst, int64(max(0, arrived.Sub(a.Info.Validated))))
+	dst = appendText(dst, string(a.Info.Note.Append(nil)))
+	dst = appendFlag(appendFlag(appendFlag(dst, a.Info.Replica), a.Collapsed), a.Outcome == object.Hit)
+	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(a.Length)), uint64(len(a.Info.Header)))
+	for _, f := range a.Info.Header {
+		dst = appendText(appendText(dst, f.Name), f.Value)
+	}
+	return dst
+}
+
+// decodeHead returns an answer without a body. It counts the age from when the request was sent, so
+// that a page never seems younger than it is.
+func decodeHead(message []byte, sent time.Time) (*object.Answer, error) {
+	r := reader{rest: message}
+	a := &object.Answer{Outcome: object.Miss}
+	a.Info.Validated = sent.Add(-r.duration())
+	note := r.bytes()
+	if len(note) != object.NoteBytes {
+		return nil, errMalformed
+	}
+	a.Info.Note, a.Info.Replica, a.Collapsed = object.DecodeNote(note), r.flag(), r.flag()
+	if r.flag() {
+		a.Outcome = object.Hit
+	}
+	a.Length = int64(r.upTo(maxMessageBytes))
+	for range r.upTo(maxFields) {
+		a.Info.Header = append(a.Info.Header, object.Field{Name: r.text(), Value: r.text()})
+	}
+	if err := r.end(); err != nil {
+		return nil, err
+	}
+	return a, nil
+}

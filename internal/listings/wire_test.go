@@ -1,0 +1,102 @@
+package listings
+
+import (
+	"encoding/binary"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"rookery/internal/object"
+)
+
+var now = time.Unix(1_800_000_000, 0)
+
+func encode(l *object.Listing) []byte { return appendListing(appendTime(nil, now, now), l) }
+
+func TestEarlierTimeCounts(t *testing.T) {
+	for ahead, age := range map[time.Duration]time.Duration{0: time.Second, time.Hour: time.Second, -time.Minute: time.Minute + time.Second} {
+		clock := now.Add(ahead) // the sender's
+		l, err := decodeListing(appendListing(appendTime(nil, clock.Add(-time.Second), clock), listingOf(0)), now)
+		if err != nil || now.Sub(l.Sent) != age {
+			t.Errorf("a clock that is %v ahead: %+v, %v", ahead, l, err)
+		}
+	}
+}
+
+func TestMalformedListingsAreRefused(t *testing.T) {
+	whole, empty := encode(listingOf(2)), encode(&object.Listing{})
+	bad := [][]byte{
+		append(encode(listingOf(2)), 0),
+		binary.AppendUvarint(empty[:len(empty)-1], 1<<40),
+		encode(&object.Listing{Entries: make([]object.ListEntry, 1)}),
+		encode(&object.Listing{Entries: []object.ListEntry{{Name: strings.Repeat("k", object.MaxNameBytes+1)}}}),
+		append([]byte{1}, whole[1:]...), // a negative age
+	}
+	for n := range whole {
+		bad = append(bad, whole[:n])
+	}
+	for _, message := range bad {
+		if _, err := decodeListing(message, now); err == nil {
+			t.Errorf("%.100q is accepted", message)
+		}
+	}
+	for _, length := range []int64{-1, maxMessageBytes + 1} {
+		if _, err := readBody(nil, length); err == nil {
+			t.Errorf("a body of %d bytes is accepted", length)
+		}
+	}
+}
+
+var (
+	fullQuery = object.Query{
+		Operation: object.ListObjects, Key: object.Key{Bucket: "b", Place: 1 << 63},
+		List: object.List{Prefix: "p", Delimiter: "/", After: "a", Token: "t", MaxKeys: -1, URLEncoded: true, FetchOwner: true, RestoreStatus: true},
+	}
+	fullHead = &object.Answer{Outcome: object.Hit, Collapsed: true, Length: 7, Info: object.Info{
+		Validated: now.Add(-time.Second), Replica: true, Note: object.Note{Council: [16]byte{3}, Applied: 4}, Header: []object.Field{{Name: "N", Value: "v"}},
+	}}
+)
+
+func TestQueriesAndHeadsSurviveEncoding(t *testing.T) {
+	list := reflect.ValueOf(fullQuery.List)
+	for i := range list.NumField() { // each alone, so that none is forgotten or mistaken for another
+		var want object.Query
+		reflect.ValueOf(&want.List).Elem().Field(i).Set(list.Field(i))
+		if got, only, err := decodeQuery(appendQuery(nil, &want, false)); err != nil || only || got != want || list.Field(i).IsZero() {
+			t.Errorf("%s: %+v, %v", list.Type().Field(i).Name, got, err)
+		}
+	}
+	if got, only, err := decodeQuery(appendQuery(nil, &fullQuery, true)); err != nil || !only || got != fullQuery {
+		t.Errorf("%+v, %v", got, err)
+	}
+	if got, err := decodeHead(appendHead(nil, fullHead, now), now); err != nil || !reflect.DeepEqual(got, fullHead) {
+		t.Errorf("%+v, %v", got, err)
+	}
+}
+
+// FuzzDecode checks that each accepted message is within its limits, and survives another encoding.
+func FuzzDecode(f *testing.F) {
+	f.Add(encode(listingOf(3)))
+	f.Add(appendQuery(nil, &fullQuery, true))
+	f.Add(appendHead(nil, fullHead, now))
+	f.Fuzz(func(t *testing.T, message []byte) {
+		if l, err := decodeListing(message, now); err == nil {
+			again, err := decodeListing(encode(l), now)
+			if err != nil || !reflect.DeepEqual(again.Entries, l.Entries) || l.Sent.After(now) || len(l.Entries) > len(message)/minEntryBytes {
+				t.Errorf("%+v became %+v, %v", l, again, err)
+			}
+		}
+		if q, only, err := decodeQuery(message); err == nil {
+			if again, _, err := decodeQuery(appendQuery(nil, &q, only)); err != nil || again != q || !q.IsList() {
+				t.Errorf("%+v became %+v, %v", q, again, err)
+			}
+		}
+		if a, err := decodeHead(message, now); err == nil {
+			again, err := decodeHead(appendHead(nil, a, now), now)
+			if err != nil || !reflect.DeepEqual(again, a) || a.Length > maxMessageBytes {
+				t.Errorf("%+v became %+v, %v", a, again, err)
+			}
+		}
+	})
+}
