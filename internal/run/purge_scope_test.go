@@ -85,16 +85,23 @@ func TestPurgeAffectsOnlyTheExactName(t *testing.T) {
 	n := 1
 	for way, purge := range purgeWays {
 		for i, key := range similarNames {
+			routes := []string{bucket}
+			if way == "event" {
+				routes = append(routes, twin)
+			}
+			for _, route := range routes {
+				c.cacheWithList(i%3, route, key, shown[bucket][key])
+			}
 			n++
 			c.write(key, n)
 			purge(c, i%3, key)
-			shown[bucket][key] = n
-			if way == "event" {
-				shown[twin][key] = n
-				c.lists((i+1)%3, twin, key, n)
+			for _, route := range routes {
+				shown[route][key] = n
 			}
-			c.lists(i%3, bucket, key, n)
-			c.show((i+2)%3, shown)
+			c.show((i+2)%3, shown) // before the lists, which would end the old version too
+			for _, route := range routes {
+				c.lists(i%3, route, key, n)
+			}
 			if t.Failed() {
 				t.Fatalf("after a purge of %q by %s", key, way)
 			}
@@ -120,11 +127,20 @@ func (c *testCluster) show(i int, shown map[string]map[string]int) {
 	}
 }
 
-// lists checks that the list under a route at node i has version n of a name.
+// cacheWithList caches version n of a name, and a list with it.
+func (c *testCluster) cacheWithList(i int, route, key string, n int) {
+	c.t.Helper()
+	c.lists(i, route, key, n)
+	c.show(i, map[string]map[string]int{route: {key: n}}) // if this finds a new version, the list is purged
+	c.lists(i, route, key, n)
+}
+
+// lists checks that the list under a route at node i has version n of a name. The list has no other
+// name, whose cached version it would end.
 func (c *testCluster) lists(i int, route, key string, n int) {
 	c.t.Helper()
 	u := c.at(i, route, "")
-	u.RawQuery = "list-type=2&encoding-type=url"
+	u.RawQuery = "list-type=2&encoding-type=url&max-keys=1&prefix=" + url.QueryEscape(key)
 	_, text := c.do(i, http.MethodGet, u, nil)
 	var page listed
 	if err := xml.Unmarshal([]byte(text), &page); err != nil {
