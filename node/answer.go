@@ -123,8 +123,10 @@ func (n *Node) answerFromFormerOwner(c *call, key object.Key, complete bool) boo
 		return false
 	}
 	n.markSent(c)
+	asked := n.now()
 	c.info = n.handOff.info(c.ctx, key, offeredBy, complete)
-	c.fromFormer = c.info != nil && n.lifetime(key, c.info).Keep && c.info.Validated.After(stored.Validated)
+	c.fromFormer = c.info != nil && n.lifetime(key, c.info).Keep && c.info.Validated.After(stored.Validated) &&
+		!n.listed.mayContradict(key, c.info, asked)
 	if c.fromFormer && n.isLatest(c, key) {
 		n.putInfo(c, key, c.info)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
@@ -21,7 +22,7 @@ type clusterBody struct {
 	floor     object.Note  // the newest purge over the object when the read began
 	leased    bool         // when the read began, so copies on this node's disk may be used
 	info      *object.Info // from the key's owner; nil if the bytes must not be copied
-	listed    uint64       // the key's count in Node.listed before its owner was asked
+	asked     time.Time    // when the key's owner was asked
 	requestID string
 
 	pos, end int64
@@ -45,7 +46,7 @@ func (n *Node) extend(ctx context.Context, ask *object.Ask, a *object.Answer, by
 	leased := n.isLeased(ask.Key) // before the floors are read
 	b := &clusterBody{
 		node: n, ctx: ctx, key: ask.Key, pin: a.Info.Pin(), floor: purge.Lower(n.floor(ask.Key, &a.Info), a.Info.Note), leased: leased,
-		listed: by.listed, requestID: ask.RequestID, pos: from, end: to,
+		asked: by.asked, requestID: ask.RequestID, pos: from, end: to,
 	}
 	if isCopyable(a) && (ask.Wish == nil || !ask.Wish.NoStore) {
 		info := a.Info
@@ -229,7 +230,7 @@ func (b *clusterBody) use(a *object.Answer, from string) *object.Answer {
 	b.part, b.partEnd, b.partFrom = a.Body, b.pos+a.Length, from
 	b.isFetching = a.Stored
 	if b.info != nil && from != b.node.name {
-		b.node.copies.countRead(&copyJob{key: b.key, pin: b.pin, info: b.info, from: from, listed: b.listed}, b.pos, b.partEnd)
+		b.node.copies.countRead(&copyJob{key: b.key, pin: b.pin, info: b.info, from: from, asked: b.asked}, b.pos, b.partEnd)
 	}
 	return a
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/golang/groupcache/lru"
 
@@ -111,9 +112,9 @@ func (c *copies) info(key object.Key) *object.Info {
 	return nil
 }
 
-// setInfo keeps the owner's info of an object that is copied here, unless a list has named the key since
-// its count in Node.listed was listed.
-func (c *copies) setInfo(key object.Key, info *object.Info, listed uint64) {
+// setInfo keeps the owner's info of an object that is copied here, unless it may be older than a list.
+// asked is when the owner was asked.
+func (c *copies) setInfo(key object.Key, info *object.Info, asked time.Time) {
 	size := 0
 	for _, f := range info.Header {
 		size += len(f.Name) + len(f.Value)
@@ -124,21 +125,21 @@ func (c *copies) setInfo(key object.Key, info *object.Info, listed uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.infos.Add(key.Hash(), &copiedInfo{key, *info})
-	c.count.Store(int64(c.infos.Len())) // before the list's count is read: a list raises that before it looks here
-	if listed != c.node.listed.now(key) {
+	c.count.Store(int64(c.infos.Len())) // before the lists are checked: a list is recorded before it looks here
+	if c.node.listed.mayContradict(key, info, asked) {
 		c.infos.Remove(key.Hash())
 		c.count.Store(int64(c.infos.Len()))
 	}
 }
 
 // update replaces or drops the kept info after the owner has answered.
-func (c *copies) update(key object.Key, a *object.Answer, err error, listed uint64) {
+func (c *copies) update(key object.Key, a *object.Answer, err error, asked time.Time) {
 	info := c.info(key)
 	switch {
 	case info == nil, err != nil && !isAbsent(err):
 		return
 	case err == nil && isCopyable(a):
-		c.setInfo(key, &a.Info, listed)
+		c.setInfo(key, &a.Info, asked)
 		return
 	case err == nil && a.Outcome == object.Stale && a.Info.Version == info.Version:
 		return // the kept info is not fresher than the answer

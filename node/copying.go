@@ -3,6 +3,7 @@ package node
 import (
 	"encoding/binary"
 	"errors"
+	"time"
 
 	"rookery/internal/object"
 )
@@ -21,7 +22,7 @@ type copyJob struct {
 	info   *object.Info // from the key's owner
 	from   string       // the node that has the chunks
 	floor  object.Note
-	listed uint64     // the key's count in Node.listed before its owner was asked
+	asked  time.Time  // when the key's owner was asked
 	reads  []interval // popular blocks, each within one chunk
 }
 
@@ -47,7 +48,7 @@ func (c *copies) countRead(job *copyJob, from, to int64) {
 		}
 	}
 	if hasCopy && c.info(job.key) == nil { // the info was evicted
-		c.setInfo(job.key, job.info, job.listed)
+		c.setInfo(job.key, job.info, job.asked)
 	}
 	if len(job.reads) > 0 {
 		c.start(job)
@@ -94,7 +95,7 @@ func (j *copyJob) run() {
 			j.copies.node.log.Debug("cannot copy a chunk from its owner", "key", j.key.String(), "chunk", object.ChunkOf(read.from), "from", j.from, "err", err)
 			return
 		}
-		j.copies.setInfo(j.key, j.info, j.listed)
+		j.copies.setInfo(j.key, j.info, j.asked)
 	}
 }
 

@@ -98,9 +98,8 @@ func (n *Node) hasChanged(key object.Key, info *object.Info) bool {
 // keepHotCopy keeps a small object of another node in the hot set if it is popular, or if there
 // is room. So a popular key does not overload its owner. The copy is fresh for as long as the
 // owner said. keepHotCopy reads the whole body before the client gets any of it, so an error
-// can still be answered. listed is the key's count in Node.listed from before the owner was asked: the
-// answer may be older than a later list.
-func (n *Node) keepHotCopy(ask *object.Ask, a *object.Answer, listed uint64) error {
+// can still be answered. asked is when the owner was asked: its answer may be older than a list.
+func (n *Node) keepHotCopy(ask *object.Ask, a *object.Answer, asked time.Time) error {
 	if !n.isWorthHotCopy(ask, a) {
 		return nil
 	}
@@ -110,10 +109,10 @@ func (n *Node) keepHotCopy(ask *object.Ask, a *object.Answer, listed uint64) err
 	if err != nil {
 		return fmt.Errorf("read a copy of %s: %w", ask.Key, err)
 	}
-	if listed == n.listed.now(ask.Key) {
+	if !n.listed.mayContradict(ask.Key, &a.Info, asked) {
 		n.store.PutHot(ask.Key, &a.Info, body)
 	}
-	if listed != n.listed.now(ask.Key) {
+	if n.listed.mayContradict(ask.Key, &a.Info, asked) { // a list may have arrived meanwhile
 		n.store.DropHot(ask.Key)
 	}
 	a.SetBytes(0, body)
@@ -132,8 +131,8 @@ func (n *Node) isWorthHotCopy(ask *object.Ask, a *object.Answer) bool {
 }
 
 // updateCopies updates or drops this node's copies of an object after its owner has answered.
-func (n *Node) updateCopies(key object.Key, a *object.Answer, err error, listed uint64) {
-	n.copies.update(key, a, err, listed)
+func (n *Node) updateCopies(key object.Key, a *object.Answer, err error, asked time.Time) {
+	n.copies.update(key, a, err, asked)
 	hot, ok := n.store.Hot(key)
 	if !ok {
 		return

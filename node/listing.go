@@ -19,7 +19,8 @@ func (n *Node) ApplyListing(l *object.Listing) {
 	for i := range l.Entries {
 		keys[i] = object.Key{Bucket: l.Bucket, Place: l.Place, Name: l.Entries[i].Name}
 	}
-	n.markCalls(keys, l.Entries) // first, so that whatever a call stores is seen below or is marked by the call
+	n.listed.add(keys, l.Entries)
+	n.markCalls(keys, l.Entries) // before the comparisons, so that whatever a call stores is seen below or is marked by the call
 	for i, key := range keys {
 		n.compareStored(key, &l.Entries[i], l)
 		n.compareCopies(key, &l.Entries[i])
@@ -45,9 +46,8 @@ func (n *Node) compareStored(key object.Key, e *object.ListEntry, l *object.List
 	}
 }
 
-// compareCopies drops copies that differ from an entry, and keeps reads in progress from making new ones.
+// compareCopies drops copies that differ from an entry.
 func (n *Node) compareCopies(key object.Key, e *object.ListEntry) {
-	n.listed.add(key)
 	if hot, ok := n.store.Hot(key); ok && differs(&hot.Info, e) {
 		n.store.DropHot(key)
 	}

@@ -114,7 +114,7 @@ type Node struct {
 
 	requests requestClock
 	changes  changes
-	listed   changes // counts the lists that have named a key
+	listed   *listedKeys
 	// listFetches are the requests to the owners of lists: object.Query → *listFetch.
 	listFetches sync.Map
 
@@ -156,6 +156,7 @@ func New(o Options) (*Node, error) {
 	})
 	n.handOff, n.passedOver, n.lagging, n.copies = newHandOff(n), newPassedOver(n.now), newLagging(n.now), newCopies(n)
 	n.replaced, n.rechecks, n.renewals = newReplacements(), newRechecks(), newRenewals(n)
+	n.listed = newListedKeys(n.now)
 	n.count = newCounters(o.Metrics, n.flights)
 	n.Use(&Buckets{node: n})
 	n.Use(n.Prepare(o.Buckets))

@@ -26,7 +26,7 @@ func (n *Node) openAt(ctx context.Context, node string, ask *object.Ask) (*objec
 		}
 		defer n.gate.Leave()
 	}
-	before, listed := n.purges.Note(), n.listed.now(ask.Key)
+	before, asked := n.purges.Note(), n.now()
 	a, err := n.send(ctx, node, ask)
 	if again := n.askAgain(ask, a, before); again != nil {
 		closeBody(a)
@@ -40,7 +40,7 @@ func (n *Node) openAt(ctx context.Context, node string, ask *object.Ask) (*objec
 	}
 	if ask.Pin == nil {
 		n.endReplacedCopy(ctx, ask.Key, a, err)
-		n.updateCopies(ask.Key, a, err, listed)
+		n.updateCopies(ask.Key, a, err, asked)
 	}
 	if err != nil {
 		n.count.failedOwner(ctx, err)

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"time"
 
 	"rookery/internal/object"
 	"rookery/store"
@@ -48,7 +49,7 @@ func (s *Buckets) Open(ctx context.Context, ask *object.Ask) (*object.Answer, er
 	ask.Key = ask.Key.Clone() // the caches keep it
 	ctx = b.within(ctx)
 	for restarts := 0; ; restarts++ {
-		listed := n.listed.now(ask.Key)
+		asked := n.now()
 		a, from, err := n.openCopy(ctx, ask)
 		if a == nil && err == nil {
 			a, from, err = n.openAtOwner(ctx, ask)
@@ -56,7 +57,7 @@ func (s *Buckets) Open(ctx context.Context, ask *object.Ask) (*object.Answer, er
 		if err != nil {
 			return nil, err
 		}
-		err = n.complete(ctx, ask, a, answerer{from, listed})
+		err = n.complete(ctx, ask, a, answerer{from, asked})
 		if err == nil {
 			return a, nil
 		}
@@ -108,8 +109,8 @@ func (n *Node) openAtOwner(ctx context.Context, ask *object.Ask) (a *object.Answ
 
 // answerer says where an answer came from.
 type answerer struct {
-	node   string
-	listed uint64 // the key's count in Node.listed before that node was asked
+	node  string
+	asked time.Time // when that node was asked, or earlier
 }
 
 // complete extends a node's answer to the whole range, and keeps a copy of a popular small
@@ -128,12 +129,12 @@ func (n *Node) complete(ctx context.Context, ask *object.Ask, a *object.Answer, 
 		return nil
 	}
 	if hasAll && a.InMemory() && a.Info.Size <= store.HotMax { // no node has to continue it
-		return n.keepHotCopy(ask, a, by.listed)
+		return n.keepHotCopy(ask, a, by.asked)
 	}
 	if err := n.extend(ctx, ask, a, by, interval{from, to}); err != nil {
 		return err
 	}
-	return n.keepHotCopy(ask, a, by.listed)
+	return n.keepHotCopy(ask, a, by.asked)
 }
 
 func closeBody(a *object.Answer) {

@@ -1,0 +1,84 @@
+package node
+
+import (
+	"encoding/binary"
+	"hash/maphash"
+	"sync"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// listSpread is how much later than this node another one may apply a list before a client gets it. It
+// is twice the time that a list waits for the nodes.
+const listSpread = 500 * time.Millisecond
+
+// listedSlots have 24 bytes each.
+const listedSlots = 1 << 14
+
+// listedKeys remembers what recent lists have said about keys. Another node may answer with an older
+// version until it has applied the list too, and this node must not keep that answer. Keys share slots,
+// which only prevents some copies for a moment. Safe for concurrent use.
+type listedKeys struct {
+	now   func() time.Time
+	began time.Time
+	seed  maphash.Seed
+
+	mu    sync.Mutex
+	slots []listedSlot // nil until the first list
+}
+
+// listedSlot has times since listedKeys.began. Zero is never.
+type listedSlot struct {
+	entry      uint64        // a hash of the newest entry
+	until      time.Duration // listSpread after the newest entry
+	otherUntil time.Duration // listSpread after the newest entry with another hash
+}
+
+func newListedKeys(now func() time.Time) *listedKeys {
+	return &listedKeys{now: now, began: now(), seed: maphash.MakeSeed()}
+}
+
+// slot returns a key's slot, and the hash of an entry for the key. The caller holds mu.
+func (l *listedKeys) slot(key object.Key, e *object.ListEntry) (slot *listedSlot, entry uint64) {
+	type version struct {
+		key           object.Hash
+		etag          string
+		size, seconds int64
+	}
+	h := key.Hash()
+	return &l.slots[int(binary.LittleEndian.Uint16(h[:]))%len(l.slots)],
+		maphash.Comparable(l.seed, version{h, bareETag(e.ETag), e.Size, e.LastModified.Unix()})
+}
+
+// add records the entries of a list.
+func (l *listedKeys) add(keys []object.Key, entries []object.ListEntry) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.slots == nil {
+		l.slots = make([]listedSlot, listedSlots)
+	}
+	until := l.now().Sub(l.began) + listSpread
+	for i, key := range keys {
+		slot, entry := l.slot(key, &entries[i])
+		if slot.entry != entry {
+			slot.entry, slot.otherUntil = entry, slot.until
+		}
+		slot.until = until
+	}
+}
+
+// mayContradict reports whether an info that another node was asked for at a time may be older than a list.
+func (l *listedKeys) mayContradict(key object.Key, info *object.Info, asked time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.slots == nil {
+		return false
+	}
+	slot, entry := l.slot(key, &object.ListEntry{ETag: info.ETag, Size: info.Size, LastModified: info.LastModified})
+	until := slot.until
+	if slot.entry == entry {
+		until = slot.otherUntil
+	}
+	return until != 0 && asked.Sub(l.began) < until
+}
