@@ -79,12 +79,37 @@ func (r *replacements) await(ctx context.Context, key object.Hash) bool {
 // If that is replaced, it is purged. endReplaced waits for the purge, also for one that another answer
 // has begun, and reports whether it did. It must be called before the answer is stored or shown.
 func (n *Node) endReplaced(c *call, key object.Key, now *object.Info, err error) (waited bool) {
-	if old, ok := n.currentInfo(c, key); ok {
-		n.purgeIfReplaced(key, &old, now, err)
-	} else if old := n.copiedInfo(key); old != nil {
+	old, note := n.cachedInfo(c, key), c.note
+	// The cached version may be the newer one if its request was sent later. S3 is then asked again.
+	for c.bucket != nil && old != nil && old.Note.Council == note.Council && old.Note.Applied > note.Applied && n.needsPurge(key, old, now, err) {
+		note = n.purges.Note()
+		again, failure := n.headAgain(c, key)
+		if old = n.cachedInfo(c, key); failure != nil && !isAbsent(failure) {
+			break
+		}
+		now, err = again, failure
+	}
+	if old != nil {
 		n.purgeIfReplaced(key, old, now, err)
 	}
 	return n.replaced.await(n.ctx, key.Hash())
+}
+
+// cachedInfo returns the key's stored info, or else that of a copy, or nil.
+func (n *Node) cachedInfo(c *call, key object.Key) *object.Info {
+	if info, ok := n.currentInfo(c, key); ok {
+		stored := info // only a hit moves to the heap
+		return &stored
+	}
+	return n.copiedInfo(key)
+}
+
+// headAgain sends a HEAD for a call that S3 has answered already.
+func (n *Node) headAgain(c *call, key object.Key) (*object.Info, error) {
+	ctx, cancel := context.WithTimeout(c.ctx, keepWait)
+	defer cancel()
+	c.bucket.s3.CountRequest()
+	return c.bucket.Origin.Head(ctx, key, "")
 }
 
 // endReplacedCopy is endReplaced for the answer of the key's owner. The owner has not noticed the change
@@ -122,9 +147,14 @@ func isReplaced(old, now *object.Info, err error) bool {
 	return ok && old.Strong() && refused.Status == http.StatusNotFound && !refused.Replica
 }
 
-// purgeIfReplaced starts the purge of a replaced version, unless a purge has covered it already.
+// needsPurge reports whether a version is replaced, and no purge has covered it yet.
+func (n *Node) needsPurge(key object.Key, old, now *object.Info, err error) bool {
+	return n.purge != nil && isReplaced(old, now, err) && n.verdict(key, old) != purge.Dead
+}
+
+// purgeIfReplaced starts the purge of a version that needs one.
 func (n *Node) purgeIfReplaced(key object.Key, old, now *object.Info, err error) {
-	if n.purge == nil || !isReplaced(old, now, err) || n.verdict(key, old) == purge.Dead {
+	if !n.needsPurge(key, old, now, err) {
 		return
 	}
 	end := n.replaced.begin(key.Hash(), old.Version)
@@ -154,10 +184,7 @@ func (n *Node) keepAfterPurge(c *call, key object.Key, get *flight.Get) {
 	note := n.purges.Note()
 	c.note = note // readers may join again
 	n.mu.Unlock()
-	ctx, cancel := context.WithTimeout(c.ctx, keepWait)
-	defer cancel()
-	c.bucket.s3.CountRequest()
-	if info, err := c.bucket.Origin.Head(ctx, key, ""); err == nil && !info.Replica && isSameVersion(get.Info, info) {
+	if info, err := n.headAgain(c, key); err == nil && !info.Replica && isSameVersion(get.Info, info) {
 		info.Note, get.Info = note, info
 	}
 }
