@@ -35,6 +35,8 @@ type Verdict struct {
 	// them, those for which the origin had an older version before that purge, so
 	// that it could have been served.
 	Bound, Newer int
+	Changes      Changes
+	Lists        Lists
 	Violations   []Violation
 }
 
@@ -71,8 +73,9 @@ func (r *Recorder) Check() (*Verdict, error) {
 			return nil, fmt.Errorf("the history of %s is none: %w", key, err)
 		}
 	}
-	begins := r.begins()
 	slices.SortFunc(r.gets, func(a, b Get) int { return cmp.Compare(a.Invoked, b.Invoked) })
+	r.checkLists(v)
+	begins := r.begins(append(r.checkChanges(v), r.checkOrders(v)...))
 	bindings := map[string]*binding{everywhere: newBinding()}
 	for _, g := range r.gets {
 		for len(begins) > 0 && begins[0].at < g.Invoked {
@@ -101,8 +104,11 @@ const everywhere = ""
 // asWriter stands for a node as far as its own writes bind it.
 func asWriter(node string) string { return "writer " + node }
 
-// begins returns from when on the purges bind, in order.
-func (r *Recorder) begins() (all []begin) {
+// begins returns from when on the purges bind, in order. ofChanges are complete.
+func (r *Recorder) begins(ofChanges []*Purge) (all []begin) {
+	for _, p := range ofChanges {
+		all = append(all, begin{p.Completed, everywhere, p})
+	}
 	for i := range r.purges {
 		p := &r.purges[i]
 		if p.Soft {

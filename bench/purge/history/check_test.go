@@ -2,6 +2,7 @@ package history
 
 import (
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -405,7 +406,7 @@ func TestCheckIsTheRule(t *testing.T) {
 		for _, violation := range v.Violations {
 			got = append(got, violation.Get)
 		}
-		if !slices.Equal(got, want) {
+		if !reflect.DeepEqual(got, want) {
 			t.Fatalf("found %v, want %v", got, want)
 		}
 		found += len(got)

@@ -11,6 +11,9 @@
 // any answer that says it is an error; soft purges bind nobody. Beside that every
 // answer must be one version, whole, and one that there has been.
 //
+// Two more rules bind reads after writes that went straight to the origin: one for a
+// change that a node has found (changes.go), and one for lists (lists.go).
+//
 // Nothing here reads a clock: a Recorder counts, and what one goroutine has seen
 // end before another thing began has the lower number. So the check holds on a
 // clock that stands still as well.
@@ -36,6 +39,8 @@ type Overwrite struct {
 	Tags               []string // that this version carries
 	Deleted            bool     // there is no object from now on
 	Invoked, Completed Moment
+	// ReplacesETag: the first replica had a strong ETag before, and has another one or no object now.
+	ReplacesETag bool
 }
 
 // Purge is one purge.
@@ -86,6 +91,16 @@ type Get struct {
 	Wrong string
 	// Via says for people how the answer came about.
 	Via string
+
+	// The other fields are for changes and lists, and may be left out.
+
+	// Answered is when the client had the version, which may be before the body.
+	Answered Moment
+	// FetchedBy is the node that asked S3 for this answer; "" if it came from a cache.
+	FetchedBy string
+	// Route are the node that was asked, and those whose answers about the object it received for this read.
+	Route []string
+	Place uint64 // of the S3 bucket
 }
 
 // Recorder writes a history down. Its zero value is ready. Safe for concurrent
@@ -97,6 +112,10 @@ type Recorder struct {
 	overwrites map[object.Key][]Overwrite // by rising versions
 	purges     []Purge
 	gets       []Get
+	changes    []*Change
+	orders     []*Order
+	lists      []given // in order
+	transfers  map[objectVersion][]Transfer
 }
 
 // Now returns the next moment: to be taken before something is asked for, and

@@ -22,6 +22,8 @@ const (
 	lease = 2 * time.Second
 	// longBucket is fresh for long, shortBucket for a moment.
 	longBucket, shortBucket = "long", "short"
+	// lakeBucket is fresh for long, and is only written straight at S3.
+	lakeBucket = "lake"
 )
 
 var hostNames = []string{"rook-0", "rook-1", "rook-2", "rook-3"}
@@ -41,6 +43,7 @@ type host struct {
 	struck  sync.Mutex // held by what happens to the host
 	disk    *vfs.MemFS // guarded by struck
 	lives   int        // guarded by struck
+	crashes int        // guarded by struck
 	look    int        // guarded by struck: which of its configurations it has
 	process atomic.Pointer[instance]
 	written *owed
@@ -48,7 +51,11 @@ type host struct {
 
 // instance is one life of a host's process.
 type instance struct {
-	name  string // of this life
+	name string // of this life
+	// cache names what the process has in common with the host's earlier ones. A crash begins another
+	// cache, because it may lose what lists have marked.
+	cache string
+	found *findings
 	node  *node.Node
 	store *store.Store
 	state *purge.State
@@ -56,8 +63,10 @@ type instance struct {
 
 	writer  *writes.Writer
 	writing sync.WaitGroup
-	life    context.Context // ends with the process
-	kill    context.CancelFunc
+	// applying is held for reading while the node applies a list, so that the store stays open.
+	applying sync.RWMutex
+	life     context.Context // ends with the process
+	kill     context.CancelFunc
 }
 
 func (h *host) now() time.Time {
@@ -76,19 +85,21 @@ func (h *host) start() error {
 		return fmt.Errorf("%s: %w", h.name, err)
 	}
 	state := purge.NewState()
-	n, err := node.New(node.Options{
-		Name: h.name, Store: s, Ring: &h.ring, Purges: state, Peers: &peers{h.world, h}, FlightBytes: 32 << 20, DocumentBytes: 4 << 20,
-		Now: h.now, Buckets: h.buckets(),
+	h.lives++
+	i := &instance{name: fmt.Sprintf("%s life %d", h.name, h.lives), cache: fmt.Sprintf("%s cache %d", h.name, h.crashes), store: s, state: state}
+	i.found = newFindings(h, i)
+	others := &peers{h.world, h, i}
+	i.node, err = node.New(node.Options{
+		Name: h.name, Store: s, Ring: &h.ring, Purges: state, Peers: others, Announcer: others, Purge: i.found.purge,
+		FlightBytes: 32 << 20, DocumentBytes: 4 << 20, Now: h.now, Buckets: h.buckets(),
 	})
 	if err != nil {
 		return errors.Join(err, s.Close())
 	}
-	place, err := h.world.council.sit(h, state)
-	if err != nil {
-		return errors.Join(err, n.Close(), s.Close())
+	i.node.KeepCopies(16 << 20)
+	if i.seat, err = h.world.council.sit(h, state); err != nil {
+		return errors.Join(err, i.node.Close(), s.Close())
 	}
-	h.lives++
-	i := &instance{name: fmt.Sprintf("%s life %d", h.name, h.lives), node: n, store: s, state: state, seat: place}
 	i.life, i.kill = context.WithCancel(context.Background())
 	i.writer = h.newWriter(i)
 	h.process.Store(i)
@@ -105,6 +116,8 @@ func (h *host) end() error {
 	i.writer.Close()
 	i.seat.leave()
 	i.writing.Wait()
+	i.applying.Lock()
+	defer i.applying.Unlock()
 	return errors.Join(i.node.Close(), i.store.Close())
 }
 
@@ -126,6 +139,7 @@ func (h *host) kill() error {
 	left := h.disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rand.IntN(101), RNG: rand.New(rand.NewPCG(rand.Uint64(), 0))})
 	err := h.end()
 	h.disk = left
+	h.crashes++
 	return err
 }
 

@@ -2,11 +2,8 @@ package sim
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"net/http"
 	"strconv"
 	"strings"
 	"time"
@@ -29,8 +26,13 @@ func keys() (all []object.Key) {
 	for _, name := range []string{"a/chunks", "c/extents", "c/no-store", "c/no-cache"} {
 		all = append(all, object.Key{Bucket: longBucket, Name: name})
 	}
-	return all
+	return append(all, maxAgeKey)
 }
+
+// maxAgeKey is fresh for maxAge in every configuration.
+var maxAgeKey = object.Key{Bucket: shortBucket, Name: "c/max-age"}
+
+const maxAge = time.Second
 
 func sizeOf(r *rand.Rand, key object.Key) int64 {
 	switch {
@@ -44,20 +46,25 @@ func sizeOf(r *rand.Rand, key object.Key) int64 {
 	return r.Int64N(3000)
 }
 
+// isLarge reports whether a key's objects are too large for the hot set.
+func isLarge(key object.Key) bool {
+	return strings.HasSuffix(key.Name, "chunks") || strings.HasSuffix(key.Name, "extents") || strings.HasSuffix(key.Name, "8")
+}
+
 var tags = []string{"red", "green", "blue"}
 
 // overwrite makes another version of a key, behind the nodes' back.
 func (w *world) overwrite(r *rand.Rand, key object.Key) { w.things.overwrite(key, another(r, key)) }
 
 // another returns a change of a key: other bytes, a copy in place that changes the
-// headers alone, or that there is none.
+// headers alone, the bytes and the ETag from before, or that there is none.
 func another(r *rand.Rand, key object.Key) func(last *version) *version {
 	return func(last *version) *version {
 		v := new(version)
 		if last != nil {
 			*v = *last
 		}
-		v.tags, v.control = nil, ""
+		v.tags, v.control, v.ended, v.replica = nil, "", time.Time{}, strings.HasSuffix(key.Name, "replica")
 		for _, tag := range tags {
 			if r.IntN(3) == 0 {
 				v.tags = append(v.tags, tag)
@@ -66,16 +73,23 @@ func another(r *rand.Rand, key object.Key) func(last *version) *version {
 		if _, directive, found := strings.Cut(key.Name, "/no-"); found {
 			v.control = "no-" + directive
 		}
+		if key == maxAgeKey {
+			v.control = fmt.Sprintf("max-age=%d", maxAge/time.Second)
+		}
 		switch what := r.IntN(20); {
-		case what == 0 && last != nil:
+		case last != nil && (what == 0 || what == 19 && key.Bucket == lakeBucket):
 			v.deleted, v.tags = true, nil
 		case what < 3 && last != nil && !last.deleted && last.etag != "":
+		case what < 6 && v.before != nil:
+			v.deleted, v.object, v.etag, v.before = false, v.before.object, v.before.etag, last
 		default:
-			v.deleted = false
+			v.deleted, v.before = false, last
 			v.object = pattern.Object{Bucket: key.Bucket, Key: key.Name, Version: strconv.FormatUint(r.Uint64(), 36), Size: sizeOf(r, key)}
 			v.etag = strconv.Quote(v.object.Version)
 			if strings.HasSuffix(key.Name, "weak") {
 				v.etag = ""
+			} else if strings.HasSuffix(key.Name, "weak-etag") {
+				v.etag = "W/" + v.etag
 			}
 		}
 		return v
@@ -104,7 +118,13 @@ func scopeOver(r *rand.Rand, key object.Key) purge.Scope {
 func (w *world) one(r *rand.Rand) {
 	time.Sleep(time.Duration(r.Int64N(int64(20 * time.Millisecond))))
 	key := w.keys[r.IntN(len(w.keys))]
-	switch r.IntN(40) {
+	switch r.IntN(44) {
+	case 7, 8:
+		w.changeUnseen(r, w.lake[r.IntN(len(w.lake))])
+	case 9:
+		w.changeUnseen(r, key)
+	case 10:
+		w.get(r, w.any(r), w.lake[r.IntN(len(w.lake))])
 	case 0:
 		w.overwrite(r, key)
 	case 1:
@@ -210,95 +230,4 @@ func (w *world) under(r *rand.Rand, scopes []purge.Scope) object.Key {
 		}
 	}
 	return w.keys[r.IntN(len(w.keys))]
-}
-
-// get reads through a host and notes what it says. It reports whether it gave an
-// answer that is no error.
-func (w *world) get(r *rand.Rand, name string, key object.Key) bool {
-	ask := &object.Ask{Key: key, HeadOnly: r.IntN(6) == 0, AcceptsPartial: r.IntN(4) > 0}
-	if strings.HasSuffix(key.Name, "extents") { // the last bytes of one and the first of the next
-		ask.Range = object.Range{Kind: object.FromTo, First: object.ExtentBytes - 1000, Last: object.ExtentBytes}
-	} else if r.IntN(6) == 0 {
-		ask.Range = object.Range{Kind: object.Suffix, Last: 1 + r.Int64N(2000)}
-	}
-	wait := 400 * time.Millisecond
-	if r.IntN(8) == 0 {
-		wait = 4 * lease // it is still there when a stopped node goes on
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), wait)
-	defer cancel()
-	g := history.Get{Key: key, Node: name, Invoked: w.record.Now()}
-	err := w.ask(ctx, w.hosts[name], ask, &g)
-	g.Completed = w.record.Now()
-	w.counts.mu.Lock()
-	if err != nil {
-		w.counts.refused++
-	} else {
-		w.counts.answered[g.Via]++
-	}
-	w.counts.mu.Unlock()
-	if err == nil {
-		w.record.Get(g)
-	}
-	return err == nil
-}
-
-// ask sends the request and takes the answer apart. An error is no answer, or one
-// that says so; what is wrong with an answer is noted in it.
-func (w *world) ask(ctx context.Context, h *host, ask *object.Ask, g *history.Get) error {
-	if err := h.gate.pass(ctx); err != nil {
-		return err
-	}
-	i := h.running()
-	if i == nil {
-		return errLost
-	}
-	g.Node = i.name
-	a, err := i.node.Open(ctx, ask)
-	var refused *object.OriginError
-	switch {
-	case errors.As(err, &refused) && refused.Status == http.StatusNotFound:
-		g.Via = "absent"
-		return h.gate.pass(ctx)
-	case err != nil:
-		return err
-	}
-	if a.Body != nil {
-		defer a.Body.Close()
-	}
-	g.Via = fmt.Sprintf("%v from %v (%v)", a.Outcome, a.Source, a.OwnerSource)
-	v := w.things.numbered(g.Key, a.Info.Get(versionHeader))
-	if v == nil {
-		g.Wrong = fmt.Sprintf("an answer of no version: %v", a.Info.Header)
-		return nil
-	}
-	g.Version = v.number
-	if a.Info.Size != v.object.Size || a.Info.ETag != v.etag {
-		g.Wrong = fmt.Sprintf("%d bytes of %s in place of version %d", a.Info.Size, a.Info.ETag, v.number)
-	}
-	if err := h.gate.pass(ctx); err != nil || ask.HeadOnly || g.Wrong != "" {
-		return err
-	}
-	from, to, err := ask.Range.Resolve(v.object.Size)
-	if err != nil || a.Offset != from || a.Length != to-from || (a.Body == nil) != (from == to) {
-		g.Wrong = fmt.Sprintf("bytes [%d, +%d) in place of [%d, %d): %v", a.Offset, a.Length, from, to, err)
-		return nil
-	}
-	if a.Body == nil {
-		return nil
-	}
-	return body(a, v, g)
-}
-
-// body reads all of an answer. A body that breaks is no answer.
-func body(a *object.Answer, v *version, g *history.Get) error {
-	p, err := io.ReadAll(io.LimitReader(a.Body, a.Length+1))
-	if wrong := v.object.Check(p[:min(int64(len(p)), a.Length)], a.Offset); wrong != nil {
-		g.Wrong = wrong.Error()
-		return nil
-	}
-	if err == nil && int64(len(p)) != a.Length {
-		g.Wrong = fmt.Sprintf("%d of %d bytes look complete", len(p), a.Length)
-	}
-	return err
 }

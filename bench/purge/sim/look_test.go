@@ -22,6 +22,13 @@ func (h *host) buckets() map[string]node.Bucket {
 			Origin: way(), Place: uint64(h.look % 2), TagHeaders: []string{tagHeader}, Lists: time.Duration(h.look%3) * time.Hour,
 			Freshness: object.Freshness{Default: 24 * time.Hour, StaleIfError: 24 * time.Hour, NotFound: time.Hour},
 		},
+		lakeBucket: {
+			Origin: way(), Place: 9, TagHeaders: []string{tagHeader}, Lists: time.Duration(h.look%2) * time.Hour,
+			Freshness: object.Freshness{
+				Default: 24 * time.Hour, StaleIfError: 24 * time.Hour, NotFound: time.Hour,
+				OnHead: []object.OnHead{object.ConfirmPartial, object.ConfirmAlways, object.ConfirmNever}[h.look%3],
+			},
+		},
 		shortBucket: {
 			Origin: way(), Place: 7, TagHeaders: []string{tagHeader}, Lists: time.Minute,
 			Freshness: object.Freshness{

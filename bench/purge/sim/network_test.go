@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"rookery/bench/purge/history"
 	"rookery/internal/object"
 )
 
@@ -139,7 +140,16 @@ var errLost = fmt.Errorf("the network is cut: %w", object.ErrUnreachable)
 type peers struct {
 	world *world
 	own   *host
+	self  *instance
 }
+
+// route collects the nodes that answer a client's read with an info or an error.
+type route struct {
+	mu    sync.Mutex
+	nodes []*instance
+}
+
+type routeKey struct{}
 
 // Open asks another node. Who is cut off, stopped or killed gives no answer; the
 // asker finds out after some time.
@@ -155,6 +165,7 @@ func (p *peers) Open(ctx context.Context, name string, ask *object.Ask) (*object
 	if running == nil {
 		return nil, lost(ctx) // the connection is refused
 	}
+	asked := p.world.record.Now()
 	a, err := running.node.OpenLocal(ctx, ask) // the answer may take as long as S3 does
 	if err == nil {
 		a.OwnerSource = a.Source
@@ -170,7 +181,22 @@ func (p *peers) Open(ctx context.Context, name string, ask *object.Ask) (*object
 		}
 		return nil, lost(ctx)
 	}
+	if ask.Pin == nil && (err == nil || isNotFound(err)) {
+		p.recordAnswer(ctx, running, history.Transfer{Key: unplaced(ask.Key), Version: numberOf(a), Asked: asked})
+		p.self.found.answered(ask.Key, fmt.Sprintf("after version %d from %s", numberOf(a), running.name), false)
+	}
 	return a, err
+}
+
+// recordAnswer records that another node has answered about an object.
+func (p *peers) recordAnswer(ctx context.Context, from *instance, t history.Transfer) {
+	t.From, t.To = from.cache, p.self.cache
+	p.world.record.Transfer(t)
+	if r, ok := ctx.Value(routeKey{}).(*route); ok {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.nodes = append(r.nodes, from)
+	}
 }
 
 // lost is what an asker sees of a node that gives no answer.

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -34,16 +35,24 @@ type version struct {
 	tags    []string
 	deleted bool
 	control string // Cache-Control
+	replica bool   // another replica than the first one answers
+	// before is the last version with other bytes, which a writer may restore; nil if there is none.
+	before *version
+	ended  time.Time // when the next version replaced it; guarded by things.mu
 }
 
 // things is S3, in memory. It keeps every version, so that answers can be checked.
 type things struct {
 	record *history.Recorder
+	keys   []object.Key
 	away   atomic.Bool // every request fails
 	prompt atomic.Bool // no request is slow
 
 	mu       sync.Mutex
 	versions map[object.Key][]*version
+	pages    []*history.Page // by their numbers
+	// unsent are the pages that no node has announced yet, by their first entries.
+	unsent map[*object.ListEntry]*history.Page
 }
 
 // overwrite makes another version of a key current.
@@ -58,33 +67,51 @@ func (s *things) overwrite(key object.Key, next func(last *version) *version) {
 	v := next(last)
 	v.number = len(all) + 1
 	o := history.Overwrite{Key: key, Version: v.number, Tags: v.tags, Deleted: v.deleted, Invoked: s.record.Now()}
+	if last != nil {
+		last.ended = time.Now()
+		o.ReplacesETag = !last.deleted && object.StrongETag(last.etag) && !v.replica && (v.deleted || v.etag != last.etag)
+	}
 	s.versions[key] = append(all, v)
 	o.Completed = s.record.Now()
 	s.record.Overwrite(o)
 }
 
-// current is nil where there is no object.
+// current returns the key's newest version, which may be a deletion.
 func (s *things) current(key object.Key) *version {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all := s.versions[key]
-	if len(all) == 0 || all[len(all)-1].deleted {
-		return nil
-	}
 	return all[len(all)-1]
 }
 
-// list is a bucket's page of names at one moment.
-func (s *things) list(bucket string) (text []byte) {
+// outdatedFor returns how long before a time S3 had replaced a version.
+func (s *things) outdatedFor(v *version, at time.Time) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for key, all := range s.versions {
-		if last := all[len(all)-1]; key.Bucket == bucket && !last.deleted {
-			text = fmt.Appendf(text, "%s %d\n", key.Name, last.number)
-		}
+	if v.ended.IsZero() {
+		return 0
 	}
-	return text
+	return at.Sub(v.ended)
 }
+
+// unplaced returns a key as S3 and the history name it: each place has the same objects.
+func unplaced(key object.Key) object.Key { return object.Key{Bucket: key.Bucket, Name: key.Name} }
+
+// numberOf returns the number of an answer's version, and 0 for no answer.
+func numberOf(a *object.Answer) int {
+	if a == nil {
+		return 0
+	}
+	n, _ := strconv.Atoi(a.Info.Get(versionHeader)) // a client that gets such an answer reports it
+	return n
+}
+
+func isNotFound(err error) bool {
+	refused, ok := errors.AsType[*object.OriginError](err)
+	return ok && refused.Status == http.StatusNotFound
+}
+
+func (v *version) modified() time.Time { return time.Unix(1_700_000_000+int64(v.number), 0).UTC() }
 
 // numbered returns a version that there has been, nil if there was none.
 func (s *things) numbered(key object.Key, text string) *version {
@@ -100,7 +127,7 @@ func (s *things) numbered(key object.Key, text string) *version {
 func (v *version) info(sent time.Time) *object.Info {
 	i := &object.Info{
 		Version: object.VersionOf(v.etag, v.object.Size), Size: v.object.Size, ETag: v.etag,
-		LastModified: time.Unix(1_700_000_000+int64(v.number), 0).UTC(), Validated: sent,
+		LastModified: v.modified(), Validated: sent, Replica: v.replica,
 		Header: []object.Field{{Name: versionHeader, Value: strconv.Itoa(v.number)}},
 	}
 	if len(v.tags) > 0 {
@@ -130,58 +157,61 @@ func (o *origin) takes(ctx context.Context) error {
 	return o.host.gate.pass(ctx)
 }
 
-// find waits for S3's word on a key, and for the word's way back.
-func (o *origin) find(ctx context.Context, key object.Key) (*version, error) {
-	if err := o.takes(ctx); err != nil {
-		return nil, err
+// find answers a request about a key, and records the answer. isPinned says that the request is for the
+// bytes of one version.
+func (o *origin) find(ctx context.Context, key object.Key, isPinned bool) (*version, error) {
+	i, sent := o.host.running(), object.Note{}
+	if i != nil {
+		sent = i.state.Note()
 	}
-	key.Place = 0 // the same is at each
-	v, away := o.things.current(key), o.things.away.Load()
-	if err := o.takes(ctx); err != nil {
-		return nil, err
-	}
+	v, err := o.lookUp(ctx, key)
 	switch {
-	case away:
-		return nil, &object.OriginError{Status: http.StatusServiceUnavailable, Code: "SlowDown"}
-	case v == nil:
-		return nil, &object.OriginError{Status: http.StatusNotFound, Code: "NoSuchKey"}
+	case i == nil || i != o.host.running() || isPinned:
+	case err != nil:
+		i.found.answered(key, "after an error of S3", true)
+	default:
+		i.found.compare(key, v, sent)
 	}
-	return v, nil
+	if err == nil && v.deleted {
+		return nil, &object.OriginError{Status: http.StatusNotFound, Code: "NoSuchKey", Replica: v.replica}
+	}
+	return v, err
 }
 
-// Query tells a bucket's names, each with the number of its version; of what there is
-// not, there is no line.
-func (o *origin) Query(ctx context.Context, q object.Query) (*object.Document, error) {
-	sent := o.host.now()
+// lookUp waits for S3's version of a key, and for its way back.
+func (o *origin) lookUp(ctx context.Context, key object.Key) (*version, error) {
 	if err := o.takes(ctx); err != nil {
 		return nil, err
 	}
-	text, away := o.things.list(q.Key.Bucket), o.things.away.Load()
+	v, away := o.things.current(unplaced(key)), o.things.away.Load()
+	if key.Bucket == lakeBucket && rand.IntN(8) == 0 { // a write and a list can overtake the answer
+		_ = rest(ctx, rand.N(3*originTakes))
+	}
 	if err := o.takes(ctx); err != nil {
 		return nil, err
 	}
 	if away {
 		return nil, &object.OriginError{Status: http.StatusServiceUnavailable, Code: "SlowDown"}
 	}
-	return &object.Document{Text: text, Validated: sent}, nil
+	return v, nil
 }
 
 func (o *origin) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {
 	sent := o.host.now()
-	v, err := o.find(ctx, key)
+	v, err := o.find(ctx, key, false)
 	if err != nil {
 		return nil, err
 	}
 	info := v.info(sent)
 	if ifNoneMatch != "" && ifNoneMatch == v.etag {
-		return nil, &object.NotModified{ETag: v.etag, LastModified: info.LastModified}
+		return nil, &object.NotModified{ETag: v.etag, LastModified: info.LastModified, Replica: v.replica}
 	}
 	return info, nil
 }
 
 func (o *origin) Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, error) {
 	sent := o.host.now()
-	v, err := o.find(ctx, fetch.Key)
+	v, err := o.find(ctx, fetch.Key, fetch.IfMatch != "")
 	if err != nil {
 		return nil, err
 	}
@@ -190,7 +220,7 @@ func (o *origin) Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, 
 	case fetch.IfMatch != "" && fetch.IfMatch != v.etag:
 		return nil, object.ErrGone
 	case fetch.IfNoneMatch != "" && fetch.IfNoneMatch == v.etag:
-		return nil, &object.NotModified{ETag: v.etag, LastModified: info.LastModified}
+		return nil, &object.NotModified{ETag: v.etag, LastModified: info.LastModified, Replica: v.replica}
 	case fetch.Range.Kind != object.Whole:
 		if fetch.From, to, err = fetch.Range.Resolve(v.object.Size); err != nil {
 			return nil, &object.OriginError{Status: http.StatusRequestedRangeNotSatisfiable, Code: "InvalidRange"}
@@ -205,18 +235,21 @@ func (o *origin) Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, 
 	if fetch.To == 0 {
 		f.Info = info
 	}
-	f.Body = &originBody{ctx: ctx, origin: o, object: v.object, at: fetch.From, end: to}
+	// The node skips to a block before it looks at the ETag, and findings need both at the same time.
+	isSkipped := fetch.Range.Kind != object.Whole && fetch.From != object.BlockStart(fetch.From)
+	f.Body = &originBody{ctx: ctx, origin: o, object: v.object, at: fetch.From, end: to, isPrompt: isSkipped}
 	return f, nil
 }
 
 // originBody comes in two pieces: that a body is on its way while things change
 // is what many of the races need.
 type originBody struct {
-	ctx     context.Context
-	origin  *origin
-	object  pattern.Object
-	at, end int64
-	halfway bool
+	ctx      context.Context
+	origin   *origin
+	object   pattern.Object
+	at, end  int64
+	halfway  bool
+	isPrompt bool // it comes in one piece
 }
 
 func (b *originBody) Read(p []byte) (int, error) {
@@ -224,11 +257,15 @@ func (b *originBody) Read(p []byte) (int, error) {
 		return 0, io.EOF
 	}
 	left := b.end - b.at
-	if !b.halfway {
+	switch {
+	case b.isPrompt:
+	case !b.halfway:
 		left = (left + 1) / 2
 		b.halfway = int64(len(p)) >= left
-	} else if err := b.origin.takes(b.ctx); err != nil {
-		return 0, fmt.Errorf("%w: %w", io.ErrUnexpectedEOF, err)
+	default:
+		if err := b.origin.takes(b.ctx); err != nil {
+			return 0, fmt.Errorf("%w: %w", io.ErrUnexpectedEOF, err)
+		}
 	}
 	n := min(int64(len(p)), left)
 	b.object.At(p[:n], b.at)

@@ -15,11 +15,19 @@ import (
 
 var (
 	operationsFlag = flag.Int("operations", short, "how many operations are simulated")
-	seedFlag       = flag.Uint64("seed", 0, "what the operations follow from; 0 takes the time")
+	seedFlag       = flag.Uint64("seed", 1, "what the operations follow from; 0 takes the time")
 )
 
 // clients work at the same time.
 const clients = 24
+
+// setting is one run of the simulation.
+type setting struct {
+	name       string
+	council    func(*world) assembly
+	operations int
+	isHealthy  bool // there is no trouble, so nothing is excused
+}
 
 // TestPurgeIsAPromise is the whole of it.
 func TestPurgeIsAPromise(t *testing.T) {
@@ -27,25 +35,28 @@ func TestPurgeIsAPromise(t *testing.T) {
 	if seed == 0 {
 		seed = uint64(time.Now().UnixNano())
 	}
-	for name, council := range map[string]func(*world) assembly{
-		"model": func(w *world) assembly { return newModel(w) },
-		"raft":  func(w *world) assembly { return newRaftCouncil(w) },
+	model := func(w *world) assembly { return newModel(w) }
+	raft := func(w *world) assembly { return newRaftCouncil(w) }
+	for _, s := range []setting{
+		{name: "healthy", council: raft, operations: *operationsFlag / 2, isHealthy: true},
+		{name: "model", council: model, operations: *operationsFlag},
+		{name: "raft", council: raft, operations: *operationsFlag},
 	} {
-		t.Run(name, func(t *testing.T) {
+		t.Run(s.name, func(t *testing.T) {
 			t.Logf("seed %d", seed)
 			began := time.Now()
-			synctest.Test(t, func(t *testing.T) { simulate(t, seed, council) })
+			synctest.Test(t, func(t *testing.T) { simulate(t, seed, s) })
 			t.Logf("simulated in %v", time.Since(began).Round(time.Millisecond))
 		})
 	}
 }
 
 // keepViolations is how many are shown.
-const keepViolations = 10
+const keepViolations = 100
 
-func simulate(t *testing.T, seed uint64, council func(*world) assembly) {
+func simulate(t *testing.T, seed uint64, s setting) {
 	began := time.Now()
-	w, err := newWorld(seed, council)
+	w, err := newWorld(seed, s.council)
 	defer func() {
 		if err := w.close(); err != nil {
 			t.Error(err)
@@ -53,7 +64,7 @@ func simulate(t *testing.T, seed uint64, council func(*world) assembly) {
 		time.Sleep(time.Minute) // timers that are left end by themselves
 	}()
 	if err == nil {
-		err = w.run(seed, *operationsFlag, clients)
+		err = w.run(seed, s.operations, clients, s.isHealthy)
 	}
 	if err != nil {
 		t.Error(err)
@@ -69,6 +80,12 @@ func simulate(t *testing.T, seed uint64, council func(*world) assembly) {
 		}
 	}
 	w.counts.report(t, v.Gets)
+	checkPurgeCoverage(t, v)
+	checkUnseenCoverage(t, v, s)
+}
+
+// checkPurgeCoverage fails a run in which purges bound too few answers.
+func checkPurgeCoverage(t *testing.T, v *history.Verdict) {
 	// A short run may spend most of its time in one trouble.
 	leastBound, leastComplete := 0.5, 0.25
 	if *operationsFlag < 20_000 {
@@ -82,6 +99,34 @@ func simulate(t *testing.T, seed uint64, council func(*world) assembly) {
 	}
 	if share := float64(v.Complete) / float64(v.Purges); share < leastComplete {
 		t.Errorf("only %.0f %% of the purges were complete", 100*share)
+	}
+}
+
+// checkUnseenCoverage fails a run in which too few changes and lists bound later reads, or in which
+// changes and purges do not match.
+func checkUnseenCoverage(t *testing.T, v *history.Verdict, s setting) {
+	changes, lists := v.Changes, v.Lists
+	t.Log(changes)
+	t.Log(lists)
+	if s.isHealthy && changes.Excused+lists.Excused > 0 {
+		t.Errorf("%d changes and %d reads were excused in a healthy cluster", changes.Excused, lists.Excused)
+	}
+	if !s.isHealthy && s.operations < 20_000 { // it may spend all its time in one trouble
+		return
+	}
+	if least := s.operations / 1000; changes.Checked <= least {
+		t.Errorf("only %d changes were checked, want more than %d", changes.Checked, least)
+	}
+	if 4*lists.Checked < v.Gets {
+		t.Errorf("only %d of %d answers were checked against a list", lists.Checked, v.Gets)
+	}
+	// Another purge can cover the old version between the comparison of the simulation and that of the node.
+	if 50*changes.Unpurged > changes.Checked+changes.Excused+changes.Unanswered {
+		t.Errorf("%d changes had no purge", changes.Unpurged)
+	}
+	// Without trouble only the owner finds a change. Its next answer may be of a second change before the purge.
+	if s.isHealthy && 10*changes.Repeated > changes.Orders {
+		t.Errorf("%d of %d purges were repeated", changes.Repeated, changes.Orders)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,12 +25,14 @@ type world struct {
 	hosts   map[string]*host
 	council assembly
 	keys    []object.Key
+	lake    []object.Key
 	rings   []*ring.Snapshot // of all sets of members, the last of all hosts
 
-	left    atomic.Int64 // operations to go
-	serial  atomic.Int64 // of purges
-	counts  counts
-	failing sync.Once
+	left      atomic.Int64 // operations to go
+	serial    atomic.Int64 // of purges
+	isHealthy atomic.Bool
+	counts    counts
+	failing   sync.Once
 	// striking is what is being done to hosts.
 	striking sync.WaitGroup
 	defect   atomic.Pointer[error] // of the simulation, or a node that does not start
@@ -54,7 +57,7 @@ type event struct {
 
 func newWorld(seed uint64, council func(*world) assembly) (*world, error) {
 	w := &world{network: &network{cut: make(map[[2]string]bool)}, hosts: make(map[string]*host)}
-	w.things = &things{record: &w.record, versions: make(map[object.Key][]*version)}
+	w.things = &things{record: &w.record, versions: make(map[object.Key][]*version), unsent: make(map[*object.ListEntry]*history.Page)}
 	w.counts.answered, w.counts.troubles = make(map[string]int), make(map[string]int)
 	w.council = council(w)
 	for set := 1; set < 1<<len(hostNames); set++ {
@@ -66,9 +69,10 @@ func newWorld(seed uint64, council func(*world) assembly) (*world, error) {
 		}
 		w.rings = append(w.rings, ring.Build(members))
 	}
-	w.keys = keys()
+	w.keys, w.lake = keys(), lakeKeys()
+	w.things.keys = slices.Concat(w.keys, w.lake)
 	r := rand.New(rand.NewPCG(seed, 0))
-	for _, key := range w.keys {
+	for _, key := range w.things.keys {
 		w.overwrite(r, key)
 	}
 	var errs []error
@@ -102,12 +106,16 @@ func (w *world) fail(err error) {
 	w.left.Store(0)
 }
 
-// run does so many operations with so many clients, and brings trouble meanwhile.
-func (w *world) run(seed uint64, operations, clients int) error {
+// run does so many operations with so many clients, and brings trouble meanwhile unless
+// the cluster is to stay healthy.
+func (w *world) run(seed uint64, operations, clients int, isHealthy bool) error {
 	w.left.Store(int64(operations))
+	w.isHealthy.Store(isHealthy)
 	ctx, cancel := context.WithCancel(context.Background())
 	var working, troubling sync.WaitGroup
-	troubling.Go(func() { w.trouble(ctx, rand.New(rand.NewPCG(seed, 1))) })
+	if !isHealthy {
+		troubling.Go(func() { w.trouble(ctx, rand.New(rand.NewPCG(seed, 1))) })
+	}
 	for i := range clients {
 		r := rand.New(rand.NewPCG(seed, uint64(i)+2))
 		working.Go(func() {
@@ -137,7 +145,7 @@ func (w *world) calm(r *rand.Rand) error {
 		}
 	}
 	w.purge(r, hostNames[0], everything, false)
-	for _, key := range w.keys {
+	for _, key := range w.things.keys {
 		for _, name := range hostNames {
 			if !w.get(r, name, key) && !w.get(r, name, key) {
 				return fmt.Errorf("%s gives no answer about %s after all trouble", name, key)

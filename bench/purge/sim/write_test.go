@@ -101,7 +101,7 @@ func (w *world) write(r *rand.Rand, name string, key object.Key) {
 	i.writing.Add(1)
 	written, err := i.writer.Write(i.life, &object.Write{Key: key, Method: http.MethodPut, Body: up, Changes: []string{key.Name}})
 	if err == nil && !written.Pending && r.IntN(2) == 0 {
-		i.cache(key, up.made)
+		i.cacheUpload(key, up.made)
 	}
 	i.writing.Done()
 	switch {
@@ -123,9 +123,9 @@ func (w *world) write(r *rand.Rand, name string, key object.Key) {
 	w.record.Purge(p)
 }
 
-// cache keeps what was written, as with cache.on_write.
-func (i *instance) cache(key object.Key, v *version) {
-	if v.deleted || v.etag == "" || v.object.Size > node.MaxUpload {
+// cacheUpload keeps what was written, as with cache.on_write.
+func (i *instance) cacheUpload(key object.Key, v *version) {
+	if v.deleted || !object.StrongETag(v.etag) || v.object.Size > node.MaxUpload {
 		return
 	}
 	ctx, cancel := context.WithTimeout(i.life, lease)

@@ -1,0 +1,189 @@
+package history
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sort"
+
+	"rookery/internal/object"
+	"rookery/internal/purge"
+)
+
+// Change records that the first replica answered a node with another strong ETag, or a 404, than that of
+// an older version in the node's cache.
+type Change struct {
+	Key     object.Key
+	Place   uint64
+	Node    string
+	Version int // that S3 had; it may be a deletion
+	At      Moment
+	// Order is the purge that the node ordered at once, or was already waiting for; nil if there was none.
+	Order *Order
+}
+
+// Order is a purge that a node ordered because it found a version replaced.
+type Order struct {
+	Key  object.Key
+	Node string
+	// Informed: the node could tell whether a complete purge covered its cached version. It had a lease, the
+	// version was of its council and above all merged marks, and S3 had not just failed.
+	Informed bool
+	// Unprompted: the node had not just received an answer about the object from S3 or another node.
+	Unprompted bool
+	// Ended is when answers could stop waiting: the purge was complete, had failed, or had taken 250 ms.
+	Invoked, Ended, Completed Moment
+	// Via says for people which answer came last.
+	Via string
+}
+
+// Changes counts the changes that nodes found, and their purges.
+type Changes struct {
+	// Checked changes bind all reads after the first answer with the new version. Excused ones do not,
+	// because their purge failed or took too long. Unanswered ones reached no client.
+	Checked, Excused, Unanswered int
+	// Unpurged are the changes, of any of these kinds, for which the node ordered no purge.
+	Unpurged int
+	// Orders are the purges. Repeated ones followed another without a change at S3 in between.
+	Orders, Repeated int
+}
+
+func (c Changes) String() string {
+	return fmt.Sprintf("changes found: %d checked, %d excused by a late purge, %d without an answer; %d had no purge; %d purges, %d of them repeated",
+		c.Checked, c.Excused, c.Unanswered, c.Unpurged, c.Orders, c.Repeated)
+}
+
+// Change records a change. Its Order may be set until Check is called.
+func (r *Recorder) Change(c *Change) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.changes = append(r.changes, c)
+}
+
+// Order records a node's purge when it has ended.
+func (r *Recorder) Order(o *Order) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.orders = append(r.orders, o)
+}
+
+// objectPurge returns a complete purge of one object.
+func objectPurge(key object.Key, invoked, completed Moment, via string) *Purge {
+	return &Purge{Scopes: []purge.Scope{{Kind: purge.Object, Bucket: key.Bucket, Name: key.Name}}, Invoked: invoked, Completed: completed, Via: via}
+}
+
+// fetch identifies the answers that a node gave with a version that S3 had just sent it.
+type fetch struct {
+	key     object.Key
+	place   uint64
+	node    string
+	version int
+}
+
+// fetchedAnswers returns the answers of each fetch, in the order in which they were given.
+func (r *Recorder) fetchedAnswers() map[fetch][]*Get {
+	all := make(map[fetch][]*Get)
+	for i := range r.gets {
+		if g := &r.gets[i]; g.FetchedBy != "" {
+			f := fetch{g.Key, g.Place, g.FetchedBy, g.Version}
+			all[f] = append(all[f], g)
+		}
+	}
+	for _, gets := range all {
+		slices.SortFunc(gets, func(a, b *Get) int { return cmp.Compare(a.Answered, b.Answered) })
+	}
+	return all
+}
+
+// firstAnswer returns the first answer that a change caused, or nil.
+func (r *Recorder) firstAnswer(answers map[fetch][]*Get, c *Change) *Get {
+	f, last := fetch{c.Key, c.Place, c.Node, c.Version}, c.At
+	if r.overwrites[c.Key][c.Version-1].Deleted {
+		f.version = 0
+	}
+	if c.Order != nil {
+		last = max(last, c.Order.Ended)
+	}
+	gets := answers[f]
+	if i := sort.Search(len(gets), func(i int) bool { return gets[i].Answered > c.At }); i < len(gets) && gets[i].Invoked < last {
+		return gets[i]
+	}
+	return nil
+}
+
+// checkChanges checks that answers waited for the purges of changes. It returns a purge for each
+// answer that binds later reads. An answer binds them also if the node ordered no purge.
+func (r *Recorder) checkChanges(v *Verdict) (binding []*Purge) {
+	answers := r.fetchedAnswers()
+	for _, c := range r.changes {
+		g, o := r.firstAnswer(answers, c), c.Order
+		if o == nil {
+			v.Changes.Unpurged++
+		}
+		switch {
+		case g == nil:
+			v.Changes.Unanswered++
+		case o == nil || o.Completed != 0 && o.Completed < g.Answered:
+			v.Changes.Checked++
+			via := fmt.Sprintf("%s found version %d at %d, and a client got it", c.Node, c.Version, c.At)
+			binding = append(binding, objectPurge(c.Key, r.overwrites[c.Key][c.Version-1].Completed, g.Answered, via))
+		case g.Answered < o.Ended:
+			why := fmt.Sprintf("the answer at %d did not wait for the purge of the replaced version", g.Answered)
+			v.Violations = append(v.Violations, Violation{Get: *g, Purge: o.purge(), Why: why})
+		default:
+			v.Changes.Excused++
+		}
+	}
+	return binding
+}
+
+func (o *Order) purge() *Purge {
+	return objectPurge(o.Key, o.Invoked, o.Completed, "ordered by "+o.Node)
+}
+
+// checkOrders checks that each purge had a reason, and returns the complete ones.
+func (r *Recorder) checkOrders(v *Verdict) (complete []*Purge) {
+	slices.SortFunc(r.orders, func(a, b *Order) int { return cmp.Compare(a.Invoked, b.Invoked) })
+	earlier := make(map[object.Key][]*Order)
+	for _, o := range r.orders {
+		before := earlier[o.Key]
+		earlier[o.Key] = append(before, o)
+		v.Changes.Orders++
+		if len(before) > 0 && !r.isReplaced(o.Key, before[len(before)-1].Invoked, o.Invoked) {
+			v.Changes.Repeated++
+		}
+		if why := r.needless(o, before); why != "" {
+			v.Violations = append(v.Violations, Violation{Get: Get{Key: o.Key, Node: o.Node, Via: o.Via, Invoked: o.Invoked, Completed: o.Ended}, Why: why})
+		}
+		if o.Completed != 0 {
+			complete = append(complete, o.purge())
+		}
+	}
+	return complete
+}
+
+// needless returns why a node should not have ordered a purge, or "". Two nodes may find the same
+// change before either has applied the other's purge.
+func (r *Recorder) needless(o *Order, before []*Order) string {
+	if o.Unprompted {
+		return "a purge was ordered without an answer about the object"
+	}
+	if !r.isReplaced(o.Key, 0, o.Invoked) {
+		return "a purge was ordered, but the first replica has never replaced a strong ETag"
+	}
+	for _, p := range slices.Backward(before) {
+		if !o.Informed || r.isReplaced(o.Key, p.Invoked, o.Invoked) {
+			break
+		}
+		if p.Completed != 0 && p.Completed < o.Invoked {
+			return fmt.Sprintf("a purge was ordered for the change that %s had purged at %d–%d", p.Node, p.Invoked, p.Completed)
+		}
+	}
+	return ""
+}
+
+// isReplaced reports whether the first replica replaced or deleted a strong ETag between two moments.
+func (r *Recorder) isReplaced(key object.Key, from, to Moment) bool {
+	all := r.overwrites[key]
+	return slices.ContainsFunc(all[versionAt(all, from):versionAt(all, to)], func(o Overwrite) bool { return o.ReplacesETag })
+}

@@ -1,0 +1,94 @@
+package history
+
+import (
+	"testing"
+)
+
+// replace is a change of catKey's strong ETag.
+func (s *story) replace() {
+	s.change(catKey)
+	s.overwrites[catKey][s.versions[catKey]-1].ReplacesETag = s.versions[catKey] > 1
+}
+
+// find lets node a find version 2 for a client. between runs before the client has the answer.
+func (s *story) find(between func(*Change)) {
+	g := Get{Key: catKey, Version: 2, FetchedBy: "a", Invoked: s.Now()}
+	c := &Change{Key: catKey, Node: "a", Version: 2, At: s.Now()}
+	s.Change(c)
+	between(c)
+	g.Answered, g.Completed = s.Now(), s.Now()
+	s.Get(g)
+}
+
+// order is a complete purge of a change.
+func (s *story) order() *Order {
+	o := &Order{Key: catKey, Informed: true, Invoked: s.Now(), Ended: s.Now()}
+	o.Completed = o.Ended
+	s.Order(o)
+	return o
+}
+
+// list gives a client a list with catKey's current version, after the nodes have received it.
+func (s *story) list(nodes ...string) *Page {
+	p := &Page{Entries: []Entry{{&catKey, s.versions[catKey]}}}
+	for _, node := range nodes {
+		s.Receive(p, node)
+	}
+	p.Announced = s.Now()
+	s.List(p)
+	return p
+}
+
+func (s *story) read(version int, route ...string) {
+	s.Get(Get{Key: catKey, Version: version, Route: route, Invoked: s.Now(), Completed: s.Now()})
+}
+
+func (s *story) copy(from, to string) {
+	s.Transfer(Transfer{Key: catKey, Version: 1, From: from, To: to, Asked: s.Now()})
+}
+
+// Each story begins when version 2 has replaced version 1.
+func TestUnseenChanges(t *testing.T) {
+	forbidden := map[string]func(*story){
+		"old after a purged change":   func(s *story) { s.find(func(c *Change) { c.Order = s.order() }); s.read(1) },
+		"old after a change unpurged": func(s *story) { s.find(func(*Change) {}); s.read(1) },
+		"an answer that did not wait": func(s *story) { s.find(func(c *Change) { c.Order = &Order{Ended: 1000} }) },
+		"two purges for one change":   func(s *story) { s.order(); s.order() },
+		"a purge without an answer":   func(s *story) { s.order().Unprompted = true },
+		"a purge without a new ETag":  func(s *story) { s.overwrites[catKey][1].ReplacesETag = false; s.order() },
+		"older than a list":           func(s *story) { s.list("a", "b"); s.read(1, "a", "b") },
+		"absent after a list":         func(s *story) { s.list("a"); s.read(0, "a") },
+		"older than an earlier list":  func(s *story) { s.list("a"); s.replace(); s.list("b"); s.read(1, "a") },
+		"copied before the list":      func(s *story) { s.copy("b", "a"); s.list("a"); s.read(1, "a") },
+		"copied from a slower node": func(s *story) {
+			p := &Page{Entries: []Entry{{&catKey, 2}}}
+			s.Receive(p, "a")
+			s.copy("b", "a")
+			s.Receive(p, "b")
+			p.Announced = s.Now()
+			s.List(p)
+			s.read(1, "a")
+		},
+	}
+	allowed := map[string]func(*story){
+		"old after a late purge":      func(s *story) { s.find(func(c *Change) { c.Order = &Order{Ended: s.Now()} }); s.read(1) },
+		"two purges for two changes":  func(s *story) { s.order(); s.replace(); s.order() },
+		"a purge without a lease":     func(s *story) { s.order(); s.order().Informed = false },
+		"through a silent node":       func(s *story) { s.list("a"); s.read(1, "a", "b") },
+		"a message after the list":    func(s *story) { s.Receive(s.list("a"), "b"); s.read(1, "b") },
+		"copied from a silent node":   func(s *story) { s.list("a", "c"); s.copy("b", "a"); s.copy("a", "c"); s.read(1, "c") },
+		"a list of another S3 bucket": func(s *story) { s.list("a").Place = 1; s.read(1, "a") },
+		"deleted after a list":        func(s *story) { s.list("a"); s.remove(catKey); s.read(0, "a") },
+	}
+	for want, stories := range []map[string]func(*story){allowed, forbidden} {
+		for name, tell := range stories {
+			s := new(story)
+			s.replace()
+			s.replace()
+			tell(s)
+			if v, err := s.Check(); err != nil || len(v.Violations) != want {
+				t.Errorf("%s: %v, %v; want %d violations", name, v, err, want)
+			}
+		}
+	}
+}
