@@ -90,7 +90,7 @@ func (h *host) start() error {
 	i.found = newFindings(h, i)
 	others := &peers{h.world, h, i}
 	i.node, err = node.New(node.Options{
-		Name: h.name, Store: s, Ring: &h.ring, Purges: state, Peers: others, Announcer: others, Purge: i.found.purge,
+		Name: h.name, Store: s, Ring: &h.ring, Purges: state, Peers: others, Announcer: others, ListOwners: others, Purge: i.found.purge,
 		FlightBytes: 32 << 20, DocumentBytes: 4 << 20, Now: h.now, Buckets: h.buckets(),
 	})
 	if err != nil {

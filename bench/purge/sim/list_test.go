@@ -49,7 +49,7 @@ func (w *world) askList(ctx context.Context, h *host, prefix string, g *history.
 		return err
 	}
 	defer a.Body.Close()
-	g.Via = fmt.Sprintf("list: %v (collapsed %t)", a.Outcome, a.Collapsed)
+	g.Via = fmt.Sprintf("list: %v from %v (collapsed %t)", a.Outcome, a.Source, a.Collapsed)
 	text, err := io.ReadAll(a.Body)
 	if err != nil {
 		return err

@@ -151,22 +151,34 @@ type route struct {
 
 type routeKey struct{}
 
-// Open asks another node. Who is cut off, stopped or killed gives no answer; the
-// asker finds out after some time.
+// Open asks another node about an object.
 func (p *peers) Open(ctx context.Context, name string, ask *object.Ask) (*object.Answer, error) {
-	other := p.world.hosts[name]
+	var asked history.Moment
+	a, from, err := p.exchange(ctx, p.world.hosts[name], func(i *instance) (*object.Answer, error) {
+		asked = p.world.record.Now()
+		return i.node.OpenLocal(ctx, ask)
+	})
+	if ask.Pin == nil && (err == nil || isNotFound(err)) {
+		p.recordAnswer(ctx, from, history.Transfer{Key: unplaced(ask.Key), Version: numberOf(a), Asked: asked})
+		p.self.found.answered(ask.Key, fmt.Sprintf("after version %d from %s", numberOf(a), from.name), false)
+	}
+	return a, err
+}
+
+// exchange has another host's process answer a request. A host that is cut off, stopped or killed
+// gives no answer, and the asker finds out after some time.
+func (p *peers) exchange(ctx context.Context, other *host, answer func(*instance) (*object.Answer, error)) (*object.Answer, *instance, error) {
 	waiting, cancel := context.WithTimeout(ctx, unanswered)
 	defer cancel()
 	if err := p.world.network.travel(waiting, p.own, other); err != nil {
 		<-waiting.Done()
-		return nil, lost(ctx)
+		return nil, nil, lost(ctx)
 	}
 	running := other.running()
 	if running == nil {
-		return nil, lost(ctx) // the connection is refused
+		return nil, nil, lost(ctx) // the connection is refused
 	}
-	asked := p.world.record.Now()
-	a, err := running.node.OpenLocal(ctx, ask) // the answer may take as long as S3 does
+	a, err := answer(running) // it may take as long as S3 does
 	if err == nil {
 		a.OwnerSource = a.Source
 		if a.Body != nil {
@@ -179,13 +191,9 @@ func (p *peers) Open(ctx context.Context, name string, ask *object.Ask) (*object
 		if err == nil && a.Body != nil {
 			a.Body.Close()
 		}
-		return nil, lost(ctx)
+		return nil, nil, lost(ctx)
 	}
-	if ask.Pin == nil && (err == nil || isNotFound(err)) {
-		p.recordAnswer(ctx, running, history.Transfer{Key: unplaced(ask.Key), Version: numberOf(a), Asked: asked})
-		p.self.found.answered(ask.Key, fmt.Sprintf("after version %d from %s", numberOf(a), running.name), false)
-	}
-	return a, err
+	return a, running, err
 }
 
 // recordAnswer records that another node has answered about an object.
