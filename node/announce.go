@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"rookery/internal/object"
@@ -20,10 +21,12 @@ func (n *Node) Announce(l *object.Listing) {
 	if len(l.Entries) == 0 {
 		return
 	}
-	n.ApplyListing(l)
+	var others sync.WaitGroup
 	if n.announcer != nil {
-		n.announcer.Announce(n.ctx, l)
+		others.Go(func() { n.announcer.Announce(n.ctx, l) })
 	}
+	n.ApplyListing(l)
+	others.Wait()
 }
 
 // announceDocument announces the entries of a document that no client has yet. Then it drops them,
