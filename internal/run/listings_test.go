@@ -71,7 +71,7 @@ func TestSignedListsAreAnnouncedButNotCached(t *testing.T) {
 	until(t, "the other node has the entries", func() bool { return c.listMessages(0) == 2 })
 }
 
-// BenchmarkListAnnouncement measures how long a list of 1,000 cached objects waits for three nodes.
+// BenchmarkListAnnouncement measures how long a list of 1,000 objects waits for three nodes.
 func BenchmarkListAnnouncement(b *testing.B) {
 	c := startForBenchmark(b, 3)
 	l := &object.Listing{Bucket: bucket}
@@ -89,13 +89,28 @@ func BenchmarkListAnnouncement(b *testing.B) {
 		}
 		l.Entries = append(l.Entries, object.ListEntry{Name: o.Key, ETag: s3test.ETag(o), Size: o.Size, LastModified: modified})
 	}
+	b.Run("cached", func(b *testing.B) { measureAnnouncements(b, c.nodes[0], l) })
+	for i := range l.Entries {
+		l.Entries[i].Name += "2"
+	}
+	b.Run("uncached", func(b *testing.B) { measureAnnouncements(b, c.nodes[0], l) })
+}
+
+// measureAnnouncements announces 20 lists a second, so that the nodes write their renewals in between.
+func measureAnnouncements(b *testing.B, n *run.Node, l *object.Listing) {
+	b.Helper()
+	tick := time.NewTicker(50 * time.Millisecond)
+	defer tick.Stop()
 	var waits []time.Duration
 	for b.Loop() {
+		<-tick.C
 		l.Sent = time.Now()
-		c.nodes[0].Announce(l)
+		n.Announce(l)
 		waits = append(waits, time.Since(l.Sent))
 	}
 	slices.Sort(waits)
+	b.ReportMetric(0, "ns/op") // it includes the pauses
+	b.ReportMetric(waits[0].Seconds()*1000, "min-ms")
 	b.ReportMetric(waits[len(waits)/2].Seconds()*1000, "p50-ms")
 	b.ReportMetric(waits[len(waits)*99/100].Seconds()*1000, "p99-ms")
 }
