@@ -30,7 +30,7 @@ func (c *Client) OpenList(ctx context.Context, node string, q object.Query, only
 	bounded, cancel := context.WithCancel(ctx)
 	timer := time.AfterFunc(c.timeout, cancel)
 	end := func() { timer.Stop(); cancel() }
-	response, err := c.post(bounded, p, pagePath, appendQuery(nil, &q, onlyIfCached))
+	response, err := c.post(bounded, p, pagePath, encodeQuery(&q, onlyIfCached)) //nolint:bodyclose // pageBody closes it
 	if err != nil {
 		end()
 		return nil, c.ownerFailed(ctx, p, err)
@@ -39,7 +39,7 @@ func (c *Client) OpenList(ctx context.Context, node string, q object.Query, only
 	body := &pageBody{response.Body, end}
 	a, err := readHead(body, sent)
 	if err != nil {
-		body.Close()
+		_ = body.Close() // the first error says more
 		return nil, c.ownerFailed(ctx, p, err)
 	}
 	c.transferred(node, q.Key.Bucket, a.Length)
@@ -108,7 +108,7 @@ func servePage(n Node, w http.ResponseWriter, r *http.Request) error {
 	_ = control.Flush()
 	if a, err := n.OpenOwnList(r.Context(), q, onlyIfCached); err == nil {
 		defer a.Body.Close()
-		head := appendHead(nil, a, arrived)
+		head := encodeHead(a, arrived)
 		_, _ = w.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(head))), head...))
 		_, _ = io.Copy(w, a.Body)
 	}

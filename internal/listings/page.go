@@ -11,10 +11,10 @@ import (
 // maxFields exceeds the number of header fields that a list has.
 const maxFields = 16
 
-// appendQuery appends the request for a page of a list.
-func appendQuery(dst []byte, q *object.Query, onlyIfCached bool) []byte {
+// encodeQuery encodes the request for a page of a list.
+func encodeQuery(q *object.Query, onlyIfCached bool) []byte {
 	l := &q.List
-	dst = binary.AppendUvarint(appendText(dst, q.Key.Bucket), q.Key.Place)
+	dst := binary.AppendUvarint(appendText(nil, q.Key.Bucket), q.Key.Place)
 	for _, text := range [...]string{l.Prefix, l.Delimiter, l.After, l.Token} {
 		dst = appendText(dst, text)
 	}
@@ -39,9 +39,9 @@ func decodeQuery(message []byte) (q object.Query, onlyIfCached bool, err error) 
 	return q, onlyIfCached, r.end()
 }
 
-// appendHead appends everything about a page but its text. Its age is that when the request arrived.
-func appendHead(dst []byte, a *object.Answer, arrived time.Time) []byte {
-	dst = binary.AppendVarint(dst, int64(max(0, arrived.Sub(a.Info.Validated))))
+// encodeHead encodes everything about a page but its text. Its age is that when the request arrived.
+func encodeHead(a *object.Answer, arrived time.Time) []byte {
+	dst := binary.AppendVarint(nil, int64(max(0, arrived.Sub(a.Info.Validated))))
 	dst = appendText(dst, string(a.Info.Note.Append(nil)))
 	dst = appendFlag(appendFlag(appendFlag(dst, a.Info.Replica), a.Collapsed), a.Outcome == object.Hit)
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(a.Length)), uint64(len(a.Info.Header)))

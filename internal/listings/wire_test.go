@@ -63,14 +63,14 @@ func TestQueriesAndHeadsSurviveEncoding(t *testing.T) {
 	for i := range list.NumField() { // each alone, so that none is forgotten or mistaken for another
 		var want object.Query
 		reflect.ValueOf(&want.List).Elem().Field(i).Set(list.Field(i))
-		if got, only, err := decodeQuery(appendQuery(nil, &want, false)); err != nil || only || got != want || list.Field(i).IsZero() {
+		if got, only, err := decodeQuery(encodeQuery(&want, false)); err != nil || only || got != want || list.Field(i).IsZero() {
 			t.Errorf("%s: %+v, %v", list.Type().Field(i).Name, got, err)
 		}
 	}
-	if got, only, err := decodeQuery(appendQuery(nil, &fullQuery, true)); err != nil || !only || got != fullQuery {
+	if got, only, err := decodeQuery(encodeQuery(&fullQuery, true)); err != nil || !only || got != fullQuery {
 		t.Errorf("%+v, %v", got, err)
 	}
-	if got, err := decodeHead(appendHead(nil, fullHead, now), now); err != nil || !reflect.DeepEqual(got, fullHead) {
+	if got, err := decodeHead(encodeHead(fullHead, now), now); err != nil || !reflect.DeepEqual(got, fullHead) {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
@@ -78,8 +78,8 @@ func TestQueriesAndHeadsSurviveEncoding(t *testing.T) {
 // FuzzDecode checks that each accepted message is within its limits, and survives another encoding.
 func FuzzDecode(f *testing.F) {
 	f.Add(encode(listingOf(3)))
-	f.Add(appendQuery(nil, &fullQuery, true))
-	f.Add(appendHead(nil, fullHead, now))
+	f.Add(encodeQuery(&fullQuery, true))
+	f.Add(encodeHead(fullHead, now))
 	f.Fuzz(func(t *testing.T, message []byte) {
 		if l, err := decodeListing(message, now); err == nil {
 			again, err := decodeListing(encode(l), now)
@@ -88,12 +88,12 @@ func FuzzDecode(f *testing.F) {
 			}
 		}
 		if q, only, err := decodeQuery(message); err == nil {
-			if again, _, err := decodeQuery(appendQuery(nil, &q, only)); err != nil || again != q || !q.IsList() {
+			if again, _, err := decodeQuery(encodeQuery(&q, only)); err != nil || again != q || !q.IsList() {
 				t.Errorf("%+v became %+v, %v", q, again, err)
 			}
 		}
 		if a, err := decodeHead(message, now); err == nil {
-			again, err := decodeHead(appendHead(nil, a, now), now)
+			again, err := decodeHead(encodeHead(a, now), now)
 			if err != nil || !reflect.DeepEqual(again, a) || a.Length > maxMessageBytes {
 				t.Errorf("%+v became %+v, %v", a, again, err)
 			}
