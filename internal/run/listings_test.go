@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -102,17 +103,30 @@ func measureAnnouncements(b *testing.B, n *run.Node, l *object.Listing) {
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
 	var waits []time.Duration
+	var cpu time.Duration
 	for b.Loop() {
 		<-tick.C
+		before := cpuTime(b)
 		l.Sent = time.Now()
 		n.Announce(l)
 		waits = append(waits, time.Since(l.Sent))
+		cpu += cpuTime(b) - before
 	}
 	slices.Sort(waits)
 	b.ReportMetric(0, "ns/op") // it includes the pauses
+	b.ReportMetric(cpu.Seconds()*1000/float64(len(waits)), "cpu-ms") // of all three nodes, during the wait
 	b.ReportMetric(waits[0].Seconds()*1000, "min-ms")
 	b.ReportMetric(waits[len(waits)/2].Seconds()*1000, "p50-ms")
 	b.ReportMetric(waits[len(waits)*99/100].Seconds()*1000, "p99-ms")
+}
+
+func cpuTime(b *testing.B) time.Duration {
+	b.Helper()
+	var used syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &used); err != nil {
+		b.Fatal(err)
+	}
+	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }
 
 // startForBenchmark returns a cluster without a test, so only its methods that cannot fail one may be used.
