@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"testing"
+	"time"
 
 	"rookery/internal/object"
 	"rookery/internal/s3test"
@@ -32,4 +33,20 @@ func TestListedVersionIsCopiedAtOnce(t *testing.T) {
 	o := c.put("k", "1", 1000, s3test.Meta{})
 	c.list(entryOf(o))
 	c.copyEverywhere(t, get("k"), o)
+}
+
+// The list is too old for the new owner to remember it.
+func TestSuspectInfoIsNotHandedOff(t *testing.T) {
+	c := newCluster(t, four)
+	c.members(four[:3]...)
+	name := movedKey(t, "k")
+	c.nodes[four[0]].read(t, get(name), c.put(name, "1", 1000, s3test.Meta{}))
+	c.settle(t)
+	now := c.put(name, "2", 1000, s3test.Meta{})
+	for _, n := range c.nodes {
+		n.ApplyListing(&object.Listing{Bucket: bucket, Sent: c.clock.now(), Entries: []object.ListEntry{entryOf(now)}})
+	}
+	c.clock.pass(time.Second)
+	c.members(four...)
+	c.nodes[four[3]].read(t, get(name), now)
 }

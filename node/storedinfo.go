@@ -25,7 +25,7 @@ type storedInfo struct {
 func (n *Node) useInfo(ctx context.Context, ask *object.Ask, info *object.Info, w need) (found, error) {
 	f := found{info: info, life: n.lifetime(ask.Key, info), outcome: object.Hit, source: object.SourceDisk}
 	if ask.OnlyIfHave { // the asking node checks the answer itself
-		if !ask.Accepts(info) {
+		if !ask.Accepts(info) || isSuspect(info) { // an answer cannot carry the mark
 			return found{}, object.ErrNotHeld
 		}
 		return f, nil
