@@ -1,5 +1,6 @@
 // Command traces replays the requests of data tools against a simulated S3: straight, through a cold cluster, and
-// through the same cluster again. It compares the times, and the requests and bytes at S3.
+// through the same cluster again. Traces of tables are replayed once more with the profile lakehouse. It compares the
+// times, and the requests and bytes at S3.
 //
 // The nodes are processes of their own, and new for each trace. This process is S3 and the client, and checks every byte.
 package main
@@ -12,6 +13,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"rookery/bench/nodes"
 	"rookery/bench/s3sim"
@@ -101,13 +103,19 @@ func measure(ctx context.Context, o options, t *trace) (r *result, err error) {
 	if r.straight, err = replay(ctx, t, s3, []string{s3.URL}); err != nil {
 		return nil, fmt.Errorf("straight: %w", err)
 	}
-	cluster := nodes.Options{Program: o.binary, Nodes: o.nodes, MemoryMiB: 512, DiskMiB: 20 << 10, Logs: o.logs, Buckets: fmt.Sprintf(`
+	cluster := nodes.Options{Program: o.binary, Nodes: o.nodes, MemoryMiB: 512, DiskMiB: 20 << 10, Logs: o.logs, Buckets: buckets(s3, "")}
+	return r, nodes.Use(ctx, cluster, func(all []*nodes.Process) error { return r.replayThrough(ctx, t, s3, all) })
+}
+
+// buckets returns the nodes' buckets as YAML. cache has the keys of the section cache.
+func buckets(s3 *s3sim.Server, cache string) string {
+	return fmt.Sprintf(`
   - name: %[1]s
     path_prefix: /%[1]s
     anonymous_lists: true
     s3: {bucket: %[1]s, region: us-east-1, endpoint: %[2]q, anonymous: true, path_style: true}
-`, s3sim.Bucket, s3.URL)}
-	return r, nodes.Use(ctx, cluster, func(all []*nodes.Process) error { return r.replayThrough(ctx, t, s3, all) })
+    cache: {%[3]s}
+`, s3sim.Bucket, s3.URL, cache)
 }
 
 func (r *result) replayThrough(ctx context.Context, t *trace, s3 *s3sim.Server, all []*nodes.Process) (err error) {
@@ -125,5 +133,26 @@ func (r *result) replayThrough(ctx context.Context, t *trace, s3 *s3sim.Server, 
 	if r.warm, err = replay(ctx, t, s3, append(urls[1:], urls[0])); err != nil {
 		return fmt.Errorf("warm: %w", err)
 	}
+	if r.lakehouseBar() == 0 {
+		return nil
+	}
+	if err := useLakehouse(ctx, s3, all); err != nil {
+		return err
+	}
+	if r.lakehouse, err = replay(ctx, t, s3, urls); err != nil {
+		return fmt.Errorf("lakehouse: %w", err)
+	}
 	return nil
+}
+
+// useLakehouse gives the nodes the profile lakehouse. They keep their caches.
+func useLakehouse(ctx context.Context, s3 *s3sim.Server, all []*nodes.Process) error {
+	for _, n := range all {
+		if err := n.ReloadBuckets(ctx, buckets(s3, "profile: lakehouse")); err != nil {
+			return err
+		}
+	}
+	// For a second after S3 has confirmed an object, its HEADs are not confirmed again. That would flatter the result.
+	_, err := s3.Settle(ctx, time.Second)
+	return err
 }

@@ -13,11 +13,33 @@ const (
 	bytesPerRead = 128 << 10 // in addition to bytesBar
 )
 
+// lakehouseBars are the percentages of requests that the profile lakehouse must save, by the first word of a trace's name.
+var lakehouseBars = map[string]int{"duckdb": 90, "lance": 90, "delta": 75}
+
 // result is the replays of one trace.
 type result struct {
 	name                 string
 	reads                int64
 	straight, cold, warm pass
+	lakehouse            pass // only if the trace has a bar for it
+}
+
+// lakehouseBar returns the trace's entry of lakehouseBars; 0 if it has none.
+func (r *result) lakehouseBar() int {
+	tool, _, _ := strings.Cut(r.name, "-")
+	return lakehouseBars[tool]
+}
+
+func (r *result) allowedLakehouseRequests() int {
+	return r.straight.Requests() * (100 - r.lakehouseBar()) / 100
+}
+
+func (r *result) lakehouseCell() string {
+	if r.lakehouseBar() == 0 {
+		return ""
+	}
+	saved := 100 - 100*float64(r.lakehouse.Requests())/float64(r.straight.Requests())
+	return fmt.Sprintf("%d (%d); %.0f %%", r.lakehouse.Requests(), r.allowedLakehouseRequests(), saved)
 }
 
 func (r *result) allowedBytes() float64 {
@@ -37,6 +59,7 @@ func (r *result) missed() (names []string) {
 		{"bytes", float64(r.cold.Bytes) <= r.allowedBytes()},
 		{"warm GETs", r.warm.Gets == 0},
 		{"warm HEADs", r.warm.Heads <= r.straight.Heads},
+		{"lakehouse", r.lakehouse.Requests() <= r.allowedLakehouseRequests()},
 	} {
 		if !bar.met {
 			names = append(names, bar.name)
@@ -46,12 +69,12 @@ func (r *result) missed() (names []string) {
 }
 
 // rowForm is a line of a Markdown table, with padding to align it in a terminal.
-const rowForm = "| %-17s | %-8s | %-7s | %-11s | %-13s | %-21s | %-6s | %-9s | %-10s | %s |\n"
+const rowForm = "| %-17s | %-8s | %-7s | %-11s | %-13s | %-21s | %-6s | %-9s | %-10s | %-25s | %s |\n"
 
 func printHead(w io.Writer) {
 	fmt.Fprint(w, "Requests and bytes are those at S3. In brackets: the bar, which is the highest value allowed.\n\n")
-	fmt.Fprintf(w, rowForm, "trace", "straight", "cold", "cold time", "cold requests", "cold MB; straight", "warm", "warm GETs", "warm HEADs", "bars")
-	fmt.Fprintf(w, rowForm, "---", "---", "---", "---", "---", "---", "---", "---", "---", "---")
+	fmt.Fprintf(w, rowForm, "trace", "straight", "cold", "cold time", "cold requests", "cold MB; straight", "warm", "warm GETs", "warm HEADs", "lakehouse requests; saved", "bars")
+	fmt.Fprintf(w, rowForm, "---", "---", "---", "---", "---", "---", "---", "---", "---", "---", "---")
 }
 
 func (r *result) print(w io.Writer) {
@@ -64,5 +87,5 @@ func (r *result) print(w io.Writer) {
 		fmt.Sprintf("%.2f (%.2f)", r.slower(), timeBar),
 		fmt.Sprintf("%d (%d)", r.cold.Requests(), r.straight.Requests()),
 		fmt.Sprintf("%.1f (%.1f); %.1f", float64(r.cold.Bytes)/1e6, r.allowedBytes()/1e6, float64(r.straight.Bytes)/1e6),
-		seconds(r.warm), fmt.Sprintf("%d (0)", r.warm.Gets), fmt.Sprintf("%d (%d)", r.warm.Heads, r.straight.Heads), verdict)
+		seconds(r.warm), fmt.Sprintf("%d (0)", r.warm.Gets), fmt.Sprintf("%d (%d)", r.warm.Heads, r.straight.Heads), r.lakehouseCell(), verdict)
 }

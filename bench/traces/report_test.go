@@ -27,3 +27,17 @@ func TestBars(t *testing.T) {
 		t.Errorf("above the bars: missed %s", got)
 	}
 }
+
+func TestLakehouseBars(t *testing.T) {
+	for name, allowed := range map[string]int{"duckdb-count": 15, "lance-take": 15, "delta-read": 38} {
+		straight := pass{time.Second, s3sim.Counts{Gets: 152}}
+		r := result{name: name, straight: straight, cold: straight, lakehouse: pass{Counts: s3sim.Counts{Heads: allowed}}}
+		if missed := r.missed(); missed != nil {
+			t.Errorf("%s at the bar: missed %v", name, missed)
+		}
+		r.lakehouse.Others++
+		if got := strings.Join(r.missed(), ", "); got != "lakehouse" {
+			t.Errorf("%s above the bar: missed %q", name, got)
+		}
+	}
+}
