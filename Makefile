@@ -99,6 +99,15 @@ test-clients: build ## Test with aws-cli, boto3, rclone, s3cmd, mc, restic, dock
 	ROOKERY_CLIENTS='$(CURDIR)/bin/rookery' ROOKERY_CLIENTS_TOOLS='$(CURDIR)/.tools' \
 		CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -parallel 2 -v ./bench/clients
 
+.PHONY: test-data-tools
+test-data-tools: build ## Test DuckDB, PyArrow, Polars, deltalake, PyIceberg, Lance, Zarr, s3fs, s5cmd and OpenTofu while their files change
+	@.ci/tools minio
+	@.ci/data-tools
+	.tools/data-tools/bin/ruff check --no-cache bench/datatools/testdata
+	.tools/data-tools/bin/ruff format --no-cache --diff bench/datatools/testdata
+	ROOKERY_DATA_TOOLS='$(CURDIR)/bin/rookery' ROOKERY_DATA_TOOLS_DIR='$(CURDIR)/.tools' AWS_EC2_METADATA_DISABLED=true \
+		CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -parallel 3 -v $(value TESTARGS) ./bench/datatools
+
 .PHONY: test-fronts
 test-fronts: ## Test behind Debian's nginx and haproxy
 	ROOKERY_FRONTS=1 CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run 'Front|ThroughProxies|FromHAProxy' ./internal/run

@@ -1,0 +1,46 @@
+"""Usage: main.py TOOL prepare|read. Reads a JSON list of cases, and prints a result for each.
+
+The module use_TOOL has two functions:
+    write(case, change) makes a change at case.writer: "create", "append", "overwrite" or "recreate".
+    read(case, endpoint, partly) returns a digest of the data, or of a part of it.
+"""
+
+import importlib
+import json
+import sys
+from types import ModuleType
+
+from cases import Case, delete_all
+
+
+def prepare(tool: ModuleType, case: Case) -> dict[str, str]:
+    """Create the data, warm the cache and change the data. Return the result from before the change."""
+    tool.write(case, "create")
+    before = tool.read(case, case.s3, False)
+    partly = case.warmth == "partly"
+    for _ in range(2):  # the second read leaves copies on other nodes
+        got = tool.read(case, case.cluster, partly)
+        if not partly and got != before:
+            raise AssertionError(f"{case.path}: got {got} before any change, want {before}")
+    if case.change == "recreate":
+        delete_all(case)
+    tool.write(case, case.change)
+    return {"s3": before}
+
+
+def read(tool: ModuleType, case: Case) -> dict[str, str]:
+    try:
+        got = tool.read(case, case.cluster, False)
+    except BaseException as error:  # a panic in Rust is no Exception
+        got = f"error: {error}"
+    return {"cluster": got, "s3": tool.read(case, case.s3, False)}
+
+
+def main() -> None:
+    tool = importlib.import_module(f"use_{sys.argv[1]}")
+    phase = {"prepare": prepare, "read": read}[sys.argv[2]]
+    print(json.dumps([phase(tool, Case(**case)) for case in json.load(sys.stdin)]))
+
+
+if __name__ == "__main__":
+    main()

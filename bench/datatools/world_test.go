@@ -1,0 +1,193 @@
+package datatools
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"rookery/bench/nodes"
+	"rookery/internal/ports"
+)
+
+// MinIO and the nodes have the same credentials and bucket names, so only a tool's endpoint differs.
+const (
+	region    = "us-east-1"
+	accessKey = "DATATOOLSKEY"
+	secretKey = "data-tools-test-secret"
+
+	defaultBucket   = "default"
+	lakehouseBucket = "lakehouse"
+)
+
+// setup is a bucket, and the way that its writers take.
+type setup struct {
+	name   string
+	bucket string
+	unseen bool // writers go straight to S3
+}
+
+var setups = []setup{
+	{"through-the-cluster", defaultBucket, false},
+	{"unseen-lakehouse", lakehouseBucket, true},
+	{"unseen-default", defaultBucket, true},
+}
+
+// mayBeOld reports whether readers may get the result from before a change.
+func (s setup) mayBeOld() bool { return s.unseen && s.bucket == defaultBucket }
+
+// world is MinIO, and three nodes in front of it.
+type world struct {
+	tools string // the directory of MinIO and of the conda environments
+	s3    string // MinIO's URL
+	nodes []*nodes.Process
+}
+
+// newWorld starts the processes, which end with the test.
+func newWorld(t *testing.T) *world {
+	t.Helper()
+	program, tools := os.Getenv("ROOKERY_DATA_TOOLS"), os.Getenv("ROOKERY_DATA_TOOLS_DIR")
+	if program == "" || tools == "" {
+		t.Skip("ROOKERY_DATA_TOOLS and ROOKERY_DATA_TOOLS_DIR name no program and no directory of tools: see make test-data-tools")
+	}
+	w := &world{tools: tools}
+	w.startMinIO(t)
+	var err error
+	w.nodes, err = nodes.Start(t.Context(), nodes.Options{
+		Program: program, Nodes: 3, Dir: t.TempDir(), MemoryMiB: 256, DiskMiB: 2048,
+		Buckets: w.addBucket(t, defaultBucket, "") + w.addBucket(t, lakehouseBucket, "profile: lakehouse"),
+	})
+	t.Cleanup(func() {
+		if err := nodes.Stop(w.nodes); err != nil {
+			t.Error(err)
+		}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return w
+}
+
+func (w *world) startMinIO(t *testing.T) {
+	t.Helper()
+	address, err := ports.TakeAddress()
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.s3 = "http://" + address
+	cmd := exec.Command(filepath.Join(w.tools, "minio"), "server", "--quiet", "--address", address, "--console-address", nodes.FreePort, t.TempDir())
+	cmd.Env = []string{"HOME=" + t.TempDir(), "MINIO_ROOT_USER=" + accessKey, "MINIO_ROOT_PASSWORD=" + secretKey, "MINIO_BROWSER=off", "MINIO_UPDATE=off"}
+	cmd.Stderr = os.Stderr
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := cmd.Process.Kill(); err != nil {
+			t.Error(err)
+		}
+		_ = cmd.Wait() // "signal: killed"
+	})
+}
+
+// addBucket creates a bucket as soon as MinIO is ready, and returns its configuration for the nodes.
+func (w *world) addBucket(t *testing.T, name, cache string) string {
+	t.Helper()
+	if _, err := client(w.s3).CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &name}, func(o *s3.Options) { o.RetryMaxAttempts = 20 }); err != nil {
+		t.Fatal(err)
+	}
+	return fmt.Sprintf(`
+  - name: %[1]s
+    writes: true
+    cache: {%[2]s}
+    s3: {bucket: %[1]s, region: %[3]s, endpoint: %[4]q, access_key: %[5]s, secret_key: %[6]s}
+    auth: {enabled: true, sigv4: {keys: [{access_key: %[5]s, secret_key: %[6]s, actions: [read, list, write, delete]}]}}
+`, name, cache, region, w.s3, accessKey, secretKey)
+}
+
+func client(endpoint string) *s3.Client {
+	return s3.New(s3.Options{
+		BaseEndpoint: aws.String(endpoint), UsePathStyle: true, Region: region,
+		Credentials: credentials.NewStaticCredentialsProvider(accessKey, secretKey, ""),
+	})
+}
+
+// startBalancer returns the URL of a proxy that sends each request to the next node. The test fails if no answer
+// came from the cache, because it has then shown nothing.
+func (w *world) startBalancer(t *testing.T) string {
+	t.Helper()
+	var requests, cached atomic.Int64
+	transport := &http.Transport{MaxIdleConnsPerHost: 32, DisableCompression: true}
+	server := httptest.NewServer(&httputil.ReverseProxy{
+		Transport: transport,
+		Rewrite: func(r *httputil.ProxyRequest) { // keeps the Host header, which is signed
+			r.Out.URL.Scheme, r.Out.URL.Host = "http", w.nodes[requests.Add(1)%int64(len(w.nodes))].Client
+		},
+		ModifyResponse: func(r *http.Response) error {
+			if r.Header.Get("X-Cache") == "HIT" {
+				cached.Add(1)
+			}
+			return nil
+		},
+	})
+	t.Cleanup(func() {
+		server.Close()
+		transport.CloseIdleConnections()
+		t.Logf("%d requests, %d hits", requests.Load(), cached.Load())
+		if cached.Load() == 0 {
+			t.Error("the cache was not used")
+		}
+	})
+	return server.URL
+}
+
+// writer returns the endpoint of a setup's writers.
+func (w *world) writer(s setup, cluster string) string {
+	if s.unseen {
+		return w.s3
+	}
+	return cluster
+}
+
+// command prepares a program of a conda environment. It inherits no variables, and so no credentials and no proxy.
+func (w *world) command(ctx context.Context, home, environment, program string, args ...string) *exec.Cmd {
+	bin := filepath.Join(w.tools, environment, "bin")
+	cmd := exec.CommandContext(ctx, filepath.Join(bin, program), args...)
+	cmd.Dir = home
+	cmd.Env = []string{
+		"HOME=" + home, "TMPDIR=" + home, "PATH=" + bin, "PYTHONDONTWRITEBYTECODE=1", "CHECKPOINT_DISABLE=1", "AWS_EC2_METADATA_DISABLED=true",
+		"AWS_REGION=" + region, "AWS_ACCESS_KEY_ID=" + accessKey, "AWS_SECRET_ACCESS_KEY=" + secretKey,
+	}
+	return cmd
+}
+
+// output runs a command. Its error includes what the command wrote to stderr.
+func output(cmd *exec.Cmd) (string, error) {
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	stdout, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w\n%s", cmd, err, &stderr)
+	}
+	return strings.TrimSpace(string(stdout)), nil
+}
+
+// awaitQuietSecond waits for the second by which unseen writers must precede their readers.
+func awaitQuietSecond(t *testing.T) {
+	t.Helper()
+	if err := nodes.Pause(t.Context(), time.Second); err != nil {
+		t.Fatal(err)
+	}
+}
