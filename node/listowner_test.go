@@ -28,6 +28,9 @@ func (o *listOwners) OpenList(ctx context.Context, name string, q object.Query, 
 	if o.err != nil {
 		return nil, o.err
 	}
+	if name != "owner" { // a second hop, which would lead back to the owner and never end
+		return nil, object.ErrUnreachable
+	}
 	return o.nodes[name].OpenOwnList(ctx, q, onlyIfCached)
 }
 
