@@ -113,7 +113,7 @@ func measureAnnouncements(b *testing.B, n *run.Node, l *object.Listing) {
 		cpu += cpuTime(b) - before
 	}
 	slices.Sort(waits)
-	b.ReportMetric(0, "ns/op") // it includes the pauses
+	b.ReportMetric(0, "ns/op")                                       // it includes the pauses
 	b.ReportMetric(cpu.Seconds()*1000/float64(len(waits)), "cpu-ms") // of all three nodes, during the wait
 	b.ReportMetric(waits[0].Seconds()*1000, "min-ms")
 	b.ReportMetric(waits[len(waits)/2].Seconds()*1000, "p50-ms")
