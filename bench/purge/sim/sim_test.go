@@ -52,7 +52,7 @@ func TestPurgeIsAPromise(t *testing.T) {
 }
 
 // keepViolations is how many are shown.
-const keepViolations = 100
+const keepViolations = 10
 
 func simulate(t *testing.T, seed uint64, s setting) {
 	began := time.Now()
