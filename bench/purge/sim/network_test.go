@@ -147,6 +147,7 @@ type peers struct {
 type route struct {
 	mu    sync.Mutex
 	nodes []*instance
+	last  int // the version in the last answer of another node
 }
 
 type routeKey struct{}
@@ -203,7 +204,7 @@ func (p *peers) recordAnswer(ctx context.Context, from *instance, t history.Tran
 	if r, ok := ctx.Value(routeKey{}).(*route); ok {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.nodes = append(r.nodes, from)
+		r.nodes, r.last = append(r.nodes, from), t.Version
 	}
 }
 

@@ -115,8 +115,12 @@ func (w *world) open(ctx context.Context, h *host, i *instance, ask *object.Ask,
 		g.Route = append(g.Route, n.cache)
 	}
 	isCached := err == nil && (a.Outcome == object.Hit || a.Outcome == object.Stale)
-	if !isCached && h.running() == i { // a process that has ended waits for nothing
+	switch {
+	case isCached, h.running() != i: // a process that has ended waits for nothing
+	case r.last == numberOf(a) && (err != nil || a.Source == object.SourcePeer):
 		g.FetchedBy = r.nodes[len(r.nodes)-1].name
+	default: // the node has discarded the answers of the others
+		g.FetchedBy = i.name
 	}
 	return a, err
 }
