@@ -24,11 +24,8 @@ type storedInfo struct {
 // purge, so it revalidates each time.
 func (n *Node) useInfo(ctx context.Context, ask *object.Ask, info *object.Info, w need) (found, error) {
 	f := found{info: info, life: n.lifetime(ask.Key, info), outcome: object.Hit, source: object.SourceDisk}
-	if ask.OnlyIfHave { // the asking node checks the answer itself
-		if !ask.Accepts(info) || isSuspect(info) { // an answer cannot carry the mark
-			return found{}, object.ErrNotHeld
-		}
-		return f, nil
+	if ask.OnlyIfHave {
+		return handOver(ask, f)
 	}
 	s := n.checkInfo(ask.Key, f, w.afterArrival)
 	use := s.use(ask)
@@ -52,6 +49,15 @@ func (n *Node) useInfo(ctx context.Context, ask *object.Ask, info *object.Info, 
 		return s.withoutS3(ctx, ask, err)
 	}
 	return s.revalidated(c, n.lifetime(ask.Key, c.info)), nil
+}
+
+// handOver returns a stored info to another node, which checks its age and purges itself. An answer
+// cannot say that a list has contradicted the info.
+func handOver(ask *object.Ask, f found) (found, error) {
+	if !ask.Accepts(f.info) || isSuspect(f.info) {
+		return found{}, object.ErrNotHeld
+	}
+	return f, nil
 }
 
 // checkInfo returns how far a stored info can be trusted.
