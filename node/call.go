@@ -135,14 +135,9 @@ func (n *Node) fetchInfo(ctx context.Context, key object.Key, w need) (share, er
 		if err != nil {
 			return share{}, err
 		}
-		wait := c.fetch.Await(ctx, c.joined)
-		select {
-		case <-c.done:
-			wait.End()
-		case <-ctx.Done():
-			wait.End()
+		if err := c.await(ctx); err != nil {
 			n.release(c.call)
-			return share{}, ctx.Err()
+			return share{}, err
 		}
 		switch {
 		case errors.Is(c.err, errNoOffer):
@@ -158,6 +153,18 @@ func (n *Node) fetchInfo(ctx context.Context, key object.Key, w need) (share, er
 			return c, nil
 		}
 		n.release(c.call)
+	}
+}
+
+// await waits until the call is answered.
+func (c share) await(ctx context.Context) error {
+	wait := c.fetch.Await(ctx, c.joined)
+	defer wait.End()
+	select {
+	case <-c.done:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
 

@@ -52,18 +52,18 @@ func TestJoinOrStartCall(t *testing.T) {
 	n, key, _ := newCallNode(t)
 	sent := n.requests.tick()
 	for name, c := range map[string]struct {
-		call         call
+		call         *call
 		afterArrival bool
 		joined       bool
 	}{
-		"waiting":                                    {call{}, false, true},
-		"waiting, reader needs a later answer":       {call{}, true, true},
-		"waiting, other reader needs a later answer": {call{need: need{afterArrival: true}}, false, true},
-		"sent":                                 {call{sent: sent, note: n.purges.Note()}, false, true},
-		"sent, reader needs a later answer":    {call{sent: sent, note: n.purges.Note()}, true, false},
-		"sent when another council was in use": {call{sent: sent, note: object.Note{Council: [16]byte{9}}}, false, false},
+		"waiting":                                    {&call{}, false, true},
+		"waiting, reader needs a later answer":       {&call{}, true, true},
+		"waiting, other reader needs a later answer": {&call{need: need{afterArrival: true}}, false, true},
+		"sent":                                 {&call{sent: sent, note: n.purges.Note()}, false, true},
+		"sent, reader needs a later answer":    {&call{sent: sent, note: n.purges.Note()}, true, false},
+		"sent when another council was in use": {&call{sent: sent, note: object.Note{Council: [16]byte{9}}}, false, false},
 	} {
-		before := &c.call
+		before := c.call
 		before.done = make(chan struct{})
 		n.mu.Lock()
 		n.calls[key.Hash()] = before

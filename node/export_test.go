@@ -118,3 +118,6 @@ func (n *Node) AwaitSharing() {
 
 // WaitForPurges changes how long answers wait for the purge of a replaced version.
 func (n *Node) WaitForPurges(d time.Duration) { n.replaced.wait = d }
+
+// PendingLists returns how many lists are not compared completely.
+func (n *Node) PendingLists() int { return len(n.pendingLists.get()) }

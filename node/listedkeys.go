@@ -52,15 +52,16 @@ func (l *listedKeys) slot(key object.Key, e *object.ListEntry) (slot *listedSlot
 }
 
 // add records the entries of a list.
-func (l *listedKeys) add(keys []object.Key, entries []object.ListEntry) {
+func (l *listedKeys) add(list *object.Listing) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.slots == nil {
 		l.slots = make([]listedSlot, listedSlots)
 	}
 	until := l.now().Sub(l.began) + listSpread
-	for i, key := range keys {
-		slot, entry := l.slot(key, &entries[i])
+	for i := range list.Entries {
+		e := &list.Entries[i]
+		slot, entry := l.slot(list.Key(e), e)
 		if slot.entry != entry {
 			slot.entry, slot.otherUntil = entry, slot.until
 		}

@@ -19,6 +19,7 @@ func TestListCoversACopyFromASlowerNode(t *testing.T) {
 		now := c.put("k", "2", size, s3test.Meta{})
 		l := &object.Listing{Bucket: bucket, Sent: c.clock.now(), Entries: []object.ListEntry{entryOf(now)}}
 		others[0].ApplyListing(l)
+		c.awaitLists(t)
 		for range 4 {
 			others[0].read(t, get("k"), old)
 			others[0].AwaitCopies()

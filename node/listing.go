@@ -3,29 +3,34 @@ package node
 import (
 	"net/http"
 	"strings"
+	"time"
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
 )
 
-// ApplyListing compares a list with what this node has cached or is fetching. When it returns, no read
+// minRenewal is by how much a list must be newer than an info to renew it. Each renewal is a write to
+// the index, and some clients list many times a second.
+const minRenewal = 100 * time.Millisecond
+
+// ApplyListing has a list compared with what this node has cached or is fetching. When it returns, no read
 // that arrives at this node gets an answer from here that is older than the list: what differs is
-// revalidated first. Infos that the list confirms are renewed. Safe for concurrent use.
+// revalidated first. Infos that the list confirms are renewed. The caller must not change the entries
+// afterwards. Safe for concurrent use.
 func (n *Node) ApplyListing(l *object.Listing) {
 	if n.buckets.Load().configured(l.Bucket) == nil {
 		return
 	}
-	keys := make([]object.Key, len(l.Entries))
-	for i := range l.Entries {
-		keys[i] = object.Key{Bucket: l.Bucket, Place: l.Place, Name: l.Entries[i].Name}
-	}
-	n.listed.add(keys, l.Entries)
-	n.markCalls(keys, l.Entries) // before the comparisons, so that whatever a call stores is seen below or is marked by the call
-	for i, key := range keys {
-		n.compareStored(key, &l.Entries[i], l)
-		n.compareCopies(key, &l.Entries[i])
-	}
-	n.renewals.start()
+	n.listed.add(l)
+	n.compareLater(newPendingList(l))
+}
+
+// compare compares one entry of a list.
+func (n *Node) compare(l *object.Listing, e *object.ListEntry) {
+	key := l.Key(e)
+	n.markCalls(key, e) // first, so that whatever a call stores is seen below or is marked by the call
+	n.compareStored(key, e, l)
+	n.compareCopies(key, e)
 }
 
 // compareStored marks a stored info that differs from an entry as suspect, and renews an equal one.
@@ -41,8 +46,10 @@ func (n *Node) compareStored(key object.Key, e *object.ListEntry, l *object.List
 	case differs(&info, e):
 		n.markSuspect(key, info.Version)
 		n.policy(key).count.listedSuspect.Inc()
-	case !l.Replica && l.Sent.After(info.Validated) && isRenewable(&info, e) && n.verdict(key, &info) == purge.Alive:
-		n.renewals.add(key, info.Version, l.Sent)
+	case !l.Replica && l.Sent.Sub(info.Validated) >= minRenewal && isRenewable(&info, e) && n.verdict(key, &info) == purge.Alive:
+		if n.store.Extend(key, info.Version, l.Sent) == nil {
+			n.policy(key).count.listedRenewed.Inc()
+		}
 	}
 }
 
@@ -94,19 +101,17 @@ type listedEntry struct {
 	varies bool   // the lists differ from each other
 }
 
-// markCalls records the entries in the calls for their keys, whose answers may be older than the list.
-// It waits for calls that are storing their answer.
-func (n *Node) markCalls(keys []object.Key, entries []object.ListEntry) {
+// markCalls records an entry in the calls for its key, whose answers may be older than the list. It waits
+// for calls that are storing their answer.
+func (n *Node) markCalls(key object.Key, e *object.ListEntry) {
 	var marked []*call
 	n.mu.Lock()
-	for i := 0; i < len(keys) && len(n.calls) > 0; i++ {
-		for c := n.calls[keys[i].Hash()]; c != nil; c = c.prev {
-			if c.listed == nil {
-				c.listed = &listedEntry{ListEntry: entries[i], at: n.requests.tick()}
-			}
-			c.listed.varies = c.listed.varies || c.listed.ListEntry != entries[i]
-			marked = append(marked, c)
+	for c := n.calls[key.Hash()]; c != nil; c = c.prev {
+		if c.listed == nil {
+			c.listed = &listedEntry{ListEntry: *e, at: n.requests.tick()}
 		}
+		c.listed.varies = c.listed.varies || c.listed.ListEntry != *e
+		marked = append(marked, c)
 	}
 	n.mu.Unlock()
 	for _, c := range marked {

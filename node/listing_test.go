@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -26,6 +27,14 @@ func (c *watchingCluster) list(e object.ListEntry, change ...func(*object.Listin
 	}
 }
 
+// awaitLists waits until all nodes have compared all entries.
+func (c *testCluster) awaitLists(t *testing.T) {
+	t.Helper()
+	for _, n := range c.nodes {
+		eventually(t, "the lists are compared", func() bool { return n.PendingLists() == 0 })
+	}
+}
+
 // After a list, no node serves an older version: from memory, a copy or the disk, fresh or stale, or after a restart.
 func TestNoReadIsOlderThanAList(t *testing.T) {
 	for _, size := range []int64{1000, 2 * mib} {
@@ -48,6 +57,32 @@ func TestNoReadIsOlderThanAList(t *testing.T) {
 			c.s3.Everything(nil)
 			c.nodes[first].read(t, get("k"), now)
 		}
+	}
+}
+
+// Reads come right after lists, also more of these than may wait, and the names are in any order.
+func TestReadsComparePendingLists(t *testing.T) {
+	c := newWatching(t)
+	for _, lists := range []int{1, 20} {
+		l := &object.Listing{Bucket: bucket}
+		var all []pattern.Object
+		for _, name := range []string{"m", "z", "a", "m/", "b"} {
+			c.copyEverywhere(t, get(name), c.put(name, fmt.Sprint(lists), 1000, s3test.Meta{}))
+			all = append(all, c.put(name, fmt.Sprint(lists, "+"), 1000, s3test.Meta{}))
+			l.Entries = append(l.Entries, entryOf(all[len(all)-1]))
+		}
+		for _, n := range c.nodes {
+			for range lists - 1 {
+				n.ApplyListing(&object.Listing{Bucket: bucket, Entries: []object.ListEntry{{Name: "other"}}})
+			}
+			n.ApplyListing(l)
+		}
+		for i, o := range all {
+			c.nodes[three[i%3]].read(t, get(o.Key), o)
+			c.purge(objectScope(o.Key))
+		}
+		c.awaitLists(t)
+		c.clock.pass(time.Second)
 	}
 }
 
@@ -106,6 +141,7 @@ func TestListCoversACopyOnItsWay(t *testing.T) {
 		c.answered = func(_, _ string, ask *object.Ask, _ *object.Answer) {
 			if ask.Pin == nil {
 				c.list(entryOf(now))
+				c.awaitLists(t)
 			}
 		}
 		others[0].read(t, get("k"), old)

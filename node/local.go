@@ -51,6 +51,7 @@ func (n *Node) openLocal(ctx context.Context, ask *object.Ask) (*object.Answer, 
 	if ask.Pin != nil {
 		return n.openPinned(ctx, ask)
 	}
+	n.comparePending(&ask.Key)
 	if ask.Purpose == object.ToRecheck {
 		return n.recheck(ctx, ask)
 	}

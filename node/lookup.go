@@ -37,7 +37,6 @@ func (n *Node) lookup(ctx context.Context, ask *object.Ask) (found, error) {
 func (n *Node) lookupShared(ctx context.Context, ask *object.Ask) (found, error) {
 	// The lease is checked after the read has arrived, and before the floors are read.
 	w := need{arrived: n.requests.now(), afterArrival: !n.isLeased(ask.Key), complete: !ask.AcceptsPartial}
-	n.renewals.write(ask.Key)
 	changes := n.changes.now(ask.Key)
 	if info, ok := n.store.Info(ask.Key); !ok {
 		w.absentAt = changes

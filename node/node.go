@@ -106,15 +106,15 @@ type Node struct {
 	documents  *documents
 	replaced   *replacements
 	rechecks   *rechecks
-	renewals   *renewals
 
 	ctx    context.Context // ends with the node; fetches use it
 	cancel context.CancelFunc
 	work   sync.WaitGroup // all goroutines but those of flights
 
-	requests requestClock
-	changes  changes
-	listed   *listedKeys
+	pendingLists pendingLists
+	requests     requestClock
+	changes      changes
+	listed       *listedKeys
 	// listFetches are the requests to the owners of lists: object.Query → *listFetch.
 	listFetches sync.Map
 
@@ -155,7 +155,7 @@ func New(o Options) (*Node, error) {
 		Bytes: o.FlightBytes, FinishBytes: o.FinishBytes,
 	})
 	n.handOff, n.passedOver, n.lagging, n.copies = newHandOff(n), newPassedOver(n.now), newLagging(n.now), newCopies(n)
-	n.replaced, n.rechecks, n.renewals = newReplacements(), newRechecks(), newRenewals(n)
+	n.replaced, n.rechecks = newReplacements(), newRechecks()
 	n.listed = newListedKeys(n.now)
 	n.count = newCounters(o.Metrics, n.flights)
 	n.Use(&Buckets{node: n})

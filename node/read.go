@@ -35,6 +35,7 @@ func (s *Buckets) Open(ctx context.Context, ask *object.Ask) (*object.Answer, er
 	}
 	ask.Key.Place = b.Place
 	n := s.node
+	n.comparePending(&ask.Key)
 	if n.purges.IsPending(ask.Key) {
 		revalidating := *ask
 		revalidating.Wish = withNoCache(ask.Wish)

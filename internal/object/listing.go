@@ -14,6 +14,9 @@ type Listing struct {
 	Entries []ListEntry
 }
 
+// Key returns the key of an entry's object.
+func (l *Listing) Key(e *ListEntry) Key { return Key{Bucket: l.Bucket, Place: l.Place, Name: e.Name} }
+
 // ListEntry is one object in a list.
 type ListEntry struct {
 	Name         string    // as in a Key
