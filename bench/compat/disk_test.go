@@ -109,8 +109,12 @@ func (d *disk) store(o pattern.Object) {
 func (d *disk) holds() {
 	d.t.Helper()
 	d.s3.Forget()
-	for _, o := range d.heads {
-		d.head(o, "HIT")
+	for _, o := range d.heads { // today's build would confirm a HEAD, because the bytes are missing
+		response := d.get(o, "If-None-Match", s3test.ETag(o))
+		response.Body.Close()
+		if got := response.Header.Get("X-Cache"); response.StatusCode != http.StatusNotModified || got != "HIT" {
+			d.t.Errorf("%s: the info of %s gives a %s, %s", d.running.name, o.Key, response.Status, got)
+		}
 	}
 	for _, o := range d.kept {
 		d.read(o, "HIT")

@@ -49,6 +49,10 @@ type item struct{ of, answer, name string }
 // volatile are headers that differ from answer to answer.
 var volatile = regexp.MustCompile(`^(Date|Age|Cache-Status|X-Request-Id|X-Amz-Request-Id|X-Amz-Id-2|Retry-After)$`)
 
+// cachedList matches the requests for lists that are cached. The releases fetch them once for each node, and today's
+// build once for the cluster, so which of them is a hit differs.
+var cachedList = regexp.MustCompile(`^GET /open[? ]`)
+
 // client notes status, headers and error of an answer to a client.
 func (s seen) client(t *testing.T, q string, response *http.Response) {
 	t.Helper()
@@ -62,6 +66,9 @@ func (s seen) client(t *testing.T, q string, response *http.Response) {
 		value := strings.Join(values, ", ")
 		if volatile.MatchString(name) || name == "Content-Length" && response.StatusCode >= 400 { // an error may say more
 			value = "present"
+		}
+		if name == "X-Cache" && cachedList.MatchString(q) && value == "HIT" {
+			value = "MISS"
 		}
 		s[item{"client", q, "header " + name}] = value
 	}
