@@ -101,8 +101,8 @@ func TestOriginsCannotInjectHeaders(t *testing.T) {
 	}
 	missing, _ := c.do(owner, http.MethodGet, c.target(owner, "none"), nil)
 	c.onlyFields("an error", missing.Header, own)
-	if n := c.s3.Count("", bucket, "o"); n != 1 {
-		t.Errorf("S3 was asked %d times", n)
+	if n := c.s3.Count(http.MethodGet, bucket, "o"); n != 1 { // a failed If-Match causes a HEAD, once a second
+		t.Errorf("S3 got %d GETs", n)
 	}
 }
 

@@ -76,8 +76,11 @@ func everySource(c *testCluster) {
 			c.checkConditions(at.node, at.object)
 		})
 	}
-	c.requests("small", 0, 1)
-	c.requests("large", 0, 1)
+	for _, key := range []string{"small", "large"} { // a failed If-Match causes a HEAD, once a second
+		if gets := c.s3.Count(http.MethodGet, bucket, key); gets != 1 {
+			c.t.Errorf("%s: %d GETs", key, gets)
+		}
+	}
 }
 
 func (c *testCluster) ownerOf(key string) int {
