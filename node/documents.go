@@ -130,7 +130,7 @@ func (s *documents) get(q object.Query, purges *purge.State) *document {
 		return nil
 	}
 	d := found.(*document)
-	if !purges.Untouched(q.Key.Bucket, q.List.Prefix, d.note) {
+	if !purges.UntouchedUnder(q.Key.Bucket, q.List.Prefix, d.note) {
 		s.cached.Remove(q)
 		return nil
 	}

@@ -60,7 +60,7 @@ func (n *Node) askListOwner(ctx context.Context, b *bucket, q *object.Query, wis
 	}
 	// The owner may not have applied all purges. Those after the client's arrival do not count.
 	isAlive := d.note.Council == arrival.Council && d.note.Applied >= arrival.Applied ||
-		n.purges.Untouched(q.Key.Bucket, q.List.Prefix, d.note)
+		n.purges.UntouchedUnder(q.Key.Bucket, q.List.Prefix, d.note)
 	life := listLifetime(b, d)
 	if !isAlive || life.For(max(0, arrived.Sub(d.Validated)), wish) != object.UseFresh {
 		d.release()

@@ -83,7 +83,7 @@ func (n *Node) enterQuery(ctx context.Context, b *bucket, q *object.Query, w que
 // isRecentEnough reports whether a client may join a query that has been sent: it is not too old,
 // and nothing with its prefix was purged since. The caller holds Node.mu.
 func (n *Node) isRecentEnough(c *queryCall, q *object.Query, w queryNeed) bool {
-	return w.maxAge > 0 && n.now().Sub(c.sent) < w.maxAge && n.purges.Untouched(q.Key.Bucket, q.List.Prefix, c.note)
+	return w.maxAge > 0 && n.now().Sub(c.sent) < w.maxAge && n.purges.UntouchedUnder(q.Key.Bucket, q.List.Prefix, c.note)
 }
 
 // leaveQuery removes a client. A query without clients ends.

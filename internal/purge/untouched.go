@@ -6,11 +6,16 @@ import (
 	"rookery/internal/object"
 )
 
-// Untouched reports whether no purge, hard or soft, that is newer than the note can cover a name
+// Untouched is UntouchedUnder for all names of a bucket.
+func (s *State) Untouched(bucket string, note object.Note) bool {
+	return s.UntouchedUnder(bucket, "", note)
+}
+
+// UntouchedUnder reports whether no purge, hard or soft, that is newer than the note can cover a name
 // with the prefix. It is Judge for a list of names. Tag purges, trim marks, and purges whose names
 // are no longer recorded cover every prefix. The result is only reliable if the node held a lease
 // before the call.
-func (s *State) Untouched(bucket, prefix string, note object.Note) bool {
+func (s *State) UntouchedUnder(bucket, prefix string, note object.Note) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if note.Council != s.council || note.Applied < s.all.newest() {
@@ -39,7 +44,7 @@ type recentPurge struct {
 	number uint64
 }
 
-// recordName records a scope within one bucket for Untouched. The caller holds mu.
+// recordName records a scope within one bucket for UntouchedUnder. The caller holds mu.
 func (s *State) recordName(scope Scope, number uint64) {
 	if scope.Kind != Object && scope.Kind != Prefix {
 		s.bucket(scope.Bucket).unnamed = number

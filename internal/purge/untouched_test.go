@@ -20,7 +20,7 @@ func TestPurgesThatEndAList(t *testing.T) {
 			s.Apply(1, &Order{Scopes: []Scope{scope}, Soft: soft})
 			after := s.Note()
 			s.Apply(2, &Order{Scopes: []Scope{{Object, "b", "elsewhere"}}})
-			if s.Untouched("b", "dir/", before) == ends || !s.Untouched("b", "dir/", after) {
+			if s.UntouchedUnder("b", "dir/", before) == ends || !s.UntouchedUnder("b", "dir/", after) {
 				t.Errorf("%+v, soft %v: want it to end earlier lists: %v, and no later ones", scope, soft, ends)
 			}
 		}
@@ -50,16 +50,16 @@ func TestPurgesWithoutNamesEndAllLists(t *testing.T) {
 		s.Apply(1, &Order{Scopes: []Scope{{Object, "b", "k"}}})
 		fill(s, maxRecent-1)
 		var before object.Note
-		if !s.Untouched("b", "dir/", before) || s.Untouched("b", "k", before) {
+		if !s.UntouchedUnder("b", "dir/", before) || s.UntouchedUnder("b", "k", before) {
 			t.Fatal("a full record has lost a name")
 		}
 		s = lose(s)
-		if s.Untouched("b", "dir/", before) || !s.Untouched("d", "", before) || !s.Untouched("b", "", object.Note{Applied: 1}) {
+		if s.UntouchedUnder("b", "dir/", before) || !s.Untouched("d", before) || !s.UntouchedUnder("b", "", object.Note{Applied: 1}) {
 			t.Errorf("%s: the wrong lists have ended", name)
 		}
 		note := s.Note()
 		s.Apply(note.Applied+1, &Order{Scopes: []Scope{{Object, "b", "new"}}})
-		if s.Untouched("b", "n", note) || !s.Untouched("b", "dir/", note) || len(s.recent.purges) > maxRecent {
+		if s.UntouchedUnder("b", "n", note) || !s.UntouchedUnder("b", "dir/", note) || len(s.recent.purges) > maxRecent {
 			t.Errorf("%s: a later purge is not recorded within the limit", name)
 		}
 	}
