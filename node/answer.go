@@ -125,6 +125,9 @@ func (n *Node) answerFromFormerOwner(c *call, key object.Key, complete bool) boo
 	n.markSent(c)
 	asked := n.now()
 	c.info = n.handOff.info(c.ctx, key, offeredBy, complete)
+	if c.info != nil {
+		n.replaced.await(n.ctx, key.Hash())
+	}
 	c.fromFormer = c.info != nil && n.lifetime(key, c.info).Keep && c.info.Validated.After(stored.Validated) &&
 		!n.listed.mayContradict(key, c.info, asked)
 	if c.fromFormer && n.isLatest(c, key) {

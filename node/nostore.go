@@ -15,10 +15,9 @@ func (n *Node) lookupNoStore(ctx context.Context, ask *object.Ask) (found, error
 		return found{}, err
 	}
 	defer n.gate.Leave()
-	note := n.purges.Note()
-	c := &call{refs: 1}
+	c := &call{ctx: ctx, refs: 1, need: need{bucket: n.from(ctx, ask.Key)}, note: n.purges.Note()}
 	var err error
-	c.info, c.bypass, err = n.from(ctx, ask.Key).askAlone(ctx, ask)
+	c.info, c.bypass, err = c.bucket.askAlone(ctx, ask)
 	switch {
 	case ctx.Err() != nil:
 		n.release(c)
@@ -28,7 +27,7 @@ func (n *Node) lookupNoStore(ctx context.Context, ask *object.Ask) (found, error
 		return found{}, flight.AsOrigin(err)
 	}
 	n.endReplaced(c, ask.Key, c.info, nil)
-	c.info.Note = note
+	c.info.Note = c.note
 	return found{info: c.info, source: object.SourceOrigin, call: c}, nil
 }
 

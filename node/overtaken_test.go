@@ -10,30 +10,39 @@ import (
 	"rookery/node"
 )
 
-// S3 answers with the old version, or a 404, and the answer arrives when the new version is cached.
+// S3 answers with the old version, or a 404, and the answer arrives when the new version is cached. Its request
+// was sent before a purge, or in an earlier council.
 func TestOvertakenAnswerCausesNoPurge(t *testing.T) {
-	for _, exists := range []bool{true, false} {
+	for _, c := range []struct{ exists, newCouncil, noStore bool }{{true, false, false}, {false, false, false}, {true, true, false}, {true, false, true}} {
 		var orders atomic.Int64
 		n, s3, state := newHeldNode(t, func(o *node.Options) {
 			o.Purge = func(context.Context, purge.Order, time.Duration) error { orders.Add(1); return nil }
 		})
 		old, now := heldObject{testObject("k", "1", 1000), `"1"`, ""}, heldObject{testObject("k", "2", 1000), `"2"`, ""}
-		if exists {
+		if c.exists {
 			s3.put(old)
 		}
 		s3.hold(true)
-		slow := n.background(head("k"), old.Object)
+		ask := head("k")
+		if c.noStore {
+			ask = withWish(ask, wantsNoStore)
+		}
+		slow := n.background(ask, old.Object)
 		answer := s3.nextRequest(t)
 		s3.hold(false)
 		s3.put(now)
 		applyPurge(state, false, objectScope("k"))
+		if c.newCouncil {
+			state.Join([16]byte{2})
+			state.Grant([16]byte{2}, time.Now(), 100*365*24*time.Hour)
+		}
 		n.read(t, get("k"), now.Object)
 		answer()
 		<-slow.ended
 		s3.requests()
 		n.read(t, get("k"), now.Object)
 		if asked := s3.requests(); orders.Load() != 0 || len(asked) != 0 {
-			t.Errorf("the object existed: %t; %d purges, and the next read asked S3 for %v", exists, orders.Load(), asked)
+			t.Errorf("%+v: %d purges, and the next read asked S3 for %v", c, orders.Load(), asked)
 		}
 	}
 }

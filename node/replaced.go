@@ -81,7 +81,7 @@ func (r *replacements) await(ctx context.Context, key object.Hash) bool {
 func (n *Node) endReplaced(c *call, key object.Key, now *object.Info, err error) (waited bool) {
 	old, note := n.cachedInfo(c, key), c.note
 	// The cached version may be the newer one if its request was sent later. S3 is then asked again.
-	for c.bucket != nil && old != nil && old.Note.Council == note.Council && old.Note.Applied > note.Applied && n.needsPurge(key, old, now, err) {
+	for old != nil && n.isLater(old.Note, note) && n.needsPurge(key, old, now, err) {
 		note = n.purges.Note()
 		again, failure := n.headAgain(c, key)
 		if old = n.cachedInfo(c, key); failure != nil && !isAbsent(failure) {
@@ -93,6 +93,14 @@ func (n *Node) endReplaced(c *call, key object.Key, now *object.Info, err error)
 		n.purgeIfReplaced(key, old, now, err)
 	}
 	return n.replaced.await(n.ctx, key.Hash())
+}
+
+// isLater reports whether a note was certainly taken after another one, which may be of an earlier council.
+func (n *Node) isLater(note, other object.Note) bool {
+	if note.Council != other.Council {
+		return note.Council == n.purges.Note().Council
+	}
+	return note.Applied > other.Applied
 }
 
 // cachedInfo returns the key's stored info, or else that of a copy, or nil.

@@ -117,6 +117,7 @@ func (n *Node) renewInfo(c *call, key object.Key, stored *object.Info, same *obj
 	}
 	info.Note = note
 	c.info, c.status = &info, http.StatusNotModified
+	n.replaced.await(n.ctx, key.Hash())
 	n.storeInfo(c, key, &info)
 	return nil
 }
