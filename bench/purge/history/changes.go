@@ -112,7 +112,8 @@ func (r *Recorder) firstAnswer(answers map[fetch][]*Get, c *Change) *Get {
 }
 
 // checkChanges checks that answers waited for the purges of changes. It returns a purge for each
-// answer that binds later reads. An answer binds them also if the node ordered no purge.
+// answer that binds later reads. An answer binds them also if the node ordered no purge, but then not
+// cached lists, which only a purge ends.
 func (r *Recorder) checkChanges(v *Verdict) (binding []*Purge) {
 	answers := r.fetchedAnswers()
 	for _, c := range r.changes {
@@ -126,7 +127,9 @@ func (r *Recorder) checkChanges(v *Verdict) (binding []*Purge) {
 		case o == nil || o.Completed != 0 && o.Completed < g.Answered:
 			v.Changes.Checked++
 			via := fmt.Sprintf("%s found version %d at %d, and a client got it", c.Node, c.Version, c.At)
-			binding = append(binding, objectPurge(c.Key, r.overwrites[c.Key][c.Version-1].Completed, g.Answered, via))
+			p := objectPurge(c.Key, r.overwrites[c.Key][c.Version-1].Completed, g.Answered, via)
+			p.sparesLists = o == nil
+			binding = append(binding, p)
 		case g.Answered < o.Ended:
 			why := fmt.Sprintf("the answer at %d did not wait for the purge of the replaced version", g.Answered)
 			v.Violations = append(v.Violations, Violation{Get: *g, Purge: o.purge(), Why: why})

@@ -101,13 +101,20 @@ type begin struct {
 // everywhere stands for all nodes.
 const everywhere = ""
 
+// readsOfObjects stands for all nodes, without their lists.
+const readsOfObjects = "objects"
+
 // asWriter stands for a node as far as its own writes bind it.
 func asWriter(node string) string { return "writer " + node }
 
 // begins returns from when on the purges bind, in order. ofChanges are complete.
 func (r *Recorder) begins(ofChanges []*Purge) (all []begin) {
 	for _, p := range ofChanges {
-		all = append(all, begin{p.Completed, everywhere, p})
+		bound := everywhere
+		if p.sparesLists {
+			bound = readsOfObjects
+		}
+		all = append(all, begin{p.Completed, bound, p})
 	}
 	for i := range r.purges {
 		p := &r.purges[i]
@@ -155,6 +162,9 @@ func (r *Recorder) judge(v *Verdict, bindings map[string]*binding, g Get) {
 	p := bindings[everywhere].over(g.Key, tags)
 	if own := bindings[g.Node]; own != nil && g.Version != 0 {
 		p = later(p, own.over(g.Key, tags))
+	}
+	if reads := bindings[readsOfObjects]; reads != nil && !g.IsList {
+		p = later(p, reads.over(g.Key, tags))
 	}
 	if written := bindings[asWriter(g.Node)]; written != nil {
 		p = later(p, written.over(g.Key, tags))

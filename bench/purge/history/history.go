@@ -55,6 +55,8 @@ type Purge struct {
 	Write Write
 	// Via says for people who was asked, and what became of it.
 	Via string
+
+	sparesLists bool // it stands for a change that a node has shown without a purge
 }
 
 // Write is the answer to a write.
@@ -94,6 +96,8 @@ type Get struct {
 
 	// The other fields are for changes and lists, and may be left out.
 
+	// IsList says that the version was an entry of a list.
+	IsList bool
 	// Answered is when the client had the version, which may be before the body.
 	Answered Moment
 	// FetchedBy is the node that asked S3 for this answer; "" if it came from a cache.

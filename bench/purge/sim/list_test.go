@@ -19,7 +19,7 @@ func (w *world) list(r *rand.Rand, name string, key object.Key) {
 	ctx, cancel := context.WithTimeout(context.Background(), 400*time.Millisecond+time.Duration(r.Int64N(int64(lease))))
 	defer cancel()
 	prefixes := []string{"", key.Name[:2], key.Name[:strings.LastIndex(key.Name, "/")+1], key.Name}
-	g := history.Get{Key: key, Node: name, Invoked: w.record.Now()}
+	g := history.Get{Key: key, Node: name, IsList: true, Invoked: w.record.Now()}
 	err := w.askList(ctx, w.hosts[name], prefixes[r.IntN(len(prefixes))], &g)
 	g.Completed = w.record.Now()
 	w.counts.mu.Lock()
