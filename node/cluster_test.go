@@ -40,9 +40,11 @@ type testCluster struct {
 	adjustNode func(*node.Options)
 	// answered, if set, is called with each answer between two nodes.
 	answered func(asker, node string, ask *object.Ask, a *object.Answer)
-	fresh    object.Freshness
-	rules    object.FreshnessRules
-	ahead    map[string]time.Duration // how much the node's clock is ahead
+	// refused, if set, is called when a node gets an error for its client from another one.
+	refused func()
+	fresh   object.Freshness
+	rules   object.FreshnessRules
+	ahead   map[string]time.Duration // how much the node's clock is ahead
 
 	retry   node.Retry
 	care    origin.Care
@@ -325,6 +327,9 @@ func (p *fakePeers) Open(ctx context.Context, name string, ask *object.Ask) (*ob
 	}
 	a, err := other.OpenLocal(ctx, ask)
 	if err != nil {
+		if !ask.OnlyIfHave && p.cluster.refused != nil {
+			p.cluster.refused()
+		}
 		return nil, err
 	}
 	a.OwnerSource = a.Source

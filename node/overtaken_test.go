@@ -2,11 +2,13 @@ package node_test
 
 import (
 	"context"
+	"net/http"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"rookery/internal/purge"
+	"rookery/internal/s3test"
 	"rookery/node"
 )
 
@@ -45,4 +47,18 @@ func TestOvertakenAnswerCausesNoPurge(t *testing.T) {
 			t.Errorf("%+v: %d purges, and the next read asked S3 for %v", c, orders.Load(), asked)
 		}
 	}
+}
+
+// The owner's 404 arrives when this node has a copy of the object that was created since.
+func TestOvertaken404OfTheOwnerCausesNoPurge(t *testing.T) {
+	c := newWatching(t, func(c *testCluster) { c.fresh.NotFound = 0 })
+	_, others := c.owner("k")
+	c.put("other", "1", 1, s3test.Meta{})
+	c.refused = func() {
+		c.refused = nil
+		c.clock.pass(time.Second)
+		c.copyEverywhere(t, get("k"), c.put("k", "1", 1000, s3test.Meta{}))
+	}
+	others[0].expectStatus(t, get("k"), http.StatusNotFound)
+	c.expectPurges(t, 0)
 }

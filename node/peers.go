@@ -39,7 +39,7 @@ func (n *Node) openAt(ctx context.Context, node string, ask *object.Ask) (*objec
 		a.Info.Note = purge.Lower(a.Info.Note, before)
 	}
 	if ask.Pin == nil {
-		n.endReplacedCopy(ctx, ask.Key, a, err)
+		n.endReplacedCopy(ctx, ask.Key, a, err, asked)
 		n.updateCopies(ask.Key, a, err, asked)
 	}
 	if err != nil {

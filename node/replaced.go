@@ -121,10 +121,10 @@ func (n *Node) headAgain(c *call, key object.Key) (*object.Info, error) {
 }
 
 // endReplacedCopy is endReplaced for the answer of the key's owner. The owner has not noticed the change
-// if it had evicted the old version.
-func (n *Node) endReplacedCopy(ctx context.Context, key object.Key, a *object.Answer, err error) {
+// if it had evicted the old version. A copy from after the owner was asked may be newer than the answer.
+func (n *Node) endReplacedCopy(ctx context.Context, key object.Key, a *object.Answer, err error, asked time.Time) {
 	old := n.copiedInfo(key)
-	if old == nil || err == nil && (a.Changed || a.Info.Validated.Before(old.Validated)) {
+	if old == nil || old.Validated.After(asked) || err == nil && (a.Changed || a.Info.Validated.Before(old.Validated)) {
 		return
 	}
 	var now *object.Info
