@@ -41,7 +41,7 @@ func (c *Care) keys() keys {
 			"Requests to S3 in a second. Requests that would wait for more than 10 s get 503 with `Retry-After`")})),
 		nested("hedge", part(c.Hedge.keys())),
 		key("parallel", integer(&c.Parallel, 8, 64), "4",
-			"How many parts of 8 MiB are fetched at once for a reader of a large object who waits for S3. `1` turns it off"),
+			"How many parts of 8 MiB are fetched at once while the client of a large object waits for S3. `1` turns it off"),
 	}
 }
 
