@@ -253,7 +253,7 @@ func (s *selfWriter) WriteTo(w io.Writer) (int64, error) {
 // fileBody has every second piece of its bytes in a file, and returns the others from Read.
 type fileBody struct {
 	*io.SectionReader
-	file  *os.File
+	fd    uintptr
 	from  int64 // offset of the body in the file
 	spans int
 }
@@ -266,7 +266,7 @@ func (b *fileBody) Span(most int64) object.Span {
 		return object.Span{}
 	}
 	b.spans++
-	return object.Span{FD: b.file.Fd(), Offset: b.from + at, Length: min(most, filePiece-at%filePiece, b.Size()-at)}
+	return object.Span{FD: b.fd, Offset: b.from + at, Length: min(most, filePiece-at%filePiece, b.Size()-at)}
 }
 
 func (b *fileBody) Skip(n int64) {
@@ -288,10 +288,10 @@ func TestBodyFromAFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	short := int64(0)
+	fd, short := file.Fd(), int64(0)
 	var body *fileBody
 	f.node.body = func(context.Context, io.Reader) io.Reader {
-		body = &fileBody{io.NewSectionReader(file, from, size-from-short), file, from, 0}
+		body = &fileBody{io.NewSectionReader(file, from, size-from-short), fd, from, 0}
 		return body
 	}
 	got := f.do("GET", "/public/o", "Range", "bytes=4097-")

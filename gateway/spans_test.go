@@ -14,7 +14,7 @@ import (
 // damagedBody is a body in a file, of which the span at one offset turns out to be damaged after it was sent.
 type damagedBody struct {
 	*io.SectionReader
-	file        *os.File
+	fd          uintptr
 	inFile, bad int64 // where the spans end; the offset of the damaged one
 }
 
@@ -22,7 +22,7 @@ const spanBytes = 1000
 
 func (b *damagedBody) Span(most int64) object.Span {
 	at, _ := b.Seek(0, io.SeekCurrent)
-	return object.Span{FD: b.file.Fd(), Offset: at, Length: max(0, min(most, spanBytes, b.inFile-at)), Source: b}
+	return object.Span{FD: b.fd, Offset: at, Length: max(0, min(most, spanBytes, b.inFile-at)), Source: b}
 }
 
 func (b *damagedBody) Skip(n int64) { _, _ = b.Seek(n, io.SeekCurrent) }
@@ -53,8 +53,9 @@ func TestBodyBreaksOffIfItsFileWasChanged(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { file.Close() })
+		fd := file.Fd() // the race detector cannot see that the server's last use precedes Close
 		f.node.body = func(context.Context, io.Reader) io.Reader {
-			return &damagedBody{io.NewSectionReader(file, 0, c.size), file, c.inFile, c.bad}
+			return &damagedBody{io.NewSectionReader(file, 0, c.size), fd, c.inFile, c.bad}
 		}
 		var want error
 		if c.bad >= 0 {

@@ -14,7 +14,8 @@ import (
 // storedObject is an object in a file, as a store has it.
 type storedObject struct {
 	pattern.Object
-	file *os.File
+	file *os.File // keeps fd open
+	fd   uintptr
 	sums []byte // of its blocks
 }
 
@@ -24,7 +25,7 @@ func newStoredObject(o pattern.Object) (*storedObject, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &storedObject{Object: o, file: file}
+	s := &storedObject{Object: o, file: file, fd: file.Fd()}
 	for from := int64(0); from < o.Size; from += object.BlockBytes {
 		block := o.Bytes(from, min(o.Size, from+object.BlockBytes))
 		s.sums = binary.LittleEndian.AppendUint32(s.sums, crc32.Checksum(block, castagnoli))
@@ -53,7 +54,7 @@ func (b *storedBody) Blocks(most int64) (object.Span, []byte) {
 		return object.Span{}, nil
 	}
 	first, last := at/object.BlockBytes, (end+object.BlockBytes-1)/object.BlockBytes
-	return object.Span{FD: b.of.file.Fd(), Offset: at, Length: end - at}, b.of.sums[4*first : 4*last]
+	return object.Span{FD: b.of.fd, Offset: at, Length: end - at}, b.of.sums[4*first : 4*last]
 }
 
 func (b *storedBody) Skip(n int64) {
