@@ -35,7 +35,19 @@ func (c *cluster) compare(ctx context.Context, o *options, shared *setup) (resul
 	if err := c.start(ctx, shared); err != nil {
 		return nil, err
 	}
-	return measureAll(ctx, o, rows, c.servers)
+	if shared.against == "" {
+		return measureAll(ctx, o, rows, c.servers)
+	}
+	own, err := shared.forOtherBuild()
+	if err != nil {
+		return nil, err
+	}
+	other := &cluster{clear: c.clear}
+	defer func() { err = errors.Join(err, nodes.Stop(other.nodes)) }()
+	if err := other.start(ctx, own); err != nil {
+		return nil, err
+	}
+	return measureAll(ctx, o, pairRows(rows, chosen(o.only, other.rows())), c.servers)
 }
 
 // start starts the nodes. The caller stops them, also after an error.

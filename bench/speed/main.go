@@ -58,7 +58,7 @@ func run(ctx context.Context, o *options) (ok bool, err error) {
 	}
 	defer func() { err = errors.Join(err, from.Close()) }()
 	o.fetches = from.requests.Load
-	shared := &setup{cores: &c, dir: dir, binary: o.binary, origin: from, logs: o.logs}
+	shared := &setup{cores: &c, dir: dir, binary: o.binary, against: o.against, origin: from, logs: o.logs}
 	switch {
 	case o.memory:
 		return measureMemory(ctx, shared)

@@ -97,6 +97,9 @@ func (r *row) measure(ctx context.Context, servers []*server, o *options) (*resu
 		return nil, err
 	}
 	found := &result{Row: r.name, Title: r.title, Bar: r.bar}
+	if o.against != "" {
+		found.Bar = againstBar
+	}
 	if o.profiles != "" { // a node is slower meanwhile
 		found.Bar = 0
 	}

@@ -14,11 +14,24 @@ func startNginx(ctx context.Context, shared *setup) (*server, error) {
 	if err != nil {
 		return nil, err
 	}
-	file := filepath.Join(dir, "nginx.conf")
-	if err := os.WriteFile(file, []byte(nginxConfig(shared, dir, s.address)), 0o600); err != nil {
-		return nil, err
+	return s, s.runNginx(ctx, shared, nginxConfig(shared, dir, s.address))
+}
+
+// runNginx starts the server as an nginx with this configuration.
+func (s *server) runNginx(ctx context.Context, shared *setup, config string) error {
+	file := filepath.Join(s.dir, "nginx.conf")
+	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
+		return err
 	}
-	return s, s.start(ctx, shared, dir, exec.Command("nginx", "-p", dir, "-e", filepath.Join(dir, "error.log"), "-c", file))
+	return s.start(ctx, shared, s.dir, exec.Command("nginx", "-p", s.dir, "-e", filepath.Join(s.dir, "error.log"), "-c", file))
+}
+
+// nginxAccessLog returns the value of access_log for an nginx in dir.
+func (s *setup) nginxAccessLog(dir string) string {
+	if !s.logs {
+		return "off"
+	}
+	return filepath.Join(dir, "access.log")
 }
 
 // nginxConfig returns a configuration with sendfile, as in Debian, that keeps connections open during the whole bench. It
@@ -26,10 +39,7 @@ func startNginx(ctx context.Context, shared *setup) (*server, error) {
 // the size of a segment on loopback. The cache loader, which runs a minute after the start, makes no pauses, so that it
 // disturbs one round at most.
 func nginxConfig(shared *setup, dir, address string) string {
-	access, encryption, listen := "off", "", address+" backlog=4096"
-	if shared.logs {
-		access = filepath.Join(dir, "access.log")
-	}
+	encryption, listen := "", address+" backlog=4096"
 	if shared.keys != nil {
 		listen += " ssl"
 		encryption = fmt.Sprintf("ssl_certificate %s; ssl_certificate_key %s; ssl_protocols TLSv1.3; ssl_conf_command Ciphersuites %s;",
@@ -66,5 +76,5 @@ http {
 		}
 	}
 }
-`, dir, listen, shared.origin.Address, access, encryption)
+`, dir, listen, shared.origin.Address, shared.nginxAccessLog(dir), encryption)
 }

@@ -15,6 +15,7 @@ var errHelp = flag.ErrHelp
 // options are the flags, and what all rows need.
 type options struct {
 	binary    string
+	against   string
 	only      string
 	rounds    int
 	clients   int
@@ -37,6 +38,7 @@ func parseOptions(args []string) (options, error) {
 	o := options{out: os.Stdout}
 	set := flag.NewFlagSet("speed", flag.ContinueOnError)
 	set.StringVar(&o.binary, "binary", "bin/rookery", "the rookery binary to measure")
+	set.StringVar(&o.against, "against", "", "another rookery `binary`, which replaces the other servers")
 	set.StringVar(&o.only, "only", "", "rows to measure, such as 4k,64k,1m; all if empty")
 	set.IntVar(&o.rounds, "rounds", 7, "rounds of each server and row")
 	set.IntVar(&o.clients, "clients", 32, "number of connections, each with one request at a time")

@@ -30,6 +30,8 @@ type setup struct {
 	origin *origin
 	logs   bool  // write access logs
 	keys   *keys // nil without TLS
+	// against is the build that replaces the other servers, unless it is empty.
+	against string
 	// memoryMiB replaces the usual cache.memory of a node, unless it is 0.
 	memoryMiB int
 }

@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 
 	"rookery/bench/nodes"
@@ -43,6 +40,9 @@ func (h *smallHop) compare(ctx context.Context, o *options, shared *setup) (resu
 	if o.profiles != "" {
 		return measureAll(ctx, o, rows, entries)
 	}
+	if shared.against != "" {
+		return h.compareBuilds(ctx, o, shared, entries[0])
+	}
 	second, err := startNginx(ctx, shared)
 	if err != nil {
 		return nil, err
@@ -59,7 +59,21 @@ func (h *smallHop) compare(ctx context.Context, o *options, shared *setup) (resu
 	}))
 }
 
-// startNodes starts three nodes with default settings. The caller stops them, also after an error.
+// compareBuilds measures the row with three nodes of the other build in place of nginx.
+func (h *smallHop) compareBuilds(ctx context.Context, o *options, shared *setup, entry *server) (results []*result, err error) {
+	own, err := shared.forOtherBuild()
+	if err != nil {
+		return nil, err
+	}
+	started, err := h.startNodes(ctx, own)
+	defer func() { err = errors.Join(err, nodes.Stop(started)) }()
+	if err != nil {
+		return nil, err
+	}
+	return measureAll(ctx, o, h.rows(), []*server{entry, {name: otherBuild, endpoint: h.counted[1][0].endpoint}})
+}
+
+// startNodes starts three nodes with default settings, as the next column. The caller stops them, also after an error.
 func (h *smallHop) startNodes(ctx context.Context, shared *setup) (started []*nodes.Process, err error) {
 	err = shared.cores.onServerCore(func() (err error) {
 		started, err = nodes.Start(ctx, nodes.Options{
@@ -72,7 +86,7 @@ func (h *smallHop) startNodes(ctx context.Context, shared *setup) (started []*no
 	for _, n := range started {
 		all = append(all, &server{name: n.Name, endpoint: endpoint{address: n.Client}, admin: n.Admin, pids: []int{n.Pid()}})
 	}
-	h.counted = [][]*server{all}
+	h.counted = append(h.counted, all)
 	return started, err
 }
 
@@ -95,16 +109,8 @@ func startHashingNginx(ctx context.Context, shared *setup, second string) (s *se
 	if ownThird.address, err = ports.TakeAddress(); err != nil {
 		return nil, ownThird, err
 	}
-	access := "off"
-	if shared.logs {
-		access = filepath.Join(dir, "access.log")
-	}
-	file := filepath.Join(dir, "nginx.conf")
-	text := fmt.Sprintf(hashingConfig, dir, access, shared.origin.Address, second, s.address, ownThird.address)
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		return nil, ownThird, err
-	}
-	return s, ownThird, s.start(ctx, shared, dir, exec.Command("nginx", "-p", dir, "-e", filepath.Join(dir, "error.log"), "-c", file))
+	config := fmt.Sprintf(hashingConfig, dir, shared.nginxAccessLog(dir), shared.origin.Address, second, s.address, ownThird.address)
+	return s, ownThird, s.runNginx(ctx, shared, config)
 }
 
 // hashingConfig keeps the connections to the second nginx open, and has buffers that take a small answer in one read.

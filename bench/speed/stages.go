@@ -118,6 +118,9 @@ func compareServers(ctx context.Context, o *options, shared *setup, rows []row, 
 	if len(rows) == 0 {
 		return nil, nil
 	}
+	if shared.against != "" {
+		starts = []start{startRookery, startOtherBuild}
+	}
 	if o.profiles != "" {
 		starts = starts[:1]
 	}
