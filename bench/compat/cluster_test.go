@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
@@ -50,6 +51,9 @@ func (l *lab) cluster(t *testing.T) {
 			if b == l.today {
 				warmAcross(t, s3, n)
 			}
+			if b == l.today && n == all[1] { // two nodes of today's build, and one of the release
+				fetchInParallelAcross(t, s3, all)
+			}
 			load.goesOn()
 			t.Logf("%s is %s: %v", n.name, b.name, load)
 		}
@@ -85,6 +89,21 @@ func readAcross(t *testing.T, s3 *s3test.Server, all []*node) {
 		}
 		if sent, _ := s3.Bytes(o.Bucket, o.Key); sent != o.Size {
 			t.Errorf("S3 sent %d bytes of an object of %d that %s (%s) owns: the others did not read from it", sent, o.Size, owner.name, owner.running.name)
+		}
+	}
+}
+
+// fetchInParallelAcross reads large objects from a slow S3 through a node that does not own them. Today's
+// nodes then ask the owner for parallel fetches, which a release does not support.
+func fetchInParallelAcross(t *testing.T, s3 *s3test.Server, all []*node) {
+	t.Helper()
+	s3.Limit(40e6)
+	defer s3.Limit(0)
+	for owner, o := range oneForEachOwner(t, all, 32<<20) {
+		s3.Put(o, s3test.Meta{})
+		all[(slices.Index(all, owner)+1)%len(all)].read(o, "")
+		if _, sent := s3.Bytes(o.Bucket, o.Key); sent > o.Size*3/2 { // a GET that is closed early loses what its socket holds
+			t.Errorf("S3 sent %d bytes of an object of %d that %s (%s) owns", sent, o.Size, owner.name, owner.running.name)
 		}
 	}
 }
