@@ -49,6 +49,35 @@ func TestOvertakenAnswerCausesNoPurge(t *testing.T) {
 	}
 }
 
+// After a restart without a quorum, a node may have applied fewer purges than when it stored a version. That
+// version then always looks newer than S3's answer.
+func TestVersionFromLaterPurgesIsConfirmedOnce(t *testing.T) {
+	for _, isDeleted := range []bool{false, true} {
+		var orders atomic.Int64
+		c := newPurged(t, []string{"alone"}, func(kit *testCluster) {
+			kit.adjustNode = func(o *node.Options) {
+				o.Purge = func(context.Context, purge.Order, time.Duration) error { orders.Add(1); return nil }
+			}
+		})
+		n, state := c.nodes["alone"], c.states["alone"]
+		n.read(t, get("k"), c.put("k", "1", 1000, s3test.Meta{}))
+		c.settle(t)
+		state.Join([16]byte{})
+		state.Join(council) // as after a start, no purge is applied
+		c.put("k", "2", 1000, s3test.Meta{})
+		if isDeleted {
+			c.s3.Delete(bucket, "k")
+		}
+		c.s3.Forget()
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second) // ends a read that repeats its HEAD forever
+		_, err := n.Open(ctx, withWish(head("k"), wantsNoCache))
+		cancel()
+		if heads := c.s3.Count(http.MethodHead, bucket, "k"); (err != nil) != isDeleted || heads != 2 || orders.Load() != 1 {
+			t.Errorf("deleted %v: %d HEADs and %d purges, want 2 and 1: %v", isDeleted, heads, orders.Load(), err)
+		}
+	}
+}
+
 // The owner's 404 arrives when this node has a copy of the object that was created since.
 func TestOvertaken404OfTheOwnerCausesNoPurge(t *testing.T) {
 	c := newWatching(t, func(c *testCluster) { c.fresh.NotFound = 0 })

@@ -82,7 +82,10 @@ func (n *Node) endReplaced(c *call, key object.Key, now *object.Info, err error)
 	old, note := n.cachedInfo(c, key), c.note
 	// The cached version may be the newer one if its request was sent later. S3 is then asked again.
 	for old != nil && n.isLater(old.Note, note) && n.needsPurge(key, old, now, err) {
-		note = n.purges.Note()
+		note = old.Note // the HEAD is later than that, even if this node has applied fewer purges
+		if own := n.purges.Note(); n.isLater(own, note) {
+			note = own
+		}
 		again, failure := n.headAgain(c, key)
 		if old = n.cachedInfo(c, key); failure != nil && !isAbsent(failure) {
 			break
