@@ -159,8 +159,12 @@ func newStoredObjects(l *load, scale int64) *storedObjects {
 	return t
 }
 
-// read reads the info and the chunk from the disk, as a node does.
+// read reads an object from the disk as a node does: at once if it can, and otherwise its info and then its chunk.
 func (t *storedObjects) read(s *store.Store, id int) bool {
+	if hit := s.ReadSmall(t.keys[id], func(*store.Hit) bool { return true }); hit != nil {
+		hit.Release()
+		return true
+	}
 	info, ok := s.Info(t.keys[id])
 	if !ok {
 		return false
@@ -172,15 +176,11 @@ func (t *storedObjects) read(s *store.Store, id int) bool {
 	return chunk.Close() == nil
 }
 
-// put stores an object as a node does, which reads the info again before it may keep the object in memory.
+// put stores an object as a node does.
 func (t *storedObjects) put(s *store.Store, id int) error {
 	info := &t.infos[id]
 	if err := s.PutInfo(t.keys[id], info); err != nil {
 		return err
 	}
-	if err := s.PutChunk(t.keys[id], info.Version, info.Size, 0, info.Note, t.body[:info.Size]); err != nil {
-		return err
-	}
-	s.Info(t.keys[id])
-	return nil
+	return s.PutChunk(t.keys[id], info.Version, info.Size, 0, info.Note, t.body[:info.Size])
 }
