@@ -15,9 +15,11 @@ import (
 // longestMaxAge is maxAge by the slowest clock.
 const longestMaxAge = maxAge * 105 / 100
 
-// get reads through a host and notes what it says. It reports whether it gave an
-// answer that is no error.
-func (w *world) get(r *rand.Rand, name string, key object.Key) bool {
+// get reads through a host and records its answer.
+func (w *world) get(r *rand.Rand, name string, key object.Key) { w.read(r, name, randomAsk(r, key)) }
+
+// randomAsk returns a HEAD or a GET of a key.
+func randomAsk(r *rand.Rand, key object.Key) *object.Ask {
 	ask := &object.Ask{Key: key, HeadOnly: r.IntN(6) == 0, AcceptsPartial: r.IntN(4) > 0}
 	if strings.HasSuffix(key.Name, "extents") { // the last bytes of one and the first of the next
 		ask.Range = object.Range{Kind: object.FromTo, First: object.ExtentBytes - 1000, Last: object.ExtentBytes}
@@ -27,15 +29,20 @@ func (w *world) get(r *rand.Rand, name string, key object.Key) bool {
 	if ask.HeadOnly && r.IntN(2) == 0 {
 		ask.Purpose = object.ToOpen
 	}
-	return w.read(r, name, ask)
+	return ask
 }
 
 // read is get for a given ask.
-func (w *world) read(r *rand.Rand, name string, ask *object.Ask) bool {
+func (w *world) read(r *rand.Rand, name string, ask *object.Ask) {
 	wait := 400 * time.Millisecond
 	if r.IntN(8) == 0 {
 		wait = 4 * lease // it is still there when a stopped node goes on
 	}
+	_ = w.readWithin(wait, name, ask) // refused reads are counted
+}
+
+// readWithin is read for a client that waits for the given time. The error says why there was no answer.
+func (w *world) readWithin(wait time.Duration, name string, ask *object.Ask) error {
 	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	defer cancel()
 	g := history.Get{Key: ask.Key, Node: name, Invoked: w.record.Now()}
@@ -51,7 +58,7 @@ func (w *world) read(r *rand.Rand, name string, ask *object.Ask) bool {
 	if err == nil {
 		w.record.Get(g)
 	}
-	return err == nil
+	return err
 }
 
 // ask sends the request and takes the answer apart. An error is no answer, or one

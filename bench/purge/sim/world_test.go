@@ -147,8 +147,9 @@ func (w *world) calm(r *rand.Rand) error {
 	w.purge(r, hostNames[0], everything, false)
 	for _, key := range w.things.keys {
 		for _, name := range hostNames {
-			if !w.get(r, name, key) && !w.get(r, name, key) {
-				return fmt.Errorf("%s gives no answer about %s after all trouble", name, key)
+			// The quorum may be lost. A read then waits half a second for an owner that lacks a purge, and asks another node.
+			if err := w.readWithin(lease, name, randomAsk(r, key)); err != nil {
+				return fmt.Errorf("%s gives no answer about %s after all trouble: %w", name, key, err)
 			}
 		}
 	}
