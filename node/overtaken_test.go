@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rookery/internal/purge"
@@ -75,6 +76,51 @@ func TestVersionFromLaterPurgesIsConfirmedOnce(t *testing.T) {
 		if heads := c.s3.Count(http.MethodHead, bucket, "k"); (err != nil) != isDeleted || heads != 2 || orders.Load() != 1 {
 			t.Errorf("deleted %v: %d HEADs and %d purges, want 2 and 1: %v", isDeleted, heads, orders.Load(), err)
 		}
+	}
+}
+
+// The HEAD that keeps new bytes after a purge shows that S3 has replaced a version that was cached meanwhile.
+func TestHeadAfterThePurgeEndsAReplacedVersion(t *testing.T) {
+	for _, isDeleted := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			var orders atomic.Int64
+			var state *purge.State
+			complete := make(chan struct{})
+			n, s3, state := newHeldNode(t, func(o *node.Options) {
+				o.Purge = func(context.Context, purge.Order, time.Duration) error {
+					orders.Add(1)
+					applyPurge(state, false, objectScope("k"))
+					<-complete
+					return nil
+				}
+			})
+			version := func(v string) heldObject { return heldObject{testObject("k", v, 1000), `"` + v + `"`, ""} }
+			s3.put(version("1"))
+			n.read(t, get("k"), version("1").Object)
+			s3.put(version("2"))
+			first := n.background(withWish(get("k"), wantsNoCache), version("2").Object)
+			synctest.Wait()
+			s3.hold(true)
+			second := n.background(head("k"), version("2").Object)
+			answerSecond := s3.nextRequest(t)
+			if s3.put(version("3")); isDeleted {
+				s3.delete("k")
+			}
+			close(complete)
+			answerHead := s3.nextRequest(t)
+			answerSecond()
+			second.end(t, "the second reader")
+			answerHead()
+			synctest.Wait() // further requests are still held
+			if orders.Load() != 2 {
+				t.Errorf("deleted %v: %d purges, want one for each replaced version", isDeleted, orders.Load())
+			}
+			s3.hold(false)
+			for len(s3.arrived) > 0 {
+				(<-s3.arrived)()
+			}
+			<-first.ended
+		})
 	}
 }
 

@@ -195,8 +195,13 @@ func (n *Node) keepAfterPurge(c *call, key object.Key, get *flight.Get) {
 	note := n.purges.Note()
 	c.note = note // readers may join again
 	n.mu.Unlock()
-	if info, err := n.headAgain(c, key); err == nil && !info.Replica && isSameVersion(get.Info, info) {
+	info, err := n.headAgain(c, key)
+	if err == nil && !info.Replica && isSameVersion(get.Info, info) {
 		info.Note, get.Info = note, info
+	}
+	// Another read may have cached a version since the purge, which S3 has replaced too.
+	if old := n.cachedInfo(c, key); old != nil && !n.isLater(old.Note, note) {
+		n.purgeIfReplaced(key, old, info, err)
 	}
 }
 
