@@ -111,6 +111,18 @@ func (r *Recorder) firstAnswer(answers map[fetch][]*Get, c *Change) *Get {
 	return nil
 }
 
+// orderBefore returns the purge that a node ordered when it found a change again, before it gave the answer g.
+// So it does after the HEAD for an upload, which a GET follows. It returns nil if there is none, or if g is nil.
+func (r *Recorder) orderBefore(g *Get, c *Change) *Order {
+	for _, again := range r.changes {
+		isSame := again.Key == c.Key && again.Place == c.Place && again.Node == c.Node && again.Version == c.Version
+		if g != nil && isSame && again.Order != nil && c.At < again.At && again.At < g.Answered {
+			return again.Order
+		}
+	}
+	return nil
+}
+
 // checkChanges checks that answers waited for the purges of changes. It returns a purge for each
 // answer that binds later reads. An answer binds them also if the node ordered no purge, but then not
 // cached lists, which only a purge ends.
@@ -118,6 +130,9 @@ func (r *Recorder) checkChanges(v *Verdict) (binding []*Purge) {
 	answers := r.fetchedAnswers()
 	for _, c := range r.changes {
 		g, o := r.firstAnswer(answers, c), c.Order
+		if o == nil {
+			o = r.orderBefore(g, c)
+		}
 		if o == nil {
 			v.Changes.Unpurged++
 		}
