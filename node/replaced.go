@@ -77,8 +77,8 @@ func (r *replacements) await(ctx context.Context, key object.Hash) bool {
 
 // endReplaced compares S3's answer about a key, an info or an error, with the version that is cached here.
 // If that is replaced, it is purged. endReplaced waits for the purge, also for one that another answer
-// has begun, and reports whether it did. It must be called before the answer is stored or shown.
-func (n *Node) endReplaced(c *call, key object.Key, now *object.Info, err error) (waited bool) {
+// has begun, and reports whether there was one. It must be called before the answer is stored or shown.
+func (n *Node) endReplaced(c *call, key object.Key, now *object.Info, err error) (purged bool) {
 	old, note := n.cachedInfo(c, key), c.note
 	// The cached version may be the newer one if its request was sent later. S3 is then asked again.
 	for old != nil && n.isLater(old.Note, note) && n.needsPurge(key, old, now, err) {
@@ -92,10 +92,11 @@ func (n *Node) endReplaced(c *call, key object.Key, now *object.Info, err error)
 		}
 		now, err = again, failure
 	}
-	if old != nil {
+	purged = old != nil && n.needsPurge(key, old, now, err)
+	if purged {
 		n.purgeIfReplaced(key, old, now, err)
 	}
-	return n.replaced.await(n.ctx, key.Hash())
+	return n.replaced.await(n.ctx, key.Hash()) || purged // a quick purge may have ended already
 }
 
 // isLater reports whether a note was certainly taken after another one, which may be of an earlier council.
