@@ -44,14 +44,12 @@ func (n *Node) StoreUpload(ctx context.Context, key object.Key, etag string, bod
 	if err != nil {
 		return fmt.Errorf("cache an upload: %w", err)
 	}
-	defer closeBody(a)
-	if a.Info.ETag != etag || a.Outcome == object.Bypass {
-		return nil
-	}
-	if a.Body != nil {
+	isUpload := a.Info.ETag == etag && a.Outcome != object.Bypass
+	if isUpload && a.Body != nil {
 		_, err = io.Copy(io.Discard, a.Body)
 	}
-	if err != nil || n.spread.owns(key, 0, a.Info.Size) {
+	closeBody(a) // before Await: a fetch that the disk refuses waits for its readers
+	if err != nil || !isUpload || n.spread.owns(key, 0, a.Info.Size) {
 		return err
 	}
 	n.flights.Await(key, a.Info.Version)
