@@ -2,11 +2,15 @@ package node_test
 
 import (
 	"fmt"
+	"sync/atomic"
 	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"rookery/internal/object"
 	"rookery/internal/pattern"
 	"rookery/internal/s3test"
+	"rookery/store"
 )
 
 // upload writes an object to S3, purges it, and has a node cache the uploaded bytes.
@@ -42,6 +46,26 @@ func TestUploadIsCachedOnItsOwner(t *testing.T) {
 			c.expectRequests(o.Key, 1, 0)
 		}
 	}
+}
+
+// On a full disk, the second upload is read from memory, so no reader waits for the chunks of its fetch.
+func TestUploadEndsOnAFullDisk(t *testing.T) {
+	disk := &fullFS{FS: vfs.Default}
+	disk.full.Store(true)
+	c := newCluster(t, []string{"n1", "n2"}, func(c *testCluster) {
+		c.adjust = func(o *store.Options) { o.FS = disk }
+	})
+	o := c.put("k", "1", 3*mib+5, s3test.Meta{})
+	_, others := c.owner(o.Key)
+	var ended atomic.Bool
+	go func() {
+		defer ended.Store(true)
+		for range 2 { // the owner cannot store it either, so the error does not matter
+			_ = others[0].StoreUpload(t.Context(), get(o.Key).Key, s3test.ETag(o), o.Bytes(0, o.Size))
+		}
+	}()
+	eventually(t, "StoreUpload has returned", ended.Load)
+	others[0].read(t, get(o.Key), o)
 }
 
 // TestReplacedUploadIsNotCached has another write replace the object before the node caches it.
