@@ -117,6 +117,8 @@ linters:
           files:
             - "${base-path}/internal/netguard/*.go"
             - "${base-path}/internal/limit/*.go"
+            - "${base-path}/internal/duration/*.go"
+            - "${base-path}/internal/terminal/*.go"
             - "${base-path}/internal/audit/*.go"
             - "${base-path}/internal/turns/*.go"
             - "${base-path}/internal/sockets/*.go"
@@ -140,7 +142,7 @@ linters:
             - "${base-path}/internal/listings/*.go"
             - "!$test"
           list-mode: lax
-          allow: [rookery/internal/object$, rookery/internal/s3api$, rookery/internal/netguard$, rookery/internal/obs, rookery/internal/savedtext, rookery/internal/yatagarasu$]
+          allow: [rookery/internal/object$, rookery/internal/s3api$, rookery/internal/netguard$, rookery/internal/obs, rookery/internal/savedtext, rookery/internal/duration$, rookery/internal/yatagarasu$]
           deny: [{pkg: rookery, desc: this package imports object and no other package}]
         peer:
           files: ["${base-path}/internal/peer/*.go", "!$test"]
@@ -179,7 +181,7 @@ linters:
         admin:
           files: ["${base-path}/admin/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/admin/page$, rookery/internal/object$, rookery/node$, rookery/cluster$, rookery/internal/council$, rookery/internal/purge$, rookery/internal/auth$, rookery/internal/audit$, rookery/internal/savings$, rookery/internal/forecast$, rookery/internal/hottest$, rookery/internal/prewarm$, rookery/internal/obs, rookery/internal/savedtext]
+          allow: [rookery/admin/page$, rookery/internal/object$, rookery/node$, rookery/cluster$, rookery/internal/council$, rookery/internal/purge$, rookery/internal/auth$, rookery/internal/audit$, rookery/internal/savings$, rookery/internal/forecast$, rookery/internal/hottest$, rookery/internal/prewarm$, rookery/internal/obs, rookery/internal/savedtext, rookery/internal/duration$]
           deny: [{pkg: rookery, desc: "admin knows node, cluster, council, purge, auth, audit, savings, forecast, hottest, prewarm and object"}]
         writes:
           files: ["${base-path}/internal/writes/*.go", "!$test"]

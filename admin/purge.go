@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rookery/internal/council"
+	"rookery/internal/duration"
 	"rookery/internal/purge"
 )
 
@@ -192,7 +193,7 @@ const (
 )
 
 func parseWait(text string) (time.Duration, error) {
-	wait, err := time.ParseDuration(text)
+	wait, err := duration.Parse(text)
 	if err != nil || wait < 0 || wait > maxWait {
 		return 0, errWait
 	}

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	durations "rookery/internal/duration"
 )
 
 // integer is a whole number from 1 to highest. The default 0 means none. For other bounds use
@@ -77,10 +79,10 @@ func durationOf(to *time.Duration, initial, lowest, highest time.Duration, parse
 }
 
 func (v scalar) duration(lowest, highest time.Duration) (d time.Duration, problem string) {
-	d, err := time.ParseDuration(strings.TrimSpace(v.text))
+	d, err := durations.Parse(strings.TrimSpace(v.text))
 	switch {
 	case err != nil:
-		return 0, fmt.Sprintf("want a duration with its unit, such as 30s, 5m or 24h, got %q", v.source)
+		return 0, fmt.Sprintf("want a duration with its unit, such as 30s, 5m, 24h or 7d, got %q", v.source)
 	case d < lowest || d > highest:
 		return 0, fmt.Sprintf("%s is out of range: want %s to %s", v.source, formatDuration(lowest), formatDuration(highest))
 	}
