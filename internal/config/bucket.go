@@ -104,7 +104,7 @@ func (b *Bucket) keys(c *Config) keys {
 			"Read `+` in paths and copy sources as a space, as AWS does. Clients then write a plus sign as `%2B`. `false`: `+` is a plus sign"),
 		key("anonymous_lists", boolean(&b.AnonymousLists, false), "true",
 			"In a bucket without `auth`, clients may list objects without credentials too. Otherwise they can read its objects, and each list gets 403"),
-		nested("s3", part(b.S3.keys(), b.checkS3, func(s *section) { b.S3.checkRouting(s, c.Node.Zone) })),
+		nested("s3", part(b.S3.keys(), b.checkS3, func(s *section) { b.S3.checkRouting(s, &c.Node) })),
 		nested("auth", part(b.Auth.keys(c), b.Auth.check)),
 		nested("cache", part(b.cacheKeys(c), b.addProfileRules)),
 		nested("authorization", b.Authorization.section()),

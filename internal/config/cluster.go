@@ -29,7 +29,7 @@ type Cluster struct {
 	PeerTimeout    time.Duration
 	Copies         float64 // share of the disk; 0: no copies
 	PeerEncryption string  // "tls" or "none"
-	Spread         string  // "cluster", "zone" or "auto"
+	Spread         string  // "cluster", "zone" or "auto"; "cluster" in place of "auto" if the zone is unknown
 }
 
 // PeerTLS names the PEM files of the operator's own PKI.
@@ -79,7 +79,7 @@ func (c *Cluster) keys() keys {
 		key("copies", notNegative(&c.Copies, 0.2).as("number from 0 to 0.5", "").after(c.checkCopies), "0.1",
 			"Share of `cache.disk` for copies of other nodes' popular large objects, so that a node answers its readers itself. `0`: no copies"),
 		key("spread", choice(&c.Spread, "cluster", oneOf("cluster", "zone", "auto")...), "zone",
-			"`cluster`: each object has one owner in the cluster. `zone`: it has one in each zone (`node.zone`), so S3 sends it to each zone once, and no object travels between zones. `auto`: what costs less by `prices`, for the object's size. See [zones](zones.md)"),
+			"`cluster`: each object has one owner in the cluster. `zone`: it has one in each zone (`node.zone`), so S3 sends it to each zone once, and no object travels between zones. `auto`: what costs less by `prices`, for the object's size; on a node without a zone it acts as `cluster`, with a warning. See [zones](zones.md)"),
 		key("peer_encryption", choice(&c.PeerEncryption, "tls", oneOf("tls", "none")...), "none",
 			"`none` is for networks that are encrypted already: objects then travel between nodes in clear, if both nodes say so. Everything else stays encrypted, and nodes still prove who they are"),
 		nested("peer_tls", optional(&c.PeerTLS, (*PeerTLS).keys, c.checkPeerTLS)),
@@ -116,19 +116,17 @@ var joinAddress = form{"addresses", func(address string) (string, string) {
 	return address, checkHostPort(strings.TrimPrefix(address, "dns+"))
 }}
 
-// check has the rules between keys. name and zone are the node's.
-func (c *Cluster) check(s *section, name, zone string) {
+// check has the rules between keys.
+func (c *Cluster) check(s *section, node *Node) {
 	if s.has("gossip_key") && s.has("gossip_key_file") && c.GossipKeyFile != "" {
 		s.fail("gossip_key_file", "give gossip_key or gossip_key_file, not both: the file's first key is the one that encrypts")
 	}
 	if c.Founder == "" {
-		c.Founder = founderOf(name, c)
+		c.Founder = founderOf(node.Name, c)
 	}
 	checkEncrypted(s, c)
-	checkFounder(s, name, c)
-	if c.Spread != "cluster" && zone == "" {
-		s.fail("spread", "%s needs node.zone, the name of this node's zone", c.Spread)
-	}
+	checkFounder(s, node.Name, c)
+	c.checkSpread(s, node)
 }
 
 var ordinal = regexp.MustCompile(`-[0-9]+$`)

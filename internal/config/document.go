@@ -24,10 +24,12 @@ type document struct {
 	readsFiles bool
 	// readSecret reads a file with secrets; nil leaves the secrets empty.
 	readSecret func(path string) secretFile
-	unusable   SecretFiles // the files with secrets that cause errors
-	anchors    map[string]ast.Node
-	sections   []*section
-	old        bool // it is a file of Yatagarasu, whatever it says
+	// readZone reads node.zone_file; nil leaves the zone empty.
+	readZone func(path string) secretFile
+	unusable SecretFiles // the files with secrets that cause errors
+	anchors  map[string]ast.Node
+	sections []*section
+	old      bool // it is a file of Yatagarasu, whatever it says
 }
 
 // start is the position of errors about the whole file.

@@ -28,7 +28,8 @@ type source struct {
 	text    []byte
 	getenv  Getenv
 	secrets SecretFiles
-	old     bool // see LoadOld
+	zone    *secretFile // node.zone_file as it was first read: new secrets do not change the zone
+	old     bool        // see LoadOld
 }
 
 // load parses the text. It reads the files with secrets that are not in s.secrets, and the
@@ -47,6 +48,7 @@ func (s *source) load(withCertificates bool) (*Config, []Warning, error) {
 		used[path] = file
 		return file
 	}
+	d.readZone = s.readZone
 	c, warnings, err := d.parse(s.text)
 	if hint := s.looksOld(); hint != nil {
 		if lines := Errors(nil); errors.As(err, &lines) {
@@ -62,7 +64,7 @@ func (s *source) load(withCertificates bool) (*Config, []Warning, error) {
 	case err != nil:
 		return nil, warnings, err
 	}
-	c.source = &source{s.name, s.text, s.getenv, used, s.old}
+	c.source = &source{s.name, s.text, s.getenv, used, s.zone, s.old}
 	return c, warnings, nil
 }
 

@@ -31,7 +31,7 @@ func (c *Choice) keys() keys {
 
 // checkRouting refuses a choice without replicas, and warns of keys that have no effect. replicas
 // are the sections of the replicas, and node is the node's zone.
-func (o *S3) checkRouting(s *section, node string) {
+func (o *S3) checkRouting(s *section, node *Node) {
 	if o.Routing != ByPriority && len(o.Replicas) == 0 {
 		s.fail("routing", "%s chooses between replicas, and there are none", o.Routing)
 	}
@@ -39,7 +39,7 @@ func (o *S3) checkRouting(s *section, node string) {
 		if o.Routing != ByWeight && place.has("weight") {
 			s.doc.warn(place.where("weight"), "%s: has no effect without routing: weighted", place.key("weight"))
 		}
-		if node == "" && place.has("zone") {
+		if node.lacksZone(s.doc) && place.has("zone") {
 			s.doc.warn(place.where("zone"), "%s: has no effect on this node, because node.zone is not set", place.key("zone"))
 		}
 	}
