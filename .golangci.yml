@@ -181,8 +181,13 @@ linters:
         admin:
           files: ["${base-path}/admin/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/admin/page$, rookery/internal/object$, rookery/node$, rookery/cluster$, rookery/internal/council$, rookery/internal/purge$, rookery/internal/auth$, rookery/internal/audit$, rookery/internal/savings$, rookery/internal/forecast$, rookery/internal/hottest$, rookery/internal/prewarm$, rookery/internal/obs, rookery/internal/savedtext, rookery/internal/duration$]
-          deny: [{pkg: rookery, desc: "admin knows node, cluster, council, purge, auth, audit, savings, forecast, hottest, prewarm and object"}]
+          allow: [rookery/admin/page$, rookery/internal/history$, rookery/internal/object$, rookery/node$, rookery/cluster$, rookery/internal/council$, rookery/internal/purge$, rookery/internal/auth$, rookery/internal/audit$, rookery/internal/savings$, rookery/internal/forecast$, rookery/internal/hottest$, rookery/internal/prewarm$, rookery/internal/obs, rookery/internal/savedtext, rookery/internal/duration$]
+          deny: [{pkg: rookery, desc: "admin knows node, cluster, council, purge, auth, audit, savings, forecast, history, hottest, prewarm and object"}]
+        history:
+          files: ["${base-path}/internal/history/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/purge$]
+          deny: [{pkg: rookery, desc: history imports purge alone}]
         writes:
           files: ["${base-path}/internal/writes/*.go", "!$test"]
           list-mode: lax
