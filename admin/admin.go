@@ -62,6 +62,12 @@ type Options struct {
 	Nodes   func(ctx context.Context) []NodeView
 	Copies  func(ctx context.Context, key object.Key) []Copy
 	Hottest func(ctx context.Context, bucket string) Hottest
+	// RecentTraffic asks every node for its answers of the last hour, and may wait for them; nil for none.
+	RecentTraffic func(context.Context) RecentTraffic
+	// PurgeLog keeps the history of purges; nil for none.
+	PurgeLog PurgeLog
+	// Folder lists a page of a folder, and may wait for S3; nil where that is not possible.
+	Folder func(context.Context, FolderQuery) (Folder, error)
 	// Prewarm has the tasks that fill the cache; nil where that is not possible.
 	Prewarm Prewarm
 	// LeaseEnd returns when the node's lease ends or ended, and zero if it never had
@@ -102,6 +108,8 @@ func New(opts Options) http.Handler {
 		{path: "/metrics", open: true, serve: h.WriteMetrics},
 		{path: "/admin/cluster", serve: h.cluster},
 		{path: "/admin/nodes", serve: h.nodes},
+		{path: "/admin/traffic", serve: h.traffic},
+		{path: "/admin/objects", serve: h.folder},
 		{path: "/admin/ring", serve: h.ring},
 		{path: "/admin/cache/stats", serve: h.stats},
 		{path: "/admin/cache/stats/", serve: h.bucketStats},
@@ -115,6 +123,7 @@ func New(opts Options) http.Handler {
 		{path: "/admin/savings/what-if", serve: h.whatIf},
 		{path: purgePath, post: true, serve: h.purge},
 		{path: purgePath + "/", deep: true, post: true, serve: h.purgeShort},
+		{path: "/admin/cache/purges", serve: h.purgeHistory},
 		{path: purgesPath, deep: true, serve: h.progress},
 		{path: eventsPath, post: true, basic: true, serve: h.events},
 		{path: "/admin/forget", post: true, serve: h.forget},

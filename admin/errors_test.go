@@ -16,7 +16,7 @@ import (
 var guarded = []string{
 	"/admin/cluster", "/admin/ring?key=public:a", "/admin/cache/stats", "/admin/cache/stats/public",
 	"/admin/cache/stats/nosuch", "/admin/cache/info?key=public:a", "/admin/ring", "/admin/ring?key=nosuch:a",
-	"/admin/cache/purges/x",
+	"/admin/cache/purges/x", "/admin/cache/purges", "/admin/traffic", "/admin/objects?bucket=public",
 }
 
 // checkFailure checks that an answer is {"error":{"code","message"}} and has no other field.
@@ -134,7 +134,7 @@ func TestUnknownPaths(t *testing.T) {
 	srv := listen(t, fixture())
 	paths := []string{
 		"/index.html", "/page", "/page/", "/page/LICENSE", "/healthz", "/health/", "//health", "/admin", "/admin/", "/admin/cluster/", "/admin//cluster", "/x/../health",
-		"/admin/cache/stats/", "/admin/cache/stats/public/x", "/admin/cache/purge/", "/admin/cache/purges", "/admin/cache/purges/",
+		"/admin/cache/stats/", "/admin/cache/stats/public/x", "/admin/cache/purge/", "/admin/cache/purges/",
 		"/admin/cache/prewarm/", "/admin/forget/", "/admin/council", "/admin/events",
 	}
 	for _, path := range paths {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 
 	"rookery/internal/hottest"
 )
@@ -25,18 +24,12 @@ const (
 
 func (h *handler) hottest(w http.ResponseWriter, r *http.Request) {
 	q := parseQuery(r.URL.RawQuery)
-	bucket, limit := q.one("bucket"), defaultHottest
+	bucket := q.one("bucket")
 	settings := h.Settings()
 	if q.values.Has("bucket") && !settings.has(bucket) {
 		q.fail(fmt.Errorf("no bucket %q is configured on this node", bucket))
 	}
-	if q.values.Has("limit") {
-		n, err := strconv.Atoi(q.one("limit"))
-		if err != nil || n < 1 || n > maxHottest {
-			q.fail(fmt.Errorf("limit must be a number from 1 to %d, not %q", maxHottest, q.one("limit")))
-		}
-		limit = n
-	}
+	limit := q.limit(defaultHottest, maxHottest)
 	if q.err != nil {
 		writeError(w, http.StatusBadRequest, codeBadRequest, q.err.Error())
 		return

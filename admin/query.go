@@ -66,6 +66,18 @@ func (q *query) offset() int64 {
 	return n
 }
 
+// limit reads limit=, a number of results from 1 to most; initial if it is not given.
+func (q *query) limit(initial, most int) int {
+	if !q.values.Has("limit") {
+		return initial
+	}
+	n, err := strconv.Atoi(q.one("limit"))
+	if err != nil || n < 1 || n > most {
+		q.fail(fmt.Errorf("limit must be a number from 1 to %d, not %q", most, q.one("limit")))
+	}
+	return n
+}
+
 // ParseKey parses an object's key of the form bucket:name. The first colon is the separator;
 // the name may have others, and is not decoded.
 func ParseKey(s string) (object.Key, error) {

@@ -18,6 +18,7 @@ import (
 type viewer struct {
 	operators Operators
 	token     string
+	subject   string // of the token
 	remote    netip.Addr
 }
 

@@ -51,7 +51,7 @@ func (h *handler) admit(e *endpoint, w http.ResponseWriter, r *http.Request) (c 
 	if operators != nil {
 		var identity *auth.Identity
 		if identity, err = operators.Admit(r.Context(), token); err == nil {
-			return caller{operator: identity, viewer: &viewer{operators: operators, token: token, remote: remote(r)}}, true
+			return caller{operator: identity, viewer: &viewer{operators: operators, token: token, subject: identity.Subject, remote: remote(r)}}, true
 		}
 	}
 	h.Log.Warn("admin token refused", "path", r.URL.Path, "remote", r.RemoteAddr, "err", err)

@@ -1,0 +1,68 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+
+	"rookery/internal/history"
+	"rookery/internal/purge"
+)
+
+// PurgeLog keeps the purges that operators have requested. It is safe for concurrent use.
+type PurgeLog interface {
+	// Record adds a purge that this node has received, and sets its Node. It returns at once.
+	Record(history.Purge)
+	// Newest returns at most limit purges of all nodes, the newest first. It may wait for the nodes.
+	Newest(ctx context.Context, limit int) (purges []history.Purge, missing []NodeFault)
+}
+
+// PurgeHistory is the answer of GET /admin/cache/purges.
+type PurgeHistory struct {
+	Purges  []PastPurge `json:"purges"`  // the newest first
+	More    bool        `json:"more"`    // a higher limit shows older ones
+	Missing []NodeFault `json:"missing"` // the nodes whose latest purges may be missing
+}
+
+// PastPurge is a purge in the history.
+type PastPurge struct {
+	history.Purge
+	// Hidden says that the token may not list the bucket. Names is empty then, and so is ID, which may contain a name.
+	Hidden bool `json:"hidden"`
+}
+
+const defaultPurges = 20
+
+// recordPurge adds an order that the council has accepted to the history.
+func (h *handler) recordPurge(r *http.Request, o *purge.Order) {
+	if h.PurgeLog == nil {
+		return
+	}
+	var operator *string
+	if v, _ := r.Context().Value(viewerKey{}).(*viewer); v != nil {
+		operator = &v.subject
+	}
+	h.PurgeLog.Record(history.NewPurge(o, h.Now(), operator))
+}
+
+func (h *handler) purgeHistory(w http.ResponseWriter, r *http.Request) {
+	q := parseQuery(r.URL.RawQuery)
+	limit := q.limit(defaultPurges, history.MaxPurges)
+	if q.err != nil {
+		writeError(w, http.StatusBadRequest, codeBadRequest, q.err.Error())
+		return
+	}
+	var purges []history.Purge
+	var missing []NodeFault
+	if h.PurgeLog != nil {
+		purges, missing = h.PurgeLog.Newest(r.Context(), limit+1)
+	}
+	v, sees := PurgeHistory{Purges: []PastPurge{}, More: len(purges) > limit, Missing: listed(missing)}, sight(r.Context())
+	for _, p := range purges[:min(limit, len(purges))] {
+		hidden := p.Count > 0 && !sees(p.Bucket)
+		if hidden {
+			p.ID, p.Names = "", []string{}
+		}
+		v.Purges = append(v.Purges, PastPurge{Purge: p, Hidden: hidden})
+	}
+	writeJSON(w, http.StatusOK, v)
+}

@@ -1,0 +1,60 @@
+package admin
+
+import (
+	"net/http"
+	"time"
+
+	"rookery/internal/history"
+)
+
+// RecentTraffic is the traffic of the last hour, added up for the nodes that answered.
+type RecentTraffic struct {
+	Series  history.Series
+	Missing []NodeFault
+}
+
+// TrafficHistory is the answer of GET /admin/traffic.
+type TrafficHistory struct {
+	StepSeconds float64       `json:"step_seconds"`
+	Steps       []TrafficStep `json:"steps"`   // the oldest first; a time in which no node ran has none
+	Missing     []NodeFault   `json:"missing"` // whose answers are not counted
+}
+
+// TrafficStep counts the answers to clients in a short time. The sources are those of Traffic.
+type TrafficStep struct {
+	Time    time.Time `json:"time"`    // when the step begins
+	Seconds float64   `json:"seconds"` // how long answers were counted
+	Hot     uint64    `json:"hot"`
+	Disk    uint64    `json:"disk"`
+	Peer    uint64    `json:"peer"`
+	Origin  uint64    `json:"origin"`
+	Other   uint64    `json:"other"`
+	// Median and P99 are durations of answers, in seconds; null without answers.
+	Median *float64 `json:"median_seconds"`
+	P99    *float64 `json:"p99_seconds"`
+}
+
+func (h *handler) traffic(w http.ResponseWriter, r *http.Request) {
+	if err := noQuery(r); err != nil {
+		badRequest(w, err)
+		return
+	}
+	var recent RecentTraffic
+	if h.RecentTraffic != nil {
+		recent = h.RecentTraffic(r.Context())
+	}
+	v := TrafficHistory{StepSeconds: history.StepLength.Seconds(), Steps: []TrafficStep{}, Missing: listed(recent.Missing)}
+	for _, s := range recent.Series.Steps {
+		quantile := func(part float64) *float64 {
+			if seconds, ok := s.Quantile(recent.Series.Bounds, part); ok {
+				return &seconds
+			}
+			return nil
+		}
+		v.Steps = append(v.Steps, TrafficStep{
+			Time: time.Unix(s.Start, 0).UTC(), Seconds: s.Seconds, Hot: s.Hot, Disk: s.Disk, Peer: s.Peer, Origin: s.Origin, Other: s.Other,
+			Median: quantile(0.5), P99: quantile(0.99),
+		})
+	}
+	writeJSON(w, http.StatusOK, v)
+}
