@@ -74,7 +74,7 @@ func eachReads(kind string, objects int, request func(path string) *target) func
 		})
 		for _, c := range all {
 			if err == nil {
-				err = c.load.pass(ctx, objects, func(_, n int) *target { return targets[n] })
+				err = c.load.pass(ctx, 0, objects, func(_, n int) *target { return targets[n] })
 			}
 		}
 		return all, err

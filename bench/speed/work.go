@@ -25,9 +25,11 @@ func farBeyondMemory() []row {
 }
 
 const (
-	// passWithin is how long a server may take for a pass before the measurement.
+	// turnRequests is how many requests of a pass before the measurement a server gets in one turn.
+	turnRequests = 5_000
+	// passWithin is how long a server may take for a turn.
 	passWithin = 15 * time.Minute
-	// warmRequests is the length of the last of these passes. It reads each 64 KiB of the row "range" about five times.
+	// warmRequests is the length of the last pass. It reads each 64 KiB of the row "range" about five times.
 	warmRequests = 60_000
 )
 
@@ -54,29 +56,38 @@ func eachAtRandom(kind string, objects int, request func(path string, random *ra
 		if err != nil {
 			return all, err
 		}
-		// All servers finish a pass before the next one begins, so that no server's pages are idle for long before the rounds.
-		for pass, requests := range []int{objects, objects, warmRequests} {
-			for _, c := range all {
-				next := whole
-				if pass == 2 {
-					next = c.load.next
-				}
-				if err := c.load.pass(ctx, requests, next); err != nil {
-					return all, fmt.Errorf("warm up %s: %w", c.name, err)
-				}
+		for range 2 {
+			if err := passInTurns(ctx, all, objects, whole); err != nil {
+				return all, err
 			}
 		}
-		return all, nil
+		return all, passInTurns(ctx, all, warmRequests, nil)
 	}
 }
 
-// pass sends a number of requests in place of the load's own. next gets their numbers, counted over all clients.
-func (l *load) pass(ctx context.Context, requests int, next func(client, n int) *target) error {
+// passInTurns sends a number of requests to each contender, turnRequests at a time. So the pages of all servers are
+// equally old when the rounds begin. If next is nil, the requests are the contenders' own.
+func passInTurns(ctx context.Context, all []*contender, requests int, next func(client, n int) *target) error {
+	for from := 0; from < requests; from += turnRequests {
+		for _, c := range all {
+			if err := c.load.pass(ctx, from, min(from+turnRequests, requests), next); err != nil {
+				return fmt.Errorf("warm up %s: %w", c.name, err)
+			}
+		}
+	}
+	return nil
+}
+
+// pass sends the requests with the numbers [from, to), counted over all clients. If next is nil, they are the load's own.
+func (l *load) pass(ctx context.Context, from, to int, next func(client, n int) *target) error {
 	own := l.next
 	defer func() { l.next = own }()
+	if next == nil {
+		next = own
+	}
 	var sent atomic.Int64
 	l.next = func(client, _ int) *target {
-		if n := int(sent.Add(1)) - 1; n < requests {
+		if n := from + int(sent.Add(1)) - 1; n < to {
 			return next(client, n)
 		}
 		return nil
