@@ -51,12 +51,14 @@ type SavingsRow struct {
 	// Rest says that the row has everything that is too small for a row of its own.
 	Rest bool `json:"rest,omitempty"`
 
-	Requests  BySource   `json:"requests"`
-	Bytes     BySource   `json:"bytes"` // sent to clients
-	S3        S3Requests `json:"s3"`
-	ZoneBytes uint64     `json:"zone_bytes"` // between nodes in different zones
-	NodeHours float64    `json:"node_hours"`
-	Cost      Cost       `json:"cost"`
+	Requests BySource   `json:"requests"`
+	Bytes    BySource   `json:"bytes"` // sent to clients
+	S3       S3Requests `json:"s3"`
+	// NotFound are the reads of objects that do not exist. They are in Requests.Other too.
+	NotFound  uint64  `json:"not_found"`
+	ZoneBytes uint64  `json:"zone_bytes"` // between nodes in different zones
+	NodeHours float64 `json:"node_hours"`
+	Cost      Cost    `json:"cost"`
 }
 
 // BySource divides clients' requests by where their answers came from.
@@ -208,7 +210,7 @@ func savingsRow(c *savings.Counts, p *savings.Prices) SavingsRow {
 		S3: S3Requests{
 			Gets: c[savings.S3Gets], Heads: c[savings.S3Heads], Lists: c[savings.S3Lists], Errors: c[savings.S3Errors], Bytes: c[savings.S3Bytes],
 		},
-		ZoneBytes: c[savings.ZoneBytes], NodeHours: rounded(float64(c[savings.NodeSeconds]) / 3600),
+		NotFound: c[savings.NotFoundRequests], ZoneBytes: c[savings.ZoneBytes], NodeHours: rounded(float64(c[savings.NodeSeconds]) / 3600),
 		Cost: Cost{
 			S3Alone: rounded(bill.S3Alone), Paid: rounded(bill.Paid), Saved: rounded(bill.S3Alone - bill.Paid),
 			Nodes: rounded(bill.Nodes), SavedAfterNodes: rounded(bill.Saved()),

@@ -55,6 +55,7 @@ type Answer struct {
 	page        *object.Answer // the error document that replaces the XML of an error; nil for none
 	verdict     verdict        // for answers with an object; else zero
 	document    bool           // the answer is a document from S3, such as a list
+	readFailed  bool           // the node or S3 refused the read of an object
 	cached      bool           // the node has set the fields below
 	source      object.Source
 	ownerSource object.Source

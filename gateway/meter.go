@@ -47,10 +47,15 @@ type bucketMeter struct {
 	requests [sources][outcomes][classes]atomic.Pointer[metrics.Counter]
 	sent     [sources]atomic.Pointer[metrics.Counter]
 	duration [sources]atomic.Pointer[metrics.PrometheusHistogram]
+	notFound *metrics.Counter // nil for requests without a bucket
 }
 
 func newBucketMeter(set *metrics.Set, bucket string) *bucketMeter {
-	return &bucketMeter{set: set, bucket: bucket}
+	m := &bucketMeter{set: set, bucket: bucket}
+	if bucket != "" { // it exists from the start, so that its rate begins at zero
+		m.notFound = set.GetOrCreateCounter(fmt.Sprintf("rookery_not_found_total{bucket=%q}", bucket))
+	}
+	return m
 }
 
 // durationBounds are in seconds: a hit from memory takes 0.1 ms, a large body minutes.
@@ -75,6 +80,9 @@ func (m *bucketMeter) count(a *Answer, sent int64, took time.Duration) {
 	requests.Load().Inc()
 	m.sent[source].Load().AddInt64(sent)
 	m.duration[source].Load().Update(took.Seconds())
+	if m.notFound != nil && a.isNotFound() {
+		m.notFound.Inc()
+	}
 }
 
 // register creates the series for such an answer. The Set returns an existing series for the same

@@ -21,6 +21,7 @@ func (c *Core) readPermitted(ctx context.Context, r *Request, b *route, w *wante
 	err := c.permit(ctx, b, w, q)
 	a.addCORSOfS3(ctx, r, b, w, err == nil)
 	if err != nil {
+		a.readFailed = true
 		return c.refusedClient(r, b, w, a, err)
 	}
 	a.timing.setAuthorised(c)

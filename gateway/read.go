@@ -39,6 +39,7 @@ func (c *Core) answerObject(ctx context.Context, r *Request, b *route, who *auth
 		err = w.mayDecrypt(found)
 	}
 	if err != nil {
+		a.readFailed = true
 		return err
 	}
 	a.overrides, a.checksums = q.overrides, q.checksums

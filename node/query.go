@@ -16,21 +16,30 @@ import (
 //
 // The errors are those of Open.
 func (s *Buckets) Query(ctx context.Context, q object.Query, wish *object.Wish) (*object.Answer, error) {
+	a, err := s.ownQuery(ctx, q, wish)
+	if err == nil {
+		s.configured(q.Key.Bucket).count.document(a)
+	}
+	return a, err
+}
+
+func (s *Buckets) ownQuery(ctx context.Context, q object.Query, wish *object.Wish) (*object.Answer, error) {
 	b := s.configured(q.Key.Bucket)
 	if b == nil {
 		return nil, object.ErrUnknownBucket
 	}
 	q.Key.Place = b.Place
-	a, err := s.node.query(ctx, b, &q, wish, s.node.listOwner(b, &q))
-	if err == nil {
-		b.count.document(a)
-	}
-	return a, err
+	return s.node.query(ctx, b, &q, wish, s.node.listOwner(b, &q))
 }
 
 // Query is Buckets.Query for the buckets in use.
 func (n *Node) Query(ctx context.Context, q object.Query, wish *object.Wish) (*object.Answer, error) {
 	return n.buckets.Load().Query(ctx, q, wish)
+}
+
+// OwnQuery is Query for the node's own work, such as prewarming. The metrics do not count it as a client's query.
+func (n *Node) OwnQuery(ctx context.Context, q object.Query, wish *object.Wish) (*object.Answer, error) {
+	return n.buckets.Load().ownQuery(ctx, q, wish)
 }
 
 // query tries this node's cache, then the owner unless that is this node, and then S3.

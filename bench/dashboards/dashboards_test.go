@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rookery/admin"
 )
 
 // dashboard has the parts of a dashboard's JSON that the test needs.
@@ -70,7 +72,7 @@ func TestDashboardsAndRules(t *testing.T) {
 	}
 	p.checkRules()
 	stop()
-	p.checkMoney(dashboards(t), func() (alone, paid float64) { c := cost(t, all[0]); return c.S3Alone, c.Paid })
+	p.checkMoney(dashboards(t), func() admin.Cost { return cost(t, all[0]) })
 }
 
 // problem says why a query returns no number.
@@ -124,27 +126,43 @@ func (p *prometheus) checkRules() {
 	})
 }
 
-var increase = regexp.MustCompile(`increase\((.+?)\[10s\]\)`)
+// growth matches the growth of a counter in a dashboard's query or in a rule.
+var growth = regexp.MustCompile(`(?:increase|rate)\((.+?)\[(?:10s|5m)\]\)`)
 
-// checkMoney compares the dashboard for savings with what the nodes say. It replaces the growth of the
-// counters by their values: everything since the start.
-func (p *prometheus) checkMoney(all []dashboard, nodes func() (alone, paid float64)) {
+// checkMoney compares the dashboard for savings and the recording rules with the nodes' ledgers. It replaces
+// the growth of the counters by their values: everything since the start.
+func (p *prometheus) checkMoney(all []dashboard, ledger func() admin.Cost) {
+	queries := map[string]string{}
 	for _, d := range all {
 		for _, panel := range d.Panels {
-			of := slices.Index([]string{"S3 alone", "Paid for S3 and transfers"}, panel.Title)
-			if of < 0 {
-				continue
-			}
-			expr := increase.ReplaceAllString(variables(".+").Replace(panel.Targets[0].Expr), "($1)")
-			p.until(panel.Title+" is what the nodes say", func() string {
-				alone, paid := nodes()
-				want := []float64{alone, paid}[of]
-				got := p.query(expr)
-				if len(got) != 1 || got[0].Metric["currency"] != "EUR" || want <= 0 || math.Abs(got[0].last()-want) > want/1e4 {
-					return fmt.Sprintf("%+v, want %g EUR", got, want)
-				}
-				return ""
-			})
+			queries[panel.Title] = variables(".+").Replace(panel.Targets[0].Expr)
 		}
+	}
+	var found struct {
+		Groups []struct {
+			Rules []struct{ Name, Query string }
+		}
+	}
+	p.until("the rules are loaded", func() string { return p.get("rules", nil, &found) })
+	for _, group := range found.Groups {
+		for _, r := range group.Rules {
+			queries[r.Name] = r.Query
+		}
+	}
+	for name, isPaid := range map[string]bool{
+		"S3 alone": false, "rookery:s3_alone_cost:rate5m": false, "Paid for S3 and transfers": true, "rookery:paid_cost:rate5m": true,
+	} {
+		p.until(name+" is what the ledgers say", func() string {
+			cost := ledger()
+			want := cost.S3Alone
+			if isPaid {
+				want = cost.Paid
+			}
+			got := p.query(growth.ReplaceAllString(queries[name], "($1)"))
+			if len(got) != 1 || got[0].Metric["currency"] != "EUR" || want <= 0 || math.Abs(got[0].last()-want) > want/1e6 {
+				return fmt.Sprintf("%+v, want %g EUR", got, want)
+			}
+			return ""
+		})
 	}
 }

@@ -35,6 +35,7 @@ func startNodes(t *testing.T) []*nodes.Process {
 	for i := range objects {
 		s3.Put(pattern.Object{Bucket: bucket, Key: key(i), Version: "1", Size: size}, s3test.Meta{})
 	}
+	s3.Script(bucket, key(1), s3test.Step{Status: http.StatusInternalServerError}) // the node repeats the request
 	all, err := nodes.Start(t.Context(), nodes.Options{
 		Program: program, Nodes: 3, Dir: t.TempDir(), MemoryMiB: 128, DiskMiB: 1024,
 		Buckets: fmt.Sprintf(`
@@ -55,7 +56,10 @@ prices: {currency: EUR, get_per_1000: 4, list_per_1000: 50, egress_per_gb: 90, f
 
 func key(i int) string { return fmt.Sprintf("%d/%d.jpg", i%10, i) }
 
-// startLoad reads and lists objects through all nodes in turn, and purges some, until stop is called.
+// missing is the key of an object that does not exist.
+const missing = "missing.jpg"
+
+// startLoad reads, lists and purges objects through all nodes in turn, until stop is called.
 func startLoad(t *testing.T, all []*nodes.Process) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -67,6 +71,7 @@ func startLoad(t *testing.T, all []*nodes.Process) (stop func()) {
 			n := all[i%len(all)]
 			request(t, http.MethodGet, "http://"+n.Client+"/"+bucket+"/"+key(i%objects), "", nil)
 			if i%20 == 0 {
+				request(t, http.MethodGet, "http://"+n.Client+"/"+bucket+"/"+missing, "", nil)
 				request(t, http.MethodGet, "http://"+n.Client+"/"+bucket+"?list-type=2&prefix=1/", "", nil)
 				request(t, http.MethodPost, "http://"+n.Admin+"/admin/cache/purge", fmt.Sprintf(`{"bucket": %q, "key": %q, "wait": "10s"}`, bucket, key(i%objects)), nil)
 			}
@@ -80,7 +85,7 @@ func startLoad(t *testing.T, all []*nodes.Process) (stop func()) {
 
 var client = &http.Client{Timeout: 20 * time.Second}
 
-// request sends a request, which must succeed, and decodes the answer into v if v is not nil.
+// request sends a request, which must succeed unless it is for the missing object, and decodes the answer into v if v is not nil.
 func request(t *testing.T, method, address, body string, v any) {
 	r, err := http.NewRequest(method, address, strings.NewReader(body))
 	if err != nil {
@@ -97,7 +102,8 @@ func request(t *testing.T, method, address, body string, v any) {
 	}
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
-	if err != nil || response.StatusCode >= 300 {
+	isMissing := response.StatusCode == http.StatusNotFound && strings.HasSuffix(address, missing)
+	if err != nil || response.StatusCode >= 300 && !isMissing {
 		t.Errorf("%s %s: %s: %v: %.300s", method, address, response.Status, err, text)
 		return
 	}

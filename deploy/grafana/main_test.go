@@ -21,7 +21,7 @@ func TestGeneratedFilesAreFresh(t *testing.T) {
 
 // Each panel says what it shows, and each of several lines has a name.
 func TestPanelsAreExplained(t *testing.T) {
-	for _, d := range []dashboard{savings(), reads(), clusterAndPurges(), s3(), oneNode()} {
+	for _, d := range []dashboard{costs(), reads(), clusterAndPurges(), s3(), oneNode()} {
 		for _, p := range d.panels {
 			if p.about == "" || p.unit == "" || p.width == 0 || len(p.queries) == 0 {
 				t.Errorf("%s: %s has no description, unit, width or query", d.title, p.title)

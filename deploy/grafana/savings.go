@@ -1,44 +1,50 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+
+	"rookery/internal/savings"
+)
 
 // money is a number whose legend has the currency.
 const money = "none"
 
-// price is what a sum by bucket is multiplied with. With the price at the end of the graph, a corrected
-// price also corrects the past.
-func price(item string) string {
-	return fmt.Sprintf(` * on (job) group_left (currency) max by (job, currency) (rookery_price{item=%q} @ end())`, item)
+// cost returns a formula as a query, by bucket and currency. A counter may be missing, as on nodes of older
+// releases, and "+" would then give no result. So the products get a label that tells them apart, and are added by sum.
+// With the price at the end of the graph, a corrected price also corrects the past.
+func cost(f savings.Formula, over string) string {
+	var products []string
+	add := func(sign string, counters []string, item savings.Item) {
+		for _, counter := range counters {
+			products = append(products, fmt.Sprintf(`label_replace(%ssum by (job, bucket) (increase(%s[%s])) `+
+				`* on (job) group_left (currency) max by (job, currency) (rookery_price{item=%q} @ end()), "term", "%d", "", "")`,
+				sign, ofNodes(counter), over, item, len(products)+1))
+		}
+	}
+	for _, term := range f {
+		add("", term.Counters, term.Item)
+		add("-", term.LessCounters, term.Item)
+	}
+	return "sum by (job, bucket, currency) (\n" + strings.Join(products, "\nor ") + "\n)"
 }
 
-// total returns the growth of a counter by bucket.
-func total(counter, over string) string {
-	return fmt.Sprintf("sum by (job, bucket) (increase(%s[%s]))", counter, over)
+// ofNodes limits a counter to the nodes that the reader has selected.
+func ofNodes(counter string) string {
+	if name, labels, ok := strings.Cut(counter, "{"); ok {
+		return name + "{node," + labels
+	}
+	return counter + "{node}"
 }
 
-// s3Alone returns what clients' reads would have cost without the cluster, by bucket. internal/savings
-// has the same formula.
-func s3Alone(over string) string {
-	return total(`rookery_requests_total{node,bucket!="",outcome!="none"}`, over) + price("get") +
-		"\n- " + total(`rookery_documents_total{node}`, over) + price("get") +
-		"\n+ " + total(`rookery_documents_total{node}`, over) + price("list") +
-		"\n+ " + total(`rookery_sent_bytes_total{node,bucket!="",source!="none"}`, over) + price("egress")
-}
-
-// paid returns what the requests and transfers of the cluster have cost, by bucket.
-func paid(over string) string {
-	return total(`rookery_origin_requests_total{node,kind=~"get|head|probe"}`, over) + price("get") +
-		"\n+ " + total(`rookery_origin_requests_total{node,kind!~"get|head|probe"}`, over) + price("list") +
-		"\n+ " + total(`rookery_origin_bytes_total{node}`, over) + price("fetch") +
-		"\n+ " + total(`rookery_sent_bytes_total{node,bucket!="",source!="none"}`, over) + price("serve") +
-		"\n+ " + total(`rookery_zone_bytes_total{node}`, over) + price("cross_zone")
-}
+func s3Alone(over string) string { return cost(savings.S3Alone, over) }
+func paid(over string) string    { return cost(savings.Paid, over) }
 
 // nodes returns what the nodes have cost in the time of the dashboard.
 const nodes = `sum by (job) (count_over_time(rookery_price{node,item="node"}[$__range:$__interval])) * $__interval_ms / 1000 ` +
 	`* on (job) group_left (currency) max by (job, currency) (rookery_price{item="node"} @ end())`
 
-func savings() dashboard {
+func costs() dashboard {
 	sum := func(expr string) string { return "sum by (currency) (\n" + expr + "\n)" }
 	const perCurrency = "{{currency}}"
 	return dashboard{

@@ -7,18 +7,21 @@ import (
 	"rookery/internal/object"
 )
 
-// Usage is what S3 charges for. AWS also charges for requests that fail, except for its own failures.
+// Usage counts requests to S3 and their bytes, for the bill.
 type Usage struct {
 	Gets, Heads int
 	Documents   int // lists, attributes and tags
-	Errors      int // requests that failed with a 5xx or without an answer; they are in the other numbers too
-	Bytes       int64
+	Errors      int // requests that failed with a 5xx or without an answer; they are in the other numbers too, apart from writes
+	// RefusedClients are requests with a client's own signature that S3 refused. AWS does not bill them to the
+	// bucket's owner, and they are in no other number.
+	RefusedClients int
+	Bytes          int64
 }
 
 func usageOf(k kind, err error) (u Usage) {
 	refused, _ := errors.AsType[*object.OriginError](err)
 	if k == permissionKind && refused != nil && refused.Status >= 400 && refused.Status <= http.StatusForbidden {
-		return u // the request of a stranger, for which AWS does not charge the bucket's owner
+		return Usage{RefusedClients: 1}
 	}
 	switch k {
 	case getKind, permissionKind:

@@ -53,7 +53,7 @@ func (n prewarmNode) List(ctx context.Context, bucket, prefix, token string) ([]
 		return nil, "", object.ErrUnknownBucket
 	}
 	q := object.Query{Key: object.Key{Bucket: bucket}, List: object.List{Prefix: prefix, Token: token, MaxKeys: object.MaxListKeys}}
-	a, err := n.node.Query(ctx, q, &object.Wish{NoCache: true, NoStore: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit})
+	a, err := n.node.OwnQuery(ctx, q, &object.Wish{NoCache: true, NoStore: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit})
 	if err != nil {
 		return nil, "", err
 	}

@@ -2,6 +2,7 @@ package run
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -82,10 +83,16 @@ func (n *Node) storeLedger(ctx context.Context, lost <-chan struct{}) bool {
 // countS3 returns the function that counts a bucket's requests to S3.
 func (n *Node) countS3(configured string) func(bucket, name string, u origin.Usage) {
 	n.zoneBytes(configured) // so that /metrics has it from the start
+	refusedClients := n.metrics.GetOrCreateCounter(fmt.Sprintf("rookery_origin_refused_clients_total{bucket=%q}", configured))
 	return func(bucket, name string, u origin.Usage) {
+		if u.RefusedClients > 0 {
+			refusedClients.Add(u.RefusedClients)
+			return
+		}
 		n.ledger.Add(bucket, name, savings.Counts{
 			savings.S3Gets: uint64(u.Gets), savings.S3Heads: uint64(u.Heads), savings.S3Lists: uint64(u.Documents),
 			savings.S3Errors: uint64(u.Errors), savings.S3Bytes: uint64(u.Bytes),
+			savings.S3FailedReads: uint64(min(u.Errors, u.Gets+u.Heads)), savings.S3FailedLists: uint64(min(u.Errors, u.Documents)),
 		})
 	}
 }

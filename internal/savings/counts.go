@@ -19,14 +19,17 @@ const (
 	OriginBytes
 	OtherBytes
 	ListBytes
-	S3Gets      // GETs of objects sent to S3
-	S3Heads     // HEADs sent to S3
-	S3Lists     // lists and requests for other documents sent to S3
-	S3Bytes     // bytes of bodies received from S3
-	S3Errors    // requests to S3 that failed: a 5xx, or no answer
-	ZoneBytes   // bytes of objects received from nodes in other zones
-	NodeSeconds // how long the node has run; only in the entry without a bucket
-	figureCount // the number of figures
+	S3Gets           // GETs of objects sent to S3
+	S3Heads          // HEADs sent to S3
+	S3Lists          // lists and requests for other documents sent to S3
+	S3Bytes          // bytes of bodies received from S3
+	S3Errors         // requests to S3 that failed: a 5xx, or no answer
+	ZoneBytes        // bytes of objects received from nodes in other zones
+	NodeSeconds      // how long the node has run; only in the entry without a bucket
+	NotFoundRequests // reads of objects that do not exist; they are in OtherRequests too
+	S3FailedReads    // the GETs and HEADs among S3Errors
+	S3FailedLists    // the lists among S3Errors
+	figureCount      // the number of figures
 )
 
 // Counts has a value for each figure.

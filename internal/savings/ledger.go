@@ -208,6 +208,11 @@ func (l *Ledger) CountOther(bucket, key string, bytes int64) {
 	l.count(bucket, key, OtherRequests, OtherBytes, bytes)
 }
 
+// CountNotFound counts a client's read of an object that does not exist.
+func (l *Ledger) CountNotFound(bucket, key string, bytes int64) {
+	l.Add(bucket, key, Counts{NotFoundRequests: 1, OtherRequests: 1, OtherBytes: uint64(bytes)})
+}
+
 func (l *Ledger) count(bucket, key string, requests, bytes Figure, sent int64) {
 	c := l.live.cell(placeOf(bucket, key, l.live.depth))
 	c[requests].Add(1)

@@ -61,11 +61,6 @@ func (p *Prices) SharedSize() int64 {
 
 // Bill returns what the counted requests cost.
 func (p *Prices) Bill(c *Counts) Bill {
-	r, sent := p.Rates(), float64(c.ReadBytes())
-	return Bill{
-		S3Alone: float64(c.Reads())*r.Get + float64(c[ListRequests])*r.List + sent*r.Egress,
-		Paid: float64(c[S3Gets]+c[S3Heads])*r.Get + float64(c[S3Lists])*r.List + float64(c[S3Bytes])*r.Fetch +
-			sent*r.Serve + float64(c[ZoneBytes])*r.Zone,
-		Nodes: float64(c[NodeSeconds]) * r.Node,
-	}
+	r := p.Rates()
+	return Bill{S3Alone: S3Alone.cost(c, &r), Paid: Paid.cost(c, &r), Nodes: float64(c[NodeSeconds]) * r.Node}
 }

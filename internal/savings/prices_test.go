@@ -18,6 +18,8 @@ func TestBill(t *testing.T) {
 		{"a million hits and one GET", aws, Counts{HotRequests: 1e6, S3Gets: 1}, Bill{S3Alone: 0.4, Paid: 0.0000004}},
 		{"refusals cost nothing", aws, Counts{OtherRequests: 1e6}, Bill{}},
 		{"a cluster that only costs", aws, Counts{OriginRequests: 1000, S3Gets: 1000, S3Heads: 1000}, Bill{S3Alone: 0.0004, Paid: 0.0008}},
+		{"cached 404s", aws, Counts{OtherRequests: 3000, NotFoundRequests: 3000, S3Gets: 1000}, Bill{S3Alone: 0.0012, Paid: 0.0004}},
+		{"failures of S3 cost nothing", aws, Counts{S3Gets: 2000, S3Heads: 1000, S3FailedReads: 2000, S3Lists: 3000, S3FailedLists: 2000, S3Errors: 4000}, Bill{Paid: 0.0054}},
 		{"lists", aws, Counts{ListRequests: 3000, S3Lists: 1000}, Bill{S3Alone: 0.015, Paid: 0.005}},
 		{
 			"every leg",
