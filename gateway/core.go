@@ -311,6 +311,8 @@ func (p *policy) parse(r *Request, a *Answer) (s3api.Target, error) {
 		return s3api.Target{}, methodNotAllowed
 	case err != nil:
 		return s3api.Target{}, err
+	case !p.answersTo(t.Host):
+		return s3api.Target{}, unknownHost
 	case p.refusesName(t.Path):
 		return s3api.Target{}, s3api.ErrInvalidURI
 	}

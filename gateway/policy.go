@@ -27,6 +27,9 @@ type Policy struct {
 	AccessFilter *AccessFilter
 	// Domain turns on virtual-host style: <bucket>.<Domain> selects the bucket.
 	Domain string
+	// AllowedHosts are the names that requests may have as their host, besides IP addresses and virtual
+	// hosts. Empty: all.
+	AllowedHosts []string
 	// Probes is the path prefix of the probes health and ready. It begins and ends with a slash; "" is
 	// "/".
 	Probes string
@@ -113,7 +116,8 @@ type Route struct {
 // policy is a prepared Policy. Immutable.
 type policy struct {
 	routes      *routes
-	options     bool // a bucket answers OPTIONS requests that are no preflights
+	options     bool     // a bucket answers OPTIONS requests that are no preflights
+	hosts       []string // Policy.AllowedHosts
 	probes      string
 	reader      Reader
 	accessLog   AccessLog // nil for none
@@ -161,7 +165,7 @@ func (c *Core) Prepare(p Policy) (Prepared, error) {
 	}
 	made := &policy{
 		routes: routes, probes: cmp.Or(p.Probes, "/"), reader: p.Reader, maxRequests: int64(p.MaxRequests), trusted: p.TrustedProxies, addresses: p.Addresses,
-		limiter: limits[""].limiter, limits: limits, slowAfter: p.SlowAfter, noParents: p.RefuseParents,
+		limiter: limits[""].limiter, limits: limits, slowAfter: p.SlowAfter, noParents: p.RefuseParents, hosts: p.AllowedHosts,
 		options:   slices.ContainsFunc(p.Routes, func(r Route) bool { return r.CORSOfS3 != nil }),
 		maxHeader: p.MaxHeaderBytes, maxURI: p.MaxURIBytes, within: p.AnswerWithin, maxBody: p.MaxBodyBytes, filter: p.AccessFilter,
 	}

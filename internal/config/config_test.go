@@ -57,7 +57,7 @@ buckets:
 
 const everything = `
 node: {name: rook-1, zone: eu-1a, data_dir: /data}
-server: {address: 10.0.0.1, port: 80, domain: S3.Example.test, probes: /-/, drain: 0s, body_drain: 2m, max_concurrent_requests: 777, max_connections: 888, max_connections_per_address: 99, tls: {cert: /c, key: /k, min_version: "1.3"}, security_limits: {max_header_size: 32KiB, max_uri_length: 4KB, max_body_size: 20MB}, timeouts: {header: 3s, idle: 4s, stall: 5s}, min_rate: 0, request_timeout: 2m, uploads: {max_size: 2GiB, max_concurrent: 66}}
+server: {address: 10.0.0.1, port: 80, domain: S3.Example.test, allowed_hosts: [Cache.test], probes: /-/, drain: 0s, body_drain: 2m, max_concurrent_requests: 777, max_connections: 888, max_connections_per_address: 99, tls: {cert: /c, key: /k, min_version: "1.3"}, security_limits: {max_header_size: 32KiB, max_uri_length: 4KB, max_body_size: 20MB}, timeouts: {header: 3s, idle: 4s, stall: 5s}, min_rate: 0, request_timeout: 2m, uploads: {max_size: 2GiB, max_concurrent: 66}}
 admin: {address: 127.0.0.1, port: 9000, token: "${ADMIN_TOKEN}", tls: {cert: a.pem, key: a.key, client_ca: ops.pem}}
 cluster:
   bind: 0.0.0.0:1001
@@ -153,7 +153,7 @@ func TestEveryKeyArrives(t *testing.T) {
 	want := &Config{
 		Node: Node{Name: "rook-1", Zone: "eu-1a", DataDir: "/data"},
 		Server: Server{
-			Address: "10.0.0.1", Port: 80, Probes: "/-/", Domain: "s3.example.test", BodyDrain: 2 * time.Minute, MaxConcurrentRequests: 777, MaxConnections: 888, MaxConnectionsPerAddress: 99, TLS: &TLS{Cert: "/c", Key: "/k", MinVersion: tls.VersionTLS13},
+			Address: "10.0.0.1", Port: 80, Probes: "/-/", Domain: "s3.example.test", AllowedHosts: []string{"cache.test"}, BodyDrain: 2 * time.Minute, MaxConcurrentRequests: 777, MaxConnections: 888, MaxConnectionsPerAddress: 99, TLS: &TLS{Cert: "/c", Key: "/k", MinVersion: tls.VersionTLS13},
 			SecurityLimits: SecurityLimits{MaxHeaderBytes: 32768, MaxURIBytes: 4000, MaxBodyBytes: 20_000_000}, RequestTimeout: 2 * time.Minute,
 			Timeouts: Timeouts{Header: 3 * time.Second, Idle: 4 * time.Second, Stall: 5 * time.Second}, Uploads: Uploads{2 << 30, 66},
 		},

@@ -14,6 +14,8 @@ type Server struct {
 	Address string
 	Port    int
 	Domain  string // in lower case; "" for no virtual hosts
+	// AllowedHosts are the names that clients may use for the node, in lower case; none for all.
+	AllowedHosts []string
 	// RefuseParents answers paths with a ".." segment with 400.
 	RefuseParents bool
 	Probes        string // begins and ends with a slash
@@ -59,6 +61,8 @@ func (s *Server) keys() keys {
 		key("address", text(&s.Address, host, "0.0.0.0"), "127.0.0.1", "Address of the clients' listener"),
 		key("port", integer(&s.Port, 8080, maxPort), "80", "Port of that listener"),
 		key("domain", text(&s.Domain, domain, "").live(), "s3.example.com", "Turns virtual hosts on: `<name>.<domain>` selects a bucket"),
+		key("allowed_hosts", texts(&s.AllowedHosts, hostName).as("", "all").live(), "[localhost, cache.internal]",
+			"Names that clients may use for the node, besides IP addresses and virtual hosts. Requests with another `Host` get 403. This keeps web pages from reading an open bucket in a private network (DNS rebinding)"),
 		key("probes", text(&s.Probes, probes, "/").live(), "/-/",
 			"Directory of `/health` and `/ready`: `/-/health` and `/-/ready` in the example. A bucket at `/` then shows its own objects of these names"),
 		key("refuse_parents", boolean(&s.RefuseParents, false).live(), "true",

@@ -26,7 +26,7 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 		return gateway.Policy{}, nil, fmt.Errorf("jwt.admin_claims: %w", err)
 	}
 	p := gateway.Policy{
-		Domain: cfg.Server.Domain, Probes: cfg.Server.Probes, MaxRequests: cfg.Server.MaxConcurrentRequests, NoAccessLog: !cfg.Log.Access,
+		Domain: cfg.Server.Domain, AllowedHosts: cfg.Server.AllowedHosts, Probes: cfg.Server.Probes, MaxRequests: cfg.Server.MaxConcurrentRequests, NoAccessLog: !cfg.Log.Access,
 		AccessFilter:   accessFilter(&cfg.Log.Filter),
 		TrustedProxies: auth.NewNetworks(cfg.Server.TrustedProxies),
 		Addresses:      auth.NewAddresses(cfg.Server.IPFilter.Allow, cfg.Server.IPFilter.Block),
