@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"runtime/debug"
@@ -15,9 +16,24 @@ import (
 )
 
 type serveCmd struct {
-	Config string `required:"" help:"The configuration file." placeholder:"FILE"`
+	Config string `help:"The configuration file." placeholder:"FILE"`
+	bucketFlags
 
-	load loadConfig // nil: config.Load
+	load    loadConfig                       // nil: config.Load
+	started func(context.Context, *run.Node) // called once the node listens; may be nil
+}
+
+// Validate refuses a command with both a file and a bucket, or with neither, as a usage error.
+func (c *serveCmd) Validate() error {
+	switch {
+	case c.Config == "" && c.Bucket == nil:
+		return errors.New("give s3://BUCKET, or --config FILE")
+	case c.Config == "":
+		return c.check()
+	case c.bucketFlags != bucketFlags{}:
+		return errors.New("--config goes without a bucket, --endpoint, --region, --anonymous and --port: the file has these settings")
+	}
+	return nil
 }
 
 // loadConfig is config.Load or config.LoadOld.
@@ -25,11 +41,14 @@ type loadConfig func(path string, getenv config.Getenv) (*config.Config, []confi
 
 // Help is the end of what --help prints.
 func (serveCmd) Help() string {
-	return "SIGHUP makes it take its configuration anew, as does a change of the file: entirely, or not at all.\n" +
+	return "With s3://BUCKET it needs no file: it serves that bucket on loopback, with a cache in your cache folder, and prints\n" +
+		"what to try next. Credentials and region are those of AWS's tools; without any, it reads the bucket as a public one.\n\n" +
+		"With --config, SIGHUP makes it take its configuration anew, as does a change of the file: entirely, or not at all.\n" +
 		"SIGINT and SIGTERM end it: it leaves the ring, serves on for server.drain so that balancers notice,\n" +
 		"meanwhile hands over what it owned, finishes what it serves within server.body_drain and exits with 0.\n" +
 		"A second signal ends it at once.\n\n" +
-		"Example:\n\n\trookery serve --config /etc/rookery/rookery.yaml\n"
+		"Example:\n\n\trookery serve s3://acme-products\n\trookery serve s3://photos/2024/ --endpoint http://127.0.0.1:9000 --port 8081\n" +
+		"\trookery serve --config /etc/rookery/rookery.yaml\n"
 }
 
 // beyondCache is what a node needs beside cache.memory: the program itself, its
@@ -47,6 +66,9 @@ func limitMemory(cache int64, getenv func(string) (string, bool)) {
 
 // Run serves until ctx ends.
 func (c *serveCmd) Run(ctx context.Context, p *process) error {
+	if c.Bucket != nil {
+		return c.serveBucket(ctx, p)
+	}
 	json, err := c.serve(ctx, p)
 	if err != nil && json {
 		return logFailure(p.stderr, err)
@@ -95,6 +117,9 @@ func (c *serveCmd) serve(ctx context.Context, p *process) (json bool, err error)
 	reloads.begin(ctx, n, file, was, log)
 	if err := releaseProgramPages(); err != nil {
 		log.Debug("releasing the program's pages failed", "err", err)
+	}
+	if c.started != nil {
+		c.started(ctx, n)
 	}
 	<-ctx.Done()
 	out.Hurry() // a second signal ends the process at once

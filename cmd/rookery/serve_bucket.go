@@ -1,0 +1,168 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os/signal"
+	"strconv"
+	"strings"
+
+	"rookery/internal/config"
+	"rookery/internal/object"
+	"rookery/internal/origin"
+	"rookery/internal/run"
+)
+
+// bucketFlags are the arguments with which serve needs no file.
+type bucketFlags struct {
+	Bucket    *s3URL  `arg:"" optional:"" help:"Instead of --config: s3://BUCKET or s3://BUCKET/FOLDER, to serve it to this machine alone."`
+	Endpoint  *string `aliases:"endpoint-url" help:"With a bucket: the URL of an S3 other than AWS. Also $$AWS_ENDPOINT_URL." placeholder:"URL"`
+	Region    string  `help:"With a bucket: its region. Also $$AWS_REGION, or that of the profile." placeholder:"NAME"`
+	Anonymous bool    `aliases:"no-sign-request" help:"With a bucket: read it without credentials, because it is public."`
+	Port      *int    `help:"With a bucket: the port for clients; the first free one from 8080 if not given. With 0, any free one." placeholder:"N"`
+}
+
+// s3URL is a bucket at S3, or a folder in it.
+type s3URL struct {
+	name   string
+	prefix string // "", or a text that ends with a slash
+}
+
+// UnmarshalText parses s3://BUCKET/FOLDER. As in AWS's tools, the folder is not URL-encoded.
+func (u *s3URL) UnmarshalText(text []byte) error {
+	place, ok := strings.CutPrefix(string(text), "s3://")
+	u.name, u.prefix, _ = strings.Cut(place, "/")
+	switch {
+	case !ok || u.name == "" || u.name == object.Every:
+		return fmt.Errorf("want s3://BUCKET, not %q; a configuration file goes after --config", text)
+	case strings.Contains(u.prefix, "*"):
+		return fmt.Errorf("%q: want a folder without wildcards, such as s3://%s/img/", text, u.name)
+	case u.prefix != "" && !strings.HasSuffix(u.prefix, "/"):
+		u.prefix += "/"
+	}
+	return nil
+}
+
+// String implements fmt.Stringer.
+func (u *s3URL) String() string { return "s3://" + u.name + "/" + u.prefix }
+
+// check refuses values with which no node would start.
+func (f *bucketFlags) check() error {
+	switch {
+	case f.Port != nil && (*f.Port < 0 || *f.Port > maxPort):
+		return fmt.Errorf("--port must be 0 to %d", maxPort)
+	case f.Endpoint != nil && *f.Endpoint == "": // often a shell variable that is not set, and would mean AWS
+		return errors.New("--endpoint must not be empty")
+	}
+	trial := f.node(&origin.Ambient{Region: "us-east-1"})
+	trial.dir, trial.token, trial.port, trial.adminPort, trial.diskBytes = "trial", "trial", 1, 2, mostDiskBytes
+	_, err := trial.config()
+	return err
+}
+
+// node returns the settings that the flags give, and else those of AWS's tools.
+func (f *bucketFlags) node(ambient *origin.Ambient) *localNode {
+	l := &localNode{bucket: f.Bucket, endpoint: ambient.Endpoint, region: cmp.Or(f.Region, ambient.Region), anonymous: f.Anonymous}
+	if f.Endpoint != nil {
+		l.endpoint = *f.Endpoint
+	}
+	return l
+}
+
+// serveBucket serves the bucket until ctx ends.
+func (c *serveCmd) serveBucket(ctx context.Context, p *process) error {
+	signal.Stop(p.hup) // there is no file to reload, and the node must not outlive its terminal
+	ambient, err := origin.ReadAmbient(ctx)
+	if err != nil {
+		return err
+	}
+	l := c.node(ambient)
+	if !l.anonymous {
+		has, err := ambient.HasCredentials(ctx)
+		if err != nil {
+			return fmt.Errorf("get the credentials of AWS (a public bucket needs none: add --anonymous): %w", err)
+		}
+		l.anonymous, l.lacksCredentials = !has, !has
+	}
+	lock, err := l.openDir(p.getenv)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	if l.port, l.adminPort, err = choosePorts(c.Port); err != nil {
+		return err
+	}
+	cfg, err := l.config()
+	if err != nil {
+		return err
+	}
+	c.load = func(string, config.Getenv) (*config.Config, []config.Warning, error) { return cfg, nil, nil }
+	c.started = func(ctx context.Context, n *run.Node) {
+		select {
+		case <-n.Joined():
+			l.printHints(ctx, p.stdout)
+		case <-ctx.Done():
+		}
+	}
+	_, err = c.serve(ctx, p)
+	return err
+}
+
+// localNode is a node that serves one bucket to this machine.
+type localNode struct {
+	bucket           *s3URL
+	endpoint, region string
+	anonymous        bool
+	lacksCredentials bool // anonymous without the flag
+
+	dir, token      string
+	diskBytes       int64
+	port, adminPort int
+}
+
+// localConfig is the configuration of a localNode. Values come by reference, so that none needs quoting.
+// allowed_hosts keeps web pages from reading the bucket with the user's credentials.
+const localConfig = `
+node: {name: local, data_dir: "${DIR}"}
+server: {address: 127.0.0.1, port: "${PORT}", allowed_hosts: [localhost], probes: "${PROBES}", drain: 0s, body_drain: 5s}
+admin: {address: 127.0.0.1, port: "${ADMIN_PORT}", token: "${TOKEN}"}
+cache: {memory: 256MiB, disk: "${DISK}"}
+log: {level: warn}
+reload: {watch: false}
+buckets:
+  - name: "${BUCKET}"
+    anonymous_lists: true
+    s3:
+      bucket: "${BUCKET}"
+      region: "${REGION}"
+      anonymous: "${ANONYMOUS}"
+`
+
+// argumentOfKey translates the keys in errors of the configuration.
+var argumentOfKey = strings.NewReplacer(
+	"buckets[0].name", "the bucket", "buckets[0].s3.prefix", "the folder", "buckets[0].s3.endpoint", "--endpoint", "buckets[0].s3.region", "--region")
+
+func (l *localNode) config() (*config.Config, error) {
+	values := map[string]string{
+		"DIR": l.dir, "PORT": strconv.Itoa(l.port), "ADMIN_PORT": strconv.Itoa(l.adminPort), "TOKEN": l.token, "PROBES": "/",
+		"DISK": strconv.FormatInt(l.diskBytes, 10), "BUCKET": l.bucket.name, "PREFIX": l.bucket.prefix,
+		"REGION": l.region, "ENDPOINT": l.endpoint, "ANONYMOUS": strconv.FormatBool(l.anonymous),
+	}
+	if l.bucket.name == "health" || l.bucket.name == "ready" { // the probes would hide its lists
+		values["PROBES"] = "/-/"
+	}
+	text := localConfig
+	if l.endpoint != "" {
+		text += "      endpoint: \"${ENDPOINT}\"\n"
+	}
+	if l.bucket.prefix != "" {
+		text += "      prefix: \"${PREFIX}\"\n"
+	}
+	cfg, _, err := config.Parse("", []byte(text), func(name string) (string, bool) { return values[name], true })
+	if all, ok := errors.AsType[config.Errors](err); ok {
+		return nil, errors.New(argumentOfKey.Replace(all[0].Message))
+	}
+	return cfg, err
+}

@@ -1,0 +1,128 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/xml"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path"
+	"regexp"
+	"strings"
+	"time"
+
+	"rookery/internal/terminal"
+)
+
+const (
+	// sampleWait limits the search for an object for the examples.
+	sampleWait = 5 * time.Second
+	// largeSample is the size from which the example reads only the beginning of the object.
+	largeSample = 8 << 20
+)
+
+// printHints prints where the node serves, and commands to try.
+func (l *localNode) printHints(ctx context.Context, w io.Writer) {
+	base := fmt.Sprintf("http://127.0.0.1:%d", l.port)
+	access := "with your AWS credentials"
+	switch {
+	case l.lacksCredentials:
+		access = "as a public bucket, because no AWS credentials were found"
+	case l.anonymous:
+		access = "as a public bucket"
+	}
+	terminal.Fprintf(w, "Serving %s at %s/%s/\n", l.bucket, base, l.bucket.name)
+	terminal.Fprintf(w, "  from   %s (%s), %s\n", cmp.Or(l.endpoint, "AWS"), l.region, access)
+	terminal.Fprintf(w, "  to     every program and user of this machine, for reading only\n")
+	terminal.Fprintf(w, "  cache  up to %s in %s\n\n", size(l.diskBytes), l.dir)
+
+	var out strings.Builder
+	l.printReads(ctx, &out, base+"/"+l.bucket.name+"/")
+	terminal.Fprintf(&out, "Use it with S3 clients:\n  aws --endpoint-url %s --no-sign-request s3 ls s3://%s/\n", base, l.bucket.name)
+	admin := fmt.Sprintf("http://127.0.0.1:%d", l.adminPort)
+	program, flags := shellWord(programName()), "--admin "+admin+" --token-file "+shellWord(l.tokenFile())
+	terminal.Fprintf(&out, "See what the cache holds, and what it has saved:\n  %[1]s status %[2]s\n  %[1]s savings %[2]s\n", program, flags)
+	terminal.Fprintf(&out, "Objects are cached for an hour unless S3 says otherwise. After a change at S3:\n  %s purge --bucket %s %s\n", program, l.bucket.name, flags)
+	terminal.Fprintf(&out, "Open the page at %s/ and log in with the token:\n  cat %s\n", admin, shellWord(l.tokenFile()))
+	fmt.Fprintf(w, "%s\nCtrl-C stops the node. The cache stays for the next start.\n", &out)
+}
+
+// printReads prints a command that reads an object of the bucket at folder, or why there is none.
+func (l *localNode) printReads(ctx context.Context, w io.Writer, folder string) {
+	sample, err := findSample(ctx, folder)
+	if err != nil {
+		terminal.Fprintf(w, "Found no object for an example: %v.\nObjects are at %sKEY\n", err, folder)
+		return
+	}
+	part := ""
+	if sample.Size > largeSample {
+		part = "-r 0-1023 "
+	}
+	name := strings.NewReplacer("+", "%20", "%2F", "/").Replace(url.QueryEscape(sample.Key))
+	terminal.Fprintf(w, "Read an object twice, and see x-cache turn to HIT:\n  curl -sS -D- -o /dev/null %s%s%s\n", part, folder, name)
+}
+
+// listedObject is an entry of the answer to ListObjectsV2.
+type listedObject struct {
+	Key  string
+	Size int64
+}
+
+// findSample lists the first objects of a bucket through the node, and returns the smallest that has bytes.
+func findSample(ctx context.Context, folder string) (sample listedObject, err error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, folder+"?list-type=2&max-keys=100", nil)
+	if err != nil {
+		return sample, err
+	}
+	res, err := (&http.Client{Timeout: sampleWait, Transport: &http.Transport{DisableKeepAlives: true}}).Do(req)
+	if err != nil {
+		return sample, fmt.Errorf("listing the bucket failed: %w", cause(err))
+	}
+	defer res.Body.Close()
+	var answer struct {
+		Code     string // of an error
+		Contents []listedObject
+	}
+	if err := xml.NewDecoder(io.LimitReader(res.Body, maxAnswerBytes)).Decode(&answer); err != nil || res.StatusCode != http.StatusOK {
+		return sample, fmt.Errorf("listing the bucket gave %d %s", res.StatusCode, cmp.Or(answer.Code, "and no valid list"))
+	}
+	for _, o := range answer.Contents {
+		unchanged := path.Clean("/"+o.Key) == "/"+o.Key // curl removes "." and ".."
+		if unchanged && o.Size > 0 && (sample.Size == 0 || o.Size < sample.Size) {
+			sample = o
+		}
+	}
+	if sample.Size == 0 {
+		return sample, fmt.Errorf("%d objects were listed, and none has bytes", len(answer.Contents))
+	}
+	return sample, nil
+}
+
+// programName returns the word that starts this program in any folder.
+func programName() string {
+	self, err := os.Executable()
+	if err != nil {
+		return "rookery"
+	}
+	found, _ := exec.LookPath("rookery") // after an error, Stat fails too
+	a, errA := os.Stat(found)
+	b, errB := os.Stat(self)
+	if errA == nil && errB == nil && os.SameFile(a, b) {
+		return "rookery"
+	}
+	return self
+}
+
+var plainWord = regexp.MustCompile(`^[A-Za-z0-9_./:@%+,-]+$`)
+
+// shellWord quotes a text for POSIX shells if it needs that.
+func shellWord(text string) string {
+	if plainWord.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
