@@ -17,6 +17,7 @@ import (
 	_ "golang.org/x/crypto/x509roots/fallback" // root CAs for S3 in a container image that has none
 
 	"rookery/internal/config"
+	"rookery/internal/terminal"
 )
 
 // The exit codes of every command.
@@ -46,6 +47,7 @@ type cli struct {
 	Warm    warmCmd    `cmd:"" help:"Fill the cache before clients ask for the objects."`
 	Savings savingsCmd `cmd:"" help:"Show what the cluster has saved, by bucket, prefix, day or hour."`
 	Ring    ringCmd    `cmd:"" help:"Show which node owns an object."`
+	Reload  reloadCmd  `cmd:"" help:"Make a node read its configuration file again."`
 	Drain   drainCmd   `cmd:"" help:"Take a node out of the ring and stop it."`
 	Forget  forgetCmd  `cmd:"" help:"Remove a node that will not come back from the council."`
 	Council councilCmd `cmd:"" help:"Start a new council after the old one has lost its quorum for good."`
@@ -73,7 +75,7 @@ func newProcess(args []string) *process {
 }
 
 func (p *process) run(args []string) int {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGQUIT)
 	defer stop()
 	context.AfterFunc(ctx, stop) // the second signal ends the process at once
 	return runCommand(ctx, args, p)
@@ -90,6 +92,7 @@ func runCommand(ctx context.Context, args []string, p *process) int {
 		kong.Writers(p.stdout, p.stderr),
 		kong.Exit(func(int) { helped = true }), // kong exits by itself only after --help
 		kong.Resolvers(flagsFromEnvironment(p.getenv)),
+		durationFlags(),
 		kong.BindTo(ctx, (*context.Context)(nil)),
 		kong.Bind(p),
 	)
@@ -102,7 +105,7 @@ func runCommand(ctx context.Context, args []string, p *process) int {
 		return exitDone
 	}
 	if err != nil {
-		fmt.Fprintf(p.stderr, "rookery: %v\nSee: rookery --help\n", err)
+		fmt.Fprintf(p.stderr, "rookery: %s\nSee: rookery --help\n", terminal.EscapeLines(err.Error()))
 		return exitUsage
 	}
 	if err := command.Run(); err != nil {
@@ -130,8 +133,8 @@ func parse(parser *kong.Kong, args []string) (*kong.Context, error) {
 func report(stderr io.Writer, err error) {
 	var lines config.Errors
 	if errors.As(err, &lines) {
-		fmt.Fprintln(stderr, lines)
+		fmt.Fprintln(stderr, terminal.EscapeLines(lines.Error()))
 		return
 	}
-	fmt.Fprintf(stderr, "rookery: %v\n", err)
+	fmt.Fprintf(stderr, "rookery: %s\n", terminal.EscapeLines(err.Error()))
 }

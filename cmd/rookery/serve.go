@@ -44,7 +44,7 @@ func (serveCmd) Help() string {
 	return "With s3://BUCKET it needs no file: it serves that bucket on loopback, with a cache in your cache folder, and prints\n" +
 		"what to try next. Credentials and region are those of AWS's tools; without any, it reads the bucket as a public one.\n\n" +
 		"With --config, SIGHUP makes it take its configuration anew, as does a change of the file: entirely, or not at all.\n" +
-		"SIGINT and SIGTERM end it: it leaves the ring, serves on for server.drain so that balancers notice,\n" +
+		"SIGINT, SIGTERM and SIGQUIT end it: it leaves the ring, serves on for server.drain so that balancers notice,\n" +
 		"meanwhile hands over what it owned, finishes what it serves within server.body_drain and exits with 0.\n" +
 		"A second signal ends it at once.\n\n" +
 		"Example:\n\n\trookery serve s3://acme-products\n\trookery serve s3://photos/2024/ --endpoint http://127.0.0.1:9000 --port 8081\n" +

@@ -68,8 +68,14 @@ func TestServeRefuses(t *testing.T) {
 	}
 }
 
-// After SIGTERM the log has every request exactly once, before the message "ending".
-func TestTheLogIsCompleteAfterSIGTERM(t *testing.T) {
+func TestTheLogIsCompleteAfterSIGTERM(t *testing.T) { checkOrderlyEnd(t, syscall.SIGTERM) }
+
+// SIGQUIT is the stop signal of nginx, and of many deployments that were copied from one for nginx.
+func TestSIGQUITDrains(t *testing.T) { checkOrderlyEnd(t, syscall.SIGQUIT) }
+
+// checkOrderlyEnd checks that after a signal the log has every request exactly once, before the message "ending".
+func checkOrderlyEnd(t *testing.T, signal syscall.Signal) {
+	t.Helper()
 	s3 := s3test.Start(t)
 	s3.Put(pattern.Object{Bucket: "b", Key: "k", Version: "1", Size: 1000}, s3test.Meta{})
 	s := serving(t, fmt.Sprintf(oneBucket, false, s3.URL))
@@ -80,7 +86,7 @@ func TestTheLogIsCompleteAfterSIGTERM(t *testing.T) {
 		}
 	}
 	http.DefaultClient.CloseIdleConnections()
-	s.signal(syscall.SIGTERM)
+	s.signal(signal)
 	s.exits(exitDone)
 	ids, said := map[string]bool{}, s.stderr.String()
 	before, _, _ := strings.Cut(said, "msg=ending")
