@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"rookery/internal/duration"
 	"rookery/internal/savings"
 )
 
@@ -20,16 +21,19 @@ type Ledgers struct {
 	Missing  map[string]string // why the others are not
 	Prices   savings.Prices
 	Currency string
+	Warnings []string // reasons why the figures may be wrong, as sentences
 }
 
 // Savings is the answer of GET /admin/savings.
 type Savings struct {
-	From     time.Time    `json:"from"`
-	To       time.Time    `json:"to"`
-	By       string       `json:"by"`
-	Currency string       `json:"currency"`
-	Nodes    []string     `json:"nodes"`   // whose counts are in the answer
-	Missing  []NodeFault  `json:"missing"` // whose counts are not
+	From     time.Time   `json:"from"`
+	To       time.Time   `json:"to"`
+	By       string      `json:"by"`
+	Currency string      `json:"currency"`
+	Nodes    []string    `json:"nodes"`   // whose counts are in the answer
+	Missing  []NodeFault `json:"missing"` // whose counts are not
+	// Warnings are reasons why the figures may be wrong, as sentences.
+	Warnings []string     `json:"warnings,omitempty"`
 	Total    SavingsRow   `json:"total"`
 	Rows     []SavingsRow `json:"rows"`
 }
@@ -102,8 +106,8 @@ func (h *handler) savings(w http.ResponseWriter, r *http.Request) {
 	now := h.Now()
 	p := parseQuery(r.URL.RawQuery)
 	q := savings.Query{By: savings.Group(cmp.Or(p.one("by"), string(savings.ByBucket)))}
-	q.To = p.time("to", now, 24*time.Hour)
-	q.From = p.time("from", q.To.Add(-savingsDefault(q.By)), 0)
+	q.To = p.time("to", now, now, 24*time.Hour)
+	q.From = p.time("from", now, q.To.Add(-savingsDefault(q.By)), 0)
 	format := p.one("format")
 	if format != "" && format != "json" && format != "csv" {
 		p.fail(fmt.Errorf("format must be json or csv, not %q", format))
@@ -123,14 +127,14 @@ func (h *handler) savings(w http.ResponseWriter, r *http.Request) {
 	v := savingsView(q, &ledgers)
 	if format == "csv" || format == "" && strings.Contains(r.Header.Get("Accept"), "text/csv") {
 		w.Header().Set("Content-Type", "text/csv; charset=utf-8")
-		_ = v.writeCSV(w) // fails only if the client has disconnected
+		_ = v.WriteCSV(w) // fails only if the client has disconnected
 		return
 	}
 	writeJSON(w, http.StatusOK, v)
 }
 
-// time reads a time in RFC 3339, or a date in UTC. A date stands for its beginning and dateEnd more.
-func (q *query) time(name string, initial time.Time, dateEnd time.Duration) time.Time {
+// time reads a time in RFC 3339, a date in UTC, or a duration before now. A date stands for its beginning and dateEnd more.
+func (q *query) time(name string, now, initial time.Time, dateEnd time.Duration) time.Time {
 	text := q.one(name)
 	if text == "" {
 		return initial
@@ -138,9 +142,12 @@ func (q *query) time(name string, initial time.Time, dateEnd time.Duration) time
 	if t, err := time.Parse(time.DateOnly, text); err == nil {
 		return t.Add(dateEnd)
 	}
+	if ago, err := duration.Parse(text); err == nil && ago > 0 {
+		return now.Add(-ago)
+	}
 	t, err := time.Parse(time.RFC3339, text)
 	if err != nil {
-		q.fail(fmt.Errorf("%s must be a date such as 2026-12-23, or a time such as 2026-12-23T08:00:00Z, not %q", name, text))
+		q.fail(fmt.Errorf("%s must be a date such as 2026-12-23, a time such as 2026-12-23T08:00:00Z, or a duration before now such as 7d, not %q", name, text))
 	}
 	return t
 }
@@ -169,7 +176,10 @@ func inJSONRange(t time.Time) time.Time {
 // savingsView turns sums into rows. Days and hours are in their order, other rows begin with the
 // largest.
 func savingsView(q savings.Query, l *Ledgers) *Savings {
-	v := &Savings{From: inJSONRange(q.From), To: inJSONRange(q.To), By: string(q.By), Currency: l.Currency, Nodes: slices.Sorted(slices.Values(l.Nodes)), Missing: nodeFaults(l.Missing), Rows: []SavingsRow{}}
+	v := &Savings{
+		From: inJSONRange(q.From), To: inJSONRange(q.To), By: string(q.By), Currency: l.Currency, Nodes: slices.Sorted(slices.Values(l.Nodes)),
+		Missing: nodeFaults(l.Missing), Warnings: l.Warnings, Rows: []SavingsRow{},
+	}
 	var total savings.Counts
 	l.Sum.Each(func(at time.Time, place savings.Place, counts savings.Counts) {
 		total.Add(&counts)

@@ -3,33 +3,43 @@ package admin
 import (
 	"encoding/csv"
 	"errors"
-	"net/http"
+	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 )
 
-// writeCSV writes the rows, and the total as the last one.
-func (v *Savings) writeCSV(w http.ResponseWriter) error {
+// Notes returns the warnings, and a sentence for each node whose counts are missing.
+func (v *Savings) Notes() []string {
+	notes := slices.Clone(v.Warnings)
+	for _, m := range v.Missing {
+		notes = append(notes, "The counts of "+m.Node+" are missing: "+m.Reason)
+	}
+	return notes
+}
+
+// WriteCSV writes the rows, and the total with the notes as the last one.
+func (v *Savings) WriteCSV(w io.Writer) error {
 	out := csv.NewWriter(w)
 	err := out.Write([]string{
 		"time", "bucket", "prefix", "rest", "requests_hot", "requests_disk", "requests_peer", "requests_origin", "requests_lists", "requests_other",
 		"bytes_hot", "bytes_disk", "bytes_peer", "bytes_origin", "bytes_lists", "bytes_other", "s3_gets", "s3_heads", "s3_lists", "s3_errors", "s3_bytes",
-		"zone_bytes", "node_hours", "s3_alone", "paid", "saved", "nodes", "saved_after_nodes", "currency",
+		"zone_bytes", "node_hours", "s3_alone", "paid", "saved", "nodes", "saved_after_nodes", "currency", "not_found", "notes",
 	})
 	for _, row := range v.Rows {
 		at := ""
 		if row.Time != nil {
 			at = row.Time.Format(time.RFC3339)
 		}
-		err = errors.Join(err, out.Write(row.cells(at, v.Currency)))
+		err = errors.Join(err, out.Write(row.cells(at, v.Currency, "")))
 	}
-	err = errors.Join(err, out.Write(v.Total.cells("total", v.Currency)))
+	err = errors.Join(err, out.Write(v.Total.cells("total", v.Currency, strings.Join(v.Notes(), " "))))
 	out.Flush()
 	return errors.Join(err, out.Error())
 }
 
-func (r *SavingsRow) cells(at, currency string) []string {
+func (r *SavingsRow) cells(at, currency, notes string) []string {
 	cells := []string{at, cellText(r.Bucket), cellText(r.Prefix), strconv.FormatBool(r.Rest)}
 	for _, s := range []BySource{r.Requests, r.Bytes} {
 		cells = append(cells, digits(s.Hot), digits(s.Disk), digits(s.Peer), digits(s.Origin), digits(s.Lists), digits(s.Other))
@@ -38,7 +48,7 @@ func (r *SavingsRow) cells(at, currency string) []string {
 	for _, x := range []float64{r.NodeHours, r.Cost.S3Alone, r.Cost.Paid, r.Cost.Saved, r.Cost.Nodes, r.Cost.SavedAfterNodes} {
 		cells = append(cells, strconv.FormatFloat(x, 'f', -1, 64))
 	}
-	return append(cells, cellText(currency))
+	return append(cells, cellText(currency), digits(r.NotFound), cellText(notes))
 }
 
 func digits(n uint64) string { return strconv.FormatUint(n, 10) }

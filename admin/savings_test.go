@@ -27,7 +27,7 @@ func withSavings(asked *savings.Query) admin.Options {
 		}}
 		return admin.Ledgers{
 			Sum: s, Nodes: []string{"rook-1", "rook-0"}, Missing: map[string]string{"rook-2": "the node has failed"},
-			Prices: savings.Prices{Get: 0.4, Egress: 2, Node: 0.25}, Currency: "USD",
+			Prices: savings.Prices{Get: 0.4, Egress: 2, Node: 0.25}, Currency: "USD", Warnings: []string{"The zones are unknown."},
 		}, nil
 	}
 	return o
@@ -73,6 +73,9 @@ func TestSavingsAsCSV(t *testing.T) {
 			t.Errorf("row %d: %q", i, rows[i])
 		}
 	}
+	if notes := rows[3][slices.Index(rows[0], "notes")]; notes != "The zones are unknown. The counts of rook-2 are missing: the node has failed" {
+		t.Errorf("notes %q", notes)
+	}
 	if want := (savings.Query{From: noon.Add(-30 * 24 * time.Hour), To: noon, By: savings.ByPrefix}); q != want {
 		t.Errorf("query %v, want %v", q, want)
 	}
@@ -85,6 +88,15 @@ func TestSavingsByHourWithoutFrom(t *testing.T) {
 	res, _ := request(t, http.MethodGet, srv.URL+"/admin/savings?by=hour", "Bearer "+token)
 	if want := (savings.Query{From: noon.Add(-24 * time.Hour), To: noon, By: savings.ByHour}); q != want || res.StatusCode != http.StatusOK {
 		t.Errorf("%d, query %v, want %v", res.StatusCode, q, want)
+	}
+}
+
+func TestSavingsOfDurationsBeforeNow(t *testing.T) {
+	var q savings.Query
+	srv := listen(t, withSavings(&q))
+	request(t, http.MethodGet, srv.URL+"/admin/savings?from=7d&to=12h", "Bearer "+token)
+	if want := (savings.Query{From: noon.AddDate(0, 0, -7), To: noon.Add(-12 * time.Hour), By: savings.ByBucket}); q != want {
+		t.Errorf("query %v, want %v", q, want)
 	}
 }
 

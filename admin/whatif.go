@@ -27,6 +27,8 @@ type WhatIf struct {
 	Currency string      `json:"currency"`
 	Nodes    []string    `json:"nodes"`   // whose figures are in the answer
 	Missing  []NodeFault `json:"missing"` // whose figures are not
+	// Warnings are reasons why the figures may be wrong, as sentences.
+	Warnings []string `json:"warnings,omitempty"`
 	// Reads is how many clients' reads the prediction is based on.
 	Reads      uint64     `json:"reads"`
 	Capacities []Capacity `json:"capacities"`
@@ -59,7 +61,7 @@ func whatIfView(f *Forecasts, now time.Time) *WhatIf {
 	f.Sum.Each(func(_ time.Time, _ savings.Place, c savings.Counts) { total.Add(&c) })
 	v := &WhatIf{
 		From: f.From.UTC(), To: now.UTC(), Currency: f.Currency, Nodes: slices.Sorted(slices.Values(f.Nodes)), Missing: nodeFaults(f.Missing),
-		Reads: total.Reads(), Capacities: []Capacity{}, Spreads: []SpreadCost{},
+		Warnings: f.Warnings, Reads: total.Reads(), Capacities: []Capacity{}, Spreads: []SpreadCost{},
 	}
 	if v.Reads == 0 {
 		return v

@@ -9,6 +9,21 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} does not answer Prometheus. The other nodes serve its objects.", runbook: docs/metrics.md#rookerynodedown}
+      - alert: RookeryNodeGone
+        # A pod that is deleted or cannot be scheduled is no target, so it has no "up". The targets are counted,
+        # because their addresses change at each restart. The alert ends when the council has removed the missing
+        # nodes, unless fewer than cluster.expect remain.
+        expr: >-
+          (
+            count by (job) (up and on (job) last_over_time(rookery_build_info[1d]))
+            or 0 * count by (job) (last_over_time(rookery_build_info[1d]))
+          )
+          < max_over_time(count by (job) (rookery_build_info)[1d:5m])
+          unless count by (job) (up) >= max by (job) ({__name__=~"rookery_(council_members|cluster_members_expected)"})
+          or count by (job) (up) < max by (job) (rookery_cluster_members_expected)
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "A node of {{ $labels.job }} is gone: Prometheus finds only {{ $value }}. See whether a pod is pending.", runbook: docs/metrics.md#rookerynodegone}
       - alert: RookeryReloadFailed
         expr: rookery_config_reload_failed == 1
         for: 1m
@@ -20,9 +35,10 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} cannot use the changed files of {{ $labels.files }} and keeps using the old ones.", runbook: docs/metrics.md#rookeryfilesnotreloaded}
       - alert: RookeryCertificateExpires
-        expr: '{__name__=~"rookery_(server|admin|peer)_certificate_expiry_seconds"} < 7 * 86400'
+        # An alert has no metric name, so a label tells the certificates of a node apart.
+        expr: 'label_replace({__name__=~"rookery_(server|admin|peer)_certificate_expiry_seconds"}, "certificate", "$1", "__name__", "[a-z]+_([a-z]+)_.+") < 7 * 86400'
         labels: {severity: warning}
-        annotations: {summary: "A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.", runbook: docs/metrics.md#rookerycertificateexpires}
+        annotations: {summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.", runbook: docs/metrics.md#rookerycertificateexpires}
       - alert: RookeryDiskFull
         expr: rookery_disk_full == 1
         for: 10m

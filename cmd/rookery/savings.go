@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -11,20 +12,30 @@ import (
 	"text/tabwriter"
 
 	"rookery/admin"
+	"rookery/internal/terminal"
 )
 
 type savingsCmd struct {
 	nodeFlags
-	From string `help:"Where to begin: a date such as 2026-12-01, or a time such as 2026-12-01T08:00:00Z. If not given, thirty days before the end, or one day with --by hour." placeholder:"TIME"`
+	From string `help:"Where to begin: a date such as 2026-12-01, a time such as 2026-12-01T08:00:00Z, or a duration before now such as 7d. If not given, thirty days before the end, or one day with --by hour." placeholder:"TIME"`
 	To   string `help:"Where to end; a date is included. Now if not given." placeholder:"TIME"`
 	By   string `help:"What each line is for: ${enum}." enum:"bucket,prefix,day,hour" default:"bucket"`
 
+	CSV    bool `name:"csv" help:"Print CSV with all counts, for a spreadsheet."`
 	WhatIf bool `help:"Predict hits and savings with smaller and larger disks, and with other settings of cluster.spread, instead."`
 }
 
 // Help returns the last part of the --help text.
 func (savingsCmd) Help() string {
-	return "The prices are those of the configuration (prices).\n\nExamples:\n\n\trookery savings --by prefix --from 2026-12-01\n\trookery savings --what-if\n"
+	return "The prices are those of the configuration (prices).\n\nExamples:\n\n\trookery savings --by prefix --from 2026-12-01\n\trookery savings --by day --from 7d --csv > week.csv\n\trookery savings --what-if\n"
+}
+
+// Validate refuses flags that exclude each other, as a usage error.
+func (c *savingsCmd) Validate() error {
+	if c.CSV && (c.JSON || c.WhatIf) {
+		return errors.New("--csv cannot be used with --json or --what-if")
+	}
+	return nil
 }
 
 // Run prints what the cluster has saved.
@@ -47,7 +58,27 @@ func (c *savingsCmd) Run(ctx context.Context, p *process) error {
 	if c.JSON {
 		return printJSON(p.stdout, answer)
 	}
+	if c.CSV {
+		return printCSV(p, &answer)
+	}
 	_, err := io.WriteString(p.stdout, savingsText(&answer))
+	return err
+}
+
+// printCSV prints the answer as CSV, and repeats its notes where a user who redirects it sees them.
+func printCSV(p *process, s *admin.Savings) error {
+	var out strings.Builder
+	if err := s.WriteCSV(&out); err != nil {
+		return err
+	}
+	for _, note := range s.Notes() {
+		terminal.Fprintf(p.stderr, "%s\n", note)
+	}
+	text := out.String()
+	if terminal.Is(p.stdout) {
+		text = terminal.EscapeLines(text)
+	}
+	_, err := io.WriteString(p.stdout, text)
 	return err
 }
 
@@ -66,8 +97,8 @@ func savingsText(s *admin.Savings) string {
 	if s.Total.Cost.Nodes != 0 {
 		fmt.Fprintf(&out, "\n%.1f node hours cost %s. After that the cluster has saved %s.\n", s.Total.NodeHours, money(s.Total.Cost.Nodes), money(s.Total.Cost.SavedAfterNodes))
 	}
-	for _, m := range s.Missing {
-		fmt.Fprintf(&out, "\nThe counts of %s are missing: %s\n", m.Node, m.Reason)
+	for _, note := range s.Notes() {
+		terminal.Fprintf(&out, "\n%s\n", note)
 	}
 	return out.String()
 }

@@ -45,6 +45,29 @@ The counts of rook-2 are missing: the node has failed
 	}
 }
 
+func TestEveryReportOfSavingsHasTheWarnings(t *testing.T) {
+	const warning = "The zones are unknown."
+	ledgers := admin.Ledgers{
+		Sum: savings.Sum{0: {{Bucket: "b"}: {savings.HotRequests: 1000}}}, Prices: savings.Prices{Get: 0.4}, Currency: "EUR", Warnings: []string{warning},
+	}
+	env := node(t, func(o *admin.Options) {
+		o.Savings = func(context.Context, savings.Query) (admin.Ledgers, error) { return ledgers, nil }
+		o.Forecasts = func(context.Context) (admin.Forecasts, error) { return admin.Forecasts{Ledgers: ledgers}, nil }
+	})
+	for _, flags := range []string{"", "--json", "--csv", "--what-if", "--what-if --json"} {
+		if r := rookery(t, env, strings.Fields("savings "+flags)...); r.code != exitDone || !strings.Contains(r.stdout, warning) {
+			t.Errorf("%q: %+v", flags, r)
+		}
+	}
+	r := rookery(t, env, "savings", "--csv")
+	if _, rows, _ := strings.Cut(r.stdout, "\n"); !strings.HasPrefix(rows, ",b,,false,1000,") || !strings.Contains(rows, ",0.4,0,0.4,0,0.4,EUR,") || r.stderr != warning+"\n" {
+		t.Errorf("CSV: %+v", r)
+	}
+	if r := rookery(t, env, "savings", "--csv", "--json"); r.code != exitUsage {
+		t.Errorf("two formats: %+v", r)
+	}
+}
+
 func TestWhatIfTable(t *testing.T) {
 	env := node(t, func(o *admin.Options) {
 		o.Forecasts = func(context.Context) (admin.Forecasts, error) {

@@ -9,6 +9,7 @@ import (
 	"text/tabwriter"
 
 	"rookery/admin"
+	"rookery/internal/terminal"
 )
 
 // runWhatIf prints what the cluster would save with disks of other sizes, and with other owners of its zones.
@@ -49,8 +50,11 @@ func whatIfText(v *admin.WhatIf) string {
 		}
 		_ = table.Flush()
 	}
+	for _, warning := range v.Warnings {
+		terminal.Fprintf(&out, "\n%s\n", warning)
+	}
 	for _, m := range v.Missing {
-		fmt.Fprintf(&out, "\nThe figures of %s are missing: %s\n", m.Node, m.Reason)
+		terminal.Fprintf(&out, "\nThe figures of %s are missing: %s\n", m.Node, m.Reason)
 	}
 	return out.String()
 }

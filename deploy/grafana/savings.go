@@ -51,24 +51,29 @@ func costs() dashboard {
 		name: "rookery-savings", title: "Rookery: savings", about: "What the cluster saves, at the prices of its configuration.",
 		panels: []panel{
 			{
-				kind: stat, title: "Saved", width: 6, unit: money, limits: []limit{{0, "red"}, {1e-9, "green"}},
+				kind: stat, title: "Saved", width: 5, unit: money, limits: []limit{{0, "red"}, {1e-9, "green"}},
 				about:   "What S3 alone would have cost, less what you paid. Red: the cluster costs more than it saves.",
 				queries: []query{{sum(s3Alone("$__range")) + "\n- " + sum(paid("$__range")) + "\n- " + sum(nodes), perCurrency}},
 			},
 			{
-				kind: stat, title: "S3 alone", width: 6, unit: money,
+				kind: stat, title: "S3 alone", width: 5, unit: money,
 				about:   "What the same reads and lists would have cost without the cluster.",
 				queries: []query{{sum(s3Alone("$__range")), perCurrency}},
 			},
 			{
-				kind: stat, title: "Paid for S3 and transfers", width: 6, unit: money,
+				kind: stat, title: "Paid for S3 and transfers", width: 5, unit: money,
 				about:   "What the nodes' requests to S3 and their transfers have cost.",
 				queries: []query{{sum(paid("$__range")), perCurrency}},
 			},
 			{
-				kind: stat, title: "Paid for nodes", width: 6, unit: money,
+				kind: stat, title: "Paid for nodes", width: 4, unit: money,
 				about:   "prices.node_per_hour for each node while it ran. 0 if this price is not configured.",
 				queries: []query{{sum(nodes), perCurrency}},
+			},
+			{
+				kind: stat, title: "Nodes with an unknown zone", width: 5, unit: plain, limits: []limit{{1, "red"}},
+				about:   "Above 0, bytes between zones count as free, and the saving may be a loss. Set node.zone or node.zone_file on each node.",
+				queries: []query{{`max(rookery_cluster_members_without_zone{node})`, ""}},
 			},
 			{
 				kind: graph, title: "Cost per hour", width: 12, unit: money,

@@ -1,5 +1,6 @@
 # Costs per second by bucket, for your own dashboards and alerts. Add this file to rule_files if you need
 # them: Rookery's dashboards do not. A recorded cost keeps the price of its time.
+# While rookery_cluster_members_without_zone is above 0, the paid cost lacks bytes between zones.
 # Written by go run ./deploy/grafana.
 groups:
   - name: rookery-savings

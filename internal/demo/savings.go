@@ -107,6 +107,6 @@ func readSavings(ctx context.Context, o Options) (c counted, err error) {
 	total := &v.Total
 	return counted{
 		requests: total.Requests.Objects() + total.Requests.Other, bytes: total.Bytes.Objects() + total.Bytes.Other,
-		objects: total.Requests.Objects(), toS3: total.S3.Gets + total.S3.Heads, alone: total.Cost.S3Alone, paid: total.Cost.Paid,
+		objects: total.Requests.Objects() + total.NotFound, toS3: total.S3.Gets + total.S3.Heads, alone: total.Cost.S3Alone, paid: total.Cost.Paid,
 	}, nil
 }

@@ -125,3 +125,23 @@ func TestSavingsOfFarDates(t *testing.T) {
 		}
 	}
 }
+
+func TestSavingsWarnOfUnknownZones(t *testing.T) {
+	t.Parallel()
+	for _, row := range []struct {
+		zones   []string
+		without int
+	}{{[]string{""}, 0}, {[]string{"a", "a"}, 0}, {[]string{"a", ""}, 1}, {[]string{"", ""}, 2}} {
+		c := newCluster(t, len(row.zones), func(cfg *config.Config, o *run.Options) {
+			fastGossip(cfg, o)
+			cfg.Node.Zone = row.zones[cfg.Node.Name[len("rook-")]-'0']
+		})
+		var forecast admin.WhatIf
+		c.ask(0, "/admin/savings/what-if", &forecast)
+		warnings, without := c.savings(0, "").Warnings, c.metrics(0)["rookery_cluster_members_without_zone"]
+		if len(warnings) != min(row.without, 1) || !slices.Equal(forecast.Warnings, warnings) || without != float64(row.without) {
+			t.Errorf("zones %q: %q, %q, and %g nodes without a zone", row.zones, warnings, forecast.Warnings, without)
+		}
+		c.closeAll()
+	}
+}

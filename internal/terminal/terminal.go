@@ -5,6 +5,7 @@ package terminal
 import (
 	"fmt"
 	"io"
+	"os"
 	"strconv"
 	"strings"
 	"unicode"
@@ -54,4 +55,14 @@ type escaped struct{ value any }
 // Format implements fmt.Formatter.
 func (e escaped) Format(f fmt.State, verb rune) {
 	fmt.Fprint(f, Escape(fmt.Sprintf(fmt.FormatString(f, verb), e.value)))
+}
+
+// Is reports whether w is a terminal, or another device.
+func Is(w io.Writer) bool {
+	file, ok := w.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := file.Stat()
+	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }

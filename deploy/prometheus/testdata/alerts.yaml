@@ -45,6 +45,58 @@ tests:
           - {labels: '{alertname="RookerySlowHits"}', value: 1}
           - {labels: '{alertname="RookerySlowHitsFast"}', value: 1}
           - {labels: '{alertname="RookeryTokenKeysOld"}', value: 1}
+  - name: all certificates of a node expire together
+    interval: 1m
+    input_series:
+      - {series: 'rookery_server_certificate_expiry_seconds{job="rookery",instance="a"}', values: '86400x5'}
+      - {series: 'rookery_admin_certificate_expiry_seconds{job="rookery",instance="a"}', values: '86400x5'}
+      - {series: 'rookery_peer_certificate_expiry_seconds{job="rookery",instance="a"}', values: '86400x5'}
+    promql_expr_test:
+      - expr: count by (alertname, certificate) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="RookeryCertificateExpires",certificate="admin"}', value: 1}
+          - {labels: '{alertname="RookeryCertificateExpires",certificate="peer"}', value: 1}
+          - {labels: '{alertname="RookeryCertificateExpires",certificate="server"}', value: 1}
+  - name: targets that end
+    interval: 1m
+    input_series:
+      # One of two expected pods stays pending. The council removes it after an hour.
+      - {series: 'up{job="pending",instance="a"}', values: '1x100'}
+      - {series: 'rookery_build_info{job="pending",instance="a"}', values: '1x100'}
+      - {series: 'rookery_council_members{job="pending",instance="a"}', values: '2x65 1x35'}
+      - {series: 'rookery_cluster_members_expected{job="pending",instance="a"}', values: '2x100'}
+      - {series: 'up{job="pending",instance="b"}', values: '1x5 stale'}
+      - {series: 'rookery_build_info{job="pending",instance="b"}', values: '1x5 stale'}
+      # The cluster is scaled down.
+      - {series: 'up{job="smaller",instance="a"}', values: '1x100'}
+      - {series: 'rookery_build_info{job="smaller",instance="a"}', values: '1x100'}
+      - {series: 'rookery_council_members{job="smaller",instance="a"}', values: '2x65 1x35'}
+      - {series: 'rookery_cluster_members_expected{job="smaller",instance="a"}', values: '1x100'}
+      - {series: 'up{job="smaller",instance="b"}', values: '1x5 stale'}
+      - {series: 'rookery_build_info{job="smaller",instance="b"}', values: '1x5 stale'}
+      # The last pod is gone.
+      - {series: 'up{job="empty",instance="a"}', values: '1x5 stale'}
+      - {series: 'rookery_build_info{job="empty",instance="a"}', values: '1x5 stale'}
+      # A pod restarts with another address.
+      - {series: 'up{job="restarted",instance="a"}', values: '1x5 stale'}
+      - {series: 'rookery_build_info{job="restarted",instance="a"}', values: '1x5 stale'}
+      - {series: 'up{job="restarted",instance="b"}', values: '_x8 1x100'}
+      - {series: 'rookery_build_info{job="restarted",instance="b"}', values: '_x8 1x100'}
+      # Another program loses a target.
+      - {series: 'up{job="other",instance="a"}', values: '1x5 stale'}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="RookeryNodeGone",job="empty"}', value: 1}
+          - {labels: '{alertname="RookeryNodeGone",job="pending"}', value: 1}
+          - {labels: '{alertname="RookeryNodeGone",job="smaller"}', value: 1}
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 90m
+        exp_samples:
+          - {labels: '{alertname="RookeryNodeGone",job="empty"}', value: 1}
+          - {labels: '{alertname="RookeryNodeGone",job="pending"}', value: 1}
   - name: normal operation
     interval: 1m
     input_series:

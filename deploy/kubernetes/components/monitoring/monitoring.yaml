@@ -33,6 +33,19 @@ spec:
         for: 2m
         labels:
           severity: warning
+      - alert: RookeryNodeGone
+        annotations:
+          runbook: docs/metrics.md#rookerynodegone
+          summary: 'A node of {{ $labels.job }} is gone: Prometheus finds only {{ $value
+            }}. See whether a pod is pending.'
+        expr: |-
+          (
+            count by (job) (up and on (job) last_over_time(rookery_build_info[1d]))
+            or 0 * count by (job) (last_over_time(rookery_build_info[1d]))
+          ) < max_over_time(count by (job) (rookery_build_info)[1d:5m]) unless count by (job) (up) >= max by (job) ({__name__=~"rookery_(council_members|cluster_members_expected)"}) or count by (job) (up) < max by (job) (rookery_cluster_members_expected)
+        for: 10m
+        labels:
+          severity: warning
       - alert: RookeryReloadFailed
         annotations:
           runbook: docs/metrics.md#rookeryreloadfailed
@@ -54,10 +67,10 @@ spec:
       - alert: RookeryCertificateExpires
         annotations:
           runbook: docs/metrics.md#rookerycertificateexpires
-          summary: A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration
-            }}.
-        expr: '{__name__=~"rookery_(server|admin|peer)_certificate_expiry_seconds"} <
-          7 * 86400'
+          summary: The {{ $labels.certificate }} certificate of {{ $labels.instance }}
+            expires in {{ $value | humanizeDuration }}.
+        expr: label_replace({__name__=~"rookery_(server|admin|peer)_certificate_expiry_seconds"},
+          "certificate", "$1", "__name__", "[a-z]+_([a-z]+)_.+") < 7 * 86400
         labels:
           severity: warning
       - alert: RookeryDiskFull
@@ -199,15 +212,21 @@ spec:
     - name: rookery-savings
       rules:
       - expr: |-
-          sum by (job, bucket) (rate(rookery_requests_total{bucket!="",outcome!="none"}[5m])) * on (job) group_left (currency) max by (job, currency) (rookery_price{item="get"})
-          - sum by (job, bucket) (rate(rookery_documents_total[5m])) * on (job) group_left (currency) max by (job, currency) (rookery_price{item="get"})
-          + sum by (job, bucket) (rate(rookery_documents_total[5m])) * on (job) group_left (currency) max by (job, currency) (rookery_price{item="list"})
-          + sum by (job, bucket) (rate(rookery_sent_bytes_total{bucket!="",source!="none"}[5m])) * on (job) group_left (currency) max by (job, currency) (rookery_price{item="egress"})
+          sum by (job, bucket, currency) (
+          label_replace(sum by (job, bucket) (rate(rookery_requests_total{bucket!="",outcome!="none"}[5m])) * on (job) group_left (currency) max by (job, currency) (rookery_price{item="get"}), "term", "1", "", "")
+          or label_replace(sum by (job, bucket) (rate(rookery_not_found_total[5m])) * on (job) group_left (currency) max by (job, currency) (rookery_price{item="get"}), "term", "2", "", "")
+          or label_replace(-sum by (job, bucket) (rate(rookery_documents_total[5m])) * on (job) group_left (currency) max by (job, currency) (rookery_price{item="get"}), "term", "3", "", "")
+          or label_replace(sum by (job, bucket) (rate(rookery_documents_total[5m])) * on (job) group_left (currency) max by (job, currency) (rookery_price{item="list"}), "term", "4", "", "")
+          or label_replace(sum by (job, bucket) (rate(rookery_sent_bytes_total{bucket!="",source!="none"}[5m])) * on (job) group_left (currency) max by (job, currency) (rookery_price{item="egress"}), "term", "5", "", "")
+          )
         record: rookery:s3_alone_cost:rate5m
       - expr: |-
-          sum by (job, bucket) (rate(rookery_origin_requests_total{kind=~"get|head|probe"}[5m])) * on (job) group_left (currency) max by (job, currency) (rookery_price{item="get"})
-          + sum by (job, bucket) (rate(rookery_origin_requests_total{kind!~"get|head|probe"}[5m])) * on (job) group_left (currency) max by (job, currency) (rookery_price{item="list"})
-          + sum by (job, bucket) (rate(rookery_origin_bytes_total[5m])) * on (job) group_left (currency) max by (job, currency) (rookery_price{item="fetch"})
-          + sum by (job, bucket) (rate(rookery_sent_bytes_total{bucket!="",source!="none"}[5m])) * on (job) group_left (currency) max by (job, currency) (rookery_price{item="serve"})
-          + sum by (job, bucket) (rate(rookery_zone_bytes_total[5m])) * on (job) group_left (currency) max by (job, currency) (rookery_price{item="cross_zone"})
+          sum by (job, bucket, currency) (
+          label_replace(sum by (job, bucket) (rate(rookery_origin_requests_total{kind=~"get|head|probe|permission",outcome!="error"}[5m])) * on (job) group_left (currency) max by (job, currency) (rookery_price{item="get"}), "term", "1", "", "")
+          or label_replace(-sum by (job, bucket) (rate(rookery_origin_refused_clients_total[5m])) * on (job) group_left (currency) max by (job, currency) (rookery_price{item="get"}), "term", "2", "", "")
+          or label_replace(sum by (job, bucket) (rate(rookery_origin_requests_total{kind=~"list|attributes|tagging",outcome!="error"}[5m])) * on (job) group_left (currency) max by (job, currency) (rookery_price{item="list"}), "term", "3", "", "")
+          or label_replace(sum by (job, bucket) (rate(rookery_origin_bytes_total[5m])) * on (job) group_left (currency) max by (job, currency) (rookery_price{item="fetch"}), "term", "4", "", "")
+          or label_replace(sum by (job, bucket) (rate(rookery_sent_bytes_total{bucket!="",source!="none"}[5m])) * on (job) group_left (currency) max by (job, currency) (rookery_price{item="serve"}), "term", "5", "", "")
+          or label_replace(sum by (job, bucket) (rate(rookery_zone_bytes_total[5m])) * on (job) group_left (currency) max by (job, currency) (rookery_price{item="cross_zone"}), "term", "6", "", "")
+          )
         record: rookery:paid_cost:rate5m
