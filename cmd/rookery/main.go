@@ -57,6 +57,7 @@ type cli struct {
 
 	Completion completionCmd `cmd:"" help:"Print a script that completes commands and flags in a shell."`
 	Manual     manualCmd     `cmd:"" hidden:"" help:"Print the man page."`
+	Kubernetes kubernetesCmd `cmd:"" hidden:"" help:"Run the init container or a Job of the Helm chart."`
 }
 
 func main() {
