@@ -92,6 +92,7 @@ func (h *handler) order(w http.ResponseWriter, r *http.Request, request *purgeRe
 		h.councilFailed(w, fmt.Sprintf("purge %q", request.order.ID), err)
 		return
 	}
+	h.recordPurge(r, &request.order)
 	h.Log.Info("purge", "id", report.ID, "number", report.Number, "complete", report.Complete, "remote", r.RemoteAddr)
 	h.writePurge(w, report)
 }

@@ -58,11 +58,14 @@ const (
 
 // answerViews answers other nodes that ask for this node's part of a view.
 func (n *Node) answerViews(mux *http.ServeMux) {
+	mux.HandleFunc("POST "+purgesPath, n.receivePurges)
 	for path, part := range map[string]func(url.Values) any{
 		statusPath:  func(url.Values) any { return n.status() },
 		heldPath:    func(q url.Values) any { return n.describeHeld(keyOf(q)) },
 		chunksPath:  func(q url.Values) any { return n.chunksOf(q) },
 		hottestPath: func(q url.Values) any { return n.hottest.Lists(q.Get("bucket")) },
+		trafficPath: func(url.Values) any { return n.ownTraffic() },
+		purgesPath:  func(q url.Values) any { return n.ownPurges(q) },
 	} {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) {
 			body, err := json.Marshal(part(r.URL.Query()))

@@ -1,8 +1,6 @@
 package run
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"encoding/hex"
 	"net/url"
@@ -47,9 +45,7 @@ func (n *Node) status() *admin.NodeStatus {
 			v.S3 = append(v.S3, admin.S3Bucket{Bucket: b.Name, Healthy: o.Healthy(), Refused: o.Refused()})
 		}
 	}
-	var text bytes.Buffer
-	n.metrics.WritePrometheus(&text)
-	v.Traffic = trafficOf(bufio.NewScanner(&text))
+	v.Traffic = n.traffic()
 	return v
 }
 

@@ -12,6 +12,7 @@ import (
 // the metrics page has Yatagarasu's metrics too.
 func (n *Node) adminHandler() http.Handler {
 	o := n.adminOptions()
+	o.RecentTraffic, o.PurgeLog, o.Folder = n.recentTraffic, purgeLog{n}, n.folder
 	if !n.cfg.IsOld() {
 		return admin.New(o)
 	}

@@ -93,6 +93,8 @@ type Node struct {
 	ledger   *savings.Ledger
 	hottest  *hottest.Counter
 	tracer   *trace.Tracer // nil if disabled
+	// histories are the traffic and the purges that the operators' page shows.
+	histories histories
 	// exemplars are the latest traced requests.
 	exemplars metricspage.Exemplars
 	// forecast simulates the disk with other sizes.
@@ -153,7 +155,7 @@ func Start(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	n.hottest = hottest.New(cfg.Savings.PrefixDepth, time.Now)
 	n.metrics.NewGauge(fmt.Sprintf("rookery_build_info{version=%q,go=%q,ring=%q}", o.Version, runtime.Version(), o.fingerprint), func() float64 { return 1 })
 	steps := []func(context.Context) error{
-		n.openAudit, n.openTracing, n.listen, n.openStore, n.openLedger, n.openOrigins, n.openNode, n.joinCluster, n.joinCouncil, n.openWrites, n.openPrewarm, n.serveAdmin, n.prepareLedgerHandOver, n.servePublic, n.becomeReady, n.openReloads, n.followSecrets,
+		n.openAudit, n.openTracing, n.listen, n.openStore, n.openLedger, n.openOrigins, n.openNode, n.joinCluster, n.joinCouncil, n.openWrites, n.openPrewarm, n.keepHistories, n.serveAdmin, n.prepareLedgerHandOver, n.servePublic, n.becomeReady, n.openReloads, n.followSecrets,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

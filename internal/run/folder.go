@@ -1,0 +1,37 @@
+package run
+
+import (
+	"context"
+	"io"
+
+	"rookery/admin"
+	"rookery/internal/object"
+	"rookery/internal/origin"
+)
+
+// folder requests a page of a folder from S3, even if lists are cached, because objects may be new.
+func (n *Node) folder(ctx context.Context, f admin.FolderQuery) (v admin.Folder, err error) {
+	q := object.Query{
+		Operation: object.ListObjectsV2, Key: object.Key{Bucket: f.Bucket},
+		List: object.List{Prefix: f.Prefix, Delimiter: "/", Token: f.Page, MaxKeys: f.Limit},
+	}
+	a, err := n.node.Query(ctx, q, &object.Wish{NoCache: true, NoStore: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit})
+	if err != nil {
+		return v, err
+	}
+	defer a.Body.Close()
+	text, err := io.ReadAll(a.Body)
+	if err != nil {
+		return v, err
+	}
+	objects, next, err := origin.ParseList(string(text))
+	if err != nil {
+		return v, err
+	}
+	for _, o := range objects {
+		v.Objects = append(v.Objects, admin.FolderObject{Name: o.Name, SizeBytes: o.Size})
+	}
+	v.Next = next
+	v.Folders, err = origin.ParseFolders(string(text))
+	return v, err
+}
