@@ -16,12 +16,13 @@ import (
 
 // Ledgers are the added ledgers of the nodes, and the prices that are in use.
 type Ledgers struct {
-	Sum      savings.Sum
-	Nodes    []string          // whose ledgers are in the sum
-	Missing  map[string]string // why the others are not
-	Prices   savings.Prices
-	Currency string
-	Warnings []string // reasons why the figures may be wrong, as sentences
+	Sum       savings.Sum
+	Nodes     []string          // whose ledgers are in the sum
+	Missing   map[string]string // why the others are not
+	Prices    savings.Prices
+	Currency  string
+	Synthetic bool     // the ledgers have counts that no client has caused
+	Warnings  []string // reasons why the figures may be wrong, as sentences
 }
 
 // Savings is the answer of GET /admin/savings.
@@ -32,6 +33,8 @@ type Savings struct {
 	Currency string      `json:"currency"`
 	Nodes    []string    `json:"nodes"`   // whose counts are in the answer
 	Missing  []NodeFault `json:"missing"` // whose counts are not
+	// Synthetic says that the figures are made up, as by rookery demo --month.
+	Synthetic bool `json:"synthetic,omitempty"`
 	// Warnings are reasons why the figures may be wrong, as sentences.
 	Warnings []string     `json:"warnings,omitempty"`
 	Total    SavingsRow   `json:"total"`
@@ -178,7 +181,7 @@ func inJSONRange(t time.Time) time.Time {
 func savingsView(q savings.Query, l *Ledgers) *Savings {
 	v := &Savings{
 		From: inJSONRange(q.From), To: inJSONRange(q.To), By: string(q.By), Currency: l.Currency, Nodes: slices.Sorted(slices.Values(l.Nodes)),
-		Missing: nodeFaults(l.Missing), Warnings: l.Warnings, Rows: []SavingsRow{},
+		Missing: nodeFaults(l.Missing), Synthetic: l.Synthetic, Warnings: l.Warnings, Rows: []SavingsRow{},
 	}
 	var total savings.Counts
 	l.Sum.Each(func(at time.Time, place savings.Place, counts savings.Counts) {

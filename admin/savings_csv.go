@@ -10,9 +10,12 @@ import (
 	"time"
 )
 
-// Notes returns the warnings, and a sentence for each node whose counts are missing.
+// Notes returns what a reader of the figures must know: the warnings, whether they are synthetic, and whose counts are missing.
 func (v *Savings) Notes() []string {
 	notes := slices.Clone(v.Warnings)
+	if v.Synthetic {
+		notes = append(notes, "These figures are synthetic: rookery demo --month made them up.")
+	}
 	for _, m := range v.Missing {
 		notes = append(notes, "The counts of "+m.Node+" are missing: "+m.Reason)
 	}

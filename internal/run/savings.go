@@ -133,7 +133,7 @@ func (n *Node) sharedSize() int64 {
 
 // savings adds up the ledgers of all nodes.
 func (n *Node) savings(ctx context.Context, q savings.Query) (admin.Ledgers, error) {
-	all := admin.Ledgers{Warnings: n.zoneWarnings()}
+	all := admin.Ledgers{Synthetic: n.histories.synthetic.Load(), Warnings: n.zoneWarnings()}
 	all.Prices, all.Currency = n.prices()
 	sums, err := n.ledger.Sums(q)
 	if err != nil {
