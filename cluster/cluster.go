@@ -34,6 +34,7 @@ type Cluster struct {
 	roster roster // used only by the run goroutine
 
 	members   atomic.Pointer[[]Member] // sorted; immutable
+	contacts  atomic.Pointer[[]Member] // the members and the forgotten ones, for the joiner; immutable
 	owners    atomic.Uint64            // digest of the members of all rings
 	others    atomic.Bool              // set once another node has been seen
 	alone     atomic.Bool              // set if the join entries name only this node
@@ -80,6 +81,7 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 	c.stopJoin = stopJoin
 	c.alone.Store(len(entries) == 0)
 	c.members.Store(&[]Member{})
+	c.contacts.Store(&[]Member{})
 
 	at, err := c.open(ctx)
 	if err != nil {
@@ -99,6 +101,13 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 // Members returns all members, sorted by name, including those that have failed within
 // the last hour. The caller owns the slice.
 func (c *Cluster) Members() []Member { return slices.Clone(*c.members.Load()) }
+
+// Forget removes a failed member from this node's list, and does nothing for other names. The
+// member is listed again if it returns. The only error is ErrClosed.
+func (c *Cluster) Forget(name string) error {
+	c.inbox.putForgotten(name)
+	return c.settle()
+}
 
 // Self returns this node as the other nodes see it. Since is not set.
 func (c *Cluster) Self() Member {
@@ -187,6 +196,9 @@ func (c *Cluster) applyNews() {
 	news, conflicts := c.inbox.drain()
 	c.report(conflicts)
 	changes := c.roster.apply(news, c.opts.Now())
+	changes = append(changes, c.roster.forget(c.inbox.takeForgotten())...)
+	contacts := append(c.roster.list(), c.roster.forgotten...)
+	c.contacts.Store(&contacts)
 	if len(changes) == 0 {
 		return
 	}

@@ -33,8 +33,9 @@ type inbox struct {
 	mu        sync.Mutex
 	sightings map[string]sighting
 	conflicts map[string]conflict
-	former    *former // the latest; nil if all nodes list this node at its address
-	own       []byte  // the metadata that memberlist sends about this node
+	forgotten []string // names for roster.forget
+	former    *former  // the latest; nil if all nodes list this node at its address
+	own       []byte   // the metadata that memberlist sends about this node
 	// wake has room for one, since the receiver processes all events.
 	wake chan struct{}
 }
@@ -54,6 +55,21 @@ func (b *inbox) put(name string, s sighting) {
 	b.sightings[name] = s
 	b.mu.Unlock()
 	b.nudge()
+}
+
+func (b *inbox) putForgotten(name string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.forgotten = append(b.forgotten, name)
+}
+
+// takeForgotten returns and removes the names of putForgotten.
+func (b *inbox) takeForgotten() []string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	names := b.forgotten
+	b.forgotten = nil
+	return names
 }
 
 // nudge wakes the run goroutine, even if there are no events.

@@ -112,7 +112,7 @@ func (w location) withPort(port uint16) location {
 func (c *Cluster) joiner(entries []endpoint, at location) *joiner {
 	j := &joiner{
 		entries: entries, lookup: c.opts.lookup, isOwn: at.isOwn, self: c.opts.Name,
-		members: c.Members, news: c.news, lost: c.lost, informed: map[string]bool{},
+		members: func() []Member { return *c.contacts.Load() }, news: c.news, lost: c.lost, informed: map[string]bool{},
 		contact: func(address string) error {
 			_, err := c.gossip.Join([]string{address})
 			return err

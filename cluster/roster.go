@@ -15,6 +15,9 @@ type roster struct {
 	self    string
 	own     meta
 	members map[string]Member
+	// forgotten are failed members that are no longer listed. They are still contacted, because they
+	// may only be cut off.
+	forgotten []Member
 }
 
 // change is a member before and after a change. before is zero for a new member, after
@@ -33,6 +36,22 @@ func (r *roster) apply(news map[string]sighting, now time.Time) []change {
 	for _, m := range r.list() {
 		if m.State == Failed && now.Sub(m.Since) >= failedFor {
 			delete(r.members, m.Name)
+			changes = append(changes, change{before: m})
+		}
+	}
+	r.forgotten = slices.DeleteFunc(r.forgotten, func(m Member) bool {
+		_, isBack := r.members[m.Name]
+		return isBack || now.Sub(m.Since) >= failedFor
+	})
+	return changes
+}
+
+// forget removes those of the named members that have failed.
+func (r *roster) forget(names []string) (changes []change) {
+	for _, name := range names {
+		if m, ok := r.members[name]; ok && m.State == Failed {
+			delete(r.members, name)
+			r.forgotten = append(r.forgotten, m)
 			changes = append(changes, change{before: m})
 		}
 	}

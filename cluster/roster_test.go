@@ -93,3 +93,25 @@ func TestInboxKeepsTheLatestOfEachAndNeverBlocks(t *testing.T) {
 		t.Errorf("events were returned twice: %+v %+v", news, conflicts)
 	}
 }
+
+func TestRosterForgetsOnlyFailedMembers(t *testing.T) {
+	r, now := newRoster(), time.Unix(1_000_000, 0)
+	alive, silent := said(Ready, "10.0.0.2:1"), said(Ready, "10.0.0.2:1")
+	silent.gone = true
+	r.apply(map[string]sighting{"alive": alive, "back": alive, "dead": alive}, now)
+	r.apply(map[string]sighting{"back": silent, "dead": silent}, now)
+	has := func(when string, listed, forgotten int) {
+		t.Helper()
+		if len(r.list()) != listed || len(r.forgotten) != forgotten {
+			t.Errorf("%s: listed %+v, forgotten %+v", when, r.list(), r.forgotten)
+		}
+	}
+	if changes := r.forget([]string{"alive", "back", "dead", "dead", "never"}); len(changes) != 2 {
+		t.Errorf("changes %+v", changes)
+	}
+	has("at first", 1, 2)
+	r.apply(map[string]sighting{"back": alive, "dead": silent}, now)
+	has("after one has returned", 2, 1)
+	r.apply(nil, now.Add(failedFor))
+	has("after an hour", 2, 0)
+}
