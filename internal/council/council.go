@@ -117,6 +117,7 @@ func (c *Council) Status() Status {
 		}
 	}
 	status.Voters, status.Members = sortedKeys(voters), sortedKeys(members)
+	status.Replaced, status.QuorumLost = s.replacedVoters()
 	return status
 }
 

@@ -5,7 +5,10 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 // foundWhenReady founds the council once the expected nodes are there. It stops when
@@ -108,6 +111,24 @@ func (c *Council) Found(ctx context.Context) error {
 	}
 	c.o.Log.Warn("founded a new council on request", "council", fmt.Sprintf("%x", a.council))
 	return nil
+}
+
+// replacedVoters returns the names of the voters that gossip lists with another disk. isLost reports whether the council
+// is without a leader for good because of them. Voters that have only failed may return.
+func (s *replica) replacedVoters() (names []string, isLost bool) {
+	nodes, voters := s.c.directory(), 0
+	for _, m := range s.members() {
+		if m.Suffrage != raft.Voter {
+			continue
+		}
+		voters++
+		id := string(m.ID)
+		if slices.ContainsFunc(nodes, func(n Member) bool { return n.Name == nameOf(id) && n.RaftID != "" && n.RaftID != id }) {
+			names = append(names, nameOf(id))
+		}
+	}
+	slices.Sort(names)
+	return names, len(names) > 0 && voters-len(names) <= voters/2 && s.leader() == ""
 }
 
 // inviteOthers invites nodes that belong to no council, or to one that this council

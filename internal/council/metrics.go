@@ -44,6 +44,12 @@ func (c *Council) register(set *metrics.Set) counts {
 		}
 		return 0
 	})
+	replicaGauge("rookery_council_quorum_lost", func(s *replica) float64 {
+		if _, isLost := s.replacedVoters(); isLost {
+			return 1
+		}
+		return 0
+	})
 	replicaGauge("rookery_council_members", func(s *replica) float64 { return float64(len(s.members())) })
 	replicaGauge("rookery_council_term", func(s *replica) float64 { return float64(s.raft.CurrentTerm()) })
 	replicaGauge("rookery_council_commit", func(s *replica) float64 { return float64(s.raft.CommitIndex()) })

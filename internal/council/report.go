@@ -57,6 +57,10 @@ type Status struct {
 	Applied uint64   // index that this node has applied
 	Commit  uint64   // highest committed index that this node has seen
 	Lease   time.Duration
+	// Replaced are the voters whose nodes have returned with another disk, and so without their vote; sorted.
+	Replaced []string
+	// QuorumLost is set if there is no leader, and too few voters are left to elect one. Only Found helps then.
+	QuorumLost bool
 	// Waiting is how many purges this node stores until there is a quorum.
 	Waiting int
 }
