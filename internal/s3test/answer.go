@@ -55,6 +55,10 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		s.document(w, r, q, step)
 		return
 	}
+	if step.Status == 0 && q.isHeadBucket() && s.hasBucket(q.Bucket) {
+		s.start(q, http.StatusOK, 0, 0)
+		return
+	}
 	if step.Status == 0 && s.upload(w, r, q) {
 		return
 	}

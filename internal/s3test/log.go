@@ -35,6 +35,15 @@ func (r Request) String() string {
 	return fmt.Sprintf("%s %s %s → %d, bytes %d to %d, %d sent", r.Method, r.Target, r.Header.Get("Range"), r.Status, r.From, r.To, r.Sent)
 }
 
+func (r Request) isHeadBucket() bool { return r.Method == http.MethodHead && r.Key == "" }
+
+// isCheck reports whether a node checks its settings with the request. It does so in the background after its start,
+// so the log omits these requests: counts would depend on timing.
+func (r Request) isCheck() bool {
+	return r.isHeadBucket() && r.Header.Get("X-Amz-Expected-Bucket-Owner") == "" ||
+		r.Method == http.MethodGet && strings.HasSuffix(r.Key, "rookery-health-probe")
+}
+
 // Requests returns the log, in the order of arrival.
 func (s *Server) Requests() []Request {
 	s.mu.Lock()
@@ -123,7 +132,9 @@ func (s *Server) begin(r *http.Request) *Request {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.log = append(s.log, q)
+	if !q.isCheck() {
+		s.log = append(s.log, q)
+	}
 	s.announce()
 	return q
 }
