@@ -24,8 +24,11 @@ type Care struct {
 type Origin struct {
 	members []*member // by priority
 	router  *router
-	cancel  context.CancelFunc
-	probers sync.WaitGroup
+
+	probing    context.Context // ends with Close
+	cancel     context.CancelFunc
+	probeEvery time.Duration
+	probers    sync.WaitGroup
 }
 
 // Open creates a bucket's origin from the options of its replicas, in the order of their priority.
@@ -41,11 +44,10 @@ func Open(ctx context.Context, care Care, by ...Options) (*Origin, error) {
 		o.members = append(o.members, m)
 	}
 	o.router = newRouter(care.Routing, o.members, o.members[0].now)
-	var probing context.Context
-	probing, o.cancel = context.WithCancel(context.Background())
-	every := orElse(care.probeEvery, probeEvery)
+	o.probing, o.cancel = context.WithCancel(context.Background())
+	o.probeEvery = orElse(care.probeEvery, probeEvery)
 	for _, m := range o.members {
-		o.probers.Go(func() { o.probe(probing, m, every) })
+		o.probers.Go(func() { o.probe(o.probing, m, o.probeEvery) })
 	}
 	return o, nil
 }

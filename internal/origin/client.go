@@ -26,6 +26,7 @@ type Options struct {
 	// neither, the SDK's default credential chain is used.
 	AccessKey, SecretKey, SessionToken string
 	Anonymous                          bool
+	KeysFromFile                       bool // the keys are from s3.credentials_file, which faults then name
 
 	PathStyle bool // bucket in the path instead of the host
 	// RequesterPays adds x-amz-request-payer to the node's own requests to the bucket.
@@ -95,7 +96,7 @@ func New(ctx context.Context, o Options) (*Client, error) {
 		view:       object.View{Name: o.Name, Bucket: o.Bucket, Prefix: o.Prefix},
 		sdk:        sdk,
 		objects:    newSender(ctx, sdk, &o, wire{transport}),
-		standing:   &standing{log: o.Log.With("bucket", o.Name, "replica", o.Replica), now: o.Now, signed: !o.Anonymous, keys: found},
+		standing:   newStanding(o, cfg.Region, found),
 		configured: fixed,
 		owners:     newOwners(),
 		pages:      newPages(),

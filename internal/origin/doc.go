@@ -10,6 +10,8 @@
 // The SDK's client sends all others, and those to buckets with special signing. Answers are
 // parsed here, because an Info keeps every header as S3 sent it.
 //
+// It also tells which setting is wrong if a bucket cannot be read (check.go, fault.go).
+//
 // The package does not retry a failed request at the same S3, follow redirects to other
 // hosts, resume a body, or decode or verify one. Other packages are responsible for these.
 // (net/http itself repeats a request if a kept connection turns out to be closed before any

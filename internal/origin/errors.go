@@ -24,16 +24,20 @@ const maxErrorBytes = 64 << 10
 // may be followed have been followed.
 func (c *Client) refusal(res *http.Response) error {
 	if res.StatusCode >= 200 && res.StatusCode < 300 {
-		c.standing.accept()
+		c.standing.works()
 		return nil
 	}
 	refused, document := c.readRefusal(res)
 	switch {
 	case ownFaults[refused.Code]:
-		return c.standing.refuse(refused)
+		return c.standing.refuse(refused, res.Header)
 	case res.StatusCode < 400:
+		c.standing.doubtBucket()
 		refused.Message = elsewhereMessage(res.Header, document.Endpoint)
 		return fmt.Errorf("%w: %w", refused, object.ErrBroken)
+	case refused.Code == "NoSuchBucket":
+		c.standing.accept()
+		c.standing.doubtBucket()
 	case refused.Code != "" && refused.Status < 500:
 		c.standing.accept()
 	}

@@ -44,7 +44,7 @@ func (x *exchange) unanswered(err error) error {
 	case x.caller.Err() != nil:
 		err = x.caller.Err()
 	case errors.Is(err, errCredentials): // no credentials were found
-		err = x.client.standing.refuse(&object.OriginError{Message: err.Error()})
+		err = x.client.standing.refuse(&object.OriginError{Message: err.Error()}, nil)
 	default:
 		err = sendError(err, x.silenced())
 	}

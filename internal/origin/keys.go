@@ -31,6 +31,7 @@ var ownFaults = map[string]bool{
 	"RequestTimeTooSkewed":         true,
 	"SignatureDoesNotMatch":        true,
 	"TokenRefreshRequired":         true,
+	"XAdminUserNotFound":           true, // versitygw's 404 for an unknown access key
 }
 
 // keys are the credentials of the default chain. When S3 refuses them they are loaded again, since
@@ -96,53 +97,6 @@ func (k *configured) Retrieve(context.Context) (aws.Credentials, error) { return
 // Renew replaces the configured credentials of a replica, which has to have some. Requests that are
 // sent from now on use them, also those of reads that have begun.
 func (o *Origin) Renew(replica int, c Credentials) { o.members[replica].client.configured.set(c) }
-
-// standing records whether S3 accepts the node's credentials.
-type standing struct {
-	log    *slog.Logger // with the bucket's name
-	now    func() time.Time
-	signed bool
-	keys   *keys // nil if the credentials are configured
-
-	refused atomic.Pointer[string] // S3's error code; nil while it accepts them
-	told    atomic.Int64           // when a refusal was last logged
-	open    atomic.Bool            // a refusal was logged, and its end not yet
-}
-
-// tellEvery is how often a continuing refusal is logged.
-const tellEvery = time.Minute
-
-// refuse turns S3's refusal of the credentials into a 502, since the node and not the client has failed.
-func (s *standing) refuse(e *object.OriginError) error {
-	code := orElse(e.Code, "no credentials")
-	s.refused.Store(&code)
-	now, last := s.now().UnixNano(), s.told.Load()
-	if (last == 0 || now-last >= int64(tellEvery)) && s.told.CompareAndSwap(last, now) {
-		s.open.Store(true)
-		s.log.Error("S3 refuses this node's credentials or clock: nothing can be read from it", "code", code, "message", e.Message)
-	}
-	if s.keys != nil {
-		s.keys.renew()
-	}
-	return fmt.Errorf("%w: %w: %s", &object.OriginError{
-		Status: http.StatusBadGateway, Code: e.Code, Message: "The origin refuses the credentials of this node.",
-	}, errCredentials, e.Message)
-}
-
-// accept records an answer that S3 only gives if it accepts the credentials.
-func (s *standing) accept() {
-	if s.refused.Load() != nil && s.refused.Swap(nil) != nil && s.open.Swap(false) {
-		s.log.Info("S3 accepts this node's credentials again")
-	}
-}
-
-// Refused returns the code with which S3 refuses the node's credentials; "" if it accepts them.
-func (c *Client) Refused() string {
-	if code := c.standing.refused.Load(); code != nil {
-		return *code
-	}
-	return ""
-}
 
 // explain repeats a refused HEAD as a GET. The answer to a HEAD has no error code, and the code
 // shows whether S3 refuses the object or the node. It returns the more specific error.

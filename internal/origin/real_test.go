@@ -150,6 +150,7 @@ func TestRealOrigins(t *testing.T) {
 			})
 			t.Run("cors", func(t *testing.T) { realCORS(t, w, address) })
 			t.Run("stores", func(t *testing.T) { realStore(t, w, address) })
+			t.Run("checks", func(t *testing.T) { realChecks(t, address) })
 			_, port, _ := net.SplitHostPort(address)
 			styles := map[string]func(*Options){
 				"path style": func(*Options) {},
