@@ -10,12 +10,15 @@ import (
 )
 
 type checkCmd struct {
-	Config string `required:"" help:"The configuration file." placeholder:"FILE"`
+	Config  string `required:"" help:"The configuration file." placeholder:"FILE"`
+	Connect bool   `help:"Also ask S3 about each bucket and try the data directory, and print the results in place of the settings."`
 }
 
 // Help returns the last part of the --help text.
 func (checkCmd) Help() string {
-	return "Prints each error to stderr on a line of its own, as file:line:column: message.\n\nExample:\n\n\trookery check --config deploy/single.yaml\n"
+	return "Prints each error to stderr on a line of its own, as file:line:column: message.\n" +
+		"With --connect it names the key to change if a bucket cannot be read. Run it as the node's user, with the node's environment.\n\n" +
+		"Example:\n\n\trookery check --config deploy/single.yaml\n\trookery check --config deploy/single.yaml --connect\n"
 }
 
 // Run prints the effective configuration. It warns on stderr about keys without an effect.
@@ -28,8 +31,40 @@ func (c *checkCmd) Run(ctx context.Context, p *process) error {
 	if err := run.Check(ctx, cfg); err != nil {
 		return err
 	}
+	if c.Connect {
+		return checkConnections(ctx, cfg, p)
+	}
 	_, err = p.stdout.Write(cfg.Effective())
 	return err
+}
+
+// checkConnections prints what works to stdout, and warnings and failures to stderr.
+func checkConnections(ctx context.Context, cfg *config.Config, p *process) error {
+	findings, err := run.Connect(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	failed := 0
+	for _, f := range findings {
+		if f.Failed {
+			failed++
+			fmt.Fprintf(p.stderr, "%s: failed: %s\n", f.Subject, f.Text)
+			if f.Detail != "" {
+				fmt.Fprintf(p.stderr, "  %.500q\n", f.Detail)
+			}
+			continue
+		}
+		if _, err := fmt.Fprintf(p.stdout, "%s: ok\n", f.Subject); err != nil {
+			return err
+		}
+		if f.Text != "" {
+			fmt.Fprintf(p.stderr, "%s: warning: %s\n", f.Subject, f.Text)
+		}
+	}
+	if failed > 0 {
+		return fmt.Errorf("%d of %d checks failed", failed, len(findings))
+	}
+	return nil
 }
 
 func printWarnings(stderr io.Writer, warnings []config.Warning) {

@@ -223,7 +223,8 @@ func (n *Node) waitForLease(ctx context.Context) {
 	select {
 	case <-c.Ready():
 	case <-timer.C:
-		n.log.Warn("serving without a lease: no council answers, so each hit is revalidated at S3", "founder", n.cfg.Cluster.Founder)
+		n.log.Warn("serving without a lease: no council answers, so each hit is revalidated at S3", "founder", n.cfg.Cluster.Founder,
+			"reason", n.noLeaseReason())
 	case <-ctx.Done():
 	}
 }

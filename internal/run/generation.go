@@ -169,7 +169,7 @@ func (n *Node) openOrigins(ctx context.Context) error {
 	first.origins = d.origins
 	n.live.Store(&first)
 	for _, o := range d.origins {
-		o.Show()
+		n.useOrigin(o)
 	}
 	n.onClose("origins", func(context.Context) error {
 		for _, o := range n.current().origins {

@@ -1,12 +1,12 @@
 package run
 
 import (
-	"fmt"
 	"strings"
 	"time"
 
 	"rookery/admin"
 	"rookery/cluster"
+	"rookery/internal/origin"
 )
 
 // stage is the condition that a node waits for before it is ready.
@@ -21,28 +21,28 @@ const (
 func (n *Node) health() admin.Health {
 	h := admin.Health{State: admin.HealthOK, Node: n.cfg.Node.Name, Version: n.options.Version}
 	if s := n.store.Stats(); s.Full {
-		h.Reasons = append(h.Reasons, "nothing can be stored, answers are not cached: "+s.Reason)
+		h.Reasons = append(h.Reasons, diskFails.text(s.Reason))
 	}
 	current := n.current()
 	for _, b := range current.cfg.Buckets {
 		if !current.origins[b.Name].Healthy() {
-			h.Reasons = append(h.Reasons, "S3 fails, only cached objects are served of bucket "+b.Name)
+			h.Reasons = append(h.Reasons, s3Fails.text(b.Name))
 		}
 	}
-	h.Reasons = append(h.Reasons, n.refusedCredentials()...)
+	h.Reasons = append(h.Reasons, n.bucketFaults()...)
 	h.Reasons = append(h.Reasons, n.reloads.health()...)
 	h.Reasons = append(h.Reasons, n.secrets.health()...)
 	if !n.cfg.Cluster.Alone() && !n.cluster.Joined() {
-		h.Reasons = append(h.Reasons, "no other node has answered yet: see cluster.join and cluster.gossip_key")
+		h.Reasons = append(h.Reasons, notJoined.text())
 	}
 	if n.joined() && !n.purges.Leased(time.Now()) {
-		h.Reasons = append(h.Reasons, "no lease, each hit is revalidated at S3: "+n.noLeaseReason())
+		h.Reasons = append(h.Reasons, noLease+n.noLeaseReason())
 	}
 	if others := n.otherCouncils(); len(others) > 0 {
-		h.Reasons = append(h.Reasons, "nodes of another council, whose purges do not reach this node, nor this node's purges them: "+strings.Join(others, ", "))
+		h.Reasons = append(h.Reasons, otherCouncil.text(strings.Join(others, ", ")))
 	}
 	if kept := n.council.Status().Waiting; kept > 0 {
-		h.Reasons = append(h.Reasons, fmt.Sprintf("purges waiting on this node for a quorum: %d", kept))
+		h.Reasons = append(h.Reasons, purgesWait.text(kept))
 	}
 	n.identityHealth(&h)
 	if len(h.Reasons) > 0 {
@@ -51,19 +51,25 @@ func (n *Node) health() admin.Health {
 	return h
 }
 
-// refusedCredentials lists the buckets for which S3 refuses the node's credentials.
-func (n *Node) refusedCredentials() (reasons []string) {
+// faultReasons are the reasons for the faults of origins.
+var faultReasons = map[origin.Cause]reason{
+	origin.WrongEndpoint: s3Unreachable, origin.WrongBucket: bucketMissing, origin.WrongRegion: regionWrong,
+	origin.WrongCredentials: credentialsRefused, origin.WrongClock: credentialsRefused,
+}
+
+// bucketFaults lists the replicas that cannot be read because of a wrong setting.
+func (n *Node) bucketFaults() (all []string) {
 	current := n.current()
 	for _, b := range current.cfg.Buckets {
 		o := current.origins[b.Name]
 		if o == nil {
 			continue // not opened yet
 		}
-		if code := o.Refused(); code != "" {
-			reasons = append(reasons, "S3 refuses this node's credentials, only cached objects are served of bucket "+b.Name+": "+code)
+		for _, f := range o.Faults() {
+			all = append(all, faultReasons[f.Cause].text(b.Name, f.Symptom, f.Replica, f.Cure))
 		}
 	}
-	return reasons
+	return all
 }
 
 // otherCouncils returns the live nodes that belong to a different council.
@@ -83,12 +89,27 @@ func (n *Node) noLeaseReason() string {
 	s := n.council.Status()
 	switch {
 	case s.ID == [16]byte{}:
-		return fmt.Sprintf("it is in no council yet; %s founds one when %d nodes are there (cluster.founder, cluster.expect)",
-			n.cfg.Cluster.Founder, max(n.cfg.Cluster.Expect, 1))
+		if others := n.nodesInCouncils(); len(others) > 0 { // the founder founds no second one
+			return notInvited.text(strings.Join(others, ", "))
+		}
+		return notFounded.text(n.cfg.Cluster.Founder, max(n.cfg.Cluster.Expect, 1))
+	case s.QuorumLost:
+		return quorumLost.text(strings.Join(s.Replaced, ", "))
 	case s.Leader == "":
-		return "no leader of the council reaches this node: is there a quorum of " + strings.Join(s.Voters, ", ") + "?"
+		return noLeader.text(strings.Join(s.Voters, ", "))
 	}
-	return s.Leader + ", the leader of the council, has granted none"
+	return notGranted.text(s.Leader)
+}
+
+// nodesInCouncils returns the other nodes that belong to a council, also failed ones.
+func (n *Node) nodesInCouncils() (names []string) {
+	all, _ := n.members.all()
+	for _, m := range all {
+		if m.Council != [16]byte{} && m.Name != n.cfg.Node.Name {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 // readiness reports whether the node is ready for clients, or what it waits for.
@@ -96,15 +117,14 @@ func (n *Node) readiness() admin.Ready {
 	r := admin.Ready{Ready: n.Ready()}
 	switch {
 	case n.draining.Load():
-		r.Reasons = append(r.Reasons, "the node is draining")
+		r.Reasons = append(r.Reasons, isDraining.text())
 	case n.joined():
 	case stage(n.stage.Load()) == awaitsLease:
-		r.Reasons = append(r.Reasons, "the node waits for its first lease: "+n.noLeaseReason())
+		r.Reasons = append(r.Reasons, firstLease+n.noLeaseReason())
 	default:
 		there, _ := n.members.live()
-		r.Reasons = append(r.Reasons, fmt.Sprintf("the node waits for the others: %d of %d are there (cluster.expect)",
-			there, max(n.cfg.Cluster.Expect, 1)))
+		r.Reasons = append(r.Reasons, waitsForOthers.text(there, max(n.cfg.Cluster.Expect, 1)))
 	}
-	r.Reasons = append(r.Reasons, n.refusedCredentials()...) // the node is still ready: it serves cached objects
+	r.Reasons = append(r.Reasons, n.bucketFaults()...) // the node is still ready: it serves cached objects
 	return r
 }

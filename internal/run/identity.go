@@ -148,8 +148,8 @@ func (n *Node) identityHealth(h *admin.Health) {
 	end := n.files.certs.Value().Expires()
 	switch left := time.Until(end); {
 	case left <= 0:
-		h.Reasons = append(h.Reasons, "the certificate for other nodes (cluster.peer_tls) has expired: new connections from and to this node are refused")
+		h.Reasons = append(h.Reasons, certificateExpired.text())
 	case left < expiryWarning:
-		h.Reasons = append(h.Reasons, fmt.Sprintf("the certificate for other nodes (cluster.peer_tls) expires at %s", end.UTC().Format(time.RFC3339)))
+		h.Reasons = append(h.Reasons, certificateExpires.text(end.UTC().Format(time.RFC3339)))
 	}
 }

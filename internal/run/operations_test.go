@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -71,7 +70,7 @@ func TestDrainingNodeCompletesAnswers(t *testing.T) {
 	node := c.nodes[0]
 	until(t, "the node drains", func() bool { return !node.Ready() })
 	var r admin.Ready
-	if status, _ := c.in(t).operators(0, "/ready", &r); status != http.StatusServiceUnavailable || !slices.Contains(r.Reasons, "the node is draining") {
+	if status, _ := c.in(t).operators(0, "/ready", &r); status != http.StatusServiceUnavailable || !reports(r.Reasons, "the node is draining", "server.drain") {
 		t.Errorf("while it drains: /ready: %d, %q", status, r.Reasons)
 	}
 	until(t, "new clients are refused", func() bool {
@@ -156,7 +155,8 @@ func TestNodeWithAFailedDiskIsDegraded(t *testing.T) {
 		c.read(0, o)
 	}
 	var h admin.Health
-	if status, _ := c.operators(0, "/health", &h); status != http.StatusOK || h.State != admin.HealthDegraded || len(h.Reasons) != 1 {
+	if status, _ := c.operators(0, "/health", &h); status != http.StatusOK || h.State != admin.HealthDegraded || len(h.Reasons) != 1 ||
+		!reports(h.Reasons, "nothing can be stored", "node.data_dir") {
 		t.Errorf("/health: %d, %+v", status, h)
 	}
 	c.probe(0, "/ready", http.StatusOK)

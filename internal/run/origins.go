@@ -18,9 +18,20 @@ func (n *Node) originOptions(b *config.Bucket) []origin.Options {
 func (n *Node) placeOptions(b *config.Bucket, replica string, p *config.Place) origin.Options {
 	return origin.Options{
 		Name: b.Name, Replica: replica, Bucket: p.Bucket, Prefix: b.S3.Prefix, Region: p.Region, Endpoint: p.Endpoint,
-		AccessKey: string(p.AccessKey), SecretKey: string(p.SecretKey), SessionToken: string(p.Credentials.SessionToken), Anonymous: p.Anonymous,
+		AccessKey: string(p.AccessKey), SecretKey: string(p.SecretKey), SessionToken: string(p.Credentials.SessionToken), Anonymous: p.Anonymous, KeysFromFile: p.Credentials.Path != "",
 		Near: p.Zone != "" && p.Zone == n.cfg.Node.Zone, Weight: p.Weight, PathStyle: p.PathStyle, CAFile: p.CAFile, AllowLinkLocal: n.cfg.Network.AllowLinkLocal, Timeout: p.Timeout, MaxConns: b.S3.MaxConns, Log: n.log, Metrics: n.metrics,
 		RequesterPays: p.RequesterPays, Used: n.countS3(b.Name), Reserve: n.reserveUpload,
+	}
+}
+
+// maxChecks is how many buckets are checked at the same time.
+const maxChecks = 32
+
+// useOrigin is called once for each origin that goes into use.
+func (n *Node) useOrigin(o *origin.Origin) {
+	o.Show()
+	if n.options.CheckBuckets {
+		o.Watch(n.checks)
 	}
 }
 

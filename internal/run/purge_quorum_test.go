@@ -115,8 +115,11 @@ func eachHitIsConfirmed(c *testCluster, left int, key string) {
 	}
 	until(c.t, "there is no leader", func() bool { v, _ := c.council(left); return v.Leader == "" })
 	var h admin.Health
-	if c.operators(left, "/health", &h); h.State != admin.HealthDegraded || !strings.Contains(strings.Join(h.Reasons, "\n"), "lease") {
+	if c.operators(left, "/health", &h); h.State != admin.HealthDegraded || !reports(h.Reasons, "no lease", "bring back most of these voters") {
 		c.t.Errorf("/health: %+v", h)
+	}
+	if c.metrics(left)["rookery_council_quorum_lost"] != 0 {
+		c.t.Error("the quorum counts as lost, although the voters may return")
 	}
 	c.probe(left, "/ready", http.StatusOK)
 }

@@ -11,7 +11,7 @@ import (
 // health reports a refused configuration for /health.
 func (r *reloads) health() []string {
 	if why := r.refused.Load(); why != nil {
-		return []string{"the new configuration is refused, the previous one stays in use: " + *why}
+		return []string{reloadRefused.text(*why)}
 	}
 	return nil
 }

@@ -121,7 +121,7 @@ func (n *Node) use(d *draft) {
 		}
 	}
 	for _, o := range d.opened {
-		o.Show()
+		n.useOrigin(o)
 	}
 	for i := range d.cfg.Buckets {
 		renewCredentials(d.origins[d.cfg.Buckets[i].Name], &d.cfg.Buckets[i].S3)

@@ -101,7 +101,7 @@ func TestRefusedReloadIsReported(t *testing.T) {
 		t.Helper()
 		var health admin.Health
 		c.operators(0, "/health", &health)
-		if health.State != state || !slices.Equal(health.Reasons, reasons) {
+		if health.State != state || !slices.EqualFunc(health.Reasons, reasons, strings.HasPrefix) {
 			t.Errorf("%s: /health: %+v, want %q", what, health, reasons)
 		}
 		if is := c.metrics(0)["rookery_config_reload_failed"]; is != failed {
@@ -122,7 +122,7 @@ func TestRefusedReloadIsReported(t *testing.T) {
 		if status, _, text := c.post(0); status != http.StatusUnprocessableEntity {
 			t.Fatalf("%d %s", status, text)
 		}
-		shows(reason, 1, admin.HealthDegraded, refused+reason)
+		shows(reason, 1, admin.HealthDegraded, refused+reason+". To do: correct the file")
 	}
 	lines := c.logged(0, "configuration refused, the previous one stays in use", map[string]any{"at": "rookery.yaml:2:1"})
 	if len(lines) != 1 {

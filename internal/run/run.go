@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"net"
 	"net/http"
@@ -59,6 +60,9 @@ type Options struct {
 	Drain func()
 	// Loopback sets the gossip timing for nodes that all run on one machine.
 	Loopback bool
+	// CheckBuckets makes the node ask S3 about each bucket in the background, after the start and after a reload that
+	// changes the bucket's S3. /health and the log report what is wrong.
+	CheckBuckets bool
 
 	fingerprint  string        // of the ring's scheme; tests set another
 	fileInterval time.Duration // tests set a shorter one
@@ -119,6 +123,7 @@ type Node struct {
 	secrets secretFiles
 	retired sync.WaitGroup
 	closing chan struct{} // closed when the node begins to close
+	checks  chan struct{} // has an element for each running check of a bucket
 
 	closers []closer // in the order of opening
 }
@@ -141,6 +146,7 @@ func Start(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	n := &Node{
 		cfg: cfg, options: o, log: o.Log.With("node", cfg.Node.Name), metrics: o.Metrics,
 		ring: new(ring.Ring), purges: purge.NewState(), ready: make(chan struct{}), closing: make(chan struct{}),
+		checks: make(chan struct{}, maxChecks),
 	}
 	if n.options.AccessLog == nil {
 		n.options.AccessLog = n.log
@@ -155,7 +161,7 @@ func Start(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	n.hottest = hottest.New(cfg.Savings.PrefixDepth, time.Now)
 	n.metrics.NewGauge(fmt.Sprintf("rookery_build_info{version=%q,go=%q,ring=%q}", o.Version, runtime.Version(), o.fingerprint), func() float64 { return 1 })
 	steps := []func(context.Context) error{
-		n.openAudit, n.openTracing, n.listen, n.openStore, n.openLedger, n.openOrigins, n.openNode, n.joinCluster, n.joinCouncil, n.openWrites, n.openPrewarm, n.keepHistories, n.serveAdmin, n.prepareLedgerHandOver, n.servePublic, n.becomeReady, n.openReloads, n.followSecrets,
+		n.openAudit, n.openTracing, n.listen, n.openStore, n.openLedger, n.openOrigins, n.openNode, n.joinCluster, n.joinCouncil, n.watchCouncil, n.openWrites, n.openPrewarm, n.keepHistories, n.serveAdmin, n.prepareLedgerHandOver, n.servePublic, n.becomeReady, n.openReloads, n.followSecrets,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
@@ -282,6 +288,9 @@ func (n *Node) openStore(ctx context.Context) error {
 		IndexMemory: share.index, LocationMemory: share.locations, HotBytes: share.hot,
 		Dead: n.isPurged, OnRead: n.forecast.Read, Log: n.log, Metrics: n.metrics, Stop: ctx.Done(),
 	})
+	if _, isOfFile := errors.AsType[*fs.PathError](err); isOfFile {
+		return fmt.Errorf("open store: %w. To do: %s", err, dataDirCure)
+	}
 	if err != nil {
 		return fmt.Errorf("open store: %w", err)
 	}

@@ -157,7 +157,7 @@ func (n *Node) recordSecrets(err error) {
 // health reports refused files for /health.
 func (s *secretFiles) health() []string {
 	if why := s.refused.Load(); why != nil {
-		return []string{"a changed file with secrets is refused, its former content stays in use: " + *why}
+		return []string{secretRefused.text(*why)}
 	}
 	return nil
 }

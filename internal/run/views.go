@@ -20,7 +20,7 @@ func (n *Node) adminOptions() admin.Options {
 		Health: n.health, Ready: n.readiness, WriteMetrics: n.metricsPage().ServeHTTP, Cluster: n.clusterView,
 		Owners: n.node.Owners,
 		Stats:  n.stats, Held: n.held, Log: n.log, Metrics: n.metrics, Audit: n.audit,
-		Council: &n.council, LeaseEnd: n.purges.LeaseEnd, Drain: n.options.Drain, Savings: n.savings, Forecasts: n.forecasts,
+		Council: operatorCouncil{&n.council, n}, LeaseEnd: n.purges.LeaseEnd, Drain: n.options.Drain, Savings: n.savings, Forecasts: n.forecasts,
 		Nodes: n.nodesView, Copies: n.copiesOf, Hottest: n.hottestView, Prewarm: n.prewarm.Load(),
 	}
 }

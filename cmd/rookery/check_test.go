@@ -1,0 +1,64 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"rookery/internal/pattern"
+	"rookery/internal/s3test"
+)
+
+const connected = `
+node: {name: rook-0, data_dir: %[1]q}
+buckets:
+  - name: a
+    s3:
+      {bucket: there, endpoint: %[2]q, anonymous: true, replicas: [{name: far, bucket: %[3]s, endpoint: %[2]q, anonymous: true}]}
+`
+
+func TestCheckConnects(t *testing.T) {
+	s3, dir := s3test.Start(t), t.TempDir()
+	s3.Put(pattern.Object{Bucket: "there", Key: "k", Size: 1}, s3test.Meta{})
+	s3.Put(pattern.Object{Bucket: "copy", Key: "k", Size: 1}, s3test.Meta{})
+	check := func(dataDir, replica string, flags ...string) result {
+		file := writeConfig(t, fmt.Sprintf(connected, dataDir, s3.URL, replica))
+		return rookery(t, nil, append([]string{"check", "--config", file}, flags...)...)
+	}
+	const allRight = "node.data_dir: ok\nbucket a: ok\nbucket a, replica far: ok\n"
+	check(filepath.Join(dir, "new", "data"), "copy", "--connect").isDone(t, allRight)
+	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
+		t.Errorf("the check has left %v (%v)", left, err)
+	}
+
+	notADirectory := filepath.Join(writeConfig(t, ""), "data")
+	r := check(notADirectory, "typo", "--connect")
+	for _, want := range []string{
+		"node.data_dir: failed: the data directory cannot be written. To do: set node.data_dir", "not a directory",
+		"bucket a, replica far: failed: NoSuchBucket. To do: correct s3.replicas[far].bucket", "rookery: 2 of 3 checks failed",
+	} {
+		if r.code != exitFailed || r.stdout != "bucket a: ok\n" || !strings.Contains(r.stderr, want) {
+			t.Errorf("%+v, want %q", r, want)
+		}
+	}
+	if r := check(notADirectory, "typo"); r.code != exitDone {
+		t.Errorf("without --connect: %+v", r)
+	}
+
+	s3.Everything(&s3test.Step{Status: 403, Code: "AccessDenied"})
+	if r := check(dir, "copy", "--connect"); r.code != exitDone || r.stdout != allRight || !strings.Contains(r.stderr, "bucket a: warning: S3 answers 403") {
+		t.Errorf("without the right to list: %+v", r)
+	}
+}
+
+func TestServeNamesTheDataDirectory(t *testing.T) {
+	ports := freePorts(t, 4)
+	text := fmt.Sprintf(oneNode, filepath.Join(writeConfig(t, ""), "data"), ports[0], ports[1], ports[2], ports[3])
+	c := begin(t, "serve", "--config", writeConfig(t, text))
+	c.exits(exitFailed)
+	if last := lastLine(c.stderr.String()); !strings.Contains(last, "To do: set node.data_dir") {
+		t.Errorf("stderr: %s", c.stderr)
+	}
+}

@@ -1,0 +1,104 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"rookery/internal/config"
+	"rookery/internal/origin"
+)
+
+// Finding is the result of one check of Connect.
+type Finding struct {
+	Subject string // the data directory, a bucket or a replica
+	Failed  bool
+	// Text says what is wrong and what to do; "" if nothing is. Unless the check has failed, it is a warning.
+	Text string
+	// Detail is S3's message or the system's error, and may contain any character.
+	Detail string
+}
+
+// Connect checks the data directory, and asks S3 about each replica of each bucket. It leaves nothing on the disk, and
+// works beside a running node.
+func Connect(ctx context.Context, cfg *config.Config) ([]Finding, error) {
+	all := []Finding{{Subject: "node.data_dir"}}
+	if err := checkDataDir(cfg.Node.DataDir); err != nil {
+		all[0].Failed, all[0].Text, all[0].Detail = true, withCure("the data directory cannot be written", dataDirCure), err.Error()
+	}
+	n := &Node{cfg: cfg, log: slog.New(slog.DiscardHandler), metrics: metrics.NewSet()}
+	byBucket, errs := make([][]origin.Checked, len(cfg.Buckets)), make([]error, len(cfg.Buckets))
+	slots := make(chan struct{}, maxChecks)
+	var running sync.WaitGroup
+	for i := range cfg.Buckets {
+		slots <- struct{}{}
+		running.Go(func() {
+			defer func() { <-slots }()
+			byBucket[i], errs[i] = n.checkBucket(ctx, &cfg.Buckets[i])
+		})
+	}
+	running.Wait()
+	for i, replicas := range byBucket {
+		for k, checked := range replicas {
+			subject := "bucket " + cfg.Buckets[i].Name
+			if k > 0 {
+				subject += ", replica " + checked.Replica
+			}
+			all = append(all, findingOf(subject, checked))
+		}
+	}
+	return all, errors.Join(append(errs, ctx.Err())...)
+}
+
+func (n *Node) checkBucket(ctx context.Context, b *config.Bucket) ([]origin.Checked, error) {
+	options := n.originOptions(b)
+	for i := range options {
+		options[i].Used = nil // there is no ledger
+	}
+	o, err := origin.Open(ctx, originCare(&b.S3), options...)
+	if err != nil {
+		return nil, err
+	}
+	defer o.Close()
+	return o.Check(ctx), nil
+}
+
+func findingOf(subject string, c origin.Checked) Finding {
+	switch {
+	case c.Fault != nil:
+		return Finding{Subject: subject, Failed: true, Text: withCure(c.Fault.Symptom, c.Fault.Cure), Detail: strings.TrimSpace(c.Fault.Detail)}
+	case c.Warning != nil:
+		return Finding{Subject: subject, Text: withCure(c.Warning.Symptom, c.Warning.Cure)}
+	case c.Denied:
+		return Finding{Subject: subject, Text: withCure("S3 answers 403, which is normal without the right to list the bucket",
+			"read an object through the node, to see that it may")}
+	}
+	return Finding{Subject: subject}
+}
+
+const dataDirCure = "set node.data_dir to a directory that the node's user can write to, or give that user this one"
+
+// checkDataDir creates and removes a file where the store would create its first: in its directory, or in the nearest
+// parent that exists.
+func checkDataDir(dataDir string) error {
+	dir := filepath.Join(dataDir, "cache")
+	for {
+		if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
+			break
+		}
+		dir = filepath.Dir(dir)
+	}
+	f, err := os.CreateTemp(dir, ".rookery-check-")
+	if err != nil {
+		return err
+	}
+	_, err = f.Write([]byte{0})
+	return errors.Join(err, f.Close(), os.Remove(f.Name()))
+}

@@ -1,0 +1,115 @@
+package run
+
+import "fmt"
+
+// reason is a state that /health or /ready reports.
+type reason int
+
+const (
+	diskFails reason = iota
+	s3Fails
+	s3Unreachable
+	bucketMissing
+	regionWrong
+	credentialsRefused
+	reloadRefused
+	secretRefused
+	certificateExpires
+	certificateExpired
+	notJoined
+	otherCouncil
+	purgesWait
+	// The reasons for having no lease follow noLease or firstLease.
+	notFounded
+	notInvited
+	noLeader
+	quorumLost
+	notGranted
+	waitsForOthers
+	isDraining
+	reasonCount
+)
+
+const (
+	noLease    = "no lease, each hit is revalidated at S3: "
+	firstLease = "the node waits for its first lease: "
+)
+
+// reasons are the formats of each state and of its cure, which share their arguments. People match on the beginning of a
+// state, so it must not change. docs/operations.md has a row for each.
+var reasons = [reasonCount]struct{ state, cure string }{
+	diskFails: {
+		"nothing can be stored, answers are not cached: %s",
+		"make room on the disk of node.data_dir, or lower cache.disk; replace the disk if it fails",
+	},
+	s3Fails: {
+		"S3 fails, only cached objects are served of bucket %s",
+		"check S3 and the network to it with `rookery check --connect`; reads resume when S3 answers",
+	},
+	// The cures of these four come from the origin's fault.
+	s3Unreachable:      {"S3 cannot be used for bucket %s: %s (%s)", "%s"},
+	bucketMissing:      {"S3 does not have bucket %s: %s (%s)", "%s"},
+	regionWrong:        {"S3 expects another region for bucket %s: %s (%s)", "%s"},
+	credentialsRefused: {"S3 refuses this node's credentials, only cached objects are served of bucket %s: %s (%s)", "%s"},
+	reloadRefused: {
+		"the new configuration is refused, the previous one stays in use: %s",
+		"correct the file until `rookery check` accepts it, and reload; restart the node for keys that a reload cannot change",
+	},
+	secretRefused: {
+		"a changed file with secrets is refused, its former content stays in use: %s",
+		"correct or restore the file that the log names; the node reads it again by itself",
+	},
+	certificateExpires: {"the certificate for other nodes (cluster.peer_tls) expires at %s", renewCertificate},
+	certificateExpired: {
+		"the certificate for other nodes (cluster.peer_tls) has expired: new connections from and to this node are refused",
+		renewCertificate,
+	},
+	notJoined: {
+		"no other node has answered yet: see cluster.join and cluster.gossip_key",
+		"start the other nodes, give all the same key, and open the port of cluster.bind between them, for TCP and UDP",
+	},
+	otherCouncil: {
+		"nodes of another council, whose purges do not reach this node, nor this node's purges them: %s",
+		"if this lasts for a minute, stop the nodes of one council, empty their node.data_dir, and start them again",
+	},
+	purgesWait: {"purges waiting on this node for a quorum: %d", "bring back the voters that `rookery status` names; the purges then complete"},
+	notFounded: {
+		"it is in no council yet; %s founds one when %d nodes are there (cluster.founder, cluster.expect)",
+		"start the founder and the missing nodes, or correct these keys",
+	},
+	notInvited: {
+		"it is in no council yet, and no leader has invited it to that of %s",
+		"bring back that council's voters; if the disks of most are gone, run `rookery council new` on one node",
+	},
+	noLeader: {
+		"no leader of the council reaches this node: is there a quorum of %s?",
+		"bring back most of these voters, and open the port of cluster.peer_bind between them; if they are gone for good, run `rookery council new` on one node",
+	},
+	quorumLost: {
+		"no leader of the council reaches this node: the quorum is lost for good, because these voters have returned with empty disks: %s",
+		"run `rookery council new` on one node",
+	},
+	notGranted: {
+		"%s, the leader of the council, has granted none",
+		"if this lasts, check both nodes' logs for errors of the disk, and the port of cluster.peer_bind between them",
+	},
+	waitsForOthers: {
+		"the node waits for the others: %d of %d are there (cluster.expect)",
+		"start them, and check cluster.join; the node serves without them after 10 s",
+	},
+	isDraining: {"the node is draining", "nothing, it stops after server.drain; start it again to bring it back"},
+}
+
+const renewCertificate = "write a new certificate and key to its files, for example with `rookery certs`; no restart is needed"
+
+// text returns the state and its cure.
+func (r reason) text(args ...any) string {
+	return fmt.Sprintf(withCure(reasons[r].state, reasons[r].cure), args...)
+}
+
+func withCure(state, cure string) string {
+	if state[len(state)-1] != '?' {
+		state += "."
+	}
+	return state + " To do: " + cure
+}
