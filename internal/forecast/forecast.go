@@ -32,7 +32,7 @@ type Forecast struct {
 	reads atomic.Int64  // of all chunks, since the last one that was simulated
 
 	mu     sync.Mutex
-	ghosts [len(Factors)]*ghost
+	ghosts [len(Factors)]*Cache[struct{}]
 	limit  int     // maxChunks
 	weight float64 // how many chunks a chunk of the sample stands for
 	hours  [keptHours]hour
@@ -66,7 +66,7 @@ func New(capacity int64, now func() time.Time) *Forecast {
 	f := &Forecast{now: now, began: now(), limit: maxChunks, weight: 1}
 	f.most.Store(math.MaxUint64)
 	for i, factor := range Factors {
-		f.ghosts[i] = newGhost(int64(factor * float64(capacity)))
+		f.ghosts[i] = NewCache[struct{}](int64(factor * float64(capacity)))
 	}
 	return f
 }
@@ -82,7 +82,7 @@ func (f *Forecast) Read(hash uint64, bytes int, stored bool) {
 	c := f.current()
 	c.Reads += float64(f.reads.Swap(0))
 	one := Part{Read: float64(bytes)}
-	hits, known := f.simulate(hash, uint32(bytes))
+	hits, known := f.simulate(hash, int64(bytes))
 	if known || !stored { // otherwise it was stored before the simulation began, so nobody knows which caches would have it
 		for i, hit := range hits {
 			if !hit {
@@ -111,7 +111,7 @@ func (f *Forecast) count(c *Counts, one *Part, bytes int64, weight float64) {
 
 // simulate reads a chunk in all simulated caches. known is false if none of them has ever seen it, or
 // all have forgotten it.
-func (f *Forecast) simulate(hash uint64, bytes uint32) (hits [len(Factors)]bool, known bool) {
+func (f *Forecast) simulate(hash uint64, bytes int64) (hits [len(Factors)]bool, known bool) {
 	for i, g := range f.ghosts {
 		hit, seen := g.read(hash, bytes)
 		hits[i], known = hit, known || seen

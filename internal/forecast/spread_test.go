@@ -15,15 +15,15 @@ func TestPredictOtherSpreads(t *testing.T) {
 	capacity := l.bytes() / 5
 	one := New(capacity, nil)
 	one.SmallSize = func() int64 { return 0 }
-	var each [zones]*ghost
+	var each [zones]*Cache[struct{}]
 	for i := range each {
-		each[i] = newGhost(capacity / zones)
+		each[i] = NewCache[struct{}](capacity / zones)
 	}
 	missed := 0.0
 	for n, id := range l.reads {
 		hash := xxh3.HashString(string(rune(id)))
 		one.Read(hash, l.sizes[id], false)
-		if hit, _ := each[n%zones].read(hash, uint32(l.sizes[id])); !hit {
+		if hit, _ := each[n%zones].read(hash, int64(l.sizes[id])); !hit {
 			missed++
 		}
 	}
