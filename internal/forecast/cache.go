@@ -14,6 +14,7 @@ type Cache[T any] struct {
 	free     uint32            // the first unused chunk; the others follow by next
 
 	small, main, evicted queue
+	removed              int // how many chunks in evicted were stored again
 }
 
 // chunk is a chunk in one of the queues.
@@ -104,6 +105,9 @@ func (s *Cache[T]) Put(hash uint64, bytes int64, value T) {
 		s.chunks[n].in = removed
 		s.evicted.bytes -= s.chunks[n].bytes
 		to = inMain
+		if s.removed++; s.removed > len(s.index)/4 {
+			s.dropRemoved()
+		}
 	}
 	s.shrink(s.capacity - bytes)
 	s.add(chunk[T]{value: value, hash: hash, bytes: bytes, in: to})
@@ -173,8 +177,21 @@ func (s *Cache[T]) pop(q *queue) chunk[T] {
 	if c.in != removed {
 		q.bytes -= c.bytes
 		delete(s.index, c.hash)
+	} else {
+		s.removed--
 	}
 	return c
+}
+
+// dropRemoved frees the removed chunks. They have no bytes, so nothing else pushes them out of their queue.
+func (s *Cache[T]) dropRemoved() {
+	old := s.evicted
+	s.evicted = queue{}
+	for old.oldest != 0 {
+		if c := s.pop(&old); c.in != removed {
+			s.add(c)
+		}
+	}
 }
 
 // evict evicts a chunk. There must be one.
