@@ -11,7 +11,7 @@ import (
 const maxAgentBytes = 200
 
 // maxAttrs is the largest number of attributes of a log line.
-const maxAttrs = 18
+const maxAttrs = 19
 
 // lines pools the arrays that hold a log line's attributes while it is written.
 var lines = sync.Pool{New: func() any { return new([maxAttrs]slog.Attr) }}
@@ -83,7 +83,7 @@ func (a *Answer) line(attrs []slog.Attr, sent int64, took time.Duration) []slog.
 		slog.String("bucket", a.name), slog.String("key", a.key.Name), slog.String("version", a.key.Version),
 		slog.Int("status", a.Status), slog.Int64("bytes", sent), slog.String("range", a.rangeHeader))
 	if a.cached {
-		attrs = append(attrs, slog.String("source", a.source.String()), slog.String("outcome", a.outcome.String()),
+		attrs = append(attrs, a.subject(), slog.String("source", a.source.String()), slog.String("outcome", a.outcome.String()),
 			slog.String("owner_source", a.ownerSource.String()))
 		if a.owner != "" {
 			attrs = append(attrs, slog.String("owner", a.owner))
@@ -100,6 +100,17 @@ func (a *Answer) line(attrs []slog.Attr, sent int64, took time.Duration) []slog.
 		attrs = append(attrs, slog.String("trace_id", a.timing.scope.Span.TraceID()))
 	}
 	return attrs
+}
+
+// subject returns the size of the whole object, or says that the answer is a document. rookery estimate needs both.
+func (a *Answer) subject() slog.Attr {
+	switch {
+	case !a.document:
+		return slog.Int64("size", a.found.Info.Size)
+	case a.key.Name == "":
+		return slog.String("document", "list")
+	}
+	return slog.String("document", "metadata")
 }
 
 func attrsOf(a *Answer, err error) []slog.Attr {
