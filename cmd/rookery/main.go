@@ -37,23 +37,24 @@ type process struct {
 
 // cli is the grammar of the command line. Each command is a field, and has a file of its name.
 type cli struct {
-	Demo    demoCmd    `cmd:"" help:"Run a whole cluster and an S3 origin on this machine, to try Rookery."`
-	Serve   serveCmd   `cmd:"" help:"Run one node."`
-	Check   checkCmd   `cmd:"" help:"Check a configuration file and print the effective settings, with secrets masked."`
-	Config  configCmd  `cmd:"" help:"Describe configuration files."`
-	Migrate migrateCmd `cmd:"" help:"Translate a configuration file of Yatagarasu."`
-	Status  statusCmd  `cmd:"" help:"Show a node's health, its cluster and its cache."`
-	Purge   purgeCmd   `cmd:"" help:"Purge objects on every node, and wait until no node serves them any more."`
-	Warm    warmCmd    `cmd:"" help:"Fill the cache before clients ask for the objects."`
-	Savings savingsCmd `cmd:"" help:"Show what the cluster has saved, by bucket, prefix, day or hour."`
-	Ring    ringCmd    `cmd:"" help:"Show which node owns an object."`
-	Reload  reloadCmd  `cmd:"" help:"Make a node read its configuration file again."`
-	Drain   drainCmd   `cmd:"" help:"Take a node out of the ring and stop it."`
-	Forget  forgetCmd  `cmd:"" help:"Remove a node that will not come back from the council."`
-	Council councilCmd `cmd:"" help:"Start a new council after the old one has lost its quorum for good."`
-	Certs   certsCmd   `cmd:"" help:"Create a CA and the nodes' certificates, for clusters without a PKI."`
-	Sign    signCmd    `cmd:"" help:"Create a signed URL, which gives access to one object for a limited time."`
-	Version versionCmd `cmd:"" help:"Print the version and build of this binary."`
+	Demo     demoCmd     `cmd:"" help:"Run a whole cluster and an S3 origin on this machine, to try Rookery."`
+	Estimate estimateCmd `cmd:"" help:"Predict from access logs what a cluster would save, before you run one."`
+	Serve    serveCmd    `cmd:"" help:"Run one node."`
+	Check    checkCmd    `cmd:"" help:"Check a configuration file and print the effective settings, with secrets masked."`
+	Config   configCmd   `cmd:"" help:"Describe configuration files."`
+	Migrate  migrateCmd  `cmd:"" help:"Translate a configuration file of Yatagarasu."`
+	Status   statusCmd   `cmd:"" help:"Show a node's health, its cluster and its cache."`
+	Purge    purgeCmd    `cmd:"" help:"Purge objects on every node, and wait until no node serves them any more."`
+	Warm     warmCmd     `cmd:"" help:"Fill the cache before clients ask for the objects."`
+	Savings  savingsCmd  `cmd:"" help:"Show what the cluster has saved, by bucket, prefix, day or hour."`
+	Ring     ringCmd     `cmd:"" help:"Show which node owns an object."`
+	Reload   reloadCmd   `cmd:"" help:"Make a node read its configuration file again."`
+	Drain    drainCmd    `cmd:"" help:"Take a node out of the ring and stop it."`
+	Forget   forgetCmd   `cmd:"" help:"Remove a node that will not come back from the council."`
+	Council  councilCmd  `cmd:"" help:"Start a new council after the old one has lost its quorum for good."`
+	Certs    certsCmd    `cmd:"" help:"Create a CA and the nodes' certificates, for clusters without a PKI."`
+	Sign     signCmd     `cmd:"" help:"Create a signed URL, which gives access to one object for a limited time."`
+	Version  versionCmd  `cmd:"" help:"Print the version and build of this binary."`
 
 	Completion completionCmd `cmd:"" help:"Print a script that completes commands and flags in a shell."`
 	Manual     manualCmd     `cmd:"" hidden:"" help:"Print the man page."`

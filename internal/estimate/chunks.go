@@ -1,0 +1,190 @@
+package estimate
+
+import (
+	"math/bits"
+
+	"rookery/internal/object"
+)
+
+// blockSet has a bit for each block of a chunk.
+type blockSet uint16
+
+const (
+	chunkBlocks = object.ChunkBytes / object.BlockBytes
+	// These rules are those of node/flight and node.
+	denseMisses = 3 // the miss of a chunk that fetches its rest
+	maxRefetch  = 4 // stored blocks that are fetched again to save a request
+	popularFrom = 3 // the read from which a node copies a chunk of another node
+)
+
+// blocksOf returns the blocks that have some of the bytes [from, to) of a chunk. It ignores bytes outside the chunk.
+func blocksOf(from, to int64) blockSet {
+	first, end := max(0, from)/object.BlockBytes, (min(to, object.ChunkBytes)+object.BlockBytes-1)/object.BlockBytes
+	return blockRange(int(first), int(end))
+}
+
+func blockRange(first, end int) blockSet { return blockSet(1<<max(0, end)-1) &^ (1<<first - 1) }
+
+func (b blockSet) has(block int) bool { return b&(1<<block) != 0 }
+
+// bytes returns the bytes of the blocks in a chunk of that length.
+func (b blockSet) bytes(length int64) int64 {
+	n := int64(bits.OnesCount16(uint16(b))) * object.BlockBytes
+	if b.has(int(length / object.BlockBytes)) {
+		n -= object.BlockBytes - length%object.BlockBytes
+	}
+	return n
+}
+
+// plan returns the blocks of the next GET for a reader. Some of the wanted blocks must be missing. all are the
+// blocks of the chunk.
+func (e *entry) plan(wanted, all blockSet) blockSet {
+	start := bits.TrailingZeros16(uint16(wanted &^ e.blocks))
+	first, end, limit := start, start+1, bits.Len16(uint16(wanted))
+	if e.runs+1 >= denseMisses {
+		limit = bits.Len16(uint16(all))
+		for at := first - 1; at >= 0 && first-at <= maxRefetch+1; at-- {
+			if !e.blocks.has(at) {
+				first = at
+			}
+		}
+	}
+	for at := end; at < limit && at-end <= maxRefetch; at++ {
+		if !e.blocks.has(at) {
+			end = at + 1
+		}
+	}
+	return blockRange(first, end)
+}
+
+// fetched says what S3 sent of a chunk.
+type fetched struct {
+	gets    int
+	blocks  blockSet
+	isFirst bool // the reader's first block was missing
+}
+
+// readChunks simulates the reads of a Get's chunks. isCold says that the object's size was not known.
+func (c *cluster) readChunks(q *read, isCold bool) {
+	first, end := object.ChunkOf(q.from), object.Chunks(q.to)
+	isOpen := false // a GET has reached the end of the last chunk
+	for _, p := range q.chunks {
+		if c.readCopy(q, p) {
+			isOpen = false
+			continue
+		}
+		f := c.load(q, p, isCold)
+		switch extent := p.number / object.ExtentChunks * object.ExtentChunks; {
+		case f.gets == 0:
+		case !c.isExact: // the chunk's neighbours may not be in the sample, so it gets its share of the read
+			c.used.gets += float64(p.weight) / float64(min(end, extent+object.ExtentChunks)-max(first, extent))
+			c.used.misses += float64(p.weight) / float64(end-first)
+		case isOpen && f.isFirst && p.number != extent:
+			c.used.gets += float64(f.gets - 1)
+		default:
+			c.used.gets += float64(f.gets)
+		}
+		if c.isExact && f.isFirst && p.number == first {
+			c.used.misses++
+		}
+		isOpen = f.blocks.has(chunkBlocks - 1)
+	}
+	c.readAhead(q)
+}
+
+// load reads a chunk on its owner, and fetches the missing blocks.
+func (c *cluster) load(q *read, p pick, isCold bool) (f fetched) {
+	hash, start := chunkID(q.key, p.number)+c.salt, p.number*object.ChunkBytes
+	var stored *entry
+	if p.number == 0 {
+		stored = c.disks.Peek(hash) // lookUp has counted this read
+	} else {
+		stored = c.disks.Get(hash)
+	}
+	e := entry{version: q.version}
+	if stored != nil && stored.version == q.version {
+		e = *stored
+	}
+	wanted := blocksOf(q.from-start, q.to-start)
+	if wanted&^e.blocks == 0 {
+		return f
+	}
+	f.isFirst = !e.blocks.has(bits.TrailingZeros16(uint16(wanted)))
+	length := int64(object.ChunkLen(sizeOrMax(q.size), p.number))
+	all := blocksOf(0, length)
+	if q.aheadTo != 0 {
+		wanted = blocksOf(q.from-start, length)
+	}
+	for wanted&^e.blocks != 0 {
+		blocks := all
+		if isCold || !isSmall(q.size) {
+			blocks = e.plan(wanted, all)
+		}
+		c.used.bytes += float64(p.weight * blocks.bytes(length))
+		e.blocks, e.runs = e.blocks|blocks, e.runs+1
+		f.blocks, f.gets = f.blocks|blocks, f.gets+1
+	}
+	c.disks.Put(hash, p.weight*(infoBytes+e.blocks.bytes(length)), e)
+	return f
+}
+
+// readAhead fetches the next chunks for a sequential reader, unless the first half of them is cached.
+func (c *cluster) readAhead(q *read) {
+	first, end := object.Chunks(q.to), object.Chunks(q.aheadTo)
+	share := 0.0 // of the GET, for each chunk
+	for _, p := range q.aheadChunks {
+		hash, length := chunkID(q.key, p.number)+c.salt, int64(object.ChunkLen(q.aheadTo, p.number))
+		if e := c.disks.Peek(hash); e != nil && e.version == q.version && e.blocks == blocksOf(0, length) {
+			continue
+		}
+		if share == 0 && 2*(p.number-first) >= end-first {
+			return
+		}
+		if share == 0 {
+			share = 1 / float64(end-p.number)
+		}
+		c.used.gets += float64(p.weight) * share
+		c.used.bytes += float64(p.weight * length)
+		c.disks.Put(hash, p.weight*(infoBytes+length), entry{version: q.version, blocks: blocksOf(0, length), runs: 1})
+	}
+}
+
+// readCopy reports whether the client's node has a copy of another node's chunk. If not, it counts the bytes that come
+// from another zone, and copies the chunk if it is popular.
+func (c *cluster) readCopy(q *read, p pick) bool {
+	if c.node == c.owner || c.node >= c.watched {
+		return false
+	}
+	start := p.number * object.ChunkBytes
+	moved := min(q.to, start+object.ChunkBytes) - max(q.from, start)
+	if !isSmall(q.size) {
+		copied, hasCopy := c.useCopy(q, p)
+		if hasCopy {
+			return true
+		}
+		moved += copied
+	}
+	if c.node%c.Zones != c.owner%c.Zones {
+		c.used.zoneBytes += float64(p.weight*moved) * float64(c.Nodes) / float64(c.watched)
+	}
+	return false
+}
+
+// useCopy counts a read of a large object's chunk on a node that does not own it. copied are the bytes of a new copy.
+func (c *cluster) useCopy(q *read, p pick) (copied int64, hasCopy bool) {
+	hash, start := chunkID(q.key, p.number)+saltOf(c.node), p.number*object.ChunkBytes
+	wanted, e := blocksOf(q.from-start, q.to-start), entry{version: q.version}
+	if stored := c.copies.Get(hash); stored != nil && stored.version == q.version {
+		e = *stored
+	}
+	if wanted&^e.blocks == 0 {
+		return 0, true
+	}
+	length := int64(object.ChunkLen(sizeOrMax(q.size), p.number))
+	if e.runs = min(e.runs+1, popularFrom); e.runs == popularFrom {
+		copied, e.blocks = wanted.bytes(length), e.blocks|wanted
+	}
+	c.copies.Put(hash, p.weight*(infoBytes+e.blocks.bytes(length)), e)
+	c.disks.Resize(c.capacity - c.copies.Used()/int64(c.watched)*int64(c.Nodes))
+	return copied, false
+}

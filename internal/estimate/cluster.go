@@ -1,0 +1,176 @@
+package estimate
+
+import (
+	"rookery/internal/estimate/logs"
+	"rookery/internal/forecast"
+	"rookery/internal/object"
+)
+
+const (
+	// infoBytes is about what a node stores besides the bytes of a chunk: headers, the key, and entries of the index.
+	infoBytes = 512
+	// maxWatched limits the nodes whose memory and copies are simulated. They stand for all nodes.
+	maxWatched = 3
+)
+
+// usage is what the nodes request from S3 and from other zones. The figures of a sample are scaled up.
+type usage struct {
+	misses             float64 // reads whose first bytes, or whose headers, came from S3
+	gets, heads, lists float64
+	bytes, zoneBytes   float64
+}
+
+func (u *usage) add(other *usage) {
+	u.misses += other.misses
+	u.gets += other.gets
+	u.heads += other.heads
+	u.lists += other.lists
+	u.bytes += other.bytes
+	u.zoneBytes += other.zoneBytes
+}
+
+// entry is a cached chunk. That of an object's first chunk also has its info, even without any bytes.
+type entry struct {
+	validated int64 // when S3 last confirmed the info; 0 for none
+	version   uint32
+	blocks    blockSet
+	runs      uint8 // how many fetches have stored the blocks; for a copy, how many reads there were
+	absent    bool  // the info is a 404
+}
+
+// cluster is a model of the nodes with one layout and one size of disk. It applies their rules for freshness, ranges
+// and copies (docs/architecture.md), but requests take no time, and nothing fails.
+type cluster struct {
+	result
+
+	sharedSize int64 // see savings.Prices.SharedSize
+	isExact    bool  // the sample has all chunks
+	capacity   int64 // of all disks
+	watched    int   // the first nodes
+
+	// Each cache stands for those of several nodes. Its hashes include the zone or the node.
+	disks, memory, copies *forecast.Cache[entry]
+
+	// These describe the current read.
+	node  int    // that the client asks
+	owner int    // of the object
+	salt  uint64 // for the hashes in disks
+	used  usage
+}
+
+func newCluster(o *Options, l Layout, diskBytes int64, g *grid, isExact bool) *cluster {
+	usable, watched := usableBytes(diskBytes), min(l.Nodes, maxWatched)
+	return &cluster{
+		result:     result{l, diskBytes, newSums[usage](g)},
+		sharedSize: o.Prices.SharedSize(), isExact: isExact, capacity: int64(l.Nodes) * usable, watched: watched,
+		disks:  forecast.NewCache[entry](int64(l.Nodes) * usable),
+		memory: forecast.NewCache[entry](int64(watched) * o.HotBytes),
+		copies: forecast.NewCache[entry](int64(o.Copies * float64(int64(watched)*usable))),
+	}
+}
+
+// usableBytes returns how much of a disk has objects. The index has a reserve, and segments are evicted whole.
+func usableBytes(disk int64) int64 {
+	const reserve, minSegment, maxSegment = 8 << 20, 4 << 20, 64 << 20
+	return max(0, disk-reserve-2*min(max(disk/32, minSegment), maxSegment))
+}
+
+// entriesPerChunk returns how many entries the caches of a layout may have for each chunk.
+func (l Layout) entriesPerChunk() int {
+	if l.Spread == SpreadCluster {
+		return 1 + min(l.Nodes, maxWatched)
+	}
+	return l.Zones + min(l.Nodes, maxWatched)
+}
+
+// saltOf makes the hashes of a zone or a node differ from those of the others.
+func saltOf(n int) uint64 { return uint64(n+1) * 0x9e3779b97f4a7c15 }
+
+// serve simulates a read.
+func (c *cluster) serve(q *read) {
+	c.route(q)
+	c.used = usage{}
+	switch q.kind {
+	case logs.NotFound:
+		c.serveCached(q, q.policy.notFound, usage{gets: 1})
+	case logs.List:
+		c.serveCached(q, q.policy.lists, usage{lists: 1, bytes: float64(q.sent)})
+	default:
+		c.serveObject(q)
+	}
+	if c.used != (usage{}) {
+		c.usage.months[q.month].add(&c.used)
+		c.usage.prefixes[q.cell.prefix].add(&c.used)
+	}
+}
+
+// route chooses the nodes. Clients ask all nodes equally often. Node n is in the zone n modulo Zones.
+func (c *cluster) route(q *read) {
+	c.node, c.owner, c.salt = below(q.client, c.Nodes), below(q.key, c.Nodes), 0
+	if c.Zones > 1 && (c.Spread == SpreadZone || c.Spread == SpreadAuto && sizeOrMax(q.size) > c.sharedSize) {
+		zone := c.node % c.Zones
+		c.owner, c.salt = zone+c.Zones*below(q.key, (c.Nodes-zone+c.Zones-1)/c.Zones), saltOf(zone)
+	}
+}
+
+// below maps the high bits of a hash to the numbers below n. The sample depends on the low bits.
+func below(hash uint64, n int) int { return int(hash >> 32 * uint64(n) >> 32) }
+
+// serveCached simulates a 404 or a list, which are cached for a fixed time. cost is that of one request to S3.
+func (c *cluster) serveCached(q *read, lifetime int64, cost usage) {
+	e := c.disks.Get(q.key + c.salt)
+	if e != nil && e.absent && e.version == q.version && q.time-e.validated < lifetime {
+		return
+	}
+	w := float64(q.infoWeight)
+	c.used = usage{gets: w * cost.gets, lists: w * cost.lists, bytes: w * cost.bytes}
+	c.disks.Put(q.key+c.salt, q.infoWeight, entry{validated: q.time, version: q.version, absent: true})
+}
+
+func (c *cluster) serveObject(q *read) {
+	fitsMemory := c.node < c.watched && q.infoWeight != 0 && isSmall(q.size)
+	if fitsMemory && c.isFreshInMemory(q) {
+		return
+	}
+	var info entry
+	if q.infoWeight != 0 {
+		info = c.lookUp(q)
+	}
+	c.readChunks(q, info.validated == q.time && info.blocks == 0)
+	isWhole := q.kind == logs.Get && !q.is(partial)
+	if fitsMemory && isWhole && (c.node == c.owner || c.used.misses == 0) {
+		c.memory.Put(q.key+saltOf(c.node), q.infoWeight*(infoBytes+q.size), info)
+	}
+}
+
+func (c *cluster) isFreshInMemory(q *read) bool {
+	e := c.memory.Get(q.key + saltOf(c.node))
+	return e != nil && e.version == q.version && q.time-e.validated < q.policy.fresh && !q.isConfirmed(q.time-e.validated, true)
+}
+
+// isConfirmed reports whether the read is a HEAD that S3 must confirm. isWhole says that all bytes are cached.
+func (q *read) isConfirmed(age int64, isWhole bool) bool {
+	return q.kind == logs.Head && !q.is(versioned) && q.policy.confirmsHead(age, isWhole)
+}
+
+// lookUp gets the object's info on its owner, and asks S3 if it is missing or stale.
+func (c *cluster) lookUp(q *read) entry {
+	w := float64(q.infoWeight)
+	e := c.disks.Get(q.key + c.salt)
+	if e == nil || e.absent || e.version != q.version {
+		if q.from == q.to { // otherwise the info comes with the bytes
+			c.used.heads += w
+			c.used.misses += w
+		}
+		info := entry{validated: q.time, version: q.version}
+		c.disks.Put(q.key+c.salt, q.infoWeight*infoBytes, info)
+		return info
+	}
+	age := q.time - e.validated
+	isWhole := q.size == 0 || sizeOrMax(q.size) <= object.ExtentBytes && e.blocks == blocksOf(0, min(q.size, object.ChunkBytes))
+	if age >= q.policy.fresh || q.isConfirmed(age, isWhole) {
+		c.used.heads += w // or a conditional GET, which has the same price
+		e.validated = q.time
+	}
+	return *e
+}

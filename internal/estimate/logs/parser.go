@@ -1,0 +1,86 @@
+package logs
+
+import (
+	"errors"
+	"strings"
+)
+
+var (
+	errFormat = errors.New("not a line of an S3 server access log, a CloudFront standard log or Rookery's log")
+	errBinary = errors.New("has a zero byte: save the log as UTF-8 text, plain or with gzip")
+	errReturn = errors.New("has a carriage return in it: save the log with Unix or Windows line ends")
+)
+
+// parser parses the lines of one file. Each line may have another format.
+type parser struct {
+	columns []field // from CloudFront's last header; nil before the first
+	fields  fields
+	clock   clock
+}
+
+// parse reads a line without its end. The error is errNoRequest for headers and for a node's other messages.
+func (p *parser) parse(line string, r *Request) error {
+	*r, p.fields = Request{Size: Unknown}, fields{}
+	switch {
+	case strings.IndexByte(line, 0) >= 0:
+		return errBinary
+	case strings.IndexByte(line, '\r') >= 0:
+		return errReturn
+	case strings.HasPrefix(line, "#"):
+		if names, ok := strings.CutPrefix(line, "#Fields:"); ok {
+			p.columns = columnsOf(names)
+		}
+		return errNoRequest
+	case strings.HasPrefix(line, "{"):
+		return p.json(line, r)
+	case strings.HasPrefix(line, "time="):
+		return p.text(line, r)
+	case isS3(line):
+		return p.s3(line, r)
+	case strings.IndexByte(line, '\t') >= 0:
+		return p.tabs(line, r)
+	}
+	return p.prefixed(line, r)
+}
+
+func (p *parser) json(line string, r *Request) error {
+	switch err := p.fields.readJSON(line); {
+	case err != nil:
+		return err
+	case p.fields[fieldStem] != "":
+		return p.cloudFront(r)
+	case p.fields[fieldWrapped] != "" && p.fields[fieldMessage] == "":
+		return p.parse(strings.TrimSpace(p.fields[fieldWrapped]), r)
+	}
+	return p.rookery(r)
+}
+
+func (p *parser) text(line string, r *Request) error {
+	if err := p.fields.readText(line); err != nil {
+		return err
+	}
+	return p.rookery(r)
+}
+
+func (p *parser) tabs(line string, r *Request) error {
+	if (line[0] < '0' || line[0] > '9') && strings.Contains(line, "\tcs-uri-stem") { // a header without "#Fields:"
+		p.columns = columnsOf(line)
+		return errNoRequest
+	}
+	if err := p.splitColumns(line); err != nil {
+		return err
+	}
+	return p.cloudFront(r)
+}
+
+// prefixed reads a line of Rookery after the prefix that kubectl, Docker Compose or journalctl has added.
+func (p *parser) prefixed(line string, r *Request) error {
+	text, json := strings.Index(line, " time="), strings.Index(line, ` {"time":`)
+	switch {
+	case json >= 0 && (text < 0 || json < text):
+		return p.json(line[json+1:], r)
+	case text >= 0:
+		return p.text(line[text+1:], r)
+	}
+	return errFormat
+}

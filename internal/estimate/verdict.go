@@ -1,0 +1,101 @@
+package estimate
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"rookery/internal/estimate/logs"
+)
+
+// Verdict says whether a cache would pay.
+type Verdict struct {
+	Pays bool `json:"pays"`
+	// Scenario is the index of the smallest scenario that saves about as much as the best one.
+	Scenario int    `json:"scenario"`
+	Text     string `json:"text"`
+}
+
+const (
+	// nearlyBest is the share of the best saving that a smaller scenario may lack.
+	nearlyBest = 0.02
+	// sampleError is the share of the simulated cost by which a sample may be wrong.
+	sampleError = 0.02
+	// cheapestNode is less than a machine for a node costs in a month, in dollars. It counts if nodes have no price.
+	cheapestNode = 5
+)
+
+// choose returns the index of the scenario with the fewest nodes and the least disk among the best ones.
+func choose(all []Scenario) int {
+	best := slices.MaxFunc(all, func(a, b Scenario) int { return cmp.Compare(a.PerMonth.Saved, b.PerMonth.Saved) }).PerMonth.Saved
+	chosen := -1
+	for i := range all {
+		s := &all[i]
+		if s.PerMonth.Saved < best-nearlyBest*math.Abs(best) {
+			continue
+		}
+		if chosen < 0 || cmp.Or(cmp.Compare(s.Nodes, all[chosen].Nodes), cmp.Compare(s.DiskBytes, all[chosen].DiskBytes)) < 0 {
+			chosen = i
+		}
+	}
+	return chosen
+}
+
+func verdictOf(r *Report, o *Options) Verdict {
+	v := Verdict{Scenario: choose(r.Scenarios)}
+	s := &r.Scenarios[v.Scenario]
+	f, gross, doubt := &s.PerMonth, s.PerMonth.S3Alone-s.PerMonth.Paid, 0.0
+	if r.Sample > 1 {
+		doubt = sampleError * f.Paid
+	}
+	money := func(x float64) string { return fmt.Sprintf("%.2f %s", x, r.Currency) }
+	const no = "A cache would not pay. "
+	switch {
+	case gross <= doubt:
+		v.Text = no + fmt.Sprintf("S3 alone costs %s a month. With a cache, requests and transfers cost %s, and the nodes come on top.", money(f.S3Alone), money(f.Paid))
+	case f.Saved <= doubt:
+		v.Text = no + fmt.Sprintf("It saves %s of the %s a month that S3 alone costs, but its nodes and disks cost %s.", money(gross), money(f.S3Alone), money(f.NodeCost))
+	case o.Prices.Node == 0 && r.Currency == "USD" && f.Saved < cheapestNode*float64(s.Nodes):
+		v.Text = no + fmt.Sprintf("It saves %s of the %s a month that S3 alone costs, which is less than a machine costs.", money(f.Saved), money(f.S3Alone))
+	case o.Prices.Node == 0:
+		v.Pays, v.Text = true, fmt.Sprintf("A cache would pay if a node costs less than %s a month. Before the price of its nodes, it saves %s of the %s a month that S3 alone costs.",
+			money(f.Saved/float64(s.Nodes)), money(f.Saved), money(f.S3Alone))
+	default:
+		v.Pays, v.Text = true, fmt.Sprintf("A cache would pay. After the price of its nodes, it saves %s of the %s a month that S3 alone costs.", money(f.Saved), money(f.S3Alone))
+	}
+	return v
+}
+
+func notesOf(r *Report, o *Options) []string {
+	notes := []string{}
+	note := func(applies bool, format string, args ...any) {
+		if applies {
+			notes = append(notes, fmt.Sprintf(format, args...))
+		}
+	}
+	note(r.Input.Unreadable > 0, "Unreadable lines: %d of %d. Their requests are missing in all figures.", r.Input.Unreadable, r.Input.Lines)
+	covered := r.To.Sub(r.From)
+	note(covered < 7*24*time.Hour, "The logs cover only %v, and a month is projected from that. The caches start empty, so a week of logs usually shows more hits.", covered)
+	idle := 0
+	for _, m := range r.Scenarios[0].Months {
+		if m.Requests == 0 {
+			idle++
+		}
+	}
+	note(idle > 0, "Months without any read: %d. They lower the average month. Check that no logs are missing, and that no line has a wrong date.", idle)
+	note(r.Gaps.NoRange > 0, "The logs lack ranges: %d reads were for a part of an object, and their lines do not say which. "+
+		"Parts of 1 MiB or more are taken to follow each other, and smaller ones to be anywhere in the object. The real hit ratio may be far from this estimate.", r.Gaps.NoRange)
+	note(r.Gaps.NoSize > 0, "The logs lack sizes: the lines of %d reads do not say how large the object is. "+
+		"The size of an earlier line is used, or else the bytes that were sent.", r.Gaps.NoSize)
+	note(r.Gaps.EdgeHits > 0 && !o.BehindCDN, "CloudFront answered %d of the %d requests from its own cache. The estimate treats all as requests to S3, as if there were no CloudFront. "+
+		"For a cache between CloudFront and S3, use --behind-cdn.", r.Gaps.EdgeHits, r.Input.Requests[logs.CloudFront])
+	note(r.Gaps.EdgeHits > 0 && o.BehindCDN, "The %d requests that CloudFront answered from its own cache are left out.", r.Gaps.EdgeHits)
+	note(r.Gaps.Writes+r.Gaps.Others > 0, "Writes (%d) and other requests (%d), such as refused and failed ones, cost the same with and without a cache, and are in no amount. "+
+		"A write removes its object from the cache.", r.Gaps.Writes, r.Gaps.Others)
+	note(r.Sample > 1, "The logs have many objects, so the caches were simulated with a sample of at least 1 in %d chunks. "+
+		"What S3 alone costs is exact. The hits of a prefix with few objects are rough.", r.Sample)
+	note(o.Prices.Node == 0, "Nodes have no price. Give one with --node-price, and that of their disks with --disk-price.")
+	return notes
+}

@@ -1,0 +1,33 @@
+package run
+
+import (
+	"rookery/internal/config"
+	"rookery/internal/estimate"
+	"rookery/internal/object"
+	"rookery/internal/savings"
+)
+
+// EstimateOptions returns what an estimate needs to know about nodes with a configuration. It sets no layouts.
+func EstimateOptions(cfg *config.Config) estimate.Options {
+	o := estimate.Options{
+		Disks: []int64{cfg.Cache.DiskBytes}, HotBytes: divideMemory(cfg.Cache.MemoryBytes).hot, Copies: cfg.Cluster.Copies,
+		FinishAbandoned: cfg.Cache.FinishAbandonedBytes, Prices: pricesOf(&cfg.Prices), Currency: cfg.Prices.Currency,
+		PrefixDepth: cfg.Savings.PrefixDepth, Buckets: map[string]*estimate.Bucket{object.Every: {Freshness: cfg.Cache.Freshness}},
+	}
+	for _, b := range cfg.Buckets {
+		o.Buckets[b.Name] = &estimate.Bucket{Freshness: b.Freshness, Rules: b.Rules, Lists: b.Lists}
+	}
+	for _, b := range cfg.Buckets { // S3's logs have the names at S3
+		if o.Buckets[b.S3.Bucket] == nil {
+			o.Buckets[b.S3.Bucket] = o.Buckets[b.Name]
+		}
+	}
+	return o
+}
+
+func pricesOf(p *config.Prices) savings.Prices {
+	return savings.Prices{
+		Get: p.GetPer1000, List: p.ListPer1000, KMS: p.KMSPer10000, Egress: p.EgressPerGB, Fetch: p.FetchPerGB,
+		Serve: p.ServePerGB, Gateway: p.GatewayPerGB, Zone: p.CrossZonePerGB, Node: p.NodePerHour,
+	}
+}
