@@ -95,17 +95,12 @@ func (c *cluster) readChunks(q *read, isCold bool) {
 // load reads a chunk on its owner, and fetches the missing blocks.
 func (c *cluster) load(q *read, p pick, isCold bool) (f fetched) {
 	hash, start := chunkID(q.key, p.number)+c.salt, p.number*object.ChunkBytes
-	var stored *entry
-	if p.number == 0 {
-		stored = c.disks.Peek(hash) // lookUp has counted this read
-	} else {
-		stored = c.disks.Get(hash)
+	e, wanted := entry{version: q.version}, blocksOf(q.from-start, q.to-start)
+	if stored := c.disks.find(hash); stored != nil && stored.version == q.version {
+		if e = stored.entry; e.blocks&wanted != 0 {
+			c.disks.read(stored)
+		}
 	}
-	e := entry{version: q.version}
-	if stored != nil && stored.version == q.version {
-		e = *stored
-	}
-	wanted := blocksOf(q.from-start, q.to-start)
 	if wanted&^e.blocks == 0 {
 		return f
 	}
@@ -124,7 +119,7 @@ func (c *cluster) load(q *read, p pick, isCold bool) (f fetched) {
 		e.blocks, e.runs = e.blocks|blocks, e.runs+1
 		f.blocks, f.gets = f.blocks|blocks, f.gets+1
 	}
-	c.disks.Put(hash, p.weight*(infoBytes+e.blocks.bytes(length)), e)
+	c.disks.put(hash, infoBytes+e.blocks.bytes(length), p.weight, e)
 	return f
 }
 
@@ -134,7 +129,7 @@ func (c *cluster) readAhead(q *read) {
 	share := 0.0 // of the GET, for each chunk
 	for _, p := range q.aheadChunks {
 		hash, length := chunkID(q.key, p.number)+c.salt, int64(object.ChunkLen(q.aheadTo, p.number))
-		if e := c.disks.Peek(hash); e != nil && e.version == q.version && e.blocks == blocksOf(0, length) {
+		if e := c.disks.find(hash); e != nil && e.version == q.version && e.blocks == blocksOf(0, length) {
 			continue
 		}
 		if share == 0 && 2*(p.number-first) >= end-first {
@@ -145,7 +140,7 @@ func (c *cluster) readAhead(q *read) {
 		}
 		c.used.gets += float64(p.weight) * share
 		c.used.bytes += float64(p.weight * length)
-		c.disks.Put(hash, p.weight*(infoBytes+length), entry{version: q.version, blocks: blocksOf(0, length), runs: 1})
+		c.disks.put(hash, infoBytes+length, p.weight, entry{version: q.version, blocks: blocksOf(0, length), runs: 1})
 	}
 }
 
@@ -185,6 +180,6 @@ func (c *cluster) useCopy(q *read, p pick) (copied int64, hasCopy bool) {
 		copied, e.blocks = wanted.bytes(length), e.blocks|wanted
 	}
 	c.copies.Put(hash, p.weight*(infoBytes+e.blocks.bytes(length)), e)
-	c.disks.Resize(c.capacity - c.copies.Used()/int64(c.watched)*int64(c.Nodes))
+	c.disks.capacity = c.capacity - c.copies.Used()/int64(c.watched)*int64(c.Nodes)
 	return copied, false
 }

@@ -11,6 +11,8 @@ const (
 	infoBytes = 512
 	// maxWatched limits the nodes whose memory and copies are simulated. They stand for all nodes.
 	maxWatched = 3
+	// maxAnswers is how many 404s a node keeps.
+	maxAnswers = 10_000
 )
 
 // usage is what the nodes request from S3 and from other zones. The figures of a sample are scaled up.
@@ -35,7 +37,6 @@ type entry struct {
 	version   uint32
 	blocks    blockSet
 	runs      uint8 // how many fetches have stored the blocks; for a copy, how many reads there were
-	absent    bool  // the info is a 404
 }
 
 // cluster is a model of the nodes with one layout and one size of disk. It applies their rules for freshness, ranges
@@ -49,7 +50,9 @@ type cluster struct {
 	watched    int   // the first nodes
 
 	// Each cache stands for those of several nodes. Its hashes include the zone or the node.
-	disks, memory, copies *forecast.Cache[entry]
+	disks          *disk
+	memory, copies *forecast.Cache[entry]
+	answers        *forecast.Cache[entry] // 404s and lists; each has the size 1
 
 	// These describe the current read.
 	node  int    // that the client asks
@@ -59,20 +62,14 @@ type cluster struct {
 }
 
 func newCluster(o *Options, l Layout, diskBytes int64, g *grid, isExact bool) *cluster {
-	usable, watched := usableBytes(diskBytes), min(l.Nodes, maxWatched)
+	disks, watched := newDisk(l.Nodes, diskBytes), min(l.Nodes, maxWatched)
 	return &cluster{
 		result:     result{l, diskBytes, newSums[usage](g)},
-		sharedSize: o.Prices.SharedSize(), isExact: isExact, capacity: int64(l.Nodes) * usable, watched: watched,
-		disks:  forecast.NewCache[entry](int64(l.Nodes) * usable),
-		memory: forecast.NewCache[entry](int64(watched) * o.HotBytes),
-		copies: forecast.NewCache[entry](int64(o.Copies * float64(int64(watched)*usable))),
+		sharedSize: o.Prices.SharedSize(), isExact: isExact, capacity: disks.capacity, watched: watched, disks: disks,
+		memory:  forecast.NewCache[entry](int64(watched) * o.HotBytes),
+		copies:  forecast.NewCache[entry](int64(o.Copies * float64(int64(watched)*diskBytes))),
+		answers: forecast.NewCache[entry](int64(l.Nodes) * maxAnswers),
 	}
-}
-
-// usableBytes returns how much of a disk has objects. The index has a reserve, and segments are evicted whole.
-func usableBytes(disk int64) int64 {
-	const reserve, minSegment, maxSegment = 8 << 20, 4 << 20, 64 << 20
-	return max(0, disk-reserve-2*min(max(disk/32, minSegment), maxSegment))
 }
 
 // entriesPerChunk returns how many entries the caches of a layout may have for each chunk.
@@ -118,18 +115,21 @@ func below(hash uint64, n int) int { return int(hash >> 32 * uint64(n) >> 32) }
 
 // serveCached simulates a 404 or a list, which are cached for a fixed time. cost is that of one request to S3.
 func (c *cluster) serveCached(q *read, lifetime int64, cost usage) {
-	e := c.disks.Get(q.key + c.salt)
-	if e != nil && e.absent && e.version == q.version && q.time-e.validated < lifetime {
+	e := c.answers.Get(q.key + c.salt)
+	if e != nil && e.version == q.version && q.time-e.validated < lifetime {
 		return
 	}
 	w := float64(q.infoWeight)
 	c.used = usage{gets: w * cost.gets, lists: w * cost.lists, bytes: w * cost.bytes}
-	c.disks.Put(q.key+c.salt, q.infoWeight, entry{validated: q.time, version: q.version, absent: true})
+	c.answers.Put(q.key+c.salt, q.infoWeight, entry{validated: q.time, version: q.version})
 }
 
 func (c *cluster) serveObject(q *read) {
 	fitsMemory := c.node < c.watched && q.infoWeight != 0 && isSmall(q.size)
 	if fitsMemory && c.isFreshInMemory(q) {
+		if stored := c.disks.find(q.key + c.salt); stored != nil && c.node == c.owner {
+			stored.requests = maxRequests // so it stays on the disk too
+		}
 		return
 	}
 	var info entry
@@ -156,15 +156,18 @@ func (q *read) isConfirmed(age int64, isWhole bool) bool {
 // lookUp gets the object's info on its owner, and asks S3 if it is missing or stale.
 func (c *cluster) lookUp(q *read) entry {
 	w := float64(q.infoWeight)
-	e := c.disks.Get(q.key + c.salt)
-	if e == nil || e.absent || e.version != q.version {
+	e := c.disks.find(q.key + c.salt)
+	if e == nil || e.version != q.version {
 		if q.from == q.to { // otherwise the info comes with the bytes
 			c.used.heads += w
 			c.used.misses += w
 		}
 		info := entry{validated: q.time, version: q.version}
-		c.disks.Put(q.key+c.salt, q.infoWeight*infoBytes, info)
+		c.disks.put(q.key+c.salt, infoBytes, q.infoWeight, info)
 		return info
+	}
+	if e.blocks == 0 {
+		e.count()
 	}
 	age := q.time - e.validated
 	isWhole := q.size == 0 || sizeOrMax(q.size) <= object.ExtentBytes && e.blocks == blocksOf(0, min(q.size, object.ChunkBytes))
@@ -172,5 +175,5 @@ func (c *cluster) lookUp(q *read) entry {
 		c.used.heads += w // or a conditional GET, which has the same price
 		e.validated = q.time
 	}
-	return *e
+	return e.entry
 }
