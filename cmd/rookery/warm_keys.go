@@ -9,8 +9,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"path"
-	"path/filepath"
 	"time"
 
 	"rookery/internal/object"
@@ -57,40 +55,19 @@ func writeKeys(ctx context.Context, w io.Writer, body map[string]any, list strin
 	}
 	to := bufio.NewWriter(w)
 	_, _ = to.Write(head[:len(head)-1]) // without the brace; Flush returns the error
-	separator, source := `,"keys":[`, ""
-	reader := prewarm.ListReader{
-		Open: func(name string) (io.ReadCloser, error) {
-			if list == "-" {
-				return io.NopCloser(stdin), nil
-			}
-			return openPart(list, name)
-		},
-		IsSource: func(bucket string) bool { // the node decides whether it is the right one
-			if source == "" {
-				source = bucket
-			}
-			return bucket == source
-		},
-		Add: func(o object.Listed) error {
-			text, err := json.Marshal(o.Name)
-			if err != nil {
-				return err
-			}
-			_, _ = to.WriteString(separator)
-			separator = ","
-			_, err = to.Write(text)
-			return err
-		},
-	}
-	if err := reader.Read(ctx, list); err != nil {
+	separator, file := `,"keys":[`, keyFile{path: list, stdin: stdin}
+	err = file.read(ctx, func(o object.Listed) error {
+		_, _ = to.WriteString(separator)
+		separator = ","
+		_, err := to.Write(quoteJSON(o.Name))
+		return err
+	})
+	if err != nil {
 		return err
 	}
-	if separator != "," {
-		return errors.New("there are no keys in it")
-	}
 	_, _ = to.WriteString("]")
-	if source != "" {
-		fmt.Fprintf(to, `,"s3_bucket":%s`, quoteJSON(source))
+	if file.s3Bucket != "" {
+		fmt.Fprintf(to, `,"s3_bucket":%s`, quoteJSON(file.s3Bucket))
 	}
 	_, _ = to.WriteString("}")
 	return to.Flush()
@@ -99,21 +76,4 @@ func writeKeys(ctx context.Context, w io.Writer, body map[string]any, list strin
 func quoteJSON(text string) []byte {
 	quoted, _ := json.Marshal(text) // strings cause no errors
 	return quoted
-}
-
-// openPart opens a list, or a file that it names with its key at S3: it is in the folder of the list, or in the
-// folder data beside that, as at S3.
-func openPart(list, name string) (io.ReadCloser, error) {
-	if name == list {
-		return os.Open(list)
-	}
-	folder, file := filepath.Dir(list), path.Base(name)
-	part, err := os.Open(filepath.Join(folder, file))
-	if errors.Is(err, os.ErrNotExist) {
-		part, err = os.Open(filepath.Join(folder, "..", "data", file))
-	}
-	if errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("%s is neither in %s nor in the folder data beside it: download it too, or use --manifest with the place at S3", file, folder)
-	}
-	return part, err
 }

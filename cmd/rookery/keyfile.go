@@ -1,0 +1,66 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+
+	"rookery/internal/object"
+	"rookery/internal/prewarm"
+)
+
+// keyFile is the list of --keys.
+type keyFile struct {
+	path     string // "-" for stdin
+	stdin    io.Reader
+	outdated bool // see prewarm.ListReader.Outdated
+
+	s3Bucket string // set by read: the bucket at S3 that the list names; "" for none
+}
+
+// read passes the objects to add. An empty list is an error.
+func (f *keyFile) read(ctx context.Context, add func(object.Listed) error) error {
+	empty := true
+	reader := prewarm.ListReader{
+		Open: f.open, Outdated: f.outdated,
+		IsSource: func(bucket string) bool { // the node decides whether it is the right one
+			if f.s3Bucket == "" {
+				f.s3Bucket = bucket
+			}
+			return bucket != "" && bucket == f.s3Bucket
+		},
+		Add: func(o object.Listed) error {
+			empty = false
+			return add(o)
+		},
+	}
+	err := reader.Read(ctx, f.path)
+	if err == nil && empty {
+		return errors.New("there are no keys in it")
+	}
+	return err
+}
+
+// open opens the list, or a file that it names with its key at S3: that is in the folder of the list, or in the
+// folder data beside it, as at S3.
+func (f *keyFile) open(name string) (io.ReadCloser, error) {
+	switch {
+	case f.path == "-":
+		return io.NopCloser(f.stdin), nil
+	case name == f.path:
+		return os.Open(name)
+	}
+	folder, file := filepath.Dir(f.path), path.Base(name)
+	part, err := os.Open(filepath.Join(folder, file))
+	if errors.Is(err, os.ErrNotExist) {
+		part, err = os.Open(filepath.Join(folder, "..", "data", file))
+	}
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, fmt.Errorf("%s is neither in %s nor in the folder data beside it: download it too, or give warm the place at S3 with --manifest", file, folder)
+	}
+	return part, err
+}
