@@ -30,6 +30,13 @@ type PrewarmTasks struct {
 	Tasks []prewarm.Task `json:"tasks"`
 }
 
+// PrewarmStarted is the answer of POST /admin/cache/prewarm.
+type PrewarmStarted struct {
+	prewarm.Task
+	// Warnings are about names that look like mistakes.
+	Warnings []string `json:"warnings,omitempty"`
+}
+
 // prewarm answers POST /admin/cache/prewarm.
 func (h *handler) prewarm(w http.ResponseWriter, r *http.Request) {
 	err := noQuery(r)
@@ -39,7 +46,7 @@ func (h *handler) prewarm(w http.ResponseWriter, r *http.Request) {
 	}
 	if err != nil {
 		q.drop()
-		refusePrewarm(w, err)
+		refuseRequest(w, err)
 		return
 	}
 	if key := (object.Key{Bucket: q.order.ManifestBucket, Name: q.order.Manifest}); key.Name != "" && !mayRead(r.Context(), key) {
@@ -54,12 +61,12 @@ func (h *handler) prewarm(w http.ResponseWriter, r *http.Request) {
 		h.Log.Error("starting to prewarm failed", "bucket", q.order.Bucket, "err", err)
 		writeError(w, http.StatusServiceUnavailable, codeUnavailable, err.Error())
 	default:
-		writeJSON(w, http.StatusAccepted, task)
+		writeJSON(w, http.StatusAccepted, PrewarmStarted{Task: task, Warnings: h.prewarmWarnings(r.Context(), &q)})
 	}
 }
 
-// refusePrewarm answers a request that starts no task.
-func refusePrewarm(w http.ResponseWriter, err error) {
+// refuseRequest answers a request that starts no task or purge.
+func refuseRequest(w http.ResponseWriter, err error) {
 	if errors.Is(err, errMayNotList) {
 		writeError(w, http.StatusForbidden, codeForbidden, err.Error())
 		return

@@ -23,7 +23,12 @@ var errMayNotList = errors.New("do not allow your token to list it")
 type prewarmRequest struct {
 	order prewarm.Order
 	keys  *prewarm.KeyList // nil if the request has none
+	// firstKeys are the names that are checked for mistakes; none if the keys are those of a bucket at S3.
+	firstKeys []string
 }
+
+// checkedKeys is how many keys of a request are checked for mistakes.
+const checkedKeys = 1000
 
 func (q *prewarmRequest) drop() {
 	if q.keys != nil {
@@ -101,6 +106,7 @@ func (h *handler) setSource(q *prewarmRequest, source string) error {
 	if q.keys == nil {
 		return nil
 	}
+	q.firstKeys = nil
 	view, _ := views.Of(q.order.Bucket)
 	return q.keys.ShownBy(&view)
 }
@@ -155,6 +161,9 @@ func (h *handler) readKeys(dec *json.Decoder, body *boundedValues, q *prewarmReq
 		}
 		if err := q.keys.Add(*name); err != nil {
 			return err
+		}
+		if len(q.firstKeys) < checkedKeys {
+			q.firstKeys = append(q.firstKeys, *name)
 		}
 	}
 	if _, err := dec.Token(); err != nil { // the closing bracket

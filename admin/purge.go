@@ -31,6 +31,8 @@ type Purge struct {
 	Complete bool        `json:"complete"`
 	Pending  []string    `json:"pending"` // the nodes that the purge waits for
 	Nodes    []PurgeNode `json:"nodes"`
+	// Warnings are about names that look like mistakes. Only the answer to a purge request has them.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // PurgeNode is the progress of a purge on one node.
@@ -80,7 +82,7 @@ func (h *handler) order(w http.ResponseWriter, r *http.Request, request *purgeRe
 		err = request.order.Check()
 	}
 	if err != nil {
-		badRequest(w, err)
+		refuseRequest(w, err)
 		return
 	}
 	c := h.council(w)
@@ -94,7 +96,7 @@ func (h *handler) order(w http.ResponseWriter, r *http.Request, request *purgeRe
 	}
 	h.recordPurge(r, &request.order)
 	h.Log.Info("purge", "id", report.ID, "number", report.Number, "complete", report.Complete, "remote", r.RemoteAddr)
-	h.writePurge(w, report)
+	h.writePurge(w, report, h.purgeWarnings(r.Context(), request.order.Scopes))
 }
 
 // progress answers GET /admin/cache/purges/{id}.
@@ -119,15 +121,17 @@ func (h *handler) progress(w http.ResponseWriter, r *http.Request) {
 		hidden.Order.Scopes = nil
 		report = &hidden
 	}
-	h.writePurge(w, report)
+	h.writePurge(w, report, nil)
 }
 
-func (h *handler) writePurge(w http.ResponseWriter, r *council.Report) {
+func (h *handler) writePurge(w http.ResponseWriter, r *council.Report, warnings []string) {
 	status := http.StatusAccepted
 	if r.Complete {
 		status = http.StatusOK
 	}
-	writeJSON(w, status, purgeView(r, h.Cluster().Members))
+	v := purgeView(r, h.Cluster().Members)
+	v.Warnings = warnings
+	writeJSON(w, status, v)
 }
 
 // purgeView returns the JSON form of a report. It leaves out nodes that left the cluster and

@@ -1,11 +1,13 @@
 package admin
 
 import (
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -34,15 +36,43 @@ func (h *handler) readPurge(w http.ResponseWriter, r *http.Request) (purgeReques
 		return purgeRequest{}, err
 	}
 	var form purgeForm
+	var source *string
 	err = errors.Join(
 		f.read("bucket", &form.bucket), f.read("key", &form.key), f.read("keys", &form.keys),
 		f.read("prefix", &form.prefix), f.read("tags", &form.tags), f.read("all", &form.all),
-		f.read("id", &form.id), f.read("soft", &form.soft), f.read("wait", &form.wait), f.unknown(),
+		f.read("id", &form.id), f.read("soft", &form.soft), f.read("wait", &form.wait), f.read("s3_bucket", &source), f.unknown(),
 	)
+	if err == nil && source != nil {
+		err = h.translateKeys(r.Context(), &form, *source)
+	}
 	if err != nil {
 		return purgeRequest{}, err
 	}
 	return h.parseForm(&form)
+}
+
+// translateKeys replaces the form's keys, which are those of a bucket at S3, by the names that clients use.
+func (h *handler) translateKeys(ctx context.Context, f *purgeForm, source string) error {
+	views := h.Settings().views
+	switch {
+	case f.bucket == nil || f.keys == nil:
+		return errors.New("s3_bucket goes with bucket and keys")
+	case !h.Settings().has(*f.bucket):
+		return fmt.Errorf("no bucket %q is configured on this node", *f.bucket)
+	case !sight(ctx)(*f.bucket): // before all errors that depend on the bucket's settings
+		return fmt.Errorf("s3_bucket: the access rules of bucket %s %w", *f.bucket, errMayNotList)
+	case !slices.Contains(views.Buckets(*f.bucket), source):
+		return fmt.Errorf("the keys are of the S3 bucket %q, which %s does not show", source, *f.bucket)
+	}
+	view, _ := views.Of(*f.bucket)
+	for i, key := range *f.keys {
+		name, ok := view.ShownAs(key)
+		if !ok {
+			return fmt.Errorf("%s shows the objects in %q, and %q is not one of them", *f.bucket, view.Prefix, key)
+		}
+		(*f.keys)[i] = name
+	}
+	return nil
 }
 
 // readShortPurge reads the scope from the path, and id, soft and wait from the

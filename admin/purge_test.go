@@ -59,6 +59,9 @@ func TestPurgeScopes(t *testing.T) {
 			}
 			want := `{"id":"` + got.ID + `","scope":` + k.scope + `,"number":` + fmt.Sprint(len(c.batches)) +
 				`,"complete":true,"pending":[],"nodes":[{"name":"rook-0","applied":true,"ms":3},{"name":"rook-1","applied":true,"ms":5}]}`
+			if before, _, warns := strings.Cut(body, ",\n  \"warnings\": ["); warns {
+				body = before + "}"
+			}
 			if len(got.ID) < 20 || compact(t, body) != want {
 				t.Errorf("got  %s\nwant %s", compact(t, body), want)
 			}

@@ -7,6 +7,7 @@ type Settings struct {
 	guard   guard
 	buckets map[string]bool
 	views   object.Views
+	paths   map[string]string
 }
 
 // has reports whether a bucket is configured, or could be one of those that object.Every stands for.
@@ -21,4 +22,12 @@ func NewSettings(token string, buckets []string, views object.Views) *Settings {
 		s.buckets[b] = true
 	}
 	return s
+}
+
+// WithPaths returns a copy that has the path prefix of each bucket, by the bucket's name. With them, a warning
+// can tell which object the path of a URL means.
+func (s *Settings) WithPaths(paths map[string]string) *Settings {
+	with := *s
+	with.paths = paths
+	return &with
 }
