@@ -230,11 +230,3 @@ func cause(err error) error {
 	}
 	return err
 }
-
-// printJSON prints v as JSON.
-func printJSON(w io.Writer, v any) error {
-	enc := json.NewEncoder(w)
-	enc.SetEscapeHTML(false)
-	enc.SetIndent("", "  ")
-	return enc.Encode(v)
-}

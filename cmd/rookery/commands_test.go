@@ -25,9 +25,9 @@ ring     scheme
 council  none
 lease    none: hits are confirmed with S3
 
-MEMBER  STATE    ZONE   PEER ADDRESS   VERSION
-rook-0  ready    eu-1a  10.0.0.1:7947  v1
-rook-1  joining  -      -              -
+MEMBER  STATE    ZONE   PEER ADDRESS   VERSION  HEALTH
+rook-0  ready    eu-1a  10.0.0.1:7947  v1       ok
+rook-1  joining  -      -              -        unknown (no answer)
 
 CACHE  HITS  MISSES  HOLDS
 hot    10    20      1000 B of 256.0 MiB, 3 objects

@@ -72,6 +72,12 @@ func node(t *testing.T, change func(*admin.Options)) (env map[string]string) {
 				{Name: "rook-1", State: "joining"},
 			}}
 		},
+		Nodes: func(context.Context) []admin.NodeView {
+			return []admin.NodeView{
+				{Member: admin.Member{Name: "rook-0"}, Status: &admin.NodeStatus{Health: admin.Health{State: admin.HealthOK}, Ready: admin.Ready{Ready: true}}},
+				{Member: admin.Member{Name: "rook-1"}, Reason: "no answer"},
+			}
+		},
 		Owners: func(_ object.Key, extent int64) []string { return []string{"rook-1", "rook-0"}[extent:] },
 		Stats: func() admin.Stats {
 			return admin.Stats{

@@ -14,12 +14,14 @@ import (
 	"time"
 
 	"rookery/admin"
+	"rookery/internal/terminal"
 )
 
 type purgeCmd struct {
 	nodeFlags
-	Bucket *string       `help:"The bucket. Without --key, --prefix or --tag, all of it is purged." placeholder:"NAME"`
+	Bucket *string       `help:"The bucket. Without --key, --keys, --prefix or --tag, all of it is purged." placeholder:"NAME"`
 	Key    []string      `sep:"none" help:"The name of an object. All its versions are purged. Can be repeated." placeholder:"NAME"`
+	Keys   *string       `help:"Purge the objects that this file names, in any format of warm --keys. - is standard input." placeholder:"FILE"`
 	Prefix *string       `help:"Purge every object whose name begins with this text." placeholder:"TEXT"`
 	Tag    []string      `sep:"none" help:"Purge every object with this tag. Can be repeated." placeholder:"TAG"`
 	All    bool          `help:"Purge all objects in all buckets."`
@@ -31,8 +33,10 @@ type purgeCmd struct {
 // Help returns the last part of the --help text.
 func (purgeCmd) Help() string {
 	return "Prints each node that has applied the purge. If not all nodes have after --wait, the command fails, but the purge\n" +
-		"continues. Run the same command with --id to wait for it again.\n\n" +
-		"Example:\n\n\trookery purge --bucket products --prefix img/2024/\n\trookery purge --bucket products --key a.jpg --key b.jpg --soft\n"
+		"continues. Run the same command with --id to wait for it again.\n" +
+		"Names are taken literally. One that looks like a pattern, a path or a URL gets a warning.\n\n" +
+		"Example:\n\n\trookery purge --bucket products --prefix img/2024/\n\trookery purge --bucket products --key a.jpg --key b.jpg --soft\n" +
+		"\trookery purge --bucket products --keys changed.csv\n"
 }
 
 const (
@@ -49,17 +53,17 @@ const (
 // shell variable that is not set, and must not purge the whole bucket.
 func (c *purgeCmd) Validate() error {
 	scopes := 0
-	for _, given := range []bool{len(c.Key) > 0, c.Prefix != nil, len(c.Tag) > 0, c.All} {
+	for _, given := range []bool{len(c.Key) > 0, c.Keys != nil, c.Prefix != nil, len(c.Tag) > 0, c.All} {
 		if given {
 			scopes++
 		}
 	}
 	empty := func(text *string) bool { return text != nil && *text == "" }
 	switch {
-	case empty(c.Bucket) || empty(c.Prefix) || empty(c.ID) || slices.Contains(c.Key, "") || slices.Contains(c.Tag, ""):
-		return errors.New("--bucket, --key, --prefix, --tag and --id must not be empty")
+	case slices.ContainsFunc([]*string{c.Bucket, c.Keys, c.Prefix, c.ID}, empty) || slices.Contains(c.Key, "") || slices.Contains(c.Tag, ""):
+		return errors.New("--bucket, --key, --keys, --prefix, --tag and --id must not be empty")
 	case scopes > 1:
-		return errors.New("give one of --key, --prefix, --tag and --all")
+		return errors.New("give one of --key, --keys, --prefix, --tag and --all")
 	case c.All && c.Bucket != nil:
 		return errors.New("--all means every bucket: give it without --bucket")
 	case !c.All && c.Bucket == nil:
@@ -70,13 +74,9 @@ func (c *purgeCmd) Validate() error {
 	return nil
 }
 
-// body returns the request's body. It has an id in any case, so that the user can retry the purge even
-// if no answer arrives.
-func (c *purgeCmd) body() map[string]any {
-	body := map[string]any{"id": rand.Text(), "wait": min(c.Wait, requestWait).String()}
-	if c.ID != nil {
-		body["id"] = *c.ID
-	}
+// body returns the request's body, without the keys of a list.
+func (c *purgeCmd) body(id string) map[string]any {
+	body := map[string]any{"id": id, "wait": min(c.Wait, requestWait).String()}
 	if c.Bucket != nil {
 		body["bucket"] = *c.Bucket
 	}
@@ -102,11 +102,22 @@ func (c *purgeCmd) body() map[string]any {
 func (c *purgeCmd) Run(ctx context.Context, p *process) error {
 	node := c.client()
 	defer node.close()
-	out := purgeProgress{w: p.stdout}
+	id := rand.Text() // so that the user can retry the purge even if no answer arrives
+	if c.ID != nil {
+		id = *c.ID
+	}
+	if c.Keys != nil {
+		return c.purgeList(ctx, p, node, id)
+	}
+	return c.purge(ctx, p, node, c.body(id), id)
+}
+
+// purge sends one purge and prints its progress. id is the value of --id that continues the command.
+func (c *purgeCmd) purge(ctx context.Context, p *process, node *client, body map[string]any, id string) error {
+	out := purgeProgress{w: p.stdout, stderr: p.stderr}
 	if c.JSON {
 		out.w = io.Discard
 	}
-	body := c.body()
 	last, err := c.follow(ctx, node, body, &out)
 	if err != nil {
 		return fmt.Errorf("purge %s: %w", body["id"], err)
@@ -118,7 +129,7 @@ func (c *purgeCmd) Run(ctx context.Context, p *process) error {
 	}
 	if err == nil && !last.Complete && c.Wait > 0 {
 		err = fmt.Errorf("not complete after %v, waiting for %s; the purge continues: run the command with --id %s to wait again",
-			c.Wait, waitingFor(last), last.ID)
+			c.Wait, terminal.Escape(waitingFor(last)), id)
 	}
 	return err
 }
@@ -149,6 +160,7 @@ func (c *purgeCmd) follow(ctx context.Context, node *client, body map[string]any
 		err := node.get(ctx, "/admin/cache/purges/"+url.PathEscape(last.ID), next, http.StatusAccepted)
 		switch {
 		case err == nil && next.ID == id:
+			next.Warnings = last.Warnings
 			last, failed = next, 0
 		case failed == maxFailedPolls:
 			return nil, cmp.Or(err, fmt.Errorf("%s answers for purge %q", node.base, next.ID))
@@ -161,6 +173,7 @@ func (c *purgeCmd) follow(ctx context.Context, node *client, body map[string]any
 // purgeProgress prints each node once, when it has applied the purge.
 type purgeProgress struct {
 	w       io.Writer
+	stderr  io.Writer
 	begun   bool
 	printed []string // nodes
 	queued  bool     // whether it has printed that there is no quorum
@@ -170,7 +183,8 @@ func (o *purgeProgress) show(p *admin.Purge) error {
 	var text strings.Builder
 	if !o.begun {
 		o.begun = true
-		fmt.Fprintf(&text, "purge %s\n", p.ID)
+		warn(o.stderr, p.Warnings...)
+		terminal.Fprintf(&text, "purge %s\n", p.ID)
 	}
 	if p.Number == 0 && !p.Complete && !o.queued {
 		o.queued = true
@@ -182,9 +196,9 @@ func (o *purgeProgress) show(p *admin.Purge) error {
 		}
 		o.printed = append(o.printed, n.Name)
 		if n.Applied {
-			fmt.Fprintf(&text, "%s  applied after %d ms\n", n.Name, n.MS)
+			terminal.Fprintf(&text, "%s  applied after %d ms\n", n.Name, n.MS)
 		} else {
-			fmt.Fprintf(&text, "%s  not reachable, and its lease has expired: it must revalidate before it serves\n", n.Name)
+			terminal.Fprintf(&text, "%s  not reachable, and its lease has expired: it must revalidate before it serves\n", n.Name)
 		}
 	}
 	_, err := io.WriteString(o.w, text.String())
@@ -194,7 +208,7 @@ func (o *purgeProgress) show(p *admin.Purge) error {
 func (o *purgeProgress) end(p *admin.Purge) error {
 	text := "complete\n"
 	if !p.Complete {
-		text = "pending: " + waitingFor(p) + "\n"
+		text = "pending: " + terminal.Escape(waitingFor(p)) + "\n"
 	}
 	_, err := io.WriteString(o.w, text)
 	return err

@@ -10,6 +10,7 @@ import (
 
 	"rookery/admin"
 	"rookery/internal/object"
+	"rookery/internal/terminal"
 )
 
 type ringCmd struct {
@@ -41,7 +42,7 @@ func (c *ringCmd) Run(ctx context.Context, p *process) error {
 	}
 	table := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "KEY\tEXTENT\tOWNER\tSUCCESSORS")
-	fmt.Fprintf(table, "%s\t%d\t%s\t%s\n", answer.Key, answer.Extent,
+	terminal.Fprintf(table, "%s\t%d\t%s\t%s\n", answer.Key, answer.Extent,
 		orNone(answer.Owner), orNone(strings.Join(answer.Successors, ", ")))
 	return table.Flush()
 }

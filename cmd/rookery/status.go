@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
 	"rookery/admin"
+	"rookery/internal/terminal"
 )
 
 type statusCmd struct {
@@ -26,6 +28,9 @@ type status struct {
 	Ready   admin.Ready   `json:"ready"`
 	Cluster admin.Cluster `json:"cluster"`
 	Stats   admin.Stats   `json:"stats"`
+	// Nodes is what each member reports of itself. NodesError says why it is missing, as with a node of 0.1.0.
+	Nodes      []admin.NodeView `json:"nodes"`
+	NodesError string           `json:"nodes_error,omitempty"`
 }
 
 // Run prints the status of one node. It also succeeds if the node is degraded or not ready.
@@ -54,7 +59,15 @@ func fetchStatus(ctx context.Context, node *client) (status, error) {
 	if err := node.get(ctx, "/admin/cluster", &s.Cluster); err != nil {
 		return s, err
 	}
-	return s, node.get(ctx, "/admin/cache/stats", &s.Stats)
+	if err := node.get(ctx, "/admin/cache/stats", &s.Stats); err != nil {
+		return s, err
+	}
+	all := admin.Nodes{Nodes: []admin.NodeView{}}
+	if err := node.get(ctx, "/admin/nodes", &all); err != nil {
+		s.NodesError = err.Error()
+	}
+	s.Nodes = all.Nodes
+	return s, ctx.Err()
 }
 
 // text formats the status as tables: the node, the members, the cache.
@@ -65,22 +78,47 @@ func (s *status) text() string {
 	if !s.Ready.Ready {
 		ready = "no" + because(s.Ready.Reasons)
 	}
-	fmt.Fprintf(table, "node\t%s, version %s\n", s.Health.Node, s.Health.Version)
-	fmt.Fprintf(table, "health\t%s%s\n", s.Health.State, because(s.Health.Reasons))
-	fmt.Fprintf(table, "ready\t%s\n", ready)
+	terminal.Fprintf(table, "node\t%s, version %s\n", s.Health.Node, s.Health.Version)
+	terminal.Fprintf(table, "health\t%s%s\n", s.Health.State, because(s.Health.Reasons))
+	terminal.Fprintf(table, "ready\t%s\n", ready)
 	fmt.Fprintf(table, "config\tgeneration %d%s\n", s.Cluster.Generation, reloadText(s.Cluster.Reload))
-	fmt.Fprintf(table, "ring\t%s\n", s.Cluster.Fingerprint)
-	fmt.Fprintf(table, "council\t%s\n", councilText(s.Cluster.Council))
-	fmt.Fprintf(table, "lease\t%s\n\n", leaseText(s.Cluster.Lease))
+	terminal.Fprintf(table, "ring\t%s\n", s.Cluster.Fingerprint)
+	terminal.Fprintf(table, "council\t%s\n", councilText(s.Cluster.Council))
+	terminal.Fprintf(table, "lease\t%s\n\n", leaseText(s.Cluster.Lease))
 
-	fmt.Fprintln(table, "MEMBER\tSTATE\tZONE\tPEER ADDRESS\tVERSION")
-	for _, m := range s.Cluster.Members {
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", m.Name, memberState(m), orNone(m.Zone), orNone(m.PeerAddress), orNone(m.Version))
-	}
-	fmt.Fprintln(table)
+	s.memberTable(table)
 	s.cacheTable(table)
 	_ = table.Flush() // a strings.Builder returns no errors
 	return out.String()
+}
+
+// memberTable prints the members. The health is the last column, because its reasons are long.
+func (s *status) memberTable(w io.Writer) {
+	fmt.Fprintln(w, "MEMBER\tSTATE\tZONE\tPEER ADDRESS\tVERSION\tHEALTH")
+	for _, m := range s.Cluster.Members {
+		terminal.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", m.Name, memberState(m), orNone(m.Zone), orNone(m.PeerAddress), orNone(m.Version), s.healthOf(m.Name))
+	}
+	if s.NodesError != "" {
+		terminal.Fprintf(w, "the health of the members is unknown: %s\n", s.NodesError)
+	}
+	fmt.Fprintln(w)
+}
+
+// healthOf describes what a member reports of itself.
+func (s *status) healthOf(member string) string {
+	i := slices.IndexFunc(s.Nodes, func(n admin.NodeView) bool { return n.Name == member })
+	if i < 0 {
+		return "-"
+	}
+	own := s.Nodes[i].Status
+	if own == nil {
+		return "unknown (" + s.Nodes[i].Reason + ")"
+	}
+	text := string(own.Health.State) + because(own.Health.Reasons)
+	if !own.Ready.Ready {
+		text += ", not ready" + because(own.Ready.Reasons)
+	}
+	return text
 }
 
 // cacheTable prints the size of the cache, and the counters since the node's start.
@@ -114,7 +152,11 @@ func reloadText(r *admin.LastReload) string {
 	case r.Refused == "":
 		return ", in use since " + r.At.Format(at)
 	}
-	return ", still in use: the reload at " + r.At.Format(at) + " was refused:\n\t" + strings.ReplaceAll(r.Refused, "\n", "\n\t")
+	text := ", still in use: the reload at " + r.At.Format(at) + " was refused:"
+	for line := range strings.SplitSeq(r.Refused, "\n") {
+		text += "\n\t" + terminal.Escape(line)
+	}
+	return text
 }
 
 func councilText(c admin.CouncilView) string {

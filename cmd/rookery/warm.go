@@ -10,15 +10,17 @@ import (
 	"slices"
 	"time"
 
+	"rookery/admin"
 	"rookery/internal/config"
 	"rookery/internal/prewarm"
+	"rookery/internal/terminal"
 )
 
 type warmCmd struct {
 	nodeFlags
 	Bucket      *string        `help:"The bucket. Without --prefix, --keys or --manifest, all of its objects are read." placeholder:"NAME"`
 	Prefix      *string        `help:"Read the objects whose names begin with this text." placeholder:"TEXT"`
-	Keys        *string        `help:"Read the objects that this file names: a text with a key in each line, a .csv of S3 Batch Operations, or the manifest.json of an S3 Inventory. - is a text from standard input." placeholder:"FILE"`
+	Keys        *string        `help:"Read the objects that this file names: a text with a key in each line, a .csv of S3 Batch Operations, a table with a column named key, or the manifest.json of an S3 Inventory. - is a text from standard input." placeholder:"FILE"`
 	Manifest    *string        `help:"The same with a file in S3: its name in the bucket, or s3://bucket/name." placeholder:"KEY"`
 	Rate        byteRate       `help:"The most that each node reads per second, such as 50MiB; 100MiB if not given." placeholder:"SIZE"`
 	Requests    *int           `help:"The most requests that each node sends per second; 200 if not given." placeholder:"N"`
@@ -97,20 +99,24 @@ const prewarmPath = "/admin/cache/prewarm"
 func (c *warmCmd) Run(ctx context.Context, p *process) error {
 	node := c.client()
 	defer node.close()
-	task, err := c.begin(ctx, node, p.stdin)
+	started, err := c.begin(ctx, node, p.stdin)
 	if err != nil {
 		return err
 	}
+	warn(p.stderr, started.Warnings...)
 	out := warmProgress{w: p.stdout}
 	if c.JSON {
 		out.w = io.Discard
 	}
-	task, err = c.follow(ctx, node, task, &out)
+	task, err := c.follow(ctx, node, &started.Task, &out)
 	if err != nil {
 		return err
 	}
+	if task.State == prewarm.Complete && task.Listed.Objects == 0 && task.Prefix != "" {
+		warn(p.stderr, fmt.Sprintf("no name in the bucket begins with %q", task.Prefix))
+	}
 	if c.JSON {
-		err = printJSON(p.stdout, task)
+		err = printJSON(p.stdout, admin.PrewarmStarted{Task: *task, Warnings: started.Warnings})
 	}
 	if err != nil || c.Cancel != nil {
 		return err
@@ -118,8 +124,8 @@ func (c *warmCmd) Run(ctx context.Context, p *process) error {
 	return c.outcome(task)
 }
 
-func (c *warmCmd) begin(ctx context.Context, node *client, stdin io.Reader) (*prewarm.Task, error) {
-	task := new(prewarm.Task)
+func (c *warmCmd) begin(ctx context.Context, node *client, stdin io.Reader) (*admin.PrewarmStarted, error) {
+	task := new(admin.PrewarmStarted)
 	switch {
 	case c.Task != nil:
 		return task, node.get(ctx, taskPath(*c.Task), task)
@@ -178,7 +184,7 @@ func (c *warmCmd) follow(ctx context.Context, node *client, task *prewarm.Task, 
 func (c *warmCmd) outcome(t *prewarm.Task) error {
 	switch {
 	case t.State == prewarm.Failed:
-		return fmt.Errorf("task %s has failed: %s", t.ID, t.Reason)
+		return fmt.Errorf("task %s has failed: %s", t.ID, terminal.Escape(t.Reason))
 	case t.State == prewarm.Cancelled:
 		return fmt.Errorf("task %s was cancelled", t.ID)
 	case !t.State.Ended() && *c.Wait > 0:

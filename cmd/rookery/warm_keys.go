@@ -11,6 +11,7 @@ import (
 	"os"
 	"time"
 
+	"rookery/admin"
 	"rookery/internal/object"
 	"rookery/internal/prewarm"
 )
@@ -19,7 +20,7 @@ import (
 const uploadTimeout = time.Hour
 
 // sendKeys starts a task with the names in a file, or from stdin if it is "-". The list is sent while it is read.
-func sendKeys(ctx context.Context, node *client, body map[string]any, list string, stdin io.Reader, task *prewarm.Task) error {
+func sendKeys(ctx context.Context, node *client, body map[string]any, list string, stdin io.Reader, task *admin.PrewarmStarted) error {
 	if list != "-" {
 		state, err := os.Stat(list)
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rookery/internal/prewarm"
+	"rookery/internal/terminal"
 )
 
 // progressInterval is the time between two lines about a task in the same state.
@@ -27,12 +28,12 @@ func (o *warmProgress) show(t *prewarm.Task) error {
 	}
 	var text strings.Builder
 	if o.state == "" {
-		fmt.Fprintf(&text, "task %s\n", t.ID)
+		terminal.Fprintf(&text, "task %s\n", t.ID)
 	}
-	text.WriteString(line + "\n")
+	terminal.Fprintf(&text, "%s\n", line)
 	if t.State.Ended() {
 		for _, f := range t.Errors {
-			fmt.Fprintf(&text, "%q: %s\n", f.Key, f.Error)
+			terminal.Fprintf(&text, "%q: %s\n", f.Key, f.Error)
 		}
 	}
 	o.state, o.last, o.at = t.State, line, time.Now()
