@@ -102,7 +102,7 @@ func (c *serveCmd) serve(ctx context.Context, p *process) (json bool, err error)
 	ctx, drain := context.WithCancel(ctx)
 	defer drain()
 	n, err := run.Start(ctx, cfg, run.Options{
-		Version: readBuild().Version, Stderr: p.stderr, Metrics: set, Level: level, Load: load, Drain: drain, Log: log,
+		Version: readBuild().Version, Stderr: p.stderr, Metrics: set, Level: level, Load: load, Drain: drain, Log: log, CheckBuckets: true,
 		AccessLog: accesslog.New(accesslog.Options{To: out, JSON: cfg.Log.JSON, Level: level, Node: cfg.Node.Name}),
 	})
 	if err != nil {
