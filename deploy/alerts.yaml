@@ -57,7 +57,12 @@ groups:
         expr: sum by (job) (rookery_council_leader) == 0
         for: 2m
         labels: {severity: critical}
-        annotations: {summary: "The council has no leader: purges wait, and each hit is confirmed by S3.", runbook: docs/metrics.md#rookerynoleader}
+        annotations: {summary: "The council has no leader: purges wait, and each hit is confirmed by S3. Bring back its voters; if they or their disks are gone for good, run `rookery council new`.", runbook: docs/metrics.md#rookerynoleader}
+      - alert: RookeryQuorumLost
+        expr: max by (job) (rookery_council_quorum_lost) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "Most voters of the council have returned with empty disks, so it can never elect a leader. Run `rookery council new` on one node.", runbook: docs/metrics.md#rookeryquorumlost}
       - alert: RookeryNoLease
         expr: rookery_council_lease_seconds <= 0
         for: 2m

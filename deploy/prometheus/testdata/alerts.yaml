@@ -16,6 +16,7 @@ tests:
       - {series: 'rookery_ring_digest{job="rookery",instance="b"}', values: '2x400'}
       - {series: 'rookery_council_leader{job="rookery",instance="a"}', values: '0x400'}
       - {series: 'rookery_council_lease_seconds{job="rookery",instance="a"}', values: '0x400'}
+      - {series: 'rookery_council_quorum_lost{job="rookery",instance="a"}', values: '1x400'}
       - {series: 'rookery_bodies_aborted_total{job="rookery",instance="a",reason="source"}', values: '0+1x400'}
       - {series: 'rookery_jwks_fetched_timestamp_seconds{job="rookery",instance="a",issuer="i"}', values: '0x400'}
       - {series: 'rookery_origin_healthy{job="rookery",instance="a",bucket="b",replica="primary"}', values: '0x400'}
@@ -40,6 +41,7 @@ tests:
           - {labels: '{alertname="RookeryNoLease"}', value: 1}
           - {labels: '{alertname="RookeryNodeDown"}', value: 1}
           - {labels: '{alertname="RookeryOriginUnhealthy"}', value: 1}
+          - {labels: '{alertname="RookeryQuorumLost"}', value: 1}
           - {labels: '{alertname="RookeryReloadFailed"}', value: 1}
           - {labels: '{alertname="RookeryRingsDiffer"}', value: 1}
           - {labels: '{alertname="RookerySlowHits"}', value: 1}
