@@ -92,6 +92,20 @@ func TestStatusShowsTheLastReload(t *testing.T) {
 	}
 }
 
+func TestFlagsAcceptDays(t *testing.T) {
+	env := governed(t, done())
+	if r := rookery(t, env, "purge", "--all", "--wait", "7d"); r.code != exitDone {
+		t.Errorf("%+v", r)
+	}
+	warmEnv, _ := warming(t)
+	if r := rookery(t, warmEnv, "warm", "--bucket", "public", "--prefix", "a/", "--wait", "1w"); r.code != exitDone || !strings.Contains(r.stdout, "complete") {
+		t.Errorf("%+v", r)
+	}
+	if r := rookery(t, env, "purge", "--all", "--wait", "7"); r.code != exitUsage || !strings.Contains(r.stderr, "or 7d") {
+		t.Errorf("%+v", r)
+	}
+}
+
 func TestRing(t *testing.T) {
 	env := node(t, nil)
 	rookery(t, env, "ring", "public:a").isDone(t,

@@ -34,7 +34,7 @@ func asNewUser(t *testing.T) string {
 // servingBucket starts serve, and waits until it has printed everything.
 func servingBucket(t *testing.T, s3 *s3test.Server, bucket string, flags ...string) *child {
 	t.Helper()
-	c := begin(t, append([]string{"serve", bucket, "--endpoint", s3.URL, "--port", strconv.Itoa(freePorts(t, 1)[0])}, flags...)...)
+	c := begin(t, append([]string{"serve", bucket, "--endpoint", s3.URL, "--port", "0"}, flags...)...)
 	until(t, "the hints", func() bool { c.mustRun(); return strings.Contains(c.stdout.String(), "Ctrl-C") })
 	return c
 }
@@ -115,6 +115,10 @@ func TestServeABucket(t *testing.T) {
 		t.Errorf("a port in use: %s", second.stderr)
 	}
 
+	flags := []string{"reload", "--admin", c.printed(`--admin (\S+)`), "--token", strings.TrimSpace(token)}
+	if r := rookery(t, nil, flags...); r.code != exitDone {
+		t.Errorf("a reload without a file: %+v", r)
+	}
 	for command, want := range map[string]string{"status": "ready    yes", "savings": "acme", "purge": "complete"} {
 		if out := c.pasted(command); !strings.Contains(out, want) {
 			t.Errorf("%s: %s", command, out)
@@ -188,7 +192,7 @@ func TestCacheTakesAQuarterOfTheDisk(t *testing.T) {
 }
 
 func TestAdminPortAvoidsOneInUse(t *testing.T) {
-	taken, port, err := listenLoopback(freePorts(t, 1)[0])
+	taken, port, err := listenLoopback(0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -167,7 +167,7 @@ func councilText(c admin.CouncilView) string {
 	if c.WaitingPurges > 0 {
 		text += fmt.Sprintf("; purges that wait for a quorum: %d", c.WaitingPurges)
 	}
-	return text
+	return terminal.Escape(text)
 }
 
 func leaseText(l admin.Lease) string {

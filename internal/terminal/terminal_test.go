@@ -10,7 +10,7 @@ import (
 func TestEscape(t *testing.T) {
 	for text, want := range map[string]string{
 		"img/a b.jpg":          "img/a b.jpg",
-		`"ä" 日本 \n 👩`:        `"ä" 日本 \n 👩`,
+		`"ä" 日本 \n 👩`:          `"ä" 日本 \n 👩`,
 		"a\x1b[2Jb":            `a\x1b[2Jb`,
 		"a\r\n\tb\x00\a\x7f":   `a\r\n\tb\x00\a\x7f`,
 		"\u009b31m\u0085":      `\u009b31m\u0085`,
