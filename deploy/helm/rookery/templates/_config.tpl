@@ -7,8 +7,6 @@
 {{- if or (hasKey $server "drain") (hasKey $server "body_drain") }}
 {{- fail "set shutdown.drain and shutdown.bodyDrain instead of config.server.drain and body_drain: the pods' grace period follows from them" }}
 {{- end }}
-{{- $memory := include "rookery.mebibytes" .Values.resources.limits.memory }}
-{{- $disk := include "rookery.mebibytes" .Values.volume.size }}
 {{- $own := dict
   "node" (dict "name" "${POD_NAME}")
   "server" (dict "port" 8080 "drain" (printf "%vs" .Values.shutdown.drain) "body_drain" (printf "%vs" .Values.shutdown.bodyDrain))
@@ -17,7 +15,7 @@
     "join" (list (printf "dns+%s-nodes:7946" (include "rookery.name" .)))
     "gossip_key_file" "/secrets/gossip_key"
     "expect" (min 3 (include "rookery.replicas" .)))
-  "cache" (dict "memory" (printf "%vMiB" (div (mul $memory 2) 3)) "disk" (printf "%vMiB" (div (mul $disk 10) 11)))
+  "cache" (include "rookery.cache" . | fromYaml)
 }}
 {{- if and .Values.zones .Values.zoneLabel }}
 {{- fail "set zones or zoneLabel, not both: with zones, each StatefulSet knows its zone" }}

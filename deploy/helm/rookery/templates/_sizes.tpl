@@ -1,9 +1,43 @@
-{{- /* A quantity such as 1536Mi or 55G, in MiB. */}}
+{{- /* A quantity of Kubernetes such as 1.5Gi, 55G, 2e9 or 250m, in thousandths. The list has the value's name and the value. */}}
+{{- define "rookery.quantity" -}}
+{{- $text := toString (last .) }}
+{{- $unit := regexFind "[A-Za-z]*$" $text }}
+{{- $number := trimSuffix $unit $text }}
+{{- $units := dict "m" 1e-3 "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "E" 1e18
+  "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "Pi" 1125899906842624 "Ei" 1152921504606846976 }}
+{{- if not (and (hasKey $units $unit) (regexMatch "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([eE][-+]?[0-9]{1,2})?$" $number)) }}
+{{- fail (printf "%s: %v is not a quantity such as 1536Mi or 55Gi" (first .) (last .)) }}
+{{- end }}
+{{- mulf $number (get $units $unit) 1000 }}
+{{- end }}
+
+{{- /* The same in whole MiB. */}}
 {{- define "rookery.mebibytes" -}}
-{{- $unit := regexFind "[A-Za-z]*$" (toString .) }}
-{{- $bytes := dict "" 1 "k" 1000 "M" 1000000 "G" 1000000000 "T" 1000000000000 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
-{{- if not (hasKey $bytes $unit) }}{{ fail (printf "%v is not a size such as 1536Mi or 55Gi" .) }}{{ end }}
-{{- divf (mulf (trimSuffix $unit (toString .)) (get $bytes $unit)) 1048576 | floor | int64 }}
+{{- divf (include "rookery.quantity" .) 1048576000 | floor | int64 }}
+{{- end }}
+
+{{- define "rookery.memoryLimit" -}}
+{{- include "rookery.mebibytes" (list "resources.limits.memory" .Values.resources.limits.memory) }}
+{{- end }}
+
+{{- /* The sizes of the cache that follow from the memory limit and the volume. The process needs 80 MiB beside cache.memory. */}}
+{{- define "rookery.cache" -}}
+{{- $limit := include "rookery.memoryLimit" . -}}
+memory: {{ max 0 (min (div (mul $limit 2) 3) (sub $limit 80)) }}MiB
+disk: {{ div (mul (include "rookery.mebibytes" (list "volume.size" .Values.volume.size)) 10) 11 }}MiB
+{{- end }}
+
+{{- /*
+A size of the configuration such as 4GiB, 500GB or 1073741824, in bytes; nothing if it comes from the environment.
+The dict has it as "size". If that is a section of Yatagarasu, "old" is its key for MiB, and "default" the MiB without it.
+*/}}
+{{- define "rookery.bytes" -}}
+{{- if kindIs "map" .size }}
+{{- $mebibytes := dig .old .default .size }}
+{{- if not (kindIs "string" $mebibytes) }}{{ mulf $mebibytes 1048576 }}{{ end }}
+{{- else if not (contains "${" (toString .size)) }}
+{{- divf (include "rookery.quantity" (list "config.cache" (toString .size | trimSuffix "B" | replace "K" "k" | replace "ki" "Ki"))) 1000 }}
+{{- end }}
 {{- end }}
 
 {{- define "rookery.replicas" -}}

@@ -1,6 +1,7 @@
 {{- $name := include "rookery.name" . }}
 {{- $config := include "rookery.config" . | fromYaml }}
 {{- $secret := include "rookery.secret" . }}
+{{- include "rookery.check" (dict "root" . "config" $config) }}
 {{- $probe := dict "port" "http" "scheme" (ternary "HTTPS" "HTTP" (hasKey $config.server "tls")) }}
 {{- $probes := default "/" $config.server.probes }}
 {{- range $index, $zone := default (list "") .Values.zones }}
@@ -82,7 +83,7 @@ spec:
             {{- with .Values.zoneLabel }}
             - {name: ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ . }}']"}}}
             {{- end }}
-            - {name: GOMEMLIMIT, value: {{ div (mul (include "rookery.mebibytes" .Values.resources.limits.memory) 9) 10 }}MiB} # nine tenths of the limit
+            - {name: GOMEMLIMIT, value: {{ div (mul (include "rookery.memoryLimit" .) 9) 10 }}MiB} # nine tenths of the limit
             - {name: ROOKERY_TOKEN_FILE, value: /secrets/admin_token} # for commands such as rookery status
             {{- with .Values.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
@@ -123,6 +124,6 @@ spec:
         {{- with .Values.volume.storageClass }}
         storageClassName: {{ . }}
         {{- end }}
-        resources: {requests: {storage: {{ .Values.volume.size }}}}
+        resources: {requests: {storage: {{ toYaml .Values.volume.size }}}}
 {{- end }}
 {{- end }}

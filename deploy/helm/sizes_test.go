@@ -1,0 +1,61 @@
+package helm
+
+import (
+	"strings"
+	"testing"
+)
+
+// The default limit is 1536Mi, which leaves 1456 MiB for cache.memory, and the default volume has 55Gi.
+func TestChartRefusesSizesThatCannotRun(t *testing.T) {
+	const aboveLimit, aboveVolume = "are above resources.limits.memory", "is above volume.size"
+	for values, want := range map[string]string{
+		`config.cache.memory="1457MiB"`:                               aboveLimit,
+		`config.cache.memory="2GB"`:                                   aboveLimit,
+		`config.cache.memory="1600000KB"`:                             aboveLimit,
+		`config.cache.memory=4294967296`:                              aboveLimit,
+		`config.cache.memory={"max_cache_size_mb":2048}`:              aboveLimit,
+		`config.cache.memory="1GiB",resources.limits.memory="1e9"`:    "resources.requests.memory (1536Mi) is above",
+		`config.cache.memory="63MiB"`:                                 "at least 64MiB",
+		`resources={"requests":null,"limits":{"memory":"128Mi"}}`:     "at least 144Mi",
+		`resources={"requests":null,"limits":{"memory":"1536m"}}`:     "at least 144Mi",
+		`resources.limits.memory="2GB"`:                               "resources.limits.memory: 2GB is not a quantity",
+		`resources.limits.cpu=0.2`:                                    "resources.requests.cpu (250m) is above",
+		`config.cache.disk="1TiB"`:                                    aboveVolume,
+		`config.cache.disk="59055800321B"`:                            aboveVolume,
+		`config.cache.disk="55GiB",volume.size="55G"`:                 aboveVolume,
+		`config.cache.disk={"max_disk_cache_size_mb":60000}`:          aboveVolume,
+		`volume.size="563Mi"`:                                         "at least 512MiB",
+		`volume.size="1.2.3Gi"`:                                       "volume.size: 1.2.3Gi is not a quantity",
+		`autoscaling={"enabled":true,"minReplicas":7}`:                "above autoscaling.maxReplicas",
+		`autoscaling={"enabled":true},zones=["a", "b", "c", "other"]`: "below the number of zones",
+	} {
+		t.Run(values, func(t *testing.T) {
+			t.Parallel()
+			if text, err := render(t, secret, bucket, values); err == nil || !strings.Contains(text, want) {
+				t.Errorf("%v, want an error with %q\n%.500s", err, want, text)
+			}
+		})
+	}
+}
+
+func TestChartAcceptsSizesThatFit(t *testing.T) {
+	const mib = 1 << 20
+	for values, want := range map[string]struct{ memory, disk int64 }{
+		`config.cache={"memory":"1456MiB","disk":"55GiB"}`:                            {1456 * mib, 55 << 30},
+		`config.cache={"memory":1073741824,"disk":"50000000KiB"}`:                     {1 << 30, 50000000 << 10},
+		`resources.limits.memory="1.5Gi",volume.size="11e9"`:                          {1024 * mib, 9536 * mib},
+		`resources.limits.memory=3221225472,volume.size=11811160064`:                  {2048 * mib, 10 << 30},
+		`resources={"requests":null,"limits":{"memory":"144Mi"}},volume.size="564Mi"`: {64 * mib, 512 * mib},
+		`config.cache.disk="1TB",config.node.data_dir="/nvme"`:                        {1024 * mib, 1e12},
+	} {
+		t.Run(values, func(t *testing.T) {
+			t.Parallel()
+			if c, _ := configured(t, values); c.Cache.MemoryBytes != want.memory || c.Cache.DiskBytes != want.disk {
+				t.Errorf("memory %d and disk %d, want %+v", c.Cache.MemoryBytes, c.Cache.DiskBytes, want)
+			}
+		})
+	}
+	if text, err := render(t, secret, bucket, `config.cache={"memory":"${MEMORY}","disk":"${DISK}"}`); err != nil {
+		t.Errorf("sizes from the environment: %v\n%s", err, text)
+	}
+}
