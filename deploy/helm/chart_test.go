@@ -24,6 +24,10 @@ func TestChartRefuses(t *testing.T) {
 		{[]string{secret, bucket, `replica=5`}, "replica"},
 		{[]string{secret, bucket, `zones=["a"]`, `zoneLabel="topology.kubernetes.io/zone"`}, "not both"},
 		{[]string{secret, bucket, `zones=["a", "a"]`}, "zones"},
+		{[]string{secret, bucket, `zoneSource="node"`}, "zoneSource"},
+		{[]string{secret, bucket, `zoneSource="none"`, `zoneLabel="zone"`}, "zoneLabel is for zoneSource: pod"},
+		{[]string{secret, bucket, `zoneSource="none"`, `config.cluster.spread="zone"`}, "the pods have no zone"},
+		{[]string{secret, bucket, `zones=["a"]`, `config.node.zone_file="/z"`}, "only one of"},
 		{[]string{secret, bucket, `volume.size="much"`}, "volume"},
 		{[]string{secret, bucket, `config.server={"drain": "9s"}`}, "shutdown.drain"},
 	} {
@@ -132,9 +136,9 @@ func TestKustomizeRenders(t *testing.T) {
 		t.Skip("kubectl is missing")
 	}
 	for folder, want := range map[string][]string{
-		"overlays/example":     {"kind: StatefulSet", "kind: NetworkPolicy", "type: LoadBalancer", "storage: 220Gi", "image: registry.example.com/rookery:1"},
+		"overlays/example":     {"kind: StatefulSet", "kind: NetworkPolicy", "type: LoadBalancer", "storage: 220Gi", "kind: ClusterRoleBinding", "name: zone-token", "image: registry.example.com/rookery:1"},
 		"overlays/demo":        {"kind: Secret", "image: rookery:latest", "- demo"},
-		"../helm/testdata/all": {"kind: PodMonitor", "kind: PrometheusRule", "rookery-savings.json", "kind: Ingress", "kind: HorizontalPodAutoscaler"},
+		"../helm/testdata/all": {"kind: PodMonitor", "topology.kubernetes.io/zone']", "mountPath: /zone", "kind: PrometheusRule", "rookery-savings.json", "kind: Ingress", "kind: HorizontalPodAutoscaler"},
 	} {
 		text, err := exec.CommandContext(t.Context(), kubectl, "kustomize", "../kubernetes/"+folder).CombinedOutput()
 		if err != nil {

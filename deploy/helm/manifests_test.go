@@ -14,7 +14,7 @@ var manifests = []struct {
 	templates []string
 	values    []string
 }{
-	{"base", []string{"statefulset", "services", "disruption", "networkpolicy", "serviceaccount"}, nil},
+	{"base", []string{"statefulset", "services", "disruption", "networkpolicy", "serviceaccount"}, []string{"zoneSource=none"}},
 	{"components/monitoring", []string{"monitoring"}, []string{"monitoring.podMonitor=true", "monitoring.rules=true"}},
 	{"components/ingress", []string{"ingress"}, []string{"ingress.enabled=true", "ingress.host=s3.example.com", "ingress.tlsSecret=rookery-tls"}},
 	{"components/autoscaling", []string{"autoscaling"}, []string{"autoscaling.enabled=true"}},
@@ -26,13 +26,22 @@ const bucket = `config.buckets=[{"name": "products", "s3": {"bucket": "acme-prod
 // render returns the chart's manifests, or the error's text.
 func render(t *testing.T, values ...string) (string, error) {
 	t.Helper()
+	return renderChart(t, "rookery", values...)
+}
+
+// renderChart renders the chart in a folder. A value that starts with -- is a flag of helm template.
+func renderChart(t *testing.T, folder string, values ...string) (string, error) {
+	t.Helper()
 	helm, err := exec.LookPath("helm")
 	if err != nil {
 		t.Skip("helm is missing")
 	}
-	args := []string{"template", "rookery", "rookery"}
+	args := []string{"template", "rookery", folder}
 	for _, value := range values {
-		args = append(args, "--set-json", value)
+		if !strings.HasPrefix(value, "--") {
+			args = append(args, "--set-json")
+		}
+		args = append(args, value)
 	}
 	text, err := exec.CommandContext(t.Context(), helm, args...).CombinedOutput()
 	return string(text), err

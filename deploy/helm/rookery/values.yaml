@@ -12,7 +12,8 @@ imagePullSecrets: []
 existingSecret: ""
 
 # The nodes' configuration: any key of docs/configuration.md. The chart fills in node, admin, cluster
-# and the sizes of the cache. At least one bucket is required:
+# and the sizes of the cache. cluster.spread is auto in a new install, and an upgrade keeps the present one.
+# At least one bucket is required:
 #   buckets:
 #     - name: products
 #       s3: {bucket: acme-products, region: eu-central-1, credentials_file: /secrets}
@@ -22,8 +23,17 @@ config:
 
 replicas: 3 # in all zones together
 
-# One StatefulSet for each of these zones, for example [eu-central-1a, eu-central-1b, eu-central-1c]. So each
-# pod knows its zone, on every version of Kubernetes. Read "Zones" in docs/kubernetes.md first.
+# Where a pod gets its zone:
+#   pod      from its own label, which Kubernetes sets from version 1.35 on
+#   machine  from its machine's label. An init container reads it, with a ClusterRole to get nodes
+#   none     nowhere. Bytes between zones are then neither avoided nor counted
+# Default: pod from 1.35 on. Before that machine in a new install; an upgrade never adds the ClusterRole.
+# With helm template, set it and config.cluster.spread: only the cluster has the present settings.
+zoneSource: ""
+zoneLabel: "" # the pods' label in place of topology.kubernetes.io/zone. It implies zoneSource: pod
+
+# One StatefulSet for each of these zones, for example [eu-central-1a, eu-central-1b, eu-central-1c], in place of
+# zoneSource. Most clusters are better off without. Read "One StatefulSet for each zone" in docs/kubernetes.md first.
 zones: []
 
 # cache.memory is two thirds of the memory limit, and GOMEMLIMIT nine tenths.
@@ -31,7 +41,7 @@ resources:
   requests: {cpu: 250m, memory: 1536Mi}
   limits: {memory: 1536Mi}
 
-# cache.disk is ten elevenths of the volume.
+# cache.disk is ten elevenths of the volume. To change the size, see "Grow the volumes" in docs/kubernetes.md.
 volume:
   size: 55Gi
   storageClass: "" # default: the cluster's
@@ -83,9 +93,7 @@ autoscaling:
   maxReplicas: 6
   cpuUtilization: 70 # percent of resources.requests.cpu
 
-# In place of zones: the pods' label that has their zone. Kubernetes sets topology.kubernetes.io/zone from
-# version 1.35 on.
-zoneLabel: ""
+fullnameOverride: "" # the name of all objects. Default: the release's, with "rookery" in it
 
 podAnnotations: {}
 podLabels: {}

@@ -5,6 +5,7 @@
 {{- include "rookery.checkDisk" . }}
 {{- include "rookery.checkClaims" .root }}
 {{- include "rookery.checkAutoscaling" .root }}
+{{- include "rookery.checkZone" . }}
 {{- end }}
 
 {{- define "rookery.checkRequests" -}}
@@ -68,5 +69,13 @@
 {{- else if and .enabled (lt (int .minReplicas) (len $.Values.zones)) }}
 {{- fail (printf "autoscaling.minReplicas (%v) is below the number of zones: each zone's autoscaler needs a pod" .minReplicas) }}
 {{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "rookery.checkZone" -}}
+{{- if and .config.node.zone .config.node.zone_file }}
+{{- fail "set only one of zones, zoneLabel, config.node.zone and config.node.zone_file" }}
+{{- else if and (eq (toString .config.cluster.spread) "zone") (not .config.node.zone) (not .config.node.zone_file) }}
+{{- fail "cluster.spread is zone, but the pods have no zone: set zoneSource to pod or machine, or config.cluster.spread to auto" }}
 {{- end }}
 {{- end }}

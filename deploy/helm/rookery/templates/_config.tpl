@@ -17,10 +17,10 @@
     "expect" (min 3 (include "rookery.replicas" .)))
   "cache" (include "rookery.cache" . | fromYaml)
 }}
-{{- if and .Values.zones .Values.zoneLabel }}
-{{- fail "set zones or zoneLabel, not both: with zones, each StatefulSet knows its zone" }}
-{{- end }}
-{{- if or .Values.zones .Values.zoneLabel }}{{ $_ := set $own.node "zone" "${ZONE}" }}{{ end }}
+{{- $source := include "rookery.zoneSource" . }}
+{{- if has $source (list "zones" "pod") }}{{ $_ := set $own.node "zone" "${ZONE}" }}{{ end }}
+{{- if eq $source "machine" }}{{ $_ := set $own.node "zone_file" "/zone/name" }}{{ end }}
+{{- with include "rookery.spread" . }}{{ $_ := set $own.cluster "spread" . }}{{ end }}
 {{- with .Values.zones }}
 {{- $_ := set $own.cluster "founder" (printf "%s-0" (include "rookery.set" (dict "root" $ "zone" (first .)))) }}
 {{- end }}

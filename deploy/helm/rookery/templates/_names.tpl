@@ -1,6 +1,7 @@
-{{- /* The name of all objects: the release's, with "rookery" in it. */}}
+{{- /* The name of all objects: fullnameOverride, or the release's with "rookery" in it. */}}
 {{- define "rookery.name" -}}
-{{- if contains "rookery" .Release.Name }}{{ .Release.Name | trunc 40 | trimSuffix "-" }}
+{{- if .Values.fullnameOverride }}{{ .Values.fullnameOverride }}
+{{- else if contains "rookery" .Release.Name }}{{ .Release.Name | trunc 40 | trimSuffix "-" }}
 {{- else }}{{ printf "%s-rookery" (.Release.Name | trunc 32 | trimSuffix "-") }}{{ end }}
 {{- end }}
 
@@ -17,10 +18,14 @@
 {{- else }}{{ default "default" .Values.serviceAccount.name }}{{ end }}
 {{- end }}
 
+{{- define "rookery.image" -}}
+{{ printf "%s:%s" .Values.image.repository (default .Chart.AppVersion .Values.image.tag) | quote }}
+{{- end }}
+
 {{- define "rookery.labels" -}}
 app: {{ include "rookery.name" . }}
 app.kubernetes.io/name: rookery
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ toYaml .Release.Name }}
 {{- end }}
 
 {{- /* The Secret's name, or how to make one. */}}

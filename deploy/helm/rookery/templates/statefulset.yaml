@@ -2,6 +2,7 @@
 {{- $config := include "rookery.config" . | fromYaml }}
 {{- $secret := include "rookery.secret" . }}
 {{- include "rookery.check" (dict "root" . "config" $config) }}
+{{- $source := include "rookery.zoneSource" . }}
 {{- $probe := dict "port" "http" "scheme" (ternary "HTTPS" "HTTP" (hasKey $config.server "tls")) }}
 {{- $probes := default "/" $config.server.probes }}
 {{- range $index, $zone := default (list "") .Values.zones }}
@@ -20,18 +21,24 @@ spec:
   replicas: {{ include "rookery.part" (dict "root" . "pods" .Values.replicas "index" $index) }}
   {{- end }}
   podManagementPolicy: Parallel # a node becomes ready only when the others are running
-  selector: {matchLabels: {app: {{ $name }}{{ with $zone }}, rookery/zone: {{ . }}{{ end }}}}
+  {{- if $zone }}
+  updateStrategy: {type: OnDelete, rollingUpdate: null} # a Job evicts the outdated pods of all zones one by one
+  {{- end }}
+  selector: {matchLabels: {app: {{ $name }}{{ with $zone }}, rookery/zone: {{ toYaml . }}{{ end }}}}
   template:
     metadata:
       labels:
         {{- include "rookery.labels" . | nindent 8 }}
         {{- with $zone }}
-        rookery/zone: {{ . }}
+        rookery/zone: {{ toYaml . }}
         {{- end }}
         {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
         prometheus.io/scrape: "true"
         prometheus.io/port: {{ $config.admin.port | quote }}
+        {{- if eq $source "machine" }}
+        kubectl.kubernetes.io/default-container: rookery
+        {{- end }}
         # Changes with the parts of the configuration that may need a restart. Nodes reload the others.
         rookery/restart: {{ include "rookery.restart" . | sha256sum | trunc 16 | quote }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
@@ -51,7 +58,7 @@ spec:
         nodeAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             nodeSelectorTerms:
-              - matchExpressions: [{key: topology.kubernetes.io/zone, operator: In, values: [{{ $zone }}]}]
+              - matchExpressions: [{key: topology.kubernetes.io/zone, operator: In, values: [{{ toYaml $zone }}]}]
       topologySpreadConstraints:
       {{- else }}
       # Volumes stay in their zone, so a strict rule could leave pods pending for ever.
@@ -70,18 +77,32 @@ spec:
       {{ $key }}: {{ toJson . }}
       {{- end }}
       {{- end }}
+      {{- if eq $source "machine" }}
+      initContainers:
+        - name: zone
+          image: {{ include "rookery.image" . }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          args: [kubernetes, zone, $(MACHINE), /zone/name]
+          env:
+            - {name: MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+          volumeMounts:
+            - {name: zone, mountPath: /zone}
+            - {name: zone-token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+      {{- end }}
       containers:
         - name: rookery
-          image: {{ printf "%s:%s" .Values.image.repository (default .Chart.AppVersion .Values.image.tag) | quote }}
+          image: {{ include "rookery.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args: [serve, --config, /etc/rookery/rookery.yaml]
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             {{- with $zone }}
-            - {name: ZONE, value: {{ . }}}
+            - {name: ZONE, value: {{ toYaml . }}}
             {{- end }}
-            {{- with .Values.zoneLabel }}
-            - {name: ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ . }}']"}}}
+            {{- if eq $source "pod" }}
+            - {name: ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ default "topology.kubernetes.io/zone" .Values.zoneLabel }}']"}}}
             {{- end }}
             - {name: GOMEMLIMIT, value: {{ div (mul (include "rookery.memoryLimit" .) 9) 10 }}MiB} # nine tenths of the limit
             - {name: ROOKERY_TOKEN_FILE, value: /secrets/admin_token} # for commands such as rookery status
@@ -112,10 +133,21 @@ spec:
             - {name: config, mountPath: /etc/rookery, readOnly: true}
             - {name: secrets, mountPath: /secrets, readOnly: true} # the whole folder: single files would not follow changes
             - {name: cache, mountPath: /var/lib/rookery}
+            {{- if eq $source "machine" }}
+            - {name: zone, mountPath: /zone, readOnly: true}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - {name: config, configMap: {name: {{ $name }}}}
         - {name: secrets, secret: {secretName: {{ $secret }}, defaultMode: 0440}}
+        {{- if eq $source "machine" }}
+        - {name: zone, emptyDir: {}}
+        - name: zone-token # for the init container alone
+          projected:
+            sources:
+              - serviceAccountToken: {path: token, expirationSeconds: 600}
+              - configMap: {name: kube-root-ca.crt}
+        {{- end }}
         {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:
     - metadata: {name: cache}

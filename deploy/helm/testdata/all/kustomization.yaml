@@ -5,3 +5,4 @@ components:
   - ../../../kubernetes/components/monitoring
   - ../../../kubernetes/components/ingress
   - ../../../kubernetes/components/autoscaling
+  - ../../../kubernetes/components/zone-of-pod

@@ -6,8 +6,10 @@
 # The Secret "rookery" must exist: docs/kubernetes.md has the command.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
+namespace: default # that of the Secret
 resources: [../../base]
-components: [] # ../../components/monitoring, ../../components/ingress, ../../components/autoscaling
+components: # also ../../components/monitoring, ../../components/ingress, ../../components/autoscaling
+  - ../../components/zone-of-machine # from Kubernetes 1.35 on, zone-of-pod does without a ClusterRole
 images:
   - {name: rookery, newName: registry.example.com/rookery, newTag: "1"}
 replicas:
