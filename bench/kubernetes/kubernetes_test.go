@@ -22,6 +22,13 @@ type tool struct {
 	up, down  []string // to five nodes and back to three
 }
 
+// Commands of the manual for Helm.
+const (
+	install  = "helm install rookery deploy/helm/rookery -f my-values.yaml"
+	upgrade  = "helm upgrade rookery deploy/helm/rookery -f my-values.yaml"
+	rollback = "helm rollback rookery"
+)
+
 // Commands of the manual that are the same for both tools.
 const (
 	rollout  = "kubectl rollout status statefulset/rookery"
@@ -32,13 +39,13 @@ const (
 )
 
 func tools() []tool {
-	const upgrade, apply = "helm upgrade rookery deploy/helm/rookery -f my-values.yaml", "kubectl apply -k deploy/kubernetes/overlays/mine"
+	const apply = "kubectl apply -k deploy/kubernetes/overlays/mine"
 	return []tool{
 		{
 			name: "helm", configure: writeValues,
-			install: []string{"helm install rookery deploy/helm/rookery -f my-values.yaml", rollout},
+			install: []string{install, rollout},
 			change:  []string{upgrade, rollout},
-			back:    []string{"helm rollback rookery", rollout},
+			back:    []string{rollback, rollout},
 			up:      []string{upgrade + " --set replicas=5", rollout},
 			down:    []string{upgrade, rollout},
 		},
@@ -66,6 +73,8 @@ func run(ctx context.Context, t *testing.T, w *world, tool tool) {
 	tool.configure(t, w, 5)
 	w.do(ctx, t, tool.install...)
 	w.do(ctx, t, status)
+	w.isIn(ctx, t, "rookery-0", w.zone)
+	w.has(ctx, t, "spread: auto")
 	w.client.find(ctx, t, w)
 	objects := w.fill(ctx, t, "first")
 
@@ -129,7 +138,7 @@ func (w *world) fill(ctx context.Context, t *testing.T, name string) *reads.Cata
 // has checks that the configuration in use has a line.
 func (w *world) has(ctx context.Context, t *testing.T, line string) {
 	t.Helper()
-	if text := w.must(ctx, t, "kubectl exec rookery-0 -- /rookery check --config /etc/rookery/rookery.yaml"); !strings.Contains(text, line) {
+	if text := w.must(ctx, t, "kubectl exec "+w.pods[0]+" -- /rookery check --config /etc/rookery/rookery.yaml"); !strings.Contains(text, line) {
 		t.Errorf("the configuration lacks %q:\n%s", line, text)
 	}
 }

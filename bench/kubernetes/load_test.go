@@ -28,7 +28,7 @@ const (
 // step is something that is done to the cluster under load.
 type step struct {
 	name   string
-	moved  func(*reads.Catalogue) int64 // bytes that have another owner for a while
+	moved  func(*reads.Catalogue) int64 // bytes that have another owner for a while; nil if S3 may send all again
 	forced bool                         // a pod is lost, so some requests may fail
 	do     func()
 }
@@ -58,6 +58,10 @@ func (w *world) under(ctx context.Context, t *testing.T, objects *reads.Catalogu
 		}
 	}
 	_, after := w.s3.Bytes(reads.Bucket, "")
+	if s.moved == nil {
+		t.Logf("%s: %d requests in %v", s.name, len(samples), took.Round(time.Second))
+		return
+	}
 	moved, again := s.moved(objects), after-before
 	t.Logf("%s: %d requests in %v; S3 sent %d of %d moved bytes again", s.name, len(samples), took.Round(time.Second), again, moved)
 	if float64(again) > movedFromS3*float64(moved) {
@@ -152,7 +156,7 @@ func (w *world) purge(ctx context.Context, name string) error {
 func (w *world) purgeOne(ctx context.Context, key string) error {
 	var err error
 	for attempt := range 30 {
-		command := fmt.Sprintf("kubectl exec rookery-%d -- /rookery purge --bucket %s --key '%s' --id '%[3]s'", attempt%3, purged, key)
+		command := fmt.Sprintf("kubectl exec %s -- /rookery purge --bucket %s --key '%s' --id '%[3]s'", w.pods[attempt%3], purged, key)
 		if _, err = w.other(ctx, command); err == nil {
 			return nil
 		}

@@ -72,6 +72,7 @@ func (m *manual) set(t *testing.T, name, value string) {
 func TestCommandsAreThoseOfTheManual(t *testing.T) {
 	m := readManual(t, "", nil)
 	commands := []string{createSecret, newS3Key, newToken, newGossipKey, addGossipKey, useGossipKey, dropGossipKey, filesInUse, status, restart, drain, uncordon, copyExample}
+	commands = append(commands, addZones, restartByHelm, allReady, growClaims, showClaims, orphanPods, growVolume, newCouncil)
 	for _, tool := range tools() {
 		commands = slices.Concat(commands, tool.install, tool.keep, tool.change, tool.back, tool.up, tool.down)
 	}

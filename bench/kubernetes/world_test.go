@@ -22,6 +22,8 @@ import (
 type world struct {
 	*manual
 	namespace string
+	pods      []string // the names of the first three
+	zone      string   // of the first machine
 	s3        *s3test.Server
 	client    *service
 }
@@ -44,7 +46,7 @@ func newWorld(ctx context.Context, t *testing.T, name string) *world {
 	if err := os.CopyFS(filepath.Join(dir, "deploy"), os.DirFS("../../deploy")); err != nil {
 		t.Fatal(err)
 	}
-	w := &world{namespace: fmt.Sprintf("rookery-%s-%d", name, os.Getpid())}
+	w := &world{namespace: fmt.Sprintf("rookery-%s-%d", name, os.Getpid()), pods: names(3)}
 	w.manual = readManual(t, dir, os.Environ())
 	config := filepath.Join(dir, "kubeconfig")
 	w.must(ctx, t, fmt.Sprintf("umask 077; kubectl config view --flatten --minify --raw >%s", config))
@@ -58,9 +60,11 @@ func newWorld(ctx context.Context, t *testing.T, name string) *world {
 			t.Log(text)
 		}
 		w.must(ending, t, "kubectl delete namespace "+w.namespace)
+		w.must(ending, t, fmt.Sprintf("kubectl delete clusterrole,clusterrolebinding --ignore-not-found %s", w.clusterRole(name)))
 	})
 	w.must(ctx, t, fmt.Sprintf("kubectl patch namespace %s -p '%s'", w.namespace, restricted))
 	w.must(ctx, t, "kubectl config set-context --current --namespace="+w.namespace)
+	w.labelMachines(ctx, t)
 	host := w.must(ctx, t, `kubectl get nodes -o jsonpath='{.items[0].status.addresses[?(@.type=="InternalIP")].address}'`)
 	var err error
 	if w.s3, err = s3test.Listen(thisMachine(t, host) + ":0"); err != nil {
@@ -71,6 +75,26 @@ func newWorld(ctx context.Context, t *testing.T, name string) *world {
 	w.set(t, "ACCESS_KEY", "first")
 	w.set(t, "SECRET_KEY", "secret")
 	return w
+}
+
+// clusterRole returns the name of the ClusterRole that a tool installs, and of its binding.
+func (w *world) clusterRole(tool string) string {
+	if tool == "kustomize" {
+		return "rookery-zone"
+	}
+	return "rookery:" + w.namespace + ":zone"
+}
+
+const zoneLabel = "topology.kubernetes.io/zone"
+
+// labelMachines gives the machines without a zone one, until the test ends.
+func (w *world) labelMachines(ctx context.Context, t *testing.T) {
+	t.Helper()
+	if bare := strings.Join(strings.Fields(w.must(ctx, t, "kubectl get nodes -o name -l '!"+zoneLabel+"'")), " "); bare != "" {
+		w.must(ctx, t, "kubectl label "+bare+" "+zoneLabel+"=test-1a")
+		t.Cleanup(func() { w.must(context.WithoutCancel(ctx), t, "kubectl label "+bare+" "+zoneLabel+"-") })
+	}
+	w.zone = w.must(ctx, t, `kubectl get nodes -o jsonpath='{.items[0].metadata.labels.topology\.kubernetes\.io/zone}'`)
 }
 
 // thisMachine returns the address at which pods reach S3: the one that this machine uses towards the
