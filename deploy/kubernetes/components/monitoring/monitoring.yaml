@@ -102,9 +102,19 @@ spec:
         annotations:
           runbook: docs/metrics.md#rookerynoleader
           summary: 'The council has no leader: purges wait, and each hit is confirmed
-            by S3.'
+            by S3. Bring back its voters; if they or their disks are gone for good, run
+            `rookery council new`.'
         expr: sum by (job) (rookery_council_leader) == 0
         for: 2m
+        labels:
+          severity: critical
+      - alert: RookeryQuorumLost
+        annotations:
+          runbook: docs/metrics.md#rookeryquorumlost
+          summary: Most voters of the council have returned with empty disks, so it can
+            never elect a leader. Run `rookery council new` on one node.
+        expr: max by (job) (rookery_council_quorum_lost) == 1
+        for: 1m
         labels:
           severity: critical
       - alert: RookeryNoLease
