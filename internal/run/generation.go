@@ -147,7 +147,7 @@ func adminSettings(cfg *config.Config) *admin.Settings {
 	for i, b := range cfg.Buckets {
 		names[i] = b.Name
 	}
-	return admin.NewSettings(string(cfg.Admin.Token), names, cfg.Views())
+	return admin.NewSettings(string(cfg.Admin.Token), names, cfg.Views()).WithPaths(bucketPaths(cfg))
 }
 
 // initGeneration stores the first generation, with nothing opened yet.
