@@ -81,6 +81,11 @@ func TestDemoRefusesInvalidFlags(t *testing.T) {
 	if r.code != exitUsage || !strings.Contains(r.stderr, "--port 0") {
 		t.Errorf("%+v", r)
 	}
+	for _, flag := range []string{"--check", "--dir=" + t.TempDir()} {
+		if r = rookery(t, nil, "demo", "--month", flag); r.code != exitUsage || !strings.Contains(r.stderr, "--month cannot") {
+			t.Errorf("%+v", r)
+		}
+	}
 	if r = rookery(t, nil, "demo", "--nodes", "10"); r.code != exitUsage || !strings.Contains(r.stderr, "--nodes 10") {
 		t.Errorf("%+v", r)
 	}

@@ -26,6 +26,7 @@ type Options struct {
 	Port    int    // of the first gateway
 	Dir     string // where the nodes' data goes; "" is a temporary directory
 	Check   bool   // read all samples through every node, then end
+	Month   bool   // begin with a synthetic month in the savings
 	Version string
 	Out     io.Writer // for the greeting and the results
 	Log     io.Writer // for the nodes' warnings and errors
@@ -50,6 +51,12 @@ func (o Options) Validate() error {
 	}
 	if o.Port < 1 || o.Port+adminOffset+o.Nodes > 65536 {
 		return fmt.Errorf("--port %d: out of range, because the admin ports start at %d", o.Port, o.Port+adminOffset)
+	}
+	if o.Month && o.Dir != "" {
+		return errors.New("--month cannot be used with --dir: synthetic savings only go into a temporary directory")
+	}
+	if o.Month && o.Check {
+		return errors.New("--month cannot be used with --check, which compares the savings with its own reads")
 	}
 	return nil
 }
@@ -88,6 +95,11 @@ func Run(ctx context.Context, o Options) (err error) {
 	if o.Check {
 		return check(ctx, o, token)
 	}
+	if o.Month {
+		if err := replayMonth(ctx, nodes); err != nil {
+			return err
+		}
+	}
 	greet(o, token)
 	visit(ctx, o)
 	fmt.Fprintln(o.Out, "\nstopping")
@@ -122,7 +134,7 @@ func nodeName(i int) string { return fmt.Sprintf("rook-%d", i) }
 // nodeConfig returns the configuration of node i. It is parsed from YAML, like a user's.
 func nodeConfig(o Options, i int, dir, key string) (*config.Config, error) {
 	text := fmt.Sprintf(`
-node: {name: %[1]s, data_dir: %[2]q}
+node: {name: %[1]s, data_dir: %[2]q, zone: local}
 server: {address: 127.0.0.1, port: %[3]d}
 admin: {address: 127.0.0.1, port: %[4]d, token: %[5]s}
 cluster: {gossip_key: %[6]q, expect: %[7]d}
@@ -154,6 +166,9 @@ buckets:
 jwt: {enabled: true, algorithm: HS256, secret: %[13]q}
 `, nodeName(i), filepath.Join(dir, nodeName(i)), o.Port+i, o.Port+adminOffset+i, adminToken, key, o.Nodes,
 		s3demo.Bucket, o.Port+originOffset, s3demo.AccessKey, s3demo.SecretKey, s3demo.Private, tokenSecret)
+	if o.Month {
+		text += monthPrices
+	}
 	cfg, _, err := config.Parse(fmt.Sprintf("demo node %d", i), []byte(text), func(string) (string, bool) { return "", false })
 	return cfg, err
 }
