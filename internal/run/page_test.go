@@ -88,7 +88,7 @@ func TestPage(t *testing.T) {
 		b.open("objects")
 		b.await("#hottest-keys", "b/=1+1")
 		b.await("#hottest-keys", "b/"+strange.Key)
-		b.do(chromedp.Click(chromedp.CSS("#hottest-keys button")))
+		b.do(chromedp.Click(chromedp.CSS("#hottest-keys a")))
 		b.await("#found", "Reads are hits")
 		b.await("#found h2", "b/"+strange.Key)
 		b.await("#found tbody", "3 of 3 chunks")
@@ -119,7 +119,7 @@ func TestPage(t *testing.T) {
 		b.await("#progress-text", "Complete: no node serves the old objects any more.")
 		b.await("#progress-rows", "rook-2")
 		b.open("objects")
-		b.do(chromedp.Click(chromedp.CSS("#lookup button")))
+		b.do(chromedp.SendKeys(chromedp.CSS("#lookup input"), strange.Key+"\r"))
 		b.await("#found", "No node has this object")
 	})
 	b.step("a node that fails", func(t *testing.T) {

@@ -1,3 +1,4 @@
+// @ts-nocheck
 // The admin API of the node that served this page. Addresses are relative, so the page also works
 // below a path of a proxy.
 
@@ -16,14 +17,14 @@ export const hasToken = () => sessionStorage.getItem(stored) !== null;
 export const setToken = (token) => sessionStorage.setItem(stored, token);
 export const dropToken = () => sessionStorage.removeItem(stored);
 
-async function request(method, path, query, body) {
+async function request(method, path, query, body, isFile) {
   const address = query ? `${path}?${new URLSearchParams(query)}` : path;
   const headers = { Authorization: `Bearer ${sessionStorage.getItem(stored) ?? ""}` };
   let response;
   let answer;
   try {
     response = await fetch(address, { method, headers, body: body && JSON.stringify(body), cache: "no-store", credentials: "omit" });
-    answer = await response.json();
+    answer = await (isFile && response.ok ? response.blob() : response.json());
   } catch (error) {
     throw new Failure(response?.status ?? 0, response ? `The node's answer cannot be read: ${error.message}` : "The node does not answer.");
   }
@@ -33,7 +34,8 @@ async function request(method, path, query, body) {
   return answer;
 }
 
-// get, post and remove return the decoded JSON, or throw a Failure.
+// get, post and remove return the decoded JSON, and getFile a Blob. They throw a Failure.
 export const get = (path, query) => request("GET", path, query);
+export const getFile = (path, query) => request("GET", path, query, undefined, true);
 export const post = (path, body) => request("POST", path, null, body);
 export const remove = (path) => request("DELETE", path);

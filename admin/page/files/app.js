@@ -1,9 +1,11 @@
+// @ts-nocheck
 import { dropToken, get, hasToken, setToken } from "./api.js";
 import { byId, el, say } from "./dom.js";
 import * as nodes from "./nodes.js";
 import * as objects from "./objects.js";
 import * as overview from "./overview.js";
 import * as purge from "./purge.js";
+import { route } from "./route.js";
 import * as savings from "./savings.js";
 import { record } from "./traffic.js";
 import * as warm from "./warm.js";
@@ -15,6 +17,7 @@ const firstInterval = 1000;
 const quickRefreshes = 4;
 
 let current = null;
+let wasOpened = false;
 let refreshes = 0;
 let timer;
 
@@ -35,6 +38,10 @@ async function login(event) {
     return;
   }
   field.value = "";
+  if (wasOpened) {
+    location.reload(); // the pages have names that the token before could see
+    return;
+  }
   open();
   byId(`${current}-title`).focus();
 }
@@ -54,7 +61,7 @@ function logout(reason) {
 function open() {
   byId("login").hidden = true;
   byId("pages").hidden = false;
-  const name = location.hash.slice(1);
+  const { page: name, params } = route();
   const next = Object.hasOwn(pages, name) ? name : Object.keys(pages)[0];
   for (const link of document.querySelectorAll("header nav a")) {
     if (link.hash === `#${next}`) {
@@ -68,7 +75,9 @@ function open() {
   }
   document.title = `${byId(`${next}-title`).textContent} – Rookery`;
   current = next;
+  wasOpened = true;
   say(byId("problem"), "");
+  pages[next].enter?.(params);
   refresh();
 }
 
@@ -118,7 +127,7 @@ byId("login-form").addEventListener("submit", login);
 byId("logout").addEventListener("click", () => logout(""));
 document.addEventListener("visibilitychange", refresh);
 window.addEventListener("hashchange", () => {
-  if (hasToken() && current && Object.hasOwn(pages, location.hash.slice(1))) {
+  if (hasToken() && current && Object.hasOwn(pages, route().page)) {
     open();
     window.scrollTo(0, 0);
     byId(`${current}-title`).focus();

@@ -1,3 +1,4 @@
+// @ts-nocheck
 import { el } from "./dom.js";
 
 const uPlot = window.uPlot;
@@ -8,11 +9,11 @@ const lines = [
   { light: "#1a5a9e", dark: "#7fb2e8", dash: [], legend: "solid" },
   { light: "#b3541e", dark: "#eba072", dash: [7, 4], legend: "dashed" },
   { light: "#4d7a2f", dark: "#a5cc86", dash: [2, 3], legend: "dotted" },
-  { light: "#6b6f75", dark: "#a0aab2", dash: [12, 3, 2, 3], legend: "double" },
+  { light: "#6b6f75", dark: "#a0aab2", dash: [12, 3, 2, 3], legend: "dashed" },
 ];
 
 // Chart draws lines over time in a figure. series has a name for each line, and format turns a value
-// into a text.
+// into a text. The legend shows the values under the pointer, or else the latest ones.
 export class Chart {
   constructor(figure, { series, format }) {
     Object.assign(this, { figure, series, format, utc: false, data: null, plot: null });
@@ -31,6 +32,7 @@ export class Chart {
     this.utc = utc;
     this.span = [from, to];
     this.data = [times, ...values];
+    this.latest = times.findLastIndex((_, i) => values.some((line) => line[i] !== null));
     this.caption.textContent = caption;
     this.box.setAttribute("aria-label", summary);
     if (this.plot && isSame) {
@@ -58,35 +60,51 @@ export class Chart {
     }
   }
 
+  // legend returns the function with which uPlot shows a value in the legend.
+  legend(format) {
+    return (plot, _, series, pointedAt) => {
+      const value = plot.data[series]?.[pointedAt ?? this.latest];
+      return value === null || value === undefined ? "–" : format(value);
+    };
+  }
+
   options(width) {
     const style = getComputedStyle(document.documentElement);
     const color = (name) => style.getPropertyValue(name).trim();
     const axis = { stroke: color("--muted"), font: "12px system-ui, sans-serif", grid: { stroke: color("--line"), width: 1 }, ticks: { show: false }, gap: 8 };
     return {
       width,
-      height: 220,
+      height: 190,
+      padding: [8, 18, 0, 0],
       tzDate: (seconds) => (this.utc ? uPlot.tzDate(new Date(seconds * 1000), "Etc/UTC") : new Date(seconds * 1000)),
-      legend: { markers: { width: 3, dash: (_, i) => lines[i - 1]?.legend ?? "solid" } },
+      legend: { markers: { width: 2, dash: (_, i) => lines[i - 1]?.legend ?? "solid" } },
       cursor: { y: false, drag: { x: false, y: false }, points: { size: 6 } },
       scales: { x: { range: () => this.span }, y: { range: (_, low, high) => [Math.min(0, low ?? 0), high > 0 ? high * 1.08 : 1] } },
       axes: [
-        { ...axis, space: 75, grid: { show: false }, values: this.utc ? dayLabels : clockLabels },
-        { ...axis, size: 72, values: (_, ticks) => ticks.map((value) => this.format(value)) },
+        { ...axis, space: 70, size: 28, grid: { show: false }, values: this.utc ? dayLabels : clockLabels },
+        { ...axis, size: (_, labels) => axisWidth(labels), values: (_, ticks) => ticks.map((value) => this.format(value).replace(/[.,]0%$/, "%")) },
       ],
       series: [
-        { label: this.utc ? "Day" : "Time", value: this.utc ? "{YYYY}-{MM}-{DD}" : "{HH}:{mm}:{ss}" },
+        { label: this.utc ? "Day" : "Time", value: this.legend((seconds) => (this.utc ? day : clock).format(seconds * 1000)) },
         ...this.series.map((label, i) => ({
           label,
           stroke: lines[i][dark.matches ? "dark" : "light"],
           dash: lines[i].dash,
           width: 2,
+          fill: i === 0 ? `${lines[i][dark.matches ? "dark" : "light"]}1a` : undefined,
           points: { show: (plot) => plot.data[0].length < 3 },
-          value: (_, value) => (value === null || value === undefined ? "–" : this.format(value)),
+          value: this.legend(this.format),
         })),
       ],
     };
   }
 }
+
+const day = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeZone: "UTC" });
+const clock = new Intl.DateTimeFormat(undefined, { hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
+
+// axisWidth returns the pixels that an axis needs for its labels.
+const axisWidth = (labels) => 14 + 7.5 * Math.max(2, ...(labels ?? []).map((label) => label.length));
 
 // These are uPlot's tables: the distance of the labels in seconds, and their form.
 const none = [null, null, null, null, null, null, 1];

@@ -1,3 +1,4 @@
+// @ts-nocheck
 // el creates an element. Strings among the children become text nodes, so names that users chose
 // are never read as HTML. An attribute that is null or false is left out; "on…" adds a listener.
 export function el(tag, attributes, ...children) {
@@ -13,7 +14,7 @@ export function el(tag, attributes, ...children) {
   return element;
 }
 
-// byId returns an element of index.html.
+/** @type {(id: string) => HTMLElement} returns an element of index.html */
 export const byId = (id) => document.getElementById(id);
 
 // heads returns header cells. A column is a name, or a name in a list for a column of numbers.
@@ -34,8 +35,11 @@ export function fill(body, rows, none) {
   if (body.contains(document.activeElement)) {
     return;
   }
-  const columns = body.closest("table").querySelectorAll("thead th").length;
-  body.replaceChildren(...(rows.length > 0 ? rows : [el("tr", null, el("td", { colspan: columns, class: "none" }, none))]));
+  const columns = body.closest("table").querySelectorAll("thead th");
+  for (const cell of rows.flatMap((r) => [...r.cells]).filter((c) => c.cellIndex > 0)) {
+    cell.dataset.label = columns[cell.cellIndex]?.textContent ?? ""; // shown on narrow screens, where some tables have no head
+  }
+  body.replaceChildren(...(rows.length > 0 ? rows : [el("tr", null, el("td", { colspan: columns.length, class: "none" }, none))]));
 }
 
 // figures shows pairs of a name and a value, and optionally a note.

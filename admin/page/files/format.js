@@ -1,3 +1,4 @@
+// @ts-nocheck
 // What is not known is shown as this text, and never as zero.
 export const unknown = "unknown";
 

@@ -1,3 +1,4 @@
+// @ts-nocheck
 import { get } from "./api.js";
 import { byId, el, fill, heads, row } from "./dom.js";
 import { bytes, count, share } from "./format.js";

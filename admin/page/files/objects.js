@@ -1,13 +1,25 @@
-import { get } from "./api.js";
-import { byId, el, fill, row, say } from "./dom.js";
+// @ts-nocheck
+import { Failure, get } from "./api.js";
+import { byId, el, fill, heads, row, say } from "./dom.js";
+import * as folders from "./folders.js";
 import { bytes, count, decimal, duration, time } from "./format.js";
+import { bucketsOf } from "./nodes.js";
+import { showWarnings } from "./notices.js";
+import { confirmed, Progress } from "./purging.js";
+import { folderLink, go, objectLink } from "./route.js";
 
 const lookup = byId("lookup");
 const filter = byId("hottest-form");
 let show;
+let selected = null; // the object whose copies are shown
 
-// refresh shows what clients read most.
-export async function refresh() {
+// refresh shows the buckets, and what clients read most.
+export async function refresh(nodes) {
+  folders.offer(bucketsOf(nodes));
+  await showHottest();
+}
+
+async function showHottest() {
   const bucket = filter.elements.bucket.value;
   const hot = await get("admin/cache/hottest", bucket ? { bucket } : undefined);
   const notes = hot.missing.map((m) => `The reads of ${m.node} are missing: ${m.reason}.`);
@@ -16,31 +28,76 @@ export async function refresh() {
   }
   say(byId("hottest-notice"), notes.join(" "));
   fill(byId("hottest-keys"), hot.keys.map((entry) =>
-    row(el("button", { type: "button", class: "link name", onclick: () => find(entry.bucket, entry.name) }, `${entry.bucket}/${entry.name}`),
-      [decimal(entry.reads_per_minute)])), "No reads yet.");
+    row(el("a", { class: "name", href: objectLink(entry.bucket, entry.name) }, `${entry.bucket}/${entry.name}`),
+      [decimal(entry.reads_per_minute)], purgeButton(entry.bucket, { key: entry.name }))), "No reads yet.");
   fill(byId("hottest-prefixes"), hot.prefixes.map((entry) =>
-    row(el("span", null, el("span", { class: "name" }, `${entry.bucket}/${entry.name}`), entry.name ? null : el("span", { class: "note" }, " objects at the top")),
+    row(el("span", null, el("a", { class: "name", href: folderLink(entry.bucket, entry.name) }, `${entry.bucket}/${entry.name}`),
+      entry.name ? null : el("span", { class: "note" }, " objects at the top")),
       [decimal(entry.reads_per_minute)])), "No reads yet.");
 }
 
-// find shows an object of the list. The form's field would drop line breaks in its name.
-function find(bucket, name) {
-  lookup.elements.bucket.value = bucket;
-  lookup.elements.name.value = name;
-  lookup.elements.name.focus();
-  show(() => showObject(bucket, name));
+// enter shows the object or the folder that the address names.
+export function enter(params) {
+  const bucket = params.get("bucket") ?? "";
+  const name = params.get("name");
+  const prefix = name ? folders.parent(name) : params.get("prefix") ?? "";
+  if (bucket) {
+    if (!Array.from(lookup.elements.bucket.options).some((option) => option.value === bucket)) {
+      lookup.elements.bucket.append(el("option", { value: bucket }, bucket));
+    }
+    lookup.elements.bucket.value = bucket;
+  }
+  lookup.elements.name.value = name ?? prefix;
+  progress.stop();
+  byId("objects-purge").hidden = true;
+  selected = name ? { bucket, name } : null;
+  byId("found").hidden = !selected;
+  if (selected) {
+    say(byId("found-name"), `${bucket}/${name}`);
+    say(byId("found-text"), "Asking the nodes…");
+    byId("found-details").replaceChildren();
+    byId("found-actions").replaceChildren(el("a", { href: objectLink(bucket, name) }, "Link to this object"), purgeButton(bucket, { key: name }));
+    showObject();
+  }
+  if (!selected || !folders.isShown(bucket, prefix)) { // otherwise the pages that were added stay
+    folders.open(bucket, prefix);
+  }
 }
 
-async function showObject(bucket, name) {
-  say(byId("found-name"), "");
-  say(byId("found-text"), "");
-  byId("found-details").replaceChildren();
-  const v = await get("admin/cache/copies", { key: `${bucket}:${name}` });
+// showObject shows the copies of the selected object.
+async function showObject() {
+  const object = selected;
+  const v = await get("admin/cache/copies", { key: `${object.bucket}:${object.name}` }).catch((failure) => failure);
+  if (object !== selected) {
+    return;
+  }
+  if (v instanceof Failure) {
+    say(byId("found-text"), v.message);
+    return;
+  }
   const held = v.copies.filter((c) => c.held);
   const best = held.find((c) => c.node === v.owner) ?? held[0];
-  say(byId("found-name"), `${bucket}/${name}`);
   say(byId("found-text"), explain(v, best));
   byId("found-details").replaceChildren(facts(v, best?.held), copiesTable(v));
+}
+
+const progress = new Progress((text, state) => {
+  say(byId("objects-purge-text"), text);
+  showWarnings(byId("objects-purge-warnings"), state?.warnings);
+});
+
+// purgeButton returns a button that purges an object or a prefix, after a confirmation.
+function purgeButton(bucket, scope) {
+  const body = { bucket, ...scope };
+  const name = `${bucket}/${scope.key ?? scope.prefix}`;
+  const onclick = async () => {
+    if (await confirmed(body)) {
+      byId("objects-purge").hidden = false;
+      say(byId("objects-purge-name"), name);
+      show(() => progress.send(body).then(() => selected && showObject()));
+    }
+  };
+  return el("button", { type: "button", class: "small", "aria-label": `Purge ${name}`, onclick }, "Purge…");
 }
 
 // explain says what the next read of the object does, and why.
@@ -87,24 +144,31 @@ function facts(v, held) {
 }
 
 function copiesTable(v) {
-  const body = el("tbody", null, ...v.copies.map((c) => {
+  const rows = v.copies.map((c) => {
     const chunks = c.chunks ?? c.held?.chunks;
     const onDisk = chunks?.total > 0 ? `${count(chunks.held)} of ${count(chunks.examined)} chunks` : "–";
     if (!c.held) {
       return row(c.node, c.reason ? `unknown: ${c.reason}` : c.chunks?.held > 0 ? "owner of a part" : "no copy", "–", onDisk);
     }
     return row(c.node, c.node === v.owner ? "owner" : "copy", c.held.hot ? "whole object" : "no", onDisk);
-  }));
-  return el("div", { class: "wide", tabindex: 0, role: "region", "aria-label": "Copies on each node" },
-    el("table", null, el("thead", null, el("tr", null, ...["Node", "Role", "In memory", "On disk"].map((text) => el("th", { scope: "col" }, text)))), body));
+  });
+  const table = el("table", { class: "stack" }, el("thead", null, el("tr", null, ...heads("Node", "Role", "In memory", "On disk"))), el("tbody"));
+  fill(table.tBodies[0], rows, "There are no nodes.");
+  return el("div", { class: "wide", tabindex: 0, role: "region", "aria-label": "Copies on each node" }, table);
 }
 
 export function init(report) {
   show = report;
-  filter.addEventListener("change", () => show(refresh));
+  folders.init(purgeButton);
+  byId("objects-purge-close").addEventListener("click", () => {
+    progress.stop();
+    byId("objects-purge").hidden = true;
+  });
+  filter.addEventListener("change", () => show(showHottest));
   filter.addEventListener("submit", (event) => event.preventDefault());
   lookup.addEventListener("submit", (event) => {
     event.preventDefault();
-    show(() => showObject(lookup.elements.bucket.value, lookup.elements.name.value));
+    const link = event.submitter?.value === "browse" ? folderLink : objectLink;
+    go(link(lookup.elements.bucket.value, lookup.elements.name.value));
   });
 }

@@ -1,21 +1,32 @@
-import { Chart } from "./chart.js";
+// @ts-nocheck
 import { byId, el, figures, fill, heads, row } from "./dom.js";
 import { count, decimal, milliseconds, share } from "./format.js";
-import { history, latest, quantile, sources, total } from "./traffic.js";
+import * as headline from "./headline.js";
+import { latest, quantile, sources, total } from "./traffic.js";
+import { refreshDay, refreshHour, sourceNames } from "./trends.js";
 
-const names = { hot: "Memory", disk: "Disk", peer: "Another node's cache", origin: "S3" };
-let charts;
+// The time between refreshes of the saving and the charts, in milliseconds.
+const historyInterval = 14000;
+let historyShown = -Infinity;
 
-// refresh shows the state of the nodes and the latest traffic.
-export function refresh(nodes) {
+// enter is called when the page is opened.
+export function enter() {
+  historyShown = -Infinity;
+}
+
+// refresh shows this month's saving, the state of the nodes, and the traffic.
+export async function refresh(nodes) {
   showState(nodes);
   const now = latest();
   const all = total();
   showNow(now?.reads > 0 ? now : all, now, nodes);
-  byId("sources-head").replaceChildren(...heads("Source", ["Since the nodes started"], ["Share"], ["Last minute"], ["Share"]));
+  byId("sources-head").replaceChildren(...heads("Source", ["Since the start"], ["Share"], ["Last minute"], ["Share"]));
   fill(byId("sources-rows"), sources.map((name) =>
-    row(names[name], [count(all[name])], [share(all[name], all.reads)], [now ? count(now[name]) : "–"], [now ? share(now[name], now.reads) : "–"])), "");
-  showCharts();
+    row(sourceNames[name], [count(all[name])], [share(all[name], all.reads)], [now ? count(now[name]) : "–"], [now ? share(now[name], now.reads) : "–"])), "");
+  if (performance.now() - historyShown >= historyInterval) {
+    await Promise.all([headline.refresh(), refreshHour(), refreshDay()]);
+    historyShown = performance.now();
+  }
 }
 
 function showState(nodes) {
@@ -45,21 +56,6 @@ function showNow(traffic, now, nodes) {
     ["Latency, 99th percentile", milliseconds(quantile(traffic, 0.99)), note],
     ["Nodes ready", `${ready} of ${nodes.length}`, "in the cluster"],
   ]);
-}
-
-function showCharts() {
-  charts ??= {
-    sources: new Chart(byId("sources-chart"), { series: sources.map((name) => names[name]), format: (value) => `${Math.round(value * 100)}%` }),
-    requests: new Chart(byId("requests-chart"), { series: ["Requests"], format: decimal }),
-    latency: new Chart(byId("latency-chart"), { series: ["Median", "99th percentile"], format: milliseconds }),
-  };
-  const past = history();
-  const to = past.at(-1)?.at ?? Date.now() / 1000;
-  const span = { from: Math.min(past[0]?.at ?? to, to - 120), to, times: past.map((t) => t.at) };
-  const part = (name) => past.map((t) => (t.reads > 0 ? t[name] / t.reads : null));
-  charts.sources.show({ ...span, caption: "Reads by source", values: sources.map(part), summary: "Shares of reads by source over the last minutes. The table below has the figures." });
-  charts.requests.show({ ...span, caption: "Requests per second", values: [past.map((t) => (t.reads + t.other) / t.seconds)], summary: "Requests per second over the last minutes" });
-  charts.latency.show({ ...span, caption: "Latency", values: [0.5, 0.99].map((q) => past.map((t) => quantile(t, q))), summary: "Latency over the last minutes" });
 }
 
 export function init() {}

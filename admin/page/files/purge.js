@@ -1,12 +1,14 @@
-import { get, post } from "./api.js";
+// @ts-nocheck
 import { byId, el, fill, row, say } from "./dom.js";
 import { count } from "./format.js";
+import { showWarnings } from "./notices.js";
+import * as history from "./purges.js";
+import { confirmed, describe, Progress } from "./purging.js";
 
 const form = byId("purge-form");
-const dialog = byId("confirm");
 const labels = { key: "Name of the object", prefix: "Prefix", tag: "Tag" };
 
-let running = 0; // number of the latest purge: progress of an earlier one is not shown any more
+let isOwn = false; // the purge in the panel was sent from here, so this node has measured how long it took
 
 // request returns the body of the purge that the form describes.
 function request() {
@@ -22,77 +24,21 @@ function request() {
   return soft.checked ? { ...body, soft: true } : body;
 }
 
-// describe names what a request purges. Names are elements, so that they stand out from the text.
-function describe(body) {
-  const name = (text) => el("strong", { class: "name" }, text);
-  const action = body.soft ? "Marks as stale: " : "Removes ";
-  if (body.all) {
-    return [action, el("strong", null, "every cached object of every bucket"), "."];
-  }
-  if (body.key !== undefined) {
-    return [action, "the object ", name(body.key), " of the bucket ", name(body.bucket), ", with all its versions."];
-  }
-  if (body.prefix !== undefined) {
-    return [action, "every object of the bucket ", name(body.bucket), " whose name starts with ", name(body.prefix), "."];
-  }
-  if (body.tags !== undefined) {
-    return [action, "every object of the bucket ", name(body.bucket), " with the tag ", name(body.tags[0]), "."];
-  }
-  return [action, "every object of the bucket ", name(body.bucket), "."];
-}
-
-// confirmed asks for a confirmation.
-function confirmed(body) {
-  byId("confirm-text").replaceChildren(...describe(body));
-  dialog.returnValue = "cancel";
-  dialog.showModal();
-  return new Promise((resolve) => {
-    dialog.addEventListener("close", function closed() {
-      if (dialog.open) {
-        return; // the browser sends this event late: it belongs to the question before
-      }
-      dialog.removeEventListener("close", closed);
-      resolve(dialog.returnValue === "purge");
-    });
-  });
-}
-
-// purge sends the request, and shows its progress until no node serves the old objects any more.
-async function purge(body) {
-  const number = ++running;
-  const id = `page-${Array.from(crypto.getRandomValues(new Uint8Array(12)), (b) => b.toString(16).padStart(2, "0")).join("")}`;
-  byId("progress").hidden = false;
-  byId("progress-what").replaceChildren(...describe(body));
-  byId("progress-rows").replaceChildren();
-  say(byId("progress-text"), "The purge is being stored…");
-  let state;
-  try {
-    state = await post("admin/cache/purge", { ...body, id, wait: "0s" });
-  } catch (failure) {
-    say(byId("progress-text"), failure.status === 400 ? "Nothing was purged." : "It is not known whether the purge was stored. Start it again.");
-    throw failure;
-  }
-  while (number === running) {
-    progress(state);
-    if (state.complete) {
-      return;
-    }
-    await new Promise((resolve) => setTimeout(resolve, 500));
-    state = await get(`admin/cache/purges/${id}`);
-  }
-}
-
-function progress(state) {
-  const done = state.nodes.filter((n) => n.applied || n.excused).length;
-  say(byId("progress-text"), state.complete
-    ? state.soft ? "Complete: all nodes treat these objects as stale." : "Complete: no node serves the old objects any more."
-    : state.number === 0
-      ? "Stored on this node. It waits until the council has a quorum."
-      : `${count(done)} of ${count(state.nodes.length)} nodes have applied the purge.`);
-  fill(byId("progress-rows"), state.nodes.map((n) => {
-    const text = n.applied ? "applied" : n.excused ? "has no lease, so it asks S3 before each hit" : "waiting";
-    return row(n.name, text, [n.applied ? `${count(n.ms)} ms` : "–"]);
+const progress = new Progress((text, state) => {
+  say(byId("progress-text"), text);
+  showWarnings(byId("progress-warnings"), state?.warnings);
+  fill(byId("progress-rows"), (state?.nodes ?? []).map((n) => {
+    const applied = n.applied ? "applied" : n.excused ? "has no lease, so it asks S3 before each hit" : "waiting";
+    return row(n.name, applied, [n.applied && isOwn ? `${count(n.ms)} ms` : "–"]);
   }), "No node has reported yet.");
+});
+
+// openProgress shows the panel for the progress of a purge.
+function openProgress(description, own) {
+  isOwn = own;
+  byId("progress").hidden = false;
+  byId("progress-what").replaceChildren(...description);
+  byId("progress-title").focus();
 }
 
 // adapt shows the fields that the selected scope needs.
@@ -105,7 +51,7 @@ function adapt() {
   form.elements.name.required = named;
 }
 
-export function refresh() {}
+export const refresh = history.refresh;
 
 export function init(show) {
   form.addEventListener("change", adapt);
@@ -113,8 +59,13 @@ export function init(show) {
     event.preventDefault();
     const body = request();
     if (await confirmed(body)) {
-      show(() => purge(body));
+      openProgress(describe(body), true);
+      show(() => progress.send(body).then(refresh));
     }
+  });
+  history.init(show, (purge) => {
+    openProgress(history.what(purge), false);
+    show(() => progress.watch(purge.id));
   });
   adapt();
 }

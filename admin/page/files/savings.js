@@ -1,29 +1,41 @@
+// @ts-nocheck
 import { get } from "./api.js";
 import { Chart } from "./chart.js";
 import { byId, el, figures, fill, heads, row, say } from "./dom.js";
+import { exportSavings } from "./export.js";
 import { bytes, count, decimal, money, share, time } from "./format.js";
+import { showCaveats } from "./notices.js";
+import { period } from "./period.js";
 
 const form = byId("savings-form");
 let currency = "";
 let chart;
+// The answers on the screen, for the table and for the chart.
+let shown = null;
 
 // refresh shows the savings of the selected time.
 export async function refresh() {
-  const days = Number(form.elements.days.value);
+  const choice = form.elements.period.value;
   const by = form.elements.by.value;
-  const from = new Date(Date.now() - days * 86400e3).toISOString();
+  const isDay = choice === "1";
   const [sums, times, forecast] = await Promise.all([
-    get("admin/savings", { by, from }),
-    get("admin/savings", { by: days === 1 ? "hour" : "day", from }),
+    get("admin/savings", { by, ...period(choice) }),
+    get("admin/savings", { by: isDay ? "hour" : "day", ...period(choice) }),
     get("admin/savings/what-if").catch(missing),
   ]);
+  if (choice !== form.elements.period.value || by !== form.elements.by.value) {
+    return; // the refresh for the new choice is under way
+  }
+  shown = { sums, times };
   currency = sums.currency;
+  showCaveats(byId("savings-synthetic"), byId("savings-warnings"), sums, forecast?.warnings);
+  say(byId("export-sums"), `Export by ${by} (CSV)`);
+  say(byId("export-times"), `Export by ${times.by} (CSV)`);
   showTotal(sums.total.cost);
-  say(byId("savings-missing"), sums.missing.map((m) => `The counts of ${m.node} are missing: ${m.reason}.`).join(" "));
-  showTimes(times, days === 1);
+  showTimes(times, isDay);
   byId("savings-head").replaceChildren(...heads(by === "bucket" ? "Bucket" : "Prefix",
     ["Reads"], ["Hits"], ["Sent"], ["From S3"], ["S3 alone"], ["Paid"], ["Saved"]));
-  showForecast(forecast);
+  showForecast(sums.synthetic ? null : forecast, sums.synthetic);
   fill(byId("savings-rows"), sums.rows.map(savingsRow), "Nothing was read in this time.");
 }
 
@@ -36,12 +48,12 @@ function missing(failure) {
 }
 
 // showForecast shows what the same reads would have cost with disks of other sizes.
-function showForecast(v) {
+function showForecast(v, isSynthetic) {
   const isKnown = v?.reads > 0;
   byId("whatif").hidden = !isKnown;
   say(byId("whatif-note"), isKnown
     ? `Predicted from ${count(v.reads)} reads since ${time(v.from)}.${v.missing.length > 0 ? ` Without ${v.missing.map((m) => m.node).join(", ")}.` : ""}`
-    : "Not known yet: the nodes have to see some reads first.");
+    : isSynthetic ? "Synthetic savings allow no prediction." : "Not known yet: the nodes have to see some reads first.");
   if (!isKnown) {
     return;
   }
@@ -51,13 +63,14 @@ function showForecast(v) {
 }
 
 function showTotal(cost) {
+  const ofAlone = (amount) => (cost.s3_alone > 0 ? `${share(amount, cost.s3_alone)} of S3 alone` : "");
   const all = [
     ["S3 alone would have cost", money(cost.s3_alone, currency)],
     ["Paid for S3 and transfer", money(cost.paid, currency)],
-    ["Saved", money(cost.saved, currency)],
+    [cost.nodes > 0 ? "Saved before nodes" : "Saved", money(cost.saved, currency), ofAlone(cost.saved)],
   ];
   if (cost.nodes > 0) {
-    all.push(["Cost of the nodes", money(cost.nodes, currency)], ["Saved after nodes", money(cost.saved_after_nodes, currency)]);
+    all.push(["Cost of the nodes", money(cost.nodes, currency)], ["Saved after nodes", money(cost.saved_after_nodes, currency), ofAlone(cost.saved_after_nodes)]);
   }
   figures(byId("savings-total"), all);
 }
@@ -68,7 +81,7 @@ function showTimes(sums, hours) {
   chart.show({
     caption: hours ? "Cost per hour" : "Cost per day",
     utc: !hours,
-    from: Date.parse(sums.from) / 1000,
+    from: Math.min(Date.parse(sums.from), Date.parse(rows[0]?.time ?? sums.from)) / 1000,
     to: Date.parse(sums.to) / 1000,
     times: rows.map((r) => Date.parse(r.time) / 1000),
     values: [rows.map((r) => r.cost.s3_alone), rows.map((r) => r.cost.paid)],
@@ -95,5 +108,7 @@ function placeOf(r) {
 // init is called once. show reports errors of a refresh.
 export function init(show) {
   form.addEventListener("change", () => show(refresh));
+  byId("export-sums").addEventListener("click", () => show(() => exportSavings(shown.sums)));
+  byId("export-times").addEventListener("click", () => show(() => exportSavings(shown.times)));
   form.addEventListener("submit", (event) => event.preventDefault());
 }

@@ -1,6 +1,7 @@
+// @ts-nocheck
 // The answers to clients, from samples of the nodes' counters.
 
-const kept = 180; // samples: 15 minutes
+const kept = 60; // samples: more than a minute
 const samples = [];
 
 export const sources = ["hot", "disk", "peer", "origin"];
@@ -22,9 +23,6 @@ export function latest() {
   const first = samples.find((s) => last.at - s.at <= 61);
   return first === last ? null : between(first, last);
 }
-
-// history returns the traffic between each two samples.
-export const history = () => samples.slice(1).map((sample, i) => between(samples[i], sample));
 
 // between subtracts the counters of two samples. Those of a node that has restarted since count from
 // zero again, and a node that is missing in the first sample counts only in total.

@@ -1,6 +1,8 @@
+// @ts-nocheck
 import { get, post, remove } from "./api.js";
 import { byId, el, fill, row, say } from "./dom.js";
 import { bytes, count, duration } from "./format.js";
+import { showWarnings } from "./notices.js";
 
 const form = byId("warm-form");
 const states = {
@@ -49,8 +51,10 @@ async function start() {
   const { bucket, prefix } = form.elements;
   const body = prefix.value ? { bucket: bucket.value, prefix: prefix.value } : { bucket: bucket.value };
   say(byId("warm-text"), "");
+  showWarnings(byId("warm-warnings"));
   const task = await post("admin/cache/prewarm", body);
   say(byId("warm-text"), `Started: ${what(task)}.`);
+  showWarnings(byId("warm-warnings"), task.warnings);
   await refresh();
 }
 

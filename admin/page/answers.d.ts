@@ -1,0 +1,104 @@
+// The answers of the admin API, as far as the typed scripts use them. docs/admin.md describes them.
+
+interface NodeFault {
+  node: string;
+  reason: string;
+}
+
+/** Reads by the source of their answers. */
+interface Sources {
+  hot: number;
+  disk: number;
+  peer: number;
+  origin: number;
+}
+
+interface Cost {
+  s3_alone: number;
+  paid: number;
+  nodes: number;
+  saved_after_nodes: number;
+}
+
+/** GET /admin/savings */
+interface Savings {
+  from: string;
+  to: string;
+  by: string;
+  currency: string;
+  missing: NodeFault[];
+  warnings?: string[];
+  synthetic?: boolean;
+  total: SavingsRow;
+  rows: SavingsRow[];
+}
+
+interface SavingsRow {
+  time?: string;
+  requests: Sources;
+  cost: Cost;
+}
+
+/** GET /admin/traffic */
+interface TrafficHistory {
+  step_seconds: number;
+  steps: TrafficStep[];
+  missing: NodeFault[];
+}
+
+interface TrafficStep extends Sources {
+  time: string;
+  seconds: number;
+  other: number;
+  median_seconds: number | null;
+  p99_seconds: number | null;
+}
+
+/** GET /admin/objects */
+interface Folder {
+  folders: string[];
+  objects: { name: string; size_bytes: number }[];
+  next: string;
+}
+
+/** The body of POST /admin/cache/purge. */
+interface PurgeRequest {
+  bucket?: string;
+  key?: string;
+  prefix?: string;
+  tags?: string[];
+  all?: boolean;
+  soft?: boolean;
+}
+
+/** POST /admin/cache/purge, GET /admin/cache/purges/{id} */
+interface Purge {
+  number: number;
+  complete: boolean;
+  soft?: boolean;
+  warnings?: string[];
+  nodes: { name: string; applied: boolean; excused?: boolean; ms: number }[];
+}
+
+/** GET /admin/cache/purges */
+interface PurgeHistory {
+  purges: PastPurge[];
+  more: boolean;
+  missing: NodeFault[];
+}
+
+interface PastPurge {
+  id: string;
+  time: string;
+  node: string;
+  operator: string | null;
+  kind: "key" | "prefix" | "tag" | "bucket" | "all";
+  bucket?: string;
+  names: string[];
+  count: number;
+  soft: boolean;
+  hidden: boolean;
+}
+
+/** Runs a task of the page, and shows its failure. */
+type Show = (task: () => Promise<unknown>) => Promise<void>;

@@ -1,0 +1,137 @@
+// Browses the objects at S3 by folder. Each page costs a list request, so nothing here is refreshed by the timer.
+
+import { Failure, get } from "./api.js";
+import { byId, el, fill, row, say } from "./dom.js";
+import { bytes, count } from "./format.js";
+import { showWarnings } from "./notices.js";
+import { folderLink, go, objectLink } from "./route.js";
+
+/**
+ * A folder on the screen, with the pages that have been requested so far.
+ * @typedef {{bucket: string, prefix: string, rows: HTMLElement[], next: string}} Listing
+ */
+
+/** @type {Listing | null} null while the buckets are shown */
+let listing = null;
+/** @type {string[]} */
+let buckets = [];
+/** @type {(bucket: string, scope: {key: string} | {prefix: string}) => HTMLElement} */
+let purgeButton;
+
+const more = /** @type {HTMLButtonElement} */ (byId("folder-more"));
+const otherBucket = /** @type {HTMLFormElement} */ (byId("other-bucket"));
+
+/**
+ * parent returns the folder of a name, up to and including its last slash.
+ * @param {string} name
+ */
+export const parent = (name) => name.slice(0, name.lastIndexOf("/") + 1);
+
+/** @type {(bucket: string, prefix: string) => boolean} */
+export const isShown = (bucket, prefix) => listing?.bucket === bucket && listing.prefix === prefix;
+
+/**
+ * open shows the first page of the names with a prefix, or the buckets if bucket is "".
+ * @param {string} bucket
+ * @param {string} prefix
+ */
+export async function open(bucket, prefix) {
+  /** @type {HTMLElement | null} */ (byId("folder-rows").querySelector(":focus"))?.blur(); // so that the rows can be replaced
+  listing = bucket ? { bucket, prefix, rows: [], next: "" } : null;
+  byId("folder-path").replaceChildren(...path(bucket, prefix));
+  showWarnings(byId("folder-warnings"));
+  say(byId("folder-count"), "");
+  more.hidden = true;
+  showBuckets();
+  if (listing) {
+    fill(byId("folder-rows"), [], "Asking S3…");
+    await load(listing);
+  }
+}
+
+/**
+ * offer sets the configured buckets. "*" among them stands for all others.
+ * @param {string[]} names
+ */
+export function offer(names) {
+  buckets = names;
+  showBuckets();
+}
+
+function showBuckets() {
+  otherBucket.hidden = listing !== null || !buckets.includes("*");
+  if (!listing) {
+    fill(byId("folder-rows"), buckets.filter((name) => name !== "*").map((name) =>
+      row(el("a", { class: "name folder", href: folderLink(name, "") }, name), [""], "")), "No buckets.");
+  }
+}
+
+/**
+ * path returns links to the folders above a prefix, and to the prefix.
+ * @param {string} bucket
+ * @param {string} prefix
+ */
+function path(bucket, prefix) {
+  const links = [el("a", { href: "#objects" }, "Buckets")];
+  let upTo = "";
+  for (const part of bucket ? ["", ...(prefix.match(/[^/]*\/|[^/]+/g) ?? [])] : []) {
+    upTo += part;
+    links.push(el("a", { class: "name", href: folderLink(bucket, upTo) }, part || bucket));
+  }
+  links.at(-1)?.setAttribute("aria-current", "location");
+  return links;
+}
+
+/**
+ * load adds the next page to a listing.
+ * @param {Listing} to
+ */
+async function load(to) {
+  more.disabled = true;
+  /** @type {Folder | Failure} */
+  const page = await get("admin/objects", { bucket: to.bucket, prefix: to.prefix, page: to.next }).catch((failure) => failure);
+  if (to !== listing) {
+    return; // the reader has opened another folder
+  }
+  more.disabled = false;
+  if (page instanceof Failure) {
+    const hint = page.status === 403 ? " If it may list a folder further down, enter its name above and choose Browse." : "";
+    showWarnings(byId("folder-warnings"), [`${page.message.replace(/\.$/, "")}.${hint}`]);
+    fill(byId("folder-rows"), to.rows, "Nothing can be shown.");
+    return;
+  }
+  to.rows.push(...rowsOf(to, page));
+  to.next = page.next;
+  showWarnings(byId("folder-warnings"));
+  fill(byId("folder-rows"), to.rows, "Nothing is here.");
+  say(byId("folder-count"), to.next ? `The first ${count(to.rows.length)} names.` : "");
+  more.hidden = !to.next;
+}
+
+/**
+ * @param {Listing} folder
+ * @param {Folder} page
+ */
+function rowsOf({ bucket, prefix }, page) {
+  // An object may have the name of its own folder.
+  const short = (/** @type {string} */ name) => name.slice(parent(prefix).length) || name;
+  return [
+    ...page.folders.map((name) =>
+      row(el("a", { class: "name folder", href: folderLink(bucket, name) }, short(name)), [""], purgeButton(bucket, { prefix: name }))),
+    ...page.objects.map(({ name, size_bytes: size }) =>
+      row(el("a", { class: "name", href: objectLink(bucket, name) }, short(name)), [bytes(size)], purgeButton(bucket, { key: name }))),
+  ];
+}
+
+/**
+ * init is called once.
+ * @param {typeof purgeButton} button makes the purge button of an object or a folder
+ */
+export function init(button) {
+  purgeButton = button;
+  more.addEventListener("click", () => listing && load(listing));
+  otherBucket.addEventListener("submit", (event) => {
+    event.preventDefault();
+    go(folderLink(String(new FormData(otherBucket).get("bucket")), ""));
+  });
+}

@@ -1,0 +1,61 @@
+// The history of purges.
+
+import { get } from "./api.js";
+import { byId, el, fill, row } from "./dom.js";
+import { count, time } from "./format.js";
+import { showWarnings } from "./notices.js";
+import { objectLink } from "./route.js";
+
+const kinds = { key: "Object", prefix: "Prefix", tag: "Tag", bucket: "Bucket", all: "Everything" };
+const limits = [20, 100, 500];
+let limit = limits[0];
+/** @type {(purge: PastPurge) => void} */
+let onProgress;
+
+/** refresh requests and shows the history. */
+export async function refresh() {
+  /** @type {PurgeHistory} */
+  const history = await get("admin/cache/purges", { limit });
+  showWarnings(byId("purges-warnings"), history.missing.map((n) => `The latest purges through ${n.node} may be missing: ${n.reason}.`));
+  byId("purges-more").hidden = !history.more;
+  fill(byId("purges-rows"), history.purges.map((purge) => row(
+    el("span", null, ...what(purge)),
+    time(purge.time),
+    purge.operator === null ? "admin token" : el("span", { class: "name" }, purge.operator || "an operator"),
+    purge.node,
+    purge.hidden ? "" : el("button", { type: "button", class: "small", onclick: () => onProgress(purge) }, "Progress"),
+  )), "No purges yet.");
+}
+
+/**
+ * what names the objects of a purge.
+ * @param {PastPurge} purge
+ * @returns {(string | HTMLElement)[]}
+ */
+export function what({ kind, bucket = "", names, count: all, soft, hidden }) {
+  /** @param {string} name */
+  const named = (name) => el(kind === "key" ? "a" : "span", { class: "name", href: kind === "key" && objectLink(bucket, name) },
+    kind === "tag" ? name : `${bucket}/${name}`);
+  const parts = [`${kinds[kind]}${all > 1 ? "s" : ""} `, ...names.flatMap((name, i) => [i > 0 ? ", " : "", named(name)])];
+  if (!hidden && all > names.length) {
+    parts.push(` and ${count(all - names.length)} more`);
+  }
+  if (hidden || kind === "tag" || kind === "bucket") {
+    parts.push(kind === "bucket" ? "" : " in ", el("span", { class: "name" }, bucket));
+  }
+  const notes = [soft && "marked as stale", hidden && "your token may not see the names"].filter(Boolean);
+  return notes.length > 0 ? [...parts, el("span", { class: "note" }, ` (${notes.join("; ")})`)] : parts;
+}
+
+/**
+ * init is called once.
+ * @param {Show} show
+ * @param {(purge: PastPurge) => void} showProgress
+ */
+export function init(show, showProgress) {
+  onProgress = showProgress;
+  byId("purges-more").addEventListener("click", () => {
+    limit = limits.find((larger) => larger > limit) ?? limit;
+    show(refresh);
+  });
+}

@@ -1,0 +1,138 @@
+// Confirms and sends purges, for the purge form and for the buttons beside objects.
+
+import { Failure, get, post } from "./api.js";
+import { byId, el } from "./dom.js";
+import { count } from "./format.js";
+
+const dialog = /** @type {HTMLDialogElement} */ (byId("confirm"));
+
+/**
+ * describe names what a request purges. Names are elements, so that they stand out from the text.
+ * @param {PurgeRequest} body
+ * @returns {(string | HTMLElement)[]}
+ */
+export function describe(body) {
+  /** @param {string} [text] */
+  const name = (text) => el("strong", { class: "name" }, text);
+  const action = body.soft ? "Marks as stale: " : "Removes ";
+  if (body.all) {
+    return [action, el("strong", null, "every cached object of every bucket"), "."];
+  }
+  if (body.key !== undefined) {
+    return [action, "the object ", name(body.key), " of the bucket ", name(body.bucket), ", with all its versions."];
+  }
+  if (body.prefix !== undefined) {
+    return [action, "every object of the bucket ", name(body.bucket), " whose name starts with ", name(body.prefix), "."];
+  }
+  if (body.tags !== undefined) {
+    return [action, "every object of the bucket ", name(body.bucket), " with the tag ", name(body.tags[0]), "."];
+  }
+  return [action, "every object of the bucket ", name(body.bucket), "."];
+}
+
+/**
+ * confirmed asks for a confirmation.
+ * @param {PurgeRequest} body
+ * @returns {Promise<boolean>}
+ */
+export function confirmed(body) {
+  byId("confirm-text").replaceChildren(...describe(body));
+  dialog.returnValue = "cancel";
+  dialog.showModal();
+  return new Promise((resolve) => {
+    dialog.addEventListener("close", function closed() {
+      if (dialog.open) {
+        return; // the browser sends this event late: it belongs to the question before
+      }
+      dialog.removeEventListener("close", closed);
+      resolve(dialog.returnValue === "purge");
+    });
+  });
+}
+
+/**
+ * A Display shows the progress of a purge.
+ * @callback Display
+ * @param {string} text
+ * @param {Purge} [state] if a node has answered
+ * @returns {void}
+ */
+
+/** Progress shows one purge at a time: a later one replaces it. */
+export class Progress {
+  #latest = 0;
+  #display;
+
+  /** @param {Display} display */
+  constructor(display) {
+    this.#display = display;
+  }
+
+  /** stop ends the display of the current purge. The purge itself continues. */
+  stop() {
+    this.#latest++;
+  }
+
+  /**
+   * send sends a purge, and shows it until no node serves the old objects any more.
+   * @param {PurgeRequest} body
+   */
+  async send(body) {
+    const number = ++this.#latest;
+    const id = `page-${Array.from(crypto.getRandomValues(new Uint8Array(12)), (b) => b.toString(16).padStart(2, "0")).join("")}`;
+    this.#display("The purge is being stored…");
+    const state = await post("admin/cache/purge", { ...body, id, wait: "0s" }).catch((/** @type {Failure} */ failure) => {
+      this.#display(failure.status === 400 ? "Nothing was purged." : "It is not known whether the purge was stored. Start it again.");
+      throw failure;
+    });
+    await this.#follow(number, id, state);
+  }
+
+  /**
+   * watch shows an earlier purge until it is complete.
+   * @param {string} id
+   */
+  async watch(id) {
+    const number = ++this.#latest;
+    this.#display("Asking the nodes…");
+    try {
+      await this.#follow(number, id, await progressOf(id));
+    } catch (failure) {
+      if (!(failure instanceof Failure) || failure.status !== 404) {
+        throw failure;
+      }
+      this.#display("The progress is not known: the purge is too old, or waits on another node for a quorum.");
+    }
+  }
+
+  /**
+   * @param {number} number of the call of send or watch
+   * @param {string} id
+   * @param {Purge} state the first answer; only that has warnings
+   */
+  async #follow(number, id, state) {
+    const { warnings } = state;
+    while (number === this.#latest) {
+      this.#display(summary(state), { ...state, warnings });
+      if (state.complete) {
+        return;
+      }
+      await new Promise((resolve) => setTimeout(resolve, 500));
+      state = await progressOf(id);
+    }
+  }
+}
+
+/** @type {(id: string) => Promise<Purge>} */
+const progressOf = (id) => get(`admin/cache/purges/${encodeURIComponent(id)}`);
+
+/** @param {Purge} state */
+function summary(state) {
+  if (state.complete) {
+    return state.soft ? "Complete: all nodes treat these objects as stale." : "Complete: no node serves the old objects any more.";
+  }
+  if (state.number === 0) {
+    return "Stored on this node. It waits until the council has a quorum.";
+  }
+  return `${count(state.nodes.filter((n) => n.applied || n.excused).length)} of ${count(state.nodes.length)} nodes have applied the purge.`;
+}
