@@ -78,6 +78,10 @@ lint: ## Check formatting, the linter's rules and the import rules
 	CGO_ENABLED=0 .tools/golangci-lint run ./...
 	@.ci/sleeps
 
+.PHONY: lint-page
+lint-page: ## Check the scripts of the operators' page with ESLint and tsc (needs Node.js and npm)
+	@.ci/lint-page
+
 .PHONY: fmt
 fmt: ## Format the code
 	@.ci/tools gofumpt
@@ -113,8 +117,8 @@ test-fronts: ## Test behind Debian's nginx and haproxy
 	ROOKERY_FRONTS=1 CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run 'Front|ThroughProxies|FromHAProxy' ./internal/run
 
 .PHONY: test-page
-test-page: ## Test the operators' page in Debian's Chromium
-	ROOKERY_BROWSER="$$(command -v chromium)" CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run '^TestPage$$' ./internal/run
+test-page: ## Test the operators' page in Debian's Chromium (SHOTS=DIR saves screenshots)
+	ROOKERY_BROWSER="$$(command -v chromium)" ROOKERY_SHOTS='$(abspath $(SHOTS))' CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run '^TestPage' $(value TESTARGS) ./internal/run
 
 .PHONY: test-dashboards
 test-dashboards: build ## Test all dashboards and alerts with Debian's Prometheus
