@@ -35,7 +35,7 @@ func (estimateCmd) Help() string {
 }
 
 // estimateMemory is the limit for the Go runtime, which keeps the process below 256 MiB.
-const estimateMemory = 192 << 20
+const estimateMemory = 176 << 20
 
 // Run prints the estimate.
 func (c *estimateCmd) Run(ctx context.Context, p *process) error {

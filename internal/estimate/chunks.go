@@ -15,6 +15,9 @@ const (
 	denseMisses = 3 // the miss of a chunk that fetches its rest
 	maxRefetch  = 4 // stored blocks that are fetched again to save a request
 	popularFrom = 3 // the read from which a node copies a chunk of another node
+
+	// aheadMillis is about how long S3 takes to send the chunks that are read ahead.
+	aheadMillis = 100
 )
 
 // blocksOf returns the blocks that have some of the bytes [from, to) of a chunk. It ignores bytes outside the chunk.
@@ -62,6 +65,8 @@ type fetched struct {
 	gets    int
 	blocks  blockSet
 	isFirst bool // the reader's first block was missing
+	// isComing says that the chunk was read ahead so recently that the reader waits for it.
+	isComing bool
 }
 
 // readChunks simulates the reads of a Get's chunks. isCold says that the object's size was not known.
@@ -78,18 +83,27 @@ func (c *cluster) readChunks(q *read, isCold bool) {
 		case f.gets == 0:
 		case !c.isExact: // the chunk's neighbours may not be in the sample, so it gets its share of the read
 			c.used.gets += float64(p.weight) / float64(min(end, extent+object.ExtentChunks)-max(first, extent))
-			c.used.misses += float64(p.weight) / float64(end-first)
 		case isOpen && f.isFirst && p.number != extent:
 			c.used.gets += float64(f.gets - 1)
 		default:
 			c.used.gets += float64(f.gets)
 		}
-		if c.isExact && f.isFirst && p.number == first {
-			c.used.misses++
-		}
+		c.countMiss(q, p, &f)
 		isOpen = f.blocks.has(chunkBlocks - 1)
 	}
 	c.readAhead(q)
+}
+
+// countMiss counts a read as a miss if its first bytes come from S3, as the ledger does.
+func (c *cluster) countMiss(q *read, p pick, f *fetched) {
+	first := object.ChunkOf(q.from)
+	switch {
+	case !f.isFirst && !f.isComing:
+	case !c.isExact:
+		c.used.misses += float64(p.weight) / float64(object.Chunks(q.to)-first)
+	case p.number == first:
+		c.used.misses++
+	}
 }
 
 // load reads a chunk on its owner, and fetches the missing blocks.
@@ -99,6 +113,9 @@ func (c *cluster) load(q *read, p pick, isCold bool) (f fetched) {
 	if stored := c.disks.find(hash); stored != nil && stored.version == q.version {
 		if e = stored.entry; e.blocks&wanted != 0 {
 			c.disks.read(stored)
+		}
+		if p.number > 0 && start <= q.from {
+			f.isComing, stored.validated, e.validated = q.time-e.validated < aheadMillis, 0, 0
 		}
 	}
 	if wanted&^e.blocks == 0 {
@@ -140,7 +157,7 @@ func (c *cluster) readAhead(q *read) {
 		}
 		c.used.gets += float64(p.weight) * share
 		c.used.bytes += float64(p.weight * length)
-		c.disks.put(hash, infoBytes+length, p.weight, entry{version: q.version, blocks: blocksOf(0, length), runs: 1})
+		c.disks.put(hash, infoBytes+length, p.weight, entry{validated: q.time, version: q.version, blocks: blocksOf(0, length), runs: 1})
 	}
 }
 
@@ -159,9 +176,7 @@ func (c *cluster) readCopy(q *read, p pick) bool {
 		}
 		moved += copied
 	}
-	if c.node%c.Zones != c.owner%c.Zones {
-		c.used.zoneBytes += float64(p.weight*moved) * float64(c.Nodes) / float64(c.watched)
-	}
+	c.countTransfer(p.weight * moved)
 	return false
 }
 

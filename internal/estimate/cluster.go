@@ -33,7 +33,7 @@ func (u *usage) add(other *usage) {
 
 // entry is a cached chunk. That of an object's first chunk also has its info, even without any bytes.
 type entry struct {
-	validated int64 // when S3 last confirmed the info; 0 for none
+	validated int64 // when S3 last confirmed the info. For other chunks: when they were read ahead, until their first read
 	version   uint32
 	blocks    blockSet
 	runs      uint8 // how many fetches have stored the blocks; for a copy, how many reads there were
@@ -62,11 +62,12 @@ type cluster struct {
 }
 
 func newCluster(o *Options, l Layout, diskBytes int64, g *grid, isExact bool) *cluster {
-	disks, watched := newDisk(l.Nodes, diskBytes), min(l.Nodes, maxWatched)
+	watched := min(l.Nodes, maxWatched)
+	memory := forecast.NewCache[entry](int64(watched) * o.HotBytes)
+	disks := newDisk(l.Nodes, diskBytes, memory)
 	return &cluster{
 		result:     result{l, diskBytes, newSums[usage](g)},
-		sharedSize: o.Prices.SharedSize(), isExact: isExact, capacity: disks.capacity, watched: watched, disks: disks,
-		memory:  forecast.NewCache[entry](int64(watched) * o.HotBytes),
+		sharedSize: o.Prices.SharedSize(), isExact: isExact, capacity: disks.capacity, watched: watched, disks: disks, memory: memory,
 		copies:  forecast.NewCache[entry](int64(o.Copies * float64(int64(watched)*diskBytes))),
 		answers: forecast.NewCache[entry](int64(l.Nodes) * maxAnswers),
 	}
@@ -125,27 +126,57 @@ func (c *cluster) serveCached(q *read, lifetime int64, cost usage) {
 }
 
 func (c *cluster) serveObject(q *read) {
-	fitsMemory := c.node < c.watched && q.infoWeight != 0 && isSmall(q.size)
-	if fitsMemory && c.isFreshInMemory(q) {
-		if stored := c.disks.find(q.key + c.salt); stored != nil && c.node == c.owner {
-			stored.requests = maxRequests // so it stays on the disk too
-		}
+	if q.infoWeight == 0 {
+		c.readChunks(q, false)
 		return
 	}
-	var info entry
-	if q.infoWeight != 0 {
-		info = c.lookUp(q)
+	if _, ok := c.inMemory(q, c.node); ok {
+		return
 	}
-	c.readChunks(q, info.validated == q.time && info.blocks == 0)
-	isWhole := q.kind == logs.Get && !q.is(partial)
-	if fitsMemory && isWhole && (c.node == c.owner || c.used.misses == 0) {
+	info, ok := entry{}, false
+	if c.owner != c.node {
+		info, ok = c.inMemory(q, c.owner)
+	}
+	if ok {
+		c.countTransfer(q.infoWeight * (q.to - q.from))
+	} else {
+		info = c.lookUp(q)
+		c.readChunks(q, info.validated == q.time && info.blocks == 0)
+		c.keepOnOwner(q)
+	}
+	if c.owner != c.node && c.node < c.watched && isSmall(q.size) && q.to-q.from == q.size && c.used.misses == 0 {
 		c.memory.Put(q.key+saltOf(c.node), q.infoWeight*(infoBytes+q.size), info)
 	}
 }
 
-func (c *cluster) isFreshInMemory(q *read) bool {
-	e := c.memory.Get(q.key + saltOf(c.node))
-	return e != nil && e.version == q.version && q.time-e.validated < q.policy.fresh && !q.isConfirmed(q.time-e.validated, true)
+// inMemory returns the info of a small object if a node can answer from its memory.
+func (c *cluster) inMemory(q *read, node int) (entry, bool) {
+	if node >= c.watched || !isSmall(q.size) {
+		return entry{}, false
+	}
+	e := c.memory.Get(q.key + saltOf(node))
+	if e == nil || e.version != q.version || q.time-e.validated >= q.policy.fresh || q.isConfirmed(q.time-e.validated, true) {
+		return entry{}, false
+	}
+	return *e, true
+}
+
+// keepOnOwner puts a small object into its owner's memory, once the owner has all of its bytes.
+func (c *cluster) keepOnOwner(q *read) {
+	if c.owner >= c.watched || !isSmall(q.size) || q.kind != logs.Get {
+		return
+	}
+	if stored := c.disks.find(q.key + c.salt); stored != nil && stored.blocks == blocksOf(0, q.size) {
+		stored.inMemory = q.key + saltOf(c.owner)
+		c.memory.Put(stored.inMemory, q.infoWeight*(infoBytes+q.size), stored.entry)
+	}
+}
+
+// countTransfer counts bytes that the owner sends to the client's node.
+func (c *cluster) countTransfer(bytes int64) {
+	if c.node < c.watched && c.node%c.Zones != c.owner%c.Zones {
+		c.used.zoneBytes += float64(bytes) * float64(c.Nodes) / float64(c.watched)
+	}
 }
 
 // isConfirmed reports whether the read is a HEAD that S3 must confirm. isWhole says that all bytes are cached.

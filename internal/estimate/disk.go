@@ -3,12 +3,14 @@ package estimate
 import (
 	"cmp"
 	"slices"
+
+	"rookery/internal/forecast"
 )
 
 // The rules of package store.
 const (
 	minSegmentBytes, maxSegmentBytes = 4 << 20, 64 << 20
-	reserveBytes                     = 10 << 20 // for the index
+	reserveBytes                     = 6 << 20 // for the index
 
 	copiedFrom   = 2  // requests from which a chunk is copied out of an evicted segment
 	copiedShare  = 3  // at most a third of a segment is copied
@@ -25,6 +27,7 @@ const maxSegments = 256
 // sizes, the hit ratios of the two differ by several points.
 type disk struct {
 	capacity, segmentBytes int64
+	realSegmentBytes       int64 // of one node
 	used                   int64 // by all segments
 	budget                 int64 // bytes that may be copied
 
@@ -33,15 +36,18 @@ type disk struct {
 
 	segments       []*segment // that are full, the oldest first
 	active, copies *segment
+	popular        []popular // memory for empty
 
 	clock, halved float64 // in requests
 	newcomers     newcomers
+	memory        *forecast.Cache[entry] // its objects count as popular
 }
 
 type storedChunk struct {
 	entry
 	segment  *segment // nil if it was evicted
 	weight   int64
+	inMemory uint64  // the object's hash in disk.memory; 0 if it never was there
 	since    float64 // when it was stored as a newcomer
 	bytes    int32
 	requests uint8
@@ -50,12 +56,12 @@ type storedChunk struct {
 
 func (c *storedChunk) space() int64 { return c.weight * int64(c.bytes) }
 
-func newDisk(nodes int, diskBytes int64) *disk {
+func newDisk(nodes int, diskBytes int64, memory *forecast.Cache[entry]) *disk {
 	segmentBytes := min(max(diskBytes/32, minSegmentBytes), maxSegmentBytes)
-	capacity := int64(nodes) * max(0, diskBytes-reserveBytes-segmentBytes) // two segments are half empty
+	capacity := int64(nodes) * max(0, diskBytes-reserveBytes-2*segmentBytes) // there is room for one more, and two are half empty
 	return &disk{
 		capacity: capacity, segmentBytes: max(segmentBytes, capacity/maxSegments), index: map[uint64]uint32{},
-		active: &segment{}, copies: &segment{},
+		active: &segment{}, copies: &segment{}, realSegmentBytes: segmentBytes, memory: memory,
 	}
 }
 
@@ -85,6 +91,7 @@ func (d *disk) put(hash uint64, bytes, weight int64, e entry) {
 		n = uint32(len(d.chunks))
 		d.index[hash], d.chunks = n, append(d.chunks, storedChunk{})
 	}
+	bytes += bytes * bytes / (2 * d.realSegmentBytes) // its share of the end of a segment, where no chunk fits
 	c, grown := &d.chunks[n], bytes*weight
 	if c.segment != nil && c.version == e.version {
 		c.segment.bytes -= c.space()
@@ -150,30 +157,46 @@ func (d *disk) victim() *segment {
 func (d *disk) evict() {
 	s := d.victim()
 	d.used -= s.bytes
-	popular := s.chunks[:0]
-	for _, n := range s.chunks {
-		if c := &d.chunks[n]; c.segment == s {
-			if c.segment = nil; c.requests >= copiedFrom {
-				popular = append(popular, n)
-			}
-		}
-	}
-	slices.SortFunc(popular, func(a, b uint32) int {
-		one, other := &d.chunks[a], &d.chunks[b]
-		return cmp.Compare(int64(other.requests)*int64(one.bytes), int64(one.requests)*int64(other.bytes))
-	})
 	left := min(d.budget, s.bytes/copiedShare)
-	for _, n := range popular {
-		if left -= d.chunks[n].space(); left < 0 {
+	for _, p := range d.empty(s) {
+		space := d.chunks[p.place].space()
+		if left -= space; left < 0 {
 			break
 		}
-		d.budget -= d.chunks[n].space()
-		d.append(&d.copies, n)
+		d.budget -= space
+		d.append(&d.copies, p.place)
 	}
-	if d.clock-d.halved > halveAfter*max(d.newcomers.window(d.capacity), float64(len(d.chunks))/halveAfter) {
+	if d.clock-d.halved > max(halveAfter*d.newcomers.window(d.capacity), float64(len(d.chunks))) {
 		d.halved = d.clock
 		for i := range d.chunks {
 			d.chunks[i].requests /= 2
 		}
 	}
+}
+
+// popular is a chunk that may be copied.
+type popular struct {
+	place   uint32
+	density float32 // requests per byte
+}
+
+// empty evicts the chunks of a segment. It returns the popular ones, the densest first, until the next call.
+func (d *disk) empty(s *segment) []popular {
+	d.popular = d.popular[:0]
+	for _, n := range s.chunks {
+		c := &d.chunks[n]
+		if c.segment != s {
+			continue
+		}
+		c.segment = nil
+		requests := c.requests
+		if c.inMemory != 0 && d.memory.Peek(c.inMemory) != nil {
+			requests = maxRequests
+		}
+		if requests >= copiedFrom {
+			d.popular = append(d.popular, popular{n, float32(requests) / float32(c.bytes)})
+		}
+	}
+	slices.SortFunc(d.popular, func(a, b popular) int { return cmp.Compare(b.density, a.density) })
+	return d.popular
 }

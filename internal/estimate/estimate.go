@@ -11,8 +11,12 @@ import (
 	"rookery/internal/savings"
 )
 
-// maxEntries limits the entries of the caches that are simulated at the same time. Each takes about 80 bytes.
-const maxEntries = 1_500_000
+const (
+	// maxEntries limits the entries of the caches that are simulated at the same time. Each takes about 80 bytes.
+	maxEntries = 1_500_000
+	// maxReads limits the reads of all simulated clusters, unless the logs are very long. Each takes up to a microsecond.
+	maxReads = 16_000_000
+)
 
 // ErrNoReads says that the logs have nothing to simulate.
 var ErrNoReads = errors.New("the logs have no reads or lists")
@@ -23,11 +27,11 @@ func Run(ctx context.Context, o Options, files logs.Files) (*Report, error) {
 	if o.Progress == nil {
 		o.Progress = func(int64, float64) {}
 	}
-	perChunk := 0
+	disks, perChunk := len(o.Disks)+o.MoreDisks, 0
 	for _, l := range o.Layouts {
-		perChunk = max(perChunk, l.entriesPerChunk()*(len(o.Disks)+o.MoreDisks))
+		perChunk = max(perChunk, l.entriesPerChunk()*disks)
 	}
-	in := newIntake(&o, o.entries/perChunk)
+	in := newIntake(&o, newSample(o.entries/perChunk, int64(maxReads/disks/len(o.Layouts))))
 	defer in.spool.close()
 	input, err := in.read(ctx, files)
 	if err != nil {

@@ -42,9 +42,9 @@ type intake struct {
 	}
 }
 
-func newIntake(o *Options, sampleLimit int) *intake {
+func newIntake(o *Options, s *sample) *intake {
 	return &intake{
-		options: o, rates: o.Prices.Rates(), spool: spool{limit: o.run}, sample: newSample(sampleLimit),
+		options: o, rates: o.Prices.Rates(), spool: spool{records: make([]record, 0, o.run)}, sample: s,
 		prefixes: prefixes{o.PrefixDepth, map[uint64]*prefix{}}, first: math.MaxInt64, indexes: map[*object.Freshness]uint16{},
 	}
 }

@@ -15,6 +15,7 @@ var strata = [...]int64{0, 1, 16, 256, math.MaxInt64}
 // chunks until they are too many.
 type sample struct {
 	limit    int   // of the chunks
+	maxReads int64 // of a stratum's chunks, in a short log
 	requests int64 // so far
 	strata   [len(strata) - 1]stratum
 }
@@ -31,8 +32,8 @@ type pick struct{ number, weight int64 }
 
 func chunkID(key uint64, number int64) uint64 { return key + uint64(number) }
 
-func newSample(limit int) *sample {
-	s := &sample{limit: limit}
+func newSample(limit int, maxReads int64) *sample {
+	s := &sample{limit: limit, maxReads: maxReads}
 	for i := range s.strata {
 		s.strata[i] = stratum{stride: 1, chunks: map[uint64]int64{}}
 	}
@@ -67,25 +68,38 @@ func (s *sample) infoWeight(key uint64) int64 {
 // add adds a request's chunks. It thins out the sample if that takes too much memory, or too much time.
 func (s *sample) add(r *record) {
 	s.requests++
-	if first := &s.strata[0]; s.infoWeight(r.key) != 0 && first.chunks[r.key] == 0 {
-		first.chunks[r.key] = infoBytes
+	if first := &s.strata[0]; s.infoWeight(r.key) != 0 {
+		first.chunks[r.key] = max(first.chunks[r.key], infoBytes)
+		if first.reads++; first.reads > s.maxReads+s.requests/32 && len(first.chunks) > fewChunks {
+			first.halve()
+		}
 	}
 	for i := 0; r.from < r.to && strata[i] < object.Chunks(r.to); i++ {
 		t := &s.strata[i]
 		n, end := s.span(i, r.key, r.from, r.to)
-		for i > 0 && ((end-n)/t.stride > int64(s.limit) || t.reads > 1<<19+s.requests/8) {
+		for i > 0 && ((end-n)/t.stride > int64(s.limit) || s.isSlow(t)) {
 			t.halve()
 			n, end = s.span(i, r.key, r.from, r.to)
 		}
 		for ; n < end; n += t.stride {
 			id := chunkID(r.key, n)
 			t.chunks[id] = max(t.chunks[id], infoBytes+int64(object.ChunkLen(r.to, n)))
-			t.reads++
+			if i > 0 { // the reads of first chunks are counted with their infos
+				t.reads++
+			}
 		}
 	}
 	for largest, chunks := s.largest(); chunks > s.limit; largest, chunks = s.largest() {
 		largest.halve()
 	}
+}
+
+// fewChunks fit into the processor's cache, where a read takes a tenth of the time.
+const fewChunks = 2048
+
+// isSlow reports whether a stratum other than the first has too many reads.
+func (s *sample) isSlow(t *stratum) bool {
+	return t.reads > s.maxReads/2+s.requests/64 && (len(t.chunks) > fewChunks || t.reads > s.requests/4)
 }
 
 // largest returns the stratum with the most chunks, and the number of chunks in all strata.

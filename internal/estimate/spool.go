@@ -16,8 +16,7 @@ const runRecords = 1 << 19
 
 // spool sorts records by time, with an external merge sort. Records of the same time keep their order.
 type spool struct {
-	limit   int // runRecords
-	records []record
+	records []record // its capacity is the length of a run
 	count   int64
 
 	file *os.File // nil until there is more than one run
@@ -25,7 +24,7 @@ type spool struct {
 }
 
 func (s *spool) add(r record) error {
-	if len(s.records) == s.limit {
+	if len(s.records) == cap(s.records) {
 		if err := s.spill(); err != nil {
 			return err
 		}

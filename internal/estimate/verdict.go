@@ -94,7 +94,7 @@ func notesOf(r *Report, o *Options) []string {
 	note(r.Gaps.EdgeHits > 0 && o.BehindCDN, "The %d requests that CloudFront answered from its own cache are left out.", r.Gaps.EdgeHits)
 	note(r.Gaps.Writes+r.Gaps.Others > 0, "Writes (%d) and other requests (%d), such as refused and failed ones, cost the same with and without a cache, and are in no amount. "+
 		"A write removes its object from the cache.", r.Gaps.Writes, r.Gaps.Others)
-	note(r.Sample > 1, "The logs have many objects, so the caches were simulated with a sample of at least 1 in %d chunks. "+
+	note(r.Sample > 1, "The logs are large, so the caches were simulated with a sample of at least 1 in %d chunks. "+
 		"What S3 alone costs is exact. The hits of a prefix with few objects are rough.", r.Sample)
 	note(o.Prices.Node == 0, "Nodes have no price. Give one with --node-price, and that of their disks with --disk-price.")
 	return notes
