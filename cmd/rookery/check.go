@@ -7,6 +7,7 @@ import (
 
 	"rookery/internal/config"
 	"rookery/internal/run"
+	"rookery/internal/terminal"
 )
 
 type checkCmd struct {
@@ -48,7 +49,7 @@ func checkConnections(ctx context.Context, cfg *config.Config, p *process) error
 	for _, f := range findings {
 		if f.Failed {
 			failed++
-			fmt.Fprintf(p.stderr, "%s: failed: %s\n", f.Subject, f.Text)
+			terminal.Fprintf(p.stderr, "%s: failed: %s\n", f.Subject, f.Text)
 			if f.Detail != "" {
 				fmt.Fprintf(p.stderr, "  %.500q\n", f.Detail)
 			}
@@ -58,7 +59,7 @@ func checkConnections(ctx context.Context, cfg *config.Config, p *process) error
 			return err
 		}
 		if f.Text != "" {
-			fmt.Fprintf(p.stderr, "%s: warning: %s\n", f.Subject, f.Text)
+			terminal.Fprintf(p.stderr, "%s: warning: %s\n", f.Subject, f.Text)
 		}
 	}
 	if failed > 0 {
@@ -69,6 +70,6 @@ func checkConnections(ctx context.Context, cfg *config.Config, p *process) error
 
 func printWarnings(stderr io.Writer, warnings []config.Warning) {
 	for _, w := range warnings {
-		fmt.Fprintf(stderr, "%s:%d:%d: warning: %s\n", w.File, w.Line, w.Column, w.Message)
+		terminal.Fprintf(stderr, "%s:%d:%d: warning: %s\n", w.File, w.Line, w.Column, w.Message)
 	}
 }

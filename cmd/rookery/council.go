@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"rookery/admin"
+	"rookery/internal/terminal"
 )
 
 type forgetCmd struct {
@@ -33,7 +34,7 @@ func (c *forgetCmd) Run(ctx context.Context, p *process) error {
 	if c.JSON {
 		return printJSON(p.stdout, answer)
 	}
-	_, err := fmt.Fprintf(p.stdout, "%s is removed\n", answer.Forgotten)
+	_, err := fmt.Fprintf(p.stdout, "%s is removed\n", terminal.Escape(answer.Forgotten))
 	return err
 }
 
@@ -70,7 +71,7 @@ func (c *councilNewCmd) Run(ctx context.Context, p *process) error {
 	if c.JSON {
 		return printJSON(p.stdout, answer)
 	}
-	_, err := fmt.Fprintf(p.stdout, "council %s, %s\n", answer.ID, councilText(answer))
+	_, err := fmt.Fprintf(p.stdout, "council %s, %s\n", terminal.Escape(answer.ID), councilText(answer))
 	return err
 }
 
