@@ -79,7 +79,7 @@ var reasons = [reasonCount]struct{ state, cure string }{
 	},
 	notInvited: {
 		"it is in no council yet, and no leader has invited it to that of %s",
-		"bring back that council's voters; if the disks of most are gone, run `rookery council new` on one node",
+		"open the port of cluster.peer_bind, and bring back that council's voters; if the disks of most are gone, run `rookery council new`, best on a node named here",
 	},
 	noLeader: {
 		"no leader of the council reaches this node: is there a quorum of %s?",

@@ -44,7 +44,7 @@ func (r Request) isCheck() bool {
 		r.Method == http.MethodGet && strings.HasSuffix(r.Key, "rookery-health-probe")
 }
 
-// Requests returns the log, in the order of arrival.
+// Requests returns the log, in the order of arrival. It omits a node's checks of its buckets.
 func (s *Server) Requests() []Request {
 	s.mu.Lock()
 	defer s.mu.Unlock()
