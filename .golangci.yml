@@ -117,6 +117,7 @@ linters:
           files:
             - "${base-path}/internal/netguard/*.go"
             - "${base-path}/internal/limit/*.go"
+            - "${base-path}/internal/kubernetes/*.go"
             - "${base-path}/internal/duration/*.go"
             - "${base-path}/internal/terminal/*.go"
             - "${base-path}/internal/audit/*.go"

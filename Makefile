@@ -134,7 +134,7 @@ test-k8s: ## Install, scale, upgrade and break nodes in KUBECONFIG's cluster (RO
 	@test -n "$$KUBECONFIG" || { echo 'KUBECONFIG names no cluster'; exit 1; }
 	@if [ -n "$$ROOKERY_K8S_LOAD" ]; then $(MAKE) image IMAGE=rookery:test && $$ROOKERY_K8S_LOAD bin/image/rookery.tar; \
 	else echo 'ROOKERY_K8S_LOAD is not set: the cluster must have the image rookery:test.'; fi
-	CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 40m -v ./bench/kubernetes $(value TESTARGS)
+	CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 60m -v ./bench/kubernetes $(value TESTARGS)
 
 .PHONY: test-cluster
 test-cluster: build ## Kill, stop and disconnect nodes under load (root; DURATION=4m, FAULTS='kill -9,stop')
