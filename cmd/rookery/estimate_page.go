@@ -8,6 +8,7 @@ import (
 	"html/template"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -66,7 +67,7 @@ func (c *barChart) scale(high float64) {
 	if low == high {
 		return
 	}
-	position := func(value float64) float64 { return float64(int(1e4*(value-low)/(high-low))) / 100 }
+	position := func(value float64) float64 { return math.Round(1e4*(value-low)/(high-low)) / 100 }
 	c.Zero = position(0)
 	for _, g := range c.Groups {
 		for i := range g.Bars {

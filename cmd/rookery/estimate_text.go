@@ -90,7 +90,7 @@ func layoutText(l estimate.Layout) string {
 }
 
 func scenarioText(s *estimate.Scenario) string {
-	return layoutText(s.Layout) + ", " + size(s.DiskBytes) + " of disk each"
+	return layoutText(s.Layout) + ", " + size(s.DiskBytes) + " of disk per node"
 }
 
 func hitsText(f *estimate.Figures) string {

@@ -180,6 +180,11 @@ func (c *cluster) readCopy(q *read, p pick) bool {
 	return false
 }
 
+// mayCopy reports whether copies have less than their share of the disks, or of all that was written to full disks.
+func (c *cluster) mayCopy() bool {
+	return c.copied < c.copyShare*max(float64(c.Nodes)*float64(c.diskBytes), c.disks.written+c.copied)
+}
+
 // useCopy counts a read of a large object's chunk on a node that does not own it. copied are the bytes of a new copy.
 func (c *cluster) useCopy(q *read, p pick) (copied int64, hasCopy bool) {
 	hash, start := chunkID(q.key, p.number)+saltOf(c.node), p.number*object.ChunkBytes
@@ -191,8 +196,9 @@ func (c *cluster) useCopy(q *read, p pick) (copied int64, hasCopy bool) {
 		return 0, true
 	}
 	length := int64(object.ChunkLen(sizeOrMax(q.size), p.number))
-	if e.runs = min(e.runs+1, popularFrom); e.runs == popularFrom {
+	if e.runs = min(e.runs+1, popularFrom); e.runs == popularFrom && c.mayCopy() {
 		copied, e.blocks = wanted.bytes(length), e.blocks|wanted
+		c.copied += float64(p.weight*copied) * float64(c.Nodes) / float64(c.watched)
 	}
 	c.copies.Put(hash, p.weight*(infoBytes+e.blocks.bytes(length)), e)
 	c.disks.capacity = c.capacity - c.copies.Used()/int64(c.watched)*int64(c.Nodes)

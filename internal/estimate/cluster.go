@@ -19,6 +19,7 @@ const (
 type usage struct {
 	misses             float64 // reads whose first bytes, or whose headers, came from S3
 	gets, heads, lists float64
+	revalidations      float64 // they are in heads too
 	bytes, zoneBytes   float64
 }
 
@@ -27,6 +28,7 @@ func (u *usage) add(other *usage) {
 	u.gets += other.gets
 	u.heads += other.heads
 	u.lists += other.lists
+	u.revalidations += other.revalidations
 	u.bytes += other.bytes
 	u.zoneBytes += other.zoneBytes
 }
@@ -44,10 +46,12 @@ type entry struct {
 type cluster struct {
 	result
 
-	sharedSize int64 // see savings.Prices.SharedSize
-	isExact    bool  // the sample has all chunks
-	capacity   int64 // of all disks
-	watched    int   // the first nodes
+	sharedSize int64   // see savings.Prices.SharedSize
+	isExact    bool    // the sample has all chunks
+	capacity   int64   // of all disks
+	copyShare  float64 // cluster.copies
+	copied     float64 // bytes of all copies so far
+	watched    int     // the first nodes
 
 	// Each cache stands for those of several nodes. Its hashes include the zone or the node.
 	disks          *disk
@@ -67,7 +71,7 @@ func newCluster(o *Options, l Layout, diskBytes int64, g *grid, isExact bool) *c
 	disks := newDisk(l.Nodes, diskBytes, memory)
 	return &cluster{
 		result:     result{l, diskBytes, newSums[usage](g)},
-		sharedSize: o.Prices.SharedSize(), isExact: isExact, capacity: disks.capacity, watched: watched, disks: disks, memory: memory,
+		sharedSize: o.Prices.SharedSize(), isExact: isExact, copyShare: o.Copies, capacity: disks.capacity, watched: watched, disks: disks, memory: memory,
 		copies:  forecast.NewCache[entry](int64(o.Copies * float64(int64(watched)*diskBytes))),
 		answers: forecast.NewCache[entry](int64(l.Nodes) * maxAnswers),
 	}
@@ -184,6 +188,21 @@ func (q *read) isConfirmed(age int64, isWhole bool) bool {
 	return q.kind == logs.Head && !q.is(versioned) && q.policy.confirmsHead(age, isWhole)
 }
 
+// isWhole reports whether the owner has all bytes of a HEAD's object, as far as the sample shows. Like a node, it cannot
+// tell for several extents.
+func (c *cluster) isWhole(q *read) bool {
+	if sizeOrMax(q.size) > object.ExtentBytes {
+		return false
+	}
+	for _, p := range q.probes {
+		e := c.disks.find(chunkID(q.key, p.number) + c.salt)
+		if e == nil || e.version != q.version || e.blocks != blocksOf(0, q.size-p.number*object.ChunkBytes) {
+			return false
+		}
+	}
+	return true
+}
+
 // lookUp gets the object's info on its owner, and asks S3 if it is missing or stale.
 func (c *cluster) lookUp(q *read) entry {
 	w := float64(q.infoWeight)
@@ -201,9 +220,9 @@ func (c *cluster) lookUp(q *read) entry {
 		e.count()
 	}
 	age := q.time - e.validated
-	isWhole := q.size == 0 || sizeOrMax(q.size) <= object.ExtentBytes && e.blocks == blocksOf(0, min(q.size, object.ChunkBytes))
-	if age >= q.policy.fresh || q.isConfirmed(age, isWhole) {
+	if age >= q.policy.fresh || q.isConfirmed(age, false) && q.isConfirmed(age, c.isWhole(q)) {
 		c.used.heads += w // or a conditional GET, which has the same price
+		c.used.revalidations += w
 		e.validated = q.time
 	}
 	return e.entry

@@ -27,9 +27,10 @@ const maxSegments = 256
 // sizes, the hit ratios of the two differ by several points.
 type disk struct {
 	capacity, segmentBytes int64
-	realSegmentBytes       int64 // of one node
-	used                   int64 // by all segments
-	budget                 int64 // bytes that may be copied
+	realSegmentBytes       int64   // of one node
+	used                   int64   // by all segments
+	written                float64 // bytes so far
+	budget                 int64   // bytes that may be copied
 
 	index  map[uint64]uint32 // hash → place in chunks
 	chunks []storedChunk     // also evicted ones, for their counts
@@ -104,6 +105,7 @@ func (d *disk) put(hash uint64, bytes, weight int64, e entry) {
 		d.clock += float64(weight)
 		d.newcomers.store(c, d.clock, d.capacity)
 	}
+	d.written += float64(grown)
 	d.budget = min(d.budget+grown/writtenShare, d.segmentBytes)
 	d.append(&d.active, n)
 	for d.used > d.capacity && len(d.segments) > 0 {

@@ -81,6 +81,7 @@ type read struct {
 
 	infoWeight int64  // see sample.infoWeight
 	chunks     []pick // of the bytes [from, to)
+	probes     []pick // for a HEAD: some chunks of the object
 	// aheadTo is where the owner stops to read ahead for a sequential reader; 0 for other readers.
 	aheadTo     int64
 	aheadChunks []pick
@@ -136,7 +137,22 @@ func (p *replay) prepare(r *record) *read {
 	} else {
 		p.identify(q)
 	}
+	if r.kind == logs.Head && q.size <= object.ExtentBytes {
+		q.probes = spaced(p.sample.picks(q.probes[:0], r.key, 0, q.size))
+	}
 	return q
+}
+
+// spaced keeps a few chunks, from the first to the last. More would make HEADs of large objects slow.
+func spaced(all []pick) []pick {
+	const most = 4
+	if len(all) <= most {
+		return all
+	}
+	for i := range most {
+		all[i] = all[i*(len(all)-1)/(most-1)]
+	}
+	return all[:most]
 }
 
 // identify sets the version of a read's object, and its size if an earlier line has it. Another size is another version.

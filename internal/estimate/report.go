@@ -38,6 +38,8 @@ type Scenario struct {
 	Total     Figures `json:"total"`      // from the first request to the last
 	PerMonth  Figures `json:"per_month"`  // the total, scaled to HoursPerMonth
 	Months    []Month `json:"months"`
+	// Revalidations is how many requests to S3 in Total only confirm a cached object.
+	Revalidations uint64 `json:"revalidations"`
 }
 
 // Month is the part of a calendar month in UTC that the logs cover.
@@ -134,6 +136,7 @@ func (s *simulation) scenario(from *result, r *Report, toMonth float64) Scenario
 		counts := u.counts(s.demand.months[i])
 		counts[savings.NodeSeconds] = uint64(seconds) * uint64(from.Nodes)
 		total.Add(&counts)
+		v.Revalidations += uint64(u.revalidations)
 		v.Months = append(v.Months, Month{start.Format("2006-01"), float64(seconds) / 3600, figuresOf(&counts, &prices, 1)})
 	}
 	v.Total, v.PerMonth = figuresOf(&total, &prices, 1), figuresOf(&total, &prices, toMonth)
