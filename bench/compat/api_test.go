@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -186,7 +187,24 @@ func (a *api) isBrokenBy(change string) bool {
 	if named != nil && types.IsInterface(named) && (strings.HasSuffix(change, ": added") || strings.HasSuffix(change, ": added unexported method")) {
 		return a.canImplement(named)
 	}
+	if named != nil && isInternal(found[1]) && !a.aliased[named.Obj()] && hasGrown(change) {
+		return false
+	}
 	return named != nil || a.packages[found[1]]
+}
+
+var changedArray = regexp.MustCompile(`^[^.]*\.[^.]+\.\w+: changed from \[(\d+)\](\S+) to \[(\d+)\](\S+)$`)
+
+// hasGrown reports whether a change only adds elements to an array type. For a type that other modules
+// cannot name, that is like a new field of a struct: all that they could read and write is still there.
+func hasGrown(change string) bool {
+	found := changedArray.FindStringSubmatch(change)
+	if found == nil {
+		return false
+	}
+	before, _ := strconv.Atoi(found[1]) // the pattern allows only digits
+	after, _ := strconv.Atoi(found[3])
+	return after > before && found[2] == found[4]
 }
 
 // canImplement reports whether another module can write the methods of an interface. It cannot if

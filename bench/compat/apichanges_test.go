@@ -18,6 +18,8 @@ var (
 			type OpenByAlias interface { Get(Alias) error }
 			type Closed interface { Get(key.Key) error; Drop() }
 			func Gone() {}
+			type Array [2]int
+			type Arrays struct { Longer key.Longer; Shorter key.Shorter; Retyped key.Retyped }
 			func Changed(int) {}`,
 		"pub/sub": `const Gone = 1`,
 		"tool":    `func Gone() {}`,
@@ -31,6 +33,9 @@ var (
 			func (*Key) Hash() int { return 0 }
 			type Part struct { Number int }
 			type Hidden struct { Gone int }
+			type Longer [2]int
+			type Shorter [2]int
+			type Retyped [2]int
 			func Parse() {}`,
 		"internal/gone": `func Gone() {}`,
 	}
@@ -42,6 +47,8 @@ var (
 			type OpenByAlias interface { Get(Alias) error; Put() }
 			type Closed interface { Get(key.Key) error; Put() }
 			func Added() {}
+			type Array [3]int
+			type Arrays struct { Longer key.Longer; Shorter key.Shorter; Retyped key.Retyped }
 			func Changed(string) {}`,
 		"tool": ``,
 		"internal/moved": `type Action int
@@ -54,6 +61,9 @@ var (
 			type Key struct { Added string; Action Action; Mode Mode }
 			func (*Key) Part() Part { return Part{} }
 			type Part struct{}
+			type Longer [3]int
+			type Shorter [1]int
+			type Retyped [3]uint
 			type Hidden struct{}`,
 	}
 )
@@ -67,6 +77,9 @@ func TestBreakingChanges(t *testing.T) {
 		"./internal/key.Mode: moved without the field Lost int",
 		"./internal/key.Mode: moved without the method Gone func()",
 		"./internal/key.Part.Number: removed",
+		"./internal/key.Retyped: changed from [2]int to [3]uint",
+		"./internal/key.Shorter: changed from [2]int to [1]int",
+		"./pub.Array: changed from [2]int to [3]int",
 		"./pub.Changed: changed from func(int) to func(string)",
 		"./pub.Closed.Drop: removed",
 		"./pub.Gone: removed",
