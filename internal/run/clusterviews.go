@@ -42,7 +42,11 @@ func (n *Node) status() *admin.NodeStatus {
 	current := n.current()
 	for _, b := range current.cfg.Buckets {
 		if o := current.origins[b.Name]; o != nil {
-			v.S3 = append(v.S3, admin.S3Bucket{Bucket: b.Name, Healthy: o.Healthy(), Refused: o.Refused()})
+			state := admin.S3Bucket{Bucket: b.Name, Healthy: o.Healthy(), Refused: o.Refused()}
+			if all := o.Faults(); len(all) > 0 {
+				state.Fault = all[0].Symptom
+			}
+			v.S3 = append(v.S3, state)
 		}
 	}
 	v.Traffic = n.traffic()

@@ -9,6 +9,9 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"rookery/internal/config"
+	"rookery/internal/pattern"
+	"rookery/internal/run"
 	"rookery/internal/s3test"
 )
 
@@ -135,4 +138,25 @@ func TestPageFoldersAndPurges(t *testing.T) {
 		}
 	})
 	b.quiet(host, ann)
+}
+
+// TestPageOfUnusualBuckets shows a bucket that does not exist at S3, and one that only "*" stands for.
+func TestPageOfUnusualBuckets(t *testing.T) {
+	b := newRequestedBrowser(t)
+	c := newStoppedCluster(t, 1, func(cfg *config.Config, o *run.Options) {
+		everyBucket(cfg, o)
+		alone(cfg, o)
+		o.CheckBuckets = true
+	})
+	c.s3.Put(pattern.Object{Bucket: "news", Key: "dir/k", Version: "1", Size: 1}, s3test.Meta{})
+	c.startAll()
+	b.login("http://"+c.nodes[0].AdminAddr().String()+"/#objects?bucket=b", token)
+	b.await("#folder-warnings", "list bucket b at S3")
+	b.open("nodes")
+	b.await("#s3-rows", "rook-0 cannot read it")
+	b.open("objects")
+	b.do(chromedp.SendKeys(chromedp.CSS("#other-bucket:not([hidden]) input"), "news\r"))
+	b.press("#folder-rows", "dir/")
+	b.press("#folder-rows", "k")
+	b.await("#found", "No node has this object")
 }

@@ -81,7 +81,7 @@ export class Chart {
       cursor: { y: false, drag: { x: false, y: false }, points: { size: 6 } },
       scales: { x: { range: () => this.span }, y: { range: (_, low, high) => [Math.min(0, low ?? 0), high > 0 ? high * 1.08 : 1] } },
       axes: [
-        { ...axis, space: 70, size: 28, grid: { show: false }, values: this.utc ? dayLabels : clockLabels },
+        { ...axis, space: 70, size: 28, grid: { show: false }, incrs: this.utc ? dayTicks : clockTicks, values: this.utc ? dayLabels : clockLabels },
         { ...axis, size: (_, labels) => axisWidth(labels), values: (_, ticks) => ticks.map((value) => this.format(value).replace(/[.,]0%$/, "%")) },
       ],
       series: [
@@ -109,4 +109,8 @@ const axisWidth = (labels) => 14 + 7.5 * Math.max(2, ...(labels ?? []).map((labe
 // These are uPlot's tables: the distance of the labels in seconds, and their form.
 const none = [null, null, null, null, null, null, 1];
 const dayLabels = [[86400 * 300, "{YYYY}", ...none], [86400 * 28, "{MMM} {YYYY}", ...none], [1, "{D} {MMM}", ...none]];
-const clockLabels = [[86400, "{D} {MMM}", ...none], [60, "{HH}:{mm}", ...none], [1, "{HH}:{mm}:{ss}", ...none]];
+const clockLabels = [[86400, "{D} {MMM}", ...none], [60, "{HH}:{mm}", ...none]];
+
+// The possible distances of the labels, in seconds. For uPlot, 30 days are a month.
+const dayTicks = [1, 2, 3, 7, 14, 30, 60, 90, 180, 365].map((days) => days * 86400);
+const clockTicks = [1, 2, 5, 10, 15, 30, 60, 120, 180, 360, 720].map((minutes) => minutes * 60);

@@ -47,6 +47,9 @@ function stateOfS3(nodes, bucket) {
     if (b.refused) {
       return [`refuses the credentials of ${n.name}: ${b.refused}`];
     }
+    if (b.fault) {
+      return [`${n.name} cannot read it: ${b.fault}`];
+    }
     return b.healthy ? [] : [`does not answer ${n.name}, which serves only cached objects`];
   }));
   return faults.length > 0 ? el("span", { class: "bad" }, faults.join("; ")) : el("span", { class: "good" }, "available");
