@@ -50,6 +50,9 @@ func (n *Node) forecasts(ctx context.Context) (admin.Forecasts, error) {
 	for node, reason := range missing {
 		ledgers.Missing[node] = reason
 	}
+	if ledgers.Synthetic {
+		ledgers.Warnings = append(ledgers.Warnings, "These figures are synthetic: they begin with reads that rookery demo --month made up.")
+	}
 	return admin.Forecasts{
 		Ledgers: ledgers, From: sum.Began, Counts: sum.Counts, DiskBytes: sum.DiskBytes, Zones: n.members.zones(), Spread: n.cfg.Cluster.Spread,
 	}, err

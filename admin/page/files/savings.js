@@ -28,7 +28,7 @@ export async function refresh() {
   }
   shown = { sums, times };
   currency = sums.currency;
-  showCaveats(byId("savings-synthetic"), byId("savings-warnings"), sums, forecast?.warnings);
+  showCaveats(byId("savings-synthetic"), byId("savings-warnings"), sums, sums.synthetic ? [] : forecast?.warnings);
   say(byId("export-sums"), `Export by ${by} (CSV)`);
   say(byId("export-times"), `Export by ${times.by} (CSV)`);
   showTotal(sums.total.cost);
