@@ -69,7 +69,7 @@ type fetched struct {
 	isComing bool
 }
 
-// readChunks simulates the reads of a Get's chunks. isCold says that the object's size was not known.
+// readChunks simulates the reads of a Get's chunks. isCold says that the owner did not have the object's info.
 func (c *cluster) readChunks(q *read, isCold bool) {
 	first, end := object.ChunkOf(q.from), object.Chunks(q.to)
 	isOpen := false // a GET has reached the end of the last chunk
@@ -117,6 +117,9 @@ func (c *cluster) load(q *read, p pick, isCold bool) (f fetched) {
 		if p.number > 0 && start <= q.from {
 			f.isComing, stored.validated, e.validated = q.time-e.validated < aheadMillis, 0, 0
 		}
+	}
+	if isCold && object.ExtentOf(start) == object.ExtentOf(q.from) { // the GET for the info brings these bytes in any case
+		e.blocks &^= wanted
 	}
 	if wanted&^e.blocks == 0 {
 		return f

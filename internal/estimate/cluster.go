@@ -144,8 +144,9 @@ func (c *cluster) serveObject(q *read) {
 	if ok {
 		c.countTransfer(q.infoWeight * (q.to - q.from))
 	} else {
-		info = c.lookUp(q)
-		c.readChunks(q, info.validated == q.time && info.blocks == 0)
+		var isCold bool
+		info, isCold = c.lookUp(q)
+		c.readChunks(q, isCold)
 		c.keepOnOwner(q)
 	}
 	if c.owner != c.node && c.node < c.watched && isSmall(q.size) && q.to-q.from == q.size && c.used.misses == 0 {
@@ -203,8 +204,8 @@ func (c *cluster) isWhole(q *read) bool {
 	return true
 }
 
-// lookUp gets the object's info on its owner, and asks S3 if it is missing or stale.
-func (c *cluster) lookUp(q *read) entry {
+// lookUp gets the object's info on its owner, and asks S3 if it is missing (isCold) or stale.
+func (c *cluster) lookUp(q *read) (info entry, isCold bool) {
 	w := float64(q.infoWeight)
 	e := c.disks.find(q.key + c.salt)
 	if e == nil || e.version != q.version {
@@ -212,9 +213,9 @@ func (c *cluster) lookUp(q *read) entry {
 			c.used.heads += w
 			c.used.misses += w
 		}
-		info := entry{validated: q.time, version: q.version}
+		info = entry{validated: q.time, version: q.version}
 		c.disks.put(q.key+c.salt, infoBytes, q.infoWeight, info)
-		return info
+		return info, true
 	}
 	if e.blocks == 0 {
 		e.count()
@@ -225,5 +226,5 @@ func (c *cluster) lookUp(q *read) entry {
 		c.used.revalidations += w
 		e.validated = q.time
 	}
-	return e.entry
+	return e.entry, false
 }
