@@ -194,6 +194,11 @@ linters:
           list-mode: lax
           allow: [rookery/internal/council$, rookery/internal/purge$, rookery/internal/object$]
           deny: [{pkg: rookery, desc: "writes knows council, purge and object"}]
+        estimate:
+          files: ["${base-path}/internal/estimate/*.go", "${base-path}/internal/estimate/logs/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/estimate/logs$, rookery/internal/forecast$, rookery/internal/savings$, rookery/internal/origin$, rookery/internal/savedtext$, rookery/internal/object$]
+          deny: [{pkg: rookery, desc: "estimate knows forecast, savings, origin and object"}]
         facade:
           files: ["${base-path}/internal/yatagarasu/facade/*.go", "!$test"]
           list-mode: lax

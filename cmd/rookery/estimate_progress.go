@@ -3,11 +3,11 @@ package main
 import (
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
 	"rookery/internal/estimate/logs"
+	"rookery/internal/terminal"
 )
 
 // progressBar shows on one line of a terminal how far an estimate is.
@@ -19,12 +19,10 @@ type progressBar struct {
 
 // newProgressBar returns nil unless to is a terminal.
 func newProgressBar(to io.Writer) *progressBar {
-	if file, ok := to.(*os.File); ok {
-		if info, err := file.Stat(); err == nil && info.Mode()&os.ModeCharDevice != 0 {
-			return &progressBar{to: to}
-		}
+	if !terminal.Is(to) {
+		return nil
 	}
-	return nil
+	return &progressBar{to: to}
 }
 
 // measure adds up the sizes of the logs. An error comes again when they are read.

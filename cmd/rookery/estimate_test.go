@@ -131,6 +131,17 @@ func TestEstimateBehindCloudFront(t *testing.T) {
 	}
 }
 
+func TestEstimateWarnsOfCopies(t *testing.T) {
+	folder := t.TempDir()
+	logFile(t, folder, "a.log", s3Log(0, "a"))
+	logFile(t, folder, "b.log", s3Log(1, "a"))
+	before := estimated(t, folder)
+	logFile(t, folder, "a.log.gz", string(gzipped(s3Log(0, "a"))))
+	if r := estimated(t, folder); before.Input.RepeatedFiles != 0 || r.Input.RepeatedFiles != 1 || !strings.Contains(r.Notes[0], "copies") {
+		t.Errorf("%+v, %q", r.Input, r.Notes)
+	}
+}
+
 func TestEstimateRefusals(t *testing.T) {
 	folder := t.TempDir()
 	log, other := logFile(t, folder, "log", s3Log(0, "a")), logFile(t, folder, "other", "no log\n")

@@ -76,6 +76,7 @@ func notesOf(r *Report, o *Options) []string {
 		}
 	}
 	note(r.Input.Unreadable > 0, "Unreadable lines: %d of %d. Their requests are missing in all figures.", r.Input.Unreadable, r.Input.Lines)
+	note(r.Input.RepeatedFiles > 0, "Files that begin with the same request as an earlier one: %d. If they are copies, remove them: their requests count twice, and look like hits.", r.Input.RepeatedFiles)
 	covered := r.To.Sub(r.From)
 	note(covered < 7*24*time.Hour, "The logs cover only %v, and a month is projected from that. The caches start empty, so a week of logs usually shows more hits.", covered)
 	idle := 0

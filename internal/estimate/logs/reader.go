@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/klauspost/compress/gzip"
+	"github.com/zeebo/xxh3"
 
 	"rookery/internal/savedtext"
 )
@@ -19,15 +20,19 @@ const (
 	maxLineBytes = 256 << 10
 	// maxProblems is how many causes are listed, and maxExampleBytes how much of a line.
 	maxProblems, maxExampleBytes = 20, 120
+	// maxFirstLines is for how many files copies are recognised.
+	maxFirstLines = 100_000
 )
 
 var errLong = fmt.Errorf("has more than %d KiB", maxLineBytes>>10)
 
 // Summary counts the lines that were read. Empty lines do not count.
 type Summary struct {
-	Files    int64            `json:"files"`
-	Lines    int64            `json:"lines"`
-	Requests map[Format]int64 `json:"requests"`
+	Files int64 `json:"files"`
+	// RepeatedFiles begin with the same request as an earlier file, so they are probably copies. They are read too.
+	RepeatedFiles int64            `json:"repeated_files"`
+	Lines         int64            `json:"lines"`
+	Requests      map[Format]int64 `json:"requests"`
 	// OtherLines are headers, and a node's messages that are no requests.
 	OtherLines int64     `json:"other_lines"`
 	Unreadable int64     `json:"unreadable"`
@@ -50,13 +55,15 @@ type Reader struct {
 	each         func(*Request) error
 	packed, text *bufio.Reader
 	gzip         gzip.Reader
+	firstLines   map[uint64]bool // the hashes of the files' first requests
 }
 
 // NewReader returns a reader that calls each for every request. each must not keep the request.
 func NewReader(each func(*Request) error) *Reader {
 	return &Reader{
-		Summary: Summary{Requests: map[Format]int64{}, Problems: []Problem{}},
-		each:    each, packed: bufio.NewReaderSize(nil, 64<<10), text: bufio.NewReaderSize(nil, maxLineBytes),
+		Summary:    Summary{Requests: map[Format]int64{}, Problems: []Problem{}},
+		firstLines: map[uint64]bool{},
+		each:       each, packed: bufio.NewReaderSize(nil, 64<<10), text: bufio.NewReaderSize(nil, maxLineBytes),
 	}
 }
 
@@ -78,44 +85,65 @@ func (f *failure) Read(p []byte) (n int, err error) {
 	return n, err
 }
 
+var errDamaged = errors.New("the gzip file is damaged or cut off here, and its rest is missing")
+
 // Read reads one file, which may be packed with gzip. The rest of a damaged one counts as an unreadable line.
 func (r *Reader) Read(ctx context.Context, name string, content io.Reader) error {
 	r.Summary.Files++
 	file := &failure{ctx: ctx, from: content}
-	r.packed.Reset(file)
-	var text io.Reader = r.packed
-	var damage error
-	if start, _ := r.packed.Peek(2); string(start) == "\x1f\x8b" { // an error comes again with the next read
-		text, damage = &r.gzip, r.gzip.Reset(r.packed)
-	}
 	var p parser
 	var request Request
-	at := Problem{File: name}
-	if damage == nil {
-		r.text.Reset(savedtext.Reader(text))
-	}
-	for damage == nil {
+	at, isFirst := Problem{File: name}, true
+	end := r.open(file)
+	for end == nil {
 		at.Line++
-		if at.Text, damage = r.line(); errors.Is(damage, errLong) {
+		if at.Text, end = r.line(); errors.Is(end, errLong) {
 			r.count(at, errLong)
-			damage = nil
-		} else if at.Text != "" && r.count(at, p.parse(at.Text, &request)) {
-			r.Summary.Requests[request.Format]++
-			if err := r.each(&request); err != nil {
-				return err
-			}
+			end = nil
+			continue
+		}
+		if at.Text == "" || !r.count(at, p.parse(at.Text, &request)) {
+			continue
+		}
+		if isFirst {
+			r.countIfRepeated(at.Text)
+			isFirst = false
+		}
+		r.Summary.Requests[request.Format]++
+		if err := r.each(&request); err != nil {
+			return err
 		}
 	}
 	if file.err != nil {
 		return fmt.Errorf("read %s: %w", name, file.err)
 	}
-	if !errors.Is(damage, io.EOF) {
+	if !errors.Is(end, io.EOF) {
 		r.count(at, errDamaged)
 	}
 	return nil
 }
 
-var errDamaged = errors.New("the gzip file is damaged or cut off here, and its rest is missing")
+// open makes r.text read the text of a file.
+func (r *Reader) open(file io.Reader) error {
+	r.packed.Reset(file)
+	if start, _ := r.packed.Peek(2); string(start) != "\x1f\x8b" { // an error comes again with the next read
+		r.text.Reset(savedtext.Reader(r.packed))
+		return nil
+	}
+	if err := r.gzip.Reset(r.packed); err != nil {
+		return err
+	}
+	r.text.Reset(savedtext.Reader(&r.gzip))
+	return nil
+}
+
+func (r *Reader) countIfRepeated(firstLine string) {
+	if hash := xxh3.HashString(firstLine); r.firstLines[hash] {
+		r.Summary.RepeatedFiles++
+	} else if len(r.firstLines) < maxFirstLines {
+		r.firstLines[hash] = true
+	}
+}
 
 // line returns the next line without the blanks around it. The last one comes with io.EOF.
 func (r *Reader) line() (string, error) {
