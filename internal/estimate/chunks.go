@@ -125,7 +125,7 @@ func (c *cluster) load(q *read, p pick, isCold bool) (f fetched) {
 		return f
 	}
 	f.isFirst = !e.blocks.has(bits.TrailingZeros16(uint16(wanted)))
-	length := int64(object.ChunkLen(sizeOrMax(q.size), p.number))
+	length := int64(object.ChunkLen(q.end, p.number))
 	all := blocksOf(0, length)
 	if q.aheadTo != 0 {
 		wanted = blocksOf(q.from-start, length)
@@ -198,7 +198,7 @@ func (c *cluster) useCopy(q *read, p pick) (copied int64, hasCopy bool) {
 	if wanted&^e.blocks == 0 {
 		return 0, true
 	}
-	length := int64(object.ChunkLen(sizeOrMax(q.size), p.number))
+	length := int64(object.ChunkLen(q.end, p.number))
 	if e.runs = min(e.runs+1, popularFrom); e.runs == popularFrom && c.mayCopy() {
 		copied, e.blocks = wanted.bytes(length), e.blocks|wanted
 		c.copied += float64(p.weight*copied) * float64(c.Nodes) / float64(c.watched)

@@ -61,6 +61,9 @@ func TestRulesOfTheNodes(t *testing.T) {
 	missing := func(seconds float64) string { return line(seconds, "GET", "a", 404, "bytes=200") }
 	list := func(seconds float64) string { return line(seconds, "GET", `""`, 200, "bytes=50 source=origin") }
 	write := line(1, "PUT", "a", 200, "bytes=0")
+	noSize := func(n int) string {
+		return line(float64(n), "GET", "a", 206, fmt.Sprintf(`bytes=%d range="bytes=%d-"`, mib, n*mib))
+	}
 	noRange := func(length int64) string {
 		return line(0, "GET", "a", 206, fmt.Sprintf("bytes=%d size=%d", length, 24*mib))
 	}
@@ -98,6 +101,7 @@ func TestRulesOfTheNodes(t *testing.T) {
 		{"blocks", nil, []string{part(0, 10, 10, 2*mib), part(0, 100, 10, 2*mib), part(0, mib-1, 2, 2*mib)}, 1, 3, 2, 3 * 64 * kib},
 		{"third miss", nil, []string{part(0, 0, 1, mib), part(0, 128*kib, 1, mib), part(0, 256*kib, 1, mib), part(0, mib-1, 1, mib)}, 1, 4, 3, mib + 64*kib},
 		{"read-ahead", nil, []string{part(0, 0, mib, 4*mib), part(1, mib, mib, 4*mib), part(2, 2*mib, mib, 4*mib), part(3, 3*mib, mib, 4*mib)}, 1, 4, 4, 4 * mib},
+		{"parts without sizes", nil, []string{noSize(0), noSize(1), noSize(2), noSize(3)}, 0, 4, 4, 4 * mib},
 		{"parts without ranges", nil, []string{noRange(8 * mib), noRange(8 * mib), noRange(8 * mib), noRange(8 * mib)}, 1, 4, 3, 24 * mib},
 	} {
 		f := estimate(t, func(o *Options) {

@@ -77,6 +77,7 @@ type read struct {
 	cell
 	policy  *policy
 	version uint32 // changes with the object
+	end     int64  // the object's size, or else the end of the furthest read so far. Nothing beyond it is fetched
 	client  uint64 // a random number, which selects the node that the client asks
 
 	infoWeight int64  // see sample.infoWeight
@@ -103,6 +104,7 @@ type replay struct {
 type objectState struct {
 	version uint32
 	size    int64
+	reached int64 // the end of the furthest read
 }
 
 // sequence is a reader whose ranges follow each other.
@@ -116,7 +118,7 @@ func (p *replay) prepare(r *record) *read {
 	if r.kind == logs.Write {
 		p.writes++
 		if o, ok := p.objects[r.key]; ok {
-			p.objects[r.key] = objectState{o.version + 1, logs.Unknown}
+			p.objects[r.key] = objectState{version: o.version + 1, size: logs.Unknown}
 		}
 		return nil
 	}
@@ -136,6 +138,10 @@ func (p *replay) prepare(r *record) *read {
 		q.version = p.writes // the log does not say which lists a write changes
 	} else {
 		p.identify(q)
+	}
+	if q.aheadTo > q.end {
+		q.aheadTo = q.end
+		q.aheadChunks = p.sample.picks(q.aheadChunks[:0], r.key, object.Chunks(r.to)*object.ChunkBytes, q.aheadTo)
 	}
 	if r.kind == logs.Head && q.size <= object.ExtentBytes {
 		q.probes = spaced(p.sample.picks(q.probes[:0], r.key, 0, q.size))
@@ -163,16 +169,16 @@ func (p *replay) identify(q *read) {
 	case !ok, o.size == logs.Unknown:
 		o.size = q.size
 	case q.kind == logs.NotFound:
-		o = objectState{o.version + 1, logs.Unknown}
+		o = objectState{version: o.version + 1, size: logs.Unknown}
 	case q.is(looseSize):
 		o.size = max(o.size, q.size)
 	case q.size != logs.Unknown && q.size != o.size:
-		o = objectState{o.version + 1, q.size}
+		o = objectState{version: o.version + 1, size: q.size}
 	}
-	if !ok || o != was {
+	if o.reached = max(o.reached, q.to); !ok || o != was {
 		p.objects[q.key] = o
 	}
-	q.version, q.size = o.version, o.size
+	q.version, q.size, q.end = o.version, o.size, max(o.size, o.reached)
 	if q.size < q.to {
 		q.size = logs.Unknown
 	}

@@ -94,10 +94,10 @@ func rounded(money float64) float64 { return math.Round(money*1e9) / 1e9 }
 // counts returns what a ledger would have counted.
 func (u *usage) counts(demand savings.Counts) savings.Counts {
 	whole := func(x float64) uint64 { return uint64(min(math.Round(x), 1<<62)) }
-	misses := min(whole(u.misses), demand[savings.DiskRequests])
+	misses, heads := min(whole(u.misses), demand[savings.DiskRequests]), min(whole(u.heads), demand[savings.DiskRequests]) // a sample may show more
 	demand[savings.DiskRequests] -= misses
 	demand.Add(&savings.Counts{
-		savings.OriginRequests: misses, savings.S3Gets: whole(u.gets), savings.S3Heads: whole(u.heads), savings.S3Lists: whole(u.lists),
+		savings.OriginRequests: misses, savings.S3Gets: whole(u.gets), savings.S3Heads: heads, savings.S3Lists: whole(u.lists),
 		savings.S3Bytes: whole(u.bytes), savings.ZoneBytes: whole(u.zoneBytes),
 	})
 	return demand

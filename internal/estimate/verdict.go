@@ -89,10 +89,10 @@ func notesOf(r *Report, o *Options) []string {
 	note(r.Gaps.NoRange > 0, "The logs lack ranges: %d reads were for a part of an object, and their lines do not say which. "+
 		"Parts of 1 MiB or more are taken to follow each other, and smaller ones to be anywhere in the object. The real hit ratio may be far from this estimate.", r.Gaps.NoRange)
 	note(r.Gaps.NoSize > 0, "The logs lack sizes: the lines of %d reads do not say how large the object is. "+
-		"The size of an earlier line is used, or else the bytes that were sent.", r.Gaps.NoSize)
+		"The size of an earlier line is used, or else the end of the furthest read so far.", r.Gaps.NoSize)
 	best := &r.Scenarios[r.Verdict.Scenario]
 	note(best.Revalidations > best.Total.S3Requests/10, "%.0f %% of the nodes' requests to S3 only confirm a cached object. Logs have no Cache-Control, so the lifetimes are "+
-		"those of the configuration. If objects may be cached for longer, try --ttl.", 100*float64(best.Revalidations)/float64(best.Total.S3Requests))
+		"those of the configuration. If objects may be cached for longer, try --ttl.", min(100, 100*float64(best.Revalidations)/float64(best.Total.S3Requests)))
 	note(r.Gaps.EdgeHits > 0 && !o.BehindCDN, "CloudFront answered %d of the %d requests from its own cache. The estimate treats all as requests to S3, as if there were no CloudFront. "+
 		"For a cache between CloudFront and S3, use --behind-cdn.", r.Gaps.EdgeHits, r.Input.Requests[logs.CloudFront])
 	note(r.Gaps.EdgeHits > 0 && o.BehindCDN, "The %d requests that CloudFront answered from its own cache are left out.", r.Gaps.EdgeHits)
