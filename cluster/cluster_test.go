@@ -289,6 +289,21 @@ func TestCrashedNodeComesBackAtAnotherAddress(t *testing.T) {
 	}
 }
 
+func TestExchangeReachesANodeThatRestartedUnnoticed(t *testing.T) {
+	w := newTestCluster(t)
+	nodes := w.ready(slowToDetect, "rook-0", "rook-1")
+	address := nodes[0].Self().GossipAddress
+	if err := nodes[0].Close(); err != nil {
+		t.Fatal(err)
+	}
+	again := w.start("rook-0", nil, func(o *Options) {
+		slowToDetect(o)
+		o.Bind = address
+	})
+	nodes[1].Exchange()
+	w.awaitState(again, "rook-1", Ready)
+}
+
 // dropsReady makes memberlist drop a node's first update after it became ready.
 type dropsReady struct {
 	node  string

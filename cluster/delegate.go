@@ -107,11 +107,18 @@ func (c *Cluster) update(edit func(*meta) error) error {
 			break
 		}
 	}
+	c.Exchange()
+	return nil
+}
+
+// Exchange makes this node exchange its list of members with a few live nodes soon, and returns at once.
+// A node that has restarted before its failure was noticed, and whose join entries lead to no other
+// member, would otherwise wait for gossip's next full exchange.
+func (c *Cluster) Exchange() {
 	select {
 	case c.news <- struct{}{}:
 	default:
 	}
-	return nil
 }
 
 // maxUpdates is how often a change is tried. After a Leave memberlist applies none.

@@ -31,7 +31,7 @@ type joiner struct {
 	contact  func(address string) error // exchanges the full state with a node
 	self     string
 	interval interval
-	news     chan struct{} // receives a value when this node's metadata has changed
+	news     chan struct{} // receives a value when this node's metadata has changed, and from Exchange
 	lost     chan struct{} // receives a value when a member has failed
 	log      *slog.Logger
 	failures *metrics.Counter

@@ -11,11 +11,14 @@ import (
 const (
 	// councilWatchInterval is how often the council is compared with gossip's list.
 	councilWatchInterval = 500 * time.Millisecond
+	// exchangeInterval is how often a node without a leader exchanges its list of members with others. Voters that
+	// have returned with empty disks may not know of the council otherwise.
+	exchangeInterval = 5 * time.Second
 	// lostQuorumLogInterval is how often a lost quorum is logged.
 	lostQuorumLogInterval = time.Minute
 )
 
-// watchCouncil drops removed members from this node's views, and logs a lost quorum, until the node closes.
+// watchCouncil drops removed members from this node's views, and looks into a missing leader, until the node closes.
 func (n *Node) watchCouncil(context.Context) error {
 	if n.cfg.Cluster.Alone() {
 		return nil
@@ -27,6 +30,7 @@ func (n *Node) watchCouncil(context.Context) error {
 		tick := time.NewTicker(councilWatchInterval)
 		defer tick.Stop()
 		var logged time.Time
+		exchanged := time.Now()
 		for {
 			select {
 			case <-tick.C:
@@ -34,6 +38,10 @@ func (n *Node) watchCouncil(context.Context) error {
 				return
 			}
 			n.dropRemovedMembers()
+			if time.Since(exchanged) >= exchangeInterval && n.lacksLeader() {
+				n.cluster.Exchange()
+				exchanged = time.Now()
+			}
 			if time.Since(logged) >= lostQuorumLogInterval && n.logLostQuorum() {
 				logged = time.Now()
 			}
@@ -61,6 +69,15 @@ func (n *Node) dropRemovedMembers() {
 			_ = n.cluster.Forget(m.Name) // fails only if the node is closing
 		}
 	}
+}
+
+// lacksLeader reports whether this node is in a council of which no leader reaches it.
+func (n *Node) lacksLeader() bool {
+	if n.purges.Leased(time.Now()) {
+		return false
+	}
+	s := n.council.Status()
+	return s.ID != [16]byte{} && s.Leader == ""
 }
 
 // logLostQuorum logs that the council needs to be replaced, and reports whether it does.
