@@ -220,6 +220,10 @@ bench-identity: ## Measure the cost of a cached token for a hit, in paired round
 bench-savings: build ## Compare the reported savings with the access logs, or with S3's count (ARGS='-trace FILE')
 	CGO_ENABLED=0 go run ./bench/savings $(ARGS)
 
+.PHONY: bench-estimate
+bench-estimate: build ## Measure the CPU time and memory of rookery estimate for ten million lines
+	CGO_ENABLED=0 go run ./bench/estimate $(ARGS)
+
 .PHONY: bench-ledger
 bench-ledger: ## Measure the cost of the savings ledger for a hit, in paired rounds
 	CGO_ENABLED=0 go run ./bench/ledger $(ARGS)

@@ -118,10 +118,7 @@ func (n *Node) addZoneBytes(node string, key object.Key, bytes int64) bool {
 // prices returns the prices in use and their currency.
 func (n *Node) prices() (savings.Prices, string) {
 	p := &n.current().cfg.Prices
-	return savings.Prices{
-		Get: p.GetPer1000, List: p.ListPer1000, KMS: p.KMSPer10000, Egress: p.EgressPerGB, Fetch: p.FetchPerGB,
-		Serve: p.ServePerGB, Gateway: p.GatewayPerGB, Zone: p.CrossZonePerGB, Node: p.NodePerHour,
-	}, p.Currency
+	return pricesOf(p), p.Currency
 }
 
 // sharedSize returns the size of the largest objects that have one owner for all zones, with
