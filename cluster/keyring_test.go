@@ -39,6 +39,9 @@ func TestKeysRotate(t *testing.T) {
 	}
 	council := byte(0)
 	for _, step := range []string{"ab", "ba", "b", "bc", "cb", "c"} {
+		if step == "b" { // once a key is removed, a message that was under way with it may be refused
+			wantNoneRejected(t, nodes)
+		}
 		for _, n := range nodes {
 			if err := n.SetKeys(keysOf(step)); err != nil {
 				t.Fatal(err)
@@ -60,16 +63,22 @@ func TestKeysRotate(t *testing.T) {
 		if lost := n.lines.count("WARN cluster member is failed"); lost != 0 {
 			t.Errorf("%s reported others as failed %d times", n.Self().Name, lost)
 		}
-		for _, kind := range n.opts.rejected.kinds {
-			if kind.Get() != 0 {
-				t.Errorf("%s refused gossip of its own cluster", n.Self().Name)
-			}
-		}
 	}
 	late := w.start("rook-3", []string{nodes[0].Self().GossipAddress}, func(o *Options) { o.GossipKey = gossipKey('a') })
 	w.await("an old key opens nothing", func() bool { return late.counters.joinFailures.Get() >= 2 })
 	if len(nodes[0].Members()) != 3 {
 		t.Error("a node with an old key has joined")
+	}
+}
+
+func wantNoneRejected(t *testing.T, nodes []*testNode) {
+	t.Helper()
+	for _, n := range nodes {
+		for _, kind := range n.opts.rejected.kinds {
+			if kind.Get() != 0 {
+				t.Errorf("%s refused gossip of its own cluster", n.Self().Name)
+			}
+		}
 	}
 }
 
