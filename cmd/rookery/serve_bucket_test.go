@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -138,6 +139,9 @@ func TestServeABucket(t *testing.T) {
 
 func TestServeAFolderWithCredentials(t *testing.T) {
 	asNewUser(t)
+	hup := make(chan os.Signal, 1)
+	signal.Notify(hup, syscall.SIGHUP) // under nohup, the node would inherit that the signal is ignored
+	defer signal.Stop(hup)
 	t.Setenv("AWS_ACCESS_KEY_ID", "AKID")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "SECRET")
 	t.Setenv("AWS_REGION", "eu-west-1")
