@@ -51,10 +51,10 @@ func TestMetricsPageListsEveryMetric(t *testing.T) {
 	}
 }
 
-// The functions that docs/architecture.md names are in the files that it names.
+// The functions that docs/dev/architecture.md names are in the files that it names.
 func TestFunctionsNamedInArchitectureExist(t *testing.T) {
 	root := filepath.Join("..", "..")
-	text, err := os.ReadFile(filepath.Join(root, "docs", "architecture.md"))
+	text, err := os.ReadFile(filepath.Join(root, "docs", "dev", "architecture.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -27,7 +27,7 @@ func TestTestsNamedInDocumentsExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for document, least := range map[string]int{"invariants.md": 40, "freshness.md": 60, "purge.md": 25, "yatagarasu.md": 25, "security.md": 20} {
+	for document, least := range map[string]int{"dev/invariants.md": 40, "freshness.md": 60, "purge.md": 25, "yatagarasu.md": 25, "security.md": 20} {
 		text, err := os.ReadFile(filepath.Join(root, "docs", document))
 		if err != nil {
 			t.Fatal(err)
