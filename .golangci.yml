@@ -1,5 +1,5 @@
 # golangci-lint v2.15.0 (.ci/tools builds it). The most important rules are
-# those on imports between packages; docs/architecture.md lists them.
+# those on imports between packages; docs/dev/architecture.md lists them.
 version: "2"
 
 run:

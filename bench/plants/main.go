@@ -1,5 +1,5 @@
 // Command plants plants known bugs and checks that the tests detect them. This finds tests that
-// cannot fail. Each bug is one file in .ci/plants.d, whose format docs/testing.md describes.
+// cannot fail. Each bug is one file in .ci/plants.d, whose format docs/dev/testing.md describes.
 //
 // The command runs in the module's root. It never changes the source: the compiler gets the edited
 // files through -overlay.
