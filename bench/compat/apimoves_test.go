@@ -6,19 +6,19 @@ import (
 	"strings"
 )
 
-// moves has the usable internal types that are now in another package, by their old keys. apidiff
-// reports each use of such a type as changed, although other modules could never name it.
+// moves has the usable types that are now in another package, by their old keys. apidiff
+// reports each use of such a type as changed, although the alias keeps programs compiling.
 type moves map[string]move
 
 type move struct{ from, to *types.Named }
 
-// findMoves returns the internal types of a whose old names are aliases in the new source.
+// findMoves returns the types of a whose old names are aliases in the new source.
 func (a *api) findMoves(importNew types.Importer) moves {
 	found := moves{}
 	for key, from := range a.types {
 		path, name := from.Obj().Pkg().Path(), from.Obj().Name()
 		pkg, err := importNew.Import(path)
-		if err != nil || !isInternal(path) {
+		if err != nil {
 			continue // apidiff reports what is missing
 		}
 		if alias, ok := pkg.Scope().Lookup(name).(*types.TypeName); ok && alias.IsAlias() {
