@@ -27,8 +27,10 @@ func TestTestsNamedInDocumentsExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for document, least := range map[string]int{"dev/invariants.md": 40, "freshness.md": 60, "purge.md": 25, "yatagarasu.md": 25, "security.md": 20} {
-		text, err := os.ReadFile(filepath.Join(root, "docs", document))
+	for document, least := range map[string]int{
+		"invariants.md": 40, "freshness.md": 60, "purge.md": 25, "yatagarasu.md": 25, "security.md": 20,
+	} {
+		text, err := os.ReadFile(filepath.Join(root, "docs", "dev", document))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -38,15 +40,15 @@ func TestTestsNamedInDocumentsExist(t *testing.T) {
 		}
 		for _, name := range named {
 			if !there[name] {
-				t.Errorf("docs/%s names %s, which does not exist", document, name)
+				t.Errorf("docs/dev/%s names %s, which does not exist", document, name)
 			}
 		}
 	}
 }
 
-// Every row of docs/freshness.md names a test.
+// Every row of docs/dev/freshness.md names a test.
 func TestEveryRowOfFreshnessNamesATest(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "freshness.md"))
+	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "dev", "freshness.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

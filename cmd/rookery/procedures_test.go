@@ -16,7 +16,7 @@ import (
 	"rookery/internal/s3test"
 )
 
-// procedures are three nodes on which the commands of docs/operations.md are run.
+// procedures are three nodes on which the commands of the manual are run.
 type procedures struct {
 	*machines
 	dir  string          // where the commands run
@@ -31,9 +31,13 @@ const exampleAdmin = "https://rookery-admin.example.com:9080"
 
 func newProcedures(t *testing.T) *procedures {
 	t.Helper()
-	page, err := manual.Read("../../docs/operations.md")
-	if err != nil {
-		t.Fatal(err)
+	var page manual.Text
+	for _, name := range []string{"operations.md", "capacity.md", "purge.md"} {
+		text, err := manual.Read("../../docs/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		page += text
 	}
 	p := &procedures{dir: t.TempDir(), done: map[string]bool{}}
 	for _, title := range procedureSections {
@@ -62,7 +66,7 @@ func (p *procedures) run(t *testing.T, n *machine, input string, commands ...str
 	t.Helper()
 	for _, command := range commands {
 		if _, known := p.done[command]; !known {
-			t.Fatalf("docs/operations.md lacks %q", command)
+			t.Fatalf("the manual lacks %q", command)
 		}
 		p.done[command] = true
 	}
@@ -116,7 +120,7 @@ func TestProcedures(t *testing.T) {
 	}
 	for command, done := range p.done {
 		if !done {
-			t.Errorf("the test lacks %q of docs/operations.md", command)
+			t.Errorf("the test lacks %q of the manual", command)
 		}
 	}
 }

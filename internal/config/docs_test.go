@@ -270,7 +270,9 @@ var yamlBlock = regexp.MustCompile("(?ms)^```yaml\n(.*?)^```$")
 
 // Examples start a node, and warn only on the lines that say "no effect".
 func TestExamplesInDocsLoad(t *testing.T) {
-	for path, want := range map[string]int{manual: 3, "../../README.md": 1, "../../docs/security.md": 1} {
+	for path, want := range map[string]int{
+		manual: 3, "../../README.md": 1, "../../docs/access.md": 1, "../../docs/audit.md": 1, "../../docs/throttling.md": 1,
+	} {
 		blocks := yamlBlock.FindAllStringSubmatch(readText(t, path), -1)
 		if len(blocks) < want {
 			t.Errorf("%s has %d examples, want at least %d", path, len(blocks), want)
