@@ -9,10 +9,11 @@ import (
 	"testing"
 )
 
+var testName = regexp.MustCompile(`\b(?:Test|Fuzz)[A-Z]\w+`)
+
 // The tests that documents refer to exist.
 func TestTestsNamedInDocumentsExist(t *testing.T) {
 	root := filepath.Join("..", "..")
-	test := regexp.MustCompile(`\b(?:Test|Fuzz)[A-Z]\w+`)
 	there := make(map[string]bool)
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, "_test.go") {
@@ -34,7 +35,7 @@ func TestTestsNamedInDocumentsExist(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		named := test.FindAllString(string(text), -1)
+		named := testName.FindAllString(string(text), -1)
 		if len(named) < least {
 			t.Errorf("%s names only %d tests: is this the right document?", document, len(named))
 		}
@@ -63,5 +64,19 @@ func TestEveryRowOfFreshnessNamesATest(t *testing.T) {
 	}
 	if rows < 50 {
 		t.Errorf("only %d rows", rows)
+	}
+}
+
+// Pages for users name no tests. Those belong in docs/dev.
+func TestUsersPagesNameNoTests(t *testing.T) {
+	pages, err := filepath.Glob(filepath.Join("..", "..", "docs", "*.md"))
+	if err != nil || len(pages) == 0 {
+		t.Fatalf("no pages: %v", err)
+	}
+	for _, page := range pages {
+		page = "docs/" + filepath.Base(page)
+		if name := testName.FindString(readFile(t, page)); name != "" {
+			t.Errorf("%s names %s: move that to a page in docs/dev", page, name)
+		}
 	}
 }
