@@ -127,6 +127,7 @@ func (h *handler) savings(w http.ResponseWriter, r *http.Request) {
 		writeError(w, http.StatusServiceUnavailable, codeUnavailable, "cannot read the ledger: "+err.Error())
 		return
 	}
+	q.From = q.Start(now)
 	v := savingsView(q, &ledgers)
 	if format == "csv" || format == "" && strings.Contains(r.Header.Get("Accept"), "text/csv") {
 		w.Header().Set("Content-Type", "text/csv; charset=utf-8")

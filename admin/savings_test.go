@@ -100,6 +100,17 @@ func TestSavingsOfDurationsBeforeNow(t *testing.T) {
 	}
 }
 
+func TestSavingsNameTheTimeFromWhichTheyCount(t *testing.T) {
+	srv := listen(t, withSavings(new(savings.Query)))
+	for from, want := range map[string]time.Time{"90m": noon.Add(-2 * time.Hour), "20d": noon.AddDate(0, 0, -20).Add(-12 * time.Hour)} {
+		_, body := request(t, http.MethodGet, srv.URL+"/admin/savings?from="+from, "Bearer "+token)
+		var got admin.Savings
+		if err := json.Unmarshal([]byte(body), &got); err != nil || !got.From.Equal(want) {
+			t.Errorf("from=%s: %v, want %v (%v)", from, got.From, want, err)
+		}
+	}
+}
+
 func TestInvalidSavingsQueries(t *testing.T) {
 	var q savings.Query
 	srv := listen(t, withSavings(&q))

@@ -96,6 +96,12 @@ func (q Query) span(now time.Time) span {
 	return s
 }
 
+// Start returns the beginning of the hour or day that contains From. The sums count from then on.
+func (q Query) Start(now time.Time) time.Time {
+	s := q.span(now)
+	return time.Unix(s.from*s.hours*hourSeconds, 0).UTC()
+}
+
 // Sums adds up what this node has counted, and the copies that it has of other ledgers. The hours that
 // contain From and To count as a whole, or the days where there are no hours any more.
 func (l *Ledger) Sums(q Query) ([]DiskSum, error) {
