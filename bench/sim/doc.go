@@ -5,5 +5,5 @@
 // gossip is memberlist's own and cluster's own code, over a network in memory
 // and a clock that does not wait (testing/synctest). So it is a test, and a small
 // cluster is simulated with every run of the tests; `make bench-scale` prints the
-// tables of docs/scale.md.
+// tables of docs/benchmarks.md, "Scale".
 package sim

@@ -7,7 +7,7 @@ section: net
 priority: optional
 maintainer: The Rookery maintainers <rookery@localhost>
 description: |
-  A clustered read cache in front of S3.
+  A clustered cache in front of S3.
   Each object is fetched from S3 once, kept on disk and in memory, and served by every node.
 license: MIT
 contents:

@@ -30,7 +30,7 @@ func (c *Challenge) key(initial bool, doc string) keySpec {
 // section declares the section auth at the top. Yatagarasu's documents have other keys there.
 func (c *Challenge) section() value {
 	return part(append(keys{
-		c.key(false, "Answer to clients without a valid token: `s3` is 403 `AccessDenied`, `bearer` is 401 with `WWW-Authenticate: Bearer` (RFC 6750). See [401 instead of 403](security.md#401-instead-of-403)"),
+		c.key(false, "Answer to clients without a valid token: `s3` is 403 `AccessDenied`, `bearer` is 401 with `WWW-Authenticate: Bearer` (RFC 6750). See [401 instead of 403](access.md#401-instead-of-403)"),
 	}, obsolete("auth")...))
 }
 
@@ -116,7 +116,7 @@ func (k *SigV4Key) keys() keys {
 	secretKey := key("secret_key", secret(&k.SecretKey, longEnough(16)).must(), "${JWT_SECRET}", "16 characters or more")
 	return append(keys{
 		key("access_key", text(&k.AccessKey, accessKey, "").must().after(func(*section) { k.Subject = k.AccessKey }), "AKSHOP1",
-			"Clients sign requests and URLs with these credentials, and never hold those of S3. 3 to 128 letters, digits and `._+@-`. See [signatures](security.md#signatures)"),
+			"Clients sign requests and URLs with these credentials, and never hold those of S3. 3 to 128 letters, digits and `._+@-`. See [signatures](access.md#signatures)"),
 		key("subject", text(&k.Subject, plainText, "").as("", "the access key"), "shop", "Who holds the credentials, for logs and limits"),
 		key("actions", texts(&k.Actions, action).as("", "`[read, list]`"), "[read, list, write, delete]", "What the credentials allow: `read`, `list`, `write` and `delete`. The last two need `writes` in the bucket"),
 	}, orFile(secretKey, &k.SecretFile, "/secrets/shop-key")...)
@@ -132,7 +132,7 @@ func (a *BucketAuth) signedURLKeys() keys {
 func (k *SignedURLKey) keys() keys {
 	return append(keys{
 		key("id", text(&k.ID, keyID, "").must(), "k1",
-			"Name of a key for Rookery's own signed URLs, which `rookery sign` makes. Several keys let you change them. See [signed URLs](security.md#signed-urls)"),
+			"Name of a key for Rookery's own signed URLs, which `rookery sign` makes. Several keys let you change them. See [signed URLs](access.md#signed-urls)"),
 	}, orFile(key("secret", secret(&k.Secret, longEnough(32)).must(), "${JWT_SECRET}", "32 characters or more"), &k.SecretFile, "/secrets/url-key")...)
 }
 

@@ -45,7 +45,7 @@ type OpenFGA struct {
 func (a *Authorization) section() value {
 	kind := ""
 	own := key("type", choice(&kind, "", oneOf("opa", "openfga")...).must(), "opa",
-		"The server that decides on every read, in addition to `auth` or alone: an [Open Policy Agent](security.md#open-policy-agent) or [OpenFGA](security.md#openfga)")
+		"The server that decides on every read, in addition to `auth` or alone: an [Open Policy Agent](access.md#open-policy-agent) or [OpenFGA](access.md#openfga)")
 	opa, openFGA := new(OPA).ownKeys(), new(OpenFGA).ownKeys()
 	return value{
 		field: a, keys: slices.Concat(keys{own}, opa.neededFor("opa"), openFGA.neededFor("openfga"), new(PolicyServer).keys()),
@@ -116,7 +116,7 @@ func (p *PolicyServer) failMode(name string) keySpec {
 		}
 	}
 	return key(name, choice(&p.FailOpen, false, word[bool]{"closed", false}, word[bool]{"open", true}).after(warn), "closed",
-		"While the server does not answer, `closed` refuses all reads. `open` allows them, and gives a warning. See [without an answer](security.md#without-an-answer)")
+		"While the server does not answer, `closed` refuses all reads. `open` allows them, and gives a warning. See [without an answer](access.md#without-an-answer)")
 }
 
 func (o *OPA) keys() keys { return append(o.ownKeys(), o.PolicyServer.keys()...) }

@@ -63,7 +63,7 @@ func (c *Cluster) keys() keys {
 		key("gossip_key", gossipSecret(&c.GossipKey), "${GOSSIP_KEY}",
 			"The same on every node: `openssl rand -base64 32`. It encrypts gossip, and the certificates between nodes derive from it"),
 		key("gossip_key_file", text(&c.GossipKeyFile, filePath, ""), "/keys/gossip",
-			"In place of `gossip_key`: a file with one key a line. The first encrypts, all decrypt. Changes are used while the node runs, so keys can be [changed](operations.md#changing-the-gossip-key) without a restart"),
+			"In place of `gossip_key`: a file with one key a line. The first encrypts, all decrypt. Changes are used while the node runs, so keys can be [changed](secrets.md#change-the-gossip-key) without a restart"),
 		key("label", text(&c.Label, named, ""), "prod",
 			"Name of the cluster, the same on every node. Nodes with another label, or none, never join, whatever keys they have"),
 		key("founder", text(&c.Founder, named, "").as("", "the node itself if alone, else its name with its number replaced by 0"), "rook-5",

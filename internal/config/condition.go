@@ -63,7 +63,7 @@ func (c *Condition) keys(depth int) keys {
 			"Needed with `claim`. `contains`: the value is in the array, or the text in the text. `regex` must match the whole text (RE2)"),
 		key("value", c.value(), "admin", "What the claim is compared with"),
 		key("path", c.path(), `"/users/${sub}/**"`,
-			"The object's name matches the pattern, or one of the list. `${…}` is a claim (nothing comes from the environment here), `*` one whole segment, `/**` at the end everything below. See [JWT](security.md#jwt)"),
+			"The object's name matches the pattern, or one of the list. `${…}` is a claim (nothing comes from the environment here), `*` one whole segment, `/**` at the end everything below. See [JWT](access.md#jwt)"),
 		key("and", conditions(&c.And, depth+1), "[{claim: n, operator: gt, value: 5}]", "All of them are met"),
 		key("or", conditions(&c.Or, depth+1), "[{claim: n, operator: lte, value: 5}]", "One of them is met"),
 		key("not", c.not(depth), "{claim: guest, operator: exists}",

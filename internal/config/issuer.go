@@ -61,7 +61,7 @@ func (i *Issuer) keys() keys {
 		key("secret", i.given("secret", "HS", func(k *TokenKey) value { return secret(&k.Secret, anyText) }), "${JWT_SECRET}",
 			"For the one HS… in `algorithm`: 32, 48 or 64 bytes at least, as it is (no base64)"),
 		key("secret_file", i.given("secret_file", "HS", func(k *TokenKey) value { return k.secretKeys()[1].value }), "/secrets/jwt-secret",
-			"A file with `secret` alone, in place of that key. A changed file is [used while the node runs](operations.md#change-secrets)"),
+			"A file with `secret` alone, in place of that key. A changed file is [used while the node runs](secrets.md)"),
 		key("rsa_public_key_path", i.given("rsa_public_key_path", "RS PS", keyPath), "/keys/rsa.pem",
 			"PEM file of a public key or a certificate, for the one RS… or PS… in `algorithm`. 2048 bits at least"),
 		key("ecdsa_public_key_path", i.given("ecdsa_public_key_path", "ES", keyPath), "/keys/ecdsa.pem", "PEM file for the one ES… in `algorithm`"),

@@ -72,7 +72,7 @@ func (o Place) withoutSecretsOfFile() Place {
 func (o *S3) keys() keys {
 	own := keys{
 		key("prefix", text(&o.Prefix, keyPrefix, ""), "team-a/",
-			"Show only the objects whose keys at S3 begin with this text. Clients see and write names without it, and reach no other key. See [one S3 bucket for several teams](security.md#one-s3-bucket-for-several-teams)"),
+			"Show only the objects whose keys at S3 begin with this text. Clients see and write names without it, and reach no other key. See [one S3 bucket for several teams](access.md#one-s3-bucket-for-several-teams)"),
 		key("connection_pool_size", integer(&o.MaxConns, 50, 10000), "200",
 			"Reads from S3 at once, from their sending until their bodies are read, and as many writes. Twenty times as many may wait, 10 s at most; further ones get 503 with `Retry-After`"),
 	}
@@ -96,7 +96,7 @@ func (o *Place) keys() keys {
 		key("access_key", secret(&o.AccessKey, anyText).as("", "the SDK's default chain").shownIf(o.givesKeys), "${ACCESS_KEY}", "Credentials for S3. Give both keys or none"),
 		key("secret_key", secret(&o.SecretKey, anyText).as("", "the SDK's default chain").shownIf(o.givesKeys), "${SECRET_KEY}", "The secret key of these credentials"),
 		key("credentials_file", o.credentialsFile(), "/secrets/s3/credentials",
-			"A file with the credentials, in place of both keys: AWS's shared credentials file with the profile `default` or a single one, or a directory with a file for each of `aws_access_key_id`, `aws_secret_access_key` and, if there is one, `aws_session_token`. A changed file is [used while the node runs](operations.md#change-secrets)"),
+			"A file with the credentials, in place of both keys: AWS's shared credentials file with the profile `default` or a single one, or a directory with a file for each of `aws_access_key_id`, `aws_secret_access_key` and, if there is one, `aws_session_token`. A changed file is [used while the node runs](secrets.md)"),
 		key("anonymous", boolean(&o.Anonymous, false), "true", "Do not sign requests"),
 		key("path_style", boolean(&o.PathStyle, false).as("", "`false`; with `endpoint` `true`"), "true", "Ask S3 for `/<bucket>/<key>` instead of `<bucket>.<host>`"),
 		key("requester_pays", boolean(&o.RequesterPays, false), "true",

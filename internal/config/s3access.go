@@ -20,7 +20,7 @@ type S3Access struct {
 func (a *S3Access) keys() keys {
 	return keys{
 		key("enabled", boolean(&a.Enabled, false), "true",
-			"S3 decides: clients sign for S3 with credentials of their own, and the node sends S3 their requests. See [clients with credentials of S3](security.md#clients-with-credentials-of-s3)"),
+			"S3 decides: clients sign for S3 with credentials of their own, and the node sends S3 their requests. See [clients with credentials of S3](access.md#clients-with-credentials-of-s3)"),
 		key("hosts", oneOrMore(&a.Hosts, hostName).as("", "that of `s3.endpoint`, or AWS's for `s3.region`"), "s3.example.com",
 			"Names of the endpoint for which clients sign, if the node itself reaches S3 under another one"),
 		key("remember", duration(&a.Remember, 10*time.Second, 0, 5*time.Minute), "1m",

@@ -77,19 +77,19 @@ func (s *Server) keys() keys {
 		nested("security_limits", part(s.SecurityLimits.keys(), s.SecurityLimits.check)),
 		nested("timeouts", part(s.Timeouts.keys())),
 		key("min_rate", size(&s.MinRate, 2*kib, 0, gib), "16KiB",
-			"Bytes a second that a client must read while an answer waits for it, or send in an [upload](writes.md#limits-on-uploads). It may be behind by `server.timeouts.stall`, or by what this rate needs for 512 KiB. `0`: the client must read each 128 KiB within `stall`. See [slow clients](security.md#slow-clients-and-large-requests)"),
+			"Bytes a second that a client must read while an answer waits for it, or send in an [upload](writes.md#limits-on-uploads). It may be behind by `server.timeouts.stall`, or by what this rate needs for 512 KiB. `0`: the client must read each 128 KiB within `stall`. See [slow clients](throttling.md#slow-clients-and-large-requests)"),
 		key("max_connections", integer(&s.MaxConnections, 0, mostConnections).live().
 			as("", "a quarter more than `server.max_concurrent_requests`: 10240 for 512 MiB; less if the process may open few files"), "20000",
-			"Connections of clients at once. Beyond it the connection that has been idle longest is closed for the new one. A connection takes about 20 KiB, which is not part of `cache.memory`. See [many connections](security.md#many-connections)"),
+			"Connections of clients at once. Beyond it the connection that has been idle longest is closed for the new one. A connection takes about 20 KiB, which is not part of `cache.memory`. See [many connections](throttling.md#many-connections)"),
 		key("max_connections_per_address", integer(&s.MaxConnectionsPerAddress, 0, mostConnections).live(), "200",
 			"Connections from one IPv4 address or /64 of IPv6; further ones are closed. Connections of `server.trusted_proxies`, and the balancers' own of `server.proxy_protocol`, do not count"),
 		key("request_timeout", seconds(&s.RequestTimeout, 0, time.Second, time.Hour).live(), "30",
 			"How long a request may take until its answer begins, with all timeouts and retries of S3; then the client gets 504. It does not bound the body"),
 		nested("tls", optional(&s.TLS, (*TLS).keys, checkPair)),
 		key("proxy_protocol", networks(&s.ProxyProtocol), "[10.0.0.0/8]",
-			"Balancers whose connections begin with a header of the PROXY protocol, version 1 or 2. Connections without one are closed. See [the PROXY protocol](security.md#the-proxy-protocol)"),
+			"Balancers whose connections begin with a header of the PROXY protocol, version 1 or 2. Connections without one are closed. See [the PROXY protocol](access.md#the-proxy-protocol)"),
 		key("trusted_proxies", networks(&s.TrustedProxies).live(), "[10.0.0.0/8]",
-			"Proxies whose `X-Forwarded-For`, `Forwarded`, `X-Forwarded-Proto` and `X-Forwarded-Host` are trusted: the client is the last address in them that is not one of these. See [addresses](security.md#addresses)"),
+			"Proxies whose `X-Forwarded-For`, `Forwarded`, `X-Forwarded-Proto` and `X-Forwarded-Host` are trusted: the client is the last address in them that is not one of these. See [addresses](access.md#addresses)"),
 		nested("ip_filter", part(s.IPFilter.keys()).live()),
 		nested("rate_limits", part(s.RateLimits.keys()).live()),
 		nested("uploads", part(s.Uploads.keys("to the node", mostUploads)).live()),
@@ -99,11 +99,11 @@ func (s *Server) keys() keys {
 func (l *SecurityLimits) keys() keys {
 	return keys{
 		key("max_header_size", size(&l.MaxHeaderBytes, 64*kib, kib, mib), "32KB",
-			"Size of a request line and its header fields, as HTTP/1.1 writes them. Beyond it the client gets 431. See [large requests](security.md#slow-clients-and-large-requests)"),
+			"Size of a request line and its header fields, as HTTP/1.1 writes them. Beyond it the client gets 431. See [large requests](throttling.md#slow-clients-and-large-requests)"),
 		key("max_uri_length", size(&l.MaxURIBytes, 8*kib, 256, 64*kib), "16KiB",
 			"Length of a path and its query, as they are sent. Beyond it the client gets 414. It is part of `max_header_size`, and no larger where only that is given"),
 		key("max_body_size", size(&l.MaxBodyBytes, 10*mib, 1, math.MaxInt64), "20MB",
-			"Size of a request's body. Reads have none, so a request with a body gets 400, and one with a larger body 413. See [one request](security.md#one-request-is-one-request)"),
+			"Size of a request's body. Reads have none, so a request with a body gets 400, and one with a larger body 413. See [one request](throttling.md#one-request-is-one-request)"),
 	}
 }
 

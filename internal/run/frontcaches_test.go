@@ -18,7 +18,7 @@ import (
 	"rookery/internal/s3test"
 )
 
-// frontCaches are the caches with the settings in docs/security.md. Varnish has only its
+// frontCaches are the caches with the settings in docs/access.md. Varnish has only its
 // built-in rules.
 var frontCaches = map[string]struct {
 	program, file string
