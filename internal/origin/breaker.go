@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/origin/s3client"
 )
 
 // Breaker configures when requests to a failing origin stop. Zero values are replaced by defaults.
@@ -20,18 +22,10 @@ type Breaker struct {
 }
 
 func (b *Breaker) complete() {
-	b.FailureThreshold = orElse(b.FailureThreshold, 5)
-	b.SuccessThreshold = orElse(b.SuccessThreshold, 2)
-	b.HalfOpenRequests = orElse(b.HalfOpenRequests, 3)
-	b.Timeout = orElse(b.Timeout, time.Minute)
-}
-
-func orElse[T comparable](v, fallback T) T {
-	var zero T
-	if v == zero {
-		return fallback
-	}
-	return v
+	b.FailureThreshold = cmp.Or(b.FailureThreshold, 5)
+	b.SuccessThreshold = cmp.Or(b.SuccessThreshold, 2)
+	b.HalfOpenRequests = cmp.Or(b.HalfOpenRequests, 3)
+	b.Timeout = cmp.Or(b.Timeout, time.Minute)
 }
 
 type state int
@@ -158,7 +152,7 @@ func refuse(why error, code, message string, wait time.Duration) error {
 // settle counts the result of a request that admit let through.
 func (b *breaker) settle(ctx context.Context, p pass, err error) {
 	v := verdictOf(ctx, err)
-	if errors.Is(err, errCredentials) {
+	if errors.Is(err, s3client.ErrCredentials) {
 		b.requestProbe()
 	}
 	b.mu.Lock()
@@ -190,8 +184,8 @@ func (b *breaker) current() state {
 	return b.state
 }
 
-// opening returns a context that ends when the breaker opens; never if it is not closed now.
-func (b *breaker) opening() context.Context {
+// Opening returns a context that ends when the breaker opens; never if it is not closed now.
+func (b *breaker) Opening() context.Context {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.state != closed {

@@ -1,19 +1,8 @@
-// Package origin reads from S3 through aws-sdk-go-v2, and protects S3 from overload. A
-// Client sends single HEADs and GETs. An Origin is what a node uses: the clients of one or
-// more replicas. Origin.Get (read.go) chooses a replica (route.go), whose member admits the
-// request, sends it, and observes the answer (member.go).
+// Package origin is a bucket's S3 as a node uses it: one or more replicas, each protected from overload.
+// Origin.Get (read.go) chooses a replica (plan.go, route.go), which admits the request, sends it, and
+// observes the answer (replica.go).
 //
-// The package owns the credentials, which never leave it, the connections, and the checks
-// of every answer: one that contradicts the request becomes object.ErrBroken or
-// object.ErrGone, and its bytes never reach a caller. The SDK chooses the endpoint, manages
-// the credentials and signs. Requests for objects are then sent by this package (direct).
-// The SDK's client sends all others, and those to buckets with special signing. Answers are
-// parsed here, because an Info keeps every header as S3 sent it.
-//
-// It also tells which setting is wrong if a bucket cannot be read (check.go, fault.go).
-//
-// The package does not retry a failed request at the same S3, follow redirects to other
-// hosts, resume a body, or decode or verify one. Other packages are responsible for these.
-// (net/http itself repeats a request if a kept connection turns out to be closed before any
-// answer; S3 sees only one attempt.) A write is repeated only if S3 cannot have done it (delivery.go).
+// The package owns the choice between replicas, failover, and each replica's breaker, limits, rate,
+// hedging and probes. It neither builds requests nor parses answers: each replica has an
+// s3client.Client for that.
 package origin

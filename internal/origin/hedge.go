@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -25,7 +26,7 @@ const (
 // other request is cancelled, and its body closed. A nil hedge sends no second requests. Safe for concurrent use.
 type hedge struct {
 	policy Hedge
-	places *limit // second requests are only sent if there is a free place; nil: no limit
+	slots  *limit // second requests are only sent if there is a free slot; nil: no limit
 	count  hedgeCounters
 	losers sync.WaitGroup
 
@@ -36,9 +37,9 @@ type hedge struct {
 	closed bool
 }
 
-func newHedge(p Hedge, places *limit, c hedgeCounters) *hedge {
-	p.MaxExtra = orElse(p.MaxExtra, 0.05)
-	return &hedge{policy: p, places: places, count: c}
+func newHedge(p Hedge, slots *limit, c hedgeCounters) *hedge {
+	p.MaxExtra = cmp.Or(p.MaxExtra, 0.05)
+	return &hedge{policy: p, slots: slots, count: c}
 }
 
 // lap is the result of one of the two requests.
@@ -85,7 +86,7 @@ func race[T any](ctx context.Context, h *hedge, ask func(context.Context) (T, er
 	second, cancel := context.WithCancel(ctx)
 	cancelSecond := sync.OnceFunc(func() {
 		cancel()
-		h.places.leave()
+		h.slots.leave()
 	})
 	h.losers.Go(func() {
 		answer, err := ask(second)
@@ -152,11 +153,11 @@ func (h *hedge) took(start time.Time, err error) {
 	h.oldest = (h.oldest + 1) % hedgeSamples
 }
 
-// mayHedge reserves credit and a place for a second request.
+// mayHedge reserves credit and a slot for a second request.
 func (h *hedge) mayHedge() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.credit < 1 || !h.places.try() {
+	if h.credit < 1 || !h.slots.try() {
 		h.count.withheld.Inc()
 		return false
 	}

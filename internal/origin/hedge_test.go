@@ -24,7 +24,7 @@ func TestALateRequestIsHedged(t *testing.T) {
 			}
 			return 5 * time.Millisecond
 		}}
-		m := protected(s, Care{Hedge: Hedge{Quantile: 0.8, MaxExtra: 0.2}})
+		m := protected(s, Protection{Hedge: Hedge{Quantile: 0.8, MaxExtra: 0.2}})
 		h := m.hedge
 		for range hedgeMinSamples + 4 {
 			if _, err := m.Head(t.Context(), object.Key{}, ""); err != nil {
@@ -54,7 +54,7 @@ func TestALateRequestIsHedged(t *testing.T) {
 func TestHedgesHaveACap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeSource{takes: func(n int) time.Duration { return time.Duration(n) * time.Millisecond }} // each later than all before
-		m := protected(s, Care{Hedge: Hedge{Quantile: 0.5}})
+		m := protected(s, Protection{Hedge: Hedge{Quantile: 0.5}})
 		h := m.hedge
 		for range 1000 {
 			if _, err := m.Head(t.Context(), object.Key{}, ""); err != nil {
@@ -74,8 +74,8 @@ func TestHedgesHaveACap(t *testing.T) {
 func TestAHedgeNeedsAPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeSource{takes: func(n int) time.Duration { return time.Duration(n) * time.Millisecond }}
-		m := protected(s, Care{MaxRequests: 1, Hedge: Hedge{Quantile: 0.5, MaxExtra: 1}})
-		h, places := m.hedge, m.places
+		m := protected(s, Protection{MaxRequests: 1, Hedge: Hedge{Quantile: 0.5, MaxExtra: 1}})
+		h, slots := m.hedge, m.slots
 		for range 100 {
 			if _, err := m.Head(t.Context(), object.Key{}, ""); err != nil {
 				t.Fatal(err)
@@ -84,15 +84,15 @@ func TestAHedgeNeedsAPlace(t *testing.T) {
 		if s.asked != 100 {
 			t.Errorf("%d requests with one place", s.asked)
 		}
-		places.max, places.slowed = 2, 2
+		slots.max, slots.slowed = 2, 2
 		for range 10 {
 			if _, err := m.Head(t.Context(), object.Key{}, ""); err != nil {
 				t.Fatal(err)
 			}
 		}
 		h.losers.Wait()
-		if _, used, _ := places.load(); s.asked != 120 || used != 0 {
-			t.Errorf("%d requests with two places, %d still held", s.asked, used)
+		if _, used, _ := slots.load(); s.asked != 120 || used != 0 {
+			t.Errorf("%d requests with two slots, %d still held", s.asked, used)
 		}
 	})
 }
@@ -113,7 +113,7 @@ func TestAFailureLosesToAnAnswer(t *testing.T) {
 // Over sockets: the first GET blocks before its header, the second returns the body, and the first
 // is cancelled at S3.
 func TestTheLoserOfARaceIsCancelled(t *testing.T) {
-	o := careFor(t, 1, Care{MaxRequests: 8, Hedge: Hedge{Quantile: 0.9, MaxExtra: 1}}, func(o *Options) { o.Timeout = 10 * time.Second })
+	o := openProtected(t, 1, Protection{MaxRequests: 8, Hedge: Hedge{Quantile: 0.9, MaxExtra: 1}}, func(o *Options) { o.Timeout = 10 * time.Second })
 	for range hedgeMinSamples {
 		o.mustRead()
 	}
@@ -130,8 +130,8 @@ func TestTheLoserOfARaceIsCancelled(t *testing.T) {
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
-	o.members[0].hedge.losers.Wait()
-	if _, used, _ := o.members[0].places.load(); used != 0 {
-		t.Errorf("%d places are still held", used)
+	o.replicas[0].hedge.losers.Wait()
+	if _, used, _ := o.replicas[0].slots.load(); used != 0 {
+		t.Errorf("%d slots are still held", used)
 	}
 }

@@ -12,17 +12,17 @@ import (
 )
 
 const (
-	// maxWait is how long a request may wait for a place.
+	// maxWait is how long a request may wait for a slot.
 	maxWait = 10 * time.Second
 	// waitersPerPlace limits the queue.
 	waitersPerPlace = 20
-	// calmAfter is how long after a SlowDown all places are open again.
+	// calmAfter is how long after a SlowDown all slots are open again.
 	calmAfter = 30 * time.Second
 )
 
-// limit bounds the concurrent requests to an origin. A GET holds its place until its body is
+// limit bounds the concurrent requests to an origin. A GET holds its slot until its body is
 // closed. Further requests wait in order of arrival, up to a maximum time and number. When the
-// origin asks to slow down, half of the places close and then reopen one by one (see throttle).
+// origin asks to slow down, half of the slots close and then reopen one by one (see throttle).
 // A nil limit allows everything. Safe for concurrent use.
 type limit struct {
 	max   int
@@ -31,39 +31,39 @@ type limit struct {
 
 	mu      sync.Mutex
 	used    int
-	waiting []chan struct{} // in order; each is closed when its request gets a place
-	// After a SlowDown, or when S3 was overloaded: how many places were left open, and when.
+	waiting []chan struct{} // in order; each is closed when its request gets a slot
+	// After a SlowDown, or when S3 was overloaded: how many slots were left open, and when.
 	slowed   int
 	slowedAt time.Time
 	overload overload
 }
 
-var errNoPlace = errors.New("no place for another request to the origin")
+var errNoSlot = errors.New("no place for another request to the origin")
 
-func newLimit(places int, now func() time.Time, c limitCounters) *limit {
-	return &limit{max: places, slowed: places, now: now, count: c}
+func newLimit(slots int, now func() time.Time, c limitCounters) *limit {
+	return &limit{max: slots, slowed: slots, now: now, count: c}
 }
 
-// placed is a body that releases something when it is closed.
-type placed struct {
+// releasing is a body that releases something when it is closed.
+type releasing struct {
 	io.ReadCloser
 	leave func()
 }
 
-func (p *placed) Close() error {
+func (p *releasing) Close() error {
 	defer p.leave()
 	return p.ReadCloser.Close()
 }
 
-// enter waits for a place, and returns an error if it gets none.
+// enter waits for a slot, and returns an error if it gets none.
 func (l *limit) enter(ctx context.Context) error {
 	if l == nil {
 		return nil
 	}
 	l.mu.Lock()
-	l.admit() // places reopen over time
+	l.admit() // slots reopen over time
 	switch {
-	case l.used < l.places(): // then the queue is empty
+	case l.used < l.slots(): // then the queue is empty
 		l.used++
 		l.mu.Unlock()
 		return nil
@@ -71,8 +71,8 @@ func (l *limit) enter(ctx context.Context) error {
 		l.mu.Unlock()
 		return l.reject()
 	}
-	turn := make(chan struct{})
-	l.waiting = append(l.waiting, turn)
+	granted := make(chan struct{})
+	l.waiting = append(l.waiting, granted)
 	l.mu.Unlock()
 	_, step := trace.Begin(ctx, trace.Place, "wait for a place")
 	defer step.End(nil)
@@ -80,14 +80,14 @@ func (l *limit) enter(ctx context.Context) error {
 	defer timer.Stop()
 	var err error
 	select {
-	case <-turn:
+	case <-granted:
 		l.count.waited.Inc()
 		return nil
 	case <-timer.C:
 	case <-ctx.Done():
 		err = ctx.Err()
 	}
-	l.giveUp(turn)
+	l.giveUp(granted)
 	if err == nil {
 		err = l.reject()
 	}
@@ -96,15 +96,15 @@ func (l *limit) enter(ctx context.Context) error {
 
 func (l *limit) reject() error {
 	l.count.rejected.Inc()
-	return refuse(errNoPlace, "SlowDown", "Too many requests to the origin.", time.Second)
+	return refuse(errNoSlot, "SlowDown", "Too many requests to the origin.", time.Second)
 }
 
-// giveUp removes a request from the queue. If it got a place at the same moment, the next request
-// gets that place.
-func (l *limit) giveUp(turn chan struct{}) {
+// giveUp removes a request from the queue. If it got a slot at the same moment, the next request
+// gets that slot.
+func (l *limit) giveUp(granted chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	i := slices.Index(l.waiting, turn)
+	i := slices.Index(l.waiting, granted)
 	if i < 0 {
 		l.used--
 		l.admit()
@@ -113,14 +113,14 @@ func (l *limit) giveUp(turn chan struct{}) {
 	l.waiting = slices.Delete(l.waiting, i, i+1)
 }
 
-// try takes a place if one is free.
+// try takes a slot if one is free.
 func (l *limit) try() bool {
 	if l == nil {
 		return true
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.waiting) > 0 || l.used >= l.places() {
+	if len(l.waiting) > 0 || l.used >= l.slots() {
 		return false
 	}
 	l.used++
@@ -137,18 +137,18 @@ func (l *limit) leave() {
 	l.admit()
 }
 
-// admit gives free places to waiting requests. The caller holds mu.
+// admit gives free slots to waiting requests. The caller holds mu.
 func (l *limit) admit() {
-	for len(l.waiting) > 0 && l.used < l.places() {
+	for len(l.waiting) > 0 && l.used < l.slots() {
 		l.used++
 		close(l.waiting[0])
 		l.waiting = l.waiting[1:]
 	}
 }
 
-// places returns how many places are open: all, or after a SlowDown those left open plus those
+// slots returns how many slots are open: all, or after a SlowDown those left open plus those
 // reopened since. The caller holds mu.
-func (l *limit) places() int {
+func (l *limit) slots() int {
 	if l.slowed == l.max {
 		return l.max
 	}
@@ -156,21 +156,21 @@ func (l *limit) places() int {
 	return min(l.max, l.slowed+int(back))
 }
 
-// halve closes half of the open places, at most once a second, because requests that were sent
+// halve closes half of the open slots, at most once a second, because requests that were sent
 // together may all be refused together.
 func (l *limit) halve() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.now()
 	if now.Sub(l.slowedAt) >= time.Second {
-		l.slowed = max(1, l.places()/2)
+		l.slowed = max(1, l.slots()/2)
 		l.slowedAt = now
 		l.overload.tried = 0
 		l.count.slowed.Inc()
 	}
 }
 
-// reopen opens all places.
+// reopen opens all slots.
 func (l *limit) reopen() {
 	if l == nil {
 		return
@@ -181,16 +181,16 @@ func (l *limit) reopen() {
 	l.admit()
 }
 
-// calm reports whether all places are open again.
+// calm reports whether all slots are open again.
 func (l *limit) calm() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.places() == l.max
+	return l.slots() == l.max
 }
 
-// load returns the numbers of open places, used places and waiting requests.
-func (l *limit) load() (places, used, waiting int) {
+// load returns the numbers of open slots, used slots and waiting requests.
+func (l *limit) load() (slots, used, waiting int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.places(), l.used, len(l.waiting)
+	return l.slots(), l.used, len(l.waiting)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"rookery/internal/object"
+	"rookery/internal/origin/s3client"
 )
 
 // fakeSource is an S3 without sockets, for tests of timing.
@@ -52,17 +53,19 @@ func (f *fakeSource) Query(ctx context.Context, _ object.Query) (*object.Documen
 	return &object.Document{Text: []byte("document")}, f.wait(ctx)
 }
 
-// protected returns a member with a fake S3.
-func protected(s source, care Care) *member { return protect(s, care, time.Now, testLabels()) }
+// protected returns a replica with a fake S3.
+func protected(s source, protection Protection) *replica {
+	return protect(s, protection, time.Now, testLabels())
+}
 
-func testLabels() labels {
-	return newLabels(Options{Name: "route", Replica: primary, Metrics: metrics.NewSet()})
+func testLabels() s3client.Labels {
+	return s3client.NewLabels(Options{Name: "route", Replica: s3client.Primary, Metrics: metrics.NewSet()})
 }
 
 func TestWaitsForAPlaceAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeSource{}
-		m := protected(s, Care{MaxRequests: 1})
+		m := protected(s, Protection{MaxRequests: 1})
 		held, err := m.Get(t.Context(), object.Fetch{})
 		if err != nil {
 			t.Fatal(err)
@@ -89,7 +92,7 @@ func TestWaitsForAPlaceAreBounded(t *testing.T) {
 		if _, err := m.Head(t.Context(), object.Key{}, ""); err != nil || s.asked != 2 {
 			t.Errorf("%v after %d requests", err, s.asked)
 		}
-		if n := m.places.count.rejected.Get(); n != waitersPerPlace+1 {
+		if n := m.slots.count.rejected.Get(); n != waitersPerPlace+1 {
 			t.Errorf("%d rejections counted", n)
 		}
 	})
@@ -98,7 +101,7 @@ func TestWaitsForAPlaceAreBounded(t *testing.T) {
 func TestRequestsAreServedInTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeSource{takes: func(int) time.Duration { return time.Second }}
-		m := protected(s, Care{MaxRequests: 3})
+		m := protected(s, Protection{MaxRequests: 3})
 		start := time.Now()
 		var all sync.WaitGroup
 		for range 30 {
@@ -150,7 +153,7 @@ func TestQueuedRequestsGoFirst(t *testing.T) {
 func TestRequestRateIsLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeSource{}
-		m := protected(s, Care{RequestsPerSecond: 10})
+		m := protected(s, Protection{RequestsPerSecond: 10})
 		start := time.Now()
 		for range 30 {
 			got, err := m.Get(t.Context(), object.Fetch{})

@@ -1,80 +1,97 @@
 package origin
 
 import (
-	"context"
-	"errors"
-	"fmt"
-	"sync"
-	"time"
+	"math"
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"rookery/internal/object"
+	"rookery/internal/origin/s3client"
 )
 
-// kind is the type of a request.
-type kind string
-
-const (
-	getKind  kind = "get"
-	headKind kind = "head"
-	// listKind, attributesKind and taggingKind are queries, which return a document.
-	listKind       kind = "list"
-	attributesKind kind = "attributes"
-	taggingKind    kind = "tagging"
-	// probeKind is a HEAD that checks the origin's health.
-	probeKind kind = "probe"
-	writeKind kind = "write"
-	// permissionKind is a client's own GET or HEAD, which shows whether S3 allows it.
-	permissionKind kind = "permission"
-)
-
-var outcomes = [...]string{"ok", "not_modified", "client_error", "error", "canceled"}
-
-// counters are the metrics of one replica. The counters exist from the start, so that rates begin
-// at zero. A histogram needs as much memory as all counters together, so it is created with the
-// first request of its kind: a node may have thousands of buckets that nobody reads.
-type counters struct {
-	requests map[kind]map[string]*metrics.Counter
-	seconds  map[kind]func() *metrics.PrometheusHistogram
-	bytes    *metrics.Counter
+// gauges are the gauges of one replica, by their full names.
+type gauges struct {
+	set *metrics.Set
+	of  map[string]func() float64
 }
 
-func newCounters(l labels) counters {
-	c := counters{
-		requests: map[kind]map[string]*metrics.Counter{},
-		seconds:  map[kind]func() *metrics.PrometheusHistogram{},
-		bytes:    l.counter("rookery_origin_bytes_total", ""),
+func (g gauges) show() {
+	for name, value := range g.of {
+		g.set.GetOrCreateGauge(name, value)
 	}
-	for _, k := range [...]kind{getKind, headKind, listKind, attributesKind, taggingKind, probeKind, writeKind, permissionKind} {
-		c.requests[k] = map[string]*metrics.Counter{}
-		for _, o := range outcomes {
-			c.requests[k][o] = l.counter("rookery_origin_requests_total", fmt.Sprintf(`,kind=%q,outcome=%q`, k, o))
+}
+
+func (g gauges) hide() {
+	for name := range g.of {
+		g.set.UnregisterMetric(name)
+	}
+}
+
+// newGauges returns the gauges for the state of a replica.
+func newGauges(l s3client.Labels, m *replica) gauges {
+	b, slots := m.breaker, m.slots
+	g := gauges{l.Set, map[string]func() float64{}}
+	gauge := func(metric string, value func() float64) { g.of[l.Name(metric, "")] = value }
+	gauge("rookery_origin_breaker_state", func() float64 { return float64(b.current()) })
+	gauge("rookery_origin_breaker_failures", func() float64 { n, _ := b.progress(); return float64(n) })
+	gauge("rookery_origin_breaker_successes", func() float64 { _, n := b.progress(); return float64(n) })
+	gauge("rookery_origin_healthy", func() float64 {
+		if b.current() == closed {
+			return 1
 		}
-		c.seconds[k] = sync.OnceValue(func() *metrics.PrometheusHistogram {
-			return l.set.GetOrCreatePrometheusHistogram(l.name("rookery_origin_request_duration_seconds", fmt.Sprintf(`,kind=%q`, k)))
-		})
+		return 0
+	})
+	gauge("rookery_origin_expected_seconds", func() float64 {
+		if _, body := m.speed.expected(1 << 20); !math.IsInf(body, 1) {
+			return body
+		}
+		return 0
+	})
+	if slots == nil {
+		return g
 	}
-	return c
+	gauge("rookery_origin_places", func() float64 { n, _, _ := slots.load(); return float64(n) })
+	gauge("rookery_origin_places_used", func() float64 { _, n, _ := slots.load(); return float64(n) })
+	gauge("rookery_origin_waiting", func() float64 { _, _, n := slots.load(); return float64(n) })
+	return g
 }
 
-// request counts an answer whose header was checked, and the time until then.
-func (c *counters) request(k kind, err error, took time.Duration) {
-	c.requests[k][outcome(err)].Inc()
-	c.seconds[k]().Update(took.Seconds())
+type breakerCounters struct{ opened, refused *metrics.Counter }
+
+func newBreakerCounters(l s3client.Labels) breakerCounters {
+	return breakerCounters{
+		l.Counter("rookery_origin_breaker_opened_total", ""), l.Counter("rookery_origin_breaker_refused_total", ""),
+	}
 }
 
-func outcome(err error) string {
-	var refused *object.OriginError
-	switch {
-	case err == nil:
-		return "ok"
-	case errors.Is(err, object.ErrNotModified):
-		return "not_modified"
-	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return "canceled"
-	case errors.As(err, &refused) && refused.Status < 500, errors.Is(err, object.ErrGone):
-		return "client_error"
+// limitCounters are shared by the limit and the pace.
+type limitCounters struct{ waited, rejected, slowed, overloaded *metrics.Counter }
+
+func newLimitCounters(l s3client.Labels) limitCounters {
+	return limitCounters{
+		waited:     l.Counter("rookery_origin_limit_waits_total", `,outcome="sent"`),
+		rejected:   l.Counter("rookery_origin_limit_waits_total", `,outcome="rejected"`),
+		slowed:     l.Counter("rookery_origin_slowdowns_total", ""),
+		overloaded: l.Counter("rookery_origin_overloaded_total", ""),
 	}
-	return "error"
+}
+
+type hedgeCounters struct{ won, lost, withheld *metrics.Counter }
+
+func newHedgeCounters(l s3client.Labels) hedgeCounters {
+	const metric = "rookery_origin_hedges_total"
+	return hedgeCounters{
+		won:      l.Counter(metric, `,outcome="won"`),
+		lost:     l.Counter(metric, `,outcome="lost"`),
+		withheld: l.Counter(metric, `,outcome="withheld"`),
+	}
+}
+
+type replicaCounters struct{ failovers, explored, lacking *metrics.Counter }
+
+func newReplicaCounters(l s3client.Labels) replicaCounters {
+	return replicaCounters{
+		failovers: l.Counter("rookery_origin_failovers_total", ""),
+		explored:  l.Counter("rookery_origin_explored_total", ""),
+		lacking:   l.Counter("rookery_origin_lacking_total", ""),
+	}
 }

@@ -5,31 +5,31 @@ import (
 	"time"
 )
 
-// load uses all places of a limit for some seconds. takes returns the time to a header for a number of
-// requests at once. It returns the requests that S3 answered, and the places at the end.
-func load(l *limit, clock *clock, seconds int, takes func(requests int) time.Duration) (answered float64, places int) {
+// load uses all slots of a limit for some seconds. takes returns the time to a header for a number of
+// requests at once. It returns the requests that S3 answered, and the slots at the end.
+func load(l *limit, clock *clock, seconds int, takes func(requests int) time.Duration) (answered float64, slots int) {
 	for range seconds {
-		places, _, _ = l.load()
+		slots, _, _ = l.load()
 		l.mu.Lock()
-		l.used = places
+		l.used = slots
 		l.mu.Unlock()
-		took := takes(places)
-		answered += float64(places) / took.Seconds()
+		took := takes(slots)
+		answered += float64(slots) / took.Seconds()
 		clock.pass(time.Second)
 		for range overloadSamples {
 			l.observe(took)
 		}
 	}
-	return answered, places
+	return answered, slots
 }
 
 func TestThePoolAdaptsToAnOverloadedS3(t *testing.T) {
-	const base, perSecond, places = 20 * time.Millisecond, 500, 100 // S3 needs 10 places for all that it can do
+	const base, perSecond, slots = 20 * time.Millisecond, 500, 100 // S3 needs 10 slots for all that it can do
 	overloaded := func(requests int) time.Duration {
 		return max(base, time.Duration(requests)*time.Second/perSecond)
 	}
 	clock := &clock{at: time.Unix(1e9, 0)}
-	l := newLimit(places, clock.now, newLimitCounters(testLabels()))
+	l := newLimit(slots, clock.now, newLimitCounters(testLabels()))
 	l.observe(base)
 	for range overloadSamples { // while there are few requests
 		clock.pass(time.Second)
@@ -39,18 +39,18 @@ func TestThePoolAdaptsToAnOverloadedS3(t *testing.T) {
 	if answered < 60*perSecond*0.99 {
 		t.Errorf("S3 answered %.0f requests in a minute, and can answer %d", answered, 60*perSecond)
 	}
-	low := places
+	low := slots
 	for range 60 {
 		_, now := load(l, clock, 1, overloaded)
 		low = min(low, now)
 	}
-	if low > places/3 || low < places/4 {
+	if low > slots/3 || low < slots/4 {
 		t.Errorf("the overloaded S3 gets at least %d requests at once", low)
 	}
 	if l.count.overloaded.Get() == 0 {
 		t.Error("nothing was counted")
 	}
-	if _, now := load(l, clock, 60, func(int) time.Duration { return time.Second }); now != places {
+	if _, now := load(l, clock, 60, func(int) time.Duration { return time.Second }); now != slots {
 		t.Errorf("when S3 is slow for another reason it gets %d requests at once", now)
 	}
 }
@@ -60,9 +60,9 @@ func TestASlowerS3KeepsItsPlaces(t *testing.T) {
 	clock := &clock{at: time.Unix(1e9, 0)}
 	l := newLimit(100, clock.now, newLimitCounters(testLabels()))
 	for _, took := range []time.Duration{20 * time.Millisecond, 100 * time.Millisecond, 30 * time.Millisecond, 300 * time.Millisecond} {
-		answered, places := load(l, clock, 60, func(int) time.Duration { return took })
-		if most := 60 * 100 / took.Seconds(); places != 100 || answered < 0.98*most {
-			t.Errorf("%v: %d places, %.0f of %.0f requests", took, places, answered, most)
+		answered, slots := load(l, clock, 60, func(int) time.Duration { return took })
+		if most := 60 * 100 / took.Seconds(); slots != 100 || answered < 0.98*most {
+			t.Errorf("%v: %d slots, %.0f of %.0f requests", took, slots, answered, most)
 		}
 	}
 }

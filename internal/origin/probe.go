@@ -5,20 +5,16 @@ import (
 	"slices"
 	"time"
 
-	"rookery/internal/object"
+	"rookery/internal/origin/s3client"
 )
 
-const (
-	// probeEvery is the interval of probes for a replica that has failed.
-	probeEvery = time.Second
-	// probeKey is the object that probes request. It need not exist.
-	probeKey = "rookery-health-probe"
-)
+// probeEvery is the interval of probes for a replica that has failed.
+const probeEvery = time.Second
 
-// probe sends probes to a member from its first failure until a request or a probe succeeds. It
+// probe sends probes to a replica from its first failure until a request or a probe succeeds. It
 // stops when ctx ends. A single key that fails repeatedly causes one probe for each request, at
 // most one a second.
-func (o *Origin) probe(ctx context.Context, m *member, every time.Duration) {
+func (o *Origin) probe(ctx context.Context, m *replica, every time.Duration) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for {
@@ -40,38 +36,28 @@ func (o *Origin) probe(ctx context.Context, m *member, every time.Duration) {
 	}
 }
 
-// probe sends a HEAD for an object, or lists the buckets if no single one is configured.
-func (c *Client) probe(ctx context.Context) error {
-	if c.every != nil {
-		_, err := c.listBuckets(ctx)
-		return err
-	}
-	_, err := c.head(ctx, probeKind, object.Key{Name: probeKey}, "")
-	return err
-}
-
-// needsProbe reports whether a failure is still unexplained, or the member is to be measured.
-func (m *member) needsProbe() bool {
+// needsProbe reports whether a failure is still unexplained, or the replica is to be measured.
+func (m *replica) needsProbe() bool {
 	return m.breaker.doubted() || m.client.Refused() != "" || m.unmeasured.Load()
 }
 
-// measure lets the prober measure the member within a second.
-func (m *member) measure() {
+// measure lets the prober measure the replica within a second.
+func (m *replica) measure() {
 	if !m.unmeasured.Swap(true) {
 		m.breaker.requestProbe()
 	}
 }
 
 // probeOnce sends one probe, and reports whether more are needed.
-func (o *Origin) probeOnce(ctx context.Context, m *member) bool {
+func (o *Origin) probeOnce(ctx context.Context, m *replica) bool {
 	asking := ctx
-	if len(o.members) > 1 {
-		asking = hurried(ctx, m)
+	if len(o.replicas) > 1 {
+		asking = s3client.WithFailover(ctx, m.breaker)
 	}
 	m.unmeasured.Store(false)
 	start := m.now()
-	err := m.client.probe(asking)
-	another := slices.ContainsFunc(o.members, func(other *member) bool { return other != m && !other.breaker.doubted() })
+	err := m.client.Probe(asking)
+	another := slices.ContainsFunc(o.replicas, func(other *replica) bool { return other != m && !other.breaker.doubted() })
 	v := verdictOf(ctx, err)
 	if m.breaker.current() != closed {
 		m.speed.forget() // what was measured during the failure

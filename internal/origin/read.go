@@ -5,12 +5,13 @@ import (
 	"errors"
 
 	"rookery/internal/object"
+	"rookery/internal/origin/s3client"
 )
 
-// Head is Client.Head at the first replica. If that is down, another one answers, and the info is
+// Head is s3client.Client.Head at the first replica. If that is down, another one answers, and the info is
 // marked.
 func (o *Origin) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {
-	info, by, err := try(ctx, o, o.forMetadata(), func(ctx context.Context, m *member) (*object.Info, error) {
+	info, by, err := try(ctx, o, o.forMetadata(), func(ctx context.Context, m *replica) (*object.Info, error) {
 		return m.Head(ctx, key, ifNoneMatch)
 	})
 	if err != nil {
@@ -20,9 +21,9 @@ func (o *Origin) Head(ctx context.Context, key object.Key, ifNoneMatch string) (
 	return info, nil
 }
 
-// Query is Client.Query at the same replica as for Head.
+// Query is s3client.Client.Query at the same replica as for Head.
 func (o *Origin) Query(ctx context.Context, q object.Query) (*object.Document, error) {
-	document, by, err := try(ctx, o, o.forMetadata(), func(ctx context.Context, m *member) (*object.Document, error) {
+	document, by, err := try(ctx, o, o.forMetadata(), func(ctx context.Context, m *replica) (*object.Document, error) {
 		return m.Query(ctx, q)
 	})
 	if err != nil {
@@ -32,7 +33,7 @@ func (o *Origin) Query(ctx context.Context, q object.Query) (*object.Document, e
 	return document, nil
 }
 
-// Get is Client.Get. With IfMatch, the best source of bytes answers. Otherwise the answer says which
+// Get is s3client.Client.Get. With IfMatch, the best source of bytes answers. Otherwise the answer says which
 // version is current, which only the first replica knows. If another one is a better source of
 // bytes, both are asked at the same time: see getConfirmed.
 func (o *Origin) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
@@ -48,7 +49,7 @@ func (o *Origin) Get(ctx context.Context, f object.Fetch) (*object.Fetched, erro
 		}
 		p = o.forMetadata()
 	}
-	fetched, by, err := try(ctx, o, p, func(ctx context.Context, m *member) (*object.Fetched, error) {
+	fetched, by, err := try(ctx, o, p, func(ctx context.Context, m *replica) (*object.Fetched, error) {
 		return m.Get(ctx, f)
 	})
 	if err != nil {
@@ -63,12 +64,12 @@ func (o *Origin) Get(ctx context.Context, f object.Fetch) (*object.Fetched, erro
 
 // try calls one for each replica until one answers. So far no bytes have reached the reader. by is
 // the index of the replica that gave the answer or the error.
-func try[T any](ctx context.Context, o *Origin, p plan, one func(context.Context, *member) (T, error)) (answer T, by int, err error) {
+func try[T any](ctx context.Context, o *Origin, p plan, one func(context.Context, *replica) (T, error)) (answer T, by int, err error) {
 	t := tries{plan: p, by: p.order[0]}
 	for n, i := range p.order {
-		m, own := o.members[i], ctx
+		m, own := o.replicas[i], ctx
 		if n+1 < p.healthy {
-			own = hurried(ctx, m)
+			own = s3client.WithFailover(ctx, m.breaker)
 		}
 		got, failed := one(own, m)
 		if failed == nil {
@@ -90,11 +91,11 @@ type tries struct {
 	plan
 	by      int // the replica whose error is err
 	err     error
-	lacking []*member // replicas that lack the version
+	lacking []*replica // replicas that lack the version
 }
 
-// failed notes a replica's error. It reports whether the next one may have an answer.
-func (t *tries) failed(ctx context.Context, i int, m *member, err error) bool {
+// failed records a replica's error. It reports whether the next one may have an answer.
+func (t *tries) failed(ctx context.Context, i int, m *replica, err error) bool {
 	lacks := t.pinned && i > 0 && isAnswer(ctx, err)
 	if lacks {
 		t.lacking = append(t.lacking, m)
@@ -107,8 +108,8 @@ func (t *tries) failed(ctx context.Context, i int, m *member, err error) bool {
 	return next
 }
 
-// answered notes which replicas lack a version that another one has.
-func (t *tries) answered(m *member) {
+// answered records which replicas lack a version that another one has.
+func (t *tries) answered(m *replica) {
 	if t.pinned {
 		m.lag.ended()
 	}
@@ -121,17 +122,17 @@ func (t *tries) answered(m *member) {
 // answers a HEAD. The bytes are used if their ETag is the one in that answer, which is as good as
 // If-Match, and saves the wait for the ETag. So the read takes as long as the slower of the two
 // requests. done is false if the replica did not send these bytes; then the first one must.
-func (o *Origin) getConfirmed(ctx context.Context, f object.Fetch, from *member) (fetched *object.Fetched, done bool, err error) {
+func (o *Origin) getConfirmed(ctx context.Context, f object.Fetch, from *replica) (fetched *object.Fetched, done bool, err error) {
 	reading, cancel := context.WithCancel(ctx)
 	head := o.headFirst(ctx, f.Key, cancel)
-	fetched, err = from.Get(hurried(reading, from), f)
+	fetched, err = from.Get(s3client.WithFailover(reading, from.breaker), f)
 	first := <-head
 	switch {
 	case first.err != nil && !worthFailover(ctx, first.err): // there is no such object, or the reader has left
 		discard(fetched, cancel)
 		return nil, true, first.err
 	case err == nil && first.err != nil: // the first one is down
-		o.members[0].count.failovers.Inc()
+		o.replicas[0].count.failovers.Inc()
 		fetched.Info.Replica = true
 	case err == nil && isSame(first.info, fetched.Info):
 		from.lag.ended()
@@ -143,7 +144,7 @@ func (o *Origin) getConfirmed(ctx context.Context, f object.Fetch, from *member)
 		discard(fetched, cancel)
 		return nil, false, nil
 	}
-	fetched.Body = &placed{fetched.Body, cancel}
+	fetched.Body = &releasing{fetched.Body, cancel}
 	o.router.count(fetched.Length)
 	return fetched, true, nil
 }
@@ -158,7 +159,7 @@ type headed struct {
 func (o *Origin) headFirst(ctx context.Context, key object.Key, none func()) <-chan headed {
 	answer := make(chan headed, 1)
 	go func() {
-		info, err := o.members[0].Head(hurried(ctx, o.members[0]), key, "")
+		info, err := o.replicas[0].Head(s3client.WithFailover(ctx, o.replicas[0].breaker), key, "")
 		if err != nil && !worthFailover(ctx, err) {
 			none()
 		}

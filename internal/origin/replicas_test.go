@@ -11,7 +11,7 @@ import (
 )
 
 // hold gives every S3 its own object under the key.
-func (c *cared) hold(i int, version string) pattern.Object {
+func (c *testOrigin) hold(i int, version string) pattern.Object {
 	o := c.object
 	o.Version = version
 	c.s3[i].Put(o, s3test.Meta{})
@@ -34,7 +34,7 @@ func TestFailover(t *testing.T) {
 		"forbidden": {s3test.Step{Status: 403, Code: "AccessDenied"}, [2]int{1, 0}, false, 403},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := careFor(t, 2, Care{}, nil)
+			o := openProtected(t, 2, Protection{}, nil)
 			o.s3[0].Script("b", "k", c.first)
 			info, err := o.read(within(t))
 			switch refused := asOriginError(err); {
@@ -55,7 +55,7 @@ func TestFailover(t *testing.T) {
 }
 
 func TestAllReplicasFail(t *testing.T) {
-	o := careFor(t, 3, Care{Breaker: Breaker{FailureThreshold: 2}}, nil)
+	o := openProtected(t, 3, Protection{Breaker: Breaker{FailureThreshold: 2}}, nil)
 	for i, s := range o.s3 {
 		s.Everything(&s3test.Step{Status: 502 + i})
 	}
@@ -82,7 +82,7 @@ func TestAllReplicasFail(t *testing.T) {
 // one's timeout, and from the first again once a probe succeeds.
 func TestFailoverFromAHangAndBack(t *testing.T) {
 	t.Parallel()
-	o := careFor(t, 2, Care{}, func(o *Options) { o.Timeout = time.Hour })
+	o := openProtected(t, 2, Protection{}, func(o *Options) { o.Timeout = time.Hour })
 	gate := o.s3[0].Hold("b", "k", s3test.BeforeHeaders)
 	o.s3[0].Everything(&s3test.Step{Method: "HEAD", Status: 500}) // the probes fail
 	if !o.mustRead().Replica {
@@ -109,7 +109,7 @@ func TestFailoverFromAHangAndBack(t *testing.T) {
 // A stalled body is given up early enough to be resumed at another replica, with If-Match.
 func TestAStalledBodyIsResumedAtAReplica(t *testing.T) {
 	t.Parallel()
-	o := careFor(t, 2, Care{}, func(o *Options) { o.Timeout = time.Hour })
+	o := openProtected(t, 2, Protection{}, func(o *Options) { o.Timeout = time.Hour })
 	o.s3[0].Script("b", "k", s3test.Step{End: &s3test.End{After: 1000, How: s3test.Stall}})
 	o.resumesAfterAStall()
 	o.asked(1, 1)
@@ -117,7 +117,7 @@ func TestAStalledBodyIsResumedAtAReplica(t *testing.T) {
 
 // Answers of replicas other than the first may be outdated, and are marked.
 func TestAReplicaThatIsBehind(t *testing.T) {
-	o := careFor(t, 2, Care{}, nil)
+	o := openProtected(t, 2, Protection{}, nil)
 	now := o.hold(0, "2")
 	old := o.hold(1, "1")
 	o.s3[0].Everything(&s3test.Step{Drop: true})
@@ -146,14 +146,14 @@ func TestAReplicaThatIsBehind(t *testing.T) {
 }
 
 func TestOpenNamesTheInvalidReplica(t *testing.T) {
-	_, err := Open(t.Context(), Care{}, Options{Bucket: "b", Anonymous: true}, Options{Replica: "far", Bucket: "", Anonymous: true})
+	_, err := Open(t.Context(), Protection{}, Options{Bucket: "b", Anonymous: true}, Options{Replica: "far", Bucket: "", Anonymous: true})
 	if err == nil || err.Error() != "far: origin: no bucket" {
 		t.Error(err)
 	}
 }
 
 // resumesAfterAStall reads a body that stops after 1000 bytes, and then the rest, with If-Match.
-func (c *cared) resumesAfterAStall() {
+func (c *testOrigin) resumesAfterAStall() {
 	c.t.Helper()
 	if _, err := c.read(within(c.t)); err == nil {
 		c.t.Fatal("it did not stall")

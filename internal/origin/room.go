@@ -1,24 +1,24 @@
 package origin
 
 // HasRoom reports whether S3 has room for requests that can wait. It has if, at the replicas in use, at least half of the
-// places and of the rate are free, no request waits, and S3 has not asked to slow down lately. Without a
+// slots and of the rate are free, no request waits, and S3 has not asked to slow down lately. Without a
 // working replica there is no room.
 func (o *Origin) HasRoom() bool {
 	p := o.byPriority()
-	if p.healthy == 0 || !o.members[p.order[0]].hasRoom() {
+	if p.healthy == 0 || !o.replicas[p.order[0]].hasRoom() {
 		return false
 	}
 	o.router.order(p.order[:p.healthy], false)
-	return o.members[p.order[0]].hasRoom()
+	return o.replicas[p.order[0]].hasRoom()
 }
 
-func (m *member) hasRoom() bool {
+func (m *replica) hasRoom() bool {
 	if m.pace != nil && m.pace.limiter.Tokens() < float64(m.pace.limiter.Burst())/2 {
 		return false
 	}
-	if m.places == nil {
+	if m.slots == nil {
 		return true
 	}
-	places, used, waiting := m.places.load()
-	return waiting == 0 && 2*used <= places && m.places.calm()
+	slots, used, waiting := m.slots.load()
+	return waiting == 0 && 2*used <= slots && m.slots.calm()
 }

@@ -34,10 +34,10 @@ const (
 
 // router orders the replicas for a read of bytes. Safe for concurrent use.
 type router struct {
-	routing Routing
-	members []*member
-	now     func() time.Time
-	chooses bool // false if the order is always that of the priorities
+	routing  Routing
+	replicas []*replica
+	now      func() time.Time
+	chooses  bool // false if the order is always that of the priorities
 
 	mu      sync.Mutex
 	current int     // ByLatency: the replica in use
@@ -45,12 +45,15 @@ type router struct {
 	length  average // of bodies, in bytes
 }
 
-func newRouter(by Routing, members []*member, now func() time.Time) *router {
-	isNear := func(m *member) bool { return m.near }
-	return &router{routing: by, members: members, now: now, chooses: len(members) > 1 && (by != ByPriority || slices.ContainsFunc(members, isNear))}
+func newRouter(by Routing, replicas []*replica, now func() time.Time) *router {
+	isNear := func(m *replica) bool { return m.near }
+	return &router{
+		routing: by, replicas: replicas, now: now,
+		chooses: len(replicas) > 1 && (by != ByPriority || slices.ContainsFunc(replicas, isNear)),
+	}
 }
 
-// rank is a replica's place in the order: by group, then by cost.
+// rank is a replica's position in the order: by group, then by cost.
 type rank struct {
 	i, group int
 	cost     float64
@@ -88,7 +91,7 @@ func (r *router) order(healthy []int, read bool) (explores bool) {
 }
 
 func (r *router) rank(i int, now time.Time) rank {
-	m, is := r.members[i], rank{i: i, group: otherGroup}
+	m, is := r.replicas[i], rank{i: i, group: otherGroup}
 	switch {
 	case m.lag.lasts(now):
 		is.group = lagGroup
@@ -129,7 +132,7 @@ func (r *router) choose(ranks []rank, now time.Time) (explores bool) {
 	return r.routing == ByLatency && chosen > 0
 }
 
-// explore returns the place of the replica that gets the next read: 0 except for at most one read
+// explore returns the index of the replica that gets the next read: 0 except for at most one read
 // in twenty. The caller holds mu.
 func (r *router) explore(ranks []rank, now time.Time) int {
 	r.credit = min(1, r.credit+exploring)
@@ -137,7 +140,7 @@ func (r *router) explore(ranks []rank, now time.Time) int {
 		return 0
 	}
 	for n := 1; n < len(ranks); n++ {
-		m := r.members[ranks[n].i]
+		m := r.replicas[ranks[n].i]
 		if header, read := m.speed.measuredAt(); !header.IsZero() && now.Sub(read) > measureEvery {
 			r.credit--
 			m.count.explored.Inc()
@@ -152,14 +155,14 @@ func (r *router) explore(ranks []rank, now time.Time) int {
 func (r *router) nextByWeight(ranks []rank) int {
 	next, total := 0, 0
 	for n := range ranks {
-		m := r.members[ranks[n].i]
-		m.turns += m.weight
+		m := r.replicas[ranks[n].i]
+		m.credit += m.weight
 		total += m.weight
-		if m.turns > r.members[ranks[next].i].turns {
+		if m.credit > r.replicas[ranks[next].i].credit {
 			next = n
 		}
 	}
-	r.members[ranks[next].i].turns -= total
+	r.replicas[ranks[next].i].credit -= total
 	return next
 }
 
@@ -176,18 +179,18 @@ func (r *router) count(length int64) {
 // isFaster reports whether a whole object is faster from replica i, while the first one answers a
 // HEAD, than from the first one alone. With other rules than the latency, i sends it in any case.
 func (r *router) isFaster(i int) bool {
-	if r.routing != ByLatency || r.members[i].near {
+	if r.routing != ByLatency || r.replicas[i].near {
 		return true
 	}
 	r.mu.Lock()
 	length := r.length.value
 	r.mu.Unlock()
-	header, alone := r.members[0].speed.expected(length)
-	_, body := r.members[i].speed.expected(length)
+	header, alone := r.replicas[0].speed.expected(length)
+	_, body := r.replicas[i].speed.expected(length)
 	return max(header, body) < keepUntil*alone
 }
 
-// lag notes that a replica lacks versions that the first one has. Safe for concurrent use.
+// lag records that a replica lacks versions that the first one has. Safe for concurrent use.
 type lag struct {
 	run   atomic.Int32 // reads in a row that found another version
 	until atomic.Int64 // Unix nanoseconds

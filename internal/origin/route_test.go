@@ -10,24 +10,25 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/origin/s3client"
 	"rookery/internal/s3test"
 )
 
 // routed returns a router over replicas without an S3, and its clock.
-func routed(by Routing, replicas int) (*router, *clock) {
+func routed(by Routing, n int) (*router, *clock) {
 	clock := &clock{at: time.Unix(1e9, 0)}
-	var members []*member
-	for range replicas {
-		m := protect(nil, Care{Routing: by}, clock.now, testLabels())
+	var replicas []*replica
+	for range n {
+		m := protect(nil, Protection{Routing: by}, clock.now, testLabels())
 		m.weight = 1
-		members = append(members, m)
+		replicas = append(replicas, m)
 	}
-	return newRouter(by, members, clock.now), clock
+	return newRouter(by, replicas, clock.now), clock
 }
 
 // next returns the replica that gets the next read.
 func (r *router) next() (replica int, explores bool) {
-	order := make([]int, len(r.members))
+	order := make([]int, len(r.replicas))
 	for i := range order {
 		order[i] = i
 	}
@@ -42,13 +43,13 @@ func (r *router) serve(clock *clock, seconds int, takes ...time.Duration) (reads
 	for range 10 * seconds {
 		i, _ := r.next()
 		reads[i]++
-		for n, m := range r.members {
+		for n, m := range r.replicas {
 			if m.unmeasured.Swap(false) { // as a probe does
 				m.speed.answered(takes[n]/2, clock.now())
 			}
 		}
-		r.members[i].speed.answered(takes[i]/2, clock.now())
-		r.members[i].speed.received(1<<20, takes[i]/2, clock.now())
+		r.replicas[i].speed.answered(takes[i]/2, clock.now())
+		r.replicas[i].speed.received(1<<20, takes[i]/2, clock.now())
 		r.count(1 << 20)
 		clock.pass(100 * time.Millisecond)
 	}
@@ -93,7 +94,7 @@ func TestSimilarReplicasKeepTheirPlaces(t *testing.T) {
 // In every sequence of reads at most one in twenty goes to another replica than the fastest, and one.
 func TestExplorationIsLimited(t *testing.T) {
 	r, clock := routed(ByLatency, 5)
-	for _, m := range r.members {
+	for _, m := range r.replicas {
 		m.speed.answered(time.Second, clock.now())
 	}
 	explored := 0
@@ -113,7 +114,7 @@ func TestExplorationIsLimited(t *testing.T) {
 
 func TestWeights(t *testing.T) {
 	r, _ := routed(ByWeight, 3)
-	r.members[1].weight, r.members[2].weight = 2, 5
+	r.replicas[1].weight, r.replicas[2].weight = 2, 5
 	for range 10 {
 		var reads [3]int
 		for range 8 {
@@ -130,9 +131,9 @@ func TestWeights(t *testing.T) {
 func TestTheNearReplicaSendsBytes(t *testing.T) {
 	for _, by := range []Routing{ByPriority, ByLatency, ByWeight} {
 		r, clock := routed(by, 3)
-		r.members[2].near = true
-		r = newRouter(by, r.members, clock.now)
-		for i, m := range r.members {
+		r.replicas[2].near = true
+		r = newRouter(by, r.replicas, clock.now)
+		for i, m := range r.replicas {
 			m.speed.answered(time.Duration(i)*time.Second, clock.now())
 		}
 		for range 100 {
@@ -145,18 +146,18 @@ func TestTheNearReplicaSendsBytes(t *testing.T) {
 }
 
 // nearSecond returns an origin whose second replica is near and whose third is not.
-func nearSecond(t *testing.T) *cared {
-	return careFor(t, 3, Care{}, func(o *Options) { o.Near = o.Replica == "b" })
+func nearSecond(t *testing.T) *testOrigin {
+	return openProtected(t, 3, Protection{}, func(o *Options) { o.Near = o.Replica == "b" })
 }
 
 // The first replica says which version is current, and the near one sends its bytes. If the near one
 // has another version or none, the first one sends them. It is not asked first again for a while.
 func TestNearBytesAreOfTheCurrentVersion(t *testing.T) {
-	for name, old := range map[string]func(c *cared){
-		"an older version":       func(c *cared) { c.hold(1, "0") },
-		"none":                   func(c *cared) { c.s3[1].Delete("b", "k") },
-		"an ETag of its own":     func(c *cared) { c.s3[1].Everything(&s3test.Step{Header: http.Header{"Etag": {`"own"`}}}) },
-		"no answer at all today": func(c *cared) { c.s3[1].Everything(&s3test.Step{Status: 500}) },
+	for name, old := range map[string]func(c *testOrigin){
+		"an older version":       func(c *testOrigin) { c.hold(1, "0") },
+		"none":                   func(c *testOrigin) { c.s3[1].Delete("b", "k") },
+		"an ETag of its own":     func(c *testOrigin) { c.s3[1].Everything(&s3test.Step{Header: http.Header{"Etag": {`"own"`}}}) },
+		"no answer at all today": func(c *testOrigin) { c.s3[1].Everything(&s3test.Step{Status: 500}) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := nearSecond(t)
@@ -236,20 +237,20 @@ func TestPinnedReadsFindTheirVersion(t *testing.T) {
 
 // When one read shows that a replica hangs, the others do not wait for it any longer.
 func TestReadsLeaveAHungReplicaTogether(t *testing.T) {
-	o := careFor(t, 2, Care{}, func(o *Options) { o.Timeout = time.Hour })
+	o := openProtected(t, 2, Protection{}, func(o *Options) { o.Timeout = time.Hour })
 	gate := o.s3[0].Hold("b", "k", s3test.BeforeHeaders)
 	done := make(chan *object.Info)
 	go func() { done <- o.mustRead() }()
 	<-gate.Reached()
 	start := time.Now()
-	hang(t, o.members[0].breaker)
+	hang(t, o.replicas[0].breaker)
 	if info := <-done; !info.Replica {
 		t.Error("the first replica answered")
 	}
-	if took := time.Since(start); took >= failoverAfter {
+	if took := time.Since(start); took >= s3client.FailoverAfter {
 		t.Errorf("the read waited for %v", took)
 	}
-	if end := o.members[0].breaker.opening(); end != context.Background() {
+	if end := o.replicas[0].breaker.Opening(); end != context.Background() {
 		t.Error("requests through an open breaker end at once")
 	}
 	gate.Open()
@@ -258,7 +259,7 @@ func TestReadsLeaveAHungReplicaTogether(t *testing.T) {
 // A body that stops at the near replica continues at the first one, with If-Match.
 func TestAStalledNearBodyIsResumed(t *testing.T) {
 	t.Parallel()
-	o := careFor(t, 2, Care{}, func(o *Options) { o.Near, o.Timeout = o.Replica != "", time.Hour })
+	o := openProtected(t, 2, Protection{}, func(o *Options) { o.Near, o.Timeout = o.Replica != "", time.Hour })
 	o.s3[1].Script("b", "k", s3test.Step{End: &s3test.End{After: 1000, How: s3test.Stall}})
 	o.resumesAfterAStall()
 	o.asked(2, 1)

@@ -89,7 +89,7 @@ func (s *speed) measuredAt() (header, body time.Time) {
 // timed measures how long the reader of a body waits for S3.
 type timed struct {
 	io.ReadCloser
-	m      *member
+	m      *replica
 	bytes  int64
 	waited time.Duration
 }

@@ -35,7 +35,7 @@ func TestAverages(t *testing.T) {
 
 // The time of a body that fails says nothing about the next one.
 func TestFailedBodiesAreNotMeasured(t *testing.T) {
-	m := protect(nil, Care{Routing: ByLatency}, time.Now, testLabels())
+	m := protect(nil, Protection{Routing: ByLatency}, time.Now, testLabels())
 	for _, end := range []error{errors.New("reset"), io.EOF} {
 		body := &timed{ReadCloser: io.NopCloser(io.MultiReader(strings.NewReader(strings.Repeat("x", 2*leastMeasured)), iotest.ErrReader(end))), m: m}
 		_, _ = io.Copy(io.Discard, body)
@@ -48,8 +48,8 @@ func TestFailedBodiesAreNotMeasured(t *testing.T) {
 
 // A replica that has recovered is as fast as its last probe.
 func TestSpeedsDuringAFailureAreForgotten(t *testing.T) {
-	o := careFor(t, 2, Care{Routing: ByLatency, probeEvery: time.Millisecond}, nil)
-	first := o.members[0]
+	o := openProtected(t, 2, Protection{Routing: ByLatency, probeEvery: time.Millisecond}, nil)
+	first := o.replicas[0]
 	first.speed.answered(time.Hour, o.clock.now())
 	hang(t, first.breaker)
 	for patience := within(t); first.breaker.current() != closed; {

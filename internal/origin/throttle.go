@@ -24,9 +24,9 @@ const (
 // all of them again within calmAfter. If two prefixes are refused with no success in between, the
 // whole bucket is slowed down. Safe for concurrent use.
 type throttle struct {
-	now    func() time.Time
-	count  limitCounters
-	places *limit // the limit of the whole bucket; nil: none
+	now   func() time.Time
+	count limitCounters
+	slots *limit // the limit of the whole bucket; nil: none
 
 	slow atomic.Int32           // how many prefixes are slowed
 	last atomic.Pointer[string] // the prefix that was refused last; nil after a success
@@ -35,8 +35,8 @@ type throttle struct {
 	by map[string]*limit
 }
 
-func newThrottle(places *limit, now func() time.Time, c limitCounters) *throttle {
-	return &throttle{places: places, now: now, count: c, by: map[string]*limit{}}
+func newThrottle(slots *limit, now func() time.Time, c limitCounters) *throttle {
+	return &throttle{slots: slots, now: now, count: c, by: map[string]*limit{}}
 }
 
 // prefixOf returns a key's name up to its last slash. S3 does not say which prefixes it counts
@@ -45,7 +45,7 @@ func prefixOf(name string) string { return name[:strings.LastIndexByte(name, '/'
 
 func nothing() {}
 
-// enter waits for a place if the key's prefix is slowed.
+// enter waits for a slot if the key's prefix is slowed.
 func (t *throttle) enter(ctx context.Context, name string) (leave func(), err error) {
 	if t.slow.Load() == 0 {
 		return nothing, nil
@@ -77,8 +77,8 @@ func (t *throttle) observe(name string, err error) {
 	default:
 		prefix := prefixOf(name)
 		t.slowDown(prefix)
-		if before := t.last.Swap(&prefix); before != nil && *before != prefix && t.places != nil {
-			t.places.halve()
+		if before := t.last.Swap(&prefix); before != nil && *before != prefix && t.slots != nil {
+			t.slots.halve()
 		}
 	}
 }
@@ -95,8 +95,8 @@ func (t *throttle) slowDown(prefix string) {
 			return
 		}
 		busy := assumedBusy
-		if t.places != nil {
-			_, busy, _ = t.places.load()
+		if t.slots != nil {
+			_, busy, _ = t.slots.load()
 		}
 		l = newLimit(max(2, busy), t.now, t.count)
 		t.by[prefix] = l
@@ -121,7 +121,7 @@ func (t *throttle) forget() {
 	clear(t.by)
 	t.slow.Store(0)
 	t.last.Store(nil)
-	t.places.reopen()
+	t.slots.reopen()
 }
 
 // slowedDown reports whether S3 asks to slow down. Any 503 counts, since the answer to a HEAD has no code.

@@ -10,7 +10,7 @@ import (
 
 // S3 counts requests per prefix, so reads below other prefixes do not wait.
 func TestAThrottledPrefixSlowsNoOther(t *testing.T) {
-	o := careFor(t, 1, Care{MaxRequests: 8}, func(o *Options) { o.Timeout = 10 * time.Second })
+	o := openProtected(t, 1, Protection{MaxRequests: 8}, func(o *Options) { o.Timeout = 10 * time.Second })
 	gate := o.s3[0].Hold("b", "a/held", s3test.BeforeHeaders)
 	read := func(key string, done chan<- error) { go func() { done <- o.readOther(within(t), key) }() }
 	for range 3 {
@@ -22,7 +22,7 @@ func TestAThrottledPrefixSlowsNoOther(t *testing.T) {
 	read("a/held", held)
 	<-gate.Reached()
 	read("a/waits", waits) // the prefix has one place
-	prefix := o.members[0].prefixes.by["a/"]
+	prefix := o.replicas[0].prefixes.by["a/"]
 	for waiting := 0; waiting == 0; _, _, waiting = prefix.load() {
 	}
 	for _, key := range []string{"b/1", "ab/1", "a", "a/b/1"} {
@@ -37,20 +37,20 @@ func TestAThrottledPrefixSlowsNoOther(t *testing.T) {
 	if err := errors.Join(<-held, <-waits); err != nil {
 		t.Error(err)
 	}
-	if places, _, _ := o.members[0].places.load(); places != 8 {
-		t.Errorf("%d of 8 places are left to the bucket", places)
+	if slots, _, _ := o.replicas[0].slots.load(); slots != 8 {
+		t.Errorf("%d of 8 slots are left to the bucket", slots)
 	}
 	o.clock.pass(calmAfter)
-	if err := o.readOther(within(t), "a/1"); err != nil || o.members[0].prefixes.slow.Load() != 0 {
+	if err := o.readOther(within(t), "a/1"); err != nil || o.replicas[0].prefixes.slow.Load() != 0 {
 		t.Errorf("the prefix stays slowed: %v", err)
 	}
 }
 
 // The 503s of an S3 that has failed altogether do not slow its requests down when it has recovered.
 func TestSlowdownsEndWithAFailure(t *testing.T) {
-	o := careFor(t, 2, Care{MaxRequests: 8, probeEvery: time.Millisecond}, nil)
+	o := openProtected(t, 2, Protection{MaxRequests: 8, probeEvery: time.Millisecond}, nil)
 	o.s3[0].Everything(&s3test.Step{Status: 503, Code: "SlowDown"})
-	first := o.members[0]
+	first := o.replicas[0]
 	patience := within(t)
 	for n := 0; first.breaker.current() == closed; n++ { // a read and a probe are enough
 		if patience.Err() != nil {
@@ -64,7 +64,7 @@ func TestSlowdownsEndWithAFailure(t *testing.T) {
 			t.Fatal("the breaker stays open")
 		}
 	}
-	if places, _, _ := first.places.load(); places != 8 || first.prefixes.slow.Load() != 0 {
-		t.Errorf("%d of 8 places, %d slow prefixes", places, first.prefixes.slow.Load())
+	if slots, _, _ := first.slots.load(); slots != 8 || first.prefixes.slow.Load() != 0 {
+		t.Errorf("%d of 8 slots, %d slow prefixes", slots, first.prefixes.slow.Load())
 	}
 }

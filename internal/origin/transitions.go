@@ -3,6 +3,8 @@ package origin
 import (
 	"context"
 	"strconv"
+
+	"rookery/internal/origin/s3client"
 )
 
 // This file changes the state of a breaker.
@@ -59,7 +61,7 @@ func (b *breaker) become(s state) {
 }
 
 // proven counts a trial as successful once enough of its body has arrived. A slow reader may take
-// hours for the rest, and other trials wait for its place. It returns false if the request was no
+// hours for the rest, and other trials wait for its slot. It returns false if the request was no
 // trial.
 func (b *breaker) proven(p pass) bool {
 	b.mu.Lock()
@@ -90,7 +92,7 @@ func (b *breaker) probed(v verdict, another bool) {
 			if another && len(b.failed) > 0 {
 				v = hung
 			}
-			b.fail(probeKey+strconv.Itoa(b.probes), v)
+			b.fail(s3client.ProbeKey+strconv.Itoa(b.probes), v)
 		}
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"rookery/internal/object"
+	"rookery/internal/origin/s3client"
 )
 
 // verdict is what the outcome of a request says about the health of S3.
@@ -25,7 +26,7 @@ func verdictOf(ctx context.Context, err error) verdict {
 	switch {
 	case err == nil:
 		return good
-	case ctx.Err() != nil, errors.Is(err, errCredentials):
+	case ctx.Err() != nil, errors.Is(err, s3client.ErrCredentials):
 		return silent
 	case errors.As(err, &refused):
 		if refused.Unsent {
@@ -36,13 +37,13 @@ func verdictOf(ctx context.Context, err error) verdict {
 		}
 		return failure(ctx, refused.Status == http.StatusGatewayTimeout)
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return failure(ctx, errors.Is(err, errSilent))
+		return failure(ctx, errors.Is(err, s3client.ErrSilent))
 	}
 	return good // another version, not modified, or an inconsistent answer: the origin works
 }
 
 func failure(ctx context.Context, timedOut bool) verdict {
-	if timedOut && isHurried(ctx) {
+	if timedOut && s3client.HasFailover(ctx) {
 		return hung
 	}
 	return bad

@@ -1,0 +1,115 @@
+package origin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"rookery/internal/origin/s3client"
+)
+
+// Protection configures the protection of a bucket's S3s. Each replica has its own breaker, limit, pace
+// and hedge.
+type Protection struct {
+	Breaker           Breaker
+	MaxRequests       int // at once; 0 is no limit
+	RequestsPerSecond int // 0 is no limit
+	Hedge             Hedge
+	Routing           Routing
+
+	probeEvery time.Duration // 0 means the constant
+}
+
+// Options select a replica and how to access it.
+type Options = s3client.Options
+
+// Origin is a bucket's S3 from the node's view: one or more replicas, each with its protection.
+// Safe for concurrent use.
+type Origin struct {
+	replicas []*replica // by priority
+	router   *router
+
+	probing    context.Context // ends with Close
+	cancel     context.CancelFunc
+	probeEvery time.Duration
+	probers    sync.WaitGroup
+}
+
+// Open creates a bucket's origin from the options of its replicas, in the order of their priority.
+// The first is authoritative; the others may lag behind. Replicas that fail are probed until Close.
+// Like s3client.New, Open sends nothing to S3. Its gauges only appear among the metrics after Show.
+func Open(ctx context.Context, protection Protection, by ...Options) (*Origin, error) {
+	o := &Origin{}
+	for _, options := range by {
+		m, err := newReplica(ctx, protection, options)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", cmp.Or(options.Replica, s3client.Primary), err)
+		}
+		o.replicas = append(o.replicas, m)
+	}
+	o.router = newRouter(protection.Routing, o.replicas, o.replicas[0].now)
+	o.probing, o.cancel = context.WithCancel(context.Background())
+	o.probeEvery = cmp.Or(protection.probeEvery, probeEvery)
+	for _, m := range o.replicas {
+		o.probers.Go(func() { o.probe(o.probing, m, o.probeEvery) })
+	}
+	return o, nil
+}
+
+// Counts returns the number of requests sent and of body bytes received since the origin was opened.
+func (o *Origin) Counts() (requests, bytes uint64) {
+	for _, m := range o.replicas {
+		r, b := m.client.Counts()
+		requests, bytes = requests+r, bytes+b
+	}
+	return requests, bytes
+}
+
+// Healthy reports whether at least one replica has a closed breaker.
+func (o *Origin) Healthy() bool {
+	return o.byPriority().healthy > 0
+}
+
+// Refused returns S3's error code if a replica refuses the node's credentials; otherwise "".
+func (o *Origin) Refused() string {
+	for _, m := range o.replicas {
+		if code := m.client.Refused(); code != "" {
+			return code + " (" + m.name + ")"
+		}
+	}
+	return ""
+}
+
+// Renew is s3client.Client.Renew at the replica with that index.
+func (o *Origin) Renew(index int, c s3client.Credentials) { o.replicas[index].client.Renew(c) }
+
+// Show adds the origin's gauges to the metrics. If it replaces another origin of the same bucket,
+// call Hide on that one first.
+func (o *Origin) Show() {
+	for _, m := range o.replicas {
+		m.gauges.show()
+	}
+}
+
+// Hide removes the gauges from the metrics.
+func (o *Origin) Hide() {
+	for _, m := range o.replicas {
+		m.gauges.hide()
+	}
+}
+
+// Close stops the probes, waits for requests that lost a race, and closes idle connections. Open
+// bodies stay readable. Requests that already use this origin may go on using it, without probes
+// and hedging.
+func (o *Origin) Close() {
+	o.cancel()
+	o.probers.Wait()
+	for _, m := range o.replicas {
+		if m.hedge != nil {
+			m.hedge.close()
+		}
+		m.client.Close()
+	}
+}

@@ -1,0 +1,599 @@
+package origin
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"rookery/internal/object"
+	"rookery/internal/origin/s3client"
+	"rookery/internal/pattern"
+	"rookery/internal/s3test"
+)
+
+// testOrigin is an origin with one or more scripted S3s that hold the same object.
+type testOrigin struct {
+	*Origin
+	t      *testing.T
+	s3     []*s3test.Server
+	object pattern.Object
+	key    object.Key
+	set    *metrics.Set
+	clock  *clock
+}
+
+// clock is advanced by the test.
+type clock struct {
+	mu sync.Mutex
+	at time.Time
+}
+
+func (c *clock) now() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.at
+}
+
+func (c *clock) pass(d time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.at = c.at.Add(d)
+}
+
+func openProtected(t *testing.T, replicas int, protection Protection, change func(*Options)) *testOrigin {
+	t.Helper()
+	if replicas == 1 {
+		protection.probeEvery = cmp.Or(protection.probeEvery, time.Hour)
+	}
+	c := &testOrigin{
+		t: t, set: metrics.NewSet(), clock: &clock{at: time.Now()},
+		object: pattern.Object{Bucket: "b", Key: "k", Size: 300_000},
+		key:    object.Key{Bucket: "route", Name: "k"},
+	}
+	var all []Options
+	for i := range replicas {
+		s := s3test.Start(t)
+		s.Put(c.object, s3test.Meta{})
+		o := Options{
+			Name: "route", Bucket: "b", Endpoint: s.URL, PathStyle: true, Anonymous: true,
+			Timeout: 500 * time.Millisecond, Metrics: c.set, Now: c.clock.now,
+		}
+		if i > 0 {
+			o.Replica = string(rune('a' + i))
+		}
+		if change != nil {
+			change(&o)
+		}
+		c.s3, all = append(c.s3, s), append(all, o)
+	}
+	var err error
+	if c.Origin, err = Open(t.Context(), protection, all...); err != nil {
+		t.Fatal(err)
+	}
+	c.Show()
+	t.Cleanup(c.Close)
+	return c
+}
+
+// read gets the whole object and checks it.
+func (c *testOrigin) read(ctx context.Context) (*object.Info, error) {
+	got, err := c.Get(ctx, object.Fetch{Key: c.key})
+	if err != nil {
+		return nil, err
+	}
+	defer got.Body.Close()
+	_, err = c.object.CheckReader(got.Body, 0, c.object.Size)
+	return got.Info, err
+}
+
+// readOther reads another object, of the same size.
+func (c *testOrigin) readOther(ctx context.Context, key string) error {
+	other := c.object
+	other.Key = key
+	for _, s := range c.s3 {
+		s.Put(other, s3test.Meta{})
+	}
+	got, err := c.Get(ctx, object.Fetch{Key: object.Key{Bucket: "route", Name: key}})
+	if err != nil {
+		return err
+	}
+	defer got.Body.Close()
+	_, err = other.CheckReader(got.Body, 0, other.Size)
+	return err
+}
+
+// fail makes S3 answer with a 500 for each of the keys.
+func (c *testOrigin) fail(keys ...string) {
+	c.t.Helper()
+	for _, key := range keys {
+		c.s3[0].Script("b", key, s3test.Step{Status: 500})
+		if err := c.readOther(within(c.t), key); err == nil || errors.Is(err, errOpen) {
+			c.t.Errorf("%s: %v, want S3's 500", key, err)
+		}
+	}
+}
+
+func (c *testOrigin) mustRead() *object.Info {
+	c.t.Helper()
+	info, err := c.read(within(c.t))
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return info
+}
+
+// asked checks how many requests each S3 received, without probes.
+func (c *testOrigin) asked(want ...int) {
+	c.t.Helper()
+	for i, s := range c.s3 {
+		if got := s.Count("", "b", "k"); got != want[i] {
+			c.t.Errorf("S3 %d got %d requests, want %d: %v", i, got, want[i], s.Requests())
+		}
+	}
+}
+
+func (c *testOrigin) shows(lines ...string) {
+	c.t.Helper()
+	var page bytes.Buffer
+	c.set.WritePrometheus(&page)
+	for _, line := range lines {
+		if !strings.Contains(page.String(), line+"\n") {
+			c.t.Errorf("no line %q in\n%s", line, page.String())
+		}
+	}
+}
+
+// unsent checks that nothing was sent, and the error for the client.
+func unsent(t *testing.T, err error, code string, retryAfter int) {
+	t.Helper()
+	refused := asOriginError(err)
+	if refused == nil || !refused.Unsent || refused.Status != 503 || refused.Code != code || refused.RetryAfter != retryAfter {
+		t.Errorf("got %#v from %v, want an unsent 503 %s with Retry-After %d", refused, err, code, retryAfter)
+	}
+}
+
+func TestWhatOpensTheBreaker(t *testing.T) {
+	end := func(how s3test.How) s3test.Step { return s3test.Step{End: &s3test.End{After: 1000, How: how}} }
+	for name, c := range map[string]struct {
+		step  s3test.Step
+		opens bool
+	}{
+		"500":       {s3test.Step{Status: 500}, true},
+		"503":       {s3test.Step{Status: 503, Code: "SlowDown"}, true},
+		"501":       {s3test.Step{Status: 501, Code: "NotImplemented"}, false},
+		"no answer": {s3test.Step{Drop: true}, true},
+		"cut":       {end(s3test.Cut), true},
+		"reset":     {end(s3test.Reset), true},
+		"stalled":   {end(s3test.Stall), true},
+		"404":       {s3test.Step{Status: 404, Code: "NoSuchKey"}, false},
+		"403":       {s3test.Step{Status: 403, Code: "AccessDenied"}, false},
+		"redirect":  {s3test.Step{Status: 307}, false},
+		"no length": {s3test.Step{NoLength: true}, false},
+		"right":     {s3test.Step{}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := openProtected(t, 1, Protection{Breaker: Breaker{FailureThreshold: 3}}, func(o *Options) { o.Timeout = 100 * time.Millisecond })
+			o.s3[0].Everything(&c.step)
+			for _, key := range []string{"a/1", "b/2", "c/3"} {
+				_ = o.readOther(within(t), key)
+			}
+			before := o.s3[0].Count("", "", "")
+			_, err := o.read(within(t))
+			if opened := errors.Is(err, errOpen); opened != c.opens {
+				t.Errorf("open: %t, want %t: %v", opened, c.opens, err)
+			}
+			if after := o.s3[0].Count("", "", ""); c.opens && after != before {
+				t.Errorf("%d requests were sent through an open breaker", after-before)
+			}
+		})
+	}
+}
+
+// One object that S3 cannot read, and one that it throttles, are requested repeatedly. Reads of
+// other objects must go on.
+func TestOneBadKeyDoesNotOpenTheBreaker(t *testing.T) {
+	for name, step := range map[string]s3test.Step{
+		"500":       {Status: 500, Code: "InternalError"},
+		"slow down": {Status: 503, Code: "SlowDown"},
+		"no answer": {Drop: true},
+		"cut":       {End: &s3test.End{After: 1000}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := openProtected(t, 1, Protection{probeEvery: time.Millisecond}, nil)
+			for range 20 {
+				o.s3[0].Script("b", "bad", step, step) // net/http may repeat one
+				if err := o.readOther(within(t), "bad"); err == nil || errors.Is(err, errOpen) {
+					t.Fatalf("the failing object: %v", err)
+				}
+			}
+			o.mustRead()
+			if !o.Healthy() {
+				t.Error("S3 counts as failed")
+			}
+		})
+	}
+}
+
+// If only one object of a bucket is read, probes detect that S3 is down, and that it has recovered.
+func TestProbesOpenAndCloseTheBreaker(t *testing.T) {
+	o := openProtected(t, 1, Protection{probeEvery: time.Millisecond}, nil)
+	o.s3[0].Everything(&s3test.Step{Status: 500})
+	_, err := o.read(within(t))
+	failed(t, err)
+	for patience := within(t); o.Healthy(); {
+		if patience.Err() != nil {
+			t.Fatal("the breaker stays closed")
+		}
+	}
+	_, err = o.read(within(t))
+	unsent(t, err, "ServiceUnavailable", 2)
+	o.asked(1)
+	o.s3[0].Everything(nil)
+	for patience := within(t); !o.Healthy(); {
+		if patience.Err() != nil {
+			t.Fatal("the breaker stays open without reads")
+		}
+	}
+	o.asked(1)
+	o.mustRead()
+}
+
+// Requests for the failed key use no trials, since they do not show whether S3 has recovered.
+func TestFailedKeysUseNoTrials(t *testing.T) {
+	o := openProtected(t, 1, Protection{Breaker: Breaker{FailureThreshold: 2, HalfOpenRequests: 1}}, nil)
+	o.fail("bad/1", "bad/2")
+	o.clock.pass(time.Minute)
+	o.fail("bad/1", "bad/2", "bad/1") // one after the other; none opens the breaker again
+	o.mustRead()
+	o.fail("bad/1")
+	o.mustRead()
+	o.shows(`rookery_origin_breaker_state{bucket="route",replica="primary"} 0`)
+}
+
+// Every client can request an object's tags. An S3 without support for them returns an error or the
+// object. Neither may block reads of other clients. An error after a 200 counts as an error.
+func TestUnsupportedQueriesKeepTheBreakerClosed(t *testing.T) {
+	for name, c := range map[string]struct {
+		step  s3test.Step
+		opens bool
+	}{
+		"not implemented":       {s3test.Step{Status: 501, Code: "NotImplemented"}, false},
+		"the object, not UTF-8": {s3test.Step{Text: "\xff\x00"}, false},
+		"the object, a text":    {s3test.Step{Text: "hello"}, false},
+		"the object, a page":    {s3test.Step{Text: "<html></html>"}, false},
+		"an error behind a 200": {s3test.Step{Text: "<Error><Code>InternalError</Code></Error>"}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := openProtected(t, 1, Protection{Breaker: Breaker{FailureThreshold: 2}}, nil)
+			o.s3[0].Everything(&c.step)
+			for i, operation := range []object.Operation{object.GetObjectTagging, object.GetObjectAttributes} {
+				key := object.Key{Bucket: "route", Name: strconv.Itoa(i)}
+				_, err := o.Query(within(t), object.Query{Operation: operation, Key: key, Attributes: object.Attributes{Names: "ETag"}})
+				var refused *object.OriginError
+				if err == nil || errors.As(err, &refused) != (c.opens || c.step.Status != 0) {
+					t.Errorf("%d: %v", operation, err)
+				}
+			}
+			o.s3[0].Everything(nil)
+			if _, err := o.read(within(t)); errors.Is(err, errOpen) != c.opens {
+				t.Errorf("a read afterwards: %v", err)
+			}
+		})
+	}
+}
+
+func TestACallerThatLeavesDoesNotOpenTheBreaker(t *testing.T) {
+	o := openProtected(t, 1, Protection{Breaker: Breaker{FailureThreshold: 2}}, func(o *Options) { o.Timeout = 10 * time.Second })
+	gate := o.s3[0].Hold("b", "k", 1000)
+	for range 3 {
+		ctx, leave := context.WithCancel(within(t))
+		got, err := o.Get(ctx, object.Fetch{Key: o.key})
+		if err != nil {
+			t.Fatal(err)
+		}
+		<-gate.Reached()
+		leave()
+		if _, err := io.Copy(io.Discard, got.Body); !errors.Is(err, context.Canceled) {
+			t.Error(err)
+		}
+		got.Body.Close()
+	}
+	gate.Open()
+	o.mustRead()
+	o.asked(4)
+}
+
+// The breaker closed, open, after a failed trial, and after successful ones.
+func TestTheBreakerOpensAndCloses(t *testing.T) {
+	o := openProtected(t, 1, Protection{}, nil)
+	o.fail("1", "2", "3", "4")
+	o.mustRead() // four failures in a row are below the threshold
+	o.fail("1", "2", "3", "4", "5")
+	o.shows(`rookery_origin_breaker_state{bucket="route",replica="primary"} 2`,
+		`rookery_origin_breaker_failures{bucket="route",replica="primary"} 5`)
+	_, err := o.read(within(t))
+	unsent(t, err, "ServiceUnavailable", 2) // by then probes may have found it healthy
+	o.clock.pass(58500 * time.Millisecond)
+	_, err = o.Head(within(t), o.key, "")
+	unsent(t, err, "ServiceUnavailable", 2)
+	o.asked(1)
+	o.clock.pass(1500 * time.Millisecond)
+	o.fail("6") // a trial
+	_, err = o.read(within(t))
+	unsent(t, err, "ServiceUnavailable", 2)
+	o.clock.pass(time.Minute)
+	o.mustRead()
+	o.shows(`rookery_origin_breaker_state{bucket="route",replica="primary"} 1`,
+		`rookery_origin_breaker_successes{bucket="route",replica="primary"} 1`)
+	o.mustRead()
+	o.asked(3)
+	o.shows(`rookery_origin_breaker_state{bucket="route",replica="primary"} 0`,
+		`rookery_origin_breaker_opened_total{bucket="route",replica="primary"} 2`,
+		`rookery_origin_breaker_refused_total{bucket="route",replica="primary"} 3`)
+}
+
+func TestTrialsAreLimited(t *testing.T) {
+	o := openProtected(t, 1, Protection{Breaker: Breaker{FailureThreshold: 1, HalfOpenRequests: 2}}, func(o *Options) { o.Timeout = 10 * time.Second })
+	o.fail("bad")
+	o.clock.pass(time.Minute)
+	gate := o.s3[0].Hold("b", "k", s3test.BeforeHeaders)
+	ctx, leave := context.WithCancel(within(t))
+	var trials sync.WaitGroup
+	for range 2 {
+		trials.Go(func() { _, _ = o.read(ctx) })
+		<-gate.Reached()
+	}
+	_, err := o.read(within(t))
+	unsent(t, err, "ServiceUnavailable", 1)
+	leave() // both trials end without a result, and others take their slots
+	trials.Wait()
+	o.shows(`rookery_origin_breaker_state{bucket="route",replica="primary"} 1`)
+	gate.Open()
+	o.mustRead()
+	o.mustRead()
+	o.asked(4)
+	o.shows(`rookery_origin_breaker_state{bucket="route",replica="primary"} 0`)
+}
+
+// A trial succeeds once enough of its body has arrived, however long its reader takes for the rest.
+func TestLongBodiesEndTheirTrialEarly(t *testing.T) {
+	o := openProtected(t, 1, Protection{Breaker: Breaker{FailureThreshold: 1, SuccessThreshold: 1, HalfOpenRequests: 1}}, func(o *Options) { o.Timeout = 10 * time.Second })
+	o.fail("bad")
+	o.clock.pass(time.Minute)
+	long, err := o.Get(within(t), object.Fetch{Key: o.key})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer long.Body.Close()
+	if _, err := io.CopyN(io.Discard, long.Body, trialBytes-1); err != nil {
+		t.Fatal(err)
+	}
+	_, err = o.read(within(t))
+	unsent(t, err, "ServiceUnavailable", 1)
+	if _, err := io.CopyN(io.Discard, long.Body, 1); err != nil {
+		t.Fatal(err)
+	}
+	o.mustRead()
+	o.shows(`rookery_origin_breaker_state{bucket="route",replica="primary"} 0`)
+}
+
+// Answers to requests from before the breaker opened are ignored.
+func TestAnswersFromBeforeTheBreakerOpened(t *testing.T) {
+	o := openProtected(t, 1, Protection{Breaker: Breaker{FailureThreshold: 1, SuccessThreshold: 1}}, nil)
+	var old []io.Closer
+	for range 2 {
+		got, err := o.Get(within(t), object.Fetch{Key: o.key})
+		if err != nil {
+			t.Fatal(err)
+		}
+		old = append(old, got.Body)
+	}
+	o.fail("bad")
+	old[0].Close() // while the breaker is open no success counts
+	o.clock.pass(time.Minute)
+	trial, err := o.Get(within(t), object.Fetch{Key: o.key})
+	if err != nil {
+		t.Fatal(err)
+	}
+	old[1].Close()
+	o.shows(`rookery_origin_breaker_state{bucket="route",replica="primary"} 1`)
+	trial.Body.Close()
+	o.shows(`rookery_origin_breaker_state{bucket="route",replica="primary"} 0`)
+}
+
+func TestABodyHoldsItsPlace(t *testing.T) {
+	o := openProtected(t, 1, Protection{MaxRequests: 2}, nil)
+	var bodies []io.Closer
+	for range 2 {
+		got, err := o.Get(within(t), object.Fetch{Key: o.key})
+		if err != nil {
+			t.Fatal(err)
+		}
+		bodies = append(bodies, got.Body)
+	}
+	third := make(chan error)
+	go func() {
+		_, err := o.read(within(t))
+		third <- err
+	}()
+	limit := o.replicas[0].slots
+	for waiting := 0; waiting == 0; _, _, waiting = limit.load() {
+	}
+	o.asked(2)
+	ctx, leave := context.WithCancel(within(t))
+	leave()
+	if _, err := o.Head(ctx, o.key, ""); !errors.Is(err, context.Canceled) {
+		t.Errorf("a cancelled request in the queue got %v", err)
+	}
+	bodies[0].Close()
+	bodies[0].Close() // a second Close releases nothing
+	if err := <-third; err != nil {
+		t.Error(err)
+	}
+	bodies[1].Close()
+	if slots, used, waiting := limit.load(); slots != 2 || used != 0 || waiting != 0 {
+		t.Errorf("%d of %d slots are used and %d wait", used, slots, waiting)
+	}
+	o.asked(3)
+	o.shows(`rookery_origin_limit_waits_total{bucket="route",replica="primary",outcome="sent"} 1`)
+}
+
+// TestUploadsDoNotDelayReads reads while an upload uses its only place.
+func TestUploadsDoNotDelayReads(t *testing.T) {
+	o := openProtected(t, 1, Protection{MaxRequests: 1}, func(o *Options) { o.Timeout = time.Minute })
+	sending, uploaded := make(chan struct{}), make(chan error, 1)
+	ctx, cancel := context.WithCancel(t.Context())
+	from, to := io.Pipe()
+	go func() {
+		_, err := o.Write(ctx, &object.Write{Key: object.Key{Name: "new"}, Method: "PUT", Body: from, Length: 2, Hash: "UNSIGNED-PAYLOAD"})
+		uploaded <- err
+	}()
+	go func() {
+		_, _ = to.Write([]byte{1}) // returns when it is on its way to S3
+		close(sending)
+	}()
+	<-sending
+	o.mustRead()
+	cancel()
+	_ = to.Close()
+	if err := <-uploaded; err == nil {
+		t.Error("an incomplete upload succeeded")
+	}
+}
+
+// If one prefix after the other is throttled, the whole bucket is slowed down.
+func TestSlowDownHalvesThePlaces(t *testing.T) {
+	slow := s3test.Step{Status: 503, Code: "SlowDown", Header: http.Header{"Retry-After": {"7"}}}
+	o := openProtected(t, 1, Protection{MaxRequests: 8, Breaker: Breaker{FailureThreshold: 100}}, nil)
+	limit := o.replicas[0].slots
+	for _, step := range []struct {
+		pass time.Duration
+		slow bool
+		want int
+	}{
+		{0, false, 8},
+		{0, true, 4},
+		{time.Millisecond, true, 4}, // refused together with the one before
+		{time.Second, true, 2},
+		{time.Second, true, 1},
+		{time.Second, true, 1}, // at least one place stays open
+		{calmAfter / 2, false, 5},
+		{calmAfter / 2, false, 8},
+		{calmAfter, true, 4},
+	} {
+		o.clock.pass(step.pass)
+		if step.slow {
+			for _, key := range []string{"a/1", "b/1"} {
+				o.s3[0].Script("b", key, slow)
+				err := o.readOther(within(t), key)
+				if refused := asOriginError(err); refused == nil || refused.Code != "SlowDown" || refused.RetryAfter != 7 || refused.Unsent {
+					t.Errorf("got %v", err)
+				}
+			}
+		} else {
+			o.mustRead()
+		}
+		if slots, _, _ := limit.load(); slots != step.want {
+			t.Errorf("%+v: %d slots", step, slots)
+		}
+	}
+}
+
+// hang lets a request time out while another replica is healthy.
+func hang(t *testing.T, b *breaker) {
+	t.Helper()
+	p, err := b.admit("k")
+	if err != nil {
+		t.Fatal(err)
+	}
+	b.settle(s3client.WithFailover(t.Context(), b), p, &object.OriginError{Status: http.StatusGatewayTimeout})
+}
+
+// Refused credentials do not open the breaker, since S3 is healthy. A replica with other
+// credentials may be used. Without reads, a probe detects when the credentials are accepted again.
+func TestRefusedCredentialsAndTheCareForS3(t *testing.T) {
+	first, second := s3test.StartPicky(t, 403, "InvalidAccessKeyId"), s3test.StartPicky(t, 403, "InvalidAccessKeyId")
+	first.Accept("none")
+	second.Accept("AKID")
+	options := Options{Name: "route", Bucket: "b", Endpoint: first.URL, PathStyle: true, AccessKey: "AKID", SecretKey: "SECRET", Log: slog.New(slog.DiscardHandler)}
+	replica := options
+	replica.Endpoint, replica.Replica = second.URL, "far"
+	o, err := Open(t.Context(), Protection{probeEvery: time.Millisecond}, options, replica)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer o.Close()
+	for i := range 10 {
+		info, err := o.Head(within(t), object.Key{Name: fmt.Sprint(i)}, "")
+		if err != nil || !info.Replica {
+			t.Fatalf("%+v, %v", info, err)
+		}
+	}
+	if !o.Healthy() || o.Refused() != "InvalidAccessKeyId (primary)" || o.replicas[0].breaker.current() != closed {
+		t.Errorf("healthy: %t, refused: %q", o.Healthy(), o.Refused())
+	}
+	first.Accept("AKID")
+	for patience := within(t); o.Refused() != ""; {
+		if patience.Err() != nil {
+			t.Fatal("no probe has detected that the credentials are accepted again")
+		}
+	}
+}
+
+// If a replica answers probes but hangs in reads, more probes must succeed each time. Otherwise its
+// readers would wait for it every few seconds.
+func TestWrongProbesRequireMoreSuccesses(t *testing.T) {
+	clock := &clock{at: time.Now()}
+	b := newBreaker(Breaker{}, clock.now, newBreakerCounters(testLabels()))
+	relapse := func(after time.Duration) (probes int) {
+		clock.pass(after)
+		hang(t, b)
+		for b.current() != closed {
+			clock.pass(probeEvery)
+			b.probed(good, true)
+			probes++
+		}
+		return probes
+	}
+	for i, want := range []int{2, 3, 5, 9, 17, 33, 65, 65} {
+		if got := relapse(time.Second); got != want {
+			t.Errorf("after hang %d it takes %d probes, want %d", i+1, got, want)
+		}
+	}
+	if got := relapse(time.Hour); got != 2 {
+		t.Errorf("after an hour without trouble it takes %d probes, want 2", got)
+	}
+}
+
+// If it is the only replica left, one probe is enough. Otherwise readers would get errors from a
+// replica that has recovered.
+func TestOneProbeIsEnoughForTheLastReplica(t *testing.T) {
+	c := openProtected(t, 2, Protection{}, nil)
+	first := c.replicas[0].breaker
+	for range maxRelapses + 1 {
+		c.clock.pass(time.Second)
+		for first.current() != closed {
+			first.probed(good, true)
+		}
+		hang(t, first)
+	}
+	c.s3[1].Everything(&s3test.Step{Status: http.StatusInternalServerError})
+	patience := within(t)
+	for _, err := c.read(patience); err != nil; _, err = c.read(patience) { // until the origin's own probes have succeeded
+		if patience.Err() != nil {
+			t.Fatal(err)
+		}
+	}
+}

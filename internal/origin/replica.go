@@ -1,0 +1,212 @@
+package origin
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/origin/s3client"
+)
+
+// source answers HEADs, GETs and queries for one bucket at one S3. It is a Client, except in tests.
+type source interface {
+	Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error)
+	Get(ctx context.Context, f object.Fetch) (*object.Fetched, error)
+	Query(ctx context.Context, q object.Query) (*object.Document, error)
+}
+
+// replica is one of the S3s that hold a bucket's objects, with its protection. A request is
+// admitted (see admit), then sent, and perhaps sent again if its answer is late (see hedge).
+type replica struct {
+	name     string
+	client   *s3client.Client
+	s3       source // client, except in tests
+	prefixes *throttle
+	slots    *limit // for reads; nil: no limit
+	uploads  *limit // for writes, so that slow ones do not delay reads; nil: no limit
+	breaker  *breaker
+	hedge    *hedge // nil: off
+	pace     *pace  // nil: no limit
+	now      func() time.Time
+
+	// The choice between replicas (see router):
+
+	near, isTimed  bool
+	weight, credit int // credit is guarded by router.mu
+	speed          speed
+	unmeasured     atomic.Bool // a probe is to measure it
+	lag            lag
+
+	count  replicaCounters
+	gauges gauges
+}
+
+func newReplica(ctx context.Context, protection Protection, options Options) (*replica, error) {
+	if err := options.Complete(); err != nil {
+		return nil, err
+	}
+	if protection.MaxRequests > 0 && options.MaxConns > 0 {
+		// The limit bounds the requests. Each may need a second request to interpret its answer,
+		// which must not wait for a connection that is held by a request in the same situation. A
+		// probe needs one more. Writes have as many connections as there are requests.
+		options.MaxConns = 3*max(options.MaxConns, protection.MaxRequests) + 1
+	}
+	client, err := s3client.New(ctx, options)
+	if err != nil {
+		return nil, err
+	}
+	m := protect(client, protection, options.Now, s3client.NewLabels(options))
+	m.name, m.client, m.near, m.weight = options.Replica, client, options.Near, max(1, options.Weight)
+	return m, nil
+}
+
+// protect returns a replica without a name and a client.
+func protect(s3 source, protection Protection, now func() time.Time, label s3client.Labels) *replica {
+	limits, hedges := newLimitCounters(label), newHedgeCounters(label) // also for what is off, so that the metrics exist
+	m := &replica{
+		s3: s3, now: now, isTimed: protection.Routing == ByLatency,
+		breaker: newBreaker(protection.Breaker, now, newBreakerCounters(label)), count: newReplicaCounters(label),
+	}
+	if protection.MaxRequests > 0 {
+		m.slots = newLimit(protection.MaxRequests, now, limits)
+		m.uploads = newLimit(protection.MaxRequests, now, limits)
+	}
+	if protection.Hedge.Quantile > 0 {
+		m.hedge = newHedge(protection.Hedge, m.slots, hedges)
+	}
+	if protection.RequestsPerSecond > 0 {
+		m.pace = newPace(protection.RequestsPerSecond, limits)
+	}
+	m.prefixes = newThrottle(m.slots, now, limits)
+	m.gauges = newGauges(label, m)
+	return m
+}
+
+// Head is s3client.Client.Head.
+func (m *replica) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {
+	return roundTrip(ctx, m, key.Name, m.hedge, func(ctx context.Context) (*object.Info, error) {
+		start := m.now()
+		info, err := m.s3.Head(ctx, key, ifNoneMatch)
+		m.timeHeader(ctx, start, err)
+		return info, err
+	})
+}
+
+// Query is s3client.Client.Query. It is never hedged: the time of a list depends on its size, and says
+// nothing about other requests.
+func (m *replica) Query(ctx context.Context, q object.Query) (*object.Document, error) {
+	return roundTrip(ctx, m, nameOf(&q), nil, func(ctx context.Context) (*object.Document, error) {
+		return m.s3.Query(ctx, q)
+	})
+}
+
+// roundTrip sends a request whose answer is complete when send returns.
+func roundTrip[T any](ctx context.Context, m *replica, name string, h *hedge, send func(context.Context) (T, error)) (answer T, err error) {
+	a, err := m.admit(ctx, name)
+	if err != nil {
+		return answer, err
+	}
+	answer, cancel, err := race(ctx, h, paced(m.pace, send), func(T) {})
+	cancel()
+	a.settle(err)
+	a.leave()
+	a.answered(err)
+	return answer, err
+}
+
+// Get is s3client.Client.Get.
+func (m *replica) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
+	a, err := m.admit(ctx, f.Key.Name)
+	if err != nil {
+		return nil, err
+	}
+	send := func(ctx context.Context) (*object.Fetched, error) {
+		start := m.now()
+		fetched, err := m.s3.Get(ctx, f)
+		m.timeHeader(ctx, start, err)
+		return fetched, err
+	}
+	fetched, cancel, err := race(ctx, m.hedge, paced(m.pace, send), func(late *object.Fetched) { late.Body.Close() })
+	if err != nil {
+		cancel()
+		a.settle(err)
+		a.leave()
+		a.answered(err)
+		return nil, err
+	}
+	a.answered(nil)
+	if m.isTimed {
+		fetched.Body = &timed{ReadCloser: fetched.Body, m: m}
+	}
+	fetched.Body = &watched{
+		ReadCloser: fetched.Body, proven: func() bool { return m.breaker.proven(a.pass) }, end: a.settle,
+		leave: sync.OnceFunc(func() {
+			cancel()
+			a.leave()
+		}),
+	}
+	return fetched, nil
+}
+
+// timeHeader counts the time until S3's answer, unless S3 has failed.
+func (m *replica) timeHeader(ctx context.Context, start time.Time, err error) {
+	if verdictOf(ctx, err) != good {
+		return
+	}
+	now := m.now()
+	m.slots.observe(now.Sub(start))
+	if m.isTimed {
+		m.speed.answered(now.Sub(start), now)
+	}
+}
+
+// lacked counts a version that the first replica has and this one does not.
+func (m *replica) lacked() {
+	m.count.lacking.Inc()
+	m.lag.found(m.now())
+}
+
+// admission is a request that a replica has admitted.
+type admission struct {
+	*replica
+	ctx         context.Context
+	name        string // the request's key, or a list's prefix
+	pass        pass
+	leavePrefix func()
+}
+
+// admit waits until the request may be sent, or refuses it. The throttle limits the requests in
+// progress for prefixes that S3 throttles, the limit those for the bucket. The breaker refuses
+// requests to an S3 that fails.
+func (m *replica) admit(ctx context.Context, name string) (*admission, error) {
+	leavePrefix, err := m.prefixes.enter(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	if err = m.slots.enter(ctx); err != nil {
+		leavePrefix()
+		return nil, err
+	}
+	p, err := m.breaker.admit(name)
+	if err != nil {
+		m.slots.leave()
+		leavePrefix()
+		return nil, err
+	}
+	return &admission{m, ctx, name, p, leavePrefix}, nil
+}
+
+// answered ends the time for which S3 counts the request: it limits the rate of requests, so the
+// time of the body does not count.
+func (a *admission) answered(err error) {
+	a.prefixes.observe(a.name, err)
+	a.leavePrefix()
+}
+
+// settle tells the breaker the request's result.
+func (a *admission) settle(err error) { a.breaker.settle(a.ctx, a.pass, err) }
+
+// leave gives the request's slot back.
+func (a *admission) leave() { a.slots.leave() }

@@ -1,0 +1,49 @@
+package s3client
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+)
+
+// metadataWait limits the search for an instance's role. Outside of EC2 the metadata service never answers.
+const metadataWait = 3 * time.Second
+
+// Ambient is what AWS's tools take from the environment and from the files in ~/.aws.
+type Ambient struct {
+	Region   string // us-east-1 if none is set
+	Endpoint string // "" for AWS
+
+	credentials aws.CredentialsProvider
+}
+
+// ReadAmbient reads the environment and the files. It sends no request.
+func ReadAmbient(ctx context.Context) (*Ambient, error) {
+	o := new(Options)
+	o.fillDefaults()
+	cfg, found, err := awsConfig(ctx, o)
+	if err != nil {
+		return nil, fmt.Errorf("read the settings of AWS: %w", err)
+	}
+	endpoint := aws.ToString(s3.NewFromConfig(cfg).Options().BaseEndpoint)
+	return &Ambient{Region: cfg.Region, Endpoint: endpoint, credentials: *found.found.Load()}, nil
+}
+
+// HasCredentials reports whether the default chain has credentials. It returns an error if some are
+// set up but cannot be used, as after the end of an SSO session.
+func (a *Ambient) HasCredentials(ctx context.Context) (bool, error) {
+	source, ok := a.credentials.(aws.CredentialProviderSource)
+	if !ok || !slices.Equal(source.ProviderSources(), []aws.CredentialSource{aws.CredentialSourceIMDS}) {
+		_, err := a.credentials.Retrieve(ctx)
+		return err == nil, err
+	}
+	// Nothing is set up, and the chain has fallen back to the instance's role.
+	limited, cancel := context.WithTimeout(ctx, metadataWait)
+	defer cancel()
+	_, err := a.credentials.Retrieve(limited)
+	return err == nil, ctx.Err()
+}

@@ -1,0 +1,123 @@
+package s3client
+
+import (
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// checkHead turns the answer to a HEAD into an info. Its size is -1 if the answer does not contain it.
+func (c *Client) checkHead(res *http.Response, ifNoneMatch string, sent time.Time) (*object.Info, error) {
+	if res.StatusCode == http.StatusNotModified && ifNoneMatch != "" {
+		return nil, notModified(res.Header, sent)
+	}
+	if err := c.refusal(res); err != nil {
+		return nil, err
+	}
+	if res.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%w: status %d to a HEAD", object.ErrBroken, res.StatusCode)
+	}
+	return newInfo(res, sent), nil
+}
+
+// checkGet turns the answer to a GET into a Fetched without its Body. Its size is -1 if the answer
+// does not contain it, and so is the length of a whole object. The version is checked first: if it
+// differs the result is ErrGone, whatever else is wrong.
+func (c *Client) checkGet(res *http.Response, f object.Fetch, sent time.Time) (*object.Fetched, error) {
+	switch {
+	case res.StatusCode == http.StatusNotModified && f.IfNoneMatch != "":
+		return nil, notModified(res.Header, sent)
+	case f.IfMatch != "" && (res.StatusCode == http.StatusPreconditionFailed ||
+		res.StatusCode == http.StatusRequestedRangeNotSatisfiable):
+		return nil, fmt.Errorf("%w: status %d to If-Match %s", object.ErrGone, res.StatusCode, f.IfMatch)
+	}
+	if err := c.refusal(res); err != nil {
+		return nil, err
+	}
+	if err := checkETag(res.Header.Get("ETag"), f.IfMatch); err != nil {
+		return nil, err
+	}
+	if f.Range.Kind != object.Whole {
+		return fetchedRange(res, f.Range, sent)
+	}
+	return fetched(res, f, sent)
+}
+
+// fetched describes the body of an answer whose version is right.
+func fetched(res *http.Response, f object.Fetch, sent time.Time) (*object.Fetched, error) {
+	etag := res.Header.Get("ETag")
+	switch {
+	case res.StatusCode == http.StatusOK && f.To == 0,
+		res.StatusCode == http.StatusOK && f.From == 0 && f.To == res.ContentLength:
+		return &object.Fetched{Info: newInfo(res, sent), ETag: etag, Length: res.ContentLength, Size: res.ContentLength}, nil
+	case res.StatusCode == http.StatusOK && f.From <= maxSkipped && (res.ContentLength < 0 || f.To <= res.ContentLength):
+		return &object.Fetched{ETag: etag, Offset: f.From, Length: f.To - f.From, Size: res.ContentLength}, nil
+	case res.StatusCode == http.StatusPartialContent && f.To != 0:
+		return checkPart(res, f, etag)
+	}
+	return nil, fmt.Errorf("%w: status %d with %d bytes to %s", object.ErrBroken, res.StatusCode, res.ContentLength, asked(f))
+}
+
+// checkETag returns an error if the answer is of another version than ifMatch. "" matches all.
+func checkETag(etag, ifMatch string) error {
+	switch {
+	case ifMatch == "" || etag == ifMatch:
+		return nil
+	case etag == "":
+		return fmt.Errorf("%w: no ETag to If-Match %s", object.ErrBroken, ifMatch)
+	}
+	return fmt.Errorf("%w: ETag %s to If-Match %s", object.ErrGone, etag, ifMatch)
+}
+
+// maxSkipped is how many bytes before a range are read and discarded if an S3 ignores Range, which
+// RFC 9110 §14.2 allows.
+const maxSkipped = 1 << 30
+
+// checkPart checks that a 206 contains exactly the requested range.
+func checkPart(res *http.Response, f object.Fetch, etag string) (*object.Fetched, error) {
+	contentRange := res.Header.Get("Content-Range")
+	from, to, size, ok := parseContentRange(contentRange)
+	if !ok || from != f.From || to != f.To || len(res.Header.Values("Content-Range")) != 1 {
+		return nil, fmt.Errorf("%w: Content-Range %q to %s", object.ErrBroken, contentRange, asked(f))
+	}
+	if res.ContentLength >= 0 && res.ContentLength != to-from {
+		return nil, fmt.Errorf("%w: Content-Length %d with Content-Range %q", object.ErrBroken, res.ContentLength, contentRange)
+	}
+	return &object.Fetched{ETag: etag, Offset: from, Length: to - from, Size: size}, nil
+}
+
+// parseContentRange parses "bytes first-last/size" (RFC 9110 §14.4) into a half-open interval. A
+// size of "*" is -1.
+func parseContentRange(s string) (from, to, size int64, ok bool) {
+	spec, found := strings.CutPrefix(s, "bytes ")
+	span, whole, _ := strings.Cut(spec, "/")
+	first, last, _ := strings.Cut(span, "-")
+	from, okFirst := parseDigits(first)
+	to, okLast := parseDigits(last)
+	size, okSize := parseDigits(whole)
+	if whole == "*" {
+		size = -1
+	}
+	ok = found && okFirst && okLast && from <= to && (size == -1 || okSize && to < size)
+	return from, to + 1, size, ok
+}
+
+// parseDigits parses 1*DIGIT. Unlike strconv it accepts no sign.
+func parseDigits(s string) (int64, bool) {
+	if s == "" || strings.Trim(s, "0123456789") != "" {
+		return 0, false
+	}
+	n, err := strconv.ParseInt(s, 10, 64)
+	return n, err == nil
+}
+
+func asked(f object.Fetch) string {
+	if f.To == 0 {
+		return "a whole GET"
+	}
+	return fmt.Sprintf("bytes %d to %d", f.From, f.To)
+}

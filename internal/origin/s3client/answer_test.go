@@ -1,0 +1,169 @@
+package s3client
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"rookery/internal/object"
+	"rookery/internal/pattern"
+	"rookery/internal/s3test"
+)
+
+// TestInconsistentAnswers has S3 contradict the request in all known ways. Answers that only differ
+// in form are accepted.
+func TestInconsistentAnswers(t *testing.T) {
+	const size = 10_000
+	etag := s3test.ETag(pattern.Object{Bucket: "b", Key: "dir/k", Size: size})
+	whole, part := object.Fetch{}, object.Fetch{From: 1000, To: 2000, IfMatch: etag}
+	head := func(field, value string) s3test.Step { return s3test.Step{Header: http.Header{field: {value}}} }
+	cases := []struct {
+		name string
+		step s3test.Step
+		ask  object.Fetch
+		want error
+	}{
+		{"right whole", s3test.Step{}, whole, nil},
+		{"right part", s3test.Step{}, part, nil},
+		{"200 to a part", s3test.Step{IgnoreRange: true}, part, nil},
+		{"200 to a beginning", s3test.Step{IgnoreRange: true}, object.Fetch{To: 2000}, nil},
+		{"200 to a part, without length", s3test.Step{IgnoreRange: true, NoLength: true}, part, nil},
+		{"200 to a part past its end", s3test.Step{IgnoreRange: true}, object.Fetch{From: 1000, To: size + 1, IfMatch: etag}, object.ErrBroken},
+		{"200 to a part past its end, without length", s3test.Step{IgnoreRange: true, NoLength: true}, object.Fetch{From: 1000, To: size + 1, IfMatch: etag}, object.ErrBroken},
+		{"200 to a part that is everything", s3test.Step{IgnoreRange: true}, object.Fetch{To: size}, nil},
+		{"part is longer", s3test.Step{Extra: 1}, part, object.ErrBroken},
+		{"part is shorter", s3test.Step{Extra: -1}, part, object.ErrBroken},
+		{"part is elsewhere", head("Content-Range", "bytes 1001-2000/10000"), part, object.ErrBroken},
+		{"part ends elsewhere", head("Content-Range", "bytes 1000-2000/10000"), part, object.ErrBroken},
+		{"part of unknown size", head("Content-Range", "bytes 1000-1999/*"), part, nil},
+		{"part past its size", head("Content-Range", "bytes 1000-1999/1999"), part, object.ErrBroken},
+		{"part in signs", head("Content-Range", "bytes +1000-1999/10000"), part, object.ErrBroken},
+		{"part in other units", head("Content-Range", "items 1000-1999/10000"), part, object.ErrBroken},
+		{"part without place", s3test.Step{Header: http.Header{"Content-Range": nil}}, part, object.ErrBroken},
+		{"part with two places", s3test.Step{Header: http.Header{"Content-Range": {"bytes 1000-1999/10000", "bytes 0-999/10000"}}}, part, object.ErrBroken},
+		{"part without length", s3test.Step{NoLength: true}, part, nil},
+		{"whole without length", s3test.Step{NoLength: true}, whole, nil},
+		{"another ETag", head("Etag", `"new"`), part, object.ErrGone},
+		{"no ETag", s3test.Step{Header: http.Header{"Etag": nil}}, part, object.ErrBroken},
+		{"another ETag and everything", s3test.Step{IgnoreRange: true, Header: http.Header{"Etag": {`"new"`}}}, part, object.ErrGone},
+		{"412", s3test.Step{Status: 412, Code: "PreconditionFailed"}, part, object.ErrGone},
+		{"416 to a pinned part", s3test.Step{Status: 416, Code: "InvalidRange"}, part, object.ErrGone},
+		{"204", s3test.Step{Status: 204}, whole, object.ErrBroken},
+	}
+	for _, c := range cases {
+		t.Run(c.name, func(t *testing.T) {
+			s := script(t, size, s3test.Meta{}, nil)
+			s.Script("b", "dir/k", c.step)
+			c.ask.Key = s.key
+			got, err := s.Get(within(t), c.ask)
+			if !errors.Is(err, c.want) {
+				t.Fatalf("%v, want %v", err, c.want)
+			}
+			if err != nil {
+				return
+			}
+			defer got.Body.Close()
+			if to := cmp.Or(c.ask.To, size); got.Offset != c.ask.From || got.Offset+got.Length != to || got.Size != size {
+				t.Errorf("%+v", got)
+			}
+			if _, err := s.object.CheckReader(got.Body, got.Offset, got.Offset+got.Length); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+func TestPartToAWholeGet(t *testing.T) {
+	s := script(t, 1000, s3test.Meta{}, nil)
+	s.Script("b", "dir/k", s3test.Step{Status: 206, Code: "x"})
+	if _, err := s.Get(within(t), object.Fetch{Key: s.key}); !errors.Is(err, object.ErrBroken) {
+		t.Error(err)
+	}
+}
+
+// If S3 never sends a length, the client finds it out. A body without a length is either complete
+// or an error.
+func TestWithoutLengths(t *testing.T) {
+	unsized := s3test.Step{NoLength: true}
+	unplaced := s3test.Step{NoLength: true, IgnoreRange: true}
+	for _, c := range []struct {
+		name string
+		size int64
+		etag string
+		step s3test.Step
+		get  error
+		head error
+	}{
+		{"empty", 0, "", unsized, nil, nil},
+		{"short", 1000, "", unsized, nil, nil},
+		{"just buffered", maxBuffered, "", unsized, nil, nil},
+		{"long", maxBuffered + 1, "", unsized, nil, nil},
+		{"long without ranges", maxBuffered + 1, "", unplaced, object.ErrBroken, object.ErrBroken},
+		{"short without ranges", 1000, "", unplaced, nil, object.ErrBroken},
+		{"short and weak", 1000, `W/"1"`, unsized, nil, nil},
+		{"long and weak", maxBuffered + 1, `W/"1"`, unsized, object.ErrBroken, nil},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := script(t, c.size, s3test.Meta{ETag: c.etag}, nil)
+			s.Everything(&c.step)
+			info, err := s.Head(within(t), s.key, "")
+			if !errors.Is(err, c.head) || err == nil && info.Size != c.size {
+				t.Errorf("HEAD: %+v, %v", info, err)
+			}
+			got, err := s.Get(within(t), object.Fetch{Key: s.key})
+			if !errors.Is(err, c.get) {
+				t.Fatalf("%v, want %v", err, c.get)
+			}
+			if err != nil {
+				return
+			}
+			defer got.Body.Close()
+			if _, err := s.object.CheckReader(got.Body, 0, c.size); err != nil || got.Size != c.size || got.Length != c.size || got.Info.Size != c.size {
+				t.Errorf("%+v: %v", got, err)
+			}
+			if c.etag == "" && got.Info.Version != object.VersionOf(got.ETag, c.size) {
+				t.Error("another version than with a length")
+			}
+		})
+	}
+}
+
+// If a body ends with its connection, a truncated one looks complete.
+func TestBodyWithoutAnEnd(t *testing.T) {
+	s3 := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		conn, text, err := http.NewResponseController(w).Hijack()
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		fmt.Fprint(text, "HTTP/1.1 200 OK\r\nETag: \"e\"\r\nConnection: close\r\n\r\nhalf of it")
+		text.Flush()
+		conn.Close()
+	}))
+	defer s3.Close()
+	c := connect(t, s3.URL, nil)
+	if got, err := c.Get(within(t), object.Fetch{Key: object.Key{Name: "k"}}); !errors.Is(err, object.ErrBroken) {
+		t.Errorf("%+v, %v", got, err)
+	}
+}
+
+// TestOverwrite replaces a real object: If-Match detects it.
+func TestOverwrite(t *testing.T) {
+	s := script(t, 10_000, s3test.Meta{}, nil)
+	info, err := s.Head(within(t), s.key, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Put(pattern.Object{Bucket: "b", Key: "dir/k", Version: "2", Size: 5000}, s3test.Meta{})
+	ask := object.Fetch{Key: s.key, From: 4000, To: 6000, IfMatch: info.ETag}
+	if _, err := s.Get(within(t), ask); !errors.Is(err, object.ErrGone) {
+		t.Errorf("If-Match kept: %v", err)
+	}
+	s.Script("b", "dir/k", s3test.Step{IgnoreIfMatch: true})
+	if _, err := s.Get(within(t), ask); !errors.Is(err, object.ErrGone) {
+		t.Errorf("If-Match ignored: %v", err)
+	}
+}

@@ -1,0 +1,129 @@
+package s3client
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"sync"
+	"time"
+
+	"rookery/internal/savedtext"
+)
+
+// bundleVariable is the environment variable that names the CA file for all AWS tools.
+const bundleVariable = "AWS_CA_BUNDLE"
+
+// authorities are the CA certificates of a CAFile. The file is read again for each new connection, so
+// changes apply without a reload. If it then holds no valid certificate, the old ones stay in use. Safe for
+// concurrent use.
+type authorities struct {
+	path string
+	log  *slog.Logger
+
+	mu   sync.Mutex
+	text []byte // contents of the file when it was last read
+	pool *x509.CertPool
+}
+
+func readAuthorities(path string, log *slog.Logger) (*authorities, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("origin: ca_file: %w", err)
+	}
+	pool, err := parseAuthorities(text)
+	if err != nil {
+		return nil, fmt.Errorf("origin: ca_file: %s: %w", path, err)
+	}
+	return &authorities{path: path, log: log, text: text, pool: pool}, nil
+}
+
+// latest reads the file again and returns the authorities.
+func (a *authorities) latest() *x509.CertPool {
+	text, err := os.ReadFile(a.path)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if err != nil || bytes.Equal(text, a.text) {
+		return a.pool
+	}
+	a.text = text
+	if pool, err := parseAuthorities(text); err != nil {
+		a.log.Error("changed ca_file not used", "file", a.path, "err", err)
+	} else {
+		a.pool = pool
+	}
+	return a.pool
+}
+
+func (a *authorities) config(host string) *tls.Config {
+	return &tls.Config{RootCAs: a.latest(), ServerName: host, MinVersion: tls.VersionTLS12}
+}
+
+type dial func(ctx context.Context, network, address string) (net.Conn, error)
+
+// dialer returns a dial function for TLS connections to servers with a certificate from the authorities.
+func (a *authorities) dialer(plain dial, timeout time.Duration) dial {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		host, _, err := net.SplitHostPort(address)
+		if err != nil {
+			return nil, err
+		}
+		raw, err := plain(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		conn := tls.Client(raw, a.config(host))
+		if err := conn.HandshakeContext(ctx); err != nil {
+			raw.Close()
+			return nil, err
+		}
+		return conn, nil
+	}
+}
+
+// parseAuthorities parses all certificates in a file. An invalid certificate is an error; the
+// standard library would skip it and trust less than the file says.
+func parseAuthorities(text []byte) (*x509.CertPool, error) {
+	pool, found := x509.NewCertPool(), false
+	for rest := savedtext.PEM(text); ; {
+		var block *pem.Block
+		if block, rest = pem.Decode(rest); block == nil {
+			break
+		}
+		if block.Type != "CERTIFICATE" {
+			continue
+		}
+		authority, err := x509.ParseCertificate(block.Bytes)
+		if err != nil {
+			return nil, err
+		}
+		pool.AddCert(authority)
+		found = true
+	}
+	if !found {
+		return nil, errors.New("holds no certificate (PEM)")
+	}
+	return pool, nil
+}
+
+// bundle returns the file that AWS_CA_BUNDLE names; nil if there is none. The SDK reads it too and
+// reports errors.
+func bundle() []byte {
+	path := os.Getenv(bundleVariable)
+	if path == "" {
+		return nil
+	}
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil
+	}
+	return savedtext.PEM(text)
+}

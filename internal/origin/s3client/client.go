@@ -1,0 +1,198 @@
+package s3client
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"rookery/internal/object"
+)
+
+// Options select an S3 bucket and how to access it.
+type Options struct {
+	Name     string // the configured bucket's name, a label of the metrics
+	Replica  string // the replica's name, another label; "" is "primary"
+	Bucket   string // the bucket's name at S3, or object.Every
+	Prefix   string // of the keys at S3, as in object.View; "" shows the whole bucket
+	Region   string // "" is the region of the default chain, or else us-east-1
+	Endpoint string // an http or https URL; "" is AWS
+
+	// Requests are signed with AccessKey and SecretKey, and not at all with Anonymous. With
+	// neither, the SDK's default credential chain is used.
+	AccessKey, SecretKey, SessionToken string
+	Anonymous                          bool
+	KeysFromFile                       bool // the keys are from s3.credentials_file, which faults then name
+
+	PathStyle bool // bucket in the path instead of the host
+	// RequesterPays adds x-amz-request-payer to the node's own requests to the bucket.
+	RequesterPays bool
+	// Timeout limits the wait for the header of an answer, including the connection, and each wait
+	// for more of a body. 0 means DefaultTimeout.
+	Timeout  time.Duration
+	MaxConns int // limit of concurrent connections; 0: none
+	// AllowLinkLocal allows S3 at a link-local address, where clouds have their metadata services.
+	// The default credential chain may use those in any case, through its own connections.
+	AllowLinkLocal bool
+	// CAFile holds the CA certificates (PEM) for the endpoint. "" is the file that AWS_CA_BUNDLE
+	// names, or else the system's.
+	CAFile string
+
+	// Near and Weight decide between replicas: see origin.Routing. Weight 0 is 1. The client does not use them.
+	Near   bool
+	Weight int
+
+	Log     *slog.Logger // the SDK's warnings; nil discards them
+	Metrics *metrics.Set // nil: a new Set
+	// Used is called for every use of S3 that may cost money, with the names of the bucket and of the object, as clients
+	// see them. It must be safe for concurrent use and not block. nil: none.
+	Used func(bucket, name string, u Usage)
+	// Reserve reserves memory for the body of a write, so that the write can be repeated. It returns false if there is no
+	// room, and must be safe for concurrent use. nil: there is never room.
+	Reserve func(bucket string, size int64) (free func(), ok bool)
+	Now     func() time.Time // nil is time.Now
+
+	// dial replaces the network in tests of virtual-host names.
+	dial func(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// DefaultTimeout is the default of Options.Timeout.
+const DefaultTimeout = 30 * time.Second
+
+// Client sends requests to one bucket at one S3. Safe for concurrent use.
+type Client struct {
+	// view translates the names in all requests and answers. Behind the exported methods, names are keys at S3.
+	view     object.View
+	sdk      *s3.Client // for queries
+	objects  sender
+	standing *standing
+	// configured is nil for the default chain and for requests without signatures.
+	configured *configured
+	owners     *owners
+	pages      *pages
+	http       *http.Transport
+	timeout    time.Duration
+	now        func() time.Time
+	count      counters
+	used       func(bucket, name string, u Usage)
+	reserve    func(bucket string, size int64) (free func(), ok bool)
+	every      *every // for object.Every, whose requests are sent by the clients that of returns; else nil
+}
+
+// New returns a client. It sends nothing to S3, but may read the files and the environment of the
+// default credential chain. Errors name the wrong option.
+func New(ctx context.Context, o Options) (*Client, error) {
+	cfg, found, transport, err := o.prepare(ctx)
+	if err != nil {
+		return nil, err
+	}
+	fixed, _ := cfg.Credentials.(*configured)
+	sdk := newSDK(cfg, &o, transport)
+	c := &Client{
+		view:       object.View{Name: o.Name, Bucket: o.Bucket, Prefix: o.Prefix},
+		sdk:        sdk,
+		objects:    newSender(ctx, sdk, &o, wire{transport}),
+		standing:   newStanding(o, cfg.Region, found),
+		configured: fixed,
+		owners:     newOwners(),
+		pages:      newPages(),
+		http:       transport,
+		timeout:    o.Timeout,
+		now:        o.Now,
+		count:      newCounters(NewLabels(o)),
+		used:       o.Used,
+		reserve:    o.Reserve,
+	}
+	if o.Bucket == object.Every {
+		c.every = newEvery(o)
+	}
+	return c, nil
+}
+
+// Close closes the idle connections. Open bodies stay readable.
+func (c *Client) Close() { c.http.CloseIdleConnections() }
+
+// Head gets a key's info. If ifNoneMatch is the current ETag the result is *object.NotModified.
+//
+// Errors are *object.OriginError (S3's own, or 502 and 504 if it gave no answer), object.ErrBroken,
+// and ctx's. The info's Validated is the time before the request was sent. The caller sets its
+// Note.
+func (c *Client) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {
+	return c.head(ctx, headKind, key, ifNoneMatch)
+}
+
+func (c *Client) head(ctx context.Context, k kind, key object.Key, ifNoneMatch string) (*object.Info, error) {
+	c, err := c.of(ctx, key.Bucket)
+	if err != nil {
+		return nil, err
+	}
+	if key, err = c.keyOf(key); err != nil {
+		return nil, err
+	}
+	ctx, x := c.begin(ctx, k, key.Name)
+	res, err := c.objects.send(ctx, &request{http.MethodHead, object.Fetch{Key: key, IfNoneMatch: ifNoneMatch}})
+	if err != nil {
+		return nil, x.unanswered(err)
+	}
+	defer res.Body.Close()
+	var info *object.Info
+	if key.Part == 0 {
+		info, err = c.checkHead(res, ifNoneMatch, x.start)
+	} else {
+		info, err = c.checkPartHead(res, key.Part, x.start)
+	}
+	if err == nil {
+		err = checkInfoSize(info)
+	}
+	x.answered(err)
+	x.cancel(nil)
+	switch {
+	case err != nil:
+		return nil, c.explain(x.caller, key, err)
+	case info.Size < 0:
+		return c.sized(x.caller, key, info)
+	}
+	return info, nil
+}
+
+// Get gets an object or a range of it. To read a part of a multipart upload, use the range in the
+// part's Head. The caller closes the Body of the answer; ctx also applies to reading it.
+//
+// Errors are those of Head, and object.ErrGone if S3 has replaced the version in f.IfMatch.
+func (c *Client) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
+	c, err := c.of(ctx, f.Key.Bucket)
+	if err != nil {
+		return nil, err
+	}
+	if f.Key, err = c.keyOf(f.Key); err != nil {
+		return nil, err
+	}
+	ctx, x := c.begin(ctx, getKind, f.Key.Name)
+	res, err := c.objects.send(ctx, &request{http.MethodGet, f})
+	if err != nil {
+		return nil, x.unanswered(err)
+	}
+	fetched, err := c.checkGet(res, f, x.start)
+	if err == nil && fetched.Info != nil {
+		err = checkInfoSize(fetched.Info)
+	}
+	x.answered(err)
+	if err == nil && fetched.Size < 0 {
+		err = c.measure(x, res, f.Key, fetched)
+	}
+	if err != nil {
+		res.Body.Close()
+		x.cancel(nil)
+		return nil, err
+	}
+	b := &body{from: res.Body, left: fetched.Length, exchange: x}
+	if res.StatusCode == http.StatusOK {
+		b.skip = fetched.Offset
+	}
+	fetched.Body = b
+	return fetched, nil
+}

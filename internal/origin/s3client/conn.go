@@ -1,0 +1,93 @@
+package s3client
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// earlyAnswer is how long after a failed write the answer may still arrive.
+const earlyAnswer = time.Second
+
+// lenientConn lets http.Transport read an answer that S3 has sent before it stopped reading the request: some servers
+// refuse an upload and close the connection while the body is still being sent. Transport returns the error of the
+// write if it comes first, so a failed write waits until Transport has closed the connection. It does so when the answer
+// was read, or when none can be read.
+type lenientConn struct {
+	net.Conn
+	closing sync.Once
+	closed  chan struct{}
+
+	mu      sync.Mutex
+	uploads int // may be 2, since Transport reuses a connection before the former request has returned
+}
+
+// lenient returns a dial function for such connections.
+func lenient(plain dial) dial {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := plain(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return &lenientConn{Conn: conn, closed: make(chan struct{})}, nil
+	}
+}
+
+func (c *lenientConn) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	if err != nil {
+		late := time.NewTimer(earlyAnswer)
+		defer late.Stop()
+		select {
+		case <-c.closed:
+		case <-late.C:
+		}
+	}
+	return n, err
+}
+
+func (c *lenientConn) Close() error {
+	c.closing.Do(func() { close(c.closed) })
+	return c.Conn.Close()
+}
+
+// lenientOf returns the lenientConn below a connection of Transport, which has up to two layers of TLS.
+func lenientOf(conn net.Conn) *lenientConn {
+	if secure, ok := conn.(*tls.Conn); ok {
+		return lenientOf(secure.NetConn())
+	}
+	c, _ := conn.(*lenientConn)
+	return c
+}
+
+func (c *lenientConn) isClosed() bool {
+	select {
+	case <-c.closed:
+		return true
+	default:
+		return false
+	}
+}
+
+// beginUpload suspends ackTimeout until endUpload. The kernel applies that limit also to a peer that is alive and has
+// no room for more bytes (tcp(7), TCP_USER_TIMEOUT). For such a pause S3 has Options.Timeout.
+func (c *lenientConn) beginUpload() { c.countUploads(1) }
+
+func (c *lenientConn) endUpload() { c.countUploads(-1) }
+
+func (c *lenientConn) countUploads(change int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	limit := ackTimeout
+	if c.uploads += change; c.uploads > 0 {
+		limit = 0
+	}
+	if socket, ok := c.Conn.(syscall.Conn); ok {
+		if raw, err := socket.SyscallConn(); err == nil {
+			_ = limitAcks(raw, limit) // fails only on a closed connection
+		}
+	}
+}

@@ -1,0 +1,74 @@
+package s3client
+
+import (
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// contents holds the fields of one object in a list, as S3 wrote them.
+type contents struct{ key, etag, size, lastModified []byte }
+
+// recordListField records the text of the innermost element, if entries needs it.
+func (s *scanner) recordListField(text []byte) {
+	if len(s.open) == 2 && string(s.open[1]) == "EncodingType" {
+		s.urlEncoded = string(text) == "url"
+	}
+	if len(s.open) != 3 || string(s.open[1]) != "Contents" {
+		return
+	}
+	switch c := &s.contents[len(s.contents)-1]; string(s.open[2]) {
+	case "Key":
+		c.key = text
+	case "ETag":
+		c.etag = text
+	case "Size":
+		c.size = text
+	case "LastModified":
+		c.lastModified = text
+	}
+}
+
+// entries returns the objects of ListObjects or ListObjectsV2, and nil for other documents. It leaves out the
+// keys that no client can read.
+func (s *scanner) entries(view *object.View) []object.ListEntry {
+	if len(s.contents) == 0 || !strings.EqualFold(string(s.root), roots[object.ListObjects]) {
+		return nil
+	}
+	entries := make([]object.ListEntry, 0, len(s.contents))
+	for i := range s.contents {
+		c := &s.contents[i]
+		key, isValid := s.decodeKey(c.key)
+		if name, isShown := view.ShownAs(key); isValid && isShown && len(name) <= object.MaxNameBytes {
+			entries = append(entries, c.entry(name))
+		}
+	}
+	return entries
+}
+
+// decodeKey decodes a key as the SDKs do: by the document's EncodingType, since some servers ignore the
+// request's, and with "+" for a space.
+func (s *scanner) decodeKey(text []byte) (key string, ok bool) {
+	key, ok = unescape(string(text))
+	if !ok || !s.urlEncoded {
+		return key, ok
+	}
+	key, err := url.QueryUnescape(key)
+	return key, err == nil
+}
+
+// entry treats a malformed field as a missing one.
+func (c *contents) entry(name string) object.ListEntry {
+	e := object.ListEntry{Name: name, Size: -1}
+	e.ETag, _ = unescape(string(c.etag))
+	if size, err := strconv.ParseInt(string(c.size), 10, 64); err == nil && size >= 0 {
+		e.Size = size
+	}
+	if t, err := time.Parse(time.RFC3339, string(c.lastModified)); err == nil {
+		e.LastModified = t
+	}
+	return e
+}

@@ -1,0 +1,213 @@
+package s3client
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"rookery/internal/object"
+)
+
+const (
+	// corsFor is how long an answer about a page is cached.
+	corsFor = time.Minute
+	// corsRetry is how long S3 is not asked again about a page after it gave no answer.
+	corsRetry = 10 * time.Second
+	// corsTimeout limits the wait for an answer, because the page's request waits for it.
+	corsTimeout = 2 * time.Second
+	maxPages    = 1000
+	// maxCORSRequests is how many pages S3 is asked about at once, since clients may name any origin.
+	maxCORSRequests = 8
+)
+
+// corsFields are the header fields that a page gets. Access-Control-Allow-Credentials is not among them: S3
+// sends it for patterns such as https://* too, and cookies can authenticate clients of Rookery.
+var corsFields = []string{
+	"Access-Control-Allow-Origin", "Access-Control-Allow-Methods", "Access-Control-Allow-Headers",
+	"Access-Control-Expose-Headers", "Access-Control-Max-Age",
+}
+
+// pages caches S3's answers about web pages.
+type pages struct {
+	slots chan struct{}
+	mu    sync.Mutex
+	known map[pageQuery]*page
+}
+
+// pageQuery tells preflights and reads apart, because some S3s send other fields with each.
+type pageQuery struct {
+	object.CORSQuery
+	preflight bool
+}
+
+// page is S3's latest answer about one page.
+type page struct {
+	lock   chan struct{} // allows one request at a time
+	mu     sync.Mutex
+	fields []object.Field
+	until  time.Time
+}
+
+func newPages() *pages {
+	return &pages{slots: make(chan struct{}, maxCORSRequests), known: map[pageQuery]*page{}}
+}
+
+func (p *pages) get(q pageQuery) *page {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	one := p.known[q]
+	if one == nil {
+		if len(p.known) >= maxPages {
+			for any := range p.known {
+				delete(p.known, any)
+				break
+			}
+		}
+		one = &page{lock: make(chan struct{}, 1)}
+		p.known[q] = one
+	}
+	return one
+}
+
+func (p *page) get(now time.Time) (fields []object.Field, fresh bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.fields, now.Before(p.until)
+}
+
+func (p *page) set(fields []object.Field, until time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.fields, p.until = fields, until
+}
+
+// CORS returns the CORS fields that S3 sends to a web page; nil if S3 does not allow the page to read, or does
+// not answer in time. With the name of an object in key it reads the object's first byte, as the page would. Without
+// it, it sends a preflight, which needs no permissions.
+func (c *Client) CORS(ctx context.Context, q object.CORSQuery, key object.Key) []object.Field {
+	c, err := c.of(ctx, key.Bucket)
+	if err != nil {
+		return nil
+	}
+	name := key.Name
+	if _, ok := c.objects.(*direct); !ok && name == "" {
+		return nil // directory buckets and access points have no known URL for a preflight
+	}
+	one := c.pages.get(pageQuery{q, name == ""})
+	if fields, fresh := one.get(c.now()); fresh {
+		return fields
+	}
+	ctx, cancel := context.WithTimeout(ctx, corsTimeout)
+	defer cancel()
+	for _, sem := range []chan struct{}{one.lock, c.pages.slots} {
+		select {
+		case sem <- struct{}{}:
+			defer func() { <-sem }()
+		case <-ctx.Done():
+			fields, _ := one.get(c.now())
+			return fields
+		}
+	}
+	fields, fresh := one.get(c.now())
+	if fresh {
+		return fields
+	}
+	if name != "" {
+		if key, err = c.keyOf(key); err != nil {
+			return nil
+		}
+		name = key.Name
+	}
+	latest, valid := c.askCORS(context.WithoutCancel(ctx), q, name)
+	switch valid {
+	case corsFor:
+		fields = latest
+	case 0:
+		return fields
+	}
+	one.set(fields, c.now().Add(valid)) // without an answer, the last one stays in use
+	return fields
+}
+
+// askCORS returns S3's answer and how long it is valid: corsFor, corsRetry if S3 gives none, or 0 if the
+// answer says nothing about the page, because some S3s send no CORS fields with errors.
+func (c *Client) askCORS(ctx context.Context, q object.CORSQuery, name string) ([]object.Field, time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, corsTimeout)
+	defer cancel()
+	kind := headKind
+	if name != "" && q.Method == http.MethodGet {
+		kind = getKind
+	}
+	ctx, x := c.begin(ctx, kind, name)
+	defer x.cancel(nil)
+	send := c.sendPreflight
+	if name != "" {
+		send = c.readAsPage
+	}
+	res, err := c.followingRegion(ctx, func() (*http.Response, error) { return send(ctx, q, name) })
+	if err != nil {
+		_ = x.unanswered(err)
+		return nil, corsRetry
+	}
+	defer res.Body.Close()
+	x.answered(nil)
+	allowed := res.Header.Get(corsFields[0]) != ""
+	switch {
+	case allowed && (name != "" || res.StatusCode < 300):
+		return pageFields(res.Header), corsFor
+	case res.StatusCode >= 500 && res.StatusCode != http.StatusNotImplemented:
+		return nil, corsRetry
+	case name != "" && res.StatusCode >= 400:
+		return nil, 0
+	}
+	return nil, corsFor
+}
+
+func pageFields(h http.Header) (fields []object.Field) {
+	for _, name := range corsFields {
+		if value := strings.Join(h.Values(name), ", "); value != "" && !hasControl(value) {
+			fields = append(fields, object.Field{Name: name, Value: value})
+		}
+	}
+	return fields
+}
+
+// sendPreflight sends a preflight without a signature, as browsers do.
+func (c *Client) sendPreflight(ctx context.Context, q object.CORSQuery, _ string) (*http.Response, error) {
+	d := c.objects.(*direct)
+	at := d.at.Load()
+	r := at.request.WithContext(ctx)
+	r.Method = http.MethodOptions
+	r.URL = d.url(&request{http.MethodOptions, object.Fetch{Key: object.Key{Name: sampleKey}}}, at)
+	r.Header = http.Header{"Origin": {q.Origin}, "Access-Control-Request-Method": {q.Method}}
+	if q.Headers != "" {
+		r.Header["Access-Control-Request-Headers"] = []string{q.Headers}
+	}
+	return d.http.Do(r)
+}
+
+// readAsPage sends a signed read with the page's origin.
+func (c *Client) readAsPage(ctx context.Context, q object.CORSQuery, name string) (res *http.Response, err error) {
+	defer noPanic(&err)
+	from := s3.WithAPIOptions(smithyhttp.SetHeaderValue("Origin", q.Origin))
+	if q.Method == http.MethodHead {
+		out, err := c.sdk.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &c.view.Bucket, Key: &name}, c.inRegion, from)
+		if err != nil {
+			return nil, err
+		}
+		return response(out.ResultMetadata)
+	}
+	out, err := c.sdk.GetObject(ctx, &s3.GetObjectInput{
+		Bucket: &c.view.Bucket, Key: &name, Range: aws.String("bytes=0-0"),
+	}, c.inRegion, from)
+	if err != nil {
+		return nil, err
+	}
+	return response(out.ResultMetadata)
+}

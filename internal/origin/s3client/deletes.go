@@ -1,0 +1,76 @@
+package s3client
+
+import (
+	"bytes"
+	"crypto/md5"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"encoding/xml"
+	"io"
+	"slices"
+
+	"rookery/internal/object"
+	"rookery/internal/s3api"
+)
+
+// deletesAtS3 writes the body of DeleteObjects anew, with keys at S3. So S3 deletes the objects that the gateway has
+// read in it, even if S3 would read an odd document in another way. The body is encoded twice and never held in memory:
+// first for its length and checksums, and then for S3.
+func (c *Client) deletesAtS3(w *object.Write) error {
+	list := object.Deletes{Objects: slices.Clone(w.Deletes.Objects), Quiet: w.Deletes.Quiet}
+	for i := range list.Objects {
+		key, err := c.keyOf(object.Key{Name: list.Objects[i].Key})
+		if err != nil {
+			return err
+		}
+		list.Objects[i].Key = key.Name
+	}
+	sum, digest := sha256.New(), md5.New()
+	length, err := io.Copy(io.MultiWriter(sum, digest), newDeletesBody(list))
+	if err != nil {
+		return err
+	}
+	w.Body, w.Length, w.Hash, w.Trailer, w.TrailerValue = newDeletesBody(list), length, hex.EncodeToString(sum.Sum(nil)), "", nil
+	w.Header = slices.DeleteFunc(slices.Clone(w.Header), func(f object.Field) bool { return s3api.IsChecksumField(f.Name) })
+	w.Header = append(w.Header, object.Field{Name: "Content-Md5", Value: base64.StdEncoding.EncodeToString(digest.Sum(nil))})
+	return nil
+}
+
+// deletesBody encodes a list while it is read, one object at a time.
+type deletesBody struct {
+	left    object.Deletes
+	text    bytes.Buffer // encoded and not yet read
+	encoder *xml.Encoder // writes to text; nil after the end
+}
+
+func newDeletesBody(list object.Deletes) *deletesBody {
+	b := &deletesBody{left: list}
+	b.encoder = xml.NewEncoder(&b.text)
+	b.text.WriteString("<Delete>")
+	return b
+}
+
+func (b *deletesBody) Read(p []byte) (int, error) {
+	for b.text.Len() < len(p) && b.encoder != nil {
+		if err := b.encodeNext(); err != nil {
+			return 0, err
+		}
+	}
+	return b.text.Read(p)
+}
+
+func (b *deletesBody) encodeNext() (err error) {
+	switch {
+	case len(b.left.Objects) > 0:
+		err = b.encoder.EncodeElement(&b.left.Objects[0], xml.StartElement{Name: xml.Name{Local: "Object"}})
+		b.left.Objects = b.left.Objects[1:]
+	case b.left.Quiet != "":
+		err = b.encoder.EncodeElement(b.left.Quiet, xml.StartElement{Name: xml.Name{Local: "Quiet"}})
+		b.left.Quiet = ""
+	default:
+		b.text.WriteString("</Delete>")
+		b.encoder = nil
+	}
+	return err
+}

@@ -1,0 +1,145 @@
+package s3client
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"rookery/internal/object"
+)
+
+const (
+	// expectFrom is the length from which S3 may refuse a body before it is sent. Shorter bodies are kept instead.
+	expectFrom = 1 << 20
+	// maxAttempts limits the requests for one write. Several kept connections may turn out to be closed.
+	maxAttempts = 8
+)
+
+// delivery sends one write. It repeats the request in three cases, in none of which S3 can have done the write:
+//
+//   - S3 redirects it (once).
+//   - S3 answers the node's own Expect with a 417 (RFC 9110 §10.1.1).
+//   - A kept connection ends before S3 has the whole body, which it needs for the write.
+//
+// A repeat needs a body that was not read yet, or that is kept.
+type delivery struct {
+	*direct
+	w    *object.Write
+	body *upload
+	x    *exchange
+
+	to          *target
+	wasRedirect bool
+	expects     bool // the node adds its own Expect
+}
+
+func newDelivery(d *direct, w *object.Write, body *upload, x *exchange) *delivery {
+	large := w.Length < 0 || w.Length >= expectFrom
+	return &delivery{
+		direct: d, w: w, body: body, x: x, to: d.at.Load(),
+		expects: large && !d.refusesExpect.Load() && headerOf(w)["Expect"] == nil,
+	}
+}
+
+// run sends the write and reads the answer.
+func (v *delivery) run(ctx context.Context) (*object.Written, error) {
+	for n := 1; ; n++ {
+		a := newAttempt(v.body, v.x)
+		res, err := v.roundTrip(a.observe(ctx), a)
+		mayRepeat := n < maxAttempts && ctx.Err() == nil
+		switch {
+		case err != nil:
+			if a.end() && mayRepeat && a.reused && a.isIncomplete() && !ignoresBody(v.w) {
+				continue
+			}
+			return nil, v.unanswered(err)
+		case res.StatusCode == http.StatusExpectationFailed && v.expects:
+			v.dropExpect()
+		case !v.follow(ctx, res):
+			return v.finish(res, a)
+		}
+		repeatable := a.end()
+		drop(res)
+		if !repeatable || !mayRepeat {
+			return nil, v.notRepeated(res.StatusCode)
+		}
+	}
+}
+
+func (v *delivery) roundTrip(ctx context.Context, a *attempt) (*http.Response, error) {
+	v.x.silence.arm()
+	q, err := v.request(ctx, a)
+	if err != nil {
+		return nil, err
+	}
+	if v.expects {
+		q.Header["Expect"] = []string{"100-continue"}
+	}
+	sent := v.now()
+	res, err := withoutUpgrade(v.http.RoundTrip(q))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", v.w.Method, err)
+	}
+	v.correct(res.Header, sent)
+	return res, nil
+}
+
+func (v *delivery) request(ctx context.Context, a *attempt) (*http.Request, error) {
+	if v.w.Signed != nil {
+		return signedRequest(ctx, v.w, v.to, a)
+	}
+	return v.ownRequest(ctx, v.w, v.to, a)
+}
+
+// dropExpect sends this write and all later ones to the bucket without the node's Expect.
+func (v *delivery) dropExpect() {
+	v.expects = false
+	v.refusesExpect.Store(true)
+}
+
+// follow reports whether the answer is a redirect to follow, and sets the next target. A 302 is none, since it may
+// be the answer to a write that was done. A client's signature covers the host and the path, so its request can only
+// go to another region's address.
+func (v *delivery) follow(ctx context.Context, res *http.Response) bool {
+	var to *target
+	switch {
+	case v.wasRedirect, res.StatusCode == http.StatusFound:
+	case v.w.Signed != nil:
+		to = v.moved(ctx, res, v.to)
+	default:
+		to = v.redirected(ctx, res, v.w.Key.Name, v.to)
+	}
+	if to != nil {
+		v.to, v.wasRedirect = to, true
+	}
+	return to != nil
+}
+
+func (v *delivery) finish(res *http.Response, a *attempt) (*object.Written, error) {
+	defer a.end()
+	defer res.Body.Close()
+	written, err := v.x.readWritten(res, v.w)
+	v.x.answered(err)
+	return written, err
+}
+
+// unanswered ends a write without an answer, and returns its error.
+func (v *delivery) unanswered(err error) error {
+	err = v.x.unanswered(err)
+	if failure := v.body.failed(); failure != nil {
+		return failure
+	}
+	return err
+}
+
+// notRepeated ends a write that S3 has not done and that the node cannot repeat. The client gets a 503, at which SDKs
+// send the write again.
+func (v *delivery) notRepeated(status int) error {
+	err := v.body.failed()
+	if err == nil {
+		again := &object.OriginError{Status: http.StatusServiceUnavailable, Code: "ServiceUnavailable", Unsent: true}
+		err = fmt.Errorf("%w: S3 answered %d, and the body cannot be sent again", again, status)
+	}
+	v.x.answered(err)
+	return err
+}

@@ -1,0 +1,252 @@
+package s3client
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/smithy-go/encoding/httpbinding"
+)
+
+const (
+	checksumMode = "X-Amz-Checksum-Mode"
+	enabled      = "ENABLED"
+	invocation   = "Amz-Sdk-Invocation-Id"
+	payloadHash  = "X-Amz-Content-Sha256"
+	requestPayer = "X-Amz-Request-Payer"
+)
+
+// direct signs requests with the SDK's signer and sends them itself, which takes a quarter of the
+// SDK client's time. It copies the endpoint, the region, the addressing style and the constant
+// headers from a sample request of the SDK.
+type direct struct {
+	http        wire
+	now         func() time.Time
+	credentials aws.CredentialsProvider // nil signs nothing
+	signer      *v4.Signer
+
+	at            atomic.Pointer[target]
+	service       string      // in the scope of signatures
+	signed, plain http.Header // constant headers, included in the signature or not
+	log           *slog.Logger
+	// inRegion returns the target for the same bucket in another AWS region, or nil if there is
+	// none. It is nil if the endpoint is configured.
+	inRegion func(ctx context.Context, region string) *target
+	// anyRegion says that the bucket is one of object.Every, so the operator cannot configure its region.
+	anyRegion bool
+	// refusesExpect says that S3, or a proxy before it, has answered the node's Expect with a 417.
+	refusesExpect atomic.Bool
+
+	front atomic.Int32 // the type of front end that was detected
+
+	// skew is how far S3's clock was ahead of the node's in the last answer.
+	skew     atomic.Int64
+	skewless bool // the SDK's configuration disables corrections
+}
+
+// newSender returns the sender for requests for the bucket's objects.
+func newSender(ctx context.Context, client *s3.Client, o *Options, via wire) sender {
+	special := strings.HasPrefix(o.Bucket, "arn:") || strings.HasSuffix(o.Bucket, "--x-s3") ||
+		strings.HasSuffix(o.Bucket, "--xa-s3")
+	if !special {
+		if d := newDirect(client.Options(), sample(ctx, client, o.Bucket, "")); d != nil {
+			d.http, d.now, d.log = via, o.Now, o.Log.With("bucket", o.Name, "replica", o.Replica)
+			if client.Options().BaseEndpoint == nil {
+				d.inRegion = func(ctx context.Context, region string) *target {
+					return targetOf(sample(ctx, client, o.Bucket, region), region)
+				}
+			}
+			return d
+		}
+	}
+	return bySDK{client, o.Bucket}
+}
+
+const sampleKey = "k"
+
+// sample returns the request that the SDK would send for an object; nil if it fails. Nothing is
+// sent, and the node's credentials are not used. If region is "" the client's is used.
+func sample(ctx context.Context, client *s3.Client, bucket, region string) *http.Request {
+	r := &capture{}
+	_, _ = client.GetObject(ctx, &s3.GetObjectInput{Bucket: &bucket, Key: aws.String(sampleKey)}, func(o *s3.Options) {
+		o.HTTPClient = r
+		o.Region = cmp.Or(region, o.Region)
+		if o.Credentials != nil {
+			o.Credentials = credentials.NewStaticCredentialsProvider("sample", "sample", "")
+		}
+	})
+	return r.request
+}
+
+// capture stores a request instead of sending it.
+type capture struct{ request *http.Request }
+
+func (r *capture) Do(q *http.Request) (*http.Response, error) {
+	r.request = q
+	return nil, errors.New("captured")
+}
+
+// newDirect returns nil if the sample is not signed with AWS4-HMAC-SHA256 despite credentials, or
+// its path does not end with the object's name.
+func newDirect(o s3.Options, sample *http.Request) *direct {
+	at := targetOf(sample, o.Region)
+	if at == nil {
+		return nil
+	}
+	d := &direct{
+		credentials: o.Credentials, skewless: o.DisableClockSkewCorrection, signed: http.Header{},
+		plain: http.Header{},
+	}
+	if d.credentials != nil {
+		_, scope, _ := strings.Cut(sample.Header.Get("Authorization"), "AWS4-HMAC-SHA256 Credential=sample/")
+		scope, _, _ = strings.Cut(scope, ",")
+		scoped := strings.Split(scope, "/")
+		if len(scoped) != 4 {
+			return nil
+		}
+		at.region, d.service = scoped[1], scoped[2]
+		d.signer = v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
+	}
+	for name, values := range sample.Header {
+		switch {
+		case name == "Authorization", name == invocation, name == "X-Amz-Date", name == acceptEncoding:
+		case strings.HasPrefix(name, "X-Amz-"):
+			d.signed[name] = values
+		default:
+			d.plain[name] = values
+		}
+	}
+	d.at.Store(at)
+	return d
+}
+
+// targetOf returns the target of a sample; nil if its path does not end with the object's name.
+func targetOf(sample *http.Request, region string) *target {
+	if sample == nil || !strings.HasSuffix(sample.URL.EscapedPath(), "/"+sampleKey) {
+		return nil
+	}
+	return &target{region: region, request: &http.Request{Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Host: sample.Host, URL: &url.URL{
+		Scheme: sample.URL.Scheme, Host: sample.URL.Host, RawQuery: sample.URL.RawQuery,
+		Path: strings.TrimSuffix(sample.URL.Path, sampleKey), RawPath: strings.TrimSuffix(sample.URL.EscapedPath(), sampleKey),
+	}}}
+}
+
+// send sends the request, and repeats it once if the answer requires another target or encoding.
+func (d *direct) send(ctx context.Context, r *request) (*http.Response, error) {
+	at := d.at.Load()
+	res, err := d.once(ctx, r, at, d.encodings())
+	if err != nil {
+		return nil, err
+	}
+	if res.StatusCode == http.StatusOK && front(d.front.Load()) == unknown && looksPacked(res) {
+		return d.asStored(ctx, r, at, res)
+	}
+	if to := d.redirected(ctx, res, r.Key.Name, at); to != nil {
+		drop(res)
+		return d.once(ctx, r, to, d.encodings())
+	}
+	return res, nil
+}
+
+func (d *direct) once(ctx context.Context, r *request, at *target, encodings []string) (*http.Response, error) {
+	q := at.request.WithContext(ctx)
+	q.Method, q.URL, q.Header = r.method, d.url(r, at), d.header(r)
+	if err := d.sign(ctx, q, d.signed.Get(payloadHash), at.region); err != nil {
+		return nil, err
+	}
+	for name, values := range d.plain {
+		q.Header[name] = values
+	}
+	q.Header[invocation] = []string{newInvocation()}
+	q.Header[acceptEncoding] = encodings
+	sent := d.now()
+	res, err := d.http.Do(q)
+	if err != nil {
+		return nil, fmt.Errorf("%s object: %w", r.method, err)
+	}
+	d.correct(res.Header, sent)
+	return res, nil
+}
+
+// url returns the object's URL. S3 expects each byte of a name escaped once, and the path not cleaned.
+func (d *direct) url(r *request, at *target) *url.URL {
+	u := *at.request.URL
+	if !at.exact {
+		u.Path += r.Key.Name
+		u.RawPath += httpbinding.EscapePath(r.Key.Name, false)
+	}
+	var query []string
+	if part := r.part(); part != 0 {
+		query = append(query, "partNumber="+strconv.Itoa(part))
+	}
+	if r.Key.Version != "" {
+		query = append(query, "versionId="+url.QueryEscape(r.Key.Version))
+	}
+	if r.method == http.MethodGet {
+		query = append(query, u.RawQuery) // the operation's name
+	}
+	u.RawQuery = strings.Join(query, "&")
+	return &u
+}
+
+// header returns the signed header fields.
+func (d *direct) header(r *request) http.Header {
+	h := make(http.Header, 14) // enough for a signed request; a map for more fields has twice the size
+	for name, values := range d.signed {
+		h[name] = values
+	}
+	for _, f := range [...]struct{ name, value string }{
+		{"If-Match", r.IfMatch}, {"If-None-Match", r.IfNoneMatch}, {"Range", r.ranged()},
+	} {
+		if f.value != "" {
+			h[f.name] = []string{f.value}
+		}
+	}
+	if r.IsWhole() {
+		h[checksumMode] = []string{enabled}
+	}
+	return h
+}
+
+// newInvocation returns a random UUID (RFC 9562 §5.4), which helps AWS support to find a request.
+func newInvocation() string {
+	var id [16]byte
+	binary.LittleEndian.PutUint64(id[:8], rand.Uint64())
+	binary.LittleEndian.PutUint64(id[8:], rand.Uint64())
+	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80
+	var text [36]byte
+	hex.Encode(text[:8], id[:4])
+	hex.Encode(text[9:13], id[4:6])
+	hex.Encode(text[14:18], id[6:8])
+	hex.Encode(text[19:23], id[8:10])
+	hex.Encode(text[24:], id[10:])
+	text[8], text[13], text[18], text[23] = '-', '-', '-', '-'
+	return string(text[:])
+}
+
+// correct tracks S3's clock, like the SDK, because signatures are valid for 15 minutes only. It
+// ignores answers with an Age, which come from a cache, and those that took long.
+func (d *direct) correct(h http.Header, sent time.Time) {
+	now := d.now()
+	if d.credentials == nil || d.skewless || h.Get("Age") != "" || now.Sub(sent) > 15*time.Minute {
+		return
+	}
+	if theirs, err := parseDate(h.Get("Date")); err == nil {
+		d.skew.Store(int64(theirs.Sub(now)))
+	}
+}

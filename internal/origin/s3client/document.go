@@ -1,0 +1,305 @@
+package s3client
+
+import (
+	"bytes"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"rookery/internal/object"
+)
+
+// roots are the root elements of the documents (S3 API reference). At least one server, MinIO, writes
+// GetObjectAttributesResponse with a lower-case first letter.
+var roots = [...]string{
+	object.ListObjectsV2:       "ListBucketResult",
+	object.ListObjects:         "ListBucketResult",
+	object.GetObjectAttributes: "GetObjectAttributesResponse",
+	object.GetObjectTagging:    "Tagging",
+}
+
+// maxDepth exceeds the nesting of all documents of S3.
+const maxDepth = 16
+
+var errDocument = errors.New("not a document of S3")
+
+// readDocument returns the answer to a query as clients see it.
+func readDocument(text []byte, q *object.Query, view *object.View) (*object.Document, error) {
+	s, err := scan(text)
+	if err != nil {
+		return nil, err
+	}
+	if text, err = s.rewrite(q, view); err != nil {
+		return nil, err
+	}
+	return &object.Document{Text: text, Entries: s.entries(view)}, nil
+}
+
+// rewrite checks that the document is of the type that the query requests. It
+// returns a copy in which the text of each Name directly below the root (a list's bucket) is
+// replaced by the configured bucket, and keys by the names that clients see. All other bytes stay as S3
+// wrote them. A list with a key that does not begin with the query's prefix is an error, because the
+// reader is only authorised for the prefix.
+//
+// encoding/xml cannot be used. S3 writes control characters in names as references (&#x1;) that XML
+// 1.0 does not allow. That package refuses them, while S3 clients accept them, and it would not
+// reproduce the input exactly.
+func (s *scanner) rewrite(q *object.Query, view *object.View) ([]byte, error) {
+	if root := roots[q.Operation]; !strings.EqualFold(string(s.root), root) {
+		return nil, fmt.Errorf("%w: <%s> in place of <%s>", errDocument, s.root, root)
+	}
+	for _, key := range s.keys {
+		if key.isListed && !beginsWith(string(s.text[key.from:key.to]), &q.List) {
+			return nil, fmt.Errorf("%w: it lists what does not begin with the prefix that was asked for", errDocument)
+		}
+	}
+	edits, err := s.namesOf(view, q.List.URLEncoded)
+	if err != nil {
+		return nil, err
+	}
+	if len(s.names) > 0 {
+		var name bytes.Buffer
+		_ = xml.EscapeText(&name, []byte(view.Name)) // a bytes.Buffer does not fail
+		for _, old := range s.names {
+			edits = append(edits, edit{old.from, old.to, name.Bytes()})
+		}
+	}
+	return edited(s.text, edits), nil
+}
+
+// edit replaces a part of a text.
+type edit struct {
+	from, to int
+	by       []byte
+}
+
+// edited returns a copy of text with these edits, which do not overlap.
+func edited(text []byte, edits []edit) []byte {
+	slices.SortFunc(edits, func(a, b edit) int { return a.from - b.from })
+	out, from := make([]byte, 0, len(text)+64*len(edits)), 0
+	for _, e := range edits {
+		out = append(append(out, text[from:e.from]...), e.by...)
+		from = e.to
+	}
+	return append(out, text[from:]...)
+}
+
+// namesOf returns the edits that replace all keys in a document by the names that clients see. A key that the view
+// does not show is an error.
+func (s *scanner) namesOf(view *object.View, urlEncoded bool) (edits []edit, err error) {
+	if view.Prefix == "" {
+		return nil, nil
+	}
+	for _, key := range s.keys {
+		text := string(s.text[key.from:key.to])
+		rest, ok := withoutPrefix(text, view.Prefix, urlEncoded)
+		switch {
+		case text == "": // a list's parameter that was not given
+		case !ok:
+			return nil, fmt.Errorf("%w: it has a key outside of the bucket's prefix", errDocument)
+		default:
+			edits = append(edits, edit{from: key.from, to: key.to - len(rest)})
+		}
+	}
+	return edits, nil
+}
+
+// scanner parses the XML that S3 servers write: elements, attributes, text, comments and one
+// declaration. It supports neither DOCTYPE, and so no custom entities, nor CDATA.
+type scanner struct {
+	text  []byte
+	at    int
+	root  []byte   // nil before the root element
+	open  [][]byte // the names of the open elements, the root first
+	names []span   // the text of each Name below the root
+	keys  []span   // the text of each key, and of each prefix and marker
+
+	leaf       int        // where the text after the latest start tag begins
+	contents   []contents // the objects of a list
+	urlEncoded bool       // a list says that its keys are URL-encoded
+}
+
+// span is a part of a document.
+type span struct {
+	from, to int
+	isListed bool // it is a name or a common prefix in a list
+}
+
+// scan parses a document.
+func scan(text []byte) (*scanner, error) {
+	if !utf8.Valid(text) {
+		return nil, fmt.Errorf("%w: not UTF-8", errDocument)
+	}
+	s := &scanner{text: text}
+	if err := s.document(); err != nil {
+		return nil, fmt.Errorf("%w: %w, at byte %d", errDocument, err, s.at)
+	}
+	return s, nil
+}
+
+// document parses the whole text, which must be one root element.
+func (s *scanner) document() error {
+	for s.at < len(s.text) {
+		if err := s.step(); err != nil {
+			return err
+		}
+	}
+	switch {
+	case len(s.open) > 0:
+		return fmt.Errorf("it ends within <%s>", s.open[len(s.open)-1])
+	case s.root == nil:
+		return errors.New("no element")
+	}
+	return nil
+}
+
+// step parses the text before the next tag, and the tag.
+func (s *scanner) step() error {
+	run := s.text[s.at:]
+	end := bytes.IndexByte(run, '<')
+	if end < 0 {
+		end = len(run)
+	}
+	if len(s.open) == 0 && len(bytes.TrimSpace(run[:end])) > 0 {
+		return errors.New("text outside of the root")
+	}
+	s.at += end
+	rest := run[end:]
+	switch {
+	case len(rest) == 0:
+		return nil
+	case bytes.HasPrefix(rest, []byte("<?xml ")) && s.root == nil:
+		return s.skip("?>")
+	case bytes.HasPrefix(rest, []byte("<!--")):
+		return s.skip("-->")
+	case bytes.HasPrefix(rest, []byte("</")):
+		return s.close(rest)
+	}
+	return s.begin(rest)
+}
+
+func (s *scanner) skip(end string) error {
+	n := bytes.Index(s.text[s.at:], []byte(end))
+	if n < 0 {
+		return fmt.Errorf("no %s", end)
+	}
+	s.at += n + len(end)
+	return nil
+}
+
+// begin parses a start tag or an empty element.
+func (s *scanner) begin(rest []byte) error {
+	end := tagEnd(rest)
+	if end < 0 {
+		return errors.New("a tag without an end")
+	}
+	tag := rest[1:end]
+	empty := bytes.HasSuffix(tag, []byte("/"))
+	name := bytes.TrimSuffix(tag, []byte("/"))
+	if space := bytes.IndexAny(name, " \t\r\n"); space >= 0 {
+		name = name[:space]
+	}
+	switch {
+	case !elementName(name):
+		return fmt.Errorf("an element %.40q", name)
+	case len(s.open) == maxDepth:
+		return errors.New("too many elements within each other")
+	case len(s.open) == 0 && s.root != nil:
+		return errors.New("a second root")
+	case s.root == nil:
+		s.root = name
+	}
+	s.at += end + 1
+	if empty {
+		return nil
+	}
+	s.open, s.leaf = append(s.open, name), s.at
+	if len(s.open) == 2 && string(name) == "Contents" {
+		s.contents = append(s.contents, contents{})
+	}
+	if spans, isListed := s.spans(); spans != nil {
+		*spans = append(*spans, span{s.at, s.at, isListed})
+	}
+	return nil
+}
+
+// close parses an end tag.
+func (s *scanner) close(rest []byte) error {
+	end := bytes.IndexByte(rest, '>')
+	if end < 0 {
+		return errors.New("a tag without an end")
+	}
+	name := bytes.TrimRight(rest[len("</"):end], " \t\r\n")
+	if len(s.open) == 0 || !bytes.Equal(name, s.open[len(s.open)-1]) {
+		return fmt.Errorf("</%.40s> that ends nothing", name)
+	}
+	if spans, _ := s.spans(); spans != nil {
+		(*spans)[len(*spans)-1].to = s.at
+	}
+	s.recordListField(s.text[s.leaf:s.at])
+	s.open = s.open[:len(s.open)-1]
+	s.at += end + 1
+	return nil
+}
+
+// spans returns the list that records the position of the innermost element's text, nil for other elements, and whether
+// the text is a name or a common prefix in a list.
+func (s *scanner) spans() (spans *[]span, isListed bool) {
+	depth := len(s.open)
+	if depth < 2 {
+		return nil, false
+	}
+	parent := string(s.open[depth-2])
+	switch string(s.open[depth-1]) {
+	case "Name":
+		if depth == 2 {
+			return &s.names, false
+		}
+	case "Key":
+		if parent != "Tag" {
+			return &s.keys, depth == 3 && parent == "Contents"
+		}
+	case "Prefix":
+		return &s.keys, depth == 3 && parent == "CommonPrefixes"
+	case "Marker", "NextMarker", "StartAfter", "KeyMarker", "NextKeyMarker":
+		return &s.keys, false
+	}
+	return nil, false
+}
+
+// tagEnd returns the position of a tag's ">", ignoring those in attribute values; -1 if there is none.
+func tagEnd(tag []byte) int {
+	var quote byte
+	for i, c := range tag {
+		switch {
+		case quote != 0:
+			if c == quote {
+				quote = 0
+			}
+		case c == '"' || c == '\'':
+			quote = c
+		case c == '>':
+			return i
+		case c == '<' && i > 0:
+			return -1
+		}
+	}
+	return -1
+}
+
+// elementName reports whether name is a valid element name for S3.
+func elementName(name []byte) bool {
+	if len(name) == 0 {
+		return false
+	}
+	for _, c := range name {
+		if (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && c != '_' && c != '-' && c != '.' &&
+			c != ':' {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,48 @@
+package s3client
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"rookery/internal/object"
+)
+
+// ParseList returns the objects on a page of ListObjectsV2, and the token of the next page; "" after the
+// last one. The document must come from Query, which has checked it, without URLEncoded.
+func ParseList(document string) (objects []object.Listed, next string, err error) {
+	rest := document
+	for {
+		entry, after, ok := element(rest, "Contents")
+		if !ok {
+			break
+		}
+		rest = after
+		key, _, hasKey := element(entry, "Key")
+		name, valid := unescape(key)
+		size, _, _ := element(entry, "Size")
+		bytes, sizeErr := strconv.ParseInt(size, 10, 64)
+		if !hasKey || !valid || sizeErr != nil || bytes < 0 {
+			return nil, "", fmt.Errorf("%w: an entry %.200q", errDocument, entry)
+		}
+		objects = append(objects, object.Listed{Name: name, Size: bytes})
+	}
+	if truncated, _, _ := element(document, "IsTruncated"); truncated != "true" {
+		return objects, "", nil
+	}
+	token, _, _ := element(document, "NextContinuationToken")
+	next, valid := unescape(token)
+	if next == "" || !valid {
+		return nil, "", fmt.Errorf("%w: a page of a list without a token for the next", errDocument)
+	}
+	return objects, next, nil
+}
+
+// element returns the content of the next element of that name, and the text after it.
+func element(text, name string) (content, after string, ok bool) {
+	_, text, ok = strings.Cut(text, "<"+name+">")
+	if !ok {
+		return "", "", false
+	}
+	return strings.Cut(text, "</"+name+">")
+}

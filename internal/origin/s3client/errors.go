@@ -1,0 +1,165 @@
+package s3client
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// maxErrorBytes is how much of an error document is read.
+const maxErrorBytes = 64 << 10
+
+// refusal returns S3's error answer as an error; nil for a 2xx. It reads the document to its end so
+// that the connection can be reused. A redirect also counts as a broken answer, since those that
+// may be followed have been followed.
+func (c *Client) refusal(res *http.Response) error {
+	if res.StatusCode >= 200 && res.StatusCode < 300 {
+		c.standing.works()
+		return nil
+	}
+	refused, document := c.readRefusal(res)
+	switch {
+	case ownFaults[refused.Code]:
+		return c.standing.refuse(refused, res.Header)
+	case res.StatusCode < 400:
+		c.standing.doubtBucket()
+		refused.Message = elsewhereMessage(res.Header, document.Endpoint)
+		return fmt.Errorf("%w: %w", refused, object.ErrBroken)
+	case refused.Code == "NoSuchBucket":
+		c.standing.accept()
+		c.standing.doubtBucket()
+	case refused.Code != "" && refused.Status < 500:
+		c.standing.accept()
+	}
+	return refused
+}
+
+// readRefusal reads an error answer to its end. The document is empty if there is none.
+func (c *Client) readRefusal(res *http.Response) (refused *object.OriginError, document errorDocument) {
+	refused = &object.OriginError{
+		Status:     res.StatusCode,
+		Message:    http.StatusText(res.StatusCode),
+		RetryAfter: retryAfter(res.Header, c.now()),
+	}
+	if res.Header.Get("X-Amz-Delete-Marker") == "true" {
+		refused.DeleteMarker, refused.LastModified = true, lastModified(res.Header)
+		if version := res.Header.Get("X-Amz-Version-Id"); !hasControl(version) {
+			refused.Version = version
+		}
+	}
+	text, err := readError(res)
+	if err == nil && xml.Unmarshal(text, &document) == nil {
+		refused.Code, refused.Message, refused.Details = document.Code, document.Message, document.details(isAboutRequest)
+	}
+	return refused, document
+}
+
+// readError reads an error document. A front end may have compressed it, since requests accept gzip.
+func readError(res *http.Response) ([]byte, error) {
+	text, err := io.ReadAll(io.LimitReader(res.Body, maxErrorBytes))
+	if err != nil || res.Header.Get("Content-Encoding") != "gzip" || len(text) == 0 {
+		return text, err
+	}
+	plain, err := gzip.NewReader(bytes.NewReader(text))
+	if err != nil {
+		return nil, err
+	}
+	return io.ReadAll(io.LimitReader(plain, maxErrorBytes))
+}
+
+// elsewhereMessage tells the operator which keys to configure.
+func elsewhereMessage(h http.Header, endpoint string) string {
+	return fmt.Sprintf("The bucket is elsewhere: region %q, endpoint %q, Location %q. Set s3.region and s3.endpoint.",
+		h.Get(bucketRegion), endpoint, h.Get("Location"))
+}
+
+// errorDocument is the XML of an S3 error.
+type errorDocument struct {
+	XMLName  xml.Name `xml:"Error"`
+	Code     string
+	Message  string
+	Endpoint string // with a redirect
+	Others   []struct {
+		XMLName xml.Name
+		Text    string `xml:",chardata"`
+	} `xml:",any"`
+}
+
+// aboutRequest are the elements of error documents that describe the client's request. Others, such as BucketName,
+// AWSAccessKeyId and StringToSign, describe what the node made of it.
+var aboutRequest = []string{
+	"ActualObjectSize", "ActualPartCount", "ArgumentName", "ArgumentValue", "CalculatedDigest",
+	"ClientComputedContentSHA256", "Condition",
+	"Content-MD5", "ETag", "ExpectedDigest", "Header", "Key", "MaxMessageLengthBytes", "MaxSizeAllowed", "Method",
+	"MinSizeAllowed", "PartNumber",
+	"PartNumberRequested", "ProposedSize", "RangeRequested", "ResourceType", "S3ComputedContentSHA256", "Size",
+	"TagKey", "TagValue", "UploadId", "VersionId",
+}
+
+func isAboutRequest(element string) bool { return slices.Contains(aboutRequest, element) }
+
+func (d *errorDocument) details(isKept func(element string) bool) string {
+	var b strings.Builder
+	for _, e := range d.Others {
+		if name := e.XMLName.Local; isKept(name) {
+			b.WriteString("<" + name + ">")
+			_ = xml.EscapeText(&b, []byte(e.Text)) // a strings.Builder does not fail
+			b.WriteString("</" + name + ">")
+		}
+	}
+	return b.String()
+}
+
+// errorAfter200 returns the error that S3 sends when it fails after its 200, which is equivalent to
+// a 500 (AWS, "Why do I receive a 200 OK with an InternalError"); nil if text is no error.
+func errorAfter200(text []byte) error {
+	var document errorDocument
+	if len(text) > maxErrorBytes || xml.Unmarshal(text, &document) != nil {
+		return nil
+	}
+	return &object.OriginError{
+		Status: http.StatusInternalServerError, Code: document.Code, Message: document.Message,
+		Details: document.details(isAboutRequest),
+	}
+}
+
+// noName is the error for an empty name. S3 would take it for a request for the bucket.
+func noName() error {
+	return &object.OriginError{Status: http.StatusNotFound, Code: "NoSuchKey", Message: "No object has an empty name."}
+}
+
+// retryAfter parses Retry-After, seconds or a date (RFC 9110 §10.2.3), and returns seconds from now.
+func retryAfter(h http.Header, now time.Time) int {
+	v := h.Get("Retry-After")
+	if n, ok := parseDigits(v); ok {
+		return int(min(n, int64(time.Hour/time.Second)))
+	}
+	t, err := http.ParseTime(v)
+	if err != nil {
+		return 0
+	}
+	wait := min(time.Hour, max(0, t.Sub(now)))
+	return int((wait + time.Second - 1) / time.Second)
+}
+
+// sendError returns the error for a request without an answer. The OriginError in it is for
+// clients. The cause, which may contain addresses, is only for logs. It is not wrapped, because
+// this package's timeout looks like a cancelled context.
+func sendError(err error, silenced bool) error {
+	failed := &object.OriginError{Status: http.StatusBadGateway, Message: "The origin could not be reached."}
+	var netErr net.Error
+	if silenced || errors.As(err, &netErr) && netErr.Timeout() {
+		failed.Status, failed.Message = http.StatusGatewayTimeout, "The origin did not answer in time."
+	}
+	return fmt.Errorf("%w: %s", failed, err.Error())
+}

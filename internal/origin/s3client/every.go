@@ -1,0 +1,181 @@
+package s3client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"rookery/internal/object"
+)
+
+const (
+	// bucketsFor is how long a list of the buckets is used, and bucketsAgain how long if it lacks a bucket.
+	bucketsFor   = 5 * time.Minute
+	bucketsAgain = 5 * time.Second
+	// maxNamed is for how many buckets the target of requests is kept.
+	maxNamed = 1000
+	// bucketsPerPage is the size of a page of ListBuckets. AWS sends pages only to requests that name a size, and
+	// refuses other requests of accounts that may have more than 10,000 buckets.
+	bucketsPerPage = 1000
+)
+
+// every belongs to the client of object.Every. The clients of single buckets share its connections, credentials and
+// counters. Only buckets that S3 lists for the credentials have one: otherwise clients could read every public bucket
+// of AWS through the node.
+type every struct {
+	options Options
+	lock    chan struct{} // allows one list at a time
+
+	mu      sync.Mutex
+	names   []string // sorted
+	listed  time.Time
+	clients map[string]*Client
+}
+
+func newEvery(o Options) *every {
+	return &every{options: o, lock: make(chan struct{}, 1), clients: map[string]*Client{}}
+}
+
+func noBucket() error {
+	return &object.OriginError{
+		Status: http.StatusNotFound, Code: "NoSuchBucket", Message: "The specified bucket does not exist.",
+	}
+}
+
+// of returns the client for a bucket: c itself unless it is for every bucket, and for requests about all of them.
+func (c *Client) of(ctx context.Context, bucket string) (*Client, error) {
+	if c.every == nil || bucket == object.Every {
+		return c, nil
+	}
+	for _, age := range [...]time.Duration{bucketsFor, bucketsAgain} {
+		names, err := c.buckets(ctx, age)
+		if err != nil {
+			return nil, err
+		}
+		if _, ok := slices.BinarySearch(names, bucket); ok {
+			return c.named(ctx, bucket), nil
+		}
+	}
+	return nil, noBucket()
+}
+
+// named returns the client of one bucket.
+func (c *Client) named(ctx context.Context, bucket string) *Client {
+	e := c.every
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if one := e.clients[bucket]; one != nil {
+		return one
+	}
+	if len(e.clients) >= maxNamed {
+		clear(e.clients)
+	}
+	o := e.options
+	o.Name, o.Bucket = bucket, bucket
+	one := *c
+	one.every, one.view = nil, object.View{Name: bucket, Bucket: bucket, Prefix: o.Prefix}
+	one.objects, one.owners, one.pages = newSender(ctx, c.sdk, &o, wire{c.http}), newOwners(), newPages()
+	if d, ok := one.objects.(*direct); ok {
+		d.anyRegion = true
+	}
+	e.clients[bucket] = &one
+	return &one
+}
+
+// Has returns an error if the client does not have this bucket. One that is not for object.Every has those that the
+// configuration gives it.
+func (c *Client) Has(ctx context.Context, bucket string) error {
+	_, err := c.of(ctx, bucket)
+	return err
+}
+
+// Buckets returns the names of all buckets that the credentials own. The client must be for object.Every.
+func (c *Client) Buckets(ctx context.Context) ([]string, error) {
+	return c.buckets(ctx, bucketsAgain)
+}
+
+// buckets returns the names from a list that is not older than age. A list that cannot be renewed stays in use.
+func (c *Client) buckets(ctx context.Context, age time.Duration) ([]string, error) {
+	e := c.every
+	known := func() (names []string, fresh bool) {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		return e.names, !e.listed.IsZero() && c.now().Sub(e.listed) < age
+	}
+	if names, fresh := known(); fresh {
+		return names, nil
+	}
+	select {
+	case e.lock <- struct{}{}:
+		defer func() { <-e.lock }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	names, fresh := known()
+	if fresh {
+		return names, nil
+	}
+	latest, err := c.listBuckets(ctx)
+	if err != nil && names == nil {
+		return nil, err
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if err == nil {
+		e.names = latest
+	}
+	e.listed = c.now()
+	return e.names, nil
+}
+
+// listBuckets asks S3 for all pages.
+func (c *Client) listBuckets(ctx context.Context) (names []string, err error) {
+	ctx, x := c.begin(ctx, listKind, "")
+	defer x.cancel(nil)
+	defer noPanic(&err)
+	names = []string{}
+	for in := (s3.ListBucketsInput{MaxBuckets: aws.Int32(bucketsPerPage)}); ; {
+		x.silence.arm()
+		out, err := c.sdk.ListBuckets(ctx, &in)
+		if err != nil {
+			return nil, x.bucketsRefused(err)
+		}
+		for _, b := range out.Buckets {
+			if b.Name != nil && object.IsBucketName(*b.Name) {
+				names = append(names, *b.Name)
+			}
+		}
+		next := aws.ToString(out.ContinuationToken)
+		if next == "" || next == aws.ToString(in.ContinuationToken) { // a last page may repeat the request's token
+			break
+		}
+		in.ContinuationToken = &next
+	}
+	x.answered(nil)
+	slices.Sort(names)
+	return names, nil
+}
+
+// bucketsRefused returns the error for a failed list. Clients cannot do anything about it.
+func (x *exchange) bucketsRefused(err error) error {
+	answer, ok := errors.AsType[*smithyhttp.ResponseError](err)
+	if !ok {
+		return x.unanswered(err)
+	}
+	x.client.standing.log.Error("listing the buckets failed: the credentials need s3:ListAllMyBuckets", "err", err)
+	refused := &object.OriginError{Status: http.StatusBadGateway, Message: "The origin does not list its buckets."}
+	if answer.HTTPStatusCode() >= 500 {
+		refused.Status = http.StatusServiceUnavailable
+	}
+	err = fmt.Errorf("%w: %s", refused, err.Error())
+	x.answered(err)
+	return err
+}

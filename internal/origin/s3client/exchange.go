@@ -1,0 +1,82 @@
+package s3client
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// ErrSilent is the cause with which a request is cancelled when the origin sends nothing for too long.
+var ErrSilent = errors.New("origin was silent for too long")
+
+// exchange is one request with its answer, until the end of the body.
+type exchange struct {
+	caller  context.Context
+	request context.Context // ends with the caller's context, or after a silence
+	cancel  context.CancelCauseFunc
+	silence silence
+	ignore  func() bool // see silenceLimit
+	client  *Client
+	kind    kind
+	name    string // of the object, as clients see it; "" for others
+	start   time.Time
+}
+
+// begin starts an exchange about a key at S3, or none. The request must be sent with the returned context.
+func (c *Client) begin(ctx context.Context, k kind, name string) (context.Context, *exchange) {
+	name, _ = c.view.ShownAs(name)
+	x := &exchange{client: c, kind: k, name: name, start: c.now(), caller: ctx}
+	x.request, x.cancel = context.WithCancelCause(ctx)
+	giveUp := func() { x.cancel(ErrSilent) }
+	x.silence.limit, x.ignore = silenceLimit(ctx, c.timeout, giveUp)
+	x.silence.timer = time.AfterFunc(x.silence.limit, giveUp)
+	return x.request, x
+}
+
+// silenced reports whether the origin's silence ended the request.
+func (x *exchange) silenced() bool { return errors.Is(context.Cause(x.request), ErrSilent) }
+
+// unanswered ends an exchange without an answer, and returns its error.
+func (x *exchange) unanswered(err error) error {
+	switch {
+	case x.caller.Err() != nil:
+		err = x.caller.Err()
+	case errors.Is(err, ErrCredentials): // no credentials were found
+		err = x.client.standing.refuse(&object.OriginError{Message: err.Error()}, nil)
+	default:
+		err = sendError(err, x.silenced())
+	}
+	x.answered(err)
+	x.cancel(nil)
+	return err
+}
+
+// answered counts the exchange after its header was checked. A body may follow.
+func (x *exchange) answered(err error) {
+	x.silence.disarm()
+	x.ignore()
+	x.client.count.request(x.kind, err, x.client.now().Sub(x.start))
+	name := x.name
+	if x.kind == permissionKind && err != nil { // anybody may have chosen the name
+		name = ""
+	}
+	x.client.used(x.client.view.Name, name, usageOf(x.kind, err))
+}
+
+// receive counts bytes of a body.
+func (x *exchange) receive(n int) {
+	x.client.count.bytes.Add(n)
+	x.client.used(x.client.view.Name, x.name, Usage{Bytes: int64(n)})
+}
+
+// silence is a timer that runs only while the client waits for the origin. The time of a slow
+// reader does not count.
+type silence struct {
+	limit time.Duration
+	timer *time.Timer
+}
+
+func (s *silence) arm()    { s.timer.Reset(s.limit) }
+func (s *silence) disarm() { s.timer.Stop() }

@@ -1,0 +1,38 @@
+package s3client
+
+import (
+	"context"
+	"time"
+)
+
+// FailoverAfter is how long a replica may be silent while another is healthy.
+const FailoverAfter = 2 * time.Second
+
+// Breaker is the circuit breaker of the replica that gets a request.
+type Breaker interface {
+	// Opening returns a context that ends when the breaker opens.
+	Opening() context.Context
+}
+
+// failoverKey is the context key for the Breaker of WithFailover.
+type failoverKey struct{}
+
+// WithFailover returns a context for requests that another, healthy replica could answer. It shortens the
+// silence of S3 that a request accepts, but does not limit the total time. When the breaker opens, S3 counts as silent
+// for all requests that have no answer yet.
+func WithFailover(ctx context.Context, b Breaker) context.Context {
+	return context.WithValue(ctx, failoverKey{}, b)
+}
+
+// HasFailover reports whether ctx is from WithFailover.
+func HasFailover(ctx context.Context) bool { return ctx.Value(failoverKey{}) != nil }
+
+// silenceLimit returns how long S3 may be silent, and calls stop when the breaker opens. Call ignore when S3
+// has answered.
+func silenceLimit(ctx context.Context, timeout time.Duration, stop func()) (limit time.Duration, ignore func() bool) {
+	b, ok := ctx.Value(failoverKey{}).(Breaker)
+	if !ok {
+		return timeout, func() bool { return true }
+	}
+	return min(FailoverAfter, timeout), context.AfterFunc(b.Opening(), stop)
+}

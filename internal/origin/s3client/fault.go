@@ -1,0 +1,186 @@
+package s3client
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"regexp"
+	"strings"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// Cause is the kind of setting that keeps a node from reading a bucket.
+type Cause int
+
+// The causes of faults.
+const (
+	WrongEndpoint Cause = iota
+	WrongBucket
+	WrongRegion
+	WrongCredentials
+	WrongClock
+)
+
+// Fault is a wrong setting of one replica. Only Detail may contain addresses, values of the configuration and free
+// text from S3, so the other fields may be shown to callers without a token.
+type Fault struct {
+	Cause   Cause
+	Replica string
+	Symptom string // S3's error code, or what happened in place of an answer
+	Cure    string // names the key to change
+	Detail  string // S3's message, or the network's error
+}
+
+// noCredentials is the symptom if the default chain finds none.
+const noCredentials = "no credentials"
+
+// advisor turns the failures of one replica into faults.
+type advisor struct{ o *Options }
+
+// key returns the name of one of the replica's keys, below its bucket.
+func (a advisor) key(name string) string {
+	if a.o.Replica == Primary {
+		return "s3." + name
+	}
+	return "s3.replicas[" + a.o.Replica + "]." + name
+}
+
+func (a advisor) fault(cause Cause, symptom, cure, detail string) *Fault {
+	return &Fault{Cause: cause, Replica: a.o.Replica, Symptom: symptom, Cure: cure, Detail: detail}
+}
+
+// ofSilence returns the fault of a request that got no answer.
+func (a advisor) ofSilence(err error) *Fault {
+	symptom, cure := "no answer", "check "+a.key("endpoint")+", and that this machine can reach it"
+	if a.o.Endpoint == "" {
+		cure = "check " + a.key("region") + ", and that this machine can reach AWS; for another S3, set " + a.key("endpoint")
+	}
+	switch {
+	case has[*net.DNSError](err):
+		symptom = "the host's name is not found"
+		if a.o.Endpoint != "" && !a.o.PathStyle {
+			cure += "; if buckets have no host names of their own, set " + a.key("path_style") + " to true"
+		}
+	case has[x509.UnknownAuthorityError](err):
+		symptom, cure = "the certificate is from an unknown CA", "set "+a.key("ca_file")+" to the CA of "+a.key("endpoint")
+	case has[x509.HostnameError](err):
+		symptom, cure = "the certificate is for another host", "use a name from the certificate in "+a.key("endpoint")
+	case has[x509.CertificateInvalidError](err):
+		symptom, cure = "the certificate is not valid", "check this machine's clock, and the certificate of "+a.key("endpoint")
+	case has[tls.RecordHeaderError](err):
+		symptom, cure = "the server does not use TLS", "begin "+a.key("endpoint")+" with http://, or correct its port"
+	}
+	return a.fault(WrongEndpoint, symptom, cure, err.Error())
+}
+
+func has[E error](err error) bool {
+	_, ok := errors.AsType[E](err)
+	return ok
+}
+
+// ofAnswer returns the fault that an error answer shows; nil if the answer is only about the object.
+func (a advisor) ofAnswer(e *object.OriginError, h http.Header) *Fault {
+	symptom := symptomOf(e)
+	switch {
+	case ownFaults[e.Code]:
+		return a.ofRefusal(e, h)
+	case e.Code == "NoSuchBucket", e.Code == "InvalidBucketName":
+		return a.fault(WrongBucket, symptom, "correct "+a.key("bucket")+", or create the bucket", e.Message)
+	case e.Code == "AllAccessDisabled", e.Code == "AccountProblem":
+		return a.fault(WrongBucket, symptom, "check "+a.key("bucket")+", and the account that owns the bucket", e.Message)
+	case e.Status == http.StatusForbidden, e.Status == http.StatusRequestedRangeNotSatisfiable, e.Status == http.StatusNotFound && e.Code != "":
+		return nil
+	case e.Status == http.StatusUnauthorized:
+		return a.fault(WrongCredentials, symptom, a.credentialsCure(), e.Message)
+	case e.Status >= http.StatusInternalServerError, e.Status == http.StatusTooManyRequests:
+		return a.fault(WrongEndpoint, symptom, "check that the S3 at "+a.key("endpoint")+" works", e.Message)
+	}
+	if region := expectedRegion(e, h); region != "" && region != a.o.Region {
+		return a.inRegion(region, symptom, e.Message)
+	}
+	return a.notS3(symptom, e.Message)
+}
+
+// ofRefusal returns the fault of an answer with one of ownFaults, or of a search for credentials that found none.
+func (a advisor) ofRefusal(e *object.OriginError, h http.Header) *Fault {
+	code, region := cmp.Or(e.Code, noCredentials), expectedRegion(e, h)
+	switch {
+	case code == "RequestTimeTooSkewed", code == "RequestExpired":
+		return a.ofClock(code, a.skew(h), e.Message)
+	case code != "AuthorizationHeaderMalformed":
+	case region != "" && region != a.o.Region:
+		return a.inRegion(region, code, e.Message)
+	case region == "" && strings.Contains(e.Message, "region"):
+		return a.inRegion("the bucket's region", code, e.Message)
+	}
+	return a.fault(WrongCredentials, code, a.credentialsCure(), e.Message)
+}
+
+func (a advisor) inRegion(region, symptom, detail string) *Fault {
+	return a.fault(WrongRegion, symptom, "set "+a.key("region")+" to "+region, detail)
+}
+
+func (a advisor) notS3(symptom, detail string) *Fault {
+	return a.fault(WrongEndpoint, symptom,
+		"set "+a.key("endpoint")+" to the scheme, host and port of the S3 API, and check "+a.key("bucket"), detail)
+}
+
+func (a advisor) credentialsCure() string {
+	switch {
+	case a.o.Anonymous:
+		return "replace " + a.key("anonymous") + " by credentials"
+	case a.o.KeysFromFile:
+		return "write valid credentials to " + a.key("credentials_file")
+	case a.o.AccessKey != "":
+		return "correct the credentials in " + a.key("access_key") + " and " + a.key("secret_key")
+	}
+	return "give the process valid AWS credentials (variables, profile or role), or set " + a.key("access_key") + " and " + a.key("secret_key") +
+		"; for a public bucket, set " + a.key("anonymous") + " to true"
+}
+
+// notableSkew is the least difference between the clocks that is reported. S3 accepts 15 minutes.
+const notableSkew = 5 * time.Minute
+
+// skew returns how far this machine's clock is ahead of S3's; 0 if the answer does not show it.
+func (a advisor) skew(h http.Header) time.Duration {
+	theirs, err := parseDate(h.Get("Date"))
+	if err != nil || h.Get("Age") != "" {
+		return 0
+	}
+	return a.o.Now().Sub(theirs).Round(time.Minute)
+}
+
+func (a advisor) ofClock(symptom string, ahead time.Duration, detail string) *Fault {
+	cure := "set this machine's clock, for example with NTP"
+	switch {
+	case ahead >= notableSkew:
+		cure += fmt.Sprintf(": it is %.0f minutes ahead of S3's", ahead.Minutes())
+	case ahead <= -notableSkew:
+		cure += fmt.Sprintf(": it is %.0f minutes behind S3's", -ahead.Minutes())
+	}
+	return a.fault(WrongClock, symptom, cure, detail)
+}
+
+var (
+	plainWord = regexp.MustCompile(`^[\w.-]{1,64}$`)
+	// expecting matches the messages of AWS, MinIO and versitygw about a signature for another region.
+	expecting = regexp.MustCompile(`expecting ['"]([\w.-]{1,64})['"]`)
+)
+
+// expectedRegion returns the region that an answer names; "" for none.
+func expectedRegion(e *object.OriginError, h http.Header) string {
+	if found := expecting.FindStringSubmatch(e.Message); found != nil && strings.Contains(e.Message, "region") {
+		return found[1]
+	}
+	return plainWord.FindString(h.Get(bucketRegion))
+}
+
+func symptomOf(e *object.OriginError) string {
+	return cmp.Or(plainWord.FindString(e.Code), fmt.Sprintf("status %d", e.Status))
+}

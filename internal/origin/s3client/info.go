@@ -1,0 +1,155 @@
+package s3client
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// ours lists the header fields that an info does not keep as headers: those with their own field in
+// Info, those that describe the server or a single answer, and hop-by-hop fields (RFC 9110 §7.6.1).
+// Other fields are kept for the cache (tags); the gateway passes only known fields to clients.
+var ours = map[string]bool{
+	"Content-Length": true, "Content-Range": true, "Accept-Ranges": true, "Etag": true, "Last-Modified": true,
+	"Date": true, "Server": true, "Via": true, "Alt-Svc": true, "Set-Cookie": true,
+	"Strict-Transport-Security": true, "X-Amz-Request-Id": true, "X-Amz-Id-2": true,
+	"Connection": true, "Keep-Alive": true, "Proxy-Connection": true, "Proxy-Authenticate": true,
+	"Proxy-Authentication-Info": true, "Te": true, "Trailer": true, "Transfer-Encoding": true, "Upgrade": true,
+}
+
+// newInfo creates the info from a 200. Its headers are sorted by name, since net/http does not
+// preserve the origin's order of different fields.
+func newInfo(res *http.Response, sent time.Time) *object.Info {
+	info := &object.Info{
+		Size:         res.ContentLength,
+		ETag:         res.Header.Get("ETag"),
+		LastModified: lastModified(res.Header),
+		Validated:    sent,
+	}
+	info.Version = object.OnlyVersion()
+	if info.Strong() {
+		info.Version = object.VersionOf(info.ETag, info.Size)
+	}
+	named := connectionNames(res.Header)
+	if date := res.Header.Get("Date"); res.Header.Get("Expires") != "" && date != "" && !hasControl(date) {
+		info.Header = append(info.Header, object.Field{Name: "Date", Value: date}) // Expires is relative to it
+	}
+	for name, values := range res.Header {
+		if name == "Age" || ours[name] || strings.HasPrefix(name, "Access-Control-") || slices.Contains(named, name) {
+			continue
+		}
+		for _, v := range values {
+			if v, keep := valueOf(name, v); keep {
+				info.Header = append(info.Header, object.Field{Name: name, Value: v})
+			}
+		}
+	}
+	info.Header, info.Validated = aged(info.Header, res.Header, sent)
+	slices.SortStableFunc(info.Header, func(a, b object.Field) int { return strings.Compare(a.Name, b.Name) })
+	return info
+}
+
+// checkInfoSize returns an error if the origin's headers are too large to be stored or sent to another node.
+func checkInfoSize(info *object.Info) error {
+	if _, err := info.Append(nil); err != nil {
+		return fmt.Errorf("%w: %w", object.ErrBroken, err)
+	}
+	return nil
+}
+
+// aged appends the Age of an answer from another cache. It returns the time from which freshness
+// counts: the time of the request minus the Age (RFC 9111 §4.2.3). The first value counts, and an
+// invalid one is ignored (§5.1).
+func aged(fields []object.Field, h http.Header, sent time.Time) ([]object.Field, time.Time) {
+	age, ok := object.DeltaSeconds(strings.TrimSpace(strings.SplitN(h.Get("Age"), ",", 2)[0]))
+	if !ok || age == 0 {
+		return fields, sent
+	}
+	return append(fields, object.Field{Name: "Age", Value: strconv.Itoa(int(age / time.Second))}), sent.Add(-age)
+}
+
+// renewedFields are the fields of a 304 that replace those of the entry: those about freshness, and
+// those that S3 changes without a new Last-Modified. Other fields of a 304 describe only that
+// answer.
+var renewedFields = []string{
+	"Cache-Control", "Cdn-Cache-Control", "Date", "Expires", "Vary",
+	"X-Amz-Tagging-Count", "X-Amz-Replication-Status", "X-Amz-Object-Lock-Mode", "X-Amz-Object-Lock-Retain-Until-Date",
+	"X-Amz-Object-Lock-Legal-Hold", "X-Amz-Restore", "X-Amz-Expiration", "X-Amz-Storage-Class",
+}
+
+// notModified returns the error for a 304.
+func notModified(h http.Header, sent time.Time) error {
+	e := &object.NotModified{ETag: h.Get("ETag"), LastModified: lastModified(h)}
+	for _, name := range renewedFields {
+		for _, v := range h.Values(name) {
+			if v, keep := valueOf(name, v); keep {
+				e.Header = append(e.Header, object.Field{Name: name, Value: v})
+			}
+		}
+	}
+	e.Header, e.Validated = aged(e.Header, h, sent)
+	return e
+}
+
+// valueOf returns the value in the form that an info keeps; false if it is dropped.
+func valueOf(name, v string) (string, bool) {
+	if name == "Vary" {
+		if v = withoutCORS(v); v == "" {
+			return "", false
+		}
+	}
+	return v, !hasControl(v)
+}
+
+// withoutCORS removes the names from a Vary that concern CORS. Requests to S3 have no Origin, and
+// the gateway applies its own rules for clients.
+func withoutCORS(vary string) string {
+	var kept []string
+	for name := range strings.SplitSeq(vary, ",") {
+		switch name = strings.TrimSpace(name); http.CanonicalHeaderKey(name) {
+		case "", "Origin", "Access-Control-Request-Headers", "Access-Control-Request-Method":
+		default:
+			kept = append(kept, name)
+		}
+	}
+	return strings.Join(kept, ", ")
+}
+
+// connectionNames returns the fields that Connection declares hop-by-hop.
+func connectionNames(h http.Header) []string {
+	var names []string
+	for _, v := range h.Values("Connection") {
+		for name := range strings.SplitSeq(v, ",") {
+			names = append(names, http.CanonicalHeaderKey(strings.TrimSpace(name)))
+		}
+	}
+	return names
+}
+
+// hasControl reports whether v contains a character that is not allowed in a field value (RFC 9110
+// §5.5) and could end the line when the header is written again.
+func hasControl(v string) bool {
+	return strings.ContainsFunc(v, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f })
+}
+
+// parseDate also accepts the slightly malformed dates that http.ParseTime does.
+func parseDate(text string) (time.Time, error) {
+	if at, ok := object.ParseDate(text); ok {
+		return at, nil
+	}
+	return http.ParseTime(text)
+}
+
+// lastModified returns the zero time if the date is missing or invalid.
+func lastModified(h http.Header) time.Time {
+	t, err := parseDate(h.Get("Last-Modified"))
+	if err != nil {
+		return time.Time{}
+	}
+	return t.UTC()
+}

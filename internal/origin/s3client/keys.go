@@ -1,0 +1,127 @@
+package s3client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+
+	"rookery/internal/object"
+)
+
+// ErrCredentials is wrapped in errors that are caused by the node's own credentials or clock.
+// Clients cannot do anything about them.
+var ErrCredentials = errors.New("S3 refuses this node's credentials")
+
+// ownFaults are S3's codes for invalid signatures or credentials (S3 API reference, "Error
+// responses"). The node signs each request itself, so the client never causes them.
+var ownFaults = map[string]bool{
+	"AuthorizationHeaderMalformed": true, // usually another region
+	"ExpiredToken":                 true,
+	"InvalidAccessKeyId":           true,
+	"InvalidSecurity":              true,
+	"InvalidToken":                 true,
+	"NotSignedUp":                  true,
+	"RequestExpired":               true,
+	"RequestTimeTooSkewed":         true,
+	"SignatureDoesNotMatch":        true,
+	"TokenRefreshRequired":         true,
+	"XAdminUserNotFound":           true, // versitygw's 404 for an unknown access key
+}
+
+// keys are the credentials of the default chain. When S3 refuses them they are loaded again, since
+// a file or a token may have been replaced. The SDK itself reads the shared credentials file only
+// once.
+type keys struct {
+	find func(context.Context) (aws.CredentialsProvider, error)
+	now  func() time.Time
+	log  *slog.Logger
+
+	found atomic.Pointer[aws.CredentialsProvider]
+	last  atomic.Int64 // when they were last loaded again
+}
+
+// renewEvery is the shortest interval between two loads.
+const renewEvery = time.Second
+
+// Retrieve returns the credentials that were loaded last.
+func (k *keys) Retrieve(ctx context.Context) (aws.Credentials, error) {
+	c, err := (*k.found.Load()).Retrieve(ctx)
+	if err != nil && ctx.Err() == nil {
+		k.renew()
+		err = fmt.Errorf("%w: %w", ErrCredentials, err)
+	}
+	return c, err
+}
+
+// renew loads the credentials again. If that fails the old ones stay in use.
+func (k *keys) renew() {
+	now, last := k.now().UnixNano(), k.last.Load()
+	if last != 0 && now-last < int64(renewEvery) || !k.last.CompareAndSwap(last, now) {
+		return
+	}
+	found, err := k.find(context.Background()) // not the request's context, because all requests use the result
+	if err != nil {
+		k.log.Warn("credentials for S3 not read again", "err", err)
+		return
+	}
+	k.found.Store(&found)
+}
+
+// Credentials are configured keys for S3. SessionToken may be "".
+type Credentials struct{ AccessKey, SecretKey, SessionToken string }
+
+// configured are the credentials of Options, which Renew replaces.
+type configured struct {
+	keys atomic.Pointer[aws.Credentials]
+}
+
+func newConfigured(c Credentials) *configured {
+	k := new(configured)
+	k.set(c)
+	return k
+}
+
+func (k *configured) set(c Credentials) {
+	k.keys.Store(&aws.Credentials{
+		AccessKeyID: c.AccessKey, SecretAccessKey: c.SecretKey, SessionToken: c.SessionToken, Source: "rookery",
+	})
+}
+
+// Retrieve returns the latest credentials.
+func (k *configured) Retrieve(context.Context) (aws.Credentials, error) { return *k.keys.Load(), nil }
+
+// Renew replaces the configured credentials, which the client has to have. Requests that are sent from now on use
+// them, also those of reads that have begun.
+func (c *Client) Renew(keys Credentials) { c.configured.set(keys) }
+
+// explain repeats a refused HEAD as a GET. The answer to a HEAD has no error code, and the code
+// shows whether S3 refuses the object or the node. It returns the more specific error.
+func (c *Client) explain(ctx context.Context, key object.Key, err error) error {
+	var refused *object.OriginError
+	if !c.standing.signed || !errors.As(err, &refused) || refused.Code != "" ||
+		refused.Status != http.StatusBadRequest && refused.Status != http.StatusUnauthorized &&
+			refused.Status != http.StatusForbidden {
+		return err
+	}
+	ctx, x := c.begin(ctx, getKind, key.Name)
+	defer x.cancel(nil)
+	res, sendErr := c.objects.send(ctx, &request{http.MethodGet, object.Fetch{Key: key, To: 1}})
+	if sendErr != nil {
+		x.answered(sendErr)
+		return err
+	}
+	defer res.Body.Close()
+	told := c.refusal(res)
+	x.answered(told)
+	if because := new(object.OriginError); errors.Is(told, ErrCredentials) ||
+		errors.As(told, &because) && because.Status == refused.Status {
+		return told
+	}
+	return err // S3 returned the object's bytes or another status, so the credentials are accepted
+}

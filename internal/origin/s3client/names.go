@@ -1,0 +1,84 @@
+package s3client
+
+import (
+	"encoding/hex"
+	"net/http"
+	"strings"
+
+	"rookery/internal/object"
+)
+
+// outside returns the error for a name that could lead out of the bucket's view.
+func outside() error {
+	return &object.OriginError{Status: http.StatusBadRequest, Code: "InvalidURI", Message: "Couldn't parse the specified URI."}
+}
+
+// keyOf replaces the name of an object by its key at S3.
+func (c *Client) keyOf(key object.Key) (object.Key, error) {
+	if key.Name == "" {
+		return key, noName()
+	}
+	name, ok := c.view.Key(key.Name)
+	if !ok {
+		return key, outside()
+	}
+	key.Name = name
+	return key, nil
+}
+
+// toS3 replaces the names in a query by keys at S3.
+func (c *Client) toS3(q *object.Query) (err error) {
+	if q.IsList() {
+		q.List.Prefix, q.List.After, err = c.listAtS3(q.List.Prefix, q.List.After)
+		return err
+	}
+	q.Key, err = c.keyOf(q.Key)
+	return err
+}
+
+// listAtS3 returns the prefix of a list at S3, and the key after which it begins. Many tools create an empty object
+// with the key "team-a/" for a folder. It has no name for clients, so a list of the whole view begins after it.
+func (c *Client) listAtS3(prefix, after string) (prefixAtS3, afterAtS3 string, err error) {
+	if c.view.Prefix == "" {
+		return prefix, after, nil
+	}
+	begin, isInside := c.view.Key(prefix)
+	from, isFromInside := c.view.Key(after)
+	switch {
+	case !isInside || !isFromInside:
+		return "", "", outside()
+	case after == "" && prefix != "":
+		return begin, "", nil
+	}
+	return begin, from, nil
+}
+
+// withoutPrefix removes the beginning of a name in S3's XML. It returns false if the name begins in another way. With
+// encoding-type=url, servers write characters as %xx, and a space as "+"; versitygw ignores encoding-type.
+func withoutPrefix(text, prefix string, urlEncoded bool) (rest string, ok bool) {
+	for prefix != "" {
+		char, length := prefix[:1], 1
+		switch {
+		case text == "":
+			return "", false
+		case text[0] == '&':
+			name, _, closed := strings.Cut(text[1:], ";")
+			r, known := reference(name)
+			if !closed || !known {
+				return "", false
+			}
+			char, length = string(r), len("&;")+len(name)
+		case urlEncoded && text[0] == '%' && len(text) > 2 &&
+			strings.EqualFold(text[1:3], hex.EncodeToString([]byte(prefix[:1]))):
+			length = len("%xx")
+		case urlEncoded && text[0] == '+' && prefix[0] == ' ':
+		case text[0] != prefix[0]:
+			return "", false
+		}
+		if !strings.HasPrefix(prefix, char) {
+			return "", false
+		}
+		prefix, text = prefix[len(char):], text[length:]
+	}
+	return text, true
+}

@@ -1,0 +1,114 @@
+package s3client
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+)
+
+const (
+	// ownerFor is how long the answer for an account is cached.
+	ownerFor  = 5 * time.Minute
+	maxOwners = 1000
+)
+
+// ErrOwnerUnknown says that S3 does not reveal the account that owns the bucket.
+var ErrOwnerUnknown = errors.New("S3 does not reveal the bucket's owner")
+
+// owners caches which accounts own the bucket and which do not.
+type owners struct {
+	lock chan struct{} // allows one request at a time, since clients may name any account
+
+	mu    sync.Mutex
+	known map[string]owner // by account
+}
+
+type owner struct {
+	is    bool
+	until time.Time
+}
+
+func newOwners() *owners {
+	return &owners{lock: make(chan struct{}, 1), known: map[string]owner{}}
+}
+
+func (o *owners) get(account string, now time.Time) (is, ok bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	found, ok := o.known[account]
+	return found.is, ok && now.Before(found.until)
+}
+
+func (o *owners) put(account string, is bool, until time.Time) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if len(o.known) >= maxOwners {
+		clear(o.known)
+	}
+	o.known[account] = owner{is, until}
+}
+
+// OwnedBy reports whether an AWS account owns a bucket, for clients that send
+// x-amz-expected-bucket-owner. Errors are ErrOwnerUnknown and those of Head.
+func (c *Client) OwnedBy(ctx context.Context, bucket, account string) (bool, error) {
+	c, err := c.of(ctx, bucket)
+	if err != nil {
+		return false, err
+	}
+	if is, ok := c.owners.get(account, c.now()); ok {
+		return is, nil
+	}
+	select {
+	case c.owners.lock <- struct{}{}:
+		defer func() { <-c.owners.lock }()
+	case <-ctx.Done():
+		return false, ctx.Err()
+	}
+	if is, ok := c.owners.get(account, c.now()); ok {
+		return is, nil
+	}
+	status, err := c.headBucket(ctx, account)
+	if err == nil && status == http.StatusForbidden { // because of the account, if a request without it succeeds
+		status, err = c.headBucket(ctx, "")
+		if err == nil && status == http.StatusOK {
+			c.owners.put(account, false, c.now().Add(ownerFor))
+			return false, nil
+		}
+	}
+	switch {
+	case err != nil:
+		return false, err
+	case status != http.StatusOK:
+		return false, ErrOwnerUnknown
+	}
+	c.owners.put(account, true, c.now().Add(ownerFor))
+	return true, nil
+}
+
+// headBucket returns the status of a HeadBucket with that expected owner; "" is none.
+func (c *Client) headBucket(ctx context.Context, account string) (status int, err error) {
+	ctx, x := c.begin(ctx, headKind, "")
+	defer x.cancel(nil)
+	out, err := c.askBucket(ctx, account)
+	if err != nil {
+		return 0, x.unanswered(err)
+	}
+	out.Body.Close()
+	x.answered(nil)
+	return out.StatusCode, nil
+}
+
+func (c *Client) askBucket(ctx context.Context, account string) (res *http.Response, err error) {
+	defer noPanic(&err)
+	out, err := c.sdk.HeadBucket(ctx, &s3.HeadBucketInput{
+		Bucket: &c.view.Bucket, ExpectedBucketOwner: optional(account),
+	}, c.inRegion)
+	if err != nil {
+		return nil, err
+	}
+	return response(out.ResultMetadata)
+}

@@ -1,0 +1,44 @@
+package s3client
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// checkPartHead turns the answer to a HEAD of one part of a multipart upload into the part's own
+// info. The size is the part's, and the header keeps Content-Range, which gives the part's offset
+// in the object. Checksums are dropped, since they cover only the part. An S3 without support for
+// parts answers 200, which is correct for part 1.
+func (c *Client) checkPartHead(res *http.Response, part int, sent time.Time) (*object.Info, error) {
+	if err := c.refusal(res); err != nil {
+		if refused, ok := errors.AsType[*object.OriginError](err); ok &&
+			refused.Status == http.StatusRequestedRangeNotSatisfiable {
+			refused.Code, refused.Message = "InvalidPartNumber", "The requested partnumber is not satisfiable."
+		}
+		return nil, err
+	}
+	contentRange := res.Header.Get("Content-Range")
+	switch {
+	case res.ContentLength < 0:
+		return nil, fmt.Errorf("%w: no Content-Length", object.ErrBroken)
+	case res.StatusCode == http.StatusOK && part == 1:
+		return newInfo(res, sent), nil
+	case res.StatusCode != http.StatusPartialContent:
+		return nil, fmt.Errorf("%w: status %d to a HEAD of part %d", object.ErrBroken, res.StatusCode, part)
+	}
+	if from, to, size, ok := parseContentRange(contentRange); !ok || size < 0 || to-from != res.ContentLength {
+		return nil, fmt.Errorf("%w: Content-Length %d with Content-Range %q to a HEAD of part %d",
+			object.ErrBroken, res.ContentLength, contentRange, part)
+	}
+	info := newInfo(res, sent)
+	info.Header = slices.DeleteFunc(info.Header,
+		func(f object.Field) bool { return strings.HasPrefix(f.Name, "X-Amz-Checksum-") })
+	info.Header = append(info.Header, object.Field{Name: "Content-Range", Value: contentRange})
+	return info, nil
+}

@@ -1,0 +1,211 @@
+package s3client
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/aws/smithy-go/middleware"
+
+	"rookery/internal/object"
+)
+
+// Query gets an XML document, a page of a list or metadata of one object, of at most
+// object.MaxDocumentBytes.
+//
+// Errors are those of Head. An invalid or larger document is object.ErrBroken.
+func (c *Client) Query(ctx context.Context, q object.Query) (*object.Document, error) {
+	c, err := c.of(ctx, q.Key.Bucket)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.toS3(&q); err != nil {
+		return nil, err
+	}
+	ctx, x := c.begin(ctx, kindOf(q.Operation), q.Key.Name)
+	res, err := c.followingRegion(ctx, func() (*http.Response, error) { return c.send(ctx, &q) })
+	if err != nil {
+		return nil, x.unanswered(err)
+	}
+	defer res.Body.Close()
+	document, err := c.checkQuery(res, &q, x)
+	if x.caller.Err() != nil {
+		err = x.caller.Err()
+	}
+	x.answered(err)
+	x.cancel(nil)
+	return document, err
+}
+
+func kindOf(o object.Operation) kind {
+	switch o {
+	case object.GetObjectAttributes:
+		return attributesKind
+	case object.GetObjectTagging:
+		return taggingKind
+	}
+	return listKind
+}
+
+// send signs and sends the query through the SDK.
+func (c *Client) send(ctx context.Context, q *object.Query) (res *http.Response, err error) {
+	defer noPanic(&err)
+	metadata, err := c.ask(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	return response(metadata)
+}
+
+func (c *Client) ask(ctx context.Context, q *object.Query) (middleware.Metadata, error) {
+	switch q.Operation {
+	case object.ListObjectsV2:
+		out, err := c.sdk.ListObjectsV2(ctx, c.listV2(&q.List), c.inRegion)
+		if err != nil {
+			return middleware.Metadata{}, err
+		}
+		return out.ResultMetadata, nil
+	case object.ListObjects:
+		out, err := c.sdk.ListObjects(ctx, c.listV1(&q.List), c.inRegion)
+		if err != nil {
+			return middleware.Metadata{}, err
+		}
+		return out.ResultMetadata, nil
+	case object.GetObjectAttributes:
+		out, err := c.sdk.GetObjectAttributes(ctx, c.attributes(q), c.inRegion)
+		if err != nil {
+			return middleware.Metadata{}, err
+		}
+		return out.ResultMetadata, nil
+	case object.GetObjectTagging:
+		out, err := c.sdk.GetObjectTagging(ctx, &s3.GetObjectTaggingInput{
+			Bucket: &c.view.Bucket, Key: &q.Key.Name, VersionId: optional(q.Key.Version),
+		}, c.inRegion)
+		if err != nil {
+			return middleware.Metadata{}, err
+		}
+		return out.ResultMetadata, nil
+	}
+	return middleware.Metadata{}, fmt.Errorf("operation %d is not implemented", q.Operation)
+}
+
+// inRegion directs a query to the region in which the bucket was found.
+func (c *Client) inRegion(o *s3.Options) {
+	if d, ok := c.objects.(*direct); ok && d.inRegion != nil {
+		o.Region = d.at.Load().region
+	}
+}
+
+func (c *Client) listV2(l *object.List) *s3.ListObjectsV2Input {
+	in := &s3.ListObjectsV2Input{
+		Bucket: &c.view.Bucket, Prefix: optional(l.Prefix), Delimiter: optional(l.Delimiter), StartAfter: optional(l.After),
+		ContinuationToken: optional(l.Token), MaxKeys: maxKeys(l), EncodingType: encoding(l),
+		OptionalObjectAttributes: extras(l),
+	}
+	if l.FetchOwner {
+		in.FetchOwner = aws.Bool(true)
+	}
+	return in
+}
+
+func (c *Client) listV1(l *object.List) *s3.ListObjectsInput {
+	return &s3.ListObjectsInput{
+		Bucket: &c.view.Bucket, Prefix: optional(l.Prefix), Delimiter: optional(l.Delimiter), Marker: optional(l.After),
+		MaxKeys: maxKeys(l), EncodingType: encoding(l), OptionalObjectAttributes: extras(l),
+	}
+}
+
+func maxKeys(l *object.List) *int32 {
+	if l.MaxKeys < 0 {
+		return nil
+	}
+	return aws.Int32(int32(min(l.MaxKeys, object.MaxListKeys)))
+}
+
+func encoding(l *object.List) types.EncodingType {
+	if l.URLEncoded {
+		return types.EncodingTypeUrl
+	}
+	return ""
+}
+
+func extras(l *object.List) []types.OptionalObjectAttributes {
+	if l.RestoreStatus {
+		return []types.OptionalObjectAttributes{types.OptionalObjectAttributesRestoreStatus}
+	}
+	return nil
+}
+
+func (c *Client) attributes(q *object.Query) *s3.GetObjectAttributesInput {
+	in := &s3.GetObjectAttributesInput{Bucket: &c.view.Bucket, Key: &q.Key.Name, VersionId: optional(q.Key.Version)}
+	for name := range strings.SplitSeq(q.Attributes.Names, ",") {
+		in.ObjectAttributes = append(in.ObjectAttributes, types.ObjectAttributes(name))
+	}
+	if q.Attributes.MaxParts > 0 {
+		in.MaxParts = aws.Int32(int32(q.Attributes.MaxParts))
+	}
+	if q.Attributes.PartsFrom > 0 {
+		in.PartNumberMarker = aws.String(strconv.Itoa(q.Attributes.PartsFrom))
+	}
+	return in
+}
+
+// passedOn are the header fields beside a document that clients may see.
+var passedOn = []string{"Last-Modified", "X-Amz-Delete-Marker", "X-Amz-Version-Id"}
+
+// checkQuery reads the document and replaces S3's names by those that clients see.
+func (c *Client) checkQuery(res *http.Response, q *object.Query, x *exchange) (*object.Document, error) {
+	if err := c.refusal(res); err != nil {
+		return nil, err
+	}
+	if res.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%w: status %d to a query", object.ErrBroken, res.StatusCode)
+	}
+	text, err := x.readAll(res.Body)
+	if err != nil {
+		return nil, err
+	}
+	d, err := readDocument(text, q, &c.view)
+	if err != nil {
+		if failed := errorAfter200(text); failed != nil {
+			return nil, failed
+		}
+		return nil, fmt.Errorf("%w: %w", object.ErrBroken, err)
+	}
+	d.Validated = x.start
+	for _, name := range passedOn {
+		if v := res.Header.Get(name); v != "" && !hasControl(v) {
+			d.Header = append(d.Header, object.Field{Name: name, Value: v})
+		}
+	}
+	return d, nil
+}
+
+// readAll reads a document. The timeout applies to each piece.
+func (x *exchange) readAll(from io.Reader) ([]byte, error) {
+	var text []byte
+	piece := make([]byte, 32<<10)
+	for {
+		x.silence.arm()
+		n, err := from.Read(piece)
+		x.silence.disarm()
+		x.receive(n)
+		text = append(text, piece[:n]...)
+		switch {
+		case len(text) > object.MaxDocumentBytes:
+			return nil, fmt.Errorf("%w: a document of more than %d bytes", object.ErrBroken, object.MaxDocumentBytes)
+		case err == io.EOF:
+			return text, nil
+		case x.silenced():
+			return nil, fmt.Errorf("a document after %d bytes: %w: %w", len(text), io.ErrUnexpectedEOF, ErrSilent)
+		case err != nil:
+			return nil, fmt.Errorf("a document after %d bytes: %w: %s", len(text), io.ErrUnexpectedEOF, err.Error())
+		}
+	}
+}

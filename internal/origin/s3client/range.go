@@ -1,0 +1,42 @@
+package s3client
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// fetchedRange describes the answer to a GET with Fetch.Range. The answer must name the object's size.
+func fetchedRange(res *http.Response, r object.Range, sent time.Time) (*object.Fetched, error) {
+	size := res.ContentLength
+	if res.StatusCode != http.StatusOK {
+		_, _, size, _ = parseContentRange(res.Header.Get("Content-Range"))
+	}
+	from, to, err := r.Resolve(size)
+	if err != nil {
+		from, to = 0, 0 // an S3 that ignores Range does not refuse it either
+	}
+	f := &object.Fetched{ETag: res.Header.Get("ETag"), Offset: from, Length: to - from, Size: size}
+	switch {
+	case size >= 0 && res.StatusCode == http.StatusOK && from <= maxSkipped:
+	case size >= 0 && res.StatusCode == http.StatusPartialContent:
+		if _, err := checkPart(res, object.Fetch{From: from, To: to}, f.ETag); err != nil {
+			return nil, err
+		}
+	default:
+		return nil, fmt.Errorf("%w: status %d and the size %d to a GET of a range", object.ErrBroken, res.StatusCode, size)
+	}
+	f.Info = newInfo(res, sent)
+	f.Info.Header, f.Info.Partial = slices.DeleteFunc(f.Info.Header, describesBody), true
+	setSize(f.Info, size)
+	return f, nil
+}
+
+// describesBody reports whether a field is a checksum of the answer's body, which may be a part of the object.
+func describesBody(f object.Field) bool {
+	return strings.HasPrefix(f.Name, "X-Amz-Checksum-") || f.Name == "Content-Md5" || f.Name == "Content-Digest"
+}

@@ -1,0 +1,107 @@
+package s3client
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+)
+
+// bucketRegion is the header in which S3 names a bucket's region.
+const bucketRegion = "X-Amz-Bucket-Region"
+
+// target is where requests for a bucket's objects are sent, with the region for their signature.
+type target struct {
+	// request is a sample whose URL path ends where the object's name begins.
+	request *http.Request
+	region  string
+	// exact says that the path is that of a single object.
+	exact bool
+}
+
+// redirected returns the target to which an answer sends a request for the named object, or nil if there is none
+// or it must not be followed. S3 redirects for buckets in another region and for new buckets. Only S3 may receive the
+// signature. So a redirect must lead to the same host or, within AWS, to another region, and always to the same
+// object. name is "" for the bucket itself.
+func (d *direct) redirected(ctx context.Context, res *http.Response, name string, at *target) *target {
+	if to := d.moved(ctx, res, at); to != nil || !isRedirect(res.StatusCode) {
+		return to
+	}
+	asked := res.Request.URL
+	to, err := asked.Parse(res.Header.Get("Location"))
+	if err != nil || to.Path == asked.Path && to.Host == asked.Host || !mayFollow(asked, to) {
+		return nil
+	}
+	if name == "" && to.Path != asked.Path || name != "" && !strings.HasSuffix(to.Path, "/"+name) {
+		return nil
+	}
+	sample := *at.request
+	sample.Host = to.Host
+	sample.URL = &url.URL{
+		Scheme: to.Scheme, Host: to.Host, Path: to.Path, RawPath: to.EscapedPath(),
+		RawQuery: at.request.URL.RawQuery,
+	}
+	return &target{&sample, cmp.Or(res.Header.Get(bucketRegion), at.region), true}
+}
+
+func isRedirect(status int) bool {
+	switch status {
+	case http.StatusMovedPermanently, http.StatusFound, http.StatusTemporaryRedirect, http.StatusPermanentRedirect:
+		return true
+	}
+	return false
+}
+
+// moved returns the target in the bucket's region if AWS has refused a request because it was for another one, and
+// nil otherwise. Later requests go there. AWS answers with a 400 instead of a redirect if the request has reached the
+// bucket with a signature for the wrong region.
+func (d *direct) moved(ctx context.Context, res *http.Response, at *target) *target {
+	if d.inRegion == nil || !isRedirect(res.StatusCode) && res.StatusCode != http.StatusBadRequest {
+		return nil
+	}
+	region := res.Header.Get(bucketRegion)
+	if region == "" || region == at.region {
+		return nil
+	}
+	to := d.inRegion(ctx, region)
+	if to != nil && d.at.CompareAndSwap(at, to) && !d.anyRegion {
+		d.log.Warn("the bucket is in another region, which is asked from now on: set s3.region",
+			"region", region, "configured", at.region)
+	}
+	return to
+}
+
+// followingRegion calls send, and calls it again if the answer names another region for the bucket. send must use the
+// client's current region.
+func (c *Client) followingRegion(ctx context.Context, send func() (*http.Response, error)) (*http.Response, error) {
+	d, ok := c.objects.(*direct)
+	if !ok {
+		return send()
+	}
+	at := d.at.Load()
+	res, err := send()
+	if err != nil || d.moved(ctx, res, at) == nil {
+		return res, err
+	}
+	drop(res)
+	return send()
+}
+
+// ofAWS matches S3's hosts at AWS, with or without a bucket's name in front.
+var ofAWS = regexp.MustCompile(`(^|\.)s3([.-](dualstack\.)?[a-z0-9-]+)?\.amazonaws\.com(\.cn)?$`)
+
+func mayFollow(from, to *url.URL) bool {
+	if to.Scheme != from.Scheme || to.User != nil {
+		return false
+	}
+	return to.Host == from.Host || ofAWS.MatchString(from.Host) && ofAWS.MatchString(to.Host)
+}
+
+// drop discards an answer. The connection is reused if little of the body is left.
+func drop(res *http.Response) {
+	_, _ = io.CopyN(io.Discard, res.Body, maxErrorBytes)
+	res.Body.Close()
+}

@@ -1,0 +1,95 @@
+package s3client
+
+import (
+	"context"
+	"math"
+	"net/http"
+	"strconv"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"rookery/internal/object"
+)
+
+// request is a GET or a HEAD of an object.
+type request struct {
+	method string
+	object.Fetch
+}
+
+// part is the number of the part that a HEAD requests; 0 for none.
+func (r *request) part() int {
+	if r.method == http.MethodHead {
+		return r.Key.Part
+	}
+	return 0
+}
+
+// ranged returns the Range header, "" for the whole object.
+func (r *request) ranged() string {
+	switch {
+	case r.Range.Kind == object.Suffix:
+		return "bytes=-" + strconv.FormatInt(r.Range.Last, 10)
+	case r.Range.Kind == object.FromTo && r.Range.Last == math.MaxInt64:
+		return "bytes=" + strconv.FormatInt(r.Range.First, 10) + "-"
+	case r.Range.Kind == object.FromTo:
+		return "bytes=" + strconv.FormatInt(r.Range.First, 10) + "-" + strconv.FormatInt(r.Range.Last, 10)
+	case r.To == 0:
+		return ""
+	}
+	return "bytes=" + strconv.FormatInt(r.From, 10) + "-" + strconv.FormatInt(r.To-1, 10)
+}
+
+// sender signs and sends requests for objects. It returns S3's answer unchanged. The caller closes
+// its body.
+type sender interface {
+	send(ctx context.Context, r *request) (*http.Response, error)
+}
+
+// bySDK signs and sends through the SDK's client. It is used for buckets with special signing:
+// directory buckets with their sessions, and ARNs.
+type bySDK struct {
+	client *s3.Client
+	bucket string
+}
+
+func (b bySDK) send(ctx context.Context, r *request) (res *http.Response, err error) {
+	defer noPanic(&err)
+	// The header is set directly, because the input's ChecksumMode would make the SDK verify the body.
+	var with []func(*s3.Options)
+	if r.IsWhole() {
+		with = append(with, s3.WithAPIOptions(smithyhttp.SetHeaderValue(checksumMode, enabled)))
+	}
+	if r.method == http.MethodHead {
+		in := &s3.HeadObjectInput{
+			Bucket: &b.bucket, Key: &r.Key.Name, VersionId: optional(r.Key.Version),
+			IfNoneMatch: optional(r.IfNoneMatch),
+		}
+		if part := r.part(); part != 0 {
+			in.PartNumber = aws.Int32(int32(part))
+		}
+		out, err := b.client.HeadObject(ctx, in, with...)
+		if err != nil {
+			return nil, err
+		}
+		return response(out.ResultMetadata)
+	}
+	out, err := b.client.GetObject(ctx, &s3.GetObjectInput{
+		Bucket: &b.bucket, Key: &r.Key.Name, VersionId: optional(r.Key.Version),
+		IfMatch: optional(r.IfMatch), IfNoneMatch: optional(r.IfNoneMatch), Range: optional(r.ranged()),
+	}, with...)
+	if err != nil {
+		return nil, err
+	}
+	return response(out.ResultMetadata)
+}
+
+// optional returns nil for "", so that the SDK omits the parameter.
+func optional(s string) *string {
+	if s == "" {
+		return nil
+	}
+	return &s
+}

@@ -1,0 +1,236 @@
+package s3client
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"runtime/debug"
+	"strings"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+	"github.com/aws/aws-sdk-go-v2/aws"
+	awsmiddleware "github.com/aws/aws-sdk-go-v2/aws/middleware"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/smithy-go/logging"
+	"github.com/aws/smithy-go/middleware"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+)
+
+// Complete checks the options and fills in the defaults.
+func (o *Options) Complete() error {
+	if err := o.check(); err != nil {
+		return err
+	}
+	o.fillDefaults()
+	return nil
+}
+
+// prepare completes the options, and returns what a client of S3 consists of. found is nil if the credentials are
+// configured.
+func (o *Options) prepare(ctx context.Context) (cfg aws.Config, found *keys, transport *http.Transport, err error) {
+	if err := o.Complete(); err != nil {
+		return cfg, nil, nil, err
+	}
+	if transport, err = newTransport(o); err != nil {
+		return cfg, nil, nil, err
+	}
+	if cfg, found, err = awsConfig(ctx, o); err != nil {
+		return cfg, nil, nil, fmt.Errorf("origin: default credential chain: %w", err)
+	}
+	return cfg, found, transport, nil
+}
+
+func (o *Options) check() error {
+	switch {
+	case o.Bucket == "":
+		return errors.New("origin: no bucket")
+	case (o.AccessKey == "") != (o.SecretKey == ""):
+		return errors.New("origin: an access key and a secret key belong together")
+	case o.Anonymous && o.AccessKey != "":
+		return errors.New("origin: anonymous, but with keys")
+	}
+	return o.checkEndpoint()
+}
+
+func (o *Options) fillDefaults() {
+	o.Replica = cmp.Or(o.Replica, Primary)
+	if o.CAFile == "" && !strings.HasPrefix(o.Endpoint, "http:") {
+		o.CAFile = os.Getenv(bundleVariable)
+	}
+	if o.Metrics == nil {
+		o.Metrics = metrics.NewSet()
+	}
+	if o.Timeout == 0 {
+		o.Timeout = DefaultTimeout
+	}
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	if o.Used == nil {
+		o.Used = func(string, string, Usage) {}
+	}
+	if o.Reserve == nil {
+		o.Reserve = func(string, int64) (func(), bool) { return nil, false }
+	}
+	if o.Log == nil {
+		o.Log = slog.New(slog.DiscardHandler)
+	}
+	if o.dial == nil {
+		o.dial = o.dialer().DialContext
+	}
+}
+
+func newSDK(cfg aws.Config, o *Options, transport *http.Transport) *s3.Client {
+	return s3.NewFromConfig(cfg, func(so *s3.Options) {
+		so.HTTPClient = wire{transport}
+		so.UsePathStyle = o.PathStyle
+		so.Retryer = aws.NopRetryer{}
+		so.ResponseChecksumValidation = aws.ResponseChecksumValidationWhenRequired
+		so.Logger = sdkLog{o.Log}
+		so.APIOptions = append(so.APIOptions, leaveAnswer, encodingAfterSigning)
+		if o.RequesterPays {
+			so.APIOptions = append(so.APIOptions, payAsRequester)
+		}
+		chooseEndpoint(so, o.Endpoint)
+	})
+}
+
+// awsConfig returns the SDK's configuration. Only for the default chain does it read files and the
+// environment, and return the chain's credentials.
+func awsConfig(ctx context.Context, o *Options) (aws.Config, *keys, error) {
+	region := cmp.Or(o.Region, "us-east-1")
+	switch {
+	case o.Anonymous:
+		return aws.Config{Region: region, Credentials: aws.AnonymousCredentials{}}, nil, nil
+	case o.AccessKey != "":
+		return aws.Config{
+			Region: region, Credentials: newConfigured(Credentials{o.AccessKey, o.SecretKey, o.SessionToken}),
+		}, nil, nil
+	}
+	var with []func(*config.LoadOptions) error
+	if o.Region != "" {
+		with = append(with, config.WithRegion(o.Region))
+	}
+	if text := bundle(); text != nil { // decoded here, whatever editor saved it
+		with = append(with, func(l *config.LoadOptions) error { l.CustomCABundle = bytes.NewReader(text); return nil })
+	}
+	cfg, err := config.LoadDefaultConfig(ctx, with...)
+	if err != nil {
+		return cfg, nil, err
+	}
+	cfg.Region = cmp.Or(cfg.Region, "us-east-1")
+	found := &keys{now: o.Now, log: o.Log.With("bucket", o.Name, "replica", o.Replica), find: func(ctx context.Context) (aws.CredentialsProvider, error) {
+		again, err := config.LoadDefaultConfig(ctx, with...)
+		return again.Credentials, err
+	}}
+	first := cfg.Credentials
+	found.found.Store(&first)
+	cfg.Credentials = found
+	return cfg, found, nil
+}
+
+// leaveAnswer replaces the SDK's parser for the operations that this package uses. That parser
+// fails on headers that it cannot parse, and reads error documents of any length. The same applies
+// to the SDK's check for an error after a 200, which checkQuery does instead. Requests that the SDK
+// makes for itself, such as for the session of a directory bucket, keep its parser.
+func leaveAnswer(stack *middleware.Stack) error {
+	result := emptyResult(stack.ID())
+	if result == nil {
+		return nil
+	}
+	const behind200 = "S3:ProcessResponseFor200Error"
+	if _, there := stack.Deserialize.Get(behind200); there {
+		if _, err := stack.Deserialize.Remove(behind200); err != nil {
+			return err
+		}
+	}
+	_, err := stack.Deserialize.Swap("OperationDeserializer", standIn{result})
+	return err
+}
+
+// encodingAfterSigning sets Accept-Encoding after the request is signed. Google's S3 and other
+// front ends change this header, which would invalidate a signature that includes it.
+func encodingAfterSigning(stack *middleware.Stack) error {
+	setter, err := stack.Finalize.Remove("DisableAcceptEncodingGzip")
+	if err != nil {
+		return err
+	}
+	return stack.Finalize.Insert(setter, "Signing", middleware.After)
+}
+
+// payAsRequester adds x-amz-request-payer to the requests for a bucket, before they are signed. The requests that this
+// package sends itself copy it from their sample.
+func payAsRequester(stack *middleware.Stack) error {
+	if emptyResult(stack.ID()) == nil {
+		return nil
+	}
+	return smithyhttp.SetHeaderValue(requestPayer, "requester")(stack)
+}
+
+type standIn struct{ result any }
+
+func (standIn) ID() string { return "OperationDeserializer" }
+
+func (s standIn) HandleDeserialize(ctx context.Context, in middleware.DeserializeInput, next middleware.DeserializeHandler) (
+	middleware.DeserializeOutput, middleware.Metadata, error,
+) {
+	out, metadata, err := next.HandleDeserialize(ctx, in)
+	out.Result = s.result
+	return out, metadata, err
+}
+
+// emptyResult returns an empty result of the type that the SDK expects; nil for operations that
+// this package does not use.
+func emptyResult(operation string) any {
+	switch operation {
+	case "GetObject":
+		return &s3.GetObjectOutput{}
+	case "HeadBucket":
+		return &s3.HeadBucketOutput{}
+	case "HeadObject":
+		return &s3.HeadObjectOutput{}
+	case "ListObjectsV2":
+		return &s3.ListObjectsV2Output{}
+	case "ListObjects":
+		return &s3.ListObjectsOutput{}
+	case "GetObjectAttributes":
+		return &s3.GetObjectAttributesOutput{}
+	case "GetObjectTagging":
+		return &s3.GetObjectTaggingOutput{}
+	}
+	return nil
+}
+
+// response returns the unparsed answer from the SDK's metadata.
+func response(m middleware.Metadata) (*http.Response, error) {
+	if raw, ok := awsmiddleware.GetRawResponse(m).(*smithyhttp.Response); ok && raw != nil && raw.Response != nil {
+		return raw.Response, nil
+	}
+	return nil, errors.New("aws sdk: no answer and no error")
+}
+
+// noPanic turns a panic within the SDK into an error. Requests run in goroutines of the node, where
+// a panic would end the process.
+func noPanic(err *error) {
+	if p := recover(); p != nil {
+		*err = fmt.Errorf("aws sdk: panic: %v\n%s", p, debug.Stack())
+	}
+}
+
+// sdkLog passes the SDK's log to slog.
+type sdkLog struct{ log *slog.Logger }
+
+func (l sdkLog) Logf(c logging.Classification, format string, v ...any) {
+	level := slog.LevelDebug
+	if c == logging.Warn {
+		level = slog.LevelWarn
+	}
+	l.log.Log(context.Background(), level, "aws sdk: "+fmt.Sprintf(format, v...))
+}

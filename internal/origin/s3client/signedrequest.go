@@ -1,0 +1,78 @@
+package s3client
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/net/http/httpguts"
+
+	"rookery/internal/object"
+)
+
+var errFraming = &object.OriginError{
+	Status: http.StatusBadRequest, Code: "InvalidRequest",
+	Message: "The signed Content-Length or Transfer-Encoding does not describe the request's body.",
+}
+
+// checkFraming refuses a client's own request if S3 would find the end of its body in another place than the node.
+func checkFraming(w *object.Write) error {
+	h := headerOf(w)
+	length, encoding := h["Content-Length"], h["Transfer-Encoding"]
+	switch {
+	case length != nil && (encoding != nil || w.Length < 0 || !slices.Equal(length, []string{strconv.FormatInt(w.Length, 10)})),
+		encoding != nil && !slices.Equal(encoding, []string{"chunked"}):
+		return errFraming
+	}
+	return nil
+}
+
+// signedRequest returns a request as its client has signed it. checkFraming must have accepted it.
+func signedRequest(ctx context.Context, w *object.Write, at *target, content io.Reader) (*http.Request, error) {
+	path, err := url.PathUnescape(w.Signed.Path)
+	if err != nil {
+		return nil, err
+	}
+	q := at.request.WithContext(ctx)
+	q.Method, q.Host, q.Header = w.Method, w.Signed.Host, headerOf(w)
+	q.URL = &url.URL{
+		Scheme: at.request.URL.Scheme, Host: at.request.URL.Host, Path: path, RawPath: w.Signed.Path,
+		RawQuery: w.Query,
+	}
+	q.Close = httpguts.HeaderValuesContainsToken(q.Header["Connection"], "close")
+	switch { // net/http writes the fields for each of these bodies itself
+	case w.Length < 0 || q.Header["Transfer-Encoding"] != nil:
+		q.Body, q.ContentLength, q.TransferEncoding = io.NopCloser(content), -1, []string{"chunked"}
+	case w.Length > 0:
+		q.Body, q.ContentLength = io.NopCloser(content), w.Length
+	case w.Method != http.MethodPut && w.Method != http.MethodPost && w.Method != http.MethodPatch:
+		sendVerbatim(q.Header, "Content-Length")
+	}
+	// With one of the last two fields net/http would repeat a write after a lost answer.
+	sendVerbatim(q.Header, "Trailer", "User-Agent", "Idempotency-Key", "X-Idempotency-Key")
+	q.Header["User-Agent"] = []string{""} // net/http would add its own
+	return q, nil
+}
+
+// sendVerbatim puts the names of fields into lower case. net/http drops or interprets only their canonical form.
+func sendVerbatim(h http.Header, names ...string) {
+	for _, name := range names {
+		if values := h[name]; values != nil {
+			delete(h, name)
+			h[strings.ToLower(name)] = values
+		}
+	}
+}
+
+// withoutUpgrade closes the connection of a 101, which a signed Upgrade can cause. No timeout would end a read from it.
+func withoutUpgrade(res *http.Response, err error) (*http.Response, error) {
+	if err == nil && res.StatusCode == http.StatusSwitchingProtocols {
+		res.Body.Close()
+		res.Body = http.NoBody
+	}
+	return res, err
+}

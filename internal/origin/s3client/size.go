@@ -1,0 +1,116 @@
+package s3client
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+
+	"rookery/internal/object"
+)
+
+// maxBuffered is how much of a body without a length is read in order to find its end.
+const maxBuffered = 256 << 10
+
+// sized completes the info from a HEAD whose answer had no size.
+func (c *Client) sized(ctx context.Context, key object.Key, info *object.Info) (*object.Info, error) {
+	size, err := c.size(ctx, key, info.ETag, http.MethodGet)
+	if err != nil {
+		return nil, err
+	}
+	setSize(info, size)
+	return info, nil
+}
+
+func setSize(info *object.Info, size int64) {
+	info.Size = size
+	if info.Strong() {
+		info.Version = object.VersionOf(info.ETag, size)
+	}
+}
+
+// measure completes the answer to a GET without the object's size. It reads a short body to its
+// end. For a longer one it requests the size, which must belong to the same version.
+func (c *Client) measure(x *exchange, res *http.Response, key object.Key, f *object.Fetched) error {
+	whole := f.Info != nil
+	if whole && slices.Contains(res.TransferEncoding, "chunked") { // without chunked encoding a truncated body looks complete
+		text, err := x.readUpTo(res.Body, maxBuffered+1)
+		if err != nil {
+			return err
+		}
+		if len(text) <= maxBuffered {
+			f.Size = int64(len(text))
+		}
+		res.Body = &rest{io.MultiReader(bytes.NewReader(text), res.Body), res.Body}
+	}
+	if f.Size < 0 && !object.StrongETag(f.ETag) {
+		return fmt.Errorf("%w: neither a Content-Length nor a strong ETag", object.ErrBroken)
+	}
+	if f.Size < 0 {
+		size, err := c.size(x.caller, key, f.ETag, http.MethodHead, http.MethodGet)
+		if err != nil {
+			return err
+		}
+		f.Size = size
+	}
+	switch {
+	case whole:
+		f.Length = f.Size
+		setSize(f.Info, f.Size)
+	case f.Offset+f.Length > f.Size:
+		return fmt.Errorf("%w: bytes %d to %d of %d", object.ErrBroken, f.Offset, f.Offset+f.Length, f.Size)
+	}
+	return nil
+}
+
+// rest is a body whose first bytes were already read.
+type rest struct {
+	io.Reader
+	io.Closer
+}
+
+// readUpTo reads at most most bytes, or less if the body ends earlier.
+func (x *exchange) readUpTo(from io.Reader, most int64) ([]byte, error) {
+	x.silence.arm()
+	defer x.silence.disarm()
+	text, err := io.ReadAll(io.LimitReader(from, most))
+	switch {
+	case err == nil:
+		return text, nil
+	case x.caller.Err() != nil:
+		return nil, x.caller.Err()
+	}
+	return nil, sendError(err, x.silenced())
+}
+
+// size requests the size of an object whose ETag must be unchanged, by a HEAD or a GET of its first byte.
+func (c *Client) size(ctx context.Context, key object.Key, etag string, methods ...string) (int64, error) {
+	for _, method := range methods {
+		f, kind := object.Fetch{Key: key}, headKind
+		if method == http.MethodGet {
+			f.To, kind = 1, getKind
+		}
+		ctx, x := c.begin(ctx, kind, key.Name)
+		res, err := c.objects.send(ctx, &request{method, f})
+		if err != nil {
+			return 0, x.unanswered(err)
+		}
+		drop(res)
+		x.answered(nil)
+		x.cancel(nil)
+		contentRange := res.Header.Get("Content-Range")
+		_, _, size, ranged := parseContentRange(contentRange)
+		switch {
+		case res.StatusCode == http.StatusRequestedRangeNotSatisfiable && contentRange == "bytes */0":
+			return 0, nil // the object is empty
+		case res.Header.Get("ETag") != etag:
+		case res.StatusCode == http.StatusOK && res.ContentLength >= 0:
+			return res.ContentLength, nil
+		case res.StatusCode == http.StatusPartialContent && ranged && size >= 0:
+			return size, nil
+		}
+	}
+	return 0, fmt.Errorf("%w: S3 does not send the object's size", object.ErrBroken)
+}

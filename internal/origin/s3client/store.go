@@ -1,0 +1,55 @@
+package s3client
+
+import (
+	"bytes"
+	"context"
+	"crypto/md5"
+	"encoding/base64"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/smithy-go"
+)
+
+// Store writes Rookery's own records as objects into a bucket. Safe for concurrent use.
+type Store struct {
+	client  *s3.Client
+	bucket  string
+	http    *http.Transport
+	keys    *keys // nil if the credentials are configured
+	timeout time.Duration
+}
+
+// NewStore returns a store. Like New it sends nothing to S3.
+func NewStore(ctx context.Context, o Options) (*Store, error) {
+	cfg, found, transport, err := o.prepare(ctx)
+	if err != nil {
+		return nil, err
+	}
+	// Some S3s refuse the SDK's checksums. Buckets with Object Lock want one, and accept Content-MD5.
+	cfg.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
+	return &Store{client: newSDK(cfg, &o, transport), bucket: o.Bucket, http: transport, keys: found, timeout: o.Timeout}, nil
+}
+
+// Put stores an object, or replaces it. It ends after Options.Timeout.
+func (s *Store) Put(ctx context.Context, name, contentType string, body []byte) (err error) {
+	defer noPanic(&err)
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	defer cancel()
+	sum := md5.Sum(body)
+	_, err = s.client.PutObject(ctx, &s3.PutObjectInput{
+		Bucket: &s.bucket, Key: &name, ContentType: &contentType, Body: bytes.NewReader(body),
+		ContentMD5: aws.String(base64.StdEncoding.EncodeToString(sum[:])),
+	})
+	var refused smithy.APIError
+	if s.keys != nil && errors.As(err, &refused) && ownFaults[refused.ErrorCode()] {
+		s.keys.renew()
+	}
+	return err
+}
+
+// Close closes the idle connections.
+func (s *Store) Close() { s.http.CloseIdleConnections() }

@@ -1,0 +1,96 @@
+package s3client
+
+import (
+	"encoding/base64"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"rookery/internal/object"
+)
+
+// uploadChunk is the size of the chunks of an upload with a trailer. AWS refuses chunks below 8 KiB, except the last,
+// and MinIO those above 16 MiB.
+const uploadChunk = 256 << 10
+
+var errTrailer = &object.OriginError{
+	Status: http.StatusBadRequest, Code: "InvalidRequest",
+	Message: "The value specified in the x-amz-trailer header is not supported",
+}
+
+// checksumBytes are the sizes of the checksums that S3 knows.
+var checksumBytes = map[string]int{
+	"x-amz-checksum-crc32": 4, "x-amz-checksum-crc32c": 4, "x-amz-checksum-crc64nvme": 8,
+	"x-amz-checksum-md5": 16, "x-amz-checksum-sha1": 20, "x-amz-checksum-sha256": 32, "x-amz-checksum-sha512": 64,
+	"x-amz-checksum-xxhash64": 8, "x-amz-checksum-xxhash3": 8, "x-amz-checksum-xxhash128": 16,
+}
+
+// checksumLength returns the length of a checksum's value in a trailer.
+func checksumLength(name string) int {
+	return base64.StdEncoding.EncodedLen(checksumBytes[strings.ToLower(name)])
+}
+
+// setChunkedBody gives a request the content in the encoding aws-chunked, with its checksum after it (S3 API reference,
+// "Checking object integrity: Using trailing checksums"). checksum is called after the content's last byte was read.
+func setChunkedBody(q *http.Request, w *object.Write, content io.Reader, checksum func() string) {
+	q.Body = io.NopCloser(&chunked{content: content, left: w.Length, name: w.Trailer, checksum: checksum})
+	q.ContentLength = w.Length/uploadChunk*encodedChunk(uploadChunk) + encodedChunk(w.Length%uploadChunk) +
+		int64(len(lastChunk(w.Trailer, ""))+checksumLength(w.Trailer))
+	q.Header.Set("X-Amz-Trailer", w.Trailer)
+	q.Header.Set("X-Amz-Decoded-Content-Length", strconv.FormatInt(w.Length, 10))
+	// Stores read only the first line of this field, so all encodings share one.
+	q.Header.Set("Content-Encoding", strings.Join(append(q.Header["Content-Encoding"], "aws-chunked"), ","))
+}
+
+// encodedChunk returns the length of a chunk with size bytes of content; 0 for none.
+func encodedChunk(size int64) int64 {
+	if size == 0 {
+		return 0
+	}
+	return int64(len(chunkStart(size))) + size + int64(len("\r\n"))
+}
+
+func chunkStart(size int64) string { return strconv.FormatInt(size, 16) + "\r\n" }
+
+func lastChunk(name, checksum string) string { return "0\r\n" + name + ":" + checksum + "\r\n\r\n" }
+
+// chunked encodes content as it is read. content must return an error instead of ending early.
+type chunked struct {
+	content  io.Reader
+	left     int64 // bytes of the content that were not read
+	name     string
+	checksum func() string
+
+	framing string // precedes further content
+	inChunk int64  // bytes of the content that the current chunk lacks
+	ended   bool   // framing is the end of the body
+}
+
+func (c *chunked) Read(p []byte) (int, error) {
+	if c.inChunk == 0 && !c.ended {
+		c.inChunk, c.ended = min(c.left, uploadChunk), c.left == 0
+		if c.ended {
+			c.framing += lastChunk(c.name, c.checksum())
+		} else {
+			c.framing += chunkStart(c.inChunk)
+		}
+	}
+	switch {
+	case c.framing != "":
+		n := copy(p, c.framing)
+		c.framing = c.framing[n:]
+		return n, nil
+	case c.ended:
+		return 0, io.EOF
+	}
+	n, err := c.content.Read(p[:min(int64(len(p)), c.inChunk)])
+	c.left, c.inChunk = c.left-int64(n), c.inChunk-int64(n)
+	if c.inChunk == 0 {
+		c.framing = "\r\n"
+	}
+	if err == io.EOF && c.left == 0 {
+		err = nil
+	}
+	return n, err
+}

@@ -1,0 +1,80 @@
+package s3client
+
+import (
+	"errors"
+	"net"
+	"net/http"
+	"syscall"
+	"time"
+
+	"rookery/internal/netguard"
+	"rookery/internal/object"
+	"rookery/internal/obs/trace"
+)
+
+// ackTimeout is how long S3's host may take to acknowledge what was sent to it, a new connection
+// included. Without it, TCP would wait ever longer between its attempts, and a node that was cut off
+// from S3 would need up to twice the time until its requests continue. Uploads suspend this
+// limit: see lenientConn.beginUpload.
+const ackTimeout = 3 * time.Second
+
+// dialer returns the dialer of every connection to S3.
+func (o *Options) dialer() *net.Dialer {
+	allowed := netguard.Control(o.AllowLinkLocal)
+	return &net.Dialer{Timeout: o.Timeout, KeepAlive: 30 * time.Second, Control: func(network, address string, c syscall.RawConn) error {
+		if err := allowed(network, address, c); err != nil {
+			return err
+		}
+		return limitAcks(c, ackTimeout)
+	}}
+}
+
+// newTransport uses HTTP/1.1, so that each body has its own connection and a slow one blocks no other.
+func newTransport(o *Options) (*http.Transport, error) {
+	idle := o.MaxConns
+	if idle == 0 {
+		idle = 256
+	}
+	t := &http.Transport{
+		Proxy:                  http.ProxyFromEnvironment,
+		DialContext:            lenient(o.dial),
+		TLSHandshakeTimeout:    o.Timeout,
+		MaxConnsPerHost:        o.MaxConns,
+		MaxIdleConnsPerHost:    idle,
+		IdleConnTimeout:        90 * time.Second,
+		MaxResponseHeaderBytes: 2 * object.MaxInfoBytes,
+		ExpectContinueTimeout:  time.Second,
+		DisableCompression:     true, // Content-Encoding belongs to the object
+	}
+	if o.CAFile == "" {
+		return t, nil
+	}
+	trusted, err := readAuthorities(o.CAFile, o.Log)
+	if err != nil {
+		return nil, err
+	}
+	t.DialTLSContext = trusted.dialer(lenient(o.dial), o.Timeout)
+	t.TLSClientConfig = trusted.config("") // for connections through a proxy
+	return t, nil
+}
+
+// wire sends a request without following redirects, as http.Client would.
+type wire struct{ *http.Transport }
+
+func (w wire) Do(r *http.Request) (*http.Response, error) {
+	if span := trace.Send(r.Context(), r.Method); span != nil {
+		return w.traced(r, span)
+	}
+	return w.send(r)
+}
+
+// send sends a request again, over another connection, while the network loses what is sent. S3 has
+// not received such a request, or its answer got lost. The request's context limits the attempts.
+func (w wire) send(r *http.Request) (*http.Response, error) {
+	for {
+		res, err := w.RoundTrip(r)
+		if !errors.Is(err, syscall.ETIMEDOUT) || r.Context().Err() != nil || r.Body != nil && r.Body != http.NoBody {
+			return res, err
+		}
+	}
+}

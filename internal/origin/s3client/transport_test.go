@@ -1,0 +1,71 @@
+package s3client
+
+import (
+	"context"
+	"io"
+	"net"
+	"os"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"rookery/internal/object"
+	"rookery/internal/s3test"
+)
+
+// lossy is a connection that the network cuts off when the answer should come.
+type lossy struct{ net.Conn }
+
+func (c lossy) Read([]byte) (int, error) {
+	return 0, &net.OpError{Op: "read", Net: "tcp", Err: os.NewSyscallError("read", syscall.ETIMEDOUT)}
+}
+
+// TestUnacknowledgedRequestsAreSentAgain covers a network that loses new connections, and requests on open ones.
+func TestUnacknowledgedRequestsAreSentAgain(t *testing.T) {
+	var dials atomic.Int32
+	s := script(t, 1000, s3test.Meta{}, func(o *Options) {
+		o.dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			attempt := dials.Add(1)
+			if attempt == 1 {
+				return nil, &net.OpError{Op: "dial", Net: network, Err: os.NewSyscallError("connect", syscall.ETIMEDOUT)}
+			}
+			c, err := new(net.Dialer).DialContext(ctx, network, address)
+			if err == nil && attempt < 4 {
+				return lossy{c}, nil
+			}
+			return c, err
+		}
+	})
+	fetched, err := s.Get(within(t), object.Fetch{Key: s.key})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer fetched.Body.Close()
+	if got, err := io.ReadAll(fetched.Body); err != nil || len(got) != 1000 {
+		t.Errorf("read %d bytes, %v", len(got), err)
+	}
+	if got := dials.Load(); got != 4 {
+		t.Errorf("%d connections were tried, want 4", got)
+	}
+}
+
+// TestRequestsEndWhileTheNetworkLosesThem checks that sending again does not outlast the client.
+func TestRequestsEndWhileTheNetworkLosesThem(t *testing.T) {
+	ctx, cancel := context.WithCancel(within(t))
+	defer cancel()
+	var dials atomic.Int32
+	s := script(t, 1000, s3test.Meta{}, func(o *Options) {
+		o.dial = func(context.Context, string, string) (net.Conn, error) {
+			if dials.Add(1) == 3 {
+				cancel()
+			}
+			return nil, os.NewSyscallError("connect", syscall.ETIMEDOUT)
+		}
+	})
+	if _, err := s.Get(ctx, object.Fetch{Key: s.key}); err == nil {
+		t.Error("got an answer without a connection")
+	}
+	if got := dials.Load(); got != 3 {
+		t.Errorf("%d connections were tried, want 3", got)
+	}
+}

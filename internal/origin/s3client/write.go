@@ -1,0 +1,162 @@
+package s3client
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/aws/smithy-go/encoding/httpbinding"
+
+	"rookery/internal/object"
+)
+
+var (
+	errNoWrites = &object.OriginError{
+		Status: http.StatusNotImplemented, Code: "NotImplemented",
+		Message: "Writes to buckets with special signing are not supported.",
+	}
+	errNoLength = &object.OriginError{
+		Status: http.StatusLengthRequired, Code: "MissingContentLength",
+		Message: "You must provide the Content-Length HTTP header.",
+	}
+	errQuery = &object.OriginError{
+		Status: http.StatusBadRequest, Code: "InvalidArgument", Message: "The query string cannot be signed.",
+	}
+)
+
+// Write sends a request that changes the bucket. It repeats the request only if S3 cannot have
+// done it. The timeout limits each silence of S3, not the total time.
+//
+// Nothing has changed after object.ErrUpload, or after an *object.OriginError that is Unsent or has a status below
+// 500. After any other error S3 may have done the write.
+func (c *Client) Write(ctx context.Context, w *object.Write) (*object.Written, error) {
+	c, err := c.of(ctx, w.Key.Bucket)
+	if err != nil {
+		return nil, err
+	}
+	d, ok := c.objects.(*direct)
+	if !ok {
+		return nil, errNoWrites
+	}
+	if err := checkWrite(w); err != nil {
+		return nil, err
+	}
+	if w, err = c.writeAtS3(w); err != nil {
+		return nil, err
+	}
+	body, free, err := c.openUpload(w)
+	if err != nil {
+		return nil, err
+	}
+	defer free()
+	ctx, x := c.begin(ctx, writeKind, w.Key.Name)
+	defer x.cancel(nil)
+	return newDelivery(d, w, body, x).run(ctx)
+}
+
+// checkWrite refuses a write that S3 would not get as it is.
+func checkWrite(w *object.Write) error {
+	switch {
+	case w.Signed != nil:
+		return checkFraming(w)
+	case w.Length < 0:
+		return errNoLength
+	case w.Trailer != "" && checksumBytes[strings.ToLower(w.Trailer)] == 0:
+		return errTrailer
+	case !isSignable(w.Query):
+		return errQuery
+	}
+	return nil
+}
+
+// isSignable reports whether a signature covers all of a query. The SDK's signer leaves out the parameters that
+// url.ParseQuery refuses. A "#" or a byte that needs escaping could end the query early at S3.
+func isSignable(query string) bool {
+	_, err := url.ParseQuery(query)
+	return err == nil && !strings.ContainsFunc(query, func(r rune) bool { return r <= ' ' || r > '~' || r == '#' })
+}
+
+// ownRequest returns a request with the node's signature. content is the body without any encoding.
+func (d *direct) ownRequest(ctx context.Context, w *object.Write, at *target, content *attempt) (*http.Request, error) {
+	q := at.request.WithContext(ctx)
+	q.Method, q.URL, q.Header = w.Method, writeURL(at, w), headerOf(w)
+	if w.Source != nil {
+		q.Header["X-Amz-Copy-Source"] = []string{copySource(w.Source)}
+	}
+	delete(q.Header, requestPayer) // the operator decides who pays
+	if payer := d.signed[requestPayer]; payer != nil {
+		q.Header[requestPayer] = payer
+	}
+	hash := w.Hash
+	q.ContentLength, q.Body = w.Length, http.NoBody
+	switch {
+	case w.Trailer != "":
+		hash = "STREAMING-UNSIGNED-PAYLOAD-TRAILER"
+		setChunkedBody(q, w, content, content.upload.checksum)
+	case w.Length > 0:
+		q.Body = io.NopCloser(content)
+	}
+	q.Header[payloadHash] = []string{hash}
+	err := d.sign(ctx, q, hash, at.region)
+	q.URL.RawQuery = w.Query // the signer has put its canonical form here, which S3 computes for itself
+	return q, err
+}
+
+func headerOf(w *object.Write) http.Header {
+	h := make(http.Header, len(w.Header))
+	for _, f := range w.Header {
+		h.Add(f.Name, f.Value)
+	}
+	return h
+}
+
+func copySource(key *object.Key) string {
+	path := "/" + key.Bucket + "/" + httpbinding.EscapePath(key.Name, false)
+	if key.Version != "" {
+		path += "?versionId=" + url.QueryEscape(key.Version)
+	}
+	return path
+}
+
+// sign signs a request, unless the node has no credentials.
+func (d *direct) sign(ctx context.Context, q *http.Request, hash, region string) error {
+	if d.credentials == nil {
+		return nil
+	}
+	keys, err := d.credentials.Retrieve(ctx)
+	if err != nil {
+		return fmt.Errorf("get credentials: %w", err)
+	}
+	now := d.now().Add(time.Duration(d.skew.Load()))
+	if err := d.signer.SignHTTP(ctx, keys, q, hash, d.service, region, now); err != nil {
+		return fmt.Errorf("sign request: %w", err)
+	}
+	return nil
+}
+
+// writeURL returns the URL of the object, or of the bucket.
+func writeURL(at *target, w *object.Write) *url.URL {
+	u := *at.request.URL
+	u.RawQuery = w.Query
+	switch {
+	case at.exact:
+	case w.Key.Name == "":
+		u.Path, u.RawPath = bucketPath(u.Path), bucketPath(u.RawPath)
+	default:
+		u.Path += w.Key.Name
+		u.RawPath += httpbinding.EscapePath(w.Key.Name, false)
+	}
+	return &u
+}
+
+// bucketPath removes the slash between the bucket and the name, but not that of the root.
+func bucketPath(path string) string {
+	if len(path) > 1 {
+		return strings.TrimSuffix(path, "/")
+	}
+	return path
+}

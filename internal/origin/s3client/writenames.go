@@ -1,0 +1,67 @@
+package s3client
+
+import (
+	"net/http"
+	"net/url"
+
+	"rookery/internal/object"
+	"rookery/internal/s3api"
+)
+
+// writeAtS3 returns the request with keys at S3 in place of the names that clients use.
+func (c *Client) writeAtS3(w *object.Write) (*object.Write, error) {
+	if w.Signed != nil { // clients sign keys at S3
+		return w, nil
+	}
+	atS3 := *w
+	var err error
+	switch query, malformed := url.ParseQuery(w.Query); {
+	case w.Deletes != nil:
+		err = c.deletesAtS3(&atS3)
+	case c.view.Prefix == "":
+		return w, nil
+	case w.Key.Name != "":
+		atS3.Key, err = c.keyOf(w.Key)
+	case malformed != nil:
+		err = outside()
+	case w.Method == http.MethodGet && (query.Has("uploads") || query.Has("versions")):
+		atS3.Query, err = c.listQueryAtS3(query)
+	default: // it concerns the whole bucket at S3
+		err = &object.OriginError{Status: http.StatusNotImplemented, Code: "NotImplemented"}
+	}
+	return &atS3, err
+}
+
+// listQueryAtS3 returns the query of ListObjectVersions or ListMultipartUploads. It has each parameter once, so that S3
+// cannot use another prefix than the one that the client may list.
+func (c *Client) listQueryAtS3(query url.Values) (string, error) {
+	prefix, after, err := c.listAtS3(query.Get("prefix"), query.Get("key-marker"))
+	if err != nil {
+		return "", err
+	}
+	query.Set("prefix", prefix)
+	if after != "" {
+		query.Set("key-marker", after)
+	}
+	var parameters []object.Field
+	for name := range query {
+		parameters = append(parameters, object.Field{Name: name, Value: query.Get(name)})
+	}
+	return s3api.EncodeQuery(parameters), nil
+}
+
+// ownNames replaces the keys in S3's answer to a write by the names that clients see.
+func (c *Client) ownNames(document []byte, urlEncoded bool) ([]byte, error) {
+	if c.view.Prefix == "" || len(document) == 0 {
+		return document, nil
+	}
+	s, err := scan(document)
+	if err != nil {
+		return nil, err
+	}
+	edits, err := s.namesOf(&c.view, urlEncoded)
+	if err != nil {
+		return nil, err
+	}
+	return edited(document, edits), nil
+}

@@ -1,0 +1,112 @@
+package s3client
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+
+	"rookery/internal/object"
+)
+
+// maxWriteAnswer is the size of the largest answer to a write, with the blanks before it. The largest is that to a
+// deletion of 1,000 objects with names of 1,024 bytes.
+const maxWriteAnswer = 4 << 20
+
+// xmlBlanks are the characters that XML ignores between tags.
+const xmlBlanks = " \t\r\n"
+
+// readWritten reads S3's answer to a write.
+func (x *exchange) readWritten(res *http.Response, asked *object.Write) (*object.Written, error) {
+	c := x.client
+	res.Body = &watchedBody{ReadCloser: res.Body, silence: &x.silence}
+	if err := c.refusalOfWrite(res, asked); err != nil {
+		return nil, err
+	}
+	w := &object.Written{Status: res.StatusCode}
+	for name, values := range res.Header {
+		for _, value := range values {
+			w.Header = append(w.Header, object.Field{Name: name, Value: value})
+		}
+	}
+	var working func()
+	if asked.Working != nil && res.StatusCode == http.StatusOK {
+		working = func() { asked.Working(w.Header) }
+	}
+	document, err := x.readResult(res.Body, working)
+	if err != nil {
+		return nil, err
+	}
+	if err := errorAfter200(document); err != nil {
+		return nil, fmt.Errorf("%w: %w", object.ErrAfter200, err)
+	}
+	if w.Document, err = c.ownNames(document, strings.Contains(asked.Query, "encoding-type=url")); err != nil {
+		return nil, fmt.Errorf("%w: %w", object.ErrBroken, err)
+	}
+	if asked.Signed != nil && asked.Method == http.MethodGet && asked.Key.Name == "" {
+		if s, err := scan(document); err == nil { // S3's answer is passed on whatever it is
+			w.Listing = &object.Listing{Bucket: asked.Key.Bucket, Sent: x.start, Entries: s.entries(&c.view)}
+		}
+	}
+	return w, nil
+}
+
+// refusalOfWrite returns the error in an answer's status; nil if a document or nothing follows.
+func (c *Client) refusalOfWrite(res *http.Response, asked *object.Write) error {
+	switch status := res.StatusCode; {
+	case status == http.StatusNotModified: // some stores answer a copy with an unmet condition so, and AWS with a 412
+		return nil
+	case asked.Signed != nil:
+		return c.refusalOfClient(res)
+	case status == http.StatusFound, status == http.StatusSeeOther: // these may follow a write that was done
+		return fmt.Errorf("%w: status %d. %s", object.ErrBroken, status, elsewhereMessage(res.Header, ""))
+	}
+	return c.refusal(res)
+}
+
+// readResult reads a document, without the blanks that S3 sends while it works. It calls working whenever these
+// arrive. If working is not nil, blanks without a document are an error.
+func (x *exchange) readResult(from io.Reader, working func()) ([]byte, error) {
+	var text []byte
+	for received := 0; ; {
+		text = slices.Grow(text, bytes.MinRead)
+		n, err := from.Read(text[len(text):cap(text)])
+		text, received = bytes.TrimLeft(text[:len(text)+n], xmlBlanks), received+n
+		waits := working != nil && received > 0 && isProlog(text)
+		switch {
+		case received > maxWriteAnswer:
+			return nil, fmt.Errorf("an answer of more than %d bytes: %w", maxWriteAnswer, object.ErrBroken)
+		case err == io.EOF && waits:
+			return nil, fmt.Errorf("an answer that ends before its document: %w", object.ErrBroken)
+		case err == io.EOF:
+			return text, nil
+		case err != nil:
+			return nil, sendError(err, x.silenced())
+		case waits:
+			text = bytes.TrimRight(text, xmlBlanks)
+			working()
+		}
+	}
+}
+
+// isProlog reports whether text has at most an XML declaration and blanks after it.
+func isProlog(text []byte) bool {
+	if bytes.HasPrefix(text, []byte("<?xml")) {
+		_, rest, complete := bytes.Cut(text, []byte("?>"))
+		return complete && len(bytes.TrimLeft(rest, xmlBlanks)) == 0
+	}
+	return len(text) == 0
+}
+
+// watchedBody gives S3 the whole timeout for each piece of an answer.
+type watchedBody struct {
+	io.ReadCloser
+	silence *silence
+}
+
+func (b *watchedBody) Read(p []byte) (int, error) {
+	b.silence.arm()
+	return b.ReadCloser.Read(p)
+}
