@@ -1,6 +1,11 @@
 package auth
 
-import "context"
+import (
+	"context"
+
+	"rookery/internal/auth/authn"
+	"rookery/internal/auth/jwt"
+)
 
 // BadClaims is the reason if a client is authenticated, but its claims do not allow the
 // request.
@@ -12,7 +17,7 @@ type Claims []Condition
 
 // Allow refuses the request unless every condition is met. An unknown result is not enough.
 func (c Claims) Allow(_ context.Context, r *Request, who *Identity) error {
-	if who.Scheme != schemeJWT || All(c).allows(r, who) {
+	if who.Scheme != authn.SchemeJWT || All(c).allows(r, who) {
 		return nil
 	}
 	return &Denied{Reason: BadClaims}
@@ -21,13 +26,13 @@ func (c Claims) Allow(_ context.Context, r *Request, who *Identity) error {
 // Operators accepts tokens for the admin API, in addition to the admin token: those whose
 // claims meet the conditions for operators. Safe for concurrent use.
 type Operators struct {
-	tokens *JWT
+	tokens *jwt.Verifier
 	claims Claims
 }
 
 // NewOperators returns nil, which refuses every token, if there are no conditions: by default
 // no token belongs to an operator.
-func NewOperators(tokens *JWT, claims []Condition) *Operators {
+func NewOperators(tokens *jwt.Verifier, claims []Condition) *Operators {
 	if tokens == nil || len(claims) == 0 {
 		return nil
 	}
@@ -43,7 +48,7 @@ func (o *Operators) Admit(ctx context.Context, token string) (*Identity, error) 
 	}
 	who, err := o.tokens.Verify(ctx, token)
 	if err != nil {
-		return nil, denied(err)
+		return nil, authn.AsDenied(err)
 	}
 	if err := o.claims.Allow(ctx, &Request{Action: Read}, who); err != nil {
 		return nil, err

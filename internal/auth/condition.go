@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"rookery/internal/auth/authn"
 )
 
 // verdict is the result of a condition. It is unknown if a claim is missing or has a type that
@@ -181,25 +183,12 @@ func comparison(operator string, values []any) (func(any) verdict, error) {
 }
 
 func (c *claim) evaluate(_ *Request, who *Identity) verdict {
-	if known := who.results.get(&c.path); known != nil {
+	if known := resultsOf(who).get(&c.path); known != nil {
 		return known.verdict
 	}
-	is := c.compare(find(who.Claims, c.path))
-	who.results.add(result{path: &c.path, verdict: is})
+	is := c.compare(authn.FindClaim(who.Claims, c.path))
+	resultsOf(who).add(result{path: &c.path, verdict: is})
 	return is
-}
-
-// find returns the claim at a path, and nil if there is none.
-func find(claims map[string]any, path []string) any {
-	var at any = claims
-	for _, name := range path {
-		object, ok := at.(map[string]any)
-		if !ok {
-			return nil
-		}
-		at = object[name]
-	}
-	return at
 }
 
 // equalsAny compares strings, numbers and booleans. An array or object equals no value.

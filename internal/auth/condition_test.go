@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"rookery/internal/auth"
+	"rookery/internal/auth/authtest"
 )
 
 // sample has claims of every kind.
@@ -36,7 +37,7 @@ func newClaim(t testing.TB, path []string, operator string, values ...any) auth.
 func allows(t testing.TB, c auth.Condition, claims map[string]any) bool {
 	t.Helper()
 	err := auth.Claims{c}.Allow(t.Context(), &auth.Request{Name: "o"}, &auth.Identity{Scheme: "jwt", Claims: claims})
-	if reason := reasonOf(t, err); reason != "" && reason != auth.BadClaims {
+	if reason := authtest.ReasonOf(t, err); reason != "" && reason != auth.BadClaims {
 		t.Errorf("reason %q", reason)
 	}
 	return err == nil

@@ -2,28 +2,12 @@ package auth
 
 import (
 	"context"
-	"errors"
 	"slices"
+
+	"rookery/internal/auth/authn"
 )
 
-// Identity is the authenticated client. Its exported fields never change: many requests may share one.
-type Identity struct {
-	Scheme  string         // the scheme that authenticated the client: "jwt", "sigv4", "signed_url"; "" if none did
-	Subject string         // unique within its issuer
-	Issuer  string         // "" for schemes without issuers
-	Claims  map[string]any // as encoding/json decodes them; nil without a token
-
-	results results // of conditions on Claims
-}
-
 var anonymous = new(Identity)
-
-// Anonymous reports whether the client is not authenticated.
-func (i *Identity) Anonymous() bool { return i.Scheme == "" }
-
-// Bearer reports whether the client used a signed URL. The subject is then the key that signed
-// the URL, and many clients may share it.
-func (i *Identity) Bearer() bool { return i.Scheme == schemeSignedURL }
 
 // Scheme is a way to authenticate requests. Safe for concurrent use.
 type Scheme interface {
@@ -39,33 +23,6 @@ type Rule interface {
 	// *Denied.
 	Allow(ctx context.Context, r *Request, who *Identity) error
 }
-
-// Denied is the error of a refused request, for the log and the metrics. The client receives
-// only Told.
-type Denied struct {
-	Reason string // one of a small set of short words, for a label in metrics
-	Err    error  // the details; may be nil; contains no secret
-	Told   Told
-	// Who is the refused client if a rule refused it after authentication; otherwise nil.
-	Who *Identity
-}
-
-func (d *Denied) Error() string {
-	if d.Err == nil {
-		return "denied: " + d.Reason
-	}
-	return "denied: " + d.Reason + ": " + d.Err.Error()
-}
-
-func (d *Denied) Unwrap() error { return d.Err }
-
-// The reasons of the Guard itself.
-const (
-	NoCredentials  = "no_credentials"
-	TwoCredentials = "two_credentials"
-	Undecided      = "undecided" // a scheme or rule failed with another error
-	NoRight        = "no_right"  // the credentials do not allow the action
-)
 
 // Guard protects one bucket. A nil Guard allows every request. Immutable and safe for
 // concurrent use.
@@ -109,14 +66,14 @@ func (g *Guard) Authorize(ctx context.Context, r *Request) (*Identity, error) {
 	who := anonymous
 	for _, rule := range g.first {
 		if err := rule.Allow(ctx, r, who); err != nil {
-			return nil, denied(err)
+			return nil, authn.AsDenied(err)
 		}
 	}
 	for _, s := range g.schemes {
 		one, err := s.Identify(ctx, r)
 		switch {
 		case err != nil:
-			return nil, denied(err)
+			return nil, authn.AsDenied(err)
 		case one == nil:
 		case !who.Anonymous():
 			return nil, &Denied{Reason: TwoCredentials}
@@ -132,7 +89,7 @@ func (g *Guard) Authorize(ctx context.Context, r *Request) (*Identity, error) {
 			continue // a policy server decides about each name
 		}
 		if err := rule.Allow(ctx, r, who); err != nil {
-			d := *denied(err) // a copy: the rule may return the same *Denied to other requests
+			d := *authn.AsDenied(err) // a copy: the rule may return the same *Denied to other requests
 			d.Who = who
 			return nil, &d
 		}
@@ -149,12 +106,4 @@ func (g *Guard) checkScheme(r *Request, who *Identity) *Denied {
 		return &Denied{Reason: NoRight, Who: who}
 	}
 	return nil
-}
-
-func denied(err error) *Denied {
-	var d *Denied
-	if errors.As(err, &d) {
-		return d
-	}
-	return &Denied{Reason: Undecided, Err: err}
 }

@@ -1,11 +1,11 @@
 package auth
 
 import (
-	"encoding/json"
-	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"rookery/internal/auth/authn"
 )
 
 // PathPattern is a pattern for object names. It is compared segment by segment.
@@ -96,12 +96,12 @@ func (s *PathSegment) value(who *Identity) (text string, fixed, ok bool) {
 	if s.Claim == nil {
 		return s.Before, true, true
 	}
-	if known := who.results.get(&s.Claim); known != nil {
+	if known := resultsOf(who).get(&s.Claim); known != nil {
 		return s.Before + known.segment + s.After, true, true
 	}
-	value, ok := segmentOf(find(who.Claims, s.Claim))
+	value, ok := segmentOf(authn.FindClaim(who.Claims, s.Claim))
 	if ok {
-		who.results.add(result{path: &s.Claim, segment: value})
+		resultsOf(who).add(result{path: &s.Claim, segment: value})
 	}
 	return s.Before + value + s.After, true, ok
 }
@@ -114,7 +114,7 @@ const maxSegmentBytes = 512
 // other segments or that are ambiguous: the empty string, slashes, "." and "..", control
 // characters, and U+FFFD, which JSON decoding puts in place of invalid text.
 func segmentOf(value any) (string, bool) {
-	text, ok := textOf(value)
+	text, ok := authn.ClaimText(value)
 	if !ok {
 		return "", false
 	}
@@ -123,18 +123,6 @@ func segmentOf(value any) (string, bool) {
 		return "", false
 	}
 	return text, true
-}
-
-// textOf returns a claim that is a text or an integer, such as an id, but not 1e3.
-func textOf(value any) (string, bool) {
-	switch value := value.(type) {
-	case string:
-		return value, true
-	case json.Number:
-		_, err := strconv.ParseInt(string(value), 10, 64)
-		return string(value), err == nil
-	}
-	return "", false
 }
 
 func hasDots(name string) bool {

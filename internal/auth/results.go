@@ -9,8 +9,10 @@ import (
 const maxResults = 8
 
 // results caches what conditions have found in a token's claims, which never change. Nothing in it depends on
-// a request. The zero value is empty. Safe for concurrent use.
-type results struct{ all atomic.Pointer[[]result] }
+// a request. Safe for concurrent use.
+type results struct{ all *atomic.Value } // empty, or a *[]result
+
+func resultsOf(who *Identity) results { return results{who.Results()} }
 
 // result is the outcome of one comparison of a claim, or of one segment of a path pattern.
 type result struct {
@@ -20,8 +22,8 @@ type result struct {
 }
 
 // get returns the cached result for the condition that has this path, or nil.
-func (r *results) get(path *[]string) *result {
-	if all := r.all.Load(); all != nil {
+func (r results) get(path *[]string) *result {
+	if all, ok := r.all.Load().(*[]result); ok {
 		for i := range *all {
 			if one := &(*all)[i]; one.path == path {
 				return one
@@ -32,11 +34,11 @@ func (r *results) get(path *[]string) *result {
 }
 
 // add caches a result, unless there is no room or another request adds one at the same time.
-func (r *results) add(one result) {
+func (r results) add(one result) {
 	var all []result
 	before := r.all.Load()
-	if before != nil {
-		all = *before
+	if cached, ok := before.(*[]result); ok {
+		all = *cached
 	}
 	if len(all) < maxResults && r.get(one.path) == nil {
 		r.all.CompareAndSwap(before, new(append(slices.Clip(all), one)))

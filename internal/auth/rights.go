@@ -1,9 +1,6 @@
 package auth
 
-import (
-	"errors"
-	"slices"
-)
+import "rookery/internal/auth/authn"
 
 // Rights are the conditions on which clients with a token may change a bucket, in addition to those for reading.
 // Without a condition for an action, no token allows it.
@@ -29,37 +26,10 @@ func (r *Rights) allow(q *Request, who *Identity) bool {
 // are checked by their scheme.
 func (g *Guard) mayChange(r *Request, who *Identity) bool {
 	switch who.Scheme {
-	case schemeSigV4:
+	case authn.SchemeSigV4:
 		return true
-	case schemeJWT:
+	case authn.SchemeJWT:
 		return r.Form == nil && g.rights.allow(r, who)
 	}
 	return false
-}
-
-// checkPurpose refuses a change whose only token is in a cookie: browsers also send cookies with the forms of other
-// web sites.
-func (j *JWT) checkPurpose(r *Request, who *Identity) error {
-	if !r.Action.Changes() {
-		return nil
-	}
-	var sent found
-	for _, s := range j.sources {
-		if s.Type != InCookie {
-			_ = s.collect(r, &sent) // Identify has reported the error
-		}
-	}
-	if sent.count == 0 {
-		return &Denied{Reason: NoRight, Who: who, Err: errors.New("a token in a cookie allows no changes")}
-	}
-	return nil
-}
-
-// sigV4 returns the guard's scheme for signed requests; nil if it has none.
-func (g *Guard) sigV4() *SigV4 {
-	i := slices.IndexFunc(g.schemes, func(s Scheme) bool { _, ok := s.(*SigV4); return ok })
-	if i < 0 {
-		return nil
-	}
-	return g.schemes[i].(*SigV4)
 }

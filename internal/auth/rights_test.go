@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"rookery/internal/auth"
+	"rookery/internal/auth/authtest"
+	"rookery/internal/auth/jwt"
 )
 
 // editor is a condition that only editors meet.
@@ -45,12 +47,12 @@ func TestTokensChangeBucketsOnlyWithARight(t *testing.T) {
 		{"the bucket itself, but a folder", "editor", "", auth.Write, auth.Rights{Write: []auth.Condition{auth.Not{Condition: below("tmp")}}}, auth.NoRight},
 		{"not readable", "editor", "hidden/a", auth.Write, auth.Rights{Write: write}, auth.BadClaims},
 	} {
-		tokens := newJWT(t, auth.JWTOptions{Issuers: []auth.Issuer{issuer("", "HS256")}})
+		tokens := authtest.NewJWT(t, jwt.Options{Issuers: []jwt.Issuer{authtest.Issuer("", "HS256")}})
 		readable := auth.Claims{auth.Not{Condition: below("hidden")}}
 		g := auth.NewGuard(false, []auth.Scheme{tokens}, []auth.Rule{readable}).WithRights(c.rights)
-		header := http.Header{"Authorization": {"Bearer " + sign(t, "HS256", "", claims("role", c.role))}}
+		header := http.Header{"Authorization": {"Bearer " + authtest.Sign(t, "HS256", "", authtest.Claims("role", c.role))}}
 		_, err := g.Authorize(t.Context(), &auth.Request{Method: "PUT", Target: "/b/" + c.object, Header: header, Action: c.action, Name: c.object})
-		if got := reasonOf(t, err); got != c.reason {
+		if got := authtest.ReasonOf(t, err); got != c.reason {
 			t.Errorf("%s: %q (%v), want %q", c.name, got, err, c.reason)
 		}
 	}
@@ -58,9 +60,9 @@ func TestTokensChangeBucketsOnlyWithARight(t *testing.T) {
 
 // Another web site can send a form with the browser's cookies.
 func TestTokensInCookiesChangeNothing(t *testing.T) {
-	tokens := newJWT(t, auth.JWTOptions{Issuers: []auth.Issuer{issuer("", "HS256")}, Sources: []auth.Source{{Type: auth.Bearer}, {Type: auth.InCookie, Name: "session"}}})
+	tokens := authtest.NewJWT(t, jwt.Options{Issuers: []jwt.Issuer{authtest.Issuer("", "HS256")}, Sources: []jwt.Source{{Type: jwt.Bearer}, {Type: jwt.InCookie, Name: "session"}}})
 	g := auth.NewGuard(false, []auth.Scheme{tokens}, nil).WithRights(auth.Rights{Write: []auth.Condition{editor(t)}})
-	token := sign(t, "HS256", "", claims("role", "editor"))
+	token := authtest.Sign(t, "HS256", "", authtest.Claims("role", "editor"))
 	cookie, bearer := http.Header{"Cookie": {"session=" + token}}, http.Header{"Authorization": {"Bearer " + token}}
 	both := http.Header{"Cookie": cookie["Cookie"], "Authorization": bearer["Authorization"]}
 	for _, c := range []struct {
@@ -75,7 +77,7 @@ func TestTokensInCookiesChangeNothing(t *testing.T) {
 		{"both", both, auth.Write, ""},
 	} {
 		_, err := g.Authorize(t.Context(), &auth.Request{Method: "POST", Target: "/b/k", Header: c.header, Action: c.action, Name: "k"})
-		if got := reasonOf(t, err); got != c.reason {
+		if got := authtest.ReasonOf(t, err); got != c.reason {
 			t.Errorf("%s: %q (%v), want %q", c.name, got, err, c.reason)
 		}
 	}
@@ -83,18 +85,18 @@ func TestTokensInCookiesChangeNothing(t *testing.T) {
 
 // The rules decide about each name in the body, and not about the bucket.
 func TestRulesWaitForTheNames(t *testing.T) {
-	tokens := newJWT(t, auth.JWTOptions{Issuers: []auth.Issuer{issuer("", "HS256")}})
+	tokens := authtest.NewJWT(t, jwt.Options{Issuers: []jwt.Issuer{authtest.Issuer("", "HS256")}})
 	rights := auth.Rights{Delete: []auth.Condition{below("tmp")}}
-	r := auth.Request{Method: "POST", Target: "/b?delete", Header: http.Header{"Authorization": {"Bearer " + sign(t, "HS256", "", claims())}}, Action: auth.Delete, NamesFollow: true}
+	r := auth.Request{Method: "POST", Target: "/b?delete", Header: http.Header{"Authorization": {"Bearer " + authtest.Sign(t, "HS256", "", authtest.Claims())}}, Action: auth.Delete, NamesFollow: true}
 	g := auth.NewGuard(false, []auth.Scheme{tokens}, []auth.Rule{only("nobody")})
-	if _, err := g.Authorize(t.Context(), &r); reasonOf(t, err) != auth.NoRight {
+	if _, err := g.Authorize(t.Context(), &r); authtest.ReasonOf(t, err) != auth.NoRight {
 		t.Errorf("without a right: %v", err)
 	}
 	if _, err := g.WithRights(rights).Authorize(t.Context(), &r); err != nil {
 		t.Error(err)
 	}
 	r.NamesFollow, r.Name = false, "tmp/a"
-	if _, err := g.WithRights(rights).Authorize(t.Context(), &r); reasonOf(t, err) != auth.BadClaims {
+	if _, err := g.WithRights(rights).Authorize(t.Context(), &r); authtest.ReasonOf(t, err) != auth.BadClaims {
 		t.Errorf("for a name: %v", err)
 	}
 }

@@ -1,6 +1,11 @@
 package auth
 
-import "strings"
+import (
+	"strings"
+
+	"rookery/internal/auth/authn"
+	"rookery/internal/auth/jwt"
+)
 
 // OnAuthorizationAlone reports whether the guard allowed a request by its Authorization header
 // alone, or without credentials. Shared caches in front of Rookery recognize no other
@@ -24,31 +29,16 @@ func (g *Guard) OnAuthorizationAlone(r *Request, who *Identity) bool {
 // byAuthorization reports whether the client's credentials were in the Authorization header.
 func (g *Guard) byAuthorization(r *Request, who *Identity) bool {
 	switch who.Scheme {
-	case schemeSignedURL:
+	case authn.SchemeSignedURL:
 		return false
-	case schemeSigV4:
+	case authn.SchemeSigV4:
 		values := r.Header.Values("Authorization")
 		return len(values) == 1 && strings.HasPrefix(values[0], "AWS")
 	}
 	for _, s := range g.schemes {
-		if tokens, ok := s.(*JWT); ok {
-			return who.Scheme == schemeJWT && tokens.hasOnlyBearer() || tokens.inAuthorization(r)
+		if tokens, ok := s.(*jwt.Verifier); ok {
+			return who.Scheme == authn.SchemeJWT && tokens.HasOnlyBearer() || tokens.InAuthorization(r)
 		}
 	}
 	return len(r.Header.Values("Authorization")) > 0
-}
-
-// hasOnlyBearer reports whether tokens are accepted only as "Authorization: Bearer".
-func (j *JWT) hasOnlyBearer() bool { return len(j.sources) == 1 && j.sources[0].Type == Bearer }
-
-// inAuthorization reports whether the Authorization header has a token.
-func (j *JWT) inAuthorization(r *Request) bool {
-	var all found
-	for i := range j.sources {
-		s := &j.sources[i]
-		if s.Type == Bearer || s.Type == InHeader && strings.EqualFold(s.Name, "Authorization") {
-			_ = s.collect(r, &all) // only a query can be malformed
-		}
-	}
-	return all.count > 0
 }

@@ -6,22 +6,23 @@ import (
 	"testing"
 	"time"
 
-	"github.com/golang-jwt/jwt/v5"
+	gojwt "github.com/golang-jwt/jwt/v5"
 
 	"rookery/internal/auth"
+	"rookery/internal/auth/jwt"
 )
 
 // TestTokensOutsideAuthorization checks that a token counts as sent in the Authorization header only if it
 // was there. Another header of that name does not make an answer public.
 func TestTokensOutsideAuthorization(t *testing.T) {
 	secret := []byte(strings.Repeat("s", 32))
-	token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{"sub": "ann", "exp": time.Now().Add(time.Hour).Unix()}).SignedString(secret)
+	token, err := gojwt.NewWithClaims(gojwt.SigningMethodHS256, gojwt.MapClaims{"sub": "ann", "exp": time.Now().Add(time.Hour).Unix()}).SignedString(secret)
 	if err != nil {
 		t.Fatal(err)
 	}
-	tokens, err := auth.NewJWT(t.Context(), auth.JWTOptions{
-		Issuers: []auth.Issuer{{Algorithms: []string{"HS256"}, Keys: []auth.Key{{Value: secret}}}},
-		Sources: []auth.Source{{Type: auth.Bearer}, {Type: auth.InHeader, Name: "authorization", Prefix: "Token "}, {Type: auth.InCookie, Name: "t"}},
+	tokens, err := jwt.New(t.Context(), jwt.Options{
+		Issuers: []jwt.Issuer{{Algorithms: []string{"HS256"}, Keys: []jwt.Key{{Value: secret}}}},
+		Sources: []jwt.Source{{Type: jwt.Bearer}, {Type: jwt.InHeader, Name: "authorization", Prefix: "Token "}, {Type: jwt.InCookie, Name: "t"}},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -13,10 +13,9 @@ import (
 	"strings"
 	"time"
 
+	"rookery/internal/auth/authn"
 	"rookery/internal/s3api"
 )
-
-const schemeSignedURL = "signed_url"
 
 // The parameters of a signed URL.
 const (
@@ -68,31 +67,31 @@ func NewSignedURLs(keys []SignedURLKey, most time.Duration, now func() time.Time
 		case s.keys[k.ID] != nil:
 			return nil, fmt.Errorf("the id %q is used twice", k.ID)
 		}
-		s.keys[k.ID] = &signedURLKey{k.Secret, Identity{Scheme: schemeSignedURL, Subject: k.ID}}
+		s.keys[k.ID] = &signedURLKey{k.Secret, Identity{Scheme: authn.SchemeSignedURL, Subject: k.ID}}
 	}
 	return s, nil
 }
 
 // Identify verifies a URL's signature. The identity's subject is the key's id.
 func (s *SignedURLs) Identify(_ context.Context, r *Request) (*Identity, error) {
-	_, _, query := splitTarget(r.Target)
-	if !hasParameter(query, ownParameters...) {
+	_, _, query := authn.SplitTarget(r.Target)
+	if !authn.HasParameter(query, ownParameters...) {
 		return nil, nil
 	}
 	signed, err := readSignedURL(query)
 	switch {
 	case err != nil:
-		return nil, &Denied{Reason: BadRequestSignature, Err: err}
+		return nil, &Denied{Reason: authn.BadRequestSignature, Err: err}
 	case r.Action != Read:
 		return nil, &Denied{Reason: ObjectsAlone}
 	}
 	key := s.keys[signed.key]
 	if key == nil {
-		return nil, &Denied{Reason: UnknownKey}
+		return nil, &Denied{Reason: authn.UnknownKey}
 	}
 	want := macOfURL(key.secret, r.Bucket, r.Name, signed.parameters)
 	if subtle.ConstantTimeCompare([]byte(want), []byte(signed.mac)) != 1 {
-		return nil, &Denied{Reason: BadSignature}
+		return nil, &Denied{Reason: authn.BadSignature}
 	}
 	if err := signed.check(s.now(), s.most, r.Remote); err != nil {
 		return nil, err
@@ -106,28 +105,28 @@ type signedURL struct {
 	expires    time.Time
 	from       netip.Prefix // the zero Prefix allows every address
 	mac        string
-	parameters []parameter // all signed parameters
+	parameters []authn.Parameter // all signed parameters
 }
 
 func readSignedURL(query string) (*signedURL, error) {
-	all, err := parseParameters(query)
+	all, err := authn.ParseParameters(query)
 	if err != nil {
 		return nil, err
 	}
 	u, found := new(signedURL), map[string][]string{}
 	for _, p := range all {
-		found[p.name] = append(found[p.name], p.value)
-		if p.name != paramMAC {
+		found[p.Name] = append(found[p.Name], p.Value)
+		if p.Name != paramMAC {
 			u.parameters = append(u.parameters, p)
 		}
 	}
-	if u.key, err = onlyValue(paramKey, found[paramKey]); err != nil {
+	if u.key, err = authn.OnlyValue(paramKey, found[paramKey]); err != nil {
 		return nil, err
 	}
-	if u.mac, err = onlyValue(paramMAC, found[paramMAC]); err != nil {
+	if u.mac, err = authn.OnlyValue(paramMAC, found[paramMAC]); err != nil {
 		return nil, err
 	}
-	expires, err := onlyValue(paramExpires, found[paramExpires])
+	expires, err := authn.OnlyValue(paramExpires, found[paramExpires])
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +136,7 @@ func readSignedURL(query string) (*signedURL, error) {
 	}
 	u.expires = time.Unix(seconds, 0)
 	if found[paramIP] != nil {
-		from, err := onlyValue(paramIP, found[paramIP])
+		from, err := authn.OnlyValue(paramIP, found[paramIP])
 		if err != nil {
 			return nil, err
 		}
@@ -169,7 +168,7 @@ func parseAddresses(text string) (netip.Prefix, error) {
 func (u *signedURL) check(now time.Time, most time.Duration, remote netip.Addr) error {
 	switch {
 	case !now.Before(u.expires):
-		return &Denied{Reason: Expired, Told: ExpiredURL}
+		return &Denied{Reason: authn.Expired, Told: ExpiredURL}
 	case u.expires.Sub(now) > most:
 		return &Denied{Reason: TooLong}
 	case u.from.IsValid() && !u.from.Contains(remote.Unmap().WithZone("")):
@@ -182,7 +181,7 @@ func (u *signedURL) check(now time.Time, most time.Duration, remote netip.Addr) 
 // <length>:<text>, so that no two lists give the same bytes. The list is: a constant, the
 // bucket, the object's name, and the decoded name and value of each parameter except
 // rk-signature, in order.
-func macOfURL(secret []byte, bucket, name string, parameters []parameter) string {
+func macOfURL(secret []byte, bucket, name string, parameters []authn.Parameter) string {
 	mac := hmac.New(sha256.New, secret)
 	write := func(text string) {
 		mac.Write(strconv.AppendInt(nil, int64(len(text)), 10))
@@ -192,8 +191,8 @@ func macOfURL(secret []byte, bucket, name string, parameters []parameter) string
 	write(bucket)
 	write(name)
 	for _, p := range parameters {
-		write(p.name)
-		write(p.value)
+		write(p.Name)
+		write(p.Value)
 	}
 	return base64.RawURLEncoding.EncodeToString(mac.Sum(nil))
 }
@@ -211,7 +210,7 @@ type URLToSign struct {
 // Sign returns the query of a signed URL.
 func (k *SignedURLKey) Sign(u *URLToSign) (string, error) {
 	switch {
-	case hasParameter(u.Query, ownParameters...):
+	case authn.HasParameter(u.Query, ownParameters...):
 		return "", errors.New("the URL is already signed")
 	case k.ID == "" || len(k.Secret) == 0:
 		return "", errors.New("a key needs an id and a secret")
@@ -228,7 +227,7 @@ func (k *SignedURLKey) Sign(u *URLToSign) (string, error) {
 		}
 		query += "&" + paramIP + "=" + s3api.Escape(u.From)
 	}
-	parameters, err := parseParameters(query)
+	parameters, err := authn.ParseParameters(query)
 	if err != nil {
 		return "", err
 	}

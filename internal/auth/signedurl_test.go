@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"rookery/internal/auth"
+	"rookery/internal/auth/authn"
+	"rookery/internal/auth/authtest"
 )
 
 var (
@@ -82,48 +84,48 @@ func TestSignedURLs(t *testing.T) {
 
 		{"nothing", "", nil, "no credentials"},
 		{"other parameters", "a=b&k%20=%zz&c", nil, "no credentials"},
-		{"another object", plain, func(r *auth.Request) { r.Name = "p" }, auth.BadSignature},
-		{"another bucket", plain, func(r *auth.Request) { r.Bucket = "c" }, auth.BadSignature},
+		{"another object", plain, func(r *auth.Request) { r.Name = "p" }, authn.BadSignature},
+		{"another bucket", plain, func(r *auth.Request) { r.Bucket = "c" }, authn.BadSignature},
 		{"a list", plain, func(r *auth.Request) { r.Action = auth.List }, auth.ObjectsAlone},
 		{"the bucket", plain, func(r *auth.Request) { r.Action = auth.Buckets }, auth.ObjectsAlone},
-		{"longer", strings.Replace(plain, "1700003600", "1700003601", 1), nil, auth.BadSignature},
-		{"another key", strings.Replace(plain, "rk-key=web", "rk-key=old/1", 1), nil, auth.BadSignature},
-		{"an unknown key", strings.Replace(plain, "rk-key=web", "rk-key=none", 1), nil, auth.UnknownKey},
-		{"a parameter more", "x=y&" + plain, nil, auth.BadSignature},
-		{"a version more", plain + "&versionId=3", nil, auth.BadSignature},
-		{"an override more", plain + "&response-content-type=text/html", nil, auth.BadSignature},
-		{"a part more", plain + "&partNumber=1", nil, auth.BadSignature},
-		{"a space for a plus", strings.Replace(version, "versionId=a+b", "versionId=a%20b", 1), nil, auth.BadSignature},
-		{"an address more", plain + "&rk-ip=192.0.2.7", nil, auth.BadSignature},
-		{"an address less", strings.Replace(here, "&rk-ip=192.0.2.7", "", 1), nil, auth.BadSignature},
+		{"longer", strings.Replace(plain, "1700003600", "1700003601", 1), nil, authn.BadSignature},
+		{"another key", strings.Replace(plain, "rk-key=web", "rk-key=old/1", 1), nil, authn.BadSignature},
+		{"an unknown key", strings.Replace(plain, "rk-key=web", "rk-key=none", 1), nil, authn.UnknownKey},
+		{"a parameter more", "x=y&" + plain, nil, authn.BadSignature},
+		{"a version more", plain + "&versionId=3", nil, authn.BadSignature},
+		{"an override more", plain + "&response-content-type=text/html", nil, authn.BadSignature},
+		{"a part more", plain + "&partNumber=1", nil, authn.BadSignature},
+		{"a space for a plus", strings.Replace(version, "versionId=a+b", "versionId=a%20b", 1), nil, authn.BadSignature},
+		{"an address more", plain + "&rk-ip=192.0.2.7", nil, authn.BadSignature},
+		{"an address less", strings.Replace(here, "&rk-ip=192.0.2.7", "", 1), nil, authn.BadSignature},
 		{"from elsewhere", here, func(r *auth.Request) { r.Remote = netip.MustParseAddr("192.0.2.8") }, auth.WrongAddress},
 		{"from afar", far, nil, auth.WrongAddress},
 		{"from an unknown address", here, func(r *auth.Request) { r.Remote = netip.Addr{} }, auth.WrongAddress},
-		{"limited to an invalid address", plain + "&rk-ip=here", nil, auth.BadRequestSignature},
-		{"limited to an invalid prefix", plain + "&rk-ip=192.0.2.7/24", nil, auth.BadRequestSignature},
+		{"limited to an invalid address", plain + "&rk-ip=here", nil, authn.BadRequestSignature},
+		{"limited to an invalid prefix", plain + "&rk-ip=192.0.2.7/24", nil, authn.BadRequestSignature},
 		{"for longer than is allowed", late, nil, auth.TooLong},
-		{"signature alone", mac, nil, auth.BadRequestSignature},
-		{"no signature", strings.TrimSuffix(plain, "&"+mac), nil, auth.BadRequestSignature},
-		{"empty signature", strings.TrimSuffix(plain, mac) + "rk-signature=", nil, auth.BadRequestSignature},
-		{"padded", plain + "=", nil, auth.BadSignature},
-		{"signature twice", plain + "&" + mac, nil, auth.BadRequestSignature},
-		{"key twice", plain + "&rk-key=web", nil, auth.BadRequestSignature},
-		{"other case", strings.Replace(plain, "rk-key", "RK-key", 1), nil, auth.BadRequestSignature},
-		{"no time", strings.Replace(plain, "1700003600", "soon", 1), nil, auth.BadRequestSignature},
-		{"a negative time", strings.Replace(plain, "1700003600", "-1", 1), nil, auth.BadRequestSignature},
-		{"no expiry", strings.Replace(plain, "&rk-expires=1700003600", "", 1), nil, auth.BadRequestSignature},
-		{"an invalid escape", plain + "&x=%zz", nil, auth.BadRequestSignature},
+		{"signature alone", mac, nil, authn.BadRequestSignature},
+		{"no signature", strings.TrimSuffix(plain, "&"+mac), nil, authn.BadRequestSignature},
+		{"empty signature", strings.TrimSuffix(plain, mac) + "rk-signature=", nil, authn.BadRequestSignature},
+		{"padded", plain + "=", nil, authn.BadSignature},
+		{"signature twice", plain + "&" + mac, nil, authn.BadRequestSignature},
+		{"key twice", plain + "&rk-key=web", nil, authn.BadRequestSignature},
+		{"other case", strings.Replace(plain, "rk-key", "RK-key", 1), nil, authn.BadRequestSignature},
+		{"no time", strings.Replace(plain, "1700003600", "soon", 1), nil, authn.BadRequestSignature},
+		{"a negative time", strings.Replace(plain, "1700003600", "-1", 1), nil, authn.BadRequestSignature},
+		{"no expiry", strings.Replace(plain, "&rk-expires=1700003600", "", 1), nil, authn.BadRequestSignature},
+		{"an invalid escape", plain + "&x=%zz", nil, authn.BadRequestSignature},
 	} {
 		r := urlRequest("o", c.query)
 		if c.change != nil {
 			c.change(r)
 		}
-		if why := refused(t, s, r); why != c.reason {
+		if why := authtest.Refused(t, s, r); why != c.reason {
 			t.Errorf("%s: refused for %q, want %q\n%s", c.name, why, c.reason, c.query)
 		}
 	}
-	for at, want := range map[time.Time]string{hour.Add(-time.Second): "", hour: auth.Expired} {
-		if why := refused(t, newSignedURLs(t, at), urlRequest("o", plain)); why != want {
+	for at, want := range map[time.Time]string{hour.Add(-time.Second): "", hour: authn.Expired} {
+		if why := authtest.Refused(t, newSignedURLs(t, at), urlRequest("o", plain)); why != want {
 			t.Errorf("at %v: %q, want %q", at, why, want)
 		}
 	}
@@ -143,7 +145,7 @@ func TestChangedSignedURLsAreRefused(t *testing.T) {
 				continue
 			}
 			changed := query[:i] + string(other) + query[i+1:]
-			if why := refused(t, s, urlRequest("a/b", changed)); why == "" {
+			if why := authtest.Refused(t, s, urlRequest("a/b", changed)); why == "" {
 				t.Errorf("%s is accepted for %s", changed, query)
 			}
 		}
@@ -155,7 +157,7 @@ func TestChangedSignedURLsAreRefused(t *testing.T) {
 	} {
 		r := urlRequest(c[1], c[2]+mac)
 		r.Bucket = c[0]
-		if why := refused(t, s, r); why == "" {
+		if why := authtest.Refused(t, s, r); why == "" {
 			t.Errorf("%v is accepted", c)
 		}
 	}

@@ -1,0 +1,60 @@
+package authn
+
+import (
+	"encoding/json"
+	"strconv"
+	"sync/atomic"
+)
+
+// The values of Identity.Scheme for clients that the node itself has authenticated.
+const (
+	SchemeJWT       = "jwt"
+	SchemeSigV4     = "sigv4"
+	SchemeSignedURL = "signed_url"
+)
+
+// Identity is the authenticated client. Its exported fields never change: many requests may share one.
+type Identity struct {
+	Scheme  string         // the scheme that authenticated the client: "jwt", "sigv4", "signed_url"; "" if none did
+	Subject string         // unique within its issuer
+	Issuer  string         // "" for schemes without issuers
+	Claims  map[string]any // as encoding/json decodes them; nil without a token
+
+	results atomic.Value
+}
+
+// Anonymous reports whether the client is not authenticated.
+func (i *Identity) Anonymous() bool { return i.Scheme == "" }
+
+// Bearer reports whether the client used a signed URL. The subject is then the key that signed
+// the URL, and many clients may share it.
+func (i *Identity) Bearer() bool { return i.Scheme == SchemeSignedURL }
+
+// Results returns the variable in which package auth caches the results of conditions on Claims. They last as long
+// as the identity.
+func (i *Identity) Results() *atomic.Value { return &i.results }
+
+// FindClaim returns the claim at a path, and nil if there is none.
+func FindClaim(claims map[string]any, path []string) any {
+	var at any = claims
+	for _, name := range path {
+		object, ok := at.(map[string]any)
+		if !ok {
+			return nil
+		}
+		at = object[name]
+	}
+	return at
+}
+
+// ClaimText returns a claim that is a text or an integer, such as an id, but not 1e3.
+func ClaimText(value any) (string, bool) {
+	switch value := value.(type) {
+	case string:
+		return value, true
+	case json.Number:
+		_, err := strconv.ParseInt(string(value), 10, 64)
+		return string(value), err == nil
+	}
+	return "", false
+}

@@ -1,0 +1,47 @@
+package authn
+
+import (
+	"fmt"
+	"net/netip"
+
+	"rookery/internal/s3api"
+)
+
+// Header returns all values of a request header in their order. The name is in canonical form.
+// http.Header implements it.
+type Header interface {
+	Values(name string) []string
+}
+
+// Request is a request as it was received, and what the gateway parsed from it. Nothing has
+// been looked up yet. It is immutable.
+type Request struct {
+	Method string
+	Target string // the raw request target, neither cleaned nor decoded
+	Host   string // the Host header or :authority, with the port if there was one
+	Header Header
+	Remote netip.Addr // the client's address; the zero Addr if unknown
+	Secure bool       // received over TLS
+
+	Bucket string // the configured bucket
+	Action s3api.Action
+	// Name is the object's name, exactly as S3 stores it. For a List it is the prefix, "" for
+	// the whole bucket. An action that changes the bucket itself has the name "" too.
+	Name string
+	// Form has the fields of a form that uploads a file; nil for other requests. Its signature is the client's only
+	// credential.
+	Form Form
+	// NamesFollow says that the body has the names of the objects. The guard then only refuses a client that no name
+	// would help. A request for each name must follow.
+	NamesFollow bool
+	// PlusIsSpace says that a plus in the target's path stands for a space.
+	PlusIsSpace bool
+}
+
+// OnlyValue returns the value of a header field or parameter that must occur once and not be empty.
+func OnlyValue(name string, values []string) (string, error) {
+	if len(values) != 1 || values[0] == "" {
+		return "", fmt.Errorf("%s must occur exactly once", name)
+	}
+	return values[0], nil
+}

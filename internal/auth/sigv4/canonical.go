@@ -1,0 +1,186 @@
+package sigv4
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"rookery/internal/auth/authn"
+	"rookery/internal/s3api"
+)
+
+// isUnreserved reports whether a byte is one of the unreserved characters of RFC 3986 §2.3.
+func isUnreserved(c byte) bool {
+	return 'a' <= c|0x20 && c|0x20 <= 'z' || '0' <= c && c <= '9' || c == '-' || c == '.' || c == '_' || c == '~'
+}
+
+func allUnreserved(s string) bool {
+	for i := range len(s) {
+		if !isUnreserved(s[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+// appendPath appends a path with AWS's UriEncode. It encodes the path once and does not clean it, like S3.
+func appendPath(b []byte, decoded string) []byte {
+	const hexDigits = "0123456789ABCDEF"
+	for i := range len(decoded) {
+		if c := decoded[i]; isUnreserved(c) || c == '/' {
+			b = append(b, c)
+		} else {
+			b = append(b, '%', hexDigits[c>>4], hexDigits[c&15])
+		}
+	}
+	return b
+}
+
+// isCanonical reports whether a query is empty or one parameter without escapes, as in the reads of most SDKs.
+func isCanonical(query string) bool {
+	name, value, ok := strings.Cut(query, "=")
+	return query == "" || ok && name != paramSignature && allUnreserved(name) && allUnreserved(value)
+}
+
+// canonicalQuery returns the encoded parameters, sorted by name and value, without the
+// signature itself.
+func canonicalQuery(all []authn.Parameter) string {
+	encoded := make([]authn.Parameter, 0, len(all))
+	for _, p := range all {
+		if p.Name != paramSignature {
+			encoded = append(encoded, authn.Parameter{Name: s3api.Escape(p.Name), Value: s3api.Escape(p.Value)})
+		}
+	}
+	slices.SortFunc(encoded, func(a, b authn.Parameter) int {
+		if by := strings.Compare(a.Name, b.Name); by != 0 {
+			return by
+		}
+		return strings.Compare(a.Value, b.Value)
+	})
+	var b strings.Builder
+	for i, p := range encoded {
+		if i > 0 {
+			b.WriteByte('&')
+		}
+		b.WriteString(p.Name + "=" + p.Value)
+	}
+	return b.String()
+}
+
+// appendRequest appends the canonical request after its path. It returns an error if a signed header is missing.
+func (q *signedRequest) appendRequest(b []byte, h authn.Header) ([]byte, error) {
+	b = appendLines(append(b, '\n'), q.query)
+	for name := range strings.SplitSeq(q.signedHeaders, ";") {
+		b = append(append(b, name...), ':')
+		if name == "host" {
+			b = append(appendCollapsed(b, q.host), '\n')
+			continue
+		}
+		values := valuesOf(h, name)
+		if len(values) == 0 {
+			return b, fmt.Errorf("the header %q is signed but missing", name)
+		}
+		for _, value := range values {
+			b = append(appendCollapsed(b, value), ',')
+		}
+		b[len(b)-1] = '\n'
+	}
+	return append(appendLines(b, "", q.signedHeaders), q.payload...), nil
+}
+
+func appendLines(b []byte, lines ...string) []byte {
+	for _, line := range lines {
+		b = append(append(b, line...), '\n')
+	}
+	return b
+}
+
+// rawHeader is a Header that keeps names as they were sent. Its Values takes names in any case.
+type rawHeader interface{ RawNames() []string }
+
+// valuesOf returns the values of a field whose name is in lower case.
+func valuesOf(h authn.Header, name string) []string {
+	if _, anyCase := h.(rawHeader); !anyCase {
+		name = http.CanonicalHeaderKey(name)
+	}
+	return h.Values(name)
+}
+
+// addedByCDN is a request id that CloudFront adds on the way. It does not change the request's
+// meaning.
+const addedByCDN = "x-amz-cf-id"
+
+// checkSigned requires that the names are sorted, in lower case, and include host and every
+// x-amz-* header of the request.
+func (q *signedRequest) checkSigned(h authn.Header) (err error) {
+	last := ""
+	for name := range strings.SplitSeq(q.signedHeaders, ";") {
+		if name <= last || name != strings.ToLower(name) {
+			return errors.New("the signed headers are not sorted names in lower case")
+		}
+		last = name
+	}
+	if !q.signs("host") {
+		return errors.New("host is not signed")
+	}
+	var present []string
+	if raw, ok := h.(rawHeader); ok {
+		present = raw.RawNames()
+	} else if present, err = FieldNames(h); err != nil {
+		return err
+	}
+	var unsigned UnsignedHeaders
+	for _, name := range present {
+		if s3api.IsAmz(name) && !q.signs(name) && !strings.EqualFold(name, addedByCDN) {
+			unsigned = append(unsigned, strings.ToLower(name))
+		}
+	}
+	if unsigned == nil {
+		return nil
+	}
+	slices.Sort(unsigned)
+	return &authn.Denied{Reason: authn.BadRequestSignature, Err: unsigned, Told: authn.HeadersNotSigned}
+}
+
+// signs reports whether a field is among the signed ones. Its name has only ASCII, in any case.
+func (q *signedRequest) signs(field string) bool {
+	for name := range strings.SplitSeq(q.signedHeaders, ";") {
+		if len(name) == len(field) && strings.EqualFold(name, field) {
+			return true
+		}
+	}
+	return false
+}
+
+// UnsignedHeaders are the names of headers that must be signed and are not.
+type UnsignedHeaders []string
+
+func (u UnsignedHeaders) Error() string { return "not signed: " + strings.Join(u, ", ") }
+
+// FieldNames returns the names of all headers. It returns an error for a Header that cannot list them.
+func FieldNames(h authn.Header) ([]string, error) {
+	switch h := h.(type) {
+	case http.Header:
+		return slices.Collect(maps.Keys(h)), nil
+	case interface{ Names() []string }:
+		return h.Names(), nil
+	}
+	return nil, errors.New("the headers of this request cannot be listed")
+}
+
+// appendCollapsed appends a value without the blanks around it, and with one space in place of several.
+func appendCollapsed(b []byte, value string) []byte {
+	value = strings.Trim(value, " \t")
+	if !strings.Contains(value, "  ") {
+		return append(b, value...)
+	}
+	for i := range len(value) {
+		if value[i] != ' ' || value[i-1] != ' ' {
+			b = append(b, value[i])
+		}
+	}
+	return b
+}
