@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"sync"
-	"time"
 
 	"rookery/internal/object"
 )
@@ -27,13 +26,4 @@ func (n *Node) Announce(l *object.Listing) {
 	}
 	n.ApplyListing(l)
 	others.Wait()
-}
-
-// announceDocument announces the entries of a document that no client has yet. Then it drops them,
-// because only the text counts as a document's memory.
-func (n *Node) announceDocument(d *document, bucket object.Key, sent time.Time) {
-	n.Announce(&object.Listing{Bucket: bucket.Bucket, Place: bucket.Place, Sent: sent, Replica: d.Replica, Entries: d.Entries})
-	text := *d.Document
-	text.Entries = nil
-	d.Document = &text
 }

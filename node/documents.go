@@ -57,10 +57,10 @@ func newDocuments(maxBytes int64, set *metrics.Set) *documents {
 // last one.
 type document struct {
 	*object.Document
-	note   object.Note // taken before S3 was asked
-	refs   atomic.Int32
-	home   *documents
-	bucket string // that the memory counts for; "" if the document is cached
+	purgeIndex object.Note // read before the request to S3
+	refs       atomic.Int32
+	home       *documents
+	bucket     string // that the memory counts for; "" if the document is cached
 }
 
 func (d *document) size() int64 { return int64(len(d.Text)) + documentOverhead }
@@ -105,8 +105,8 @@ func (s *documents) reserve(ctx context.Context, q *object.Query) (int64, error)
 
 // add returns a document with one reference. It corrects the reserved memory to the document's
 // size.
-func (s *documents) add(bucket string, from *object.Document, note object.Note, reserved int64) (*document, error) {
-	d := &document{Document: from, note: note, home: s, bucket: bucket}
+func (s *documents) add(bucket string, from *object.Document, purgeIndex object.Note, reserved int64) (*document, error) {
+	d := &document{Document: from, purgeIndex: purgeIndex, home: s, bucket: bucket}
 	more := d.size() - reserved
 	if more > 0 && s.budget != nil && !s.budget.Extend(bucket, more) {
 		s.free(bucket, reserved)
@@ -130,7 +130,7 @@ func (s *documents) get(q object.Query, purges *purge.State) *document {
 		return nil
 	}
 	d := found.(*document)
-	if !purges.UntouchedUnder(q.Key.Bucket, q.List.Prefix, d.note) {
+	if !purges.UntouchedUnder(q.Key.Bucket, q.List.Prefix, d.purgeIndex) {
 		s.cached.Remove(q)
 		return nil
 	}

@@ -72,18 +72,18 @@ func (n *Node) AwaitCopies() {
 	}
 }
 
-// QueryClients returns how many clients share the latest call for a query.
+// QueryClients returns how many clients share the latest fetch of a query.
 func (n *Node) QueryClients(q object.Query) int {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if c := n.queries[q]; c != nil {
-		return c.clients
+	n.lists.mu.Lock()
+	defer n.lists.mu.Unlock()
+	if f := n.lists.fetches[q]; f != nil {
+		return f.clients
 	}
 	return 0
 }
 
 // DocumentBytes returns the memory that documents use.
-func (n *Node) DocumentBytes() int64 { return n.documents.bytes.Load() }
+func (n *Node) DocumentBytes() int64 { return n.lists.documents.bytes.Load() }
 
 // Fetch fetches a whole object of several chunks from S3, without a reader.
 func (n *Node) Fetch(key object.Key) error {

@@ -87,7 +87,6 @@ type Node struct {
 	purges     *purge.State
 	peers      Peers
 	announcer  Announcer
-	listOwners ListOwners
 	purge      func(context.Context, purge.Order, time.Duration) error
 	buckets    atomic.Pointer[Buckets]
 	now        func() time.Time
@@ -103,26 +102,22 @@ type Node struct {
 	hotBytes   int64 // the hot set's capacity
 	copies     *copies
 	gate       *flight.Gate
-	documents  *documents
+	lists      *lists
 	replaced   *replacements
 	rechecks   *rechecks
 
 	ctx    context.Context // ends with the node; fetches use it
 	cancel context.CancelFunc
-	work   sync.WaitGroup // all goroutines but those of flights
+	work   sync.WaitGroup // all goroutines but those of flights and lists
 
 	pendingLists pendingLists
 	requests     requestClock
 	changes      changes
 	listed       *listedKeys
-	// listFetches are the requests to the owners of lists: object.Query → *listFetch.
-	listFetches sync.Map
 
 	mu      sync.Mutex
 	sharing int // how many objects are being given to the owner for all zones
 	calls   map[object.Hash]*call
-	// queries are the queries to S3 that a reader may join or must wait for.
-	queries map[object.Query]*queryCall
 }
 
 // New returns a node that can answer reads. Close it before its Store.
@@ -143,13 +138,12 @@ func New(o Options) (*Node, error) {
 		o.Metrics = metrics.NewSet()
 	}
 	n := &Node{
-		name: o.Name, store: o.Store, spread: newSpread(&o), purges: o.Purges, peers: o.Peers, purge: o.Purge, metrics: o.Metrics,
-		now: o.Now, log: o.Log, absences: newAbsences(o.Now), hotBytes: o.Store.Stats().HotCapacity,
-		calls: make(map[object.Hash]*call), queries: make(map[object.Query]*queryCall),
+		name: o.Name, store: o.Store, spread: newSpread(&o), purges: o.Purges, peers: o.Peers, purge: o.Purge,
+		metrics: o.Metrics, now: o.Now, log: o.Log, absences: newAbsences(o.Now), hotBytes: o.Store.Stats().HotCapacity,
+		calls: make(map[object.Hash]*call), announcer: o.Announcer,
 	}
-	n.announcer, n.listOwners = o.Announcer, o.ListOwners
 	n.ctx, n.cancel = context.WithCancel(context.Background())
-	n.gate, n.documents = flight.NewGate(o.MaxWaiting, o.Metrics), newDocuments(o.DocumentBytes, o.Metrics)
+	n.gate = flight.NewGate(o.MaxWaiting, o.Metrics)
 	n.flights = flight.New(flight.Options{
 		Node: flightNode{n}, Context: n.ctx, Store: o.Store, Purges: o.Purges, Gate: n.gate, Now: o.Now,
 		Bytes: o.FlightBytes, FinishBytes: o.FinishBytes,
@@ -158,6 +152,7 @@ func New(o Options) (*Node, error) {
 	n.replaced, n.rechecks = newReplacements(), newRechecks()
 	n.listed = newListedKeys(n.now)
 	n.count = newCounters(o.Metrics, n.flights)
+	n.lists = newLists(n, &o)
 	n.Use(&Buckets{node: n})
 	n.Use(n.Prepare(o.Buckets))
 	return n, nil
@@ -170,6 +165,7 @@ func (n *Node) Close() error {
 	n.cancel()
 	n.mu.Unlock()
 	n.flights.Close()
+	n.lists.close()
 	n.work.Wait()
 	return nil
 }

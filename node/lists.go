@@ -1,0 +1,161 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/node/flight"
+)
+
+// lists answers queries: lists of names, which it may cache or read from their owner, and other documents,
+// which only concurrent clients share. Safe for concurrent use.
+type lists struct {
+	name      string // this node's
+	node      listsNode
+	purges    *purge.State
+	spread    *spread
+	owners    ListOwners // nil: this node owns all lists
+	gate      *flight.Gate
+	documents *documents
+	count     *counters
+	now       func() time.Time
+	log       *slog.Logger
+
+	ctx    context.Context // ends with close; fetches use it
+	cancel context.CancelFunc
+	work   sync.WaitGroup
+
+	// ownerFetches are the requests to the owners of lists: object.Query → *ownerFetch.
+	ownerFetches sync.Map
+
+	mu sync.Mutex
+	// fetches are the queries to S3 that a client may join or must wait for.
+	fetches map[object.Query]*queryFetch
+}
+
+// listsNode is what lists needs from the Node.
+type listsNode interface {
+	isLeased(key object.Key) bool
+	Announce(l *object.Listing)
+}
+
+// newLists requires options with all defaults, and a node that has its context, gate, spread and counters.
+func newLists(n *Node, o *Options) *lists {
+	l := &lists{
+		name: o.Name, purges: o.Purges, owners: o.ListOwners, now: o.Now, log: o.Log,
+		node: n, spread: &n.spread, gate: n.gate, count: n.count,
+		documents: newDocuments(o.DocumentBytes, o.Metrics), fetches: make(map[object.Query]*queryFetch),
+	}
+	l.ctx, l.cancel = context.WithCancel(n.ctx)
+	return l
+}
+
+// close stops all fetches from S3 and waits until they have ended.
+func (l *lists) close() {
+	l.mu.Lock() // goroutines start under mu, and only while ctx has not ended
+	l.cancel()
+	l.mu.Unlock()
+	l.work.Wait()
+}
+
+// query tries this node's cache, then the owner unless that is this node, and then S3.
+func (l *lists) query(ctx context.Context, b *bucket, q *object.Query, control *object.Wish, owner string) (*object.Answer, error) {
+	if l.isPending(q) {
+		control = withNoCache(control)
+	}
+	isCacheable := q.IsList() && b.Lists > 0
+	need := queryNeed{cache: isCacheable && (control == nil || !control.NoStore)}
+	if isCacheable && l.node.isLeased(q.Key) {
+		a := l.cachedList(b, q, control)
+		if a == nil && owner != l.name {
+			a = l.readFromOwner(ctx, b, q, control, owner)
+		}
+		if a != nil {
+			return a, nil
+		}
+		if !control.Strict() {
+			need.maxAge = b.Lists
+		}
+	}
+	if control != nil && control.OnlyIfCached {
+		return nil, object.ErrNotHeld
+	}
+	d, joined, err := l.fetchDocument(ctx, b, q, need)
+	if err != nil {
+		return nil, err
+	}
+	a := object.Answer{Source: object.SourceOrigin, Outcome: object.Bypass, Collapsed: joined}
+	if isCacheable {
+		a.Outcome, a.Stored, a.TTL = object.Miss, need.cache, listLifetime(b, d).Fresh-l.now().Sub(d.Validated)
+	}
+	return answerDocument(d, a), nil
+}
+
+// cachedList returns a list from this node's memory, or nil. The caller has checked the lease.
+func (l *lists) cachedList(b *bucket, q *object.Query, control *object.Wish) *object.Answer {
+	d := l.documents.get(*q, l.purges)
+	if d == nil {
+		return nil
+	}
+	life, age := listLifetime(b, d), l.now().Sub(d.Validated)
+	if life.For(age, control) != object.UseFresh {
+		d.release()
+		return nil
+	}
+	return answerDocument(d, object.Answer{Source: object.SourceHot, Outcome: object.Hit, TTL: life.Fresh - age})
+}
+
+// isPending reports whether a write through this node, whose purge is not complete, affects a query.
+func (l *lists) isPending(q *object.Query) bool {
+	if q.IsList() {
+		return l.purges.IsListPending(q.Key.Bucket, q.List.Prefix)
+	}
+	return l.purges.IsPending(q.Key)
+}
+
+// listLifetime returns how long a list may be used. A replica's data may be outdated.
+func listLifetime(b *bucket, d *document) *object.Lifetime {
+	life := object.Lifetime{Strict: true, Fresh: b.Lists}
+	if d.Replica {
+		life.Fresh = min(life.Fresh, object.ReplicaLifetime)
+	}
+	return &life
+}
+
+// answerDocument completes an answer with a document, and releases the document when the body is
+// closed.
+func answerDocument(d *document, a object.Answer) *object.Answer {
+	a.Info = object.Info{
+		Header: d.Header, Validated: d.Validated, Size: int64(len(d.Text)), Note: d.purgeIndex, Replica: d.Replica,
+	}
+	a.Length = a.Info.Size
+	body := &documentBody{release: sync.OnceFunc(d.release)}
+	body.Reset(d.Text)
+	a.Body = body
+	return &a
+}
+
+// documentBody holds a reference to its document until it is closed.
+type documentBody struct {
+	bytes.Reader
+	release func()
+}
+
+// Close implements io.Closer.
+func (b *documentBody) Close() error {
+	b.release()
+	return nil
+}
+
+// queryNeed is what a client needs from a queryFetch.
+type queryNeed struct {
+	// maxAge is how long ago the query may have been sent, for clients of a node with a lease. 0
+	// means that it must be sent after the client's request arrived.
+	maxAge time.Duration
+	cache  bool // the answer may be cached
+}
