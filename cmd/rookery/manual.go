@@ -27,7 +27,7 @@ func (manualCmd) Run(parser *kong.Kong, p *process) error {
 const (
 	manualStart = `.TH ROOKERY 1 "" "rookery %s" "Rookery"
 .SH NAME
-rookery \- a clustered read cache in front of S3
+rookery \- a clustered cache in front of S3
 .SH SYNOPSIS
 .B rookery
 .I command

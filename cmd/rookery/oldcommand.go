@@ -63,5 +63,5 @@ func grammar(args []string) (any, kong.Option) {
 	if isOldCommand(args) {
 		return &oldCLI{}, kong.Description("The command line of Yatagarasu, which Rookery succeeds. See rookery --help for Rookery's own.")
 	}
-	return &cli{}, kong.Description("Rookery: a clustered read cache in front of S3.")
+	return &cli{}, kong.Description("Rookery: a clustered cache in front of S3.")
 }
