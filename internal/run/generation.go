@@ -8,6 +8,7 @@ import (
 
 	"rookery/admin"
 	"rookery/gateway"
+	"rookery/internal/access"
 	"rookery/internal/config"
 	"rookery/internal/origin"
 	"rookery/node"
@@ -21,8 +22,7 @@ type generation struct {
 	origins map[string]*origin.Origin // by bucket name
 	admin   *admin.Settings
 	end     context.CancelFunc // stops what the policy has started
-	// operators accepts the tokens of operators at the admin listener; nil if there are none.
-	operators *operators
+	guards  *access.Guards     // nil until the first policy exists
 }
 
 // origin returns the origin of the bucket that clients know by a name; nil if a reload has removed it.
@@ -47,14 +47,12 @@ type draft struct {
 // draft creates the next generation. If it returns an error, everything it opened is closed.
 func (n *Node) draft(ctx context.Context, cfg *config.Config) (*draft, error) {
 	d := &draft{generation: &generation{number: n.current().number + 1, cfg: cfg, admin: adminSettings(cfg)}}
-	tokens := n.tokens
 	err := n.draftOrigins(ctx, d)
 	if err == nil {
 		d.buckets = n.node.Prepare(nodeBuckets(d.generation))
 		err = n.draftPolicy(d)
 	}
 	if err != nil {
-		n.tokens = tokens
 		d.drop()
 		return nil, err
 	}
@@ -100,11 +98,11 @@ func sameOrigin(before []config.Bucket, b *config.Bucket) bool {
 func (n *Node) draftPolicy(d *draft) error {
 	own, end := context.WithCancel(context.Background())
 	d.end = end
-	policy, operators, err := n.policyOf(own, d.cfg)
+	policy, guards, err := n.policyOf(own, d.cfg)
 	if err != nil {
 		return err
 	}
-	d.operators = operators
+	d.guards = guards
 	policy.Reader = n.readerOf(d.buckets)
 	d.policy, err = n.core.Prepare(policy)
 	return err
@@ -183,14 +181,14 @@ func (n *Node) openOrigins(ctx context.Context) error {
 // openPolicy creates the policy of the first generation.
 func (n *Node) openPolicy() (gateway.Policy, error) {
 	own, end := context.WithCancel(context.Background())
-	policy, operators, err := n.policyOf(own, n.cfg)
+	policy, guards, err := n.policyOf(own, n.cfg)
 	if err != nil {
 		end()
 		return policy, err
 	}
 	policy.Reader = n.readerOf(n.node.Buckets())
 	first := *n.current()
-	first.end, first.operators = end, operators
+	first.end, first.guards = end, guards
 	n.live.Store(&first)
 	n.onClose("policy", func(context.Context) error { n.current().end(); return nil })
 	return policy, nil

@@ -7,6 +7,7 @@ import (
 	"reflect"
 
 	"rookery/gateway"
+	"rookery/internal/access"
 	"rookery/internal/auth"
 	"rookery/internal/config"
 	"rookery/internal/limit"
@@ -14,16 +15,12 @@ import (
 	"rookery/internal/origin"
 )
 
-// policyOf creates the gateway's policy and the operators from a configuration. The goroutines
+// policyOf creates the gateway's policy and its guards from a configuration. The goroutines
 // that it starts, for example to fetch keys, end with ctx.
-func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy, *operators, error) {
-	tokens, err := n.openVerifiers(ctx, cfg)
+func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy, *access.Guards, error) {
+	guards, err := access.New(ctx, cfg, access.Options{Previous: n.current().guards, Log: n.log, Metrics: n.metrics})
 	if err != nil {
-		return gateway.Policy{}, nil, fmt.Errorf("jwt: %w", err)
-	}
-	claims, err := conditionsOf(cfg.JWT.AdminClaims)
-	if err != nil {
-		return gateway.Policy{}, nil, fmt.Errorf("jwt.admin_claims: %w", err)
+		return gateway.Policy{}, nil, err
 	}
 	p := gateway.Policy{
 		Domain: cfg.Server.Domain, AllowedHosts: cfg.Server.AllowedHosts, Probes: cfg.Server.Probes, MaxRequests: cfg.Server.MaxConcurrentRequests, NoAccessLog: !cfg.Log.Access,
@@ -37,17 +34,11 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 	hidden := cfg.Views().Hidden()
 	for i := range cfg.Buckets {
 		b := &cfg.Buckets[i]
-		guard, err := n.guardOf(ctx, tokens, cfg, b)
-		if err != nil {
-			return gateway.Policy{}, nil, fmt.Errorf("bucket %s: %w", b.Name, err)
-		}
-		own := auth.NewAddresses(b.IPFilter.Allow, b.IPFilter.Block)
-		if own != nil {
-			guard = guard.Behind(own)
-		}
+		allowed := guards.Bucket(b.Name)
 		p.Routes = append(p.Routes, gateway.Route{
-			Bucket: b.Name, PathPrefix: b.PathPrefix, Region: b.S3.Region, Guard: guard, BearerChallenge: b.Auth.BearerChallenge, AnonymousLists: b.AnonymousLists, ClientCacheControl: b.ClientCacheControl,
-			S3Access:   n.s3Access(b, own),
+			Bucket: b.Name, PathPrefix: b.PathPrefix, Region: b.S3.Region, Guard: allowed.Guard,
+			BearerChallenge: b.Auth.BearerChallenge, AnonymousLists: b.AnonymousLists, ClientCacheControl: b.ClientCacheControl,
+			S3Access:   n.s3Access(b, allowed.Addresses),
 			OwnedBy:    n.isOwnedBy,
 			CORSOfS3:   n.corsOfS3(b),
 			Buckets:    n.bucketsOfS3(b),
@@ -57,7 +48,7 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 			IndexDocument: b.IndexDocument, ErrorDocument: b.ErrorDocument, PlusIsSpace: b.PlusIsSpace,
 		})
 	}
-	return p, newOperators(auth.NewOperators(tokens[""], claims), cfg, p.Routes), nil
+	return p, guards, nil
 }
 
 // s3Access returns how S3 decides about the bucket's clients; nil if the node does.
@@ -116,33 +107,6 @@ func (n *Node) corsOfS3(b *config.Bucket) func(context.Context, object.CORSQuery
 		}
 		return at.CORS(ctx, q, key)
 	}
-}
-
-// guardOf creates the guard of a bucket; nil if everyone may read it.
-func (n *Node) guardOf(ctx context.Context, tokens verifiers, cfg *config.Config, b *config.Bucket) (*auth.Guard, error) {
-	policyRules, err := n.policyServerRules(ctx, cfg, b)
-	switch {
-	case err != nil:
-		return nil, err
-	case !b.Auth.Enabled && policyRules == nil:
-		return nil, nil
-	case !b.Auth.Enabled:
-		return auth.NewGuard(true, nil, policyRules), nil
-	}
-	schemes, rules, err := tokens.guard(cfg, b)
-	if err != nil {
-		return nil, err
-	}
-	signatures, err := signatureSchemes(&b.Auth)
-	if err != nil {
-		return nil, err
-	}
-	rights, err := rightsOf(&b.Auth.JWT)
-	if err != nil {
-		return nil, err
-	}
-	schemes = append(schemes, signatures...)
-	return auth.NewGuard(false, schemes, append(rules, policyRules...)).WithRights(rights), nil
 }
 
 // accessFilter returns nil if all requests are logged.

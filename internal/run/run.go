@@ -104,7 +104,6 @@ type Node struct {
 	// forecast simulates the disk with other sizes.
 	forecast *forecast.Forecast
 	prewarm  atomic.Pointer[prewarm.Tasks] // nil until the node is in its cluster
-	tokens   verifiers                     // the latest ones; only the goroutine that creates a policy uses it
 
 	facade *facade.Facade // nil unless the configuration is one of Yatagarasu
 

@@ -1,4 +1,4 @@
-package run
+package access
 
 import (
 	"crypto/x509"

@@ -1,4 +1,4 @@
-package run
+package access
 
 import (
 	"context"
@@ -10,14 +10,14 @@ import (
 )
 
 // policyServerRules returns the rule for a bucket's policy server; none if it has no policy server.
-func (n *Node) policyServerRules(ctx context.Context, cfg *config.Config, b *config.Bucket) ([]auth.Rule, error) {
+func (bl *builder) policyServerRules(ctx context.Context, b *config.Bucket) ([]auth.Rule, error) {
 	var rule auth.Rule
 	var err error
 	switch {
 	case b.OPA != nil:
-		rule, err = n.newOPA(ctx, cfg, b)
+		rule, err = bl.newOPA(ctx, b)
 	case b.OpenFGA != nil:
-		rule, err = n.newOpenFGA(ctx, cfg, b)
+		rule, err = bl.newOpenFGA(ctx, b)
 	default:
 		return nil, nil
 	}
@@ -27,8 +27,8 @@ func (n *Node) policyServerRules(ctx context.Context, cfg *config.Config, b *con
 	return []auth.Rule{rule}, nil
 }
 
-func (n *Node) newOPA(ctx context.Context, cfg *config.Config, b *config.Bucket) (*auth.OPA, error) {
-	server, err := n.policyServer(&b.OPA.PolicyServer, cfg, b.Name)
+func (bl *builder) newOPA(ctx context.Context, b *config.Bucket) (*auth.OPA, error) {
+	server, err := bl.policyServer(&b.OPA.PolicyServer, b.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -39,8 +39,8 @@ func (n *Node) newOPA(ctx context.Context, cfg *config.Config, b *config.Bucket)
 	return auth.NewOPA(ctx, o)
 }
 
-func (n *Node) newOpenFGA(ctx context.Context, cfg *config.Config, b *config.Bucket) (*auth.OpenFGA, error) {
-	server, err := n.policyServer(&b.OpenFGA.PolicyServer, cfg, b.Name)
+func (bl *builder) newOpenFGA(ctx context.Context, b *config.Bucket) (*auth.OpenFGA, error) {
+	server, err := bl.policyServer(&b.OpenFGA.PolicyServer, b.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -51,10 +51,10 @@ func (n *Node) newOpenFGA(ctx context.Context, cfg *config.Config, b *config.Buc
 	})
 }
 
-func (n *Node) policyServer(s *config.PolicyServer, cfg *config.Config, bucket string) (auth.PolicyServer, error) {
+func (bl *builder) policyServer(s *config.PolicyServer, bucket string) (auth.PolicyServer, error) {
 	server := auth.PolicyServer{
 		URL: s.URL, Token: string(s.Token), Timeout: s.Timeout, TTL: s.CacheTTL, Bucket: bucket,
-		AllowLinkLocal: cfg.Network.AllowLinkLocal, FailOpen: s.FailOpen, Log: n.log, Metrics: n.metrics,
+		AllowLinkLocal: bl.cfg.Network.AllowLinkLocal, FailOpen: s.FailOpen, Log: bl.log, Metrics: bl.metrics,
 	}
 	if s.CAFile == "" {
 		return server, nil

@@ -1,4 +1,4 @@
-package run
+package access
 
 import (
 	"context"
@@ -17,15 +17,21 @@ import (
 type verifiers map[string]*auth.JWT
 
 // openVerifiers creates the verifiers, with an empty cache. They fetch published keys until ctx ends.
-func (n *Node) openVerifiers(ctx context.Context, cfg *config.Config) (verifiers, error) {
+func openVerifiers(ctx context.Context, cfg *config.Config, options Options) (verifiers, error) {
+	var previous verifiers
+	if options.Previous != nil {
+		previous = options.Previous.verifiers
+	}
 	all, cache := verifiers{}, auth.NewTokenCache()
 	var mu sync.Mutex
 	var group errgroup.Group // each may wait for its keys
 	open := func(bucket string, issuers []config.Issuer) {
 		group.Go(func() error {
-			o := auth.JWTOptions{Before: n.tokens[bucket], Cache: cache, Bucket: bucket, Log: n.log, Metrics: n.metrics}
+			o := auth.JWTOptions{
+				Before: previous[bucket], Cache: cache, Bucket: bucket, Log: options.Log, Metrics: options.Metrics,
+			}
 			if bucket != "" {
-				o.Log = n.log.With("bucket", bucket)
+				o.Log = options.Log.With("bucket", bucket)
 			}
 			tokens, err := openJWT(ctx, o, issuers, cfg.Network.AllowLinkLocal)
 			if err != nil && bucket != "" {
@@ -48,7 +54,6 @@ func (n *Node) openVerifiers(ctx context.Context, cfg *config.Config) (verifiers
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
-	n.tokens = all
 	return all, nil
 }
 
@@ -100,7 +105,7 @@ var sourceTypes = map[string]auth.SourceType{
 	"bearer": auth.Bearer, "header": auth.InHeader, "query": auth.InQuery, "cookie": auth.InCookie,
 }
 
-// sourcesOf returns the places where a bucket's clients may send their tokens; none means Bearer.
+// sourcesOf returns where a bucket's clients may send their tokens; none means Bearer.
 func sourcesOf(cfg *config.Config, b *config.Bucket) (all []auth.Source) {
 	from := b.Auth.JWT.Sources
 	if len(from) == 0 {

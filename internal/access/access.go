@@ -1,0 +1,111 @@
+// Package access builds the guards of a configuration: one for each bucket, and one for the tokens of operators.
+// It reads the files with keys and certificates that the configuration names. It decides no request itself: the
+// schemes and rules belong to package auth.
+package access
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"rookery/internal/auth"
+	"rookery/internal/config"
+)
+
+// Options are the settings that are not in the configuration.
+type Options struct {
+	// Previous are the guards in use, whose fetched keys the new ones take over; nil at the start.
+	Previous *Guards
+	Log      *slog.Logger
+	Metrics  *metrics.Set
+}
+
+// Guards are the guards of one configuration. They are immutable and safe for concurrent use.
+type Guards struct {
+	verifiers verifiers
+	buckets   map[string]Bucket
+	operators *Operators
+}
+
+// Bucket says who may use a bucket.
+type Bucket struct {
+	Guard     *auth.Guard     // nil if everyone may read the bucket; it also checks Addresses
+	Addresses *auth.Addresses // the bucket's ip_filter; nil if it has none
+}
+
+// New builds the guards of a configuration. The goroutines that it starts, for example to fetch keys, end
+// with ctx, also if New fails.
+func New(ctx context.Context, cfg *config.Config, o Options) (*Guards, error) {
+	tokens, err := openVerifiers(ctx, cfg, o)
+	if err != nil {
+		return nil, fmt.Errorf("jwt: %w", err)
+	}
+	claims, err := conditionsOf(cfg.JWT.AdminClaims)
+	if err != nil {
+		return nil, fmt.Errorf("jwt.admin_claims: %w", err)
+	}
+	bl := &builder{cfg: cfg, verifiers: tokens, log: o.Log, metrics: o.Metrics}
+	buckets := make(map[string]Bucket, len(cfg.Buckets))
+	for i := range cfg.Buckets {
+		b := &cfg.Buckets[i]
+		guard, err := bl.guardOf(ctx, b)
+		if err != nil {
+			return nil, fmt.Errorf("bucket %s: %w", b.Name, err)
+		}
+		addresses := auth.NewAddresses(b.IPFilter.Allow, b.IPFilter.Block)
+		if addresses != nil {
+			guard = guard.Behind(addresses)
+		}
+		buckets[b.Name] = Bucket{Guard: guard, Addresses: addresses}
+	}
+	operators := newOperators(auth.NewOperators(tokens[""], claims), cfg, buckets)
+	return &Guards{verifiers: tokens, buckets: buckets, operators: operators}, nil
+}
+
+// Bucket returns who may use a bucket. name must be that of a bucket in the configuration.
+func (g *Guards) Bucket(name string) Bucket { return g.buckets[name] }
+
+// Operators returns the guard for the tokens of operators; nil if there are none, or if g is nil.
+func (g *Guards) Operators() *Operators {
+	if g == nil {
+		return nil
+	}
+	return g.operators
+}
+
+// builder has what the guards of all buckets share.
+type builder struct {
+	cfg       *config.Config
+	verifiers verifiers
+	log       *slog.Logger
+	metrics   *metrics.Set
+}
+
+// guardOf creates the guard of a bucket; nil if everyone may read it.
+func (bl *builder) guardOf(ctx context.Context, b *config.Bucket) (*auth.Guard, error) {
+	policyRules, err := bl.policyServerRules(ctx, b)
+	switch {
+	case err != nil:
+		return nil, err
+	case !b.Auth.Enabled && policyRules == nil:
+		return nil, nil
+	case !b.Auth.Enabled:
+		return auth.NewGuard(true, nil, policyRules), nil
+	}
+	schemes, rules, err := bl.verifiers.guard(bl.cfg, b)
+	if err != nil {
+		return nil, err
+	}
+	signatures, err := signatureSchemes(&b.Auth)
+	if err != nil {
+		return nil, err
+	}
+	rights, err := rightsOf(&b.Auth.JWT)
+	if err != nil {
+		return nil, err
+	}
+	schemes = append(schemes, signatures...)
+	return auth.NewGuard(false, schemes, append(rules, policyRules...)).WithRights(rights), nil
+}
