@@ -27,7 +27,7 @@ func (n *Node) openPeerClient() error {
 		return err
 	}
 	n.client = peer.NewClient(peer.ClientOptions{
-		Self: n.cfg.Node.Name, Identity: n.self, Fingerprint: n.options.fingerprint, CouncilID: n.councilID, Resolve: n.members.address,
+		Self: n.cfg.Node.Name, Identity: n.self, Fingerprint: n.options.fingerprint, CouncilID: n.councilID, Resolve: n.members.Address,
 		FirstByte: n.cfg.Cluster.PeerTimeout, Log: n.log, Metrics: n.metrics,
 		ClearBodies: n.clearBodies(), BufferBytes: divideMemory(n.cfg.Cache.MemoryBytes).buffers, Received: n.countZoneBytes,
 	})
@@ -47,7 +47,7 @@ func (n *Node) joinCluster(ctx context.Context) error {
 		Name: n.cfg.Node.Name, Zone: n.cfg.Node.Zone, Version: n.options.Version,
 		Label: c.Label, Bind: c.Bind, Advertise: c.Advertise, PeerAddress: c.PeerAdvertise(), Join: c.Join,
 		PeerProtocol: peer.Protocol, PeerProtocolMin: peer.MinProtocol, Fingerprint: n.options.fingerprint,
-		Ring: n.ring, AllZones: n.allZones, OnChange: n.members.set, Log: n.log, Metrics: n.metrics,
+		Ring: n.ring, AllZones: n.allZones, OnChange: n.members.Set, Log: n.log, Metrics: n.metrics,
 	}
 	if n.options.Loopback {
 		o.Profile = cluster.Loopback
@@ -86,10 +86,10 @@ func (n *Node) servePeers(ctx context.Context) (net.Addr, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen for other nodes (cluster.peer_bind): %w", err)
 	}
-	n.serveNodes()
+	n.serveMesh()
 	n.peers = peer.Serve(peer.ServerOptions{
 		Listener: ln, Identity: n.self, Self: n.cfg.Node.Name, Fingerprint: n.options.fingerprint, CouncilID: n.councilID,
-		Member: n.isMember, Handler: n.node, Council: n.serveCouncil, HTTP: n.serveNode, StallTimeout: peerStallTimeout,
+		Member: n.isMember, Handler: n.node, Council: n.serveCouncil, HTTP: n.serveMeshConn, StallTimeout: peerStallTimeout,
 		MaxAnswers: n.cfg.Server.MaxConcurrentRequests, MaxConns: 2 * n.cfg.Server.MaxConcurrentRequests,
 		BufferBytes: divideMemory(n.cfg.Cache.MemoryBytes).buffers, Turns: n.turns, Log: n.log, Metrics: n.metrics,
 		ClearBodies: n.clearBodies(), Tracer: n.tracer,
@@ -152,7 +152,7 @@ func (n *Node) waitForMembers(ctx context.Context) bool {
 	timer := time.NewTimer(maxMemberWait)
 	defer timer.Stop()
 	for {
-		count, changed := n.members.live()
+		count, changed := n.members.Live()
 		if count >= max(n.cfg.Cluster.Expect, 1) && n.cluster.Joined() {
 			return true
 		}
@@ -189,7 +189,7 @@ func (n *Node) AwaitReady(ctx context.Context, ringMembers int) error {
 	}
 	r := cmp.Or(n.allZones, n.ring)
 	for {
-		_, changed := n.members.live()
+		_, changed := n.members.Live()
 		if len(r.Load().Members()) >= ringMembers {
 			return nil
 		}

@@ -10,22 +10,23 @@ import (
 
 	"rookery/admin"
 	"rookery/internal/hottest"
+	"rookery/internal/mesh"
 	"rookery/internal/object"
 )
 
 // nodesView returns the state of all members.
 func (n *Node) nodesView(ctx context.Context) []admin.NodeView {
-	byName := map[string]answered[*admin.NodeStatus]{}
-	for _, a := range askAll(ctx, n, statusPath, nil, n.status()) {
-		byName[a.node] = a
+	byName := map[string]mesh.Reply[*admin.NodeStatus]{}
+	for _, a := range mesh.Gather(ctx, n.mesh, statusPath, nil, n.status()) {
+		byName[a.Node] = a
 	}
 	var all []admin.NodeView
 	for _, m := range n.clusterView().Members {
 		v := admin.NodeView{Member: m, Reason: "the node has joined just now"}
 		if a, ok := byName[m.Name]; ok {
-			v.Status, v.Reason = a.answer, ""
-			if a.err != nil {
-				v.Status, v.Reason = nil, a.err.Error()
+			v.Status, v.Reason = a.Value, ""
+			if a.Err != nil {
+				v.Status, v.Reason = nil, a.Err.Error()
 			}
 		}
 		all = append(all, v)
@@ -58,10 +59,10 @@ func (n *Node) copiesOf(ctx context.Context, key object.Key) []admin.Copy {
 	query := url.Values{"bucket": {key.Bucket}, "name": {key.Name}, "version": {key.Version}}
 	var all []admin.Copy
 	var large *admin.Info
-	for _, a := range askAll(ctx, n, heldPath, query, n.describeHeld(key)) {
-		c := admin.Copy{Node: a.node, Held: a.answer}
-		if a.err != nil {
-			c.Held, c.Reason = nil, a.err.Error()
+	for _, a := range mesh.Gather(ctx, n.mesh, heldPath, query, n.describeHeld(key)) {
+		c := admin.Copy{Node: a.Node, Held: a.Value}
+		if a.Err != nil {
+			c.Held, c.Reason = nil, a.Err.Error()
 		}
 		if c.Held != nil && c.Held.Extents > 1 && (large == nil || c.Node == c.Held.Owners[0].Owner) {
 			large = c.Held
@@ -73,10 +74,10 @@ func (n *Node) copiesOf(ctx context.Context, key object.Key) []admin.Copy {
 	}
 	query.Set("content", large.Version)
 	query.Set("size", strconv.FormatInt(large.SizeBytes, 10))
-	for _, a := range askAll(ctx, n, chunksPath, query, n.chunksOf(query)) {
-		at := slices.IndexFunc(all, func(c admin.Copy) bool { return c.Node == a.node })
-		if at >= 0 && a.err == nil {
-			all[at].Chunks = a.answer
+	for _, a := range mesh.Gather(ctx, n.mesh, chunksPath, query, n.chunksOf(query)) {
+		at := slices.IndexFunc(all, func(c admin.Copy) bool { return c.Node == a.Node })
+		if at >= 0 && a.Err == nil {
+			all[at].Chunks = a.Value
 		}
 	}
 	return all
@@ -114,12 +115,12 @@ func (n *Node) describeHeld(key object.Key) *admin.Info {
 
 // hottestView returns the objects and prefixes that clients read most, on all nodes together.
 func (n *Node) hottestView(ctx context.Context, bucket string) admin.Hottest {
-	all := askAll(ctx, n, hottestPath, url.Values{"bucket": {bucket}}, n.hottest.Lists(bucket))
+	all := mesh.Gather(ctx, n.mesh, hottestPath, url.Values{"bucket": {bucket}}, n.hottest.Lists(bucket))
 	v := admin.Hottest{Missing: faults(all)}
 	var lists []hottest.Lists
 	for _, a := range all {
-		if a.err == nil {
-			v.Nodes, lists = append(v.Nodes, a.node), append(lists, a.answer)
+		if a.Err == nil {
+			v.Nodes, lists = append(v.Nodes, a.Node), append(lists, a.Value)
 		}
 	}
 	v.Lists = hottest.Merge(lists...)

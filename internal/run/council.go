@@ -151,7 +151,7 @@ func (n *Node) leaveCouncil(ctx context.Context) error {
 
 // directory returns the members in gossip's list, for the council.
 func (n *Node) directory() []council.Member {
-	list, _ := n.members.all()
+	list, _ := n.members.All()
 	to := make([]council.Member, len(list))
 	for i, m := range list {
 		to[i] = council.Member{
@@ -163,7 +163,7 @@ func (n *Node) directory() []council.Member {
 }
 
 func (n *Node) membersChanged() <-chan struct{} {
-	_, changed := n.members.all()
+	_, changed := n.members.All()
 	return changed
 }
 
@@ -205,7 +205,7 @@ func (n *Node) isPurged(key object.Key, _ object.Version, note object.Note) bool
 // serveCouncil serves a connection of another member.
 func (n *Node) serveCouncil(conn net.Conn, node string) {
 	c, err := n.council.get()
-	if is, _ := n.members.known(node); err != nil || !is && !n.inCouncil(node) {
+	if is, _ := n.members.Known(node); err != nil || !is && !n.inCouncil(node) {
 		conn.Close()
 		return
 	}

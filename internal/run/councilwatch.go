@@ -58,7 +58,7 @@ func (n *Node) watchCouncil(context.Context) error {
 // dropRemovedMembers removes the failed nodes that are no members of the council from gossip's list, on which all views
 // are based. Each node does so by itself, since each has the council's log. Without a lease its copy may be outdated.
 func (n *Node) dropRemovedMembers() {
-	all, _ := n.members.all()
+	all, _ := n.members.All()
 	isFailed := func(m cluster.Member) bool { return m.State == cluster.Failed }
 	if !slices.ContainsFunc(all, isFailed) || !n.purges.Leased(time.Now()) {
 		return

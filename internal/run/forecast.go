@@ -3,7 +3,6 @@ package run
 import (
 	"context"
 	"encoding/json"
-	"net/http"
 	"time"
 
 	"rookery/admin"
@@ -26,15 +25,10 @@ func (n *Node) ownForecast() nodeForecast {
 	return nodeForecast{began, counts, n.cfg.Cache.DiskBytes}
 }
 
-// answerForecast gives another node the counts of this node's simulation.
-func (n *Node) answerForecast(w http.ResponseWriter, _ *http.Request) {
-	_ = json.NewEncoder(w).Encode(n.ownForecast()) // fails only if the other node has disconnected
-}
-
 // forecasts adds up the simulations of all nodes, and the ledgers of the same time.
 func (n *Node) forecasts(ctx context.Context) (admin.Forecasts, error) {
 	sum := n.ownForecast()
-	_, missing := n.askOthers(ctx, forecastPath, nil, func(_ string, body []byte) error {
+	_, missing := n.mesh.GetFromOthers(ctx, forecastPath, nil, func(_ string, body []byte) error {
 		var other nodeForecast
 		if err := json.Unmarshal(body, &other); err != nil {
 			return err
@@ -54,6 +48,6 @@ func (n *Node) forecasts(ctx context.Context) (admin.Forecasts, error) {
 		ledgers.Warnings = append(ledgers.Warnings, "These figures are synthetic: they begin with reads that rookery demo --month made up.")
 	}
 	return admin.Forecasts{
-		Ledgers: ledgers, From: sum.Began, Counts: sum.Counts, DiskBytes: sum.DiskBytes, Zones: n.members.zones(), Spread: n.cfg.Cluster.Spread,
+		Ledgers: ledgers, From: sum.Began, Counts: sum.Counts, DiskBytes: sum.DiskBytes, Zones: n.members.Zones(), Spread: n.cfg.Cluster.Spread,
 	}, err
 }

@@ -75,7 +75,7 @@ func (n *Node) bucketFaults() (all []string) {
 // otherCouncils returns the live nodes that belong to a different council.
 func (n *Node) otherCouncils() (names []string) {
 	own := n.council.Status().ID
-	all, _ := n.members.all()
+	all, _ := n.members.All()
 	for _, m := range all {
 		if m.State != cluster.Failed && own != [16]byte{} && m.Council != [16]byte{} && m.Council != own {
 			names = append(names, m.Name)
@@ -103,7 +103,7 @@ func (n *Node) noLeaseReason() string {
 
 // nodesInCouncils returns the other nodes that belong to a council, also failed ones.
 func (n *Node) nodesInCouncils() (names []string) {
-	all, _ := n.members.all()
+	all, _ := n.members.All()
 	for _, m := range all {
 		if m.Council != [16]byte{} && m.Name != n.cfg.Node.Name {
 			names = append(names, m.Name)
@@ -122,7 +122,7 @@ func (n *Node) readiness() admin.Ready {
 	case stage(n.stage.Load()) == awaitsLease:
 		r.Reasons = append(r.Reasons, firstLease+n.noLeaseReason())
 	default:
-		there, _ := n.members.live()
+		there, _ := n.members.Live()
 		r.Reasons = append(r.Reasons, waitsForOthers.text(there, max(n.cfg.Cluster.Expect, 1)))
 	}
 	r.Reasons = append(r.Reasons, n.bucketFaults()...) // the node is still ready: it serves cached objects

@@ -8,6 +8,7 @@ import (
 
 	"rookery/admin"
 	"rookery/internal/history"
+	"rookery/internal/mesh"
 )
 
 // histories is the recent past that the operators' page shows.
@@ -64,10 +65,10 @@ func (n *Node) ownTraffic() history.Series {
 
 // recentTraffic adds up the traffic of all nodes.
 func (n *Node) recentTraffic(ctx context.Context) admin.RecentTraffic {
-	all := askAll(ctx, n, trafficPath, nil, n.ownTraffic())
+	all := mesh.Gather(ctx, n.mesh, trafficPath, nil, n.ownTraffic())
 	series := make([]history.Series, len(all))
 	for i, a := range all {
-		series[i] = a.answer
+		series[i] = a.Value
 	}
 	return admin.RecentTraffic{Series: history.Merge(series...), Missing: faults(all)}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rookery/cluster"
+	"rookery/internal/mesh"
 )
 
 // ledgerPath is the path at which nodes keep copies of each other's savings ledgers.
@@ -22,7 +23,7 @@ const ledgerTimeout = 10 * time.Second
 // prepareLedgerHandOver makes Close hand a copy of the savings ledger to another node, after the last
 // answer to a client. So the counts remain if this node does not return.
 func (n *Node) prepareLedgerHandOver(context.Context) error {
-	if n.nodeClient == nil {
+	if n.cfg.Cluster.Alone() {
 		return nil
 	}
 	n.onClose("hand-over of the savings ledger", func(ctx context.Context) error {
@@ -44,7 +45,7 @@ const maxHolders = 2
 // ledgerHolders returns the nodes that may get the copy, the best first: those with the lowest names, since a
 // StatefulSet removes the highest first. A shorter name is lower, so rook-2 comes before rook-10.
 func (n *Node) ledgerHolders() []string {
-	members, _ := n.members.all()
+	members, _ := n.members.All()
 	var names []string
 	for _, m := range members {
 		if m.Name != n.cfg.Node.Name && m.State == cluster.Ready {
@@ -64,7 +65,7 @@ func (n *Node) handOverLedger(ctx context.Context, to string) error {
 	read, write := io.Pipe()
 	defer read.Close() // ends Export if the request fails
 	go func() { write.CloseWithError(n.ledger.Export(write)) }()
-	_, err := n.requestNode(ctx, http.MethodPost, to, ledgerPath, nil, read)
+	_, err := n.mesh.Do(ctx, mesh.Request{Method: http.MethodPost, Node: to, Path: ledgerPath, Body: read})
 	return err
 }
 
@@ -87,7 +88,8 @@ func (n *Node) dropOwnCopy(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, ledgerTimeout)
 	defer cancel()
-	_, err := n.requestNode(ctx, http.MethodDelete, holder, ledgerPath, url.Values{"disk": {hex.EncodeToString(disk[:])}}, nil)
+	query := url.Values{"disk": {hex.EncodeToString(disk[:])}}
+	_, err := n.mesh.Do(ctx, mesh.Request{Method: http.MethodDelete, Node: holder, Path: ledgerPath, Query: query})
 	if err == nil {
 		err = n.ledger.SetHolder("")
 	}

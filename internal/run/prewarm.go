@@ -18,7 +18,7 @@ func (n *Node) openPrewarm(context.Context) error {
 		Name: n.cfg.Node.Name, Dir: filepath.Join(n.cfg.Node.DataDir, "prewarm"), Node: prewarmNode{n}, Log: n.log, Metrics: n.metrics,
 	}
 	if !n.cfg.Cluster.Alone() {
-		o.Peers = prewarmPeers{n}
+		o.Peers = prewarm.MeshPeers{Mesh: n.mesh}
 	}
 	tasks := prewarm.New(o)
 	n.prewarm.Store(tasks)

@@ -13,11 +13,15 @@ import (
 
 	"rookery/admin"
 	"rookery/internal/history"
+	"rookery/internal/mesh"
 	"rookery/store"
 )
 
 // purgesInterval is how often new purges are stored. A killed node loses the history of this time, but never a purge.
 const purgesInterval = 2 * time.Second
+
+// purgesTimeout limits the time for storing the purges and sending them to other nodes.
+const purgesTimeout = 5 * time.Second
 
 // purgeLog implements admin.PurgeLog.
 type purgeLog struct{ *Node }
@@ -28,10 +32,10 @@ func (n purgeLog) Record(p history.Purge) {
 }
 
 func (n purgeLog) Newest(ctx context.Context, limit int) ([]history.Purge, []admin.NodeFault) {
-	all := askAll(ctx, n.Node, purgesPath, url.Values{"limit": {strconv.Itoa(limit)}}, n.histories.purges.Newest(limit))
+	all := mesh.Gather(ctx, n.mesh, purgesPath, url.Values{"limit": {strconv.Itoa(limit)}}, n.histories.purges.Newest(limit))
 	var merged history.Purges
 	for _, a := range all {
-		merged.Add(a.answer...)
+		merged.Add(a.Value...)
 	}
 	return merged.Newest(limit), faults(all)
 }
@@ -79,7 +83,7 @@ func (n *Node) loadPurges(ctx context.Context) (*store.Durable, error) {
 
 func (n *Node) addPurges(from io.Reader) error {
 	var purges []history.Purge
-	if err := json.NewDecoder(io.LimitReader(from, maxNodeAnswer)).Decode(&purges); err != nil {
+	if err := json.NewDecoder(io.LimitReader(from, mesh.MaxBodyBytes)).Decode(&purges); err != nil {
 		return err
 	}
 	n.histories.purges.Add(purges...)
@@ -93,7 +97,7 @@ func (n *Node) storePurges(ctx context.Context, stored uint64) uint64 {
 	if changes == stored {
 		return stored
 	}
-	ctx, cancel := context.WithTimeout(ctx, othersTimeout)
+	ctx, cancel := context.WithTimeout(ctx, purgesTimeout)
 	defer cancel()
 	disk, errLoad := n.loadPurges(ctx) // in case it failed at the start
 	text, err := json.Marshal(n.histories.purges.Newest(history.MaxPurges))
@@ -105,7 +109,8 @@ func (n *Node) storePurges(ctx context.Context, stored uint64) uint64 {
 		return stored
 	}
 	for _, to := range n.ledgerHolders() {
-		if _, err := n.requestNode(ctx, http.MethodPost, to, purgesPath, nil, bytes.NewReader(text)); err != nil {
+		request := mesh.Request{Method: http.MethodPost, Node: to, Path: purgesPath, Body: bytes.NewReader(text)}
+		if _, err := n.mesh.Do(ctx, request); err != nil {
 			n.log.Debug("sending the history of purges failed", "to", to, "err", err)
 		}
 	}

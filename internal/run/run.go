@@ -27,6 +27,7 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/forecast"
 	"rookery/internal/hottest"
+	"rookery/internal/mesh"
 	"rookery/internal/obs/metricspage"
 	"rookery/internal/obs/trace"
 	"rookery/internal/peer"
@@ -89,7 +90,8 @@ type Node struct {
 	peers    *peer.Server   // nil for a node alone
 	self     *peer.Identity // nil for a node alone
 	files    identityFiles
-	members  members
+	members  mesh.Members
+	mesh     *mesh.Mesh
 	council  councilRef
 	writer   *writes.Writer
 	cluster  *cluster.Cluster
@@ -109,8 +111,6 @@ type Node struct {
 
 	public, operators net.Listener
 	connections       *gateway.Connections // of clients
-	nodeListener      *nodeListener        // nil for a node alone
-	nodeClient        *http.Client         // nil for a node alone
 	publicServer      *gateway.Front
 	adminServer       *http.Server
 	ready             chan struct{} // closed when the node has joined the ring
@@ -150,6 +150,7 @@ func Start(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	if n.options.AccessLog == nil {
 		n.options.AccessLog = n.log
 	}
+	n.mesh = n.newMesh()
 	n.turns = turns.New(n.metrics)
 	n.initGeneration(cfg)
 	n.reloads.setUp(n)

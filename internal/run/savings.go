@@ -106,7 +106,7 @@ func (n *Node) countZoneBytes(node string, key object.Key, bytes int64) {
 
 // addZoneBytes adds bytes to the ledger and the metrics if the node is in another zone, and reports whether it is.
 func (n *Node) addZoneBytes(node string, key object.Key, bytes int64) bool {
-	own, other := n.cfg.Node.Zone, n.members.zone(node)
+	own, other := n.cfg.Node.Zone, n.members.Zone(node)
 	if own == "" || other == "" || own == other {
 		return false
 	}
@@ -139,7 +139,7 @@ func (n *Node) savings(ctx context.Context, q savings.Query) (admin.Ledgers, err
 	query := url.Values{
 		"from": {strconv.FormatInt(q.From.Unix(), 10)}, "to": {strconv.FormatInt(q.To.Unix(), 10)}, "by": {string(q.By)},
 	}
-	all.Nodes, all.Missing = n.askOthers(ctx, savingsPath, query, func(_ string, body []byte) error {
+	all.Nodes, all.Missing = n.mesh.GetFromOthers(ctx, savingsPath, query, func(_ string, body []byte) error {
 		more, err := savings.DecodeSums(body)
 		sums = append(sums, more...)
 		return err

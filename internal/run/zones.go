@@ -10,7 +10,7 @@ import (
 
 // nodesWithoutZone returns the live nodes that have no zone. A single node needs none.
 func (n *Node) nodesWithoutZone() (names []string) {
-	all, _ := n.members.all()
+	all, _ := n.members.All()
 	live := 0
 	for _, m := range all {
 		if m.State == cluster.Failed {

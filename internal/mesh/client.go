@@ -1,0 +1,66 @@
+package mesh
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+)
+
+// MaxBodyBytes is the most that is read into memory of a body from another node.
+const MaxBodyBytes = 16 << 20
+
+var errNoAddress = errors.New("the node's address is not known")
+
+// Request is a request to another node.
+type Request struct {
+	Method string
+	Node   string // the node's name
+	Path   string
+	Query  url.Values // may be nil
+	Body   io.Reader  // may be nil
+}
+
+// Open sends a request, and returns the response whatever its status. The caller closes its body.
+func (m *Mesh) Open(ctx context.Context, r Request) (*http.Response, error) {
+	u := url.URL{Scheme: "http", Host: r.Node, Path: r.Path, RawQuery: r.Query.Encode()}
+	request, err := http.NewRequestWithContext(ctx, r.Method, u.String(), r.Body)
+	if err != nil {
+		return nil, err
+	}
+	return m.client.Do(request)
+}
+
+// Do sends a request, and returns up to MaxBodyBytes of the response's body. Any status but 200 is an error.
+func (m *Mesh) Do(ctx context.Context, r Request) ([]byte, error) {
+	response, err := m.Open(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(response.Body, MaxBodyBytes))
+	if err != nil {
+		return nil, err
+	}
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s: %.200s", response.Status, body)
+	}
+	return body, nil
+}
+
+// DialContext opens a connection to the node that address names in place of a host. A feature that needs an
+// http.Transport of its own uses it there.
+func (m *Mesh) DialContext(ctx context.Context, _, address string) (net.Conn, error) {
+	node, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	to, ok := m.Members().Address(node)
+	if !ok {
+		return nil, errNoAddress
+	}
+	return m.options.Dial(ctx, node, to)
+}

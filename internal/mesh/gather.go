@@ -1,0 +1,82 @@
+package mesh
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"rookery/cluster"
+)
+
+// gatherTimeout is how long a node waits for the responses of all others.
+const gatherTimeout = 5 * time.Second
+
+var errNodeFailed = errors.New("the node has failed")
+
+// GetFromOthers sends a GET to all other nodes at the same time, and passes each body to use, one after the
+// other. It returns the nodes whose bodies were used, and why the others are missing.
+func (m *Mesh) GetFromOthers(
+	ctx context.Context, path string, query url.Values, use func(node string, body []byte) error,
+) (used []string, missing map[string]string) {
+	ctx, cancel := context.WithTimeout(ctx, gatherTimeout)
+	defer cancel()
+	var mu sync.Mutex
+	var others sync.WaitGroup
+	missing = map[string]string{}
+	members, _ := m.Members().All()
+	for _, member := range members {
+		if member.Name == m.Self() {
+			continue
+		}
+		others.Go(func() {
+			body, err := []byte(nil), errNodeFailed
+			if member.State != cluster.Failed {
+				body, err = m.Do(ctx, Request{Method: http.MethodGet, Node: member.Name, Path: path, Query: query})
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if err == nil {
+				err = use(member.Name, body)
+			}
+			if err != nil {
+				missing[member.Name] = err.Error()
+				return
+			}
+			used = append(used, member.Name)
+		})
+	}
+	others.Wait()
+	return used, missing
+}
+
+// Reply is one node's value, or the reason why there is none.
+type Reply[T any] struct {
+	Node  string
+	Value T // zero if Err is not nil
+	Err   error
+}
+
+// Gather returns this node's own value and those of all others, sorted by the nodes' names. The others serve the
+// path with HandleJSON.
+func Gather[T any](ctx context.Context, m *Mesh, path string, query url.Values, own T) []Reply[T] {
+	all := []Reply[T]{{Node: m.Self(), Value: own}}
+	_, missing := m.GetFromOthers(ctx, path, query, func(node string, body []byte) error {
+		r := Reply[T]{Node: node}
+		err := json.Unmarshal(body, &r.Value)
+		if err == nil {
+			all = append(all, r)
+		}
+		return err
+	})
+	for node, reason := range missing {
+		all = append(all, Reply[T]{Node: node, Err: errors.New(reason)})
+	}
+	slices.SortFunc(all, func(a, b Reply[T]) int { return strings.Compare(a.Node, b.Node) })
+	return all
+}
