@@ -10,6 +10,7 @@ import (
 
 	"rookery/cluster"
 	"rookery/internal/peer"
+	"rookery/internal/status"
 )
 
 // maxMemberWait is how long a node that expects other nodes waits for them. After that it
@@ -122,7 +123,7 @@ func (n *Node) becomeReady(context.Context) error {
 	go func() {
 		defer close(done)
 		if n.waitForMembers(ctx) {
-			n.stage.Store(int32(awaitsLease))
+			n.stage.Store(int32(status.AwaitsLease))
 			n.waitForLease(ctx)
 		}
 		if ctx.Err() != nil {

@@ -14,6 +14,7 @@ import (
 
 	"rookery/internal/config"
 	"rookery/internal/origin"
+	"rookery/internal/status"
 )
 
 // Finding is the result of one check of Connect.
@@ -31,7 +32,8 @@ type Finding struct {
 func Connect(ctx context.Context, cfg *config.Config) ([]Finding, error) {
 	all := []Finding{{Subject: "node.data_dir"}}
 	if err := checkDataDir(cfg.Node.DataDir); err != nil {
-		all[0].Failed, all[0].Text, all[0].Detail = true, withCure("the data directory cannot be written", dataDirCure), err.Error()
+		all[0].Failed, all[0].Detail = true, err.Error()
+		all[0].Text = status.WithCure("the data directory cannot be written", dataDirCure)
 	}
 	n := &Node{cfg: cfg, log: slog.New(slog.DiscardHandler), metrics: metrics.NewSet()}
 	byBucket, errs := make([][]origin.Checked, len(cfg.Buckets)), make([]error, len(cfg.Buckets))
@@ -73,11 +75,14 @@ func (n *Node) checkBucket(ctx context.Context, b *config.Bucket) ([]origin.Chec
 func findingOf(subject string, c origin.Checked) Finding {
 	switch {
 	case c.Fault != nil:
-		return Finding{Subject: subject, Failed: true, Text: withCure(c.Fault.Symptom, c.Fault.Cure), Detail: strings.TrimSpace(c.Fault.Detail)}
+		return Finding{
+			Subject: subject, Failed: true,
+			Text: status.WithCure(c.Fault.Symptom, c.Fault.Cure), Detail: strings.TrimSpace(c.Fault.Detail),
+		}
 	case c.Warning != nil:
-		return Finding{Subject: subject, Text: withCure(c.Warning.Symptom, c.Warning.Cure)}
+		return Finding{Subject: subject, Text: status.WithCure(c.Warning.Symptom, c.Warning.Cure)}
 	case c.Denied:
-		return Finding{Subject: subject, Text: withCure("S3 answers 403, which is normal without the right to list the bucket",
+		return Finding{Subject: subject, Text: status.WithCure("S3 answers 403, which is normal without the right to list the bucket",
 			"read an object through the node, to see that it may")}
 	}
 	return Finding{Subject: subject}

@@ -224,7 +224,7 @@ func (n *Node) waitForLease(ctx context.Context) {
 	case <-c.Ready():
 	case <-timer.C:
 		n.log.Warn("serving without a lease: no council answers, so each hit is revalidated at S3", "founder", n.cfg.Cluster.Founder,
-			"reason", n.noLeaseReason())
+			"reason", n.views.council.NoLeaseReason())
 	case <-ctx.Done():
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rookery/cluster"
+	"rookery/internal/status"
 )
 
 const (
@@ -88,7 +89,7 @@ func (n *Node) logLostQuorum() bool {
 	s := n.council.Status()
 	if s.QuorumLost {
 		n.log.Error("the council has lost its quorum for good: voters have returned with empty disks",
-			"replaced", s.Replaced, "voters", s.Voters, "cure", reasons[quorumLost].cure)
+			"replaced", s.Replaced, "voters", s.Voters, "cure", status.LostQuorumCure)
 	}
 	return s.QuorumLost
 }

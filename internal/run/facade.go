@@ -12,12 +12,12 @@ import (
 // the metrics page has Yatagarasu's metrics too.
 func (n *Node) adminHandler() http.Handler {
 	o := n.adminOptions()
-	o.RecentTraffic, o.PurgeLog, o.Folder = n.recentTraffic, purgeLog{n}, n.folder
 	if !n.cfg.IsOld() {
 		return admin.New(o)
 	}
 	n.facade = facade.New(facade.Options{
-		Metrics: o.WriteMetrics, Ready: n.Ready, Buckets: n.facadeBuckets, Stats: n.stats, Prewarm: o.Prewarm, Version: n.options.Version,
+		Metrics: o.WriteMetrics, Ready: n.Ready, Buckets: n.facadeBuckets, Stats: o.Stats,
+		Prewarm: o.Prewarm, Version: n.options.Version,
 	})
 	o.WriteMetrics = n.facade.WriteMetrics
 	n.facade.Admin = admin.New(o)

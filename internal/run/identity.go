@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"rookery/admin"
 	"rookery/internal/certs"
 	"rookery/internal/config"
 	"rookery/internal/peer"
@@ -135,21 +134,4 @@ func watch[T any](n *Node, files string, followed *certs.Followed[T], use func(T
 		<-done
 		return nil
 	})
-}
-
-// expiryWarning is how long before its expiry a certificate is reported in /health.
-const expiryWarning = 24 * time.Hour
-
-// identityHealth reports a certificate that needs to be renewed.
-func (n *Node) identityHealth(h *admin.Health) {
-	if n.files.certs == nil {
-		return
-	}
-	end := n.files.certs.Value().Expires()
-	switch left := time.Until(end); {
-	case left <= 0:
-		h.Reasons = append(h.Reasons, certificateExpired.text())
-	case left < expiryWarning:
-		h.Reasons = append(h.Reasons, certificateExpires.text(end.UTC().Format(time.RFC3339)))
-	}
 }

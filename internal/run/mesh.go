@@ -22,7 +22,8 @@ func (n *Node) newMesh() *mesh.Mesh {
 
 // serveMesh registers the paths of all features, and serves them to other nodes.
 func (n *Node) serveMesh() {
-	n.answerViews(n.mesh.Mux())
+	n.views.register()
+	n.ledgerKeeper.Register()
 	prewarm.Handle(n.mesh.Mux(), n.prewarm.Load)
 	listings.Handle(n.mesh.Mux(), n.node)
 	n.serve("requests of other nodes", n.mesh, n.mesh.Serve)

@@ -8,12 +8,15 @@ import (
 
 	"rookery/docs"
 	"rookery/internal/obs/metricspage"
+	"rookery/internal/status"
 )
 
 // metricsPage returns the page that Prometheus scrapes.
 func (n *Node) metricsPage() *metricspage.Page {
 	n.metrics.RegisterMetricsWriter(n.writePrices)
-	n.metrics.GetOrCreateGauge("rookery_cluster_members_without_zone", func() float64 { return float64(len(n.nodesWithoutZone())) })
+	n.metrics.GetOrCreateGauge("rookery_cluster_members_without_zone", func() float64 {
+		return float64(len(status.NodesWithoutZone(&n.members)))
+	})
 	n.metrics.GetOrCreateGauge("rookery_cluster_members_expected", func() float64 { return float64(max(n.cfg.Cluster.Expect, 1)) })
 	return &metricspage.Page{Set: n.metrics, Docs: docs.Metrics, Exemplars: &n.exemplars}
 }

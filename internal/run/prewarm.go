@@ -84,7 +84,7 @@ func (n prewarmNode) Ring() *ring.Snapshot { return n.ring.Load() }
 
 func (n prewarmNode) IsStored(key object.Key, info *object.Info, extent int64) bool {
 	if info == nil {
-		held, ok := n.held(key)
+		held, ok := n.views.cache.Held(key)
 		if !ok || held.Info.Size > object.ExtentBytes || time.Since(held.Info.Validated) >= held.Fresh {
 			return false
 		}

@@ -8,14 +8,6 @@ import (
 	"rookery/internal/config"
 )
 
-// health reports a refused configuration for /health.
-func (r *reloads) health() []string {
-	if why := r.refused.Load(); why != nil {
-		return []string{reloadRefused.text(*why)}
-	}
-	return nil
-}
-
 // restartError lists the keys that a reload cannot change.
 type restartError []string
 

@@ -34,6 +34,7 @@ import (
 	"rookery/internal/prewarm"
 	"rookery/internal/purge"
 	"rookery/internal/savings"
+	"rookery/internal/status"
 	"rookery/internal/turns"
 	"rookery/internal/writes"
 	"rookery/internal/yatagarasu/facade"
@@ -81,26 +82,26 @@ type Node struct {
 	store *store.Store
 	ring  *ring.Ring
 	// allZones is the ring of all zones if ring is that of this node's zone, and nil otherwise.
-	allZones *ring.Ring
-	purges   *purge.State
-	turns    *turns.Turns
-	node     *node.Node
-	core     *gateway.Core
-	client   *peer.Client   // nil for a node alone
-	peers    *peer.Server   // nil for a node alone
-	self     *peer.Identity // nil for a node alone
-	files    identityFiles
-	members  mesh.Members
-	mesh     *mesh.Mesh
-	council  councilRef
-	writer   *writes.Writer
-	cluster  *cluster.Cluster
-	audit    *audit.Log // nil if disabled
-	ledger   *savings.Ledger
-	hottest  *hottest.Counter
-	tracer   *trace.Tracer // nil if disabled
-	// histories are the traffic and the purges that the operators' page shows.
-	histories histories
+	allZones     *ring.Ring
+	purges       *purge.State
+	turns        *turns.Turns
+	node         *node.Node
+	core         *gateway.Core
+	client       *peer.Client   // nil for a node alone
+	peers        *peer.Server   // nil for a node alone
+	self         *peer.Identity // nil for a node alone
+	files        identityFiles
+	members      mesh.Members
+	mesh         *mesh.Mesh
+	council      councilRef
+	writer       *writes.Writer
+	cluster      *cluster.Cluster
+	audit        *audit.Log // nil if disabled
+	ledger       *savings.Ledger
+	ledgerKeeper *status.LedgerKeeper
+	views        views
+	hottest      *hottest.Counter
+	tracer       *trace.Tracer // nil if disabled
 	// exemplars are the latest traced requests.
 	exemplars metricspage.Exemplars
 	// forecast simulates the disk with other sizes.
@@ -114,7 +115,7 @@ type Node struct {
 	publicServer      *gateway.Front
 	adminServer       *http.Server
 	ready             chan struct{} // closed when the node has joined the ring
-	stage             atomic.Int32  // a stage, until ready is closed
+	stage             atomic.Int32  // a status.Stage, until ready is closed
 	draining          atomic.Bool
 
 	live    atomic.Pointer[generation]
@@ -161,7 +162,9 @@ func Start(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	n.hottest = hottest.New(cfg.Savings.PrefixDepth, time.Now)
 	n.metrics.NewGauge(fmt.Sprintf("rookery_build_info{version=%q,go=%q,ring=%q}", o.Version, runtime.Version(), o.fingerprint), func() float64 { return 1 })
 	steps := []func(context.Context) error{
-		n.openAudit, n.openTracing, n.listen, n.openStore, n.openLedger, n.openOrigins, n.openNode, n.joinCluster, n.joinCouncil, n.watchCouncil, n.openWrites, n.openPrewarm, n.keepHistories, n.serveAdmin, n.prepareLedgerHandOver, n.servePublic, n.becomeReady, n.openReloads, n.followSecrets,
+		n.openAudit, n.openTracing, n.listen, n.openStore, n.openLedger, n.openOrigins, n.openNode, n.openViews,
+		n.joinCluster, n.joinCouncil, n.watchCouncil, n.openWrites, n.openPrewarm, n.keepHistories,
+		n.serveAdmin, n.prepareLedgerHandOver, n.servePublic, n.becomeReady, n.openReloads, n.followSecrets,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
@@ -240,6 +243,18 @@ func (n *Node) AdminAddr() net.Addr { return n.operators.Addr() }
 
 // Ready reports whether the node may serve clients.
 func (n *Node) Ready() bool { return n.joined() && !n.draining.Load() }
+
+// Joined returns a channel that is closed when the node is ready for clients for the first
+// time.
+func (n *Node) Joined() <-chan struct{} { return n.ready }
+
+// progress returns how far the node has come since its start, and whether it is draining.
+func (n *Node) progress() (stage status.Stage, draining bool) {
+	if n.joined() {
+		return status.Joined, n.draining.Load()
+	}
+	return status.Stage(n.stage.Load()), n.draining.Load()
+}
 
 func (n *Node) joined() bool {
 	select {

@@ -153,11 +153,3 @@ func (n *Node) recordSecrets(err error) {
 		n.log.Error("reloading changed files failed, the previous ones stay in use", "files", "secrets", "err", err)
 	}
 }
-
-// health reports refused files for /health.
-func (s *secretFiles) health() []string {
-	if why := s.refused.Load(); why != nil {
-		return []string{secretRefused.text(*why)}
-	}
-	return nil
-}

@@ -1,4 +1,4 @@
-package run
+package status
 
 import "fmt"
 
@@ -72,22 +72,28 @@ var reasons = [reasonCount]struct{ state, cure string }{
 		"nodes of another council, whose purges do not reach this node, nor this node's purges them: %s",
 		"if this lasts for a minute, stop the nodes of one council, empty their node.data_dir, and start them again",
 	},
-	purgesWait: {"purges waiting on this node for a quorum: %d", "bring back the voters that `rookery status` names; the purges then complete"},
+	purgesWait: {
+		"purges waiting on this node for a quorum: %d",
+		"bring back the voters that `rookery status` names; the purges then complete",
+	},
 	notFounded: {
 		"it is in no council yet; %s founds one when %d nodes are there (cluster.founder, cluster.expect)",
 		"start the founder and the missing nodes, or correct these keys",
 	},
 	notInvited: {
 		"it is in no council yet, and no leader has invited it to that of %s",
-		"open the port of cluster.peer_bind, and bring back that council's voters; if the disks of most are gone, run `rookery council new`, best on a node named here",
+		"open the port of cluster.peer_bind, and bring back that council's voters; " +
+			"if the disks of most are gone, run `rookery council new`, best on a node named here",
 	},
 	noLeader: {
 		"no leader of the council reaches this node: is there a quorum of %s?",
-		"bring back most of these voters, and open the port of cluster.peer_bind between them; if they are gone for good, run `rookery council new` on one node",
+		"bring back most of these voters, and open the port of cluster.peer_bind between them; " +
+			"if they are gone for good, run `rookery council new` on one node",
 	},
 	quorumLost: {
-		"no leader of the council reaches this node: the quorum is lost for good, because these voters have returned with empty disks: %s",
-		"run `rookery council new` on one node",
+		"no leader of the council reaches this node: the quorum is lost for good, " +
+			"because these voters have returned with empty disks: %s",
+		LostQuorumCure,
 	},
 	notGranted: {
 		"%s, the leader of the council, has granted none",
@@ -100,14 +106,19 @@ var reasons = [reasonCount]struct{ state, cure string }{
 	isDraining: {"the node is draining", "nothing, it stops after server.drain; start it again to bring it back"},
 }
 
-const renewCertificate = "write a new certificate and key to its files, for example with `rookery certs`; no restart is needed"
+// LostQuorumCure is what an operator does if the council has lost its quorum for good.
+const LostQuorumCure = "run `rookery council new` on one node"
+
+const renewCertificate = "write a new certificate and key to its files, for example with `rookery certs`; " +
+	"no restart is needed"
 
 // text returns the state and its cure.
 func (r reason) text(args ...any) string {
-	return fmt.Sprintf(withCure(reasons[r].state, reasons[r].cure), args...)
+	return fmt.Sprintf(WithCure(reasons[r].state, reasons[r].cure), args...)
 }
 
-func withCure(state, cure string) string {
+// WithCure joins a problem and what an operator does about it.
+func WithCure(state, cure string) string {
 	if state[len(state)-1] != '?' {
 		state += "."
 	}

@@ -1,8 +1,7 @@
-package run
+package status
 
 import (
 	"bufio"
-	"bytes"
 	"math"
 	"regexp"
 	"slices"
@@ -13,13 +12,6 @@ import (
 )
 
 var label = regexp.MustCompile(`(\w+)="((?:[^"\\]|\\.)*)"`)
-
-// traffic returns the answers to clients since the node started.
-func (n *Node) traffic() admin.Traffic {
-	var text bytes.Buffer
-	n.metrics.WritePrometheus(&text)
-	return trafficOf(bufio.NewScanner(&text))
-}
 
 // trafficOf adds up the answers to clients in the node's own metrics. Requests without a bucket,
 // such as probes, do not count.

@@ -1,4 +1,4 @@
-package run
+package status
 
 import (
 	"fmt"
@@ -6,11 +6,12 @@ import (
 	"strings"
 
 	"rookery/cluster"
+	"rookery/internal/mesh"
 )
 
-// nodesWithoutZone returns the live nodes that have no zone. A single node needs none.
-func (n *Node) nodesWithoutZone() (names []string) {
-	all, _ := n.members.All()
+// NodesWithoutZone returns the live nodes that have no zone. A single node needs none.
+func NodesWithoutZone(members *mesh.Members) (names []string) {
+	all, _ := members.All()
 	live := 0
 	for _, m := range all {
 		if m.State == cluster.Failed {
@@ -28,9 +29,9 @@ func (n *Node) nodesWithoutZone() (names []string) {
 }
 
 // zoneWarnings returns what a report of savings must say while zones are unknown.
-func (n *Node) zoneWarnings() []string {
+func zoneWarnings(members *mesh.Members) []string {
 	const maxNames = 3
-	names := slices.Sorted(slices.Values(n.nodesWithoutZone()))
+	names := slices.Sorted(slices.Values(NodesWithoutZone(members)))
 	if len(names) == 0 {
 		return nil
 	}
@@ -38,6 +39,7 @@ func (n *Node) zoneWarnings() []string {
 	if len(names) > maxNames {
 		listed += fmt.Sprintf(" and %d more", len(names)-maxNames)
 	}
-	return []string{"The zones of some nodes are unknown (" + listed + "), so bytes between zones count as free, and the saving may be a loss. " +
+	return []string{"The zones of some nodes are unknown (" + listed + "), " +
+		"so bytes between zones count as free, and the saving may be a loss. " +
 		"Set node.zone or node.zone_file on each node, also if all are in one zone."}
 }

@@ -1,0 +1,101 @@
+package status
+
+import (
+	"rookery/admin"
+	"rookery/internal/config"
+	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/node"
+	"rookery/store"
+)
+
+// Cache is the view of this node's cache.
+type Cache struct {
+	Node    *node.Node
+	Store   *store.Store
+	Purges  *purge.State
+	Current Current
+}
+
+// Stats returns the cache's size and its reads since the node started.
+func (c *Cache) Stats() admin.Stats {
+	s := c.Store.Stats()
+	count, bytes := c.Node.Flights()
+	v := admin.Stats{
+		Disk: admin.Disk{
+			CapacityBytes: s.Capacity, UsedBytes: s.Used, Segments: s.Segments, Full: s.Full,
+			Evictions: s.EvictedRecords, ReclaimedBytes: s.ReclaimedBytes,
+			ReinsertedBytes: s.ReinsertedBytes, CorruptRecords: s.CorruptRecords,
+		},
+		Hot:     admin.Hot{CapacityBytes: s.HotCapacity, UsedBytes: s.HotBytes, Entries: s.HotEntries},
+		Flights: admin.Flights{Count: count, Bytes: bytes},
+		Buckets: make(map[string]admin.Reads),
+	}
+	_, origins := c.Current()
+	for bucket, r := range c.Node.Reads() {
+		o := origins[bucket]
+		if o == nil { // a reload is adding or removing the bucket
+			continue
+		}
+		requests, received := o.Counts()
+		reads := readsView(r)
+		reads.Origin = admin.Origin{Requests: requests, Bytes: received}
+		v.Buckets[bucket] = reads
+		v.Reads = addReads(v.Reads, reads)
+	}
+	return v
+}
+
+// readsView converts a node's counters into tiers. The misses of one tier are the requests to
+// the next.
+func readsView(r node.Reads) admin.Reads {
+	below := r.Misses + r.Bypassed
+	return admin.Reads{
+		Hot:  admin.Tier{Hits: r.Hot, Misses: r.Disk + below},
+		Disk: admin.Tier{Hits: r.Disk, Misses: below},
+		Peer: admin.Tier{Hits: r.PeerHits, Misses: r.PeerMisses},
+
+		Bypassed: r.Bypassed, Collapsed: r.Collapsed,
+	}
+}
+
+func addReads(a, b admin.Reads) admin.Reads {
+	tier := func(a, b admin.Tier) admin.Tier {
+		return admin.Tier{Hits: a.Hits + b.Hits, Misses: a.Misses + b.Misses}
+	}
+	return admin.Reads{
+		Hot: tier(a.Hot, b.Hot), Disk: tier(a.Disk, b.Disk), Peer: tier(a.Peer, b.Peer),
+		Origin: admin.Origin{Requests: a.Origin.Requests + b.Origin.Requests, Bytes: a.Origin.Bytes + b.Origin.Bytes},
+
+		Bypassed: a.Bypassed + b.Bypassed, Collapsed: a.Collapsed + b.Collapsed,
+	}
+}
+
+// Held returns this node's cached data of an object, in memory and on disk.
+func (c *Cache) Held(key object.Key) (admin.Held, bool) {
+	key = c.Node.Placed(key)
+	hot, inMemory := c.Store.Hot(key)
+	info, onDisk := c.Store.Info(key)
+	switch {
+	case !inMemory && !onDisk:
+		return admin.Held{}, false
+	case !onDisk:
+		info = hot.Info
+	}
+	cfg, _ := c.Current()
+	settings := cfg.Bucket(key.Bucket)
+	if settings == nil { // a reload has removed the bucket
+		settings = &config.Bucket{}
+	}
+	fresh := settings.Rules.For(key.Name, &settings.Freshness).Lifetime(&info).Fresh
+	switch c.Purges.Judge(key, info.Tags(settings.TagHeaders), info.Note) {
+	case purge.Dead: // it is still on the disk, but never served
+		return admin.Held{}, false
+	case purge.Stale, purge.Suspect: // it is revalidated first
+		fresh = 0
+	}
+	return admin.Held{
+		Info: info, Hot: inMemory, Fresh: fresh,
+		HasChunk: func(chunk int64) bool { return c.Store.Has(key, info.Version, chunk) },
+	}, true
+}
