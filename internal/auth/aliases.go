@@ -6,26 +6,44 @@ import (
 	"rookery/internal/auth/sigv4"
 )
 
-// These names have moved to other packages.
 type (
-	Issuer          = jwt.Issuer
-	JWKS            = jwt.JWKS
-	JWT             = jwt.Verifier
-	JWTOptions      = jwt.Options
-	Key             = jwt.Key
-	Source          = jwt.Source
-	SourceType      = jwt.SourceType
-	OPA             = policy.OPA
-	OPAOptions      = policy.OPAOptions
-	OpenFGA         = policy.OpenFGA
-	OpenFGAOptions  = policy.OpenFGAOptions
-	PolicyServer    = policy.Server
-	Template        = policy.Template
-	TemplatePart    = policy.TemplatePart
-	ForS3           = sigv4.ForS3
-	InvalidHash     = sigv4.InvalidHash
-	SigV4           = sigv4.Verifier
-	SigV4Key        = sigv4.Key
+	// Issuer is the former name of jwt.Issuer.
+	Issuer = jwt.Issuer
+	// JWKS is the former name of jwt.JWKS.
+	JWKS = jwt.JWKS
+	// JWT is the former name of jwt.Verifier.
+	JWT = jwt.Verifier
+	// JWTOptions is the former name of jwt.Options.
+	JWTOptions = jwt.Options
+	// Key is the former name of jwt.Key.
+	Key = jwt.Key
+	// Source is the former name of jwt.Source.
+	Source = jwt.Source
+	// SourceType is the former name of jwt.SourceType.
+	SourceType = jwt.SourceType
+	// OPA is the former name of policy.OPA.
+	OPA = policy.OPA
+	// OPAOptions is the former name of policy.OPAOptions.
+	OPAOptions = policy.OPAOptions
+	// OpenFGA is the former name of policy.OpenFGA.
+	OpenFGA = policy.OpenFGA
+	// OpenFGAOptions is the former name of policy.OpenFGAOptions.
+	OpenFGAOptions = policy.OpenFGAOptions
+	// PolicyServer is the former name of policy.Server.
+	PolicyServer = policy.Server
+	// Template is the former name of policy.Template.
+	Template = policy.Template
+	// TemplatePart is the former name of policy.TemplatePart.
+	TemplatePart = policy.TemplatePart
+	// ForS3 is the former name of sigv4.ForS3.
+	ForS3 = sigv4.ForS3
+	// InvalidHash is the former name of sigv4.InvalidHash.
+	InvalidHash = sigv4.InvalidHash
+	// SigV4 is the former name of sigv4.Verifier.
+	SigV4 = sigv4.Verifier
+	// SigV4Key is the former name of sigv4.Key.
+	SigV4Key = sigv4.Key
+	// UnsignedHeaders is the former name of sigv4.UnsignedHeaders.
 	UnsignedHeaders = sigv4.UnsignedHeaders
 )
 

@@ -6,15 +6,21 @@ import (
 	"rookery/internal/s3api"
 )
 
-// The types in the methods of a Guard. They are declared in the packages of the schemes, or in one that these share.
 type (
-	Denied   = authn.Denied
-	Form     = authn.Form
-	Header   = authn.Header
+	// Denied is the error of a refused request.
+	Denied = authn.Denied
+	// Form has the fields of a browser's upload.
+	Form = authn.Form
+	// Header has the header fields of a request.
+	Header = authn.Header
+	// Identity is the authenticated client.
 	Identity = authn.Identity
-	Request  = authn.Request
-	Told     = authn.Told
-	Payload  = sigv4.Payload
+	// Request is what a Guard decides on.
+	Request = authn.Request
+	// Told is the reason that a refused client receives.
+	Told = authn.Told
+	// Payload is the decoded body of a request.
+	Payload = sigv4.Payload
 )
 
 // Action is what a client must be allowed to do.

@@ -5,14 +5,19 @@ import "rookery/internal/origin/s3client"
 // Care is the former name of Protection.
 type Care = Protection
 
-// These names have moved to package s3client.
 type (
-	Ambient     = s3client.Ambient
-	Cause       = s3client.Cause
-	Checked     = s3client.Checked
-	Client      = s3client.Client
+	// Ambient is the former name of s3client.Ambient.
+	Ambient = s3client.Ambient
+	// Cause is the former name of s3client.Cause.
+	Cause = s3client.Cause
+	// Checked is the former name of s3client.Checked.
+	Checked = s3client.Checked
+	// Client is the former name of s3client.Client.
+	Client = s3client.Client
+	// Credentials is the former name of s3client.Credentials.
 	Credentials = s3client.Credentials
-	Usage       = s3client.Usage
+	// Usage is the former name of s3client.Usage.
+	Usage = s3client.Usage
 )
 
 // These names have moved to package s3client.
