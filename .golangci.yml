@@ -131,11 +131,11 @@ linters:
           deny: [{pkg: rookery, desc: this package imports no other}]
         leaves:
           files:
-            - "${base-path}/internal/origin/*.go"
+            - "${base-path}/internal/origin/s3client/*.go"
             - "${base-path}/store/*.go"
             - "${base-path}/ring/*.go"
             - "${base-path}/internal/purge/*.go"
-            - "${base-path}/internal/auth/*.go"
+            - "${base-path}/internal/auth/authn/*.go"
             - "${base-path}/internal/config/*.go"
             - "${base-path}/internal/certs/*.go"
             - "${base-path}/internal/savings/*.go"
@@ -145,6 +145,21 @@ linters:
           list-mode: lax
           allow: [rookery/internal/object$, rookery/internal/s3api$, rookery/internal/netguard$, rookery/internal/obs, rookery/internal/savedtext, rookery/internal/duration$, rookery/internal/yatagarasu$]
           deny: [{pkg: rookery, desc: this package imports object and no other package}]
+        origin:
+          files: ["${base-path}/internal/origin/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/origin/s3client$, rookery/internal/object$, rookery/internal/obs]
+          deny: [{pkg: rookery, desc: "origin knows s3client and object"}]
+        auth:
+          files: ["${base-path}/internal/auth/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/auth/authn$, rookery/internal/auth/jwt$, rookery/internal/auth/sigv4$, rookery/internal/auth/policy$, rookery/internal/s3api$]
+          deny: [{pkg: rookery, desc: "auth knows its own packages and s3api"}]
+        auth-parts:
+          files: ["${base-path}/internal/auth/jwt/*.go", "${base-path}/internal/auth/sigv4/*.go", "${base-path}/internal/auth/policy/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/auth/authn$, rookery/internal/s3api$, rookery/internal/netguard$, rookery/internal/obs]
+          deny: [{pkg: rookery, desc: "jwt, sigv4 and policy know authn, s3api and netguard"}]
         peer:
           files: ["${base-path}/internal/peer/*.go", "!$test"]
           list-mode: lax
@@ -177,7 +192,7 @@ linters:
         gateway:
           files: ["${base-path}/gateway/**/*.go", "${base-path}/gateway/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/object$, rookery/node$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/limit$, rookery/internal/audit$, rookery/internal/obs, rookery/internal/turns$, rookery/internal/sockets$, rookery/gateway]
+          allow: [rookery/internal/object$, rookery/node$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/limit$, rookery/internal/auth/sigv4$, rookery/internal/audit$, rookery/internal/obs, rookery/internal/turns$, rookery/internal/sockets$, rookery/gateway]
           deny: [{pkg: rookery, desc: "gateway knows node, s3api, auth, limit, audit and object"}]
         admin:
           files: ["${base-path}/admin/*.go", "!$test"]
@@ -189,6 +204,21 @@ linters:
           list-mode: lax
           allow: [rookery/internal/purge$]
           deny: [{pkg: rookery, desc: history imports purge alone}]
+        access:
+          files: ["${base-path}/internal/access/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/auth, rookery/internal/config$, rookery/internal/object$, rookery/internal/savedtext$]
+          deny: [{pkg: rookery, desc: access turns the configuration into the guards of auth}]
+        mesh:
+          files: ["${base-path}/internal/mesh/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/cluster$]
+          deny: [{pkg: rookery, desc: mesh imports cluster alone; features register their own paths}]
+        status:
+          files: ["${base-path}/internal/status/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/admin$, rookery/cluster$, rookery/node$, rookery/store$, rookery/internal/certs$, rookery/internal/config$, rookery/internal/council$, rookery/internal/forecast$, rookery/internal/history$, rookery/internal/hottest$, rookery/internal/mesh$, rookery/internal/object$, rookery/internal/origin$, rookery/internal/purge$, rookery/internal/savings$]
+          deny: [{pkg: rookery, desc: status reads the parts of a node for admin and does not import the gateway}]
         writes:
           files: ["${base-path}/internal/writes/*.go", "!$test"]
           list-mode: lax
@@ -197,7 +227,7 @@ linters:
         estimate:
           files: ["${base-path}/internal/estimate/*.go", "${base-path}/internal/estimate/logs/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/estimate/logs$, rookery/internal/forecast$, rookery/internal/savings$, rookery/internal/origin$, rookery/internal/savedtext$, rookery/internal/object$]
+          allow: [rookery/internal/estimate/logs$, rookery/internal/forecast$, rookery/internal/savings$, rookery/internal/origin$, rookery/internal/origin/s3client$, rookery/internal/savedtext$, rookery/internal/object$]
           deny: [{pkg: rookery, desc: "estimate knows forecast, savings, origin and object"}]
         facade:
           files: ["${base-path}/internal/yatagarasu/facade/*.go", "!$test"]
@@ -221,6 +251,7 @@ linters:
           files: ["$all", "!$test", "!${base-path}/bench/**/*.go"]
           list-mode: lax
           deny:
+            - {pkg: rookery/internal/auth/authtest, desc: for tests}
             - {pkg: rookery/internal/certtest, desc: for tests}
             - {pkg: rookery/internal/manual, desc: for tests}
             - {pkg: rookery/internal/ports, desc: for tests and benchmarks}
@@ -244,26 +275,26 @@ linters:
           list-mode: lax
           deny: [{pkg: github.com/maypok86/otter, desc: the hot set belongs to store}]
         aws:
-          files: ["$all", "!$test", "!${base-path}/internal/origin/*.go"]
+          files: ["$all", "!$test", "!${base-path}/internal/origin/s3client/*.go"]
           list-mode: lax
           deny:
-            - {pkg: github.com/aws, desc: S3 and its credentials belong to origin}
+            - {pkg: github.com/aws, desc: S3 and its credentials belong to s3client}
         raft:
           files: ["$all", "!$test", "!${base-path}/internal/council/*.go"]
           list-mode: lax
           deny: [{pkg: github.com/hashicorp/raft, desc: the log belongs to council}]
         jwt:
-          files: ["$all", "!$test", "!${base-path}/internal/auth/*.go", "!${base-path}/internal/demo/*.go", "!${base-path}/bench/**/*.go"]
+          files: ["$all", "!$test", "!${base-path}/internal/auth/{jwt,authtest}/*.go", "!${base-path}/internal/demo/*.go", "!${base-path}/bench/**/*.go"]
           list-mode: lax
           deny:
-            - {pkg: github.com/golang-jwt, desc: tokens belong to auth}
-            - {pkg: github.com/MicahParks, desc: tokens belong to auth}
+            - {pkg: github.com/golang-jwt, desc: tokens belong to auth/jwt}
+            - {pkg: github.com/MicahParks, desc: tokens belong to auth/jwt}
         yaml:
           files: ["$all", "!$test", "!${base-path}/internal/config/*.go"]
           list-mode: lax
           deny: [{pkg: github.com/goccy/go-yaml, desc: the configuration belongs to config}]
         groupcache:
-          files: ["$all", "!$test", "!${base-path}/node/*.go", "!${base-path}/node/flight/*.go", "!${base-path}/internal/auth/*.go"]
+          files: ["$all", "!$test", "!${base-path}/node/*.go", "!${base-path}/node/flight/*.go", "!${base-path}/internal/auth/{policy,sigv4}/*.go"]
           list-mode: lax
           deny: [{pkg: github.com/golang/groupcache, desc: small caches belong to node, flight and auth}]
         kong:
@@ -286,7 +317,7 @@ linters:
     generated: strict
     rules:
       # Tests are stories: long, straight, and about what a failure would show.
-      - path: _test\.go|^internal/(certtest|s3test)/
+      - path: _test\.go|^internal/(auth/authtest|certtest|s3test)/
         linters: [funlen, gocyclo, bodyclose, unparam, nestif, misspell, errcheck, errorlint, forbidigo]
       - path: _test\.go
         linters: [revive]

@@ -95,7 +95,7 @@ fuzz: ## Fuzz every target (FUZZTIME=1m each)
 test-real: build ## Test against versitygw and MinIO, each in its own process
 	@.ci/tools versitygw minio
 	ROOKERY_REAL_ORIGINS='$(CURDIR)/.tools' ROOKERY_ACCESS='$(CURDIR)/bin/rookery' AWS_EC2_METADATA_DISABLED=true CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -run Real -v \
-		./internal/origin ./admin ./internal/run ./bench/access
+		./internal/origin/... ./admin ./internal/run ./bench/access
 
 .PHONY: test-clients
 test-clients: build ## Test with aws-cli, boto3, rclone, s3cmd, mc, restic, docker-registry, the Go and JavaScript SDKs
