@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"rookery/internal/s3api"
 )
 
 // maxAgentBytes is how much of a User-Agent goes into the log.
@@ -119,8 +121,8 @@ func attrsOf(a *Answer, err error) []slog.Attr {
 
 // levelOf returns Error for unexpected errors, and Warn for failures of the origin or the
 // cluster.
-func levelOf(p *problem) slog.Level {
-	if p == internalError {
+func levelOf(p *s3api.Error) slog.Level {
+	if p == s3api.ErrInternal {
 		return slog.LevelError
 	}
 	return slog.LevelWarn

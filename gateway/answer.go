@@ -9,6 +9,7 @@ import (
 
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // Answer is what an engine writes to the client: the status, the header block and, through
@@ -79,27 +80,27 @@ func (a *Answer) drop() {
 
 // refuse turns an error into an answer, and logs failures of the node and of the origin.
 func (a *Answer) refuse(ctx context.Context, err error) {
-	p := problemOf(ctx, err)
-	a.failure = p.code
+	p := s3api.ErrorOf(ctx, err)
+	a.failure = p.Code
 	if errors.Is(err, object.ErrBusy) { // the memory limit or a queue is full
 		a.core.slow.endSlowest(atS3Of(nil))
 	}
-	if p.status >= 500 && p.status != http.StatusNotImplemented {
+	if p.Status >= 500 && p.Status != http.StatusNotImplemented {
 		message := "read failed"
 		if isWrite(a.method) {
 			message = "write failed"
 		}
 		a.core.log.LogAttrs(ctx, levelOf(p), message, attrsOf(a, err)...)
 	}
-	a.Status = p.status
-	if p.status == statusClientGone {
+	a.Status = p.Status
+	if p.Status == s3api.StatusClientGone {
 		a.drop()
 		return
 	}
-	a.text = p.document(a.resource, a.requestID)
+	a.text = p.Document(a.resource, a.requestID)
 	a.Header = a.errorFields(p, err)
 	a.trimForHead()
-	a.usePage(p.code)
+	a.usePage(p.Code)
 }
 
 // plain answers a probe with one word, or with an object that has it as its status. It gives no reasons.

@@ -17,19 +17,19 @@ func attributesOf(r *Request) (a object.Attributes, err error) {
 	var names []string
 	for name := range commaList(r.list("X-Amz-Object-Attributes")) {
 		if !slices.Contains(attributeNames, name) {
-			return a, invalidAttributes
+			return a, s3api.ErrInvalidAttributes
 		}
 		names = append(names, name)
 	}
 	if len(names) == 0 {
-		return a, noAttributes
+		return a, s3api.ErrNoAttributes
 	}
 	slices.Sort(names) // the same names in another order are the same query
 	a.Names = strings.Join(slices.Compact(names), ",")
 	most, isNumber := s3api.SmallNumber(r.first("X-Amz-Max-Parts"))
 	from, isMarker := s3api.SmallNumber(r.first("X-Amz-Part-Number-Marker"))
 	if !isNumber || !isMarker {
-		return a, invalidMaxParts
+		return a, s3api.ErrInvalidMaxParts
 	}
 	a.MaxParts, a.PartsFrom = most, from
 	return a, nil
@@ -39,7 +39,7 @@ func attributesOf(r *Request) (a object.Attributes, err error) {
 func restoreStatus(r *Request) (asked bool, err error) {
 	for name := range commaList(r.list("X-Amz-Optional-Object-Attributes")) {
 		if name != "RestoreStatus" {
-			return false, invalidAttributes
+			return false, s3api.ErrInvalidAttributes
 		}
 		asked = true
 	}

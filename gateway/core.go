@@ -200,7 +200,7 @@ func (c *Core) answer(ctx context.Context, p *policy, r *Request, a *Answer) err
 	case bucket != nil:
 		a.bucket, a.name = bucket.bucketMeter, bucket.Bucket
 	case virtual || t.Path != "/":
-		return noSuchBucket
+		return s3api.ErrNoSuchBucket
 	}
 	if err := c.shed(p, a); err != nil {
 		return err
@@ -223,7 +223,7 @@ func (c *Core) dispatch(ctx context.Context, p *policy, r *Request, bucket *rout
 	case r.Method == "OPTIONS":
 		return a.answerOptions(bucket)
 	case isWrite(r.Method) && (bucket == nil || !bucket.Writes):
-		return methodNotAllowed
+		return s3api.ErrMethodNotAllowed
 	case bucket == nil && !p.routes.every.isOfS3(t):
 		return c.answerService(ctx, p, r, t.Query, a)
 	case bucket == nil:
@@ -308,7 +308,7 @@ func (p *policy) parse(r *Request, a *Answer) (s3api.Target, error) {
 	}
 	switch {
 	case !p.allows(r):
-		return s3api.Target{}, methodNotAllowed
+		return s3api.Target{}, s3api.ErrMethodNotAllowed
 	case err != nil:
 		return s3api.Target{}, err
 	case !p.answersTo(t.Host):

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // CORSRule lets web pages of other origins read a bucket. Rules mean what they mean in S3 (S3 User
@@ -50,9 +51,9 @@ func newCORS(rules []CORSRule) []corsRule {
 var varyForCORS = object.Field{Name: "Vary", Value: "Origin, Access-Control-Request-Headers, Access-Control-Request-Method"}
 
 var (
-	corsDisabled   = &problem{status: 403, code: "AccessForbidden", message: "CORSResponse: CORS is not enabled for this bucket."}
-	corsNotAllowed = &problem{status: 403, code: "AccessForbidden", message: "CORSResponse: This CORS request is not allowed. This is usually because the evalution of Origin, request method / Access-Control-Request-Method or Access-Control-Request-Headers are not whitelisted by the resource's CORS spec."}
-	corsNoMethod   = &problem{status: 400, code: "BadRequest", message: "Invalid Access-Control-Request-Method: null"}
+	corsDisabled   = &s3api.Error{Status: 403, Code: "AccessForbidden", Message: "CORSResponse: CORS is not enabled for this bucket."}
+	corsNotAllowed = &s3api.Error{Status: 403, Code: "AccessForbidden", Message: "CORSResponse: This CORS request is not allowed. This is usually because the evalution of Origin, request method / Access-Control-Request-Method or Access-Control-Request-Headers are not whitelisted by the resource's CORS spec."}
+	corsNoMethod   = &s3api.Error{Status: 400, Code: "BadRequest", Message: "Invalid Access-Control-Request-Method: null"}
 )
 
 // corsFields returns the CORS fields of an answer to a GET or HEAD, errors included: those of the

@@ -76,7 +76,7 @@ func (a *Answer) preflightAtS3(ctx context.Context, b *route, q object.CORSQuery
 // allow it.
 func (a *Answer) answerOptions(b *route) error {
 	if b == nil || b.CORSOfS3 == nil {
-		return methodNotAllowed
+		return s3api.ErrMethodNotAllowed
 	}
 	a.sendNothing(object.Field{Name: "Allow", Value: "GET, HEAD, OPTIONS"})
 	return nil

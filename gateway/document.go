@@ -21,7 +21,7 @@ const s3Namespace = "http://s3.amazonaws.com/doc/2006-03-01/"
 func (c *Core) answerBucket(ctx context.Context, r *Request, b *route, w *wanted, a *Answer) error {
 	switch {
 	case w.Kind.IsForS3():
-		return notImplemented
+		return s3api.ErrNotImplemented
 	case w.Kind == s3api.HeadBucket, w.Kind == s3api.GetLocation:
 		return b.answerItself(ctx, w.Kind, a)
 	}
@@ -49,7 +49,7 @@ func (r *route) answerItself(ctx context.Context, kind s3api.Kind, a *Answer) er
 	case err != nil:
 		return err
 	case !exists:
-		return noSuchBucket
+		return s3api.ErrNoSuchBucket
 	case kind == s3api.GetLocation:
 		a.sendOwn(r.location())
 	default:
@@ -167,7 +167,7 @@ func (c *Core) answerService(ctx context.Context, p *policy, r *Request, query s
 	case errors.Join(err, existErr) != nil:
 		return errors.Join(err, existErr)
 	case list.HasResource:
-		return notImplemented
+		return s3api.ErrNotImplemented
 	}
 	a.sendOwn(xml.Header + page.document(&list))
 	return nil

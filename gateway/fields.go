@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // defaultContentType is what S3 sends for an object that was stored without a type.
@@ -178,23 +179,23 @@ func wireName(name string) string {
 
 // errorFields is the header block of a problem. Only if the node was called does it have the cache's
 // status; a request that was refused earlier gets none.
-func (a *Answer) errorFields(p *problem, err error) []object.Field {
+func (a *Answer) errorFields(p *s3api.Error, err error) []object.Field {
 	fields := append(make([]object.Field, 0, 8),
 		object.Field{Name: "Content-Type", Value: "application/xml"},
 		object.Field{Name: "Content-Length", Value: strconv.Itoa(len(a.text))})
-	if p.retryAfter > 0 {
-		fields = append(fields, object.Field{Name: "Retry-After", Value: strconv.Itoa(p.retryAfter)})
+	if p.RetryAfter > 0 {
+		fields = append(fields, object.Field{Name: "Retry-After", Value: strconv.Itoa(p.RetryAfter)})
 	}
 	var t fieldText
 	switch {
 	case a.found != nil:
-		t.cacheStatus(a.found, p.status)
+		t.cacheStatus(a.found, p.Status)
 		fields = append(fields, object.Field{Name: "Cache-Status", Value: t.take()}, object.Field{Name: "X-Cache", Value: a.found.Outcome.String()})
 	case !a.answered.IsZero():
-		outcome := t.errorStatus(err, p.status)
+		outcome := t.errorStatus(err, p.Status)
 		fields = append(fields, object.Field{Name: "Cache-Status", Value: t.take()}, object.Field{Name: "X-Cache", Value: outcome.String()})
 	}
-	return a.appendIDs(append(fields, p.fields...))
+	return a.appendIDs(append(fields, p.Header...))
 }
 
 func (a *Answer) plainFields(contentType string) []object.Field {

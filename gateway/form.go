@@ -15,6 +15,7 @@ import (
 
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 const (
@@ -25,9 +26,9 @@ const (
 )
 
 var (
-	malformedForm = &problem{status: 400, code: "MalformedPOSTRequest", message: "The body of your POST request is not well-formed multipart/form-data."}
-	formWithoutIt = &problem{status: 400, code: "InvalidArgument", message: "POST requires exactly one file upload per request."}
-	fieldsTooLong = &problem{status: 400, code: "MaxPostPreDataLengthExceeded", message: "Your POST request fields preceding the upload file were too large."}
+	malformedForm = &s3api.Error{Status: 400, Code: "MalformedPOSTRequest", Message: "The body of your POST request is not well-formed multipart/form-data."}
+	formWithoutIt = &s3api.Error{Status: 400, Code: "InvalidArgument", Message: "POST requires exactly one file upload per request."}
+	fieldsTooLong = &s3api.Error{Status: 400, Code: "MaxPostPreDataLengthExceeded", Message: "Your POST request fields preceding the upload file were too large."}
 )
 
 // hasForm reports whether the request is a POST with the body of a form.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rookery/gateway/http1"
+	"rookery/internal/s3api"
 	"rookery/internal/sockets"
 )
 
@@ -156,7 +157,7 @@ func (c *frontConn) answer(n int) bool {
 	}
 	a := &x.answer
 	core.serve(context.Background(), &x.request, a)
-	last := x.head.Close || !core.ready() || c.front.closing.Load() || a.Status == statusClientGone
+	last := x.head.Close || !core.ready() || c.front.closing.Load() || a.Status == s3api.StatusClientGone
 	x.writer.begin(c, a, last)
 	err := a.Send(&a.context, x.writer.client()) // Send logs the error
 	if err != nil {

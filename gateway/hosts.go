@@ -5,9 +5,11 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"rookery/internal/s3api"
 )
 
-var unknownHost = &problem{status: 403, code: "AccessDenied", message: "The host of this request is not in server.allowed_hosts."}
+var unknownHost = &s3api.Error{Status: 403, Code: "AccessDenied", Message: "The host of this request is not in server.allowed_hosts."}
 
 // answersTo reports whether a request may have this Host field. A web page can make its own name resolve
 // to the node's address (DNS rebinding) and then read the answers, but its requests still carry that name.

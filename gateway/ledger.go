@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // Ledger adds up what clients read, by bucket and object name or list prefix. It must be safe for
@@ -46,7 +47,7 @@ func (c *Core) countOther(a *Answer, sent int64) {
 		separate.CountNotFound(object.Every, "", sent)
 	case isSeparate && a.isNotFound():
 		separate.CountNotFound(a.name, a.key.Name, sent)
-	case a.isRefusal(), a.failure == noSuchBucket.code:
+	case a.isRefusal(), a.failure == s3api.ErrNoSuchBucket.Code:
 	case a.bucket.bucket == object.Every && a.Status != http.StatusNotFound: // the bucket may not exist
 		c.ledger.CountOther(object.Every, "", sent)
 	default:

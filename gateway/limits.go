@@ -9,6 +9,7 @@ import (
 	"rookery/internal/auth"
 	"rookery/internal/limit"
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // limited is the state of a bucket's limits, or of the node's. It survives a reload that leaves the
@@ -54,9 +55,9 @@ func (p *policy) limitOf(bucket string, rates limit.Rates, now time.Time) limite
 func (p *policy) tooLarge(r *Request) error {
 	switch {
 	case p.maxURI > 0 && int64(len(r.Target)) > p.maxURI:
-		return uriTooLong
+		return s3api.ErrURITooLong
 	case p.maxHeader > 0 && r.HeaderBytes > p.maxHeader:
-		return headerTooLarge
+		return s3api.ErrHeaderTooLarge
 	}
 	return nil
 }
@@ -68,9 +69,9 @@ func (p *policy) refuseBody(r *Request) error {
 	case r.BodyBytes == 0:
 		return nil
 	case p.maxBody > 0 && r.BodyBytes > p.maxBody:
-		return bodyTooLarge
+		return s3api.ErrBodyTooLarge
 	}
-	return bodyOfRead
+	return s3api.ErrBodyOfRead
 }
 
 // charges are the limits that a request counts against, and the bytes charged so far.
@@ -120,7 +121,7 @@ func (c *Core) countIdentity(a *Answer, who *auth.Identity) error {
 // charge charges the answer's bytes before the first is sent, so that concurrent requests cannot
 // exceed the limit together. A 429 is free: otherwise an early retry would extend the wait.
 func (a *Answer) charge() {
-	if a.Status != slowDown.status {
+	if a.Status != s3api.ErrSlowDown.Status {
 		a.charges.charged = a.length
 		a.charges.charge(a.started, a.length)
 	}
@@ -151,8 +152,8 @@ func (c *Core) tooMany(prefix string, r *limit.Refusal) error {
 		return nil
 	}
 	c.limitHit(prefix + r.Name())
-	p := *slowDown
-	p.retryAfter = int((r.After + time.Second - 1) / time.Second)
+	p := *s3api.ErrSlowDown
+	p.RetryAfter = int((r.After + time.Second - 1) / time.Second)
 	return &p
 }
 

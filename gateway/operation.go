@@ -92,17 +92,17 @@ func (r *route) readRight(w *wanted, isForwarded bool) s3api.Right {
 }
 
 var (
-	bucketExists = &problem{status: 409, code: "BucketAlreadyOwnedByYou", message: "Your previous request to create the named bucket succeeded and you already own it."}
-	bucketIsNew  = &problem{status: 405, code: "MethodNotAllowed", message: "The bucket does not exist, and the cache creates none. Create it at S3.", fields: methodNotAllowed.fields}
+	bucketExists = &s3api.Error{Status: 409, Code: "BucketAlreadyOwnedByYou", Message: "Your previous request to create the named bucket succeeded and you already own it."}
+	bucketIsNew  = &s3api.Error{Status: 405, Code: "MethodNotAllowed", Message: "The bucket does not exist, and the cache creates none. Create it at S3.", Header: s3api.ErrMethodNotAllowed.Header}
 )
 
 // refusal returns the answer to a write that S3 does not get. The operator decides which buckets there are.
 func (r *route) refusal(ctx context.Context, kind s3api.Kind) error {
 	if kind == s3api.DeleteBucket {
-		return methodNotAllowed
+		return s3api.ErrMethodNotAllowed
 	}
 	if kind != s3api.CreateBucket {
-		return notImplemented
+		return s3api.ErrNotImplemented
 	}
 	switch exists, err := r.exists(ctx); {
 	case err != nil:

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // readPart answers a read of one part of a multipart upload. A HEAD of S3 with the part's number
@@ -60,7 +61,7 @@ const partsCount = "X-Amz-Mp-Parts-Count"
 func partOffset(part *object.Info) (from, size int64, err error) {
 	place := part.Get("Content-Range")
 	if !part.Strong() {
-		return 0, 0, notImplemented // a version of the part could not be matched with one of the object
+		return 0, 0, s3api.ErrNotImplemented // a version of the part could not be matched with one of the object
 	}
 	if place == "" {
 		return 0, part.Size, nil
@@ -77,7 +78,7 @@ func partOffset(part *object.Info) (from, size int64, err error) {
 
 // partVerdict is a 206 unless the conditions or an empty part prevent it.
 func partVerdict(q *question, part *object.Info, from int64) verdict {
-	if status := q.conditions.precondition(part); status != http.StatusOK {
+	if status := q.conditions.Precondition(part); status != http.StatusOK {
 		return verdict{status: status}
 	}
 	if part.Size == 0 {

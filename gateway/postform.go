@@ -58,7 +58,7 @@ func (c *Core) answerForm(ctx context.Context, r *Request, b *route, w *wanted, 
 	return nil
 }
 
-var keyNeeded = &problem{status: 400, code: "InvalidArgument", message: "Bucket POST must contain a field named 'key'.  If it is specified, please check the order of the fields."}
+var keyNeeded = &s3api.Error{Status: 400, Code: "InvalidArgument", Message: "Bucket POST must contain a field named 'key'.  If it is specified, please check the order of the fields."}
 
 // checkFormKey refuses a name that a path could not have.
 func (p *policy) checkFormKey(name string) error {

@@ -47,9 +47,9 @@ func (c *Core) answerObject(ctx context.Context, r *Request, b *route, who *auth
 	a.source, a.ownerSource, a.owner, a.outcome = found.Source, found.OwnerSource, found.Owner, found.Outcome
 	switch v.status {
 	case http.StatusPreconditionFailed:
-		return preconditionFails
+		return s3api.ErrPreconditionFailed
 	case http.StatusRequestedRangeNotSatisfiable:
-		return unsatisfiable(a.rangeHeader, found.Info.Size)
+		return s3api.Unsatisfiable(a.rangeHeader, found.Info.Size)
 	}
 	a.Status, a.verdict = v.status, v
 	if found.Body != nil {
@@ -64,7 +64,7 @@ type question struct {
 	headOnly    bool
 	rng         object.Range
 	rangeHeader string // as received, for the log
-	conditions  conditions
+	conditions  s3api.Conditions
 	wish        *object.Wish   // nil if the bucket ignores Cache-Control of requests
 	overrides   []object.Field // header fields of the answer
 	checksums   bool           // the client asked for checksums
@@ -79,7 +79,7 @@ type question struct {
 // parse fills q from a request for an object.
 func (q *question) parse(r *Request, bucket *route, who *auth.Identity, o *s3api.Operation) error {
 	if o.Overrides != nil && who.Anonymous() {
-		return anonymousOverride
+		return s3api.ErrAnonymousOverride
 	}
 	q.key = object.Key{Bucket: bucket.Bucket, Name: o.Name, Version: o.Version, Part: o.Part}
 	q.headOnly, q.overrides, q.checksums = r.Method == "HEAD", o.Overrides, strings.EqualFold(r.first("X-Amz-Checksum-Mode"), "ENABLED")
@@ -89,14 +89,14 @@ func (q *question) parse(r *Request, bucket *route, who *auth.Identity, o *s3api
 	q.rangeHeader = r.list("Range")
 	q.rng = object.ParseRange(q.rangeHeader)
 	if q.key.Part != 0 && q.rangeHeader != "" {
-		return rangeOfPart
+		return s3api.ErrRangeOfPart
 	}
-	q.conditions = conditions{
-		ifMatch: r.list("If-Match"), ifNoneMatch: r.list("If-None-Match"),
-		ifModifiedSince: r.list("If-Modified-Since"), ifUnmodifiedSince: r.list("If-Unmodified-Since"),
+	q.conditions = s3api.Conditions{
+		IfMatch: r.list("If-Match"), IfNoneMatch: r.list("If-None-Match"),
+		IfModifiedSince: r.list("If-Modified-Since"), IfUnmodifiedSince: r.list("If-Unmodified-Since"),
 	}
 	if q.rng.Kind != object.Whole {
-		q.conditions.ifRange = r.list("If-Range")
+		q.conditions.IfRange = r.list("If-Range")
 	}
 	return nil
 }
@@ -119,7 +119,7 @@ func (q *question) purpose() object.Purpose {
 		return object.ToRead
 	case q.headOnly:
 		return object.ToOpen
-	case q.conditions.ifRange != "" || q.conditions.ifMatch != "" && q.conditions.ifMatch != "*":
+	case q.conditions.IfRange != "" || q.conditions.IfMatch != "" && q.conditions.IfMatch != "*":
 		return object.ToReadPinned
 	}
 	return object.ToRead
@@ -147,11 +147,11 @@ func (v *verdict) hasBody() bool {
 
 // evaluate applies the conditions, then If-Range, then the range to an info (RFC 9110 §13.2.2).
 func (q *question) evaluate(info *object.Info) verdict {
-	if status := q.conditions.precondition(info); status != http.StatusOK {
+	if status := q.conditions.Precondition(info); status != http.StatusOK {
 		return verdict{status: status}
 	}
 	v := verdict{status: http.StatusOK}
-	if q.rng.Kind != object.Whole && q.conditions.rangeHolds(info) {
+	if q.rng.Kind != object.Whole && q.conditions.RangeHolds(info) {
 		v.status, v.rng = http.StatusPartialContent, q.rng
 	}
 	from, to, err := v.rng.Resolve(info.Size)
@@ -174,7 +174,7 @@ const maxOpens = 3
 // so that a cold one costs a single request to S3. The verdict always belongs to the info that is
 // returned with it, and if the verdict has no body, neither has the answer.
 func (c *Core) read(ctx context.Context, q *question) (*object.Answer, verdict, error) {
-	look := q.headOnly || q.conditions.present() && (q.rng.Kind == object.Whole || !q.conditions.onlyPins())
+	look := q.headOnly || q.conditions.Present() && (q.rng.Kind == object.Whole || !q.conditions.OnlyPins())
 	for opens := 1; ; opens++ {
 		rng := q.rng
 		if look {

@@ -11,7 +11,7 @@ import (
 // failsAgainstCache reports whether a client's If-Match has failed without a request to S3. The client may
 // have the ETag from S3 itself, and know a newer version than the cache.
 func (q *question) failsAgainstCache(found *object.Answer, v verdict, err error) bool {
-	if q.conditions.ifMatch == "" || q.wish != nil && q.wish.OnlyIfCached {
+	if q.conditions.IfMatch == "" || q.wish != nil && q.wish.OnlyIfCached {
 		return false
 	}
 	if refused, ok := errors.AsType[*object.OriginError](err); ok {

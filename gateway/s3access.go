@@ -61,8 +61,8 @@ type signedRequest struct {
 }
 
 var (
-	loopDetected     = &problem{status: 508, code: "LoopDetected", message: "The bucket's S3 endpoint leads back to this node. Give s3.endpoint an address that leads to S3."}
-	unknownParameter = &problem{status: 501, code: "NotImplemented", message: "A query string parameter is not known to the cache."}
+	loopDetected     = &s3api.Error{Status: 508, Code: "LoopDetected", Message: "The bucket's S3 endpoint leads back to this node. Give s3.endpoint an address that leads to S3."}
+	unknownParameter = &s3api.Error{Status: 501, Code: "NotImplemented", Message: "A query string parameter is not known to the cache."}
 )
 
 // answerSigned answers a request for a bucket with S3Access.
@@ -145,9 +145,9 @@ func (c *Core) refusedClient(r *Request, b *route, w *wanted, a *Answer, err err
 	if refused.Status == http.StatusForbidden || refused.Status == http.StatusUnauthorized {
 		_ = c.deny(a, r, &auth.Denied{Reason: auth.RefusedByS3}, w.entry(b)) // S3 has given the answer
 	}
-	p := *originProblem(refused)
+	p := *s3api.ErrorOfOrigin(refused)
 	if refused.Code != "" {
-		p.code, p.message, p.more = refused.Code, refused.Message, refused.Details
+		p.Code, p.Message, p.DetailsXML = refused.Code, refused.Message, refused.Details
 	}
 	return fmt.Errorf("%w (%w)", &p, err)
 }

@@ -68,7 +68,7 @@ func signedBody(r *Request, b *route, w *wanted, q *signedRequest) (s3api.Body, 
 	switch {
 	case err != nil:
 	case body.IsEncoded && w.Kind == s3api.DeleteObjects:
-		err = notImplemented
+		err = s3api.ErrNotImplemented
 	case r.Method == http.MethodPut:
 		err = b.checkSize(body.Length)
 	}

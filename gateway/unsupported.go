@@ -5,15 +5,17 @@ import (
 	"errors"
 	"slices"
 	"strings"
+
+	"rookery/internal/s3api"
 )
 
 // Requests that S3 would honour and the cache cannot. They are refused, because ignoring the
 // header would give the client something other than it asked for.
 var (
-	customerKeys = &problem{status: 501, code: "NotImplemented", message: "Objects that are encrypted with customer-provided keys cannot be read or written through this cache: x-amz-server-side-encryption-customer-* is not passed on."}
-	otherObjects = &problem{status: 501, code: "NotImplemented", message: "Writes that rename objects or unpack archives cannot be sent through this cache."}
-	unknownOwner = &problem{status: 501, code: "NotImplemented", message: "The cache cannot tell whose its bucket is: leave out x-amz-expected-bucket-owner."}
-	invalidOwner = &problem{status: 400, code: "InvalidBucketOwnerAWSAccountID", message: "The value of the expected bucket owner parameter must be an AWS account ID"}
+	customerKeys = &s3api.Error{Status: 501, Code: "NotImplemented", Message: "Objects that are encrypted with customer-provided keys cannot be read or written through this cache: x-amz-server-side-encryption-customer-* is not passed on."}
+	otherObjects = &s3api.Error{Status: 501, Code: "NotImplemented", Message: "Writes that rename objects or unpack archives cannot be sent through this cache."}
+	unknownOwner = &s3api.Error{Status: 501, Code: "NotImplemented", Message: "The cache cannot tell whose its bucket is: leave out x-amz-expected-bucket-owner."}
+	invalidOwner = &s3api.Error{Status: 400, Code: "InvalidBucketOwnerAWSAccountID", Message: "The value of the expected bucket owner parameter must be an AWS account ID"}
 )
 
 // ErrOwnerUnknown says that S3 does not reveal the account that owns a bucket.
@@ -61,7 +63,7 @@ func (r *Request) refuseUnsupported(ctx context.Context, b *route) error {
 	case err != nil:
 		return err
 	case !owned:
-		return accessDenied
+		return s3api.ErrAccessDenied
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // UploadLimits bound the uploads to a node or to a bucket. 0 is no limit.
@@ -27,9 +28,9 @@ type uploadLimit struct {
 }
 
 var (
-	uploadTooLarge = &problem{status: 413, code: "EntityTooLarge", message: "Your proposed upload exceeds the maximum allowed size"}
-	tooManyUploads = &problem{status: 503, code: "SlowDown", message: "Please reduce your request rate.", retryAfter: retrySeconds}
-	uploadTooSlow  = &problem{status: 400, code: "RequestTimeout", message: "Your socket connection to the server was not read from or written to within the timeout period."}
+	uploadTooLarge = &s3api.Error{Status: 413, Code: "EntityTooLarge", Message: "Your proposed upload exceeds the maximum allowed size"}
+	tooManyUploads = &s3api.Error{Status: 503, Code: "SlowDown", Message: "Please reduce your request rate.", RetryAfter: s3api.RetrySeconds}
+	uploadTooSlow  = &s3api.Error{Status: 400, Code: "RequestTimeout", Message: "Your socket connection to the server was not read from or written to within the timeout period."}
 )
 
 // beginUpload counts an upload. The caller calls end when the request is over.
@@ -56,7 +57,7 @@ func (r *route) checkSize(bytes int64) error {
 	for _, l := range r.uploads {
 		if l.MaxBytes > 0 && bytes > l.MaxBytes {
 			p := *uploadTooLarge
-			p.details = []object.Field{{Name: "ProposedSize", Value: strconv.FormatInt(bytes, 10)}, {Name: "MaxSizeAllowed", Value: strconv.FormatInt(l.MaxBytes, 10)}}
+			p.Details = []object.Field{{Name: "ProposedSize", Value: strconv.FormatInt(bytes, 10)}, {Name: "MaxSizeAllowed", Value: strconv.FormatInt(l.MaxBytes, 10)}}
 			return &p
 		}
 	}

@@ -62,7 +62,7 @@ func (c *Core) answerPage(ctx context.Context, r *Request, b *route, w *wanted, 
 			return nil
 		}
 	}
-	if err != nil && b.ErrorDocument != "" && isAbsent(problemOf(ctx, err).status) {
+	if err != nil && b.ErrorDocument != "" && isAbsent(s3api.ErrorOf(ctx, err).Status) {
 		a.setErrorPage(c.openBeside(ctx, r, b, w, &object.Ask{Key: object.Key{Name: b.ErrorDocument}, HeadOnly: r.Method == http.MethodHead}, a))
 	}
 	return err

@@ -21,8 +21,8 @@ type Writer interface {
 }
 
 var (
-	incomplete   = &problem{status: 400, code: "IncompleteBody", message: "The request body terminated unexpectedly"}
-	wrongTrailer = &problem{status: 400, code: "MalformedTrailerError", message: "The request contained trailing data that was not well-formed or did not conform to our published schema."}
+	incomplete   = &s3api.Error{Status: 400, Code: "IncompleteBody", Message: "The request body terminated unexpectedly"}
+	wrongTrailer = &s3api.Error{Status: 400, Code: "MalformedTrailerError", Message: "The request contained trailing data that was not well-formed or did not conform to our published schema."}
 )
 
 // answerWrite authorises a request that S3 answers, sends it, and passes S3's answer on. The body is read after every
@@ -143,7 +143,7 @@ func (c *Core) bodyFailed(r *Request, a *Answer, err error) error {
 		return err
 	}
 	if errors.Is(err, auth.ErrChecksum) {
-		p := &problem{status: 400, code: "InvalidRequest", message: "Value for " + r.first("X-Amz-Trailer") + " trailing header is invalid."}
+		p := &s3api.Error{Status: 400, Code: "InvalidRequest", Message: "Value for " + r.first("X-Amz-Trailer") + " trailing header is invalid."}
 		return fmt.Errorf("%w (%w)", p, err)
 	}
 	for _, row := range bodyProblems {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // purgeField tells the client of a write that other nodes may still serve the former object.
@@ -64,22 +65,22 @@ func (c *Core) writeFailed(r *Request, w *object.Write, a *Answer, err error) er
 		a.beginEarly(r, nil)
 		return fmt.Errorf("%w (%w)", problemAfter200(refused, w.Signed != nil), err)
 	case ok && w.Signed == nil:
-		return fmt.Errorf("%w (%w)", refusedByS3(refused), err)
+		return fmt.Errorf("%w (%w)", s3api.RefusedByS3(refused), err)
 	}
 	return c.bodyFailed(r, a, err)
 }
 
 // problemAfter200 has S3's code, by which SDKs decide whether to try again. Its status is for the logs and the metrics.
 // The message may describe the node's credentials or S3's hosts, so only a client that signed for S3 always gets it.
-func problemAfter200(e *object.OriginError, clientSigned bool) *problem {
-	p := &problem{code: e.Code, message: e.Message, more: e.Details}
+func problemAfter200(e *object.OriginError, clientSigned bool) *s3api.Error {
+	p := &s3api.Error{Code: e.Code, Message: e.Message, DetailsXML: e.Details}
 	switch {
-	case e.Code == "", e.Code == internalError.code && !clientSigned:
-		p.code, p.message = internalError.code, internalError.message
+	case e.Code == "", e.Code == s3api.ErrInternal.Code && !clientSigned:
+		p.Code, p.Message = s3api.ErrInternal.Code, s3api.ErrInternal.Message
 	case !clientSigned:
-		p = refusedByS3(&object.OriginError{Status: http.StatusBadRequest, Code: e.Code, Message: e.Message, Details: e.Details})
+		p = s3api.RefusedByS3(&object.OriginError{Status: http.StatusBadRequest, Code: e.Code, Message: e.Message, Details: e.Details})
 	}
-	p.status = http.StatusBadGateway
+	p.Status = http.StatusBadGateway
 	return p
 }
 

@@ -15,8 +15,8 @@ import (
 )
 
 var (
-	twoSettings  = &problem{status: 400, code: "InvalidArgument", message: "An x-amz-* setting has different values in the header and in the query."}
-	formWithCall = &problem{status: 400, code: "InvalidRequest", message: "A form must be sent to the bucket, without a sub-resource."}
+	twoSettings  = &s3api.Error{Status: 400, Code: "InvalidArgument", Message: "An x-amz-* setting has different values in the header and in the query."}
+	formWithCall = &s3api.Error{Status: 400, Code: "InvalidRequest", Message: "A form must be sent to the bucket, without a sub-resource."}
 )
 
 // headerOfWrite returns the request's header together with the settings in its query. It refuses a header that cannot
@@ -100,7 +100,7 @@ func (c *Core) copySource(ctx context.Context, r *Request, p *policy, values []s
 	case from == nil && !object.IsBucketName(key.Bucket):
 		return nil, s3api.InvalidArgument("Invalid copy source bucket name", "x-amz-copy-source", values[0])
 	case from == nil:
-		return nil, noSuchBucket
+		return nil, s3api.ErrNoSuchBucket
 	case p.refusesName(key.Name):
 		return nil, s3api.InvalidArgument("Invalid copy source object key", "x-amz-copy-source", values[0])
 	}

@@ -1,4 +1,4 @@
-package gateway
+package s3api
 
 import (
 	"context"
@@ -47,31 +47,31 @@ func TestErrorsToAnswers(t *testing.T) {
 		{context.Canceled, 503, "ServiceUnavailable", 1, ""}, // cancelled by the node while the client is connected
 		{object.ErrNotHeld, 504, "ServiceUnavailable", 0, ""},
 		{errors.New("boom"), 500, "InternalError", 0, ""},
-		{notImplemented, 501, "NotImplemented", 0, ""},
+		{ErrNotImplemented, 501, "NotImplemented", 0, ""},
 	}
 	for _, c := range cases {
-		p := problemOf(t.Context(), fmt.Errorf("open: %w", c.err))
-		if p.status != c.status || p.code != c.code || p.retryAfter != c.retry || c.message != "" && p.message != c.message {
-			t.Errorf("%v: %d %s %q retry %d, want %d %s %q retry %d", c.err, p.status, p.code, p.message, p.retryAfter, c.status, c.code, c.message, c.retry)
+		p := ErrorOf(t.Context(), fmt.Errorf("open: %w", c.err))
+		if p.Status != c.status || p.Code != c.code || p.RetryAfter != c.retry || c.message != "" && p.Message != c.message {
+			t.Errorf("%v: %d %s %q retry %d, want %d %s %q retry %d", c.err, p.Status, p.Code, p.Message, p.RetryAfter, c.status, c.code, c.message, c.retry)
 		}
 	}
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
-	if p := problemOf(gone, object.ErrBroken); p.status != 499 {
-		t.Errorf("a client that has gone: %d, want 499", p.status)
+	if p := ErrorOf(gone, object.ErrBroken); p.Status != 499 {
+		t.Errorf("a client that has gone: %d, want 499", p.Status)
 	}
 }
 
 func TestProblemDocument(t *testing.T) {
-	p := &problem{code: "NoSuchKey", message: `a < b & "c"`}
+	p := &Error{Code: "NoSuchKey", Message: `a < b & "c"`}
 	var got struct {
 		XMLName                            xml.Name `xml:"Error"`
 		Code, Message, Resource, RequestId string
 	}
-	if err := xml.Unmarshal([]byte(p.document("/b/<k>\x00", "id-1")), &got); err != nil {
+	if err := xml.Unmarshal([]byte(p.Document("/b/<k>\x00", "id-1")), &got); err != nil {
 		t.Fatal(err)
 	}
-	if got.Code != "NoSuchKey" || got.Message != p.message || got.Resource != "/b/<k>\uFFFD" || got.RequestId != "id-1" {
+	if got.Code != "NoSuchKey" || got.Message != p.Message || got.Resource != "/b/<k>\uFFFD" || got.RequestId != "id-1" {
 		t.Errorf("%+v", got)
 	}
 }
