@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/http"
 	"sync"
+
+	"rookery/internal/serve"
 )
 
 // net/http writes through a buffer of 4 KiB, so a small body leaves in two system calls and
@@ -78,8 +80,8 @@ func withBundle(ctx context.Context, c net.Conn) context.Context {
 
 // bundleOf returns the request's connection if the answer is small and has a body. Otherwise it
 // returns nil, on which all methods do nothing.
-func bundleOf(r *http.Request, a *Answer) *bundleConn {
-	if a.length == 0 || a.length > bundleBytes {
+func bundleOf(r *http.Request, x *serve.Exchange) *bundleConn {
+	if x.Length() == 0 || x.Length() > bundleBytes {
 		return nil
 	}
 	b, _ := r.Context().Value(bundleKey{}).(*bundleConn)

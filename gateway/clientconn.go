@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"sync"
 	"sync/atomic"
+
+	"rookery/internal/serve"
 )
 
 // Values of clientConn.since that are not times.
@@ -39,7 +41,7 @@ func (c *clientConn) RemoteAddr() net.Addr {
 		if p, ok := c.tcpConn.(*proxiedConn); ok && p.own() {
 			return
 		}
-		if !c.all.name(c, addressOf(remote.String())) {
+		if !c.all.name(c, serve.AddressOf(remote.String())) {
 			_ = c.Close() // the next read fails
 		}
 	})

@@ -53,7 +53,7 @@ func newDoor(t *testing.T, secure bool, b gateway.ConnectionBounds) *door {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		_ = serve(core, server, d.connections.Listener(proxied))
+		_ = serveOn(core, server, d.connections.Listener(proxied))
 	}()
 	t.Cleanup(func() {
 		server.Close()

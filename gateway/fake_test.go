@@ -222,8 +222,8 @@ func listen(t *testing.T) net.Listener {
 // runs them a second time with ROOKERY_ENGINE=nethttp.
 var onNetHTTP = os.Getenv("ROOKERY_ENGINE") == "nethttp"
 
-// serve runs a server with its Core on ln until it is closed.
-func serve(core *gateway.Core, s *http.Server, ln net.Listener) error {
+// serveOn runs a server with its Core on ln until it is closed.
+func serveOn(core *gateway.Core, s *http.Server, ln net.Listener) error {
 	if onNetHTTP {
 		return gateway.Serve(s, gateway.Listener(ln))
 	}

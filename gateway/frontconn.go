@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rookery/gateway/http1"
+	"rookery/internal/serve"
 )
 
 // The states of a connection of a Front.
@@ -56,9 +57,8 @@ type exchange struct {
 // retained is the part of an exchange to which the node or a guard may keep pointers after the answer
 // was sent.
 type retained struct {
-	head    http1.Head
-	request Request
-	answer  Answer
+	head   http1.Head
+	served serve.Exchange
 }
 
 var exchanges = sync.Pool{New: func() any { return &exchange{retained: new(retained)} }}
@@ -98,7 +98,7 @@ func (c *frontConn) open() step {
 	if remote := c.RemoteAddr(); remote != nil { // may wait for the header of the PROXY protocol
 		c.remote = remote.String()
 	}
-	c.address = addressOf(c.remote)
+	c.address = serve.AddressOf(c.remote)
 	c.counted, _ = c.Conn.(*clientConn)
 	c.watch = c.watchClient
 	if c.tcp == nil {

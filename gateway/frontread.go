@@ -9,6 +9,7 @@ import (
 
 	"rookery/gateway/http1"
 	"rookery/internal/s3api"
+	"rookery/internal/serve"
 	"rookery/internal/sockets"
 )
 
@@ -151,15 +152,15 @@ func (c *frontConn) answer(n int) bool {
 	}
 	x, core := c.exchange, c.front.core
 	x.held, x.scanned = copy(x.in[:], x.in[n:x.held]), 0
-	x.request = Request{
+	served := &x.served
+	served.Request = Request{
 		Method: x.head.Method, Target: x.head.Target, Host: x.head.Host, Header: &x.head, HeaderBytes: x.head.Size,
-		Remote: c.remote, from: c.address, Secure: c.secure != nil, Watch: c.watch,
+		Remote: c.remote, RemoteAddr: c.address, Secure: c.secure != nil, Watch: c.watch,
 	}
-	a := &x.answer
-	core.serve(context.Background(), &x.request, a)
-	last := x.head.Close || !core.ready() || c.front.closing.Load() || a.Status == s3api.StatusClientGone
-	x.writer.begin(c, a, last)
-	err := a.Send(&a.context, x.writer.client()) // Send logs the error
+	core.inner.Serve(context.Background(), served)
+	last := x.head.Close || !core.ready() || c.front.closing.Load() || served.Status == s3api.StatusClientGone
+	x.writer.begin(c, served, last)
+	err := served.Send(served.Context(), x.writer.client()) // Send logs the error
 	if err != nil {
 		x.writer.head = nil // a short answer must not look complete
 	}
@@ -169,8 +170,8 @@ func (c *frontConn) answer(n int) bool {
 // rest makes the connection idle until the next request.
 func (c *frontConn) rest() bool {
 	x := c.exchange
-	if x.answer.reusable() {
-		x.answer, x.request = Answer{}, Request{}
+	if x.served.IsReusable() {
+		x.served = serve.Exchange{}
 	} else {
 		x.retained = new(retained)
 	}

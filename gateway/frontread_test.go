@@ -41,7 +41,7 @@ func TestIdleConnectionsStayOpenUntilTheTimeout(t *testing.T) {
 			ln = gateway.ProxyListener(ln, gateway.ProxyOptions{From: networks("127.0.0.0/8"), Timeout: time.Minute, Metrics: metrics.NewSet()})
 		}
 		done := make(chan struct{})
-		go func() { defer close(done); _ = serve(f.core, server, ln) }()
+		go func() { defer close(done); _ = serveOn(f.core, server, ln) }()
 		t.Cleanup(func() { server.Close(); <-done })
 		for _, requests := range []int{1, 3} {
 			conn, err := net.Dial("tcp", ln.Addr().String())

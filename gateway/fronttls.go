@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/serve"
 )
 
 // recordBytes is the size of a piece of a body in TLS records: each has at most 16 KiB and a few
@@ -27,7 +28,7 @@ var recordBuffers = sync.Pool{New: func() any { return new([recordBytes]byte) }}
 
 // write sends head and b, and returns how many bytes of b were sent.
 func (s *secureConn) write(head, b []byte) (int64, error) {
-	if len(b) <= smallBufferBytes {
+	if len(b) <= serve.SmallBufferBytes {
 		buffer := s.small.get()
 		defer s.small.pool.Put(buffer)
 		s.under.held = buffer[:0]

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"rookery/internal/object"
+	"rookery/internal/serve"
 )
 
 // writer sends one answer on a Front's connection. It sends a small answer in one write when it is
@@ -17,10 +18,10 @@ type writer struct {
 }
 
 // begin builds the head of an answer. last closes the connection after it.
-func (w *writer) begin(c *frontConn, a *Answer, last bool) {
+func (w *writer) begin(c *frontConn, x *serve.Exchange, last bool) {
 	w.conn, w.buffer = c, c.front.bundles.get()
-	c.out.start(a, c.out.cut)
-	head := a.appendHeader(appendStatus(w.buffer[:0], a.Status), c.front.date.at(a.since()))
+	c.out.start(c.front.core, x, c.out.cut)
+	head := x.AppendHeader(appendStatus(w.buffer[:0], x.Status), c.front.date.at(x.MadeAt()))
 	if last {
 		head = append(head, "Connection: close\r\n"...)
 	}
@@ -85,7 +86,7 @@ func (w *writer) send(b []byte, span object.Span) (int64, error) {
 // plainWriter is a writer without TLS, which can send pieces of files.
 type plainWriter struct{ *writer }
 
-// WriteSpan implements spanWriter. It returns after it had to wait for the client, so that the file is
+// WriteSpan lets Exchange.Send send from files. It returns after it had to wait for the client, so that the file is
 // checked again before more is sent.
 func (w plainWriter) WriteSpan(span object.Span) (int64, error) { return w.send(nil, span) }
 
@@ -99,16 +100,4 @@ func appendStatus(dst []byte, status int) []byte {
 	}
 	dst = append(strconv.AppendInt(dst, int64(status), 10), ' ')
 	return append(append(dst, http.StatusText(status)...), "\r\n"...)
-}
-
-// appendField writes a header line. Line ends within the value become spaces (RFC 9110 §5.5).
-func appendField(dst []byte, f object.Field) []byte {
-	dst = append(append(append(dst, f.Name...), ": "...), f.Value...)
-	value := dst[len(dst)-len(f.Value):]
-	for i, c := range value {
-		if c < ' ' && (c == '\r' || c == '\n' || c == 0) {
-			value[i] = ' '
-		}
-	}
-	return append(dst, "\r\n"...)
 }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"rookery/internal/object"
+	"rookery/internal/serve"
 )
 
 const (
@@ -111,56 +112,59 @@ func Serve(s *http.Server, ln net.Listener) error {
 // plain 400.
 func (c *Core) Handler() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		request := Request{
+		x := new(serve.Exchange)
+		x.Request = Request{
 			Method: r.Method, Target: targetOf(r), Host: r.Host, Header: r.Header, Remote: r.RemoteAddr, Secure: r.TLS != nil,
 			HeaderBytes: headerBytes(r), BodyBytes: bodyBytes(w, r),
 		}
-		if isWrite(r.Method) {
+		var early *earlyAnswer
+		if serve.IsWrite(r.Method) {
 			body := c.uploadOf(w, r)
 			defer body.end()
-			request.Body, request.early = body, &earlyAnswer{w: w, r: r}
+			early = &earlyAnswer{core: c, w: w, r: r}
+			x.Request.Body, x.Early = body, early
 		}
-		a := c.Serve(r.Context(), &request)
-		if request.early.hasBegun() {
-			request.early.finish(a)
+		c.inner.Serve(r.Context(), x)
+		if early.HasBegun() {
+			early.finish(x)
 		} else {
-			c.prepareHeader(w, r, a)
+			c.prepareHeader(w, r, x)
 		}
-		if a.endsConnection(r) {
+		if endsConnection(r, x) {
 			defer leaveBody(w)
 		}
-		out := &patientWriter{w: w, bundle: bundleOf(r, a), cuts: r.ProtoMajor == 2, left: a.length}
+		out := &patientWriter{w: w, bundle: bundleOf(r, x), cuts: r.ProtoMajor == 2, left: x.Length()}
 		out.patience, out.now = c.patience, time.Now
-		out.start(a, out.cut)
-		if a.length == 0 && out.slow == nil {
+		out.start(c, x, out.cut)
+		if x.Length() == 0 && out.slow == nil {
 			out.begin() // otherwise the first piece of the body does
 		}
 		out.bundle.hold()
-		if !request.early.hasBegun() {
-			w.WriteHeader(a.Status)
+		if !early.HasBegun() {
+			w.WriteHeader(x.Status)
 		}
-		if err := a.Send(r.Context(), out); err != nil {
+		if err := x.Send(r.Context(), out); err != nil {
 			panic(http.ErrAbortHandler) // aborts the connection; Send has logged the error
 		}
-		if out.bundle != nil || out.slow != nil && a.length > 0 {
+		if out.bundle != nil || out.slow != nil && x.Length() > 0 {
 			out.Flush()
 		}
 	})
 }
 
 // prepareHeader gives net/http the answer's header, and tells it whether to close the connection afterwards.
-func (c *Core) prepareHeader(w http.ResponseWriter, r *http.Request, a *Answer) {
-	setHeader(w.Header(), a.Header)
+func (c *Core) prepareHeader(w http.ResponseWriter, r *http.Request, x *serve.Exchange) {
+	setHeader(w.Header(), x.HeaderFields())
 	// If the node is not ready, the load balancer should send the next request to another one. Closing an idle
 	// connection later could race with that request. HTTP/2 sends a GOAWAY.
-	if a.endsConnection(r) || !c.ready() {
+	if endsConnection(r, x) || !c.ready() {
 		w.Header().Set("Connection", "close")
 	}
 }
 
 // endsConnection reports whether the request rules out another one on its connection.
-func (a *Answer) endsConnection(r *http.Request) bool {
-	return isLast(r) && !(a.kept && r.ProtoAtLeast(1, 1))
+func endsConnection(r *http.Request, x *serve.Exchange) bool {
+	return isLast(r) && !(x.KeepAlive && r.ProtoAtLeast(1, 1))
 }
 
 // targetOf returns the raw target. For an HTTP/2 stream whose path or host HTTP/1.1 would not allow

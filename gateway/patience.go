@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"rookery/internal/serve"
 )
 
 // Patience is how long a server waits for slow clients. The time of a whole answer is not limited,
@@ -30,7 +32,7 @@ const burstBytes = 512 << 10
 
 // DefaultPatience is the default for servers. Idle is longer than load balancers keep idle connections
 // (usually 60 s), so that the balancer closes them first. With this Stall and MinRate a client may
-// be as slow as it likes until a resource runs short (see slowReaders).
+// be as slow as it likes until a resource runs short (see serve.SlowReaders).
 var DefaultPatience = Patience{Header: 10 * time.Second, Idle: 2 * time.Minute, Stall: time.Minute, MinRate: 2 << 10}
 
 // orDefault replaces the zero Patience by DefaultPatience.
@@ -57,41 +59,36 @@ func (p *Patience) worth(n int64) time.Duration {
 	return time.Duration(float64(n) / float64(p.MinRate) * float64(time.Second))
 }
 
-// errTooSlow says that the client accepted too little for too long.
-var errTooSlow = errors.New("client too slow")
-
 // pieceBytes is the largest write under one deadline.
-const pieceBytes = bufferBytes
+const pieceBytes = serve.BufferBytes
 
 // pace measures how long writes to one client block. Time spent waiting for S3 does not count. Bytes
 // count as accepted when the kernel, or a load balancer, has taken them.
 type pace struct {
 	patience Patience
 	now      func() time.Time
-	slow     *slowReaders // set if the client may be slow; else nil
-	reader   slowReader
+	slow     *serve.SlowReaders // set if the client may be slow; else nil
+	reader   serve.SlowReader
 
 	// behind is how much longer the writes have taken than MinRate allows for their bytes.
 	behind time.Duration
 }
 
 // start resets the pace for an answer. end must abort a blocked write.
-func (p *pace) start(a *Answer, end func()) {
+func (p *pace) start(c *Core, x *serve.Exchange, end func()) {
 	p.behind = 0
 	if !p.patience.toleratesSlow() {
 		return
 	}
-	p.slow = a.core.slow
-	p.reader.end = end
-	p.reader.ended.Store(false)
-	p.reader.readerOf(a)
+	p.slow = c.inner.SlowReaders()
+	p.reader.Reset(x, end)
 }
 
 // begin starts a wait for the client. until is the deadline; the zero time if the client may be slow.
 func (p *pace) begin() (now, until time.Time) {
 	now = p.now()
 	if p.slow != nil {
-		p.slow.enter(&p.reader)
+		p.slow.Enter(&p.reader)
 		return now, time.Time{}
 	}
 	return now, now.Add(p.patience.slack() - p.behind)
@@ -102,15 +99,15 @@ func (p *pace) end(started, until time.Time, n int64, err error) error {
 	now := p.now()
 	took := now.Sub(started)
 	if p.slow != nil {
-		p.slow.leave(&p.reader)
-		if p.reader.ended.Load() { // its resources are promised to others, even if the last bytes were accepted
-			return errors.Join(fmt.Errorf("%w: ended after %s to free resources", errTooSlow, took), err)
+		p.slow.Leave(&p.reader)
+		if p.reader.WasEnded() { // its resources are promised to others, even if the last bytes were accepted
+			return errors.Join(fmt.Errorf("%w: ended after %s to free resources", serve.ErrTooSlow, took), err)
 		}
 		return err
 	}
 	err = p.took(took, n, err)
 	if err != nil && !now.Before(until) {
-		return fmt.Errorf("%w: %s behind: %w", errTooSlow, p.behind, err)
+		return fmt.Errorf("%w: %s behind: %w", serve.ErrTooSlow, p.behind, err)
 	}
 	return err
 }
@@ -179,8 +176,8 @@ func (p *patientWriter) Write(b []byte) (n int, err error) {
 // Flush sends the bytes that net/http and the bundle have buffered.
 func (p *patientWriter) Flush() {
 	if p.slow != nil {
-		p.slow.enter(&p.reader)
-		defer p.slow.leave(&p.reader)
+		p.slow.Enter(&p.reader)
+		defer p.slow.Leave(&p.reader)
 	}
 	if w, ok := p.w.(http.Flusher); ok {
 		w.Flush()

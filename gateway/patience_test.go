@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rookery/internal/pattern"
+	"rookery/internal/serve"
 )
 
 // recorded is a connection that records its events: d for a deadline, c for a cleared deadline, or
@@ -140,7 +141,7 @@ func TestSlowClientsAreAborted(t *testing.T) {
 			r.got.Reset()
 		}
 		after := r.clock.Sub(begun)
-		if c.earliest == 0 && err != nil || c.earliest > 0 && (!errors.Is(err, errTooSlow) || after < c.earliest || after > c.latest) {
+		if c.earliest == 0 && err != nil || c.earliest > 0 && (!errors.Is(err, serve.ErrTooSlow) || after < c.earliest || after > c.latest) {
 			t.Errorf("%s: after %s: %v", c.name, after, err)
 		}
 	}
@@ -161,7 +162,7 @@ func TestOnlyTheClientsTimeCounts(t *testing.T) {
 	r.rate = 1
 	_, err := w.Write(make([]byte, 1000))
 	const slack = burstBytes * time.Second / 2000
-	if took := r.clock.Sub(stopped); !errors.Is(err, errTooSlow) || took > slack || took < slack-time.Second {
+	if took := r.clock.Sub(stopped); !errors.Is(err, serve.ErrTooSlow) || took > slack || took < slack-time.Second {
 		t.Errorf("aborted after %s: %v", took, err)
 	}
 }

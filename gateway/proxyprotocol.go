@@ -16,6 +16,7 @@ import (
 	"github.com/pires/go-proxyproto"
 
 	"rookery/internal/auth"
+	"rookery/internal/serve"
 )
 
 // maxProxyHeader limits what follows the first 16 bytes of a version 2 header: addresses, and
@@ -60,7 +61,7 @@ type proxyListener struct {
 func (l *proxyListener) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
 	tcp, ok := conn.(*net.TCPConn)
-	if err != nil || !ok || !l.o.From.Contains(addressOf(tcp.RemoteAddr().String())) {
+	if err != nil || !ok || !l.o.From.Contains(serve.AddressOf(tcp.RemoteAddr().String())) {
 		return conn, err
 	}
 	return &proxiedConn{TCPConn: tcp, listener: l}, nil
@@ -138,7 +139,7 @@ func readProxyHeader(r *bufio.Reader) (net.Addr, error) {
 	}
 	// Unix sockets and UDP are not supported.
 	client, ok := h.SourceAddr.(*net.TCPAddr)
-	if !ok || !plainAddress(client.AddrPort().Addr()).IsValid() {
+	if !ok || !client.AddrPort().Addr().IsValid() {
 		return nil, fmt.Errorf("%w: not a TCP client", errProxyHeader)
 	}
 	return client, nil

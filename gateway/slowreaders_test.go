@@ -124,7 +124,7 @@ func TestSlowestClientMakesRoomForConnections(t *testing.T) {
 	ln := connections.Listener(listen(t))
 	server := gateway.NewServer(f.core.Handler(), gateway.ServerOptions{})
 	done := make(chan struct{})
-	go func() { defer close(done); _ = serve(f.core, server, ln) }()
+	go func() { defer close(done); _ = serveOn(f.core, server, ln) }()
 	t.Cleanup(func() { server.Close(); <-done })
 	url := "http://" + ln.Addr().String()
 	paused := f.pauseAt(url, "a", object.SourceDisk)

@@ -33,7 +33,7 @@ func secure(t *testing.T, f *front) (h1, h2 *http.Client) {
 	server := gateway.NewServer(f.server.Config.Handler, door)
 	ln := listen(t)
 	done := make(chan struct{})
-	go func() { defer close(done); _ = serve(f.core, server, ln) }()
+	go func() { defer close(done); _ = serveOn(f.core, server, ln) }()
 	client := func(protocol func(*http.Protocols)) *http.Client {
 		transport := &http.Transport{
 			TLSClientConfig: &tls.Config{RootCAs: files.Pool(t)}, DisableCompression: true, Protocols: new(http.Protocols),

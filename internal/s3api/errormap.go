@@ -26,14 +26,35 @@ var errorTable = []struct {
 }{
 	{object.ErrUnsatisfiableRange, errInvalidRange},
 	{object.ErrUnknownBucket, ErrNoSuchBucket},
-	{object.ErrBusy, &Error{Status: 503, Code: "SlowDown", Message: "Please reduce your request rate.", RetryAfter: RetrySeconds}},
-	{object.ErrGone, &Error{Status: 503, Code: "ServiceUnavailable", Message: "The object is changing. Please try again.", RetryAfter: RetrySeconds}},
-	{object.ErrUnreachable, &Error{Status: 503, Code: "ServiceUnavailable", Message: "Please try again.", RetryAfter: RetrySeconds}},
-	{object.ErrNotHeld, &Error{Status: 504, Code: "ServiceUnavailable", Message: "The object is not in the cache, and the request says only-if-cached."}},
-	{object.ErrInfoTooLarge, &Error{Status: 502, Code: "InternalError", Message: "The origin's headers are too large."}}, // wrapped in ErrBroken, so it comes first
+	{object.ErrBusy, &Error{
+		Status: 503, Code: "SlowDown", RetryAfter: RetrySeconds,
+		Message: "Please reduce your request rate.",
+	}},
+	{object.ErrGone, &Error{
+		Status: 503, Code: "ServiceUnavailable", RetryAfter: RetrySeconds,
+		Message: "The object is changing. Please try again.",
+	}},
+	{object.ErrUnreachable, &Error{
+		Status: 503, Code: "ServiceUnavailable", RetryAfter: RetrySeconds,
+		Message: "Please try again.",
+	}},
+	{object.ErrNotHeld, &Error{
+		Status: 504, Code: "ServiceUnavailable",
+		Message: "The object is not in the cache, and the request says only-if-cached.",
+	}},
+	{object.ErrInfoTooLarge, &Error{
+		Status: 502, Code: "InternalError",
+		Message: "The origin's headers are too large.",
+	}}, // wrapped in ErrBroken, so it comes first
 	{object.ErrBroken, &Error{Status: 502, Code: "InternalError", Message: "The origin's answer was inconsistent."}},
-	{context.DeadlineExceeded, &Error{Status: 504, Code: "ServiceUnavailable", Message: "The origin did not answer in time."}},
-	{context.Canceled, &Error{Status: 503, Code: "ServiceUnavailable", Message: "Please try again.", RetryAfter: RetrySeconds}},
+	{context.DeadlineExceeded, &Error{
+		Status: 504, Code: "ServiceUnavailable",
+		Message: "The origin did not answer in time.",
+	}},
+	{context.Canceled, &Error{
+		Status: 503, Code: "ServiceUnavailable", RetryAfter: RetrySeconds,
+		Message: "Please try again.",
+	}},
 }
 
 // ErrorOf returns the answer for err. ctx is the client's: if the client has left, its answer is
@@ -77,7 +98,10 @@ func ErrorOfOrigin(e *object.OriginError) *Error {
 	case http.StatusNotImplemented:
 		return ErrNotImplemented
 	case http.StatusServiceUnavailable:
-		p := &Error{Status: 503, Code: "ServiceUnavailable", Message: "The origin is unavailable. Please try again.", RetryAfter: max(e.RetryAfter, RetrySeconds)}
+		p := &Error{
+			Status: 503, Code: "ServiceUnavailable", RetryAfter: max(e.RetryAfter, RetrySeconds),
+			Message: "The origin is unavailable. Please try again.",
+		}
 		if e.Code == "SlowDown" {
 			p.Code, p.Message = "SlowDown", "Please reduce your request rate."
 		}
@@ -166,7 +190,9 @@ func (e *Error) Document(resource, requestID string) string {
 	var b strings.Builder
 	b.WriteString(xml.Header + "<Error>")
 	elements := append([]object.Field{{Name: "Code", Value: e.Code}, {Name: "Message", Value: e.Message}}, e.Details...)
-	for _, f := range append(elements, object.Field{Name: "Resource", Value: resource}, object.Field{Name: "RequestId", Value: requestID}) {
+	elements = append(elements,
+		object.Field{Name: "Resource", Value: resource}, object.Field{Name: "RequestId", Value: requestID})
+	for _, f := range elements {
 		b.WriteString("<" + f.Name + ">")
 		_ = xml.EscapeText(&b, []byte(f.Value)) // a strings.Builder does not fail
 		b.WriteString("</" + f.Name + ">")

@@ -1,0 +1,247 @@
+package serve
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"rookery/internal/audit"
+	"rookery/internal/object"
+	"rookery/internal/obs/trace"
+	"rookery/internal/s3api"
+	"rookery/internal/turns"
+)
+
+// Reader is the Core's view of the node. It must be safe for concurrent use and return the
+// errors of the package object. The Core closes the Body of every Answer.
+type Reader interface {
+	Open(ctx context.Context, ask *object.Ask) (*object.Answer, error)
+	// Query returns one of S3's documents instead of an object. In its Info only the fields that
+	// are not specific to objects are set. wish may be nil.
+	Query(ctx context.Context, q object.Query, wish *object.Wish) (*object.Answer, error)
+}
+
+// Options are the parts of a Core.
+type Options struct {
+	// Reader is used by policies that have none of their own.
+	Reader Reader
+	// Writes says that the chains can send writes to S3. Otherwise they are refused.
+	Writes bool
+	// Audit gets refusals and the sources of copies at once, before the request goes on; nil: none.
+	Audit *audit.Log
+	// BufferBytes limits the memory for large copy buffers; beyond it small ones are used. 0: no limit.
+	BufferBytes int64
+	// SendGate schedules large bodies; nil: they are sent at once.
+	SendGate *turns.Turns
+	// Tracer traces a share of the requests; nil traces none.
+	Tracer *trace.Tracer
+
+	// The following are required.
+
+	// Chain returns the further handlers of a route. It is called at each reload.
+	Chain func(r *Route) Chain
+	// Observers returns the observers of a route's requests. It is called at each reload, and also with a zero Route
+	// for the requests that match no bucket.
+	Observers func(p *Policy, r *Route) []Observer
+	// Log gets the failures of the node and of S3.
+	Log     *slog.Logger
+	Metrics *metrics.Set
+	// Ready and Health answer the probes.
+	Ready, Health func() bool
+	Now           func() time.Time
+	// NewRequestID makes the id of a request that has none or an invalid one.
+	NewRequestID func() string
+}
+
+// Core answers requests. It is safe for concurrent use, starts no goroutines and needs no closing.
+type Core struct {
+	options   Options
+	policy    atomic.Pointer[policy]
+	inFlight  atomic.Int64
+	overLimit *metrics.Counter
+	buffers   *buffers
+	slow      *SlowReaders
+}
+
+// New returns a Core without a policy. The caller must call Use before Serve.
+func New(o Options) *Core {
+	c := &Core{options: o, buffers: newBuffers(o.BufferBytes, o.Metrics), slow: newSlowReaders(o.Now)}
+	c.overLimit = o.Metrics.GetOrCreateCounter(`rookery_limits_hit_total{limit="client_requests"}`)
+	o.Metrics.NewGauge("rookery_requests_in_flight", func() float64 { return float64(c.inFlight.Load()) })
+	return c
+}
+
+func (c *Core) now() time.Time { return c.options.Now() }
+
+// Serve makes the response to x.Request. The caller must then call x.Send exactly once. ctx must end when the client
+// has left, unless the request has Watch.
+func (c *Core) Serve(ctx context.Context, x *Exchange) {
+	inFlight := c.inFlight.Add(1)
+	c.begin(ctx, x)
+	err := c.route(&x.context, x, inFlight)
+	if !x.context.begin() { // the time limit is over. The node goes on with a fetch that other clients wait for
+		x.drop() // its context has ended, so its body would break off
+		err = fmt.Errorf("no answer within %s: %w", x.policy.within, context.DeadlineExceeded)
+	}
+	if err != nil {
+		x.refuse(ctx, err)
+	}
+	if !x.ofObject() && x.Status != s3api.StatusClientGone {
+		x.Header = x.completeHeader(x.Header)
+	}
+	x.charge()
+}
+
+// begin binds an exchange to the present policy, and finds out who sent the request.
+func (c *Core) begin(ctx context.Context, x *Exchange) {
+	p, r, e := c.policy.Load(), &x.Request, &x.Event
+	x.core, x.policy, x.route, x.CORS = c, p, p.unrouted, noCORSHooks{}
+	e.Started, e.Method, e.UserAgent = c.now(), r.Method, r.First("User-Agent")
+	r.client, e.Remote, r.Secure = p.sender(r)
+	p.readHost(r)
+	e.RequestID = r.First("X-Request-Id")
+	if !saneID(e.RequestID) {
+		e.RequestID = c.options.NewRequestID()
+	}
+	x.context.client, x.context.watch = ctx, r.Watch
+	x.context.now, x.context.started, x.context.within = c.options.Now, e.Started, p.within
+	if c.options.Tracer != nil || p.slowAfter > 0 {
+		x.beginTiming()
+	}
+}
+
+// route answers probes, finds the bucket of other requests, and applies the limits that need no identity. inFlight is
+// the number of requests under way with this one.
+func (c *Core) route(ctx context.Context, x *Exchange, inFlight int64) (err error) {
+	p, r, t := x.policy, &x.Request, &x.Target
+	if *t, err = p.parse(r, &x.Event); err != nil {
+		return err
+	}
+	bucket, virtual := p.routes.virtual(t.Host)
+	name := t.Path[1:]
+	if !virtual {
+		if probe := c.probe(p, t.Path); probe != nil && !IsWrite(r.Method) {
+			x.Event.IsProbe = true
+			x.plain(probe(), strings.Contains(r.First("Accept"), "application/json"))
+			return nil
+		}
+		bucket, name = p.routes.byPath(t.Path)
+	}
+	if err := x.admit(ctx); err != nil {
+		return err
+	}
+	switch {
+	case bucket != nil:
+		x.Bucket, x.route, x.Event.Bucket = bucket, bucket.routeState, bucket.Bucket
+	case virtual || t.Path != "/":
+		return s3api.ErrNoSuchBucket
+	}
+	if err := c.shed(p, inFlight); err != nil {
+		return err
+	}
+	if err := x.admitToBucket(); err != nil {
+		return err
+	}
+	if r.plusIsSpace = bucket != nil && bucket.PlusIsSpace; r.plusIsSpace {
+		name = t.WithSpaces(name)
+	}
+	return x.dispatch(ctx, name)
+}
+
+// dispatch passes an admitted request to its bucket's chain. name is the object's; "" for the bucket itself.
+func (x *Exchange) dispatch(ctx context.Context, name string) error {
+	r, every := &x.Request, x.policy.routes.every
+	switch {
+	case r.Method == http.MethodOptions:
+		return x.serveOptions(ctx)
+	case IsWrite(r.Method) && (x.Bucket == nil || !x.Bucket.Writes):
+		return s3api.ErrMethodNotAllowed
+	case x.Bucket == nil && !every.isOfS3(&x.Target):
+		return x.listBuckets(ctx)
+	case x.Bucket == nil:
+		x.Bucket = every.template
+	}
+	x.parseOperation(name)
+	return x.Bucket.handler.Serve(ctx, x)
+}
+
+var errCORSDisabled = &s3api.Error{
+	Status: 403, Code: "AccessForbidden",
+	Message: "CORSResponse: CORS is not enabled for this bucket.",
+}
+
+// serveOptions answers a request with the method OPTIONS.
+func (x *Exchange) serveOptions(ctx context.Context) error {
+	switch {
+	case x.Bucket != nil && x.Bucket.options != nil:
+		return x.Bucket.options.Serve(ctx, x)
+	case x.Request.IsPreflight():
+		return errCORSDisabled
+	}
+	return s3api.ErrMethodNotAllowed
+}
+
+// shed refuses a request beyond the policy's limit, unless ending the response to a slow client makes room.
+func (c *Core) shed(p *policy, inFlight int64) error {
+	if p.maxRequests <= 0 || inFlight <= p.maxRequests || c.slow.EndSlowest() {
+		return nil
+	}
+	c.overLimit.Inc()
+	return fmt.Errorf("%d requests are under way: %w", p.maxRequests, object.ErrBusy)
+}
+
+// allows reports whether a bucket may accept the request's method.
+func (p *policy) allows(r *Request) bool {
+	switch r.Method {
+	case http.MethodGet, http.MethodHead:
+		return true
+	case http.MethodOptions:
+		return p.options || r.IsPreflight()
+	}
+	return p.writes && IsWrite(r.Method)
+}
+
+// parse refuses methods that no bucket accepts, and parses the target.
+func (p *policy) parse(r *Request, e *Event) (s3api.Target, error) {
+	if err := p.tooLarge(r); err != nil {
+		return s3api.Target{}, err
+	}
+	t, err := s3api.ParseTarget(r.Target, r.Host)
+	if err == nil {
+		e.Path = t.Path
+	}
+	switch {
+	case !p.allows(r):
+		return s3api.Target{}, s3api.ErrMethodNotAllowed
+	case err != nil:
+		return s3api.Target{}, err
+	case !p.answersTo(t.Host):
+		return s3api.Target{}, unknownHost
+	case p.refusesName(t.Path):
+		return s3api.Target{}, s3api.ErrInvalidURI
+	}
+	if IsWrite(r.Method) {
+		return t, nil
+	}
+	return t, p.refuseBody(r)
+}
+
+// probe returns the function that answers the paths of health and ready, or nil for other paths.
+// These paths take precedence over a bucket's keys of the same names, except in virtual-host
+// style, where the host has named a bucket.
+func (c *Core) probe(p *policy, path string) func() bool {
+	switch name, ok := strings.CutPrefix(path, p.probes); {
+	case !ok:
+	case name == "health":
+		return c.options.Health
+	case name == "ready":
+		return c.options.Ready
+	}
+	return nil
+}

@@ -1,0 +1,71 @@
+package delegate
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"rookery/internal/auth"
+	"rookery/internal/object"
+	"rookery/internal/serve"
+	"rookery/internal/serve/upload"
+)
+
+// fields returns the header fields of a request that S3 gets: all that are signed, and others that S3 acts on. The same
+// request gives the same order.
+func (q *signedRequest) fields(h serve.Header, changes bool) (fields []object.Field, err error) {
+	names, err := auth.FieldNames(h)
+	if q.signs("Expect") && len(h.Values("Expect")) == 0 { // net/http removes it from HTTP/2 requests
+		fields = append(fields, object.Field{Name: "Expect", Value: "100-continue"})
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		if !q.isSent(name, changes) {
+			continue
+		}
+		for _, value := range h.Values(name) {
+			fields = append(fields, object.Field{Name: name, Value: value})
+		}
+	}
+	return fields, err
+}
+
+func (q *signedRequest) isSent(name string, changes bool) bool {
+	switch name {
+	case "Host":
+		return false // it is in object.Signed
+	case "Authorization", "Referer", "User-Agent": // policies of S3 can depend on the last two
+		return true
+	}
+	return q.signs(name) || strings.HasPrefix(name, "X-Amz-") && name != "X-Amz-Cf-Id" || changes && upload.IsForS3(name)
+}
+
+// signs reports whether the client's signature covers a field, which must not be added then either.
+func (q *signedRequest) signs(name string) bool {
+	return slices.Contains(q.Headers, strings.ToLower(name))
+}
+
+// probe returns the request with conditions under which S3 sends at most one byte of the object. SigV4 allows
+// unsigned fields apart from x-amz-*. stored is the cached version's info; nil if there is none. If comparesETag is
+// true, a 304 says that S3 still has that version. A Range is added if firstByte is true.
+func (q *signedRequest) probe(stored *object.Info, firstByte bool) (w *object.Write, comparesETag bool) {
+	request := q.write
+	request.Header = append(slices.Clone(request.Header), q.via)
+	if request.Method != http.MethodGet || request.Key.Name == "" {
+		return &request, false
+	}
+	if stored != nil && stored.ETag != "" && !isOfKMS(stored) && !q.signs("If-None-Match") {
+		comparesETag = true
+		request.Header = append(request.Header, object.Field{Name: "If-None-Match", Value: stored.ETag})
+	}
+	if firstByte {
+		request.Header = append(request.Header, object.Field{Name: "Range", Value: "bytes=0-0"})
+	}
+	return &request, comparesETag
+}
+
+// isOfKMS reports whether clients need the right to use a KMS key to read the object. S3 checks that only when it sends
+// some of it.
+func isOfKMS(info *object.Info) bool {
+	return strings.HasPrefix(info.Get("X-Amz-Server-Side-Encryption"), "aws:kms")
+}

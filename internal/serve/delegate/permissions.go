@@ -1,0 +1,72 @@
+package delegate
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"maps"
+	"sync"
+	"time"
+)
+
+// maxPermissions is how many permissions of a bucket are remembered.
+const maxPermissions = 10_000
+
+// permissions are the signed requests that S3 has allowed lately. Safe for concurrent use.
+type permissions struct {
+	mu  sync.Mutex
+	all map[requestID]permission
+}
+
+// permission is what S3 has allowed.
+type permission struct {
+	until time.Time
+	// isDecrypted says that S3 has sent some of the object, so the client may also use its KMS key.
+	isDecrypted bool
+}
+
+// requestID identifies a signed request with everything that S3 decides by.
+type requestID [sha256.Size]byte
+
+func newPermissions() *permissions { return &permissions{all: map[requestID]permission{}} }
+
+func (p *permissions) get(id requestID, now time.Time) (found permission, ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	found = p.all[id]
+	return found, now.Before(found.until)
+}
+
+func (p *permissions) add(id requestID, one permission, now time.Time) {
+	if !now.Before(one.until) {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.all) >= maxPermissions {
+		maps.DeleteFunc(p.all, func(_ requestID, one permission) bool { return !now.Before(one.until) })
+	}
+	if len(p.all) >= maxPermissions {
+		clear(p.all)
+	}
+	p.all[id] = one
+}
+
+// id is equal only for requests with the same method, host, path, query, signature and header fields. An access key
+// alone proves nothing, because the node cannot verify a signature.
+func (q *signedRequest) id() (id requestID) {
+	sum := sha256.New()
+	add := func(text string) {
+		sum.Write(binary.AppendUvarint(nil, uint64(len(text))))
+		sum.Write([]byte(text))
+	}
+	add(q.write.Method)
+	add(q.write.Signed.Host)
+	add(q.write.Signed.Path)
+	add(q.write.Query)
+	for _, f := range q.write.Header {
+		add(f.Name)
+		add(f.Value)
+	}
+	sum.Sum(id[:0])
+	return id
+}

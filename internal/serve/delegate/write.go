@@ -1,0 +1,103 @@
+package delegate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+
+	"rookery/internal/auth"
+	"rookery/internal/object"
+	"rookery/internal/s3api"
+	"rookery/internal/serve"
+	"rookery/internal/serve/upload"
+)
+
+// writeSigned sends a client's own write to S3, with its body as it arrives. The changed objects are purged before the
+// client gets the response.
+func (h *handler) writeSigned(ctx context.Context, x *serve.Exchange, q *signedRequest) error {
+	switch x.Op.Kind {
+	case s3api.CreateBucket, s3api.DeleteBucket, s3api.Refused, s3api.PostObject: // a form has its signature in the body
+		return upload.Refusal(ctx, x.Bucket, x.Op.Kind)
+	}
+	body, err := signedBody(x, q)
+	if err != nil {
+		return err
+	}
+	if x.Request.BodyBytes != 0 {
+		end, err := x.BeginUpload()
+		if err != nil {
+			return err
+		}
+		defer end()
+		q.write.Length, q.write.Body = body.Sent, x.ChargeBody(body.Checked(x.Request.Body), body.Length)
+	}
+	if x.Op.Name != "" && (x.Op.Changes || x.Op.HasUnknown) { // S3 gets unknown parameters, and may do another operation
+		q.write.Changes = []string{x.Op.Name}
+	}
+	switch {
+	case x.Op.Kind == s3api.DeleteObjects:
+		free, err := h.sender.ReadDeletes(ctx, x, &q.write)
+		defer free()
+		if err != nil {
+			return upload.BodyError(x, err)
+		}
+	case body.Sent == 0 && x.Request.BodyBytes != 0: // nobody else would read the body, and see whether it is really empty
+		if _, err := io.Copy(io.Discard, q.write.Body); err != nil {
+			return upload.BodyError(x, fmt.Errorf("%w: %w", object.ErrUpload, err))
+		}
+	}
+	if x.Request.BodyBytes < 0 && q.signs("Transfer-Encoding") {
+		q.write.Length = -1
+	}
+	return h.passOn(ctx, x, q)
+}
+
+// signedBody makes every check of a client's own write that does not need the body, and returns the body's length.
+func signedBody(x *serve.Exchange, q *signedRequest) (s3api.Body, error) {
+	header, err := upload.Header(x)
+	if err = cmp.Or(x.Op.Err, err); err != nil {
+		return s3api.Body{}, err
+	}
+	if sources := header.Values("X-Amz-Copy-Source"); len(sources) > 0 && x.RefusesParents() {
+		source, err := s3api.ParseCopySource(sources, func(string) bool { return false })
+		if err != nil || x.RefusesName(source.Bucket+"/"+source.Name) {
+			return s3api.Body{}, s3api.InvalidArgument("Invalid copy source object key", "x-amz-copy-source", sources[0])
+		}
+	}
+	body, err := s3api.ParseBody(x.Request.BodyBytes, q.Hash, header.Values("X-Amz-Decoded-Content-Length"))
+	switch {
+	case err != nil:
+	case body.IsEncoded && x.Op.Kind == s3api.DeleteObjects:
+		err = s3api.ErrNotImplemented
+	case x.Request.Method == http.MethodPut:
+		err = x.Bucket.CheckSize(body.Length)
+	}
+	return body, err
+}
+
+// passOn sends a client's own request to S3, and passes the response on. Nothing is cached: what a list shows may
+// depend on the client's rights.
+func (h *handler) passOn(ctx context.Context, x *serve.Exchange, q *signedRequest) error {
+	x.LiftTimeLimit()
+	x.CORS.AddFields(ctx, x, false)
+	if err := serve.RefuseCustomerKeys(x.Request.Header); err != nil {
+		return err
+	}
+	if serve.IsWrite(x.Request.Method) || x.Bucket.AuditReads {
+		x.Event.Audited = &serve.Audited{Right: x.Op.Right, Who: new(auth.Identity)}
+		if x.Op.Name == "" {
+			x.Event.Audited.Names = q.write.Changes
+		}
+	}
+	x.Event.Key = x.Key()
+	q.write.Header = append(q.write.Header, q.via)
+	if err := h.sender.Send(ctx, x, &q.write); err != nil {
+		return refusedClient(x, err)
+	}
+	if x.Event.Audited != nil { // S3 has verified the signature
+		x.Event.Audited.Who = q.Identity()
+	}
+	return nil
+}

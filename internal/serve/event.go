@@ -1,0 +1,91 @@
+package serve
+
+import (
+	"context"
+	"time"
+
+	"rookery/internal/auth"
+	"rookery/internal/object"
+	"rookery/internal/s3api"
+)
+
+// Observer is told of each request after its last byte was sent, or its body broke off.
+type Observer interface {
+	// Done must be safe for concurrent use, and must neither block nor keep e.
+	Done(e *Event)
+}
+
+// Event describes a finished request. It leaves out the query, which may contain tokens.
+type Event struct {
+	// Context is the one that Send got, for the values that log handlers read.
+	Context context.Context
+
+	RequestID, Method string
+	Path              string // decoded
+	Range             string // as received
+	Remote, UserAgent string
+	IsProbe           bool   // a load balancer's request for /health or /ready
+	Bucket            string // "" for none
+	Key               object.Key
+
+	Status  int
+	Failure string // the S3 code of an error response, or the reason why the body broke off
+	Err     error  // with which the body broke off
+	Length  int64  // bytes of the body
+	Sent    int64  // how many of them the client got
+
+	Started time.Time
+	// Answered is when the node or S3 returned its result, first bytes included; zero if neither was called.
+	Answered time.Time
+	Took     time.Duration
+	Timing   *Timing // nil unless the request is traced, or slow requests are logged
+
+	ReadFailed bool // the node or S3 refused the read of an object
+	// Cached says that the node has returned a result, which the rest of this block describes.
+	Cached              bool
+	IsDocument          bool  // it is a document from S3, such as a list
+	Size                int64 // of the whole object
+	Source, OwnerSource object.Source
+	Owner               string // the node that gave the bytes, if it is another one
+	Outcome             object.Outcome
+
+	Forwarded bool  // the request was passed on to S3, which accepted it
+	Received  int64 // bytes of its body
+
+	Audited *Audited // nil if the request is not for the audit log
+}
+
+// Audited is what a client was allowed to do.
+type Audited struct {
+	Right s3api.Right
+	Names []string // instead of the right's name, for requests about many objects
+	Who   *auth.Identity
+}
+
+// setResult records a result of the node.
+func (x *Exchange) setResult(found *object.Answer) {
+	x.found = found
+	e := &x.Event
+	e.Cached, e.Size = true, found.Info.Size
+	e.Source, e.OwnerSource, e.Owner, e.Outcome = found.Source, found.OwnerSource, found.Owner, found.Outcome
+}
+
+// finish releases the request's limits, and completes the event and passes it to the observers.
+func (x *Exchange) finish(ctx context.Context, sent int64, err error) {
+	e := &x.Event
+	e.Context, e.Took = ctx, x.ended().Sub(e.Started)
+	e.Status, e.Length, e.Sent, e.Err = x.Status, x.length, sent, err
+	x.core.inFlight.Add(-1)
+	x.settle(sent)
+	for _, o := range x.route.observers {
+		o.Done(e)
+	}
+}
+
+// ended returns the time at which the response was complete. Without a body, that is when the node had answered.
+func (x *Exchange) ended() time.Time {
+	if x.body == nil && x.text == "" && !x.Event.Answered.IsZero() {
+		return x.Event.Answered
+	}
+	return x.core.now()
+}

@@ -1,0 +1,72 @@
+package observe
+
+import (
+	"net/http"
+
+	"rookery/internal/object"
+	"rookery/internal/s3api"
+	"rookery/internal/serve"
+)
+
+// Ledger adds up what clients read, by bucket and object name or list prefix. It must be safe for
+// concurrent use and not block.
+type Ledger interface {
+	// CountRead counts a response with an object or its headers. from is where the bytes came from.
+	CountRead(bucket, name string, from object.Source, bytes int64)
+	CountList(bucket, prefix string, bytes int64)
+	// CountOther counts errors, and answers from the configuration. Refused requests are not counted.
+	CountOther(bucket, name string, bytes int64)
+}
+
+// notFoundLedger is a Ledger that counts reads of missing objects separately, because S3 bills them.
+type notFoundLedger interface {
+	CountNotFound(bucket, name string, bytes int64)
+}
+
+// ledgerCounter counts the requests of one route in the ledger.
+type ledgerCounter struct {
+	ledger  Ledger
+	isEvery bool // the route is that of object.Every
+}
+
+func (c *ledgerCounter) Done(e *serve.Event) {
+	bucket := e.Bucket
+	switch {
+	case e.IsDocument:
+		c.ledger.CountList(bucket, e.Key.Name, e.Sent)
+	case !e.Cached:
+		c.countOther(e)
+	case e.Source == object.SourcePeer && e.OwnerSource == object.SourceOrigin:
+		c.ledger.CountRead(bucket, e.Key.Name, object.SourceOrigin, e.Sent)
+	default:
+		c.ledger.CountRead(bucket, e.Key.Name, e.Source, e.Sent)
+	}
+}
+
+// countOther counts a response without an object or a list. The ledger has a limited number of rows, so
+// clients must not be able to fill it with refused requests, or with names of buckets that do not exist.
+func (c *ledgerCounter) countOther(e *serve.Event) {
+	separate, isSeparate := c.ledger.(notFoundLedger)
+	switch {
+	case isSeparate && isNotFound(e) && c.isEvery && e.Answered.IsZero(): // the bucket may not exist
+		separate.CountNotFound(object.Every, "", e.Sent)
+	case isSeparate && isNotFound(e):
+		separate.CountNotFound(e.Bucket, e.Key.Name, e.Sent)
+	case isRefusal(e), e.Failure == s3api.ErrNoSuchBucket.Code:
+	case c.isEvery && e.Status != http.StatusNotFound: // the bucket may not exist
+		c.ledger.CountOther(object.Every, "", e.Sent)
+	default:
+		c.ledger.CountOther(e.Bucket, e.Key.Name, e.Sent)
+	}
+}
+
+// isNotFound reports whether a read of an object got S3's answer, cached or not, that the object does not exist.
+func isNotFound(e *serve.Event) bool {
+	return e.ReadFailed && !e.Cached && (e.Failure == "NoSuchKey" || e.Failure == "NoSuchVersion")
+}
+
+// isRefusal reports whether the request was denied, or got its error before the node was called. It
+// is also true for preflights, which no guard checks.
+func isRefusal(e *serve.Event) bool {
+	return e.Status == http.StatusForbidden || e.Status >= 400 && e.Answered.IsZero() || e.Method == http.MethodOptions
+}

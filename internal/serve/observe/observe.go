@@ -1,0 +1,51 @@
+// Package observe has the observers of finished requests: metrics, the ledger, the audit log, traces and logs. They
+// read nothing but a serve.Event.
+package observe
+
+import (
+	"log/slog"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"rookery/internal/audit"
+	"rookery/internal/object"
+	"rookery/internal/serve"
+)
+
+// Options say where the observers write. Log and Metrics are required; the others may be nil.
+type Options struct {
+	// Log gets slow requests and bodies that broke off.
+	Log       *slog.Logger
+	Metrics   *metrics.Set
+	AccessLog AccessLog
+	Audit     *audit.Log
+	Ledger    Ledger
+	// Exemplar is called after each traced request to a bucket.
+	Exemplar func(bucket, source string, seconds float64, traceID string)
+	// Answered is called after each request.
+	Answered func(bucket, method string, status int, failure string)
+}
+
+// Observers returns the observers for the requests of a route. It is a serve.Options.Observers.
+func (o *Options) Observers(p *serve.Policy, r *serve.Route) []serve.Observer {
+	route := r.Bucket
+	all := []serve.Observer{newMeter(o.Metrics, r)}
+	if o.Ledger != nil && route != "" {
+		all = append(all, &ledgerCounter{ledger: o.Ledger, isEvery: route == object.Every})
+	}
+	if o.Answered != nil {
+		all = append(all, observerFunc(func(e *serve.Event) { o.Answered(route, e.Method, e.Status, e.Failure) }))
+	}
+	if o.Audit != nil {
+		all = append(all, auditor{o.Audit})
+	}
+	all = append(all, &warner{log: o.Log, slowAfter: p.SlowAfter}, &tracer{route: route, exemplar: o.Exemplar})
+	if o.AccessLog != nil && !p.NoAccessLog {
+		all = append(all, &accessLogger{log: o.AccessLog, filter: p.AccessFilter})
+	}
+	return all
+}
+
+type observerFunc func(e *serve.Event)
+
+func (f observerFunc) Done(e *serve.Event) { f(e) }

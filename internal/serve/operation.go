@@ -1,0 +1,55 @@
+package serve
+
+import (
+	"net/http"
+
+	"rookery/internal/object"
+	"rookery/internal/s3api"
+)
+
+// parseOperation sets x.Op. name is the object's; "" for the bucket itself.
+func (x *Exchange) parseOperation(name string) {
+	tokens := x.Bucket.Guard.TokenPlaces().Parameters
+	x.Op = s3api.Parse(&s3api.Request{Method: x.Request.Method, Name: name, Query: x.Target.Query, Tokens: tokens})
+	x.requested = x.Key()
+	if x.Op.Err == nil && x.RefusesName(x.Op.List.Prefix) {
+		x.Op.Err = s3api.ErrInvalidURI
+	}
+}
+
+// refusesName reports whether a name must not reach S3, wherever the request has it.
+func (p *policy) refusesName(name string) bool { return p.noParents && object.HasParent(name) }
+
+// IsWrite reports whether a method changes something.
+func IsWrite(method string) bool {
+	return method == http.MethodPut || method == http.MethodPost || method == http.MethodDelete
+}
+
+// Passthrough says which other requests go to S3.
+type Passthrough uint8
+
+// The kinds of Passthrough.
+const (
+	NoPassthrough Passthrough = iota
+	PassLists                 // ListObjectVersions and ListMultipartUploads
+	PassAll                   // everything that S3 understands
+)
+
+// Forwards reports whether the bucket sends an operation to S3 with the node's credentials. The bucket accepts writes
+// if the request is one.
+func (b *Bucket) Forwards(method string, kind s3api.Kind) bool {
+	if method == http.MethodHead {
+		return false
+	}
+	switch kind {
+	case s3api.ChangeObject, s3api.DeleteObjects:
+		return true
+	case s3api.ListParts:
+		return b.Writes || b.Passthrough == PassAll
+	case s3api.ListUploads:
+		return b.Writes || b.Passthrough != NoPassthrough
+	case s3api.ListVersions:
+		return b.Passthrough != NoPassthrough
+	}
+	return kind == s3api.Other && b.Passthrough == PassAll
+}

@@ -1,0 +1,174 @@
+package serve
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"rookery/internal/auth"
+	"rookery/internal/limit"
+	"rookery/internal/object"
+)
+
+// Policy is the part of the configuration that a reload replaces as a whole. Each request is served
+// under the policy that was in force when it arrived.
+type Policy struct {
+	Routes []Route
+	// Reader serves the requests of this policy, so that they see the same buckets as its guards; nil is
+	// Options.Reader.
+	Reader Reader
+	// RefuseParents answers names that have a ".." segment with 400, wherever a request has them.
+	RefuseParents bool
+	// NoAccessLog turns the access log off.
+	NoAccessLog bool
+	// AccessFilter selects the requests in the access log; nil selects all.
+	AccessFilter *AccessFilter
+	// Domain turns on virtual-host style: <bucket>.<Domain> selects the bucket.
+	Domain string
+	// AllowedHosts are the names that requests may have as their host, besides IP addresses and virtual
+	// hosts. Empty: all.
+	AllowedHosts []string
+	// Probes is the path prefix of the probes health and ready. It begins and ends with a slash; "" is
+	// "/".
+	Probes string
+	// MaxRequests limits the requests under way; further ones get a 503 at once. Probes are always
+	// answered. 0: no limit.
+	MaxRequests int
+	// MaxHeaderBytes limits Request.HeaderBytes, MaxURIBytes the raw target. 0: no limit.
+	MaxHeaderBytes, MaxURIBytes int64
+	// MaxBodyBytes is the size above which a body is refused with a 413. Smaller bodies are refused with
+	// a 400. 0: always 400.
+	MaxBodyBytes int64
+	// AnswerWithin is how long a request may take until its answer begins; after that it gets a 504.
+	// 0: no limit.
+	AnswerWithin time.Duration
+	// SlowAfter is how long a request may take until a warning about it is logged; 0: never.
+	SlowAfter time.Duration
+	// Rates limits how much clients may request from the node. Probes are not limited.
+	Rates limit.Rates
+	// Uploads limits uploads to the node.
+	Uploads UploadLimits
+	// TrustedProxies may name the client and the host of a request in its header.
+	TrustedProxies *auth.Networks
+	// Addresses checks the client's address of every request but probes; nil allows all.
+	Addresses *auth.Addresses
+}
+
+// Route says how clients reach a bucket, which clients may, and what they may do. Besides its prefix
+// each bucket has S3's path style, /<Bucket>/<key>, and with Policy.Domain also the virtual-host
+// style.
+type Route struct {
+	// Bucket is the bucket's name in object.Key. object.Every stands for all names that no other Route has.
+	Bucket string
+	// PathPrefix is decoded and begins with "/". The longest matching prefix wins, so "/" matches all
+	// remaining paths. "" is no prefix.
+	PathPrefix string
+	// PrefixOnly turns S3's path style off for the bucket.
+	PrefixOnly bool
+	// IndexDocument is the name of the object that answers for a folder, and ErrorDocument that of the object with the
+	// page for 403 and 404. They are for requests without an AWS signature. "" is none.
+	IndexDocument, ErrorDocument string
+	// PlusIsSpace reads a plus in paths and copy sources as a space, as AWS does.
+	PlusIsSpace bool
+	// Region is the bucket's region at S3, for clients that ask for it; "" is us-east-1.
+	Region string
+	// Guard authorises requests before anything is looked up; nil allows everybody to read.
+	Guard *auth.Guard
+	// S3Access lets S3 decide instead of Guard, which must refuse everybody then. nil: Guard decides.
+	S3Access *S3Access
+	// BearerChallenge answers clients without a valid token with a 401 that requests one, instead of S3's
+	// 403.
+	BearerChallenge bool
+	// Writes sends requests that change the bucket to S3. They need a Guard.
+	Writes bool
+	// Passthrough sends further requests to S3 that the node does not know.
+	Passthrough Passthrough
+	// AnonymousLists allows lists without credentials if Guard does. Otherwise they need credentials.
+	AnonymousLists bool
+	// ClientCacheControl honours the Cache-Control directives of requests.
+	ClientCacheControl bool
+	// AuditReads records every read in the audit log, not only refused ones.
+	AuditReads bool
+	// CORSOfS3 returns the CORS fields that S3 sends to a web page, for a bucket without rules in CORS. key is an
+	// object that the client may read, or only has a bucket. nil does not ask S3.
+	CORSOfS3 func(ctx context.Context, q object.CORSQuery, key object.Key) []object.Field
+	// OwnedBy reports whether an AWS account owns the bucket at S3. It returns the errors of Reader, or
+	// ErrOwnerUnknown. nil: the owner is unknown.
+	OwnedBy func(ctx context.Context, bucket, account string) (bool, error)
+	// Buckets returns the sorted names of the buckets that object.Every stands for; nil for other routes.
+	Buckets func(ctx context.Context) ([]string, error)
+	// Hidden are the names that object.Every does not stand for, although S3 may have such buckets.
+	Hidden []string
+	// S3Connections is the bucket's limit of connections to S3; 0: unknown.
+	S3Connections int
+	// MaxRequests limits the bucket's requests under way, as Policy.MaxRequests does for the node.
+	MaxRequests int
+	// Rates limits how much clients may request from the bucket, in addition to the node's Rates.
+	Rates limit.Rates
+	// Uploads limits uploads to the bucket, in addition to the node's.
+	Uploads UploadLimits
+	// CORS are the rules for web pages of other origins; without rules these may not read.
+	CORS []CORSRule
+	// Middleware are further handlers of the bucket. They run in this order, after the CORS fields are set and before
+	// all other handlers. nil elements are skipped.
+	Middleware []Middleware
+}
+
+// policy is a prepared Policy. Immutable.
+type policy struct {
+	routes      *routes
+	options     bool     // a bucket answers OPTIONS requests that are no preflights
+	hosts       []string // Policy.AllowedHosts
+	probes      string
+	reader      Reader
+	unrouted    *routeState // for requests that match no bucket
+	maxRequests int64
+	maxHeader   int64
+	maxURI      int64
+	maxBody     int64
+	within      time.Duration
+	slowAfter   time.Duration
+	limiter     *limit.Limiter
+	limits      map[string]limited
+	trusted     *auth.Networks
+	addresses   *auth.Addresses
+	noParents   bool
+	writes      bool // some bucket accepts them
+}
+
+// Prepared is a valid Policy, ready for Use.
+type Prepared struct{ policy *policy }
+
+// Use replaces the policy by a prepared one.
+func (c *Core) Use(p Prepared) { c.policy.Store(p.policy) }
+
+// Prepare checks a policy and builds the chains of its buckets for Use, and changes nothing. It returns an error if two
+// routes have the same path or host.
+func (c *Core) Prepare(p Policy) (Prepared, error) {
+	routes, err := newRoutes(p.Routes, p.Domain)
+	if err != nil {
+		return Prepared{}, fmt.Errorf("gateway routes: %w", err)
+	}
+	limits := c.policy.Load().limitsOf(&p, c.now())
+	for _, b := range routes.all {
+		b.limited = limits[b.Bucket]
+		b.uploads = []uploadLimit{{p.Uploads, "uploads", limits[""].uploading}, {b.Uploads, "bucket_uploads", b.uploading}}
+		chain := c.options.Chain(&b.Route)
+		b.handler, b.options, b.observers = chain.handler(), chain.Options, c.options.Observers(&p, &b.Route)
+	}
+	made := &policy{
+		routes: routes, unrouted: &routeState{observers: c.options.Observers(&p, &Route{})},
+		probes: cmp.Or(p.Probes, "/"), hosts: p.AllowedHosts, reader: p.Reader, noParents: p.RefuseParents,
+		trusted: p.TrustedProxies, addresses: p.Addresses, limiter: limits[""].limiter, limits: limits,
+		maxRequests: int64(p.MaxRequests), maxHeader: p.MaxHeaderBytes, maxURI: p.MaxURIBytes, maxBody: p.MaxBodyBytes,
+		within: p.AnswerWithin, slowAfter: p.SlowAfter,
+		options: slices.ContainsFunc(p.Routes, func(r Route) bool { return r.CORSOfS3 != nil }),
+		writes:  c.options.Writes && slices.ContainsFunc(p.Routes, func(r Route) bool { return r.Writes }),
+	}
+	if made.reader == nil {
+		made.reader = c.options.Reader
+	}
+	return Prepared{made}, nil
+}

@@ -1,0 +1,64 @@
+package serve
+
+import (
+	"slices"
+
+	"rookery/internal/auth"
+	"rookery/internal/object"
+)
+
+// keepPrivateFor marks the response private unless its permission depends on the Authorization header at
+// most. Shared caches take account of that header and of no other credentials. who is nil for a
+// refused request.
+func (x *Exchange) keepPrivateFor(b *Bucket, r *auth.Request, who *auth.Identity) {
+	x.Private = x.Private || !b.Guard.OnAuthorizationAlone(r, who)
+}
+
+// keepPrivate marks a private response so that shared caches do not store it, unless the object itself
+// is marked public.
+func (x *Exchange) keepPrivate(fields []object.Field) []object.Field {
+	if !x.Private {
+		return fields
+	}
+	replaced := slices.ContainsFunc(x.overrides, func(f object.Field) bool { return f.Name == "Cache-Control" })
+	markPrivate(fields, "Cdn-Cache-Control", false) // takes precedence over Cache-Control (RFC 9213 §2.2)
+	if !markPrivate(fields, "Cache-Control", replaced) {
+		fields = append(fields, object.Field{Name: "Cache-Control", Value: "private"})
+	}
+	return fields
+}
+
+// markPrivate adds the directive private to the field of that name, and reports whether the field
+// exists. A value from a response-* parameter (replaced) cannot make a response public, because
+// anybody can write such a URL.
+func markPrivate(fields []object.Field, name string, replaced bool) (there bool) {
+	last, public, understand, unstored := -1, false, false, false
+	for i, f := range fields {
+		if f.Name != name {
+			continue
+		}
+		last = i
+		for directive, value := range object.Directives(f.Value) {
+			switch {
+			case directive == "private" && value == "":
+				return true
+			case directive == "public":
+				public = true
+			case directive == "no-store":
+				unstored = true
+			case directive == "must-understand": // overrides no-store (RFC 9111 §5.2.2.3)
+				understand = true
+			}
+		}
+	}
+	switch {
+	case last < 0:
+		return false
+	case unstored && !understand:
+	case public && replaced:
+		fields[last].Value = "private"
+	case !public:
+		fields[last].Value += ", private"
+	}
+	return true
+}

@@ -1,0 +1,215 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"rookery/internal/auth"
+	"rookery/internal/object"
+	"rookery/internal/s3api"
+)
+
+// readRequest is a parsed read of an object: its key, range and conditions.
+type readRequest struct {
+	key         object.Key
+	headOnly    bool
+	rng         object.Range
+	rangeHeader string // as received, for the log
+	conditions  s3api.Conditions
+	control     *object.Wish   // nil if the bucket ignores Cache-Control of requests
+	overrides   []object.Field // header fields of the response
+	checksums   bool           // the client asked for checksums
+	requestID   string
+	reader      Reader
+
+	first object.Ask    // the first request to the node
+	given object.Answer // memory that the node may use for its answer
+	sent  bool          // first is in use
+}
+
+// parse fills q from a request for an object.
+func (q *readRequest) parse(r *Request, bucket *Bucket, who *auth.Identity, o *s3api.Operation) error {
+	if o.Overrides != nil && who.Anonymous() {
+		return s3api.ErrAnonymousOverride
+	}
+	q.key = object.Key{Bucket: bucket.Bucket, Name: o.Name, Version: o.Version, Part: o.Part}
+	q.headOnly, q.overrides = r.Method == "HEAD", o.Overrides
+	q.checksums = strings.EqualFold(r.First("X-Amz-Checksum-Mode"), "ENABLED")
+	if bucket.ClientCacheControl {
+		q.control = cacheControlOf(r)
+	}
+	q.rangeHeader = r.List("Range")
+	q.rng = object.ParseRange(q.rangeHeader)
+	if q.key.Part != 0 && q.rangeHeader != "" {
+		return s3api.ErrRangeOfPart
+	}
+	q.conditions = s3api.Conditions{
+		IfMatch: r.List("If-Match"), IfNoneMatch: r.List("If-None-Match"),
+		IfModifiedSince: r.List("If-Modified-Since"), IfUnmodifiedSince: r.List("If-Unmodified-Since"),
+	}
+	if q.rng.Kind != object.Whole {
+		q.conditions.IfRange = r.List("If-Range")
+	}
+	return nil
+}
+
+func (q *readRequest) forNode(headOnly bool, rng object.Range) *object.Ask {
+	read := &q.first
+	if q.sent { // the node may still use it
+		read = new(object.Ask)
+	} else {
+		q.sent, read.Lent = true, &q.given
+	}
+	read.Key, read.HeadOnly, read.Range, read.Wish, read.RequestID = q.key, headOnly, rng, q.control, q.requestID
+	read.AcceptsPartial, read.Purpose = !q.sendsChecksums(headOnly, rng), q.purpose()
+	return read
+}
+
+func (q *readRequest) purpose() object.Purpose {
+	switch {
+	case q.key.Part != 0: // readPart compares the versions itself
+		return object.ToRead
+	case q.headOnly:
+		return object.ToOpen
+	case q.conditions.IfRange != "" || q.conditions.IfMatch != "" && q.conditions.IfMatch != "*":
+		return object.ToReadPinned
+	}
+	return object.ToRead
+}
+
+// sendsChecksums reports whether the client gets the checksums from the info of a request to the node. Only a 200 has
+// them.
+func (q *readRequest) sendsChecksums(headOnly bool, rng object.Range) bool {
+	if headOnly {
+		return q.checksums && q.headOnly
+	}
+	return q.checksums && rng.Kind == object.Whole
+}
+
+// selection is the outcome of a readRequest for one version of an object: a status, and for a 200 or 206 the
+// bytes [from, to).
+type selection struct {
+	status   int
+	rng      object.Range
+	from, to int64
+}
+
+func (v *selection) hasBody() bool {
+	return v.status == http.StatusOK || v.status == http.StatusPartialContent
+}
+
+// evaluate applies the conditions, then If-Range, then the range to an info (RFC 9110 §13.2.2).
+func (q *readRequest) evaluate(info *object.Info) selection {
+	if status := q.conditions.Precondition(info); status != http.StatusOK {
+		return selection{status: status}
+	}
+	v := selection{status: http.StatusOK}
+	if q.rng.Kind != object.Whole && q.conditions.RangeHolds(info) {
+		v.status, v.rng = http.StatusPartialContent, q.rng
+	}
+	from, to, err := v.rng.Resolve(info.Size)
+	if err != nil {
+		return selection{status: http.StatusRequestedRangeNotSatisfiable}
+	}
+	if from == to { // a suffix range of an empty object
+		v.status, v.rng = http.StatusOK, object.Range{}
+	}
+	v.from, v.to = from, to
+	return v
+}
+
+// maxOpens limits how often a read starts over because the object changed between its info and its
+// bytes.
+const maxOpens = 3
+
+// open gets the object or the part from the node.
+func (q *readRequest) open(ctx context.Context) (*object.Answer, selection, error) {
+	if q.key.Part != 0 {
+		return q.readPart(ctx)
+	}
+	return q.read(ctx)
+}
+
+// read gets an object or a range of it. Without conditions that takes one Open. With conditions it first gets the
+// info alone, so that a 304 or 412 transfers no body. A range that only pins its version is opened at once,
+// so that a cold one costs a single request to S3. The selection always belongs to the info that is
+// returned with it, and if the selection has no body, neither has the result.
+func (q *readRequest) read(ctx context.Context) (*object.Answer, selection, error) {
+	look := q.headOnly || q.conditions.Present() && (q.rng.Kind == object.Whole || !q.conditions.OnlyPins())
+	for opens := 1; ; opens++ {
+		rng := q.rng
+		if look {
+			head, err := q.reader.Open(ctx, q.forNode(true, object.Range{}))
+			if err != nil {
+				return nil, selection{}, err
+			}
+			drop(head)
+			v := q.evaluate(&head.Info)
+			if q.headOnly || !v.hasBody() {
+				return head, v, nil
+			}
+			rng = v.rng
+		}
+		last := opens == maxOpens
+		if last {
+			rng = object.Range{} // the whole body is a valid answer to any range (RFC 9110 §14.2)
+		}
+		found, err := q.reader.Open(ctx, q.forNode(false, rng))
+		switch {
+		case err == nil:
+		case errors.Is(err, object.ErrUnsatisfiableRange) && !last:
+			look = true // to get the size for the 416
+			continue
+		default:
+			return nil, selection{}, err
+		}
+		v, fits := q.fit(found)
+		if fits {
+			return found, v, nil
+		}
+		drop(found)
+		if last {
+			return nil, selection{}, fmt.Errorf("body at %d does not fit %q of %d bytes: %w",
+				found.Offset, q.rangeHeader, found.Info.Size, object.ErrBroken)
+		}
+		look = true
+	}
+}
+
+// fit evaluates the readRequest for the info that came with a body, which may be of another version than
+// the first info. It reports whether the body is what the selection needs, and closes a body that is not
+// needed.
+func (q *readRequest) fit(found *object.Answer) (selection, bool) {
+	v := q.evaluate(&found.Info)
+	switch {
+	case !v.hasBody():
+		drop(found)
+		return v, true
+	case found.Offset == v.from && found.Length == v.to-v.from:
+		return v, true
+	case found.Offset == 0 && found.Length == found.Info.Size:
+		return selection{status: http.StatusOK, to: found.Info.Size}, true
+	}
+	return v, false
+}
+
+// drop closes the body of a result that is sent without one.
+func drop(found *object.Answer) {
+	if found.Body != nil {
+		_ = found.Body.Close() // its error no longer matters
+		found.Body, found.Length = nil, 0
+	}
+}
+
+// revalidate makes the node ask S3 before it uses a stored answer.
+func (q *readRequest) revalidate() {
+	control := object.Wish{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+	if q.control != nil {
+		control = *q.control
+	}
+	control.NoCache = true
+	q.control = &control
+}

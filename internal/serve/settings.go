@@ -1,0 +1,74 @@
+package serve
+
+import (
+	"context"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"rookery/internal/auth"
+	"rookery/internal/object"
+	"rookery/internal/s3api"
+)
+
+// The settings of the built-in features are declared here, because Policy and Route have them as fields.
+
+// AccessFilter selects the requests that are in the access log: those that meet every condition that
+// is set.
+type AccessFilter struct {
+	Buckets  []string
+	Paths    []string // prefixes of decoded paths
+	Except   []string // prefixes of decoded paths that are not logged
+	Statuses [][2]int // ranges, with both ends
+	Slower   time.Duration
+	// Share of the other requests is logged. Requests that failed are all logged.
+	Share float64
+}
+
+// CORSRule lets web pages of other origins read a bucket. Rules mean what they mean in S3 (S3 User
+// Guide, "Elements of a CORS configuration"): the first match applies.
+type CORSRule struct {
+	// AllowedOrigins are origins as browsers send them ("https://app.example.com"),
+	// each with at most one "*" for any text. "*" alone is every origin.
+	AllowedOrigins []string
+	AllowedMethods []string // GET and HEAD
+	// AllowedHeaders are names of request headers, each with at most one "*".
+	AllowedHeaders []string
+	ExposeHeaders  []string      // that a page may read besides those that browsers always show
+	MaxAge         time.Duration // how long a browser may cache the preflight; 0: not sent
+}
+
+// S3Access lets S3 decide who may do what in a bucket. Clients sign for S3, with credentials whose secrets the node
+// does not have, and S3 gets their own requests.
+type S3Access struct {
+	// Hosts are the names of S3's endpoint, in lower case and without a port. Clients sign for one of them, or for
+	// <bucket>.<host>.
+	Hosts []string
+	// Remember is how long S3's permission counts for the identical request. 0: S3 is asked each time.
+	Remember time.Duration
+	// Addresses checks the client's address before S3 is asked; nil allows all.
+	Addresses *auth.Addresses
+	// Permit sends a client's own GET or HEAD to S3, which verifies it. Errors are those of Reader.
+	Permit func(ctx context.Context, w *object.Write) (*object.Permission, error)
+}
+
+// IsSignedFor reports whether the host and the path of a request mean the same object at S3 as for the node. name is ""
+// for the bucket itself.
+func (s *S3Access) IsSignedFor(t *s3api.Target, bucket, name string) bool {
+	host := t.Host
+	if h, _, err := net.SplitHostPort(host); err == nil {
+		host = h
+	}
+	host = strings.ToLower(host)
+	return slices.ContainsFunc(s.Hosts, func(endpoint string) bool {
+		switch host {
+		case endpoint:
+			return t.Path == "/"+bucket+"/"+name || name == "" && t.Path == "/"+bucket ||
+				t.Path == "/" && bucket == object.Every
+		case bucket + "." + endpoint:
+			return t.Path == "/"+name
+		}
+		return false
+	})
+}

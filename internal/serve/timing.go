@@ -1,0 +1,76 @@
+package serve
+
+import (
+	"net"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/obs/trace"
+)
+
+// Timing records where a request's time goes, for the log of slow requests and for traces.
+type Timing struct {
+	trace.Scope           // in the request's context; its Span is nil if the request is not traced
+	Authorised  time.Time // zero if the request was refused before that
+	// Slot, S3 and Peer are the waits until the node had answered. S3 does not include Slot.
+	Slot, S3, Peer time.Duration
+	Body           time.Duration // waits for the bytes after the first ones
+
+	times trace.Times
+}
+
+// beginTiming sets the event's Timing if the request is traced or may be logged as slow.
+func (x *Exchange) beginTiming() {
+	p, r := x.policy, &x.Request
+	name := r.Method
+	switch name {
+	case "GET", "HEAD", "OPTIONS":
+	default:
+		name = "HTTP" // the client chooses it
+	}
+	span := x.core.options.Tracer.Request(r.Header, p.trusted.Contains(r.peer()), name)
+	if span == nil && p.slowAfter == 0 {
+		return
+	}
+	t := new(Timing)
+	t.Scope = trace.Scope{Span: span, Times: &t.times}
+	x.Event.Timing, x.context.scope = t, &t.Scope
+	if span == nil {
+		return
+	}
+	host, _, err := net.SplitHostPort(r.Host)
+	if err != nil { // without a port
+		host = r.Host
+	}
+	span.Text("http.request.method", name)
+	span.Text("server.address", host)
+	span.Text("url.scheme", map[bool]string{false: "http", true: "https"}[r.Secure])
+	if r.client.IsValid() {
+		span.Text("client.address", r.client.String())
+	}
+}
+
+// setAuthorised must be called when a read is authorised.
+func (x *Exchange) setAuthorised() {
+	if t := x.Event.Timing; t != nil {
+		t.Authorised = x.core.now()
+	}
+}
+
+// SetAnswered must be called when S3 has answered a request that a handler has passed on.
+func (x *Exchange) SetAnswered() { x.setAnswered(nil) }
+
+// setAnswered must be called when the node has answered. found is nil after an error.
+func (x *Exchange) setAnswered(found *object.Answer) {
+	e := &x.Event
+	if found != nil {
+		e.Answered = found.At
+	}
+	if e.Answered.IsZero() {
+		e.Answered = x.core.now()
+	}
+	if t := e.Timing; t != nil {
+		t.Slot, t.Peer = t.times.Of(trace.Place), t.times.Of(trace.Peer)
+		t.S3 = max(0, t.times.Of(trace.S3)-t.Slot)
+	}
+}

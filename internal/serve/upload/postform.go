@@ -1,0 +1,218 @@
+package upload
+
+import (
+	"cmp"
+	"context"
+	"encoding/xml"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"rookery/internal/auth"
+	"rookery/internal/object"
+	"rookery/internal/s3api"
+	"rookery/internal/serve"
+)
+
+// serveForm uploads the file of a browser's form (S3 API reference, "POST Object"). The proof of who sends it is in
+// the fields, so they are read before the client is authorised.
+func (s *Sender) serveForm(ctx context.Context, x *serve.Exchange) error {
+	r := &x.Request
+	if r.BodyBytes < 0 {
+		return s3api.ErrLengthNeeded
+	}
+	f, err := readForm(r)
+	if err != nil {
+		return BodyError(x, err)
+	}
+	name := f.fields["key"]
+	x.Op.Name, x.Op.Right.Name = name, name
+	if err := authorize(ctx, x, f.fields); err != nil {
+		return err
+	}
+	header, err := f.header()
+	if err = cmp.Or(checkFormKey(x, name), err, serve.RefuseInWrite(header)); err != nil {
+		return err
+	}
+	end, err := x.BeginUpload()
+	if err != nil {
+		return err
+	}
+	defer end()
+	x.Event.Key = object.Key{Bucket: x.Bucket.Bucket, Name: name}
+	write := &object.Write{Key: x.Event.Key, Method: http.MethodPut, Changes: []string{name}, Hash: auth.UnsignedPayload}
+	write.Header = fieldsForS3(header, nil)
+	release, err := s.openFile(ctx, x, f, write)
+	defer release()
+	if err != nil {
+		return BodyError(x, err)
+	}
+	if err := s.Send(ctx, x, write); err != nil {
+		return err
+	}
+	f.respond(x)
+	return nil
+}
+
+var keyNeeded = &s3api.Error{
+	Status: 400, Code: "InvalidArgument",
+	Message: "Bucket POST must contain a field named 'key'.  If it is specified, please check the order of the" +
+		" fields.",
+}
+
+// checkFormKey refuses a name that a path could not have.
+func checkFormKey(x *serve.Exchange, name string) error {
+	switch {
+	case name == "":
+		return keyNeeded
+	case len(name) > object.MaxNameBytes:
+		return s3api.ErrKeyTooLong
+	case !utf8.ValidString(name), x.RefusesName(name):
+		return s3api.ErrInvalidURI
+	}
+	return nil
+}
+
+// formWait is how long a form waits for memory before its file goes to the disk.
+const formWait = 50 * time.Millisecond
+
+// roomFor returns the way to read a form's file. The size of a file is only certain at its end, so small files are
+// read first: into memory, or into a file without a name if slow forms hold all of it. The caller calls release when S3
+// has answered.
+func (s *Sender) roomFor(ctx context.Context, f *form) (open func() (io.Reader, int64, error), release func()) {
+	if f.rest > maxHeldForm {
+		return f.stream, func() {}
+	}
+	if free, err := s.hold(ctx, f.rest, formWait); err == nil {
+		return f.hold, free
+	}
+	file, err := os.CreateTemp(s.SpoolDir, "form-")
+	if err != nil {
+		s.Log.Warn("creating a file for a form failed", "err", err)
+		return f.stream, func() {}
+	}
+	_ = os.Remove(file.Name()) // it was just created
+	return func() (io.Reader, int64, error) { return f.spool(file) }, func() { file.Close() }
+}
+
+// openFile sets the body of a write to the form's file. The caller calls release when S3 has answered.
+func (s *Sender) openFile(ctx context.Context, x *serve.Exchange, f *form, w *object.Write) (release func(), err error) {
+	open, release := s.roomFor(ctx, f)
+	var body io.Reader
+	if body, w.Length, err = open(); err == nil {
+		err = f.fields.CheckSize(w.Length)
+	}
+	if err == nil {
+		err = x.Bucket.CheckSize(w.Length)
+	}
+	if err != nil {
+		return release, err
+	}
+	w.Body = x.ChargeBody(body, w.Length)
+	if w.Length == 0 {
+		w.Hash = auth.EmptyPayload
+	}
+	return release, nil
+}
+
+// header returns the fields that a PutObject has in its header.
+func (f *form) header() (http.Header, error) {
+	h := http.Header{}
+	for name, value := range f.fields {
+		switch name {
+		case "x-amz-algorithm", "x-amz-credential", "x-amz-signature", "if-match":
+			continue
+		case "acl":
+			name = "x-amz-acl"
+		case "tagging":
+			var err error
+			if name, value, err = taggingHeader(value); err != nil {
+				return nil, err
+			}
+		}
+		if strings.ContainsFunc(value, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }) {
+			return nil, malformedForm
+		}
+		h.Set(name, value)
+	}
+	return h, nil
+}
+
+// taggingHeader returns the tags of an XML document as the header x-amz-tagging.
+func taggingHeader(document string) (name, value string, err error) {
+	var tagging struct {
+		XMLName xml.Name `xml:"Tagging"`
+		Tags    []struct {
+			Key   string `xml:"Key"`
+			Value string `xml:"Value"`
+		} `xml:"TagSet>Tag"`
+	}
+	if xml.Unmarshal([]byte(document), &tagging) != nil {
+		return "", "", s3api.ErrMalformedXML
+	}
+	tags := url.Values{}
+	for _, t := range tagging.Tags {
+		tags.Add(t.Key, t.Value)
+	}
+	return "x-amz-tagging", tags.Encode(), nil
+}
+
+// respond turns S3's answer to a PutObject into that to a form.
+func (f *form) respond(x *serve.Exchange) {
+	etag := ""
+	kept := x.Header[:0]
+	for _, field := range x.Header {
+		switch field.Name {
+		case "ETag":
+			etag = field.Value
+		case "Content-Length", "Content-Type":
+			continue
+		}
+		kept = append(kept, field)
+	}
+	link := strings.TrimSuffix(location(&x.Request), "/") + "/" + (&url.URL{Path: x.Event.Key.Name}).EscapedPath()
+	status, text := http.StatusNoContent, ""
+	switch f.fields["success_action_status"] {
+	case "200":
+		status = http.StatusOK
+	case "201":
+		status = http.StatusCreated
+		text = xml.Header + "<PostResponse><Location>" + s3api.EscapeXML(link) +
+			"</Location><Bucket>" + s3api.EscapeXML(x.Bucket.Bucket) +
+			"</Bucket><Key>" + s3api.EscapeXML(x.Event.Key.Name) +
+			"</Key><ETag>" + s3api.EscapeXML(etag) + "</ETag></PostResponse>"
+		kept = append(kept, object.Field{Name: "Content-Type", Value: "application/xml"})
+	}
+	if to := f.redirect(x.Bucket.Bucket, x.Event.Key.Name, etag); to != "" {
+		link, status, text = to, http.StatusSeeOther, ""
+	}
+	if status != http.StatusNoContent {
+		kept = append(kept, object.Field{Name: "Content-Length", Value: strconv.Itoa(len(text))})
+	}
+	kept = append(kept, object.Field{Name: "Location", Value: link})
+	x.Respond(status, text, kept...)
+}
+
+// redirect returns the page that the browser opens next; "" for none. As in S3, a URL that cannot be read counts as
+// none.
+func (f *form) redirect(bucket, key, etag string) string {
+	text := f.fields["success_action_redirect"]
+	if text == "" {
+		text = f.fields["redirect"]
+	}
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return ""
+	}
+	added := "bucket=" + url.QueryEscape(bucket) + "&key=" + url.QueryEscape(key) + "&etag=" + url.QueryEscape(etag)
+	if u.RawQuery != "" {
+		added = u.RawQuery + "&" + added
+	}
+	u.RawQuery = added
+	return u.String()
+}

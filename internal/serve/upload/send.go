@@ -1,0 +1,161 @@
+package upload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/s3api"
+	"rookery/internal/serve"
+)
+
+// PurgeField tells the client of a write that other nodes may still serve the former object.
+const PurgeField = "X-Rookery-Purge"
+
+// Send sends a request to S3, and responds with S3's response. A client that leaves after its whole body was sent does
+// not end the request, since S3 may have done what it says.
+func (s *Sender) Send(ctx context.Context, x *serve.Exchange, w *object.Write) error {
+	x.CORS.BeforeWrite(x, w)
+	if x.Early != nil && mayTakeMinutes(&x.Request, w) {
+		w.Working = func(header []object.Field) {
+			if x.Now().Sub(x.Event.Started) >= blanksAfter {
+				beginEarly(x, header)
+			}
+		}
+		defer x.Early.Stop()
+	}
+	written, err := s.Writer.Write(context.WithoutCancel(ctx), w)
+	x.SetAnswered()
+	if err != nil {
+		return writeFailed(x, w, err)
+	}
+	x.Event.Forwarded, x.Event.Received = true, max(0, w.Length)
+	x.KeepAlive = x.Request.BodyBytes >= 0
+	text, fields := ownDocument(x, string(written.Document)), fieldsOfWrite(written.Header)
+	if written.Status != http.StatusNoContent && written.Status != http.StatusNotModified {
+		fields = append(fields, object.Field{Name: "Content-Length", Value: strconv.Itoa(len(text))})
+	}
+	if written.Pending {
+		fields = append(fields, object.Field{Name: PurgeField, Value: "pending"})
+	}
+	x.CORS.AfterWrite(x, written.Header)
+	x.Respond(written.Status, text, fields...)
+	return nil
+}
+
+// blanksAfter is the age of a request from which S3's blanks begin its response. A response that is complete before
+// then has its length and X-Rookery-Purge in the header.
+const blanksAfter = 5 * time.Second
+
+// beginEarly sends a 200 with the fields of S3's header, unless it has done so before.
+func beginEarly(x *serve.Exchange, header []object.Field) {
+	if x.Early.HasBegun() {
+		return
+	}
+	x.KeepAlive = x.Request.BodyBytes >= 0
+	x.CORS.AfterWrite(x, header)
+	fields := slices.DeleteFunc(fieldsOfWrite(header), func(f object.Field) bool { return f.Name == "Content-Type" })
+	x.BeginEarly(append(fields,
+		object.Field{Name: "Content-Type", Value: "application/xml"}, object.Field{Name: "Trailer", Value: PurgeField}))
+}
+
+// mayTakeMinutes reports whether S3 may send a 200 before it has the result, as for CompleteMultipartUpload and
+// copies. A form is no such request: S3 gets it as a PUT, and the node chooses the status of its answer.
+func mayTakeMinutes(r *serve.Request, w *object.Write) bool {
+	if r.Method == http.MethodPut {
+		return w.Source != nil || r.First("X-Amz-Copy-Source") != ""
+	}
+	return r.Method == http.MethodPost && w.Method == http.MethodPost
+}
+
+// writeFailed returns the error for the client of a write. An error that S3 sent inside a 200 reaches the client
+// inside a 200 too.
+func writeFailed(x *serve.Exchange, w *object.Write, err error) error {
+	refused, ok := errors.AsType[*object.OriginError](err)
+	switch {
+	case ok && w.Working != nil && errors.Is(err, object.ErrAfter200):
+		beginEarly(x, nil)
+		return fmt.Errorf("%w (%w)", errorAfter200(refused, w.Signed != nil), err)
+	case ok && w.Signed == nil:
+		return fmt.Errorf("%w (%w)", s3api.RefusedByS3(refused), err)
+	}
+	return BodyError(x, err)
+}
+
+// errorAfter200 has S3's code, by which SDKs decide whether to try again. Its status is for the logs and the metrics.
+// The message may describe the node's credentials or S3's hosts, so only a client that signed for S3 always gets it.
+func errorAfter200(e *object.OriginError, clientSigned bool) *s3api.Error {
+	p := &s3api.Error{Code: e.Code, Message: e.Message, DetailsXML: e.Details}
+	switch {
+	case e.Code == "", e.Code == s3api.ErrInternal.Code && !clientSigned:
+		p.Code, p.Message = s3api.ErrInternal.Code, s3api.ErrInternal.Message
+	case !clientSigned:
+		p = s3api.RefusedByS3(&object.OriginError{
+			Status: http.StatusBadRequest, Code: e.Code, Message: e.Message, Details: e.Details,
+		})
+	}
+	p.Status = http.StatusBadGateway
+	return p
+}
+
+// fieldsOfWrite returns the fields of S3's answer to a write that the client gets.
+func fieldsOfWrite(header []object.Field) []object.Field {
+	fields := make([]object.Field, 0, len(header)+4)
+	for _, f := range header {
+		if isOfWrite(f.Name) {
+			fields = append(fields, object.Field{Name: serve.WireName(f.Name), Value: f.Value})
+		}
+	}
+	return fields
+}
+
+// isOfWrite reports whether a field of S3's answer to a write is passed on.
+func isOfWrite(name string) bool {
+	switch name {
+	case "Etag", "Content-Type", "Last-Modified": // the last one belongs to GetObjectAttributes
+		return true
+	case "X-Amz-Request-Id", "X-Amz-Id-2", "X-Amz-Bucket-Region":
+		return false
+	}
+	return strings.HasPrefix(name, "X-Amz-")
+}
+
+// ownDocument replaces the names of S3's bucket and host in a document by the client's.
+func ownDocument(x *serve.Exchange, document string) string {
+	if x.Bucket.S3Access != nil { // clients use S3's names
+		return document
+	}
+	document = replaceElement(document, "Bucket", x.Bucket.Bucket)
+	if strings.Contains(document, "<ListVersionsResult") {
+		document = replaceElement(document, "Name", x.Bucket.Bucket)
+	}
+	if strings.Contains(document, "<Location>") {
+		document = replaceElement(document, "Location", location(&x.Request))
+	}
+	return document
+}
+
+// location returns the request's URL without its query.
+func location(r *serve.Request) string {
+	path, _, _ := strings.Cut(r.Target, "?")
+	if r.Secure {
+		return "https://" + r.Host + path
+	}
+	return "http://" + r.Host + path
+}
+
+// replaceElement replaces the text of the first element with that name.
+func replaceElement(document, name, text string) string {
+	before, rest, opened := strings.Cut(document, "<"+name+">")
+	_, after, closed := strings.Cut(rest, "</"+name+">")
+	if !opened || !closed {
+		return document
+	}
+	return before + "<" + name + ">" + s3api.EscapeXML(text) + "</" + name + ">" + after
+}

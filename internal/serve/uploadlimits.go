@@ -1,0 +1,92 @@
+package serve
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+	"sync/atomic"
+
+	"rookery/internal/object"
+	"rookery/internal/s3api"
+)
+
+// UploadLimits bound the uploads to a node or to a bucket. 0 is no limit.
+type UploadLimits struct {
+	MaxBytes      int64 // of one object or part
+	MaxConcurrent int   // requests with a body
+}
+
+// uploadLimit is the state of UploadLimits.
+type uploadLimit struct {
+	UploadLimits
+	name     string // in the metrics
+	underWay *atomic.Int64
+}
+
+var (
+	uploadTooLarge = &s3api.Error{
+		Status: 413, Code: "EntityTooLarge",
+		Message: "Your proposed upload exceeds the maximum allowed size",
+	}
+	tooManyUploads = &s3api.Error{
+		Status: 503, Code: "SlowDown", RetryAfter: s3api.RetrySeconds,
+		Message: "Please reduce your request rate.",
+	}
+)
+
+// BeginUpload counts an upload. The caller calls end when the request is over.
+func (x *Exchange) BeginUpload() (end func(), err error) {
+	b := x.Bucket
+	for _, l := range b.uploads {
+		if n := l.underWay.Add(1); l.MaxConcurrent > 0 && n > int64(l.MaxConcurrent) && err == nil {
+			x.CountLimitHit(l.name)
+			err = fmt.Errorf("%d uploads are under way: %w", l.MaxConcurrent, tooManyUploads)
+		}
+	}
+	end = func() {
+		for _, l := range b.uploads {
+			l.underWay.Add(-1)
+		}
+	}
+	if err != nil {
+		end()
+	}
+	return end, err
+}
+
+// CheckSize refuses an object or a part that is too large.
+func (b *Bucket) CheckSize(bytes int64) error {
+	for _, l := range b.uploads {
+		if l.MaxBytes > 0 && bytes > l.MaxBytes {
+			p := *uploadTooLarge
+			p.Details = []object.Field{
+				{Name: "ProposedSize", Value: strconv.FormatInt(bytes, 10)},
+				{Name: "MaxSizeAllowed", Value: strconv.FormatInt(l.MaxBytes, 10)},
+			}
+			return &p
+		}
+	}
+	return nil
+}
+
+// chargedBody is a body whose bytes are charged to the client's limits before they arrive.
+type chargedBody struct {
+	io.Reader
+	left atomic.Int64 // bytes that have not arrived; another goroutine may still read when the response is sent
+}
+
+func (b *chargedBody) Read(p []byte) (int, error) {
+	n, err := b.Reader.Read(p)
+	b.left.Add(-int64(n))
+	return n, err
+}
+
+// ChargeBody charges the body of a request to the client's limits, and returns the reader to use for it. Bytes that
+// do not arrive are refunded.
+func (x *Exchange) ChargeBody(body io.Reader, bytes int64) io.Reader {
+	t := &x.charges
+	t.charge(x.Event.Started, bytes)
+	t.upload = &chargedBody{Reader: body}
+	t.upload.left.Store(bytes)
+	return t.upload
+}
