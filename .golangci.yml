@@ -192,8 +192,18 @@ linters:
         gateway:
           files: ["${base-path}/gateway/**/*.go", "${base-path}/gateway/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/object$, rookery/node$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/limit$, rookery/internal/auth/sigv4$, rookery/internal/audit$, rookery/internal/obs, rookery/internal/turns$, rookery/internal/sockets$, rookery/gateway]
-          deny: [{pkg: rookery, desc: "gateway knows node, s3api, auth, limit, audit and object"}]
+          allow: [rookery/internal/object$, rookery/node$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/limit$, rookery/internal/auth/sigv4$, rookery/internal/audit$, rookery/internal/obs, rookery/internal/turns$, rookery/internal/sockets$, rookery/internal/serve, rookery/gateway]
+          deny: [{pkg: rookery, desc: "gateway knows serve, node, s3api, auth, limit, audit and object"}]
+        serve:
+          files: ["${base-path}/internal/serve/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/object$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/auth/sigv4$, rookery/internal/limit$, rookery/internal/audit$, rookery/internal/obs, rookery/internal/turns$]
+          deny: [{pkg: rookery, desc: serve imports neither its handlers nor the HTTP servers}]
+        handlers:
+          files: ["${base-path}/internal/serve/*/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/serve$, rookery/internal/serve/upload$, rookery/internal/object$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/auth/sigv4$, rookery/internal/audit$, rookery/internal/obs]
+          deny: [{pkg: rookery, desc: a handler reaches the node only through serve}]
         admin:
           files: ["${base-path}/admin/*.go", "!$test"]
           list-mode: lax
