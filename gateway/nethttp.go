@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/net/http/httpguts"
@@ -112,7 +113,7 @@ func Serve(s *http.Server, ln net.Listener) error {
 // plain 400.
 func (c *Core) Handler() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		x := new(serve.Exchange)
+		x := httpExchanges.Get().(*serve.Exchange)
 		x.Request = Request{
 			Method: r.Method, Target: targetOf(r), Host: r.Host, Header: r.Header, Remote: r.RemoteAddr, Secure: r.TLS != nil,
 			HeaderBytes: headerBytes(r), BodyBytes: bodyBytes(w, r),
@@ -149,8 +150,15 @@ func (c *Core) Handler() http.Handler {
 		if out.bundle != nil || out.slow != nil && x.Length() > 0 {
 			out.Flush()
 		}
+		if !serve.IsWrite(r.Method) && x.IsReusable() { // a write's body may still be read
+			*x = serve.Exchange{}
+			httpExchanges.Put(x)
+		}
 	})
 }
+
+// httpExchanges pools the zero exchanges of the net/http engine.
+var httpExchanges = sync.Pool{New: func() any { return new(serve.Exchange) }}
 
 // prepareHeader gives net/http the answer's header, and tells it whether to close the connection afterwards.
 func (c *Core) prepareHeader(w http.ResponseWriter, r *http.Request, x *serve.Exchange) {
