@@ -3,6 +3,7 @@ package status
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"net/url"
 	"time"
 
@@ -57,9 +58,10 @@ func (f *Forecasts) Sum(ctx context.Context) (admin.Forecasts, error) {
 		return nil
 	})
 	ledgers, err := f.Savings.Sum(ctx, savings.Query{From: sum.Began, To: time.Now().Add(time.Second), By: savings.ByBucket})
-	for node, reason := range missing {
-		ledgers.Missing[node] = reason
+	if err != nil {
+		return admin.Forecasts{}, err
 	}
+	maps.Copy(ledgers.Missing, missing)
 	if ledgers.Synthetic {
 		ledgers.Warnings = append(ledgers.Warnings,
 			"These figures are synthetic: they begin with reads that rookery demo --month made up.")
@@ -67,5 +69,5 @@ func (f *Forecasts) Sum(ctx context.Context) (admin.Forecasts, error) {
 	return admin.Forecasts{
 		Ledgers: ledgers, From: sum.Began, Counts: sum.Counts, DiskBytes: sum.DiskBytes,
 		Zones: f.Mesh.Members().Zones(), Spread: f.Spread,
-	}, err
+	}, nil
 }
