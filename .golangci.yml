@@ -153,7 +153,7 @@ linters:
         auth:
           files: ["${base-path}/internal/auth/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/auth/authn$, rookery/internal/auth/jwt$, rookery/internal/auth/sigv4$, rookery/internal/auth/policy$, rookery/internal/s3api$]
+          allow: [rookery/internal/auth/authn$, rookery/internal/auth/jwt$, rookery/internal/auth/sigv4$, rookery/internal/s3api$]
           deny: [{pkg: rookery, desc: "auth knows its own packages and s3api"}]
         auth-parts:
           files: ["${base-path}/internal/auth/jwt/*.go", "${base-path}/internal/auth/sigv4/*.go", "${base-path}/internal/auth/policy/*.go", "!$test"]
@@ -227,7 +227,7 @@ linters:
         status:
           files: ["${base-path}/internal/status/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/admin$, rookery/cluster$, rookery/node$, rookery/store$, rookery/internal/certs$, rookery/internal/config$, rookery/internal/council$, rookery/internal/forecast$, rookery/internal/history$, rookery/internal/hottest$, rookery/internal/mesh$, rookery/internal/object$, rookery/internal/origin$, rookery/internal/purge$, rookery/internal/savings$]
+          allow: [rookery/admin$, rookery/cluster$, rookery/node$, rookery/store$, rookery/internal/certs$, rookery/internal/config$, rookery/internal/council$, rookery/internal/forecast$, rookery/internal/history$, rookery/internal/hottest$, rookery/internal/mesh$, rookery/internal/object$, rookery/internal/origin$, rookery/internal/origin/s3client$, rookery/internal/purge$, rookery/internal/savings$]
           deny: [{pkg: rookery, desc: status reads the parts of a node for admin and does not import the gateway}]
         writes:
           files: ["${base-path}/internal/writes/*.go", "!$test"]
@@ -237,7 +237,7 @@ linters:
         estimate:
           files: ["${base-path}/internal/estimate/*.go", "${base-path}/internal/estimate/logs/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/estimate/logs$, rookery/internal/forecast$, rookery/internal/savings$, rookery/internal/origin$, rookery/internal/origin/s3client$, rookery/internal/savedtext$, rookery/internal/object$]
+          allow: [rookery/internal/estimate/logs$, rookery/internal/forecast$, rookery/internal/savings$, rookery/internal/origin/s3client$, rookery/internal/savedtext$, rookery/internal/object$]
           deny: [{pkg: rookery, desc: "estimate knows forecast, savings, origin and object"}]
         facade:
           files: ["${base-path}/internal/yatagarasu/facade/*.go", "!$test"]

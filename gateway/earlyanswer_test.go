@@ -16,6 +16,7 @@ import (
 
 	"rookery/gateway"
 	"rookery/internal/auth"
+	"rookery/internal/auth/sigv4"
 	"rookery/internal/object"
 )
 
@@ -57,7 +58,7 @@ func after200(code, message string) error {
 
 func newSlowFront(t *testing.T, s *slowWriter, change func(*gateway.Options)) *front {
 	t.Helper()
-	keys, err := auth.NewSigV4([]auth.SigV4Key{{AccessKey: writerKey, Secret: writerSecret, Actions: []auth.Action{auth.Read, auth.Write}}}, s.now)
+	keys, err := sigv4.New([]sigv4.Key{{AccessKey: writerKey, Secret: writerSecret, Actions: []auth.Action{auth.Read, auth.Write}}}, s.now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -145,8 +146,8 @@ func TestAClientsOwnCopyIsAnsweredEarly(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Host, r.Header = "s3.test", http.Header{"X-Amz-Copy-Source": {"acme/from"}, "X-Amz-Content-Sha256": {auth.EmptyPayload}}
-	if err := v4.NewSigner().SignHTTP(t.Context(), aws.Credentials{AccessKeyID: aliceKey, SecretAccessKey: aliceSecret}, r, auth.EmptyPayload, "s3", "eu-1", clock); err != nil {
+	r.Host, r.Header = "s3.test", http.Header{"X-Amz-Copy-Source": {"acme/from"}, "X-Amz-Content-Sha256": {sigv4.EmptyPayload}}
+	if err := v4.NewSigner().SignHTTP(t.Context(), aws.Credentials{AccessKeyID: aliceKey, SecretAccessKey: aliceSecret}, r, sigv4.EmptyPayload, "s3", "eu-1", clock); err != nil {
 		t.Fatal(err)
 	}
 	got := answerTo(t, f.client, r)

@@ -21,6 +21,7 @@ import (
 
 	"rookery/gateway"
 	"rookery/internal/auth"
+	"rookery/internal/auth/sigv4"
 	"rookery/internal/object"
 )
 
@@ -107,10 +108,10 @@ func signedHead(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Header = http.Header{"X-Amz-Content-Sha256": {auth.EmptyPayload}, "Amz-Sdk-Request": {"attempt=1; max=3"}}
+	r.Header = http.Header{"X-Amz-Content-Sha256": {sigv4.EmptyPayload}, "Amz-Sdk-Request": {"attempt=1; max=3"}}
 	keys := aws.Credentials{AccessKeyID: readerKey, SecretAccessKey: readerSecret}
 	var lines strings.Builder
-	if err := errors.Join(v4.NewSigner().SignHTTP(t.Context(), keys, r, auth.EmptyPayload, "s3", "eu-1", clock), r.Header.Write(&lines)); err != nil {
+	if err := errors.Join(v4.NewSigner().SignHTTP(t.Context(), keys, r, sigv4.EmptyPayload, "s3", "eu-1", clock), r.Header.Write(&lines)); err != nil {
 		t.Fatal(err)
 	}
 	return lines.String()
@@ -124,7 +125,7 @@ func TestAHitAllocatesTwice(t *testing.T) {
 	listed := func(p *gateway.Policy) {
 		p.Addresses = auth.NewAddresses([]netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, nil)
 	}
-	keys, err := auth.NewSigV4([]auth.SigV4Key{{AccessKey: readerKey, Secret: readerSecret}}, func() time.Time { return clock })
+	keys, err := sigv4.New([]sigv4.Key{{AccessKey: readerKey, Secret: readerSecret}}, func() time.Time { return clock })
 	if err != nil {
 		t.Fatal(err)
 	}

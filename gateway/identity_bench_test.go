@@ -7,10 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/golang-jwt/jwt/v5"
+	gojwt "github.com/golang-jwt/jwt/v5"
 
 	"rookery/gateway"
 	"rookery/internal/auth"
+	"rookery/internal/auth/jwt"
 	"rookery/internal/object"
 )
 
@@ -19,13 +20,13 @@ import (
 // longer header, which make bench-identity includes.
 func BenchmarkHitIdentity(b *testing.B) {
 	secret := []byte(strings.Repeat("s", 32))
-	token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{
+	token, err := gojwt.NewWithClaims(gojwt.SigningMethodHS256, gojwt.MapClaims{
 		"sub": "a", "exp": time.Now().Add(time.Hour).Unix(), "roles": []string{"reader", "writer"}, "email": strings.Repeat("e", 200),
 	}).SignedString(secret)
 	if err != nil {
 		b.Fatal(err)
 	}
-	verifier, err := auth.NewJWT(b.Context(), auth.JWTOptions{Issuers: []auth.Issuer{{Algorithms: []string{"HS256"}, Keys: []auth.Key{{Value: secret}}}}})
+	verifier, err := jwt.New(b.Context(), jwt.Options{Issuers: []jwt.Issuer{{Algorithms: []string{"HS256"}, Keys: []jwt.Key{{Value: secret}}}}})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"rookery/gateway"
 	"rookery/internal/auth"
+	"rookery/internal/auth/jwt"
 	"rookery/internal/object"
 )
 
@@ -163,9 +164,9 @@ func TestSettingsOfPresignedURLsReachS3(t *testing.T) {
 
 func TestTokensDoNotReachS3(t *testing.T) {
 	secret := []byte("a secret of thirty-two bytes or more")
-	tokens, err := auth.NewJWT(t.Context(), auth.JWTOptions{
-		Issuers: []auth.Issuer{{Algorithms: []string{"HS256"}, Keys: []auth.Key{{Value: secret}}}}, Now: func() time.Time { return clock },
-		Sources: []auth.Source{{Type: auth.InQuery, Name: "session"}, {Type: auth.InHeader, Name: "x-amz-meta-token"}},
+	tokens, err := jwt.New(t.Context(), jwt.Options{
+		Issuers: []jwt.Issuer{{Algorithms: []string{"HS256"}, Keys: []jwt.Key{{Value: secret}}}}, Now: func() time.Time { return clock },
+		Sources: []jwt.Source{{Type: jwt.InQuery, Name: "session"}, {Type: jwt.InHeader, Name: "x-amz-meta-token"}},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -9,10 +9,12 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
-	"github.com/golang-jwt/jwt/v5"
+	gojwt "github.com/golang-jwt/jwt/v5"
 
 	"rookery/gateway"
 	"rookery/internal/auth"
+	"rookery/internal/auth/jwt"
+	"rookery/internal/auth/sigv4"
 )
 
 const clientKey, clientSecret = "CLIENTKEY", "clientsecret1234567"
@@ -20,7 +22,7 @@ const clientKey, clientSecret = "CLIENTKEY", "clientsecret1234567"
 // clientKeys accepts clients that sign with the key pair above.
 func clientKeys(t testing.TB) *auth.Guard {
 	t.Helper()
-	s, err := auth.NewSigV4([]auth.SigV4Key{{AccessKey: clientKey, Secret: clientSecret}}, func() time.Time { return clock })
+	s, err := sigv4.New([]sigv4.Key{{AccessKey: clientKey, Secret: clientSecret}}, func() time.Time { return clock })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -150,8 +152,8 @@ func TestRefusedSignaturesSayWhy(t *testing.T) {
 // object. Without it they get S3's 403.
 func TestBearerChallenge(t *testing.T) {
 	secret := []byte(strings.Repeat("s", 32))
-	tokens, err := auth.NewJWT(t.Context(), auth.JWTOptions{
-		Now: func() time.Time { return clock }, Issuers: []auth.Issuer{{Algorithms: []string{"HS256"}, Keys: []auth.Key{{Value: secret}}}},
+	tokens, err := jwt.New(t.Context(), jwt.Options{
+		Now: func() time.Time { return clock }, Issuers: []jwt.Issuer{{Algorithms: []string{"HS256"}, Keys: []jwt.Key{{Value: secret}}}},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -161,8 +163,8 @@ func TestBearerChallenge(t *testing.T) {
 		t.Fatal(err)
 	}
 	token := func(subject string, life time.Duration, secret []byte) string {
-		claims := jwt.MapClaims{"sub": subject, "exp": clock.Add(life).Unix()}
-		text, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret)
+		claims := gojwt.MapClaims{"sub": subject, "exp": clock.Add(life).Unix()}
+		text, err := gojwt.NewWithClaims(gojwt.SigningMethodHS256, claims).SignedString(secret)
 		if err != nil {
 			t.Fatal(err)
 		}

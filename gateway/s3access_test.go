@@ -17,6 +17,7 @@ import (
 	"rookery/gateway"
 	"rookery/internal/audit"
 	"rookery/internal/auth"
+	"rookery/internal/auth/sigv4"
 	"rookery/internal/object"
 )
 
@@ -27,7 +28,7 @@ const (
 
 // judge is S3 as far as it verifies signatures: Alice may do everything, Bob nothing, and nobody else is known.
 type judge struct {
-	keys *auth.SigV4
+	keys *sigv4.Verifier
 	etag string // of every object
 
 	mu    sync.Mutex
@@ -114,7 +115,7 @@ func newJudged(t *testing.T, change func(*gateway.Options), changeRoute func(*ga
 	t.Helper()
 	j := &judge{etag: `"1"`, now: clock}
 	var err error
-	j.keys, err = auth.NewSigV4([]auth.SigV4Key{
+	j.keys, err = sigv4.New([]sigv4.Key{
 		{AccessKey: aliceKey, Secret: aliceSecret, Actions: []auth.Action{auth.Read, auth.Write}},
 		{AccessKey: bobKey, Secret: bobSecret, Actions: []auth.Action{auth.Delete}},
 	}, j.clock)

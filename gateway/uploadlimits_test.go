@@ -16,6 +16,7 @@ import (
 
 	"rookery/gateway"
 	"rookery/internal/auth"
+	"rookery/internal/auth/sigv4"
 	"rookery/internal/limit"
 	"rookery/internal/object"
 )
@@ -41,7 +42,7 @@ func readAll(w *object.Write) error {
 // newUploads returns a front whose bucket "written" sends uploads to a function.
 func newUploads(t *testing.T, s3 writeFunc, patience gateway.Patience, change func(*gateway.Policy, *gateway.Route)) *front {
 	t.Helper()
-	keys, err := auth.NewSigV4([]auth.SigV4Key{{AccessKey: writerKey, Secret: writerSecret, Actions: []auth.Action{auth.Read, auth.Write, auth.Delete}}}, func() time.Time { return clock })
+	keys, err := sigv4.New([]sigv4.Key{{AccessKey: writerKey, Secret: writerSecret, Actions: []auth.Action{auth.Read, auth.Write, auth.Delete}}}, func() time.Time { return clock })
 	if err != nil {
 		t.Fatal(err)
 	}

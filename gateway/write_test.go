@@ -18,6 +18,7 @@ import (
 
 	"rookery/gateway"
 	"rookery/internal/auth"
+	"rookery/internal/auth/sigv4"
 	"rookery/internal/object"
 )
 
@@ -71,7 +72,7 @@ func newWritable(t *testing.T, more ...func(gateway.Route) gateway.Route) (*fron
 // newWritableWith is newWritable with other options.
 func newWritableWith(t *testing.T, change func(*gateway.Options)) (*front, *fakeWriter) {
 	t.Helper()
-	keys, err := auth.NewSigV4([]auth.SigV4Key{
+	keys, err := sigv4.New([]sigv4.Key{
 		{AccessKey: writerKey, Secret: writerSecret, Actions: []auth.Action{auth.Read, auth.Write, auth.Delete}},
 		{AccessKey: readerKey, Secret: readerSecret},
 	}, func() time.Time { return clock })

@@ -47,7 +47,7 @@ type testCluster struct {
 	ahead   map[string]time.Duration // how much the node's clock is ahead
 
 	retry   node.Retry
-	care    origin.Care
+	care    origin.Protection
 	timeout time.Duration  // of S3
 	replica *s3test.Server // a second S3, or nil
 }
@@ -78,7 +78,7 @@ func newCluster(t *testing.T, names []string, options ...option) *testCluster {
 		t: t, s3: s3test.Start(t), clock: new(testClock), ring: new(ring.Ring), names: names,
 		dirs: make(map[string]string), nodes: make(map[string]*testNode),
 		fresh: object.Freshness{Default: time.Hour, StaleWhileRevalidate: time.Minute, StaleIfError: 24 * time.Hour, NotFound: 10 * time.Second, Forbidden: 10 * time.Second},
-		care:  origin.Care{Breaker: origin.Breaker{FailureThreshold: 1000}}, // effectively off; TestHitsWhileBreakerIsOpen changes it
+		care:  origin.Protection{Breaker: origin.Breaker{FailureThreshold: 1000}}, // effectively off; TestHitsWhileBreakerIsOpen changes it
 	}
 	c.clock.ns.Store(time.Now().UnixNano())
 	c.ring.Store(ring.Build(names))

@@ -327,7 +327,7 @@ func TestAttributesAndTagsAreNotCached(t *testing.T) {
 func TestReplicaListExpiresEarly(t *testing.T) {
 	c := newCluster(t, []string{"a"}, cacheLists(5*time.Minute), func(c *testCluster) {
 		c.replica, c.retry.MaxAttempts = s3test.Start(t), 1
-		c.care = origin.Care{Breaker: origin.Breaker{FailureThreshold: 1}}
+		c.care = origin.Protection{Breaker: origin.Breaker{FailureThreshold: 1}}
 	})
 	for _, s3 := range []*s3test.Server{c.s3, c.replica} {
 		o := c.put("k1", "1", 1, s3test.Meta{})

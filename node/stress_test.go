@@ -16,6 +16,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/origin"
+	"rookery/internal/origin/s3client"
 	"rookery/internal/pattern"
 	"rookery/internal/s3test"
 	"rookery/node"
@@ -86,7 +87,7 @@ func (s *stress) node(t *testing.T, name string, flightBytes int64) *testNode {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client, err := origin.New(context.Background(), origin.Options{
+	client, err := s3client.New(context.Background(), origin.Options{
 		Name: bucket, Bucket: bucket, Endpoint: s.s3.URL, Anonymous: true, PathStyle: true, Now: s.clock.now, Timeout: 2 * time.Second,
 	})
 	if err != nil {

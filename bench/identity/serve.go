@@ -9,11 +9,12 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/golang-jwt/jwt/v5"
+	gojwt "github.com/golang-jwt/jwt/v5"
 
 	"rookery/bench/rounds"
 	"rookery/gateway"
 	"rookery/internal/auth"
+	"rookery/internal/auth/jwt"
 	"rookery/internal/object"
 	"rookery/node"
 )
@@ -31,8 +32,8 @@ func guard(ctx context.Context, o options) (*auth.Guard, []string, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	verifier, err := auth.NewJWT(ctx, auth.JWTOptions{Issuers: []auth.Issuer{{
-		Name: "https://issuer.test", Algorithms: []string{"RS256"}, Audience: []string{"shop"}, Keys: []auth.Key{{ID: "k", Value: &key.PublicKey}},
+	verifier, err := jwt.New(ctx, jwt.Options{Issuers: []jwt.Issuer{{
+		Name: "https://issuer.test", Algorithms: []string{"RS256"}, Audience: []string{"shop"}, Keys: []jwt.Key{{ID: "k", Value: &key.PublicKey}},
 	}}})
 	if err != nil {
 		return nil, nil, err
@@ -44,7 +45,7 @@ func guard(ctx context.Context, o options) (*auth.Guard, []string, error) {
 	rule := auth.Claims{role, &auth.PathPattern{Segments: []auth.PathSegment{{Claim: []string{"sub"}}}, Below: true}}
 	tokens := make([]string, o.subjects)
 	for i := range tokens {
-		token := jwt.NewWithClaims(jwt.SigningMethodRS256, jwt.MapClaims{
+		token := gojwt.NewWithClaims(gojwt.SigningMethodRS256, gojwt.MapClaims{
 			"iss": "https://issuer.test", "aud": "shop", "sub": strconv.Itoa(i), "exp": time.Now().Add(24 * time.Hour).Unix(),
 			"realm_access": map[string]any{"roles": []string{"reader", "writer"}}, "email": "someone@example.test",
 		})

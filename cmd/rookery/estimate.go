@@ -12,6 +12,7 @@ import (
 	"rookery/internal/estimate"
 	"rookery/internal/estimate/logs"
 	"rookery/internal/origin"
+	"rookery/internal/origin/s3client"
 	"rookery/internal/terminal"
 )
 
@@ -119,7 +120,7 @@ func (c *estimateCmd) files(ctx context.Context, stdin io.Reader) logs.Files {
 func (c *estimateCmd) filesInS3(ctx context.Context, place string) logs.Files {
 	return func(yield func(logs.File, error) bool) {
 		bucket, prefix, _ := strings.Cut(place, "/")
-		client, err := origin.New(ctx, origin.Options{
+		client, err := s3client.New(ctx, origin.Options{
 			Name: bucket, Bucket: bucket, Region: c.Region, Endpoint: c.Endpoint, PathStyle: c.Endpoint != "", Anonymous: c.Anonymous,
 		})
 		if err != nil {

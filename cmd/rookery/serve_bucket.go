@@ -11,7 +11,7 @@ import (
 
 	"rookery/internal/config"
 	"rookery/internal/object"
-	"rookery/internal/origin"
+	"rookery/internal/origin/s3client"
 	"rookery/internal/run"
 )
 
@@ -56,14 +56,14 @@ func (f *bucketFlags) check() error {
 	case f.Endpoint != nil && *f.Endpoint == "": // often a shell variable that is not set, and would mean AWS
 		return errors.New("--endpoint must not be empty")
 	}
-	trial := f.node(&origin.Ambient{Region: "us-east-1"})
+	trial := f.node(&s3client.Ambient{Region: "us-east-1"})
 	trial.dir, trial.token, trial.port, trial.adminPort, trial.diskBytes = "trial", "trial", 1, 2, mostDiskBytes
 	_, err := trial.config()
 	return err
 }
 
 // node returns the settings that the flags give, and else those of AWS's tools.
-func (f *bucketFlags) node(ambient *origin.Ambient) *localNode {
+func (f *bucketFlags) node(ambient *s3client.Ambient) *localNode {
 	l := &localNode{bucket: f.Bucket, endpoint: ambient.Endpoint, region: cmp.Or(f.Region, ambient.Region), anonymous: f.Anonymous}
 	if f.Endpoint != nil {
 		l.endpoint = *f.Endpoint
@@ -74,7 +74,7 @@ func (f *bucketFlags) node(ambient *origin.Ambient) *localNode {
 // serveBucket serves the bucket until ctx ends.
 func (c *serveCmd) serveBucket(ctx context.Context, p *process) error {
 	signal.Stop(p.hup) // there is no file to reload, and the node must not outlive its terminal
-	ambient, err := origin.ReadAmbient(ctx)
+	ambient, err := s3client.ReadAmbient(ctx)
 	if err != nil {
 		return err
 	}

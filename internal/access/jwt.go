@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"rookery/internal/auth"
+	"rookery/internal/auth/jwt"
 	"rookery/internal/config"
 	"rookery/internal/savedtext"
 )
@@ -15,22 +16,22 @@ import (
 // maxPEMBytes is the largest accepted file of a key or of certificates.
 const maxPEMBytes = 1 << 20
 
-func issuerOf(c *config.Issuer, allowLinkLocal bool) (auth.Issuer, error) {
-	issuer := auth.Issuer{
+func issuerOf(c *config.Issuer, allowLinkLocal bool) (jwt.Issuer, error) {
+	issuer := jwt.Issuer{
 		Name: c.Name, Algorithms: c.Algorithms, Audience: c.Audience, ExpiryOptional: !c.RequireExpiry, Leeway: c.Leeway,
 	}
 	for _, k := range c.Keys {
-		key := auth.Key{ID: k.ID, Algorithm: k.Algorithm, Value: []byte(k.Secret), Short: c.ShortSecrets}
+		key := jwt.Key{ID: k.ID, Algorithm: k.Algorithm, Value: []byte(k.Secret), Short: c.ShortSecrets}
 		if k.Path != "" {
 			text, err := readPEM(k.Path)
 			if err == nil {
-				key.Value, err = auth.ParsePublicKey(text)
+				key.Value, err = jwt.ParsePublicKey(text)
 			}
 			if err != nil {
-				return auth.Issuer{}, fmt.Errorf("key file %s: %w", k.Path, err)
+				return jwt.Issuer{}, fmt.Errorf("key file %s: %w", k.Path, err)
 			}
 			if err := key.Check(); err != nil {
-				return auth.Issuer{}, fmt.Errorf("key file %s: %w", k.Path, err)
+				return jwt.Issuer{}, fmt.Errorf("key file %s: %w", k.Path, err)
 			}
 		}
 		issuer.Keys = append(issuer.Keys, key)
@@ -38,11 +39,11 @@ func issuerOf(c *config.Issuer, allowLinkLocal bool) (auth.Issuer, error) {
 	if c.JWKS == nil {
 		return issuer, nil
 	}
-	issuer.JWKS = &auth.JWKS{URL: c.JWKS.URL, Refresh: c.JWKS.Refresh, Keep: c.JWKS.Keep, AllowLinkLocal: allowLinkLocal}
+	issuer.JWKS = &jwt.JWKS{URL: c.JWKS.URL, Refresh: c.JWKS.Refresh, Keep: c.JWKS.Keep, AllowLinkLocal: allowLinkLocal}
 	if c.JWKS.CA != "" {
 		var err error
 		if issuer.JWKS.Roots, err = readAuthorities(c.JWKS.CA); err != nil {
-			return auth.Issuer{}, err
+			return jwt.Issuer{}, err
 		}
 	}
 	return issuer, nil

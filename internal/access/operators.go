@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"rookery/internal/auth"
+	"rookery/internal/auth/jwt"
 	"rookery/internal/config"
 	"rookery/internal/object"
 )
@@ -23,7 +24,7 @@ type Operators struct {
 // bucketAccess says who may read a bucket, and where clients may send their tokens.
 type bucketAccess struct {
 	guard  *auth.Guard // nil for a bucket that everyone may read
-	source auth.Source // the first of the bucket's token sources
+	source jwt.Source  // the first of the bucket's token sources
 }
 
 // newOperators returns nil if no token belongs to an operator.
@@ -56,14 +57,14 @@ func (o *Operators) Allowed(ctx context.Context, token string, r auth.Request) b
 	header := http.Header{}
 	r.Method, r.Target, r.Header = http.MethodGet, "/", header
 	switch s := access.source; s.Type {
-	case auth.Bearer:
+	case jwt.Bearer:
 		header.Set("Authorization", "Bearer "+token)
-	case auth.InHeader:
+	case jwt.InHeader:
 		header.Set(s.Name, s.Prefix+token)
-	case auth.InQuery:
+	case jwt.InQuery:
 		// The token is base64url, which needs no escapes.
 		r.Target += "?" + strings.ReplaceAll(url.QueryEscape(s.Name), "+", "%20") + "=" + token
-	case auth.InCookie:
+	case jwt.InCookie:
 		header.Set("Cookie", s.Name+"="+token)
 	}
 	_, err := access.guard.Authorize(ctx, &r)

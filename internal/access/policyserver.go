@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"rookery/internal/auth"
+	"rookery/internal/auth/policy"
 	"rookery/internal/config"
 )
 
@@ -27,32 +28,32 @@ func (bl *builder) policyServerRules(ctx context.Context, b *config.Bucket) ([]a
 	return []auth.Rule{rule}, nil
 }
 
-func (bl *builder) newOPA(ctx context.Context, b *config.Bucket) (*auth.OPA, error) {
+func (bl *builder) newOPA(ctx context.Context, b *config.Bucket) (*policy.OPA, error) {
 	server, err := bl.policyServer(&b.OPA.PolicyServer, b.Name)
 	if err != nil {
 		return nil, err
 	}
-	o := auth.OPAOptions{PolicyServer: server, Policy: b.OPA.PolicyPath}
+	o := policy.OPAOptions{PolicyServer: server, Policy: b.OPA.PolicyPath}
 	if b.OPA.FullPath {
 		o.PathPrefix = strings.TrimSuffix(b.PathPrefix, "/")
 	}
-	return auth.NewOPA(ctx, o)
+	return policy.NewOPA(ctx, o)
 }
 
-func (bl *builder) newOpenFGA(ctx context.Context, b *config.Bucket) (*auth.OpenFGA, error) {
+func (bl *builder) newOpenFGA(ctx context.Context, b *config.Bucket) (*policy.OpenFGA, error) {
 	server, err := bl.policyServer(&b.OpenFGA.PolicyServer, b.Name)
 	if err != nil {
 		return nil, err
 	}
 	f := b.OpenFGA
-	return auth.NewOpenFGA(ctx, auth.OpenFGAOptions{
+	return policy.NewOpenFGA(ctx, policy.OpenFGAOptions{
 		PolicyServer: server, Store: f.Store, Model: f.Model,
 		User: templateOf(f.User), Relation: templateOf(f.Relation), Object: templateOf(f.Object),
 	})
 }
 
-func (bl *builder) policyServer(s *config.PolicyServer, bucket string) (auth.PolicyServer, error) {
-	server := auth.PolicyServer{
+func (bl *builder) policyServer(s *config.PolicyServer, bucket string) (policy.Server, error) {
+	server := policy.Server{
 		URL: s.URL, Token: string(s.Token), Timeout: s.Timeout, TTL: s.CacheTTL, Bucket: bucket,
 		AllowLinkLocal: bl.cfg.Network.AllowLinkLocal, FailOpen: s.FailOpen, Log: bl.log, Metrics: bl.metrics,
 	}
@@ -64,10 +65,10 @@ func (bl *builder) policyServer(s *config.PolicyServer, bucket string) (auth.Pol
 	return server, err
 }
 
-func templateOf(t config.Template) auth.Template {
-	made := make(auth.Template, len(t))
+func templateOf(t config.Template) policy.Template {
+	made := make(policy.Template, len(t))
 	for i, part := range t {
-		made[i] = auth.TemplatePart(part)
+		made[i] = policy.TemplatePart(part)
 	}
 	return made
 }

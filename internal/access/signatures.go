@@ -2,20 +2,21 @@ package access
 
 import (
 	"rookery/internal/auth"
+	"rookery/internal/auth/sigv4"
 	"rookery/internal/config"
 )
 
 // signatureSchemes returns a bucket's schemes for signed requests and signed URLs.
 func signatureSchemes(a *config.BucketAuth) (schemes []auth.Scheme, err error) {
 	if len(a.SigV4) > 0 {
-		keys := make([]auth.SigV4Key, len(a.SigV4))
+		keys := make([]sigv4.Key, len(a.SigV4))
 		for i, k := range a.SigV4 {
-			keys[i] = auth.SigV4Key{AccessKey: k.AccessKey, Secret: string(k.SecretKey), Subject: k.Subject}
+			keys[i] = sigv4.Key{AccessKey: k.AccessKey, Secret: string(k.SecretKey), Subject: k.Subject}
 			for _, action := range k.Actions {
 				keys[i].Actions = append(keys[i].Actions, actions[action])
 			}
 		}
-		s, err := auth.NewSigV4(keys, nil)
+		s, err := sigv4.New(keys, nil)
 		if err != nil {
 			return nil, err
 		}

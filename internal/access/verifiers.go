@@ -9,12 +9,13 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rookery/internal/auth"
+	"rookery/internal/auth/jwt"
 	"rookery/internal/config"
 )
 
 // verifiers are the verifiers of tokens: that of the jwt section under "", and those of the buckets with
 // issuers of their own under the buckets' names.
-type verifiers map[string]*auth.JWT
+type verifiers map[string]*jwt.Verifier
 
 // openVerifiers creates the verifiers, with an empty cache. They fetch published keys until ctx ends.
 func openVerifiers(ctx context.Context, cfg *config.Config, options Options) (verifiers, error) {
@@ -22,12 +23,12 @@ func openVerifiers(ctx context.Context, cfg *config.Config, options Options) (ve
 	if options.Previous != nil {
 		previous = options.Previous.verifiers
 	}
-	all, cache := verifiers{}, auth.NewTokenCache()
+	all, cache := verifiers{}, jwt.NewTokenCache()
 	var mu sync.Mutex
 	var group errgroup.Group // each may wait for its keys
 	open := func(bucket string, issuers []config.Issuer) {
 		group.Go(func() error {
-			o := auth.JWTOptions{
+			o := jwt.Options{
 				Before: previous[bucket], Cache: cache, Bucket: bucket, Log: options.Log, Metrics: options.Metrics,
 			}
 			if bucket != "" {
@@ -58,7 +59,7 @@ func openVerifiers(ctx context.Context, cfg *config.Config, options Options) (ve
 }
 
 // openJWT creates one verifier.
-func openJWT(ctx context.Context, o auth.JWTOptions, issuers []config.Issuer, allowLinkLocal bool) (*auth.JWT, error) {
+func openJWT(ctx context.Context, o jwt.Options, issuers []config.Issuer, allowLinkLocal bool) (*jwt.Verifier, error) {
 	for i := range issuers {
 		issuer, err := issuerOf(&issuers[i], allowLinkLocal)
 		if err != nil {
@@ -66,7 +67,7 @@ func openJWT(ctx context.Context, o auth.JWTOptions, issuers []config.Issuer, al
 		}
 		o.Issuers = append(o.Issuers, issuer)
 	}
-	tokens, err := auth.NewJWT(ctx, o)
+	tokens, err := jwt.New(ctx, o)
 	if err != nil {
 		return nil, err
 	}
@@ -101,18 +102,18 @@ func rightsOf(b *config.BucketJWT) (rights auth.Rights, err error) {
 	return rights, err
 }
 
-var sourceTypes = map[string]auth.SourceType{
-	"bearer": auth.Bearer, "header": auth.InHeader, "query": auth.InQuery, "cookie": auth.InCookie,
+var sourceTypes = map[string]jwt.SourceType{
+	"bearer": jwt.Bearer, "header": jwt.InHeader, "query": jwt.InQuery, "cookie": jwt.InCookie,
 }
 
 // sourcesOf returns where a bucket's clients may send their tokens; none means Bearer.
-func sourcesOf(cfg *config.Config, b *config.Bucket) (all []auth.Source) {
+func sourcesOf(cfg *config.Config, b *config.Bucket) (all []jwt.Source) {
 	from := b.Auth.JWT.Sources
 	if len(from) == 0 {
 		from = cfg.JWT.Sources
 	}
 	for _, s := range from {
-		all = append(all, auth.Source{Type: sourceTypes[s.Type], Name: s.Name, Prefix: s.Prefix})
+		all = append(all, jwt.Source{Type: sourceTypes[s.Type], Name: s.Name, Prefix: s.Prefix})
 	}
 	return all
 }

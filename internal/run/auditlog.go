@@ -12,6 +12,7 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/netguard"
 	"rookery/internal/origin"
+	"rookery/internal/origin/s3client"
 )
 
 // openAudit opens the audit log. It runs first, so that every refused request is recorded.
@@ -69,7 +70,7 @@ func (n *Node) auditSyslog(s *config.AuditSyslog) *audit.Syslog {
 const auditTimeout = 10 * time.Second
 
 func (n *Node) auditObjects(ctx context.Context, s *config.AuditS3) (audit.Output, error) {
-	store, err := origin.NewStore(ctx, origin.Options{
+	store, err := s3client.NewStore(ctx, origin.Options{
 		Name: "audit_log", Bucket: s.Bucket, Region: s.Region, Endpoint: s.Endpoint, AccessKey: string(s.AccessKey), SecretKey: string(s.SecretKey),
 		PathStyle: s.PathStyle, CAFile: s.CAFile, AllowLinkLocal: n.cfg.Network.AllowLinkLocal, Timeout: auditTimeout, Log: n.log,
 	})

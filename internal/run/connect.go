@@ -14,6 +14,7 @@ import (
 
 	"rookery/internal/config"
 	"rookery/internal/origin"
+	"rookery/internal/origin/s3client"
 	"rookery/internal/status"
 )
 
@@ -36,7 +37,7 @@ func Connect(ctx context.Context, cfg *config.Config) ([]Finding, error) {
 		all[0].Text = status.WithCure("the data directory cannot be written", dataDirCure)
 	}
 	n := &Node{cfg: cfg, log: slog.New(slog.DiscardHandler), metrics: metrics.NewSet()}
-	byBucket, errs := make([][]origin.Checked, len(cfg.Buckets)), make([]error, len(cfg.Buckets))
+	byBucket, errs := make([][]s3client.Checked, len(cfg.Buckets)), make([]error, len(cfg.Buckets))
 	slots := make(chan struct{}, maxChecks)
 	var running sync.WaitGroup
 	for i := range cfg.Buckets {
@@ -59,7 +60,7 @@ func Connect(ctx context.Context, cfg *config.Config) ([]Finding, error) {
 	return all, errors.Join(append(errs, ctx.Err())...)
 }
 
-func (n *Node) checkBucket(ctx context.Context, b *config.Bucket) ([]origin.Checked, error) {
+func (n *Node) checkBucket(ctx context.Context, b *config.Bucket) ([]s3client.Checked, error) {
 	options := n.originOptions(b)
 	for i := range options {
 		options[i].Used = nil // there is no ledger
@@ -72,7 +73,7 @@ func (n *Node) checkBucket(ctx context.Context, b *config.Bucket) ([]origin.Chec
 	return o.Check(ctx), nil
 }
 
-func findingOf(subject string, c origin.Checked) Finding {
+func findingOf(subject string, c s3client.Checked) Finding {
 	switch {
 	case c.Fault != nil:
 		return Finding{

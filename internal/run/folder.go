@@ -6,7 +6,7 @@ import (
 
 	"rookery/admin"
 	"rookery/internal/object"
-	"rookery/internal/origin"
+	"rookery/internal/origin/s3client"
 )
 
 // folder requests a page of a folder from S3, even if lists are cached, because objects may be new.
@@ -24,7 +24,7 @@ func (n *Node) folder(ctx context.Context, f admin.FolderQuery) (v admin.Folder,
 	if err != nil {
 		return v, err
 	}
-	objects, next, err := origin.ParseList(string(text))
+	objects, next, err := s3client.ParseList(string(text))
 	if err != nil {
 		return v, err
 	}
@@ -32,6 +32,6 @@ func (n *Node) folder(ctx context.Context, f admin.FolderQuery) (v admin.Folder,
 		v.Objects = append(v.Objects, admin.FolderObject{Name: o.Name, SizeBytes: o.Size})
 	}
 	v.Next = next
-	v.Folders, err = origin.ParseFolders(string(text))
+	v.Folders, err = s3client.ParseFolders(string(text))
 	return v, err
 }

@@ -3,6 +3,7 @@ package run
 import (
 	"rookery/internal/config"
 	"rookery/internal/origin"
+	"rookery/internal/origin/s3client"
 )
 
 // originOptions returns the settings of a bucket's S3 and of its replicas, in this order.
@@ -43,15 +44,15 @@ func renewCredentials(o *origin.Origin, s *config.S3) {
 	}
 	for i, p := range places {
 		if p.Credentials.Path != "" && p.AccessKey != "" {
-			o.Renew(i, origin.Credentials{AccessKey: string(p.AccessKey), SecretKey: string(p.SecretKey), SessionToken: string(p.Credentials.SessionToken)})
+			o.Renew(i, s3client.Credentials{AccessKey: string(p.AccessKey), SecretKey: string(p.SecretKey), SessionToken: string(p.Credentials.SessionToken)})
 		}
 	}
 }
 
 var routings = map[config.Routing]origin.Routing{config.ByLatency: origin.ByLatency, config.ByWeight: origin.ByWeight}
 
-func originCare(s *config.S3) origin.Care {
-	c := origin.Care{
+func originCare(s *config.S3) origin.Protection {
+	c := origin.Protection{
 		Breaker:     origin.Breaker(s.Care.Breaker),
 		MaxRequests: s.MaxConns, RequestsPerSecond: s.Care.RequestsPerSecond, Routing: routings[s.Routing],
 	}

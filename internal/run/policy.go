@@ -12,7 +12,7 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/limit"
 	"rookery/internal/object"
-	"rookery/internal/origin"
+	"rookery/internal/origin/s3client"
 )
 
 // policyOf creates the gateway's policy and its guards from a configuration. The goroutines
@@ -75,7 +75,7 @@ func (n *Node) isOwnedBy(ctx context.Context, bucket, account string) (bool, err
 		return false, object.ErrUnknownBucket
 	}
 	is, err := at.OwnedBy(ctx, bucket, account)
-	if errors.Is(err, origin.ErrOwnerUnknown) {
+	if errors.Is(err, s3client.ErrOwnerUnknown) {
 		err = fmt.Errorf("%w: %w", gateway.ErrOwnerUnknown, err)
 	}
 	return is, err

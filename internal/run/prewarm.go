@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
-	"rookery/internal/origin"
+	"rookery/internal/origin/s3client"
 	"rookery/internal/prewarm"
 	"rookery/ring"
 )
@@ -62,7 +62,7 @@ func (n prewarmNode) List(ctx context.Context, bucket, prefix, token string) ([]
 	if err != nil {
 		return nil, "", err
 	}
-	return origin.ParseList(string(text))
+	return s3client.ParseList(string(text))
 }
 
 func (n prewarmNode) Busy(bucket string) string {

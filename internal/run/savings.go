@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"rookery/internal/object"
-	"rookery/internal/origin"
+	"rookery/internal/origin/s3client"
 	"rookery/internal/savings"
 	"rookery/internal/status"
 )
@@ -33,10 +33,10 @@ func (n *Node) prepareLedgerHandOver(context.Context) error {
 }
 
 // countS3 returns the function that counts a bucket's requests to S3.
-func (n *Node) countS3(configured string) func(bucket, name string, u origin.Usage) {
+func (n *Node) countS3(configured string) func(bucket, name string, u s3client.Usage) {
 	n.zoneBytes(configured) // so that /metrics has it from the start
 	refusedClients := n.metrics.GetOrCreateCounter(fmt.Sprintf("rookery_origin_refused_clients_total{bucket=%q}", configured))
-	return func(bucket, name string, u origin.Usage) {
+	return func(bucket, name string, u s3client.Usage) {
 		if u.RefusedClients > 0 {
 			refusedClients.Add(u.RefusedClients)
 			return

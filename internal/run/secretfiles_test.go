@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"rookery/internal/auth"
+	"rookery/internal/auth/sigv4"
 	"rookery/internal/config"
 	"rookery/internal/object"
 	"rookery/internal/run"
@@ -59,7 +60,7 @@ func (v *volume) set(files map[string]string) {
 type signedS3 struct {
 	*httptest.Server
 	t       *testing.T
-	keys    atomic.Pointer[auth.SigV4]
+	keys    atomic.Pointer[sigv4.Verifier]
 	refused atomic.Int64
 }
 
@@ -87,11 +88,11 @@ func newSignedS3(t *testing.T, s3 string) *signedS3 {
 // accept makes these access keys the only ones. secretOf is the secret of each.
 func (s *signedS3) accept(accessKeys ...string) {
 	s.t.Helper()
-	var all []auth.SigV4Key
+	var all []sigv4.Key
 	for _, key := range accessKeys {
-		all = append(all, auth.SigV4Key{AccessKey: key, Secret: secretOf(key)})
+		all = append(all, sigv4.Key{AccessKey: key, Secret: secretOf(key)})
 	}
-	keys, err := auth.NewSigV4(all, nil)
+	keys, err := sigv4.New(all, nil)
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -13,8 +13,9 @@ import (
 
 	"rookery/admin"
 	"rookery/internal/auth"
+	"rookery/internal/auth/sigv4"
 	"rookery/internal/config"
-	"rookery/internal/origin"
+	"rookery/internal/origin/s3client"
 	"rookery/internal/run"
 	"rookery/internal/s3test"
 )
@@ -189,7 +190,7 @@ func TestOldKeysForS3(t *testing.T) {
 		{"timeout", old{s3: once + "timeout: 1"}, func(t *testing.T, c *testCluster) {
 			c.s3.Everything(&s3test.Step{Silent: true})
 			start := time.Now()
-			if status, took := c.get("o"), time.Since(start); status != http.StatusGatewayTimeout || took < time.Second || took >= origin.DefaultTimeout {
+			if status, took := c.get("o"), time.Since(start); status != http.StatusGatewayTimeout || took < time.Second || took >= s3client.DefaultTimeout {
 				t.Errorf("S3 is silent: %d after %v", status, took)
 			}
 		}},
@@ -249,7 +250,7 @@ func TestOldKeysForS3(t *testing.T) {
 // signedBy checks that S3 received a request for a bucket with these credentials.
 func signedBy(t *testing.T, s3 *s3test.Server, bucket, access, secret, region string) {
 	t.Helper()
-	scheme, err := auth.NewSigV4([]auth.SigV4Key{{AccessKey: access, Secret: secret}}, nil)
+	scheme, err := sigv4.New([]sigv4.Key{{AccessKey: access, Secret: secret}}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

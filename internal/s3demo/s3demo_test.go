@@ -18,6 +18,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/origin"
+	"rookery/internal/origin/s3client"
 	"rookery/internal/pattern"
 )
 
@@ -38,13 +39,13 @@ func start(t *testing.T) *Server {
 }
 
 // connect returns a client that signs with secret, or does not sign if secret is "".
-func connect(t *testing.T, s *Server, secret string) *origin.Client {
+func connect(t *testing.T, s *Server, secret string) *s3client.Client {
 	t.Helper()
 	o := origin.Options{Bucket: Bucket, Endpoint: s.URL, PathStyle: true, Anonymous: true}
 	if secret != "" {
 		o.Anonymous, o.AccessKey, o.SecretKey = false, AccessKey, secret
 	}
-	c, err := origin.New(t.Context(), o)
+	c, err := s3client.New(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}

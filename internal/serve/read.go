@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rookery/internal/auth"
+	"rookery/internal/auth/sigv4"
 	"rookery/internal/object"
 	"rookery/internal/s3api"
 )
@@ -42,7 +43,7 @@ func (x *Exchange) readObject(ctx context.Context) error {
 	if x.grant.Revalidate {
 		q.revalidate()
 	}
-	x.Event.Key, x.Event.Range, x.signed = q.key, q.rangeHeader, auth.SignedForAWS(r.Target, r.Header)
+	x.Event.Key, x.Event.Range, x.signed = q.key, q.rangeHeader, sigv4.SignedForAWS(r.Target, r.Header)
 	q.requestID, q.reader = x.Event.RequestID, x.policy.reader
 	found, v, err := q.open(ctx)
 	if q.failsAgainstCache(found, v, err) && q.hasChanged(ctx, found) {

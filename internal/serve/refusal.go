@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rookery/internal/auth"
+	"rookery/internal/auth/sigv4"
 	"rookery/internal/object"
 	"rookery/internal/s3api"
 )
@@ -103,17 +104,17 @@ func refusalOf(denied *auth.Denied, now time.Time) *s3api.Error {
 			p.Message += ": " + denied.Err.Error()
 		}
 	case auth.HeadersNotSigned:
-		if names, ok := errors.AsType[auth.UnsignedHeaders](denied.Err); ok {
+		if names, ok := errors.AsType[sigv4.UnsignedHeaders](denied.Err); ok {
 			p.Details = []object.Field{{Name: "HeadersNotSigned", Value: strings.Join(names, ", ")}}
 		}
 	case auth.WrongHash:
-		if value, ok := errors.AsType[auth.InvalidHash](denied.Err); ok {
+		if value, ok := errors.AsType[sigv4.InvalidHash](denied.Err); ok {
 			p.Details = s3api.InvalidArgument(p.Message, "x-amz-content-sha256", string(value)).Details
 		}
 	case auth.WrongClock:
 		p.Details = []object.Field{
 			{Name: "ServerTime", Value: now.UTC().Format(time.RFC3339)},
-			{Name: "MaxAllowedSkewMilliseconds", Value: strconv.FormatInt(auth.MaxSkew.Milliseconds(), 10)},
+			{Name: "MaxAllowedSkewMilliseconds", Value: strconv.FormatInt(sigv4.MaxSkew.Milliseconds(), 10)},
 		}
 	}
 	return &p

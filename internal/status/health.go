@@ -7,7 +7,7 @@ import (
 
 	"rookery/admin"
 	"rookery/internal/certs"
-	"rookery/internal/origin"
+	"rookery/internal/origin/s3client"
 	"rookery/internal/purge"
 	"rookery/store"
 )
@@ -85,9 +85,9 @@ func (h *Health) outages() (all []string) {
 }
 
 // faultReasons are the reasons for the faults of origins.
-var faultReasons = map[origin.Cause]reason{
-	origin.WrongEndpoint: s3Unreachable, origin.WrongBucket: bucketMissing, origin.WrongRegion: regionWrong,
-	origin.WrongCredentials: credentialsRefused, origin.WrongClock: credentialsRefused,
+var faultReasons = map[s3client.Cause]reason{
+	s3client.WrongEndpoint: s3Unreachable, s3client.WrongBucket: bucketMissing, s3client.WrongRegion: regionWrong,
+	s3client.WrongCredentials: credentialsRefused, s3client.WrongClock: credentialsRefused,
 }
 
 // bucketFaults lists the replicas that cannot be read because of a wrong setting.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
-	"rookery/internal/origin"
+	"rookery/internal/origin/s3client"
 )
 
 const (
@@ -23,7 +23,7 @@ const (
 // Bucket reads logs from S3.
 type Bucket struct {
 	Name   string
-	Client *origin.Client
+	Client *s3client.Client
 }
 
 // Files returns the objects whose names begin with prefix. If prefix is the name of a log, it returns only that one.
@@ -55,7 +55,7 @@ func (b Bucket) list(ctx context.Context, prefix, token string) (objects []objec
 	if err != nil {
 		return nil, "", err
 	}
-	return origin.ParseList(string(page.Text))
+	return s3client.ParseList(string(page.Text))
 }
 
 func (b Bucket) open(ctx context.Context, name string) (io.ReadCloser, error) {

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"rookery/internal/auth"
+	"rookery/internal/auth/sigv4"
 	"rookery/internal/object"
 	"rookery/internal/s3api"
 	"rookery/internal/serve"
@@ -38,7 +39,7 @@ type handler struct {
 
 // signedRequest is a request that S3 verifies.
 type signedRequest struct {
-	*auth.ForS3
+	*sigv4.ForS3
 	write object.Write // what S3 gets
 	via   object.Field // is added to it
 }
@@ -87,13 +88,13 @@ func (h *handler) parse(x *serve.Exchange) (*signedRequest, error) {
 	b, t := x.Bucket, &x.Target
 	request := x.Request.ForGuard(b, x.Op.Right)
 	x.Private = x.Private || h.access.Addresses != nil
-	var signed *auth.ForS3
+	var signed *sigv4.ForS3
 	err := h.access.Addresses.Allow(context.Background(), &request, nil)
 	if err == nil {
-		signed, err = auth.ReadForS3(&request)
+		signed, err = sigv4.ReadForS3(&request)
 	}
 	if err == nil && !h.access.IsSignedFor(t, b.Bucket, t.Path[len(t.Path)-len(x.Op.Name):]) {
-		err = &auth.Denied{Reason: auth.OtherEndpoint}
+		err = &auth.Denied{Reason: sigv4.OtherEndpoint}
 	}
 	if denied, ok := errors.AsType[*auth.Denied](err); ok {
 		return nil, x.Deny(denied)
@@ -135,7 +136,7 @@ func refusedClient(x *serve.Exchange, err error) error {
 		return err
 	}
 	if refused.Status == http.StatusForbidden || refused.Status == http.StatusUnauthorized {
-		_ = x.Deny(&auth.Denied{Reason: auth.RefusedByS3}) // the client gets S3's error instead
+		_ = x.Deny(&auth.Denied{Reason: sigv4.RefusedByS3}) // the client gets S3's error instead
 	}
 	p := *s3api.ErrorOfOrigin(refused)
 	if refused.Code != "" {

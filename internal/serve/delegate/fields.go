@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"rookery/internal/auth"
+	"rookery/internal/auth/sigv4"
 	"rookery/internal/object"
 	"rookery/internal/serve"
 	"rookery/internal/serve/upload"
@@ -14,7 +14,7 @@ import (
 // fields returns the header fields of a request that S3 gets: all that are signed, and others that S3 acts on. The same
 // request gives the same order.
 func (q *signedRequest) fields(h serve.Header, changes bool) (fields []object.Field, err error) {
-	names, err := auth.FieldNames(h)
+	names, err := sigv4.FieldNames(h)
 	if q.signs("Expect") && len(h.Values("Expect")) == 0 { // net/http removes it from HTTP/2 requests
 		fields = append(fields, object.Field{Name: "Expect", Value: "100-continue"})
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"rookery/internal/auth"
+	"rookery/internal/auth/sigv4"
 	"rookery/internal/object"
 	"rookery/internal/s3api"
 	"rookery/internal/serve"
@@ -26,9 +27,9 @@ var (
 
 // bodyErrors are the responses to malformed bodies; the first match applies.
 var bodyErrors = []struct{ is, response error }{
-	{auth.ErrLength, s3api.ErrWrongLength},
-	{auth.ErrTrailer, wrongTrailer},
-	{auth.ErrBody, incomplete},
+	{sigv4.ErrLength, s3api.ErrWrongLength},
+	{sigv4.ErrTrailer, wrongTrailer},
+	{sigv4.ErrBody, incomplete},
 	{object.ErrUpload, incomplete},
 }
 
@@ -43,7 +44,7 @@ func BodyError(x *serve.Exchange, err error) error {
 	if _, ok := errors.AsType[*s3api.Error](err); ok {
 		return err
 	}
-	if errors.Is(err, auth.ErrChecksum) {
+	if errors.Is(err, sigv4.ErrChecksum) {
 		message := "Value for " + x.Request.First("X-Amz-Trailer") + " trailing header is invalid."
 		p := &s3api.Error{Status: 400, Code: "InvalidRequest", Message: message}
 		return fmt.Errorf("%w (%w)", p, err)
@@ -58,7 +59,7 @@ func BodyError(x *serve.Exchange, err error) error {
 
 // slowUpload returns the error for a client that has sent too little for too long; nil if that is not the reason.
 func slowUpload(x *serve.Exchange, err error) error {
-	if !errors.Is(err, os.ErrDeadlineExceeded) || !errors.Is(err, object.ErrUpload) && !errors.Is(err, auth.ErrBody) {
+	if !errors.Is(err, os.ErrDeadlineExceeded) || !errors.Is(err, object.ErrUpload) && !errors.Is(err, sigv4.ErrBody) {
 		return nil
 	}
 	x.CountLimitHit("upload_rate")

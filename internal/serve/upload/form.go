@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"rookery/internal/auth"
+	"rookery/internal/auth/sigv4"
 	"rookery/internal/object"
 	"rookery/internal/s3api"
 	"rookery/internal/serve"
@@ -114,7 +115,7 @@ func formError(err error) error {
 	if errors.Is(err, fieldsTooLong) {
 		return fieldsTooLong
 	}
-	return fmt.Errorf("%w: %w", auth.ErrBody, err)
+	return fmt.Errorf("%w: %w", sigv4.ErrBody, err)
 }
 
 func (f *form) add(part *multipart.Part) error {
@@ -181,7 +182,7 @@ type formFile struct {
 	left int64
 }
 
-var errFormEnd = fmt.Errorf("%w: in a large form, the file must be the last field", auth.ErrBody)
+var errFormEnd = fmt.Errorf("%w: in a large form, the file must be the last field", sigv4.ErrBody)
 
 func (f *formFile) Read(p []byte) (n int, err error) {
 	if f.left == 0 {

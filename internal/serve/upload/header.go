@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"rookery/internal/auth"
+	"rookery/internal/auth/sigv4"
 	"rookery/internal/object"
 	"rookery/internal/s3api"
 	"rookery/internal/serve"
@@ -27,7 +27,7 @@ var (
 // be passed on.
 func Header(x *serve.Exchange) (http.Header, error) {
 	r := &x.Request
-	names, err := auth.FieldNames(r.Header)
+	names, err := sigv4.FieldNames(r.Header)
 	if err != nil {
 		return nil, err
 	}

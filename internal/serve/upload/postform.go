@@ -13,7 +13,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"rookery/internal/auth"
+	"rookery/internal/auth/sigv4"
 	"rookery/internal/object"
 	"rookery/internal/s3api"
 	"rookery/internal/serve"
@@ -45,7 +45,7 @@ func (s *Sender) serveForm(ctx context.Context, x *serve.Exchange) error {
 	}
 	defer end()
 	x.Event.Key = object.Key{Bucket: x.Bucket.Bucket, Name: name}
-	write := &object.Write{Key: x.Event.Key, Method: http.MethodPut, Changes: []string{name}, Hash: auth.UnsignedPayload}
+	write := &object.Write{Key: x.Event.Key, Method: http.MethodPut, Changes: []string{name}, Hash: sigv4.UnsignedPayload}
 	write.Header = fieldsForS3(header, nil)
 	release, err := s.openFile(ctx, x, f, write)
 	defer release()
@@ -115,7 +115,7 @@ func (s *Sender) openFile(ctx context.Context, x *serve.Exchange, f *form, w *ob
 	}
 	w.Body = x.ChargeBody(body, w.Length)
 	if w.Length == 0 {
-		w.Hash = auth.EmptyPayload
+		w.Hash = sigv4.EmptyPayload
 	}
 	return release, nil
 }

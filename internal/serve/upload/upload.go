@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"rookery/internal/auth"
+	"rookery/internal/auth/sigv4"
 	"rookery/internal/object"
 	"rookery/internal/s3api"
 	"rookery/internal/serve"
@@ -148,7 +149,7 @@ func writeOf(ctx context.Context, x *serve.Exchange) (*object.Write, error) {
 // readPayload sets the body of a write.
 func readPayload(ctx context.Context, x *serve.Exchange, w *object.Write) error {
 	if !serve.IsWrite(x.Request.Method) {
-		w.Hash = auth.EmptyPayload
+		w.Hash = sigv4.EmptyPayload
 		return nil
 	}
 	p, err := x.Payload(ctx)

@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"strings"
 
-	"rookery/internal/auth"
+	"rookery/internal/auth/sigv4"
 	"rookery/internal/object"
 	"rookery/internal/s3api"
 	"rookery/internal/serve"
@@ -42,7 +42,7 @@ func (s *site) Serve(ctx context.Context, x *serve.Exchange) error {
 func (s *site) isForBrowser(x *serve.Exchange) bool {
 	r, op, query := &x.Request, &x.Op, x.Target.Query
 	switch {
-	case serve.IsWrite(r.Method), auth.SignedForAWS(r.Target, r.Header):
+	case serve.IsWrite(r.Method), sigv4.SignedForAWS(r.Target, r.Header):
 		return false
 	case op.Name == "" && s.index == "": // there is no page; an error of the list gets the error document
 		return op.Kind != s3api.GetLocation && !op.Kind.IsForS3() && !s3api.IsCall(s3api.ListObjects, query)
