@@ -11,7 +11,7 @@ import (
 // durations is the metric that has exemplars.
 const durations = "rookery_request_duration_seconds"
 
-// durationBounds are the upper bounds of its histogram, as in gateway/meter.go.
+// durationBounds are the upper bounds of its histogram, as in internal/serve/observe/metrics.go.
 var durationBounds = []float64{1e-4, 2.5e-4, 5e-4, 1e-3, 2.5e-3, 5e-3, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300}
 
 // maxExemplars bounds the exemplars of a node to less than 1 MiB.
