@@ -49,7 +49,7 @@ func costs() dashboard {
 	const perCurrency = "{{currency}}"
 	return dashboard{
 		name: "rookery-savings", title: "Rookery: savings", about: "What the cluster saves, at the prices of its configuration.",
-		panels: []panel{
+		panels: append([]panel{
 			{
 				kind: stat, title: "Saved", width: 5, unit: money, limits: []limit{{0, "red"}, {1e-9, "green"}},
 				about:   "What S3 alone would have cost, less what you paid. Red: the cluster costs more than it saves.",
@@ -88,21 +88,27 @@ func costs() dashboard {
 				about:   "The buckets that save most, before the cost of the nodes.",
 				queries: []query{{"topk(15, (\n" + s3Alone("$__range") + "\n) - (\n" + paid("$__range") + "\n))", "{{bucket}}, {{currency}}"}},
 			},
-			{
-				kind: graph, title: "Requests", width: 12, unit: perSecond,
-				about: "Each request to S3 costs money. The fewer of them for the same reads, the better.",
-				queries: []query{
-					{`sum(rate(rookery_requests_total{node,bucket!="",outcome!="none"}[$__rate_interval]))`, "from clients"},
-					{`sum(rate(rookery_origin_requests_total{node}[$__rate_interval]))`, "to S3"},
-				},
+		}, billedTraffic()...),
+	}
+}
+
+// billedTraffic returns the panels that compare clients' requests and bytes with those of S3.
+func billedTraffic() []panel {
+	return []panel{
+		{
+			kind: graph, title: "Requests", width: 12, unit: perSecond,
+			about: "Each request to S3 costs money. The fewer of them for the same reads, the better.",
+			queries: []query{
+				{`sum(rate(rookery_requests_total{node,bucket!="",outcome!="none"}[$__rate_interval]))`, "from clients"},
+				{`sum(rate(rookery_origin_requests_total{node}[$__rate_interval]))`, "to S3"},
 			},
-			{
-				kind: graph, title: "Bytes", width: 12, unit: bytesRate,
-				about: "Bytes sent to clients, and how many of them S3 had to send.",
-				queries: []query{
-					{`sum(rate(rookery_sent_bytes_total{node,bucket!=""}[$__rate_interval]))`, "to clients"},
-					{`sum(rate(rookery_origin_bytes_total{node}[$__rate_interval]))`, "from S3"},
-				},
+		},
+		{
+			kind: graph, title: "Bytes", width: 12, unit: bytesRate,
+			about: "Bytes sent to clients, and how many of them S3 had to send.",
+			queries: []query{
+				{`sum(rate(rookery_sent_bytes_total{node,bucket!=""}[$__rate_interval]))`, "to clients"},
+				{`sum(rate(rookery_origin_bytes_total{node}[$__rate_interval]))`, "from S3"},
 			},
 		},
 	}
