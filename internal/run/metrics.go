@@ -8,6 +8,7 @@ import (
 
 	"rookery/docs"
 	"rookery/internal/obs/metricspage"
+	"rookery/internal/savings"
 	"rookery/internal/status"
 )
 
@@ -32,10 +33,7 @@ func (n *Node) writePrices(w io.Writer) {
 	prices, currency := n.prices()
 	r := prices.Rates()
 	fmt.Fprint(w, "# HELP rookery_price\n# TYPE rookery_price gauge\n")
-	for _, of := range []struct {
-		item string
-		rate float64
-	}{{"get", r.Get}, {"list", r.List}, {"egress", r.Egress}, {"fetch", r.Fetch}, {"serve", r.Serve}, {"cross_zone", r.Zone}, {"node", r.Node}} {
-		fmt.Fprintf(w, "rookery_price{item=%q,currency=%q} %g\n", of.item, currency, of.rate)
+	for _, item := range savings.Items {
+		fmt.Fprintf(w, "rookery_price{item=%q,currency=%q} %g\n", item, currency, r.Of(item))
 	}
 }

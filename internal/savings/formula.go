@@ -14,6 +14,9 @@ const (
 	ItemNode      Item = "node"
 )
 
+// Items lists all items.
+var Items = []Item{ItemGet, ItemList, ItemEgress, ItemFetch, ItemServe, ItemCrossZone, ItemNode}
+
 // A Term is a quantity of one item. It names the quantity twice: in the ledger and in the metrics.
 type Term struct {
 	Item Item
