@@ -96,7 +96,7 @@ func TestWarningsAreFew(t *testing.T) {
 	}
 }
 
-// An operator who may not list a bucket learns nothing about its place at S3.
+// An operator who may not list a bucket learns neither its S3 bucket nor its prefix.
 func TestPurgesHideTheSettingsOfABucket(t *testing.T) {
 	n := newWarner(t)
 	for sender, sees := range map[string]bool{token: true, "ann": false} {
