@@ -5,32 +5,25 @@ import (
 	"fmt"
 	"os"
 	"strings"
-)
 
-// config is the part of an image's configuration that tells how to run it, in the format of the OCI
-// image specification.
-type config struct {
-	User         string              `json:",omitempty"`
-	ExposedPorts map[string]struct{} `json:",omitempty"`
-	Entrypoint   []string            `json:",omitempty"`
-	Cmd          []string            `json:",omitempty"`
-	Labels       map[string]string   `json:",omitempty"`
-}
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+)
 
 // lastStage reads the instructions of a Dockerfile's last stage, except COPY: layer knows the files.
 // args are the values of ARG. An instruction that it does not know is an error.
-func lastStage(text string, args map[string]string) (config, error) {
-	var c config
+func lastStage(text string, args map[string]string) (v1.Config, error) {
+	var c v1.Config
 	for line := range strings.Lines(text[strings.LastIndex(text, "\nFROM ")+1:]) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if err := c.set(name, value, args); err != nil {
+		if err := apply(&c, name, value, args); err != nil {
 			return c, fmt.Errorf("%q: %w", strings.TrimSpace(line), err)
 		}
 	}
 	return c, nil
 }
 
-func (c *config) set(name, value string, args map[string]string) error {
+// apply adds one instruction to an image's configuration.
+func apply(c *v1.Config, name, value string, args map[string]string) error {
 	switch name {
 	case "", "#", "FROM", "ARG", "COPY":
 		return nil

@@ -3,21 +3,23 @@ package main
 import (
 	"archive/tar"
 	"bytes"
-	"crypto/sha256"
 	"debug/buildinfo"
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
-	"path"
-	"strings"
+
+	"github.com/google/go-containerregistry/pkg/name"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/empty"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
 )
 
 // image is an image with one layer.
 type image struct {
 	name   string // with or without a tag
 	binary string // the file that becomes /rookery
-	config config
+	config v1.Config
 }
 
 // user owns the cache's directory. The Dockerfile has the same number.
@@ -25,43 +27,32 @@ const user = 65532
 
 // write writes the image in the format of "docker save". The same binary gives the same bytes.
 func (i image) write(w io.Writer) error {
+	tag, err := name.NewTag(i.name)
+	if err != nil {
+		return err
+	}
 	architecture, err := linux(i.binary)
 	if err != nil {
 		return err
 	}
-	layer, err := layer(i.binary)
-	if err != nil {
-		return err
-	}
-	config, err := json.Marshal(map[string]any{
-		"architecture": architecture,
-		"os":           "linux",
-		"config":       i.config,
-		"rootfs":       map[string]any{"type": "layers", "diff_ids": []string{"sha256:" + digest(layer)}},
+	base, err := mutate.ConfigFile(empty.Image, &v1.ConfigFile{
+		OS:           "linux",
+		Architecture: architecture,
+		Config:       i.config,
+		RootFS:       v1.RootFS{Type: "layers"},
 	})
 	if err != nil {
 		return err
 	}
-	name := i.name
-	if !strings.Contains(path.Base(name), ":") {
-		name += ":latest"
-	}
-	manifest, err := json.Marshal([]map[string]any{{
-		"Config": digest(config) + ".json", "RepoTags": []string{name}, "Layers": []string{digest(layer) + ".tar"},
-	}})
+	files, err := layer(i.binary)
 	if err != nil {
 		return err
 	}
-	archive := tar.NewWriter(w)
-	for _, f := range []struct {
-		name string
-		data []byte
-	}{{digest(layer) + ".tar", layer}, {digest(config) + ".json", config}, {"manifest.json", manifest}} {
-		if err := add(archive, tar.Header{Name: f.name, Mode: 0o644}, f.data); err != nil {
-			return err
-		}
+	complete, err := mutate.AppendLayers(base, files)
+	if err != nil {
+		return err
 	}
-	return archive.Close()
+	return tarball.Write(tag, complete, w)
 }
 
 // linux returns the architecture of a Go binary, which must be for Linux.
@@ -81,7 +72,7 @@ func linux(binary string) (architecture string, err error) {
 }
 
 // layer returns the image's files: what the COPY instructions of the Dockerfile's last stage copy.
-func layer(binary string) ([]byte, error) {
+func layer(binary string) (v1.Layer, error) {
 	data, err := os.ReadFile(binary)
 	if err != nil {
 		return nil, err
@@ -89,29 +80,22 @@ func layer(binary string) ([]byte, error) {
 	var b bytes.Buffer
 	w := tar.NewWriter(&b)
 	for _, h := range []tar.Header{
-		{Name: "var/", Mode: 0o755},
-		{Name: "var/lib/", Mode: 0o755},
-		{Name: "var/lib/rookery/", Mode: 0o755, Uid: user, Gid: user},
+		{Name: "var/", Typeflag: tar.TypeDir, Mode: 0o755},
+		{Name: "var/lib/", Typeflag: tar.TypeDir, Mode: 0o755},
+		{Name: "var/lib/rookery/", Typeflag: tar.TypeDir, Mode: 0o755, Uid: user, Gid: user},
+		{Name: "rookery", Mode: 0o755, Size: int64(len(data))}, // last, because its content follows
 	} {
-		h.Typeflag = tar.TypeDir
-		if err := add(w, h, nil); err != nil {
+		if err := w.WriteHeader(&h); err != nil {
 			return nil, err
 		}
 	}
-	if err := add(w, tar.Header{Name: "rookery", Mode: 0o755}, data); err != nil {
+	if _, err := w.Write(data); err != nil {
 		return nil, err
 	}
-	err = w.Close()
-	return b.Bytes(), err
-}
-
-func add(w *tar.Writer, h tar.Header, data []byte) error {
-	h.Size = int64(len(data))
-	if err := w.WriteHeader(&h); err != nil {
-		return err
+	if err := w.Close(); err != nil {
+		return nil, err
 	}
-	_, err := w.Write(data)
-	return err
+	return tarball.LayerFromOpener(func() (io.ReadCloser, error) {
+		return io.NopCloser(bytes.NewReader(b.Bytes())), nil
+	})
 }
-
-func digest(data []byte) string { return fmt.Sprintf("%x", sha256.Sum256(data)) }

@@ -3,8 +3,11 @@ package main
 import (
 	"archive/tar"
 	"bytes"
+	"compress/gzip"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -13,6 +16,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
 )
 
 // unpack returns the headers and the contents of an archive's files.
@@ -34,19 +39,43 @@ func unpack(t *testing.T, archive []byte) (headers map[string]tar.Header, files 
 	}
 }
 
+func gunzip(t *testing.T, packed []byte) []byte {
+	t.Helper()
+	r, err := gzip.NewReader(bytes.NewReader(packed))
+	if err != nil {
+		t.Fatal(err)
+	}
+	data, err := io.ReadAll(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return data
+}
+
+// build returns the archive of a binary's image.
+func build(t *testing.T, binary string) []byte {
+	t.Helper()
+	out := filepath.Join(t.TempDir(), "image.tar")
+	args := map[string]string{"VERSION": "v9", "COMMIT": "abc"}
+	if err := run(image{name: "here:5000/rookery", binary: binary}, "Dockerfile", args, out); err != nil {
+		t.Fatal(err)
+	}
+	archive, err := os.ReadFile(out)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return archive
+}
+
 // The binary is this test, which is a Go binary too.
 func TestImage(t *testing.T) {
 	binary, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
-	out := filepath.Join(t.TempDir(), "image.tar")
-	if err := run(image{name: "here:5000/rookery", binary: binary}, "Dockerfile", map[string]string{"VERSION": "v9", "COMMIT": "abc"}, out); err != nil {
-		t.Fatal(err)
-	}
-	archive, err := os.ReadFile(out)
-	if err != nil {
-		t.Fatal(err)
+	archive := build(t, binary)
+	if !bytes.Equal(archive, build(t, binary)) {
+		t.Error("the same binary gave two different archives")
 	}
 	_, files := unpack(t, archive)
 	var manifest []struct {
@@ -58,7 +87,7 @@ func TestImage(t *testing.T) {
 	}
 	var got struct {
 		OS     string
-		Config config
+		Config v1.Config
 		RootFS struct {
 			DiffIDs []string `json:"diff_ids"`
 		}
@@ -66,11 +95,12 @@ func TestImage(t *testing.T) {
 	if err := json.Unmarshal(files[manifest[0].Config], &got); err != nil {
 		t.Fatal(err)
 	}
-	layer := files[manifest[0].Layers[0]]
-	if got.OS != "linux" || got.RootFS.DiffIDs[0] != "sha256:"+digest(layer) {
+	layer := gunzip(t, files[manifest[0].Layers[0]])
+	if got.OS != "linux" || got.RootFS.DiffIDs[0] != fmt.Sprintf("sha256:%x", sha256.Sum256(layer)) {
 		t.Errorf("%+v", got)
 	}
-	if c := got.Config; c.User != "65532:65532" || c.Labels["org.opencontainers.image.version"] != "v9" || !reflect.DeepEqual(c.Entrypoint, []string{"/rookery"}) || len(c.Cmd) != 3 {
+	if c := got.Config; c.User != "65532:65532" || c.Labels["org.opencontainers.image.version"] != "v9" ||
+		!reflect.DeepEqual(c.Entrypoint, []string{"/rookery"}) || len(c.Cmd) != 3 {
 		t.Errorf("%+v", c)
 	}
 	headers, content := unpack(t, layer)
