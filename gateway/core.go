@@ -57,6 +57,9 @@ type Options struct {
 	// Answered is called after each answer. bucket is "" for requests that match none, and failure is the S3
 	// code of an error. It must be safe for concurrent use and not block. nil: none.
 	Answered func(bucket, method string, status int, failure string)
+	// Timed is called after each request with its duration. bucket is "" for requests that match none. It must be
+	// safe for concurrent use and not block. nil: none.
+	Timed func(bucket string, took time.Duration)
 }
 
 func (o *Options) setDefaults() {
@@ -95,7 +98,7 @@ func New(o Options) (*Core, error) {
 	sender := &upload.Sender{Writer: o.Writer, HoldBody: o.HoldBody, SpoolDir: o.SpoolDir, Log: o.Log}
 	outputs := &observe.Options{
 		Log: o.Log, Metrics: o.Metrics, AccessLog: o.AccessLog, Audit: o.Audit, Ledger: o.Ledger,
-		Exemplar: o.Exemplar, Answered: o.Answered,
+		Exemplar: o.Exemplar, Answered: o.Answered, Timed: o.Timed,
 	}
 	c := &Core{log: o.Log, ready: o.Ready, patience: o.Patience.orDefault()}
 	c.inner = serve.New(serve.Options{

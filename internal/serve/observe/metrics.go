@@ -53,8 +53,9 @@ func (m *meter) received() *metrics.Counter {
 	return m.set.GetOrCreateCounter(fmt.Sprintf("rookery_received_bytes_total{bucket=%q}", m.bucket))
 }
 
-// durationBounds are in seconds: a hit from memory takes 0.1 ms, a large body minutes.
-var durationBounds = []float64{
+// DurationBounds are the upper bounds of rookery_request_duration_seconds. A hit from memory takes 0.1 ms, a large
+// body minutes.
+var DurationBounds = []float64{
 	1e-4, 2.5e-4, 5e-4, 1e-3, 2.5e-3, 5e-3, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300,
 }
 
@@ -93,7 +94,7 @@ func (m *meter) register(source, outcome, class int) {
 	labels := fmt.Sprintf("bucket=%q,source=%q", m.bucket, object.Source(source))
 	m.sent[source].Store(m.set.GetOrCreateCounter("rookery_sent_bytes_total{" + labels + "}"))
 	m.duration[source].Store(m.set.GetOrCreatePrometheusHistogramExt(
-		"rookery_request_duration_seconds{"+labels+"}", durationBounds))
+		"rookery_request_duration_seconds{"+labels+"}", DurationBounds))
 	m.requests[source][outcome][class].Store(m.set.GetOrCreateCounter(
 		fmt.Sprintf("rookery_requests_total{%s,outcome=%q,code=\"%dxx\"}", labels, outcomeLabel(outcome), class)))
 }

@@ -4,6 +4,7 @@ package observe
 
 import (
 	"log/slog"
+	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -24,12 +25,17 @@ type Options struct {
 	Exemplar func(bucket, source string, seconds float64, traceID string)
 	// Answered is called after each request.
 	Answered func(bucket, method string, status int, failure string)
+	// Timed is called after each request with its duration.
+	Timed func(bucket string, took time.Duration)
 }
 
 // Observers returns the observers for the requests of a route. It is a serve.Options.Observers.
 func (o *Options) Observers(p *serve.Policy, r *serve.Route) []serve.Observer {
 	route := r.Bucket
 	all := []serve.Observer{newMeter(o.Metrics, r)}
+	if o.Timed != nil {
+		all = append(all, observerFunc(func(e *serve.Event) { o.Timed(route, e.Took) }))
+	}
 	if o.Ledger != nil && route != "" {
 		all = append(all, &ledgerCounter{ledger: o.Ledger, isEvery: route == object.Every})
 	}
