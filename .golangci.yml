@@ -108,11 +108,12 @@ linters:
           arguments: [{max: 400, skip-comments: true, skip-blank-lines: true}]
     depguard:
       rules:
-        # Imports between packages. A package may import object, obs and what is listed here.
+        # Imports between packages. A package may import what is listed here.
         object:
           files: ["${base-path}/internal/object/*.go", "!$test"]
           list-mode: lax
-          deny: [{pkg: rookery, desc: object is pure and imports no other package}]
+          allow: [rookery/internal/wire$]
+          deny: [{pkg: rookery, desc: object is pure and imports only wire}]
         pure:
           files:
             - "${base-path}/internal/netguard/*.go"
@@ -121,14 +122,17 @@ linters:
             - "${base-path}/internal/duration/*.go"
             - "${base-path}/internal/terminal/*.go"
             - "${base-path}/internal/audit/*.go"
-            - "${base-path}/internal/turns/*.go"
+            - "${base-path}/internal/cache/*.go"
+            - "${base-path}/internal/wire/*.go"
+            - "${base-path}/internal/sendgate/*.go"
             - "${base-path}/internal/sockets/*.go"
             - "${base-path}/internal/hottest/*.go"
             - "${base-path}/internal/yatagarasu/*.go"
             - "${base-path}/gateway/http1/*.go"
             - "!$test"
           list-mode: lax
-          deny: [{pkg: rookery, desc: this package imports no other}]
+          allow: [rookery/internal/cache$]
+          deny: [{pkg: rookery, desc: this package imports no other but cache}]
         leaves:
           files:
             - "${base-path}/internal/origin/s3client/*.go"
@@ -143,47 +147,47 @@ linters:
             - "${base-path}/internal/listings/*.go"
             - "!$test"
           list-mode: lax
-          allow: [rookery/internal/object$, rookery/internal/s3api$, rookery/internal/netguard$, rookery/internal/obs, rookery/internal/savedtext, rookery/internal/duration$, rookery/internal/yatagarasu$]
+          allow: [rookery/internal/object$, rookery/internal/s3api$, rookery/internal/netguard$, rookery/internal/obs, rookery/internal/savedtext, rookery/internal/duration$, rookery/internal/yatagarasu$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: this package imports object and no other package}]
         origin:
           files: ["${base-path}/internal/origin/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/origin/s3client$, rookery/internal/object$, rookery/internal/obs]
+          allow: [rookery/internal/origin/s3client$, rookery/internal/object$, rookery/internal/obs, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: "origin knows s3client and object"}]
         auth:
           files: ["${base-path}/internal/auth/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/auth/authn$, rookery/internal/auth/jwt$, rookery/internal/auth/sigv4$, rookery/internal/s3api$]
+          allow: [rookery/internal/auth/authn$, rookery/internal/auth/jwt$, rookery/internal/auth/sigv4$, rookery/internal/s3api$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: "auth knows its own packages and s3api"}]
         auth-parts:
           files: ["${base-path}/internal/auth/jwt/*.go", "${base-path}/internal/auth/sigv4/*.go", "${base-path}/internal/auth/policy/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/auth/authn$, rookery/internal/s3api$, rookery/internal/netguard$, rookery/internal/obs]
+          allow: [rookery/internal/auth/authn$, rookery/internal/s3api$, rookery/internal/netguard$, rookery/internal/obs, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: "jwt, sigv4 and policy know authn, s3api and netguard"}]
         peer:
           files: ["${base-path}/internal/peer/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/object$, rookery/internal/purge$, rookery/internal/obs, rookery/internal/turns$, rookery/internal/sockets$]
+          allow: [rookery/internal/object$, rookery/internal/purge$, rookery/internal/obs, rookery/internal/sendgate$, rookery/internal/sockets$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: peer imports object and purge alone}]
         council:
           files: ["${base-path}/internal/council/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/object$, rookery/internal/purge$, rookery/internal/obs]
+          allow: [rookery/internal/object$, rookery/internal/purge$, rookery/internal/obs, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: council imports object and purge alone}]
         cluster:
           files: ["${base-path}/cluster/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/object$, rookery/ring$, rookery/internal/obs]
+          allow: [rookery/internal/object$, rookery/ring$, rookery/internal/obs, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: cluster feeds the ring and knows no other package}]
         node:
           files: ["${base-path}/node/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/object$, rookery/ring$, rookery/store$, rookery/internal/purge$, rookery/internal/obs, rookery/node/flight$]
+          allow: [rookery/internal/object$, rookery/ring$, rookery/store$, rookery/internal/purge$, rookery/internal/obs, rookery/node/flight$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: "node knows flight, ring, store and purge; the origin and the peers are small interfaces that it declares"}]
         flight:
           files: ["${base-path}/node/flight/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/object$, rookery/store$, rookery/internal/purge$, rookery/internal/obs]
+          allow: [rookery/internal/object$, rookery/store$, rookery/internal/purge$, rookery/internal/obs, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: "flight knows store, purge and object; S3 and the node are small interfaces that it declares"}]
         flight-is-the-nodes:
           files: ["$all", "!${base-path}/node/*.go", "!${base-path}/node/flight/*.go"]
@@ -192,62 +196,62 @@ linters:
         gateway:
           files: ["${base-path}/gateway/**/*.go", "${base-path}/gateway/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/object$, rookery/node$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/limit$, rookery/internal/auth/sigv4$, rookery/internal/audit$, rookery/internal/obs, rookery/internal/turns$, rookery/internal/sockets$, rookery/internal/serve, rookery/gateway]
+          allow: [rookery/internal/object$, rookery/node$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/limit$, rookery/internal/auth/sigv4$, rookery/internal/audit$, rookery/internal/obs, rookery/internal/turns$, rookery/internal/sendgate$, rookery/internal/sockets$, rookery/internal/serve, rookery/gateway, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: "gateway knows serve, node, s3api, auth, limit, audit and object"}]
         serve:
           files: ["${base-path}/internal/serve/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/object$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/auth/sigv4$, rookery/internal/limit$, rookery/internal/audit$, rookery/internal/obs, rookery/internal/turns$]
+          allow: [rookery/internal/object$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/auth/sigv4$, rookery/internal/limit$, rookery/internal/audit$, rookery/internal/obs, rookery/internal/sendgate$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: serve imports neither its handlers nor the HTTP servers}]
         handlers:
           files: ["${base-path}/internal/serve/*/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/serve$, rookery/internal/serve/upload$, rookery/internal/object$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/auth/sigv4$, rookery/internal/audit$, rookery/internal/obs]
+          allow: [rookery/internal/serve$, rookery/internal/serve/upload$, rookery/internal/object$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/auth/sigv4$, rookery/internal/audit$, rookery/internal/obs, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: a handler reaches the node only through serve}]
         admin:
           files: ["${base-path}/admin/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/admin/page$, rookery/internal/history$, rookery/internal/object$, rookery/node$, rookery/cluster$, rookery/internal/council$, rookery/internal/purge$, rookery/internal/auth$, rookery/internal/audit$, rookery/internal/savings$, rookery/internal/forecast$, rookery/internal/hottest$, rookery/internal/prewarm$, rookery/internal/obs, rookery/internal/savedtext, rookery/internal/duration$]
+          allow: [rookery/admin/page$, rookery/internal/history$, rookery/internal/object$, rookery/node$, rookery/cluster$, rookery/internal/council$, rookery/internal/purge$, rookery/internal/auth$, rookery/internal/audit$, rookery/internal/savings$, rookery/internal/forecast$, rookery/internal/hottest$, rookery/internal/prewarm$, rookery/internal/obs, rookery/internal/savedtext, rookery/internal/duration$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: "admin knows node, cluster, council, purge, auth, audit, savings, forecast, history, hottest, prewarm and object"}]
         history:
           files: ["${base-path}/internal/history/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/purge$]
+          allow: [rookery/internal/purge$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: history imports purge alone}]
         access:
           files: ["${base-path}/internal/access/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/auth, rookery/internal/config$, rookery/internal/object$, rookery/internal/savedtext$]
+          allow: [rookery/internal/auth, rookery/internal/config$, rookery/internal/object$, rookery/internal/savedtext$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: access turns the configuration into the guards of auth}]
         mesh:
           files: ["${base-path}/internal/mesh/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/cluster$]
+          allow: [rookery/cluster$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: mesh imports cluster alone; features register their own paths}]
         status:
           files: ["${base-path}/internal/status/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/admin$, rookery/cluster$, rookery/node$, rookery/store$, rookery/internal/certs$, rookery/internal/config$, rookery/internal/council$, rookery/internal/forecast$, rookery/internal/history$, rookery/internal/hottest$, rookery/internal/mesh$, rookery/internal/object$, rookery/internal/origin$, rookery/internal/origin/s3client$, rookery/internal/purge$, rookery/internal/savings$]
+          allow: [rookery/admin$, rookery/cluster$, rookery/node$, rookery/store$, rookery/internal/certs$, rookery/internal/config$, rookery/internal/council$, rookery/internal/forecast$, rookery/internal/history$, rookery/internal/hottest$, rookery/internal/mesh$, rookery/internal/object$, rookery/internal/origin$, rookery/internal/origin/s3client$, rookery/internal/purge$, rookery/internal/savings$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: status reads the parts of a node for admin and does not import the gateway}]
         writes:
           files: ["${base-path}/internal/writes/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/council$, rookery/internal/purge$, rookery/internal/object$]
+          allow: [rookery/internal/council$, rookery/internal/purge$, rookery/internal/object$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: "writes knows council, purge and object"}]
         estimate:
           files: ["${base-path}/internal/estimate/*.go", "${base-path}/internal/estimate/logs/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/estimate/logs$, rookery/internal/forecast$, rookery/internal/savings$, rookery/internal/origin/s3client$, rookery/internal/savedtext$, rookery/internal/object$]
+          allow: [rookery/internal/estimate/logs$, rookery/internal/forecast$, rookery/internal/savings$, rookery/internal/origin/s3client$, rookery/internal/savedtext$, rookery/internal/object$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: "estimate knows forecast, savings, origin and object"}]
         facade:
           files: ["${base-path}/internal/yatagarasu/facade/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/admin$, rookery/internal/prewarm$]
+          allow: [rookery/admin$, rookery/internal/prewarm$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: the facade translates the admin API and knows nothing else}]
         kits:
           files: ["${base-path}/internal/{certtest,manual,obs,pattern,ports,s3test,savedtext}/**", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/object$, rookery/internal/obs, rookery/internal/pattern]
+          allow: [rookery/internal/object$, rookery/internal/obs, rookery/internal/pattern, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: the kits know object alone}]
         commands-are-leaves:
           files: ["$all", "!${base-path}/cmd/**/*.go", "!${base-path}/bench/**/*.go", "!${base-path}/internal/{run,demo}/*.go"]
@@ -281,9 +285,9 @@ linters:
           list-mode: lax
           deny: [{pkg: github.com/cockroachdb/pebble, desc: the index belongs to store}]
         otter:
-          files: ["$all", "!$test", "!${base-path}/store/*.go"]
+          files: ["$all", "!$test", "!${base-path}/store/*.go", "!${base-path}/internal/cache/*.go"]
           list-mode: lax
-          deny: [{pkg: github.com/maypok86/otter, desc: the hot set belongs to store}]
+          deny: [{pkg: github.com/maypok86/otter, desc: "the hot set belongs to store, and small caches to cache"}]
         aws:
           files: ["$all", "!$test", "!${base-path}/internal/origin/s3client/*.go"]
           list-mode: lax
@@ -304,7 +308,7 @@ linters:
           list-mode: lax
           deny: [{pkg: github.com/goccy/go-yaml, desc: the configuration belongs to config}]
         groupcache:
-          files: ["$all", "!$test", "!${base-path}/node/*.go", "!${base-path}/node/flight/*.go", "!${base-path}/internal/auth/{policy,sigv4}/*.go"]
+          files: ["$all", "!$test", "!${base-path}/internal/cache/*.go", "!${base-path}/node/*.go", "!${base-path}/node/flight/*.go", "!${base-path}/internal/auth/{policy,sigv4}/*.go"]
           list-mode: lax
           deny: [{pkg: github.com/golang/groupcache, desc: small caches belong to node, flight and auth}]
         kong:

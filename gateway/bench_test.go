@@ -22,10 +22,10 @@ type hotNode struct {
 	body           []byte
 }
 
-func (n *hotNode) Open(context.Context, *object.Ask) (*object.Answer, error) {
+func (n *hotNode) Open(context.Context, *object.ReadRequest) (*object.Result, error) {
 	body := &hotBody{}
 	body.Reset(n.body)
-	return &object.Answer{Info: n.info, Body: body, Length: int64(len(n.body)), Source: object.SourceHot, Outcome: object.Hit, TTL: time.Minute}, nil
+	return &object.Result{Info: n.info, Body: body, Length: int64(len(n.body)), Source: object.SourceHot, Outcome: object.Hit, TTL: time.Minute}, nil
 }
 
 type hotBody struct{ bytes.Reader }

@@ -97,7 +97,7 @@ type spy struct {
 	held   []bool // for each body, when it was complete but not yet sent
 }
 
-func (s *spy) Open(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+func (s *spy) Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	conn := ctx.Value(bundleKey{}).(*bundleConn)
 	if conn.buffer != nil {
 		s.t.Error("bytes of the previous answer are still buffered")
@@ -107,7 +107,7 @@ func (s *spy) Open(ctx context.Context, ask *object.Ask) (*object.Answer, error)
 		return nil, err
 	}
 	o := pattern.Object{Bucket: "b", Key: ask.Key.Name, Size: size}
-	a := &object.Answer{Info: object.Info{Size: size, ETag: `"v"`}, Length: size}
+	a := &object.Result{Info: object.Info{Size: size, ETag: `"v"`}, Length: size}
 	if size > 0 {
 		a.Body = &spiedBody{o.Reader(), func() { s.held = append(s.held, conn.buffer != nil) }}
 	}

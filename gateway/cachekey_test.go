@@ -120,15 +120,15 @@ type recorder struct {
 	asked bool
 }
 
-func (r *recorder) Open(_ context.Context, ask *object.Ask) (*object.Answer, error) {
+func (r *recorder) Open(_ context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	if ask.Key.Part == 0 || !r.asked {
 		r.key, r.asked = ask.Key, true
 	}
-	return &object.Answer{Info: object.Info{ETag: `"e"`, Validated: validated}, Outcome: object.Hit}, nil
+	return &object.Result{Info: object.Info{ETag: `"e"`, Validated: validated}, Outcome: object.Hit}, nil
 }
 
 // Query is called for requests that are not for an object.
-func (r *recorder) Query(context.Context, object.Query, *object.Wish) (*object.Answer, error) {
+func (r *recorder) Query(context.Context, object.Query, *object.CacheControl) (*object.Result, error) {
 	return nil, object.ErrUnreachable
 }
 

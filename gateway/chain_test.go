@@ -19,17 +19,17 @@ import (
 // countingNode has every object and list but "missing", and counts its calls.
 type countingNode struct{ calls int }
 
-func (n *countingNode) Open(_ context.Context, read *object.Ask) (*object.Answer, error) {
+func (n *countingNode) Open(_ context.Context, read *object.ReadRequest) (*object.Result, error) {
 	n.calls++
 	if read.Key.Name == "missing" {
 		return nil, &object.OriginError{Status: http.StatusNotFound}
 	}
-	return &object.Answer{Info: object.Info{ETag: `"e"`, Size: 6}, Body: io.NopCloser(strings.NewReader("secret")), Length: 6}, nil
+	return &object.Result{Info: object.Info{ETag: `"e"`, Size: 6}, Body: io.NopCloser(strings.NewReader("secret")), Length: 6}, nil
 }
 
-func (n *countingNode) Query(context.Context, object.Query, *object.Wish) (*object.Answer, error) {
+func (n *countingNode) Query(context.Context, object.Query, *object.CacheControl) (*object.Result, error) {
 	n.calls++
-	return &object.Answer{}, nil
+	return &object.Result{}, nil
 }
 
 // getThrough sends a GET to an open bucket "b" with the route's middleware. It also returns how often the node was

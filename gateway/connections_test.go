@@ -64,7 +64,7 @@ func newDoor(t *testing.T, secure bool, b gateway.ConnectionBounds) *door {
 }
 
 // Open implements gateway.Reader.
-func (d *door) Open(_ context.Context, ask *object.Ask) (*object.Answer, error) {
+func (d *door) Open(_ context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	if ask.Key.Name == "held" {
 		select {
 		case d.held <- struct{}{}:
@@ -72,7 +72,7 @@ func (d *door) Open(_ context.Context, ask *object.Ask) (*object.Answer, error) 
 		case <-d.letGo:
 		}
 	}
-	a := &object.Answer{Info: object.Info{Size: 6}}
+	a := &object.Result{Info: object.Info{Size: 6}}
 	a.SetBytes(0, []byte("served"))
 	return a, nil
 }

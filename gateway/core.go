@@ -48,7 +48,7 @@ type Options struct {
 	// NewRequestID makes the id of a request that has none or an invalid one.
 	NewRequestID func() string
 	// Patience with clients; the zero Patience is DefaultPatience.
-	Patience Patience
+	Patience Timeouts
 	// Tracer traces a share of the requests; nil traces none.
 	Tracer *trace.Tracer
 	// Exemplar is called after each traced request to a bucket, with the source and the duration of its
@@ -89,7 +89,7 @@ type Core struct {
 	inner    *serve.Core
 	log      *slog.Logger
 	ready    func() bool
-	patience Patience
+	patience Timeouts
 }
 
 // New returns an error if SetPolicy does.

@@ -121,7 +121,7 @@ func TestOddTargets(t *testing.T) {
 
 func TestErrorsOnTheWire(t *testing.T) {
 	f := newFront(t, nil)
-	f.node.fail = func(*object.Ask) error { return object.ErrBusy }
+	f.node.fail = func(*object.ReadRequest) error { return object.ErrBusy }
 	got := f.do("GET", "/public/a&b?token=secret", "X-Request-ID", "bad id")
 	id := got.header.Get("X-Request-Id")
 	want := `<?xml version="1.0" encoding="UTF-8"?>` + "\n<Error><Code>SlowDown</Code><Message>Please reduce your request rate.</Message>" +
@@ -229,7 +229,7 @@ func TestHeadersThatAreNotPassedOn(t *testing.T) {
 		{"x-amz-user-agent", "sdk", 200, ""},
 	} {
 		for _, target := range []string{"/public/o", "/public?list-type=2"} {
-			f.node.query = func(object.Query, *object.Wish) (string, error) { return "a list", nil }
+			f.node.query = func(object.Query, *object.CacheControl) (string, error) { return "a list", nil }
 			got := f.do("GET", target, c.name, c.value)
 			if got.status != c.status || !strings.Contains(string(got.body), c.code) {
 				t.Errorf("%s with %s: %d %s, want %d %s", target, c.name, got.status, got.body, c.status, c.code)
@@ -242,7 +242,7 @@ func TestHeadersThatAreNotPassedOn(t *testing.T) {
 func TestDeleteMarkers(t *testing.T) {
 	f := newFront(t, nil)
 	marker := object.OriginError{Status: 404, Code: "NoSuchKey", DeleteMarker: true, Version: "m1"}
-	f.node.fail = func(*object.Ask) error { return &marker }
+	f.node.fail = func(*object.ReadRequest) error { return &marker }
 	for _, method := range []string{"GET", "HEAD"} {
 		got := f.do(method, "/public/o")
 		if got.status != 404 || got.header.Get("X-Amz-Delete-Marker") != "true" || got.header.Get("X-Amz-Version-Id") != "m1" || got.header["Last-Modified"] != nil || got.header["Allow"] != nil {
@@ -259,30 +259,30 @@ func TestDeleteMarkers(t *testing.T) {
 func TestCacheStatus(t *testing.T) {
 	f := newFront(t, nil)
 	cases := []struct {
-		answer        object.Answer
+		answer        object.Result
 		status, short string
 		age           string
 	}{
-		{object.Answer{Outcome: object.Hit, Source: object.SourceHot, TTL: time.Minute}, "rookery; hit; ttl=60; detail=hot", "HIT", "90"},
-		{object.Answer{Outcome: object.Hit, Source: object.SourceDisk, TTL: 1500 * time.Millisecond}, "rookery; hit; ttl=1; detail=disk", "HIT", "90"},
-		{object.Answer{Outcome: object.Hit, Source: object.SourcePeer, OwnerSource: object.SourceHot}, "rookery; hit; ttl=0; detail=peer", "HIT", "90"},
-		{object.Answer{Outcome: object.Hit}, "rookery; hit; ttl=0", "HIT", "90"},
-		{object.Answer{Outcome: object.Stale, Source: object.SourceDisk, TTL: -5 * time.Second}, "rookery; hit; ttl=-5; detail=disk", "STALE", "90"},
-		{object.Answer{Outcome: object.Miss, Source: object.SourceOrigin}, "rookery; fwd=miss", "MISS", ""},
-		{object.Answer{Outcome: object.Miss, Source: object.SourceOrigin, Stored: true}, "rookery; fwd=miss; stored", "MISS", ""},
-		{object.Answer{Outcome: object.Miss, Source: object.SourcePeer, Stored: true, Collapsed: true}, "rookery; fwd=miss; stored; collapsed", "MISS", ""},
-		{object.Answer{Outcome: object.Miss, Source: object.SourceDisk, Stored: true}, "rookery; fwd=partial; stored", "MISS", "90"},
-		{object.Answer{Outcome: object.Miss, Source: object.SourcePeer, OwnerSource: object.SourceDisk, Stored: true}, "rookery; fwd=partial; stored", "MISS", "90"},
-		{object.Answer{Outcome: object.Miss, Source: object.SourcePeer, OwnerSource: object.SourceOrigin}, "rookery; fwd=miss", "MISS", ""},
-		{object.Answer{Outcome: object.Revalidated, Source: object.SourceDisk, TTL: time.Hour}, "rookery; fwd=stale; fwd-status=304", "REVALIDATED", ""},
-		{object.Answer{Outcome: object.Revalidated, Source: object.SourceDisk, ForwardStatus: 304, Collapsed: true}, "rookery; fwd=stale; fwd-status=304; collapsed", "REVALIDATED", ""},
-		{object.Answer{Outcome: object.Revalidated, Source: object.SourceDisk, ForwardStatus: 200}, "rookery; fwd=stale; fwd-status=200", "REVALIDATED", ""},
-		{object.Answer{Outcome: object.Revalidated, Source: object.SourceDisk, ForwardStatus: 304, Requested: true}, "rookery; fwd=request; fwd-status=304", "REVALIDATED", ""},
-		{object.Answer{Outcome: object.Miss, Source: object.SourceOrigin, ForwardStatus: 200, Changed: true, Stored: true}, "rookery; fwd=stale; fwd-status=200; stored", "MISS", ""},
-		{object.Answer{Outcome: object.Miss, Source: object.SourceOrigin, ForwardStatus: 200, Stored: true}, "rookery; fwd=miss; stored", "MISS", ""},
-		{object.Answer{Outcome: object.Stale, Source: object.SourceDisk, TTL: -5 * time.Second, ForwardStatus: 503}, "rookery; fwd=stale; fwd-status=503; ttl=-5; detail=disk", "STALE", "90"},
-		{object.Answer{Outcome: object.Stale, Source: object.SourceOrigin, TTL: -5 * time.Second, Stored: true}, "rookery; fwd=miss; stored", "STALE", "90"},
-		{object.Answer{Outcome: object.Bypass, Source: object.SourceOrigin}, "rookery; fwd=bypass", "BYPASS", ""},
+		{object.Result{Outcome: object.Hit, Source: object.SourceHot, TTL: time.Minute}, "rookery; hit; ttl=60; detail=hot", "HIT", "90"},
+		{object.Result{Outcome: object.Hit, Source: object.SourceDisk, TTL: 1500 * time.Millisecond}, "rookery; hit; ttl=1; detail=disk", "HIT", "90"},
+		{object.Result{Outcome: object.Hit, Source: object.SourcePeer, OwnerSource: object.SourceHot}, "rookery; hit; ttl=0; detail=peer", "HIT", "90"},
+		{object.Result{Outcome: object.Hit}, "rookery; hit; ttl=0", "HIT", "90"},
+		{object.Result{Outcome: object.Stale, Source: object.SourceDisk, TTL: -5 * time.Second}, "rookery; hit; ttl=-5; detail=disk", "STALE", "90"},
+		{object.Result{Outcome: object.Miss, Source: object.SourceOrigin}, "rookery; fwd=miss", "MISS", ""},
+		{object.Result{Outcome: object.Miss, Source: object.SourceOrigin, Stored: true}, "rookery; fwd=miss; stored", "MISS", ""},
+		{object.Result{Outcome: object.Miss, Source: object.SourcePeer, Stored: true, Collapsed: true}, "rookery; fwd=miss; stored; collapsed", "MISS", ""},
+		{object.Result{Outcome: object.Miss, Source: object.SourceDisk, Stored: true}, "rookery; fwd=partial; stored", "MISS", "90"},
+		{object.Result{Outcome: object.Miss, Source: object.SourcePeer, OwnerSource: object.SourceDisk, Stored: true}, "rookery; fwd=partial; stored", "MISS", "90"},
+		{object.Result{Outcome: object.Miss, Source: object.SourcePeer, OwnerSource: object.SourceOrigin}, "rookery; fwd=miss", "MISS", ""},
+		{object.Result{Outcome: object.Revalidated, Source: object.SourceDisk, TTL: time.Hour}, "rookery; fwd=stale; fwd-status=304", "REVALIDATED", ""},
+		{object.Result{Outcome: object.Revalidated, Source: object.SourceDisk, ForwardStatus: 304, Collapsed: true}, "rookery; fwd=stale; fwd-status=304; collapsed", "REVALIDATED", ""},
+		{object.Result{Outcome: object.Revalidated, Source: object.SourceDisk, ForwardStatus: 200}, "rookery; fwd=stale; fwd-status=200", "REVALIDATED", ""},
+		{object.Result{Outcome: object.Revalidated, Source: object.SourceDisk, ForwardStatus: 304, Requested: true}, "rookery; fwd=request; fwd-status=304", "REVALIDATED", ""},
+		{object.Result{Outcome: object.Miss, Source: object.SourceOrigin, ForwardStatus: 200, Changed: true, Stored: true}, "rookery; fwd=stale; fwd-status=200; stored", "MISS", ""},
+		{object.Result{Outcome: object.Miss, Source: object.SourceOrigin, ForwardStatus: 200, Stored: true}, "rookery; fwd=miss; stored", "MISS", ""},
+		{object.Result{Outcome: object.Stale, Source: object.SourceDisk, TTL: -5 * time.Second, ForwardStatus: 503}, "rookery; fwd=stale; fwd-status=503; ttl=-5; detail=disk", "STALE", "90"},
+		{object.Result{Outcome: object.Stale, Source: object.SourceOrigin, TTL: -5 * time.Second, Stored: true}, "rookery; fwd=miss; stored", "STALE", "90"},
+		{object.Result{Outcome: object.Bypass, Source: object.SourceOrigin}, "rookery; fwd=bypass", "BYPASS", ""},
 	}
 	for _, c := range cases {
 		h := f.node.hold(key("o"), "v", 1)

@@ -14,7 +14,7 @@ func TestDateOfAnswers(t *testing.T) {
 	f := newFront(t, func(o *gateway.Options) {
 		o.Policy.Routes = append(o.Policy.Routes, gateway.Route{Bucket: "signed", Guard: clientKeys(t)})
 	})
-	of := func(answer object.Answer, header ...object.Field) object.Answer {
+	of := func(answer object.Result, header ...object.Field) object.Result {
 		answer.Info.Header = header
 		answer.Prepared = new(object.Prepared)
 		return answer

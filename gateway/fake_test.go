@@ -35,17 +35,17 @@ var (
 type fakeNode struct {
 	mu      sync.Mutex
 	held    map[object.Key]*heldObject
-	asks    []object.Ask
+	asks    []object.ReadRequest
 	queries []object.Query
 	// query is the answer of Query; nil is a 404.
-	query func(q object.Query, wish *object.Wish) (string, error)
+	query func(q object.Query, wish *object.CacheControl) (string, error)
 	open  int          // bodies not yet closed
 	read  atomic.Int64 // bytes of all bodies
 
 	// before is called before every Open, with the number of the call from 1 on.
-	before func(n int, ask *object.Ask)
+	before func(n int, ask *object.ReadRequest)
 	// fail replaces the result of Open if it returns an error.
-	fail func(ask *object.Ask) error
+	fail func(ask *object.ReadRequest) error
 	// body, if set, replaces the body of an answer.
 	body func(ctx context.Context, rest io.Reader) io.Reader
 	// closed, if set, receives a value for each closed body.
@@ -54,7 +54,7 @@ type fakeNode struct {
 
 type heldObject struct {
 	pattern pattern.Object
-	answer  object.Answer // a template: Info, Source, Outcome, TTL and so on
+	answer  object.Result // a template: Info, Source, Outcome, TTL and so on
 }
 
 func newFakeNode() *fakeNode { return &fakeNode{held: map[object.Key]*heldObject{}} }
@@ -64,7 +64,7 @@ func (f *fakeNode) hold(key object.Key, version string, size int64) *heldObject 
 	etag := `"` + version + `"`
 	h := &heldObject{
 		pattern: pattern.Object{Bucket: key.Bucket, Key: key.Name, Version: version, Size: size},
-		answer: object.Answer{
+		answer: object.Result{
 			Info: object.Info{
 				Version: object.VersionOf(etag, size), Size: size, ETag: etag, LastModified: modified, Validated: validated,
 				Header: []object.Field{{Name: "Content-Type", Value: "text/plain"}},
@@ -78,7 +78,7 @@ func (f *fakeNode) hold(key object.Key, version string, size int64) *heldObject 
 	return h
 }
 
-func (f *fakeNode) Open(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+func (f *fakeNode) Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	f.mu.Lock()
 	f.asks = append(f.asks, *ask)
 	n := len(f.asks)
@@ -125,7 +125,7 @@ func (f *fakeNode) Open(ctx context.Context, ask *object.Ask) (*object.Answer, e
 	return &answer, nil
 }
 
-func (f *fakeNode) Query(_ context.Context, q object.Query, wish *object.Wish) (*object.Answer, error) {
+func (f *fakeNode) Query(_ context.Context, q object.Query, wish *object.CacheControl) (*object.Result, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.queries = append(f.queries, q)
@@ -137,7 +137,7 @@ func (f *fakeNode) Query(_ context.Context, q object.Query, wish *object.Wish) (
 		return nil, err
 	}
 	f.open++
-	return &object.Answer{
+	return &object.Result{
 		Info:   object.Info{Header: []object.Field{{Name: "X-Amz-Version-Id", Value: "v1"}}, Validated: validated},
 		Source: object.SourceOrigin, Outcome: object.Bypass,
 		Length: int64(len(text)), Body: &fakeBody{Reader: strings.NewReader(text), node: f},
@@ -183,7 +183,7 @@ type writingBody struct {
 	io.WriterTo
 }
 
-func (f *fakeNode) asked() []object.Ask {
+func (f *fakeNode) asked() []object.ReadRequest {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.asks

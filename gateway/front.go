@@ -21,7 +21,7 @@ type Front struct {
 	server   *http.Server
 	listener net.Listener
 	tls      *tls.Config // nil in clear
-	patience Patience
+	patience Timeouts
 	log      *slog.Logger
 	date     date
 	began    time.Time

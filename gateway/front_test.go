@@ -33,7 +33,7 @@ type memoryNode struct {
 	body           []byte
 }
 
-func (n *memoryNode) Open(_ context.Context, ask *object.Ask) (*object.Answer, error) {
+func (n *memoryNode) Open(_ context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	a := ask.NewAnswer()
 	a.Info, a.Source, a.Outcome, a.TTL, a.Prepared = n.info, object.SourceHot, object.Hit, time.Minute, &n.prepared
 	if !ask.HeadOnly {

@@ -31,7 +31,7 @@ type frontSocket struct {
 	cut           func()    // s.cutOff
 }
 
-func (s *frontSocket) open(tcp tcpConn, socket syscall.RawConn, patience Patience) {
+func (s *frontSocket) open(tcp tcpConn, socket syscall.RawConn, patience Timeouts) {
 	s.socket, s.deadline, s.writable = socket, tcp.SetWriteDeadline, s.onWritable
 	s.cut = s.cutOff
 	s.pace.patience, s.pace.now = patience, time.Now

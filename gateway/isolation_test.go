@@ -39,7 +39,7 @@ func TestBucketsWhoseNamesDifferInCase(t *testing.T) {
 
 // After a truncated answer no other answer follows on the connection.
 func TestNoAnswerFollowsATruncatedOne(t *testing.T) {
-	patience := gateway.Patience{Header: 10 * time.Second, Idle: 10 * time.Second, Stall: 200 * time.Millisecond, MinRate: 1 << 30}
+	patience := gateway.Timeouts{Header: 10 * time.Second, Idle: 10 * time.Second, Stall: 200 * time.Millisecond, MinRate: 1 << 30}
 	f := newFrontBehind(t, gateway.ServerOptions{Patience: patience}, func(o *gateway.Options) { o.Patience = patience })
 	const size, requests = 16000, 3000
 	o := f.node.hold(key("o"), "v", size)
@@ -78,7 +78,7 @@ func TestNoAnswerFollowsATruncatedOne(t *testing.T) {
 // S3's messages about the node's own credentials are not passed to clients.
 func TestNodesIdentityAtS3IsHidden(t *testing.T) {
 	f := newFront(t, nil)
-	f.node.fail = func(*object.Ask) error {
+	f.node.fail = func(*object.ReadRequest) error {
 		return &object.OriginError{Status: 403, Code: "AccessDenied", Message: `User: arn:aws:sts::123456789012:assumed-role/rookery-prod/i-0abc is not authorized to perform: s3:ListBucket on resource: "arn:aws:s3:::acme-of-the-origin" because no identity-based policy allows the s3:ListBucket action`}
 	}
 	if got := f.do("GET", "/public/absent"); got.status != 403 || strings.Contains(string(got.body), "arn:") {

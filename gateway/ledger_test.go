@@ -35,7 +35,7 @@ type failingBuckets struct {
 	errors map[string]error
 }
 
-func (r failingBuckets) Open(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+func (r failingBuckets) Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	if err := r.errors[ask.Key.Bucket]; err != nil {
 		return nil, err
 	}

@@ -131,7 +131,7 @@ func TestRequestsOfABucketAreLimited(t *testing.T) {
 	f.node.hold(key("o"), "v", 10)
 	f.node.hold(object.Key{Bucket: "other", Name: "o"}, "v", 10)
 	asked, release := make(chan struct{}), make(chan struct{})
-	f.node.before = func(n int, _ *object.Ask) {
+	f.node.before = func(n int, _ *object.ReadRequest) {
 		if n == 1 {
 			close(asked)
 			<-release

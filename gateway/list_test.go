@@ -13,7 +13,7 @@ import (
 )
 
 // page answers every query with its operation and prefix.
-func page(q object.Query, _ *object.Wish) (string, error) {
+func page(q object.Query, _ *object.CacheControl) (string, error) {
 	return "<Page>" + q.List.Prefix + q.Key.Name + "</Page>", nil
 }
 
@@ -158,7 +158,7 @@ func TestFieldsOfADocument(t *testing.T) {
 	if head.status != 200 || head.header.Get("X-Amz-Bucket-Region") != "eu-7" || head.header.Get("X-Cache") != "" {
 		t.Errorf("HEAD: %d %v", head.status, head.header)
 	}
-	f.node.query = func(object.Query, *object.Wish) (string, error) { return "", object.ErrBroken }
+	f.node.query = func(object.Query, *object.CacheControl) (string, error) { return "", object.ErrBroken }
 	if got := f.do(http.MethodGet, "/public"); got.status != 502 || !strings.Contains(string(got.body), "<Code>InternalError</Code>") {
 		t.Errorf("a broken document: %d %s", got.status, got.body)
 	}

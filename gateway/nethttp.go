@@ -49,7 +49,7 @@ type ServerOptions struct {
 	// each field (RFC 9113 §6.5.2). 0 is 64 KiB.
 	MaxHeaderBytes int64
 	// Patience with clients should equal the Core's; the zero Patience is DefaultPatience.
-	Patience Patience
+	Patience Timeouts
 	// Uploads says that some bucket accepts writes.
 	Uploads bool
 }
@@ -93,7 +93,7 @@ func NewServer(h http.Handler, o ServerOptions) *http.Server {
 }
 
 // byteTimeout is how long an HTTP/2 connection may accept no bytes; 0 is no limit.
-func byteTimeout(p *Patience) time.Duration {
+func byteTimeout(p *Timeouts) time.Duration {
 	if p.toleratesSlow() {
 		return 0
 	}

@@ -22,7 +22,7 @@ func TestRequestsAreBounded(t *testing.T) {
 	})
 	o := f.node.hold(key("o"), "v", 1000)
 	release, asked := make(chan struct{}), make(chan struct{})
-	f.node.before = func(n int, ask *object.Ask) {
+	f.node.before = func(n int, ask *object.ReadRequest) {
 		if n <= most {
 			asked <- struct{}{}
 			<-release

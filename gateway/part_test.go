@@ -62,7 +62,7 @@ func TestAPartOfAnotherVersion(t *testing.T) {
 	holdParts(f, "old")
 	whole := f.node.hold(key("m"), "new", 10_000)
 	suspects := 0
-	f.node.before = func(_ int, ask *object.Ask) {
+	f.node.before = func(_ int, ask *object.ReadRequest) {
 		if ask.Suspect == (object.Version{}) {
 			return
 		}

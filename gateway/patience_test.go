@@ -65,7 +65,7 @@ func (r *recorded) Write(p []byte) (int, error) {
 }
 
 // behind returns a writer to the connection that uses the connection's clock.
-func (r *recorded) behind(p Patience) *patientWriter {
+func (r *recorded) behind(p Timeouts) *patientWriter {
 	r.clock = time.Unix(1_750_000_000, 0)
 	return &patientWriter{w: r, pace: pace{patience: p, now: func() time.Time { return r.clock }}}
 }
@@ -109,10 +109,10 @@ func TestPatientWriter(t *testing.T) {
 func TestSlowClientsAreAborted(t *testing.T) {
 	const minute = time.Minute
 	const slack = burstBytes * time.Second / 2000
-	byRate := Patience{Stall: minute, MinRate: 2000}
+	byRate := Timeouts{Stall: minute, MinRate: 2000}
 	for _, c := range []struct {
 		name     string
-		patience Patience
+		patience Timeouts
 		piece    int
 		rate     int64
 		burst    int64
@@ -126,10 +126,10 @@ func TestSlowClientsAreAborted(t *testing.T) {
 		{"half as quick in small pieces", byRate, 1000, 1000, 0, 2*slack - time.Second, 2 * slack},
 		{"much slower", byRate, 1000, 10, 0, slack, slack + 2*time.Second},
 		{"much slower in large pieces", byRate, pieceBytes, 10, 0, slack, slack + time.Second},
-		{"a high rate", Patience{Stall: minute, MinRate: 1 << 20}, pieceBytes, 1 << 20, 0, 0, 0},
-		{"less than a high rate", Patience{Stall: minute, MinRate: 1 << 20}, pieceBytes, 1 << 19, 0, 2*minute - time.Second, 2 * minute},
-		{"no rate", Patience{Stall: minute}, 1000, 17, 0, 0, 0},
-		{"no rate, and a piece takes too long", Patience{Stall: minute}, 1000, 16, 0, minute, minute},
+		{"a high rate", Timeouts{Stall: minute, MinRate: 1 << 20}, pieceBytes, 1 << 20, 0, 0, 0},
+		{"less than a high rate", Timeouts{Stall: minute, MinRate: 1 << 20}, pieceBytes, 1 << 19, 0, 2*minute - time.Second, 2 * minute},
+		{"no rate", Timeouts{Stall: minute}, 1000, 17, 0, 0, 0},
+		{"no rate, and a piece takes too long", Timeouts{Stall: minute}, 1000, 16, 0, minute, minute},
 	} {
 		r := &recorded{rate: c.rate, burst: c.burst}
 		w := r.behind(c.patience)
@@ -151,7 +151,7 @@ func TestSlowClientsAreAborted(t *testing.T) {
 // S3 does not count against it.
 func TestOnlyTheClientsTimeCounts(t *testing.T) {
 	r := &recorded{rate: 1 << 20}
-	w := r.behind(Patience{Stall: time.Minute, MinRate: 2000})
+	w := r.behind(Timeouts{Stall: time.Minute, MinRate: 2000})
 	for range 20 {
 		if _, err := w.Write(make([]byte, 1000)); err != nil {
 			t.Fatal(err)

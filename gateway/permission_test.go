@@ -53,7 +53,7 @@ func TestEmptyObjectsArePermitted(t *testing.T) {
 		}
 	})
 	f.node.hold(object.Key{Bucket: "acme", Name: "k"}, "1", 0)
-	f.node.fail = func(ask *object.Ask) error {
+	f.node.fail = func(ask *object.ReadRequest) error {
 		if ask.OnlyStored() {
 			return object.ErrNotHeld
 		}

@@ -16,12 +16,12 @@ import (
 // secretReader is the node of the policy that refuses everybody. It counts its reads.
 type secretReader struct{ opened atomic.Int64 }
 
-func (s *secretReader) Open(context.Context, *object.Ask) (*object.Answer, error) {
+func (s *secretReader) Open(context.Context, *object.ReadRequest) (*object.Result, error) {
 	s.opened.Add(1)
 	return nil, object.ErrBroken
 }
 
-func (s *secretReader) Query(context.Context, object.Query, *object.Wish) (*object.Answer, error) {
+func (s *secretReader) Query(context.Context, object.Query, *object.CacheControl) (*object.Result, error) {
 	s.opened.Add(1)
 	return nil, object.ErrBroken
 }

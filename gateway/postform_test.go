@@ -237,7 +237,7 @@ func TestLargeFormsAreStreamed(t *testing.T) {
 			_, err := counted.readFrom(w)
 			sizes <- [2]int64{counted.bytes, w.Length}
 			return err
-		}, gateway.Patience{}, func(*gateway.Policy, *gateway.Route) {})
+		}, gateway.Timeouts{}, func(*gateway.Policy, *gateway.Route) {})
 		u := valid(c.change)
 		got, size := f.post(&u), <-sizes
 		if whole := size[0] == size[1]; whole != c.whole || (got.status == 204) != c.whole || c.whole && size[1] != int64(len(large)) {

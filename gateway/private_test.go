@@ -56,7 +56,7 @@ func TestCookieAuthenticatedAnswersArePrivate(t *testing.T) {
 			}
 		}
 	}
-	f.node.query = func(object.Query, *object.Wish) (string, error) { return "a list", nil }
+	f.node.query = func(object.Query, *object.CacheControl) (string, error) { return "a list", nil }
 	for target, want := range map[string]string{
 		// The URL may have been written by somebody other than the cookie's owner.
 		"/public/fresh?response-cache-control=public,max-age=9": "private",

@@ -103,7 +103,7 @@ func TestWhichAsksAcceptAPartialInfo(t *testing.T) {
 	}
 }
 
-func opensOf(asks []object.Ask) string {
+func opensOf(asks []object.ReadRequest) string {
 	var b strings.Builder
 	for _, ask := range asks {
 		if ask.HeadOnly {
@@ -138,7 +138,7 @@ func TestVersionChangesBetweenInfoAndBody(t *testing.T) {
 	for _, c := range cases {
 		f := newFront(t, nil)
 		f.node.hold(key("o"), "v1", 100)
-		f.node.before = func(n int, _ *object.Ask) {
+		f.node.before = func(n int, _ *object.ReadRequest) {
 			if version := c.changes[n]; version != "" {
 				f.node.hold(key("o"), version, 100)
 			}
@@ -166,7 +166,7 @@ func TestVersionChangesBetweenInfoAndBody(t *testing.T) {
 func TestRangeSatisfiableAfterAll(t *testing.T) {
 	f := newFront(t, nil)
 	f.node.hold(key("o"), "v1", 10)
-	f.node.before = func(n int, _ *object.Ask) {
+	f.node.before = func(n int, _ *object.ReadRequest) {
 		if n == 2 {
 			f.node.hold(key("o"), "v2", 100)
 		}

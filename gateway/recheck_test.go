@@ -32,7 +32,7 @@ func TestFailedIfMatchIsRechecked(t *testing.T) {
 			f := newFront(t, nil)
 			f.node.hold(key("o"), "v1", 100).answer.Outcome = c.outcome
 			rechecks, failure := 0, c.before
-			f.node.fail = func(ask *object.Ask) error {
+			f.node.fail = func(ask *object.ReadRequest) error {
 				if ask.Purpose == object.ToRecheck {
 					rechecks, failure = rechecks+1, c.after
 					f.node.hold(key("o"), c.version, 100)

@@ -21,13 +21,13 @@ type diskNode struct {
 	released       atomic.Int64
 
 	mu   sync.Mutex
-	kept map[string]*object.Ask
+	kept map[string]*object.ReadRequest
 }
 
 func (n *diskNode) Release() { n.released.Add(1) }
 
-func (n *diskNode) Open(_ context.Context, ask *object.Ask) (*object.Answer, error) {
-	name, a := strings.Clone(ask.Key.Name), new(object.Answer)
+func (n *diskNode) Open(_ context.Context, ask *object.ReadRequest) (*object.Result, error) {
+	name, a := strings.Clone(ask.Key.Name), new(object.Result)
 	if strings.HasPrefix(name, "lent") {
 		a = ask.NewAnswer()
 		a.SetBorrowedBytes(0, []byte(name), n)
@@ -43,7 +43,7 @@ func (n *diskNode) Open(_ context.Context, ask *object.Ask) (*object.Answer, err
 
 // The Front reuses a request's memory after a hit from the disk only if the node has used it for the answer.
 func TestAsksOfDiskHitsStayUnchanged(t *testing.T) {
-	node := &diskNode{kept: make(map[string]*object.Ask)}
+	node := &diskNode{kept: make(map[string]*object.ReadRequest)}
 	core, err := gateway.New(gateway.Options{Reader: node, Policy: gateway.Policy{Routes: []gateway.Route{{Bucket: "b", PathPrefix: "/b"}}}})
 	if err != nil {
 		t.Fatal(err)

@@ -278,7 +278,7 @@ func TestQuestionsCostNoBodies(t *testing.T) {
 		if c.stored == "kms" {
 			held.answer.Info.Header = kms
 		}
-		f.node.fail = func(ask *object.Ask) error {
+		f.node.fail = func(ask *object.ReadRequest) error {
 			if ask.OnlyStored() && c.stored == "" {
 				return object.ErrNotHeld
 			}

@@ -161,7 +161,7 @@ func TestSlowestClientMakesRoomInMemory(t *testing.T) {
 	stored := f.pause("stored")
 	fetched := f.pauseAt(f.server.URL, "fetched", object.SourceOrigin)
 	later(time.Minute)
-	f.node.fail = func(*object.Ask) error { return object.ErrBusy }
+	f.node.fail = func(*object.ReadRequest) error { return object.ErrBusy }
 	if got := f.do("GET", "/public/o"); got.status != 503 {
 		t.Errorf("without memory: %d, want 503", got.status)
 	}

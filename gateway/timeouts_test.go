@@ -15,7 +15,7 @@ import (
 )
 
 // shortly is a Patience with short times for tests.
-var shortly = gateway.Patience{Header: 300 * time.Millisecond, Idle: 400 * time.Millisecond, Stall: 500 * time.Millisecond, MinRate: 64 << 10}
+var shortly = gateway.Timeouts{Header: 300 * time.Millisecond, Idle: 400 * time.Millisecond, Stall: 500 * time.Millisecond, MinRate: 64 << 10}
 
 func newImpatientFront(t *testing.T) *front {
 	t.Helper()
@@ -207,7 +207,7 @@ func TestTimeLimitEndsWithTheFirstByte(t *testing.T) {
 	<-(<-asked).Done()
 
 	f.node.body = nil
-	f.node.before = func(int, *object.Ask) { <-time.NewTimer(2 * within).C } // the answer arrives when the time is already over
+	f.node.before = func(int, *object.ReadRequest) { <-time.NewTimer(2 * within).C } // the answer arrives when the time is already over
 	got = f.do("GET", "/public/o")
 	if got.status != 504 || !strings.Contains(string(got.body), "<Code>ServiceUnavailable</Code>") || got.header.Get("Etag") != "" {
 		t.Errorf("%d %v %s", got.status, got.header, got.body)

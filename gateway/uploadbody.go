@@ -13,7 +13,7 @@ import (
 // time does not count.
 type uploadBody struct {
 	io.Reader
-	patience Patience
+	patience Timeouts
 	now      func() time.Time
 	// behind is how much longer the reads have taken than MinRate allows for their bytes.
 	behind time.Duration

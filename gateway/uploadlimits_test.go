@@ -40,7 +40,7 @@ func readAll(w *object.Write) error {
 }
 
 // newUploads returns a front whose bucket "written" sends uploads to a function.
-func newUploads(t *testing.T, s3 writeFunc, patience gateway.Patience, change func(*gateway.Policy, *gateway.Route)) *front {
+func newUploads(t *testing.T, s3 writeFunc, patience gateway.Timeouts, change func(*gateway.Policy, *gateway.Route)) *front {
 	t.Helper()
 	keys, err := sigv4.New([]sigv4.Key{{AccessKey: writerKey, Secret: writerSecret, Actions: []auth.Action{auth.Read, auth.Write, auth.Delete}}}, func() time.Time { return clock })
 	if err != nil {
@@ -75,7 +75,7 @@ func TestUploadsHaveAMaximumSize(t *testing.T) {
 		"bucket": func(_ *gateway.Policy, b *gateway.Route) { b.Uploads.MaxBytes = 10 },
 	} {
 		asked := 0
-		f := newUploads(t, func(w *object.Write) error { asked++; return readAll(w) }, gateway.Patience{}, set)
+		f := newUploads(t, func(w *object.Write) error { asked++; return readAll(w) }, gateway.Timeouts{}, set)
 		got := answerTo(t, f.client, put(t, f.server.URL, strings.NewReader("01234567890"), 11))
 		if got.status != 413 || !bytes.Contains(got.body, []byte("<Code>EntityTooLarge</Code>")) || !bytes.Contains(got.body, []byte("<MaxSizeAllowed>10</MaxSizeAllowed>")) || asked > 0 {
 			t.Errorf("%s: %d %s; S3 was asked %d times", name, got.status, got.body, asked)
@@ -98,7 +98,7 @@ func TestConcurrentUploadsAreLimited(t *testing.T) {
 				<-release
 			}
 			return readAll(w)
-		}, gateway.Patience{}, set)
+		}, gateway.Timeouts{}, set)
 		first, done := put(t, f.server.URL, strings.NewReader("1"), 1), make(chan reply)
 		go func() { done <- answerTo(t, f.client, first) }()
 		<-arrived
@@ -175,7 +175,7 @@ func TestBodyIsReadAfterTheAnswer(t *testing.T) {
 	f := newUploads(t, func(w *object.Write) error {
 		go func() { read <- readAll(w) }()
 		return &object.OriginError{Status: http.StatusForbidden, Code: "AccessDenied"}
-	}, gateway.Patience{}, func(*gateway.Policy, *gateway.Route) {})
+	}, gateway.Timeouts{}, func(*gateway.Policy, *gateway.Route) {})
 	_, h2 := secure(t, f)
 	body, rest := io.Pipe()
 	if got := answerTo(t, h2, put(t, f.secure, body, 10)); got.status != 403 {
@@ -189,7 +189,7 @@ func TestBodyIsReadAfterTheAnswer(t *testing.T) {
 
 // Uploads count against the limits on bytes, except for bytes that did not arrive.
 func TestUploadedBytesAreLimited(t *testing.T) {
-	f := newUploads(t, readAll, gateway.Patience{}, func(p *gateway.Policy, _ *gateway.Route) { p.Rates = limit.Rates{PerAddress: limit.Rate{Bytes: 1000}} })
+	f := newUploads(t, readAll, gateway.Timeouts{}, func(p *gateway.Policy, _ *gateway.Route) { p.Rates = limit.Rates{PerAddress: limit.Rate{Bytes: 1000}} })
 	r := put(t, f.server.URL, io.MultiReader(strings.NewReader("text"), breaking{}), 1<<20)
 	if res, err := f.client.Do(r); err == nil {
 		res.Body.Close()

@@ -42,7 +42,7 @@ const errorPage = "open/error.html"
 
 func TestWebsite(t *testing.T) {
 	f := newWebsite(t, nil)
-	f.node.query = func(object.Query, *object.Wish) (string, error) { return "a list", nil }
+	f.node.query = func(object.Query, *object.CacheControl) (string, error) { return "a list", nil }
 	const signed = "AWS4-HMAC-SHA256 Credential=x"
 	for _, c := range []struct {
 		target, signature string
@@ -125,7 +125,7 @@ func TestWebsiteFollowsAccessRules(t *testing.T) {
 // S3 answers 403 for objects that do not exist if the node may not list the bucket.
 func TestWebsiteWithoutTheRightToListAtS3(t *testing.T) {
 	f := newWebsite(t, nil)
-	f.node.fail = func(ask *object.Ask) error {
+	f.node.fail = func(ask *object.ReadRequest) error {
 		if ask.Key.Name == "docs" || ask.Key.Name == "nosuch" {
 			return &object.OriginError{Status: 403, Code: "AccessDenied"}
 		}
@@ -151,7 +151,7 @@ func TestPagesAreServedWhateverTheirQuery(t *testing.T) {
 			}
 		}
 	}
-	f.node.query = func(object.Query, *object.Wish) (string, error) { return "<Tagging/>", nil }
+	f.node.query = func(object.Query, *object.CacheControl) (string, error) { return "<Tagging/>", nil }
 	for target, want := range map[string]string{"/public/?location": "<LocationConstraint", "/public/file?tagging=": "<Tagging/>"} {
 		if got := f.do(http.MethodGet, target); !strings.Contains(string(got.body), want) {
 			t.Errorf("a call of an S3 client, %s: %d %s", target, got.status, got.body)

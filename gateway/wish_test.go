@@ -17,21 +17,21 @@ func TestClientCacheControl(t *testing.T) {
 	})
 	f.node.hold(key("o"), "v", 1)
 	f.node.hold(object.Key{Bucket: "deaf", Name: "o"}, "v", 1)
-	none := object.Wish{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
-	with := func(change func(*object.Wish)) *object.Wish { w := none; change(&w); return &w }
+	none := object.CacheControl{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+	with := func(change func(*object.CacheControl)) *object.CacheControl { w := none; change(&w); return &w }
 	for _, c := range []struct {
 		header []string
-		want   *object.Wish
+		want   *object.CacheControl
 	}{
 		{nil, nil},
 		{[]string{"Cache-Control", "no-transform, max-age=x, min-fresh"}, nil},
-		{[]string{"Cache-Control", "No-Cache"}, with(func(w *object.Wish) { w.NoCache = true })},
-		{[]string{"Cache-Control", "no-store", "Cache-Control", "only-if-cached"}, with(func(w *object.Wish) { w.NoStore, w.OnlyIfCached = true, true })},
-		{[]string{"Cache-Control", "max-age=0, min-fresh=7"}, with(func(w *object.Wish) { w.MaxAge, w.MinFresh = 0, 7*time.Second })},
-		{[]string{"Cache-Control", "max-stale=60"}, with(func(w *object.Wish) { w.MaxStale = time.Minute })},
-		{[]string{"Cache-Control", "max-stale"}, with(func(w *object.Wish) { w.MaxStale = math.MaxUint32 * time.Second })},
-		{[]string{"Pragma", "no-cache"}, with(func(w *object.Wish) { w.NoCache = true })},
-		{[]string{"Pragma", "no-cache", "Cache-Control", "max-age=60"}, with(func(w *object.Wish) { w.MaxAge = time.Minute })},
+		{[]string{"Cache-Control", "No-Cache"}, with(func(w *object.CacheControl) { w.NoCache = true })},
+		{[]string{"Cache-Control", "no-store", "Cache-Control", "only-if-cached"}, with(func(w *object.CacheControl) { w.NoStore, w.OnlyIfCached = true, true })},
+		{[]string{"Cache-Control", "max-age=0, min-fresh=7"}, with(func(w *object.CacheControl) { w.MaxAge, w.MinFresh = 0, 7*time.Second })},
+		{[]string{"Cache-Control", "max-stale=60"}, with(func(w *object.CacheControl) { w.MaxStale = time.Minute })},
+		{[]string{"Cache-Control", "max-stale"}, with(func(w *object.CacheControl) { w.MaxStale = math.MaxUint32 * time.Second })},
+		{[]string{"Pragma", "no-cache"}, with(func(w *object.CacheControl) { w.NoCache = true })},
+		{[]string{"Pragma", "no-cache", "Cache-Control", "max-age=60"}, with(func(w *object.CacheControl) { w.MaxAge = time.Minute })},
 	} {
 		f.node.forget()
 		f.do("GET", "/public/o", c.header...)
@@ -65,7 +65,7 @@ func TestCacheStatusOfErrors(t *testing.T) {
 		{object.ErrUnreachable, 503, "rookery; detail=unavailable", "MISS"},
 		{object.ErrBroken, 502, "rookery; fwd=miss", "MISS"},
 	} {
-		f.node.fail = func(*object.Ask) error { return c.err }
+		f.node.fail = func(*object.ReadRequest) error { return c.err }
 		got := f.do("GET", "/public/o")
 		if got.status != c.code || got.header.Get("Cache-Status") != c.status || got.header.Get("X-Cache") != c.short {
 			t.Errorf("%v: %d %q %q, want %d %q %q", c.err, got.status, got.header.Get("Cache-Status"), got.header.Get("X-Cache"), c.code, c.status, c.short)

@@ -24,14 +24,14 @@ type absences struct {
 type absence struct {
 	key   object.Key
 	err   *object.OriginError
-	note  object.Note
+	note  object.PurgeIndex
 	until time.Time
 }
 
 // refusesOnlyBytes reports whether an error is S3's answer to a GET of an archived object, while the reader
 // needs only the info. S3 answers a HEAD of such an object with 200: that is how clients wait for a
 // restore (S3 API reference, RestoreObject).
-func refusesOnlyBytes(ask *object.Ask, err error) bool {
+func refusesOnlyBytes(ask *object.ReadRequest, err error) bool {
 	if !ask.HeadOnly {
 		return false
 	}
@@ -45,24 +45,24 @@ func newAbsences(now func() time.Time) *absences {
 
 // get returns S3's cached answer with the time for which it stays cached, and the note that was
 // taken before S3 was asked. The answer is nil if there is none.
-func (a *absences) get(key object.Key) (*object.OriginError, object.Note) {
+func (a *absences) get(key object.Key) (*object.OriginError, object.PurgeIndex) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	found, ok := a.lru.Get(key.Hash())
 	if !ok {
-		return nil, object.Note{}
+		return nil, object.PurgeIndex{}
 	}
 	e := found.(absence)
 	left := e.until.Sub(a.now())
 	if e.key != key || left <= 0 {
-		return nil, object.Note{}
+		return nil, object.PurgeIndex{}
 	}
 	err := *e.err
 	err.Remembered = left
 	return &err, e.note
 }
 
-func (a *absences) put(key object.Key, err *object.OriginError, note object.Note, ttl time.Duration) {
+func (a *absences) put(key object.Key, err *object.OriginError, note object.PurgeIndex, ttl time.Duration) {
 	if ttl <= 0 {
 		return
 	}

@@ -13,7 +13,7 @@ import (
 // acceptOffer copies an info or a chunk that a leaving node offers, unless this node has it
 // already. S3 is not asked. The copy keeps its note, so a purge that covers it there covers it
 // here too.
-func (n *Node) acceptOffer(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+func (n *Node) acceptOffer(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	if !n.spread.near.Load().Has(n.name) {
 		return nil, fmt.Errorf("%s is leaving too: %w", n.name, object.ErrUnreachable)
 	}
@@ -31,12 +31,12 @@ func (n *Node) acceptOffer(ctx context.Context, ask *object.Ask) (*object.Answer
 		return nil, fmt.Errorf("%w: %w", object.ErrNotHeld, err)
 	}
 	pin := ask.Pin
-	return &object.Answer{Info: object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Note: pin.Note}}, nil
+	return &object.Result{Info: object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Note: pin.Note}}, nil
 }
 
 // acceptInfo copies an info with a call, unless this node has it. A stored info of another version
 // may be from a time when this node owned the key before.
-func (n *Node) acceptInfo(ctx context.Context, ask *object.Ask) error {
+func (n *Node) acceptInfo(ctx context.Context, ask *object.ReadRequest) error {
 	if info, ok := n.store.Info(ask.Key); ok && info.Version == ask.Pin.Version && n.verdict(ask.Key, &info) == purge.Alive {
 		return nil
 	}
@@ -54,7 +54,7 @@ func (n *Node) acceptInfo(ctx context.Context, ask *object.Ask) error {
 }
 
 // acceptChunk copies the offered blocks of one chunk, unless this node has them or they are dead.
-func (n *Node) acceptChunk(ctx context.Context, ask *object.Ask) error {
+func (n *Node) acceptChunk(ctx context.Context, ask *object.ReadRequest) error {
 	pin, chunk, floor := ask.Pin, object.ChunkOf(ask.Range.First), n.floor(ask.Key, nil)
 	if ask.Range.Kind != object.FromTo || ask.Range.First >= pin.Size || purge.DeadUnder(pin.Note, floor) {
 		return nil

@@ -33,7 +33,7 @@ func TestListIsAnnouncedFirst(t *testing.T) {
 	}, cacheLists(listLifetime))
 	o, n := c.put("k1", "1", 7, s3test.Meta{}), c.nodes["a"]
 	var clients sync.WaitGroup
-	read := func(wish *object.Wish) {
+	read := func(wish *object.CacheControl) {
 		clients.Go(func() {
 			if _, text, err := n.readDocument(t.Context(), listOf(""), wish); err != nil || !strings.Contains(text, "k1") {
 				t.Errorf("%v: %s", err, text)
@@ -51,11 +51,11 @@ func TestListIsAnnouncedFirst(t *testing.T) {
 	}
 	read(nil)
 	eventually(t, "both clients wait", func() bool { return n.QueryClients(listOf("")) == 2 })
-	only := &object.Wish{OnlyIfCached: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+	only := &object.CacheControl{OnlyIfCached: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
 	if _, _, err := n.readDocument(t.Context(), listOf(""), only); !errors.Is(err, object.ErrNotHeld) {
 		t.Errorf("the list is cached before it is announced: %v", err)
 	}
-	read(&object.Wish{NoCache: true}) // its request does not wait for the first announcement
+	read(&object.CacheControl{NoCache: true}) // its request does not wait for the first announcement
 	next()
 	close(held.proceed)
 	clients.Wait()

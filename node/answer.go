@@ -137,7 +137,7 @@ func (n *Node) answerFromFormerOwner(c *call, key object.Key, complete bool) boo
 }
 
 // markSent must be called before each request. It returns the note for the answer.
-func (n *Node) markSent(c *call) object.Note {
+func (n *Node) markSent(c *call) object.PurgeIndex {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	c.sent, c.note, c.listed = n.requests.tick(), n.purges.Note(), nil

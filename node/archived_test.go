@@ -29,7 +29,7 @@ func (a *archive) Get(ctx context.Context, f object.Fetch) (*object.Fetched, err
 	return a.Origin.Get(ctx, f)
 }
 
-func (n *testNode) expectArchived(t *testing.T, ask *object.Ask) {
+func (n *testNode) expectArchived(t *testing.T, ask *object.ReadRequest) {
 	t.Helper()
 	_, err := n.Open(t.Context(), ask)
 	if refused, ok := errors.AsType[*object.OriginError](err); !ok || refused.Status != 403 || refused.Code != errArchived.Code {

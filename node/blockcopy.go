@@ -16,15 +16,15 @@ type blockCopy struct {
 	info  *object.Info // nil if it is not known
 	pin   *object.Pin
 	bytes interval
-	floor object.Note // that the other node must have applied; zero for none
-	note  object.Note // the copy's
+	floor object.PurgeIndex // that the other node must have applied; zero for none
+	note  object.PurgeIndex // the copy's
 }
 
 // copyBlocks stores blocks that another node has stored. S3 is not asked. The error is
 // object.ErrNotHeld if that node lacks some of them.
 func (n *Node) copyBlocks(ctx context.Context, c *blockCopy) error {
 	from, length := c.bytes.from, c.bytes.to-c.bytes.from
-	a, cancel, err := n.handOff.ask(ctx, c.from, &object.Ask{
+	a, cancel, err := n.handOff.ask(ctx, c.from, &object.ReadRequest{
 		Key: c.key, Pin: c.pin, Floor: c.floor, OnlyIfHave: true,
 		Range: object.Range{Kind: object.FromTo, First: from, Last: from + length - 1},
 	})

@@ -58,7 +58,7 @@ func TestReaderDoesNotWaitForTheRestOfTheChunk(t *testing.T) {
 func TestPurgeCoversBlockRuns(t *testing.T) {
 	for _, scope := range []purge.Scope{objectScope("k"), tagScope("red")} {
 		c := newPurged(t, three)
-		reads := []*object.Ask{readOf("k", 5*block, 6*block), readOf("k", 2*block, 9*block), readOf("k", mib+block, mib+2*block), readOf("k", mib, 2*mib)}
+		reads := []*object.ReadRequest{readOf("k", 5*block, 6*block), readOf("k", 2*block, 9*block), readOf("k", mib+block, mib+2*block), readOf("k", mib, 2*mib)}
 		for _, version := range []string{"1", "2", "3"} {
 			o := c.put("k", version, 3*mib, sameETag)
 			c.purge(scope)
@@ -93,7 +93,7 @@ func TestPopularBlocksAreCopied(t *testing.T) {
 func TestLeavingNodeHandsOverBlockRuns(t *testing.T) {
 	c := newCluster(t, four)
 	o := c.put(movedKey(t, "k"), "1", 3*mib+7, s3test.Meta{})
-	reads := []*object.Ask{suffixOf(o.Key, 100), readOf(o.Key, mib-block, mib+block)}
+	reads := []*object.ReadRequest{suffixOf(o.Key, 100), readOf(o.Key, mib-block, mib+block)}
 	for _, ask := range reads {
 		c.nodes[four[0]].read(t, ask, o)
 	}

@@ -33,11 +33,11 @@ func countedOrigin(o pattern.Object) *counted {
 
 // readWhole reads an object through the buckets in use, or through earlier ones.
 func readWhole(t *testing.T, from interface {
-	Open(ctx context.Context, ask *object.Ask) (*object.Answer, error)
+	Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error)
 }, want pattern.Object,
 ) {
 	t.Helper()
-	a, err := from.Open(t.Context(), &object.Ask{Key: object.Key{Bucket: bucket, Name: want.Key}})
+	a, err := from.Open(t.Context(), &object.ReadRequest{Key: object.Key{Bucket: bucket, Name: want.Key}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func TestOtherPlaceIsUnknownBucket(t *testing.T) {
 	})
 	readWhole(t, n, o)
 	for place, want := range map[uint64]error{0: object.ErrUnknownBucket, 1: nil, 2: object.ErrUnknownBucket} {
-		a, err := n.OpenLocal(t.Context(), &object.Ask{Key: object.Key{Bucket: bucket, Name: "k", Place: place}, HeadOnly: true})
+		a, err := n.OpenLocal(t.Context(), &object.ReadRequest{Key: object.Key{Bucket: bucket, Name: "k", Place: place}, HeadOnly: true})
 		if !errors.Is(err, want) || (err == nil) != (a != nil) {
 			t.Errorf("place %d: %v, %v", place, a, err)
 		}
@@ -100,8 +100,8 @@ func TestRemovedBucket(t *testing.T) {
 	former := n.Buckets()
 	n.Use(n.Prepare(map[string]node.Bucket{"other": {Origin: origin}}))
 	n.Use(n.Prepare(map[string]node.Bucket{"third": {Origin: origin}}))
-	ask := &object.Ask{Key: object.Key{Bucket: bucket, Name: "k"}}
-	for name, open := range map[string]func(context.Context, *object.Ask) (*object.Answer, error){"Open": n.Open, "OpenLocal": n.OpenLocal} {
+	ask := &object.ReadRequest{Key: object.Key{Bucket: bucket, Name: "k"}}
+	for name, open := range map[string]func(context.Context, *object.ReadRequest) (*object.Result, error){"Open": n.Open, "OpenLocal": n.OpenLocal} {
 		if _, err := open(t.Context(), ask); !errors.Is(err, object.ErrUnknownBucket) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -127,7 +127,7 @@ func TestNewCredentialsDropCachedRefusals(t *testing.T) {
 	former := n.Buckets()
 	refused := func(what string, from *node.Buckets, asked int) {
 		t.Helper()
-		_, err := from.Open(t.Context(), &object.Ask{Key: object.Key{Bucket: bucket, Name: "k"}})
+		_, err := from.Open(t.Context(), &object.ReadRequest{Key: object.Key{Bucket: bucket, Name: "k"}})
 		var refusal *object.OriginError
 		if !errors.As(err, &refusal) || refusal.Status != 403 || wrong.asked != asked {
 			t.Errorf("%s: %v after %d requests, want a 403 after %d", what, err, wrong.asked, asked)

@@ -11,7 +11,7 @@ import (
 
 // openBypass answers with bytes that a shared cache must not store. The reader whose GET found this
 // out gets the body of that GET. Each other reader gets a GET of its own.
-func (n *Node) openBypass(ctx context.Context, ask *object.Ask, f found, a *object.Answer) (*object.Answer, error) {
+func (n *Node) openBypass(ctx context.Context, ask *object.ReadRequest, f found, a *object.Result) (*object.Result, error) {
 	a.Source, a.Outcome = object.SourceOrigin, object.Bypass
 	n.policy(ask.Key).count.answer(a)
 	if ask.HeadOnly {
@@ -41,7 +41,7 @@ func (n *Node) openBypass(ctx context.Context, ask *object.Ask, f found, a *obje
 
 // getBypass takes the GET of the reader's call, or starts one. Without a strong ETag it starts one for
 // the whole object, because a part could be of another version.
-func (n *Node) getBypass(ctx context.Context, b *bucket, ask *object.Ask, f found) (get *flight.Get, err error) {
+func (n *Node) getBypass(ctx context.Context, b *bucket, ask *object.ReadRequest, f found) (get *flight.Get, err error) {
 	from, to, err := ask.Range.Resolve(f.info.Size)
 	if err != nil {
 		return nil, err
@@ -64,7 +64,7 @@ func (n *Node) getBypass(ctx context.Context, b *bucket, ask *object.Ask, f foun
 
 // setBypassBody makes the GET the answer's body, from the range's first byte on. The answer gets
 // the info of the GET, which may have another version than the lookup found.
-func setBypassBody(get *flight.Get, a *object.Answer, r object.Range) error {
+func setBypassBody(get *flight.Get, a *object.Result, r object.Range) error {
 	a.Offset, a.Length = get.Offset, get.Length
 	if get.Info != nil {
 		a.Info = *get.Info

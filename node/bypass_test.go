@@ -16,7 +16,7 @@ var noStore = object.Field{Name: "Cache-Control", Value: "no-store"}
 // The object is overwritten between the HEAD and the GET of a read that must not be cached. The
 // reader gets the info that belongs to its bytes, even if both versions have the same size.
 func TestBypassDoesNotMixVersions(t *testing.T) {
-	asks := map[string]*object.Ask{
+	asks := map[string]*object.ReadRequest{
 		"first":  getRange("k", 0, 999),
 		"middle": getRange("k", 500, 600),
 		"suffix": {Key: get("k").Key, Range: object.Range{Kind: object.Suffix, Last: 300}},
@@ -146,7 +146,7 @@ func TestBypassIsRetried(t *testing.T) {
 		"refused": &object.OriginError{Status: 503},
 		"broken":  io.ErrUnexpectedEOF,
 	} {
-		for what, ask := range map[string]*object.Ask{"part": getRange("k", 100, 200), "whole": get("k")} {
+		for what, ask := range map[string]*object.ReadRequest{"part": getRange("k", 100, 200), "whole": get("k")} {
 			gets := 0
 			n := newSingleNode(t, &fakeOrigin{
 				head: func(context.Context, object.Key) (*object.Info, error) { return infoOf(o, `"x"`, noStore), nil },

@@ -23,7 +23,7 @@ func TestNewPolicyStopsCaching(t *testing.T) {
 		fresh.IgnoreOrigin = false
 		n.Use(n.Prepare(map[string]node.Bucket{bucket: {Origin: n.s3, Freshness: fresh}}))
 		now := c.put("k", "2", size, cacheControl("private"))
-		for _, ask := range []*object.Ask{head("k"), getRange("k", 0, 99), get("k")} {
+		for _, ask := range []*object.ReadRequest{head("k"), getRange("k", 0, 99), get("k")} {
 			if a := n.read(t, ask, now); a.Outcome != object.Bypass {
 				t.Errorf("%d bytes: %v from %v", size, a.Outcome, a.Source)
 			}

@@ -82,9 +82,9 @@ type call struct {
 
 	info   *object.Info
 	err    error
-	status int         // S3's answer to a revalidation, 304 or 200; 0 for other calls
-	run    *flight.Run // fetches the bytes of a GET, and has a place for the call
-	bypass *flight.Get // a GET whose bytes must not be stored; guarded by Node.mu
+	status int                // S3's answer to a revalidation, 304 or 200; 0 for other calls
+	run    *flight.ChunkFetch // fetches the bytes of a GET, and has a place for the call
+	bypass *flight.Get        // a GET whose bytes must not be stored; guarded by Node.mu
 
 	// fetchesRun: the run is of a small object, and the call's goroutine fetches it.
 	fetchesRun bool
@@ -109,9 +109,9 @@ type call struct {
 	// sent is requestClock when S3 or a former owner was asked; 0 if the call is waiting, and 1
 	// if it was answered from the store.
 	sent     uint64
-	note     object.Note // taken before the last request to S3
-	refs     int         // readers, and the goroutine of the call
-	released bool        // refs was 0, and the call's place in the run was given back
+	note     object.PurgeIndex // taken before the last request to S3
+	refs     int               // readers, and the goroutine of the call
+	released bool              // refs was 0, and the call's place in the run was given back
 }
 
 // share is a reader's part in a call.

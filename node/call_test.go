@@ -61,7 +61,7 @@ func TestJoinOrStartCall(t *testing.T) {
 		"waiting, other reader needs a later answer": {&call{need: need{afterArrival: true}}, false, true},
 		"sent":                                 {&call{sent: sent, note: n.purges.Note()}, false, true},
 		"sent, reader needs a later answer":    {&call{sent: sent, note: n.purges.Note()}, true, false},
-		"sent when another council was in use": {&call{sent: sent, note: object.Note{Council: [16]byte{9}}}, false, false},
+		"sent when another council was in use": {&call{sent: sent, note: object.PurgeIndex{Council: [16]byte{9}}}, false, false},
 	} {
 		before := c.call
 		before.done = make(chan struct{})

@@ -118,12 +118,12 @@ func TestShortBodyIsAnError(t *testing.T) {
 // shortPeer announces a longer body than it returns.
 type shortPeer struct{ info *object.Info }
 
-func (p shortPeer) Open(context.Context, string, *object.Ask) (*object.Answer, error) {
-	return &object.Answer{Info: *p.info, Length: p.info.Size, Body: io.NopCloser(strings.NewReader("short"))}, nil
+func (p shortPeer) Open(context.Context, string, *object.ReadRequest) (*object.Result, error) {
+	return &object.Result{Info: *p.info, Length: p.info.Size, Body: io.NopCloser(strings.NewReader("short"))}, nil
 }
 
 // expectReadError reads a body like a careful client, for whom only io.EOF is a good end.
-func expectReadError(t *testing.T, a *object.Answer) {
+func expectReadError(t *testing.T, a *object.Result) {
 	t.Helper()
 	defer a.Body.Close()
 	n, err := io.Copy(io.Discard, a.Body) // io.Copy returns nil for io.EOF

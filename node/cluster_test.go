@@ -39,7 +39,7 @@ type testCluster struct {
 	// adjustNode, if set, changes a node's options before it starts.
 	adjustNode func(*node.Options)
 	// answered, if set, is called with each answer between two nodes.
-	answered func(asker, node string, ask *object.Ask, a *object.Answer)
+	answered func(asker, node string, ask *object.ReadRequest, a *object.Result)
 	// refused, if set, is called when a node gets an error for its client from another one.
 	refused func()
 	fresh   object.Freshness
@@ -60,7 +60,7 @@ type testNode struct {
 }
 
 // Open copies the ask, because Node.Open sets its Place and tests use one ask for several nodes.
-func (n *testNode) Open(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+func (n *testNode) Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	own := *ask
 	return n.Node.Open(ctx, &own)
 }
@@ -175,24 +175,24 @@ func (c *testCluster) owner(key string) (owner *testNode, others []*testNode) {
 	return c.nodes[first], others
 }
 
-func get(key string) *object.Ask {
-	return &object.Ask{Key: object.Key{Bucket: bucket, Name: key}}
+func get(key string) *object.ReadRequest {
+	return &object.ReadRequest{Key: object.Key{Bucket: bucket, Name: key}}
 }
 
-func getRange(key string, first, last int64) *object.Ask {
+func getRange(key string, first, last int64) *object.ReadRequest {
 	a := get(key)
 	a.Range = object.Range{Kind: object.FromTo, First: first, Last: last}
 	return a
 }
 
-func head(key string) *object.Ask {
+func head(key string) *object.ReadRequest {
 	a := get(key)
 	a.HeadOnly = true
 	return a
 }
 
 // check reads an answer to its end, compares each byte, and closes the body.
-func check(a *object.Answer, o pattern.Object) error {
+func check(a *object.Result, o pattern.Object) error {
 	if a.Length == 0 {
 		if o.Size != 0 && a.Body != nil {
 			return fmt.Errorf("%s: a body without length", o.Key)
@@ -208,7 +208,7 @@ func check(a *object.Answer, o pattern.Object) error {
 }
 
 // read opens an answer and checks that it has the whole requested range.
-func (n *testNode) read(t *testing.T, ask *object.Ask, o pattern.Object) *object.Answer {
+func (n *testNode) read(t *testing.T, ask *object.ReadRequest, o pattern.Object) *object.Result {
 	t.Helper()
 	a, err := n.Open(context.Background(), ask)
 	if err != nil {
@@ -307,7 +307,7 @@ func (p *fakePeers) mend() {
 	clear(p.broken)
 }
 
-func (p *fakePeers) Open(ctx context.Context, name string, ask *object.Ask) (*object.Answer, error) {
+func (p *fakePeers) Open(ctx context.Context, name string, ask *object.ReadRequest) (*object.Result, error) {
 	p.mu.Lock()
 	p.asked.Add(1)
 	after, broken := p.broken[name]

@@ -19,10 +19,10 @@ type clusterBody struct {
 	ctx       context.Context
 	key       object.Key
 	pin       object.Pin
-	floor     object.Note  // the newest purge over the object when the read began
-	leased    bool         // when the read began, so copies on this node's disk may be used
-	info      *object.Info // from the key's owner; nil if the bytes must not be copied
-	asked     time.Time    // when the key's owner was asked
+	floor     object.PurgeIndex // the newest purge over the object when the read began
+	leased    bool              // when the read began, so copies on this node's disk may be used
+	info      *object.Info      // from the key's owner; nil if the bytes must not be copied
+	asked     time.Time         // when the key's owner was asked
 	requestID string
 
 	pos, end int64
@@ -37,7 +37,7 @@ type clusterBody struct {
 
 // extend replaces the body of an answer, which a node has begun, by a clusterBody for all of
 // the bytes.
-func (n *Node) extend(ctx context.Context, ask *object.Ask, a *object.Answer, by answerer, bytes interval) error {
+func (n *Node) extend(ctx context.Context, ask *object.ReadRequest, a *object.Result, by answerer, bytes interval) error {
 	node, from, to := by.node, bytes.from, bytes.to
 	if a.Length > 0 && a.Offset != from || a.Length < 0 || a.Length > to-from {
 		closeBody(a)
@@ -140,7 +140,7 @@ func (b *clusterBody) Skip(n int64) {
 // is stale.
 func (b *clusterBody) fail(err error) error {
 	if errors.Is(err, object.ErrGone) {
-		ask := &object.Ask{Key: b.key, HeadOnly: true, AcceptsPartial: true, Suspect: b.pin.Version, RequestID: b.requestID}
+		ask := &object.ReadRequest{Key: b.key, HeadOnly: true, AcceptsPartial: true, Suspect: b.pin.Version, RequestID: b.requestID}
 		_, _, _ = b.node.openAtOwner(b.ctx, ask) // there is no body to close, and no use for an error
 	}
 	return err
@@ -174,7 +174,7 @@ func (b *clusterBody) setFailed(node string) {
 
 // openNext opens the part at pos. It tries this node's disk, then the extent's owner and its
 // successors, and then this node with S3.
-func (b *clusterBody) openNext() (*object.Answer, error) {
+func (b *clusterBody) openNext() (*object.Result, error) {
 	n := b.node
 	ask := b.askFor(b.pos, object.ExtentEnd(b.pos, b.end))
 	if a, err := b.openStored(ask); err == nil {
@@ -186,7 +186,7 @@ func (b *clusterBody) openNext() (*object.Answer, error) {
 		if b.failed[name] {
 			continue
 		}
-		a, err := retryBusy(b.ctx, func() (*object.Answer, error) { return n.openAt(b.ctx, name, ask) })
+		a, err := retryBusy(b.ctx, func() (*object.Result, error) { return n.openAt(b.ctx, name, ask) })
 		if err == nil && (a.Offset != b.pos || a.Length <= 0 || a.Length > ask.Range.Last+1-b.pos) {
 			closeBody(a)
 			err = object.ErrUnreachable
@@ -207,8 +207,8 @@ func (b *clusterBody) openNext() (*object.Answer, error) {
 }
 
 // askFor returns the ask for the bytes [from, to) of one extent.
-func (b *clusterBody) askFor(from, to int64) *object.Ask {
-	return &object.Ask{
+func (b *clusterBody) askFor(from, to int64) *object.ReadRequest {
+	return &object.ReadRequest{
 		Key: b.key, Pin: &b.pin, Floor: b.floor, RequestID: b.requestID,
 		Range: object.Range{Kind: object.FromTo, First: from, Last: to - 1},
 	}
@@ -216,7 +216,7 @@ func (b *clusterBody) askFor(from, to int64) *object.Ask {
 
 // openStored opens what this node has stored of another node's extent. It does not ask S3 for the
 // rest, because that is the owner's task.
-func (b *clusterBody) openStored(ask *object.Ask) (*object.Answer, error) {
+func (b *clusterBody) openStored(ask *object.ReadRequest) (*object.Result, error) {
 	if !b.leased || b.failed[b.node.name] || b.node.spread.owns(b.key, object.ExtentOf(b.pos), b.pin.Size) {
 		return nil, object.ErrNotHeld
 	}
@@ -226,7 +226,7 @@ func (b *clusterBody) openStored(ask *object.Ask) (*object.Answer, error) {
 }
 
 // use makes an answer the part to read next.
-func (b *clusterBody) use(a *object.Answer, from string) *object.Answer {
+func (b *clusterBody) use(a *object.Result, from string) *object.Result {
 	b.part, b.partEnd, b.partFrom = a.Body, b.pos+a.Length, from
 	b.isFetching = a.Stored
 	if b.info != nil && from != b.node.name {

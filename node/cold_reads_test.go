@@ -84,7 +84,7 @@ func TestReaderJoinsFetchInProgress(t *testing.T) {
 		t.Fatalf("HEAD in the middle: %v", err)
 	}
 	gate.Open()
-	for _, a := range []*object.Answer{second, first} {
+	for _, a := range []*object.Result{second, first} {
 		if err := check(a, o); err != nil {
 			t.Error(err)
 		}

@@ -14,7 +14,7 @@ const maxColdOffset = 1 << 46
 
 // coldRange returns the range of the first GET for a reader: the reader's blocks in the first extent
 // that it needs. It returns the zero Range if the reader needs another request.
-func coldRange(ask *object.Ask) object.Range {
+func coldRange(ask *object.ReadRequest) object.Range {
 	switch r := ask.Range; {
 	case ask.HeadOnly || !ask.AcceptsPartial:
 	case r.Kind == object.FromTo && r.First < maxColdOffset:

@@ -13,15 +13,17 @@ import (
 const block = object.BlockBytes
 
 // partial makes an ask one of a client that needs no checksums, as every ranged GET is.
-func partial(ask *object.Ask) *object.Ask {
+func partial(ask *object.ReadRequest) *object.ReadRequest {
 	ask.AcceptsPartial = true
 	return ask
 }
 
 // readOf returns a client's ranged GET of the bytes [from, to).
-func readOf(key string, from, to int64) *object.Ask { return partial(getRange(key, from, to-1)) }
+func readOf(key string, from, to int64) *object.ReadRequest {
+	return partial(getRange(key, from, to-1))
+}
 
-func suffixOf(key string, length int64) *object.Ask {
+func suffixOf(key string, length int64) *object.ReadRequest {
 	ask := partial(get(key))
 	ask.Range = object.Range{Kind: object.Suffix, Last: length}
 	return ask
@@ -32,7 +34,7 @@ func TestColdRangeIsOneGet(t *testing.T) {
 	const size = 4*mib + 100
 	cases := map[string]struct {
 		size  int64
-		ask   *object.Ask
+		ask   *object.ReadRequest
 		bytes int64
 	}{
 		"within a block":       {size, readOf("k", mib+5, mib+50), block},
@@ -68,7 +70,7 @@ func TestColdRangeWithOddAnswers(t *testing.T) {
 	noSize := s3test.Step{Method: "GET", Header: http.Header{"Content-Range": {"bytes 65536-131071/*"}}}
 	cases := map[string]struct {
 		size        int64
-		ask         *object.Ask
+		ask         *object.ReadRequest
 		step        s3test.Step
 		err         error
 		heads, gets int
@@ -106,7 +108,7 @@ const checksum = "X-Amz-Checksum-Crc32"
 // Only a reader of the whole object's checksums causes a HEAD, wherever the partial info is cached.
 func TestPartialInfoIsCompletedWhenNeeded(t *testing.T) {
 	for _, size := range []int64{1000, 2 * mib} {
-		for _, complete := range []*object.Ask{get("k"), head("k")} {
+		for _, complete := range []*object.ReadRequest{get("k"), head("k")} {
 			c := newCluster(t, three)
 			o := c.put("k", "1", size, s3test.Meta{Header: http.Header{checksum: {"AAAAAA=="}}})
 			c.nodes[three[0]].read(t, readOf("k", 0, size), o)
@@ -164,7 +166,7 @@ func TestColdRangeInAnotherNodesExtent(t *testing.T) {
 		c.nodes[name].read(t, readOf(key, from, to), o)
 	}
 	c.expectRequests(key, 0, 1)
-	stored := &object.Ask{Key: get(key).Key, Pin: new(infoOf(o, s3test.ETag(o)).Pin()), OnlyIfHave: true, Range: readOf(key, to-1, to).Range}
+	stored := &object.ReadRequest{Key: get(key).Key, Pin: new(infoOf(o, s3test.ETag(o)).Pin()), OnlyIfHave: true, Range: readOf(key, to-1, to).Range}
 	eventually(t, "the extent's owner has the bytes", func() bool {
 		a, err := second.OpenLocal(t.Context(), stored)
 		return err == nil && check(a, o) == nil
@@ -180,7 +182,7 @@ func TestColdRangeIsNeverDivided(t *testing.T) {
 	noStore := http.Header{"Cache-Control": {"no-store"}}
 	cases := map[string]struct {
 		meta s3test.Meta
-		ask  *object.Ask
+		ask  *object.ReadRequest
 		cost cost // of two reads
 	}{
 		"weak":             {s3test.Meta{ETag: `W/"a"`}, readOf("k", mib, mib+9), cost{0, 2, block + 2*mib}},

@@ -58,7 +58,7 @@ func (n *Node) KeepCopies(bytes int64) { n.copies.disk.max.Store(bytes) }
 // openCopy finds out what the object is if this node has a copy of the first byte. The answer
 // may have no body; extend then reads the copy. a is nil if the key's owner must be asked for
 // info and bytes.
-func (n *Node) openCopy(ctx context.Context, ask *object.Ask) (a *object.Answer, node string, err error) {
+func (n *Node) openCopy(ctx context.Context, ask *object.ReadRequest) (a *object.Result, node string, err error) {
 	info := n.copies.info(ask.Key)
 	// The lease is checked before the floors.
 	if info == nil || n.spread.owns(ask.Key, 0, info.Size) || !n.isLeased(ask.Key) || !n.hasCopy(ask, info) {
@@ -77,7 +77,7 @@ func (n *Node) openCopy(ctx context.Context, ask *object.Ask) (a *object.Answer,
 }
 
 // hasCopy reports whether the first requested byte is stored here and not purged.
-func (n *Node) hasCopy(ask *object.Ask, info *object.Info) bool {
+func (n *Node) hasCopy(ask *object.ReadRequest, info *object.Info) bool {
 	if ask.HeadOnly {
 		return true
 	}
@@ -87,12 +87,12 @@ func (n *Node) hasCopy(ask *object.Ask, info *object.Info) bool {
 
 // answerFromCopy answers with the owner's last info. It returns nil if that is not fresh or may
 // have been purged. The caller has checked the lease.
-func (n *Node) answerFromCopy(ask *object.Ask, info *object.Info) *object.Answer {
+func (n *Node) answerFromCopy(ask *object.ReadRequest, info *object.Info) *object.Result {
 	ttl := n.freshFor(ask, info, n.now(), false)
 	if ttl <= 0 || n.verdict(ask.Key, info) != purge.Alive {
 		return nil
 	}
-	a := &object.Answer{Info: *info, Source: object.SourceDisk, Outcome: object.Hit, TTL: ttl}
+	a := &object.Result{Info: *info, Source: object.SourceDisk, Outcome: object.Hit, TTL: ttl}
 	if ask.HeadOnly { // other answers are counted with their bytes
 		n.policy(ask.Key).count.answer(a)
 	}
@@ -133,7 +133,7 @@ func (c *copies) setInfo(key object.Key, info *object.Info, asked time.Time) {
 }
 
 // update replaces or drops the kept info after the owner has answered.
-func (c *copies) update(key object.Key, a *object.Answer, err error, asked time.Time) {
+func (c *copies) update(key object.Key, a *object.Result, err error, asked time.Time) {
 	info := c.info(key)
 	switch {
 	case info == nil, err != nil && !isAbsent(err):
@@ -157,6 +157,6 @@ func (c *copies) drop(key object.Key) {
 
 // isCopyable reports whether later readers of copies may use an owner's answer. The age of a
 // stale answer is not known.
-func isCopyable(a *object.Answer) bool {
+func isCopyable(a *object.Result) bool {
 	return a.Outcome != object.Stale && a.Outcome != object.Bypass && a.TTL > 0 && a.Info.Strong() && a.Info.Size > store.HotMax
 }

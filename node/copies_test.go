@@ -30,7 +30,7 @@ func newCopyCluster(t *testing.T, size, most int64, m s3test.Meta) (*purgedClust
 }
 
 // readUntilCopied repeats a read until the node answers it alone.
-func (c *purgedCluster) readUntilCopied(t *testing.T, n *testNode, ask *object.Ask, o pattern.Object) {
+func (c *purgedCluster) readUntilCopied(t *testing.T, n *testNode, ask *object.ReadRequest, o pattern.Object) {
 	t.Helper()
 	for range 100 {
 		_, asked := n.readCountingAsks(t, ask, o)
@@ -44,7 +44,7 @@ func (c *purgedCluster) readUntilCopied(t *testing.T, n *testNode, ask *object.A
 }
 
 // readCountingAsks reads, and returns how often other nodes were asked for it.
-func (n *testNode) readCountingAsks(t *testing.T, ask *object.Ask, o pattern.Object) (*object.Answer, int64) {
+func (n *testNode) readCountingAsks(t *testing.T, ask *object.ReadRequest, o pattern.Object) (*object.Result, int64) {
 	t.Helper()
 	before := n.peers.asked.Load()
 	a := n.read(t, ask, o)
@@ -57,7 +57,7 @@ func TestPopularChunksAreCopied(t *testing.T) {
 	c, n, o := newCopyCluster(t, 3*mib+5, 1<<30, s3test.Meta{})
 	c.clock.pass(20 * time.Minute)
 	c.readUntilCopied(t, n, get("k"), o)
-	for _, ask := range []*object.Ask{get("k"), getRange("k", mib+1, 2*mib), getRange("k", 3*mib, 3*mib), head("k")} {
+	for _, ask := range []*object.ReadRequest{get("k"), getRange("k", mib+1, 2*mib), getRange("k", 3*mib, 3*mib), head("k")} {
 		a, asked := n.readCountingAsks(t, ask, o)
 		if asked != 0 || a.Source != object.SourceDisk || a.Outcome != object.Hit || a.TTL != 40*time.Minute {
 			t.Errorf("%v from %v, fresh for %v, %d asks of others; want a hit of its own, fresh for 40 minutes", a.Outcome, a.Source, a.TTL, asked)
@@ -88,7 +88,7 @@ func TestNewVersionReplacesCopiedChunks(t *testing.T) {
 		"by time": func(c *purgedCluster, _ *testNode, _ pattern.Object) { c.clock.pass(2 * time.Hour) },
 		"by a client's wish": func(_ *purgedCluster, n *testNode, now pattern.Object) {
 			ask := get("k")
-			ask.Wish = &object.Wish{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+			ask.Wish = &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
 			n.read(t, ask, now)
 		},
 	} {

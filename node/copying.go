@@ -21,7 +21,7 @@ type copyJob struct {
 	pin    object.Pin
 	info   *object.Info // from the key's owner
 	from   string       // the node that has the chunks
-	floor  object.Note
+	floor  object.PurgeIndex
 	asked  time.Time  // when the key's owner was asked
 	reads  []interval // popular blocks, each within one chunk
 }

@@ -57,7 +57,7 @@ func newBucketCounters(set *metrics.Set, name string) *bucketCounters {
 }
 
 // answer counts an answer from this node's memory or disk, or from S3.
-func (b *bucketCounters) answer(a *object.Answer) {
+func (b *bucketCounters) answer(a *object.Result) {
 	switch {
 	case a.Outcome == object.Bypass:
 		b.bypassed.Inc()
@@ -78,7 +78,7 @@ func (b *bucketCounters) answer(a *object.Answer) {
 }
 
 // document counts an answer with a document.
-func (b *bucketCounters) document(a *object.Answer) {
+func (b *bucketCounters) document(a *object.Result) {
 	switch {
 	case a.Outcome == object.Hit:
 		b.documentHits.Inc()
@@ -90,7 +90,7 @@ func (b *bucketCounters) document(a *object.Answer) {
 }
 
 // peerAnswer counts another node's answer.
-func (b *bucketCounters) peerAnswer(a *object.Answer) {
+func (b *bucketCounters) peerAnswer(a *object.Result) {
 	if a.Outcome == object.Miss || a.OwnerSource == object.SourceOrigin || a.OwnerSource == object.SourceNone {
 		b.peerMisses.Inc()
 	} else {

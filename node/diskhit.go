@@ -13,7 +13,7 @@ import (
 
 // openOwnDiskHit is openDiskHit for a client of this node, if this node is the first to ask for the key. A traced read
 // is left to OpenLocal, which records the step.
-func (n *Node) openOwnDiskHit(ctx context.Context, ask *object.Ask) *object.Answer {
+func (n *Node) openOwnDiskHit(ctx context.Context, ask *object.ReadRequest) *object.Result {
 	var room [maxSteps]step
 	if len(n.spread.steps(room[:0], ask.Key, 0, 0)) > 0 || trace.IsTraced(ctx) {
 		return nil
@@ -26,7 +26,7 @@ func (n *Node) openOwnDiskHit(ctx context.Context, ask *object.Ask) *object.Answ
 // openDiskHit answers a read of a small object, or of a short range, with one read from the disk. It returns nil unless
 // the answer is a plain hit: the bytes are stored, the info is fresh, and no purge may cover either. All other cases are
 // left to openAsOwner.
-func (n *Node) openDiskHit(ask *object.Ask) *object.Answer {
+func (n *Node) openDiskHit(ask *object.ReadRequest) *object.Result {
 	if ask.HeadOnly || !n.isLeased(ask.Key) { // the lease is checked before the floors
 		return nil
 	}

@@ -24,8 +24,8 @@ func onDisk(t *testing.T, size int64) (*purgedCluster, *testNode, pattern.Object
 }
 
 // lending lends the node memory for the answer, which it uses for a hit with one read from the disk.
-func lending(ask *object.Ask) *object.Ask {
-	ask.Lent = new(object.Answer)
+func lending(ask *object.ReadRequest) *object.ReadRequest {
+	ask.Lent = new(object.Result)
 	return ask
 }
 
@@ -40,7 +40,7 @@ func TestDiskHit(t *testing.T) {
 		if size > store.HotMax {
 			last = getRange("k", size-100, size+100)
 		}
-		for _, ask := range []*object.Ask{lending(getRange("k", 5, 3000)), lending(last)} {
+		for _, ask := range []*object.ReadRequest{lending(getRange("k", 5, 3000)), lending(last)} {
 			a := n.read(t, ask, o)
 			if a != ask.Lent || a.Source != object.SourceDisk || a.Outcome != object.Hit || a.TTL != 50*time.Minute || a.Stored || a.Info.Get(tagHeader) != "t" {
 				t.Errorf("%+v", a)
@@ -75,16 +75,16 @@ func TestSmallBodiesKeepTheirBytes(t *testing.T) {
 }
 
 func TestDiskHitIsRefused(t *testing.T) {
-	for name, change := range map[string]func(*purgedCluster, *object.Ask){
-		"purged":        func(c *purgedCluster, _ *object.Ask) { c.purge(objectScope("k")) },
-		"purged by tag": func(c *purgedCluster, _ *object.Ask) { c.purge(tagScope("t")) },
-		"soft purge":    func(c *purgedCluster, _ *object.Ask) { c.soft(everything) },
-		"no lease":      func(c *purgedCluster, _ *object.Ask) { c.revokeLeases("a") },
-		"stale":         func(c *purgedCluster, _ *object.Ask) { c.clock.pass(time.Hour) },
-		"no-cache": func(_ *purgedCluster, ask *object.Ask) {
-			ask.Wish = &object.Wish{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+	for name, change := range map[string]func(*purgedCluster, *object.ReadRequest){
+		"purged":        func(c *purgedCluster, _ *object.ReadRequest) { c.purge(objectScope("k")) },
+		"purged by tag": func(c *purgedCluster, _ *object.ReadRequest) { c.purge(tagScope("t")) },
+		"soft purge":    func(c *purgedCluster, _ *object.ReadRequest) { c.soft(everything) },
+		"no lease":      func(c *purgedCluster, _ *object.ReadRequest) { c.revokeLeases("a") },
+		"stale":         func(c *purgedCluster, _ *object.ReadRequest) { c.clock.pass(time.Hour) },
+		"no-cache": func(_ *purgedCluster, ask *object.ReadRequest) {
+			ask.Wish = &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
 		},
-		"suspect": func(c *purgedCluster, ask *object.Ask) {
+		"suspect": func(c *purgedCluster, ask *object.ReadRequest) {
 			info, _ := c.nodes["a"].store.Info(ask.Key)
 			ask.Suspect = info.Version
 		},

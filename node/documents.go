@@ -57,7 +57,7 @@ func newDocuments(maxBytes int64, set *metrics.Set) *documents {
 // last one.
 type document struct {
 	*object.Document
-	purgeIndex object.Note // read before the request to S3
+	purgeIndex object.PurgeIndex // read before the request to S3
 	refs       atomic.Int32
 	home       *documents
 	bucket     string // that the memory counts for; "" if the document is cached
@@ -105,7 +105,7 @@ func (s *documents) reserve(ctx context.Context, q *object.Query) (int64, error)
 
 // add returns a document with one reference. It corrects the reserved memory to the document's
 // size.
-func (s *documents) add(bucket string, from *object.Document, purgeIndex object.Note, reserved int64) (*document, error) {
+func (s *documents) add(bucket string, from *object.Document, purgeIndex object.PurgeIndex, reserved int64) (*document, error) {
 	d := &document{Document: from, purgeIndex: purgeIndex, home: s, bucket: bucket}
 	more := d.size() - reserved
 	if more > 0 && s.budget != nil && !s.budget.Extend(bucket, more) {

@@ -20,7 +20,7 @@ func TestDocumentMemoryIsLimited(t *testing.T) {
 	n := c.nodes["a"]
 	large := "<ListBucketResult><Name>b</Name><Filler>" + strings.Repeat("x", 1500<<10) + "</Filler></ListBucketResult>"
 	c.s3.Everything(&s3test.Step{Text: large})
-	var open []*object.Answer
+	var open []*object.Result
 	for i := range 8 {
 		a, err := n.Query(t.Context(), listOf(fmt.Sprint(i)), nil)
 		if err != nil {

@@ -157,7 +157,7 @@ func TestErrorsReachTheClientUnchanged(t *testing.T) {
 
 func TestUnknownBucketIsAnError(t *testing.T) {
 	c := newCluster(t, []string{"alone"})
-	_, err := c.nodes["alone"].Open(context.Background(), &object.Ask{Key: object.Key{Bucket: "other", Name: "k"}})
+	_, err := c.nodes["alone"].Open(context.Background(), &object.ReadRequest{Key: object.Key{Bucket: "other", Name: "k"}})
 	if !errors.Is(err, object.ErrUnknownBucket) {
 		t.Errorf("got %v", err)
 	}

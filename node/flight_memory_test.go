@@ -72,7 +72,7 @@ func TestHangingBucketDoesNotBlockOthers(t *testing.T) {
 		<-hung
 	}
 	withDeadline(t, func(ctx context.Context) {
-		a, err := n.Open(ctx, &object.Ask{Key: object.Key{Bucket: well.Bucket, Name: well.Key}})
+		a, err := n.Open(ctx, &object.ReadRequest{Key: object.Key{Bucket: well.Bucket, Name: well.Key}})
 		if err == nil {
 			err = check(a, well)
 		}

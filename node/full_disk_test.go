@@ -155,7 +155,7 @@ func TestFullDiskWholeAndPartShareRun(t *testing.T) {
 	}
 	gate.Open()
 	for at := int64(0); at < o.Size; at += mib {
-		for _, a := range []*object.Answer{part, whole} {
+		for _, a := range []*object.Result{part, whole} {
 			p := make([]byte, mib)
 			if _, err := io.ReadFull(a.Body, p); err != nil {
 				t.Fatal(err)

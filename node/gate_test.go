@@ -45,7 +45,7 @@ func TestHitsWhenTooManyReadsWait(t *testing.T) {
 			})
 			<-gates[i].Reached()
 		}
-		for _, ask := range []*object.Ask{get("slow-0"), get("other"), head("other"), getRange("half", 1<<20, 1<<20+10)} {
+		for _, ask := range []*object.ReadRequest{get("slow-0"), get("other"), head("other"), getRange("half", 1<<20, 1<<20+10)} {
 			if _, err := n.Open(ctx, ask); !errors.Is(err, object.ErrBusy) {
 				t.Errorf("%s: %v, want busy", ask.Key, err)
 			}
@@ -80,7 +80,7 @@ func TestBusyOwnerIsNotPassedOver(t *testing.T) {
 	owner.awaitFlights(t)
 	asker := others[0]
 	asker.peers.refuse(owner.name(c), object.ErrBusy)
-	for _, ask := range []*object.Ask{get("key"), head("key"), getRange("key", 0, 5)} {
+	for _, ask := range []*object.ReadRequest{get("key"), head("key"), getRange("key", 0, 5)} {
 		if _, err := asker.Open(t.Context(), ask); !errors.Is(err, object.ErrBusy) {
 			t.Errorf("%v, want busy", err)
 		}

@@ -60,7 +60,7 @@ func TestDeletedObjectIsNotFoundByAllReads(t *testing.T) {
 	n.awaitFlights(t)
 	c.put("other", "1", 1, s3test.Meta{}) // S3 deletes empty buckets
 	c.s3.Delete(bucket, "k")
-	for i, ask := range []*object.Ask{getRange("k", 3*mib, 3*mib+9), get("k"), head("k")} {
+	for i, ask := range []*object.ReadRequest{getRange("k", 3*mib, 3*mib+9), get("k"), head("k")} {
 		_, err := n.Open(context.Background(), ask)
 		var refused *object.OriginError
 		if !errors.As(err, &refused) || refused.Status != 404 {

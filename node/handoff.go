@@ -145,7 +145,7 @@ func (h *handOff) info(ctx context.Context, key object.Key, offeredBy string, co
 	}
 	for _, name := range names {
 		before := h.node.purges.Note()
-		a, cancel, err := h.ask(ctx, name, &object.Ask{Key: key, HeadOnly: true, OnlyIfHave: true, AcceptsPartial: !complete})
+		a, cancel, err := h.ask(ctx, name, &object.ReadRequest{Key: key, HeadOnly: true, OnlyIfHave: true, AcceptsPartial: !complete})
 		if err != nil {
 			continue
 		}
@@ -161,11 +161,11 @@ func (h *handOff) info(ctx context.Context, key object.Key, offeredBy string, co
 // body opens the bytes of one version that a former owner has stored, from the byte at from to
 // end, which is at most to. It skips bytes that are dead under the floor. get is nil if there are
 // none.
-func (h *handOff) body(ctx context.Context, key object.Key, pin object.Pin, floor object.Note, from, to int64) (get *flight.Get, end int64) {
+func (h *handOff) body(ctx context.Context, key object.Key, pin object.Pin, floor object.PurgeIndex, from, to int64) (get *flight.Get, end int64) {
 	if !pin.Strong() {
 		return nil, 0
 	}
-	ask := &object.Ask{
+	ask := &object.ReadRequest{
 		Key: key, Pin: &pin, Floor: floor, OnlyIfHave: true,
 		Range: object.Range{Kind: object.FromTo, First: from, Last: to - 1},
 	}
@@ -185,7 +185,7 @@ func (h *handOff) body(ctx context.Context, key object.Key, pin object.Pin, floo
 
 // ask asks another node for something that several readers may wait for. So it ends with the node,
 // not with ctx, which is only for traces. The caller calls cancel when it no longer needs the answer.
-func (h *handOff) ask(ctx context.Context, name string, ask *object.Ask) (a *object.Answer, cancel func(), err error) {
+func (h *handOff) ask(ctx context.Context, name string, ask *object.ReadRequest) (a *object.Result, cancel func(), err error) {
 	ctx, cancel = context.WithCancel(trace.Detach(h.node.ctx, ctx))
 	wait := handOffWait
 	if owners := h.node.spread.owners(ask.Key, object.ExtentOf(ask.Range.First), 0); len(owners) > 0 && owners[0] == name {

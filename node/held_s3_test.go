@@ -170,7 +170,7 @@ func newHeldNode(t *testing.T, adjust ...func(*node.Options)) (*testNode, *heldS
 type backgroundRead struct{ ended chan error }
 
 // background starts a read. The answer must be o, or have o's size if o has no version.
-func (n *testNode) background(ask *object.Ask, o pattern.Object) *backgroundRead {
+func (n *testNode) background(ask *object.ReadRequest, o pattern.Object) *backgroundRead {
 	r := &backgroundRead{ended: make(chan error, 1)}
 	go func() {
 		a, err := n.Open(context.Background(), ask)

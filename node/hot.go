@@ -11,7 +11,7 @@ import (
 
 // openHot answers from the hot set, with this node's own object or a copy of another node's. It
 // returns (nil, nil) if the object is not there, is not fresh, or may have been purged.
-func (n *Node) openHot(ask *object.Ask) (*object.Answer, error) {
+func (n *Node) openHot(ask *object.ReadRequest) (*object.Result, error) {
 	hot, ok := n.store.Hot(ask.Key)
 	if !ok || !ask.HeadOnly && int64(len(hot.Body)) != hot.Info.Size { // the set may have the info alone
 		return nil, nil
@@ -40,7 +40,7 @@ func (n *Node) openHot(ask *object.Ask) (*object.Answer, error) {
 
 // freshFor returns how much longer a stored info is fresh. It returns 0 if the info is stale, or if the ask does not
 // accept it as it is. It does not check purges. isWhole says that the caller has all bytes of the object.
-func (n *Node) freshFor(ask *object.Ask, info *object.Info, now time.Time, isWhole bool) time.Duration {
+func (n *Node) freshFor(ask *object.ReadRequest, info *object.Info, now time.Time, isWhole bool) time.Duration {
 	if ask.MaxSize > 0 && info.Size > ask.MaxSize || !ask.Accepts(info) || ask.Purpose == object.ToRecheck {
 		return 0
 	}
@@ -99,7 +99,7 @@ func (n *Node) hasChanged(key object.Key, info *object.Info) bool {
 // is room. So a popular key does not overload its owner. The copy is fresh for as long as the
 // owner said. keepHotCopy reads the whole body before the client gets any of it, so an error
 // can still be answered. asked is when the owner was asked: its answer may be older than a list.
-func (n *Node) keepHotCopy(ask *object.Ask, a *object.Answer, asked time.Time) error {
+func (n *Node) keepHotCopy(ask *object.ReadRequest, a *object.Result, asked time.Time) error {
 	if !n.isWorthHotCopy(ask, a) {
 		return nil
 	}
@@ -121,7 +121,7 @@ func (n *Node) keepHotCopy(ask *object.Ask, a *object.Answer, asked time.Time) e
 
 // isWorthHotCopy reports whether the answer is a whole small object that its owner has stored,
 // and worth its memory here. An object that S3 is still sending is passed on as it comes.
-func (n *Node) isWorthHotCopy(ask *object.Ask, a *object.Answer) bool {
+func (n *Node) isWorthHotCopy(ask *object.ReadRequest, a *object.Result) bool {
 	whole := a.Length == a.Info.Size && a.Length > 0 && a.Length <= store.HotMax
 	stored := a.Outcome == object.Hit || a.Outcome == object.Revalidated
 	if !whole || !stored || a.Source != object.SourcePeer || a.TTL <= 0 || !a.Info.Strong() {
@@ -131,7 +131,7 @@ func (n *Node) isWorthHotCopy(ask *object.Ask, a *object.Answer) bool {
 }
 
 // updateCopies updates or drops this node's copies of an object after its owner has answered.
-func (n *Node) updateCopies(key object.Key, a *object.Answer, err error, asked time.Time) {
+func (n *Node) updateCopies(key object.Key, a *object.Result, err error, asked time.Time) {
 	n.copies.update(key, a, err, asked)
 	hot, ok := n.store.Hot(key)
 	if !ok {

@@ -141,7 +141,7 @@ type latePeerBody struct {
 	peers *latePeers
 }
 
-func (p *latePeers) Open(ctx context.Context, name string, ask *object.Ask) (*object.Answer, error) {
+func (p *latePeers) Open(ctx context.Context, name string, ask *object.ReadRequest) (*object.Result, error) {
 	a, err := p.Peers.Open(ctx, name, ask)
 	if err == nil && a.Body != nil && (ask.OnlyIfHave || !p.ofCopies) {
 		a.Body = &latePeerBody{a.Body, p}

@@ -20,7 +20,7 @@ func TestReadAfterWriteIgnoresEarlierRequest(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		before *pattern.Object // nil: there was none
-		second *object.Ask
+		second *object.ReadRequest
 		leaves bool // the first reader
 	}{
 		{"an info", &old, head("k"), false},
@@ -142,7 +142,7 @@ type pausedPeers struct {
 	gate, rest chan struct{}
 }
 
-func (p *pausedPeers) Open(ctx context.Context, name string, ask *object.Ask) (*object.Answer, error) {
+func (p *pausedPeers) Open(ctx context.Context, name string, ask *object.ReadRequest) (*object.Result, error) {
 	if !p.on.Load() || ask.Pin == nil || !ask.OnlyIfHave {
 		return p.Peers.Open(ctx, name, ask)
 	}

@@ -24,7 +24,7 @@ func TestNoLeaseRevalidatesEachHit(t *testing.T) {
 		c.settle(t)
 		c.revokeLeases("alone")
 		for i := range 3 {
-			for j, ask := range []*object.Ask{get("k"), head("k")} {
+			for j, ask := range []*object.ReadRequest{get("k"), head("k")} {
 				if a := n.read(t, ask, old); a.Outcome != object.Revalidated || a.TTL <= 0 {
 					t.Errorf("%v, want REVALIDATED", a.Outcome)
 				}
@@ -79,7 +79,7 @@ func TestNoLeaseAndNoAnswerFromS3(t *testing.T) {
 				c.s3.Everything(step)
 				c.s3.Forget()
 				if !waived {
-					for _, ask := range []*object.Ask{get("small"), head("small"), get("large"), getRange("large", 5, 9)} {
+					for _, ask := range []*object.ReadRequest{get("small"), head("small"), get("large"), getRange("large", 5, 9)} {
 						n.expectStatus(t, ask, 503)
 					}
 					return
@@ -157,7 +157,7 @@ func TestLeasedOwnerAnswersNodeWithoutLease(t *testing.T) {
 // Without a lease, only readers that arrived before a request was sent share its answer. Later
 // ones share the next request, which is sent after the first answer.
 func TestNoLeaseDoesNotJoinSentCalls(t *testing.T) {
-	for name, ask := range map[string]*object.Ask{"held": get("k"), "new": get("new")} {
+	for name, ask := range map[string]*object.ReadRequest{"held": get("k"), "new": get("new")} {
 		t.Run(name, func(t *testing.T) {
 			n, s3, state := newHeldNode(t)
 			o := heldObject{testObject(ask.Key.Name, "1", 2*mib), `"1"`, ""}

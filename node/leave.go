@@ -94,7 +94,7 @@ func (l *leaving) offer(ctx context.Context, r *store.Record) {
 
 // offer offers a record to its owner, or to a successor if the owner does not answer.
 func (n *Node) offer(ctx context.Context, r *store.Record) error {
-	ask := &object.Ask{
+	ask := &object.ReadRequest{
 		Key: r.Key, Pin: &object.Pin{Version: r.Version, Size: r.Size, Note: r.Note},
 		Offer: true, Spare: !r.Read, HeadOnly: true, OnlyIfHave: true, Asker: n.name,
 	}
@@ -107,7 +107,7 @@ func (n *Node) offer(ctx context.Context, r *store.Record) error {
 		if name == n.name { // this node stands in for the owner
 			break
 		}
-		if _, err = retryBusy(ctx, func() (*object.Answer, error) { return n.peers.Open(ctx, name, ask) }); !isPassedOver(ctx, err) {
+		if _, err = retryBusy(ctx, func() (*object.Result, error) { return n.peers.Open(ctx, name, ask) }); !isPassedOver(ctx, err) {
 			break
 		}
 	}

@@ -82,7 +82,7 @@ func TestOfferReplacesOldVersion(t *testing.T) {
 			now := c.put(old.Key, "2", 2*mib, s3test.Meta{})
 			c.clock.pass(time.Second)
 			ask := get(now.Key)
-			ask.Wish = &object.Wish{NoCache: true}
+			ask.Wish = &object.CacheControl{NoCache: true}
 			c.nodes[four[0]].read(t, ask, now)
 			c.settle(t)
 			c.s3.Forget()
@@ -187,7 +187,7 @@ func TestReadDuringOffer(t *testing.T) {
 			var during atomic.Pointer[func()]
 			c := newCluster(t, four, func(kit *testCluster) {
 				kit.adjustNode = func(o *node.Options) {
-					o.Peers = &watchedPeers{o.Peers, func(ask *object.Ask) {
+					o.Peers = &watchedPeers{o.Peers, func(ask *object.ReadRequest) {
 						if ask.OnlyIfHave && ask.HeadOnly && !ask.Offer {
 							if meanwhile := during.Swap(nil); meanwhile != nil {
 								(*meanwhile)()

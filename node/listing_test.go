@@ -97,7 +97,7 @@ func TestListEndsACached404(t *testing.T) {
 
 // S3 has answered before the list, and the answer arrives after it.
 func TestListCoversAnEarlierFetch(t *testing.T) {
-	for name, earlier := range map[string]*object.Ask{"GET": get("k"), "range": readOf("k", 0, 5), "HEAD": head("k"), "404": get("k")} {
+	for name, earlier := range map[string]*object.ReadRequest{"GET": get("k"), "range": readOf("k", 0, 5), "HEAD": head("k"), "404": get("k")} {
 		for _, joins := range []bool{false, true} {
 			n, s3, _ := newHeldNode(t)
 			old, now := heldObject{testObject("k", "1", 1000), `"1"`, ""}, heldObject{testObject("k", "2", 1000), `"2"`, ""}
@@ -138,7 +138,7 @@ func TestListCoversACopyOnItsWay(t *testing.T) {
 			others[0].read(t, get("k"), old)
 		}
 		now := c.put("k", "2", size, s3test.Meta{})
-		c.answered = func(_, _ string, ask *object.Ask, _ *object.Answer) {
+		c.answered = func(_, _ string, ask *object.ReadRequest, _ *object.Result) {
 			if ask.Pin == nil {
 				c.list(entryOf(now))
 				c.awaitLists(t)

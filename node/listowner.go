@@ -12,7 +12,7 @@ import (
 type ListOwners interface {
 	// OpenList calls OpenOwnList on a node, and limits the wait for it. The answer has a Body, which the
 	// caller closes, and its Info.Validated is by this node's clock.
-	OpenList(ctx context.Context, node string, q object.Query, onlyIfCached bool) (*object.Answer, error)
+	OpenList(ctx context.Context, node string, q object.Query, onlyIfCached bool) (*object.Result, error)
 }
 
 // owner returns the node that fetches a list for the cluster, or for this zone.
@@ -32,12 +32,12 @@ func (l *lists) owner(b *bucket, q *object.Query) string {
 // copy that it has cached.
 type ownerFetch struct {
 	done   chan struct{}
-	answer object.Answer // without a body; set before done is closed
+	answer object.Result // without a body; set before done is closed
 }
 
 // readFromOwner returns the owner's list, or nil if there is none that the client may use. The client
 // arrived under a lease. The caller then asks S3.
-func (l *lists) readFromOwner(ctx context.Context, b *bucket, q *object.Query, control *object.Wish, owner string) *object.Answer {
+func (l *lists) readFromOwner(ctx context.Context, b *bucket, q *object.Query, control *object.CacheControl, owner string) *object.Result {
 	if control != nil && control.NoCache || l.gate.Enter() != nil {
 		return nil
 	}
@@ -60,7 +60,7 @@ func (l *lists) readFromOwner(ctx context.Context, b *bucket, q *object.Query, c
 }
 
 // shareOwnerFetch is fetchFromOwner, with one request for all clients that ask at the same time.
-func (l *lists) shareOwnerFetch(ctx context.Context, q *object.Query, control *object.Wish, owner string) (*document, object.Answer) {
+func (l *lists) shareOwnerFetch(ctx context.Context, q *object.Query, control *object.CacheControl, owner string) (*document, object.Result) {
 	if control != nil && (control.OnlyIfCached || control.NoStore) {
 		return l.fetchFromOwner(ctx, q, owner, true)
 	}
@@ -78,13 +78,13 @@ func (l *lists) shareOwnerFetch(ctx context.Context, q *object.Query, control *o
 	return d, a
 }
 
-func (l *lists) awaitOwnerFetch(ctx context.Context, q *object.Query, f *ownerFetch) (*document, object.Answer) {
+func (l *lists) awaitOwnerFetch(ctx context.Context, q *object.Query, f *ownerFetch) (*document, object.Result) {
 	select {
 	case <-f.done:
 	case <-ctx.Done():
 	}
 	if ctx.Err() != nil || f.answer.Source != object.SourcePeer {
-		return nil, object.Answer{}
+		return nil, object.Result{}
 	}
 	a := f.answer
 	a.Collapsed = a.Outcome == object.Miss
@@ -93,19 +93,19 @@ func (l *lists) awaitOwnerFetch(ctx context.Context, q *object.Query, f *ownerFe
 
 // fetchFromOwner returns the owner's list, which the caller releases, and where it came from. It returns
 // nil after any failure.
-func (l *lists) fetchFromOwner(ctx context.Context, q *object.Query, owner string, onlyIfCached bool) (*document, object.Answer) {
+func (l *lists) fetchFromOwner(ctx context.Context, q *object.Query, owner string, onlyIfCached bool) (*document, object.Result) {
 	a, err := l.owners.OpenList(ctx, owner, *q, onlyIfCached)
 	if err != nil {
 		l.count.failedOwner(ctx, err)
-		return nil, object.Answer{}
+		return nil, object.Result{}
 	}
 	defer a.Body.Close()
 	d, err := l.readList(ctx, q, a)
 	if err != nil {
 		l.log.Debug("reading a list from its owner failed", "owner", owner, "err", err)
-		return nil, object.Answer{}
+		return nil, object.Result{}
 	}
-	from := object.Answer{
+	from := object.Result{
 		Source: object.SourcePeer, Owner: owner, OwnerSource: object.SourceHot, Outcome: a.Outcome,
 		Collapsed: a.Collapsed,
 	}
@@ -117,7 +117,7 @@ func (l *lists) fetchFromOwner(ctx context.Context, q *object.Query, owner strin
 
 // readList reads the body of an owner's answer. Memory is reserved only now, or two nodes could each
 // hold all of theirs while they wait for the other.
-func (l *lists) readList(ctx context.Context, q *object.Query, a *object.Answer) (*document, error) {
+func (l *lists) readList(ctx context.Context, q *object.Query, a *object.Result) (*document, error) {
 	reserved, err := l.documents.reserve(ctx, q)
 	if err != nil {
 		return nil, err

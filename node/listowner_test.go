@@ -23,7 +23,7 @@ type listOwners struct {
 	err   error
 }
 
-func (o *listOwners) OpenList(ctx context.Context, name string, q object.Query, onlyIfCached bool) (*object.Answer, error) {
+func (o *listOwners) OpenList(ctx context.Context, name string, q object.Query, onlyIfCached bool) (*object.Result, error) {
 	o.asked.Add(1)
 	if o.err != nil {
 		return nil, o.err
@@ -82,10 +82,12 @@ func TestOwnersListIsChecked(t *testing.T) {
 	purgeHere := func(name string) func(*listOwners) {
 		return func(c *listOwners) { c.order(false, []purge.Scope{objectScope(name)}, "a") }
 	}
-	maxAge := func(age time.Duration) *object.Wish { return &object.Wish{MaxAge: age, MaxStale: object.NoLimit} }
+	maxAge := func(age time.Duration) *object.CacheControl {
+		return &object.CacheControl{MaxAge: age, MaxStale: object.NoLimit}
+	}
 	for name, k := range map[string]struct {
 		before func(*listOwners)
-		wish   *object.Wish
+		wish   *object.CacheControl
 		isUsed bool
 	}{
 		"a purge that the owner lacks": {before: purgeHere("k1")},
@@ -98,10 +100,10 @@ func TestOwnersListIsChecked(t *testing.T) {
 		"a pending write":      {before: func(c *listOwners) { c.states["a"].AddPending(writeOf("k1")) }},
 		"a silent owner":       {before: func(c *listOwners) { c.err = object.ErrUnreachable }},
 		"a busy owner":         {before: func(c *listOwners) { c.err = object.ErrBusy }},
-		"no-cache":             {wish: &object.Wish{NoCache: true}},
+		"no-cache":             {wish: &object.CacheControl{NoCache: true}},
 		"a lower max-age":      {wish: maxAge(time.Second - 1)},
 		"a sufficient max-age": {wish: maxAge(time.Second), isUsed: true},
-		"only-if-cached":       {wish: &object.Wish{OnlyIfCached: true, MaxAge: object.NoLimit}, isUsed: true},
+		"only-if-cached":       {wish: &object.CacheControl{OnlyIfCached: true, MaxAge: object.NoLimit}, isUsed: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newListOwners(t, "owner")
@@ -137,11 +139,11 @@ func TestOwnerFetchesOnlyWhatItMayCache(t *testing.T) {
 			t.Errorf("%+v: %v", q, err)
 		}
 	}
-	if _, _, err := c.nodes["a"].readDocument(t.Context(), listOf(""), &object.Wish{OnlyIfCached: true}); !errors.Is(err, object.ErrNotHeld) {
+	if _, _, err := c.nodes["a"].readDocument(t.Context(), listOf(""), &object.CacheControl{OnlyIfCached: true}); !errors.Is(err, object.ErrNotHeld) {
 		t.Errorf("only-if-cached: %v", err)
 	}
 	c.expectQueries(t, 0)
-	if _, _, err := c.nodes["a"].readDocument(t.Context(), listOf(""), &object.Wish{NoStore: true}); err != nil {
+	if _, _, err := c.nodes["a"].readDocument(t.Context(), listOf(""), &object.CacheControl{NoStore: true}); err != nil {
 		t.Fatal(err)
 	}
 	for name, n := range c.nodes {

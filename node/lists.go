@@ -64,7 +64,7 @@ func (l *lists) close() {
 }
 
 // query tries this node's cache, then the owner unless that is this node, and then S3.
-func (l *lists) query(ctx context.Context, b *bucket, q *object.Query, control *object.Wish, owner string) (*object.Answer, error) {
+func (l *lists) query(ctx context.Context, b *bucket, q *object.Query, control *object.CacheControl, owner string) (*object.Result, error) {
 	if l.isPending(q) {
 		control = withNoCache(control)
 	}
@@ -89,7 +89,7 @@ func (l *lists) query(ctx context.Context, b *bucket, q *object.Query, control *
 	if err != nil {
 		return nil, err
 	}
-	a := object.Answer{Source: object.SourceOrigin, Outcome: object.Bypass, Collapsed: joined}
+	a := object.Result{Source: object.SourceOrigin, Outcome: object.Bypass, Collapsed: joined}
 	if isCacheable {
 		a.Outcome, a.Stored, a.TTL = object.Miss, need.cache, listLifetime(b, d).Fresh-l.now().Sub(d.Validated)
 	}
@@ -97,7 +97,7 @@ func (l *lists) query(ctx context.Context, b *bucket, q *object.Query, control *
 }
 
 // cachedList returns a list from this node's memory, or nil. The caller has checked the lease.
-func (l *lists) cachedList(b *bucket, q *object.Query, control *object.Wish) *object.Answer {
+func (l *lists) cachedList(b *bucket, q *object.Query, control *object.CacheControl) *object.Result {
 	d := l.documents.get(*q, l.purges)
 	if d == nil {
 		return nil
@@ -107,7 +107,7 @@ func (l *lists) cachedList(b *bucket, q *object.Query, control *object.Wish) *ob
 		d.release()
 		return nil
 	}
-	return answerDocument(d, object.Answer{Source: object.SourceHot, Outcome: object.Hit, TTL: life.Fresh - age})
+	return answerDocument(d, object.Result{Source: object.SourceHot, Outcome: object.Hit, TTL: life.Fresh - age})
 }
 
 // isPending reports whether a write through this node, whose purge is not complete, affects a query.
@@ -129,7 +129,7 @@ func listLifetime(b *bucket, d *document) *object.Lifetime {
 
 // answerDocument completes an answer with a document, and releases the document when the body is
 // closed.
-func answerDocument(d *document, a object.Answer) *object.Answer {
+func answerDocument(d *document, a object.Result) *object.Result {
 	a.Info = object.Info{
 		Header: d.Header, Validated: d.Validated, Size: int64(len(d.Text)), Note: d.purgeIndex, Replica: d.Replica,
 	}

@@ -15,7 +15,7 @@ import (
 // node for the answer, so a read makes at most one hop. If the ask has no Pin, this node acts as
 // the key's owner. The answer may end before the range does, at the first extent that another
 // node owns.
-func (n *Node) OpenLocal(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+func (n *Node) OpenLocal(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	ctx, step := trace.Begin(ctx, trace.Unmeasured, "look up")
 	a, err := n.openLocal(ctx, ask)
 	if err == nil {
@@ -30,7 +30,7 @@ func (n *Node) OpenLocal(ctx context.Context, ask *object.Ask) (*object.Answer, 
 	return a, err
 }
 
-func (n *Node) openLocal(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+func (n *Node) openLocal(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	b := n.from(ctx, ask.Key)
 	if b == nil {
 		return nil, object.ErrUnknownBucket
@@ -70,7 +70,7 @@ func (n *Node) openLocal(ctx context.Context, ask *object.Ask) (*object.Answer, 
 }
 
 // openAsOwner looks up the object's info, on this node's disk or at S3, and opens the bytes.
-func (n *Node) openAsOwner(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+func (n *Node) openAsOwner(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	find := n.lookup
 	if ask.MaxSize > 0 {
 		find = n.lookupSmall
@@ -82,7 +82,7 @@ func (n *Node) openAsOwner(ctx context.Context, ask *object.Ask) (*object.Answer
 	if f.call != nil {
 		defer n.release(f.call)
 	}
-	a := &object.Answer{
+	a := &object.Result{
 		Info: *f.info, Source: f.source, Outcome: f.outcome, Collapsed: f.collapsed, TTL: n.ttl(n.now(), f.info, f.life),
 		Changed: f.changed, Requested: f.requested, ForwardStatus: f.status,
 	}
@@ -111,7 +111,7 @@ func (n *Node) openAsOwner(ctx context.Context, ask *object.Ask) (*object.Answer
 
 // addBody adds the requested bytes to the answer, as far as this node owns them. They are not
 // older than the purges that the info's note covers. A later purge may cover them.
-func (n *Node) addBody(ctx context.Context, ask *object.Ask, f found, a *object.Answer) error {
+func (n *Node) addBody(ctx context.Context, ask *object.ReadRequest, f found, a *object.Result) error {
 	from, to, err := ask.Range.Resolve(f.info.Size)
 	if err != nil {
 		return err
@@ -137,13 +137,13 @@ func (n *Node) addBody(ctx context.Context, ask *object.Ask, f found, a *object.
 }
 
 // openPinned answers with bytes of the version that ask.Pin names.
-func (n *Node) openPinned(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+func (n *Node) openPinned(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	pin := *ask.Pin
 	from, to, err := ask.Range.Resolve(pin.Size)
 	if err != nil {
 		return nil, err
 	}
-	a := &object.Answer{
+	a := &object.Result{
 		Info:   object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Note: pin.Note},
 		Offset: from, Length: to - from, Source: object.SourceDisk, Outcome: object.Hit,
 	}
@@ -166,7 +166,7 @@ func (n *Node) openPinned(ctx context.Context, ask *object.Ask) (*object.Answer,
 
 // openBody opens a body for the answer's Offset and Length, from the store or from S3, and waits
 // for its first bytes. Bytes with a note below floor are dead.
-func (n *Node) openBody(ctx context.Context, ask *object.Ask, f found, pin object.Pin, floor object.Note, a *object.Answer) error {
+func (n *Node) openBody(ctx context.Context, ask *object.ReadRequest, f found, pin object.Pin, floor object.PurgeIndex, a *object.Result) error {
 	part := flight.Part{
 		S3: n.from(ctx, ask.Key).s3, Key: ask.Key, Info: f.info, Pin: pin, Floor: floor,
 		From: a.Offset, To: a.Offset + a.Length, OnlyStored: ask.OnlyStored(),

@@ -24,7 +24,7 @@ type found struct {
 
 // lookup finds the object's current info: in the store if it is fresh, or at S3. Only the key's
 // owner, or the node that acts as the owner, does this.
-func (n *Node) lookup(ctx context.Context, ask *object.Ask) (found, error) {
+func (n *Node) lookup(ctx context.Context, ask *object.ReadRequest) (found, error) {
 	f, err := n.lookupShared(ctx, ask)
 	if refusesOnlyBytes(ask, err) { // the reader has shared another one's GET, and could do so again
 		n.absences.remove(ask.Key) // the HEAD may say that the object is restored
@@ -34,7 +34,7 @@ func (n *Node) lookup(ctx context.Context, ask *object.Ask) (found, error) {
 }
 
 // lookupShared is lookup with the answers that other readers have got from S3, or are waiting for.
-func (n *Node) lookupShared(ctx context.Context, ask *object.Ask) (found, error) {
+func (n *Node) lookupShared(ctx context.Context, ask *object.ReadRequest) (found, error) {
 	// The lease is checked after the read has arrived, and before the floors are read.
 	w := need{arrived: n.requests.now(), afterArrival: !n.isLeased(ask.Key), complete: !ask.AcceptsPartial}
 	changes := n.changes.now(ask.Key)
@@ -59,7 +59,7 @@ func (n *Node) lookupShared(ctx context.Context, ask *object.Ask) (found, error)
 // lookupWithoutCall serves clients that cannot share a request to S3: those that accept only
 // stored objects (only-if-cached), and those that allow nothing to be stored (no-store). For
 // other clients done is false.
-func (n *Node) lookupWithoutCall(ctx context.Context, ask *object.Ask) (f found, done bool, err error) {
+func (n *Node) lookupWithoutCall(ctx context.Context, ask *object.ReadRequest) (f found, done bool, err error) {
 	switch {
 	case ask.OnlyStored():
 		return found{}, true, object.ErrNotHeld
@@ -88,7 +88,7 @@ const (
 
 // lookupAtS3 asks S3 for an object whose info is not stored. It makes at most three calls: one
 // with needsGet, and one with needsNewCall.
-func (n *Node) lookupAtS3(ctx context.Context, ask *object.Ask, w need) (found, error) {
+func (n *Node) lookupAtS3(ctx context.Context, ask *object.ReadRequest, w need) (found, error) {
 	first := w
 	w.part = coldRange(ask)
 	w.afterArrival = w.afterArrival || ask.Wish.Strict()
@@ -119,7 +119,7 @@ func (n *Node) lookupAtS3(ctx context.Context, ask *object.Ask, w need) (found, 
 	}
 }
 
-func (n *Node) useOf(c share, ask *object.Ask, life object.Lifetime) answerUse {
+func (n *Node) useOf(c share, ask *object.ReadRequest, life object.Lifetime) answerUse {
 	switch {
 	case c.fromFormer:
 		return useAsStored

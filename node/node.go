@@ -40,7 +40,7 @@ type Origin interface {
 // Peers reads from other nodes. If errors.Is(err, object.ErrUnreachable), the node did not
 // answer, and the caller may ask another one. Safe for concurrent use.
 type Peers interface {
-	Open(ctx context.Context, node string, ask *object.Ask) (*object.Answer, error)
+	Open(ctx context.Context, node string, ask *object.ReadRequest) (*object.Result, error)
 }
 
 // Options are the arguments of New. Store, Ring, Purges and Buckets are required. Peers may be
@@ -192,7 +192,7 @@ func (n *Node) HalfFree() bool { return n.flights.HalfFree() && n.gate.HalfFree(
 // flightNode implements flight.Node.
 type flightNode struct{ node *Node }
 
-func (f flightNode) Floor(key object.Key, info *object.Info) object.Note {
+func (f flightNode) Floor(key object.Key, info *object.Info) object.PurgeIndex {
 	return f.node.floor(key, info)
 }
 
@@ -204,6 +204,6 @@ func (f flightNode) KeepHot(key object.Key, info *object.Info, body []byte, chan
 	}
 }
 
-func (f flightNode) FormerOwner(ctx context.Context, key object.Key, pin object.Pin, floor object.Note, from, to int64) (*flight.Get, int64) {
+func (f flightNode) FormerOwner(ctx context.Context, key object.Key, pin object.Pin, floor object.PurgeIndex, from, to int64) (*flight.Get, int64) {
 	return f.node.handOff.body(ctx, key, pin, floor, from, to)
 }

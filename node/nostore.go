@@ -10,7 +10,7 @@ import (
 
 // lookupNoStore asks S3 for a client that sent no-store. The answer is for this client alone, and
 // nothing of it is stored.
-func (n *Node) lookupNoStore(ctx context.Context, ask *object.Ask) (found, error) {
+func (n *Node) lookupNoStore(ctx context.Context, ask *object.ReadRequest) (found, error) {
 	if err := n.gate.Enter(); err != nil {
 		return found{}, err
 	}
@@ -32,7 +32,7 @@ func (n *Node) lookupNoStore(ctx context.Context, ask *object.Ask) (found, error
 }
 
 // askAlone sends the request that one reader needs. get is nil if that is a HEAD.
-func (b *bucket) askAlone(ctx context.Context, ask *object.Ask) (info *object.Info, get *flight.Get, err error) {
+func (b *bucket) askAlone(ctx context.Context, ask *object.ReadRequest) (info *object.Info, get *flight.Get, err error) {
 	switch {
 	case !ask.HeadOnly && ask.Range.Kind == object.Whole:
 		if get, err = b.s3.Whole(ctx, ask.Key, nil); err != nil {

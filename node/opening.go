@@ -20,7 +20,7 @@ const (
 // confirmsHead reports whether S3 must confirm an info of an age before a client's HEAD gets it. It must
 // if later ranges could come from S3: some bytes are missing, or the info expires soon. isWhole is only
 // called if it matters.
-func (n *Node) confirmsHead(ask *object.Ask, life object.Lifetime, age time.Duration, isWhole func() bool) bool {
+func (n *Node) confirmsHead(ask *object.ReadRequest, life object.Lifetime, age time.Duration, isWhole func() bool) bool {
 	isImmutable := life.Immutable || ask.Key.Version != "" && ask.Key.Version != "null"
 	if ask.Purpose != object.ToOpen || isImmutable || age < justConfirmed || ask.OnlyStored() {
 		return false
@@ -41,7 +41,7 @@ func (n *Node) isWhollyStored(key object.Key, info *object.Info) bool {
 
 // mayMixVersions reports whether an ask is for a part of an object, by a client that would not notice
 // if the next part were of another version.
-func mayMixVersions(ask *object.Ask, size int64) bool {
+func mayMixVersions(ask *object.ReadRequest, size int64) bool {
 	if ask.HeadOnly || ask.Purpose == object.ToReadPinned {
 		return false
 	}

@@ -72,7 +72,7 @@ func TestHeadIsServedIfS3CannotConfirmIt(t *testing.T) {
 func TestWhichReadsAreServedStale(t *testing.T) {
 	c := newWatching(t)
 	for name, s := range map[string]struct {
-		ask     *object.Ask
+		ask     *object.ReadRequest
 		version string
 	}{
 		"whole":         {get(""), "1"},

@@ -97,7 +97,7 @@ func (w *overwriteCluster) overwrite(k kind, key string) {
 }
 
 // versionOf returns the version that an answer claims to be.
-func (w *overwriteCluster) versionOf(a *object.Answer, key string) (pattern.Object, error) {
+func (w *overwriteCluster) versionOf(a *object.Result, key string) (pattern.Object, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	o := w.byETag[a.Info.ETag]
@@ -107,7 +107,7 @@ func (w *overwriteCluster) versionOf(a *object.Answer, key string) (pattern.Obje
 	return o, nil
 }
 
-func (w *overwriteCluster) complete(k int, a *object.Answer) {
+func (w *overwriteCluster) complete(k int, a *object.Result) {
 	w.endings[k].complete.Add(1)
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -42,7 +42,7 @@ func (p *parallel) isReaderFaster(pos int64, now time.Time) bool {
 }
 
 // mayFetchInParallel reports whether the answer to an ask has enough bytes that may come from S3.
-func (n *Node) mayFetchInParallel(ctx context.Context, ask *object.Ask, a *object.Answer, length int64) bool {
+func (n *Node) mayFetchInParallel(ctx context.Context, ask *object.ReadRequest, a *object.Result, length int64) bool {
 	return length > 2*flight.PartBytes && a.Info.Strong() && !ask.OnlyStored() && n.from(ctx, ask.Key).Parallel > 1
 }
 
@@ -71,11 +71,11 @@ func (b *clusterBody) fetchAhead() {
 // aheadAsk is an ask with Ahead, and the node that gets it.
 type aheadAsk struct {
 	node string
-	ask  *object.Ask
+	ask  *object.ReadRequest
 }
 
 // askAhead sends an ask with Ahead. The answer has no body, and does not wait for S3.
-func (n *Node) askAhead(ctx context.Context, a aheadAsk) (*object.Answer, error) {
+func (n *Node) askAhead(ctx context.Context, a aheadAsk) (*object.Result, error) {
 	if a.node == n.name {
 		return n.OpenLocal(ctx, a.ask)
 	}
@@ -97,7 +97,7 @@ func (b *clusterBody) fetcherOf(offset int64) string {
 }
 
 // fetchParts answers an ask with Ahead.
-func (n *Node) fetchParts(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+func (n *Node) fetchParts(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	pin := *ask.Pin
 	from, to, err := ask.Range.Resolve(pin.Size)
 	if err != nil {
@@ -106,5 +106,5 @@ func (n *Node) fetchParts(ctx context.Context, ask *object.Ask) (*object.Answer,
 	n.flights.FetchParts(ctx, flight.Part{
 		S3: n.from(ctx, ask.Key).s3, Key: ask.Key, Pin: pin, Floor: purge.Higher(n.floor(ask.Key, nil), ask.Floor), From: from, To: to,
 	})
-	return &object.Answer{Info: object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Note: pin.Note}}, nil
+	return &object.Result{Info: object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Note: pin.Note}}, nil
 }

@@ -114,7 +114,7 @@ func TestFastGetIsNotSplit(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(6 * time.Millisecond)
-		ahead := &object.Ask{Key: get("k").Key, Pin: new(a.Info.Pin()), HeadOnly: true, Ahead: true, Range: getRange("k", 16*mib, 32*mib).Range}
+		ahead := &object.ReadRequest{Key: get("k").Key, Pin: new(a.Info.Pin()), HeadOnly: true, Ahead: true, Range: getRange("k", 16*mib, 32*mib).Range}
 		_, err = n.OpenLocal(t.Context(), ahead)
 		if err := errors.Join(err, check(a, s3.object)); err != nil || s3.gets != 1 {
 			t.Errorf("%d GETs: %v", s3.gets, err)

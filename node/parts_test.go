@@ -17,7 +17,7 @@ import (
 // directPeers are the nodes of a synctest bubble.
 type directPeers map[string]*testNode
 
-func (p directPeers) Open(ctx context.Context, name string, ask *object.Ask) (*object.Answer, error) {
+func (p directPeers) Open(ctx context.Context, name string, ask *object.ReadRequest) (*object.Result, error) {
 	a, err := p[name].OpenLocal(ctx, ask)
 	if err == nil {
 		a.OwnerSource = a.Source

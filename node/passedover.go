@@ -53,7 +53,7 @@ func (p *passedOver) add(node string) {
 
 // mark returns the ask with PassedOver set if the node was passed over lately. Every ask tells
 // it, because one may be lost, or the node may restart.
-func (p *passedOver) mark(node string, ask *object.Ask) *object.Ask {
+func (p *passedOver) mark(node string, ask *object.ReadRequest) *object.ReadRequest {
 	p.mu.Lock()
 	at, ok := p.nodes.Get(node)
 	p.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 
 // openAt asks one node, which may be this one, and counts its answer. If this node knows of a purge
 // that covers another node's answer, it asks once more, and names the purge.
-func (n *Node) openAt(ctx context.Context, node string, ask *object.Ask) (*object.Answer, error) {
+func (n *Node) openAt(ctx context.Context, node string, ask *object.ReadRequest) (*object.Result, error) {
 	switch {
 	case node == n.name:
 		return n.OpenLocal(ctx, ask)
@@ -52,7 +52,7 @@ func (n *Node) openAt(ctx context.Context, node string, ask *object.Ask) (*objec
 }
 
 // notApplied is the error for a node that has not applied a purge.
-func notApplied(node string, floor object.Note) error {
+func notApplied(node string, floor object.PurgeIndex) error {
 	return fmt.Errorf("%s has not applied purge %d: %w", node, floor.Applied, object.ErrUnreachable)
 }
 
@@ -60,7 +60,7 @@ func notApplied(node string, floor object.Note) error {
 // answer, and nil if the answer is good or nil. The new ask names the purge, so that the other node
 // applies it first. If the object may have been purged, the new ask makes that node revalidate
 // it with S3. before is this node's note before the first ask.
-func (n *Node) askAgain(ask *object.Ask, a *object.Answer, before object.Note) *object.Ask {
+func (n *Node) askAgain(ask *object.ReadRequest, a *object.Result, before object.PurgeIndex) *object.ReadRequest {
 	if a == nil || ask.Pin != nil { // an ask with a pin names the purge already
 		return nil
 	}
@@ -79,7 +79,7 @@ func (n *Node) askAgain(ask *object.Ask, a *object.Answer, before object.Note) *
 
 // send sends an ask to another node. It does not send it if the node did not apply the same
 // purge a moment ago.
-func (n *Node) send(ctx context.Context, node string, ask *object.Ask) (*object.Answer, error) {
+func (n *Node) send(ctx context.Context, node string, ask *object.ReadRequest) (*object.Result, error) {
 	for _, r := range n.spread.rings {
 		n.handOff.watchRing(r)
 	}
@@ -104,7 +104,7 @@ func (n *Node) send(ctx context.Context, node string, ask *object.Ask) (*object.
 // setValidated computes by this node's clock when another node's answer was validated, because
 // the clocks may differ. The time that the answer took counts as its age (RFC 9111 §4.2.3).
 // The age of a stale answer is not known: it may be stale because of a soft purge.
-func (n *Node) setValidated(key object.Key, a *object.Answer, sent time.Time) {
+func (n *Node) setValidated(key object.Key, a *object.Result, sent time.Time) {
 	if a.Outcome != object.Stale && a.Outcome != object.Bypass {
 		a.Info.Validated = sent.Add(a.TTL - n.lifetime(key, &a.Info).Fresh)
 	}
@@ -123,7 +123,7 @@ const maxBusy = 5
 
 // retryBusy repeats an ask to a node that is busy, for 0.75 s in all. It is for bodies that
 // have begun, which would otherwise be cut.
-func retryBusy(ctx context.Context, ask func() (*object.Answer, error)) (*object.Answer, error) {
+func retryBusy(ctx context.Context, ask func() (*object.Result, error)) (*object.Result, error) {
 	for failures := 1; ; failures++ {
 		a, err := ask()
 		if !errors.Is(err, object.ErrBusy) || failures == maxBusy || flight.Pause(ctx, 25*time.Millisecond<<failures) != nil {
@@ -145,7 +145,7 @@ type lagging struct {
 }
 
 type lag struct {
-	floor object.Note // that the node has not applied
+	floor object.PurgeIndex // that the node has not applied
 	until time.Time
 }
 
@@ -154,14 +154,14 @@ func newLagging(now func() time.Time) *lagging {
 }
 
 // add records that a node has not applied the floor.
-func (l *lagging) add(node string, floor object.Note) {
+func (l *lagging) add(node string, floor object.PurgeIndex) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.nodes[node] = lag{floor, l.now().Add(laggingFor)}
 }
 
 // has reports whether a node had not applied the floor a moment ago.
-func (l *lagging) has(node string, floor object.Note) bool {
+func (l *lagging) has(node string, floor object.PurgeIndex) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e, ok := l.nodes[node]

@@ -98,7 +98,7 @@ func (c *purgedCluster) revokeLeases(names ...string) {
 }
 
 // expectStatus checks that a read fails with a status.
-func (n *testNode) expectStatus(t *testing.T, ask *object.Ask, status int) {
+func (n *testNode) expectStatus(t *testing.T, ask *object.ReadRequest, status int) {
 	t.Helper()
 	a, err := n.Open(context.Background(), ask)
 	if err == nil {

@@ -49,7 +49,7 @@ func testStorm(t *testing.T, size int64, m s3test.Meta) {
 	c, storm := newPurgeStorm(t, three, size, m)
 	o := c.object("k", "1", size)
 	storm.Store(true)
-	asks := []*object.Ask{get("k"), head("k")}
+	asks := []*object.ReadRequest{get("k"), head("k")}
 	if size > 0 {
 		asks = append(asks, getRange("k", size/2, size-1))
 	}

@@ -29,8 +29,8 @@ func (n *Node) isLeasedAt(now time.Time, key object.Key) bool {
 // withNoCache returns a client's directives, which may be nil, with no-cache added. It is for
 // objects that were written through this node and are not purged everywhere yet. Their owner may
 // hold a lease, so it must be told to ask S3.
-func withNoCache(wish *object.Wish) *object.Wish {
-	strict := object.Wish{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+func withNoCache(wish *object.CacheControl) *object.CacheControl {
+	strict := object.CacheControl{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
 	if wish != nil {
 		strict = *wish
 	}
@@ -59,7 +59,7 @@ func (n *Node) verdict(key object.Key, info *object.Info) purge.Verdict {
 // verdictSince is verdict for a reader that arrived when this node's note was arrival. An info
 // with the same or a higher note is alive for this reader. Otherwise, while purges keep coming,
 // each of them would make the read start again.
-func (n *Node) verdictSince(key object.Key, info *object.Info, arrival object.Note) purge.Verdict {
+func (n *Node) verdictSince(key object.Key, info *object.Info, arrival object.PurgeIndex) purge.Verdict {
 	if info.Note.Council == arrival.Council && info.Note.Applied >= arrival.Applied {
 		return purge.Alive
 	}
@@ -82,7 +82,7 @@ func (n *Node) isAlive(key object.Key, hot *store.HotObject) bool {
 
 // floor returns the newest purge that this node has applied and that covers the object. Bytes
 // with a lower note are dead. If info is nil, purges by tag are ignored.
-func (n *Node) floor(key object.Key, info *object.Info) object.Note {
+func (n *Node) floor(key object.Key, info *object.Info) object.PurgeIndex {
 	if info == nil {
 		return n.purges.Floor(key, nil)
 	}
@@ -99,7 +99,7 @@ func (n *Node) tags(key object.Key, info *object.Info) purge.Tags {
 }
 
 // awaitFloor waits until this node has applied the purge that an ask names.
-func (n *Node) awaitFloor(ctx context.Context, floor object.Note) error {
+func (n *Node) awaitFloor(ctx context.Context, floor object.PurgeIndex) error {
 	if floor.Applied == 0 {
 		return nil
 	}

@@ -26,7 +26,7 @@ var etags = map[string][2]string{"strong": {`"1"`, `"2"`}, "the same": {`"1"`, `
 // A purge arrives while S3 is asked. Readers that arrive after the purge do not use the answer,
 // and it is not stored. Readers from before the purge get it.
 func TestPurgeDuringFetch(t *testing.T) {
-	for what, ask := range map[string]*object.Ask{"info": head("k"), "whole": get("k"), "part": getRange("k", 10, mib+10)} {
+	for what, ask := range map[string]*object.ReadRequest{"info": head("k"), "whole": get("k"), "part": getRange("k", 10, mib+10)} {
 		for scope, s := range coveringScopes {
 			for kind, etag := range etags {
 				for _, size := range []int64{100_000, 2*mib + 5} {
@@ -49,7 +49,7 @@ func TestPurgeDuringFetch(t *testing.T) {
 // The same if the purge's floor has been trimmed.
 func TestTrimmedPurgeDuringFetch(t *testing.T) {
 	for scope, s := range coveringScopes {
-		for what, ask := range map[string]*object.Ask{"info": head("k"), "whole": get("k")} {
+		for what, ask := range map[string]*object.ReadRequest{"info": head("k"), "whole": get("k")} {
 			for _, kind := range []string{"strong", "weak"} {
 				if s.Kind != purge.Bucket && s.Kind != purge.All { // their floors are never trimmed
 					t.Run(what+"/"+scope+"/"+kind, func(t *testing.T) { testPurgeDuringFetch(t, ask, s, etags[kind], 100_000, true, true) })
@@ -59,7 +59,7 @@ func TestTrimmedPurgeDuringFetch(t *testing.T) {
 	}
 }
 
-func testPurgeDuringFetch(t *testing.T, ask *object.Ask, scope purge.Scope, etag [2]string, size int64, oldFirst, trimmed bool) {
+func testPurgeDuringFetch(t *testing.T, ask *object.ReadRequest, scope purge.Scope, etag [2]string, size int64, oldFirst, trimmed bool) {
 	n, s3, state := newHeldNode(t)
 	old := heldObject{pattern.Object{Bucket: bucket, Key: "k", Version: "1", Size: size}, etag[0], "red"}
 	now := heldObject{pattern.Object{Bucket: bucket, Key: "k", Version: "2", Size: size}, etag[1], "red"}
@@ -198,7 +198,7 @@ func TestOtherPurgeDuringFetch(t *testing.T) {
 // An answer from before a purge is not stored, even if there are no other readers meanwhile. That
 // includes 404s.
 func TestPurgedFetchIsNotStored(t *testing.T) {
-	for what, ask := range map[string]*object.Ask{"info": head("k"), "whole": get("k")} {
+	for what, ask := range map[string]*object.ReadRequest{"info": head("k"), "whole": get("k")} {
 		for scope, s := range coveringScopes {
 			for kind, etag := range etags {
 				t.Run(what+"/"+scope+"/"+kind, func(t *testing.T) {

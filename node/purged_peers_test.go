@@ -56,10 +56,10 @@ func TestOwnerThatMissedPurge(t *testing.T) {
 // watchedPeers calls asked before each ask.
 type watchedPeers struct {
 	node.Peers
-	asked func(ask *object.Ask)
+	asked func(ask *object.ReadRequest)
 }
 
-func (p *watchedPeers) Open(ctx context.Context, name string, ask *object.Ask) (*object.Answer, error) {
+func (p *watchedPeers) Open(ctx context.Context, name string, ask *object.ReadRequest) (*object.Result, error) {
 	p.asked(ask)
 	return p.Peers.Open(ctx, name, ask)
 }
@@ -75,7 +75,7 @@ func TestOwnerAppliesPurgeInTime(t *testing.T) {
 			var owner string
 			c = newPurged(t, three, func(kit *testCluster) {
 				kit.adjustNode = func(o *node.Options) {
-					o.Peers = &watchedPeers{o.Peers, func(ask *object.Ask) {
+					o.Peers = &watchedPeers{o.Peers, func(ask *object.ReadRequest) {
 						mu.Lock()
 						defer mu.Unlock()
 						floors = append(floors, ask.Floor.Applied)
@@ -113,7 +113,7 @@ func TestOwnerAppliesPurgeInTime(t *testing.T) {
 // localPeers are the nodes of one process, by name.
 type localPeers map[string]*testNode
 
-func (p localPeers) Open(ctx context.Context, name string, ask *object.Ask) (*object.Answer, error) {
+func (p localPeers) Open(ctx context.Context, name string, ask *object.ReadRequest) (*object.Result, error) {
 	return p[name].OpenLocal(ctx, ask)
 }
 

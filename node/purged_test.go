@@ -334,7 +334,7 @@ func TestPurgedObjectIsNotServedStale(t *testing.T) {
 	c.s3.Everything(&s3test.Step{Status: 500, Code: "InternalError"})
 	c.purge(tagScope("red"))
 	for _, n := range c.nodes {
-		for _, ask := range []*object.Ask{get("small"), head("small"), get("large"), getRange("large", 5, 9)} {
+		for _, ask := range []*object.ReadRequest{get("small"), head("small"), get("large"), getRange("large", 5, 9)} {
 			n.expectStatus(t, ask, 500)
 		}
 	}

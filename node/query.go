@@ -12,7 +12,7 @@ import (
 // covers a name with its prefix.
 //
 // The errors are those of Open.
-func (s *Buckets) Query(ctx context.Context, q object.Query, control *object.Wish) (*object.Answer, error) {
+func (s *Buckets) Query(ctx context.Context, q object.Query, control *object.CacheControl) (*object.Result, error) {
 	a, err := s.ownQuery(ctx, q, control)
 	if err == nil {
 		s.configured(q.Key.Bucket).count.document(a)
@@ -20,7 +20,7 @@ func (s *Buckets) Query(ctx context.Context, q object.Query, control *object.Wis
 	return a, err
 }
 
-func (s *Buckets) ownQuery(ctx context.Context, q object.Query, control *object.Wish) (*object.Answer, error) {
+func (s *Buckets) ownQuery(ctx context.Context, q object.Query, control *object.CacheControl) (*object.Result, error) {
 	b := s.configured(q.Key.Bucket)
 	if b == nil {
 		return nil, object.ErrUnknownBucket
@@ -30,22 +30,22 @@ func (s *Buckets) ownQuery(ctx context.Context, q object.Query, control *object.
 }
 
 // Query is Buckets.Query for the buckets in use.
-func (n *Node) Query(ctx context.Context, q object.Query, control *object.Wish) (*object.Answer, error) {
+func (n *Node) Query(ctx context.Context, q object.Query, control *object.CacheControl) (*object.Result, error) {
 	return n.buckets.Load().Query(ctx, q, control)
 }
 
 // OwnQuery is Query for the node's own work, such as prewarming. The metrics do not count it as a client's query.
-func (n *Node) OwnQuery(ctx context.Context, q object.Query, control *object.Wish) (*object.Answer, error) {
+func (n *Node) OwnQuery(ctx context.Context, q object.Query, control *object.CacheControl) (*object.Result, error) {
 	return n.buckets.Load().ownQuery(ctx, q, control)
 }
 
 // OpenOwnList answers another node with a cached list, or with one from S3, which it caches. It never
 // asks a third node. The errors are those of Query.
-func (n *Node) OpenOwnList(ctx context.Context, q object.Query, onlyIfCached bool) (*object.Answer, error) {
+func (n *Node) OpenOwnList(ctx context.Context, q object.Query, onlyIfCached bool) (*object.Result, error) {
 	b := n.buckets.Load().configured(q.Key.Bucket)
 	if b == nil || b.Place != q.Key.Place || b.Lists == 0 || !q.IsList() {
 		return nil, object.ErrUnknownBucket
 	}
-	control := &object.Wish{OnlyIfCached: onlyIfCached, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+	control := &object.CacheControl{OnlyIfCached: onlyIfCached, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
 	return n.lists.query(ctx, b, &q, control, n.name)
 }

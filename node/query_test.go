@@ -41,7 +41,7 @@ func listOf(prefix string) object.Query {
 }
 
 // readDocument reads a whole document.
-func (n *testNode) readDocument(ctx context.Context, q object.Query, wish *object.Wish) (*object.Answer, string, error) {
+func (n *testNode) readDocument(ctx context.Context, q object.Query, wish *object.CacheControl) (*object.Result, string, error) {
 	a, err := n.Query(ctx, q, wish)
 	if err != nil {
 		return nil, "", err
@@ -55,7 +55,7 @@ func (n *testNode) readDocument(ctx context.Context, q object.Query, wish *objec
 }
 
 // expectList checks that a list contains a name, and its outcome.
-func (n *testNode) expectList(t *testing.T, q object.Query, name string, outcome object.Outcome) *object.Answer {
+func (n *testNode) expectList(t *testing.T, q object.Query, name string, outcome object.Outcome) *object.Result {
 	t.Helper()
 	a, text, err := n.readDocument(t.Context(), q, nil)
 	if err != nil {
@@ -171,11 +171,11 @@ func TestPurgeDuringList(t *testing.T) {
 // Three clients ask for a list while an earlier request for it is in progress. They share its
 // answer only if it may be cached.
 func TestParallelLists(t *testing.T) {
-	noCache := &object.Wish{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+	noCache := &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
 	cases := []struct {
 		name      string
 		lifetime  time.Duration
-		wish      *object.Wish
+		wish      *object.CacheControl
 		meanwhile func(*purgedCluster)
 		lists     int
 	}{
@@ -348,25 +348,25 @@ func TestReplicaListExpiresEarly(t *testing.T) {
 func TestCacheDirectivesForLists(t *testing.T) {
 	c := newCluster(t, []string{"a"}, cacheLists(listLifetime))
 	c.put("k1", "1", 1, s3test.Meta{})
-	wish := func(change func(*object.Wish)) *object.Wish {
-		w := &object.Wish{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+	wish := func(change func(*object.CacheControl)) *object.CacheControl {
+		w := &object.CacheControl{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
 		change(w)
 		return w
 	}
-	only := wish(func(w *object.Wish) { w.OnlyIfCached = true })
+	only := wish(func(w *object.CacheControl) { w.OnlyIfCached = true })
 	if _, _, err := c.nodes["a"].readDocument(t.Context(), listOf(""), only); !errors.Is(err, object.ErrNotHeld) {
 		t.Errorf("only-if-cached without a cached list: %v", err)
 	}
 	for _, k := range []struct {
-		wish    *object.Wish
+		wish    *object.CacheControl
 		outcome object.Outcome
 	}{
-		{wish(func(w *object.Wish) { w.NoStore = true }), object.Miss},
+		{wish(func(w *object.CacheControl) { w.NoStore = true }), object.Miss},
 		{nil, object.Miss},
 		{only, object.Hit},
-		{wish(func(w *object.Wish) { w.NoCache = true }), object.Miss},
-		{wish(func(w *object.Wish) { w.MinFresh = listLifetime + 1 }), object.Miss},
-		{wish(func(w *object.Wish) { w.MaxStale = time.Hour }), object.Hit},
+		{wish(func(w *object.CacheControl) { w.NoCache = true }), object.Miss},
+		{wish(func(w *object.CacheControl) { w.MinFresh = listLifetime + 1 }), object.Miss},
+		{wish(func(w *object.CacheControl) { w.MaxStale = time.Hour }), object.Hit},
 	} {
 		if a, _, err := c.nodes["a"].readDocument(t.Context(), listOf(""), k.wish); err != nil || a.Outcome != k.outcome {
 			t.Errorf("%+v: %v, %v", k.wish, a, err)

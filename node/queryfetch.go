@@ -31,7 +31,7 @@ type queryFetch struct {
 	answered   bool
 	cache      bool
 	sent       time.Time // zero until then
-	purgeIndex object.Note
+	purgeIndex object.PurgeIndex
 }
 
 // fetchDocument returns the answer to a query that is in progress, or to a new one. The caller
@@ -165,7 +165,7 @@ func (l *lists) queryS3(f *queryFetch, q *object.Query) (*document, error) {
 }
 
 // markQuerySent must be called before each request. It returns the purge index for the answer.
-func (l *lists) markQuerySent(f *queryFetch) object.Note {
+func (l *lists) markQuerySent(f *queryFetch) object.PurgeIndex {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	f.sent, f.purgeIndex = l.now(), l.purges.Note()

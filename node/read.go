@@ -28,7 +28,7 @@ const maxRestarts = 2
 // ErrBroken, or the context's.
 //
 // Open changes the ask's Key: it sets Place, and may replace the strings by copies.
-func (s *Buckets) Open(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+func (s *Buckets) Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	b := s.configured(ask.Key.Bucket)
 	if b == nil {
 		return nil, object.ErrUnknownBucket
@@ -72,13 +72,13 @@ func (s *Buckets) Open(ctx context.Context, ask *object.Ask) (*object.Answer, er
 }
 
 // Open is Buckets.Open for the buckets in use.
-func (n *Node) Open(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+func (n *Node) Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	return n.buckets.Load().Open(ctx, ask)
 }
 
 // openAtOwner asks the key's owner. It asks the successors of owners that do not answer, and
 // this node last. node is the name of the node that answered.
-func (n *Node) openAtOwner(ctx context.Context, ask *object.Ask) (a *object.Answer, node string, err error) {
+func (n *Node) openAtOwner(ctx context.Context, ask *object.ReadRequest) (a *object.Result, node string, err error) {
 	var room [maxSteps]step
 	notShared := false // an owner for all zones has answered that the object is not small, or unknown
 	for _, s := range n.spread.steps(room[:0], ask.Key, 0, 0) {
@@ -116,7 +116,7 @@ type answerer struct {
 
 // complete extends a node's answer to the whole range, and keeps a copy of a popular small
 // object in the hot set. On an error the answer's body is closed.
-func (n *Node) complete(ctx context.Context, ask *object.Ask, a *object.Answer, by answerer) error {
+func (n *Node) complete(ctx context.Context, ask *object.ReadRequest, a *object.Result, by answerer) error {
 	if ask.HeadOnly || a.Outcome == object.Bypass {
 		return nil
 	}
@@ -138,7 +138,7 @@ func (n *Node) complete(ctx context.Context, ask *object.Ask, a *object.Answer, 
 	return n.keepHotCopy(ask, a, by.asked)
 }
 
-func closeBody(a *object.Answer) {
+func closeBody(a *object.Result) {
 	if a.Body != nil {
 		a.Body.Close()
 	}

@@ -16,7 +16,7 @@ type memoryPeers struct {
 	most int64
 }
 
-func (p memoryPeers) Open(ctx context.Context, name string, ask *object.Ask) (*object.Answer, error) {
+func (p memoryPeers) Open(ctx context.Context, name string, ask *object.ReadRequest) (*object.Result, error) {
 	a, err := p.Peers.Open(ctx, name, ask)
 	if err != nil || a.Body == nil {
 		return a, err

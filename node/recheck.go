@@ -44,7 +44,7 @@ func (r *rechecks) begin(key object.Hash, now time.Time) (done chan struct{}, is
 
 // recheck answers an ask with object.ToRecheck on the key's owner. If another recheck began a moment
 // ago, it waits for that one, and answers from the cache.
-func (n *Node) recheck(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+func (n *Node) recheck(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	own := *ask
 	own.Purpose = object.ToRead
 	if done, isNew := n.rechecks.begin(ask.Key.Hash(), n.now()); isNew {

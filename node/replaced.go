@@ -100,7 +100,7 @@ func (n *Node) endReplaced(c *call, key object.Key, now *object.Info, err error)
 }
 
 // isLater reports whether a note was certainly taken after another one, which may be of an earlier council.
-func (n *Node) isLater(note, other object.Note) bool {
+func (n *Node) isLater(note, other object.PurgeIndex) bool {
 	if note.Council != other.Council {
 		return note.Council == n.purges.Note().Council
 	}
@@ -126,7 +126,7 @@ func (n *Node) headAgain(c *call, key object.Key) (*object.Info, error) {
 
 // endReplacedCopy is endReplaced for the answer of the key's owner. The owner has not noticed the change
 // if it had evicted the old version. A copy from after the owner was asked may be newer than the answer.
-func (n *Node) endReplacedCopy(ctx context.Context, key object.Key, a *object.Answer, err error, asked time.Time) {
+func (n *Node) endReplacedCopy(ctx context.Context, key object.Key, a *object.Result, err error, asked time.Time) {
 	old := n.copiedInfo(key)
 	if old == nil || old.Validated.After(asked) || err == nil && (a.Changed || a.Info.Validated.Before(old.Validated)) {
 		return

@@ -60,7 +60,7 @@ func (c *watchingCluster) expectPurges(t *testing.T, want int) {
 }
 
 // copyEverywhere reads until all nodes answer the ask alone.
-func (c *watchingCluster) copyEverywhere(t *testing.T, ask *object.Ask, o pattern.Object) {
+func (c *watchingCluster) copyEverywhere(t *testing.T, ask *object.ReadRequest, o pattern.Object) {
 	t.Helper()
 	c.nodes[three[0]].read(t, ask, o)
 	c.settle(t)
@@ -69,7 +69,7 @@ func (c *watchingCluster) copyEverywhere(t *testing.T, ask *object.Ask, o patter
 	}
 }
 
-func (c *watchingCluster) readThroughAll(t *testing.T, ask *object.Ask, o pattern.Object) {
+func (c *watchingCluster) readThroughAll(t *testing.T, ask *object.ReadRequest, o pattern.Object) {
 	t.Helper()
 	for _, name := range three {
 		c.nodes[name].read(t, ask, o)
@@ -77,25 +77,25 @@ func (c *watchingCluster) readThroughAll(t *testing.T, ask *object.Ask, o patter
 	}
 }
 
-func withPurpose(ask *object.Ask, p object.Purpose) *object.Ask {
+func withPurpose(ask *object.ReadRequest, p object.Purpose) *object.ReadRequest {
 	ask.Purpose, ask.AcceptsPartial = p, true
 	return ask
 }
 
 // However a node learns of a new version, the copies of the old one end with one purge.
 func TestNewVersionEndsAllCopies(t *testing.T) {
-	signs := map[string]func(*watchingCluster) *object.Ask{
-		"missing bytes": func(*watchingCluster) *object.Ask { return readOf("k", 2*mib, 2*mib+5) },
-		"no-cache":      func(*watchingCluster) *object.Ask { return withWish(get("k"), wantsNoCache) },
-		"recheck":       func(*watchingCluster) *object.Ask { return withPurpose(head("k"), object.ToRecheck) },
-		"no-store": func(*watchingCluster) *object.Ask {
-			return withWish(get("k"), func(w *object.Wish) { w.NoCache, w.NoStore = true, true })
+	signs := map[string]func(*watchingCluster) *object.ReadRequest{
+		"missing bytes": func(*watchingCluster) *object.ReadRequest { return readOf("k", 2*mib, 2*mib+5) },
+		"no-cache":      func(*watchingCluster) *object.ReadRequest { return withWish(get("k"), wantsNoCache) },
+		"recheck":       func(*watchingCluster) *object.ReadRequest { return withPurpose(head("k"), object.ToRecheck) },
+		"no-store": func(*watchingCluster) *object.ReadRequest {
+			return withWish(get("k"), func(w *object.CacheControl) { w.NoCache, w.NoStore = true, true })
 		},
-		"a HEAD": func(c *watchingCluster) *object.Ask {
+		"a HEAD": func(c *watchingCluster) *object.ReadRequest {
 			c.clock.pass(time.Second)
 			return withPurpose(head("k"), object.ToOpen)
 		},
-		"the owner has evicted it": func(c *watchingCluster) *object.Ask {
+		"the owner has evicted it": func(c *watchingCluster) *object.ReadRequest {
 			owner, _ := c.owner("k")
 			info, _ := owner.store.Info(get("k").Key)
 			if err := owner.store.DropInfo(get("k").Key, info.Version); err != nil {

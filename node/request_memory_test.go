@@ -14,7 +14,7 @@ import (
 // The gateway passes names that are parts of a request's head, which may have 8 KiB and a token.
 // No limit counts that memory, so nothing that a node caches may keep it.
 func TestCachesDoNotKeepTheRequest(t *testing.T) {
-	open := func(ask func(name string) *object.Ask) func(*testing.T, *testNode, string) {
+	open := func(ask func(name string) *object.ReadRequest) func(*testing.T, *testNode, string) {
 		return func(t *testing.T, n *testNode, name string) {
 			if a, err := n.Open(t.Context(), ask(name)); err == nil && a.Body != nil {
 				a.Body.Close()
@@ -28,7 +28,7 @@ func TestCachesDoNotKeepTheRequest(t *testing.T) {
 	}{
 		{"object", "small", open(get)},
 		{"info", "large", open(head)},
-		{"range", "large", open(func(name string) *object.Ask { return getRange(name, 0, 99) })},
+		{"range", "large", open(func(name string) *object.ReadRequest { return getRange(name, 0, 99) })},
 		{"404", "absent", open(get)},
 		{"list", "sm", func(t *testing.T, n *testNode, prefix string) {
 			if _, _, err := n.readDocument(t.Context(), listOf(prefix), nil); err != nil {

@@ -31,7 +31,7 @@ func hasChangingHeaders(info *object.Info) bool {
 
 // revalidationRequest returns the request with which a reader revalidates an info. Without a
 // strong ETag the bytes cannot be confirmed, so a reader that needs them fetches them again.
-func revalidationRequest(ask *object.Ask, info *object.Info) request {
+func revalidationRequest(ask *object.ReadRequest, info *object.Info) request {
 	switch {
 	case ask.HeadOnly:
 		return headRequest
@@ -45,7 +45,7 @@ func revalidationRequest(ask *object.Ask, info *object.Info) request {
 
 // revalidate asks S3 for an info that is stored and cannot be used as it is. Readers that arrived
 // before the request was sent share it. A client that sent no-cache needs a later answer.
-func (n *Node) revalidate(ctx context.Context, ask *object.Ask, info *object.Info, w need) (share, error) {
+func (n *Node) revalidate(ctx context.Context, ask *object.ReadRequest, info *object.Info, w need) (share, error) {
 	w.request, w.seen = revalidationRequest(ask, info), info.Validated
 	w.afterArrival = w.afterArrival || ask.Wish != nil && ask.Wish.NoCache
 	c, err := n.fetchInfo(ctx, ask.Key, w)
@@ -109,7 +109,7 @@ func (n *Node) hasSomeChunk(key object.Key, info *object.Info) bool {
 // renewInfo renews the stored info after a 304 with the same ETag and Last-Modified. Otherwise it
 // is not clear what S3 has confirmed, so renewInfo sends a HEAD: a copy of the object onto itself
 // changes headers and date, but not the ETag.
-func (n *Node) renewInfo(c *call, key object.Key, stored *object.Info, same *object.NotModified, note object.Note) (err error) {
+func (n *Node) renewInfo(c *call, key object.Key, stored *object.Info, same *object.NotModified, note object.PurgeIndex) (err error) {
 	info, ok := same.Renew(stored)
 	if !ok {
 		c.info, err = n.headObject(c, key)

@@ -30,13 +30,13 @@ func (c *testCluster) awaitReaders(t *testing.T, readers int) {
 }
 
 // putNoCache puts an object that must be revalidated for each read, and reads it once.
-func putNoCache(t *testing.T, c *testCluster, n *testNode, size int64) (read func() *object.Answer) {
+func putNoCache(t *testing.T, c *testCluster, n *testNode, size int64) (read func() *object.Result) {
 	t.Helper()
 	o := c.put("k", "1", size, cacheControl("no-cache"))
 	n.read(t, get("k"), o)
 	c.settle(t)
 	c.s3.Forget()
-	return func() *object.Answer { return n.read(t, get("k"), o) }
+	return func() *object.Result { return n.read(t, get("k"), o) }
 }
 
 func TestNoCacheRevalidatesEachTime(t *testing.T) {

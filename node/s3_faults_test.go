@@ -50,7 +50,7 @@ func cut(by ending) ending      { by.cut = true; return by }
 
 // endingOf reads an object and returns how the read ends. far gets the number of bytes read so
 // far. A wrong byte fails the test.
-func endingOf(t *testing.T, n *testNode, ask *object.Ask, byETag map[string]pattern.Object, far func(int64)) ending {
+func endingOf(t *testing.T, n *testNode, ask *object.ReadRequest, byETag map[string]pattern.Object, far func(int64)) ending {
 	t.Helper()
 	a, err := n.Open(context.Background(), ask)
 	e := ending{cut: err == nil}
@@ -81,7 +81,7 @@ func endingOf(t *testing.T, n *testNode, ask *object.Ask, byETag map[string]patt
 
 // checkBody reads a body and returns its error. A wrong byte, or a short body without an error,
 // fails the test.
-func checkBody(t *testing.T, a *object.Answer, o pattern.Object, far func(int64)) error {
+func checkBody(t *testing.T, a *object.Result, o pattern.Object, far func(int64)) error {
 	t.Helper()
 	p := make([]byte, 64<<10)
 	for at := a.Offset; a.Body != nil; {
@@ -113,7 +113,7 @@ type script struct {
 	etag    string // "" for a strong one
 	known   bool   // its info is stored before the script begins
 	steps   []s3test.Step
-	ask     *object.Ask
+	ask     *object.ReadRequest
 	want    ending
 	costs   cost
 	again   cost // of the second read

@@ -47,7 +47,7 @@ func TestPurgeWithSameETag(t *testing.T) {
 				now := c.put(key, "2", size, sameETag)
 				c.s3.Forget()
 				c.purge(s)
-				for _, ask := range []*object.Ask{getRange(key, size-500, size-1), get(key), head(key)} {
+				for _, ask := range []*object.ReadRequest{getRange(key, size-500, size-1), get(key), head(key)} {
 					for _, name := range three {
 						c.nodes[name].read(t, ask, now)
 						c.settle(t)
@@ -137,7 +137,7 @@ func TestPurgeCoversReadAhead(t *testing.T) {
 // The owner applies a purge after an ask has arrived and before S3 answers. Its answer has the new
 // info, and must have the new bytes too.
 func TestInfoAndBytesAreFromAfterPurge(t *testing.T) {
-	for _, ask := range []*object.Ask{get("k"), getRange("k", 5, 900)} {
+	for _, ask := range []*object.ReadRequest{get("k"), getRange("k", 5, 900)} {
 		s3, peers, nodes := newHeldS3(), make(localPeers), new(ring.Ring)
 		nodes.Store(ring.Build([]string{"a", "b"}))
 		owner := nodes.Load().Owners(ask.Key, 0)[0]
@@ -232,7 +232,7 @@ func TestCopyFromNodeAheadIsNotRenewed(t *testing.T) {
 	n.read(t, get("k"), now)
 }
 
-func drain(a *object.Answer) error {
+func drain(a *object.Result) error {
 	defer a.Body.Close()
 	_, err := io.Copy(io.Discard, a.Body)
 	return err

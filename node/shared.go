@@ -14,7 +14,7 @@ const maxSharing = 64
 // lookupSmall is lookup on the owner for all zones, if the asking node does not know the object's size. It
 // knows only small objects, and returns ErrNotHeld for the others: the asking node's zone then fetches
 // the object, and gives it to this node if it is small (shareLater).
-func (n *Node) lookupSmall(ctx context.Context, ask *object.Ask) (found, error) {
+func (n *Node) lookupSmall(ctx context.Context, ask *object.ReadRequest) (found, error) {
 	info, ok := n.store.Info(ask.Key)
 	if !ok && n.copyFormerInfo(ctx, ask.Key) {
 		info, ok = n.store.Info(ask.Key)
@@ -35,7 +35,7 @@ func (n *Node) lookupSmall(ctx context.Context, ask *object.Ask) (found, error) 
 // copyFormerInfo copies an object's info from a former owner for all zones, if one has it. S3 is not asked.
 func (n *Node) copyFormerInfo(ctx context.Context, key object.Key) bool {
 	for _, name := range n.handOff.formerOwners(n.spread.far, key, 0) {
-		if n.acceptInfo(ctx, &object.Ask{Key: key, Pin: &object.Pin{}, Asker: name}) == nil {
+		if n.acceptInfo(ctx, &object.ReadRequest{Key: key, Pin: &object.Pin{}, Asker: name}) == nil {
 			return true
 		}
 	}
@@ -43,7 +43,7 @@ func (n *Node) copyFormerInfo(ctx context.Context, key object.Key) bool {
 }
 
 // shareLater gives an object to the owner for all zones, if S3 has just sent it to this node and it is small.
-func (n *Node) shareLater(ctx context.Context, key object.Key, a *object.Answer) {
+func (n *Node) shareLater(ctx context.Context, key object.Key, a *object.Result) {
 	isNew := a.Stored && a.Source == object.SourceOrigin || a.Outcome == object.Revalidated
 	if n.spread.large == nil || !isNew || a.Collapsed || !a.Info.Strong() || n.spread.ringOf(a.Info.Size) != n.spread.far {
 		return

@@ -8,7 +8,7 @@ import (
 
 // setSmallBody reads a small object from disk, answers with it, and offers it to the hot set. It
 // returns false if the object is not small or not stored.
-func (n *Node) setSmallBody(key object.Key, f *found, a *object.Answer) bool {
+func (n *Node) setSmallBody(key object.Key, f *found, a *object.Result) bool {
 	info := f.info
 	if info.Size > store.HotMax {
 		return false

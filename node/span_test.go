@@ -41,7 +41,7 @@ func verifyBlocks(p, sums []byte) error {
 
 // readMixed reads an answer with spans and reads of random lengths, and checks each byte. It reads
 // a span from the file, as the kernel would. It returns how many bytes came from spans.
-func readMixed(a *object.Answer, o pattern.Object, rng *rand.Rand) (spans int64, err error) {
+func readMixed(a *object.Result, o pattern.Object, rng *rand.Rand) (spans int64, err error) {
 	body, inFile := a.Body.(object.SpanReader)
 	if !inFile { // a short range is in memory
 		return 0, check(a, o)

@@ -118,7 +118,7 @@ func (s *spread) steps(dst []step, key object.Key, extent, size int64) []step {
 }
 
 // learn remembers whether an object is large, after its owner has answered.
-func (s *spread) learn(key object.Key, a *object.Answer) {
+func (s *spread) learn(key object.Key, a *object.Result) {
 	if s.large != nil && a != nil {
 		s.large.set(key, a.Info.Size > s.sharedSize())
 	}

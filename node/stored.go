@@ -43,13 +43,13 @@ func (n *Node) IsStored(key object.Key, info *object.Info, extent int64) bool {
 }
 
 // isStored reports whether all bytes of [from, to) are stored and not dead under the floor.
-func (n *Node) isStored(key object.Key, pin object.Pin, from, to int64, floor object.Note) bool {
+func (n *Node) isStored(key object.Key, pin object.Pin, from, to int64, floor object.PurgeIndex) bool {
 	return n.flights.StoredEnd(key, pin, floor, from, to) == to
 }
 
 // setCallBody answers with the bytes of a small object that the reader's call has fetched. It
 // returns false if there are none.
-func (n *Node) setCallBody(c *call, floor object.Note, a *object.Answer) bool {
+func (n *Node) setCallBody(c *call, floor object.PurgeIndex, a *object.Result) bool {
 	if c == nil || c.run == nil {
 		return false
 	}

@@ -22,7 +22,7 @@ type storedInfo struct {
 // useInfo uses a stored info if it is fresh, or stale within the limits of RFC 5861. Otherwise it
 // revalidates the info with S3. Without a lease (w.afterArrival) this node may have missed a
 // purge, so it revalidates each time.
-func (n *Node) useInfo(ctx context.Context, ask *object.Ask, info *object.Info, w need) (found, error) {
+func (n *Node) useInfo(ctx context.Context, ask *object.ReadRequest, info *object.Info, w need) (found, error) {
 	f := found{info: info, life: n.lifetime(ask.Key, info), outcome: object.Hit, source: object.SourceDisk}
 	if ask.OnlyIfHave {
 		return handOver(ask, f)
@@ -53,7 +53,7 @@ func (n *Node) useInfo(ctx context.Context, ask *object.Ask, info *object.Info, 
 
 // handOver returns a stored info to another node, which checks its age and purges itself. An answer
 // cannot say that a list has contradicted the info.
-func handOver(ask *object.Ask, f found) (found, error) {
+func handOver(ask *object.ReadRequest, f found) (found, error) {
 	if !ask.Accepts(f.info) || isSuspect(f.info) {
 		return found{}, object.ErrNotHeld
 	}
@@ -76,7 +76,7 @@ func (n *Node) checkInfo(key object.Key, f found, unleased bool) storedInfo {
 
 // use returns how the info may be used before it is revalidated. The revalidation of a partial info
 // completes it.
-func (s *storedInfo) use(ask *object.Ask) object.Use {
+func (s *storedInfo) use(ask *object.ReadRequest) object.Use {
 	if s.isSuspect || ask.Suspect == s.info.Version || !ask.Accepts(s.info) && !ask.OnlyStored() {
 		return object.UseNot
 	}
@@ -98,7 +98,7 @@ func (s *storedInfo) usedAs(use object.Use) found {
 
 // withoutS3 returns the stale info if S3 could not revalidate it and stale-if-error allows that.
 // Otherwise it returns an error.
-func (s *storedInfo) withoutS3(ctx context.Context, ask *object.Ask, err error) (found, error) {
+func (s *storedInfo) withoutS3(ctx context.Context, ask *object.ReadRequest, err error) (found, error) {
 	switch {
 	case !isServerError(err):
 		return found{}, err
@@ -114,7 +114,7 @@ func (s *storedInfo) withoutS3(ctx context.Context, ask *object.Ask, err error) 
 
 // allowsStaleIfError reports whether the info may be used although S3 failed. A client that sent
 // no-cache does not get it.
-func (s *storedInfo) allowsStaleIfError(ask *object.Ask) bool {
+func (s *storedInfo) allowsStaleIfError(ask *object.ReadRequest) bool {
 	refused := ask.Suspect == s.info.Version || ask.Wish != nil && ask.Wish.NoCache
 	return !refused && s.age < s.life.Fresh+s.life.StaleIfError
 }

@@ -127,7 +127,7 @@ func (s *stress) overwrite(r *rand.Rand, key string) {
 
 // versionOf returns the version that an answer claims to be. A version that was already too old
 // when the read began is an error.
-func (s *stress) versionOf(a *object.Answer, key string, asked time.Time) (pattern.Object, error) {
+func (s *stress) versionOf(a *object.Result, key string, asked time.Time) (pattern.Object, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n, err := strconv.Atoi(a.Info.Get("X-Amz-Meta-Version"))
@@ -190,7 +190,7 @@ func (s *stress) readOnce(r *rand.Rand, key string) error {
 }
 
 // readBody reads a body in pieces of random size, up to the offset to.
-func (s *stress) readBody(ctx context.Context, r *rand.Rand, a *object.Answer, o pattern.Object, to int64) error {
+func (s *stress) readBody(ctx context.Context, r *rand.Rand, a *object.Result, o pattern.Object, to int64) error {
 	p := make([]byte, 1+r.IntN(200_000))
 	for at := a.Offset; at < to; {
 		n, err := a.Body.Read(p[:min(int64(len(p)), to-at)])
@@ -213,7 +213,7 @@ func (s *stress) readBody(ctx context.Context, r *rand.Rand, a *object.Answer, o
 	return nil
 }
 
-func closeAnswer(a *object.Answer) {
+func closeAnswer(a *object.Result) {
 	if a.Body != nil {
 		a.Body.Close()
 	}

@@ -40,7 +40,7 @@ func (n *Node) StoreUpload(ctx context.Context, key object.Key, etag string, bod
 		return object.ErrUnknownBucket
 	}
 	key.Place = b.Place
-	a, err := n.OpenLocal(b.uploaded(&upload{Origin: b.Origin, key: key, etag: etag, body: body}).within(ctx), &object.Ask{Key: key})
+	a, err := n.OpenLocal(b.uploaded(&upload{Origin: b.Origin, key: key, etag: etag, body: body}).within(ctx), &object.ReadRequest{Key: key})
 	if err != nil {
 		return fmt.Errorf("cache an upload: %w", err)
 	}

@@ -12,16 +12,16 @@ import (
 )
 
 // withWish adds a client's cache directives to an ask.
-func withWish(ask *object.Ask, change func(*object.Wish)) *object.Ask {
-	ask.Wish = &object.Wish{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+func withWish(ask *object.ReadRequest, change func(*object.CacheControl)) *object.ReadRequest {
+	ask.Wish = &object.CacheControl{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
 	change(ask.Wish)
 	return ask
 }
 
 var (
-	wantsNoCache = func(w *object.Wish) { w.NoCache = true }
-	wantsNoStore = func(w *object.Wish) { w.NoStore = true }
-	wantsCached  = func(w *object.Wish) { w.OnlyIfCached = true }
+	wantsNoCache = func(w *object.CacheControl) { w.NoCache = true }
+	wantsNoStore = func(w *object.CacheControl) { w.NoStore = true }
+	wantsCached  = func(w *object.CacheControl) { w.OnlyIfCached = true }
 )
 
 // A client's limits apply on every node and to hot copies. If they refuse a fresh object, it is
@@ -29,19 +29,19 @@ var (
 func TestClientCacheLimits(t *testing.T) {
 	for name, c := range map[string]struct {
 		control string
-		wish    func(*object.Wish)
+		wish    func(*object.CacheControl)
 		want    object.Outcome
 	}{
 		"no-cache":               {"max-age=600", wantsNoCache, object.Revalidated},
 		"no-cache, immutable":    {"max-age=600, immutable", wantsNoCache, object.Revalidated},
-		"max-age":                {"max-age=600", func(w *object.Wish) { w.MaxAge = 59 * time.Second }, object.Revalidated},
-		"max-age, old enough":    {"max-age=600", func(w *object.Wish) { w.MaxAge = time.Minute }, object.Hit},
-		"max-age, immutable":     {"max-age=600, immutable", func(w *object.Wish) { w.MaxAge = 0 }, object.Hit},
-		"min-fresh":              {"max-age=600", func(w *object.Wish) { w.MinFresh = 541 * time.Second }, object.Revalidated},
-		"min-fresh, long enough": {"max-age=600", func(w *object.Wish) { w.MinFresh = 540 * time.Second }, object.Hit},
-		"max-stale":              {"max-age=30, stale-while-revalidate=0", func(w *object.Wish) { w.MaxStale = 30 * time.Second }, object.Stale},
-		"max-stale, too little":  {"max-age=30, stale-while-revalidate=0", func(w *object.Wish) { w.MaxStale = 29 * time.Second }, object.Revalidated},
-		"max-stale, forbidden":   {"max-age=30, must-revalidate", func(w *object.Wish) { w.MaxStale = time.Hour }, object.Revalidated},
+		"max-age":                {"max-age=600", func(w *object.CacheControl) { w.MaxAge = 59 * time.Second }, object.Revalidated},
+		"max-age, old enough":    {"max-age=600", func(w *object.CacheControl) { w.MaxAge = time.Minute }, object.Hit},
+		"max-age, immutable":     {"max-age=600, immutable", func(w *object.CacheControl) { w.MaxAge = 0 }, object.Hit},
+		"min-fresh":              {"max-age=600", func(w *object.CacheControl) { w.MinFresh = 541 * time.Second }, object.Revalidated},
+		"min-fresh, long enough": {"max-age=600", func(w *object.CacheControl) { w.MinFresh = 540 * time.Second }, object.Hit},
+		"max-stale":              {"max-age=30, stale-while-revalidate=0", func(w *object.CacheControl) { w.MaxStale = 30 * time.Second }, object.Stale},
+		"max-stale, too little":  {"max-age=30, stale-while-revalidate=0", func(w *object.CacheControl) { w.MaxStale = 29 * time.Second }, object.Revalidated},
+		"max-stale, forbidden":   {"max-age=30, must-revalidate", func(w *object.CacheControl) { w.MaxStale = time.Hour }, object.Revalidated},
 	} {
 		t.Run(name, func(t *testing.T) {
 			nodes := newCluster(t, three)
@@ -94,7 +94,7 @@ func TestOnlyIfCached(t *testing.T) {
 	c := newCluster(t, three)
 	_, others := c.owner("k")
 	n := others[0]
-	refused := func(ask *object.Ask) {
+	refused := func(ask *object.ReadRequest) {
 		t.Helper()
 		if _, err := n.Open(context.Background(), withWish(ask, wantsCached)); !errors.Is(err, object.ErrNotHeld) {
 			t.Errorf("got %v, want ErrNotHeld", err)

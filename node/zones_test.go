@@ -34,7 +34,7 @@ func inZones(auto bool, bytes *atomic.Int64) option {
 				o.SharedSize = func() int64 { return sharedSize }
 			}
 		}
-		c.answered = func(asker, node string, _ *object.Ask, a *object.Answer) {
+		c.answered = func(asker, node string, _ *object.ReadRequest, a *object.Result) {
 			if zoneOf(asker) != zoneOf(node) && a.Info.Size > sharedSize {
 				bytes.Add(a.Length)
 			}

@@ -39,7 +39,7 @@ func (h *header) hasValidLength() bool {
 // PutBlocks stores whole blocks of one chunk, which begin at offset in an object of size bytes. If
 // they are the whole chunk, it is PutChunk. Otherwise they replace the block run that begins at the
 // same offset. The errors are those of PutChunk.
-func (s *Store) PutBlocks(key object.Key, v object.Version, size, offset int64, note object.Note, data []byte) error {
+func (s *Store) PutBlocks(key object.Key, v object.Version, size, offset int64, note object.PurgeIndex, data []byte) error {
 	if offset%object.ChunkBytes == 0 && offset+int64(len(data)) == object.ChunkEnd(offset, size) {
 		return s.PutChunk(key, v, size, object.ChunkOf(offset), note, data)
 	}

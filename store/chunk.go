@@ -41,7 +41,7 @@ func (s *Store) indexed(hash object.Hash, v object.Version, number uint32) (loca
 
 // PutChunk stores one whole chunk of an object of size bytes. The caller may reuse data after
 // PutChunk returns. The error is ErrFull, or describes an invalid argument.
-func (s *Store) PutChunk(key object.Key, v object.Version, size, chunk int64, note object.Note, data []byte) error {
+func (s *Store) PutChunk(key object.Key, v object.Version, size, chunk int64, note object.PurgeIndex, data []byte) error {
 	if chunk < 0 || chunk >= min(object.Chunks(size), maxChunksStored) || len(data) != object.ChunkLen(size, chunk) {
 		return fmt.Errorf("store: %d bytes cannot be chunk %d of an object of %d bytes", len(data), chunk, size)
 	}
@@ -115,7 +115,7 @@ func (c *Chunk) Len() int { return int(c.at.payload) }
 func (c *Chunk) Size() int64 { return c.size }
 
 // Note returns the purge note that was stored with the chunk.
-func (c *Chunk) Note() object.Note { return c.note }
+func (c *Chunk) Note() object.PurgeIndex { return c.note }
 
 // Close releases the chunk's segment. Call it exactly once.
 func (c *Chunk) Close() error { return c.seg.release() }

@@ -26,7 +26,7 @@ const (
 	chunkKeyBytes   = 1 + 16 + 16 + 4
 	locationBytes   = 1 + 8 + 4 + 4
 	unnotedBytes    = locationBytes + 16 + 8 // of an info's entry in format 1
-	infoEntryBytes  = unnotedBytes + object.NoteBytes
+	infoEntryBytes  = unnotedBytes + object.PurgeIndexBytes
 	maxEntryKey     = chunkKeyBytes
 	maxEntryBytes   = infoEntryBytes
 	infoPrefix      = 'i'
@@ -55,13 +55,13 @@ type infoEntry struct {
 	location
 	version   object.Version
 	validated time.Time
-	note      object.Note
+	note      object.PurgeIndex
 	partial   bool // object.Info.Partial
 }
 
 // confirm records a revalidation of the info. If both notes are from the same council, it keeps the
 // newer one, because revalidations may be recorded out of order.
-func (e *infoEntry) confirm(validated time.Time, note object.Note) {
+func (e *infoEntry) confirm(validated time.Time, note object.PurgeIndex) {
 	e.validated = validated
 	if note.Council != e.note.Council || note.Applied > e.note.Applied {
 		e.note = note
@@ -126,7 +126,7 @@ func parseInfoEntry(b []byte) (infoEntry, error) {
 		e.validated = time.Unix(0, ns).UTC()
 	}
 	if noted {
-		e.note = object.DecodeNote(b[unnotedBytes:])
+		e.note = object.DecodePurgeIndex(b[unnotedBytes:])
 	}
 	return e, nil
 }

@@ -18,7 +18,7 @@ type head struct {
 	entry [maxEntryKey]byte // the index key, padded with zeros
 	at    location
 	start int64 // of the payload, in the segment
-	note  object.Note
+	note  object.PurgeIndex
 	size  int64        // bytes of the whole object
 	info  *object.Info // nil for a chunk
 	sums  [4 * object.ChunkBytes / object.BlockBytes]byte

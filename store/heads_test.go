@@ -28,7 +28,7 @@ func checkLatestWrite(t *testing.T, size int64) {
 			return s.PutInfo(o.key(), &info)
 		}
 		if n%9 == 0 {
-			if err := s.PutChunk(o.key(), o.version(), o.Size, 0, object.Note{Applied: uint64(n)}, body); err != nil {
+			if err := s.PutChunk(o.key(), o.version(), o.Size, 0, object.PurgeIndex{Applied: uint64(n)}, body); err != nil {
 				return err
 			}
 		}

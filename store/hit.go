@@ -9,9 +9,9 @@ import (
 // Hit is the info of an object with some or all of its bytes, which were read from the disk and verified. A copy of Info
 // stays valid after Release.
 type Hit struct {
-	Info   object.Info // as Store.Info returns it
-	Note   object.Note // that the bytes were stored with
-	Offset int64       // of Body in the object
+	Info   object.Info       // as Store.Info returns it
+	Note   object.PurgeIndex // that the bytes were stored with
+	Offset int64             // of Body in the object
 	Body   []byte
 
 	buffer []byte

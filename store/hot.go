@@ -18,7 +18,7 @@ type HotObject struct {
 	Body []byte // nil without a body, and for an empty object
 	// Alive is the purge note of the last check that found the object not purged. Readers update
 	// it.
-	Alive atomic.Pointer[object.Note]
+	Alive atomic.Pointer[object.PurgeIndex]
 	// Prepared belongs to the gateway, which caches the object's header lines in it.
 	Prepared object.Prepared
 

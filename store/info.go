@@ -98,7 +98,7 @@ func (s *Store) PutInfo(key object.Key, info *object.Info) error {
 // note from before the request to S3. It replaces the info's note, unless that one is from the same
 // council and newer. Renew only writes the index entry. The error is ErrMiss if the stored info is
 // not, or no longer, of version v.
-func (s *Store) Renew(key object.Key, v object.Version, validated time.Time, note object.Note) error {
+func (s *Store) Renew(key object.Key, v object.Version, validated time.Time, note object.PurgeIndex) error {
 	return s.changeInfo(key, v, func(ix *index, entryKey []byte, e infoEntry) error {
 		e.confirm(validated, note)
 		return ix.renew(entryKey, &e)

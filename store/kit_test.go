@@ -74,7 +74,9 @@ func (o thing) etag() string    { return fmt.Sprintf("%q", o.Object.Version) }
 
 func (o thing) version() object.Version { return object.VersionOf(o.etag(), o.Size) }
 
-func (o thing) note() object.Note { return object.Note{Council: [16]byte{1}, Applied: uint64(o.Size)} }
+func (o thing) note() object.PurgeIndex {
+	return object.PurgeIndex{Council: [16]byte{1}, Applied: uint64(o.Size)}
+}
 
 func (o thing) info() object.Info {
 	return object.Info{

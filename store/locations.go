@@ -92,7 +92,7 @@ func (l *locations) get(entryKey []byte) (at located, since uint64, ok bool) {
 		at.info.validated = time.Unix(0, s.validated).UTC()
 	}
 	at.info.location = location{segment: uint64(s.segment), offset: s.info}
-	at.info.note = object.Note{Council: shard.councils[s.note>>appliedBits], Applied: s.note % (1 << appliedBits)}
+	at.info.note = object.PurgeIndex{Council: shard.councils[s.note>>appliedBits], Applied: s.note % (1 << appliedBits)}
 	at.chunk = location{segment: uint64(s.segment), offset: s.chunk, payload: uint32(s.body) * bodyUnit}
 	return at, shard.changes, true
 }

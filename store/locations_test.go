@@ -63,7 +63,7 @@ func TestLocationsFollowEveryChange(t *testing.T) {
 	old.mustHave(t, s)
 	o.put(t, s)
 	for council := range 3 * maxCouncils {
-		validated, note := time.Unix(int64(council)+1, 7).UTC(), object.Note{Council: [16]byte{2, byte(council)}, Applied: 1<<(2*council%64) + 1}
+		validated, note := time.Unix(int64(council)+1, 7).UTC(), object.PurgeIndex{Council: [16]byte{2, byte(council)}, Applied: 1<<(2*council%64) + 1}
 		if err := s.Renew(o.key(), o.version(), validated, note); err != nil {
 			t.Fatal(err)
 		}

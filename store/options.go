@@ -57,7 +57,7 @@ type Options struct {
 	// records are not copied forward, and Records omits them. Any goroutine that stores something
 	// may call Dead, because it may have to reclaim a segment. Dead must not block or call the
 	// store. nil means that no record is dead.
-	Dead func(key object.Key, v object.Version, note object.Note) bool
+	Dead func(key object.Key, v object.Version, note object.PurgeIndex) bool
 	// OnRead is called for each chunk that is read from the disk, and for each one that was missing
 	// and is stored now (stored is false). hash identifies the chunk. OnRead must not block or call
 	// the store. It may be nil.

@@ -199,7 +199,7 @@ func TestDeadRecordsAreNotReinserted(t *testing.T) {
 	opt.ReinsertShare = 1
 	var floor atomic.Uint64
 	var s *Store
-	opt.Dead = func(key object.Key, v object.Version, note object.Note) bool {
+	opt.Dead = func(key object.Key, v object.Version, note object.PurgeIndex) bool {
 		if key.Bucket != "b" || !s.stripe(infoKey(nil, key.Hash())).TryLock() {
 			t.Errorf("asked about %v under a lock", key)
 		} else {

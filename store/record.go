@@ -63,7 +63,7 @@ type header struct {
 	chunk   uint32
 	payload uint32 // bytes
 	size    int64  // bytes of the whole object
-	note    object.Note
+	note    object.PurgeIndex
 	written time.Time
 	key     []byte // canonical
 	sums    []byte // 4 bytes for each block of the payload
@@ -165,7 +165,7 @@ func parseHeader(b []byte) (header, error) {
 		chunk:   le.Uint32(b[32:]),
 		payload: payload,
 		size:    int64(le.Uint64(b[40:])),
-		note:    object.DecodeNote(b[48:]),
+		note:    object.DecodePurgeIndex(b[48:]),
 		written: time.Unix(0, int64(le.Uint64(b[72:]))),
 		key:     b[fixedBytes : fixedBytes+keyBytes : fixedBytes+keyBytes],
 		sums:    b[fixedBytes+keyBytes : n : n],

@@ -12,7 +12,7 @@ import (
 func someHeader(keyBytes, payload int) header {
 	return header{
 		kind: kindChunk, segment: 7, version: object.Version{1, 2, 3}, chunk: 9, payload: uint32(payload),
-		size: 10 << 20, note: object.Note{Council: [16]byte{4}, Applied: 5}, written: time.Unix(0, 123456789),
+		size: 10 << 20, note: object.PurgeIndex{Council: [16]byte{4}, Applied: 5}, written: time.Unix(0, 123456789),
 		key: bytes.Repeat([]byte{'k'}, keyBytes), sums: appendSums(nil, make([]byte, payload)),
 	}
 }
@@ -93,7 +93,7 @@ func TestEntriesRoundTrip(t *testing.T) {
 	if got, err := parseLocation(at.append(nil)); err != nil || got != at {
 		t.Errorf("%v %+v", err, got)
 	}
-	e := infoEntry{location: at, version: object.Version{9}, validated: time.Unix(5, 6).UTC(), note: object.Note{Council: [16]byte{3}, Applied: 4}}
+	e := infoEntry{location: at, version: object.Version{9}, validated: time.Unix(5, 6).UTC(), note: object.PurgeIndex{Council: [16]byte{3}, Applied: 4}}
 	if got, err := parseInfoEntry(e.append(nil)); err != nil || got != e {
 		t.Errorf("%v %+v", err, got)
 	}
@@ -104,8 +104,8 @@ func TestEntriesRoundTrip(t *testing.T) {
 	old := e.append(nil)[:unnotedBytes]
 	old[0] = entryFormat
 	want := e
-	want.note = object.Note{}
-	for _, b := range [][]byte{old, append(old, make([]byte, object.NoteBytes)...)} {
+	want.note = object.PurgeIndex{}
+	for _, b := range [][]byte{old, append(old, make([]byte, object.PurgeIndexBytes)...)} {
 		if got, err := parseInfoEntry(b); err != nil || got != want {
 			t.Errorf("of the old format: %v %+v", err, got)
 		}

@@ -23,7 +23,7 @@ type Record struct {
 	// From and To are the bytes of a block run in the object. Both are 0 for other records.
 	From, To int64
 	// Note is the purge note that a chunk was stored with. For an info it may be a newer note.
-	Note object.Note
+	Note object.PurgeIndex
 	// Read is true if the record was read since it was written, or is in memory.
 	Read bool
 }

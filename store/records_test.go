@@ -11,7 +11,7 @@ import (
 func TestRecords(t *testing.T) {
 	dead := object.Version{}
 	opt := small(t.TempDir(), newClock())
-	opt.Dead = func(_ object.Key, v object.Version, _ object.Note) bool { return v == dead }
+	opt.Dead = func(_ object.Key, v object.Version, _ object.PurgeIndex) bool { return v == dead }
 	s := mustOpen(t, opt)
 	defer mustClose(t, s)
 	var all []thing

@@ -124,7 +124,7 @@ func TestReadSmallFollowsEveryChange(t *testing.T) {
 	o.putBody(t, s)
 	o.mustReadSmall(t, s)
 
-	validated, note := time.Unix(1_800_000_000, 7).UTC(), object.Note{Council: [16]byte{1}, Applied: 5000}
+	validated, note := time.Unix(1_800_000_000, 7).UTC(), object.PurgeIndex{Council: [16]byte{1}, Applied: 5000}
 	if err := s.Renew(o.key(), o.version(), validated, note); err != nil {
 		t.Fatal(err)
 	}

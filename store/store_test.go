@@ -96,15 +96,15 @@ func TestInfoReplaceRenewAndDrop(t *testing.T) {
 	one.put(t, s)
 	later := time.Unix(1_800_000_000, 7).UTC()
 	written := s.Stats().WrittenBytes
-	newer := object.Note{Council: one.note().Council, Applied: one.note().Applied + 5}
+	newer := object.PurgeIndex{Council: one.note().Council, Applied: one.note().Applied + 5}
 	if err := s.Renew(one.key(), one.version(), later, newer); err != nil {
 		t.Fatal(err)
 	}
 	if s.Stats().WrittenBytes != written {
 		t.Error("Renew wrote to a segment")
 	}
-	older, other := one.note(), object.Note{Council: [16]byte{2}}
-	for _, c := range []struct{ given, want object.Note }{{newer, newer}, {older, newer}, {other, other}} {
+	older, other := one.note(), object.PurgeIndex{Council: [16]byte{2}}
+	for _, c := range []struct{ given, want object.PurgeIndex }{{newer, newer}, {older, newer}, {other, other}} {
 		if err := s.Renew(one.key(), one.version(), later, c.given); err != nil {
 			t.Fatal(err)
 		}

@@ -36,7 +36,7 @@ func openSegments(c config, dir string) (contender, error) {
 func (w *segmentStore) put(n int64, value []byte) error {
 	key := object.Key{Bucket: "bench", Name: fmt.Sprintf("object/%d", n)}
 	size := int64(len(value))
-	return w.s.PutChunk(key, object.VersionOf("\"bench\"", size), size, 0, object.Note{}, value)
+	return w.s.PutChunk(key, object.VersionOf("\"bench\"", size), size, 0, object.PurgeIndex{}, value)
 }
 
 func (w *segmentStore) written() int64 { return w.files.written.Load() }

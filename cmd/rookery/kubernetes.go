@@ -62,7 +62,7 @@ func (f *statefulSetFlags) with(p *process, do func(*kubernetes.Rollout) error) 
 		return err
 	}
 	defer client.Close()
-	return do(&kubernetes.Rollout{Client: client, Namespace: f.Namespace, Sets: f.Sets, Patience: f.Patience, Progress: p.stdout})
+	return do(&kubernetes.Rollout{Client: client, Namespace: f.Namespace, Sets: f.Sets, Timeout: f.Patience, Progress: p.stdout})
 }
 
 type kubernetesRollCmd struct {

@@ -23,11 +23,11 @@ import (
 // warmNode has three objects, of which S3 refuses one.
 type warmNode struct{ busy atomic.Bool }
 
-func (*warmNode) Open(_ context.Context, ask *object.Ask) (*object.Answer, error) {
+func (*warmNode) Open(_ context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	if strings.HasSuffix(ask.Key.Name, "refused") {
 		return nil, &object.OriginError{Status: http.StatusForbidden, Code: "AccessDenied"}
 	}
-	return &object.Answer{Length: 1 << 20, Body: io.NopCloser(strings.NewReader(strings.Repeat("x", 1<<20)))}, nil
+	return &object.Result{Length: 1 << 20, Body: io.NopCloser(strings.NewReader(strings.Repeat("x", 1<<20)))}, nil
 }
 
 func (*warmNode) List(_ context.Context, _, prefix, _ string) ([]object.Listed, string, error) {

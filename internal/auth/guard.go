@@ -32,7 +32,7 @@ type Guard struct {
 	rules   []Rule
 	first   []Rule // checked before authentication
 	rights  Rights
-	places  TokenPlaces
+	places  TokenSources
 }
 
 // NewGuard returns a guard. Unless it is open, it refuses requests without credentials. A guard

@@ -6,18 +6,18 @@ import (
 	"rookery/internal/auth/jwt"
 )
 
-// TokenPlaces are the names of the parameters and header fields in which a guard looks for tokens. S3 must not get them.
-type TokenPlaces struct{ Parameters, Headers []string }
+// TokenSources are the names of the parameters and header fields in which a guard looks for tokens. S3 must not get them.
+type TokenSources struct{ Parameters, Headers []string }
 
-// TokenPlaces returns the guard's places, with canonical names of header fields. The caller must not change them.
-func (g *Guard) TokenPlaces() TokenPlaces {
+// TokenSources returns the guard's places, with canonical names of header fields. The caller must not change them.
+func (g *Guard) TokenSources() TokenSources {
 	if g == nil {
-		return TokenPlaces{}
+		return TokenSources{}
 	}
 	return g.places
 }
 
-func tokenPlacesOf(schemes []Scheme) (places TokenPlaces) {
+func tokenPlacesOf(schemes []Scheme) (places TokenSources) {
 	for _, scheme := range schemes {
 		tokens, ok := scheme.(*jwt.Verifier)
 		if !ok {

@@ -36,7 +36,9 @@ func (c *Loading[K, V]) Get(key K, now time.Time) (value V, ok bool) {
 }
 
 // Add stores value under key until the given time.
-func (c *Loading[K, V]) Add(key K, value V, until time.Time) { c.entries.Set(key, Entry[V]{value, until}) }
+func (c *Loading[K, V]) Add(key K, value V, until time.Time) {
+	c.entries.Set(key, Entry[V]{value, until})
+}
 
 // Load returns the value of key, and calls load if it is missing or has expired by now. Concurrent
 // callers share one call, which gets the first caller's ctx; the others wait until it returns,

@@ -52,10 +52,10 @@ type Bucket struct {
 	Passthrough int     // 0: none; 1: lists; 2: all requests
 }
 
-// Place identifies the bucket's objects on all nodes: buckets with equal places share their cached
+// OriginID identifies the bucket's objects on all nodes: buckets with equal places share their cached
 // objects. It depends on the prefix of their keys, and on Identity, or else on the endpoint and bucket of the first
 // replica.
-func (b *Bucket) Place() uint64 {
+func (b *Bucket) OriginID() uint64 {
 	identity := "identity\x00" + b.Identity
 	if b.Identity == "" {
 		identity = "place\x00" + b.S3.Endpoint + "\x00" + b.S3.Bucket

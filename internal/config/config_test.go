@@ -43,7 +43,7 @@ func mustParse(t *testing.T, text string, getenv Getenv) *Config {
 	return c
 }
 
-func defaultCare() (c Care) {
+func defaultCare() (c Protection) {
 	c.keys().reset()
 	return c
 }
@@ -180,13 +180,13 @@ func TestEveryKeyArrives(t *testing.T) {
 					{AllowedOrigins: []string{"*"}, AllowedMethods: []string{"GET"}},
 				},
 				S3: S3{
-					Place: Place{
+					Location: Location{
 						Choice: Choice{Weight: 3}, Bucket: "acme-products", Region: "eu-central-1", Endpoint: "https://minio.example.test:9000",
 						AccessKey: "AKIA", SecretKey: "s3cret", CAFile: "/etc/minio-ca.pem", Timeout: 5 * time.Second, RequesterPays: true,
 					},
 					Replicas: []Replica{
-						{Name: "near", Priority: 2, Place: Place{Bucket: "copy", Region: "eu-central-1", Timeout: 20 * time.Second}},
-						{Name: "far", Priority: 7, Place: Place{
+						{Name: "near", Priority: 2, Location: Location{Bucket: "copy", Region: "eu-central-1", Timeout: 20 * time.Second}},
+						{Name: "far", Priority: 7, Location: Location{
 							Choice: Choice{Weight: 9, Zone: "eu-1a"}, Bucket: "acme-far", Region: "us-west-2", Endpoint: "http://far:9000", AccessKey: "FAR", SecretKey: "far-s3cret",
 							PathStyle: true, Timeout: 2 * time.Second, RequesterPays: true,
 						}},
@@ -194,7 +194,7 @@ func TestEveryKeyArrives(t *testing.T) {
 					Prefix:   "team-a/",
 					Routing:  ByWeight,
 					MaxConns: 200,
-					Care: Care{
+					Protection: Protection{
 						Retry:             Retry{MaxAttempts: 5, InitialBackoff: 50 * time.Millisecond, MaxBackoff: 2 * time.Second},
 						Breaker:           Breaker{FailureThreshold: 7, SuccessThreshold: 1, Timeout: 30 * time.Second, HalfOpenRequests: 9},
 						RequestsPerSecond: 300,
@@ -205,7 +205,7 @@ func TestEveryKeyArrives(t *testing.T) {
 			},
 			{
 				Name: "rest", PathPrefix: "/", IndexDocument: "index.html", ErrorDocument: "errors/404.html", S3CORS: true, Freshness: freshness, TagHeaders: []string{},
-				S3: S3{Place: Place{Bucket: "other", Region: "us-east-1", Anonymous: true, Timeout: 20 * time.Second}, Routing: ByPriority, MaxConns: 50, Care: defaultCare()},
+				S3: S3{Location: Location{Bucket: "other", Region: "us-east-1", Anonymous: true, Timeout: 20 * time.Second}, Routing: ByPriority, MaxConns: 50, Protection: defaultCare()},
 			},
 		},
 		Log: Log{Level: slog.LevelDebug, JSON: true, Filter: AccessFilter{

@@ -9,7 +9,7 @@ import (
 var credentialKeys = []string{"aws_access_key_id", "aws_secret_access_key", "aws_session_token"}
 
 // credentialsFile declares the file with the place's credentials.
-func (o *Place) credentialsFile() value {
+func (o *Location) credentialsFile() value {
 	v := text(&o.Credentials.Path, filePath, "")
 	readPath := v.read
 	v.field = &o.Credentials
@@ -24,7 +24,7 @@ func (o *Place) credentialsFile() value {
 
 // fillCredentials sets the credentials from the text of a shared credentials file. The SDK's own
 // parser reads neither UTF-16 nor a byte order mark, and skips lines that it cannot read.
-func (o *Place) fillCredentials(file secretFile) (problem string) {
+func (o *Location) fillCredentials(file secretFile) (problem string) {
 	profiles, problem := parseCredentials(file.text)
 	if problem != "" {
 		return problem

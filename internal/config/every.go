@@ -25,7 +25,7 @@ func (b *Bucket) checkS3(s *section) {
 	case b.S3.Anonymous:
 		s.fail("anonymous", "S3 lists its buckets only for credentials, which the bucket \"*\" needs")
 	}
-	b.S3.Place.check(s)
+	b.S3.Location.check(s)
 	b.S3.Bucket = object.Every
 }
 

@@ -11,17 +11,17 @@ import (
 )
 
 // places returns the bucket's places at S3, the first replica first.
-func (o *S3) places() []*Place {
-	all := []*Place{&o.Place}
+func (o *S3) places() []*Location {
+	all := []*Location{&o.Location}
 	for i := range o.Replicas {
-		all = append(all, &o.Replicas[i].Place)
+		all = append(all, &o.Replicas[i].Location)
 	}
 	return all
 }
 
 // server returns a name for the endpoint that is equal for its usual spellings: "" for all endpoints of
 // AWS, whose buckets have one namespace.
-func (o *Place) server() string {
+func (o *Location) server() string {
 	u, err := url.Parse(o.Endpoint)
 	if err != nil {
 		return o.Endpoint
@@ -51,7 +51,7 @@ func (b *Bucket) isProtectedFrom(every *Bucket) bool {
 }
 
 // hides reports whether "*" must not show the S3 bucket at a place of b. every is nil if there is no "*".
-func (b *Bucket) hides(at *Place, every *Bucket) bool {
+func (b *Bucket) hides(at *Location, every *Bucket) bool {
 	return every != nil && b.isProtectedFrom(every) && b.sharesKeysWith(every) && at.server() == every.S3.server()
 }
 
@@ -104,12 +104,12 @@ func warnOverlaps(sections []*section, c *Config) {
 }
 
 // shows reports whether the bucket or one of its replicas is the S3 bucket at a place.
-func (b *Bucket) shows(at *Place) bool {
-	return slices.ContainsFunc(b.S3.places(), func(own *Place) bool { return own.Bucket == at.Bucket && own.server() == at.server() })
+func (b *Bucket) shows(at *Location) bool {
+	return slices.ContainsFunc(b.S3.places(), func(own *Location) bool { return own.Bucket == at.Bucket && own.server() == at.server() })
 }
 
 // warnOverlap is for a bucket other that has the same S3 bucket as a place of b.
-func (b *Bucket) warnOverlap(s *section, at *Place, other *Bucket, condition string) {
+func (b *Bucket) warnOverlap(s *section, at *Location, other *Bucket, condition string) {
 	if !b.sharesKeysWith(other) {
 		return
 	}

@@ -67,7 +67,7 @@ func TestCompare(t *testing.T) {
 func TestPlace(t *testing.T) {
 	place := func(s3, cache string) uint64 {
 		c := mustParse(t, "node: {name: n}\nbuckets: [{name: x, s3: {"+s3+"}, cache: {"+cache+"}}]", environment())
-		return c.Buckets[0].Place()
+		return c.Buckets[0].OriginID()
 	}
 	first := place("bucket: b, endpoint: \"http://one\"", "")
 	for name, other := range map[string]uint64{

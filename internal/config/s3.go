@@ -12,16 +12,16 @@ import (
 
 // S3 is a bucket's origin.
 type S3 struct {
-	Place              // the first replica; others may be behind it
-	Prefix   string    // of the keys at each replica, which clients do not see
-	Replicas []Replica // the others, by priority
-	Routing  Routing
-	MaxConns int // requests at once to each replica
-	Care     Care
+	Location             // the first replica; others may be behind it
+	Prefix     string    // of the keys at each replica, which clients do not see
+	Replicas   []Replica // the others, by priority
+	Routing    Routing
+	MaxConns   int // requests at once to each replica
+	Protection Protection
 }
 
-// Place is a bucket at S3.
-type Place struct {
+// Location is a bucket at S3.
+type Location struct {
 	Choice
 	Bucket   string
 	Region   string
@@ -49,20 +49,20 @@ type CredentialsFile struct {
 type Replica struct {
 	Name     string // unique in its bucket: a label in metrics
 	Priority int    // unique in its bucket
-	Place
+	Location
 }
 
 // WithoutSecretsOfFiles returns the settings without the credentials that files contain.
 func (o S3) WithoutSecretsOfFiles() S3 {
-	o.Place = o.Place.withoutSecretsOfFile()
+	o.Location = o.Location.withoutSecretsOfFile()
 	o.Replicas = slices.Clone(o.Replicas)
 	for i := range o.Replicas {
-		o.Replicas[i].Place = o.Replicas[i].Place.withoutSecretsOfFile()
+		o.Replicas[i].Location = o.Replicas[i].Location.withoutSecretsOfFile()
 	}
 	return o
 }
 
-func (o Place) withoutSecretsOfFile() Place {
+func (o Location) withoutSecretsOfFile() Location {
 	if path := o.Credentials.Path; path != "" {
 		o.AccessKey, o.SecretKey, o.Credentials = "", "", CredentialsFile{Path: path}
 	}
@@ -77,7 +77,7 @@ func (o *S3) keys() keys {
 			"Reads from S3 at once, from their sending until their bodies are read, and as many writes. Twenty times as many may wait, 10 s at most; further ones get 503 with `Retry-After`"),
 	}
 	replicas := keys{nested("replicas", list(&o.Replicas, (*Replica).keys, (*Replica).check))}
-	return slices.Concat(o.Place.keys(), own, o.Care.keys(), keys{o.routingKey()}, replicas)
+	return slices.Concat(o.Location.keys(), own, o.Protection.keys(), keys{o.routingKey()}, replicas)
 }
 
 func (r *Replica) keys() keys {
@@ -85,10 +85,10 @@ func (r *Replica) keys() keys {
 		key("name", text(&r.Name, labelled, "").must(), "far", "The replica's label in metrics. `s3` itself is called `primary`"),
 		key("priority", integer(&r.Priority, 0, math.MaxInt32).as("", "its place in the list"), "2",
 			"`s3` itself is asked first, then the lowest number. No two may be equal"),
-	}, r.Place.keys()...)
+	}, r.Location.keys()...)
 }
 
-func (o *Place) keys() keys {
+func (o *Location) keys() keys {
 	return append(keys{
 		key("bucket", text(&o.Bucket, plainText, "").as("", "required"), "acme-products", "The bucket's name at S3"),
 		key("region", text(&o.Region, plainText, "us-east-1"), "eu-central-1", "The bucket's region"),
@@ -123,10 +123,10 @@ var keyPrefix = form{"text that ends with a slash", func(text string) (string, s
 }}
 
 // givesKeys reports whether the configuration itself has the credentials.
-func (o *Place) givesKeys() bool { return o.Credentials.Path == "" }
+func (o *Location) givesKeys() bool { return o.Credentials.Path == "" }
 
 // usePathStyle sets what nearly every S3 outside of AWS expects.
-func (o *Place) usePathStyle(*section) { o.PathStyle = true }
+func (o *Location) usePathStyle(*section) { o.PathStyle = true }
 
 var endpoint = form{"URL without a path", func(text string) (string, string) {
 	u, err := url.Parse(text)
@@ -141,7 +141,7 @@ var endpoint = form{"URL without a path", func(text string) (string, string) {
 	return u.Scheme + "://" + u.Host, ""
 }}
 
-func (o *Place) check(s *section) {
+func (o *Location) check(s *section) {
 	access, secret, file := s.has("access_key"), s.has("secret_key"), s.has("credentials_file")
 	switch {
 	case file && (access || secret):
@@ -161,7 +161,7 @@ func (r *Replica) check(s *section) {
 	if r.Bucket == object.Every {
 		s.fail("bucket", "replicas are single buckets")
 	}
-	r.Place.check(s)
+	r.Location.check(s)
 	s.missing("bucket")
 }
 
@@ -171,7 +171,7 @@ const primary = "primary"
 // check sorts the replicas. The first one is s3 itself. Files of Yatagarasu also have it among the
 // replicas, beside s3 or instead of it.
 func (o *S3) check(s *section) {
-	o.Place.check(s)
+	o.Location.check(s)
 	sections := s.list("replicas")
 	lines := map[string]position{}
 	for i := range o.Replicas {
@@ -200,7 +200,7 @@ func (o *S3) check(s *section) {
 func (o *S3) takeFirst(s *section) {
 	alone := slices.ContainsFunc([]string{"bucket", "region", "endpoint", "access_key", "secret_key", "credentials_file", "anonymous", "path_style", "requester_pays", "timeout", "weight", "zone"}, s.has)
 	if !alone && len(o.Replicas) > 0 {
-		o.Place, o.Replicas = o.Replicas[0].Place, o.Replicas[1:]
+		o.Location, o.Replicas = o.Replicas[0].Location, o.Replicas[1:]
 		return
 	}
 	s.missing("bucket")
@@ -209,7 +209,7 @@ func (o *S3) takeFirst(s *section) {
 	})
 	switch {
 	case i == 0:
-		o.Place, o.Replicas = o.Replicas[0].Place, o.Replicas[1:]
+		o.Location, o.Replicas = o.Replicas[0].Location, o.Replicas[1:]
 	case i > 0:
 		s.fail("replicas", "%s is s3 itself, which is the first: leave it out or give it the lowest priority", o.Replicas[i].Name)
 	}

@@ -72,7 +72,7 @@ func (b *Bucket) checkS3Access(s *section) {
 }
 
 // names returns the names under which clients know the endpoint; nil if it has only an address.
-func (o *Place) names() []string {
+func (o *Location) names() []string {
 	if o.Endpoint == "" {
 		domain := ".amazonaws.com"
 		if strings.HasPrefix(o.Region, "cn-") {

@@ -69,11 +69,11 @@ func TestOldFileStarts(t *testing.T) {
 		t.Errorf("%+v", c.Cache)
 	}
 	want := S3{
-		Place: Place{
+		Location: Location{
 			Bucket: "acme", Region: "eu-west-1", Endpoint: "http://127.0.0.1:9000", AccessKey: "AKIA", SecretKey: "secret",
 			PathStyle: true, Timeout: 7 * time.Second,
 		},
-		Routing: ByPriority, MaxConns: 20, Care: defaultCare(),
+		Routing: ByPriority, MaxConns: 20, Protection: defaultCare(),
 	}
 	if b := c.Buckets[0]; !reflect.DeepEqual(b.S3, want) || b.Freshness.Default != 90*time.Second || b.PathPrefix != "/products" {
 		t.Errorf("%+v", b)
@@ -181,9 +181,9 @@ func TestOldReplicas(t *testing.T) {
         - {name: backup, bucket: acme-backup, region: us-east-1, priority: 2, timeout: 8}
         - {name: primary, bucket: acme, region: us-west-2, access_key: A, secret_key: S, priority: 1, timeout: 5}`
 	want := S3{
-		Place:    Place{Bucket: "acme", Region: "us-west-2", AccessKey: "A", SecretKey: "S", Timeout: 5 * time.Second},
-		Replicas: []Replica{{Name: "backup", Priority: 2, Place: Place{Bucket: "acme-backup", Region: "us-east-1", Timeout: 8 * time.Second}}},
-		Routing:  ByPriority, MaxConns: 50, Care: defaultCare(),
+		Location: Location{Bucket: "acme", Region: "us-west-2", AccessKey: "A", SecretKey: "S", Timeout: 5 * time.Second},
+		Replicas: []Replica{{Name: "backup", Priority: 2, Location: Location{Bucket: "acme-backup", Region: "us-east-1", Timeout: 8 * time.Second}}},
+		Routing:  ByPriority, MaxConns: 50, Protection: defaultCare(),
 	}
 	for _, first := range []string{"", "\n      bucket: acme\n      region: us-west-2\n      access_key: A\n      secret_key: S"} {
 		c := mustParse(t, "buckets:\n  - name: b\n    s3:"+first+replicas, environment())

@@ -543,7 +543,7 @@ func TestADiskLostByARunningProcess(t *testing.T) {
 		w.stop(lost)
 		lost.disk, lost.lives = newDisk(), true
 		w.open(lost)
-		if note := lost.state.Note(); note != (object.Note{}) || lost.floor("x") != 0 || lost.leased() {
+		if note := lost.state.Note(); note != (object.PurgeIndex{}) || lost.floor("x") != 0 || lost.leased() {
 			t.Errorf("with an empty log the state is at %+v", note)
 		}
 		w.settle(3)

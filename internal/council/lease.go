@@ -63,7 +63,7 @@ func (s *replica) renewLease() error {
 	if err != nil {
 		return err
 	}
-	if err := s.c.o.State.Await(ctx, object.Note{Council: s.own.council, Applied: got.Number}); err != nil {
+	if err := s.c.o.State.Await(ctx, object.PurgeIndex{Council: s.own.council, Applied: got.Number}); err != nil {
 		return err
 	}
 	s.c.lease.extend(s.own.council, sent, got.Lease)

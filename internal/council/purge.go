@@ -144,7 +144,7 @@ func (c *Council) Progress(ctx context.Context, id string) (*Report, error) {
 	st, err := s.askStanding(ctx)
 	if err != nil {
 		st = s.ownStanding()
-	} else if err := c.o.State.Await(ctx, object.Note{Council: s.own.council, Applied: st.Applied}); err != nil {
+	} else if err := c.o.State.Await(ctx, object.PurgeIndex{Council: s.own.council, Applied: st.Applied}); err != nil {
 		return nil, err
 	}
 	o, ok := s.machine.find(id)

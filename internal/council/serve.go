@@ -141,7 +141,7 @@ func (s *replica) handle(ctx context.Context, from string, q *request) (*answer,
 func (s *replica) applied(ctx context.Context, q *request) (*answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, q.Wait)
 	defer cancel()
-	err := s.c.o.State.Await(ctx, object.Note{Council: s.own.council, Applied: q.Number})
+	err := s.c.o.State.Await(ctx, object.PurgeIndex{Council: s.own.council, Applied: q.Number})
 	note := s.c.o.State.Note()
 	if err != nil && ctx.Err() == nil || note.Council != s.own.council {
 		return &answer{}, errors.Join(err, errOtherCouncil)

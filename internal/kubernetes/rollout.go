@@ -16,7 +16,7 @@ type Rollout struct {
 	Namespace string
 	Sets      []string      // the names of the StatefulSets
 	Selector  string        // the labels of all their pods
-	Patience  time.Duration // for each pod
+	Timeout   time.Duration // for each pod
 	Progress  io.Writer     // gets a line for each eviction and each new reason to wait
 }
 
@@ -26,7 +26,7 @@ type Rollout struct {
 func (r *Rollout) Run(ctx context.Context) error {
 	for done := false; !done; {
 		reported := ""
-		err := r.Client.retry(ctx, r.Patience, func() (err error) {
+		err := r.Client.retry(ctx, r.Timeout, func() (err error) {
 			if done, err = r.step(ctx); err != nil && err.Error() != reported {
 				reported = err.Error()
 				fmt.Fprintln(r.Progress, "waiting:", reported)
@@ -83,7 +83,7 @@ func (r *Rollout) evict(ctx context.Context, pod metadata) error {
 func (r *Rollout) Prepare(ctx context.Context) error {
 	patch := map[string]any{"spec": map[string]any{"updateStrategy": map[string]any{"rollingUpdate": nil}}}
 	for _, name := range r.Sets {
-		err := r.Client.retry(ctx, r.Patience, func() error { return r.Client.call(ctx, http.MethodPatch, r.setPath(name), patch, nil) })
+		err := r.Client.retry(ctx, r.Timeout, func() error { return r.Client.call(ctx, http.MethodPatch, r.setPath(name), patch, nil) })
 		if err != nil {
 			return err
 		}

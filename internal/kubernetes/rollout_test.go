@@ -43,7 +43,7 @@ func (z *zones) rollout(t *testing.T, patience time.Duration) *Rollout {
 	handle("PATCH "+set, z.patch)
 	handle("GET /api/v1/namespaces/n/pods", z.list)
 	handle("POST /api/v1/namespaces/n/pods/{name}/eviction", z.evict)
-	return &Rollout{Client: serve(t, api), Namespace: "n", Sets: []string{"a", "b", "c"}, Selector: "app=r", Patience: patience, Progress: io.Discard}
+	return &Rollout{Client: serve(t, api), Namespace: "n", Sets: []string{"a", "b", "c"}, Selector: "app=r", Timeout: patience, Progress: io.Discard}
 }
 
 func (z *zones) list(r *http.Request) (int, any) {

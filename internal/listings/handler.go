@@ -18,7 +18,7 @@ const (
 // Node is the node that receives the requests of the others. Safe for concurrent use.
 type Node interface {
 	ApplyListing(l *object.Listing)
-	OpenOwnList(ctx context.Context, q object.Query, onlyIfCached bool) (*object.Answer, error)
+	OpenOwnList(ctx context.Context, q object.Query, onlyIfCached bool) (*object.Result, error)
 }
 
 // Handle registers this package's paths. Only other nodes may be able to reach mux.

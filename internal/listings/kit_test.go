@@ -35,11 +35,11 @@ func (n *testNode) ApplyListing(l *object.Listing) {
 	n.applied = append(n.applied, l)
 }
 
-func (n *testNode) OpenOwnList(_ context.Context, q object.Query, _ bool) (*object.Answer, error) {
+func (n *testNode) OpenOwnList(_ context.Context, q object.Query, _ bool) (*object.Result, error) {
 	if n.isBusy {
 		return nil, object.ErrBusy
 	}
-	a := &object.Answer{Body: io.NopCloser(strings.NewReader(q.List.Prefix)), Length: int64(len(q.List.Prefix))}
+	a := &object.Result{Body: io.NopCloser(strings.NewReader(q.List.Prefix)), Length: int64(len(q.List.Prefix))}
 	a.Info.Validated = time.Now().Add(-time.Minute)
 	time.Sleep(n.s3Delay)
 	return a, nil

@@ -19,7 +19,7 @@ const maxPageWait = 10 * time.Second
 var errNoPage = errors.New("the owner has no page to send")
 
 // OpenList implements node.ListOwners. The error is object.ErrUnreachable if the node does not answer.
-func (c *Client) OpenList(ctx context.Context, node string, q object.Query, onlyIfCached bool) (*object.Answer, error) {
+func (c *Client) OpenList(ctx context.Context, node string, q object.Query, onlyIfCached bool) (*object.Result, error) {
 	p, sent := c.peer(node), time.Now()
 	switch {
 	case p == nil, p.isSilent(sent):
@@ -63,7 +63,7 @@ func (p *peer) isSilent(now time.Time) bool {
 }
 
 // readHead reads the length of a page's head, and the head.
-func readHead(from io.Reader, sent time.Time) (*object.Answer, error) {
+func readHead(from io.Reader, sent time.Time) (*object.Result, error) {
 	var length [4]byte
 	if _, err := io.ReadFull(from, length[:]); errors.Is(err, io.EOF) {
 		return nil, errNoPage

@@ -40,7 +40,7 @@ func decodeQuery(message []byte) (q object.Query, onlyIfCached bool, err error) 
 }
 
 // encodeHead encodes everything about a page but its text. Its age is that when the request arrived.
-func encodeHead(a *object.Answer, arrived time.Time) []byte {
+func encodeHead(a *object.Result, arrived time.Time) []byte {
 	dst := binary.AppendVarint(nil, int64(max(0, arrived.Sub(a.Info.Validated))))
 	dst = appendText(dst, string(a.Info.Note.Append(nil)))
 	dst = appendFlag(appendFlag(appendFlag(dst, a.Info.Replica), a.Collapsed), a.Outcome == object.Hit)
@@ -53,15 +53,15 @@ func encodeHead(a *object.Answer, arrived time.Time) []byte {
 
 // decodeHead returns an answer without a body. It counts the age from when the request was sent, so
 // that a page never seems younger than it is.
-func decodeHead(message []byte, sent time.Time) (*object.Answer, error) {
+func decodeHead(message []byte, sent time.Time) (*object.Result, error) {
 	r := reader{rest: message}
-	a := &object.Answer{Outcome: object.Miss}
+	a := &object.Result{Outcome: object.Miss}
 	a.Info.Validated = sent.Add(-r.duration())
 	note := r.bytes()
-	if len(note) != object.NoteBytes {
+	if len(note) != object.PurgeIndexBytes {
 		return nil, errMalformed
 	}
-	a.Info.Note, a.Info.Replica, a.Collapsed = object.DecodeNote(note), r.flag(), r.flag()
+	a.Info.Note, a.Info.Replica, a.Collapsed = object.DecodePurgeIndex(note), r.flag(), r.flag()
 	if r.flag() {
 		a.Outcome = object.Hit
 	}

@@ -21,7 +21,7 @@ func (b *bytesBody) Close() error {
 
 // SetBytes sets the answer's body to p, which begins at that offset of the object. The answer must
 // not be copied while its body is read.
-func (a *Answer) SetBytes(offset int64, p []byte) {
+func (a *Result) SetBytes(offset int64, p []byte) {
 	a.Offset, a.Length = offset, int64(len(p))
 	if len(p) > 0 {
 		a.inMemory.Reset(p)
@@ -31,17 +31,17 @@ func (a *Answer) SetBytes(offset int64, p []byte) {
 
 // SetBorrowedBytes is SetBytes for memory of a lender. The first Close of the body releases it. p must
 // not be empty.
-func (a *Answer) SetBorrowedBytes(offset int64, p []byte, from Lender) {
+func (a *Result) SetBorrowedBytes(offset int64, p []byte, from Lender) {
 	a.SetBytes(offset, p)
 	a.inMemory.lender = from
 }
 
 // NewAnswer returns a zero Answer for a hit whose bytes are in this node's memory. It reuses the caller's Lent
 // if there is one. The node must then keep no pointer to the ask, the answer or their context.
-func (a *Ask) NewAnswer() *Answer {
+func (a *ReadRequest) NewAnswer() *Result {
 	if a.Lent == nil {
-		return new(Answer)
+		return new(Result)
 	}
-	*a.Lent = Answer{}
+	*a.Lent = Result{}
 	return a.Lent
 }

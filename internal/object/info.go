@@ -47,7 +47,7 @@ type Info struct {
 	// Freshness counts from it (RFC 9111 §4.2.3).
 	Validated time.Time
 	// Note is the purge note from before the request to the origin.
-	Note Note
+	Note PurgeIndex
 	// Replica says that the info came from a replica other than the first, which may lag behind.
 	Replica bool
 	// Partial says that the info came from a 206, so Header lacks the checksums of the whole object.
@@ -95,7 +95,7 @@ type Pin struct {
 	Version Version
 	Size    int64
 	ETag    string
-	Note    Note
+	Note    PurgeIndex
 }
 
 // Strong is Info.Strong for a pin.
@@ -147,7 +147,7 @@ func (i *Info) Append(dst []byte) ([]byte, error) {
 	return dst, nil
 }
 
-const infoFixedBytes = 1 + 16 + 8 + 8 + 8 + NoteBytes
+const infoFixedBytes = 1 + 16 + 8 + 8 + 8 + PurgeIndexBytes
 
 // DecodeInfo decodes an info that Append has encoded. b must contain nothing else. The result
 // shares no memory with b.
@@ -162,7 +162,7 @@ func DecodeInfo(b []byte) (Info, error) {
 	i.Size = int64(binary.LittleEndian.Uint64(b[17:]))
 	i.LastModified = decodeTime(b[25:])
 	i.Validated = decodeTime(b[33:])
-	i.Note = DecodeNote(b[41:])
+	i.Note = DecodePurgeIndex(b[41:])
 	r := fieldReader{b: b[infoFixedBytes:], text: string(b[infoFixedBytes:])}
 	i.ETag = r.str()
 	n := r.uvarint()

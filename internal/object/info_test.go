@@ -15,7 +15,7 @@ func sampleInfo() Info {
 		LastModified: time.Date(2026, 3, 1, 10, 0, 0, 0, time.UTC),
 		Validated:    time.Date(2026, 3, 1, 11, 0, 0, 123456789, time.UTC),
 		Header:       []Field{{"Content-Type", "text/plain"}, {"X-Amz-Meta-Empty", ""}, {"Vary", "a"}, {"Vary", "b"}, {"X-Amz-Meta-Odd", "\x00\u20ac\xff"}},
-		Note:         Note{Council: [16]byte{1, 2, 3}, Applied: 77},
+		Note:         PurgeIndex{Council: [16]byte{1, 2, 3}, Applied: 77},
 	}
 }
 

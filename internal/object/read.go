@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Ask is a read request: from the gateway to its node, or from a node to the owner of an extent. It
+// ReadRequest is a read request: from the gateway to its node, or from a node to the owner of an extent. It
 // is immutable once passed on.
-type Ask struct {
+type ReadRequest struct {
 	Key      Key
 	HeadOnly bool  // only the info is needed; Range is ignored
 	Range    Range // with a Pin always FromTo, and within the pinned size
@@ -44,14 +44,14 @@ type Ask struct {
 	Asker string
 	// Floor is the purge that invalidated an earlier answer. The answering node must have applied
 	// it. Zero for none.
-	Floor Note
+	Floor PurgeIndex
 	// Wish holds the cache directives of the client's request; nil if it has none or the bucket
 	// ignores them.
-	Wish *Wish
+	Wish *CacheControl
 	// RequestID is only for logs.
 	RequestID string
 	// Lent is memory for the answer to a client of this process; nil if the node must allocate one.
-	Lent *Answer
+	Lent *Result
 }
 
 // Purpose says why a reader asks, where that decides how old the answer may be.
@@ -67,10 +67,10 @@ const (
 )
 
 // OnlyStored reports whether S3 must not be asked.
-func (a *Ask) OnlyStored() bool { return a.OnlyIfHave || a.Wish != nil && a.Wish.OnlyIfCached }
+func (a *ReadRequest) OnlyStored() bool { return a.OnlyIfHave || a.Wish != nil && a.Wish.OnlyIfCached }
 
 // Accepts reports whether an info has all that the reader needs.
-func (a *Ask) Accepts(info *Info) bool { return a.AcceptsPartial || !info.Partial }
+func (a *ReadRequest) Accepts(info *Info) bool { return a.AcceptsPartial || !info.Partial }
 
 // Source is where an answer's first bytes came from, from the view of the node that serves the client.
 type Source uint8
@@ -114,8 +114,8 @@ func (o Outcome) String() string {
 	return "UNKNOWN"
 }
 
-// Answer is the result of a read. The caller must close Body.
-type Answer struct {
+// Result is the result of a read. The caller must close Body.
+type Result struct {
 	// Info is the object's info. In an answer to an Ask with a Pin only the pin's fields are set.
 	Info Info
 	// Body streams the bytes [Offset, Offset+Length) of the object; nil exactly when Length is 0.
@@ -157,7 +157,7 @@ type Answer struct {
 }
 
 // InMemory reports whether the body is in memory, so that reading it cannot fail or wait.
-func (a *Answer) InMemory() bool { return a.Body == &a.inMemory }
+func (a *Result) InMemory() bool { return a.Body == &a.inMemory }
 
 // Prepared caches the header lines that a gateway sends with each answer for an object, for as long
 // as the object is in memory. Safe for concurrent use.

@@ -15,7 +15,7 @@ func TestAllocationsOfASmallAnswer(t *testing.T) {
 	const most = 13
 	o := testObject(5000)
 	client, _ := startPair(t, fromMemory(o))
-	ask, got := &object.Ask{Key: keyOf(o), RequestID: "an id", Lent: new(object.Answer)}, make([]byte, o.Size)
+	ask, got := &object.ReadRequest{Key: keyOf(o), RequestID: "an id", Lent: new(object.Result)}, make([]byte, o.Size)
 	n := testing.AllocsPerRun(500, func() {
 		a, err := client.Open(t.Context(), "owner", ask)
 		if err != nil {

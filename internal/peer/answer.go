@@ -64,7 +64,7 @@ type reply struct {
 	session *session
 	own     *answerContext
 	ctx     context.Context // the handler's, derived from own
-	ask     *object.Ask
+	ask     *object.ReadRequest
 	out     []byte       // nil until the first frame
 	left    bool         // a frame has been sent, so an error can no longer go into the head
 	blocks  bool         // the client accepts blocks
@@ -92,9 +92,9 @@ func (w *reply) release() {
 }
 
 // send writes a whole answer. It returns false if the connection must be closed.
-func (w *reply) send(a *object.Answer) bool {
+func (w *reply) send(a *object.Result) bool {
 	if a.Length >= turnBytes {
-		w.session.server.opts.Turns.Wait(w.ctx)
+		w.session.server.opts.SendGate.Wait(w.ctx)
 	}
 	if a.Length == 0 {
 		w.own.ending() // a long head is sent at once
@@ -133,7 +133,7 @@ func (w *reply) send(a *object.Answer) bool {
 
 // head writes the head. One that leaves no room for data is sent at once, from its own
 // buffer. sent is false if the connection must be closed.
-func (w *reply) head(a *object.Answer) (sent bool, err error) {
+func (w *reply) head(a *object.Result) (sent bool, err error) {
 	w.begin()
 	buf := w.session.server.buffers.get()
 	defer w.session.server.buffers.put(buf)

@@ -27,22 +27,22 @@ func TestInvalidAnswersOfTheHandler(t *testing.T) {
 	huge.Header = []object.Field{{Name: "X", Value: strings.Repeat("v", object.MaxInfoBytes)}}
 	for _, c := range []struct {
 		name string
-		give object.Answer
+		give object.Result
 		log  string
 	}{
-		{"a short body", object.Answer{Info: infoOf(o), Length: 1000, Body: io.NopCloser(io.LimitReader(o.Reader(), 999))}, "unexpected EOF"},
-		{"a long body", object.Answer{Info: infoOf(o), Length: 1000, Body: io.NopCloser(testObject(1001).Reader())}, "longer"},
-		{"no body", object.Answer{Info: infoOf(o), Length: 1000}, "unexpected EOF"},
-		{"headers that are too long", object.Answer{Info: huge, Length: 1000, Body: io.NopCloser(o.Reader())}, "larger than"},
-		{"another offset", object.Answer{Info: infoOf(o), Offset: 1, Length: 999, Body: io.NopCloser(io.NewSectionReader(o.Reader(), 1, 999))}, ""},
+		{"a short body", object.Result{Info: infoOf(o), Length: 1000, Body: io.NopCloser(io.LimitReader(o.Reader(), 999))}, "unexpected EOF"},
+		{"a long body", object.Result{Info: infoOf(o), Length: 1000, Body: io.NopCloser(testObject(1001).Reader())}, "longer"},
+		{"no body", object.Result{Info: infoOf(o), Length: 1000}, "unexpected EOF"},
+		{"headers that are too long", object.Result{Info: huge, Length: 1000, Body: io.NopCloser(o.Reader())}, "larger than"},
+		{"another offset", object.Result{Info: infoOf(o), Offset: 1, Length: 999, Body: io.NopCloser(io.NewSectionReader(o.Reader(), 1, 999))}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var log bytes.Buffer
 			s := startServer(t, ServerOptions{
 				Log:     slog.New(slog.NewTextHandler(&log, nil)),
-				Handler: handlerFunc(func(context.Context, *object.Ask) (*object.Answer, error) { return &c.give, nil }),
+				Handler: handlerFunc(func(context.Context, *object.ReadRequest) (*object.Result, error) { return &c.give, nil }),
 			})
-			a, err := startClient(t, s.Addr().String(), ClientOptions{}).Open(t.Context(), "owner", &object.Ask{Key: keyOf(o), RequestID: "r-1"})
+			a, err := startClient(t, s.Addr().String(), ClientOptions{}).Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o), RequestID: "r-1"})
 			if err == nil {
 				_, err = io.Copy(io.Discard, a.Body)
 				a.Body.Close()
@@ -79,9 +79,9 @@ func TestTheOwnerLogsFaultsWithTheRequest(t *testing.T) {
 			var log bytes.Buffer
 			s := startServer(t, ServerOptions{
 				Log:     slog.New(slog.NewTextHandler(&log, nil)),
-				Handler: handlerFunc(func(context.Context, *object.Ask) (*object.Answer, error) { return nil, c.err }),
+				Handler: handlerFunc(func(context.Context, *object.ReadRequest) (*object.Result, error) { return nil, c.err }),
 			})
-			if _, err := startClient(t, s.Addr().String(), ClientOptions{}).Open(t.Context(), "owner", &object.Ask{Key: keyOf(testObject(1)), RequestID: "r-1"}); err == nil {
+			if _, err := startClient(t, s.Addr().String(), ClientOptions{}).Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(testObject(1)), RequestID: "r-1"}); err == nil {
 				t.Error("no error")
 			}
 			s.Close()
@@ -97,10 +97,10 @@ func TestALargeHeadAndItsBody(t *testing.T) {
 	for _, headers := range []int{usualHeadBytes - 300, usualHeadBytes + 300, object.MaxInfoBytes - 500} {
 		info := infoOf(o)
 		info.Header = []object.Field{{Name: "X", Value: strings.Repeat("v", headers)}}
-		client, _ := startPair(t, func(context.Context, *object.Ask) (*object.Answer, error) {
-			return &object.Answer{Info: info, Length: o.Size, Body: io.NopCloser(o.Reader())}, nil
+		client, _ := startPair(t, func(context.Context, *object.ReadRequest) (*object.Result, error) {
+			return &object.Result{Info: info, Length: o.Size, Body: io.NopCloser(o.Reader())}, nil
 		})
-		a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -143,12 +143,12 @@ func TestWritesPerAnswer(t *testing.T) {
 	o := testObject(1 << 20)
 	s := startServer(t, ServerOptions{Listener: count, Handler: holder(o)})
 	client := startClient(t, s.Addr().String(), ClientOptions{})
-	if _, err := client.Open(t.Context(), "owner", &object.Ask{HeadOnly: true}); err != nil { // connects
+	if _, err := client.Open(t.Context(), "owner", &object.ReadRequest{HeadOnly: true}); err != nil { // connects
 		t.Fatal(err)
 	}
 	for bytes, want := range map[int64]int64{1: 1, 4 << 10: 1, 64 << 10: 1, 64<<10 + 1: 2, 1 << 20: 16} {
 		before := count.writes.Load()
-		a, err := client.Open(t.Context(), "owner", &object.Ask{Range: object.Range{Kind: object.FromTo, Last: bytes - 1}})
+		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Range: object.Range{Kind: object.FromTo, Last: bytes - 1}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -161,14 +161,14 @@ func TestWritesPerAnswer(t *testing.T) {
 
 func TestABodyOfSingleBytes(t *testing.T) {
 	o := testObject(100)
-	client, _ := startPair(t, func(context.Context, *object.Ask) (*object.Answer, error) {
+	client, _ := startPair(t, func(context.Context, *object.ReadRequest) (*object.Result, error) {
 		drops := &script{closed: make(chan struct{})}
 		for i := range o.Size {
 			drops.steps = append(drops.steps, fails(nil), gives(o, i, i+1))
 		}
-		return &object.Answer{Info: infoOf(o), Length: o.Size, Body: drops}, nil
+		return &object.Result{Info: infoOf(o), Length: o.Size, Body: drops}, nil
 	})
-	a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+	a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -211,7 +211,7 @@ func TestHandshakesAreResumed(t *testing.T) {
 	s := startServer(t, ServerOptions{Handler: holder(o)})
 	client := startClient(t, s.Addr().String(), ClientOptions{})
 	for i, want := range []bool{false, true} {
-		if _, err := client.Open(t.Context(), "owner", &object.Ask{HeadOnly: true}); err != nil {
+		if _, err := client.Open(t.Context(), "owner", &object.ReadRequest{HeadOnly: true}); err != nil {
 			t.Fatal(err)
 		}
 		conn := idleTo(t, client)
@@ -226,19 +226,19 @@ func TestHandshakesAreResumed(t *testing.T) {
 func TestMetrics(t *testing.T) {
 	o := testObject(1000)
 	set := metrics.NewSet() // a node's own: client and server together
-	s := startServer(t, ServerOptions{Metrics: set, Handler: handlerFunc(func(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+	s := startServer(t, ServerOptions{Metrics: set, Handler: handlerFunc(func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 		if ask.OnlyIfHave {
 			return nil, object.ErrNotHeld
 		}
 		return holder(o)(ctx, ask)
 	})})
 	client := startClient(t, s.Addr().String(), ClientOptions{Metrics: set})
-	a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+	a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	checkAnswer(t, a, o, 0, o.Size)
-	if _, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o), OnlyIfHave: true}); !errors.Is(err, object.ErrNotHeld) {
+	if _, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o), OnlyIfHave: true}); !errors.Is(err, object.ErrNotHeld) {
 		t.Fatal(err)
 	}
 	var page bytes.Buffer
@@ -267,7 +267,7 @@ func TestConnectTimeoutIsCountedAsUnreachable(t *testing.T) {
 		Metrics: set, ConnectTimeout: time.Millisecond,
 		Dial: func(context.Context, string, time.Duration) (net.Conn, error) { return nil, os.ErrDeadlineExceeded },
 	})
-	if _, err := client.Open(t.Context(), "owner", &object.Ask{}); !errors.Is(err, object.ErrUnreachable) {
+	if _, err := client.Open(t.Context(), "owner", &object.ReadRequest{}); !errors.Is(err, object.ErrUnreachable) {
 		t.Fatal(err)
 	}
 	var page bytes.Buffer

@@ -24,13 +24,13 @@ func BenchmarkRoundTrip(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			client, _ := startPair(b, func(context.Context, *object.Ask) (*object.Answer, error) {
-				return &object.Answer{
+			client, _ := startPair(b, func(context.Context, *object.ReadRequest) (*object.Result, error) {
+				return &object.Result{
 					Info: info, Length: size.bytes, Source: object.SourceHot, Outcome: object.Hit,
 					Body: &storedBody{SectionReader: io.NewSectionReader(bytes.NewReader(data), 0, size.bytes), of: file},
 				}, nil
 			})
-			ask := &object.Ask{Key: keyOf(o)}
+			ask := &object.ReadRequest{Key: keyOf(o)}
 			ctx, cancel := context.WithCancel(b.Context())
 			defer cancel()
 			buf := make([]byte, 128<<10) // as the gateway's

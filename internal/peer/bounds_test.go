@@ -19,7 +19,7 @@ func TestAnswersAreBounded(t *testing.T) {
 	o := testObject(1000)
 	set := metrics.NewSet()
 	begun, release := make(chan struct{}), make(chan struct{})
-	s := startServer(t, ServerOptions{MaxAnswers: most, Metrics: set, Handler: handlerFunc(func(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+	s := startServer(t, ServerOptions{MaxAnswers: most, Metrics: set, Handler: handlerFunc(func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 		if ask.RequestID == "waits" {
 			begun <- struct{}{}
 			<-release
@@ -30,7 +30,7 @@ func TestAnswersAreBounded(t *testing.T) {
 	var waiting sync.WaitGroup
 	for range most {
 		waiting.Go(func() {
-			a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o), RequestID: "waits"})
+			a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o), RequestID: "waits"})
 			if err != nil {
 				t.Error(err)
 				return
@@ -40,7 +40,7 @@ func TestAnswersAreBounded(t *testing.T) {
 		<-begun
 	}
 	for range 3 {
-		if _, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)}); !errors.Is(err, object.ErrBusy) || errors.Is(err, object.ErrUnreachable) {
+		if _, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)}); !errors.Is(err, object.ErrBusy) || errors.Is(err, object.ErrUnreachable) {
 			t.Errorf("%v, want busy", err)
 		}
 	}
@@ -49,7 +49,7 @@ func TestAnswersAreBounded(t *testing.T) {
 	}
 	close(release)
 	waiting.Wait()
-	a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+	a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +72,7 @@ func TestSlowReadersHoldSmallBuffers(t *testing.T) {
 				id.latest().sessions = nil
 				c := NewClient(ClientOptions{Self: "asker", Identity: id, Dial: p.dial, Resolve: func(string) (string, bool) { return "", true }, ClearBodies: clearBodies})
 				defer c.Close()
-				a, err := c.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+				a, err := c.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -103,14 +103,14 @@ func TestWaitingRequestsHoldNoBuffer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
 		o := testObject(100)
-		client, s := startPiped(t, func(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+		client, s := startPiped(t, func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 			<-release
 			return holder(o)(ctx, ask)
 		})
 		var asks sync.WaitGroup
 		for range 10 {
 			asks.Go(func() {
-				a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+				a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 				if err != nil {
 					t.Error(err)
 					return
@@ -135,7 +135,7 @@ func TestSlowReadersOfOtherNodesHoldSmallBuffers(t *testing.T) {
 	for _, c := range []struct{ takes, holds int64 }{{1, smallBufferBytes}, {pieceBytes, 0}, {pieceBytes + 1, 0}, {maxDataBytes, 0}} {
 		o := testObject(1 << 20)
 		client, _ := startPair(t, unstored(holder(o)))
-		a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,7 +16,7 @@ import (
 
 func TestDisconnectCancelsTheHandler(t *testing.T) {
 	waiting, woken := make(chan struct{}), make(chan error, 1)
-	client, _ := startPair(t, func(ctx context.Context, _ *object.Ask) (*object.Answer, error) {
+	client, _ := startPair(t, func(ctx context.Context, _ *object.ReadRequest) (*object.Result, error) {
 		close(waiting)
 		<-ctx.Done()
 		woken <- ctx.Err()
@@ -27,7 +27,7 @@ func TestDisconnectCancelsTheHandler(t *testing.T) {
 		<-waiting
 		cancel()
 	}()
-	if _, err := client.Open(ctx, "owner", &object.Ask{}); !errors.Is(err, context.Canceled) || errors.Is(err, object.ErrUnreachable) {
+	if _, err := client.Open(ctx, "owner", &object.ReadRequest{}); !errors.Is(err, context.Canceled) || errors.Is(err, object.ErrUnreachable) {
 		t.Errorf("the client's error after its cancel: %v", err)
 	}
 	if err := <-woken; !errors.Is(err, context.Canceled) {
@@ -37,9 +37,9 @@ func TestDisconnectCancelsTheHandler(t *testing.T) {
 
 // openScript requests o from an owner that has only the first frame. The rest of the body
 // blocks until its context ends.
-func openScript(t *testing.T, ctx context.Context, client *Client) *object.Answer {
+func openScript(t *testing.T, ctx context.Context, client *Client) *object.Result {
 	t.Helper()
-	a, err := client.Open(ctx, "owner", &object.Ask{})
+	a, err := client.Open(ctx, "owner", &object.ReadRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,8 +52,8 @@ func openScript(t *testing.T, ctx context.Context, client *Client) *object.Answe
 // hangingHandler returns one frame of a large body, then waits for its context.
 func hangingHandler(closed chan struct{}) handlerFunc {
 	o := testObject(10 << 20)
-	return func(ctx context.Context, _ *object.Ask) (*object.Answer, error) {
-		return &object.Answer{Info: infoOf(o), Length: o.Size, Body: &script{
+	return func(ctx context.Context, _ *object.ReadRequest) (*object.Result, error) {
+		return &object.Result{Info: infoOf(o), Length: o.Size, Body: &script{
 			closed: closed,
 			steps:  []func([]byte) (int, error){gives(o, 0, maxDataBytes), hangs(ctx)},
 		}}, nil
@@ -112,7 +112,7 @@ func TestAClosedClientEndsItsAnswers(t *testing.T) {
 	}
 	<-closed
 	a.Body.Close()
-	if _, err := client.Open(t.Context(), "owner", &object.Ask{}); !errors.Is(err, object.ErrUnreachable) {
+	if _, err := client.Open(t.Context(), "owner", &object.ReadRequest{}); !errors.Is(err, object.ErrUnreachable) {
 		t.Errorf("request after the client's Close: %v", err)
 	}
 }
@@ -120,8 +120,8 @@ func TestAClosedClientEndsItsAnswers(t *testing.T) {
 func TestShutdownLetsAnswersFinish(t *testing.T) {
 	o := testObject(2 * maxDataBytes)
 	begun, goOn := make(chan struct{}), make(chan struct{})
-	client, s := startPair(t, func(context.Context, *object.Ask) (*object.Answer, error) {
-		return &object.Answer{Info: infoOf(o), Length: o.Size, Body: &script{
+	client, s := startPair(t, func(context.Context, *object.ReadRequest) (*object.Result, error) {
+		return &object.Result{Info: infoOf(o), Length: o.Size, Body: &script{
 			closed: make(chan struct{}),
 			steps: []func([]byte) (int, error){gives(o, 0, maxDataBytes), func(p []byte) (int, error) {
 				close(begun)
@@ -130,7 +130,7 @@ func TestShutdownLetsAnswersFinish(t *testing.T) {
 			}},
 		}}, nil
 	})
-	a, err := client.Open(t.Context(), "owner", &object.Ask{})
+	a, err := client.Open(t.Context(), "owner", &object.ReadRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -143,7 +143,7 @@ func TestShutdownLetsAnswersFinish(t *testing.T) {
 	if err := <-down; err != nil {
 		t.Errorf("shutdown: %v", err)
 	}
-	if _, err := client.Open(t.Context(), "owner", &object.Ask{}); !errors.Is(err, object.ErrUnreachable) {
+	if _, err := client.Open(t.Context(), "owner", &object.ReadRequest{}); !errors.Is(err, object.ErrUnreachable) {
 		t.Errorf("request after the shutdown: %v", err)
 	}
 }
@@ -166,7 +166,7 @@ func TestShutdownAbortsAnswersAtItsDeadline(t *testing.T) {
 func TestPipelinedRequestsCloseTheConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		canceled := make(chan struct{})
-		s := startServer(t, ServerOptions{Listener: newPipes(), Handler: handlerFunc(func(ctx context.Context, _ *object.Ask) (*object.Answer, error) {
+		s := startServer(t, ServerOptions{Listener: newPipes(), Handler: handlerFunc(func(ctx context.Context, _ *object.ReadRequest) (*object.Result, error) {
 			<-ctx.Done()
 			close(canceled)
 			return nil, ctx.Err()
@@ -178,7 +178,7 @@ func TestPipelinedRequestsCloseTheConnection(t *testing.T) {
 		var served sync.WaitGroup
 		served.Go(session.serve)
 		served.Go(func() { _, _ = io.Copy(io.Discard, near) })
-		ask, err := appendAsk(beginFrame(nil, frameAsk), request{ask: &object.Ask{HeadOnly: true}})
+		ask, err := appendAsk(beginFrame(nil, frameAsk), request{ask: &object.ReadRequest{HeadOnly: true}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -85,7 +85,7 @@ func (t *tap) readable(o pattern.Object) (kib int64) {
 
 // unstored returns bodies that are not in a file, like those from S3.
 func unstored(h handlerFunc) handlerFunc {
-	return func(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+	return func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 		a, err := h(ctx, ask)
 		if err == nil && a.Body != nil {
 			a.Body = struct{ io.ReadCloser }{a.Body}
@@ -117,7 +117,7 @@ func TestOnlyObjectBytesAreUnencrypted(t *testing.T) {
 				wire := &tap{}
 				client := startClient(t, s.Addr().String(), ClientOptions{Dial: wire.dial, Fingerprint: "the ring's fingerprint"})
 				for range 2 { // the second on the same connection
-					a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o), RequestID: "request-1"})
+					a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o), RequestID: "request-1"})
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -146,7 +146,7 @@ func TestASmallBodyStaysInTLS(t *testing.T) {
 	wire := &tap{}
 	s := startServer(t, ServerOptions{Handler: unstored(holder(o))})
 	client := startClient(t, s.Addr().String(), ClientOptions{Dial: wire.dial})
-	a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+	a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -174,7 +174,7 @@ func TestAChangedByteOnTheWire(t *testing.T) {
 			s := startServer(t, ServerOptions{Handler: handler})
 			client := startClient(t, s.Addr().String(), ClientOptions{Dial: line.dial, Now: func() time.Time { return now }})
 			read := func() (int64, error) {
-				a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+				a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -217,7 +217,7 @@ func TestACutInTheMiddleOfClearBytes(t *testing.T) {
 				}
 				s := startServer(t, ServerOptions{Handler: handler})
 				client := startClient(t, s.Addr().String(), ClientOptions{Dial: line.dial})
-				a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+				a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -238,9 +238,9 @@ func TestBlockReadersAreBoundedByMemory(t *testing.T) {
 	o := testObject(object.ChunkBytes)
 	s := startServer(t, ServerOptions{Handler: holder(o)})
 	client := startClient(t, s.Addr().String(), ClientOptions{BufferBytes: 2 * bufferBytes})
-	var answers []*object.Answer
+	var answers []*object.Result
 	for _, held := range []int64{bufferBytes, 2 * bufferBytes, 2*bufferBytes + smallBufferBytes, 2*bufferBytes + 2*smallBufferBytes} {
-		a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -146,7 +146,7 @@ func (c *Client) fits(conn *conn) bool {
 // node gave no usable answer and the rest must come from elsewhere. Its causes are: no
 // connection, a refusal, a timeout, a malformed frame, or an internal error that the node
 // has logged.
-func (c *Client) Open(ctx context.Context, node string, ask *object.Ask) (*object.Answer, error) {
+func (c *Client) Open(ctx context.Context, node string, ask *object.ReadRequest) (*object.Result, error) {
 	c.counters.requests.Inc()
 	ctx, step := trace.Begin(ctx, trace.Peer, "ask a node")
 	step.Text(trace.Node, node)
@@ -165,7 +165,7 @@ func (c *Client) Open(ctx context.Context, node string, ask *object.Ask) (*objec
 // open sends a request on a pooled connection, and on a new one if the pooled one is stuck or
 // the other side had closed it. A node that is known to be silent gets no request, except for
 // one now and then as a probe.
-func (c *Client) open(ctx context.Context, node string, ask *object.Ask) (*object.Answer, error) {
+func (c *Client) open(ctx context.Context, node string, ask *object.ReadRequest) (*object.Result, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, unreachable(ctx, err)
 	}
@@ -207,7 +207,7 @@ const maxTries = 3
 
 // exchange sends a request and reads the head of the answer. It returns the connection to
 // the pool or closes it, unless the answer has a body, which then does so.
-func (c *Client) exchange(ctx context.Context, conn *conn, ask *object.Ask, mayResend bool) (*object.Answer, error) {
+func (c *Client) exchange(ctx context.Context, conn *conn, ask *object.ReadRequest, mayResend bool) (*object.Result, error) {
 	b := c.startPrompt(ctx, conn)
 	b.mayResend = mayResend
 	if ask.MaxSize > 0 && !conn.maxSize || ask.Ahead && !conn.partial { // it would not do what is asked
@@ -228,13 +228,13 @@ func (c *Client) exchange(ctx context.Context, conn *conn, ask *object.Ask, mayR
 	if h.err != nil {
 		return nil, h.err
 	}
-	answer := new(object.Answer)
+	answer := new(object.Result)
 	h.fill(answer, ask)
 	return answer, nil
 }
 
 // roundTrip sends a request and returns the head, checked against the request.
-func (c *Client) roundTrip(ctx context.Context, b *body, ask *object.Ask) (head, error) {
+func (c *Client) roundTrip(ctx context.Context, b *body, ask *object.ReadRequest) (head, error) {
 	r := request{ask: ask, blocks: c.acceptBlocks(b), partial: b.conn.partial}
 	if deadline, ok := ctx.Deadline(); ok {
 		r.budget = max(time.Millisecond, time.Until(deadline))

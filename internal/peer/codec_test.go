@@ -17,15 +17,15 @@ import (
 // askSamples and headSamples seed the fuzzers too.
 func askSamples(t testing.TB) [][]byte {
 	var all [][]byte
-	for _, ask := range []*object.Ask{
+	for _, ask := range []*object.ReadRequest{
 		{},
 		{Key: object.Key{Bucket: "b", Name: "a/b", Version: "v", Part: 7}, HeadOnly: true, RequestID: "r", PassedOver: true, Offer: true, Spare: true},
 		{MaxSize: 7000, Range: object.Range{Kind: object.Suffix, Last: 1}},
-		{Wish: &object.Wish{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}},
-		{Wish: &object.Wish{NoStore: true, OnlyIfCached: true, MaxStale: 5 * time.Second, MinFresh: time.Second}, Pin: &object.Pin{}},
+		{Wish: &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}},
+		{Wish: &object.CacheControl{NoStore: true, OnlyIfCached: true, MaxStale: 5 * time.Second, MinFresh: time.Second}, Pin: &object.Pin{}},
 		{
 			Key: object.Key{Bucket: "b", Name: strings.Repeat("n", object.MaxNameBytes)}, OnlyIfHave: true,
-			Range: object.Range{Kind: object.FromTo, First: 1, Last: math.MaxInt64}, Floor: object.Note{Applied: 1},
+			Range: object.Range{Kind: object.FromTo, First: 1, Last: math.MaxInt64}, Floor: object.PurgeIndex{Applied: 1},
 			Pin: &object.Pin{Size: 4, ETag: `"x"`},
 		},
 	} {
@@ -45,7 +45,7 @@ func headSamples(t testing.TB) [][]byte {
 		appendFailure(nil, &object.OriginError{Status: 404, Remembered: time.Second}),
 	}
 	for _, full := range []bool{true, false} {
-		a := &object.Answer{Info: infoOf(testObject(99)), Offset: 1, Length: 98, Source: object.SourceDisk, Stored: true, TTL: -1, Changed: full, Requested: !full, ForwardStatus: 304}
+		a := &object.Result{Info: infoOf(testObject(99)), Offset: 1, Length: 98, Source: object.SourceDisk, Stored: true, TTL: -1, Changed: full, Requested: !full, ForwardStatus: 304}
 		b, err := appendHead(nil, a, full, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -89,13 +89,13 @@ func TestTruncatedPayloads(t *testing.T) {
 func TestDecodeAskRefuses(t *testing.T) {
 	for _, c := range []struct {
 		name string
-		ask  object.Ask
+		ask  object.ReadRequest
 	}{
-		{"an unknown kind of range", object.Ask{Range: object.Range{Kind: 3}}},
-		{"a negative position", object.Ask{Range: object.Range{Kind: object.FromTo, First: -1}}},
-		{"a range that ends before it begins", object.Ask{Range: object.Range{Kind: object.FromTo, First: 5, Last: 2}}},
-		{"a negative size", object.Ask{Pin: &object.Pin{Size: -1}}},
-		{"a key part that is too long", object.Ask{Key: object.Key{Name: strings.Repeat("n", 4097)}}},
+		{"an unknown kind of range", object.ReadRequest{Range: object.Range{Kind: 3}}},
+		{"a negative position", object.ReadRequest{Range: object.Range{Kind: object.FromTo, First: -1}}},
+		{"a range that ends before it begins", object.ReadRequest{Range: object.Range{Kind: object.FromTo, First: 5, Last: 2}}},
+		{"a negative size", object.ReadRequest{Pin: &object.Pin{Size: -1}}},
+		{"a key part that is too long", object.ReadRequest{Key: object.Key{Name: strings.Repeat("n", 4097)}}},
 	} {
 		b, err := appendAsk(nil, request{ask: &c.ask})
 		if err != nil {
@@ -109,7 +109,7 @@ func TestDecodeAskRefuses(t *testing.T) {
 
 func TestTheLargestAskFitsItsFrame(t *testing.T) {
 	part := strings.Repeat("k", 4096)
-	ask := &object.Ask{
+	ask := &object.ReadRequest{
 		Key: object.Key{Bucket: part, Name: part, Version: part}, RequestID: part,
 		Pin: &object.Pin{ETag: strings.Repeat("e", maxETagBytes)},
 	}
@@ -129,7 +129,7 @@ func TestTheLargestAskFitsItsFrame(t *testing.T) {
 
 func TestTheLargestHeadAndEndFitTheirFrames(t *testing.T) {
 	info := object.Info{Header: []object.Field{{Name: "X", Value: strings.Repeat("v", object.MaxInfoBytes-200)}}}
-	b, err := appendHead(nil, &object.Answer{Info: info}, true, nil)
+	b, err := appendHead(nil, &object.Result{Info: info}, true, nil)
 	if err != nil || len(b) > maxHeadBytes || headerBytes+maxHeadBytes > bufferBytes {
 		t.Errorf("%d bytes of %d: %v", len(b), maxHeadBytes, err)
 	}
@@ -151,23 +151,23 @@ func TestHeadsThatDoNotFitTheirAsk(t *testing.T) {
 	beyond := object.Range{Kind: object.FromTo, First: object.ExtentBytes + 5, Last: object.ExtentBytes + 9}
 	for _, c := range []struct {
 		name string
-		ask  object.Ask
+		ask  object.ReadRequest
 		head head
 		want bool
 	}{
-		{"the whole", object.Ask{}, head{full: true, info: info, length: 100}, true},
-		{"its first part", object.Ask{}, head{full: true, info: info, length: 1}, true},
-		{"nothing", object.Ask{}, head{full: true, info: info}, false},
-		{"nothing of another node's extent", object.Ask{Range: beyond}, head{full: true, info: large, offset: beyond.First}, true},
-		{"nothing of what is pinned there", object.Ask{Pin: &largePin, Range: beyond}, head{info: large, offset: beyond.First}, false},
-		{"nothing of nothing", object.Ask{}, head{full: true}, true},
-		{"too much", object.Ask{}, head{full: true, info: info, length: 101}, false},
-		{"another place", object.Ask{Range: tail}, head{full: true, info: info, offset: 91, length: 9}, false},
-		{"no info", object.Ask{}, head{info: info, length: 100}, false},
-		{"bytes for HEAD", object.Ask{HeadOnly: true}, head{full: true, info: info, length: 100}, false},
-		{"the pinned version", object.Ask{Pin: &pin, Range: tail}, head{info: info, offset: 90, length: 10}, true},
-		{"another version", object.Ask{Pin: &other, Range: tail}, head{info: info, offset: 90, length: 10}, false},
-		{"a range past the end", object.Ask{Range: object.Range{Kind: object.FromTo, First: 100}}, head{full: true, info: info, offset: 100}, false},
+		{"the whole", object.ReadRequest{}, head{full: true, info: info, length: 100}, true},
+		{"its first part", object.ReadRequest{}, head{full: true, info: info, length: 1}, true},
+		{"nothing", object.ReadRequest{}, head{full: true, info: info}, false},
+		{"nothing of another node's extent", object.ReadRequest{Range: beyond}, head{full: true, info: large, offset: beyond.First}, true},
+		{"nothing of what is pinned there", object.ReadRequest{Pin: &largePin, Range: beyond}, head{info: large, offset: beyond.First}, false},
+		{"nothing of nothing", object.ReadRequest{}, head{full: true}, true},
+		{"too much", object.ReadRequest{}, head{full: true, info: info, length: 101}, false},
+		{"another place", object.ReadRequest{Range: tail}, head{full: true, info: info, offset: 91, length: 9}, false},
+		{"no info", object.ReadRequest{}, head{info: info, length: 100}, false},
+		{"bytes for HEAD", object.ReadRequest{HeadOnly: true}, head{full: true, info: info, length: 100}, false},
+		{"the pinned version", object.ReadRequest{Pin: &pin, Range: tail}, head{info: info, offset: 90, length: 10}, true},
+		{"another version", object.ReadRequest{Pin: &other, Range: tail}, head{info: info, offset: 90, length: 10}, false},
+		{"a range past the end", object.ReadRequest{Range: object.Range{Kind: object.FromTo, First: 100}}, head{full: true, info: info, offset: 100}, false},
 	} {
 		if got := c.head.fits(&c.ask); got != c.want {
 			t.Errorf("%s: fits is %v", c.name, got)
@@ -307,7 +307,7 @@ func FuzzHead(f *testing.F) {
 		if err != nil || h.err != nil {
 			return
 		}
-		again, err := appendHead(nil, &object.Answer{
+		again, err := appendHead(nil, &object.Result{
 			Info: h.info, Source: h.source, Outcome: h.outcome, Collapsed: h.collapsed,
 			Stored: h.stored, TTL: h.ttl, Offset: h.offset, Length: h.length,
 			Changed: h.changed, Requested: h.requested, ForwardStatus: h.forward,
@@ -318,6 +318,6 @@ func FuzzHead(f *testing.F) {
 		if same, err := decodeHead(again, false); err != nil || !reflect.DeepEqual(same, h) {
 			t.Errorf("head %+v becomes %+v: %v", h, same, err)
 		}
-		h.fits(&object.Ask{})
+		h.fits(&object.ReadRequest{})
 	})
 }

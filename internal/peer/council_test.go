@@ -69,7 +69,7 @@ func TestCouncilAndReadsShareAPort(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer council.Close()
-	a, err := startClient(t, addr, ClientOptions{Fingerprint: "ring-1"}).Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+	a, err := startClient(t, addr, ClientOptions{Fingerprint: "ring-1"}).Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,9 +77,9 @@ func TestCouncilAndReadsShareAPort(t *testing.T) {
 	if got := converse(t, council, "hello"); got != "asker:hello" {
 		t.Errorf("answer %q", got)
 	}
-	_, err = startClient(t, addr, ClientOptions{Fingerprint: "ring-2"}).Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+	_, err = startClient(t, addr, ClientOptions{Fingerprint: "ring-2"}).Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	checkRefused(t, err, refusedFingerprint)
-	_, err = startClient(t, addr, ClientOptions{Self: "guest", Fingerprint: "ring-1"}).Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+	_, err = startClient(t, addr, ClientOptions{Self: "guest", Fingerprint: "ring-1"}).Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	checkRefused(t, err, refusedStranger)
 	guest, err := DialCouncil(inTime(t), identity(t, "guest"), "owner", addr)
 	if err != nil {
@@ -323,7 +323,7 @@ func TestCouncilsDoNotReadFromEachOther(t *testing.T) {
 		ours.set(step.ours)
 		theirs.set(step.theirs)
 		clock.Add(int64(refusalMemory / time.Second))
-		a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 		if err == nil {
 			checkAnswer(t, a, o, 0, o.Size)
 		}
@@ -348,7 +348,7 @@ func TestAChangedCouncilInTheMiddleOfARead(t *testing.T) {
 	o := testObject(300_000)
 	s := startServer(t, ServerOptions{Handler: holder(o)})
 	client := startClient(t, s.Addr().String(), ClientOptions{CouncilID: ours.id})
-	a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+	a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,7 @@
 //
 // and then repeats
 //
-//	client: ask{object.Ask, time left}
+//	client: ask{object.ReadRequest, time left}
 //	server: head{error} | head{answer} [data{crcs, bytes}... end{error or ok}]
 //
 // While the owner waits for S3, before the head or between two frames, it sends wait{} frames

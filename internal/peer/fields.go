@@ -65,11 +65,11 @@ func (f *fields) id() (id [16]byte) {
 	return id
 }
 
-func (f *fields) note() object.Note {
-	if p := f.next(object.NoteBytes); p != nil {
-		return object.DecodeNote(p)
+func (f *fields) note() object.PurgeIndex {
+	if p := f.next(object.PurgeIndexBytes); p != nil {
+		return object.DecodePurgeIndex(p)
 	}
-	return object.Note{}
+	return object.PurgeIndex{}
 }
 
 // bytes reads a field that follows its length. A field longer than limit is bad.

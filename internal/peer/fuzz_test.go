@@ -166,7 +166,7 @@ func FuzzBody(f *testing.F) {
 // end the session, and hold no buffer at the end.
 func FuzzSession(f *testing.F) {
 	o := testObject(100_000)
-	ask := func(a *object.Ask) []byte {
+	ask := func(a *object.ReadRequest) []byte {
 		b, err := appendAsk(beginFrame(nil, frameAsk), request{ask: a, budget: time.Second})
 		if err != nil {
 			f.Fatal(err)
@@ -175,10 +175,10 @@ func FuzzSession(f *testing.F) {
 	}
 	info := infoOf(o)
 	pin := info.Pin()
-	f.Add(ask(&object.Ask{Key: keyOf(o)}), int64(0))
-	f.Add(ask(&object.Ask{Key: keyOf(o), HeadOnly: true}), int64(1))
-	f.Add(ask(&object.Ask{Key: keyOf(o), Pin: &pin, Range: object.Range{Kind: object.FromTo, First: 5, Last: 99_000}}), int64(1))
-	f.Add(append(ask(&object.Ask{Key: keyOf(o)}), ask(&object.Ask{Key: keyOf(o)})...), int64(0))
+	f.Add(ask(&object.ReadRequest{Key: keyOf(o)}), int64(0))
+	f.Add(ask(&object.ReadRequest{Key: keyOf(o), HeadOnly: true}), int64(1))
+	f.Add(ask(&object.ReadRequest{Key: keyOf(o), Pin: &pin, Range: object.Range{Kind: object.FromTo, First: 5, Last: 99_000}}), int64(1))
+	f.Add(append(ask(&object.ReadRequest{Key: keyOf(o)}), ask(&object.ReadRequest{Key: keyOf(o)})...), int64(0))
 	f.Add(beginFrame(nil, frameWait), int64(0))
 	f.Fuzz(func(t *testing.T, b []byte, budget int64) {
 		l := newPipes()

@@ -7,7 +7,7 @@ import (
 	"rookery/internal/object"
 )
 
-// head is the first part of an answer: an error, or the fields of an object.Answer
+// head is the first part of an answer: an error, or the fields of an object.Result
 // without its body.
 type head struct {
 	err       error // if set, the other fields are empty
@@ -54,7 +54,7 @@ func forwardFlags(status int) byte {
 
 // appendHead encodes the head of a successful answer. full includes the whole info. w is nil unless
 // the request was timed.
-func appendHead(dst []byte, a *object.Answer, full bool, w *waits) ([]byte, error) {
+func appendHead(dst []byte, a *object.Result, full bool, w *waits) ([]byte, error) {
 	var flags byte
 	if a.Collapsed {
 		flags |= headCollapsed
@@ -127,7 +127,7 @@ func decodeHead(b []byte, timed bool) (head, error) {
 // the first requested byte, and is not too long. It may be empty only if the first
 // requested byte belongs to another node's extent, in which case the key's owner returns
 // just the info.
-func (h *head) fits(ask *object.Ask) bool {
+func (h *head) fits(ask *object.ReadRequest) bool {
 	size := h.info.Size
 	if ask.Pin != nil {
 		if h.info.Version != ask.Pin.Version {
@@ -146,12 +146,12 @@ func (h *head) fits(ask *object.Ask) bool {
 }
 
 // fill sets a to the answer for the head, without a body.
-func (h *head) fill(a *object.Answer, ask *object.Ask) {
+func (h *head) fill(a *object.Result, ask *object.ReadRequest) {
 	info := h.info
 	if ask.Pin != nil {
 		info.Size, info.ETag = ask.Pin.Size, ask.Pin.ETag
 	}
-	*a = object.Answer{
+	*a = object.Result{
 		Info: info, Offset: h.offset, Length: h.length,
 		Source: object.SourcePeer, OwnerSource: h.source,
 		Outcome: h.outcome, Collapsed: h.collapsed, Stored: h.stored, TTL: h.ttl,

@@ -19,8 +19,8 @@ type hello struct {
 	clear                 bool   // the node wants objects' bytes unencrypted, which both must want
 	markers               bool   // the node supports failedMarked
 	observed              bool   // the node supports observed
-	maxSize               bool   // the node supports object.Ask.MaxSize
-	partial               bool   // the node supports partial infos, and object.Ask.AcceptsPartial, Ahead and Purpose
+	maxSize               bool   // the node supports object.ReadRequest.MaxSize
+	partial               bool   // the node supports partial infos, and object.ReadRequest.AcceptsPartial, Ahead and Purpose
 }
 
 const (

@@ -46,9 +46,9 @@ func withBodies(t *testing.T, clear bool) {
 var testKey = []byte("a gossip key of 32 bytes, exactly")
 
 // handlerFunc is a function as a Handler.
-type handlerFunc func(ctx context.Context, ask *object.Ask) (*object.Answer, error)
+type handlerFunc func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error)
 
-func (f handlerFunc) OpenLocal(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+func (f handlerFunc) OpenLocal(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	return f(ctx, ask)
 }
 
@@ -145,8 +145,8 @@ func keyOf(o pattern.Object) object.Key { return object.Key{Bucket: o.Bucket, Na
 // holder returns a handler that has all of o in a file.
 func holder(o pattern.Object) handlerFunc {
 	stored := sync.OnceValues(func() (*storedObject, error) { return newStoredObject(o) })
-	return func(_ context.Context, ask *object.Ask) (*object.Answer, error) {
-		a := &object.Answer{Info: infoOf(o), Source: object.SourceHot, Outcome: object.Hit}
+	return func(_ context.Context, ask *object.ReadRequest) (*object.Result, error) {
+		a := &object.Result{Info: infoOf(o), Source: object.SourceHot, Outcome: object.Hit}
 		if ask.HeadOnly {
 			return a, nil
 		}
@@ -167,7 +167,7 @@ func holder(o pattern.Object) handlerFunc {
 }
 
 // checkAnswer reads an answer to its end and checks every byte.
-func checkAnswer(t testing.TB, a *object.Answer, o pattern.Object, from, to int64) {
+func checkAnswer(t testing.TB, a *object.Result, o pattern.Object, from, to int64) {
 	t.Helper()
 	if a.Offset != from || a.Length != to-from {
 		t.Errorf("answer has bytes [%d, %d), want [%d, %d)", a.Offset, a.Offset+a.Length, from, to)

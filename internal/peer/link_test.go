@@ -102,7 +102,7 @@ func TestASmallAnswerTakesOneWriteAndOneRead(t *testing.T) {
 		const exchanges = 100
 		short := 0
 		for range exchanges {
-			a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+			a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -174,12 +174,12 @@ func (f watchFunc) watch() { f() }
 func TestShutdownSendsAHeldAnswer(t *testing.T) {
 	o := testObject(100)
 	var server atomic.Pointer[Server]
-	client, s := startPair(t, func(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+	client, s := startPair(t, func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 		server.Load().drain()
 		return fromMemory(o)(ctx, ask)
 	})
 	server.Store(s)
-	a, err := client.Open(t.Context(), "owner", &object.Ask{})
+	a, err := client.Open(t.Context(), "owner", &object.ReadRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -201,11 +201,11 @@ func TestShutdownClosesIdleConnections(t *testing.T) {
 // The owner is frozen after a prompt answer on the same connection.
 func TestASilentOwnerIsGivenUpOnASocket(t *testing.T) {
 	var asks atomic.Int64
-	s := startServer(t, ServerOptions{keepalive: time.Hour, Handler: handlerFunc(func(ctx context.Context, _ *object.Ask) (*object.Answer, error) {
+	s := startServer(t, ServerOptions{keepalive: time.Hour, Handler: handlerFunc(func(ctx context.Context, _ *object.ReadRequest) (*object.Result, error) {
 		if asks.Add(1) > 1 {
 			<-ctx.Done()
 		}
-		return &object.Answer{}, ctx.Err()
+		return &object.Result{}, ctx.Err()
 	})})
 	client := startClient(t, s.Addr().String(), ClientOptions{})
 	if err := headOf(t, client); err != nil {

@@ -35,7 +35,7 @@ func startStopped(t *testing.T) (c *Client, stopped *atomic.Bool) {
 }
 
 func headOf(t *testing.T, c *Client) error {
-	a, err := c.Open(t.Context(), "owner", &object.Ask{HeadOnly: true})
+	a, err := c.Open(t.Context(), "owner", &object.ReadRequest{HeadOnly: true})
 	if err == nil && a.Body != nil {
 		t.Error("an info has a body")
 	}
@@ -126,7 +126,7 @@ func TestACanceledProbeAllowsAnother(t *testing.T) {
 		time.Sleep(time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := client.Open(ctx, "owner", &object.Ask{HeadOnly: true}); !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := client.Open(ctx, "owner", &object.ReadRequest{HeadOnly: true}); !errors.Is(err, context.DeadlineExceeded) {
 			t.Error(err)
 		}
 		stopped.Store(false)
@@ -219,7 +219,7 @@ func TestDialIsRetriedWhileTheNodeIsAlive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		busy := make(chan struct{})
 		o := testObject(100)
-		client, _ := startPiped(t, func(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+		client, _ := startPiped(t, func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 			if ask.RequestID == "first" {
 				<-busy
 			}
@@ -227,7 +227,7 @@ func TestDialIsRetriedWhileTheNodeIsAlive(t *testing.T) {
 		})
 		var first sync.WaitGroup
 		first.Go(func() {
-			if _, err := client.Open(t.Context(), "owner", &object.Ask{HeadOnly: true, RequestID: "first"}); err != nil {
+			if _, err := client.Open(t.Context(), "owner", &object.ReadRequest{HeadOnly: true, RequestID: "first"}); err != nil {
 				t.Error(err)
 			}
 		})
@@ -256,7 +256,7 @@ func TestDialIsRetriedWhileTheNodeIsAlive(t *testing.T) {
 func TestASilentConnectionToALiveNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := testObject(100)
-		client, _ := startFrozen(t, func(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+		client, _ := startFrozen(t, func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 			switch ask.RequestID {
 			case "slow":
 				time.Sleep(12 * time.Second)
@@ -267,7 +267,7 @@ func TestASilentConnectionToALiveNode(t *testing.T) {
 		})
 		var slow sync.WaitGroup
 		slow.Go(func() {
-			a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o), RequestID: "slow"})
+			a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o), RequestID: "slow"})
 			if err != nil {
 				t.Error(err)
 				return
@@ -284,7 +284,7 @@ func TestASilentConnectionToALiveNode(t *testing.T) {
 		// There is a limit to the wait: 3 s on the pooled connection, and 15 s on a new one.
 		slow.Go(func() {
 			within(t, 18*time.Second, func() {
-				_, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o), RequestID: "never"})
+				_, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o), RequestID: "never"})
 				wantUnreachable(t, err)
 			})
 		})
@@ -301,7 +301,7 @@ func TestASilentConnectionToALiveNode(t *testing.T) {
 // request since.
 func TestASilentConnectionDoesNotMakeANodeSilent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		client, _ := startFrozen(t, func(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+		client, _ := startFrozen(t, func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 			if ask.RequestID == "never" {
 				<-ctx.Done()
 			}
@@ -310,7 +310,7 @@ func TestASilentConnectionDoesNotMakeANodeSilent(t *testing.T) {
 		var never sync.WaitGroup
 		never.Go(func() {
 			within(t, 4*time.Second, func() {
-				_, err := client.Open(t.Context(), "owner", &object.Ask{RequestID: "never"})
+				_, err := client.Open(t.Context(), "owner", &object.ReadRequest{RequestID: "never"})
 				wantUnreachable(t, err)
 			})
 		})
@@ -330,7 +330,7 @@ func TestASilentConnectionDoesNotMakeANodeSilent(t *testing.T) {
 func TestConcurrentDialsAreBounded(t *testing.T) {
 	o := testObject(100)
 	release := make(chan struct{})
-	s := startServer(t, ServerOptions{Handler: handlerFunc(func(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+	s := startServer(t, ServerOptions{Handler: handlerFunc(func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 		<-release
 		return holder(o)(ctx, ask)
 	})})
@@ -351,7 +351,7 @@ func TestConcurrentDialsAreBounded(t *testing.T) {
 			if i == crowd/2 {
 				close(release) // half of the requests are in progress: answer them, so that the others get connections
 			}
-			a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+			a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 			if err != nil {
 				t.Error(err)
 				return

@@ -17,8 +17,8 @@ func TestDeleteMarkersAreSent(t *testing.T) {
 		{Status: 405, Code: "MethodNotAllowed", DeleteMarker: true, Remembered: 1500 * time.Millisecond},
 		{Status: 404, Code: "NoSuchKey"},
 	} {
-		s := startServer(t, ServerOptions{Handler: handlerFunc(func(context.Context, *object.Ask) (*object.Answer, error) { return nil, want })})
-		_, err := startClient(t, s.Addr().String(), ClientOptions{}).Open(t.Context(), "owner", &object.Ask{})
+		s := startServer(t, ServerOptions{Handler: handlerFunc(func(context.Context, *object.ReadRequest) (*object.Result, error) { return nil, want })})
+		_, err := startClient(t, s.Addr().String(), ClientOptions{}).Open(t.Context(), "owner", &object.ReadRequest{})
 		if got, ok := errors.AsType[*object.OriginError](err); !ok || !reflect.DeepEqual(got, want) {
 			t.Errorf("got  %+v\nwant %+v", err, want)
 		}

@@ -11,11 +11,11 @@ import (
 // A node of 0.1.0 would ignore MaxSize and send a large object.
 func TestMaxSizeNeedsSupport(t *testing.T) {
 	asked := 0
-	client, _ := startPair(t, func(context.Context, *object.Ask) (*object.Answer, error) {
+	client, _ := startPair(t, func(context.Context, *object.ReadRequest) (*object.Result, error) {
 		asked++
-		return &object.Answer{}, nil
+		return &object.Result{}, nil
 	})
-	ask := &object.Ask{HeadOnly: true, MaxSize: 1}
+	ask := &object.ReadRequest{HeadOnly: true, MaxSize: 1}
 	if _, err := client.Open(t.Context(), "owner", ask); err != nil {
 		t.Fatal(err)
 	}

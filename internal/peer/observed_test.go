@@ -26,13 +26,13 @@ func TestTracesAndWaitsTravel(t *testing.T) {
 	}
 	defer func() { _ = tracer.Close(context.Background()) }()
 	remotes := make(chan trace.Remote, 1)
-	s := startServer(t, ServerOptions{Tracer: tracer, Handler: handlerFunc(func(ctx context.Context, _ *object.Ask) (*object.Answer, error) {
+	s := startServer(t, ServerOptions{Tracer: tracer, Handler: handlerFunc(func(ctx context.Context, _ *object.ReadRequest) (*object.Result, error) {
 		remotes <- trace.RemoteOf(ctx)
 		if times := trace.TimesOf(ctx); times != nil {
 			times.Add(trace.S3, 3*time.Second)
 			times.Add(trace.Place, time.Second)
 		}
-		return &object.Answer{}, nil
+		return &object.Result{}, nil
 	})})
 	client := startClient(t, s.Addr().String(), ClientOptions{})
 	span := tracer.Request(http.Header{"Tracestate": {"vendor=1"}, "Traceparent": {"00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"}}, true, "GET")
@@ -45,7 +45,7 @@ func TestTracesAndWaitsTravel(t *testing.T) {
 		{trace.Scope{Span: span}, span.TraceID()},
 		{trace.Scope{Span: span, Times: new(trace.Times)}, span.TraceID()},
 	} {
-		if _, err := client.Open(trace.With(t.Context(), &c.scope), "owner", &object.Ask{HeadOnly: true}); err != nil {
+		if _, err := client.Open(trace.With(t.Context(), &c.scope), "owner", &object.ReadRequest{HeadOnly: true}); err != nil {
 			t.Fatal(err)
 		}
 		got := <-remotes
@@ -69,11 +69,11 @@ func TestObservedNeedsSupport(t *testing.T) {
 			t.Errorf("hello with %v: %+v, %v", supported, h, err)
 		}
 	}
-	short, err := appendAsk(nil, request{ask: &object.Ask{}})
+	short, err := appendAsk(nil, request{ask: &object.ReadRequest{}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	long, err := appendAsk(nil, request{ask: &object.Ask{}, observed: observed{timed: true, remote: trace.Remote{Parent: "p", State: "s"}}})
+	long, err := appendAsk(nil, request{ask: &object.ReadRequest{}, observed: observed{timed: true, remote: trace.Remote{Parent: "p", State: "s"}}})
 	if err != nil || !bytes.HasPrefix(long, short) || len(long) == len(short) {
 		t.Errorf("%x is not %x with more fields: %v", long, short, err)
 	}

@@ -11,11 +11,11 @@ import (
 
 // A node of 0.2.0 would reject a request with one of these flags.
 func TestAcceptsPartialNeedsSupport(t *testing.T) {
-	client, _ := startPair(t, func(_ context.Context, ask *object.Ask) (*object.Answer, error) {
-		return &object.Answer{Info: object.Info{Partial: ask.AcceptsPartial}, Collapsed: ask.Ahead, Changed: ask.Purpose == object.ToRecheck}, nil
+	client, _ := startPair(t, func(_ context.Context, ask *object.ReadRequest) (*object.Result, error) {
+		return &object.Result{Info: object.Info{Partial: ask.AcceptsPartial}, Collapsed: ask.Ahead, Changed: ask.Purpose == object.ToRecheck}, nil
 	})
 	isPartial := func(accepts bool) bool {
-		a, err := client.Open(t.Context(), "owner", &object.Ask{HeadOnly: true, AcceptsPartial: accepts})
+		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{HeadOnly: true, AcceptsPartial: accepts})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -25,13 +25,13 @@ func TestAcceptsPartialNeedsSupport(t *testing.T) {
 		t.Error("the owner does not see what the reader accepts")
 	}
 	seesPurpose := func() bool {
-		a, err := client.Open(t.Context(), "owner", &object.Ask{HeadOnly: true, Purpose: object.ToRecheck})
+		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{HeadOnly: true, Purpose: object.ToRecheck})
 		return err != nil || a.Changed
 	}
 	if !seesPurpose() {
 		t.Error("the owner does not see the purpose")
 	}
-	ahead := &object.Ask{HeadOnly: true, Ahead: true}
+	ahead := &object.ReadRequest{HeadOnly: true, Ahead: true}
 	if a, err := client.Open(t.Context(), "owner", ahead); err != nil || !a.Collapsed {
 		t.Errorf("the owner does not see Ahead: %v", err)
 	}
@@ -50,13 +50,13 @@ func TestAcceptsPartialNeedsSupport(t *testing.T) {
 
 // A node of 0.2.0 would reject a partial info. An owner answers it with one only if S3 fails.
 func TestPartialFlagIsHiddenFromOlderNodes(t *testing.T) {
-	s := startServer(t, ServerOptions{Handler: handlerFunc(func(context.Context, *object.Ask) (*object.Answer, error) {
-		return &object.Answer{Info: object.Info{Partial: true}}, nil
+	s := startServer(t, ServerOptions{Handler: handlerFunc(func(context.Context, *object.ReadRequest) (*object.Result, error) {
+		return &object.Result{Info: object.Info{Partial: true}}, nil
 	})})
 	for _, supports := range []bool{false, true} {
 		w := hand(t, s)
 		self := hello{protocol: Protocol, minProtocol: MinProtocol, name: "asker", want: "owner", partial: supports}
-		ask, err := appendAsk(beginFrame(nil, frameAsk), request{ask: &object.Ask{HeadOnly: true}})
+		ask, err := appendAsk(beginFrame(nil, frameAsk), request{ask: &object.ReadRequest{HeadOnly: true}})
 		if err := errors.Join(err, w.send(endFrame(self.append(beginFrame(nil, frameHello)), 0), time.Minute)); err != nil {
 			t.Fatal(err)
 		}

@@ -21,7 +21,7 @@ func TestBodiesOfEverySize(t *testing.T) {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			o := testObject(size)
 			client, _ := startPair(t, holder(o))
-			a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+			a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -51,22 +51,22 @@ func TestRanges(t *testing.T) {
 		{object.Range{Kind: object.Suffix, Last: 5}, size - 5, size},
 		{object.Range{Kind: object.Suffix, Last: size + 1}, 0, size},
 	} {
-		a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o), Range: c.r})
+		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o), Range: c.r})
 		if err != nil {
 			t.Fatalf("%+v: %v", c.r, err)
 		}
 		checkAnswer(t, a, o, c.from, c.to)
 	}
-	_, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o), Range: object.Range{Kind: object.FromTo, First: size, Last: size}})
+	_, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o), Range: object.Range{Kind: object.FromTo, First: size, Last: size}})
 	if !errors.Is(err, object.ErrUnsatisfiableRange) {
 		t.Errorf("a range past the end: %v", err)
 	}
 }
 
 func TestEveryFieldOfARequestIsSent(t *testing.T) {
-	got := make(chan *object.Ask, 1)
+	got := make(chan *object.ReadRequest, 1)
 	deadlines := make(chan time.Duration, 1)
-	client, _ := startPair(t, func(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+	client, _ := startPair(t, func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 		got <- ask
 		if d, ok := ctx.Deadline(); ok {
 			deadlines <- time.Until(d)
@@ -75,11 +75,11 @@ func TestEveryFieldOfARequestIsSent(t *testing.T) {
 		}
 		return nil, object.ErrNotHeld
 	})
-	note := object.Note{Council: [16]byte{1, 15: 2}, Applied: 77}
-	asks := []*object.Ask{
+	note := object.PurgeIndex{Council: [16]byte{1, 15: 2}, Applied: 77}
+	asks := []*object.ReadRequest{
 		{Key: object.Key{Bucket: "b", Name: "//a/../ü\x00", Version: "3/L4kq"}},
 		{Key: object.Key{Bucket: "b", Name: "k"}, HeadOnly: true, RequestID: "req-1", Suspect: object.Version{9, 15: 8}},
-		{Key: object.Key{Bucket: "b", Name: "k"}, Wish: &object.Wish{NoStore: true, MaxAge: time.Minute, MaxStale: object.NoLimit, MinFresh: time.Second}},
+		{Key: object.Key{Bucket: "b", Name: "k"}, Wish: &object.CacheControl{NoStore: true, MaxAge: time.Minute, MaxStale: object.NoLimit, MinFresh: time.Second}},
 		{Key: object.Key{Bucket: "b", Name: "k"}, OnlyIfHave: true, PassedOver: true, Floor: note, Range: object.Range{Kind: object.Suffix, Last: 3}},
 		{
 			Key: object.Key{Bucket: "b", Name: "k"}, Range: object.Range{Kind: object.FromTo, First: 5, Last: 6},
@@ -114,30 +114,30 @@ func TestEveryFieldOfARequestIsSent(t *testing.T) {
 func TestEveryFieldOfAnAnswerIsSent(t *testing.T) {
 	o := testObject(10)
 	full := infoOf(o)
-	full.Note = object.Note{Council: [16]byte{4}, Applied: 5}
-	pinned := object.Info{Version: full.Version, Size: full.Size, ETag: full.ETag, Note: object.Note{Applied: 9}}
+	full.Note = object.PurgeIndex{Council: [16]byte{4}, Applied: 5}
+	pinned := object.Info{Version: full.Version, Size: full.Size, ETag: full.ETag, Note: object.PurgeIndex{Applied: 9}}
 	pin := full.Pin()
 	for _, c := range []struct {
 		name      string
-		ask       *object.Ask
-		give      object.Answer
+		ask       *object.ReadRequest
+		give      object.Result
 		wantInfo  object.Info
 		wantBytes bool
 	}{
-		{"head", &object.Ask{HeadOnly: true}, object.Answer{Info: full, Source: object.SourceNone, Outcome: object.Revalidated, TTL: -time.Second}, full, false},
-		{"miss", &object.Ask{}, object.Answer{Info: full, Length: 10, Source: object.SourceOrigin, Stored: true, Collapsed: true, TTL: time.Hour}, full, true},
-		{"stale", &object.Ask{}, object.Answer{Info: full, Length: 10, Source: object.SourceDisk, Outcome: object.Stale, ForwardStatus: 503}, full, true},
-		{"changed", &object.Ask{}, object.Answer{Info: full, Length: 10, Source: object.SourceOrigin, Changed: true, ForwardStatus: 200}, full, true},
-		{"requested", &object.Ask{}, object.Answer{Info: full, Length: 10, Source: object.SourceDisk, Outcome: object.Revalidated, Requested: true, ForwardStatus: 304}, full, true},
-		{"bypass", &object.Ask{}, object.Answer{Info: full, Length: 10, Source: object.SourceOrigin, Outcome: object.Bypass}, full, true},
+		{"head", &object.ReadRequest{HeadOnly: true}, object.Result{Info: full, Source: object.SourceNone, Outcome: object.Revalidated, TTL: -time.Second}, full, false},
+		{"miss", &object.ReadRequest{}, object.Result{Info: full, Length: 10, Source: object.SourceOrigin, Stored: true, Collapsed: true, TTL: time.Hour}, full, true},
+		{"stale", &object.ReadRequest{}, object.Result{Info: full, Length: 10, Source: object.SourceDisk, Outcome: object.Stale, ForwardStatus: 503}, full, true},
+		{"changed", &object.ReadRequest{}, object.Result{Info: full, Length: 10, Source: object.SourceOrigin, Changed: true, ForwardStatus: 200}, full, true},
+		{"requested", &object.ReadRequest{}, object.Result{Info: full, Length: 10, Source: object.SourceDisk, Outcome: object.Revalidated, Requested: true, ForwardStatus: 304}, full, true},
+		{"bypass", &object.ReadRequest{}, object.Result{Info: full, Length: 10, Source: object.SourceOrigin, Outcome: object.Bypass}, full, true},
 		{
-			"pinned", &object.Ask{Pin: &pin, Range: object.Range{Kind: object.FromTo, Last: 9}},
-			object.Answer{Info: pinned, Length: 10, Source: object.SourceHot, Outcome: object.Hit},
+			"pinned", &object.ReadRequest{Pin: &pin, Range: object.Range{Kind: object.FromTo, Last: 9}},
+			object.Result{Info: pinned, Length: 10, Source: object.SourceHot, Outcome: object.Hit},
 			pinned, true,
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			client, _ := startPair(t, func(context.Context, *object.Ask) (*object.Answer, error) {
+			client, _ := startPair(t, func(context.Context, *object.ReadRequest) (*object.Result, error) {
 				a := c.give
 				if c.wantBytes {
 					a.Body = io.NopCloser(o.Reader())
@@ -180,7 +180,7 @@ func TestErrorsAreSentUnchanged(t *testing.T) {
 			o := testObject(3 * maxDataBytes)
 			set := metrics.NewSet()
 			body := &script{closed: make(chan struct{})}
-			s := startServer(t, ServerOptions{Handler: handlerFunc(func(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+			s := startServer(t, ServerOptions{Handler: handlerFunc(func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 				if ask.RequestID == "at once" {
 					return nil, c.give
 				}
@@ -188,14 +188,14 @@ func TestErrorsAreSentUnchanged(t *testing.T) {
 				if ask.RequestID == "before any byte" {
 					body.steps = body.steps[1:]
 				}
-				return &object.Answer{Info: infoOf(o), Length: o.Size, Body: body}, nil
+				return &object.Result{Info: infoOf(o), Length: o.Size, Body: body}, nil
 			})})
 			client := startClient(t, s.Addr().String(), ClientOptions{Metrics: set})
 			for _, when := range []string{"at once", "before any byte"} {
-				_, err := client.Open(t.Context(), "owner", &object.Ask{RequestID: when})
+				_, err := client.Open(t.Context(), "owner", &object.ReadRequest{RequestID: when})
 				checkError(t, err, c.want)
 			}
-			a, err := client.Open(t.Context(), "owner", &object.Ask{})
+			a, err := client.Open(t.Context(), "owner", &object.ReadRequest{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -231,7 +231,7 @@ func TestConcurrentReads(t *testing.T) {
 	for range 16 {
 		wg.Go(func() {
 			for range 10 {
-				a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+				a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 				if err != nil {
 					t.Error(err)
 					return

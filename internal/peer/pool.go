@@ -14,8 +14,8 @@ type conn struct {
 	link        *link // below TLS
 	node        string
 	observed    bool         // the node supports observed
-	maxSize     bool         // the node supports object.Ask.MaxSize
-	partial     bool         // the node supports partial infos, and object.Ask.AcceptsPartial, Ahead and Purpose
+	maxSize     bool         // the node supports object.ReadRequest.MaxSize
+	partial     bool         // the node supports partial infos, and object.ReadRequest.AcceptsPartial, Ahead and Purpose
 	council     [16]byte     // this node's council at the time of the hello
 	credentials *credentials // this node's credentials when the other side was last verified
 	idleSince   time.Time

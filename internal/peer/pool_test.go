@@ -29,16 +29,16 @@ func TestConnectionsAreReused(t *testing.T) {
 	s := startServer(t, ServerOptions{Handler: holder(o)})
 	client := startClient(t, s.Addr().String(), ClientOptions{Metrics: set})
 	buf := make([]byte, o.Size)
-	for i, use := range []func(*object.Answer){
-		func(a *object.Answer) { checkAnswer(t, a, o, 0, o.Size) },
+	for i, use := range []func(*object.Result){
+		func(a *object.Result) { checkAnswer(t, a, o, 0, o.Size) },
 		// All bytes, but not the EOF after them.
-		func(a *object.Answer) {
+		func(a *object.Result) {
 			if _, err := io.ReadFull(a.Body, buf); err != nil {
 				t.Error(err)
 			}
 		},
 		// The rest is short enough to be read and discarded.
-		func(a *object.Answer) {
+		func(a *object.Result) {
 			if _, err := io.ReadFull(a.Body, buf[:o.Size-drainBytes+10]); err != nil {
 				t.Error(err)
 			}
@@ -46,13 +46,13 @@ func TestConnectionsAreReused(t *testing.T) {
 				t.Error(err)
 			}
 		},
-		func(a *object.Answer) {
+		func(a *object.Result) {
 			if n, err := io.Copy(io.Discard, a.Body); n != o.Size || err != nil {
 				t.Error(n, err)
 			}
 		},
 	} {
-		a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -61,12 +61,12 @@ func TestConnectionsAreReused(t *testing.T) {
 		tally(t, set, 1, i, 0)
 	}
 	// The rest is too long: this connection is closed, and the next request opens another.
-	a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+	a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	a.Body.Close()
-	if _, err = client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o), HeadOnly: true}); err != nil {
+	if _, err = client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o), HeadOnly: true}); err != nil {
 		t.Fatal(err)
 	}
 	tally(t, set, 2, 4, 0)
@@ -77,14 +77,14 @@ func TestAConnectionIsFreeBeforeItsLastBytesAreRead(t *testing.T) {
 	set := metrics.NewSet()
 	s := startServer(t, ServerOptions{Handler: holder(o)})
 	client := startClient(t, s.Addr().String(), ClientOptions{Metrics: set})
-	first, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+	first, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := first.Body.Read(make([]byte, 1)); err != nil {
 		t.Fatal(err)
 	}
-	second, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+	second, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +104,7 @@ func TestAConnectionClosedWhileIdleIsReplaced(t *testing.T) {
 	addr := s.Addr().String()
 	client := startClient(t, addr, ClientOptions{Metrics: set})
 	ask := func() error {
-		a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 		if err == nil {
 			checkAnswer(t, a, o, 0, o.Size)
 		}
@@ -135,7 +135,7 @@ func TestIdleConnectionsAreBounded(t *testing.T) {
 	o := testObject(10)
 	var all sync.WaitGroup
 	all.Add(5)
-	s := startServer(t, ServerOptions{Handler: handlerFunc(func(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+	s := startServer(t, ServerOptions{Handler: handlerFunc(func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 		all.Done()
 		all.Wait() // five at once, so five connections
 		return holder(o)(ctx, ask)
@@ -145,7 +145,7 @@ func TestIdleConnectionsAreBounded(t *testing.T) {
 	var asks sync.WaitGroup
 	for range 5 {
 		asks.Go(func() {
-			if _, err := client.Open(t.Context(), "owner", &object.Ask{HeadOnly: true}); err != nil {
+			if _, err := client.Open(t.Context(), "owner", &object.ReadRequest{HeadOnly: true}); err != nil {
 				t.Error(err)
 			}
 		})
@@ -172,7 +172,7 @@ func TestTooManyConnectionsAreClosed(t *testing.T) {
 	s := startServer(t, ServerOptions{Handler: hangingHandler(closed), MaxConns: 1, Metrics: set})
 	client := startClient(t, s.Addr().String(), ClientOptions{})
 	a := openScript(t, t.Context(), client)
-	if _, err := client.Open(t.Context(), "owner", &object.Ask{}); !errors.Is(err, object.ErrUnreachable) {
+	if _, err := client.Open(t.Context(), "owner", &object.ReadRequest{}); !errors.Is(err, object.ErrUnreachable) {
 		t.Errorf("error %v", err)
 	}
 	if n := count(set, "rookery_peer_connections_rejected_total"); n != 1 {

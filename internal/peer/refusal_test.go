@@ -49,7 +49,7 @@ func TestRefusals(t *testing.T) {
 				c.client(&co)
 			}
 			s := startServer(t, so)
-			_, err := startClient(t, s.Addr().String(), co).Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+			_, err := startClient(t, s.Addr().String(), co).Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 			checkRefused(t, err, c.why)
 			if n := count(set, fmt.Sprintf(`rookery_peer_refused_total{role="client",reason=%q}`, c.why)); n != 1 {
 				t.Errorf("%d refusals counted", n)
@@ -121,7 +121,7 @@ func TestNoRequestsForAWhileAfterARefusal(t *testing.T) {
 	})
 	ask := func(wantDials int) error {
 		t.Helper()
-		a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 		if err == nil {
 			checkAnswer(t, a, o, 0, o.Size)
 		}
@@ -150,7 +150,7 @@ func TestNoRequestsForAWhileAfterARefusal(t *testing.T) {
 
 func TestUnknownAddress(t *testing.T) {
 	client := startClient(t, "", ClientOptions{Resolve: func(string) (string, bool) { return "", false }})
-	if _, err := client.Open(t.Context(), "owner", &object.Ask{}); !errors.Is(err, object.ErrUnreachable) {
+	if _, err := client.Open(t.Context(), "owner", &object.ReadRequest{}); !errors.Is(err, object.ErrUnreachable) {
 		t.Errorf("error %v", err)
 	}
 }

@@ -37,12 +37,12 @@ const (
 	askPurpose   = 3 << purposeShift
 )
 
-// request is an object.Ask with what else is sent along.
+// request is an object.ReadRequest with what else is sent along.
 type request struct {
-	ask     *object.Ask
+	ask     *object.ReadRequest
 	budget  time.Duration // how long the client waits for the whole answer; 0: no limit
 	blocks  bool          // the answer may contain whole blocks, which the client verifies
-	partial bool          // the other node supports object.Ask.AcceptsPartial and Purpose
+	partial bool          // the other node supports object.ReadRequest.AcceptsPartial and Purpose
 	// observed is only sent to nodes whose hello says that they support it.
 	observed
 }
@@ -126,7 +126,7 @@ func decodeAsk(b []byte) (request, error) {
 	flags, kindByte := f.u8(), f.u8()
 	kind := object.RangeKind(kindByte &^ (askMaxSize | askPartial | askAhead | askPurpose))
 	budget := time.Duration(f.u32()) * time.Millisecond
-	ask := &object.Ask{
+	ask := &object.ReadRequest{
 		HeadOnly:   flags&askHeadOnly != 0,
 		OnlyIfHave: flags&askOnlyIfHave != 0,
 		PassedOver: flags&askPassedOver != 0,

@@ -88,7 +88,7 @@ func TestRotationUnderLoad(t *testing.T) {
 			for range 4 {
 				readers.Go(func() {
 					for over.Load() == 0 {
-						a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+						a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 						if err != nil {
 							t.Error(err)
 							return
@@ -132,7 +132,7 @@ func TestARemovedCAIsNoLongerTrusted(t *testing.T) {
 	s := startServer(t, ServerOptions{Identity: both, Handler: holder(o), Council: echo})
 	client := startClient(t, s.Addr().String(), ClientOptions{Identity: signed(t, "asker", old, ours)})
 	open := func() error {
-		a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 		if err == nil {
 			checkAnswer(t, a, o, 0, o.Size)
 		}
@@ -172,13 +172,13 @@ func TestClientDropsAnUntrustedOwner(t *testing.T) {
 	s := startServer(t, ServerOptions{Identity: signed(t, "owner", old, ours), Handler: holder(o)})
 	asker := signed(t, "asker", ours, old)
 	client := startClient(t, s.Addr().String(), ClientOptions{Identity: asker})
-	a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+	a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	checkAnswer(t, a, o, 0, o.Size)
 	asker.Adopt(signed(t, "asker", ours))
-	_, err = client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+	_, err = client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	checkRefused(t, err, refusedCertificate)
 }
 
@@ -203,18 +203,18 @@ func TestExpiredCertificateOpensNoConnection(t *testing.T) {
 	owner.latest().server = owner.serverTLS(owner.latest())
 	s := startServer(t, ServerOptions{Identity: owner, Handler: holder(o)})
 	client := startClient(t, s.Addr().String(), ClientOptions{Identity: asker})
-	a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+	a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	checkAnswer(t, a, o, 0, o.Size)
 	late.Store(true)
-	if a, err = client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)}); err != nil {
+	if a, err = client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)}); err != nil {
 		t.Fatalf("an open connection goes on: %v", err)
 	}
 	checkAnswer(t, a, o, 0, o.Size)
 	client.pool.drop(idleTo(t, client))
-	_, err = client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+	_, err = client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	checkRefused(t, err, refusedCertificate)
 }
 
@@ -230,7 +230,7 @@ func TestLabelsKeepClustersApart(t *testing.T) {
 	s := startServer(t, ServerOptions{Identity: labelled("owner", "prod"), Handler: holder(o), Council: echo})
 	for label, fits := range map[string]bool{"prod": true, "test": false, "": false} {
 		client := startClient(t, s.Addr().String(), ClientOptions{Identity: labelled("asker", label)})
-		a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 		if fits != (err == nil) {
 			t.Errorf("label %q: %v", label, err)
 		}
@@ -253,7 +253,9 @@ func TestStrangersReadNothing(t *testing.T) {
 	o := testObject(100)
 	set := metrics.NewSet()
 	p := newPKI(t)
-	asked := func(_ context.Context, ask *object.Ask) (*object.Answer, error) { return holder(o)(t.Context(), ask) }
+	asked := func(_ context.Context, ask *object.ReadRequest) (*object.Result, error) {
+		return holder(o)(t.Context(), ask)
+	}
 	s := startServer(t, ServerOptions{
 		Identity: signed(t, "owner", p), Handler: handlerFunc(asked), Metrics: set, Council: echo,
 		MaxConns: 8, MaxHandshakes: 100, Member: func(node string) bool { return node == "asker" },
@@ -276,7 +278,7 @@ func TestStrangersReadNothing(t *testing.T) {
 	good := startClient(t, addr, ClientOptions{Identity: signed(t, "asker", p)})
 	read := func() {
 		t.Helper()
-		a, err := good.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+		a, err := good.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -329,7 +331,7 @@ func TestStrangersReadNothing(t *testing.T) {
 		}
 		conn.Close()
 	}
-	_, err := startClient(t, addr, ClientOptions{Self: "guest", Identity: signed(t, "guest", p)}).Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)})
+	_, err := startClient(t, addr, ClientOptions{Self: "guest", Identity: signed(t, "guest", p)}).Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	checkRefused(t, err, refusedStranger)
 	read()
 	if n := count(set, `rookery_peer_requests_total{role="server"}`); n != 2 {

@@ -14,17 +14,17 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
-	"rookery/internal/turns"
+	"rookery/internal/sendgate"
 )
 
 // Handler answers requests from other nodes with this node's own data or from S3. It
 // never asks a third node.
 type Handler interface {
-	// OpenLocal returns an answer as object.Answer describes; the server closes the Body. ctx
+	// OpenLocal returns an answer as object.Result describes; the server closes the Body. ctx
 	// ends when the client disconnects or its time limit is over, or when the server closes.
 	// A blocked OpenLocal and a blocked Read of the Body must then return. The answer to a
 	// pinned request must have Info.Version and Info.Note. OpenLocal is called concurrently.
-	OpenLocal(ctx context.Context, ask *object.Ask) (*object.Answer, error)
+	OpenLocal(ctx context.Context, ask *object.ReadRequest) (*object.Result, error)
 }
 
 // ServerOptions configure a Server. Listener, Identity, Self, Member and Handler
@@ -61,8 +61,8 @@ type ServerOptions struct {
 	IdleTimeout   time.Duration // how long a connection may be without a request; 0: 5 min
 	ClearBodies   bool          // as ClientOptions.ClearBodies
 
-	// Turns limits how many large bodies are sent at once; nil: no limit.
-	Turns *turns.Turns
+	// SendGate limits how many large bodies are sent at once; nil: no limit.
+	SendGate *sendgate.Gate
 
 	// Tracer continues the traces of other nodes; nil: they end there.
 	Tracer  *trace.Tracer

@@ -71,7 +71,7 @@ func TestARequestLeavesAStuckConnection(t *testing.T) {
 					})
 				}
 				within(t, c.took, func() {
-					switch a, err := client.Open(t.Context(), "owner", &object.Ask{Key: keyOf(o)}); {
+					switch a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)}); {
 					case c.retries == 0:
 						wantUnreachable(t, err)
 					case err != nil:

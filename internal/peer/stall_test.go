@@ -112,8 +112,8 @@ func (m *metered) Close() error {
 
 func large(o pattern.Object, m *metered) handlerFunc {
 	m.Reader = o.Reader()
-	return func(context.Context, *object.Ask) (*object.Answer, error) {
-		return &object.Answer{Info: infoOf(o), Length: o.Size, Body: m}, nil
+	return func(context.Context, *object.ReadRequest) (*object.Result, error) {
+		return &object.Result{Info: infoOf(o), Length: o.Size, Body: m}, nil
 	}
 }
 
@@ -121,7 +121,7 @@ func TestASlowReaderHoldsTheOwnerBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o, m := testObject(8<<20), new(metered)
 		client, _ := startPiped(t, large(o, m))
-		a, err := client.Open(t.Context(), "owner", &object.Ask{})
+		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -147,7 +147,7 @@ func TestAStoppedReaderFreesTheOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o, m := testObject(8<<20), new(metered)
 		client, s := startPiped(t, large(o, m))
-		a, err := client.Open(t.Context(), "owner", &object.Ask{})
+		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -166,13 +166,13 @@ func TestAStoppedReaderFreesTheOwner(t *testing.T) {
 func TestASilentOwnerIsGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		woken := make(chan struct{})
-		client, _ := startFrozen(t, func(ctx context.Context, _ *object.Ask) (*object.Answer, error) {
+		client, _ := startFrozen(t, func(ctx context.Context, _ *object.ReadRequest) (*object.Result, error) {
 			<-ctx.Done()
 			close(woken)
 			return nil, ctx.Err()
 		})
 		within(t, 3*time.Second, func() {
-			_, err := client.Open(t.Context(), "owner", &object.Ask{})
+			_, err := client.Open(t.Context(), "owner", &object.ReadRequest{})
 			if !errors.Is(err, object.ErrUnreachable) {
 				t.Errorf("error %v", err)
 			}
@@ -186,12 +186,12 @@ func TestASilentOwnerIsGivenUp(t *testing.T) {
 func TestKeepalivesWhileTheOwnerWaitsForS3(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := testObject(3 * maxDataBytes)
-		client, _ := startPiped(t, func(context.Context, *object.Ask) (*object.Answer, error) {
+		client, _ := startPiped(t, func(context.Context, *object.ReadRequest) (*object.Result, error) {
 			time.Sleep(17 * time.Second)
-			return &object.Answer{Info: infoOf(o), Length: o.Size, Body: &slowBody{Reader: o.Reader(), by: 40 * time.Second}}, nil
+			return &object.Result{Info: infoOf(o), Length: o.Size, Body: &slowBody{Reader: o.Reader(), by: 40 * time.Second}}, nil
 		})
 		for range 2 { // the second on the same connection
-			a, err := client.Open(t.Context(), "owner", &object.Ask{})
+			a, err := client.Open(t.Context(), "owner", &object.ReadRequest{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -223,7 +223,7 @@ func (b *slowBody) Close() error { return nil }
 func TestTheHandlerGetsTheClientsDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		left := make(chan time.Duration, 1)
-		client, _ := startPiped(t, func(ctx context.Context, _ *object.Ask) (*object.Answer, error) {
+		client, _ := startPiped(t, func(ctx context.Context, _ *object.ReadRequest) (*object.Result, error) {
 			d, _ := ctx.Deadline()
 			left <- time.Until(d)
 			<-ctx.Done()
@@ -232,7 +232,7 @@ func TestTheHandlerGetsTheClientsDeadline(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
 		defer cancel()
 		within(t, 1500*time.Millisecond, func() {
-			_, err := client.Open(ctx, "owner", &object.Ask{})
+			_, err := client.Open(ctx, "owner", &object.ReadRequest{})
 			if !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("error %v", err)
 			}
@@ -261,8 +261,8 @@ func TestAnOwnerThatStopsInTheMiddle(t *testing.T) {
 func TestCloseDoesNotWaitForASlowOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := testObject(maxDataBytes + 10) // little is left, so Close would drain it
-		client, _ := startPiped(t, func(ctx context.Context, _ *object.Ask) (*object.Answer, error) {
-			return &object.Answer{Info: infoOf(o), Length: o.Size, Body: &script{
+		client, _ := startPiped(t, func(ctx context.Context, _ *object.ReadRequest) (*object.Result, error) {
+			return &object.Result{Info: infoOf(o), Length: o.Size, Body: &script{
 				closed: make(chan struct{}),
 				steps:  []func([]byte) (int, error){gives(o, 0, maxDataBytes), hangs(ctx)},
 			}}, nil
@@ -278,7 +278,7 @@ func TestCloseDoesNotWaitForASlowOwner(t *testing.T) {
 func TestIdleConnectionsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, s := startPiped(t, holder(testObject(10)))
-		if _, err := client.Open(t.Context(), "owner", &object.Ask{HeadOnly: true}); err != nil {
+		if _, err := client.Open(t.Context(), "owner", &object.ReadRequest{HeadOnly: true}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(59 * time.Second)
@@ -297,7 +297,7 @@ func TestIdleConnectionsEnd(t *testing.T) {
 func TestTheServerClosesIdleConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, s := startPiped(t, holder(testObject(10)))
-		if _, err := client.Open(t.Context(), "owner", &object.Ask{HeadOnly: true}); err != nil {
+		if _, err := client.Open(t.Context(), "owner", &object.ReadRequest{HeadOnly: true}); err != nil {
 			t.Fatal(err)
 		}
 		idleTo(t, client) // taken, and never used
@@ -335,7 +335,7 @@ func TestConnectTimeout(t *testing.T) {
 		c := NewClient(ClientOptions{Self: "asker", Identity: identity(t, "asker"), Dial: p.dial, Resolve: func(string) (string, bool) { return "", true }})
 		defer c.Close()
 		within(t, 250*time.Millisecond, func() {
-			if _, err := c.Open(t.Context(), "owner", &object.Ask{}); !errors.Is(err, object.ErrUnreachable) {
+			if _, err := c.Open(t.Context(), "owner", &object.ReadRequest{}); !errors.Is(err, object.ErrUnreachable) {
 				t.Errorf("error %v", err)
 			}
 		})

@@ -55,14 +55,14 @@ func (b *body) expect(d time.Duration, deadline time.Time) {
 
 // answer returns the answer for a head with a body. A body that is complete in its first frame is verified and kept in
 // memory, so the connection is free at once. Any other is read from the connection, and so is the error of one that fails.
-func (b *body) answer(h *head, ask *object.Ask) *object.Answer {
+func (b *body) answer(h *head, ask *object.ReadRequest) *object.Result {
 	b.left, b.length, b.key = h.length, h.length, ask.Key
 	whole := b.receiveWhole()
-	var a *object.Answer
+	var a *object.Result
 	if whole != nil && h.outcome == object.Hit && ask.Pin == nil && h.length == h.info.Size {
 		a = ask.NewAnswer()
 	} else {
-		a = new(object.Answer)
+		a = new(object.Result)
 	}
 	h.fill(a, ask)
 	if whole != nil {

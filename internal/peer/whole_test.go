@@ -15,8 +15,8 @@ import (
 // fromMemory returns a handler that has all of o in memory, and never waits.
 func fromMemory(o pattern.Object) handlerFunc {
 	info, data := infoOf(o), o.Bytes(0, o.Size)
-	return func(_ context.Context, ask *object.Ask) (*object.Answer, error) {
-		a := &object.Answer{Info: info, Source: object.SourceHot, Outcome: object.Hit}
+	return func(_ context.Context, ask *object.ReadRequest) (*object.Result, error) {
+		a := &object.Result{Info: info, Source: object.SourceHot, Outcome: object.Hit}
 		from, to, err := ask.Range.Resolve(o.Size)
 		if err == nil && !ask.HeadOnly {
 			a.SetBytes(from, data[from:to])
@@ -29,10 +29,10 @@ func fromMemory(o pattern.Object) handlerFunc {
 func TestAWholeAnswerFreesItsConnection(t *testing.T) {
 	o := testObject(maxDataBytes)
 	client, _ := startPair(t, fromMemory(o))
-	var answers []*object.Answer
+	var answers []*object.Result
 	for i, length := range []int64{1, 8000, maxHeldBytes, smallBufferBytes, smallBufferBytes + 1, maxDataBytes - 5} {
 		from := int64(i)
-		a, err := client.Open(t.Context(), "owner", &object.Ask{Range: object.Range{Kind: object.FromTo, First: from, Last: from + length - 1}})
+		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Range: object.Range{Kind: object.FromTo, First: from, Last: from + length - 1}})
 		if err != nil || !a.InMemory() || a.Length != length {
 			t.Fatalf("%d bytes: %+v, %v", length, a, err)
 		}
@@ -54,9 +54,9 @@ func TestWholeAnswersStayWithinTheMemory(t *testing.T) {
 	o := testObject(3 * smallBufferBytes)
 	s := startServer(t, ServerOptions{Handler: fromMemory(o)})
 	client := startClient(t, s.Addr().String(), ClientOptions{BufferBytes: 2 * bufferBytes})
-	var answers []*object.Answer
+	var answers []*object.Result
 	for range 5 {
-		a, err := client.Open(t.Context(), "owner", &object.Ask{})
+		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -92,7 +92,7 @@ func TestABrokenWholeAnswerGivesNoBytes(t *testing.T) {
 		raw := newCanned(bytes.Join(c.frames, nil))
 		conn := &conn{wire: wire{Conn: raw, raw: raw}, node: "owner", credentials: client.opts.Identity.latest()}
 		client.pool.add(conn)
-		a := client.start(t.Context(), conn).answer(&head{info: infoOf(o), length: o.Size}, &object.Ask{})
+		a := client.start(t.Context(), conn).answer(&head{info: infoOf(o), length: o.Size}, &object.ReadRequest{})
 		if got, err := io.ReadAll(a.Body); a.InMemory() || len(got) > 0 || !errors.Is(err, c.want) {
 			t.Errorf("%s: %d bytes and %v, want %v", name, len(got), err, c.want)
 		}
@@ -107,7 +107,7 @@ func TestABrokenWholeAnswerGivesNoBytes(t *testing.T) {
 func TestPromptAndLateAnswers(t *testing.T) {
 	o := testObject(3000)
 	contexts := make(chan context.Context, 100) // also for requests that are sent again
-	client, _ := startPair(t, func(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+	client, _ := startPair(t, func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 		contexts <- ctx
 		if ask.RequestID == "late" {
 			select {
@@ -119,7 +119,7 @@ func TestPromptAndLateAnswers(t *testing.T) {
 		return fromMemory(o)(ctx, ask)
 	})
 	for _, id := range []string{"prompt", "late", "late", "prompt", "prompt", "late"} {
-		a, err := client.Open(t.Context(), "owner", &object.Ask{RequestID: id})
+		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{RequestID: id})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -141,7 +141,7 @@ func TestCancelEndsAnUnreadBody(t *testing.T) {
 	client, _ := startPair(t, hangingHandler(closed))
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	a, err := client.Open(ctx, "owner", &object.Ask{})
+	a, err := client.Open(ctx, "owner", &object.ReadRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -152,7 +152,7 @@ func TestCancelEndsAnUnreadBody(t *testing.T) {
 	case <-time.After(10 * time.Second):
 		t.Error("the owner still answers")
 	}
-	if _, err := client.Open(ctx, "owner", &object.Ask{}); !errors.Is(err, context.Canceled) {
+	if _, err := client.Open(ctx, "owner", &object.ReadRequest{}); !errors.Is(err, context.Canceled) {
 		t.Errorf("a request after the cancel: %v", err)
 	}
 }

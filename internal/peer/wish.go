@@ -7,7 +7,7 @@ import (
 	"rookery/internal/object"
 )
 
-// The flags of an object.Wish.
+// The flags of an object.CacheControl.
 const (
 	wishNoCache      = 1 << 0
 	wishNoStore      = 1 << 1
@@ -18,7 +18,7 @@ const (
 
 // appendWish encodes the cache directives of a client's request, with durations in
 // seconds.
-func appendWish(dst []byte, w *object.Wish) []byte {
+func appendWish(dst []byte, w *object.CacheControl) []byte {
 	var flags byte
 	for _, f := range [...]struct {
 		set bool
@@ -42,10 +42,10 @@ func appendWish(dst []byte, w *object.Wish) []byte {
 }
 
 // wish decodes the directives of appendWish.
-func (f *fields) wish() *object.Wish {
+func (f *fields) wish() *object.CacheControl {
 	flags := f.u8()
 	seconds := func() time.Duration { return time.Duration(f.u32()) * time.Second }
-	w := &object.Wish{
+	w := &object.CacheControl{
 		NoCache: flags&wishNoCache != 0, NoStore: flags&wishNoStore != 0, OnlyIfCached: flags&wishOnlyIfCached != 0,
 		MaxAge: seconds(), MaxStale: seconds(), MinFresh: seconds(),
 	}

@@ -30,7 +30,7 @@ type fakeNode struct {
 	bypass map[string]bool
 }
 
-func (f *fakeNode) Open(_ context.Context, ask *object.Ask) (*object.Answer, error) {
+func (f *fakeNode) Open(_ context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.asks = append(f.asks, time.Now())
@@ -43,7 +43,7 @@ func (f *fakeNode) Open(_ context.Context, ask *object.Ask) (*object.Answer, err
 		if o.Name != name {
 			continue
 		}
-		a := &object.Answer{Info: object.Info{Size: o.Size}, Outcome: object.Miss}
+		a := &object.Result{Info: object.Info{Size: o.Size}, Outcome: object.Miss}
 		switch {
 		case f.bypass[name]:
 			a.Outcome = object.Bypass

@@ -33,11 +33,11 @@ func (t *task) listManifest(w *listWriter) error {
 
 // openManifest opens an object as for a client, but S3 must confirm that it is current.
 func (t *task) openManifest(name string) (io.ReadCloser, error) {
-	var a *object.Answer
+	var a *object.Result
 	err := t.try(func() (err error) {
-		a, err = t.node.Open(t.ctx, &object.Ask{
+		a, err = t.node.Open(t.ctx, &object.ReadRequest{
 			Key:       object.Key{Bucket: t.order.ManifestBucket, Name: name},
-			Wish:      &object.Wish{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit},
+			Wish:      &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit},
 			RequestID: "prewarm-" + t.order.ID,
 		})
 		return err

@@ -97,10 +97,10 @@ func (t *task) read(o object.Listed, isOwn owns) (result, error) {
 		if t.node.IsStored(t.key(o.Name), nil, 0) {
 			return cached, nil
 		}
-		_, got, err := t.request(&object.Ask{Key: t.key(o.Name)})
+		_, got, err := t.request(&object.ReadRequest{Key: t.key(o.Name)})
 		return got, err
 	}
-	info, got, err := t.request(&object.Ask{Key: t.key(o.Name), HeadOnly: true})
+	info, got, err := t.request(&object.ReadRequest{Key: t.key(o.Name), HeadOnly: true})
 	if err != nil || got == refused {
 		return got, err
 	}
@@ -111,7 +111,7 @@ func (t *task) read(o object.Listed, isOwn owns) (result, error) {
 		}
 		from := extent * object.ExtentBytes
 		part := object.Range{Kind: object.FromTo, First: from, Last: object.ExtentEnd(from, info.Size) - 1}
-		_, one, err := t.request(&object.Ask{Key: t.key(o.Name), Range: part})
+		_, one, err := t.request(&object.ReadRequest{Key: t.key(o.Name), Range: part})
 		if err != nil || one == refused {
 			return one, err
 		}
@@ -123,7 +123,7 @@ func (t *task) read(o object.Listed, isOwn owns) (result, error) {
 func (t *task) key(name string) object.Key { return object.Key{Bucket: t.order.Bucket, Name: name} }
 
 // request reads what ask names, as a client would, and tries again after temporary failures.
-func (t *task) request(ask *object.Ask) (info *object.Info, got result, err error) {
+func (t *task) request(ask *object.ReadRequest) (info *object.Info, got result, err error) {
 	ask.RequestID = "prewarm-" + t.order.ID
 	err = t.try(func() error {
 		own := *ask
@@ -136,7 +136,7 @@ func (t *task) request(ask *object.Ask) (info *object.Info, got result, err erro
 	return info, got, err
 }
 
-func (t *task) requestOnce(ask *object.Ask) (*object.Info, result, error) {
+func (t *task) requestOnce(ask *object.ReadRequest) (*object.Info, result, error) {
 	a, err := t.node.Open(t.ctx, ask)
 	if err != nil {
 		return nil, failed, err

@@ -18,7 +18,7 @@ import (
 // Node is what prewarming needs from its node. Safe for concurrent use.
 type Node interface {
 	// Open reads an object as for a client.
-	Open(ctx context.Context, ask *object.Ask) (*object.Answer, error)
+	Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error)
 	// List requests a page of the names with a prefix from S3. next is the token of the next page.
 	List(ctx context.Context, bucket, prefix, token string) (objects []object.Listed, next string, err error)
 	// Busy returns why clients need the node's resources, or S3's; "" if they do not.

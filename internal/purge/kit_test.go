@@ -17,7 +17,7 @@ var (
 	theirs = [16]byte{2}
 )
 
-func noted(n uint64) object.Note { return object.Note{Council: ours, Applied: n} }
+func noted(n uint64) object.PurgeIndex { return object.PurgeIndex{Council: ours, Applied: n} }
 
 func keyOf(bucket, name string) object.Key { return object.Key{Bucket: bucket, Name: name} }
 

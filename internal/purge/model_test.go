@@ -99,7 +99,7 @@ func (m *model) check(t *rapid.T) {
 	key := object.Key{Bucket: someBucket.Draw(t, "bucket"), Name: name(t), Version: rapid.SampledFrom([]string{"", "v"}).Draw(t, "version")}
 	tags := rapid.SliceOfN(someTag, 0, 2).Draw(t, "tags")
 	hard, soft, trim := m.log.over(key, tags)
-	note := object.Note{Council: m.council, Applied: rapid.Uint64Range(0, m.applied+1).Draw(t, "note")}
+	note := object.PurgeIndex{Council: m.council, Applied: rapid.Uint64Range(0, m.applied+1).Draw(t, "note")}
 	if rapid.IntRange(0, 9).Draw(t, "stranger") == 0 {
 		note.Council[1] = 1
 	}
@@ -111,14 +111,14 @@ func (m *model) check(t *rapid.T) {
 	if floor.Council != m.council || floor.Applied != hard && (hard > trim || floor.Applied > hard) {
 		t.Errorf("%v %q: floor %v, want %d (trim %d)", key, tags, floor, hard, trim)
 	}
-	if m.state.Note() != (object.Note{Council: m.council, Applied: m.applied}) {
+	if m.state.Note() != (object.PurgeIndex{Council: m.council, Applied: m.applied}) {
 		t.Errorf("note %v, want %d", m.state.Note(), m.applied)
 	}
 }
 
 // judged returns the verdict that follows from the history. Below a trim mark it is Suspect,
 // but the state may still have the floor and return Dead.
-func judged(note object.Note, council [16]byte, hard, soft, trim uint64) Verdict {
+func judged(note object.PurgeIndex, council [16]byte, hard, soft, trim uint64) Verdict {
 	n := note.Applied
 	switch {
 	case note.Council != council:

@@ -4,7 +4,7 @@ import "rookery/internal/object"
 
 // Higher returns the higher of two floors. It ignores other if that is from another council than
 // own.
-func Higher(own, other object.Note) object.Note {
+func Higher(own, other object.PurgeIndex) object.PurgeIndex {
 	if other.Council == own.Council && other.Applied > own.Applied {
 		return other
 	}
@@ -14,7 +14,7 @@ func Higher(own, other object.Note) object.Note {
 // Lower returns note, with its number lowered to limit's if both are from the same council. A
 // node does this with another node's note: the other node may have applied later purges, and the
 // objects here have not been checked against those.
-func Lower(note, limit object.Note) object.Note {
+func Lower(note, limit object.PurgeIndex) object.PurgeIndex {
 	if limit.Council == note.Council {
 		note.Applied = min(note.Applied, limit.Applied)
 	}

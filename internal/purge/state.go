@@ -48,23 +48,23 @@ type State struct {
 	recent  recent
 	moved   chan struct{} // closed and replaced when council or applied changes
 
-	note atomic.Pointer[object.Note] // council and applied, readable without mu
+	note atomic.Pointer[object.PurgeIndex] // council and applied, readable without mu
 }
 
 // NewState returns the state of a node without a council.
 func NewState() *State {
 	s := &State{buckets: make(map[string]*bucketFloors), table: new(table), moved: make(chan struct{})}
-	s.note.Store(new(object.Note))
+	s.note.Store(new(object.PurgeIndex))
 	return s
 }
 
 // Note returns the council and the highest number that is applied on this node. A fetch
 // must take the note before it sends its request to the origin.
-func (s *State) Note() object.Note { return *s.note.Load() }
+func (s *State) Note() object.PurgeIndex { return *s.note.Load() }
 
 // Known returns a pointer to the current Note. While the pointer stays the same, no
 // floor and no verdict has changed. The caller must not modify the Note.
-func (s *State) Known() *object.Note { return s.note.Load() }
+func (s *State) Known() *object.PurgeIndex { return s.note.Load() }
 
 // Apply adds an order's floors and then advances Note to its number. It ignores a number
 // that is already applied.
@@ -152,7 +152,7 @@ func (s *State) advance(number uint64) {
 
 // publish updates note and wakes the callers of Await. The caller holds mu.
 func (s *State) publish() {
-	s.note.Store(&object.Note{Council: s.council, Applied: s.applied})
+	s.note.Store(&object.PurgeIndex{Council: s.council, Applied: s.applied})
 	close(s.moved)
 	s.moved = make(chan struct{})
 }
@@ -172,7 +172,7 @@ func (s *State) Join(council [16]byte) {
 
 // Judge checks a cached object, or a cached absence, against the floors. tags may be nil
 // if there are none. The verdict is only reliable if the node held a lease before the call.
-func (s *State) Judge(key object.Key, tags Tags, note object.Note) Verdict {
+func (s *State) Judge(key object.Key, tags Tags, note object.PurgeIndex) Verdict {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if note.Council != s.council {
@@ -204,7 +204,7 @@ func (s *State) Judge(key object.Key, tags Tags, note object.Note) Verdict {
 
 // Floor returns the number of the newest hard purge that covers an object, as a note of
 // this council. Cached bytes with a lower note are dead. The number is 0 if there is none.
-func (s *State) Floor(key object.Key, tags Tags) object.Note {
+func (s *State) Floor(key object.Key, tags Tags) object.PurgeIndex {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	f := s.all
@@ -213,18 +213,18 @@ func (s *State) Floor(key object.Key, tags Tags) object.Note {
 		hard, _ := s.table.over(b.hashOf(key.Name))
 		f.hard = max(f.hard, hard)
 	}
-	return object.Note{Council: s.council, Applied: f.hard}
+	return object.PurgeIndex{Council: s.council, Applied: f.hard}
 }
 
 // DeadUnder reports whether bytes with a note are dead under a floor: the note is from the
 // same council and lower. Bytes noted by another council are checked through their info.
-func DeadUnder(note, floor object.Note) bool {
+func DeadUnder(note, floor object.PurgeIndex) bool {
 	return note.Council == floor.Council && note.Applied < floor.Applied
 }
 
 // Await waits until the floor's number is applied on this node. It returns ctx's error, or
 // ErrOtherCouncil if the floor belongs to another council.
-func (s *State) Await(ctx context.Context, floor object.Note) error {
+func (s *State) Await(ctx context.Context, floor object.PurgeIndex) error {
 	for {
 		s.mu.RLock()
 		same, there, moved := s.council == floor.Council, s.applied >= floor.Applied, s.moved

@@ -46,7 +46,7 @@ func TestAwaitEnds(t *testing.T) {
 		if err := s.Await(ctx, noted(5)); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("await a number until the deadline: %v", err)
 		}
-		if err := s.Await(t.Context(), object.Note{Council: theirs}); !errors.Is(err, ErrOtherCouncil) {
+		if err := s.Await(t.Context(), object.PurgeIndex{Council: theirs}); !errors.Is(err, ErrOtherCouncil) {
 			t.Errorf("another council: %v", err)
 		}
 		got := make(chan error, 1)
@@ -56,7 +56,7 @@ func TestAwaitEnds(t *testing.T) {
 		if err := <-got; !errors.Is(err, ErrOtherCouncil) {
 			t.Errorf("await while the council changes: %v", err)
 		}
-		go func() { got <- s.Await(t.Context(), object.Note{Council: theirs, Applied: 9}) }()
+		go func() { got <- s.Await(t.Context(), object.PurgeIndex{Council: theirs, Applied: 9}) }()
 		synctest.Wait()
 		other := NewState()
 		other.Pass(9)
@@ -121,7 +121,7 @@ func TestNotesOfAnotherCouncilAreSuspect(t *testing.T) {
 	s.Apply(9, order(false, Scope{Kind: All}))
 	old := s.Note()
 	s.Join(theirs)
-	if s.Note() != (object.Note{Council: theirs}) {
+	if s.Note() != (object.PurgeIndex{Council: theirs}) {
 		t.Errorf("note %v", s.Note())
 	}
 	if got := s.Judge(keyOf("b", "k"), nil, old); got != Suspect {
@@ -130,7 +130,7 @@ func TestNotesOfAnotherCouncilAreSuspect(t *testing.T) {
 	if got := s.Judge(keyOf("b", "k"), nil, s.Note()); got != Alive {
 		t.Errorf("noted under the new one: %d", got)
 	}
-	if DeadUnder(old, object.Note{Council: theirs, Applied: 100}) || !DeadUnder(noted(8), old) || DeadUnder(old, old) {
+	if DeadUnder(old, object.PurgeIndex{Council: theirs, Applied: 100}) || !DeadUnder(noted(8), old) || DeadUnder(old, old) {
 		t.Error("DeadUnder must be true only for lower notes of the same council")
 	}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // Untouched is UntouchedUnder for all names of a bucket.
-func (s *State) Untouched(bucket string, note object.Note) bool {
+func (s *State) Untouched(bucket string, note object.PurgeIndex) bool {
 	return s.UntouchedUnder(bucket, "", note)
 }
 
@@ -15,7 +15,7 @@ func (s *State) Untouched(bucket string, note object.Note) bool {
 // with the prefix. It is Judge for a list of names. Tag purges, trim marks, and purges whose names
 // are no longer recorded cover every prefix. The result is only reliable if the node held a lease
 // before the call.
-func (s *State) UntouchedUnder(bucket, prefix string, note object.Note) bool {
+func (s *State) UntouchedUnder(bucket, prefix string, note object.PurgeIndex) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if note.Council != s.council || note.Applied < s.all.newest() {

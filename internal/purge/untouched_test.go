@@ -49,12 +49,12 @@ func TestPurgesWithoutNamesEndAllLists(t *testing.T) {
 		s := NewState()
 		s.Apply(1, &Order{Scopes: []Scope{{Object, "b", "k"}}})
 		fill(s, maxRecent-1)
-		var before object.Note
+		var before object.PurgeIndex
 		if !s.UntouchedUnder("b", "dir/", before) || s.UntouchedUnder("b", "k", before) {
 			t.Fatal("a full record has lost a name")
 		}
 		s = lose(s)
-		if s.UntouchedUnder("b", "dir/", before) || !s.Untouched("d", before) || !s.UntouchedUnder("b", "", object.Note{Applied: 1}) {
+		if s.UntouchedUnder("b", "dir/", before) || !s.Untouched("d", before) || !s.UntouchedUnder("b", "", object.PurgeIndex{Applied: 1}) {
 			t.Errorf("%s: the wrong lists have ended", name)
 		}
 		note := s.Note()

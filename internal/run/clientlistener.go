@@ -54,7 +54,7 @@ func (n *Node) clientListener() net.Listener {
 }
 
 // patience returns the timeouts for clients. They change only with a restart.
-func (n *Node) patience() gateway.Patience {
+func (n *Node) patience() gateway.Timeouts {
 	s := &n.cfg.Server
-	return gateway.Patience{Header: s.Timeouts.Header, Idle: s.Timeouts.Idle, Stall: s.Timeouts.Stall, MinRate: s.MinRate}
+	return gateway.Timeouts{Header: s.Timeouts.Header, Idle: s.Timeouts.Idle, Stall: s.Timeouts.Stall, MinRate: s.MinRate}
 }

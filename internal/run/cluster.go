@@ -92,7 +92,7 @@ func (n *Node) servePeers(ctx context.Context) (net.Addr, error) {
 		Listener: ln, Identity: n.self, Self: n.cfg.Node.Name, Fingerprint: n.options.fingerprint, CouncilID: n.councilID,
 		Member: n.isMember, Handler: n.node, Council: n.serveCouncil, HTTP: n.serveMeshConn, StallTimeout: peerStallTimeout,
 		MaxAnswers: n.cfg.Server.MaxConcurrentRequests, MaxConns: 2 * n.cfg.Server.MaxConcurrentRequests,
-		BufferBytes: divideMemory(n.cfg.Cache.MemoryBytes).buffers, Turns: n.turns, Log: n.log, Metrics: n.metrics,
+		BufferBytes: divideMemory(n.cfg.Cache.MemoryBytes).buffers, SendGate: n.turns, Log: n.log, Metrics: n.metrics,
 		ClearBodies: n.clearBodies(), Tracer: n.tracer,
 	})
 	n.onClose("listener for other nodes", func(ctx context.Context) error {

@@ -198,7 +198,7 @@ func (n *Node) councilID() [16]byte { return n.purges.Note().Council }
 
 // isPurged reports whether a purge covers a stored record, judging by its key alone. Records
 // that only a purge by tag covers are evicted later.
-func (n *Node) isPurged(key object.Key, _ object.Version, note object.Note) bool {
+func (n *Node) isPurged(key object.Key, _ object.Version, note object.PurgeIndex) bool {
 	return n.purges.Judge(key, nil, note) == purge.Dead
 }
 

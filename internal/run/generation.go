@@ -87,8 +87,8 @@ func sameOrigin(before []config.Bucket, b *config.Bucket) bool {
 			continue
 		}
 		was, is := before[i].S3, b.S3
-		was.Care.Retry, is.Care.Retry = config.Retry{}, config.Retry{} // the node does the retries
-		was.Care.Parallel, is.Care.Parallel = 0, 0                     // and divides the fetches
+		was.Protection.Retry, is.Protection.Retry = config.Retry{}, config.Retry{} // the node does the retries
+		was.Protection.Parallel, is.Protection.Parallel = 0, 0                     // and divides the fetches
 		was, is = was.WithoutSecretsOfFiles(), is.WithoutSecretsOfFiles()
 		return reflect.DeepEqual(was, is)
 	}
@@ -133,8 +133,8 @@ func nodeBuckets(g *generation) map[string]node.Bucket {
 	for i := range g.cfg.Buckets {
 		b := &g.cfg.Buckets[i]
 		all[b.Name] = node.Bucket{
-			Origin: g.origins[b.Name], Place: b.Place(), Freshness: b.Freshness, Rules: b.Rules, Retry: node.Retry(b.S3.Care.Retry),
-			TagHeaders: b.TagHeaders, StaleWithoutLease: b.StaleWithoutLease, Lists: b.Lists, Parallel: b.S3.Care.Parallel,
+			Origin: g.origins[b.Name], Place: b.OriginID(), Freshness: b.Freshness, Rules: b.Rules, Retry: node.Retry(b.S3.Protection.Retry),
+			TagHeaders: b.TagHeaders, StaleWithoutLease: b.StaleWithoutLease, Lists: b.Lists, Parallel: b.S3.Protection.Parallel,
 		}
 	}
 	return all

@@ -57,7 +57,7 @@ func TestMissingBucketsAreReported(t *testing.T) {
 	c.reload(0, addBucket("more", "typo"))
 	missing("more", "s3.bucket")
 	c.reload(0, changeBucket(func(b *config.Bucket) {
-		b.S3.Replicas = []config.Replica{{Name: "far", Place: b.S3.Place}}
+		b.S3.Replicas = []config.Replica{{Name: "far", Location: b.S3.Location}}
 		b.S3.Replicas[0].Bucket = "typo"
 	}))
 	missing(bucket, "s3.replicas[far].bucket")

@@ -319,7 +319,7 @@ func TestAForgottenMemberIsRefused(t *testing.T) {
 			Resolve: func(string) (string, bool) { return seen.Members[0].PeerAddress, true },
 		})
 		defer client.Close()
-		_, err = client.Open(t.Context(), "rook-0", &object.Ask{Key: object.Key{Bucket: "no such", Name: "o"}, HeadOnly: true})
+		_, err = client.Open(t.Context(), "rook-0", &object.ReadRequest{Key: object.Key{Bucket: "no such", Name: "o"}, HeadOnly: true})
 		if stranger := strings.Contains(err.Error(), "not_a_member"); stranger || errors.Is(err, object.ErrUnknownBucket) {
 			return stranger
 		}

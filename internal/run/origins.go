@@ -8,15 +8,15 @@ import (
 
 // originOptions returns the settings of a bucket's S3 and of its replicas, in this order.
 func (n *Node) originOptions(b *config.Bucket) []origin.Options {
-	all := []origin.Options{n.placeOptions(b, "", &b.S3.Place)}
+	all := []origin.Options{n.placeOptions(b, "", &b.S3.Location)}
 	for i := range b.S3.Replicas {
 		r := &b.S3.Replicas[i]
-		all = append(all, n.placeOptions(b, r.Name, &r.Place))
+		all = append(all, n.placeOptions(b, r.Name, &r.Location))
 	}
 	return all
 }
 
-func (n *Node) placeOptions(b *config.Bucket, replica string, p *config.Place) origin.Options {
+func (n *Node) placeOptions(b *config.Bucket, replica string, p *config.Location) origin.Options {
 	return origin.Options{
 		Name: b.Name, Replica: replica, Bucket: p.Bucket, Prefix: b.S3.Prefix, Region: p.Region, Endpoint: p.Endpoint,
 		AccessKey: string(p.AccessKey), SecretKey: string(p.SecretKey), SessionToken: string(p.Credentials.SessionToken), Anonymous: p.Anonymous, KeysFromFile: p.Credentials.Path != "",
@@ -38,9 +38,9 @@ func (n *Node) useOrigin(o *origin.Origin) {
 
 // renewCredentials gives an origin the credentials that are in files now.
 func renewCredentials(o *origin.Origin, s *config.S3) {
-	places := []config.Place{s.Place}
+	places := []config.Location{s.Location}
 	for _, r := range s.Replicas {
-		places = append(places, r.Place)
+		places = append(places, r.Location)
 	}
 	for i, p := range places {
 		if p.Credentials.Path != "" && p.AccessKey != "" {
@@ -53,11 +53,11 @@ var routings = map[config.Routing]origin.Routing{config.ByLatency: origin.ByLate
 
 func originCare(s *config.S3) origin.Protection {
 	c := origin.Protection{
-		Breaker:     origin.Breaker(s.Care.Breaker),
-		MaxRequests: s.MaxConns, RequestsPerSecond: s.Care.RequestsPerSecond, Routing: routings[s.Routing],
+		Breaker:     origin.Breaker(s.Protection.Breaker),
+		MaxRequests: s.MaxConns, RequestsPerSecond: s.Protection.RequestsPerSecond, Routing: routings[s.Routing],
 	}
-	if s.Care.Hedge.Enabled {
-		c.Hedge = origin.Hedge{Quantile: s.Care.Hedge.Quantile, MaxExtra: s.Care.Hedge.MaxExtra}
+	if s.Protection.Hedge.Enabled {
+		c.Hedge = origin.Hedge{Quantile: s.Protection.Hedge.Quantile, MaxExtra: s.Protection.Hedge.MaxExtra}
 	}
 	return c
 }

@@ -66,7 +66,7 @@ func TestRetryAfter(t *testing.T) {
 func TestReplicaFailover(t *testing.T) {
 	second := s3test.Start(t)
 	c := newCluster(t, 2, func(cfg *config.Config, _ *run.Options) {
-		far := config.Replica{Name: "far", Priority: 2, Place: cfg.Buckets[0].S3.Place}
+		far := config.Replica{Name: "far", Priority: 2, Location: cfg.Buckets[0].S3.Location}
 		far.Endpoint = second.URL
 		cfg.Buckets[0].S3.Replicas = []config.Replica{far}
 	})
@@ -120,7 +120,7 @@ func TestReplicaInTheZoneSendsBytes(t *testing.T) {
 	second := s3test.Start(t)
 	c := newCluster(t, 2, func(cfg *config.Config, _ *run.Options) {
 		cfg.Node.Zone = "paris"
-		near := config.Replica{Name: "near", Priority: 2, Place: cfg.Buckets[0].S3.Place}
+		near := config.Replica{Name: "near", Priority: 2, Location: cfg.Buckets[0].S3.Location}
 		near.Endpoint, near.Zone = second.URL, "paris"
 		cfg.Buckets[0].S3.Replicas = []config.Replica{near}
 	})

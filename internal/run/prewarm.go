@@ -32,7 +32,7 @@ func (n *Node) openPrewarm(context.Context) error {
 // prewarmNode implements prewarm.Node.
 type prewarmNode struct{ *Node }
 
-func (n prewarmNode) Open(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+func (n prewarmNode) Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	n.turns.Wait(ctx)
 	if n.isHidden(ask.Key.Bucket) {
 		return nil, object.ErrUnknownBucket
@@ -53,7 +53,7 @@ func (n prewarmNode) List(ctx context.Context, bucket, prefix, token string) ([]
 		return nil, "", object.ErrUnknownBucket
 	}
 	q := object.Query{Key: object.Key{Bucket: bucket}, List: object.List{Prefix: prefix, Token: token, MaxKeys: object.MaxListKeys}}
-	a, err := n.node.OwnQuery(ctx, q, &object.Wish{NoCache: true, NoStore: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit})
+	a, err := n.node.OwnQuery(ctx, q, &object.CacheControl{NoCache: true, NoStore: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit})
 	if err != nil {
 		return nil, "", err
 	}

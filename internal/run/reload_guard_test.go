@@ -24,7 +24,7 @@ type gatedReader struct {
 	goOn   chan struct{}
 }
 
-func (d *gatedReader) Open(ctx context.Context, ask *object.Ask) (*object.Answer, error) {
+func (d *gatedReader) Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
 	if d.shut.Load() {
 		d.passed <- struct{}{}
 		<-d.goOn

@@ -169,9 +169,9 @@ func variant(n int) file {
 		}
 		b := &c.Buckets[0]
 		b.Freshness.Default = time.Duration(1+n%4) * time.Minute
-		b.S3.Care.Breaker.FailureThreshold += n % 5
-		b.S3.Care.Retry.MaxAttempts += n % 2
-		b.S3.Care.Hedge.Enabled = n%4 == 0
+		b.S3.Protection.Breaker.FailureThreshold += n % 5
+		b.S3.Protection.Retry.MaxAttempts += n % 2
+		b.S3.Protection.Hedge.Enabled = n%4 == 0
 		c.Server.MaxConcurrentRequests -= n
 		c.Server.Domain = [...]string{"", "s3.test"}[n%2]
 		return nil

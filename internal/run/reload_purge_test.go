@@ -19,7 +19,7 @@ func changedBuckets() map[string]file {
 		"an identity":       changeBucket(func(b *config.Bucket) { b.Identity = "renamed" }),
 		"credentials":       signedWith("KEY"),
 		"a replica": changeBucket(func(b *config.Bucket) {
-			second := config.Replica{Name: "second", Priority: 2, Place: b.S3.Place}
+			second := config.Replica{Name: "second", Priority: 2, Location: b.S3.Location}
 			second.Bucket = "other"
 			b.S3.Replicas = []config.Replica{second}
 		}),

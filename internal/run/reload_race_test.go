@@ -44,7 +44,7 @@ func raceConfig(n int) file {
 		b.Identity = [...]string{"", "", "same"}[n%3]
 		b.Lists = time.Duration(n%4) * time.Minute
 		b.Freshness.Default = time.Duration(1+n%4) * time.Hour
-		b.S3.Care.Breaker.FailureThreshold += n % 5
+		b.S3.Protection.Breaker.FailureThreshold += n % 5
 		if n%4 < 2 {
 			b.S3.Anonymous, b.S3.AccessKey, b.S3.SecretKey = false, config.Secret(fmt.Sprintf("KEY%d", n)), "secret"
 		}

@@ -34,8 +34,8 @@ import (
 	"rookery/internal/prewarm"
 	"rookery/internal/purge"
 	"rookery/internal/savings"
+	"rookery/internal/sendgate"
 	"rookery/internal/status"
-	"rookery/internal/turns"
 	"rookery/internal/writes"
 	"rookery/internal/yatagarasu/facade"
 	"rookery/node"
@@ -84,7 +84,7 @@ type Node struct {
 	// allZones is the ring of all zones if ring is that of this node's zone, and nil otherwise.
 	allZones     *ring.Ring
 	purges       *purge.State
-	turns        *turns.Turns
+	turns        *sendgate.Gate
 	node         *node.Node
 	core         *gateway.Core
 	client       *peer.Client   // nil for a node alone
@@ -152,7 +152,7 @@ func Start(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 		n.options.AccessLog = n.log
 	}
 	n.mesh = n.newMesh()
-	n.turns = turns.New(n.metrics)
+	n.turns = sendgate.New(n.metrics)
 	n.initGeneration(cfg)
 	n.reloads.setUp(n)
 	n.ring.Store(ring.Build(nil))

@@ -20,7 +20,7 @@ func TestSecretsAreNeitherLoggedNorTraced(t *testing.T) {
 	c := newCluster(t, 2, func(cfg *config.Config, o *run.Options) {
 		r.traced(1)(cfg, o)
 		cfg.Log.Slow = 1
-		place := &cfg.Buckets[0].S3.Place
+		place := &cfg.Buckets[0].S3.Location
 		place.Anonymous, place.AccessKey, place.SecretKey = false, "AKIA-s3cret", "node-s3cret"
 		o.Log = slog.New(slog.NewJSONHandler(written, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	})

@@ -27,8 +27,8 @@ func (n *Node) watchVersion(ctx context.Context, key object.Key) (isUnchanged fu
 }
 
 func (n *Node) watchCached(ctx context.Context, key object.Key) (isUnchanged func(context.Context) bool) {
-	cached, err := n.node.Open(ctx, &object.Ask{
-		Key: key, HeadOnly: true, Wish: &object.Wish{OnlyIfCached: true, MaxAge: object.NoLimit, MaxStale: math.MaxUint32 * time.Second},
+	cached, err := n.node.Open(ctx, &object.ReadRequest{
+		Key: key, HeadOnly: true, Wish: &object.CacheControl{OnlyIfCached: true, MaxAge: object.NoLimit, MaxStale: math.MaxUint32 * time.Second},
 	})
 	if err != nil || cached.Info.ETag == "" {
 		return nil

@@ -42,7 +42,7 @@ func (n *Node) sendWrite(ctx context.Context, w *object.Write) (*object.Written,
 	}
 	written, err := at.Write(ctx, w)
 	if err == nil && written.Listing != nil {
-		written.Listing.Place = now.cfg.Bucket(w.Key.Bucket).Place()
+		written.Listing.Place = now.cfg.Bucket(w.Key.Bucket).OriginID()
 		n.node.Announce(written.Listing)
 	}
 	return written, err
@@ -52,7 +52,7 @@ func (n *Node) sendWrite(ctx context.Context, w *object.Write) (*object.Written,
 func (n *Node) recheck(ctx context.Context, key object.Key) {
 	ctx, cancel := context.WithTimeout(ctx, compareFor)
 	defer cancel()
-	_, _ = n.node.Open(ctx, &object.Ask{Key: key, HeadOnly: true, AcceptsPartial: true, Purpose: object.ToRecheck})
+	_, _ = n.node.Open(ctx, &object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true, Purpose: object.ToRecheck})
 }
 
 // purgeReplaced implements node.Options.Purge.

@@ -9,8 +9,8 @@ import (
 
 // cacheControlOf parses the request's cache directives (RFC 9111 §5.2.1); nil if it has none. Without a
 // Cache-Control header, Pragma: no-cache counts as Cache-Control (§5.4).
-func cacheControlOf(r *Request) *object.Wish {
-	w := object.Wish{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+func cacheControlOf(r *Request) *object.CacheControl {
+	w := object.CacheControl{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
 	none := w
 	control := r.List("Cache-Control")
 	for name, value := range object.Directives(control) {
@@ -28,7 +28,7 @@ func cacheControlOf(r *Request) *object.Wish {
 }
 
 // setDirective adds a directive to w. Invalid numbers are ignored.
-func setDirective(w *object.Wish, name, value string) {
+func setDirective(w *object.CacheControl, name, value string) {
 	seconds, number := object.DeltaSeconds(value)
 	switch {
 	case name == "no-cache":

@@ -9,7 +9,7 @@ import (
 
 // cacheStatus writes a member of the Cache-Status list (RFC 9211 §2) for a response with that
 // status: a hit, or the reason for the request to S3 and S3's status.
-func (t *fieldText) cacheStatus(found *object.Answer, status int) {
+func (t *fieldText) cacheStatus(found *object.Result, status int) {
 	t.text("rookery; ")
 	why := forwardReason(found)
 	failed := found.Outcome == object.Stale && found.ForwardStatus != 0
@@ -40,7 +40,7 @@ func (t *fieldText) cacheStatus(found *object.Answer, status int) {
 }
 
 // forwardReason says why a cached object was requested from S3 again.
-func forwardReason(found *object.Answer) string {
+func forwardReason(found *object.Result) string {
 	if found.Requested {
 		return "request"
 	}
@@ -48,7 +48,7 @@ func forwardReason(found *object.Answer) string {
 }
 
 // storage writes whether the response was stored, and whether several requests shared one fetch.
-func (t *fieldText) storage(found *object.Answer) {
+func (t *fieldText) storage(found *object.Result) {
 	if found.Stored {
 		t.text("; stored")
 	}
@@ -59,7 +59,7 @@ func (t *fieldText) storage(found *object.Answer) {
 
 // heldInPart reports whether a response is a miss whose first bytes were in the cache
 // (RFC 9211 §2.2).
-func heldInPart(found *object.Answer) bool {
+func heldInPart(found *object.Result) bool {
 	from := found.Source
 	if from == object.SourcePeer {
 		from = found.OwnerSource
@@ -79,7 +79,7 @@ func (t *fieldText) forwarded(why string, forward, status int) {
 }
 
 // lifeOf writes how much longer the response is fresh, and its source.
-func (t *fieldText) lifeOf(found *object.Answer) {
+func (t *fieldText) lifeOf(found *object.Result) {
 	t.text("; ttl=")
 	t.number(int64(found.TTL.Seconds()))
 	if found.Source != object.SourceNone {

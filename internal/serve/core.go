@@ -15,16 +15,16 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
 	"rookery/internal/s3api"
-	"rookery/internal/turns"
+	"rookery/internal/sendgate"
 )
 
 // Reader is the Core's view of the node. It must be safe for concurrent use and return the
 // errors of the package object. The Core closes the Body of every Answer.
 type Reader interface {
-	Open(ctx context.Context, ask *object.Ask) (*object.Answer, error)
+	Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error)
 	// Query returns one of S3's documents instead of an object. In its Info only the fields that
 	// are not specific to objects are set. wish may be nil.
-	Query(ctx context.Context, q object.Query, wish *object.Wish) (*object.Answer, error)
+	Query(ctx context.Context, q object.Query, wish *object.CacheControl) (*object.Result, error)
 }
 
 // Options are the parts of a Core.
@@ -38,7 +38,7 @@ type Options struct {
 	// BufferBytes limits the memory for large copy buffers; beyond it small ones are used. 0: no limit.
 	BufferBytes int64
 	// SendGate schedules large bodies; nil: they are sent at once.
-	SendGate *turns.Turns
+	SendGate *sendgate.Gate
 	// Tracer traces a share of the requests; nil traces none.
 	Tracer *trace.Tracer
 

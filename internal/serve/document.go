@@ -56,7 +56,7 @@ func (x *Exchange) sendOwn(document string) {
 }
 
 // sendDocument answers with a document from S3.
-func (x *Exchange) sendDocument(found *object.Answer) {
+func (x *Exchange) sendDocument(found *object.Result) {
 	x.setResult(found)
 	x.Event.IsDocument = true
 	x.Status, x.body, x.length = http.StatusOK, found.Body, found.Length

@@ -8,7 +8,7 @@ import (
 
 // SetErrorPage makes the error that the handler returns have an object as its body, instead of S3's XML. The exchange
 // closes it. nil changes nothing.
-func (x *Exchange) SetErrorPage(page *object.Answer) {
+func (x *Exchange) SetErrorPage(page *object.Result) {
 	if page != nil {
 		x.drop()
 		x.page, x.body = page, page.Body

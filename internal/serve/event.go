@@ -63,7 +63,7 @@ type Audited struct {
 }
 
 // setResult records a result of the node.
-func (x *Exchange) setResult(found *object.Answer) {
+func (x *Exchange) setResult(found *object.Result) {
 	x.found = found
 	e := &x.Event
 	e.Cached, e.Size = true, found.Info.Size

@@ -21,7 +21,7 @@ type Permission struct {
 	// Revalidate says that S3 may have another version than the cache.
 	Revalidate bool
 	// Check returns an error if the client must not get this result of the node. nil allows all.
-	Check func(found *object.Answer) error
+	Check func(found *object.Result) error
 }
 
 // errNotAuthorised is the fault of a handler, so the client gets a 500 and the log gets an error.

@@ -9,7 +9,7 @@ import (
 
 // parseOperation sets x.Op. name is the object's; "" for the bucket itself.
 func (x *Exchange) parseOperation(name string) {
-	tokens := x.Bucket.Guard.TokenPlaces().Parameters
+	tokens := x.Bucket.Guard.TokenSources().Parameters
 	x.Op = s3api.Parse(&s3api.Request{Method: x.Request.Method, Name: name, Query: x.Target.Query, Tokens: tokens})
 	x.requested = x.Key()
 	if x.Op.Err == nil && x.RefusesName(x.Op.List.Prefix) {

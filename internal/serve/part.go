@@ -16,7 +16,7 @@ import (
 // returns the part's offset in the object; its bytes are then read and cached as a range of the
 // object. Both must be of the same version. If they are not, the next attempts name the two versions
 // as suspect, so that the cache confirms them with S3.
-func (q *readRequest) readPart(ctx context.Context) (*object.Answer, selection, error) {
+func (q *readRequest) readPart(ctx context.Context) (*object.Result, selection, error) {
 	var suspectPart, suspectWhole object.Version
 	for range maxOpens {
 		read := q.forNode(true, object.Range{})

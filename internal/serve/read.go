@@ -80,7 +80,7 @@ func (x *Exchange) readDocument(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var control *object.Wish
+	var control *object.CacheControl
 	if x.Bucket.ClientCacheControl {
 		control = cacheControlOf(&x.Request)
 	}
@@ -96,7 +96,7 @@ func (x *Exchange) readDocument(ctx context.Context) error {
 
 // OpenOther authorises and opens another object of the bucket than the requested one. It returns nil if there is none,
 // or if the client may not read it; such a refusal is not recorded. The caller closes the body, if there is one.
-func (x *Exchange) OpenOther(ctx context.Context, read *object.Ask) *object.Answer {
+func (x *Exchange) OpenOther(ctx context.Context, read *object.ReadRequest) *object.Result {
 	b := x.Bucket
 	request := x.Request.ForGuard(b, s3api.Right{Action: auth.Read, Name: read.Key.Name})
 	who, err := b.Guard.Authorize(ctx, &request)
@@ -123,8 +123,8 @@ func (x *Exchange) CachedInfo(ctx context.Context) (info *object.Info, isCached 
 	}
 	key := x.Key()
 	key.Part = x.Op.Part
-	anyAge := &object.Wish{OnlyIfCached: true, MaxAge: object.NoLimit, MaxStale: math.MaxUint32 * time.Second}
-	found, err := x.policy.reader.Open(ctx, &object.Ask{Key: key, HeadOnly: true, AcceptsPartial: true, Wish: anyAge})
+	anyAge := &object.CacheControl{OnlyIfCached: true, MaxAge: object.NoLimit, MaxStale: math.MaxUint32 * time.Second}
+	found, err := x.policy.reader.Open(ctx, &object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true, Wish: anyAge})
 	if err != nil {
 		return nil, !errors.Is(err, object.ErrNotHeld)
 	}

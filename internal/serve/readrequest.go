@@ -19,15 +19,15 @@ type readRequest struct {
 	rng         object.Range
 	rangeHeader string // as received, for the log
 	conditions  s3api.Conditions
-	control     *object.Wish   // nil if the bucket ignores Cache-Control of requests
-	overrides   []object.Field // header fields of the response
-	checksums   bool           // the client asked for checksums
+	control     *object.CacheControl // nil if the bucket ignores Cache-Control of requests
+	overrides   []object.Field       // header fields of the response
+	checksums   bool                 // the client asked for checksums
 	requestID   string
 	reader      Reader
 
-	first object.Ask    // the first request to the node
-	given object.Answer // memory that the node may use for its answer
-	sent  bool          // first is in use
+	first object.ReadRequest // the first request to the node
+	given object.Result      // memory that the node may use for its answer
+	sent  bool               // first is in use
 }
 
 // parse fills q from a request for an object.
@@ -56,10 +56,10 @@ func (q *readRequest) parse(r *Request, bucket *Bucket, who *auth.Identity, o *s
 	return nil
 }
 
-func (q *readRequest) forNode(headOnly bool, rng object.Range) *object.Ask {
+func (q *readRequest) forNode(headOnly bool, rng object.Range) *object.ReadRequest {
 	read := &q.first
 	if q.sent { // the node may still use it
-		read = new(object.Ask)
+		read = new(object.ReadRequest)
 	} else {
 		q.sent, read.Lent = true, &q.given
 	}
@@ -126,7 +126,7 @@ func (q *readRequest) evaluate(info *object.Info) selection {
 const maxOpens = 3
 
 // open gets the object or the part from the node.
-func (q *readRequest) open(ctx context.Context) (*object.Answer, selection, error) {
+func (q *readRequest) open(ctx context.Context) (*object.Result, selection, error) {
 	if q.key.Part != 0 {
 		return q.readPart(ctx)
 	}
@@ -137,7 +137,7 @@ func (q *readRequest) open(ctx context.Context) (*object.Answer, selection, erro
 // info alone, so that a 304 or 412 transfers no body. A range that only pins its version is opened at once,
 // so that a cold one costs a single request to S3. The selection always belongs to the info that is
 // returned with it, and if the selection has no body, neither has the result.
-func (q *readRequest) read(ctx context.Context) (*object.Answer, selection, error) {
+func (q *readRequest) read(ctx context.Context) (*object.Result, selection, error) {
 	look := q.headOnly || q.conditions.Present() && (q.rng.Kind == object.Whole || !q.conditions.OnlyPins())
 	for opens := 1; ; opens++ {
 		rng := q.rng
@@ -182,7 +182,7 @@ func (q *readRequest) read(ctx context.Context) (*object.Answer, selection, erro
 // fit evaluates the readRequest for the info that came with a body, which may be of another version than
 // the first info. It reports whether the body is what the selection needs, and closes a body that is not
 // needed.
-func (q *readRequest) fit(found *object.Answer) (selection, bool) {
+func (q *readRequest) fit(found *object.Result) (selection, bool) {
 	v := q.evaluate(&found.Info)
 	switch {
 	case !v.hasBody():
@@ -197,7 +197,7 @@ func (q *readRequest) fit(found *object.Answer) (selection, bool) {
 }
 
 // drop closes the body of a result that is sent without one.
-func drop(found *object.Answer) {
+func drop(found *object.Result) {
 	if found.Body != nil {
 		_ = found.Body.Close() // its error no longer matters
 		found.Body, found.Length = nil, 0
@@ -206,7 +206,7 @@ func drop(found *object.Answer) {
 
 // revalidate makes the node ask S3 before it uses a stored answer.
 func (q *readRequest) revalidate() {
-	control := object.Wish{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+	control := object.CacheControl{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
 	if q.control != nil {
 		control = *q.control
 	}

@@ -31,8 +31,8 @@ type Response struct {
 	length    int64         // bytes that Send will write
 	sentEarly int64         // bytes of the body that an EarlyWriter has sent
 
-	found     *object.Answer // the node's result; nil if there is none
-	page      *object.Answer // the error document that replaces the XML of an error; nil for none
+	found     *object.Result // the node's result; nil if there is none
+	page      *object.Result // the error document that replaces the XML of an error; nil for none
 	selection selection      // for responses with an object; else zero
 	overrides []object.Field
 	checksums bool // the client asked for them

@@ -61,7 +61,7 @@ func (x *Exchange) setAuthorised() {
 func (x *Exchange) SetAnswered() { x.setAnswered(nil) }
 
 // setAnswered must be called when the node has answered. found is nil after an error.
-func (x *Exchange) setAnswered(found *object.Answer) {
+func (x *Exchange) setAnswered(found *object.Result) {
 	e := &x.Event
 	if found != nil {
 		e.Answered = found.At

@@ -24,13 +24,13 @@ type Whole struct {
 // the first extent of these. The GET becomes a new run, or is closed if its first byte already has
 // one. If fetch is true, the object is small and the caller must call Fetch; other runs have a
 // goroutine of their own.
-func (t *Table) Adopt(w Whole) (r *Run, fetch bool, err error) {
+func (t *Table) Adopt(w Whole) (r *ChunkFetch, fetch bool, err error) {
 	g := target{w.Key, w.Info.Pin(), t.node.Floor(w.Key, w.Info)}
 	from, to := w.Get.Offset, w.Get.Offset+w.Get.Length
 	if w.Info.Strong() {
 		to = object.ExtentEnd(from, to)
 	}
-	own := &Run{
+	own := &ChunkFetch{
 		target: g, version: versionKey{w.Key.Hash(), w.Info.Version}, s3: w.S3, info: w.Info, changes: w.Changes, note: w.Info.Note,
 		singleGet: !w.Info.Strong(), complete: w.Complete, opened: w.Get, first: from, next: from, end: to, readers: 1,
 	}

@@ -16,14 +16,14 @@ type Part struct {
 	Key      object.Key
 	Info     *object.Info // nil except on the key's owner
 	Pin      object.Pin
-	Floor    object.Note // bytes with a lower note are dead
-	From, To int64       // bytes
+	Floor    object.PurgeIndex // bytes with a lower note are dead
+	From, To int64             // bytes
 	// OnlyStored: do not ask S3.
 	OnlyStored bool
 	// CallRun is the run of the call that the reader has waited for; nil if there was none. If
 	// this run was for the reader's first byte and failed at once, the reader fails too, because
 	// all attempts have been made.
-	CallRun *Run
+	CallRun *ChunkFetch
 }
 
 // Body reads the bytes of a Part, chunk by chunk, from the store or from runs. It has at most
@@ -40,7 +40,7 @@ type Body struct {
 	chunk      *store.Chunk  // the chunk or block run at pos if it is stored
 	fill       *fill         // the bytes at pos if they are being fetched
 	start, end int64         // of chunk or fill, in the object
-	run        *Run          // in which the reader has a place
+	run        *ChunkFetch   // in which the reader has a place
 	joined     bool          // another reader started that run
 	source     object.Source // of the first bytes
 	tries      int           // to find the chunk at pos

@@ -14,7 +14,7 @@ import (
 var ErrPurged = errors.New("the object was purged during the fetch")
 
 // Fetch fetches the chunks. Then it removes the run from the table and wakes its readers.
-func (r *Run) Fetch() {
+func (r *ChunkFetch) Fetch() {
 	err := r.fetch()
 	r.fetched.End(err)
 	t := r.table
@@ -42,7 +42,7 @@ func (r *Run) Fetch() {
 }
 
 // fetch fetches the run's chunks one after the other, for the store and for waiting readers.
-func (r *Run) fetch() error {
+func (r *ChunkFetch) fetch() error {
 	s := &stream{run: r, offset: r.first, body: r.opened}
 	defer s.close()
 	if r.opened != nil {
@@ -75,7 +75,7 @@ func (r *Run) fetch() error {
 
 // shorten ends the run before bytes that were stored after the reader looked. The run that
 // fetched them may have left the table before this one was added.
-func (r *Run) shorten() {
+func (r *ChunkFetch) shorten() {
 	if r.opened != nil || r.pin.Size <= smallBody {
 		return
 	}
@@ -110,7 +110,7 @@ const (
 )
 
 // nextStep decides what the run does after a chunk. The caller holds Table.mu.
-func (r *Run) nextStep() step {
+func (r *ChunkFetch) nextStep() step {
 	if r.readers == 0 && !r.continuesAlone() {
 		r.end = min(r.end, r.next)
 	}
@@ -125,7 +125,7 @@ func (r *Run) nextStep() step {
 
 // continuesAlone reports whether the run continues without readers: if little is left, or if
 // it reads ahead and there is enough memory. The caller holds Table.mu.
-func (r *Run) continuesAlone() bool {
+func (r *ChunkFetch) continuesAlone() bool {
 	return !r.unstored && (r.end-r.next <= r.table.finishBytes || r.readAhead && r.table.budget.HalfFree())
 }
 
@@ -133,7 +133,7 @@ func (r *Run) continuesAlone() bool {
 const readStep = 128 << 10
 
 // fetchChunk fetches and stores the run's part of the next chunk.
-func (r *Run) fetchChunk(s *stream) error {
+func (r *ChunkFetch) fetchChunk(s *stream) error {
 	t := r.table
 	// S3 is asked before memory is reserved: the request may have to wait, and other buckets
 	// need the memory.
@@ -171,7 +171,7 @@ const smallBody = store.HotMax
 
 // keep stores a complete fill and frees its buffer. If the fill cannot be stored, it stays
 // in memory for a while. took is how long its bytes took to arrive.
-func (r *Run) keep(f *fill, took time.Duration) {
+func (r *ChunkFetch) keep(f *fill, took time.Duration) {
 	t := r.table
 	t.mu.Lock()
 	f.note = r.note

@@ -13,9 +13,9 @@ import (
 // readers copy from it. The buffer is freed as soon as it is stored. A slower reader then
 // continues from the store, so it holds no memory.
 type fill struct {
-	bucket   string      // that the memory counts for; "" if the chunk could not be stored
-	from, to int64       // bytes of the object
-	note     object.Note // set when the chunk is complete
+	bucket   string            // that the memory counts for; "" if the chunk could not be stored
+	from, to int64             // bytes of the object
+	note     object.PurgeIndex // set when the chunk is complete
 
 	mu   sync.Mutex
 	buf  []byte // of to-from bytes; nil when it is freed
@@ -175,7 +175,7 @@ func (u *unstored) trim(before time.Time) (removed []*fill) {
 }
 
 // get returns a fill that has the byte at offset and is not dead under the floor, or nil.
-func (u *unstored) get(v versionKey, offset int64, floor object.Note) *fill {
+func (u *unstored) get(v versionKey, offset int64, floor object.PurgeIndex) *fill {
 	for _, e := range u.chunks {
 		if e.version == v && e.fill.has(offset) && !purge.DeadUnder(e.fill.note, floor) {
 			return e.fill
@@ -185,7 +185,7 @@ func (u *unstored) get(v versionKey, offset int64, floor object.Note) *fill {
 }
 
 // unstoredChunk is unstored.get for callers that do not hold mu.
-func (t *Table) unstoredChunk(v versionKey, offset int64, floor object.Note) *fill {
+func (t *Table) unstoredChunk(v versionKey, offset int64, floor object.PurgeIndex) *fill {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.unstored.get(v, offset, floor)

@@ -18,7 +18,7 @@ type want struct {
 	// sequential: the reader reads one range after the other.
 	sequential bool
 	// callRun is Part.CallRun.
-	callRun *Run
+	callRun *ChunkFetch
 }
 
 func (w *want) version() versionKey { return versionKey{w.key.Hash(), w.pin.Version} }
@@ -39,7 +39,7 @@ const (
 // join gives the reader a place in the run that fetches the byte at w.from. If there is none,
 // it starts one (see plan). The reader calls Leave when it needs nothing more from the run.
 // The run is nil with lookAgain.
-func (t *Table) join(w want) (r *Run, how entry, err error) {
+func (t *Table) join(w want) (r *ChunkFetch, how entry, err error) {
 	v := w.version()
 	t.mu.Lock()
 	r, fetched := t.joinRun(&w), t.isFetched(v, w.floor, w.from)
@@ -82,9 +82,9 @@ func (t *Table) join(w want) (r *Run, how entry, err error) {
 
 // newRun returns a run for the byte at w.from. It fetches as much of [from, to) as no other run
 // will. The caller holds mu.
-func (t *Table) newRun(w *want, from, to int64) *Run {
+func (t *Table) newRun(w *want, from, to int64) *ChunkFetch {
 	from, to = t.fitBetweenRuns(w, from, to)
-	return &Run{target: w.target, version: w.version(), s3: w.s3, first: from, next: from, end: to, needed: w.from}
+	return &ChunkFetch{target: w.target, version: w.version(), s3: w.s3, first: from, next: from, end: to, needed: w.from}
 }
 
 // Await waits until no run fetches a version.
@@ -107,7 +107,7 @@ const maxLead = 8
 // joinRun gives the caller a place in the run that will fetch the byte at w.from soon, or
 // returns nil. It ends a run that is still far away there, where the reader starts its own.
 // The caller holds mu.
-func (t *Table) joinRun(w *want) *Run {
+func (t *Table) joinRun(w *want) *ChunkFetch {
 	for _, r := range t.runs[w.version()] {
 		if !r.willFetch(w.from, w.floor) {
 			continue
@@ -126,7 +126,7 @@ func (t *Table) joinRun(w *want) *Run {
 // joinAny gives a reader of the bytes [from, to) a place in a run that will fetch some of them,
 // so that the run continues while the reader is still at earlier bytes. It returns nil if
 // there is no such run.
-func (t *Table) joinAny(v versionKey, floor object.Note, from, to int64) *Run {
+func (t *Table) joinAny(v versionKey, floor object.PurgeIndex, from, to int64) *ChunkFetch {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, r := range t.runs[v] {
@@ -140,7 +140,7 @@ func (t *Table) joinAny(v versionKey, floor object.Note, from, to int64) *Run {
 
 // findRun returns the run that will fetch the byte at offset, however late, or nil. The caller
 // holds mu.
-func (t *Table) findRun(v versionKey, floor object.Note, offset int64) *Run {
+func (t *Table) findRun(v versionKey, floor object.PurgeIndex, offset int64) *ChunkFetch {
 	for _, r := range t.runs[v] {
 		if r.willFetch(offset, floor) {
 			return r
@@ -151,7 +151,7 @@ func (t *Table) findRun(v versionKey, floor object.Note, offset int64) *Run {
 
 // isFetched reports whether a run in progress has already fetched the byte at offset. The
 // caller holds mu.
-func (t *Table) isFetched(v versionKey, floor object.Note, offset int64) bool {
+func (t *Table) isFetched(v versionKey, floor object.PurgeIndex, offset int64) bool {
 	for _, r := range t.runs[v] {
 		if r.first <= offset && offset < r.next && !r.isDead(floor) {
 			return true

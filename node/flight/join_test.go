@@ -42,10 +42,10 @@ func (o *testOrigin) Get(ctx context.Context, f object.Fetch) (*object.Fetched, 
 // testNode is a node without purges, hot set or former owners.
 type testNode struct{}
 
-func (testNode) Floor(object.Key, *object.Info) object.Note       { return object.Note{} }
+func (testNode) Floor(object.Key, *object.Info) object.PurgeIndex { return object.PurgeIndex{} }
 func (testNode) DropInfo(object.Key, object.Version)              {}
 func (testNode) KeepHot(object.Key, *object.Info, []byte, uint64) {}
-func (testNode) FormerOwner(context.Context, object.Key, object.Pin, object.Note, int64, int64) (*Get, int64) {
+func (testNode) FormerOwner(context.Context, object.Key, object.Pin, object.PurgeIndex, int64, int64) (*Get, int64) {
 	return nil, 0
 }
 
@@ -141,7 +141,7 @@ func TestRunLooksIntoStoreFirst(t *testing.T) {
 	table, origin, w := newTestTable(t)
 	origin.refuses = true
 	w.store(t, table)
-	r := &Run{table: table, target: w.target, end: testSize, readers: 1, wake: make(chan struct{})}
+	r := &ChunkFetch{table: table, target: w.target, end: testSize, readers: 1, wake: make(chan struct{})}
 	if err := r.fetch(); err != nil {
 		t.Error(err)
 	}
@@ -156,7 +156,7 @@ func TestRunEndsBeforeStoredChunk(t *testing.T) {
 	origin.answers = true
 	w.from = 2 * object.ChunkBytes
 	w.store(t, table)
-	r := &Run{version: versionKey{w.key.Hash(), w.pin.Version}, s3: w.s3, target: w.target, end: 4 * object.ChunkBytes, readers: 1}
+	r := &ChunkFetch{version: versionKey{w.key.Hash(), w.pin.Version}, s3: w.s3, target: w.target, end: 4 * object.ChunkBytes, readers: 1}
 	table.mu.Lock()
 	err := table.start(t.Context(), r)
 	table.mu.Unlock()

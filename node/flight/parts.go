@@ -40,7 +40,7 @@ func (t *Table) FetchParts(ctx context.Context, p Part) {
 // reports whether it did. The run's GET is then closed early, and what S3 has sent beyond offset is
 // lost. So a run is split only while it waits for S3, when little is on its way. The caller holds
 // Table.mu.
-func (r *Run) split(offset int64) bool {
+func (r *ChunkFetch) split(offset int64) bool {
 	if offset-r.next < minSplit || r.end-r.first <= PartBytes || !r.waits.isStarved() {
 		return false
 	}

@@ -115,7 +115,7 @@ func (t *Table) startAhead(w *want, maySplit bool) {
 
 // endOfRun returns the end of the run that will fetch the byte at offset, and whether the run
 // has readers. Without a run the end is offset.
-func (t *Table) endOfRun(v versionKey, floor object.Note, offset int64) (end int64, isRead bool) {
+func (t *Table) endOfRun(v versionKey, floor object.PurgeIndex, offset int64) (end int64, isRead bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if r := t.findRun(v, floor, offset); r != nil {

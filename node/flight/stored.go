@@ -10,11 +10,11 @@ import (
 type target struct {
 	key   object.Key
 	pin   object.Pin
-	floor object.Note // bytes with a lower note are dead
+	floor object.PurgeIndex // bytes with a lower note are dead
 }
 
 // Has reports whether a whole chunk is stored and not dead under the floor.
-func (t *Table) Has(key object.Key, v object.Version, chunk int64, floor object.Note) bool {
+func (t *Table) Has(key object.Key, v object.Version, chunk int64, floor object.PurgeIndex) bool {
 	if floor.Applied == 0 {
 		return t.store.Has(key, v, chunk)
 	}
@@ -24,7 +24,7 @@ func (t *Table) Has(key object.Key, v object.Version, chunk int64, floor object.
 
 // StoredEnd returns how far the bytes [from, to) are stored without a gap, and not dead under the
 // floor. It returns from if the first byte is missing.
-func (t *Table) StoredEnd(key object.Key, pin object.Pin, floor object.Note, from, to int64) int64 {
+func (t *Table) StoredEnd(key object.Key, pin object.Pin, floor object.PurgeIndex, from, to int64) int64 {
 	return t.storedEnd(&target{key, pin, floor}, from, to)
 }
 
@@ -41,7 +41,7 @@ func (t *Table) storedEnd(g *target, from, to int64) int64 {
 }
 
 // HeldEnd is StoredEnd for the bytes that are stored or that a run in progress will fetch.
-func (t *Table) HeldEnd(key object.Key, pin object.Pin, floor object.Note, from, to int64) int64 {
+func (t *Table) HeldEnd(key object.Key, pin object.Pin, floor object.PurgeIndex, from, to int64) int64 {
 	for from < to {
 		end, _ := t.endOfRun(versionKey{key.Hash(), pin.Version}, floor, from) // first, because a run stores its bytes before it ends
 		if end == from {
@@ -119,7 +119,7 @@ func (t *Table) canOpen(g *target, offset int64) bool {
 
 // alive returns a chunk that the store has opened, or nil if that failed or the chunk is dead under
 // the floor.
-func alive(c *store.Chunk, err error, floor object.Note) *store.Chunk {
+func alive(c *store.Chunk, err error, floor object.PurgeIndex) *store.Chunk {
 	if err != nil {
 		return nil
 	}

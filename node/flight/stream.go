@@ -24,7 +24,7 @@ const (
 // stream is a run's bytes in order. A body that breaks is resumed at the next byte with Range
 // and If-Match, unless the version has no strong ETag.
 type stream struct {
-	run      *Run
+	run      *ChunkFetch
 	offset   int64 // of the next byte
 	body     *Get
 	end      int64 // of body

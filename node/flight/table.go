@@ -20,7 +20,7 @@ type versionKey struct {
 type Node interface {
 	// Floor returns the newest purge that covers an object and that the node has applied.
 	// Bytes with a lower note are dead. If info is nil, purges by tag are ignored.
-	Floor(key object.Key, info *object.Info) object.Note
+	Floor(key object.Key, info *object.Info) object.PurgeIndex
 	// DropInfo ends the use of the info of a version that S3 has refused to send.
 	DropInfo(key object.Key, v object.Version)
 	// KeepHot offers a complete small object to the hot set, which then owns body. For
@@ -29,7 +29,7 @@ type Node interface {
 	// FormerOwner opens the bytes that a former owner has stored, from the byte at from to
 	// end, which is at most to. It skips bytes that are dead under the floor. get is nil if
 	// there are none. ctx is only for traces.
-	FormerOwner(ctx context.Context, key object.Key, pin object.Pin, floor object.Note, from, to int64) (get *Get, end int64)
+	FormerOwner(ctx context.Context, key object.Key, pin object.Pin, floor object.PurgeIndex, from, to int64) (get *Get, end int64)
 }
 
 // Options are the arguments of New. Only FinishBytes is optional.
@@ -65,7 +65,7 @@ type Table struct {
 
 	mu         sync.Mutex // guards the fields below, and the fields of Run that say so
 	closed     bool
-	runs       map[versionKey][]*Run
+	runs       map[versionKey][]*ChunkFetch
 	unstored   unstored
 	running    int
 	readAheads int // runs that read ahead
@@ -77,7 +77,7 @@ func New(o Options) *Table {
 		node: o.Node, ctx: o.Context, store: o.Store, purges: o.Purges, gate: o.Gate, now: o.Now, finishBytes: o.FinishBytes,
 		budget: NewBudget(o.Bytes, object.ChunkBytes), unstored: unstored{max: o.Bytes / 4}, sequences: newSequences(),
 		bodies: newHeldBodies(o.Bytes),
-		runs:   make(map[versionKey][]*Run),
+		runs:   make(map[versionKey][]*ChunkFetch),
 	}
 }
 

@@ -32,10 +32,10 @@ type assembly interface {
 type seat interface {
 	// purge returns the order's number as soon as it has one, and waits no longer
 	// than that; it has number 0 if that is not known.
-	purge(ctx context.Context, order *purge.Order) (number object.Note, err error)
+	purge(ctx context.Context, order *purge.Order) (number object.PurgeIndex, err error)
 	// complete waits until the purge is complete. An error says that it is not known
 	// to be.
-	complete(ctx context.Context, order *purge.Order, number object.Note) error
+	complete(ctx context.Context, order *purge.Order, number object.PurgeIndex) error
 	// PurgeMany is as that of council.Council.
 	PurgeMany(ctx context.Context, orders []purge.Order, wait time.Duration) ([]*council.Report, error)
 	// Release is as that of council.Council.
@@ -81,12 +81,12 @@ func (m *model) changed() {
 }
 
 // add commits an entry, and returns its number and whose it is.
-func (m *model) add(e entry) object.Note {
+func (m *model) add(e entry) object.PurgeIndex {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.log = append(m.log, e)
 	m.changed()
-	return object.Note{Council: m.id, Applied: uint64(len(m.log))}
+	return object.PurgeIndex{Council: m.id, Applied: uint64(len(m.log))}
 }
 
 func (m *model) trim(bucket string) {
@@ -187,13 +187,13 @@ func apply(state *purge.State, number uint64, e entry) {
 
 // next waits until the council has something that the node has not, or its report
 // is behind. It returns what the node has applied of that council.
-func (s *modelSeat) next(ctx context.Context) (from object.Note, entries []entry) {
+func (s *modelSeat) next(ctx context.Context) (from object.PurgeIndex, entries []entry) {
 	m := s.model
 	for {
 		own := s.state.Note()
 		m.mu.Lock()
 		if own.Council != m.id {
-			own = object.Note{Council: m.id}
+			own = object.PurgeIndex{Council: m.id}
 		}
 		entries, moved := m.log[own.Applied:len(m.log):len(m.log)], m.moved
 		unreported := m.applied[s.host.name] < own.Applied
@@ -247,16 +247,16 @@ func (s *modelSeat) grant(ctx context.Context) error {
 	return nil
 }
 
-func (s *modelSeat) purge(ctx context.Context, order *purge.Order) (object.Note, error) {
+func (s *modelSeat) purge(ctx context.Context, order *purge.Order) (object.PurgeIndex, error) {
 	m, net := s.model, s.model.world.network
 	if err := net.travel(ctx, s.host, m.place); err != nil {
-		return object.Note{}, err
+		return object.PurgeIndex{}, err
 	}
 	m.mu.Lock()
 	closed := m.closed
 	m.mu.Unlock()
 	if closed {
-		return object.Note{}, errNewCouncil
+		return object.PurgeIndex{}, errNewCouncil
 	}
 	number := m.add(entry{order: order})
 	return number, net.travel(ctx, m.place, s.host)
@@ -277,7 +277,7 @@ func (s *modelSeat) PurgeMany(ctx context.Context, orders []purge.Order, wait ti
 
 // complete waits until every node has reported the number, or none that has not
 // can hold a lease.
-func (s *modelSeat) complete(ctx context.Context, _ *purge.Order, number object.Note) error {
+func (s *modelSeat) complete(ctx context.Context, _ *purge.Order, number object.PurgeIndex) error {
 	m := s.model
 	excused := time.NewTimer(lease * 11 / 10)
 	defer excused.Stop()

@@ -76,7 +76,7 @@ func (f *findings) verdict(key object.Key, info *object.Info) purge.Verdict {
 
 // compare records a change if S3's version contradicts the stored one. sent is the node's note from
 // before the request. A stored version from a later request may be the newer one, so the node asks again.
-func (f *findings) compare(key object.Key, now *version, sent object.Note) {
+func (f *findings) compare(key object.Key, now *version, sent object.PurgeIndex) {
 	w := f.host.world
 	f.answered(key, fmt.Sprintf("after version %d from S3", now.number), false)
 	stored, ok := f.self.store.Info(key)

@@ -193,7 +193,7 @@ func (w *world) purge(r *rand.Rand, name string, scopes []purge.Scope, soft bool
 
 // checkLeases fails if a node holds a lease without a complete purge, whether or not a client
 // reads through it at that time.
-func (w *world) checkLeases(number object.Note) {
+func (w *world) checkLeases(number object.PurgeIndex) {
 	for _, h := range w.hosts {
 		i := h.running()
 		if i == nil || !i.state.Leased(h.now()) {
@@ -206,7 +206,7 @@ func (w *world) checkLeases(number object.Note) {
 }
 
 // sights are the nodes that have a purge in place.
-func (w *world) sights(number object.Note) (all []history.Sight) {
+func (w *world) sights(number object.PurgeIndex) (all []history.Sight) {
 	if number.Applied == 0 {
 		return nil // it is kept until there is a quorum
 	}

@@ -153,9 +153,9 @@ type route struct {
 type routeKey struct{}
 
 // Open asks another node about an object.
-func (p *peers) Open(ctx context.Context, name string, ask *object.Ask) (*object.Answer, error) {
+func (p *peers) Open(ctx context.Context, name string, ask *object.ReadRequest) (*object.Result, error) {
 	var asked history.Moment
-	a, from, err := p.exchange(ctx, p.world.hosts[name], func(i *instance) (*object.Answer, error) {
+	a, from, err := p.exchange(ctx, p.world.hosts[name], func(i *instance) (*object.Result, error) {
 		asked = p.world.record.Now()
 		return i.node.OpenLocal(ctx, ask)
 	})
@@ -168,7 +168,7 @@ func (p *peers) Open(ctx context.Context, name string, ask *object.Ask) (*object
 
 // exchange has another host's process answer a request. A host that is cut off, stopped or killed
 // gives no answer, and the asker finds out after some time.
-func (p *peers) exchange(ctx context.Context, other *host, answer func(*instance) (*object.Answer, error)) (*object.Answer, *instance, error) {
+func (p *peers) exchange(ctx context.Context, other *host, answer func(*instance) (*object.Result, error)) (*object.Result, *instance, error) {
 	waiting, cancel := context.WithTimeout(ctx, unanswered)
 	defer cancel()
 	if err := p.world.network.travel(waiting, p.own, other); err != nil {

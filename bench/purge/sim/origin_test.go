@@ -98,7 +98,7 @@ func (s *things) outdatedFor(v *version, at time.Time) time.Duration {
 func unplaced(key object.Key) object.Key { return object.Key{Bucket: key.Bucket, Name: key.Name} }
 
 // numberOf returns the number of an answer's version, and 0 for no answer.
-func numberOf(a *object.Answer) int {
+func numberOf(a *object.Result) int {
 	if a == nil {
 		return 0
 	}
@@ -160,7 +160,7 @@ func (o *origin) takes(ctx context.Context) error {
 // find answers a request about a key, and records the answer. isPinned says that the request is for the
 // bytes of one version.
 func (o *origin) find(ctx context.Context, key object.Key, isPinned bool) (*version, error) {
-	i, sent := o.host.running(), object.Note{}
+	i, sent := o.host.running(), object.PurgeIndex{}
 	if i != nil {
 		sent = i.state.Note()
 	}

@@ -192,21 +192,21 @@ func (c *raftCouncil) lost(h *host) {
 
 type raftSeat struct{ *council.Council }
 
-func (s *raftSeat) purge(ctx context.Context, order *purge.Order) (object.Note, error) {
+func (s *raftSeat) purge(ctx context.Context, order *purge.Order) (object.PurgeIndex, error) {
 	before := s.Status().ID
 	r, err := s.Purge(ctx, *order, 0)
 	if err != nil {
-		return object.Note{}, err
+		return object.PurgeIndex{}, err
 	}
 	if s.Status().ID != before {
-		return object.Note{}, nil
+		return object.PurgeIndex{}, nil
 	}
-	return object.Note{Council: before, Applied: r.Number}, nil
+	return object.PurgeIndex{Council: before, Applied: r.Number}, nil
 }
 
 // complete asks again and again: with its id an order is the same one, even while
 // it is kept for want of a quorum.
-func (s *raftSeat) complete(ctx context.Context, order *purge.Order, _ object.Note) error {
+func (s *raftSeat) complete(ctx context.Context, order *purge.Order, _ object.PurgeIndex) error {
 	for {
 		r, err := s.Purge(ctx, *order, 2*lease)
 		switch {

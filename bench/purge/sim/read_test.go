@@ -19,8 +19,8 @@ const longestMaxAge = maxAge * 105 / 100
 func (w *world) get(r *rand.Rand, name string, key object.Key) { w.read(r, name, randomAsk(r, key)) }
 
 // randomAsk returns a HEAD or a GET of a key.
-func randomAsk(r *rand.Rand, key object.Key) *object.Ask {
-	ask := &object.Ask{Key: key, HeadOnly: r.IntN(6) == 0, AcceptsPartial: r.IntN(4) > 0}
+func randomAsk(r *rand.Rand, key object.Key) *object.ReadRequest {
+	ask := &object.ReadRequest{Key: key, HeadOnly: r.IntN(6) == 0, AcceptsPartial: r.IntN(4) > 0}
 	if strings.HasSuffix(key.Name, "extents") { // the last bytes of one and the first of the next
 		ask.Range = object.Range{Kind: object.FromTo, First: object.ExtentBytes - 1000, Last: object.ExtentBytes}
 	} else if r.IntN(6) == 0 {
@@ -33,7 +33,7 @@ func randomAsk(r *rand.Rand, key object.Key) *object.Ask {
 }
 
 // read is get for a given ask.
-func (w *world) read(r *rand.Rand, name string, ask *object.Ask) {
+func (w *world) read(r *rand.Rand, name string, ask *object.ReadRequest) {
 	wait := 400 * time.Millisecond
 	if r.IntN(8) == 0 {
 		wait = 4 * lease // it is still there when a stopped node goes on
@@ -42,7 +42,7 @@ func (w *world) read(r *rand.Rand, name string, ask *object.Ask) {
 }
 
 // readWithin is read for a client that waits for the given time. The error says why there was no answer.
-func (w *world) readWithin(wait time.Duration, name string, ask *object.Ask) error {
+func (w *world) readWithin(wait time.Duration, name string, ask *object.ReadRequest) error {
 	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	defer cancel()
 	g := history.Get{Key: ask.Key, Node: name, Invoked: w.record.Now()}
@@ -63,7 +63,7 @@ func (w *world) readWithin(wait time.Duration, name string, ask *object.Ask) err
 
 // ask sends the request and takes the answer apart. An error is no answer, or one
 // that says so; what is wrong with an answer is noted in it.
-func (w *world) ask(ctx context.Context, h *host, ask *object.Ask, g *history.Get) error {
+func (w *world) ask(ctx context.Context, h *host, ask *object.ReadRequest, g *history.Get) error {
 	if err := h.gate.pass(ctx); err != nil {
 		return err
 	}
@@ -112,7 +112,7 @@ func (w *world) ask(ctx context.Context, h *host, ask *object.Ask, g *history.Ge
 }
 
 // open asks a node, and records which nodes took part in the answer.
-func (w *world) open(ctx context.Context, h *host, i *instance, ask *object.Ask, g *history.Get) (*object.Answer, error) {
+func (w *world) open(ctx context.Context, h *host, i *instance, ask *object.ReadRequest, g *history.Get) (*object.Result, error) {
 	r := &route{nodes: []*instance{i}}
 	a, err := i.node.Open(context.WithValue(ctx, routeKey{}, r), ask)
 	g.Answered, g.Place = w.record.Now(), ask.Key.Place
@@ -133,7 +133,7 @@ func (w *world) open(ctx context.Context, h *host, i *instance, ask *object.Ask,
 }
 
 // body reads all of an answer. A body that breaks is no answer.
-func body(a *object.Answer, v *version, g *history.Get) error {
+func body(a *object.Result, v *version, g *history.Get) error {
 	p, err := io.ReadAll(io.LimitReader(a.Body, a.Length+1))
 	if wrong := v.object.Check(p[:min(int64(len(p)), a.Length)], a.Offset); wrong != nil {
 		g.Wrong = wrong.Error()

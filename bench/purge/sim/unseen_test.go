@@ -47,9 +47,9 @@ func (w *world) changeUnseen(r *rand.Rand, key object.Key) {
 func (w *world) showChange(r *rand.Rand, key object.Key) {
 	switch r.IntN(6) {
 	case 0:
-		w.read(r, w.any(r), &object.Ask{Key: key, HeadOnly: true, Purpose: object.ToOpen})
+		w.read(r, w.any(r), &object.ReadRequest{Key: key, HeadOnly: true, Purpose: object.ToOpen})
 	case 1:
-		w.read(r, w.any(r), &object.Ask{Key: key, HeadOnly: true, AcceptsPartial: true, Purpose: object.ToRecheck})
+		w.read(r, w.any(r), &object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true, Purpose: object.ToRecheck})
 	case 2:
 		w.revalidate(r, key)
 	default:
@@ -59,8 +59,8 @@ func (w *world) showChange(r *rand.Rand, key object.Key) {
 
 // revalidate reads an object with no-cache.
 func (w *world) revalidate(r *rand.Rand, key object.Key) {
-	wish := &object.Wish{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
-	w.read(r, w.any(r), &object.Ask{Key: key, HeadOnly: r.IntN(2) == 0, Wish: wish})
+	wish := &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+	w.read(r, w.any(r), &object.ReadRequest{Key: key, HeadOnly: r.IntN(2) == 0, Wish: wish})
 }
 
 // readOften reads an object again and again, for about as long as a request to S3 takes.

@@ -14,9 +14,9 @@ const (
 	Delay = 100 * time.Millisecond
 	// hurriedDelay replaces Delay once the process may be killed soon.
 	hurriedDelay = time.Millisecond
-	// Patience is how long a line waits for a blocked writer. After one such timeout lines are dropped
+	// StallTimeout is how long a line waits for a blocked writer. After one such timeout lines are dropped
 	// at once until the writer works again.
-	Patience = time.Second
+	StallTimeout = time.Second
 	// pieceBytes is the size at which a piece is written without waiting for Delay.
 	pieceBytes = 64 << 10
 	// maxFull is how many full pieces may wait for the writer, besides the one that it is writing and
@@ -136,7 +136,7 @@ func (b *Buffer) wait(ready func() bool) bool {
 		if b.progress == nil {
 			b.progress = make(chan struct{})
 		}
-		progress, patience := b.progress, time.NewTimer(Patience)
+		progress, patience := b.progress, time.NewTimer(StallTimeout)
 		b.mu.Unlock()
 		inVain := false
 		select {

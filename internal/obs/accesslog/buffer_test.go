@@ -119,7 +119,7 @@ func TestBlockedWriter(t *testing.T) {
 		}
 		kept := lines - int(lost())
 		fmt.Fprint(b, "warning\n")
-		if took := time.Since(began); took != accesslog.Patience {
+		if took := time.Since(began); took != accesslog.StallTimeout {
 			t.Errorf("held up for %s", took)
 		}
 		if kept < 900 || kept > 1100 {
@@ -148,7 +148,7 @@ func TestCloseOfABlockedWriter(t *testing.T) {
 		b.Add([]byte("one\n"))
 		began := time.Now()
 		b.Close()
-		if took := time.Since(began); took != accesslog.Patience {
+		if took := time.Since(began); took != accesslog.StallTimeout {
 			t.Errorf("Close took %s", took)
 		}
 		b.Add([]byte("late\n"))
@@ -164,7 +164,7 @@ func TestCloseOfABlockedWriter(t *testing.T) {
 // A writer slower than the requests delays them, and no line is lost.
 func TestASlowWriter(t *testing.T) {
 	buffered(t, func(t *testing.T, b *accesslog.Buffer, f *file, lost func() uint64) {
-		f.before = func(string) (int, error) { time.Sleep(accesslog.Patience * 9 / 10); return 0, nil }
+		f.before = func(string) (int, error) { time.Sleep(accesslog.StallTimeout * 9 / 10); return 0, nil }
 		line := strings.Repeat("x", 1023) + "\n"
 		var all sync.WaitGroup
 		for range 32 {

@@ -78,7 +78,7 @@ func (q *signedRequest) verify(ctx context.Context, s3 *serve.S3Access, stored *
 
 // refuseKMS is for clients that S3 has sent nothing of the object, so that they may lack the right to use a KMS key. It
 // fails if the object was replaced by an encrypted one meanwhile. The client's next request finds the new version.
-func refuseKMS(found *object.Answer) error {
+func refuseKMS(found *object.Result) error {
 	if found.Body == nil || !isOfKMS(&found.Info) {
 		return nil
 	}

@@ -136,7 +136,7 @@ func writeOf(ctx context.Context, x *serve.Exchange) (*object.Write, error) {
 		return nil, err
 	}
 	write := &object.Write{Key: x.Key(), Method: x.Request.Method, Query: x.Op.Query}
-	write.Header = fieldsForS3(header, x.Bucket.Guard.TokenPlaces().Headers)
+	write.Header = fieldsForS3(header, x.Bucket.Guard.TokenSources().Headers)
 	if x.Op.Changes {
 		write.Changes = []string{x.Op.Name}
 	}

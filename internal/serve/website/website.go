@@ -83,7 +83,7 @@ func (s *site) servePage(ctx context.Context, x *serve.Exchange) error {
 	}
 	if err != nil && s.errorPage != "" && isAbsent(s3api.ErrorOf(ctx, err).Status) {
 		headOnly := x.Request.Method == http.MethodHead
-		x.SetErrorPage(x.OpenOther(ctx, &object.Ask{Key: object.Key{Name: s.errorPage}, HeadOnly: headOnly}))
+		x.SetErrorPage(x.OpenOther(ctx, &object.ReadRequest{Key: object.Key{Name: s.errorPage}, HeadOnly: headOnly}))
 	}
 	return err
 }
@@ -106,7 +106,7 @@ func (s *site) hasIndex(ctx context.Context, x *serve.Exchange, folder string) b
 		return false
 	}
 	key := object.Key{Name: folder + "/" + s.index}
-	index := x.OpenOther(ctx, &object.Ask{Key: key, HeadOnly: true, AcceptsPartial: true})
+	index := x.OpenOther(ctx, &object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true})
 	if index != nil && index.Body != nil {
 		_ = index.Body.Close() // its error does not matter
 	}

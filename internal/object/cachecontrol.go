@@ -2,8 +2,8 @@ package object
 
 import "time"
 
-// Wish holds the cache directives of a client's request (RFC 9111 §5.2.1), if the bucket honours them.
-type Wish struct {
+// CacheControl holds the cache directives of a client's request (RFC 9111 §5.2.1), if the bucket honours them.
+type CacheControl struct {
 	NoCache      bool // ask S3 before using a stored answer
 	NoStore      bool // store nothing new for this request
 	OnlyIfCached bool // do not ask S3
@@ -17,7 +17,7 @@ type Wish struct {
 const NoLimit = time.Duration(-1)
 
 // Strict reports whether the directives may refuse a fresh answer.
-func (w *Wish) Strict() bool {
+func (w *CacheControl) Strict() bool {
 	return w != nil && (w.NoCache || w.MaxAge != NoLimit || w.MinFresh > 0)
 }
 
@@ -39,10 +39,10 @@ const (
 // For decides how an answer of that age may be used for a client's directives; w may be nil. If the
 // client set limits, a stale answer is used only if these allow it. no-cache overrides immutable,
 // max-age does not (RFC 8246 §2).
-func (l *Lifetime) For(age time.Duration, w *Wish) Use {
+func (l *Lifetime) For(age time.Duration, w *CacheControl) Use {
 	fresh := age < l.Fresh
 	if w == nil {
-		w = &Wish{MaxAge: NoLimit, MaxStale: NoLimit}
+		w = &CacheControl{MaxAge: NoLimit, MaxStale: NoLimit}
 	}
 	stale := age - l.Fresh
 	switch {

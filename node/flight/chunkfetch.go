@@ -8,9 +8,9 @@ import (
 	"rookery/internal/purge"
 )
 
-// Run fetches consecutive blocks of one version, with one GET unless that breaks. It belongs
+// ChunkFetch fetches consecutive blocks of one version, with one GET unless that breaks. It belongs
 // to the node, so it continues when the reader that started it leaves.
-type Run struct {
+type ChunkFetch struct {
 	target  // its floor is the newest purge over the object that the first reader knew
 	table   *Table
 	ctx     context.Context // the table's, with fetched as the parent of new spans
@@ -36,19 +36,19 @@ type Run struct {
 	next, end  int64 // the bytes that are still to be stored
 	wanted     int64 // the farthest byte that a reader waits for
 	waits      waits
-	readers    int         // places
-	filling    *fill       // the bytes from next on, while they arrive
-	unstored   bool        // the last fill could not be stored
-	fromFormer bool        // the bytes come from a former owner at present, not from S3
-	small      []byte      // all bytes of a small object when they have arrived; read-only
-	note       object.Note // of the chunks, taken before S3 was asked
+	readers    int               // places
+	filling    *fill             // the bytes from next on, while they arrive
+	unstored   bool              // the last fill could not be stored
+	fromFormer bool              // the bytes come from a former owner at present, not from S3
+	small      []byte            // all bytes of a small object when they have arrived; read-only
+	note       object.PurgeIndex // of the chunks, taken before S3 was asked
 	done       bool
 	err        error         // why it ended before end
 	wake       chan struct{} // closed and replaced when one of these fields changes
 }
 
 // add puts a run into the table. The caller holds mu.
-func (t *Table) add(r *Run) error {
+func (t *Table) add(r *ChunkFetch) error {
 	if t.closed || t.ctx.Err() != nil {
 		return ErrClosed
 	}
@@ -63,7 +63,7 @@ func (t *Table) add(r *Run) error {
 
 // start puts a run for the reader of ctx into the table, and fetches its chunks in the
 // background. The caller holds mu.
-func (t *Table) start(ctx context.Context, r *Run) error {
+func (t *Table) start(ctx context.Context, r *ChunkFetch) error {
 	r.ctx, r.fetched = trace.Share(t.ctx, ctx, "fetch chunks")
 	if err := t.add(r); err != nil {
 		return err
@@ -73,27 +73,29 @@ func (t *Table) start(ctx context.Context, r *Run) error {
 }
 
 // changed wakes everything that waits for the run. The caller holds Table.mu.
-func (r *Run) changed() {
+func (r *ChunkFetch) changed() {
 	close(r.wake)
 	r.wake = make(chan struct{})
 }
 
 // isDead reports whether the run's chunks are dead under a floor. A reader that knows this
 // floor does not join the run. The caller holds Table.mu.
-func (r *Run) isDead(floor object.Note) bool { return purge.DeadUnder(r.note, floor) }
+func (r *ChunkFetch) isDead(floor object.PurgeIndex) bool { return purge.DeadUnder(r.note, floor) }
 
 // isComing reports whether the run will fetch more bytes, which are not dead under the floor. The
 // caller holds Table.mu.
-func (r *Run) isComing(floor object.Note) bool { return !r.done && r.next < r.end && !r.isDead(floor) }
+func (r *ChunkFetch) isComing(floor object.PurgeIndex) bool {
+	return !r.done && r.next < r.end && !r.isDead(floor)
+}
 
 // willFetch is isComing for the byte at offset.
-func (r *Run) willFetch(offset int64, floor object.Note) bool {
+func (r *ChunkFetch) willFetch(offset int64, floor object.PurgeIndex) bool {
 	return r.isComing(floor) && r.next <= offset && offset < r.end
 }
 
 // failure returns why a run for the byte at offset ended before it stored anything. It returns nil
 // for other runs, and for a nil run. The caller holds Table.mu.
-func (r *Run) failure(offset int64) error {
+func (r *ChunkFetch) failure(offset int64) error {
 	if r != nil && r.done && r.next == r.first && r.first <= offset && offset < r.end {
 		return r.err
 	}
@@ -101,7 +103,7 @@ func (r *Run) failure(offset int64) error {
 }
 
 // Leave gives back a reader's place.
-func (r *Run) Leave() {
+func (r *ChunkFetch) Leave() {
 	r.table.mu.Lock()
 	defer r.table.mu.Unlock()
 	r.readers--
@@ -112,7 +114,7 @@ func (r *Run) Leave() {
 
 // await waits until the fill with the byte at offset begins to arrive. The fill is nil if the run
 // will not bring the byte, or has already: then the reader looks into the store again.
-func (r *Run) await(ctx context.Context, offset int64, floor object.Note) (*fill, error) {
+func (r *ChunkFetch) await(ctx context.Context, offset int64, floor object.PurgeIndex) (*fill, error) {
 	t := r.table
 	for {
 		t.mu.Lock()
@@ -142,7 +144,7 @@ func (r *Run) await(ctx context.Context, offset int64, floor object.Note) (*fill
 }
 
 // Wait waits until the run has ended.
-func (r *Run) Wait() {
+func (r *ChunkFetch) Wait() {
 	for {
 		r.table.mu.Lock()
 		done, wake := r.done, r.wake
@@ -155,14 +157,14 @@ func (r *Run) Wait() {
 }
 
 // Fetched returns the bytes [from, to) that the run has fetched so far.
-func (r *Run) Fetched() (from, to int64) {
+func (r *ChunkFetch) Fetched() (from, to int64) {
 	r.table.mu.Lock()
 	defer r.table.mu.Unlock()
 	return r.first, r.next
 }
 
 // HasEnded reports whether the run brings no more bytes.
-func (r *Run) HasEnded() bool {
+func (r *ChunkFetch) HasEnded() bool {
 	r.table.mu.Lock()
 	defer r.table.mu.Unlock()
 	return r.done || r.next >= r.end
@@ -170,7 +172,7 @@ func (r *Run) HasEnded() bool {
 
 // SmallBody returns all bytes of a small object when they have arrived, unless they are dead
 // under the floor. Otherwise it returns nil. The bytes must not be changed.
-func (r *Run) SmallBody(floor object.Note) []byte {
+func (r *ChunkFetch) SmallBody(floor object.PurgeIndex) []byte {
 	r.table.mu.Lock()
 	defer r.table.mu.Unlock()
 	if r.isDead(floor) {
@@ -180,8 +182,11 @@ func (r *Run) SmallBody(floor object.Note) []byte {
 }
 
 // isFromFormer reports whether the run's bytes come from a former owner at present.
-func (r *Run) isFromFormer() bool {
+func (r *ChunkFetch) isFromFormer() bool {
 	r.table.mu.Lock()
 	defer r.table.mu.Unlock()
 	return r.fromFormer
 }
+
+// Run is the name that ChunkFetch had in release 0.2.0.
+type Run = ChunkFetch

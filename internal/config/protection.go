@@ -2,8 +2,8 @@ package config
 
 import "time"
 
-// Care limits the load on S3. Keys that Yatagarasu has too have its names and units.
-type Care struct {
+// Protection limits the load on S3. Keys that Yatagarasu has too have its names and units.
+type Protection struct {
 	Retry             Retry
 	Breaker           Breaker
 	RequestsPerSecond int // to each replica; 0: no limit
@@ -33,7 +33,7 @@ type Hedge struct {
 	MaxExtra float64 // the greatest share of second requests
 }
 
-func (c *Care) keys() keys {
+func (c *Protection) keys() keys {
 	return keys{
 		nested("retry", part(c.Retry.keys(), c.Retry.check)),
 		nested("circuit_breaker", part(c.Breaker.keys())),

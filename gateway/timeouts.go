@@ -9,9 +9,9 @@ import (
 	"rookery/internal/serve"
 )
 
-// Patience is how long a server waits for slow clients. The time of a whole answer is not limited,
+// Timeouts is how long a server waits for slow clients. The time of a whole answer is not limited,
 // since an object may have 5 TiB.
-type Patience struct {
+type Timeouts struct {
 	// Header limits the TLS handshake, and the time from the first byte of a request to the end of
 	// its header.
 	Header time.Duration
@@ -33,26 +33,26 @@ const burstBytes = 512 << 10
 // DefaultPatience is the default for servers. Idle is longer than load balancers keep idle connections
 // (usually 60 s), so that the balancer closes them first. With this Stall and MinRate a client may
 // be as slow as it likes until a resource runs short (see serve.SlowReaders).
-var DefaultPatience = Patience{Header: 10 * time.Second, Idle: 2 * time.Minute, Stall: time.Minute, MinRate: 2 << 10}
+var DefaultPatience = Timeouts{Header: 10 * time.Second, Idle: 2 * time.Minute, Stall: time.Minute, MinRate: 2 << 10}
 
 // orDefault replaces the zero Patience by DefaultPatience.
-func (p Patience) orDefault() Patience {
-	if p == (Patience{}) {
+func (p Timeouts) orDefault() Timeouts {
+	if p == (Timeouts{}) {
 		return DefaultPatience
 	}
 	return p
 }
 
 // toleratesSlow reports whether slow clients are only ended when a resource runs short.
-func (p *Patience) toleratesSlow() bool {
+func (p *Timeouts) toleratesSlow() bool {
 	return p.Stall == DefaultPatience.Stall && p.MinRate == DefaultPatience.MinRate
 }
 
 // slack is how far behind a client may be.
-func (p *Patience) slack() time.Duration { return max(p.Stall, p.worth(burstBytes)) }
+func (p *Timeouts) slack() time.Duration { return max(p.Stall, p.worth(burstBytes)) }
 
 // worth is the time for n bytes at MinRate.
-func (p *Patience) worth(n int64) time.Duration {
+func (p *Timeouts) worth(n int64) time.Duration {
 	if p.MinRate == 0 {
 		return 0
 	}
@@ -65,7 +65,7 @@ const pieceBytes = serve.BufferBytes
 // pace measures how long writes to one client block. Time spent waiting for S3 does not count. Bytes
 // count as accepted when the kernel, or a load balancer, has taken them.
 type pace struct {
-	patience Patience
+	patience Timeouts
 	now      func() time.Time
 	slow     *serve.SlowReaders // set if the client may be slow; else nil
 	reader   serve.SlowReader
@@ -184,3 +184,6 @@ func (p *patientWriter) Flush() {
 	}
 	_ = p.bundle.release() // the next write returns the error
 }
+
+// Patience is the name that Timeouts had in release 0.2.0.
+type Patience = Timeouts

@@ -1,4 +1,4 @@
-package turns
+package sendgate
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 )
 
 // crowded returns Turns for which the test sets the number of waiting goroutines.
-func crowded(most int) (*Turns, *atomic.Int64) {
+func crowded(most int) (*Gate, *atomic.Int64) {
 	var now atomic.Int64
 	turns := New(metrics.NewSet())
 	turns.runnable, turns.most = func() int { return int(now.Load()) }, most
@@ -28,7 +28,7 @@ func TestNoDelayWhileProcessorsAreFree(t *testing.T) {
 		for range 100 {
 			turns.Wait(t.Context())
 		}
-		(*Turns)(nil).Wait(t.Context())
+		(*Gate)(nil).Wait(t.Context())
 		if waited := time.Since(began); waited != 0 {
 			t.Fatalf("the bodies were delayed by %s", waited)
 		}
