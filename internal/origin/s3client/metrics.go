@@ -38,13 +38,15 @@ type counters struct {
 	requests map[kind]map[string]*metrics.Counter
 	seconds  map[kind]func() *metrics.PrometheusHistogram
 	bytes    *metrics.Counter
+	timed    func(time.Duration) // may be nil
 }
 
-func newCounters(l Labels) counters {
+func newCounters(l Labels, timed func(time.Duration)) counters {
 	c := counters{
 		requests: map[kind]map[string]*metrics.Counter{},
 		seconds:  map[kind]func() *metrics.PrometheusHistogram{},
 		bytes:    l.Counter("rookery_origin_bytes_total", ""),
+		timed:    timed,
 	}
 	for _, k := range [...]kind{getKind, headKind, listKind, attributesKind, taggingKind, probeKind, writeKind, permissionKind} {
 		c.requests[k] = map[string]*metrics.Counter{}
@@ -62,6 +64,9 @@ func newCounters(l Labels) counters {
 func (c *counters) request(k kind, err error, took time.Duration) {
 	c.requests[k][outcome(err)].Inc()
 	c.seconds[k]().Update(took.Seconds())
+	if c.timed != nil {
+		c.timed(took)
+	}
 }
 
 func outcome(err error) string {
