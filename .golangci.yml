@@ -254,15 +254,16 @@ linters:
           allow: [rookery/internal/object$, rookery/internal/obs, rookery/internal/pattern, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: the kits know object alone}]
         commands-are-leaves:
-          files: ["$all", "!${base-path}/cmd/**/*.go", "!${base-path}/bench/**/*.go", "!${base-path}/internal/{run,demo}/*.go"]
+          files: ["$all", "!${base-path}/cmd/**/*.go", "!${base-path}/{bench,internal/e2e}/**", "!${base-path}/internal/{run,demo}/*.go"]
           list-mode: lax
           deny:
             - {pkg: rookery/internal/run, desc: run wires the packages; no package knows it}
             - {pkg: rookery/internal/demo, desc: the demo is for the command alone}
             - {pkg: rookery/internal/s3demo, desc: the demo's S3 is for the demo alone}
             - {pkg: rookery/bench, desc: bench is a leaf}
+            - {pkg: rookery/internal/e2e, desc: for suites and benchmarks}
         test-kits:
-          files: ["$all", "!$test", "!${base-path}/bench/**/*.go"]
+          files: ["$all", "!$test", "!${base-path}/{bench,internal/e2e}/**"]
           list-mode: lax
           deny:
             - {pkg: rookery/internal/auth/authtest, desc: for tests}
@@ -281,7 +282,7 @@ linters:
           list-mode: lax
           deny: [{pkg: github.com/buraksezer/consistent, desc: the ring belongs to ring}]
         pebble:
-          files: ["$all", "!$test", "!${base-path}/store/*.go", "!${base-path}/bench/**/*.go"]
+          files: ["$all", "!$test", "!${base-path}/store/*.go", "!${base-path}/{bench,internal/e2e}/**"]
           list-mode: lax
           deny: [{pkg: github.com/cockroachdb/pebble, desc: the index belongs to store}]
         otter:
@@ -298,7 +299,7 @@ linters:
           list-mode: lax
           deny: [{pkg: github.com/hashicorp/raft, desc: the log belongs to council}]
         jwt:
-          files: ["$all", "!$test", "!${base-path}/internal/auth/{jwt,authtest}/*.go", "!${base-path}/internal/demo/*.go", "!${base-path}/bench/**/*.go"]
+          files: ["$all", "!$test", "!${base-path}/internal/auth/{jwt,authtest}/*.go", "!${base-path}/internal/demo/*.go", "!${base-path}/{bench,internal/e2e}/**"]
           list-mode: lax
           deny:
             - {pkg: github.com/golang-jwt, desc: tokens belong to auth/jwt}
@@ -312,7 +313,7 @@ linters:
           list-mode: lax
           deny: [{pkg: github.com/golang/groupcache, desc: small caches belong to node, flight and auth}]
         kong:
-          files: ["$all", "!$test", "!${base-path}/cmd/**/*.go", "!${base-path}/bench/**/*.go"]
+          files: ["$all", "!$test", "!${base-path}/cmd/**/*.go", "!${base-path}/{bench,internal/e2e}/**"]
           list-mode: lax
           deny: [{pkg: github.com/alecthomas/kong, desc: flags belong to the commands}]
         gofakes3:

@@ -95,70 +95,70 @@ fuzz: ## Fuzz every target (FUZZTIME=1m each)
 test-real: build ## Test against versitygw and MinIO, each in its own process
 	@.ci/tools versitygw minio
 	ROOKERY_REAL_ORIGINS='$(CURDIR)/.tools' ROOKERY_ACCESS='$(CURDIR)/bin/rookery' AWS_EC2_METADATA_DISABLED=true CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -run Real -v \
-		./internal/origin/... ./admin ./internal/run ./bench/access
+		./internal/origin/... ./admin ./internal/e2e/inprocess ./internal/e2e/access
 
 .PHONY: test-clients
 test-clients: build ## Test with aws-cli, boto3, rclone, s3cmd, mc, restic, docker-registry, the Go and JavaScript SDKs
 	@.ci/tools versitygw mc
 	ROOKERY_CLIENTS='$(CURDIR)/bin/rookery' ROOKERY_CLIENTS_TOOLS='$(CURDIR)/.tools' \
-		CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -parallel 2 -v ./bench/clients
+		CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -parallel 2 -v ./internal/e2e/clients
 
 .PHONY: test-data-tools
 test-data-tools: build ## Test DuckDB, PyArrow, Polars, deltalake, PyIceberg, Lance, Zarr, s3fs, s5cmd and OpenTofu while their files change
 	@.ci/tools minio
 	@.ci/data-tools
-	.tools/data-tools/bin/ruff check --no-cache bench/datatools/testdata
-	.tools/data-tools/bin/ruff format --no-cache --diff bench/datatools/testdata
+	.tools/data-tools/bin/ruff check --no-cache internal/e2e/datatools/testdata
+	.tools/data-tools/bin/ruff format --no-cache --diff internal/e2e/datatools/testdata
 	ROOKERY_DATA_TOOLS='$(CURDIR)/bin/rookery' ROOKERY_DATA_TOOLS_DIR='$(CURDIR)/.tools' AWS_EC2_METADATA_DISABLED=true \
-		CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -parallel 3 -v $(value TESTARGS) ./bench/datatools
+		CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -parallel 3 -v $(value TESTARGS) ./internal/e2e/datatools
 
 .PHONY: test-fronts
 test-fronts: ## Test behind Debian's nginx and haproxy
-	ROOKERY_FRONTS=1 CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run 'Front|ThroughProxies|FromHAProxy' ./internal/run
+	ROOKERY_FRONTS=1 CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run 'Front|ThroughProxies|FromHAProxy' ./internal/e2e/inprocess
 
 .PHONY: test-page
 test-page: ## Test the operators' page in Debian's Chromium (SHOTS=DIR saves screenshots)
-	ROOKERY_BROWSER="$$(command -v chromium)" ROOKERY_SHOTS='$(abspath $(SHOTS))' CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run '^TestPage' $(value TESTARGS) ./internal/run
+	ROOKERY_BROWSER="$$(command -v chromium)" ROOKERY_SHOTS='$(abspath $(SHOTS))' CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run '^TestPage' $(value TESTARGS) ./internal/e2e/inprocess
 
 .PHONY: test-dashboards
 test-dashboards: build ## Test all dashboards and alerts with Debian's Prometheus
-	ROOKERY_DASHBOARDS='$(CURDIR)/bin/rookery' CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v ./bench/dashboards
+	ROOKERY_DASHBOARDS='$(CURDIR)/bin/rookery' CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v ./internal/e2e/dashboards
 
 .PHONY: test-compose
 test-compose: image ## Test docker-compose.cluster.yml with a Docker engine
 	@.ci/tools versitygw
-	ROOKERY_COMPOSE=1 CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v ./bench/compose
+	ROOKERY_COMPOSE=1 CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v ./internal/e2e/compose
 
 .PHONY: test-k8s
 test-k8s: ## Install, scale, upgrade and break nodes in KUBECONFIG's cluster (ROOKERY_K8S_LOAD='kind load image-archive')
 	@test -n "$$KUBECONFIG" || { echo 'KUBECONFIG names no cluster'; exit 1; }
 	@if [ -n "$$ROOKERY_K8S_LOAD" ]; then $(MAKE) image IMAGE=rookery:test && $$ROOKERY_K8S_LOAD bin/image/rookery.tar; \
 	else echo 'ROOKERY_K8S_LOAD is not set: the cluster must have the image rookery:test.'; fi
-	CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 60m -v ./bench/kubernetes $(value TESTARGS)
+	CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 60m -v ./internal/e2e/kubernetes $(value TESTARGS)
 
 .PHONY: test-cluster
 test-cluster: build ## Kill, stop and disconnect nodes under load (root; DURATION=4m, FAULTS='kill -9,stop')
 	ROOKERY_FAULTS='$(CURDIR)/bin/rookery' ROOKERY_FAULTS_DURATION='$(DURATION)' ROOKERY_FAULTS_ONLY='$(FAULTS)' \
-		CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 0 -v ./bench/faults
+		CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 0 -v ./internal/e2e/faults
 
 .PHONY: test-purge
 test-purge: build ## Purge, overwrite and read while nodes are killed and stopped (DURATION=4m; as root also with network failures)
 	ROOKERY_PURGE='$(CURDIR)/bin/rookery' ROOKERY_PURGE_DURATION='$(DURATION)' \
-		CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 0 -v -run '^TestPurge$$' ./bench/faults
+		CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 0 -v -run '^TestPurge$$' ./internal/e2e/faults
 
 .PHONY: test-compat
 test-compat: build ## Compare with 0.1.0 and 0.2.0: commands, keys, routes, disks, an upgrade, a rollback and the Go API
 	@.ci/tools apidiff
 	ROOKERY_COMPAT='$(CURDIR)/bin/rookery' ROOKERY_APIDIFF='$(CURDIR)/.tools/apidiff' \
-		CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 15m -v $(value TESTARGS) ./bench/compat
+		CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 15m -v $(value TESTARGS) ./internal/e2e/compat
 
 .PHONY: test-yatagarasu
 test-yatagarasu: build ## Start nodes on configuration files of Yatagarasu (ROOKERY_YATAGARASU_FILES=FOLDER adds files)
-	ROOKERY_YATAGARASU='$(CURDIR)/bin/rookery' CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v ./internal/yatagarasu/acceptance
+	ROOKERY_YATAGARASU='$(CURDIR)/bin/rookery' CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v ./internal/e2e/yatagarasu
 
 .PHONY: purge-sim
 purge-sim: ## Simulate purges, overwrites and reads with failures (OPS=1000000; SEED=0 uses the time)
-	CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 0 -v ./bench/purge/sim -args -operations $(OPS) -seed $(SEED)
+	CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 0 -v ./internal/e2e/purgesim -args -operations $(OPS) -seed $(SEED)
 
 .PHONY: plants
 plants: ## Plant bugs and check that the tests detect them (ARGS='NAME...', ARGS=-check)

@@ -86,4 +86,4 @@ bench-parts: build ## Compare a cold object read in parts with the same reads fr
 
 .PHONY: bench-scale
 bench-scale: ## Simulate the ring and the gossip of 10, 100 and 1,000 nodes
-	CGO_ENABLED=0 $(GOTEST) -count=1 -v -timeout 60m ./bench/sim -args -keys 4000000 -sizes $(SIZES)
+	CGO_ENABLED=0 $(GOTEST) -count=1 -v -timeout 60m ./internal/e2e/scale -args -keys 4000000 -sizes $(SIZES)

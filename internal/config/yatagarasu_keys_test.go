@@ -263,6 +263,9 @@ func checkShown(t *testing.T, key, shown string) {
 	room, test, _ := strings.Cut(shown, " ")
 	inside, _ := filepath.Glob("../" + room + "/*_test.go")
 	outside, _ := filepath.Glob("../../" + room + "/*_test.go")
+	if room == "run" {
+		inside, _ = filepath.Glob("../e2e/inprocess/*_test.go")
+	}
 	for _, path := range append(inside, outside...) {
 		text, err := os.ReadFile(path)
 		if err == nil && strings.Contains(string(text), "\nfunc "+test+"(") {

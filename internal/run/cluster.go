@@ -28,7 +28,7 @@ func (n *Node) openPeerClient() error {
 		return err
 	}
 	n.client = peer.NewClient(peer.ClientOptions{
-		Self: n.cfg.Node.Name, Identity: n.self, Fingerprint: n.options.fingerprint, CouncilID: n.councilID, Resolve: n.members.Address,
+		Self: n.cfg.Node.Name, Identity: n.self, Fingerprint: n.options.Fingerprint, CouncilID: n.councilID, Resolve: n.members.Address,
 		FirstByte: n.cfg.Cluster.PeerTimeout, Log: n.log, Metrics: n.metrics,
 		ClearBodies: n.clearBodies(), BufferBytes: divideMemory(n.cfg.Cache.MemoryBytes).buffers, Received: n.countZoneBytes,
 	})
@@ -47,7 +47,7 @@ func (n *Node) joinCluster(ctx context.Context) error {
 	o := cluster.Options{
 		Name: n.cfg.Node.Name, Zone: n.cfg.Node.Zone, Version: n.options.Version,
 		Label: c.Label, Bind: c.Bind, Advertise: c.Advertise, PeerAddress: c.PeerAdvertise(), Join: c.Join,
-		PeerProtocol: peer.Protocol, PeerProtocolMin: peer.MinProtocol, Fingerprint: n.options.fingerprint,
+		PeerProtocol: peer.Protocol, PeerProtocolMin: peer.MinProtocol, Fingerprint: n.options.Fingerprint,
 		Ring: n.ring, AllZones: n.allZones, OnChange: n.members.Set, Log: n.log, Metrics: n.metrics,
 	}
 	if n.options.Loopback {
@@ -89,7 +89,7 @@ func (n *Node) servePeers(ctx context.Context) (net.Addr, error) {
 	}
 	n.serveMesh()
 	n.peers = peer.Serve(peer.ServerOptions{
-		Listener: ln, Identity: n.self, Self: n.cfg.Node.Name, Fingerprint: n.options.fingerprint, CouncilID: n.councilID,
+		Listener: ln, Identity: n.self, Self: n.cfg.Node.Name, Fingerprint: n.options.Fingerprint, CouncilID: n.councilID,
 		Member: n.isMember, Handler: n.node, Council: n.serveCouncil, HTTP: n.serveMeshConn, StallTimeout: peerStallTimeout,
 		MaxAnswers: n.cfg.Server.MaxConcurrentRequests, MaxConns: 2 * n.cfg.Server.MaxConcurrentRequests,
 		BufferBytes: divideMemory(n.cfg.Cache.MemoryBytes).buffers, SendGate: n.turns, Log: n.log, Metrics: n.metrics,

@@ -13,8 +13,8 @@ import (
 // the process may open. A node starts with fewer connections rather than not at all, since
 // machines differ.
 func (n *Node) connectionBounds(cfg *config.Config) gateway.ConnectionBounds {
-	total, files := connectionsOf(cfg), openFiles()
-	if most := connectionsWithin(cfg, files); total > most {
+	total, files := connectionsOf(cfg), OpenFiles()
+	if most := ConnectionsWithin(cfg, files); total > most {
 		if cfg.Server.MaxConnections > 0 {
 			n.log.Warn("server.max_connections is reduced: the process may not open enough files (ulimit -n, LimitNOFILE)",
 				"max_connections", total, "instead", most, "files", files)
@@ -44,10 +44,10 @@ const (
 	leastConnections = 64       // the minimum, however few files there are
 )
 
-// connectionsWithin returns how many connections clients may have if the process may open this
+// ConnectionsWithin returns how many connections clients may have if the process may open this
 // many files. The store and S3 use some of them. In a cluster, half of the rest is left for
 // other nodes.
-func connectionsWithin(cfg *config.Config, files int) int {
+func ConnectionsWithin(cfg *config.Config, files int) int {
 	files -= otherFiles + int(cfg.Cache.DiskBytes/segment)
 	for i := range cfg.Buckets {
 		s3 := &cfg.Buckets[i].S3
@@ -59,9 +59,9 @@ func connectionsWithin(cfg *config.Config, files int) int {
 	return max(files, leastConnections)
 }
 
-// openFiles returns how many files this process may open. The Go runtime has already raised the
+// OpenFiles returns how many files this process may open. The Go runtime has already raised the
 // soft limit to the hard one.
-func openFiles() int {
+func OpenFiles() int {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil || limit.Cur > math.MaxInt32 {
 		return math.MaxInt32

@@ -111,8 +111,8 @@ func (n *Node) draftPolicy(d *draft) error {
 // readerOf returns the reader of a policy. It reads the buckets that the policy's guards were
 // made for, even if a reload replaces them while a guard decides.
 func (n *Node) readerOf(b *node.Buckets) gateway.Reader {
-	if n.options.reader != nil {
-		return n.options.reader(b)
+	if n.options.WrapReader != nil {
+		return n.options.WrapReader(b)
 	}
 	return b
 }

@@ -120,7 +120,7 @@ func watch[T any](n *Node, files string, followed *certs.Followed[T], use func(T
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		followed.Run(ctx, cmp.Or(n.options.fileInterval, fileInterval), func(v T) {
+		followed.Run(ctx, cmp.Or(n.options.FileInterval, fileInterval), func(v T) {
 			if err := use(v); err != nil {
 				refuse(err)
 				return

@@ -66,10 +66,12 @@ type Options struct {
 	// changes the bucket's S3. /health and the log report what is wrong.
 	CheckBuckets bool
 
-	fingerprint  string        // of the ring's scheme; tests set another
-	fileInterval time.Duration // tests set a shorter one
-	// reader wraps the buckets that the gateway reads from, in tests.
-	reader func(gateway.Reader) gateway.Reader
+	// Fingerprint replaces that of the ring's scheme, as if the node were of another release. For tests.
+	Fingerprint string
+	// FileInterval replaces the time between checks of certificates and secret files. For tests.
+	FileInterval time.Duration
+	// WrapReader wraps the buckets that the gateway reads from. For tests.
+	WrapReader func(gateway.Reader) gateway.Reader
 }
 
 // Node is one running node.
@@ -137,8 +139,8 @@ type closer struct {
 // Start starts a node. It returns when the node listens; Ready reports when it can serve. ctx
 // applies only to the start. If Start returns an error, nothing keeps running.
 func Start(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
-	if o.fingerprint == "" {
-		o.fingerprint = ring.Fingerprint()
+	if o.Fingerprint == "" {
+		o.Fingerprint = ring.Fingerprint()
 	}
 	if o.Metrics == nil {
 		o.Metrics = metrics.NewSet()
@@ -160,7 +162,7 @@ func Start(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 		n.allZones = new(ring.Ring)
 	}
 	n.hottest = hottest.New(cfg.Savings.PrefixDepth, time.Now)
-	n.metrics.NewGauge(fmt.Sprintf("rookery_build_info{version=%q,go=%q,ring=%q}", o.Version, runtime.Version(), o.fingerprint), func() float64 { return 1 })
+	n.metrics.NewGauge(fmt.Sprintf("rookery_build_info{version=%q,go=%q,ring=%q}", o.Version, runtime.Version(), o.Fingerprint), func() float64 { return 1 })
 	steps := []func(context.Context) error{
 		n.openAudit, n.openTracing, n.listen, n.openStore, n.openLedger, n.openOrigins, n.openNode, n.openViews,
 		n.joinCluster, n.joinCouncil, n.watchCouncil, n.openWrites, n.openPrewarm, n.keepHistories,

@@ -56,7 +56,7 @@ func (s *settling) next(known config.SecretFiles) (now config.SecretFiles, ready
 func (n *Node) followSecrets(context.Context) error {
 	n.secrets.done = n.metrics.NewCounter(`rookery_file_reloads_total{files="secrets"}`)
 	n.secrets.failed = n.metrics.NewCounter(`rookery_file_reload_errors_total{files="secrets"}`)
-	every := cmp.Or(n.options.fileInterval, fileInterval)
+	every := cmp.Or(n.options.FileInterval, fileInterval)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {

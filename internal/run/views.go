@@ -92,7 +92,7 @@ func (n *Node) adminOptions() admin.Options {
 
 func (n *Node) clusterView() admin.Cluster {
 	return admin.Cluster{
-		Fingerprint: n.options.fingerprint, Generation: n.current().number, Reload: n.reloads.ended.Load(),
+		Fingerprint: n.options.Fingerprint, Generation: n.current().number, Reload: n.reloads.ended.Load(),
 		Members: n.views.nodes.Members(),
 	}
 }

@@ -1,0 +1,71 @@
+package compat
+
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// documentedMetrics: a metric that shows itself in trouble alone is in the manual of both, with
+// its labels. Other tests hold the manual to the source.
+func (l *lab) documentedMetrics(t *testing.T) {
+	today, released := metricsOf(read(t, filepath.Join(root, "docs", "metrics.md"))), metricsOf(read(t, filepath.Join(l.source, l.of.metricsPage)))
+	if len(released) < 80 {
+		t.Errorf("only %d metrics are found in the release's manual", len(released))
+	}
+	for name, labels := range released {
+		now, there := today[name]
+		if !there {
+			t.Errorf("gone: %s", name)
+		}
+		for _, label := range labels {
+			if there && !strings.Contains(" "+strings.Join(now, " ")+" ", " "+label+" ") {
+				t.Errorf("%s has lost its label %s: now %v", name, label, now)
+			}
+		}
+	}
+}
+
+var (
+	metricName  = regexp.MustCompile("`(rookery_[a-z0-9_]+)`")
+	labelValues = regexp.MustCompile(`\([^)]*\)`)
+)
+
+// metricsOf are those of the manual's tables, with their labels.
+func metricsOf(text string) map[string][]string {
+	all := map[string][]string{}
+	for line := range strings.Lines(text) {
+		cells := strings.Split(line, "|")
+		if len(cells) < 4 || !strings.HasPrefix(line, "| `rookery_") {
+			continue
+		}
+		for _, name := range metricName.FindAllStringSubmatch(cells[1], -1) {
+			all[name[1]] = strings.FieldsFunc(labelValues.ReplaceAllString(cells[2], ""), func(r rune) bool { return r == ',' || r == ' ' })
+		}
+	}
+	return all
+}
+
+var route = regexp.MustCompile("(POST )?`(/admin/[a-z0-9/-]+)")
+
+// documentedRoutes: each route that the release's manual has is among those that both
+// builds are asked for.
+func (l *lab) documentedRoutes(t *testing.T) {
+	count := 0
+	for line := range strings.Lines(read(t, filepath.Join(l.source, l.of.routesPage))) {
+		if !strings.HasPrefix(line, "| `/admin/") && !strings.HasPrefix(line, "| POST `/admin/") {
+			continue
+		}
+		for _, found := range route.FindAllStringSubmatch(strings.Split(line, "|")[1], -1) {
+			count++
+			if !slices.ContainsFunc(append(l.adminRequests(), drain), func(q request) bool { return strings.HasPrefix(q.path, found[2]) }) {
+				t.Errorf("%s is not asked for", found[2])
+			}
+		}
+	}
+	if count < 13 {
+		t.Errorf("only %d routes are found in the release's manual", count)
+	}
+}

@@ -1,0 +1,42 @@
+package compose
+
+import (
+	"os"
+	"testing"
+	"time"
+
+	"github.com/goccy/go-yaml"
+
+	"rookery/internal/config"
+)
+
+// The nodes' containers give their configuration its variables, and enough time to stop.
+func TestConfigurationFitsTheContainers(t *testing.T) {
+	text, err := os.ReadFile("../../../docker-compose.cluster.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var file struct {
+		Node struct {
+			Environment map[string]string
+			Grace       string `yaml:"stop_grace_period"`
+		} `yaml:"x-node"`
+	}
+	if err := yaml.Unmarshal(text, &file); err != nil {
+		t.Fatal(err)
+	}
+	c, warnings, err := config.Load("../../../deploy/compose/rookery.yaml", func(name string) (string, bool) {
+		value, ok := file.Node.Environment[name]
+		if name == "GOSSIP_KEY" {
+			value = value[len("${GOSSIP_KEY:-") : len(value)-1]
+		}
+		return value, ok
+	})
+	if err != nil || len(warnings) > 0 {
+		t.Fatal(err, warnings)
+	}
+	const closing = 10 * time.Second // docs/operations.md, "How long a stop takes"
+	if grace, err := time.ParseDuration(file.Node.Grace); err != nil || grace < c.Server.Drain+c.Server.BodyDrain+closing {
+		t.Errorf("nodes are killed after %s: %v", grace, err)
+	}
+}

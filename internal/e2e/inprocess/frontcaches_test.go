@@ -1,0 +1,126 @@
+package inprocess
+
+import (
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"rookery/internal/config"
+	"rookery/internal/ports"
+	"rookery/internal/run"
+	"rookery/internal/s3test"
+)
+
+// frontCaches are the caches with the settings in docs/access.md. Varnish has only its
+// built-in rules.
+var frontCaches = map[string]struct {
+	program, file string
+	arguments     []string
+}{
+	"nginx": {"nginx", `
+daemon off; master_process off; pid DIR/nginx.pid; error_log DIR/error.log;
+events { worker_connections 64; }
+http {
+  access_log off;
+  client_body_temp_path DIR/body; proxy_temp_path DIR/proxy; fastcgi_temp_path DIR/fastcgi; uwsgi_temp_path DIR/uwsgi; scgi_temp_path DIR/scgi;
+  proxy_cache_path DIR/cache keys_zone=objects:1m;
+  server {
+    listen ADDRESS;
+    location / {
+      proxy_pass http://NODE;
+      proxy_set_header Host $http_host;
+      proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
+      proxy_cache objects;
+      proxy_cache_bypass $http_authorization;
+      proxy_no_cache $http_authorization;
+    }
+  }
+}`, []string{"-p", "DIR", "-c", "FILE"}},
+	"Varnish": {
+		"varnishd", "vcl 4.1;\nbackend node { .host = \"HOST\"; .port = \"PORT\"; }\n",
+		[]string{"-j", "none", "-F", "-n", "DIR/varnish", "-a", "ADDRESS", "-f", "FILE", "-s", "malloc,32m"},
+	},
+}
+
+// startCache runs a cache in front of a node, and returns the cache's address.
+func startCache(t *testing.T, name, node string) string {
+	t.Helper()
+	c, dir := frontCaches[name], t.TempDir()
+	program := needFronts(t, c.program)
+	address, err := ports.TakeAddress()
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(dir, "conf")
+	host, port, _ := net.SplitHostPort(node)
+	fill := strings.NewReplacer("DIR", dir, "FILE", file, "ADDRESS", address, "NODE", node, "HOST", host, "PORT", port)
+	if err := os.WriteFile(file, []byte(fill.Replace(c.file)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	arguments := make([]string, len(c.arguments))
+	for i, a := range c.arguments {
+		arguments[i] = fill.Replace(a)
+	}
+	command := exec.Command(program, arguments...)
+	if err := command.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = command.Process.Signal(syscall.SIGTERM)
+		_ = command.Wait() // the error is the signal
+	})
+	until(t, name+" listens", func() bool {
+		conn, err := net.Dial("tcp", address)
+		if err == nil {
+			conn.Close()
+		}
+		return err == nil
+	})
+	return address
+}
+
+// TestSharedCachesInFrontKeepAccessRules checks that a cache in front stores public answers,
+// and never serves an answer that the node allows only for some addresses.
+func TestSharedCachesInFrontKeepAccessRules(t *testing.T) {
+	for name := range frontCaches {
+		t.Run(name, func(t *testing.T) {
+			if _, err := os.Stat("/usr/sbin/" + frontCaches[name].program); err != nil {
+				t.Skip(err)
+			}
+			needFronts(t, frontCaches[name].program)
+			c := newCluster(t, 1, func(cfg *config.Config, _ *run.Options) {
+				cfg.Server.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
+				open := cfg.Buckets[0]
+				open.Name, open.PathPrefix = "open", "/open"
+				cfg.Buckets = append(cfg.Buckets, open)
+				cfg.Buckets[0].IPFilter.Allow = []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}
+			})
+			o := c.put("o", 1000, s3test.Meta{Header: http.Header{"Cache-Control": {"max-age=600"}}})
+			address := startCache(t, name, c.nodes[0].PublicAddr().String())
+			get := func(path, from string) *http.Response {
+				u := &url.URL{Scheme: "http", Host: address, Path: path + o.Key}
+				response, _ := c.do(0, http.MethodGet, u, http.Header{"X-Forwarded-For": {from}})
+				return response
+			}
+			first, second := get("/open/", "192.0.2.1"), get("/open/", "198.51.100.1")
+			if id := first.Header.Get("X-Request-Id"); first.StatusCode != 200 || second.StatusCode != 200 || id != second.Header.Get("X-Request-Id") {
+				t.Errorf("a public object is not cached: %s %v, %s %v", first.Status, first.Header, second.Status, second.Header)
+			}
+			for _, c := range []struct {
+				from   string
+				status int
+			}{{"198.51.100.1", 403}, {"192.0.2.1", 200}, {"198.51.100.1", 403}, {"192.0.2.9", 200}} {
+				if got := get("/"+bucket+"/", c.from); got.StatusCode != c.status {
+					t.Errorf("from %s: %s, want %d: %v", c.from, got.Status, c.status, got.Header)
+				}
+			}
+		})
+	}
+}

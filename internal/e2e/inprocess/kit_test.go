@@ -1,0 +1,414 @@
+package inprocess
+
+import (
+	"bytes"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"rookery/admin"
+	"rookery/internal/config"
+	"rookery/internal/object"
+	"rookery/internal/pattern"
+	"rookery/internal/run"
+	"rookery/internal/s3test"
+)
+
+const (
+	bucket = "b"
+	token  = "operators"
+	mib    = 1 << 20
+)
+
+// testCluster is a cluster of complete nodes in this process, with their own sockets,
+// certificates and disks, and one S3 test server.
+type testCluster struct {
+	t       *testing.T
+	s3      *s3test.Server
+	client  *http.Client
+	change  change
+	nodes   []*run.Node // nil for nodes that are not running
+	dirs    []string
+	gossip  []string // the current or last gossip address of each node
+	logs    []*logs
+	checker *purgeChecker // nil for none
+	noDNS   bool          // nodes start without addresses to join
+}
+
+// change modifies the default configuration of every node; nil changes nothing.
+type change func(*config.Config, *run.Options)
+
+// newCluster starts nodes and waits until each has all of them in its ring.
+func newCluster(t *testing.T, nodes int, change change) *testCluster {
+	t.Helper()
+	c := newStoppedCluster(t, nodes, change)
+	c.startAll()
+	return c
+}
+
+// newStoppedCluster returns a cluster whose nodes are not started yet.
+func newStoppedCluster(t *testing.T, nodes int, change change) *testCluster {
+	t.Helper()
+	c := &testCluster{
+		t: t, s3: s3test.Start(t), change: change, nodes: make([]*run.Node, nodes), gossip: make([]string, nodes),
+		client: &http.Client{Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}},
+	}
+	for range nodes {
+		c.dirs, c.logs = append(c.dirs, t.TempDir()), append(c.logs, new(logs))
+	}
+	t.Cleanup(c.stop) // before the directories are removed
+	return c
+}
+
+// in returns the cluster for use in a subtest.
+func (c *testCluster) in(t *testing.T) *testCluster {
+	part := *c
+	part.t = t
+	return &part
+}
+
+func (c *testCluster) startAll() {
+	c.t.Helper()
+	for i := range c.nodes {
+		c.start(i, "127.0.0.1:0")
+	}
+	c.awaitReady()
+}
+
+// start starts node i on its disk, with a gossip address.
+func (c *testCluster) start(i int, gossip string) {
+	c.t.Helper()
+	cfg := c.config(i)
+	cfg.Cluster.Copies = 0 // other nodes' chunks are read from their owners
+	options := run.Options{Version: "test", Log: slog.New(slog.NewJSONHandler(c.logs[i], nil))}
+	if c.change != nil {
+		c.change(cfg, &options)
+	}
+	cfg.Server.Port, cfg.Admin.Port, cfg.Cluster.Bind, cfg.Cluster.PeerBind = 0, 0, gossip, "127.0.0.1:0"
+	for k, n := range c.nodes {
+		if n != nil && !c.noDNS {
+			cfg.Cluster.Join = append(cfg.Cluster.Join, c.gossip[k])
+		}
+	}
+	n, err := run.Start(c.t.Context(), cfg, options)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.nodes[i], c.gossip[i] = n, n.GossipAddress()
+	c.checker.setNodes(c)
+}
+
+// config returns node i's configuration, parsed from the text that a user would write.
+func (c *testCluster) config(i int) *config.Config {
+	c.t.Helper()
+	cfg, _, err := config.Parse("test", []byte(c.configText(i)), func(string) (string, bool) { return "", false })
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return cfg
+}
+
+func (c *testCluster) configText(i int) string {
+	return fmt.Sprintf(`
+node: {name: rook-%d, data_dir: %q}
+server: {address: 127.0.0.1}
+admin: {address: 127.0.0.1, token: %s}
+cluster: {gossip_key: %s, expect: %d}
+cache: {memory: 128MiB, disk: 1GiB, freshness: {default: 1h, negative: 1h}}
+buckets:
+  - {name: %s, anonymous_lists: true, s3: {bucket: %s, region: eu-1, endpoint: "%s", anonymous: true, parallel: 1}}
+`, i, c.dirs[i], token, base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{7}, 32)), len(c.nodes), bucket, bucket, c.s3.URL)
+}
+
+func (c *testCluster) running() []int {
+	var all []int
+	for i, n := range c.nodes {
+		if n != nil {
+			all = append(all, i)
+		}
+	}
+	return all
+}
+
+// awaitReady waits until all running nodes are ready and in each other's rings.
+func (c *testCluster) awaitReady() {
+	c.t.Helper()
+	ctx, cancel := context.WithTimeout(c.t.Context(), 30*time.Second)
+	defer cancel()
+	for _, i := range c.running() {
+		if err := c.nodes[i].AwaitReady(ctx, len(c.running())); err != nil {
+			c.t.Fatalf("rook-%d is not ready: %v", i, err)
+		}
+	}
+}
+
+// close shuts node i down normally.
+func (c *testCluster) close(i int) {
+	c.t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	defer cancel()
+	if err := c.nodes[i].Close(ctx); err != nil {
+		c.t.Errorf("close rook-%d: %v", i, err)
+	}
+	c.nodes[i] = nil
+	c.checker.setNodes(c)
+}
+
+func (c *testCluster) closeAll() {
+	for _, i := range c.running() {
+		c.close(i)
+	}
+}
+
+func (c *testCluster) stop() {
+	c.client.CloseIdleConnections()
+	c.closeAll()
+	if !c.t.Failed() {
+		return
+	}
+	for i, l := range c.logs {
+		for _, line := range l.lines() {
+			if line["level"] != "INFO" {
+				c.t.Logf("rook-%d: %v", i, line)
+			}
+		}
+	}
+}
+
+// put stores an object whose bytes can be checked.
+func (c *testCluster) put(key string, size int64, m s3test.Meta) pattern.Object {
+	o := pattern.Object{Bucket: bucket, Key: key, Version: "1", Size: size}
+	c.s3.Put(o, m)
+	return o
+}
+
+// target returns the URL of a key at node i. Every byte except slashes and the unreserved ones
+// of RFC 3986 is percent-encoded.
+func (c *testCluster) target(i int, key string) *url.URL {
+	const unreserved = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~/"
+	var path strings.Builder
+	path.WriteString("/" + bucket + "/")
+	for k := range len(key) {
+		if strings.IndexByte(unreserved, key[k]) >= 0 {
+			path.WriteByte(key[k])
+		} else {
+			fmt.Fprintf(&path, "%%%02X", key[k])
+		}
+	}
+	u, err := url.Parse("http://" + c.nodes[i].PublicAddr().String() + path.String())
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return u
+}
+
+// send sends one request to node i. It returns an error only if the connection fails.
+func (c *testCluster) send(ctx context.Context, i int, method string, u *url.URL, header http.Header) (*http.Response, error) {
+	request := (&http.Request{Method: method, URL: u, Host: u.Host, Header: header.Clone()}).WithContext(ctx)
+	if request.Header == nil {
+		request.Header = http.Header{}
+	}
+	if !u.Query().Has("X-Amz-Signature") { // in a presigned URL, it would have to be signed
+		request.Header.Set("X-Amz-Checksum-Mode", "ENABLED") // as current SDKs do
+	}
+	response, err := c.client.Do(request)
+	if err != nil {
+		return nil, fmt.Errorf("rook-%d: %w", i, err)
+	}
+	return response, nil
+}
+
+// begin requests a whole object from node i. The caller reads and closes the body.
+func (c *testCluster) begin(ctx context.Context, i int, o pattern.Object) (*http.Response, error) {
+	return c.send(ctx, i, http.MethodGet, c.target(i, o.Key), nil)
+}
+
+func (c *testCluster) mustBegin(ctx context.Context, i int, o pattern.Object) *http.Response {
+	c.t.Helper()
+	response, err := c.begin(ctx, i, o)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return response
+}
+
+// fetch reads [from, to) of an object through node i and checks each byte. It sends no Range
+// for a whole object.
+func (c *testCluster) fetch(i int, o pattern.Object, from, to int64) (*http.Response, error) {
+	header, status := http.Header{}, http.StatusOK
+	if from != 0 || to != o.Size {
+		header.Set("Range", fmt.Sprintf("bytes=%d-%d", from, to-1))
+		status = http.StatusPartialContent
+	}
+	response, err := c.send(c.t.Context(), i, http.MethodGet, c.target(i, o.Key), header)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != status || response.ContentLength != to-from {
+		return nil, fmt.Errorf("rook-%d: %s: %s, %d bytes, want %d and %d bytes", i, o.Key, response.Status, response.ContentLength, status, to-from)
+	}
+	if _, err := o.CheckReader(response.Body, from, to); err != nil {
+		return nil, fmt.Errorf("rook-%d: %w", i, err)
+	}
+	return response, nil
+}
+
+// read reads a whole object with fetch, which must succeed.
+func (c *testCluster) read(i int, o pattern.Object) *http.Response {
+	c.t.Helper()
+	response, err := c.fetch(i, o, 0, o.Size)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return response
+}
+
+// do sends a request and returns the answer and its body.
+func (c *testCluster) do(i int, method string, u *url.URL, header http.Header) (*http.Response, string) {
+	c.t.Helper()
+	response, err := c.send(c.t.Context(), i, method, u, header)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return response, string(text)
+}
+
+// operators requests a path from node i's admin listener. It decodes the JSON into v, if v is
+// not nil, and returns the status and the body.
+func (c *testCluster) operators(i int, path string, v any) (int, string) {
+	c.t.Helper()
+	u, err := url.Parse("http://" + c.nodes[i].AdminAddr().String() + path)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	response, text := c.do(i, http.MethodGet, u, http.Header{"Authorization": {"Bearer " + token}})
+	if v != nil {
+		if err := json.Unmarshal([]byte(text), v); err != nil {
+			c.t.Fatalf("%s: %v in %s", path, err, text)
+		}
+	}
+	return response.StatusCode, text
+}
+
+// owner returns the node that owns the byte at offset, and the other nodes.
+func (c *testCluster) owner(key string, offset int64) (owner int, others []int) {
+	c.t.Helper()
+	var ring admin.Ring
+	c.operators(c.running()[0], fmt.Sprintf("/admin/ring?key=%s:%s&offset=%d", bucket, url.QueryEscape(key), offset), &ring)
+	owner = -1
+	for _, i := range c.running() {
+		if fmt.Sprintf("rook-%d", i) == ring.Owner {
+			owner = i
+		} else {
+			others = append(others, i)
+		}
+	}
+	if owner < 0 {
+		c.t.Fatalf("%s: the owner is not running: %+v", key, ring)
+	}
+	return owner, others
+}
+
+// has reports whether node i has a chunk of an object on its own disk.
+func (c *testCluster) has(i int, o pattern.Object, chunk int64) bool {
+	key := object.Key{Bucket: bucket, Name: o.Key}
+	return c.nodes[i].HasChunk(key, object.VersionOf(s3test.ETag(o), o.Size), chunk)
+}
+
+// requests checks the number of S3 requests since its counters were last reset.
+func (c *testCluster) requests(key string, heads, gets int) {
+	c.t.Helper()
+	h, g := c.s3.Count(http.MethodHead, bucket, key), c.s3.Count(http.MethodGet, bucket, key)
+	if h == heads && g == gets {
+		return
+	}
+	c.t.Errorf("%q: %d HEADs and %d GETs, want %d and %d", key, h, g, heads, gets)
+	for _, r := range c.s3.Requests() {
+		c.t.Log(r)
+	}
+}
+
+// fetchedOnce checks that each chunk was fetched from S3 once.
+func (c *testCluster) fetchedOnce(o pattern.Object) {
+	c.t.Helper()
+	chunks := c.s3.Fetches(bucket, o.Key)
+	if want := int((o.Size + mib - 1) / mib); len(chunks) != want {
+		c.t.Errorf("%s: %d chunks fetched, want %d", o.Key, len(chunks), want)
+	}
+	for n, times := range chunks {
+		if times != 1 {
+			c.t.Errorf("%s: chunk %d was fetched %d times", o.Key, n, times)
+		}
+	}
+}
+
+// until waits for a condition that other goroutines bring about.
+func until(t *testing.T, what string, is func() bool) {
+	t.Helper()
+	tick := time.NewTicker(5 * time.Millisecond)
+	defer tick.Stop()
+	deadline := time.After(30 * time.Second)
+	for !is() {
+		select {
+		case <-tick.C:
+		case <-deadline:
+			t.Fatal("never: " + what)
+		}
+	}
+}
+
+// logs stores a node's log.
+type logs struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+func (l *logs) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(p)
+}
+
+// lines returns all lines so far.
+func (l *logs) lines() []map[string]any {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var all []map[string]any
+	for line := range bytes.Lines(l.text.Bytes()) {
+		fields := make(map[string]any)
+		if json.Unmarshal(line, &fields) == nil {
+			all = append(all, fields)
+		}
+	}
+	return all
+}
+
+// logged returns the lines of node i with a message and these fields.
+func (c *testCluster) logged(i int, message string, fields map[string]any) []map[string]any {
+	var found []map[string]any
+	for _, line := range c.logs[i].lines() {
+		fits := line["msg"] == message
+		for name, value := range fields {
+			fits = fits && line[name] == value
+		}
+		if fits {
+			found = append(found, line)
+		}
+	}
+	return found
+}

@@ -1,0 +1,39 @@
+package inprocess
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"rookery/internal/s3test"
+)
+
+// TestObjectsWithTooLargeHeadersAreRefused checks that an object whose headers are too large to
+// store or send is always answered with 502, and does not cause repeated fetches.
+func TestObjectsWithTooLargeHeadersAreRefused(t *testing.T) {
+	c := newCluster(t, 2, nil)
+	for name, h := range map[string]struct{ fields, bytes int }{"70 KB": {10, 7000}, "520 fields": {520, 10}} {
+		header := http.Header{}
+		for i := range h.fields {
+			header.Set(fmt.Sprintf("X-Amz-Meta-Field-%d", i), strings.Repeat("v", h.bytes))
+		}
+		o := c.put(name, 100_000, s3test.Meta{Header: header})
+		owner, others := c.owner(o.Key, 0)
+		for _, i := range []int{owner, others[0]} {
+			for _, ask := range []struct{ method, byteRange string }{{"GET", ""}, {"GET", "bytes=10-19"}, {"HEAD", ""}} {
+				asked := http.Header{}
+				if ask.byteRange != "" {
+					asked.Set("Range", ask.byteRange)
+				}
+				response, text := c.do(i, ask.method, c.target(i, o.Key), asked)
+				if response.StatusCode != http.StatusBadGateway || ask.method == "GET" && !strings.Contains(text, "<Code>InternalError</Code>") {
+					t.Errorf("%s: %s %s at the owner=%v: %d %.200s", name, ask.method, ask.byteRange, i == owner, response.StatusCode, text)
+				}
+				if status := response.Header.Get("Cache-Status"); strings.Contains(status, "stored") {
+					t.Errorf("%s: %s %s: Cache-Status %q", name, ask.method, ask.byteRange, status)
+				}
+			}
+		}
+	}
+}

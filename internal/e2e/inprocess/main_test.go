@@ -1,0 +1,13 @@
+package inprocess
+
+import (
+	"testing"
+
+	"go.uber.org/goleak"
+)
+
+// memberlistsOwn are memberlist's probes. They end shortly after its Shutdown, which does not
+// wait for them.
+var memberlistsOwn = goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode")
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m, memberlistsOwn) }

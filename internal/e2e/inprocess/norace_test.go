@@ -1,0 +1,9 @@
+//go:build !race
+
+package inprocess
+
+// coldBytes is the size of the object that many clients read at once.
+const coldBytes = 64 * mib
+
+// randomQueries is the number of queries of all clients together.
+const randomQueries = 100_000

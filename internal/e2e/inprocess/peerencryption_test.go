@@ -1,0 +1,91 @@
+package inprocess
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"rookery/internal/config"
+	"rookery/internal/object"
+	"rookery/internal/pattern"
+	"rookery/internal/run"
+	"rookery/internal/s3test"
+)
+
+// TestPeerEncryptionNone sets `cluster.peer_encryption: none` on one node and on both.
+func TestPeerEncryptionNone(t *testing.T) {
+	for _, x := range []struct {
+		name string
+		none map[string]bool
+	}{
+		{"on one of two nodes", map[string]bool{"rook-1": true}},
+		{"both", map[string]bool{"rook-0": true, "rook-1": true}},
+	} {
+		t.Run(x.name, func(t *testing.T) {
+			c := newCluster(t, 2, func(cfg *config.Config, _ *run.Options) {
+				if x.none[cfg.Node.Name] {
+					cfg.Cluster.PeerEncryption = "none"
+				}
+			})
+			o := c.put("o", 3*mib+5000, s3test.Meta{})
+			owner, others := c.owner(o.Key, 0)
+			c.read(owner, o)
+			c.read(others[0], o)
+			c.fetchedOnce(o)
+			want := 0.0
+			if len(x.none) == 2 {
+				want = 3 * mib // the last 5,000 bytes are sent within TLS, which is cheaper
+			}
+			if got := c.metrics(others[0])[`rookery_peer_clear_bytes_total{role="client"}`]; got != want {
+				t.Errorf("%v bytes came outside of TLS, want %v", got, want)
+			}
+		})
+	}
+}
+
+// TestCorruptChunkOnTheOwner damages a chunk that the owner sends to another node directly from
+// its file. No client receives the damaged bytes, and the owner detects the damage when the
+// other node requests the chunk again.
+func TestCorruptChunkOnTheOwner(t *testing.T) {
+	c := newCluster(t, 2, func(cfg *config.Config, _ *run.Options) { cfg.Cluster.PeerEncryption = "none" })
+	o := c.put("o", 3*mib, s3test.Meta{})
+	owner, others := c.owner(o.Key, 0)
+	c.read(owner, o)
+	damage(t, c.dirs[owner], o, mib+3*object.BlockBytes+7)
+	for range 2 {
+		c.read(others[0], o)
+	}
+	if c.metrics(owner)["rookery_corrupt_records_total"] == 0 { // the scrubber may count the record again
+		t.Error("the owner has not detected the damage")
+	}
+}
+
+// damage changes one byte of an object in a node's files.
+func damage(t *testing.T, dir string, o pattern.Object, at int64) {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(dir, "cache", "segments", "*.seg"))
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no segments below %s: %v", dir, err)
+	}
+	for _, name := range files {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		i := bytes.Index(text, o.Bytes(at, at+64))
+		if i < 0 {
+			continue
+		}
+		file, err := os.OpenFile(name, os.O_RDWR, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer file.Close()
+		if _, err := file.WriteAt([]byte{^text[i]}, int64(i)); err != nil {
+			t.Fatal(err)
+		}
+		return
+	}
+	t.Fatalf("%s is not below %s", o.Key, dir)
+}

@@ -1,0 +1,121 @@
+package inprocess
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+
+	"rookery/internal/config"
+	"rookery/internal/object"
+	"rookery/internal/prewarm"
+	"rookery/internal/s3test"
+)
+
+// openEveryBucket returns a file with an open "*", and the bucket "drop", to which AKIDPROXY may write. If protect
+// is set, the bucket "payroll" shows a part of the S3 bucket "acme-payroll" to another key.
+func openEveryBucket(protect bool) file {
+	return func(c *config.Config) error {
+		named := func(name, at, key string) config.Bucket {
+			b := c.Buckets[0]
+			b.Name, b.PathPrefix, b.S3.Bucket, b.Writes = name, "/"+name, at, true
+			b.S3.Anonymous, b.S3.AccessKey, b.S3.SecretKey = false, "AKID", "SECRET"
+			b.Auth = config.BucketAuth{Enabled: true, SigV4: []config.SigV4Key{{AccessKey: key, SecretKey: signingSecret, Actions: []string{"read", "write"}}}}
+			return b
+		}
+		every := named(object.Every, object.Every, "")
+		every.PathPrefix, every.Auth, every.Writes, every.AnonymousLists = "", config.BucketAuth{}, false, true
+		c.Buckets, c.Server.Domain = append(c.Buckets, every, named("drop", "drop", "AKIDPROXY")), "s3.test"
+		if protect {
+			payroll := named("payroll", "acme-payroll", "AKIDHR")
+			payroll.S3.Prefix = "hr/"
+			c.Buckets = append(c.Buckets, payroll)
+		}
+		return nil
+	}
+}
+
+// copyStatus copies an object into the bucket "drop".
+func (c *testCluster) copyStatus(source string) int {
+	c.t.Helper()
+	u := c.target(0, "")
+	u.Path = "/drop/copy"
+	r, err := http.NewRequestWithContext(c.t.Context(), http.MethodPut, u.String(), nil)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	const unsigned = "UNSIGNED-PAYLOAD"
+	r.Header.Set("X-Amz-Content-Sha256", unsigned)
+	r.Header.Set("X-Amz-Copy-Source", source)
+	keys := aws.Credentials{AccessKeyID: "AKIDPROXY", SecretAccessKey: signingSecret}
+	if err := v4.NewSigner().SignHTTP(c.t.Context(), keys, r, unsigned, "s3", "eu-1", time.Now(), s3Signer); err != nil {
+		c.t.Fatal(err)
+	}
+	res, err := c.client.Do(r)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	res.Body.Close()
+	return res.StatusCode
+}
+
+// The object is cached under its name at S3 before a reload protects it.
+func TestOpenEveryBucketHidesAProtectedOne(t *testing.T) {
+	t.Parallel()
+	r := newReloading(t, 1, openEveryBucket(false))
+	r.putAt("acme-payroll", "hr/x", 100)
+	r.putAt("news", "x", 100)
+	r.s3.Accept(func(*s3test.Request, []byte) string { return `"copied"` })
+	for step, protect := range []bool{false, true, false} {
+		if step > 0 {
+			r.reload(0, openEveryBucket(protect))
+		}
+		expect := func(what string, got, shown, hidden int) {
+			t.Helper()
+			if protect && got != hidden || !protect && got != shown {
+				t.Errorf("protected %v: %s: status %d", protect, what, got)
+			}
+		}
+		for _, target := range []string{"/acme-payroll/hr/x", "/acme-payroll/?list-type=2", "/acme-payroll?location"} {
+			res, _ := r.visit(0, target)
+			expect(target, res.StatusCode, 200, 404)
+		}
+		res, _ := r.visit(0, "/news/x")
+		expect("another bucket", res.StatusCode, 200, 200)
+		if _, text := r.visit(0, "/"); strings.Contains(text, "acme-payroll") == protect || !strings.Contains(text, "news") {
+			t.Errorf("protected %v: the buckets: %s", protect, text)
+		}
+		expect("a copy", r.copyStatus("/acme-payroll/hr/x"), 200, 404)
+		status, _ := r.operators(0, "/admin/cache/copies?key=acme-payroll:hr/x", nil)
+		expect("the copies", status, 200, 400)
+		var task prewarm.Task
+		expect("prewarming", r.testCluster.post(0, "/admin/cache/prewarm", `{"bucket": "acme-payroll"}`, &task), 202, 400)
+		expect("a manifest", r.testCluster.post(0, "/admin/cache/prewarm", `{"bucket": "news", "manifest": "s3://acme-payroll/keys"}`, &task), 202, 400)
+	}
+}
+
+func TestPrewarmingEndsWhenItsBucketIsProtected(t *testing.T) {
+	t.Parallel()
+	r := newReloading(t, 1, openEveryBucket(false))
+	r.putAt("acme-payroll", "hr/x", 100)
+	r.putAt("acme-payroll", "hr/y", 100)
+	gate := r.s3.Hold("acme-payroll", "hr/x", 0)
+	defer gate.Open()
+	var task prewarm.Task
+	if status := r.testCluster.post(0, "/admin/cache/prewarm", `{"bucket": "acme-payroll", "concurrency": 1}`, &task); status != http.StatusAccepted {
+		t.Fatalf("status %d", status)
+	}
+	<-gate.Reached()
+	r.reload(0, openEveryBucket(true))
+	gate.Open()
+	until(t, "the task has ended", func() bool {
+		r.ask(0, "/admin/cache/prewarm/"+task.ID, &task)
+		return task.State.Ended()
+	})
+	if gets := r.s3.Count(http.MethodGet, "acme-payroll", "hr/y"); gets != 0 || task.Failed == 0 {
+		t.Errorf("%d GETs after the reload: %+v", gets, task)
+	}
+}

@@ -1,0 +1,191 @@
+package inprocess
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"rookery/admin"
+	"rookery/internal/config"
+	"rookery/internal/pattern"
+	"rookery/internal/run"
+	"rookery/internal/s3test"
+)
+
+// shortLeases sets the shortest lease that the configuration allows, and lets nodes detect
+// failed nodes within seconds, so that tests wait less.
+func shortLeases(cfg *config.Config, o *run.Options) {
+	fastGossip(cfg, o)
+	cfg.Cluster.Lease = shortLease
+}
+
+const shortLease = time.Second
+
+// smallBytes is the size of objects that contain their version.
+const smallBytes = 1000
+
+// write stores version n of an object at S3, with the tag t.
+func (c *testCluster) write(key string, n int) {
+	v := strconv.Itoa(n)
+	header := http.Header{"X-Amz-Meta-Version": {v}, "X-Amz-Meta-Cache-Tag": {"t"}}
+	c.s3.Put(pattern.Object{Bucket: bucket, Key: key, Version: v, Size: smallBytes}, s3test.Meta{Header: header})
+}
+
+// version reads an object through node i. It checks all bytes and returns the version.
+func (c *testCluster) version(i int, key string) (n int, response *http.Response, err error) {
+	response, err = c.send(c.t.Context(), i, http.MethodGet, c.target(i, key), nil)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer response.Body.Close()
+	n, err = versionOf(key, response)
+	return n, response, err
+}
+
+// versionOf reads an answer and returns its version.
+func versionOf(key string, response *http.Response) (n int, err error) {
+	if response.StatusCode != http.StatusOK {
+		return 0, fmt.Errorf("%s: %s", key, response.Status)
+	}
+	o := pattern.Object{Bucket: bucket, Key: key, Version: response.Header.Get("X-Amz-Meta-Version"), Size: smallBytes}
+	if _, err := o.CheckReader(response.Body, 0, o.Size); err != nil {
+		return 0, err
+	}
+	return strconv.Atoi(o.Version)
+}
+
+// checkVersion checks that each running node serves version n.
+func (c *testCluster) checkVersion(key string, n int) {
+	c.t.Helper()
+	for _, i := range c.running() {
+		if got, _, err := c.version(i, key); err != nil || got != n {
+			c.t.Errorf("rook-%d serves version %d of %s, want %d (%v)", i, got, key, n, err)
+		}
+	}
+}
+
+// post sends a request to node i's admin listener and decodes the answer into v, if v is not
+// nil.
+func (c *testCluster) post(i int, path, body string, v any) (status int) {
+	c.t.Helper()
+	status, text, err := c.tryPost(c.t.Context(), c.nodes[i].AdminAddr().String(), path, body)
+	if err == nil && v != nil {
+		err = json.Unmarshal([]byte(text), v)
+	}
+	if err != nil {
+		c.t.Fatalf("rook-%d: %s: %d %s: %v", i, path, status, text, err)
+	}
+	return status
+}
+
+func (c *testCluster) tryPost(ctx context.Context, address, path, body string) (status int, text string, err error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+path, strings.NewReader(body))
+	if err != nil {
+		return 0, "", err
+	}
+	request.Header.Set("Authorization", "Bearer "+token)
+	response, err := c.client.Do(request)
+	if err != nil {
+		return 0, "", err
+	}
+	defer response.Body.Close()
+	all, err := io.ReadAll(response.Body)
+	return response.StatusCode, string(all), err
+}
+
+const purgePath = "/admin/cache/purge"
+
+// purge sends a purge to node i. The fields are those of the API without the bucket, such as
+// `"key": "k"`.
+func (c *testCluster) purge(i int, fields string) (status int, p admin.Purge) {
+	c.t.Helper()
+	status = c.post(i, purgePath, fmt.Sprintf(`{"bucket": %q, %s}`, bucket, fields), &p)
+	return status, p
+}
+
+// purged sends a purge that must be complete at once, with a report of each running node.
+func (c *testCluster) purged(i int, fields string) admin.Purge {
+	c.t.Helper()
+	status, p := c.purge(i, fields+`, "wait": "20s"`)
+	if status != http.StatusOK || !p.Complete || p.Number == 0 {
+		c.t.Fatalf("rook-%d: purge of %s: %d, %+v", i, fields, status, p)
+	}
+	for _, k := range c.running() {
+		if !slices.ContainsFunc(p.Nodes, func(n admin.PurgeNode) bool { return n.Name == nodeName(k) && n.Applied }) {
+			c.t.Errorf("rook-%d: purge of %s: rook-%d has not reported: %+v", i, fields, k, p)
+		}
+	}
+	return p
+}
+
+func nodeName(i int) string { return fmt.Sprintf("rook-%d", i) }
+
+// progress requests the progress of a purge from node i.
+func (c *testCluster) progress(i int, id string) (status int, p admin.Purge) {
+	c.t.Helper()
+	status, _ = c.operators(i, "/admin/cache/purges/"+url.PathEscape(id), &p)
+	return status, p
+}
+
+// council returns the state of the council and of the lease in node i's view.
+func (c *testCluster) council(i int) (admin.CouncilView, admin.Lease) {
+	c.t.Helper()
+	var v admin.Cluster
+	c.operators(i, "/admin/cluster", &v)
+	return v.Council, v.Lease
+}
+
+// leader returns the council's leader, once all running nodes agree on it.
+func (c *testCluster) leader() int {
+	c.t.Helper()
+	leader := ""
+	until(c.t, "one leader", func() bool {
+		seen := make(map[string]bool)
+		for _, i := range c.running() {
+			v, _ := c.council(i)
+			leader = v.Leader
+			seen[leader] = true
+		}
+		return len(seen) == 1 && leader != ""
+	})
+	for _, i := range c.running() {
+		if nodeName(i) == leader {
+			return i
+		}
+	}
+	c.t.Fatalf("the leader %s is not running", leader)
+	return -1
+}
+
+// without returns the running nodes except one.
+func (c *testCluster) without(i int) []int {
+	return slices.DeleteFunc(c.running(), func(k int) bool { return k == i })
+}
+
+// awaitMembers waits until the council, in node i's view, consists of the running nodes and has
+// this many voters.
+func (c *testCluster) awaitMembers(i, voters int) {
+	c.t.Helper()
+	var want []string
+	for _, k := range c.running() {
+		want = append(want, nodeName(k))
+	}
+	slices.Sort(want)
+	var v admin.CouncilView
+	defer func() {
+		if c.t.Failed() {
+			c.t.Logf("rook-%d: %+v", i, v)
+		}
+	}()
+	until(c.t, fmt.Sprintf("%d voters of %v", voters, want), func() bool {
+		v, _ = c.council(i)
+		return slices.Equal(v.Members, want) && len(v.Voters) == voters
+	})
+}

@@ -1,0 +1,78 @@
+package inprocess
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"rookery/internal/config"
+	"rookery/internal/run"
+	"rookery/internal/s3test"
+)
+
+// TestClientsWithCredentialsOfS3 reads an object with answers that S3 gives to the client's own requests.
+func TestClientsWithCredentialsOfS3(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2, func(cfg *config.Config, o *run.Options) {
+		fastGossip(cfg, o)
+		b := &cfg.Buckets[0]
+		b.S3.Anonymous, b.S3.AccessKey, b.S3.SecretKey = false, "AKNODE", "SECRET"
+		b.Auth = config.BucketAuth{Enabled: true, S3: config.S3Access{Enabled: true, Hosts: []string{realS3Name}}}
+	})
+	o := c.put("dir/k", 3*mib, s3test.Meta{})
+	read := func(i int) int {
+		client := clientAt(t, c.nodes[i].PublicAddr().String(), aliceKey, aliceSecret, true)
+		got, err := client.GetObject(t.Context(), &s3.GetObjectInput{Bucket: aws.String(bucket), Key: &o.Key})
+		if told, ok := errors.AsType[*smithyhttp.ResponseError](err); ok {
+			return told.HTTPStatusCode()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer got.Body.Close()
+		if _, err := o.CheckReader(got.Body, 0, o.Size); err != nil {
+			t.Error(err)
+		}
+		return http.StatusOK
+	}
+	for i := range c.nodes {
+		if got := read(i); got != http.StatusOK {
+			t.Fatalf("node %d: %d", i, got)
+		}
+	}
+	if spent, _ := c.s3.Bytes(bucket, o.Key); spent != o.Size+1 {
+		t.Errorf("S3 sent %d bytes, want one more than the object's %d", spent, o.Size)
+	}
+	for _, r := range c.s3.Requests() {
+		switch signer := r.Header.Get("Authorization"); {
+		case !strings.Contains(signer, aliceKey) && !strings.Contains(signer, "AKNODE"):
+			t.Errorf("%s was signed by %q", r, signer)
+		case strings.Contains(signer, aliceKey) && (r.Host != realS3Name || r.To-r.From > 1):
+			t.Errorf("the client's own request for %s: %s", r.Host, r)
+		}
+	}
+
+	own := s3test.Step{Method: http.MethodGet}
+	for status, want := range map[int]int{http.StatusForbidden: http.StatusForbidden, http.StatusNotFound: http.StatusNotFound, http.StatusInternalServerError: http.StatusBadGateway} {
+		own.Status, own.Code = status, "Scripted"
+		c.s3.Script(bucket, o.Key, own)
+		if got := read(1); got != want {
+			t.Errorf("S3 answers %d, and the client gets %d for a cached object", status, got)
+		}
+	}
+	if got := read(1); got != http.StatusOK {
+		t.Errorf("S3 allows it again: %d", got)
+	}
+	if res, _ := c.do(0, http.MethodGet, c.target(0, o.Key), nil); res.StatusCode != http.StatusForbidden {
+		t.Errorf("without a signature: %s", res.Status)
+	}
+	c.s3.Close()
+	if got := read(1); got != http.StatusBadGateway {
+		t.Errorf("without S3: %d for a cached object", got)
+	}
+}

@@ -1,0 +1,74 @@
+package inprocess
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+
+	"rookery/internal/config"
+	"rookery/internal/pattern"
+	"rookery/internal/run"
+	"rookery/internal/s3test"
+)
+
+// sendSigned sends a request for an object through a node, with a signature that does not cover the
+// body, and returns the body of the answer.
+func (c *testCluster) sendSigned(method string, i int, o pattern.Object, body []byte) []byte {
+	c.t.Helper()
+	const unsigned = "UNSIGNED-PAYLOAD"
+	r, err := http.NewRequestWithContext(c.t.Context(), method, c.target(i, o.Key).String(), bytes.NewReader(body))
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	r.Header.Set("X-Amz-Content-Sha256", unsigned)
+	keys := aws.Credentials{AccessKeyID: "AKIDPROXY", SecretAccessKey: signingSecret}
+	if err := v4.NewSigner().SignHTTP(c.t.Context(), keys, r, unsigned, "s3", "eu-1", time.Now(), s3Signer); err != nil {
+		c.t.Fatal(err)
+	}
+	response, err := c.client.Do(r)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	if err != nil || response.StatusCode != http.StatusOK {
+		c.t.Fatalf("%s %s: %s, %v: %.300s", method, o.Key, response.Status, err, text)
+	}
+	return text
+}
+
+// TestUploadsAreCached uploads objects through each node, and reads them through each.
+func TestUploadsAreCached(t *testing.T) {
+	c := newCluster(t, 3, func(cfg *config.Config, _ *run.Options) {
+		b := &cfg.Buckets[0]
+		b.Writes, b.OnWrite = true, true
+		b.Auth = config.BucketAuth{Enabled: true, SigV4: []config.SigV4Key{
+			{AccessKey: "AKIDPROXY", SecretKey: signingSecret, Actions: []string{"read", "write"}},
+		}}
+	})
+	c.s3.Accept(func(r *s3test.Request, body []byte) string {
+		o := pattern.Object{Bucket: bucket, Key: r.Key, Version: "1", Size: int64(len(body))}
+		c.s3.Put(o, s3test.Meta{})
+		return s3test.ETag(o)
+	})
+	for i := range c.nodes {
+		for _, size := range []int64{10_000, 2*mib + 1} {
+			o := pattern.Object{Bucket: bucket, Key: fmt.Sprintf("%d/%d", i, size), Version: "1", Size: size}
+			c.sendSigned(http.MethodPut, i, o, o.Bytes(0, size))
+			for k := range c.nodes {
+				if err := o.Check(c.sendSigned(http.MethodGet, k, o, nil), 0); err != nil {
+					t.Error(err)
+				}
+			}
+			if gets := c.s3.Count(http.MethodGet, bucket, o.Key); gets != 0 {
+				t.Errorf("%s through rook-%d: S3 got %d GETs", o.Key, i, gets)
+			}
+		}
+	}
+}

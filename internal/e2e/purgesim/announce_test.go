@@ -1,0 +1,80 @@
+package purgesim
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"rookery/internal/e2e/history"
+	"rookery/internal/object"
+)
+
+const (
+	// announceWait is how long a list waits for the other nodes.
+	announceWait = 250 * time.Millisecond
+	// announceFor is how long its messages may take.
+	announceFor = 10 * time.Second
+)
+
+// Announce implements node.Announcer. Messages that are late arrive nevertheless.
+func (p *peers) Announce(ctx context.Context, l *object.Listing) {
+	w := p.world
+	page := w.things.takeUnsent(l)
+	if page == nil {
+		w.fail(errors.New("a node announces a list that S3 has not just sent"))
+		return
+	}
+	w.record.Receive(page, p.self.cache)
+	ended := make(chan struct{}, len(hostNames))
+	for _, other := range w.hosts {
+		if other != p.own {
+			go func() {
+				p.deliver(other, *l, page)
+				ended <- struct{}{}
+			}()
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, announceWait)
+	defer cancel()
+	for range len(hostNames) - 1 {
+		select {
+		case <-ended:
+		case <-ctx.Done():
+		}
+	}
+	page.Announced = w.record.Now()
+}
+
+// deliver returns when another host has acknowledged a listing, or has refused the connection.
+func (p *peers) deliver(other *host, l object.Listing, page *history.Page) {
+	ctx, cancel := context.WithTimeout(p.self.life, announceFor)
+	defer cancel()
+	if rand.IntN(4) == 0 { // reads overtake a large message
+		_ = rest(ctx, rand.N(originTakes))
+	}
+	err := p.world.network.travel(ctx, p.own, other)
+	if i := other.running(); err == nil && i != nil {
+		l.Sent = other.now().Add(l.Sent.Sub(p.own.now()))
+		if i.apply(&l) {
+			p.world.record.Receive(page, i.cache)
+		}
+		err = p.world.network.travel(ctx, other, p.own)
+	}
+	if err != nil {
+		<-ctx.Done()
+	}
+}
+
+// apply gives a listing to the node, and reports whether its process was still running.
+func (i *instance) apply(l *object.Listing) bool {
+	if !i.applying.TryRLock() {
+		return false
+	}
+	defer i.applying.RUnlock()
+	if i.life.Err() != nil {
+		return false
+	}
+	i.node.ApplyListing(l)
+	return true
+}

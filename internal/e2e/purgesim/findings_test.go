@@ -1,0 +1,147 @@
+package purgesim
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"rookery/internal/e2e/history"
+	"rookery/internal/object"
+	"rookery/internal/purge"
+)
+
+// replacedWait is how long an answer with a new version must wait for the purge of the old one.
+const replacedWait = 250 * time.Millisecond
+
+// findings records the changes that S3 shows one process, and the purges that the process orders. It
+// compares S3's answers with the store itself, so it also records a change that the node overlooks.
+// The clock stands still between an answer and the purge that it causes.
+type findings struct {
+	host *host
+	self *instance
+
+	mu   sync.Mutex
+	keys map[object.Key]*finding
+}
+
+// finding is the state of one key.
+type finding struct {
+	answered time.Time         // when the last answer arrived, from S3 or another node
+	answer   string            // what that answer was
+	isUnsure bool              // the node could not tell then whether a purge was needed
+	changes  []*history.Change // found at that time, and without a purge so far
+	order    *history.Order    // the last one
+}
+
+func newFindings(h *host, i *instance) *findings {
+	return &findings{host: h, self: i, keys: make(map[object.Key]*finding)}
+}
+
+// of returns the state of a key. The caller holds mu.
+func (f *findings) of(key object.Key) *finding {
+	if f.keys[key] == nil {
+		f.keys[key] = new(finding)
+	}
+	return f.keys[key]
+}
+
+// answered records that an answer about a key arrives. The key has its place.
+func (f *findings) answered(key object.Key, answer string, hasFailed bool) {
+	isUnsure := hasFailed || f.mayBeSuspect(key)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	k := f.of(unplaced(key))
+	if !k.answered.Equal(time.Now()) {
+		k.answered, k.changes, k.isUnsure = time.Now(), nil, false
+	}
+	k.answer, k.isUnsure = answer, k.isUnsure || isUnsure
+}
+
+// mayBeSuspect reports whether the node may have a version of which it cannot tell if a purge covers it.
+func (f *findings) mayBeSuspect(key object.Key) bool {
+	if f.host.world.isHealthy.Load() {
+		return false
+	}
+	if stored, ok := f.self.store.Info(key); ok && f.verdict(key, &stored) == purge.Suspect {
+		return true
+	}
+	hot, ok := f.self.store.Hot(key)
+	return ok && f.verdict(key, &hot.Info) == purge.Suspect || isLarge(key) // the infos of copies on disk are private
+}
+
+func (f *findings) verdict(key object.Key, info *object.Info) purge.Verdict {
+	return f.self.state.Judge(key, info.Tags([]string{tagHeader}), info.Note)
+}
+
+// compare records a change if S3's version contradicts the stored one. sent is the node's note from
+// before the request. A stored version from a later request may be the newer one, so the node asks again.
+func (f *findings) compare(key object.Key, now *version, sent object.PurgeIndex) {
+	w := f.host.world
+	f.answered(key, fmt.Sprintf("after version %d from S3", now.number), false)
+	stored, ok := f.self.store.Info(key)
+	if !ok || !stored.Strong() || now.replica || !now.deleted && now.etag == stored.ETag || !now.modified().After(stored.LastModified) {
+		return
+	}
+	isLater := stored.Note.Council == f.self.state.Note().Council && (stored.Note.Council != sent.Council || stored.Note.Applied > sent.Applied)
+	if f.verdict(key, &stored) == purge.Dead || isLater {
+		return
+	}
+	c := &history.Change{Key: unplaced(key), Place: key.Place, Node: f.self.name, Version: now.number, At: w.record.Now()}
+	w.record.Change(c)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	k := f.of(c.Key)
+	if k.changes = append(k.changes, c); k.order != nil && k.order.Ended == 0 {
+		c.Order = k.order
+	}
+}
+
+// purge implements node.Options.Purge.
+func (f *findings) purge(ctx context.Context, order purge.Order, wait time.Duration) error {
+	w := f.host.world
+	if len(order.Scopes) != 1 || order.Scopes[0].Kind != purge.Object || order.Soft || wait > replacedWait {
+		w.fail(fmt.Errorf("%s orders %+v for a change, and waits %v", f.self.name, order, wait))
+		return nil
+	}
+	if err := f.self.life.Err(); err != nil {
+		return err
+	}
+	o := f.begin(object.Key{Bucket: order.Scopes[0].Bucket, Name: order.Scopes[0].Name})
+	timer := time.AfterFunc(replacedWait-1, func() { f.end(o, false) }) // before the node's own timer
+	defer timer.Stop()
+	reports, err := f.self.seat.PurgeMany(ctx, []purge.Order{order}, wait)
+	f.end(o, err == nil && reports[0].Complete)
+	w.record.Order(o)
+	return err
+}
+
+func (f *findings) begin(key object.Key) *history.Order {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	k := f.of(key)
+	k.order = &history.Order{
+		Key: key, Node: f.self.name, Invoked: f.host.world.record.Now(),
+		Informed: f.self.state.Leased(f.host.now()) && !k.isUnsure, Unprompted: !k.answered.Equal(time.Now()),
+		Via: k.answer,
+	}
+	if !k.order.Unprompted {
+		for _, c := range k.changes {
+			c.Order = k.order
+		}
+	}
+	k.changes = nil
+	return k.order
+}
+
+func (f *findings) end(o *history.Order, isComplete bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	now := f.host.world.record.Now()
+	if o.Ended == 0 {
+		o.Ended = now
+	}
+	if isComplete {
+		o.Completed = now
+	}
+}

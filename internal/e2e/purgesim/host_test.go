@@ -1,0 +1,152 @@
+package purgesim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"rookery/internal/purge"
+	"rookery/internal/writes"
+	"rookery/node"
+	"rookery/ring"
+	"rookery/store"
+)
+
+const (
+	lease = 2 * time.Second
+	// longBucket is fresh for long, shortBucket for a moment.
+	longBucket, shortBucket = "long", "short"
+	// lakeBucket is fresh for long, and is only written straight at S3.
+	lakeBucket = "lake"
+)
+
+var hostNames = []string{"rook-0", "rook-1", "rook-2", "rook-3"}
+
+// host is a machine: a disk, a clock, a place on the network, and a process from
+// time to time.
+type host struct {
+	name  string
+	world *world
+	gate  gate
+	lag   atomic.Int64 // nanoseconds that a message from or to it takes longer
+	ring  ring.Ring    // as this host sees it
+	// began and rate are its clock: the rates of two hosts differ by 8 % at most.
+	began time.Time
+	rate  float64
+
+	struck  sync.Mutex // held by what happens to the host
+	disk    *vfs.MemFS // guarded by struck
+	lives   int        // guarded by struck
+	crashes int        // guarded by struck
+	look    int        // guarded by struck: which of its configurations it has
+	process atomic.Pointer[instance]
+	written *owed
+}
+
+// instance is one life of a host's process.
+type instance struct {
+	name string // of this life
+	// cache names what the process has in common with the host's earlier ones. A crash begins another
+	// cache, because it may lose what lists have marked.
+	cache string
+	found *findings
+	node  *node.Node
+	store *store.Store
+	state *purge.State
+	seat  seat
+
+	writer  *writes.Writer
+	writing sync.WaitGroup
+	// applying is held for reading while the node applies a list, so that the store stays open.
+	applying sync.RWMutex
+	life     context.Context // ends with the process
+	kill     context.CancelFunc
+}
+
+func (h *host) now() time.Time {
+	return h.began.Add(time.Duration(float64(time.Since(h.began)) * h.rate))
+}
+
+// running is the host's process, nil if there is none.
+func (h *host) running() *instance { return h.process.Load() }
+
+// start runs a process on the host's disk. struck is held.
+func (h *host) start() error {
+	s, err := store.Open(store.Options{
+		Dir: "/cache", FS: carefulFS{h.disk}, Capacity: 64 << 20, SegmentBytes: 4 << 20, IndexMemory: 4 << 20, HotBytes: 8 << 20, Now: h.now,
+	})
+	if err != nil {
+		return fmt.Errorf("%s: %w", h.name, err)
+	}
+	state := purge.NewState()
+	h.lives++
+	i := &instance{name: fmt.Sprintf("%s life %d", h.name, h.lives), cache: fmt.Sprintf("%s cache %d", h.name, h.crashes), store: s, state: state}
+	i.found = newFindings(h, i)
+	others := &peers{h.world, h, i}
+	i.node, err = node.New(node.Options{
+		Name: h.name, Store: s, Ring: &h.ring, Purges: state, Peers: others, Announcer: others, ListOwners: others, Purge: i.found.purge,
+		FlightBytes: 32 << 20, DocumentBytes: 4 << 20, Now: h.now, Buckets: h.buckets(),
+	})
+	if err != nil {
+		return errors.Join(err, s.Close())
+	}
+	i.node.KeepCopies(16 << 20)
+	if i.seat, err = h.world.council.sit(h, state); err != nil {
+		return errors.Join(err, i.node.Close(), s.Close())
+	}
+	i.life, i.kill = context.WithCancel(context.Background())
+	i.writer = h.newWriter(i)
+	h.process.Store(i)
+	return nil
+}
+
+// end ends the process in good order. struck is held.
+func (h *host) end() error {
+	i := h.process.Swap(nil)
+	if i == nil {
+		return nil
+	}
+	i.kill()
+	i.writer.Close()
+	i.seat.leave()
+	i.writing.Wait()
+	i.applying.Lock()
+	defer i.applying.Unlock()
+	return errors.Join(i.node.Close(), i.store.Close())
+}
+
+// shutDown releases the lease and ends the process. In between, clients go on reading and purges
+// reach the host late, so that a lease that survived would show. struck is held.
+func (h *host) shutDown() error {
+	if i := h.running(); i != nil && i.seat.Release(i.life) == nil {
+		h.world.noted("lease released")
+		h.lag.Store(int64(lease / 4))
+		time.Sleep(rand.N(lease / 4))
+		h.lag.Store(0)
+	}
+	return h.end()
+}
+
+// kill ends the process at once: of what it has not synced, the disk has some.
+// struck is held.
+func (h *host) kill() error {
+	left := h.disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rand.IntN(101), RNG: rand.New(rand.NewPCG(rand.Uint64(), 0))})
+	err := h.end()
+	h.disk = left
+	h.crashes++
+	return err
+}
+
+// lose makes a host's disk an empty one. struck is held.
+func (w *world) lose(h *host) error {
+	h.disk = vfs.NewCrashableMem()
+	h.written.loseDisk()
+	w.council.lost(h)
+	return nil
+}

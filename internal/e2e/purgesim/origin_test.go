@@ -1,0 +1,276 @@
+package purgesim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rookery/internal/e2e/history"
+	"rookery/internal/object"
+	"rookery/internal/pattern"
+)
+
+const (
+	versionHeader = "X-Amz-Meta-Version"
+	tagHeader     = "X-Amz-Meta-Cache-Tag"
+	// originTakes is how long S3 takes to answer at the most, and again for a body.
+	originTakes = 40 * time.Millisecond
+	// slowOneIn parts of S3's time are as long as a lease.
+	slowOneIn = 200
+)
+
+// version is what S3 has of a key from one overwrite to the next.
+type version struct {
+	number  int
+	object  pattern.Object // its Version is that of the bytes: a copy in place keeps them
+	etag    string         // "" is none
+	tags    []string
+	deleted bool
+	control string // Cache-Control
+	replica bool   // another replica than the first one answers
+	// before is the last version with other bytes, which a writer may restore; nil if there is none.
+	before *version
+	ended  time.Time // when the next version replaced it; guarded by things.mu
+}
+
+// things is S3, in memory. It keeps every version, so that answers can be checked.
+type things struct {
+	record *history.Recorder
+	keys   []object.Key
+	away   atomic.Bool // every request fails
+	prompt atomic.Bool // no request is slow
+
+	mu       sync.Mutex
+	versions map[object.Key][]*version
+	pages    []*history.Page // by their numbers
+	// unsent are the pages that no node has announced yet, by their first entries.
+	unsent map[*object.ListEntry]*history.Page
+}
+
+// overwrite makes another version of a key current.
+func (s *things) overwrite(key object.Key, next func(last *version) *version) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := s.versions[key]
+	var last *version
+	if len(all) > 0 {
+		last = all[len(all)-1]
+	}
+	v := next(last)
+	v.number = len(all) + 1
+	o := history.Overwrite{Key: key, Version: v.number, Tags: v.tags, Deleted: v.deleted, Invoked: s.record.Now()}
+	if last != nil {
+		last.ended = time.Now()
+		o.ReplacesETag = !last.deleted && object.StrongETag(last.etag) && !v.replica && (v.deleted || v.etag != last.etag)
+	}
+	s.versions[key] = append(all, v)
+	o.Completed = s.record.Now()
+	s.record.Overwrite(o)
+}
+
+// current returns the key's newest version, which may be a deletion.
+func (s *things) current(key object.Key) *version {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := s.versions[key]
+	return all[len(all)-1]
+}
+
+// outdatedFor returns how long before a time S3 had replaced a version.
+func (s *things) outdatedFor(v *version, at time.Time) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if v.ended.IsZero() {
+		return 0
+	}
+	return at.Sub(v.ended)
+}
+
+// unplaced returns a key as S3 and the history name it: each place has the same objects.
+func unplaced(key object.Key) object.Key { return object.Key{Bucket: key.Bucket, Name: key.Name} }
+
+// numberOf returns the number of an answer's version, and 0 for no answer.
+func numberOf(a *object.Result) int {
+	if a == nil {
+		return 0
+	}
+	n, _ := strconv.Atoi(a.Info.Get(versionHeader)) // a client that gets such an answer reports it
+	return n
+}
+
+func isNotFound(err error) bool {
+	refused, ok := errors.AsType[*object.OriginError](err)
+	return ok && refused.Status == http.StatusNotFound
+}
+
+func (v *version) modified() time.Time { return time.Unix(1_700_000_000+int64(v.number), 0).UTC() }
+
+// numbered returns a version that there has been, nil if there was none.
+func (s *things) numbered(key object.Key, text string) *version {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n, err := strconv.Atoi(text)
+	if all := s.versions[key]; err == nil && 0 < n && n <= len(all) {
+		return all[n-1]
+	}
+	return nil
+}
+
+func (v *version) info(sent time.Time) *object.Info {
+	i := &object.Info{
+		Version: object.VersionOf(v.etag, v.object.Size), Size: v.object.Size, ETag: v.etag,
+		LastModified: v.modified(), Validated: sent, Replica: v.replica,
+		Header: []object.Field{{Name: versionHeader, Value: strconv.Itoa(v.number)}},
+	}
+	if len(v.tags) > 0 {
+		i.Header = append(i.Header, object.Field{Name: tagHeader, Value: strings.Join(v.tags, ",")})
+	}
+	if v.control != "" {
+		i.Header = append(i.Header, object.Field{Name: "Cache-Control", Value: v.control})
+	}
+	return i
+}
+
+// origin is one node's way to S3.
+type origin struct {
+	things *things
+	host   *host
+}
+
+// takes lets a part of S3's time pass on the way through the node's gate.
+func (o *origin) takes(ctx context.Context) error {
+	long := originTakes / 2
+	if rand.IntN(slowOneIn) == 0 && !o.things.prompt.Load() {
+		long = 2 * lease
+	}
+	if err := rest(ctx, rand.N(long)); err != nil {
+		return err
+	}
+	return o.host.gate.pass(ctx)
+}
+
+// find answers a request about a key, and records the answer. isPinned says that the request is for the
+// bytes of one version.
+func (o *origin) find(ctx context.Context, key object.Key, isPinned bool) (*version, error) {
+	i, sent := o.host.running(), object.PurgeIndex{}
+	if i != nil {
+		sent = i.state.Note()
+	}
+	v, err := o.lookUp(ctx, key)
+	switch {
+	case i == nil || i != o.host.running() || isPinned:
+	case err != nil:
+		i.found.answered(key, "after an error of S3", true)
+	default:
+		i.found.compare(key, v, sent)
+	}
+	if err == nil && v.deleted {
+		return nil, &object.OriginError{Status: http.StatusNotFound, Code: "NoSuchKey", Replica: v.replica}
+	}
+	return v, err
+}
+
+// lookUp waits for S3's version of a key, and for its way back.
+func (o *origin) lookUp(ctx context.Context, key object.Key) (*version, error) {
+	if err := o.takes(ctx); err != nil {
+		return nil, err
+	}
+	v, away := o.things.current(unplaced(key)), o.things.away.Load()
+	if key.Bucket == lakeBucket && rand.IntN(8) == 0 { // a write and a list can overtake the answer
+		_ = rest(ctx, rand.N(3*originTakes))
+	}
+	if err := o.takes(ctx); err != nil {
+		return nil, err
+	}
+	if away {
+		return nil, &object.OriginError{Status: http.StatusServiceUnavailable, Code: "SlowDown"}
+	}
+	return v, nil
+}
+
+func (o *origin) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {
+	sent := o.host.now()
+	v, err := o.find(ctx, key, false)
+	if err != nil {
+		return nil, err
+	}
+	info := v.info(sent)
+	if ifNoneMatch != "" && ifNoneMatch == v.etag {
+		return nil, &object.NotModified{ETag: v.etag, LastModified: info.LastModified, Replica: v.replica}
+	}
+	return info, nil
+}
+
+func (o *origin) Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, error) {
+	sent := o.host.now()
+	v, err := o.find(ctx, fetch.Key, fetch.IfMatch != "")
+	if err != nil {
+		return nil, err
+	}
+	info, to := v.info(sent), fetch.To
+	switch {
+	case fetch.IfMatch != "" && fetch.IfMatch != v.etag:
+		return nil, object.ErrGone
+	case fetch.IfNoneMatch != "" && fetch.IfNoneMatch == v.etag:
+		return nil, &object.NotModified{ETag: v.etag, LastModified: info.LastModified, Replica: v.replica}
+	case fetch.Range.Kind != object.Whole:
+		if fetch.From, to, err = fetch.Range.Resolve(v.object.Size); err != nil {
+			return nil, &object.OriginError{Status: http.StatusRequestedRangeNotSatisfiable, Code: "InvalidRange"}
+		}
+		info.Partial = true
+	case to == 0:
+		to = v.object.Size
+	case to > v.object.Size:
+		return nil, &object.OriginError{Status: http.StatusRequestedRangeNotSatisfiable, Code: "InvalidRange"}
+	}
+	f := &object.Fetched{ETag: v.etag, Offset: fetch.From, Length: to - fetch.From, Size: v.object.Size}
+	if fetch.To == 0 {
+		f.Info = info
+	}
+	// The node skips to a block before it looks at the ETag, and findings need both at the same time.
+	isSkipped := fetch.Range.Kind != object.Whole && fetch.From != object.BlockStart(fetch.From)
+	f.Body = &originBody{ctx: ctx, origin: o, object: v.object, at: fetch.From, end: to, isPrompt: isSkipped}
+	return f, nil
+}
+
+// originBody comes in two pieces: that a body is on its way while things change
+// is what many of the races need.
+type originBody struct {
+	ctx      context.Context
+	origin   *origin
+	object   pattern.Object
+	at, end  int64
+	halfway  bool
+	isPrompt bool // it comes in one piece
+}
+
+func (b *originBody) Read(p []byte) (int, error) {
+	if b.at == b.end {
+		return 0, io.EOF
+	}
+	left := b.end - b.at
+	switch {
+	case b.isPrompt:
+	case !b.halfway:
+		left = (left + 1) / 2
+		b.halfway = int64(len(p)) >= left
+	default:
+		if err := b.origin.takes(b.ctx); err != nil {
+			return 0, fmt.Errorf("%w: %w", io.ErrUnexpectedEOF, err)
+		}
+	}
+	n := min(int64(len(p)), left)
+	b.object.At(p[:n], b.at)
+	b.at += n
+	return int(n), nil
+}
+
+func (*originBody) Close() error { return nil }

@@ -1,0 +1,146 @@
+package purgesim
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"rookery/internal/e2e/history"
+	"rookery/internal/object"
+)
+
+// longestMaxAge is maxAge by the slowest clock.
+const longestMaxAge = maxAge * 105 / 100
+
+// get reads through a host and records its answer.
+func (w *world) get(r *rand.Rand, name string, key object.Key) { w.read(r, name, randomAsk(r, key)) }
+
+// randomAsk returns a HEAD or a GET of a key.
+func randomAsk(r *rand.Rand, key object.Key) *object.ReadRequest {
+	ask := &object.ReadRequest{Key: key, HeadOnly: r.IntN(6) == 0, AcceptsPartial: r.IntN(4) > 0}
+	if strings.HasSuffix(key.Name, "extents") { // the last bytes of one and the first of the next
+		ask.Range = object.Range{Kind: object.FromTo, First: object.ExtentBytes - 1000, Last: object.ExtentBytes}
+	} else if r.IntN(6) == 0 {
+		ask.Range = object.Range{Kind: object.Suffix, Last: 1 + r.Int64N(2000)}
+	}
+	if ask.HeadOnly && r.IntN(2) == 0 {
+		ask.Purpose = object.ToOpen
+	}
+	return ask
+}
+
+// read is get for a given ask.
+func (w *world) read(r *rand.Rand, name string, ask *object.ReadRequest) {
+	wait := 400 * time.Millisecond
+	if r.IntN(8) == 0 {
+		wait = 4 * lease // it is still there when a stopped node goes on
+	}
+	_ = w.readWithin(wait, name, ask) // refused reads are counted
+}
+
+// readWithin is read for a client that waits for the given time. The error says why there was no answer.
+func (w *world) readWithin(wait time.Duration, name string, ask *object.ReadRequest) error {
+	ctx, cancel := context.WithTimeout(context.Background(), wait)
+	defer cancel()
+	g := history.Get{Key: ask.Key, Node: name, Invoked: w.record.Now()}
+	err := w.ask(ctx, w.hosts[name], ask, &g)
+	g.Completed = w.record.Now()
+	w.counts.mu.Lock()
+	if err != nil {
+		w.counts.refused++
+	} else {
+		w.counts.answered[g.Via]++
+	}
+	w.counts.mu.Unlock()
+	if err == nil {
+		w.record.Get(g)
+	}
+	return err
+}
+
+// ask sends the request and takes the answer apart. An error is no answer, or one
+// that says so; what is wrong with an answer is noted in it.
+func (w *world) ask(ctx context.Context, h *host, ask *object.ReadRequest, g *history.Get) error {
+	if err := h.gate.pass(ctx); err != nil {
+		return err
+	}
+	i := h.running()
+	if i == nil {
+		return errLost
+	}
+	g.Node = i.name
+	began := time.Now()
+	a, err := w.open(ctx, h, i, ask, g)
+	switch {
+	case isNotFound(err):
+		g.Via = "absent"
+		return h.gate.pass(ctx)
+	case err != nil:
+		return err
+	}
+	if a.Body != nil {
+		defer a.Body.Close()
+	}
+	g.Via = fmt.Sprintf("%v from %v (%v)", a.Outcome, a.Source, a.OwnerSource)
+	v := w.things.numbered(g.Key, a.Info.Get(versionHeader))
+	if v == nil {
+		g.Wrong = fmt.Sprintf("an answer of no version: %v", a.Info.Header)
+		return nil
+	}
+	g.Version = v.number
+	if a.Info.Size != v.object.Size || a.Info.ETag != v.etag {
+		g.Wrong = fmt.Sprintf("%d bytes of %s in place of version %d", a.Info.Size, a.Info.ETag, v.number)
+	}
+	if old := w.things.outdatedFor(v, began); g.Key == maxAgeKey && a.Outcome == object.Hit && old > longestMaxAge {
+		g.Wrong = fmt.Sprintf("version %d is a fresh hit %v after S3 replaced it", v.number, old)
+	}
+	if err := h.gate.pass(ctx); err != nil || ask.HeadOnly || g.Wrong != "" {
+		return err
+	}
+	from, to, err := ask.Range.Resolve(v.object.Size)
+	if err != nil || a.Offset != from || a.Length != to-from || (a.Body == nil) != (from == to) {
+		g.Wrong = fmt.Sprintf("bytes [%d, +%d) in place of [%d, %d): %v", a.Offset, a.Length, from, to, err)
+		return nil
+	}
+	if a.Body == nil {
+		return nil
+	}
+	return body(a, v, g)
+}
+
+// open asks a node, and records which nodes took part in the answer.
+func (w *world) open(ctx context.Context, h *host, i *instance, ask *object.ReadRequest, g *history.Get) (*object.Result, error) {
+	r := &route{nodes: []*instance{i}}
+	a, err := i.node.Open(context.WithValue(ctx, routeKey{}, r), ask)
+	g.Answered, g.Place = w.record.Now(), ask.Key.Place
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, n := range r.nodes {
+		g.Route = append(g.Route, n.cache)
+	}
+	isCached := err == nil && (a.Outcome == object.Hit || a.Outcome == object.Stale)
+	switch {
+	case isCached, h.running() != i: // a process that has ended waits for nothing
+	case r.last == numberOf(a) && (err != nil || a.Source == object.SourcePeer):
+		g.FetchedBy = r.nodes[len(r.nodes)-1].name
+	default: // the node has discarded the answers of the others
+		g.FetchedBy = i.name
+	}
+	return a, err
+}
+
+// body reads all of an answer. A body that breaks is no answer.
+func body(a *object.Result, v *version, g *history.Get) error {
+	p, err := io.ReadAll(io.LimitReader(a.Body, a.Length+1))
+	if wrong := v.object.Check(p[:min(int64(len(p)), a.Length)], a.Offset); wrong != nil {
+		g.Wrong = wrong.Error()
+		return nil
+	}
+	if err == nil && int64(len(p)) != a.Length {
+		g.Wrong = fmt.Sprintf("%d of %d bytes look complete", len(p), a.Length)
+	}
+	return err
+}

@@ -1,0 +1,194 @@
+package purgesim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"net/http"
+	"sync"
+	"time"
+
+	"rookery/internal/council"
+	"rookery/internal/e2e/history"
+	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/internal/writes"
+	"rookery/node"
+)
+
+const (
+	// unansweredOneIn writes get no answer from S3, which may do them late.
+	unansweredOneIn = 30
+	late            = 30 * time.Second
+	// settled is after which time no write of S3 is late, and all that was unclear has been purged.
+	settled = 2 * time.Minute
+)
+
+// upload is the body of a write, and what became of it.
+type upload struct {
+	io.Reader
+	change  func(last *version) *version
+	made    *version       // by the change
+	arrived int            // how often S3 got it
+	stored  history.Moment // when S3 had the new version; 0 if it never did
+}
+
+// newWriter returns what sends the writes of a process.
+func (h *host) newWriter(i *instance) *writes.Writer {
+	return writes.New(writes.Options{
+		State: i.state, Now: h.now, Log: slog.New(slog.DiscardHandler),
+		Send:  h.send,
+		Disk:  func(ctx context.Context) (writes.Disk, error) { return i.store.Durable(ctx, "writes") },
+		Twins: func(of object.Key) []object.Key { return []object.Key{of} },
+		Purge: func(ctx context.Context, orders []purge.Order, wait time.Duration) ([]*council.Report, error) {
+			invoked := h.world.record.Now()
+			reports, err := i.seat.PurgeMany(ctx, orders, wait)
+			if err == nil {
+				h.written.purged(orders, invoked)
+			}
+			return reports, err
+		},
+	})
+}
+
+var errUnanswered = &object.OriginError{Status: http.StatusGatewayTimeout, Code: "RequestTimeout"}
+
+// send brings a write to S3, which does what it has received even if the node ends.
+func (h *host) send(ctx context.Context, ask *object.Write) (*object.Written, error) {
+	s, up, disk := h.world.things, ask.Body.(*upload), h.written.disk()
+	o := &origin{things: s, host: h}
+	if err := o.takes(ctx); err != nil {
+		return nil, err
+	}
+	up.arrived++
+	if s.away.Load() {
+		return nil, &object.OriginError{Status: http.StatusServiceUnavailable, Code: "SlowDown"}
+	}
+	store := func() {
+		s.overwrite(ask.Key, func(last *version) *version {
+			up.made = up.change(last)
+			return up.made
+		})
+		h.written.add(ask.Key, h.world.record.Now(), disk)
+	}
+	if rand.IntN(unansweredOneIn) == 0 && !s.prompt.Load() {
+		h.world.striking.Go(func() {
+			_ = rest(context.Background(), rand.N(late))
+			store()
+		})
+		return nil, errUnanswered
+	}
+	store()
+	up.stored = h.world.record.Now()
+	if err := o.takes(ctx); err != nil {
+		return nil, err
+	}
+	return &object.Written{Status: http.StatusOK}, nil
+}
+
+// write changes an object through a host, and notes the answer.
+func (w *world) write(r *rand.Rand, name string, key object.Key) {
+	h := w.hosts[name]
+	i := h.running()
+	if i == nil || h.gate.pass(context.Background()) != nil {
+		return
+	}
+	own := rand.New(rand.NewPCG(r.Uint64(), 0)) // S3 may store the object after this call
+	up := &upload{change: another(own, key)}
+	i.writing.Add(1)
+	written, err := i.writer.Write(i.life, &object.Write{Key: key, Method: http.MethodPut, Body: up, Changes: []string{key.Name}})
+	if err == nil && !written.Pending && r.IntN(2) == 0 {
+		i.cacheUpload(key, up.made)
+	}
+	i.writing.Done()
+	switch {
+	case up.arrived > 1, err == nil && up.stored == 0:
+		w.fail(fmt.Errorf("a write of %v reached S3 %d times", key, up.arrived))
+	case err != nil, h.running() != i, h.gate.pass(context.Background()) != nil:
+		w.noted("write without an answer")
+		return
+	}
+	p := history.Purge{
+		Scopes: []purge.Scope{{Kind: purge.Object, Bucket: key.Bucket, Name: key.Name}}, Invoked: up.stored, Write: history.Acknowledged,
+		Via: "written through " + i.name,
+	}
+	if written.Pending {
+		p.Write, p.Seen = history.Pending, []history.Sight{{Node: i.name, At: w.record.Now()}}
+	} else {
+		p.Completed = w.record.Now()
+	}
+	w.record.Purge(p)
+}
+
+// cacheUpload keeps what was written, as with cache.on_write.
+func (i *instance) cacheUpload(key object.Key, v *version) {
+	if v.deleted || !object.StrongETag(v.etag) || v.object.Size > node.MaxUpload {
+		return
+	}
+	ctx, cancel := context.WithTimeout(i.life, lease)
+	defer cancel()
+	_ = i.node.StoreUpload(ctx, key, v.etag, v.object.Bytes(0, v.object.Size)) // if it fails, S3 is asked
+}
+
+// owed are the objects that a host has written, each of which it has to purge later than
+// that, however often it is killed.
+type owed struct {
+	mu     sync.Mutex
+	lost   int                           // disks: with each, what was to be purged is forgotten
+	stored map[object.Key]history.Moment // when S3 had the newest version from this host
+	done   map[object.Key]history.Moment // when the newest purge was begun
+}
+
+func newOwed() *owed {
+	return &owed{stored: make(map[object.Key]history.Moment), done: make(map[object.Key]history.Moment)}
+}
+
+// disk says which of the host's disks it has at present.
+func (o *owed) disk() int {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.lost
+}
+
+// add notes a write whose object was recorded on a disk.
+func (o *owed) add(key object.Key, at history.Moment, disk int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if disk == o.lost {
+		o.stored[key] = at
+	}
+}
+
+func (o *owed) purged(orders []purge.Order, at history.Moment) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, order := range orders {
+		for _, s := range order.Scopes {
+			key := object.Key{Bucket: s.Bucket, Name: s.Name}
+			o.done[key] = max(o.done[key], at)
+		}
+	}
+}
+
+func (o *owed) loseDisk() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.lost++
+	clear(o.stored)
+}
+
+// check returns an error for each object that was not purged.
+func (o *owed) check(name string) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	var errs []error
+	for key, at := range o.stored {
+		if o.done[key] < at {
+			errs = append(errs, fmt.Errorf("%s has written %v at %d, and purged it at %d", name, key, at, o.done[key]))
+		}
+	}
+	return errors.Join(errs...)
+}

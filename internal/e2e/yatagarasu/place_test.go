@@ -1,0 +1,90 @@
+package yatagarasu
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/goccy/go-yaml"
+
+	"rookery/internal/ports"
+)
+
+// place has the addresses and directories that replace those of a file.
+type place struct {
+	s3, policies, dir string // policies is the policy server, in place of all others than S3
+	port, admin       int
+}
+
+// bucket is the bucket at S3 that all buckets of a file show.
+const bucket = "b"
+
+func newPlace(t *testing.T, s3, policies string) place {
+	t.Helper()
+	p := place{s3: s3, policies: policies, dir: t.TempDir()}
+	for _, port := range []*int{&p.port, &p.admin} {
+		var err error
+		if *port, err = ports.Take(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return p
+}
+
+// file writes a copy of an old file for this machine: nothing in it names another one. It returns the copy's path
+// and values for the variables that the file uses.
+func (p *place) file(t *testing.T, path string) (copied string, environment []string) {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range regexp.MustCompile(`\$\{(\w+)\}`).FindAllStringSubmatch(string(text), -1) {
+		environment = append(environment, name[1]+"="+secret)
+	}
+	var all map[string]any
+	if err := yaml.Unmarshal(text, &all); err != nil {
+		t.Fatalf("%s: %v", path, err)
+	}
+	p.move(all)
+	all["server"].(map[string]any)["address"], all["server"].(map[string]any)["port"] = "127.0.0.1", p.port
+	all["metrics"] = map[string]any{"enabled": true, "address": "127.0.0.1", "port": p.admin}
+	if cache, _ := all["cache"].(map[string]any); cache["disk"] == nil {
+		all["node"] = map[string]any{"data_dir": filepath.Join(p.dir, "data")}
+	}
+	text, err = yaml.Marshal(all)
+	if err != nil {
+		t.Fatal(err)
+	}
+	copied = filepath.Join(p.dir, "config.yaml")
+	if err := os.WriteFile(copied, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return copied, environment
+}
+
+// move replaces addresses and directories in a value.
+func (p *place) move(value any) {
+	switch value := value.(type) {
+	case []any:
+		for _, one := range value {
+			p.move(one)
+		}
+	case map[string]any:
+		if value["region"] != nil { // it is a place at S3
+			value["endpoint"], value["bucket"] = p.s3, bucket
+		}
+		for key, one := range value {
+			switch text, _ := one.(string); {
+			case text == p.s3:
+			case strings.Contains(text, "://"), key == "url", strings.HasSuffix(key, "_url"), strings.HasSuffix(key, "_endpoint"):
+				value[key] = p.policies
+			case strings.HasPrefix(text, "/var/"):
+				value[key] = filepath.Join(p.dir, filepath.Base(text))
+			}
+			p.move(one)
+		}
+	}
+}

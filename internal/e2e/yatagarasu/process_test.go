@@ -1,0 +1,133 @@
+package yatagarasu
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+)
+
+// program is the environment's variable with the path of the program.
+const program = "ROOKERY_YATAGARASU"
+
+// secret is the value of all variables in the files.
+const secret = "0123456789abcdef0123456789abcdef"
+
+// process is a node that runs on an old file.
+type process struct {
+	t      *testing.T
+	place  place
+	config string
+	log    bytes.Buffer // read it once the process has ended
+	*exec.Cmd
+	ended chan struct{}
+}
+
+// start starts the program on a file, as Yatagarasu was started, and waits until it is ready.
+func start(t *testing.T, p place, file string) *process {
+	t.Helper()
+	config, environment := p.file(t, file)
+	s := &process{t: t, place: p, config: config, ended: make(chan struct{})}
+	s.Cmd = exec.Command(os.Getenv(program), "--config", config)
+	s.Env = slices.Concat(environment, []string{"AWS_EC2_METADATA_DISABLED=true", "TMPDIR=" + p.dir})
+	s.Stdout, s.Stderr = &s.log, &s.log
+	s.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if err := s.Start(); err != nil {
+		t.Fatal(err)
+	}
+	go func() {
+		defer close(s.ended)
+		_ = s.Wait() // the exit code tells
+	}()
+	t.Cleanup(func() {
+		_ = s.Process.Kill() // it may have ended by itself
+		<-s.ended
+		if t.Failed() {
+			t.Logf("%s:\n%s", file, s.log.Bytes()[max(0, s.log.Len()-3000):])
+		}
+	})
+	s.until("ready", func() bool { status, _, _ := s.send("GET", "/ready", "", ""); return status == 200 })
+	return s
+}
+
+// refuses checks that the program refuses a file with a message.
+func (p *place) refuses(t *testing.T, file, message string) {
+	t.Helper()
+	config, environment := p.file(t, file)
+	c := exec.Command(os.Getenv(program), "--test", "--config", config)
+	c.Env = environment
+	if output, err := c.CombinedOutput(); err == nil || !strings.Contains(string(output), message) {
+		t.Errorf("%v, want an error with %q: %s", err, message, output)
+	}
+}
+
+// until waits for something that the process does.
+func (s *process) until(what string, is func() bool) {
+	s.t.Helper()
+	tick, deadline := time.NewTicker(20*time.Millisecond), time.After(time.Minute)
+	defer tick.Stop()
+	for !is() {
+		select {
+		case <-tick.C:
+		case <-s.ended:
+			s.t.Fatalf("it ended: %v", s.ProcessState)
+		case <-deadline:
+			s.t.Fatal("never: " + what)
+		}
+	}
+}
+
+var client = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+
+// send sends a request to the clients' port. header is "Name: value", or "". The status is 0 if there is no answer.
+func (s *process) send(method, path, header, body string) (status int, fields http.Header, text string) {
+	s.t.Helper()
+	r, err := http.NewRequestWithContext(s.t.Context(), method, fmt.Sprintf("http://127.0.0.1:%d%s", s.place.port, path), strings.NewReader(body))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	if name, value, ok := strings.Cut(header, ": "); ok {
+		r.Header.Set(name, value)
+	}
+	response, err := client.Do(r)
+	if err != nil {
+		return 0, nil, err.Error()
+	}
+	defer response.Body.Close()
+	all, err := io.ReadAll(response.Body)
+	if err != nil {
+		return 0, nil, err.Error()
+	}
+	return response.StatusCode, response.Header, string(all)
+}
+
+// want checks an answer's status and that its body has a text.
+func (s *process) want(method, path, header string, status int, has string) {
+	s.t.Helper()
+	if got, _, text := s.send(method, path, header, ""); got != status || !strings.Contains(text, has) {
+		s.t.Errorf("%s %.40s with %.30q: %d, want %d with %q: %.300s", method, path, header, got, status, has, text)
+	}
+}
+
+// token signs a token with claims, which are pairs of names and values.
+func token(t *testing.T, claims ...string) string {
+	t.Helper()
+	all := jwt.MapClaims{"sub": "ann", "exp": time.Now().Add(time.Hour).Unix()}
+	for i := 0; i < len(claims); i += 2 {
+		all[claims[i]] = claims[i+1]
+	}
+	signed, err := jwt.NewWithClaims(jwt.SigningMethodHS256, all).SignedString([]byte(secret))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return signed
+}

@@ -1,9 +1,0 @@
-//go:build !race
-
-package run_test
-
-// coldBytes is the size of the object that many clients read at once.
-const coldBytes = 64 * mib
-
-// randomQueries is the number of queries of all clients together.
-const randomQueries = 100_000

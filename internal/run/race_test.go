@@ -1,9 +1,0 @@
-//go:build race
-
-package run_test
-
-// coldBytes is smaller here, because the race detector checks every byte that is copied.
-const coldBytes = 4 * mib
-
-// randomQueries is the number of queries of all clients together.
-const randomQueries = 3_200
