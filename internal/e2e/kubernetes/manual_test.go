@@ -23,7 +23,7 @@ type manual struct {
 // readManual returns the commands of docs/kubernetes.md.
 func readManual(t *testing.T, dir string, env []string) *manual {
 	t.Helper()
-	page, err := docs.Read("../../docs/kubernetes.md")
+	page, err := docs.Read("../../../docs/kubernetes.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -43,7 +43,7 @@ func newWorld(ctx context.Context, t *testing.T, name string) *world {
 		}
 	}
 	dir := t.TempDir()
-	if err := os.CopyFS(filepath.Join(dir, "deploy"), os.DirFS("../../deploy")); err != nil {
+	if err := os.CopyFS(filepath.Join(dir, "deploy"), os.DirFS("../../../deploy")); err != nil {
 		t.Fatal(err)
 	}
 	w := &world{namespace: fmt.Sprintf("rookery-%s-%d", name, os.Getpid()), pods: names(3)}
