@@ -29,9 +29,11 @@ func build(ctx context.Context, root, pkg, scratch string, sources map[string]st
 	b := binary{path: filepath.Join(scratch, "tests"), dir: filepath.Join(root, pkg)}
 	// The compiler's settings are those of make test, so both use the same cached packages. The
 	// build has a low priority, so that it does not delay the tests that run beside it.
-	cmd := exec.CommandContext(ctx, "nice", "go", "test", "-c", "-overlay", overlay, "-pgo=off", "-vet=off", "-ldflags=-s -w", "-o", b.path, pkg)
+	cmd := exec.CommandContext(ctx, "nice", "go", "test", "-c", "-overlay",
+		overlay, "-pgo=off", "-vet=off", "-ldflags=-s -w", "-o", b.path, pkg)
 	cmd.Dir = root
-	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0", "GOGC=off", "GOMEMLIMIT=1GiB") // saves a sixth of the compiler's time
+	// saves a sixth of the compiler's time
+	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0", "GOGC=off", "GOMEMLIMIT=1GiB")
 	if output, err := cmd.CombinedOutput(); err != nil {
 		return binary{}, fmt.Errorf("%s does not build: %w\n%s", pkg, err, lastLines(string(output)))
 	}
@@ -73,7 +75,8 @@ func (b binary) runTest(ctx context.Context, t test, timeout time.Duration) (out
 	defer cancel()
 	name := regexp.QuoteMeta(t.name)
 	pattern := "^" + strings.ReplaceAll(name, "/", "$/^") + "$"
-	cmd := exec.CommandContext(ctx, b.path, "-test.run", pattern, "-test.v", "-test.failfast", "-test.timeout", timeout.String())
+	cmd := exec.CommandContext(ctx, b.path, "-test.run", pattern,
+		"-test.v", "-test.failfast", "-test.timeout", timeout.String())
 	cmd.Dir = b.dir
 	cmd.WaitDelay = time.Second // a child of the test may keep the output open
 	// By default rapid minimizes a failed case for 30 s and saves it in the source tree.

@@ -31,7 +31,9 @@ func run(ctx context.Context, root string, args []string, out io.Writer) int {
 	flags := flag.NewFlagSet("plants", flag.ContinueOnError)
 	flags.SetOutput(out)
 	flags.Usage = func() {
-		fmt.Fprintln(out, "usage: .ci/plants [FLAG...] [NAME...]\nA name may be a pattern such as 'council-*'. Without names all plants run.")
+		fmt.Fprintln(out,
+			"usage: .ci/plants [FLAG...] [NAME...]\n"+
+				"A name may be a pattern such as 'council-*'. Without names all plants run.")
 		flags.PrintDefaults()
 	}
 	checkOnly := flags.Bool("check", false, "only check that each old text occurs once and that each test exists")

@@ -83,7 +83,8 @@ func startNodes(t *testing.T, o nodes.Options) []*nodes.Process {
 
 // s3Section returns the keys for a bucket of a store.
 func s3Section(address, bucket string) string {
-	return fmt.Sprintf("s3: {bucket: %s, region: us-east-1, endpoint: %q, access_key: %s, secret_key: %s}", bucket, "http://"+address, rootKey, secret)
+	return fmt.Sprintf("s3: {bucket: %s, region: us-east-1, endpoint: %q, access_key: %s, secret_key: %s}",
+		bucket, "http://"+address, rootKey, secret)
 }
 
 func until(t *testing.T, what string, is func() bool) {
@@ -127,7 +128,8 @@ func (r *request) with(body string) *request {
 }
 
 func (r *request) String() string {
-	return fmt.Sprintf("%s %s?%s %v %.200q (key %q, presigned %t, chunked %t)", r.method, r.path, r.query, r.header, r.body, r.key, r.presigned, r.chunked)
+	return fmt.Sprintf("%s %s?%s %v %.200q (key %q, presigned %t, chunked %t)",
+		r.method, r.path, r.query, r.header, r.body, r.key, r.presigned, r.chunked)
 }
 
 func (r *request) must(t *testing.T, address string) response {

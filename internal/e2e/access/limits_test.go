@@ -31,7 +31,8 @@ const (
 func TestRealLimits(t *testing.T) {
 	store := startStore(t, "minio", "bkt")
 	capped := filepath.Join(t.TempDir(), "capped")
-	if err := os.WriteFile(capped, fmt.Appendf(nil, "#!/bin/sh\nulimit -d %d && exec \"$ROOKERY_ACCESS\" \"$@\"\n", memoryCap>>10), 0o700); err != nil {
+	if err := os.WriteFile(capped,
+		fmt.Appendf(nil, "#!/bin/sh\nulimit -d %d && exec \"$ROOKERY_ACCESS\" \"$@\"\n", memoryCap>>10), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	node := startNodes(t, nodes.Options{Program: capped, Nodes: 1, Buckets: fmt.Sprintf(`
@@ -119,14 +120,20 @@ const formEnd = "\r\n--b--\r\n"
 
 // form returns a signed form with a field that S3 ignores.
 func form(ignored, rest string) *request {
-	return &request{method: "POST", path: "/own", body: formHead(ignored) + rest + formEnd, header: http.Header{"Content-Type": {"multipart/form-data; boundary=b"}}}
+	return &request{
+		method: "POST", path: "/own", body: formHead(ignored) + rest + formEnd,
+		header: http.Header{"Content-Type": {"multipart/form-data; boundary=b"}},
+	}
 }
 
 // formHead returns everything before the file's first byte.
 func formHead(ignored string) (head string) {
 	date := time.Now().UTC().Format("20060102T150405Z")
 	scope := []string{date[:8], "us-east-1", "s3", "aws4_request"}
-	fields := []string{"key", "form", "x-amz-algorithm", "AWS4-HMAC-SHA256", "x-amz-credential", rootKey + "/" + strings.Join(scope, "/"), "x-amz-date", date}
+	fields := []string{
+		"key", "form", "x-amz-algorithm", "AWS4-HMAC-SHA256", "x-amz-credential",
+		rootKey + "/" + strings.Join(scope, "/"), "x-amz-date", date,
+	}
 	conditions := `{"bucket": "own"}`
 	for i := 0; i < len(fields); i += 2 {
 		conditions += fmt.Sprintf(", {%q: %q}", fields[i], fields[i+1])

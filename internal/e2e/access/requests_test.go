@@ -46,7 +46,8 @@ func (c client) key() string { return "AK" + strings.ToUpper(strings.Join(c.acti
 
 func (c client) token() string {
 	encode := base64.RawURLEncoding.EncodeToString
-	text := encode([]byte(`{"alg":"HS256"}`)) + "." + encode(fmt.Appendf(nil, `{"sub":"mine","may":%q,"exp":4102444800}`, strings.Join(c.actions, " ")))
+	text := encode([]byte(`{"alg":"HS256"}`)) +
+		"." + encode(fmt.Appendf(nil, `{"sub":"mine","may":%q,"exp":4102444800}`, strings.Join(c.actions, " ")))
 	mac := hmac.New(sha256.New, []byte(secret))
 	mac.Write([]byte(text))
 	return text + "." + encode(mac.Sum(nil))
@@ -62,7 +63,8 @@ func authSection() string {
 	}
 	return fmt.Sprintf(`auth: {enabled: true, sigv4: {keys: [%s]}, jwt: {algorithm: HS256, secret: %s,
       token_sources: [{type: bearer}, {type: query, name: token}], claims: [{path: "/${sub}/**"}],
-      write_claims: [{claim: may, operator: contains, value: write}], delete_claims: [{claim: may, operator: contains, value: delete}]}}`, keys, secret)
+      write_claims: [{claim: may, operator: contains, value: write}], delete_claims: [{claim: may, operator: contains, value: delete}]}}`,
+		keys, secret)
 }
 
 // The parts of random requests. UPLOAD and PART stand for an upload that is under way, and for the ETag of its part.
@@ -70,20 +72,28 @@ var (
 	methods  = []string{"GET", "GET", "HEAD", "PUT", "PUT", "POST", "POST", "DELETE", "DELETE"}
 	buckets  = []string{"plain", "lists", "all", "all", "all", "empty", "bkt"}
 	names    = []string{"", "", "", "mine/a", "mine/a", "mine/new", "theirs/a", "theirs/a", "theirs/new"}
-	oddNames = []string{"/", ".", "//", "mine/", "/theirs/a", "theirs//a", "theirs/./a", "theirs/a/", "mine/../theirs/a", "../other/a", "mine//a"}
+	oddNames = []string{
+		"/", ".", "//", "mine/", "/theirs/a", "theirs//a", "theirs/./a", "theirs/a/", "mine/../theirs/a", "../other/a", "mine//a",
+	}
 	// resources are those of S3's API and some of single stores. Versioning and locks are left out: they cannot be undone.
 	resources = strings.Fields(`abac accelerate acl analytics annotation attributes cors delete encryption intelligent-tiering inventory
 		legal-hold lifecycle location logging metadataConfiguration metadataTable metrics notification ownershipControls policy policyStatus
 		publicAccessBlock renameObject replication requestPayment restore retention select session tagging torrent uploadId uploads versions
 		website append new Tagging DELETE`)
-	calls  = []string{"", "", "", "uploadId=UPLOAD", "uploadId=UPLOAD&partNumber=1", "uploads", "tagging", "delete", "versions", "list-type=2"}
+	calls = []string{
+		"", "", "", "uploadId=UPLOAD", "uploadId=UPLOAD&partNumber=1", "uploads", "tagging", "delete", "versions", "list-type=2",
+	}
 	values = []string{"", "", "", "=", "=;", "=%zz", "=UPLOAD", "=a;b=c", "=%20", ";a"}
 	extras = []string{
-		"prefix=mine/", "prefix=mine/", "prefix=mine/;", "prefix=mine/%zz", "prefix=", "prefix=mine/../", "Prefix=", "partNumber=1", "partNumber=",
-		"versionId=null", "versionId=", "x-id=GetObject", "a=b", "%zz", ";", "=", "x-amz-copy-source=all%2Ftheirs%2Fa", "x-amz-tagging=a%3Db", "id=a",
+		"prefix=mine/", "prefix=mine/", "prefix=mine/;", "prefix=mine/%zz",
+		"prefix=", "prefix=mine/../", "Prefix=", "partNumber=1", "partNumber=",
+		"versionId=null", "versionId=", "x-id=GetObject", "a=b", "%zz", ";", "=",
+		"x-amz-copy-source=all%2Ftheirs%2Fa", "x-amz-tagging=a%3Db", "id=a",
 	}
-	sources = []string{"all/mine/a", "all/theirs/a", "/plain/theirs/a?versionId=null", "all/mine/../theirs/a", "all/mine/%2E%2E/theirs/a", "other/a"}
-	fields  = [][2]string{
+	sources = []string{
+		"all/mine/a", "all/theirs/a", "/plain/theirs/a?versionId=null", "all/mine/../theirs/a", "all/mine/%2E%2E/theirs/a", "other/a",
+	}
+	fields = [][2]string{
 		{"Range", "bytes=5-2"},
 		{"Range", "bytes=0-"},
 		{"If-None-Match", "*"},
@@ -110,7 +120,9 @@ func (g generator) name() string {
 // request returns a request of a client, and the name in its path.
 func (g generator) request(c client, method string) (r *request, name string) {
 	bucket, name := g.oneOf(buckets), g.name()
-	r = &request{method: method, path: strings.TrimSuffix("/"+bucket+"/", g.oneOf([]string{"/", ""})), query: g.query(), header: http.Header{}}
+	r = &request{
+		method: method, path: strings.TrimSuffix("/"+bucket+"/", g.oneOf([]string{"/", ""})), query: g.query(), header: http.Header{},
+	}
 	if name != "" {
 		r.path = "/" + bucket + "/" + name
 	}
@@ -160,7 +172,8 @@ func (g generator) body(query string) string {
 	}
 	switch query = strings.ToLower(query); {
 	case strings.Contains(query, "delete"):
-		return "<Delete><Object><Key>mine/a</Key></Object><Object><Key>" + g.oneOf([]string{"mine/new", g.name()}) + "</Key></Object></Delete>"
+		return "<Delete><Object><Key>mine/a</Key></Object><Object><Key>" + g.oneOf([]string{"mine/new", g.name()}) +
+			"</Key></Object></Delete>"
 	case strings.Contains(query, "tagging"):
 		return tagsOf("new")
 	case strings.Contains(query, "select"):

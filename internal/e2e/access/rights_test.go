@@ -70,7 +70,9 @@ func TestRealSubResources(t *testing.T) {
 			w := newWorld(t, program)
 			g := generator{rand.New(rand.NewPCG(*seed, 0))}
 			for _, resource := range append([]string{"", "uploadId=UPLOAD"}, resources...) {
-				for _, call := range []string{"write GET", "write PUT", "write POST", "write DELETE", "delete DELETE", "read GET", "list GET"} {
+				for _, call := range []string{
+					"write GET", "write PUT", "write POST", "write DELETE", "delete DELETE", "read GET", "list GET",
+				} {
 					action, method, _ := strings.Cut(call, " ")
 					for _, path := range []string{"/all/theirs/a", "/all", "/empty", "/all//", "/empty//", "/empty/."} {
 						c := client{actions: []string{action}}
@@ -89,9 +91,11 @@ func TestRealSubResources(t *testing.T) {
 func newWorld(t *testing.T, program string) *world {
 	w := &world{t: t, store: startStore(t, program, "bkt", "empty", "other"), counts: map[string]int{}}
 	asRoot("PUT", "/other/a").with(contentOf("other")).must(t, w.store)
-	buckets := fmt.Sprintf("  - {name: bkt, writes: true, %s, auth: {enabled: true, s3: {enabled: true, hosts: %s}}}\n", s3Section(w.store, "bkt"), s3Name)
+	buckets := fmt.Sprintf("  - {name: bkt, writes: true, %s, auth: {enabled: true, s3: {enabled: true, hosts: %s}}}\n",
+		s3Section(w.store, "bkt"), s3Name)
 	for _, b := range [][3]string{{"plain", "bkt", "none"}, {"lists", "bkt", "list"}, {"all", "bkt", "all"}, {"empty", "empty", "all"}} {
-		buckets += fmt.Sprintf("  - {name: %s, writes: true, %s, passthrough: %s, %s}\n", b[0], s3Section(w.store, b[1]), b[2], authSection())
+		buckets += fmt.Sprintf("  - {name: %s, writes: true, %s, passthrough: %s, %s}\n",
+			b[0], s3Section(w.store, b[1]), b[2], authSection())
 	}
 	w.nodes = startNodes(t, nodes.Options{
 		Program: os.Getenv("ROOKERY_ACCESS"), Nodes: 3, Buckets: buckets, Server: func(int) string { return ", refuse_parents: true" },

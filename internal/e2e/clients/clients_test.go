@@ -42,7 +42,8 @@ func (w *world) compare(t *testing.T, c *client, s story, turn int) {
 	if s.refused != nil {
 		got := c.tell(t, s, node)
 		if got.code == 0 || !says(got.last, s.refused) || got.took > refusedWithin {
-			t.Errorf("through %s it ended with %d after %s, want a refusal soon, with one of %q:\n%s", node.name, got.code, got.took, s.refused, got.said)
+			t.Errorf("through %s it ended with %d after %s, want a refusal soon, with one of %q:\n%s",
+				node.name, got.code, got.took, s.refused, got.said)
 		}
 		return
 	}
@@ -55,7 +56,8 @@ func (w *world) compare(t *testing.T, c *client, s story, turn int) {
 	}
 	got := c.tell(t, s, node)
 	if got.code != want.code || got.sorted != want.sorted {
-		t.Errorf("through %s (-) it ended with %d, at %s (+) with %d:\n%s", node.name, got.code, w.direct.name, want.code, difference(got.sorted, want.sorted))
+		t.Errorf("through %s (-) it ended with %d, at %s (+) with %d:\n%s",
+			node.name, got.code, w.direct.name, want.code, difference(got.sorted, want.sorted))
 	}
 	if !maps.Equal(got.tree, want.tree) {
 		t.Errorf("through %s there are files %v, at %s %v", node.name, got.tree, w.direct.name, want.tree)

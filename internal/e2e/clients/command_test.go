@@ -147,7 +147,8 @@ func writeFiles(t *testing.T, dir string) {
 }
 
 // volatile is what differs from one run to the next: request ids, times of the log, speeds.
-var volatile = regexp.MustCompile(`(?i)request id: [^,\s]*|host id: [^,\s]*|\d{4}/\d\d/\d\d \d\d:\d\d:\d\d |[┌│├└].*\n|\(\d+ bytes in [^)]*\)|(Elapsed time|Transferred):.*`)
+var volatile = regexp.MustCompile(`(?i)request id: [^,\s]*|host id: [^,\s]*|\d{4}/\d\d/\d\d \d\d:\d\d:\d\d |[┌│├└].*\n` +
+	`|\(\d+ bytes in [^)]*\)|(Elapsed time|Transferred):.*`)
 
 // at fills in where a program is sent to, and the home that it has.
 func at(s, home string, p place) string {

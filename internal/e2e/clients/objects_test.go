@@ -22,9 +22,11 @@ const (
 // names are those that make clients and servers stumble, as far as versitygw, which
 // keeps objects as files, can be given them.
 var names = []string{
-	"plain.txt", "with space.txt", "a+b.txt", "100%.txt", "slash%2Fencoded.txt", "percent%20name.txt", "dots..in..name", "dir/.hidden", "..two/dots",
+	"plain.txt", "with space.txt", "a+b.txt", "100%.txt", "slash%2Fencoded.txt",
+	"percent%20name.txt", "dots..in..name", "dir/.hidden", "..two/dots",
 	"ünï/cödé/日本語.txt", "emoji-\U0001F426.txt", "e\u0301-decomposed.txt", "quote'and\"double.txt", "semi;colon,comma=equals&and.txt",
-	"question?mark#hash.txt", "tilde~star*paren().txt", "at@colon:dollar$.txt", "bracket[1]{2}.txt", "back`tick^caret|pipe<less>.txt", "trailing space ",
+	"question?mark#hash.txt", "tilde~star*paren().txt", "at@colon:dollar$.txt",
+	"bracket[1]{2}.txt", "back`tick^caret|pipe<less>.txt", "trailing space ",
 }
 
 // objects are all that the S3 holds.
@@ -68,7 +70,8 @@ func fill(t *testing.T, p place) {
 func putWhole(t *testing.T, client *s3.Client, o pattern.Object) error {
 	_, err := client.PutObject(within(t), &s3.PutObjectInput{
 		Bucket: aws.String(bucket), Key: &o.Key, Body: bytes.NewReader(o.Bytes(0, o.Size)), ContentType: aws.String("text/x-rookery"),
-		CacheControl: aws.String("max-age=77"), ContentDisposition: aws.String(`attachment; filename="x"`), ContentLanguage: aws.String("de"),
+		CacheControl:       aws.String("max-age=77"),
+		ContentDisposition: aws.String(`attachment; filename="x"`), ContentLanguage: aws.String("de"),
 		Metadata: map[string]string{"colour": "blue", "weight": "1 kg"}, ChecksumAlgorithm: types.ChecksumAlgorithmSha256,
 	})
 	return err
@@ -76,7 +79,8 @@ func putWhole(t *testing.T, client *s3.Client, o pattern.Object) error {
 
 func putParts(t *testing.T, client *s3.Client, o pattern.Object) error {
 	begun, err := client.CreateMultipartUpload(within(t), &s3.CreateMultipartUploadInput{
-		Bucket: aws.String(bucket), Key: &o.Key, ContentType: aws.String("application/x-parts"), Metadata: map[string]string{"made": "in parts"},
+		Bucket: aws.String(bucket), Key: &o.Key, ContentType: aws.String("application/x-parts"),
+		Metadata: map[string]string{"made": "in parts"},
 	})
 	if err != nil {
 		return err
@@ -86,7 +90,8 @@ func putParts(t *testing.T, client *s3.Client, o pattern.Object) error {
 		size := min(partBytes, o.Size-from)
 		number := aws.Int32(int32(len(done) + 1))
 		part, err := client.UploadPart(within(t), &s3.UploadPartInput{
-			Bucket: aws.String(bucket), Key: &o.Key, UploadId: begun.UploadId, PartNumber: number, Body: io.NewSectionReader(o.Reader(), from, size),
+			Bucket: aws.String(bucket), Key: &o.Key, UploadId: begun.UploadId,
+			PartNumber: number, Body: io.NewSectionReader(o.Reader(), from, size),
 		})
 		if err != nil {
 			return err

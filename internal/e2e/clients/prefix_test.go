@@ -33,7 +33,9 @@ func TestPartOfABucket(t *testing.T) {
 	inPart.sees("outside", nil)
 
 	direct := sdk(t, w.direct, nil)
-	for _, in := range []s3.ListObjectsV2Input{{}, {Delimiter: aws.String("/")}, {Prefix: aws.String("shared/")}, {StartAfter: aws.String("in parts")}, {MaxKeys: aws.Int32(1)}} {
+	for _, in := range []s3.ListObjectsV2Input{
+		{}, {Delimiter: aws.String("/")}, {Prefix: aws.String("shared/")}, {StartAfter: aws.String("in parts")}, {MaxKeys: aws.Int32(1)},
+	} {
 		in.Bucket = aws.String(part)
 		ours := listed(t, all[2], in)
 		in.Bucket, in.Prefix = aws.String(written), aws.String(partPrefix+aws.ToString(in.Prefix))

@@ -103,7 +103,8 @@ func (r *registry) push(tag string, layer []byte) {
 	r.t.Helper()
 	config := []byte(`{"architecture": "amd64", "os": "linux"}`)
 	manifest := fmt.Sprintf(`{"schemaVersion": 2, "mediaType": %q, "config": {"mediaType": "application/vnd.docker.container.image.v1+json", "size": %d, "digest": %q},
-"layers": [{"mediaType": "application/vnd.docker.image.rootfs.diff.tar.gzip", "size": %d, "digest": %q}]}`, manifestType, len(config), r.pushBlob(config), len(layer), r.pushBlob(layer))
+"layers": [{"mediaType": "application/vnd.docker.image.rootfs.diff.tar.gzip", "size": %d, "digest": %q}]}`,
+		manifestType, len(config), r.pushBlob(config), len(layer), r.pushBlob(layer))
 	r.do("PUT", "/v2/app/manifests/"+tag, []byte(manifest), manifestType, http.StatusCreated)
 }
 

@@ -13,7 +13,9 @@ import (
 // way, with signed chunks and checksums after the body too, and S3 must accept what the nodes pass on.
 func TestProgramsWithCredentialsOfS3(t *testing.T) {
 	const owned = "owned"
-	w := newWorld(t, "  - {name: "+owned+", writes: true, s3: {bucket: "+owned+", %[1]s}, auth: {enabled: true, s3: {enabled: true, hosts: [127.0.0.1, "+domain+"]}}}\n")
+	w := newWorld(t,
+		"  - {name: "+owned+", writes: true, s3: {bucket: "+owned+
+			", %[1]s}, auth: {enabled: true, s3: {enabled: true, hosts: [127.0.0.1, "+domain+"]}}}\n")
 	if _, err := sdk(t, w.direct, nil).CreateBucket(within(t), &s3.CreateBucketInput{Bucket: aws.String(owned)}); err != nil {
 		t.Fatal(err)
 	}

@@ -64,9 +64,13 @@ type reader struct {
 func virtualHost(p place) func(*s3.Options) {
 	return func(o *s3.Options) {
 		o.UsePathStyle, o.BaseEndpoint = false, aws.String("http://"+domain)
-		o.HTTPClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, network, p.address)
-		}}}
+		o.HTTPClient = &http.Client{
+			Transport: &http.Transport{
+				DisableKeepAlives: true, DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
+					return (&net.Dialer{}).DialContext(ctx, network, p.address)
+				},
+			},
+		}
 	}
 }
 
@@ -75,12 +79,14 @@ func unsigned(o *s3.Options) { o.Credentials = aws.AnonymousCredentials{} }
 // readWhole has the SDK verify the checksum, as it does by default.
 func readWhole(t *testing.T, client reader, o pattern.Object) {
 	t.Helper()
-	head, err := client.HeadObject(within(t), &s3.HeadObjectInput{Bucket: &client.bucket, Key: &o.Key, ChecksumMode: types.ChecksumModeEnabled})
+	head, err := client.HeadObject(within(t),
+		&s3.HeadObjectInput{Bucket: &client.bucket, Key: &o.Key, ChecksumMode: types.ChecksumModeEnabled})
 	if err != nil {
 		t.Errorf("HEAD of %q: %v", o.Key, err)
 		return
 	}
-	got, err := client.GetObject(within(t), &s3.GetObjectInput{Bucket: &client.bucket, Key: &o.Key, ChecksumMode: types.ChecksumModeEnabled})
+	got, err := client.GetObject(within(t),
+		&s3.GetObjectInput{Bucket: &client.bucket, Key: &o.Key, ChecksumMode: types.ChecksumModeEnabled})
 	if err != nil {
 		t.Errorf("GET of %q: %v", o.Key, err)
 		return
@@ -89,7 +95,8 @@ func readWhole(t *testing.T, client reader, o pattern.Object) {
 	if _, err := o.CheckReader(got.Body, 0, o.Size); err != nil {
 		t.Error(err)
 	}
-	if aws.ToInt64(head.ContentLength) != o.Size || aws.ToString(head.ETag) != aws.ToString(got.ETag) || !maps.Equal(head.Metadata, got.Metadata) ||
+	if aws.ToInt64(head.ContentLength) != o.Size || aws.ToString(head.ETag) != aws.ToString(got.ETag) ||
+		!maps.Equal(head.Metadata, got.Metadata) ||
 		aws.ToString(head.ChecksumSHA256) != aws.ToString(got.ChecksumSHA256) || o.Size <= partBytes && head.ChecksumSHA256 == nil {
 		t.Errorf("%q: HEAD says %+v, GET %+v", o.Key, head, got)
 	}
@@ -105,7 +112,8 @@ func readInPieces(t *testing.T, client reader, o pattern.Object, piece int64) {
 		places <- struct{}{}
 		readers.Go(func() {
 			defer func() { <-places }()
-			got, err := client.GetObject(within(t), &s3.GetObjectInput{Bucket: &client.bucket, Key: &o.Key, Range: aws.String(fmt.Sprintf("bytes=%d-%d", from, to-1))})
+			got, err := client.GetObject(within(t),
+				&s3.GetObjectInput{Bucket: &client.bucket, Key: &o.Key, Range: aws.String(fmt.Sprintf("bytes=%d-%d", from, to-1))})
 			if err != nil {
 				t.Error(err)
 				return
@@ -186,7 +194,9 @@ func refusals(t *testing.T, client reader) {
 
 // ofTheServer are the fields in which two servers' answers differ: they tell of the
 // server and the connection, or, as the last ones, are Rookery's own.
-var ofTheServer = []string{"Connection", "Date", "Server", "X-Amz-Id-2", "X-Amz-Request-Id", "Age", "Cache-Status", "X-Cache", "X-Request-Id"}
+var ofTheServer = []string{
+	"Connection", "Date", "Server", "X-Amz-Id-2", "X-Amz-Request-Id", "Age", "Cache-Status", "X-Cache", "X-Request-Id",
+}
 
 // sameHeaders compares every field of answers to requests signed in the URL.
 func (w *world) sameHeaders(t *testing.T) {
@@ -212,7 +222,8 @@ func (w *world) sameHeaders(t *testing.T) {
 					t.Errorf("%s through %s: not private, and a cache in front would give it to others", what, node.name)
 				}
 				if status != wantStatus || !maps.EqualFunc(got, want, slices.Equal) || body != wantBody {
-					t.Errorf("%s through %s:\n%d %v %.100q\nat %s:\n%d %v %.100q", what, node.name, status, got, body, w.direct.name, wantStatus, want, wantBody)
+					t.Errorf("%s through %s:\n%d %v %.100q\nat %s:\n%d %v %.100q",
+						what, node.name, status, got, body, w.direct.name, wantStatus, want, wantBody)
 				}
 			}
 		}

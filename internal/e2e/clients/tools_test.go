@@ -51,14 +51,18 @@ func javaScript(t *testing.T) client {
 	modules := t.TempDir()
 	ctx, cancel := context.WithTimeout(t.Context(), npmWithin)
 	defer cancel()
-	install := exec.CommandContext(ctx, "npm", "install", "--no-save", "--prefix", modules, "@aws-sdk/client-s3@3", "@aws-sdk/lib-storage@3", "@aws-sdk/s3-request-presigner@3")
+	install := exec.CommandContext(ctx, "npm", "install", "--no-save", "--prefix", modules,
+		"@aws-sdk/client-s3@3", "@aws-sdk/lib-storage@3", "@aws-sdk/s3-request-presigner@3")
 	if said, err := install.CombinedOutput(); err != nil {
 		c.version = []string{fmt.Sprintf("npm cannot install the SDK: %v: %s", err, bytes.TrimSpace(said))}
 		return c
 	}
 	c.program, c.version = program, []string{"--version"}
 	c.prepare = func(home string, p place) ([]string, error) {
-		env := []string{"NODE_PATH=" + filepath.Join(modules, "node_modules"), "AWS_ACCESS_KEY_ID=" + p.keys.access, "AWS_SECRET_ACCESS_KEY=" + p.keys.secret, "AWS_REGION=" + region, "NODE_NO_WARNINGS=1"}
+		env := []string{
+			"NODE_PATH=" + filepath.Join(modules, "node_modules"), "AWS_ACCESS_KEY_ID=" + p.keys.access,
+			"AWS_SECRET_ACCESS_KEY=" + p.keys.secret, "AWS_REGION=" + region, "NODE_NO_WARNINGS=1",
+		}
 		if p.tls != nil {
 			env = append(env, "NODE_EXTRA_CA_CERTS="+p.tls.Cert)
 		}

@@ -110,7 +110,8 @@ func newWorld(t *testing.T, more ...string) *world {
     passthrough: list
     s3: {bucket: %[9]s, prefix: %[13]q, region: %[2]s, endpoint: %[3]q, access_key: %[4]s, secret_key: %[5]s}
     auth: {enabled: true, sigv4: {keys: [{access_key: %[10]s, secret_key: %[11]s, actions: [read, list, write, delete]}]}}
-`, bucket, region, w.direct.url(), keysOfS3.access, keysOfS3.secret, keysOfNodes.access, keysOfNodes.secret, openBucket, written, keysOfWriters.access, keysOfWriters.secret, part, partPrefix) + w.moreBuckets(more),
+`, bucket, region, w.direct.url(), keysOfS3.access, keysOfS3.secret, keysOfNodes.access, keysOfNodes.secret,
+			openBucket, written, keysOfWriters.access, keysOfWriters.secret, part, partPrefix) + w.moreBuckets(more),
 	})
 	t.Cleanup(func() {
 		if err := nodes.Stop(started); err != nil {
@@ -132,8 +133,10 @@ func newWorld(t *testing.T, more ...string) *world {
 
 func (w *world) moreBuckets(more []string) (text string) {
 	for _, bucket := range more {
-		text += fmt.Sprintf(bucket, fmt.Sprintf("region: %s, endpoint: %q, access_key: %s, secret_key: %s", region, w.direct.url(), keysOfS3.access, keysOfS3.secret),
-			fmt.Sprintf("{enabled: true, sigv4: {keys: [{access_key: %s, secret_key: %s, actions: [read, list, write, delete]}]}}", keysOfWriters.access, keysOfWriters.secret))
+		text += fmt.Sprintf(bucket, fmt.Sprintf("region: %s, endpoint: %q, access_key: %s, secret_key: %s",
+			region, w.direct.url(), keysOfS3.access, keysOfS3.secret),
+			fmt.Sprintf("{enabled: true, sigv4: {keys: [{access_key: %s, secret_key: %s, actions: [read, list, write, delete]}]}}",
+				keysOfWriters.access, keysOfWriters.secret))
 	}
 	return text
 }
@@ -195,7 +198,8 @@ func sdk(t *testing.T, p place, change func(*s3.Options)) *s3.Client {
 		transport.ForceAttemptHTTP2, transport.TLSClientConfig = true, &tls.Config{RootCAs: p.tls.Pool(t)}
 	}
 	o := s3.Options{
-		BaseEndpoint: aws.String(p.url()), UsePathStyle: true, Region: region, HTTPClient: &http.Client{Transport: spoken{t, transport, p.tls != nil}},
+		BaseEndpoint: aws.String(p.url()), UsePathStyle: true, Region: region,
+		HTTPClient:  &http.Client{Transport: spoken{t, transport, p.tls != nil}},
 		Credentials: credentials.NewStaticCredentialsProvider(p.keys.access, p.keys.secret, ""),
 	}
 	if change != nil {

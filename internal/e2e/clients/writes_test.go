@@ -41,13 +41,15 @@ func TestWrites(t *testing.T) {
 		})
 	}
 	t.Run("read-only keys", func(t *testing.T) {
-		_, err := sdk(t, w.nodes[0], nil).PutObject(within(t), &s3.PutObjectInput{Bucket: aws.String(written), Key: aws.String("k"), Body: bytes.NewReader(nil)})
+		_, err := sdk(t, w.nodes[0], nil).PutObject(within(t),
+			&s3.PutObjectInput{Bucket: aws.String(written), Key: aws.String("k"), Body: bytes.NewReader(nil)})
 		if codeOf(err) != "AccessDenied" {
 			t.Errorf("a key without the action write: %v", err)
 		}
 		node := w.nodes[0]
 		node.keys = keysOfWriters
-		_, err = sdk(t, node, nil).PutObject(within(t), &s3.PutObjectInput{Bucket: aws.String(bucket), Key: aws.String("k"), Body: bytes.NewReader(nil)})
+		_, err = sdk(t, node, nil).PutObject(within(t),
+			&s3.PutObjectInput{Bucket: aws.String(bucket), Key: aws.String("k"), Body: bytes.NewReader(nil)})
 		if codeOf(err) != "MethodNotAllowed" && codeOf(err) != "AccessDenied" {
 			t.Errorf("a bucket without writes: %v", err)
 		}
@@ -79,14 +81,16 @@ func (w *writer) sees(key string, want []byte) {
 		}
 		body, err := io.ReadAll(got.Body)
 		if err != nil || !bytes.Equal(body, want) {
-			w.t.Errorf("node %d: %s has %d bytes that begin with %.20q, want %d with %.20q: %v", i, key, len(body), body, len(want), want, err)
+			w.t.Errorf("node %d: %s has %d bytes that begin with %.20q, want %d with %.20q: %v",
+				i, key, len(body), body, len(want), want, err)
 		}
 	}
 }
 
 func (w *writer) put(key string, body []byte) {
 	w.t.Helper()
-	if _, err := w.through.PutObject(within(w.t), &s3.PutObjectInput{Bucket: aws.String(w.bucket), Key: &key, Body: bytes.NewReader(body)}); err != nil {
+	_, err := w.through.PutObject(within(w.t), &s3.PutObjectInput{Bucket: aws.String(w.bucket), Key: &key, Body: bytes.NewReader(body)})
+	if err != nil {
 		w.t.Fatalf("put %s: %v", key, err)
 	}
 }
@@ -105,7 +109,9 @@ func (w *writer) overwrite() {
 // upload uploads an object in parts, and aborts another upload.
 func (w *writer) upload() {
 	key := aws.String("in parts")
-	made, err := w.through.CreateMultipartUpload(within(w.t), &s3.CreateMultipartUploadInput{Bucket: aws.String(w.bucket), Key: key, ContentType: aws.String("text/plain"), Metadata: map[string]string{"of": "us"}})
+	made, err := w.through.CreateMultipartUpload(within(w.t), &s3.CreateMultipartUploadInput{
+		Bucket: aws.String(w.bucket), Key: key, ContentType: aws.String("text/plain"), Metadata: map[string]string{"of": "us"},
+	})
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -117,7 +123,9 @@ func (w *writer) upload() {
 	for n := int32(1); n <= 3; n++ {
 		part := bytes.Repeat([]byte{byte('a' + n)}, 5*mib+int(n))
 		whole = append(whole, part...)
-		put, err := w.through.UploadPart(within(w.t), &s3.UploadPartInput{Bucket: aws.String(w.bucket), Key: key, UploadId: made.UploadId, PartNumber: &n, Body: bytes.NewReader(part)})
+		put, err := w.through.UploadPart(within(w.t), &s3.UploadPartInput{
+			Bucket: aws.String(w.bucket), Key: key, UploadId: made.UploadId, PartNumber: &n, Body: bytes.NewReader(part),
+		})
 		if err != nil {
 			w.t.Fatal(err)
 		}
@@ -131,7 +139,9 @@ func (w *writer) upload() {
 	if err != nil || len(uploads.Uploads) != 1 {
 		w.t.Errorf("the bucket has uploads %+v: %v", uploads, err)
 	}
-	if _, err := w.through.CompleteMultipartUpload(within(w.t), &s3.CompleteMultipartUploadInput{Bucket: aws.String(w.bucket), Key: key, UploadId: made.UploadId, MultipartUpload: &types.CompletedMultipartUpload{Parts: parts}}); err != nil {
+	if _, err := w.through.CompleteMultipartUpload(within(w.t), &s3.CompleteMultipartUploadInput{
+		Bucket: aws.String(w.bucket), Key: key, UploadId: made.UploadId, MultipartUpload: &types.CompletedMultipartUpload{Parts: parts},
+	}); err != nil {
 		w.t.Fatal(err)
 	}
 	w.sees(*key, whole)
@@ -141,7 +151,8 @@ func (w *writer) upload() {
 	}
 	other, err := w.through.CreateMultipartUpload(within(w.t), &s3.CreateMultipartUploadInput{Bucket: aws.String(w.bucket), Key: key})
 	if err == nil {
-		_, err = w.through.AbortMultipartUpload(within(w.t), &s3.AbortMultipartUploadInput{Bucket: aws.String(w.bucket), Key: key, UploadId: other.UploadId})
+		_, err = w.through.AbortMultipartUpload(within(w.t),
+			&s3.AbortMultipartUploadInput{Bucket: aws.String(w.bucket), Key: key, UploadId: other.UploadId})
 	}
 	if err != nil {
 		w.t.Error(err)
@@ -154,14 +165,19 @@ func (w *writer) copyAndDelete() {
 	body := []byte("to be copied")
 	w.put("from/ä b+c", body)
 	w.sees("copy", nil)
-	if _, err := w.through.CopyObject(within(w.t), &s3.CopyObjectInput{Bucket: aws.String(w.bucket), Key: aws.String("copy"), CopySource: aws.String(w.bucket + "/from/%C3%A4%20b%2Bc")}); err != nil {
+	if _, err := w.through.CopyObject(within(w.t), &s3.CopyObjectInput{
+		Bucket: aws.String(w.bucket), Key: aws.String("copy"), CopySource: aws.String(w.bucket + "/from/%C3%A4%20b%2Bc"),
+	}); err != nil {
 		w.t.Fatal(err)
 	}
 	w.sees("copy", body)
-	if _, err := w.through.CopyObject(within(w.t), &s3.CopyObjectInput{Bucket: aws.String(w.bucket), Key: aws.String("stolen"), CopySource: aws.String(bucket + "/sizes/one")}); codeOf(err) == "<nil>" {
+	if _, err := w.through.CopyObject(within(w.t), &s3.CopyObjectInput{
+		Bucket: aws.String(w.bucket), Key: aws.String("stolen"), CopySource: aws.String(bucket + "/sizes/one"),
+	}); codeOf(err) == "<nil>" {
 		w.t.Error("an object was copied that the client may not read")
 	}
-	if _, err := w.through.DeleteObject(within(w.t), &s3.DeleteObjectInput{Bucket: aws.String(w.bucket), Key: aws.String("copy")}); err != nil {
+	if _, err := w.through.DeleteObject(within(w.t),
+		&s3.DeleteObjectInput{Bucket: aws.String(w.bucket), Key: aws.String("copy")}); err != nil {
 		w.t.Fatal(err)
 	}
 	w.sees("copy", nil)
@@ -219,7 +235,8 @@ func TestRangesOfAWrittenObject(t *testing.T) {
 		client := sdk(t, node, nil)
 		key := fmt.Sprintf("all/large%d", i)
 		body := bytes.Repeat([]byte("0123456"), 18*mib/7)
-		if _, err := client.PutObject(within(t), &s3.PutObjectInput{Bucket: aws.String(written), Key: &key, Body: bytes.NewReader(body)}); err != nil {
+		if _, err := client.PutObject(within(t),
+			&s3.PutObjectInput{Bucket: aws.String(written), Key: &key, Body: bytes.NewReader(body)}); err != nil {
 			t.Fatal(err)
 		}
 		var reads sync.WaitGroup
@@ -227,7 +244,8 @@ func TestRangesOfAWrittenObject(t *testing.T) {
 			reads.Go(func() {
 				to := min(from+8*mib, len(body))
 				began := time.Now()
-				got, err := client.GetObject(within(t), &s3.GetObjectInput{Bucket: aws.String(written), Key: &key, Range: aws.String(fmt.Sprintf("bytes=%d-%d", from, to-1))})
+				got, err := client.GetObject(within(t),
+					&s3.GetObjectInput{Bucket: aws.String(written), Key: &key, Range: aws.String(fmt.Sprintf("bytes=%d-%d", from, to-1))})
 				if err != nil {
 					t.Errorf("%s from %d: %v", node.name, from, err)
 					return

@@ -34,7 +34,8 @@ func (c *client) leavesSameFiles(t *testing.T, s story, direct place, nodes []pl
 		node.keys = k
 		got := c.tell(t, s, node)
 		if got.code != 0 || got.sorted != want.sorted {
-			t.Errorf("%s: through %s (-) it ended with %d, at %s (+) with 0:\n%s", s.name, node.name, got.code, direct.name, difference(got.sorted, want.sorted))
+			t.Errorf("%s: through %s (-) it ended with %d, at %s (+) with 0:\n%s",
+				s.name, node.name, got.code, direct.name, difference(got.sorted, want.sorted))
 		}
 		if !maps.Equal(got.tree, want.tree) || len(got.tree) < 3 {
 			t.Errorf("%s: through %s there are files %v, at %s %v", s.name, node.name, got.tree, direct.name, want.tree)
@@ -58,7 +59,8 @@ func writingStories(program string) []story {
 			return append([]string{"--endpoint-url", "{url}", "s3"}, append(args, "--only-show-errors")...)
 		}
 		return []story{of("files",
-			s3("cp", "{home}/files/large", "s3://"+folder+"/one"), s3("sync", "{home}/files", "s3://"+folder+"/all"), s3("sync", "s3://"+folder+"/all", "down"),
+			s3("cp", "{home}/files/large", "s3://"+folder+"/one"), s3("sync", "{home}/files",
+				"s3://"+folder+"/all"), s3("sync", "s3://"+folder+"/all", "down"),
 			s3("mv", "s3://"+folder+"/one", "s3://"+folder+"/all/moved"), s3("cp", "s3://"+folder+"/all/moved", "moved"),
 			// This deletes only what was moved. versitygw fails if a folder's last object is deleted while another is uploaded.
 			s3("sync", "--delete", "{home}/files", "s3://"+folder+"/all"), s3("sync", "s3://"+folder+"/all", "rest"),
@@ -68,7 +70,8 @@ func writingStories(program string) []story {
 		return []story{of("files", []string{boto().stories[0].commands[0][0], "{url}", written, "changes"})}
 	case "rclone":
 		return []story{of("files",
-			[]string{"sync", "-q", "{home}/files", "r:" + folder}, []string{"check", "-q", "{home}/files", "r:" + folder}, []string{"copy", "-q", "r:" + folder, "down"},
+			[]string{"sync", "-q", "{home}/files", "r:" + folder},
+			[]string{"check", "-q", "{home}/files", "r:" + folder}, []string{"copy", "-q", "r:" + folder, "down"},
 			[]string{"moveto", "-q", "r:" + folder + "/large", "r:" + folder + "/moved"}, []string{"copy", "-q", "r:" + folder, "moved"},
 			[]string{"sync", "-q", "{home}/files/folder", "r:" + folder}, []string{"copy", "-q", "r:" + folder, "rest"},
 			[]string{"delete", "-q", "r:" + folder}, []string{"lsf", "-R", "--files-only", "r:" + written + "/", "--include", "/rclone/**"},
@@ -76,15 +79,18 @@ func writingStories(program string) []story {
 	case "s3cmd":
 		run := func(args ...string) []string { return append([]string{"-q", "--no-progress"}, args...) }
 		return []story{of("files",
-			run("sync", "{home}/files/", "s3://"+folder+"/"), run("get", "-r", "s3://"+folder+"/", "./"), run("mv", "s3://"+folder+"/small.txt", "s3://"+folder+"/moved"),
-			run("get", "s3://"+folder+"/moved", "moved"), run("del", "-r", "--force", "s3://"+folder+"/"), run("ls", "-r", "s3://"+folder+"/"),
+			run("sync", "{home}/files/", "s3://"+folder+"/"), run("get", "-r", "s3://"+folder+"/",
+				"./"), run("mv", "s3://"+folder+"/small.txt", "s3://"+folder+"/moved"),
+			run("get", "s3://"+folder+"/moved", "moved"), run("del", "-r",
+				"--force", "s3://"+folder+"/"), run("ls", "-r", "s3://"+folder+"/"),
 		)}
 	case "mc":
 		run := func(args ...string) []string {
 			return append([]string{"--quiet", "--no-color", "--disable-pager"}, args...)
 		}
 		return []story{of("files",
-			run("mirror", "{home}/files", "r/"+folder), run("mirror", "r/"+folder, "down"), run("mv", "r/"+folder+"/large", "r/"+folder+"/moved"),
+			run("mirror", "{home}/files", "r/"+folder), run("mirror", "r/"+folder,
+				"down"), run("mv", "r/"+folder+"/large", "r/"+folder+"/moved"),
 			run("cp", "r/"+folder+"/moved", "moved"), run("rm", "-r", "--force", "r/"+folder+"/"), run("ls", "-r", "r/"+folder+"/"),
 		)}
 	}

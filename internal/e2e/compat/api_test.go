@@ -184,7 +184,8 @@ func (a *api) isBrokenBy(change string) bool {
 		return true // a report of an unknown form must not pass unread
 	}
 	named := a.types[found[1]+"."+found[2]]
-	if named != nil && types.IsInterface(named) && (strings.HasSuffix(change, ": added") || strings.HasSuffix(change, ": added unexported method")) {
+	if named != nil && types.IsInterface(named) &&
+		(strings.HasSuffix(change, ": added") || strings.HasSuffix(change, ": added unexported method")) {
 		return a.canImplement(named)
 	}
 	if named != nil && isInternal(found[1]) && !a.aliased[named.Obj()] && hasGrown(change) {

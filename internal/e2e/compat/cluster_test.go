@@ -30,7 +30,8 @@ func (l *lab) cluster(t *testing.T) {
 	rand.Read(key)
 	var all []*node
 	for i := range members {
-		all = append(all, newNode(t, i, clusterSections(i, base64.StdEncoding.EncodeToString(key)), bucketAt(s3, "load")+bucketAt(s3, "across")))
+		all = append(all,
+			newNode(t, i, clusterSections(i, base64.StdEncoding.EncodeToString(key)), bucketAt(s3, "load")+bucketAt(s3, "across")))
 	}
 	for _, n := range all {
 		n.start(l.release)
@@ -88,7 +89,8 @@ func readAcross(t *testing.T, s3 *s3test.Server, all []*node) {
 			n.read(o, "") // on a busy machine a node may be without a lease for a moment, and confirm it with S3
 		}
 		if sent, _ := s3.Bytes(o.Bucket, o.Key); sent != o.Size {
-			t.Errorf("S3 sent %d bytes of an object of %d that %s (%s) owns: the others did not read from it", sent, o.Size, owner.name, owner.running.name)
+			t.Errorf("S3 sent %d bytes of an object of %d that %s (%s) owns: the others did not read from it",
+				sent, o.Size, owner.name, owner.running.name)
 		}
 	}
 }
@@ -135,7 +137,8 @@ func ownerOf(t *testing.T, all []*node, o pattern.Object) (owner *node) {
 			first = ring.Owner
 		}
 		if status != http.StatusOK || ring.Owner == "" || ring.Owner != first {
-			t.Errorf("%s (%s) says %d, and that %q owns %s; %s (%s) says %q", n.name, n.running.name, status, ring.Owner, o.Key, all[0].name, all[0].running.name, first)
+			t.Errorf("%s (%s) says %d, and that %q owns %s; %s (%s) says %q",
+				n.name, n.running.name, status, ring.Owner, o.Key, all[0].name, all[0].running.name, first)
 			return nil
 		}
 		if n.name == ring.Owner {
@@ -156,7 +159,8 @@ func warmAcross(t *testing.T, s3 *s3test.Server, n *node) {
 		s3.Put(all[i], s3test.Meta{})
 	}
 	var task prewarm.Task
-	if status := n.ask(http.MethodPost, "/admin/cache/prewarm", `{"bucket":"across","prefix":"`+prefix+`"}`, &task); status != http.StatusAccepted {
+	status := n.ask(http.MethodPost, "/admin/cache/prewarm", `{"bucket":"across","prefix":"`+prefix+`"}`, &task)
+	if status != http.StatusAccepted {
 		t.Errorf("%s: prewarming: status %d", n.name, status)
 		return
 	}

@@ -23,7 +23,8 @@ const (
 // leaves more.
 func (l *lab) disks(t *testing.T) {
 	s3 := s3test.Start(t)
-	n := newNode(t, 0, "server: {address: "+address(0)+", drain: 0s}\n", bucketAt(s3, "kept")+bucketAt(s3, "purged")+bucketAt(s3, "emptied"))
+	n := newNode(t, 0, "server: {address: "+address(0)+", drain: 0s}\n",
+		bucketAt(s3, "kept")+bucketAt(s3, "purged")+bucketAt(s3, "emptied"))
 	d := &disk{node: n, s3: s3}
 	for round, b := range []build{l.release, l.today, l.release, l.today} {
 		name := fmt.Sprintf("%s begins", b.name)
@@ -74,7 +75,8 @@ func (d *disk) fill(round int) {
 		d.kept = append(d.kept, o)
 	}
 	for i, order := range []string{
-		`{"bucket": "purged", "key": "0/%d"}`, `{"bucket": "purged", "prefix": "1/%d"}`, `{"bucket": "purged", "tags": ["2/%d"]}`, `{"bucket": "emptied"}`,
+		`{"bucket": "purged", "key": "0/%d"}`, `{"bucket": "purged", "prefix": "1/%d"}`,
+		`{"bucket": "purged", "tags": ["2/%d"]}`, `{"bucket": "emptied"}`,
 	} {
 		bucket := "purged"
 		if !strings.Contains(order, "%d") {

@@ -11,7 +11,8 @@ import (
 // documentedMetrics: a metric that shows itself in trouble alone is in the manual of both, with
 // its labels. Other tests hold the manual to the source.
 func (l *lab) documentedMetrics(t *testing.T) {
-	today, released := metricsOf(read(t, filepath.Join(root, "docs", "metrics.md"))), metricsOf(read(t, filepath.Join(l.source, l.of.metricsPage)))
+	today := metricsOf(read(t, filepath.Join(root, "docs", "metrics.md")))
+	released := metricsOf(read(t, filepath.Join(l.source, l.of.metricsPage)))
 	if len(released) < 80 {
 		t.Errorf("only %d metrics are found in the release's manual", len(released))
 	}

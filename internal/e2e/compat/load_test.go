@@ -235,8 +235,10 @@ func (l *load) read(b *backend, s *shelf) {
 // where a kept connection breaks is an error, as clients of other makes would see it.
 func (b *backend) get(s *shelf, from, to int64) (*http.Response, error) {
 	var sent atomic.Int32 // the transport writes in a goroutine of its own
-	ctx := httptrace.WithClientTrace(context.Background(), &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { sent.Add(1) }})
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, b.public(pathOf(pattern.Object{Bucket: s.key.Bucket, Key: s.key.Name})), nil)
+	ctx := httptrace.WithClientTrace(context.Background(),
+		&httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { sent.Add(1) }})
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet,
+		b.public(pathOf(pattern.Object{Bucket: s.key.Bucket, Key: s.key.Name})), nil)
 	if err != nil {
 		return nil, err
 	}

@@ -215,5 +215,6 @@ func until(t *testing.T, what string, is func() bool) {
 
 // bucketAt is a bucket that shows one of S3's of the same name, whose objects stay fresh.
 func bucketAt(s3 *s3test.Server, name string) string {
-	return fmt.Sprintf("  - {name: %s, s3: {bucket: %[1]s, endpoint: %q, anonymous: true}, cache: {freshness: {default: 24h}}}\n", name, s3.URL)
+	return fmt.Sprintf("  - {name: %s, s3: {bucket: %[1]s, endpoint: %q, anonymous: true}, cache: {freshness: {default: 24h}}}\n",
+		name, s3.URL)
 }

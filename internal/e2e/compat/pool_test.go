@@ -29,7 +29,11 @@ func newPool(ctx context.Context, nodes []*node) *pool {
 	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	p := &pool{stop: stop}
 	for _, n := range nodes {
-		b := &backend{node: n, client: &http.Client{Timeout: patience, Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 2 * clients}}}
+		b := &backend{
+			node: n, client: &http.Client{
+				Timeout: patience, Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 2 * clients},
+			},
+		}
 		b.in.Store(true)
 		p.backends = append(p.backends, b)
 		p.polling.Go(func() {

@@ -36,8 +36,10 @@ func (n *node) request(method string, o pattern.Object, cache string) *http.Resp
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	if got := response.Header.Get("X-Cache"); response.StatusCode != http.StatusOK || response.ContentLength != o.Size || cache != "" && got != cache {
-		n.t.Errorf("%s: %s %s/%s, version %s: %s, %d bytes, %s (%s), want a %s of %d bytes", n.running.name, method, o.Bucket, o.Key, o.Version,
+	got := response.Header.Get("X-Cache")
+	if response.StatusCode != http.StatusOK || response.ContentLength != o.Size || cache != "" && got != cache {
+		n.t.Errorf("%s: %s %s/%s, version %s: %s, %d bytes, %s (%s), want a %s of %d bytes",
+			n.running.name, method, o.Bucket, o.Key, o.Version,
 			response.Status, response.ContentLength, got, response.Header.Get("Cache-Status"), cache, o.Size)
 	}
 	return response

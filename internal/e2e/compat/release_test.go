@@ -64,7 +64,8 @@ func (r release) unpack(t *testing.T) string {
 func (r release) build(t *testing.T, source string) build {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "rookery")
-	inSource(t, source, "go", "build", "-pgo=off", "-buildvcs=false", "-ldflags", "-s -w -X main.version="+r.number, "-o", program, "./cmd/rookery")
+	inSource(t, source, "go", "build", "-pgo=off", "-buildvcs=false", "-ldflags",
+		"-s -w -X main.version="+r.number, "-o", program, "./cmd/rookery")
 	return build{r.number, program}
 }
 

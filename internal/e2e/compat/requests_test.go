@@ -199,13 +199,19 @@ var adminRequestsSince010 = []request{
 	{method: "GET", path: "/admin/cache/purge", header: operator},
 	{method: "POST", path: "/admin/cache/purge", header: operator, body: `{"bucket": "open", "key": "small", "id": "one", "wait": "20s"}`},
 	{method: "POST", path: "/admin/cache/purge", header: operator, body: `{"bucket": "open", "key": "large", "id": "one"}`},
-	{method: "POST", path: "/admin/cache/purge", header: operator, body: `{"bucket": "open", "tags": ["red"], "soft": true, "id": "two", "wait": "20s"}`},
+	{
+		method: "POST", path: "/admin/cache/purge", header: operator,
+		body: `{"bucket": "open", "tags": ["red"], "soft": true, "id": "two", "wait": "20s"}`,
+	},
 	{method: "POST", path: "/admin/cache/purge", header: operator},
 	{method: "POST", path: "/admin/cache/purge/open?wait=20s", header: operator},
 	{method: "POST", path: "/admin/cache/purge/open/dir/a%20b?soft=true&wait=20s", header: operator},
 	{method: "GET", path: "/admin/cache/purges/one", header: operator},
 	{method: "GET", path: "/admin/cache/purges/none", header: operator},
-	{method: "POST", path: "/admin/events/s3", header: operator, body: `{"Records": [{"eventSource": "aws:s3", "eventName": "ObjectCreated:Put", "s3": {"bucket": {"name": "open"}, "object": {"key": "small", "sequencer": "1"}}}]}`},
+	{
+		method: "POST", path: "/admin/events/s3", header: operator, body: `{"Records": [{"eventSource": "aws:s3", ` +
+			`"eventName": "ObjectCreated:Put", "s3": {"bucket": {"name": "open"}, "object": {"key": "small", "sequencer": "1"}}}]}`,
+	},
 	{method: "POST", path: "/admin/events/s3", header: operator, body: `{}`},
 	{method: "POST", path: "/admin/forget", header: operator, body: `{"name": "nobody"}`},
 	{method: "POST", path: "/admin/forget", header: operator, body: `{"name": "rook-1"}`},

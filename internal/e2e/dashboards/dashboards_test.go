@@ -51,7 +51,8 @@ func dashboards(t *testing.T) (all []dashboard) {
 
 // variables are what Grafana replaces in a query.
 func variables(node string) *strings.Replacer {
-	return strings.NewReplacer("$job", ".+", "$node", node, "$__range", "10s", "$__rate_interval", "5s", "$__interval_ms", "1000", "$__interval", "1s")
+	return strings.NewReplacer("$job", ".+", "$node", node, "$__range", "10s",
+		"$__rate_interval", "5s", "$__interval_ms", "1000", "$__interval", "1s")
 }
 
 func TestDashboardsAndRules(t *testing.T) {

@@ -73,7 +73,8 @@ func startLoad(t *testing.T, all []*nodes.Process) (stop func()) {
 			if i%20 == 0 {
 				request(t, http.MethodGet, "http://"+n.Client+"/"+bucket+"/"+missing, "", nil)
 				request(t, http.MethodGet, "http://"+n.Client+"/"+bucket+"?list-type=2&prefix=1/", "", nil)
-				request(t, http.MethodPost, "http://"+n.Admin+"/admin/cache/purge", fmt.Sprintf(`{"bucket": %q, "key": %q, "wait": "10s"}`, bucket, key(i%objects)), nil)
+				request(t, http.MethodPost, "http://"+n.Admin+"/admin/cache/purge",
+					fmt.Sprintf(`{"bucket": %q, "key": %q, "wait": "10s"}`, bucket, key(i%objects)), nil)
 			}
 			<-tick.C
 		}

@@ -107,7 +107,8 @@ func (o *tofu) testChanges(t *testing.T, s setup, cluster string) {
 func (o *tofu) testLock(t *testing.T, writer, cluster string) {
 	lock := o.key + ".tflock"
 	for _, holder := range []string{"first-holder", "second-holder"} {
-		if err := put(t, writer, &s3.PutObjectInput{Bucket: &o.bucket, Key: &lock, IfNoneMatch: aws.String("*")}, fmt.Sprintf(`{"ID": %q}`, holder)); err != nil {
+		if err := put(t, writer, &s3.PutObjectInput{Bucket: &o.bucket, Key: &lock, IfNoneMatch: aws.String("*")},
+			fmt.Sprintf(`{"ID": %q}`, holder)); err != nil {
 			t.Fatal(err)
 		}
 		awaitQuietSecond(t)

@@ -88,8 +88,11 @@ func (w *world) startMinIO(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.s3 = "http://" + address
-	cmd := exec.Command(filepath.Join(w.tools, "minio"), "server", "--quiet", "--address", address, "--console-address", nodes.FreePort, t.TempDir())
-	cmd.Env = []string{"HOME=" + t.TempDir(), "MINIO_ROOT_USER=" + accessKey, "MINIO_ROOT_PASSWORD=" + secretKey, "MINIO_BROWSER=off", "MINIO_UPDATE=off"}
+	cmd := exec.Command(filepath.Join(w.tools, "minio"), "server", "--quiet",
+		"--address", address, "--console-address", nodes.FreePort, t.TempDir())
+	cmd.Env = []string{
+		"HOME=" + t.TempDir(), "MINIO_ROOT_USER=" + accessKey, "MINIO_ROOT_PASSWORD=" + secretKey, "MINIO_BROWSER=off", "MINIO_UPDATE=off",
+	}
 	cmd.Stderr = os.Stderr
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -105,7 +108,8 @@ func (w *world) startMinIO(t *testing.T) {
 // addBucket creates a bucket as soon as MinIO is ready, and returns its configuration for the nodes.
 func (w *world) addBucket(t *testing.T, name, cache string) string {
 	t.Helper()
-	if _, err := client(w.s3).CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &name}, func(o *s3.Options) { o.RetryMaxAttempts = 20 }); err != nil {
+	_, err := client(w.s3).CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &name}, func(o *s3.Options) { o.RetryMaxAttempts = 20 })
+	if err != nil {
 		t.Fatal(err)
 	}
 	return fmt.Sprintf(`
@@ -167,7 +171,8 @@ func (w *world) command(ctx context.Context, home, environment, program string, 
 	cmd := exec.CommandContext(ctx, filepath.Join(bin, program), args...)
 	cmd.Dir = home
 	cmd.Env = []string{
-		"HOME=" + home, "TMPDIR=" + home, "PATH=" + bin, "PYTHONDONTWRITEBYTECODE=1", "CHECKPOINT_DISABLE=1", "AWS_EC2_METADATA_DISABLED=true",
+		"HOME=" + home, "TMPDIR=" + home, "PATH=" + bin, "PYTHONDONTWRITEBYTECODE=1",
+		"CHECKPOINT_DISABLE=1", "AWS_EC2_METADATA_DISABLED=true",
 		"AWS_REGION=" + region, "AWS_ACCESS_KEY_ID=" + accessKey, "AWS_SECRET_ACCESS_KEY=" + secretKey,
 	}
 	return cmd

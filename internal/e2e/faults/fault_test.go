@@ -142,7 +142,8 @@ func (c *cluster) lookAgain(ctx context.Context, r *result, objects *reads.Catal
 	}
 	_, r.origin = c.s3.Bytes("", "")
 	r.refetched, r.distinct = r.origin-before, objects.Distinct()
-	r.note("S3 sent %d bytes of %d again until the end, and %d when everything was read once more", before-r.distinct, r.distinct, r.refetched)
+	r.note("S3 sent %d bytes of %d again until the end, and %d when everything was read once more",
+		before-r.distinct, r.distinct, r.refetched)
 	return ctx.Err()
 }
 

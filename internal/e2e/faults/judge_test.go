@@ -62,7 +62,9 @@ func TestEachMisbehaviourIsSeen(t *testing.T) {
 func balanced(s3 *s3test.Server) *balancer {
 	b := &balancer{stop: func() {}}
 	for i, url := range []string{s3.URL, "http://127.0.0.1:1"} {
-		e := &backend{machine: &machine{index: i, publicURL: url}, client: &http.Client{Transport: &http.Transport{DisableCompression: true}}}
+		e := &backend{
+			machine: &machine{index: i, publicURL: url}, client: &http.Client{Transport: &http.Transport{DisableCompression: true}},
+		}
 		e.in.Store(true)
 		b.backends = append(b.backends, e)
 	}
@@ -137,12 +139,17 @@ func TestBar(t *testing.T) {
 		{"a late error", bar{early: 0.005}, at(7*second, 7*second+1, there(reads.Status)), "1 errors later"},
 		{"an error before", bar{early: 0.005}, at(second, second+1, there(reads.Broken)), "1 errors later"},
 		{"sent to a node that cannot answer", bar{excused: true}, at(2*second, 3*second, reads.Sample{Class: reads.Broken, Node: 1}), ""},
-		{"an error elsewhere", bar{excused: true, early: 1}, at(2*second, 2*second+1, reads.Sample{Class: reads.Broken, Took: 1}), "not struck"},
+		{
+			"an error elsewhere", bar{excused: true, early: 1}, at(2*second,
+				2*second+1, reads.Sample{Class: reads.Broken, Took: 1}), "not struck",
+		},
 		{"slow", bar{slowest: second}, at(3*second, 3*second+1, reads.Sample{Took: 2 * second}), "took 2s"},
 		{"slow at the struck node", bar{slowest: second}, at(3*second, 3*second+1, reads.Sample{Took: 2 * second, Node: 1}), ""},
 	}
 	for _, c := range cases {
-		r := &result{ran: 11 * second, spans: fault, origin: 1, distinct: 1, samples: append(at(0, 11*second, reads.Sample{Took: 1}), c.bad...)}
+		r := &result{
+			ran: 11 * second, spans: fault, origin: 1, distinct: 1, samples: append(at(0, 11*second, reads.Sample{Took: 1}), c.bad...),
+		}
 		c.bar.judge(r)
 		if got := strings.Join(r.broken, "; "); (c.want == "") != (got == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
@@ -164,7 +171,8 @@ func TestBar(t *testing.T) {
 		r := &result{ran: second, spans: fault, origin: c.sent, refetched: c.again, distinct: 100, owned: c.owned}
 		c.bar.judge(r)
 		if fine := len(r.broken) == 0; fine != c.fine {
-			t.Errorf("%+v: S3 sent %d bytes of 100, %d of them late, %d were the struck node's: %q", c.bar, c.sent, c.again, c.owned, r.broken)
+			t.Errorf("%+v: S3 sent %d bytes of 100, %d of them late, %d were the struck node's: %q",
+				c.bar, c.sent, c.again, c.owned, r.broken)
 		}
 	}
 }

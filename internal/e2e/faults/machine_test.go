@@ -70,7 +70,8 @@ buckets:
     s3: {bucket: purged, endpoint: %[10]q, anonymous: true, circuit_breaker: {timeout_seconds: 1}}
     auth: {enabled: true, sigv4: {keys: [{access_key: %[12]s, secret_key: %[13]s, actions: [write]}]}}
     cache: {on_write: true}
-`, m.name, filepath.Join(c.dir, m.name), publicPort, adminPort, token, m.address, strings.Join(join, ", "), c.gossipKey, members, c.s3.URL, c.lease, writerKey, writerSecret), 0o600)
+`, m.name, filepath.Join(c.dir, m.name), publicPort, adminPort, token, m.address,
+		strings.Join(join, ", "), c.gossipKey, members, c.s3.URL, c.lease, writerKey, writerSecret), 0o600)
 }
 
 // start runs the node on its disk. It dies with this process, however that ends.

@@ -67,7 +67,8 @@ func (s overwriting) run(ctx context.Context, c *cluster, set settings) ([]*resu
 	_, r.origin = c.s3.Bytes("", "")
 	wholes := r.count(func(s reads.Sample) bool { return s.Class == reads.Whole })
 	r.note("%d overwrites, %d reads: %d whole, %d answered with an error, %d cut off", set.overwrites, len(r.samples), wholes,
-		r.count(func(s reads.Sample) bool { return s.Class == reads.Status }), r.count(func(s reads.Sample) bool { return s.Class == reads.Broken }))
+		r.count(func(s reads.Sample) bool { return s.Class == reads.Status }),
+		r.count(func(s reads.Sample) bool { return s.Class == reads.Broken }))
 	if float64(wholes) < overwritesWhole*float64(len(r.samples)) {
 		r.fail("only %d of %d reads were whole", wholes, len(r.samples))
 	}

@@ -155,7 +155,9 @@ func (p *purging) any(r *rand.Rand) *machine { return p.machines[r.IntN(members)
 // purge asks a node to purge, and follows that through any node until it is
 // complete or the client has lost its patience.
 func (p *purging) purge(ctx context.Context, r *rand.Rand, m *machine, scope purge.Scope, soft bool) bool {
-	order := map[string]any{"id": fmt.Sprintf("%x-%d", p.seed, p.serial.Add(1)), "wait": []string{"0s", "1s", "10s"}[r.IntN(3)], "soft": soft}
+	order := map[string]any{
+		"id": fmt.Sprintf("%x-%d", p.seed, p.serial.Add(1)), "wait": []string{"0s", "1s", "10s"}[r.IntN(3)], "soft": soft,
+	}
 	switch scope.Kind {
 	case purge.All:
 		order["all"] = true

@@ -138,7 +138,8 @@ func (w *sent) scopes() []purge.Scope {
 func (p *purging) upload(ctx context.Context, m *machine, id string, w *sent) (pending bool, err error) {
 	const unsigned = "UNSIGNED-PAYLOAD"
 	body := w.object.Bytes(0, w.object.Size)
-	q, err := http.NewRequestWithContext(ctx, http.MethodPut, m.publicURL+"/written/"+w.shelf.key.Name, struct{ io.Reader }{bytes.NewReader(body)})
+	q, err := http.NewRequestWithContext(ctx, http.MethodPut,
+		m.publicURL+"/written/"+w.shelf.key.Name, struct{ io.Reader }{bytes.NewReader(body)})
 	if err != nil {
 		panic(err) // a URL of our own
 	}
@@ -176,7 +177,8 @@ func (p *purging) interrupted(ctx context.Context) error {
 	for _, w := range p.writes.sent {
 		if w.stored != 0 && !w.answered {
 			p.record.Purge(history.Purge{
-				Write: history.Interrupted, Scopes: w.scopes(), Invoked: w.stored, Completed: p.record.Now(), Via: "written without an answer",
+				Write: history.Interrupted, Scopes: w.scopes(), Invoked: w.stored,
+				Completed: p.record.Now(), Via: "written without an answer",
 			})
 		}
 	}

@@ -49,7 +49,8 @@ type Changes struct {
 }
 
 func (c Changes) String() string {
-	return fmt.Sprintf("changes found: %d checked, %d excused by a late purge, %d without an answer; %d had no purge; %d purges, %d of them repeated",
+	return fmt.Sprintf("changes found: %d checked, %d excused by a late purge, %d without an answer; "+
+		"%d had no purge; %d purges, %d of them repeated",
 		c.Checked, c.Excused, c.Unanswered, c.Unpurged, c.Orders, c.Repeated)
 }
 
@@ -69,7 +70,10 @@ func (r *Recorder) Order(o *Order) {
 
 // objectPurge returns a complete purge of one object.
 func objectPurge(key object.Key, invoked, completed Moment, via string) *Purge {
-	return &Purge{Scopes: []purge.Scope{{Kind: purge.Object, Bucket: key.Bucket, Name: key.Name}}, Invoked: invoked, Completed: completed, Via: via}
+	return &Purge{
+		Scopes:  []purge.Scope{{Kind: purge.Object, Bucket: key.Bucket, Name: key.Name}},
+		Invoked: invoked, Completed: completed, Via: via,
+	}
 }
 
 // fetch identifies the answers that a node gave with a version that S3 had just sent it.
@@ -105,7 +109,8 @@ func (r *Recorder) firstAnswer(answers map[fetch][]*Get, c *Change) *Get {
 		last = max(last, c.Order.Ended)
 	}
 	gets := answers[f]
-	if i := sort.Search(len(gets), func(i int) bool { return gets[i].Answered > c.At }); i < len(gets) && gets[i].Invoked < last {
+	i := sort.Search(len(gets), func(i int) bool { return gets[i].Answered > c.At })
+	if i < len(gets) && gets[i].Invoked < last {
 		return gets[i]
 	}
 	return nil
@@ -171,7 +176,9 @@ func (r *Recorder) checkOrders(v *Verdict) (complete []*Purge) {
 			v.Changes.Repeated++
 		}
 		if why := r.needless(o, before); why != "" {
-			v.Violations = append(v.Violations, Violation{Get: Get{Key: o.Key, Node: o.Node, Via: o.Via, Invoked: o.Invoked, Completed: o.Ended}, Why: why})
+			v.Violations = append(v.Violations, Violation{
+				Get: Get{Key: o.Key, Node: o.Node, Via: o.Via, Invoked: o.Invoked, Completed: o.Ended}, Why: why,
+			})
 		}
 		if o.Completed != 0 {
 			complete = append(complete, o.purge())
@@ -194,7 +201,8 @@ func (r *Recorder) needless(o *Order, before []*Order) string {
 			break
 		}
 		if p.Completed != 0 && p.Completed < o.Invoked {
-			return fmt.Sprintf("a purge was ordered for the change that %s had purged at %d–%d", p.Node, p.Invoked, p.Completed)
+			return fmt.Sprintf("a purge was ordered for the change that %s had purged at %d–%d",
+				p.Node, p.Invoked, p.Completed)
 		}
 	}
 	return ""
@@ -203,5 +211,6 @@ func (r *Recorder) needless(o *Order, before []*Order) string {
 // isReplaced reports whether the first replica replaced or deleted a strong ETag between two moments.
 func (r *Recorder) isReplaced(key object.Key, from, to Moment) bool {
 	all := r.overwrites[key]
-	return slices.ContainsFunc(all[versionAt(all, from):versionAt(all, to)], func(o Overwrite) bool { return o.ReplacesETag })
+	return slices.ContainsFunc(all[versionAt(all, from):versionAt(all, to)],
+		func(o Overwrite) bool { return o.ReplacesETag })
 }

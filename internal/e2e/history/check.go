@@ -16,9 +16,11 @@ type Violation struct {
 }
 
 func (v Violation) String() string {
-	text := fmt.Sprintf("%s at %d–%d (%s %s): %s", v.Get.Key, v.Get.Invoked, v.Get.Completed, v.Get.Node, v.Get.Via, v.Why)
+	text := fmt.Sprintf("%s at %d–%d (%s %s): %s",
+		v.Get.Key, v.Get.Invoked, v.Get.Completed, v.Get.Node, v.Get.Via, v.Why)
 	if v.Purge != nil {
-		text += fmt.Sprintf("; purge of %v at %d–%d (%s), seen %v", v.Purge.Scopes, v.Purge.Invoked, v.Purge.Completed, v.Purge.Via, v.Purge.Seen)
+		text += fmt.Sprintf("; purge of %v at %d–%d (%s), seen %v",
+			v.Purge.Scopes, v.Purge.Invoked, v.Purge.Completed, v.Purge.Via, v.Purge.Seen)
 	}
 	return text
 }
@@ -217,7 +219,9 @@ func versionAt(all []Overwrite, at Moment) int {
 
 // String shows a verdict on one line.
 func (v *Verdict) String() string {
-	return fmt.Sprintf("%d operations: %d overwrites (%d of them acknowledged writes, %d with a pending purge), %d purges (%d complete and hard), "+
+	return fmt.Sprintf("%d operations: "+
+		"%d overwrites (%d of them acknowledged writes, %d with a pending purge), %d purges (%d complete and hard), "+
 		"%d answers (%d bound by a purge, %d with something older to serve); %d violations",
-		v.Operations(), v.Overwrites, v.Acknowledged, v.Pending, v.Purges, v.Complete, v.Gets, v.Bound, v.Newer, len(v.Violations))
+		v.Operations(), v.Overwrites, v.Acknowledged, v.Pending, v.Purges,
+		v.Complete, v.Gets, v.Bound, v.Newer, len(v.Violations))
 }

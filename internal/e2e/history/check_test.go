@@ -181,7 +181,8 @@ func TestStories(t *testing.T) {
 		{"another bucket", func(s *story) {
 			s.change(catKey)
 			s.change(catKey)
-			s.purge(scope(purge.Bucket, "plants", ""), scope(purge.Tag, "plants", "fur"), scope(purge.Prefix, "plants", "c"), scope(purge.Object, "plants", "cats/tom"))
+			s.purge(scope(purge.Bucket, "plants", ""), scope(purge.Tag, "plants", "fur"),
+				scope(purge.Prefix, "plants", "c"), scope(purge.Object, "plants", "cats/tom"))
 			s.get(catKey, 1)
 		}, ""},
 		{"another object", func(s *story) {
@@ -315,7 +316,8 @@ func random(r *rand.Rand, n int) *Recorder {
 		case 0, 1:
 			latest[key]++
 			rec.Overwrite(Overwrite{
-				Key: key, Version: latest[key], Tags: []string{strconv.Itoa(r.IntN(3))}, Deleted: r.IntN(8) == 0, Invoked: now, Completed: rec.Now(),
+				Key: key, Version: latest[key], Tags: []string{strconv.Itoa(r.IntN(3))},
+				Deleted: r.IntN(8) == 0, Invoked: now, Completed: rec.Now(),
 			})
 		case 2:
 			p := Purge{Scopes: []purge.Scope{someScope(r), someScope(r)}[:1+r.IntN(2)], Soft: r.IntN(6) == 0, Invoked: now}

@@ -129,7 +129,8 @@ func (r *Recorder) checkListed(v *Verdict, g *Get, lists []listed) {
 		}
 		isOlder = true
 		if !l.isMissedBy(g.Route) && !r.cameFromSilentNode(g, l.page) {
-			why := fmt.Sprintf("version %d was served by %v after a list with version %d, received %v", g.Version, g.Route, l.version, l.page.Received)
+			why := fmt.Sprintf("version %d was served by %v after a list with version %d, received %v",
+				g.Version, g.Route, l.version, l.page.Received)
 			v.Violations = append(v.Violations, Violation{Get: *g, Why: fmt.Sprintf("%s, given at %d", why, l.at)})
 			v.Lists.Checked++
 			return

@@ -88,7 +88,8 @@ func TestAuditLogOverTheNetwork(t *testing.T) {
 	s3 := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		sum := md5.Sum(body)
-		if r.Header.Get("Content-Md5") != base64.StdEncoding.EncodeToString(sum[:]) || !strings.Contains(r.Header.Get("Authorization"), "Credential=AKEY/") {
+		if r.Header.Get("Content-Md5") != base64.StdEncoding.EncodeToString(sum[:]) ||
+			!strings.Contains(r.Header.Get("Authorization"), "Credential=AKEY/") {
 			t.Errorf("%s %s: %v", r.Method, r.URL, r.Header)
 		}
 		stored <- r.Method + " " + r.URL.Path + " " + string(body)
@@ -98,7 +99,10 @@ func TestAuditLogOverTheNetwork(t *testing.T) {
 		alone(cfg, o)
 		cfg.AuditLog = config.AuditLog{
 			Enabled: true, Syslog: config.AuditSyslog{Network: "udp", Address: server.LocalAddr().String(), Facility: 16},
-			S3: config.AuditS3{Bucket: "logs", Endpoint: s3.URL, PathStyle: true, AccessKey: "AKEY", SecretKey: "secret", Prefix: "audit/", Interval: time.Hour, MaxBytes: mib},
+			S3: config.AuditS3{
+				Bucket: "logs", Endpoint: s3.URL, PathStyle: true, AccessKey: "AKEY",
+				SecretKey: "secret", Prefix: "audit/", Interval: time.Hour, MaxBytes: mib,
+			},
 		}
 		cfg.Buckets[0].AuditReads = true
 	})

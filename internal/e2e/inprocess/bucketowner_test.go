@@ -42,7 +42,8 @@ func TestExpectedBucketOwner(t *testing.T) {
 			if account != "" {
 				header.Set("X-Amz-Expected-Bucket-Owner", account)
 			}
-			if response, text := c.do(0, http.MethodGet, c.target(0, o.Key), header); response.StatusCode != status || status == 200 && len(text) != 1000 {
+			response, text := c.do(0, http.MethodGet, c.target(0, o.Key), header)
+			if response.StatusCode != status || status == 200 && len(text) != 1000 {
 				t.Errorf("owned by %q: %s, %d bytes, want %d", account, response.Status, len(text), status)
 			}
 		}

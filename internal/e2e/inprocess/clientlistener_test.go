@@ -54,7 +54,8 @@ func TestClientTLS(t *testing.T) {
 	certtest.Write(t, dir, 2, time.Now().Add(time.Hour))
 	until(t, "the new certificate is used", func() bool { return shown() == 2 })
 	certtest.Write(t, dir, 3, time.Now().Add(-time.Hour))
-	until(t, "an expired certificate is refused", func() bool { return c.metrics(0)[`rookery_file_reload_errors_total{files="server_tls"}`] == 1 })
+	until(t, "an expired certificate is refused",
+		func() bool { return c.metrics(0)[`rookery_file_reload_errors_total{files="server_tls"}`] == 1 })
 	if got := shown(); got != 2 {
 		t.Errorf("certificate %d is used", got)
 	}
@@ -131,14 +132,16 @@ func TestProxyProtocol(t *testing.T) {
 		remote      string
 	}{
 		{"PROXY TCP4 192.0.2.1 10.0.0.1 4097 80\r\n", "", 200, "192.0.2.1:4097"},
-		{"PROXY TCP4 192.0.2.1 10.0.0.1 4098 80\r\n", "198.51.100.1", 200, "192.0.2.1:4098"}, // X-Forwarded-For from an untrusted address is ignored
+		// X-Forwarded-For from an untrusted address is ignored
+		{"PROXY TCP4 192.0.2.1 10.0.0.1 4098 80\r\n", "198.51.100.1", 200, "192.0.2.1:4098"},
 		{"PROXY TCP4 192.0.2.66 10.0.0.1 4097 80\r\n", "", 403, "192.0.2.66:4097"},
 		{"PROXY TCP6 2001:db8::1 ::1 4097 80\r\n", "", 403, "[2001:db8::1]:4097"},
 		{"PROXY TCP4 192.0.2.9 10.0.0.1 4097 80\r\n", "192.0.2.66", 403, "192.0.2.66"},
 		{"PROXY TCP4 192.0.2.9 10.0.0.1 4097 80\r\n", "192.0.2.2", 200, "192.0.2.2"},
 		{"", "", 0, ""},
 	} {
-		text := at.header + "GET /" + bucket + "/" + o.Key + " HTTP/1.1\r\nHost: h\r\nX-Forwarded-For: " + at.xff + "\r\nConnection: close\r\n\r\n"
+		text := at.header + "GET /" + bucket + "/" + o.Key +
+			" HTTP/1.1\r\nHost: h\r\nX-Forwarded-For: " + at.xff + "\r\nConnection: close\r\n\r\n"
 		if at.xff == "" {
 			text = strings.Replace(text, "X-Forwarded-For: \r\n", "", 1)
 		}

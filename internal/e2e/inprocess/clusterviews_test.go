@@ -59,7 +59,8 @@ func TestViewsOfAllNodes(t *testing.T) {
 		}
 		var hottest admin.Hottest
 		c.operators(i, "/admin/cache/hottest", &hottest)
-		if len(hottest.Keys) != 2 || hottest.Keys[0].Name != hot.Key || hottest.Keys[1].Name != strange.Key || len(hottest.Nodes) != 3 || len(hottest.Prefixes) != 2 {
+		if len(hottest.Keys) != 2 || hottest.Keys[0].Name != hot.Key ||
+			hottest.Keys[1].Name != strange.Key || len(hottest.Nodes) != 3 || len(hottest.Prefixes) != 2 {
 			t.Errorf("rook-%d shows the hottest %+v", i, hottest)
 		}
 	}
@@ -139,7 +140,8 @@ func TestPurgedObjectsAreNotHeld(t *testing.T) {
 // TestOperatorsSeeWhatTheirTokenMayRead checks that the access rules of buckets apply to operators
 // with a token of their own, wherever clients send theirs.
 func TestOperatorsSeeWhatTheirTokenMayRead(t *testing.T) {
-	text, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{"sub": "ann", "role": "admin", "exp": time.Now().Add(time.Hour).Unix()}).
+	text, err := jwt.NewWithClaims(jwt.SigningMethodHS256,
+		jwt.MapClaims{"sub": "ann", "role": "admin", "exp": time.Now().Add(time.Hour).Unix()}).
 		SignedString([]byte(tokenSecret))
 	if err != nil {
 		t.Fatal(err)
@@ -153,18 +155,31 @@ func TestOperatorsSeeWhatTheirTokenMayRead(t *testing.T) {
 		return answer.StatusCode, body
 	}
 	const isAdmin = ", admin_claims: [{claim: role, operator: equals, value: admin}]}"
-	for _, sources := range []string{"", ", token_sources: [{type: cookie, name: session}]", ", token_sources: [{type: query, name: a b}]", `, token_sources: [{type: header, name: x-token, prefix: "T "}]`} {
+	for _, sources := range []string{
+		"", ", token_sources: [{type: cookie, name: session}]", ", token_sources: [{type: query, name: a b}]",
+		`, token_sources: [{type: header, name: x-token, prefix: "T "}]`,
+	} {
 		for rules, want := range map[string]struct {
 			names       bool
 			own, others int
 		}{
 			"{enabled: true, jwt: {}}": {true, http.StatusNotFound, http.StatusNotFound},
-			"{enabled: true, jwt: {claims: [{claim: role, operator: equals, value: reader}]}}":                            {false, http.StatusForbidden, http.StatusForbidden},
-			`{enabled: true, jwt: {claims: [{path: "/${sub}/**"}]}}`:                                                      {false, http.StatusNotFound, http.StatusForbidden},
-			"{enabled: true, jwt: {enabled: false}, sigv4: {keys: [{access_key: AKEY, secret_key: '0123456789abcdef'}]}}": {false, http.StatusForbidden, http.StatusForbidden},
+			"{enabled: true, jwt: {claims: [{claim: role, operator: equals, value: reader}]}}": {
+				false, http.StatusForbidden, http.StatusForbidden,
+			},
+			`{enabled: true, jwt: {claims: [{path: "/${sub}/**"}]}}`: {
+				false, http.StatusNotFound, http.StatusForbidden,
+			},
+			"{enabled: true, jwt: {enabled: false}, sigv4: {keys: [{access_key: AKEY, secret_key: '0123456789abcdef'}]}}": {
+				false, http.StatusForbidden, http.StatusForbidden,
+			},
 			"{enabled: false}": {true, http.StatusNotFound, http.StatusNotFound},
-			"{enabled: true, jwt: {token_sources: [{type: cookie, name: own}]}}":                  {true, http.StatusNotFound, http.StatusNotFound},
-			"{enabled: true, jwt: {algorithm: HS256, secret: " + tokenSecret + "of-this-bucket}}": {false, http.StatusForbidden, http.StatusForbidden},
+			"{enabled: true, jwt: {token_sources: [{type: cookie, name: own}]}}": {
+				true, http.StatusNotFound, http.StatusNotFound,
+			},
+			"{enabled: true, jwt: {algorithm: HS256, secret: " + tokenSecret + "of-this-bucket}}": {
+				false, http.StatusForbidden, http.StatusForbidden,
+			},
 		} {
 			tokens := withAuth(t, "{enabled: true, algorithm: HS256, secret: "+tokenSecret+sources+isAdmin, rules)
 			c := newCluster(t, 1, func(cfg *config.Config, o *run.Options) {

@@ -48,7 +48,8 @@ func TestConnectionLimits(t *testing.T) {
 		}
 	}
 	page := c.metrics(0)
-	if open := page[`rookery_connections{state="busy"}`] + page[`rookery_connections{state="waiting"}`]; open != most || page["rookery_connections_max"] != most {
+	open := page[`rookery_connections{state="busy"}`] + page[`rookery_connections{state="waiting"}`]
+	if open != most || page["rookery_connections_max"] != most {
 		t.Errorf("%v are open of %v, want %d", open, page["rookery_connections_max"], most)
 	}
 	if n := page[`rookery_limits_hit_total{limit="connections"}`]; n != float64(len(all)+2-most) {
@@ -82,7 +83,8 @@ func TestConnectionsAreLimitedByOpenFiles(t *testing.T) {
 		t.Errorf("warned: %v, of %d", said, most)
 	}
 	cfg = c.config(0) // with 1 GiB on disk and one bucket
-	if got := int(newCluster(t, 1, nil).metrics(0)["rookery_connections_max"]); got != min(2048+512, run.ConnectionsWithin(cfg, run.OpenFiles())) {
+	if got := int(newCluster(t, 1, nil).metrics(0)["rookery_connections_max"]); got != min(2048+512,
+		run.ConnectionsWithin(cfg, run.OpenFiles())) {
 		t.Errorf("%d connections where none are configured", got)
 	}
 	for files, want := range map[int]int{65536: (65536 - 1024 - 16 - 50) / 2, 1024: 64} {

@@ -39,7 +39,8 @@ func TestEveryBucket(t *testing.T) {
 	etags := map[string]string{}
 	for i := range c.nodes {
 		for target, want := range map[string][2]int{
-			"/b/dir/k": {200, 100}, "/news/dir/k": {200, 400}, "/products/dir/k": {200, 800}, "/nosuch/dir/k": {404, 0}, "/news/nosuch": {404, 0}, "/News/dir/k": {404, 0},
+			"/b/dir/k": {200, 100}, "/news/dir/k": {200, 400}, "/products/dir/k": {200, 800},
+			"/nosuch/dir/k": {404, 0}, "/news/nosuch": {404, 0}, "/News/dir/k": {404, 0},
 		} {
 			res, text := c.visit(i, target)
 			if res.StatusCode != want[0] || want[1] > 0 && len(text) != want[1] {
@@ -47,7 +48,8 @@ func TestEveryBucket(t *testing.T) {
 			}
 			etags[target] = res.Header.Get("ETag")
 		}
-		if res, text := c.visit(i, "/news/?prefix=dir/"); res.StatusCode != 200 || !strings.Contains(text, "<Name>news</Name>") || !strings.Contains(text, "<Key>dir/k</Key>") {
+		if res, text := c.visit(i, "/news/?prefix=dir/"); res.StatusCode != 200 ||
+			!strings.Contains(text, "<Name>news</Name>") || !strings.Contains(text, "<Key>dir/k</Key>") {
 			t.Errorf("a list: %s %s", res.Status, text)
 		}
 		if _, text := c.visit(i, "/"); strings.Count(text, "<Bucket>") != 3 || !strings.Contains(text, "<Name>news</Name>") {
@@ -63,7 +65,8 @@ func TestEveryBucket(t *testing.T) {
 	}
 	put("2")
 	var p admin.Purge
-	if status := c.post(0, "/admin/cache/purge", `{"bucket": "news", "key": "dir/k", "wait": "20s"}`, &p); status != http.StatusOK || !p.Complete {
+	if status := c.post(0, "/admin/cache/purge",
+		`{"bucket": "news", "key": "dir/k", "wait": "20s"}`, &p); status != http.StatusOK || !p.Complete {
 		t.Fatalf("%d %+v", status, p)
 	}
 	for target, isPurged := range map[string]bool{"/news/dir/k": true, "/products/dir/k": false} {
@@ -93,7 +96,9 @@ func TestCopiesFromStrangersAreRefused(t *testing.T) {
 		everyBucket(cfg, o)
 		b := &cfg.Buckets[1]
 		b.Writes = true
-		b.Auth = config.BucketAuth{Enabled: true, SigV4: []config.SigV4Key{{AccessKey: "AKIDPROXY", SecretKey: signingSecret, Actions: []string{"read", "write"}}}}
+		b.Auth = config.BucketAuth{
+			Enabled: true, SigV4: []config.SigV4Key{{AccessKey: "AKIDPROXY", SecretKey: signingSecret, Actions: []string{"read", "write"}}},
+		}
 	})
 	c.s3.Put(pattern.Object{Bucket: "news", Key: "k", Size: 1}, s3test.Meta{})
 	c.s3.Accept(func(*s3test.Request, []byte) string { return `"copied"` })

@@ -76,7 +76,8 @@ func (f *facadeNode) do(method, path, role, body string) (status int, header htt
 		f.t.Fatal(err)
 	}
 	if role != "" {
-		signed, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{"sub": "ann", "role": role, "exp": time.Now().Add(time.Hour).Unix()}).SignedString([]byte(tokenSecret))
+		signed, err := jwt.NewWithClaims(jwt.SigningMethodHS256,
+			jwt.MapClaims{"sub": "ann", "role": role, "exp": time.Now().Add(time.Hour).Unix()}).SignedString([]byte(tokenSecret))
 		if err != nil {
 			f.t.Fatal(err)
 		}
@@ -110,19 +111,31 @@ func TestTheAdminAPIOfYatagarasu(t *testing.T) {
 		status             int
 		want               string // fields of the answer
 	}{
-		{"GET", "/admin/cache/stats", "", 200, `{"status": "success", "data": {"hits": 1, "misses": 1, "hit_rate": "0.5000", "current_item_count": 1}}`},
+		{
+			"GET", "/admin/cache/stats", "", 200,
+			`{"status": "success", "data": {"hits": 1, "misses": 1, "hit_rate": "0.5000", "current_item_count": 1}}`,
+		},
 		{"GET", "/admin/cache/stats/public", "", 200, `{"status": "success", "bucket": "public", "data": {"hits": 1}}`},
 		{"GET", "/admin/cache/stats/unknown", "", 404, `{"status": "error"}`},
-		{"GET", "/admin/cache/info?key=public:a/o", "", 200, `{"status": "success", "data": {"bucket": "public", "object_key": "a/o", "content_length": 1000}}`},
+		{
+			"GET", "/admin/cache/info?key=public:a/o", "", 200,
+			`{"status": "success", "data": {"bucket": "public", "object_key": "a/o", "content_length": 1000}}`,
+		},
 		{"POST", "/admin/cache/purge/public/a/o", "", 200, `{"status": "success", "bucket": "public", "path": "/a/o", "deleted": true}`},
 		{"GET", "/admin/cache/info?key=public:a/o", "", 404, `{"status": "error"}`},
 		{"POST", "/admin/cache/purge/public", "", 200, `{"status": "success", "bucket": "public"}`},
-		{"POST", "/admin/cache/purge/unknown", "", 400, `{"status": "error", "message": "no bucket \"unknown\" is configured on this node"}`},
+		{
+			"POST", "/admin/cache/purge/unknown", "", 400,
+			`{"status": "error", "message": "no bucket \"unknown\" is configured on this node"}`,
+		},
 		{"POST", "/admin/cache/purge", "", 200, `{"status": "success", "message": "Cache purged successfully"}`},
 		{"POST", "/admin/cache/purge", `{"bucket": "public", "key": "a/o"}`, 200, `{"status": "success"}`},
 		{"POST", "/admin/cache/purge", `{"key": "a/o"}`, 400, `{"status": "error"}`},
 		{"POST", "/admin/cache/prewarm", "", 400, `{"status": "error"}`},
-		{"POST", "/admin/cache/prewarm", `{"bucket": "public", "path": "/a", "max_files": 3}`, 400, `{"status": "error", "message": "unknown field \"max_files\""}`},
+		{
+			"POST", "/admin/cache/prewarm", `{"bucket": "public", "path": "/a", "max_files": 3}`, 400,
+			`{"status": "error", "message": "unknown field \"max_files\""}`,
+		},
 		{"GET", "/admin/cache/prewarm/status/unknown", "", 404, `{"status": "error"}`},
 		{"POST", "/admin/reload", "", 200, `{"status": "success", "config_generation": 2}`},
 	} {
@@ -189,7 +202,8 @@ func hasFields(t *testing.T, what, text, want string) {
 func TestPrewarmingAsInYatagarasu(t *testing.T) {
 	f := newFacadeNode(t)
 	f.s3.Put(pattern.Object{Bucket: "b", Key: "a/o", Version: "1", Size: 1000}, s3test.Meta{})
-	status, _, text := f.do("POST", "/admin/cache/prewarm", "admin", `{"bucket": "public", "path": "/a/", "recursive": true, "max_depth": null}`)
+	status, _, text := f.do("POST", "/admin/cache/prewarm", "admin",
+		`{"bucket": "public", "path": "/a/", "recursive": true, "max_depth": null}`)
 	var task struct {
 		ID string `json:"task_id"`
 	}
@@ -286,7 +300,8 @@ func TestMetricsOfYatagarasu(t *testing.T) {
 			`http_requests_by_bucket_total{bucket="public"} 3`, `http_requests_by_method_total{method="GET"} 5`,
 			"auth_failure_total 1", "auth_bypassed_total 3", "security_path_traversal_blocked_total 1", "yatagarasu_cache_hits_total 1",
 			`yatagarasu_cache_hits_by_bucket_layer{bucket="public",layer="memory"} 1`, `backend_health{bucket="public"} 1`,
-			`circuit_breaker_state{bucket="public"} 0`, `replica_health{bucket="private",replica="primary"} 1`, "yatagarasu_image_processing_total 0",
+			`circuit_breaker_state{bucket="public"} 0`,
+			`replica_health{bucket="private",replica="primary"} 1`, "yatagarasu_image_processing_total 0",
 			`rate_limit_exceeded_total{bucket="private"} 0`, `bytes_received_total 0`,
 		} {
 			if !strings.Contains(page, "\n"+line+"\n") {

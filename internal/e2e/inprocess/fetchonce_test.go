@@ -85,7 +85,8 @@ func throughTheOwner(c *testCluster) {
 	} {
 		h := c.read(want.node, o).Header
 		if h.Get("X-Cache") != want.cache || !strings.HasSuffix(h.Get("Cache-Status"), want.status) {
-			c.t.Errorf("rook-%d: X-Cache %s, Cache-Status %s; want %s, %s", want.node, h.Get("X-Cache"), h.Get("Cache-Status"), want.cache, want.status)
+			c.t.Errorf("rook-%d: X-Cache %s, Cache-Status %s; want %s, %s",
+				want.node, h.Get("X-Cache"), h.Get("Cache-Status"), want.cache, want.status)
 		}
 		until(c.t, "the owner has it in memory", func() bool {
 			var held admin.Info

@@ -155,7 +155,9 @@ func TestCostsOfPermissionsAndWrites(t *testing.T) {
 
 	c.s3.Script(bucket, o.Key, s3test.Step{Status: http.StatusForbidden, Code: "AccessDenied"})
 	read(o.Key, false)
-	if _, err := client.PutObject(t.Context(), &s3.PutObjectInput{Bucket: aws.String(bucket), Key: aws.String("new"), Body: strings.NewReader("text")}); err != nil {
+	_, err := client.PutObject(t.Context(),
+		&s3.PutObjectInput{Bucket: aws.String(bucket), Key: aws.String("new"), Body: strings.NewReader("text")})
+	if err != nil {
 		t.Fatal(err)
 	}
 	read(o.Key, true)

@@ -110,7 +110,8 @@ func TestSharedCachesInFrontKeepAccessRules(t *testing.T) {
 				return response
 			}
 			first, second := get("/open/", "192.0.2.1"), get("/open/", "198.51.100.1")
-			if id := first.Header.Get("X-Request-Id"); first.StatusCode != 200 || second.StatusCode != 200 || id != second.Header.Get("X-Request-Id") {
+			id := first.Header.Get("X-Request-Id")
+			if first.StatusCode != 200 || second.StatusCode != 200 || id != second.Header.Get("X-Request-Id") {
 				t.Errorf("a public object is not cached: %s %v, %s %v", first.Status, first.Header, second.Status, second.Header)
 			}
 			for _, c := range []struct {

@@ -50,7 +50,8 @@ func TestMissingBucketsAreReported(t *testing.T) {
 	c.probe(0, "/ready", http.StatusOK)
 	c.put("k", 1, s3test.Meta{})
 	until(t, "the bucket is found", healthy)
-	if lines := c.logged(0, "the check of the bucket failed: nothing can be read from it", map[string]any{"code": "NoSuchBucket"}); len(lines) != 1 {
+	lines := c.logged(0, "the check of the bucket failed: nothing can be read from it", map[string]any{"code": "NoSuchBucket"})
+	if len(lines) != 1 {
 		t.Errorf("the log has %d lines about it, want 1", len(lines))
 	}
 
@@ -134,8 +135,9 @@ func TestReplacedVotersAreReported(t *testing.T) {
 	}
 	until(t, "the last voter reports it", func() bool {
 		logged := c.logged(2, "the council has lost its quorum for good: voters have returned with empty disks", nil)
-		return lost() == 1 && len(logged) == 1 && reports(c.reasons(2), "no lease, each hit is revalidated at S3: no leader of the council reaches this node: "+
-			"the quorum is lost for good, because these voters have returned with empty disks: rook-0, rook-1", "rookery council new")
+		return lost() == 1 && len(logged) == 1 && reports(c.reasons(2),
+			"no lease, each hit is revalidated at S3: no leader of the council reaches this node: "+
+				"the quorum is lost for good, because these voters have returned with empty disks: rook-0, rook-1", "rookery council new")
 	})
 	if status := c.post(2, "/admin/council/new", "", nil); status != http.StatusOK {
 		t.Fatalf("council new: %d", status)

@@ -22,12 +22,14 @@ import (
 // withOperatorAnn adds the bucket "secret", whose objects only their own users may read and list, and lets
 // the returned token of the user ann use the admin API.
 func withOperatorAnn(t *testing.T) (change, string) {
-	ann, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{"sub": "ann", "role": "admin", "exp": time.Now().Add(time.Hour).Unix()}).
+	ann, err := jwt.NewWithClaims(jwt.SigningMethodHS256,
+		jwt.MapClaims{"sub": "ann", "role": "admin", "exp": time.Now().Add(time.Hour).Unix()}).
 		SignedString([]byte(tokenSecret))
 	if err != nil {
 		t.Fatal(err)
 	}
-	buckets := withBuckets(t, "jwt: {enabled: true, algorithm: HS256, secret: "+tokenSecret+", admin_claims: [{claim: role, operator: equals, value: admin}]}",
+	buckets := withBuckets(t,
+		"jwt: {enabled: true, algorithm: HS256, secret: "+tokenSecret+", admin_claims: [{claim: role, operator: equals, value: admin}]}",
 		map[string]string{"secret": `{enabled: true, jwt: {claims: [{path: "/users/${sub}/**"}]}}`})
 	return func(cfg *config.Config, o *run.Options) {
 		fastGossip(cfg, o)
@@ -87,13 +89,16 @@ func TestHistoriesAreThoseOfTheWholeCluster(t *testing.T) {
 	}
 	c.post(1, purgePath, `{"id": "two", "bucket": "secret", "prefix": "users/bob/"}`, nil)
 	c.asOperator(ann, 0, http.MethodPost, purgePath+"/secret?id=three", new(admin.Purge))
-	want := []string{"three rook-0 ann bucket secret [] of 0", "two rook-1 admin prefix secret [users/bob/] of 1", "one rook-2 admin key b [a b c] of 4"}
+	want := []string{
+		"three rook-0 ann bucket secret [] of 0", "two rook-1 admin prefix secret [users/bob/] of 1", "one rook-2 admin key b [a b c] of 4",
+	}
 	for i := range c.nodes {
 		if got, v := c.pastPurges(token, i, ""); !slices.Equal(got, want) || v.More {
 			t.Errorf("rook-%d: %q, more: %v", i, got, v.More)
 		}
 	}
-	if got, v := c.pastPurges(ann, 2, "?limit=2"); !slices.Equal(got, []string{want[0], " rook-1 admin prefix secret [] of 1"}) || !v.More || !v.Purges[1].Hidden {
+	if got, v := c.pastPurges(ann, 2, "?limit=2"); !slices.Equal(got, []string{want[0], " rook-1 admin prefix secret [] of 1"}) ||
+		!v.More || !v.Purges[1].Hidden {
 		t.Errorf("ann: %q, %+v", got, v)
 	}
 
@@ -114,13 +119,16 @@ func TestFoldersComeInPagesAndFollowTheAccessRules(t *testing.T) {
 		alone(cfg, o)
 		operators(cfg, o)
 	})
-	for _, name := range []string{"top", "d/", "d//x", "d/<a&b>/x", "d/<a&b>/y", "d/a+b %2F\x01", "d/z", "users/ann/diary", "users/bob/diary"} {
+	for _, name := range []string{
+		"top", "d/", "d//x", "d/<a&b>/x", "d/<a&b>/y", "d/a+b %2F\x01", "d/z", "users/ann/diary", "users/bob/diary",
+	} {
 		c.put(name, 7, s3test.Meta{})
 	}
 	var pages [][]string
 	for next := ""; len(pages) == 0 || next != ""; {
 		var v admin.Folder
-		if status, text := c.operators(0, "/admin/objects?bucket=b&prefix=d/&limit=2&page="+url.QueryEscape(next), &v); status != http.StatusOK {
+		status, text := c.operators(0, "/admin/objects?bucket=b&prefix=d/&limit=2&page="+url.QueryEscape(next), &v)
+		if status != http.StatusOK {
 			t.Fatal(status, text)
 		}
 		for _, o := range v.Objects {

@@ -73,7 +73,9 @@ func newIdentityCluster(t *testing.T, files func(node string) map[string][]byte,
 			cfg.Cluster.GossipKey, cfg.Cluster.GossipKeyFile = nil, filepath.Join(dir, "gossip")
 		}
 		if _, err := os.Stat(filepath.Join(dir, "tls.crt")); err == nil {
-			cfg.Cluster.PeerTLS = &config.PeerTLS{Cert: filepath.Join(dir, "tls.crt"), Key: filepath.Join(dir, "tls.key"), CA: filepath.Join(dir, "ca.crt")}
+			cfg.Cluster.PeerTLS = &config.PeerTLS{
+				Cert: filepath.Join(dir, "tls.crt"), Key: filepath.Join(dir, "tls.key"), CA: filepath.Join(dir, "ca.crt"),
+			}
 		}
 		if change != nil {
 			change(cfg, o)
@@ -148,7 +150,9 @@ func (c *testCluster) checkUndisturbed(ringChanges []string) {
 		if lost := c.logged(i, "cluster member is failed", nil); len(lost) > 0 {
 			c.t.Errorf("rook-%d: %v", i, lost)
 		}
-		for _, refused := range []string{`rookery_peer_refused_total{role="client",reason="certificate"}`, `rookery_gossip_refused_total{reason="key"}`} {
+		for _, refused := range []string{
+			`rookery_peer_refused_total{role="client",reason="certificate"}`, `rookery_gossip_refused_total{reason="key"}`,
+		} {
 			if got := c.figure(i, refused); got != "0" {
 				c.t.Errorf("rook-%d: %s %s", i, refused, got)
 			}
@@ -243,7 +247,8 @@ func TestCAsRotateUnderLoad(t *testing.T) {
 	}
 	until(t, "the other's certificate is refused", func() bool {
 		// The files are written one by one, so an attempt before this one may have failed too.
-		isRefused := slices.ContainsFunc(c.logs[0].lines(), func(line map[string]any) bool { return strings.Contains(fmt.Sprint(line), "rook-7") })
+		isRefused := slices.ContainsFunc(c.logs[0].lines(),
+			func(line map[string]any) bool { return strings.Contains(fmt.Sprint(line), "rook-7") })
 		count := c.figure(0, `rookery_file_reload_errors_total{files="peer_tls"}`)
 		return isRefused && count != "" && count != "0"
 	})
@@ -289,7 +294,8 @@ func TestClustersWithDifferentLabels(t *testing.T) {
 		cfg.Cluster.Join = append(cfg.Cluster.Join, prod.gossip...)
 	})
 	other.start(0, "127.0.0.1:0")
-	until(t, "prod refuses gossip of the other cluster", func() bool { return prod.figure(0, `rookery_gossip_refused_total{reason="label"}`) != "0" })
+	until(t, "prod refuses gossip of the other cluster",
+		func() bool { return prod.figure(0, `rookery_gossip_refused_total{reason="label"}`) != "0" })
 	for _, c := range []*testCluster{prod, other} {
 		for i := range c.nodes {
 			var seen admin.Cluster

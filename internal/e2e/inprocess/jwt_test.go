@@ -19,7 +19,8 @@ const tokenSecret = "0123456789abcdef0123456789abcdef"
 // tokenOf returns a token for a subject, valid for the given time.
 func tokenOf(t *testing.T, subject string, life time.Duration) string {
 	t.Helper()
-	text, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{"sub": subject, "exp": time.Now().Add(life).Unix()}).SignedString([]byte(tokenSecret))
+	text, err := jwt.NewWithClaims(jwt.SigningMethodHS256,
+		jwt.MapClaims{"sub": subject, "exp": time.Now().Add(life).Unix()}).SignedString([]byte(tokenSecret))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +90,8 @@ func (c *testCluster) checkForbidden(i int, path string) {
 // without a lookup on disk, on other nodes or at S3. Allowed objects are cached for the next
 // client with access.
 func TestTokensOpenWhatTheyMay(t *testing.T) {
-	c := newCluster(t, 2, withAuth(t, "{enabled: true, algorithm: HS256, secret: "+tokenSecret+", token_sources: [{type: bearer}, {type: query, name: token}]}",
+	c := newCluster(t, 2, withAuth(t,
+		"{enabled: true, algorithm: HS256, secret: "+tokenSecret+", token_sources: [{type: bearer}, {type: query, name: token}]}",
 		`{enabled: true, jwt: {claims: [{path: "/users/${sub}/**"}]}}`))
 	o := c.put("users/7/o", 1000, s3test.Meta{})
 	c.put("users/8/o", 1000, s3test.Meta{})
@@ -130,7 +132,8 @@ func TestTokensOpenWhatTheyMay(t *testing.T) {
 			t.Errorf("%+v: %v", q, err)
 		}
 	}
-	if all := c.s3.Requests(); len(all) != 1 || all[0].Key != "users/7/o" || strings.Contains(fmt.Sprint(all[0].Target, all[0].Header), "token") ||
+	all := c.s3.Requests()
+	if len(all) != 1 || all[0].Key != "users/7/o" || strings.Contains(fmt.Sprint(all[0].Target, all[0].Header), "token") ||
 		strings.Contains(fmt.Sprint(all[0].Target, all[0].Header), right) {
 		t.Errorf("S3 was asked %+v", all)
 	}

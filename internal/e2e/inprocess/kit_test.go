@@ -255,7 +255,8 @@ func (c *testCluster) fetch(i int, o pattern.Object, from, to int64) (*http.Resp
 	}
 	defer response.Body.Close()
 	if response.StatusCode != status || response.ContentLength != to-from {
-		return nil, fmt.Errorf("rook-%d: %s: %s, %d bytes, want %d and %d bytes", i, o.Key, response.Status, response.ContentLength, status, to-from)
+		return nil, fmt.Errorf("rook-%d: %s: %s, %d bytes, want %d and %d bytes",
+			i, o.Key, response.Status, response.ContentLength, status, to-from)
 	}
 	if _, err := o.CheckReader(response.Body, from, to); err != nil {
 		return nil, fmt.Errorf("rook-%d: %w", i, err)

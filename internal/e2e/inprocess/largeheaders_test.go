@@ -27,7 +27,8 @@ func TestObjectsWithTooLargeHeadersAreRefused(t *testing.T) {
 					asked.Set("Range", ask.byteRange)
 				}
 				response, text := c.do(i, ask.method, c.target(i, o.Key), asked)
-				if response.StatusCode != http.StatusBadGateway || ask.method == "GET" && !strings.Contains(text, "<Code>InternalError</Code>") {
+				if response.StatusCode != http.StatusBadGateway ||
+					ask.method == "GET" && !strings.Contains(text, "<Code>InternalError</Code>") {
 					t.Errorf("%s: %s %s at the owner=%v: %d %.200s", name, ask.method, ask.byteRange, i == owner, response.StatusCode, text)
 				}
 				if status := response.Header.Get("Cache-Status"); strings.Contains(status, "stored") {

@@ -62,7 +62,8 @@ func TestSignedListsAreAnnouncedButNotCached(t *testing.T) {
 	c.put("k", 1, s3test.Meta{})
 	client := clientAt(t, c.nodes[0].PublicAddr().String(), aliceKey, aliceSecret, true)
 	for range 2 {
-		if page, err := client.ListObjectsV2(t.Context(), &s3.ListObjectsV2Input{Bucket: aws.String(bucket)}); err != nil || len(page.Contents) != 1 {
+		page, err := client.ListObjectsV2(t.Context(), &s3.ListObjectsV2Input{Bucket: aws.String(bucket)})
+		if err != nil || len(page.Contents) != 1 {
 			t.Fatalf("%+v, %v", page, err)
 		}
 	}
@@ -139,8 +140,13 @@ func startForBenchmark(b *testing.B, nodes int) *testCluster {
 		if err != nil {
 			b.Fatal(err)
 		}
-		cfg.Server.Port, cfg.Admin.Port, cfg.Cluster.Bind, cfg.Cluster.PeerBind, cfg.Cluster.Join = 0, 0, "127.0.0.1:0", "127.0.0.1:0", c.gossip
-		if c.nodes[i], err = run.Start(b.Context(), cfg, run.Options{Version: "test", Log: slog.New(slog.DiscardHandler), Loopback: true}); err != nil {
+		cfg.Server.Port = 0
+		cfg.Admin.Port = 0
+		cfg.Cluster.Bind = "127.0.0.1:0"
+		cfg.Cluster.PeerBind = "127.0.0.1:0"
+		cfg.Cluster.Join = c.gossip
+		c.nodes[i], err = run.Start(b.Context(), cfg, run.Options{Version: "test", Log: slog.New(slog.DiscardHandler), Loopback: true})
+		if err != nil {
 			b.Fatal(err)
 		}
 		b.Cleanup(func() { _ = c.nodes[i].Close(context.Background()) }) // the figures are complete

@@ -122,7 +122,8 @@ func TestPurgesRemoveCachedLists(t *testing.T) {
 		}
 	}
 	for n, scope := range []string{
-		`"key": "dir/1"`, `"key": "dir/none"`, `"keys": ["a", "dir/b"]`, `"prefix": "d"`, `"tags": ["t"]`, `"soft": false`, `"key": "dir/x", "soft": true`,
+		`"key": "dir/1"`, `"key": "dir/none"`, `"keys": ["a", "dir/b"]`, `"prefix": "d"`,
+		`"tags": ["t"]`, `"soft": false`, `"key": "dir/x", "soft": true`,
 	} {
 		c.s3.Delete(s3Bucket, fmt.Sprintf("dir/%d", n))
 		name := fmt.Sprintf("dir/%d", n+1)

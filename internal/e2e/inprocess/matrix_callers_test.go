@@ -76,7 +76,8 @@ func presigned(ago time.Duration) func(*testing.T, *http.Request) {
 		r.URL.RawQuery = q.Encode()
 		keys := aws.Credentials{AccessKeyID: "AKIDPROXY", SecretAccessKey: signingSecret}
 		bare := &http.Request{Method: r.Method, URL: r.URL, Host: r.Host, Header: http.Header{}}
-		signed, _, err := v4.NewSigner().PresignHTTP(t.Context(), keys, bare, "UNSIGNED-PAYLOAD", "s3", "eu-1", time.Now().Add(-ago), s3Signer)
+		signed, _, err := v4.NewSigner().PresignHTTP(t.Context(), keys, bare,
+			"UNSIGNED-PAYLOAD", "s3", "eu-1", time.Now().Add(-ago), s3Signer)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -130,7 +131,10 @@ var callers = []caller{
 	{"presigned", []string{"signed"}, presigned(0)},
 	{"presigned, expired", nil, presigned(2 * time.Hour)},
 	{"signed URL", []string{"urls"}, signedURL(nil, nil)},
-	{"signed URL, expired", nil, signedURL(func(_ *auth.SignedURLKey, u *auth.URLToSign) { u.Expires = time.Now().Add(-time.Second) }, nil)},
+	{
+		"signed URL, expired", nil,
+		signedURL(func(_ *auth.SignedURLKey, u *auth.URLToSign) { u.Expires = time.Now().Add(-time.Second) }, nil),
+	},
 	{"signed URL of another name", nil, signedURL(func(_ *auth.SignedURLKey, u *auth.URLToSign) { u.Name += "0" }, nil)},
 	{"signed URL for another address", nil, signedURL(func(_ *auth.SignedURLKey, u *auth.URLToSign) { u.From = "192.0.2.1" }, nil)},
 	{"signed URL of another secret", nil, signedURL(func(k *auth.SignedURLKey, _ *auth.URLToSign) {

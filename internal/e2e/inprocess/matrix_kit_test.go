@@ -31,11 +31,13 @@ jwt: {enabled: true, algorithm: HS256, secret: ` + tokenSecret + `, issuer: "htt
 buckets:
   - {name: open, anonymous_lists: true, s3: {bucket: open}}
   - {name: tokens, s3: {bucket: tokens}, auth: {enabled: true, jwt: {enabled: true}}}
-  - {name: signed, s3: {bucket: signed}, auth: {enabled: true, jwt: {enabled: false}, sigv4: {keys: [{access_key: AKIDPROXY, secret_key: ` + signingSecret + `}]}}}
+  - {name: signed, s3: {bucket: signed}, auth: {enabled: true, jwt: {enabled: false}, sigv4: {keys: [{access_key: AKIDPROXY, secret_key: ` +
+	signingSecret + `}]}}}
   - {name: claims, s3: {bucket: claims}, auth: {enabled: true, jwt: {claims: [{or: [{path: "/users/${sub}/**"}, {claim: role, operator: equals, value: admin}]}]}}}
   - {name: policy, s3: {bucket: policy}, auth: {enabled: true}, authorization: {type: opa, opa_url: "${POLICY}", opa_policy_path: matrix/allow, opa_timeout_ms: 5000, opa_cache_ttl_seconds: 0}}
   - {name: undecided, s3: {bucket: undecided}, auth: {enabled: true}, authorization: {type: opa, opa_url: "${DOWN}", opa_policy_path: matrix/allow, opa_timeout_ms: 5000, opa_cache_ttl_seconds: 0}}
-  - {name: urls, s3: {bucket: urls}, auth: {enabled: true, jwt: {enabled: false}, signed_urls: {keys: [{id: web, secret: ` + urlSecret + `}], max_expiry: 2h}}}
+  - {name: urls, s3: {bucket: urls}, auth: {enabled: true, jwt: {enabled: false}, signed_urls: {keys: [{id: web, secret: ` + urlSecret +
+	`}], max_expiry: 2h}}}
 `
 
 func matrixConfig(t *testing.T, p policies) change {
@@ -77,7 +79,8 @@ func policy(t *testing.T, of string) http.HandlerFunc {
 				Claims                                map[string]any `json:"jwt_claims"`
 			}
 		}
-		if err := json.NewDecoder(r.Body).Decode(&q); err != nil || r.URL.Path != "/v1/data/matrix/allow" || q.Input.Bucket != of || q.Input.Scheme != "jwt" {
+		err := json.NewDecoder(r.Body).Decode(&q)
+		if err != nil || r.URL.Path != "/v1/data/matrix/allow" || q.Input.Bucket != of || q.Input.Scheme != "jwt" {
 			t.Errorf("the policy server of %s received %s %+v, %v", of, r.URL.Path, q, err)
 		}
 		own := q.Input.Subject == "7" && (strings.HasPrefix(q.Input.Path, "/users/7/") || q.Input.Action == "buckets")

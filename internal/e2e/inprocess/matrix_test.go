@@ -101,15 +101,17 @@ func (m *matrix) denied(down bool) (count int) {
 }
 
 // deniedText is the whole body of a refusal.
-const deniedText = xml.Header + "<Error><Code>AccessDenied</Code><Message>Access Denied</Message><Resource>RESOURCE</Resource><RequestId>matrix</RequestId></Error>"
+const deniedText = xml.Header +
+	"<Error><Code>AccessDenied</Code><Message>Access Denied</Message><Resource>RESOURCE</Resource><RequestId>matrix</RequestId></Error>"
 
 // deniedWhy has the refusals that describe the error in the credentials, for buckets that use
 // such credentials.
 var deniedWhy = map[string]string{
-	"expired":                 "<Code>ExpiredToken</Code><Message>The provided token has expired.</Message>",
-	"SigV4 of another secret": "<Code>SignatureDoesNotMatch</Code><Message>The request signature we calculated does not match the signature you provided. Check your key and signing method.</Message>",
-	"presigned, expired":      "<Code>AccessDenied</Code><Message>Request has expired</Message>",
-	"signed URL, expired":     "<Code>AccessDenied</Code><Message>Request has expired</Message>",
+	"expired": "<Code>ExpiredToken</Code><Message>The provided token has expired.</Message>",
+	"SigV4 of another secret": "<Code>SignatureDoesNotMatch</Code><Message>The request signature we " +
+		"calculated does not match the signature you provided. Check your key and signing method.</Message>",
+	"presigned, expired":  "<Code>AccessDenied</Code><Message>Request has expired</Message>",
+	"signed URL, expired": "<Code>AccessDenied</Code><Message>Request has expired</Message>",
 }
 
 func (m *matrix) isDenied(b string, s *state, w *caller, got, want received) {
@@ -121,7 +123,8 @@ func (m *matrix) isDenied(b string, s *state, w *caller, got, want received) {
 	if s.method == http.MethodHead {
 		texts = []string{""}
 	}
-	leaks := got.status != http.StatusForbidden || !slices.Contains(texts, string(got.body)) || !bytes.Equal(got.body, want.body) || !reflect.DeepEqual(got.header, want.header)
+	leaks := got.status != http.StatusForbidden || !slices.Contains(texts, string(got.body)) ||
+		!bytes.Equal(got.body, want.body) || !reflect.DeepEqual(got.header, want.header)
 	for _, name := range []string{"X-Cache", "Cache-Status", "Age", "Etag", "Last-Modified", "Content-Range", "Accept-Ranges"} {
 		leaks = leaks || got.header.Get(name) != ""
 	}
@@ -177,7 +180,8 @@ func (m *matrix) isAllowed(b string, s *state, w *caller, number int) {
 		m.t.Errorf("%s: has a body of %d bytes", cell, len(got.body))
 	}
 	if s.cache != "" && got.header.Get("X-Cache") != s.cache || !strings.Contains(got.header.Get("Cache-Status"), s.detail) {
-		m.t.Errorf("%s: X-Cache %s, Cache-Status %s, want %s %s", cell, got.header.Get("X-Cache"), got.header.Get("Cache-Status"), s.cache, s.detail)
+		m.t.Errorf("%s: X-Cache %s, Cache-Status %s, want %s %s",
+			cell, got.header.Get("X-Cache"), got.header.Get("Cache-Status"), s.cache, s.detail)
 	}
 }
 
@@ -190,7 +194,9 @@ func TestVisibleBuckets(t *testing.T) {
 	for i := range callers {
 		w := &callers[i]
 		r := &http.Request{
-			Method: http.MethodGet, URL: &url.URL{Scheme: "http", Host: m.testCluster.nodes[0].PublicAddr().String(), Path: "/"}, Header: http.Header{},
+			Method: http.MethodGet, URL: &url.URL{
+				Scheme: "http", Host: m.testCluster.nodes[0].PublicAddr().String(), Path: "/",
+			}, Header: http.Header{},
 		}
 		r.Host = r.URL.Host
 		w.proof(t, r)

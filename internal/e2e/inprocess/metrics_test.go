@@ -17,7 +17,10 @@ import (
 // The prices on the metrics page are for one request, byte or second, and follow reloads.
 func TestPricesAreMetrics(t *testing.T) {
 	c := newReloading(t, 1, func(cfg *config.Config) error {
-		cfg.Prices = config.Prices{Currency: "EUR", GetPer1000: 0.4, KMSPer10000: 1, ListPer1000: 5, EgressPerGB: 8, FetchPerGB: 4, GatewayPerGB: 1, ServePerGB: 2, CrossZonePerGB: 3, NodePerHour: 36}
+		cfg.Prices = config.Prices{
+			Currency: "EUR", GetPer1000: 0.4, KMSPer10000: 1, ListPer1000: 5, EgressPerGB: 8,
+			FetchPerGB: 4, GatewayPerGB: 1, ServePerGB: 2, CrossZonePerGB: 3, NodePerHour: 36,
+		}
 		return nil
 	})
 	const gb = 1 << 30
@@ -30,7 +33,9 @@ func TestPricesAreMetrics(t *testing.T) {
 			}
 		}
 	}
-	check("EUR", map[string]float64{"get": 0.0005, "list": 0.005, "egress": 9. / gb, "fetch": 5. / gb, "serve": 2. / gb, "cross_zone": 3. / gb, "node": 0.01})
+	check("EUR", map[string]float64{
+		"get": 0.0005, "list": 0.005, "egress": 9. / gb, "fetch": 5. / gb, "serve": 2. / gb, "cross_zone": 3. / gb, "node": 0.01,
+	})
 	c.reload(0, func(cfg *config.Config) error {
 		cfg.Prices.Currency, cfg.Prices.ListPer1000 = "USD", 7
 		return nil
@@ -46,7 +51,8 @@ func TestMetricsInOpenMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 	for accept, want := range map[string]string{
-		"": "text/plain; version=0.0.4; charset=utf-8", "application/openmetrics-text;version=1.0.0,text/plain;q=0.5": "application/openmetrics-text; version=1.0.0; charset=utf-8",
+		"": "text/plain; version=0.0.4; charset=utf-8",
+		"application/openmetrics-text;version=1.0.0,text/plain;q=0.5": "application/openmetrics-text; version=1.0.0; charset=utf-8",
 	} {
 		response, text := c.do(0, http.MethodGet, u, http.Header{"Accept": {accept}})
 		if got := response.Header.Get("Content-Type"); got != want || !strings.Contains(text, "\nrookery_ring_members 1\n") {
@@ -65,7 +71,8 @@ func TestTracesAreExemplars(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	line := regexp.MustCompile(`rookery_request_duration_seconds_bucket\{bucket="b",source="origin",le="[^"]+"\} 1 # \{trace_id="([0-9a-f]{32})"\} `)
+	line := regexp.MustCompile(`rookery_request_duration_seconds_bucket\{bucket="b",source="origin",le="[^"]+"\} ` +
+		`1 # \{trace_id="([0-9a-f]{32})"\} `)
 	var found []string
 	until(t, "the page has an exemplar", func() bool { // the client has its last byte before the request is counted
 		_, text := c.do(0, http.MethodGet, u, http.Header{"Accept": {"application/openmetrics-text;version=1.0.0"}})

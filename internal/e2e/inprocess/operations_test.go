@@ -32,7 +32,8 @@ func (c *testCluster) probe(i int, path string, status int) {
 	public, text := c.do(i, http.MethodGet, u, nil)
 	operators, _ := c.operators(i, path, nil)
 	if public.StatusCode != status || operators != status || strings.ContainsAny(text, "{:") {
-		c.t.Errorf("%s: %d %q to clients, %d to operators, want %d, and no reasons for clients", path, public.StatusCode, text, operators, status)
+		c.t.Errorf("%s: %d %q to clients, %d to operators, want %d, and no reasons for clients",
+			path, public.StatusCode, text, operators, status)
 	}
 }
 
@@ -70,7 +71,8 @@ func TestDrainingNodeCompletesAnswers(t *testing.T) {
 	node := c.nodes[0]
 	until(t, "the node drains", func() bool { return !node.Ready() })
 	var r admin.Ready
-	if status, _ := c.in(t).operators(0, "/ready", &r); status != http.StatusServiceUnavailable || !reports(r.Reasons, "the node is draining", "server.drain") {
+	status, _ := c.in(t).operators(0, "/ready", &r)
+	if status != http.StatusServiceUnavailable || !reports(r.Reasons, "the node is draining", "server.drain") {
 		t.Errorf("while it drains: /ready: %d, %q", status, r.Reasons)
 	}
 	until(t, "new clients are refused", func() bool {
@@ -236,7 +238,8 @@ func TestEveryDocumentedMetricIsThere(t *testing.T) {
 	}
 	for _, m := range documented.FindAllStringSubmatch(string(text), -1) {
 		if !families[m[1]] && !otherMetrics[m[1]] {
-			t.Errorf("/metrics has no %s, which docs/metrics.md lists: register it when the node starts. If it needs a setting that this test does not have, add it to otherMetrics", m[1])
+			t.Errorf("/metrics has no %s, which docs/metrics.md lists: register it when the node starts. "+
+				"If it needs a setting that this test does not have, add it to otherMetrics", m[1])
 		}
 	}
 	for name, want := range map[string]float64{
@@ -244,11 +247,12 @@ func TestEveryDocumentedMetricIsThere(t *testing.T) {
 		`rookery_origin_bytes_total{bucket="b",replica="primary"}`:                            1000,
 		`rookery_sent_bytes_total{bucket="b",source="hot"}`:                                   1000,
 		`rookery_requests_total{bucket="b",source="origin",outcome="miss",code="2xx"}`:        1,
-		`rookery_peer_body_bytes_total{role="server"}`:                                        1000, // the other node's second read uses its copy
-		`rookery_cluster_members{state="ready"}`:                                              2,
-		`rookery_ring_members`:                                                                2,
-		`rookery_request_duration_seconds_count{bucket="b",source="origin"}`:                  1,
-		`rookery_request_duration_seconds_bucket{bucket="b",source="origin",le="+Inf"}`:       1,
+		// the other node's second read uses its copy
+		`rookery_peer_body_bytes_total{role="server"}`:                                  1000,
+		`rookery_cluster_members{state="ready"}`:                                        2,
+		`rookery_ring_members`:                                                          2,
+		`rookery_request_duration_seconds_count{bucket="b",source="origin"}`:            1,
+		`rookery_request_duration_seconds_bucket{bucket="b",source="origin",le="+Inf"}`: 1,
 	} {
 		if page[name] != want {
 			t.Errorf("%s is %v, want %v", name, page[name], want)

@@ -28,7 +28,8 @@ func TestOperatorsTokens(t *testing.T) {
 		return text
 	}
 	soon, ago := time.Now().Add(time.Hour).Unix(), time.Now().Add(-time.Hour).Unix()
-	operator, reader := signed(jwt.MapClaims{"sub": "ann", "role": "admin", "exp": soon}), signed(jwt.MapClaims{"sub": "bob", "role": "reader", "exp": soon})
+	operator := signed(jwt.MapClaims{"sub": "ann", "role": "admin", "exp": soon})
+	reader := signed(jwt.MapClaims{"sub": "bob", "role": "reader", "exp": soon})
 	late := signed(jwt.MapClaims{"sub": "ann", "role": "admin", "exp": ago})
 	const section = "{enabled: true, algorithm: HS256, secret: " + tokenSecret
 	for claims, want := range map[string]map[string]int{

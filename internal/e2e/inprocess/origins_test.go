@@ -50,7 +50,8 @@ func TestRetryAfter(t *testing.T) {
 		c.read(i, hit)
 	}
 	c.requests("slow", 0, 5)
-	if _, text := c.operators(owner, "/health", nil); !strings.Contains(text, `"degraded"`) || !strings.Contains(text, "S3 fails, only cached objects are served of bucket b") {
+	if _, text := c.operators(owner, "/health", nil); !strings.Contains(text, `"degraded"`) ||
+		!strings.Contains(text, "S3 fails, only cached objects are served of bucket b") {
 		t.Errorf("health says %s", text)
 	}
 	c.s3.Everything(nil)

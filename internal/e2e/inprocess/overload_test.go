@@ -56,7 +56,8 @@ func TestOverloadRefusesMissesFirst(t *testing.T) {
 	}
 	page := c.metrics(0)
 	if page[`rookery_limits_hit_total{limit="waiting_reads"}`] != 2 || page[`rookery_limits_hit_total{limit="client_requests"}`] != 1 {
-		t.Errorf("limits hit: %v and %v", page[`rookery_limits_hit_total{limit="waiting_reads"}`], page[`rookery_limits_hit_total{limit="client_requests"}`])
+		t.Errorf("limits hit: %v and %v",
+			page[`rookery_limits_hit_total{limit="waiting_reads"}`], page[`rookery_limits_hit_total{limit="client_requests"}`])
 	}
 	if _, err := large.CheckReader(last.Body, 0, large.Size); err != nil {
 		t.Error(err)
@@ -72,7 +73,8 @@ func TestOverloadRefusesMissesFirst(t *testing.T) {
 func (c *testCluster) checkRefused(key string) {
 	c.t.Helper()
 	r, body := c.do(0, http.MethodGet, c.target(0, key), nil)
-	if r.StatusCode != http.StatusServiceUnavailable || r.Header.Get("Retry-After") != "1" || !strings.Contains(body, "<Code>SlowDown</Code>") {
+	if r.StatusCode != http.StatusServiceUnavailable || r.Header.Get("Retry-After") != "1" ||
+		!strings.Contains(body, "<Code>SlowDown</Code>") {
 		c.t.Errorf("%s: %d %v %s", key, r.StatusCode, r.Header, body)
 	}
 }

@@ -43,7 +43,8 @@ func TestPage(t *testing.T) {
 	b.step("counters move", func(t *testing.T) {
 		b.await("#state", "All nodes are healthy")
 		b.await("#traffic-now", "3 of 3")
-		const reads = "Array.from(document.querySelectorAll('#sources-rows tr'), (row) => Number(row.cells[1].innerText)).reduce((a, b) => a + b, 0)"
+		const reads = "Array.from(document.querySelectorAll('#sources-rows tr'), " +
+			"(row) => Number(row.cells[1].innerText)).reduce((a, b) => a + b, 0)"
 		before := evaluate[int](b, reads)
 		read()
 		until(t, "the page shows the new reads", func() bool { return evaluate[int](b, reads) == before+9 })

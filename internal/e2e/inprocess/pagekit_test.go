@@ -60,7 +60,8 @@ func (b *browser) awaitRows(body string, want ...string) {
 func (b *browser) legend(chart string) []string {
 	b.t.Helper()
 	b.await(chart+" .u-legend", ":")
-	return evaluate[[]string](b, fmt.Sprintf("Array.from(document.querySelectorAll(%q), (cell) => cell.textContent).slice(1)", chart+" .u-value"))
+	return evaluate[[]string](b,
+		fmt.Sprintf("Array.from(document.querySelectorAll(%q), (cell) => cell.textContent).slice(1)", chart+" .u-value"))
 }
 
 // refused checks that the console's only problems so far are answers with a status, and forgets them.

@@ -122,7 +122,9 @@ func TestPageOfASyntheticMonth(t *testing.T) {
 		b.fits("overview")
 	})
 	b.step("a legend follows the pointer, and returns to the latest values", func(t *testing.T) {
-		at := evaluate[[]float64](b, "{ const box = document.querySelector('#day-reads-chart .u-over').getBoundingClientRect(); [box.x + box.width / 2, box.y + 20] }")
+		at := evaluate[[]float64](b,
+			"{ const box = document.querySelector('#day-reads-chart "+
+				".u-over').getBoundingClientRect(); [box.x + box.width / 2, box.y + 20] }")
 		b.do(chromedp.MouseEvent(input.DispatchMouseEventTypeMouseMoved, at[0], at[1]))
 		shownHour := func() time.Duration { // how long ago the hour in the legend began
 			shown, err := time.Parse("15:04", b.text("#day-reads-chart .u-value"))
@@ -147,7 +149,8 @@ func TestPageOfASyntheticMonth(t *testing.T) {
 		if !strings.Contains(total["notes"], "synthetic") {
 			t.Errorf("the file has the notes %q", total["notes"])
 		}
-		if !strings.HasPrefix(name, "rookery-synthetic-savings-by-bucket-"+time.Now().UTC().Format("2006-01")+"-01-to-") || len(rows) != 3 ||
+		if !strings.HasPrefix(name, "rookery-synthetic-savings-by-bucket-"+time.Now().UTC().Format("2006-01")+"-01-to-") ||
+			len(rows) != 3 ||
 			math.Abs(exported-saved) > 0.1 || math.Abs(100*exported/alone-share) > 0.1+100*0.1/alone {
 			t.Errorf("the overview has $%v and %v%%, and %s has %v", saved, share, name, rows)
 		}
@@ -184,11 +187,14 @@ func TestPageHeadline(t *testing.T) {
 	if text := b.screen(); strings.Contains(text, "Synthetic") || strings.Contains(text, "NaN") {
 		t.Errorf("a new node shows %s", text)
 	}
-	const headline = `import("/page/headline.js").then((m) => Object.values(m.headline(%s, "USD", new Date("2026-03-01T00:00:00Z"))).join("|"))`
+	const headline = `import("/page/headline.js").then((m) => Object.values(m.headline(%s, ` +
+		`"USD", new Date("2026-03-01T00:00:00Z"))).join("|"))`
 	for script, want := range map[string]string{
-		fmt.Sprintf(headline, "{s3_alone: 2000.002, paid: 100.004, nodes: 400.002, saved_after_nodes: 1499.996}"): "Saved in March so far|$1,500.00|75.0%|less than S3 alone|" +
+		fmt.Sprintf(headline, "{s3_alone: 2000.002, paid: 100.004, nodes: 400.002, saved_after_nodes: 1499.996}"): "Saved in March " +
+			"so far|$1,500.00|75.0%|less than S3 alone|" +
 			"$2,000.00|$500.00|$100.00 for S3 and transfer, $400.00 for the nodes.",
-		fmt.Sprintf(headline, "{s3_alone: 10, paid: 35, nodes: 0, saved_after_nodes: -25}"): "Extra cost in March so far|$25.00|250.0%|more than S3 alone|" +
+		fmt.Sprintf(headline,
+			"{s3_alone: 10, paid: 35, nodes: 0, saved_after_nodes: -25}"): "Extra cost in March so far|$25.00|250.0%|more than S3 alone|" +
 			"$10.00|$35.00|The nodes count as free until prices.node_per_hour is set.",
 		`import("/page/period.js").then((m) => ["month", "last-month", "7"].flatMap((choice) => Object.values(m.period(choice, new Date("2026-01-31T23:00:00Z"))))
 			.join(" ").replaceAll(":00:00.000Z", ""))`: "2026-01-01T00 2025-12-01T00 2026-01-01T00 2026-01-24T23",

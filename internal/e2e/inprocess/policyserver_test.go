@@ -40,14 +40,17 @@ func TestAPolicyServerDecides(t *testing.T) {
 	}))
 	defer policy.Close()
 	c := newCluster(t, 2, func(cfg *config.Config, _ *run.Options) {
-		cfg.Buckets[0].OPA = &config.OPA{PolicyPath: "authz/allow", PolicyServer: config.PolicyServer{URL: policy.URL, Timeout: 5 * time.Second}}
+		cfg.Buckets[0].OPA = &config.OPA{
+			PolicyPath: "authz/allow", PolicyServer: config.PolicyServer{URL: policy.URL, Timeout: 5 * time.Second},
+		}
 	})
 	o := c.put("open/o", 1000, s3test.Meta{})
 	secret := c.put("closed/o", 1000, s3test.Meta{})
 	for range 2 {
 		for i := range c.nodes {
 			c.read(i, o)
-			if status, body := c.status(i, c.target(i, secret.Key).Path); status != http.StatusForbidden || !strings.Contains(body, "<Code>AccessDenied</Code>") {
+			status, body := c.status(i, c.target(i, secret.Key).Path)
+			if status != http.StatusForbidden || !strings.Contains(body, "<Code>AccessDenied</Code>") {
 				t.Errorf("a refused request: %d %s", status, body)
 			}
 		}
@@ -75,14 +78,17 @@ func TestOpenFGADecides(t *testing.T) {
 		var q struct {
 			Tuple struct{ User, Relation, Object string } `json:"tuple_key"`
 		}
-		if err := json.NewDecoder(r.Body).Decode(&q); err != nil || r.URL.Path != "/stores/S/check" || r.Header.Get("Authorization") != "Bearer fga-t0ken" {
+		err := json.NewDecoder(r.Body).Decode(&q)
+		if err != nil || r.URL.Path != "/stores/S/check" || r.Header.Get("Authorization") != "Bearer fga-t0ken" {
 			t.Errorf("%s: %v, %v", r.URL.Path, r.Header, err)
 		}
-		_, _ = fmt.Fprintf(w, `{"allowed": %t}`, q.Tuple.User == "user:ann" && q.Tuple.Relation == "viewer" && q.Tuple.Object == "file:"+bucket+"/o")
+		_, _ = fmt.Fprintf(w, `{"allowed": %t}`,
+			q.Tuple.User == "user:ann" && q.Tuple.Relation == "viewer" && q.Tuple.Object == "file:"+bucket+"/o")
 	}))
 	defer policy.Close()
 	text := "jwt: {enabled: true, algorithm: HS256, secret: " + tokenSecret + "}\n" +
-		"buckets: [{name: b, s3: {bucket: o}, auth: {enabled: true, challenge: bearer}, authorization: {type: openfga, openfga_url: \"" + policy.URL +
+		"buckets: [{name: b, s3: {bucket: o}, auth: {enabled: true, challenge: bearer}, " +
+		"authorization: {type: openfga, openfga_url: \"" + policy.URL +
 		"\", openfga_store: S, token: fga-t0ken, openfga_timeout: 5s}}]"
 	file, _, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false })
 	if err != nil {
@@ -136,16 +142,22 @@ func TestPathsForAPolicyServer(t *testing.T) {
 	}))
 	defer policy.Close()
 	c := newCluster(t, 1, func(cfg *config.Config, _ *run.Options) {
-		for _, b := range []config.Bucket{{Name: "keys", PathPrefix: "/a/keys"}, {Name: "full", PathPrefix: "/a/full"}, {Name: "top", PathPrefix: "/"}} {
+		for _, b := range []config.Bucket{
+			{Name: "keys", PathPrefix: "/a/keys"}, {Name: "full", PathPrefix: "/a/full"}, {Name: "top", PathPrefix: "/"},
+		} {
 			made := cfg.Buckets[0]
 			made.Name, made.PathPrefix = b.Name, b.PathPrefix
-			made.OPA = &config.OPA{PolicyPath: "authz/allow", FullPath: b.Name != "keys", PolicyServer: config.PolicyServer{URL: policy.URL, Timeout: 5 * time.Second}}
+			made.OPA = &config.OPA{
+				PolicyPath: "authz/allow", FullPath: b.Name != "keys",
+				PolicyServer: config.PolicyServer{URL: policy.URL, Timeout: 5 * time.Second},
+			}
 			cfg.Buckets = append(cfg.Buckets, made)
 		}
 	})
 	c.put("x/o", 1000, s3test.Meta{})
 	for path, want := range map[string]string{
-		"/a/keys/x/o": "/x/o", "/keys/x/o": "/x/o", "/a/full/x/o": "/a/full/x/o", "/full/x/o": "/a/full/x/o", "/x/o": "/x/o", "/top/x/o": "/x/o",
+		"/a/keys/x/o": "/x/o", "/keys/x/o": "/x/o", "/a/full/x/o": "/a/full/x/o",
+		"/full/x/o": "/a/full/x/o", "/x/o": "/x/o", "/top/x/o": "/x/o",
 	} {
 		u := c.target(0, "")
 		u.Path = path
@@ -176,7 +188,11 @@ func TestAPolicyServerWithATokenAndACertificate(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := newCluster(t, 1, func(cfg *config.Config, _ *run.Options) {
-		cfg.Buckets[0].OPA = &config.OPA{PolicyPath: "authz/allow", PolicyServer: config.PolicyServer{URL: policy.URL, Timeout: 5 * time.Second, Token: "opa-t0ken", CAFile: path}}
+		cfg.Buckets[0].OPA = &config.OPA{
+			PolicyPath: "authz/allow", PolicyServer: config.PolicyServer{
+				URL: policy.URL, Timeout: 5 * time.Second, Token: "opa-t0ken", CAFile: path,
+			},
+		}
 	})
 	c.read(0, c.put("o", 1000, s3test.Meta{}))
 }
@@ -187,7 +203,8 @@ func TestReadsWithoutADecision(t *testing.T) {
 	policy := httptest.NewServer(http.NotFoundHandler())
 	policy.Close()
 	for mode, want := range map[string]int{"closed": http.StatusForbidden, "open": http.StatusOK} {
-		text := "buckets: [{name: b, s3: {bucket: o}, authorization: {type: opa, opa_url: \"" + policy.URL + "\", opa_policy_path: a, opa_fail_mode: " + mode + "}}]"
+		text := "buckets: [{name: b, s3: {bucket: o}, authorization: {type: opa, opa_url: \"" + policy.URL +
+			"\", opa_policy_path: a, opa_fail_mode: " + mode + "}}]"
 		file, warnings, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false })
 		if err != nil || len(warnings) > 0 != (mode == "open") {
 			t.Fatal(mode, warnings, err)

@@ -54,7 +54,8 @@ func (c *testCluster) warm(i int, body string) prewarm.Task {
 func TestPrewarmedObjectsCostNoRequests(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	objects := []pattern.Object{
-		c.put("img/large", 130*mib, s3test.Meta{}), c.put("img/empty", 0, s3test.Meta{}), c.put("img/a b+c%2F&<ü>\x01", 70_000, s3test.Meta{}),
+		c.put("img/large", 130*mib, s3test.Meta{}), c.put("img/empty", 0, s3test.Meta{}), c.put("img/a b+c%2F&<ü>\x01",
+			70_000, s3test.Meta{}),
 	}
 	for i := range 30 {
 		objects = append(objects, c.put(fmt.Sprintf("img/%03d", i), int64(i)*100_000+1, s3test.Meta{}))
@@ -62,7 +63,8 @@ func TestPrewarmedObjectsCostNoRequests(t *testing.T) {
 	c.put("other/x", 10, s3test.Meta{})
 	c.read(0, objects[5])
 	task := c.warm(1, `{"bucket":"b","prefix":"img/"}`)
-	if task.State != prewarm.Complete || task.Objects != int64(len(objects)) || task.Listed.Objects != task.Objects || task.Cached < 1 || task.Failed != 0 {
+	if task.State != prewarm.Complete || task.Objects != int64(len(objects)) ||
+		task.Listed.Objects != task.Objects || task.Cached < 1 || task.Failed != 0 {
 		t.Errorf("%+v", task)
 	}
 	for _, n := range task.Nodes {
@@ -106,13 +108,15 @@ func TestPrewarmingByList(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if task := c.warm(0, `{"keys":`+string(keys)+`,"bucket":"b"}`); task.State != prewarm.Complete || task.Fetched != 20 || task.Listed.Objects != 20 || len(task.Nodes) != 3 {
+	if task := c.warm(0, `{"keys":`+string(keys)+`,"bucket":"b"}`); task.State != prewarm.Complete ||
+		task.Fetched != 20 || task.Listed.Objects != 20 || len(task.Nodes) != 3 {
 		t.Errorf("%+v", task)
 	}
 	text := strings.Join(names, "\r\n")
 	c.s3.Put(pattern.Object{Bucket: bucket, Key: "list", Size: int64(len(text))}, s3test.Meta{Text: text})
 	for _, manifest := range []string{"list", "s3://b/list"} {
-		if task := c.warm(1, `{"bucket":"b","manifest":"`+manifest+`"}`); task.State != prewarm.Complete || task.Failed != 0 || task.Listed.Objects != 30 {
+		task := c.warm(1, `{"bucket":"b","manifest":"`+manifest+`"}`)
+		if task.State != prewarm.Complete || task.Failed != 0 || task.Listed.Objects != 30 {
 			t.Errorf("%+v", task)
 		}
 	}
@@ -154,14 +158,17 @@ func TestPrewarmingByInventory(t *testing.T) {
 	put("other/manifest.json", fmt.Sprintf(manifest, "other", "CSV"))
 	put("batch.csv", rows[0].String())
 	task := c.warm(0, `{"bucket":"b","manifest":"daily/manifest.json"}`)
-	if task.State != prewarm.Complete || task.Fetched != 30 || task.Listed != (prewarm.Listed{Objects: 30, Bytes: 300_000}) || len(task.Nodes) != 3 {
+	if task.State != prewarm.Complete || task.Fetched != 30 ||
+		task.Listed != (prewarm.Listed{Objects: 30, Bytes: 300_000}) || len(task.Nodes) != 3 {
 		t.Errorf("%+v", task)
 	}
-	if task := c.warm(1, `{"bucket":"b","manifest":"s3://b/batch.csv"}`); task.State != prewarm.Complete || task.Cached != 15 || task.Failed != 0 {
+	if task := c.warm(1, `{"bucket":"b","manifest":"s3://b/batch.csv"}`); task.State != prewarm.Complete ||
+		task.Cached != 15 || task.Failed != 0 {
 		t.Errorf("%+v", task)
 	}
 	for name, reason := range map[string]string{"orc": "are ORC: choose CSV", "other": `bucket "other"`} {
-		if task := c.warm(1, `{"bucket":"b","manifest":"`+name+`/manifest.json"}`); task.State != prewarm.Failed || !strings.Contains(task.Reason, reason) {
+		task := c.warm(1, `{"bucket":"b","manifest":"`+name+`/manifest.json"}`)
+		if task.State != prewarm.Failed || !strings.Contains(task.Reason, reason) {
 			t.Errorf("%s: %+v", name, task)
 		}
 	}

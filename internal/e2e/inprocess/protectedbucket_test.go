@@ -23,7 +23,9 @@ func openEveryBucket(protect bool) file {
 			b := c.Buckets[0]
 			b.Name, b.PathPrefix, b.S3.Bucket, b.Writes = name, "/"+name, at, true
 			b.S3.Anonymous, b.S3.AccessKey, b.S3.SecretKey = false, "AKID", "SECRET"
-			b.Auth = config.BucketAuth{Enabled: true, SigV4: []config.SigV4Key{{AccessKey: key, SecretKey: signingSecret, Actions: []string{"read", "write"}}}}
+			b.Auth = config.BucketAuth{
+				Enabled: true, SigV4: []config.SigV4Key{{AccessKey: key, SecretKey: signingSecret, Actions: []string{"read", "write"}}},
+			}
 			return b
 		}
 		every := named(object.Every, object.Every, "")
@@ -93,7 +95,8 @@ func TestOpenEveryBucketHidesAProtectedOne(t *testing.T) {
 		expect("the copies", status, 200, 400)
 		var task prewarm.Task
 		expect("prewarming", r.testCluster.post(0, "/admin/cache/prewarm", `{"bucket": "acme-payroll"}`, &task), 202, 400)
-		expect("a manifest", r.testCluster.post(0, "/admin/cache/prewarm", `{"bucket": "news", "manifest": "s3://acme-payroll/keys"}`, &task), 202, 400)
+		expect("a manifest",
+			r.testCluster.post(0, "/admin/cache/prewarm", `{"bucket": "news", "manifest": "s3://acme-payroll/keys"}`, &task), 202, 400)
 	}
 }
 
@@ -105,7 +108,8 @@ func TestPrewarmingEndsWhenItsBucketIsProtected(t *testing.T) {
 	gate := r.s3.Hold("acme-payroll", "hr/x", 0)
 	defer gate.Open()
 	var task prewarm.Task
-	if status := r.testCluster.post(0, "/admin/cache/prewarm", `{"bucket": "acme-payroll", "concurrency": 1}`, &task); status != http.StatusAccepted {
+	status := r.testCluster.post(0, "/admin/cache/prewarm", `{"bucket": "acme-payroll", "concurrency": 1}`, &task)
+	if status != http.StatusAccepted {
 		t.Fatalf("status %d", status)
 	}
 	<-gate.Reached()

@@ -136,7 +136,8 @@ func (p *proxy) start(t *testing.T, node string) {
 		lax = haproxyLax
 	}
 	for _, words := range lax {
-		filled := strings.NewReplacer("DIR", dir, "NAME", p.name, "LOG", p.log, "ADDRESS", p.address, "NODE", node, "LAX", words).Replace(text)
+		filled := strings.NewReplacer("DIR", dir, "NAME", p.name, "LOG", p.log,
+			"ADDRESS", p.address, "NODE", node, "LAX", words).Replace(text)
 		if err := os.WriteFile(file, []byte(filled), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -346,5 +347,6 @@ func (c *testCluster) compareLogs(p *proxy, seconds []pattern.Object) {
 	if len(sent) < 3*len(shapes) {
 		t.Errorf("%s sent %d requests only", p.name, len(sent))
 	}
-	t.Logf("%s sent %d requests, the node refused %d of them unread; %d second requests were its clients' own", p.name, len(sent), unseen, given)
+	t.Logf("%s sent %d requests, the node refused %d of them unread; %d second requests were its clients' own",
+		p.name, len(sent), unseen, given)
 }

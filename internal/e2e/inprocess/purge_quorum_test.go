@@ -67,7 +67,8 @@ func TestPurgeWithoutAQuorum(t *testing.T) {
 		if response, _ := c.do(left, http.MethodGet, c.target(left, key), nil); response.StatusCode != http.StatusServiceUnavailable {
 			t.Errorf("while S3 fails too: %s", response.Status)
 		}
-		if response, _ := c.do(left, http.MethodGet, also, nil); response.StatusCode != http.StatusOK || response.Header.Get("X-Cache") != "HIT" {
+		response, _ := c.do(left, http.MethodGet, also, nil)
+		if response.StatusCode != http.StatusOK || response.Header.Get("X-Cache") != "HIT" {
 			t.Errorf("a bucket that serves stale objects without a lease: %s, %q", response.Status, response.Header)
 		}
 	})
@@ -89,7 +90,8 @@ func TestPurgeWithoutAQuorum(t *testing.T) {
 	}
 	for _, i := range []int{left, others[0], others[1]} {
 		if i != left {
-			until(t, "the other nodes have the purge", func() bool { status, _ := c.progress(i, "kept"); return status != http.StatusNotFound })
+			until(t, "the other nodes have the purge",
+				func() bool { status, _ := c.progress(i, "kept"); return status != http.StatusNotFound })
 		}
 		c.completes(i, "kept")
 	}
@@ -115,7 +117,8 @@ func eachHitIsConfirmed(c *testCluster, left int, key string) {
 	}
 	until(c.t, "there is no leader", func() bool { v, _ := c.council(left); return v.Leader == "" })
 	var h admin.Health
-	if c.operators(left, "/health", &h); h.State != admin.HealthDegraded || !reports(h.Reasons, "no lease", "bring back most of these voters") {
+	if c.operators(left, "/health", &h); h.State != admin.HealthDegraded ||
+		!reports(h.Reasons, "no lease", "bring back most of these voters") {
 		c.t.Errorf("/health: %+v", h)
 	}
 	if c.metrics(left)["rookery_council_quorum_lost"] != 0 {
@@ -219,12 +222,14 @@ func TestNodeWaitsForACouncil(t *testing.T) {
 	if !strings.Contains(r.Reasons[0], "rook-0 founds one") {
 		t.Errorf("reasons: %q", r.Reasons)
 	}
-	if status, text, err := c.tryPost(t.Context(), c.nodes[1].AdminAddr().String(), purgePath, `{"all": true}`); err != nil || status != http.StatusServiceUnavailable {
+	status, text, err := c.tryPost(t.Context(), c.nodes[1].AdminAddr().String(), purgePath, `{"all": true}`)
+	if err != nil || status != http.StatusServiceUnavailable {
 		t.Errorf("a purge without a council: %d, %s (%v)", status, text, err)
 	}
 	until(t, "it serves without", c.nodes[1].Ready)
 	var h admin.Health
-	if c.operators(1, "/health", &h); h.State != admin.HealthDegraded || !strings.Contains(strings.Join(h.Reasons, " "), "rook-0 founds one") {
+	if c.operators(1, "/health", &h); h.State != admin.HealthDegraded ||
+		!strings.Contains(strings.Join(h.Reasons, " "), "rook-0 founds one") {
 		t.Errorf("/health: %+v", h)
 	}
 	c.write("k", 1)

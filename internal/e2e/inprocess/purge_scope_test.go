@@ -23,7 +23,8 @@ const twin = "twin"
 // similarNames are names that a component on the way could confuse.
 var similarNames = []string{
 	"a b", "a+b", "a%20b", "a%2Bb", "a%2520b", "a/b", "a%2Fb", "a%2fb", "a//b", "a/b/", "./a/b", "c/../a/b", "A/b",
-	"\u00e9", "e\u0301", "\u00c9", "%C3%A9", "ключ", "a?b", "a?versionId=1", "a#b", "a&b=c", "a;b", `a\b`, `a"b`, "a\tb", "\U0001F426", "\ufffd", "*",
+	"\u00e9", "e\u0301", "\u00c9", "%C3%A9", "ключ", "a?b", "a?versionId=1",
+	"a#b", "a&b=c", "a;b", `a\b`, `a"b`, "a\tb", "\U0001F426", "\ufffd", "*",
 }
 
 // at returns the URL of a name under a route at node i.
@@ -54,7 +55,8 @@ var purgeWays = map[string]func(c *testCluster, i int, key string){
 	},
 	"event": func(c *testCluster, i int, key string) {
 		var done admin.Events
-		body := fmt.Sprintf(`{"Records":[{"eventName":"ObjectCreated:Put","s3":{"bucket":{"name":%q},"object":{"key":%q}}}]}`, bucket, url.QueryEscape(key))
+		body := fmt.Sprintf(`{"Records":[{"eventName":"ObjectCreated:Put","s3":{"bucket":{"name":%q},"object":{"key":%q}}}]}`,
+			bucket, url.QueryEscape(key))
 		if status := c.post(i, "/admin/events/s3", body, &done); status != http.StatusOK || done.Purged != 1 || len(done.IDs) != 1 {
 			c.t.Fatalf("%q: %d %+v", key, status, done)
 		}
@@ -163,7 +165,8 @@ func TestPurgeCoversAllVersionsAndParts(t *testing.T) {
 	const key = "m"
 	upload := func(n int, first int64) {
 		c.s3.Put(pattern.Object{Bucket: bucket, Key: key, Version: fmt.Sprint(n), Size: smallBytes}, s3test.Meta{
-			VersionID: fmt.Sprintf("v%d", n), Parts: []int64{first, smallBytes - first}, Header: http.Header{"X-Amz-Meta-Version": {fmt.Sprint(n)}},
+			VersionID: fmt.Sprintf("v%d",
+				n), Parts: []int64{first, smallBytes - first}, Header: http.Header{"X-Amz-Meta-Version": {fmt.Sprint(n)}},
 		})
 	}
 	type look struct{ query, version, contentRange string }
@@ -175,7 +178,8 @@ func TestPurgeCoversAllVersionsAndParts(t *testing.T) {
 					u := c.target(i, key)
 					u.RawQuery = l.query
 					response, _ := c.do(i, http.MethodGet, u, nil)
-					if v, r := response.Header.Get("X-Amz-Meta-Version"), response.Header.Get("Content-Range"); v != l.version || r != l.contentRange {
+					v, r := response.Header.Get("X-Amz-Meta-Version"), response.Header.Get("Content-Range")
+					if v != l.version || r != l.contentRange {
 						t.Errorf("rook-%d: ?%s is version %s, %q, want %+v (%s)", i, l.query, v, r, l, response.Status)
 					}
 				}
@@ -183,7 +187,12 @@ func TestPurgeCoversAllVersionsAndParts(t *testing.T) {
 		}
 	}
 	upload(1, 400)
-	before := []look{{"", "1", ""}, {"versionId=v1", "1", ""}, {"partNumber=2", "1", "bytes 400-999/1000"}, {"versionId=v1&partNumber=1", "1", "bytes 0-399/1000"}}
+	before := []look{
+		{"", "1", ""},
+		{"versionId=v1", "1", ""},
+		{"partNumber=2", "1", "bytes 400-999/1000"},
+		{"versionId=v1&partNumber=1", "1", "bytes 0-399/1000"},
+	}
 	see(before...)
 	c.s3.Forget()
 	upload(2, 700)
@@ -205,7 +214,8 @@ func TestPurgeByTagReadsEachTagHeader(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, fastGossip)
 	tagged := map[string]http.Header{
-		"meta": {"X-Amz-Meta-Cache-Tag": {"a,t"}}, "surrogate": {"Surrogate-Key": {"a t"}}, "tag": {"Cache-Tag": {"a", "t"}}, "none": {"X-Amz-Meta-Tag": {"t"}},
+		"meta": {"X-Amz-Meta-Cache-Tag": {"a,t"}}, "surrogate": {"Surrogate-Key": {"a t"}},
+		"tag": {"Cache-Tag": {"a", "t"}}, "none": {"X-Amz-Meta-Tag": {"t"}},
 	}
 	write := func(n int) {
 		for key, header := range tagged {

@@ -61,7 +61,8 @@ func startRealS3(t *testing.T) *realS3 {
 		}
 	}
 	var said bytes.Buffer
-	cmd := exec.Command(program, "--port", address, "--access", rootKey, "--secret", rootSecret, "--region", realRegion, "--iam-dir", filepath.Join(dir, "iam"),
+	cmd := exec.Command(program, "--port", address, "--access", rootKey,
+		"--secret", rootSecret, "--region", realRegion, "--iam-dir", filepath.Join(dir, "iam"),
 		"--virtual-domain", realS3Name, "--quiet", "posix", "--sidecar", filepath.Join(dir, "meta"), filepath.Join(dir, "data"))
 	cmd.Stdout, cmd.Stderr = &said, &said
 	if err := cmd.Start(); err != nil {
@@ -82,7 +83,8 @@ func startRealS3(t *testing.T) *realS3 {
 		return err == nil
 	})
 	for access, secret := range map[string]string{aliceKey: aliceSecret, bobKey: bobSecret} {
-		out, err := exec.Command(program, "admin", "--access", rootKey, "--secret", rootSecret, "--region", realRegion, "--endpoint-url", "http://"+address,
+		out, err := exec.Command(program, "admin", "--access", rootKey, "--secret", rootSecret,
+			"--region", realRegion, "--endpoint-url", "http://"+address,
 			"create-user", "--access", access, "--secret", secret, "--role", "user").CombinedOutput()
 		if err != nil {
 			t.Fatalf("create a user: %v: %s", err, out)
@@ -137,7 +139,8 @@ func clientAt(t *testing.T, address, access, secret string, pathStyle bool) *s3.
 	}}
 	t.Cleanup(transport.CloseIdleConnections)
 	return s3.New(s3.Options{
-		Region: realRegion, Credentials: credentials.NewStaticCredentialsProvider(access, secret, ""), BaseEndpoint: aws.String("http://" + realS3Name),
+		Region: realRegion, Credentials: credentials.NewStaticCredentialsProvider(access,
+			secret, ""), BaseEndpoint: aws.String("http://" + realS3Name),
 		UsePathStyle: pathStyle, RetryMaxAttempts: 1, HTTPClient: &http.Client{Transport: transport},
 	})
 }
@@ -150,13 +153,19 @@ func newRealCluster(t *testing.T) (*testCluster, *realS3) {
 	if _, err := root.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: aws.String(realBucket)}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := root.PutBucketPolicy(t.Context(), &s3.PutBucketPolicyInput{Bucket: aws.String(realBucket), Policy: aws.String(realPolicy)}); err != nil {
+	_, err := root.PutBucketPolicy(t.Context(), &s3.PutBucketPolicyInput{Bucket: aws.String(realBucket), Policy: aws.String(realPolicy)})
+	if err != nil {
 		t.Fatal(err)
 	}
 	return newCluster(t, 2, func(cfg *config.Config, o *run.Options) {
 		fastGossip(cfg, o)
 		b := &cfg.Buckets[0]
-		b.Name, b.PathPrefix, b.Writes, b.S3.Bucket, b.S3.Region, b.S3.Endpoint = realBucket, "/"+realBucket, true, realBucket, realRegion, "http://"+origin.address
+		b.Name = realBucket
+		b.PathPrefix = "/" + realBucket
+		b.Writes = true
+		b.S3.Bucket = realBucket
+		b.S3.Region = realRegion
+		b.S3.Endpoint = "http://" + origin.address
 		b.S3.Anonymous, b.S3.AccessKey, b.S3.SecretKey = false, rootKey, rootSecret
 		b.Auth = config.BucketAuth{Enabled: true, S3: config.S3Access{Enabled: true, Hosts: []string{realS3Name}, Remember: time.Minute}}
 		cfg.Server.Domain = realS3Name
@@ -175,7 +184,10 @@ func TestRealS3DecidesAboutClients(t *testing.T) {
 	c, origin := newRealCluster(t)
 	o := pattern.Object{Bucket: realBucket, Key: "a b/k+ü", Version: "1", Size: 3 * mib}
 	put := func(client *s3.Client) error {
-		_, err := client.PutObject(t.Context(), &s3.PutObjectInput{Bucket: aws.String(realBucket), Key: &o.Key, Body: bytes.NewReader(o.Bytes(0, o.Size)), Metadata: map[string]string{"colour": "blue"}})
+		_, err := client.PutObject(t.Context(), &s3.PutObjectInput{
+			Bucket: aws.String(realBucket), Key: &o.Key, Body: bytes.NewReader(o.Bytes(0, o.Size)),
+			Metadata: map[string]string{"colour": "blue"},
+		})
 		return err
 	}
 	read := func(client *s3.Client, ranged string) error {
@@ -236,7 +248,8 @@ func TestRealS3DecidesAboutClients(t *testing.T) {
 func (c *testCluster) changeBehindTheCluster(t *testing.T, origin *realS3, o *pattern.Object, read func() error) {
 	o.Version = "3"
 	direct := clientAt(t, origin.address, rootKey, rootSecret, true)
-	if _, err := direct.PutObject(t.Context(), &s3.PutObjectInput{Bucket: aws.String(realBucket), Key: &o.Key, Body: bytes.NewReader(o.Bytes(0, o.Size))}); err != nil {
+	if _, err := direct.PutObject(t.Context(),
+		&s3.PutObjectInput{Bucket: aws.String(realBucket), Key: &o.Key, Body: bytes.NewReader(o.Bytes(0, o.Size))}); err != nil {
 		t.Fatal(err)
 	}
 	if err := read(); err != nil {
@@ -253,7 +266,8 @@ func (c *testCluster) listAndDelete(t *testing.T, at func(i int, access, secret 
 			t.Errorf("a list for %s: %+v, %v", who[0], list, err)
 			continue
 		}
-		deleted, err := at(0, who[0], who[1]).DeleteObjects(t.Context(), &s3.DeleteObjectsInput{Bucket: bucket, Delete: &types.Delete{Objects: []types.ObjectIdentifier{{Key: aws.String("nosuch")}}}})
+		deleted, err := at(0, who[0], who[1]).DeleteObjects(t.Context(),
+			&s3.DeleteObjectsInput{Bucket: bucket, Delete: &types.Delete{Objects: []types.ObjectIdentifier{{Key: aws.String("nosuch")}}}})
 		if isAlice := who[0] == aliceKey; isAlice != (err == nil && len(deleted.Errors) == 0) {
 			t.Errorf("%s deletes: %+v, %v", who[0], deleted, err)
 		}
@@ -266,7 +280,8 @@ func (c *testCluster) listAndDelete(t *testing.T, at func(i int, access, secret 
 	if _, err := alice.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: bucket, Key: key}); err != nil {
 		t.Error(err)
 	}
-	if _, err := at(1, aliceKey, aliceSecret).HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: bucket, Key: key}); codeOf(err) != "NotFound" {
+	_, err := at(1, aliceKey, aliceSecret).HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: bucket, Key: key})
+	if codeOf(err) != "NotFound" {
 		t.Errorf("a deleted object: %v", err)
 	}
 }

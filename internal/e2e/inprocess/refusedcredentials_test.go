@@ -41,7 +41,8 @@ func TestRefusedCredentialsAreReported(t *testing.T) {
 			t.Errorf("%s: /ready: %d %s", e.Code, status, text)
 		}
 		var health admin.Health
-		if _, text := c.operators(0, "/health", &health); health.State != admin.HealthDegraded || !slices.ContainsFunc(health.Reasons, reported) {
+		_, text := c.operators(0, "/health", &health)
+		if health.State != admin.HealthDegraded || !slices.ContainsFunc(health.Reasons, reported) {
 			t.Errorf("%s: /health: %s", e.Code, text)
 		}
 	}

@@ -153,7 +153,8 @@ func checkPublishedKeysAreKept(t *testing.T, with func(url string) file) {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
-		fmt.Fprintf(w, `{"keys":[{"kty":"OKP","crv":"Ed25519","alg":"EdDSA","kid":"a","x":%q}]}`, base64.RawURLEncoding.EncodeToString(public))
+		fmt.Fprintf(w, `{"keys":[{"kty":"OKP","crv":"Ed25519","alg":"EdDSA","kid":"a","x":%q}]}`,
+			base64.RawURLEncoding.EncodeToString(public))
 	}))
 	t.Cleanup(issuer.Close)
 	section := func(path string) file { return with(issuer.URL + path) }

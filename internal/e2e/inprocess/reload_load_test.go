@@ -53,7 +53,8 @@ func TestReadsKeepTheirConfigurationAcrossAReload(t *testing.T) {
 			// The range spans two extents, each of which is fetched with a GET of its own.
 			const from = object.ExtentBytes - 3*mib
 			o := c.put("large", object.ExtentBytes+3*mib, s3test.Meta{})
-			response, err := c.send(t.Context(), 0, http.MethodGet, c.target(0, o.Key), http.Header{"Range": {fmt.Sprintf("bytes=%d-", from)}})
+			response, err := c.send(t.Context(), 0, http.MethodGet, c.target(0, o.Key),
+				http.Header{"Range": {fmt.Sprintf("bytes=%d-", from)}})
 			if err != nil {
 				t.Fatal(err)
 			}

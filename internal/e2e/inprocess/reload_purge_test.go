@@ -51,7 +51,9 @@ func TestPurgesRemainValidAcrossReloads(t *testing.T) {
 					c.putAt("other", key, smallBytes)
 				}
 			}
-			for i, scope := range []string{`"prefix": "dir/"`, `"keys": ["dir/a", "dir/b", "dir/c", "dir/d"]`, `"tags": ["t"]`, `"soft": false`} {
+			for i, scope := range []string{
+				`"prefix": "dir/"`, `"keys": ["dir/a", "dir/b", "dir/c", "dir/d"]`, `"tags": ["t"]`, `"soft": false`,
+			} {
 				overwrite()
 				c.purged(0, scope)
 				c.give(keys, n, 0, 1, 2)
@@ -124,7 +126,8 @@ func (r *reloading) purgedThrough(i int, scope string, has bool) {
 		r.purged(i, scope)
 		return
 	}
-	status, text, err := r.tryPost(r.t.Context(), r.nodes[i].AdminAddr().String(), purgePath, fmt.Sprintf(`{"bucket": %q, %s}`, bucket, scope))
+	status, text, err := r.tryPost(r.t.Context(), r.nodes[i].AdminAddr().String(),
+		purgePath, fmt.Sprintf(`{"bucket": %q, %s}`, bucket, scope))
 	if err != nil || status != http.StatusBadRequest || !strings.Contains(text, "no bucket") {
 		r.t.Errorf("a purge in a missing bucket: %d %s (%v)", status, text, err)
 	}

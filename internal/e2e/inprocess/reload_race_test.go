@@ -56,7 +56,9 @@ func (r *race) overwrite(k, n int) {
 	for _, at := range s3Buckets {
 		o := pattern.Object{Bucket: at, Key: r.keys[k], Version: v, Size: smallBytes}
 		r.etags.Store(s3test.ETag(o), n)
-		r.s3.Put(o, s3test.Meta{Header: http.Header{"X-Amz-Meta-Version": {v}, "X-Amz-Meta-At": {at}, "X-Amz-Meta-Cache-Tag": {"t" + strconv.Itoa(k)}}})
+		r.s3.Put(o, s3test.Meta{
+			Header: http.Header{"X-Amz-Meta-Version": {v}, "X-Amz-Meta-At": {at}, "X-Amz-Meta-Cache-Tag": {"t" + strconv.Itoa(k)}},
+		})
 	}
 }
 
@@ -80,7 +82,8 @@ func (r *race) ended() bool {
 func (r *race) purges(k int) {
 	random := rand.New(rand.NewPCG(uint64(k), 4))
 	narrow := [...]string{
-		`"bucket": "b", "key": "` + r.keys[k] + `"`, `"bucket": "b", "prefix": "` + r.keys[k] + `"`, `"bucket": "b", "tags": ["t` + strconv.Itoa(k) + `"]`,
+		`"bucket": "b", "key": "` + r.keys[k] + `"`, `"bucket": "b", "prefix": "` + r.keys[k] + `"`,
+		`"bucket": "b", "tags": ["t` + strconv.Itoa(k) + `"]`,
 	}
 	for n := 2; !r.ended(); n++ {
 		for range 20 { // reads between two purges
@@ -136,7 +139,9 @@ func (r *race) read(i, k int) error {
 		text, _ := io.ReadAll(response.Body)
 		return fmt.Errorf("rook-%d: %s: %s %s", i, r.keys[k], response.Status, text)
 	}
-	o := pattern.Object{Bucket: response.Header.Get("X-Amz-Meta-At"), Key: r.keys[k], Version: response.Header.Get("X-Amz-Meta-Version"), Size: smallBytes}
+	o := pattern.Object{
+		Bucket: response.Header.Get("X-Amz-Meta-At"), Key: r.keys[k], Version: response.Header.Get("X-Amz-Meta-Version"), Size: smallBytes,
+	}
 	if _, err := o.CheckReader(response.Body, 0, o.Size); err != nil {
 		return err
 	}
@@ -147,7 +152,8 @@ func (r *race) read(i, k int) error {
 func (r *race) newEnough(i int, how string, k int, etag string, bound int64, response *http.Response) error {
 	n, ok := r.etags.Load(etag)
 	if !ok || int64(n.(int)) < bound {
-		return fmt.Errorf("rook-%d: %s version %v of %s: %d was purged (%s)", i, how, n, r.keys[k], bound, response.Header.Get("Cache-Status"))
+		return fmt.Errorf("rook-%d: %s version %v of %s: %d was purged (%s)",
+			i, how, n, r.keys[k], bound, response.Header.Get("Cache-Status"))
 	}
 	return nil
 }
@@ -179,7 +185,10 @@ func (r *race) list(i, k int) error {
 // the nodes change, no old version is read or listed after its purge was complete.
 func TestPurgesAndReloadsRace(t *testing.T) {
 	t.Parallel()
-	r := &race{reloading: newReloading(t, 3, raceConfig(0)), bounds: make([]atomic.Int64, 6), looked: make(chan struct{}, 1), done: make(chan struct{})}
+	r := &race{
+		reloading: newReloading(t, 3, raceConfig(0)), bounds: make([]atomic.Int64,
+			6), looked: make(chan struct{}, 1), done: make(chan struct{}),
+	}
 	for k := range r.bounds {
 		r.keys = append(r.keys, fmt.Sprintf("k%d", k))
 		r.overwrite(k, 1)

@@ -27,11 +27,18 @@ func TestRefusedReloadChangesNothing(t *testing.T) {
 		bad  file
 		says []string
 	}{
-		"not YAML":              {parse("buckets: [{"), []string{"rookery.yaml:1:"}},
-		"an unknown key":        {parse("node: {name: n}\nbukets: []"), []string{"rookery.yaml:2:1: bukets: unknown key", "buckets"}},
-		"an unset variable":     {parse("node: {name: n}\nadmin: {token: \"${ROOKERY_NOT_SET}\"}\nbuckets: [{name: b, s3: {bucket: b}}]"), []string{"rookery.yaml:2:16:", "ROOKERY_NOT_SET"}},
-		"two faults":            {parse("server: {port: 0}\nbuckets: []"), []string{"rookery.yaml:1:16:", "rookery.yaml:2:1:"}},
-		"two buckets, one path": {parse("node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}}, {name: c, path_prefix: /b, s3: {bucket: c}}]"), []string{"rookery.yaml:2:", "exactly one bucket"}},
+		"not YAML":       {parse("buckets: [{"), []string{"rookery.yaml:1:"}},
+		"an unknown key": {parse("node: {name: n}\nbukets: []"), []string{"rookery.yaml:2:1: bukets: unknown key", "buckets"}},
+		"an unset variable": {
+			parse("node: {name: n}\nadmin: {token: \"${ROOKERY_NOT_SET}\"}\nbuckets: [{name: b, s3: {bucket: b}}]"),
+			[]string{"rookery.yaml:2:16:", "ROOKERY_NOT_SET"},
+		},
+		"two faults": {parse("server: {port: 0}\nbuckets: []"), []string{"rookery.yaml:1:16:", "rookery.yaml:2:1:"}},
+		"two buckets, one path": {
+			parse("node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}}, {name: c, path_prefix: /b, s3: {bucket: c}}]"), []string{
+				"rookery.yaml:2:", "exactly one bucket",
+			},
+		},
 		"no file": {func(*config.Config) error {
 			_, _, err := config.Load(filepath.Join(t.TempDir(), "absent.yaml"), os.LookupEnv)
 			return err

@@ -48,7 +48,8 @@ func TestReload(t *testing.T) {
 		t.Errorf("the old token: %d", status)
 	}
 	done = c.reload(0, changeBucket(func(b *config.Bucket) { b.PathPrefix = "/elsewhere" }))
-	if want := []string{"admin.token", "buckets.b.path_prefix", "buckets.more (removed)"}; done.Generation != 3 || !slices.Equal(done.Changed, want) {
+	want := []string{"admin.token", "buckets.b.path_prefix", "buckets.more (removed)"}
+	if done.Generation != 3 || !slices.Equal(done.Changed, want) {
 		t.Errorf("answered %+v, want generation 3 and %q", done, want)
 	}
 	if generation, last := c.last(0); generation != 3 || last == nil || last.At.IsZero() || last.Refused != "" {
@@ -64,7 +65,10 @@ func TestReload(t *testing.T) {
 		t.Errorf("statistics of the removed bucket: %d %s", status, text)
 	}
 	_, text := c.operators(0, "/metrics", nil)
-	for _, line := range []string{"rookery_config_generation 3", `rookery_config_reloads_total{result="success"} 2`, `rookery_config_reloads_total{result="failure"} 0`} {
+	for _, line := range []string{
+		"rookery_config_generation 3", `rookery_config_reloads_total{result="success"} 2`,
+		`rookery_config_reloads_total{result="failure"} 0`,
+	} {
 		if !strings.Contains(text, "\n"+line+"\n") {
 			t.Errorf("the metrics lack %s", line)
 		}
@@ -112,8 +116,13 @@ func TestReloadChangesTheS3Bucket(t *testing.T) {
 		c.reload(i, same)
 	}
 	shows("and back", false, false, false)
-	if n := len(c.logged(0, "another node is configured with another S3 bucket for this bucket, so the two do not share cached objects; configure the same s3.endpoint and s3.bucket, or the same cache.identity", nil)) +
-		len(c.logged(1, "another node is configured with another S3 bucket for this bucket, so the two do not share cached objects; configure the same s3.endpoint and s3.bucket, or the same cache.identity", nil)); n == 0 {
+	if n := len(c.logged(0,
+		"another node is configured with another S3 bucket for this bucket, so the two do not share cached objects; "+
+			"configure the same s3.endpoint and s3.bucket, or the same cache.identity", nil)) +
+		len(
+			c.logged(1, "another node is configured with another S3 bucket for this bucket, so the two do not share cached objects; "+
+				"configure the same s3.endpoint and s3.bucket, or the same cache.identity", nil),
+		); n == 0 {
 		t.Error("no node reports that the configurations differ")
 	}
 }

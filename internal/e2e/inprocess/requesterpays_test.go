@@ -28,7 +28,9 @@ func TestARedirectedUploadIsPaidFor(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *config.Config, _ *run.Options) {
 		b := &cfg.Buckets[0]
 		b.Writes, b.S3.Endpoint, b.S3.RequesterPays = true, s3.URL, true
-		b.Auth = config.BucketAuth{Enabled: true, SigV4: []config.SigV4Key{{AccessKey: "AKIDPROXY", SecretKey: signingSecret, Actions: []string{"write"}}}}
+		b.Auth = config.BucketAuth{
+			Enabled: true, SigV4: []config.SigV4Key{{AccessKey: "AKIDPROXY", SecretKey: signingSecret, Actions: []string{"write"}}},
+		}
 	})
 	c.sendSigned(http.MethodPut, 0, pattern.Object{Key: "k"}, []byte("text"))
 }

@@ -41,10 +41,14 @@ func TestRandomQueriesCauseOneFetch(t *testing.T) {
 // queryOf returns a unique random query of one to four parameters. Some are those of signatures
 // and trackers, and some are malformed.
 func queryOf(random *rand.Rand, client, k int) string {
-	names := []string{"utm_source", "X-Amz-Signature", "X-Amz-Credential", "x-id", "_", "cb", "Versionid", "versionid", "part", "q%20", "\u00fc", "list", "prefix", "response", "a[]", ""}
+	names := []string{
+		"utm_source", "X-Amz-Signature", "X-Amz-Credential", "x-id", "_", "cb", "Versionid",
+		"versionid", "part", "q%20", "\u00fc", "list", "prefix", "response", "a[]", "",
+	}
 	var b strings.Builder
 	for range random.IntN(4) {
-		fmt.Fprintf(&b, "%s=%x%s&", names[random.IntN(len(names))], random.Uint32(), []string{"", "%2f", "%zz", "+", "=", "%00"}[random.IntN(6)])
+		fmt.Fprintf(&b, "%s=%x%s&",
+			names[random.IntN(len(names))], random.Uint32(), []string{"", "%2f", "%zz", "+", "=", "%00"}[random.IntN(6)])
 	}
 	fmt.Fprintf(&b, "n%d-%d", client, k)
 	return b.String()
@@ -74,7 +78,8 @@ var hostile = http.Header{
 	"Access-Control-Allow-Origin": {"*"}, "Access-Control-Allow-Credentials": {"true"}, "Vary": {"Origin, access-control-request-headers"},
 	"X-Cache": {"HIT from evil"}, "Cache-Status": {"evil; hit"}, "Age": {"5"}, "X-Request-Id": {"evil"}, "X-Amz-Request-Id": {"evil"},
 	"Proxy-Authenticate": {"Basic"}, "Www-Authenticate": {"Basic"}, "Server": {"evil"}, "Via": {"evil"}, "Alt-Svc": {`h3="evil:443"`},
-	"Upgrade": {"h2c"}, "Keep-Alive": {"timeout=1"}, "Trailer": {"X-Evil"}, "Link": {"</evil>; rel=preload"}, "Nel": {"{}"}, "Report-To": {"{}"},
+	"Upgrade": {"h2c"}, "Keep-Alive": {"timeout=1"}, "Trailer": {"X-Evil"},
+	"Link": {"</evil>; rel=preload"}, "Nel": {"{}"}, "Report-To": {"{}"},
 	"X-Amz-Security-Token": {"evil"}, "X-Accel-Redirect": {"/etc/passwd"}, "X-Sendfile": {"/etc/passwd"}, "X-Evil": {"evil"},
 	"Surrogate-Key": {"a-tag"}, "Connection": {"X-Amz-Meta-Hop"}, "X-Amz-Meta-Hop": {"evil"},
 }
@@ -93,7 +98,9 @@ func TestOriginsCannotInjectHeaders(t *testing.T) {
 	owner, others := c.owner("o", 0)
 	for turn, i := range []int{others[0], owner, others[0]} {
 		for _, method := range []string{http.MethodGet, http.MethodHead} {
-			for _, header := range []http.Header{nil, {"Range": {"bytes=5-9"}}, {"If-None-Match": {s3test.ETag(o)}}, {"If-Match": {`"x"`}}} {
+			for _, header := range []http.Header{
+				nil, {"Range": {"bytes=5-9"}}, {"If-None-Match": {s3test.ETag(o)}}, {"If-Match": {`"x"`}},
+			} {
 				response, _ := c.do(i, method, c.target(i, "o"), header)
 				c.onlyFields(fmt.Sprintf("turn %d, %s %v: %s", turn, method, header, response.Status), response.Header, own)
 			}
@@ -220,7 +227,9 @@ func ofTheObject(h http.Header) http.Header {
 // TestCORS checks that the origins in a bucket's rules may read it through every node.
 func TestCORS(t *testing.T) {
 	c := newCluster(t, 2, func(cfg *config.Config, _ *run.Options) {
-		cfg.Buckets[0].CORS = []config.CORSRule{{AllowedOrigins: []string{"https://app.example"}, AllowedMethods: []string{"GET"}, AllowedHeaders: []string{"*"}}}
+		cfg.Buckets[0].CORS = []config.CORSRule{{
+			AllowedOrigins: []string{"https://app.example"}, AllowedMethods: []string{"GET"}, AllowedHeaders: []string{"*"},
+		}}
 	})
 	c.s3.Everything(&s3test.Step{Header: http.Header{"Access-Control-Allow-Origin": {"*"}, "Vary": {"Origin", "Accept-Encoding"}}})
 	c.put("o", 1000, s3test.Meta{})
@@ -233,15 +242,18 @@ func TestCORS(t *testing.T) {
 			}
 			response, _ := c.do(turn%2, http.MethodGet, c.target(turn%2, "o"), header)
 			h := response.Header
-			if got := strings.Join(h.Values("Access-Control-Allow-Origin"), "|"); got != allowed || strings.Join(h.Values("Vary"), "|") != vary {
+			got := strings.Join(h.Values("Access-Control-Allow-Origin"), "|")
+			if got != allowed || strings.Join(h.Values("Vary"), "|") != vary {
 				t.Errorf("%q: %v", origin, h)
 			}
 		}
 	}
 	preflight, text := c.do(1, http.MethodOptions, c.target(1, "another"), http.Header{
-		"Origin": {"https://app.example"}, "Access-Control-Request-Method": {"GET"}, "Access-Control-Request-Headers": {"authorization,range"},
+		"Origin": {"https://app.example"}, "Access-Control-Request-Method": {"GET"},
+		"Access-Control-Request-Headers": {"authorization,range"},
 	})
-	if preflight.StatusCode != http.StatusOK || text != "" || preflight.Header.Get("Access-Control-Allow-Headers") != "authorization, range" {
+	if preflight.StatusCode != http.StatusOK || text != "" ||
+		preflight.Header.Get("Access-Control-Allow-Headers") != "authorization, range" {
 		t.Errorf("%s %v", preflight.Status, preflight.Header)
 	}
 	c.requests("o", 0, 1)
@@ -266,7 +278,8 @@ func TestS3sCORSRules(t *testing.T) {
 		}
 	}
 	c.requests("o", 0, 2) // the object, and the question about the page
-	if options, _ := c.do(0, http.MethodOptions, c.target(0, "o"), nil); options.StatusCode != http.StatusOK || options.Header.Get("Allow") != "GET, HEAD, OPTIONS" {
+	options, _ := c.do(0, http.MethodOptions, c.target(0, "o"), nil)
+	if options.StatusCode != http.StatusOK || options.Header.Get("Allow") != "GET, HEAD, OPTIONS" {
 		t.Errorf("%s %v", options.Status, options.Header)
 	}
 }

@@ -194,7 +194,8 @@ func (c *testCluster) checkConditions(i int, o pattern.Object) {
 			c.sameBytes(o, text, 10, 20)
 		case http.StatusNotModified: // RFC 9110 §15.4.5
 			h := response.Header
-			if text != "" || h.Get("Etag") != etag || h.Get("Cache-Control") == "" || h.Get("Content-Length") != "" || h.Get("X-Amz-Version-Id") == "" {
+			if text != "" || h.Get("Etag") != etag || h.Get("Cache-Control") == "" ||
+				h.Get("Content-Length") != "" || h.Get("X-Amz-Version-Id") == "" {
 				c.t.Errorf("304: %v, %q", h, text)
 			}
 		case http.StatusPreconditionFailed:
@@ -225,7 +226,8 @@ func (c *testCluster) checkError(response *http.Response, text, code, key string
 		document.RequestID == "" || document.RequestID != response.Header.Get("X-Request-Id") {
 		c.t.Errorf("%+v, want %s and X-Request-ID %s", document, code, response.Header.Get("X-Request-Id"))
 	}
-	if h := response.Header; h.Get("Content-Type") != "application/xml" || !strings.HasPrefix(h.Get("Cache-Status"), "rookery; ") || h.Get("X-Cache") == "" {
+	h := response.Header
+	if h.Get("Content-Type") != "application/xml" || !strings.HasPrefix(h.Get("Cache-Status"), "rookery; ") || h.Get("X-Cache") == "" {
 		c.t.Errorf("an error's headers: %v", h)
 	}
 }

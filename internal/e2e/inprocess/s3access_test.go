@@ -58,7 +58,10 @@ func TestClientsWithCredentialsOfS3(t *testing.T) {
 	}
 
 	own := s3test.Step{Method: http.MethodGet}
-	for status, want := range map[int]int{http.StatusForbidden: http.StatusForbidden, http.StatusNotFound: http.StatusNotFound, http.StatusInternalServerError: http.StatusBadGateway} {
+	for status, want := range map[int]int{
+		http.StatusForbidden: http.StatusForbidden, http.StatusNotFound: http.StatusNotFound,
+		http.StatusInternalServerError: http.StatusBadGateway,
+	} {
 		own.Status, own.Code = status, "Scripted"
 		c.s3.Script(bucket, o.Key, own)
 		if got := read(1); got != want {

@@ -72,7 +72,8 @@ func newSignedS3(t *testing.T, s3 string) *signedS3 {
 	}
 	s, forward := &signedS3{t: t}, httputil.NewSingleHostReverseProxy(target)
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		who, err := s.keys.Load().Identify(r.Context(), &auth.Request{Method: r.Method, Target: r.RequestURI, Host: r.Host, Header: r.Header})
+		who, err := s.keys.Load().Identify(r.Context(),
+			&auth.Request{Method: r.Method, Target: r.RequestURI, Host: r.Host, Header: r.Header})
 		if who == nil || err != nil {
 			s.refused.Add(1)
 			w.WriteHeader(http.StatusForbidden)
@@ -104,7 +105,8 @@ func secretOf(accessKey string) string { return "secret/of+" + accessKey }
 // secretsFor returns the files of a mounted Secret.
 func secretsFor(accessKey, token string) map[string]string {
 	return map[string]string{
-		"credentials": fmt.Sprintf("[default]\r\naws_access_key_id = %s\r\naws_secret_access_key = %s\r\n", accessKey, secretOf(accessKey)), "token": token + "\n",
+		"credentials": fmt.Sprintf("[default]\r\naws_access_key_id = %s\r\naws_secret_access_key = %s\r\n",
+			accessKey, secretOf(accessKey)), "token": token + "\n",
 	}
 }
 

@@ -30,14 +30,19 @@ func TestSecretsAreNeitherLoggedNorTraced(t *testing.T) {
 		c.s3.Script(bucket, "broken", s3test.Step{Status: 500, Code: "InternalError"})
 	}
 	signed := url.Values{
-		"X-Amz-Algorithm": {"AWS4-HMAC-SHA256"}, "X-Amz-Credential": {"s3cret/20261223/eu-1/s3/aws4_request"}, "X-Amz-Date": {"20261223T120000Z"},
+		"X-Amz-Algorithm":  {"AWS4-HMAC-SHA256"},
+		"X-Amz-Credential": {"s3cret/20261223/eu-1/s3/aws4_request"}, "X-Amz-Date": {"20261223T120000Z"},
 		"X-Amz-Expires": {"60"}, "X-Amz-SignedHeaders": {"host"}, "X-Amz-Signature": {"s3cret"}, "X-Amz-Security-Token": {"s3cret"},
 	}
 	requests := 0
 	for _, key := range []string{o.Key, "absent", "broken", ""} {
 		for _, query := range []string{signed.Encode(), "token=s3cret", "versionId=%zzs3cret", "acl&token=s3cret"} {
 			for _, h := range []http.Header{
-				{"Authorization": {"AWS4-HMAC-SHA256 Credential=s3cret/20261223/eu-1/s3/aws4_request, SignedHeaders=host, Signature=s3cret"}, "X-Amz-Security-Token": {"s3cret"}},
+				{
+					"Authorization": {
+						"AWS4-HMAC-SHA256 Credential=s3cret/20261223/eu-1/s3/aws4_request, SignedHeaders=host, Signature=s3cret",
+					}, "X-Amz-Security-Token": {"s3cret"},
+				},
 				{"Authorization": {"Bearer s3cret"}, "Cookie": {"token=s3cret"}, "X-Token": {"s3cret"}, "Tracestate": {"s3cret"}},
 			} {
 				u := c.target(requests%2, key)

@@ -13,7 +13,8 @@ import (
 // nothing else.
 func TestSignedURLs(t *testing.T) {
 	const secret = "0123456789abcdef0123456789abcdef"
-	c := newCluster(t, 2, withAuth(t, "{enabled: false}", "{enabled: true, signed_urls: {keys: [{id: web, secret: "+secret+"}], max_expiry: 2h}}"))
+	c := newCluster(t, 2,
+		withAuth(t, "{enabled: false}", "{enabled: true, signed_urls: {keys: [{id: web, secret: "+secret+"}], max_expiry: 2h}}"))
 	o := c.put("a b/ü", 1000, s3test.Meta{})
 	c.put("other", 1000, s3test.Meta{})
 	key := auth.SignedURLKey{ID: "web", Secret: []byte(secret)}

@@ -23,18 +23,21 @@ const signingSecret = "a secret of the proxy's own"
 func (c *testCluster) sdk(i int, access, secret string) *s3.Client {
 	return s3.New(s3.Options{
 		Region: "eu-central-1", Credentials: credentials.NewStaticCredentialsProvider(access, secret, ""),
-		BaseEndpoint: aws.String("http://" + c.nodes[i].PublicAddr().String()), UsePathStyle: true, RetryMaxAttempts: 1, HTTPClient: c.client,
+		BaseEndpoint: aws.String("http://" + c.nodes[i].PublicAddr().String()),
+		UsePathStyle: true, RetryMaxAttempts: 1, HTTPClient: c.client,
 	})
 }
 
 // TestSDKWithProxyCredentials reads with the SDK and credentials that the proxy issued, which
 // S3 never receives. Refused requests get the same errors as from S3.
 func TestSDKWithProxyCredentials(t *testing.T) {
-	c := newCluster(t, 2, withAuth(t, "{enabled: false}", "{enabled: true, sigv4: {keys: [{access_key: AKIDPROXY, secret_key: "+signingSecret+"}]}}"))
+	c := newCluster(t, 2,
+		withAuth(t, "{enabled: false}", "{enabled: true, sigv4: {keys: [{access_key: AKIDPROXY, secret_key: "+signingSecret+"}]}}"))
 	for _, key := range []string{"o", "a b/ü+~*'()!@$&=,;:?#[]%25", "//x//", "a/../b/./c"} {
 		o := c.put(key, 1000, s3test.Meta{})
 		for i := range c.nodes {
-			got, err := c.sdk(i, "AKIDPROXY", signingSecret).GetObject(t.Context(), &s3.GetObjectInput{Bucket: aws.String(bucket), Key: aws.String(key), Range: aws.String("bytes=10-99")})
+			got, err := c.sdk(i, "AKIDPROXY", signingSecret).GetObject(t.Context(),
+				&s3.GetObjectInput{Bucket: aws.String(bucket), Key: aws.String(key), Range: aws.String("bytes=10-99")})
 			if err != nil {
 				t.Fatalf("%q: %v", key, err)
 			}
@@ -42,12 +45,15 @@ func TestSDKWithProxyCredentials(t *testing.T) {
 				t.Errorf("%q: %v", key, err)
 			}
 			got.Body.Close()
-			if _, err := c.sdk(i, "AKIDPROXY", signingSecret).HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: aws.String(bucket), Key: aws.String(key)}); err != nil {
+			if _, err := c.sdk(i, "AKIDPROXY", signingSecret).HeadObject(t.Context(),
+				&s3.HeadObjectInput{Bucket: aws.String(bucket), Key: aws.String(key)}); err != nil {
 				t.Errorf("HEAD %q: %v", key, err)
 			}
 		}
 	}
-	for wrong, code := range map[[2]string]string{{"AKIDPROXY", "another secret of the like"}: "SignatureDoesNotMatch", {"AKIDNOBODY", signingSecret}: "InvalidAccessKeyId"} {
+	for wrong, code := range map[[2]string]string{
+		{"AKIDPROXY", "another secret of the like"}: "SignatureDoesNotMatch", {"AKIDNOBODY", signingSecret}: "InvalidAccessKeyId",
+	} {
 		_, err := c.sdk(0, wrong[0], wrong[1]).GetObject(t.Context(), &s3.GetObjectInput{Bucket: aws.String(bucket), Key: aws.String("o")})
 		var told smithy.APIError
 		if !errors.As(err, &told) || told.ErrorCode() != code {

@@ -82,7 +82,12 @@ var streams = []stream{
 
 // header returns the stream's fields in order.
 func (s *stream) header() []hpack.HeaderField {
-	all := []hpack.HeaderField{{Name: ":method", Value: "GET"}, {Name: ":scheme", Value: "https"}, {Name: ":path", Value: "/b/o"}, {Name: ":authority", Value: "h"}}
+	all := []hpack.HeaderField{
+		{Name: ":method", Value: "GET"},
+		{Name: ":scheme", Value: "https"},
+		{Name: ":path", Value: "/b/o"},
+		{Name: ":authority", Value: "h"},
+	}
 	for i := 0; i < len(s.fields); i += 2 {
 		name, value := s.fields[i], s.fields[i+1]
 		at := slices.IndexFunc(all, func(f hpack.HeaderField) bool { return f.Name == strings.TrimPrefix(name, "-") })
@@ -135,7 +140,9 @@ func (c *streamConn) send(id uint32, s *stream) {
 	for _, f := range s.header() {
 		_ = c.pack.WriteField(f) // writes to memory
 	}
-	_ = c.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: c.block.Bytes(), EndHeaders: true, EndStream: s.data == ""})
+	_ = c.framer.WriteHeaders(http2.HeadersFrameParam{
+		StreamID: id, BlockFragment: c.block.Bytes(), EndHeaders: true, EndStream: s.data == "",
+	})
 	if s.data != "" && s.data != "none" {
 		_ = c.framer.WriteData(id, true, []byte(s.data))
 	}

@@ -131,7 +131,10 @@ var shapes = []shape{
 	te("folded behind it", "Transfer-Encoding: chunked\r\n \r\n"),
 	te("folded into two", "Transfer-Encoding: chun\r\n ked\r\n"),
 	{name: "in HTTP/1.0", reads: single, fields: chunked, before: last, line: "GET {path} HTTP/1.0"},
-	{name: "in HTTP/1.0 that stays", reads: single, fields: "Connection: keep-alive\r\n" + chunked, before: last, line: "GET {path} HTTP/1.0"},
+	{
+		name: "in HTTP/1.0 that stays", reads: single, fields: "Connection: keep-alive\r\n" +
+			chunked, before: last, line: "GET {path} HTTP/1.0",
+	},
 	{name: "with a length in HTTP/1.0", fields: "Connection: keep-alive\r\n" + chunked + length, line: "GET {path} HTTP/1.0"},
 
 	// Lengths.
@@ -241,8 +244,14 @@ var shapes = []shape{
 	{name: "http/1.1", line: "GET {path} http/1.1", fields: length},
 	{name: "get", line: "get {path} HTTP/1.1"},
 	{name: "HTTP/2 in clear", whole: "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n{second}"},
-	{name: "an upgrade to HTTP/2", fields: "Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABkAAQAAP__\r\n" + length},
-	{name: "an upgrade to websockets", fields: "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\n" + length},
+	{
+		name:   "an upgrade to HTTP/2",
+		fields: "Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABkAAQAAP__\r\n" + length,
+	},
+	{
+		name: "an upgrade to websockets", fields: "Connection: Upgrade\r\nUpgrade: websocket\r\n" +
+			"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\n" + length,
+	},
 
 	// Other methods, and Expect.
 	{name: "CONNECT", line: "CONNECT {name} HTTP/1.1"},

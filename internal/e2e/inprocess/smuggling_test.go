@@ -93,8 +93,10 @@ func (c *testCluster) checkShape(n int, o pattern.Object) {
 	t, s := c.t, &shapes[n]
 	second := c.put(fmt.Sprintf("second-%d", n), 300, s3test.Meta{})
 	heads := strings.HasPrefix(s.line, "HEAD")
-	answers := exchange(t, c.nodes[0].PublicAddr().String(), s.text(pieces{path: "/b/o", host: "h", hidden: "/b/" + second.Key, n: n}), heads)
-	want := map[reading][3]int{refused: {1, 0, 0}, single: {1, 1, 0}, both: {3, 1, 1}}[s.reads] // the number of answers, and how often each object is served
+	answers := exchange(t, c.nodes[0].PublicAddr().String(),
+		s.text(pieces{path: "/b/o", host: "h", hidden: "/b/" + second.Key, n: n}), heads)
+	// the number of answers, and how often each object is served
+	want := map[reading][3]int{refused: {1, 0, 0}, single: {1, 1, 0}, both: {3, 1, 1}}[s.reads]
 	if len(answers) != want[0] {
 		t.Fatalf("%d answers, want %d: %+v", len(answers), want[0], answers)
 	}

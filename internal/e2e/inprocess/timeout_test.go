@@ -44,7 +44,8 @@ func TestAnAnswerThatDoesNotBegin(t *testing.T) {
 	until(t, "both wait", func() bool { return c.metrics(0)["rookery_waiting_reads"] == 2 })
 
 	late := <-impatient
-	if late.response.StatusCode != http.StatusGatewayTimeout || !strings.Contains(late.text, "<Code>ServiceUnavailable</Code>") || late.response.Header.Get("Etag") != "" {
+	if late.response.StatusCode != http.StatusGatewayTimeout ||
+		!strings.Contains(late.text, "<Code>ServiceUnavailable</Code>") || late.response.Header.Get("Etag") != "" {
 		t.Errorf("%s %v %s", late.response.Status, late.response.Header, late.text)
 	}
 	until(t, "one waits", func() bool { return c.metrics(0)["rookery_waiting_reads"] == 1 })

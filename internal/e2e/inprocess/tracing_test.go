@@ -65,7 +65,8 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		for _, scope := range from.ScopeSpans {
 			for _, s := range scope.Spans {
 				one := span{
-					node: about["service.instance.id"], service: about["service.name"], name: s.Name, kind: s.Kind, attributes: attributesOf(s.Attributes),
+					node: about["service.instance.id"], service: about["service.name"],
+					name: s.Name, kind: s.Kind, attributes: attributesOf(s.Attributes),
 					trace: hex.EncodeToString(s.TraceId), id: hex.EncodeToString(s.SpanId), parent: hex.EncodeToString(s.ParentSpanId),
 					failed: s.Status.GetCode() == otlp.Status_STATUS_CODE_ERROR,
 				}
@@ -124,7 +125,8 @@ func TestATraceAcrossNodes(t *testing.T) {
 	o := c.put("o", 5000, s3test.Meta{})
 	owner, others := c.owner(o.Key, 0)
 	names := strings.NewReplacer(fmt.Sprintf("rook-%d", owner), "owner", fmt.Sprintf("rook-%d", others[0]), "node")
-	response, _ := c.do(others[0], http.MethodGet, c.target(others[0], o.Key), http.Header{"Traceparent": {"00-" + clientsTrace + "-" + clientsSpan + "-01"}})
+	response, _ := c.do(others[0], http.MethodGet, c.target(others[0], o.Key),
+		http.Header{"Traceparent": {"00-" + clientsTrace + "-" + clientsSpan + "-01"}})
 	if response.StatusCode != http.StatusOK {
 		t.Fatal(response.Status)
 	}
@@ -162,7 +164,8 @@ func TestATraceAcrossNodes(t *testing.T) {
 		case s.service != "images":
 			t.Errorf("service %s", s.service)
 		case s.name != "GET" || s.kind != otlp.Span_SPAN_KIND_SERVER:
-		case s.attributes["rookery.bucket"] != bucket || s.attributes["rookery.key"] != o.Key || s.attributes["http.response.status_code"] != "200":
+		case s.attributes["rookery.bucket"] != bucket || s.attributes["rookery.key"] != o.Key ||
+			s.attributes["http.response.status_code"] != "200":
 			t.Errorf("%+v", s)
 		default:
 			sources = append(sources, s.attributes["rookery.source"])

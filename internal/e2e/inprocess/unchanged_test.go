@@ -74,10 +74,13 @@ func TestStrangersCauseNoPurgeAndNoLedgerRow(t *testing.T) {
 	write(aliceKey)
 	expect("new", 2)
 
-	if _, err := clientAt(t, address, bobKey, "secret", true).GetObject(t.Context(), &s3.GetObjectInput{Bucket: aws.String(bucket), Key: aws.String("made-up/k")}); err == nil {
+	_, err := clientAt(t, address, bobKey, "secret", true).GetObject(t.Context(),
+		&s3.GetObjectInput{Bucket: aws.String(bucket), Key: aws.String("made-up/k")})
+	if err == nil {
 		t.Error("Bob may read")
 	}
-	if status, text := c.operators(0, "/admin/savings?by=prefix", nil); status != http.StatusOK || !strings.Contains(text, "open") || strings.Contains(text, "made-up") {
+	status, text := c.operators(0, "/admin/savings?by=prefix", nil)
+	if status != http.StatusOK || !strings.Contains(text, "open") || strings.Contains(text, "made-up") {
 		t.Errorf("%d %s", status, text)
 	}
 }

@@ -18,7 +18,10 @@ func TestIndexAndErrorDocument(t *testing.T) {
 	c.put("docs/index.html", 111, s3test.Meta{})
 	c.put("404.html", 222, s3test.Meta{})
 	for i := range c.nodes {
-		for target, want := range map[string][2]int{"/b/docs/": {200, 111}, "/b/docs": {200, 111}, "/b/nosuch": {404, 222}, "/b/": {404, 222}} { // the client follows redirects
+		for target, want := range map[string][2]int{
+			"/b/docs/": {200, 111}, "/b/docs": {200, 111}, "/b/nosuch": {404, 222}, "/b/": {404, 222},
+		} {
+			// the client follows redirects
 			if res, text := c.visit(i, target); res.StatusCode != want[0] || len(text) != want[1] {
 				t.Errorf("%s: %s %s", target, res.Status, text)
 			}

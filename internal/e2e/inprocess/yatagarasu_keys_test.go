@@ -77,64 +77,89 @@ func TestOldKeysForClients(t *testing.T) {
 		file old
 		show func(t *testing.T, c *testCluster)
 	}{
-		{"server.rate_limit.global", old{server: "rate_limit: {enabled: true, global: {requests_per_second: 3}}"}, func(t *testing.T, c *testCluster) {
-			for n := range 200 { // each from another address; at some point there are more than three in a second
-				if c.from(fmt.Sprintf("127.0.1.%d", n+1), "/b/o") == http.StatusTooManyRequests {
-					return
+		{
+			"server.rate_limit.global",
+			old{server: "rate_limit: {enabled: true, global: {requests_per_second: 3}}"},
+			func(t *testing.T, c *testCluster) {
+				for n := range 200 { // each from another address; at some point there are more than three in a second
+					if c.from(fmt.Sprintf("127.0.1.%d", n+1), "/b/o") == http.StatusTooManyRequests {
+						return
+					}
 				}
-			}
-			t.Error("no limit")
-		}},
-		{"server.rate_limit.per_ip", old{server: "rate_limit: {enabled: true, per_ip: {requests_per_second: 3}}"}, func(t *testing.T, c *testCluster) {
-			limited := false
-			for n := range 200 {
-				if status := c.from(fmt.Sprintf("127.0.1.%d", n+1), "/b/o"); status != http.StatusOK {
-					t.Fatalf("the first request of an address: %d", status)
-				}
-				limited = limited || c.from("127.0.0.1", "/b/o") == http.StatusTooManyRequests
-			}
-			if !limited {
 				t.Error("no limit")
-			}
-		}},
-		{"server.security_limits", old{server: "security_limits: {max_body_size: 10, max_header_size: 2048, max_uri_length: 300}"}, func(t *testing.T, c *testCluster) {
-			long := func(n int) string { return strings.Repeat("x", n) }
-			for _, r := range []struct {
-				query, header, length string
-				status                int
-			}{
-				{long(100), long(100), "", 200}, {long(300), "", "", 414}, {"", long(2048), "", 431}, {"", "", "10", 400}, {"", "", "11", 413},
-			} {
-				raw := fmt.Sprintf("GET /b/o?%s HTTP/1.1\r\nHost: h\r\nX-Long: %s\r\n", r.query, r.header)
-				if r.length != "" {
-					raw += "Content-Length: " + r.length + "\r\n"
+			},
+		},
+		{
+			"server.rate_limit.per_ip",
+			old{server: "rate_limit: {enabled: true, per_ip: {requests_per_second: 3}}"},
+			func(t *testing.T, c *testCluster) {
+				limited := false
+				for n := range 200 {
+					if status := c.from(fmt.Sprintf("127.0.1.%d", n+1), "/b/o"); status != http.StatusOK {
+						t.Fatalf("the first request of an address: %d", status)
+					}
+					limited = limited || c.from("127.0.0.1", "/b/o") == http.StatusTooManyRequests
 				}
-				if got := c.raw(raw + "\r\n"); !strings.HasPrefix(got, fmt.Sprintf("HTTP/1.1 %d ", r.status)) {
-					t.Errorf("%+v: %.60s", r, got)
+				if !limited {
+					t.Error("no limit")
 				}
-			}
-		}},
-		{"buckets[].ip_filter", old{bucket: "ip_filter: {allowlist: [127.0.0.0/24], blocklist: [127.0.0.66]}"}, func(t *testing.T, c *testCluster) {
-			for address, status := range map[string]int{"127.0.0.1": 200, "127.0.0.66": 403, "127.0.1.1": 403} {
-				if got := c.from(address, "/b/o"); got != status {
-					t.Errorf("from %s: %d, want %d", address, got, status)
+			},
+		},
+		{
+			"server.security_limits",
+			old{server: "security_limits: {max_body_size: 10, max_header_size: 2048, max_uri_length: 300}"},
+			func(t *testing.T, c *testCluster) {
+				long := func(n int) string { return strings.Repeat("x", n) }
+				for _, r := range []struct {
+					query, header, length string
+					status                int
+				}{
+					{long(100), long(100), "", 200},
+					{long(300), "", "", 414},
+					{"", long(2048), "", 431},
+					{"", "", "10", 400},
+					{"", "", "11", 413},
+				} {
+					raw := fmt.Sprintf("GET /b/o?%s HTTP/1.1\r\nHost: h\r\nX-Long: %s\r\n", r.query, r.header)
+					if r.length != "" {
+						raw += "Content-Length: " + r.length + "\r\n"
+					}
+					if got := c.raw(raw + "\r\n"); !strings.HasPrefix(got, fmt.Sprintf("HTTP/1.1 %d ", r.status)) {
+						t.Errorf("%+v: %.60s", r, got)
+					}
 				}
-			}
-		}},
+			},
+		},
+		{
+			"buckets[].ip_filter",
+			old{bucket: "ip_filter: {allowlist: [127.0.0.0/24], blocklist: [127.0.0.66]}"},
+			func(t *testing.T, c *testCluster) {
+				for address, status := range map[string]int{"127.0.0.1": 200, "127.0.0.66": 403, "127.0.1.1": 403} {
+					if got := c.from(address, "/b/o"); got != status {
+						t.Errorf("from %s: %d, want %d", address, got, status)
+					}
+				}
+			},
+		},
 		{"buckets[].cache.ttl_seconds", old{bucket: "cache: {ttl_seconds: 0}", cache: "memory: {default_ttl_seconds: 60}"}, isStale(true)},
 		{"cache.memory.default_ttl_seconds", old{cache: "memory: {default_ttl_seconds: 0}"}, isStale(true)},
 		{"neither", old{}, isStale(false)},
-		{"observability", old{rest: "observability: {request_logging: {enabled: false}, slow_query: {threshold_ms: 1}}"}, func(t *testing.T, c *testCluster) {
-			gate := c.s3.Hold(bucket, "slow", s3test.BeforeHeaders)
-			slow := c.put("slow", 1000, s3test.Meta{})
-			timer := time.AfterFunc(50*time.Millisecond, gate.Open)
-			defer timer.Stop()
-			c.read(0, slow)
-			until(t, "the slow request is logged", func() bool { return len(c.logged(0, "slow request", map[string]any{"key": "slow"})) == 1 })
-			if lines := c.logged(0, "request", nil); len(lines) > 0 {
-				t.Errorf("the access log is off: %v", lines)
-			}
-		}},
+		{
+			"observability",
+			old{rest: "observability: {request_logging: {enabled: false}, slow_query: {threshold_ms: 1}}"},
+			func(t *testing.T, c *testCluster) {
+				gate := c.s3.Hold(bucket, "slow", s3test.BeforeHeaders)
+				slow := c.put("slow", 1000, s3test.Meta{})
+				timer := time.AfterFunc(50*time.Millisecond, gate.Open)
+				defer timer.Stop()
+				c.read(0, slow)
+				until(t, "the slow request is logged",
+					func() bool { return len(c.logged(0, "slow request", map[string]any{"key": "slow"})) == 1 })
+				if lines := c.logged(0, "request", nil); len(lines) > 0 {
+					t.Errorf("the access log is off: %v", lines)
+				}
+			},
+		},
 	} {
 		t.Run(one.key, func(t *testing.T) {
 			c := startOldFile(t, one.file)
@@ -190,7 +215,8 @@ func TestOldKeysForS3(t *testing.T) {
 		{"timeout", old{s3: once + "timeout: 1"}, func(t *testing.T, c *testCluster) {
 			c.s3.Everything(&s3test.Step{Silent: true})
 			start := time.Now()
-			if status, took := c.get("o"), time.Since(start); status != http.StatusGatewayTimeout || took < time.Second || took >= s3client.DefaultTimeout {
+			status, took := c.get("o"), time.Since(start)
+			if status != http.StatusGatewayTimeout || took < time.Second || took >= s3client.DefaultTimeout {
 				t.Errorf("S3 is silent: %d after %v", status, took)
 			}
 		}},
@@ -217,18 +243,22 @@ func TestOldKeysForS3(t *testing.T) {
 				t.Errorf("%d attempts, want 4", n)
 			}
 		}},
-		{"circuit_breaker", old{s3: once + "circuit_breaker: {failure_threshold: 2, timeout_seconds: 1, half_open_max_requests: 1, success_threshold: 1}"}, func(t *testing.T, c *testCluster) {
-			c.s3.Everything(fails)
-			c.get("o")
-			c.get("another") // failures of a single key do not open the breaker
-			opened := time.Now()
-			c.get("o")
-			if n := c.s3.Count(http.MethodGet, bucket, ""); n != 2 && time.Since(opened) < time.Second {
-				t.Errorf("S3 received %d requests, the last one while its breaker was open", n)
-			}
-			c.s3.Everything(nil)
-			until(t, "S3 is asked again", func() bool { return c.get("o") == http.StatusOK })
-		}},
+		{
+			"circuit_breaker", old{
+				s3: once + "circuit_breaker: {failure_threshold: 2, timeout_seconds: 1, half_open_max_requests: 1, success_threshold: 1}",
+			}, func(t *testing.T, c *testCluster) {
+				c.s3.Everything(fails)
+				c.get("o")
+				c.get("another") // failures of a single key do not open the breaker
+				opened := time.Now()
+				c.get("o")
+				if n := c.s3.Count(http.MethodGet, bucket, ""); n != 2 && time.Since(opened) < time.Second {
+					t.Errorf("S3 received %d requests, the last one while its breaker was open", n)
+				}
+				c.s3.Everything(nil)
+				until(t, "S3 is asked again", func() bool { return c.get("o") == http.StatusOK })
+			},
+		},
 		{"rate_limit", old{s3: "rate_limit: {requests_per_second: 2}"}, func(t *testing.T, c *testCluster) {
 			start := time.Now()
 			for n := range 5 {
@@ -269,8 +299,12 @@ func signedBy(t *testing.T, s3 *s3test.Server, bucket, access, secret, region st
 // its own bucket, region and credentials.
 func TestOldReplicas(t *testing.T) {
 	second, third := s3test.Start(t), s3test.Start(t)
-	replica := `{name: %s, bucket: b-%[1]s, region: eu-%[1]s, access_key: AK-%[1]s, secret_key: SK-%[1]s, endpoint: "%s", priority: %d, timeout: 5}`
-	c := startOldFile(t, old{s3: "retry: {max_attempts: 1}, replicas: [" + fmt.Sprintf(replica, "third", third.URL, 9) + ", " + fmt.Sprintf(replica, "second", second.URL, 2) + "]"})
+	replica := `{name: %s, bucket: b-%[1]s, region: eu-%[1]s, access_key: AK-%[1]s, ` +
+		`secret_key: SK-%[1]s, endpoint: "%s", priority: %d, timeout: 5}`
+	c := startOldFile(t, old{
+		s3: "retry: {max_attempts: 1}, replicas: [" + fmt.Sprintf(replica, "third", third.URL, 9) +
+			", " + fmt.Sprintf(replica, "second", second.URL, 2) + "]",
+	})
 	c.s3.Everything(&s3test.Step{Status: 500, Code: "InternalError"})
 	if status := c.get("o"); status != http.StatusNotFound {
 		t.Errorf("an object that no replica has: %d", status)

@@ -30,7 +30,8 @@ func TestAnOldFileServes(t *testing.T) {
 	}
 	audited := filepath.Join(dir, "audit.log")
 	here := strings.NewReplacer(
-		"http://127.0.0.1:9000", s3.URL, "/var/cache/yatagarasu", dir, "/var/log/yatagarasu/audit.log", audited, "requests_per_second: 50}", "requests_per_second: 6}",
+		"http://127.0.0.1:9000", s3.URL, "/var/cache/yatagarasu", dir, "/var/log/yatagarasu/audit.log",
+		audited, "requests_per_second: 50}", "requests_per_second: 6}",
 	).Replace(string(text))
 	secrets := map[string]string{"S3_ACCESS_KEY": "A", "S3_SECRET_KEY": "S", "JWT_SECRET": tokenSecret}
 	cfg, _, err := config.Parse("yatagarasu.yaml", []byte(here), func(name string) (string, bool) { v, ok := secrets[name]; return v, ok })
@@ -53,7 +54,8 @@ func TestAnOldFileServes(t *testing.T) {
 	}
 	defer stop()
 	token := func(role string) string {
-		text, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{"sub": "ann", "role": role, "exp": time.Now().Add(time.Hour).Unix()}).SignedString([]byte(tokenSecret))
+		text, err := jwt.NewWithClaims(jwt.SigningMethodHS256,
+			jwt.MapClaims{"sub": "ann", "role": role, "exp": time.Now().Add(time.Hour).Unix()}).SignedString([]byte(tokenSecret))
 		if err != nil {
 			t.Fatal(err)
 		}

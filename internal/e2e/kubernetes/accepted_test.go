@@ -28,7 +28,9 @@ components: [../deploy/kubernetes/components/ingress, ../deploy/kubernetes/compo
 		"kustomize": "kubectl kustomize all",
 	} {
 		accepted := w.must(t.Context(), t, "set -o pipefail; "+command+apply)
-		for _, kind := range []string{"networkpolicy.networking.k8s.io", "ingress.networking.k8s.io", "horizontalpodautoscaler.autoscaling", "statefulset.apps"} {
+		for _, kind := range []string{
+			"networkpolicy.networking.k8s.io", "ingress.networking.k8s.io", "horizontalpodautoscaler.autoscaling", "statefulset.apps",
+		} {
 			if !strings.Contains(accepted, kind+"/rookery") {
 				t.Errorf("%s: no %s in\n%s", tool, kind, accepted)
 			}

@@ -102,7 +102,9 @@ func run(ctx context.Context, t *testing.T, w *world, tool tool) {
 		w.has(ctx, t, "drain: 5s")
 	}})
 	w.under(ctx, t, more, step{name: "machine-drained", moved: of("rookery-1"), do: func() { w.drainMachine(ctx, t, "rookery-1") }})
-	w.under(ctx, t, more, step{name: "pod-deleted", moved: of("rookery-0"), do: func() { w.must(ctx, t, "kubectl delete pod rookery-0"); w.do(ctx, t, rollout) }})
+	w.under(ctx, t, more, step{
+		name: "pod-deleted", moved: of("rookery-0"), do: func() { w.must(ctx, t, "kubectl delete pod rookery-0"); w.do(ctx, t, rollout) },
+	})
 	w.under(ctx, t, more, step{name: "secrets", moved: everything, do: func() { w.changeSecrets(ctx, t) }})
 	w.under(ctx, t, more, step{name: "pod-lost", moved: of("rookery-2"), forced: true, do: func() {
 		w.must(ctx, t, "kubectl delete pod rookery-2 --force --grace-period=0")
@@ -138,7 +140,8 @@ func (w *world) fill(ctx context.Context, t *testing.T, name string) *reads.Cata
 // has checks that the configuration in use has a line.
 func (w *world) has(ctx context.Context, t *testing.T, line string) {
 	t.Helper()
-	if text := w.must(ctx, t, "kubectl exec "+w.pods[0]+" -- /rookery check --config /etc/rookery/rookery.yaml"); !strings.Contains(text, line) {
+	text := w.must(ctx, t, "kubectl exec "+w.pods[0]+" -- /rookery check --config /etc/rookery/rookery.yaml")
+	if !strings.Contains(text, line) {
 		t.Errorf("the configuration lacks %q:\n%s", line, text)
 	}
 }

@@ -40,7 +40,8 @@ func (m *manual) run(ctx context.Context, command string) (string, error) {
 	if _, known := m.commands[command]; !known {
 		return "", fmt.Errorf("docs/kubernetes.md lacks the command %q", command)
 	}
-	return m.other(ctx, command+"\ncode=$?; declare -p $(compgen -v | grep -xE 'old|new|NODE|ACCESS_KEY|SECRET_KEY') >variables.new; mv variables.new variables; exit $code")
+	return m.other(ctx, command+"\ncode=$?; declare -p $(compgen -v | grep -xE 'old|new|NODE|ACCESS_KEY|SECRET_KEY') >variables.new; "+
+		"mv variables.new variables; exit $code")
 }
 
 // other runs a command that is not in the manual. Several may run at the same time.
@@ -71,7 +72,10 @@ func (m *manual) set(t *testing.T, name, value string) {
 // Without a cluster, this test finds commands that were changed in the manual alone.
 func TestCommandsAreThoseOfTheManual(t *testing.T) {
 	m := readManual(t, "", nil)
-	commands := []string{createSecret, newS3Key, newToken, newGossipKey, addGossipKey, useGossipKey, dropGossipKey, filesInUse, status, restart, drain, uncordon, copyExample}
+	commands := []string{
+		createSecret, newS3Key, newToken, newGossipKey, addGossipKey, useGossipKey,
+		dropGossipKey, filesInUse, status, restart, drain, uncordon, copyExample,
+	}
 	commands = append(commands, addZones, restartByHelm, allReady, growClaims, showClaims, orphanPods, growVolume, newCouncil)
 	for _, tool := range tools() {
 		commands = slices.Concat(commands, tool.install, tool.keep, tool.change, tool.back, tool.up, tool.down)

@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	growClaims = `kubectl get pvc -l app=rookery -o name | xargs kubectl patch -p '{"spec": {"resources": {"requests": {"storage": "110Gi"}}}}'`
+	growClaims = `kubectl get pvc -l app=rookery -o name | xargs kubectl ` +
+		`patch -p '{"spec": {"resources": {"requests": {"storage": "110Gi"}}}}'`
 	showClaims = "kubectl get pvc -l app=rookery"
 	orphanPods = "kubectl delete statefulset -l app=rookery --cascade=orphan"
 	growVolume = upgrade + " --set volume.size=110Gi"
@@ -48,7 +49,8 @@ func TestRepairs(t *testing.T) {
 func (w *world) loseVoters(ctx context.Context, t *testing.T) {
 	t.Helper()
 	keep := func(first, count int, gone string) {
-		w.must(ctx, t, fmt.Sprintf(`kubectl patch statefulset rookery -p '{"spec": {"ordinals": {"start": %d}, "replicas": %d}}'`, first, count))
+		w.must(ctx, t, fmt.Sprintf(`kubectl patch statefulset rookery -p '{"spec": {"ordinals": {"start": %d}, "replicas": %d}}'`,
+			first, count))
 		if gone != "" {
 			w.must(ctx, t, "kubectl wait --for=delete --timeout=2m "+gone)
 		}

@@ -12,7 +12,8 @@ const createSecret = `kubectl create secret generic rookery --from-literal=gossi
 	`--from-literal=aws_access_key_id="$ACCESS_KEY" --from-literal=aws_secret_access_key="$SECRET_KEY"`
 
 const (
-	newS3Key      = `kubectl patch secret rookery -p '{"stringData": {"aws_access_key_id": "'"$ACCESS_KEY"'", "aws_secret_access_key": "'"$SECRET_KEY"'"}}'`
+	newS3Key = `kubectl patch secret rookery -p '{"stringData": {"aws_access_key_id": "'"$ACCESS_KEY"'", ` +
+		`"aws_secret_access_key": "'"$SECRET_KEY"'"}}'`
 	newToken      = `kubectl patch secret rookery -p '{"stringData": {"admin_token": "'"$(openssl rand -hex 32)"'"}}'`
 	newGossipKey  = `old=$(kubectl get secret rookery -o jsonpath='{.data.gossip_key}' | base64 -d); new=$(openssl rand -base64 32)`
 	addGossipKey  = `kubectl patch secret rookery -p '{"stringData": {"gossip_key": "'"$old\n$new"'"}}'`

@@ -25,7 +25,8 @@ func (w *world) watchPods(ctx context.Context, t *testing.T) *podWatch {
 	t.Helper()
 	ctx, stop := context.WithCancel(ctx)
 	p := &podWatch{stop: stop, done: make(chan struct{}), isUp: map[string]bool{}, uids: map[string]bool{}}
-	c := exec.CommandContext(ctx, "kubectl", "get", "pods", "-l", "app=rookery", "--watch", "--output-watch-events", "-o", "jsonpath="+podEvent)
+	c := exec.CommandContext(ctx, "kubectl", "get", "pods", "-l", "app=rookery",
+		"--watch", "--output-watch-events", "-o", "jsonpath="+podEvent)
 	c.Env = w.env
 	output, err := c.StdoutPipe()
 	if err == nil {

@@ -56,7 +56,8 @@ func newWorld(ctx context.Context, t *testing.T, name string) *world {
 		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Minute)
 		defer cancel()
 		if t.Failed() {
-			text, _ := w.other(ending, "kubectl get pods -o wide; kubectl get events | tail -20; kubectl logs -l app=rookery --tail=30 --prefix")
+			text, _ := w.other(ending,
+				"kubectl get pods -o wide; kubectl get events | tail -20; kubectl logs -l app=rookery --tail=30 --prefix")
 			t.Log(text)
 		}
 		w.must(ending, t, "kubectl delete namespace "+w.namespace)

@@ -83,7 +83,8 @@ func (f *findings) compare(key object.Key, now *version, sent object.PurgeIndex)
 	if !ok || !stored.Strong() || now.replica || !now.deleted && now.etag == stored.ETag || !now.modified().After(stored.LastModified) {
 		return
 	}
-	isLater := stored.Note.Council == f.self.state.Note().Council && (stored.Note.Council != sent.Council || stored.Note.Applied > sent.Applied)
+	isLater := stored.Note.Council == f.self.state.Note().Council &&
+		(stored.Note.Council != sent.Council || stored.Note.Applied > sent.Applied)
 	if f.verdict(key, &stored) == purge.Dead || isLater {
 		return
 	}

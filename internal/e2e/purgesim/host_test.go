@@ -79,14 +79,17 @@ func (h *host) running() *instance { return h.process.Load() }
 // start runs a process on the host's disk. struck is held.
 func (h *host) start() error {
 	s, err := store.Open(store.Options{
-		Dir: "/cache", FS: carefulFS{h.disk}, Capacity: 64 << 20, SegmentBytes: 4 << 20, IndexMemory: 4 << 20, HotBytes: 8 << 20, Now: h.now,
+		Dir: "/cache", FS: carefulFS{h.disk}, Capacity: 64 << 20,
+		SegmentBytes: 4 << 20, IndexMemory: 4 << 20, HotBytes: 8 << 20, Now: h.now,
 	})
 	if err != nil {
 		return fmt.Errorf("%s: %w", h.name, err)
 	}
 	state := purge.NewState()
 	h.lives++
-	i := &instance{name: fmt.Sprintf("%s life %d", h.name, h.lives), cache: fmt.Sprintf("%s cache %d", h.name, h.crashes), store: s, state: state}
+	i := &instance{
+		name: fmt.Sprintf("%s life %d", h.name, h.lives), cache: fmt.Sprintf("%s cache %d", h.name, h.crashes), store: s, state: state,
+	}
 	i.found = newFindings(h, i)
 	others := &peers{h.world, h, i}
 	i.node, err = node.New(node.Options{

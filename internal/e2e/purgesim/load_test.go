@@ -21,7 +21,8 @@ func keys() (all []object.Key) {
 		for i := range 9 {
 			all = append(all, object.Key{Bucket: longBucket, Name: fmt.Sprintf("%s%d", dir, i)})
 		}
-		all = append(all, object.Key{Bucket: longBucket, Name: dir + "weak"}, object.Key{Bucket: shortBucket, Name: dir + "0"}, object.Key{Bucket: shortBucket, Name: dir + "1"})
+		all = append(all, object.Key{Bucket: longBucket, Name: dir + "weak"},
+			object.Key{Bucket: shortBucket, Name: dir + "0"}, object.Key{Bucket: shortBucket, Name: dir + "1"})
 	}
 	for _, name := range []string{"a/chunks", "c/extents", "c/no-store", "c/no-cache"} {
 		all = append(all, object.Key{Bucket: longBucket, Name: name})

@@ -32,7 +32,8 @@ func (h *host) buckets() map[string]node.Bucket {
 		shortBucket: {
 			Origin: way(), Place: 7, TagHeaders: []string{tagHeader}, Lists: time.Minute,
 			Freshness: object.Freshness{
-				Default: time.Duration(1+h.look) * time.Second, StaleWhileRevalidate: 2 * time.Second, StaleIfError: time.Hour, NotFound: time.Second,
+				Default: time.Duration(1+h.look) * time.Second, StaleWhileRevalidate: 2 * time.Second,
+				StaleIfError: time.Hour, NotFound: time.Second,
 			},
 		},
 	}

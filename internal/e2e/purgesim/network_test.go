@@ -168,7 +168,9 @@ func (p *peers) Open(ctx context.Context, name string, ask *object.ReadRequest) 
 
 // exchange has another host's process answer a request. A host that is cut off, stopped or killed
 // gives no answer, and the asker finds out after some time.
-func (p *peers) exchange(ctx context.Context, other *host, answer func(*instance) (*object.Result, error)) (*object.Result, *instance, error) {
+func (p *peers) exchange(
+	ctx context.Context, other *host, answer func(*instance) (*object.Result, error),
+) (*object.Result, *instance, error) {
 	waiting, cancel := context.WithTimeout(ctx, unanswered)
 	defer cancel()
 	if err := p.world.network.travel(waiting, p.own, other); err != nil {

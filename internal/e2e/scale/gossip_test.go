@@ -126,7 +126,8 @@ func agree(t *testing.T, n int) {
 	}
 	all := slices.Clone(w.nodes)
 	defer w.close(all)
-	t.Logf("%4d nodes start at once; all know all: %v", n, w.await("the members", 250*time.Millisecond, func(c *citizen) bool { return len(c.Members()) == n }))
+	t.Logf("%4d nodes start at once; all know all: %v",
+		n, w.await("the members", 250*time.Millisecond, func(c *citizen) bool { return len(c.Members()) == n }))
 	for i := range 3 {
 		w.ready(i)
 	}
@@ -138,7 +139,8 @@ func agree(t *testing.T, n int) {
 	time.Sleep(rest)
 	laterPackets, laterBytes := w.net.sent()
 	each := rest.Seconds() * float64(n)
-	t.Logf("%4d nodes at rest: %.1f packets and %.0f bytes a second and node", n, float64(laterPackets-packets)/each, float64(laterBytes-bytes)/each)
+	t.Logf("%4d nodes at rest: %.1f packets and %.0f bytes a second and node",
+		n, float64(laterPackets-packets)/each, float64(laterBytes-bytes)/each)
 
 	last := w.nodes[n-1].name
 	w.ready(n - 1)

@@ -36,7 +36,10 @@ type port struct {
 const gossipPort = 7946
 
 func (n *network) open(i int) *port {
-	p := &port{net: n, ip: net.IPv4(10, 0, byte(i>>8), byte(i)).To4(), packets: make(chan *memberlist.Packet, 4096), streams: make(chan net.Conn, 4096)}
+	p := &port{
+		net: n, ip: net.IPv4(10, 0, byte(i>>8), byte(i)).To4(),
+		packets: make(chan *memberlist.Packet, 4096), streams: make(chan net.Conn, 4096),
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.ports[p.String()] = p

@@ -111,7 +111,8 @@ func TestRingAtScale(t *testing.T) {
 			{strconv.Itoa(failed) + " fail", members[failed:n], float64(failed) / float64(n)},
 		} {
 			got := compare(before, place(ring.Build(c.members)), members[:n], c.members)
-			t.Logf("%4d nodes, %-10s: moved %.4f of the keys, ideal %.4f; that is %.3f times what had to move; %.4f of it to or from the next in line",
+			t.Logf("%4d nodes, %-10s: moved %.4f of the keys, ideal %.4f; "+
+				"that is %.3f times what had to move; %.4f of it to or from the next in line",
 				n, c.what, got.moved, c.ideal, got.moved/got.needed, got.handedOn)
 			if n <= 100 && got.moved > 1.25*got.needed {
 				t.Errorf("%d nodes, %s: %.4f of the keys moved, %.4f had to", n, c.what, got.moved, got.needed)

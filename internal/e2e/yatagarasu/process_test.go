@@ -91,7 +91,8 @@ var client = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{
 // send sends a request to the clients' port. header is "Name: value", or "". The status is 0 if there is no answer.
 func (s *process) send(method, path, header, body string) (status int, fields http.Header, text string) {
 	s.t.Helper()
-	r, err := http.NewRequestWithContext(s.t.Context(), method, fmt.Sprintf("http://127.0.0.1:%d%s", s.place.port, path), strings.NewReader(body))
+	r, err := http.NewRequestWithContext(s.t.Context(), method,
+		fmt.Sprintf("http://127.0.0.1:%d%s", s.place.port, path), strings.NewReader(body))
 	if err != nil {
 		s.t.Fatal(err)
 	}
