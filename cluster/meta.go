@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/hashicorp/memberlist"
+
+	"rookery/internal/wire"
 )
 
 // metaFormat is the first byte of a node's metadata. New fields may be appended without a
@@ -40,8 +42,7 @@ func (m *meta) encode() []byte {
 	b = binary.LittleEndian.AppendUint16(b, m.protocolMin)
 	b = append(b, m.council[:]...)
 	for _, s := range [...]string{m.zone, m.version, m.peerAddress, m.fingerprint} {
-		b = binary.AppendUvarint(b, uint64(len(s)))
-		b = append(b, s...)
+		b = wire.AppendText(b, s)
 	}
 	return append(b, m.disk[:]...)
 }
@@ -63,16 +64,10 @@ func decodeMeta(b []byte) (meta, error) {
 		protocolMin: binary.LittleEndian.Uint16(b[4:]),
 		council:     [16]byte(b[6:22]),
 	}
-	rest := b[metaFixedBytes:]
-	for _, field := range [...]*string{&m.zone, &m.version, &m.peerAddress, &m.fingerprint} {
-		n, w := binary.Uvarint(rest)
-		if w <= 0 || n > uint64(len(rest)-w) {
-			return meta{}, errMeta
-		}
-		*field = string(rest[w : w+int(n)])
-		rest = rest[w+int(n):]
-	}
-	if len(rest) > 0 && len(rest) < len(m.disk) {
+	r := wire.NewReader(b[metaFixedBytes:])
+	m.zone, m.version, m.peerAddress, m.fingerprint = r.Text(), r.Text(), r.Text(), r.Text()
+	rest := r.Rest()
+	if r.Failed() || len(rest) > 0 && len(rest) < len(m.disk) {
 		return meta{}, errMeta
 	}
 	copy(m.disk[:], rest) // missing from nodes of early releases

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rookery/internal/purge"
+	"rookery/internal/wire"
 )
 
 // The kinds of entries in the log. Their numbers and layouts are stored on disks and
@@ -27,7 +28,7 @@ func encodeOrders(orders []purge.Order) []byte {
 	}
 	b = binary.AppendUvarint(b, uint64(len(orders)))
 	for i := range orders {
-		b = appendText(b, orders[i].ID)
+		b = wire.AppendText(b, orders[i].ID)
 		b = appendScopes(b, orders[i].Scopes)
 	}
 	return b
@@ -38,8 +39,8 @@ func appendScopes(b []byte, scopes []purge.Scope) []byte {
 	b = binary.AppendUvarint(b, uint64(len(scopes)))
 	for _, s := range scopes {
 		b = append(b, byte(s.Kind))
-		b = appendText(b, s.Bucket)
-		b = appendText(b, s.Name)
+		b = wire.AppendText(b, s.Bucket)
+		b = wire.AppendText(b, s.Name)
 	}
 	return b
 }
@@ -49,82 +50,27 @@ func encodeTick(lease time.Duration) []byte {
 }
 
 func encodeTrim(bucket string, mark uint64) []byte {
-	return appendText(binary.LittleEndian.AppendUint64([]byte{entryTrim}, mark), bucket)
-}
-
-func appendText(b []byte, s string) []byte {
-	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
-}
-
-// reader decodes fields from b. After the first missing field it sets bad, and
-// every later field is empty.
-type reader struct {
-	b   []byte
-	bad bool
-}
-
-func (r *reader) next(n uint64) []byte {
-	if r.bad || n > uint64(len(r.b)) {
-		r.bad = true
-		return nil
-	}
-	taken := r.b[:n]
-	r.b = r.b[n:]
-	return taken
-}
-
-func (r *reader) byte() byte {
-	if b := r.next(1); len(b) == 1 {
-		return b[0]
-	}
-	return 0
-}
-
-func (r *reader) u64() uint64 {
-	if b := r.next(8); len(b) == 8 {
-		return binary.LittleEndian.Uint64(b)
-	}
-	return 0
-}
-
-// count reads the number of elements that follow, of at least one byte each.
-func (r *reader) count() int {
-	n, size := binary.Uvarint(r.b)
-	if r.bad || size <= 0 || n > uint64(len(r.b)) {
-		r.bad = true
-		return 0
-	}
-	r.b = r.b[size:]
-	return int(n)
-}
-
-func (r *reader) text() string { return string(r.next(uint64(r.count()))) }
-
-func (r *reader) err() error {
-	if r.bad || len(r.b) > 0 {
-		return errEntry
-	}
-	return nil
+	return wire.AppendText(binary.LittleEndian.AppendUint64([]byte{entryTrim}, mark), bucket)
 }
 
 // decodeOrders decodes an entry of orders without its kind byte.
 func decodeOrders(b []byte) ([]purge.Order, error) {
-	r := reader{b: b}
-	soft := r.byte() == 1
-	orders := make([]purge.Order, 0, r.count())
+	r := wire.NewReader(b)
+	soft := r.Byte() == 1
+	orders := make([]purge.Order, 0, r.Count())
 	for range cap(orders) {
-		o := purge.Order{ID: r.text(), Soft: soft}
-		o.Scopes = make([]purge.Scope, 0, r.count())
+		o := purge.Order{ID: r.Text(), Soft: soft}
+		o.Scopes = make([]purge.Scope, 0, r.Count())
 		for range cap(o.Scopes) {
-			o.Scopes = append(o.Scopes, purge.Scope{Kind: purge.Kind(r.byte()), Bucket: r.text(), Name: r.text()})
+			o.Scopes = append(o.Scopes, purge.Scope{Kind: purge.Kind(r.Byte()), Bucket: r.Text(), Name: r.Text()})
 		}
-		if r.bad {
+		if r.Failed() {
 			break
 		}
 		orders = append(orders, o)
 	}
-	if err := r.err(); err != nil {
-		return nil, fmt.Errorf("orders: %w", err)
+	if !r.Done() {
+		return nil, fmt.Errorf("orders: %w", errEntry)
 	}
 	return orders, nil
 }

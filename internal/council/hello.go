@@ -7,6 +7,8 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"rookery/internal/wire"
 )
 
 // purpose is the use of a connection between two members.
@@ -52,16 +54,16 @@ var (
 func (h *hello) encode() []byte {
 	b := append([]byte(helloMagic), byte(h.purpose))
 	b = append(b, h.council[:]...)
-	return appendText(appendText(b, h.wanted), h.from)
+	return wire.AppendText(wire.AppendText(b, h.wanted), h.from)
 }
 
 func decodeHello(b []byte) (h hello, err error) {
-	r := reader{b: b}
-	magic := r.next(uint64(len(helloMagic)))
-	h.purpose = purpose(r.byte())
-	copy(h.council[:], r.next(16))
-	h.wanted, h.from = r.text(), r.text()
-	if r.bad || string(magic) != helloMagic { // later versions may append fields: ignore them
+	r := wire.NewReader(b)
+	magic := r.Next(uint64(len(helloMagic)))
+	h.purpose = purpose(r.Byte())
+	copy(h.council[:], r.Next(16))
+	h.wanted, h.from = r.Text(), r.Text()
+	if r.Failed() || string(magic) != helloMagic { // later versions may append fields: ignore them
 		return h, fmt.Errorf("%w: not a hello", errFrame)
 	}
 	return h, nil

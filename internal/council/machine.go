@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"rookery/internal/purge"
+	"rookery/internal/wire"
 )
 
 // machine is raft's state machine. It applies committed entries to the node's
@@ -40,18 +41,18 @@ func (m *machine) Apply(l *raft.Log) any {
 		m.state.Pass(l.Index)
 		return nil
 	}
-	r := reader{b: l.Data[1:]}
+	r := wire.NewReader(l.Data[1:])
 	switch l.Data[0] {
 	case entryPurges:
 		return m.purges(l)
 	case entryTick:
-		m.lease = time.Duration(r.u64())
+		m.lease = time.Duration(r.Uint64())
 		m.largest = max(m.largest, m.lease)
 		m.state.Pass(l.Index)
 		return m.lease
 	case entryTrim:
-		mark := r.u64()
-		m.state.Trim(l.Index, r.text(), mark)
+		mark := r.Uint64()
+		m.state.Trim(l.Index, r.Text(), mark)
 		return nil
 	}
 	m.log.Error("skipped a log entry of an unknown kind: upgrade this node",

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"rookery/internal/wire"
 )
 
 // snapshotVersion is the first byte of a snapshot and identifies its layout.
@@ -22,7 +24,7 @@ func (m *machine) encode() []byte {
 	b = binary.AppendUvarint(b, uint64(len(m.recent.ids)))
 	for _, id := range m.recent.ids {
 		o := m.recent.byID[id]
-		b = appendText(b, id)
+		b = wire.AppendText(b, id)
 		b = binary.LittleEndian.AppendUint64(b, o.number)
 		b = append(b, o.sum[:]...)
 		b = append(b, 0)
@@ -36,26 +38,26 @@ func (m *machine) encode() []byte {
 // decode replaces the state machine's content by a snapshot. The caller holds mu. It
 // restores the floors last, because they become visible to readers at once.
 func (m *machine) decode(b []byte) error {
-	r := reader{b: b}
-	if version := r.byte(); version != snapshotVersion {
+	r := wire.NewReader(b)
+	if version := r.Byte(); version != snapshotVersion {
 		return fmt.Errorf("%w: version %d", errSnapshot, version)
 	}
-	lease, largest := time.Duration(r.u64()), time.Duration(r.u64())
+	lease, largest := time.Duration(r.Uint64()), time.Duration(r.Uint64())
 	var all recentPurges
-	for range r.count() {
-		id := r.text()
-		o := recentPurge{number: r.u64()}
-		copy(o.sum[:], r.next(16))
-		o.soft = r.byte() == 1
-		if r.bad {
+	for range r.Count() {
+		id := r.Text()
+		o := recentPurge{number: r.Uint64()}
+		copy(o.sum[:], r.Next(16))
+		o.soft = r.Byte() == 1
+		if r.Failed() {
 			break
 		}
 		all.put(id, o)
 	}
-	if r.bad {
+	if r.Failed() {
 		return errSnapshot
 	}
-	if err := m.state.Restore(r.b); err != nil {
+	if err := m.state.Restore(r.Rest()); err != nil {
 		return fmt.Errorf("restore the floors: %w", err)
 	}
 	m.recent, m.lease, m.largest = all, lease, largest

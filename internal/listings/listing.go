@@ -2,11 +2,11 @@ package listings
 
 import (
 	"encoding/binary"
-	"math"
 	"slices"
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/wire"
 )
 
 const (
@@ -27,18 +27,18 @@ func appendTime(dst []byte, sent, now time.Time) []byte {
 // message took, and the wall clocks may differ, so the earlier of the two results counts.
 func (r *reader) sent(now time.Time) time.Time {
 	age := r.duration()
-	transit := max(0, now.Sub(time.Unix(0, r.number())))
+	transit := max(0, now.Sub(time.Unix(0, r.Varint())))
 	return now.Add(-age).Add(-transit)
 }
 
 // appendListing appends all fields but Sent. Times of objects are in milliseconds, as in S3's lists.
 func appendListing(dst []byte, l *object.Listing) []byte {
 	dst = slices.Grow(dst, len(l.Entries)*usualEntryBytes)
-	dst = appendFlag(binary.AppendUvarint(appendText(dst, l.Bucket), l.Place), l.Replica)
+	dst = appendFlag(binary.AppendUvarint(wire.AppendText(dst, l.Bucket), l.Place), l.Replica)
 	dst = binary.AppendUvarint(dst, uint64(len(l.Entries)))
 	for i := range l.Entries {
 		e := &l.Entries[i]
-		dst = binary.AppendVarint(appendText(appendText(dst, e.Name), e.ETag), e.Size)
+		dst = binary.AppendVarint(wire.AppendText(wire.AppendText(dst, e.Name), e.ETag), e.Size)
 		dst = binary.AppendVarint(dst, e.LastModified.UnixMilli())
 	}
 	return dst
@@ -47,12 +47,14 @@ func appendListing(dst []byte, l *object.Listing) []byte {
 // decodeListing decodes what appendTime and appendListing wrote. It allocates in proportion to the
 // message, whatever the count says.
 func decodeListing(message []byte, now time.Time) (*object.Listing, error) {
-	r := reader{rest: message}
-	l := &object.Listing{Sent: r.sent(now), Bucket: r.text(), Place: r.upTo(math.MaxUint64), Replica: r.flag()}
-	l.Entries = make([]object.ListEntry, r.upTo(uint64(min(maxEntries, len(r.rest)/minEntryBytes))))
+	r := newReader(message)
+	l := &object.Listing{Sent: r.sent(now), Bucket: r.Text(), Place: r.Uvarint(), Replica: r.flag()}
+	l.Entries = make([]object.ListEntry, r.UpTo(uint64(min(maxEntries, len(r.Rest())/minEntryBytes))))
 	for i := range l.Entries {
-		e := object.ListEntry{Name: r.text(), ETag: r.text(), Size: r.number(), LastModified: time.UnixMilli(r.number()).UTC()}
-		r.bad = r.bad || e.Name == "" || len(e.Name) > object.MaxNameBytes
+		e := object.ListEntry{Name: r.Text(), ETag: r.Text(), Size: r.Varint(), LastModified: time.UnixMilli(r.Varint()).UTC()}
+		if e.Name == "" || len(e.Name) > object.MaxNameBytes {
+			r.Fail()
+		}
 		l.Entries[i] = e
 	}
 	if err := r.end(); err != nil {

@@ -2,10 +2,10 @@ package listings
 
 import (
 	"encoding/binary"
-	"math"
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/wire"
 )
 
 // maxFields exceeds the number of header fields that a list has.
@@ -14,9 +14,9 @@ const maxFields = 16
 // encodeQuery encodes the request for a page of a list.
 func encodeQuery(q *object.Query, onlyIfCached bool) []byte {
 	l := &q.List
-	dst := binary.AppendUvarint(appendText(nil, q.Key.Bucket), q.Key.Place)
+	dst := binary.AppendUvarint(wire.AppendText(nil, q.Key.Bucket), q.Key.Place)
 	for _, text := range [...]string{l.Prefix, l.Delimiter, l.After, l.Token} {
-		dst = appendText(dst, text)
+		dst = wire.AppendText(dst, text)
 	}
 	dst = binary.AppendVarint(dst, int64(l.MaxKeys))
 	for _, flag := range [...]bool{l.URLEncoded, l.FetchOwner, l.RestoreStatus, q.Operation == object.ListObjects, onlyIfCached} {
@@ -26,10 +26,10 @@ func encodeQuery(q *object.Query, onlyIfCached bool) []byte {
 }
 
 func decodeQuery(message []byte) (q object.Query, onlyIfCached bool, err error) {
-	r := reader{rest: message}
-	q.Key = object.Key{Bucket: r.text(), Place: r.upTo(math.MaxUint64)}
+	r := newReader(message)
+	q.Key = object.Key{Bucket: r.Text(), Place: r.Uvarint()}
 	q.List = object.List{
-		Prefix: r.text(), Delimiter: r.text(), After: r.text(), Token: r.text(), MaxKeys: int(r.number()),
+		Prefix: r.Text(), Delimiter: r.Text(), After: r.Text(), Token: r.Text(), MaxKeys: int(r.Varint()),
 		URLEncoded: r.flag(), FetchOwner: r.flag(), RestoreStatus: r.flag(),
 	}
 	if r.flag() {
@@ -42,11 +42,11 @@ func decodeQuery(message []byte) (q object.Query, onlyIfCached bool, err error) 
 // encodeHead encodes everything about a page but its text. Its age is that when the request arrived.
 func encodeHead(a *object.Result, arrived time.Time) []byte {
 	dst := binary.AppendVarint(nil, int64(max(0, arrived.Sub(a.Info.Validated))))
-	dst = appendText(dst, string(a.Info.Note.Append(nil)))
+	dst = wire.AppendText(dst, string(a.Info.Note.Append(nil)))
 	dst = appendFlag(appendFlag(appendFlag(dst, a.Info.Replica), a.Collapsed), a.Outcome == object.Hit)
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(a.Length)), uint64(len(a.Info.Header)))
 	for _, f := range a.Info.Header {
-		dst = appendText(appendText(dst, f.Name), f.Value)
+		dst = wire.AppendText(wire.AppendText(dst, f.Name), f.Value)
 	}
 	return dst
 }
@@ -54,10 +54,10 @@ func encodeHead(a *object.Result, arrived time.Time) []byte {
 // decodeHead returns an answer without a body. It counts the age from when the request was sent, so
 // that a page never seems younger than it is.
 func decodeHead(message []byte, sent time.Time) (*object.Result, error) {
-	r := reader{rest: message}
+	r := newReader(message)
 	a := &object.Result{Outcome: object.Miss}
 	a.Info.Validated = sent.Add(-r.duration())
-	note := r.bytes()
+	note := r.Bytes()
 	if len(note) != object.PurgeIndexBytes {
 		return nil, errMalformed
 	}
@@ -65,9 +65,9 @@ func decodeHead(message []byte, sent time.Time) (*object.Result, error) {
 	if r.flag() {
 		a.Outcome = object.Hit
 	}
-	a.Length = int64(r.upTo(maxMessageBytes))
-	for range r.upTo(maxFields) {
-		a.Info.Header = append(a.Info.Header, object.Field{Name: r.text(), Value: r.text()})
+	a.Length = int64(r.UpTo(maxMessageBytes))
+	for range r.UpTo(maxFields) {
+		a.Info.Header = append(a.Info.Header, object.Field{Name: r.Text(), Value: r.Text()})
 	}
 	if err := r.end(); err != nil {
 		return nil, err

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/zeebo/xxh3"
+
+	"rookery/internal/wire"
 )
 
 // Version identifies the bytes of one version of an object. Equal versions have equal bytes, so
@@ -136,10 +138,10 @@ func (i *Info) Append(dst []byte) ([]byte, error) {
 	dst = appendTime(dst, i.LastModified)
 	dst = appendTime(dst, i.Validated)
 	dst = i.Note.Append(dst)
-	dst = appendString(dst, i.ETag)
+	dst = wire.AppendText(dst, i.ETag)
 	dst = binary.AppendUvarint(dst, uint64(len(i.Header)))
 	for _, f := range i.Header {
-		dst = appendString(appendString(dst, f.Name), f.Value)
+		dst = wire.AppendText(wire.AppendText(dst, f.Name), f.Value)
 	}
 	if len(dst)-start > MaxInfoBytes || len(i.Header) > maxInfoFields {
 		return dst[:start], ErrInfoTooLarge
@@ -163,20 +165,24 @@ func DecodeInfo(b []byte) (Info, error) {
 	i.LastModified = decodeTime(b[25:])
 	i.Validated = decodeTime(b[33:])
 	i.Note = DecodePurgeIndex(b[41:])
-	r := fieldReader{b: b[infoFixedBytes:], text: string(b[infoFixedBytes:])}
-	i.ETag = r.str()
-	n := r.uvarint()
-	if r.bad || n > maxInfoFields || i.Size < 0 {
-		return Info{}, errInfo
-	}
-	i.Header = make([]Field, n)
+	r := wire.NewReader(b[infoFixedBytes:])
+	all := string(r.Rest())
+	i.ETag = sharedText(&r, all)
+	i.Header = make([]Field, r.UpTo(maxInfoFields))
 	for f := range i.Header {
-		i.Header[f] = Field{Name: r.str(), Value: r.str()}
+		i.Header[f] = Field{Name: sharedText(&r, all), Value: sharedText(&r, all)}
 	}
-	if r.bad || len(r.b) != 0 {
+	if !r.Done() || i.Size < 0 {
 		return Info{}, errInfo
 	}
 	return i, nil
+}
+
+// sharedText is r.Text without an allocation: it returns a part of all, which is a copy of r's input.
+func sharedText(r *wire.Reader, all string) string {
+	n := len(r.Bytes())
+	end := len(all) - len(r.Rest())
+	return all[end-n : end]
 }
 
 // appendTime appends t as nanoseconds since 1970, and the zero time as 0.
@@ -194,36 +200,4 @@ func decodeTime(b []byte) time.Time {
 		return time.Time{}
 	}
 	return time.Unix(0, ns).UTC()
-}
-
-func appendString(dst []byte, s string) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(s))), s...)
-}
-
-// fieldReader decodes length-prefixed fields. bad is set after the first invalid one.
-type fieldReader struct {
-	b    []byte
-	text string // a copy of all fields, which the strings share
-	bad  bool
-}
-
-func (r *fieldReader) uvarint() uint64 {
-	n, w := binary.Uvarint(r.b)
-	if w <= 0 {
-		r.bad, r.b = true, nil
-		return 0
-	}
-	r.b = r.b[w:]
-	return n
-}
-
-func (r *fieldReader) str() string {
-	n := r.uvarint()
-	if n > uint64(len(r.b)) {
-		r.bad, r.b = true, nil
-		return ""
-	}
-	s := r.text[len(r.text)-len(r.b):][:n]
-	r.b = r.b[n:]
-	return s
 }

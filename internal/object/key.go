@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/zeebo/xxh3"
+
+	"rookery/internal/wire"
 )
 
 // MaxNameBytes is the longest object name that S3 accepts
@@ -92,31 +94,21 @@ var errKey = errors.New("malformed key")
 
 // ParseKey decodes a key that AppendCanonical has encoded. b must contain nothing else.
 func ParseKey(b []byte) (Key, error) {
-	var parts [3]string
-	for i := range parts {
-		n, w := binary.Uvarint(b)
-		if w <= 0 || n > maxKeyPart || uint64(len(b)-w) < n {
-			return Key{}, errKey
-		}
-		parts[i] = string(b[w : w+int(n)])
-		b = b[w+int(n):]
-	}
-	k := Key{Bucket: parts[0], Name: parts[1], Version: parts[2]}
-	if len(b) == 0 {
+	r := wire.NewReader(b)
+	part := func() string { return string(r.Next(r.UpTo(maxKeyPart))) }
+	k := Key{Bucket: part(), Name: part(), Version: part()}
+	if r.Done() {
 		return k, nil
 	}
-	n, w := binary.Uvarint(b)
-	if w <= 0 || n > MaxPart {
-		return Key{}, errKey
-	}
-	k.Part = int(n)
-	switch b = b[w:]; {
-	case len(b) == 0 && k.Part != 0:
+	k.Part = int(r.UpTo(MaxPart))
+	if r.Done() && k.Part != 0 {
 		return k, nil
-	case len(b) != 8:
+	}
+	originID := r.Next(8)
+	if !r.Done() {
 		return Key{}, errKey
 	}
-	if k.Place = binary.BigEndian.Uint64(b); k.Place == 0 {
+	if k.Place = binary.BigEndian.Uint64(originID); k.Place == 0 {
 		return Key{}, errKey
 	}
 	return k, nil

@@ -183,9 +183,9 @@ func (b *body) nextFrame(deadline time.Time) error {
 	if err != nil {
 		return err
 	}
-	f := fields{b: payload}
+	f := fieldsOf(payload)
 	failure := f.failure()
-	if f.bad || len(f.b) != 0 || failure == nil && b.left > 0 {
+	if !f.Done() || failure == nil && b.left > 0 {
 		return fmt.Errorf("%w: end, with %d bytes missing", errFrame, b.left)
 	}
 	b.finish(true)

@@ -160,7 +160,7 @@ func TestAWrongPieceOfAFrame(t *testing.T) {
 	frame[len(frame)-1] ^= 1
 	client := startClient(t, "", ClientOptions{})
 	raw := newCanned(frame)
-	conn := &conn{wire: wire{Conn: raw, raw: raw}, node: "owner", credentials: client.opts.Identity.latest()}
+	conn := &conn{frameConn: frameConn{Conn: raw, raw: raw}, node: "owner", credentials: client.opts.Identity.latest()}
 	client.pool.add(conn)
 	b := client.start(t.Context(), conn)
 	defer b.Close()

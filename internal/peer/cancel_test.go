@@ -174,7 +174,7 @@ func TestPipelinedRequestsCloseTheConnection(t *testing.T) {
 		near, far := net.Pipe()
 		defer near.Close()
 		session := newSession(s, far)
-		session.wire.Conn, session.peer = far, "asker"
+		session.frameConn.Conn, session.peer = far, "asker"
 		var served sync.WaitGroup
 		served.Go(session.serve)
 		served.Go(func() { _, _ = io.Copy(io.Discard, near) })

@@ -114,8 +114,8 @@ func TestOnlyObjectBytesAreUnencrypted(t *testing.T) {
 				withBodies(t, c.owner)
 				s := startServer(t, ServerOptions{Handler: handler, Fingerprint: "the ring's fingerprint"})
 				withBodies(t, c.asker)
-				wire := &tap{}
-				client := startClient(t, s.Addr().String(), ClientOptions{Dial: wire.dial, Fingerprint: "the ring's fingerprint"})
+				tapped := &tap{}
+				client := startClient(t, s.Addr().String(), ClientOptions{Dial: tapped.dial, Fingerprint: "the ring's fingerprint"})
 				for range 2 { // the second on the same connection
 					a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o), RequestID: "request-1"})
 					if err != nil {
@@ -126,12 +126,12 @@ func TestOnlyObjectBytesAreUnencrypted(t *testing.T) {
 				if n := client.dials.Get(); n != 1 {
 					t.Errorf("%d connections, want one", n)
 				}
-				if kib := wire.readable(o); kib != c.kib {
+				if kib := tapped.readable(o); kib != c.kib {
 					t.Errorf("%d KiB of the object are visible, want %d", kib, c.kib)
 				}
 				info := infoOf(o)
 				for _, secret := range []string{o.Key, "request-1", info.ETag, info.Header[0].Name, info.Header[0].Value, "fingerprint"} {
-					if wire.has([]byte(secret)) {
+					if tapped.has([]byte(secret)) {
 						t.Errorf("%q is visible", secret)
 					}
 				}
@@ -143,15 +143,15 @@ func TestOnlyObjectBytesAreUnencrypted(t *testing.T) {
 // TestASmallBodyStaysInTLS checks that bodies below minClearBytes are encrypted.
 func TestASmallBodyStaysInTLS(t *testing.T) {
 	o := testObject(minClearBytes - 1)
-	wire := &tap{}
+	tapped := &tap{}
 	s := startServer(t, ServerOptions{Handler: unstored(holder(o))})
-	client := startClient(t, s.Addr().String(), ClientOptions{Dial: wire.dial})
+	client := startClient(t, s.Addr().String(), ClientOptions{Dial: tapped.dial})
 	a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	checkAnswer(t, a, o, 0, o.Size)
-	if kib := wire.readable(o); kib != 0 {
+	if kib := tapped.readable(o); kib != 0 {
 		t.Errorf("%d KiB are visible", kib)
 	}
 }
@@ -188,7 +188,7 @@ func TestAChangedByteOnTheWire(t *testing.T) {
 			line.received = nil
 			for _, after := range []time.Duration{0, distrustTime} {
 				now = now.Add(after)
-				body := &body{conn: &conn{wire: wire{clear: line.read}}}
+				body := &body{conn: &conn{frameConn: frameConn{clear: line.read}}}
 				if got, want := client.acceptBlocks(body), kind != "stored" || after > 0; got != want {
 					t.Errorf("after %v the client accepts blocks: %v, want %v", after, got, want)
 				}
@@ -279,7 +279,7 @@ func TestSilenceWithinClearBytes(t *testing.T) {
 				client := NewClient(ClientOptions{Self: "asker", Identity: blank()})
 				defer client.Close()
 				near, far := net.Pipe()
-				conn := &conn{wire: wire{Conn: near, raw: near, clear: near.Read}, node: "owner", credentials: client.opts.Identity.latest()}
+				conn := &conn{frameConn: frameConn{Conn: near, raw: near, clear: near.Read}, node: "owner", credentials: client.opts.Identity.latest()}
 				client.pool.add(conn)
 				b := client.start(t.Context(), conn)
 				defer b.Close()

@@ -67,7 +67,7 @@ func (c *Client) greet(ctx context.Context, node string, raw net.Conn) (*conn, e
 	if err := secure.HandshakeContext(ctx); err != nil {
 		return nil, asRefusal(err)
 	}
-	conn := &conn{wire: wire{Conn: secure, raw: raw, clear: below.readClear}, link: link, node: node, credentials: credentials}
+	conn := &conn{frameConn: frameConn{Conn: secure, raw: raw, clear: below.readClear}, link: link, node: node, credentials: credentials}
 	if err := c.sayHello(conn); err != nil {
 		return nil, asRefusal(err)
 	}

@@ -111,7 +111,7 @@ func (s *session) handOver(serve func(net.Conn, string)) error {
 	if serve == nil {
 		return errNotServed
 	}
-	if err := s.wire.SetDeadline(time.Time{}); err != nil {
+	if err := s.frameConn.SetDeadline(time.Time{}); err != nil {
 		return err
 	}
 	s.handedOver = true
@@ -132,13 +132,13 @@ func (s *session) watch(over <-chan struct{}) {
 	for {
 		_, newer := s.server.opts.Identity.watch()
 		if !s.trusted() {
-			s.wire.abort()
+			s.frameConn.abort()
 			return
 		}
 		select {
 		case <-newer:
 		case <-s.server.draining:
-			s.wire.abort()
+			s.frameConn.abort()
 			return
 		case <-over:
 			return

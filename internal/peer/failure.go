@@ -101,8 +101,8 @@ func appendMarker(dst []byte, err error) []byte {
 // marked decodes a delete marker of appendMarker and the error after it.
 func (f *fields) marked() error {
 	made, version := f.i64(), f.str(maxMarkerBytes)
-	if len(f.b) == 0 || failure(f.b[0]) != failedOrigin && failure(f.b[0]) != failedBefore {
-		f.bad = true
+	if next := f.Rest(); len(next) == 0 || failure(next[0]) != failedOrigin && failure(next[0]) != failedBefore {
+		f.Fail()
 		return errFrame
 	}
 	err := f.failure()
@@ -117,8 +117,8 @@ func (f *fields) marked() error {
 
 // failure decodes an error of appendFailure; nil means success.
 func (f *fields) failure() error {
-	switch number := failure(f.u8()); {
-	case f.bad:
+	switch number := failure(f.Byte()); {
+	case f.Failed():
 		return errFrame
 	case number == failedNot:
 		return nil
@@ -130,7 +130,9 @@ func (f *fields) failure() error {
 			left = time.Duration(f.u32()) * time.Millisecond
 		}
 		status, retry := f.u16(), f.u32()
-		f.bad = f.bad || status > maxStatus
+		if status > maxStatus {
+			f.Fail()
+		}
 		return &object.OriginError{
 			Status: int(status), Remembered: left, RetryAfter: int(min(retry, maxRetrySeconds)),
 			Code: f.str(maxCodeBytes), Message: f.str(maxMessageBytes),

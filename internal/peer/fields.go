@@ -5,81 +5,58 @@ import (
 	"unicode/utf8"
 
 	"rookery/internal/object"
+	"rookery/internal/wire"
 )
 
-// fields decodes a payload. It sets bad if a field is missing or too long, and returns
-// empty values from then on. It never allocates more than the payload has.
-type fields struct {
-	b   []byte
-	bad bool
-}
+// fields decodes a payload. It adds the field types of this protocol to wire.Reader.
+type fields struct{ wire.Reader }
 
-// next returns the next n bytes of the payload, without a copy, or nil.
-func (f *fields) next(n int) []byte {
-	if n > len(f.b) {
-		f.bad, f.b = true, nil
-		return nil
-	}
-	p := f.b[:n]
-	f.b = f.b[n:]
-	return p
-}
-
-func (f *fields) u8() uint8 {
-	if p := f.next(1); p != nil {
-		return p[0]
-	}
-	return 0
-}
+func fieldsOf(payload []byte) fields { return fields{wire.NewReader(payload)} }
 
 func (f *fields) u16() uint16 {
-	if p := f.next(2); p != nil {
+	if p := f.Next(2); p != nil {
 		return binary.LittleEndian.Uint16(p)
 	}
 	return 0
 }
 
 func (f *fields) u32() uint32 {
-	if p := f.next(4); p != nil {
+	if p := f.Next(4); p != nil {
 		return binary.LittleEndian.Uint32(p)
 	}
 	return 0
 }
 
-func (f *fields) i64() int64 {
-	if p := f.next(8); p != nil {
-		return int64(binary.LittleEndian.Uint64(p))
-	}
-	return 0
-}
+func (f *fields) i64() int64 { return int64(f.Uint64()) }
 
 // size reads a length or position, which must not be negative.
 func (f *fields) size() int64 {
 	n := f.i64()
-	f.bad = f.bad || n < 0
+	if n < 0 {
+		f.Fail()
+	}
 	return n
 }
 
 func (f *fields) id() (id [16]byte) {
-	copy(id[:], f.next(len(id)))
+	copy(id[:], f.Next(uint64(len(id))))
 	return id
 }
 
 func (f *fields) note() object.PurgeIndex {
-	if p := f.next(object.PurgeIndexBytes); p != nil {
+	if p := f.Next(object.PurgeIndexBytes); p != nil {
 		return object.DecodePurgeIndex(p)
 	}
 	return object.PurgeIndex{}
 }
 
-// bytes reads a field that follows its length. A field longer than limit is bad.
+// bytes reads a field that follows its length. A field longer than limit is invalid.
 func (f *fields) bytes(limit int) []byte {
-	n := int(f.u16())
-	if n > limit {
-		f.bad, f.b = true, nil
-		return nil
+	n := f.u16()
+	if int(n) > limit {
+		f.Fail()
 	}
-	return f.next(n)
+	return f.Next(uint64(n))
 }
 
 func (f *fields) str(limit int) string { return string(f.bytes(limit)) }

@@ -94,18 +94,18 @@ func FuzzFailure(f *testing.F) {
 		f.Add(appendFailure(nil, err))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		in := fields{b: b}
+		in := fieldsOf(b)
 		failed := in.failure()
-		if in.bad || len(in.b) != 0 {
+		if !in.Done() {
 			return
 		}
 		written := appendFailure(nil, failed)
 		if len(written) > maxEndBytes {
 			t.Errorf("%d bytes", len(written))
 		}
-		again := fields{b: written}
+		again := fieldsOf(written)
 		same := again.failure()
-		if again.bad || (same == nil) != (failed == nil) || same != nil && kindOf(same) != kindOf(failed) {
+		if again.Failed() || (same == nil) != (failed == nil) || same != nil && kindOf(same) != kindOf(failed) {
 			t.Errorf("%v became %v", failed, same)
 		}
 		if origin, ok := errors.AsType[*object.OriginError](failed); ok {
@@ -138,7 +138,7 @@ func FuzzBody(f *testing.F) {
 		client := NewClient(ClientOptions{Self: "asker", Identity: blank(), Resolve: func(string) (string, bool) { return "", false }})
 		defer client.Close()
 		raw := newCanned(frames)
-		conn := &conn{wire: wire{Conn: raw, raw: raw}, node: "owner", credentials: client.opts.Identity.latest()}
+		conn := &conn{frameConn: frameConn{Conn: raw, raw: raw}, node: "owner", credentials: client.opts.Identity.latest()}
 		client.pool.add(conn)
 		b := client.start(t.Context(), conn)
 		b.left = length
@@ -189,7 +189,7 @@ func FuzzSession(f *testing.F) {
 		defer s.Close()
 		raw := newCanned(b)
 		session := newSession(s, raw)
-		session.wire.Conn, session.peer = raw, "asker"
+		session.frameConn.Conn, session.peer = raw, "asker"
 		session.serve()
 		raw.mu.Lock()
 		defer raw.mu.Unlock()

@@ -87,17 +87,17 @@ func appendHead(dst []byte, a *object.Result, full bool, w *waits) ([]byte, erro
 // decodeHead decodes the head of the answer to a request, which may have been timed. The result shares
 // no memory with b.
 func decodeHead(b []byte, timed bool) (head, error) {
-	f := fields{b: b}
+	f := fieldsOf(b)
 	if err := f.failure(); err != nil {
-		if f.bad || len(f.b) != 0 {
+		if !f.Done() {
 			return head{}, fmt.Errorf("%w: head", errFrame)
 		}
 		return head{err: err}, nil
 	}
-	flags := f.u8()
+	flags := f.Byte()
 	h := head{
-		source:    object.Source(f.u8()),
-		outcome:   object.Outcome(f.u8()),
+		source:    object.Source(f.Byte()),
+		outcome:   object.Outcome(f.Byte()),
 		ttl:       time.Duration(f.i64()),
 		offset:    f.size(),
 		length:    f.size(),
@@ -113,11 +113,11 @@ func decodeHead(b []byte, timed bool) (head, error) {
 	}
 	var err error
 	if h.full {
-		h.info, err = object.DecodeInfo(f.next(len(f.b)))
+		h.info, err = object.DecodeInfo(f.Next(uint64(len(f.Rest()))))
 	} else {
 		h.info = object.Info{Version: f.id(), Note: f.note()}
 	}
-	if err != nil || f.bad || len(f.b) != 0 || h.source > object.SourceOrigin || h.outcome > object.Bypass {
+	if err != nil || !f.Done() || h.source > object.SourceOrigin || h.outcome > object.Bypass {
 		return head{}, fmt.Errorf("%w: head", errFrame)
 	}
 	return h, nil

@@ -65,18 +65,18 @@ func (h *hello) append(dst []byte) []byte {
 }
 
 func decodeHello(b []byte) (hello, error) {
-	f := fields{b: b}
-	if string(f.next(len(helloMagic))) != helloMagic {
+	f := fieldsOf(b)
+	if string(f.Next(uint64(len(helloMagic)))) != helloMagic {
 		return hello{}, fmt.Errorf("%w: no hello", errFrame)
 	}
 	h := hello{protocol: f.u16(), minProtocol: f.u16(), council: f.id()}
 	h.name, h.want = f.str(maxNameBytes), f.str(maxNameBytes)
 	h.fingerprint = f.str(maxFingerprintBytes)
-	if f.bad {
+	if f.Failed() {
 		return hello{}, fmt.Errorf("%w: hello", errFrame)
 	}
-	if len(f.b) > 0 {
-		flags := f.u8()
+	if len(f.Rest()) > 0 {
+		flags := f.Byte()
 		h.clear, h.markers, h.observed = flags&helloClear != 0, flags&helloMarkers != 0, flags&helloObserved != 0
 		h.maxSize, h.partial = flags&helloMaxSize != 0, flags&helloPartial != 0
 	}
@@ -89,9 +89,9 @@ func appendWelcome(dst []byte, why reason, self *hello) []byte {
 }
 
 func decodeWelcome(b []byte) (reason, hello, error) {
-	f := fields{b: b}
-	why := reason(f.u8())
-	h, err := decodeHello(f.b)
+	f := fieldsOf(b)
+	why := reason(f.Byte())
+	h, err := decodeHello(f.Rest())
 	return why, h, err
 }
 

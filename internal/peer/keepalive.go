@@ -48,7 +48,7 @@ func (s *session) sendKeepalive() {
 		k.armed = false
 	case early > 0:
 		k.timer.Reset(early)
-	case s.wire.send(beginFrame(nil, frameWait), s.server.opts.StallTimeout) != nil:
+	case s.frameConn.send(beginFrame(nil, frameWait), s.server.opts.StallTimeout) != nil:
 		s.abort()
 	default:
 		k.timer.Reset(interval)

@@ -97,7 +97,7 @@ func TestOldKeepalivesAreIgnored(t *testing.T) {
 			sent = append(beginFrame(sent, frameWait), data...)
 		}
 		raw := newCanned(sent)
-		conn := &conn{wire: wire{Conn: raw, raw: raw}, node: "owner", credentials: client.opts.Identity.latest()}
+		conn := &conn{frameConn: frameConn{Conn: raw, raw: raw}, node: "owner", credentials: client.opts.Identity.latest()}
 		client.pool.add(conn)
 		b := client.start(t.Context(), conn)
 		defer b.Close()
@@ -379,7 +379,7 @@ func TestACanceledWaiterPassesItsTurnOn(t *testing.T) {
 	}
 	near, far := net.Pipe()
 	defer far.Close()
-	c := &conn{wire: wire{Conn: near, raw: near}, node: "n"}
+	c := &conn{frameConn: frameConn{Conn: near, raw: near}, node: "n"}
 	p.add(c)
 	gone, turns := make(chan turn, 1), make(chan turn, 1)
 	q := p.queues["n"]

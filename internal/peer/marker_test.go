@@ -35,8 +35,8 @@ func TestDeleteMarkersNeedSupport(t *testing.T) {
 		}
 	}
 	for _, bad := range [][]byte{{11}, appendMarker(nil, &object.OriginError{DeleteMarker: true}), append(appendMarker(nil, &object.OriginError{DeleteMarker: true}), byte(failedGone))} {
-		f := fields{b: bad}
-		if err := f.failure(); err == nil || !f.bad {
+		f := fieldsOf(bad)
+		if err := f.failure(); err == nil || !f.Failed() {
 			t.Errorf("%x: %v", bad, err)
 		}
 	}

@@ -41,12 +41,14 @@ func (o *observed) append(dst []byte) []byte {
 
 // observed decodes the rest of a request.
 func (f *fields) observed() (o observed) {
-	if len(f.b) == 0 {
+	if len(f.Rest()) == 0 {
 		return o
 	}
-	timed := f.u8()
+	timed := f.Byte()
 	o = observed{timed: timed == 1, remote: trace.Remote{Parent: f.str(maxTraceParentBytes), State: f.str(maxTraceStateBytes)}}
-	f.bad = f.bad || timed > 1 || o == observed{}
+	if timed > 1 || o == (observed{}) {
+		f.Fail()
+	}
 	return o
 }
 

@@ -10,7 +10,7 @@ import (
 
 // conn is a client's connection to a node.
 type conn struct {
-	wire
+	frameConn
 	link        *link // below TLS
 	node        string
 	observed    bool         // the node supports observed

@@ -60,14 +60,14 @@ func TestRefusals(t *testing.T) {
 
 // hand returns a TLS connection as the node "asker", for tests that send frames
 // themselves.
-func hand(t *testing.T, s *Server) *wire {
+func hand(t *testing.T, s *Server) *frameConn {
 	t.Helper()
 	raw, err := net.Dial("tcp", s.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { raw.Close() })
-	return &wire{Conn: tls.Client(raw, identity(t, "asker").ClientTLS("owner")), raw: raw}
+	return &frameConn{Conn: tls.Client(raw, identity(t, "asker").ClientTLS("owner")), raw: raw}
 }
 
 func TestHellosOfOtherProtocols(t *testing.T) {

@@ -122,8 +122,8 @@ func (r *request) kindByte() byte {
 
 // decodeAsk decodes a request of appendAsk. The result shares no memory with b.
 func decodeAsk(b []byte) (request, error) {
-	f := fields{b: b}
-	flags, kindByte := f.u8(), f.u8()
+	f := fieldsOf(b)
+	flags, kindByte := f.Byte(), f.Byte()
 	kind := object.RangeKind(kindByte &^ (askMaxSize | askPartial | askAhead | askPurpose))
 	budget := time.Duration(f.u32()) * time.Millisecond
 	ask := &object.ReadRequest{
@@ -148,11 +148,13 @@ func decodeAsk(b []byte) (request, error) {
 	}
 	if kindByte&askMaxSize != 0 {
 		ask.MaxSize = f.size()
-		f.bad = f.bad || ask.MaxSize == 0
+		if ask.MaxSize == 0 {
+			f.Fail()
+		}
 	}
 	seen := f.observed()
 	backwards := kind == object.FromTo && ask.Range.First > ask.Range.Last
-	if err != nil || f.bad || len(f.b) != 0 || kind > object.Suffix || backwards {
+	if err != nil || !f.Done() || kind > object.Suffix || backwards {
 		return request{}, fmt.Errorf("%w: request", errFrame)
 	}
 	ask.Key = key

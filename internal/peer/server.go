@@ -169,7 +169,7 @@ func (s *Server) Close() error {
 
 func (s *Server) abort() {
 	s.cancel()
-	s.each(func(one *session) { one.wire.abort() })
+	s.each(func(one *session) { one.frameConn.abort() })
 }
 
 // each calls f for all sessions.
@@ -242,7 +242,7 @@ func (s *Server) admit(one *session) bool {
 	if s.shaking.Len() > s.opts.MaxHandshakes {
 		oldest := s.shaking.Front()
 		s.shaking.Remove(oldest)
-		oldest.Value.(*session).wire.abort()
+		oldest.Value.(*session).frameConn.abort()
 		s.dropped.Inc()
 	}
 	return true
@@ -265,7 +265,7 @@ func (s *Server) authenticated(session *session) bool {
 
 func (s *Server) leave(session *session) {
 	if !session.handedOver {
-		session.wire.abort()
+		session.frameConn.abort()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -18,12 +18,12 @@ import (
 // session is the server's side of one connection. One goroutine reads the requests and answers them. A second one
 // reads only while an answer waits; see answerContext.
 type session struct {
-	server *Server
-	wire   wire
-	secure *tls.Conn
-	below  *gatherer
-	link   *link // below the gatherer
-	clear  bool  // objects' bytes are sent outside of TLS
+	server    *Server
+	frameConn frameConn
+	secure    *tls.Conn
+	below     *gatherer
+	link      *link // below the gatherer
+	clear     bool  // objects' bytes are sent outside of TLS
 	// partial is set if the client supports partial infos.
 	partial bool
 	// markers is set if the client supports failedMarked.
@@ -64,7 +64,7 @@ func newSession(s *Server, raw net.Conn) *session {
 	credentials := s.opts.Identity.latest()
 	secure := tls.Server(below, credentials.server)
 	return &session{
-		server: s, credentials: credentials, wire: wire{Conn: secure, raw: raw}, secure: secure, below: below, link: link,
+		server: s, credentials: credentials, frameConn: frameConn{Conn: secure, raw: raw}, secure: secure, below: below, link: link,
 		writing: make(chan struct{}, 1),
 	}
 }
@@ -72,7 +72,7 @@ func newSession(s *Server, raw net.Conn) *session {
 // run serves the connection until it is closed or the council has taken it over.
 func (s *session) run() {
 	if err := s.begin(); err != nil {
-		s.server.opts.Log.Debug("peer handshake", "remote", s.wire.raw.RemoteAddr().String(), "peer", s.peer, "err", err)
+		s.server.opts.Log.Debug("peer handshake", "remote", s.frameConn.raw.RemoteAddr().String(), "peer", s.peer, "err", err)
 	}
 }
 
@@ -143,19 +143,19 @@ func (s *session) wake() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.idle {
-		_ = s.wire.raw.SetReadDeadline(time.Unix(1, 0)) // it fails only on a closed connection
+		_ = s.frameConn.raw.SetReadDeadline(time.Unix(1, 0)) // it fails only on a closed connection
 	}
 }
 
 // abort closes the connection and cancels the answer in progress.
 func (s *session) abort() {
 	s.cancel()
-	s.wire.abort()
+	s.frameConn.abort()
 }
 
 // readAsk reads a request into r. It returns false if the connection must be closed.
 func (s *session) readAsk(r *request) bool {
-	t, length, err := s.wire.readHeader()
+	t, length, err := s.frameConn.readHeader()
 	if err == nil {
 		*r, err = s.decodeAsk(t, length)
 	}
@@ -169,7 +169,7 @@ func (s *session) readAsk(r *request) bool {
 func (s *session) decodeAsk(t frameType, length int) (request, error) {
 	buf := s.server.buffers.get()
 	defer s.server.buffers.put(buf)
-	payload, err := s.wire.readPayload(frameAsk, t, length, buf[:])
+	payload, err := s.frameConn.readPayload(frameAsk, t, length, buf[:])
 	if err != nil {
 		return request{}, err
 	}
@@ -183,7 +183,7 @@ func (s *session) decodeAsk(t frameType, length int) (request, error) {
 // handshake does the TLS handshake, which authenticates the client and selects the
 // protocol.
 func (s *session) handshake() error {
-	if err := s.wire.SetDeadline(time.Now().Add(min(s.server.opts.StallTimeout, maxHandshake))); err != nil {
+	if err := s.frameConn.SetDeadline(time.Now().Add(min(s.server.opts.StallTimeout, maxHandshake))); err != nil {
 		return err
 	}
 	if err := s.secure.HandshakeContext(s.server.ctx); err != nil {
@@ -202,7 +202,7 @@ func (s *session) handshake() error {
 func (s *session) greet() error {
 	buf := s.server.buffers.get()
 	defer s.server.buffers.put(buf)
-	payload, err := s.wire.readFrame(frameHello, buf[:])
+	payload, err := s.frameConn.readFrame(frameHello, buf[:])
 	if err != nil {
 		return err
 	}
@@ -218,7 +218,7 @@ func (s *session) greet() error {
 		why = s.checkClient(&self, &other)
 	}
 	frame := endFrame(appendWelcome(beginFrame(buf[:0], frameWelcome), why, &self), 0)
-	if _, err := s.wire.Write(frame); err != nil {
+	if _, err := s.frameConn.Write(frame); err != nil {
 		return err
 	}
 	if why != accepted {
@@ -227,7 +227,7 @@ func (s *session) greet() error {
 	}
 	s.server.refusals.forget(s.peer)
 	s.clear, s.markers, s.partial = self.clear && other.clear, other.markers, other.partial
-	return s.wire.SetDeadline(time.Time{})
+	return s.frameConn.SetDeadline(time.Time{})
 }
 
 // checkClient returns whether the client may read from this node.
@@ -284,20 +284,20 @@ func (s *session) send(p parcel) (err error) {
 	if len(p.frames) <= recordBytes && p.clearTo == 0 && p.span.Length == 0 {
 		if p.beforeRead && s.link.hold(len(p.frames)) {
 			s.keepalive.due = time.Time{}
-			_, err = s.wire.Write(p.frames)
+			_, err = s.frameConn.Write(p.frames)
 			return err
 		}
-		return s.wire.send(p.frames, within)
+		return s.frameConn.send(p.frames, within)
 	}
 	buf := s.server.buffers.get()
 	defer s.server.buffers.put(buf)
 	s.below.gather(buf)
-	err = s.wire.send(p.frames[:p.clearFrom], within)
+	err = s.frameConn.send(p.frames[:p.clearFrom], within)
 	if err == nil && p.clearTo > 0 {
 		_, err = s.below.Write(p.frames[p.clearFrom:p.clearTo])
 	}
 	if err == nil {
-		_, err = s.wire.Write(p.frames[p.clearTo:])
+		_, err = s.frameConn.Write(p.frames[p.clearTo:])
 	}
 	if err == nil && p.span.Length > 0 {
 		return s.below.flushWith(s.link.socket, p.span, within)

@@ -90,7 +90,7 @@ func TestABrokenWholeAnswerGivesNoBytes(t *testing.T) {
 	} {
 		client := startClient(t, "", ClientOptions{})
 		raw := newCanned(bytes.Join(c.frames, nil))
-		conn := &conn{wire: wire{Conn: raw, raw: raw}, node: "owner", credentials: client.opts.Identity.latest()}
+		conn := &conn{frameConn: frameConn{Conn: raw, raw: raw}, node: "owner", credentials: client.opts.Identity.latest()}
 		client.pool.add(conn)
 		a := client.start(t.Context(), conn).answer(&head{info: infoOf(o), length: o.Size}, &object.ReadRequest{})
 		if got, err := io.ReadAll(a.Body); a.InMemory() || len(got) > 0 || !errors.Is(err, c.want) {

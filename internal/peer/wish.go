@@ -43,7 +43,7 @@ func appendWish(dst []byte, w *object.CacheControl) []byte {
 
 // wish decodes the directives of appendWish.
 func (f *fields) wish() *object.CacheControl {
-	flags := f.u8()
+	flags := f.Byte()
 	seconds := func() time.Duration { return time.Duration(f.u32()) * time.Second }
 	w := &object.CacheControl{
 		NoCache: flags&wishNoCache != 0, NoStore: flags&wishNoStore != 0, OnlyIfCached: flags&wishOnlyIfCached != 0,

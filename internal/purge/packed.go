@@ -3,6 +3,8 @@ package purge
 import (
 	"encoding/binary"
 	"iter"
+
+	"rookery/internal/wire"
 )
 
 // A snapshot has a first bucket that no configuration can have, with the table. Release 0.1.0
@@ -54,10 +56,10 @@ func (l *line) append(dst []byte) []byte {
 
 // appendTable appends the bucket with the table.
 func (s *State) appendTable(dst []byte, buckets []string) []byte {
-	dst = binary.AppendUvarint(floor{hard: s.applied}.append(appendName(dst, tableBucket)), 0)
+	dst = binary.AppendUvarint(floor{hard: s.applied}.append(wire.AppendText(dst, tableBucket)), 0)
 	dst = binary.AppendUvarint(dst, uint64((s.table.used+blockLines-1)/blockLines))
 	for block := range s.table.blocks() {
-		dst = floor{hard: 1}.append(appendName(dst, string(block)))
+		dst = floor{hard: 1}.append(wire.AppendText(dst, string(block)))
 	}
 	var written []string
 	for _, name := range buckets {
@@ -68,7 +70,7 @@ func (s *State) appendTable(dst []byte, buckets []string) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(written)))
 	for _, name := range written {
 		b := s.buckets[name]
-		dst = floor{hard: b.trim, soft: b.written}.append(appendName(dst, name))
+		dst = floor{hard: b.trim, soft: b.written}.append(wire.AppendText(dst, name))
 	}
 	return binary.AppendUvarint(dst, 0)
 }
@@ -83,7 +85,9 @@ func (r *snapshotReader) readTable() {
 	for name := range r.names() {
 		r.exact[name] = r.floor()
 	}
-	r.bad = r.bad || r.uvarint() != 0
+	if r.Uvarint() != 0 {
+		r.Fail()
+	}
 	if own.hard != r.applied || trim != 0 {
 		r.table, r.exact = new(table), nil
 	}
@@ -91,20 +95,23 @@ func (r *snapshotReader) readTable() {
 
 // block reads one block of the table.
 func (r *snapshotReader) block(b []byte) {
-	for len(b) > 0 && !r.bad {
-		if len(b) < 5 || binary.BigEndian.Uint32(b) >= tableLines || b[4] < 1 || b[4] > lineFloors || len(b) < 5+8*int(b[4]) {
-			r.bad = true
+	for block := wire.NewReader(b); !block.Done() && !r.Failed(); {
+		position, count := block.Next(4), int(block.Byte())
+		packed := block.Next(8 * uint64(count))
+		if block.Failed() || binary.BigEndian.Uint32(position) >= tableLines || count < 1 || count > lineFloors {
+			r.Fail()
 			return
 		}
-		l, count := r.table.line(int(binary.BigEndian.Uint32(b))), int(b[4])
+		l := r.table.line(int(binary.BigEndian.Uint32(position)))
 		if l[0] == 0 {
 			r.table.used++
 		}
-		*l, b = line{}, b[5:]
+		*l = line{}
 		for i := range count {
-			l[i] = binary.BigEndian.Uint64(b[8*i:])
-			r.bad = r.bad || l[i]&maxNumber == 0 || l[i]&maxNumber > r.applied
+			l[i] = binary.BigEndian.Uint64(packed[8*i:])
+			if number := l[i] & maxNumber; number == 0 || number > r.applied {
+				r.Fail()
+			}
 		}
-		b = b[8*count:]
 	}
 }

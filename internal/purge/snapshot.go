@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"rookery/internal/object"
+	"rookery/internal/wire"
 )
 
 // snapshotFormat is the first byte of a snapshot. After it come the applied number, the
@@ -38,7 +39,7 @@ func (s *State) AppendSnapshot(dst []byte) []byte {
 		dst = s.appendTable(binary.AppendUvarint(dst, uint64(len(buckets))+1), buckets)
 	}
 	for _, name := range buckets {
-		dst = s.buckets[name].append(appendName(dst, name))
+		dst = s.buckets[name].append(wire.AppendText(dst, name))
 	}
 	return dst
 }
@@ -63,13 +64,9 @@ func sorted(floors map[string]floor) iter.Seq2[string, floor] {
 func appendFloors(dst []byte, count int, floors iter.Seq2[string, floor]) []byte {
 	dst = binary.AppendUvarint(dst, uint64(count))
 	for name, f := range floors {
-		dst = f.append(appendName(dst, name))
+		dst = f.append(wire.AppendText(dst, name))
 	}
 	return dst
-}
-
-func appendName(dst []byte, name string) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(name))), name...)
 }
 
 func (f floor) append(dst []byte) []byte {
@@ -80,9 +77,9 @@ func (f floor) append(dst []byte) []byte {
 // be from the council that the state has joined. One that is not newer than the state has no
 // effect. If the snapshot is malformed, Restore returns ErrSnapshot and changes nothing.
 func (s *State) Restore(b []byte) error {
-	r := snapshotReader{b: b, table: new(table), exact: make(map[string]floor)}
+	r := snapshotReader{Reader: wire.NewReader(b), table: new(table), exact: make(map[string]floor)}
 	applied, all, buckets := r.state()
-	if r.bad || len(r.b) != 0 {
+	if !r.Done() {
 		return ErrSnapshot
 	}
 	newest := all.newest()
@@ -97,23 +94,21 @@ func (s *State) Restore(b []byte) error {
 	return nil
 }
 
-// snapshotReader decodes a snapshot and sets bad at the first error. It allocates in proportion
-// to the bytes that it has read, whatever the counts say.
+// snapshotReader decodes a snapshot. It allocates in proportion to the bytes that it has read,
+// whatever the counts say.
 type snapshotReader struct {
-	b       []byte
+	wire.Reader
 	applied uint64
-	bad     bool
 	table   *table
 	exact   map[string]floor // by bucket: its trim mark, and its newest number in the table
 }
 
 func (r *snapshotReader) state() (applied uint64, all floor, buckets map[string]*bucketFloors) {
-	if len(r.b) == 0 || r.b[0] != snapshotFormat {
-		r.bad = true
+	if r.Byte() != snapshotFormat {
+		r.Fail()
 		return 0, floor{}, nil
 	}
-	r.b = r.b[1:]
-	r.applied = r.uvarint()
+	r.applied = r.Uvarint()
 	all = r.floor()
 	buckets = make(map[string]*bucketFloors)
 	for name := range r.names() {
@@ -154,7 +149,9 @@ func (r *snapshotReader) bucket(b *bucketFloors) {
 // named reads the floor that follows a name. An empty floor is malformed.
 func (r *snapshotReader) named(b *bucketFloors) floor {
 	f := r.floor()
-	r.bad = r.bad || f.newest() == 0
+	if f.newest() == 0 {
+		r.Fail()
+	}
 	b.newest = max(b.newest, f.newest())
 	return f
 }
@@ -164,10 +161,12 @@ func (r *snapshotReader) named(b *bucketFloors) floor {
 func (r *snapshotReader) names() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		last := ""
-		for range r.uvarint() {
-			name := r.name()
-			r.bad = r.bad || name <= last
-			if r.bad || !yield(name) {
+		for range r.Uvarint() {
+			name := string(r.Next(r.UpTo(maxSnapshotName)))
+			if name <= last {
+				r.Fail()
+			}
+			if r.Failed() || !yield(name) {
 				return
 			}
 			last = name
@@ -175,32 +174,7 @@ func (r *snapshotReader) names() iter.Seq[string] {
 	}
 }
 
-func (r *snapshotReader) name() string {
-	n := r.uvarint()
-	if n > uint64(min(maxSnapshotName, len(r.b))) {
-		r.bad = true
-		return ""
-	}
-	name := string(r.b[:n])
-	r.b = r.b[n:]
-	return name
-}
-
 func (r *snapshotReader) floor() floor { return floor{hard: r.number(), soft: r.number()} }
 
 // number reads the number of an entry, which must not exceed the applied one.
-func (r *snapshotReader) number() uint64 {
-	n := r.uvarint()
-	r.bad = r.bad || n > r.applied
-	return n
-}
-
-func (r *snapshotReader) uvarint() uint64 {
-	n, w := binary.Uvarint(r.b)
-	if w <= 0 || r.bad {
-		r.bad = true
-		return 0
-	}
-	r.b = r.b[w:]
-	return n
-}
+func (r *snapshotReader) number() uint64 { return r.UpTo(r.applied) }

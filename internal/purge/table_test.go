@@ -8,6 +8,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"rookery/internal/wire"
 )
 
 // neighbours returns names of bucket "b" that share a line of the table.
@@ -76,8 +78,8 @@ type release010 struct {
 // readRelease010 reads a snapshot as 0.1.0 does.
 func readRelease010(t *testing.T, b []byte) *release010 {
 	t.Helper()
-	r := snapshotReader{b: b[1:]}
-	s := &release010{applied: r.uvarint(), buckets: make(map[string]*bucketFloors)}
+	r := snapshotReader{Reader: wire.NewReader(b[1:])}
+	s := &release010{applied: r.Uvarint(), buckets: make(map[string]*bucketFloors)}
 	r.applied = s.applied
 	s.all = r.floor()
 	for name := range r.names() {
@@ -94,7 +96,7 @@ func readRelease010(t *testing.T, b []byte) *release010 {
 		}
 		s.buckets[name] = f
 	}
-	if r.bad || len(r.b) > 0 {
+	if !r.Done() {
 		t.Fatal("0.1.0 cannot read the snapshot")
 	}
 	return s
@@ -104,7 +106,7 @@ func (s *release010) appendSnapshot() []byte {
 	dst := s.all.append(binary.AppendUvarint([]byte{snapshotFormat}, s.applied))
 	dst = binary.AppendUvarint(dst, uint64(len(s.buckets)))
 	for _, name := range slices.Sorted(maps.Keys(s.buckets)) {
-		dst = s.buckets[name].append(appendName(dst, name))
+		dst = s.buckets[name].append(wire.AppendText(dst, name))
 	}
 	return dst
 }

@@ -12,9 +12,9 @@ import (
 	"rookery/internal/object"
 )
 
-// wire reads and writes the frames of one connection. One goroutine may read while
+// frameConn reads and writes the frames of one connection. One goroutine may read while
 // another one writes. abort may be called from any goroutine.
-type wire struct {
+type frameConn struct {
 	net.Conn          // TLS
 	raw      net.Conn // below TLS; closing it unblocks reads and writes at once
 	// clear reads objects' bytes that are sent outside of TLS; nil if all are in TLS.
@@ -42,7 +42,7 @@ func (d *data) fitting(room int) int {
 
 // readHeader reads a frame's header. It returns io.EOF if the other side closed the
 // connection between frames.
-func (w *wire) readHeader() (frameType, int, error) {
+func (w *frameConn) readHeader() (frameType, int, error) {
 	n, err := io.ReadFull(w, w.header[:])
 	switch {
 	case err != nil && n > 0:
@@ -55,7 +55,7 @@ func (w *wire) readHeader() (frameType, int, error) {
 
 // readPayload reads a payload into buf. t is the type in the frame's header; it fails
 // unless that is want.
-func (w *wire) readPayload(want, t frameType, length int, buf []byte) ([]byte, error) {
+func (w *frameConn) readPayload(want, t frameType, length int, buf []byte) ([]byte, error) {
 	if t != want {
 		return nil, fmt.Errorf("%w: type %d instead of %d", errFrame, t, want)
 	}
@@ -67,7 +67,7 @@ func (w *wire) readPayload(want, t frameType, length int, buf []byte) ([]byte, e
 }
 
 // readFrame reads a whole frame of type want into buf.
-func (w *wire) readFrame(want frameType, buf []byte) ([]byte, error) {
+func (w *frameConn) readFrame(want frameType, buf []byte) ([]byte, error) {
 	t, length, err := w.readHeader()
 	if err != nil {
 		return nil, err
@@ -76,7 +76,7 @@ func (w *wire) readFrame(want frameType, buf []byte) ([]byte, error) {
 }
 
 // beginData reads the CRCs of a data frame, which must have at most most bytes of data.
-func (w *wire) beginData(d *data, t frameType, length int, most int64) error {
+func (w *frameConn) beginData(d *data, t frameType, length int, most int64) error {
 	sums := d.sums[:sumsBytes]
 	d.each, d.piece, d.clear = pieceBytes, 0, t != frameData
 	if t == frameBlocks {
@@ -105,7 +105,7 @@ func (d *data) verify(read []byte) error {
 }
 
 // send writes whole frames within a time limit.
-func (w *wire) send(frames []byte, within time.Duration) error {
+func (w *frameConn) send(frames []byte, within time.Duration) error {
 	if err := w.SetWriteDeadline(time.Now().Add(within)); err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func (w *wire) send(frames []byte, within time.Duration) error {
 
 // abort closes the connection without a TLS close_notify. None is needed, because the
 // frames say what is complete.
-func (w *wire) abort() { w.raw.Close() }
+func (w *frameConn) abort() { w.raw.Close() }
 
 // noEOF turns io.EOF into io.ErrUnexpectedEOF, for a connection that is closed in the
 // middle of a frame or body.
