@@ -1,80 +1,82 @@
 # The benchmarks. The Makefile in the root includes this file.
 
+BENCH = CGO_ENABLED=0 go run ./bench
+
 .PHONY: bench
 bench: build ## Compare with nginx, Varnish and Traffic Server, and cold reads with S3 (ARGS='-only 4k,64k')
 	@bench/speed/install
-	CGO_ENABLED=0 go run ./bench/speed $(ARGS)
+	$(BENCH) speed $(ARGS)
 
 # Go optimises cmd/rookery and its packages for the functions that default.pgo shows as busy.
 .PHONY: profile
 profile: build ## Renew the CPU profile for which builds are optimised, in about three minutes
 	rm -rf bin/profiles && mkdir -p bin/profiles
-	CGO_ENABLED=0 go run ./bench/speed -profiles bin/profiles -rounds 2 -for 3s $(ARGS)
+	$(BENCH) speed -profiles bin/profiles -rounds 2 -for 3s $(ARGS)
 	go tool pprof -proto -output=cmd/rookery/default.pgo bin/profiles/*
 
 .PHONY: bench-traces
 bench-traces: build ## Replay data tools' requests straight to a simulated S3, cold and warm (ARGS='-dir DIR -only NAME')
-	CGO_ENABLED=0 go run ./bench/traces $(ARGS)
+	$(BENCH) traces $(ARGS)
 
 .PHONY: bench-ratio
 bench-ratio: ## Compare the hit ratios of memory and disk with simulated LRU, S3-FIFO, SIEVE and W-TinyLFU
-	CGO_ENABLED=0 go run ./bench/ratio $(ARGS)
+	$(BENCH) ratio $(ARGS)
 
 .PHONY: bench-hop
-bench-hop: build ## Compare hits through another node with hits at their owner
-	CGO_ENABLED=0 go run ./bench/hop $(ARGS)
+bench-hop: build ## Compare hits through another node with hits at their owner (the rows hop* of make bench)
+	$(BENCH) speed -only hop,hop-first,hop-clear $(ARGS)
 
 .PHONY: bench-store
-bench-store: ## Measure the store beside Pebble with inline values
-	CGO_ENABLED=0 go run ./bench/store $(ARGS)
+bench-store: ## Measure reads from the store (Go benchmarks; the comparison with Pebble is in docs/dev/architecture.md)
+	CGO_ENABLED=0 $(GOTEST) -run '^$$' -bench '^BenchmarkDisk' ./node
 
 .PHONY: bench-memory
 bench-memory: build ## Show that a node's memory stays within its bound under 200 slow readers
-	CGO_ENABLED=0 go run ./bench/memory $(ARGS)
+	$(BENCH) memory $(ARGS)
 
 .PHONY: bench-uploads
 bench-uploads: build ## Upload 200 objects of 64 MiB at once, and compare the processor time with nginx
-	CGO_ENABLED=0 go run ./bench/uploads $(ARGS)
+	$(BENCH) uploads $(ARGS)
 
 .PHONY: bench-herd
 bench-herd: build ## Show what 5,000 simultaneous cold reads of one object cost S3 and the nodes
-	CGO_ENABLED=0 go run ./bench/herd $(ARGS)
+	$(BENCH) herd $(ARGS)
 
 .PHONY: bench-skew
 bench-skew: build ## Show that one very popular key makes no node a bottleneck
-	CGO_ENABLED=0 go run ./bench/skew $(ARGS)
+	$(BENCH) skew $(ARGS)
 
 .PHONY: bench-lease
-bench-lease: ## Measure the cost of the lease and of purge marks for a hit, in paired rounds
-	CGO_ENABLED=0 go run ./bench/lease $(ARGS)
+bench-lease: ## Measure a hit without purge marks and with 10,000 (Go benchmarks)
+	CGO_ENABLED=0 $(GOTEST) -run '^$$' -bench '^BenchmarkHotHit4K' ./node
 
 .PHONY: bench-identity
 bench-identity: ## Measure the cost of a cached token for a hit, in paired rounds
-	CGO_ENABLED=0 go run ./bench/identity $(ARGS)
+	$(BENCH) identity $(ARGS)
 
 .PHONY: bench-savings
 bench-savings: build ## Compare the reported savings with the access logs, or with S3's count (ARGS='-trace FILE')
-	CGO_ENABLED=0 go run ./bench/savings $(ARGS)
+	$(BENCH) savings $(ARGS)
 
 .PHONY: bench-estimate
 bench-estimate: build ## Measure the CPU time and memory of rookery estimate for ten million lines
-	CGO_ENABLED=0 go run ./bench/estimate $(ARGS)
+	$(BENCH) estimate $(ARGS)
 
 .PHONY: bench-ledger
-bench-ledger: ## Measure the cost of the savings ledger for a hit, in paired rounds
-	CGO_ENABLED=0 go run ./bench/ledger $(ARGS)
+bench-ledger: ## Measure what the savings ledger needs to count a read (a Go benchmark)
+	CGO_ENABLED=0 $(GOTEST) -run '^$$' -bench '^BenchmarkCountRead$$' ./internal/savings
 
 .PHONY: bench-zones
 bench-zones: build ## Compare the settings of cluster.spread in three network namespaces, and lose one (root, iproute2, the kernel's netem)
-	CGO_ENABLED=0 go run ./bench/zones $(ARGS)
+	$(BENCH) zones $(ARGS)
 
 .PHONY: bench-regions
 bench-regions: build ## Compare ways to choose a replica in two and three regions, and let regions fail (ARGS='-only latency')
-	CGO_ENABLED=0 go run ./bench/regions $(ARGS)
+	$(BENCH) regions $(ARGS)
 
 .PHONY: bench-slow
 bench-slow: build ## Show that 2,000 slow connections do not slow down other clients
-	CGO_ENABLED=0 go run ./bench/slow $(ARGS)
+	$(BENCH) slow $(ARGS)
 
 .PHONY: bench-purge
 bench-purge: ## Measure the duration of a purge on three nodes with real disks, and the cost of purge marks for a lookup
@@ -82,7 +84,7 @@ bench-purge: ## Measure the duration of a purge on three nodes with real disks, 
 
 .PHONY: bench-parts
 bench-parts: build ## Compare a cold object read in parts with the same reads from the origin
-	CGO_ENABLED=0 go run ./bench/parts $(ARGS)
+	$(BENCH) parts $(ARGS)
 
 .PHONY: bench-scale
 bench-scale: ## Simulate the ring and the gossip of 10, 100 and 1,000 nodes

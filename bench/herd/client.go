@@ -1,4 +1,4 @@
-package main
+package herd
 
 import (
 	"bufio"
@@ -57,14 +57,14 @@ func (c *client) close() {
 	}
 }
 
-// run asks when it is released, and reads to the end. A slow reader that is ended
+// run sends its request when it is released, and reads to the end. A slow reader that is ended
 // by its context has not failed.
 func (c *client) run(ctx context.Context, release <-chan struct{}) {
 	stop := context.AfterFunc(ctx, func() { _ = c.conn.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
 	<-release
 	started := time.Now()
-	err := c.ask(ctx, started)
+	err := c.get(ctx, started)
 	c.took = time.Since(started)
 	switch {
 	case err == nil:
@@ -76,7 +76,7 @@ func (c *client) run(ctx context.Context, release <-chan struct{}) {
 	}
 }
 
-func (c *client) ask(ctx context.Context, started time.Time) error {
+func (c *client) get(ctx context.Context, started time.Time) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+c.address+c.path, nil)
 	if err != nil {
 		return err
@@ -97,8 +97,9 @@ func (c *client) ask(ctx context.Context, started time.Time) error {
 	c.first = time.Since(started)
 	defer response.Body.Close()
 	want := fmt.Sprintf("bytes %d-%d/%d", c.from, c.from+c.length-1, c.object.Size)
-	if response.StatusCode != http.StatusPartialContent || response.ContentLength != c.length || response.Header.Get("Content-Range") != want {
-		return fmt.Errorf("%s, %d bytes, Content-Range %q", response.Status, response.ContentLength, response.Header.Get("Content-Range"))
+	got := response.Header.Get("Content-Range")
+	if response.StatusCode != http.StatusPartialContent || response.ContentLength != c.length || got != want {
+		return fmt.Errorf("%s, %d bytes, Content-Range %q", response.Status, response.ContentLength, got)
 	}
 	return c.read(ctx, response.Body, make([]byte, size))
 }

@@ -1,4 +1,4 @@
-package main
+package herd
 
 import (
 	"context"
@@ -31,20 +31,20 @@ type found struct {
 	bytes      int64
 	failed     int
 	err        error   // of one of the failed clients
-	slowShare  float64 // lowest share of its pace that a slow reader received, since its first byte
+	slowShare  float64 // lowest share of its rate that a slow reader received, since its first byte
 	slowFailed error
-	asked      asked
+	origin     requestCounts
 }
 
 // newHerd plans a run. The random parts depend only on the seed.
 func newHerd(o options, object pattern.Object, slow int, all []*nodes.Process) *herd {
 	h := &herd{options: o, object: object, body: object.Bytes(0, object.Size)}
-	places := rand.New(rand.NewPCG(o.seed, o.seed))
+	offsets := rand.New(rand.NewPCG(o.seed, o.seed))
 	for n := range o.clients + slow {
 		length := o.pieceMiB * mib
 		c := &client{
 			address: all[n%len(all)].Client, path: pathOf(object), object: object, body: h.body,
-			from: places.Int64N(object.Size - length + 1), length: length,
+			from: offsets.Int64N(object.Size - length + 1), length: length,
 		}
 		if n < o.clients {
 			h.clients = append(h.clients, c)

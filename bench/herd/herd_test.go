@@ -1,4 +1,4 @@
-package main
+package herd
 
 import (
 	"io"
@@ -16,17 +16,17 @@ func TestVerdict(t *testing.T) {
 		"good":                  {func(*results) {}, ""},
 		"a client failed":       {func(r *results) { r.runs[0].failed, r.runs[0].err = 1, io.EOF }, "1 clients"},
 		"a slow reader failed":  {func(r *results) { r.runs[1].slowFailed = io.EOF }, "slow reader"},
-		"a slow reader starved": {func(r *results) { r.runs[1].slowShare = 0.5 }, "50 % of its pace"},
-		"bytes fetched twice":   {func(r *results) { r.runs[1].asked.sent++ }, "1.060 fetches for each byte"},
-		"a GET for the HEAD":    {func(r *results) { r.runs[0].asked.heads, r.runs[0].asked.unconditional = 0, 1 }, ""},
-		"two HEADs":             {func(r *results) { r.runs[0].asked.heads = 2 }, "2 HEADs"},
-		"no If-Match":           {func(r *results) { r.runs[0].asked.unconditional = 1 }, "without If-Match"},
+		"a slow reader starved": {func(r *results) { r.runs[1].slowShare = 0.5 }, "50 % of its rate"},
+		"bytes fetched twice":   {func(r *results) { r.runs[1].origin.sent++ }, "1.060 fetches for each byte"},
+		"a GET for the HEAD":    {func(r *results) { r.runs[0].origin.heads, r.runs[0].origin.unconditional = 0, 1 }, ""},
+		"two HEADs":             {func(r *results) { r.runs[0].origin.heads = 2 }, "2 HEADs"},
+		"no If-Match":           {func(r *results) { r.runs[0].origin.unconditional = 1 }, "without If-Match"},
 		"others slowed":         {func(r *results) { r.runs[1].took = 13 * time.Second }, "slowed the others"},
 		"too much memory":       {func(r *results) { r.nodes[0].peak++ }, "used 768 MiB"},
 	} {
-		asked := asked{heads: 1, gets: 20, sent: 105, distinct: 100}
+		counts := requestCounts{heads: 1, gets: 20, sent: 105, distinct: 100}
 		r := &results{
-			runs:  []found{{took: 10 * time.Second, asked: asked}, {took: 12 * time.Second, slow: 5, slowShare: 1, asked: asked}},
+			runs:  []found{{took: 10 * time.Second, origin: counts}, {took: 12 * time.Second, slow: 5, slowShare: 1, origin: counts}},
 			nodes: []state{{name: "rook-0", peak: 768 * mib}},
 		}
 		c.change(r)

@@ -1,4 +1,4 @@
-package main
+package herd
 
 import (
 	"bytes"
@@ -22,19 +22,19 @@ type counted struct {
 	body    []byte
 	fetches nodes.Fetches
 
-	mu    sync.Mutex
-	asked asked
+	mu       sync.Mutex
+	requests requestCounts
 }
 
-// asked counts the requests for one object.
-type asked struct {
+// requestCounts counts the requests for one object.
+type requestCounts struct {
 	heads, gets    int
 	sent, distinct int64 // bytes of bodies, and how many different ones they were
 	unconditional  int   // GETs without If-Match
 	wholeOrStrange int   // GETs whose Range is not one plain range
 }
 
-func (a asked) fetchesPerByte() float64 { return float64(a.sent) / float64(max(1, a.distinct)) }
+func (a requestCounts) fetchesPerByte() float64 { return float64(a.sent) / float64(max(1, a.distinct)) }
 
 func startOrigin(objects []pattern.Object) (s *origin, err error) {
 	s = &origin{objects: make(map[string]*counted)}
@@ -61,25 +61,25 @@ func (c *counted) count(r *http.Request) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if r.Method == http.MethodHead {
-		c.asked.heads++
+		c.requests.heads++
 		return
 	}
-	c.asked.gets++
+	c.requests.gets++
 	if r.Header.Get("If-Match") == "" {
-		c.asked.unconditional++
+		c.requests.unconditional++
 	}
 	var from, to int64
 	if _, err := fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-%d", &from, &to); err != nil {
-		c.asked.wholeOrStrange++
+		c.requests.wholeOrStrange++
 	}
 }
 
 // counts returns the counts of an object.
-func (s *origin) counts(object pattern.Object) asked {
+func (s *origin) counts(object pattern.Object) requestCounts {
 	c := s.objects[pathOf(object)]
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	a := c.asked
+	a := c.requests
 	a.sent, a.distinct = c.fetches.Bytes()
 	return a
 }

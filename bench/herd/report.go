@@ -1,4 +1,4 @@
-package main
+package herd
 
 import (
 	"fmt"
@@ -26,21 +26,24 @@ func (r *results) best(slow bool) (took time.Duration) {
 	return took
 }
 
-// minSlowShare is the lowest share of its pace that a slow reader must receive. Without any data it could
+// minSlowShare is the lowest share of its rate that a slow reader must receive. Without any data it could
 // not slow the other clients.
 const minSlowShare = 0.8
 
 // report prints the tables and reports whether the bars were met.
 func report(w io.Writer, o options, r *results) bool {
-	fmt.Fprintf(w, "%d clients at once over %d nodes, each %d MiB at a random place of a cold object of %d MiB (seed %d)\n\n",
+	fmt.Fprintf(w,
+		"%d clients at once over %d nodes, each %d MiB at a random offset of a cold object of %d MiB (seed %d)\n\n",
 		o.clients, o.nodes, o.pieceMiB, o.objectMiB, o.seed)
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "slow readers\tall served in\tMiB/s\tfirst byte p50\tp99\twhole p50\tp99\tfailed\tHEADs\tGETs\tdistinct MiB\tfetches for each byte")
+	fmt.Fprintln(table, "slow readers\tall served in\tMiB/s\tfirst byte p50\tp99\twhole p50\tp99\t"+
+		"failed\tHEADs\tGETs\tdistinct MiB\tfetches for each byte")
 	for _, f := range r.runs {
 		fmt.Fprintf(table, "%d\t%s\t%.0f\t%s\t%s\t%s\t%s\t%d\t%d\t%d\t%d\t%.3f\n",
-			f.slow, round(f.took), float64(f.bytes)/mib/f.took.Seconds(), round(quantile(f.first, .5)), round(quantile(f.first, .99)),
-			round(quantile(f.all, .5)), round(quantile(f.all, .99)), f.failed, f.asked.heads, f.asked.gets,
-			f.asked.distinct/mib, f.asked.fetchesPerByte())
+			f.slow, round(f.took), float64(f.bytes)/mib/f.took.Seconds(),
+			round(quantile(f.first, .5)), round(quantile(f.first, .99)),
+			round(quantile(f.all, .5)), round(quantile(f.all, .99)), f.failed, f.origin.heads, f.origin.gets,
+			f.origin.distinct/mib, f.origin.fetchesPerByte())
 	}
 	_ = table.Flush() // an error of standard output cannot be reported
 	fmt.Fprintln(w)
@@ -57,7 +60,8 @@ func report(w io.Writer, o options, r *results) bool {
 		fmt.Fprintln(w, "FAILED:", fault)
 	}
 	if len(faults) == 0 {
-		fmt.Fprintln(w, "ok: every byte is right, hardly any was fetched twice, slow readers slowed no client, and memory is within its limit")
+		fmt.Fprintln(w, "ok: every byte is right, hardly any was fetched twice, "+
+			"slow readers slowed no client, and memory is within its limit")
 	}
 	return len(faults) == 0
 }
@@ -72,17 +76,19 @@ func missedBars(o options, r *results) (faults []string) {
 		if f.slowFailed != nil {
 			miss("run %d: a slow reader: %v", n+1, f.slowFailed)
 		}
-		if f.asked.fetchesPerByte() > nodes.MaxFetchesPerByte {
-			miss("run %d: %.3f fetches for each byte, want at most %.2f", n+1, f.asked.fetchesPerByte(), nodes.MaxFetchesPerByte)
+		if f.origin.fetchesPerByte() > nodes.MaxFetchesPerByte {
+			miss("run %d: %.3f fetches for each byte, want at most %.2f",
+				n+1, f.origin.fetchesPerByte(), nodes.MaxFetchesPerByte)
 		}
-		if f.asked.heads+f.asked.unconditional != 1 { // the request that finds the object's version
-			miss("run %d: %d HEADs and %d GETs without If-Match, want 1 in all", n+1, f.asked.heads, f.asked.unconditional)
+		if f.origin.heads+f.origin.unconditional != 1 { // the request that finds the object's version
+			miss("run %d: %d HEADs and %d GETs without If-Match, want 1 in all",
+				n+1, f.origin.heads, f.origin.unconditional)
 		}
-		if f.asked.wholeOrStrange > 0 {
-			miss("run %d: %d GETs without a plain range", n+1, f.asked.wholeOrStrange)
+		if f.origin.wholeOrStrange > 0 {
+			miss("run %d: %d GETs without a plain range", n+1, f.origin.wholeOrStrange)
 		}
 		if f.slow > 0 && f.slowShare < minSlowShare {
-			miss("run %d: a slow reader had %.0f %% of its pace", n+1, 100*f.slowShare)
+			miss("run %d: a slow reader had %.0f %% of its rate", n+1, 100*f.slowShare)
 		}
 	}
 	without, with := r.best(false), r.best(true)

@@ -1,4 +1,4 @@
-package main
+package identity
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 // kinds are the kinds of objects in refused requests, with names of the same length. The node has the first
 // kind in memory. Only S3 has the second. The third does not exist, and the node has cached that.
 var kinds = [...]struct{ what, name string }{
-	{"cached", "cached-"}, {"uncached", "unread-"}, {"absent", rounds.Absent},
+	{"cached", "cached-"}, {"uncached", "unread-"}, {"absent", absentPrefix},
 }
 
 // mayDiffer is the highest allowed difference between two kinds, as a share of the cost of a cached one. The
@@ -28,16 +28,16 @@ func (l *load) fillDenied(ctx context.Context) error {
 		for kind, status := range map[int]int{0: http.StatusOK, 2: http.StatusNotFound} {
 			for range 2 {
 				path := deniedPath(kind, n)
-				answer, err := l.server.Ask(ctx, http.MethodGet, path, l.bearer(0))
+				response, err := l.server.send(ctx, http.MethodGet, path, l.bearer(0))
 				if err != nil {
 					return err
 				}
-				if answer.StatusCode != status {
-					return fmt.Errorf("%s: %d, want %d", path, answer.StatusCode, status)
+				if response.StatusCode != status {
+					return fmt.Errorf("%s: %d, want %d", path, response.StatusCode, status)
 				}
 			}
 		}
-		if err := l.server.Hit(ctx, deniedPath(0, n), l.bearer(0), l.options.bytes); err != nil {
+		if err := l.server.hit(ctx, deniedPath(0, n), l.bearer(0), l.options.bytes); err != nil {
 			return err
 		}
 	}
@@ -55,8 +55,9 @@ func (l *load) compareDenied(ctx context.Context) error {
 	var clock, processor [len(kinds)]rounds.Way
 	for kind := range kinds {
 		clock[kind] = func(context.Context) (float64, error) { return l.latency(ctx, kind) }
-		processor[kind] = rounds.Processor(l.server, func(ctx context.Context) error {
-			return rounds.Clients(l.options.clients, l.options.requests, func(n int) error { return l.refused(ctx, kind, n) })
+		processor[kind] = l.server.cpuTime(func(ctx context.Context) error {
+			send := func(n int) error { return l.refused(ctx, kind, n) }
+			return rounds.Clients(l.options.clients, l.options.requests, send)
 		})
 	}
 	fmt.Printf("%d rounds of %d refused requests, medians\n", l.options.rounds, l.options.requests)
@@ -93,9 +94,9 @@ func (l *load) latency(ctx context.Context, kind int) (float64, error) {
 // refused sends a request of subject 1 for an object of subject 0, which must be refused.
 func (l *load) refused(ctx context.Context, kind, n int) error {
 	path := deniedPath(kind, n%l.options.objects)
-	answer, err := l.server.Ask(ctx, http.MethodGet, path, l.bearer(1))
-	if err == nil && answer.StatusCode != http.StatusForbidden {
-		err = fmt.Errorf("%s: %d, want 403", path, answer.StatusCode)
+	response, err := l.server.send(ctx, http.MethodGet, path, l.bearer(1))
+	if err == nil && response.StatusCode != http.StatusForbidden {
+		err = fmt.Errorf("%s: %d, want 403", path, response.StatusCode)
 	}
 	return err
 }
@@ -104,12 +105,12 @@ func (l *load) refused(ctx context.Context, kind, n int) error {
 func (l *load) stillUnread(ctx context.Context) error {
 	for n := range l.options.objects {
 		path := deniedPath(1, n)
-		answer, err := l.server.Ask(ctx, http.MethodGet, path, l.bearer(0))
+		response, err := l.server.send(ctx, http.MethodGet, path, l.bearer(0))
 		if err != nil {
 			return err
 		}
-		if answer.Header.Get("X-Cache") != "MISS" {
-			return fmt.Errorf("%s: %d: %s, want a miss", path, answer.StatusCode, answer.Header.Get("X-Cache"))
+		if response.Header.Get("X-Cache") != "MISS" {
+			return fmt.Errorf("%s: %d: %s, want a miss", path, response.StatusCode, response.Header.Get("X-Cache"))
 		}
 	}
 	return nil
@@ -123,9 +124,11 @@ func reportDenied(unit string, scale float64, costs [][]float64) error {
 		differences := rounds.Differences(costs, kind, 0)
 		low, high := rounds.Interval(differences)
 		fmt.Printf("%-8s %8.2f %s, %+.2f %%, 95 %% confidence interval %+.2f to %+.2f %%\n", kinds[kind].what,
-			scale*rounds.Median(rounds.Column(costs, kind)), unit, 100*rounds.Median(differences)/base, 100*low/base, 100*high/base)
+			scale*rounds.Median(rounds.Column(costs, kind)), unit,
+			100*rounds.Median(differences)/base, 100*low/base, 100*high/base)
 		if low/base > mayDiffer || high/base < -mayDiffer {
-			failed = fmt.Errorf("refusals for %s objects differ from those for cached ones in %s", kinds[kind].what, unit)
+			failed = fmt.Errorf("refusals for %s objects differ from those for cached ones in %s",
+				kinds[kind].what, unit)
 		}
 	}
 	return failed

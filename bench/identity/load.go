@@ -1,4 +1,4 @@
-package main
+package identity
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 // load has the clients' requests.
 type load struct {
 	options options
-	server  *rounds.Server // its Lines are the tokens of the subjects
+	server  *process // its lines are the tokens of the subjects
 }
 
 // fill reads every object twice from both buckets, so that all later reads are hits.
@@ -21,29 +21,29 @@ func (l *load) fill(ctx context.Context) error {
 		for range 2 {
 			for n := range l.options.objects * l.options.subjects {
 				path, header := l.request(bucket, n)
-				answer, err := l.server.Ask(ctx, http.MethodGet, path, header)
+				response, err := l.server.send(ctx, http.MethodGet, path, header)
 				if err != nil {
 					return err
 				}
-				if answer.StatusCode != http.StatusOK || int64(len(answer.Body)) != l.options.bytes {
-					return fmt.Errorf("%s: %d, %d bytes", path, answer.StatusCode, len(answer.Body))
+				if response.StatusCode != http.StatusOK || int64(len(response.Body)) != l.options.bytes {
+					return fmt.Errorf("%s: %d, %d bytes", path, response.StatusCode, len(response.Body))
 				}
 			}
 		}
 	}
-	answer, err := l.server.Ask(ctx, http.MethodGet, "/"+guarded+"/0/0", nil)
-	if err == nil && answer.StatusCode != http.StatusForbidden {
-		err = fmt.Errorf("without a token: %d", answer.StatusCode)
+	response, err := l.server.send(ctx, http.MethodGet, "/"+guarded+"/0/0", nil)
+	if err == nil && response.StatusCode != http.StatusForbidden {
+		err = fmt.Errorf("without a token: %d", response.StatusCode)
 	}
 	return err
 }
 
 // hits returns rounds of hits in one of the buckets.
 func (l *load) hits(bucket string) rounds.Way {
-	return rounds.Processor(l.server, func(ctx context.Context) error {
+	return l.server.cpuTime(func(ctx context.Context) error {
 		return rounds.Clients(l.options.clients, l.options.requests, func(n int) error {
 			path, header := l.request(bucket, n)
-			return l.server.Hit(ctx, path, header, l.options.bytes)
+			return l.server.hit(ctx, path, header, l.options.bytes)
 		})
 	})
 }
@@ -54,9 +54,10 @@ func (l *load) request(bucket string, n int) (path string, header http.Header) {
 	if bucket == guarded {
 		header = l.bearer(subject)
 	}
-	return "/" + bucket + "/" + strconv.Itoa(subject) + "/" + strconv.Itoa(n/l.options.subjects%l.options.objects), header
+	name := strconv.Itoa(n / l.options.subjects % l.options.objects)
+	return "/" + bucket + "/" + strconv.Itoa(subject) + "/" + name, header
 }
 
 func (l *load) bearer(subject int) http.Header {
-	return http.Header{"Authorization": {"Bearer " + l.server.Lines[subject]}}
+	return http.Header{"Authorization": {"Bearer " + l.server.lines[subject]}}
 }

@@ -1,17 +1,15 @@
-package main
+package identity
 
 import (
 	"context"
 	"crypto/rand"
 	"crypto/rsa"
 	"errors"
-	"net/http"
 	"strconv"
 	"time"
 
 	gojwt "github.com/golang-jwt/jwt/v5"
 
-	"rookery/bench/rounds"
 	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/auth/jwt"
@@ -33,7 +31,8 @@ func guard(ctx context.Context, o options) (*auth.Guard, []string, error) {
 		return nil, nil, err
 	}
 	verifier, err := jwt.New(ctx, jwt.Options{Issuers: []jwt.Issuer{{
-		Name: "https://issuer.test", Algorithms: []string{"RS256"}, Audience: []string{"shop"}, Keys: []jwt.Key{{ID: "k", Value: &key.PublicKey}},
+		Name: "https://issuer.test", Algorithms: []string{"RS256"}, Audience: []string{"shop"},
+		Keys: []jwt.Key{{ID: "k", Value: &key.PublicKey}},
 	}}})
 	if err != nil {
 		return nil, nil, err
@@ -46,7 +45,8 @@ func guard(ctx context.Context, o options) (*auth.Guard, []string, error) {
 	tokens := make([]string, o.subjects)
 	for i := range tokens {
 		token := gojwt.NewWithClaims(gojwt.SigningMethodRS256, gojwt.MapClaims{
-			"iss": "https://issuer.test", "aud": "shop", "sub": strconv.Itoa(i), "exp": time.Now().Add(24 * time.Hour).Unix(),
+			"iss": "https://issuer.test", "aud": "shop", "sub": strconv.Itoa(i),
+			"exp":          time.Now().Add(24 * time.Hour).Unix(),
 			"realm_access": map[string]any{"roles": []string{"reader", "writer"}}, "email": "someone@example.test",
 		})
 		token.Header["kid"] = "k"
@@ -59,8 +59,11 @@ func guard(ctx context.Context, o options) (*auth.Guard, []string, error) {
 
 // serve runs a single node with a lease until the context ends. It prints the tokens.
 func serve(ctx context.Context, o options) (err error) {
-	of := node.Bucket{Origin: &rounds.Origin{Bytes: o.bytes}, Freshness: object.Freshness{Default: 24 * time.Hour, NotFound: 24 * time.Hour}}
-	n, err := rounds.Open(o.serve, map[string]node.Bucket{open: of, guarded: of})
+	of := node.Bucket{
+		Origin:    &origin{Bytes: o.bytes},
+		Freshness: object.Freshness{Default: 24 * time.Hour, NotFound: 24 * time.Hour},
+	}
+	n, err := openNode(o.serve, map[string]node.Bucket{open: of, guarded: of})
 	if err != nil {
 		return err
 	}
@@ -69,9 +72,10 @@ func serve(ctx context.Context, o options) (err error) {
 	if err != nil {
 		return err
 	}
-	core, err := gateway.New(gateway.Options{Reader: n.Node, Policy: gateway.Policy{Routes: []gateway.Route{{Bucket: open}, {Bucket: guarded, Guard: g}}}})
+	routes := []gateway.Route{{Bucket: open}, {Bucket: guarded, Guard: g}}
+	core, err := gateway.New(gateway.Options{Reader: n.Node, Policy: gateway.Policy{Routes: routes}})
 	if err != nil {
 		return err
 	}
-	return rounds.Serve(ctx, core, http.NewServeMux(), tokens...)
+	return serveGateway(ctx, core, tokens...)
 }

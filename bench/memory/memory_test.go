@@ -1,4 +1,4 @@
-package main
+package memory
 
 import (
 	"errors"
@@ -10,8 +10,8 @@ import (
 
 func TestVerdict(t *testing.T) {
 	o := options{clients: 2, rateMiB: 1, duration: 10 * time.Second, memoryMiB: 256, beyondMiB: 128, nodes: 1, diskMiB: 1}
-	paced := o
-	paced.originMiB = 1
+	throttled := o
+	throttled.originMiB = 1
 	within, above := []resident{{max: 384 * mib}}, []resident{{max: 384 * mib}, {max: 384*mib + 1}}
 	for name, c := range map[string]struct {
 		o      options
@@ -19,11 +19,11 @@ func TestVerdict(t *testing.T) {
 		read   readings
 		want   bool
 	}{
-		"within":                    {o, within, readings{bytes: 20 * mib}, true},
-		"one node above":            {o, above, readings{bytes: 20 * mib}, false},
-		"not served":                {o, within, readings{bytes: 17 * mib}, false},
-		"held up by a paced origin": {paced, within, readings{bytes: 17 * mib}, true},
-		"a reader failed":           {o, within, readings{bytes: 20 * mib, failed: 1, err: errors.New("wrong byte")}, false},
+		"within":                        {o, within, readings{bytes: 20 * mib}, true},
+		"one node above":                {o, above, readings{bytes: 20 * mib}, false},
+		"not served":                    {o, within, readings{bytes: 17 * mib}, false},
+		"held up by a throttled origin": {throttled, within, readings{bytes: 17 * mib}, true},
+		"a reader failed":               {o, within, readings{bytes: 20 * mib, failed: 1, err: errors.New("wrong byte")}, false},
 	} {
 		if got := report(io.Discard, c.o, c.memory, c.read, fetched{105, 100}); got != c.want {
 			t.Errorf("%s: %t, want %t", name, got, c.want)
@@ -37,7 +37,7 @@ func TestVerdict(t *testing.T) {
 func TestPace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
-		p := pace{bytesPerSecond: 1000, next: start}
+		p := throttle{bytesPerSecond: 1000, next: start}
 		read := func(n int) {
 			if err := p.wait(t.Context(), n); err != nil {
 				t.Fatal(err)

@@ -1,4 +1,4 @@
-package main
+package memory
 
 import (
 	"fmt"
@@ -13,7 +13,8 @@ const smallBytes = 64 << 10
 
 // largeAt returns the object of reader n.
 func (o *options) largeAt(n int) pattern.Object {
-	return pattern.Object{Bucket: bucket, Key: fmt.Sprintf("large-%03d", n%o.objects), Version: "1", Size: o.objectMiB * mib}
+	key := fmt.Sprintf("large-%03d", n%o.objects)
+	return pattern.Object{Bucket: bucket, Key: key, Version: "1", Size: o.objectMiB * mib}
 }
 
 // smallAt returns one of the objects that fill the hot set.

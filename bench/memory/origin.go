@@ -1,4 +1,4 @@
-package main
+package memory
 
 import (
 	"context"
@@ -13,12 +13,12 @@ import (
 // each read.
 type origin struct {
 	*nodes.Server
-	fetches map[string]*nodes.Fetches // by path
-	pace    pace
+	fetches  map[string]*nodes.Fetches // by path
+	throttle throttle
 }
 
 func startOrigin(o options) (s *origin, err error) {
-	s = &origin{fetches: map[string]*nodes.Fetches{}, pace: pace{bytesPerSecond: o.originMiB * mib}}
+	s = &origin{fetches: map[string]*nodes.Fetches{}, throttle: throttle{bytesPerSecond: o.originMiB * mib}}
 	objects := make(map[string]pattern.Object, o.objects+o.smalls())
 	for n := range o.objects {
 		objects[pathOf(o.largeAt(n))] = o.largeAt(n)
@@ -36,7 +36,7 @@ func startOrigin(o options) (s *origin, err error) {
 			return
 		}
 		body := s.fetches[r.URL.Path].Record(object.Reader(), object.Size)
-		nodes.ServeObject(w, r, object.Key, &pacedBody{ReadSeeker: body, ctx: r.Context(), origin: s})
+		nodes.ServeObject(w, r, object.Key, &throttledBody{ReadSeeker: body, ctx: r.Context(), origin: s})
 	}))
 	return s, err
 }
@@ -52,16 +52,16 @@ func (s *origin) fetched() (sum fetched) {
 	return sum
 }
 
-// pacedBody is the body of an answer, limited to the origin's pace.
-type pacedBody struct {
+// throttledBody is the body of an answer, limited to the origin's rate.
+type throttledBody struct {
 	io.ReadSeeker
 	ctx    context.Context
 	origin *origin
 }
 
-func (b *pacedBody) Read(p []byte) (int, error) {
+func (b *throttledBody) Read(p []byte) (int, error) {
 	n, err := b.ReadSeeker.Read(p)
-	if late := b.origin.pace.wait(b.ctx, n); late != nil {
+	if late := b.origin.throttle.wait(b.ctx, n); late != nil {
 		return 0, late
 	}
 	return n, err

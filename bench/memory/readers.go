@@ -1,4 +1,4 @@
-package main
+package memory
 
 import (
 	"context"
@@ -80,7 +80,10 @@ func streamAll(ctx context.Context, o options, address string) readings {
 	)
 	for n := range o.clients {
 		readers.Go(func() {
-			r := &reader{client: client, object: o.largeAt(n), address: address, pace: pace{bytesPerSecond: o.rateMiB * mib}}
+			r := &reader{
+				client: client, object: o.largeAt(n), address: address,
+				throttle: throttle{bytesPerSecond: o.rateMiB * mib},
+			}
 			err := r.read(ctx)
 			mu.Lock()
 			defer mu.Unlock()
@@ -102,16 +105,16 @@ func (r *readings) add(bytes int64, err error) {
 
 // reader is one slow client.
 type reader struct {
-	client  *http.Client
-	address string // of the node
-	object  pattern.Object
-	pace    pace
-	bytes   int64 // that were correct
+	client   *http.Client
+	address  string // of the node
+	object   pattern.Object
+	throttle throttle
+	bytes    int64 // that were correct
 }
 
 // read reads the object repeatedly until the context ends. It returns an error if a read fails before.
 func (r *reader) read(ctx context.Context) error {
-	r.pace.next = time.Now()
+	r.throttle.next = time.Now()
 	for {
 		err := r.readOnce(ctx)
 		if ctx.Err() != nil {
@@ -148,7 +151,7 @@ func (r *reader) readOnce(ctx context.Context) error {
 		}
 		at += int64(n)
 		r.bytes += int64(n)
-		if err := r.pace.wait(ctx, n); err != nil {
+		if err := r.throttle.wait(ctx, n); err != nil {
 			return err
 		}
 	}

@@ -1,4 +1,4 @@
-package main
+package memory
 
 import (
 	"fmt"
@@ -8,8 +8,8 @@ import (
 	"rookery/bench/nodes"
 )
 
-// minServed is the lowest share of the requested pace for a valid run. It does not apply to a run with
-// a paced origin, which may slow the readers.
+// minServed is the lowest share of the requested rate for a valid run. It does not apply to a run with
+// a throttled origin, which may slow the readers.
 const minServed = 0.9
 
 // report prints the table and reports whether the bar was met.
@@ -19,17 +19,19 @@ func report(w io.Writer, o options, memory []resident, read readings, from fetch
 	perByte := float64(from.sent) / float64(max(1, from.distinct))
 	fmt.Fprintf(w, "%d clients, %d objects of %d MiB, %g MiB/s each, %s, %d node(s), cache.memory %d MiB\n",
 		o.clients, o.objects, o.objectMiB, o.rateMiB, o.duration, o.nodes, o.memoryMiB)
-	fmt.Fprintf(w, "served %d MiB (%.1f MiB/s in all, %.2f by the slowest client), every byte checked; fetched %d MiB from the origin, each byte %.3f times\n\n",
+	fmt.Fprintf(w, "served %d MiB (%.1f MiB/s in all, %.2f by the slowest client), every byte checked; "+
+		"fetched %d MiB from the origin, each byte %.3f times\n\n",
 		read.bytes/mib, float64(read.bytes)/mib/seconds, float64(read.slowest)/mib/seconds, from.sent/mib, perByte)
 	ok := true
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "node\tresident at the end\tmost\tbar\tsamples\t")
 	for _, r := range memory {
-		verdict := "within"
+		outcome := "within"
 		if r.max > limit {
-			verdict, ok = "ABOVE", false
+			outcome, ok = "ABOVE", false
 		}
-		fmt.Fprintf(table, "%s\t%d MiB\t%d MiB\t%d MiB\t%d\t%s\n", r.name, r.last/mib, r.max/mib, limit/mib, r.samples, verdict)
+		fmt.Fprintf(table, "%s\t%d MiB\t%d MiB\t%d MiB\t%d\t%s\n",
+			r.name, r.last/mib, r.max/mib, limit/mib, r.samples, outcome)
 	}
 	_ = table.Flush() // an error of standard output cannot be reported
 	fmt.Fprintln(w)
@@ -39,7 +41,8 @@ func report(w io.Writer, o options, memory []resident, read readings, from fetch
 	}
 	served := float64(read.bytes) / (float64(o.clients) * o.rateMiB * mib * seconds)
 	if served < minServed && o.originMiB == 0 {
-		fmt.Fprintf(w, "FAILED: the clients were served at only %.0f %% of their pace, so the memory says nothing\n", 100*served)
+		fmt.Fprintf(w, "FAILED: the clients were served at only %.0f %% of their rate, so the memory says nothing\n",
+			100*served)
 		ok = false
 	}
 	if perByte > nodes.MaxFetchesPerByte && from.distinct < int64(o.nodes)*o.diskMiB*mib {

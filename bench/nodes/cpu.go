@@ -11,7 +11,8 @@ import (
 func CPU(pid int) (time.Duration, error) {
 	const scheduler = 2 // the scheduler's own clock, in nanoseconds
 	var used unix.Timespec
-	if err := unix.ClockGettime(int32(^pid<<3|scheduler), &used); err != nil { // as clock_getcpuclockid(3) numbers the clocks
+	// The number of the clock is formed as in clock_getcpuclockid(3).
+	if err := unix.ClockGettime(int32(^pid<<3|scheduler), &used); err != nil {
 		return 0, fmt.Errorf("CPU time of process %d: %w", pid, err)
 	}
 	return time.Duration(used.Nano()), nil

@@ -133,11 +133,13 @@ admin: {address: 127.0.0.1, port: %s, token: bench}
 cache: {memory: %dMiB, disk: %dMiB}
 log: {%s}
 buckets:
-%s`, n.Name, filepath.Join(o.Dir, n.Name), port(n.Client), server, port(n.Admin), o.MemoryMiB, o.DiskMiB, log, o.Buckets)
+%s`, n.Name, filepath.Join(o.Dir, n.Name), port(n.Client), server, port(n.Admin),
+		o.MemoryMiB, o.DiskMiB, log, o.Buckets)
 }
 
 func (n *Process) clusterConfig(o Options, first, key string) string {
-	return fmt.Sprintf("cluster: {bind: %q, peer_bind: %q, join: [%q], gossip_key: %q, expect: %d, %s}\n", n.gossip, n.peer, first, key, o.Nodes, o.Cluster)
+	return fmt.Sprintf("cluster: {bind: %q, peer_bind: %q, join: [%q], gossip_key: %q, expect: %d, %s}\n",
+		n.gossip, n.peer, first, key, o.Nodes, o.Cluster)
 }
 
 // file returns the path of the node's configuration.

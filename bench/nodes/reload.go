@@ -17,7 +17,8 @@ func (n *Process) ReloadBuckets(ctx context.Context, buckets string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(file, []byte(strings.Replace(string(text), n.options.Buckets, buckets, 1)), 0o600); err != nil {
+	changed := strings.Replace(string(text), n.options.Buckets, buckets, 1)
+	if err := os.WriteFile(file, []byte(changed), 0o600); err != nil {
 		return err
 	}
 	n.options.Buckets = buckets

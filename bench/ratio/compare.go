@@ -1,6 +1,7 @@
-package main
+package ratio
 
 import (
+	"context"
 	"fmt"
 	"io"
 )
@@ -20,7 +21,7 @@ type comparison struct {
 	disk       []figures
 }
 
-func compare(l *load, dir string) (*comparison, error) {
+func compare(ctx context.Context, l *load, dir string) (*comparison, error) {
 	c := &comparison{load: l, policies: make([][]figures, len(policies))}
 	distinct := l.distinct()
 	for _, share := range shares {
@@ -29,11 +30,11 @@ func compare(l *load, dir string) (*comparison, error) {
 		for i, p := range policies {
 			c.policies[i] = append(c.policies[i], simulate(l, p.make(capacity)))
 		}
-		memory, err := runMemory(l, dir, capacity)
+		memory, err := runMemory(ctx, l, dir, capacity)
 		if err != nil {
 			return nil, fmt.Errorf("memory: %w", err)
 		}
-		disk, err := runDisk(l, dir, capacity)
+		disk, err := runDisk(ctx, l, dir, capacity)
 		if err != nil {
 			return nil, fmt.Errorf("disk: %w", err)
 		}
@@ -57,7 +58,8 @@ func (c *comparison) bar(n int) float64 {
 
 // print writes the table and reports whether both tiers meet the bar at every capacity.
 func (c *comparison) print(w io.Writer) bool {
-	fmt.Fprintf(w, "\n%s: %d requests, %d objects, %.1f MB\n", c.load.name, len(c.load.requests), len(c.load.sizes), float64(c.load.distinct())/1e6)
+	fmt.Fprintf(w, "\n%s: %d requests, %d objects, %.1f MB\n",
+		c.load.name, len(c.load.requests), len(c.load.sizes), float64(c.load.distinct())/1e6)
 	fmt.Fprintf(w, "%-26s", "capacity")
 	for n, share := range shares {
 		fmt.Fprintf(w, "%24s", fmt.Sprintf("%d %% = %.1f MB", share, float64(c.capacities[n])/1e6))
@@ -85,20 +87,20 @@ func (c *comparison) print(w io.Writer) bool {
 	return memory && disk
 }
 
-// row writes the ratios of one cache. If judged is true, it also checks the bar and reports whether the cache
+// row writes the ratios of one cache. If hasBar is true, it also checks the bar and reports whether the cache
 // meets it at all capacities.
-func (c *comparison) row(w io.Writer, name string, all []figures, judged bool) bool {
+func (c *comparison) row(w io.Writer, name string, all []figures, hasBar bool) bool {
 	ok := true
 	fmt.Fprintf(w, "%-26s", name)
 	for n, f := range all {
-		verdict := ""
-		if judged {
-			verdict = "ok"
+		outcome := ""
+		if hasBar {
+			outcome = "ok"
 			if f.objectRatio() < c.bar(n) {
-				verdict, ok = "MISSED", false
+				outcome, ok = "MISSED", false
 			}
 		}
-		fmt.Fprintf(w, "%10.2f%7.2f %-6s", f.objectRatio(), f.byteRatio(), verdict)
+		fmt.Fprintf(w, "%10.2f%7.2f %-6s", f.objectRatio(), f.byteRatio(), outcome)
 	}
 	fmt.Fprintln(w)
 	return ok

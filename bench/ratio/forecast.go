@@ -1,6 +1,7 @@
-package main
+package ratio
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"math"
@@ -13,7 +14,7 @@ const maxWrong = 2.0
 
 // compareForecasts runs a load through the disk tier with each of shares, and compares what the store predicts
 // for other capacities with a full simulation of the same policy. It reports whether all are close enough.
-func compareForecasts(w io.Writer, l *load, dir string) (bool, error) {
+func compareForecasts(ctx context.Context, w io.Writer, l *load, dir string) (bool, error) {
 	ok := true
 	fmt.Fprintf(w, "\n%s: hit ratio in %%, predicted and fully simulated\n%-20s", l.name, "disk")
 	for _, factor := range forecast.Factors {
@@ -23,7 +24,7 @@ func compareForecasts(w io.Writer, l *load, dir string) (bool, error) {
 	for _, share := range shares {
 		capacity := l.distinct() * share / 100
 		f := forecast.New(capacity*diskScale(l, capacity), nil)
-		measured, err := runObservedDisk(l, dir, capacity, f.Read)
+		measured, err := runObservedDisk(ctx, l, dir, capacity, f.Read)
 		if err != nil {
 			return false, err
 		}
@@ -32,11 +33,11 @@ func compareForecasts(w io.Writer, l *load, dir string) (bool, error) {
 		for i, factor := range forecast.Factors {
 			predicted := 100 * (1 - counts.Misses[i]/counts.Reads)
 			full := simulate(l, newS3FIFO(int64(factor*float64(capacity)))).objectRatio()
-			verdict := ""
+			outcome := ""
 			if math.Abs(predicted-full) > maxWrong {
-				verdict, ok = "!", false
+				outcome, ok = "!", false
 			}
-			fmt.Fprintf(w, "%18s", fmt.Sprintf("%.1f %.1f%s", predicted, full, verdict))
+			fmt.Fprintf(w, "%18s", fmt.Sprintf("%.1f %.1f%s", predicted, full, outcome))
 		}
 		fmt.Fprintf(w, "%12.1f\n", measured.objectRatio())
 	}

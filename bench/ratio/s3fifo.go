@@ -1,4 +1,4 @@
-package main
+package ratio
 
 import "container/list"
 

@@ -1,6 +1,7 @@
-package main
+package ratio
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -42,12 +43,15 @@ func simulate(l *load, p policy) figures {
 }
 
 // runMemory runs a load through the hot set of a store with this capacity, multiplied by the scale.
-func runMemory(l *load, dir string, capacity int64) (figures, error) {
+func runMemory(ctx context.Context, l *load, dir string, capacity int64) (figures, error) {
 	f := figures{scale: scaleFor(capacity, minMemory, store.HotMax/slices.Max(l.sizes))}
 	err := withStore(dir, store.Options{Capacity: 64 << 20, HotBytes: capacity * f.scale}, func(s *store.Store) error {
 		t := newStoredObjects(l, f.scale)
 		onDisk := make([]bool, len(l.sizes)) // as in a node, an object comes from S3 first, and from the disk later
 		for _, id := range l.requests {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
 			_, hit := s.Hot(t.keys[id])
 			f.count(hit, l.sizes[id])
 			if !hit && (!onDisk[id] || s.IsWorthHot(t.keys[id], &t.infos[id])) {
@@ -91,18 +95,26 @@ func diskScale(l *load, capacity int64) int64 {
 }
 
 // runDisk runs a load through the disk tier of a store with this capacity, multiplied by the scale.
-func runDisk(l *load, dir string, capacity int64) (figures, error) {
-	return runObservedDisk(l, dir, capacity, nil)
+func runDisk(ctx context.Context, l *load, dir string, capacity int64) (figures, error) {
+	return runObservedDisk(ctx, l, dir, capacity, nil)
 }
 
 // runObservedDisk is runDisk with the store's option OnRead, which may be nil.
-func runObservedDisk(l *load, dir string, capacity int64, onRead func(hash uint64, bytes int, stored bool)) (figures, error) {
+func runObservedDisk(
+	ctx context.Context, l *load, dir string, capacity int64, onRead func(hash uint64, bytes int, stored bool),
+) (figures, error) {
 	f := figures{scale: diskScale(l, capacity)}
 	capacity *= f.scale
-	opt := store.Options{Capacity: capacity, SegmentBytes: min(capacity/diskSegments, maxSegment), IndexMemory: 4 << 20, OnRead: onRead}
+	opt := store.Options{
+		Capacity: capacity, SegmentBytes: min(capacity/diskSegments, maxSegment),
+		IndexMemory: 4 << 20, OnRead: onRead,
+	}
 	err := withStore(dir, opt, func(s *store.Store) error {
 		t := newStoredObjects(l, f.scale)
 		for _, id := range l.requests {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
 			hit := t.read(s, id)
 			f.count(hit, l.sizes[id])
 			if hit {
@@ -153,7 +165,8 @@ func newStoredObjects(l *load, scale int64) *storedObjects {
 		t.keys = append(t.keys, object.Key{Bucket: "ratio", Name: fmt.Sprintf("object/%d", id)})
 		t.infos = append(t.infos, object.Info{
 			Version: object.VersionOf(etag, size), Size: size, ETag: etag, LastModified: time.Unix(1_600_000_000, 0),
-			Header: []object.Field{{Name: "Content-Type", Value: "application/octet-stream"}}, Validated: time.Unix(1_700_000_000, 0),
+			Header:    []object.Field{{Name: "Content-Type", Value: "application/octet-stream"}},
+			Validated: time.Unix(1_700_000_000, 0),
 		})
 	}
 	return t

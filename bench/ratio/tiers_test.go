@@ -1,6 +1,7 @@
-package main
+package ratio
 
 import (
+	"context"
 	"encoding/csv"
 	"slices"
 	"strings"
@@ -10,8 +11,8 @@ import (
 // In a tier with room for all objects, each object misses once.
 func TestTiersKeepAllObjects(t *testing.T) {
 	l := &load{sizes: []int64{1000, 2000, 3000}, requests: []int{0, 1, 0, 0, 2, 1}}
-	for name, run := range map[string]func(*load, string, int64) (figures, error){"memory": runMemory, "disk": runDisk} {
-		f, err := run(l, t.TempDir(), 16<<20)
+	for name, run := range map[string]func(context.Context, *load, string, int64) (figures, error){"memory": runMemory, "disk": runDisk} {
+		f, err := run(t.Context(), l, t.TempDir(), 16<<20)
 		if err != nil {
 			t.Fatal(err)
 		}

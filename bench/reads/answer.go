@@ -11,16 +11,16 @@ import (
 	"rookery/internal/pattern"
 )
 
-// Class is what became of a request.
+// Class is the outcome of a request.
 type Class int
 
 // The classes.
 const (
 	Whole  Class = iota // exactly the right bytes, of one version
-	Status              // an answer that says that it is an error
-	Broken              // no answer, or one that the client knows to be cut off
+	Status              // an error status
+	Broken              // no response, or one that is visibly cut off
 	Wrong               // a byte, a range or a version that is not right
-	Short               // fewer bytes than there are, and it looks complete
+	Short               // too few bytes in a response that looks complete
 )
 
 // String returns the name of the class.
@@ -28,7 +28,7 @@ func (c Class) String() string {
 	return [...]string{"whole", "error answer", "broken", "WRONG", "SHORT"}[c]
 }
 
-// Want is one request and what may answer it.
+// Want is a request, with the versions that are a correct response.
 type Want struct {
 	Path     string
 	From, To int64
@@ -45,9 +45,9 @@ func (w Want) header() string {
 	return fmt.Sprintf("bytes=%d-%d", w.From, w.To-1)
 }
 
-// clientPatience is how long a client waits for its answer: as long as the SDKs of S3 do
-// by default. How long answers take is in the table, and held to bars of its own.
-const clientPatience = time.Minute
+// clientTimeout is how long a client waits for its response, as the SDKs of S3 do by default.
+// Callers check the latencies against bars of their own.
+const clientTimeout = time.Minute
 
 // Sender sends requests to a cluster.
 type Sender interface {
@@ -55,7 +55,7 @@ type Sender interface {
 	Send(ctx context.Context, path, byteRange string) Try
 }
 
-// Try is how a request went: where it was sent, and whether it was. The receiver closes the body.
+// Try is the result of sending a request. The receiver closes the body.
 type Try struct {
 	Node     int // -1 if no node took it, or it is not known
 	Response *http.Response
@@ -63,10 +63,10 @@ type Try struct {
 	Resent   bool // net/http sent it again by itself when a kept connection broke
 }
 
-// Ask sends a request and checks each byte of the answer. It returns the node
-// that answered, -1 if none did, and what is not right.
+// Ask sends a request and checks each byte of the answer. It returns the outcome, the node that
+// answered (-1 if none did), and an error that describes any fault.
 func Ask(ctx context.Context, s Sender, w Want) (Class, int, error) {
-	ctx, cancel := context.WithTimeout(ctx, clientPatience)
+	ctx, cancel := context.WithTimeout(ctx, clientTimeout)
 	defer cancel()
 	t := s.Send(ctx, w.Path, w.header())
 	if t.Err != nil {
@@ -80,7 +80,7 @@ func Ask(ctx context.Context, s Sender, w Want) (Class, int, error) {
 	return c, t.Node, err
 }
 
-// Judge reads an answer to its end.
+// Judge reads a response to its end, and returns its class.
 func Judge(r *http.Response, w Want) (Class, error) {
 	expected := http.StatusOK
 	if w.ranged() {
@@ -92,7 +92,8 @@ func Judge(r *http.Response, w Want) (Class, error) {
 	case r.StatusCode != expected:
 		return Wrong, fmt.Errorf("%s, want %d", r.Status, expected)
 	}
-	if got, want := r.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-%d/%d", w.From, w.To-1, w.Size); w.ranged() && got != want {
+	got, want := r.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-%d/%d", w.From, w.To-1, w.Size)
+	if w.ranged() && got != want {
 		return Wrong, fmt.Errorf("range %q, want %q", got, want)
 	}
 	o, ok := w.Version(r.Header.Get("ETag"))

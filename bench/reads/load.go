@@ -70,7 +70,7 @@ func (l *Load) End() []Sample {
 
 const sweepers = 16
 
-// Sweep asks once for each, with some clients one after the other.
+// Sweep sends each request once, with a few clients in parallel.
 func Sweep(ctx context.Context, s Sender, all []Want) []Sample {
 	l := &Load{began: time.Now(), stop: func() {}}
 	next := make(chan Want)

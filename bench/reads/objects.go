@@ -23,7 +23,7 @@ const (
 )
 
 // Catalogue is the objects of one fault, and which of their bytes have been
-// asked for. One goroutine picks at a time.
+// requested. One goroutine picks at a time.
 type Catalogue struct {
 	name         string
 	small, large []pattern.Object
@@ -43,10 +43,12 @@ func NewCatalogue(name string, smalls, larges int, seed uint64) *Catalogue {
 	c := &Catalogue{name: name, random: rand.New(rand.NewPCG(seed, 0)), touched: map[piece]int64{}}
 	c.popular = rand.NewZipf(c.random, zipfS, 1, uint64(smalls-1))
 	for i := range smalls {
-		c.small = append(c.small, pattern.Object{Bucket: Bucket, Key: fmt.Sprintf("%s/small/%d", name, i), Size: SmallBytes})
+		key := fmt.Sprintf("%s/small/%d", name, i)
+		c.small = append(c.small, pattern.Object{Bucket: Bucket, Key: key, Size: SmallBytes})
 	}
 	for i := range larges {
-		c.large = append(c.large, pattern.Object{Bucket: Bucket, Key: fmt.Sprintf("%s/large/%d", name, i), Size: largeBytes})
+		key := fmt.Sprintf("%s/large/%d", name, i)
+		c.large = append(c.large, pattern.Object{Bucket: Bucket, Key: key, Size: largeBytes})
 	}
 	return c
 }
@@ -107,8 +109,7 @@ func PathOf(o pattern.Object) string {
 	return (&url.URL{Path: "/" + o.Bucket + "/" + o.Key}).EscapedPath()
 }
 
-// Owned is how many of the bytes that have been asked for a node owns when all
-// nodes are there.
+// Owned returns how many of the requested bytes a node owns in a ring of the given nodes.
 func (c *Catalogue) Owned(nodes []string, node string) int64 {
 	all, sum := ring.Build(nodes), int64(0)
 	for p, bytes := range c.touched {
@@ -137,7 +138,7 @@ func (c *Catalogue) Moved(before, after []string) int64 {
 	return sum
 }
 
-// Distinct is how many bytes the origin must send for what has been asked.
+// Distinct returns how many bytes the origin must send for the requests so far.
 func (c *Catalogue) Distinct() int64 {
 	sum := int64(0)
 	for _, bytes := range c.touched {

@@ -1,4 +1,4 @@
-package main
+package regions
 
 import (
 	"context"
@@ -61,7 +61,8 @@ func (c *changes) end() (checked, older int) {
 }
 
 func object(i, version int) pattern.Object {
-	return pattern.Object{Bucket: bucket, Key: fmt.Sprintf("changing/%d", i), Version: strconv.Itoa(version), Size: changingBytes}
+	key := fmt.Sprintf("changing/%d", i)
+	return pattern.Object{Bucket: bucket, Key: key, Version: strconv.Itoa(version), Size: changingBytes}
 }
 
 // write puts the next version of an object.
@@ -91,7 +92,8 @@ func (c *changes) writeAll(ctx context.Context) {
 
 func (c *changes) purge(ctx context.Context, i int) error {
 	order := strings.NewReader(fmt.Sprintf(`{"bucket": "b", "key": "changing/%d", "wait": "10s"}`, i))
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+c.w.node.Admin+"/admin/cache/purge", order)
+	url := "http://" + c.w.node.Admin + "/admin/cache/purge"
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, order)
 	if err != nil {
 		return err
 	}
@@ -124,11 +126,14 @@ func (c *changes) read(ctx context.Context, i int) {
 	least := c.least[i]
 	c.mu.Unlock()
 	version := 0
-	class, _, _ := reads.Ask(ctx, c.w, reads.Want{Path: "/b/" + object(i, 1).Key, To: changingBytes, Size: changingBytes, Version: func(etag string) (pattern.Object, bool) {
-		o, ok := c.w.version(etag)
-		version, _ = strconv.Atoi(o.Version) // of a version that write has made
-		return o, ok
-	}})
+	class, _, _ := reads.Ask(ctx, c.w, reads.Want{
+		Path: "/b/" + object(i, 1).Key, To: changingBytes, Size: changingBytes,
+		Version: func(etag string) (pattern.Object, bool) {
+			o, ok := c.w.version(etag)
+			version, _ = strconv.Atoi(o.Version) // of a version that write has made
+			return o, ok
+		},
+	})
 	if class != reads.Whole {
 		return
 	}

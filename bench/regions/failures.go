@@ -1,4 +1,4 @@
-package main
+package regions
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"rookery/bench/harness"
 	"rookery/bench/nodes"
 	"rookery/bench/reads"
 	"rookery/internal/s3test"
@@ -34,12 +35,17 @@ func failures() (all []failure) {
 	kinds := []failure{
 		{"stopped", 0, func(r *region) error { return r.link.stop() }, func(r *region) error { return r.link.start() }},
 		{"hung", 0, on(func(r *region) { r.link.hang(true) }), on(func(r *region) { r.link.hang(false) })},
-		{"answers 503", 0, on(func(r *region) { r.s3.Everything(&s3test.Step{Status: 503, Code: "SlowDown"}) }), on(func(r *region) { r.s3.Everything(nil) })},
+		{
+			"answers 503", 0,
+			on(func(r *region) { r.s3.Everything(&s3test.Step{Status: 503, Code: "SlowDown"}) }),
+			on(func(r *region) { r.s3.Everything(nil) }),
+		},
 		{"ten times slower", 0, on(func(r *region) { r.link.slow(10) }), on(func(r *region) { r.link.slow(0.1) })},
 	}
 	for _, region := range []int{2, 0} {
 		for _, f := range kinds {
-			if f.region = region; region != 0 || f.name != "ten times slower" { // the first one still says what is current
+			// Reads cannot avoid a slow first replica, because it still confirms which version is current.
+			if f.region = region; region != 0 || f.name != "ten times slower" {
 				all = append(all, f)
 			}
 		}
@@ -49,7 +55,9 @@ func failures() (all []failure) {
 
 // fail lets one region after the other fail.
 func fail(ctx context.Context, o options) (met bool, err error) {
-	fmt.Printf("\n| region | failure | reads go elsewhere after | back after | failed reads | wrong bytes | versions that go back | bars: %v, %v, 0, 0 |\n|---|---|---|---|---|---|---|---|\n", mostOver, mostBack)
+	fmt.Println()
+	table.Head("region", "failure", "reads go elsewhere after", "back after", "failed reads", "wrong bytes",
+		"versions that go back", fmt.Sprintf("bars: %v, %v, 0, 0", mostOver, mostBack))
 	met = true
 	err = use(ctx, o, "latency", []time.Duration{120e6, 40e6, 5e6}, func(w *world) error {
 		for _, f := range failures() {
@@ -58,8 +66,10 @@ func fail(ctx context.Context, o options) (met bool, err error) {
 				return err
 			}
 			ok := r.over <= mostOver && r.back <= mostBack && r.wrong == 0 && r.older == 0
-			fmt.Printf("| %s | %s | %.1f s | %.1f s | %d of %d | %d | %d of %d | %s |\n", w.regions[f.region].name, f.name,
-				r.over.Seconds(), r.back.Seconds(), r.failed, r.reads, r.wrong, r.older, r.checked, word(ok))
+			table.Row(w.regions[f.region].name, f.name,
+				fmt.Sprintf("%.1f s", r.over.Seconds()), fmt.Sprintf("%.1f s", r.back.Seconds()),
+				fmt.Sprintf("%d of %d", r.failed, r.reads), fmt.Sprint(r.wrong),
+				fmt.Sprintf("%d of %d", r.older, r.checked), harness.Outcome(ok))
 			met = met && ok
 		}
 		return nil
@@ -96,7 +106,9 @@ func (w *world) suffer(ctx context.Context, o options, f failure) (r result, err
 }
 
 // stage lets the region fail, and work again. It returns when the failure began.
-func (w *world) stage(ctx context.Context, o options, f failure, load *reads.Load, r *result) (began time.Duration, err error) {
+func (w *world) stage(
+	ctx context.Context, o options, f failure, load *reads.Load, r *result,
+) (began time.Duration, err error) {
 	target, half := w.regions[f.region], int(float64(o.perSecond)*sampling.Seconds()/2)
 	if err := nodes.Pause(ctx, warmUp); err != nil {
 		return 0, err

@@ -1,4 +1,4 @@
-package main
+package regions
 
 import (
 	"context"
@@ -35,7 +35,10 @@ type link struct {
 }
 
 func newLink(to string, rtt time.Duration, rate float64) (*link, error) {
-	l := &link{to: to, rtt: rtt, rate: rate, address: "127.0.0.1:0", open: map[net.Conn]struct{}{}, works: make(chan struct{})}
+	l := &link{
+		to: to, rtt: rtt, rate: rate, address: "127.0.0.1:0",
+		open: map[net.Conn]struct{}{}, works: make(chan struct{}),
+	}
 	close(l.works)
 	return l, l.start()
 }

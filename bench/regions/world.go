@@ -1,4 +1,4 @@
-package main
+package regions
 
 import (
 	"context"
@@ -64,7 +64,10 @@ func (w *world) close() (err error) {
 
 // use starts a node that reads from regions with these round trips, the first replica first.
 func use(ctx context.Context, o options, routing string, rtts []time.Duration, measure func(*world) error) (err error) {
-	w := &world{client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 200}}, versions: map[string]pattern.Object{}}
+	w := &world{
+		client:   &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 200}},
+		versions: map[string]pattern.Object{},
+	}
 	defer func() { err = errors.Join(err, w.close()) }()
 	for _, rtt := range rtts {
 		if err := w.addRegion(rtt); err != nil {
@@ -73,11 +76,14 @@ func use(ctx context.Context, o options, routing string, rtts []time.Duration, m
 	}
 	var replicas []string
 	for _, r := range w.regions[1:] {
-		replicas = append(replicas, fmt.Sprintf("{name: %s, bucket: b, endpoint: \"http://%s\", anonymous: true}", r.name, r.link.address))
+		const form = `{name: %s, bucket: b, endpoint: "http://%s", anonymous: true}`
+		replicas = append(replicas, fmt.Sprintf(form, r.name, r.link.address))
 	}
-	buckets := fmt.Sprintf("  - name: b\n    s3: {bucket: b, endpoint: \"http://%s\", anonymous: true, routing: %s, replicas: [%s]}\n",
+	buckets := fmt.Sprintf("  - name: b\n"+
+		"    s3: {bucket: b, endpoint: \"http://%s\", anonymous: true, routing: %s, replicas: [%s]}\n",
 		w.regions[0].link.address, routing, strings.Join(replicas, ", "))
-	return nodes.Use(ctx, nodes.Options{Program: o.rookery, Nodes: 1, Buckets: buckets, MemoryMiB: 256, DiskMiB: 4096}, func(all []*nodes.Process) error {
+	cluster := nodes.Options{Program: o.binary, Nodes: 1, Buckets: buckets, MemoryMiB: 256, DiskMiB: 4096}
+	return nodes.Use(ctx, cluster, func(all []*nodes.Process) error {
 		w.node = all[0]
 		defer w.client.CloseIdleConnections()
 		return measure(w)
@@ -107,14 +113,16 @@ var sizes = [...]int64{64 << 10, 256 << 10, 1 << 20}
 // next returns the read of an object that nobody has read yet.
 func (w *world) next() reads.Want {
 	w.cold++
-	o := pattern.Object{Bucket: bucket, Key: fmt.Sprintf("cold/%06d", w.cold), Version: "1", Size: sizes[w.cold%len(sizes)]}
+	key := fmt.Sprintf("cold/%06d", w.cold)
+	o := pattern.Object{Bucket: bucket, Key: key, Version: "1", Size: sizes[w.cold%len(sizes)]}
 	w.put(o, w.regions...)
 	return reads.Want{Path: "/b/" + o.Key, To: o.Size, Size: o.Size, Version: w.version}
 }
 
 // Send implements reads.Sender.
 func (w *world) Send(ctx context.Context, path, byteRange string) reads.Try {
-	response, sent, err := reads.Get(ctx, w.client, "http://"+w.node.Client+path, byteRange) //nolint:bodyclose // the receiver closes it
+	url := "http://" + w.node.Client + path
+	response, sent, err := reads.Get(ctx, w.client, url, byteRange) //nolint:bodyclose // the receiver closes it
 	return reads.Try{Response: response, Err: err, Resent: sent > 1}
 }
 

@@ -1,6 +1,5 @@
 // Package rounds measures small differences between ways to do the same. It alternates between them in many
-// short rounds, so that other programs on the machine affect all ways equally. It can also run a single node
-// in a process of its own.
+// short rounds, so that other programs on the machine affect all ways equally.
 package rounds
 
 import (
@@ -47,21 +46,6 @@ func Clients(clients, requests int, send func(n int) error) error {
 	}
 	all.Wait()
 	return errors.Join(errs...)
-}
-
-// Processor returns a Way whose cost is the server's CPU time in seconds.
-func Processor(s *Server, round func(ctx context.Context) error) Way {
-	return func(ctx context.Context) (float64, error) {
-		before, err := s.Used(ctx)
-		if err != nil {
-			return 0, err
-		}
-		if err := round(ctx); err != nil {
-			return 0, err
-		}
-		after, err := s.Used(ctx)
-		return after - before, err
-	}
 }
 
 // Column returns the costs of one way in all rounds.

@@ -54,7 +54,8 @@ func (s *Server) List(query url.Values) []byte {
 			page.CommonPrefixes = append(page.CommonPrefixes, common)
 		default:
 			page.Contents = append(page.Contents, listedObject{
-				page.encode(key), s3test.LastModified.Format("2006-01-02T15:04:05.000Z"), s3test.ETag(Object(key, sizes[key])), sizes[key],
+				page.encode(key), s3test.LastModified.Format("2006-01-02T15:04:05.000Z"),
+				s3test.ETag(Object(key, sizes[key])), sizes[key],
 			})
 		}
 		page.KeyCount = len(page.Contents) + len(page.CommonPrefixes)

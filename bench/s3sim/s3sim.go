@@ -99,26 +99,29 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	bucket, key, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	size, exists := s.begin(r.Method, key)
 	defer s.end()
-	paced := &pacedWriter{ResponseWriter: w, ctx: r.Context(), server: s, head: r.Method == http.MethodHead, due: time.Now().Add(s.link.FirstByte)}
+	throttled := &throttledWriter{
+		ResponseWriter: w, ctx: r.Context(), server: s, head: r.Method == http.MethodHead,
+		due: time.Now().Add(s.link.FirstByte),
+	}
 	if nodes.Pause(r.Context(), s.link.FirstByte) != nil {
 		return
 	}
 	switch {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
-		paced.refuse(http.StatusMethodNotAllowed, "MethodNotAllowed")
+		throttled.refuse(http.StatusMethodNotAllowed, "MethodNotAllowed")
 	case bucket != Bucket:
-		paced.refuse(http.StatusNotFound, "NoSuchBucket")
+		throttled.refuse(http.StatusNotFound, "NoSuchBucket")
 	case key == "":
-		paced.document(http.StatusOK, s.List(r.URL.Query()))
+		throttled.document(http.StatusOK, s.List(r.URL.Query()))
 	case !exists:
-		paced.refuse(http.StatusNotFound, "NoSuchKey")
+		throttled.refuse(http.StatusNotFound, "NoSuchKey")
 	case size == 0 && r.Header.Get("Range") != "": // net/http would ignore the range
-		paced.WriteHeader(http.StatusRequestedRangeNotSatisfiable)
+		throttled.WriteHeader(http.StatusRequestedRangeNotSatisfiable)
 	default:
 		object := Object(key, size)
 		w.Header().Set("Content-Type", "application/octet-stream")
 		w.Header().Set("ETag", s3test.ETag(object))
-		http.ServeContent(paced, r, "", s3test.LastModified, object.Reader())
+		http.ServeContent(throttled, r, "", s3test.LastModified, object.Reader())
 	}
 }
 

@@ -1,4 +1,4 @@
-package main
+package savings
 
 import (
 	"bufio"
@@ -35,7 +35,8 @@ func recount(ctx context.Context, o options) error {
 	}
 	defer origin.Close()
 	cluster := nodes.Options{
-		Program: o.rookery, Nodes: clusterNodes, OriginURL: origin.URL, Bucket: bucket, MemoryMiB: 128, DiskMiB: 512, AccessLog: true,
+		Program: o.binary, Nodes: clusterNodes, OriginURL: origin.URL, Bucket: bucket,
+		MemoryMiB: 128, DiskMiB: 512, AccessLog: true,
 	}
 	return nodes.Use(ctx, cluster, func(all []*nodes.Process) error {
 		loaded, end := context.WithTimeout(ctx, o.took)
@@ -72,7 +73,7 @@ func read(ctx context.Context, all []*nodes.Process) {
 
 // disturb restarts the second node, kills it later, and finally stops the third one for good.
 func disturb(ctx context.Context, all []*nodes.Process, pause time.Duration) error {
-	for _, step := range []struct {
+	for _, event := range []struct {
 		what string
 		do   func() error
 	}{
@@ -85,10 +86,10 @@ func disturb(ctx context.Context, all []*nodes.Process, pause time.Duration) err
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		if err := step.do(); err != nil {
-			return fmt.Errorf("%s: %w", step.what, err)
+		if err := event.do(); err != nil {
+			return fmt.Errorf("%s: %w", event.what, err)
 		}
-		fmt.Println(step.what)
+		fmt.Println(event.what)
 	}
 	<-ctx.Done()
 	return nil
@@ -112,8 +113,10 @@ func compare(ctx context.Context, all []*nodes.Process) error {
 	}
 	ledger := counts{v.Total.Requests.Objects(), v.Total.Bytes.Objects()}
 	reads, bytes := difference(ledger.reads, logged.reads), difference(ledger.bytes, logged.bytes)
-	fmt.Printf("reads: %d in the ledger, %d in the access logs, difference %.3f %%\n", ledger.reads, logged.reads, 100*reads)
-	fmt.Printf("bytes: %d in the ledger, %d in the access logs, difference %.3f %%\n", ledger.bytes, logged.bytes, 100*bytes)
+	fmt.Printf("reads: %d in the ledger, %d in the access logs, difference %.3f %%\n",
+		ledger.reads, logged.reads, 100*reads)
+	fmt.Printf("bytes: %d in the ledger, %d in the access logs, difference %.3f %%\n",
+		ledger.bytes, logged.bytes, 100*bytes)
 	if math.Abs(reads) > maxDifference || math.Abs(bytes) > maxDifference {
 		return fmt.Errorf("a difference is above %.0f %%", 100*maxDifference)
 	}

@@ -1,4 +1,4 @@
-package main
+package savings
 
 import (
 	"compress/gzip"
@@ -99,7 +99,7 @@ func replay(ctx context.Context, o options) error {
 	}
 	defer server.Close()
 	cluster := nodes.Options{
-		Program: o.rookery, Nodes: clusterNodes, OriginURL: server.URL, Bucket: bucket, MemoryMiB: 256, DiskMiB: 4096,
+		Program: o.binary, Nodes: clusterNodes, OriginURL: server.URL, Bucket: bucket, MemoryMiB: 256, DiskMiB: 4096,
 	}
 	return nodes.Use(ctx, cluster, func(all []*nodes.Process) error {
 		client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: o.clients}}
@@ -143,8 +143,10 @@ func reportReplay(ctx context.Context, n *nodes.Process, origin *counted, reads 
 	own, received := int64(s3.Gets+s3.Heads+s3.Lists), origin.requests.Load()
 	saved := 1 - float64(received)/float64(reads)
 	fmt.Printf("%d reads of ranges, %d by the cluster's own count\n", reads, v.Total.Requests.Objects())
-	fmt.Printf("S3 received %d requests and sent %d bytes; by the cluster's own count %d and %d\n", received, origin.bytes.Load(), own, s3.Bytes)
-	fmt.Printf("requests saved: %.1f %%; cost %.6f instead of %.6f %s\n", 100*saved, v.Total.Cost.Paid, v.Total.Cost.S3Alone, v.Currency)
+	fmt.Printf("S3 received %d requests and sent %d bytes; by the cluster's own count %d and %d\n",
+		received, origin.bytes.Load(), own, s3.Bytes)
+	fmt.Printf("requests saved: %.1f %%; cost %.6f instead of %.6f %s\n",
+		100*saved, v.Total.Cost.Paid, v.Total.Cost.S3Alone, v.Currency)
 	if own != received || v.Total.Requests.Objects() != uint64(reads) {
 		return errors.New("the counts differ")
 	}

@@ -1,4 +1,4 @@
-package main
+package skew
 
 import (
 	"context"
@@ -24,7 +24,8 @@ type load struct {
 }
 
 func newLoad(o options, origin *nodes.Origin, all []*nodes.Process) *load {
-	return &load{options: o, origin: origin, nodes: all, client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: o.clients}}}
+	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: o.clients}}
+	return &load{options: o, origin: origin, nodes: all, client: client}
 }
 
 // fill reads every object through every node twice. The first read caches it on its owner, and the

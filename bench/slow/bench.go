@@ -1,4 +1,4 @@
-package main
+package slow
 
 import (
 	"context"
@@ -111,15 +111,18 @@ func (b *bench) report() error {
 		ratios[i] = b.crowded.p99[i] / b.calm.p99[i]
 	}
 	low, high := rounds.Interval(ratios)
-	fmt.Printf("%d pairs of rounds of %d hits of %d bytes, one after the other, medians\n", len(ratios), b.options.requests, smallBytes)
+	fmt.Printf("%d pairs of rounds of %d hits of %d bytes, one after the other, medians\n",
+		len(ratios), b.options.requests, smallBytes)
 	fmt.Printf("without slow clients p50 %7.3f ms   p99 %7.3f ms\n", 1e3*rounds.Median(b.calm.p50), 1e3*calm)
-	fmt.Printf("with %-5d of them    p50 %7.3f ms   p99 %7.3f ms\n", b.options.slow, 1e3*rounds.Median(b.crowded.p50), 1e3*crowded)
+	fmt.Printf("with %-5d of them    p50 %7.3f ms   p99 %7.3f ms\n",
+		b.options.slow, 1e3*rounds.Median(b.crowded.p50), 1e3*crowded)
 	fmt.Printf("p99 with / without   %.2f, 95 %% confidence interval %.2f to %.2f\n", rounds.Median(ratios), low, high)
 	fmt.Printf("open connections     %.0f\n", rounds.Median(b.held))
 	fmt.Printf("closed by the node   %v\n", b.closed)
 	fmt.Printf("resident memory      %d MiB before, %d MiB at the most\n", b.before>>20, b.most>>20)
 	if ratio := rounds.Median(ratios); ratio >= b.options.bar {
-		return fmt.Errorf("the p99 with slow clients is %.2f times the p99 without them, above %.1f", ratio, b.options.bar)
+		return fmt.Errorf("the p99 with slow clients is %.2f times the p99 without them, above %.1f",
+			ratio, b.options.bar)
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package main
+package slow
 
 import (
 	"net/http"

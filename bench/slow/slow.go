@@ -1,4 +1,4 @@
-package main
+package slow
 
 import (
 	"context"
@@ -112,7 +112,7 @@ func (c *crowd) connect(ctx context.Context, n int, k *kind) {
 	_, _ = io.Copy(io.Discard, conn) // until it is closed
 }
 
-// pause waits for about a second, at random, so that the connections are not in step. It
+// pause waits for about a second, at random, so that the connections do not act at the same time. It
 // returns false if the context ends first.
 func pause(ctx context.Context) bool {
 	return nodes.Pause(ctx, time.Second/2+rand.N(time.Second)) == nil

@@ -1,4 +1,4 @@
-package main
+package speed
 
 import (
 	"os"
@@ -55,7 +55,8 @@ func TestNginxConfig(t *testing.T) {
 		if err := os.WriteFile(file, []byte(nginxConfig(s, s.dir, address)), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if output, err := exec.CommandContext(t.Context(), program, "-t", "-p", s.dir, "-e", filepath.Join(s.dir, "error.log"), "-c", file).CombinedOutput(); err != nil {
+		check := exec.CommandContext(t.Context(), program, "-t", "-p", s.dir, "-e", filepath.Join(s.dir, "error.log"), "-c", file)
+		if output, err := check.CombinedOutput(); err != nil {
 			t.Errorf("%s: %v\n%s", name, err, output)
 		}
 	}

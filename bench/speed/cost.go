@@ -1,8 +1,10 @@
-package main
+package speed
 
 import (
 	"fmt"
 	"io"
+
+	"rookery/bench/harness"
 )
 
 // cost is the result of a row that measures something other than requests per CPU second. Lower is better.
@@ -15,21 +17,16 @@ type cost struct {
 
 func (c *cost) met() bool { return c.Fault == "" && c.Figure <= c.Bar }
 
-const costForm = "| %-46s | %-8s | %-7s | %-6s | %s |\n"
+func costTable(w io.Writer) harness.Table { return harness.Table{Out: w, Widths: []int{46, 8, 7, 6}} }
 
-func printCostHead(w io.Writer, what string) {
-	fmt.Fprintf(w, costForm, what, "measured", "at most", "", "")
-	fmt.Fprintf(w, costForm, "---", "---", "---", "---", "---")
-}
+func printCostHead(w io.Writer, what string) { costTable(w).Head(what, "measured", "at most", "", "") }
 
 func printCost(w io.Writer, r *result) {
-	c, verdict := r.Cost, "met"
-	if !c.met() {
-		verdict = "missed"
-	}
+	c := r.Cost
 	details := c.Details
 	if c.Fault != "" {
 		details = c.Fault + "; " + details
 	}
-	fmt.Fprintf(w, costForm, r.Title, fmt.Sprintf("%.2f", c.Figure), fmt.Sprintf("%.2f", c.Bar), verdict, details)
+	figure, bar := fmt.Sprintf("%.2f", c.Figure), fmt.Sprintf("%.2f", c.Bar)
+	costTable(w).Row(r.Title, figure, bar, harness.Outcome(c.met()), details)
 }

@@ -1,4 +1,4 @@
-package main
+package speed
 
 import (
 	"context"
@@ -24,8 +24,8 @@ const (
 	diskHits = 400
 )
 
-// compareDiskReads counts the reads from the disk for hits on 60,000 objects that are not in the page cache. Varnish has
-// no disk.
+// compareDiskReads counts the reads from the disk for hits on 60,000 objects that are not in the page cache.
+// Varnish has no disk.
 func compareDiskReads(ctx context.Context, o *options, shared *setup) ([]*result, error) {
 	if !isChosen(o.only, diskRow) || o.profiles != "" {
 		return nil, nil
@@ -35,9 +35,11 @@ func compareDiskReads(ctx context.Context, o *options, shared *setup) ([]*result
 	var err error
 	own.memoryMiB = 128
 	if device, missing := deviceOf(own.dir); missing != nil {
-		found.Cost.Fault, found.Cost.Details = "not measured", fmt.Sprintf("set TMPDIR to a directory on a block device: %v", missing)
+		found.Cost.Fault = "not measured"
+		found.Cost.Details = fmt.Sprintf("set TMPDIR to a directory on a block device: %v", missing)
 	} else {
-		err = withServers(ctx, &own, []start{startRookery, startNginx, startTrafficServerOnDisk}, func(servers []*server) error {
+		starts := []start{startRookery, startNginx, startTrafficServerOnDisk}
+		err = withServers(ctx, &own, starts, func(servers []*server) error {
 			return device.measure(ctx, o, servers, found.Cost)
 		})
 	}
@@ -94,7 +96,8 @@ func (d device) measure(ctx context.Context, o *options, servers []*server, foun
 		}
 		share := float64(sum.hits) / float64(o.rounds*diskHits)
 		details = append(details, fmt.Sprintf("%s %.2f (%.2f–%.2f; %.0f KiB; %.0f %% of the hits needed the disk)",
-			c.name, rounds.Median(figures), slices.Min(figures), slices.Max(figures), float64(sum.bytes>>10)/float64(max(1, sum.hits)), 100*share))
+			c.name, rounds.Median(figures), slices.Min(figures), slices.Max(figures),
+			float64(sum.bytes>>10)/float64(max(1, sum.hits)), 100*share))
 		if i == 0 {
 			found.Figure = rounds.Median(figures)
 		}

@@ -1,4 +1,4 @@
-package main
+package speed
 
 import (
 	"context"
@@ -38,9 +38,18 @@ type coldRead struct {
 func coldReads() []coldRead {
 	const large = 192 << 20
 	return []coldRead{
-		{name: "cold-range", title: "a cold range of 64 KiB", bar: 1.15, nodes: 1, size: 64 << 20, length: 64 << 10, reads: 10, oneRequest: true},
-		{name: "cold-get", title: "a cold GET of 192 MiB", bar: 0.3, nodes: 1, size: large, length: large, reads: 1, mostRounds: 3},
-		{name: "cold-get-hop", title: "a cold GET of 192 MiB, one node of three", bar: 0.3, nodes: 3, size: large, length: large, reads: 1, mostRounds: 3},
+		{
+			name: "cold-range", title: "a cold range of 64 KiB", bar: 1.15,
+			nodes: 1, size: 64 << 20, length: 64 << 10, reads: 10, oneRequest: true,
+		},
+		{
+			name: "cold-get", title: "a cold GET of 192 MiB", bar: 0.3,
+			nodes: 1, size: large, length: large, reads: 1, mostRounds: 3,
+		},
+		{
+			name: "cold-get-hop", title: "a cold GET of 192 MiB, one node of three", bar: 0.3,
+			nodes: 3, size: large, length: large, reads: 1, mostRounds: 3,
+		},
 	}
 }
 
@@ -68,7 +77,9 @@ func compareColdReads(ctx context.Context, o *options, shared *setup) (results [
 	return results, nil
 }
 
-func (r *coldRead) startAndMeasure(ctx context.Context, o *options, shared *setup, s3 *s3sim.Server) (found *cost, err error) {
+func (r *coldRead) startAndMeasure(
+	ctx context.Context, o *options, shared *setup, s3 *s3sim.Server,
+) (found *cost, err error) {
 	own, err := shared.inDirectory(r.name)
 	if err != nil {
 		return nil, err
@@ -77,7 +88,8 @@ func (r *coldRead) startAndMeasure(ctx context.Context, o *options, shared *setu
 	defer func() { err = errors.Join(err, nodes.Stop(started)) }()
 	err = shared.cores.onServerCore(func() (err error) {
 		started, err = nodes.Start(ctx, nodes.Options{
-			Program: shared.binary, Nodes: r.nodes, Dir: own.dir, OriginURL: s3.URL, Bucket: s3sim.Bucket, MemoryMiB: memoryMiB, DiskMiB: diskMiB,
+			Program: shared.binary, Nodes: r.nodes, Dir: own.dir, OriginURL: s3.URL, Bucket: s3sim.Bucket,
+			MemoryMiB: memoryMiB, DiskMiB: diskMiB,
 		})
 		return err
 	})
@@ -129,7 +141,9 @@ func (r *coldRead) measure(ctx context.Context, s3 *s3sim.Server, node string, c
 }
 
 // timeReads reads one after the other. It returns the mean time in milliseconds, and what the reads cost S3.
-func timeReads(ctx context.Context, s3 *s3sim.Server, s reads.Sender, wants []reads.Want) (float64, s3sim.Counts, error) {
+func timeReads(
+	ctx context.Context, s3 *s3sim.Server, s reads.Sender, wants []reads.Want,
+) (float64, s3sim.Counts, error) {
 	began := time.Now()
 	for _, w := range wants {
 		if _, _, err := reads.Ask(ctx, s, w); err != nil {

@@ -1,4 +1,4 @@
-package main
+package speed
 
 import (
 	"context"
@@ -58,13 +58,14 @@ func (c *cluster) start(ctx context.Context, shared *setup) error {
 	}
 	err := shared.cores.onServerCore(func() (err error) {
 		c.nodes, err = nodes.Start(ctx, nodes.Options{
-			Program: shared.binary, Nodes: 2, Dir: shared.dir, OriginURL: "http://" + shared.origin.Address, Bucket: bucket,
+			Program: shared.binary, Nodes: 2, Dir: shared.dir,
+			OriginURL: "http://" + shared.origin.Address, Bucket: bucket,
 			MemoryMiB: memoryMiB, DiskMiB: diskMiB, Cluster: keys,
 		})
 		return err
 	})
 	for _, n := range c.nodes {
-		c.servers = append(c.servers, &server{name: n.Name, endpoint: endpoint{address: n.Client}, admin: n.Admin, pids: []int{n.Pid()}})
+		c.servers = append(c.servers, serverOf(n))
 	}
 	return err
 }
@@ -113,13 +114,16 @@ func (c *cluster) first(ctx context.Context, _ []*server, clients int) ([]*conte
 	return all, err
 }
 
-// ways opens a load for each way of reading: through the other node, and from the owner. next returns an object that the
-// given node owns.
-func (c *cluster) ways(ctx context.Context, clients int, next func(node, client, request int) *target) ([]*contender, error) {
+// ways opens a load for each way of reading: through the other node, and from the owner. next returns an object
+// that the given node owns.
+func (c *cluster) ways(
+	ctx context.Context, clients int, next func(node, client, request int) *target,
+) ([]*contender, error) {
 	endpoints := []endpoint{c.servers[0].endpoint, c.servers[1].endpoint}
 	var all []*contender
 	for away, name := range []string{"owner", "other node"} {
-		l, err := openLoad(ctx, endpoints, clients, func(client, request int) *target { return next((client+away)%2, client, request) })
+		shifted := func(client, request int) *target { return next((client+away)%2, client, request) }
+		l, err := openLoad(ctx, endpoints, clients, shifted)
 		if err != nil {
 			return all, err
 		}

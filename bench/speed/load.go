@@ -1,4 +1,4 @@
-package main
+package speed
 
 import (
 	"context"
@@ -32,7 +32,9 @@ type load struct {
 func newLatencies() *hdrhistogram.Histogram { return hdrhistogram.New(1, 60e6, 2) }
 
 // openLoad connects the clients to the endpoints in turn. The caller closes it.
-func openLoad(ctx context.Context, endpoints []endpoint, clients int, next func(client, request int) *target) (*load, error) {
+func openLoad(
+	ctx context.Context, endpoints []endpoint, clients int, next func(client, request int) *target,
+) (*load, error) {
 	l := &load{next: next, latencies: newLatencies()}
 	first := newTarget(readyPath)
 	for i := range clients {
@@ -81,7 +83,9 @@ func (l *load) run(ctx context.Context, d time.Duration) (answered int64, err er
 }
 
 // each runs part for every client, until ctx ends at most. It returns the number of recorded latencies.
-func (l *load) each(ctx context.Context, end time.Time, part func(i int, c *client, latencies *hdrhistogram.Histogram) error) (int64, error) {
+func (l *load) each(
+	ctx context.Context, end time.Time, part func(i int, c *client, latencies *hdrhistogram.Histogram) error,
+) (int64, error) {
 	own, errs := make([]*hdrhistogram.Histogram, len(l.clients)), make([]error, len(l.clients))
 	stop := context.AfterFunc(ctx, func() { l.deadline(time.Unix(1, 0)) })
 	defer stop()

@@ -1,4 +1,4 @@
-package main
+package speed
 
 import (
 	"context"
@@ -43,7 +43,8 @@ func TestAClosedLoopCountsAnswers(t *testing.T) {
 	before := o.requests.Load()
 	answered, err := l.run(t.Context(), time.Hour)
 	if err != nil || answered != 40 || o.requests.Load()-before != 40 || l.latencies.TotalCount() != 40 {
-		t.Errorf("%d answered, %d received, %d latencies, %v; want 40 of each", answered, o.requests.Load()-before, l.latencies.TotalCount(), err)
+		t.Errorf("%d answered, %d received, %d latencies, %v; want 40 of each",
+			answered, o.requests.Load()-before, l.latencies.TotalCount(), err)
 	}
 }
 

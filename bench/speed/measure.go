@@ -1,4 +1,4 @@
-package main
+package speed
 
 import (
 	"context"
@@ -64,7 +64,8 @@ func (r *result) checkHits(all []*contender) {
 			r.Fault = fmt.Sprintf("invalid: %s had %d misses in %d requests", c.name, m.fetches, m.answers)
 		}
 		if i < 2 && m.diskBytes > fewDiskBytes*m.answers { // only the columns of the bar
-			r.Warning += fmt.Sprintf("; %s read %d bytes from the disk for each hit", c.name, m.diskBytes/max(1, m.answers))
+			r.Warning += fmt.Sprintf("; %s read %d bytes from the disk for each hit",
+				c.name, m.diskBytes/max(1, m.answers))
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package speed
 
 import (
 	"context"
@@ -45,7 +45,8 @@ func measureMemory(ctx context.Context, shared *setup) (ok bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	ok = printBar(os.Stdout, fmt.Sprintf("each of %d idle connections", idleClients), float64(with-alone)/idleClients/1024, "KiB", 12) && ok
+	each := float64(with-alone) / idleClients / 1024
+	ok = printBar(os.Stdout, fmt.Sprintf("each of %d idle connections", idleClients), each, "KiB", 12) && ok
 	idle.close()
 
 	// A node keeps some memory of its former connections, so the next measurement needs a new process.
@@ -65,7 +66,8 @@ func measureMemory(ctx context.Context, shared *setup) (ok bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	return printBar(os.Stdout, fmt.Sprintf("each of %d streaming connections", streamingClients), float64(with-before)/streamingClients/1024, "KiB", 80) && ok, nil
+	title := fmt.Sprintf("each of %d streaming connections", streamingClients)
+	return printBar(os.Stdout, title, float64(with-before)/streamingClients/1024, "KiB", 80) && ok, nil
 }
 
 // settled waits until the memory of a process changes by at most 1 %, and returns it.

@@ -1,4 +1,4 @@
-package main
+package speed
 
 import (
 	"context"
@@ -23,7 +23,8 @@ func (s *server) runNginx(ctx context.Context, shared *setup, config string) err
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 		return err
 	}
-	return s.start(ctx, shared, s.dir, exec.Command("nginx", "-p", s.dir, "-e", filepath.Join(s.dir, "error.log"), "-c", file))
+	command := exec.Command("nginx", "-p", s.dir, "-e", filepath.Join(s.dir, "error.log"), "-c", file)
+	return s.start(ctx, shared, s.dir, command)
 }
 
 // nginxAccessLog returns the value of access_log for an nginx in dir.
@@ -34,15 +35,16 @@ func (s *setup) nginxAccessLog(dir string) string {
 	return filepath.Join(dir, "access.log")
 }
 
-// nginxConfig returns a configuration with sendfile, as in Debian, that keeps connections open during the whole bench. It
-// does not enable tcp_nopush. With that, nginx would wait 40 ms for an acknowledgement in each answer of 64 KiB, which is
-// the size of a segment on loopback. The cache loader, which runs a minute after the start, makes no pauses, so that it
-// disturbs one round at most.
+// nginxConfig returns a configuration with sendfile, as in Debian, that keeps connections open during the whole
+// bench. It does not enable tcp_nopush. With that, nginx would wait 40 ms for an acknowledgement in each answer
+// of 64 KiB, which is the size of a segment on loopback. The cache loader, which runs a minute after the start,
+// makes no pauses, so that it disturbs one round at most.
 func nginxConfig(shared *setup, dir, address string) string {
 	encryption, listen := "", address+" backlog=4096"
 	if shared.keys != nil {
 		listen += " ssl"
-		encryption = fmt.Sprintf("ssl_certificate %s; ssl_certificate_key %s; ssl_protocols TLSv1.3; ssl_conf_command Ciphersuites %s;",
+		encryption = fmt.Sprintf("ssl_certificate %s; ssl_certificate_key %s; "+
+			"ssl_protocols TLSv1.3; ssl_conf_command Ciphersuites %s;",
 			shared.keys.cert, shared.keys.key, cipher)
 	}
 	return fmt.Sprintf(`
@@ -61,7 +63,8 @@ http {
 	scgi_temp_path %[1]s/scgi;
 	uwsgi_temp_path %[1]s/uwsgi;
 	proxy_temp_path %[1]s/proxy;
-	proxy_cache_path %[1]s/cache levels=1:2 keys_zone=bench:64m max_size=4g inactive=1d use_temp_path=off loader_files=1000000 loader_threshold=1m;
+	proxy_cache_path %[1]s/cache levels=1:2 keys_zone=bench:64m max_size=4g inactive=1d
+		use_temp_path=off loader_files=1000000 loader_threshold=1m;
 	upstream origin { server %[3]s; keepalive 64; keepalive_timeout 1h; keepalive_requests 1000000000; }
 	server {
 		listen %[2]s;

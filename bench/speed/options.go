@@ -1,16 +1,14 @@
-package main
+package speed
 
 import (
 	"errors"
 	"flag"
-	"fmt"
 	"io"
 	"os"
 	"time"
-)
 
-// errHelp is the error of parseOptions after it has printed the help text.
-var errHelp = flag.ErrHelp
+	"rookery/bench/harness"
+)
 
 // options are the flags, and what all rows need.
 type options struct {
@@ -34,10 +32,9 @@ type options struct {
 	fetches func() int64 // returns the number of requests that the origin has received
 }
 
-func parseOptions(args []string) (options, error) {
-	o := options{out: os.Stdout}
-	set := flag.NewFlagSet("speed", flag.ContinueOnError)
-	set.StringVar(&o.binary, "binary", "bin/rookery", "the rookery binary to measure")
+func defineFlags(set *flag.FlagSet, o *options) {
+	o.out = os.Stdout
+	harness.BinaryFlag(set, &o.binary)
 	set.StringVar(&o.against, "against", "", "another rookery `binary`, which replaces the other servers")
 	set.StringVar(&o.only, "only", "", "rows to measure, such as 4k,64k,1m; all if empty")
 	set.IntVar(&o.rounds, "rounds", 7, "rounds of each server and row")
@@ -49,18 +46,18 @@ func parseOptions(args []string) (options, error) {
 	set.BoolVar(&o.start, "start", false, "measure a node's start with -objects cached objects instead")
 	set.Int64Var(&o.objects, "objects", 1_000_000, "objects for -start")
 	set.StringVar(&o.origin, "origin", "127.0.0.1:0", "address of the origin's listener")
-	set.Var(&o.beside, "beside", "another server that reads from -origin, as `NAME=PID=http://HOST:PORT`; can be repeated")
+	set.Var(&o.beside, "beside",
+		"another server that reads from -origin, as `NAME=PID=http://HOST:PORT`; can be repeated")
 	set.StringVar(&o.json, "json", "", "`file` for the results as JSON")
 	set.StringVar(&o.svg, "svg", "", "`file` for a plot")
-	set.StringVar(&o.profiles, "profiles", "", "measure only Rookery, and write CPU profiles of its nodes into `directory`")
-	if err := set.Parse(args); err != nil {
-		return o, err
-	}
-	if set.NArg() > 0 {
-		return o, fmt.Errorf("unexpected argument %q", set.Arg(0))
-	}
+	set.StringVar(&o.profiles, "profiles", "",
+		"measure only Rookery, and write CPU profiles of its nodes into `directory`")
+}
+
+// Check refuses values that cannot be measured.
+func (o *options) Check() error {
 	if o.rounds < 1 || o.clients < 2 || o.rate < 1 || o.duration <= 0 || o.objects < 1 {
-		return o, errors.New("rounds, rates, objects and times must be above zero, and clients two or more")
+		return errors.New("rounds, rates, objects and times must be above zero, and clients two or more")
 	}
-	return o, checkRows(o.only)
+	return checkRows(o.only)
 }

@@ -1,15 +1,24 @@
-package main
+package speed
 
 import (
+	"flag"
 	"os"
 	"testing"
 	"time"
 
+	"rookery/bench/harness"
 	"rookery/bench/nodes"
 )
 
+func parseOptions(args []string) (options, error) {
+	return harness.Parse(flag.NewFlagSet("speed", flag.ContinueOnError), defineFlags, args)
+}
+
 func TestOptions(t *testing.T) {
-	o, err := parseOptions([]string{"-only", "4k,hop", "-rounds", "3", "-beside", "other=17=http://127.0.0.1:8000", "-beside", "more=18=http://[::1]:80/"})
+	o, err := parseOptions([]string{
+		"-only", "4k,hop", "-rounds", "3",
+		"-beside", "other=17=http://127.0.0.1:8000", "-beside", "more=18=http://[::1]:80/",
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package main
+package speed
 
 import (
 	"fmt"
@@ -17,10 +17,12 @@ const (
 const plotStyle = `<style>
 text { font: 12px system-ui, sans-serif; fill: #24292f }
 .title { font-size: 14px; font-weight: 600 }
-.first { fill: #1a7f5a } .second { fill: #8c959f } .third { fill: #54aeff } .fourth { fill: #d4a72c } .line { stroke: #24292f; stroke-dasharray: 3 3 }
+.first { fill: #1a7f5a } .second { fill: #8c959f } .third { fill: #54aeff } .fourth { fill: #d4a72c }
+.line { stroke: #24292f; stroke-dasharray: 3 3 }
 @media (prefers-color-scheme: dark) {
   text { fill: #e6edf3 }
-  .first { fill: #3fb88a } .second { fill: #6e7681 } .third { fill: #388bfd } .fourth { fill: #bb8009 } .line { stroke: #e6edf3 }
+  .first { fill: #3fb88a } .second { fill: #6e7681 } .third { fill: #388bfd } .fourth { fill: #bb8009 }
+  .line { stroke: #e6edf3 }
 }
 </style>
 `
@@ -39,7 +41,8 @@ func plot(w io.Writer, results []*result) error {
 	unit := plotWidth / most
 	height := plotTop + plotRow*len(results) + 10
 	var b strings.Builder
-	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" role="img">`+"\n", plotLeft+plotWidth+plotRightGap, height)
+	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" role="img">`+"\n",
+		plotLeft+plotWidth+plotRightGap, height)
 	b.WriteString("<title>Requests per CPU second, nginx = 1</title>\n" + plotStyle)
 	b.WriteString(`<text class="title" x="8" y="20">Requests per CPU second, nginx = 1</text>` + "\n")
 	for i, r := range results {
@@ -48,11 +51,14 @@ func plot(w io.Writer, results []*result) error {
 		for k, c := range r.Columns[:min(4, len(r.Columns))] {
 			share := r.ratio(k, 1)
 			y := top + k*(plotBar+1)
-			fmt.Fprintf(&b, `<rect class="%s" x="%d" y="%d" width="%.0f" height="%d"/><text x="%.0f" y="%d">%s %.2f</text>`+"\n",
-				[]string{"first", "second", "third", "fourth"}[k], plotLeft, y, share*unit, plotBar, plotLeft+share*unit+4, y+plotBar-2, c.Name, share)
+			fmt.Fprintf(&b, `<rect class="%s" x="%d" y="%d" width="%.0f" height="%d"/>`+
+				`<text x="%.0f" y="%d">%s %.2f</text>`+"\n",
+				[]string{"first", "second", "third", "fourth"}[k], plotLeft, y, share*unit, plotBar,
+				plotLeft+share*unit+4, y+plotBar-2, c.Name, share)
 		}
 	}
-	fmt.Fprintf(&b, `<line class="line" x1="%.0f" x2="%.0f" y1="%d" y2="%d"/>`+"\n</svg>\n", plotLeft+unit, plotLeft+unit, plotTop-6, height-8)
+	fmt.Fprintf(&b, `<line class="line" x1="%.0f" x2="%.0f" y1="%d" y2="%d"/>`+"\n</svg>\n",
+		plotLeft+unit, plotLeft+unit, plotTop-6, height-8)
 	_, err := io.WriteString(w, b.String())
 	return err
 }

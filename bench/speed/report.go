@@ -1,4 +1,4 @@
-package main
+package speed
 
 import (
 	"bytes"
@@ -23,7 +23,8 @@ type report struct {
 // newReport returns a report with the machine, the versions and the command line.
 func newReport(ctx context.Context, binary string) *report {
 	r := &report{Machine: machine(), Command: strings.Join(os.Args, " ")}
-	for _, command := range [][]string{{binary, "version"}, {"nginx", "-v"}, {"varnishd", "-V"}, {"traffic_server", "-V"}} {
+	commands := [][]string{{binary, "version"}, {"nginx", "-v"}, {"varnishd", "-V"}, {"traffic_server", "-V"}}
+	for _, command := range commands {
 		// Errors are ignored here: a missing program fails the run when it is started.
 		output, _ := exec.CommandContext(ctx, command[0], command[1:]...).CombinedOutput()
 		first, _, _ := strings.Cut(string(output), "\n")

@@ -1,4 +1,4 @@
-package main
+package speed
 
 import (
 	"encoding/xml"
@@ -19,8 +19,14 @@ func sample() []*result {
 		{Row: "4k", Title: "4 KiB, memory", Bar: 1.6, Columns: []column{
 			server("rookery", 39000, 20000, 40000), server("nginx", 19500, 10000, 25000), server("varnish", 26000, 12500, 25000),
 		}},
-		{Row: "cold", Title: "2 KiB, cold", Bar: 0.6, Columns: []column{server("rookery", 5000), server("nginx", 10000), server("varnish", 8000)}},
-		{Row: "open", Title: "4 KiB, open loop", Columns: []column{server("rookery", 5000), server("nginx", 10000), server("varnish", 8000)}},
+		{
+			Row: "cold", Title: "2 KiB, cold", Bar: 0.6,
+			Columns: []column{server("rookery", 5000), server("nginx", 10000), server("varnish", 8000)},
+		},
+		{
+			Row: "open", Title: "4 KiB, open loop",
+			Columns: []column{server("rookery", 5000), server("nginx", 10000), server("varnish", 8000)},
+		},
 	}
 }
 

@@ -1,4 +1,4 @@
-package main
+package speed
 
 import (
 	"cmp"
@@ -81,6 +81,7 @@ buckets:
     path_prefix: /%[8]s/signed
     s3: {bucket: %[8]s, prefix: signed/, region: us-east-1, endpoint: "http://%[9]s", anonymous: true, path_style: true}
     auth: {enabled: true, sigv4: {keys: [{access_key: %[11]s, secret_key: %[12]s}]}}
-`, filepath.Join(dir, "data"), port(address), encryption, port(admin), cmp.Or(shared.memoryMiB, memoryMiB), diskMiB, shared.logs, bucket,
+`, filepath.Join(dir, "data"), port(address), encryption, port(admin),
+		cmp.Or(shared.memoryMiB, memoryMiB), diskMiB, shared.logs, bucket,
 		shared.origin.Address, level, accessKey, secretKey)
 }

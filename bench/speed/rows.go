@@ -1,4 +1,4 @@
-package main
+package speed
 
 import (
 	"context"
@@ -39,8 +39,8 @@ func closeAll(all []*contender) {
 	}
 }
 
-// plain returns the rows for servers without TLS. The smallest answers come first, because large ones leave the kernel's
-// socket buffers scattered over its memory. The system calls for a 304 then take up to 12 % longer.
+// plain returns the rows for servers without TLS. The smallest answers come first, because large ones leave the
+// kernel's socket buffers scattered over its memory. The system calls for a 304 then take up to 12 % longer.
 func plain() []row {
 	return []row{
 		{name: "4k", title: "4 KiB, memory", bar: 1.6, contenders: eachReads("4k", 64, newTarget)},
@@ -63,7 +63,9 @@ func encrypted() []row {
 }
 
 // eachReads returns contenders that cache some objects, and then read them repeatedly.
-func eachReads(kind string, objects int, request func(path string) *target) func(context.Context, []*server, int) ([]*contender, error) {
+func eachReads(
+	kind string, objects int, request func(path string) *target,
+) func(context.Context, []*server, int) ([]*contender, error) {
 	return func(ctx context.Context, servers []*server, clients int) ([]*contender, error) {
 		targets := make([]*target, objects)
 		for i := range targets {
@@ -90,7 +92,9 @@ func eachCold(ctx context.Context, servers []*server, clients int) ([]*contender
 }
 
 // each returns a contender for every server, each with requests of its own.
-func each(ctx context.Context, servers []*server, clients int, requests func() func(client, request int) *target) ([]*contender, error) {
+func each(
+	ctx context.Context, servers []*server, clients int, requests func() func(client, request int) *target,
+) ([]*contender, error) {
 	var all []*contender
 	for _, s := range servers {
 		l, err := openLoad(ctx, []endpoint{s.endpoint}, clients, requests())
@@ -102,9 +106,9 @@ func each(ctx context.Context, servers []*server, clients int, requests func() f
 	return all, nil
 }
 
-// eachReadsNew is like eachReads, but uses new objects in each round, and reads them once before the measurement. The cost
-// of sendfile differs between files of the same size, for nginx by a factor of up to 1.8, so a single set of objects would
-// give random results.
+// eachReadsNew is like eachReads, but uses new objects in each round, and reads them once before the
+// measurement. The cost of sendfile differs between files of the same size, for nginx by a factor of up to 1.8,
+// so a single set of objects would give random results.
 func eachReadsNew(kind string, objects int) func(context.Context, []*server, int) ([]*contender, error) {
 	return func(ctx context.Context, servers []*server, clients int) ([]*contender, error) {
 		sets := make([][]*target, len(servers))

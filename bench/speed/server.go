@@ -1,4 +1,4 @@
-package main
+package speed
 
 import (
 	"context"
@@ -95,8 +95,8 @@ func (s *setup) newServer(name string) (*server, string, error) {
 	return planned, dir, os.Mkdir(dir, 0o755)
 }
 
-// start runs a server on the servers' core and waits until it serves an object. The command must stay in the foreground;
-// its output goes to the file output in dir. The caller stops the server.
+// start runs a server on the servers' core and waits until it serves an object. The command must stay in the
+// foreground; its output goes to the file output in dir. The caller stops the server.
 func (s *server) start(ctx context.Context, shared *setup, dir string, command *exec.Cmd) error {
 	output := filepath.Join(dir, "output")
 	file, err := os.Create(output)
@@ -105,7 +105,8 @@ func (s *server) start(ctx context.Context, shared *setup, dir string, command *
 	}
 	defer file.Close()
 	command.Stdout, command.Stderr = file, file
-	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C must reach only this process, which stops the server
+	// Ctrl-C must reach only this process, which stops the server.
+	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := shared.cores.onServerCore(command.Start); err != nil {
 		return fmt.Errorf("start %s: %w", s.name, err)
 	}
@@ -173,4 +174,9 @@ func end(process *os.Process, ended <-chan error) error {
 	case <-late.C:
 		return errors.Join(errors.New("did not end in time"), process.Kill(), <-ended)
 	}
+}
+
+// serverOf returns a node of a cluster as a measured server.
+func serverOf(n *nodes.Process) *server {
+	return &server{name: n.Name, endpoint: endpoint{address: n.Client}, admin: n.Admin, pids: []int{n.Pid()}}
 }

@@ -1,4 +1,4 @@
-package main
+package speed
 
 import (
 	"context"
@@ -60,7 +60,9 @@ func (h *smallHop) compare(ctx context.Context, o *options, shared *setup) (resu
 }
 
 // compareBuilds measures the row with three nodes of the other build in place of nginx.
-func (h *smallHop) compareBuilds(ctx context.Context, o *options, shared *setup, entry *server) (results []*result, err error) {
+func (h *smallHop) compareBuilds(
+	ctx context.Context, o *options, shared *setup, entry *server,
+) (results []*result, err error) {
 	own, err := shared.forOtherBuild()
 	if err != nil {
 		return nil, err
@@ -77,14 +79,15 @@ func (h *smallHop) compareBuilds(ctx context.Context, o *options, shared *setup,
 func (h *smallHop) startNodes(ctx context.Context, shared *setup) (started []*nodes.Process, err error) {
 	err = shared.cores.onServerCore(func() (err error) {
 		started, err = nodes.Start(ctx, nodes.Options{
-			Program: shared.binary, Nodes: 3, Dir: shared.dir, OriginURL: "http://" + shared.origin.Address, Bucket: bucket,
+			Program: shared.binary, Nodes: 3, Dir: shared.dir,
+			OriginURL: "http://" + shared.origin.Address, Bucket: bucket,
 			MemoryMiB: 64, DiskMiB: diskMiB,
 		})
 		return err
 	})
 	var all []*server
 	for _, n := range started {
-		all = append(all, &server{name: n.Name, endpoint: endpoint{address: n.Client}, admin: n.Admin, pids: []int{n.Pid()}})
+		all = append(all, serverOf(n))
 	}
 	h.counted = append(h.counted, all)
 	return started, err
@@ -109,7 +112,8 @@ func startHashingNginx(ctx context.Context, shared *setup, second string) (s *se
 	if ownThird.address, err = ports.TakeAddress(); err != nil {
 		return nil, ownThird, err
 	}
-	config := fmt.Sprintf(hashingConfig, dir, shared.nginxAccessLog(dir), shared.origin.Address, second, s.address, ownThird.address)
+	config := fmt.Sprintf(hashingConfig,
+		dir, shared.nginxAccessLog(dir), shared.origin.Address, second, s.address, ownThird.address)
 	return s, ownThird, s.runNginx(ctx, shared, config)
 }
 
@@ -130,13 +134,17 @@ http {
 	scgi_temp_path %[1]s/scgi;
 	uwsgi_temp_path %[1]s/uwsgi;
 	proxy_temp_path %[1]s/proxy;
-	proxy_cache_path %[1]s/cache levels=1:2 keys_zone=bench:64m max_size=4g inactive=1d use_temp_path=off loader_files=1000000 loader_threshold=1m;
+	proxy_cache_path %[1]s/cache levels=1:2 keys_zone=bench:64m max_size=4g inactive=1d
+		use_temp_path=off loader_files=1000000 loader_threshold=1m;
 	proxy_http_version 1.1;
 	proxy_set_header Connection "";
 	proxy_buffer_size 16k;
 	proxy_buffers 8 16k;
 	upstream origin { server %[3]s; keepalive 64; keepalive_timeout 1h; keepalive_requests 1000000000; }
-	upstream second { hash $request_uri consistent; server %[4]s; keepalive 64; keepalive_timeout 1h; keepalive_requests 1000000000; }
+	upstream second {
+		hash $request_uri consistent; server %[4]s;
+		keepalive 64; keepalive_timeout 1h; keepalive_requests 1000000000;
+	}
 	split_clients $request_uri $owner { 33.33%% origin; * second; }
 	map $owner $zone { origin bench; second off; }
 	server {

@@ -1,4 +1,4 @@
-package main
+package speed
 
 import (
 	"bytes"
@@ -27,7 +27,9 @@ func checkRows(only string) error {
 	for _, r := range coldReads() {
 		names = append(names, r.name)
 	}
-	for _, r := range slices.Concat(beyondMemory(), farBeyondMemory(), new(smallHop).rows(), plain(), encrypted(), new(cluster).rows(), (&cluster{clear: true}).rows()) {
+	rows := slices.Concat(beyondMemory(), farBeyondMemory(), new(smallHop).rows(), plain(), encrypted(),
+		new(cluster).rows(), (&cluster{clear: true}).rows())
+	for _, r := range rows {
 		names = append(names, r.name)
 	}
 	for name := range strings.SplitSeq(only, ",") {
@@ -53,7 +55,8 @@ func compare(ctx context.Context, o *options, shared *setup) ([]*result, error) 
 	plainResults, err := runStages(ctx, &quiet, shared, comparePlain)
 	var leading []*result
 	if err == nil {
-		leading, err = runStages(ctx, o, shared, compareWork, compareLarge, new(smallHop).compare, compareColdReads, compareDiskReads)
+		leading, err = runStages(ctx, o, shared,
+			compareWork, compareLarge, new(smallHop).compare, compareColdReads, compareDiskReads)
 	}
 	fmt.Fprint(o.out, &held)
 	if err != nil {
@@ -81,15 +84,17 @@ func runStages(ctx context.Context, o *options, shared *setup, stages ...stage) 
 }
 
 func comparePlain(ctx context.Context, o *options, shared *setup) ([]*result, error) {
-	return compareServers(ctx, o, shared, chosen(o.only, plain()), startRookery, startNginx, startVarnish, startTrafficServer)
+	return compareServers(ctx, o, shared, chosen(o.only, plain()),
+		startRookery, startNginx, startVarnish, startTrafficServer)
 }
 
-// compareWork compares data that does not fit into a node's memory, and signed requests. Varnish and Traffic Server keep
-// all of that data in their own memory.
+// compareWork compares data that does not fit into a node's memory, and signed requests. Varnish and Traffic
+// Server keep all of that data in their own memory.
 func compareWork(ctx context.Context, o *options, shared *setup) ([]*result, error) {
 	small := *shared
 	small.memoryMiB = 128
-	return compareServers(ctx, o, &small, chosen(o.only, beyondMemory()), startRookery, startNginx, startVarnish, startTrafficServer)
+	return compareServers(ctx, o, &small, chosen(o.only, beyondMemory()),
+		startRookery, startNginx, startVarnish, startTrafficServer)
 }
 
 // compareLarge compares only Rookery and nginx, because each server takes a minute to fill.
@@ -114,7 +119,9 @@ func compareEncrypted(ctx context.Context, o *options, shared *setup) ([]*result
 // start starts a server. Where it returns one beside an error, that has ended.
 type start func(context.Context, *setup) (*server, error)
 
-func compareServers(ctx context.Context, o *options, shared *setup, rows []row, starts ...start) (results []*result, err error) {
+func compareServers(
+	ctx context.Context, o *options, shared *setup, rows []row, starts ...start,
+) (results []*result, err error) {
 	if len(rows) == 0 {
 		return nil, nil
 	}

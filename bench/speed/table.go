@@ -1,10 +1,12 @@
-package main
+package speed
 
 import (
 	"cmp"
 	"fmt"
 	"io"
-	"strings"
+	"slices"
+
+	"rookery/bench/harness"
 )
 
 // printHead prints the head of a Markdown table.
@@ -14,40 +16,31 @@ func printHead(w io.Writer, what string, names []string) {
 	for _, name := range names[min(2, len(names)):] {
 		cells = append(cells, "/ "+name)
 	}
-	printCells(w, len(names), cells)
-	printCells(w, len(names), lineOf(len(cells)))
+	tableOf(w, len(names)).Head(cells...)
 }
 
-func lineOf(cells int) []string {
-	all := make([]string, cells)
-	for i := range all {
-		all[i] = "---"
-	}
-	return all
-}
-
-// printResult prints a row: the medians with their ranges, the ratio of the first two columns with its bar, and the ratios
-// of the first column to the others.
+// printResult prints a row: the medians with their ranges, the ratio of the first two columns with its bar, and
+// the ratios of the first column to the others.
 func printResult(w io.Writer, r *result) {
 	cells := []string{r.Title}
 	for _, c := range r.Columns {
 		cells = append(cells, fmt.Sprintf("%.0f (%.0f–%.0f)", c.Median, c.Low, c.High))
 	}
-	ratio, bar, verdict := "", "", ""
+	ratio, bar, outcome := "", "", ""
 	if len(r.Columns) > 1 {
 		ratio = fmt.Sprintf("%.2f", r.ratio(0, 1))
 	}
 	if r.Bar > 0 {
-		bar, verdict = fmt.Sprintf("%.2f", r.Bar), "met"
+		bar, outcome = fmt.Sprintf("%.2f", r.Bar), "met"
 	}
 	if !r.met() {
-		verdict = cmp.Or(r.Fault, "missed")
+		outcome = cmp.Or(r.Fault, "missed")
 	}
-	cells = append(cells, ratio, bar, verdict+r.Warning)
+	cells = append(cells, ratio, bar, outcome+r.Warning)
 	for i := 2; i < len(r.Columns); i++ {
 		cells = append(cells, fmt.Sprintf("%.2f", r.ratio(0, i)))
 	}
-	printCells(w, len(r.Columns), cells)
+	tableOf(w, len(r.Columns)).Row(cells...)
 }
 
 // printLatencies prints the latencies of all rounds of each row.
@@ -59,28 +52,19 @@ func printLatencies(w io.Writer, results []*result) {
 	for _, c := range results[0].Columns {
 		cells = append(cells, c.Name)
 	}
-	printCells(w, len(cells)-1, cells)
-	printCells(w, len(cells)-1, lineOf(len(cells)))
+	tableOf(w, len(cells)-1).Head(cells...)
 	for _, r := range results {
 		cells := []string{r.Title}
 		for _, c := range r.Columns {
 			cells = append(cells, fmt.Sprintf("%.2f, %.2f, %.2f", c.P50, c.P99, c.P999))
 		}
-		printCells(w, len(cells)-1, cells)
+		tableOf(w, len(cells)-1).Row(cells...)
 	}
 }
 
-// printCells prints a line of a Markdown table, with padding to align it in a terminal. The first cell is the title, and
-// the next ones are wide.
-func printCells(w io.Writer, wide int, cells []string) {
-	var line strings.Builder
-	fmt.Fprintf(&line, "| %-29s |", cells[0])
-	for i, cell := range cells[1:] {
-		width := 21
-		if i >= wide {
-			width = 9
-		}
-		fmt.Fprintf(&line, " %-*s |", width, cell)
-	}
-	fmt.Fprintln(w, line.String())
+// tableOf returns a table whose first column has titles. It is followed by a number of wide columns, and then by
+// narrow ones, of which there are at most three more.
+func tableOf(w io.Writer, wide int) harness.Table {
+	widths := slices.Concat([]int{29}, slices.Repeat([]int{21}, wide), slices.Repeat([]int{9}, wide+3))
+	return harness.Table{Out: w, Widths: widths}
 }

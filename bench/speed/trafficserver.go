@@ -1,4 +1,4 @@
-package main
+package speed
 
 import (
 	"cmp"
@@ -32,7 +32,8 @@ func runTrafficServer(ctx context.Context, shared *setup, ramMiB int) (*server, 
 			return nil, err
 		}
 	}
-	if err := s.start(ctx, shared, dir, exec.Command("traffic_server", "--run-root="+filepath.Join(dir, "runroot.yaml"))); err != nil {
+	command := exec.Command("traffic_server", "--run-root="+filepath.Join(dir, "runroot.yaml"))
+	if err := s.start(ctx, shared, dir, command); err != nil {
 		return nil, err
 	}
 	if err := pinThreads(s.pids[0], &shared.cores.server); err != nil { // it has set its threads' affinity itself

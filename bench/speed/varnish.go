@@ -1,4 +1,4 @@
-package main
+package speed
 
 import (
 	"context"
@@ -20,7 +20,8 @@ func startVarnish(ctx context.Context, shared *setup) (*server, error) {
 		return nil, err
 	}
 	work := filepath.Join(dir, "work")
-	if err := s.start(ctx, shared, dir, exec.Command("varnishd", varnishArguments(work, file, s.address)...)); err != nil || !shared.logs {
+	command := exec.Command("varnishd", varnishArguments(work, file, s.address)...)
+	if err := s.start(ctx, shared, dir, command); err != nil || !shared.logs {
 		return s, err
 	}
 	return s, s.log(ctx, shared, dir, work)
@@ -33,11 +34,12 @@ func varnishArguments(work, file, address string) []string {
 	}
 }
 
-// varnishConfig returns a configuration with the origin. It ignores signatures, as nginx does; the built-in rules, which do
-// the rest, would pass signed requests on.
+// varnishConfig returns a configuration with the origin. It ignores signatures, as nginx does; the built-in
+// rules, which do the rest, would pass signed requests on.
 func varnishConfig(origin string) string {
 	host, port, _ := net.SplitHostPort(origin) // its own listener's address
-	return fmt.Sprintf("vcl 4.1;\nbackend origin { .host = %q; .port = %q; }\nsub vcl_recv { unset req.http.Authorization; }\n", host, port)
+	return fmt.Sprintf("vcl 4.1;\nbackend origin { .host = %q; .port = %q; }\n"+
+		"sub vcl_recv { unset req.http.Authorization; }\n", host, port)
 }
 
 // log starts the program that writes Varnish's access log. Its CPU time counts too.
@@ -47,7 +49,8 @@ func (s *server) log(ctx context.Context, shared *setup, dir, work string) error
 	if err := os.Mkdir(own, 0o755); err != nil {
 		return err
 	}
-	if err := logger.start(ctx, shared, own, exec.Command("varnishncsa", "-n", work, "-w", filepath.Join(own, "access.log"))); err != nil {
+	logCommand := exec.Command("varnishncsa", "-n", work, "-w", filepath.Join(own, "access.log"))
+	if err := logger.start(ctx, shared, own, logCommand); err != nil {
 		return err
 	}
 	s.pids, s.stops = append(s.pids, logger.pids...), append(logger.stops, s.stops...)

@@ -1,4 +1,4 @@
-package main
+package speed
 
 import (
 	"context"
@@ -21,7 +21,10 @@ func beyondMemory() []row {
 
 // farBeyondMemory returns the rows for a node with the usual cache.memory.
 func farBeyondMemory() []row {
-	return []row{{name: "8k-large", title: "8 KiB, 240,000 objects", bar: 1.2, contenders: eachAtRandom("8k", 240_000, newWhole)}}
+	return []row{{
+		name: "8k-large", title: "8 KiB, 240,000 objects", bar: 1.2,
+		contenders: eachAtRandom("8k", 240_000, newWhole),
+	}}
 }
 
 const (
@@ -37,7 +40,9 @@ const (
 //
 // Three passes bring each server to its steady state first: it reads all objects as misses, then all as hits, and then
 // it gets the row's own requests.
-func eachAtRandom(kind string, objects int, request func(path string, random *rand.Rand) *target) func(context.Context, []*server, int) ([]*contender, error) {
+func eachAtRandom(
+	kind string, objects int, request func(path string, random *rand.Rand) *target,
+) func(context.Context, []*server, int) ([]*contender, error) {
 	path := func(i int) string { return fmt.Sprintf("/%s/%s/%d", bucket, kind, i) }
 	whole := func(_, n int) *target {
 		if kind == "signed" {
@@ -57,17 +62,17 @@ func eachAtRandom(kind string, objects int, request func(path string, random *ra
 			return all, err
 		}
 		for range 2 {
-			if err := passInTurns(ctx, all, objects, whole); err != nil {
+			if err := passInterleaved(ctx, all, objects, whole); err != nil {
 				return all, err
 			}
 		}
-		return all, passInTurns(ctx, all, warmRequests, nil)
+		return all, passInterleaved(ctx, all, warmRequests, nil)
 	}
 }
 
-// passInTurns sends a number of requests to each contender, turnRequests at a time. So the pages of all servers are
+// passInterleaved sends a number of requests to each contender, turnRequests at a time. So the pages of all servers are
 // equally old when the rounds begin. If next is nil, the requests are the contenders' own.
-func passInTurns(ctx context.Context, all []*contender, requests int, next func(client, n int) *target) error {
+func passInterleaved(ctx context.Context, all []*contender, requests int, next func(client, n int) *target) error {
 	for from := 0; from < requests; from += turnRequests {
 		for _, c := range all {
 			if err := c.load.pass(ctx, from, min(from+turnRequests, requests), next); err != nil {
@@ -78,7 +83,8 @@ func passInTurns(ctx context.Context, all []*contender, requests int, next func(
 	return nil
 }
 
-// pass sends the requests with the numbers [from, to), counted over all clients. If next is nil, they are the load's own.
+// pass sends the requests with the numbers [from, to), counted over all clients. If next is nil, they are the
+// load's own.
 func (l *load) pass(ctx context.Context, from, to int, next func(client, n int) *target) error {
 	own := l.next
 	defer func() { l.next = own }()
@@ -99,7 +105,10 @@ func (l *load) pass(ctx context.Context, from, to int, next func(client, n int) 
 // withFields returns a request for a whole object with further header lines.
 func withFields(path, lines string) *target {
 	object, _ := objectAt(path)
-	return &target{request: []byte("GET " + path + " HTTP/1.1\r\nHost: bench\r\n" + lines + "\r\n"), status: "200", object: object, length: object.Size}
+	return &target{
+		request: []byte("GET " + path + " HTTP/1.1\r\nHost: bench\r\n" + lines + "\r\n"),
+		status:  "200", object: object, length: object.Size,
+	}
 }
 
 func newWhole(path string, _ *rand.Rand) *target { return withFields(path, "") }
@@ -129,13 +138,18 @@ func newSigned(path string, _ *rand.Rand) *target {
 	now := time.Now().UTC().Format("20060102T150405Z")
 	id, scope := fmt.Sprintf("%036d", invocations.Add(1)), now[:8]+"/us-east-1/s3/aws4_request"
 	canonical := sha256.Sum256(fmt.Appendf(nil,
-		"GET\n%s\n\namz-sdk-invocation-id:%s\namz-sdk-request:attempt=1\nhost:bench\nx-amz-content-sha256:%s\nx-amz-date:%s\n\n%s\n%[3]s", path, id, payload, now, names))
+		"GET\n%s\n\namz-sdk-invocation-id:%s\namz-sdk-request:attempt=1\nhost:bench\n"+
+			"x-amz-content-sha256:%s\nx-amz-date:%s\n\n%s\n%[3]s",
+		path, id, payload, now, names))
 	signature := []byte("AWS4" + secretKey)
-	for _, text := range []string{now[:8], "us-east-1", "s3", "aws4_request", fmt.Sprintf("AWS4-HMAC-SHA256\n%s\n%s\n%x", now, scope, canonical)} {
+	toSign := fmt.Sprintf("AWS4-HMAC-SHA256\n%s\n%s\n%x", now, scope, canonical)
+	for _, text := range []string{now[:8], "us-east-1", "s3", "aws4_request", toSign} {
 		mac := hmac.New(sha256.New, signature)
 		mac.Write([]byte(text))
 		signature = mac.Sum(nil)
 	}
-	return withFields(path, fmt.Sprintf("Amz-Sdk-Invocation-Id: %s\r\nAmz-Sdk-Request: attempt=1\r\nX-Amz-Content-Sha256: %s\r\nX-Amz-Date: %s\r\n"+
-		"Authorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%x\r\n", id, payload, now, accessKey, scope, names, signature))
+	return withFields(path, fmt.Sprintf("Amz-Sdk-Invocation-Id: %s\r\nAmz-Sdk-Request: attempt=1\r\n"+
+		"X-Amz-Content-Sha256: %s\r\nX-Amz-Date: %s\r\n"+
+		"Authorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%x\r\n",
+		id, payload, now, accessKey, scope, names, signature))
 }

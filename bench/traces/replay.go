@@ -1,4 +1,4 @@
-package main
+package traces
 
 import (
 	"bytes"
@@ -28,7 +28,10 @@ type pass struct {
 
 // replay sends the trace's requests to the URLs in turn, and checks every answer.
 func replay(ctx context.Context, t *trace, s3 *s3sim.Server, urls []string) (p pass, err error) {
-	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 256, DisableCompression: true}, Timeout: answerWithin}
+	client := &http.Client{
+		Transport: &http.Transport{MaxIdleConnsPerHost: 256, DisableCompression: true},
+		Timeout:   answerWithin,
+	}
 	defer client.CloseIdleConnections()
 	p.took, err = schedule(ctx, t.requests, func(ctx context.Context, i int) error {
 		r := &t.requests[i]

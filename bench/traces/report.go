@@ -1,9 +1,11 @@
-package main
+package traces
 
 import (
 	"fmt"
 	"io"
 	"strings"
+
+	"rookery/bench/harness"
 )
 
 // The bars of a cold replay, as multiples of the straight one.
@@ -13,7 +15,8 @@ const (
 	bytesPerRead = 128 << 10 // in addition to bytesBar
 )
 
-// lakehouseBars are the percentages of requests that the profile lakehouse must save, by the first word of a trace's name.
+// lakehouseBars are the percentages of requests that the profile lakehouse must save, by the first word of a
+// trace's name.
 var lakehouseBars = map[string]int{"duckdb": 90, "lance": 90, "delta": 75}
 
 // result is the replays of one trace.
@@ -68,24 +71,27 @@ func (r *result) missed() (names []string) {
 	return names
 }
 
-// rowForm is a line of a Markdown table, with padding to align it in a terminal.
-const rowForm = "| %-17s | %-8s | %-7s | %-11s | %-13s | %-21s | %-6s | %-9s | %-10s | %-25s | %s |\n"
+func table(w io.Writer) harness.Table {
+	return harness.Table{Out: w, Widths: []int{17, 8, 7, 11, 13, 21, 6, 9, 10, 25}}
+}
 
 func printHead(w io.Writer) {
 	fmt.Fprint(w, "Requests and bytes are those at S3. In brackets: the bar, which is the highest value allowed.\n\n")
-	fmt.Fprintf(w, rowForm, "trace", "straight", "cold", "cold time", "cold requests", "cold MB; straight", "warm", "warm GETs", "warm HEADs", "lakehouse requests; saved", "bars")
-	fmt.Fprintf(w, rowForm, "---", "---", "---", "---", "---", "---", "---", "---", "---", "---", "---")
+	table(w).Head("trace", "straight", "cold", "cold time", "cold requests", "cold MB; straight",
+		"warm", "warm GETs", "warm HEADs", "lakehouse requests; saved", "bars")
 }
 
 func (r *result) print(w io.Writer) {
-	verdict := "met"
+	outcome := "met"
 	if missed := r.missed(); len(missed) > 0 {
-		verdict = "missed: " + strings.Join(missed, ", ")
+		outcome = "missed: " + strings.Join(missed, ", ")
 	}
 	seconds := func(p pass) string { return fmt.Sprintf("%.2f s", p.took.Seconds()) }
-	fmt.Fprintf(w, rowForm, r.name, seconds(r.straight), seconds(r.cold),
+	table(w).Row(r.name, seconds(r.straight), seconds(r.cold),
 		fmt.Sprintf("%.2f (%.2f)", r.slower(), timeBar),
 		fmt.Sprintf("%d (%d)", r.cold.Requests(), r.straight.Requests()),
-		fmt.Sprintf("%.1f (%.1f); %.1f", float64(r.cold.Bytes)/1e6, r.allowedBytes()/1e6, float64(r.straight.Bytes)/1e6),
-		seconds(r.warm), fmt.Sprintf("%d (0)", r.warm.Gets), fmt.Sprintf("%d (%d)", r.warm.Heads, r.straight.Heads), r.lakehouseCell(), verdict)
+		fmt.Sprintf("%.1f (%.1f); %.1f",
+			float64(r.cold.Bytes)/1e6, r.allowedBytes()/1e6, float64(r.straight.Bytes)/1e6),
+		seconds(r.warm), fmt.Sprintf("%d (0)", r.warm.Gets), fmt.Sprintf("%d (%d)", r.warm.Heads, r.straight.Heads),
+		r.lakehouseCell(), outcome)
 }

@@ -1,4 +1,4 @@
-package main
+package traces
 
 import (
 	"cmp"
@@ -14,7 +14,9 @@ import (
 // schedule calls send with the index of each request, and returns the time until the last call has ended. A request
 // starts when those that had ended before its recorded start have ended, plus the recorded gap: the time from the last
 // of these ends to its start. Faster answers thus shorten the run, while the tool's own time stays.
-func schedule(ctx context.Context, requests []request, send func(ctx context.Context, i int) error) (time.Duration, error) {
+func schedule(
+	ctx context.Context, requests []request, send func(ctx context.Context, i int) error,
+) (time.Duration, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	byEnd := make([]int, len(requests))

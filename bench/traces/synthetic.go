@@ -1,4 +1,4 @@
-package main
+package traces
 
 import (
 	"cmp"
@@ -101,7 +101,8 @@ func lance(g *generator) {
 // s5cmd copies small files. It requests the first 50 MiB of each.
 func s5cmd(g *generator) {
 	g.inOrder(list("small/"))
-	g.inParallel(8, each(g.files("small/%04d.jpg", 500, 10_000, 50_000), func(f file) []request { return []request{f.get(0, 50<<20)} }))
+	files := g.files("small/%04d.jpg", 500, 10_000, 50_000)
+	g.inParallel(8, each(files, func(f file) []request { return []request{f.get(0, 50<<20)} }))
 }
 
 // zarr looks for the metadata of two versions of its format. Then it reads random chunks, each after its shard's index.
@@ -191,7 +192,10 @@ func (f file) whole() request {
 }
 
 func (f file) ranged(byteRange string) request {
-	return request{method: http.MethodGet, key: f.key, byteRange: byteRange, status: http.StatusPartialContent, size: f.size}
+	return request{
+		method: http.MethodGet, key: f.key, byteRange: byteRange,
+		status: http.StatusPartialContent, size: f.size,
+	}
 }
 
 func (f file) get(from, to int64) request { return f.ranged(fmt.Sprintf("bytes=%d-%d", from, to-1)) }

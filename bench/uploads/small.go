@@ -1,4 +1,4 @@
-package main
+package uploads
 
 import (
 	"context"
@@ -30,7 +30,7 @@ func small(ctx context.Context, out io.Writer, o options) (err error) {
 	}
 	defer func() { err = errors.Join(err, s3.Close()) }()
 	cluster := func(size int) nodes.Options {
-		return nodes.Options{Program: o.rookery, Nodes: size, MemoryMiB: 64, DiskMiB: 1 << 10, Buckets: buckets(s3.URL)}
+		return nodes.Options{Program: o.binary, Nodes: size, MemoryMiB: 64, DiskMiB: 1 << 10, Buckets: buckets(s3.URL)}
 	}
 	return nodes.Use(ctx, cluster(1), func(one []*nodes.Process) error {
 		return nodes.Use(ctx, cluster(3), func(three []*nodes.Process) error {
@@ -48,7 +48,8 @@ func compareSmall(ctx context.Context, out io.Writer, bar float64, one, three *t
 		return err
 	}
 	alone, together := rounds.Median(rounds.Column(medians, 0)), rounds.Median(rounds.Column(medians, 1))
-	fmt.Fprintf(out, "median of uploads of 1 KiB, one at a time: %.2f ms through one node, %.2f ms through three; ratio %.2f (bar: %.2f)\n",
+	fmt.Fprintf(out, "median of uploads of 1 KiB, one at a time: "+
+		"%.2f ms through one node, %.2f ms through three; ratio %.2f (bar: %.2f)\n",
 		alone, together, together/alone, bar)
 	if together > bar*alone {
 		return errors.New("small uploads through three nodes take too long")

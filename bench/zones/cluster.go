@@ -1,4 +1,4 @@
-package main
+package zones
 
 import (
 	"context"
@@ -44,12 +44,19 @@ func (c *cluster) start(ctx context.Context) error {
 node: {name: rook-%[1]d, zone: z%[2]d, data_dir: %[3]q}
 server: {address: %[4]s, port: %[5]d, drain: 0s}
 admin: {address: %[4]s, port: %[6]d, token: bench}
-cluster: {bind: "%[4]s:%[7]d", peer_bind: "%[4]s:%[8]d", join: ["%[9]s:8002"], gossip_key: %[10]q, expect: %[11]d, spread: %[12]s}
+cluster:
+  bind: "%[4]s:%[7]d"
+  peer_bind: "%[4]s:%[8]d"
+  join: ["%[9]s:8002"]
+  gossip_key: %[10]q
+  expect: %[11]d
+  spread: %[12]s
 cache: {memory: 128MiB, disk: 2GiB}
 log: {access: false, level: warn}
 buckets:
   - {name: %[13]s, s3: {bucket: %[13]s, region: us-east-1, endpoint: %[14]q, anonymous: true, path_style: true}}
-`, i, n.zone, file, address, port, port+1, port+2, port+3, c.network.zone(0), base64.StdEncoding.EncodeToString(key), zones*each, c.spread, bucket, c.s3.URL)
+`, i, n.zone, file, address, port, port+1, port+2, port+3, c.network.zone(0),
+			base64.StdEncoding.EncodeToString(key), zones*each, c.spread, bucket, c.s3.URL)
 		if err := os.WriteFile(file+".yaml", []byte(text), 0o600); err != nil {
 			return err
 		}
@@ -57,7 +64,8 @@ buckets:
 		if err != nil {
 			return err
 		}
-		n.process = exec.Command("ip", "netns", "exec", c.network.spaces[n.zone], c.program, "serve", "--config", file+".yaml")
+		n.process = exec.Command("ip", "netns", "exec", c.network.spaces[n.zone],
+			c.program, "serve", "--config", file+".yaml")
 		n.process.Stdout, n.process.Stderr = log, log
 		n.process.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 		err = errors.Join(n.process.Start(), log.Close())

@@ -1,4 +1,4 @@
-package main
+package zones
 
 import (
 	"context"
@@ -15,8 +15,8 @@ const (
 	maxFailed = 0.005
 	// lostFor is how long clients read without the zone.
 	lostFor = 15 * time.Second
-	// patience is how long a client waits for an answer.
-	patience = 10 * time.Second
+	// readTimeout is how long a client waits for an answer.
+	readTimeout = 10 * time.Second
 )
 
 // failures are reads through the other zones after one was lost, and how many failed: at first, and later.
@@ -26,8 +26,9 @@ func (f *failures) isGood() bool {
 	return f.reads[1] > 0 && float64(f.failed[0]) <= maxFailed*float64(f.reads[0]) && f.failed[1] == 0
 }
 
-func (f failures) String() string {
-	return fmt.Sprintf("%d of %d | %d of %d", f.failed[0], f.reads[0], f.failed[1], f.reads[1])
+// cell returns the failed reads of a period, for a table.
+func (f failures) cell(period int) string {
+	return fmt.Sprintf("%d of %d", f.failed[period], f.reads[period])
 }
 
 // loseZone cuts off the last zone while clients of the others read small and large objects. Some of them were read
@@ -52,7 +53,7 @@ func (c *cluster) loseZone(ctx context.Context) (f failures, err error) {
 					if time.Since(began) >= unrest {
 						phase = 1
 					}
-					ctx, cancel := context.WithTimeout(ctx, patience)
+					ctx, cancel := context.WithTimeout(ctx, readTimeout)
 					status, length := get(ctx, n.url(l.size, zipf(rng, 2*l.objects)()))
 					cancel()
 					mu.Lock()

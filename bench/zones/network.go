@@ -1,4 +1,4 @@
-package main
+package zones
 
 import (
 	"context"
@@ -25,8 +25,11 @@ type network struct {
 // different numbers, because the kernel removes them in the background.
 func newNetwork(ctx context.Context, o options, number int) (*network, error) {
 	pid := os.Getpid()
-	n := &network{bridge: fmt.Sprintf("rkz%d%c", pid, 'a'+number), subnet: fmt.Sprintf("10.%d.%d", 100+pid>>8%100, pid&255)}
-	steps := []string{
+	n := &network{
+		bridge: fmt.Sprintf("rkz%d%c", pid, 'a'+number),
+		subnet: fmt.Sprintf("10.%d.%d", 100+pid>>8%100, pid&255),
+	}
+	commands := []string{
 		"ip link add " + n.bridge + " type bridge",
 		"ip address add " + n.host() + "/24 dev " + n.bridge,
 		"ip link set " + n.bridge + " up",
@@ -34,7 +37,7 @@ func newNetwork(ctx context.Context, o options, number int) (*network, error) {
 	for zone := range zones {
 		space, link := fmt.Sprintf("%s-%d", n.bridge, zone), fmt.Sprintf("%s-v%d", n.bridge, zone)
 		n.spaces, n.links = append(n.spaces, space), append(n.links, link)
-		steps = append(steps,
+		commands = append(commands,
 			"ip netns add "+space,
 			"ip link add "+link+" type veth peer name eth0 netns "+space,
 			"ip link set "+link+" master "+n.bridge+" up",
@@ -43,8 +46,8 @@ func newNetwork(ctx context.Context, o options, number int) (*network, error) {
 			"ip -n "+space+" link set lo up",
 		)
 	}
-	for _, step := range steps {
-		if err := command(ctx, strings.Fields(step)...); err != nil {
+	for _, line := range commands {
+		if err := command(ctx, strings.Fields(line)...); err != nil {
 			return n, err
 		}
 	}

@@ -1,0 +1,10 @@
+package main
+
+import (
+	"rookery/bench/harness"
+	"rookery/bench/speed"
+	"rookery/bench/zones"
+)
+
+// linuxCommands returns the benchmarks that compile only on Linux.
+func linuxCommands() []harness.Command { return []harness.Command{speed.Command(), zones.Command()} }

@@ -1,0 +1,52 @@
+// Command bench runs Rookery's benchmarks, each as a subcommand:
+//
+//	go run ./bench speed -only 4k
+//
+// Without arguments it lists them. docs/dev/benchmarks.md describes their methods.
+package main
+
+import (
+	"context"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"rookery/bench/estimate"
+	"rookery/bench/harness"
+	"rookery/bench/herd"
+	"rookery/bench/identity"
+	"rookery/bench/memory"
+	"rookery/bench/parts"
+	"rookery/bench/ratio"
+	"rookery/bench/regions"
+	"rookery/bench/savings"
+	"rookery/bench/skew"
+	"rookery/bench/slow"
+	"rookery/bench/traces"
+	"rookery/bench/uploads"
+)
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	code := harness.Main(ctx, commands(), os.Args[1:], os.Stderr)
+	stop()
+	os.Exit(code)
+}
+
+// commands returns the benchmarks that this system can run.
+func commands() []harness.Command {
+	return append(linuxCommands(),
+		estimate.Command(),
+		herd.Command(),
+		identity.Command(),
+		memory.Command(),
+		parts.Command(),
+		ratio.Command(),
+		regions.Command(),
+		savings.Command(),
+		skew.Command(),
+		slow.Command(),
+		traces.Command(),
+		uploads.Command(),
+	)
+}

@@ -1,0 +1,98 @@
+// Package ratio compares the hit ratios of the store's two tiers, memory and disk, with exact simulations of
+// LRU, S3-FIFO, SIEVE and W-TinyLFU with the same capacity in bytes. It exits with 1 if a tier misses its bar:
+// at least the object hit ratio of LRU, and at most 2 percentage points less than the best of the others. For
+// the load with changing popular objects, only the disk tier has a bar, which is 2 points less than the best
+// policy. The memory tier can read from the disk tier there.
+//
+// The tiers run the store's own code, and their capacity includes keys, headers, the index and free segments.
+// The simulated policies count only the bodies of objects. Every request counts, also the first one for an
+// object.
+package ratio
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+
+	"rookery/bench/harness"
+)
+
+type options struct {
+	trace, only, dir string
+	seed             uint64
+	share            int64
+	whatIf           bool
+}
+
+func defineFlags(set *flag.FlagSet, o *options) {
+	set.StringVar(&o.trace, "trace", "", "file of an additional trace: gzipped CSV with the columns size and lbn")
+	set.Uint64Var(&o.seed, "seed", 1, "seed of the synthetic loads")
+	set.StringVar(&o.only, "only", "", "run only this load: zipf, zipf+scans, moving or trace")
+	set.Int64Var(&o.share, "share", 0,
+		"measure only this capacity, in percent of the total size of all requested objects")
+	set.BoolVar(&o.whatIf, "what-if", false,
+		"compare the predictions for other disk sizes with full simulations instead")
+	set.StringVar(&o.dir, "dir", os.TempDir(), "directory for the store's files, which are removed at the end")
+}
+
+// Command returns the benchmark as a subcommand.
+func Command() harness.Command {
+	const summary = "Compare hit ratios with LRU, S3-FIFO, SIEVE and W-TinyLFU"
+	return harness.New("ratio", summary, defineFlags, run)
+}
+
+// run prints a table for each load, or for the one of -only.
+func run(ctx context.Context, o options) error {
+	if o.share != 0 {
+		shares = []int64{o.share}
+	}
+	loads, err := chooseLoads(o.trace, o.only, o.seed)
+	if err != nil {
+		return err
+	}
+	all := true
+	for _, l := range loads {
+		ok, err := measure(ctx, o, l)
+		if err != nil {
+			return fmt.Errorf("%s: %w", l.name, err)
+		}
+		all = ok && all
+	}
+	if !all {
+		return harness.ErrMissed
+	}
+	return nil
+}
+
+// measure prints the table of one load, and reports whether every bar is met.
+func measure(ctx context.Context, o options, l *load) (bool, error) {
+	if o.whatIf {
+		return compareForecasts(ctx, os.Stdout, l, o.dir)
+	}
+	c, err := compare(ctx, l, o.dir)
+	if err != nil {
+		return false, err
+	}
+	return c.print(os.Stdout), nil
+}
+
+// chooseLoads returns the loads of -trace and -only.
+func chooseLoads(trace, only string, seed uint64) ([]*load, error) {
+	loads := []*load{makeZipf(seed, false), makeZipf(seed, true), makeMoving(seed)}
+	if trace != "" {
+		l, err := readTrace(trace)
+		if err != nil {
+			return nil, err
+		}
+		loads = append(loads, l)
+	}
+	if only != "" {
+		loads = slices.DeleteFunc(loads, func(l *load) bool { return l.name != only })
+	}
+	if len(loads) == 0 {
+		return nil, fmt.Errorf("no load is named %q", only)
+	}
+	return loads, nil
+}

@@ -1,0 +1,167 @@
+// Package traces replays the requests of data tools against a simulated S3: straight, through a cold cluster, and
+// through the same cluster again. Traces of tables are replayed once more with the profile lakehouse. It compares the
+// times, and the requests and bytes at S3.
+//
+// The nodes are processes of their own, and new for each trace. This process is S3 and the client, and checks
+// every byte.
+package traces
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"rookery/bench/harness"
+	"rookery/bench/nodes"
+	"rookery/bench/s3sim"
+)
+
+type options struct {
+	binary, dir, only string
+	nodes             int
+	logs              bool
+}
+
+func defineFlags(set *flag.FlagSet, o *options) {
+	harness.BinaryFlag(set, &o.binary)
+	set.StringVar(&o.dir, "dir", "", "`directory` with recorded traces as .csv files, in place of the synthetic ones")
+	set.StringVar(&o.only, "only", "", "traces to replay, such as duckdb-count,lance-take; all if empty")
+	set.IntVar(&o.nodes, "nodes", 3, "nodes of the cluster")
+	set.BoolVar(&o.logs, "logs", false, "print the nodes' logs")
+}
+
+// Command returns the benchmark as a subcommand.
+func Command() harness.Command {
+	const summary = "Replay the requests of data tools: straight to S3, cold and warm"
+	return harness.New("traces", summary, defineFlags, run)
+}
+
+func run(ctx context.Context, o options) error {
+	if o.nodes < 1 {
+		return errors.New("-nodes must be 1 or more")
+	}
+	all, err := chooseTraces(o)
+	if err != nil {
+		return err
+	}
+	if o.dir == "" {
+		fmt.Println("These traces are synthetic. -dir replays recorded ones.")
+	}
+	printHead(os.Stdout)
+	missed := 0
+	for _, t := range all {
+		r, err := measure(ctx, o, t)
+		if err != nil {
+			return fmt.Errorf("%s: %w", t.name, err)
+		}
+		r.print(os.Stdout)
+		missed += min(1, len(r.missed()))
+	}
+	if missed > 0 {
+		return fmt.Errorf("%d of %d traces missed a bar", missed, len(all))
+	}
+	return nil
+}
+
+// chooseTraces returns the traces of -dir and -only.
+func chooseTraces(o options) (all []*trace, err error) {
+	if o.dir == "" {
+		all = synthetic()
+	} else if all, err = readTraces(o.dir); err != nil {
+		return nil, err
+	}
+	if o.only == "" {
+		return all, nil
+	}
+	var names []string
+	for _, t := range all {
+		names = append(names, t.name)
+	}
+	var chosen []*trace
+	for name := range strings.SplitSeq(o.only, ",") {
+		at := slices.Index(names, name)
+		if at < 0 {
+			return nil, fmt.Errorf("-only %s: the traces are %s", name, strings.Join(names, ","))
+		}
+		chosen = append(chosen, all[at])
+	}
+	return chosen, nil
+}
+
+// measure replays a trace straight, cold and warm.
+func measure(ctx context.Context, o options, t *trace) (r *result, err error) {
+	s3, err := s3sim.Start(nodes.FreePort, t.link)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, s3.Close()) }()
+	for _, request := range t.requests {
+		if request.exists() {
+			s3.Put(request.key, request.size)
+		}
+	}
+	r = &result{name: t.name, reads: t.reads()}
+	if r.straight, err = replay(ctx, t, s3, []string{s3.URL}); err != nil {
+		return nil, fmt.Errorf("straight: %w", err)
+	}
+	cluster := nodes.Options{
+		Program: o.binary, Nodes: o.nodes, MemoryMiB: 512, DiskMiB: 20 << 10,
+		Logs: o.logs, Buckets: buckets(s3, ""),
+	}
+	return r, nodes.Use(ctx, cluster, func(all []*nodes.Process) error { return r.replayThrough(ctx, t, s3, all) })
+}
+
+// buckets returns the nodes' buckets as YAML. cache has the keys of the section cache.
+func buckets(s3 *s3sim.Server, cache string) string {
+	return fmt.Sprintf(`
+  - name: %[1]s
+    path_prefix: /%[1]s
+    anonymous_lists: true
+    s3: {bucket: %[1]s, region: us-east-1, endpoint: %[2]q, anonymous: true, path_style: true}
+    cache: {%[3]s}
+`, s3sim.Bucket, s3.URL, cache)
+}
+
+func (r *result) replayThrough(ctx context.Context, t *trace, s3 *s3sim.Server, all []*nodes.Process) (err error) {
+	var urls []string
+	for _, n := range all {
+		urls = append(urls, "http://"+n.Client)
+	}
+	if _, err := s3.Settle(ctx, idleAfter); err != nil { // requests of the nodes' start do not count
+		return err
+	}
+	if r.cold, err = replay(ctx, t, s3, urls); err != nil {
+		return fmt.Errorf("cold: %w", err)
+	}
+	// Each request now goes to the next node, because a balancer would not choose the same one again.
+	if r.warm, err = replay(ctx, t, s3, append(urls[1:], urls[0])); err != nil {
+		return fmt.Errorf("warm: %w", err)
+	}
+	if r.lakehouseBar() == 0 {
+		return nil
+	}
+	if err := useLakehouse(ctx, s3, all); err != nil {
+		return err
+	}
+	if r.lakehouse, err = replay(ctx, t, s3, urls); err != nil {
+		return fmt.Errorf("lakehouse: %w", err)
+	}
+	return nil
+}
+
+// useLakehouse gives the nodes the profile lakehouse. They keep their caches.
+func useLakehouse(ctx context.Context, s3 *s3sim.Server, all []*nodes.Process) error {
+	for _, n := range all {
+		if err := n.ReloadBuckets(ctx, buckets(s3, "profile: lakehouse")); err != nil {
+			return err
+		}
+	}
+	// For a second after S3 has confirmed an object, its HEADs are not confirmed again. That would flatter the result.
+	_, err := s3.Settle(ctx, time.Second)
+	return err
+}
