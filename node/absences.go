@@ -22,17 +22,17 @@ type absences struct {
 }
 
 type absence struct {
-	key   object.Key
-	err   *object.OriginError
-	note  object.PurgeIndex
-	until time.Time
+	key        object.Key
+	err        *object.OriginError
+	purgeIndex object.PurgeIndex
+	until      time.Time
 }
 
-// refusesOnlyBytes reports whether an error is S3's answer to a GET of an archived object, while the reader
-// needs only the info. S3 answers a HEAD of such an object with 200: that is how clients wait for a
-// restore (S3 API reference, RestoreObject).
-func refusesOnlyBytes(ask *object.ReadRequest, err error) bool {
-	if !ask.HeadOnly {
+// refusesOnlyBytes reports whether the reader needs only the info, and err is S3's refusal to GET an archived
+// object. S3 answers a HEAD of such an object with 200: that is how clients wait for a restore (S3 API
+// reference, RestoreObject).
+func refusesOnlyBytes(req *object.ReadRequest, err error) bool {
+	if !req.HeadOnly {
 		return false
 	}
 	refused, ok := errors.AsType[*object.OriginError](err)
@@ -43,8 +43,8 @@ func newAbsences(now func() time.Time) *absences {
 	return &absences{now: now, lru: lru.New(maxAbsences)}
 }
 
-// get returns S3's cached answer with the time for which it stays cached, and the note that was
-// taken before S3 was asked. The answer is nil if there is none.
+// get returns S3's cached error, with its remaining lifetime in Remembered, and the purge index from before
+// S3 was asked. The error is nil if none is cached.
 func (a *absences) get(key object.Key) (*object.OriginError, object.PurgeIndex) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -59,16 +59,16 @@ func (a *absences) get(key object.Key) (*object.OriginError, object.PurgeIndex) 
 	}
 	err := *e.err
 	err.Remembered = left
-	return &err, e.note
+	return &err, e.purgeIndex
 }
 
-func (a *absences) put(key object.Key, err *object.OriginError, note object.PurgeIndex, ttl time.Duration) {
+func (a *absences) put(key object.Key, err *object.OriginError, purgeIndex object.PurgeIndex, ttl time.Duration) {
 	if ttl <= 0 {
 		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.lru.Add(key.Hash(), absence{key, err, note, a.now().Add(ttl)})
+	a.lru.Add(key.Hash(), absence{key, err, purgeIndex, a.now().Add(ttl)})
 }
 
 func (a *absences) remove(key object.Key) {

@@ -10,69 +10,71 @@ import (
 	"rookery/node/flight"
 )
 
-// acceptOffer copies an info or a chunk that a leaving node offers, unless this node has it
-// already. S3 is not asked. The copy keeps its note, so a purge that covers it there covers it
-// here too.
-func (n *Node) acceptOffer(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
+// acceptOffer copies an info or a chunk that a leaving node offers, unless this node has it already. S3 is
+// not asked. The copy keeps its purge index, so the same purges cover it on both nodes.
+func (n *Node) acceptOffer(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	if !n.spread.near.Load().Has(n.name) {
 		return nil, fmt.Errorf("%s is leaving too: %w", n.name, object.ErrUnreachable)
 	}
-	if ask.Pin == nil || ask.Asker == "" || n.peers == nil || !n.canStore() || ask.Spare && !n.store.Filling() {
+	if req.Pin == nil || req.Asker == "" || n.peers == nil || !n.canStore() || req.Spare && !n.store.Filling() {
 		return nil, object.ErrNotHeld
 	}
 	accept := n.acceptChunk
-	if ask.Range.Kind == object.Whole {
+	if req.Range.Kind == object.Whole {
 		accept = n.acceptInfo
 	}
-	switch err := accept(ctx, ask); {
+	switch err := accept(ctx, req); {
 	case errors.Is(err, object.ErrBusy):
 		return nil, err
-	case err != nil: // this node answers, so the leaving node must not offer it to the successors
+	case err != nil: // ErrNotHeld stops the leaving node from trying the successors
 		return nil, fmt.Errorf("%w: %w", object.ErrNotHeld, err)
 	}
-	pin := ask.Pin
+	pin := req.Pin
 	return &object.Result{Info: object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Note: pin.Note}}, nil
 }
 
-// acceptInfo copies an info with a call, unless this node has it. A stored info of another version
-// may be from a time when this node owned the key before.
-func (n *Node) acceptInfo(ctx context.Context, ask *object.ReadRequest) error {
-	if info, ok := n.store.Info(ask.Key); ok && info.Version == ask.Pin.Version && n.verdict(ask.Key, &info) == purge.Alive {
+// acceptInfo copies an offered info in an info fetch, unless this node has that version. Another version may
+// be left from a time when this node owned the key.
+func (n *Node) acceptInfo(ctx context.Context, req *object.ReadRequest) error {
+	info, ok := n.store.Info(req.Key)
+	if ok && info.Version == req.Pin.Version && n.checkPurges(req.Key, &info) == purge.Alive {
 		return nil
 	}
-	c, err := n.enterCall(ctx, ask.Key, need{bucket: n.from(ctx, ask.Key), arrived: n.requests.now(), offeredBy: ask.Asker})
+	need := infoNeed{bucket: n.from(ctx, req.Key), arrived: n.requests.now(), offeredBy: req.Asker}
+	f, err := n.enterInfoFetch(ctx, req.Key, need)
 	if err != nil {
 		return err
 	}
-	defer n.release(c.call)
+	defer n.release(f.infoFetch)
 	select {
-	case <-c.done:
-		return c.err
+	case <-f.done:
+		return f.err
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
 // acceptChunk copies the offered blocks of one chunk, unless this node has them or they are dead.
-func (n *Node) acceptChunk(ctx context.Context, ask *object.ReadRequest) error {
-	pin, chunk, floor := ask.Pin, object.ChunkOf(ask.Range.First), n.floor(ask.Key, nil)
-	if ask.Range.Kind != object.FromTo || ask.Range.First >= pin.Size || purge.DeadUnder(pin.Note, floor) {
+func (n *Node) acceptChunk(ctx context.Context, req *object.ReadRequest) error {
+	pin, chunk, mark := req.Pin, object.ChunkOf(req.Range.First), n.purgeMark(req.Key, nil)
+	if req.Range.Kind != object.FromTo || req.Range.First >= pin.Size || purge.DeadUnder(pin.Note, mark) {
 		return nil
 	}
-	last := min(ask.Range.Last, object.ChunkEnd(ask.Range.First, pin.Size)-1)
-	blocks := interval{object.BlockStart(ask.Range.First), object.BlockEnd(last, pin.Size)}
-	if n.isStored(ask.Key, *pin, blocks.from, blocks.to, floor) {
+	last := min(req.Range.Last, object.ChunkEnd(req.Range.First, pin.Size)-1)
+	blocks := interval{object.BlockStart(req.Range.First), object.BlockEnd(last, pin.Size)}
+	if n.isStored(req.Key, *pin, blocks.from, blocks.to, mark) {
 		return nil
 	}
-	if owners := n.spread.owners(ask.Key, chunk/object.ExtentChunks, pin.Size); len(owners) > 0 && owners[0] != n.name && owners[0] != ask.Asker {
+	owners := n.spread.owners(req.Key, chunk/object.ExtentChunks, pin.Size)
+	if len(owners) > 0 && owners[0] != n.name && owners[0] != req.Asker {
 		n.passedOver.add(owners[0]) // the chunk was offered to the owner first, and it did not answer
 	}
-	err := n.copyBlocks(ctx, &blockCopy{from: ask.Asker, key: ask.Key, pin: pin, bytes: blocks, note: pin.Note})
+	err := n.copyBlocks(ctx, &blockCopy{from: req.Asker, key: req.Key, pin: pin, bytes: blocks, purgeIndex: pin.Note})
 	if errors.Is(err, flight.ErrPurged) {
 		return nil
 	}
 	if err == nil {
-		n.policy(ask.Key).count.formerBytes.Add(int(blocks.to - blocks.from))
+		n.policy(req.Key).count.formerBytes.Add(int(blocks.to - blocks.from))
 	}
 	return err
 }

@@ -14,7 +14,7 @@ type Announcer interface {
 	Announce(ctx context.Context, l *object.Listing)
 }
 
-// Announce applies a list that S3 has just answered on all nodes. No client may get the list before
+// Announce applies a list on all nodes, right after S3 has returned it. No client may get the list before
 // Announce returns. Query calls it itself.
 func (n *Node) Announce(l *object.Listing) {
 	if len(l.Entries) == 0 {

@@ -33,9 +33,9 @@ func TestListIsAnnouncedFirst(t *testing.T) {
 	}, cacheLists(listLifetime))
 	o, n := c.put("k1", "1", 7, s3test.Meta{}), c.nodes["a"]
 	var clients sync.WaitGroup
-	read := func(wish *object.CacheControl) {
+	read := func(control *object.CacheControl) {
 		clients.Go(func() {
-			if _, text, err := n.readDocument(t.Context(), listOf(""), wish); err != nil || !strings.Contains(text, "k1") {
+			if _, text, err := n.readDocument(t.Context(), listOf(""), control); err != nil || !strings.Contains(text, "k1") {
 				t.Errorf("%v: %s", err, text)
 			}
 		})

@@ -29,18 +29,18 @@ func (a *archive) Get(ctx context.Context, f object.Fetch) (*object.Fetched, err
 	return a.Origin.Get(ctx, f)
 }
 
-func (n *testNode) expectArchived(t *testing.T, ask *object.ReadRequest) {
+func (n *testNode) expectArchived(t *testing.T, req *object.ReadRequest) {
 	t.Helper()
-	_, err := n.Open(t.Context(), ask)
+	_, err := n.Open(t.Context(), req)
 	if refused, ok := errors.AsType[*object.OriginError](err); !ok || refused.Status != 403 || refused.Code != errArchived.Code {
-		t.Errorf("a GET of %+v: %v, want %v", ask.Range, err, errArchived)
+		t.Errorf("a GET of %+v: %v, want %v", req.Range, err, errArchived)
 	}
 }
 
 func (n *testNode) expectHead(t *testing.T, key string, size int64) {
 	t.Helper()
-	if a, err := n.Open(t.Context(), head(key)); err != nil || a.Info.Size != size {
-		t.Errorf("a HEAD: %+v, %v", a, err)
+	if res, err := n.Open(t.Context(), head(key)); err != nil || res.Info.Size != size {
+		t.Errorf("a HEAD: %+v, %v", res, err)
 	}
 }
 
@@ -106,7 +106,7 @@ func TestHeadThatJoinsTheGetOfAnArchivedObject(t *testing.T) {
 	readers.Go(func() { n.expectArchived(t, get(o.Key)) })
 	<-arrived
 	readers.Go(func() { n.expectHead(t, o.Key, o.Size) })
-	eventually(t, "the HEAD has joined", func() bool { return n.CallReaders(get(o.Key).Key) == 2 })
+	eventually(t, "the HEAD has joined", func() bool { return n.InfoFetchReaders(get(o.Key).Key) == 2 })
 	close(release)
 	readers.Wait()
 }

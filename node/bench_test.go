@@ -13,44 +13,45 @@ import (
 	"rookery/node"
 )
 
-// benchmarkHit reads a stored object into one buffer, as a gateway does. floors is the number of
-// purges of other prefixes since the object was stored.
-func benchmarkHit(b *testing.B, size int64, source object.Source, floors int) {
+// benchmarkHit reads a stored object into one buffer, as a gateway does. marks is the number of purges of
+// other prefixes since the object was stored.
+func benchmarkHit(b *testing.B, size int64, source object.Source, marks int) {
 	o := pattern.Object{Bucket: bucket, Key: "k", Version: "1", Size: size}
-	info := infoOf(o, `"x"`, object.Field{Name: "Cache-Control", Value: "public, max-age=3600"}, object.Field{Name: "Content-Type", Value: "image/png"})
+	info := infoOf(o, `"x"`,
+		object.Field{Name: "Cache-Control", Value: "public, max-age=3600"}, object.Field{Name: "Content-Type", Value: "image/png"})
 	state := leasedState(100)
 	n := newSingleNode(b, &fakeOrigin{get: func(_ context.Context, f object.Fetch) (*object.Fetched, error) {
 		return fetched(o, info, f), nil
 	}}, func(o *node.Options) { o.Purges = state })
-	ask, p := get("k"), make([]byte, 256<<10)
+	req, p := get("k"), make([]byte, 256<<10)
 	read := func() object.Source {
-		a, err := n.Open(context.Background(), ask)
+		res, err := n.Open(context.Background(), req)
 		if err != nil {
 			b.Fatal(err)
 		}
-		defer a.Body.Close()
+		defer res.Body.Close()
 		for err == nil {
-			_, err = a.Body.Read(p)
+			_, err = res.Body.Read(p)
 		}
 		if err != io.EOF {
 			b.Fatal(err)
 		}
-		return a.Source
+		return res.Source
 	}
 	read()
 	n.awaitFlights(b)
 	if got := read(); got != source {
 		b.Fatalf("from %v, want %v", got, source)
 	}
-	for i := range floors {
+	for i := range marks {
 		applyPurge(state, false, purge.Scope{Kind: purge.Prefix, Bucket: bucket, Name: fmt.Sprintf("k%d/", i)})
 	}
 	b.SetBytes(size)
 	measureCPU(b, func() { read() })
 }
 
-// measureCPU runs a function as often as the benchmark wants, and reports the CPU time of each
-// run. Other load on the machine changes that less than the elapsed time.
+// measureCPU calls a function as often as the benchmark needs, and reports the CPU time per iteration. Other
+// load on the machine changes that less than the elapsed time.
 func measureCPU(b *testing.B, do func()) {
 	b.ReportAllocs()
 	began := cpuTime(b)
@@ -73,24 +74,25 @@ func cpuTime(b *testing.B) int64 {
 // bytes the kernel sends.
 func BenchmarkDiskOpen1M(b *testing.B) {
 	o := pattern.Object{Bucket: bucket, Key: "k", Version: "1", Size: 1 << 20}
-	info := infoOf(o, `"x"`, object.Field{Name: "Cache-Control", Value: "public, max-age=3600"}, object.Field{Name: "Content-Type", Value: "image/png"})
+	info := infoOf(o, `"x"`,
+		object.Field{Name: "Cache-Control", Value: "public, max-age=3600"}, object.Field{Name: "Content-Type", Value: "image/png"})
 	n := newSingleNode(b, &fakeOrigin{get: func(_ context.Context, f object.Fetch) (*object.Fetched, error) {
 		return fetched(o, info, f), nil
 	}})
-	ask := get("k")
+	req := get("k")
 	open := func(verify bool) int64 {
-		a, err := n.Open(context.Background(), ask)
+		res, err := n.Open(context.Background(), req)
 		if err != nil {
 			b.Fatal(err)
 		}
-		defer a.Body.Close()
+		defer res.Body.Close()
 		if verify {
-			if err := check(a, o); err != nil {
+			if err := check(res, o); err != nil {
 				b.Fatal(err)
 			}
 			return 0
 		}
-		body := a.Body.(object.SpanReader)
+		body := res.Body.(object.SpanReader)
 		at := body.Span(o.Size)
 		body.Skip(at.Length)
 		return at.Length

@@ -54,22 +54,24 @@ func TestReaderDoesNotWaitForTheRestOfTheChunk(t *testing.T) {
 	n.read(t, readOf("k", mib+block, mib+block+10), o)
 }
 
-// A purge covers block runs, also where a dead chunk or run has the same blocks as a new run.
+// A purge covers block runs, also where a dead chunk or block run has the same blocks as a new block run.
 func TestPurgeCoversBlockRuns(t *testing.T) {
 	for _, scope := range []purge.Scope{objectScope("k"), tagScope("red")} {
 		c := newPurged(t, three)
-		reads := []*object.ReadRequest{readOf("k", 5*block, 6*block), readOf("k", 2*block, 9*block), readOf("k", mib+block, mib+2*block), readOf("k", mib, 2*mib)}
+		reads := []*object.ReadRequest{
+			readOf("k", 5*block, 6*block), readOf("k", 2*block, 9*block), readOf("k", mib+block, mib+2*block), readOf("k", mib, 2*mib),
+		}
 		for _, version := range []string{"1", "2", "3"} {
 			o := c.put("k", version, 3*mib, sameETag)
 			c.purge(scope)
-			for i, ask := range reads {
-				c.nodes[three[i%3]].read(t, ask, o)
+			for i, req := range reads {
+				c.nodes[three[i%3]].read(t, req, o)
 				c.settle(t)
 			}
 			c.s3.Forget()
-			for _, ask := range reads {
-				if a := c.nodes[three[0]].read(t, ask, o); a.Outcome != object.Hit {
-					t.Errorf("version %s, %+v: %v", version, ask.Range, a.Outcome)
+			for _, req := range reads {
+				if res := c.nodes[three[0]].read(t, req, o); res.Outcome != object.Hit {
+					t.Errorf("version %s, %+v: %v", version, req.Range, res.Outcome)
 				}
 			}
 			c.expectRequests("k", 0, 0)
@@ -94,13 +96,13 @@ func TestLeavingNodeHandsOverBlockRuns(t *testing.T) {
 	c := newCluster(t, four)
 	o := c.put(movedKey(t, "k"), "1", 3*mib+7, s3test.Meta{})
 	reads := []*object.ReadRequest{suffixOf(o.Key, 100), readOf(o.Key, mib-block, mib+block)}
-	for _, ask := range reads {
-		c.nodes[four[0]].read(t, ask, o)
+	for _, req := range reads {
+		c.nodes[four[0]].read(t, req, o)
 	}
 	c.settle(t)
 	c.leave(t)
-	for _, ask := range reads {
-		c.nodes[four[0]].read(t, ask, o)
+	for _, req := range reads {
+		c.nodes[four[0]].read(t, req, o)
 	}
 	c.expectRequests(o.Key, 0, 2)
 }

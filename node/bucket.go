@@ -12,8 +12,8 @@ import (
 // Bucket is the part of a bucket's configuration that a node needs.
 type Bucket struct {
 	Origin Origin
-	// Place identifies the S3 bucket, as in object.Key. What was stored or requested for one
-	// place is not used for another.
+	// Place is the origin ID, which identifies the S3 bucket as in object.Key. Nothing that was stored or
+	// requested for one origin ID is used for another.
 	Place     uint64
 	Freshness object.Freshness
 	Rules     object.FreshnessRules // instead of Freshness, for the names that match
@@ -41,8 +41,8 @@ type bucket struct {
 	count *bucketCounters
 	// isRemoved: the bucket is no longer configured. Reads that began before may continue.
 	isRemoved bool
-	// warnPlace logs once that another node is configured with another place.
-	warnPlace *sync.Once
+	// warnOriginID logs once that another node is configured with another origin ID.
+	warnOriginID *sync.Once
 }
 
 // Buckets is the configuration of all buckets at one time. A read uses the same Buckets from
@@ -70,10 +70,9 @@ func (n *Node) Prepare(configured map[string]Bucket) *Buckets {
 	return next
 }
 
-// newBucket returns a bucket that keeps the counters and retries of the one before, which may be
-// nil.
+// newBucket returns a bucket that takes over the counters and retries of before, which may be nil.
 func (n *Node) newBucket(name string, b Bucket, before *bucket) *bucket {
-	own := &bucket{Bucket: b, node: n, name: name, warnPlace: new(sync.Once)}
+	own := &bucket{Bucket: b, node: n, name: name, warnOriginID: new(sync.Once)}
 	if before == nil {
 		own.count = newBucketCounters(n.metrics, name)
 	} else {
@@ -110,7 +109,7 @@ func (n *Node) Bound(maxWaiting int) { n.gate.SetLimit(maxWaiting) }
 // Buckets returns the buckets in use.
 func (n *Node) Buckets() *Buckets { return n.buckets.Load() }
 
-// Placed returns the key with the Place of its configured bucket.
+// Placed returns the key with the origin ID (Place) of its configured bucket.
 func (n *Node) Placed(key object.Key) object.Key {
 	key.Place = 0
 	if b := n.buckets.Load().configured(key.Bucket); b != nil {
@@ -119,7 +118,7 @@ func (n *Node) Placed(key object.Key) object.Key {
 	return key
 }
 
-// configured returns a configured bucket, that for every name, or nil.
+// configured returns the bucket of that name, or else the wildcard bucket (object.Every), or nil.
 func (s *Buckets) configured(name string) *bucket {
 	if b := s.byName[name]; b != nil && !b.isRemoved {
 		return b
@@ -130,7 +129,7 @@ func (s *Buckets) configured(name string) *bucket {
 	return nil
 }
 
-// find is configured for reads that may have begun before their bucket was removed.
+// find is like configured, but also returns removed buckets, for reads that began before the removal.
 func (s *Buckets) find(name string) *bucket {
 	if b := s.configured(name); b != nil {
 		return b
@@ -141,8 +140,8 @@ func (s *Buckets) find(name string) *bucket {
 	return s.byName[object.Every]
 }
 
-// policy returns the key's bucket in use, for its rules on freshness and purges. For requests to
-// S3 see from.
+// policy returns the key's bucket in use, for its rules on freshness and purges. Requests to S3 use the
+// bucket that Node.from returns.
 func (n *Node) policy(key object.Key) *bucket { return n.buckets.Load().find(key.Bucket) }
 
 // fromKey is the context key for the bucket that a read began with.
@@ -156,21 +155,24 @@ func (b *bucket) within(ctx context.Context) context.Context {
 	return context.WithValue(ctx, fromKey{}, b)
 }
 
-// from returns the bucket that the read began with. For a read of another node it returns the
-// bucket in use. It returns nil if no bucket has the key's place.
+// from returns the bucket that the read began with. For a read of another node it returns the bucket in use.
+// It returns nil if no bucket has the key's origin ID.
 func (n *Node) from(ctx context.Context, key object.Key) *bucket {
-	if b, ok := ctx.Value(fromKey{}).(*bucket); ok && b.node == n && (b.name == key.Bucket || b.name == object.Every) && b.Place == key.Place {
+	b, ok := ctx.Value(fromKey{}).(*bucket)
+	if ok && b.node == n && (b.name == key.Bucket || b.name == object.Every) && b.Place == key.Place {
 		return b
 	}
-	b := n.buckets.Load().configured(key.Bucket)
+	b = n.buckets.Load().configured(key.Bucket)
 	switch {
 	case b == nil:
 		return nil
 	case b.Place == key.Place:
 		return b
 	}
-	b.warnPlace.Do(func() {
-		n.log.Warn("another node is configured with another S3 bucket for this bucket, so the two do not share cached objects; configure the same s3.endpoint and s3.bucket, or the same cache.identity",
+	b.warnOriginID.Do(func() {
+		n.log.Warn("another node is configured with another S3 bucket for this bucket, "+
+			"so the two do not share cached objects; "+
+			"configure the same s3.endpoint and s3.bucket, or the same cache.identity",
 			"bucket", b.name)
 	})
 	return nil

@@ -33,28 +33,28 @@ func countedOrigin(o pattern.Object) *counted {
 
 // readWhole reads an object through the buckets in use, or through earlier ones.
 func readWhole(t *testing.T, from interface {
-	Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error)
+	Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
 }, want pattern.Object,
 ) {
 	t.Helper()
-	a, err := from.Open(t.Context(), &object.ReadRequest{Key: object.Key{Bucket: bucket, Name: want.Key}})
+	res, err := from.Open(t.Context(), &object.ReadRequest{Key: object.Key{Bucket: bucket, Name: want.Key}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer a.Body.Close()
-	if _, err := want.CheckReader(io.Reader(a.Body), 0, want.Size); err != nil {
+	defer res.Body.Close()
+	if _, err := want.CheckReader(io.Reader(res.Body), 0, want.Size); err != nil {
 		t.Error(err)
 	}
 }
 
-// If a bucket's place changes, objects from the former place are not used, and are found again
-// when the place changes back. Reads that began with a place continue with it.
+// If a bucket's origin ID changes, objects of the former one are not used, and are found again when it
+// changes back. Reads that began with an origin ID continue with it.
 func TestPlacesDoNotShareObjects(t *testing.T) {
 	one := pattern.Object{Bucket: "one", Key: "k", Version: "1", Size: 3 * mib}
 	two := pattern.Object{Bucket: "two", Key: "k", Version: "1", Size: 3 * mib}
 	first, second := countedOrigin(one), countedOrigin(two)
-	at := func(o node.Origin, place uint64) map[string]node.Bucket {
-		return map[string]node.Bucket{bucket: {Origin: o, Place: place, Freshness: object.Freshness{Default: time.Hour}}}
+	at := func(o node.Origin, originID uint64) map[string]node.Bucket {
+		return map[string]node.Bucket{bucket: {Origin: o, Place: originID, Freshness: object.Freshness{Default: time.Hour}}}
 	}
 	n := newSingleNode(t, first, func(o *node.Options) { o.Buckets = at(first, 1) })
 	former := n.Buckets()
@@ -69,14 +69,14 @@ func TestPlacesDoNotShareObjects(t *testing.T) {
 	n.Use(n.Prepare(at(first, 1)))
 	readWhole(t, n, one)
 	if first.asked != 1 {
-		t.Error("what was stored for the first place is lost")
+		t.Error("what was stored for the first origin ID is lost")
 	}
 	if key := n.Placed(object.Key{Bucket: bucket, Name: "k"}); key.Place != 1 {
-		t.Errorf("placed at %d", key.Place)
+		t.Errorf("the origin ID is %d", key.Place)
 	}
 }
 
-// A node does not answer another node that has configured another place for the bucket.
+// A node does not answer another node that has configured another origin ID for the bucket.
 func TestOtherPlaceIsUnknownBucket(t *testing.T) {
 	o := pattern.Object{Bucket: "one", Key: "k", Version: "1", Size: 1000}
 	origin := countedOrigin(o)
@@ -84,10 +84,10 @@ func TestOtherPlaceIsUnknownBucket(t *testing.T) {
 		opts.Buckets = map[string]node.Bucket{bucket: {Origin: origin, Place: 1, Freshness: object.Freshness{Default: time.Hour}}}
 	})
 	readWhole(t, n, o)
-	for place, want := range map[uint64]error{0: object.ErrUnknownBucket, 1: nil, 2: object.ErrUnknownBucket} {
-		a, err := n.OpenLocal(t.Context(), &object.ReadRequest{Key: object.Key{Bucket: bucket, Name: "k", Place: place}, HeadOnly: true})
+	for originID, want := range map[uint64]error{0: object.ErrUnknownBucket, 1: nil, 2: object.ErrUnknownBucket} {
+		a, err := n.OpenLocal(t.Context(), &object.ReadRequest{Key: object.Key{Bucket: bucket, Name: "k", Place: originID}, HeadOnly: true})
 		if !errors.Is(err, want) || (err == nil) != (a != nil) {
-			t.Errorf("place %d: %v, %v", place, a, err)
+			t.Errorf("origin ID %d: %v, %v", originID, a, err)
 		}
 	}
 }
@@ -100,9 +100,10 @@ func TestRemovedBucket(t *testing.T) {
 	former := n.Buckets()
 	n.Use(n.Prepare(map[string]node.Bucket{"other": {Origin: origin}}))
 	n.Use(n.Prepare(map[string]node.Bucket{"third": {Origin: origin}}))
-	ask := &object.ReadRequest{Key: object.Key{Bucket: bucket, Name: "k"}}
-	for name, open := range map[string]func(context.Context, *object.ReadRequest) (*object.Result, error){"Open": n.Open, "OpenLocal": n.OpenLocal} {
-		if _, err := open(t.Context(), ask); !errors.Is(err, object.ErrUnknownBucket) {
+	req := &object.ReadRequest{Key: object.Key{Bucket: bucket, Name: "k"}}
+	type opener func(context.Context, *object.ReadRequest) (*object.Result, error)
+	for name, open := range map[string]opener{"Open": n.Open, "OpenLocal": n.OpenLocal} {
+		if _, err := open(t.Context(), req); !errors.Is(err, object.ErrUnknownBucket) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -9,81 +9,85 @@ import (
 	"rookery/node/flight"
 )
 
-// openBypass answers with bytes that a shared cache must not store. The reader whose GET found this
-// out gets the body of that GET. Each other reader gets a GET of its own.
-func (n *Node) openBypass(ctx context.Context, ask *object.ReadRequest, f found, a *object.Result) (*object.Result, error) {
-	a.Source, a.Outcome = object.SourceOrigin, object.Bypass
-	n.policy(ask.Key).count.answer(a)
-	if ask.HeadOnly {
-		return a, nil
+// openBypass answers with bytes that a shared cache must not store. One reader gets the body of the GET that
+// returned the info. Each other reader sends its own GET.
+func (n *Node) openBypass(
+	ctx context.Context, req *object.ReadRequest, f found, res *object.Result,
+) (*object.Result, error) {
+	res.Source, res.Outcome = object.SourceOrigin, object.Bypass
+	n.policy(req.Key).count.result(res)
+	if req.HeadOnly {
+		return res, nil
 	}
-	from, to, err := ask.Range.Resolve(f.info.Size)
+	from, to, err := req.Range.Resolve(f.info.Size)
 	if err != nil || from == to {
-		return a, err
+		return res, err
 	}
-	b := n.from(ctx, ask.Key)
-	get, err := n.getBypass(ctx, b, ask, f)
+	b := n.from(ctx, req.Key)
+	get, err := n.getBypass(ctx, b, req, f)
 	for failures := 1; err != nil && ctx.Err() == nil && b.s3.Retry(ctx, failures, err) == nil; failures++ {
-		get, err = n.getBypass(ctx, b, ask, f)
+		get, err = n.getBypass(ctx, b, req, f)
 	}
 	if err == nil {
-		err = setBypassBody(get, a, ask.Range)
+		err = setBypassBody(get, res, req.Range)
 	}
 	switch {
 	case ctx.Err() != nil:
-		closeBody(a)
+		closeBody(res)
 		return nil, ctx.Err()
 	case err != nil:
 		return nil, err
 	}
-	return a, nil
+	return res, nil
 }
 
-// getBypass takes the GET of the reader's call, or starts one. Without a strong ETag it starts one for
+// getBypass takes the GET of the reader's info fetch, or starts one. Without a strong ETag it starts one for
 // the whole object, because a part could be of another version.
-func (n *Node) getBypass(ctx context.Context, b *bucket, ask *object.ReadRequest, f found) (get *flight.Get, err error) {
-	from, to, err := ask.Range.Resolve(f.info.Size)
+func (n *Node) getBypass(
+	ctx context.Context, b *bucket, req *object.ReadRequest, f found,
+) (get *flight.Get, err error) {
+	from, to, err := req.Range.Resolve(f.info.Size)
 	if err != nil {
 		return nil, err
 	}
-	isPart := f.info.Strong() && ask.Range.Kind != object.Whole
+	isPart := f.info.Strong() && req.Range.Kind != object.Whole
 	fits := func(g *flight.Get) bool {
 		return g.Offset <= from && to <= g.Offset+g.Length && (!isPart || from-g.Offset <= object.BlockBytes)
 	}
-	if get = n.takeBypass(f.call, fits); get != nil {
+	if get = n.takeBypass(f.fetch, fits); get != nil {
 		get.EndWith(ctx)
 		return get, nil
 	}
 	if isPart {
-		get, err = b.s3.Part(ctx, object.Fetch{Key: ask.Key, From: from, To: to}, f.info.Pin())
+		get, err = b.s3.Part(ctx, object.Fetch{Key: req.Key, From: from, To: to}, f.info.Pin())
 	} else {
-		get, err = b.s3.Whole(ctx, ask.Key, nil)
+		get, err = b.s3.Whole(ctx, req.Key, nil)
 	}
 	return get, flight.AsOrigin(err)
 }
 
-// setBypassBody makes the GET the answer's body, from the range's first byte on. The answer gets
-// the info of the GET, which may have another version than the lookup found.
-func setBypassBody(get *flight.Get, a *object.Result, r object.Range) error {
-	a.Offset, a.Length = get.Offset, get.Length
+// setBypassBody makes the GET the result's body, from the range's first byte on. The result gets the info of
+// the GET, which may have another version than the lookup found.
+func setBypassBody(get *flight.Get, res *object.Result, r object.Range) error {
+	res.Offset, res.Length = get.Offset, get.Length
 	if get.Info != nil {
-		a.Info = *get.Info
+		res.Info = *get.Info
 		from, to, err := r.Resolve(get.Size)
 		if err != nil {
 			get.Close()
 			return err
 		}
-		a.Offset, a.Length = from, to-from
+		res.Offset, res.Length = from, to-from
 	}
-	if _, err := io.CopyN(io.Discard, get.Body, a.Offset-get.Offset); err != nil {
+	if _, err := io.CopyN(io.Discard, get.Body, res.Offset-get.Offset); err != nil {
 		get.Close()
-		return flight.AsOrigin(fmt.Errorf("skip to byte %d: %w", a.Offset, err))
+		return flight.AsOrigin(fmt.Errorf("skip to byte %d: %w", res.Offset, err))
 	}
-	if a.Length == 0 {
+	if res.Length == 0 {
 		get.Close()
 		return nil
 	}
-	a.Body = &bypassBody{get, a.Length, get.Offset + get.Length - a.Offset - a.Length}
+	res.Body = &bypassBody{get, res.Length, get.Offset + get.Length - res.Offset - res.Length}
 	return nil
 }
 
@@ -91,7 +95,7 @@ func setBypassBody(get *flight.Get, a *object.Result, r object.Range) error {
 type bypassBody struct {
 	*flight.Get
 	left int64
-	rest int64 // bytes of the GET after the reader's
+	rest int64 // bytes of the GET beyond the reader's range
 }
 
 // Read implements io.Reader.

@@ -16,7 +16,7 @@ var noStore = object.Field{Name: "Cache-Control", Value: "no-store"}
 // The object is overwritten between the HEAD and the GET of a read that must not be cached. The
 // reader gets the info that belongs to its bytes, even if both versions have the same size.
 func TestBypassDoesNotMixVersions(t *testing.T) {
-	asks := map[string]*object.ReadRequest{
+	requests := map[string]*object.ReadRequest{
 		"first":  getRange("k", 0, 999),
 		"middle": getRange("k", 500, 600),
 		"suffix": {Key: get("k").Key, Range: object.Range{Kind: object.Suffix, Last: 300}},
@@ -33,18 +33,18 @@ func TestBypassDoesNotMixVersions(t *testing.T) {
 					return fetched(now, info, f), nil
 				},
 			})
-			for what, ask := range asks {
-				a := n.read(t, ask, now)
-				if a.Outcome != object.Bypass || a.Info.LastModified.Unix() != 1_700_003_600 {
-					t.Errorf("%s of %d with ETag %s: %v of %v", what, size, etag, a.Outcome, a.Info)
+			for what, req := range requests {
+				res := n.read(t, req, now)
+				if res.Outcome != object.Bypass || res.Info.LastModified.Unix() != 1_700_003_600 {
+					t.Errorf("%s of %d with ETag %s: %v of %v", what, size, etag, res.Outcome, res.Info)
 				}
 			}
 		}
 	}
 }
 
-// Two readers share a call for an object that must not be cached. The second gets a body of its
-// own, with the info of that body.
+// Two readers share an info fetch for an object that must not be cached. The second gets a body of its own,
+// with the info of that body.
 func TestBypassInfoMatchesBody(t *testing.T) {
 	versions := []pattern.Object{
 		{Bucket: bucket, Key: "k", Version: "1", Size: 1000},
@@ -64,18 +64,18 @@ func TestBypassInfoMatchesBody(t *testing.T) {
 	results := make(chan error, 2)
 	for range 2 {
 		go func() {
-			a, err := n.Open(context.Background(), get("k"))
+			res, err := n.Open(context.Background(), get("k"))
 			if err == nil {
 				o := versions[0]
-				if a.Info.Size == versions[1].Size {
+				if res.Info.Size == versions[1].Size {
 					o = versions[1]
 				}
-				err = check(a, o)
+				err = check(res, o)
 			}
 			results <- err
 		}()
 	}
-	eventually(t, "two readers wait", func() bool { return n.AllCallReaders(get("k").Key) == 2 })
+	eventually(t, "two readers wait", func() bool { return n.AllInfoFetchReaders(get("k").Key) == 2 })
 	close(gate)
 	for range 2 {
 		if err := <-results; err != nil {
@@ -115,14 +115,14 @@ func TestBypassEndsWithReader(t *testing.T) {
 		withDeadline(t, func(context.Context) {
 			ctx, leave := context.WithCancel(context.Background())
 			defer leave()
-			a, err := n.Open(ctx, get("k"))
+			res, err := n.Open(ctx, get("k"))
 			if err != nil {
 				t.Error(err)
 				return
 			}
-			defer a.Body.Close()
+			defer res.Body.Close()
 			leave()
-			if _, err := a.Body.Read(make([]byte, 9)); !errors.Is(err, context.Canceled) {
+			if _, err := res.Body.Read(make([]byte, 9)); !errors.Is(err, context.Canceled) {
 				t.Errorf("got %v", err)
 			}
 		})
@@ -146,7 +146,7 @@ func TestBypassIsRetried(t *testing.T) {
 		"refused": &object.OriginError{Status: 503},
 		"broken":  io.ErrUnexpectedEOF,
 	} {
-		for what, ask := range map[string]*object.ReadRequest{"part": getRange("k", 100, 200), "whole": get("k")} {
+		for what, req := range map[string]*object.ReadRequest{"part": getRange("k", 100, 200), "whole": get("k")} {
 			gets := 0
 			n := newSingleNode(t, &fakeOrigin{
 				head: func(context.Context, object.Key) (*object.Info, error) { return infoOf(o, `"x"`, noStore), nil },
@@ -157,8 +157,8 @@ func TestBypassIsRetried(t *testing.T) {
 					return fetched(o, infoOf(o, `"x"`, noStore), f), nil
 				},
 			})
-			if a := n.read(t, ask, o); a.Outcome != object.Bypass || gets != 2 {
-				t.Errorf("%s of %s: %v after %d GETs, want 2", what, name, a.Outcome, gets)
+			if res := n.read(t, req, o); res.Outcome != object.Bypass || gets != 2 {
+				t.Errorf("%s of %s: %v after %d GETs, want 2", what, name, res.Outcome, gets)
 			}
 		}
 	}

@@ -23,9 +23,9 @@ func TestNewPolicyStopsCaching(t *testing.T) {
 		fresh.IgnoreOrigin = false
 		n.Use(n.Prepare(map[string]node.Bucket{bucket: {Origin: n.s3, Freshness: fresh}}))
 		now := c.put("k", "2", size, cacheControl("private"))
-		for _, ask := range []*object.ReadRequest{head("k"), getRange("k", 0, 99), get("k")} {
-			if a := n.read(t, ask, now); a.Outcome != object.Bypass {
-				t.Errorf("%d bytes: %v from %v", size, a.Outcome, a.Source)
+		for _, req := range []*object.ReadRequest{head("k"), getRange("k", 0, 99), get("k")} {
+			if res := n.read(t, req, now); res.Outcome != object.Bypass {
+				t.Errorf("%d bytes: %v from %v", size, res.Outcome, res.Source)
 			}
 		}
 	}
@@ -49,8 +49,8 @@ func TestPolicyAppliesToHandoff(t *testing.T) {
 	former.read(t, get(o.Key), o)
 	c.settle(t)
 	c.members(four...)
-	if a := c.nodes[four[3]].read(t, get(o.Key), o); a.Outcome != object.Bypass {
-		t.Errorf("%v from %v", a.Outcome, a.Source)
+	if res := c.nodes[four[3]].read(t, get(o.Key), o); res.Outcome != object.Bypass {
+		t.Errorf("%v from %v", res.Outcome, res.Source)
 	}
 }
 
@@ -70,9 +70,9 @@ func TestHotSetGetsNewHeaders(t *testing.T) {
 		c.settle(t)
 	}
 	c.put("k", "1", 100, tag("blue", time.Second))
-	n.read(t, withWish(head("k"), wantsNoCache), o)
-	if a := n.read(t, get("k"), o); a.Info.Get(tagHeader) != "blue" {
-		t.Errorf("%v from %v is tagged %s", a.Outcome, a.Source, a.Info.Get(tagHeader))
+	n.read(t, withCacheControl(head("k"), wantsNoCache), o)
+	if res := n.read(t, get("k"), o); res.Info.Get(tagHeader) != "blue" {
+		t.Errorf("%v from %v is tagged %s", res.Outcome, res.Source, res.Info.Get(tagHeader))
 	}
 	now := c.put("k", "2", 100, tag("blue", 2*time.Second))
 	c.purge(tagScope("blue"))
@@ -88,15 +88,15 @@ func TestOwnersAnswerDropsHotCopy(t *testing.T) {
 		owner.read(t, get("k"), old)
 		c.settle(t)
 		n := others[0]
-		countAsks(t, n, old, 5)
+		countRequests(t, n, old, 5)
 		if deleted {
 			c.s3.Delete(bucket, "k")
-			n.expectStatus(t, withWish(get("k"), wantsNoCache), 404)
+			n.expectStatus(t, withCacheControl(get("k"), wantsNoCache), 404)
 			n.expectStatus(t, get("k"), 404)
 			continue
 		}
 		now := c.put("k", "2", 1000, s3test.Meta{})
-		n.read(t, withWish(get("k"), wantsNoCache), now)
+		n.read(t, withCacheControl(get("k"), wantsNoCache), now)
 		n.read(t, get("k"), now)
 	}
 }

@@ -123,11 +123,11 @@ func (p shortPeer) Open(context.Context, string, *object.ReadRequest) (*object.R
 }
 
 // expectReadError reads a body like a careful client, for whom only io.EOF is a good end.
-func expectReadError(t *testing.T, a *object.Result) {
+func expectReadError(t *testing.T, res *object.Result) {
 	t.Helper()
-	defer a.Body.Close()
-	n, err := io.Copy(io.Discard, a.Body) // io.Copy returns nil for io.EOF
+	defer res.Body.Close()
+	n, err := io.Copy(io.Discard, res.Body) // io.Copy returns nil for io.EOF
 	if err == nil {
-		t.Errorf("a body of %d bytes ended after %d without an error", a.Length, n)
+		t.Errorf("a body of %d bytes ended after %d without an error", res.Length, n)
 	}
 }

@@ -39,17 +39,17 @@ type testCluster struct {
 	// adjustNode, if set, changes a node's options before it starts.
 	adjustNode func(*node.Options)
 	// answered, if set, is called with each answer between two nodes.
-	answered func(asker, node string, ask *object.ReadRequest, a *object.Result)
+	answered func(sender, node string, req *object.ReadRequest, a *object.Result)
 	// refused, if set, is called when a node gets an error for its client from another one.
 	refused func()
 	fresh   object.Freshness
 	rules   object.FreshnessRules
 	ahead   map[string]time.Duration // how much the node's clock is ahead
 
-	retry   node.Retry
-	care    origin.Protection
-	timeout time.Duration  // of S3
-	replica *s3test.Server // a second S3, or nil
+	retry      node.Retry
+	protection origin.Protection
+	timeout    time.Duration  // of S3
+	replica    *s3test.Server // a second S3, or nil
 }
 
 type testNode struct {
@@ -59,9 +59,9 @@ type testNode struct {
 	s3    *origin.Origin
 }
 
-// Open copies the ask, because Node.Open sets its Place and tests use one ask for several nodes.
-func (n *testNode) Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
-	own := *ask
+// Open copies the request, because Node.Open sets its origin ID and tests use one request for several nodes.
+func (n *testNode) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	own := *req
 	return n.Node.Open(ctx, &own)
 }
 
@@ -77,8 +77,12 @@ func newCluster(t *testing.T, names []string, options ...option) *testCluster {
 	c := &testCluster{
 		t: t, s3: s3test.Start(t), clock: new(testClock), ring: new(ring.Ring), names: names,
 		dirs: make(map[string]string), nodes: make(map[string]*testNode),
-		fresh: object.Freshness{Default: time.Hour, StaleWhileRevalidate: time.Minute, StaleIfError: 24 * time.Hour, NotFound: 10 * time.Second, Forbidden: 10 * time.Second},
-		care:  origin.Protection{Breaker: origin.Breaker{FailureThreshold: 1000}}, // effectively off; TestHitsWhileBreakerIsOpen changes it
+		fresh: object.Freshness{
+			Default: time.Hour, StaleWhileRevalidate: time.Minute, StaleIfError: 24 * time.Hour,
+			NotFound: 10 * time.Second, Forbidden: 10 * time.Second,
+		},
+		// The breaker is effectively off; TestHitsWhileBreakerIsOpen changes it.
+		protection: origin.Protection{Breaker: origin.Breaker{FailureThreshold: 1000}},
 	}
 	c.clock.ns.Store(time.Now().UnixNano())
 	c.ring.Store(ring.Build(names))
@@ -106,15 +110,15 @@ func (c *testCluster) start(name string) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	place := origin.Options{
+	originID := origin.Options{
 		Name: bucket, Bucket: bucket, Region: "eu-1", Endpoint: c.s3.URL, Anonymous: true, PathStyle: true, Now: now, Timeout: c.timeout,
 	}
-	places := []origin.Options{place}
+	origins := []origin.Options{originID}
 	if c.replica != nil {
-		place.Replica, place.Endpoint = "second", c.replica.URL
-		places = append(places, place)
+		originID.Replica, originID.Endpoint = "second", c.replica.URL
+		origins = append(origins, originID)
 	}
-	client, err := origin.Open(context.Background(), c.care, places...)
+	client, err := origin.Open(context.Background(), c.protection, origins...)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -192,15 +196,15 @@ func head(key string) *object.ReadRequest {
 }
 
 // check reads an answer to its end, compares each byte, and closes the body.
-func check(a *object.Result, o pattern.Object) error {
-	if a.Length == 0 {
-		if o.Size != 0 && a.Body != nil {
+func check(res *object.Result, o pattern.Object) error {
+	if res.Length == 0 {
+		if o.Size != 0 && res.Body != nil {
 			return fmt.Errorf("%s: a body without length", o.Key)
 		}
 		return nil
 	}
-	defer a.Body.Close()
-	n, err := o.CheckReader(a.Body, a.Offset, a.Offset+a.Length)
+	defer res.Body.Close()
+	n, err := o.CheckReader(res.Body, res.Offset, res.Offset+res.Length)
 	if err != nil {
 		return fmt.Errorf("after %d correct bytes: %w", n, err)
 	}
@@ -208,23 +212,23 @@ func check(a *object.Result, o pattern.Object) error {
 }
 
 // read opens an answer and checks that it has the whole requested range.
-func (n *testNode) read(t *testing.T, ask *object.ReadRequest, o pattern.Object) *object.Result {
+func (n *testNode) read(t *testing.T, req *object.ReadRequest, o pattern.Object) *object.Result {
 	t.Helper()
-	a, err := n.Open(context.Background(), ask)
+	res, err := n.Open(context.Background(), req)
 	if err != nil {
-		t.Fatalf("open %s: %v", ask.Key, err)
+		t.Fatalf("open %s: %v", req.Key, err)
 	}
-	from, to, err := ask.Range.Resolve(o.Size)
+	from, to, err := req.Range.Resolve(o.Size)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if a.Info.Size != o.Size || !ask.HeadOnly && (a.Offset != from || a.Length != to-from) {
-		t.Fatalf("answer of [%d, +%d) of %d bytes, want [%d, %d) of %d", a.Offset, a.Length, a.Info.Size, from, to, o.Size)
+	if res.Info.Size != o.Size || !req.HeadOnly && (res.Offset != from || res.Length != to-from) {
+		t.Fatalf("answer of [%d, +%d) of %d bytes, want [%d, %d) of %d", res.Offset, res.Length, res.Info.Size, from, to, o.Size)
 	}
-	if err := check(a, o); err != nil {
+	if err := check(res, o); err != nil {
 		t.Fatal(err)
 	}
-	return a
+	return res
 }
 
 // expectFetchedOnce checks that each chunk of the object was fetched from S3 exactly once.
@@ -282,7 +286,7 @@ type fakePeers struct {
 	with error
 	// refusing has the errors that Open returns instead of a node's answer.
 	refusing map[string]error
-	// busyParts is how many asks for a pinned version get ErrBusy. Asks for stored bytes are not counted.
+	// busyParts is how many requests for a pinned version get ErrBusy. Requests for stored bytes are not counted.
 	busyParts int
 }
 
@@ -307,13 +311,13 @@ func (p *fakePeers) mend() {
 	clear(p.broken)
 }
 
-func (p *fakePeers) Open(ctx context.Context, name string, ask *object.ReadRequest) (*object.Result, error) {
+func (p *fakePeers) Open(ctx context.Context, name string, req *object.ReadRequest) (*object.Result, error) {
 	p.mu.Lock()
 	p.asked.Add(1)
 	after, broken := p.broken[name]
 	with := cmp.Or(p.with, object.ErrUnreachable)
 	refused := p.refusing[name]
-	if refused == nil && ask.Pin != nil && !ask.OnlyIfHave && p.busyParts > 0 {
+	if refused == nil && req.Pin != nil && !req.OnlyIfHave && p.busyParts > 0 {
 		p.busyParts--
 		refused = object.ErrBusy
 	}
@@ -325,21 +329,21 @@ func (p *fakePeers) Open(ctx context.Context, name string, ask *object.ReadReque
 	if other == nil || broken && after == 0 {
 		return nil, object.ErrUnreachable
 	}
-	a, err := other.OpenLocal(ctx, ask)
+	res, err := other.OpenLocal(ctx, req)
 	if err != nil {
-		if !ask.OnlyIfHave && p.cluster.refused != nil {
+		if !req.OnlyIfHave && p.cluster.refused != nil {
 			p.cluster.refused()
 		}
 		return nil, err
 	}
-	a.OwnerSource = a.Source
+	res.OwnerSource = res.Source
 	if answered := p.cluster.answered; answered != nil {
-		answered(p.name, name, ask, a)
+		answered(p.name, name, req, res)
 	}
-	if broken && a.Body != nil {
-		a.Body = &brokenBody{a.Body, after, with}
+	if broken && res.Body != nil {
+		res.Body = &brokenBody{res.Body, after, with}
 	}
-	return a, nil
+	return res, nil
 }
 
 type brokenBody struct {

@@ -19,8 +19,8 @@ type clusterBody struct {
 	ctx       context.Context
 	key       object.Key
 	pin       object.Pin
-	floor     object.PurgeIndex // the newest purge over the object when the read began
-	leased    bool              // when the read began, so copies on this node's disk may be used
+	mark      object.PurgeIndex // the newest purge over the object when the read began
+	leased    bool              // the node had a lease when the read began, so it may use its own copies
 	info      *object.Info      // from the key's owner; nil if the bytes must not be copied
 	asked     time.Time         // when the key's owner was asked
 	requestID string
@@ -35,40 +35,42 @@ type clusterBody struct {
 	parallel   *parallel       // nil if the body is never fetched in parallel
 }
 
-// extend replaces the body of an answer, which a node has begun, by a clusterBody for all of
-// the bytes.
-func (n *Node) extend(ctx context.Context, ask *object.ReadRequest, a *object.Result, by answerer, bytes interval) error {
+// extend wraps the body of a node's result in a clusterBody, which continues it to the end of bytes.
+func (n *Node) extend(
+	ctx context.Context, req *object.ReadRequest, res *object.Result, by responder, bytes interval,
+) error {
 	node, from, to := by.node, bytes.from, bytes.to
-	if a.Length > 0 && a.Offset != from || a.Length < 0 || a.Length > to-from {
-		closeBody(a)
-		return fmt.Errorf("%s answered from byte %d instead of %d: %w", node, a.Offset, from, object.ErrUnreachable)
+	if res.Length > 0 && res.Offset != from || res.Length < 0 || res.Length > to-from {
+		closeBody(res)
+		return fmt.Errorf("%s answered from byte %d instead of %d: %w", node, res.Offset, from, object.ErrUnreachable)
 	}
-	leased := n.isLeased(ask.Key) // before the floors are read
+	leased := n.isLeased(req.Key) // before the purge marks are read
 	b := &clusterBody{
-		node: n, ctx: ctx, key: ask.Key, pin: a.Info.Pin(), floor: purge.Lower(n.floor(ask.Key, &a.Info), a.Info.Note), leased: leased,
-		asked: by.asked, requestID: ask.RequestID, pos: from, end: to,
+		node: n, ctx: ctx, key: req.Key, pin: res.Info.Pin(), leased: leased,
+		mark:  purge.Lower(n.purgeMark(req.Key, &res.Info), res.Info.Note),
+		asked: by.asked, requestID: req.RequestID, pos: from, end: to,
 	}
-	if isCopyable(a) && (ask.Wish == nil || !ask.Wish.NoStore) {
-		info := a.Info
+	if isCopyable(res) && (req.Wish == nil || !req.Wish.NoStore) {
+		info := res.Info
 		b.info = &info
 	}
-	if a.Length > 0 {
-		b.use(a, node)
+	if res.Length > 0 {
+		b.use(res, node)
 	} else {
 		first, err := b.openNext()
 		if err != nil {
 			return err
 		}
-		a.Source, a.OwnerSource, a.Owner = first.Source, first.OwnerSource, first.Owner
-		a.Collapsed, a.Stored = first.Collapsed, first.Stored
-		if a.Outcome == object.Hit || a.Outcome == object.Revalidated {
-			a.Outcome = first.Outcome
+		res.Source, res.OwnerSource, res.Owner = first.Source, first.OwnerSource, first.Owner
+		res.Collapsed, res.Stored = first.Collapsed, first.Stored
+		if res.Outcome == object.Hit || res.Outcome == object.Revalidated {
+			res.Outcome = first.Outcome
 		}
 	}
-	if n.mayFetchInParallel(ctx, ask, a, to-from) {
-		b.parallel = &parallel{parts: n.from(ctx, ask.Key).Parallel, from: from, began: n.now()}
+	if n.mayFetchInParallel(ctx, req, res, to-from) {
+		b.parallel = &parallel{parts: n.from(ctx, req.Key).Parallel, from: from, began: n.now()}
 	}
-	a.Offset, a.Length, a.Body = from, to-from, b
+	res.Offset, res.Length, res.Body = from, to-from, b
 	return nil
 }
 
@@ -135,13 +137,14 @@ func (b *clusterBody) Skip(n int64) {
 	b.fetchAhead()
 }
 
-// fail ends a body after its first bytes have been sent. If S3 no longer has the version, it tells
-// the key's owner. Otherwise the next readers would fail at the same place until the owner's info
-// is stale.
+// fail ends a body after its first bytes have been sent. If S3 no longer has the version, it tells the key's
+// owner. Otherwise the next readers would fail at the same byte until the owner's info is stale.
 func (b *clusterBody) fail(err error) error {
 	if errors.Is(err, object.ErrGone) {
-		ask := &object.ReadRequest{Key: b.key, HeadOnly: true, AcceptsPartial: true, Suspect: b.pin.Version, RequestID: b.requestID}
-		_, _, _ = b.node.openAtOwner(b.ctx, ask) // there is no body to close, and no use for an error
+		req := &object.ReadRequest{
+			Key: b.key, HeadOnly: true, AcceptsPartial: true, Suspect: b.pin.Version, RequestID: b.requestID,
+		}
+		_, _, _ = b.node.openAtOwner(b.ctx, req) // there is no body to close, and no use for an error
 	}
 	return err
 }
@@ -176,63 +179,64 @@ func (b *clusterBody) setFailed(node string) {
 // successors, and then this node with S3.
 func (b *clusterBody) openNext() (*object.Result, error) {
 	n := b.node
-	ask := b.askFor(b.pos, object.ExtentEnd(b.pos, b.end))
-	if a, err := b.openStored(ask); err == nil {
-		return b.use(a, n.name), nil
+	req := b.requestFor(b.pos, object.ExtentEnd(b.pos, b.end))
+	if res, err := b.openStored(req); err == nil {
+		return b.use(res, n.name), nil
 	}
-	var room [maxSteps]step
-	for _, s := range n.spread.steps(room[:0], b.key, object.ExtentOf(b.pos), b.pin.Size) {
-		name := s.node
+	var room [maxCandidates]candidate
+	for _, c := range n.spread.candidates(room[:0], b.key, object.ExtentOf(b.pos), b.pin.Size) {
+		name := c.node
 		if b.failed[name] {
 			continue
 		}
-		a, err := retryBusy(b.ctx, func() (*object.Result, error) { return n.openAt(b.ctx, name, ask) })
-		if err == nil && (a.Offset != b.pos || a.Length <= 0 || a.Length > ask.Range.Last+1-b.pos) {
-			closeBody(a)
+		res, err := retryBusy(b.ctx, func() (*object.Result, error) { return n.openAt(b.ctx, name, req) })
+		if err == nil && (res.Offset != b.pos || res.Length <= 0 || res.Length > req.Range.Last+1-b.pos) {
+			closeBody(res)
 			err = object.ErrUnreachable
 		}
 		if err == nil {
-			return b.use(a, name), nil
+			return b.use(res, name), nil
 		}
 		if !isPassedOver(b.ctx, err) {
 			return nil, err
 		}
 		b.setFailed(name)
 	}
-	a, err := n.OpenLocal(b.ctx, ask)
+	res, err := n.OpenLocal(b.ctx, req)
 	if err != nil {
 		return nil, err
 	}
-	return b.use(a, n.name), nil
+	return b.use(res, n.name), nil
 }
 
-// askFor returns the ask for the bytes [from, to) of one extent.
-func (b *clusterBody) askFor(from, to int64) *object.ReadRequest {
+// requestFor returns the request for the bytes [from, to) of one extent.
+func (b *clusterBody) requestFor(from, to int64) *object.ReadRequest {
 	return &object.ReadRequest{
-		Key: b.key, Pin: &b.pin, Floor: b.floor, RequestID: b.requestID,
+		Key: b.key, Pin: &b.pin, Floor: b.mark, RequestID: b.requestID,
 		Range: object.Range{Kind: object.FromTo, First: from, Last: to - 1},
 	}
 }
 
 // openStored opens what this node has stored of another node's extent. It does not ask S3 for the
 // rest, because that is the owner's task.
-func (b *clusterBody) openStored(ask *object.ReadRequest) (*object.Result, error) {
+func (b *clusterBody) openStored(req *object.ReadRequest) (*object.Result, error) {
 	if !b.leased || b.failed[b.node.name] || b.node.spread.owns(b.key, object.ExtentOf(b.pos), b.pin.Size) {
 		return nil, object.ErrNotHeld
 	}
-	only := *ask
+	only := *req
 	only.OnlyIfHave = true
 	return b.node.OpenLocal(b.ctx, &only)
 }
 
-// use makes an answer the part to read next.
-func (b *clusterBody) use(a *object.Result, from string) *object.Result {
-	b.part, b.partEnd, b.partFrom = a.Body, b.pos+a.Length, from
-	b.isFetching = a.Stored
+// use makes a result the part to read next.
+func (b *clusterBody) use(res *object.Result, from string) *object.Result {
+	b.part, b.partEnd, b.partFrom = res.Body, b.pos+res.Length, from
+	b.isFetching = res.Stored
 	if b.info != nil && from != b.node.name {
-		b.node.copies.countRead(&copyJob{key: b.key, pin: b.pin, info: b.info, from: from, asked: b.asked}, b.pos, b.partEnd)
+		job := &copyJob{key: b.key, pin: b.pin, info: b.info, from: from, asked: b.asked}
+		b.node.copies.countRead(job, b.pos, b.partEnd)
 	}
-	return a
+	return res
 }
 
 func (b *clusterBody) closePart() {

@@ -80,12 +80,12 @@ func TestReaderJoinsFetchInProgress(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if a, err := others[1].Open(context.Background(), head("cold")); err != nil || a.Info.Size != o.Size {
+	if res, err := others[1].Open(context.Background(), head("cold")); err != nil || res.Info.Size != o.Size {
 		t.Fatalf("HEAD in the middle: %v", err)
 	}
 	gate.Open()
-	for _, a := range []*object.Result{second, first} {
-		if err := check(a, o); err != nil {
+	for _, res := range []*object.Result{second, first} {
+		if err := check(res, o); err != nil {
 			t.Error(err)
 		}
 	}
@@ -98,20 +98,20 @@ func TestFirstByteIsSentAtOnce(t *testing.T) {
 	o := c.put("slow", "1", 4*mib, s3test.Meta{})
 	gate := c.s3.Hold(bucket, "slow", 10)
 	_, others := c.owner("slow")
-	a, err := others[0].Open(context.Background(), get("slow"))
+	res, err := others[0].Open(context.Background(), get("slow"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer a.Body.Close()
+	defer res.Body.Close()
 	first := make([]byte, 10)
-	if _, err := io.ReadFull(a.Body, first); err != nil { // S3 has not sent the rest
+	if _, err := io.ReadFull(res.Body, first); err != nil { // S3 has not sent the rest
 		t.Fatal(err)
 	}
 	if err := o.Check(first, 0); err != nil {
 		t.Error(err)
 	}
 	gate.Open()
-	if _, err := o.CheckReader(a.Body, 10, o.Size); err != nil {
+	if _, err := o.CheckReader(res.Body, 10, o.Size); err != nil {
 		t.Error(err)
 	}
 }
@@ -122,13 +122,13 @@ func TestCollapsedMarksOnlyJoinedReads(t *testing.T) {
 	gate := c.s3.Hold(bucket, "slow", 10)
 	owner, _ := c.owner("slow")
 	for _, collapsed := range []bool{false, true} {
-		a, err := owner.Open(context.Background(), get("slow"))
+		res, err := owner.Open(context.Background(), get("slow"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer a.Body.Close()
-		if a.Source != object.SourceOrigin || a.Collapsed != collapsed {
-			t.Errorf("from %s, collapsed: %t, want %t from the origin", a.Source, a.Collapsed, collapsed)
+		defer res.Body.Close()
+		if res.Source != object.SourceOrigin || res.Collapsed != collapsed {
+			t.Errorf("from %s, collapsed: %t, want %t from the origin", res.Source, res.Collapsed, collapsed)
 		}
 	}
 	gate.Open()
@@ -223,9 +223,9 @@ func TestFastAnswerIsStillAMiss(t *testing.T) {
 	c := newCluster(t, []string{"alone"})
 	o := c.put("k", "1", 50*mib, s3test.Meta{})
 	for at := range int64(50) {
-		a := c.nodes["alone"].read(t, getRange("k", at*mib, at*mib+9), o)
-		if a.Source != object.SourceOrigin || a.Outcome != object.Miss || !a.Stored || a.Collapsed {
-			t.Fatalf("chunk %d: source %v, %v, stored %t, collapsed %t", at, a.Source, a.Outcome, a.Stored, a.Collapsed)
+		res := c.nodes["alone"].read(t, getRange("k", at*mib, at*mib+9), o)
+		if res.Source != object.SourceOrigin || res.Outcome != object.Miss || !res.Stored || res.Collapsed {
+			t.Fatalf("chunk %d: source %v, %v, stored %t, collapsed %t", at, res.Source, res.Outcome, res.Stored, res.Collapsed)
 		}
 	}
 }
@@ -242,24 +242,25 @@ func TestPartlyStoredObjectIsAMiss(t *testing.T) {
 				n.read(t, getRange("k", 4*mib, 5*mib+8), o)
 			}
 			c.settle(t)
-			if a := n.read(t, getRange("k", held[0], held[1]), o); a.Outcome != object.Hit || a.Stored {
-				t.Errorf("%s, stored part: %v, stored %t", at, a.Outcome, a.Stored)
+			if res := n.read(t, getRange("k", held[0], held[1]), o); res.Outcome != object.Hit || res.Stored {
+				t.Errorf("%s, stored part: %v, stored %t", at, res.Outcome, res.Stored)
 			}
 			if n == owner {
 				continue
 			}
 			counted, asked := owner.Reads()[bucket], n.Reads()[bucket]
-			a := n.read(t, get("k"), o)
-			if now := owner.Reads()[bucket]; now.Misses != counted.Misses+1 || now.Disk != counted.Disk || n.Reads()[bucket].PeerMisses != asked.PeerMisses+1 {
+			res := n.read(t, get("k"), o)
+			if now := owner.Reads()[bucket]; now.Misses != counted.Misses+1 || now.Disk != counted.Disk ||
+				n.Reads()[bucket].PeerMisses != asked.PeerMisses+1 {
 				t.Errorf("%s: the owner's counts are %+v, and were %+v", at, now, counted)
 			}
-			if a.Outcome != object.Miss || a.OwnerSource != object.SourceDisk || !a.Stored || a.Collapsed {
-				t.Errorf("%s: %v, first from %v, stored %t, collapsed %t", at, a.Outcome, a.OwnerSource, a.Stored, a.Collapsed)
+			if res.Outcome != object.Miss || res.OwnerSource != object.SourceDisk || !res.Stored || res.Collapsed {
+				t.Errorf("%s: %v, first from %v, stored %t, collapsed %t", at, res.Outcome, res.OwnerSource, res.Stored, res.Collapsed)
 			}
 			c.settle(t)
 		}
-		if a := owner.read(t, get("k"), o); a.Outcome != object.Hit {
-			t.Errorf("%s, and then all: %v", at, a.Outcome)
+		if res := owner.read(t, get("k"), o); res.Outcome != object.Hit {
+			t.Errorf("%s, and then all: %v", at, res.Outcome)
 		}
 	}
 }
@@ -283,20 +284,20 @@ func TestRunWithoutReadersEndsWithItsChunk(t *testing.T) {
 	c.put("cold", "1", 60*mib, s3test.Meta{})
 	gate := c.s3.Hold(bucket, "cold", mib/2)
 	n := c.nodes["alone"]
-	a, err := n.Open(context.Background(), get("cold"))
+	res, err := n.Open(context.Background(), get("cold"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.Body.Close()
+	res.Body.Close()
 	gate.Open()
 	v := object.VersionOf(s3test.ETag(c.put("cold", "1", 60*mib, s3test.Meta{})), 60*mib)
 	n.awaitFlights(t)
 	key := object.Key{Bucket: bucket, Name: "cold"}
 	if !n.store.Has(key, v, 0) {
-		t.Error("the run did not finish its chunk")
+		t.Error("the chunk fetch did not finish its chunk")
 	}
 	if n.store.Has(key, v, 1) {
-		t.Error("the run continued without readers")
+		t.Error("the chunk fetch continued without readers")
 	}
 }
 

@@ -6,34 +6,35 @@ import (
 	"rookery/store"
 )
 
-// This file reads a range of an object whose info is not stored. One GET yields both: its 206 has
-// the size, the ETag and all headers but the checksums of the whole object.
+// This file reads a range of an object whose info is not stored. One GET yields the info and the bytes: its
+// 206 has the size, the ETag and all headers but the checksums of the whole object.
 
 // maxColdOffset is beyond the end of any object. A range from there on gets its 416 after a HEAD.
 const maxColdOffset = 1 << 46
 
 // coldRange returns the range of the first GET for a reader: the reader's blocks in the first extent
 // that it needs. It returns the zero Range if the reader needs another request.
-func coldRange(ask *object.ReadRequest) object.Range {
-	switch r := ask.Range; {
-	case ask.HeadOnly || !ask.AcceptsPartial:
+func coldRange(req *object.ReadRequest) object.Range {
+	switch r := req.Range; {
+	case req.HeadOnly || !req.AcceptsPartial:
 	case r.Kind == object.FromTo && r.First < maxColdOffset:
 		last := min(r.Last, object.ExtentEnd(r.First, maxColdOffset)-1)
-		return object.Range{Kind: object.FromTo, First: object.BlockStart(r.First), Last: object.BlockEnd(last, maxColdOffset) - 1}
+		end := object.BlockEnd(last, maxColdOffset)
+		return object.Range{Kind: object.FromTo, First: object.BlockStart(r.First), Last: end - 1}
 	case r.Kind == object.Suffix && r.Last > 0: // without the size, the start of its first block is not known
 		return object.Range{Kind: object.Suffix, Last: min(r.Last, maxColdOffset) + object.BlockBytes}
 	}
 	return object.Range{}
 }
 
-// getRange sends a GET for the call's range, and stores the info. The body becomes a run. If S3's
-// answer does not describe the object, as for an empty one, a HEAD follows.
-func (n *Node) getRange(c *call, key object.Key) (err error) {
-	note := n.markSent(c)
-	get, err := c.bucket.s3.Range(c.ctx, key, c.part)
+// getRange sends a GET for the info fetch's range, and stores the info. The body becomes a chunk fetch. If
+// S3's answer does not describe the object, as for an empty one, a HEAD follows.
+func (n *Node) getRange(f *infoFetch, key object.Key) (err error) {
+	purgeIndex := n.markSent(f)
+	get, err := f.bucket.s3.Range(f.ctx, key, f.part)
 	if flight.LacksInfo(err) {
-		c.part = object.Range{} // for further attempts
-		c.info, err = n.headObject(c, key)
+		f.part = object.Range{} // for further attempts
+		f.info, err = n.headObject(f, key)
 		return err
 	}
 	if err != nil {
@@ -45,21 +46,21 @@ func (n *Node) getRange(c *call, key object.Key) (err error) {
 			return err
 		}
 	}
-	get.Info.Note = note
-	return n.useGet(c, key, get)
+	get.Info.Note = purgeIndex
+	return n.useGet(f, key, get)
 }
 
-// offerToExtentOwner gives the bytes of a call's run to the owner of their extent, if that is another
-// node. Otherwise the owner would fetch them again for a reader that begins before them.
-func (n *Node) offerToExtentOwner(c *call, key object.Key) {
-	from, _ := c.run.Fetched()
-	if extent := object.ExtentOf(from); extent == 0 || n.peers == nil || n.spread.owns(key, extent, c.info.Size) {
+// offerToExtentOwner gives the bytes of an info fetch's chunk fetch to the owner of their extent, if that is
+// another node. Otherwise the owner would fetch them again for a reader that begins before them.
+func (n *Node) offerToExtentOwner(f *infoFetch, key object.Key) {
+	from, _ := f.chunks.Fetched()
+	if extent := object.ExtentOf(from); extent == 0 || n.peers == nil || n.spread.owns(key, extent, f.info.Size) {
 		return
 	}
-	c.run.Wait()
-	for from, to := c.run.Fetched(); from < to; from = object.ChunkEnd(from, to) {
+	f.chunks.Wait()
+	for from, to := f.chunks.Fetched(); from < to; from = object.ChunkEnd(from, to) {
 		r := store.Record{
-			Key: key, Version: c.info.Version, Size: c.info.Size, Note: c.info.Note, Read: true,
+			Key: key, Version: f.info.Version, Size: f.info.Size, Note: f.info.Note, Read: true,
 			Chunk: object.ChunkOf(from), From: from, To: object.ChunkEnd(from, to),
 		}
 		if err := n.offer(n.ctx, &r); err != nil {

@@ -12,10 +12,10 @@ import (
 
 const block = object.BlockBytes
 
-// partial makes an ask one of a client that needs no checksums, as every ranged GET is.
-func partial(ask *object.ReadRequest) *object.ReadRequest {
-	ask.AcceptsPartial = true
-	return ask
+// partial makes a request accept a partial info, as every ranged GET does.
+func partial(req *object.ReadRequest) *object.ReadRequest {
+	req.AcceptsPartial = true
+	return req
 }
 
 // readOf returns a client's ranged GET of the bytes [from, to).
@@ -24,9 +24,9 @@ func readOf(key string, from, to int64) *object.ReadRequest {
 }
 
 func suffixOf(key string, length int64) *object.ReadRequest {
-	ask := partial(get(key))
-	ask.Range = object.Range{Kind: object.Suffix, Last: length}
-	return ask
+	req := partial(get(key))
+	req.Range = object.Range{Kind: object.Suffix, Last: length}
+	return req
 }
 
 // A cold range costs one GET of its blocks, and nothing afterwards.
@@ -34,7 +34,7 @@ func TestColdRangeIsOneGet(t *testing.T) {
 	const size = 4*mib + 100
 	cases := map[string]struct {
 		size  int64
-		ask   *object.ReadRequest
+		req   *object.ReadRequest
 		bytes int64
 	}{
 		"within a block":       {size, readOf("k", mib+5, mib+50), block},
@@ -47,16 +47,16 @@ func TestColdRangeIsOneGet(t *testing.T) {
 	}
 	c := newCluster(t, three)
 	for name, s := range cases {
-		s.ask.Key.Name = name
+		s.req.Key.Name = name
 		o := c.put(name, "1", s.size, s3test.Meta{})
 		_, others := c.owner(name)
-		if a := others[0].read(t, s.ask, o); a.Outcome != object.Miss || a.Info.ETag != s3test.ETag(o) {
-			t.Errorf("%s: %v with the ETag %s", name, a.Outcome, a.Info.ETag)
+		if res := others[0].read(t, s.req, o); res.Outcome != object.Miss || res.Info.ETag != s3test.ETag(o) {
+			t.Errorf("%s: %v with the ETag %s", name, res.Outcome, res.Info.ETag)
 		}
 		c.settle(t)
 		for _, n := range c.nodes {
-			if a := n.read(t, s.ask, o); a.Outcome != object.Hit {
-				t.Errorf("%s: the next read is a %v", name, a.Outcome)
+			if res := n.read(t, s.req, o); res.Outcome != object.Hit {
+				t.Errorf("%s: the next read is a %v", name, res.Outcome)
 			}
 		}
 		if got := c.cost(name); got != (cost{0, 1, s.bytes}) {
@@ -70,7 +70,7 @@ func TestColdRangeWithOddAnswers(t *testing.T) {
 	noSize := s3test.Step{Method: "GET", Header: http.Header{"Content-Range": {"bytes 65536-131071/*"}}}
 	cases := map[string]struct {
 		size        int64
-		ask         *object.ReadRequest
+		req         *object.ReadRequest
 		step        s3test.Step
 		err         error
 		heads, gets int
@@ -86,11 +86,11 @@ func TestColdRangeWithOddAnswers(t *testing.T) {
 	}
 	c := newCluster(t, []string{"alone"})
 	for name, s := range cases {
-		s.ask.Key.Name = name
+		s.req.Key.Name = name
 		o := c.put(name, "1", s.size, s3test.Meta{})
 		c.s3.Script(bucket, name, s.step)
 		for range 2 {
-			a, err := c.nodes["alone"].Open(t.Context(), s.ask)
+			a, err := c.nodes["alone"].Open(t.Context(), s.req)
 			if err == nil {
 				err = check(a, o)
 			}
@@ -123,8 +123,8 @@ func TestPartialInfoIsCompletedWhenNeeded(t *testing.T) {
 			}
 			c.expectRequests("k", 0, 1)
 			for _, name := range three {
-				if a := c.nodes[name].read(t, complete, o); a.Info.Partial || a.Info.Get(checksum) != "AAAAAA==" {
-					t.Errorf("%d bytes through %s: the info is %+v", size, name, a.Info)
+				if res := c.nodes[name].read(t, complete, o); res.Info.Partial || res.Info.Get(checksum) != "AAAAAA==" {
+					t.Errorf("%d bytes through %s: the info is %+v", size, name, res.Info)
 				}
 			}
 			c.expectRequests("k", 1, 1)
@@ -144,11 +144,11 @@ func TestCompleteReaderJoinsColdRange(t *testing.T) {
 	infos := make(chan object.Info)
 	go func() {
 		defer close(infos)
-		if a, err := n.Open(t.Context(), head("k")); err == nil {
-			infos <- a.Info
+		if res, err := n.Open(t.Context(), head("k")); err == nil {
+			infos <- res.Info
 		}
 	}()
-	eventually(t, "both readers share the call", func() bool { return n.CallReaders(get("k").Key) == 2 })
+	eventually(t, "both readers share the info fetch", func() bool { return n.InfoFetchReaders(get("k").Key) == 2 })
 	answer()
 	ranged.end(t, "the range")
 	if info := <-infos; info.Partial || info.Size != o.Size {
@@ -166,7 +166,9 @@ func TestColdRangeInAnotherNodesExtent(t *testing.T) {
 		c.nodes[name].read(t, readOf(key, from, to), o)
 	}
 	c.expectRequests(key, 0, 1)
-	stored := &object.ReadRequest{Key: get(key).Key, Pin: new(infoOf(o, s3test.ETag(o)).Pin()), OnlyIfHave: true, Range: readOf(key, to-1, to).Range}
+	stored := &object.ReadRequest{
+		Key: get(key).Key, Pin: new(infoOf(o, s3test.ETag(o)).Pin()), OnlyIfHave: true, Range: readOf(key, to-1, to).Range,
+	}
 	eventually(t, "the extent's owner has the bytes", func() bool {
 		a, err := second.OpenLocal(t.Context(), stored)
 		return err == nil && check(a, o) == nil
@@ -182,21 +184,21 @@ func TestColdRangeIsNeverDivided(t *testing.T) {
 	noStore := http.Header{"Cache-Control": {"no-store"}}
 	cases := map[string]struct {
 		meta s3test.Meta
-		ask  *object.ReadRequest
+		req  *object.ReadRequest
 		cost cost // of two reads
 	}{
 		"weak":             {s3test.Meta{ETag: `W/"a"`}, readOf("k", mib, mib+9), cost{0, 2, block + 2*mib}},
 		"weak, everything": {s3test.Meta{ETag: `W/"a"`}, readOf("k", 5, 3*mib), cost{0, 1, 2 * mib}},
 		"no-store":         {s3test.Meta{Header: noStore}, readOf("k", mib+5, mib+9), cost{0, 2, 2 * block}},
 		"no-store, weak":   {s3test.Meta{Header: noStore, NoETag: true}, suffixOf("k", 9), cost{0, 2, 2 * (block + 9)}},
-		"no-store client":  {s3test.Meta{}, withWish(readOf("k", mib+5, mib+9), wantsNoStore), cost{0, 2, 8}},
+		"no-store client":  {s3test.Meta{}, withCacheControl(readOf("k", mib+5, mib+9), wantsNoStore), cost{0, 2, 8}},
 	}
 	c := newCluster(t, three)
 	for name, s := range cases {
-		s.ask.Key.Name = name
+		s.req.Key.Name = name
 		o := c.put(name, "1", 2*mib, s.meta)
 		for _, n := range three[:2] {
-			c.nodes[n].read(t, s.ask, o)
+			c.nodes[n].read(t, s.req, o)
 			c.settle(t)
 		}
 		if got := c.cost(name); got != s.cost {
@@ -219,7 +221,7 @@ func TestPurgeCoversColdRange(t *testing.T) {
 	answer()
 	first.end(t, "the read from before the purge")
 	n.awaitFlights(t)
-	if a := n.read(t, readOf("k", mib, mib+100), now.Object); a.Info.Get(versionHeader) != "2" {
-		t.Errorf("the info is %+v", a.Info)
+	if res := n.read(t, readOf("k", mib, mib+100), now.Object); res.Info.Get(versionHeader) != "2" {
+		t.Errorf("the info is %+v", res.Info)
 	}
 }

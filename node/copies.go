@@ -51,52 +51,51 @@ func newCopies(n *Node) *copies {
 	return &copies{node: n, infos: lru.New(maxCopiedInfos), busy: make(map[versionKey]chan struct{})}
 }
 
-// KeepCopies limits the disk space for copies of other nodes' large objects, in bytes. Before
-// the first call this node makes no copies.
+// KeepCopies limits the disk space for copies of other nodes' large objects, in bytes. This node makes no
+// copies until KeepCopies is called.
 func (n *Node) KeepCopies(bytes int64) { n.copies.disk.max.Store(bytes) }
 
-// openCopy finds out what the object is if this node has a copy of the first byte. The answer
-// may have no body; extend then reads the copy. a is nil if the key's owner must be asked for
-// info and bytes.
-func (n *Node) openCopy(ctx context.Context, ask *object.ReadRequest) (a *object.Result, node string, err error) {
-	info := n.copies.info(ask.Key)
-	// The lease is checked before the floors.
-	if info == nil || n.spread.owns(ask.Key, 0, info.Size) || !n.isLeased(ask.Key) || !n.hasCopy(ask, info) {
+// openCopy returns the object's info if this node has a copy of the first requested byte. The result may have
+// no body; extend then reads the copy. res is nil if the key's owner must be asked for both info and bytes.
+func (n *Node) openCopy(ctx context.Context, req *object.ReadRequest) (res *object.Result, node string, err error) {
+	info := n.copies.info(req.Key)
+	// The lease is checked before the purge marks.
+	if info == nil || n.spread.owns(req.Key, 0, info.Size) || !n.isLeased(req.Key) || !n.hasCopy(req, info) {
 		return nil, "", nil
 	}
-	if a := n.answerFromCopy(ask, info); a != nil {
-		return a, n.name, nil
+	if res := n.resultFromCopy(req, info); res != nil {
+		return res, n.name, nil
 	}
-	headOnly := *ask
+	headOnly := *req
 	headOnly.HeadOnly = true
-	a, node, err = n.openAtOwner(ctx, &headOnly)
-	if ask.HeadOnly || err != nil || a.Outcome != object.Bypass && a.Info.Version == info.Version {
-		return a, node, err
+	res, node, err = n.openAtOwner(ctx, &headOnly)
+	if req.HeadOnly || err != nil || res.Outcome != object.Bypass && res.Info.Version == info.Version {
+		return res, node, err
 	}
 	return nil, "", nil
 }
 
 // hasCopy reports whether the first requested byte is stored here and not purged.
-func (n *Node) hasCopy(ask *object.ReadRequest, info *object.Info) bool {
-	if ask.HeadOnly {
+func (n *Node) hasCopy(req *object.ReadRequest, info *object.Info) bool {
+	if req.HeadOnly {
 		return true
 	}
-	from, to, err := ask.Range.Resolve(info.Size)
-	return err == nil && from < to && n.isStored(ask.Key, info.Pin(), from, from+1, n.floor(ask.Key, info))
+	from, to, err := req.Range.Resolve(info.Size)
+	return err == nil && from < to && n.isStored(req.Key, info.Pin(), from, from+1, n.purgeMark(req.Key, info))
 }
 
-// answerFromCopy answers with the owner's last info. It returns nil if that is not fresh or may
-// have been purged. The caller has checked the lease.
-func (n *Node) answerFromCopy(ask *object.ReadRequest, info *object.Info) *object.Result {
-	ttl := n.freshFor(ask, info, n.now(), false)
-	if ttl <= 0 || n.verdict(ask.Key, info) != purge.Alive {
+// resultFromCopy answers with the owner's last info. It returns nil if that is not fresh or may have been
+// purged. The caller has checked the lease.
+func (n *Node) resultFromCopy(req *object.ReadRequest, info *object.Info) *object.Result {
+	ttl := n.freshFor(req, info, n.now(), false)
+	if ttl <= 0 || n.checkPurges(req.Key, info) != purge.Alive {
 		return nil
 	}
-	a := &object.Result{Info: *info, Source: object.SourceDisk, Outcome: object.Hit, TTL: ttl}
-	if ask.HeadOnly { // other answers are counted with their bytes
-		n.policy(ask.Key).count.answer(a)
+	res := &object.Result{Info: *info, Source: object.SourceDisk, Outcome: object.Hit, TTL: ttl}
+	if req.HeadOnly { // other results are counted with their bytes
+		n.policy(req.Key).count.result(res)
 	}
-	return a
+	return res
 }
 
 // info returns the owner's last info of an object that is copied here, or nil.
@@ -125,7 +124,7 @@ func (c *copies) setInfo(key object.Key, info *object.Info, asked time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.infos.Add(key.Hash(), &copiedInfo{key, *info})
-	c.count.Store(int64(c.infos.Len())) // before the lists are checked: a list is recorded before it looks here
+	c.count.Store(int64(c.infos.Len())) // first: ApplyListing records a list before it reads count
 	if c.node.listed.mayContradict(key, info, asked) {
 		c.infos.Remove(key.Hash())
 		c.count.Store(int64(c.infos.Len()))
@@ -133,16 +132,16 @@ func (c *copies) setInfo(key object.Key, info *object.Info, asked time.Time) {
 }
 
 // update replaces or drops the kept info after the owner has answered.
-func (c *copies) update(key object.Key, a *object.Result, err error, asked time.Time) {
+func (c *copies) update(key object.Key, res *object.Result, err error, asked time.Time) {
 	info := c.info(key)
 	switch {
 	case info == nil, err != nil && !isAbsent(err):
 		return
-	case err == nil && isCopyable(a):
-		c.setInfo(key, &a.Info, asked)
+	case err == nil && isCopyable(res):
+		c.setInfo(key, &res.Info, asked)
 		return
-	case err == nil && a.Outcome == object.Stale && a.Info.Version == info.Version:
-		return // the kept info is not fresher than the answer
+	case err == nil && res.Outcome == object.Stale && res.Info.Version == info.Version:
+		return // the kept info is not fresher than the result
 	}
 	c.drop(key)
 }
@@ -155,8 +154,9 @@ func (c *copies) drop(key object.Key) {
 	c.count.Store(int64(c.infos.Len()))
 }
 
-// isCopyable reports whether later readers of copies may use an owner's answer. The age of a
-// stale answer is not known.
-func isCopyable(a *object.Result) bool {
-	return a.Outcome != object.Stale && a.Outcome != object.Bypass && a.TTL > 0 && a.Info.Strong() && a.Info.Size > store.HotMax
+// isCopyable reports whether later readers of copies may use an owner's result. The age of a stale result is
+// not known.
+func isCopyable(res *object.Result) bool {
+	return res.Outcome != object.Stale && res.Outcome != object.Bypass && res.TTL > 0 &&
+		res.Info.Strong() && res.Info.Size > store.HotMax
 }

@@ -30,10 +30,10 @@ func newCopyCluster(t *testing.T, size, most int64, m s3test.Meta) (*purgedClust
 }
 
 // readUntilCopied repeats a read until the node answers it alone.
-func (c *purgedCluster) readUntilCopied(t *testing.T, n *testNode, ask *object.ReadRequest, o pattern.Object) {
+func (c *purgedCluster) readUntilCopied(t *testing.T, n *testNode, req *object.ReadRequest, o pattern.Object) {
 	t.Helper()
 	for range 100 {
-		_, asked := n.readCountingAsks(t, ask, o)
+		_, asked := n.readCountingRequests(t, req, o)
 		if asked == 0 {
 			c.s3.Forget()
 			return
@@ -43,12 +43,12 @@ func (c *purgedCluster) readUntilCopied(t *testing.T, n *testNode, ask *object.R
 	t.Fatal("other nodes are still asked for it")
 }
 
-// readCountingAsks reads, and returns how often other nodes were asked for it.
-func (n *testNode) readCountingAsks(t *testing.T, ask *object.ReadRequest, o pattern.Object) (*object.Result, int64) {
+// readCountingRequests reads, and returns how often other nodes were asked for it.
+func (n *testNode) readCountingRequests(t *testing.T, req *object.ReadRequest, o pattern.Object) (*object.Result, int64) {
 	t.Helper()
 	before := n.peers.asked.Load()
-	a := n.read(t, ask, o)
-	return a, n.peers.asked.Load() - before
+	res := n.read(t, req, o)
+	return res, n.peers.asked.Load() - before
 }
 
 // A node copies the popular chunks of another node's large object to its disk. While the owner's
@@ -57,10 +57,11 @@ func TestPopularChunksAreCopied(t *testing.T) {
 	c, n, o := newCopyCluster(t, 3*mib+5, 1<<30, s3test.Meta{})
 	c.clock.pass(20 * time.Minute)
 	c.readUntilCopied(t, n, get("k"), o)
-	for _, ask := range []*object.ReadRequest{get("k"), getRange("k", mib+1, 2*mib), getRange("k", 3*mib, 3*mib), head("k")} {
-		a, asked := n.readCountingAsks(t, ask, o)
-		if asked != 0 || a.Source != object.SourceDisk || a.Outcome != object.Hit || a.TTL != 40*time.Minute {
-			t.Errorf("%v from %v, fresh for %v, %d asks of others; want a hit of its own, fresh for 40 minutes", a.Outcome, a.Source, a.TTL, asked)
+	for _, req := range []*object.ReadRequest{get("k"), getRange("k", mib+1, 2*mib), getRange("k", 3*mib, 3*mib), head("k")} {
+		res, asked := n.readCountingRequests(t, req, o)
+		if asked != 0 || res.Source != object.SourceDisk || res.Outcome != object.Hit || res.TTL != 40*time.Minute {
+			t.Errorf("%v from %v, fresh for %v, %d requests to others; want a hit of its own, fresh for 40 minutes",
+				res.Outcome, res.Source, res.TTL, asked)
 		}
 	}
 	c.expectRequests("k", 0, 0)
@@ -68,9 +69,9 @@ func TestPopularChunksAreCopied(t *testing.T) {
 	// When the info is stale, the owner is asked once, and only for the info.
 	c.clock.pass(time.Hour)
 	for i := range 3 {
-		a, asked := n.readCountingAsks(t, get("k"), o)
-		if want := max(0, 1-int64(i)); asked != want || a.Source != object.SourceDisk {
-			t.Errorf("read %d: from %v, with %d asks of others, want %d", i, a.Source, asked, want)
+		res, asked := n.readCountingRequests(t, get("k"), o)
+		if want := max(0, 1-int64(i)); asked != want || res.Source != object.SourceDisk {
+			t.Errorf("read %d: from %v, with %d requests to others, want %d", i, res.Source, asked, want)
 		}
 		c.settle(t)
 	}
@@ -86,10 +87,10 @@ func TestPopularChunksAreCopied(t *testing.T) {
 func TestNewVersionReplacesCopiedChunks(t *testing.T) {
 	for name, learn := range map[string]func(c *purgedCluster, n *testNode, now pattern.Object){
 		"by time": func(c *purgedCluster, _ *testNode, _ pattern.Object) { c.clock.pass(2 * time.Hour) },
-		"by a client's wish": func(_ *purgedCluster, n *testNode, now pattern.Object) {
-			ask := get("k")
-			ask.Wish = &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
-			n.read(t, ask, now)
+		"by a client's Cache-Control": func(_ *purgedCluster, n *testNode, now pattern.Object) {
+			req := get("k")
+			req.Wish = &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+			n.read(t, req, now)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -104,8 +105,8 @@ func TestNewVersionReplacesCopiedChunks(t *testing.T) {
 				n.AwaitCopies()
 			}
 			c.expectFetchedOnce(now)
-			if a, asked := n.readCountingAsks(t, get("k"), now); asked != 0 || a.Source != object.SourceDisk {
-				t.Errorf("the new version came from %v, with %d asks of others", a.Source, asked)
+			if res, asked := n.readCountingRequests(t, get("k"), now); asked != 0 || res.Source != object.SourceDisk {
+				t.Errorf("the new version came from %v, with %d requests to others", res.Source, asked)
 			}
 		})
 	}
@@ -125,8 +126,8 @@ func TestPurgeCoversCopiedChunks(t *testing.T) {
 				now := c.put("k", "2", 3*mib, m)
 				c.order(soft, []purge.Scope{s}, three...)
 				if soft {
-					if a := n.read(t, get("k"), o); a.Outcome != object.Stale {
-						t.Errorf("%v, want STALE", a.Outcome)
+					if res := n.read(t, get("k"), o); res.Outcome != object.Stale {
+						t.Errorf("%v, want STALE", res.Outcome)
 					}
 					c.settle(t)
 				}
@@ -268,8 +269,8 @@ func TestChunksThatAreNotCopied(t *testing.T) {
 				n.read(t, getRange("k", at, at+64<<10-1), o)
 			}
 		}},
-		"weak": {1 << 30, 0, s3test.Meta{NoETag: true}, func(n *testNode, o pattern.Object) { countAsks(t, n, o, 5) }},
-		"one place alone": {1 << 30, 1, s3test.Meta{}, func(n *testNode, o pattern.Object) {
+		"weak": {1 << 30, 0, s3test.Meta{NoETag: true}, func(n *testNode, o pattern.Object) { countRequests(t, n, o, 5) }},
+		"one offset alone": {1 << 30, 1, s3test.Meta{}, func(n *testNode, o pattern.Object) {
 			for range 5 {
 				n.read(t, getRange("k", 2*mib+100, 2*mib+200), o)
 				n.AwaitCopies()
@@ -281,7 +282,7 @@ func TestChunksThatAreNotCopied(t *testing.T) {
 				n.AwaitCopies()
 			}
 		}},
-		"no share": {0, 0, s3test.Meta{}, func(n *testNode, o pattern.Object) { countAsks(t, n, o, 5) }},
+		"no share": {0, 0, s3test.Meta{}, func(n *testNode, o pattern.Object) { countRequests(t, n, o, 5) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cluster, n, o := newCopyCluster(t, 4*mib, c.most, c.meta)

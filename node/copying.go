@@ -21,7 +21,7 @@ type copyJob struct {
 	pin    object.Pin
 	info   *object.Info // from the key's owner
 	from   string       // the node that has the chunks
-	floor  object.PurgeIndex
+	mark   object.PurgeIndex
 	asked  time.Time  // when the key's owner was asked
 	reads  []interval // popular blocks, each within one chunk
 }
@@ -35,13 +35,13 @@ func (c *copies) countRead(job *copyJob, from, to int64) {
 	if c.disk.max.Load() == 0 {
 		return
 	}
-	job.copies, job.floor = c, c.node.floor(job.key, job.info)
+	job.copies, job.mark = c, c.node.purgeMark(job.key, job.info)
 	hash, hasCopy := job.key.Hash(), false
 	for ; from < to; from = object.ChunkEnd(from, to) {
 		read := interval{object.BlockStart(from), object.BlockEnd(object.ChunkEnd(from, to)-1, job.pin.Size)}
 		switch {
 		case c.popular.count(blockHash(hash, job.pin.Version, from)) < popularFrom:
-		case c.node.isStored(job.key, job.pin, read.from, read.to, job.floor):
+		case c.node.isStored(job.key, job.pin, read.from, read.to, job.mark):
 			hasCopy = true
 		default:
 			job.reads = append(job.reads, read)
@@ -67,7 +67,7 @@ func blockHash(key object.Hash, v object.Version, at int64) (h object.Hash) {
 	return h
 }
 
-// start runs a job in the background, unless its version is being copied already.
+// start executes a job in the background, unless its version is being copied already.
 func (c *copies) start(job *copyJob) {
 	v, ended := versionKey{job.key.Hash(), job.pin.Version}, make(chan struct{})
 	c.mu.Lock()
@@ -81,18 +81,19 @@ func (c *copies) start(job *copyJob) {
 	}
 	c.node.inBackground(func() {
 		defer close(ended)
-		job.run()
+		job.copyAll()
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		delete(c.busy, v)
 	})
 }
 
-// run copies one chunk after the other. It stops at the first error.
-func (j *copyJob) run() {
+// copyAll copies one chunk after the other. It stops at the first error.
+func (j *copyJob) copyAll() {
 	for _, read := range j.reads {
 		if err := j.copy(read); err != nil {
-			j.copies.node.log.Debug("cannot copy a chunk from its owner", "key", j.key.String(), "chunk", object.ChunkOf(read.from), "from", j.from, "err", err)
+			j.copies.node.log.Debug("cannot copy a chunk from its owner",
+				"key", j.key.String(), "chunk", object.ChunkOf(read.from), "from", j.from, "err", err)
 			return
 		}
 		j.copies.setInfo(j.key, j.info, j.asked)
@@ -110,14 +111,16 @@ func (j *copyJob) copy(read interval) error {
 	return err
 }
 
-// copyBlocks stores blocks of one chunk. Their note is the floor that the owner has answered under, so
-// every later purge covers the copy.
+// copyBlocks stores blocks of one chunk. Their purge index is the purge mark that the request to the owner
+// names, so every later purge covers the copy.
 func (j *copyJob) copyBlocks(blocks interval) error {
 	n, length := j.copies.node, blocks.to-blocks.from
 	if !n.canStore() || j.copies.disk.left(n.store.Stats()) < length {
 		return errNoRoom
 	}
-	err := n.copyBlocks(n.ctx, &blockCopy{from: j.from, key: j.key, info: j.info, pin: &j.pin, bytes: blocks, floor: j.floor, note: j.floor})
+	err := n.copyBlocks(n.ctx, &blockCopy{
+		from: j.from, key: j.key, info: j.info, pin: &j.pin, bytes: blocks, mark: j.mark, purgeIndex: j.mark,
+	})
 	if err != nil {
 		return err
 	}

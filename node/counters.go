@@ -14,14 +14,14 @@ import (
 // counters are the node's metrics. Safe for concurrent use.
 type counters struct{ failedOwners *metrics.Counter }
 
-// bucketCounters count this node's answers for one bucket, to its clients and to other nodes.
+// bucketCounters count this node's results for one bucket, to its clients and to other nodes.
 type bucketCounters struct {
 	hot, disk, former, misses, bypassed, collapsed *metrics.Counter
 	documentHits, documentMisses, documentsShared  *metrics.Counter
 	formerBytes                                    *metrics.Counter // copied from former owners
-	replaced                                       *metrics.Counter // versions that were purged because S3 had replaced them
+	replaced                                       *metrics.Counter // versions purged because S3 had replaced them
 	listedSuspect, listedRenewed                   *metrics.Counter
-	// Answers of other nodes to this one, by whether the other node had the object.
+	// Results that this node got from other nodes, by whether the other node had the object.
 	peerHits, peerMisses *metrics.Counter
 }
 
@@ -56,42 +56,42 @@ func newBucketCounters(set *metrics.Set, name string) *bucketCounters {
 	}
 }
 
-// answer counts an answer from this node's memory or disk, or from S3.
-func (b *bucketCounters) answer(a *object.Result) {
+// result counts a result from this node's memory or disk, or from S3.
+func (b *bucketCounters) result(res *object.Result) {
 	switch {
-	case a.Outcome == object.Bypass:
+	case res.Outcome == object.Bypass:
 		b.bypassed.Inc()
-	case a.Outcome == object.Miss: // even if its first bytes were stored
+	case res.Outcome == object.Miss: // even if its first bytes were stored
 		b.misses.Inc()
-	case a.Source == object.SourceHot:
+	case res.Source == object.SourceHot:
 		b.hot.Inc()
-	case a.Source == object.SourceDisk:
+	case res.Source == object.SourceDisk:
 		b.disk.Inc()
-	case a.Source == object.SourcePeer:
+	case res.Source == object.SourcePeer:
 		b.former.Inc()
 	default:
 		b.misses.Inc()
 	}
-	if a.Collapsed {
+	if res.Collapsed {
 		b.collapsed.Inc()
 	}
 }
 
-// document counts an answer with a document.
-func (b *bucketCounters) document(a *object.Result) {
+// document counts a result with a document.
+func (b *bucketCounters) document(res *object.Result) {
 	switch {
-	case a.Outcome == object.Hit:
+	case res.Outcome == object.Hit:
 		b.documentHits.Inc()
-	case a.Collapsed:
+	case res.Collapsed:
 		b.documentsShared.Inc()
 	default:
 		b.documentMisses.Inc()
 	}
 }
 
-// peerAnswer counts another node's answer.
-func (b *bucketCounters) peerAnswer(a *object.Result) {
-	if a.Outcome == object.Miss || a.OwnerSource == object.SourceOrigin || a.OwnerSource == object.SourceNone {
+// peerResult counts another node's result.
+func (b *bucketCounters) peerResult(res *object.Result) {
+	if res.Outcome == object.Miss || res.OwnerSource == object.SourceOrigin || res.OwnerSource == object.SourceNone {
 		b.peerMisses.Inc()
 	} else {
 		b.peerHits.Inc()

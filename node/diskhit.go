@@ -11,48 +11,48 @@ import (
 	"rookery/store"
 )
 
-// openOwnDiskHit is openDiskHit for a client of this node, if this node is the first to ask for the key. A traced read
-// is left to OpenLocal, which records the step.
-func (n *Node) openOwnDiskHit(ctx context.Context, ask *object.ReadRequest) *object.Result {
-	var room [maxSteps]step
-	if len(n.spread.steps(room[:0], ask.Key, 0, 0)) > 0 || trace.IsTraced(ctx) {
+// openOwnDiskHit is openDiskHit for a client of this node, if this node is the key's first candidate. A
+// traced read is left to OpenLocal, which records a span.
+func (n *Node) openOwnDiskHit(ctx context.Context, req *object.ReadRequest) *object.Result {
+	var room [maxCandidates]candidate
+	if len(n.spread.candidates(room[:0], req.Key, 0, 0)) > 0 || trace.IsTraced(ctx) {
 		return nil
 	}
-	a := n.openDiskHit(ask)
-	n.spread.learn(ask.Key, a)
-	return a
+	res := n.openDiskHit(req)
+	n.spread.learn(req.Key, res)
+	return res
 }
 
-// openDiskHit answers a read of a small object, or of a short range, with one read from the disk. It returns nil unless
-// the answer is a plain hit: the bytes are stored, the info is fresh, and no purge may cover either. All other cases are
-// left to openAsOwner.
-func (n *Node) openDiskHit(ask *object.ReadRequest) *object.Result {
-	if ask.HeadOnly || !n.isLeased(ask.Key) { // the lease is checked before the floors
+// openDiskHit answers a read of a small object, or of a short range, with one read from the disk. It returns
+// nil unless the result is a plain hit: the bytes are stored, the info is fresh, and no purge may cover
+// either. All other cases are left to openAsOwner.
+func (n *Node) openDiskHit(req *object.ReadRequest) *object.Result {
+	if req.HeadOnly || !n.isLeased(req.Key) { // the lease is checked before the purge marks
 		return nil
 	}
 	var ttl time.Duration
 	var from, to int64
 	accept := func(o *store.Hit) bool {
 		var err error
-		from, to, err = ask.Range.Resolve(o.Info.Size)
-		ttl = n.freshFor(ask, &o.Info, n.now(), false)
-		return err == nil && from < to && ttl > 0 && n.isUnpurged(ask.Key, o)
+		from, to, err = req.Range.Resolve(o.Info.Size)
+		ttl = n.freshFor(req, &o.Info, n.now(), false)
+		return err == nil && from < to && ttl > 0 && n.isUnpurged(req.Key, o)
 	}
 	var o *store.Hit
-	if ask.Range.Kind != object.Whole {
-		o = n.store.ReadShortRange(ask.Key, ask.Range, accept)
+	if req.Range.Kind != object.Whole {
+		o = n.store.ReadShortRange(req.Key, req.Range, accept)
 	}
 	if o == nil {
-		o = n.readSmall(ask.Key, accept)
+		o = n.readSmall(req.Key, accept)
 	}
 	if o == nil {
 		return nil
 	}
-	a := ask.NewAnswer()
-	a.Info, a.Source, a.Outcome, a.TTL = o.Info, object.SourceDisk, object.Hit, ttl
-	a.SetBorrowedBytes(from, o.Body[from-o.Offset:to-o.Offset], o)
-	n.policy(ask.Key).count.answer(a)
-	return a
+	res := req.NewAnswer()
+	res.Info, res.Source, res.Outcome, res.TTL = o.Info, object.SourceDisk, object.Hit, ttl
+	res.SetBorrowedBytes(from, o.Body[from-o.Offset:to-o.Offset], o)
+	n.policy(req.Key).count.result(res)
+	return res
 }
 
 // readSmall reads a small object if accept returns true for it, and offers a copy to the hot set if that is worth it.
@@ -67,5 +67,5 @@ func (n *Node) readSmall(key object.Key, accept func(*store.Hit) bool) *store.Hi
 
 // isUnpurged reports whether no purge covers a hit's info or its bytes.
 func (n *Node) isUnpurged(key object.Key, o *store.Hit) bool {
-	return n.verdict(key, &o.Info) == purge.Alive && !purge.DeadUnder(o.Note, n.floor(key, &o.Info))
+	return n.checkPurges(key, &o.Info) == purge.Alive && !purge.DeadUnder(o.Note, n.purgeMark(key, &o.Info))
 }

@@ -24,9 +24,9 @@ func onDisk(t *testing.T, size int64) (*purgedCluster, *testNode, pattern.Object
 }
 
 // lending lends the node memory for the answer, which it uses for a hit with one read from the disk.
-func lending(ask *object.ReadRequest) *object.ReadRequest {
-	ask.Lent = new(object.Result)
-	return ask
+func lending(req *object.ReadRequest) *object.ReadRequest {
+	req.Lent = new(object.Result)
+	return req
 }
 
 // diskHitSizes are the sizes of a small object, and of a large one whose short ranges take one read.
@@ -40,15 +40,16 @@ func TestDiskHit(t *testing.T) {
 		if size > store.HotMax {
 			last = getRange("k", size-100, size+100)
 		}
-		for _, ask := range []*object.ReadRequest{lending(getRange("k", 5, 3000)), lending(last)} {
-			a := n.read(t, ask, o)
-			if a != ask.Lent || a.Source != object.SourceDisk || a.Outcome != object.Hit || a.TTL != 50*time.Minute || a.Stored || a.Info.Get(tagHeader) != "t" {
-				t.Errorf("%+v", a)
+		for _, req := range []*object.ReadRequest{lending(getRange("k", 5, 3000)), lending(last)} {
+			res := n.read(t, req, o)
+			if res != req.Lent || res.Source != object.SourceDisk || res.Outcome != object.Hit ||
+				res.TTL != 50*time.Minute || res.Stored || res.Info.Get(tagHeader) != "t" {
+				t.Errorf("%+v", res)
 			}
 		}
 		fromPeer := lending(getRange("k", 7, 7))
-		if a, err := n.OpenLocal(t.Context(), fromPeer); err != nil || a != fromPeer.Lent || check(a, o) != nil {
-			t.Errorf("another node got %+v, %v", a, err)
+		if res, err := n.OpenLocal(t.Context(), fromPeer); err != nil || res != fromPeer.Lent || check(res, o) != nil {
+			t.Errorf("another node got %+v, %v", res, err)
 		}
 		if reads := n.Reads()[bucket]; reads.Disk != 4 || reads.Hot != 0 || reads.Misses != 1 {
 			t.Errorf("%+v", reads)
@@ -81,20 +82,20 @@ func TestDiskHitIsRefused(t *testing.T) {
 		"soft purge":    func(c *purgedCluster, _ *object.ReadRequest) { c.soft(everything) },
 		"no lease":      func(c *purgedCluster, _ *object.ReadRequest) { c.revokeLeases("a") },
 		"stale":         func(c *purgedCluster, _ *object.ReadRequest) { c.clock.pass(time.Hour) },
-		"no-cache": func(_ *purgedCluster, ask *object.ReadRequest) {
-			ask.Wish = &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+		"no-cache": func(_ *purgedCluster, req *object.ReadRequest) {
+			req.Wish = &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
 		},
-		"suspect": func(c *purgedCluster, ask *object.ReadRequest) {
-			info, _ := c.nodes["a"].store.Info(ask.Key)
-			ask.Suspect = info.Version
+		"suspect": func(c *purgedCluster, req *object.ReadRequest) {
+			info, _ := c.nodes["a"].store.Info(req.Key)
+			req.Suspect = info.Version
 		},
 	} {
 		for _, size := range diskHitSizes {
 			t.Run(fmt.Sprint(name, " ", size), func(t *testing.T) {
 				c, n, _ := onDisk(t, size)
-				replaced, ask := c.put("k", "2", size, withTags("t")), getRange("k", 0, 5000)
-				change(c, ask)
-				n.read(t, ask, replaced)
+				replaced, req := c.put("k", "2", size, withTags("t")), getRange("k", 0, 5000)
+				change(c, req)
+				n.read(t, req, replaced)
 			})
 		}
 	}
@@ -105,33 +106,33 @@ func TestDiskHitNeedsUnpurgedBytes(t *testing.T) {
 	for _, size := range diskHitSizes {
 		c, n, o := onDisk(t, size)
 		c.purge(objectScope("k"))
-		ask := getRange("k", 0, 5000)
-		info, _ := n.store.Info(ask.Key)
-		if err := n.store.Renew(ask.Key, info.Version, c.clock.now(), c.states["a"].Note()); err != nil {
+		req := getRange("k", 0, 5000)
+		info, _ := n.store.Info(req.Key)
+		if err := n.store.Renew(req.Key, info.Version, c.clock.now(), c.states["a"].Note()); err != nil {
 			t.Fatal(err)
 		}
-		n.store.Info(ask.Key)
-		if a := n.read(t, ask, o); a.Source != object.SourceOrigin {
-			t.Errorf("the bytes of an object of %d bytes came from %v", size, a.Source)
+		n.store.Info(req.Key)
+		if res := n.read(t, req, o); res.Source != object.SourceOrigin {
+			t.Errorf("the bytes of an object of %d bytes came from %v", size, res.Source)
 		}
 	}
 }
 
 func TestSmallHitWithAPartialInfo(t *testing.T) {
 	_, n, o := onDisk(t, 8<<10)
-	ask := lending(getRange("k", 0, 99))
-	info, _ := n.store.Info(ask.Key)
-	info.Partial, ask.AcceptsPartial = true, true
-	if err := n.store.PutInfo(ask.Key, &info); err != nil {
+	req := lending(getRange("k", 0, 99))
+	info, _ := n.store.Info(req.Key)
+	info.Partial, req.AcceptsPartial = true, true
+	if err := n.store.PutInfo(req.Key, &info); err != nil {
 		t.Fatal(err)
 	}
-	if err := n.store.PutChunk(ask.Key, info.Version, o.Size, 0, info.Note, o.Bytes(0, o.Size)); err != nil {
+	if err := n.store.PutChunk(req.Key, info.Version, o.Size, 0, info.Note, o.Bytes(0, o.Size)); err != nil {
 		t.Fatal(err)
 	}
-	if a := n.read(t, ask, o); a != ask.Lent {
-		t.Errorf("a reader that accepts the info got %+v", a)
+	if res := n.read(t, req, o); res != req.Lent {
+		t.Errorf("a reader that accepts the info got %+v", res)
 	}
-	if a := n.read(t, get("k"), o); a.Info.Partial {
+	if res := n.read(t, get("k"), o); res.Info.Partial {
 		t.Error("a reader that needs the whole info got a partial one")
 	}
 }

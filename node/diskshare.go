@@ -21,8 +21,7 @@ type diskShare struct {
 	parts [diskParts]diskPart
 }
 
-// diskPart counts the copies among the bytes that were written one after the other, a part of
-// the capacity long.
+// diskPart counts the copied bytes in one stretch of writes, which is 1/diskParts of the capacity long.
 type diskPart struct{ number, bytes int64 }
 
 // currentPart returns the number of the part that is being written.

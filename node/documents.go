@@ -60,7 +60,7 @@ type document struct {
 	purgeIndex object.PurgeIndex // read before the request to S3
 	refs       atomic.Int32
 	home       *documents
-	bucket     string // that the memory counts for; "" if the document is cached
+	bucket     string // charged for the memory; "" if the document is cached
 }
 
 func (d *document) size() int64 { return int64(len(d.Text)) + documentOverhead }
@@ -105,7 +105,9 @@ func (s *documents) reserve(ctx context.Context, q *object.Query) (int64, error)
 
 // add returns a document with one reference. It corrects the reserved memory to the document's
 // size.
-func (s *documents) add(bucket string, from *object.Document, purgeIndex object.PurgeIndex, reserved int64) (*document, error) {
+func (s *documents) add(
+	bucket string, from *object.Document, purgeIndex object.PurgeIndex, reserved int64,
+) (*document, error) {
 	d := &document{Document: from, purgeIndex: purgeIndex, home: s, bucket: bucket}
 	more := d.size() - reserved
 	if more > 0 && s.budget != nil && !s.budget.Extend(bucket, more) {
@@ -120,8 +122,8 @@ func (s *documents) add(bucket string, from *object.Document, purgeIndex object.
 	return d.hold(), nil
 }
 
-// get returns a cached list, unless something with its prefix was purged since, or nil. The caller
-// releases the list.
+// get returns a cached list, which the caller releases. It returns nil if there is none, or if a name with
+// its prefix was purged since.
 func (s *documents) get(q object.Query, purges *purge.State) *document {
 	s.mu.Lock()
 	defer s.mu.Unlock()

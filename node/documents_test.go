@@ -22,14 +22,14 @@ func TestDocumentMemoryIsLimited(t *testing.T) {
 	c.s3.Everything(&s3test.Step{Text: large})
 	var open []*object.Result
 	for i := range 8 {
-		a, err := n.Query(t.Context(), listOf(fmt.Sprint(i)), nil)
+		res, err := n.Query(t.Context(), listOf(fmt.Sprint(i)), nil)
 		if err != nil {
 			if !errors.Is(err, object.ErrBusy) {
 				t.Fatal(err)
 			}
 			break
 		}
-		open = append(open, a)
+		open = append(open, res)
 		if held := n.DocumentBytes(); held > 8<<20 {
 			t.Fatalf("%d bytes are held", held)
 		}
@@ -37,14 +37,16 @@ func TestDocumentMemoryIsLimited(t *testing.T) {
 	if len(open) < 4 || len(open) > 5 {
 		t.Fatalf("%d documents of 1.5 MiB fit into 8 MiB, want 4 or 5", len(open))
 	}
-	for _, a := range open {
-		a.Body.Close()
-		a.Body.Close() // has no effect the second time
+	for _, res := range open {
+		res.Body.Close()
+		res.Body.Close() // has no effect the second time
 	}
 	if held := n.DocumentBytes(); held > 4<<20 || held < 3_000_000 {
 		t.Errorf("%d bytes are cached, want two lists", held)
 	}
-	c.s3.Everything(&s3test.Step{Text: "<ListBucketResult><Name>b</Name>" + strings.Repeat(" ", object.MaxDocumentBytes) + "</ListBucketResult>"})
+	c.s3.Everything(&s3test.Step{
+		Text: "<ListBucketResult><Name>b</Name>" + strings.Repeat(" ", object.MaxDocumentBytes) + "</ListBucketResult>",
+	})
 	if _, _, err := n.readDocument(t.Context(), listOf("too large"), nil); !errors.Is(err, object.ErrBroken) {
 		t.Errorf("a list that is too large: %v", err)
 	}

@@ -19,34 +19,34 @@ func Leased() *purge.State {
 	return s
 }
 
-// CallReaders returns how many readers share the key's latest call.
-func (n *Node) CallReaders(key object.Key) int {
+// InfoFetchReaders returns how many readers share the key's latest info fetch.
+func (n *Node) InfoFetchReaders(key object.Key) int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	c := n.calls[key.Hash()]
-	if c == nil {
+	f := n.infoFetches[key.Hash()]
+	if f == nil {
 		return 0
 	}
-	return c.refs - 1 // without the call's goroutine
+	return f.refs - 1 // without the info fetch's goroutine
 }
 
-// AllCallReaders returns how many readers share the key's latest call and those before it.
-func (n *Node) AllCallReaders(key object.Key) (readers int) {
+// AllInfoFetchReaders returns how many readers share the key's latest info fetch and those before it.
+func (n *Node) AllInfoFetchReaders(key object.Key) (readers int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for c := n.calls[key.Hash()]; c != nil; c = c.prev {
-		readers += c.refs - 1
+	for f := n.infoFetches[key.Hash()]; f != nil; f = f.prev {
+		readers += f.refs - 1
 	}
 	return readers
 }
 
-// AwaitCalls waits until no call is in progress.
-func (n *Node) AwaitCalls() {
+// AwaitInfoFetches waits until no info fetch is in progress.
+func (n *Node) AwaitInfoFetches() {
 	for {
 		n.mu.Lock()
-		var open *call
-		for _, c := range n.calls {
-			open = c
+		var open *infoFetch
+		for _, f := range n.infoFetches {
+			open = f
 		}
 		n.mu.Unlock()
 		if open == nil {
@@ -100,8 +100,8 @@ func (n *Node) Fetch(key object.Key) error {
 	return err
 }
 
-// RunReaders returns how many places readers have in all runs.
-func (n *Node) RunReaders() int { return n.flights.Load().Readers }
+// ChunkFetchReaders returns the number of readers, summed over all chunk fetches.
+func (n *Node) ChunkFetchReaders() int { return n.flights.Load().Readers }
 
 // AwaitSharing waits until no object is being given to the owner for all zones.
 func (n *Node) AwaitSharing() {

@@ -16,13 +16,13 @@ func TestOwnerThatIsDownIsPassedOver(t *testing.T) {
 	owners := c.ring.Load().Owners(object.Key{Bucket: bucket, Name: "k"}, 0)
 	last := c.nodes[owners[2]]
 	last.peers.breakOff(owners[0], 0)
-	a := last.read(t, get("k"), o)
-	if a.Source != object.SourcePeer {
-		t.Errorf("the owner is down: the object came from %v, want its successor", a.Source)
+	res := last.read(t, get("k"), o)
+	if res.Source != object.SourcePeer {
+		t.Errorf("the owner is down: the object came from %v, want its successor", res.Source)
 	}
 	last.peers.breakOff(owners[1], 0)
-	if a = last.read(t, get("k"), o); a.Source != object.SourceOrigin {
-		t.Errorf("the owners are down: the object came from %v, want S3", a.Source)
+	if res = last.read(t, get("k"), o); res.Source != object.SourceOrigin {
+		t.Errorf("the owners are down: the object came from %v, want S3", res.Source)
 	}
 	c.expectRequests("k", 0, 2) // one from the successor, one from the node itself
 }

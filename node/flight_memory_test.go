@@ -37,10 +37,10 @@ func TestHangingBucketDoesNotBlockOthers(t *testing.T) {
 			return infoOf(pattern.Object{Size: mib}, `"hung"`), nil
 		},
 		get: func(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
-			a := fetched(pattern.Object{Size: mib}, infoOf(pattern.Object{Size: mib}, `"hung"`), f)
-			a.Body = io.NopCloser(stallingBody{ctx})
+			res := fetched(pattern.Object{Size: mib}, infoOf(pattern.Object{Size: mib}, `"hung"`), f)
+			res.Body = io.NopCloser(stallingBody{ctx})
 			hung <- struct{}{}
-			return a, nil
+			return res, nil
 		},
 	}
 	well := pattern.Object{Bucket: "well", Key: "k", Version: "1", Size: 3 * mib}
@@ -58,10 +58,10 @@ func TestHangingBucketDoesNotBlockOthers(t *testing.T) {
 	var readers sync.WaitGroup
 	for i := range 2 * flights {
 		readers.Go(func() {
-			a, err := n.Open(ctx, get(fmt.Sprint("hung", i)))
+			res, err := n.Open(ctx, get(fmt.Sprint("hung", i)))
 			if err == nil {
-				_, err = io.Copy(io.Discard, a.Body)
-				a.Body.Close()
+				_, err = io.Copy(io.Discard, res.Body)
+				res.Body.Close()
 			}
 			if !errors.Is(err, context.Canceled) {
 				t.Error(err)
@@ -72,9 +72,9 @@ func TestHangingBucketDoesNotBlockOthers(t *testing.T) {
 		<-hung
 	}
 	withDeadline(t, func(ctx context.Context) {
-		a, err := n.Open(ctx, &object.ReadRequest{Key: object.Key{Bucket: well.Bucket, Name: well.Key}})
+		res, err := n.Open(ctx, &object.ReadRequest{Key: object.Key{Bucket: well.Bucket, Name: well.Key}})
 		if err == nil {
-			err = check(a, well)
+			err = check(res, well)
 		}
 		if err != nil {
 			t.Error(err)

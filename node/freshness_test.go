@@ -93,9 +93,9 @@ func TestNoStoreIsBypassed(t *testing.T) {
 		o := c.put("k", "1", 2*mib, s3test.Meta{Header: http.Header{"Cache-Control": {control}}})
 		owner, others := c.owner("k")
 		for i, n := range []*testNode{owner, others[0], others[1]} {
-			a := n.read(t, get("k"), o)
-			if a.Outcome != object.Bypass {
-				t.Errorf("%s: outcome %v, want BYPASS", control, a.Outcome)
+			res := n.read(t, get("k"), o)
+			if res.Outcome != object.Bypass {
+				t.Errorf("%s: outcome %v, want BYPASS", control, res.Outcome)
 			}
 			c.expectRequests("k", 0, i+1)
 		}
@@ -108,19 +108,19 @@ func TestStaleObjectIsRevalidatedOnce(t *testing.T) {
 	o := c.put("k", "1", 300_000, s3test.Meta{Header: http.Header{"Cache-Control": {"max-age=60, must-revalidate"}}})
 	owner, others := c.owner("k")
 	owner.read(t, get("k"), o)
-	owner.awaitFlights(t) // until then a reader gets the bytes from the run
+	owner.awaitFlights(t) // until then a reader gets the bytes from the chunk fetch
 	c.clock.pass(61 * time.Second)
-	if a := others[0].read(t, get("k"), o); a.Outcome != object.Revalidated {
-		t.Errorf("outcome %v, want REVALIDATED", a.Outcome)
+	if res := others[0].read(t, get("k"), o); res.Outcome != object.Revalidated {
+		t.Errorf("outcome %v, want REVALIDATED", res.Outcome)
 	}
-	if a := others[0].read(t, get("k"), o); a.Outcome != object.Hit {
-		t.Errorf("outcome %v, want HIT", a.Outcome)
+	if res := others[0].read(t, get("k"), o); res.Outcome != object.Hit {
+		t.Errorf("outcome %v, want HIT", res.Outcome)
 	}
 	c.expectRequests("k", 0, 2)
 	now := c.put("k", "2", 200_000, s3test.Meta{})
 	c.clock.pass(61 * time.Second)
-	if a := others[1].read(t, get("k"), now); a.Outcome != object.Miss || !a.Changed || a.ForwardStatus != 200 {
-		t.Errorf("%+v, want Changed", a)
+	if res := others[1].read(t, get("k"), now); res.Outcome != object.Miss || !res.Changed || res.ForwardStatus != 200 {
+		t.Errorf("%+v, want Changed", res)
 	}
 	c.expectRequests("k", 0, 3) // the revalidation returned the new body
 }
@@ -135,11 +135,11 @@ func TestNewHeadersWithSameETag(t *testing.T) {
 	n.awaitFlights(t)
 	c.put("k", "1", 100, s3test.Meta{Header: http.Header{"X-Amz-Meta-A": {"2"}}, LastModified: s3test.LastModified.Add(time.Second)})
 	c.clock.pass(2 * time.Hour)
-	if a := n.read(t, get("k"), o); a.Info.Get("X-Amz-Meta-A") != "2" {
-		t.Errorf("headers %v are the old ones", a.Info.Header)
+	if res := n.read(t, get("k"), o); res.Info.Get("X-Amz-Meta-A") != "2" {
+		t.Errorf("headers %v are the old ones", res.Info.Header)
 	}
-	if a := n.read(t, get("k"), o); a.Info.Get("X-Amz-Meta-A") != "2" || a.Source != object.SourceHot {
-		t.Errorf("%v: headers %v", a.Source, a.Info.Header)
+	if res := n.read(t, get("k"), o); res.Info.Get("X-Amz-Meta-A") != "2" || res.Source != object.SourceHot {
+		t.Errorf("%v: headers %v", res.Source, res.Info.Header)
 	}
 	c.expectRequests("k", 1, 2)
 }
@@ -175,8 +175,8 @@ func TestNewHeadersWithSameLastModified(t *testing.T) {
 			}
 			cluster.clock.pass(2 * time.Hour)
 			for range 2 {
-				if a := n.read(t, get("k"), o); a.Info.Get(c.field) != c.after || a.Info.Get("Content-Type") != "text/plain" {
-					t.Errorf("%v: %v", a.Outcome, a.Info.Header)
+				if res := n.read(t, get("k"), o); res.Info.Get(c.field) != c.after || res.Info.Get("Content-Type") != "text/plain" {
+					t.Errorf("%v: %v", res.Outcome, res.Info.Header)
 				}
 			}
 			if all := cluster.s3.Count("", bucket, "k"); all != 2 {
@@ -195,8 +195,8 @@ func TestStaleWhileRevalidate(t *testing.T) {
 	c.clock.pass(time.Hour + time.Second)
 	gate := c.s3.Hold(bucket, "k", s3test.BeforeHeaders)
 	for range 5 {
-		if a := n.read(t, get("k"), old); a.Outcome != object.Stale {
-			t.Errorf("outcome %v, want STALE", a.Outcome)
+		if res := n.read(t, get("k"), old); res.Outcome != object.Stale {
+			t.Errorf("outcome %v, want STALE", res.Outcome)
 		}
 	}
 	<-gate.Reached()
@@ -206,7 +206,7 @@ func TestStaleWhileRevalidate(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	n.AwaitCalls()
+	n.AwaitInfoFetches()
 	n.awaitFlights(t)
 	n.read(t, get("k"), now)
 	c.expectRequests("k", 0, 2) // the revalidation returned the new body
@@ -219,8 +219,8 @@ func TestStaleIfError(t *testing.T) {
 	n.read(t, get("k"), o)
 	c.s3.Everything(&s3test.Step{Status: 500, Code: "InternalError"})
 	c.clock.pass(20 * time.Hour)
-	if a := n.read(t, get("k"), o); a.Outcome != object.Stale {
-		t.Errorf("outcome %v, want STALE", a.Outcome)
+	if res := n.read(t, get("k"), o); res.Outcome != object.Stale {
+		t.Errorf("outcome %v, want STALE", res.Outcome)
 	}
 	c.clock.pass(20 * time.Hour)
 	_, err := n.Open(context.Background(), get("k"))
@@ -259,16 +259,16 @@ func TestOnlyIfHaveDoesNotAskS3(t *testing.T) {
 	n.awaitFlights(t)
 	c.s3.Forget()
 	pin := object.Pin{Version: object.VersionOf(s3test.ETag(o), o.Size), Size: o.Size, ETag: s3test.ETag(o)}
-	ask := getRange("k", mib, 5*mib-1)
-	ask.Pin, ask.OnlyIfHave = &pin, true
-	a, err := n.OpenLocal(context.Background(), ask)
+	req := getRange("k", mib, 5*mib-1)
+	req.Pin, req.OnlyIfHave = &pin, true
+	res, err := n.OpenLocal(context.Background(), req)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if a.Length != mib {
-		t.Errorf("%d bytes, want the one chunk that is stored", a.Length)
+	if res.Length != mib {
+		t.Errorf("%d bytes, want the one chunk that is stored", res.Length)
 	}
-	if err := check(a, o); err != nil {
+	if err := check(res, o); err != nil {
 		t.Error(err)
 	}
 	if got := c.s3.Requests(); len(got) != 0 {
@@ -279,7 +279,10 @@ func TestOnlyIfHaveDoesNotAskS3(t *testing.T) {
 // TestRulesByName reads objects whose names match a rule, and one that matches none, through every node.
 func TestRulesByName(t *testing.T) {
 	c := newCluster(t, three, func(c *testCluster) {
-		c.rules = object.FreshnessRules{{Match: "*.m3u8", Freshness: object.Freshness{Default: time.Second}}, {Match: "tmp/*", Freshness: object.Freshness{Unstored: true}}}
+		c.rules = object.FreshnessRules{
+			{Match: "*.m3u8", Freshness: object.Freshness{Default: time.Second}},
+			{Match: "tmp/*", Freshness: object.Freshness{Unstored: true}},
+		}
 	})
 	for _, o := range []struct {
 		key     string
@@ -292,16 +295,16 @@ func TestRulesByName(t *testing.T) {
 		held := c.put(o.key, "1", 300_000, s3test.Meta{})
 		for _, n := range c.nodes {
 			n.read(t, get(o.key), held)
-			c.settle(t) // until then a reader gets the bytes from the run
-			if a := n.read(t, get(o.key), held); a.Outcome != o.then {
-				t.Errorf("%s: %v, want %v", o.key, a.Outcome, o.then)
+			c.settle(t) // until then a reader gets the bytes from the chunk fetch
+			if res := n.read(t, get(o.key), held); res.Outcome != o.then {
+				t.Errorf("%s: %v, want %v", o.key, res.Outcome, o.then)
 			}
 		}
 		c.expectRequests(o.key, 0, o.atFirst)
 		c.clock.pass(time.Minute)
 		owner, _ := c.owner(o.key)
-		if a := owner.read(t, get(o.key), held); a.Outcome != o.later {
-			t.Errorf("%s after a minute: %v, want %v", o.key, a.Outcome, o.later)
+		if res := owner.read(t, get(o.key), held); res.Outcome != o.later {
+			t.Errorf("%s after a minute: %v, want %v", o.key, res.Outcome, o.later)
 		}
 	}
 }

@@ -44,7 +44,7 @@ func TestFullDiskServesAndRecovers(t *testing.T) {
 	o := c.put("k", "1", 20*mib+5, s3test.Meta{})
 	n.read(t, get("k"), o)
 	c.expectRequests("k", 0, 1)
-	if a := n.read(t, getRange("k", 3*mib, 4*mib+10), o); a.Stored {
+	if res := n.read(t, getRange("k", 3*mib, 4*mib+10), o); res.Stored {
 		t.Error("the answer is marked as stored, but the disk is full")
 	}
 	weak := c.put("weak", "1", 20*mib+5, s3test.Meta{NoETag: true})
@@ -65,13 +65,13 @@ func TestFullDiskServesAndRecovers(t *testing.T) {
 	}
 }
 
-// Readers that keep up with a run share it, even if nothing can be stored.
+// Readers that keep up with a chunk fetch share it, even if nothing can be stored.
 func TestFullDiskReadersShareRun(t *testing.T) {
 	c, _ := onFullDisk(t)
 	n := c.nodes["alone"]
 	o := c.put("k", "1", 8*mib, s3test.Meta{})
 	gate := c.s3.Hold(bucket, "k", 100)
-	a, err := n.Open(context.Background(), get("k"))
+	res, err := n.Open(context.Background(), get("k"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +81,7 @@ func TestFullDiskReadersShareRun(t *testing.T) {
 	}
 	gate.Open()
 	for at := int64(0); at < o.Size; at += mib { // both readers read the same chunk
-		for _, r := range []io.Reader{a.Body, b.Body} {
+		for _, r := range []io.Reader{res.Body, b.Body} {
 			p := make([]byte, mib)
 			if _, err := io.ReadFull(r, p); err != nil {
 				t.Fatal(err)
@@ -91,7 +91,7 @@ func TestFullDiskReadersShareRun(t *testing.T) {
 			}
 		}
 	}
-	a.Body.Close()
+	res.Body.Close()
 	b.Body.Close()
 	c.expectFetchedOnce(o)
 }
@@ -132,7 +132,7 @@ func TestFullDiskFreesUnstoredChunks(t *testing.T) {
 	}
 }
 
-// A read of the whole object and a read of a part share one run, even if nothing can be stored.
+// A read of the whole object and a read of a part share one chunk fetch, even if nothing can be stored.
 func TestFullDiskWholeAndPartShareRun(t *testing.T) {
 	c, n, disk := onFaultyDisk(t)
 	disk.full.Store(true)
@@ -155,9 +155,9 @@ func TestFullDiskWholeAndPartShareRun(t *testing.T) {
 	}
 	gate.Open()
 	for at := int64(0); at < o.Size; at += mib {
-		for _, a := range []*object.Result{part, whole} {
+		for _, res := range []*object.Result{part, whole} {
 			p := make([]byte, mib)
-			if _, err := io.ReadFull(a.Body, p); err != nil {
+			if _, err := io.ReadFull(res.Body, p); err != nil {
 				t.Fatal(err)
 			}
 			if err := o.Check(p, at); err != nil {

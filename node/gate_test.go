@@ -36,18 +36,18 @@ func TestHitsWhenTooManyReadsWait(t *testing.T) {
 		defer waiting.Wait()
 		for i, key := range []string{"slow-0", "slow-1", "slow-2"} {
 			waiting.Go(func() {
-				a, err := n.Open(ctx, get(key))
+				res, err := n.Open(ctx, get(key))
 				if err != nil {
 					t.Error(err)
 					return
 				}
-				a.Body.Close()
+				res.Body.Close()
 			})
 			<-gates[i].Reached()
 		}
-		for _, ask := range []*object.ReadRequest{get("slow-0"), get("other"), head("other"), getRange("half", 1<<20, 1<<20+10)} {
-			if _, err := n.Open(ctx, ask); !errors.Is(err, object.ErrBusy) {
-				t.Errorf("%s: %v, want busy", ask.Key, err)
+		for _, req := range []*object.ReadRequest{get("slow-0"), get("other"), head("other"), getRange("half", 1<<20, 1<<20+10)} {
+			if _, err := n.Open(ctx, req); !errors.Is(err, object.ErrBusy) {
+				t.Errorf("%s: %v, want busy", req.Key, err)
 			}
 		}
 		if c.s3.Count("GET", bucket, "other")+c.s3.Count("HEAD", bucket, "other") != 0 {
@@ -57,11 +57,11 @@ func TestHitsWhenTooManyReadsWait(t *testing.T) {
 		n.read(t, get("disk"), disk)
 		n.read(t, head("disk"), disk)
 		// The limit does not cut a body that has begun.
-		a, err := n.Open(ctx, get("half"))
+		res, err := n.Open(ctx, get("half"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := check(a, half); err != nil {
+		if err := check(res, half); err != nil {
 			t.Error(err)
 		}
 		for _, g := range gates {
@@ -78,16 +78,16 @@ func TestBusyOwnerIsNotPassedOver(t *testing.T) {
 	owner, others := c.owner("key")
 	owner.read(t, get("key"), o)
 	owner.awaitFlights(t)
-	asker := others[0]
-	asker.peers.refuse(owner.name(c), object.ErrBusy)
-	for _, ask := range []*object.ReadRequest{get("key"), head("key"), getRange("key", 0, 5)} {
-		if _, err := asker.Open(t.Context(), ask); !errors.Is(err, object.ErrBusy) {
+	sender := others[0]
+	sender.peers.refuse(owner.name(c), object.ErrBusy)
+	for _, req := range []*object.ReadRequest{get("key"), head("key"), getRange("key", 0, 5)} {
+		if _, err := sender.Open(t.Context(), req); !errors.Is(err, object.ErrBusy) {
 			t.Errorf("%v, want busy", err)
 		}
 	}
 	c.expectRequests("key", 0, 1)
-	asker.peers.refuse(owner.name(c), nil)
-	asker.read(t, get("key"), o)
+	sender.peers.refuse(owner.name(c), nil)
+	sender.read(t, get("key"), o)
 	c.expectRequests("key", 0, 1)
 }
 
@@ -96,16 +96,16 @@ func TestBusyOwnerIsNotPassedOver(t *testing.T) {
 func TestBusyOwnerOfFurtherExtentIsRetried(t *testing.T) {
 	c := newCluster(t, []string{"a", "b", "c"})
 	o := c.put("large", "1", 2*object.ExtentBytes, s3test.Meta{})
-	for _, asker := range c.nodes {
-		if owners := c.ring.Load().Owners(object.Key{Bucket: bucket, Name: "large"}, 1); owners[0] == asker.name(c) {
+	for _, sender := range c.nodes {
+		if owners := c.ring.Load().Owners(object.Key{Bucket: bucket, Name: "large"}, 1); owners[0] == sender.name(c) {
 			continue
 		}
 		from := object.ExtentBytes - 100
 		for busy, want := range map[int]error{4: nil, 5: object.ErrBusy} {
-			asker.peers.mu.Lock()
-			asker.peers.busyParts = busy
-			asker.peers.mu.Unlock()
-			a, err := asker.Open(t.Context(), getRange("large", int64(from), int64(from)+199))
+			sender.peers.mu.Lock()
+			sender.peers.busyParts = busy
+			sender.peers.mu.Unlock()
+			a, err := sender.Open(t.Context(), getRange("large", int64(from), int64(from)+199))
 			if err == nil {
 				err = check(a, o)
 			}

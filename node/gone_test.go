@@ -60,11 +60,11 @@ func TestDeletedObjectIsNotFoundByAllReads(t *testing.T) {
 	n.awaitFlights(t)
 	c.put("other", "1", 1, s3test.Meta{}) // S3 deletes empty buckets
 	c.s3.Delete(bucket, "k")
-	for i, ask := range []*object.ReadRequest{getRange("k", 3*mib, 3*mib+9), get("k"), head("k")} {
-		_, err := n.Open(context.Background(), ask)
+	for i, req := range []*object.ReadRequest{getRange("k", 3*mib, 3*mib+9), get("k"), head("k")} {
+		_, err := n.Open(context.Background(), req)
 		var refused *object.OriginError
 		if !errors.As(err, &refused) || refused.Status != 404 {
-			t.Errorf("ask %d: got %v, want 404", i, err)
+			t.Errorf("request %d: got %v, want 404", i, err)
 		}
 	}
 }
@@ -138,8 +138,8 @@ func TestPartOfOtherSizeIsNotStored(t *testing.T) {
 	n.read(t, head("k"), o)
 	step := s3test.Step{Method: "GET", Header: http.Header{"Content-Range": {"bytes 0-1048575/4000000"}}}
 	c.s3.Script(bucket, "k", step, step, step)
-	if a, err := n.Open(context.Background(), getRange("k", 0, 99)); err == nil {
-		a.Body.Close()
+	if res, err := n.Open(context.Background(), getRange("k", 0, 99)); err == nil {
+		res.Body.Close()
 		t.Error("an answer with another size than the info was used")
 	}
 	n.awaitFlights(t)
@@ -156,7 +156,7 @@ func TestStaleIfAnswerIsInconsistent(t *testing.T) {
 	n.read(t, get("k"), o)
 	c.clock.pass(20 * time.Hour)
 	c.s3.Script(bucket, "k", s3test.Step{Method: "GET", Status: http.StatusNoContent})
-	if a := n.read(t, get("k"), o); a.Outcome != object.Stale {
-		t.Errorf("outcome %v, want STALE", a.Outcome)
+	if res := n.read(t, get("k"), o); res.Outcome != object.Stale {
+		t.Errorf("outcome %v, want STALE", res.Outcome)
 	}
 }

@@ -23,8 +23,8 @@ const (
 	// handOffWait is how long a former owner may take to begin its answer. It only looks into its
 	// own store, so a slower one is overloaded.
 	handOffWait = time.Second
-	// ownerWait is how long the owner may take to begin its answer if this node stands in for it.
-	// The reader, or another node, has already waited for this owner in vain.
+	// ownerWait replaces handOffWait for the current owner, if this node stands in for it. It is short
+	// because the reader, or another node, has already waited for this owner in vain.
 	ownerWait = 250 * time.Millisecond
 	// maxFormerOwners is how many nodes are asked at most.
 	maxFormerOwners = 2
@@ -39,8 +39,7 @@ type handOff struct {
 	near, far atomic.Pointer[handOffWindow] // of the rings in spread
 
 	mu sync.Mutex
-	// newer is when S3 last told this node something about a key. A former owner's info from
-	// before that is outdated.
+	// newer has the time of S3's last response about each key. A former owner's info from before that is outdated.
 	newer *lru.Cache // object.Hash → time.Time
 }
 
@@ -91,8 +90,8 @@ func (h *handOff) isRecent(r *ring.Ring) bool {
 	return h.node.now().Sub(h.watchRing(r).since) < handOffFor
 }
 
-// watchRing notices a change of a ring. Nodes that have left the ring are passed over from now
-// on. They may not know it, so they are recorded.
+// watchRing notices a change of a ring. Nodes that have left the ring are passed over from now on. They may
+// not have noticed, so they are recorded in passedOver.
 func (h *handOff) watchRing(r *ring.Ring) *handOffWindow {
 	now, window := r.Load(), &h.near
 	if r == h.node.spread.far {
@@ -114,7 +113,7 @@ func (h *handOff) watchRing(r *ring.Ring) *handOffWindow {
 	return w
 }
 
-// setNewer records that S3 has told this node something about a key.
+// setNewer records that S3 has just responded about a key.
 func (h *handOff) setNewer(key object.Key) {
 	now := h.node.now()
 	h.mu.Lock()
@@ -122,7 +121,7 @@ func (h *handOff) setNewer(key object.Key) {
 	h.newer.Add(key.Hash(), now)
 }
 
-// newerSince returns when S3 last told this node something about a key; zero for never.
+// newerSince returns when S3 last responded about a key; zero for never.
 func (h *handOff) newerSince(key object.Key) time.Time {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -131,10 +130,9 @@ func (h *handOff) newerSince(key object.Key) time.Time {
 	return last
 }
 
-// info returns a former owner's info of a key, or that of the node that offers it if offeredBy is
-// not empty. The info may be stale. It is nil if no node has one, or if S3 has told this node more
-// since. Infos without a strong ETag are not used, because the bytes could not be completed. If
-// complete is set, partial infos are not used either.
+// info returns a former owner's info of a key, or that of the node that offers it if offeredBy is not empty. The info
+// may be stale. It is nil if no node has one, or if this node has a later response from S3. Infos without a strong
+// ETag are not used, because the bytes could not be completed. If complete is set, partial infos are not used either.
 func (h *handOff) info(ctx context.Context, key object.Key, offeredBy string, complete bool) *object.Info {
 	newer, names := h.newerSince(key), []string{offeredBy}
 	switch {
@@ -145,61 +143,68 @@ func (h *handOff) info(ctx context.Context, key object.Key, offeredBy string, co
 	}
 	for _, name := range names {
 		before := h.node.purges.Note()
-		a, cancel, err := h.ask(ctx, name, &object.ReadRequest{Key: key, HeadOnly: true, OnlyIfHave: true, AcceptsPartial: !complete})
+		req := &object.ReadRequest{Key: key, HeadOnly: true, OnlyIfHave: true, AcceptsPartial: !complete}
+		res, cancel, err := h.send(ctx, name, req)
 		if err != nil {
 			continue
 		}
 		cancel()
-		a.Info.Note = purge.Lower(a.Info.Note, before)
-		if a.Info.Strong() && a.Info.Validated.After(newer) && h.node.verdict(key, &a.Info) != purge.Dead {
-			return &a.Info
+		res.Info.Note = purge.Lower(res.Info.Note, before)
+		if res.Info.Strong() && res.Info.Validated.After(newer) && h.node.checkPurges(key, &res.Info) != purge.Dead {
+			return &res.Info
 		}
 	}
 	return nil
 }
 
-// body opens the bytes of one version that a former owner has stored, from the byte at from to
-// end, which is at most to. It skips bytes that are dead under the floor. get is nil if there are
-// none.
-func (h *handOff) body(ctx context.Context, key object.Key, pin object.Pin, floor object.PurgeIndex, from, to int64) (get *flight.Get, end int64) {
+// body opens the bytes of one version that a former owner has stored, from the byte at from to end, which is
+// at most to. It skips bytes that are dead under the purge mark. get is nil if there are none.
+func (h *handOff) body(
+	ctx context.Context, key object.Key, pin object.Pin, mark object.PurgeIndex, from, to int64,
+) (get *flight.Get, end int64) {
 	if !pin.Strong() {
 		return nil, 0
 	}
-	ask := &object.ReadRequest{
-		Key: key, Pin: &pin, Floor: floor, OnlyIfHave: true,
+	req := &object.ReadRequest{
+		Key: key, Pin: &pin, Floor: mark, OnlyIfHave: true,
 		Range: object.Range{Kind: object.FromTo, First: from, Last: to - 1},
 	}
-	for _, name := range h.formerOwners(h.node.spread.actingRing(key, object.ExtentOf(from), pin.Size), key, object.ExtentOf(from)) {
-		a, cancel, err := h.ask(ctx, name, ask)
+	extent := object.ExtentOf(from)
+	for _, name := range h.formerOwners(h.node.spread.actingRing(key, extent, pin.Size), key, extent) {
+		res, cancel, err := h.send(ctx, name, req)
 		if err != nil {
 			continue
 		}
-		if a.Offset == from && a.Length > 0 && a.Length <= to-from {
-			return flight.NewGet(&object.Fetched{Offset: from, Length: a.Length, Size: pin.Size, Body: a.Body}, cancel), from + a.Length
+		if res.Offset == from && res.Length > 0 && res.Length <= to-from {
+			fetched := &object.Fetched{Offset: from, Length: res.Length, Size: pin.Size, Body: res.Body}
+			return flight.NewGet(fetched, cancel), from + res.Length
 		}
-		closeBody(a)
+		closeBody(res)
 		cancel()
 	}
 	return nil, 0
 }
 
-// ask asks another node for something that several readers may wait for. So it ends with the node,
-// not with ctx, which is only for traces. The caller calls cancel when it no longer needs the answer.
-func (h *handOff) ask(ctx context.Context, name string, ask *object.ReadRequest) (a *object.Result, cancel func(), err error) {
+// send sends a request to another node. Several readers may wait for the result, so the request ends with the
+// node, and ctx is only for traces. The caller calls cancel when it no longer needs the result.
+func (h *handOff) send(
+	ctx context.Context, name string, req *object.ReadRequest,
+) (res *object.Result, cancel func(), err error) {
 	ctx, cancel = context.WithCancel(trace.Detach(h.node.ctx, ctx))
 	wait := handOffWait
-	if owners := h.node.spread.owners(ask.Key, object.ExtentOf(ask.Range.First), 0); len(owners) > 0 && owners[0] == name {
+	owners := h.node.spread.owners(req.Key, object.ExtentOf(req.Range.First), 0)
+	if len(owners) > 0 && owners[0] == name {
 		wait = ownerWait
 	}
 	timer := time.AfterFunc(wait, cancel)
-	a, err = h.node.send(ctx, name, ask)
+	res, err = h.node.send(ctx, name, req)
 	if !timer.Stop() && err == nil {
-		closeBody(a)
+		closeBody(res)
 		err = object.ErrUnreachable
 	}
 	if err != nil {
 		cancel()
 		return nil, nil, err
 	}
-	return a, cancel, nil
+	return res, cancel, nil
 }

@@ -37,7 +37,9 @@ func movedKey(t *testing.T, prefix string) string {
 
 // A node that joins reads its objects from their former owners, not from S3, and stores them.
 func TestNewOwnerReadsFromFormerOwner(t *testing.T) {
-	for name, size := range map[string]int64{"empty": 0, "small": 1000, "hot and cold": 300 << 10, "chunks": 3*mib + 5, "extents": 130 * mib} {
+	for name, size := range map[string]int64{
+		"empty": 0, "small": 1000, "hot and cold": 300 << 10, "chunks": 3*mib + 5, "extents": 130 * mib,
+	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, four)
 			c.members(four[:3]...)
@@ -47,9 +49,9 @@ func TestNewOwnerReadsFromFormerOwner(t *testing.T) {
 			c.s3.Forget()
 			c.members(four...)
 			for range 2 {
-				a := c.nodes[four[3]].read(t, get(o.Key), o)
-				if a.Outcome != object.Hit {
-					t.Errorf("%v from %v, want a hit", a.Outcome, a.Source)
+				res := c.nodes[four[3]].read(t, get(o.Key), o)
+				if res.Outcome != object.Hit {
+					t.Errorf("%v from %v, want a hit", res.Outcome, res.Source)
 				}
 				c.settle(t)
 			}
@@ -154,9 +156,10 @@ func TestAgeDoesNotDependOnOtherClocks(t *testing.T) {
 		n := c.nodes[four[3]]
 		is := func(what string, age time.Duration) {
 			t.Helper()
-			a := n.read(t, get(o.Key), o)
-			if got := c.clock.now().Sub(a.Info.Validated); a.Outcome != object.Hit || got != age || a.TTL != 5*time.Minute-age {
-				t.Errorf("%s, others' clocks ahead by %v: %v of %v, fresh for %v; want a hit of %v", what, differ, a.Outcome, got, a.TTL, age)
+			res := n.read(t, get(o.Key), o)
+			if got := c.clock.now().Sub(res.Info.Validated); res.Outcome != object.Hit || got != age || res.TTL != 5*time.Minute-age {
+				t.Errorf("%s, others' clocks ahead by %v: %v of %v, fresh for %v; want a hit of %v",
+					what, differ, res.Outcome, got, res.TTL, age)
 			}
 		}
 		c.nodes[four[0]].read(t, get(o.Key), o)
@@ -169,8 +172,8 @@ func TestAgeDoesNotDependOnOtherClocks(t *testing.T) {
 		c.clock.pass(3 * time.Minute)
 		is("its own", 4*time.Minute)
 		c.clock.pass(time.Minute)
-		if a := n.read(t, get(o.Key), o); a.Outcome == object.Hit {
-			t.Errorf("others' clocks ahead by %v: fresh for %v after five minutes", differ, a.TTL)
+		if res := n.read(t, get(o.Key), o); res.Outcome == object.Hit {
+			t.Errorf("others' clocks ahead by %v: fresh for %v after five minutes", differ, res.TTL)
 		}
 	}
 }
@@ -187,8 +190,8 @@ func TestFormerOwnersStaleInfoIsRevalidated(t *testing.T) {
 	c.s3.Forget()
 	c.clock.pass(2 * time.Hour)
 	c.members(four...)
-	if a := c.nodes[four[3]].read(t, get(key), o); a.Outcome != object.Revalidated {
-		t.Errorf("%v, want a revalidated answer", a.Outcome)
+	if res := c.nodes[four[3]].read(t, get(key), o); res.Outcome != object.Revalidated {
+		t.Errorf("%v, want a revalidated answer", res.Outcome)
 	}
 	c.expectRequests(key, 0, 1)
 

@@ -57,7 +57,7 @@ func (s *heldS3) delete(name string) {
 	delete(s.objects, name)
 }
 
-// hold turns on or off that answers wait for the test.
+// hold sets whether S3's answers wait for the test.
 func (s *heldS3) hold(yes bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -77,7 +77,7 @@ func (s *heldS3) nextRequest(t *testing.T) func() {
 	}
 }
 
-// requests returns what was asked since the last call.
+// requests returns the requests since it was last called.
 func (s *heldS3) requests() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -170,19 +170,19 @@ func newHeldNode(t *testing.T, adjust ...func(*node.Options)) (*testNode, *heldS
 type backgroundRead struct{ ended chan error }
 
 // background starts a read. The answer must be o, or have o's size if o has no version.
-func (n *testNode) background(ask *object.ReadRequest, o pattern.Object) *backgroundRead {
+func (n *testNode) background(req *object.ReadRequest, o pattern.Object) *backgroundRead {
 	r := &backgroundRead{ended: make(chan error, 1)}
 	go func() {
-		a, err := n.Open(context.Background(), ask)
-		if err == nil && (a.Info.Size != o.Size || o.Version != "" && a.Info.Get(versionHeader) != o.Version) {
-			err = fmt.Errorf("version %q of %d bytes, want %q of %d", a.Info.Get(versionHeader), a.Info.Size, o.Version, o.Size)
+		res, err := n.Open(context.Background(), req)
+		if err == nil && (res.Info.Size != o.Size || o.Version != "" && res.Info.Get(versionHeader) != o.Version) {
+			err = fmt.Errorf("version %q of %d bytes, want %q of %d", res.Info.Get(versionHeader), res.Info.Size, o.Version, o.Size)
 		}
 		switch {
-		case err == nil && o.Version == "" && a.Body != nil:
-			_, err = io.Copy(io.Discard, a.Body)
-			a.Body.Close()
+		case err == nil && o.Version == "" && res.Body != nil:
+			_, err = io.Copy(io.Discard, res.Body)
+			res.Body.Close()
 		case err == nil:
-			err = check(a, o)
+			err = check(res, o)
 		}
 		r.ended <- err
 	}()

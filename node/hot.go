@@ -11,56 +11,58 @@ import (
 
 // openHot answers from the hot set, with this node's own object or a copy of another node's. It
 // returns (nil, nil) if the object is not there, is not fresh, or may have been purged.
-func (n *Node) openHot(ask *object.ReadRequest) (*object.Result, error) {
-	hot, ok := n.store.Hot(ask.Key)
-	if !ok || !ask.HeadOnly && int64(len(hot.Body)) != hot.Info.Size { // the set may have the info alone
+func (n *Node) openHot(req *object.ReadRequest) (*object.Result, error) {
+	hot, ok := n.store.Hot(req.Key)
+	if !ok || !req.HeadOnly && int64(len(hot.Body)) != hot.Info.Size { // the set may have the info alone
 		return nil, nil
 	}
 	now := n.now()
-	ttl := n.freshFor(ask, &hot.Info, now, int64(len(hot.Body)) == hot.Info.Size)
+	ttl := n.freshFor(req, &hot.Info, now, int64(len(hot.Body)) == hot.Info.Size)
 	if ttl <= 0 {
 		return nil, nil
 	}
-	if !n.isLeasedAt(now, ask.Key) || !n.isAlive(ask.Key, hot) {
+	if !n.isLeasedAt(now, req.Key) || !n.isAlive(req.Key, hot) {
 		return nil, nil
 	}
-	a := ask.NewAnswer()
-	a.Info, a.Source, a.Outcome, a.TTL, a.At, a.Prepared = hot.Info, object.SourceHot, object.Hit, ttl, now, &hot.Prepared
-	n.policy(ask.Key).count.answer(a)
-	if ask.HeadOnly {
-		return a, nil
+	res := req.NewAnswer()
+	res.Info, res.Source, res.Outcome = hot.Info, object.SourceHot, object.Hit
+	res.TTL, res.At, res.Prepared = ttl, now, &hot.Prepared
+	n.policy(req.Key).count.result(res)
+	if req.HeadOnly {
+		return res, nil
 	}
-	from, to, err := ask.Range.Resolve(hot.Info.Size)
+	from, to, err := req.Range.Resolve(hot.Info.Size)
 	if err != nil {
 		return nil, err
 	}
-	a.SetBytes(from, hot.Body[from:to])
-	return a, nil
+	res.SetBytes(from, hot.Body[from:to])
+	return res, nil
 }
 
-// freshFor returns how much longer a stored info is fresh. It returns 0 if the info is stale, or if the ask does not
-// accept it as it is. It does not check purges. isWhole says that the caller has all bytes of the object.
-func (n *Node) freshFor(ask *object.ReadRequest, info *object.Info, now time.Time, isWhole bool) time.Duration {
-	if ask.MaxSize > 0 && info.Size > ask.MaxSize || !ask.Accepts(info) || ask.Purpose == object.ToRecheck {
+// freshFor returns how much longer a stored info is fresh. It returns 0 if the info is stale, or if the request does
+// not accept it as it is. It does not check purges. isWhole says that the caller has all bytes of the object.
+func (n *Node) freshFor(req *object.ReadRequest, info *object.Info, now time.Time, isWhole bool) time.Duration {
+	if req.MaxSize > 0 && info.Size > req.MaxSize || !req.Accepts(info) || req.Purpose == object.ToRecheck {
 		return 0
 	}
-	life := n.lifetime(ask.Key, info)
+	life := n.lifetime(req.Key, info)
 	ttl := n.ttl(now, info, life)
-	if !life.Keep || ask.Suspect == info.Version || ask.Wish.Strict() && life.For(life.Fresh-ttl, ask.Wish) != object.UseFresh {
+	if !life.Keep || req.Suspect == info.Version ||
+		req.Wish.Strict() && life.For(life.Fresh-ttl, req.Wish) != object.UseFresh {
 		return 0
 	}
-	if ask.HeadOnly && n.confirmsHead(ask, life, life.Fresh-ttl, func() bool { return isWhole }) {
+	if req.HeadOnly && n.confirmsHead(req, life, life.Fresh-ttl, func() bool { return isWhole }) {
 		return 0
 	}
 	return max(ttl, 0)
 }
 
-// putHot offers a complete small object to the hot set, which then owns body. known is the
-// key's number of changes when the store had the info; 0 if the caller does not know it.
+// putHot offers a complete small object to the hot set, which then owns body. known is the key's change count
+// from when the info was read or stored; 0 if the caller does not have it.
 //
-// The node may have learned of another version meanwhile. Then the object must not stay in the
-// hot set. Whoever learns of another version changes the stored info first and the hot set
-// second, and putHot does it in the opposite order, so one of the two notices the other.
+// If another version is stored meanwhile, the object must not stay in the hot set. A writer of another
+// version changes the stored info first and the hot set second. putHot changes the hot set first and checks
+// the stored info second, so one of the two notices the other.
 func (n *Node) putHot(key object.Key, info *object.Info, body []byte, known uint64) {
 	isKnown := func() bool { return known != 0 && known == n.changes.now(key) }
 	if !isKnown() && n.hasChanged(key, info) {
@@ -95,49 +97,49 @@ func (n *Node) hasChanged(key object.Key, info *object.Info) bool {
 	return ok && (!isSameObject(&now, info) || isSuspect(&now)) || !ok && n.store.Healthy() == nil
 }
 
-// keepHotCopy keeps a small object of another node in the hot set if it is popular, or if there
-// is room. So a popular key does not overload its owner. The copy is fresh for as long as the
-// owner said. keepHotCopy reads the whole body before the client gets any of it, so an error
-// can still be answered. asked is when the owner was asked: its answer may be older than a list.
-func (n *Node) keepHotCopy(ask *object.ReadRequest, a *object.Result, asked time.Time) error {
-	if !n.isWorthHotCopy(ask, a) {
+// keepHotCopy keeps a small object of another node in the hot set if it is popular, or if there is room. So a
+// popular key does not overload its owner. The copy is fresh for the TTL in the owner's result. keepHotCopy
+// reads the whole body before the client gets any of it, so an error can still be answered. asked is when the
+// owner was asked: its result may be older than a list.
+func (n *Node) keepHotCopy(req *object.ReadRequest, res *object.Result, asked time.Time) error {
+	if !n.isWorthHotCopy(req, res) {
 		return nil
 	}
-	body := make([]byte, a.Length)
-	_, err := io.ReadFull(a.Body, body)
-	a.Body.Close()
+	body := make([]byte, res.Length)
+	_, err := io.ReadFull(res.Body, body)
+	res.Body.Close()
 	if err != nil {
-		return fmt.Errorf("read a copy of %s: %w", ask.Key, err)
+		return fmt.Errorf("read a copy of %s: %w", req.Key, err)
 	}
-	if !n.listed.mayContradict(ask.Key, &a.Info, asked) {
-		n.store.PutHot(ask.Key, &a.Info, body)
+	if !n.listed.mayContradict(req.Key, &res.Info, asked) {
+		n.store.PutHot(req.Key, &res.Info, body)
 	}
-	if n.listed.mayContradict(ask.Key, &a.Info, asked) { // a list may have arrived meanwhile
-		n.store.DropHot(ask.Key)
+	if n.listed.mayContradict(req.Key, &res.Info, asked) { // a list may have arrived meanwhile
+		n.store.DropHot(req.Key)
 	}
-	a.SetBytes(0, body)
+	res.SetBytes(0, body)
 	return nil
 }
 
-// isWorthHotCopy reports whether the answer is a whole small object that its owner has stored,
-// and worth its memory here. An object that S3 is still sending is passed on as it comes.
-func (n *Node) isWorthHotCopy(ask *object.ReadRequest, a *object.Result) bool {
-	whole := a.Length == a.Info.Size && a.Length > 0 && a.Length <= store.HotMax
-	stored := a.Outcome == object.Hit || a.Outcome == object.Revalidated
-	if !whole || !stored || a.Source != object.SourcePeer || a.TTL <= 0 || !a.Info.Strong() {
+// isWorthHotCopy reports whether the result is a whole small object that its owner has stored, and worth its
+// memory here. An object that S3 is still sending is passed on as it comes.
+func (n *Node) isWorthHotCopy(req *object.ReadRequest, res *object.Result) bool {
+	whole := res.Length == res.Info.Size && res.Length > 0 && res.Length <= store.HotMax
+	stored := res.Outcome == object.Hit || res.Outcome == object.Revalidated
+	if !whole || !stored || res.Source != object.SourcePeer || res.TTL <= 0 || !res.Info.Strong() {
 		return false
 	}
-	return n.popular.countSmall(ask.Key.Hash(), a.Length, n.hotBytes) >= popularFrom || n.store.HotHasRoom(a.Length)
+	return n.popular.countSmall(req.Key.Hash(), res.Length, n.hotBytes) >= popularFrom || n.store.HotHasRoom(res.Length)
 }
 
 // updateCopies updates or drops this node's copies of an object after its owner has answered.
-func (n *Node) updateCopies(key object.Key, a *object.Result, err error, asked time.Time) {
-	n.copies.update(key, a, err, asked)
+func (n *Node) updateCopies(key object.Key, res *object.Result, err error, asked time.Time) {
+	n.copies.update(key, res, err, asked)
 	hot, ok := n.store.Hot(key)
 	if !ok {
 		return
 	}
-	if err == nil && !isSameObject(&hot.Info, &a.Info) || isAbsent(err) {
+	if err == nil && !isSameObject(&hot.Info, &res.Info) || isAbsent(err) {
 		n.store.DropHot(key)
 	}
 }

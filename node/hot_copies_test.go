@@ -14,8 +14,8 @@ import (
 	"rookery/store"
 )
 
-// countAsks reads an object several times and returns how often the node asked another one.
-func countAsks(t *testing.T, n *testNode, o pattern.Object, times int) int64 {
+// countRequests reads an object several times and returns how often the node asked another one.
+func countRequests(t *testing.T, n *testNode, o pattern.Object, times int) int64 {
 	t.Helper()
 	before := n.peers.asked.Load()
 	for range times {
@@ -34,13 +34,13 @@ func TestPopularObjectIsCopiedToHotSet(t *testing.T) {
 	c.settle(t)
 	n := others[0]
 	c.clock.pass(20 * time.Minute)
-	if got := countAsks(t, n, o, 3); got != 3 {
+	if got := countRequests(t, n, o, 3); got != 3 {
 		t.Errorf("the owner was asked %d times by the first three readers", got)
 	}
 	for range 20 {
-		a := n.read(t, get("k"), o)
-		if a.Source != object.SourceHot || a.Outcome != object.Hit || a.TTL != 40*time.Minute {
-			t.Fatalf("%v from %v, fresh for %v; want a hit from memory, fresh for 40 minutes", a.Outcome, a.Source, a.TTL)
+		res := n.read(t, get("k"), o)
+		if res.Source != object.SourceHot || res.Outcome != object.Hit || res.TTL != 40*time.Minute {
+			t.Fatalf("%v from %v, fresh for %v; want a hit from memory, fresh for 40 minutes", res.Outcome, res.Source, res.TTL)
 		}
 	}
 	part := n.read(t, getRange("k", 1000, 1999), o)
@@ -54,9 +54,9 @@ func TestPopularObjectIsCopiedToHotSet(t *testing.T) {
 	// When the copy is stale, the owner is asked and has the new version.
 	changed := c.put("k", "2", 64<<10, s3test.Meta{})
 	c.clock.pass(2 * time.Hour)
-	countAsks(t, n, changed, 1)
+	countRequests(t, n, changed, 1)
 	c.settle(t)
-	if got := countAsks(t, n, changed, 10); got == 0 || got > 2 {
+	if got := countRequests(t, n, changed, 10); got == 0 || got > 2 {
 		t.Errorf("the owner was asked %d times for the new version", got)
 	}
 	c.expectRequests("k", 0, 2)
@@ -77,7 +77,7 @@ func TestObjectsThatAreNotCopied(t *testing.T) {
 			}
 			c.s3.Put(o, m)
 			_, others := c.owner(o.Key)
-			if got := countAsks(t, others[0], o, 10); got < 10 {
+			if got := countRequests(t, others[0], o, 10); got < 10 {
 				t.Errorf("%d of 10 readers asked the owner", got)
 			}
 		})
@@ -118,13 +118,13 @@ func TestHotCopyWithoutOwner(t *testing.T) {
 	owner.read(t, get("k"), o)
 	c.settle(t)
 	n := others[0]
-	countAsks(t, n, o, 5)
+	countRequests(t, n, o, 5)
 	for _, name := range three {
 		n.peers.breakOff(name, 0)
 	}
 	c.s3.Forget()
-	if a := n.read(t, get("k"), o); a.Source != object.SourceHot {
-		t.Errorf("the source is %v", a.Source)
+	if res := n.read(t, get("k"), o); res.Source != object.SourceHot {
+		t.Errorf("the source is %v", res.Source)
 	}
 	c.expectRequests("k", 0, 0)
 }
@@ -141,12 +141,12 @@ type latePeerBody struct {
 	peers *latePeers
 }
 
-func (p *latePeers) Open(ctx context.Context, name string, ask *object.ReadRequest) (*object.Result, error) {
-	a, err := p.Peers.Open(ctx, name, ask)
-	if err == nil && a.Body != nil && (ask.OnlyIfHave || !p.ofCopies) {
-		a.Body = &latePeerBody{a.Body, p}
+func (p *latePeers) Open(ctx context.Context, name string, req *object.ReadRequest) (*object.Result, error) {
+	res, err := p.Peers.Open(ctx, name, req)
+	if err == nil && res.Body != nil && (req.OnlyIfHave || !p.ofCopies) {
+		res.Body = &latePeerBody{res.Body, p}
 	}
-	return a, err
+	return res, err
 }
 
 func (b *latePeerBody) Read(p []byte) (int, error) {
@@ -168,13 +168,13 @@ func TestPurgeDuringHotCopy(t *testing.T) {
 	owner, others := c.owner("k")
 	old := c.put("k", "1", 1000, withTags("red"))
 	owner.read(t, get("k"), old)
-	asker := others[0]
+	sender := others[0]
 	now := c.object("k", "2", 1000)
 	purge := func() {
 		c.put("k", "2", 1000, withTags("red"))
 		c.purge(objectScope("k"))
 	}
-	late[asker.name(c.testCluster)].first.Store(&purge)
-	asker.read(t, get("k"), old) // the read began before the purge
-	asker.read(t, get("k"), now)
+	late[sender.name(c.testCluster)].first.Store(&purge)
+	sender.read(t, get("k"), old) // the read began before the purge
+	sender.read(t, get("k"), now)
 }

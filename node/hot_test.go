@@ -16,8 +16,8 @@ func TestInfosAreServedFromHotSet(t *testing.T) {
 	o := c.put("k", "1", 3<<20, s3test.Meta{})
 	n.read(t, head("k"), o) // asks S3
 	for i, want := range []object.Source{object.SourceDisk, object.SourceHot, object.SourceHot} {
-		if a := n.read(t, head("k"), o); a.Source != want || a.Outcome != object.Hit {
-			t.Errorf("ask %d: a %v from %v, want a hit from %v", i, a.Outcome, a.Source, want)
+		if res := n.read(t, head("k"), o); res.Source != want || res.Outcome != object.Hit {
+			t.Errorf("request %d: a %v from %v, want a hit from %v", i, res.Outcome, res.Source, want)
 		}
 	}
 	n.read(t, get("k"), o)
@@ -25,11 +25,11 @@ func TestInfosAreServedFromHotSet(t *testing.T) {
 
 	changed := c.put("k", "2", 2<<20, s3test.Meta{})
 	c.clock.pass(2 * time.Hour)
-	if a := n.read(t, head("k"), changed); a.Source == object.SourceHot {
+	if res := n.read(t, head("k"), changed); res.Source == object.SourceHot {
 		t.Errorf("a stale info came from the hot set")
 	}
 	n.read(t, get("k"), changed)
-	if a := n.read(t, head("k"), changed); a.Info.Size != 2<<20 {
-		t.Errorf("the info is of %d bytes", a.Info.Size)
+	if res := n.read(t, head("k"), changed); res.Info.Size != 2<<20 {
+		t.Errorf("the info is of %d bytes", res.Info.Size)
 	}
 }

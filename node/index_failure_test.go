@@ -47,8 +47,8 @@ func TestIndexFailureDoesNotRestoreOldVersion(t *testing.T) {
 		return n.store.Healthy() == nil
 	})
 	c.s3.Everything(&s3test.Step{Status: 500})
-	if a := n.read(t, get("k"), old); a.Outcome != object.Stale {
-		t.Errorf("while S3 fails: %v", a.Outcome)
+	if res := n.read(t, get("k"), old); res.Outcome != object.Stale {
+		t.Errorf("while S3 fails: %v", res.Outcome)
 	}
 	c.s3.Everything(nil)
 	n.read(t, get("k"), now)

@@ -11,48 +11,49 @@ import (
 	"rookery/internal/purge"
 )
 
-// storeInfo stores the info that a call got from S3, and reports whether it did. It does not
-// store it if a later call has replaced this one, or if a purge has covered the object since the
-// request was sent.
-func (n *Node) storeInfo(c *call, key object.Key, info *object.Info) bool {
+// storeInfo stores the info that an info fetch got from S3, and reports whether it did. It does not store it if a
+// later info fetch has replaced this one, or if a purge has covered the object since the request was sent.
+func (n *Node) storeInfo(f *infoFetch, key object.Key, info *object.Info) bool {
 	n.handOff.setNewer(key)
-	return n.isLatest(c, key) && n.verdict(key, info) != purge.Dead && n.putInfo(c, key, info)
+	return n.isLatest(f, key) && n.checkPurges(key, info) != purge.Dead && n.putInfo(f, key, info)
 }
 
-// currentInfo returns the key's stored info. It does not look into the store if nothing has
-// changed there since the call's first reader found no info.
-func (n *Node) currentInfo(c *call, key object.Key) (object.Info, bool) {
-	if c.absentAt != 0 && c.absentAt == n.changes.now(key) {
+// currentInfo returns the key's stored info. It does not look into the store if nothing has changed there
+// since the info fetch's first reader found no info.
+func (n *Node) currentInfo(f *infoFetch, key object.Key) (object.Info, bool) {
+	if f.absentAt != 0 && f.absentAt == n.changes.now(key) {
 		return object.Info{}, false
 	}
 	return n.store.Info(key)
 }
 
-// putInfo replaces the key's stored info, and reports whether it did. If only the time and the
-// note have changed, it updates these. If the new info must not or cannot be stored, the old one
+// putInfo replaces the key's stored info, and reports whether it did. If the object is unchanged, it updates
+// only the time of validation and the purge index. If the new info must not or cannot be stored, the old one
 // is dropped nevertheless.
-func (n *Node) putInfo(c *call, key object.Key, info *object.Info) bool {
+func (n *Node) putInfo(f *infoFetch, key object.Key, info *object.Info) bool {
 	n.absences.remove(key)
 	if !n.lifetime(key, info).Keep {
 		n.dropInfo(key, object.Version{})
 		return false
 	}
-	c.storing.Lock()
-	defer c.storing.Unlock()
-	if n.isListedOtherwise(c, info) {
+	f.storing.Lock()
+	defer f.storing.Unlock()
+	if n.isListedOtherwise(f, info) {
 		suspect := *info
 		suspect.Validated, info = time.Time{}, &suspect
 	}
-	old, ok := n.currentInfo(c, key)
+	old, ok := n.currentInfo(f, key)
 	changes := n.changes.now(key)
 	var err error
-	if ok && old.Strong() && isSameObject(&old, info) { // two weak ETags may be equal for different bytes (RFC 9110 §8.8.1)
+	// Two weak ETags may be equal for different bytes (RFC 9110 §8.8.1).
+	if ok && old.Strong() && isSameObject(&old, info) {
 		err = n.store.Renew(key, info.Version, info.Validated, info.Note)
 	} else {
 		err = n.store.PutInfo(key, info)
 	}
-	if n.changes.add(key) == changes+1 && err == nil && !isSuspect(info) { // otherwise another info may have been stored last
-		c.changes = changes + 1
+	// If the count rose by more than 1, another info may have been stored after this one.
+	if n.changes.add(key) == changes+1 && err == nil && !isSuspect(info) {
+		f.changes = changes + 1
 	}
 	if err != nil {
 		n.log.Debug("cannot store an object's info", "key", key.String(), "err", err)
@@ -68,7 +69,8 @@ func (n *Node) putInfo(c *call, key object.Key, info *object.Info) bool {
 
 // isSameObject reports whether two infos have the same bytes and headers.
 func isSameObject(a, b *object.Info) bool {
-	return a.Version == b.Version && a.LastModified.Equal(b.LastModified) && a.Replica == b.Replica && a.Partial == b.Partial && slices.Equal(a.Header, b.Header)
+	return a.Version == b.Version && a.LastModified.Equal(b.LastModified) && a.Replica == b.Replica &&
+		a.Partial == b.Partial && slices.Equal(a.Header, b.Header)
 }
 
 // isSameVersion reports whether b confirms a: both have the same strong ETag and Last-Modified.
@@ -94,10 +96,10 @@ func (n *Node) dropInfo(key object.Key, v object.Version) {
 	}
 }
 
-// cacheAbsence caches a call's error if it is a 404 or 403.
-func (n *Node) cacheAbsence(c *call, key object.Key) {
+// cacheAbsence caches an info fetch's error if it is a 404 or 403.
+func (n *Node) cacheAbsence(f *infoFetch, key object.Key) {
 	var origin *object.OriginError
-	if !errors.As(c.err, &origin) {
+	if !errors.As(f.err, &origin) {
 		return
 	}
 	policy := n.freshness(key)
@@ -114,10 +116,10 @@ func (n *Node) cacheAbsence(c *call, key object.Key) {
 		ttl = min(ttl, object.ReplicaLifetime)
 	}
 	n.dropInfo(key, object.Version{})
-	c.storing.Lock()
-	defer c.storing.Unlock()
-	if origin.Status != http.StatusNotFound || !n.isListedOtherwise(c, nil) {
-		n.absences.put(key, origin, c.note, ttl)
+	f.storing.Lock()
+	defer f.storing.Unlock()
+	if origin.Status != http.StatusNotFound || !n.isListedOtherwise(f, nil) {
+		n.absences.put(key, origin, f.purgeIndex, ttl)
 	}
 }
 
@@ -130,9 +132,8 @@ func (n *Node) freshness(key object.Key) *object.Freshness {
 	return b.Rules.For(key.Name, &b.Freshness)
 }
 
-// changes counts events for keys, in 4096 counters that keys share. Node.changes counts how often the
-// store was given an info or told to drop one: a caller that found no info in the store need not look
-// again while the key's count stays the same. Safe for concurrent use.
+// changes counts how often a key's info was stored or dropped. Keys share 4096 counters. A caller that found
+// no info in the store need not look again while the key's count stays the same. Safe for concurrent use.
 type changes [4096]atomic.Uint64
 
 func (c *changes) counter(h object.Hash) *atomic.Uint64 {

@@ -18,7 +18,7 @@ type asked struct {
 	bytes  int64
 }
 
-// read records a read of [from, to). Each run of missing chunks within one extent is one GET.
+// read records a read of [from, to). Each stretch of missing chunks within one extent is one GET.
 func (a *asked) read(from, to int64) {
 	before := slices.Clone(a.chunks)
 	for c := object.ChunkOf(from); c <= object.ChunkOf(to-1); c++ {

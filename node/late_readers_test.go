@@ -57,8 +57,8 @@ func TestReadAfterWriteIgnoresEarlierRequest(t *testing.T) {
 			defer leave()
 			var readers sync.WaitGroup
 			readers.Go(func() {
-				if a, err := n.Open(ctx, get("k")); err == nil {
-					a.Body.Close()
+				if res, err := n.Open(ctx, get("k")); err == nil {
+					res.Body.Close()
 				}
 			})
 			<-asked
@@ -70,7 +70,7 @@ func TestReadAfterWriteIgnoresEarlierRequest(t *testing.T) {
 				waiting = 1
 			}
 			readers.Go(func() { n.read(t, c.second, now) })
-			eventually(t, "the second reader waits", func() bool { return n.AllCallReaders(get("k").Key) == waiting })
+			eventually(t, "the second reader waits", func() bool { return n.AllInfoFetchReaders(get("k").Key) == waiting })
 			close(may)
 			readers.Wait()
 		})
@@ -97,17 +97,17 @@ func TestLeavingClientDoesNotCutOthers(t *testing.T) {
 	left := make(chan struct{}) // S3 waits for it in the middle of the second chunk
 	var gets atomic.Int64
 	n := newSingleNode(t, &fakeOrigin{get: func(_ context.Context, f object.Fetch) (*object.Fetched, error) {
-		a := fetched(o, infoOf(o, `W/"x"`), f)
+		res := fetched(o, infoOf(o, `W/"x"`), f)
 		if gets.Add(1) == 1 {
-			first.Reader, a.Body = &pausedBody{ReadCloser: a.Body, left: mib + mib/2, may: left}, first
+			first.Reader, res.Body = &pausedBody{ReadCloser: res.Body, left: mib + mib/2, may: left}, first
 		}
-		return a, nil
+		return res, nil
 	}})
-	a, err := n.Open(t.Context(), get("k"))
+	res, err := n.Open(t.Context(), get("k"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.Body.Close()
+	res.Body.Close()
 	close(left)
 	<-first.closing
 	var second sync.WaitGroup
@@ -134,7 +134,7 @@ func (b *pausedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// pausedPeers delay asks for stored bytes, and stop in the middle of the answers.
+// pausedPeers delay requests for stored bytes, and stop in the middle of the bodies.
 type pausedPeers struct {
 	node.Peers
 	on         atomic.Bool
@@ -142,21 +142,21 @@ type pausedPeers struct {
 	gate, rest chan struct{}
 }
 
-func (p *pausedPeers) Open(ctx context.Context, name string, ask *object.ReadRequest) (*object.Result, error) {
-	if !p.on.Load() || ask.Pin == nil || !ask.OnlyIfHave {
-		return p.Peers.Open(ctx, name, ask)
+func (p *pausedPeers) Open(ctx context.Context, name string, req *object.ReadRequest) (*object.Result, error) {
+	if !p.on.Load() || req.Pin == nil || !req.OnlyIfHave {
+		return p.Peers.Open(ctx, name, req)
 	}
 	p.came <- struct{}{}
 	<-p.gate
-	a, err := p.Peers.Open(ctx, name, ask)
+	res, err := p.Peers.Open(ctx, name, req)
 	if err == nil {
-		a.Body = &pausedBody{a.Body, mib / 2, p.rest}
+		res.Body = &pausedBody{res.Body, mib / 2, p.rest}
 	}
-	return a, err
+	return res, err
 }
 
-// A reader from before a purge fetches purged bytes from a former owner. A reader from after the
-// purge that has joined the same run does not get them.
+// A reader from before a purge fetches purged bytes from a former owner. A reader from after the purge that
+// has joined the same chunk fetch does not get them.
 func TestPurgeDuringHandoff(t *testing.T) {
 	peers := &pausedPeers{came: make(chan struct{}, 10), gate: make(chan struct{}), rest: make(chan struct{})}
 	c := newPurged(t, four, func(c *testCluster) {
@@ -188,9 +188,9 @@ func TestPurgeDuringHandoff(t *testing.T) {
 	defer close(peers.rest)
 	reader.Go(func() { _, _ = old.CheckReader(before.Body, 0, old.Size) }) // the body began before the purge and may have either version
 	<-peers.came
-	joined := n.RunReaders()
+	joined := n.ChunkFetchReaders()
 	reader.Go(func() { n.read(t, getRange(old.Key, mib, 2*mib-1), now) })
-	eventually(t, "the second reader has joined", func() bool { return n.RunReaders() > joined })
+	eventually(t, "the second reader has joined", func() bool { return n.ChunkFetchReaders() > joined })
 	peers.on.Store(false)
 	close(peers.gate)
 	eventually(t, "S3 is asked for the second reader", func() bool { return c.s3.Count("GET", bucket, old.Key) > 1 })

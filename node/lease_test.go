@@ -24,9 +24,9 @@ func TestNoLeaseRevalidatesEachHit(t *testing.T) {
 		c.settle(t)
 		c.revokeLeases("alone")
 		for i := range 3 {
-			for j, ask := range []*object.ReadRequest{get("k"), head("k")} {
-				if a := n.read(t, ask, old); a.Outcome != object.Revalidated || a.TTL <= 0 {
-					t.Errorf("%v, want REVALIDATED", a.Outcome)
+			for j, req := range []*object.ReadRequest{get("k"), head("k")} {
+				if res := n.read(t, req, old); res.Outcome != object.Revalidated || res.TTL <= 0 {
+					t.Errorf("%v, want REVALIDATED", res.Outcome)
 				}
 				c.settle(t)
 				c.expectRequests("k", i+j, i+2) // a conditional GET, and then a HEAD
@@ -79,14 +79,14 @@ func TestNoLeaseAndNoAnswerFromS3(t *testing.T) {
 				c.s3.Everything(step)
 				c.s3.Forget()
 				if !waived {
-					for _, ask := range []*object.ReadRequest{get("small"), head("small"), get("large"), getRange("large", 5, 9)} {
-						n.expectStatus(t, ask, 503)
+					for _, req := range []*object.ReadRequest{get("small"), head("small"), get("large"), getRange("large", 5, 9)} {
+						n.expectStatus(t, req, 503)
 					}
 					return
 				}
 				for range 2 {
-					if a := n.read(t, get("small"), small); a.Outcome != object.Hit {
-						t.Errorf("%v, want a hit: StaleWithoutLease is set", a.Outcome)
+					if res := n.read(t, get("small"), small); res.Outcome != object.Hit {
+						t.Errorf("%v, want a hit: StaleWithoutLease is set", res.Outcome)
 					}
 					n.read(t, get("large"), large)
 				}
@@ -107,19 +107,19 @@ func TestLeaseExpires(t *testing.T) {
 	n.read(t, get("k"), o)
 	c.settle(t)
 	c.clock.pass(5*time.Second - 1)
-	if a := n.read(t, get("k"), o); a.Source != object.SourceHot {
-		t.Errorf("under the lease the source is %v", a.Source)
+	if res := n.read(t, get("k"), o); res.Source != object.SourceHot {
+		t.Errorf("under the lease the source is %v", res.Source)
 	}
 	c.expectRequests("k", 0, 1)
 	c.clock.pass(1)
-	if a := n.read(t, get("k"), o); a.Outcome != object.Revalidated {
-		t.Errorf("after the lease: %v", a.Outcome)
+	if res := n.read(t, get("k"), o); res.Outcome != object.Revalidated {
+		t.Errorf("after the lease: %v", res.Outcome)
 	}
 	c.settle(t)
 	c.expectRequests("k", 0, 2)
 	state.Grant(council, c.clock.now(), 5*time.Second)
-	if a := n.read(t, get("k"), o); a.Outcome != object.Hit {
-		t.Errorf("under the next lease: %v", a.Outcome)
+	if res := n.read(t, get("k"), o); res.Outcome != object.Hit {
+		t.Errorf("under the next lease: %v", res.Outcome)
 	}
 	c.expectRequests("k", 0, 2)
 }
@@ -138,8 +138,8 @@ func TestLeasedOwnerAnswersNodeWithoutLease(t *testing.T) {
 	}
 	c.revokeLeases(others[0].name(c.testCluster))
 	before := others[0].peers.asked.Load()
-	if a := others[0].read(t, get("k"), o); a.Source != object.SourcePeer || a.Outcome != object.Hit {
-		t.Errorf("%v from %v, want the owner's hit", a.Outcome, a.Source)
+	if res := others[0].read(t, get("k"), o); res.Source != object.SourcePeer || res.Outcome != object.Hit {
+		t.Errorf("%v from %v, want the owner's hit", res.Outcome, res.Source)
 	}
 	if asked := others[0].peers.asked.Load() - before; asked != 1 {
 		t.Errorf("the owner was asked %d times", asked)
@@ -157,28 +157,28 @@ func TestLeasedOwnerAnswersNodeWithoutLease(t *testing.T) {
 // Without a lease, only readers that arrived before a request was sent share its answer. Later
 // ones share the next request, which is sent after the first answer.
 func TestNoLeaseDoesNotJoinSentCalls(t *testing.T) {
-	for name, ask := range map[string]*object.ReadRequest{"held": get("k"), "new": get("new")} {
+	for name, req := range map[string]*object.ReadRequest{"held": get("k"), "new": get("new")} {
 		t.Run(name, func(t *testing.T) {
 			n, s3, state := newHeldNode(t)
-			o := heldObject{testObject(ask.Key.Name, "1", 2*mib), `"1"`, ""}
+			o := heldObject{testObject(req.Key.Name, "1", 2*mib), `"1"`, ""}
 			s3.put(o)
 			if name == "held" {
-				n.read(t, ask, o.Object)
+				n.read(t, req, o.Object)
 				n.awaitFlights(t)
 			}
 			state.Revoke()
 			s3.requests()
 			s3.hold(true)
-			first := n.background(ask, o.Object)
+			first := n.background(req, o.Object)
 			let := s3.nextRequest(t)
-			second, third := n.background(ask, o.Object), n.background(ask, o.Object)
-			eventually(t, "all three wait", func() bool { return n.AllCallReaders(ask.Key) == 3 })
+			second, third := n.background(req, o.Object), n.background(req, o.Object)
+			eventually(t, "all three wait", func() bool { return n.AllInfoFetchReaders(req.Key) == 3 })
 			let()
 			first.end(t, "the first")
 			s3.nextRequest(t)()
 			second.end(t, "the second")
 			third.end(t, "the third")
-			n.AwaitCalls()
+			n.AwaitInfoFetches()
 			n.awaitFlights(t)
 			if asked := s3.requests(); len(asked) != 2 {
 				t.Errorf("S3 was asked %v, want once for the first reader and once for the others", asked)
@@ -210,8 +210,8 @@ func TestNoLeaseReaderLeaves(t *testing.T) {
 	let()
 }
 
-// The lease is checked before the floors are read. In the other order, the node could miss a purge
-// that was complete before the read.
+// The lease is checked before the purge marks are read. In the other order, the node could miss a purge that
+// was complete before the read.
 func TestLeaseIsCheckedBeforeFloors(t *testing.T) {
 	// The purge comes when the read looks at the clock. For the hot set, that is tried with each look. For
 	// an object on disk, only the first look is for the lease.
@@ -255,10 +255,10 @@ func TestLeaseEndsDuringCall(t *testing.T) {
 	second := n.background(get("k"), now.Object)
 	let()
 	first.end(t, "the reader under the lease")
-	s3.nextRequest(t)() // the next call, after the first answer
+	s3.nextRequest(t)() // the next info fetch, after the first answer
 	second.end(t, "the reader after it")
 	s3.hold(false)
-	n.AwaitCalls()
+	n.AwaitInfoFetches()
 	n.awaitFlights(t)
 	n.read(t, get("k"), now.Object)
 	state.Grant(council, time.Now(), time.Hour)

@@ -46,14 +46,15 @@ func (n *Node) HandOver(ctx context.Context) {
 		}
 	}
 	_ = offers.Wait() // they return no errors
-	n.log.Info("offered this node's objects to their new owners", "records", l.records.Load(), "bytes", l.bytes.Load(), "refused", l.refused.Load(),
+	n.log.Info("offered this node's objects to their new owners",
+		"records", l.records.Load(), "bytes", l.bytes.Load(), "refused", l.refused.Load(),
 		"all", ctx.Err() == nil, "after", n.now().Sub(began).Round(time.Millisecond).String())
 }
 
-// leaving is one run of HandOver.
+// leaving is the state of one HandOver.
 type leaving struct {
 	node   *Node
-	former map[*ring.Ring][]*ring.Snapshot // with this node
+	former map[*ring.Ring][]*ring.Snapshot // the former rings that had this node
 
 	records, bytes, refused atomic.Int64 // offers; bytes counts only chunks
 }
@@ -94,20 +95,21 @@ func (l *leaving) offer(ctx context.Context, r *store.Record) {
 
 // offer offers a record to its owner, or to a successor if the owner does not answer.
 func (n *Node) offer(ctx context.Context, r *store.Record) error {
-	ask := &object.ReadRequest{
+	req := &object.ReadRequest{
 		Key: r.Key, Pin: &object.Pin{Version: r.Version, Size: r.Size, Note: r.Note},
 		Offer: true, Spare: !r.Read, HeadOnly: true, OnlyIfHave: true, Asker: n.name,
 	}
 	if r.Chunk != store.InfoRecord {
 		bytes := bytesOf(r)
-		ask.Range = object.Range{Kind: object.FromTo, First: bytes.from, Last: bytes.to - 1}
+		req.Range = object.Range{Kind: object.FromTo, First: bytes.from, Last: bytes.to - 1}
 	}
 	err := object.ErrUnreachable
 	for _, name := range n.spread.owners(r.Key, extentOf(r), r.Size) {
 		if name == n.name { // this node stands in for the owner
 			break
 		}
-		if _, err = retryBusy(ctx, func() (*object.Result, error) { return n.peers.Open(ctx, name, ask) }); !isPassedOver(ctx, err) {
+		_, err = retryBusy(ctx, func() (*object.Result, error) { return n.peers.Open(ctx, name, req) })
+		if !isPassedOver(ctx, err) {
 			break
 		}
 	}

@@ -48,9 +48,9 @@ func TestLeavingNodeHandsOverItsObjects(t *testing.T) {
 	c.s3.Forget()
 	c.leave(t)
 	for i, o := range all {
-		a := c.nodes[four[i%3]].read(t, get(o.Key), o)
-		if a.Outcome != object.Hit {
-			t.Errorf("%s, %d bytes: %v from %v, want a hit", o.Key, o.Size, a.Outcome, a.Source)
+		res := c.nodes[four[i%3]].read(t, get(o.Key), o)
+		if res.Outcome != object.Hit {
+			t.Errorf("%s, %d bytes: %v from %v, want a hit", o.Key, o.Size, res.Outcome, res.Source)
 		}
 	}
 	for _, r := range c.s3.Requests() {
@@ -81,9 +81,9 @@ func TestOfferReplacesOldVersion(t *testing.T) {
 			c.members(four...)
 			now := c.put(old.Key, "2", 2*mib, s3test.Meta{})
 			c.clock.pass(time.Second)
-			ask := get(now.Key)
-			ask.Wish = &object.CacheControl{NoCache: true}
-			c.nodes[four[0]].read(t, ask, now)
+			req := get(now.Key)
+			req.Wish = &object.CacheControl{NoCache: true}
+			c.nodes[four[0]].read(t, req, now)
 			c.settle(t)
 			c.s3.Forget()
 			c.leave(t)
@@ -162,7 +162,7 @@ func TestObjectsThatAreNotHandedOver(t *testing.T) {
 	}
 }
 
-// The leaving node has not applied a purge. The chunks that it hands over keep their note, so the
+// The leaving node has not applied a purge. The chunks that it hands over keep their purge index, so the
 // purge covers them at their new owner.
 func TestAcceptedChunksKeepTheirNote(t *testing.T) {
 	c := newPurged(t, four)
@@ -179,16 +179,15 @@ func TestAcceptedChunksKeepTheirNote(t *testing.T) {
 	}
 }
 
-// A reader that joins the call for an offered info gets the object, from the leaving node or from
-// S3.
+// A reader that joins the info fetch for an offered info gets the object, from the leaving node or from S3.
 func TestReadDuringOffer(t *testing.T) {
 	for what, refuses := range map[string]error{"taken": nil, "refused": object.ErrNotHeld} {
 		t.Run(what, func(t *testing.T) {
 			var during atomic.Pointer[func()]
 			c := newCluster(t, four, func(kit *testCluster) {
 				kit.adjustNode = func(o *node.Options) {
-					o.Peers = &watchedPeers{o.Peers, func(ask *object.ReadRequest) {
-						if ask.OnlyIfHave && ask.HeadOnly && !ask.Offer {
+					o.Peers = &watchedPeers{o.Peers, func(req *object.ReadRequest) {
+						if req.OnlyIfHave && req.HeadOnly && !req.Offer {
 							if meanwhile := during.Swap(nil); meanwhile != nil {
 								(*meanwhile)()
 							}
@@ -205,7 +204,9 @@ func TestReadDuringOffer(t *testing.T) {
 			meanwhile := func() {
 				owner.peers.refuse(four[3], refuses)
 				reader.Go(func() { owner.read(t, get(o.Key), o) })
-				eventually(t, "the reader waits for the offer's call", func() bool { return owner.AllCallReaders(object.Key{Bucket: bucket, Name: o.Key}) == 2 })
+				eventually(t, "the reader waits for the offer's info fetch", func() bool {
+					return owner.AllInfoFetchReaders(object.Key{Bucket: bucket, Name: o.Key}) == 2
+				})
 			}
 			during.Store(&meanwhile)
 			c.s3.Forget()

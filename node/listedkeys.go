@@ -9,16 +9,16 @@ import (
 	"rookery/internal/object"
 )
 
-// listSpread is how much later than this node another one may apply a list before a client gets it. It
-// is twice the time that a list waits for the nodes.
+// listSpread is the longest time by which another node may apply a list later than this one, before a client
+// gets the list. It is twice the time that Announce waits for the nodes.
 const listSpread = 500 * time.Millisecond
 
-// listedSlots have 24 bytes each.
+// listedSlots is the number of slots. Each has 24 bytes.
 const listedSlots = 1 << 14
 
-// listedKeys remembers what recent lists have said about keys. Another node may answer with an older
-// version until it has applied the list too, and this node must not keep that answer. Keys share slots,
-// which only prevents some copies for a moment. Safe for concurrent use.
+// listedKeys remembers the entries of recent lists. Another node may answer with an older version until it has
+// applied the list too, and this node must not keep that result. Unlike a cache, the table must never forget an entry
+// early, so keys share slots instead. A collision only prevents some copies for a moment. Safe for concurrent use.
 type listedKeys struct {
 	now   func() time.Time
 	began time.Time
@@ -69,7 +69,8 @@ func (l *listedKeys) add(list *object.Listing) {
 	}
 }
 
-// mayContradict reports whether an info that another node was asked for at a time may be older than a list.
+// mayContradict reports whether an info from another node may be older than a list. asked is when that node
+// was asked.
 func (l *listedKeys) mayContradict(key object.Key, info *object.Info, asked time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

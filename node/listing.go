@@ -13,9 +13,9 @@ import (
 // the index, and some clients list many times a second.
 const minRenewal = 100 * time.Millisecond
 
-// ApplyListing has a list compared with what this node has cached or is fetching. When it returns, no read
-// that arrives at this node gets an answer from here that is older than the list: what differs is
-// revalidated first. Infos that the list confirms are renewed. The caller must not change the entries
+// ApplyListing compares a list with what this node has cached or is fetching, partly in the background. Reads
+// that arrive after it returns get nothing from this node that is older than the list: an object that differs
+// is revalidated first. Infos that the list confirms are renewed. The caller must not change the entries
 // afterwards. Safe for concurrent use.
 func (n *Node) ApplyListing(l *object.Listing) {
 	if n.buckets.Load().configured(l.Bucket) == nil {
@@ -28,7 +28,7 @@ func (n *Node) ApplyListing(l *object.Listing) {
 // compare compares one entry of a list.
 func (n *Node) compare(l *object.Listing, e *object.ListEntry) {
 	key := l.Key(e)
-	n.markCalls(key, e) // first, so that whatever a call stores is seen below or is marked by the call
+	n.markInfoFetches(key, e) // first: an info is then stored before the next line, or is checked by its fetch
 	n.compareStored(key, e, l)
 	n.compareCopies(key, e)
 }
@@ -46,7 +46,8 @@ func (n *Node) compareStored(key object.Key, e *object.ListEntry, l *object.List
 	case differs(&info, e):
 		n.markSuspect(key, info.Version)
 		n.policy(key).count.listedSuspect.Inc()
-	case !l.Replica && l.Sent.Sub(info.Validated) >= minRenewal && isRenewable(&info, e) && n.verdict(key, &info) == purge.Alive:
+	case !l.Replica && l.Sent.Sub(info.Validated) >= minRenewal && isRenewable(&info, e) &&
+		n.checkPurges(key, &info) == purge.Alive:
 		if n.store.Extend(key, info.Version, l.Sent) == nil {
 			n.policy(key).count.listedRenewed.Inc()
 		}
@@ -63,17 +64,18 @@ func (n *Node) compareCopies(key object.Key, e *object.ListEntry) {
 	}
 }
 
-// differs reports whether an entry is of another version than an info, in what both name. Headers have
-// whole seconds.
+// differs reports whether an entry and an info are of different versions. It compares only the fields that
+// both have, and times in whole seconds, as headers have them.
 func differs(info *object.Info, e *object.ListEntry) bool {
-	return e.ETag != "" && info.ETag != "" && bareETag(e.ETag) != bareETag(info.ETag) || e.Size >= 0 && e.Size != info.Size ||
+	return e.ETag != "" && info.ETag != "" && bareETag(e.ETag) != bareETag(info.ETag) ||
+		e.Size >= 0 && e.Size != info.Size ||
 		!e.LastModified.IsZero() && !info.LastModified.IsZero() && e.LastModified.Unix() != info.LastModified.Unix()
 }
 
 func bareETag(etag string) string { return strings.Trim(etag, `"`) }
 
-// isRenewable reports whether an entry that does not differ confirms all of an info. A list says nothing
-// about headers that change by themselves. Expires and Age count from the time of their own answer.
+// isRenewable reports whether an entry that does not differ confirms all of an info. A list cannot confirm
+// changingHeaders. Expires and Age count from the time of their own answer.
 func isRenewable(info *object.Info, e *object.ListEntry) bool {
 	isFull := e.ETag != "" && e.Size >= 0 && !e.LastModified.IsZero() && info.Strong() && !info.LastModified.IsZero()
 	return isFull && !info.Replica && !hasChangingHeaders(info) && info.Get("Expires") == "" && info.Get("Age") == ""
@@ -94,52 +96,52 @@ func (n *Node) markSuspect(key object.Key, v object.Version) {
 	}
 }
 
-// listedEntry is what lists have said about a key while a call was in progress.
+// listedEntry is a key's entry in the lists that arrived while an info fetch was in progress.
 type listedEntry struct {
 	object.ListEntry
 	at     uint64 // requestClock of the first list
 	varies bool   // the lists differ from each other
 }
 
-// markCalls records an entry in the calls for its key, whose answers may be older than the list. It waits
-// for calls that are storing their answer.
-func (n *Node) markCalls(key object.Key, e *object.ListEntry) {
-	var marked []*call
+// markInfoFetches records an entry in the info fetches for its key, whose answers may be older than the list.
+// It waits for info fetches that are storing their answer.
+func (n *Node) markInfoFetches(key object.Key, e *object.ListEntry) {
+	var marked []*infoFetch
 	n.mu.Lock()
-	for c := n.calls[key.Hash()]; c != nil; c = c.prev {
-		if c.listed == nil {
-			c.listed = &listedEntry{ListEntry: *e, at: n.requests.tick()}
+	for f := n.infoFetches[key.Hash()]; f != nil; f = f.prev {
+		if f.listed == nil {
+			f.listed = &listedEntry{ListEntry: *e, at: n.requests.tick()}
 		}
-		c.listed.varies = c.listed.varies || c.listed.ListEntry != *e
-		marked = append(marked, c)
+		f.listed.varies = f.listed.varies || f.listed.ListEntry != *e
+		marked = append(marked, f)
 	}
 	n.mu.Unlock()
-	for _, c := range marked {
-		c.storing.Lock()
-		c.storing.Unlock() //nolint:staticcheck // the lock is only waited for
+	for _, f := range marked {
+		f.storing.Lock()
+		f.storing.Unlock() //nolint:staticcheck // the lock is only waited for
 	}
 }
 
-// contradictsList reports whether a call's answer may be older than a list that this node got before
-// requestClock was arrived. info is nil for a 404. The caller holds Node.mu.
-func (c *call) contradictsList(info *object.Info, arrived uint64) bool {
-	l := c.listed
+// contradictsList reports whether the fetch's answer may be older than a list that this node got before the
+// reader arrived. arrived is a value of requestClock, and info is nil for a 404. The caller holds Node.mu.
+func (f *infoFetch) contradictsList(info *object.Info, arrived uint64) bool {
+	l := f.listed
 	return l != nil && l.at <= arrived && (l.varies || info == nil || differs(info, &l.ListEntry))
 }
 
-// isOlderThanList is contradictsList for a call that may not be answered yet. The caller holds Node.mu.
-func (c *call) isOlderThanList(arrived uint64) bool {
+// isOlderThanList is contradictsList for an info fetch that may not be answered yet. The caller holds Node.mu.
+func (f *infoFetch) isOlderThanList(arrived uint64) bool {
 	select {
-	case <-c.done:
-		return (c.err == nil || isAbsent(c.err)) && c.contradictsList(c.info, arrived)
+	case <-f.done:
+		return (f.err == nil || isAbsent(f.err)) && f.contradictsList(f.info, arrived)
 	default:
 		return false
 	}
 }
 
 // isListedOtherwise is contradictsList for readers that arrive from now on. The caller holds c.storing.
-func (n *Node) isListedOtherwise(c *call, info *object.Info) bool {
+func (n *Node) isListedOtherwise(f *infoFetch, info *object.Info) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return c.contradictsList(info, n.requests.now())
+	return f.contradictsList(info, n.requests.now())
 }

@@ -97,7 +97,9 @@ func TestListEndsACached404(t *testing.T) {
 
 // S3 has answered before the list, and the answer arrives after it.
 func TestListCoversAnEarlierFetch(t *testing.T) {
-	for name, earlier := range map[string]*object.ReadRequest{"GET": get("k"), "range": readOf("k", 0, 5), "HEAD": head("k"), "404": get("k")} {
+	for name, earlier := range map[string]*object.ReadRequest{
+		"GET": get("k"), "range": readOf("k", 0, 5), "HEAD": head("k"), "404": get("k"),
+	} {
 		for _, joins := range []bool{false, true} {
 			n, s3, _ := newHeldNode(t)
 			old, now := heldObject{testObject("k", "1", 1000), `"1"`, ""}, heldObject{testObject("k", "2", 1000), `"2"`, ""}
@@ -112,7 +114,7 @@ func TestListCoversAnEarlierFetch(t *testing.T) {
 			n.ApplyListing(&object.Listing{Bucket: bucket, Entries: []object.ListEntry{{Name: "k", ETag: now.etag, Size: now.Size}}})
 			if joins {
 				later := n.background(get("k"), now.Object)
-				eventually(t, "both readers share the call", func() bool { return n.CallReaders(get("k").Key) == 2 })
+				eventually(t, "both readers share the info fetch", func() bool { return n.InfoFetchReaders(get("k").Key) == 2 })
 				answer()
 				later.end(t, "the reader that joined after the list")
 			} else {
@@ -138,8 +140,8 @@ func TestListCoversACopyOnItsWay(t *testing.T) {
 			others[0].read(t, get("k"), old)
 		}
 		now := c.put("k", "2", size, s3test.Meta{})
-		c.answered = func(_, _ string, ask *object.ReadRequest, _ *object.Result) {
-			if ask.Pin == nil {
+		c.answered = func(_, _ string, req *object.ReadRequest, _ *object.Result) {
+			if req.Pin == nil {
 				c.list(entryOf(now))
 				c.awaitLists(t)
 			}
@@ -167,7 +169,7 @@ func TestWhichListsRenew(t *testing.T) {
 		"another time":    {s3test.Meta{}, func(l *object.Listing) { entry(l).LastModified = s3test.LastModified.Add(time.Second) }, false},
 		"no ETag":         {s3test.Meta{}, func(l *object.Listing) { entry(l).ETag = "" }, false},
 		"another replica": {s3test.Meta{}, func(l *object.Listing) { l.Replica = true }, false},
-		"another place":   {s3test.Meta{}, func(l *object.Listing) { l.Place = 1 }, false},
+		"another origin":  {s3test.Meta{}, func(l *object.Listing) { l.Place = 1 }, false},
 		"a tag count":     {header("X-Amz-Tagging-Count", "1"), func(*object.Listing) {}, false},
 		"soft purge":      {s3test.Meta{}, func(l *object.Listing) { c.soft(objectScope(entry(l).Name)) }, false},
 		"hard purge":      {s3test.Meta{}, func(l *object.Listing) { c.purge(objectScope(entry(l).Name)) }, false},
@@ -179,9 +181,9 @@ func TestWhichListsRenew(t *testing.T) {
 		c.clock.pass(50 * time.Minute)
 		c.list(entryOf(o), s.change)
 		c.clock.pass(30 * time.Minute)
-		a := c.nodes[three[0]].read(t, get(name), o)
-		if renewed := len(c.s3.Requests()) == 0; renewed != s.renews || renewed && a.TTL != 30*time.Minute {
-			t.Errorf("%s: fresh for %v after %v", name, a.TTL, c.s3.Requests())
+		res := c.nodes[three[0]].read(t, get(name), o)
+		if renewed := len(c.s3.Requests()) == 0; renewed != s.renews || renewed && res.TTL != 30*time.Minute {
+			t.Errorf("%s: fresh for %v after %v", name, res.TTL, c.s3.Requests())
 		}
 		c.settle(t)
 	}

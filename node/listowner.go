@@ -10,7 +10,7 @@ import (
 
 // ListOwners reads cached lists from other nodes. Safe for concurrent use.
 type ListOwners interface {
-	// OpenList calls OpenOwnList on a node, and limits the wait for it. The answer has a Body, which the
+	// OpenList calls OpenOwnList on a node, and limits the wait for it. The result has a Body, which the
 	// caller closes, and its Info.Validated is by this node's clock.
 	OpenList(ctx context.Context, node string, q object.Query, onlyIfCached bool) (*object.Result, error)
 }
@@ -28,22 +28,25 @@ func (l *lists) owner(b *bucket, q *object.Query) string {
 	return l.name
 }
 
-// ownerFetch is a request to a list's owner. Later clients of this node wait for it, and then use the
-// copy that it has cached.
+// ownerFetch is a request to a list's owner. Later clients of this node wait for it, and then use the copy
+// that it has cached. It is not a cache.Flights, because the first client gets a counted reference to the
+// document, which it must release.
 type ownerFetch struct {
 	done   chan struct{}
-	answer object.Result // without a body; set before done is closed
+	result object.Result // without a body; set before done is closed
 }
 
 // readFromOwner returns the owner's list, or nil if there is none that the client may use. The client
 // arrived under a lease. The caller then asks S3.
-func (l *lists) readFromOwner(ctx context.Context, b *bucket, q *object.Query, control *object.CacheControl, owner string) *object.Result {
+func (l *lists) readFromOwner(
+	ctx context.Context, b *bucket, q *object.Query, control *object.CacheControl, owner string,
+) *object.Result {
 	if control != nil && control.NoCache || l.gate.Enter() != nil {
 		return nil
 	}
 	defer l.gate.Leave()
 	arrival, arrived := l.purges.Note(), l.now()
-	d, a := l.shareOwnerFetch(ctx, q, control, owner)
+	d, res := l.shareOwnerFetch(ctx, q, control, owner)
 	if d == nil {
 		return nil
 	}
@@ -55,12 +58,14 @@ func (l *lists) readFromOwner(ctx context.Context, b *bucket, q *object.Query, c
 		d.release()
 		return nil
 	}
-	a.TTL = life.Fresh - l.now().Sub(d.Validated)
-	return answerDocument(d, a)
+	res.TTL = life.Fresh - l.now().Sub(d.Validated)
+	return documentResult(d, res)
 }
 
 // shareOwnerFetch is fetchFromOwner, with one request for all clients that ask at the same time.
-func (l *lists) shareOwnerFetch(ctx context.Context, q *object.Query, control *object.CacheControl, owner string) (*document, object.Result) {
+func (l *lists) shareOwnerFetch(
+	ctx context.Context, q *object.Query, control *object.CacheControl, owner string,
+) (*document, object.Result) {
 	if control != nil && (control.OnlyIfCached || control.NoStore) {
 		return l.fetchFromOwner(ctx, q, owner, true)
 	}
@@ -70,12 +75,12 @@ func (l *lists) shareOwnerFetch(ctx context.Context, q *object.Query, control *o
 	}
 	defer close(f.done)
 	defer l.ownerFetches.Delete(*q)
-	d, a := l.fetchFromOwner(ctx, q, owner, false)
+	d, res := l.fetchFromOwner(ctx, q, owner, false)
 	if d != nil {
 		l.documents.cache(*q, d)
 	}
-	f.answer = a
-	return d, a
+	f.result = res
+	return d, res
 }
 
 func (l *lists) awaitOwnerFetch(ctx context.Context, q *object.Query, f *ownerFetch) (*document, object.Result) {
@@ -83,51 +88,54 @@ func (l *lists) awaitOwnerFetch(ctx context.Context, q *object.Query, f *ownerFe
 	case <-f.done:
 	case <-ctx.Done():
 	}
-	if ctx.Err() != nil || f.answer.Source != object.SourcePeer {
+	if ctx.Err() != nil || f.result.Source != object.SourcePeer {
 		return nil, object.Result{}
 	}
-	a := f.answer
-	a.Collapsed = a.Outcome == object.Miss
-	return l.documents.get(*q, l.purges), a
+	res := f.result
+	res.Collapsed = res.Outcome == object.Miss
+	return l.documents.get(*q, l.purges), res
 }
 
 // fetchFromOwner returns the owner's list, which the caller releases, and where it came from. It returns
 // nil after any failure.
-func (l *lists) fetchFromOwner(ctx context.Context, q *object.Query, owner string, onlyIfCached bool) (*document, object.Result) {
-	a, err := l.owners.OpenList(ctx, owner, *q, onlyIfCached)
+func (l *lists) fetchFromOwner(
+	ctx context.Context, q *object.Query, owner string, onlyIfCached bool,
+) (*document, object.Result) {
+	res, err := l.owners.OpenList(ctx, owner, *q, onlyIfCached)
 	if err != nil {
 		l.count.failedOwner(ctx, err)
 		return nil, object.Result{}
 	}
-	defer a.Body.Close()
-	d, err := l.readList(ctx, q, a)
+	defer res.Body.Close()
+	d, err := l.readList(ctx, q, res)
 	if err != nil {
 		l.log.Debug("reading a list from its owner failed", "owner", owner, "err", err)
 		return nil, object.Result{}
 	}
 	from := object.Result{
-		Source: object.SourcePeer, Owner: owner, OwnerSource: object.SourceHot, Outcome: a.Outcome,
-		Collapsed: a.Collapsed,
+		Source: object.SourcePeer, Owner: owner, OwnerSource: object.SourceHot, Outcome: res.Outcome,
+		Collapsed: res.Collapsed,
 	}
-	if a.Outcome != object.Hit {
+	if res.Outcome != object.Hit {
 		from.OwnerSource, from.Stored = object.SourceOrigin, true
 	}
 	return d, from
 }
 
-// readList reads the body of an owner's answer. Memory is reserved only now, or two nodes could each
-// hold all of theirs while they wait for the other.
-func (l *lists) readList(ctx context.Context, q *object.Query, a *object.Result) (*document, error) {
+// readList reads the body of an owner's result. Memory is reserved only now, or two nodes could each hold all
+// of theirs while they wait for the other.
+func (l *lists) readList(ctx context.Context, q *object.Query, res *object.Result) (*document, error) {
 	reserved, err := l.documents.reserve(ctx, q)
 	if err != nil {
 		return nil, err
 	}
 	list := &object.Document{
-		Text: make([]byte, a.Length), Header: a.Info.Header, Validated: a.Info.Validated, Replica: a.Info.Replica,
+		Text: make([]byte, res.Length), Header: res.Info.Header,
+		Validated: res.Info.Validated, Replica: res.Info.Replica,
 	}
-	if _, err := io.ReadFull(a.Body, list.Text); err != nil {
+	if _, err := io.ReadFull(res.Body, list.Text); err != nil {
 		l.documents.free(q.Key.Bucket, reserved)
 		return nil, err
 	}
-	return l.documents.add(q.Key.Bucket, list, a.Info.Note, reserved)
+	return l.documents.add(q.Key.Bucket, list, res.Info.Note, reserved)
 }

@@ -53,22 +53,24 @@ func newListOwners(t *testing.T, ownersView string) *listOwners {
 
 func TestOwnerFetchesAListOnce(t *testing.T) {
 	c := newListOwners(t, "owner")
-	if a := c.nodes["a"].expectList(t, listOf("k"), "k1", object.Miss); a.Source != object.SourcePeer || a.OwnerSource != object.SourceOrigin {
-		t.Errorf("the first: %+v", a)
+	if res := c.nodes["a"].expectList(t, listOf("k"), "k1", object.Miss); res.Source != object.SourcePeer ||
+		res.OwnerSource != object.SourceOrigin {
+		t.Errorf("the first: %+v", res)
 	}
 	c.clock.pass(time.Second)
 	var clients sync.WaitGroup
 	for range 8 {
 		clients.Go(func() {
-			if a, _, err := c.nodes["b"].readDocument(t.Context(), listOf("k"), nil); err != nil || a.Outcome != object.Hit || a.TTL != listLifetime-time.Second {
-				t.Errorf("%+v, %v", a, err)
+			if res, _, err := c.nodes["b"].readDocument(t.Context(), listOf("k"), nil); err != nil ||
+				res.Outcome != object.Hit || res.TTL != listLifetime-time.Second {
+				t.Errorf("%+v, %v", res, err)
 			}
 		})
 	}
 	clients.Wait()
 	for _, n := range c.nodes {
-		if a := n.expectList(t, listOf("k"), "k1", object.Hit); a.Source != object.SourceHot {
-			t.Errorf("no copy: %+v", a)
+		if res := n.expectList(t, listOf("k"), "k1", object.Hit); res.Source != object.SourceHot {
+			t.Errorf("no copy: %+v", res)
 		}
 	}
 	c.expectQueries(t, 1)
@@ -86,9 +88,9 @@ func TestOwnersListIsChecked(t *testing.T) {
 		return &object.CacheControl{MaxAge: age, MaxStale: object.NoLimit}
 	}
 	for name, k := range map[string]struct {
-		before func(*listOwners)
-		wish   *object.CacheControl
-		isUsed bool
+		before  func(*listOwners)
+		control *object.CacheControl
+		isUsed  bool
 	}{
 		"a purge that the owner lacks": {before: purgeHere("k1")},
 		"a purge of another prefix":    {before: purgeHere("z"), isUsed: true},
@@ -100,10 +102,10 @@ func TestOwnersListIsChecked(t *testing.T) {
 		"a pending write":      {before: func(c *listOwners) { c.states["a"].AddPending(writeOf("k1")) }},
 		"a silent owner":       {before: func(c *listOwners) { c.err = object.ErrUnreachable }},
 		"a busy owner":         {before: func(c *listOwners) { c.err = object.ErrBusy }},
-		"no-cache":             {wish: &object.CacheControl{NoCache: true}},
-		"a lower max-age":      {wish: maxAge(time.Second - 1)},
-		"a sufficient max-age": {wish: maxAge(time.Second), isUsed: true},
-		"only-if-cached":       {wish: &object.CacheControl{OnlyIfCached: true, MaxAge: object.NoLimit}, isUsed: true},
+		"no-cache":             {control: &object.CacheControl{NoCache: true}},
+		"a lower max-age":      {control: maxAge(time.Second - 1)},
+		"a sufficient max-age": {control: maxAge(time.Second), isUsed: true},
+		"only-if-cached":       {control: &object.CacheControl{OnlyIfCached: true, MaxAge: object.NoLimit}, isUsed: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newListOwners(t, "owner")
@@ -114,9 +116,9 @@ func TestOwnersListIsChecked(t *testing.T) {
 			c.clock.pass(time.Second)
 			c.put("k2", "1", 1, s3test.Meta{})
 			c.s3.Delete(bucket, "k1")
-			a, text, err := c.nodes["a"].readDocument(t.Context(), listOf("k"), k.wish)
-			if err != nil || strings.Contains(text, "k1") != k.isUsed || (a.Source == object.SourcePeer) != k.isUsed {
-				t.Errorf("%v, %+v: %s", err, a, text)
+			res, text, err := c.nodes["a"].readDocument(t.Context(), listOf("k"), k.control)
+			if err != nil || strings.Contains(text, "k1") != k.isUsed || (res.Source == object.SourcePeer) != k.isUsed {
+				t.Errorf("%v, %+v: %s", err, res, text)
 			}
 		})
 	}
@@ -139,7 +141,8 @@ func TestOwnerFetchesOnlyWhatItMayCache(t *testing.T) {
 			t.Errorf("%+v: %v", q, err)
 		}
 	}
-	if _, _, err := c.nodes["a"].readDocument(t.Context(), listOf(""), &object.CacheControl{OnlyIfCached: true}); !errors.Is(err, object.ErrNotHeld) {
+	onlyIfCached := &object.CacheControl{OnlyIfCached: true}
+	if _, _, err := c.nodes["a"].readDocument(t.Context(), listOf(""), onlyIfCached); !errors.Is(err, object.ErrNotHeld) {
 		t.Errorf("only-if-cached: %v", err)
 	}
 	c.expectQueries(t, 0)

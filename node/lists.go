@@ -12,8 +12,8 @@ import (
 	"rookery/node/flight"
 )
 
-// lists answers queries: lists of names, which it may cache or read from their owner, and other documents,
-// which only concurrent clients share. Safe for concurrent use.
+// lists answers queries. It may cache a list of names, or read it from its owner. Other documents are only
+// shared between concurrent clients. Safe for concurrent use.
 type lists struct {
 	name      string // this node's
 	node      listsNode
@@ -64,19 +64,21 @@ func (l *lists) close() {
 }
 
 // query tries this node's cache, then the owner unless that is this node, and then S3.
-func (l *lists) query(ctx context.Context, b *bucket, q *object.Query, control *object.CacheControl, owner string) (*object.Result, error) {
+func (l *lists) query(
+	ctx context.Context, b *bucket, q *object.Query, control *object.CacheControl, owner string,
+) (*object.Result, error) {
 	if l.isPending(q) {
 		control = withNoCache(control)
 	}
 	isCacheable := q.IsList() && b.Lists > 0
 	need := queryNeed{cache: isCacheable && (control == nil || !control.NoStore)}
 	if isCacheable && l.node.isLeased(q.Key) {
-		a := l.cachedList(b, q, control)
-		if a == nil && owner != l.name {
-			a = l.readFromOwner(ctx, b, q, control, owner)
+		res := l.cachedList(b, q, control)
+		if res == nil && owner != l.name {
+			res = l.readFromOwner(ctx, b, q, control, owner)
 		}
-		if a != nil {
-			return a, nil
+		if res != nil {
+			return res, nil
 		}
 		if !control.Strict() {
 			need.maxAge = b.Lists
@@ -89,11 +91,11 @@ func (l *lists) query(ctx context.Context, b *bucket, q *object.Query, control *
 	if err != nil {
 		return nil, err
 	}
-	a := object.Result{Source: object.SourceOrigin, Outcome: object.Bypass, Collapsed: joined}
+	res := object.Result{Source: object.SourceOrigin, Outcome: object.Bypass, Collapsed: joined}
 	if isCacheable {
-		a.Outcome, a.Stored, a.TTL = object.Miss, need.cache, listLifetime(b, d).Fresh-l.now().Sub(d.Validated)
+		res.Outcome, res.Stored, res.TTL = object.Miss, need.cache, listLifetime(b, d).Fresh-l.now().Sub(d.Validated)
 	}
-	return answerDocument(d, a), nil
+	return documentResult(d, res), nil
 }
 
 // cachedList returns a list from this node's memory, or nil. The caller has checked the lease.
@@ -107,7 +109,7 @@ func (l *lists) cachedList(b *bucket, q *object.Query, control *object.CacheCont
 		d.release()
 		return nil
 	}
-	return answerDocument(d, object.Result{Source: object.SourceHot, Outcome: object.Hit, TTL: life.Fresh - age})
+	return documentResult(d, object.Result{Source: object.SourceHot, Outcome: object.Hit, TTL: life.Fresh - age})
 }
 
 // isPending reports whether a write through this node, whose purge is not complete, affects a query.
@@ -127,17 +129,16 @@ func listLifetime(b *bucket, d *document) *object.Lifetime {
 	return &life
 }
 
-// answerDocument completes an answer with a document, and releases the document when the body is
-// closed.
-func answerDocument(d *document, a object.Result) *object.Result {
-	a.Info = object.Info{
+// documentResult completes a result with a document, and releases the document when the body is closed.
+func documentResult(d *document, res object.Result) *object.Result {
+	res.Info = object.Info{
 		Header: d.Header, Validated: d.Validated, Size: int64(len(d.Text)), Note: d.purgeIndex, Replica: d.Replica,
 	}
-	a.Length = a.Info.Size
+	res.Length = res.Info.Size
 	body := &documentBody{release: sync.OnceFunc(d.release)}
 	body.Reset(d.Text)
-	a.Body = body
-	return &a
+	res.Body = body
+	return &res
 }
 
 // documentBody holds a reference to its document until it is closed.

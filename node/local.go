@@ -11,182 +11,184 @@ import (
 	"rookery/node/flight"
 )
 
-// OpenLocal answers with what this node has stored or fetches from S3. It never asks another
-// node for the answer, so a read makes at most one hop. If the ask has no Pin, this node acts as
-// the key's owner. The answer may end before the range does, at the first extent that another
-// node owns.
-func (n *Node) OpenLocal(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
-	ctx, step := trace.Begin(ctx, trace.Unmeasured, "look up")
-	a, err := n.openLocal(ctx, ask)
+// OpenLocal answers with what this node has stored or fetches from S3. It never asks another node for the
+// result, so a read makes at most one hop. If the request has no Pin, this node acts as the key's owner. The
+// result may end before the range does, at the first extent that another node owns.
+func (n *Node) OpenLocal(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	ctx, span := trace.Begin(ctx, trace.Unmeasured, "look up")
+	res, err := n.openLocal(ctx, req)
 	if err == nil {
-		step.Text(trace.Source, a.Source.String())
-		step.Text(trace.Outcome, a.Outcome.String())
+		span.Text(trace.Source, res.Source.String())
+		span.Text(trace.Outcome, res.Outcome.String())
 	}
 	if errors.Is(err, object.ErrNotHeld) {
-		step.End(nil)
+		span.End(nil)
 	} else {
-		step.End(err)
+		span.End(err)
 	}
-	return a, err
+	return res, err
 }
 
-func (n *Node) openLocal(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
-	b := n.from(ctx, ask.Key)
+func (n *Node) openLocal(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	b := n.from(ctx, req.Key)
 	if b == nil {
 		return nil, object.ErrUnknownBucket
 	}
 	ctx = b.within(ctx)
-	if ask.PassedOver {
+	if req.PassedOver {
 		n.passedOver.addSelf()
 	}
-	if ask.Offer {
-		return n.acceptOffer(ctx, ask)
+	if req.Offer {
+		return n.acceptOffer(ctx, req)
 	}
-	if err := n.awaitFloor(ctx, ask.Floor); err != nil {
+	if err := n.awaitPurge(ctx, req.Floor); err != nil {
 		return nil, err
 	}
-	if ask.Pin != nil && ask.Ahead {
-		return n.fetchParts(ctx, ask)
+	if req.Pin != nil && req.Ahead {
+		return n.fetchParts(ctx, req)
 	}
-	if ask.Pin != nil {
-		return n.openPinned(ctx, ask)
+	if req.Pin != nil {
+		return n.openPinned(ctx, req)
 	}
-	n.comparePending(&ask.Key)
-	if ask.Purpose == object.ToRecheck {
-		return n.recheck(ctx, ask)
+	n.comparePending(&req.Key)
+	if req.Purpose == object.ToRecheck {
+		return n.recheck(ctx, req)
 	}
-	if a, err := n.openHot(ask); a != nil || err != nil {
-		return a, err
+	if res, err := n.openHot(req); res != nil || err != nil {
+		return res, err
 	}
-	if a := n.openDiskHit(ask); a != nil {
-		return a, nil
+	if res := n.openDiskHit(req); res != nil {
+		return res, nil
 	}
 	for restarts := 0; ; restarts++ {
-		a, err := n.openAsOwner(ctx, ask)
+		res, err := n.openAsOwner(ctx, req)
 		if !errors.Is(err, object.ErrGone) || restarts == maxRestarts {
-			return a, err
+			return res, err
 		}
 	}
 }
 
 // openAsOwner looks up the object's info, on this node's disk or at S3, and opens the bytes.
-func (n *Node) openAsOwner(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
+func (n *Node) openAsOwner(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	find := n.lookup
-	if ask.MaxSize > 0 {
+	if req.MaxSize > 0 {
 		find = n.lookupSmall
 	}
-	f, err := find(ctx, ask)
+	f, err := find(ctx, req)
 	if err != nil {
 		return nil, err
 	}
-	if f.call != nil {
-		defer n.release(f.call)
+	if f.fetch != nil {
+		defer n.release(f.fetch)
 	}
-	a := &object.Result{
-		Info: *f.info, Source: f.source, Outcome: f.outcome, Collapsed: f.collapsed, TTL: n.ttl(n.now(), f.info, f.life),
-		Changed: f.changed, Requested: f.requested, ForwardStatus: f.status,
+	res := &object.Result{
+		Info: *f.info, Source: f.source, Outcome: f.outcome, Collapsed: f.collapsed,
+		TTL: n.ttl(n.now(), f.info, f.life), Changed: f.changed, Requested: f.requested, ForwardStatus: f.status,
 	}
 	if f.outcome == object.Stale { // it may be stale because of a soft purge, although its age is low
-		a.TTL = min(a.TTL, -time.Second)
+		res.TTL = min(res.TTL, -time.Second)
 	}
 	if !f.life.Keep {
-		return n.openBypass(ctx, ask, f, a)
+		return n.openBypass(ctx, req, f, res)
 	}
-	a.Stored = f.outcome == object.Miss && n.canStore()
-	if !ask.HeadOnly {
-		err := n.addBody(ctx, ask, f, a)
-		if errors.Is(err, object.ErrGone) && f.call != nil {
-			n.removeCall(f.call, ask.Key) // S3 has another version by now: the next reader must ask it again
+	res.Stored = f.outcome == object.Miss && n.canStore()
+	if !req.HeadOnly {
+		err := n.addBody(ctx, req, f, res)
+		if errors.Is(err, object.ErrGone) && f.fetch != nil {
+			n.removeInfoFetch(f.fetch, req.Key) // S3 has another version by now: the next reader must ask it again
 		}
 		if err != nil {
 			return nil, err
 		}
-		n.shareLater(ctx, ask.Key, a)
+		n.shareLater(ctx, req.Key, res)
 	} else if f.outcome == object.Hit {
-		n.putHotInfo(ask.Key, f.info)
+		n.putHotInfo(req.Key, f.info)
 	}
-	n.policy(ask.Key).count.answer(a)
-	return a, nil
+	n.policy(req.Key).count.result(res)
+	return res, nil
 }
 
-// addBody adds the requested bytes to the answer, as far as this node owns them. They are not
-// older than the purges that the info's note covers. A later purge may cover them.
-func (n *Node) addBody(ctx context.Context, ask *object.ReadRequest, f found, a *object.Result) error {
-	from, to, err := ask.Range.Resolve(f.info.Size)
+// addBody adds the requested bytes to the result, as far as this node owns them. The bytes are newer than all
+// purges up to the info's purge index. A later purge may cover them.
+func (n *Node) addBody(ctx context.Context, req *object.ReadRequest, f found, res *object.Result) error {
+	from, to, err := req.Range.Resolve(f.info.Size)
 	if err != nil {
 		return err
 	}
-	a.Offset, a.Length = from, n.answeredEnd(ask.Key, &f, from, to)-from
-	floor := purge.Lower(n.floor(ask.Key, f.info), f.info.Note)
-	if ask.OnlyStored() && !ask.OnlyIfHave && (a.Length != to-from || !n.isStored(ask.Key, f.info.Pin(), from, to, floor)) {
+	res.Offset, res.Length = from, n.servedEnd(req.Key, &f, from, to)-from
+	mark := purge.Lower(n.purgeMark(req.Key, f.info), f.info.Note)
+	if req.OnlyStored() && !req.OnlyIfHave &&
+		(res.Length != to-from || !n.isStored(req.Key, f.info.Pin(), from, to, mark)) {
 		return object.ErrNotHeld // the client allows no request to S3, and another node would send one
 	}
-	if a.Length == 0 {
+	if res.Length == 0 {
 		return nil
 	}
-	if !n.setCallBody(f.call, floor, a) && !n.setSmallBody(ask.Key, &f, a) {
-		if err := n.openBody(ctx, ask, f, f.info.Pin(), floor, a); err != nil {
+	if !n.setFetchedBody(f.fetch, mark, res) && !n.setSmallBody(req.Key, &f, res) {
+		if err := n.openBody(ctx, req, f, f.info.Pin(), mark, res); err != nil {
 			return err
 		}
 	}
-	if f.call != nil && f.call.run != nil { // the bytes may be stored by now, but they were fetched for this read
-		a.Source, a.Stored = object.SourceOrigin, n.canStore()
-		a.Collapsed = f.collapsed // the run belongs to the call, not to another reader
+	if f.fetch != nil && f.fetch.chunks != nil { // the bytes may be stored by now, but they were fetched for this read
+		res.Source, res.Stored = object.SourceOrigin, n.canStore()
+		res.Collapsed = f.collapsed // the chunk fetch is that of the reader's own info fetch
 	}
 	return nil
 }
 
-// openPinned answers with bytes of the version that ask.Pin names.
-func (n *Node) openPinned(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
-	pin := *ask.Pin
-	from, to, err := ask.Range.Resolve(pin.Size)
+// openPinned answers with bytes of the version that req.Pin names.
+func (n *Node) openPinned(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	pin := *req.Pin
+	from, to, err := req.Range.Resolve(pin.Size)
 	if err != nil {
 		return nil, err
 	}
-	a := &object.Result{
+	res := &object.Result{
 		Info:   object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Note: pin.Note},
 		Offset: from, Length: to - from, Source: object.SourceDisk, Outcome: object.Hit,
 	}
 	if from == to {
-		return a, nil
+		return res, nil
 	}
-	floor := purge.Higher(n.floor(ask.Key, nil), ask.Floor)
-	if ask.OnlyIfHave {
-		a.Length = n.flights.StoredEnd(ask.Key, pin, floor, from, to) - from
-		if a.Length == 0 {
+	mark := purge.Higher(n.purgeMark(req.Key, nil), req.Floor)
+	if req.OnlyIfHave {
+		res.Length = n.flights.StoredEnd(req.Key, pin, mark, from, to) - from
+		if res.Length == 0 {
 			return nil, object.ErrNotHeld
 		}
 	}
-	if err := n.openBody(ctx, ask, found{}, pin, floor, a); err != nil {
+	if err := n.openBody(ctx, req, found{}, pin, mark, res); err != nil {
 		return nil, err
 	}
-	n.policy(ask.Key).count.answer(a)
-	return a, nil
+	n.policy(req.Key).count.result(res)
+	return res, nil
 }
 
-// openBody opens a body for the answer's Offset and Length, from the store or from S3, and waits
-// for its first bytes. Bytes with a note below floor are dead.
-func (n *Node) openBody(ctx context.Context, ask *object.ReadRequest, f found, pin object.Pin, floor object.PurgeIndex, a *object.Result) error {
+// openBody opens a body for the result's Offset and Length, from the store or from S3, and waits for its
+// first bytes. Bytes with a purge index below mark are dead.
+func (n *Node) openBody(
+	ctx context.Context, req *object.ReadRequest, f found, pin object.Pin, mark object.PurgeIndex, res *object.Result,
+) error {
 	part := flight.Part{
-		S3: n.from(ctx, ask.Key).s3, Key: ask.Key, Info: f.info, Pin: pin, Floor: floor,
-		From: a.Offset, To: a.Offset + a.Length, OnlyStored: ask.OnlyStored(),
+		S3: n.from(ctx, req.Key).s3, Key: req.Key, Info: f.info, Pin: pin, Floor: mark,
+		From: res.Offset, To: res.Offset + res.Length, OnlyStored: req.OnlyStored(),
 	}
-	if f.call != nil {
-		part.CallRun = f.call.run
+	if f.fetch != nil {
+		part.CallRun = f.fetch.chunks
 	}
 	b, err := n.flights.Open(ctx, part)
 	if err != nil {
 		return err
 	}
-	a.Body, a.Source, a.Stored = b, b.Source(), false
+	res.Body, res.Source, res.Stored = b, b.Source(), false
 	switch {
-	case a.Source == object.SourceOrigin:
-		a.Stored, a.Collapsed = n.canStore(), a.Collapsed || b.IsShared()
-		if a.Outcome != object.Stale {
-			a.Outcome = object.Miss
+	case res.Source == object.SourceOrigin:
+		res.Stored, res.Collapsed = n.canStore(), res.Collapsed || b.IsShared()
+		if res.Outcome != object.Stale {
+			res.Outcome = object.Miss
 		}
-	case a.Source == object.SourceDisk && a.Outcome != object.Stale && !b.RestIsStored():
-		a.Outcome, a.Stored, a.Collapsed = object.Miss, n.canStore(), a.Collapsed || b.IsShared()
+	case res.Source == object.SourceDisk && res.Outcome != object.Stale && !b.RestIsStored():
+		res.Outcome, res.Stored, res.Collapsed = object.Miss, n.canStore(), res.Collapsed || b.IsShared()
 	}
 	return nil
 }

@@ -1,7 +1,6 @@
-// Package node answers reads of objects on one node. It decides where the bytes come from:
-// the hot set, this node's disk, the node that owns the object, or S3. It knows nothing of
-// HTTP or of the protocol between nodes; S3 and the other nodes are the interfaces Origin and
-// Peers.
+// Package node answers reads of objects on one node. It decides where the bytes come from: the hot set, this
+// node's disk, the node that owns the object, or S3. It is independent of HTTP or of the protocol between
+// nodes; S3 and the other nodes are the interfaces Origin and Peers.
 //
 // Start at Open in read.go, which serves clients. OpenLocal in local.go serves the owner's
 // part, for clients and for other nodes. Package flight fetches the bytes from S3.
@@ -30,8 +29,7 @@ import (
 type Origin interface {
 	// Head returns the object's info. This package does not use ifNoneMatch.
 	Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error)
-	// Get starts one GET. The caller closes the answer's Body, which returns exactly Length
-	// bytes or an error.
+	// Get starts one GET. The caller closes the response's Body, which returns exactly Length bytes or an error.
 	Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, error)
 	// Query returns a document, such as a list of names.
 	Query(ctx context.Context, q object.Query) (*object.Document, error)
@@ -40,7 +38,7 @@ type Origin interface {
 // Peers reads from other nodes. If errors.Is(err, object.ErrUnreachable), the node did not
 // answer, and the caller may ask another one. Safe for concurrent use.
 type Peers interface {
-	Open(ctx context.Context, node string, ask *object.ReadRequest) (*object.Result, error)
+	Open(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error)
 }
 
 // Options are the arguments of New. Store, Ring, Purges and Buckets are required. Peers may be
@@ -115,9 +113,9 @@ type Node struct {
 	changes      changes
 	listed       *listedKeys
 
-	mu      sync.Mutex
-	sharing int // how many objects are being given to the owner for all zones
-	calls   map[object.Hash]*call
+	mu          sync.Mutex
+	sharing     int // how many objects are being given to the owner for all zones
+	infoFetches map[object.Hash]*infoFetch
 }
 
 // New returns a node that can answer reads. Close it before its Store.
@@ -140,7 +138,7 @@ func New(o Options) (*Node, error) {
 	n := &Node{
 		name: o.Name, store: o.Store, spread: newSpread(&o), purges: o.Purges, peers: o.Peers, purge: o.Purge,
 		metrics: o.Metrics, now: o.Now, log: o.Log, absences: newAbsences(o.Now), hotBytes: o.Store.Stats().HotCapacity,
-		calls: make(map[object.Hash]*call), announcer: o.Announcer,
+		infoFetches: make(map[object.Hash]*infoFetch), announcer: o.Announcer,
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.gate = flight.NewGate(o.MaxWaiting, o.Metrics)
@@ -170,7 +168,7 @@ func (n *Node) Close() error {
 	return nil
 }
 
-// inBackground runs f in a goroutine for which Close waits, unless the node is closed.
+// inBackground calls f in a goroutine for which Close waits, unless the node is closed.
 func (n *Node) inBackground(f func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -185,18 +183,18 @@ func (n *Node) Flights() (count int, bytes int64) {
 	return l.Runs, l.Bytes
 }
 
-// HalfFree reports whether clients leave at least half of the memory for fetches, and half of the places
-// for reads that wait. Work that can wait should pause until then.
+// HalfFree reports whether at least half of the memory for fetches is free, and half of the slots for waiting
+// reads. Background work should pause while it returns false.
 func (n *Node) HalfFree() bool { return n.flights.HalfFree() && n.gate.HalfFree() }
 
 // flightNode implements flight.Node.
 type flightNode struct{ node *Node }
 
 func (f flightNode) Floor(key object.Key, info *object.Info) object.PurgeIndex {
-	return f.node.floor(key, info)
+	return f.node.purgeMark(key, info)
 }
 
-func (f flightNode) DropInfo(key object.Key, v object.Version) { f.node.noteGone(key, v) }
+func (f flightNode) DropInfo(key object.Key, v object.Version) { f.node.handleGone(key, v) }
 
 func (f flightNode) KeepHot(key object.Key, info *object.Info, body []byte, changes uint64) {
 	if f.node.spread.owns(key, 0, info.Size) {
@@ -204,6 +202,8 @@ func (f flightNode) KeepHot(key object.Key, info *object.Info, body []byte, chan
 	}
 }
 
-func (f flightNode) FormerOwner(ctx context.Context, key object.Key, pin object.Pin, floor object.PurgeIndex, from, to int64) (*flight.Get, int64) {
-	return f.node.handOff.body(ctx, key, pin, floor, from, to)
+func (f flightNode) FormerOwner(
+	ctx context.Context, key object.Key, pin object.Pin, mark object.PurgeIndex, from, to int64,
+) (*flight.Get, int64) {
+	return f.node.handOff.body(ctx, key, pin, mark, from, to)
 }

@@ -12,20 +12,21 @@ import (
 const (
 	// justConfirmed is the age below which no HEAD is confirmed again.
 	justConfirmed = time.Second
-	// maxExpiring is the longest time before an object expires in which a HEAD is confirmed. It is at
-	// most a tenth of the lifetime.
+	// maxExpiring limits the period in which an info counts as expiring soon, which is the last tenth of its
+	// lifetime.
 	maxExpiring = time.Minute
 )
 
-// confirmsHead reports whether S3 must confirm an info of an age before a client's HEAD gets it. It must
-// if later ranges could come from S3: some bytes are missing, or the info expires soon. isWhole is only
-// called if it matters.
-func (n *Node) confirmsHead(ask *object.ReadRequest, life object.Lifetime, age time.Duration, isWhole func() bool) bool {
-	isImmutable := life.Immutable || ask.Key.Version != "" && ask.Key.Version != "null"
-	if ask.Purpose != object.ToOpen || isImmutable || age < justConfirmed || ask.OnlyStored() {
+// confirmsHead reports whether S3 must confirm an info of this age before a client's HEAD gets it. It must if later
+// ranges could come from S3: some bytes are missing, or the info expires soon. isWhole is only called if it matters.
+func (n *Node) confirmsHead(
+	req *object.ReadRequest, life object.Lifetime, age time.Duration, isWhole func() bool,
+) bool {
+	isImmutable := life.Immutable || req.Key.Version != "" && req.Key.Version != "null"
+	if req.Purpose != object.ToOpen || isImmutable || age < justConfirmed || req.OnlyStored() {
 		return false
 	}
-	switch n.freshness(ask.Key).OnHead {
+	switch n.freshness(req.Key).OnHead {
 	case object.ConfirmAlways:
 		return true
 	case object.ConfirmPartial:
@@ -36,15 +37,15 @@ func (n *Node) confirmsHead(ask *object.ReadRequest, life object.Lifetime, age t
 
 // isWhollyStored reports whether this node has all bytes of an object. It cannot tell for several extents.
 func (n *Node) isWhollyStored(key object.Key, info *object.Info) bool {
-	return info.Size <= object.ExtentBytes && n.isStored(key, info.Pin(), 0, info.Size, n.floor(key, info))
+	return info.Size <= object.ExtentBytes && n.isStored(key, info.Pin(), 0, info.Size, n.purgeMark(key, info))
 }
 
-// mayMixVersions reports whether an ask is for a part of an object, by a client that would not notice
-// if the next part were of another version.
-func mayMixVersions(ask *object.ReadRequest, size int64) bool {
-	if ask.HeadOnly || ask.Purpose == object.ToReadPinned {
+// mayMixVersions reports whether a request is for a part of an object, by a client that would not notice if
+// the next part were of another version.
+func mayMixVersions(req *object.ReadRequest, size int64) bool {
+	if req.HeadOnly || req.Purpose == object.ToReadPinned {
 		return false
 	}
-	from, to, err := ask.Range.Resolve(size)
+	from, to, err := req.Range.Resolve(size)
 	return err != nil || to-from != size
 }

@@ -63,8 +63,8 @@ func TestHeadIsServedIfS3CannotConfirmIt(t *testing.T) {
 	n.read(t, readOf("k", 0, 5), o)
 	c.clock.pass(time.Minute)
 	c.s3.Everything(&s3test.Step{Status: http.StatusInternalServerError})
-	if a := n.read(t, withPurpose(head("k"), object.ToOpen), o); a.Outcome != object.Hit || c.s3.Count("HEAD", bucket, "k") == 0 {
-		t.Errorf("%v after %v", a.Outcome, c.s3.Requests())
+	if res := n.read(t, withPurpose(head("k"), object.ToOpen), o); res.Outcome != object.Hit || c.s3.Count("HEAD", bucket, "k") == 0 {
+		t.Errorf("%v after %v", res.Outcome, c.s3.Requests())
 	}
 }
 
@@ -72,7 +72,7 @@ func TestHeadIsServedIfS3CannotConfirmIt(t *testing.T) {
 func TestWhichReadsAreServedStale(t *testing.T) {
 	c := newWatching(t)
 	for name, s := range map[string]struct {
-		ask     *object.ReadRequest
+		req     *object.ReadRequest
 		version string
 	}{
 		"whole":         {get(""), "1"},
@@ -81,11 +81,11 @@ func TestWhichReadsAreServedStale(t *testing.T) {
 		"a range":       {readOf("", 0, 10), "2"},
 		"a suffix":      {suffixOf("", 10), "2"},
 	} {
-		s.ask.Key.Name = name
+		s.req.Key.Name = name
 		c.readThroughAll(t, get(name), c.put(name, "1", 1000, s3test.Meta{}))
 		c.put(name, "2", 1000, s3test.Meta{})
 		c.clock.pass(time.Hour + time.Second)
-		c.nodes[three[0]].read(t, s.ask, c.object(name, s.version, 1000))
+		c.nodes[three[0]].read(t, s.req, c.object(name, s.version, 1000))
 		c.settle(t)
 	}
 }

@@ -16,7 +16,9 @@ import (
 // S3 answers with the old version, or a 404, and the answer arrives when the new version is cached. Its request
 // was sent before a purge, or in an earlier council.
 func TestOvertakenAnswerCausesNoPurge(t *testing.T) {
-	for _, c := range []struct{ exists, newCouncil, noStore bool }{{true, false, false}, {false, false, false}, {true, true, false}, {true, false, true}} {
+	for _, c := range []struct{ exists, newCouncil, noStore bool }{
+		{true, false, false}, {false, false, false}, {true, true, false}, {true, false, true},
+	} {
 		var orders atomic.Int64
 		n, s3, state := newHeldNode(t, func(o *node.Options) {
 			o.Purge = func(context.Context, purge.Order, time.Duration) error { orders.Add(1); return nil }
@@ -26,11 +28,11 @@ func TestOvertakenAnswerCausesNoPurge(t *testing.T) {
 			s3.put(old)
 		}
 		s3.hold(true)
-		ask := head("k")
+		req := head("k")
 		if c.noStore {
-			ask = withWish(ask, wantsNoStore)
+			req = withCacheControl(req, wantsNoStore)
 		}
-		slow := n.background(ask, old.Object)
+		slow := n.background(req, old.Object)
 		answer := s3.nextRequest(t)
 		s3.hold(false)
 		s3.put(now)
@@ -71,7 +73,7 @@ func TestVersionFromLaterPurgesIsConfirmedOnce(t *testing.T) {
 		}
 		c.s3.Forget()
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second) // ends a read that repeats its HEAD forever
-		_, err := n.Open(ctx, withWish(head("k"), wantsNoCache))
+		_, err := n.Open(ctx, withCacheControl(head("k"), wantsNoCache))
 		cancel()
 		if heads := c.s3.Count(http.MethodHead, bucket, "k"); (err != nil) != isDeleted || heads != 2 || orders.Load() != 1 {
 			t.Errorf("deleted %v: %d HEADs and %d purges, want 2 and 1: %v", isDeleted, heads, orders.Load(), err)
@@ -98,7 +100,7 @@ func TestHeadAfterThePurgeEndsAReplacedVersion(t *testing.T) {
 			s3.put(version("1"))
 			n.read(t, get("k"), version("1").Object)
 			s3.put(version("2"))
-			first := n.background(withWish(get("k"), wantsNoCache), version("2").Object)
+			first := n.background(withCacheControl(get("k"), wantsNoCache), version("2").Object)
 			synctest.Wait()
 			s3.hold(true)
 			second := n.background(head("k"), version("2").Object)

@@ -97,21 +97,21 @@ func (w *overwriteCluster) overwrite(k kind, key string) {
 }
 
 // versionOf returns the version that an answer claims to be.
-func (w *overwriteCluster) versionOf(a *object.Result, key string) (pattern.Object, error) {
+func (w *overwriteCluster) versionOf(res *object.Result, key string) (pattern.Object, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	o := w.byETag[a.Info.ETag]
-	if o.Key != key || o.Size != a.Info.Size {
-		return o, fmt.Errorf("%s: %d bytes with ETag %s match no version", key, a.Info.Size, a.Info.ETag)
+	o := w.byETag[res.Info.ETag]
+	if o.Key != key || o.Size != res.Info.Size {
+		return o, fmt.Errorf("%s: %d bytes with ETag %s match no version", key, res.Info.Size, res.Info.ETag)
 	}
 	return o, nil
 }
 
-func (w *overwriteCluster) complete(k int, a *object.Result) {
+func (w *overwriteCluster) complete(k int, res *object.Result) {
 	w.endings[k].complete.Add(1)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.seen[a.Info.ETag] = true
+	w.seen[res.Info.ETag] = true
 }
 
 // readOnce reads an object through a random node, and overwrites it in the middle.
@@ -122,36 +122,36 @@ func (w *overwriteCluster) readOnce(r *rand.Rand) error {
 		k++
 	}
 	key, size := keyOf(k, r.IntN(3)), kinds[k].size
-	ask := get(key)
+	req := get(key)
 	if r.IntN(100) >= kinds[k].wholes {
 		first := r.Int64N(size)
 		if k == 2 { // usually across two extents
 			first = 64*mib - r.Int64N(2*mib)
 		}
-		ask = getRange(key, first, min(first+r.Int64N(2*mib), size-1))
+		req = getRange(key, first, min(first+r.Int64N(2*mib), size-1))
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	a, err := w.nodes[three[r.IntN(3)]].Open(ctx, ask)
+	res, err := w.nodes[three[r.IntN(3)]].Open(ctx, req)
 	if err != nil {
 		w.overwrite(kinds[k], key)
 		w.endings[k].refused.Add(1)
 		return ctx.Err() // an error is correct here, but the read must not hang
 	}
-	defer closeAnswer(a)
-	o, err := w.versionOf(a, key)
+	defer closeResult(res)
+	o, err := w.versionOf(res, key)
 	if err != nil {
 		return err
 	}
-	from, to, err := ask.Range.Resolve(o.Size)
-	if err != nil || a.Offset != from || a.Length != to-from {
-		return fmt.Errorf("answer of [%d, +%d) to [%d, %d): %w", a.Offset, a.Length, from, to, err)
+	from, to, err := req.Range.Resolve(o.Size)
+	if err != nil || res.Offset != from || res.Length != to-from {
+		return fmt.Errorf("answer of [%d, +%d) to [%d, %d): %w", res.Offset, res.Length, from, to, err)
 	}
-	body := &interrupted{Reader: a.Body, left: r.Int64N(a.Length), then: func() { w.overwrite(kinds[k], key) }}
+	body := &interrupted{Reader: res.Body, left: r.Int64N(res.Length), then: func() { w.overwrite(kinds[k], key) }}
 	n, err := o.CheckReader(body, from, to)
 	switch {
 	case err == nil:
-		w.complete(k, a)
+		w.complete(k, res)
 		return nil
 	case body.err != nil && ctx.Err() == nil: // the node returned an error
 		w.endings[k].cut.Add(1)

@@ -24,14 +24,14 @@ const (
 
 // parallel compares the speed of a reader with that of one connection to S3, lap by lap.
 type parallel struct {
-	parts  int           // that may be fetched at once, with the one that is being read
+	parts  int           // how many may be fetched at once, including the one being read
 	from   int64         // the lap's first byte
 	began  time.Time     // of the lap
 	waited time.Duration // for S3, in this lap
 	// s3Lap is how long S3 takes for a lap. Parts that were fetched ahead cause no waits, so it is
 	// the longest recent wait.
-	s3Lap  time.Duration
-	asking atomic.Bool // the owners have not answered the last lap's asks
+	s3Lap      time.Duration
+	inProgress atomic.Bool // the owners have not answered the last lap's requests
 }
 
 // isReaderFaster ends a lap at the byte pos, and reports whether the reader is faster than S3.
@@ -41,45 +41,46 @@ func (p *parallel) isReaderFaster(pos int64, now time.Time) bool {
 	return p.s3Lap >= minLapWait && own < p.s3Lap
 }
 
-// mayFetchInParallel reports whether the answer to an ask has enough bytes that may come from S3.
-func (n *Node) mayFetchInParallel(ctx context.Context, ask *object.ReadRequest, a *object.Result, length int64) bool {
-	return length > 2*flight.PartBytes && a.Info.Strong() && !ask.OnlyStored() && n.from(ctx, ask.Key).Parallel > 1
+// mayFetchInParallel reports whether the result of a request has enough bytes that may come from S3.
+func (n *Node) mayFetchInParallel(ctx context.Context, req *object.ReadRequest, res *object.Result, length int64) bool {
+	return length > 2*flight.PartBytes && res.Info.Strong() && !req.OnlyStored() && n.from(ctx, req.Key).Parallel > 1
 }
 
 // fetchAhead asks for the next parts after each lap in which the reader was faster than S3.
 func (b *clusterBody) fetchAhead() {
 	n, p := b.node, b.parallel
-	if p == nil || b.pos-p.from < lapBytes || !p.isReaderFaster(b.pos, n.now()) || p.asking.Swap(true) {
+	if p == nil || b.pos-p.from < lapBytes || !p.isReaderFaster(b.pos, n.now()) || p.inProgress.Swap(true) {
 		return
 	}
-	var asks []aheadAsk
+	var requests []aheadRequest
 	start := b.pos - b.pos%flight.PartBytes
-	for from, to := start+flight.PartBytes, min(start+int64(p.parts)*flight.PartBytes, b.end); from < to; from = object.ExtentEnd(from, to) {
-		ask := b.askFor(from, object.ExtentEnd(from, to))
-		ask.HeadOnly, ask.Ahead = true, true
-		asks = append(asks, aheadAsk{b.fetcherOf(from), ask})
+	to := min(start+int64(p.parts)*flight.PartBytes, b.end)
+	for from := start + flight.PartBytes; from < to; from = object.ExtentEnd(from, to) {
+		req := b.requestFor(from, object.ExtentEnd(from, to))
+		req.HeadOnly, req.Ahead = true, true
+		requests = append(requests, aheadRequest{b.fetcherOf(from), req})
 	}
 	ctx := n.from(b.ctx, b.key).within(n.ctx)
 	n.inBackground(func() {
-		defer p.asking.Store(false)
-		for _, a := range asks {
-			_, _ = n.askAhead(ctx, a) // after an error the reader fetches the bytes itself
+		defer p.inProgress.Store(false)
+		for _, ahead := range requests {
+			_, _ = n.requestAhead(ctx, ahead) // after an error the reader fetches the bytes itself
 		}
 	})
 }
 
-// aheadAsk is an ask with Ahead, and the node that gets it.
-type aheadAsk struct {
+// aheadRequest is a request with Ahead, and the node that gets it.
+type aheadRequest struct {
 	node string
-	ask  *object.ReadRequest
+	req  *object.ReadRequest
 }
 
-// askAhead sends an ask with Ahead. The answer has no body, and does not wait for S3.
-func (n *Node) askAhead(ctx context.Context, a aheadAsk) (*object.Result, error) {
-	if a.node == n.name {
-		return n.OpenLocal(ctx, a.ask)
+// requestAhead sends a request with Ahead. The result has no body, and does not wait for S3.
+func (n *Node) requestAhead(ctx context.Context, ahead aheadRequest) (*object.Result, error) {
+	if ahead.node == n.name {
+		return n.OpenLocal(ctx, ahead.req)
 	}
-	return n.send(ctx, a.node, a.ask)
+	return n.send(ctx, ahead.node, ahead.req)
 }
 
 // fetcherOf returns the node from which the reader will get the byte at offset.
@@ -87,24 +88,25 @@ func (b *clusterBody) fetcherOf(offset int64) string {
 	if b.part != nil && offset < b.partEnd && b.isFetching {
 		return b.partFrom
 	}
-	var room [maxSteps]step
-	for _, s := range b.node.spread.steps(room[:0], b.key, object.ExtentOf(offset), b.pin.Size) {
-		if !b.failed[s.node] {
-			return s.node
+	var room [maxCandidates]candidate
+	for _, c := range b.node.spread.candidates(room[:0], b.key, object.ExtentOf(offset), b.pin.Size) {
+		if !b.failed[c.node] {
+			return c.node
 		}
 	}
 	return b.node.name
 }
 
-// fetchParts answers an ask with Ahead.
-func (n *Node) fetchParts(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
-	pin := *ask.Pin
-	from, to, err := ask.Range.Resolve(pin.Size)
+// fetchParts answers a request with Ahead.
+func (n *Node) fetchParts(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	pin := *req.Pin
+	from, to, err := req.Range.Resolve(pin.Size)
 	if err != nil {
 		return nil, err
 	}
 	n.flights.FetchParts(ctx, flight.Part{
-		S3: n.from(ctx, ask.Key).s3, Key: ask.Key, Pin: pin, Floor: purge.Higher(n.floor(ask.Key, nil), ask.Floor), From: from, To: to,
+		S3: n.from(ctx, req.Key).s3, Key: req.Key, Pin: pin, From: from, To: to,
+		Floor: purge.Higher(n.purgeMark(req.Key, nil), req.Floor),
 	})
 	return &object.Result{Info: object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Note: pin.Note}}, nil
 }

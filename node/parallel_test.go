@@ -109,14 +109,16 @@ func TestFastGetIsNotSplit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s3 := &farS3{object: pattern.Object{Size: 32 * mib}, rate: 1e9}
 		n := startFar(t, s3, []string{"alone"}, withParallel(8)).nodes["alone"]
-		a, err := n.Open(t.Context(), get("k"))
+		res, err := n.Open(t.Context(), get("k"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(6 * time.Millisecond)
-		ahead := &object.ReadRequest{Key: get("k").Key, Pin: new(a.Info.Pin()), HeadOnly: true, Ahead: true, Range: getRange("k", 16*mib, 32*mib).Range}
+		ahead := &object.ReadRequest{
+			Key: get("k").Key, Pin: new(res.Info.Pin()), HeadOnly: true, Ahead: true, Range: getRange("k", 16*mib, 32*mib).Range,
+		}
 		_, err = n.OpenLocal(t.Context(), ahead)
-		if err := errors.Join(err, check(a, s3.object)); err != nil || s3.gets != 1 {
+		if err := errors.Join(err, check(res, s3.object)); err != nil || s3.gets != 1 {
 			t.Errorf("%d GETs: %v", s3.gets, err)
 		}
 	})
@@ -161,12 +163,12 @@ func TestLargeObjectIsFetchedInParallel(t *testing.T) {
 			s3 := &farS3{object: pattern.Object{Size: s.size}, rate: s.s3}
 			c := startFar(t, s3, s.names, s.adjust)
 			began := time.Now()
-			a, err := c.nodes[s.names[0]].Open(t.Context(), get(s3.object.Key))
+			res, err := c.nodes[s.names[0]].Open(t.Context(), get(s3.object.Key))
 			if err != nil {
 				t.Fatal(err)
 			}
-			a.Body = &slowReader{a.Body, 4 * mib, s.reader} // as if a socket took the first bytes at once
-			if err := check(a, s3.object); err != nil {
+			res.Body = &slowReader{res.Body, 4 * mib, s.reader} // as if a socket took the first bytes at once
+			if err := check(res, s3.object); err != nil {
 				t.Fatal(err)
 			}
 			share := time.Since(began).Seconds() / (float64(s.size) / float64(s.s3))
@@ -185,18 +187,18 @@ func TestParallelFetchEnds(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s3 := &farS3{object: pattern.Object{Size: 200 * mib}, rate: 40e6, goneAt: goneAt}
 			c := startFar(t, s3, three, withParallel(4))
-			a, err := c.nodes[three[0]].Open(t.Context(), get(s3.object.Key))
+			res, err := c.nodes[three[0]].Open(t.Context(), get(s3.object.Key))
 			if err != nil {
 				t.Fatal(err)
 			}
-			n, err := s3.object.CheckReader(io.LimitReader(a.Body, 25*mib), 0, 25*mib)
-			if a.Body.Close(); !errors.Is(err, want) || err != nil && n != goneAt {
+			n, err := s3.object.CheckReader(io.LimitReader(res.Body, 25*mib), 0, 25*mib)
+			if res.Body.Close(); !errors.Is(err, want) || err != nil && n != goneAt {
 				t.Errorf("got %v after %d bytes, want %v", err, n, want)
 			}
 			time.Sleep(time.Minute)
 			for name, n := range c.nodes {
-				if runs, held := n.Flights(); runs != 0 || held != 0 || n.RunReaders() != 0 {
-					t.Errorf("%s has %d runs with %d bytes", name, runs, held)
+				if fetches, held := n.Flights(); fetches != 0 || held != 0 || n.ChunkFetchReaders() != 0 {
+					t.Errorf("%s has %d chunk fetches with %d bytes", name, fetches, held)
 				}
 			}
 			if s3.open != 0 || s3.sent > (25+4*8)*mib {

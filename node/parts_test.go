@@ -17,12 +17,12 @@ import (
 // directPeers are the nodes of a synctest bubble.
 type directPeers map[string]*testNode
 
-func (p directPeers) Open(ctx context.Context, name string, ask *object.ReadRequest) (*object.Result, error) {
-	a, err := p[name].OpenLocal(ctx, ask)
+func (p directPeers) Open(ctx context.Context, name string, req *object.ReadRequest) (*object.Result, error) {
+	res, err := p[name].OpenLocal(ctx, req)
 	if err == nil {
-		a.OwnerSource = a.Source
+		res.OwnerSource = res.Source
 	}
-	return a, err
+	return res, err
 }
 
 // readInParts reads an object in parts of 8 MiB, 16 at a time, and returns how long that took on

@@ -18,10 +18,10 @@ const (
 	maxPassedOver = 1024
 )
 
-// passedOver remembers which nodes did not answer lately, so that their successors served
-// their keys. The successors have stored these objects, but a node does not learn from the
-// ring that it was passed over. So each node that passed it over tells it with the next ask,
-// and the node then asks its successors before S3. Safe for concurrent use.
+// passedOver remembers which nodes did not answer lately, so that their successors served their keys. The
+// successors have stored these objects, but a node does not learn from the ring that it was passed over. So
+// each node that passed it over tells it with the next request, and the node then asks its successors before
+// S3. Safe for concurrent use.
 type passedOver struct {
 	now func() time.Time
 
@@ -51,16 +51,16 @@ func (p *passedOver) add(node string) {
 	p.nodes.Add(node, p.now())
 }
 
-// mark returns the ask with PassedOver set if the node was passed over lately. Every ask tells
-// it, because one may be lost, or the node may restart.
-func (p *passedOver) mark(node string, ask *object.ReadRequest) *object.ReadRequest {
+// flag returns the request with PassedOver set if the node was passed over lately. Every request carries the
+// flag, because one may be lost, or the node may restart.
+func (p *passedOver) flag(node string, req *object.ReadRequest) *object.ReadRequest {
 	p.mu.Lock()
 	at, ok := p.nodes.Get(node)
 	p.mu.Unlock()
 	if !ok || p.now().Sub(at.(time.Time)) >= passedOverFor {
-		return ask
+		return req
 	}
-	marked := *ask
+	marked := *req
 	marked.PassedOver = true
 	return &marked
 }

@@ -29,13 +29,13 @@ func (c *testCluster) ownersOf(key string) (owner, successor, last *testNode) {
 	return c.nodes[owners[0]], c.nodes[owners[1]], c.nodes[owners[2]]
 }
 
-// disconnect stops all asks between two nodes.
+// disconnect stops all requests between two nodes.
 func (c *testCluster) disconnect(a, b *testNode) {
 	a.peers.breakOff(b.name(c), 0)
 	b.peers.breakOff(a.name(c), 0)
 }
 
-// reconnect allows all asks again.
+// reconnect allows all requests again.
 func (c *testCluster) reconnect() {
 	for _, n := range c.nodes {
 		n.peers.mend()
@@ -71,7 +71,9 @@ func (c *testCluster) expectNoRequests(what string) {
 // While an owner cannot be reached, its successor fetches an object. Afterwards the owner reads it
 // from the successor, and stores it.
 func TestOwnerReadsFromSuccessor(t *testing.T) {
-	for name, size := range map[string]int64{"empty": 0, "small": 1000, "hot and cold": 300 << 10, "chunks": 3*mib + 5, "extents": 130 * mib} {
+	for name, size := range map[string]int64{
+		"empty": 0, "small": 1000, "hot and cold": 300 << 10, "chunks": 3*mib + 5, "extents": 130 * mib,
+	} {
 		t.Run(name, func(t *testing.T) {
 			c := newSettledCluster(t)
 			o := c.put("k", "1", size, s3test.Meta{})
@@ -83,8 +85,8 @@ func TestOwnerReadsFromSuccessor(t *testing.T) {
 			c.s3.Forget()
 			c.reconnect()
 			for range 2 {
-				if a := last.read(t, get("k"), o); a.Outcome != object.Hit {
-					t.Errorf("%v from %v, want a hit", a.Outcome, a.Source)
+				if res := last.read(t, get("k"), o); res.Outcome != object.Hit {
+					t.Errorf("%v from %v, want a hit", res.Outcome, res.Source)
 				}
 				c.settle(t)
 			}

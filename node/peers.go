@@ -12,107 +12,109 @@ import (
 	"rookery/node/flight"
 )
 
-// openAt asks one node, which may be this one, and counts its answer. If this node knows of a purge
-// that covers another node's answer, it asks once more, and names the purge.
-func (n *Node) openAt(ctx context.Context, node string, ask *object.ReadRequest) (*object.Result, error) {
+// openAt sends a request to one node, which may be this one, and counts the result. If a purge that this node
+// has applied covers another node's result, it repeats the request once, with the purge mark.
+func (n *Node) openAt(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
 	switch {
 	case node == n.name:
-		return n.OpenLocal(ctx, ask)
+		return n.OpenLocal(ctx, req)
 	case n.peers == nil:
 		return nil, object.ErrUnreachable
-	case ask.Pin == nil: // a read with a pin has begun, and must not be refused
+	case req.Pin == nil: // a read with a pin has begun, and must not be refused
 		if err := n.gate.Enter(); err != nil {
 			return nil, err
 		}
 		defer n.gate.Leave()
 	}
 	before, asked := n.purges.Note(), n.now()
-	a, err := n.send(ctx, node, ask)
-	if again := n.askAgain(ask, a, before); again != nil {
-		closeBody(a)
-		if a, err = n.send(ctx, node, again); n.askAgain(again, a, before) != nil {
-			closeBody(a)
-			a, err = nil, notApplied(node, again.Floor)
+	res, err := n.send(ctx, node, req)
+	if again := n.repeatRequest(req, res, before); again != nil {
+		closeBody(res)
+		if res, err = n.send(ctx, node, again); n.repeatRequest(again, res, before) != nil {
+			closeBody(res)
+			res, err = nil, notApplied(node, again.Floor)
 		}
 	}
 	if err == nil {
-		a.Info.Note = purge.Lower(a.Info.Note, before)
+		res.Info.Note = purge.Lower(res.Info.Note, before)
 	}
-	if ask.Pin == nil {
-		n.endReplacedCopy(ctx, ask.Key, a, err, asked)
-		n.updateCopies(ask.Key, a, err, asked)
+	if req.Pin == nil {
+		n.endReplacedCopy(ctx, req.Key, res, err, asked)
+		n.updateCopies(req.Key, res, err, asked)
 	}
 	if err != nil {
 		n.count.failedOwner(ctx, err)
 		return nil, err
 	}
-	a.Source = object.SourcePeer
-	n.policy(ask.Key).count.peerAnswer(a)
-	return a, nil
+	res.Source = object.SourcePeer
+	n.policy(req.Key).count.peerResult(res)
+	return res, nil
 }
 
 // notApplied is the error for a node that has not applied a purge.
-func notApplied(node string, floor object.PurgeIndex) error {
-	return fmt.Errorf("%s has not applied purge %d: %w", node, floor.Applied, object.ErrUnreachable)
+func notApplied(node string, mark object.PurgeIndex) error {
+	return fmt.Errorf("%s has not applied purge %d: %w", node, mark.Applied, object.ErrUnreachable)
 }
 
-// askAgain returns the ask to repeat if purges that this node has applied cover another node's
-// answer, and nil if the answer is good or nil. The new ask names the purge, so that the other node
-// applies it first. If the object may have been purged, the new ask makes that node revalidate
-// it with S3. before is this node's note before the first ask.
-func (n *Node) askAgain(ask *object.ReadRequest, a *object.Result, before object.PurgeIndex) *object.ReadRequest {
-	if a == nil || ask.Pin != nil { // an ask with a pin names the purge already
+// repeatRequest returns the request to send again if a purge that this node has applied covers another node's
+// result. It returns nil if res is usable or nil. The new request has the purge mark, so that the other node
+// applies the purge first. If the object is only suspect, the request also makes that node revalidate it with
+// S3. before is this node's purge index from before the first request.
+func (n *Node) repeatRequest(
+	req *object.ReadRequest, res *object.Result, before object.PurgeIndex,
+) *object.ReadRequest {
+	if res == nil || req.Pin != nil { // a request with a pin names the purge already
 		return nil
 	}
-	isCached := a.Outcome == object.Hit || a.Outcome == object.Stale
-	verdict := n.verdictSince(ask.Key, &a.Info, before)
-	if verdict != purge.Dead && (verdict != purge.Suspect || !isCached) {
+	isCached := res.Outcome == object.Hit || res.Outcome == object.Stale
+	status := n.checkPurgesSince(req.Key, &res.Info, before)
+	if status != purge.Dead && (status != purge.Suspect || !isCached) {
 		return nil
 	}
-	next := *ask
-	next.Floor = n.floor(ask.Key, &a.Info)
-	if verdict == purge.Suspect {
-		next.Suspect = a.Info.Version
+	next := *req
+	next.Floor = n.purgeMark(req.Key, &res.Info)
+	if status == purge.Suspect {
+		next.Suspect = res.Info.Version
 	}
 	return &next
 }
 
-// send sends an ask to another node. It does not send it if the node did not apply the same
-// purge a moment ago.
-func (n *Node) send(ctx context.Context, node string, ask *object.ReadRequest) (*object.Result, error) {
+// send sends a request to another node. It fails at once if the request names a purge that the node failed to
+// apply a moment ago.
+func (n *Node) send(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
 	for _, r := range n.spread.rings {
 		n.handOff.watchRing(r)
 	}
-	namesPurge := ask.Floor.Applied > 0
-	if namesPurge && n.lagging.has(node, ask.Floor) {
-		return nil, notApplied(node, ask.Floor)
+	namesPurge := req.Floor.Applied > 0
+	if namesPurge && n.lagging.has(node, req.Floor) {
+		return nil, notApplied(node, req.Floor)
 	}
 	sent := n.now()
-	a, err := n.peers.Open(ctx, node, n.passedOver.mark(node, ask))
+	res, err := n.peers.Open(ctx, node, n.passedOver.flag(node, req))
 	if namesPurge && ctx.Err() == nil && errors.Is(err, object.ErrUnreachable) {
-		n.lagging.add(node, ask.Floor)
+		n.lagging.add(node, req.Floor)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if ask.Pin == nil {
-		n.setValidated(ask.Key, a, sent)
+	if req.Pin == nil {
+		n.setValidated(req.Key, res, sent)
 	}
-	return a, nil
+	return res, nil
 }
 
-// setValidated computes by this node's clock when another node's answer was validated, because
-// the clocks may differ. The time that the answer took counts as its age (RFC 9111 §4.2.3).
-// The age of a stale answer is not known: it may be stale because of a soft purge.
-func (n *Node) setValidated(key object.Key, a *object.Result, sent time.Time) {
-	if a.Outcome != object.Stale && a.Outcome != object.Bypass {
-		a.Info.Validated = sent.Add(a.TTL - n.lifetime(key, &a.Info).Fresh)
+// setValidated computes by this node's clock when another node's result was validated, because the clocks may
+// differ. The time that the request took counts as its age (RFC 9111 §4.2.3). The age of a stale result is
+// not known: it may be stale because of a soft purge.
+func (n *Node) setValidated(key object.Key, res *object.Result, sent time.Time) {
+	if res.Outcome != object.Stale && res.Outcome != object.Bypass {
+		res.Info.Validated = sent.Add(res.TTL - n.lifetime(key, &res.Info).Fresh)
 	}
 }
 
-// isPassedOver reports whether an error of one node is a reason to ask the next: the node did
-// not answer, or does not know the bucket yet. A busy node is not passed over, because the
-// next node would have to fetch from S3 what the busy one has.
+// isPassedOver reports whether an error of one node is a reason to ask the next: the node did not answer, or
+// does not have the bucket yet. A busy node is not passed over, because the next node would have to fetch
+// from S3 what the busy one has.
 func isPassedOver(ctx context.Context, err error) bool {
 	return err != nil && ctx.Err() == nil &&
 		(errors.Is(err, object.ErrUnreachable) || errors.Is(err, object.ErrUnknownBucket))
@@ -121,19 +123,20 @@ func isPassedOver(ctx context.Context, err error) bool {
 // maxBusy is how often a busy node is asked.
 const maxBusy = 5
 
-// retryBusy repeats an ask to a node that is busy, for 0.75 s in all. It is for bodies that
-// have begun, which would otherwise be cut.
-func retryBusy(ctx context.Context, ask func() (*object.Result, error)) (*object.Result, error) {
+// retryBusy repeats a request to a node that is busy, for 0.75 s in all. It is for bodies that have begun,
+// which would otherwise be cut.
+func retryBusy(ctx context.Context, send func() (*object.Result, error)) (*object.Result, error) {
 	for failures := 1; ; failures++ {
-		a, err := ask()
-		if !errors.Is(err, object.ErrBusy) || failures == maxBusy || flight.Pause(ctx, 25*time.Millisecond<<failures) != nil {
-			return a, err
+		res, err := send()
+		if !errors.Is(err, object.ErrBusy) || failures == maxBusy ||
+			flight.Pause(ctx, 25*time.Millisecond<<failures) != nil {
+			return res, err
 		}
 	}
 }
 
-// laggingFor is how long a node that did not apply a purge in time is not asked under that
-// purge again. So one read per second waits for it, not each read.
+// laggingFor is how long a node that failed to apply a purge in time gets no requests that name this purge.
+// So only one read per second waits for it.
 const laggingFor = time.Second
 
 // lagging remembers which nodes have not applied which purge. Safe for concurrent use.
@@ -145,7 +148,7 @@ type lagging struct {
 }
 
 type lag struct {
-	floor object.PurgeIndex // that the node has not applied
+	mark  object.PurgeIndex // not applied by the node
 	until time.Time
 }
 
@@ -153,17 +156,17 @@ func newLagging(now func() time.Time) *lagging {
 	return &lagging{now: now, nodes: make(map[string]lag)}
 }
 
-// add records that a node has not applied the floor.
-func (l *lagging) add(node string, floor object.PurgeIndex) {
+// add records that a node has not applied the purge mark.
+func (l *lagging) add(node string, mark object.PurgeIndex) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.nodes[node] = lag{floor, l.now().Add(laggingFor)}
+	l.nodes[node] = lag{mark, l.now().Add(laggingFor)}
 }
 
-// has reports whether a node had not applied the floor a moment ago.
-func (l *lagging) has(node string, floor object.PurgeIndex) bool {
+// has reports whether a node had not applied the purge mark a moment ago.
+func (l *lagging) has(node string, mark object.PurgeIndex) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e, ok := l.nodes[node]
-	return ok && e.floor.Council == floor.Council && e.floor.Applied <= floor.Applied && l.now().Before(e.until)
+	return ok && e.mark.Council == mark.Council && e.mark.Applied <= mark.Applied && l.now().Before(e.until)
 }

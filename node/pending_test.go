@@ -38,8 +38,8 @@ func TestPendingWriteIsRevalidated(t *testing.T) {
 		c.states[writer].AddPending(append(writeOf("k"), writeOf("new")...))
 		n.read(t, get("k"), replaced)
 		n.read(t, get("new"), created)
-		if a := n.read(t, get("other"), other); a.Outcome != object.Hit {
-			t.Errorf("another object: %v, want a hit", a.Outcome)
+		if res := n.read(t, get("other"), other); res.Outcome != object.Hit {
+			t.Errorf("another object: %v, want a hit", res.Outcome)
 		}
 	}
 }

@@ -21,10 +21,10 @@ const (
 )
 
 // pendingLists are the lists whose entries this node has not all compared with its cache. A thousand
-// comparisons take longer than a list may wait. So they are done in the background, and a read does that
-// of its own key first. Safe for concurrent use.
+// comparisons take longer than a list may wait. So they are done in the background, and each read first
+// compares its own key. Safe for concurrent use.
 type pendingLists struct {
-	mu  sync.Mutex                     // held to replace all
+	mu  sync.Mutex                     // held while all is replaced
 	all atomic.Pointer[[]*pendingList] // nil if there are none
 }
 

@@ -34,14 +34,14 @@ type popular struct {
 // count adds one read of a key and returns the new count.
 func (p *popular) count(h object.Hash) uint32 { return p.add(h, 1) }
 
-// countSmall is count for an object of that length that may be copied to a hot set of hotBytes. The smaller the hot set
-// is, the sooner reads are no longer recent.
+// countSmall is count for an object of length bytes that may be copied to a hot set of hotBytes. The smaller
+// the hot set is, the sooner reads are no longer recent.
 func (p *popular) countSmall(h object.Hash, length, hotBytes int64) uint32 {
 	weight := popularAge * length / max(1, popularHotSets*hotBytes)
 	return p.add(h, uint64(min(max(1, weight), maxPopularWeight)))
 }
 
-// add adds one read of a key, and ages all counts as that many reads do.
+// add adds one read of a key. It brings the next aging closer by weight reads.
 func (p *popular) add(h object.Hash, weight uint64) uint32 {
 	if p.reads.Add(weight)%popularAge < weight {
 		p.age()

@@ -8,8 +8,8 @@ import (
 	"rookery/internal/object"
 )
 
-// Objects of 8 KiB are read at random, and every 100th read is for the same one. The others are worth a copy only if the
-// hot set can keep most of them.
+// Objects of 8 KiB are read at random, and every 100th read is for the same one. The others are worth a copy
+// only if the hot set can keep most of them.
 func TestPopularityDependsOnTheHotSet(t *testing.T) {
 	const objects, reads, length = 40_000, 400_000, 8 << 10
 	for _, c := range []struct {

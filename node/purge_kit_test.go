@@ -98,18 +98,18 @@ func (c *purgedCluster) revokeLeases(names ...string) {
 }
 
 // expectStatus checks that a read fails with a status.
-func (n *testNode) expectStatus(t *testing.T, ask *object.ReadRequest, status int) {
+func (n *testNode) expectStatus(t *testing.T, req *object.ReadRequest, status int) {
 	t.Helper()
-	a, err := n.Open(context.Background(), ask)
+	res, err := n.Open(context.Background(), req)
 	if err == nil {
-		if a.Body != nil {
-			a.Body.Close()
+		if res.Body != nil {
+			res.Body.Close()
 		}
-		t.Fatalf("%s was answered (%v), want %d", ask.Key, a.Outcome, status)
+		t.Fatalf("%s was answered (%v), want %d", req.Key, res.Outcome, status)
 	}
 	var refused *object.OriginError
 	if !errors.As(err, &refused) || refused.Status != status {
-		t.Fatalf("%s: got %v, want %d", ask.Key, err, status)
+		t.Fatalf("%s: got %v, want %d", req.Key, err, status)
 	}
 }
 

@@ -49,13 +49,13 @@ func testStorm(t *testing.T, size int64, m s3test.Meta) {
 	c, storm := newPurgeStorm(t, three, size, m)
 	o := c.object("k", "1", size)
 	storm.Store(true)
-	asks := []*object.ReadRequest{get("k"), head("k")}
+	requests := []*object.ReadRequest{get("k"), head("k")}
 	if size > 0 {
-		asks = append(asks, getRange("k", size/2, size-1))
+		requests = append(requests, getRange("k", size/2, size-1))
 	}
-	for _, ask := range asks {
+	for _, req := range requests {
 		for _, n := range c.nodes {
-			n.read(t, ask, o)
+			n.read(t, req, o)
 		}
 	}
 	if size > 60*mib {
@@ -64,9 +64,9 @@ func testStorm(t *testing.T, size int64, m s3test.Meta) {
 	var readers sync.WaitGroup
 	for i := range 24 {
 		readers.Go(func() {
-			a, err := c.nodes[three[i%3]].Open(context.Background(), asks[i%len(asks)])
-			if err == nil && a.Body != nil {
-				err = check(a, o)
+			res, err := c.nodes[three[i%3]].Open(context.Background(), requests[i%len(requests)])
+			if err == nil && res.Body != nil {
+				err = check(res, o)
 			}
 			if err != nil {
 				t.Error(err)

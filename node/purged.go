@@ -12,13 +12,13 @@ import (
 	"rookery/store"
 )
 
-// floorWait is how long this node waits for a purge that another node has already applied. The
-// council commits a purge in milliseconds.
-const floorWait = 500 * time.Millisecond
+// purgeWait is how long this node waits for a purge that another node has already applied. The council
+// commits a purge in milliseconds.
+const purgeWait = 500 * time.Millisecond
 
-// isLeased reports whether stored objects of the bucket may be served without asking S3. It must
-// be called after the read has arrived and before the floors are read. Then the read misses no
-// purge that was complete before it began.
+// isLeased reports whether stored objects of the bucket may be served without asking S3. It must be called
+// after the read has arrived and before the purge marks are read. Then the read misses no purge that was
+// complete before it began.
 func (n *Node) isLeased(key object.Key) bool { return n.isLeasedAt(n.now(), key) }
 
 // isLeasedAt is isLeased for callers that have read the clock since the read arrived.
@@ -29,10 +29,10 @@ func (n *Node) isLeasedAt(now time.Time, key object.Key) bool {
 // withNoCache returns a client's directives, which may be nil, with no-cache added. It is for
 // objects that were written through this node and are not purged everywhere yet. Their owner may
 // hold a lease, so it must be told to ask S3.
-func withNoCache(wish *object.CacheControl) *object.CacheControl {
+func withNoCache(control *object.CacheControl) *object.CacheControl {
 	strict := object.CacheControl{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
-	if wish != nil {
-		strict = *wish
+	if control != nil {
+		strict = *control
 	}
 	strict.NoCache = true
 	return &strict
@@ -51,19 +51,18 @@ func notRevalidated(err error) error {
 	return &refused
 }
 
-// verdict checks an info against the purges that this node has applied.
-func (n *Node) verdict(key object.Key, info *object.Info) purge.Verdict {
+// checkPurges checks an info against the purges that this node has applied.
+func (n *Node) checkPurges(key object.Key, info *object.Info) purge.Verdict {
 	return n.purges.Judge(key, n.tags(key, info), info.Note)
 }
 
-// verdictSince is verdict for a reader that arrived when this node's note was arrival. An info
-// with the same or a higher note is alive for this reader. Otherwise, while purges keep coming,
-// each of them would make the read start again.
-func (n *Node) verdictSince(key object.Key, info *object.Info, arrival object.PurgeIndex) purge.Verdict {
+// checkPurgesSince is like checkPurges, but ignores purges after the reader arrived. arrival is this node's
+// purge index at that time. Otherwise a steady stream of purges would restart the read again and again.
+func (n *Node) checkPurgesSince(key object.Key, info *object.Info, arrival object.PurgeIndex) purge.Verdict {
 	if info.Note.Council == arrival.Council && info.Note.Applied >= arrival.Applied {
 		return purge.Alive
 	}
-	return n.verdict(key, info)
+	return n.checkPurges(key, info)
 }
 
 // isAlive reports whether no purge covers an object in the hot set. It keeps the result with the
@@ -73,16 +72,16 @@ func (n *Node) isAlive(key object.Key, hot *store.HotObject) bool {
 	if hot.Alive.Load() == known {
 		return true
 	}
-	if n.verdict(key, &hot.Info) != purge.Alive {
+	if n.checkPurges(key, &hot.Info) != purge.Alive {
 		return false
 	}
 	hot.Alive.Store(known)
 	return true
 }
 
-// floor returns the newest purge that this node has applied and that covers the object. Bytes
-// with a lower note are dead. If info is nil, purges by tag are ignored.
-func (n *Node) floor(key object.Key, info *object.Info) object.PurgeIndex {
+// purgeMark returns the mark of the newest purge that this node has applied and that covers the object. Bytes
+// with a lower purge index are dead. If info is nil, purges by tag are ignored.
+func (n *Node) purgeMark(key object.Key, info *object.Info) object.PurgeIndex {
 	if info == nil {
 		return n.purges.Floor(key, nil)
 	}
@@ -98,18 +97,18 @@ func (n *Node) tags(key object.Key, info *object.Info) purge.Tags {
 	return nil
 }
 
-// awaitFloor waits until this node has applied the purge that an ask names.
-func (n *Node) awaitFloor(ctx context.Context, floor object.PurgeIndex) error {
-	if floor.Applied == 0 {
+// awaitPurge waits until this node has applied the purge that a request names.
+func (n *Node) awaitPurge(ctx context.Context, mark object.PurgeIndex) error {
+	if mark.Applied == 0 {
 		return nil
 	}
-	if now := n.purges.Note(); now.Council == floor.Council && now.Applied >= floor.Applied {
+	if now := n.purges.Note(); now.Council == mark.Council && now.Applied >= mark.Applied {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, floorWait)
+	ctx, cancel := context.WithTimeout(ctx, purgeWait)
 	defer cancel()
-	if err := n.purges.Await(ctx, floor); err != nil {
-		return fmt.Errorf("wait for purge %d: %w: %w", floor.Applied, err, object.ErrUnreachable)
+	if err := n.purges.Await(ctx, mark); err != nil {
+		return fmt.Errorf("wait for purge %d: %w: %w", mark.Applied, err, object.ErrUnreachable)
 	}
 	return nil
 }

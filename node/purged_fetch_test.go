@@ -26,7 +26,7 @@ var etags = map[string][2]string{"strong": {`"1"`, `"2"`}, "the same": {`"1"`, `
 // A purge arrives while S3 is asked. Readers that arrive after the purge do not use the answer,
 // and it is not stored. Readers from before the purge get it.
 func TestPurgeDuringFetch(t *testing.T) {
-	for what, ask := range map[string]*object.ReadRequest{"info": head("k"), "whole": get("k"), "part": getRange("k", 10, mib+10)} {
+	for what, req := range map[string]*object.ReadRequest{"info": head("k"), "whole": get("k"), "part": getRange("k", 10, mib+10)} {
 		for scope, s := range coveringScopes {
 			for kind, etag := range etags {
 				for _, size := range []int64{100_000, 2*mib + 5} {
@@ -38,7 +38,7 @@ func TestPurgeDuringFetch(t *testing.T) {
 							continue // these are always fetched whole
 						}
 						name := fmt.Sprintf("%s/%s/%s/%d/the old first %v", what, scope, kind, size, oldFirst)
-						t.Run(name, func(t *testing.T) { testPurgeDuringFetch(t, ask, s, etag, size, oldFirst, false) })
+						t.Run(name, func(t *testing.T) { testPurgeDuringFetch(t, req, s, etag, size, oldFirst, false) })
 					}
 				}
 			}
@@ -46,20 +46,20 @@ func TestPurgeDuringFetch(t *testing.T) {
 	}
 }
 
-// The same if the purge's floor has been trimmed.
+// The same if the purge's mark has been trimmed.
 func TestTrimmedPurgeDuringFetch(t *testing.T) {
 	for scope, s := range coveringScopes {
-		for what, ask := range map[string]*object.ReadRequest{"info": head("k"), "whole": get("k")} {
+		for what, req := range map[string]*object.ReadRequest{"info": head("k"), "whole": get("k")} {
 			for _, kind := range []string{"strong", "weak"} {
-				if s.Kind != purge.Bucket && s.Kind != purge.All { // their floors are never trimmed
-					t.Run(what+"/"+scope+"/"+kind, func(t *testing.T) { testPurgeDuringFetch(t, ask, s, etags[kind], 100_000, true, true) })
+				if s.Kind != purge.Bucket && s.Kind != purge.All { // their purge marks are never trimmed
+					t.Run(what+"/"+scope+"/"+kind, func(t *testing.T) { testPurgeDuringFetch(t, req, s, etags[kind], 100_000, true, true) })
 				}
 			}
 		}
 	}
 }
 
-func testPurgeDuringFetch(t *testing.T, ask *object.ReadRequest, scope purge.Scope, etag [2]string, size int64, oldFirst, trimmed bool) {
+func testPurgeDuringFetch(t *testing.T, req *object.ReadRequest, scope purge.Scope, etag [2]string, size int64, oldFirst, trimmed bool) {
 	n, s3, state := newHeldNode(t)
 	old := heldObject{pattern.Object{Bucket: bucket, Key: "k", Version: "1", Size: size}, etag[0], "red"}
 	now := heldObject{pattern.Object{Bucket: bucket, Key: "k", Version: "2", Size: size}, etag[1], "red"}
@@ -69,9 +69,9 @@ func testPurgeDuringFetch(t *testing.T, ask *object.ReadRequest, scope purge.Sco
 	if etag[0] == etag[1] && object.StrongETag(etag[0]) {
 		before.Version = "" // the reader before the purge may get either version
 	}
-	first := n.background(ask, before)
+	first := n.background(req, before)
 	answerOld := s3.nextRequest(t)
-	if ask.Range.Kind == object.FromTo { // a HEAD, and then the part
+	if req.Range.Kind == object.FromTo { // a HEAD, and then the part
 		answerOld()
 		answerOld = s3.nextRequest(t)
 	}
@@ -81,12 +81,13 @@ func testPurgeDuringFetch(t *testing.T, ask *object.ReadRequest, scope purge.Sco
 		number := state.Note().Applied
 		state.Trim(number+1, bucket, number)
 	}
-	second := n.background(ask, now.Object)
+	second := n.background(req, now.Object)
 	var later []func()
-	if scope.Kind != purge.Tag || trimmed || ask.Range.Kind == object.FromTo { // otherwise the tags are not known yet, and the reader waits for the first answer
+	// In the other cases the tags are not known yet, and the reader waits for the first answer.
+	if scope.Kind != purge.Tag || trimmed || req.Range.Kind == object.FromTo {
 		later = append(later, s3.nextRequest(t))
 	} else {
-		eventually(t, "the second reader waits for the first one's answer", func() bool { return n.CallReaders(ask.Key) == 2 })
+		eventually(t, "the second reader waits for the first one's answer", func() bool { return n.InfoFetchReaders(req.Key) == 2 })
 	}
 	s3.hold(false)
 	if oldFirst || len(later) == 0 {
@@ -101,11 +102,11 @@ func testPurgeDuringFetch(t *testing.T, ask *object.ReadRequest, scope purge.Sco
 		answerOld()
 		first.end(t, "the reader before the purge")
 	}
-	n.AwaitCalls()
+	n.AwaitInfoFetches()
 	n.awaitFlights(t)
 	s3.requests()
-	n.read(t, ask, now.Object)
-	if asked := s3.requests(); len(asked) != 0 && ask.Range.Kind != object.FromTo {
+	n.read(t, req, now.Object)
+	if asked := s3.requests(); len(asked) != 0 && req.Range.Kind != object.FromTo {
 		t.Errorf("S3 was asked again for what the second reader got: %v", asked)
 	}
 	n.read(t, get("k"), now.Object)
@@ -129,7 +130,7 @@ func TestPurgeDuringAbsence(t *testing.T) {
 		t.Error("the reader before the purge got an object that did not exist when S3 was asked")
 	}
 	s3.hold(false)
-	n.AwaitCalls()
+	n.AwaitInfoFetches()
 	s3.requests()
 	n.read(t, get("k"), now.Object)
 	if asked := s3.requests(); len(asked) != 0 {
@@ -137,8 +138,7 @@ func TestPurgeDuringAbsence(t *testing.T) {
 	}
 }
 
-// A 404 from before a purge is not passed on to the next call if a reader from after the purge
-// waits there.
+// A 404 from before a purge is not passed on to the next info fetch if a reader from after the purge waits there.
 func TestPurgeDuringAbsenceWithWaitingReaders(t *testing.T) {
 	n, s3, state := newHeldNode(t)
 	s3.put(heldObject{testObject("k", "1", 1000), `"1"`, ""})
@@ -161,12 +161,12 @@ func TestPurgeDuringAbsenceWithWaitingReaders(t *testing.T) {
 		}
 		waiting <- err
 	}()
-	eventually(t, "a second reader waits for the next call", func() bool { return n.AllCallReaders(get("k").Key) == 2 })
+	eventually(t, "a second reader waits for the next info fetch", func() bool { return n.AllInfoFetchReaders(get("k").Key) == 2 })
 	now := heldObject{testObject("k", "2", 1000), `"2"`, ""}
 	s3.put(now)
 	applyPurge(state, false, objectScope("k"))
 	after := n.background(get("k"), now.Object)
-	eventually(t, "a third reader waits with it", func() bool { return n.AllCallReaders(get("k").Key) == 3 })
+	eventually(t, "a third reader waits with it", func() bool { return n.AllInfoFetchReaders(get("k").Key) == 3 })
 	s3.hold(false)
 	let()
 	after.end(t, "the reader after the purge")
@@ -198,22 +198,23 @@ func TestOtherPurgeDuringFetch(t *testing.T) {
 // An answer from before a purge is not stored, even if there are no other readers meanwhile. That
 // includes 404s.
 func TestPurgedFetchIsNotStored(t *testing.T) {
-	for what, ask := range map[string]*object.ReadRequest{"info": head("k"), "whole": get("k")} {
+	for what, req := range map[string]*object.ReadRequest{"info": head("k"), "whole": get("k")} {
 		for scope, s := range coveringScopes {
 			for kind, etag := range etags {
 				t.Run(what+"/"+scope+"/"+kind, func(t *testing.T) {
 					n, s3, state := newHeldNode(t)
-					old, now := heldObject{testObject("k", "1", 1000), etag[0], "red"}, heldObject{testObject("k", "2", 1000), etag[1], "red"}
+					old := heldObject{testObject("k", "1", 1000), etag[0], "red"}
+					now := heldObject{testObject("k", "2", 1000), etag[1], "red"}
 					s3.put(old)
 					s3.hold(true)
-					first := n.background(ask, old.Object)
+					first := n.background(req, old.Object)
 					let := s3.nextRequest(t)
 					s3.put(now)
 					applyPurge(state, false, s)
 					s3.hold(false)
 					let()
 					first.end(t, "the reader before the purge")
-					n.AwaitCalls()
+					n.AwaitInfoFetches()
 					n.awaitFlights(t)
 					s3.requests()
 					n.read(t, get("k"), now.Object)
@@ -240,11 +241,11 @@ func TestPurgedFetchIsNotStored(t *testing.T) {
 	if err := <-none; err == nil {
 		t.Error("got an object that did not exist when S3 was asked")
 	}
-	n.AwaitCalls()
+	n.AwaitInfoFetches()
 	n.read(t, get("k"), now.Object)
 }
 
-// A request to S3 may take so long that the floors from its time are trimmed, or that the node has
+// A request to S3 may take so long that the purge marks from its time are trimmed, or that the node has
 // joined another council. Later readers start a new request.
 func TestCallFromBeforeTrimIsNotJoined(t *testing.T) {
 	first, second := [16]byte{1}, [16]byte{2}
@@ -252,7 +253,7 @@ func TestCallFromBeforeTrimIsNotJoined(t *testing.T) {
 		name string
 		pass func(*purge.State)
 	}{
-		{"the floor is forgotten", func(s *purge.State) {
+		{"the purge mark is forgotten", func(s *purge.State) {
 			s.Apply(6, &purge.Order{ID: "p", Scopes: []purge.Scope{{Kind: purge.Object, Bucket: bucket, Name: "k"}}})
 			s.Trim(7, bucket, 6)
 		}},
@@ -289,7 +290,7 @@ func TestCallFromBeforeTrimIsNotJoined(t *testing.T) {
 			c.pass(state)
 			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 			defer cancel()
-			a, err := n.Open(ctx, get("k")) // a reader that joined the call would wait
+			a, err := n.Open(ctx, get("k")) // a reader that joined the info fetch would wait
 			close(answer)
 			<-done
 			if err != nil {

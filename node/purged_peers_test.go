@@ -28,9 +28,8 @@ func (c *purgedCluster) readEverywhere(t *testing.T, key, version string, size i
 	}
 }
 
-// An owner that has not applied a purge answers with the purged object. The asking node repeats
-// the ask with the purge's number, and then passes the owner over. Its client never gets the
-// purged object.
+// An owner that has not applied a purge answers with the purged object. The asking node repeats the request
+// with the purge's number, and then passes the owner over. Its client never gets the purged object.
 func TestOwnerThatMissedPurge(t *testing.T) {
 	for scope, size := range map[string]int64{"object": 1000, "tag": 2 * mib, "all": 1000} {
 		t.Run(scope, func(t *testing.T) {
@@ -40,8 +39,8 @@ func TestOwnerThatMissedPurge(t *testing.T) {
 			owner, others := c.owner("k")
 			now := c.put("k", "2", size, withTags("red"))
 			c.s3.Forget()
-			asker := others[0].name(c.testCluster)
-			c.order(false, []purge.Scope{s}, asker)
+			sender := others[0].name(c.testCluster)
+			c.order(false, []purge.Scope{s}, sender)
 			others[0].read(t, get("k"), now)
 			c.settle(t)
 			if heads, gets := c.s3.Count("HEAD", "", ""), c.s3.Count("GET", "", ""); heads != 0 || gets != 1 {
@@ -53,15 +52,15 @@ func TestOwnerThatMissedPurge(t *testing.T) {
 	}
 }
 
-// watchedPeers calls asked before each ask.
+// watchedPeers calls asked before each request.
 type watchedPeers struct {
 	node.Peers
-	asked func(ask *object.ReadRequest)
+	asked func(req *object.ReadRequest)
 }
 
-func (p *watchedPeers) Open(ctx context.Context, name string, ask *object.ReadRequest) (*object.Result, error) {
-	p.asked(ask)
-	return p.Peers.Open(ctx, name, ask)
+func (p *watchedPeers) Open(ctx context.Context, name string, req *object.ReadRequest) (*object.Result, error) {
+	p.asked(req)
+	return p.Peers.Open(ctx, name, req)
 }
 
 // If the owner applies the purge while the other node waits, it answers. No other node is asked,
@@ -70,18 +69,18 @@ func TestOwnerAppliesPurgeInTime(t *testing.T) {
 	for scope, s := range coveringScopes {
 		t.Run(scope, func(t *testing.T) {
 			var mu sync.Mutex
-			var floors []uint64
+			var marks []uint64
 			var c *purgedCluster
 			var owner string
 			c = newPurged(t, three, func(kit *testCluster) {
 				kit.adjustNode = func(o *node.Options) {
-					o.Peers = &watchedPeers{o.Peers, func(ask *object.ReadRequest) {
+					o.Peers = &watchedPeers{o.Peers, func(req *object.ReadRequest) {
 						mu.Lock()
 						defer mu.Unlock()
-						floors = append(floors, ask.Floor.Applied)
-						if ask.Floor.Applied == c.number && c.number > 100 {
+						marks = append(marks, req.Floor.Applied)
+						if req.Floor.Applied == c.number && c.number > 100 {
 							time.AfterFunc(time.Millisecond, func() {
-								c.states[owner].Apply(ask.Floor.Applied, &purge.Order{ID: "late", Scopes: []purge.Scope{s}})
+								c.states[owner].Apply(req.Floor.Applied, &purge.Order{ID: "late", Scopes: []purge.Scope{s}})
 							})
 						}
 					}}
@@ -94,17 +93,17 @@ func TestOwnerAppliesPurgeInTime(t *testing.T) {
 			c.s3.Forget()
 			c.order(false, []purge.Scope{s}, others[0].name(c.testCluster))
 			mu.Lock()
-			floors = nil
+			marks = nil
 			mu.Unlock()
-			if a := others[0].read(t, get("k"), now); a.Source != object.SourcePeer {
-				t.Errorf("the source is %v, want the owner", a.Source)
+			if res := others[0].read(t, get("k"), now); res.Source != object.SourcePeer {
+				t.Errorf("the source is %v, want the owner", res.Source)
 			}
 			c.settle(t)
 			c.expectRequests("k", 0, 1)
 			mu.Lock()
 			defer mu.Unlock()
-			if len(floors) != 2 || floors[0] != 0 || floors[1] != c.number {
-				t.Errorf("the owner was asked under the floors %v, want none and then %d", floors, c.number)
+			if len(marks) != 2 || marks[0] != 0 || marks[1] != c.number {
+				t.Errorf("the owner was asked under the purge marks %v, want none and then %d", marks, c.number)
 			}
 		})
 	}
@@ -113,8 +112,8 @@ func TestOwnerAppliesPurgeInTime(t *testing.T) {
 // localPeers are the nodes of one process, by name.
 type localPeers map[string]*testNode
 
-func (p localPeers) Open(ctx context.Context, name string, ask *object.ReadRequest) (*object.Result, error) {
-	return p[name].OpenLocal(ctx, ask)
+func (p localPeers) Open(ctx context.Context, name string, req *object.ReadRequest) (*object.Result, error) {
+	return p[name].OpenLocal(ctx, req)
 }
 
 // An owner that does not apply the purge is waited for 500 ms, and then passed over.
@@ -130,13 +129,13 @@ func TestLaggingOwnerIsPassedOver(t *testing.T) {
 			})
 		}
 		owner := nodes.Load().Owners(object.Key{Bucket: bucket, Name: "k"}, 0)[0]
-		asker := map[string]string{"a": "b", "b": "a"}[owner]
+		sender := map[string]string{"a": "b", "b": "a"}[owner]
 		s3.put(heldObject{testObject("k", "1", 2*mib), `"1"`, ""})
 		peers[owner].read(t, get("k"), testObject("k", "1", 2*mib))
 		s3.put(heldObject{testObject("k", "2", 2*mib), `"2"`, ""})
-		applyPurge(states[asker], false, objectScope("k"))
+		applyPurge(states[sender], false, objectScope("k"))
 		start := time.Now()
-		peers[asker].read(t, get("k"), testObject("k", "2", 2*mib))
+		peers[sender].read(t, get("k"), testObject("k", "2", 2*mib))
 		if took := time.Since(start); took != 500*time.Millisecond {
 			t.Errorf("it took %v, want 500 ms", took)
 		}
@@ -146,7 +145,7 @@ func TestLaggingOwnerIsPassedOver(t *testing.T) {
 				time.Sleep(time.Second)
 			}
 			start = time.Now()
-			peers[asker].read(t, getRange("k", 5, 99), testObject("k", "2", 2*mib))
+			peers[sender].read(t, getRange("k", 5, 99), testObject("k", "2", 2*mib))
 			if took := time.Since(start); took != want {
 				t.Errorf("read %d after it took %v, want %v", i+1, took, want)
 			}
@@ -154,9 +153,9 @@ func TestLaggingOwnerIsPassedOver(t *testing.T) {
 		time.Sleep(time.Second)
 		applyPurge(states[owner], false, objectScope("k"))
 		s3.requests()
-		peers[asker].read(t, get("k"), testObject("k", "2", 2*mib))
-		if a := peers[asker].read(t, get("k"), testObject("k", "2", 2*mib)); a.Source != object.SourcePeer {
-			t.Errorf("from %v, want the owner, which has applied the purge", a.Source)
+		peers[sender].read(t, get("k"), testObject("k", "2", 2*mib))
+		if res := peers[sender].read(t, get("k"), testObject("k", "2", 2*mib)); res.Source != object.SourcePeer {
+			t.Errorf("from %v, want the owner, which has applied the purge", res.Source)
 		}
 	})
 }
@@ -168,8 +167,8 @@ func TestPurgeCoversHotCopies(t *testing.T) {
 			c := newPurged(t, three)
 			c.readEverywhere(t, "k", "1", 1000, withTags("red"))
 			_, others := c.owner("k")
-			if a := others[0].read(t, get("k"), c.object("k", "1", 1000)); a.Source != object.SourceHot {
-				t.Fatalf("the source is %v, want a copy", a.Source)
+			if res := others[0].read(t, get("k"), c.object("k", "1", 1000)); res.Source != object.SourceHot {
+				t.Fatalf("the source is %v, want a copy", res.Source)
 			}
 			now := c.put("k", "2", 1000, withTags("red"))
 			c.purge(s)
@@ -191,12 +190,12 @@ func TestPurgeDoesNotCutBodies(t *testing.T) {
 	o := c.put(key, "1", 70*mib, s3test.Meta{})
 	far.read(t, get(key), o)
 	c.settle(t)
-	a, err := far.Open(context.Background(), get(key))
+	res, err := far.Open(context.Background(), get(key))
 	if err != nil {
 		t.Fatal(err)
 	}
 	first := make([]byte, mib)
-	if _, err := io.ReadFull(a.Body, first); err != nil {
+	if _, err := io.ReadFull(res.Body, first); err != nil {
 		t.Fatal(err)
 	}
 	c.s3.Forget()
@@ -204,15 +203,15 @@ func TestPurgeDoesNotCutBodies(t *testing.T) {
 	if err := o.Check(first, 0); err != nil {
 		t.Error(err)
 	}
-	a.Offset, a.Length = mib, 69*mib
-	if err := check(a, o); err != nil {
+	res.Offset, res.Length = mib, 69*mib
+	if err := check(res, o); err != nil {
 		t.Error(err)
 	}
 	c.settle(t)
 	c.expectRequests(key, 0, 1)
 }
 
-// A former owner's objects are checked against the new owner's floors.
+// A former owner's objects are checked against the new owner's purge marks.
 func TestPurgeCoversFormerOwnersObjects(t *testing.T) {
 	for scope, s := range coveringScopes {
 		for kind, etag := range map[string]string{"another version": "", "the same ETag": `"x"`} {

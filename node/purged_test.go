@@ -76,11 +76,11 @@ func TestPurgeCoversAllVersions(t *testing.T) {
 	c := newPurged(t, three)
 	old := c.put("k", "1", 1000, s3test.Meta{VersionID: "v1"})
 	now := c.put("k", "2", 1000, s3test.Meta{VersionID: "v2"})
-	ask := get("k")
-	ask.Key.Version = "v1"
+	req := get("k")
+	req.Key.Version = "v1"
 	read := func() {
 		for _, n := range c.nodes {
-			n.read(t, ask, old)
+			n.read(t, req, old)
 			n.read(t, get("k"), now)
 			c.settle(t)
 		}
@@ -109,9 +109,9 @@ func TestSoftPurgeServesStale(t *testing.T) {
 		gate := c.s3.Hold(bucket, "k", s3test.BeforeHeaders)
 		for range 3 {
 			for _, n := range c.nodes {
-				a := n.read(t, get("k"), old)
-				if a.Outcome != object.Stale || a.TTL >= 0 {
-					t.Errorf("%v, fresh for %v, want STALE and not fresh", a.Outcome, a.TTL)
+				res := n.read(t, get("k"), old)
+				if res.Outcome != object.Stale || res.TTL >= 0 {
+					t.Errorf("%v, fresh for %v, want STALE and not fresh", res.Outcome, res.TTL)
 				}
 			}
 		}
@@ -124,9 +124,9 @@ func TestSoftPurgeServesStale(t *testing.T) {
 		}
 		for range 2 {
 			for _, n := range c.nodes {
-				a := n.read(t, get("k"), now)
-				if a.Outcome != object.Hit || a.TTL <= 0 {
-					t.Errorf("%v, fresh for %v, want a hit", a.Outcome, a.TTL)
+				res := n.read(t, get("k"), now)
+				if res.Outcome != object.Hit || res.TTL <= 0 {
+					t.Errorf("%v, fresh for %v, want a hit", res.Outcome, res.TTL)
 				}
 			}
 		}
@@ -156,8 +156,8 @@ func TestSoftPurgeOfUnchangedObject(t *testing.T) {
 		}
 	}
 	for _, n := range c.nodes {
-		if a := n.read(t, get("k"), o); a.Source != object.SourceHot {
-			t.Errorf("the source is %v, want memory", a.Source)
+		if res := n.read(t, get("k"), o); res.Source != object.SourceHot {
+			t.Errorf("the source is %v, want memory", res.Source)
 		}
 	}
 	c.expectRequests("k", 0, 1)
@@ -171,14 +171,14 @@ func TestSoftPurgeKeepsStaleLimits(t *testing.T) {
 	n.read(t, get("k"), o)
 	c.settle(t)
 	c.soft(everything)
-	if a := n.read(t, get("k"), o); a.Outcome != object.Revalidated {
-		t.Errorf("%v, want REVALIDATED", a.Outcome)
+	if res := n.read(t, get("k"), o); res.Outcome != object.Revalidated {
+		t.Errorf("%v, want REVALIDATED", res.Outcome)
 	}
 	c.expectRequests("k", 0, 2)
 	c.soft(everything)
 	c.s3.Everything(&s3test.Step{Status: 500, Code: "InternalError"})
-	if a := n.read(t, get("k"), o); a.Outcome != object.Stale {
-		t.Errorf("%v, want STALE: S3 fails", a.Outcome)
+	if res := n.read(t, get("k"), o); res.Outcome != object.Stale {
+		t.Errorf("%v, want STALE: S3 fails", res.Outcome)
 	}
 	c.clock.pass(26 * time.Hour)
 	n.expectStatus(t, get("k"), 500)
@@ -188,7 +188,8 @@ func TestSoftPurgeKeepsStaleLimits(t *testing.T) {
 func TestPurgeCoversAbsences(t *testing.T) {
 	for _, status := range []int{404, 403} {
 		for name, scope := range map[string]purge.Scope{
-			"object": objectScope("k"), "prefix": {Kind: purge.Prefix, Bucket: bucket, Name: "k"}, "bucket": {Kind: purge.Bucket, Bucket: bucket}, "all": everything,
+			"object": objectScope("k"), "prefix": {Kind: purge.Prefix, Bucket: bucket, Name: "k"},
+			"bucket": {Kind: purge.Bucket, Bucket: bucket}, "all": everything,
 		} {
 			for _, soft := range []bool{false, true} {
 				t.Run(name, func(t *testing.T) {
@@ -266,7 +267,7 @@ func TestHardPurgeDuringBackgroundFetch(t *testing.T) {
 		s3.hold(false)
 		n.read(t, get("k"), versions[2].Object)
 		let()
-		n.AwaitCalls()
+		n.AwaitInfoFetches()
 		n.awaitFlights(t)
 		s3.requests()
 		n.read(t, get("k"), versions[2].Object)
@@ -296,10 +297,10 @@ func TestHardPurgeDuringRevalidation(t *testing.T) {
 	applyPurge(state, false, objectScope("k"))
 	s3.hold(false)
 	let()
-	n.AwaitCalls()
-	// The chunks have their own notes, so the test reads the info first.
-	if a := n.read(t, head("k"), now.Object); a.Info.Get(versionHeader) != "2" {
-		t.Errorf("version %s", a.Info.Get(versionHeader))
+	n.AwaitInfoFetches()
+	// The chunks have their own purge indexes, so the test reads the info first.
+	if res := n.read(t, head("k"), now.Object); res.Info.Get(versionHeader) != "2" {
+		t.Errorf("version %s", res.Info.Get(versionHeader))
 	}
 	n.read(t, get("k"), now.Object)
 }
@@ -318,8 +319,8 @@ func TestPurgedObjectIsNotRevalidated(t *testing.T) {
 			c.revokeLeases(three...)
 		}
 		for _, n := range c.nodes {
-			if a := n.read(t, get("k"), o); a.Info.Get(versionHeader) != "2" {
-				t.Errorf("leased %t: got the header from before the purge: %s", leased, a.Info.Get(versionHeader))
+			if res := n.read(t, get("k"), o); res.Info.Get(versionHeader) != "2" {
+				t.Errorf("leased %t: got the header from before the purge: %s", leased, res.Info.Get(versionHeader))
 			}
 			c.settle(t)
 		}
@@ -334,8 +335,8 @@ func TestPurgedObjectIsNotServedStale(t *testing.T) {
 	c.s3.Everything(&s3test.Step{Status: 500, Code: "InternalError"})
 	c.purge(tagScope("red"))
 	for _, n := range c.nodes {
-		for _, ask := range []*object.ReadRequest{get("small"), head("small"), get("large"), getRange("large", 5, 9)} {
-			n.expectStatus(t, ask, 500)
+		for _, req := range []*object.ReadRequest{get("small"), head("small"), get("large"), getRange("large", 5, 9)} {
+			n.expectStatus(t, req, 500)
 		}
 	}
 }

@@ -6,18 +6,17 @@ import (
 	"rookery/internal/object"
 )
 
-// Query returns a document from S3: a list of names, or data about one object. Clients that send the
-// same query at the same time share the answer. If the bucket allows it, lists are cached, and their
-// owner fetches them for all nodes. A cached list is only used under a lease, and until a purge
-// covers a name with its prefix.
+// Query returns a document from S3: a list of names, or data about one object. Clients that send the same query at
+// the same time share the result. If the bucket allows it, lists are cached, and their owner fetches them for all
+// nodes. A cached list is only used under a lease, and until a purge covers a name with its prefix.
 //
 // The errors are those of Open.
 func (s *Buckets) Query(ctx context.Context, q object.Query, control *object.CacheControl) (*object.Result, error) {
-	a, err := s.ownQuery(ctx, q, control)
+	res, err := s.ownQuery(ctx, q, control)
 	if err == nil {
-		s.configured(q.Key.Bucket).count.document(a)
+		s.configured(q.Key.Bucket).count.document(res)
 	}
-	return a, err
+	return res, err
 }
 
 func (s *Buckets) ownQuery(ctx context.Context, q object.Query, control *object.CacheControl) (*object.Result, error) {

@@ -41,30 +41,30 @@ func listOf(prefix string) object.Query {
 }
 
 // readDocument reads a whole document.
-func (n *testNode) readDocument(ctx context.Context, q object.Query, wish *object.CacheControl) (*object.Result, string, error) {
-	a, err := n.Query(ctx, q, wish)
+func (n *testNode) readDocument(ctx context.Context, q object.Query, control *object.CacheControl) (*object.Result, string, error) {
+	res, err := n.Query(ctx, q, control)
 	if err != nil {
 		return nil, "", err
 	}
-	defer a.Body.Close()
-	text, err := io.ReadAll(a.Body)
-	if int64(len(text)) != a.Length {
-		err = errors.Join(err, fmt.Errorf("%d bytes of %d", len(text), a.Length))
+	defer res.Body.Close()
+	text, err := io.ReadAll(res.Body)
+	if int64(len(text)) != res.Length {
+		err = errors.Join(err, fmt.Errorf("%d bytes of %d", len(text), res.Length))
 	}
-	return a, string(text), err
+	return res, string(text), err
 }
 
 // expectList checks that a list contains a name, and its outcome.
 func (n *testNode) expectList(t *testing.T, q object.Query, name string, outcome object.Outcome) *object.Result {
 	t.Helper()
-	a, text, err := n.readDocument(t.Context(), q, nil)
+	res, text, err := n.readDocument(t.Context(), q, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(text, "<Key>"+name+"</Key>") || a.Outcome != outcome {
-		t.Fatalf("%v: %s, want %s and %v", a.Outcome, text, name, outcome)
+	if !strings.Contains(text, "<Key>"+name+"</Key>") || res.Outcome != outcome {
+		t.Fatalf("%v: %s, want %s and %v", res.Outcome, text, name, outcome)
 	}
-	return a
+	return res
 }
 
 // expectQueries checks how many documents S3 was asked for.
@@ -127,11 +127,11 @@ func TestPurgeDropsCachedLists(t *testing.T) {
 		t.Run(k.name, func(t *testing.T) {
 			c := newPurged(t, []string{"a"}, cacheLists(listLifetime))
 			c.put("k1", "1", 1, s3test.Meta{})
-			if a := c.nodes["a"].expectList(t, listOf("k"), "k1", object.Miss); !a.Stored || a.TTL != listLifetime {
-				t.Errorf("the first: %+v", a)
+			if res := c.nodes["a"].expectList(t, listOf("k"), "k1", object.Miss); !res.Stored || res.TTL != listLifetime {
+				t.Errorf("the first: %+v", res)
 			}
-			if a := c.nodes["a"].expectList(t, listOf("k"), "k1", object.Hit); a.Source != object.SourceHot {
-				t.Errorf("the second: %+v", a)
+			if res := c.nodes["a"].expectList(t, listOf("k"), "k1", object.Hit); res.Source != object.SourceHot {
+				t.Errorf("the second: %+v", res)
 			}
 			c.expectQueries(t, 1)
 			c.s3.Delete(bucket, "k1")
@@ -175,7 +175,7 @@ func TestParallelLists(t *testing.T) {
 	cases := []struct {
 		name      string
 		lifetime  time.Duration
-		wish      *object.CacheControl
+		control   *object.CacheControl
 		meanwhile func(*purgedCluster)
 		lists     int
 	}{
@@ -184,7 +184,10 @@ func TestParallelLists(t *testing.T) {
 		{"cached, without a lease", listLifetime, nil, func(c *purgedCluster) { c.revokeLeases("a") }, 2},
 		{"cached, purged since", listLifetime, nil, func(c *purgedCluster) { c.purge(objectScope("k2")) }, 2},
 		{"cached, another prefix purged", listLifetime, nil, func(c *purgedCluster) { c.purge(objectScope("zzz")) }, 1},
-		{"cached, another bucket purged", listLifetime, nil, func(c *purgedCluster) { c.purge(purge.Scope{Kind: purge.Bucket, Bucket: "other"}) }, 1},
+		{
+			"cached, another bucket purged", listLifetime, nil,
+			func(c *purgedCluster) { c.purge(purge.Scope{Kind: purge.Bucket, Bucket: "other"}) }, 1,
+		},
 		{"cached, sent long ago", listLifetime, nil, func(c *purgedCluster) { c.clock.pass(listLifetime) }, 2},
 		{"cached, no-cache", listLifetime, noCache, nil, 2},
 	}
@@ -195,7 +198,8 @@ func TestParallelLists(t *testing.T) {
 			n, gate := c.nodes["a"], c.s3.Hold(bucket, "", s3test.BeforeHeaders)
 			var wait sync.WaitGroup
 			read := func() {
-				if _, text, err := n.readDocument(t.Context(), listOf("k"), k.wish); err != nil || !strings.Contains(text, "<Key>k1</Key>") {
+				if _, text, err := n.readDocument(t.Context(), listOf("k"), k.control); err != nil ||
+					!strings.Contains(text, "<Key>k1</Key>") {
 					t.Errorf("%v: %s", err, text)
 				}
 			}
@@ -314,8 +318,8 @@ func TestAttributesAndTagsAreNotCached(t *testing.T) {
 	} {
 		c.s3.Forget()
 		for range 2 {
-			a, text, err := c.nodes["a"].readDocument(t.Context(), q, nil)
-			if err != nil || a.Outcome != object.Bypass || !strings.Contains(text, want) {
+			res, text, err := c.nodes["a"].readDocument(t.Context(), q, nil)
+			if err != nil || res.Outcome != object.Bypass || !strings.Contains(text, want) {
 				t.Errorf("%v: %v %s", q.Operation, err, text)
 			}
 		}
@@ -327,7 +331,7 @@ func TestAttributesAndTagsAreNotCached(t *testing.T) {
 func TestReplicaListExpiresEarly(t *testing.T) {
 	c := newCluster(t, []string{"a"}, cacheLists(5*time.Minute), func(c *testCluster) {
 		c.replica, c.retry.MaxAttempts = s3test.Start(t), 1
-		c.care = origin.Protection{Breaker: origin.Breaker{FailureThreshold: 1}}
+		c.protection = origin.Protection{Breaker: origin.Breaker{FailureThreshold: 1}}
 	})
 	for _, s3 := range []*s3test.Server{c.s3, c.replica} {
 		o := c.put("k1", "1", 1, s3test.Meta{})
@@ -348,28 +352,28 @@ func TestReplicaListExpiresEarly(t *testing.T) {
 func TestCacheDirectivesForLists(t *testing.T) {
 	c := newCluster(t, []string{"a"}, cacheLists(listLifetime))
 	c.put("k1", "1", 1, s3test.Meta{})
-	wish := func(change func(*object.CacheControl)) *object.CacheControl {
+	control := func(change func(*object.CacheControl)) *object.CacheControl {
 		w := &object.CacheControl{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
 		change(w)
 		return w
 	}
-	only := wish(func(w *object.CacheControl) { w.OnlyIfCached = true })
+	only := control(func(cc *object.CacheControl) { cc.OnlyIfCached = true })
 	if _, _, err := c.nodes["a"].readDocument(t.Context(), listOf(""), only); !errors.Is(err, object.ErrNotHeld) {
 		t.Errorf("only-if-cached without a cached list: %v", err)
 	}
 	for _, k := range []struct {
-		wish    *object.CacheControl
+		control *object.CacheControl
 		outcome object.Outcome
 	}{
-		{wish(func(w *object.CacheControl) { w.NoStore = true }), object.Miss},
+		{control(func(cc *object.CacheControl) { cc.NoStore = true }), object.Miss},
 		{nil, object.Miss},
 		{only, object.Hit},
-		{wish(func(w *object.CacheControl) { w.NoCache = true }), object.Miss},
-		{wish(func(w *object.CacheControl) { w.MinFresh = listLifetime + 1 }), object.Miss},
-		{wish(func(w *object.CacheControl) { w.MaxStale = time.Hour }), object.Hit},
+		{control(func(cc *object.CacheControl) { cc.NoCache = true }), object.Miss},
+		{control(func(cc *object.CacheControl) { cc.MinFresh = listLifetime + 1 }), object.Miss},
+		{control(func(cc *object.CacheControl) { cc.MaxStale = time.Hour }), object.Hit},
 	} {
-		if a, _, err := c.nodes["a"].readDocument(t.Context(), listOf(""), k.wish); err != nil || a.Outcome != k.outcome {
-			t.Errorf("%+v: %v, %v", k.wish, a, err)
+		if res, _, err := c.nodes["a"].readDocument(t.Context(), listOf(""), k.control); err != nil || res.Outcome != k.outcome {
+			t.Errorf("%+v: %v, %v", k.control, res, err)
 		}
 	}
 	c.expectQueries(t, 4)

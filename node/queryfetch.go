@@ -10,9 +10,9 @@ import (
 	"rookery/node/flight"
 )
 
-// queryFetch is one query to S3 that several clients share. Until it is sent, all clients with the
-// same query join it. Afterwards only those join that accept an older answer. The others share the
-// next queryFetch, which waits for this one.
+// queryFetch is one query to S3 that several clients share. Until it is sent, all clients with the same query
+// join it. Afterwards only clients join that accept an older response. The others share the next queryFetch,
+// which waits for this one.
 type queryFetch struct {
 	bucket   *bucket       // of the first client
 	fetched  chan struct{} // closed when err is set
@@ -21,7 +21,7 @@ type queryFetch struct {
 	document *document     // held until the last client has left
 	err      error
 
-	fetch  *trace.Fetch
+	span   *trace.Fetch
 	ctx    context.Context // ends with the node, or when all clients have left
 	cancel context.CancelFunc
 
@@ -36,7 +36,9 @@ type queryFetch struct {
 
 // fetchDocument returns the answer to a query that is in progress, or to a new one. The caller
 // releases the document.
-func (l *lists) fetchDocument(ctx context.Context, b *bucket, q *object.Query, need queryNeed) (d *document, joined bool, err error) {
+func (l *lists) fetchDocument(
+	ctx context.Context, b *bucket, q *object.Query, need queryNeed,
+) (d *document, joined bool, err error) {
 	if err := l.gate.Enter(); err != nil {
 		return nil, false, err
 	}
@@ -46,7 +48,7 @@ func (l *lists) fetchDocument(ctx context.Context, b *bucket, q *object.Query, n
 		return nil, false, err
 	}
 	defer l.leaveQuery(f, q)
-	wait := f.fetch.Await(ctx, joined)
+	wait := f.span.Await(ctx, joined)
 	defer wait.End()
 	select {
 	case <-f.done:
@@ -60,7 +62,9 @@ func (l *lists) fetchDocument(ctx context.Context, b *bucket, q *object.Query, n
 }
 
 // enterQuery joins the query in progress, or starts a new one.
-func (l *lists) enterQuery(ctx context.Context, b *bucket, q *object.Query, need queryNeed) (f *queryFetch, joined bool, err error) {
+func (l *lists) enterQuery(
+	ctx context.Context, b *bucket, q *object.Query, need queryNeed,
+) (f *queryFetch, joined bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	f = l.fetches[*q]
@@ -75,10 +79,10 @@ func (l *lists) enterQuery(ctx context.Context, b *bucket, q *object.Query, need
 	next := &queryFetch{
 		bucket: b, fetched: make(chan struct{}), done: make(chan struct{}), prev: f, clients: 1, cache: need.cache,
 	}
-	ctx, next.fetch = trace.Share(l.ctx, ctx, "fetch")
+	ctx, next.span = trace.Share(l.ctx, ctx, "fetch")
 	next.ctx, next.cancel = context.WithCancel(ctx)
 	l.fetches[*q] = next
-	l.work.Go(func() { l.answerQuery(next, *q) })
+	l.work.Go(func() { l.resolveQuery(next, *q) })
 	return next, false, nil
 }
 
@@ -111,8 +115,8 @@ func (l *lists) removeQuery(f *queryFetch, q *object.Query) {
 	}
 }
 
-// answerQuery asks S3 and wakes all clients.
-func (l *lists) answerQuery(f *queryFetch, q object.Query) {
+// resolveQuery asks S3 and wakes all clients.
+func (l *lists) resolveQuery(f *queryFetch, q object.Query) {
 	defer f.cancel()
 	d, err := l.queryS3(f, &q)
 	f.err = err
@@ -120,7 +124,7 @@ func (l *lists) answerQuery(f *queryFetch, q object.Query) {
 	if d != nil {
 		l.announceDocument(d, q.Key, f.sent)
 	}
-	f.fetch.End(err)
+	f.span.End(err)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	f.document, f.answered = d, true
@@ -153,9 +157,9 @@ func (l *lists) queryS3(f *queryFetch, q *object.Query) (*document, error) {
 	for failures := 1; ; failures++ {
 		f.bucket.s3.CountRequest()
 		purgeIndex := l.markQuerySent(f)
-		answer, err := f.bucket.Origin.Query(f.ctx, *q)
+		fetched, err := f.bucket.Origin.Query(f.ctx, *q)
 		if err == nil {
-			return l.documents.add(q.Key.Bucket, answer, purgeIndex, reserved)
+			return l.documents.add(q.Key.Bucket, fetched, purgeIndex, reserved)
 		}
 		if f.bucket.s3.Retry(f.ctx, failures, err) != nil {
 			l.documents.free(q.Key.Bucket, reserved)

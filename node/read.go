@@ -20,126 +20,126 @@ const maxRestarts = 2
 //  4. this node, if it is the owner or no other node answers (local.go); it fetches from S3
 //     what is not stored
 //
-// The answer covers the whole Range. Other nodes own the object's further extents, so their
-// bytes are read from there (clusterbody.go).
+// The result covers the whole Range. Other nodes own the object's further extents, so their bytes are read
+// from there (clusterbody.go).
 //
 // Errors are *object.OriginError (S3's own answer), object.ErrUnsatisfiableRange,
 // ErrUnknownBucket, ErrBusy, ErrGone (S3 replaced the object faster than it could be read),
 // ErrBroken, or the context's.
 //
-// Open changes the ask's Key: it sets Place, and may replace the strings by copies.
-func (s *Buckets) Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
-	b := s.configured(ask.Key.Bucket)
+// Open changes the request's Key: it sets the origin ID (Place), and may replace the strings by copies.
+func (s *Buckets) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	b := s.configured(req.Key.Bucket)
 	if b == nil {
 		return nil, object.ErrUnknownBucket
 	}
-	ask.Key.Place = b.Place
+	req.Key.Place = b.Place
 	n := s.node
-	n.comparePending(&ask.Key)
-	if n.purges.IsPending(ask.Key) {
-		revalidating := *ask
-		revalidating.Wish = withNoCache(ask.Wish)
-		ask = &revalidating
+	n.comparePending(&req.Key)
+	if n.purges.IsPending(req.Key) {
+		revalidating := *req
+		revalidating.Wish = withNoCache(req.Wish)
+		req = &revalidating
 	}
-	if a, err := n.openHot(ask); a != nil || err != nil {
-		return a, err
+	if res, err := n.openHot(req); res != nil || err != nil {
+		return res, err
 	}
-	if a := n.openOwnDiskHit(ctx, ask); a != nil {
-		return a, nil
+	if res := n.openOwnDiskHit(ctx, req); res != nil {
+		return res, nil
 	}
-	ask.Key = ask.Key.Clone() // the caches keep it
+	req.Key = req.Key.Clone() // the caches keep it
 	ctx = b.within(ctx)
 	for restarts := 0; ; restarts++ {
 		asked := n.now()
-		a, from, err := n.openCopy(ctx, ask)
-		if a == nil && err == nil {
-			a, from, err = n.openAtOwner(ctx, ask)
+		res, from, err := n.openCopy(ctx, req)
+		if res == nil && err == nil {
+			res, from, err = n.openAtOwner(ctx, req)
 		}
 		if err != nil {
 			return nil, err
 		}
-		err = n.complete(ctx, ask, a, answerer{from, asked})
+		err = n.complete(ctx, req, res, responder{from, asked})
 		if err == nil {
-			return a, nil
+			return res, nil
 		}
 		if !errors.Is(err, object.ErrGone) || restarts == maxRestarts {
 			return nil, err
 		}
-		again := *ask
-		again.Suspect = a.Info.Version
-		ask = &again
+		again := *req
+		again.Suspect = res.Info.Version
+		req = &again
 	}
 }
 
 // Open is Buckets.Open for the buckets in use.
-func (n *Node) Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
-	return n.buckets.Load().Open(ctx, ask)
+func (n *Node) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	return n.buckets.Load().Open(ctx, req)
 }
 
 // openAtOwner asks the key's owner. It asks the successors of owners that do not answer, and
 // this node last. node is the name of the node that answered.
-func (n *Node) openAtOwner(ctx context.Context, ask *object.ReadRequest) (a *object.Result, node string, err error) {
-	var room [maxSteps]step
-	notShared := false // an owner for all zones has answered that the object is not small, or unknown
-	for _, s := range n.spread.steps(room[:0], ask.Key, 0, 0) {
-		own := ask
-		if s.ifShared {
+func (n *Node) openAtOwner(ctx context.Context, req *object.ReadRequest) (res *object.Result, node string, err error) {
+	var room [maxCandidates]candidate
+	notShared := false // an owner for all zones has no small object under this key
+	for _, c := range n.spread.candidates(room[:0], req.Key, 0, 0) {
+		own := req
+		if c.ifShared {
 			if notShared {
 				continue
 			}
-			small := *ask
+			small := *req
 			small.MaxSize = n.spread.sharedSize()
 			own = &small
 		}
-		a, err := n.openAt(ctx, s.node, own)
+		res, err := n.openAt(ctx, c.node, own)
 		switch {
-		case s.ifShared && errors.Is(err, object.ErrNotHeld):
+		case c.ifShared && errors.Is(err, object.ErrNotHeld):
 			notShared = true
-		case refusesOnlyBytes(ask, err): // a node of 0.2.0 answers so while the refusal of a GET is cached
+		case refusesOnlyBytes(req, err): // a node of release 0.2.0 returns its cached refusal of a GET
 		case isPassedOver(ctx, err):
-			n.passedOver.unreachable(s.node)
+			n.passedOver.unreachable(c.node)
 		default:
-			n.spread.learn(ask.Key, a)
-			return a, s.node, err
+			n.spread.learn(req.Key, res)
+			return res, c.node, err
 		}
 	}
-	a, err = n.OpenLocal(ctx, ask)
-	n.spread.learn(ask.Key, a)
-	return a, n.name, err
+	res, err = n.OpenLocal(ctx, req)
+	n.spread.learn(req.Key, res)
+	return res, n.name, err
 }
 
-// answerer says where an answer came from.
-type answerer struct {
+// responder says where a result came from.
+type responder struct {
 	node  string
 	asked time.Time // when that node was asked, or earlier
 }
 
-// complete extends a node's answer to the whole range, and keeps a copy of a popular small
-// object in the hot set. On an error the answer's body is closed.
-func (n *Node) complete(ctx context.Context, ask *object.ReadRequest, a *object.Result, by answerer) error {
-	if ask.HeadOnly || a.Outcome == object.Bypass {
+// complete extends a node's result to the whole range, and keeps a copy of a popular small object in the hot
+// set. On an error the result's body is closed.
+func (n *Node) complete(ctx context.Context, req *object.ReadRequest, res *object.Result, by responder) error {
+	if req.HeadOnly || res.Outcome == object.Bypass {
 		return nil
 	}
-	from, to, err := ask.Range.Resolve(a.Info.Size)
+	from, to, err := req.Range.Resolve(res.Info.Size)
 	if err != nil {
-		closeBody(a)
+		closeBody(res)
 		return err
 	}
-	hasAll := a.Offset == from && a.Length == to-from
-	if from == to || hasAll && by.node == n.name && !(a.Stored && n.mayFetchInParallel(ctx, ask, a, a.Length)) {
+	hasAll := res.Offset == from && res.Length == to-from
+	if from == to || hasAll && by.node == n.name && !(res.Stored && n.mayFetchInParallel(ctx, req, res, res.Length)) {
 		return nil
 	}
-	if hasAll && a.InMemory() && a.Info.Size <= store.HotMax { // no node has to continue it
-		return n.keepHotCopy(ask, a, by.asked)
+	if hasAll && res.InMemory() && res.Info.Size <= store.HotMax { // no node has to continue it
+		return n.keepHotCopy(req, res, by.asked)
 	}
-	if err := n.extend(ctx, ask, a, by, interval{from, to}); err != nil {
+	if err := n.extend(ctx, req, res, by, interval{from, to}); err != nil {
 		return err
 	}
-	return n.keepHotCopy(ask, a, by.asked)
+	return n.keepHotCopy(req, res, by.asked)
 }
 
-func closeBody(a *object.Result) {
-	if a.Body != nil {
-		a.Body.Close()
+func closeBody(res *object.Result) {
+	if res.Body != nil {
+		res.Body.Close()
 	}
 }

@@ -16,16 +16,16 @@ type memoryPeers struct {
 	most int64
 }
 
-func (p memoryPeers) Open(ctx context.Context, name string, ask *object.ReadRequest) (*object.Result, error) {
-	a, err := p.Peers.Open(ctx, name, ask)
-	if err != nil || a.Body == nil {
-		return a, err
+func (p memoryPeers) Open(ctx context.Context, name string, req *object.ReadRequest) (*object.Result, error) {
+	res, err := p.Peers.Open(ctx, name, req)
+	if err != nil || res.Body == nil {
+		return res, err
 	}
-	body := make([]byte, min(a.Length, p.most))
-	_, err = io.ReadFull(a.Body, body)
-	a.Body.Close()
-	a.SetBytes(a.Offset, body)
-	return a, err
+	body := make([]byte, min(res.Length, p.most))
+	_, err = io.ReadFull(res.Body, body)
+	res.Body.Close()
+	res.SetBytes(res.Offset, body)
+	return res, err
 }
 
 // Another node's answer is passed on as it is if it has all bytes. Otherwise the rest is read too.
@@ -38,10 +38,10 @@ func TestAnswersInMemory(t *testing.T) {
 	owner, others := c.owner("k")
 	owner.read(t, get("k"), o)
 	c.settle(t)
-	if a := others[0].read(t, getRange("k", 5, most+4), o); a.Source != object.SourcePeer || !a.InMemory() {
-		t.Errorf("a complete answer from %v has a body of type %T", a.Source, a.Body)
+	if res := others[0].read(t, getRange("k", 5, most+4), o); res.Source != object.SourcePeer || !res.InMemory() {
+		t.Errorf("a complete answer from %v has a body of type %T", res.Source, res.Body)
 	}
-	if a := others[0].read(t, getRange("k", 5, most+5), o); a.Length != most+1 {
-		t.Errorf("%d bytes, want %d", a.Length, most+1)
+	if res := others[0].read(t, getRange("k", 5, most+5), o); res.Length != most+1 {
+		t.Errorf("%d bytes, want %d", res.Length, most+1)
 	}
 }

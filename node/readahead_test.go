@@ -44,7 +44,7 @@ func TestSequentialReadsFetchAhead(t *testing.T) {
 	}
 }
 
-// For reads at random places, and for a first read, nothing is fetched ahead.
+// For reads at random offsets, and for a first read, nothing is fetched ahead.
 func TestOtherReadsDoNotFetchAhead(t *testing.T) {
 	c := newCluster(t, []string{"alone"})
 	o := c.put("k", "1", 60*mib, s3test.Meta{})
@@ -122,15 +122,15 @@ func distantOrigin(o pattern.Object) *fakeOrigin {
 		get: func(_ context.Context, f object.Fetch) (*object.Fetched, error) {
 			time.Sleep(30 * time.Millisecond)
 			answer := fetched(o, infoOf(o, `"x"`), f)
-			answer.Body = io.NopCloser(pacedReader{answer.Body})
+			answer.Body = io.NopCloser(throttledReader{answer.Body})
 			return answer, nil
 		},
 	}
 }
 
-type pacedReader struct{ io.Reader }
+type throttledReader struct{ io.Reader }
 
-func (r pacedReader) Read(p []byte) (int, error) {
+func (r throttledReader) Read(p []byte) (int, error) {
 	n, err := r.Reader.Read(p)
 	time.Sleep(time.Duration(n) * time.Second / 100e6)
 	return n, err

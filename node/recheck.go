@@ -17,7 +17,7 @@ const (
 	maxRechecks = 10_000
 )
 
-// rechecks limits the asks with object.ToRecheck that reach S3. Safe for concurrent use.
+// rechecks limits the requests with object.ToRecheck that reach S3. Safe for concurrent use.
 type rechecks struct {
 	mu   sync.Mutex
 	last *lru.Cache // object.Hash → recheck
@@ -42,14 +42,14 @@ func (r *rechecks) begin(key object.Hash, now time.Time) (done chan struct{}, is
 	return done, true
 }
 
-// recheck answers an ask with object.ToRecheck on the key's owner. If another recheck began a moment
-// ago, it waits for that one, and answers from the cache.
-func (n *Node) recheck(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
-	own := *ask
+// recheck answers a request with object.ToRecheck on the key's owner. If another recheck began a moment ago,
+// it waits for that one, and answers from the cache.
+func (n *Node) recheck(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	own := *req
 	own.Purpose = object.ToRead
-	if done, isNew := n.rechecks.begin(ask.Key.Hash(), n.now()); isNew {
+	if done, isNew := n.rechecks.begin(req.Key.Hash(), n.now()); isNew {
 		defer close(done)
-		own.Wish = withNoCache(ask.Wish)
+		own.Wish = withNoCache(req.Wish)
 	} else {
 		select {
 		case <-done:

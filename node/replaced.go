@@ -13,17 +13,17 @@ import (
 	"rookery/node/flight"
 )
 
-// This file ends a version on all nodes when one node learns that S3 has replaced or deleted it. Other
-// nodes may have copies, and would contradict the answer with the new version.
+// This file ends a version on all nodes when one node learns that S3 has replaced or deleted it. Other nodes
+// may have copies, and would contradict a result with the new version.
 
 const (
-	// replacedWait is how long an answer with the new version waits for the purge of the old one.
+	// replacedWait is how long a result with the new version waits for the purge of the old one.
 	replacedWait = 250 * time.Millisecond
-	// keepWait is how long it waits for the HEAD that keeps the new bytes after that purge.
+	// keepWait limits the wait for the HEAD that confirms the new bytes after that purge.
 	keepWait = time.Second
 )
 
-// replacements are the purges of replaced versions that answers still wait for. Safe for concurrent use.
+// replacements are the purges of replaced versions that reads still wait for. Safe for concurrent use.
 type replacements struct {
 	wait time.Duration // replacedWait
 
@@ -75,19 +75,19 @@ func (r *replacements) await(ctx context.Context, key object.Hash) bool {
 	return true
 }
 
-// endReplaced compares S3's answer about a key, an info or an error, with the version that is cached here.
-// If that is replaced, it is purged. endReplaced waits for the purge, also for one that another answer
-// has begun, and reports whether there was one. It must be called before the answer is stored or shown.
-func (n *Node) endReplaced(c *call, key object.Key, now *object.Info, err error) (purged bool) {
-	old, note := n.cachedInfo(c, key), c.note
+// endReplaced purges the version that is cached here if S3's answer (now or err) shows that it is replaced.
+// It waits for that purge, or for one that another read has begun, and reports whether there was one. It must
+// be called before S3's answer is stored or returned.
+func (n *Node) endReplaced(f *infoFetch, key object.Key, now *object.Info, err error) (purged bool) {
+	old, purgeIndex := n.cachedInfo(f, key), f.purgeIndex
 	// The cached version may be the newer one if its request was sent later. S3 is then asked again.
-	for old != nil && n.isLater(old.Note, note) && n.needsPurge(key, old, now, err) {
-		note = old.Note // the HEAD is later than that, even if this node has applied fewer purges
-		if own := n.purges.Note(); n.isLater(own, note) {
-			note = own
+	for old != nil && n.isLater(old.Note, purgeIndex) && n.needsPurge(key, old, now, err) {
+		purgeIndex = old.Note // the HEAD is later than that, even if this node has applied fewer purges
+		if own := n.purges.Note(); n.isLater(own, purgeIndex) {
+			purgeIndex = own
 		}
-		again, failure := n.headAgain(c, key)
-		if old = n.cachedInfo(c, key); failure != nil && !isAbsent(failure) {
+		again, failure := n.headAgain(f, key)
+		if old = n.cachedInfo(f, key); failure != nil && !isAbsent(failure) {
 			break
 		}
 		now, err = again, failure
@@ -99,41 +99,42 @@ func (n *Node) endReplaced(c *call, key object.Key, now *object.Info, err error)
 	return n.replaced.await(n.ctx, key.Hash()) || purged // a quick purge may have ended already
 }
 
-// isLater reports whether a note was certainly taken after another one, which may be of an earlier council.
-func (n *Node) isLater(note, other object.PurgeIndex) bool {
-	if note.Council != other.Council {
-		return note.Council == n.purges.Note().Council
+// isLater reports whether a purge index was certainly read after another one, which may be of an earlier council.
+func (n *Node) isLater(purgeIndex, other object.PurgeIndex) bool {
+	if purgeIndex.Council != other.Council {
+		return purgeIndex.Council == n.purges.Note().Council
 	}
-	return note.Applied > other.Applied
+	return purgeIndex.Applied > other.Applied
 }
 
 // cachedInfo returns the key's stored info, or else that of a copy, or nil.
-func (n *Node) cachedInfo(c *call, key object.Key) *object.Info {
-	if info, ok := n.currentInfo(c, key); ok {
+func (n *Node) cachedInfo(f *infoFetch, key object.Key) *object.Info {
+	if info, ok := n.currentInfo(f, key); ok {
 		stored := info // only a hit moves to the heap
 		return &stored
 	}
 	return n.copiedInfo(key)
 }
 
-// headAgain sends a HEAD for a call that S3 has answered already.
-func (n *Node) headAgain(c *call, key object.Key) (*object.Info, error) {
-	ctx, cancel := context.WithTimeout(c.ctx, keepWait)
+// headAgain sends a HEAD for an info fetch that S3 has answered already.
+func (n *Node) headAgain(f *infoFetch, key object.Key) (*object.Info, error) {
+	ctx, cancel := context.WithTimeout(f.ctx, keepWait)
 	defer cancel()
-	c.bucket.s3.CountRequest()
-	return c.bucket.Origin.Head(ctx, key, "")
+	f.bucket.s3.CountRequest()
+	return f.bucket.Origin.Head(ctx, key, "")
 }
 
-// endReplacedCopy is endReplaced for the answer of the key's owner. The owner has not noticed the change
-// if it had evicted the old version. A copy from after the owner was asked may be newer than the answer.
-func (n *Node) endReplacedCopy(ctx context.Context, key object.Key, a *object.Result, err error, asked time.Time) {
+// endReplacedCopy is endReplaced for a result from the key's owner. The owner has not noticed the change if
+// it had evicted the old version. A copy from after the owner was asked may be newer than the result.
+func (n *Node) endReplacedCopy(ctx context.Context, key object.Key, res *object.Result, err error, asked time.Time) {
 	old := n.copiedInfo(key)
-	if old == nil || old.Validated.After(asked) || err == nil && (a.Changed || a.Info.Validated.Before(old.Validated)) {
+	if old == nil || old.Validated.After(asked) ||
+		err == nil && (res.Changed || res.Info.Validated.Before(old.Validated)) {
 		return
 	}
 	var now *object.Info
 	if err == nil {
-		now = &a.Info
+		now = &res.Info
 	}
 	if isReplaced(old, now, err) && n.ttl(n.now(), old, n.lifetime(key, old)) > 0 { // stale copies are not served
 		n.purgeIfReplaced(key, old, now, err)
@@ -161,7 +162,7 @@ func isReplaced(old, now *object.Info, err error) bool {
 
 // needsPurge reports whether a version is replaced, and no purge has covered it yet.
 func (n *Node) needsPurge(key object.Key, old, now *object.Info, err error) bool {
-	return n.purge != nil && isReplaced(old, now, err) && n.verdict(key, old) != purge.Dead
+	return n.purge != nil && isReplaced(old, now, err) && n.checkPurges(key, old) != purge.Dead
 }
 
 // purgeIfReplaced starts the purge of a version that needs one.
@@ -176,40 +177,42 @@ func (n *Node) purgeIfReplaced(key object.Key, old, now *object.Info, err error)
 	timer := time.AfterFunc(n.replaced.wait, end)
 	n.policy(key).count.replaced.Inc()
 	n.dropInfo(key, old.Version)
-	order := purge.Order{ID: "change-" + rand.Text(), Scopes: []purge.Scope{{Kind: purge.Object, Bucket: key.Bucket, Name: key.Name}}}
+	scope := purge.Scope{Kind: purge.Object, Bucket: key.Bucket, Name: key.Name}
+	order := purge.Order{ID: "change-" + rand.Text(), Scopes: []purge.Scope{scope}}
 	n.inBackground(func() {
 		defer timer.Stop()
 		defer end()
 		if err := n.purge(n.ctx, order, n.replaced.wait); err != nil && n.ctx.Err() == nil {
-			n.log.Warn("cannot purge a version that S3 has replaced; other nodes may serve it until it expires", "key", key.String(), "err", err)
+			n.log.Warn("cannot purge a version that S3 has replaced; other nodes may serve it until it expires",
+				"key", key.String(), "err", err)
 		}
 	})
 }
 
-// keepAfterPurge saves the bytes of a GET from the purge of the version before, which covers them too.
-// If a HEAD after the purge names the same version, they get its info and its note.
-func (n *Node) keepAfterPurge(c *call, key object.Key, get *flight.Get) {
-	if !get.Info.Strong() || !n.lifetime(key, get.Info).Keep || n.verdict(key, get.Info) != purge.Dead {
+// keepAfterPurge rescues the bytes of a GET, which the purge of the replaced version covers too. It sends a
+// HEAD after the purge. If that returns the same version, the bytes get the HEAD's info and purge index.
+func (n *Node) keepAfterPurge(f *infoFetch, key object.Key, get *flight.Get) {
+	if !get.Info.Strong() || !n.lifetime(key, get.Info).Keep || n.checkPurges(key, get.Info) != purge.Dead {
 		return
 	}
 	n.mu.Lock()
-	note := n.purges.Note()
-	c.note = note // readers may join again
+	purgeIndex := n.purges.Note()
+	f.purgeIndex = purgeIndex // readers may join again
 	n.mu.Unlock()
-	info, err := n.headAgain(c, key)
+	info, err := n.headAgain(f, key)
 	if err == nil && !info.Replica && isSameVersion(get.Info, info) {
-		info.Note, get.Info = note, info
+		info.Note, get.Info = purgeIndex, info
 	}
 	// Another read may have cached a version since the purge, which S3 has replaced too.
-	if old := n.cachedInfo(c, key); old != nil && !n.isLater(old.Note, note) {
+	if old := n.cachedInfo(f, key); old != nil && !n.isLater(old.Note, purgeIndex) {
 		n.purgeIfReplaced(key, old, info, err)
 	}
 }
 
-// noteGone acts on S3's refusal of the bytes of a version. A replica may have refused them, so the key's
-// owner asks the first one, and ends the version if it is replaced. Without a strong ETag there is
-// nothing to confirm.
-func (n *Node) noteGone(key object.Key, v object.Version) {
+// handleGone is called when S3 refuses the bytes of a version. The refusal may come from a lagging replica,
+// so the info only becomes suspect: the next read revalidates it at the first replica, and purges it if it is
+// replaced. An info without a strong ETag cannot be confirmed, and is dropped.
+func (n *Node) handleGone(key object.Key, v object.Version) {
 	info, ok := n.store.Info(key)
 	if !ok || info.Version != v || !info.Strong() || n.purge == nil {
 		n.dropInfo(key, v)

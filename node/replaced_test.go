@@ -59,37 +59,37 @@ func (c *watchingCluster) expectPurges(t *testing.T, want int) {
 	}
 }
 
-// copyEverywhere reads until all nodes answer the ask alone.
-func (c *watchingCluster) copyEverywhere(t *testing.T, ask *object.ReadRequest, o pattern.Object) {
+// copyEverywhere reads until all nodes answer the request alone.
+func (c *watchingCluster) copyEverywhere(t *testing.T, req *object.ReadRequest, o pattern.Object) {
 	t.Helper()
-	c.nodes[three[0]].read(t, ask, o)
+	c.nodes[three[0]].read(t, req, o)
 	c.settle(t)
 	for _, n := range c.nodes {
-		c.readUntilCopied(t, n, ask, o)
+		c.readUntilCopied(t, n, req, o)
 	}
 }
 
-func (c *watchingCluster) readThroughAll(t *testing.T, ask *object.ReadRequest, o pattern.Object) {
+func (c *watchingCluster) readThroughAll(t *testing.T, req *object.ReadRequest, o pattern.Object) {
 	t.Helper()
 	for _, name := range three {
-		c.nodes[name].read(t, ask, o)
+		c.nodes[name].read(t, req, o)
 		c.settle(t)
 	}
 }
 
-func withPurpose(ask *object.ReadRequest, p object.Purpose) *object.ReadRequest {
-	ask.Purpose, ask.AcceptsPartial = p, true
-	return ask
+func withPurpose(req *object.ReadRequest, p object.Purpose) *object.ReadRequest {
+	req.Purpose, req.AcceptsPartial = p, true
+	return req
 }
 
 // However a node learns of a new version, the copies of the old one end with one purge.
 func TestNewVersionEndsAllCopies(t *testing.T) {
 	signs := map[string]func(*watchingCluster) *object.ReadRequest{
 		"missing bytes": func(*watchingCluster) *object.ReadRequest { return readOf("k", 2*mib, 2*mib+5) },
-		"no-cache":      func(*watchingCluster) *object.ReadRequest { return withWish(get("k"), wantsNoCache) },
+		"no-cache":      func(*watchingCluster) *object.ReadRequest { return withCacheControl(get("k"), wantsNoCache) },
 		"recheck":       func(*watchingCluster) *object.ReadRequest { return withPurpose(head("k"), object.ToRecheck) },
 		"no-store": func(*watchingCluster) *object.ReadRequest {
-			return withWish(get("k"), func(w *object.CacheControl) { w.NoCache, w.NoStore = true, true })
+			return withCacheControl(get("k"), func(cc *object.CacheControl) { cc.NoCache, cc.NoStore = true, true })
 		},
 		"a HEAD": func(c *watchingCluster) *object.ReadRequest {
 			c.clock.pass(time.Second)
@@ -110,11 +110,11 @@ func TestNewVersionEndsAllCopies(t *testing.T) {
 			_, others := c.owner("k")
 			c.copyEverywhere(t, readOf("k", 0, mib), c.put("k", "1", 3*mib, s3test.Meta{}))
 			now := c.put("k", "2", 3*mib, s3test.Meta{})
-			if a := others[0].read(t, sign(c), now); a.Info.ETag != s3test.ETag(now) {
-				t.Fatalf("the answer has the ETag %s", a.Info.ETag)
+			if res := others[0].read(t, sign(c), now); res.Info.ETag != s3test.ETag(now) {
+				t.Fatalf("the answer has the ETag %s", res.Info.ETag)
 			}
 			others[1].read(t, readOf("k", 0, mib), now)
-			c.readThroughAll(t, withWish(get("k"), wantsNoCache), now)
+			c.readThroughAll(t, withCacheControl(get("k"), wantsNoCache), now)
 			c.expectPurges(t, 1)
 		})
 	}
@@ -125,7 +125,7 @@ func TestDeletionEndsAllCopies(t *testing.T) {
 	c.copyEverywhere(t, get("k"), c.put("k", "1", 1000, s3test.Meta{}))
 	c.put("other", "1", 1, s3test.Meta{})
 	c.s3.Delete(bucket, "k")
-	c.nodes[three[0]].expectStatus(t, withWish(get("k"), wantsNoCache), http.StatusNotFound)
+	c.nodes[three[0]].expectStatus(t, withCacheControl(get("k"), wantsNoCache), http.StatusNotFound)
 	for _, n := range c.nodes {
 		n.expectStatus(t, get("k"), http.StatusNotFound)
 	}
@@ -146,7 +146,7 @@ func TestNewBytesAreKeptAfterThePurge(t *testing.T) {
 			}
 		}
 		c.s3.Forget()
-		owner.read(t, withWish(get("k"), wantsNoCache), second)
+		owner.read(t, withCacheControl(get("k"), wantsNoCache), second)
 		c.settle(t)
 		c.expectPurges(t, 1)
 		c.readThroughAll(t, get("k"), last)
@@ -167,7 +167,7 @@ func TestAnswersWaitForThePurge(t *testing.T) {
 		<-ctx.Done()
 	}
 	began := time.Now()
-	first := owner.background(withWish(get("k"), wantsNoCache), now)
+	first := owner.background(withCacheControl(get("k"), wantsNoCache), now)
 	for _, reader := range []*backgroundRead{<-second, first} {
 		if reader.end(t, "a reader of the new version"); time.Since(began) < 250*time.Millisecond {
 			t.Error("a reader did not wait")
@@ -194,7 +194,7 @@ func TestWhatCausesNoPurge(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := newWatching(t, func(c *testCluster) { c.replica = s3test.Start(t) })
 			c.copyEverywhere(t, get("k"), c.put("k", "1", 1000, s3test.Meta{}))
-			c.readThroughAll(t, withWish(get("k"), wantsNoCache), change(c))
+			c.readThroughAll(t, withCacheControl(get("k"), wantsNoCache), change(c))
 			c.expectPurges(t, 0)
 		})
 	}

@@ -15,7 +15,7 @@ import (
 // The circuit breaker is behind the cache. While it is open, fresh objects are served, and stale
 // ones if the policy allows that. Only reads that need S3 are refused.
 func TestHitsWhileBreakerIsOpen(t *testing.T) {
-	c := newCluster(t, []string{"alone"}, func(c *testCluster) { c.care.Breaker.FailureThreshold = 3 })
+	c := newCluster(t, []string{"alone"}, func(c *testCluster) { c.protection.Breaker.FailureThreshold = 3 })
 	n := c.nodes["alone"]
 	fresh := c.put("fresh", "1", 3*mib, s3test.Meta{})
 	stale := c.put("stale", "1", 3*mib, s3test.Meta{Header: http.Header{"Cache-Control": {"max-age=60"}}})
@@ -35,11 +35,11 @@ func TestHitsWhileBreakerIsOpen(t *testing.T) {
 	}
 	c.expectRequests("coldest", 0, 1) // this request opens the breaker
 	for range 3 {
-		if a := n.read(t, get("fresh"), fresh); a.Outcome != object.Hit {
-			t.Errorf("fresh: %v", a.Outcome)
+		if res := n.read(t, get("fresh"), fresh); res.Outcome != object.Hit {
+			t.Errorf("fresh: %v", res.Outcome)
 		}
-		if a := n.read(t, get("stale"), stale); a.Outcome != object.Stale {
-			t.Errorf("stale: %v", a.Outcome)
+		if res := n.read(t, get("stale"), stale); res.Outcome != object.Stale {
+			t.Errorf("stale: %v", res.Outcome)
 		}
 		for _, key := range []string{"cold", "strict", "never seen"} {
 			_, err := n.Open(context.Background(), get(key))
@@ -76,9 +76,9 @@ func TestReplicaAnswersExpireEarly(t *testing.T) {
 	old := pattern.Object{Bucket: bucket, Key: "k", Version: "1", Size: 3 * mib}
 	c.replica.Put(old, s3test.Meta{})
 	c.s3.Everything(&s3test.Step{Drop: true})
-	a := n.read(t, get("k"), old)
-	if !a.Info.Replica || a.TTL > object.ReplicaLifetime {
-		t.Errorf("fresh for %v, marked: %t", a.TTL, a.Info.Replica)
+	res := n.read(t, get("k"), old)
+	if !res.Info.Replica || res.TTL > object.ReplicaLifetime {
+		t.Errorf("fresh for %v, marked: %t", res.TTL, res.Info.Replica)
 	}
 	n.awaitFlights(t)
 	c.s3.Everything(nil)
@@ -89,7 +89,7 @@ func TestReplicaAnswersExpireEarly(t *testing.T) {
 	c.restart() // the mark is also stored on disk
 	n = c.nodes["alone"]
 	c.clock.pass(2 * time.Second)
-	if a = n.read(t, get("k"), now); a.Info.Replica {
+	if res = n.read(t, get("k"), now); res.Info.Replica {
 		t.Error("the first replica's answer is marked")
 	}
 	c.expectRequests("k", 0, 1)
@@ -104,14 +104,14 @@ func TestReplicaRevalidatesForThirtySeconds(t *testing.T) {
 	n.awaitFlights(t)
 	c.clock.pass(2 * time.Hour)
 	c.s3.Everything(&s3test.Step{Drop: true})
-	if a := n.read(t, get("k"), o); a.Outcome != object.Revalidated || a.TTL > object.ReplicaLifetime {
-		t.Errorf("%v, fresh for %v", a.Outcome, a.TTL)
+	if res := n.read(t, get("k"), o); res.Outcome != object.Revalidated || res.TTL > object.ReplicaLifetime {
+		t.Errorf("%v, fresh for %v", res.Outcome, res.TTL)
 	}
 	c.s3.Everything(nil)
 	c.s3.Forget()
 	c.clock.pass(31 * time.Second)
-	if a := n.read(t, get("k"), o); a.Outcome != object.Revalidated || a.TTL != time.Hour {
-		t.Errorf("%v, fresh for %v", a.Outcome, a.TTL)
+	if res := n.read(t, get("k"), o); res.Outcome != object.Revalidated || res.TTL != time.Hour {
+		t.Errorf("%v, fresh for %v", res.Outcome, res.TTL)
 	}
 	c.expectRequests("k", 0, 1)
 }

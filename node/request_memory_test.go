@@ -14,10 +14,10 @@ import (
 // The gateway passes names that are parts of a request's head, which may have 8 KiB and a token.
 // No limit counts that memory, so nothing that a node caches may keep it.
 func TestCachesDoNotKeepTheRequest(t *testing.T) {
-	open := func(ask func(name string) *object.ReadRequest) func(*testing.T, *testNode, string) {
+	open := func(req func(name string) *object.ReadRequest) func(*testing.T, *testNode, string) {
 		return func(t *testing.T, n *testNode, name string) {
-			if a, err := n.Open(t.Context(), ask(name)); err == nil && a.Body != nil {
-				a.Body.Close()
+			if res, err := n.Open(t.Context(), req(name)); err == nil && res.Body != nil {
+				res.Body.Close()
 			}
 			n.awaitFlights(t)
 		}

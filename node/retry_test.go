@@ -29,17 +29,28 @@ func TestRequestsAreRetried(t *testing.T) {
 		want   object.OriginError // zero if the read succeeds
 		gets   int
 	}{
-		"one 500":             {node.Retry{}, []s3test.Step{broken}, object.OriginError{}, 2},
-		"two 500":             {node.Retry{}, []s3test.Step{broken, broken}, object.OriginError{}, 3},
-		"four 500":            {node.Retry{}, []s3test.Step{broken, broken, broken, broken}, object.OriginError{Status: 500, Code: "InternalError"}, 3},
-		"five attempts":       {node.Retry{MaxAttempts: 5, MaxBackoff: 1}, []s3test.Step{broken, broken, broken, broken}, object.OriginError{}, 5},
+		"one 500": {node.Retry{}, []s3test.Step{broken}, object.OriginError{}, 2},
+		"two 500": {node.Retry{}, []s3test.Step{broken, broken}, object.OriginError{}, 3},
+		"four 500": {
+			node.Retry{}, []s3test.Step{broken, broken, broken, broken}, object.OriginError{Status: 500, Code: "InternalError"}, 3,
+		},
+		"five attempts": {
+			node.Retry{MaxAttempts: 5, MaxBackoff: 1}, []s3test.Step{broken, broken, broken, broken}, object.OriginError{}, 5,
+		},
 		"no retry":            {once, []s3test.Step{broken}, object.OriginError{Status: 500, Code: "InternalError"}, 1},
 		"slow down, a second": {node.Retry{}, []s3test.Step{slow("1")}, object.OriginError{}, 2},
-		"slow down for long":  {node.Retry{}, []s3test.Step{slow("9")}, object.OriginError{Status: 503, Code: "SlowDown", RetryAfter: 9}, 1},
-		"slow down three times": {
-			node.Retry{}, []s3test.Step{slow("0"), slow("0"), slow("1")}, object.OriginError{Status: 503, Code: "SlowDown", RetryAfter: 1}, 3,
+		"slow down for long": {
+			node.Retry{}, []s3test.Step{slow("9")}, object.OriginError{Status: 503, Code: "SlowDown", RetryAfter: 9}, 1,
 		},
-		"forbidden":      {node.Retry{}, []s3test.Step{{Status: 403, Code: "AccessDenied"}}, object.OriginError{Status: 403, Code: "AccessDenied"}, 1},
+		"slow down three times": {
+			node.Retry{},
+			[]s3test.Step{slow("0"), slow("0"), slow("1")},
+			object.OriginError{Status: 503, Code: "SlowDown", RetryAfter: 1},
+			3,
+		},
+		"forbidden": {
+			node.Retry{}, []s3test.Step{{Status: 403, Code: "AccessDenied"}}, object.OriginError{Status: 403, Code: "AccessDenied"}, 1,
+		},
 		"reset, resumed": {node.Retry{}, []s3test.Step{cut(mib+10, s3test.Reset)}, object.OriginError{}, 2},
 		"cut, cut":       {node.Retry{}, []s3test.Step{cut(10, s3test.Cut), cut(10, s3test.Cut)}, object.OriginError{}, 3},
 		"stalled":        {node.Retry{}, []s3test.Step{cut(mib+10, s3test.Stall)}, object.OriginError{}, 2},
@@ -60,7 +71,8 @@ func TestRequestsAreRetried(t *testing.T) {
 			switch errors.As(err, &refused); {
 			case c.want.Status == 0 && err != nil:
 				t.Errorf("got %v, want the object", err)
-			case c.want.Status != 0 && (refused == nil || refused.Status != c.want.Status || refused.Code != c.want.Code || refused.RetryAfter != c.want.RetryAfter):
+			case c.want.Status != 0 && (refused == nil || refused.Status != c.want.Status ||
+				refused.Code != c.want.Code || refused.RetryAfter != c.want.RetryAfter):
 				t.Errorf("got %v, want %v", err, &c.want)
 			}
 			cl.expectRequests("k", 0, c.gets)

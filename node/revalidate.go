@@ -11,18 +11,18 @@ import (
 	"rookery/node/flight"
 )
 
-// This file asks S3 whether it still has a stored version. A HEAD returns all headers. A
-// conditional GET costs the same, returns no headers if the version is the same, and the new
-// version otherwise. So a reader of a whole object sends a GET, and a reader of a part or of the
-// info sends a HEAD: for them, what S3 sends of a new body would be lost. If the object has
-// headers that can change without a new Last-Modified, the request is always a HEAD. So it is
-// if the info is partial and the reader needs all of it.
+// This file asks S3 whether it still has a stored version. A HEAD returns all headers. A conditional GET
+// costs the same, returns no headers if the version is the same, and the new version otherwise. So a reader
+// of a whole object sends a GET, and a reader of a part or of the info sends a HEAD: for them, what S3 sends
+// of a new body would be lost. If the object has headers that can change without a new Last-Modified, the
+// request is always a HEAD. It is also a HEAD if the info is partial and the reader needs a complete one.
 
 // changingHeaders are the headers for tags, replication, locks, restores and lifecycle rules. S3
 // changes them without a new ETag or Last-Modified.
 var changingHeaders = map[string]bool{
-	"X-Amz-Tagging-Count": true, "X-Amz-Replication-Status": true, "X-Amz-Object-Lock-Mode": true, "X-Amz-Object-Lock-Retain-Until-Date": true,
-	"X-Amz-Object-Lock-Legal-Hold": true, "X-Amz-Restore": true, "X-Amz-Expiration": true, "X-Amz-Storage-Class": true,
+	"X-Amz-Tagging-Count": true, "X-Amz-Replication-Status": true, "X-Amz-Object-Lock-Mode": true,
+	"X-Amz-Object-Lock-Retain-Until-Date": true, "X-Amz-Object-Lock-Legal-Hold": true,
+	"X-Amz-Restore": true, "X-Amz-Expiration": true, "X-Amz-Storage-Class": true,
 }
 
 func hasChangingHeaders(info *object.Info) bool {
@@ -31,13 +31,14 @@ func hasChangingHeaders(info *object.Info) bool {
 
 // revalidationRequest returns the request with which a reader revalidates an info. Without a
 // strong ETag the bytes cannot be confirmed, so a reader that needs them fetches them again.
-func revalidationRequest(ask *object.ReadRequest, info *object.Info) request {
+func revalidationRequest(req *object.ReadRequest, info *object.Info) requestKind {
 	switch {
-	case ask.HeadOnly:
+	case req.HeadOnly:
 		return headRequest
 	case !info.Strong() && info.Size > 0:
 		return getOnly
-	case ask.Range.Kind == object.Whole && info.Size <= object.ExtentBytes && !hasChangingHeaders(info) && ask.Accepts(info):
+	case req.Range.Kind == object.Whole && info.Size <= object.ExtentBytes &&
+		!hasChangingHeaders(info) && req.Accepts(info):
 		return getRequest
 	}
 	return headRequest
@@ -45,50 +46,51 @@ func revalidationRequest(ask *object.ReadRequest, info *object.Info) request {
 
 // revalidate asks S3 for an info that is stored and cannot be used as it is. Readers that arrived
 // before the request was sent share it. A client that sent no-cache needs a later answer.
-func (n *Node) revalidate(ctx context.Context, ask *object.ReadRequest, info *object.Info, w need) (share, error) {
-	w.request, w.seen = revalidationRequest(ask, info), info.Validated
-	w.afterArrival = w.afterArrival || ask.Wish != nil && ask.Wish.NoCache
-	c, err := n.fetchInfo(ctx, ask.Key, w)
-	if err == nil && c.isWeakHead() && !ask.HeadOnly { // the stored version had a strong ETag, the new one has none
-		n.release(c.call)
-		w.request, w.seen = getOnly, c.info.Validated
-		c, err = n.fetchInfo(ctx, ask.Key, w)
+func (n *Node) revalidate(
+	ctx context.Context, req *object.ReadRequest, info *object.Info, need infoNeed,
+) (share, error) {
+	need.request, need.seen = revalidationRequest(req, info), info.Validated
+	need.afterArrival = need.afterArrival || req.Wish != nil && req.Wish.NoCache
+	f, err := n.fetchInfo(ctx, req.Key, need)
+	if err == nil && f.isWeakHead() && !req.HeadOnly { // the stored version had a strong ETag, the new one has none
+		n.release(f.infoFetch)
+		need.request, need.seen = getOnly, f.info.Validated
+		f, err = n.fetchInfo(ctx, req.Key, need)
 	}
-	return c, err
+	return f, err
 }
 
-// revalidateLater revalidates an info in the background while the stale one is served. It starts
-// one call, however many readers there are. If the new version has a single chunk, the call
-// fetches that too.
+// revalidateLater revalidates an info in the background while the stale one is served. It starts one info
+// fetch, however many readers there are. If the new version has a single chunk, that is fetched too.
 func (n *Node) revalidateLater(ctx context.Context, key object.Key, info *object.Info) {
-	w := need{bucket: n.from(ctx, key), seen: info.Validated}
+	need := infoNeed{bucket: n.from(ctx, key), seen: info.Validated}
 	if info.Strong() && info.Size <= object.ChunkBytes && !hasChangingHeaders(info) {
-		w.request = getRequest
+		need.request = getRequest
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if c := n.calls[key.Hash()]; c != nil && !n.isOver(c, key) {
+	if f := n.infoFetches[key.Hash()]; f != nil && !n.isOver(f, key) {
 		return
 	}
-	if c, err := n.startCall(ctx, key, w, nil); err == nil {
-		c.inBackground = true
-		c.refs-- // no reader waits for it
+	if f, err := n.startInfoFetch(ctx, key, need, nil); err == nil {
+		f.inBackground = true
+		f.refs-- // no reader waits for it
 	}
 }
 
 // infoToConfirm returns the stored info for a conditional GET, or nil if the GET must not be
 // conditional. A 304 is only useful if some of the bytes are stored, here or perhaps on a former
 // owner.
-func (n *Node) infoToConfirm(c *call, key object.Key) *object.Info {
-	if !c.isNewer() {
+func (n *Node) infoToConfirm(f *infoFetch, key object.Key) *object.Info {
+	if !f.isNewer() {
 		return nil
 	}
 	info, ok := n.store.Info(key)
-	if !ok || !info.Strong() || info.Partial && c.complete || n.verdict(key, &info) == purge.Dead {
+	if !ok || !info.Strong() || info.Partial && f.complete || n.checkPurges(key, &info) == purge.Dead {
 		return nil
 	}
-	hasBytes := info.Size == 0 || n.hasSomeChunk(key, &info) ||
-		n.flights.HasBegun(key, info.Version) || len(n.handOff.formerOwners(n.spread.actingRing(key, 0, info.Size), key, 0)) > 0
+	hasBytes := info.Size == 0 || n.hasSomeChunk(key, &info) || n.flights.HasBegun(key, info.Version) ||
+		len(n.handOff.formerOwners(n.spread.actingRing(key, 0, info.Size), key, 0)) > 0
 	if !hasBytes {
 		return nil
 	}
@@ -97,9 +99,9 @@ func (n *Node) infoToConfirm(c *call, key object.Key) *object.Info {
 
 // hasSomeChunk reports whether a whole chunk of the object's first extent is stored.
 func (n *Node) hasSomeChunk(key object.Key, info *object.Info) bool {
-	floor := n.floor(key, info)
+	mark := n.purgeMark(key, info)
 	for c := range min(object.Chunks(info.Size), object.ExtentChunks) {
-		if n.flights.Has(key, info.Version, c, floor) {
+		if n.flights.Has(key, info.Version, c, mark) {
 			return true
 		}
 	}
@@ -109,16 +111,18 @@ func (n *Node) hasSomeChunk(key object.Key, info *object.Info) bool {
 // renewInfo renews the stored info after a 304 with the same ETag and Last-Modified. Otherwise it
 // is not clear what S3 has confirmed, so renewInfo sends a HEAD: a copy of the object onto itself
 // changes headers and date, but not the ETag.
-func (n *Node) renewInfo(c *call, key object.Key, stored *object.Info, same *object.NotModified, note object.PurgeIndex) (err error) {
+func (n *Node) renewInfo(
+	f *infoFetch, key object.Key, stored *object.Info, same *object.NotModified, purgeIndex object.PurgeIndex,
+) (err error) {
 	info, ok := same.Renew(stored)
 	if !ok {
-		c.info, err = n.headObject(c, key)
+		f.info, err = n.headObject(f, key)
 		return err
 	}
-	info.Note = note
-	c.info, c.status = &info, http.StatusNotModified
+	info.Note = purgeIndex
+	f.info, f.status = &info, http.StatusNotModified
 	n.replaced.await(n.ctx, key.Hash())
-	n.storeInfo(c, key, &info)
+	n.storeInfo(f, key, &info)
 	return nil
 }
 

@@ -23,7 +23,7 @@ func (c *testCluster) awaitReaders(t *testing.T, readers int) {
 	eventually(t, "all readers wait", func() bool {
 		sum := 0
 		for _, n := range c.nodes {
-			sum += n.AllCallReaders(get("k").Key)
+			sum += n.AllInfoFetchReaders(get("k").Key)
 		}
 		return sum == readers
 	})
@@ -44,8 +44,8 @@ func TestNoCacheRevalidatesEachTime(t *testing.T) {
 	_, others := c.owner("k")
 	read := putNoCache(t, c, others[0], 2*mib)
 	for i := range 3 {
-		if a := read(); a.Outcome != object.Revalidated || a.ForwardStatus != 304 {
-			t.Errorf("read %d: %v, S3 answered %d", i, a.Outcome, a.ForwardStatus)
+		if res := read(); res.Outcome != object.Revalidated || res.ForwardStatus != 304 {
+			t.Errorf("read %d: %v, S3 answered %d", i, res.Outcome, res.ForwardStatus)
 		}
 	}
 	c.expectRequests("k", 0, 3)
@@ -67,8 +67,8 @@ func TestNoCacheReadersShareRequests(t *testing.T) {
 	<-gate.Reached()
 	for range later {
 		readers.Go(func() {
-			if a := read(); a.Outcome != object.Revalidated {
-				t.Errorf("%v, want a revalidated answer", a.Outcome)
+			if res := read(); res.Outcome != object.Revalidated {
+				t.Errorf("%v, want a revalidated answer", res.Outcome)
 			}
 		})
 	}
@@ -131,7 +131,7 @@ func TestFreshAnswerServesLaterReaders(t *testing.T) {
 	c.expectRequests("k", 0, 1)
 }
 
-// Readers that wait for the next call get the error of the current one.
+// Readers that wait for the next info fetch get the error of the current one.
 func TestErrorIsSharedWithLaterReaders(t *testing.T) {
 	c := newCluster(t, []string{"alone"})
 	n := c.nodes["alone"]
@@ -154,7 +154,7 @@ func TestErrorIsSharedWithLaterReaders(t *testing.T) {
 	c.awaitReaders(t, 21)
 	gate.Open()
 	readers.Wait()
-	c.expectRequests("k", 0, 3) // one call with three attempts
+	c.expectRequests("k", 0, 3) // one info fetch with three attempts
 }
 
 // Parts and very large objects are revalidated by a HEAD. If the object has changed, the new bytes
@@ -168,8 +168,8 @@ func TestPartIsRevalidatedByHead(t *testing.T) {
 	n.read(t, get("huge"), huge)
 	c.settle(t)
 	c.s3.Forget()
-	if a := n.read(t, getRange("k", mib, 2*mib-1), o); a.Outcome != object.Revalidated || a.ForwardStatus != 200 {
-		t.Errorf("%v, S3 answered %d", a.Outcome, a.ForwardStatus)
+	if res := n.read(t, getRange("k", mib, 2*mib-1), o); res.Outcome != object.Revalidated || res.ForwardStatus != 200 {
+		t.Errorf("%v, S3 answered %d", res.Outcome, res.ForwardStatus)
 	}
 	n.read(t, head("k"), o)
 	n.read(t, get("huge"), huge)
@@ -177,8 +177,8 @@ func TestPartIsRevalidatedByHead(t *testing.T) {
 	c.expectRequests("huge", 1, 0)
 
 	now := c.put("k", "2", 3*mib, cacheControl("no-cache"))
-	if a := n.read(t, getRange("k", mib, 2*mib-1), now); a.Outcome != object.Miss || !a.Changed {
-		t.Errorf("%v, changed: %t", a.Outcome, a.Changed)
+	if res := n.read(t, getRange("k", mib, 2*mib-1), now); res.Outcome != object.Miss || !res.Changed {
+		t.Errorf("%v, changed: %t", res.Outcome, res.Changed)
 	}
 	c.settle(t)
 	c.expectRequests("k", 3, 1)
@@ -194,8 +194,8 @@ func TestNotModifiedWithOtherValidators(t *testing.T) {
 			c := newCluster(t, []string{"alone"})
 			read := putNoCache(t, c, c.nodes["alone"], 1000)
 			c.s3.Script(bucket, "k", s3test.Step{Method: "GET", Status: 304, Header: header})
-			if a := read(); a.Outcome != object.Revalidated || a.ForwardStatus != 200 {
-				t.Errorf("%v, S3 answered %d, want 200 from the HEAD", a.Outcome, a.ForwardStatus)
+			if res := read(); res.Outcome != object.Revalidated || res.ForwardStatus != 200 {
+				t.Errorf("%v, S3 answered %d, want 200 from the HEAD", res.Outcome, res.ForwardStatus)
 			}
 			c.expectRequests("k", 1, 1)
 		})
@@ -207,8 +207,8 @@ func TestNotModifiedWithoutValidators(t *testing.T) {
 	c := newCluster(t, []string{"alone"})
 	read := putNoCache(t, c, c.nodes["alone"], 1000)
 	c.s3.Script(bucket, "k", s3test.Step{Method: "GET", Status: 304, Header: http.Header{"Etag": nil, "Last-Modified": nil}})
-	if a := read(); a.Outcome != object.Revalidated || a.ForwardStatus != 304 {
-		t.Errorf("%v, S3 answered %d, want 304", a.Outcome, a.ForwardStatus)
+	if res := read(); res.Outcome != object.Revalidated || res.ForwardStatus != 304 {
+		t.Errorf("%v, S3 answered %d, want 304", res.Outcome, res.ForwardStatus)
 	}
 	c.expectRequests("k", 0, 1)
 }
@@ -225,12 +225,12 @@ func TestNotModifiedUpdatesFreshness(t *testing.T) {
 		"Etag": {s3test.ETag(o)}, "Last-Modified": {s3test.LastModified.Format(http.TimeFormat)},
 		"Cache-Control": {"max-age=100"}, "Age": {"40"},
 	}})
-	if a := n.read(t, get("k"), o); a.TTL != time.Minute || a.Info.Get("Cache-Control") != "max-age=100" {
-		t.Errorf("fresh for %v by %q", a.TTL, a.Info.Header)
+	if res := n.read(t, get("k"), o); res.TTL != time.Minute || res.Info.Get("Cache-Control") != "max-age=100" {
+		t.Errorf("fresh for %v by %q", res.TTL, res.Info.Header)
 	}
 	c.clock.pass(59 * time.Second)
-	if a := n.read(t, get("k"), o); a.Outcome != object.Hit {
-		t.Errorf("%v, want a hit", a.Outcome)
+	if res := n.read(t, get("k"), o); res.Outcome != object.Hit {
+		t.Errorf("%v, want a hit", res.Outcome)
 	}
 	c.expectRequests("k", 0, 2)
 }
@@ -240,17 +240,17 @@ func TestAgeReducesFreshness(t *testing.T) {
 	c := newCluster(t, three)
 	_, others := c.owner("k")
 	o := c.put("k", "1", 1000, s3test.Meta{Header: http.Header{"Cache-Control": {"max-age=100, must-revalidate"}, "Age": {"70"}}})
-	if a := others[0].read(t, get("k"), o); a.TTL != 30*time.Second {
-		t.Errorf("fresh for %v, want 30 s", a.TTL)
+	if res := others[0].read(t, get("k"), o); res.TTL != 30*time.Second {
+		t.Errorf("fresh for %v, want 30 s", res.TTL)
 	}
 	c.settle(t)
 	c.clock.pass(29 * time.Second)
-	if a := others[1].read(t, get("k"), o); a.Outcome != object.Hit || a.TTL != time.Second {
-		t.Errorf("%v, fresh for %v", a.Outcome, a.TTL)
+	if res := others[1].read(t, get("k"), o); res.Outcome != object.Hit || res.TTL != time.Second {
+		t.Errorf("%v, fresh for %v", res.Outcome, res.TTL)
 	}
 	c.clock.pass(time.Second)
-	if a := others[1].read(t, get("k"), o); a.Outcome != object.Revalidated {
-		t.Errorf("%v, want a revalidated answer", a.Outcome)
+	if res := others[1].read(t, get("k"), o); res.Outcome != object.Revalidated {
+		t.Errorf("%v, want a revalidated answer", res.Outcome)
 	}
 }
 
@@ -269,8 +269,8 @@ func TestStaleWhileRevalidateAsksOncePerCluster(t *testing.T) {
 	gate := c.s3.Hold(bucket, "k", s3test.BeforeHeaders)
 	for range 5 {
 		for _, name := range three {
-			if a := c.nodes[name].read(t, get("k"), o); a.Outcome != object.Stale {
-				t.Errorf("%s: %v, want STALE", name, a.Outcome)
+			if res := c.nodes[name].read(t, get("k"), o); res.Outcome != object.Stale {
+				t.Errorf("%s: %v, want STALE", name, res.Outcome)
 			}
 		}
 	}
@@ -278,8 +278,8 @@ func TestStaleWhileRevalidateAsksOncePerCluster(t *testing.T) {
 	gate.Open()
 	c.settle(t)
 	for _, name := range three {
-		if a := c.nodes[name].read(t, get("k"), o); a.Outcome != object.Hit {
-			t.Errorf("%s: %v, want HIT", name, a.Outcome)
+		if res := c.nodes[name].read(t, get("k"), o); res.Outcome != object.Hit {
+			t.Errorf("%s: %v, want HIT", name, res.Outcome)
 		}
 	}
 	c.expectRequests("k", 0, 1)
@@ -305,8 +305,9 @@ func TestStaleIfErrorForEachError(t *testing.T) {
 			c.s3.Forget()
 			c.s3.Everything(&failure.step)
 			c.clock.pass(5 * time.Minute)
-			if a := n.read(t, get("k"), o); a.Outcome != object.Stale || a.ForwardStatus != failure.status || a.TTL != -4*time.Minute {
-				t.Errorf("%v, S3 answered %d, fresh for %v", a.Outcome, a.ForwardStatus, a.TTL)
+			if res := n.read(t, get("k"), o); res.Outcome != object.Stale ||
+				res.ForwardStatus != failure.status || res.TTL != -4*time.Minute {
+				t.Errorf("%v, S3 answered %d, fresh for %v", res.Outcome, res.ForwardStatus, res.TTL)
 			}
 			c.expectRequests("k", 0, failure.gets)
 			c.clock.pass(7 * time.Minute)
@@ -324,7 +325,7 @@ func TestCachedAbsencesExpire(t *testing.T) {
 	})
 	n := c.nodes["alone"]
 	c.put("other", "1", 1, s3test.Meta{})
-	ask := func(key string, status int, remembered time.Duration) {
+	req := func(key string, status int, remembered time.Duration) {
 		t.Helper()
 		_, err := n.Open(context.Background(), get(key))
 		var refused *object.OriginError
@@ -333,16 +334,16 @@ func TestCachedAbsencesExpire(t *testing.T) {
 		}
 	}
 	c.s3.Script(bucket, "secret", s3test.Step{Status: 403, Code: "AccessDenied"}, s3test.Step{Status: 403, Code: "AccessDenied"})
-	ask("absent", 404, 0)
-	ask("secret", 403, 0)
+	req("absent", 404, 0)
+	req("secret", 403, 0)
 	c.clock.pass(1500 * time.Millisecond)
-	ask("absent", 404, 8500*time.Millisecond)
-	ask("secret", 403, 500*time.Millisecond)
+	req("absent", 404, 8500*time.Millisecond)
+	req("secret", 403, 500*time.Millisecond)
 	c.clock.pass(500 * time.Millisecond)
-	ask("absent", 404, 8*time.Second)
-	ask("secret", 403, 0)
+	req("absent", 404, 8*time.Second)
+	req("secret", 403, 0)
 	c.clock.pass(8 * time.Second)
-	ask("absent", 404, 0)
+	req("absent", 404, 0)
 	c.expectRequests("absent", 0, 2)
 	c.expectRequests("secret", 0, 2)
 }

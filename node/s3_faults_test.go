@@ -50,18 +50,18 @@ func cut(by ending) ending      { by.cut = true; return by }
 
 // endingOf reads an object and returns how the read ends. far gets the number of bytes read so
 // far. A wrong byte fails the test.
-func endingOf(t *testing.T, n *testNode, ask *object.ReadRequest, byETag map[string]pattern.Object, far func(int64)) ending {
+func endingOf(t *testing.T, n *testNode, req *object.ReadRequest, byETag map[string]pattern.Object, far func(int64)) ending {
 	t.Helper()
-	a, err := n.Open(context.Background(), ask)
+	res, err := n.Open(context.Background(), req)
 	e := ending{cut: err == nil}
 	if err == nil {
-		defer closeAnswer(a)
-		o := byETag[a.Info.ETag]
-		from, to, wrong := ask.Range.Resolve(o.Size)
-		if wrong != nil || !ask.HeadOnly && (a.Offset != from || a.Length != to-from) {
-			t.Fatalf("answer of [%d, +%d) of %s: %v", a.Offset, a.Length, a.Info.ETag, wrong)
+		defer closeResult(res)
+		o := byETag[res.Info.ETag]
+		from, to, wrong := req.Range.Resolve(o.Size)
+		if wrong != nil || !req.HeadOnly && (res.Offset != from || res.Length != to-from) {
+			t.Fatalf("answer of [%d, +%d) of %s: %v", res.Offset, res.Length, res.Info.ETag, wrong)
 		}
-		err = checkBody(t, a, o, far)
+		err = checkBody(t, res, o, far)
 	}
 	var origin *object.OriginError
 	switch {
@@ -81,23 +81,23 @@ func endingOf(t *testing.T, n *testNode, ask *object.ReadRequest, byETag map[str
 
 // checkBody reads a body and returns its error. A wrong byte, or a short body without an error,
 // fails the test.
-func checkBody(t *testing.T, a *object.Result, o pattern.Object, far func(int64)) error {
+func checkBody(t *testing.T, res *object.Result, o pattern.Object, far func(int64)) error {
 	t.Helper()
 	p := make([]byte, 64<<10)
-	for at := a.Offset; a.Body != nil; {
-		n, err := a.Body.Read(p)
+	for at := res.Offset; res.Body != nil; {
+		n, err := res.Body.Read(p)
 		if wrong := o.Check(p[:n], at); wrong != nil {
 			t.Fatal(wrong)
 		}
 		at += int64(n)
-		far(at - a.Offset/mib*mib) // offset in S3's body, which begins with a whole chunk
-		whole := at == a.Offset+a.Length
+		far(at - res.Offset/mib*mib) // offset in S3's body, which begins with a whole chunk
+		whole := at == res.Offset+res.Length
 		switch {
 		case err == nil:
 		case errors.Is(err, io.EOF) && whole:
 			return nil
 		case err == io.EOF:
-			t.Fatalf("%d of %d bytes ended without an error", at-a.Offset, a.Length)
+			t.Fatalf("%d of %d bytes ended without an error", at-res.Offset, res.Length)
 		default:
 			return err
 		}
@@ -113,7 +113,7 @@ type script struct {
 	etag    string // "" for a strong one
 	known   bool   // its info is stored before the script begins
 	steps   []s3test.Step
-	ask     *object.ReadRequest
+	req     *object.ReadRequest
 	want    ending
 	costs   cost
 	again   cost // of the second read
@@ -168,100 +168,161 @@ func scripts(s3 string) []script {
 	whole, part := get("k"), getRange("k", mib+5, 2*mib-1)
 	partOfIt := func(s s3test.Step) s3test.Step { s.Method = "GET"; return s }
 	all := []script{
-		{name: "no fault, whole", ask: whole, costs: cost{0, 1, size}},
-		{name: "no fault, range", ask: part, costs: cost{1, 1, mib}},
-		{name: "no fault, HEAD", ask: head("k"), costs: cost{1, 0, 0}},
+		{name: "no fault, whole", req: whole, costs: cost{0, 1, size}},
+		{name: "no fault, range", req: part, costs: cost{1, 1, mib}},
+		{name: "no fault, HEAD", req: head("k"), costs: cost{1, 0, 0}},
 
 		// A second attempt succeeds.
-		{name: "one 503", steps: once(slow), ask: whole, costs: cost{0, 2, size}},
-		{name: "one 503 to a HEAD", steps: once(slow), ask: head("k"), costs: cost{2, 0, 0}},
-		{name: "503 to the HEAD before a range", steps: once(slow), ask: part, costs: cost{2, 1, mib}},
-		{name: "500 twice", steps: times(2, failing), ask: whole, costs: cost{0, 3, size}},
-		{name: "500 twice to a part", steps: times(2, partOfIt(failing)), ask: part, costs: cost{1, 3, mib}},
-		{name: "dropped", steps: once(s3test.Step{Drop: true}), ask: whole, costs: cost{0, 2, size}},
-		{name: "reset in the middle", steps: once(ends(s3test.Reset, mib+10)), ask: whole, costs: cost{0, 2, -1}},
-		{name: "cut in the middle", steps: once(ends(s3test.Cut, mib+10)), ask: whole, costs: cost{0, 2, size + size - mib - 10}},
-		{name: "cut at the first byte", steps: once(ends(s3test.Cut, 0)), ask: whole, costs: cost{0, 2, 2 * size}},
-		{name: "cut at the last byte", steps: once(ends(s3test.Cut, size-1)), ask: whole, costs: cost{0, 2, size + 1}},
-		{name: "cut in a part", steps: once(ends(s3test.Cut, 1000)), ask: part, costs: cost{1, 2, mib + mib - 1000}},
+		{name: "one 503", steps: once(slow), req: whole, costs: cost{0, 2, size}},
+		{name: "one 503 to a HEAD", steps: once(slow), req: head("k"), costs: cost{2, 0, 0}},
+		{name: "503 to the HEAD before a range", steps: once(slow), req: part, costs: cost{2, 1, mib}},
+		{name: "500 twice", steps: times(2, failing), req: whole, costs: cost{0, 3, size}},
+		{name: "500 twice to a part", steps: times(2, partOfIt(failing)), req: part, costs: cost{1, 3, mib}},
+		{name: "dropped", steps: once(s3test.Step{Drop: true}), req: whole, costs: cost{0, 2, size}},
+		{name: "reset in the middle", steps: once(ends(s3test.Reset, mib+10)), req: whole, costs: cost{0, 2, -1}},
+		{name: "cut in the middle", steps: once(ends(s3test.Cut, mib+10)), req: whole, costs: cost{0, 2, size + size - mib - 10}},
+		{name: "cut at the first byte", steps: once(ends(s3test.Cut, 0)), req: whole, costs: cost{0, 2, 2 * size}},
+		{name: "cut at the last byte", steps: once(ends(s3test.Cut, size-1)), req: whole, costs: cost{0, 2, size + 1}},
+		{name: "cut in a part", steps: once(ends(s3test.Cut, 1000)), req: part, costs: cost{1, 2, mib + mib - 1000}},
 		{
 			name: "cut in the second extent", size: large, known: true, steps: []s3test.Step{{Method: "GET"}, ends(s3test.Cut, mib+10)},
-			ask: whole, costs: cost{0, 3, large + 5*mib - 10},
+			req: whole, costs: cost{0, 3, large + 5*mib - 10},
 		},
-		{name: "silent once", timeout: true, steps: once(s3test.Step{Silent: true}), ask: whole, costs: cost{0, 2, size}},
-		{name: "stalled once in the body", timeout: true, steps: once(ends(s3test.Stall, mib+10)), ask: whole, costs: cost{0, 2, size + size - mib - 10}},
+		{name: "silent once", timeout: true, steps: once(s3test.Step{Silent: true}), req: whole, costs: cost{0, 2, size}},
+		{
+			name: "stalled once in the body", timeout: true, steps: once(ends(s3test.Stall, mib+10)),
+			req: whole, costs: cost{0, 2, size + size - mib - 10},
+		},
 
 		// All three attempts fail.
-		{name: "503 three times", steps: times(3, slow), ask: whole, want: refused(503), costs: cost{0, 3, 0}, again: cost{0, 1, size}},
-		{name: "503 three times to a HEAD", steps: times(3, slow), ask: part, want: refused(503), costs: cost{3, 0, 0}, again: cost{1, 1, mib}},
-		{name: "503 three times to a part", steps: times(3, partOfIt(slow)), ask: part, want: refused(503), costs: cost{1, 3, 0}, again: cost{0, 1, mib}},
-		{name: "dropped three times", steps: times(3, s3test.Step{Drop: true}), ask: whole, want: refused(502), costs: cost{0, 3, 0}, again: cost{0, 1, size}},
-		{name: "silent three times", timeout: true, steps: times(3, s3test.Step{Silent: true}), ask: whole, want: refused(504), costs: cost{0, 3, 0}, again: cost{0, 1, size}},
+		{name: "503 three times", steps: times(3, slow), req: whole, want: refused(503), costs: cost{0, 3, 0}, again: cost{0, 1, size}},
 		{
-			name: "cut three times", steps: times(3, ends(s3test.Cut, 1000)), ask: whole, want: cut(refused(502)),
+			name: "503 three times to a HEAD", steps: times(3, slow), req: part,
+			want: refused(503), costs: cost{3, 0, 0}, again: cost{1, 1, mib},
+		},
+		{
+			name: "503 three times to a part", steps: times(3, partOfIt(slow)),
+			req: part, want: refused(503), costs: cost{1, 3, 0}, again: cost{0, 1, mib},
+		},
+		{
+			name: "dropped three times", steps: times(3, s3test.Step{Drop: true}),
+			req: whole, want: refused(502), costs: cost{0, 3, 0}, again: cost{0, 1, size},
+		},
+		{
+			name: "silent three times", timeout: true, steps: times(3, s3test.Step{Silent: true}),
+			req: whole, want: refused(504), costs: cost{0, 3, 0}, again: cost{0, 1, size},
+		},
+		{
+			name: "cut three times", steps: times(3, ends(s3test.Cut, 1000)), req: whole, want: cut(refused(502)),
 			costs: cost{0, 3, 3*size - 3000}, again: cost{0, 1, size},
 		},
 		{
-			name: "stalled three times", timeout: true, steps: times(3, ends(s3test.Stall, 1000)), ask: whole, want: cut(refused(502)),
+			name: "stalled three times", timeout: true, steps: times(3, ends(s3test.Stall, 1000)), req: whole, want: cut(refused(502)),
 			costs: cost{0, 3, 3*size - 3000}, again: cost{0, 1, size},
 		},
 
 		// Answers that are unusual but correct.
-		{name: "200 to a Range", steps: once(s3test.Step{Method: "GET", IgnoreRange: true}), ask: part, costs: cost{1, 1, size}},
-		{name: "200 on resuming", steps: []s3test.Step{ends(s3test.Cut, mib+10), {IgnoreRange: true}}, ask: whole, costs: cost{0, 2, 2 * size}},
-		{name: "a part without length", steps: once(s3test.Step{Method: "GET", NoLength: true}), ask: part, costs: cost{1, 1, mib}},
-		{name: "the whole without length", steps: once(s3test.Step{NoLength: true}), ask: whole, costs: cost{1, 1, size}},
-		{name: "a part of an object of unknown size", steps: once(with("Content-Range", "bytes 1048576-2097151/*")), ask: part, costs: cost{2, 1, mib}},
+		{name: "200 to a Range", steps: once(s3test.Step{Method: "GET", IgnoreRange: true}), req: part, costs: cost{1, 1, size}},
+		{
+			name: "200 on resuming", steps: []s3test.Step{ends(s3test.Cut, mib+10), {IgnoreRange: true}},
+			req: whole, costs: cost{0, 2, 2 * size},
+		},
+		{name: "a part without length", steps: once(s3test.Step{Method: "GET", NoLength: true}), req: part, costs: cost{1, 1, mib}},
+		{name: "the whole without length", steps: once(s3test.Step{NoLength: true}), req: whole, costs: cost{1, 1, size}},
+		{
+			name:  "a part of an object of unknown size",
+			steps: once(with("Content-Range", "bytes 1048576-2097151/*")), req: part, costs: cost{2, 1, mib},
+		},
 
 		// Inconsistent answers. Nothing of them is used or stored, and the request is not
 		// retried.
-		{name: "short range", steps: once(s3test.Step{Method: "GET", Extra: -5}), ask: part, want: broken, costs: cost{1, 1, mib - 5}, again: cost{0, 1, mib}},
-		{name: "long range", steps: once(s3test.Step{Method: "GET", Extra: 5}), ask: part, want: broken, costs: cost{1, 1, mib + 5}, again: cost{0, 1, mib}},
-		{name: "another range", steps: once(s3test.Step{Method: "GET", Shift: 4096}), ask: part, want: broken, costs: cost{1, 1, mib}, again: cost{0, 1, mib}},
-		{name: "wrong Content-Range", steps: once(with("Content-Range", "bytes 0-1048575/3145728")), ask: part, want: broken, costs: cost{1, 1, mib}, again: cost{0, 1, mib}},
-		{name: "no Content-Range", steps: once(s3test.Step{Method: "GET", Header: http.Header{"Content-Range": nil}}), ask: part, want: broken, costs: cost{1, 1, mib}, again: cost{0, 1, mib}},
-		{name: "multipart/byteranges", steps: once(s3test.Step{Method: "GET", Multipart: true}), ask: part, want: broken, costs: cost{1, 1, mib}, again: cost{0, 1, mib}},
-		{name: "no ETag in a part", steps: once(s3test.Step{Method: "GET", Header: http.Header{"Etag": nil}}), ask: part, want: broken, costs: cost{1, 1, mib}, again: cost{0, 1, mib}},
 		{
-			name: "another range on resuming", steps: []s3test.Step{ends(s3test.Cut, mib+10), {Shift: -4096}}, ask: whole, want: cut(broken),
+			name: "short range", steps: once(s3test.Step{Method: "GET", Extra: -5}),
+			req: part, want: broken, costs: cost{1, 1, mib - 5}, again: cost{0, 1, mib},
+		},
+		{
+			name: "long range", steps: once(s3test.Step{Method: "GET", Extra: 5}),
+			req: part, want: broken, costs: cost{1, 1, mib + 5}, again: cost{0, 1, mib},
+		},
+		{
+			name: "another range", steps: once(s3test.Step{Method: "GET", Shift: 4096}),
+			req: part, want: broken, costs: cost{1, 1, mib}, again: cost{0, 1, mib},
+		},
+		{
+			name: "wrong Content-Range", steps: once(with("Content-Range", "bytes 0-1048575/3145728")),
+			req: part, want: broken, costs: cost{1, 1, mib}, again: cost{0, 1, mib},
+		},
+		{
+			name: "no Content-Range", steps: once(s3test.Step{Method: "GET", Header: http.Header{"Content-Range": nil}}),
+			req: part, want: broken, costs: cost{1, 1, mib}, again: cost{0, 1, mib},
+		},
+		{
+			name: "multipart/byteranges", steps: once(s3test.Step{Method: "GET", Multipart: true}),
+			req: part, want: broken, costs: cost{1, 1, mib}, again: cost{0, 1, mib},
+		},
+		{
+			name: "no ETag in a part", steps: once(s3test.Step{Method: "GET", Header: http.Header{"Etag": nil}}),
+			req: part, want: broken, costs: cost{1, 1, mib}, again: cost{0, 1, mib},
+		},
+		{
+			name: "another range on resuming", steps: []s3test.Step{ends(s3test.Cut, mib+10), {Shift: -4096}},
+			req: whole, want: cut(broken),
 			costs: cost{0, 2, size + size - mib - 10}, again: cost{0, 1, 2 * mib},
 		},
 
 		// S3 has another version than the requested one. The info is fetched again, at
 		// most twice, and a body that has begun is cut.
-		{name: "a wrong ETag in a part", steps: once(with("Etag", `"another"`)), ask: part, costs: cost{2, 2, 2 * mib}},
-		{name: "a wrong size in a part", steps: once(with("Content-Range", "bytes 1048576-2097151/4000000")), ask: part, costs: cost{2, 2, 2 * mib}},
-		{name: "412 to a part", steps: once(s3test.Step{Method: "GET", Status: 412, Code: "PreconditionFailed"}), ask: part, costs: cost{2, 2, mib}},
+		{name: "a wrong ETag in a part", steps: once(with("Etag", `"another"`)), req: part, costs: cost{2, 2, 2 * mib}},
 		{
-			name: "412 to every part", steps: times(3, s3test.Step{Method: "GET", Status: 412, Code: "PreconditionFailed"}), ask: part, want: gone,
+			name: "a wrong size in a part", steps: once(with("Content-Range", "bytes 1048576-2097151/4000000")),
+			req: part, costs: cost{2, 2, 2 * mib},
+		},
+		{
+			name: "412 to a part", steps: once(s3test.Step{Method: "GET", Status: 412, Code: "PreconditionFailed"}),
+			req: part, costs: cost{2, 2, mib},
+		},
+		{
+			name: "412 to every part", steps: times(3, s3test.Step{Method: "GET", Status: 412, Code: "PreconditionFailed"}),
+			req: part, want: gone,
 			costs: cost{3, 3, 0}, again: cost{1, 1, mib},
 		},
 		{
-			name: "a wrong ETag on resuming", steps: []s3test.Step{ends(s3test.Cut, mib+10), with("Etag", `"another"`)}, ask: whole, want: cut(gone), ownerLearns: true,
+			name: "a wrong ETag on resuming", steps: []s3test.Step{ends(s3test.Cut, mib+10), with("Etag", `"another"`)},
+			req: whole, want: cut(gone), ownerLearns: true,
 			costs: cost{0, 2, 2*size - mib - 10}, again: cost{0, 2, size + 2*mib},
 		},
 		{
-			name: "412 on resuming", steps: []s3test.Step{ends(s3test.Cut, mib+10), {Status: 412, Code: "PreconditionFailed"}}, ask: whole, want: cut(gone), ownerLearns: true,
+			name: "412 on resuming", steps: []s3test.Step{ends(s3test.Cut, mib+10), {Status: 412, Code: "PreconditionFailed"}},
+			req: whole, want: cut(gone), ownerLearns: true,
 			costs: cost{0, 2, size}, again: cost{0, 2, size + 2*mib},
 		},
-		{name: "overwritten, a part that is not stored", overwritten: true, ask: part, costs: cost{1, 2, mib}},
+		{name: "overwritten, a part that is not stored", overwritten: true, req: part, costs: cost{1, 2, mib}},
 		{
-			name: "overwritten, the whole", overwritten: true, ask: whole, want: cut(gone), ownerLearns: true,
+			name: "overwritten, the whole", overwritten: true, req: whole, want: cut(gone), ownerLearns: true,
 			costs: cost{0, 1, 0}, again: cost{0, 1, size},
 		},
-		{name: "overwritten, what is stored and fresh", overwritten: true, ask: getRange("k", 5, 99)},
+		{name: "overwritten, what is stored and fresh", overwritten: true, req: getRange("k", 5, 99)},
 
 		// Without a strong ETag a body is not resumed.
 		{
-			name: "weak, cut in the middle", etag: `W/"1"`, steps: once(ends(s3test.Cut, mib+10)), ask: whole, want: cut(refused(502)),
+			name: "weak, cut in the middle", etag: `W/"1"`, steps: once(ends(s3test.Cut, mib+10)), req: whole, want: cut(refused(502)),
 			costs: cost{0, 1, size}, again: cost{0, 1, size},
 		},
 	}
 	for _, status := range []int{301, 302, 307} { // to an object that exists
 		all = append(all,
-			script{name: fmt.Sprint(status, " to a whole GET"), steps: once(redirect(status)), ask: whole, want: refused(status), costs: cost{0, 1, 0}, again: cost{0, 1, size}},
-			script{name: fmt.Sprint(status, " to a HEAD"), steps: once(redirect(status)), ask: part, want: refused(status), costs: cost{1, 0, 0}, again: cost{1, 1, mib}},
-			script{name: fmt.Sprint(status, " to a part"), steps: once(partOfIt(redirect(status))), ask: part, want: refused(status), costs: cost{1, 1, 0}, again: cost{0, 1, mib}},
+			script{
+				name: fmt.Sprint(status, " to a whole GET"), steps: once(redirect(status)),
+				req: whole, want: refused(status), costs: cost{0, 1, 0}, again: cost{0, 1, size},
+			},
+			script{
+				name: fmt.Sprint(status, " to a HEAD"), steps: once(redirect(status)),
+				req: part, want: refused(status), costs: cost{1, 0, 0}, again: cost{1, 1, mib},
+			},
+			script{
+				name: fmt.Sprint(status, " to a part"), steps: once(partOfIt(redirect(status))),
+				req: part, want: refused(status), costs: cost{1, 1, 0}, again: cost{0, 1, mib},
+			},
 		)
 	}
 	for i := range all {
@@ -326,13 +387,13 @@ func playScript(t *testing.T, c *testCluster, s script) {
 		}
 	}
 	far(0)
-	if got := endingOf(t, n, s.ask, versions, far); got != s.want {
+	if got := endingOf(t, n, s.req, versions, far); got != s.want {
 		t.Errorf("the read ended with %v; want %v", got, s.want)
 	}
 	c.settle(t)
 	c.spent(t, "the read", s.costs)
 	c.s3.Forget()
-	if got := endingOf(t, n, s.ask, versions, far); got != right {
+	if got := endingOf(t, n, s.req, versions, far); got != right {
 		t.Errorf("the second read ended with %v", got)
 	}
 	c.settle(t)
@@ -346,7 +407,7 @@ func playScript(t *testing.T, c *testCluster, s script) {
 func (c *testCluster) settle(t *testing.T) {
 	t.Helper()
 	for _, name := range c.names {
-		c.nodes[name].AwaitCalls()
+		c.nodes[name].AwaitInfoFetches()
 		c.nodes[name].awaitFlights(t)
 	}
 }

@@ -47,9 +47,9 @@ func TestPurgeWithSameETag(t *testing.T) {
 				now := c.put(key, "2", size, sameETag)
 				c.s3.Forget()
 				c.purge(s)
-				for _, ask := range []*object.ReadRequest{getRange(key, size-500, size-1), get(key), head(key)} {
+				for _, req := range []*object.ReadRequest{getRange(key, size-500, size-1), get(key), head(key)} {
 					for _, name := range three {
-						c.nodes[name].read(t, ask, now)
+						c.nodes[name].read(t, req, now)
 						c.settle(t)
 					}
 				}
@@ -134,21 +134,21 @@ func TestPurgeCoversReadAhead(t *testing.T) {
 	}
 }
 
-// The owner applies a purge after an ask has arrived and before S3 answers. Its answer has the new
-// info, and must have the new bytes too.
+// The owner applies a purge after a request has arrived and before S3 answers. Its answer has the new info,
+// and must have the new bytes too.
 func TestInfoAndBytesAreFromAfterPurge(t *testing.T) {
-	for _, ask := range []*object.ReadRequest{get("k"), getRange("k", 5, 900)} {
+	for _, req := range []*object.ReadRequest{get("k"), getRange("k", 5, 900)} {
 		s3, peers, nodes := newHeldS3(), make(localPeers), new(ring.Ring)
 		nodes.Store(ring.Build([]string{"a", "b"}))
-		owner := nodes.Load().Owners(ask.Key, 0)[0]
-		asker := map[string]string{"a": "b", "b": "a"}[owner]
+		owner := nodes.Load().Owners(req.Key, 0)[0]
+		sender := map[string]string{"a": "b", "b": "a"}[owner]
 		states := map[string]*purge.State{"a": leasedState(100), "b": leasedState(100)}
 		var applyNext atomic.Bool
 		for name, state := range states {
 			peers[name] = newSingleNode(t, s3, func(o *node.Options) {
 				o.Name, o.Ring, o.Peers, o.Purges = name, nodes, peers, state
 				o.Now = func() time.Time {
-					if name == owner && applyNext.Swap(false) { // the owner checks its lease, so the ask has arrived
+					if name == owner && applyNext.Swap(false) { // the owner checks its lease, so the request has arrived
 						applyPurge(state, false, everything)
 					}
 					return time.Now()
@@ -159,9 +159,9 @@ func TestInfoAndBytesAreFromAfterPurge(t *testing.T) {
 		peers[owner].read(t, get("k"), testObject("k", "1", 2*mib))
 		peers[owner].awaitFlights(t)
 		s3.put(heldObject{testObject("k", "2", 2*mib), `"x"`, ""})
-		applyPurge(states[asker], false, everything)
+		applyPurge(states[sender], false, everything)
 		applyNext.Store(true)
-		peers[asker].read(t, ask, testObject("k", "2", 2*mib))
+		peers[sender].read(t, req, testObject("k", "2", 2*mib))
 		if applyNext.Load() {
 			t.Fatal("the owner did not check its lease")
 		}
@@ -171,9 +171,9 @@ func TestInfoAndBytesAreFromAfterPurge(t *testing.T) {
 // storeFirstChunk makes a node store an object's first chunk, without the info.
 func (c *purgedCluster) storeFirstChunk(t *testing.T, n *testNode, o pattern.Object) {
 	t.Helper()
-	ask := getRange(o.Key, 0, o.Size-1)
-	ask.Pin = &object.Pin{Version: object.VersionOf(sameETag.ETag, o.Size), Size: o.Size, ETag: sameETag.ETag}
-	a, err := n.OpenLocal(context.Background(), ask)
+	req := getRange(o.Key, 0, o.Size-1)
+	req.Pin = &object.Pin{Version: object.VersionOf(sameETag.ETag, o.Size), Size: o.Size, ETag: sameETag.ETag}
+	a, err := n.OpenLocal(context.Background(), req)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -232,14 +232,14 @@ func TestCopyFromNodeAheadIsNotRenewed(t *testing.T) {
 	n.read(t, get("k"), now)
 }
 
-func drain(a *object.Result) error {
-	defer a.Body.Close()
-	_, err := io.Copy(io.Discard, a.Body)
+func drain(res *object.Result) error {
+	defer res.Body.Close()
+	_, err := io.Copy(io.Discard, res.Body)
 	return err
 }
 
-// A GET from before a purge breaks off, and a former owner has the rest from after the purge. The
-// chunk gets the lower note.
+// A GET from before a purge breaks off, and a former owner has the rest from after the purge. The chunk gets
+// the lower purge index.
 func TestMixedBytesGetLowestNote(t *testing.T) {
 	s3 := newHeldS3()
 	c := newPurged(t, four, func(c *testCluster) {
@@ -273,9 +273,8 @@ func TestMixedBytesGetLowestNote(t *testing.T) {
 	n.read(t, get(key), now.Object)
 }
 
-// A former owner's bytes get the floor of the ask as their note, even if this node has applied
-// later purges. The former owner does not know the object's tags, so it may send bytes that a
-// purge by tag covers.
+// A former owner's bytes get the purge mark of the request as their purge index, even if this node has applied later
+// purges. The former owner does not know the object's tags, so it may send bytes that a purge by tag covers.
 func TestFormerOwnersBytesGetLowNote(t *testing.T) {
 	c := newPurged(t, four)
 	c.members(four[:3]...)

@@ -82,15 +82,15 @@ func TestReadWithEmptyBuffer(t *testing.T) {
 	owner, others := c.owner("k")
 	for _, n := range []*testNode{owner, others[0]} {
 		withDeadline(t, func(ctx context.Context) {
-			a, err := n.Open(ctx, get("k"))
+			res, err := n.Open(ctx, get("k"))
 			if err != nil {
 				t.Error(err)
 				return
 			}
-			if n, err := a.Body.Read(nil); n != 0 || err != nil {
+			if n, err := res.Body.Read(nil); n != 0 || err != nil {
 				t.Errorf("read %d bytes, %v", n, err)
 			}
-			if err := check(a, o); err != nil {
+			if err := check(res, o); err != nil {
 				t.Error(err)
 			}
 		})

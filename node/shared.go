@@ -11,21 +11,21 @@ import (
 // others stay in their zone until S3 is asked for them again.
 const maxSharing = 64
 
-// lookupSmall is lookup on the owner for all zones, if the asking node does not know the object's size. It
-// knows only small objects, and returns ErrNotHeld for the others: the asking node's zone then fetches
-// the object, and gives it to this node if it is small (shareLater).
-func (n *Node) lookupSmall(ctx context.Context, ask *object.ReadRequest) (found, error) {
-	info, ok := n.store.Info(ask.Key)
-	if !ok && n.copyFormerInfo(ctx, ask.Key) {
-		info, ok = n.store.Info(ask.Key)
+// lookupSmall is lookup on the owner for all zones, for a sender that does not have the object's size. It
+// serves only small objects whose info is stored, and returns ErrNotHeld for the others. The sender's zone
+// then fetches the object, and gives it to this node if it is small (shareLater).
+func (n *Node) lookupSmall(ctx context.Context, req *object.ReadRequest) (found, error) {
+	info, ok := n.store.Info(req.Key)
+	if !ok && n.copyFormerInfo(ctx, req.Key) {
+		info, ok = n.store.Info(req.Key)
 	}
-	if !ok || info.Size > ask.MaxSize {
+	if !ok || info.Size > req.MaxSize {
 		return found{}, object.ErrNotHeld
 	}
-	f, err := n.lookup(ctx, ask)
-	if err == nil && f.info.Size > ask.MaxSize { // S3 has another version by now
-		if f.call != nil {
-			n.release(f.call)
+	f, err := n.lookup(ctx, req)
+	if err == nil && f.info.Size > req.MaxSize { // S3 has another version by now
+		if f.fetch != nil {
+			n.release(f.fetch)
 		}
 		return found{}, object.ErrNotHeld
 	}
@@ -43,16 +43,17 @@ func (n *Node) copyFormerInfo(ctx context.Context, key object.Key) bool {
 }
 
 // shareLater gives an object to the owner for all zones, if S3 has just sent it to this node and it is small.
-func (n *Node) shareLater(ctx context.Context, key object.Key, a *object.Result) {
-	isNew := a.Stored && a.Source == object.SourceOrigin || a.Outcome == object.Revalidated
-	if n.spread.large == nil || !isNew || a.Collapsed || !a.Info.Strong() || n.spread.ringOf(a.Info.Size) != n.spread.far {
+func (n *Node) shareLater(ctx context.Context, key object.Key, res *object.Result) {
+	isNew := res.Stored && res.Source == object.SourceOrigin || res.Outcome == object.Revalidated
+	if n.spread.large == nil || !isNew || res.Collapsed || !res.Info.Strong() ||
+		n.spread.ringOf(res.Info.Size) != n.spread.far {
 		return
 	}
 	_, isUpload := n.from(ctx, key).Origin.(*upload) // StoreUpload gives it away itself
-	if isUpload || n.spread.owns(key, 0, a.Info.Size) {
+	if isUpload || n.spread.owns(key, 0, res.Info.Size) {
 		return
 	}
-	info := a.Info
+	info := res.Info
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.ctx.Err() != nil || n.sharing == maxSharing {
@@ -67,8 +68,7 @@ func (n *Node) shareLater(ctx context.Context, key object.Key, a *object.Result)
 	})
 }
 
-// shareNow gives a small object to the owner for all zones. Then this node has only a copy in memory, as of
-// every other node's object.
+// shareNow gives a small object to the owner for all zones. Afterwards this node keeps at most a copy in its hot set.
 func (n *Node) shareNow(key object.Key, info *object.Info) {
 	n.flights.Await(key, info.Version)
 	if err := n.giveToOwner(n.ctx, key, info); err != nil { // this zone keeps it until S3 is asked again

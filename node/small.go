@@ -8,7 +8,7 @@ import (
 
 // setSmallBody reads a small object from disk, answers with it, and offers it to the hot set. It
 // returns false if the object is not small or not stored.
-func (n *Node) setSmallBody(key object.Key, f *found, a *object.Result) bool {
+func (n *Node) setSmallBody(key object.Key, f *found, res *object.Result) bool {
 	info := f.info
 	if info.Size > store.HotMax {
 		return false
@@ -20,8 +20,8 @@ func (n *Node) setSmallBody(key object.Key, f *found, a *object.Result) bool {
 	if n.store.IsWorthHot(key, info) && n.spread.owns(key, 0, info.Size) {
 		n.putHot(key, info, body, f.changes)
 	}
-	a.Source, a.Stored = object.SourceDisk, false
-	a.SetBytes(a.Offset, body[a.Offset:a.Offset+a.Length])
+	res.Source, res.Stored = object.SourceDisk, false
+	res.SetBytes(res.Offset, body[res.Offset:res.Offset+res.Length])
 	return true
 }
 
@@ -33,7 +33,7 @@ func (n *Node) smallBody(key object.Key, info *object.Info) ([]byte, error) {
 		return nil, err
 	}
 	defer chunk.Close()
-	if purge.DeadUnder(chunk.Note(), n.floor(key, info)) {
+	if purge.DeadUnder(chunk.Note(), n.purgeMark(key, info)) {
 		return nil, object.ErrNotHeld
 	}
 	body := make([]byte, info.Size)

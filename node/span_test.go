@@ -41,17 +41,17 @@ func verifyBlocks(p, sums []byte) error {
 
 // readMixed reads an answer with spans and reads of random lengths, and checks each byte. It reads
 // a span from the file, as the kernel would. It returns how many bytes came from spans.
-func readMixed(a *object.Result, o pattern.Object, rng *rand.Rand) (spans int64, err error) {
-	body, inFile := a.Body.(object.SpanReader)
+func readMixed(res *object.Result, o pattern.Object, rng *rand.Rand) (spans int64, err error) {
+	body, inFile := res.Body.(object.SpanReader)
 	if !inFile { // a short range is in memory
-		return 0, check(a, o)
+		return 0, check(res, o)
 	}
-	defer a.Body.Close()
-	pos, end := a.Offset, a.Offset+a.Length
+	defer res.Body.Close()
+	pos, end := res.Offset, res.Offset+res.Length
 	p := make([]byte, 512<<10)
 	for pos < end {
 		var n int
-		if blocks, ok := a.Body.(blockBody); ok && rng.IntN(2) == 0 {
+		if blocks, ok := res.Body.(blockBody); ok && rng.IntN(2) == 0 {
 			at, sums := blocks.Blocks(1 + rng.Int64N(int64(len(p))))
 			if n, err = syscall.Pread(int(at.FD), p[:at.Length], at.Offset); at.Length > 0 && err != nil {
 				return spans, err
@@ -70,7 +70,7 @@ func readMixed(a *object.Result, o pattern.Object, rng *rand.Rand) (spans int64,
 			}
 			body.Skip(int64(n))
 			spans += int64(n)
-		} else if n, err = a.Body.Read(p[:1+rng.IntN(len(p))]); err != nil {
+		} else if n, err = res.Body.Read(p[:1+rng.IntN(len(p))]); err != nil {
 			return spans, fmt.Errorf("%s at %d of %d: %w", o.Key, pos, end, err)
 		}
 		if err := o.Check(p[:n], pos); err != nil {
@@ -81,7 +81,7 @@ func readMixed(a *object.Result, o pattern.Object, rng *rand.Rand) (spans int64,
 	if at := body.Span(1); at.Length != 0 {
 		return spans, fmt.Errorf("%+v past the end", at)
 	}
-	if n, err := a.Body.Read(p); n != 0 || !errors.Is(err, io.EOF) {
+	if n, err := res.Body.Read(p); n != 0 || !errors.Is(err, io.EOF) {
 		return spans, fmt.Errorf("past the end: %d, %w", n, err)
 	}
 	return spans, nil

@@ -21,7 +21,7 @@ type spread struct {
 	// none, and math.MaxInt64 for all.
 	sharedSize func() int64
 	large      *largeKeys   // nil if no objects are shared
-	rings      []*ring.Ring // that have owners
+	rings      []*ring.Ring // the rings in use
 }
 
 func newSpread(o *Options) spread {
@@ -37,8 +37,8 @@ func newSpread(o *Options) spread {
 	return s
 }
 
-// ringOf returns the ring with the owners of objects of a size; 0 if it is not known. This node's zone
-// answers for those.
+// ringOf returns the ring that owns objects of a size. A size of 0 means unknown, and selects the ring of
+// this node's zone unless all objects are shared.
 func (s *spread) ringOf(size int64) *ring.Ring {
 	if shared := s.sharedSize(); shared == math.MaxInt64 || size > 0 && size <= shared {
 		return s.far
@@ -50,7 +50,8 @@ func (s *spread) ringOf(size int64) *ring.Ring {
 // zone does not stand in for the owner of all zones.
 func (s *spread) actingRing(key object.Key, extent, size int64) *ring.Ring {
 	r := s.ringOf(size)
-	if r == s.near || isFirst(r.Load().Owners(key, extent), s.self) || !isFirst(s.near.Load().Owners(key, extent), s.self) {
+	if r == s.near || isFirst(r.Load().Owners(key, extent), s.self) ||
+		!isFirst(s.near.Load().Owners(key, extent), s.self) {
 		return r
 	}
 	return s.near
@@ -69,24 +70,24 @@ func (s *spread) owns(key object.Key, extent, size int64) bool {
 // isFirst reports whether a node is the first owner. Without owners, each node is.
 func isFirst(owners []string, node string) bool { return len(owners) == 0 || owners[0] == node }
 
-// step is a node to ask for an object.
-type step struct {
+// candidate is a node to ask for an object.
+type candidate struct {
 	node string
-	// ifShared: the node owns the object only if that is small. Otherwise the next steps lead to the owner.
+	// ifShared: the node owns the object only if that is small. Otherwise a later candidate is the owner.
 	ifShared bool
 }
 
-// maxSteps is how many steps a read has at most.
-const maxSteps = 3 * ring.Candidates
+// maxCandidates is how many candidates a read has at most.
+const maxCandidates = 3 * ring.Candidates
 
-// steps appends the nodes to ask for an extent, in this order:
+// candidates appends the nodes to ask for an extent, in this order:
 //
 //  1. the owner for all zones and its successors, if the object may be small
 //  2. the owner in this node's zone and its successors
 //  3. owners in other zones, if this zone has none that answers
 //
-// They end before this node, which then reads from S3. size is 0 if it is not known.
-func (s *spread) steps(dst []step, key object.Key, extent, size int64) []step {
+// The list ends before this node, which then reads from S3. size is 0 if it is not known.
+func (s *spread) candidates(dst []candidate, key object.Key, extent, size int64) []candidate {
 	r := s.ringOf(size)
 	owners := r.Load().Owners(key, extent)
 	if size == 0 && r == s.near && s.sharedSize() > 0 && !s.large.has(key) {
@@ -95,15 +96,15 @@ func (s *spread) steps(dst []step, key object.Key, extent, size int64) []step {
 			if name == s.self && !ifShared {
 				return dst
 			}
-			dst = append(dst, step{name, ifShared})
+			dst = append(dst, candidate{name, ifShared})
 		}
 	}
 	for _, name := range owners {
 		if name == s.self {
 			return dst
 		}
-		if !slices.Contains(dst, step{node: name}) {
-			dst = append(dst, step{node: name})
+		if !slices.Contains(dst, candidate{node: name}) {
+			dst = append(dst, candidate{node: name})
 		}
 	}
 	if r == s.far {
@@ -111,39 +112,40 @@ func (s *spread) steps(dst []step, key object.Key, extent, size int64) []step {
 	}
 	for _, name := range s.far.Load().Owners(key, extent) {
 		if name != s.self && !r.Load().Has(name) {
-			dst = append(dst, step{node: name})
+			dst = append(dst, candidate{node: name})
 		}
 	}
 	return dst
 }
 
 // learn remembers whether an object is large, after its owner has answered.
-func (s *spread) learn(key object.Key, a *object.Result) {
-	if s.large != nil && a != nil {
-		s.large.set(key, a.Info.Size > s.sharedSize())
+func (s *spread) learn(key object.Key, res *object.Result) {
+	if s.large != nil && res != nil {
+		s.large.set(key, res.Info.Size > s.sharedSize())
 	}
 }
 
-// largeKeys remembers large objects, so that their readers need not ask the owner for all zones first.
-// A key is forgotten when another one gets its place.
+// largeKeys remembers large objects, so that their readers need not ask the owner for all zones first. A key
+// is forgotten when another one takes its slot. Each miss and disk hit uses the table, so it has no lock,
+// unlike a cache.LRU.
 type largeKeys [1 << 16]atomic.Uint64
 
-func (l *largeKeys) place(key object.Key) (at *atomic.Uint64, mark uint64) {
+func (l *largeKeys) slot(key object.Key) (at *atomic.Uint64, fingerprint uint64) {
 	h := key.Hash()
 	return &l[binary.LittleEndian.Uint16(h[8:])], binary.LittleEndian.Uint64(h[:]) | 1
 }
 
 func (l *largeKeys) has(key object.Key) bool {
-	at, mark := l.place(key)
-	return at.Load() == mark
+	at, fingerprint := l.slot(key)
+	return at.Load() == fingerprint
 }
 
 func (l *largeKeys) set(key object.Key, large bool) {
-	at, mark := l.place(key)
+	at, fingerprint := l.slot(key)
 	if large {
-		at.Store(mark)
+		at.Store(fingerprint)
 	} else {
-		at.CompareAndSwap(mark, 0)
+		at.CompareAndSwap(fingerprint, 0)
 	}
 }
 

@@ -5,16 +5,17 @@ import "rookery/internal/object"
 // canStore reports whether the disk can store what comes from S3.
 func (n *Node) canStore() bool { return n.store.Healthy() == nil }
 
-// answeredEnd returns how far this node answers a read of [from, to) as the key's owner. It sends the
-// GET of a cold range whoever owns the extent, so it also answers with what it has of such an extent.
-func (n *Node) answeredEnd(key object.Key, f *found, from, to int64) int64 {
+// servedEnd returns up to which byte this node, as the key's owner, serves a read of [from, to). The key's
+// owner sends the GET of a cold range even for another node's extent, so it also serves the bytes that it has
+// of such an extent.
+func (n *Node) servedEnd(key object.Key, f *found, from, to int64) int64 {
 	if end := n.ownedEnd(key, f.info, from, to); end > from {
 		return end
 	}
-	if isFetching := f.call != nil && f.call.run != nil; !isFetching && !n.isLeased(key) { // as for other copies
+	if isFetching := f.fetch != nil && f.fetch.chunks != nil; !isFetching && !n.isLeased(key) { // as for other copies
 		return from
 	}
-	return n.flights.HeldEnd(key, f.info.Pin(), n.floor(key, f.info), from, object.ExtentEnd(from, to))
+	return n.flights.HeldEnd(key, f.info.Pin(), n.purgeMark(key, f.info), from, object.ExtentEnd(from, to))
 }
 
 // ownedEnd returns how far this node owns the bytes [from, to) as the key's owner: through
@@ -39,24 +40,24 @@ func (n *Node) ownedEnd(key object.Key, info *object.Info, from, to int64) int64
 func (n *Node) IsStored(key object.Key, info *object.Info, extent int64) bool {
 	from := extent * object.ExtentBytes
 	key = n.Placed(key)
-	return n.isStored(key, info.Pin(), from, min(from+object.ExtentBytes, info.Size), n.floor(key, info))
+	return n.isStored(key, info.Pin(), from, min(from+object.ExtentBytes, info.Size), n.purgeMark(key, info))
 }
 
-// isStored reports whether all bytes of [from, to) are stored and not dead under the floor.
-func (n *Node) isStored(key object.Key, pin object.Pin, from, to int64, floor object.PurgeIndex) bool {
-	return n.flights.StoredEnd(key, pin, floor, from, to) == to
+// isStored reports whether all bytes of [from, to) are stored and not dead under the purge mark.
+func (n *Node) isStored(key object.Key, pin object.Pin, from, to int64, mark object.PurgeIndex) bool {
+	return n.flights.StoredEnd(key, pin, mark, from, to) == to
 }
 
-// setCallBody answers with the bytes of a small object that the reader's call has fetched. It
+// setFetchedBody answers with the bytes of a small object that the reader's info fetch has fetched. It
 // returns false if there are none.
-func (n *Node) setCallBody(c *call, floor object.PurgeIndex, a *object.Result) bool {
-	if c == nil || c.run == nil {
+func (n *Node) setFetchedBody(f *infoFetch, mark object.PurgeIndex, res *object.Result) bool {
+	if f == nil || f.chunks == nil {
 		return false
 	}
-	body := c.run.SmallBody(floor)
+	body := f.chunks.SmallBody(mark)
 	if body == nil {
 		return false
 	}
-	a.SetBytes(a.Offset, body[a.Offset:a.Offset+a.Length])
+	res.SetBytes(res.Offset, body[res.Offset:res.Offset+res.Length])
 	return true
 }

@@ -19,42 +19,44 @@ type storedInfo struct {
 	isSuspect bool
 }
 
-// useInfo uses a stored info if it is fresh, or stale within the limits of RFC 5861. Otherwise it
-// revalidates the info with S3. Without a lease (w.afterArrival) this node may have missed a
-// purge, so it revalidates each time.
-func (n *Node) useInfo(ctx context.Context, ask *object.ReadRequest, info *object.Info, w need) (found, error) {
-	f := found{info: info, life: n.lifetime(ask.Key, info), outcome: object.Hit, source: object.SourceDisk}
-	if ask.OnlyIfHave {
-		return handOver(ask, f)
+// useInfo uses a stored info if it is fresh, or stale within the limits of RFC 5861. Otherwise it revalidates the
+// info with S3. Without a lease (need.afterArrival) this node may have missed a purge, so it revalidates each time.
+func (n *Node) useInfo(ctx context.Context, req *object.ReadRequest, info *object.Info, need infoNeed) (found, error) {
+	f := found{info: info, life: n.lifetime(req.Key, info), outcome: object.Hit, source: object.SourceDisk}
+	if req.OnlyIfHave {
+		return handOver(req, f)
 	}
-	s := n.checkInfo(ask.Key, f, w.afterArrival)
-	use := s.use(ask)
-	// The info would do, and S3 is asked only so that a download does not mix versions.
-	isPrecaution := use != object.UseNot && n.confirmsHead(ask, s.life, s.age, func() bool { return n.isWhollyStored(ask.Key, info) })
+	s := n.checkInfo(req.Key, f, need.afterArrival)
+	use := s.use(req)
+	// The info is usable, and S3 is asked only so that a download does not mix versions.
+	isPrecaution := use != object.UseNot &&
+		n.confirmsHead(req, s.life, s.age, func() bool { return n.isWhollyStored(req.Key, info) })
 	if use != object.UseNot && !isPrecaution {
-		if use == object.UseWhileRevalidating && !ask.OnlyStored() {
-			n.revalidateLater(ctx, ask.Key, info)
+		if use == object.UseWhileRevalidating && !req.OnlyStored() {
+			n.revalidateLater(ctx, req.Key, info)
 		}
 		return s.usedAs(use), nil
 	}
-	if other, done, err := n.lookupWithoutCall(ctx, ask); done {
+	if other, done, err := n.lookupUnshared(ctx, req); done {
 		return other, err
 	}
-	s.requested = s.age < s.life.Fresh && ask.Wish.Strict()
-	c, err := n.revalidate(ctx, ask, info, need{arrived: w.arrived, afterArrival: s.isSuspect || s.requested, complete: w.complete})
+	s.requested = s.age < s.life.Fresh && req.Wish.Strict()
+	shared, err := n.revalidate(ctx, req, info, infoNeed{
+		arrived: need.arrived, afterArrival: s.isSuspect || s.requested, complete: need.complete,
+	})
 	switch {
 	case isPrecaution && isServerError(err) && ctx.Err() == nil:
 		return s.usedAs(use), nil
 	case err != nil:
-		return s.withoutS3(ctx, ask, err)
+		return s.withoutS3(ctx, req, err)
 	}
-	return s.revalidated(c, n.lifetime(ask.Key, c.info)), nil
+	return s.revalidated(shared, n.lifetime(req.Key, shared.info)), nil
 }
 
-// handOver returns a stored info to another node, which checks its age and purges itself. An answer
-// cannot say that a list has contradicted the info.
-func handOver(ask *object.ReadRequest, f found) (found, error) {
-	if !ask.Accepts(f.info) || isSuspect(f.info) {
+// handOver returns a stored info to another node, which checks its age and purges itself. A suspect info is
+// withheld, because a result cannot carry that state.
+func handOver(req *object.ReadRequest, f found) (found, error) {
+	if !req.Accepts(f.info) || isSuspect(f.info) {
 		return found{}, object.ErrNotHeld
 	}
 	return f, nil
@@ -66,23 +68,23 @@ func (n *Node) checkInfo(key object.Key, f found, unleased bool) storedInfo {
 	if n.store.Doubted(f.info.Validated) {
 		s.age = max(s.age, f.life.Fresh+f.life.StaleWhileRevalidate)
 	}
-	verdict := n.verdict(key, f.info)
-	if verdict == purge.Stale {
+	status := n.checkPurges(key, f.info)
+	if status == purge.Stale {
 		s.age = max(s.age, f.life.Fresh)
 	}
-	s.isSuspect = unleased || verdict == purge.Suspect || isSuspect(f.info)
+	s.isSuspect = unleased || status == purge.Suspect || isSuspect(f.info)
 	return s
 }
 
 // use returns how the info may be used before it is revalidated. The revalidation of a partial info
 // completes it.
-func (s *storedInfo) use(ask *object.ReadRequest) object.Use {
-	if s.isSuspect || ask.Suspect == s.info.Version || !ask.Accepts(s.info) && !ask.OnlyStored() {
+func (s *storedInfo) use(req *object.ReadRequest) object.Use {
+	if s.isSuspect || req.Suspect == s.info.Version || !req.Accepts(s.info) && !req.OnlyStored() {
 		return object.UseNot
 	}
-	use := s.life.For(s.age, ask.Wish)
-	if use == object.UseWhileRevalidating && mayMixVersions(ask, s.info.Size) { // the next range would be of the new version
-		return object.UseNot
+	use := s.life.For(s.age, req.Wish)
+	if use == object.UseWhileRevalidating && mayMixVersions(req, s.info.Size) {
+		return object.UseNot // the next range would be of the new version
 	}
 	return use
 }
@@ -98,13 +100,13 @@ func (s *storedInfo) usedAs(use object.Use) found {
 
 // withoutS3 returns the stale info if S3 could not revalidate it and stale-if-error allows that.
 // Otherwise it returns an error.
-func (s *storedInfo) withoutS3(ctx context.Context, ask *object.ReadRequest, err error) (found, error) {
+func (s *storedInfo) withoutS3(ctx context.Context, req *object.ReadRequest, err error) (found, error) {
 	switch {
 	case !isServerError(err):
 		return found{}, err
 	case s.isSuspect:
 		return found{}, notRevalidated(err)
-	case ctx.Err() == nil && s.allowsStaleIfError(ask):
+	case ctx.Err() == nil && s.allowsStaleIfError(req):
 		f := s.found
 		f.outcome, f.status = object.Stale, forwardStatus(err)
 		return f, nil
@@ -114,16 +116,16 @@ func (s *storedInfo) withoutS3(ctx context.Context, ask *object.ReadRequest, err
 
 // allowsStaleIfError reports whether the info may be used although S3 failed. A client that sent
 // no-cache does not get it.
-func (s *storedInfo) allowsStaleIfError(ask *object.ReadRequest) bool {
-	refused := ask.Suspect == s.info.Version || ask.Wish != nil && ask.Wish.NoCache
+func (s *storedInfo) allowsStaleIfError(req *object.ReadRequest) bool {
+	refused := req.Suspect == s.info.Version || req.Wish != nil && req.Wish.NoCache
 	return !refused && s.age < s.life.Fresh+s.life.StaleIfError
 }
 
 // revalidated returns the result after S3 has answered, with the same version or another.
-func (s *storedInfo) revalidated(c share, life object.Lifetime) found {
+func (s *storedInfo) revalidated(shared share, life object.Lifetime) found {
 	f := s.found
-	f.info, f.life, f.call, f.collapsed, f.status = c.info, life, c.call, c.joined, c.status
-	if isSameVersion(s.info, c.info) {
+	f.info, f.life, f.fetch, f.collapsed, f.status = shared.info, life, shared.infoFetch, shared.joined, shared.status
+	if isSameVersion(s.info, shared.info) {
 		f.outcome = object.Revalidated
 		return f
 	}

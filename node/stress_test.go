@@ -96,7 +96,9 @@ func (s *stress) node(t *testing.T, name string, flightBytes int64) *testNode {
 	peers := &fakePeers{cluster: s.testCluster, broken: make(map[string]int64)}
 	n, err := node.New(node.Options{
 		Name: name, Store: st, Ring: s.rings[name], Purges: node.Leased(), Peers: peers, FlightBytes: flightBytes, Now: s.clock.now,
-		Buckets: map[string]node.Bucket{bucket: {Origin: client, Freshness: object.Freshness{Default: stressFresh, NotFound: time.Second, Forbidden: time.Second}}},
+		Buckets: map[string]node.Bucket{
+			bucket: {Origin: client, Freshness: object.Freshness{Default: stressFresh, NotFound: time.Second, Forbidden: time.Second}},
+		},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -127,20 +129,20 @@ func (s *stress) overwrite(r *rand.Rand, key string) {
 
 // versionOf returns the version that an answer claims to be. A version that was already too old
 // when the read began is an error.
-func (s *stress) versionOf(a *object.Result, key string, asked time.Time) (pattern.Object, error) {
+func (s *stress) versionOf(res *object.Result, key string, asked time.Time) (pattern.Object, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n, err := strconv.Atoi(a.Info.Get("X-Amz-Meta-Version"))
+	n, err := strconv.Atoi(res.Info.Get("X-Amz-Meta-Version"))
 	if err != nil {
-		return pattern.Object{}, fmt.Errorf("an answer without a version: %v", a.Info)
+		return pattern.Object{}, fmt.Errorf("an answer without a version: %v", res.Info)
 	}
 	v := s.versions[key][n]
-	if a.Info.Size != v.object.Size {
-		return v.object, fmt.Errorf("version %d has %d bytes, not %d", n, v.object.Size, a.Info.Size)
+	if res.Info.Size != v.object.Size {
+		return v.object, fmt.Errorf("version %d has %d bytes, not %d", n, v.object.Size, res.Info.Size)
 	}
 	if !v.until.IsZero() && asked.Sub(v.until) > stressFresh {
 		return v.object, fmt.Errorf("version %d was overwritten %v before the read; outcome %v, source %v, owner's %v",
-			n, asked.Sub(v.until), a.Outcome, a.Source, a.OwnerSource)
+			n, asked.Sub(v.until), res.Outcome, res.Source, res.OwnerSource)
 	}
 	return v.object, nil
 }
@@ -150,59 +152,60 @@ func (s *stress) versionOf(a *object.Result, key string, asked time.Time) (patte
 func (s *stress) readOnce(r *rand.Rand, key string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	ask := get(key)
-	ask.AcceptsPartial = r.IntN(4) > 0
+	req := get(key)
+	req.AcceptsPartial = r.IntN(4) > 0
 	switch r.IntN(5) {
 	case 0:
-		ask.HeadOnly = true
+		req.HeadOnly = true
 	case 1:
 		first := r.Int64N(70 * mib)
-		ask.Range = object.Range{Kind: object.FromTo, First: first, Last: first + r.Int64N(3*mib)}
+		req.Range = object.Range{Kind: object.FromTo, First: first, Last: first + r.Int64N(3*mib)}
 	case 2:
-		ask.Range = object.Range{Kind: object.FromTo, First: mib * r.Int64N(8), Last: mib*(8+r.Int64N(60)) - 1}
+		req.Range = object.Range{Kind: object.FromTo, First: mib * r.Int64N(8), Last: mib*(8+r.Int64N(60)) - 1}
 	case 3:
-		ask.Range = object.Range{Kind: object.Suffix, Last: 1 + r.Int64N(3*mib)}
+		req.Range = object.Range{Kind: object.Suffix, Last: 1 + r.Int64N(3*mib)}
 	}
 	asked := s.clock.now()
-	a, err := s.nodes[three[r.IntN(3)]].Open(ctx, ask)
+	res, err := s.nodes[three[r.IntN(3)]].Open(ctx, req)
 	if err != nil {
 		if ctx.Err() != nil {
 			return fmt.Errorf("the read hangs: %w", err)
 		}
 		return nil
 	}
-	defer closeAnswer(a)
-	o, err := s.versionOf(a, key, asked)
-	if err != nil || ask.HeadOnly {
+	defer closeResult(res)
+	o, err := s.versionOf(res, key, asked)
+	if err != nil || req.HeadOnly {
 		return err
 	}
-	from, to, err := ask.Range.Resolve(o.Size)
-	if err != nil || a.Offset != from || a.Length != to-from || a.Body == nil != (a.Length == 0) {
-		return fmt.Errorf("answer of [%d, +%d) to [%d, %d) of %d: %w", a.Offset, a.Length, from, to, o.Size, err)
+	from, to, err := req.Range.Resolve(o.Size)
+	if err != nil || res.Offset != from || res.Length != to-from || res.Body == nil != (res.Length == 0) {
+		return fmt.Errorf("answer of [%d, +%d) to [%d, %d) of %d: %w", res.Offset, res.Length, from, to, o.Size, err)
 	}
-	if a.Body == nil {
+	if res.Body == nil {
 		return nil
 	}
 	if r.IntN(6) == 0 {
 		to = from + r.Int64N(to-from) // the client leaves early
 	}
-	return s.readBody(ctx, r, a, o, to)
+	return s.readBody(ctx, r, res, o, to)
 }
 
 // readBody reads a body in pieces of random size, up to the offset to.
-func (s *stress) readBody(ctx context.Context, r *rand.Rand, a *object.Result, o pattern.Object, to int64) error {
+func (s *stress) readBody(ctx context.Context, r *rand.Rand, res *object.Result, o pattern.Object, to int64) error {
 	p := make([]byte, 1+r.IntN(200_000))
-	for at := a.Offset; at < to; {
-		n, err := a.Body.Read(p[:min(int64(len(p)), to-at)])
+	for at := res.Offset; at < to; {
+		n, err := res.Body.Read(p[:min(int64(len(p)), to-at)])
 		if wrong := o.Check(p[:n], at); wrong != nil {
-			return fmt.Errorf("%w: at %d of [%d, +%d), %v from %v (owner's %v), ETag %s, %v", wrong, at, a.Offset, a.Length, a.Outcome, a.Source, a.OwnerSource, a.Info.ETag, a.Info.Header)
+			return fmt.Errorf("%w: at %d of [%d, +%d), %v from %v (owner's %v), ETag %s, %v",
+				wrong, at, res.Offset, res.Length, res.Outcome, res.Source, res.OwnerSource, res.Info.ETag, res.Info.Header)
 		}
 		at += int64(n)
 		switch {
 		case ctx.Err() != nil:
 			return fmt.Errorf("the read hangs at byte %d", at)
-		case errors.Is(err, io.EOF) && at < a.Offset+a.Length:
-			return fmt.Errorf("%d of %d bytes ended without an error", at-a.Offset, a.Length)
+		case errors.Is(err, io.EOF) && at < res.Offset+res.Length:
+			return fmt.Errorf("%d of %d bytes ended without an error", at-res.Offset, res.Length)
 		case err != nil && !errors.Is(err, io.EOF):
 			return nil // the client notices the error
 		}
@@ -213,9 +216,9 @@ func (s *stress) readBody(ctx context.Context, r *rand.Rand, a *object.Result, o
 	return nil
 }
 
-func closeAnswer(a *object.Result) {
-	if a.Body != nil {
-		a.Body.Close()
+func closeResult(res *object.Result) {
+	if res.Body != nil {
+		res.Body.Close()
 	}
 }
 
@@ -265,8 +268,8 @@ func (s *stress) step(r *rand.Rand) s3test.Step {
 	}[r.IntN(11)]
 }
 
-// TestRandomReadsWithRandomFaults looks for wrong bytes, short bodies without an error, answers
-// that are too old, reads that hang, and leaks of places, memory and goroutines.
+// TestRandomReadsWithRandomFaults looks for wrong bytes, short bodies without an error, answers that are too
+// old, reads that hang, and leaks of slots, memory and goroutines.
 func TestRandomReadsWithRandomFaults(t *testing.T) {
 	s := newStress(t, 4*time.Second)
 	keys := []string{"a", "b", "c", "d", "e"}
@@ -359,19 +362,19 @@ func TestRandomColdReadsFetchEachChunkOnce(t *testing.T) {
 		key := fmt.Sprintf("cold%d", round)
 		o := c.put(key, "1", 1+r.Int64N(8*mib), s3test.Meta{})
 		var readers sync.WaitGroup
-		wanted := make([]bool, object.Chunks(o.Size))
+		needed := make([]bool, object.Chunks(o.Size))
 		for range 8 {
-			ask, n := get(key), c.nodes[three[r.IntN(3)]]
+			req, n := get(key), c.nodes[three[r.IntN(3)]]
 			if r.IntN(3) > 0 {
 				first := r.Int64N(object.Chunks(o.Size)) * mib
-				ask = getRange(key, first, first+(1+r.Int64N(3))*mib-1)
+				req = getRange(key, first, first+(1+r.Int64N(3))*mib-1)
 			}
-			from, to, _ := ask.Range.Resolve(o.Size)
+			from, to, _ := req.Range.Resolve(o.Size)
 			for chunk := object.ChunkOf(from); chunk <= object.ChunkOf(to-1); chunk++ {
-				wanted[chunk] = true
+				needed[chunk] = true
 			}
 			readers.Go(func() {
-				a, err := n.Open(context.Background(), ask)
+				a, err := n.Open(context.Background(), req)
 				if err == nil {
 					err = check(a, o)
 				}
@@ -382,7 +385,7 @@ func TestRandomColdReadsFetchEachChunkOnce(t *testing.T) {
 		}
 		readers.Wait()
 		for chunk, times := range c.s3.Fetches(bucket, key) {
-			if want := wanted[chunk]; want && times != 1 || !want && times != 0 {
+			if want := needed[chunk]; want && times != 1 || !want && times != 0 {
 				t.Errorf("round %d: chunk %d was fetched %d times: %v", round, chunk, times, c.s3.Requests())
 			}
 		}

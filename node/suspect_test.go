@@ -40,15 +40,15 @@ func TestSuspectObjectIsRevalidated(t *testing.T) {
 				c.nodes[three[0]].expectStatus(t, get("none"), 404)
 				c.s3.Forget()
 				makeSuspect(c, three...)
-				if a := c.nodes[three[0]].read(t, get("k"), c.object("k", "1", size)); a.Outcome != object.Revalidated {
-					t.Errorf("%v, want REVALIDATED", a.Outcome)
+				if res := c.nodes[three[0]].read(t, get("k"), c.object("k", "1", size)); res.Outcome != object.Revalidated {
+					t.Errorf("%v, want REVALIDATED", res.Outcome)
 				}
 				c.settle(t)
 				c.expectRequests("k", 0, 1)
 				for range 2 {
 					for _, n := range c.nodes {
-						if a := n.read(t, get("k"), c.object("k", "1", size)); a.Outcome != object.Hit {
-							t.Errorf("%v, want a hit", a.Outcome)
+						if res := n.read(t, get("k"), c.object("k", "1", size)); res.Outcome != object.Hit {
+							t.Errorf("%v, want a hit", res.Outcome)
 						}
 						c.settle(t)
 						n.expectStatus(t, get("none"), 404)
@@ -82,8 +82,8 @@ func TestSuspectObjectIsNotServedWithoutS3(t *testing.T) {
 			makeSuspect(c, three...)
 			c.s3.Everything(&s3test.Step{Status: 500, Code: "InternalError"})
 			for _, n := range c.nodes {
-				for _, ask := range []*object.ReadRequest{get("small"), head("small"), get("large"), getRange("large", 5, 9)} {
-					n.expectStatus(t, ask, 503)
+				for _, req := range []*object.ReadRequest{get("small"), head("small"), get("large"), getRange("large", 5, 9)} {
+					n.expectStatus(t, req, 503)
 				}
 			}
 			c.s3.Everything(nil)
@@ -128,8 +128,8 @@ func TestObjectIsSuspectOnOneNode(t *testing.T) {
 				c.settle(t)
 				c.expectRequests("k", 0, i+1)
 			}
-			if a := owner.read(t, get("k"), c.object("k", "1", 2*mib)); a.Outcome != object.Hit {
-				t.Errorf("the owner: %v, want a hit", a.Outcome)
+			if res := owner.read(t, get("k"), c.object("k", "1", 2*mib)); res.Outcome != object.Hit {
+				t.Errorf("the owner: %v, want a hit", res.Outcome)
 			}
 			now := c.put("k", "2", 2*mib, s3test.Meta{})
 			n.read(t, get("k"), now)

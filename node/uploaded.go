@@ -31,49 +31,53 @@ func (n *Node) HoldBody(ctx context.Context, size int64) (free func(), err error
 // StoreUpload caches an object that a client has written, on the key's owner. etag is S3's answer to
 // the write. All nodes must have purged the object before.
 //
-// It reads the object like any client. Only the GET is replaced: S3 gets a HEAD, and if it still has
-// the ETag, the bytes are those of the upload. So they get the note from before that HEAD, and every
-// later purge covers them.
+// It reads the object like any client. Only the GET is replaced: S3 gets a HEAD, and if it still has the
+// ETag, the bytes are those of the upload. So they get the purge index from before that HEAD, and every later
+// purge covers them.
 func (n *Node) StoreUpload(ctx context.Context, key object.Key, etag string, body []byte) error {
 	b := n.buckets.Load().configured(key.Bucket)
 	if b == nil {
 		return object.ErrUnknownBucket
 	}
 	key.Place = b.Place
-	a, err := n.OpenLocal(b.uploaded(&upload{Origin: b.Origin, key: key, etag: etag, body: body}).within(ctx), &object.ReadRequest{Key: key})
+	uploaded := b.uploaded(&upload{Origin: b.Origin, key: key, etag: etag, body: body})
+	res, err := n.OpenLocal(uploaded.within(ctx), &object.ReadRequest{Key: key})
 	if err != nil {
 		return fmt.Errorf("cache an upload: %w", err)
 	}
-	isUpload := a.Info.ETag == etag && a.Outcome != object.Bypass
-	if isUpload && a.Body != nil {
-		_, err = io.Copy(io.Discard, a.Body)
+	isUpload := res.Info.ETag == etag && res.Outcome != object.Bypass
+	if isUpload && res.Body != nil {
+		_, err = io.Copy(io.Discard, res.Body)
 	}
-	closeBody(a) // before Await: a fetch that the disk refuses waits for its readers
-	if err != nil || !isUpload || n.spread.owns(key, 0, a.Info.Size) {
+	closeBody(res) // before Await: a fetch that the disk refuses waits for its readers
+	if err != nil || !isUpload || n.spread.owns(key, 0, res.Info.Size) {
 		return err
 	}
-	n.flights.Await(key, a.Info.Version)
-	err = n.giveToOwner(ctx, key, &a.Info)
-	n.dropInfo(key, a.Info.Version) // nobody would tell this node of newer versions
+	n.flights.Await(key, res.Info.Version)
+	err = n.giveToOwner(ctx, key, &res.Info)
+	n.dropInfo(key, res.Info.Version) // only the owner learns of newer versions
 	return err
 }
 
 // giveToOwner offers an object to its owner, as a leaving node does.
 func (n *Node) giveToOwner(ctx context.Context, key object.Key, info *object.Info) error {
+	offer := func(chunk int64) error {
+		return n.offer(ctx, &store.Record{
+			Key: key, Version: info.Version, Size: info.Size, Chunk: chunk, Note: info.Note, Read: true,
+		})
+	}
 	var offers errgroup.Group
 	offers.SetLimit(maxOffers)
 	for chunk := range object.Chunks(info.Size) {
-		offers.Go(func() error {
-			return n.offer(ctx, &store.Record{Key: key, Version: info.Version, Size: info.Size, Chunk: chunk, Note: info.Note, Read: true})
-		})
+		offers.Go(func() error { return offer(chunk) })
 	}
 	if err := offers.Wait(); err != nil {
 		return fmt.Errorf("offer an object to its owner: %w", err)
 	}
-	return n.offer(ctx, &store.Record{Key: key, Version: info.Version, Size: info.Size, Chunk: store.InfoRecord, Note: info.Note, Read: true})
+	return offer(store.InfoRecord)
 }
 
-// uploaded returns the bucket with another S3.
+// uploaded returns a copy of the bucket that has u as its origin.
 func (b *bucket) uploaded(u *upload) *bucket {
 	own := *b
 	own.Origin = u
@@ -102,5 +106,7 @@ func (u *upload) Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, 
 	if info.ETag != u.etag || !info.Strong() || info.Size != int64(len(u.body)) { // another write has replaced it
 		return u.Origin.Get(ctx, fetch)
 	}
-	return &object.Fetched{Info: info, ETag: info.ETag, Length: info.Size, Size: info.Size, Body: io.NopCloser(bytes.NewReader(u.body))}, nil
+	return &object.Fetched{
+		Info: info, ETag: info.ETag, Length: info.Size, Size: info.Size, Body: io.NopCloser(bytes.NewReader(u.body)),
+	}, nil
 }

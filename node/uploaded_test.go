@@ -35,12 +35,13 @@ func TestUploadIsCachedOnItsOwner(t *testing.T) {
 				t.Fatal(err)
 			}
 			c.settle(t) // until then readers get the bytes from memory
-			if size > 0 && !owner.IsStored(object.Key{Bucket: bucket, Name: o.Key}, &object.Info{Version: object.VersionOf(s3test.ETag(o), size), Size: size}, 0) {
+			info := &object.Info{Version: object.VersionOf(s3test.ETag(o), size), Size: size}
+			if size > 0 && !owner.IsStored(object.Key{Bucket: bucket, Name: o.Key}, info, 0) {
 				t.Errorf("%s is not on its owner's disk", o.Key)
 			}
 			for _, n := range append(others, owner) {
-				if a := n.read(t, get(o.Key), o); a.Info.Get(tagHeader) != "red" {
-					t.Errorf("headers %v", a.Info.Header)
+				if res := n.read(t, get(o.Key), o); res.Info.Get(tagHeader) != "red" {
+					t.Errorf("headers %v", res.Info.Header)
 				}
 			}
 			c.expectRequests(o.Key, 1, 0)
@@ -78,7 +79,8 @@ func TestReplacedUploadIsNotCached(t *testing.T) {
 		c.purge(objectScope(key))
 		c.s3.Put(next, s3test.Meta{})
 		c.purge(objectScope(key))
-		if err := through.StoreUpload(t.Context(), object.Key{Bucket: bucket, Name: key}, s3test.ETag(old), old.Bytes(0, old.Size)); err != nil {
+		err := through.StoreUpload(t.Context(), object.Key{Bucket: bucket, Name: key}, s3test.ETag(old), old.Bytes(0, old.Size))
+		if err != nil {
 			t.Fatal(err)
 		}
 		for _, n := range c.nodes {

@@ -34,9 +34,9 @@ func inZones(auto bool, bytes *atomic.Int64) option {
 				o.SharedSize = func() int64 { return sharedSize }
 			}
 		}
-		c.answered = func(asker, node string, _ *object.ReadRequest, a *object.Result) {
-			if zoneOf(asker) != zoneOf(node) && a.Info.Size > sharedSize {
-				bytes.Add(a.Length)
+		c.answered = func(sender, node string, _ *object.ReadRequest, res *object.Result) {
+			if zoneOf(sender) != zoneOf(node) && res.Info.Size > sharedSize {
+				bytes.Add(res.Length)
 			}
 		}
 	}
@@ -162,7 +162,7 @@ func TestPurgesReachAllZones(t *testing.T) {
 			for reads := i; !ended.Load(); reads++ {
 				key := reads % keys
 				least := latest[key].Load()
-				a, err := c.nodes[name].Open(t.Context(), get(fmt.Sprint(key)))
+				res, err := c.nodes[name].Open(t.Context(), get(fmt.Sprint(key)))
 				if errors.Is(err, object.ErrGone) { // it changed twice during the read
 					continue
 				}
@@ -171,13 +171,13 @@ func TestPurgesReachAllZones(t *testing.T) {
 					return
 				}
 				got := int(least)
-				for got <= writes && a.Info.ETag != s3test.ETag(version(key, got)) {
+				for got <= writes && res.Info.ETag != s3test.ETag(version(key, got)) {
 					got++
 				}
 				if got > writes {
 					t.Errorf("%s: a version before %d of object %d", name, least, key)
 				}
-				if err := check(a, version(key, got)); err != nil && !errors.Is(err, object.ErrGone) {
+				if err := check(res, version(key, got)); err != nil && !errors.Is(err, object.ErrGone) {
 					t.Errorf("%s: version %d of object %d: %v", name, got, key, err)
 				}
 			}

@@ -14,44 +14,44 @@ type Whole struct {
 	Key     object.Key
 	Info    *object.Info
 	Get     *Get
-	// Changes is the key's number of changes when the info was stored; 0 if it is not known.
+	// Changes is the key's change count when the info was stored; 0 if it is not known.
 	Changes uint64
 	// Complete is called when all chunks of a version without a strong ETag are stored.
 	Complete func()
 }
 
-// Adopt gives the caller a place in a run of the GET's bytes. With a strong ETag the run ends with
-// the first extent of these. The GET becomes a new run, or is closed if its first byte already has
-// one. If fetch is true, the object is small and the caller must call Fetch; other runs have a
-// goroutine of their own.
-func (t *Table) Adopt(w Whole) (r *ChunkFetch, fetch bool, err error) {
+// Adopt makes the caller a reader of a fetch of the GET's bytes. The GET becomes a new fetch, or is closed if another
+// fetch covers its first byte. With a strong ETag, the new fetch stops at the end of its first extent. If inline is
+// true, the object is small and the caller must call Fetch. Other fetches have their own goroutine.
+func (t *Table) Adopt(w Whole) (f *ChunkFetch, inline bool, err error) {
 	g := target{w.Key, w.Info.Pin(), t.node.Floor(w.Key, w.Info)}
 	from, to := w.Get.Offset, w.Get.Offset+w.Get.Length
 	if w.Info.Strong() {
 		to = object.ExtentEnd(from, to)
 	}
 	own := &ChunkFetch{
-		target: g, version: versionKey{w.Key.Hash(), w.Info.Version}, s3: w.S3, info: w.Info, changes: w.Changes, note: w.Info.Note,
-		singleGet: !w.Info.Strong(), complete: w.Complete, opened: w.Get, first: from, next: from, end: to, readers: 1,
+		target: g, version: versionKey{w.Key.Hash(), w.Info.Version}, s3: w.S3, info: w.Info, changes: w.Changes,
+		purgeIndex: w.Info.Note, singleGet: !w.Info.Strong(), complete: w.Complete, opened: w.Get,
+		first: from, next: from, end: to, readers: 1,
 	}
-	fetch = w.Info.Size <= smallBody
+	inline = w.Info.Size <= smallBody
 	t.mu.Lock()
-	r = t.joinRun(&want{target: g, from: from})
+	f = t.joinFetch(&missing{target: g, from: from})
 	switch {
-	case r != nil:
-	case fetch: // the caller measures it
+	case f != nil:
+	case inline: // the caller's span covers it
 		own.ctx = w.Context
-		r, err = own, t.add(own)
+		f, err = own, t.add(own)
 	default:
-		r, err = own, t.start(w.Context, own)
+		f, err = own, t.start(w.Context, own)
 	}
 	t.mu.Unlock()
-	if r != own || err != nil {
+	if f != own || err != nil {
 		own.opened.Close()
-		fetch = false
+		inline = false
 	}
 	if err != nil {
 		return nil, false, err
 	}
-	return r, fetch, nil
+	return f, inline, nil
 }

@@ -10,25 +10,23 @@ import (
 	"rookery/store"
 )
 
-// Part is what a reader wants of one version of an object.
+// Part is the bytes that a reader needs of one version of an object.
 type Part struct {
 	S3       *S3
 	Key      object.Key
 	Info     *object.Info // nil except on the key's owner
 	Pin      object.Pin
-	Floor    object.PurgeIndex // bytes with a lower note are dead
+	Floor    object.PurgeIndex // the purge mark: bytes with a lower purge index are dead
 	From, To int64             // bytes
 	// OnlyStored: do not ask S3.
 	OnlyStored bool
-	// CallRun is the run of the call that the reader has waited for; nil if there was none. If
-	// this run was for the reader's first byte and failed at once, the reader fails too, because
-	// all attempts have been made.
+	// CallRun is the fetch that began with the reader's info fetch; nil if there was none. If it covered the reader's
+	// first byte and failed before it stored anything, the reader fails too, because all attempts are spent.
 	CallRun *ChunkFetch
 }
 
-// Body reads the bytes of a Part, chunk by chunk, from the store or from runs. It has at most
-// one open chunk and one place in a run, and no buffer. Only one goroutine at a time may use
-// it.
+// Body reads the bytes of a Part, chunk by chunk, from the store or from fetches. It has at most one open
+// chunk, is a reader of at most one fetch, and has no buffer. Only one goroutine at a time may use it.
 type Body struct {
 	table   *Table
 	ctx     context.Context
@@ -40,8 +38,8 @@ type Body struct {
 	chunk      *store.Chunk  // the chunk or block run at pos if it is stored
 	fill       *fill         // the bytes at pos if they are being fetched
 	start, end int64         // of chunk or fill, in the object
-	run        *ChunkFetch   // in which the reader has a place
-	joined     bool          // another reader started that run
+	fetch      *ChunkFetch   // that the reader has joined or started
+	joined     bool          // another reader started that fetch
 	source     object.Source // of the first bytes
 	tries      int           // to find the chunk at pos
 	// admitted: the read has passed the gate, or its first bytes were stored.
@@ -55,7 +53,10 @@ type Body struct {
 // Open returns a body when its first bytes are available. If the reader has read earlier
 // parts of the version in order, Open also starts to fetch what follows this part.
 func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
-	b := &Body{table: t, ctx: ctx, part: p, target: target{p.Key, p.Pin, p.Floor}, version: versionKey{p.Key.Hash(), p.Pin.Version}, pos: p.From}
+	b := &Body{
+		table: t, ctx: ctx, part: p, target: target{p.Key, p.Pin, p.Floor},
+		version: versionKey{p.Key.Hash(), p.Pin.Version}, pos: p.From,
+	}
 	if !p.OnlyStored {
 		b.sequential = t.readAhead(b)
 	}
@@ -65,15 +66,15 @@ func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
 	}
 	b.admitted, b.part.CallRun = true, nil // for later chunks the reader makes its own attempts
 	switch {
-	case b.run != nil && b.run.isFromFormer():
+	case b.fetch != nil && b.fetch.isFromFormer():
 		b.source = object.SourcePeer
-	case b.run != nil || b.fill != nil:
+	case b.fetch != nil || b.fill != nil:
 		b.source = object.SourceOrigin
 	default:
 		b.source = object.SourceDisk
 	}
-	if b.run == nil && !p.OnlyStored {
-		b.run = t.joinAny(b.version, p.Floor, b.pos, p.To)
+	if b.fetch == nil && !p.OnlyStored {
+		b.fetch = t.joinAny(b.version, p.Floor, b.pos, p.To)
 	}
 	return b, nil
 }
@@ -82,8 +83,8 @@ func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
 // a former owner.
 func (b *Body) Source() object.Source { return b.source }
 
-// IsShared reports whether another reader's run fetches some of the bytes.
-func (b *Body) IsShared() bool { return b.joined || b.source == object.SourceDisk && b.run != nil }
+// IsShared reports whether another reader's fetch covers some of the bytes.
+func (b *Body) IsShared() bool { return b.joined || b.source == object.SourceDisk && b.fetch != nil }
 
 // RestIsStored reports whether the index has all bytes after the open chunk. It reads no records, so
 // it does not see which of them are dead.
@@ -127,8 +128,8 @@ func (b *Body) Read(p []byte) (n int, err error) {
 // gets to it.
 const maxTries = 8
 
-// locate finds the chunk at pos: stored, in memory because it could not be stored, or in a
-// run. It waits for the first byte that the reader needs.
+// locate finds the chunk at pos: stored, in memory because it could not be stored, or in a fetch. It waits
+// for the first byte that the reader needs.
 func (b *Body) locate() error {
 	for ; b.tries < maxTries; b.tries++ {
 		if b.openStored() {
@@ -146,7 +147,7 @@ func (b *Body) locate() error {
 		}
 		if b.fill = b.table.unstoredChunk(b.version, b.pos, b.part.Floor); b.fill == nil {
 			var err error
-			if b.fill, err = b.awaitRun(); err != nil {
+			if b.fill, err = b.awaitFetch(); err != nil {
 				return err
 			}
 		}
@@ -156,7 +157,8 @@ func (b *Body) locate() error {
 			return nil
 		}
 	}
-	return fmt.Errorf("chunk %d of %s is evicted as fast as it is fetched: %w", object.ChunkOf(b.pos), b.part.Key, object.ErrBusy)
+	return fmt.Errorf("chunk %d of %s is evicted as fast as it is fetched: %w",
+		object.ChunkOf(b.pos), b.part.Key, object.ErrBusy)
 }
 
 // openStored opens the chunk or block run at pos if it is stored, readable and not dead.
@@ -170,30 +172,30 @@ func (b *Body) openStored() bool {
 	return b.chunk != nil
 }
 
-// awaitRun waits until a run has fetched the byte at pos. It starts a run if there is none. If
-// the fill is nil, the reader must look into the store again.
-func (b *Body) awaitRun() (*fill, error) {
+// awaitFetch waits until the byte at pos has arrived. It starts a fetch if there is none. If the fill is nil,
+// the reader must look into the store again.
+func (b *Body) awaitFetch() (*fill, error) {
 	p := &b.part
-	r, how, err := b.table.join(want{
+	f, how, err := b.table.join(missing{
 		target: b.target, ctx: b.ctx, s3: p.S3, info: p.Info, from: b.pos, to: p.To,
-		refetch: b.unreadable, sequential: b.sequential, callRun: p.CallRun,
+		refetch: b.unreadable, sequential: b.sequential, awaited: p.CallRun,
 	})
 	if err != nil || how == lookAgain {
 		return nil, err
 	}
-	b.leaveRun()
-	b.run, b.joined = r, how == joinedRun
-	wait := r.fetched.Await(b.ctx, b.joined)
+	b.leaveFetch()
+	b.fetch, b.joined = f, how == joinedFetch
+	wait := f.span.Await(b.ctx, b.joined)
 	defer wait.End()
-	f, err := r.await(b.ctx, b.pos, p.Floor)
-	if f == nil {
+	fl, err := f.await(b.ctx, b.pos, p.Floor)
+	if fl == nil {
 		return nil, err
 	}
-	_, freed, err := f.read(b.ctx, nil, int(b.pos-f.from))
+	_, freed, err := fl.read(b.ctx, nil, int(b.pos-fl.from))
 	if freed {
 		return nil, nil
 	}
-	return f, err
+	return fl, err
 }
 
 // Span implements object.SpanReader. It returns the file range of the next bytes if they are
@@ -245,17 +247,16 @@ func (b *Body) release() {
 	b.fill = nil
 }
 
-func (b *Body) leaveRun() {
-	if b.run != nil {
-		b.run.Leave()
-		b.run = nil
+func (b *Body) leaveFetch() {
+	if b.fetch != nil {
+		b.fetch.Leave()
+		b.fetch = nil
 	}
 }
 
-// Close closes the open chunk and gives back the place in the run. It may be called more than
-// once.
+// Close closes the open chunk and leaves the fetch. It may be called more than once.
 func (b *Body) Close() error {
 	b.release()
-	b.leaveRun()
+	b.leaveFetch()
 	return nil
 }

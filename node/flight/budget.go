@@ -57,8 +57,8 @@ func (b *Budget) Acquire(ctx context.Context, bucket string, bytes int64) error 
 		return nil
 	default:
 	}
-	_, step := trace.Begin(ctx, trace.Place, "wait for memory")
-	defer step.End(nil)
+	_, span := trace.Begin(ctx, trace.Place, "wait for memory")
+	defer span.End(nil)
 	select {
 	case <-r.granted:
 		return nil

@@ -16,7 +16,11 @@ func TestBudgetLeavesSomethingForEachBucket(t *testing.T) {
 		max  int64
 		gets []int64 // of one bucket after the other
 	}{
-		{1, []int64{1, 0}}, {2, []int64{1, 1, 0}}, {5, []int64{3, 1, 1, 0}}, {16, []int64{12, 2, 1, 1, 0}}, {100, []int64{80, 16, 2, 1, 1, 0}},
+		{1, []int64{1, 0}},
+		{2, []int64{1, 1, 0}},
+		{5, []int64{3, 1, 1, 0}},
+		{16, []int64{12, 2, 1, 1, 0}},
+		{100, []int64{80, 16, 2, 1, 1, 0}},
 	} {
 		b := NewBudget(c.max, 1)
 		for i, want := range c.gets {

@@ -1,12 +1,10 @@
-// Package flight reads the bytes of one version of an object: from the store or, if they
-// are not stored, from S3. Readers that need the same bytes share one GET. The package owns
-// these GETs (runs), their retries, the bound on their memory, read-ahead, and the bound on
-// how many reads wait.
+// Package flight reads the bytes of one version of an object: from the store or, if they are not stored, from
+// S3. Readers that need the same bytes share one GET. The package owns these chunk fetches (ChunkFetch),
+// their retries, the bound on their memory, read-ahead, and the bound on how many reads wait.
 //
 // It does not decide which version is current or which node fetches it. Package node does.
 //
-// Table.Open returns a Body (body.go). For bytes that are not stored (stored.go), the body joins
-// a run or starts one (join.go), whose length plan.go decides. The run (run.go) fetches chunk after
-// chunk (fetch.go) from a stream of GETs (stream.go, s3.go). Its first and last chunk may be
-// incomplete.
+// Table.Open returns a Body (body.go). For bytes that are not stored (stored.go), the body joins a fetch or
+// starts one (join.go), whose length plan.go decides. The fetch (fetch.go) reads chunk after chunk
+// (transfer.go) from a stream of GETs (stream.go, s3.go). Its first and last chunk may be incomplete.
 package flight

@@ -1,209 +1,192 @@
 package flight
 
 import (
-	"errors"
-	"slices"
-	"time"
+	"context"
 
 	"rookery/internal/object"
+	"rookery/internal/obs/trace"
 	"rookery/internal/purge"
-	"rookery/store"
 )
 
-// ErrPurged means that a purge has covered the object since S3 was asked.
-var ErrPurged = errors.New("the object was purged during the fetch")
+// ChunkFetch reads consecutive blocks of one version for several readers, with one GET unless that breaks. It
+// belongs to the node, so it continues when the reader that started it leaves.
+type ChunkFetch struct {
+	target  // with the purge mark of the first reader
+	table   *Table
+	ctx     context.Context // the table's, with span as the parent of new spans
+	span    *trace.Fetch    // of the reader that started the fetch
+	version versionKey
+	s3      *S3
+	info    *object.Info // nil except on the key's owner
+	changes uint64       // Whole.Changes
+	first   int64        // the first byte
+	needed  int64        // the byte that the fetch was started for
+	opened  *Get         // the open GET that the fetch began with; nil if there was none
+	// singleGet: the version has no strong ETag, so its GET cannot be resumed. complete is
+	// called when the last chunk is stored.
+	singleGet bool
+	complete  func()
+	// refetch: the needed byte is fetched although it is stored.
+	refetch bool
+	// readAhead: the fetch continues without readers, because they are expected.
+	readAhead bool
 
-// Fetch fetches the chunks. Then it removes the run from the table and wakes its readers.
-func (r *ChunkFetch) Fetch() {
-	err := r.fetch()
-	r.fetched.End(err)
-	t := r.table
-	if errors.Is(err, object.ErrGone) {
-		t.node.DropInfo(r.key, r.pin.Version)
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	r.done, r.err = true, err
-	if r.filling != nil {
-		r.filling.fail(err)
-		r.filling = nil
-	}
-	i := slices.Index(t.runs[r.version], r)
-	if others := slices.Delete(t.runs[r.version], i, i+1); len(others) > 0 {
-		t.runs[r.version] = others
-	} else {
-		delete(t.runs, r.version)
-	}
-	t.running--
-	if r.readAhead {
-		t.readAheads--
-	}
-	r.changed()
+	// Guarded by Table.mu:
+
+	next, end  int64 // the bytes that are still to be stored
+	farthest   int64 // the farthest byte that a reader waits for
+	waits      waits
+	readers    int               // how many have joined and not left
+	filling    *fill             // the bytes from next on, while they arrive
+	unstored   bool              // the last fill could not be stored
+	fromFormer bool              // the bytes come from a former owner at present, not from S3
+	small      []byte            // all bytes of a small object when they have arrived; read-only
+	purgeIndex object.PurgeIndex // of the chunks, read before S3 was asked
+	done       bool
+	err        error         // why it ended before end
+	wake       chan struct{} // closed and replaced when one of these fields changes
 }
 
-// fetch fetches the run's chunks one after the other, for the store and for waiting readers.
-func (r *ChunkFetch) fetch() error {
-	s := &stream{run: r, offset: r.first, body: r.opened}
-	defer s.close()
-	if r.opened != nil {
-		s.end = r.opened.Offset + r.opened.Length
-	} else if !r.refetch && r.table.canOpen(&r.target, r.needed) {
-		return nil // it was stored after the reader looked and before the run began
-	}
-	r.shorten()
-	t := r.table
-	for {
-		t.mu.Lock()
-		step, wake := r.nextStep(), r.wake
-		t.mu.Unlock()
-		switch step {
-		case fetchNext:
-			if err := r.fetchChunk(s); err != nil {
-				return err
-			}
-		case awaitReader:
-			select {
-			case <-wake:
-			case <-t.ctx.Done():
-				return nil
-			}
-		case endRun:
-			return nil
-		}
-	}
-}
+// Run is the name that ChunkFetch had in release 0.2.0.
+type Run = ChunkFetch
 
-// shorten ends the run before bytes that were stored after the reader looked. The run that
-// fetched them may have left the table before this one was added.
-func (r *ChunkFetch) shorten() {
-	if r.opened != nil || r.pin.Size <= smallBody {
-		return
+// add puts a fetch into the table. The caller holds mu.
+func (t *Table) add(f *ChunkFetch) error {
+	if t.closed || t.ctx.Err() != nil {
+		return ErrClosed
 	}
-	t := r.table
-	t.mu.Lock()
-	end := r.end
-	t.mu.Unlock()
-	last := r.needed // that is fetched whether it is stored or not
-	if r.refetch {
-		last = object.ChunkEnd(last, end) - 1
+	if f.opened == nil {
+		f.purgeIndex = t.purges.Note()
 	}
-	end = t.endBeforeStored(&r.target, last, end)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if end < r.end {
-		r.end = end
-		r.changed()
-	}
-}
-
-// step is what a run does next.
-type step uint8
-
-const (
-	// fetchNext: the run fetches its next chunk.
-	fetchNext step = iota
-	// awaitReader: the last chunk could not be stored, and no reader needs the next one yet.
-	// The run waits, because a chunk that nobody reads would be lost.
-	awaitReader
-	// endRun: the run has all its chunks, or nobody needs the others.
-	endRun
-)
-
-// nextStep decides what the run does after a chunk. The caller holds Table.mu.
-func (r *ChunkFetch) nextStep() step {
-	if r.readers == 0 && !r.continuesAlone() {
-		r.end = min(r.end, r.next)
-	}
-	switch {
-	case r.next >= r.end:
-		return endRun
-	case r.unstored && r.wanted < r.next:
-		return awaitReader
-	}
-	return fetchNext
-}
-
-// continuesAlone reports whether the run continues without readers: if little is left, or if
-// it reads ahead and there is enough memory. The caller holds Table.mu.
-func (r *ChunkFetch) continuesAlone() bool {
-	return !r.unstored && (r.end-r.next <= r.table.finishBytes || r.readAhead && r.table.budget.HalfFree())
-}
-
-// readStep is how much of a chunk is read before its readers are woken.
-const readStep = 128 << 10
-
-// fetchChunk fetches and stores the run's part of the next chunk.
-func (r *ChunkFetch) fetchChunk(s *stream) error {
-	t := r.table
-	// S3 is asked before memory is reserved: the request may have to wait, and other buckets
-	// need the memory.
-	if err := s.open(); err != nil {
-		return err
-	}
-	t.mu.Lock()
-	from, to := r.next, object.ChunkEnd(r.next, r.end)
-	t.mu.Unlock()
-	f, err := t.newFill(r.ctx, r.key.Bucket, from, to)
-	if err != nil {
-		return err
-	}
-	t.mu.Lock()
-	r.filling = f
-	r.changed()
-	t.mu.Unlock()
-	began := t.now()
-	for have := 0; have < len(f.buf); {
-		n, err := s.read(f.buf[have:min(have+readStep, len(f.buf))])
-		if err != nil {
-			t.abandon(f)
-			return err
-		}
-		have += n
-		f.grow(n)
-	}
-	r.keep(f, t.now().Sub(began))
+	f.table, f.wake, f.farthest = t, make(chan struct{}), f.next
+	t.fetches[f.version] = append(t.fetches[f.version], f)
+	t.inProgress++
 	return nil
 }
 
-// smallBody is the size of the largest object whose buffer is kept after the fetch, for the
-// readers that wait for it and for the hot set.
-const smallBody = store.HotMax
+// start puts a fetch for the reader of ctx into the table, and reads its chunks in the background. The caller
+// holds mu.
+func (t *Table) start(ctx context.Context, f *ChunkFetch) error {
+	f.ctx, f.span = trace.Share(t.ctx, ctx, "fetch chunks")
+	if err := t.add(f); err != nil {
+		return err
+	}
+	t.work.Go(f.Fetch)
+	return nil
+}
 
-// keep stores a complete fill and frees its buffer. If the fill cannot be stored, it stays
-// in memory for a while. took is how long its bytes took to arrive.
-func (r *ChunkFetch) keep(f *fill, took time.Duration) {
-	t := r.table
-	t.mu.Lock()
-	f.note = r.note
-	r.waits.add(took)
-	t.mu.Unlock()
-	// A dead chunk must not replace a newer one. Without a strong ETag no other chunk can have this
-	// version, so a dead one is stored too, for the readers that came before the purge.
-	err := ErrPurged
-	if r.singleGet || !purge.DeadUnder(f.note, t.node.Floor(r.key, r.info)) {
-		err = t.store.PutBlocks(r.key, r.pin.Version, r.pin.Size, f.from, f.note, f.buf)
+// changed wakes everything that waits for the fetch. The caller holds Table.mu.
+func (f *ChunkFetch) changed() {
+	close(f.wake)
+	f.wake = make(chan struct{})
+}
+
+// isDead reports whether the fetch's chunks are dead under a purge mark. A reader with this mark does not
+// join the fetch. The caller holds Table.mu.
+func (f *ChunkFetch) isDead(mark object.PurgeIndex) bool { return purge.DeadUnder(f.purgeIndex, mark) }
+
+// isComing reports whether the fetch will bring more bytes, which are not dead under the purge mark. The
+// caller holds Table.mu.
+func (f *ChunkFetch) isComing(mark object.PurgeIndex) bool {
+	return !f.done && f.next < f.end && !f.isDead(mark)
+}
+
+// covers is isComing for the byte at offset.
+func (f *ChunkFetch) covers(offset int64, mark object.PurgeIndex) bool {
+	return f.isComing(mark) && f.next <= offset && offset < f.end
+}
+
+// failure returns why a fetch for the byte at offset ended before it stored anything. It returns nil for
+// other fetches, and for a nil fetch. The caller holds Table.mu.
+func (f *ChunkFetch) failure(offset int64) error {
+	if f != nil && f.done && f.next == f.first && f.first <= offset && offset < f.end {
+		return f.err
 	}
-	if r.singleGet && err == nil && f.to == r.pin.Size {
-		r.complete()
+	return nil
+}
+
+// Leave removes a reader from the fetch.
+func (f *ChunkFetch) Leave() {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	f.readers--
+	if f.readers == 0 {
+		f.changed()
 	}
-	var small []byte
-	if r.info != nil && r.pin.Size <= smallBody && f.to-f.from == r.pin.Size {
-		small = f.buf
-		t.node.KeepHot(r.key, r.info, small, r.changes)
+}
+
+// await waits until the fill with the byte at offset begins to arrive. The fill is nil if the fetch will not
+// bring the byte, or has already: then the reader looks into the store again.
+func (f *ChunkFetch) await(ctx context.Context, offset int64, mark object.PurgeIndex) (*fill, error) {
+	t := f.table
+	for {
+		t.mu.Lock()
+		if offset > f.farthest {
+			f.farthest = offset
+			f.changed()
+		}
+		filling, passed, ended, err := f.filling, offset < f.next || f.isDead(mark), offset >= f.end || f.done, f.err
+		wake := f.wake
+		t.mu.Unlock()
+		switch {
+		case passed:
+			return nil, nil
+		case err != nil:
+			return nil, err
+		case ended:
+			return nil, nil
+		case filling != nil && filling.has(offset):
+			return filling, nil
+		}
+		select {
+		case <-wake:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
 	}
-	unused := []*fill{f}
-	t.mu.Lock()
-	r.next, r.filling, r.small, r.unstored = f.to, nil, small, err != nil
-	if r.unstored {
-		t.budget.Move(f.bucket, "", int64(len(f.buf)))
-		f.bucket = ""
-		t.unstored.add(r.version, f, t.now())
-		unused = nil
+}
+
+// Wait waits until the fetch has ended.
+func (f *ChunkFetch) Wait() {
+	for {
+		f.table.mu.Lock()
+		done, wake := f.done, f.wake
+		f.table.mu.Unlock()
+		if done {
+			return
+		}
+		<-wake
 	}
-	unused = append(unused, t.unstored.trim(t.now().Add(-unstoredFor))...)
-	r.changed()
-	t.mu.Unlock()
-	for _, f := range unused {
-		t.free(f)
+}
+
+// Fetched returns the bytes [from, to) that have arrived so far.
+func (f *ChunkFetch) Fetched() (from, to int64) {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	return f.first, f.next
+}
+
+// HasEnded reports whether the fetch brings no more bytes.
+func (f *ChunkFetch) HasEnded() bool {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	return f.done || f.next >= f.end
+}
+
+// SmallBody returns all bytes of a small object when they have arrived, unless they are dead under the purge
+// mark. Otherwise it returns nil. The bytes must not be changed.
+func (f *ChunkFetch) SmallBody(mark object.PurgeIndex) []byte {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	if f.isDead(mark) {
+		return nil
 	}
+	return f.small
+}
+
+// isFromFormer reports whether the fetch's bytes come from a former owner at present.
+func (f *ChunkFetch) isFromFormer() bool {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	return f.fromFormer
 }

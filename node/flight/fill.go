@@ -13,9 +13,9 @@ import (
 // readers copy from it. The buffer is freed as soon as it is stored. A slower reader then
 // continues from the store, so it holds no memory.
 type fill struct {
-	bucket   string            // that the memory counts for; "" if the chunk could not be stored
-	from, to int64             // bytes of the object
-	note     object.PurgeIndex // set when the chunk is complete
+	bucket     string            // charged for the memory; "" if the chunk could not be stored
+	from, to   int64             // bytes of the object
+	purgeIndex object.PurgeIndex // set when the chunk is complete
 
 	mu   sync.Mutex
 	buf  []byte // of to-from bytes; nil when it is freed
@@ -25,9 +25,9 @@ type fill struct {
 }
 
 // has reports whether the byte at offset in the object belongs to the fill.
-func (f *fill) has(offset int64) bool { return f.from <= offset && offset < f.to }
+func (fl *fill) has(offset int64) bool { return fl.from <= offset && offset < fl.to }
 
-// newFill waits for all memory of a fill, so that no run waits for memory while it holds some.
+// newFill waits for all memory of a fill, so that no fetch waits for memory while it holds some.
 func (t *Table) newFill(ctx context.Context, bucket string, from, to int64) (*fill, error) {
 	length := to - from
 	if err := t.budget.Acquire(ctx, bucket, length); err != nil {
@@ -46,11 +46,11 @@ func (t *Table) newFill(ctx context.Context, bucket string, from, to int64) (*fi
 // Buffer waits for the memory of a chunk that another node sends. The caller calls free when
 // it no longer uses the buffer.
 func (t *Table) Buffer(ctx context.Context, bucket string, length int) (buf []byte, free func(), err error) {
-	f, err := t.newFill(ctx, bucket, 0, int64(length))
+	fl, err := t.newFill(ctx, bucket, 0, int64(length))
 	if err != nil {
 		return nil, nil, err
 	}
-	return f.buf, func() { t.free(f) }, nil
+	return fl.buf, func() { t.free(fl) }, nil
 }
 
 // Reserve reserves memory for bytes that do not come from S3, if at least half of it is free. The
@@ -63,9 +63,9 @@ func (t *Table) Reserve(bucket string, bytes int64) (free func(), ok bool) {
 }
 
 // free gives the fill's buffer back to the budget and the pool.
-func (t *Table) free(f *fill) {
-	buf := f.release()
-	t.budget.Release(f.bucket, int64(len(buf)))
+func (t *Table) free(fl *fill) {
+	buf := fl.release()
+	t.budget.Release(fl.bucket, int64(len(buf)))
 	if cap(buf) >= object.ChunkBytes {
 		t.buffers.Put((*[object.ChunkBytes]byte)(buf[:object.ChunkBytes]))
 	}
@@ -73,66 +73,66 @@ func (t *Table) free(f *fill) {
 
 // abandon gives up a fill that will not be complete. Readers may still copy the bytes that
 // have arrived, so its buffer is not used again.
-func (t *Table) abandon(f *fill) { t.budget.Release(f.bucket, int64(len(f.buf))) }
+func (t *Table) abandon(fl *fill) { t.budget.Release(fl.bucket, int64(len(fl.buf))) }
 
 // signal wakes the readers. The caller holds mu.
-func (f *fill) signal() {
-	if f.wake != nil {
-		close(f.wake)
-		f.wake = nil
+func (fl *fill) signal() {
+	if fl.wake != nil {
+		close(fl.wake)
+		fl.wake = nil
 	}
 }
 
 // grow adds n bytes that have arrived.
-func (f *fill) grow(n int) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.n += n
-	f.signal()
+func (fl *fill) grow(n int) {
+	fl.mu.Lock()
+	defer fl.mu.Unlock()
+	fl.n += n
+	fl.signal()
 }
 
 // fail ends the fill before it is complete.
-func (f *fill) fail(err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.err == nil {
-		f.err = err
+func (fl *fill) fail(err error) {
+	fl.mu.Lock()
+	defer fl.mu.Unlock()
+	if fl.err == nil {
+		fl.err = err
 	}
-	f.signal()
+	fl.signal()
 }
 
 // release returns the buffer and takes it away from the readers.
-func (f *fill) release() []byte {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	buf := f.buf
-	f.buf = nil
-	f.signal()
+func (fl *fill) release() []byte {
+	fl.mu.Lock()
+	defer fl.mu.Unlock()
+	buf := fl.buf
+	fl.buf = nil
+	fl.signal()
 	return buf
 }
 
 // read waits until the byte at offset off has arrived, and copies what has arrived from there
 // on to p, which may be empty. freed means that the buffer is gone, and the reader must look
 // for the chunk again.
-func (f *fill) read(ctx context.Context, p []byte, off int) (n int, freed bool, err error) {
+func (fl *fill) read(ctx context.Context, p []byte, off int) (n int, freed bool, err error) {
 	for {
-		f.mu.Lock()
+		fl.mu.Lock()
 		switch {
-		case f.buf == nil:
-			f.mu.Unlock()
+		case fl.buf == nil:
+			fl.mu.Unlock()
 			return 0, true, nil
-		case off < f.n:
-			defer f.mu.Unlock()
-			return copy(p, f.buf[off:f.n]), false, nil
-		case f.err != nil:
-			defer f.mu.Unlock()
-			return 0, false, f.err
+		case off < fl.n:
+			defer fl.mu.Unlock()
+			return copy(p, fl.buf[off:fl.n]), false, nil
+		case fl.err != nil:
+			defer fl.mu.Unlock()
+			return 0, false, fl.err
 		}
-		if f.wake == nil {
-			f.wake = make(chan struct{})
+		if fl.wake == nil {
+			fl.wake = make(chan struct{})
 		}
-		wake := f.wake
-		f.mu.Unlock()
+		wake := fl.wake
+		fl.mu.Unlock()
 		select {
 		case <-wake:
 		case <-ctx.Done():
@@ -158,9 +158,9 @@ type unstoredChunk struct {
 	added   time.Time
 }
 
-func (u *unstored) add(v versionKey, f *fill, now time.Time) {
-	u.chunks = append(u.chunks, unstoredChunk{v, f, now})
-	u.bytes += int64(f.n)
+func (u *unstored) add(v versionKey, fl *fill, now time.Time) {
+	u.chunks = append(u.chunks, unstoredChunk{v, fl, now})
+	u.bytes += int64(fl.n)
 }
 
 // trim removes and returns the oldest chunks: those above the limit, and those added before
@@ -174,10 +174,10 @@ func (u *unstored) trim(before time.Time) (removed []*fill) {
 	return removed
 }
 
-// get returns a fill that has the byte at offset and is not dead under the floor, or nil.
-func (u *unstored) get(v versionKey, offset int64, floor object.PurgeIndex) *fill {
+// get returns a fill that has the byte at offset and is not dead under the purge mark, or nil.
+func (u *unstored) get(v versionKey, offset int64, mark object.PurgeIndex) *fill {
 	for _, e := range u.chunks {
-		if e.version == v && e.fill.has(offset) && !purge.DeadUnder(e.fill.note, floor) {
+		if e.version == v && e.fill.has(offset) && !purge.DeadUnder(e.fill.purgeIndex, mark) {
 			return e.fill
 		}
 	}
@@ -185,8 +185,8 @@ func (u *unstored) get(v versionKey, offset int64, floor object.PurgeIndex) *fil
 }
 
 // unstoredChunk is unstored.get for callers that do not hold mu.
-func (t *Table) unstoredChunk(v versionKey, offset int64, floor object.PurgeIndex) *fill {
+func (t *Table) unstoredChunk(v versionKey, offset int64, mark object.PurgeIndex) *fill {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.unstored.get(v, offset, floor)
+	return t.unstored.get(v, offset, mark)
 }

@@ -6,8 +6,8 @@ import (
 	"rookery/internal/object"
 )
 
-// want is what a reader lacks of one version: the bytes [from, to).
-type want struct {
+// missing is the bytes [from, to) that a reader lacks of one version.
+type missing struct {
 	target
 	ctx      context.Context // the reader's
 	s3       *S3
@@ -17,155 +17,152 @@ type want struct {
 	refetch bool
 	// sequential: the reader reads one range after the other.
 	sequential bool
-	// callRun is Part.CallRun.
-	callRun *ChunkFetch
+	// awaited is Part.CallRun.
+	awaited *ChunkFetch
 }
 
-func (w *want) version() versionKey { return versionKey{w.key.Hash(), w.pin.Version} }
+func (m *missing) version() versionKey { return versionKey{m.key.Hash(), m.pin.Version} }
 
-// entry is how a reader got its place in a run.
+// entry is how a reader entered a fetch.
 type entry uint8
 
 const (
-	// lookAgain: the reader has no place. The bytes have arrived since the reader looked, and
-	// are now in the store or in memory.
+	// lookAgain: the reader entered no fetch. The bytes have arrived since the reader looked, and are now in
+	// the store or in memory.
 	lookAgain entry = iota
-	// startedRun: the run was started for this reader.
-	startedRun
-	// joinedRun: another reader started the run.
-	joinedRun
+	// startedFetch: the fetch was started for this reader.
+	startedFetch
+	// joinedFetch: another reader started the fetch.
+	joinedFetch
 )
 
-// join gives the reader a place in the run that fetches the byte at w.from. If there is none,
-// it starts one (see plan). The reader calls Leave when it needs nothing more from the run.
-// The run is nil with lookAgain.
-func (t *Table) join(w want) (r *ChunkFetch, how entry, err error) {
-	v := w.version()
+// join adds the reader to the fetch that covers the byte at m.from. If there is none, it starts one (see
+// plan). The reader calls Leave when it needs nothing more from the fetch. The fetch is nil with lookAgain.
+func (t *Table) join(m missing) (f *ChunkFetch, how entry, err error) {
+	v := m.version()
 	t.mu.Lock()
-	r, fetched := t.joinRun(&w), t.isFetched(v, w.floor, w.from)
-	least, most := t.fitBetweenRuns(&w, 0, w.pin.Size) // these runs may end before the store is read
-	inMemory, failure := t.unstored.get(v, w.from, w.floor) != nil, w.callRun.failure(w.from)
+	f, fetched := t.joinFetch(&m), t.isFetched(v, m.mark, m.from)
+	least, most := t.fitBetweenFetches(&m, 0, m.pin.Size) // these fetches may end before the store is read
+	inMemory, failure := t.unstored.get(v, m.from, m.mark) != nil, m.awaited.failure(m.from)
 	t.mu.Unlock()
 	switch {
-	case r != nil:
-		return r, joinedRun, nil
+	case f != nil:
+		return f, joinedFetch, nil
 	case inMemory:
 		return nil, lookAgain, nil
-	case !w.refetch && t.canOpen(&w.target, w.from):
+	case !m.refetch && t.canOpen(&m.target, m.from):
 		return nil, lookAgain, nil
 	case failure != nil:
 		return nil, lookAgain, failure
-	case !w.pin.Strong(): // its only GET has ended, or is past these bytes
-		t.node.DropInfo(w.key, w.pin.Version)
+	case !m.pin.Strong(): // its only GET has ended, or is past these bytes
+		t.node.DropInfo(m.key, m.pin.Version)
 		return nil, lookAgain, object.ErrGone
 	}
-	from, to := t.plan(&w)
+	from, to := t.plan(&m)
 
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if r := t.joinRun(&w); r != nil { // another reader has started it meanwhile
-		return r, joinedRun, nil
+	if f := t.joinFetch(&m); f != nil { // another reader has started it meanwhile
+		return f, joinedFetch, nil
 	}
-	if !fetched && t.isFetched(v, w.floor, w.from) { // a run has fetched it meanwhile
+	if !fetched && t.isFetched(v, m.mark, m.from) { // it has arrived meanwhile
 		return nil, lookAgain, nil
 	}
-	if err := w.callRun.failure(w.from); err != nil {
+	if err := m.awaited.failure(m.from); err != nil {
 		return nil, lookAgain, err
 	}
-	r = t.newRun(&w, max(from, least), min(to, most))
-	r.info, r.refetch, r.readers = w.info, w.refetch, 1
-	if err := t.start(w.ctx, r); err != nil {
+	f = t.newFetch(&m, max(from, least), min(to, most))
+	f.info, f.refetch, f.readers = m.info, m.refetch, 1
+	if err := t.start(m.ctx, f); err != nil {
 		return nil, lookAgain, err
 	}
-	return r, startedRun, nil
+	return f, startedFetch, nil
 }
 
-// newRun returns a run for the byte at w.from. It fetches as much of [from, to) as no other run
-// will. The caller holds mu.
-func (t *Table) newRun(w *want, from, to int64) *ChunkFetch {
-	from, to = t.fitBetweenRuns(w, from, to)
-	return &ChunkFetch{target: w.target, version: w.version(), s3: w.s3, first: from, next: from, end: to, needed: w.from}
+// newFetch returns a fetch for the byte at m.from. It covers as much of [from, to) as no other fetch does.
+// The caller holds mu.
+func (t *Table) newFetch(m *missing, from, to int64) *ChunkFetch {
+	from, to = t.fitBetweenFetches(m, from, to)
+	return &ChunkFetch{
+		target: m.target, version: m.version(), s3: m.s3, first: from, next: from, end: to, needed: m.from,
+	}
 }
 
-// Await waits until no run fetches a version.
+// Await waits until no fetch of a version is in progress.
 func (t *Table) Await(key object.Key, v object.Version) {
 	for {
 		t.mu.Lock()
-		runs := t.runs[versionKey{key.Hash(), v}]
+		fetches := t.fetches[versionKey{key.Hash(), v}]
 		t.mu.Unlock()
-		if len(runs) == 0 {
+		if len(fetches) == 0 {
 			return
 		}
-		runs[0].Wait()
+		fetches[0].Wait()
 	}
 }
 
-// maxLead is how many chunks a reader may be ahead of a run and still wait for it. Beyond
-// that, another GET is faster.
+// maxLead is how many chunks a reader may be ahead of a fetch and still wait for it. Beyond that, another GET
+// is faster.
 const maxLead = 8
 
-// joinRun gives the caller a place in the run that will fetch the byte at w.from soon, or
-// returns nil. It ends a run that is still far away there, where the reader starts its own.
-// The caller holds mu.
-func (t *Table) joinRun(w *want) *ChunkFetch {
-	for _, r := range t.runs[w.version()] {
-		if !r.willFetch(w.from, w.floor) {
+// joinFetch adds a reader to the fetch that will reach the byte at m.from soon, or returns nil. A fetch that
+// is still far from this byte is cut short there, because the reader starts its own. The caller holds mu.
+func (t *Table) joinFetch(m *missing) *ChunkFetch {
+	for _, f := range t.fetches[m.version()] {
+		if !f.covers(m.from, m.mark) {
 			continue
 		}
-		if object.ChunkOf(w.from)-object.ChunkOf(r.next) > maxLead && !r.singleGet {
-			r.end = object.BlockStart(w.from)
-			r.changed()
+		if object.ChunkOf(m.from)-object.ChunkOf(f.next) > maxLead && !f.singleGet {
+			f.end = object.BlockStart(m.from)
+			f.changed()
 			continue
 		}
-		r.readers++
-		return r
+		f.readers++
+		return f
 	}
 	return nil
 }
 
-// joinAny gives a reader of the bytes [from, to) a place in a run that will fetch some of them,
-// so that the run continues while the reader is still at earlier bytes. It returns nil if
-// there is no such run.
-func (t *Table) joinAny(v versionKey, floor object.PurgeIndex, from, to int64) *ChunkFetch {
+// joinAny adds a reader of the bytes [from, to) to a fetch that will reach some of them, so that the fetch
+// continues while the reader is still at earlier bytes. It returns nil if there is no such fetch.
+func (t *Table) joinAny(v versionKey, mark object.PurgeIndex, from, to int64) *ChunkFetch {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, r := range t.runs[v] {
-		if r.isComing(floor) && r.next < to && r.end > from {
-			r.readers++
-			return r
+	for _, f := range t.fetches[v] {
+		if f.isComing(mark) && f.next < to && f.end > from {
+			f.readers++
+			return f
 		}
 	}
 	return nil
 }
 
-// findRun returns the run that will fetch the byte at offset, however late, or nil. The caller
-// holds mu.
-func (t *Table) findRun(v versionKey, floor object.PurgeIndex, offset int64) *ChunkFetch {
-	for _, r := range t.runs[v] {
-		if r.willFetch(offset, floor) {
-			return r
+// findFetch returns the fetch that will reach the byte at offset, however late, or nil. The caller holds mu.
+func (t *Table) findFetch(v versionKey, mark object.PurgeIndex, offset int64) *ChunkFetch {
+	for _, f := range t.fetches[v] {
+		if f.covers(offset, mark) {
+			return f
 		}
 	}
 	return nil
 }
 
-// isFetched reports whether a run in progress has already fetched the byte at offset. The
-// caller holds mu.
-func (t *Table) isFetched(v versionKey, floor object.PurgeIndex, offset int64) bool {
-	for _, r := range t.runs[v] {
-		if r.first <= offset && offset < r.next && !r.isDead(floor) {
+// isFetched reports whether a fetch in progress has already passed the byte at offset. The caller holds mu.
+func (t *Table) isFetched(v versionKey, mark object.PurgeIndex, offset int64) bool {
+	for _, f := range t.fetches[v] {
+		if f.first <= offset && offset < f.next && !f.isDead(mark) {
 			return true
 		}
 	}
 	return false
 }
 
-// HasBegun reports whether a run in progress began with the first byte of a version.
+// HasBegun reports whether a fetch in progress began with the first byte of a version.
 func (t *Table) HasBegun(key object.Key, v object.Version) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, r := range t.runs[versionKey{key.Hash(), v}] {
-		if r.first == 0 {
+	for _, f := range t.fetches[versionKey{key.Hash(), v}] {
+		if f.first == 0 {
 			return true
 		}
 	}

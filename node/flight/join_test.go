@@ -51,9 +51,9 @@ func (testNode) FormerOwner(context.Context, object.Key, object.Pin, object.Purg
 
 const testSize = 64 * object.ChunkBytes
 
-// newTestTable returns a table, and what a reader wants from it, for tests that call join directly.
-// Readers seldom arrive at these moments.
-func newTestTable(t *testing.T) (*Table, *testOrigin, want) {
+// newTestTable returns a table, and a range that a reader lacks, for tests that call join directly. Readers
+// seldom arrive at these moments.
+func newTestTable(t *testing.T) (*Table, *testOrigin, missing) {
 	t.Helper()
 	s, err := store.Open(store.Options{Dir: t.TempDir(), Capacity: 256 << 20})
 	if err != nil {
@@ -72,77 +72,80 @@ func newTestTable(t *testing.T) (*Table, *testOrigin, want) {
 		}
 	})
 	origin := new(testOrigin)
-	return table, origin, want{
-		ctx:    ctx,
-		s3:     &S3{Getter: origin, Retries: NewRetries(Retry{}, "b", time.Now, set), Context: ctx, FormerBytes: set.NewCounter("former")},
-		to:     testSize,
-		target: target{key: object.Key{Bucket: "b", Name: "k"}, pin: object.Pin{Version: object.VersionOf(`"x"`, testSize), Size: testSize, ETag: `"x"`}},
+	return table, origin, missing{
+		ctx: ctx,
+		s3:  &S3{Getter: origin, Retries: NewRetries(Retry{}, "b", time.Now, set), Context: ctx, FormerBytes: set.NewCounter("former")},
+		to:  testSize,
+		target: target{
+			key: object.Key{Bucket: "b", Name: "k"},
+			pin: object.Pin{Version: object.VersionOf(`"x"`, testSize), Size: testSize, ETag: `"x"`},
+		},
 	}
 }
 
 // store stores the first chunk that the reader wants.
-func (w *want) store(t *testing.T, table *Table) {
+func (m *missing) store(t *testing.T, table *Table) {
 	t.Helper()
 	data := bytes.Repeat([]byte{1}, object.ChunkBytes)
-	if err := table.store.PutChunk(w.key, w.pin.Version, w.pin.Size, object.ChunkOf(w.from), w.pin.Note, data); err != nil {
+	if err := table.store.PutChunk(m.key, m.pin.Version, m.pin.Size, object.ChunkOf(m.from), m.pin.Note, data); err != nil {
 		t.Fatal(err)
 	}
 }
 
 func TestConcurrentReadersShareOneRun(t *testing.T) {
-	table, _, w := newTestTable(t)
+	table, _, m := newTestTable(t)
 	for round := range 100 {
-		w.key.Name = strconv.Itoa(round)
+		m.key.Name = strconv.Itoa(round)
 		var readers sync.WaitGroup
 		for range 8 {
 			readers.Go(func() {
-				if r, _, err := table.join(w); err != nil || r == nil {
-					t.Errorf("no run: %v", err)
+				if f, _, err := table.join(m); err != nil || f == nil {
+					t.Errorf("no fetch: %v", err)
 				}
 			})
 		}
 		readers.Wait()
-		if runs := table.Load().Runs; runs != round+1 {
-			t.Fatalf("%d runs for %d objects", runs, round+1)
+		if fetches := table.Load().Runs; fetches != round+1 {
+			t.Fatalf("%d fetches for %d objects", fetches, round+1)
 		}
 	}
 }
 
 // A chunk may be stored after the reader looked and before it joins.
 func TestJoinLooksIntoStoreAgain(t *testing.T) {
-	table, _, w := newTestTable(t)
-	w.store(t, table)
-	if r, _, err := table.join(w); r != nil || err != nil {
-		t.Errorf("a run for a stored chunk: %v, %v", r, err)
+	table, _, m := newTestTable(t)
+	m.store(t, table)
+	if f, _, err := table.join(m); f != nil || err != nil {
+		t.Errorf("a fetch for a stored chunk: %v, %v", f, err)
 	}
-	w.refetch = true
-	if r, _, err := table.join(w); r == nil || err != nil {
-		t.Errorf("no run for an unreadable chunk: %v", err)
+	m.refetch = true
+	if f, _, err := table.join(m); f == nil || err != nil {
+		t.Errorf("no fetch for an unreadable chunk: %v", err)
 	}
 }
 
 // A chunk that could not be stored may arrive after the reader looked and before it joins. Without
 // a strong ETag it cannot be fetched again.
 func TestJoinLooksForUnstoredChunks(t *testing.T) {
-	table, _, w := newTestTable(t)
-	for _, etag := range []string{w.pin.ETag, ""} {
-		w.pin.ETag = etag
+	table, _, m := newTestTable(t)
+	for _, etag := range []string{m.pin.ETag, ""} {
+		m.pin.ETag = etag
 		table.mu.Lock()
-		table.unstored.add(versionKey{w.key.Hash(), w.pin.Version}, &fill{from: w.from, to: w.from + 1, buf: []byte{1}, n: 1}, table.now())
+		table.unstored.add(versionKey{m.key.Hash(), m.pin.Version}, &fill{from: m.from, to: m.from + 1, buf: []byte{1}, n: 1}, table.now())
 		table.mu.Unlock()
-		if r, _, err := table.join(w); r != nil || err != nil {
-			t.Errorf("etag %q: got run %v and %v for a chunk that is in memory", etag, r, err)
+		if f, _, err := table.join(m); f != nil || err != nil {
+			t.Errorf("etag %q: got fetch %v and %v for a chunk that is in memory", etag, f, err)
 		}
 	}
 }
 
-// A chunk may be stored after the reader joined and before the run begins.
+// A chunk may be stored after the reader joined and before the fetch begins.
 func TestRunLooksIntoStoreFirst(t *testing.T) {
-	table, origin, w := newTestTable(t)
+	table, origin, m := newTestTable(t)
 	origin.refuses = true
-	w.store(t, table)
-	r := &ChunkFetch{table: table, target: w.target, end: testSize, readers: 1, wake: make(chan struct{})}
-	if err := r.fetch(); err != nil {
+	m.store(t, table)
+	f := &ChunkFetch{table: table, target: m.target, end: testSize, readers: 1, wake: make(chan struct{})}
+	if err := f.fetchChunks(); err != nil {
 		t.Error(err)
 	}
 	if len(origin.gets) != 0 {
@@ -150,20 +153,20 @@ func TestRunLooksIntoStoreFirst(t *testing.T) {
 	}
 }
 
-// Another run may fetch a chunk and end, after the reader looked and before its run begins.
+// Another fetch may store a chunk and end, after the reader looked and before its fetch begins.
 func TestRunEndsBeforeStoredChunk(t *testing.T) {
-	table, origin, w := newTestTable(t)
+	table, origin, m := newTestTable(t)
 	origin.answers = true
-	w.from = 2 * object.ChunkBytes
-	w.store(t, table)
-	r := &ChunkFetch{version: versionKey{w.key.Hash(), w.pin.Version}, s3: w.s3, target: w.target, end: 4 * object.ChunkBytes, readers: 1}
+	m.from = 2 * object.ChunkBytes
+	m.store(t, table)
+	f := &ChunkFetch{version: versionKey{m.key.Hash(), m.pin.Version}, s3: m.s3, target: m.target, end: 4 * object.ChunkBytes, readers: 1}
 	table.mu.Lock()
-	err := table.start(t.Context(), r)
+	err := table.start(t.Context(), f)
 	table.mu.Unlock()
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Wait()
+	f.Wait()
 	if len(origin.gets) != 1 || origin.gets[0].To != 2*object.ChunkBytes {
 		t.Errorf("S3 got %+v, want one GET of the first two chunks", origin.gets)
 	}

@@ -15,42 +15,41 @@ const (
 	// SlowChunk is how long S3 takes for a chunk at 400 MB/s. With a faster connection, a part arrives
 	// before a new request has its first byte.
 	SlowChunk = 2500 * time.Microsecond
-	// minSplit is how many bytes a run must still have to fetch before a part is split off it. They
-	// take about as long as the wait for the new GET.
+	// minSplit is how many bytes a fetch must have left before a part is split off it. They take about as
+	// long as the wait for the new GET.
 	minSplit = 4 << 20
 )
 
-// FetchParts starts a run for each missing part of p, for a reader that will get there later. It does
-// not wait. It starts none while memory is short or the disk fails, and only in the first extent of p.
+// FetchParts starts a fetch for each missing part of p, for a reader that will get there later. It does not
+// wait. It starts none while memory is short or the disk fails, and only in the first extent of p.
 func (t *Table) FetchParts(ctx context.Context, p Part) {
 	if !p.Pin.Strong() || p.From >= p.To {
 		return
 	}
-	w := want{target: target{p.Key, p.Pin, p.Floor}, ctx: ctx, s3: p.S3}
+	m := missing{target: target{p.Key, p.Pin, p.Floor}, ctx: ctx, s3: p.S3}
 	end := object.BlockEnd(object.ExtentEnd(p.From, p.To)-1, p.Pin.Size)
-	for from := object.BlockStart(p.From); from < end && t.HalfFree() && t.store.Healthy() == nil; from = w.to {
-		w.to = min(from-from%PartBytes+PartBytes, end)
-		if w.from = t.storedEnd(&w.target, from, w.to); w.from < w.to {
-			t.startAhead(&w, true)
+	for from := object.BlockStart(p.From); from < end && t.HalfFree() && t.store.Healthy() == nil; from = m.to {
+		m.to = min(from-from%PartBytes+PartBytes, end)
+		if m.from = t.storedEnd(&m.target, from, m.to); m.from < m.to {
+			t.startAhead(&m, true)
 		}
 	}
 }
 
-// split ends a run at the byte at offset, so that another GET can fetch the rest at the same time. It
-// reports whether it did. The run's GET is then closed early, and what S3 has sent beyond offset is
-// lost. So a run is split only while it waits for S3, when little is on its way. The caller holds
-// Table.mu.
-func (r *ChunkFetch) split(offset int64) bool {
-	if offset-r.next < minSplit || r.end-r.first <= PartBytes || !r.waits.isStarved() {
+// split ends a fetch at the byte at offset, so that another GET can read the rest at the same time. It
+// reports whether it did. The fetch's GET is then closed early, and what S3 has sent beyond offset is lost.
+// So a fetch is split only while it waits for S3, when little is on its way. The caller holds Table.mu.
+func (f *ChunkFetch) split(offset int64) bool {
+	if offset-f.next < minSplit || f.end-f.first <= PartBytes || !f.waits.isStarved() {
 		return false
 	}
-	r.end = offset
-	r.changed()
+	f.end = offset
+	f.changed()
 	return true
 }
 
-// waits records for which of its last four chunks a run has waited for S3. A busy processor delays
-// some reads too, but not most: their bytes are in the socket already.
+// waits records for which of its last four chunks a fetch has waited for S3. A busy processor delays some
+// reads too, but not most: their bytes are in the socket already.
 type waits uint8
 
 // add records how long the reads of a chunk took.
@@ -61,5 +60,5 @@ func (w *waits) add(took time.Duration) {
 	}
 }
 
-// isStarved reports whether the connection to S3 limits the run.
+// isStarved reports whether the connection to S3 limits the fetch.
 func (w waits) isStarved() bool { return bits.OnesCount8(uint8(w)) >= 3 }

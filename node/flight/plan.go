@@ -2,44 +2,46 @@ package flight
 
 import "rookery/internal/object"
 
-// This file decides which bytes a new run fetches. S3 bills requests, and a reader waits for bytes. So
-// a run fetches only the reader's blocks, until the reads of a chunk prove dense or sequential.
+// This file decides which bytes a new fetch covers. S3 bills requests, and a reader waits for bytes. So a
+// fetch covers only the reader's blocks, until the reads of a chunk prove dense or sequential.
 
 const (
-	// denseMisses is the miss of a chunk at which the rest of the chunk is fetched. With the second,
-	// the reads of columns and of single rows fetch several times their bytes.
+	// denseMisses is the number of misses in one chunk after which the rest of the chunk is fetched. With 2,
+	// reads of columns and of single rows would fetch several times the bytes that they need.
 	denseMisses = 3
-	// maxRefetch is the longest stretch of stored bytes that a run fetches again, to save the request
-	// for the missing bytes behind it.
+	// maxRefetch is the longest stretch of stored bytes that a fetch reads again, to save the request for the
+	// missing bytes behind it.
 	maxRefetch = 4 * object.BlockBytes
 )
 
-// plan returns the bytes [from, to) that a new run fetches for a reader. They are whole blocks of one
-// extent, and include w.from. Other runs are not considered: see fitBetweenRuns.
-func (t *Table) plan(w *want) (from, to int64) {
-	size := w.pin.Size
+// plan returns the bytes [from, to) that a new fetch covers for a reader. They are whole blocks of one
+// extent, and include m.from. Other fetches are not considered: see fitBetweenFetches.
+func (t *Table) plan(m *missing) (from, to int64) {
+	size := m.pin.Size
 	if size <= smallBody { // the hot set and the fastest reads from the disk need it in one piece
 		return 0, size
 	}
-	from, to = object.BlockStart(w.from), min(object.BlockEnd(w.to-1, size), object.ExtentEnd(w.from, size))
-	if w.sequential {
+	from, to = object.BlockStart(m.from), min(object.BlockEnd(m.to-1, size), object.ExtentEnd(m.from, size))
+	if m.sequential {
 		to = object.ChunkEnd(to-1, size)
 	}
 	chunk := object.ChunkOf(from)
-	if w.refetch { // only a whole chunk replaces the unreadable one
-		return chunk * object.ChunkBytes, t.endBeforeStored(&w.target, object.ChunkEnd(from, size)-1, max(to, object.ChunkEnd(from, size)))
+	if m.refetch { // only a whole chunk replaces the unreadable one
+		chunkEnd := object.ChunkEnd(from, size)
+		return chunk * object.ChunkBytes, t.endBeforeStored(&m.target, chunkEnd-1, max(to, chunkEnd))
 	}
-	if stored := t.storedBlocks(&w.target, chunk); stored.runs+t.runsIn(w, chunk)+1 >= denseMisses {
+	if stored := t.storedBlocks(&m.target, chunk); stored.blockRuns+t.fetchesIn(m, chunk)+1 >= denseMisses {
 		from, to = firstMissing(stored, from), max(to, object.ChunkEnd(from, size))
 	}
-	return from, t.endBeforeStored(&w.target, w.from, to)
+	return from, t.endBeforeStored(&m.target, m.from, to)
 }
 
 // firstMissing returns the first missing block of a chunk that one GET reaches together with the block
 // at from.
 func firstMissing(stored blockSet, from int64) int64 {
 	start := object.ChunkOf(from) * object.ChunkBytes
-	for at := from - object.BlockBytes; at >= start && from-at <= maxRefetch+object.BlockBytes; at -= object.BlockBytes {
+	const maxDistance = maxRefetch + object.BlockBytes
+	for at := from - object.BlockBytes; at >= start && from-at <= maxDistance; at -= object.BlockBytes {
 		if !stored.has(at) {
 			from = at
 		}
@@ -47,8 +49,8 @@ func firstMissing(stored blockSet, from int64) int64 {
 	return from
 }
 
-// endBeforeStored returns where a run ends that fetches the byte at from, and at most up to to: after
-// the last missing block that no more than maxRefetch stored bytes separate from the one before.
+// endBeforeStored returns the end of a fetch that includes the byte at from. It extends the fetch over the
+// missing blocks that follow, up to to, and stops at a stretch of more than maxRefetch stored bytes.
 func (t *Table) endBeforeStored(g *target, from, to int64) int64 {
 	end := object.BlockEnd(from, to)
 	var stored blockSet
@@ -63,28 +65,28 @@ func (t *Table) endBeforeStored(g *target, from, to int64) int64 {
 	return end
 }
 
-// runsIn returns how many runs in progress have yet to store a part of a chunk.
-func (t *Table) runsIn(w *want, chunk int64) (n int) {
+// fetchesIn returns how many fetches in progress have yet to store a part of a chunk.
+func (t *Table) fetchesIn(m *missing, chunk int64) (n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, r := range t.runs[w.version()] {
-		if r.isComing(w.floor) && object.ChunkOf(r.next) <= chunk && chunk <= object.ChunkOf(r.end-1) {
+	for _, f := range t.fetches[m.version()] {
+		if f.isComing(m.mark) && object.ChunkOf(f.next) <= chunk && chunk <= object.ChunkOf(f.end-1) {
 			n++
 		}
 	}
 	return n
 }
 
-// fitBetweenRuns shortens the bytes [from, to) of a new run at both ends, so that it fetches nothing
-// that another run will fetch. No run must be coming for the byte at w.from. The caller holds mu.
-func (t *Table) fitBetweenRuns(w *want, from, to int64) (int64, int64) {
-	for _, r := range t.runs[w.version()] {
+// fitBetweenFetches shortens the bytes [from, to) of a new fetch at both ends, so that it overlaps no other
+// fetch. No other fetch may cover the byte at m.from. The caller holds mu.
+func (t *Table) fitBetweenFetches(m *missing, from, to int64) (int64, int64) {
+	for _, f := range t.fetches[m.version()] {
 		switch {
-		case !r.isComing(w.floor):
-		case r.next > w.from:
-			to = min(to, r.next)
-		case r.end <= w.from:
-			from = max(from, r.end)
+		case !f.isComing(m.mark):
+		case f.next > m.from:
+			to = min(to, f.next)
+		case f.end <= m.from:
+			from = max(from, f.end)
 		}
 	}
 	return from, to

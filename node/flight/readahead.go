@@ -12,10 +12,10 @@ const (
 	// maxReadAhead is the most that is fetched ahead of one reader, in bytes. Longer reads
 	// need no read-ahead.
 	maxReadAhead = 8 << 20
-	// sequenceReads is the read of a sequence from which on it is read ahead. Two reads in a row are
-	// often neighbouring columns of a table, after which the reader jumps.
+	// sequenceReads is how many consecutive reads start the read-ahead. Two reads in a row are often
+	// neighbouring columns of a table, after which the reader jumps.
 	sequenceReads = 3
-	// maxReadAheads bounds the runs that read ahead at the same time.
+	// maxReadAheads bounds the fetches that read ahead at the same time.
 	maxReadAheads = 32
 	// maxSequences bounds the sequences that are tracked. Each needs about 150 bytes.
 	maxSequences = 4096
@@ -64,62 +64,62 @@ func (t *Table) readAhead(b *Body) bool {
 	}
 	ahead := t.sequences.add(b.version, from, to)
 	if ahead > 0 {
+		start := object.ChunkEnd(to-1, pin.Size)
 		end := object.ChunkEnd(to+ahead-1, object.ExtentEnd(to-1, pin.Size))
-		t.fetchAhead(want{target: b.target, ctx: b.ctx, s3: b.part.S3, from: object.ChunkEnd(to-1, pin.Size), to: end})
+		t.fetchAhead(missing{target: b.target, ctx: b.ctx, s3: b.part.S3, from: start, to: end})
 	}
 	return ahead > 0
 }
 
-// fetchAhead starts a run for the first missing bytes of [w.from, w.to). It starts none if
-// half of them are there already, so that GETs are few and long. It also starts none if
-// another reader waits for these bytes: then the client reads many ranges at once, which
-// needs no read-ahead.
-func (t *Table) fetchAhead(w want) {
-	v, half := w.version(), w.from+(w.to-w.from)/2
+// fetchAhead starts a fetch for the first missing bytes of [m.from, m.to). It starts none if half of them are
+// there already, so that GETs are few and long. It also starts none if another reader waits for these bytes:
+// then the client reads many ranges at once, which needs no read-ahead.
+func (t *Table) fetchAhead(m missing) {
+	v, half := m.version(), m.from+(m.to-m.from)/2
 	for {
-		if w.from = t.storedEnd(&w.target, w.from, half); w.from >= half {
+		if m.from = t.storedEnd(&m.target, m.from, half); m.from >= half {
 			return
 		}
-		end, isRead := t.endOfRun(v, w.floor, w.from)
+		end, isRead := t.endOfFetch(v, m.mark, m.from)
 		if isRead {
 			return
 		}
-		if end == w.from {
+		if end == m.from {
 			break
 		}
-		w.from = end
+		m.from = end
 	}
 	if t.store.Healthy() == nil {
-		t.startAhead(&w, false)
+		t.startAhead(&m, false)
 	}
 }
 
-// startAhead starts a run without a reader for the first missing bytes of [w.from, w.to). If another
-// run will fetch the first byte, it starts none, unless it may and can split that run.
-func (t *Table) startAhead(w *want, maySplit bool) {
-	v, end := w.version(), t.endBeforeStored(&w.target, w.from, w.to)
+// startAhead starts a fetch without a reader for the first missing bytes of [m.from, m.to). If another fetch
+// covers the first byte, it starts none, unless maySplit is set and that fetch can be split.
+func (t *Table) startAhead(m *missing, maySplit bool) {
+	v, end := m.version(), t.endBeforeStored(&m.target, m.from, m.to)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.readAheads == maxReadAheads || t.isFetched(v, w.floor, w.from) {
+	if t.readAheads == maxReadAheads || t.isFetched(v, m.mark, m.from) {
 		return
 	}
-	if other := t.findRun(v, w.floor, w.from); other != nil && (!maySplit || !other.split(w.from)) {
+	if other := t.findFetch(v, m.mark, m.from); other != nil && (!maySplit || !other.split(m.from)) {
 		return
 	}
-	r := t.newRun(w, w.from, end)
-	r.readAhead = true
-	if t.start(w.ctx, r) == nil {
+	f := t.newFetch(m, m.from, end)
+	f.readAhead = true
+	if t.start(m.ctx, f) == nil {
 		t.readAheads++
 	}
 }
 
-// endOfRun returns the end of the run that will fetch the byte at offset, and whether the run
-// has readers. Without a run the end is offset.
-func (t *Table) endOfRun(v versionKey, floor object.PurgeIndex, offset int64) (end int64, isRead bool) {
+// endOfFetch returns the end of the fetch that will reach the byte at offset, and whether the fetch has
+// readers. Without a fetch the end is offset.
+func (t *Table) endOfFetch(v versionKey, mark object.PurgeIndex, offset int64) (end int64, isRead bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if r := t.findRun(v, floor, offset); r != nil {
-		return r.end, r.readers > 0
+	if f := t.findFetch(v, mark, offset); f != nil {
+		return f.end, f.readers > 0
 	}
 	return offset, false
 }

@@ -63,7 +63,8 @@ func NewRetries(p Retry, bucket string, now func() time.Time, set *metrics.Set) 
 	}
 	r := &Retries{policy: p, jitter: fullJitter, budget: retryBudget{now: now}, count: map[string]*metrics.Counter{}}
 	for _, outcome := range [...]string{outcomeRetried, outcomeAttemptsSpent, outcomeBudgetSpent, outcomeRetryAfter} {
-		r.count[outcome] = set.GetOrCreateCounter(fmt.Sprintf("rookery_origin_retries_total{bucket=%q,outcome=%q}", bucket, outcome))
+		name := fmt.Sprintf("rookery_origin_retries_total{bucket=%q,outcome=%q}", bucket, outcome)
+		r.count[outcome] = set.GetOrCreateCounter(name)
 	}
 	return r
 }

@@ -28,9 +28,11 @@ func TestRetryWaits(t *testing.T) {
 			[]error{slowDown(0), errors.New("reset"), slowDown(0), slowDown(0)},
 			[]time.Duration{100 * time.Millisecond, 150 * time.Millisecond, 150 * time.Millisecond, -1},
 		},
-		"the defaults": {Retry{}, []error{slowDown(0), slowDown(0), slowDown(0)}, []time.Duration{100 * time.Millisecond, 200 * time.Millisecond, -1}},
-		"no retry":     {Retry{MaxAttempts: 1}, []error{slowDown(0)}, []time.Duration{-1}},
-		"Retry-After":  {Retry{}, []error{slowDown(2)}, []time.Duration{2100 * time.Millisecond}},
+		"the defaults": {
+			Retry{}, []error{slowDown(0), slowDown(0), slowDown(0)}, []time.Duration{100 * time.Millisecond, 200 * time.Millisecond, -1},
+		},
+		"no retry":    {Retry{MaxAttempts: 1}, []error{slowDown(0)}, []time.Duration{-1}},
+		"Retry-After": {Retry{}, []error{slowDown(2)}, []time.Duration{2100 * time.Millisecond}},
 		"long Retry-After": {
 			Retry{}, []error{slowDown(3), slowDown(4)}, []time.Duration{3100 * time.Millisecond, -1},
 		},
@@ -96,7 +98,7 @@ func TestRetryBudget(t *testing.T) {
 		}
 		return retried
 	}
-	for _, step := range []struct {
+	for _, action := range []struct {
 		pass              time.Duration
 		requests, retried int
 	}{
@@ -108,9 +110,9 @@ func TestRetryBudget(t *testing.T) {
 		{2 * retryPeriod, 1, 1},            // all earlier requests are forgotten
 		{2*retryPeriod + 1, 10_000, 2_010}, // with many requests
 	} {
-		now = now.Add(step.pass)
-		if got := fail(step.requests); got != step.retried {
-			t.Errorf("after %v more: %d retries of %d requests, want %d", step.pass, got, step.requests, step.retried)
+		now = now.Add(action.pass)
+		if got := fail(action.requests); got != action.retried {
+			t.Errorf("after %v more: %d retries of %d requests, want %d", action.pass, got, action.requests, action.retried)
 		}
 	}
 	var page strings.Builder

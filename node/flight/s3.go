@@ -17,8 +17,7 @@ import (
 // may ask another node.
 var ErrClosed = fmt.Errorf("node is closed: %w", object.ErrUnreachable)
 
-// Getter sends one GET to S3. The caller closes the answer's Body, which returns exactly
-// Length bytes or an error.
+// Getter sends one GET to S3. The caller closes the response's Body, which returns exactly Length bytes or an error.
 type Getter interface {
 	Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, error)
 }
@@ -126,8 +125,8 @@ func (s *S3) Range(ctx context.Context, key object.Key, r object.Range) (*Get, e
 	return g, nil
 }
 
-// LacksInfo reports whether an error of Range leaves it to a HEAD to describe the object: S3 has
-// refused the range, or its answer does not name the size.
+// LacksInfo reports whether a HEAD must follow an error of Range to get the info: S3 has refused the range,
+// or its answer does not name the size.
 func LacksInfo(err error) bool {
 	refused, ok := errors.AsType[*object.OriginError](err)
 	return ok && refused.Status == http.StatusRequestedRangeNotSatisfiable || errors.Is(err, object.ErrBroken)
@@ -143,13 +142,15 @@ func (s *S3) Part(ctx context.Context, fetch object.Fetch, pin object.Pin) (*Get
 	g, err := s.get(ctx, fetch)
 	var refused *object.OriginError
 	switch {
-	case errors.As(err, &refused) && (refused.Status == http.StatusNotFound || refused.Status == http.StatusRequestedRangeNotSatisfiable):
+	case errors.As(err, &refused) &&
+		(refused.Status == http.StatusNotFound || refused.Status == http.StatusRequestedRangeNotSatisfiable):
 		return nil, fmt.Errorf("%w: %w", object.ErrGone, err)
 	case err != nil:
 		return nil, err
 	case g.Size != pin.Size || g.ETag != pin.ETag:
 		g.Close()
-		return nil, fmt.Errorf("%w: S3 has %d bytes with ETag %s instead of %d with %s", object.ErrGone, g.Size, g.ETag, pin.Size, pin.ETag)
+		return nil, fmt.Errorf("%w: S3 has %d bytes with ETag %s instead of %d with %s",
+			object.ErrGone, g.Size, g.ETag, pin.Size, pin.ETag)
 	case g.Offset != fetch.From || g.Length != fetch.To-fetch.From:
 		g.Close()
 		return nil, object.ErrBroken
@@ -173,7 +174,8 @@ func AsOrigin(err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.As(err, &origin), errors.Is(err, object.ErrGone), errors.Is(err, object.ErrBroken), errors.Is(err, ErrClosed):
+	case errors.As(err, &origin), errors.Is(err, object.ErrGone), errors.Is(err, object.ErrBroken),
+		errors.Is(err, ErrClosed):
 		return err
 	case errors.Is(err, context.Canceled):
 		return ErrClosed // only the node ends a fetch

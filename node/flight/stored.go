@@ -8,24 +8,24 @@ import (
 
 // target is one version of an object as a reader may use it.
 type target struct {
-	key   object.Key
-	pin   object.Pin
-	floor object.PurgeIndex // bytes with a lower note are dead
+	key  object.Key
+	pin  object.Pin
+	mark object.PurgeIndex // bytes with a lower purge index are dead
 }
 
-// Has reports whether a whole chunk is stored and not dead under the floor.
-func (t *Table) Has(key object.Key, v object.Version, chunk int64, floor object.PurgeIndex) bool {
-	if floor.Applied == 0 {
+// Has reports whether a whole chunk is stored and not dead under the purge mark.
+func (t *Table) Has(key object.Key, v object.Version, chunk int64, mark object.PurgeIndex) bool {
+	if mark.Applied == 0 {
 		return t.store.Has(key, v, chunk)
 	}
 	c, err := t.store.Chunk(key, v, chunk)
-	return closed(alive(c, err, floor))
+	return closed(alive(c, err, mark))
 }
 
-// StoredEnd returns how far the bytes [from, to) are stored without a gap, and not dead under the
-// floor. It returns from if the first byte is missing.
-func (t *Table) StoredEnd(key object.Key, pin object.Pin, floor object.PurgeIndex, from, to int64) int64 {
-	return t.storedEnd(&target{key, pin, floor}, from, to)
+// StoredEnd returns how far the bytes [from, to) are stored without a gap, and not dead under the purge mark.
+// It returns from if the first byte is missing.
+func (t *Table) StoredEnd(key object.Key, pin object.Pin, mark object.PurgeIndex, from, to int64) int64 {
+	return t.storedEnd(&target{key, pin, mark}, from, to)
 }
 
 func (t *Table) storedEnd(g *target, from, to int64) int64 {
@@ -40,12 +40,13 @@ func (t *Table) storedEnd(g *target, from, to int64) int64 {
 	return to
 }
 
-// HeldEnd is StoredEnd for the bytes that are stored or that a run in progress will fetch.
-func (t *Table) HeldEnd(key object.Key, pin object.Pin, floor object.PurgeIndex, from, to int64) int64 {
+// HeldEnd is StoredEnd for the bytes that are stored or that a fetch in progress will bring.
+func (t *Table) HeldEnd(key object.Key, pin object.Pin, mark object.PurgeIndex, from, to int64) int64 {
 	for from < to {
-		end, _ := t.endOfRun(versionKey{key.Hash(), pin.Version}, floor, from) // first, because a run stores its bytes before it ends
+		// Fetches are checked before the store, because a fetch stores its bytes before it ends.
+		end, _ := t.endOfFetch(versionKey{key.Hash(), pin.Version}, mark, from)
 		if end == from {
-			end = t.StoredEnd(key, pin, floor, from, to)
+			end = t.StoredEnd(key, pin, mark, from, to)
 		}
 		if end == from {
 			return from
@@ -57,8 +58,8 @@ func (t *Table) HeldEnd(key object.Key, pin object.Pin, floor object.PurgeIndex,
 
 // blockSet is the stored blocks of one chunk.
 type blockSet struct {
-	bits uint16 // one for each block
-	runs int    // how many block runs have them
+	bits      uint16 // one for each block
+	blockRuns int    // how many block runs have them
 }
 
 // has reports whether the set has the block of the byte at offset in the object.
@@ -68,14 +69,14 @@ func blockBit(offset int64) uint16 { return 1 << (offset % object.ChunkBytes / o
 
 // storedBlocks returns the blocks of a chunk that are stored and not dead.
 func (t *Table) storedBlocks(g *target, chunk int64) (s blockSet) {
-	if t.Has(g.key, g.pin.Version, chunk, g.floor) {
+	if t.Has(g.key, g.pin.Version, chunk, g.mark) {
 		return blockSet{bits: ^uint16(0)}
 	}
 	for from, to := range t.store.BlockRuns(g.key, g.pin.Version, g.pin.Size, chunk) {
-		if g.floor.Applied != 0 && !closed(t.openBlockRun(g, from)) {
+		if g.mark.Applied != 0 && !closed(t.openBlockRun(g, from)) {
 			continue
 		}
-		for s.runs++; from < to; from += object.BlockBytes {
+		for s.blockRuns++; from < to; from += object.BlockBytes {
 			s.bits |= blockBit(from)
 		}
 	}
@@ -87,7 +88,7 @@ func (t *Table) storedBlocks(g *target, chunk int64) (s blockSet) {
 func (t *Table) open(g *target, offset int64) (c *store.Chunk, start int64) {
 	chunk := object.ChunkOf(offset)
 	c, err := t.store.Chunk(g.key, g.pin.Version, chunk)
-	if c = alive(c, err, g.floor); c != nil {
+	if c = alive(c, err, g.mark); c != nil {
 		return c, chunk * object.ChunkBytes
 	}
 	for from, to := range t.store.BlockRuns(g.key, g.pin.Version, g.pin.Size, chunk) {
@@ -100,14 +101,14 @@ func (t *Table) open(g *target, offset int64) (c *store.Chunk, start int64) {
 		if c = t.openBlockRun(g, from); c != nil && offset < from+int64(c.Len()) {
 			return c, from
 		}
-		closed(c) // a shorter run may have replaced it
+		closed(c) // a shorter block run may have replaced it
 	}
 	return nil, 0
 }
 
 func (t *Table) openBlockRun(g *target, from int64) *store.Chunk {
 	c, err := t.store.BlockRun(g.key, g.pin.Version, from)
-	return alive(c, err, g.floor)
+	return alive(c, err, g.mark)
 }
 
 // canOpen reports whether the byte at offset is stored and not dead. Unlike storedEnd it always reads
@@ -117,13 +118,12 @@ func (t *Table) canOpen(g *target, offset int64) bool {
 	return closed(c)
 }
 
-// alive returns a chunk that the store has opened, or nil if that failed or the chunk is dead under
-// the floor.
-func alive(c *store.Chunk, err error, floor object.PurgeIndex) *store.Chunk {
+// alive returns a chunk that the store has opened, or nil if that failed or the chunk is dead under the purge mark.
+func alive(c *store.Chunk, err error, mark object.PurgeIndex) *store.Chunk {
 	if err != nil {
 		return nil
 	}
-	if purge.DeadUnder(c.Note(), floor) {
+	if purge.DeadUnder(c.Note(), mark) {
 		c.Close()
 		return nil
 	}

@@ -12,8 +12,7 @@ import (
 type source uint8
 
 const (
-	// unasked: no former owner has been asked. If the run began with an open GET, the bytes
-	// come from that.
+	// unasked: no former owner has been asked. If the fetch began with an open GET, the bytes come from that.
 	unasked source = iota
 	// former: a former owner sends the bytes that it has stored.
 	former
@@ -21,10 +20,10 @@ const (
 	fromS3
 )
 
-// stream is a run's bytes in order. A body that breaks is resumed at the next byte with Range
-// and If-Match, unless the version has no strong ETag.
+// stream is a fetch's bytes in order. A body that breaks is resumed at the next byte with Range and If-Match,
+// unless the version has no strong ETag.
 type stream struct {
-	run      *ChunkFetch
+	fetch    *ChunkFetch
 	offset   int64 // of the next byte
 	body     *Get
 	end      int64 // of body
@@ -51,7 +50,7 @@ func (s *stream) read(p []byte) (int, error) {
 		case n > 0:
 			s.offset += int64(n)
 			if s.source == former {
-				s.run.s3.FormerBytes.Add(n)
+				s.fetch.s3.FormerBytes.Add(n)
 			}
 			if s.received += int64(n); s.received >= object.ChunkBytes {
 				s.failures = 0
@@ -61,26 +60,27 @@ func (s *stream) read(p []byte) (int, error) {
 		case s.source == former: // it has no more bytes
 			s.close()
 		default:
-			if err := s.retry(fmt.Errorf("body of %s ended early, at byte %d: %w", s.run.key, s.offset, err)); err != nil {
+			err = fmt.Errorf("body of %s ended early, at byte %d: %w", s.fetch.key, s.offset, err)
+			if err := s.retry(err); err != nil {
 				return 0, err
 			}
 		}
 	}
 }
 
-// open makes sure that a body is open for the next byte. It has the rest of the run, or the
-// part of it that a former owner has. open retries failed requests.
+// open makes sure that a body is open for the next byte. It has the rest of the fetch, or the part of it that
+// a former owner has. open retries failed requests.
 func (s *stream) open() error {
 	if s.offset == s.end {
 		s.close()
 	}
-	r, t := s.run, s.run.table
+	f, t := s.fetch, s.fetch.table
 	for s.body == nil {
 		t.mu.Lock()
-		s.end = r.end
+		s.end = f.end
 		t.mu.Unlock()
 		if s.source == unasked {
-			if body, end := t.node.FormerOwner(r.ctx, r.key, r.pin, r.floor, s.offset, s.end); body != nil {
+			if body, end := t.node.FormerOwner(f.ctx, f.key, f.pin, f.mark, s.offset, s.end); body != nil {
 				s.body, s.end = body, end
 				s.setSource(former)
 				return nil
@@ -88,7 +88,7 @@ func (s *stream) open() error {
 		}
 		s.setSource(fromS3)
 		var err error
-		s.body, err = r.s3.Part(r.ctx, object.Fetch{Key: r.key, From: s.offset, To: s.end}, r.pin)
+		s.body, err = f.s3.Part(f.ctx, object.Fetch{Key: f.key, From: s.offset, To: s.end}, f.pin)
 		if err != nil {
 			if err := s.retry(err); err != nil {
 				return err
@@ -100,11 +100,11 @@ func (s *stream) open() error {
 
 func (s *stream) setSource(now source) {
 	s.source = now
-	s.run.table.mu.Lock()
-	defer s.run.table.mu.Unlock()
-	s.run.fromFormer = now == former
-	if now == former { // its bytes may be older than the run, but not older than the floor
-		s.run.note = purge.Lower(s.run.floor, s.run.note)
+	s.fetch.table.mu.Lock()
+	defer s.fetch.table.mu.Unlock()
+	s.fetch.fromFormer = now == former
+	if now == former { // its bytes may be older than the fetch, but not than the purge mark
+		s.fetch.purgeIndex = purge.Lower(s.fetch.mark, s.fetch.purgeIndex)
 	}
 }
 
@@ -112,8 +112,8 @@ func (s *stream) setSource(now source) {
 func (s *stream) retry(err error) error {
 	s.close()
 	s.failures, s.received = s.failures+1, 0
-	if !s.run.singleGet {
-		err = s.run.s3.Retry(s.run.ctx, s.failures, err)
+	if !s.fetch.singleGet {
+		err = s.fetch.s3.Retry(s.fetch.ctx, s.failures, err)
 	}
 	return AsOrigin(err)
 }

@@ -18,24 +18,25 @@ type versionKey struct {
 
 // Node is what a Table needs from the node that it fetches for. Safe for concurrent use.
 type Node interface {
-	// Floor returns the newest purge that covers an object and that the node has applied.
-	// Bytes with a lower note are dead. If info is nil, purges by tag are ignored.
+	// Floor returns the purge mark of the newest purge that covers an object and that the node has applied.
+	// Bytes with a lower purge index are dead. If info is nil, purges by tag are ignored.
 	Floor(key object.Key, info *object.Info) object.PurgeIndex
 	// DropInfo ends the use of the info of a version that S3 has refused to send.
 	DropInfo(key object.Key, v object.Version)
 	// KeepHot offers a complete small object to the hot set, which then owns body. For
 	// changes see Whole.Changes.
 	KeepHot(key object.Key, info *object.Info, body []byte, changes uint64)
-	// FormerOwner opens the bytes that a former owner has stored, from the byte at from to
-	// end, which is at most to. It skips bytes that are dead under the floor. get is nil if
-	// there are none. ctx is only for traces.
-	FormerOwner(ctx context.Context, key object.Key, pin object.Pin, floor object.PurgeIndex, from, to int64) (get *Get, end int64)
+	// FormerOwner opens the bytes that a former owner has stored, from the byte at from to end, which is at most to.
+	// It skips bytes that are dead under the purge mark. get is nil if there are none. ctx is only for traces.
+	FormerOwner(
+		ctx context.Context, key object.Key, pin object.Pin, mark object.PurgeIndex, from, to int64,
+	) (get *Get, end int64)
 }
 
 // Options are the arguments of New. Only FinishBytes is optional.
 type Options struct {
 	Node    Node
-	Context context.Context // its end stops all runs
+	Context context.Context // its end stops all fetches
 	Store   *store.Store
 	Purges  *purge.State
 	Gate    *Gate
@@ -43,12 +44,12 @@ type Options struct {
 	// Bytes bounds the memory of the chunks that are being fetched. It must be at least one
 	// chunk.
 	Bytes int64
-	// FinishBytes is how much a run may still fetch after its last reader has left.
+	// FinishBytes is how much a fetch may still read after its last reader has left.
 	FinishBytes int64
 }
 
-// Table holds the runs in progress, by version. A reader that needs bytes joins the run
-// that will fetch them, or starts one. Safe for concurrent use.
+// Table holds the fetches in progress, by version. A reader that needs bytes joins the fetch that covers
+// them, or starts one. Safe for concurrent use.
 type Table struct {
 	node        Node
 	ctx         context.Context
@@ -61,27 +62,27 @@ type Table struct {
 	bodies      heldBodies
 	buffers     sync.Pool // of *[object.ChunkBytes]byte
 	sequences   *sequences
-	work        sync.WaitGroup // the goroutines of runs
+	work        sync.WaitGroup // the goroutines of fetches
 
-	mu         sync.Mutex // guards the fields below, and the fields of Run that say so
+	mu         sync.Mutex // guards the fields below, and the fields of ChunkFetch that say so
 	closed     bool
-	runs       map[versionKey][]*ChunkFetch
+	fetches    map[versionKey][]*ChunkFetch
 	unstored   unstored
-	running    int
-	readAheads int // runs that read ahead
+	inProgress int
+	readAheads int // fetches that read ahead
 }
 
 // New returns an empty table. Close it before its store.
 func New(o Options) *Table {
 	return &Table{
-		node: o.Node, ctx: o.Context, store: o.Store, purges: o.Purges, gate: o.Gate, now: o.Now, finishBytes: o.FinishBytes,
+		node: o.Node, ctx: o.Context, store: o.Store, purges: o.Purges, gate: o.Gate, now: o.Now,
 		budget: NewBudget(o.Bytes, object.ChunkBytes), unstored: unstored{max: o.Bytes / 4}, sequences: newSequences(),
-		bodies: newHeldBodies(o.Bytes),
-		runs:   make(map[versionKey][]*ChunkFetch),
+		bodies: newHeldBodies(o.Bytes), finishBytes: o.FinishBytes,
+		fetches: make(map[versionKey][]*ChunkFetch),
 	}
 }
 
-// Close waits until all runs have ended. The caller ends Options.Context first.
+// Close waits until all fetches have ended. The caller ends Options.Context first.
 func (t *Table) Close() {
 	t.mu.Lock()
 	t.closed = true
@@ -91,8 +92,8 @@ func (t *Table) Close() {
 
 // Load is a table's use of resources at one time.
 type Load struct {
-	Runs    int
-	Readers int   // places of readers in runs
+	Runs    int   // chunk fetches in progress
+	Readers int   // summed over all fetches
 	Bytes   int64 // memory of chunks that are being fetched, or could not be stored
 }
 
@@ -103,10 +104,10 @@ func (t *Table) HalfFree() bool { return t.budget.HalfFree() }
 func (t *Table) Load() Load {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	l := Load{Runs: t.running, Bytes: t.budget.Held()}
-	for _, runs := range t.runs {
-		for _, r := range runs {
-			l.Readers += r.readers
+	l := Load{Runs: t.inProgress, Bytes: t.budget.Held()}
+	for _, fetches := range t.fetches {
+		for _, f := range fetches {
+			l.Readers += f.readers
 		}
 	}
 	return l

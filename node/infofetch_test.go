@@ -22,9 +22,9 @@ func (hangingOrigin) Get(ctx context.Context, _ object.Fetch) (*object.Fetched, 
 	return nil, ctx.Err()
 }
 
-// newCallNode returns a node, and a key and version, for tests that enter calls directly. Readers
+// newInfoFetchNode returns a node, and a key and version, for tests that enter info fetches directly. Readers
 // seldom arrive at these moments.
-func newCallNode(t *testing.T) (n *Node, key object.Key, pin object.Pin) {
+func newInfoFetchNode(t *testing.T) (n *Node, key object.Key, pin object.Pin) {
 	t.Helper()
 	s, err := store.Open(store.Options{Dir: t.TempDir(), Capacity: 256 << 20})
 	if err != nil {
@@ -46,61 +46,63 @@ func newCallNode(t *testing.T) (n *Node, key object.Key, pin object.Pin) {
 	return n, object.Key{Bucket: "b", Name: "k"}, object.Pin{Version: object.VersionOf(`"x"`, size), Size: size, ETag: `"x"`}
 }
 
-// A reader that needs an answer from after its arrival joins only a call that is not sent yet. The
-// call must then be sent, and not be answered from the store.
+// A reader that needs an answer from after its arrival joins only an info fetch that is not sent yet. The
+// info fetch must then be sent, and not be answered from the store.
 func TestJoinOrStartCall(t *testing.T) {
-	n, key, _ := newCallNode(t)
+	n, key, _ := newInfoFetchNode(t)
 	sent := n.requests.tick()
 	for name, c := range map[string]struct {
-		call         *call
+		infoFetch    *infoFetch
 		afterArrival bool
 		joined       bool
 	}{
-		"waiting":                                    {&call{}, false, true},
-		"waiting, reader needs a later answer":       {&call{}, true, true},
-		"waiting, other reader needs a later answer": {&call{need: need{afterArrival: true}}, false, true},
-		"sent":                                 {&call{sent: sent, note: n.purges.Note()}, false, true},
-		"sent, reader needs a later answer":    {&call{sent: sent, note: n.purges.Note()}, true, false},
-		"sent when another council was in use": {&call{sent: sent, note: object.PurgeIndex{Council: [16]byte{9}}}, false, false},
+		"waiting":                                    {&infoFetch{}, false, true},
+		"waiting, reader needs a later answer":       {&infoFetch{}, true, true},
+		"waiting, other reader needs a later answer": {&infoFetch{infoNeed: infoNeed{afterArrival: true}}, false, true},
+		"sent":                                 {&infoFetch{sent: sent, purgeIndex: n.purges.Note()}, false, true},
+		"sent, reader needs a later answer":    {&infoFetch{sent: sent, purgeIndex: n.purges.Note()}, true, false},
+		"sent when another council was in use": {&infoFetch{sent: sent, purgeIndex: object.PurgeIndex{Council: [16]byte{9}}}, false, false},
 	} {
-		before := c.call
+		before := c.infoFetch
 		before.done = make(chan struct{})
 		n.mu.Lock()
-		n.calls[key.Hash()] = before
+		n.infoFetches[key.Hash()] = before
 		n.mu.Unlock()
-		got, err := n.enterCall(t.Context(), key, need{bucket: n.Buckets().configured("b"), afterArrival: c.afterArrival, arrived: n.requests.now()})
+		got, err := n.enterInfoFetch(t.Context(), key, infoNeed{
+			bucket: n.Buckets().configured("b"), afterArrival: c.afterArrival, arrived: n.requests.now(),
+		})
 		if err != nil || got.joined != c.joined {
 			t.Errorf("%s: joined %v, want %v (%v)", name, got.joined, c.joined, err)
 		}
 		if c.joined && c.afterArrival && !before.afterArrival {
-			t.Errorf("%s: the call may still be answered without S3", name)
+			t.Errorf("%s: the info fetch may still be answered without S3", name)
 		}
-		close(before.done) // the next call waits for it
+		close(before.done) // the next info fetch waits for it
 		if !got.joined {
 			<-got.done
 		}
-		n.release(got.call)
+		n.release(got.infoFetch)
 	}
 }
 
-// An info may be stored after the reader looked and before its call is sent.
+// An info may be stored after the reader looked and before its info fetch is sent.
 func TestCallLooksIntoStoreFirst(t *testing.T) {
-	n, key, pin := newCallNode(t)
+	n, key, pin := newInfoFetchNode(t)
 	n.Use(n.Prepare(map[string]Bucket{"b": {Origin: hangingOrigin{}, Freshness: object.Freshness{Default: 1 << 40}}}))
 	info := object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Validated: n.now(), Note: n.purges.Note()}
 	if err := n.store.PutInfo(key, &info); err != nil {
 		t.Fatal(err)
 	}
-	for _, r := range []request{headRequest, getRequest} {
-		c, err := n.fetchInfo(t.Context(), key, need{request: r, seen: info.Validated.Add(-1)})
+	for _, r := range []requestKind{headRequest, getRequest} {
+		c, err := n.fetchInfo(t.Context(), key, infoNeed{request: r, seen: info.Validated.Add(-1)})
 		if err != nil || c.info.ETag != info.ETag {
 			t.Fatalf("got %v", err)
 		}
-		n.release(c.call)
+		n.release(c.infoFetch)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := n.fetchInfo(ctx, key, need{request: getRequest, seen: info.Validated}); !errors.Is(err, context.Canceled) {
+	if _, err := n.fetchInfo(ctx, key, infoNeed{request: getRequest, seen: info.Validated}); !errors.Is(err, context.Canceled) {
 		t.Errorf("a reader that could not use this info got it again: %v", err)
 	}
 }

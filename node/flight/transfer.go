@@ -1,0 +1,209 @@
+package flight
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/store"
+)
+
+// ErrPurged means that a purge has covered the object since S3 was asked.
+var ErrPurged = errors.New("the object was purged during the fetch")
+
+// Fetch reads all chunks of the fetch. Then it removes the fetch from the table and wakes its readers.
+func (f *ChunkFetch) Fetch() {
+	err := f.fetchChunks()
+	f.span.End(err)
+	t := f.table
+	if errors.Is(err, object.ErrGone) {
+		t.node.DropInfo(f.key, f.pin.Version)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	f.done, f.err = true, err
+	if f.filling != nil {
+		f.filling.fail(err)
+		f.filling = nil
+	}
+	i := slices.Index(t.fetches[f.version], f)
+	if others := slices.Delete(t.fetches[f.version], i, i+1); len(others) > 0 {
+		t.fetches[f.version] = others
+	} else {
+		delete(t.fetches, f.version)
+	}
+	t.inProgress--
+	if f.readAhead {
+		t.readAheads--
+	}
+	f.changed()
+}
+
+// fetchChunks reads the chunks one after the other, for the store and for waiting readers.
+func (f *ChunkFetch) fetchChunks() error {
+	s := &stream{fetch: f, offset: f.first, body: f.opened}
+	defer s.close()
+	if f.opened != nil {
+		s.end = f.opened.Offset + f.opened.Length
+	} else if !f.refetch && f.table.canOpen(&f.target, f.needed) {
+		return nil // it was stored after the reader looked and before the fetch began
+	}
+	f.shorten()
+	t := f.table
+	for {
+		t.mu.Lock()
+		next, wake := f.nextAction(), f.wake
+		t.mu.Unlock()
+		switch next {
+		case fetchNext:
+			if err := f.fetchChunk(s); err != nil {
+				return err
+			}
+		case awaitReader:
+			select {
+			case <-wake:
+			case <-t.ctx.Done():
+				return nil
+			}
+		case endFetch:
+			return nil
+		}
+	}
+}
+
+// shorten ends the fetch before bytes that were stored after the reader looked. The fetch that stored them
+// may have left the table before this one was added.
+func (f *ChunkFetch) shorten() {
+	if f.opened != nil || f.pin.Size <= smallBody {
+		return
+	}
+	t := f.table
+	t.mu.Lock()
+	end := f.end
+	t.mu.Unlock()
+	last := f.needed // bytes up to here are fetched even if they are stored
+	if f.refetch {
+		last = object.ChunkEnd(last, end) - 1
+	}
+	end = t.endBeforeStored(&f.target, last, end)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if end < f.end {
+		f.end = end
+		f.changed()
+	}
+}
+
+// action is what a fetch does next.
+type action uint8
+
+const (
+	// fetchNext: the fetch reads its next chunk.
+	fetchNext action = iota
+	// awaitReader: the last chunk could not be stored, and no reader needs the next one yet. The fetch waits,
+	// because a chunk that nobody reads would be lost.
+	awaitReader
+	// endFetch: the fetch has all its chunks, or nobody needs the others.
+	endFetch
+)
+
+// nextAction decides what the fetch does after a chunk. The caller holds Table.mu.
+func (f *ChunkFetch) nextAction() action {
+	if f.readers == 0 && !f.continuesAlone() {
+		f.end = min(f.end, f.next)
+	}
+	switch {
+	case f.next >= f.end:
+		return endFetch
+	case f.unstored && f.farthest < f.next:
+		return awaitReader
+	}
+	return fetchNext
+}
+
+// continuesAlone reports whether the fetch continues without readers: if little is left, or if it reads ahead
+// and there is enough memory. The caller holds Table.mu.
+func (f *ChunkFetch) continuesAlone() bool {
+	return !f.unstored && (f.end-f.next <= f.table.finishBytes || f.readAhead && f.table.budget.HalfFree())
+}
+
+// wakeBytes is how much of a chunk is read before its readers are woken.
+const wakeBytes = 128 << 10
+
+// fetchChunk reads and stores the fetch's part of the next chunk.
+func (f *ChunkFetch) fetchChunk(s *stream) error {
+	t := f.table
+	// S3 is asked before memory is reserved: the request may have to wait, and other buckets
+	// need the memory.
+	if err := s.open(); err != nil {
+		return err
+	}
+	t.mu.Lock()
+	from, to := f.next, object.ChunkEnd(f.next, f.end)
+	t.mu.Unlock()
+	fl, err := t.newFill(f.ctx, f.key.Bucket, from, to)
+	if err != nil {
+		return err
+	}
+	t.mu.Lock()
+	f.filling = fl
+	f.changed()
+	t.mu.Unlock()
+	began := t.now()
+	for have := 0; have < len(fl.buf); {
+		n, err := s.read(fl.buf[have:min(have+wakeBytes, len(fl.buf))])
+		if err != nil {
+			t.abandon(fl)
+			return err
+		}
+		have += n
+		fl.grow(n)
+	}
+	f.keep(fl, t.now().Sub(began))
+	return nil
+}
+
+// smallBody is the size of the largest object whose buffer is kept after the fetch, for the
+// readers that wait for it and for the hot set.
+const smallBody = store.HotMax
+
+// keep stores a complete fill and frees its buffer. If the fill cannot be stored, it stays
+// in memory for a while. took is how long its bytes took to arrive.
+func (f *ChunkFetch) keep(fl *fill, took time.Duration) {
+	t := f.table
+	t.mu.Lock()
+	fl.purgeIndex = f.purgeIndex
+	f.waits.add(took)
+	t.mu.Unlock()
+	// A dead chunk must not replace a newer one. Without a strong ETag no other chunk can have this
+	// version, so a dead one is stored too, for the readers that came before the purge.
+	err := ErrPurged
+	if f.singleGet || !purge.DeadUnder(fl.purgeIndex, t.node.Floor(f.key, f.info)) {
+		err = t.store.PutBlocks(f.key, f.pin.Version, f.pin.Size, fl.from, fl.purgeIndex, fl.buf)
+	}
+	if f.singleGet && err == nil && fl.to == f.pin.Size {
+		f.complete()
+	}
+	var small []byte
+	if f.info != nil && f.pin.Size <= smallBody && fl.to-fl.from == f.pin.Size {
+		small = fl.buf
+		t.node.KeepHot(f.key, f.info, small, f.changes)
+	}
+	unused := []*fill{fl}
+	t.mu.Lock()
+	f.next, f.filling, f.small, f.unstored = fl.to, nil, small, err != nil
+	if f.unstored {
+		t.budget.Move(fl.bucket, "", int64(len(fl.buf)))
+		fl.bucket = ""
+		t.unstored.add(f.version, fl, t.now())
+		unused = nil
+	}
+	unused = append(unused, t.unstored.trim(t.now().Add(-unstoredFor))...)
+	f.changed()
+	t.mu.Unlock()
+	for _, fl := range unused {
+		t.free(fl)
+	}
+}

@@ -1,0 +1,355 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/obs/trace"
+	"rookery/internal/purge"
+	"rookery/node/flight"
+)
+
+// requestKind is the kind of request to S3 that a reader needs.
+type requestKind uint8
+
+const (
+	// headRequest: the reader needs only the info.
+	headRequest requestKind = iota
+	// getRequest: the reader needs the whole object. If a HEAD is in progress, it joins that, and
+	// fetches the bytes afterwards.
+	getRequest
+	// getOnly: the reader needs a GET, even if a HEAD is in progress. The answer to a HEAD does
+	// not identify the bytes of a version without a strong ETag.
+	getOnly
+)
+
+// infoNeed is what a reader needs from an info fetch.
+type infoNeed struct {
+	bucket  *bucket // an info fetch uses the bucket of its first reader
+	request requestKind
+	// part is the range that a GET may fetch instead of the HEAD; zero for none. See coldRange.
+	part object.Range
+	// complete: the reader does not accept a partial info.
+	complete bool
+	arrived  uint64 // requestClock when the reader arrived
+	// seen is when S3 confirmed the stored info that the reader could not use; zero if none was
+	// stored.
+	seen time.Time
+	// absentAt is the key's change count from just before the reader found no info in the store. It is 0 if
+	// the reader found one or did not look.
+	absentAt uint64
+	// offeredBy is a leaving node that offers its info. There is no reader then, and S3 is not
+	// asked.
+	offeredBy string
+	// afterArrival: the reader needs an answer that S3 gives after the reader arrived. This node
+	// may have missed a purge, or the client demands it.
+	afterArrival bool
+}
+
+// isNewer reports whether the reader can only use a request that is sent after it arrived.
+func (need *infoNeed) isNewer() bool { return need.afterArrival || !need.seen.IsZero() }
+
+// requestClock is a logical clock that counts requests to S3. It tells whether a reader arrived
+// before a request was sent, which a real clock cannot tell exactly. It begins with 1.
+type requestClock struct{ sent atomic.Uint64 }
+
+func (c *requestClock) now() uint64  { return c.sent.Load() + 1 }
+func (c *requestClock) tick() uint64 { return c.sent.Add(1) + 1 }
+
+// infoFetch is one request to S3 for a key's info, shared by several readers. It is a HEAD, or a GET whose
+// body becomes a chunk fetch. Its states are:
+//
+//	waiting   Not sent yet, perhaps because of the previous fetch. All readers join. The fetch is
+//	          changed to meet their needs too.
+//	sent      Readers join unless they need a later answer. Those start the next fetch, which
+//	          waits for this one.
+//	answered  done is closed. Readers join only while the chunk fetch lasts.
+//	removed   The answer is in the store. The next reader that needs S3 starts a new fetch.
+//
+// fetchEntry lists how a reader enters an info fetch in each state.
+type infoFetch struct {
+	ctx   context.Context // the node's, with span as the parent of new spans
+	span  *trace.Fetch
+	done  chan struct{} // closed when info, chunks, bypass, status and err are set
+	prev  *infoFetch    // the fetch to wait for; nil if there is none
+	isGet bool          // guarded by Node.mu until the fetch is sent
+
+	info   *object.Info
+	err    error
+	status int                // S3's answer to a revalidation, 304 or 200; 0 otherwise
+	chunks *flight.ChunkFetch // reads the body of a GET; the info fetch counts as one of its readers
+	bypass *flight.Get        // a GET whose bytes must not be stored; guarded by Node.mu
+
+	// readsInline: the object is small, so the goroutine of the info fetch also executes the chunk fetch.
+	readsInline bool
+	changes     uint64 // the key's change count when the info was stored; 0 if it was not
+
+	// isUnstored: the info is stored only when the chunk fetch has ended, so the info fetch stays in
+	// Node.infoFetches until then. Set before done is closed.
+	isUnstored bool
+	// fromFormer: the info came from a former owner and may be stale. S3 was not asked.
+	fromFormer bool
+	// inBackground: no reader waits for the info fetch. A small object is fetched to its end nevertheless.
+	// Guarded by Node.mu until the info fetch is sent.
+	inBackground bool
+
+	// storing is held while the answer is compared with listed and stored.
+	storing sync.Mutex
+
+	// Guarded by Node.mu:
+
+	listed   *listedEntry // nil if no list has named the key since the last request was sent
+	infoNeed              // of all readers that joined before the fetch was sent
+	// sent is the requestClock's value when S3 or a former owner was asked. It is 0 while the fetch is
+	// waiting, and 1 if it was resolved without S3.
+	sent       uint64
+	purgeIndex object.PurgeIndex // read before the last request to S3
+	refs       int               // readers, and the fetch's goroutine
+	released   bool              // refs has reached 0, and the chunk fetch was left
+}
+
+// share is one reader's reference to an info fetch.
+type share struct {
+	*infoFetch
+	joined   bool // another reader started the info fetch
+	predates bool // the info fetch was sent before the reader arrived
+}
+
+// fetchInfo returns an info fetch that S3, or a former owner, has answered. It joins the one in progress if
+// possible. The reader releases it when it no longer needs its chunk fetch.
+func (n *Node) fetchInfo(ctx context.Context, key object.Key, need infoNeed) (share, error) {
+	if err := n.gate.Enter(); err != nil {
+		return share{}, err
+	}
+	defer n.gate.Leave()
+	need.bucket = n.from(ctx, key)
+	arrival := n.purges.Note()
+	for {
+		f, err := n.enterInfoFetch(ctx, key, need)
+		if err != nil {
+			return share{}, err
+		}
+		if err := f.await(ctx); err != nil {
+			n.release(f.infoFetch)
+			return share{}, err
+		}
+		switch {
+		case errors.Is(f.err, errNoOffer):
+		case n.isOldAbsence(key, f), f.joined && n.isOlderThanList(f.infoFetch, need.arrived):
+			need.afterArrival = true
+		case f.err != nil:
+			n.release(f.infoFetch)
+			return share{}, f.err
+		case need.complete && f.info.Partial:
+		case f.fromFormer && need.isNewer(): // the reader has seen this info already
+		case f.joined && n.checkPurgesSince(key, f.info, arrival) >= purge.Suspect: // a purged tag is seen only now
+		default:
+			return f, nil
+		}
+		n.release(f.infoFetch)
+	}
+}
+
+// await waits until the info fetch is answered.
+func (f share) await(ctx context.Context) error {
+	wait := f.span.Await(ctx, f.joined)
+	defer wait.End()
+	select {
+	case <-f.done:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// isOldAbsence reports whether the fetch got a 404 or 403 for a request from before the reader arrived, and
+// that error is not cached.
+func (n *Node) isOldAbsence(key object.Key, f share) bool {
+	if !f.predates || !isAbsent(f.err) {
+		return false
+	}
+	cached, _ := n.absences.get(key)
+	return cached == nil
+}
+
+func (n *Node) isOlderThanList(f *infoFetch, arrived uint64) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return f.isOlderThanList(arrived)
+}
+
+// isAbsent reports whether S3 has answered that there is no such object, or that it is
+// forbidden.
+func isAbsent(err error) bool {
+	refused, ok := errors.AsType[*object.OriginError](err)
+	return ok && (refused.Status == http.StatusNotFound || refused.Status == http.StatusForbidden)
+}
+
+// fetchEntry is how a reader enters an info fetch.
+type fetchEntry uint8
+
+const (
+	// startNew: there is no info fetch that can serve the reader. It starts one.
+	startNew fetchEntry = iota
+	// startNext: the info fetch was sent before the reader arrived, and the reader needs a later answer. It
+	// starts the next fetch, which waits for this one.
+	startNext
+	// joinWaiting: the info fetch is not sent. The reader joins, and adds its needs.
+	joinWaiting
+	// joinSent: the fetch is sent, and the reader can use its answer.
+	joinSent
+)
+
+// entryTo decides how a reader enters the key's info fetch. The caller holds Node.mu.
+func (n *Node) entryTo(f *infoFetch, key object.Key, need *infoNeed) fetchEntry {
+	switch {
+	case f == nil, n.isOver(f, key), need.request == getOnly && !f.isGet, need.complete && f.isPartial(),
+		f.isOlderThanList(need.arrived):
+		return startNew
+	case f.sent == 0:
+		return joinWaiting
+	case n.isPurgedSince(f, key):
+		return startNew
+	case need.isNewer() && f.sent <= need.arrived:
+		return startNext
+	}
+	return joinSent
+}
+
+// enterInfoFetch makes a reader join the key's info fetch, or start one. The reader releases it.
+func (n *Node) enterInfoFetch(ctx context.Context, key object.Key, need infoNeed) (share, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	f := n.infoFetches[key.Hash()]
+	switch n.entryTo(f, key, &need) {
+	case startNew:
+		return n.startInfoFetch(ctx, key, need, nil)
+	case startNext:
+		return n.startInfoFetch(ctx, key, need, f)
+	case joinWaiting:
+		f.add(&need)
+	}
+	f.refs++
+	return share{infoFetch: f, joined: true, predates: f.sent != 0 && f.sent <= need.arrived}, nil
+}
+
+// add makes a waiting info fetch meet another reader's needs. The caller holds Node.mu.
+func (f *infoFetch) add(need *infoNeed) {
+	f.isGet = f.isGet || need.request != headRequest
+	f.afterArrival, f.complete = f.afterArrival || need.afterArrival, f.complete || need.complete
+	if need.offeredBy == "" {
+		f.offeredBy = ""
+	}
+	if need.seen.After(f.seen) {
+		f.seen = need.seen
+	}
+}
+
+// startInfoFetch starts an info fetch for the reader of ctx. If prev is not nil, the fetch waits for it. The
+// caller holds Node.mu.
+func (n *Node) startInfoFetch(ctx context.Context, key object.Key, need infoNeed, prev *infoFetch) (share, error) {
+	if n.ctx.Err() != nil {
+		return share{}, flight.ErrClosed
+	}
+	f := &infoFetch{done: make(chan struct{}), prev: prev, isGet: need.request != headRequest, infoNeed: need, refs: 2}
+	f.ctx, f.span = trace.Share(n.ctx, ctx, "fetch")
+	n.infoFetches[key.Hash()] = f
+	n.work.Go(func() { growStack(); n.resolve(f, key) })
+	return share{infoFetch: f}, nil
+}
+
+// isOver reports whether an info fetch can serve no more readers: its chunk fetch has ended, or has taken so
+// long that the info is stale.
+func (n *Node) isOver(f *infoFetch, key object.Key) bool {
+	select {
+	case <-f.done:
+		return f.chunks != nil && (f.chunks.HasEnded() || n.ttl(n.now(), f.info, n.lifetime(key, f.info)) <= 0)
+	default:
+		return false
+	}
+}
+
+// isPartial reports whether an info fetch is answered, with a partial info.
+func (f *infoFetch) isPartial() bool {
+	select {
+	case <-f.done:
+		return f.info != nil && f.info.Partial
+	default:
+		return false
+	}
+}
+
+// isPurgedSince reports whether a purge that covers the key has been applied since the info fetch was sent,
+// or may have been. The caller holds Node.mu.
+func (n *Node) isPurgedSince(f *infoFetch, key object.Key) bool {
+	select {
+	case <-f.done:
+		if f.info != nil { // the info has the tags
+			return n.checkPurges(key, f.info) >= purge.Suspect
+		}
+	default:
+	}
+	return n.purges.Judge(key, nil, f.purgeIndex) >= purge.Suspect
+}
+
+// isLatest reports whether no later info fetch has replaced this one, except one that waits for its answer.
+// Only the latest info fetch may change what is stored.
+func (n *Node) isLatest(f *infoFetch, key object.Key) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	now := n.infoFetches[key.Hash()]
+	return now == f || now != nil && now.prev == f
+}
+
+// removeInfoFetch removes an info fetch, so that the next reader starts a new one.
+func (n *Node) removeInfoFetch(f *infoFetch, key object.Key) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if h := key.Hash(); n.infoFetches[h] == f {
+		delete(n.infoFetches, h)
+	}
+}
+
+// release drops one reference to an info fetch. After the last one it leaves its chunk fetch, which later
+// readers join by themselves, and closes a bypass body that no reader took.
+func (n *Node) release(f *infoFetch) {
+	n.mu.Lock()
+	f.refs--
+	isLast := f.refs == 0 && !f.released
+	f.released = f.released || isLast
+	bypass := f.bypass
+	if isLast {
+		f.bypass = nil
+	}
+	n.mu.Unlock()
+	if !isLast {
+		return
+	}
+	if f.chunks != nil {
+		f.chunks.Leave()
+	}
+	if bypass != nil {
+		bypass.Close()
+	}
+}
+
+// takeBypass hands an uncacheable body to the first reader that it fits. It returns nil to other readers, and
+// if f is nil.
+func (n *Node) takeBypass(f *infoFetch, fits func(*flight.Get) bool) *flight.Get {
+	if f == nil { // the info came from the store, but a reload has made the object uncacheable
+		return nil
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	body := f.bypass
+	if body == nil || !fits(body) {
+		return nil
+	}
+	f.bypass = nil
+	return body
+}
