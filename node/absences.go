@@ -5,8 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/golang/groupcache/lru"
-
+	"rookery/internal/cache"
 	"rookery/internal/object"
 )
 
@@ -17,8 +16,8 @@ const maxAbsences = 10_000
 type absences struct {
 	now func() time.Time
 
-	mu  sync.Mutex
-	lru *lru.Cache // object.Hash → absence
+	mu    sync.Mutex
+	byKey cache.LRU[object.Hash, absence]
 }
 
 type absence struct {
@@ -40,7 +39,7 @@ func refusesOnlyBytes(req *object.ReadRequest, err error) bool {
 }
 
 func newAbsences(now func() time.Time) *absences {
-	return &absences{now: now, lru: lru.New(maxAbsences)}
+	return &absences{now: now, byKey: cache.LRU[object.Hash, absence]{Max: maxAbsences}}
 }
 
 // get returns S3's cached error, with its remaining lifetime in Remembered, and the purge index from before
@@ -48,11 +47,10 @@ func newAbsences(now func() time.Time) *absences {
 func (a *absences) get(key object.Key) (*object.OriginError, object.PurgeIndex) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	found, ok := a.lru.Get(key.Hash())
+	e, ok := a.byKey.Get(key.Hash())
 	if !ok {
 		return nil, object.PurgeIndex{}
 	}
-	e := found.(absence)
 	left := e.until.Sub(a.now())
 	if e.key != key || left <= 0 {
 		return nil, object.PurgeIndex{}
@@ -68,17 +66,17 @@ func (a *absences) put(key object.Key, err *object.OriginError, purgeIndex objec
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.lru.Add(key.Hash(), absence{key, err, purgeIndex, a.now().Add(ttl)})
+	a.byKey.Add(key.Hash(), absence{key, err, purgeIndex, a.now().Add(ttl)})
 }
 
 func (a *absences) remove(key object.Key) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.lru.Remove(key.Hash())
+	a.byKey.Remove(key.Hash())
 }
 
 func (a *absences) clear() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.lru.Clear()
+	a.byKey.Clear()
 }

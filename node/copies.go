@@ -6,8 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/golang/groupcache/lru"
-
+	"rookery/internal/cache"
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/store"
@@ -31,7 +30,7 @@ type copies struct {
 
 	count atomic.Int64 // of infos; on most nodes it is 0, and there is nothing to look up
 	mu    sync.Mutex
-	infos *lru.Cache                   // object.Hash → *copiedInfo
+	infos cache.LRU[object.Hash, *copiedInfo]
 	busy  map[versionKey]chan struct{} // versions that are being copied; closed at the end
 }
 
@@ -48,7 +47,9 @@ type copiedInfo struct {
 }
 
 func newCopies(n *Node) *copies {
-	return &copies{node: n, infos: lru.New(maxCopiedInfos), busy: make(map[versionKey]chan struct{})}
+	c := &copies{node: n, busy: make(map[versionKey]chan struct{})}
+	c.infos.Max = maxCopiedInfos
+	return c
 }
 
 // KeepCopies limits the disk space for copies of other nodes' large objects, in bytes. This node makes no
@@ -105,8 +106,8 @@ func (c *copies) info(key object.Key) *object.Info {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if found, ok := c.infos.Get(key.Hash()); ok && found.(*copiedInfo).key == key {
-		return &found.(*copiedInfo).info
+	if found, ok := c.infos.Get(key.Hash()); ok && found.key == key {
+		return &found.info
 	}
 	return nil
 }

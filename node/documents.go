@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
-	"github.com/golang/groupcache/lru"
 
+	"rookery/internal/cache"
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/flight"
@@ -34,18 +34,17 @@ type documents struct {
 	maxCache int64 // bytes
 
 	mu         sync.Mutex
-	cached     *lru.Cache // object.Query → *document
+	cached     cache.LRU[object.Query, *document] // limited by maxCache
 	cacheBytes int64
 }
 
 // newDocuments returns documents without a limit, and without cached lists, if maxBytes is 0.
 func newDocuments(maxBytes int64, set *metrics.Set) *documents {
-	s := &documents{maxCache: maxBytes / 2, cached: lru.New(0)}
+	s := &documents{maxCache: maxBytes / 2}
 	if maxBytes > 0 {
 		s.budget = flight.NewBudget(max(maxBytes, listBytes), listBytes)
 	}
-	s.cached.OnEvicted = func(_ lru.Key, v any) {
-		d := v.(*document)
+	s.cached.Removed = func(_ object.Query, d *document) {
 		s.cacheBytes -= d.size()
 		d.release()
 	}
@@ -127,11 +126,10 @@ func (s *documents) add(
 func (s *documents) get(q object.Query, purges *purge.State) *document {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	found, ok := s.cached.Get(q)
+	d, ok := s.cached.Get(q)
 	if !ok {
 		return nil
 	}
-	d := found.(*document)
 	if !purges.UntouchedUnder(q.Key.Bucket, q.List.Prefix, d.purgeIndex) {
 		s.cached.Remove(q)
 		return nil
@@ -144,7 +142,7 @@ func (s *documents) cache(q object.Query, d *document) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if found, ok := s.cached.Get(q); ok {
-		if found.(*document).Validated.After(d.Validated) {
+		if found.Validated.After(d.Validated) {
 			return
 		}
 		s.cached.Remove(q)

@@ -7,8 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/golang/groupcache/lru"
-
+	"rookery/internal/cache"
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
 	"rookery/internal/purge"
@@ -40,7 +39,7 @@ type handOff struct {
 
 	mu sync.Mutex
 	// newer has the time of S3's last response about each key. A former owner's info from before that is outdated.
-	newer *lru.Cache // object.Hash → time.Time
+	newer cache.LRU[object.Hash, time.Time]
 }
 
 // handOffWindow is when this node first used a ring.
@@ -49,7 +48,9 @@ type handOffWindow struct {
 	since time.Time
 }
 
-func newHandOff(n *Node) *handOff { return &handOff{node: n, newer: lru.New(maxNewer)} }
+func newHandOff(n *Node) *handOff {
+	return &handOff{node: n, newer: cache.LRU[object.Hash, time.Time]{Max: maxNewer}}
+}
 
 // formerOwners returns the nodes that may have stored an extent instead of this node:
 //
@@ -125,8 +126,7 @@ func (h *handOff) setNewer(key object.Key) {
 func (h *handOff) newerSince(key object.Key) time.Time {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	at, _ := h.newer.Get(key.Hash())
-	last, _ := at.(time.Time)
+	last, _ := h.newer.Get(key.Hash())
 	return last
 }
 

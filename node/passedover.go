@@ -5,8 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/golang/groupcache/lru"
-
+	"rookery/internal/cache"
 	"rookery/internal/object"
 )
 
@@ -26,7 +25,7 @@ type passedOver struct {
 	now func() time.Time
 
 	mu    sync.Mutex
-	nodes *lru.Cache // name → when the node was last passed over
+	nodes cache.LRU[string, time.Time] // when each node was last passed over
 
 	// self is when this node last learned that it may have been passed over, in nanoseconds; 0
 	// for never.
@@ -34,7 +33,7 @@ type passedOver struct {
 }
 
 func newPassedOver(now func() time.Time) *passedOver {
-	return &passedOver{now: now, nodes: lru.New(maxPassedOver)}
+	return &passedOver{now: now, nodes: cache.LRU[string, time.Time]{Max: maxPassedOver}}
 }
 
 // unreachable records that this node could not reach another. This node may be the one that
@@ -57,7 +56,7 @@ func (p *passedOver) flag(node string, req *object.ReadRequest) *object.ReadRequ
 	p.mu.Lock()
 	at, ok := p.nodes.Get(node)
 	p.mu.Unlock()
-	if !ok || p.now().Sub(at.(time.Time)) >= passedOverFor {
+	if !ok || p.now().Sub(at) >= passedOverFor {
 		return req
 	}
 	marked := *req

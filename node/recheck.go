@@ -5,8 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/golang/groupcache/lru"
-
+	"rookery/internal/cache"
 	"rookery/internal/object"
 )
 
@@ -20,7 +19,7 @@ const (
 // rechecks limits the requests with object.ToRecheck that reach S3. Safe for concurrent use.
 type rechecks struct {
 	mu   sync.Mutex
-	last *lru.Cache // object.Hash → recheck
+	last cache.LRU[object.Hash, recheck]
 }
 
 type recheck struct {
@@ -28,14 +27,16 @@ type recheck struct {
 	done  chan struct{}
 }
 
-func newRechecks() *rechecks { return &rechecks{last: lru.New(maxRechecks)} }
+func newRechecks() *rechecks {
+	return &rechecks{last: cache.LRU[object.Hash, recheck]{Max: maxRechecks}}
+}
 
 // begin returns the key's last recheck if that is recent. Otherwise it returns a new one, and the caller closes done.
 func (r *rechecks) begin(key object.Hash, now time.Time) (done chan struct{}, isNew bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if found, ok := r.last.Get(key); ok && now.Sub(found.(recheck).began) < recheckEvery {
-		return found.(recheck).done, false
+	if found, ok := r.last.Get(key); ok && now.Sub(found.began) < recheckEvery {
+		return found.done, false
 	}
 	done = make(chan struct{})
 	r.last.Add(key, recheck{now, done})

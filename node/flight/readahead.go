@@ -3,8 +3,7 @@ package flight
 import (
 	"sync"
 
-	"github.com/golang/groupcache/lru"
-
+	"rookery/internal/cache"
 	"rookery/internal/object"
 )
 
@@ -24,8 +23,8 @@ const (
 // sequences finds readers that read a version range after range, so that each read begins
 // where an earlier one ended. Safe for concurrent use.
 type sequences struct {
-	mu  sync.Mutex
-	lru *lru.Cache // position → number of reads in the sequence so far
+	mu    sync.Mutex
+	reads cache.LRU[position, int] // the number of reads in each sequence so far
 }
 
 // position is where the next read of a sequence would begin.
@@ -34,7 +33,7 @@ type position struct {
 	offset  int64
 }
 
-func newSequences() *sequences { return &sequences{lru: lru.New(maxSequences)} }
+func newSequences() *sequences { return &sequences{reads: cache.LRU[position, int]{Max: maxSequences}} }
 
 // add records a read of [from, to) and returns how many bytes the reader will probably read
 // next. That is 0 for the first reads, and doubles with each further read of the sequence.
@@ -42,11 +41,11 @@ func (s *sequences) add(v versionKey, from, to int64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	reads := 1
-	if earlier, ok := s.lru.Get(position{v, from}); ok {
-		s.lru.Remove(position{v, from})
-		reads += earlier.(int)
+	if earlier, ok := s.reads.Get(position{v, from}); ok {
+		s.reads.Remove(position{v, from})
+		reads += earlier
 	}
-	s.lru.Add(position{v, to}, reads)
+	s.reads.Add(position{v, to}, reads)
 	length := to - from
 	if reads < sequenceReads || length > maxReadAhead {
 		return 0
