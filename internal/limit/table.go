@@ -15,6 +15,9 @@ const (
 )
 
 // table has a meter for each client. It is safe for concurrent use.
+//
+// It is not a cache, because only idle meters may be dropped. Otherwise a flood of new addresses would evict the meter
+// of a limited client, and so give it a new allowance.
 type table[K comparable] struct {
 	plan   plan
 	seed   maphash.Seed

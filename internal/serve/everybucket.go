@@ -4,8 +4,9 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"sync"
+	"time"
 
+	"rookery/internal/cache"
 	"rookery/internal/object"
 	"rookery/internal/s3api"
 )
@@ -15,16 +16,17 @@ import (
 type everyBucket struct {
 	template *Bucket // the route for object.Every
 	others   *routes
-
-	mu   sync.RWMutex
-	made map[string]*Bucket
+	made     *cache.Loading[string, *Bucket]
 }
 
 // maxMade is how many routes are kept, because clients may ask for any name.
 const maxMade = 1000
 
+// A route does not expire, because each reload makes a new everyBucket. So the cache gets these two constant times.
+var routesNow, routesUntil = time.Unix(0, 0), time.Unix(1, 0)
+
 func newEveryBucket(r *Bucket, others *routes) *everyBucket {
-	return &everyBucket{template: r, others: others, made: map[string]*Bucket{}}
+	return &everyBucket{template: r, others: others, made: cache.NewLoading[string, *Bucket](maxMade)}
 }
 
 // named returns the route of a bucket; nil if the name is hidden, if another Route has it, or if no bucket can have it.
@@ -32,10 +34,7 @@ func (e *everyBucket) named(bucket string) *Bucket {
 	if e == nil {
 		return nil
 	}
-	e.mu.RLock()
-	r := e.made[bucket]
-	e.mu.RUnlock()
-	if r != nil {
+	if r, ok := e.made.Get(bucket, routesNow); ok {
 		return r
 	}
 	if !object.IsBucketName(bucket) || e.others.byHost[bucket] != nil || slices.Contains(e.template.Hidden, bucket) {
@@ -43,12 +42,7 @@ func (e *everyBucket) named(bucket string) *Bucket {
 	}
 	own := *e.template
 	own.Bucket = strings.Clone(bucket) // it may be part of a request's buffer, which is reused
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if len(e.made) >= maxMade {
-		clear(e.made)
-	}
-	e.made[own.Bucket] = &own
+	e.made.Add(own.Bucket, &own, routesUntil)
 	return &own
 }
 

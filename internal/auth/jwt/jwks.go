@@ -33,6 +33,9 @@ const (
 
 // fetched stores the keys that one issuer last published. Its run method fetches them
 // repeatedly until its context ends.
+//
+// It does not use cache.Loading: the keys are refreshed in the background and must never be evicted, and requests may
+// trigger a fetch only once in unknownInterval.
 type fetched struct {
 	JWKS
 	issuer     string
@@ -201,7 +204,9 @@ func (f *fetched) candidates(ctx context.Context, t *jws) ([]*key, error) {
 	case len(keys) > 0:
 		return keys, nil
 	case !f.fresh(f.now()):
-		return nil, &authn.Denied{Reason: NoKeys, Err: errors.New("the issuer's keys could not be fetched for too long")}
+		return nil, &authn.Denied{
+			Reason: NoKeys, Err: errors.New("the issuer's keys could not be fetched for too long"),
+		}
 	}
 	return nil, &authn.Denied{Reason: authn.UnknownKey, Err: errors.New("the issuer has no key for the token")}
 }

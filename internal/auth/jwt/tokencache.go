@@ -27,7 +27,9 @@ type tokenCache struct {
 	seed maphash.Seed
 }
 
-// shard evicts by second chance, so a hit changes no list.
+// shard evicts by second chance, so a hit changes no list. It is on the path of every read with a token, and is bounded
+// by bytes, since tokens differ widely in size. cache.Loading counts only entries, and cache.LRU writes to a list at
+// each hit.
 type shard struct {
 	mu     sync.Mutex
 	tokens map[uint64]*cachedToken // by hash

@@ -7,19 +7,22 @@ import (
 	"sync"
 	"time"
 
-	"github.com/golang/groupcache/lru"
+	"rookery/internal/cache"
 )
 
 const maxDecisions = 10_000
 
 // decisions caches the decisions of a policy server by the whole document. Concurrent callers with
 // the same document share one query. Failed queries are not cached.
+//
+// The first caller always gets its query's result, and the others stop waiting when their contexts end. Neither
+// cache.Flights nor cache.Loading does both, so inFlight coalesces the queries.
 type decisions struct {
 	ttl time.Duration // 0 disables the cache
 	now func() time.Time
 
 	mu       sync.Mutex
-	known    lru.Cache                        // decision by documentHash
+	known    cache.LRU[documentHash, decision]
 	inFlight map[documentHash]*pendingRequest // queries in progress
 }
 
@@ -41,19 +44,21 @@ type pendingRequest struct {
 
 func newDecisions(ttl time.Duration, now func() time.Time) *decisions {
 	return &decisions{
-		ttl: ttl, now: now, known: lru.Cache{MaxEntries: maxDecisions},
+		ttl: ttl, now: now, known: cache.LRU[documentHash, decision]{Max: maxDecisions},
 		inFlight: map[documentHash]*pendingRequest{},
 	}
 }
 
 // decide returns a cached decision, joins a query in progress, or queries the server. The first
 // caller's query continues after its client has disconnected, because others may be waiting for it.
-func (d *decisions) decide(ctx context.Context, document []byte, query func(context.Context) (bool, error)) (allow, cached bool, err error) {
+func (d *decisions) decide(ctx context.Context, document []byte, query func(context.Context) (bool, error)) (
+	allow, cached bool, err error,
+) {
 	q := documentHash(sha256.Sum256(document))
 	d.mu.Lock()
-	if v, ok := d.known.Get(q); ok && d.now().Before(v.(decision).until) {
+	if known, ok := d.known.Get(q); ok && d.now().Before(known.until) {
 		d.mu.Unlock()
-		return v.(decision).allow, true, nil
+		return known.allow, true, nil
 	}
 	pending, joined := d.inFlight[q]
 	if !joined {

@@ -9,9 +9,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/golang/groupcache/lru"
-
 	"rookery/internal/auth/authn"
+	"rookery/internal/cache"
 )
 
 const (
@@ -64,7 +63,9 @@ func (k *signingKey) verify(r *authn.Request, q *signedRequest) (matches bool, e
 }
 
 // sign returns the signature of a request in hexadecimal.
-func (s *signer) sign(r *authn.Request, q *signedRequest, pathAsSent bool) (signature [2 * sha256.Size]byte, err error) {
+func (s *signer) sign(r *authn.Request, q *signedRequest, pathAsSent bool) (
+	signature [2 * sha256.Size]byte, err error,
+) {
 	s.text = appendLines(s.text[:0], r.Method)
 	if pathAsSent {
 		s.text = append(s.text, q.rawPath...)
@@ -100,7 +101,7 @@ func hmacSHA256(key []byte, text string) (sum [sha256.Size]byte) {
 // empty. Safe for concurrent use.
 type signingKeys struct {
 	mu  sync.Mutex
-	all lru.Cache // of *signingKey by scopeOfKey
+	all cache.LRU[scopeOfKey, *signingKey]
 }
 
 // of returns the signing key for a request: from the cache, or a new one.
@@ -112,7 +113,7 @@ func (c *signingKeys) of(key *storedKey, q *signedRequest) *signingKey {
 	cached, ok := c.all.Get(scopeOfKey{q.accessKey, q.date, q.region})
 	c.mu.Unlock()
 	if ok {
-		return cached.(*signingKey)
+		return cached
 	}
 	return newSigningKey(key.secret, q)
 }
@@ -125,6 +126,6 @@ func (c *signingKeys) keep(key *storedKey, signing *signingKey) {
 	key.last.Store(signing)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.all.MaxEntries = maxDerived
+	c.all.Max = maxDerived
 	c.all.Add(signing.scope, signing)
 }

@@ -12,7 +12,9 @@ import (
 const durations = "rookery_request_duration_seconds"
 
 // durationBounds are the upper bounds of its histogram, as in internal/serve/observe/metrics.go.
-var durationBounds = []float64{1e-4, 2.5e-4, 5e-4, 1e-3, 2.5e-3, 5e-3, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300}
+var durationBounds = []float64{
+	1e-4, 2.5e-4, 5e-4, 1e-3, 2.5e-3, 5e-3, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300,
+}
 
 // maxExemplars bounds the exemplars of a node to less than 1 MiB.
 const maxExemplars = 4096
@@ -22,7 +24,8 @@ const maxExemplars = 4096
 // that was as slow. Only the OpenMetrics format has them. The zero value is ready, and safe for
 // concurrent use.
 type Exemplars struct {
-	mu     sync.Mutex
+	mu sync.Mutex
+	// latest is a plain map, because each scrape lists all entries, which the types of package cache cannot do.
 	latest map[exemplarPlace]exemplar
 }
 

@@ -1,5 +1,8 @@
 // Package metricspage writes the page that Prometheus scrapes: the metrics of a node and of
 // its process, with their types and descriptions.
+//
+// The metrics library can write only the plain text format, so this package adds descriptions and exemplars to its
+// lines as they pass. It reads no value from them.
 package metricspage
 
 import (

@@ -3,18 +3,22 @@ package delegate
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"maps"
 	"sync"
 	"time"
+
+	"rookery/internal/cache"
 )
 
 // maxPermissions is how many permissions of a bucket are remembered.
 const maxPermissions = 10_000
 
 // permissions are the signed requests that S3 has allowed lately. Safe for concurrent use.
+//
+// Most signatures are used once, and all expire soon. So a new permission must displace an old one, however often
+// that was used, which only an LRU guarantees.
 type permissions struct {
 	mu  sync.Mutex
-	all map[requestID]permission
+	all cache.LRU[requestID, permission]
 }
 
 // permission is what S3 has allowed.
@@ -27,13 +31,15 @@ type permission struct {
 // requestID identifies a signed request with everything that S3 decides by.
 type requestID [sha256.Size]byte
 
-func newPermissions() *permissions { return &permissions{all: map[requestID]permission{}} }
+func newPermissions() *permissions {
+	return &permissions{all: cache.LRU[requestID, permission]{Max: maxPermissions}}
+}
 
 func (p *permissions) get(id requestID, now time.Time) (found permission, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	found = p.all[id]
-	return found, now.Before(found.until)
+	found, ok = p.all.Get(id)
+	return found, ok && now.Before(found.until)
 }
 
 func (p *permissions) add(id requestID, one permission, now time.Time) {
@@ -42,13 +48,7 @@ func (p *permissions) add(id requestID, one permission, now time.Time) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.all) >= maxPermissions {
-		maps.DeleteFunc(p.all, func(_ requestID, one permission) bool { return !now.Before(one.until) })
-	}
-	if len(p.all) >= maxPermissions {
-		clear(p.all)
-	}
-	p.all[id] = one
+	p.all.Add(id, one)
 }
 
 // id is equal only for requests with the same method, host, path, query, signature and header fields. An access key
