@@ -41,8 +41,8 @@ func TestAccessFilter(t *testing.T) {
 				o.Policy.AccessFilter = c.filter
 				o.Now = func() time.Time { return clock.Add(time.Duration(passed.Load())) }
 			})
-			f.node.before = func(_ int, ask *object.ReadRequest) {
-				if ask.Key.Name == "b/slow" {
+			f.node.before = func(_ int, req *object.ReadRequest) {
+				if req.Key.Name == "b/slow" {
 					passed.Add(int64(2 * time.Second))
 				}
 			}

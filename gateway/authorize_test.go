@@ -66,13 +66,13 @@ func TestRefusedReadsLookNothingUp(t *testing.T) {
 			t.Errorf("%s %q: %s, want %s", c.target, c.header, body, first.body)
 		}
 	}
-	if len(f.node.asks) != 0 {
-		t.Errorf("the node was asked %d times", len(f.node.asks))
+	if len(f.node.reads) != 0 {
+		t.Errorf("the node was asked %d times", len(f.node.reads))
 	}
 	if got := f.do(http.MethodHead, "/public/ann/o"); got.status != 403 || len(got.body) != 0 {
 		t.Errorf("HEAD: %d %q", got.status, got.body)
 	}
-	if got := f.do(http.MethodGet, "/public/ann/o", "X-Name", "ann"); got.status != 200 || len(f.node.asks) != 1 {
-		t.Errorf("who may read: %d after %d questions", got.status, len(f.node.asks))
+	if got := f.do(http.MethodGet, "/public/ann/o", "X-Name", "ann"); got.status != 200 || len(f.node.reads) != 1 {
+		t.Errorf("who may read: %d after %d reads", got.status, len(f.node.reads))
 	}
 }

@@ -25,7 +25,9 @@ type hotNode struct {
 func (n *hotNode) Open(context.Context, *object.ReadRequest) (*object.Result, error) {
 	body := &hotBody{}
 	body.Reset(n.body)
-	return &object.Result{Info: n.info, Body: body, Length: int64(len(n.body)), Source: object.SourceHot, Outcome: object.Hit, TTL: time.Minute}, nil
+	return &object.Result{
+		Info: n.info, Body: body, Length: int64(len(n.body)), Source: object.SourceHot, Outcome: object.Hit, TTL: time.Minute,
+	}, nil
 }
 
 type hotBody struct{ bytes.Reader }
@@ -37,9 +39,15 @@ func benchmarkSizes(b *testing.B, run func(b *testing.B, core *gateway.Core)) {
 		b.Run(strconv.Itoa(size>>10)+"K", func(b *testing.B) {
 			node := &hotNode{body: make([]byte, size), info: object.Info{
 				Size: int64(size), ETag: `"d41d8cd98f00b204e9800998ecf8427e"`, LastModified: modified, Validated: time.Now(),
-				Header: []object.Field{{Name: "Content-Type", Value: "image/png"}, {Name: "Cache-Control", Value: "max-age=60"}, {Name: "X-Amz-Version-Id", Value: "1"}},
+				Header: []object.Field{
+					{Name: "Content-Type", Value: "image/png"},
+					{Name: "Cache-Control", Value: "max-age=60"},
+					{Name: "X-Amz-Version-Id", Value: "1"},
+				},
 			}}
-			core, err := gateway.New(gateway.Options{Reader: node, Policy: gateway.Policy{Routes: []gateway.Route{{Bucket: "public", PathPrefix: "/public"}}}})
+			core, err := gateway.New(gateway.Options{
+				Reader: node, Policy: gateway.Policy{Routes: []gateway.Route{{Bucket: "public", PathPrefix: "/public"}}},
+			})
 			if err != nil {
 				b.Fatal(err)
 			}
@@ -112,14 +120,18 @@ func BenchmarkHitLimited(b *testing.B) {
 	all := limit.Rates{Total: most, PerAddress: most, PerSubject: most}
 	for name, rates := range map[string]limit.Rates{"off": {}, "on": all} {
 		b.Run(name, func(b *testing.B) {
-			node := &hotNode{body: make([]byte, 4<<10), info: object.Info{Size: 4 << 10, ETag: `"e"`, LastModified: modified, Validated: time.Now()}}
+			node := &hotNode{
+				body: make([]byte, 4<<10), info: object.Info{Size: 4 << 10, ETag: `"e"`, LastModified: modified, Validated: time.Now()},
+			}
 			core, err := gateway.New(gateway.Options{Reader: node, Policy: gateway.Policy{
 				Rates: rates, Routes: []gateway.Route{{Bucket: "public", PathPrefix: "/public", Rates: rates}},
 			}})
 			if err != nil {
 				b.Fatal(err)
 			}
-			r := gateway.Request{Method: "GET", Target: "/public/a/b/c.png", Host: "localhost", Header: http.Header{}, Remote: "192.0.2.1:5000"}
+			r := gateway.Request{
+				Method: "GET", Target: "/public/a/b/c.png", Host: "localhost", Header: http.Header{}, Remote: "192.0.2.1:5000",
+			}
 			b.ReportAllocs()
 			for b.Loop() {
 				if err := core.Serve(b.Context(), &r).Send(b.Context(), io.Discard); err != nil {

@@ -33,7 +33,10 @@ var bodies = []struct {
 	{"all buckets", "GET / HTTP/1.1\r\nContent-Length: 3", "abc", "400", "InvalidRequest"},
 	{"no such bucket", "GET /nowhere/o HTTP/1.1\r\nContent-Length: 3", "abc", "400", "InvalidRequest"},
 	{"a probe", "GET /health HTTP/1.1\r\nContent-Length: 3", "abc", "400", "InvalidRequest"},
-	{"a preflight", "OPTIONS /public/o HTTP/1.1\r\nOrigin: https://a.test\r\nAccess-Control-Request-Method: GET\r\nContent-Length: 3", "abc", "400", "InvalidRequest"},
+	{
+		"a preflight", "OPTIONS /public/o HTTP/1.1\r\nOrigin: https://a.test\r\nAccess-Control-Request-Method: GET\r\nContent-Length: 3",
+		"abc", "400", "InvalidRequest",
+	},
 	{"nobody is told to go on", "GET /public/o HTTP/1.1\r\nContent-Length: 100\r\nExpect: 100-continue", "", "400", "InvalidRequest"},
 	{"nor with chunks", "GET /public/o HTTP/1.1\r\nTransfer-Encoding: chunked\r\nExpect: 100-continue", "", "400", "InvalidRequest"},
 	{"another method", "POST /public/o HTTP/1.1\r\nContent-Length: 3", "abc", "405", "MethodNotAllowed"},
@@ -54,7 +57,8 @@ func TestBodiesAreRefused(t *testing.T) {
 			f.node.hold(key("second"), "v", 8)
 			got := f.raw(c.head + "\r\nHost: h\r\n\r\n" + c.body + second)
 			header, body, _ := strings.Cut(got, "\r\n\r\n")
-			if !strings.HasPrefix(header[len("HTTP/1.x"):], " "+c.status+" ") || !strings.Contains(header, "\r\nConnection: close") || strings.Count(got, "HTTP/1.") != 1 {
+			if !strings.HasPrefix(header[len("HTTP/1.x"):], " "+c.status+" ") ||
+				!strings.Contains(header, "\r\nConnection: close") || strings.Count(got, "HTTP/1.") != 1 {
 				t.Errorf("%.300s\nwant one %s and the end", got, c.status)
 			}
 			if c.code != "" && !strings.Contains(body, "<Code>"+c.code+"</Code>") {
@@ -64,8 +68,8 @@ func TestBodiesAreRefused(t *testing.T) {
 			if c.status == "200" {
 				served = 1
 			}
-			if asks := f.node.asked(); len(asks) != served {
-				t.Errorf("the node was asked for %+v", asks)
+			if reads := f.node.readRequests(); len(reads) != served {
+				t.Errorf("the node was asked for %+v", reads)
 			}
 		})
 	}
@@ -77,7 +81,7 @@ func TestRequestsWithoutABodyAreServed(t *testing.T) {
 	f.node.hold(key("o"), "v", 7)
 	f.node.hold(key("second"), "v", 8)
 	got := f.raw("GET /public/o HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n\r\n" + second)
-	if n := strings.Count(got, "HTTP/1.1 200 OK"); n != 2 || len(f.node.asked()) != 2 {
+	if n := strings.Count(got, "HTTP/1.1 200 OK"); n != 2 || len(f.node.readRequests()) != 2 {
 		t.Errorf("%d answers to two requests on one connection: %s", n, got)
 	}
 }
@@ -150,8 +154,8 @@ func TestBodiesOfStreams(t *testing.T) {
 	if got := send(never(), 1<<20+1); got.status != 413 || !strings.Contains(string(got.body), "<Code>EntityTooLarge</Code>") {
 		t.Errorf("a body that is too long: %d %s", got.status, got.body)
 	}
-	if len(f.node.asked()) != 0 {
-		t.Errorf("asked for %+v", f.node.asked())
+	if len(f.node.readRequests()) != 0 {
+		t.Errorf("asked for %+v", f.node.readRequests())
 	}
 	if got := send(nil, 0); got.status != 200 || len(got.body) != 7 {
 		t.Errorf("no body: %d", got.status)

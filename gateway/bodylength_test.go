@@ -57,7 +57,8 @@ func hashOf(isEncoded bool) string {
 func TestBodiesHaveOneLength(t *testing.T) {
 	for _, c := range bodyLengths {
 		f, w := newForRoles(t, nil)
-		head := "PUT /all/k HTTP/1.1\r\nHost: h\r\nConnection: close\r\nX-Role: write\r\nX-Amz-Content-Sha256: " + hashOf(c.isEncoded) + "\r\n"
+		head := "PUT /all/k HTTP/1.1\r\nHost: h\r\nConnection: close\r\nX-Role: write\r\nX-Amz-Content-Sha256: " +
+			hashOf(c.isEncoded) + "\r\n"
 		if c.decoded != "" {
 			head += "X-Amz-Decoded-Content-Length: " + c.decoded + "\r\n"
 		}
@@ -65,8 +66,8 @@ func TestBodiesHaveOneLength(t *testing.T) {
 		if c.status == 200 {
 			want = `PUT k? "hello" changes ["k"]`
 		}
-		if !strings.HasPrefix(got, fmt.Sprint("HTTP/1.1 ", c.status)) || strings.Join(w.asked, "") != want {
-			t.Errorf("%#v: %s; S3 was asked for %q", c, got, w.asked)
+		if !strings.HasPrefix(got, fmt.Sprint("HTTP/1.1 ", c.status)) || strings.Join(w.received, "") != want {
+			t.Errorf("%#v: %s; S3 was asked for %q", c, got, w.received)
 		}
 	}
 }
@@ -86,8 +87,10 @@ func TestBodiesSignedForS3HaveOneLength(t *testing.T) {
 		if c.decoded != "" {
 			signed, head = signed+";x-amz-decoded-content-length", "X-Amz-Decoded-Content-Length: "+c.decoded+"\r\n"
 		}
-		got := f.raw("PUT /acme/k HTTP/1.1\r\nHost: s3.test\r\nConnection: close\r\nX-Amz-Date: 20260101T000000Z\r\nX-Amz-Content-Sha256: " + hashOf(c.isEncoded) +
-			"\r\nAuthorization: AWS4-HMAC-SHA256 Credential=k/20260101/eu-1/s3/aws4_request, SignedHeaders=" + signed + ", Signature=0\r\n" + head + c.rest)
+		got := f.raw("PUT /acme/k HTTP/1.1\r\nHost: s3.test\r\nConnection: close\r\n" +
+			"X-Amz-Date: 20260101T000000Z\r\nX-Amz-Content-Sha256: " + hashOf(c.isEncoded) +
+			"\r\nAuthorization: AWS4-HMAC-SHA256 Credential=k/20260101/eu-1/s3/aws4_request, SignedHeaders=" +
+			signed + ", Signature=0\r\n" + head + c.rest)
 		if !strings.HasPrefix(got, fmt.Sprint("HTTP/1.1 ", c.status)) || stored.Load() != (c.status == 200) {
 			t.Errorf("%#v: %s; stored: %t", c, got, stored.Load())
 		}
@@ -103,8 +106,9 @@ func TestDeletesAreReadAfterAllOtherChecks(t *testing.T) {
 		{"editor", "Transfer-Encoding: chunked\r\nX-Amz-Decoded-Content-Length: 8388609", "400"},
 		{"editor", "Content-Length: 100\r\nX-Amz-Copy-Source: secret/k", "403"},
 	} {
-		got := f.raw("POST /drafts?delete HTTP/1.1\r\nHost: h\r\nExpect: 100-continue\r\nX-Role: " + c.role + "\r\n" + c.header + "\r\n\r\n")
-		if !strings.HasPrefix(got, "HTTP/1.1 "+c.status) || len(w.asked) > 0 {
+		got := f.raw("POST /drafts?delete HTTP/1.1\r\nHost: h\r\nExpect: 100-continue\r\nX-Role: " +
+			c.role + "\r\n" + c.header + "\r\n\r\n")
+		if !strings.HasPrefix(got, "HTTP/1.1 "+c.status) || len(w.received) > 0 {
 			t.Errorf("%+v: %s", c, got)
 		}
 	}
@@ -132,14 +136,14 @@ func TestHeldBodiesAreInTheBudget(t *testing.T) {
 	}
 	form := valid(func(u *upload) { u.file, u.after = strings.Repeat("x", 300_000), []string{"submit", "Upload"} })
 	want := fmt.Sprintf(`PUT user/a? %q changes ["user/a"]`, form.file)
-	if got := f.post(&form); got.status != 204 || w.asked[1] != want || most.Load() < 300_000 || held.Load() != 0 {
+	if got := f.post(&form); got.status != 204 || w.received[1] != want || most.Load() < 300_000 || held.Load() != 0 {
 		t.Errorf("a form: %d %s; %d bytes were reserved, %d still are", got.status, got.body, most.Load(), held.Load())
 	}
 	isFull.Store(true)
 	if got := deletes(); got.status != http.StatusServiceUnavailable {
 		t.Errorf("DeleteObjects without memory: %d %s", got.status, got.body)
 	}
-	if got := f.post(&form); got.status != 204 || len(w.asked) != 3 || w.asked[2] != want {
+	if got := f.post(&form); got.status != 204 || len(w.received) != 3 || w.received[2] != want {
 		t.Errorf("a form without memory: %d %s", got.status, got.body)
 	}
 	if left, err := os.ReadDir(spool); err != nil || len(left) > 0 {

@@ -97,16 +97,16 @@ type spy struct {
 	held   []bool // for each body, when it was complete but not yet sent
 }
 
-func (s *spy) Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
+func (s *spy) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	conn := ctx.Value(bundleKey{}).(*bundleConn)
 	if conn.buffer != nil {
 		s.t.Error("bytes of the previous answer are still buffered")
 	}
-	size, err := strconv.ParseInt(ask.Key.Name, 10, 64)
+	size, err := strconv.ParseInt(req.Key.Name, 10, 64)
 	if err != nil {
 		return nil, err
 	}
-	o := pattern.Object{Bucket: "b", Key: ask.Key.Name, Size: size}
+	o := pattern.Object{Bucket: "b", Key: req.Key.Name, Size: size}
 	a := &object.Result{Info: object.Info{Size: size, ETag: `"v"`}, Length: size}
 	if size > 0 {
 		a.Body = &spiedBody{o.Reader(), func() { s.held = append(s.held, conn.buffer != nil) }}

@@ -21,7 +21,10 @@ import (
 
 // identityRoutes: path style for all, prefixes for two, virtual hosts below s3.test.
 var identityRoutes = []gateway.Route{
-	{Bucket: "public", PathPrefix: "/public"}, {Bucket: "deep", PathPrefix: "/public/deep"}, {Bucket: "rest", PathPrefix: "/"}, {Bucket: "bare"},
+	{Bucket: "public", PathPrefix: "/public"},
+	{Bucket: "deep", PathPrefix: "/public/deep"},
+	{Bucket: "rest", PathPrefix: "/"},
+	{Bucket: "bare"},
 }
 
 const identityDomain = "s3.test"
@@ -120,9 +123,9 @@ type recorder struct {
 	asked bool
 }
 
-func (r *recorder) Open(_ context.Context, ask *object.ReadRequest) (*object.Result, error) {
-	if ask.Key.Part == 0 || !r.asked {
-		r.key, r.asked = ask.Key, true
+func (r *recorder) Open(_ context.Context, req *object.ReadRequest) (*object.Result, error) {
+	if req.Key.Part == 0 || !r.asked {
+		r.key, r.asked = req.Key, true
 	}
 	return &object.Result{Info: object.Info{ETag: `"e"`, Validated: validated}, Outcome: object.Hit}, nil
 }
@@ -145,7 +148,10 @@ type identities struct {
 func newIdentities(t testing.TB) *identities {
 	i := new(identities)
 	var err error
-	i.core, err = gateway.New(gateway.Options{Reader: &i.node, Policy: gateway.Policy{Routes: identityRoutes, Domain: identityDomain}, NewRequestID: func() string { return "id" }})
+	i.core, err = gateway.New(gateway.Options{
+		Reader: &i.node,
+		Policy: gateway.Policy{Routes: identityRoutes, Domain: identityDomain}, NewRequestID: func() string { return "id" },
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -179,7 +185,8 @@ func (i *identities) check(rawA, hostA, rawB, hostB string) (same bool, err erro
 	if keyA == (object.Key{}) || keyB == (object.Key{}) {
 		return false, nil
 	}
-	if same = a == b; (keyA.Hash() == keyB.Hash()) != same || (string(keyA.AppendCanonical(nil)) == string(keyB.AppendCanonical(nil))) != same {
+	if same = a == b; (keyA.Hash() == keyB.Hash()) != same ||
+		(string(keyA.AppendCanonical(nil)) == string(keyB.AppendCanonical(nil))) != same {
 		return same, fmt.Errorf("%q at %s and %q at %s: keys %+v and %+v, S3 sees %+v and %+v", rawA, hostA, rawB, hostB, keyA, keyB, a, b)
 	}
 	return same, nil

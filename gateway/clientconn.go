@@ -17,7 +17,7 @@ const (
 	ended = -1 // the connection is being closed to make room for another
 )
 
-// gone is the place of a connection that is no longer counted.
+// gone is the index of a connection that is no longer counted.
 const gone = -1
 
 // clientConn is a client's connection. It is counted until it is closed.
@@ -29,7 +29,7 @@ type clientConn struct {
 	since atomic.Int64
 	named sync.Once
 
-	place int        // index in all.open; guarded by all.mu, as is from
+	index int        // index in all.open; guarded by all.mu, as is from
 	from  netip.Addr // the address that limits count; the zero Addr if there is none
 }
 
@@ -62,9 +62,9 @@ func (c *clientConn) end() {
 
 func (c *clientConn) waits() bool { return c.since.Load() > busy }
 
-// turn marks the connection as busy, or as idle since a time. It leaves a connection that is
+// setState marks the connection as busy, or as idle since a time. It leaves a connection that is
 // being closed as it is.
-func (c *clientConn) turn(to int64) {
+func (c *clientConn) setState(to int64) {
 	if was := c.since.Load(); was != ended {
 		c.since.CompareAndSwap(was, to)
 	}
@@ -77,9 +77,9 @@ func connState(conn net.Conn, state http.ConnState) {
 	switch {
 	case !ok:
 	case state == http.StateActive:
-		c.turn(busy)
+		c.setState(busy)
 	case state == http.StateIdle:
-		c.turn(c.all.now())
+		c.setState(c.all.now())
 	}
 }
 

@@ -47,9 +47,19 @@ func NewConnections(set *metrics.Set) *Connections {
 		tooMany:   set.GetOrCreateCounter(`rookery_limits_hit_total{limit="connections"}`),
 		ofAddress: set.GetOrCreateCounter(`rookery_limits_hit_total{limit="address_connections"}`),
 	}
-	set.NewGauge(`rookery_connections{state="busy"}`, func() float64 { busy, _ := c.count(); return float64(busy) })
-	set.NewGauge(`rookery_connections{state="waiting"}`, func() float64 { _, waiting := c.count(); return float64(waiting) })
-	set.NewGauge("rookery_connections_max", func() float64 { c.mu.Lock(); defer c.mu.Unlock(); return float64(c.bounds.Total) })
+	set.NewGauge(`rookery_connections{state="busy"}`, func() float64 {
+		busy, _ := c.count()
+		return float64(busy)
+	})
+	set.NewGauge(`rookery_connections{state="waiting"}`, func() float64 {
+		_, waiting := c.count()
+		return float64(waiting)
+	})
+	set.NewGauge("rookery_connections_max", func() float64 {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return float64(c.bounds.Total)
+	})
 	return c
 }
 
@@ -134,7 +144,7 @@ func (c *Connections) add(conn *clientConn) {
 
 // put counts a connection; the caller holds mu.
 func (c *Connections) put(conn *clientConn) {
-	conn.place = len(c.open)
+	conn.index = len(c.open)
 	c.open = append(c.open, conn)
 }
 
@@ -178,14 +188,14 @@ func (c *Connections) oldest() (longest *clientConn, since int64) {
 
 // remove takes a connection off the count. Further calls do nothing.
 func (c *Connections) remove(conn *clientConn) {
-	if conn.place == gone {
+	if conn.index == gone {
 		return
 	}
 	last := len(c.open) - 1
 	moved := c.open[last]
-	c.open[conn.place], moved.place = moved, conn.place
+	c.open[conn.index], moved.index = moved, conn.index
 	c.open[last] = nil
-	c.open, conn.place = c.open[:last], gone
+	c.open, conn.index = c.open[:last], gone
 	if !conn.from.IsValid() {
 		return
 	}
@@ -204,7 +214,7 @@ func (c *Connections) leave(conn *clientConn) {
 func (c *Connections) name(conn *clientConn, from netip.Addr) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if conn.place == gone || !from.IsValid() || c.bounds.Proxies.Contains(from) {
+	if conn.index == gone || !from.IsValid() || c.bounds.Proxies.Contains(from) {
 		return true
 	}
 	from = limit.Network(from)

@@ -64,8 +64,8 @@ func newDoor(t *testing.T, secure bool, b gateway.ConnectionBounds) *door {
 }
 
 // Open implements gateway.Reader.
-func (d *door) Open(_ context.Context, ask *object.ReadRequest) (*object.Result, error) {
-	if ask.Key.Name == "held" {
+func (d *door) Open(_ context.Context, req *object.ReadRequest) (*object.Result, error) {
+	if req.Key.Name == "held" {
 		select {
 		case d.held <- struct{}{}:
 			<-d.letGo

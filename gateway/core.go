@@ -40,14 +40,14 @@ type Options struct {
 	// BufferBytes limits the memory for large copy buffers; beyond it small ones are used.
 	// 0: no limit.
 	BufferBytes int64
-	// Turns schedules large bodies; nil: they are sent at once.
+	// Turns is the send gate, which delays large bodies while the processors are busy; nil: they are sent at once.
 	Turns *turns.Turns
 	// Ready and Health answer the probes; nil always succeeds.
 	Ready, Health func() bool
 	Now           func() time.Time
 	// NewRequestID makes the id of a request that has none or an invalid one.
 	NewRequestID func() string
-	// Patience with clients; the zero Patience is DefaultPatience.
+	// Patience has the timeouts for clients; the zero value means DefaultPatience.
 	Patience Timeouts
 	// Tracer traces a share of the requests; nil traces none.
 	Tracer *trace.Tracer
@@ -89,7 +89,7 @@ type Core struct {
 	inner    *serve.Core
 	log      *slog.Logger
 	ready    func() bool
-	patience Timeouts
+	timeouts Timeouts
 }
 
 // New returns an error if SetPolicy does.
@@ -100,11 +100,12 @@ func New(o Options) (*Core, error) {
 		Log: o.Log, Metrics: o.Metrics, AccessLog: o.AccessLog, Audit: o.Audit, Ledger: o.Ledger,
 		Exemplar: o.Exemplar, Answered: o.Answered, Timed: o.Timed,
 	}
-	c := &Core{log: o.Log, ready: o.Ready, patience: o.Patience.orDefault()}
+	c := &Core{log: o.Log, ready: o.Ready, timeouts: o.Patience.orDefault()}
 	c.inner = serve.New(serve.Options{
 		Reader: o.Reader, Writes: o.Writer != nil, Observers: outputs.Observers,
 		Chain: func(r *Route) serve.Chain { return chainOf(r, sender) },
-		Log:   o.Log, Metrics: o.Metrics, Audit: o.Audit, Tracer: o.Tracer, BufferBytes: o.BufferBytes, SendGate: o.Turns,
+		Log:   o.Log, Metrics: o.Metrics, Audit: o.Audit, Tracer: o.Tracer,
+		BufferBytes: o.BufferBytes, SendGate: o.Turns,
 		Ready: o.Ready, Health: o.Health, Now: o.Now, NewRequestID: o.NewRequestID,
 	})
 	if err := c.SetPolicy(o.Policy); err != nil {

@@ -89,7 +89,9 @@ func TestOddTargets(t *testing.T) {
 		o.Policy.Domain = "s3.test"
 		o.Policy.Routes = append(o.Policy.Routes, gateway.Route{Bucket: "rest", PathPrefix: "/"})
 	})
-	for _, name := range []string{"/a", "../x", "./x", "a/../b", "a//b", "a+b", "a b", "a/b", "a%2Fb", "\u20ac", "a/", longName, "nul\x00"} {
+	for _, name := range []string{
+		"/a", "../x", "./x", "a/../b", "a//b", "a+b", "a b", "a/b", "a%2Fb", "\u20ac", "a/", longName, "nul\x00",
+	} {
 		f.node.hold(key(name), "v", 7)
 	}
 	rest := object.Key{Bucket: "rest", Name: "/public/a"}
@@ -105,15 +107,15 @@ func TestOddTargets(t *testing.T) {
 		if c.status == "405" && !strings.Contains(header, "\r\nAllow: GET, HEAD") {
 			t.Errorf("%.60q: no Allow", c.line)
 		}
-		asks := f.node.asked()
+		reads := f.node.readRequests()
 		switch {
 		case c.status == "200":
-			if len(asks) != 1 || asks[0].Key.Name != c.name || len(body) != 7 {
-				t.Errorf("%.60q: %d bytes, asked for %+v, want key %.60q", c.line, len(body), asks, c.name)
+			if len(reads) != 1 || reads[0].Key.Name != c.name || len(body) != 7 {
+				t.Errorf("%.60q: %d bytes, asked for %+v, want key %.60q", c.line, len(body), reads, c.name)
 			}
 		case !strings.Contains(body, "<Code>"+c.name+"</Code>") && c.name != "":
 			t.Errorf("%.60q: %s, want %s", c.line, body, c.name)
-		case len(asks) != 0 && c.name != "NoSuchKey":
+		case len(reads) != 0 && c.name != "NoSuchKey":
 			t.Errorf("%.60q: refused, yet something was looked up", c.line)
 		}
 	}
@@ -129,12 +131,16 @@ func TestErrorsOnTheWire(t *testing.T) {
 	if got.status != 503 || string(got.body) != want || len(id) != 16 {
 		t.Errorf("%d, id %q:\n%s\nwant\n%s", got.status, id, got.body, want)
 	}
-	for name, value := range map[string]string{"Retry-After": "1", "Content-Type": "application/xml", "X-Amz-Request-Id": id, "X-Cache": "MISS", "Cache-Status": "rookery; detail=busy"} {
+	for name, value := range map[string]string{
+		"Retry-After": "1", "Content-Type": "application/xml",
+		"X-Amz-Request-Id": id, "X-Cache": "MISS", "Cache-Status": "rookery; detail=busy",
+	} {
 		if got.header.Get(name) != value {
 			t.Errorf("%s: %q, want %q", name, got.header.Get(name), value)
 		}
 	}
-	if refused := f.do("DELETE", "/public/a"); refused.status != 405 || !strings.Contains(string(refused.body), "<Resource>/public/a</Resource>") {
+	refused := f.do("DELETE", "/public/a")
+	if refused.status != 405 || !strings.Contains(string(refused.body), "<Resource>/public/a</Resource>") {
 		t.Errorf("DELETE: %d %s", refused.status, refused.body)
 	}
 	get := f.do("GET", "/public/a", "X-Request-ID", "x")
@@ -172,7 +178,7 @@ func TestProbes(t *testing.T) {
 			t.Errorf("%s as JSON: %q, %q", path, got.body, got.header)
 		}
 	}
-	if len(f.node.asked()) != 0 {
+	if len(f.node.readRequests()) != 0 {
 		t.Error("a probe looked something up")
 	}
 	if got := f.do("GET", "/health/x"); got.status != 404 {
@@ -202,12 +208,13 @@ func TestProbesMove(t *testing.T) {
 // Headers that the cache cannot pass on to S3 cause an error, and are never silently ignored.
 func TestHeadersThatAreNotPassedOn(t *testing.T) {
 	f := newFront(t, func(o *gateway.Options) {
-		o.Policy.Routes = append(o.Policy.Routes, gateway.Route{Bucket: "owned", AnonymousLists: true, OwnedBy: func(_ context.Context, _, account string) (bool, error) {
-			if account == "000000000000" {
-				return false, gateway.ErrOwnerUnknown
-			}
-			return account == "111122223333", nil
-		}})
+		o.Policy.Routes = append(o.Policy.Routes,
+			gateway.Route{Bucket: "owned", AnonymousLists: true, OwnedBy: func(_ context.Context, _, account string) (bool, error) {
+				if account == "000000000000" {
+					return false, gateway.ErrOwnerUnknown
+				}
+				return account == "111122223333", nil
+			}})
 	})
 	f.node.hold(object.Key{Bucket: "owned", Name: "o"}, "v", 10)
 	for account, status := range map[string]int{"111122223333": 200, "444455556666": 403, "000000000000": 501} {
@@ -245,13 +252,15 @@ func TestDeleteMarkers(t *testing.T) {
 	f.node.fail = func(*object.ReadRequest) error { return &marker }
 	for _, method := range []string{"GET", "HEAD"} {
 		got := f.do(method, "/public/o")
-		if got.status != 404 || got.header.Get("X-Amz-Delete-Marker") != "true" || got.header.Get("X-Amz-Version-Id") != "m1" || got.header["Last-Modified"] != nil || got.header["Allow"] != nil {
+		if got.status != 404 || got.header.Get("X-Amz-Delete-Marker") != "true" ||
+			got.header.Get("X-Amz-Version-Id") != "m1" || got.header["Last-Modified"] != nil || got.header["Allow"] != nil {
 			t.Errorf("%s: %d %v", method, got.status, got.header)
 		}
 	}
 	marker.Status, marker.Code, marker.LastModified = 405, "MethodNotAllowed", modified
 	got := f.do("GET", "/public/o?versionId=m1")
-	if got.status != 405 || got.header.Get("Allow") != "DELETE" || got.header.Get("X-Amz-Delete-Marker") != "true" || got.header.Get("Last-Modified") != "Sun, 01 Mar 2026 10:00:00 GMT" {
+	if got.status != 405 || got.header.Get("Allow") != "DELETE" || got.header.Get("X-Amz-Delete-Marker") != "true" ||
+		got.header.Get("Last-Modified") != "Sun, 01 Mar 2026 10:00:00 GMT" {
 		t.Errorf("by its version: %d %v", got.status, got.header)
 	}
 }
@@ -264,24 +273,63 @@ func TestCacheStatus(t *testing.T) {
 		age           string
 	}{
 		{object.Result{Outcome: object.Hit, Source: object.SourceHot, TTL: time.Minute}, "rookery; hit; ttl=60; detail=hot", "HIT", "90"},
-		{object.Result{Outcome: object.Hit, Source: object.SourceDisk, TTL: 1500 * time.Millisecond}, "rookery; hit; ttl=1; detail=disk", "HIT", "90"},
-		{object.Result{Outcome: object.Hit, Source: object.SourcePeer, OwnerSource: object.SourceHot}, "rookery; hit; ttl=0; detail=peer", "HIT", "90"},
+		{
+			object.Result{Outcome: object.Hit, Source: object.SourceDisk, TTL: 1500 * time.Millisecond},
+			"rookery; hit; ttl=1; detail=disk", "HIT", "90",
+		},
+		{
+			object.Result{Outcome: object.Hit, Source: object.SourcePeer, OwnerSource: object.SourceHot},
+			"rookery; hit; ttl=0; detail=peer", "HIT", "90",
+		},
 		{object.Result{Outcome: object.Hit}, "rookery; hit; ttl=0", "HIT", "90"},
-		{object.Result{Outcome: object.Stale, Source: object.SourceDisk, TTL: -5 * time.Second}, "rookery; hit; ttl=-5; detail=disk", "STALE", "90"},
+		{
+			object.Result{Outcome: object.Stale, Source: object.SourceDisk, TTL: -5 * time.Second},
+			"rookery; hit; ttl=-5; detail=disk", "STALE", "90",
+		},
 		{object.Result{Outcome: object.Miss, Source: object.SourceOrigin}, "rookery; fwd=miss", "MISS", ""},
 		{object.Result{Outcome: object.Miss, Source: object.SourceOrigin, Stored: true}, "rookery; fwd=miss; stored", "MISS", ""},
-		{object.Result{Outcome: object.Miss, Source: object.SourcePeer, Stored: true, Collapsed: true}, "rookery; fwd=miss; stored; collapsed", "MISS", ""},
+		{
+			object.Result{Outcome: object.Miss, Source: object.SourcePeer, Stored: true, Collapsed: true},
+			"rookery; fwd=miss; stored; collapsed", "MISS", "",
+		},
 		{object.Result{Outcome: object.Miss, Source: object.SourceDisk, Stored: true}, "rookery; fwd=partial; stored", "MISS", "90"},
-		{object.Result{Outcome: object.Miss, Source: object.SourcePeer, OwnerSource: object.SourceDisk, Stored: true}, "rookery; fwd=partial; stored", "MISS", "90"},
+		{
+			object.Result{Outcome: object.Miss, Source: object.SourcePeer, OwnerSource: object.SourceDisk, Stored: true},
+			"rookery; fwd=partial; stored", "MISS", "90",
+		},
 		{object.Result{Outcome: object.Miss, Source: object.SourcePeer, OwnerSource: object.SourceOrigin}, "rookery; fwd=miss", "MISS", ""},
-		{object.Result{Outcome: object.Revalidated, Source: object.SourceDisk, TTL: time.Hour}, "rookery; fwd=stale; fwd-status=304", "REVALIDATED", ""},
-		{object.Result{Outcome: object.Revalidated, Source: object.SourceDisk, ForwardStatus: 304, Collapsed: true}, "rookery; fwd=stale; fwd-status=304; collapsed", "REVALIDATED", ""},
-		{object.Result{Outcome: object.Revalidated, Source: object.SourceDisk, ForwardStatus: 200}, "rookery; fwd=stale; fwd-status=200", "REVALIDATED", ""},
-		{object.Result{Outcome: object.Revalidated, Source: object.SourceDisk, ForwardStatus: 304, Requested: true}, "rookery; fwd=request; fwd-status=304", "REVALIDATED", ""},
-		{object.Result{Outcome: object.Miss, Source: object.SourceOrigin, ForwardStatus: 200, Changed: true, Stored: true}, "rookery; fwd=stale; fwd-status=200; stored", "MISS", ""},
-		{object.Result{Outcome: object.Miss, Source: object.SourceOrigin, ForwardStatus: 200, Stored: true}, "rookery; fwd=miss; stored", "MISS", ""},
-		{object.Result{Outcome: object.Stale, Source: object.SourceDisk, TTL: -5 * time.Second, ForwardStatus: 503}, "rookery; fwd=stale; fwd-status=503; ttl=-5; detail=disk", "STALE", "90"},
-		{object.Result{Outcome: object.Stale, Source: object.SourceOrigin, TTL: -5 * time.Second, Stored: true}, "rookery; fwd=miss; stored", "STALE", "90"},
+		{
+			object.Result{Outcome: object.Revalidated, Source: object.SourceDisk, TTL: time.Hour},
+			"rookery; fwd=stale; fwd-status=304", "REVALIDATED", "",
+		},
+		{
+			object.Result{Outcome: object.Revalidated, Source: object.SourceDisk, ForwardStatus: 304, Collapsed: true},
+			"rookery; fwd=stale; fwd-status=304; collapsed", "REVALIDATED", "",
+		},
+		{
+			object.Result{Outcome: object.Revalidated, Source: object.SourceDisk, ForwardStatus: 200},
+			"rookery; fwd=stale; fwd-status=200", "REVALIDATED", "",
+		},
+		{
+			object.Result{Outcome: object.Revalidated, Source: object.SourceDisk, ForwardStatus: 304, Requested: true},
+			"rookery; fwd=request; fwd-status=304", "REVALIDATED", "",
+		},
+		{
+			object.Result{Outcome: object.Miss, Source: object.SourceOrigin, ForwardStatus: 200, Changed: true, Stored: true},
+			"rookery; fwd=stale; fwd-status=200; stored", "MISS", "",
+		},
+		{
+			object.Result{Outcome: object.Miss, Source: object.SourceOrigin, ForwardStatus: 200, Stored: true},
+			"rookery; fwd=miss; stored", "MISS", "",
+		},
+		{
+			object.Result{Outcome: object.Stale, Source: object.SourceDisk, TTL: -5 * time.Second, ForwardStatus: 503},
+			"rookery; fwd=stale; fwd-status=503; ttl=-5; detail=disk", "STALE", "90",
+		},
+		{
+			object.Result{Outcome: object.Stale, Source: object.SourceOrigin, TTL: -5 * time.Second, Stored: true},
+			"rookery; fwd=miss; stored", "STALE", "90",
+		},
 		{object.Result{Outcome: object.Bypass, Source: object.SourceOrigin}, "rookery; fwd=bypass", "BYPASS", ""},
 	}
 	for _, c := range cases {
@@ -350,9 +398,20 @@ func TestAccessLogAndMetrics(t *testing.T) {
 	}
 	agent := "Go-http-client/1.1"
 	want := []map[string]any{
-		{"msg": "request", "request_id": "one", "method": "GET", "bucket": "public", "key": "o", "version": "none", "status": 404.0, "bytes": 184.0, "range": "", "path": "/public/o", "duration_ms": 0.0, "ttfb_ms": 0.0, "user_agent": agent, "error": "NoSuchKey"},
-		{"msg": "request", "request_id": "two", "method": "GET", "bucket": "public", "key": "o", "version": "", "status": 206.0, "bytes": 100.0, "size": 5000.0, "range": "bytes=0-99", "source": "peer", "owner_source": "disk", "owner": "rook-1", "outcome": "HIT", "duration_ms": 0.0, "ttfb_ms": 0.0, "user_agent": strings.Repeat("u", 200)},
-		{"msg": "request", "request_id": "three", "method": "GET", "bucket": "", "key": "", "version": "", "status": 404.0, "bytes": 193.0, "range": "", "path": "/nowhere/o", "duration_ms": 0.0, "ttfb_ms": 0.0, "user_agent": agent, "error": "NoSuchBucket"},
+		{
+			"msg": "request", "request_id": "one", "method": "GET", "bucket": "public", "key": "o", "version": "none", "status": 404.0,
+			"bytes": 184.0, "range": "", "path": "/public/o", "duration_ms": 0.0, "ttfb_ms": 0.0, "user_agent": agent, "error": "NoSuchKey",
+		},
+		{
+			"msg": "request", "request_id": "two", "method": "GET", "bucket": "public", "key": "o", "version": "", "status": 206.0,
+			"bytes": 100.0, "size": 5000.0, "range": "bytes=0-99", "source": "peer", "owner_source": "disk", "owner": "rook-1",
+			"outcome": "HIT", "duration_ms": 0.0, "ttfb_ms": 0.0, "user_agent": strings.Repeat("u", 200),
+		},
+		{
+			"msg": "request", "request_id": "three", "method": "GET", "bucket": "",
+			"key": "", "version": "", "status": 404.0, "bytes": 193.0,
+			"range": "", "path": "/nowhere/o", "duration_ms": 0.0, "ttfb_ms": 0.0, "user_agent": agent, "error": "NoSuchBucket",
+		},
 	}
 	for i := range want {
 		got, _ := json.Marshal(lines[i])

@@ -48,7 +48,10 @@ func TestCORSOfAnswers(t *testing.T) {
 		{"GET", "/public/o", "HTTPS://app.example.com", 200, corsVary, "", false, "", ""},
 		{"GET", "/public/o", "null", 200, corsVary, "", false, "", ""},
 		{"GET", "/public/o", "", 200, corsVary, "", false, "", ""},
-		{"GET", "/public/none", "https://app.example.com", 404, corsVary, "https://app.example.com", true, "ETag, x-amz-meta-colour", "3600"},
+		{
+			"GET", "/public/none", "https://app.example.com", 404, corsVary,
+			"https://app.example.com", true, "ETag, x-amz-meta-colour", "3600",
+		},
 		{"GET", "/closed/o", "https://app.example.com", 403, corsVary, "https://app.example.com", true, "ETag, x-amz-meta-colour", "3600"},
 		{"GET", "/plain/o", "https://app.example.com", 404, "", "", false, "", ""},
 	} {
@@ -77,7 +80,10 @@ func TestCORSPreflight(t *testing.T) {
 		allow, methods, allowHeaders    string
 	}{
 		{"/public/o", "https://app.example.com", "GET", "", 200, "", "https://app.example.com", "GET", ""},
-		{"/public/o", "https://app.example.com", "GET", "authorization,X-AMZ-Date", 200, "", "https://app.example.com", "GET", "authorization, x-amz-date"},
+		{
+			"/public/o", "https://app.example.com", "GET", "authorization,X-AMZ-Date",
+			200, "", "https://app.example.com", "GET", "authorization, x-amz-date",
+		},
 		{"/closed/o", "https://app.example.com", "GET", "authorization", 200, "", "https://app.example.com", "GET", "authorization"},
 		{"/closed/none?list-type=2", "https://app.example.com", "GET", "", 200, "", "https://app.example.com", "GET", ""},
 		{"/public", "https://app.example.com", "HEAD", "", 200, "", "*", "HEAD", ""},
@@ -92,24 +98,28 @@ func TestCORSPreflight(t *testing.T) {
 		{"/public/o", "", "GET", "", 405, "MethodNotAllowed", "", "", ""},
 	} {
 		var header []string
-		for name, value := range map[string]string{"Origin": c.origin, "Access-Control-Request-Method": c.method, "Access-Control-Request-Headers": c.headers} {
+		for name, value := range map[string]string{
+			"Origin": c.origin, "Access-Control-Request-Method": c.method, "Access-Control-Request-Headers": c.headers,
+		} {
 			if value != "" {
 				header = append(header, name, value)
 			}
 		}
 		got := f.do(http.MethodOptions, c.target, header...)
 		h := got.header
-		if got.status != c.status || c.code != "" && !strings.Contains(string(got.body), "<Code>"+c.code+"</Code>") || c.code == "" && len(got.body) != 0 {
+		if got.status != c.status || c.code != "" && !strings.Contains(string(got.body), "<Code>"+c.code+"</Code>") ||
+			c.code == "" && len(got.body) != 0 {
 			t.Errorf("%+v: %d %s", c, got.status, got.body)
 		}
-		if h.Get("Access-Control-Allow-Origin") != c.allow || h.Get("Access-Control-Allow-Methods") != c.methods || h.Get("Access-Control-Allow-Headers") != c.allowHeaders {
+		if h.Get("Access-Control-Allow-Origin") != c.allow || h.Get("Access-Control-Allow-Methods") != c.methods ||
+			h.Get("Access-Control-Allow-Headers") != c.allowHeaders {
 			t.Errorf("%+v: %v", c, h)
 		}
 		if c.status == 200 && (h.Get("Vary") != corsVary || h.Get("X-Cache") != "" || h.Get("Content-Length") != "0") {
 			t.Errorf("%+v: %v", c, h)
 		}
 	}
-	if asks := f.node.asked(); len(asks) != 0 {
-		t.Errorf("the node was asked: %+v", asks)
+	if reads := f.node.readRequests(); len(reads) != 0 {
+		t.Errorf("the node was asked: %+v", reads)
 	}
 }

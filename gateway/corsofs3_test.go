@@ -85,7 +85,8 @@ func TestPagesUpload(t *testing.T) {
 			t.Errorf("an upload of %s: %d, allowed %q", origin, done.status, got)
 		}
 	}
-	if refused := f.do("OPTIONS", "/pages/k", "Origin", "https://app.test", "Access-Control-Request-Method", "DELETE"); refused.status != 403 {
+	refused := f.do("OPTIONS", "/pages/k", "Origin", "https://app.test", "Access-Control-Request-Method", "DELETE")
+	if refused.status != 403 {
 		t.Errorf("a deletion that S3 does not allow: %d", refused.status)
 	}
 }

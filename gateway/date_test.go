@@ -23,7 +23,8 @@ func TestDateOfAnswers(t *testing.T) {
 		o := f.node.hold(object.Key{Bucket: bucket, Name: "o"}, "v", 10)
 		o.answer = of(o.answer)
 		o = f.node.hold(object.Key{Bucket: bucket, Name: "ahead"}, "v", 10)
-		o.answer = of(o.answer, object.Field{Name: "Date", Value: "Sun, 01 Mar 2026 11:05:00 GMT"}, object.Field{Name: "Expires", Value: "Sun, 01 Mar 2026 11:06:00 GMT"})
+		o.answer = of(o.answer, object.Field{Name: "Date", Value: "Sun, 01 Mar 2026 11:05:00 GMT"},
+			object.Field{Name: "Expires", Value: "Sun, 01 Mar 2026 11:06:00 GMT"})
 	}
 	const host = "cache.test"
 	now := clock.Format(http.TimeFormat)

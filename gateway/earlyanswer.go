@@ -42,7 +42,7 @@ func (e *earlyAnswer) Begin(x *serve.Exchange) {
 	e.w.WriteHeader(http.StatusOK)
 	ctx, cancel := context.WithCancel(e.r.Context())
 	e.cancel = cancel
-	limit := e.core.patience.slack()
+	limit := e.core.timeouts.slack()
 	e.sending.Go(func() { e.sendBlanks(ctx, limit) })
 }
 

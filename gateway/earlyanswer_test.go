@@ -101,7 +101,8 @@ func TestBlanksUntilThePurgeIsComplete(t *testing.T) {
 			if err != nil || strings.TrimSpace(string(rest)) != completed || res.Trailer.Get("X-Rookery-Purge") != "pending" {
 				t.Errorf("%q, %v; trailer %v", rest, err, res.Trailer)
 			}
-			if res.StatusCode != 200 || res.Proto != proto || res.Close || res.Header.Get("X-Amz-Version-Id") != "v2" || res.Header.Get("X-Amz-Request-Id") == "" {
+			if res.StatusCode != 200 || res.Proto != proto || res.Close ||
+				res.Header.Get("X-Amz-Version-Id") != "v2" || res.Header.Get("X-Amz-Request-Id") == "" {
 				t.Errorf("%s %s, closes: %t, %v", res.Proto, res.Status, res.Close, res.Header)
 			}
 		})
@@ -147,11 +148,13 @@ func TestAClientsOwnCopyIsAnsweredEarly(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.Host, r.Header = "s3.test", http.Header{"X-Amz-Copy-Source": {"acme/from"}, "X-Amz-Content-Sha256": {sigv4.EmptyPayload}}
-	if err := v4.NewSigner().SignHTTP(t.Context(), aws.Credentials{AccessKeyID: aliceKey, SecretAccessKey: aliceSecret}, r, sigv4.EmptyPayload, "s3", "eu-1", clock); err != nil {
+	if err := v4.NewSigner().SignHTTP(t.Context(), aws.Credentials{AccessKeyID: aliceKey, SecretAccessKey: aliceSecret},
+		r, sigv4.EmptyPayload, "s3", "eu-1", clock); err != nil {
 		t.Fatal(err)
 	}
 	got := answerTo(t, f.client, r)
-	if got.status != 200 || got.header.Get("X-Amz-Version-Id") != "v2" || !strings.Contains(string(got.body), "<Message>User: arn:aws:iam::1:user/alice<") {
+	if got.status != 200 || got.header.Get("X-Amz-Version-Id") != "v2" ||
+		!strings.Contains(string(got.body), "<Message>User: arn:aws:iam::1:user/alice<") {
 		t.Errorf("%d %v %s", got.status, got.header, got.body)
 	}
 }

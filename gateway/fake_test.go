@@ -31,21 +31,21 @@ var (
 	clock     = validated.Add(90 * time.Second)
 )
 
-// fakeNode is a Reader that serves described objects and records every Ask.
+// fakeNode is a Reader that serves described objects and records every ReadRequest.
 type fakeNode struct {
 	mu      sync.Mutex
 	held    map[object.Key]*heldObject
-	asks    []object.ReadRequest
+	reads   []object.ReadRequest
 	queries []object.Query
 	// query is the answer of Query; nil is a 404.
-	query func(q object.Query, wish *object.CacheControl) (string, error)
+	query func(q object.Query, directives *object.CacheControl) (string, error)
 	open  int          // bodies not yet closed
 	read  atomic.Int64 // bytes of all bodies
 
 	// before is called before every Open, with the number of the call from 1 on.
-	before func(n int, ask *object.ReadRequest)
+	before func(n int, req *object.ReadRequest)
 	// fail replaces the result of Open if it returns an error.
-	fail func(ask *object.ReadRequest) error
+	fail func(req *object.ReadRequest) error
 	// body, if set, replaces the body of an answer.
 	body func(ctx context.Context, rest io.Reader) io.Reader
 	// closed, if set, receives a value for each closed body.
@@ -78,30 +78,30 @@ func (f *fakeNode) hold(key object.Key, version string, size int64) *heldObject 
 	return h
 }
 
-func (f *fakeNode) Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
+func (f *fakeNode) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	f.mu.Lock()
-	f.asks = append(f.asks, *ask)
-	n := len(f.asks)
+	f.reads = append(f.reads, *req)
+	n := len(f.reads)
 	f.mu.Unlock()
 	if f.before != nil {
-		f.before(n, ask)
+		f.before(n, req)
 	}
 	if f.fail != nil {
-		if err := f.fail(ask); err != nil {
+		if err := f.fail(req); err != nil {
 			return nil, err
 		}
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	h, ok := f.held[ask.Key]
+	h, ok := f.held[req.Key]
 	if !ok {
 		return nil, &object.OriginError{Status: 404, Code: "NoSuchKey", Message: "The specified key does not exist."}
 	}
 	answer := h.answer
-	if ask.HeadOnly {
+	if req.HeadOnly {
 		return &answer, nil
 	}
-	from, to, err := ask.Range.Resolve(h.pattern.Size)
+	from, to, err := req.Range.Resolve(h.pattern.Size)
 	if err != nil {
 		return nil, err
 	}
@@ -125,14 +125,14 @@ func (f *fakeNode) Open(ctx context.Context, ask *object.ReadRequest) (*object.R
 	return &answer, nil
 }
 
-func (f *fakeNode) Query(_ context.Context, q object.Query, wish *object.CacheControl) (*object.Result, error) {
+func (f *fakeNode) Query(_ context.Context, q object.Query, directives *object.CacheControl) (*object.Result, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.queries = append(f.queries, q)
 	if f.query == nil {
 		return nil, &object.OriginError{Status: 404, Code: "NoSuchKey"}
 	}
-	text, err := f.query(q, wish)
+	text, err := f.query(q, directives)
 	if err != nil {
 		return nil, err
 	}
@@ -183,16 +183,16 @@ type writingBody struct {
 	io.WriterTo
 }
 
-func (f *fakeNode) asked() []object.ReadRequest {
+func (f *fakeNode) readRequests() []object.ReadRequest {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.asks
+	return f.reads
 }
 
 func (f *fakeNode) forget() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.asks = nil
+	f.reads = nil
 }
 
 // front is a gateway with a fake node on a real socket.

@@ -35,14 +35,15 @@ func TestGetGivesBackEveryHeader(t *testing.T) {
 		"X-Request-Id": {"me-1.2_3"}, "X-Amz-Request-Id": {"me-1.2_3"},
 	}
 	got.header.Del("Date")
-	if got.status != 200 || !maps.EqualFunc(got.header, want, func(a, b []string) bool { return strings.Join(a, "|") == strings.Join(b, "|") }) {
+	if got.status != 200 ||
+		!maps.EqualFunc(got.header, want, func(a, b []string) bool { return strings.Join(a, "|") == strings.Join(b, "|") }) {
 		t.Errorf("status %d, header\n%v\nwant\n%v", got.status, got.header, want)
 	}
 	if err := h.pattern.Check(got.body, 0); err != nil || len(got.body) != 5000 {
 		t.Errorf("%d bytes: %v", len(got.body), err)
 	}
-	if asks := f.node.asked(); len(asks) != 1 || asks[0].HeadOnly || asks[0].RequestID != "me-1.2_3" {
-		t.Errorf("a plain GET must cause one Open: %+v", asks)
+	if reads := f.node.readRequests(); len(reads) != 1 || reads[0].HeadOnly || reads[0].RequestID != "me-1.2_3" {
+		t.Errorf("a plain GET must cause one Open: %+v", reads)
 	}
 }
 
@@ -93,7 +94,8 @@ func TestRanges(t *testing.T) {
 		}
 		sameHeaders(t, got.header, head.header)
 		if c.status == 416 {
-			details := "<RangeRequested>" + c.header + "</RangeRequested><ActualObjectSize>" + strings.TrimPrefix(c.contentRange, "bytes */") + "</ActualObjectSize>"
+			details := "<RangeRequested>" + c.header + "</RangeRequested><ActualObjectSize>" +
+				strings.TrimPrefix(c.contentRange, "bytes */") + "</ActualObjectSize>"
 			if !strings.Contains(string(got.body), "<Code>InvalidRange</Code>") || !strings.Contains(string(got.body), details) {
 				t.Errorf("%q: %s", c.header, got.body)
 			}

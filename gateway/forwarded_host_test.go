@@ -43,7 +43,8 @@ func TestForwardedHostRoutesAndVerifiesSignatures(t *testing.T) {
 			}
 			got := f.do("GET", target, header...)
 			if got.status != want || want == 200 && len(got.body) != 10 {
-				t.Errorf("trusted %t: host %s, X-Forwarded-Host %q: %d with %d bytes, want %d", trusted, c.host, c.forwarded, got.status, len(got.body), want)
+				t.Errorf("trusted %t: host %s, X-Forwarded-Host %q: %d with %d bytes, want %d",
+					trusted, c.host, c.forwarded, got.status, len(got.body), want)
 			}
 		}
 	}

@@ -21,7 +21,7 @@ type Front struct {
 	server   *http.Server
 	listener net.Listener
 	tls      *tls.Config // nil in clear
-	patience Timeouts
+	timeouts Timeouts
 	log      *slog.Logger
 	date     date
 	began    time.Time
@@ -39,7 +39,7 @@ type Front struct {
 // or a Connections.Listener; connections of other types all go to net/http.
 func NewFront(c *Core, s *http.Server, ln net.Listener) *Front {
 	f := &Front{
-		core: c, server: s, listener: ln, patience: c.patience, log: c.log, began: time.Now(),
+		core: c, server: s, listener: ln, timeouts: c.timeouts, log: c.log, began: time.Now(),
 		open: make(map[*frontConn]struct{}),
 	}
 	if s.TLSConfig != nil {

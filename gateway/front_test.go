@@ -33,10 +33,10 @@ type memoryNode struct {
 	body           []byte
 }
 
-func (n *memoryNode) Open(_ context.Context, ask *object.ReadRequest) (*object.Result, error) {
-	a := ask.NewAnswer()
+func (n *memoryNode) Open(_ context.Context, req *object.ReadRequest) (*object.Result, error) {
+	a := req.NewAnswer()
 	a.Info, a.Source, a.Outcome, a.TTL, a.Prepared = n.info, object.SourceHot, object.Hit, time.Minute, &n.prepared
-	if !ask.HeadOnly {
+	if !req.HeadOnly {
 		a.SetBytes(0, n.body)
 	}
 	return a, nil
@@ -46,7 +46,8 @@ func (n *memoryNode) Open(_ context.Context, ask *object.ReadRequest) (*object.R
 func hits(t testing.TB, size int, header string, change ...func(*gateway.Policy)) (once func()) {
 	t.Helper()
 	node := &memoryNode{body: make([]byte, size), info: object.Info{
-		Size: int64(size), ETag: `"e"`, LastModified: modified, Validated: time.Now(), Header: []object.Field{{Name: "Content-Type", Value: "image/png"}},
+		Size: int64(size), ETag: `"e"`, LastModified: modified, Validated: time.Now(),
+		Header: []object.Field{{Name: "Content-Type", Value: "image/png"}},
 	}}
 	policy := gateway.Policy{AnswerWithin: time.Minute, Routes: []gateway.Route{{Bucket: "b", PathPrefix: "/b"}}}
 	for _, c := range change {
@@ -111,7 +112,8 @@ func signedHead(t *testing.T) string {
 	r.Header = http.Header{"X-Amz-Content-Sha256": {sigv4.EmptyPayload}, "Amz-Sdk-Request": {"attempt=1; max=3"}}
 	keys := aws.Credentials{AccessKeyID: readerKey, SecretAccessKey: readerSecret}
 	var lines strings.Builder
-	if err := errors.Join(v4.NewSigner().SignHTTP(t.Context(), keys, r, sigv4.EmptyPayload, "s3", "eu-1", clock), r.Header.Write(&lines)); err != nil {
+	if err := errors.Join(v4.NewSigner().SignHTTP(t.Context(), keys, r, sigv4.EmptyPayload, "s3", "eu-1", clock),
+		r.Header.Write(&lines)); err != nil {
 		t.Fatal(err)
 	}
 	return lines.String()
@@ -147,11 +149,14 @@ func TestAFrontLeavesTargets(t *testing.T) {
 	node := &memoryNode{body: []byte("body"), info: object.Info{Size: 4, ETag: `"e"`, LastModified: modified, Validated: time.Now()}}
 	var mu sync.Mutex
 	var answered []string
-	core, err := gateway.New(gateway.Options{Reader: node, Policy: gateway.Policy{Routes: []gateway.Route{{Bucket: "b"}}}, Answered: func(bucket, method string, status int, failure string) {
-		mu.Lock()
-		defer mu.Unlock()
-		answered = append(answered, fmt.Sprint(bucket, " ", method, " ", status, " ", failure))
-	}})
+	core, err := gateway.New(gateway.Options{
+		Reader: node, Policy: gateway.Policy{Routes: []gateway.Route{{Bucket: "b"}}},
+		Answered: func(bucket, method string, status int, failure string) {
+			mu.Lock()
+			defer mu.Unlock()
+			answered = append(answered, fmt.Sprint(bucket, " ", method, " ", status, " ", failure))
+		},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,10 +34,10 @@ type frontConn struct {
 	address  netip.Addr
 	watch    func(gone func()) (stop func()) // c.watchClient
 
-	exchange *exchange // nil while the connection is idle
-	next     step      // the result of onReadable
-	used     bool      // onReadable has read bytes before
-	checkDue bool      // the read deadline is that of firstIdle
+	exchange *exchange  // nil while the connection is idle
+	next     connAction // the result of onReadable
+	used     bool       // onReadable has read bytes before
+	checkDue bool       // the read deadline is that of firstIdle
 	reads    lazyDeadline
 	out      frontSocket
 }
@@ -94,7 +94,7 @@ func (c *frontConn) stop(now bool) {
 }
 
 // open finds out what type the connection has, and does the TLS handshake.
-func (c *frontConn) open() step {
+func (c *frontConn) open() connAction {
 	if remote := c.RemoteAddr(); remote != nil { // may wait for the header of the PROXY protocol
 		c.remote = remote.String()
 	}
@@ -109,11 +109,11 @@ func (c *frontConn) open() step {
 		return endHere
 	}
 	c.reads.set = c.tcp.SetReadDeadline
-	c.out.open(c.tcp, c.socket, c.front.patience)
+	c.out.open(c.tcp, c.socket, c.front.timeouts)
 	if c.front.tls != nil {
 		return c.handshake()
 	}
-	c.reads.extend(time.Now(), c.front.patience.Header)
+	c.reads.extend(time.Now(), c.front.timeouts.Header)
 	return readOn
 }
 

@@ -13,17 +13,17 @@ import (
 	"rookery/internal/sockets"
 )
 
-// step is the next step for a connection.
-type step uint8
+// connAction is what a Front does next with a connection.
+type connAction uint8
 
 const (
-	readOn  step = iota // read more bytes
-	handOn              // hand the connection over to net/http
-	endHere             // close it
+	readOn  connAction = iota // read more bytes
+	handOn                    // hand the connection over to net/http
+	endHere                   // close it
 )
 
 // read waits for bytes from the client and answers all complete requests.
-func (c *frontConn) read() step {
+func (c *frontConn) read() connAction {
 	if c.secure == nil && !c.buffered() {
 		c.next = endHere
 		if err := c.socket.Read(c.onReadable); err != nil {
@@ -99,12 +99,12 @@ const firstIdle = 5 * time.Second
 
 // recheck lets a connection whose first deadline has passed stay idle if its client is still
 // connected.
-func (c *frontConn) recheck(err error) step {
+func (c *frontConn) recheck(err error) connAction {
 	if !errors.Is(err, os.ErrDeadlineExceeded) || c.exchange != nil || !c.checkDue || closedByClient(c.socket) {
 		return endHere
 	}
 	c.checkDue = false
-	c.reads.extend(time.Now(), c.front.patience.Idle-firstIdle)
+	c.reads.extend(time.Now(), c.front.timeouts.Idle-firstIdle)
 	return readOn
 }
 
@@ -117,23 +117,23 @@ func (c *frontConn) putBack() {
 }
 
 // advance answers the complete requests among the bytes read.
-func (c *frontConn) advance() step {
+func (c *frontConn) advance() connAction {
 	x := c.exchange
 	for x.held > 0 {
-		n, verdict := x.head.Parse(x.in[:x.held], x.scanned)
+		n, parsed := x.head.Parse(x.in[:x.held], x.scanned)
 		switch {
-		case verdict == http1.Plain && c.front.leaves != nil && c.front.leaves(x.head.Target):
+		case parsed == http1.Plain && c.front.leaves != nil && c.front.leaves(x.head.Target):
 			return handOn
-		case verdict == http1.Plain:
+		case parsed == http1.Plain:
 			if !c.answer(n) || !c.rest() {
 				return endHere
 			}
 			continue
-		case verdict == http1.Other, x.held == len(x.in):
+		case parsed == http1.Other, x.held == len(x.in):
 			return handOn
 		case x.scanned == 0: // the rest of an incomplete head has its own deadline
 			c.reads.until = time.Time{}
-			c.reads.extend(time.Now(), c.front.patience.Header)
+			c.reads.extend(time.Now(), c.front.timeouts.Header)
 		}
 		x.scanned = x.held
 		break
@@ -148,7 +148,7 @@ func (c *frontConn) answer(n int) bool {
 		return false
 	}
 	if c.counted != nil {
-		c.counted.turn(busy)
+		c.counted.setState(busy)
 	}
 	x, core := c.exchange, c.front.core
 	x.held, x.scanned = copy(x.in[:], x.in[n:x.held]), 0
@@ -175,11 +175,12 @@ func (c *frontConn) rest() bool {
 	} else {
 		x.retained = new(retained)
 	}
-	now := c.front.began.Add(time.Since(c.front.began)) // time.Now would also read the wall clock, which deadlines do not need
+	// time.Now would also read the wall clock, which deadlines do not need.
+	now := c.front.began.Add(time.Since(c.front.began))
 	if c.counted != nil {
-		c.counted.turn(c.counted.all.at(now))
+		c.counted.setState(c.counted.all.at(now))
 	}
-	idle := c.front.patience.Idle
+	idle := c.front.timeouts.Idle
 	if c.checkDue = c.used && idle > firstIdle; c.checkDue {
 		idle = firstIdle
 	}

@@ -21,9 +21,9 @@ import (
 // Load balancers rely on the idle timeout: a request that meets an earlier close fails.
 func TestIdleConnectionsStayOpenUntilTheTimeout(t *testing.T) {
 	t.Parallel()
-	patience := gateway.DefaultPatience
-	patience.Idle = gateway.FirstIdle + 2*time.Second
-	f := newFront(t, func(o *gateway.Options) { o.Patience = patience })
+	timeouts := gateway.DefaultPatience
+	timeouts.Idle = gateway.FirstIdle + 2*time.Second
+	f := newFront(t, func(o *gateway.Options) { o.Patience = timeouts })
 	f.node.hold(key("o"), "v", 100)
 	files := certtest.Write(t, t.TempDir(), 1, time.Now().Add(time.Hour))
 	var clients sync.WaitGroup
@@ -36,9 +36,10 @@ func TestIdleConnectionsStayOpenUntilTheTimeout(t *testing.T) {
 		"TLS":            {tls: certified(t, &files)},
 		"PROXY protocol": {prefix: "PROXY TCP4 192.0.2.1 192.0.2.2 1000 80\r\n"},
 	} {
-		server, ln := gateway.NewServer(f.core.Handler(), gateway.ServerOptions{Patience: patience, TLS: c.tls}), listen(t)
+		server, ln := gateway.NewServer(f.core.Handler(), gateway.ServerOptions{Patience: timeouts, TLS: c.tls}), listen(t)
 		if c.prefix != "" {
-			ln = gateway.ProxyListener(ln, gateway.ProxyOptions{From: networks("127.0.0.0/8"), Timeout: time.Minute, Metrics: metrics.NewSet()})
+			ln = gateway.ProxyListener(ln,
+				gateway.ProxyOptions{From: networks("127.0.0.0/8"), Timeout: time.Minute, Metrics: metrics.NewSet()})
 		}
 		done := make(chan struct{})
 		go func() { defer close(done); _ = serveOn(f.core, server, ln) }()
@@ -53,8 +54,8 @@ func TestIdleConnectionsStayOpenUntilTheTimeout(t *testing.T) {
 			}
 			clients.Go(func() {
 				defer conn.Close()
-				if idle, err := timeUntilClosed(conn, c.prefix, requests); err != nil || idle < patience.Idle {
-					t.Errorf("%s, %d requests: closed after %s, want %s: %v", name, requests, idle, patience.Idle, err)
+				if idle, err := timeUntilClosed(conn, c.prefix, requests); err != nil || idle < timeouts.Idle {
+					t.Errorf("%s, %d requests: closed after %s, want %s: %v", name, requests, idle, timeouts.Idle, err)
 				}
 			})
 		}

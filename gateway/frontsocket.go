@@ -11,10 +11,10 @@ import (
 	"rookery/internal/sockets"
 )
 
-// frontSocket writes to a client with the same timeouts as patientWriter. It reads the clock and sets
+// frontSocket writes to a client with the same timeouts as timedWriter. It reads the clock and sets
 // a deadline only when the socket's send buffer is full, which most answers never see.
 type frontSocket struct {
-	pace
+	writeTimer
 	socket   syscall.RawConn
 	fd       uintptr               // the socket's descriptor during onReadable, while it cannot be closed; else 0
 	deadline func(time.Time) error // for writes
@@ -31,10 +31,10 @@ type frontSocket struct {
 	cut           func()    // s.cutOff
 }
 
-func (s *frontSocket) open(tcp tcpConn, socket syscall.RawConn, patience Timeouts) {
+func (s *frontSocket) open(tcp tcpConn, socket syscall.RawConn, timeouts Timeouts) {
 	s.socket, s.deadline, s.writable = socket, tcp.SetWriteDeadline, s.onWritable
 	s.cut = s.cutOff
-	s.pace.patience, s.pace.now = patience, time.Now
+	s.writeTimer.timeouts, s.writeTimer.now = timeouts, time.Now
 }
 
 // cutOff aborts a blocked write.
@@ -60,9 +60,9 @@ func (s *frontSocket) write(first, second []byte, span object.Span) (int64, erro
 		err = nil // the caller reads the rest from elsewhere
 	}
 	if !s.waits {
-		return s.sent, s.pace.took(0, s.sent, err)
+		return s.sent, s.writeTimer.took(0, s.sent, err)
 	}
-	err = s.pace.end(s.started, s.until, s.sent, err)
+	err = s.writeTimer.end(s.started, s.until, s.sent, err)
 	_ = s.deadline(time.Time{}) // fails only on a dead connection
 	return s.sent, err
 }
@@ -94,7 +94,7 @@ func (s *frontSocket) wait() {
 	if !s.waits {
 		s.waits = true
 		s.span.Length = min(s.span.Length, pieceBytes)
-		s.started, s.until = s.pace.begin()
+		s.started, s.until = s.writeTimer.begin()
 		if !s.until.IsZero() {
 			_ = s.deadline(s.until) // fails only on a dead connection
 		}

@@ -82,15 +82,15 @@ func (c *recordConn) release() error {
 	return err
 }
 
-func (c *frontConn) handshake() step {
+func (c *frontConn) handshake() connAction {
 	under := &recordConn{Conn: c.Conn, out: &c.out}
 	secure := tls.Server(under, c.front.tls)
-	_ = c.tcp.SetReadDeadline(time.Now().Add(c.front.patience.Header)) // fails only on a dead connection
+	_ = c.tcp.SetReadDeadline(time.Now().Add(c.front.timeouts.Header)) // fails only on a dead connection
 	if err := secure.Handshake(); err != nil {
 		c.refuseHandshake(err)
 		return endHere
 	}
-	c.reads.extend(time.Now(), c.front.patience.Header)
+	c.reads.extend(time.Now(), c.front.timeouts.Header)
 	c.Conn, c.secure = secure, &secureConn{secure, under, &c.front.bundles}
 	if secure.ConnectionState().NegotiatedProtocol == "h2" {
 		return handOn
@@ -102,7 +102,8 @@ func (c *frontConn) handshake() step {
 func (c *frontConn) refuseHandshake(err error) {
 	var header tls.RecordHeaderError
 	if errors.As(err, &header) && header.Conn != nil && inClear(header.RecordHeader) {
-		_, _ = io.WriteString(header.Conn, "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n")
+		const response = "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n"
+		_, _ = io.WriteString(header.Conn, response)
 	}
 	c.front.log.Debug("TLS handshake failed", "remote", c.remote, "err", err)
 }

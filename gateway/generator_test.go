@@ -12,7 +12,8 @@ type generator struct{ *rand.Rand }
 
 // pieces are parts of names that cause trouble in encodings, paths and hosts.
 var pieces = []string{
-	"a", "A", "b", "/", "//", ".", "..", "/./", "/../", "+", " ", "%", "%2F", "%2f", "%20", "%25", "&", "=", "?", "#", ";", ":", "@", "~", "*", "'",
+	"a", "A", "b", "/", "//", ".", "..", "/./", "/../", "+", " ", "%", "%2F",
+	"%2f", "%20", "%25", "&", "=", "?", "#", ";", ":", "@", "~", "*", "'",
 	"ü", "u\u0308", "日", "\U0001F426", "\x00", "\n", "\x7f", "public", "deep", "bare", "rest", "health", "ready", "\\", "|", "\"",
 }
 
@@ -128,7 +129,10 @@ func (g generator) escape(name string) string {
 
 // query mixes the object's parameters with irrelevant ones.
 func (g generator) query(identity string) string {
-	noise := []string{"x-id=GetObject", "utm_source=a%20b", "X-Amz-Signature=ab", "X-Amz-Date=20260101T000000Z", "_=1", "", "a", "=", "versionid=v1", "v=%zz", "partnumber=2"}
+	noise := []string{
+		"x-id=GetObject", "utm_source=a%20b", "X-Amz-Signature=ab",
+		"X-Amz-Date=20260101T000000Z", "_=1", "", "a", "=", "versionid=v1", "v=%zz", "partnumber=2",
+	}
 	var all []string
 	for range g.IntN(3) {
 		all = append(all, g.one(noise))

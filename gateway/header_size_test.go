@@ -27,12 +27,15 @@ func TestHeadersAreBounded(t *testing.T) {
 		for beyond, want := range []int{200, 431} {
 			f.node.forget()
 			r := requestWith(t.Context(), t, by.url+"/public/o")
-			r.Header = http.Header{"User-Agent": {"t"}, "Accept-Encoding": {"identity"}, "X-Pad": {strings.Repeat("x", most-len(line)+beyond)}}
-			got := answerTo(t, by.client, r)
-			if got.status != want || len(f.node.asked()) != 1-beyond {
-				t.Errorf("%s, %d bytes beyond: %d, asked %d times", name, beyond, got.status, len(f.node.asked()))
+			r.Header = http.Header{
+				"User-Agent": {"t"}, "Accept-Encoding": {"identity"}, "X-Pad": {strings.Repeat("x", most-len(line)+beyond)},
 			}
-			if want == 431 && (!strings.Contains(string(got.body), "<Code>RequestHeaderSectionTooLarge</Code>") || got.header.Get("X-Amz-Request-Id") == "") {
+			got := answerTo(t, by.client, r)
+			if got.status != want || len(f.node.readRequests()) != 1-beyond {
+				t.Errorf("%s, %d bytes beyond: %d, asked %d times", name, beyond, got.status, len(f.node.readRequests()))
+			}
+			if want == 431 && (!strings.Contains(string(got.body), "<Code>RequestHeaderSectionTooLarge</Code>") ||
+				got.header.Get("X-Amz-Request-Id") == "") {
 				t.Errorf("%s: %v %s", name, got.header, got.body)
 			}
 		}
@@ -54,7 +57,8 @@ func TestHugeHeadersAreNotRead(t *testing.T) {
 	} {
 		got := f.raw(head + strings.Repeat("x", n) + "\r\n\r\n")
 		_, body, _ := strings.Cut(got, "\r\n\r\n")
-		if !strings.HasPrefix(got, "HTTP/1.1 "+want+"\r\n") || strings.HasPrefix(body, "<?xml") != (n+len(head) > most-4 && n+len(head) < most+4093) {
+		if !strings.HasPrefix(got, "HTTP/1.1 "+want+"\r\n") ||
+			strings.HasPrefix(body, "<?xml") != (n+len(head) > most-4 && n+len(head) < most+4093) {
 			t.Errorf("%d bytes: %.200s", n+len(head)+4, got)
 		}
 	}
@@ -65,7 +69,7 @@ func TestHugeHeadersAreNotRead(t *testing.T) {
 		t.Errorf("HTTP/2: %s", res.Status)
 		res.Body.Close()
 	}
-	if n := len(f.node.asked()); n != 1 {
+	if n := len(f.node.readRequests()); n != 1 {
 		t.Errorf("asked %d times", n)
 	}
 }
@@ -83,10 +87,11 @@ func TestURIsAreBounded(t *testing.T) {
 			for beyond, want := range []int{200, 414} {
 				f.node.forget()
 				got := answerTo(t, by.client, requestWith(t.Context(), t, by.url+path+"?x="+strings.Repeat("y", most-len(path)-3+beyond)))
-				if got.status != want || want == 414 && len(f.node.asked()) > 0 {
-					t.Errorf("%s %s, %d bytes beyond: %d, asked %v", name, path, beyond, got.status, f.node.asked())
+				if got.status != want || want == 414 && len(f.node.readRequests()) > 0 {
+					t.Errorf("%s %s, %d bytes beyond: %d, asked %v", name, path, beyond, got.status, f.node.readRequests())
 				}
-				if want == 414 && (!strings.Contains(string(got.body), "<Code>RequestURITooLong</Code>") || strings.Contains(string(got.body), "yyy")) {
+				if want == 414 &&
+					(!strings.Contains(string(got.body), "<Code>RequestURITooLong</Code>") || strings.Contains(string(got.body), "yyy")) {
 					t.Errorf("%s: %s", name, got.body)
 				}
 			}

@@ -26,7 +26,8 @@ func BenchmarkHitIdentity(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	verifier, err := jwt.New(b.Context(), jwt.Options{Issuers: []jwt.Issuer{{Algorithms: []string{"HS256"}, Keys: []jwt.Key{{Value: secret}}}}})
+	verifier, err := jwt.New(b.Context(),
+		jwt.Options{Issuers: []jwt.Issuer{{Algorithms: []string{"HS256"}, Keys: []jwt.Key{{Value: secret}}}}})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -43,7 +44,9 @@ func BenchmarkHitIdentity(b *testing.B) {
 		"anonymous": nil,
 		"token":     auth.NewGuard(false, []auth.Scheme{verifier}, []auth.Rule{auth.Claims{role, own}}),
 	} {
-		core, err := gateway.New(gateway.Options{Reader: node, Policy: gateway.Policy{Routes: []gateway.Route{{Bucket: "public", Guard: guard}}}})
+		core, err := gateway.New(gateway.Options{
+			Reader: node, Policy: gateway.Policy{Routes: []gateway.Route{{Bucket: "public", Guard: guard}}},
+		})
 		if err != nil {
 			b.Fatal(err)
 		}

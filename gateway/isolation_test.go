@@ -39,8 +39,8 @@ func TestBucketsWhoseNamesDifferInCase(t *testing.T) {
 
 // After a truncated answer no other answer follows on the connection.
 func TestNoAnswerFollowsATruncatedOne(t *testing.T) {
-	patience := gateway.Timeouts{Header: 10 * time.Second, Idle: 10 * time.Second, Stall: 200 * time.Millisecond, MinRate: 1 << 30}
-	f := newFrontBehind(t, gateway.ServerOptions{Patience: patience}, func(o *gateway.Options) { o.Patience = patience })
+	timeouts := gateway.Timeouts{Header: 10 * time.Second, Idle: 10 * time.Second, Stall: 200 * time.Millisecond, MinRate: 1 << 30}
+	f := newFrontBehind(t, gateway.ServerOptions{Patience: timeouts}, func(o *gateway.Options) { o.Patience = timeouts })
 	const size, requests = 16000, 3000
 	o := f.node.hold(key("o"), "v", size)
 	conn, err := net.Dial("tcp", f.server.Listener.Addr().String())
@@ -51,7 +51,7 @@ func TestNoAnswerFollowsATruncatedOne(t *testing.T) {
 	go func() {
 		_, _ = io.WriteString(conn, strings.Repeat("GET /public/o HTTP/1.1\r\nHost: h\r\n\r\n", requests))
 	}()
-	<-time.After(5 * patience.Stall) // the server cannot see that the client has stopped reading
+	<-time.After(5 * timeouts.Stall) // the server cannot see that the client has stopped reading
 	_ = conn.SetReadDeadline(time.Now().Add(20 * time.Second))
 	from := bufio.NewReader(conn)
 	for n := range requests {
@@ -79,7 +79,11 @@ func TestNoAnswerFollowsATruncatedOne(t *testing.T) {
 func TestNodesIdentityAtS3IsHidden(t *testing.T) {
 	f := newFront(t, nil)
 	f.node.fail = func(*object.ReadRequest) error {
-		return &object.OriginError{Status: 403, Code: "AccessDenied", Message: `User: arn:aws:sts::123456789012:assumed-role/rookery-prod/i-0abc is not authorized to perform: s3:ListBucket on resource: "arn:aws:s3:::acme-of-the-origin" because no identity-based policy allows the s3:ListBucket action`}
+		return &object.OriginError{
+			Status: 403, Code: "AccessDenied",
+			Message: `User: arn:aws:sts::123456789012:assumed-role/rookery-prod/i-0abc is not authorized to perform: s3:ListBucket ` +
+				`on resource: "arn:aws:s3:::acme-of-the-origin" because no identity-based policy allows the s3:ListBucket action`,
+		}
 	}
 	if got := f.do("GET", "/public/absent"); got.status != 403 || strings.Contains(string(got.body), "arn:") {
 		t.Errorf("%d %s", got.status, got.body)

@@ -35,11 +35,11 @@ type failingBuckets struct {
 	errors map[string]error
 }
 
-func (r failingBuckets) Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
-	if err := r.errors[ask.Key.Bucket]; err != nil {
+func (r failingBuckets) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	if err := r.errors[req.Key.Bucket]; err != nil {
 		return nil, err
 	}
-	return r.Reader.Open(ctx, ask)
+	return r.Reader.Open(ctx, req)
 }
 
 func TestRefusedRequestsAreNotInTheLedger(t *testing.T) {

@@ -43,20 +43,20 @@ func TestRateLimits(t *testing.T) {
 				set(&o.Policy)
 			})
 			f.node.hold(key("o"), "v", 500)
-			ask := func() reply { return f.do("GET", "/public/o", "X-Name", "ann") }
+			get := func() reply { return f.do("GET", "/public/o", "X-Name", "ann") }
 			for range 2 {
-				if got := ask(); got.status != 200 {
+				if got := get(); got.status != 200 {
 					t.Fatalf("%d: %s", got.status, got.body)
 				}
 			}
-			got := ask()
+			got := get()
 			if got.status != 429 || got.header.Get("Retry-After") != "1" || !strings.Contains(string(got.body), "<Code>SlowDown</Code>") {
 				t.Errorf("%d %v: %s", got.status, got.header, got.body)
 			}
 			if head := f.do("HEAD", "/public/o", "X-Name", "ann"); head.status != 429 || len(head.body) != 0 {
 				t.Errorf("HEAD: %d %s", head.status, head.body)
 			}
-			if n := len(f.node.asked()); n != 2 {
+			if n := len(f.node.readRequests()); n != 2 {
 				t.Errorf("the node was asked %d times, want 2", n)
 			}
 			if n := f.limitHits(name); n != 2 {
@@ -68,7 +68,7 @@ func TestRateLimits(t *testing.T) {
 				}
 			}
 			now = now.Add(time.Second)
-			if got := ask(); got.status != 200 {
+			if got := get(); got.status != 200 {
 				t.Errorf("a second later: %d %s", got.status, got.body)
 			}
 		})

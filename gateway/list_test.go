@@ -28,7 +28,9 @@ func TestOperations(t *testing.T) {
 		return q
 	}
 	of := func(o object.Operation, name, version, attributes string) *object.Query {
-		return &object.Query{Operation: o, Key: object.Key{Bucket: "public", Name: name, Version: version}, Attributes: object.Attributes{Names: attributes}}
+		return &object.Query{
+			Operation: o, Key: object.Key{Bucket: "public", Name: name, Version: version}, Attributes: object.Attributes{Names: attributes},
+		}
 	}
 	attributes := []string{"X-Amz-Object-Attributes", "ObjectSize, ETag", "X-Amz-Object-Attributes", "ETag"}
 	cases := []struct {
@@ -41,31 +43,50 @@ func TestOperations(t *testing.T) {
 		{"GET", "/public", nil, v1(object.List{MaxKeys: -1}), 200, ""},
 		{"GET", "/public/", nil, v1(object.List{MaxKeys: -1}), 200, ""},
 		{"GET", "/shop", nil, v1(object.List{MaxKeys: -1}), 200, ""}, // path_prefix
-		{"GET", "/shop/?list-type=2&prefix=a%2Fb+c&delimiter=%2F", nil, list(object.List{Prefix: "a/b c", Delimiter: "/", MaxKeys: -1}), 200, "a/b c"},
+		{
+			"GET", "/shop/?list-type=2&prefix=a%2Fb+c&delimiter=%2F", nil,
+			list(object.List{Prefix: "a/b c", Delimiter: "/", MaxKeys: -1}), 200, "a/b c",
+		},
 		{"GET", "/?list-type=2&max-keys=7", []string{"Host", "public.s3.test"}, list(object.List{MaxKeys: 7}), 200, ""},
 		{"GET", "/", []string{"Host", "public.s3.test"}, v1(object.List{MaxKeys: -1}), 200, ""},
 		{
-			"GET", "/public?list-type=2&max-keys=0&start-after=m&continuation-token=t%2Bt%3D&fetch-owner=true&encoding-type=url&marker=no", nil,
+			"GET", "/public?list-type=2&max-keys=0&start-after=m&continuation-token=t%2Bt%3D&fetch-owner=true&encoding-type=url&marker=no",
+			nil,
 			list(object.List{After: "m", Token: "t+t=", FetchOwner: true, URLEncoded: true}), 200, "",
 		},
 		{
 			"GET", "/public?marker=m&max-keys=5000&start-after=no&continuation-token=no&fetch-owner=true&prefix=&x-id=ListObjects", nil,
 			v1(object.List{After: "m", MaxKeys: 1000}), 200, "",
 		},
-		{"GET", "/public?list-type=2", []string{"X-Amz-Optional-Object-Attributes", "RestoreStatus"}, list(object.List{MaxKeys: -1, RestoreStatus: true}), 200, ""},
+		{
+			"GET", "/public?list-type=2",
+			[]string{"X-Amz-Optional-Object-Attributes", "RestoreStatus"},
+			list(object.List{MaxKeys: -1, RestoreStatus: true}), 200, "",
+		},
 		{"GET", "/public/o?tagging", nil, of(object.GetObjectTagging, "o", "", ""), 200, "o"},
 		{"GET", "/public/o?tagging=&versionId=v", nil, of(object.GetObjectTagging, "o", "v", ""), 200, "o"},
 		{"GET", "/public/o?attributes", attributes, of(object.GetObjectAttributes, "o", "", "ETag,ObjectSize"), 200, "o"},
 
-		{"GET", "/public?location", nil, nil, 200, `<LocationConstraint xmlns="http://s3.amazonaws.com/doc/2006-03-01/">eu-7</LocationConstraint>`},
-		{"GET", "/other?location", nil, nil, 200, `<LocationConstraint xmlns="http://s3.amazonaws.com/doc/2006-03-01/"></LocationConstraint>`},
+		{
+			"GET", "/public?location", nil, nil, 200,
+			`<LocationConstraint xmlns="http://s3.amazonaws.com/doc/2006-03-01/">eu-7</LocationConstraint>`,
+		},
+		{
+			"GET", "/other?location", nil, nil, 200,
+			`<LocationConstraint xmlns="http://s3.amazonaws.com/doc/2006-03-01/"></LocationConstraint>`,
+		},
 		{"HEAD", "/public", nil, nil, 200, ""},
 		{"HEAD", "/public/?list-type=2&prefix=a", nil, nil, 200, ""},
-		{"GET", "/", nil, nil, 200, "<Bucket><Name>other</Name><CreationDate>1970-01-01T00:00:00.000Z</CreationDate><BucketRegion>us-east-1</BucketRegion></Bucket><Bucket><Name>public</Name>"},
+		{"GET", "/", nil, nil, 200, "<Bucket><Name>other</Name><CreationDate>1970-01-01T00:00:00.000Z</CreationDate>" +
+			"<BucketRegion>us-east-1</BucketRegion></Bucket><Bucket><Name>public</Name>"},
 		{"GET", "/?x-id=ListBuckets&prefix=pu", nil, nil, 200, "<Buckets><Bucket><Name>public</Name>"},
 		{"GET", "/?prefix=pu", nil, nil, 200, "</Buckets><Prefix>pu</Prefix></ListAllMyBucketsResult>"},
-		{"GET", "/?max-buckets=1", nil, nil, 200, "<BucketRegion>us-east-1</BucketRegion></Bucket></Buckets><ContinuationToken>other</ContinuationToken></ListAllMyBucketsResult>"},
-		{"GET", "/?max-buckets=1&continuation-token=other", nil, nil, 200, "<BucketRegion>eu-7</BucketRegion></Bucket></Buckets></ListAllMyBucketsResult>"},
+		{"GET", "/?max-buckets=1", nil, nil, 200, "<BucketRegion>us-east-1</BucketRegion></Bucket></Buckets>" +
+			"<ContinuationToken>other</ContinuationToken></ListAllMyBucketsResult>"},
+		{
+			"GET", "/?max-buckets=1&continuation-token=other", nil, nil, 200,
+			"<BucketRegion>eu-7</BucketRegion></Bucket></Buckets></ListAllMyBucketsResult>",
+		},
 		{"GET", "/?bucket-region=eu-7", nil, nil, 200, "<Buckets><Bucket><Name>public</Name>"},
 
 		{"HEAD", "/", nil, nil, 405, "GET"},
@@ -125,8 +146,8 @@ func TestOperations(t *testing.T) {
 			t.Errorf("%s %s: the node was asked\n%+v, want\n%+v", c.method, c.target, f.node.queries, *c.query)
 		}
 	}
-	if len(f.node.asks) != 0 {
-		t.Errorf("the node was asked for objects: %v", f.node.asks)
+	if len(f.node.reads) != 0 {
+		t.Errorf("the node was asked for objects: %v", f.node.reads)
 	}
 }
 
@@ -228,11 +249,13 @@ func TestEachOperationIsAuthorised(t *testing.T) {
 		if got.status != c.status || strings.Join(actions, " ") != c.action {
 			t.Errorf("%s %s as %q: %d, asked for %q; want %d, %q", c.method, c.target, c.who, got.status, actions, c.status, c.action)
 		}
-		if got.status == 403 && (len(f.node.queries) > 0 || got.header.Get("X-Cache") != "" || got.header.Get("X-Amz-Bucket-Region") != "") {
+		if got.status == 403 &&
+			(len(f.node.queries) > 0 || got.header.Get("X-Cache") != "" || got.header.Get("X-Amz-Bucket-Region") != "") {
 			t.Errorf("%s %s as %q gets information: %v, %v", c.method, c.target, c.who, f.node.queries, got.header)
 		}
 	}
-	if got := f.do("GET", "/", "X-Name", "bob"); !strings.Contains(string(got.body), "<Name>bob</Name>") || strings.Contains(string(got.body), "<Name>ann</Name>") {
+	if got := f.do("GET", "/", "X-Name", "bob"); !strings.Contains(string(got.body), "<Name>bob</Name>") ||
+		strings.Contains(string(got.body), "<Name>ann</Name>") {
 		t.Errorf("bob's buckets: %s", got.body)
 	}
 }
@@ -245,7 +268,9 @@ func TestListQueriesAreIndependentOfTheClient(t *testing.T) {
 		o.Policy.Routes[0].Guard = auth.NewGuard(true, []auth.Scheme{named{}}, []auth.Rule{anybody{&actions}})
 	})
 	f.node.query = page
-	for _, header := range [][]string{nil, {"X-Name", "ann", "Cookie", "a=b"}, {"X-Name", "bob", "Authorization", "Bearer x", "Range", "bytes=0-1"}} {
+	for _, header := range [][]string{
+		nil, {"X-Name", "ann", "Cookie", "a=b"}, {"X-Name", "bob", "Authorization", "Bearer x", "Range", "bytes=0-1"},
+	} {
 		if got := f.do(http.MethodGet, "/public?list-type=2&prefix=a/&token="+strconv.Itoa(len(header)), header...); got.status != 200 {
 			t.Errorf("%v: %d", header, got.status)
 		}

@@ -48,7 +48,7 @@ type ServerOptions struct {
 	// HTTP/2 announces 320 bytes more as the largest header list, and counts 32 bytes extra for
 	// each field (RFC 9113 §6.5.2). 0 is 64 KiB.
 	MaxHeaderBytes int64
-	// Patience with clients should equal the Core's; the zero Patience is DefaultPatience.
+	// Patience has the timeouts for clients, which should equal the Core's; the zero value means DefaultPatience.
 	Patience Timeouts
 	// Uploads says that some bucket accepts writes.
 	Uploads bool
@@ -63,14 +63,14 @@ func NewServer(h http.Handler, o ServerOptions) *http.Server {
 	if o.MaxHeaderBytes == 0 {
 		o.MaxHeaderBytes = defaultHeaderBytes
 	}
-	patience, buffer := o.Patience.orDefault(), streamBuffer
+	timeouts, buffer := o.Patience.orDefault(), streamBuffer
 	if o.Uploads {
 		buffer = uploadBuffer
 	}
 	s := &http.Server{
 		Handler:           h,
-		ReadHeaderTimeout: patience.Header,
-		IdleTimeout:       patience.Idle,
+		ReadHeaderTimeout: timeouts.Header,
+		IdleTimeout:       timeouts.Idle,
 		MaxHeaderBytes:    int(o.MaxHeaderBytes),
 		ConnContext:       withBundle,
 		ConnState:         connState,
@@ -81,7 +81,7 @@ func NewServer(h http.Handler, o ServerOptions) *http.Server {
 			MaxReceiveBufferPerStream:     buffer,
 			MaxReceiveBufferPerConnection: buffer,
 			SendPingTimeout:               pingAfter,
-			WriteByteTimeout:              byteTimeout(&patience),
+			WriteByteTimeout:              byteTimeout(&timeouts),
 		},
 		TLSConfig: o.TLS,
 		// The core refuses OPTIONS * like other methods.
@@ -115,7 +115,8 @@ func (c *Core) Handler() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		x := httpExchanges.Get().(*serve.Exchange)
 		x.Request = Request{
-			Method: r.Method, Target: targetOf(r), Host: r.Host, Header: r.Header, Remote: r.RemoteAddr, Secure: r.TLS != nil,
+			Method: r.Method, Target: targetOf(r), Host: r.Host, Header: r.Header,
+			Remote: r.RemoteAddr, Secure: r.TLS != nil,
 			HeaderBytes: headerBytes(r), BodyBytes: bodyBytes(w, r),
 		}
 		var early *earlyAnswer
@@ -134,8 +135,8 @@ func (c *Core) Handler() http.Handler {
 		if endsConnection(r, x) {
 			defer leaveBody(w)
 		}
-		out := &patientWriter{w: w, bundle: bundleOf(r, x), cuts: r.ProtoMajor == 2, left: x.Length()}
-		out.patience, out.now = c.patience, time.Now
+		out := &timedWriter{w: w, bundle: bundleOf(r, x), cuts: r.ProtoMajor == 2, left: x.Length()}
+		out.timeouts, out.now = c.timeouts, time.Now
 		out.start(c, x, out.cut)
 		if x.Length() == 0 && out.slow == nil {
 			out.begin() // otherwise the first piece of the body does

@@ -33,7 +33,8 @@ func (actionsOfRole) Allow(_ context.Context, r *auth.Request, who *auth.Identit
 func newForRoles(t *testing.T, change func(*gateway.Options, *gateway.Route)) (*front, *fakeWriter) {
 	t.Helper()
 	always := []auth.Condition{auth.All{}}
-	guard := auth.NewGuard(false, []auth.Scheme{token{}}, []auth.Rule{actionsOfRole{}}).WithRights(auth.Rights{Write: always, Delete: always})
+	guard := auth.NewGuard(false, []auth.Scheme{token{}},
+		[]auth.Rule{actionsOfRole{}}).WithRights(auth.Rights{Write: always, Delete: always})
 	return newForTokens(t, func(o *gateway.Options) {
 		b := gateway.Route{Bucket: "all", Writes: true, Passthrough: gateway.PassAll, Guard: guard}
 		if change != nil {
@@ -69,8 +70,9 @@ func TestPassedOnRequestsNeedThePlainRight(t *testing.T) {
 	} {
 		f, w := newForRoles(t, nil)
 		got := f.as(c.role, c.method, c.target, "")
-		if asked := strings.Join(w.asked, ", "); got.status != c.status || asked != c.want {
-			t.Errorf("%s: %s %s: %d %s; S3 was asked for %q, want %d and %q", c.role, c.method, c.target, got.status, got.body, asked, c.status, c.want)
+		if asked := strings.Join(w.received, ", "); got.status != c.status || asked != c.want {
+			t.Errorf("%s: %s %s: %d %s; S3 was asked for %q, want %d and %q",
+				c.role, c.method, c.target, got.status, got.body, asked, c.status, c.want)
 		}
 	}
 }
@@ -89,8 +91,8 @@ func TestWritesNameAllTheirObjects(t *testing.T) {
 		{"POST", "/all?new=1&acl", "Content-Type", "multipart/form-data; boundary=b", 400},
 	} {
 		f, w := newForRoles(t, nil)
-		if got := f.as("write", c.method, c.target, "text", c.name, c.value); got.status != c.status || len(w.asked) > 0 {
-			t.Errorf("%+v: %d %s; S3 was asked for %q", c, got.status, got.body, w.asked)
+		if got := f.as("write", c.method, c.target, "text", c.name, c.value); got.status != c.status || len(w.received) > 0 {
+			t.Errorf("%+v: %d %s; S3 was asked for %q", c, got.status, got.body, w.received)
 		}
 	}
 }
@@ -110,15 +112,16 @@ func TestParentsAreRefusedInEveryName(t *testing.T) {
 			if c.source != "" {
 				header = []string{"X-Amz-Copy-Source", with(c.source)}
 			}
-			if got := f.as("read+list+write+delete", c.method, with(c.target), with(c.body), header...); got.status != want || len(w.asked) > 0 != (want == 200) {
-				t.Errorf("%+v with %s: %d %s; S3 was asked for %q", c, name, got.status, got.body, w.asked)
+			if got := f.as("read+list+write+delete", c.method, with(c.target), with(c.body), header...); got.status != want ||
+				len(w.received) > 0 != (want == 200) {
+				t.Errorf("%+v with %s: %d %s; S3 was asked for %q", c, name, got.status, got.body, w.received)
 			}
 		}
 	}
 	f, w := newWritableWith(t, func(o *gateway.Options) { o.Policy.RefuseParents = true })
 	u := valid(func(u *upload) { u.fields[1] = "user/../index.html" })
-	if got := f.post(&u); got.status != 400 || len(w.asked) > 0 {
-		t.Errorf("a form: %d %s; S3 was asked for %q", got.status, got.body, w.asked)
+	if got := f.post(&u); got.status != 400 || len(w.received) > 0 {
+		t.Errorf("a form: %d %s; S3 was asked for %q", got.status, got.body, w.received)
 	}
 }
 
@@ -130,7 +133,8 @@ func (f *front) presignedPut(target string) reply {
 		f.t.Fatal(err)
 	}
 	signer := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
-	signed, _, err := signer.PresignHTTP(f.t.Context(), aws.Credentials{AccessKeyID: writerKey, SecretAccessKey: writerSecret}, r, "UNSIGNED-PAYLOAD", "s3", "eu-1", clock)
+	signed, _, err := signer.PresignHTTP(f.t.Context(),
+		aws.Credentials{AccessKeyID: writerKey, SecretAccessKey: writerSecret}, r, "UNSIGNED-PAYLOAD", "s3", "eu-1", clock)
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -141,23 +145,25 @@ func TestSettingsOfPresignedURLsReachS3(t *testing.T) {
 	f, w := newWritable(t, func(written gateway.Route) gateway.Route {
 		return gateway.Route{Bucket: "closed", Guard: auth.NewGuard(false, nil, nil)}
 	})
-	got := f.presignedPut("/written/k?x-amz-meta-owner=ann&x-amz-storage-class=GLACIER&x-amz-checksum-crc32=AAAAAA%3D%3D&x-amz-request-payer=requester&x-id=PutObject")
+	got := f.presignedPut("/written/k?x-amz-meta-owner=ann&x-amz-storage-class=GLACIER&" +
+		"x-amz-checksum-crc32=AAAAAA%3D%3D&x-amz-request-payer=requester&x-id=PutObject")
 	want := []object.Field{{Name: "X-Amz-Meta-Owner", Value: "ann"}, {Name: "X-Amz-Storage-Class", Value: "GLACIER"}}
-	if got.status != 200 || !slices.Equal(w.header, want) || !slices.Equal(w.asked, []string{`PUT k? "" changes ["k"]`}) {
-		t.Errorf("%d %s; S3 was asked for %q with %v", got.status, got.body, w.asked, w.header)
+	if got.status != 200 || !slices.Equal(w.header, want) || !slices.Equal(w.received, []string{`PUT k? "" changes ["k"]`}) {
+		t.Errorf("%d %s; S3 was asked for %q with %v", got.status, got.body, w.received, w.header)
 	}
 	for query, status := range map[string]int{
 		"x-amz-copy-source=written%2Fa":                          200,
 		"x-amz-copy-source=closed%2Fa":                           403,
 		"x-amz-server-side-encryption-customer-algorithm=AES256": 501,
 	} {
-		w.asked = nil
-		if got := f.presignedPut("/written/k?" + query); got.status != status || len(w.asked) > 0 != (status == 200) {
-			t.Errorf("%s: %d %s; S3 was asked for %q", query, got.status, got.body, w.asked)
+		w.received = nil
+		if got := f.presignedPut("/written/k?" + query); got.status != status || len(w.received) > 0 != (status == 200) {
+			t.Errorf("%s: %d %s; S3 was asked for %q", query, got.status, got.body, w.received)
 		}
 	}
-	roles, asked := newForRoles(t, nil)
-	if got := roles.as("write", "PUT", "/all/k?x-amz-acl=private", "", "X-Amz-Acl", "public-read"); got.status != 400 || len(asked.asked) > 0 {
+	roles, writer := newForRoles(t, nil)
+	if got := roles.as("write", "PUT", "/all/k?x-amz-acl=private", "", "X-Amz-Acl", "public-read"); got.status != 400 ||
+		len(writer.received) > 0 {
 		t.Errorf("two values: %d %s", got.status, got.body)
 	}
 }
@@ -178,10 +184,10 @@ func TestTokensDoNotReachS3(t *testing.T) {
 	text := encode([]byte(`{"alg":"HS256"}`)) + "." + encode(fmt.Appendf(nil, `{"sub":"ann","exp":%d}`, clock.Unix()+60))
 	text += "." + encode(mac(secret, text))
 	for _, target := range []string{"/all/k?session=" + text, "/all/k?new&%73ession=" + text, "/all/k"} {
-		w.asked = nil
+		w.received = nil
 		got := f.do("PUT", target, "X-Amz-Meta-Token", text)
-		if got.status != 200 || strings.Contains(fmt.Sprint(w.asked, w.header), text) {
-			t.Errorf("%.20s: %d %s; S3 was asked for %q with %v", target, got.status, got.body, w.asked, w.header)
+		if got.status != 200 || strings.Contains(fmt.Sprint(w.received, w.header), text) {
+			t.Errorf("%.20s: %d %s; S3 was asked for %q with %v", target, got.status, got.body, w.received, w.header)
 		}
 	}
 }
@@ -221,7 +227,8 @@ func TestCreateBucketTellsWhetherItExists(t *testing.T) {
 		return every
 	})
 	for bucket, want := range map[string]string{"there": "BucketAlreadyOwnedByYou", "missing": "MethodNotAllowed"} {
-		if got := sendSigned(t, f, "PUT", "/"+bucket, writerKey, writerSecret, "", nil); !strings.Contains(string(got.body), want) || len(w.asked) > 0 {
+		got := sendSigned(t, f, "PUT", "/"+bucket, writerKey, writerSecret, "", nil)
+		if !strings.Contains(string(got.body), want) || len(w.received) > 0 {
 			t.Errorf("%s: %d %s", bucket, got.status, got.body)
 		}
 	}

@@ -22,7 +22,7 @@ func TestRequestsAreBounded(t *testing.T) {
 	})
 	o := f.node.hold(key("o"), "v", 1000)
 	release, asked := make(chan struct{}), make(chan struct{})
-	f.node.before = func(n int, ask *object.ReadRequest) {
+	f.node.before = func(n int, req *object.ReadRequest) {
 		if n <= most {
 			asked <- struct{}{}
 			<-release
@@ -40,11 +40,12 @@ func TestRequestsAreBounded(t *testing.T) {
 	}
 	for _, method := range []string{"GET", "HEAD"} {
 		got := f.do(method, "/public/o")
-		if got.status != 503 || got.header.Get("Retry-After") != "1" || method == "GET" && !strings.Contains(string(got.body), "<Code>SlowDown</Code>") {
+		if got.status != 503 || got.header.Get("Retry-After") != "1" ||
+			method == "GET" && !strings.Contains(string(got.body), "<Code>SlowDown</Code>") {
 			t.Errorf("%s: %d, %v: %s", method, got.status, got.header, got.body)
 		}
 	}
-	if n := len(f.node.asked()); n != most {
+	if n := len(f.node.readRequests()); n != most {
 		t.Errorf("the node was asked %d times, want %d", n, most)
 	}
 	if got := f.do("GET", "/health"); got.status != 200 {

@@ -14,11 +14,12 @@ import (
 // holdParts adds an object with three parts of 4000, 4000 and 2000 bytes, and the infos of its parts.
 func holdParts(f *front, version string) *heldObject {
 	whole := f.node.hold(key("m"), version, 10_000)
-	for i, place := range []string{"bytes 0-3999/10000", "bytes 4000-7999/10000", "bytes 8000-9999/10000"} {
+	for i, contentRange := range []string{"bytes 0-3999/10000", "bytes 4000-7999/10000", "bytes 8000-9999/10000"} {
 		k := key("m")
 		k.Part = i + 1
 		part := f.node.hold(k, version, []int64{4000, 4000, 2000}[i])
-		part.answer.Info.Header = append(part.answer.Info.Header, object.Field{Name: "Content-Range", Value: place}, object.Field{Name: "X-Amz-Mp-Parts-Count", Value: "3"})
+		part.answer.Info.Header = append(part.answer.Info.Header, object.Field{Name: "Content-Range", Value: contentRange},
+			object.Field{Name: "X-Amz-Mp-Parts-Count", Value: "3"})
 	}
 	return whole
 }
@@ -27,12 +28,13 @@ func TestPartsOfAnUpload(t *testing.T) {
 	f := newFront(t, nil)
 	whole := holdParts(f, "v1")
 	for _, c := range []struct {
-		part, place, length string
-		from                int64
+		part, contentRange, length string
+		from                       int64
 	}{{"1", "bytes 0-3999/10000", "4000", 0}, {"3", "bytes 8000-9999/10000", "2000", 8000}} {
 		got := f.do("GET", "/public/m?partNumber="+c.part)
 		h := got.header
-		if got.status != 206 || h.Get("Content-Range") != c.place || h.Get("Content-Length") != c.length || h.Get("X-Amz-Mp-Parts-Count") != "3" || h.Get("Etag") != `"v1"` {
+		if got.status != 206 || h.Get("Content-Range") != c.contentRange || h.Get("Content-Length") != c.length ||
+			h.Get("X-Amz-Mp-Parts-Count") != "3" || h.Get("Etag") != `"v1"` {
 			t.Errorf("part %s: %d %v", c.part, got.status, h)
 		}
 		if err := whole.pattern.Check(got.body, c.from); err != nil {
@@ -45,13 +47,14 @@ func TestPartsOfAnUpload(t *testing.T) {
 		}
 	}
 	f.node.forget()
-	if got := f.do("GET", "/public/m?partNumber=2", "If-None-Match", `"v1"`); got.status != 304 || len(f.node.asked()) != 1 {
-		t.Errorf("%d after %d looks", got.status, len(f.node.asked()))
+	if got := f.do("GET", "/public/m?partNumber=2", "If-None-Match", `"v1"`); got.status != 304 || len(f.node.readRequests()) != 1 {
+		t.Errorf("%d after %d looks", got.status, len(f.node.readRequests()))
 	}
 	if got := f.do("GET", "/public/m?partNumber=2", "If-Match", `"v2"`); got.status != 412 {
 		t.Error(got.status)
 	}
-	if got := f.do("GET", "/public/m?partNumber=2", "Range", "bytes=0-1"); got.status != 400 || !strings.Contains(string(got.body), "<Code>InvalidRequest</Code>") {
+	if got := f.do("GET", "/public/m?partNumber=2", "Range", "bytes=0-1"); got.status != 400 ||
+		!strings.Contains(string(got.body), "<Code>InvalidRequest</Code>") {
 		t.Errorf("with a Range: %d %s", got.status, got.body)
 	}
 }
@@ -62,8 +65,8 @@ func TestAPartOfAnotherVersion(t *testing.T) {
 	holdParts(f, "old")
 	whole := f.node.hold(key("m"), "new", 10_000)
 	suspects := 0
-	f.node.before = func(_ int, ask *object.ReadRequest) {
-		if ask.Suspect == (object.Version{}) {
+	f.node.before = func(_ int, req *object.ReadRequest) {
+		if req.Suspect == (object.Version{}) {
 			return
 		}
 		if suspects++; suspects == 1 { // the part's info is requested again
@@ -87,7 +90,9 @@ func TestResponseOverrides(t *testing.T) {
 		o.Policy.Routes[0].Guard = auth.NewGuard(true, []auth.Scheme{named{}}, nil)
 	})
 	h := f.node.hold(key("o"), "v", 10)
-	h.answer.Info.Header = []object.Field{{Name: "Content-Type", Value: "text/html"}, {Name: "Expires", Value: "x"}, {Name: "Expires", Value: "y"}}
+	h.answer.Info.Header = []object.Field{
+		{Name: "Content-Type", Value: "text/html"}, {Name: "Expires", Value: "x"}, {Name: "Expires", Value: "y"},
+	}
 	want := http.Header{"Content-Type": {"text/plain; charset=utf-8"}, "Content-Disposition": {"attachment"}, "Expires": {"0"}}
 	for _, c := range []struct {
 		method string

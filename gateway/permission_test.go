@@ -53,8 +53,8 @@ func TestEmptyObjectsArePermitted(t *testing.T) {
 		}
 	})
 	f.node.hold(object.Key{Bucket: "acme", Name: "k"}, "1", 0)
-	f.node.fail = func(ask *object.ReadRequest) error {
-		if ask.OnlyStored() {
+	f.node.fail = func(req *object.ReadRequest) error {
+		if req.OnlyStored() {
 			return object.ErrNotHeld
 		}
 		return nil
@@ -74,8 +74,10 @@ func TestS3GetsWhatTheClientSigned(t *testing.T) {
 	} {
 		for _, method := range []string{"GET", "DELETE"} {
 			f, j := newJudged(t, nil, nil)
-			f.raw(method + " /acme/a+b?versionId=c;d HTTP/1.1\r\nHost: s3.test\r\nX-Amz-Date: 20260101T000000Z\r\nX-Amz-Content-Sha256: UNSIGNED-PAYLOAD\r\n" + fields +
-				"Authorization: AWS4-HMAC-SHA256 Credential=k/20260101/eu-1/s3/aws4_request, SignedHeaders=" + signed + ";x-amz-content-sha256;x-amz-date, Signature=0\r\n\r\n")
+			f.raw(method + " /acme/a+b?versionId=c;d HTTP/1.1\r\nHost: s3.test\r\n" +
+				"X-Amz-Date: 20260101T000000Z\r\nX-Amz-Content-Sha256: UNSIGNED-PAYLOAD\r\n" + fields +
+				"Authorization: AWS4-HMAC-SHA256 Credential=k/20260101/eu-1/s3/aws4_request, SignedHeaders=" +
+				signed + ";x-amz-content-sha256;x-amz-date, Signature=0\r\n\r\n")
 			asked := j.take()
 			if len(asked) != 1 {
 				t.Fatalf("%s, %s: S3 got %d requests", method, signed, len(asked))

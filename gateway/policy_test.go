@@ -58,9 +58,9 @@ func TestGuardAndReaderAreOfOnePolicy(t *testing.T) {
 			}
 		})
 	}
-	for turns := 0; turns < 2000 || statuses[200].Load() < 100 || statuses[403].Load() < 100; turns++ {
+	for reloads := 0; reloads < 2000 || statuses[200].Load() < 100 || statuses[403].Load() < 100; reloads++ {
 		next := closed
-		if turns%2 == 1 {
+		if reloads%2 == 1 {
 			next = open
 		}
 		if err := core.SetPolicy(next); err != nil {

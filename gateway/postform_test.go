@@ -53,12 +53,16 @@ func (u *upload) signature() []string {
 	credential := u.key + "/" + date + "/eu-1/s3/aws4_request"
 	stamp := clock.UTC().Format("20060102T150405Z")
 	policy := base64.StdEncoding.EncodeToString(fmt.Appendf(nil,
-		`{"expiration": %q, "conditions": [%s, {"x-amz-algorithm": "AWS4-HMAC-SHA256"}, {"x-amz-credential": %q}, {"x-amz-date": %q}]}`, u.expiration, u.conditions, credential, stamp))
+		`{"expiration": %q, "conditions": [%s, {"x-amz-algorithm": "AWS4-HMAC-SHA256"}, {"x-amz-credential": %q}, {"x-amz-date": %q}]}`,
+		u.expiration, u.conditions, credential, stamp))
 	key := []byte("AWS4" + u.secret)
 	for _, part := range []string{date, "eu-1", "s3", "aws4_request"} {
 		key = mac(key, part)
 	}
-	return []string{"X-Amz-Algorithm", "AWS4-HMAC-SHA256", "X-Amz-Credential", credential, "X-Amz-Date", stamp, "Policy", policy, "X-Amz-Signature", hex.EncodeToString(mac(key, policy))}
+	return []string{
+		"X-Amz-Algorithm", "AWS4-HMAC-SHA256", "X-Amz-Credential", credential,
+		"X-Amz-Date", stamp, "Policy", policy, "X-Amz-Signature", hex.EncodeToString(mac(key, policy)),
+	}
 }
 
 // post sends the form.
@@ -103,7 +107,8 @@ func (f *front) post(u *upload) reply {
 }
 
 func TestFormsUploadFiles(t *testing.T) {
-	const more = `, ["starts-with", "$Content-Type", "image/"], {"acl": "public-read"}, ["eq", "$x-amz-meta-a", "b"], ["content-length-range", 1, 10]`
+	const more = `, ["starts-with", "$Content-Type", "image/"], {"acl": "public-read"}, ` +
+		`["eq", "$x-amz-meta-a", "b"], ["content-length-range", 1, 10]`
 	for _, c := range []struct {
 		name     string
 		change   func(*upload)
@@ -112,12 +117,16 @@ func TestFormsUploadFiles(t *testing.T) {
 		location string // the end of it
 	}{
 		{"only what is needed", nil, 204, `PUT user/a? "text" changes ["user/a"]`, "/written/user/a"},
-		{"the file's name", func(u *upload) { u.fields[1], u.filename = "user/${filename}", `C:\x\b c.jpg` }, 204, `PUT user/b c.jpg? "text" changes ["user/b c.jpg"]`, "/written/user/b%20c.jpg"},
+		{"the file's name", func(u *upload) {
+			u.fields[1], u.filename = "user/${filename}", `C:\x\b c.jpg`
+		}, 204, `PUT user/b c.jpg? "text" changes ["user/b c.jpg"]`, "/written/user/b%20c.jpg"},
 		{"more fields", func(u *upload) {
 			u.conditions += more
 			u.fields = append(u.fields, "acl", "public-read", "Content-Type", "image/png", "x-amz-meta-a", "b", "x-ignore-c", "d")
 		}, 204, `PUT user/a? "text" changes ["user/a"]`, "/written/user/a"},
-		{"fields after the file", func(u *upload) { u.after = []string{"submit", "Upload"} }, 204, `PUT user/a? "text" changes ["user/a"]`, "/written/user/a"},
+		{"fields after the file", func(u *upload) {
+			u.after = []string{"submit", "Upload"}
+		}, 204, `PUT user/a? "text" changes ["user/a"]`, "/written/user/a"},
 		{"an empty file", func(u *upload) { u.file = "" }, 204, `PUT user/a? "" changes ["user/a"]`, "/written/user/a"},
 		{"a status", func(u *upload) {
 			u.conditions += `, {"success_action_status": "201"}`
@@ -131,13 +140,16 @@ func TestFormsUploadFiles(t *testing.T) {
 		f, w := newWritable(t)
 		u := valid(c.change)
 		got := f.post(&u)
-		if asked := strings.Join(w.asked, ", "); got.status != c.status || asked != c.asked || !strings.HasSuffix(got.header.Get("Location"), c.location) || got.header.Get("Etag") != `"new"` {
+		if asked := strings.Join(w.received, ", "); got.status != c.status || asked != c.asked ||
+			!strings.HasSuffix(got.header.Get("Location"), c.location) || got.header.Get("Etag") != `"new"` {
 			t.Errorf("%s: %d %v %s; S3 was asked for %q", c.name, got.status, got.header, got.body, asked)
 		}
 		if c.status == 201 && !bytes.Contains(got.body, []byte("<Bucket>written</Bucket><Key>user/a</Key><ETag>&#34;new&#34;</ETag>")) {
 			t.Errorf("%s: %s", c.name, got.body)
 		}
-		want := []object.Field{{Name: "Content-Type", Value: "image/png"}, {Name: "X-Amz-Acl", Value: "public-read"}, {Name: "X-Amz-Meta-A", Value: "b"}}
+		want := []object.Field{
+			{Name: "Content-Type", Value: "image/png"}, {Name: "X-Amz-Acl", Value: "public-read"}, {Name: "X-Amz-Meta-A", Value: "b"},
+		}
 		if c.name == "more fields" && fmt.Sprint(w.header) != fmt.Sprint(want) {
 			t.Errorf("S3 gets %v, want %v", w.header, want)
 		}
@@ -204,8 +216,8 @@ func TestRefusedForms(t *testing.T) {
 		f, w := newWritable(t)
 		u := valid(c.change)
 		got := f.post(&u)
-		if got.status != c.status || !bytes.Contains(got.body, []byte("<Code>"+c.code+"</Code>")) || len(w.asked) > 0 {
-			t.Errorf("%s: %d %s, want %d %s; S3 was asked for %q", c.name, got.status, got.body, c.status, c.code, w.asked)
+		if got.status != c.status || !bytes.Contains(got.body, []byte("<Code>"+c.code+"</Code>")) || len(w.received) > 0 {
+			t.Errorf("%s: %d %s, want %d %s; S3 was asked for %q", c.name, got.status, got.body, c.status, c.code, w.received)
 		}
 	}
 }
@@ -213,9 +225,11 @@ func TestRefusedForms(t *testing.T) {
 // A token is no proof for a form: its policy is missing.
 func TestFormsNeedAPolicy(t *testing.T) {
 	f, w := newForTokens(t, nil)
-	const body = "--b\r\nContent-Disposition: form-data; name=\"key\"\r\n\r\nk\r\n--b\r\nContent-Disposition: form-data; name=\"file\"; filename=\"a\"\r\n\r\ntext\r\n--b--\r\n"
-	if got := f.as("editor", "POST", "/drafts", body, "Content-Type", "multipart/form-data; boundary=b"); got.status != 403 || len(w.asked) > 0 {
-		t.Errorf("%d %s; S3 was asked for %q", got.status, got.body, w.asked)
+	const body = "--b\r\nContent-Disposition: form-data; name=\"key\"\r\n\r\nk\r\n" +
+		"--b\r\nContent-Disposition: form-data; name=\"file\"; filename=\"a\"\r\n\r\ntext\r\n--b--\r\n"
+	got := f.as("editor", "POST", "/drafts", body, "Content-Type", "multipart/form-data; boundary=b")
+	if got.status != 403 || len(w.received) > 0 {
+		t.Errorf("%d %s; S3 was asked for %q", got.status, got.body, w.received)
 	}
 }
 

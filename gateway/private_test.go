@@ -51,7 +51,8 @@ func TestCookieAuthenticatedAnswersArePrivate(t *testing.T) {
 			for _, method := range []string{"GET", "HEAD"} {
 				got := f.do(method, "/public/"+name, header...)
 				if got.status != 200 || got.header.Get("Cache-Control") != want || len(got.header.Values("Cache-Control")) > 1 {
-					t.Errorf("%s: %s with %q: %d, Cache-Control %q, want %q", name, method, credentials, got.status, got.header.Values("Cache-Control"), want)
+					t.Errorf("%s: %s with %q: %d, Cache-Control %q, want %q",
+						name, method, credentials, got.status, got.header.Values("Cache-Control"), want)
 				}
 			}
 		}
@@ -114,7 +115,9 @@ func TestRestrictedAnswersArePrivate(t *testing.T) {
 		f := newFront(t, func(o *gateway.Options) {
 			o.Policy.Routes[0].Guard, o.Policy.Addresses = c.guard, auth.NewAddresses(c.node, nil)
 		})
-		f.node.hold(key("o"), "v", 10).answer.Info.Header = []object.Field{{Name: "Cache-Control", Value: "max-age=60"}, {Name: "Cdn-Cache-Control", Value: "max-age=90"}}
+		f.node.hold(key("o"), "v", 10).answer.Info.Header = []object.Field{
+			{Name: "Cache-Control", Value: "max-age=60"}, {Name: "Cdn-Cache-Control", Value: "max-age=90"},
+		}
 		f.node.hold(key("public"), "v", 10).answer.Info.Header = []object.Field{{Name: "Cache-Control", Value: "public"}}
 		var header []string
 		if c.authorization != "" {
@@ -124,7 +127,8 @@ func TestRestrictedAnswersArePrivate(t *testing.T) {
 			got := f.do("GET", target, header...)
 			want := c.private && (target != "/public/public" || got.status != 200)
 			if private := strings.Contains(got.header.Get("Cache-Control"), "private"); private != want {
-				t.Errorf("%s: %s: %d, Cache-Control %q, want it private: %t", name, target, got.status, got.header.Get("Cache-Control"), want)
+				t.Errorf("%s: %s: %d, Cache-Control %q, want it private: %t",
+					name, target, got.status, got.header.Get("Cache-Control"), want)
 			}
 			if targeted := got.header.Get("Cdn-Cache-Control"); targeted != "" && strings.Contains(targeted, "private") != want {
 				t.Errorf("%s: %s: CDN-Cache-Control %q", name, target, targeted)

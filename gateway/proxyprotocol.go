@@ -49,7 +49,8 @@ func ProxyListener(ln net.Listener, o ProxyOptions) net.Listener {
 	if o.Metrics == nil {
 		o.Metrics = metrics.NewSet()
 	}
-	return &proxyListener{Listener: ln, o: o, refused: o.Metrics.GetOrCreateCounter("rookery_proxy_protocol_refused_total")}
+	refused := o.Metrics.GetOrCreateCounter("rookery_proxy_protocol_refused_total")
+	return &proxyListener{Listener: ln, o: o, refused: refused}
 }
 
 type proxyListener struct {

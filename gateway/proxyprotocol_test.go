@@ -30,7 +30,8 @@ func behindProxies(t *testing.T, from string, timeout time.Duration, o gateway.S
 		fmt.Fprintf(w, "%s by HTTP/%d", r.RemoteAddr, r.ProtoMajor)
 	}), o)
 	ln := listen(t)
-	proxied := gateway.ProxyListener(ln, gateway.ProxyOptions{From: auth.NewNetworks([]netip.Prefix{netip.MustParsePrefix(from)}), Timeout: timeout, Metrics: set})
+	proxied := gateway.ProxyListener(ln,
+		gateway.ProxyOptions{From: auth.NewNetworks([]netip.Prefix{netip.MustParsePrefix(from)}), Timeout: timeout, Metrics: set})
 	done := make(chan struct{})
 	go func() { defer close(done); _ = gateway.Serve(server, gateway.Listener(proxied)) }()
 	t.Cleanup(func() { server.Close(); <-done })
@@ -78,28 +79,34 @@ var (
 // proxyHeaders maps the beginning of a proxy's connection to the remote address of the request:
 // "own" is that of the connection, "" means refused.
 var proxyHeaders = map[string]struct{ header, from string }{
-	"1, IPv4":                       {"PROXY TCP4 192.0.2.1 10.0.0.1 4097 80\r\n", "192.0.2.1:4097"},
-	"1, IPv6":                       {"PROXY TCP6 2001:db8::7 ::1 4097 80\r\n", "[2001:db8::7]:4097"},
-	"1, unknown":                    {"PROXY UNKNOWN\r\n", "own"},
-	"1, unknown, with noise":        {"PROXY UNKNOWN 192.0.2.66 x y z\r\n", "own"},
-	"1, lower case":                 {"proxy TCP4 192.0.2.1 10.0.0.1 4097 80\r\n", ""},
-	"1, bare LF":                    {"PROXY TCP4 192.0.2.1 10.0.0.1 4097 80\n", ""},
-	"1, two spaces":                 {"PROXY  TCP4 192.0.2.1 10.0.0.1 4097 80\r\n", ""},
-	"1, one address":                {"PROXY TCP4 192.0.2.1\r\n", ""},
-	"1, one too many":               {"PROXY TCP4 192.0.2.1 10.0.0.1 4097 80 9\r\n", ""},
-	"1, a name":                     {"PROXY TCP4 localhost 10.0.0.1 4097 80\r\n", ""},
-	"1, a port that is none":        {"PROXY TCP4 192.0.2.1 10.0.0.1 65536 80\r\n", ""},
-	"1, IPv6 as IPv4":               {"PROXY TCP4 2001:db8::7 ::1 4097 80\r\n", ""},
-	"1, a zone":                     {"PROXY TCP6 fe80::1%lo ::1 4097 80\r\n", ""},
-	"1, without end":                {"PROXY TCP4 " + strings.Repeat("1", 200), ""},
-	"1, 108 bytes":                  {"PROXY UNKNOWN " + strings.Repeat("x", 92) + "\r\n", ""},
-	"1, twice":                      {"PROXY TCP4 192.0.2.1 10.0.0.1 4097 80\r\nPROXY TCP4 192.0.2.2 10.0.0.1 4097 80\r\n", "refused by HTTP"},
-	"2, IPv4":                       {version2(0x21, 0x11, client4), "192.0.2.1:4097"},
-	"2, IPv6":                       {version2(0x21, 0x21, client6), "[2001:db8::7]:4097"},
-	"2, IPv4 in IPv6":               {version2(0x21, 0x21, mapped4), "192.0.2.1:4097"},
-	"2, with more":                  {version2(0x21, 0x11, client4+"\x04\x00\x03abc\xea\x00\x02xy"), "192.0.2.1:4097"},
-	"2, with all that is taken":     {version2(0x21, 0x11, client4+"\x04"+string(binary.BigEndian.AppendUint16(nil, 4081))+strings.Repeat("x", 4081)), "192.0.2.1:4097"},
-	"2, with too much":              {version2(0x21, 0x11, client4+"\x04"+string(binary.BigEndian.AppendUint16(nil, 4082))+strings.Repeat("x", 4082)), ""},
+	"1, IPv4":                {"PROXY TCP4 192.0.2.1 10.0.0.1 4097 80\r\n", "192.0.2.1:4097"},
+	"1, IPv6":                {"PROXY TCP6 2001:db8::7 ::1 4097 80\r\n", "[2001:db8::7]:4097"},
+	"1, unknown":             {"PROXY UNKNOWN\r\n", "own"},
+	"1, unknown, with noise": {"PROXY UNKNOWN 192.0.2.66 x y z\r\n", "own"},
+	"1, lower case":          {"proxy TCP4 192.0.2.1 10.0.0.1 4097 80\r\n", ""},
+	"1, bare LF":             {"PROXY TCP4 192.0.2.1 10.0.0.1 4097 80\n", ""},
+	"1, two spaces":          {"PROXY  TCP4 192.0.2.1 10.0.0.1 4097 80\r\n", ""},
+	"1, one address":         {"PROXY TCP4 192.0.2.1\r\n", ""},
+	"1, one too many":        {"PROXY TCP4 192.0.2.1 10.0.0.1 4097 80 9\r\n", ""},
+	"1, a name":              {"PROXY TCP4 localhost 10.0.0.1 4097 80\r\n", ""},
+	"1, a port that is none": {"PROXY TCP4 192.0.2.1 10.0.0.1 65536 80\r\n", ""},
+	"1, IPv6 as IPv4":        {"PROXY TCP4 2001:db8::7 ::1 4097 80\r\n", ""},
+	"1, a zone":              {"PROXY TCP6 fe80::1%lo ::1 4097 80\r\n", ""},
+	"1, without end":         {"PROXY TCP4 " + strings.Repeat("1", 200), ""},
+	"1, 108 bytes":           {"PROXY UNKNOWN " + strings.Repeat("x", 92) + "\r\n", ""},
+	"1, twice": {
+		"PROXY TCP4 192.0.2.1 10.0.0.1 4097 80\r\nPROXY TCP4 192.0.2.2 10.0.0.1 4097 80\r\n", "refused by HTTP",
+	},
+	"2, IPv4":         {version2(0x21, 0x11, client4), "192.0.2.1:4097"},
+	"2, IPv6":         {version2(0x21, 0x21, client6), "[2001:db8::7]:4097"},
+	"2, IPv4 in IPv6": {version2(0x21, 0x21, mapped4), "192.0.2.1:4097"},
+	"2, with more":    {version2(0x21, 0x11, client4+"\x04\x00\x03abc\xea\x00\x02xy"), "192.0.2.1:4097"},
+	"2, with all that is taken": {
+		version2(0x21, 0x11, client4+"\x04"+string(binary.BigEndian.AppendUint16(nil, 4081))+strings.Repeat("x", 4081)), "192.0.2.1:4097",
+	},
+	"2, with too much": {
+		version2(0x21, 0x11, client4+"\x04"+string(binary.BigEndian.AppendUint16(nil, 4082))+strings.Repeat("x", 4082)), "",
+	},
 	"2, its own":                    {version2(0x20, 0x00, ""), "own"},
 	"2, its own, with addresses":    {version2(0x20, 0x11, client4), "own"},
 	"2, datagrams":                  {version2(0x21, 0x12, client4), ""},
@@ -159,7 +166,8 @@ func TestProxyHeadersFromOthersAreNotTrusted(t *testing.T) {
 		if c.header == "" {
 			continue
 		}
-		if got, _ := send(t, address, c.header+request); strings.Contains(got, "by HTTP") || !strings.HasPrefix(got, "HTTP/1.1 400 ") && got != "" {
+		if got, _ := send(t, address, c.header+request); strings.Contains(got, "by HTTP") ||
+			!strings.HasPrefix(got, "HTTP/1.1 400 ") && got != "" {
 			t.Errorf("%s: %s", name, got)
 		}
 	}
@@ -174,15 +182,16 @@ func TestSilentProxiesTimeOut(t *testing.T) {
 	if n := set.GetOrCreateCounter("rookery_proxy_protocol_refused_total").Get(); n != 1 {
 		t.Errorf("%d refused", n)
 	}
-	patient, _ := behindProxies(t, "127.0.0.0/8", time.Hour, gateway.ServerOptions{})
+	longTimeout, _ := behindProxies(t, "127.0.0.0/8", time.Hour, gateway.ServerOptions{})
 	for range 10 {
-		conn, err := net.Dial("tcp", patient)
+		conn, err := net.Dial("tcp", longTimeout)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer conn.Close()
 	}
-	if got, _ := send(t, patient, "PROXY TCP4 192.0.2.1 10.0.0.1 4097 80\r\nGET / HTTP/1.0\r\n\r\n"); !strings.HasSuffix(got, "192.0.2.1:4097 by HTTP/1") {
+	if got, _ := send(t, longTimeout,
+		"PROXY TCP4 192.0.2.1 10.0.0.1 4097 80\r\nGET / HTTP/1.0\r\n\r\n"); !strings.HasSuffix(got, "192.0.2.1:4097 by HTTP/1") {
 		t.Errorf("after ten silent connections: %s", got)
 	}
 }

@@ -54,7 +54,7 @@ func TestConditionsGetTheInfoFirst(t *testing.T) {
 	for _, c := range cases {
 		f.node.forget()
 		got := f.do("GET", "/public/o", c.header...)
-		if opens := opensOf(f.node.asked()); got.status != c.status || opens != c.heads || c.bytes >= 0 && len(got.body) != c.bytes {
+		if opens := opensOf(f.node.readRequests()); got.status != c.status || opens != c.heads || c.bytes >= 0 && len(got.body) != c.bytes {
 			t.Errorf("%s: %d, %d bytes, opens %q; want %d, %d, %q", c.name, got.status, len(got.body), opens, c.status, c.bytes, c.heads)
 		}
 		head := f.do("HEAD", "/public/o", c.header...)
@@ -65,7 +65,10 @@ func TestConditionsGetTheInfoFirst(t *testing.T) {
 		if c.status != 304 {
 			continue
 		}
-		for name, want := range map[string]string{"Etag": `"v1"`, "Last-Modified": "Sun, 01 Mar 2026 10:00:00 GMT", "Cache-Control": "max-age=60", "Expires": "x", "Vary": "Origin", "X-Cache": "HIT", "Content-Type": "", "X-Amz-Meta-A": "", "Content-Length": ""} {
+		for name, want := range map[string]string{
+			"Etag": `"v1"`, "Last-Modified": "Sun, 01 Mar 2026 10:00:00 GMT", "Cache-Control": "max-age=60", "Expires": "x",
+			"Vary": "Origin", "X-Cache": "HIT", "Content-Type": "", "X-Amz-Meta-A": "", "Content-Length": "",
+		} {
 			if got.header.Get(name) != want {
 				t.Errorf("%s: %s is %q, want %q", c.name, name, got.header.Get(name), want)
 			}
@@ -94,8 +97,8 @@ func TestWhichAsksAcceptAPartialInfo(t *testing.T) {
 		f.node.forget()
 		f.do(c.method, "/public/o", c.header...)
 		var accepts []bool
-		for _, ask := range f.node.asked() {
-			accepts = append(accepts, ask.AcceptsPartial)
+		for _, req := range f.node.readRequests() {
+			accepts = append(accepts, req.AcceptsPartial)
 		}
 		if got := fmt.Sprint(accepts); got != c.want {
 			t.Errorf("%s %v: %s, want %s", c.method, c.header, got, c.want)
@@ -103,10 +106,10 @@ func TestWhichAsksAcceptAPartialInfo(t *testing.T) {
 	}
 }
 
-func opensOf(asks []object.ReadRequest) string {
+func opensOf(reads []object.ReadRequest) string {
 	var b strings.Builder
-	for _, ask := range asks {
-		if ask.HeadOnly {
+	for _, req := range reads {
+		if req.HeadOnly {
 			b.WriteByte('h')
 		} else {
 			b.WriteByte('b')
@@ -132,8 +135,18 @@ func TestVersionChangesBetweenInfoAndBody(t *testing.T) {
 		{"to one it does not want", []string{"If-Match", `"v1"`}, map[int]string{2: "v2"}, 412, "", 0, 0, "hbh"},
 		{"to another that it may have", []string{"If-None-Match", `"v0"`}, map[int]string{2: "v2"}, 200, "v2", 0, 100, "hb"},
 		{"If-Range no longer holds", []string{"If-Range", `"v1"`, "Range", someRange}, map[int]string{2: "v2"}, 200, "v2", 0, 100, "hbhb"},
-		{"If-Range holds at last: the whole is right too", []string{"If-Range", `"v2"`, "Range", someRange}, map[int]string{2: "v2"}, 200, "v2", 0, 100, "hb"},
-		{"and changes all the time", []string{"If-Range", `"v1"`, "Range", someRange}, map[int]string{2: "v2", 3: "v1", 4: "v2", 5: "v1", 6: "v2"}, 200, "v2", 0, 100, "hbhbhb"},
+		{
+			"If-Range holds at last: the whole is right too",
+			[]string{"If-Range", `"v2"`, "Range", someRange},
+			map[int]string{2: "v2"},
+			200, "v2", 0, 100, "hb",
+		},
+		{
+			"and changes all the time",
+			[]string{"If-Range", `"v1"`, "Range", someRange},
+			map[int]string{2: "v2", 3: "v1", 4: "v2", 5: "v1", 6: "v2"},
+			200, "v2", 0, 100, "hbhbhb",
+		},
 	}
 	for _, c := range cases {
 		f := newFront(t, nil)
@@ -144,7 +157,7 @@ func TestVersionChangesBetweenInfoAndBody(t *testing.T) {
 			}
 		}
 		got := f.do("GET", "/public/o", c.header...)
-		if opens := opensOf(f.node.asked()); got.status != c.status || opens != c.opens {
+		if opens := opensOf(f.node.readRequests()); got.status != c.status || opens != c.opens {
 			t.Errorf("%s: %d after %q, want %d after %q", c.name, got.status, opens, c.status, c.opens)
 		}
 		if c.version == "" {
@@ -175,7 +188,7 @@ func TestRangeSatisfiableAfterAll(t *testing.T) {
 	if got.status != 206 || got.header.Get("Content-Range") != "bytes 50-59/100" || len(got.body) != 10 {
 		t.Errorf("%d %q, %d bytes", got.status, got.header.Get("Content-Range"), len(got.body))
 	}
-	if opens := opensOf(f.node.asked()); opens != "bhb" {
+	if opens := opensOf(f.node.readRequests()); opens != "bhb" {
 		t.Errorf("opens %q, want bhb", opens)
 	}
 }

@@ -32,8 +32,8 @@ func TestFailedIfMatchIsRechecked(t *testing.T) {
 			f := newFront(t, nil)
 			f.node.hold(key("o"), "v1", 100).answer.Outcome = c.outcome
 			rechecks, failure := 0, c.before
-			f.node.fail = func(ask *object.ReadRequest) error {
-				if ask.Purpose == object.ToRecheck {
+			f.node.fail = func(req *object.ReadRequest) error {
+				if req.Purpose == object.ToRecheck {
 					rechecks, failure = rechecks+1, c.after
 					f.node.hold(key("o"), c.version, 100)
 				}
@@ -63,8 +63,8 @@ func TestPurposeOfAsks(t *testing.T) {
 	} {
 		f.node.forget()
 		f.do(c.method, "/public/o", c.header...)
-		if asks := f.node.asked(); asks[len(asks)-1].Purpose != c.want {
-			t.Errorf("%s: %+v, want the purpose %d", fmt.Sprint(c.method, c.header), asks, c.want)
+		if reads := f.node.readRequests(); reads[len(reads)-1].Purpose != c.want {
+			t.Errorf("%s: %+v, want the purpose %d", fmt.Sprint(c.method, c.header), reads, c.want)
 		}
 	}
 }

@@ -98,7 +98,8 @@ func TestReadsAreAudited(t *testing.T) {
 	want[3].Scheme, want[3].Subject = "named", "ann"
 	want[4] = want[3]
 	want[4].Key, want[4].Status = "ann/absent", 404
-	want[5].Event, want[5].Method, want[5].Path, want[5].Key, want[5].Reason, want[5].Status = audit.Denied, "GET", "/", "", auth.Undecided, 403
+	want[5].Event, want[5].Method, want[5].Path, want[5].Key, want[5].Reason,
+		want[5].Status = audit.Denied, "GET", "/", "", auth.Undecided, 403
 	want[5].Action = "buckets"
 	want[6] = want[5]
 	want[6].Reason, want[6].Scheme, want[6].Subject = "claims", "named", "bob"
@@ -136,20 +137,21 @@ func TestRefusedAddressesAreAudited(t *testing.T) {
 		t.Fatal(err)
 	}
 	all := written.all(t)
-	if len(all) != 1 || all[0].Event != audit.Denied || all[0].Path != "/public/o" || all[0].Reason != auth.WrongAddress || all[0].Status != 403 {
+	if len(all) != 1 || all[0].Event != audit.Denied || all[0].Path != "/public/o" ||
+		all[0].Reason != auth.WrongAddress || all[0].Status != 403 {
 		t.Errorf("%+v", all)
 	}
 }
 
 // Requests that take longer than SlowAfter are logged, and no others.
 func TestSlowRequestsAreLogged(t *testing.T) {
-	for step, want := range map[time.Duration]int{200 * time.Millisecond: 0, 2 * time.Second: 1} {
+	for tick, want := range map[time.Duration]int{200 * time.Millisecond: 0, 2 * time.Second: 1} {
 		var log entries
 		now := clock
 		f := newFront(t, func(o *gateway.Options) {
 			o.Log = slog.New(slog.NewJSONHandler(&log, nil))
 			o.Policy.SlowAfter = time.Second
-			o.Now = func() time.Time { now = now.Add(step); return now } // time advances with each call
+			o.Now = func() time.Time { now = now.Add(tick); return now } // time advances with each call
 		})
 		f.node.hold(key("o"), "v", 10)
 		f.do("GET", "/public/o?versionId=v")
@@ -158,7 +160,7 @@ func TestSlowRequestsAreLogged(t *testing.T) {
 		f.server.Close() // waits for the request
 		text := log.text.String()
 		if got := strings.Count(text, `"msg":"slow request"`); got != 3*want || strings.Contains(text, "s3cret") {
-			t.Errorf("%d lines where it takes %v, want %d:\n%s", got, 2*step, 3*want, text)
+			t.Errorf("%d lines where it takes %v, want %d:\n%s", got, 2*tick, 3*want, text)
 		}
 	}
 }

@@ -55,7 +55,8 @@ func presigned(t testing.TB, target, host string) string {
 		t.Fatal(err)
 	}
 	credentials := aws.Credentials{AccessKeyID: clientKey, SecretAccessKey: clientSecret}
-	made, _, err := v4.NewSigner().PresignHTTP(t.Context(), credentials, r, "UNSIGNED-PAYLOAD", "s3", "us-east-1", clock, func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
+	made, _, err := v4.NewSigner().PresignHTTP(t.Context(), credentials, r, "UNSIGNED-PAYLOAD",
+		"s3", "us-east-1", clock, func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,7 +93,8 @@ func TestRefusedSignaturesSayWhy(t *testing.T) {
 			"", func(target string) []string {
 				return signed(t, target, host, clientKey, clientSecret, clock.Add(-time.Hour))
 			},
-			403, "RequestTimeTooSkewed", "<ServerTime>2026-03-01T11:01:30Z</ServerTime><MaxAllowedSkewMilliseconds>900000</MaxAllowedSkewMilliseconds>",
+			403, "RequestTimeTooSkewed",
+			"<ServerTime>2026-03-01T11:01:30Z</ServerTime><MaxAllowedSkewMilliseconds>900000</MaxAllowedSkewMilliseconds>",
 		},
 		"a fast clock": {
 			"", func(target string) []string {
@@ -138,7 +140,8 @@ func TestRefusedSignaturesSayWhy(t *testing.T) {
 			if status == 200 && i == 1 {
 				status = 404
 			}
-			if got.status != status || c.code != "" && !strings.Contains(text, "<Code>"+c.code+"</Code>") || !strings.Contains(text, c.text) {
+			if got.status != status || c.code != "" && !strings.Contains(text, "<Code>"+c.code+"</Code>") ||
+				!strings.Contains(text, c.text) {
 				t.Errorf("%s: %s: %d %s, want %d %s %s", name, target, got.status, text, status, c.code, c.text)
 			}
 		}
@@ -178,7 +181,10 @@ func TestBearerChallenge(t *testing.T) {
 	}{
 		{"no token", "", 401, realm},
 		{"another scheme", "Basic YTpi", 401, realm},
-		{"an expired token", token("ann", -time.Hour, secret), 401, realm + `, error="invalid_token", error_description="The token has expired"`},
+		{
+			"an expired token", token("ann", -time.Hour, secret), 401,
+			realm + `, error="invalid_token", error_description="The token has expired"`,
+		},
 		{"another secret", token("ann", time.Hour, []byte(strings.Repeat("x", 32))), 401, realm + `, error="invalid_token"`},
 		{"garbage", "Bearer a.b", 401, realm + `, error="invalid_token"`},
 		{"a token without the right", token("bob", time.Hour, secret), 403, ""},
@@ -196,7 +202,8 @@ func TestBearerChallenge(t *testing.T) {
 			}
 			got := f.do("GET", "/public/o", "Authorization", c.authorization)
 			if got.status != status || got.header.Get("Www-Authenticate") != challenge {
-				t.Errorf("%s, challenge %t: %d %q, want %d %q", c.name, on, got.status, got.header.Get("Www-Authenticate"), status, challenge)
+				t.Errorf("%s, challenge %t: %d %q, want %d %q",
+					c.name, on, got.status, got.header.Get("Www-Authenticate"), status, challenge)
 			}
 			if absent := f.do("GET", "/public/absent", "Authorization", c.authorization); status != 200 && absent.status != status {
 				t.Errorf("%s, challenge %t: %d for an absent object", c.name, on, absent.status)

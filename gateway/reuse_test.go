@@ -15,7 +15,7 @@ import (
 )
 
 // diskNode answers with hits from the disk. For names that begin with "lent" it uses the gateway's memory and lends the
-// body. For the others it keeps the ask.
+// body. For the others it keeps the request.
 type diskNode struct {
 	gateway.Reader // Query is not called
 	released       atomic.Int64
@@ -26,16 +26,16 @@ type diskNode struct {
 
 func (n *diskNode) Release() { n.released.Add(1) }
 
-func (n *diskNode) Open(_ context.Context, ask *object.ReadRequest) (*object.Result, error) {
-	name, a := strings.Clone(ask.Key.Name), new(object.Result)
+func (n *diskNode) Open(_ context.Context, req *object.ReadRequest) (*object.Result, error) {
+	name, a := strings.Clone(req.Key.Name), new(object.Result)
 	if strings.HasPrefix(name, "lent") {
-		a = ask.NewAnswer()
+		a = req.NewAnswer()
 		a.SetBorrowedBytes(0, []byte(name), n)
 	} else {
 		a.SetBytes(0, []byte(name))
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		n.kept[name] = ask
+		n.kept[name] = req
 	}
 	a.Info, a.Source, a.Outcome = object.Info{Size: a.Length, ETag: `"e"`}, object.SourceDisk, object.Hit
 	return a, nil
@@ -44,7 +44,9 @@ func (n *diskNode) Open(_ context.Context, ask *object.ReadRequest) (*object.Res
 // The Front reuses a request's memory after a hit from the disk only if the node has used it for the answer.
 func TestAsksOfDiskHitsStayUnchanged(t *testing.T) {
 	node := &diskNode{kept: make(map[string]*object.ReadRequest)}
-	core, err := gateway.New(gateway.Options{Reader: node, Policy: gateway.Policy{Routes: []gateway.Route{{Bucket: "b", PathPrefix: "/b"}}}})
+	core, err := gateway.New(gateway.Options{
+		Reader: node, Policy: gateway.Policy{Routes: []gateway.Route{{Bucket: "b", PathPrefix: "/b"}}},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,9 +71,9 @@ func TestAsksOfDiskHitsStayUnchanged(t *testing.T) {
 	}
 	node.mu.Lock()
 	defer node.mu.Unlock()
-	for name, ask := range node.kept {
-		if ask.Key.Name != name {
-			t.Errorf("the ask for %s is now for %q", name, ask.Key.Name)
+	for name, req := range node.kept {
+		if req.Key.Name != name {
+			t.Errorf("the request for %s is now for %q", name, req.Key.Name)
 		}
 	}
 	if n := node.released.Load(); n != 10 {

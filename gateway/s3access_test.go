@@ -31,9 +31,9 @@ type judge struct {
 	keys *sigv4.Verifier
 	etag string // of every object
 
-	mu    sync.Mutex
-	now   time.Time
-	asked []*object.Write
+	mu       sync.Mutex
+	now      time.Time
+	received []*object.Write
 }
 
 func (j *judge) clock() time.Time {
@@ -52,8 +52,8 @@ func (j *judge) pass(d time.Duration) {
 func (j *judge) take() []*object.Write {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	defer func() { j.asked = nil }()
-	return j.asked
+	defer func() { j.received = nil }()
+	return j.received
 }
 
 func headerOf(w *object.Write) http.Header {
@@ -74,9 +74,13 @@ func (j *judge) verify(w *object.Write) error {
 	if w.Length > 0 && h["Content-Length"] == nil {
 		h.Set("Content-Length", strconv.FormatInt(w.Length, 10)) // as net/http sends it
 	}
-	_, err := j.keys.Identify(context.Background(), &auth.Request{Method: w.Method, Target: w.Signed.Path + "?" + w.Query, Host: w.Signed.Host, Header: h, Action: action})
+	_, err := j.keys.Identify(context.Background(),
+		&auth.Request{Method: w.Method, Target: w.Signed.Path + "?" + w.Query, Host: w.Signed.Host, Header: h, Action: action})
 	if err != nil {
-		return &object.OriginError{Status: http.StatusForbidden, Code: "AccessDenied", Message: "User: arn:aws:iam::1:user/x is not authorized", Details: "<Why>" + strings.Fields(err.Error())[1] + "</Why>"}
+		return &object.OriginError{
+			Status: http.StatusForbidden, Code: "AccessDenied",
+			Message: "User: arn:aws:iam::1:user/x is not authorized", Details: "<Why>" + strings.Fields(err.Error())[1] + "</Why>",
+		}
 	}
 	return nil
 }
@@ -84,7 +88,7 @@ func (j *judge) verify(w *object.Write) error {
 // Permit answers as RFC 9110 §13.2.2 says.
 func (j *judge) Permit(_ context.Context, w *object.Write) (*object.Permission, error) {
 	j.mu.Lock()
-	j.asked = append(j.asked, w)
+	j.received = append(j.received, w)
 	j.mu.Unlock()
 	if err := j.verify(w); err != nil {
 		return nil, err
@@ -102,7 +106,7 @@ func (j *judge) Permit(_ context.Context, w *object.Write) (*object.Permission, 
 // Write implements gateway.Writer.
 func (j *judge) Write(_ context.Context, w *object.Write) (*object.Written, error) {
 	j.mu.Lock()
-	j.asked = append(j.asked, w)
+	j.received = append(j.received, w)
 	j.mu.Unlock()
 	if err := j.verify(w); err != nil {
 		return nil, err
@@ -152,7 +156,8 @@ func presign(t *testing.T, j *judge, access, secret, method, target string) stri
 	q.Set("X-Amz-Expires", "60")
 	r.URL.RawQuery = q.Encode()
 	signer := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
-	signed, _, err := signer.PresignHTTP(t.Context(), aws.Credentials{AccessKeyID: access, SecretAccessKey: secret}, r, "UNSIGNED-PAYLOAD", "s3", "eu-1", j.clock())
+	signed, _, err := signer.PresignHTTP(t.Context(), aws.Credentials{AccessKeyID: access, SecretAccessKey: secret},
+		r, "UNSIGNED-PAYLOAD", "s3", "eu-1", j.clock())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -183,11 +188,17 @@ func TestS3DecidesWhoMayRead(t *testing.T) {
 		{"no signature", "GET", "/acme/k", "s3.test", 403, "AccessDenied", 0},
 		{"another host", "GET", alice, "s3.other.test", 403, "AccessDenied", 0},
 		{"the host of another bucket", "GET", alice, "other.s3.test", 403, "<Why>signature</Why>", 1},
-		{"another operation", "GET", presign(t, j, aliceKey, aliceSecret, "GET", "/acme/k?new"), "s3.test", 501, "not known to the cache", 0},
+		{
+			"another operation", "GET", presign(t, j, aliceKey, aliceSecret, "GET", "/acme/k?new"),
+			"s3.test", 501, "not known to the cache", 0,
+		},
 		{"a bucket", "HEAD", presign(t, j, aliceKey, aliceSecret, "HEAD", "/acme"), "s3.test", 200, "", 1},
 		{"a bucket that S3 refuses", "HEAD", presign(t, j, bobKey, bobSecret, "HEAD", "/acme"), "s3.test", 403, "", 1},
 		{"a list", "GET", presign(t, j, aliceKey, aliceSecret, "GET", "/acme?list-type=2"), "s3.test", 200, "S3's own", 1},
-		{"a list that S3 refuses", "GET", presign(t, j, bobKey, bobSecret, "GET", "/acme?list-type=2"), "s3.test", 403, "not authorized", 1},
+		{
+			"a list that S3 refuses", "GET", presign(t, j, bobKey, bobSecret, "GET", "/acme?list-type=2"),
+			"s3.test", 403, "not authorized", 1,
+		},
 		{"tags", "GET", presign(t, j, aliceKey, aliceSecret, "GET", "/acme/k?tagging="), "s3.test", 200, "S3's own", 1},
 		{"all buckets", "GET", presign(t, j, aliceKey, aliceSecret, "GET", "/"), "s3.test", 200, "S3's own", 1},
 		{"all buckets without a signature", "GET", "/", "s3.test", 403, "AccessDenied", 0},
@@ -249,7 +260,8 @@ func (f *front) sendToS3(target string, header http.Header) reply {
 		r.Header[name] = values
 	}
 	r.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
-	if err := v4.NewSigner().SignHTTP(f.t.Context(), aws.Credentials{AccessKeyID: aliceKey, SecretAccessKey: aliceSecret}, r, "UNSIGNED-PAYLOAD", "s3", "eu-1", clock); err != nil {
+	if err := v4.NewSigner().SignHTTP(f.t.Context(), aws.Credentials{AccessKeyID: aliceKey, SecretAccessKey: aliceSecret},
+		r, "UNSIGNED-PAYLOAD", "s3", "eu-1", clock); err != nil {
 		f.t.Fatal(err)
 	}
 	return answerTo(f.t, f.client, r)
@@ -278,8 +290,8 @@ func TestQuestionsCostNoBodies(t *testing.T) {
 		if c.stored == "kms" {
 			held.answer.Info.Header = kms
 		}
-		f.node.fail = func(ask *object.ReadRequest) error {
-			if ask.OnlyStored() && c.stored == "" {
+		f.node.fail = func(req *object.ReadRequest) error {
+			if req.OnlyStored() && c.stored == "" {
 				return object.ErrNotHeld
 			}
 			return nil
@@ -294,9 +306,9 @@ func TestQuestionsCostNoBodies(t *testing.T) {
 		if h := headerOf(asked[0]); h.Get("If-None-Match") != c.none || h.Get("Range") != c.ranged {
 			t.Errorf("%s: S3 was asked with %v", c.name, h)
 		}
-		asks := f.node.asked()
-		if wish := asks[len(asks)-1].Wish; (wish != nil && wish.NoCache) != c.revalidated {
-			t.Errorf("%s: the object was read with %+v", c.name, wish)
+		reads := f.node.readRequests()
+		if directives := reads[len(reads)-1].Wish; (directives != nil && directives.NoCache) != c.revalidated {
+			t.Errorf("%s: the object was read with %+v", c.name, directives)
 		}
 	}
 }
@@ -352,7 +364,8 @@ func TestWritesSignedForS3(t *testing.T) {
 			r.Host = "s3.test"
 			r.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
 			r.Header.Set("X-Amz-Meta-Colour", "blue  sky")
-			if err := v4.NewSigner().SignHTTP(t.Context(), aws.Credentials{AccessKeyID: access, SecretAccessKey: secret}, r, "UNSIGNED-PAYLOAD", "s3", "eu-1", clock); err != nil {
+			if err := v4.NewSigner().SignHTTP(t.Context(), aws.Credentials{AccessKeyID: access, SecretAccessKey: secret},
+				r, "UNSIGNED-PAYLOAD", "s3", "eu-1", clock); err != nil {
 				t.Fatal(err)
 			}
 			r.Header.Set("Cookie", "secret")
@@ -368,7 +381,9 @@ func TestWritesSignedForS3(t *testing.T) {
 		if c.status != 200 {
 			continue
 		}
-		if h := headerOf(asked[0]); !slices.Equal(asked[0].Changes, c.changes) || h.Get("Cookie") != "" || h.Get("Content-Type") != "text/x-unsigned" || asked[0].Length != int64(len(c.body)) {
+		h := headerOf(asked[0])
+		if !slices.Equal(asked[0].Changes, c.changes) || h.Get("Cookie") != "" ||
+			h.Get("Content-Type") != "text/x-unsigned" || asked[0].Length != int64(len(c.body)) {
 			t.Errorf("%s %s: changes %q, %v", c.method, c.target, asked[0].Changes, h)
 		}
 		if got := send(bobKey, bobSecret); got.status != 403 || !strings.Contains(string(got.body), "<Why>no_right</Why>") {
@@ -406,13 +421,14 @@ func TestAuditOfS3sDecisions(t *testing.T) {
 	}
 }
 
-// TestEndpointThatLeadsBack passes a node's own question on to that node.
+// TestEndpointThatLeadsBack passes a node's own request on to that node.
 func TestEndpointThatLeadsBack(t *testing.T) {
 	f, j := newJudged(t, nil, nil)
 	target := presign(t, j, aliceKey, aliceSecret, "GET", "/acme?list-type=2")
 	f.do("GET", target, "Host", "s3.test", "Via", "1.1 balancer")
 	via := headerOf(j.take()[0]).Get("Via")
-	if got := f.do("GET", target, "Host", "s3.test", "Via", via+", 1.1 another"); got.status != http.StatusLoopDetected || !strings.HasPrefix(via, "1.1 balancer, ") {
+	got := f.do("GET", target, "Host", "s3.test", "Via", via+", 1.1 another")
+	if got.status != http.StatusLoopDetected || !strings.HasPrefix(via, "1.1 balancer, ") {
 		t.Errorf("%d %s for Via %q", got.status, got.body, via)
 	}
 	if n := len(j.take()); n != 0 {

@@ -53,8 +53,8 @@ func (p *pausing) whole() bool {
 	return n == p.o.pattern.Size && err == nil
 }
 
-// newPatientFront returns a front whose clock only advances with later.
-func newPatientFront(t *testing.T, change func(*gateway.Options)) (f *front, later func(time.Duration)) {
+// newManualClockFront returns a front whose clock only advances with later.
+func newManualClockFront(t *testing.T, change func(*gateway.Options)) (f *front, later func(time.Duration)) {
 	var passed atomic.Int64
 	f = newFront(t, func(o *gateway.Options) {
 		o.Now = func() time.Time { return clock.Add(time.Duration(passed.Load())) }
@@ -66,7 +66,7 @@ func newPatientFront(t *testing.T, change func(*gateway.Options)) (f *front, lat
 
 // A client may pause for as long as it likes while no resource runs short.
 func TestClientsMayPause(t *testing.T) {
-	f, later := newPatientFront(t, func(*gateway.Options) {})
+	f, later := newManualClockFront(t, func(*gateway.Options) {})
 	paused := f.pause("a")
 	later(24 * time.Hour)
 	if got := f.do("GET", "/public/o"); got.status != 200 || !paused.whole() {
@@ -81,7 +81,7 @@ func TestSlowestClientMakesRoomForRequests(t *testing.T) {
 		"of the node":   func(o *gateway.Options) { o.Policy.MaxRequests = 2 },
 		"of the bucket": func(o *gateway.Options) { o.Policy.Routes[0].MaxRequests = 2 },
 	} {
-		f, later := newPatientFront(t, change)
+		f, later := newManualClockFront(t, change)
 		first := f.pause("a")
 		later(time.Second)
 		second := f.pause("b")
@@ -103,7 +103,7 @@ func TestSlowestClientMakesRoomForRequests(t *testing.T) {
 
 // Only the slow answer is aborted, with every protocol. Other requests on its connection continue.
 func TestSlowestClientIsAbortedInEveryProtocol(t *testing.T) {
-	f, later := newPatientFront(t, func(o *gateway.Options) { o.Policy.MaxRequests = 1 })
+	f, later := newManualClockFront(t, func(o *gateway.Options) { o.Policy.MaxRequests = 1 })
 	h1, h2 := secure(t, f)
 	for name, client := range map[string]*http.Client{"HTTP/1.1 over TLS": h1, "HTTP/2": h2} {
 		paused := f.pauseBy(client, f.secure, "p", object.SourceDisk)
@@ -117,7 +117,7 @@ func TestSlowestClientIsAbortedInEveryProtocol(t *testing.T) {
 
 // The same applies to connections when all are busy, with every protocol.
 func TestSlowestClientMakesRoomForConnections(t *testing.T) {
-	f, later := newPatientFront(t, func(*gateway.Options) {})
+	f, later := newManualClockFront(t, func(*gateway.Options) {})
 	connections := gateway.NewConnections(f.set)
 	connections.SpareSlowest(f.core)
 	connections.Bound(gateway.ConnectionBounds{Total: 1})
@@ -143,7 +143,7 @@ func TestSlowestClientMakesRoomForConnections(t *testing.T) {
 // Answers that S3 is read for use its connections. Paused ones may use at most half of a bucket's
 // connections.
 func TestPausedClientsUseHalfOfTheS3Connections(t *testing.T) {
-	f, later := newPatientFront(t, func(o *gateway.Options) { o.Policy.Routes[0].S3Connections = 2 })
+	f, later := newManualClockFront(t, func(o *gateway.Options) { o.Policy.Routes[0].S3Connections = 2 })
 	stored := f.pause("stored")
 	later(time.Second)
 	first := f.pauseAt(f.server.URL, "a", object.SourceOrigin)
@@ -157,7 +157,7 @@ func TestPausedClientsUseHalfOfTheS3Connections(t *testing.T) {
 
 // Bodies from S3 use the memory for fetches. When it is full, the slowest client of such a body is aborted.
 func TestSlowestClientMakesRoomInMemory(t *testing.T) {
-	f, later := newPatientFront(t, func(*gateway.Options) {})
+	f, later := newManualClockFront(t, func(*gateway.Options) {})
 	stored := f.pause("stored")
 	fetched := f.pauseAt(f.server.URL, "fetched", object.SourceOrigin)
 	later(time.Minute)

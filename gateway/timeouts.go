@@ -9,7 +9,7 @@ import (
 	"rookery/internal/serve"
 )
 
-// Timeouts is how long a server waits for slow clients. The time of a whole answer is not limited,
+// Timeouts say how long a server waits for slow clients. The time of a whole answer is not limited,
 // since an object may have 5 TiB.
 type Timeouts struct {
 	// Header limits the TLS handshake, and the time from the first byte of a request to the end of
@@ -30,12 +30,12 @@ type Timeouts struct {
 // buffers 128 KiB. In between a client that reads steadily looks like one that has stopped.
 const burstBytes = 512 << 10
 
-// DefaultPatience is the default for servers. Idle is longer than load balancers keep idle connections
+// DefaultPatience has the default timeouts. Idle is longer than load balancers keep idle connections
 // (usually 60 s), so that the balancer closes them first. With this Stall and MinRate a client may
 // be as slow as it likes until a resource runs short (see serve.SlowReaders).
 var DefaultPatience = Timeouts{Header: 10 * time.Second, Idle: 2 * time.Minute, Stall: time.Minute, MinRate: 2 << 10}
 
-// orDefault replaces the zero Patience by DefaultPatience.
+// orDefault replaces the zero value by DefaultPatience.
 func (p Timeouts) orDefault() Timeouts {
 	if p == (Timeouts{}) {
 		return DefaultPatience
@@ -48,7 +48,7 @@ func (p *Timeouts) toleratesSlow() bool {
 	return p.Stall == DefaultPatience.Stall && p.MinRate == DefaultPatience.MinRate
 }
 
-// slack is how far behind a client may be.
+// slack is how far a client may fall behind MinRate.
 func (p *Timeouts) slack() time.Duration { return max(p.Stall, p.worth(burstBytes)) }
 
 // worth is the time for n bytes at MinRate.
@@ -62,10 +62,10 @@ func (p *Timeouts) worth(n int64) time.Duration {
 // pieceBytes is the largest write under one deadline.
 const pieceBytes = serve.BufferBytes
 
-// pace measures how long writes to one client block. Time spent waiting for S3 does not count. Bytes
+// writeTimer measures how long writes to one client block. Time spent waiting for S3 does not count. Bytes
 // count as accepted when the kernel, or a load balancer, has taken them.
-type pace struct {
-	patience Timeouts
+type writeTimer struct {
+	timeouts Timeouts
 	now      func() time.Time
 	slow     *serve.SlowReaders // set if the client may be slow; else nil
 	reader   serve.SlowReader
@@ -74,10 +74,10 @@ type pace struct {
 	behind time.Duration
 }
 
-// start resets the pace for an answer. end must abort a blocked write.
-func (p *pace) start(c *Core, x *serve.Exchange, end func()) {
+// start resets the timer for an answer. end must abort a blocked write.
+func (p *writeTimer) start(c *Core, x *serve.Exchange, end func()) {
 	p.behind = 0
-	if !p.patience.toleratesSlow() {
+	if !p.timeouts.toleratesSlow() {
 		return
 	}
 	p.slow = c.inner.SlowReaders()
@@ -85,17 +85,17 @@ func (p *pace) start(c *Core, x *serve.Exchange, end func()) {
 }
 
 // begin starts a wait for the client. until is the deadline; the zero time if the client may be slow.
-func (p *pace) begin() (now, until time.Time) {
+func (p *writeTimer) begin() (now, until time.Time) {
 	now = p.now()
 	if p.slow != nil {
 		p.slow.Enter(&p.reader)
 		return now, time.Time{}
 	}
-	return now, now.Add(p.patience.slack() - p.behind)
+	return now, now.Add(p.timeouts.slack() - p.behind)
 }
 
 // end ends a wait in which the client accepted n bytes.
-func (p *pace) end(started, until time.Time, n int64, err error) error {
+func (p *writeTimer) end(started, until time.Time, n int64, err error) error {
 	now := p.now()
 	took := now.Sub(started)
 	if p.slow != nil {
@@ -113,21 +113,21 @@ func (p *pace) end(started, until time.Time, n int64, err error) error {
 }
 
 // took counts n bytes for which the writer waited.
-func (p *pace) took(wait time.Duration, n int64, err error) error {
+func (p *writeTimer) took(wait time.Duration, n int64, err error) error {
 	p.behind += wait
 	if err != nil {
 		return err
 	}
-	p.behind = max(0, p.behind-p.patience.worth(n))
-	if p.patience.MinRate == 0 {
+	p.behind = max(0, p.behind-p.timeouts.worth(n))
+	if p.timeouts.MinRate == 0 {
 		p.behind = 0
 	}
 	return nil
 }
 
-// patientWriter writes to a client through net/http, with the time limits of its pace.
-type patientWriter struct {
-	pace
+// timedWriter writes to a client through net/http, with the time limits of its writeTimer.
+type timedWriter struct {
+	writeTimer
 	w      http.ResponseWriter
 	bundle *bundleConn // nil if writes are not buffered
 	// cuts: the deadline ends the stream even between writes, as in HTTP/2.
@@ -136,8 +136,8 @@ type patientWriter struct {
 }
 
 // begin also sets the deadline for a write, if w supports deadlines.
-func (p *patientWriter) begin() (now, until time.Time) {
-	now, until = p.pace.begin()
+func (p *timedWriter) begin() (now, until time.Time) {
+	now, until = p.writeTimer.begin()
 	if !until.IsZero() {
 		p.deadline(until)
 	}
@@ -145,24 +145,24 @@ func (p *patientWriter) begin() (now, until time.Time) {
 }
 
 // cut aborts a blocked write.
-func (p *patientWriter) cut() { p.deadline(time.Unix(1, 0)) }
+func (p *timedWriter) cut() { p.deadline(time.Unix(1, 0)) }
 
-func (p *patientWriter) deadline(t time.Time) {
+func (p *timedWriter) deadline(t time.Time) {
 	if w, ok := p.w.(interface{ SetWriteDeadline(time.Time) error }); ok {
 		_ = w.SetWriteDeadline(t) // fails only on a dead connection
 	}
 }
 
-func (p *patientWriter) end(started, until time.Time, n int64, err error) error {
+func (p *timedWriter) end(started, until time.Time, n int64, err error) error {
 	p.left -= n
-	err = p.pace.end(started, until, n, err)
+	err = p.writeTimer.end(started, until, n, err)
 	if err == nil && p.cuts && p.left > 0 && p.slow == nil {
 		p.deadline(time.Time{})
 	}
 	return err
 }
 
-func (p *patientWriter) Write(b []byte) (n int, err error) {
+func (p *timedWriter) Write(b []byte) (n int, err error) {
 	for n < len(b) && err == nil {
 		piece := b[n:min(n+pieceBytes, len(b))]
 		started, until := p.begin()
@@ -174,7 +174,7 @@ func (p *patientWriter) Write(b []byte) (n int, err error) {
 }
 
 // Flush sends the bytes that net/http and the bundle have buffered.
-func (p *patientWriter) Flush() {
+func (p *timedWriter) Flush() {
 	if p.slow != nil {
 		p.slow.Enter(&p.reader)
 		defer p.slow.Leave(&p.reader)

@@ -14,10 +14,12 @@ import (
 	"rookery/internal/object"
 )
 
-// shortly is a Patience with short times for tests.
-var shortly = gateway.Timeouts{Header: 300 * time.Millisecond, Idle: 400 * time.Millisecond, Stall: 500 * time.Millisecond, MinRate: 64 << 10}
+// shortly has short timeouts for tests.
+var shortly = gateway.Timeouts{
+	Header: 300 * time.Millisecond, Idle: 400 * time.Millisecond, Stall: 500 * time.Millisecond, MinRate: 64 << 10,
+}
 
-func newImpatientFront(t *testing.T) *front {
+func newShortTimeoutFront(t *testing.T) *front {
 	t.Helper()
 	return newFrontBehind(t, gateway.ServerOptions{Patience: shortly}, func(o *gateway.Options) { o.Patience = shortly })
 }
@@ -33,7 +35,7 @@ func ends(t *testing.T, what string, conn net.Conn) {
 
 // A request must be complete within its time, even if bytes keep arriving.
 func TestSlowRequestsAreClosed(t *testing.T) {
-	f := newImpatientFront(t)
+	f := newShortTimeoutFront(t)
 	f.node.hold(key("o"), "v", 100)
 	secure(t, f)
 	clear, overTLS := f.server.Listener.Addr().String(), strings.TrimPrefix(f.secure, "https://")
@@ -78,7 +80,7 @@ func TestSlowRequestsAreClosed(t *testing.T) {
 // A client that accepts no bytes is aborted, with every protocol, and counted separately from
 // clients that leave.
 func TestStalledClientsAreAborted(t *testing.T) {
-	f := newImpatientFront(t)
+	f := newShortTimeoutFront(t)
 	o := f.node.hold(key("large"), "v", 64<<20)
 	h1, h2 := secure(t, f)
 	counter := f.set.GetOrCreateCounter(`rookery_bodies_aborted_total{reason="slow"}`)
@@ -119,9 +121,9 @@ func eventually(t *testing.T, what string, is func() bool) {
 
 // Time spent waiting for S3 does not count against the client.
 func TestSlowSourcesDoNotAbortClients(t *testing.T) {
-	patience := shortly
-	patience.MinRate = 4 << 20 // so that only Stall limits the client
-	f := newFrontBehind(t, gateway.ServerOptions{Patience: patience}, func(o *gateway.Options) { o.Patience = patience })
+	timeouts := shortly
+	timeouts.MinRate = 4 << 20 // so that only Stall limits the client
+	f := newFrontBehind(t, gateway.ServerOptions{Patience: timeouts}, func(o *gateway.Options) { o.Patience = timeouts })
 	o := f.node.hold(key("o"), "v", 300_000)
 	h1, h2 := secure(t, f)
 	f.node.body = func(ctx context.Context, rest io.Reader) io.Reader {
@@ -161,7 +163,7 @@ func (l *late) Read(p []byte) (int, error) {
 
 // A client that reads at exactly the minimum rate gets the whole body.
 func TestClientsAtTheMinimumRateGetTheWholeBody(t *testing.T) {
-	f := newImpatientFront(t)
+	f := newShortTimeoutFront(t)
 	o := f.node.hold(key("o"), "v", 8<<20)
 	conn, err := net.Dial("tcp", f.server.Listener.Addr().String())
 	if err != nil {

@@ -60,7 +60,8 @@ func TestOverTLS(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if n, err := h.pattern.CheckReader(res.Body, 0, h.pattern.Size); err != nil || n != h.pattern.Size || res.Proto != proto || res.StatusCode != 200 {
+			if n, err := h.pattern.CheckReader(res.Body, 0, h.pattern.Size); err != nil ||
+				n != h.pattern.Size || res.Proto != proto || res.StatusCode != 200 {
 				t.Errorf("%s: %s %s: %d bytes, %v", proto, res.Proto, res.Status, n, err)
 			}
 			if res.Header.Get("Etag") != `"v"` || res.Header.Get("X-Cache") != "HIT" {
@@ -86,11 +87,14 @@ func TestOverTLS(t *testing.T) {
 func TestUnsupportedProtocols(t *testing.T) {
 	f := newFront(t, nil)
 	f.node.hold(key("o"), "v", 10)
-	if got := f.raw("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"); !strings.HasPrefix(got, "HTTP/1.1 405 ") || !strings.Contains(got, "\r\nConnection: close\r\n") || strings.Count(got, "HTTP/1.1") != 1 {
+	got := f.raw("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
+	if !strings.HasPrefix(got, "HTTP/1.1 405 ") ||
+		!strings.Contains(got, "\r\nConnection: close\r\n") || strings.Count(got, "HTTP/1.1") != 1 {
 		t.Errorf("HTTP/2 without TLS: %q", got)
 	}
 	secure(t, f)
-	_, err := tls.Dial("tcp", strings.TrimPrefix(f.secure, "https://"), &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11})
+	_, err := tls.Dial("tcp", strings.TrimPrefix(f.secure, "https://"),
+		&tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11})
 	if err == nil {
 		t.Error("TLS 1.1 is accepted")
 	}

@@ -81,20 +81,39 @@ func TestTokensWriteWithARight(t *testing.T) {
 	}{
 		{"an upload", "editor", "PUT", "/drafts/k", "text", nil, 200, `PUT k? "text" changes ["k"]`},
 		{"a reader", "reader", "PUT", "/drafts/k", "text", nil, 403, ""},
-		{"with a trailing checksum", "editor", "PUT", "/drafts/k", encoded, []string{"X-Amz-Content-Sha256", "STREAMING-UNSIGNED-PAYLOAD-TRAILER", "X-Amz-Decoded-Content-Length", "4", "X-Amz-Trailer", "x-amz-checksum-crc32"}, 200, `PUT k? "text" changes ["k"]`},
-		{"with signed chunks", "editor", "PUT", "/drafts/k", encoded, []string{"X-Amz-Content-Sha256", "STREAMING-AWS4-HMAC-SHA256-PAYLOAD", "X-Amz-Decoded-Content-Length", "4"}, 400, ""},
+		{
+			"with a trailing checksum", "editor", "PUT", "/drafts/k", encoded,
+			[]string{
+				"X-Amz-Content-Sha256", "STREAMING-UNSIGNED-PAYLOAD-TRAILER",
+				"X-Amz-Decoded-Content-Length", "4", "X-Amz-Trailer", "x-amz-checksum-crc32",
+			},
+			200, `PUT k? "text" changes ["k"]`,
+		},
+		{
+			"with signed chunks", "editor", "PUT", "/drafts/k", encoded,
+			[]string{"X-Amz-Content-Sha256", "STREAMING-AWS4-HMAC-SHA256-PAYLOAD", "X-Amz-Decoded-Content-Length", "4"},
+			400, "",
+		},
 		{"a copy", "editor", "PUT", "/drafts/k", "", []string{"X-Amz-Copy-Source", "/drafts/a"}, 200, `PUT k? "" changes ["k"]`},
 		{"a copy of a secret", "editor", "PUT", "/drafts/k", "", []string{"X-Amz-Copy-Source", "/secret/a"}, 403, ""},
-		{"a part from a secret", "editor", "PUT", "/drafts/k?partNumber=1&uploadId=u", "", []string{"X-Amz-Copy-Source", "/secret/a"}, 403, ""},
+		{
+			"a part from a secret", "editor", "PUT", "/drafts/k?partNumber=1&uploadId=u",
+			"",
+			[]string{"X-Amz-Copy-Source", "/secret/a"},
+			403, "",
+		},
 		{"a deletion", "editor", "DELETE", "/drafts/tmp/k", "", nil, 200, `DELETE tmp/k? "" changes ["tmp/k"]`},
 		{"a deletion elsewhere", "editor", "DELETE", "/drafts/k", "", nil, 403, ""},
-		{"two deletions", "editor", "POST", "/drafts?delete=", two("tmp/a", "tmp/b"), nil, 200, `POST ?delete= "tmp/a,tmp/b," changes ["tmp/a" "tmp/b"]`},
+		{
+			"two deletions", "editor", "POST", "/drafts?delete=", two("tmp/a", "tmp/b"),
+			nil, 200, `POST ?delete= "tmp/a,tmp/b," changes ["tmp/a" "tmp/b"]`,
+		},
 		{"two deletions, one elsewhere", "editor", "POST", "/drafts?delete=", two("tmp/a", "b"), nil, 403, ""},
 		{"two deletions by a reader", "reader", "POST", "/drafts?delete=", two("tmp/a", "tmp/b"), nil, 403, ""},
 	} {
 		f, w := newForTokens(t, nil)
 		got := f.as(c.role, c.method, c.target, c.body, c.header...)
-		asked := strings.Join(w.asked, ", ")
+		asked := strings.Join(w.received, ", ")
 		if got.status != c.status || asked != c.want {
 			t.Errorf("%s: %d %s; S3 was asked for %q, want %d and %q", c.name, got.status, got.body, asked, c.status, c.want)
 		}
@@ -123,10 +142,13 @@ func TestWritesAreAudited(t *testing.T) {
 		got.WriteString(strings.Join([]string{e.Event, e.Bucket, e.Action, e.Key, e.Version, e.Subject, e.Reason}, " ") + "\n")
 	}
 	want := []string{
-		"write drafts write k  editor ", "read watched read a v editor ", "write drafts write k  editor ", "write drafts delete tmp/a  editor ",
-		"write drafts delete tmp/b  editor ", "denied drafts delete b  editor no_right", "denied drafts write k  reader no_right", "write drafts write k  editor ",
+		"write drafts write k  editor ", "read watched read a v editor ",
+		"write drafts write k  editor ", "write drafts delete tmp/a  editor ",
+		"write drafts delete tmp/b  editor ", "denied drafts delete b  editor no_right",
+		"denied drafts write k  reader no_right", "write drafts write k  editor ",
 	}
-	if lines := strings.Split(strings.TrimSpace(got.String()), "\n"); !slices.EqualFunc(lines, want, func(a, b string) bool { return strings.TrimSpace(a) == strings.TrimSpace(b) }) {
+	lines := strings.Split(strings.TrimSpace(got.String()), "\n")
+	if !slices.EqualFunc(lines, want, func(a, b string) bool { return strings.TrimSpace(a) == strings.TrimSpace(b) }) {
 		t.Errorf("got\n%s\nwant\n%s", got.String(), strings.Join(want, "\n"))
 	}
 }

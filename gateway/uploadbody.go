@@ -9,11 +9,11 @@ import (
 )
 
 // uploadBody is the body of a request that net/http reads. A client that sends nothing for the time of
-// Patience.Stall, or falls behind Patience.MinRate, is cut off. While S3 accepts nothing, nothing is read, so that
+// Timeouts.Stall, or falls behind Timeouts.MinRate, is cut off. While S3 accepts nothing, nothing is read, so that
 // time does not count.
 type uploadBody struct {
 	io.Reader
-	patience Timeouts
+	timeouts Timeouts
 	now      func() time.Time
 	// behind is how much longer the reads have taken than MinRate allows for their bytes.
 	behind time.Duration
@@ -33,7 +33,7 @@ func (c *Core) uploadOf(w http.ResponseWriter, r *http.Request) *uploadBody {
 		// connection.
 		w.WriteHeader(http.StatusContinue)
 	}
-	b := &uploadBody{Reader: r.Body, patience: c.patience, now: time.Now, control: http.NewResponseController(w)}
+	b := &uploadBody{Reader: r.Body, timeouts: c.timeouts, now: time.Now, control: http.NewResponseController(w)}
 	b.late = time.AfterFunc(time.Hour, b.cut)
 	b.late.Stop()
 	return b
@@ -42,11 +42,11 @@ func (c *Core) uploadOf(w http.ResponseWriter, r *http.Request) *uploadBody {
 // Read may still be called after end, by the goroutine that sends the body to S3.
 func (b *uploadBody) Read(p []byte) (int, error) {
 	started := b.now()
-	b.late.Reset(min(b.patience.Stall, b.patience.slack()-b.behind))
+	b.late.Reset(min(b.timeouts.Stall, b.timeouts.slack()-b.behind))
 	n, err := b.Reader.Read(p)
 	b.late.Stop()
-	b.behind = max(0, b.behind+b.now().Sub(started)-b.patience.worth(int64(n)))
-	if b.patience.MinRate == 0 {
+	b.behind = max(0, b.behind+b.now().Sub(started)-b.timeouts.worth(int64(n)))
+	if b.timeouts.MinRate == 0 {
 		b.behind = 0
 	}
 	return n, err

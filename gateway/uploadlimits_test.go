@@ -40,14 +40,16 @@ func readAll(w *object.Write) error {
 }
 
 // newUploads returns a front whose bucket "written" sends uploads to a function.
-func newUploads(t *testing.T, s3 writeFunc, patience gateway.Timeouts, change func(*gateway.Policy, *gateway.Route)) *front {
+func newUploads(t *testing.T, s3 writeFunc, timeouts gateway.Timeouts, change func(*gateway.Policy, *gateway.Route)) *front {
 	t.Helper()
-	keys, err := sigv4.New([]sigv4.Key{{AccessKey: writerKey, Secret: writerSecret, Actions: []auth.Action{auth.Read, auth.Write, auth.Delete}}}, func() time.Time { return clock })
+	keys, err := sigv4.New([]sigv4.Key{
+		{AccessKey: writerKey, Secret: writerSecret, Actions: []auth.Action{auth.Read, auth.Write, auth.Delete}},
+	}, func() time.Time { return clock })
 	if err != nil {
 		t.Fatal(err)
 	}
-	return newFrontBehind(t, gateway.ServerOptions{Patience: patience, Uploads: true}, func(o *gateway.Options) {
-		o.Writer, o.Patience = s3, patience
+	return newFrontBehind(t, gateway.ServerOptions{Patience: timeouts, Uploads: true}, func(o *gateway.Options) {
+		o.Writer, o.Patience = s3, timeouts
 		written := gateway.Route{Bucket: "written", Writes: true, Guard: auth.NewGuard(false, []auth.Scheme{keys}, nil)}
 		change(&o.Policy, &written)
 		o.Policy.Routes = append(o.Policy.Routes, written)
@@ -63,7 +65,8 @@ func put(t *testing.T, url string, body io.Reader, length int64) *http.Request {
 	}
 	r.ContentLength = length
 	r.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
-	if err := v4.NewSigner().SignHTTP(t.Context(), aws.Credentials{AccessKeyID: writerKey, SecretAccessKey: writerSecret}, r, "UNSIGNED-PAYLOAD", "s3", "eu-1", clock); err != nil {
+	if err := v4.NewSigner().SignHTTP(t.Context(), aws.Credentials{AccessKeyID: writerKey, SecretAccessKey: writerSecret},
+		r, "UNSIGNED-PAYLOAD", "s3", "eu-1", clock); err != nil {
 		t.Fatal(err)
 	}
 	return r
@@ -77,7 +80,8 @@ func TestUploadsHaveAMaximumSize(t *testing.T) {
 		asked := 0
 		f := newUploads(t, func(w *object.Write) error { asked++; return readAll(w) }, gateway.Timeouts{}, set)
 		got := answerTo(t, f.client, put(t, f.server.URL, strings.NewReader("01234567890"), 11))
-		if got.status != 413 || !bytes.Contains(got.body, []byte("<Code>EntityTooLarge</Code>")) || !bytes.Contains(got.body, []byte("<MaxSizeAllowed>10</MaxSizeAllowed>")) || asked > 0 {
+		if got.status != 413 || !bytes.Contains(got.body, []byte("<Code>EntityTooLarge</Code>")) ||
+			!bytes.Contains(got.body, []byte("<MaxSizeAllowed>10</MaxSizeAllowed>")) || asked > 0 {
 			t.Errorf("%s: %d %s; S3 was asked %d times", name, got.status, got.body, asked)
 		}
 		if got := answerTo(t, f.client, put(t, f.server.URL, strings.NewReader("0123456789"), 10)); got.status != 200 {
@@ -103,7 +107,8 @@ func TestConcurrentUploadsAreLimited(t *testing.T) {
 		go func() { done <- answerTo(t, f.client, first) }()
 		<-arrived
 		got := answerTo(t, f.client, put(t, f.server.URL, strings.NewReader("22"), 2))
-		if got.status != 503 || got.header.Get("Retry-After") != "1" || !bytes.Contains(got.body, []byte("<Code>SlowDown</Code>")) || f.limitHits(name) != 1 {
+		if got.status != 503 || got.header.Get("Retry-After") != "1" ||
+			!bytes.Contains(got.body, []byte("<Code>SlowDown</Code>")) || f.limitHits(name) != 1 {
 			t.Errorf("%s: %d %v %s", name, got.status, got.header, got.body)
 		}
 		if got := sendSigned(t, f, "DELETE", "/written/k", writerKey, writerSecret, "", nil); got.status != 200 {
@@ -136,16 +141,16 @@ func (d *dribble) Read(p []byte) (int, error) {
 
 // A client that sends steadily, but less than the minimum rate, is cut off.
 func TestSlowUploadsAreCutOff(t *testing.T) {
-	patience := shortly
-	patience.MinRate = 4 << 20 // so that 512 KiB take less than Stall
-	f := newUploads(t, readAll, patience, func(*gateway.Policy, *gateway.Route) {})
+	timeouts := shortly
+	timeouts.MinRate = 4 << 20 // so that 512 KiB take less than Stall
+	f := newUploads(t, readAll, timeouts, func(*gateway.Policy, *gateway.Route) {})
 	h1, h2 := secure(t, f)
 	for name, by := range map[string]struct {
 		client *http.Client
 		url    string
 	}{"in clear": {f.client, f.server.URL}, "HTTP/1.1": {h1, f.secure}, "HTTP/2": {h2, f.secure}} {
 		before := f.limitHits("upload_rate")
-		got := answerTo(t, by.client, put(t, by.url, &dribble{patience.Stall / 10, 100}, 100))
+		got := answerTo(t, by.client, put(t, by.url, &dribble{timeouts.Stall / 10, 100}, 100))
 		if got.status != 400 || !bytes.Contains(got.body, []byte("<Code>RequestTimeout</Code>")) || f.limitHits("upload_rate") != before+1 {
 			t.Errorf("%s: %d %s", name, got.status, got.body)
 		}
@@ -189,7 +194,9 @@ func TestBodyIsReadAfterTheAnswer(t *testing.T) {
 
 // Uploads count against the limits on bytes, except for bytes that did not arrive.
 func TestUploadedBytesAreLimited(t *testing.T) {
-	f := newUploads(t, readAll, gateway.Timeouts{}, func(p *gateway.Policy, _ *gateway.Route) { p.Rates = limit.Rates{PerAddress: limit.Rate{Bytes: 1000}} })
+	f := newUploads(t, readAll, gateway.Timeouts{}, func(p *gateway.Policy, _ *gateway.Route) {
+		p.Rates = limit.Rates{PerAddress: limit.Rate{Bytes: 1000}}
+	})
 	r := put(t, f.server.URL, io.MultiReader(strings.NewReader("text"), breaking{}), 1<<20)
 	if res, err := f.client.Do(r); err == nil {
 		res.Body.Close()

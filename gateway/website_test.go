@@ -32,7 +32,9 @@ func newWebsite(t *testing.T, change func(*gateway.Route)) *front {
 		}
 	})
 	f.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	for _, name := range []string{"index.html", "docs/index.html", "open/docs/index.html", "open/error.html", "file", "/evil.test/index.html"} {
+	for _, name := range []string{
+		"index.html", "docs/index.html", "open/docs/index.html", "open/error.html", "file", "/evil.test/index.html",
+	} {
 		f.node.hold(key(name), name, int64(len(name)))
 	}
 	return f
@@ -85,12 +87,14 @@ func TestWebsite(t *testing.T) {
 			if c.status == 404 && method == http.MethodGet && isXML != (c.page == "") {
 				t.Errorf("%s %s: %v %s", c.target, c.signature, got.header, got.body)
 			}
-			if c.page == errorPage && (got.header.Get("Content-Type") != "text/plain" || got.header.Get("X-Amz-Error-Code") != "NoSuchKey" || got.header.Get("ETag") != "") {
+			if c.page == errorPage && (got.header.Get("Content-Type") != "text/plain" ||
+				got.header.Get("X-Amz-Error-Code") != "NoSuchKey" || got.header.Get("ETag") != "") {
 				t.Errorf("%s %s: %v", method, c.target, got.header)
 			}
 		}
 	}
-	if got := f.raw("GET //evil.test HTTP/1.1\r\nHost: public.s3.test\r\nConnection: close\r\n\r\n"); !strings.Contains(got, "\r\nLocation: /.//evil.test/\r\n") {
+	if got := f.raw("GET //evil.test HTTP/1.1\r\nHost: public.s3.test\r\nConnection: close\r\n\r\n"); !strings.Contains(got,
+		"\r\nLocation: /.//evil.test/\r\n") {
 		t.Errorf("a redirect to another host: %s", got)
 	}
 }
@@ -107,9 +111,9 @@ func TestWebsiteFollowsAccessRules(t *testing.T) {
 			t.Errorf("%s: %d %s", target, got.status, got.body)
 		}
 	}
-	for _, ask := range f.node.asked() {
-		if !strings.HasPrefix(ask.Key.Name, "open/") {
-			t.Errorf("%s was looked up", ask.Key.Name)
+	for _, req := range f.node.readRequests() {
+		if !strings.HasPrefix(req.Key.Name, "open/") {
+			t.Errorf("%s was looked up", req.Key.Name)
 		}
 	}
 	closed := newWebsite(t, func(b *gateway.Route) {
@@ -117,7 +121,8 @@ func TestWebsiteFollowsAccessRules(t *testing.T) {
 		b.Guard = auth.NewGuard(true, nil, []auth.Rule{belowOpen{}})
 	})
 	closed.node.hold(key("error.html"), "v", 10)
-	if got := closed.do(http.MethodGet, "/public/open/nosuch"); got.status != 404 || !strings.Contains(string(got.body), "<Code>NoSuchKey</Code>") {
+	if got := closed.do(http.MethodGet, "/public/open/nosuch"); got.status != 404 ||
+		!strings.Contains(string(got.body), "<Code>NoSuchKey</Code>") {
 		t.Errorf("an error document that the client may not read: %d %s", got.status, got.body)
 	}
 }
@@ -125,8 +130,8 @@ func TestWebsiteFollowsAccessRules(t *testing.T) {
 // S3 answers 403 for objects that do not exist if the node may not list the bucket.
 func TestWebsiteWithoutTheRightToListAtS3(t *testing.T) {
 	f := newWebsite(t, nil)
-	f.node.fail = func(ask *object.ReadRequest) error {
-		if ask.Key.Name == "docs" || ask.Key.Name == "nosuch" {
+	f.node.fail = func(req *object.ReadRequest) error {
+		if req.Key.Name == "docs" || req.Key.Name == "nosuch" {
 			return &object.OriginError{Status: 403, Code: "AccessDenied"}
 		}
 		return nil
@@ -142,11 +147,13 @@ func TestWebsiteWithoutTheRightToListAtS3(t *testing.T) {
 func TestPagesAreServedWhateverTheirQuery(t *testing.T) {
 	f := newWebsite(t, func(b *gateway.Route) { b.AnonymousLists = false })
 	for _, query := range []string{
-		"location=berlin", "session=abc", "select=red&policy=privacy", "website=", "acl", "tagging=new", "partNumber=AB-12", "versionId=", "50%=1&a;b",
+		"location=berlin", "session=abc", "select=red&policy=privacy", "website=",
+		"acl", "tagging=new", "partNumber=AB-12", "versionId=", "50%=1&a;b",
 		"response-content-type=text/css", "prefix=dr", "uploadId=7",
 	} {
 		for path, page := range map[string]string{"/public/": "index.html", "/public/docs/": "docs/index.html", "/public/file": "file"} {
-			if got := f.do(http.MethodGet, path+"?"+query); got.status != 200 || got.header.Get("ETag") != `"`+page+`"` || got.header.Get("Content-Type") != "text/plain" {
+			if got := f.do(http.MethodGet, path+"?"+query); got.status != 200 ||
+				got.header.Get("ETag") != `"`+page+`"` || got.header.Get("Content-Type") != "text/plain" {
 				t.Errorf("%s?%s: %d %v", path, query, got.status, got.header)
 			}
 		}

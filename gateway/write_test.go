@@ -24,31 +24,31 @@ import (
 
 // fakeWriter records the writes that would go to S3.
 type fakeWriter struct {
-	mu     sync.Mutex
-	asked  []string
-	header []object.Field
-	answer object.Written
-	err    error
+	mu       sync.Mutex
+	received []string
+	header   []object.Field
+	answer   object.Written
+	err      error
 }
 
-func (w *fakeWriter) Write(_ context.Context, ask *object.Write) (*object.Written, error) {
+func (w *fakeWriter) Write(_ context.Context, write *object.Write) (*object.Written, error) {
 	body := ""
-	if ask.Body != nil {
-		text, err := io.ReadAll(ask.Body)
+	if write.Body != nil {
+		text, err := io.ReadAll(write.Body)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", object.ErrUpload, err)
 		}
 		body = string(text)
 	}
-	if ask.Deletes != nil {
-		for _, o := range ask.Deletes.Objects {
+	if write.Deletes != nil {
+		for _, o := range write.Deletes.Objects {
 			body += o.Key + ","
 		}
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.asked = append(w.asked, fmt.Sprintf("%s %s?%s %q changes %q", ask.Method, ask.Key.Name, ask.Query, body, ask.Changes))
-	w.header = ask.Header
+	w.received = append(w.received, fmt.Sprintf("%s %s?%s %q changes %q", write.Method, write.Key.Name, write.Query, body, write.Changes))
+	w.header = write.Header
 	answer := w.answer
 	return &answer, w.err
 }
@@ -79,7 +79,9 @@ func newWritableWith(t *testing.T, change func(*gateway.Options)) (*front, *fake
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &fakeWriter{answer: object.Written{Status: http.StatusOK, Header: []object.Field{{Name: "Etag", Value: `"new"`}, {Name: "X-Amz-Id-2", Value: "S3's own"}, {Name: "Last-Modified", Value: "today"}}}}
+	w := &fakeWriter{answer: object.Written{Status: http.StatusOK, Header: []object.Field{
+		{Name: "Etag", Value: `"new"`}, {Name: "X-Amz-Id-2", Value: "S3's own"}, {Name: "Last-Modified", Value: "today"},
+	}}}
 	return newFront(t, func(o *gateway.Options) {
 		o.Writer = w
 		written := gateway.Route{Bucket: "written", Writes: true, Guard: auth.NewGuard(false, []auth.Scheme{keys}, nil)}
@@ -105,7 +107,8 @@ func signedFor(t *testing.T, f *front, method, target, access, secret, body stri
 	}
 	r.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
 	signer := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
-	if err := signer.SignHTTP(t.Context(), aws.Credentials{AccessKeyID: access, SecretAccessKey: secret}, r, "UNSIGNED-PAYLOAD", "s3", "eu-1", clock); err != nil {
+	if err := signer.SignHTTP(t.Context(), aws.Credentials{AccessKeyID: access, SecretAccessKey: secret},
+		r, "UNSIGNED-PAYLOAD", "s3", "eu-1", clock); err != nil {
 		t.Fatal(err)
 	}
 	return r
@@ -133,8 +136,8 @@ func TestWritesReachS3(t *testing.T) {
 	} {
 		f, w := newWritable(t)
 		got := sendSigned(t, f, c.method, c.target, writerKey, writerSecret, c.body, nil)
-		if got.status != 200 || !slices.Equal(w.asked, []string{c.want}) {
-			t.Errorf("%s %s: %d %s; S3 was asked for %q, want %q", c.method, c.target, got.status, got.body, w.asked, c.want)
+		if got.status != 200 || !slices.Equal(w.received, []string{c.want}) {
+			t.Errorf("%s %s: %d %s; S3 was asked for %q, want %q", c.method, c.target, got.status, got.body, w.received, c.want)
 		}
 		if got.header.Get("Etag") != `"new"` || got.header.Get("X-Amz-Id-2") != "" || got.header.Get("Last-Modified") != "today" {
 			t.Errorf("%s %s: %v", c.method, c.target, got.header)
@@ -157,48 +160,58 @@ func TestRefusedWrites(t *testing.T) {
 		{"no bucket", "PUT", "/", "", writerKey, writerSecret, 405, "MethodNotAllowed"},
 		{"the bucket itself", "PUT", "/written", "", writerKey, writerSecret, 409, "BucketAlreadyOwnedByYou"},
 		{"a bucket's policy", "PUT", "/written?policy=", "{}", writerKey, writerSecret, 501, "NotImplemented"},
-		{"a list of uploads with two prefixes", "GET", "/written?uploads=&prefix=a&prefix=", "", writerKey, writerSecret, 400, "InvalidArgument"},
+		{
+			"a list of uploads with two prefixes", "GET", "/written?uploads=&prefix=a&prefix=",
+			"", writerKey, writerSecret, 400, "InvalidArgument",
+		},
 		{"a part without a number", "PUT", "/written/k?partNumber=0&uploadId=u", "part", writerKey, writerSecret, 400, "InvalidArgument"},
 		{"a call of another store", "PUT", "/written/k?append=&position=4", "text", writerKey, writerSecret, 501, "NotImplemented"},
 		{"an unknown call", "POST", "/written/k?select=", "", writerKey, writerSecret, 501, "NotImplemented"},
 		{"a broken list", "POST", "/written?delete=", "<Delete>", writerKey, writerSecret, 400, "MalformedXML"},
 		{"two resources", "PUT", "/written/k?versionId=&acl=&tagging=", "", writerKey, writerSecret, 400, "InvalidRequest"},
-		{"too many objects", "POST", "/written?delete=", "<Delete>" + strings.Repeat("<Object><Key>k</Key></Object>", 1001) + "</Delete>", writerKey, writerSecret, 400, "MalformedXML"},
+		{
+			"too many objects", "POST", "/written?delete=",
+			"<Delete>" + strings.Repeat("<Object><Key>k</Key></Object>", 1001) + "</Delete>",
+			writerKey, writerSecret, 400, "MalformedXML",
+		},
 	} {
 		f, w := newWritable(t)
 		got := sendSigned(t, f, c.method, c.target, c.access, c.secret, c.body, nil)
-		if got.status != c.status || !bytes.Contains(got.body, []byte("<Code>"+c.code+"</Code>")) || len(w.asked) > 0 {
-			t.Errorf("%s: %d %s, want %d %s; S3 was asked for %q", c.name, got.status, got.body, c.status, c.code, w.asked)
+		if got.status != c.status || !bytes.Contains(got.body, []byte("<Code>"+c.code+"</Code>")) || len(w.received) > 0 {
+			t.Errorf("%s: %d %s, want %d %s; S3 was asked for %q", c.name, got.status, got.body, c.status, c.code, w.received)
 		}
 	}
 }
 
 // TestPassthrough sends calls that the node does not know.
 func TestPassthrough(t *testing.T) {
-	type call struct{ method, target, access, secret string }
-	versions, uploads := call{"GET", "/passed?versions=&prefix=a", readerKey, readerSecret}, call{"GET", "/passed?uploads=", readerKey, readerSecret}
-	policy, acl := call{"GET", "/passed?policy=", readerKey, readerSecret}, call{"GET", "/passed/k?acl=", readerKey, readerSecret}
-	write, remove := call{"PUT", "/passed?lifecycle=", writerKey, writerSecret}, call{"DELETE", "/passed", writerKey, writerSecret}
-	all := []call{versions, uploads, policy, acl, write, remove}
+	type operation struct{ method, target, access, secret string }
+	versions := operation{"GET", "/passed?versions=&prefix=a", readerKey, readerSecret}
+	uploads := operation{"GET", "/passed?uploads=", readerKey, readerSecret}
+	policy := operation{"GET", "/passed?policy=", readerKey, readerSecret}
+	acl := operation{"GET", "/passed/k?acl=", readerKey, readerSecret}
+	write := operation{"PUT", "/passed?lifecycle=", writerKey, writerSecret}
+	remove := operation{"DELETE", "/passed", writerKey, writerSecret}
+	all := []operation{versions, uploads, policy, acl, write, remove}
 	for _, c := range []struct {
 		name  string
 		route gateway.Route
-		want  []call
+		want  []operation
 	}{
 		{"none", gateway.Route{}, nil},
-		{"lists", gateway.Route{Passthrough: gateway.PassLists}, []call{versions, uploads}},
-		{"all", gateway.Route{Passthrough: gateway.PassAll}, []call{versions, uploads, policy, acl}},
-		{"all, with writes", gateway.Route{Passthrough: gateway.PassAll, Writes: true}, []call{versions, uploads, policy, acl, write}},
+		{"lists", gateway.Route{Passthrough: gateway.PassLists}, []operation{versions, uploads}},
+		{"all", gateway.Route{Passthrough: gateway.PassAll}, []operation{versions, uploads, policy, acl}},
+		{"all, with writes", gateway.Route{Passthrough: gateway.PassAll, Writes: true}, []operation{versions, uploads, policy, acl, write}},
 	} {
 		f, w := newWritable(t, func(written gateway.Route) gateway.Route {
 			c.route.Bucket, c.route.Guard = "passed", written.Guard
 			return c.route
 		})
 		for _, one := range all {
-			w.asked = nil
+			w.received = nil
 			got := sendSigned(t, f, one.method, one.target, one.access, one.secret, "", nil)
-			if passed := len(w.asked) == 1 && got.status == 200; passed != slices.Contains(c.want, one) {
-				t.Errorf("%s: %s %s: %d %s, S3 was asked for %q", c.name, one.method, one.target, got.status, got.body, w.asked)
+			if passed := len(w.received) == 1 && got.status == 200; passed != slices.Contains(c.want, one) {
+				t.Errorf("%s: %s %s: %d %s, S3 was asked for %q", c.name, one.method, one.target, got.status, got.body, w.received)
 			}
 		}
 	}
@@ -208,7 +221,8 @@ func TestPassthrough(t *testing.T) {
 func TestHeadersOfAWrite(t *testing.T) {
 	f, w := newWritable(t)
 	got := sendSigned(t, f, "PUT", "/written/k", writerKey, writerSecret, "text", http.Header{
-		"Content-Type": {"text/plain"}, "Content-Encoding": {"aws-chunked, gzip"}, "If-None-Match": {"*"}, "X-Amz-Meta-A": {"b"}, "X-Amz-Meta-Empty": {""}, "Content-Md5": {""}, "X-Amz-Storage-Class": {"STANDARD_IA"},
+		"Content-Type": {"text/plain"}, "Content-Encoding": {"aws-chunked, gzip"}, "If-None-Match": {"*"},
+		"X-Amz-Meta-A": {"b"}, "X-Amz-Meta-Empty": {""}, "Content-Md5": {""}, "X-Amz-Storage-Class": {"STANDARD_IA"},
 		"Cookie": {"secret"}, "X-Forwarded-For": {"10.0.0.1"}, "Origin": {"https://a.test"}, "X-Amz-Request-Payer": {"requester"},
 	})
 	want := []object.Field{
@@ -228,9 +242,10 @@ func TestHeadersOfAWrite(t *testing.T) {
 // An object with a customer's key could not be read through the cache.
 func TestWritesWithACustomersKeyAreRefused(t *testing.T) {
 	f, w := newWritable(t)
-	got := sendSigned(t, f, "PUT", "/written/k", writerKey, writerSecret, "text", http.Header{"X-Amz-Server-Side-Encryption-Customer-Algorithm": {"AES256"}})
-	if got.status != 501 || len(w.asked) > 0 {
-		t.Errorf("%d %s; S3 was asked for %q", got.status, got.body, w.asked)
+	got := sendSigned(t, f, "PUT", "/written/k", writerKey, writerSecret, "text",
+		http.Header{"X-Amz-Server-Side-Encryption-Customer-Algorithm": {"AES256"}})
+	if got.status != 501 || len(w.received) > 0 {
+		t.Errorf("%d %s; S3 was asked for %q", got.status, got.body, w.received)
 	}
 }
 
@@ -251,9 +266,18 @@ func TestAnswersOfWrites(t *testing.T) {
 		refused object.OriginError
 		want    string // in the answer
 	}{
-		{object.OriginError{Status: 403, Code: "AccessDenied", Message: "Access Denied because object protected by object lock."}, "protected by object lock"},
-		{object.OriginError{Status: 403, Code: "AccessDenied", Message: "User: arn:aws:sts::1:role is not authorized"}, "<Message>Access Denied</Message>"},
-		{object.OriginError{Status: 501, Code: "NotImplemented", Message: "A header is unknown", Details: "<Header>If-X</Header>"}, "<Header>If-X</Header></Error>"},
+		{
+			object.OriginError{Status: 403, Code: "AccessDenied", Message: "Access Denied because object protected by object lock."},
+			"protected by object lock",
+		},
+		{
+			object.OriginError{Status: 403, Code: "AccessDenied", Message: "User: arn:aws:sts::1:role is not authorized"},
+			"<Message>Access Denied</Message>",
+		},
+		{
+			object.OriginError{Status: 501, Code: "NotImplemented", Message: "A header is unknown", Details: "<Header>If-X</Header>"},
+			"<Header>If-X</Header></Error>",
+		},
 		{object.OriginError{Status: 500, Code: "InternalError", Message: "at 10.0.0.1"}, "<Message>The origin failed.</Message>"},
 	} {
 		w.err = &c.refused
@@ -266,7 +290,8 @@ func TestAnswersOfWrites(t *testing.T) {
 		t.Errorf("%d %s", got.status, got.body)
 	}
 	w.err = object.ErrUnreachable
-	if got := sendSigned(t, f, "PUT", "/written/k", writerKey, writerSecret, "text", nil); got.status != 503 || got.header.Get("Retry-After") == "" {
+	if got := sendSigned(t, f, "PUT", "/written/k", writerKey, writerSecret, "text", nil); got.status != 503 ||
+		got.header.Get("Retry-After") == "" {
 		t.Errorf("%d %s", got.status, got.body)
 	}
 }
@@ -276,7 +301,8 @@ func TestConnectionAfterAWrite(t *testing.T) {
 	f, _ := newWritable(t)
 	f.node.hold(key("o"), "v", 7)
 	for range 3 {
-		if got := sendSigned(t, f, "PUT", "/written/k", writerKey, writerSecret, strings.Repeat("x", 100_000), nil); got.status != 200 || got.header.Get("Connection") == "close" {
+		if got := sendSigned(t, f, "PUT", "/written/k", writerKey, writerSecret, strings.Repeat("x", 100_000), nil); got.status != 200 ||
+			got.header.Get("Connection") == "close" {
 			t.Fatalf("%d %v", got.status, got.header)
 		}
 		if got := f.do("GET", "/public/o"); got.status != 200 {
@@ -306,7 +332,8 @@ func TestETagIsSpelledAsInS3(t *testing.T) {
 // TestInvalidCopySources expects S3's error, and that S3 is not asked.
 func TestInvalidCopySources(t *testing.T) {
 	for source, want := range map[string]string{
-		"written/%zz":             "Invalid copy source encoding</Message><ArgumentName>x-amz-copy-source</ArgumentName><ArgumentValue>written/%zz<",
+		"written/%zz": "Invalid copy source encoding</Message>" +
+			"<ArgumentName>x-amz-copy-source</ArgumentName><ArgumentValue>written/%zz<",
 		"written":                 "Invalid copy source object key",
 		"my_bucket$/k":            "Invalid copy source bucket name",
 		"none/k":                  "<Code>NoSuchBucket</Code>",
@@ -314,7 +341,7 @@ func TestInvalidCopySources(t *testing.T) {
 	} {
 		f, w := newWritable(t)
 		got := sendSigned(t, f, "PUT", "/written/k", writerKey, writerSecret, "", http.Header{"X-Amz-Copy-Source": {source}})
-		if !strings.Contains(string(got.body), want) || len(w.asked) > 0 {
+		if !strings.Contains(string(got.body), want) || len(w.received) > 0 {
 			t.Errorf("%q: %d %s, want %s", source, got.status, got.body, want)
 		}
 	}

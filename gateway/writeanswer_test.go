@@ -26,7 +26,9 @@ import (
 // fixedTime signs at the tests' time.
 type fixedTime struct{ *v4.Signer }
 
-func (s fixedTime) SignHTTP(ctx context.Context, keys aws.Credentials, r *http.Request, hash, service, region string, _ time.Time, with ...func(*v4.SignerOptions)) error {
+func (s fixedTime) SignHTTP(ctx context.Context, keys aws.Credentials, r *http.Request,
+	hash, service, region string, _ time.Time, with ...func(*v4.SignerOptions),
+) error {
 	return s.Signer.SignHTTP(ctx, keys, r, hash, service, region, clock, with...)
 }
 
@@ -42,7 +44,10 @@ func TestSlowResultsReachAnSDK(t *testing.T) {
 		{"a result", time.Minute, nil, `"e-2"`, 200, 200},
 		{"a late error", time.Minute, after200("InvalidPart", "No such part."), "InvalidPart: No such part.", 200, 502},
 		{"a quick error in a 200", 0, after200("SlowDown", "Slow down."), "SlowDown: Slow down.", 200, 502},
-		{"an error about S3's hosts", time.Minute, after200("InternalError", "at 10.0.0.1"), "InternalError: We encountered an internal error. Please try again.", 200, 502},
+		{
+			"an error about S3's hosts", time.Minute, after200("InternalError", "at 10.0.0.1"),
+			"InternalError: We encountered an internal error. Please try again.", 200, 502,
+		},
 		{"silence", time.Minute, &object.OriginError{Status: 504}, "ServiceUnavailable: The origin did not answer in time.", 200, 504},
 		{"a quick refusal", 0, &object.OriginError{Status: 404, Code: "NoSuchUpload", Message: "None."}, "NoSuchUpload: None.", 404, 404},
 	} {
@@ -56,7 +61,8 @@ func TestSlowResultsReachAnSDK(t *testing.T) {
 			out, err := s3.New(s3.Options{
 				BaseEndpoint: &f.server.URL, UsePathStyle: true, Region: "eu-1", HTTPClient: wire, Retryer: aws.NopRetryer{},
 				Credentials: credentials.NewStaticCredentialsProvider(writerKey, writerSecret, ""), HTTPSignerV4: fixedTime{v4.NewSigner()},
-			}).CompleteMultipartUpload(t.Context(), &s3.CompleteMultipartUploadInput{Bucket: aws.String("written"), Key: aws.String("k"), UploadId: aws.String("u")})
+			}).CompleteMultipartUpload(t.Context(),
+				&s3.CompleteMultipartUploadInput{Bucket: aws.String("written"), Key: aws.String("k"), UploadId: aws.String("u")})
 			got := fmt.Sprint(err)
 			if refused, ok := errors.AsType[smithy.APIError](err); ok {
 				got = refused.ErrorCode() + ": " + refused.ErrorMessage()
@@ -75,7 +81,8 @@ func TestSlowResultsReachAnSDK(t *testing.T) {
 			}
 			var counted strings.Builder
 			f.set.WritePrometheus(&counted)
-			if !strings.Contains(access.text.String(), fmt.Sprintf("status=%d bytes=%d", c.logged, wire.bytes)) || !strings.Contains(counted.String(), fmt.Sprintf(`code="%dxx"} 1`, c.logged/100)) {
+			if !strings.Contains(access.text.String(), fmt.Sprintf("status=%d bytes=%d", c.logged, wire.bytes)) ||
+				!strings.Contains(counted.String(), fmt.Sprintf(`code="%dxx"} 1`, c.logged/100)) {
 				t.Errorf("logged %s and counted %s", &access.text, &counted)
 			}
 		})
@@ -112,13 +119,17 @@ func TestPagesReadWhatS3Exposes(t *testing.T) {
 		}
 		return r
 	})
-	w.answer.Header = []object.Field{{Name: "Access-Control-Expose-Headers", Value: "ETag"}, {Name: "Access-Control-Allow-Credentials", Value: "true"}}
+	w.answer.Header = []object.Field{
+		{Name: "Access-Control-Expose-Headers", Value: "ETag"}, {Name: "Access-Control-Allow-Credentials", Value: "true"},
+	}
 	for _, c := range []struct{ bucket, origin, exposed string }{
 		{"pages", "https://app.test", "ETag"}, {"pages", "https://other.test", ""}, {"written", "https://app.test", ""},
 	} {
-		got := sendSigned(t, f, "PUT", "/"+c.bucket+"/k?partNumber=1&uploadId=u", writerKey, writerSecret, "part", http.Header{"Origin": {c.origin}})
+		got := sendSigned(t, f, "PUT", "/"+c.bucket+"/k?partNumber=1&uploadId=u",
+			writerKey, writerSecret, "part", http.Header{"Origin": {c.origin}})
 		sentOrigin := slices.Contains(w.header, object.Field{Name: "Origin", Value: c.origin})
-		if got.header.Get("Access-Control-Expose-Headers") != c.exposed || sentOrigin != (c.exposed != "") || got.header.Get("Access-Control-Allow-Credentials") != "" {
+		if got.header.Get("Access-Control-Expose-Headers") != c.exposed ||
+			sentOrigin != (c.exposed != "") || got.header.Get("Access-Control-Allow-Credentials") != "" {
 			t.Errorf("%+v: %d %v; S3 got %v", c, got.status, got.header, w.header)
 		}
 	}

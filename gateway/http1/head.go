@@ -15,7 +15,7 @@ const MaxFields = 48
 // Verdict is Parse's result for the bytes that a client has sent.
 type Verdict uint8
 
-// The verdicts.
+// The results of Parse.
 const (
 	Incomplete Verdict = iota // the beginning of a plain request
 	Plain                     // a complete plain request
@@ -43,9 +43,9 @@ var (
 	endOfHead = []byte("\r\n\r\n")
 )
 
-// Parse parses the head of the next request at the front of b. If the verdict is Plain, h is filled and
+// Parse parses the head of the next request at the front of b. If the result is Plain, h is filled and
 // n is the length of the head. scanned is how much of b an earlier call has found Incomplete.
-func (h *Head) Parse(b []byte, scanned int) (n int, verdict Verdict) {
+func (h *Head) Parse(b []byte, scanned int) (n int, result Verdict) {
 	if !begins(b, getStart) && !begins(b, headStart) {
 		return 0, Other
 	}

@@ -59,7 +59,7 @@ func TestParse(t *testing.T) {
 		var h Head
 		n, got := h.Parse([]byte(c.text), 0)
 		if got != c.want || got == Plain && n != len(c.text) {
-			t.Errorf("%s: %d of %d bytes, verdict %d, want %d", c.name, n, len(c.text), got, c.want)
+			t.Errorf("%s: %d of %d bytes, result %d, want %d", c.name, n, len(c.text), got, c.want)
 		}
 	}
 }
@@ -116,7 +116,8 @@ func agrees(t *testing.T, b []byte) (plain bool) {
 		t.Fatalf("%q is plain, but net/http returns: %v", b, err)
 	}
 	used := len(b) - source.Len() - buffered.Buffered()
-	if used != n || r.ContentLength != 0 || len(r.TransferEncoding) > 0 || r.Method != h.Method || r.RequestURI != h.Target || r.Host != h.Host || !r.ProtoAtLeast(1, 1) || r.Close != h.Close {
+	if used != n || r.ContentLength != 0 || len(r.TransferEncoding) > 0 || r.Method != h.Method ||
+		r.RequestURI != h.Target || r.Host != h.Host || !r.ProtoAtLeast(1, 1) || r.Close != h.Close {
 		t.Fatalf("%q: %d bytes %+v\nfor net/http %d bytes %+v", b, n, h, used, r)
 	}
 	size := int64(len(r.Method)+len(r.RequestURI)+len(r.Host)) + int64(len("  HTTP/1.1\r\nHost: \r\n\r\n"))
@@ -139,9 +140,12 @@ func agrees(t *testing.T, b []byte) (plain bool) {
 
 // pieces are the parts of random heads: what clients send, and what engines interpret differently.
 var pieces = []string{
-	"GET", "HEAD", "POST", " ", " ", "/", "/b/key", "//", "%2F", "%", "?a=b", "#", "*", " HTTP/1.1", " HTTP/1.0", "\r\n", "\r\n", "\r\n", "\n", "\r",
-	"Host: a", "Host:a:80", "host: b", "Host: [::1]", ": ", ":", "\t", "A", "Range: bytes=0-1", "Content-Length: 5", "Content-Length", "Transfer-Encoding: chunked",
-	"Connection: close", "Connection: keep-alive", "Connection: x", "Pragma: no-cache", "Expect: 100-continue", "X-Amz-Date: 1", "\x00", "\x7f", "é", " ", "\v",
+	"GET", "HEAD", "POST", " ", " ", "/", "/b/key", "//", "%2F", "%", "?a=b",
+	"#", "*", " HTTP/1.1", " HTTP/1.0", "\r\n", "\r\n", "\r\n", "\n", "\r",
+	"Host: a", "Host:a:80", "host: b", "Host: [::1]", ": ", ":", "\t", "A", "Range: bytes=0-1",
+	"Content-Length: 5", "Content-Length", "Transfer-Encoding: chunked",
+	"Connection: close", "Connection: keep-alive", "Connection: x", "Pragma: no-cache",
+	"Expect: 100-continue", "X-Amz-Date: 1", "\x00", "\x7f", "é", " ", "\v",
 }
 
 func TestPlainRequestsMatchNetHTTP(t *testing.T) {
@@ -170,7 +174,8 @@ func FuzzParse(f *testing.F) {
 }
 
 func BenchmarkParse(b *testing.B) {
-	text := []byte("GET /products/images/0001.jpg HTTP/1.1\r\nHost: cache.example.test:8080\r\nUser-Agent: curl/8.5.0\r\nAccept: */*\r\nAccept-Encoding: gzip, br\r\n\r\n")
+	text := []byte("GET /products/images/0001.jpg HTTP/1.1\r\nHost: cache.example.test:8080\r\n" +
+		"User-Agent: curl/8.5.0\r\nAccept: */*\r\nAccept-Encoding: gzip, br\r\n\r\n")
 	var h Head
 	b.ReportAllocs()
 	for b.Loop() {

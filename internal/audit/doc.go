@@ -1,4 +1,4 @@
-// Package audit writes the audit log: a JSON line for each call of an operator, each refused
+// Package audit writes the audit log: a JSON line for each request of an operator, each refused
 // read, and each read of a bucket with auditing enabled.
 //
 // It owns the format of the entries, a buffer in front of each output, the files with their

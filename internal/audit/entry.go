@@ -13,7 +13,7 @@ const (
 	Denied = "denied" // a refused request
 	Read   = "read"   // a successful read of a bucket with auditing enabled
 	Write  = "write"  // a successful request that changes a bucket
-	Admin  = "admin"  // a call of an operator, successful or refused
+	Admin  = "admin"  // a request of an operator, successful or refused
 )
 
 // Entry is one line of the log. Fields that do not apply are left out.
@@ -35,7 +35,7 @@ type Entry struct {
 	Subject string `json:"subject,omitempty"`
 	Reason  string `json:"reason,omitempty"` // why it was refused, as in rookery_denied_total
 
-	Path   string `json:"path,omitempty"`  // of an operator's call, without the query
+	Path   string `json:"path,omitempty"`  // of an operator's request, without the query
 	Token  string `json:"token,omitempty"` // fingerprint of a valid token; otherwise "refused" or "none"
 	Status int    `json:"status,omitempty"`
 	Bytes  int64  `json:"bytes,omitempty"`
@@ -48,7 +48,8 @@ const maxFieldBytes = 2048
 func (e *Entry) line() []byte {
 	cut := *e
 	for _, text := range []*string{
-		&cut.RequestID, &cut.Remote, &cut.Method, &cut.Bucket, &cut.Key, &cut.Version, &cut.Scheme, &cut.Issuer, &cut.Subject, &cut.Reason, &cut.Path,
+		&cut.RequestID, &cut.Remote, &cut.Method, &cut.Bucket, &cut.Key, &cut.Version,
+		&cut.Scheme, &cut.Issuer, &cut.Subject, &cut.Reason, &cut.Path,
 	} {
 		if len(*text) > maxFieldBytes {
 			*text = strings.ToValidUTF8((*text)[:maxFieldBytes], "") + string(utf8.RuneError)

@@ -21,7 +21,7 @@ type Options struct {
 	Now     func() time.Time
 }
 
-// Output is a place that gets every entry. It has a buffer of its own, so that a slow one does not delay the
+// Output is a destination that gets every entry. It has a buffer of its own, so that a slow one does not delay the
 // others.
 type Output struct {
 	Name string // in the node's log

@@ -72,7 +72,10 @@ func TestEntries(t *testing.T) {
 	now := time.Date(2026, 3, 4, 5, 6, 7, 8000000, time.FixedZone("", 3600))
 	l := New(Options{Node: "rook-0", Outputs: []Output{{To: d}}, Now: func() time.Time { return now }})
 	for _, e := range []Entry{
-		{Event: Denied, RequestID: "r", Remote: "192.0.2.1:5", Method: "GET", Bucket: "b", Action: "read", Key: "a<b>&\"\n", Reason: "expired", Status: 403},
+		{
+			Event: Denied, RequestID: "r", Remote: "192.0.2.1:5", Method: "GET", Bucket: "b",
+			Action: "read", Key: "a<b>&\"\n", Reason: "expired", Status: 403,
+		},
 		{Event: Admin, Remote: "[::1]:1", Method: "POST", Path: "/admin/drain", Token: "0a1b2c3d", Status: 202},
 	} {
 		if err := l.Record(e); err != nil {
@@ -82,9 +85,10 @@ func TestEntries(t *testing.T) {
 	if err := l.Close(); err != nil || !d.closed {
 		t.Error(err, d.closed)
 	}
-	want := `{"time":"2026-03-04T04:06:07.008Z","event":"denied","node":"rook-0","request_id":"r","remote":"192.0.2.1:5","method":"GET","bucket":"b","action":"read","key":"a<b>&\"\n","reason":"expired","status":403}
-{"time":"2026-03-04T04:06:07.008Z","event":"admin","node":"rook-0","remote":"[::1]:1","method":"POST","path":"/admin/drain","token":"0a1b2c3d","status":202}
-`
+	want := `{"time":"2026-03-04T04:06:07.008Z","event":"denied","node":"rook-0","request_id":"r","remote":"192.0.2.1:5",` +
+		`"method":"GET","bucket":"b","action":"read","key":"a<b>&\"\n","reason":"expired","status":403}` + "\n" +
+		`{"time":"2026-03-04T04:06:07.008Z","event":"admin","node":"rook-0","remote":"[::1]:1",` +
+		`"method":"POST","path":"/admin/drain","token":"0a1b2c3d","status":202}` + "\n"
 	if got := d.kept.String(); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
@@ -291,7 +295,10 @@ func TestAnExistingFileIsContinued(t *testing.T) {
 func BenchmarkRecord(b *testing.B) {
 	l := New(Options{Node: "rook-0", Outputs: []Output{{To: &devNull{}}}})
 	defer l.Close()
-	e := Entry{Event: Read, RequestID: "0123456789ABCDEF", Remote: "192.0.2.1:5000", Method: "GET", Bucket: "b", Action: "read", Key: "a/b/c.png", Status: 200, Bytes: 4096}
+	e := Entry{
+		Event: Read, RequestID: "0123456789ABCDEF", Remote: "192.0.2.1:5000",
+		Method: "GET", Bucket: "b", Action: "read", Key: "a/b/c.png", Status: 200, Bytes: 4096,
+	}
 	b.ReportAllocs()
 	for b.Loop() {
 		if err := l.Record(e); err != nil {

@@ -33,7 +33,8 @@ func (o *Objects) name(lines []byte) string {
 	line, _, _ := bytes.Cut(lines, []byte{'\n'})
 	_ = json.Unmarshal(line, &first) // Entry.line has written it
 	sum := sha256.Sum256(lines)
-	return fmt.Sprintf("%s%s-%s-%x.jsonl", o.Prefix, first.Time.UTC().Format("2006/01/02/150405.000Z"), first.Node, sum[:6])
+	began := first.Time.UTC().Format("2006/01/02/150405.000Z")
+	return fmt.Sprintf("%s%s-%s-%x.jsonl", o.Prefix, began, first.Node, sum[:6])
 }
 
 // Close does nothing: every write is complete.

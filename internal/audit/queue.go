@@ -13,7 +13,7 @@ const (
 	// maxPending is the size of a buffer. As many bytes again may be in the process of being written. The
 	// buffer of an output with large writes has room for four of them.
 	maxPending = 4 << 20
-	// Wait is the longest time that Record waits for room in the buffer of a patient output. While writes
+	// Wait is the longest time that Record waits for room in the buffer of a blocking output. While writes
 	// fail, it does not wait.
 	Wait = 100 * time.Millisecond
 	// retryAfter is the time between attempts after a failed write.
@@ -52,7 +52,7 @@ func startQueue(to Output, log *slog.Logger, errors, lost *metrics.Counter) *que
 	return q
 }
 
-// add adds a line to the buffer. If the buffer is full, a patient output waits for up to Wait.
+// add adds a line to the buffer. If the buffer is full, a blocking output waits for up to Wait.
 func (q *queue) add(line []byte) bool {
 	var timeout <-chan time.Time
 	for {

@@ -80,7 +80,8 @@ func (s *Syslog) message(line []byte) []byte {
 		return text
 	}
 	return fmt.Appendf(nil, "<%d>1 %s %s rookery %d %s - %s",
-		s.o.Facility*8+severity, e.Time.Format(syslogTime), orDash(e.Node), os.Getpid(), orDash(e.Event), bytes.TrimSuffix(line, []byte{'\n'}))
+		s.o.Facility*8+severity, e.Time.Format(syslogTime), orDash(e.Node), os.Getpid(), orDash(e.Event),
+		bytes.TrimSuffix(line, []byte{'\n'}))
 }
 
 func (s *Syslog) send(message []byte) error {

@@ -33,7 +33,10 @@ func checkMessage(t *testing.T, message, priority, event, key string) {
 }
 
 func syslogLog(network, address string, facility int) *Log {
-	return New(Options{Node: "rook-0", Outputs: []Output{{Name: "syslog", To: NewSyslog(SyslogOptions{Network: network, Address: address, Facility: facility})}}})
+	return New(Options{
+		Node:    "rook-0",
+		Outputs: []Output{{Name: "syslog", To: NewSyslog(SyslogOptions{Network: network, Address: address, Facility: facility})}},
+	})
 }
 
 // TestSyslog checks the messages over UDP and a unix socket.

@@ -27,18 +27,38 @@ func TestAddresses(t *testing.T) {
 		in, out      []string // "" is an unknown address
 	}{
 		{"no lists", nil, nil, []string{"", "1.2.3.4"}, nil},
-		{"allowed", networks("10.0.0.0/8", "192.0.2.7/32"), nil, []string{"10.0.0.0", "10.255.255.255", "192.0.2.7", "::ffff:10.1.2.3"}, []string{"", "11.0.0.0", "9.255.255.255", "192.0.2.8", "::a00:1", "fe80::1"}},
-		{"blocked", nil, networks("10.0.0.0/8", "2001:db8::/32"), []string{"11.0.0.0", "2001:db9::1"}, []string{"", "10.9.9.9", "::ffff:10.9.9.9", "2001:db8:ffff::1"}},
+		{
+			"allowed", networks("10.0.0.0/8", "192.0.2.7/32"), nil,
+			[]string{"10.0.0.0", "10.255.255.255", "192.0.2.7", "::ffff:10.1.2.3"},
+			[]string{"", "11.0.0.0", "9.255.255.255", "192.0.2.8", "::a00:1", "fe80::1"},
+		},
+		{
+			"blocked", nil, networks("10.0.0.0/8", "2001:db8::/32"),
+			[]string{"11.0.0.0", "2001:db9::1"},
+			[]string{"", "10.9.9.9", "::ffff:10.9.9.9", "2001:db8:ffff::1"},
+		},
 		{"block wins", networks("10.0.0.0/8"), networks("10.1.0.0/16"), []string{"10.2.0.1"}, []string{"10.1.0.1", "1.1.1.1"}},
 		{"block wins over what is narrower", networks("10.1.2.3/32"), networks("10.1.0.0/16"), nil, []string{"10.1.2.3"}},
-		{"zones do not matter", networks("fe80::/10"), networks("fe80::bad/128"), []string{"fe80::1%eth0"}, []string{"fe80::bad%eth0", "fe80::bad%x"}},
-		{"a network that is written wrapped", networks("::ffff:10.0.0.0/104"), nil, []string{"10.1.1.1", "::ffff:10.1.1.1"}, []string{"11.0.0.0"}},
+		{
+			"zones do not matter", networks("fe80::/10"), networks("fe80::bad/128"),
+			[]string{"fe80::1%eth0"},
+			[]string{"fe80::bad%eth0", "fe80::bad%x"},
+		},
+		{
+			"a network that is written wrapped", networks("::ffff:10.0.0.0/104"),
+			nil,
+			[]string{"10.1.1.1", "::ffff:10.1.1.1"},
+			[]string{"11.0.0.0"},
+		},
 		{"everything blocked", nil, networks("0.0.0.0/0"), []string{"2001:db8::1"}, []string{"8.8.8.8", "::ffff:8.8.8.8"}},
 		{"host bits", networks("10.1.2.3/8"), nil, []string{"10.9.9.9"}, nil},
 	}
 	for _, c := range cases {
 		// Neither guard requires credentials.
-		for _, g := range []*auth.Guard{(*auth.Guard)(nil).Behind(auth.NewAddresses(c.allow, c.block)), auth.NewGuard(true, nil, nil).Behind(auth.NewAddresses(c.allow, c.block))} {
+		for _, g := range []*auth.Guard{
+			(*auth.Guard)(nil).Behind(auth.NewAddresses(c.allow, c.block)),
+			auth.NewGuard(true, nil, nil).Behind(auth.NewAddresses(c.allow, c.block)),
+		} {
 			for want, all := range map[bool][]string{true: c.in, false: c.out} {
 				for _, text := range all {
 					var addr netip.Addr
@@ -104,7 +124,8 @@ func manyNetworks(n int) []netip.Prefix {
 	all := make([]netip.Prefix, n)
 	for i := range all {
 		if i%2 == 0 {
-			all[i] = netip.MustParsePrefix(fmt.Sprintf("%d.%d.%d.%d/%d", 1+r.IntN(223), r.IntN(256), r.IntN(256), r.IntN(256), 16+r.IntN(17))).Masked()
+			all[i] = netip.MustParsePrefix(fmt.Sprintf("%d.%d.%d.%d/%d",
+				1+r.IntN(223), r.IntN(256), r.IntN(256), r.IntN(256), 16+r.IntN(17))).Masked()
 		} else {
 			all[i] = netip.MustParsePrefix(fmt.Sprintf("2001:%x:%x::/%d", r.IntN(65536), r.IntN(65536), 32+r.IntN(33))).Masked()
 		}

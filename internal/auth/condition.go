@@ -11,18 +11,18 @@ import (
 	"rookery/internal/auth/authn"
 )
 
-// verdict is the result of a condition. It is unknown if a claim is missing or has a type that
+// truth is the result of a condition, in three-valued logic. It is unknown if a claim is missing or has a type that
 // cannot be compared. Not leaves an unknown result unknown, so a request is allowed only if the
 // result is certain.
-type verdict int8
+type truth int8
 
 const (
-	unmet   verdict = -1
-	unknown verdict = 0
-	met     verdict = 1
+	unmet   truth = -1
+	unknown truth = 0
+	met     truth = 1
 )
 
-func verdictOf(is bool) verdict {
+func truthOf(is bool) truth {
 	if is {
 		return met
 	}
@@ -31,13 +31,13 @@ func verdictOf(is bool) verdict {
 
 // Condition is a condition on a token's claims and on the requested name. Immutable.
 type Condition interface {
-	evaluate(r *Request, who *Identity) verdict
+	evaluate(r *Request, who *Identity) truth
 }
 
 // All is met if all conditions are, and if there are none.
 type All []Condition
 
-func (all All) evaluate(r *Request, who *Identity) verdict {
+func (all All) evaluate(r *Request, who *Identity) truth {
 	worst := met
 	for _, c := range all {
 		if worst = min(worst, c.evaluate(r, who)); worst == unmet {
@@ -56,7 +56,7 @@ func (all All) allows(r *Request, who *Identity) bool {
 }
 
 // withNames evaluates a condition as if each condition on names had the given result.
-func withNames(names verdict, c Condition, r *Request, who *Identity) verdict {
+func withNames(names truth, c Condition, r *Request, who *Identity) truth {
 	switch c := c.(type) {
 	case *PathPattern:
 		return names
@@ -81,7 +81,7 @@ func withNames(names verdict, c Condition, r *Request, who *Identity) verdict {
 // Any is met if one condition is.
 type Any []Condition
 
-func (any Any) evaluate(r *Request, who *Identity) verdict {
+func (any Any) evaluate(r *Request, who *Identity) truth {
 	best := unmet
 	for _, c := range any {
 		if best = max(best, c.evaluate(r, who)); best == met {
@@ -94,7 +94,7 @@ func (any Any) evaluate(r *Request, who *Identity) verdict {
 // Not is met if the condition is unmet.
 type Not struct{ Condition }
 
-func (n Not) evaluate(r *Request, who *Identity) verdict {
+func (n Not) evaluate(r *Request, who *Identity) truth {
 	is := n.Condition.evaluate(r, who)
 	if r.Action == Buckets && ofNames(n.Condition) {
 		return is // a client that may not read some names may still read others in the bucket
@@ -119,7 +119,7 @@ func ofNames(c Condition) bool {
 // claim compares one claim.
 type claim struct {
 	path    []string
-	compare func(value any) verdict
+	compare func(value any) truth
 }
 
 // NewClaim returns a condition on the claim at a path of names. The operators are equals, in,
@@ -130,7 +130,8 @@ type claim struct {
 // substring in a string, or an element in an array.
 func NewClaim(path []string, operator string, values ...any) (Condition, error) {
 	if len(path) == 0 || len(values) == 0 || len(values) > 1 && operator != "in" {
-		return nil, fmt.Errorf("a condition %s on a claim with %d names and %d values", operator, len(path), len(values))
+		return nil, fmt.Errorf("a condition %s on a claim with %d names and %d values",
+			operator, len(path), len(values))
 	}
 	compare, err := comparison(operator, values)
 	if err != nil {
@@ -139,28 +140,28 @@ func NewClaim(path []string, operator string, values ...any) (Condition, error) 
 	return &claim{path, compare}, nil
 }
 
-func comparison(operator string, values []any) (func(any) verdict, error) {
+func comparison(operator string, values []any) (func(any) truth, error) {
 	want := values[0]
 	switch operator {
 	case "equals", "in":
-		return func(got any) verdict { return equalsAny(got, values) }, nil
+		return func(got any) truth { return equalsAny(got, values) }, nil
 	case "contains":
-		return func(got any) verdict { return contains(got, want) }, nil
+		return func(got any) truth { return contains(got, want) }, nil
 	case "exists":
 		exists, ok := want.(bool)
 		if !ok {
 			return nil, fmt.Errorf("exists needs true or false, not %v", want)
 		}
-		return func(got any) verdict { return verdictOf((got != nil) == exists) }, nil
+		return func(got any) truth { return truthOf((got != nil) == exists) }, nil
 	case "regex":
 		text, _ := want.(string)
 		if _, err := regexp.Compile(text); err != nil || text == "" {
 			return nil, fmt.Errorf("regex needs a valid regular expression, not %v", want)
 		}
 		whole := regexp.MustCompile(`\A(?:` + text + `)\z`)
-		return func(got any) verdict {
+		return func(got any) truth {
 			if text, ok := got.(string); ok {
-				return verdictOf(whole.MatchString(text))
+				return truthOf(whole.MatchString(text))
 			}
 			return unknown
 		}, nil
@@ -174,28 +175,28 @@ func comparison(operator string, values []any) (func(any) verdict, error) {
 	if _, isNumber := numberOf(want); holds == nil || !isNumber {
 		return nil, fmt.Errorf("no condition %s with %v", operator, want)
 	}
-	return func(got any) verdict {
+	return func(got any) truth {
 		if order, ok := compareNumbers(got, want); ok {
-			return verdictOf(holds(order))
+			return truthOf(holds(order))
 		}
 		return unknown
 	}, nil
 }
 
-func (c *claim) evaluate(_ *Request, who *Identity) verdict {
+func (c *claim) evaluate(_ *Request, who *Identity) truth {
 	if known := resultsOf(who).get(&c.path); known != nil {
-		return known.verdict
+		return known.truth
 	}
 	is := c.compare(authn.FindClaim(who.Claims, c.path))
-	resultsOf(who).add(result{path: &c.path, verdict: is})
+	resultsOf(who).add(result{path: &c.path, truth: is})
 	return is
 }
 
 // equalsAny compares strings, numbers and booleans. An array or object equals no value.
-func equalsAny(got any, values []any) verdict {
+func equalsAny(got any, values []any) truth {
 	switch got.(type) {
 	case string, bool, json.Number:
-		return verdictOf(slices.ContainsFunc(values, func(want any) bool { return equal(got, want) }))
+		return truthOf(slices.ContainsFunc(values, func(want any) bool { return equal(got, want) }))
 	}
 	return unknown
 }
@@ -210,13 +211,13 @@ func equal(got, want any) bool {
 	return got == want
 }
 
-func contains(got, want any) verdict {
+func contains(got, want any) truth {
 	switch got := got.(type) {
 	case []any:
-		return verdictOf(slices.ContainsFunc(got, func(one any) bool { return equalsAny(one, []any{want}) == met }))
+		return truthOf(slices.ContainsFunc(got, func(one any) bool { return equalsAny(one, []any{want}) == met }))
 	case string:
 		if text, ok := want.(string); ok {
-			return verdictOf(strings.Contains(got, text))
+			return truthOf(strings.Contains(got, text))
 		}
 	}
 	return unknown

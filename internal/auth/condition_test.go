@@ -10,8 +10,8 @@ import (
 )
 
 // sample has claims of every kind.
-const sample = `{"sub": "7", "role": "admin", "roles": ["reader", "admin", 5, null, ["x"]], "level": 5, "half": 2.5, "huge": 9007199254740993,
-	"beyond": 1e400, "on": true, "null": null, "text5": "5", "empty": "", "lines": "a\nadmin",
+const sample = `{"sub": "7", "role": "admin", "roles": ["reader", "admin", 5, null, ["x"]], "level": 5, "half": 2.5,
+	"huge": 9007199254740993, "beyond": 1e400, "on": true, "null": null, "text5": "5", "empty": "", "lines": "a\nadmin",
 	"nested": {"role": "reader", "deep": {"n": 1}, "a.b": "dotted"}, "nested.role": "flat", "https://x.test/a.b": "url"}`
 
 func decoded(t testing.TB, text string) map[string]any {

@@ -32,13 +32,13 @@ type Guard struct {
 	rules   []Rule
 	first   []Rule // checked before authentication
 	rights  Rights
-	places  TokenSources
+	sources TokenSources
 }
 
 // NewGuard returns a guard. Unless it is open, it refuses requests without credentials. A guard
 // that is not open and has no schemes refuses every request.
 func NewGuard(open bool, schemes []Scheme, rules []Rule) *Guard {
-	return &Guard{open: open, schemes: schemes, rules: rules, places: tokenPlacesOf(schemes)}
+	return &Guard{open: open, schemes: schemes, rules: rules, sources: tokenSourcesOf(schemes)}
 }
 
 // Behind returns a guard that checks the rule before authentication. The rule must not depend

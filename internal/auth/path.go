@@ -24,13 +24,13 @@ type PathSegment struct {
 }
 
 // evaluate compares the requested name. A list covers all names that begin with its prefix, and a change of the
-// bucket itself covers all names: it is met only if they all match, and unmet only if none does. Buckets is met if the client
-// could read some object.
+// bucket itself covers all names: it is met only if they all match, and unmet only if none does. Buckets is met if the
+// client could read some object.
 //
 // A name with a "." or ".." segment is always unknown: S3 uses such names unchanged, but
 // servers behind S3 may resolve them. A name with an empty segment is never unmet, because some
 // servers drop empty segments.
-func (p *PathPattern) evaluate(r *Request, who *Identity) verdict {
+func (p *PathPattern) evaluate(r *Request, who *Identity) truth {
 	is := p.compare(r, who)
 	switch {
 	case r.Action == Buckets:
@@ -40,7 +40,7 @@ func (p *PathPattern) evaluate(r *Request, who *Identity) verdict {
 	return is
 }
 
-func (p *PathPattern) compare(r *Request, who *Identity) verdict {
+func (p *PathPattern) compare(r *Request, who *Identity) truth {
 	if r.Action == Buckets {
 		return p.compareBucket(who)
 	}
@@ -62,9 +62,9 @@ func (p *PathPattern) compare(r *Request, who *Identity) verdict {
 		}
 	}
 	if p.Below {
-		return verdictOf(more || len(p.Segments) == 0)
+		return truthOf(more || len(p.Segments) == 0)
 	}
-	return verdictOf(!more && !prefix)
+	return truthOf(!more && !prefix)
 }
 
 // fits reports whether a segment of a name matches: it equals want if fixed, and is not empty
@@ -78,7 +78,7 @@ func fits(got, want string, fixed bool) bool {
 
 // compareBucket is met if all claims in the pattern have a usable value, since some name in the
 // bucket can then match.
-func (p *PathPattern) compareBucket(who *Identity) verdict {
+func (p *PathPattern) compareBucket(who *Identity) truth {
 	for i := range p.Segments {
 		if _, _, ok := p.Segments[i].value(who); !ok {
 			return unknown

@@ -17,7 +17,7 @@ func resultsOf(who *Identity) results { return results{who.Results()} }
 // result is the outcome of one comparison of a claim, or of one segment of a path pattern.
 type result struct {
 	path    *[]string // the claim's path, whose address identifies the comparison or the segment
-	verdict verdict
+	truth   truth
 	segment string
 }
 

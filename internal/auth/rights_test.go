@@ -44,14 +44,19 @@ func TestTokensChangeBucketsOnlyWithARight(t *testing.T) {
 		{"deleting elsewhere", "editor", "a", auth.Delete, auth.Rights{Delete: remove}, auth.NoRight},
 		{"the bucket itself", "editor", "", auth.Write, auth.Rights{Write: []auth.Condition{below("tmp")}}, auth.NoRight},
 		{"all but a folder", "editor", "a", auth.Write, auth.Rights{Write: []auth.Condition{auth.Not{Condition: below("tmp")}}}, ""},
-		{"the bucket itself, but a folder", "editor", "", auth.Write, auth.Rights{Write: []auth.Condition{auth.Not{Condition: below("tmp")}}}, auth.NoRight},
+		{
+			"the bucket itself, but a folder", "editor", "", auth.Write,
+			auth.Rights{Write: []auth.Condition{auth.Not{Condition: below("tmp")}}},
+			auth.NoRight,
+		},
 		{"not readable", "editor", "hidden/a", auth.Write, auth.Rights{Write: write}, auth.BadClaims},
 	} {
 		tokens := authtest.NewJWT(t, jwt.Options{Issuers: []jwt.Issuer{authtest.Issuer("", "HS256")}})
 		readable := auth.Claims{auth.Not{Condition: below("hidden")}}
 		g := auth.NewGuard(false, []auth.Scheme{tokens}, []auth.Rule{readable}).WithRights(c.rights)
 		header := http.Header{"Authorization": {"Bearer " + authtest.Sign(t, "HS256", "", authtest.Claims("role", c.role))}}
-		_, err := g.Authorize(t.Context(), &auth.Request{Method: "PUT", Target: "/b/" + c.object, Header: header, Action: c.action, Name: c.object})
+		_, err := g.Authorize(t.Context(),
+			&auth.Request{Method: "PUT", Target: "/b/" + c.object, Header: header, Action: c.action, Name: c.object})
 		if got := authtest.ReasonOf(t, err); got != c.reason {
 			t.Errorf("%s: %q (%v), want %q", c.name, got, err, c.reason)
 		}
@@ -60,7 +65,10 @@ func TestTokensChangeBucketsOnlyWithARight(t *testing.T) {
 
 // Another web site can send a form with the browser's cookies.
 func TestTokensInCookiesChangeNothing(t *testing.T) {
-	tokens := authtest.NewJWT(t, jwt.Options{Issuers: []jwt.Issuer{authtest.Issuer("", "HS256")}, Sources: []jwt.Source{{Type: jwt.Bearer}, {Type: jwt.InCookie, Name: "session"}}})
+	tokens := authtest.NewJWT(t, jwt.Options{
+		Issuers: []jwt.Issuer{authtest.Issuer("", "HS256")},
+		Sources: []jwt.Source{{Type: jwt.Bearer}, {Type: jwt.InCookie, Name: "session"}},
+	})
 	g := auth.NewGuard(false, []auth.Scheme{tokens}, nil).WithRights(auth.Rights{Write: []auth.Condition{editor(t)}})
 	token := authtest.Sign(t, "HS256", "", authtest.Claims("role", "editor"))
 	cookie, bearer := http.Header{"Cookie": {"session=" + token}}, http.Header{"Authorization": {"Bearer " + token}}
@@ -87,7 +95,9 @@ func TestTokensInCookiesChangeNothing(t *testing.T) {
 func TestRulesWaitForTheNames(t *testing.T) {
 	tokens := authtest.NewJWT(t, jwt.Options{Issuers: []jwt.Issuer{authtest.Issuer("", "HS256")}})
 	rights := auth.Rights{Delete: []auth.Condition{below("tmp")}}
-	r := auth.Request{Method: "POST", Target: "/b?delete", Header: http.Header{"Authorization": {"Bearer " + authtest.Sign(t, "HS256", "", authtest.Claims())}}, Action: auth.Delete, NamesFollow: true}
+	r := auth.Request{Method: "POST", Target: "/b?delete", Header: http.Header{
+		"Authorization": {"Bearer " + authtest.Sign(t, "HS256", "", authtest.Claims())},
+	}, Action: auth.Delete, NamesFollow: true}
 	g := auth.NewGuard(false, []auth.Scheme{tokens}, []auth.Rule{only("nobody")})
 	if _, err := g.Authorize(t.Context(), &r); authtest.ReasonOf(t, err) != auth.NoRight {
 		t.Errorf("without a right: %v", err)

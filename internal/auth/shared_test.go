@@ -16,13 +16,16 @@ import (
 // was there. Another header of that name does not make an answer public.
 func TestTokensOutsideAuthorization(t *testing.T) {
 	secret := []byte(strings.Repeat("s", 32))
-	token, err := gojwt.NewWithClaims(gojwt.SigningMethodHS256, gojwt.MapClaims{"sub": "ann", "exp": time.Now().Add(time.Hour).Unix()}).SignedString(secret)
+	token, err := gojwt.NewWithClaims(gojwt.SigningMethodHS256,
+		gojwt.MapClaims{"sub": "ann", "exp": time.Now().Add(time.Hour).Unix()}).SignedString(secret)
 	if err != nil {
 		t.Fatal(err)
 	}
 	tokens, err := jwt.New(t.Context(), jwt.Options{
 		Issuers: []jwt.Issuer{{Algorithms: []string{"HS256"}, Keys: []jwt.Key{{Value: secret}}}},
-		Sources: []jwt.Source{{Type: jwt.Bearer}, {Type: jwt.InHeader, Name: "authorization", Prefix: "Token "}, {Type: jwt.InCookie, Name: "t"}},
+		Sources: []jwt.Source{
+			{Type: jwt.Bearer}, {Type: jwt.InHeader, Name: "authorization", Prefix: "Token "}, {Type: jwt.InCookie, Name: "t"},
+		},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -37,7 +40,10 @@ func TestTokensOutsideAuthorization(t *testing.T) {
 		{"", "t=" + token, false},
 		{"Basic YTpi", "t=" + token, false},
 	} {
-		r := &auth.Request{Method: "GET", Target: "/b/o", Bucket: "b", Name: "o", Header: http.Header{"Authorization": {c.authorization}, "Cookie": {c.cookie}}}
+		r := &auth.Request{
+			Method: "GET", Target: "/b/o", Bucket: "b", Name: "o",
+			Header: http.Header{"Authorization": {c.authorization}, "Cookie": {c.cookie}},
+		}
 		who, err := guard.Authorize(t.Context(), r)
 		if err != nil {
 			t.Fatal(err)

@@ -138,7 +138,8 @@ func TestSignedURLs(t *testing.T) {
 // part of it to another.
 func TestChangedSignedURLsAreRefused(t *testing.T) {
 	s := newSignedURLs(t, urlTime)
-	query := signURL(t, webKey, auth.URLToSign{Bucket: "b", Name: "a/b", Query: "versionId=3&response-content-type=x", Expires: urlTime.Add(time.Hour)})
+	query := signURL(t, webKey,
+		auth.URLToSign{Bucket: "b", Name: "a/b", Query: "versionId=3&response-content-type=x", Expires: urlTime.Add(time.Hour)})
 	for i := range len(query) {
 		for _, other := range []byte("0aZ&=-%") {
 			if other == query[i] {
@@ -152,7 +153,10 @@ func TestChangedSignedURLsAreRefused(t *testing.T) {
 	}
 	mac := "rk-signature=" + after(query, "rk-signature=")
 	for _, c := range [][3]string{ // bucket, name, query before the signature
-		{"b", "a", "versionId=3&response-content-type=x&rk-key=web&rk-expires=" + strconv.FormatInt(urlTime.Add(time.Hour).Unix(), 10) + "&"},
+		{
+			"b", "a",
+			"versionId=3&response-content-type=x&rk-key=web&rk-expires=" + strconv.FormatInt(urlTime.Add(time.Hour).Unix(), 10) + "&",
+		},
 		{"ba/b", "versionId", "3=response-content-type&x=rk-key&web=rk-expires&rk-expires=1700003600&rk-key=web&"},
 	} {
 		r := urlRequest(c[1], c[2]+mac)

@@ -78,7 +78,7 @@ func TestWindowsSlide(t *testing.T) {
 func TestBytesAreOwed(t *testing.T) {
 	l := New(Rates{PerAddress: Rate{Bytes: 1000}}, start)
 	now := start
-	step := func(name string, want time.Duration) {
+	expect := func(name string, want time.Duration) {
 		t.Helper()
 		got := l.Arrive(now, ann)
 		if want == 0 && got != nil || want > 0 && (got == nil || got.Kind != Bytes || got.After.Round(time.Microsecond) != want) {
@@ -86,22 +86,22 @@ func TestBytesAreOwed(t *testing.T) {
 		}
 	}
 	l.Charge(now, ann, Who{}, 999)
-	step("not yet a second's", 0)
+	expect("not yet a second's", 0)
 	l.Charge(now, ann, Who{}, 9001)
-	step("ten seconds'", 9*time.Second)
+	expect("ten seconds'", 9*time.Second)
 	if l.Arrive(now, bob) != nil {
 		t.Error("another address was charged")
 	}
 	now = now.Add(8 * time.Second)
-	step("nearly paid", time.Second)
+	expect("nearly paid", time.Second)
 	l.Charge(now, ann, Who{}, -500)
-	step("half of a second's came back", 500*time.Millisecond)
+	expect("half of a second's came back", 500*time.Millisecond)
 	now = now.Add(500*time.Millisecond + 1)
-	step("paid", 0)
+	expect("paid", 0)
 	l.Charge(now, ann, Who{}, 1<<62)
-	step("a hundred years", longest-time.Second)
+	expect("a hundred years", longest-time.Second)
 	l.Charge(now, ann, Who{}, -(1 << 62))
-	step("and back", 0)
+	expect("and back", 0)
 }
 
 func TestScopes(t *testing.T) {

@@ -79,9 +79,11 @@ func (c *Checksums) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Verify returns an *Error unless the body has the hash that its client has signed, and all checksums that came with it.
+// Verify returns an *Error unless the body has the hash that its client has signed, and all checksums that came with
+// it.
 func (c *Checksums) Verify() error {
-	if hash := c.of.Hash; len(hash) == hex.EncodedLen(sha256.Size) && hash != hex.EncodeToString(c.sums[signedSum].Sum(nil)) {
+	hash := c.of.Hash
+	if len(hash) == hex.EncodedLen(sha256.Size) && hash != hex.EncodeToString(c.sums[signedSum].Sum(nil)) {
 		return errBadDigest
 	}
 	fields := c.of.Header
@@ -89,7 +91,8 @@ func (c *Checksums) Verify() error {
 		fields = append([]object.Field{{Name: c.of.Trailer, Value: c.of.TrailerValue()}}, fields...)
 	}
 	for _, f := range fields {
-		if sum := c.sums[strings.ToLower(f.Name)]; sum != nil && base64.StdEncoding.EncodeToString(sum.Sum(nil)) != f.Value {
+		sum := c.sums[strings.ToLower(f.Name)]
+		if sum != nil && base64.StdEncoding.EncodeToString(sum.Sum(nil)) != f.Value {
 			return errBadDigest
 		}
 	}

@@ -40,7 +40,10 @@ func ReadDeletes(body io.Reader) (*object.Deletes, error) {
 }
 
 func readDeleted(x *xmlReader) (o object.Deleted, err error) {
-	unread := map[string]*string{"Key": &o.Key, "VersionId": &o.VersionID, "ETag": &o.ETag, "LastModifiedTime": &o.LastModifiedTime, "Size": &o.Size}
+	unread := map[string]*string{
+		"Key": &o.Key, "VersionId": &o.VersionID, "ETag": &o.ETag,
+		"LastModifiedTime": &o.LastModifiedTime, "Size": &o.Size,
+	}
 	err = x.children(func(name string) (err error) {
 		field, most := unread[name], maxCondition
 		if field == nil {

@@ -83,7 +83,9 @@ func TestLimitsOfDeletes(t *testing.T) {
 
 // FuzzReadDeletes compares the names with those that encoding/xml finds, as stores that are written in Go do.
 func FuzzReadDeletes(f *testing.F) {
-	for _, seed := range []string{everyElement[3:], deleteOf(objectOf("a") + objectOf("b")), deleteOf(objectOf("a</Key><Key>b")), "<Delete/>"} {
+	for _, seed := range []string{
+		everyElement[3:], deleteOf(objectOf("a") + objectOf("b")), deleteOf(objectOf("a</Key><Key>b")), "<Delete/>",
+	} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, body string) {
@@ -116,7 +118,10 @@ func TestChecksums(t *testing.T) {
 		_, _ = sums.Write(body)
 		return sums.Verify()
 	}
-	for _, name := range []string{"Content-Md5", "X-Amz-Checksum-Crc32", "X-Amz-Checksum-Crc32c", "X-Amz-Checksum-Crc64nvme", "X-Amz-Checksum-Sha1", "X-Amz-Checksum-Sha256"} {
+	for _, name := range []string{
+		"Content-Md5", "X-Amz-Checksum-Crc32", "X-Amz-Checksum-Crc32c",
+		"X-Amz-Checksum-Crc64nvme", "X-Amz-Checksum-Sha1", "X-Amz-Checksum-Sha256",
+	} {
 		value := base64.StdEncoding.EncodeToString(sumOf(name))
 		inHeader := &object.Write{Header: []object.Field{{Name: name, Value: value}}}
 		behind := &object.Write{Trailer: name, TrailerValue: func() string { return value }}

@@ -119,7 +119,8 @@ func RefusedByS3(e *object.OriginError) *Error {
 	if e.Status >= 500 && e.Status != http.StatusNotImplemented {
 		return &p
 	}
-	if e.Code != "" && e.Message != "" && !strings.Contains(e.Message, "arn:") && !strings.HasPrefix(e.Message, "User:") {
+	if e.Code != "" && e.Message != "" &&
+		!strings.Contains(e.Message, "arn:") && !strings.HasPrefix(e.Message, "User:") {
 		p.Code, p.Message = e.Code, e.Message
 	}
 	p.DetailsXML = e.Details
@@ -141,7 +142,8 @@ func markerFields(e *object.OriginError) (fields []object.Field) {
 		fields = append(fields, object.Field{Name: "x-amz-version-id", Value: e.Version})
 	}
 	if !e.LastModified.IsZero() {
-		fields = append(fields, object.Field{Name: "Last-Modified", Value: e.LastModified.UTC().Format(http.TimeFormat)})
+		modified := e.LastModified.UTC().Format(http.TimeFormat)
+		fields = append(fields, object.Field{Name: "Last-Modified", Value: modified})
 	}
 	return fields
 }

@@ -52,7 +52,8 @@ func TestErrorsToAnswers(t *testing.T) {
 	for _, c := range cases {
 		p := ErrorOf(t.Context(), fmt.Errorf("open: %w", c.err))
 		if p.Status != c.status || p.Code != c.code || p.RetryAfter != c.retry || c.message != "" && p.Message != c.message {
-			t.Errorf("%v: %d %s %q retry %d, want %d %s %q retry %d", c.err, p.Status, p.Code, p.Message, p.RetryAfter, c.status, c.code, c.message, c.retry)
+			t.Errorf("%v: %d %s %q retry %d, want %d %s %q retry %d",
+				c.err, p.Status, p.Code, p.Message, p.RetryAfter, c.status, c.code, c.message, c.retry)
 		}
 	}
 	gone, cancel := context.WithCancel(t.Context())

@@ -33,13 +33,17 @@ var (
 		Message: "A response-* parameter has a value that no header may have.",
 	}
 	errTwoResources      = &Error{Status: 400, Code: "InvalidRequest", Message: "Conflicting query string parameters."}
-	errRepeatedParameter = &Error{Status: 400, Code: "InvalidArgument", Message: "A query string parameter is given twice."}
-	errInvalidSetting    = &Error{
+	errRepeatedParameter = &Error{
+		Status: 400, Code: "InvalidArgument", Message: "A query string parameter is given twice.",
+	}
+	errInvalidSetting = &Error{
 		Status: 400, Code: "InvalidArgument",
 		Message: "An x-amz-* parameter has a name or a value that no header may have.",
 	}
-	errInvalidListType = &Error{Status: 400, Code: "InvalidArgument", Message: "Invalid List Type: list-type must be 2."}
-	errInvalidToken    = &Error{
+	errInvalidListType = &Error{
+		Status: 400, Code: "InvalidArgument", Message: "Invalid List Type: list-type must be 2.",
+	}
+	errInvalidToken = &Error{
 		Status: 400, Code: "InvalidArgument",
 		Message: "The continuation token provided is incorrect.",
 	}

@@ -21,7 +21,8 @@ func (o *Operation) readForS3(r *Request, rule *rule, listed bool) {
 		switch {
 		case !ok:
 			o.fail(ErrInvalidURI)
-		case p.Name == "", p.Name == "x-id", isCredential(p.Name), slices.Contains(r.Tokens, p.Name): // SDKs name the operation in x-id
+		// SDKs name the operation in x-id.
+		case p.Name == "", p.Name == "x-id", isCredential(p.Name), slices.Contains(r.Tokens, p.Name):
 		case IsAmz(p.Name):
 			o.addSetting(p.Name, value)
 		case again:

@@ -14,7 +14,8 @@ const maxTokenBytes = 8 << 10
 
 func isOfList(name string) bool {
 	switch name {
-	case "list-type", "prefix", "delimiter", "marker", "start-after", "continuation-token", "max-keys", "encoding-type", "fetch-owner":
+	case "list-type", "prefix", "delimiter", "marker", "start-after", "continuation-token", "max-keys",
+		"encoding-type", "fetch-owner":
 		return true
 	}
 	return false
@@ -45,7 +46,8 @@ func (o *Operation) readList(r *Request) {
 		o.List.MaxKeys = min(most, object.MaxListKeys)
 	}
 	if o.ListV2 = values["list-type"] == "2"; o.ListV2 {
-		o.List.After, o.List.Token, o.List.FetchOwner = values["start-after"], values["continuation-token"], values["fetch-owner"] == "true"
+		o.List.After, o.List.Token = values["start-after"], values["continuation-token"]
+		o.List.FetchOwner = values["fetch-owner"] == "true"
 	}
 	o.Right.Name = o.List.Prefix
 }

@@ -236,7 +236,8 @@ func checkQueryForS3(t *testing.T, r Request, o *Operation) {
 		t.Fatalf("%+v: S3 lists %q, and the guard sees %q", r, values.Get("prefix"), o.Right.Name)
 	}
 	r.Query = o.Query
-	if again := Parse(&r); again.Err != nil || again.Kind != o.Kind || again.rights() != o.rights() || again.Changes != o.Changes || again.Query != o.Query {
+	again := Parse(&r)
+	if again.Err != nil || again.Kind != o.Kind || again.rights() != o.rights() || again.Changes != o.Changes || again.Query != o.Query {
 		t.Fatalf("%+v: %+v, and before %+v", r, again, *o)
 	}
 }

@@ -48,7 +48,8 @@ func (o *Operation) readOne(p Parameter) *Error {
 
 // isOfRead reports whether S3 takes a GET with this parameter for GetObject.
 func isOfRead(name string) bool {
-	return name == "" || name == "versionId" || name == "partNumber" || name == "x-id" || IsAmz(name) || overrideField(name) != ""
+	return name == "" || name == "versionId" || name == "partNumber" || name == "x-id" ||
+		IsAmz(name) || overrideField(name) != ""
 }
 
 // ParsePage returns the read of an object for a browser. A page's query belongs to the page, so only valid parameters
@@ -61,9 +62,9 @@ func ParsePage(name, query string) Operation {
 	return o
 }
 
-// IsCall reports whether a query has the form that S3 clients use, unlike "?location=berlin": a sub-resource without
-// a value, the id of an upload, or a parameter of a list.
-func IsCall(kind Kind, query string) bool {
+// IsAPIQuery reports whether a query has the form that S3 clients use, unlike "?location=berlin": a sub-resource
+// without a value, the id of an upload, or a parameter of a list.
+func IsAPIQuery(kind Kind, query string) bool {
 	for p := range Parameters(query) {
 		if isResource(p.Name) && (p.isFlag() || p.Name == "uploadId") || kind == ListObjects && isOfList(p.Name) {
 			return true

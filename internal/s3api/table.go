@@ -67,17 +67,22 @@ var ofObjects = map[selector]rule{
 	{get, ""}:           {kind: GetObject, action: Read},
 	{get, "attributes"}: {kind: GetAttributes, action: Read},
 	{get, "tagging"}:    {kind: GetTagging, action: Read},
-	{get, "uploadId"}:   {kind: ListParts, action: Write, required: "uploadId", allowed: "max-parts part-number-marker encoding-type"},
+	{get, "uploadId"}: {
+		kind: ListParts, action: Write, required: "uploadId", allowed: "max-parts part-number-marker encoding-type",
+	},
 
 	{put, ""}:           {kind: ChangeObject, action: Write, changes: true}, // PutObject, CopyObject
 	{put, "acl"}:        {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
 	{put, "legal-hold"}: {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
 	{put, "retention"}:  {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
 	{put, "tagging"}:    {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
-	{put, "uploadId"}:   {kind: ChangeObject, action: Write, required: "uploadId partNumber"}, // UploadPart, UploadPartCopy
+	// UploadPart, UploadPartCopy
+	{put, "uploadId"}: {kind: ChangeObject, action: Write, required: "uploadId partNumber"},
 
-	{post, "uploads"}:  {kind: ChangeObject, action: Write},                                      // CreateMultipartUpload
-	{post, "uploadId"}: {kind: ChangeObject, action: Write, changes: true, required: "uploadId"}, // CompleteMultipartUpload
+	// CreateMultipartUpload
+	{post, "uploads"}: {kind: ChangeObject, action: Write},
+	// CompleteMultipartUpload
+	{post, "uploadId"}: {kind: ChangeObject, action: Write, changes: true, required: "uploadId"},
 	{post, "restore"}:  {kind: ChangeObject, action: Write, changes: true, allowed: "versionId"},
 	{post, "select"}:   {kind: Other, action: Write, also: []Action{Read}, allowed: "select-type"},
 
@@ -91,12 +96,18 @@ var ofObjects = map[selector]rule{
 var ofBuckets = withSettings(map[selector]rule{
 	{get, ""}:         {kind: ListObjects, action: List},
 	{get, "location"}: {kind: GetLocation, action: Buckets},
-	{get, "uploads"}:  {kind: ListUploads, action: Write, allowed: "prefix delimiter encoding-type key-marker upload-id-marker max-uploads"},
-	{get, "versions"}: {kind: ListVersions, action: List, allowed: "prefix delimiter encoding-type key-marker version-id-marker max-keys"},
-	{post, ""}:        {kind: PostObject, action: Write},
-	{post, "delete"}:  {kind: DeleteObjects, action: Delete},
-	{put, ""}:         {kind: CreateBucket, action: Write},
-	{del, ""}:         {kind: DeleteBucket, action: Delete},
+	{get, "uploads"}: {
+		kind: ListUploads, action: Write,
+		allowed: "prefix delimiter encoding-type key-marker upload-id-marker max-uploads",
+	},
+	{get, "versions"}: {
+		kind: ListVersions, action: List,
+		allowed: "prefix delimiter encoding-type key-marker version-id-marker max-keys",
+	},
+	{post, ""}:       {kind: PostObject, action: Write},
+	{post, "delete"}: {kind: DeleteObjects, action: Delete},
+	{put, ""}:        {kind: CreateBucket, action: Write},
+	{del, ""}:        {kind: DeleteBucket, action: Delete},
 })
 
 // withSettings adds the operations that change a bucket's settings. The DELETE of the others is left out even where AWS
@@ -104,8 +115,9 @@ var ofBuckets = withSettings(map[selector]rule{
 func withSettings(rules map[selector]rule) map[selector]rule {
 	const (
 		deletable = "cors encryption lifecycle policy replication tagging website"
-		others    = "abac accelerate acl analytics intelligent-tiering inventory logging metadataAnnotationTable metadataInventoryTable " +
-			"metadataJournalTable metrics notification object-lock ownershipControls publicAccessBlock requestPayment versioning"
+		others    = "abac accelerate acl analytics intelligent-tiering inventory logging " +
+			"metadataAnnotationTable metadataInventoryTable metadataJournalTable metrics notification object-lock " +
+			"ownershipControls publicAccessBlock requestPayment versioning"
 	)
 	setting := rule{kind: Other, action: Write, allowed: "id"}
 	for resource := range strings.FieldsSeq(deletable + " " + others) {
@@ -139,7 +151,8 @@ func ruleFor(method, resource string, isObject bool) (r rule, listed bool) {
 // object's name for the others.
 func isOfObjects(resource string) bool {
 	switch resource {
-	case "", "acl", "annotation", "attributes", "encryption", "legal-hold", "restore", "retention", "select", "tagging", "torrent":
+	case "", "acl", "annotation", "attributes", "encryption", "legal-hold", "restore", "retention", "select",
+		"tagging", "torrent":
 		return true
 	}
 	return false

@@ -40,7 +40,10 @@ func TestParseTarget(t *testing.T) {
 			t.Errorf("%q: %+v, %v, want %+v", c.raw, got, err, want)
 		}
 	}
-	for _, raw := range []string{"", "*", "a/b", "host:443", "/%", "/%2", "/%zz", "/%2z", "/%z2", "/%ff", "/\xff", "/%C0%AF", "http:///a", "http://u:p@h/a", "ftp://h/a"} {
+	for _, raw := range []string{
+		"", "*", "a/b", "host:443", "/%", "/%2", "/%zz", "/%2z",
+		"/%z2", "/%ff", "/\xff", "/%C0%AF", "http:///a", "http://u:p@h/a", "ftp://h/a",
+	} {
 		if got, err := ParseTarget(raw, "h"); !errors.Is(err, ErrInvalidURI) {
 			t.Errorf("%q: %+v, %v, want InvalidURI", raw, got, err)
 		}

@@ -51,7 +51,8 @@ func (x *xmlReader) document(root string, child func(name string) error) error {
 	return nil
 }
 
-// children reads up to the end of the current element. It calls child after each start tag, which must read that element.
+// children reads up to the end of the current element. It calls child after each start tag, which must read that
+// element.
 func (x *xmlReader) children(child func(name string) error) error {
 	for {
 		switch tag, err := x.tag(); tag := tag.(type) {

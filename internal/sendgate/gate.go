@@ -3,8 +3,8 @@
 // Writing a large body to a fast socket uses a processor for milliseconds. Thousands of such
 // writes at once would delay everything else in the process by seconds: heartbeats of the
 // council, leases, keep-alives to other nodes, health checks. So when many goroutines wait for a
-// processor, large bodies are sent in turns. A body that waits for a slow client does not use a
-// processor and so does not count.
+// processor, large bodies wait at a gate, which admits a few at a time. A body that waits for a slow client does not
+// use a processor and so does not count.
 package sendgate
 
 import (
@@ -28,7 +28,7 @@ const (
 	anyway = 8
 )
 
-// Gate delays the large bodies of one node. It is safe for concurrent use. A nil Turns
+// Gate delays the large bodies of one node. It is safe for concurrent use. A nil Gate
 // delays nothing.
 type Gate struct {
 	runnable func() int // goroutines that wait for a processor
@@ -37,74 +37,74 @@ type Gate struct {
 	waited *vm.Counter
 
 	mu      sync.Mutex
-	waiting []chan struct{} // oldest first; closed when it is the body's turn
+	waiting []chan struct{} // oldest first; closed when the body is admitted
 }
 
-// New returns the Turns of a node. Each metrics set can have only one.
+// New returns the Gate of a node. Each metrics set can have only one.
 func New(set *vm.Set) *Gate {
-	t := &Gate{
+	g := &Gate{
 		runnable: runnable, most: perProcessor * runtime.GOMAXPROCS(0),
 		waited: set.NewCounter("rookery_large_bodies_waited_total"),
 	}
-	set.NewGauge("rookery_large_bodies_waiting", func() float64 { return float64(t.size()) })
-	return t
+	set.NewGauge("rookery_large_bodies_waiting", func() float64 { return float64(g.size()) })
+	return g
 }
 
-func (t *Gate) size() int {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return len(t.waiting)
+func (g *Gate) size() int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return len(g.waiting)
 }
 
-// Wait returns when it is the caller's turn, or when ctx ends. It returns at once if the
+// Wait returns when the caller's body is admitted, or when ctx ends. It returns at once if the
 // processors are not busy.
-func (t *Gate) Wait(ctx context.Context) {
-	if t == nil {
+func (g *Gate) Wait(ctx context.Context) {
+	if g == nil {
 		return
 	}
-	t.mu.Lock()
-	if len(t.waiting) == 0 && t.runnable() < t.most {
-		t.mu.Unlock()
+	g.mu.Lock()
+	if len(g.waiting) == 0 && g.runnable() < g.most {
+		g.mu.Unlock()
 		return
 	}
-	t.waited.Inc()
-	turn := make(chan struct{})
-	t.waiting = append(t.waiting, turn)
-	if len(t.waiting) == 1 {
-		go t.run()
+	g.waited.Inc()
+	admitted := make(chan struct{})
+	g.waiting = append(g.waiting, admitted)
+	if len(g.waiting) == 1 {
+		go g.admitAll()
 	}
-	t.mu.Unlock()
+	g.mu.Unlock()
 	select {
-	case <-turn:
-	case <-ctx.Done(): // its turn will pass unused
+	case <-admitted:
+	case <-ctx.Done(): // the body stays in the queue, and its admission is not used
 	}
 }
 
-// run gives turns until no body waits.
-func (t *Gate) run() {
+// admitAll admits bodies as the load allows, until none waits.
+func (g *Gate) admitAll() {
 	ticker := time.NewTicker(every)
 	defer ticker.Stop()
 	for looks := 1; ; looks++ {
 		<-ticker.C
-		n := t.most - t.runnable()
+		n := g.most - g.runnable()
 		if looks%anyway == 0 {
 			n = max(n, 1)
 		}
-		if !t.next(n) {
+		if !g.admit(n) {
 			return
 		}
 	}
 }
 
-// next gives turns to the next n bodies. It returns false if no more are waiting.
-func (t *Gate) next(n int) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for ; n > 0 && len(t.waiting) > 0; n-- {
-		close(t.waiting[0])
-		t.waiting = t.waiting[1:]
+// admit admits the next n bodies. It returns false if no more are waiting.
+func (g *Gate) admit(n int) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for ; n > 0 && len(g.waiting) > 0; n-- {
+		close(g.waiting[0])
+		g.waiting = g.waiting[1:]
 	}
-	return len(t.waiting) > 0
+	return len(g.waiting) > 0
 }
 
 // runnable returns how many goroutines wait for a processor.

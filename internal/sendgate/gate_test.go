@@ -12,21 +12,21 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 )
 
-// crowded returns Turns for which the test sets the number of waiting goroutines.
+// crowded returns a Gate for which the test sets the number of waiting goroutines.
 func crowded(most int) (*Gate, *atomic.Int64) {
 	var now atomic.Int64
-	turns := New(metrics.NewSet())
-	turns.runnable, turns.most = func() int { return int(now.Load()) }, most
-	return turns, &now
+	gate := New(metrics.NewSet())
+	gate.runnable, gate.most = func() int { return int(now.Load()) }, most
+	return gate, &now
 }
 
 func TestNoDelayWhileProcessorsAreFree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		turns, now := crowded(4)
+		gate, now := crowded(4)
 		now.Store(3)
 		began := time.Now()
 		for range 100 {
-			turns.Wait(t.Context())
+			gate.Wait(t.Context())
 		}
 		(*Gate)(nil).Wait(t.Context())
 		if waited := time.Since(began); waited != 0 {
@@ -37,46 +37,46 @@ func TestNoDelayWhileProcessorsAreFree(t *testing.T) {
 
 func TestTurnsAreFirstComeFirstServed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		turns, now := crowded(4)
+		gate, now := crowded(4)
 		now.Store(4)
 		const clients = 10
 		order := make(chan int, clients)
 		for n := range clients {
 			go func() {
-				turns.Wait(t.Context())
+				gate.Wait(t.Context())
 				order <- n
 			}()
 			synctest.Wait() // keeps the order
 		}
 		time.Sleep(every)
 		if synctest.Wait(); len(order) != 0 {
-			t.Fatalf("%d bodies had their turn while no processor was free", len(order))
+			t.Fatalf("%d bodies were admitted while no processor was free", len(order))
 		}
 		now.Store(3) // room for one per check
 		for want := range clients - 3 {
 			time.Sleep(every)
 			if synctest.Wait(); len(order) != 1 {
-				t.Fatalf("%d bodies had their turn after one check, want 1", len(order))
+				t.Fatalf("%d bodies were admitted after one check, want 1", len(order))
 			}
 			if got := <-order; got != want {
-				t.Fatalf("body %d had its turn, want body %d", got, want)
+				t.Fatalf("body %d was admitted, want body %d", got, want)
 			}
 		}
 		now.Store(0) // room for four
-		turns.Wait(t.Context())
+		gate.Wait(t.Context())
 		if synctest.Wait(); len(order) != 3 {
-			t.Fatalf("%d of 3 bodies had their turn when the last one had", len(order))
+			t.Fatalf("%d of 3 bodies were admitted when the last one was", len(order))
 		}
 	})
 }
 
 func TestTurnsContinueUnderLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		turns, now := crowded(4)
+		gate, now := crowded(4)
 		now.Store(1_000_000)
 		began := time.Now()
 		for range 3 {
-			turns.Wait(t.Context())
+			gate.Wait(t.Context())
 		}
 		if waited, want := time.Since(began), 3*anyway*every; waited != want {
 			t.Fatalf("three took %s, want %s", waited, want)
@@ -86,12 +86,12 @@ func TestTurnsContinueUnderLoad(t *testing.T) {
 
 func TestACanceledWaiterDoesNotDelayOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		turns, now := crowded(4)
+		gate, now := crowded(4)
 		now.Store(4)
 		ctx, leave := context.WithCancel(t.Context())
 		gone := make(chan struct{})
 		go func() {
-			turns.Wait(ctx)
+			gate.Wait(ctx)
 			close(gone)
 		}()
 		synctest.Wait()
@@ -99,7 +99,7 @@ func TestACanceledWaiterDoesNotDelayOthers(t *testing.T) {
 		<-gone
 		now.Store(3) // room for one per check
 		began := time.Now()
-		turns.Wait(t.Context())
+		gate.Wait(t.Context())
 		if waited := time.Since(began); waited > 2*every {
 			t.Fatalf("the body was delayed by %s after a canceled one", waited)
 		}
@@ -129,8 +129,8 @@ func TestRunnable(t *testing.T) {
 }
 
 func BenchmarkWait(b *testing.B) {
-	turns := New(metrics.NewSet())
+	gate := New(metrics.NewSet())
 	for b.Loop() {
-		turns.Wait(b.Context())
+		gate.Wait(b.Context())
 	}
 }

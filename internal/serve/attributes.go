@@ -35,12 +35,12 @@ func attributesOf(r *Request) (a object.Attributes, err error) {
 }
 
 // restoreStatus reports whether a list asks for RestoreStatus, the only optional attribute there is.
-func restoreStatus(r *Request) (asked bool, err error) {
+func restoreStatus(r *Request) (requested bool, err error) {
 	for name := range s3api.CommaList(r.List("X-Amz-Optional-Object-Attributes")) {
 		if name != "RestoreStatus" {
 			return false, s3api.ErrInvalidAttributes
 		}
-		asked = true
+		requested = true
 	}
-	return asked, nil
+	return requested, nil
 }

@@ -43,7 +43,9 @@ func (p *bucketPage) document(l *s3api.BucketList) string {
 	text := `<ListAllMyBucketsResult xmlns="` + s3Namespace + `">` +
 		`<Owner><ID>rookery</ID><DisplayName>rookery</DisplayName></Owner><Buckets>` +
 		p.buckets.String() + "</Buckets>"
-	for _, f := range [...]object.Field{{Name: "Prefix", Value: l.Prefix}, {Name: "ContinuationToken", Value: p.next()}} {
+	for _, f := range [...]object.Field{
+		{Name: "Prefix", Value: l.Prefix}, {Name: "ContinuationToken", Value: p.next()},
+	} {
 		if f.Value != "" {
 			text += "<" + f.Name + ">" + s3api.EscapeXML(f.Value) + "</" + f.Name + ">"
 		}

@@ -21,10 +21,10 @@ import (
 // Reader is the Core's view of the node. It must be safe for concurrent use and return the
 // errors of the package object. The Core closes the Body of every Answer.
 type Reader interface {
-	Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error)
+	Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
 	// Query returns one of S3's documents instead of an object. In its Info only the fields that
-	// are not specific to objects are set. wish may be nil.
-	Query(ctx context.Context, q object.Query, wish *object.CacheControl) (*object.Result, error)
+	// are not specific to objects are set. directives may be nil.
+	Query(ctx context.Context, q object.Query, directives *object.CacheControl) (*object.Result, error)
 }
 
 // Options are the parts of a Core.

@@ -52,7 +52,8 @@ var xmlType = object.Field{Name: "Content-Type", Value: "application/xml"}
 
 // sendOwn responds with a document that the node made.
 func (x *Exchange) sendOwn(document string) {
-	x.Respond(http.StatusOK, document, xmlType, object.Field{Name: "Content-Length", Value: strconv.Itoa(len(document))})
+	length := object.Field{Name: "Content-Length", Value: strconv.Itoa(len(document))}
+	x.Respond(http.StatusOK, document, xmlType, length)
 }
 
 // sendDocument answers with a document from S3.
@@ -89,5 +90,6 @@ func (b *Bucket) location() string {
 	if name == defaultRegion {
 		name = ""
 	}
-	return xml.Header + `<LocationConstraint xmlns="` + s3Namespace + `">` + s3api.EscapeXML(name) + `</LocationConstraint>`
+	return xml.Header + `<LocationConstraint xmlns="` + s3Namespace + `">` +
+		s3api.EscapeXML(name) + `</LocationConstraint>`
 }

@@ -96,7 +96,8 @@ func (x *Exchange) made() time.Time {
 // sent it (RFC 9111 §5.1).
 func (x *Exchange) ages() bool {
 	found := x.found
-	return found.Outcome == object.Hit || found.Outcome == object.Stale || heldInPart(found) || found.Info.Get("Age") != ""
+	return found.Outcome == object.Hit || found.Outcome == object.Stale || heldInPart(found) ||
+		found.Info.Get("Age") != ""
 }
 
 func (x *Exchange) age() int64 {
@@ -136,7 +137,9 @@ func isObjects(name string) bool {
 		"X-Amz-Website-Redirect-Location":
 		return true
 	}
-	for _, family := range [...]string{"X-Amz-Meta-", "X-Amz-Checksum-", "X-Amz-Object-Lock-", "X-Amz-Server-Side-Encryption"} {
+	for _, family := range [...]string{
+		"X-Amz-Meta-", "X-Amz-Checksum-", "X-Amz-Object-Lock-", "X-Amz-Server-Side-Encryption",
+	} {
 		if strings.HasPrefix(name, family) {
 			return true
 		}

@@ -26,7 +26,11 @@ func TestSender(t *testing.T) {
 		{"behind two proxies", "10.0.0.1:1", []string{"203.0.113.9,198.51.100.1,10.2.0.1,fd00::5"}, nil, "198.51.100.1"},
 		{"lines", "10.0.0.1:1", []string{"203.0.113.9", "198.51.100.1", "10.2.0.1"}, nil, "198.51.100.1"},
 		{"from within", "10.0.0.1:1", []string{"10.3.0.1, 10.2.0.1"}, nil, "10.3.0.1"},
-		{"ports, brackets, wrapped, zones", "[fd00::1]:1", []string{"[2001:db8::1]:80, [fd00::2], 10.1.1.1:443, ::ffff:10.9.9.9, [fd00::3%eth0]:1"}, nil, "2001:db8::1"},
+		{
+			"ports, brackets, wrapped, zones", "[fd00::1]:1",
+			[]string{"[2001:db8::1]:80, [fd00::2], 10.1.1.1:443, ::ffff:10.9.9.9, [fd00::3%eth0]:1"},
+			nil, "2001:db8::1",
+		},
 		{"a wrapped peer", "[::ffff:10.0.0.1]:1", []string{"198.51.100.1"}, nil, "198.51.100.1"},
 		{"a broken value is nobody", "10.0.0.1:1", []string{"198.51.100.1, garbage"}, nil, unknown},
 		{"nor is an empty one", "10.0.0.1:1", []string{"198.51.100.1, "}, nil, unknown},
@@ -35,7 +39,11 @@ func TestSender(t *testing.T) {
 		{"half a bracket", "10.0.0.1:1", []string{"[2001:db8::1"}, nil, unknown},
 		{"more hops than anybody has", "10.0.0.1:1", []string{"198.51.100.1" + strings.Repeat(",10.0.0.2", 32)}, nil, unknown},
 
-		{"Forwarded", "10.0.0.1:1", nil, []string{`for=203.0.113.9;proto=http, For="[2001:db8::1]:4711" ; by=10.0.0.1, for=10.2.0.1`}, "2001:db8::1"},
+		{
+			"Forwarded", "10.0.0.1:1", nil,
+			[]string{`for=203.0.113.9;proto=http, For="[2001:db8::1]:4711" ; by=10.0.0.1, for=10.2.0.1`},
+			"2001:db8::1",
+		},
 		{"Forwarded lines", "10.0.0.1:1", nil, []string{`for=203.0.113.9`, `for=198.51.100.1;host="a, for=203.0.113.9"`}, "198.51.100.1"},
 		{"an obfuscated identifier", "10.0.0.1:1", nil, []string{"for=198.51.100.1, for=_hidden"}, unknown},
 		{"an element without for", "10.0.0.1:1", nil, []string{"for=198.51.100.1, proto=https"}, unknown},
@@ -61,7 +69,8 @@ func TestSender(t *testing.T) {
 		if got.String() != c.want {
 			t.Errorf("%s: %s, want %s", c.name, got, c.want)
 		}
-		if got.IsValid() && !strings.Contains(remote, got.String()) && !strings.Contains(remote, c.peer) || !got.IsValid() && remote != "unknown, by "+c.peer {
+		if got.IsValid() && !strings.Contains(remote, got.String()) && !strings.Contains(remote, c.peer) ||
+			!got.IsValid() && remote != "unknown, by "+c.peer {
 			t.Errorf("%s: the log names %q", c.name, remote)
 		}
 	}

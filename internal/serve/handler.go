@@ -43,7 +43,7 @@ func (c *Chain) handler() Handler {
 	return h
 }
 
-// CORSHooks are the steps of a request at which S3's CORS rules add header fields.
+// CORSHooks are the points in a request at which S3's CORS rules add header fields.
 type CORSHooks interface {
 	// AddFields is called once before the node or S3 gets the request. mayRead says that the client is authorised to
 	// read x.Op.

@@ -44,7 +44,8 @@ func (q *readRequest) readPart(ctx context.Context) (*object.Result, selection, 
 		if found.Info.ETag == part.Info.ETag && found.Info.Size == size &&
 			found.Offset == v.from && found.Length == v.to-v.from {
 			if count := part.Info.Get(partsCount); count != "" {
-				found.Info.Header = append(slices.Clone(found.Info.Header), object.Field{Name: partsCount, Value: count})
+				field := object.Field{Name: partsCount, Value: count}
+				found.Info.Header = append(slices.Clone(found.Info.Header), field)
 			}
 			return found, v, nil
 		}

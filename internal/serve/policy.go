@@ -154,7 +154,10 @@ func (c *Core) Prepare(p Policy) (Prepared, error) {
 	limits := c.policy.Load().limitsOf(&p, c.now())
 	for _, b := range routes.all {
 		b.limited = limits[b.Bucket]
-		b.uploads = []uploadLimit{{p.Uploads, "uploads", limits[""].uploading}, {b.Uploads, "bucket_uploads", b.uploading}}
+		b.uploads = []uploadLimit{
+			{p.Uploads, "uploads", limits[""].uploading},
+			{b.Uploads, "bucket_uploads", b.uploading},
+		}
 		chain := c.options.Chain(&b.Route)
 		b.handler, b.options, b.observers = chain.handler(), chain.Options, c.options.Observers(&p, &b.Route)
 	}

@@ -124,7 +124,8 @@ func (x *Exchange) CachedInfo(ctx context.Context) (info *object.Info, isCached 
 	key := x.Key()
 	key.Part = x.Op.Part
 	anyAge := &object.CacheControl{OnlyIfCached: true, MaxAge: object.NoLimit, MaxStale: math.MaxUint32 * time.Second}
-	found, err := x.policy.reader.Open(ctx, &object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true, Wish: anyAge})
+	req := &object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true, Wish: anyAge}
+	found, err := x.policy.reader.Open(ctx, req)
 	if err != nil {
 		return nil, !errors.Is(err, object.ErrNotHeld)
 	}

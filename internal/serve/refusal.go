@@ -65,7 +65,9 @@ var refusals = map[auth.Told]*s3api.Error{
 		Status: 400, Code: "EntityTooLarge",
 		Message: "Your proposed upload exceeds the maximum allowed size",
 	},
-	auth.UnknownToken: {Status: 400, Code: "InvalidToken", Message: "The provided token is malformed or otherwise invalid."},
+	auth.UnknownToken: {
+		Status: 400, Code: "InvalidToken", Message: "The provided token is malformed or otherwise invalid.",
+	},
 }
 
 // challenge returns the 401 for a client without a valid token, which asks for one (RFC 6750 §3). It returns

@@ -103,7 +103,8 @@ func (x *Exchange) refuse(ctx context.Context, err error) {
 			message = "write failed"
 		}
 		x.core.options.Log.LogAttrs(ctx, levelOf(p), message,
-			slog.String("request_id", x.Event.RequestID), slog.String("key", x.Event.Key.String()), slog.Any("error", err))
+			slog.String("request_id", x.Event.RequestID), slog.String("key", x.Event.Key.String()),
+			slog.Any("error", err))
 	}
 	if x.page == nil {
 		x.drop() // a handler may fail after the read handler has opened the object

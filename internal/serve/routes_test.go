@@ -85,7 +85,12 @@ func TestRootPrefixMatchesOtherPaths(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ path, bucket, name string }{
-		{"/x/y", "all", "x/y"}, {"//x", "all", "/x"}, {"/a/b/c", "some", "c"}, {"/a/bc", "all", "a/bc"}, {"/all/x", "all", "x"}, {"/", "all", ""},
+		{"/x/y", "all", "x/y"},
+		{"//x", "all", "/x"},
+		{"/a/b/c", "some", "c"},
+		{"/a/bc", "all", "a/bc"},
+		{"/all/x", "all", "x"},
+		{"/", "all", ""},
 	} {
 		if b, name := routes.byPath(c.path); nameOf(b) != c.bucket || name != c.name {
 			t.Errorf("%q: %q %q, want %q %q", c.path, nameOf(b), name, c.bucket, c.name)
@@ -95,7 +100,8 @@ func TestRootPrefixMatchesOtherPaths(t *testing.T) {
 
 func TestParentSegments(t *testing.T) {
 	for path, want := range map[string]bool{
-		"/a/../b": true, "/..": true, "/a/..": true, `/a\..\b`: true, "/a/..b": false, "/a../b": false, "/a/.../b": false, "/a/./b": false, "/a": false,
+		"/a/../b": true, "/..": true, "/a/..": true, `/a\..\b`: true, "/a/..b": false,
+		"/a../b": false, "/a/.../b": false, "/a/./b": false, "/a": false,
 	} {
 		if got := object.HasParent(path); got != want {
 			t.Errorf("%s: %t", path, got)
@@ -110,12 +116,34 @@ func TestRoutesThatSelectTwoBuckets(t *testing.T) {
 		domain string
 		want   string // part of the error; "" is none
 	}{
-		{"one prefix twice", []Route{{Bucket: "a", PathPrefix: "/p"}, {Bucket: "b", PathPrefix: "/p/"}}, "", `bucket "b": the path "/p/" already selects bucket "a"`},
-		{"a prefix that is another's name", []Route{{Bucket: "a", PathPrefix: "/b"}, {Bucket: "b", PathPrefix: "/x"}}, "", `already selects bucket "a"`},
-		{"the same name twice", []Route{{Bucket: "a", PathPrefix: "/x"}, {Bucket: "a", PathPrefix: "/y"}}, "", `already selects bucket "a"`},
-		{"the same name twice, in no path", []Route{{Bucket: "a", PathPrefix: "/x", PrefixOnly: true}, {Bucket: "a", PathPrefix: "/y", PrefixOnly: true}}, "", "the name is given twice"},
-		{"a prefix that is another's name, but in no path", []Route{{Bucket: "a", PathPrefix: "/b"}, {Bucket: "b", PathPrefix: "/x", PrefixOnly: true}}, "", ""},
-		{"names that make one host", []Route{{Bucket: "a", PathPrefix: "/x"}, {Bucket: "A", PathPrefix: "/y"}}, "d.test", `the host "a.d.test" already selects`},
+		{
+			"one prefix twice",
+			[]Route{{Bucket: "a", PathPrefix: "/p"}, {Bucket: "b", PathPrefix: "/p/"}},
+			"", `bucket "b": the path "/p/" already selects bucket "a"`,
+		},
+		{
+			"a prefix that is another's name",
+			[]Route{{Bucket: "a", PathPrefix: "/b"}, {Bucket: "b", PathPrefix: "/x"}},
+			"", `already selects bucket "a"`,
+		},
+		{
+			"the same name twice",
+			[]Route{{Bucket: "a", PathPrefix: "/x"}, {Bucket: "a", PathPrefix: "/y"}},
+			"", `already selects bucket "a"`,
+		},
+		{"the same name twice, in no path", []Route{
+			{Bucket: "a", PathPrefix: "/x", PrefixOnly: true}, {Bucket: "a", PathPrefix: "/y", PrefixOnly: true},
+		}, "", "the name is given twice"},
+		{
+			"a prefix that is another's name, but in no path",
+			[]Route{{Bucket: "a", PathPrefix: "/b"}, {Bucket: "b", PathPrefix: "/x", PrefixOnly: true}},
+			"", "",
+		},
+		{
+			"names that make one host",
+			[]Route{{Bucket: "a", PathPrefix: "/x"}, {Bucket: "A", PathPrefix: "/y"}},
+			"d.test", `the host "a.d.test" already selects`,
+		},
 		{"the same without a domain", []Route{{Bucket: "a", PathPrefix: "/x"}, {Bucket: "A", PathPrefix: "/y"}}, "", ""},
 		{"a prefix without its slash", []Route{{Bucket: "a", PathPrefix: "x"}}, "", "does not begin with a slash"},
 		{"a name with a slash", []Route{{Bucket: "a/b", PathPrefix: "/x"}}, "", "no slash"},
@@ -137,7 +165,10 @@ func TestRoutesThatSelectTwoBuckets(t *testing.T) {
 // the same key. S3 decodes once, so two targets are the same key exactly if they decode to the same
 // bytes.
 func FuzzPath(f *testing.F) {
-	for _, seed := range []string{"/public/a", "/public//a/", "/public/%2e%2e/x", "/public/a%252Fb", "/public/%zz", "/public/+%20", "http://h/public/x", "*", "/publicfoo", "/public/%ff", "/public?versionId=%"} {
+	for _, seed := range []string{
+		"/public/a", "/public//a/", "/public/%2e%2e/x", "/public/a%252Fb", "/public/%zz",
+		"/public/+%20", "http://h/public/x", "*", "/publicfoo", "/public/%ff", "/public?versionId=%",
+	} {
 		f.Add(seed, uint64(3))
 	}
 	routes, err := newRoutes([]Route{{Bucket: "public", PathPrefix: "/public"}, {Bucket: "all", PathPrefix: "/"}}, "")

@@ -74,5 +74,7 @@ func (s *spanSender) add(span object.Span) bool {
 func (s *spanSender) isIntact() bool { return areIntact(s.unchecked) }
 
 func areIntact(spans []object.Span) bool {
-	return !slices.ContainsFunc(spans, func(span object.Span) bool { return span.Source != nil && !span.Source.IsIntact(span) })
+	return !slices.ContainsFunc(spans, func(span object.Span) bool {
+		return span.Source != nil && !span.Source.IsIntact(span)
+	})
 }

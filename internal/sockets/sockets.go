@@ -17,7 +17,8 @@ import (
 // Read reads the bytes that have arrived. It uses recvfrom(2): read(2) takes longer, because it also
 // works on files.
 func Read(fd uintptr, p []byte) (int, error) {
-	return result(syscall.RawSyscall6(syscall.SYS_RECVFROM, fd, uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)), 0, 0, 0))
+	return result(syscall.RawSyscall6(syscall.SYS_RECVFROM,
+		fd, uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)), 0, 0, 0))
 }
 
 // Write writes what the send buffer has room for.
@@ -29,7 +30,8 @@ func WriteMore(fd uintptr, p []byte) (int, error) {
 }
 
 func send(fd uintptr, p []byte, flags uintptr) (int, error) {
-	return result(syscall.RawSyscall6(syscall.SYS_SENDTO, fd, uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)), flags, 0, 0))
+	return result(syscall.RawSyscall6(syscall.SYS_SENDTO,
+		fd, uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)), flags, 0, 0))
 }
 
 // WriteBoth writes two buffers in one call.
@@ -45,7 +47,8 @@ func WriteBoth(fd uintptr, first, second []byte) (int, error) {
 // SendFile sends part of the file from. The part must be in the page cache, since other goroutines
 // might have to wait while the call reads the disk. SendFile returns 0 at the end of the file.
 func SendFile(fd, from uintptr, offset int64, length int) (int, error) {
-	return result(syscall.RawSyscall6(syscall.SYS_SENDFILE, fd, from, uintptr(unsafe.Pointer(&offset)), uintptr(length), 0, 0))
+	return result(syscall.RawSyscall6(syscall.SYS_SENDFILE,
+		fd, from, uintptr(unsafe.Pointer(&offset)), uintptr(length), 0, 0))
 }
 
 func result(n, _ uintptr, failed syscall.Errno) (int, error) {

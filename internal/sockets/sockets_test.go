@@ -58,7 +58,7 @@ func TestBytesArriveInOrder(t *testing.T) {
 	defer file.Close()
 	near, far := connect(t)
 	var want strings.Builder
-	for _, step := range []struct {
+	for _, c := range []struct {
 		sent string // a fallback may send less
 		send func(fd uintptr) (int, error)
 	}{
@@ -69,11 +69,11 @@ func TestBytesArriveInOrder(t *testing.T) {
 		{"89", func(fd uintptr) (int, error) { return sockets.SendFile(fd, file.Fd(), 8, 4) }},
 		{"", func(fd uintptr) (int, error) { return sockets.SendFile(fd, file.Fd(), 10, 4) }},
 	} {
-		n, err := with(t, near, step.send)
-		if err != nil || n > len(step.sent) || n == 0 && step.sent != "" {
-			t.Fatalf("%q: sent %d bytes, %v", step.sent, n, err)
+		n, err := with(t, near, c.send)
+		if err != nil || n > len(c.sent) || n == 0 && c.sent != "" {
+			t.Fatalf("%q: sent %d bytes, %v", c.sent, n, err)
 		}
-		want.WriteString(step.sent[:n])
+		want.WriteString(c.sent[:n])
 	}
 	if err := near.CloseWrite(); err != nil {
 		t.Fatal(err)

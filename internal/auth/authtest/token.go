@@ -45,7 +45,8 @@ var Pairs = sync.OnceValue(func() map[string]Pair {
 	for _, name := range []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512"} {
 		made[name] = Pair{key, &key.PublicKey}
 	}
-	for name, curve := range map[string]elliptic.Curve{"ES256": elliptic.P256(), "ES384": elliptic.P384(), "ES512": elliptic.P521()} {
+	curves := map[string]elliptic.Curve{"ES256": elliptic.P256(), "ES384": elliptic.P384(), "ES512": elliptic.P521()}
+	for name, curve := range curves {
 		key, err := ecdsa.GenerateKey(curve, rand.Reader)
 		if err != nil {
 			panic(err)
@@ -86,7 +87,8 @@ func Sign(t testing.TB, algorithm, kid string, claims map[string]any) string {
 // SignRaw signs a header and a payload without changing them.
 func SignRaw(t testing.TB, algorithm string, key any, header, payload string) string {
 	t.Helper()
-	text := base64.RawURLEncoding.EncodeToString([]byte(header)) + "." + base64.RawURLEncoding.EncodeToString([]byte(payload))
+	text := base64.RawURLEncoding.EncodeToString([]byte(header)) + "." +
+		base64.RawURLEncoding.EncodeToString([]byte(payload))
 	signature, err := gojwt.GetSigningMethod(algorithm).Sign(text, key)
 	if err != nil {
 		t.Fatal(err)

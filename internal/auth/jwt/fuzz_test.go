@@ -18,13 +18,15 @@ func FuzzToken(f *testing.F) {
 	}
 	i := authtest.Issuer("me", "HS256")
 	i.Keys[0].ID = "k"
-	j := authtest.NewJWT(f, jwt.Options{Issuers: []jwt.Issuer{i}, Sources: []jwt.Source{{Type: jwt.InQuery, Name: "t"}, {Type: jwt.InCookie, Name: "t"}}})
+	j := authtest.NewJWT(f,
+		jwt.Options{Issuers: []jwt.Issuer{i}, Sources: []jwt.Source{{Type: jwt.InQuery, Name: "t"}, {Type: jwt.InCookie, Name: "t"}}})
 	f.Fuzz(func(t *testing.T, sent string) {
 		if who, err := j.Verify(t.Context(), sent); (err == nil) != (sent == token) || authtest.ReasonOf(t, err) == auth.Undecided {
 			t.Errorf("%q: %+v, %v", sent, who, err)
 		}
 		header := map[string][]string{"Cookie": {sent}}
-		if _, err := j.Identify(t.Context(), &auth.Request{Target: "/?" + sent, Header: headers(header)}); authtest.ReasonOf(t, err) == auth.Undecided {
+		if _, err := j.Identify(t.Context(),
+			&auth.Request{Target: "/?" + sent, Header: headers(header)}); authtest.ReasonOf(t, err) == auth.Undecided {
 			t.Errorf("%q: %v", sent, err)
 		}
 	})

@@ -146,7 +146,9 @@ func (i *issuer) verify(ctx context.Context, t *jws, claims map[string]any) (*ve
 // signer returns the key that signed the token.
 func (i *issuer) signer(ctx context.Context, t *jws) (*key, error) {
 	if !slices.Contains(i.Algorithms, t.algorithm) {
-		return nil, &authn.Denied{Reason: WrongAlgorithm, Err: errors.New("the issuer does not use the token's algorithm")}
+		return nil, &authn.Denied{
+			Reason: WrongAlgorithm, Err: errors.New("the issuer does not use the token's algorithm"),
+		}
 	}
 	own := candidates(i.keys, t)
 	if k := verifiedBy(own, t); k != nil {

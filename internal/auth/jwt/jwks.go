@@ -48,9 +48,9 @@ type fetched struct {
 	set  atomic.Pointer[keySet] // nil until the first fetch has succeeded
 	wake chan struct{}          // triggers a fetch at once
 
-	mu    sync.Mutex
-	round *round    // the fetch that is running or requested; otherwise nil
-	begun time.Time // when the last fetch began
+	mu      sync.Mutex
+	pending *pendingFetch // the fetch that is running or requested; otherwise nil
+	begun   time.Time     // when the last fetch began
 }
 
 // keySet is the set of keys that an issuer published, with the time of the fetch.
@@ -68,8 +68,8 @@ func (s *keySet) clone() *keySet {
 	return made
 }
 
-// round is one fetch. Requests wait on it.
-type round struct{ over chan struct{} }
+// pendingFetch is one fetch of the keys. Requests wait until done is closed.
+type pendingFetch struct{ done chan struct{} }
 
 type jwksMeter struct {
 	keys, at     *metrics.Gauge
@@ -141,25 +141,25 @@ func (f *fetched) fetch(ctx context.Context) bool {
 	return true
 }
 
-func (f *fetched) begin() *round {
+func (f *fetched) begin() *pendingFetch {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.round == nil {
-		f.round = &round{make(chan struct{})}
+	if f.pending == nil {
+		f.pending = &pendingFetch{make(chan struct{})}
 	}
 	f.begun = f.now()
 	select {
 	case <-f.wake: // this fetch is the requested one
 	default:
 	}
-	return f.round
+	return f.pending
 }
 
-func (f *fetched) end(r *round) {
+func (f *fetched) end(r *pendingFetch) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.round = nil
-	close(r.over)
+	f.pending = nil
+	close(r.done)
 }
 
 // replace stores the new keys. A key that is in both sets keeps its *key, so cached tokens that
@@ -224,21 +224,21 @@ func (f *fetched) usableKeys(t *jws) []*key {
 // It reports whether there was a fetch to wait for.
 func (f *fetched) await(ctx context.Context) bool {
 	f.mu.Lock()
-	r := f.round
+	r := f.pending
 	if r == nil {
 		if f.now().Sub(f.begun) < unknownInterval {
 			f.mu.Unlock()
 			return false
 		}
-		r = &round{make(chan struct{})}
-		f.round = r
-		f.wake <- struct{}{} // never blocks: begin empties the channel for each round
+		r = &pendingFetch{make(chan struct{})}
+		f.pending = r
+		f.wake <- struct{}{} // never blocks: begin empties the channel for each fetch
 	}
 	f.mu.Unlock()
 	timer := time.NewTimer(maxKeyWait)
 	defer timer.Stop()
 	select {
-	case <-r.over:
+	case <-r.done:
 	case <-timer.C:
 	case <-ctx.Done():
 	}
@@ -254,15 +254,15 @@ func (f *fetched) get(ctx context.Context) ([]*key, error) {
 		return nil, err
 	}
 	request.Header.Set("Accept", "application/json")
-	answer, err := f.client.Do(request)
+	response, err := f.client.Do(request)
 	if err != nil {
 		return nil, err
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the server answered %s", answer.Status)
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("the server answered %s", response.Status)
 	}
-	body, err := io.ReadAll(io.LimitReader(answer.Body, maxSetBytes+1))
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxSetBytes+1))
 	if err != nil {
 		return nil, err
 	}

@@ -174,7 +174,8 @@ func TestUnknownKeysAreFetchedOnceInAWhile(t *testing.T) {
 		}
 		begun = time.Now()
 		for i := range 1000 {
-			if got := verify(t, j, authtest.Sign(t, "ES256", fmt.Sprint("later", i), authtest.Claims("exp", nil))); got != authn.UnknownKey {
+			got := verify(t, j, authtest.Sign(t, "ES256", fmt.Sprint("later", i), authtest.Claims("exp", nil)))
+			if got != authn.UnknownKey {
 				t.Fatal(got)
 			}
 		}
@@ -192,7 +193,8 @@ func TestUnknownKeysAreFetchedOnceInAWhile(t *testing.T) {
 func TestKeysAreKeptWhileFetchesFail(t *testing.T) {
 	p := &published{t: t}
 	p.publish("a=RS256")
-	token, other := authtest.Sign(t, "RS256", "a", authtest.Claims("exp", nil)), authtest.Sign(t, "RS256", "a", authtest.Claims("exp", nil, "n", 1))
+	token, other := authtest.Sign(t, "RS256", "a", authtest.Claims("exp", nil)), authtest.Sign(t,
+		"RS256", "a", authtest.Claims("exp", nil, "n", 1))
 	story(t, p, func(t *testing.T, j *jwt.Verifier) {
 		if got := verify(t, j, token); got != "" {
 			t.Fatal(got)
@@ -290,7 +292,8 @@ func TestJWKSMetrics(t *testing.T) {
 		var text strings.Builder
 		set.WritePrometheus(&text)
 		for _, want := range []string{
-			`rookery_jwks_fetches_total{issuer="me",outcome="ok"} 1`, `rookery_jwks_keys{issuer="me"} 2`, `rookery_jwks_fetched_timestamp_seconds{issuer="me"} 946684800`,
+			`rookery_jwks_fetches_total{issuer="me",outcome="ok"} 1`, `rookery_jwks_keys{issuer="me"} 2`,
+			`rookery_jwks_fetched_timestamp_seconds{issuer="me"} 946684800`,
 		} {
 			if !strings.Contains(text.String(), want) {
 				t.Errorf("no %s in\n%s", want, &text)
@@ -355,7 +358,11 @@ func TestJWKSServers(t *testing.T) {
 		{"through a redirect", jwt.JWKS{URL: secure.URL + "/redirect", Roots: authtest.Roots(secure)}, jwt.NoKeys, 1},
 		{"with an error status", jwt.JWKS{URL: secure.URL + "/error", Roots: authtest.Roots(secure)}, jwt.NoKeys, 1},
 		// This address reaches the test's server, but it is not a loopback address.
-		{"by plain http from the unspecified address", jwt.JWKS{URL: strings.Replace(plain.URL, "127.0.0.1", "0.0.0.0", 1) + "/keys"}, jwt.NoKeys, 0},
+		{
+			"by plain http from the unspecified address",
+			jwt.JWKS{URL: strings.Replace(plain.URL, "127.0.0.1", "0.0.0.0", 1) + "/keys"},
+			jwt.NoKeys, 0,
+		},
 	} {
 		asked.Store(0)
 		c.keys.Refresh, c.keys.Keep = time.Hour, time.Hour

@@ -73,8 +73,9 @@ func TestKeySets(t *testing.T) {
 		"for encryption":        {`{"keys":[` + strings.Replace(es, `"sig"`, `"enc"`, 1) + `]}`, authn.UnknownKey, authn.UnknownKey},
 		"not for verifying":     {`{"keys":[` + with(es, "key_ops", `["sign"]`) + `]}`, authn.UnknownKey, authn.UnknownKey},
 		"for another algorithm": {`{"keys":[` + strings.Replace(es, `"ES256"`, `"ES384"`, 1) + `]}`, authn.UnknownKey, authn.UnknownKey},
-		"one id, two types":     {`{"keys":[` + strings.Replace(es, `"b"`, `"a"`, 1) + "," + rs + "," + strings.Replace(rs, `"a"`, `"b"`, 1) + "," + es + `]}`, "", ""},
-		"with certificates":     {`{"keys":[` + with(es, "x5u", `"http://127.0.0.1:1/"`) + `]}`, authn.UnknownKey, ""},
+		"one id, two types": {`{"keys":[` + strings.Replace(es, `"b"`, `"a"`, 1) + "," +
+			rs + "," + strings.Replace(rs, `"a"`, `"b"`, 1) + "," + es + `]}`, "", ""},
+		"with certificates": {`{"keys":[` + with(es, "x5u", `"http://127.0.0.1:1/"`) + `]}`, authn.UnknownKey, ""},
 
 		"a secret":        {`{"keys":[` + es + `,{"kty":"oct","k":"AAAA"}]}`, "", authn.UnknownKey},
 		"a private key":   {`{"keys":[` + with(es, "d", `"AAAA"`) + `]}`, "", authn.UnknownKey},

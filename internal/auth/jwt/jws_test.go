@@ -42,41 +42,75 @@ func TestInvalidTokens(t *testing.T) {
 		{"none", encode(`{"alg":"none"}`) + "." + encode(authtest.ToJSON(t, authtest.Claims("iss", "hs"))) + ".", jwt.WrongAlgorithm},
 		{"nOnE", encode(`{"alg":"nOnE"}`) + "." + encode(authtest.ToJSON(t, authtest.Claims("iss", "rs"))) + ".", jwt.WrongAlgorithm},
 		{"no alg", encode(`{"typ":"JWT"}`) + "." + encode(authtest.ToJSON(t, authtest.Claims("iss", "hs"))) + ".", jwt.Malformed},
-		{"alg is a list", encode(`{"alg":["HS256"]}`) + "." + encode(authtest.ToJSON(t, authtest.Claims("iss", "hs"))) + ".", jwt.Malformed},
+		{
+			"alg is a list", encode(`{"alg":["HS256"]}`) + "." + encode(authtest.ToJSON(t, authtest.Claims("iss", "hs"))) + ".",
+			jwt.Malformed,
+		},
 		{"no signature", cut(authtest.Sign(t, "HS256", "", authtest.Claims("iss", "hs"))), authn.BadSignature},
-		{"hs256 in small letters", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"hs256"}`, authtest.ToJSON(t, authtest.Claims("iss", "hs"))), jwt.WrongAlgorithm},
-		{"the public key as a secret", authtest.SignRaw(t, "HS256", publicPEM, `{"alg":"HS256","kid":"k"}`, authtest.ToJSON(t, authtest.Claims("iss", "rs"))), jwt.WrongAlgorithm},
-		{"the public key as the other issuer's secret", authtest.SignRaw(t, "HS256", publicPEM, `{"alg":"HS256"}`, authtest.ToJSON(t, authtest.Claims("iss", "hs"))), authn.BadSignature},
+		{"hs256 in small letters", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"hs256"}`,
+			authtest.ToJSON(t, authtest.Claims("iss", "hs"))), jwt.WrongAlgorithm},
+		{"the public key as a secret", authtest.SignRaw(t, "HS256", publicPEM, `{"alg":"HS256","kid":"k"}`,
+			authtest.ToJSON(t, authtest.Claims("iss", "rs"))), jwt.WrongAlgorithm},
+		{"the public key as the other issuer's secret", authtest.SignRaw(t, "HS256", publicPEM,
+			`{"alg":"HS256"}`, authtest.ToJSON(t, authtest.Claims("iss", "hs"))), authn.BadSignature},
 		{"another issuer's algorithm", authtest.Sign(t, "RS256", "k", authtest.Claims("iss", "hs")), jwt.WrongAlgorithm},
 		{"another issuer's secret", authtest.Sign(t, "HS256", "", authtest.Claims("iss", "rs")), jwt.WrongAlgorithm},
-		{"a key brought along", authtest.SignRaw(t, "ES256", own, `{"alg":"ES256","jwk":{"kty":"EC","crv":"P-256"}}`, authtest.ToJSON(t, authtest.Claims("iss", "rs"))), jwt.WrongAlgorithm},
+		{"a key brought along", authtest.SignRaw(t, "ES256", own, `{"alg":"ES256","jwk":{"kty":"EC","crv":"P-256"}}`,
+			authtest.ToJSON(t, authtest.Claims("iss", "rs"))), jwt.WrongAlgorithm},
 		{"PS256 for RS256", authtest.Sign(t, "PS256", "k", authtest.Claims("iss", "rs")), jwt.WrongAlgorithm},
 
 		{"no such kid", authtest.Sign(t, "RS256", "other", authtest.Claims("iss", "rs")), authn.UnknownKey},
 		{"a kid that is a path", authtest.Sign(t, "RS256", "../../../../dev/null", authtest.Claims("iss", "rs")), authn.UnknownKey},
 		{"a kid that is a query", authtest.Sign(t, "RS256", "k' OR '1'='1", authtest.Claims("iss", "rs")), authn.UnknownKey},
-		{"a kid that is a number", authtest.SignRaw(t, "RS256", authtest.Pairs()["RS256"].Private, `{"alg":"RS256","kid":1}`, authtest.ToJSON(t, authtest.Claims("iss", "rs"))), jwt.Malformed},
-		{"a kid that is empty", authtest.SignRaw(t, "RS256", authtest.Pairs()["RS256"].Private, `{"alg":"RS256","kid":""}`, authtest.ToJSON(t, authtest.Claims("iss", "rs"))), jwt.Malformed},
+		{"a kid that is a number", authtest.SignRaw(t, "RS256", authtest.Pairs()["RS256"].Private,
+			`{"alg":"RS256","kid":1}`, authtest.ToJSON(t, authtest.Claims("iss", "rs"))), jwt.Malformed},
+		{"a kid that is empty", authtest.SignRaw(t, "RS256", authtest.Pairs()["RS256"].Private,
+			`{"alg":"RS256","kid":""}`, authtest.ToJSON(t, authtest.Claims("iss", "rs"))), jwt.Malformed},
 
-		{"crit", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256","crit":["exp"],"exp":1}`, authtest.ToJSON(t, authtest.Claims("iss", "hs"))), jwt.Malformed},
-		{"crit of nothing", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256","crit":[]}`, authtest.ToJSON(t, authtest.Claims("iss", "hs"))), jwt.Malformed},
-		{"b64", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256","b64":false}`, authtest.ToJSON(t, authtest.Claims("iss", "hs"))), jwt.Malformed},
-		{"alg twice", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"none","alg":"HS256"}`, authtest.ToJSON(t, authtest.Claims("iss", "hs"))), jwt.Malformed},
-		{"alg twice, written otherwise", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256","\u0061lg":"HS256"}`, authtest.ToJSON(t, authtest.Claims("iss", "hs"))), jwt.Malformed},
-		{"ALG beside alg", authtest.SignRaw(t, "HS256", authtest.Secret, `{"ALG":"none","alg":"HS256"}`, authtest.ToJSON(t, authtest.Claims("iss", "hs"))), ""},
-		{"a header with a tail", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256"}{}`, authtest.ToJSON(t, authtest.Claims("iss", "hs"))), jwt.Malformed},
-		{"a header that is a list", authtest.SignRaw(t, "HS256", authtest.Secret, `[{"alg":"HS256"}]`, authtest.ToJSON(t, authtest.Claims("iss", "hs"))), jwt.Malformed},
-		{"a header that is null", authtest.SignRaw(t, "HS256", authtest.Secret, `null`, authtest.ToJSON(t, authtest.Claims("iss", "hs"))), jwt.Malformed},
+		{"crit", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256","crit":["exp"],"exp":1}`,
+			authtest.ToJSON(t, authtest.Claims("iss", "hs"))), jwt.Malformed},
+		{"crit of nothing", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256","crit":[]}`,
+			authtest.ToJSON(t, authtest.Claims("iss", "hs"))), jwt.Malformed},
+		{"b64", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256","b64":false}`,
+			authtest.ToJSON(t, authtest.Claims("iss", "hs"))), jwt.Malformed},
+		{"alg twice", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"none","alg":"HS256"}`,
+			authtest.ToJSON(t, authtest.Claims("iss", "hs"))), jwt.Malformed},
+		{"alg twice, written otherwise", authtest.SignRaw(t, "HS256", authtest.Secret,
+			`{"alg":"HS256","\u0061lg":"HS256"}`, authtest.ToJSON(t, authtest.Claims("iss", "hs"))), jwt.Malformed},
+		{"ALG beside alg", authtest.SignRaw(t, "HS256", authtest.Secret,
+			`{"ALG":"none","alg":"HS256"}`, authtest.ToJSON(t, authtest.Claims("iss", "hs"))), ""},
+		{"a header with a tail", authtest.SignRaw(t, "HS256", authtest.Secret,
+			`{"alg":"HS256"}{}`, authtest.ToJSON(t, authtest.Claims("iss", "hs"))), jwt.Malformed},
+		{"a header that is a list", authtest.SignRaw(t, "HS256", authtest.Secret,
+			`[{"alg":"HS256"}]`, authtest.ToJSON(t, authtest.Claims("iss", "hs"))), jwt.Malformed},
+		{
+			"a header that is null",
+			authtest.SignRaw(t, "HS256", authtest.Secret, `null`, authtest.ToJSON(t, authtest.Claims("iss", "hs"))), jwt.Malformed,
+		},
 
-		{"sub twice", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256"}`, `{"iss":"hs","exp":9999999999,"sub":"7","sub":"8"}`), jwt.Malformed},
-		{"iss twice", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256"}`, `{"iss":"rs","exp":9999999999,"iss":"hs"}`), jwt.Malformed},
-		{"a nested name twice", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256"}`, `{"iss":"hs","exp":9999999999,"a":[{"r":1,"r":2}]}`), jwt.Malformed},
-		{"a name again elsewhere", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256"}`, `{"iss":"hs","exp":9999999999,"a":{"iss":"x","b":["iss","iss"]},"b":{"iss":"y"}}`), ""},
-		{"claims with a tail", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256"}`, `{"iss":"hs","exp":9999999999} {}`), jwt.Malformed},
-		{"claims that are not UTF-8", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256"}`, "{\"iss\":\"hs\",\"exp\":9999999999,\"sub\":\"\xff\"}"), jwt.Malformed},
+		{
+			"sub twice",
+			authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256"}`, `{"iss":"hs","exp":9999999999,"sub":"7","sub":"8"}`),
+			jwt.Malformed,
+		},
+		{
+			"iss twice", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256"}`, `{"iss":"rs","exp":9999999999,"iss":"hs"}`),
+			jwt.Malformed,
+		},
+		{"a nested name twice", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256"}`,
+			`{"iss":"hs","exp":9999999999,"a":[{"r":1,"r":2}]}`), jwt.Malformed},
+		{"a name again elsewhere", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256"}`,
+			`{"iss":"hs","exp":9999999999,"a":{"iss":"x","b":["iss","iss"]},"b":{"iss":"y"}}`), ""},
+		{
+			"claims with a tail",
+			authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256"}`, `{"iss":"hs","exp":9999999999} {}`), jwt.Malformed,
+		},
+		{"claims that are not UTF-8", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256"}`,
+			"{\"iss\":\"hs\",\"exp\":9999999999,\"sub\":\"\xff\"}"), jwt.Malformed},
 		{"claims that are a text", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256"}`, `"x"`), jwt.Malformed},
 		{"no claims", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256"}`, ``), jwt.Malformed},
-		{"a token within a token", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256","cty":"JWT"}`, authtest.Sign(t, "HS256", "", authtest.Claims("iss", "hs"))), jwt.Malformed},
+		{"a token within a token", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256","cty":"JWT"}`,
+			authtest.Sign(t, "HS256", "", authtest.Claims("iss", "hs"))), jwt.Malformed},
 
 		{"four parts", authtest.Sign(t, "HS256", "", authtest.Claims("iss", "hs")) + ".", jwt.Malformed},
 		{"two parts", encode(`{"alg":"HS256"}`) + "." + encode(`{"iss":"hs"}`), jwt.Malformed},
@@ -85,7 +119,8 @@ func TestInvalidTokens(t *testing.T) {
 		{"other bits at the end", otherBits(authtest.Sign(t, "HS256", "", authtest.Claims("iss", "hs"))), jwt.Malformed},
 		{"huge", authtest.Sign(t, "HS256", "", authtest.Claims("iss", "hs", "x", strings.Repeat("x", jwt.MaxTokenBytes))), jwt.Malformed},
 		{"dots alone", strings.Repeat(".", 1000), jwt.Malformed},
-		{"deep", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256"}`, strings.Repeat(`{"a":`, 2000)+"1"+strings.Repeat("}", 2000)), jwt.UnknownIssuer},
+		{"deep", authtest.SignRaw(t, "HS256", authtest.Secret, `{"alg":"HS256"}`,
+			strings.Repeat(`{"a":`, 2000)+"1"+strings.Repeat("}", 2000)), jwt.UnknownIssuer},
 	} {
 		for range 2 { // a refused token must not be cached
 			if _, err := j.Verify(t.Context(), c.token); authtest.ReasonOf(t, err) != c.reason {
@@ -114,7 +149,8 @@ func TestKeysInsideTokensAreIgnored(t *testing.T) {
 		t.Fatal(err)
 	}
 	const brought = `,"jku":"http://127.0.0.1:1/","x5u":"http://127.0.0.1:1/","x5c":["MIIB"],"jwk":{"kty":"oct","k":"AAAA"},"x5t":"AA"`
-	token := authtest.SignRaw(t, "RS256", authtest.Pairs()["RS256"].Private, `{"alg":"RS256"`+brought+`}`, authtest.ToJSON(t, authtest.Claims()))
+	token := authtest.SignRaw(t, "RS256", authtest.Pairs()["RS256"].Private,
+		`{"alg":"RS256"`+brought+`}`, authtest.ToJSON(t, authtest.Claims()))
 	if _, err := j.Verify(t.Context(), token); err != nil {
 		t.Error(err)
 	}
@@ -142,7 +178,9 @@ func TestInvalidIssuers(t *testing.T) {
 		"none":                      {{Algorithms: []string{"none"}, Keys: []jwt.Key{{Value: authtest.Secret}}}},
 		"any beside one":            {authtest.Issuer("", "HS256"), authtest.Issuer("a", "HS256")},
 		"one twice":                 {authtest.Issuer("a", "HS256"), authtest.Issuer("a", "RS256")},
-		"keys from another machine": {{Algorithms: []string{"RS256"}, JWKS: &jwt.JWKS{URL: "ftp://i.test/k", Refresh: time.Hour, Keep: time.Hour}}},
+		"keys from another machine": {
+			{Algorithms: []string{"RS256"}, JWKS: &jwt.JWKS{URL: "ftp://i.test/k", Refresh: time.Hour, Keep: time.Hour}},
+		},
 	} {
 		if _, err := jwt.New(t.Context(), jwt.Options{Issuers: all}); err == nil {
 			t.Errorf("%s: accepted", name)

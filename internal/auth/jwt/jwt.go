@@ -101,13 +101,13 @@ func (j *Verifier) fetch(ctx context.Context) {
 			continue
 		}
 		if r := i.fetched.begin(); i.fetched.set.Load() == nil {
-			first = append(first, r.over)
+			first = append(first, r.done)
 		}
 		go i.fetched.run(ctx)
 	}
-	for _, over := range first {
+	for _, done := range first {
 		select {
-		case <-over: // closed within fetchTimeout
+		case <-done: // closed within fetchTimeout
 		case <-ctx.Done():
 		}
 	}
@@ -158,7 +158,8 @@ func (j *Verifier) Identify(ctx context.Context, r *authn.Request) (*authn.Ident
 // Verify returns the identity of a token, or a *Denied.
 func (j *Verifier) Verify(ctx context.Context, token string) (*authn.Identity, error) {
 	if len(token) > MaxTokenBytes {
-		return nil, invalid(&authn.Denied{Reason: Malformed, Err: fmt.Errorf("it has more than %d bytes", MaxTokenBytes)})
+		err := fmt.Errorf("it has more than %d bytes", MaxTokenBytes)
+		return nil, invalid(&authn.Denied{Reason: Malformed, Err: err})
 	}
 	if issuer, v := j.cache.get(token); v != nil && issuer.holds(v) {
 		return &v.identity, nil

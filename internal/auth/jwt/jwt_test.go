@@ -28,7 +28,8 @@ func TestEveryAlgorithmVerifies(t *testing.T) {
 			if other == name {
 				continue
 			}
-			if _, err := j.Identify(t.Context(), authtest.WithBearer(authtest.Sign(t, other, "", authtest.Claims()))); authtest.ReasonOf(t, err) != jwt.WrongAlgorithm {
+			if _, err := j.Identify(t.Context(),
+				authtest.WithBearer(authtest.Sign(t, other, "", authtest.Claims()))); authtest.ReasonOf(t, err) != jwt.WrongAlgorithm {
 				t.Errorf("%s for an issuer of %s: %v", other, name, err)
 			}
 		}
@@ -90,7 +91,9 @@ func TestShortSecrets(t *testing.T) {
 	if err := short.Check(); err != nil {
 		t.Error(err)
 	}
-	for _, k := range []jwt.Key{{Algorithm: "HS256", Short: true, Value: []byte{}}, {Algorithm: "RS256", Short: true, Value: []byte("short")}} {
+	for _, k := range []jwt.Key{
+		{Algorithm: "HS256", Short: true, Value: []byte{}}, {Algorithm: "RS256", Short: true, Value: []byte("short")},
+	} {
 		if err := k.Check(); err == nil {
 			t.Errorf("%s: %q is accepted", k.Algorithm, k.Value)
 		}
@@ -104,7 +107,8 @@ func TestOptionalExpiry(t *testing.T) {
 	if _, err := j.Verify(t.Context(), authtest.Sign(t, "HS256", "", authtest.Claims("exp", nil))); err != nil {
 		t.Error(err)
 	}
-	if _, err := j.Verify(t.Context(), authtest.Sign(t, "HS256", "", authtest.Claims("exp", authtest.Noon.Unix()))); authtest.ReasonOf(t, err) != authn.Expired {
+	if _, err := j.Verify(t.Context(),
+		authtest.Sign(t, "HS256", "", authtest.Claims("exp", authtest.Noon.Unix()))); authtest.ReasonOf(t, err) != authn.Expired {
 		t.Errorf("a token that has expired: %v", err)
 	}
 }

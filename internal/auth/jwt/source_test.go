@@ -54,7 +54,11 @@ func TestTokenSources(t *testing.T) {
 		{"an empty cookie beside a bearer", http.Header{"Cookie": {"session="}, "Authorization": {"Bearer " + token}}, "", "", ""},
 		{"header and query", http.Header{"X-Token": {token}}, "token=" + token, "", none},
 		{"another in the query", http.Header{"X-Token": {token}}, "token=" + other, jwt.TwoTokens, none},
-		{"one, another, and the first again", http.Header{"Authorization": {"Bearer " + token}, "X-Token": {other}}, "token=" + token, jwt.TwoTokens, ""},
+		{
+			"one, another, and the first again",
+			http.Header{"Authorization": {"Bearer " + token}, "X-Token": {other}},
+			"token=" + token, jwt.TwoTokens, "",
+		},
 		{"bearer and a bad one", http.Header{"Authorization": {"Bearer " + token}, "X-Token": {"x"}}, "", jwt.TwoTokens, ""},
 		{"something else", http.Header{"X-Token": {"hello"}}, "", jwt.Malformed, none},
 	} {

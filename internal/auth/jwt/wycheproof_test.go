@@ -38,7 +38,9 @@ var exceptions = map[int]string{
 // TestWycheproof compares the results with Project Wycheproof's. The payloads are not claims,
 // so it tests only signatures and keys.
 func TestWycheproof(t *testing.T) {
-	for file, want := range map[string]int{"json_web_signature_test.json": 401, "json_web_key_test.json": 26, "json_web_crypto_test.json": 49} {
+	for file, want := range map[string]int{
+		"json_web_signature_test.json": 401, "json_web_key_test.json": 26, "json_web_crypto_test.json": 49,
+	} {
 		text, err := fs.ReadFile(wycheproof.TestVectors, file)
 		if err != nil {
 			t.Fatal(err)
@@ -63,8 +65,10 @@ func TestWycheproof(t *testing.T) {
 				if ok {
 					accepted++
 				}
-				if otherwise := file == "json_web_signature_test.json" && exceptions[v.TcID] != ""; ok != (v.Result == "valid") != otherwise {
-					t.Errorf("%s: %s: %d %s %v: accepted %v, want %s (%v)", file, group.Comment, v.TcID, v.Comment, v.Flags, ok, v.Result, err)
+				otherwise := file == "json_web_signature_test.json" && exceptions[v.TcID] != ""
+				if ok != (v.Result == "valid") != otherwise {
+					t.Errorf("%s: %s: %d %s %v: accepted %v, want %s (%v)",
+						file, group.Comment, v.TcID, v.Comment, v.Flags, ok, v.Result, err)
 				}
 			}
 		}

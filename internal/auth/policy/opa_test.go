@@ -94,13 +94,17 @@ func whyNot(t *testing.T, err error) string {
 
 func readOf(name string) *auth.Request {
 	return &auth.Request{
-		Method: "GET", Target: "/b/" + name + "?token=secret-token", Host: "h", Header: http.Header{"Authorization": {"Bearer secret-token"}},
+		Method: "GET", Target: "/b/" + name + "?token=secret-token", Host: "h",
+		Header: http.Header{"Authorization": {"Bearer secret-token"}},
 		Remote: netip.MustParseAddr("::ffff:192.0.2.7"), Bucket: "b", Action: auth.Read, Name: name,
 	}
 }
 
 var (
-	ann   = &auth.Identity{Scheme: "jwt", Subject: "ann", Issuer: "https://i.example.com", Claims: map[string]any{"sub": "ann", "n": json.Number("9007199254740993"), "groups": []any{"a"}}}
+	ann = &auth.Identity{
+		Scheme: "jwt", Subject: "ann", Issuer: "https://i.example.com",
+		Claims: map[string]any{"sub": "ann", "n": json.Number("9007199254740993"), "groups": []any{"a"}},
+	}
 	noOne = new(auth.Identity)
 )
 
@@ -119,7 +123,8 @@ func TestOPAInput(t *testing.T) {
 		t.Error(s.target)
 	}
 	for i, want := range []string{
-		`{"input":{"jwt_claims":{"groups":["a"],"n":9007199254740993,"sub":"ann"},"bucket":"b","path":"/a b/ü\u003c","method":"GET","client_ip":"192.0.2.7","action":"read","scheme":"jwt","subject":"ann","issuer":"https://i.example.com"}}`,
+		`{"input":{"jwt_claims":{"groups":["a"],"n":9007199254740993,"sub":"ann"},"bucket":"b","path":"/a b/ü\u003c","method":"GET",` +
+			`"client_ip":"192.0.2.7","action":"read","scheme":"jwt","subject":"ann","issuer":"https://i.example.com"}}`,
 		`{"input":{"jwt_claims":{},"bucket":"b","path":"/a/","method":"HEAD","action":"list","scheme":"","subject":"","issuer":""}}`,
 	} {
 		if s.asked[i] != want {
@@ -201,7 +206,8 @@ func TestOPAFailsClosed(t *testing.T) {
 func TestAddressesOfPolicyServers(t *testing.T) {
 	s := startOPA(t)
 	p := newOPA(t, policy.Server{URL: strings.Replace(s.URL, "127.0.0.1", "0.0.0.0", 1)})
-	if err := p.Allow(t.Context(), readOf("o"), ann); err == nil || !strings.Contains(err.Error(), "unspecified address") || s.count() != 0 {
+	if err := p.Allow(t.Context(), readOf("o"), ann); err == nil ||
+		!strings.Contains(err.Error(), "unspecified address") || s.count() != 0 {
 		t.Errorf("the unspecified address: %v after %d requests", err, s.count())
 	}
 	for _, allowed := range []bool{false, true} {
@@ -226,7 +232,7 @@ func TestOPAIsNotWaitedForLonger(t *testing.T) {
 func TestDecisionsAreRemembered(t *testing.T) {
 	s, now := startOPA(t), authtest.Noon
 	p := newOPA(t, policy.Server{URL: s.URL, TTL: time.Minute, Now: func() time.Time { return now }})
-	ask := func(r *auth.Request, who *auth.Identity, asked int, reason string) {
+	check := func(r *auth.Request, who *auth.Identity, asked int, reason string) {
 		t.Helper()
 		if why := whyNot(t, p.Allow(t.Context(), r, who)); why != reason {
 			t.Errorf("%q, want %q", why, reason)
@@ -235,9 +241,9 @@ func TestDecisionsAreRemembered(t *testing.T) {
 			t.Errorf("asked %d times, want %d", n, asked)
 		}
 	}
-	ask(readOf("o"), ann, 1, "")
+	check(readOf("o"), ann, 1, "")
 	s.set(says200(`{"result": false}`))
-	ask(readOf("o"), ann, 1, "")
+	check(readOf("o"), ann, 1, "")
 	for n, change := range []func(*auth.Request, *auth.Identity){
 		func(r *auth.Request, _ *auth.Identity) { r.Name = "p" },
 		func(r *auth.Request, _ *auth.Identity) { r.Method = "HEAD" },
@@ -251,16 +257,16 @@ func TestDecisionsAreRemembered(t *testing.T) {
 	} {
 		r, who := *readOf("o"), auth.Identity{Scheme: ann.Scheme, Subject: ann.Subject, Issuer: ann.Issuer, Claims: ann.Claims}
 		change(&r, &who)
-		ask(&r, &who, n+2, policy.Refused)
+		check(&r, &who, n+2, policy.Refused)
 	}
 	now = now.Add(time.Minute - 1)
-	ask(readOf("o"), ann, 10, "")
+	check(readOf("o"), ann, 10, "")
 	now = now.Add(1)
-	ask(readOf("o"), ann, 11, policy.Refused)
+	check(readOf("o"), ann, 11, policy.Refused)
 	s.set(nil)
-	ask(readOf("o"), ann, 11, policy.Refused) // a refusal is cached too
+	check(readOf("o"), ann, 11, policy.Refused) // a refusal is cached too
 	now = now.Add(time.Minute)
-	ask(readOf("o"), ann, 12, "")
+	check(readOf("o"), ann, 12, "")
 
 	forgetful := newOPA(t, policy.Server{URL: s.URL})
 	for range 3 {

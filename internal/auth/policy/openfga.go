@@ -90,7 +90,8 @@ func (f *OpenFGA) Allow(ctx context.Context, r *authn.Request, who *authn.Identi
 	case !ok:
 		return &authn.Denied{
 			Reason: Refused,
-			Err:    errors.New("the client has no name for OpenFGA: a claim is missing, or is neither text nor a whole number"),
+			Err: errors.New("the client has no name for OpenFGA: " +
+				"a claim is missing, or is neither text nor a whole number"),
 		}
 	}
 	relation, _ := f.o.Relation.fill(func([]string) (string, bool) { return r.Action.String(), true })
@@ -101,7 +102,8 @@ func (f *OpenFGA) Allow(ctx context.Context, r *authn.Request, who *authn.Identi
 	if len(user) > maxUserBytes || utf8.RuneCountInString(object) > maxObjectCharacters {
 		return &authn.Denied{
 			Reason: Refused,
-			Err:    fmt.Errorf("OpenFGA accepts users of %d bytes and objects of %d characters at most", maxUserBytes, maxObjectCharacters),
+			Err: fmt.Errorf("OpenFGA accepts users of %d bytes and objects of %d characters at most",
+				maxUserBytes, maxObjectCharacters),
 		}
 	}
 	document, err := json.Marshal(check{tuple{user, relation, object}, f.o.Model})
@@ -135,7 +137,8 @@ func openFGAClaim(i *authn.Identity, path []string) (string, bool) {
 		return escapeForOpenFGA(i.Subject, "/"), i.Subject != ""
 	}
 	text, ok := authn.ClaimText(authn.FindClaim(i.Claims, path))
-	ok = ok && text != "" && !strings.ContainsRune(text, utf8.RuneError) // JSON decoding puts U+FFFD in place of invalid text
+	// JSON decoding replaces invalid text with U+FFFD.
+	ok = ok && text != "" && !strings.ContainsRune(text, utf8.RuneError)
 	return escapeForOpenFGA(text, "/"), ok
 }
 
@@ -164,7 +167,8 @@ func openFGAValue(r *authn.Request, name []string) (string, bool) {
 // "#"), or what has a meaning there ("*" is everybody), and the percent sign itself.
 func escapeForOpenFGA(text, more string) string {
 	special := func(r rune) bool {
-		return unicode.IsSpace(r) || unicode.IsControl(r) || strings.ContainsRune(":#*%", r) || strings.ContainsRune(more, r)
+		return unicode.IsSpace(r) || unicode.IsControl(r) ||
+			strings.ContainsRune(":#*%", r) || strings.ContainsRune(more, r)
 	}
 	if !strings.ContainsFunc(text, special) {
 		return text

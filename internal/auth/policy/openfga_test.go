@@ -47,7 +47,8 @@ func TestOpenFGAQuestions(t *testing.T) {
 	s.set(says200(`{"allowed": true, "resolution": ""}`))
 	server := policy.Server{URL: s.URL + "/fga", Token: "fga-t0ken"}
 	plain := newOpenFGA(t, policy.OpenFGAOptions{PolicyServer: server})
-	two := newOpenFGA(t, policy.OpenFGAOptions{PolicyServer: server, Model: "M1", User: policy.Template{value("user:", "org", "id"), value("/", "sub"), {}}})
+	two := newOpenFGA(t,
+		policy.OpenFGAOptions{PolicyServer: server, Model: "M1", User: policy.Template{value("user:", "org", "id"), value("/", "sub"), {}}})
 	keys := newOpenFGA(t, policy.OpenFGAOptions{PolicyServer: server, Object: policy.Template{value("doc:", "key"), {}}})
 	request := func(action auth.Action, name string) *auth.Request {
 		return &auth.Request{Method: "GET", Bucket: "b", Action: action, Name: name, Header: http.Header{}}
@@ -57,7 +58,7 @@ func TestOpenFGAQuestions(t *testing.T) {
 		rule *policy.OpenFGA
 		r    *auth.Request
 		who  *auth.Identity
-		want string // the tuple; "" if the request is refused without a question
+		want string // the tuple; "" if the request is refused without a query
 	}{
 		{plain, request(auth.Read, "a/o.png"), ann, "user:ann can_read file:b/a/o.png"},
 		{plain, request(auth.Read, "a/"), ann, "user:ann can_read folder:b/a/"},
@@ -69,7 +70,10 @@ func TestOpenFGAQuestions(t *testing.T) {
 		{plain, request(auth.Read, "o"), user(map[string]any{"sub": "g#member"}), "user:g%23member can_read file:b/o"},
 		{plain, request(auth.Read, "o"), user(map[string]any{"sub": "auth0|7"}), "user:auth0|7 can_read file:b/o"},
 		{plain, request(auth.Read, "o"), &auth.Identity{Scheme: "sigv4", Subject: "shop"}, "user:shop can_read file:b/o"},
-		{two, request(auth.Read, "o"), user(map[string]any{"sub": "c", "org": map[string]any{"id": "a/b"}}), "user:a%2Fb/c can_read file:b/o"},
+		{
+			two, request(auth.Read, "o"), user(map[string]any{"sub": "c", "org": map[string]any{"id": "a/b"}}),
+			"user:a%2Fb/c can_read file:b/o",
+		},
 		{two, request(auth.Read, "o"), ann, ""},
 		{plain, request(auth.Read, "o"), user(map[string]any{"sub": ""}), ""},
 		{plain, request(auth.Read, "o"), user(map[string]any{"sub": []any{"ann"}}), ""},
@@ -148,7 +152,7 @@ func TestOpenFGAFailsClosed(t *testing.T) {
 }
 
 // TestPolicyServersFailOpen checks that FailOpen allows requests while a server has an outage, counts them and
-// caches nothing. Answers that a client may cause with its question, and denials, refuse the request.
+// caches nothing. Answers that a client may cause with its query, and denials, refuse the request.
 func TestPolicyServersFailOpen(t *testing.T) {
 	status := func(code int) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(code) }

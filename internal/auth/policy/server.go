@@ -58,7 +58,7 @@ type policyProtocol struct {
 	requestsTotal, cachedTotal, undecidedTotal, seconds string // the names of the metrics
 	// outages are the statuses of a server that can decide nothing now. Others may depend on the document.
 	outages      []int
-	readDecision func(answer []byte) (allow bool, err error)
+	readDecision func(response []byte) (allow bool, err error)
 }
 
 // policyClient queries a policy server. Unless FailOpen is set it fails closed: a request is allowed only if
@@ -197,20 +197,21 @@ func (p *policyClient) post(ctx context.Context, document []byte) (bool, error) 
 	if p.Token != "" {
 		request.Header.Set("Authorization", "Bearer "+p.Token)
 	}
-	request.Header["Idempotency-Key"] = nil // sends no header, but lets net/http retry if the server closed the idle connection
-	answer, err := p.client.Do(request)
+	// This sends no header, but lets net/http retry if the server closed the idle connection.
+	request.Header["Idempotency-Key"] = nil
+	response, err := p.client.Do(request)
 	if err != nil {
 		return false, outage{err}
 	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(answer.Body, maxDecisionBytes+1))
+	defer response.Body.Close()
+	text, err := io.ReadAll(io.LimitReader(response.Body, maxDecisionBytes+1))
 	switch {
 	case err != nil:
 		return false, outage{err}
-	case slices.Contains(p.outages, answer.StatusCode):
-		return false, outage{fmt.Errorf("%s answered %d: %.200q", p.name, answer.StatusCode, text)}
-	case answer.StatusCode != http.StatusOK:
-		return false, fmt.Errorf("%s answered %d: %.200q", p.name, answer.StatusCode, text)
+	case slices.Contains(p.outages, response.StatusCode):
+		return false, outage{fmt.Errorf("%s answered %d: %.200q", p.name, response.StatusCode, text)}
+	case response.StatusCode != http.StatusOK:
+		return false, fmt.Errorf("%s answered %d: %.200q", p.name, response.StatusCode, text)
 	case len(text) > maxDecisionBytes:
 		return false, fmt.Errorf("%s's answer has more than %d bytes", p.name, maxDecisionBytes)
 	}

@@ -229,7 +229,8 @@ func (s *chunkSignatures) endChunk() error {
 	if s == nil {
 		return nil
 	}
-	return s.check("AWS4-HMAC-SHA256-PAYLOAD\n"+s.scope+"\n"+s.last+"\n"+emptySum+"\n"+hex.EncodeToString(s.sum.Sum(nil)), s.given)
+	sum := hex.EncodeToString(s.sum.Sum(nil))
+	return s.check("AWS4-HMAC-SHA256-PAYLOAD\n"+s.scope+"\n"+s.last+"\n"+emptySum+"\n"+sum, s.given)
 }
 
 func (s *chunkSignatures) checkTrailer(lines, given string) error {

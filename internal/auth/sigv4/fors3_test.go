@@ -46,7 +46,8 @@ func TestReadForS3(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		if got.AccessKey != keys.AccessKeyID || got.Presigned != c.presigned || !got.Ends.Equal(signedAt.Add(c.ends)) || !slices.Contains(got.Headers, c.signs) {
+		if got.AccessKey != keys.AccessKeyID || got.Presigned != c.presigned ||
+			!got.Ends.Equal(signedAt.Add(c.ends)) || !slices.Contains(got.Headers, c.signs) {
 			t.Errorf("%s: %+v", name, got)
 		}
 		if _, err := readSigned(c.request); err == nil {

@@ -60,7 +60,9 @@ func pick[T any](g *generator, from ...T) T { return from[g.rand.IntN(len(from))
 func (g *generator) name() string {
 	var b strings.Builder
 	for range 1 + g.rand.IntN(12) {
-		b.WriteString(pick(g, "a", "Z", "0", "/", "//", ".", "..", "-", "_", "~", "+", " ", "  ", "%", "%2F", "&", "=", "?", "#", ";", ":", "@", "!", "$", "'", "(", ")", "*", ",", "[", "]", "\\", "\"", "|", "^", "{", "}", "<", ">", "`", "\t", "\n", "\x7f", "ü", "日", "🦜", "\xff"))
+		b.WriteString(pick(g, "a", "Z", "0", "/", "//", ".", "..", "-", "_", "~", "+", " ", "  ", "%", "%2F",
+			"&", "=", "?", "#", ";", ":", "@", "!", "$", "'", "(", ")", "*", ",", "[", "]", "\\",
+			"\"", "|", "^", "{", "}", "<", ">", "`", "\t", "\n", "\x7f", "ü", "日", "🦜", "\xff"))
 	}
 	return b.String()
 }
@@ -111,7 +113,8 @@ func (g *generator) signed(t *testing.T, presigned bool) *auth.Request {
 		Method: pick(g, "GET", "HEAD"), Host: host, Header: g.header(),
 		URL: &url.URL{Scheme: "http", Host: host, Opaque: "//" + host + path, RawQuery: g.query()},
 	}
-	hash := pick(g, emptyHash, "UNSIGNED-PAYLOAD", "STREAMING-AWS4-HMAC-SHA256-PAYLOAD", "STREAMING-UNSIGNED-PAYLOAD-TRAILER", strings.Repeat("a1", 32))
+	hash := pick(g, emptyHash, "UNSIGNED-PAYLOAD", "STREAMING-AWS4-HMAC-SHA256-PAYLOAD",
+		"STREAMING-UNSIGNED-PAYLOAD-TRAILER", strings.Repeat("a1", 32))
 	signer := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
 	keys := aws.Credentials{AccessKeyID: exampleKey, SecretAccessKey: exampleSecret}
 	region, at := pick(g, "us-east-1", "eu-central-1", "auto"), g.at.Add(time.Duration(g.rand.IntN(600)-300)*time.Second)
@@ -120,7 +123,10 @@ func (g *generator) signed(t *testing.T, presigned bool) *auth.Request {
 		if err := signer.SignHTTP(t.Context(), keys, request, hash, "s3", region, at); err != nil {
 			t.Fatal(err)
 		}
-		return &auth.Request{Method: request.Method, Target: strings.TrimSuffix(path+"?"+request.URL.RawQuery, "?"), Host: request.Host, Header: request.Header}
+		return &auth.Request{
+			Method: request.Method, Target: strings.TrimSuffix(path+"?"+request.URL.RawQuery, "?"),
+			Host: request.Host, Header: request.Header,
+		}
 	}
 	if hash = pick(g, hash, "UNSIGNED-PAYLOAD"); hash != "UNSIGNED-PAYLOAD" {
 		request.Header.Set("X-Amz-Content-Sha256", hash)
@@ -147,7 +153,8 @@ func (g *generator) signed(t *testing.T, presigned bool) *auth.Request {
 func (g *generator) change(r *auth.Request) string {
 	header := r.Header.(http.Header)
 	for {
-		switch what := pick(g, "method", "host", "path", "a byte of the path", "query", "parameter", "header", "header gone", "signature"); what {
+		switch what := pick(g, "method", "host", "path", "a byte of the path",
+			"query", "parameter", "header", "header gone", "signature"); what {
 		case "method":
 			r.Method = map[string]string{"GET": "HEAD", "HEAD": "GET"}[r.Method]
 			return what

@@ -75,7 +75,9 @@ func (s *Verifier) payload(r *authn.Request, signed *signedRequest, body io.Read
 
 // decodePayload returns a body in the given form, which is a value of X-Amz-Content-Sha256. signatures verifies
 // signed chunks.
-func decodePayload(r *authn.Request, form string, signatures *chunkSignatures, body io.Reader, length int64) (*Payload, error) {
+func decodePayload(
+	r *authn.Request, form string, signatures *chunkSignatures, body io.Reader, length int64,
+) (*Payload, error) {
 	b, err := s3api.ParseBody(length, form, r.Header.Values("X-Amz-Decoded-Content-Length"))
 	switch {
 	case err != nil:

@@ -42,7 +42,9 @@ type signedRequest struct {
 }
 
 // proofsInQuery are the parameters of AWS signatures, in lower case.
-var proofsInQuery = []string{"x-amz-algorithm", "x-amz-credential", "x-amz-signature", "x-amz-security-token", "awsaccesskeyid"}
+var proofsInQuery = []string{
+	"x-amz-algorithm", "x-amz-credential", "x-amz-signature", "x-amz-security-token", "awsaccesskeyid",
+}
 
 // SignedForAWS reports whether a request has an AWS signature, valid or not.
 func SignedForAWS(target string, h authn.Header) bool {
@@ -126,7 +128,9 @@ func (q *signedRequest) malformed(err error) error {
 }
 
 func sessionToken() error {
-	return &authn.Denied{Reason: Unsupported, Err: errors.New("session tokens are not supported"), Told: authn.UnknownToken}
+	return &authn.Denied{
+		Reason: Unsupported, Err: errors.New("session tokens are not supported"), Told: authn.UnknownToken,
+	}
 }
 
 // signatureHeader returns the text after the algorithm, and "" if the Authorization header is
@@ -160,7 +164,9 @@ func unsupportedAlgorithm(name string) error {
 	case "AWS4-ECDSA-P256-SHA256":
 		why = "this is Signature Version 4A; use Version 4"
 	}
-	return &authn.Denied{Reason: Unsupported, Err: fmt.Errorf("algorithm %.40q: %s", name, why), Told: authn.WrongMechanism}
+	return &authn.Denied{
+		Reason: Unsupported, Err: fmt.Errorf("algorithm %.40q: %s", name, why), Told: authn.WrongMechanism,
+	}
 }
 
 // readHeader parses an Authorization header.
@@ -264,7 +270,9 @@ func (q *signedRequest) readQuery(r *authn.Request, parameters []authn.Parameter
 		return unsupportedAlgorithm("AWS")
 	}
 	var values [6]string
-	for i, name := range []string{"X-Amz-Algorithm", "X-Amz-Credential", "X-Amz-Date", "X-Amz-Expires", "X-Amz-SignedHeaders", paramSignature} {
+	for i, name := range []string{
+		"X-Amz-Algorithm", "X-Amz-Credential", "X-Amz-Date", "X-Amz-Expires", "X-Amz-SignedHeaders", paramSignature,
+	} {
 		value, err := authn.OnlyValue(name, found[name])
 		if err != nil {
 			return err

@@ -36,7 +36,8 @@ type signer struct {
 	text []byte
 }
 
-// newSigningKey derives the key for a request's scope. It copies the scope, so that it does not keep the request's head.
+// newSigningKey derives the key for a request's scope. It copies the scope, so that it does not keep the request's
+// head.
 func newSigningKey(secret string, q *signedRequest) *signingKey {
 	k := &signingKey{scope: scopeOfKey{strings.Clone(q.accessKey), strings.Clone(q.date), strings.Clone(q.region)}}
 	k.key = hmacSHA256([]byte("AWS4"+secret), q.date)

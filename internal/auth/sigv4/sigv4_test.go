@@ -42,19 +42,23 @@ func exampleRequest(target, signedHeaders, signature string, more ...string) *au
 	for i := 0; i < len(more); i += 2 {
 		header.Add(more[i], more[i+1])
 	}
-	header.Set("Authorization", "AWS4-HMAC-SHA256 Credential="+exampleKey+"/20130524/us-east-1/s3/aws4_request,SignedHeaders="+signedHeaders+",Signature="+signature)
+	header.Set("Authorization", "AWS4-HMAC-SHA256 Credential="+exampleKey+
+		"/20130524/us-east-1/s3/aws4_request,SignedHeaders="+signedHeaders+",Signature="+signature)
 	return &auth.Request{Method: "GET", Target: target, Host: "examplebucket.s3.amazonaws.com", Header: header}
 }
 
-const examplePresigned = "/test.txt?X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=AKIAIOSFODNN7EXAMPLE%2F20130524%2Fus-east-1%2Fs3%2Faws4_request" +
-	"&X-Amz-Date=20130524T000000Z&X-Amz-Expires=86400&X-Amz-SignedHeaders=host&X-Amz-Signature=aeeed9bbccd4d02ee5c0109b86d86835f995330da4c265957d157751f604d404"
+const examplePresigned = "/test.txt?X-Amz-Algorithm=AWS4-HMAC-SHA256&" +
+	"X-Amz-Credential=AKIAIOSFODNN7EXAMPLE%2F20130524%2Fus-east-1%2Fs3%2Faws4_request" +
+	"&X-Amz-Date=20130524T000000Z&X-Amz-Expires=86400&X-Amz-SignedHeaders=host" +
+	"&X-Amz-Signature=aeeed9bbccd4d02ee5c0109b86d86835f995330da4c265957d157751f604d404"
 
 // TestS3SignatureExamples accepts the examples of the S3 API reference.
 func TestS3SignatureExamples(t *testing.T) {
 	const usual = "host;x-amz-content-sha256;x-amz-date"
 	s := newSigV4(t, exampleTime)
 	for _, r := range []*auth.Request{
-		exampleRequest("/test.txt", "host;range;x-amz-content-sha256;x-amz-date", "f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41", "Range", "bytes=0-9"),
+		exampleRequest("/test.txt", "host;range;x-amz-content-sha256;x-amz-date",
+			"f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41", "Range", "bytes=0-9"),
 		exampleRequest("/?lifecycle", usual, "fea454ca298b7da1c68078a5d1bdbfbbe0d65c699e0f91ac7a200a0136783543"),
 		exampleRequest("/?max-keys=2&prefix=J", usual, "34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7"),
 		{Method: "GET", Target: examplePresigned, Host: "examplebucket.s3.amazonaws.com", Header: http.Header{}},
@@ -75,16 +79,34 @@ func TestAWSSignatureSuite(t *testing.T) {
 		header                  []string // the values of My-Header1
 	}{
 		{"get-vanilla", "/", "5fa00fa31553b73ebf1942676e86291e8372ff2a2260956d9b8aae1d763fbf31", nil},
-		{"get-header-key-duplicate", "/", "c9d5ea9f3f72853aea855b47ea873832890dbdd183b4468f858259531a5138ea", []string{"value2", "value2", "value1"}},
-		{"get-header-value-order", "/", "08c7e5a9acfcfeb3ab6b2185e75ce8b1deb5e634ec47601a50643f830c755c01", []string{"value4", "value1", "value3", "value2"}},
-		{"get-unreserved", "/-._~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz", "07ef7494c76fa4850883e2b006601f940f8a34d404d0cfa977f52a65bbf5f24f", nil},
+		{
+			"get-header-key-duplicate", "/", "c9d5ea9f3f72853aea855b47ea873832890dbdd183b4468f858259531a5138ea",
+			[]string{"value2", "value2", "value1"},
+		},
+		{
+			"get-header-value-order", "/", "08c7e5a9acfcfeb3ab6b2185e75ce8b1deb5e634ec47601a50643f830c755c01",
+			[]string{"value4", "value1", "value3", "value2"},
+		},
+		{
+			"get-unreserved", "/-._~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz",
+			"07ef7494c76fa4850883e2b006601f940f8a34d404d0cfa977f52a65bbf5f24f", nil,
+		},
 		{"get-utf8", "/\u1234", "8318018e0b0f223aa2bbf98705b62bb787dc9c0e678f255a891fd03141be5d85", nil},
 		{"get-vanilla-empty-query-key", "/?Param1=value1", "a67d582fa61cc504c4bae71f336f98b97f1ea3c7a6bfe1b6e45aec72011b9aeb", nil},
-		{"get-vanilla-query-order-key-case", "/?Param2=value2&Param1=value1", "b97d918cfa904a5beff61c982a1b6f458b799221646efd99d3219ec94cdf2500", nil},
-		{"get-vanilla-query-unreserved", "/?-._~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz=-._~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz", "9c3e54bfcdf0b19771a7f523ee5669cdf59bc7cc0884027167c21bb143a40197", nil},
+		{
+			"get-vanilla-query-order-key-case", "/?Param2=value2&Param1=value1",
+			"b97d918cfa904a5beff61c982a1b6f458b799221646efd99d3219ec94cdf2500", nil,
+		},
+		{
+			"get-vanilla-query-unreserved", "/?-._~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz=" +
+				"-._~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz",
+			"9c3e54bfcdf0b19771a7f523ee5669cdf59bc7cc0884027167c21bb143a40197", nil,
+		},
 		{"get-vanilla-utf8-query", "/?\u1234=bar", "2cdec8eed098649ff3a119c94853b13c643bcf08f8b0a1d91e12c9027818dd04", nil},
 	} {
-		r := &auth.Request{Method: "GET", Target: c.target, Host: "example.amazonaws.com", Header: http.Header{"X-Amz-Date": {"20150830T123600Z"}}}
+		r := &auth.Request{
+			Method: "GET", Target: c.target, Host: "example.amazonaws.com", Header: http.Header{"X-Amz-Date": {"20150830T123600Z"}},
+		}
 		signed := "host;x-amz-date"
 		if c.header != nil {
 			r.Header.(http.Header)["My-Header1"], signed = c.header, "host;my-header1;x-amz-date"
@@ -100,7 +122,8 @@ func TestAWSSignatureSuite(t *testing.T) {
 // them.
 func TestInvalidSignedRequests(t *testing.T) {
 	good := func() *auth.Request {
-		return exampleRequest("/?max-keys=2&prefix=J", "host;x-amz-content-sha256;x-amz-date", "34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7")
+		return exampleRequest("/?max-keys=2&prefix=J", "host;x-amz-content-sha256;x-amz-date",
+			"34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7")
 	}
 	s := newSigV4(t, exampleTime)
 	if why := authtest.Refused(t, s, good()); why != "" {
@@ -118,40 +141,54 @@ func TestInvalidSignedRequests(t *testing.T) {
 		change func(*auth.Request, http.Header)
 		reason string
 	}{
-		"no signature at all":         {func(_ *auth.Request, h http.Header) { h.Del("Authorization") }, "no credentials"},
-		"a bearer token":              {func(_ *auth.Request, h http.Header) { h.Set("Authorization", "Bearer x") }, "no credentials"},
-		"SigV2":                       {func(_ *auth.Request, h http.Header) { h.Set("Authorization", "AWS AKID:c2ln") }, sigv4.Unsupported},
-		"SigV4A":                      {replace("AWS4-HMAC-SHA256", "AWS4-ECDSA-P256-SHA256"), sigv4.Unsupported},
-		"nothing after the algorithm": {func(_ *auth.Request, h http.Header) { h.Set("Authorization", "AWS4-HMAC-SHA256") }, authn.BadRequestSignature},
-		"two Authorizations":          {func(_ *auth.Request, h http.Header) { h.Add("Authorization", "Bearer x") }, auth.TwoCredentials},
-		"and a presigned URL":         {func(r *auth.Request, _ http.Header) { r.Target += "&X-Amz-Signature=0" }, auth.TwoCredentials},
-		"a session token":             {func(_ *auth.Request, h http.Header) { h.Set("X-Amz-Security-Token", "t") }, sigv4.Unsupported},
-		"an unknown key":              {replace(exampleKey, "AKIDNOBODY"), authn.UnknownKey},
-		"another's key":               {replace(exampleKey, "AKIDOTHER"), authn.BadSignature},
-		"another service":             {replace("/s3/", "/sts/"), authn.BadRequestSignature},
-		"another terminator":          {replace("aws4_request", "aws5_request"), authn.BadRequestSignature},
-		"another region":              {replace("us-east-1", "us-east-2"), authn.BadSignature},
-		"no region":                   {replace("us-east-1", ""), authn.BadRequestSignature},
-		"another day":                 {replace("/20130524/", "/20130523/"), authn.BadRequestSignature},
-		"a longer scope":              {replace("/s3/", "/s3/s3/"), authn.BadRequestSignature},
-		"host not signed":             {replace("host;", ""), authn.BadRequestSignature},
-		"date not signed":             {replace(";x-amz-date", ""), authn.BadRequestSignature},
-		"upper case":                  {replace("host;", "Host;"), authn.BadRequestSignature},
-		"not sorted":                  {replace("host;x-amz-content-sha256;", "x-amz-content-sha256;host;"), authn.BadRequestSignature},
-		"host twice":                  {replace("host;", "host;host;"), authn.BadRequestSignature},
-		"a header that is not there":  {replace("host;", "host;range;"), authn.BadRequestSignature},
-		"an unsigned x-amz header":    {func(_ *auth.Request, h http.Header) { h.Set("X-Amz-Meta-A", "b") }, authn.BadRequestSignature},
-		"a field twice":               {replace("SignedHeaders=", "SignedHeaders=host,SignedHeaders="), authn.BadRequestSignature},
-		"a field more":                {replace("SignedHeaders=", "Extra=x,SignedHeaders="), authn.BadRequestSignature},
-		"no signature":                {replace("Signature=34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7", "Signature="), authn.BadRequestSignature},
-		"upper case hex":              {replace("Signature=34b4", "Signature=34B4"), authn.BadSignature},
-		"a shorter signature":         {replace("dc6f7", "dc6f"), authn.BadSignature},
-		"no date":                     {func(_ *auth.Request, h http.Header) { h.Del("X-Amz-Date") }, authn.BadRequestSignature},
-		"two dates":                   {func(_ *auth.Request, h http.Header) { h.Add("X-Amz-Date", "20130524T000000Z") }, authn.BadRequestSignature},
-		"a finer date":                {func(_ *auth.Request, h http.Header) { h.Set("X-Amz-Date", "20130524T000000.5Z") }, authn.BadRequestSignature},
-		"no hash":                     {func(_ *auth.Request, h http.Header) { h.Del("X-Amz-Content-Sha256") }, authn.BadRequestSignature},
-		"another hash":                {func(_ *auth.Request, h http.Header) { h.Set("X-Amz-Content-Sha256", strings.Repeat("0", 64)) }, authn.BadSignature},
-		"another constant":            {func(_ *auth.Request, h http.Header) { h.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD") }, authn.BadSignature},
+		"no signature at all": {func(_ *auth.Request, h http.Header) { h.Del("Authorization") }, "no credentials"},
+		"a bearer token":      {func(_ *auth.Request, h http.Header) { h.Set("Authorization", "Bearer x") }, "no credentials"},
+		"SigV2": {func(_ *auth.Request, h http.Header) {
+			h.Set("Authorization", "AWS AKID:c2ln")
+		}, sigv4.Unsupported},
+		"SigV4A": {replace("AWS4-HMAC-SHA256", "AWS4-ECDSA-P256-SHA256"), sigv4.Unsupported},
+		"nothing after the algorithm": {func(_ *auth.Request, h http.Header) {
+			h.Set("Authorization", "AWS4-HMAC-SHA256")
+		}, authn.BadRequestSignature},
+		"two Authorizations":         {func(_ *auth.Request, h http.Header) { h.Add("Authorization", "Bearer x") }, auth.TwoCredentials},
+		"and a presigned URL":        {func(r *auth.Request, _ http.Header) { r.Target += "&X-Amz-Signature=0" }, auth.TwoCredentials},
+		"a session token":            {func(_ *auth.Request, h http.Header) { h.Set("X-Amz-Security-Token", "t") }, sigv4.Unsupported},
+		"an unknown key":             {replace(exampleKey, "AKIDNOBODY"), authn.UnknownKey},
+		"another's key":              {replace(exampleKey, "AKIDOTHER"), authn.BadSignature},
+		"another service":            {replace("/s3/", "/sts/"), authn.BadRequestSignature},
+		"another terminator":         {replace("aws4_request", "aws5_request"), authn.BadRequestSignature},
+		"another region":             {replace("us-east-1", "us-east-2"), authn.BadSignature},
+		"no region":                  {replace("us-east-1", ""), authn.BadRequestSignature},
+		"another day":                {replace("/20130524/", "/20130523/"), authn.BadRequestSignature},
+		"a longer scope":             {replace("/s3/", "/s3/s3/"), authn.BadRequestSignature},
+		"host not signed":            {replace("host;", ""), authn.BadRequestSignature},
+		"date not signed":            {replace(";x-amz-date", ""), authn.BadRequestSignature},
+		"upper case":                 {replace("host;", "Host;"), authn.BadRequestSignature},
+		"not sorted":                 {replace("host;x-amz-content-sha256;", "x-amz-content-sha256;host;"), authn.BadRequestSignature},
+		"host twice":                 {replace("host;", "host;host;"), authn.BadRequestSignature},
+		"a header that is not there": {replace("host;", "host;range;"), authn.BadRequestSignature},
+		"an unsigned x-amz header":   {func(_ *auth.Request, h http.Header) { h.Set("X-Amz-Meta-A", "b") }, authn.BadRequestSignature},
+		"a field twice":              {replace("SignedHeaders=", "SignedHeaders=host,SignedHeaders="), authn.BadRequestSignature},
+		"a field more":               {replace("SignedHeaders=", "Extra=x,SignedHeaders="), authn.BadRequestSignature},
+		"no signature": {
+			replace("Signature=34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7", "Signature="), authn.BadRequestSignature,
+		},
+		"upper case hex":      {replace("Signature=34b4", "Signature=34B4"), authn.BadSignature},
+		"a shorter signature": {replace("dc6f7", "dc6f"), authn.BadSignature},
+		"no date":             {func(_ *auth.Request, h http.Header) { h.Del("X-Amz-Date") }, authn.BadRequestSignature},
+		"two dates": {func(_ *auth.Request, h http.Header) {
+			h.Add("X-Amz-Date", "20130524T000000Z")
+		}, authn.BadRequestSignature},
+		"a finer date": {func(_ *auth.Request, h http.Header) {
+			h.Set("X-Amz-Date", "20130524T000000.5Z")
+		}, authn.BadRequestSignature},
+		"no hash": {func(_ *auth.Request, h http.Header) { h.Del("X-Amz-Content-Sha256") }, authn.BadRequestSignature},
+		"another hash": {func(_ *auth.Request, h http.Header) {
+			h.Set("X-Amz-Content-Sha256", strings.Repeat("0", 64))
+		}, authn.BadSignature},
+		"another constant": {func(_ *auth.Request, h http.Header) {
+			h.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
+		}, authn.BadSignature},
 		"an unknown constant": {func(_ *auth.Request, h http.Header) {
 			h.Set("X-Amz-Content-Sha256", "STREAMING-AWS4-ECDSA-P256-SHA256-PAYLOAD")
 		}, authn.BadRequestSignature},
@@ -175,9 +212,12 @@ func TestInvalidSignedRequests(t *testing.T) {
 // TestSignatureDate uses Date, in both of its formats, if X-Amz-Date is missing.
 func TestSignatureDate(t *testing.T) {
 	for _, value := range []string{"Fri, 24 May 2013 00:00:00 GMT", "20130524T000000Z"} {
-		r := &auth.Request{Method: "GET", Target: "/b/o", Host: "h", Header: http.Header{"Date": {value}, "X-Amz-Content-Sha256": {"UNSIGNED-PAYLOAD"}}}
+		r := &auth.Request{
+			Method: "GET", Target: "/b/o", Host: "h", Header: http.Header{"Date": {value}, "X-Amz-Content-Sha256": {"UNSIGNED-PAYLOAD"}},
+		}
 		signature := signByHand(r, exampleSecret, "20130524T000000Z", "date;host;x-amz-content-sha256", "/b/o", "", "UNSIGNED-PAYLOAD")
-		r.Header.(http.Header).Set("Authorization", "AWS4-HMAC-SHA256 Credential="+exampleKey+"/20130524/eu/s3/aws4_request, SignedHeaders=date;host;x-amz-content-sha256, Signature="+signature)
+		r.Header.(http.Header).Set("Authorization", "AWS4-HMAC-SHA256 Credential="+exampleKey+
+			"/20130524/eu/s3/aws4_request, SignedHeaders=date;host;x-amz-content-sha256, Signature="+signature)
 		if why := authtest.Refused(t, newSigV4(t, exampleTime), r); why != "" {
 			t.Errorf("%s: %s", value, why)
 		}
@@ -190,7 +230,8 @@ func TestSignatureDate(t *testing.T) {
 // TestSignatureValidity checks when signatures are valid: in a header, for as long as clocks
 // may differ; in a URL, from its date until it expires.
 func TestSignatureValidity(t *testing.T) {
-	header := exampleRequest("/?lifecycle", "host;x-amz-content-sha256;x-amz-date", "fea454ca298b7da1c68078a5d1bdbfbbe0d65c699e0f91ac7a200a0136783543")
+	header := exampleRequest("/?lifecycle", "host;x-amz-content-sha256;x-amz-date",
+		"fea454ca298b7da1c68078a5d1bdbfbbe0d65c699e0f91ac7a200a0136783543")
 	presigned := &auth.Request{Method: "GET", Target: examplePresigned, Host: "examplebucket.s3.amazonaws.com", Header: http.Header{}}
 	const skew = 15 * time.Minute
 	for _, c := range []struct {
@@ -249,7 +290,10 @@ func TestInvalidPresignedURLs(t *testing.T) {
 		if !strings.Contains(examplePresigned, c.old) {
 			t.Errorf("%s: nothing to replace", name)
 		}
-		r := &auth.Request{Method: "GET", Target: strings.ReplaceAll(examplePresigned, c.old, c.new), Host: "examplebucket.s3.amazonaws.com", Header: http.Header{}}
+		r := &auth.Request{
+			Method: "GET", Target: strings.ReplaceAll(examplePresigned, c.old, c.new),
+			Host: "examplebucket.s3.amazonaws.com", Header: http.Header{},
+		}
 		if why := authtest.Refused(t, newSigV4(t, exampleTime.Add(time.Minute)), r); why != c.reason {
 			t.Errorf("%s: refused for %q, want %q", name, why, c.reason)
 		}

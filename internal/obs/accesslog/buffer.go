@@ -41,7 +41,7 @@ type Buffer struct {
 	due      bool          // current must be written now
 	written  uint64        // how many pieces the writer has finished
 	progress chan struct{} // closed when the writer finishes the next; nil if no line waits
-	stuck    bool          // a line has waited for Patience in vain
+	stuck    bool          // a line has waited for StallTimeout in vain
 	closed   bool
 
 	torn bool // the last line was written only in part; only run uses it
@@ -126,7 +126,7 @@ func (b *Buffer) renew() {
 	b.current, b.due = next, false
 }
 
-// wait blocks until ready returns true, for as long as the writer finishes a piece within Patience.
+// wait blocks until ready returns true, for as long as the writer finishes a piece within StallTimeout.
 // ready is called with the lock held; while waiting the lock is released.
 func (b *Buffer) wait(ready func() bool) bool {
 	for !ready() {
@@ -136,15 +136,15 @@ func (b *Buffer) wait(ready func() bool) bool {
 		if b.progress == nil {
 			b.progress = make(chan struct{})
 		}
-		progress, patience := b.progress, time.NewTimer(StallTimeout)
+		progress, timeout := b.progress, time.NewTimer(StallTimeout)
 		b.mu.Unlock()
 		inVain := false
 		select {
 		case <-progress:
-		case <-patience.C:
+		case <-timeout.C:
 			inVain = true
 		}
-		patience.Stop()
+		timeout.Stop()
 		b.mu.Lock()
 		b.stuck = b.stuck || inVain && b.progress == progress
 	}
@@ -174,7 +174,7 @@ func (b *Buffer) Hurry() {
 	b.flush()
 }
 
-// Close writes the remaining lines, unless the writer blocks for Patience. Later lines are lost. It must
+// Close writes the remaining lines, unless the writer blocks for StallTimeout. Later lines are lost. It must
 // be called only once.
 func (b *Buffer) Close() {
 	b.flush()

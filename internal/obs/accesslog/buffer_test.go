@@ -105,7 +105,7 @@ func TestOtherLinesAreWrittenAtOnce(t *testing.T) {
 	})
 }
 
-// A blocked pipe delays a request once, for Patience, and uses limited memory. Buffered lines are
+// A blocked pipe delays a request once, for StallTimeout, and uses limited memory. Buffered lines are
 // written when the pipe is read again.
 func TestBlockedWriter(t *testing.T) {
 	buffered(t, func(t *testing.T, b *accesslog.Buffer, f *file, lost func() uint64) {

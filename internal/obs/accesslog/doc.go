@@ -3,5 +3,5 @@
 // batches within 100 ms. All other lines are written at once, after all earlier ones.
 //
 // It owns the encoding and the buffer before the file. A file or pipe that blocks delays
-// no caller for longer than Patience; lines that then find no room are dropped and counted.
+// no caller for longer than StallTimeout; lines that then find no room are dropped and counted.
 package accesslog

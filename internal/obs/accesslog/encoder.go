@@ -164,7 +164,8 @@ func (e *encoder) text(s string) {
 // needsQuotes checks the characters of a text one by one.
 func needsQuotes(s string) bool {
 	for _, r := range s {
-		if r == utf8.RuneError || r == '"' || r == '=' || r < ' ' || unicode.IsSpace(r) || r >= utf8.RuneSelf && !unicode.IsPrint(r) {
+		if r == utf8.RuneError || r == '"' || r == '=' || r < ' ' || unicode.IsSpace(r) ||
+			r >= utf8.RuneSelf && !unicode.IsPrint(r) {
 			return true
 		}
 	}

@@ -15,7 +15,8 @@ import (
 
 // awkward are texts that at least one of the formats escapes or quotes.
 var awkward = []string{
-	"", " ", "=", `"`, `\`, "a b", "a=b", `a\b`, `a\ b`, "\x00", "\b\f\n\r\t\x1f", "\x7f", "\x7f ", "<a href='x'>&</a>", "\xff", "a\xc3", "\xed\xa0\x80",
+	"", " ", "=", `"`, `\`, "a b", "a=b", `a\b`, `a\ b`, "\x00", "\b\f\n\r\t\x1f",
+	"\x7f", "\x7f ", "<a href='x'>&</a>", "\xff", "a\xc3", "\xed\xa0\x80",
 	"ü", "naïve.png", "日本語", "\u2028", "\u2029", "\u00a0", "\u0085", "\u200b", "\ufffd", "\U0001f426", "\U0010ffff", "e\u0301",
 }
 
@@ -26,7 +27,8 @@ func texts() *rapid.Generator[string] {
 
 func attributes() *rapid.Generator[slog.Attr] {
 	milliseconds := rapid.Map(rapid.Int64Range(0, 1e12), func(us int64) float64 { return float64(us) / 1000 })
-	floats := rapid.OneOf(milliseconds, milliseconds, rapid.Float64(), rapid.SampledFrom([]float64{0, 1e6, 999999.999, 1e21, 1e-6, 1e-7, 0.001, 21, 1e20}))
+	floats := rapid.OneOf(milliseconds, milliseconds, rapid.Float64(),
+		rapid.SampledFrom([]float64{0, 1e6, 999999.999, 1e21, 1e-6, 1e-7, 0.001, 21, 1e20}))
 	return rapid.Custom(func(t *rapid.T) slog.Attr {
 		key := rapid.OneOf(rapid.SampledFrom([]string{"key", "status"}), texts()).Draw(t, "key")
 		switch rapid.IntRange(0, 9).Draw(t, "kind") {
@@ -54,7 +56,8 @@ func TestLinesMatchSlog(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
 				node := texts().Draw(t, "node")
 				level := slog.Level(rapid.IntRange(-8, 12).Draw(t, "level"))
-				now := time.Unix(rapid.Int64Range(0, 1<<37).Draw(t, "seconds"), rapid.OneOf(rapid.Int64Range(0, 999_999_999), rapid.SampledFrom([]int64{0, 5e8, 1e6, 1000})).Draw(t, "nanoseconds"))
+				now := time.Unix(rapid.Int64Range(0, 1<<37).Draw(t, "seconds"),
+					rapid.OneOf(rapid.Int64Range(0, 999_999_999), rapid.SampledFrom([]int64{0, 5e8, 1e6, 1000})).Draw(t, "nanoseconds"))
 				now = now.In(rapid.SampledFrom(zones).Draw(t, "zone"))
 				message, attrs := texts().Draw(t, "message"), rapid.SliceOfN(attributes(), 0, 20).Draw(t, "attributes")
 
@@ -65,7 +68,9 @@ func TestLinesMatchSlog(t *testing.T) {
 					t.Fatal(err)
 				}
 				b := accesslog.NewBuffer(&got, metrics.NewSet())
-				l := accesslog.New(accesslog.Options{To: b, JSON: name == "json", Node: node, Level: level, Now: func() time.Time { return now }})
+				l := accesslog.New(accesslog.Options{To: b, JSON: name == "json", Node: node, Level: level, Now: func() time.Time {
+					return now
+				}})
 				l.LogAttrs(t.Context(), level-1, message, attrs...)
 				l.LogAttrs(t.Context(), level, message, attrs...)
 				b.Close()
@@ -79,10 +84,12 @@ func TestLinesMatchSlog(t *testing.T) {
 
 // line logs a hit, with the attributes from its client.
 var line = []slog.Attr{
-	slog.String("request_id", "4C1B6A0F9E2D7788"), slog.String("method", "GET"), slog.String("bucket", "public"), slog.String("key", "assets/2026/images/c.png"),
+	slog.String("request_id", "4C1B6A0F9E2D7788"), slog.String("method", "GET"),
+	slog.String("bucket", "public"), slog.String("key", "assets/2026/images/c.png"),
 	slog.String("version", ""), slog.Int("status", 200), slog.Int64("bytes", 4096), slog.String("range", ""), slog.String("source", "hot"),
 	slog.String("outcome", "HIT"), slog.String("owner_source", "none"), slog.Float64("duration_ms", 0.043), slog.Float64("ttfb_ms", 0.017),
-	slog.String("remote", "192.0.2.17"), slog.String("user_agent", "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0"),
+	slog.String("remote", "192.0.2.17"),
+	slog.String("user_agent", "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0"),
 }
 
 func BenchmarkLine(b *testing.B) {

@@ -26,14 +26,16 @@ func manyBuckets(buckets int) *metrics.Set {
 	for b := range buckets {
 		for _, kind := range []string{"get", "head", "list", "attributes", "tagging", "probe"} {
 			for _, outcome := range []string{"ok", "not_modified", "client_error", "error", "canceled"} {
-				set.NewCounter(fmt.Sprintf(`rookery_origin_requests_total{bucket="bucket-%d",replica="primary",kind=%q,outcome=%q}`, b, kind, outcome)).Inc()
+				set.NewCounter(fmt.Sprintf(`rookery_origin_requests_total{bucket="bucket-%d",replica="primary",kind=%q,outcome=%q}`,
+					b, kind, outcome)).Inc()
 			}
 		}
 		for i := range 30 {
 			set.NewCounter(fmt.Sprintf(`rookery_other_%d_total{bucket="bucket-%d"}`, i, b)).Inc()
 		}
 		for _, source := range []string{"hot", "disk", "origin"} {
-			set.NewPrometheusHistogramExt(fmt.Sprintf(`%s{bucket="bucket-%d",source=%q}`, durations, b, source), durationBounds).Update(0.01)
+			set.NewPrometheusHistogramExt(fmt.Sprintf(`%s{bucket="bucket-%d",source=%q}`, durations, b, source),
+				durationBounds).Update(0.01)
 		}
 	}
 	return set
@@ -93,7 +95,10 @@ func BenchmarkScrape(b *testing.B) {
 	}{
 		{"text", nil, page},
 		{"OpenMetrics", openMetrics, page},
-		{"client_golang", openMetrics, promhttp.HandlerFor(parsed, promhttp.HandlerOpts{EnableOpenMetrics: true, DisableCompression: true})},
+		{
+			"client_golang", openMetrics,
+			promhttp.HandlerFor(parsed, promhttp.HandlerOpts{EnableOpenMetrics: true, DisableCompression: true}),
+		},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			before, started := heap(), cpu(b)

@@ -26,11 +26,11 @@ const maxExemplars = 4096
 type Exemplars struct {
 	mu sync.Mutex
 	// latest is a plain map, because each scrape lists all entries, which the types of package cache cannot do.
-	latest map[exemplarPlace]exemplar
+	latest map[exemplarKey]exemplar
 }
 
-// exemplarPlace is a bucket of the histogram.
-type exemplarPlace struct {
+// exemplarKey is a bucket of the histogram.
+type exemplarKey struct {
 	bucket, source string
 	bound          int // the index in durationBounds
 }
@@ -49,19 +49,19 @@ func (e *Exemplars) Add(bucket, source string, seconds float64, traceID string) 
 
 func (e *Exemplars) add(bucket, source string, x exemplar) {
 	bound, _ := slices.BinarySearch(durationBounds, x.seconds)
-	place := exemplarPlace{bucket, source, bound}
+	key := exemplarKey{bucket, source, bound}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.latest == nil {
-		e.latest = map[exemplarPlace]exemplar{}
+		e.latest = map[exemplarKey]exemplar{}
 	}
-	if _, known := e.latest[place]; !known && len(e.latest) >= maxExemplars {
+	if _, known := e.latest[key]; !known && len(e.latest) >= maxExemplars {
 		for other := range e.latest {
 			delete(e.latest, other)
 			break
 		}
 	}
-	e.latest[place] = x
+	e.latest[key] = x
 }
 
 // bySeries returns the exemplars of each series, the shortest request first. The keys are the labels as
@@ -72,8 +72,8 @@ func (e *Exemplars) bySeries() map[string][]exemplar {
 		return all
 	}
 	e.mu.Lock()
-	for place, x := range e.latest {
-		labels := fmt.Sprintf("bucket=%q,source=%q", place.bucket, place.source)
+	for key, x := range e.latest {
+		labels := fmt.Sprintf("bucket=%q,source=%q", key.bucket, key.source)
 		all[labels] = append(all[labels], x)
 	}
 	e.mu.Unlock()

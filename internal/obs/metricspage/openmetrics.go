@@ -34,7 +34,8 @@ func (o *openMetrics) sample(line []byte) error {
 	}
 	if len(o.exemplars) > 0 {
 		if x, ok := o.exemplar(line); ok {
-			line = fmt.Appendf(bytes.Clone(line), " # {trace_id=%q} %v %.3f", x.traceID, x.seconds, float64(x.at.UnixMilli())/1000)
+			at := float64(x.at.UnixMilli()) / 1000
+			line = fmt.Appendf(bytes.Clone(line), " # {trace_id=%q} %v %.3f", x.traceID, x.seconds, at)
 		}
 	}
 	return o.text.sample(line)

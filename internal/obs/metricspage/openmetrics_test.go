@@ -21,7 +21,8 @@ import (
 )
 
 // The Accept header of Prometheus 2.42.
-const acceptOfPrometheus = "application/openmetrics-text;version=1.0.0,application/openmetrics-text;version=0.0.1;q=0.75,text/plain;version=0.0.4;q=0.5,*/*;q=0.1"
+const acceptOfPrometheus = "application/openmetrics-text;version=1.0.0,application/openmetrics-text;version=0.0.1;q=0.75," +
+	"text/plain;version=0.0.4;q=0.5,*/*;q=0.1"
 
 func scrape(p *Page, accept string) (body, contentType string) {
 	r := httptest.NewRequest(http.MethodGet, "/metrics", nil)
@@ -34,8 +35,11 @@ func scrape(p *Page, accept string) (body, contentType string) {
 func TestTheClientChoosesTheFormat(t *testing.T) {
 	p := &Page{Set: metrics.NewSet()}
 	for accept, want := range map[string]string{
-		"": "text/plain; version=0.0.4", "*/*": "text/plain; version=0.0.4", acceptOfPrometheus: "application/openmetrics-text; version=1.0.0",
-		"text/plain": "text/plain; version=0.0.4", "application/openmetrics-text; version=0.0.1": "application/openmetrics-text; version=0.0.1", "text/html": "text/plain; version=0.0.4",
+		"": "text/plain; version=0.0.4", "*/*": "text/plain; version=0.0.4",
+		acceptOfPrometheus: "application/openmetrics-text; version=1.0.0",
+		"text/plain":       "text/plain; version=0.0.4",
+		"application/openmetrics-text; version=0.0.1": "application/openmetrics-text; version=0.0.1",
+		"text/html": "text/plain; version=0.0.4",
 	} {
 		body, got := scrape(p, accept)
 		if !strings.HasPrefix(got, want) || strings.HasSuffix(body, "\n# EOF\n") != strings.Contains(want, "openmetrics") {
@@ -78,7 +82,10 @@ func TestOpenMetricsIsThatOfPrometheus(t *testing.T) {
 	set.NewPrometheusHistogramExt(durations+`{bucket="a",source="hot"}`, durationBounds).Update(1)
 	set.NewCounter("rookery_without_suffix").Inc()
 	var want bytes.Buffer
-	p := &Page{Set: set, Docs: "| `rookery_requests_total` | | the \"answers\" |\n| `rookery_connections_max`, `rookery_without_suffix`, `" + durations + "` | | C:\\ |\n"}
+	p := &Page{
+		Set: set, Docs: "| `rookery_requests_total` | | the \"answers\" |\n| `rookery_connections_max`, `rookery_without_suffix`, `" +
+			durations + "` | | C:\\ |\n",
+	}
 	plain, _ := scrape(p, "text/plain")
 	plain, _, _ = strings.Cut(plain, "# HELP go_") // without the process
 	parser := expfmt.NewTextParser(model.LegacyValidation)
@@ -107,7 +114,8 @@ func TestOpenMetricsIsThatOfPrometheus(t *testing.T) {
 // openMetricsLine is the grammar of OpenMetrics, which Prometheus enforces: a page with one other line is
 // refused.
 var openMetricsLine = regexp.MustCompile(`^(# (HELP|TYPE) [a-zA-Z_:][a-zA-Z0-9_:]* .*|# EOF|` +
-	`[a-zA-Z_:][a-zA-Z0-9_:]*(\{([a-zA-Z_][a-zA-Z0-9_]*="([^"\\\n]|\\["\\n])*"(,|\}))+)? [-+0-9.eEInfNa]+( # \{trace_id="[0-9a-f]*"\} [0-9.e-]+ [0-9.]+)?)$`)
+	`[a-zA-Z_:][a-zA-Z0-9_:]*(\{([a-zA-Z_][a-zA-Z0-9_]*="([^"\\\n]|\\["\\n])*"(,|\}))+)? ` +
+	`[-+0-9.eEInfNa]+( # \{trace_id="[0-9a-f]*"\} [0-9.e-]+ [0-9.]+)?)$`)
 
 func TestEachLineIsOpenMetrics(t *testing.T) {
 	set := metrics.NewSet()

@@ -26,8 +26,8 @@ type Page struct {
 	Docs      string
 	Exemplars *Exemplars // nil for none
 
-	turn sync.Mutex
-	help map[string]string // from Docs, parsed by the first scrape
+	scrape sync.Mutex
+	help   map[string]string // from Docs, parsed by the first scrape
 }
 
 // ServeHTTP answers with the page in the format that the client prefers: OpenMetrics, or else the text
@@ -36,8 +36,8 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	format := expfmt.NegotiateAccept(r.Header, expfmt.FmtOpenMetrics_1_0_0, expfmt.FmtOpenMetrics_0_0_1, expfmt.FmtText)
 	contentType, _, _ := strings.Cut(string(format), "; escaping=") // no name needs it
 	w.Header().Set("Content-Type", contentType)
-	p.turn.Lock()
-	defer p.turn.Unlock()
+	p.scrape.Lock()
+	defer p.scrape.Unlock()
 	c := http.NewResponseController(w)
 	_ = c.SetWriteDeadline(time.Now().Add(scrapeTime)) // not every writer supports it
 	defer func() { _ = c.SetWriteDeadline(time.Time{}) }()

@@ -51,7 +51,8 @@ func TestEveryMetricIsDescribed(t *testing.T) {
 	}
 	for name, want := range map[string]string{
 		"rookery_requests_total": "counter", "rookery_connections_max": "gauge", "rookery_durable_write_duration_seconds": "histogram",
-		"go_goroutines": "gauge", "go_gc_duration_seconds": "summary", "process_cpu_seconds_total": "counter", "process_io_read_bytes_total": "counter",
+		"go_goroutines": "gauge", "go_gc_duration_seconds": "summary",
+		"process_cpu_seconds_total": "counter", "process_io_read_bytes_total": "counter",
 	} {
 		if types[name] != want {
 			t.Errorf("%s is a %q, want %s", name, types[name], want)
@@ -95,7 +96,8 @@ type broken struct{ http.ResponseWriter }
 func (broken) Write([]byte) (int, error) { return 0, errors.New("the client is gone") }
 
 func TestMeaningsAreWithoutMarkup(t *testing.T) {
-	got := parse("| metric | labels | |\n|---|---|---|\n| `rookery_a`, `rookery_b_total` | x (`y`) | see [that | one](that.md#x) and `C:\\d` |\nrookery_c | no | row | at all |\n")
+	got := parse("| metric | labels | |\n|---|---|---|\n| `rookery_a`, " +
+		"`rookery_b_total` | x (`y`) | see [that | one](that.md#x) and `C:\\d` |\nrookery_c | no | row | at all |\n")
 	const want = `see that | one and C:\\d`
 	if len(got) != 2 || got["rookery_a"] != want || got["rookery_b_total"] != want {
 		t.Errorf("%q", got)

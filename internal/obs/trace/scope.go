@@ -47,37 +47,37 @@ func Detach(base, ctx context.Context) context.Context {
 	return base
 }
 
-// Step is a part of a read that is measured. The zero Step does nothing.
-type Step struct {
+// Interval is a part of a read that is measured. The zero Interval does nothing.
+type Interval struct {
 	*Span // nil if the read is not traced
 	times *Times
 	phase Phase
 	began time.Time
 }
 
-// Begin begins a step. The step's own work should use the returned context, so that its spans are
-// children of the step's. Without a name the step has no span, only a time. The caller ends the step.
-func Begin(ctx context.Context, phase Phase, name string) (context.Context, Step) {
+// Begin begins an interval, which the caller ends. The work within it should use the returned context, so that its
+// spans are children of the interval's. Without a name the interval has no span, only a time.
+func Begin(ctx context.Context, phase Phase, name string) (context.Context, Interval) {
 	s := of(ctx)
-	var step Step
+	var interval Interval
 	if s.Times != nil && phase != Unmeasured {
-		step.times, step.phase, step.began = s.Times, phase, time.Now()
+		interval.times, interval.phase, interval.began = s.Times, phase, time.Now()
 	}
 	if s.Span != nil && name != "" {
-		step.Span = s.Span.child(name, trace.WithSpanKind(phase.kind()))
-		ctx = With(ctx, &Scope{Span: step.Span, Times: s.Times})
+		interval.Span = s.Span.child(name, trace.WithSpanKind(phase.kind()))
+		ctx = With(ctx, &Scope{Span: interval.Span, Times: s.Times})
 	}
-	return ctx, step
+	return ctx, interval
 }
 
-// IsTraced reports whether the steps in ctx are recorded as spans.
+// IsTraced reports whether the intervals in ctx are recorded as spans.
 func IsTraced(ctx context.Context) bool { return of(ctx).Span != nil }
 
-// CountAs changes the phase that the step's time is added to.
-func (s *Step) CountAs(p Phase) { s.phase = p }
+// CountAs changes the phase that the interval's time is added to.
+func (s *Interval) CountAs(p Phase) { s.phase = p }
 
-// End ends the step. err is why it failed; nil if it did not.
-func (s *Step) End(err error) {
+// End ends the interval. err is why it failed; nil if it did not.
+func (s *Interval) End(err error) {
 	if s.times != nil {
 		s.times.Add(s.phase, time.Since(s.began))
 	}

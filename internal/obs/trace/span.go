@@ -20,7 +20,7 @@ const (
 	Node      = "rookery.node"       // the other node
 )
 
-// Span is a step of a traced read. A nil *Span does nothing. Safe for concurrent use.
+// Span is a part of a traced read. A nil *Span does nothing. Safe for concurrent use.
 type Span struct {
 	tracer trace.Tracer
 	span   trace.Span

@@ -10,10 +10,10 @@ import (
 // Phase is a kind of wait.
 type Phase uint8
 
-// The phases. Waits for a place are part of those for S3.
+// The phases. Waits for a slot are part of those for S3.
 const (
 	Unmeasured Phase = iota
-	Place            // for a place among the requests to S3
+	Place            // for a slot among the requests to S3
 	S3               // for S3, until the first bytes
 	Peer             // for another node, until the first bytes, without its own waits for S3
 	phases
@@ -30,8 +30,8 @@ func (p Phase) kind() trace.SpanKind {
 
 // Times adds up how long a read has waited, by phase. Safe for concurrent use.
 type Times struct {
-	spent  [phases]atomic.Int64 // ns
-	placed atomic.Int64         // when the last wait for a place ended, in ns since 1970
+	spent     [phases]atomic.Int64 // ns
+	slotTaken atomic.Int64         // when the last wait for a slot ended, in ns since 1970
 }
 
 // Of returns the time that was spent in a phase.
@@ -41,11 +41,11 @@ func (t *Times) Of(p Phase) time.Duration { return time.Duration(t.spent[p].Load
 func (t *Times) Add(p Phase, d time.Duration) {
 	t.spent[p].Add(int64(d))
 	if p == Place {
-		t.placed.Store(time.Now().UnixNano())
+		t.slotTaken.Store(time.Now().UnixNano())
 	}
 }
 
-// placedSince returns how much of the time since began was spent waiting for a place.
-func (t *Times) placedSince(began time.Time) time.Duration {
-	return max(0, min(t.Of(Place), time.Duration(t.placed.Load()-began.UnixNano())))
+// slotWaitSince returns how much of the time since began was spent waiting for a slot.
+func (t *Times) slotWaitSince(began time.Time) time.Duration {
+	return max(0, min(t.Of(Place), time.Duration(t.slotTaken.Load()-began.UnixNano())))
 }

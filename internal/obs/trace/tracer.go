@@ -60,7 +60,10 @@ func New(ctx context.Context, o Options) (*Tracer, error) {
 		return nil, fmt.Errorf("send traces: %w", err)
 	}
 	about, err := resource.New(ctx, resource.WithFromEnv(), resource.WithAttributes(
-		attribute.String("service.name", o.Service), attribute.String("service.instance.id", o.Node), attribute.String("service.version", o.Version)))
+		attribute.String("service.name", o.Service),
+		attribute.String("service.instance.id", o.Node),
+		attribute.String("service.version", o.Version),
+	))
 	if err != nil {
 		return nil, fmt.Errorf("OTEL_RESOURCE_ATTRIBUTES: %w", err)
 	}
@@ -119,7 +122,7 @@ func first(h Header, name string) string {
 	return ""
 }
 
-// Remote is the place in a trace at which another node continues it, as in the header fields of
+// Remote is the position in a trace at which another node continues it, as in the header fields of
 // W3C Trace Context. The zero Remote is no trace.
 type Remote struct{ Parent, State string }
 

@@ -18,7 +18,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-const sampled, unsampled = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01", "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-00"
+const sampled, unsampled = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01",
+	"00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-00"
 
 // kit is a tracer with its receiver.
 type kit struct {
@@ -134,9 +135,9 @@ func TestOffCostsNothing(t *testing.T) {
 	ctx, h := t.Context(), http.Header{}
 	if n := testing.AllocsPerRun(1000, func() {
 		off.Request(h, true, "GET").End(nil)
-		in, step := trace.Begin(ctx, trace.Peer, "ask a node")
-		step.Text(trace.Node, "n")
-		step.End(nil)
+		in, interval := trace.Begin(ctx, trace.Peer, "ask a node")
+		interval.Text(trace.Node, "n")
+		interval.End(nil)
 		in, fetch := trace.Share(in, in, "fetch")
 		wait := fetch.Await(in, true)
 		wait.End()

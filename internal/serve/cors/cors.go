@@ -124,7 +124,8 @@ func (c *Rules) preflightFields(origin, method string, names []string) []object.
 		}
 		fields = append(fields, rule.fixed...)
 		if len(names) > 0 {
-			fields = append(fields, object.Field{Name: "Access-Control-Allow-Headers", Value: strings.Join(names, ", ")})
+			list := strings.Join(names, ", ")
+			fields = append(fields, object.Field{Name: "Access-Control-Allow-Headers", Value: list})
 		}
 		return fields
 	}

@@ -26,7 +26,8 @@ func New(r *serve.Route, sender *upload.Sender) serve.Middleware {
 		return nil
 	}
 	return func(serve.Handler) serve.Handler {
-		return &handler{access: r.S3Access, sender: sender, granted: newPermissions(), hop: "rookery-" + serve.RandomID()}
+		hop := "rookery-" + serve.RandomID()
+		return &handler{access: r.S3Access, sender: sender, granted: newPermissions(), hop: hop}
 	}
 }
 

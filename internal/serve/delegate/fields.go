@@ -37,7 +37,8 @@ func (q *signedRequest) isSent(name string, changes bool) bool {
 	case "Authorization", "Referer", "User-Agent": // policies of S3 can depend on the last two
 		return true
 	}
-	return q.signs(name) || strings.HasPrefix(name, "X-Amz-") && name != "X-Amz-Cf-Id" || changes && upload.IsForS3(name)
+	return q.signs(name) || strings.HasPrefix(name, "X-Amz-") && name != "X-Amz-Cf-Id" ||
+		changes && upload.IsForS3(name)
 }
 
 // signs reports whether the client's signature covers a field, which must not be added then either.

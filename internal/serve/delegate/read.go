@@ -57,8 +57,8 @@ func (h *handler) permit(ctx context.Context, x *serve.Exchange, q *signedReques
 }
 
 // verify sends the client's request to S3, and returns an error unless the response proves the client's right. Only a
-// 2xx and a 304, which stands for a 200 (RFC 9110 §15.4.5), do so. Stores may refuse a range or a condition before they
-// look at the rights. stored and comparesETag are as for probe.
+// 2xx and a 304, which stands for a 200 (RFC 9110 §15.4.5), do so. Stores may refuse a range or a condition before
+// they look at the rights. stored and comparesETag are as for probe.
 func (q *signedRequest) verify(ctx context.Context, s3 *serve.S3Access, stored *object.Info, isPart bool) (
 	answer *object.Permission, comparesETag bool, err error,
 ) {

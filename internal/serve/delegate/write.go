@@ -18,7 +18,8 @@ import (
 // client gets the response.
 func (h *handler) writeSigned(ctx context.Context, x *serve.Exchange, q *signedRequest) error {
 	switch x.Op.Kind {
-	case s3api.CreateBucket, s3api.DeleteBucket, s3api.Refused, s3api.PostObject: // a form has its signature in the body
+	// A form has its signature in the body.
+	case s3api.CreateBucket, s3api.DeleteBucket, s3api.Refused, s3api.PostObject:
 		return upload.Refusal(ctx, x.Bucket, x.Op.Kind)
 	}
 	body, err := signedBody(x, q)
@@ -33,7 +34,8 @@ func (h *handler) writeSigned(ctx context.Context, x *serve.Exchange, q *signedR
 		defer end()
 		q.write.Length, q.write.Body = body.Sent, x.ChargeBody(body.Checked(x.Request.Body), body.Length)
 	}
-	if x.Op.Name != "" && (x.Op.Changes || x.Op.HasUnknown) { // S3 gets unknown parameters, and may do another operation
+	// S3 gets unknown parameters, and may do another operation.
+	if x.Op.Name != "" && (x.Op.Changes || x.Op.HasUnknown) {
 		q.write.Changes = []string{x.Op.Name}
 	}
 	switch {
@@ -43,7 +45,8 @@ func (h *handler) writeSigned(ctx context.Context, x *serve.Exchange, q *signedR
 		if err != nil {
 			return upload.BodyError(x, err)
 		}
-	case body.Sent == 0 && x.Request.BodyBytes != 0: // nobody else would read the body, and see whether it is really empty
+	// Nobody else would read the body, and see whether it is really empty.
+	case body.Sent == 0 && x.Request.BodyBytes != 0:
 		if _, err := io.Copy(io.Discard, q.write.Body); err != nil {
 			return upload.BodyError(x, fmt.Errorf("%w: %w", object.ErrUpload, err))
 		}
@@ -63,7 +66,8 @@ func signedBody(x *serve.Exchange, q *signedRequest) (s3api.Body, error) {
 	if sources := header.Values("X-Amz-Copy-Source"); len(sources) > 0 && x.RefusesParents() {
 		source, err := s3api.ParseCopySource(sources, func(string) bool { return false })
 		if err != nil || x.RefusesName(source.Bucket+"/"+source.Name) {
-			return s3api.Body{}, s3api.InvalidArgument("Invalid copy source object key", "x-amz-copy-source", sources[0])
+			const message = "Invalid copy source object key"
+			return s3api.Body{}, s3api.InvalidArgument(message, "x-amz-copy-source", sources[0])
 		}
 	}
 	body, err := s3api.ParseBody(x.Request.BodyBytes, q.Hash, header.Values("X-Amz-Decoded-Content-Length"))

@@ -60,7 +60,8 @@ func appendLine(attrs []slog.Attr, e *serve.Event) []slog.Attr {
 		slog.String("bucket", e.Bucket), slog.String("key", e.Key.Name), slog.String("version", e.Key.Version),
 		slog.Int("status", e.Status), slog.Int64("bytes", e.Sent), slog.String("range", e.Range))
 	if e.Cached {
-		attrs = append(attrs, subject(e), slog.String("source", e.Source.String()), slog.String("outcome", e.Outcome.String()),
+		attrs = append(attrs, subject(e),
+			slog.String("source", e.Source.String()), slog.String("outcome", e.Outcome.String()),
 			slog.String("owner_source", e.OwnerSource.String()))
 		if e.Owner != "" {
 			attrs = append(attrs, slog.String("owner", e.Owner))
@@ -68,7 +69,8 @@ func appendLine(attrs []slog.Attr, e *serve.Event) []slog.Attr {
 	} else {
 		attrs = append(attrs, slog.String("path", e.Path))
 	}
-	attrs = append(attrs, slog.Float64("duration_ms", milliseconds(e.Took)), slog.Float64("ttfb_ms", milliseconds(ttfb)),
+	attrs = append(attrs,
+		slog.Float64("duration_ms", milliseconds(e.Took)), slog.Float64("ttfb_ms", milliseconds(ttfb)),
 		slog.String("remote", e.Remote), slog.String("user_agent", agent))
 	if e.Failure != "" {
 		attrs = append(attrs, slog.String("error", e.Failure))

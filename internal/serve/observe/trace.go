@@ -20,7 +20,7 @@ func (t *tracer) Done(e *serve.Event) {
 		return
 	}
 	span, end := e.Timing.Span, e.Started.Add(e.Took)
-	addSteps(span, e, end)
+	addPastSpans(span, e, end)
 	describe(span, e)
 	span.Until(end)
 	if t.exemplar != nil && t.route != "" {
@@ -28,9 +28,9 @@ func (t *tracer) Done(e *serve.Event) {
 	}
 }
 
-// addSteps adds the spans of the steps that have no spans of their own: the look-up in memory, so that
-// hits stay fast, and sending the body.
-func addSteps(span *trace.Span, e *serve.Event, end time.Time) {
+// addPastSpans adds two spans afterwards, from the times in the event: the look-up in memory, so that hits stay fast,
+// and sending the body.
+func addPastSpans(span *trace.Span, e *serve.Event, end time.Time) {
 	if e.Source == object.SourceHot && e.Outcome == object.Hit {
 		lookup := span.Past("look up", e.Timing.Authorised)
 		lookup.Text(trace.Source, e.Source.String())

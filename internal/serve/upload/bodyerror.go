@@ -13,7 +13,9 @@ import (
 )
 
 var (
-	incomplete   = &s3api.Error{Status: 400, Code: "IncompleteBody", Message: "The request body terminated unexpectedly"}
+	incomplete = &s3api.Error{
+		Status: 400, Code: "IncompleteBody", Message: "The request body terminated unexpectedly",
+	}
 	wrongTrailer = &s3api.Error{
 		Status: 400, Code: "MalformedTrailerError",
 		Message: "The request contained trailing data that was not well-formed or did not conform to our published" +

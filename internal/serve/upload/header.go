@@ -17,7 +17,7 @@ var (
 		Status: 400, Code: "InvalidArgument",
 		Message: "An x-amz-* setting has different values in the header and in the query.",
 	}
-	formWithCall = &s3api.Error{
+	formWithSubresource = &s3api.Error{
 		Status: 400, Code: "InvalidRequest",
 		Message: "A form must be sent to the bucket, without a sub-resource.",
 	}
@@ -42,8 +42,9 @@ func Header(x *serve.Exchange) (http.Header, error) {
 		}
 		header[name] = values
 	}
-	if x.Op.Kind != s3api.ChangeObject && hasForm(r) { // a store could take it for PostObject, whose key the guard has not seen
-		return nil, formWithCall
+	// A store could take it for PostObject, whose key the guard has not seen.
+	if x.Op.Kind != s3api.ChangeObject && hasForm(r) {
+		return nil, formWithSubresource
 	}
 	return header, serve.RefuseInWrite(header)
 }

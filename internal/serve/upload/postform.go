@@ -45,7 +45,9 @@ func (s *Sender) serveForm(ctx context.Context, x *serve.Exchange) error {
 	}
 	defer end()
 	x.Event.Key = object.Key{Bucket: x.Bucket.Bucket, Name: name}
-	write := &object.Write{Key: x.Event.Key, Method: http.MethodPut, Changes: []string{name}, Hash: sigv4.UnsignedPayload}
+	write := &object.Write{
+		Key: x.Event.Key, Method: http.MethodPut, Changes: []string{name}, Hash: sigv4.UnsignedPayload,
+	}
 	write.Header = fieldsForS3(header, nil)
 	release, err := s.openFile(ctx, x, f, write)
 	defer release()
@@ -101,7 +103,9 @@ func (s *Sender) roomFor(ctx context.Context, f *form) (open func() (io.Reader, 
 }
 
 // openFile sets the body of a write to the form's file. The caller calls release when S3 has answered.
-func (s *Sender) openFile(ctx context.Context, x *serve.Exchange, f *form, w *object.Write) (release func(), err error) {
+func (s *Sender) openFile(ctx context.Context, x *serve.Exchange, f *form, w *object.Write) (
+	release func(), err error,
+) {
 	open, release := s.roomFor(ctx, f)
 	var body io.Reader
 	if body, w.Length, err = open(); err == nil {

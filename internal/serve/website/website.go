@@ -45,11 +45,11 @@ func (s *site) isForBrowser(x *serve.Exchange) bool {
 	case serve.IsWrite(r.Method), sigv4.SignedForAWS(r.Target, r.Header):
 		return false
 	case op.Name == "" && s.index == "": // there is no page; an error of the list gets the error document
-		return op.Kind != s3api.GetLocation && !op.Kind.IsForS3() && !s3api.IsCall(s3api.ListObjects, query)
+		return op.Kind != s3api.GetLocation && !op.Kind.IsForS3() && !s3api.IsAPIQuery(s3api.ListObjects, query)
 	case op.Kind == s3api.GetObject, strings.HasSuffix(op.Name, "/") && s.index != "":
 		return true
 	}
-	return !offers(x.Bucket, r.Method, op.Kind) || !s3api.IsCall(op.Kind, query)
+	return !offers(x.Bucket, r.Method, op.Kind) || !s3api.IsAPIQuery(op.Kind, query)
 }
 
 // offers reports whether any client without an AWS signature can call an operation.

@@ -26,8 +26,14 @@ func TestClientCacheControl(t *testing.T) {
 		{nil, nil},
 		{[]string{"Cache-Control", "no-transform, max-age=x, min-fresh"}, nil},
 		{[]string{"Cache-Control", "No-Cache"}, with(func(w *object.CacheControl) { w.NoCache = true })},
-		{[]string{"Cache-Control", "no-store", "Cache-Control", "only-if-cached"}, with(func(w *object.CacheControl) { w.NoStore, w.OnlyIfCached = true, true })},
-		{[]string{"Cache-Control", "max-age=0, min-fresh=7"}, with(func(w *object.CacheControl) { w.MaxAge, w.MinFresh = 0, 7*time.Second })},
+		{
+			[]string{"Cache-Control", "no-store", "Cache-Control", "only-if-cached"},
+			with(func(w *object.CacheControl) { w.NoStore, w.OnlyIfCached = true, true }),
+		},
+		{
+			[]string{"Cache-Control", "max-age=0, min-fresh=7"},
+			with(func(w *object.CacheControl) { w.MaxAge, w.MinFresh = 0, 7*time.Second }),
+		},
 		{[]string{"Cache-Control", "max-stale=60"}, with(func(w *object.CacheControl) { w.MaxStale = time.Minute })},
 		{[]string{"Cache-Control", "max-stale"}, with(func(w *object.CacheControl) { w.MaxStale = math.MaxUint32 * time.Second })},
 		{[]string{"Pragma", "no-cache"}, with(func(w *object.CacheControl) { w.NoCache = true })},
@@ -35,12 +41,12 @@ func TestClientCacheControl(t *testing.T) {
 	} {
 		f.node.forget()
 		f.do("GET", "/public/o", c.header...)
-		if got := f.node.asked()[0].Wish; !reflect.DeepEqual(got, c.want) {
+		if got := f.node.readRequests()[0].Wish; !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%q: %+v, want %+v", c.header, got, c.want)
 		}
 		f.node.forget()
 		f.do("GET", "/deaf/o", c.header...)
-		if got := f.node.asked()[0].Wish; got != nil {
+		if got := f.node.readRequests()[0].Wish; got != nil {
 			t.Errorf("%q was applied though the bucket ignores it: %+v", c.header, got)
 		}
 	}
@@ -68,12 +74,14 @@ func TestCacheStatusOfErrors(t *testing.T) {
 		f.node.fail = func(*object.ReadRequest) error { return c.err }
 		got := f.do("GET", "/public/o")
 		if got.status != c.code || got.header.Get("Cache-Status") != c.status || got.header.Get("X-Cache") != c.short {
-			t.Errorf("%v: %d %q %q, want %d %q %q", c.err, got.status, got.header.Get("Cache-Status"), got.header.Get("X-Cache"), c.code, c.status, c.short)
+			t.Errorf("%v: %d %q %q, want %d %q %q",
+				c.err, got.status, got.header.Get("Cache-Status"), got.header.Get("X-Cache"), c.code, c.status, c.short)
 		}
 	}
 	f.node.fail = nil
 	for _, header := range [][]string{{"Range", "bytes=10-"}, {"If-Match", `"w"`}} {
-		if got := f.do("GET", "/public/o", header...); got.header.Get("Cache-Status") != "rookery; hit; ttl=3600; detail=hot" || got.header.Get("X-Cache") != "HIT" {
+		if got := f.do("GET", "/public/o", header...); got.header.Get("Cache-Status") != "rookery; hit; ttl=3600; detail=hot" ||
+			got.header.Get("X-Cache") != "HIT" {
 			t.Errorf("%q: %d %v", header, got.status, got.header)
 		}
 	}

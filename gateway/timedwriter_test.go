@@ -65,9 +65,9 @@ func (r *recorded) Write(p []byte) (int, error) {
 }
 
 // behind returns a writer to the connection that uses the connection's clock.
-func (r *recorded) behind(p Timeouts) *patientWriter {
+func (r *recorded) behind(p Timeouts) *timedWriter {
 	r.clock = time.Unix(1_750_000_000, 0)
-	return &patientWriter{w: r, pace: pace{patience: p, now: func() time.Time { return r.clock }}}
+	return &timedWriter{w: r, writeTimer: writeTimer{timeouts: p, now: func() time.Time { return r.clock }}}
 }
 
 // Each piece that a client accepts extends its time, however the body is written.
@@ -75,14 +75,14 @@ func TestPatientWriter(t *testing.T) {
 	o := pattern.Object{Bucket: "b", Key: "k", Size: 2*pieceBytes + 5}
 	whole := o.Bytes(0, o.Size)
 	inPieces := []int{deadline, pieceBytes, deadline, pieceBytes, deadline, 5}
-	write := func(p *patientWriter) (int64, error) { n, err := p.Write(whole); return int64(n), err }
+	write := func(p *timedWriter) (int64, error) { n, err := p.Write(whole); return int64(n), err }
 	cases := []struct {
 		name  string
-		write func(p *patientWriter) (int64, error)
+		write func(p *timedWriter) (int64, error)
 		want  []int
 	}{
 		{"Write", write, inPieces},
-		{"HTTP/2", func(p *patientWriter) (int64, error) {
+		{"HTTP/2", func(p *timedWriter) (int64, error) {
 			p.cuts, p.left = true, o.Size
 			return write(p)
 		}, []int{deadline, pieceBytes, cleared, deadline, pieceBytes, cleared, deadline, 5}},
@@ -112,7 +112,7 @@ func TestSlowClientsAreAborted(t *testing.T) {
 	byRate := Timeouts{Stall: minute, MinRate: 2000}
 	for _, c := range []struct {
 		name     string
-		patience Timeouts
+		timeouts Timeouts
 		piece    int
 		rate     int64
 		burst    int64
@@ -132,7 +132,7 @@ func TestSlowClientsAreAborted(t *testing.T) {
 		{"no rate, and a piece takes too long", Timeouts{Stall: minute}, 1000, 16, 0, minute, minute},
 	} {
 		r := &recorded{rate: c.rate, burst: c.burst}
-		w := r.behind(c.patience)
+		w := r.behind(c.timeouts)
 		begun := r.clock
 		piece := make([]byte, c.piece)
 		var err error
@@ -141,7 +141,8 @@ func TestSlowClientsAreAborted(t *testing.T) {
 			r.got.Reset()
 		}
 		after := r.clock.Sub(begun)
-		if c.earliest == 0 && err != nil || c.earliest > 0 && (!errors.Is(err, serve.ErrTooSlow) || after < c.earliest || after > c.latest) {
+		if c.earliest == 0 && err != nil ||
+			c.earliest > 0 && (!errors.Is(err, serve.ErrTooSlow) || after < c.earliest || after > c.latest) {
 			t.Errorf("%s: after %s: %v", c.name, after, err)
 		}
 	}
