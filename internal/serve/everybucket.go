@@ -4,9 +4,8 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"time"
+	"sync"
 
-	"rookery/internal/cache"
 	"rookery/internal/object"
 	"rookery/internal/s3api"
 )
@@ -16,17 +15,18 @@ import (
 type everyBucket struct {
 	template *Bucket // the route for object.Every
 	others   *routes
-	made     *cache.Loading[string, *Bucket]
+
+	// made is a plain map, because every hit in these buckets looks here. cache.Loading takes three times as long, and
+	// cache.LRU would need an exclusive lock.
+	mu   sync.RWMutex
+	made map[string]*Bucket
 }
 
 // maxMade is how many routes are kept, because clients may ask for any name.
 const maxMade = 1000
 
-// A route does not expire, because each reload makes a new everyBucket. So the cache gets these two constant times.
-var routesNow, routesUntil = time.Unix(0, 0), time.Unix(1, 0)
-
 func newEveryBucket(r *Bucket, others *routes) *everyBucket {
-	return &everyBucket{template: r, others: others, made: cache.NewLoading[string, *Bucket](maxMade)}
+	return &everyBucket{template: r, others: others, made: map[string]*Bucket{}}
 }
 
 // named returns the route of a bucket; nil if the name is hidden, if another Route has it, or if no bucket can have it.
@@ -34,7 +34,10 @@ func (e *everyBucket) named(bucket string) *Bucket {
 	if e == nil {
 		return nil
 	}
-	if r, ok := e.made.Get(bucket, routesNow); ok {
+	e.mu.RLock()
+	r := e.made[bucket]
+	e.mu.RUnlock()
+	if r != nil {
 		return r
 	}
 	if !object.IsBucketName(bucket) || e.others.byHost[bucket] != nil || slices.Contains(e.template.Hidden, bucket) {
@@ -42,7 +45,12 @@ func (e *everyBucket) named(bucket string) *Bucket {
 	}
 	own := *e.template
 	own.Bucket = strings.Clone(bucket) // it may be part of a request's buffer, which is reused
-	e.made.Add(own.Bucket, &own, routesUntil)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if len(e.made) >= maxMade {
+		clear(e.made)
+	}
+	e.made[own.Bucket] = &own
 	return &own
 }
 

@@ -20,7 +20,7 @@ func TestRoutesOfEveryBucketAreCachedAndBounded(t *testing.T) {
 			t.Fatalf("%s has the route %+v", name, b)
 		}
 	}
-	if n := e.made.Len(); n > maxMade {
+	if n := len(e.made); n > maxMade {
 		t.Errorf("%d routes are cached, want at most %d", n, maxMade)
 	}
 }
