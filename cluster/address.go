@@ -146,8 +146,8 @@ func outward(ips []netip.Addr) netip.Addr {
 }
 
 // peerAddress returns the address for reads that the other nodes get.
-func peerAddress(ask string, gossip netip.Addr) (string, error) {
-	e, err := parseEndpoint(ask)
+func peerAddress(configured string, gossip netip.Addr) (string, error) {
+	e, err := parseEndpoint(configured)
 	if err != nil {
 		return "", err
 	}

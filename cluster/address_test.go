@@ -15,7 +15,7 @@ func TestAdvertisedAddress(t *testing.T) {
 		}
 		return []netip.Addr{netip.MustParseAddr("::ffff:10.9.9.9")}, nil
 	}
-	for _, c := range []struct{ bound, ask, want string }{
+	for _, c := range []struct{ bound, configured, want string }{
 		{"10.0.0.1:7946", "", "10.0.0.1:7946"},
 		{"0.0.0.0:7946", "", "10.1.2.3:7946"},
 		{"[::]:7946", "", "10.1.2.3:7946"},
@@ -28,14 +28,14 @@ func TestAdvertisedAddress(t *testing.T) {
 		{"0.0.0.0:7946", "unknown", ""},
 		{"0.0.0.0:7946", "::", ""},
 	} {
-		o := Options{Advertise: c.ask, lookup: lookup}
+		o := Options{Advertise: c.configured, lookup: lookup}
 		got, err := o.advertised(context.Background(), location{bound: mustAddrPort(c.bound), machine: machine})
 		if c.want == "" {
 			if err == nil {
-				t.Errorf("bound to %s, advertise %q: %v and no error", c.bound, c.ask, got)
+				t.Errorf("bound to %s, advertise %q: %v and no error", c.bound, c.configured, got)
 			}
 		} else if err != nil || got.String() != c.want {
-			t.Errorf("bound to %s, advertise %q: %v, %v, want %s", c.bound, c.ask, got, err, c.want)
+			t.Errorf("bound to %s, advertise %q: %v, %v, want %s", c.bound, c.configured, got, err, c.want)
 		}
 	}
 }
@@ -59,15 +59,15 @@ func TestOutwardAddress(t *testing.T) {
 }
 
 func TestPeerAddress(t *testing.T) {
-	for _, c := range []struct{ ask, want string }{
+	for _, c := range []struct{ configured, want string }{
 		{"0.0.0.0:7947", "10.0.0.1:7947"},
 		{":7947", "10.0.0.1:7947"},
 		{"[::]:7947", "10.0.0.1:7947"},
 		{"10.8.8.8:7947", "10.8.8.8:7947"},
 		{"rook-0.rook:7947", "rook-0.rook:7947"},
 	} {
-		if got, err := peerAddress(c.ask, netip.MustParseAddr("10.0.0.1")); err != nil || got != c.want {
-			t.Errorf("%s becomes %s, %v, want %s", c.ask, got, err, c.want)
+		if got, err := peerAddress(c.configured, netip.MustParseAddr("10.0.0.1")); err != nil || got != c.want {
+			t.Errorf("%s becomes %s, %v, want %s", c.configured, got, err, c.want)
 		}
 	}
 }

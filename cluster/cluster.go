@@ -211,7 +211,7 @@ func (c *Cluster) applyNews() {
 	if c.roster.others() {
 		c.others.Store(true)
 	}
-	c.callLost(changes)
+	c.contactLost(changes)
 	if c.opts.OnChange != nil {
 		c.opts.OnChange(slices.Clone(members))
 	}
@@ -240,9 +240,9 @@ func update(r *ring.Ring, members []string) (changed bool) {
 	return true
 }
 
-// callLost makes the joiner contact members that have just failed. In a large cluster
+// contactLost makes the joiner contact members that have just failed. In a large cluster
 // only some nodes do so, to spare the failed one; gossip informs the rest.
-func (c *Cluster) callLost(changes []change) {
+func (c *Cluster) contactLost(changes []change) {
 	failed := func(ch change) bool { return ch.after.State == Failed && ch.before.State != Failed }
 	if !slices.ContainsFunc(changes, failed) || rand.IntN(len(*c.members.Load())) > tellDirectly {
 		return

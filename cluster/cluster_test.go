@@ -139,7 +139,7 @@ func TestKilledNodeLeavesTheRing(t *testing.T) {
 func TestLeavingNodeIsNotReportedAsFailed(t *testing.T) {
 	w := newTestCluster(t)
 	nodes := w.ready(nil, "rook-0", "rook-1")
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	if err := nodes[1].Leave(ctx); err != nil {
 		t.Fatal(err)
@@ -177,7 +177,10 @@ func TestUnfitNodesStayOutOfTheRing(t *testing.T) {
 		reason string
 	}{
 		{"fingerprint", func(o *Options) { o.Fingerprint = "ring0" }, `its ring fingerprint is "ring0"`},
-		{"protocol", func(o *Options) { o.PeerProtocol, o.PeerProtocolMin = 4, 3 }, "it speaks the peer protocols 3 to 4, this node 1 to 2"},
+		{
+			"protocol", func(o *Options) { o.PeerProtocol, o.PeerProtocolMin = 4, 3 },
+			"it speaks the peer protocols 3 to 4, this node 1 to 2",
+		},
 	} {
 		b := w.start(c.name, []string{a.Self().GossipAddress}, c.set)
 		w.set(b, Ready)
@@ -453,7 +456,8 @@ func TestPortInUseIsNamed(t *testing.T) {
 	defer taken.Close()
 	address := taken.Addr().String()
 	_, err = Start(context.Background(), Options{Name: "rook-0", GossipKey: testKey, Bind: address, Ring: &ring.Ring{}})
-	if err == nil || !strings.Contains(err.Error(), "listen for gossip on "+address) || !strings.Contains(err.Error(), "address already in use") {
+	if err == nil || !strings.Contains(err.Error(), "listen for gossip on "+address) ||
+		!strings.Contains(err.Error(), "address already in use") {
 		t.Errorf("the error does not name %s: %v", address, err)
 	}
 }
@@ -498,7 +502,8 @@ func TestEachZoneHasItsOwnRing(t *testing.T) {
 	w.awaitRing(c, "a", "c")
 	w.awaitRing(b, "b")
 	w.await("the same digest on all nodes", func() bool {
-		return a.owners.Load() == ring.Digest([]string{"a", "b", "c"}) && b.owners.Load() == a.owners.Load() && c.owners.Load() == a.owners.Load()
+		return a.owners.Load() == ring.Digest([]string{"a", "b", "c"}) &&
+			b.owners.Load() == a.owners.Load() && c.owners.Load() == a.owners.Load()
 	})
 	before := a.ring.Load()
 	w.set(b, Draining)

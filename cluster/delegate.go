@@ -23,7 +23,8 @@ func (o *Options) introduction(gossip netip.Addr) (*meta, error) {
 		zone: o.Zone, version: o.Version, peerAddress: peer, fingerprint: o.Fingerprint,
 	}
 	if n := len(m.encode()); n > memberlist.MetaMaxSize {
-		return nil, fmt.Errorf("zone, version, peer address and fingerprint need %d bytes of metadata, at most %d fit", n, memberlist.MetaMaxSize)
+		return nil, fmt.Errorf("zone, version, peer address and fingerprint need %d bytes of metadata, at most %d fit",
+			n, memberlist.MetaMaxSize)
 	}
 	return m, nil
 }

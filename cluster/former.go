@@ -43,10 +43,13 @@ func (c *Cluster) replaceFormer(ctx context.Context, old *former) bool {
 		return false
 	}
 	if err := c.retire(old); err != nil {
-		c.opts.Log.WarnContext(ctx, "cannot announce this node's new address, the others accept it when they have detected the crash", "old", old.address, "error", err)
+		c.opts.Log.WarnContext(ctx,
+			"cannot announce this node's new address, the others accept it when they have detected the crash",
+			"old", old.address, "error", err)
 		return false
 	}
-	c.opts.Log.InfoContext(ctx, "announced that this node has left its old address", "old", old.address, "new", c.address)
+	c.opts.Log.InfoContext(ctx, "announced that this node has left its old address",
+		"old", old.address, "new", c.address)
 	return true
 }
 

@@ -26,8 +26,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m, memberlistsOwn) }
 
 var testKey = []byte("0123456789abcdef")
 
-// patience bounds every wait. Only a failing test waits that long.
-const patience = 30 * time.Second
+// waitTimeout bounds every wait. Only a failing test waits that long.
+const waitTimeout = 30 * time.Second
 
 // testCluster is several nodes on loopback sockets. bell receives a value whenever one of
 // them changes or logs something.
@@ -50,7 +50,7 @@ func (w *testCluster) ring() {
 // await waits until a condition holds. It checks it after each change.
 func (w *testCluster) await(what string, holds func() bool) {
 	w.t.Helper()
-	deadline := time.NewTimer(patience)
+	deadline := time.NewTimer(waitTimeout)
 	defer deadline.Stop()
 	for !holds() {
 		select {
@@ -241,7 +241,9 @@ func (f *partition) transport(t *testing.T) *partitionedTransport {
 		t.Fatal(err)
 	}
 	at := mustAddrPort("127.0.0.1:0").Addr()
-	return &partitionedTransport{NetTransport: s.NetTransport, at: endpoint{at.String(), uint16(s.GetAutoBindPort())}.String(), partition: f}
+	return &partitionedTransport{
+		NetTransport: s.NetTransport, at: endpoint{at.String(), uint16(s.GetAutoBindPort())}.String(), partition: f,
+	}
 }
 
 func (b *partitionedTransport) WriteToAddress(p []byte, a memberlist.Address) (time.Time, error) {

@@ -47,7 +47,9 @@ var (
 )
 
 func newInbox(self string) *inbox {
-	return &inbox{self: self, sightings: map[string]sighting{}, conflicts: map[string]conflict{}, wake: make(chan struct{}, 1)}
+	return &inbox{
+		self: self, sightings: map[string]sighting{}, conflicts: map[string]conflict{}, wake: make(chan struct{}, 1),
+	}
 }
 
 func (b *inbox) put(name string, s sighting) {

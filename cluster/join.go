@@ -121,13 +121,13 @@ func (j *joiner) isListedElsewhere(ctx context.Context) bool {
 func (j *joiner) round(ctx context.Context) (company bool) {
 	j.now = map[string]outcome{}
 	present, silent := j.addresses()
-	called := map[string]bool{}
+	tried := map[string]bool{}
 	for _, address := range append(j.named(ctx), silent...) {
-		if called[address] || slices.Contains(present, address) || ctx.Err() != nil {
+		if tried[address] || slices.Contains(present, address) || ctx.Err() != nil {
 			continue
 		}
-		called[address] = true
-		if j.call(ctx, address) {
+		tried[address] = true
+		if j.tryAddress(ctx, address) {
 			company = true
 		}
 	}
@@ -193,7 +193,7 @@ func (j *joiner) named(ctx context.Context) []string {
 	return out
 }
 
-func (j *joiner) call(ctx context.Context, address string) bool {
+func (j *joiner) tryAddress(ctx context.Context, address string) bool {
 	if err := j.contact(address); err != nil {
 		j.logFailure(ctx, address, "cannot reach a node to join, will retry", err)
 		return false

@@ -210,7 +210,9 @@ func TestJoinerRetriesFasterWhileAlone(t *testing.T) {
 func TestJoinerContactsFailedMembersAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newJoinerTest(t)
-		n.known = []Member{{Name: "b", GossipAddress: "10.0.0.2:7946", State: Ready}, {Name: "c", GossipAddress: "10.0.0.3:7946", State: Ready}}
+		n.known = []Member{
+			{Name: "b", GossipAddress: "10.0.0.2:7946", State: Ready}, {Name: "c", GossipAddress: "10.0.0.3:7946", State: Ready},
+		}
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
 		go func() {

@@ -38,12 +38,12 @@ func TestKeysRotate(t *testing.T) {
 		before[i] = n.counters.ringChanges.Get()
 	}
 	council := byte(0)
-	for _, step := range []string{"ab", "ba", "b", "bc", "cb", "c"} {
-		if step == "b" { // once a key is removed, a message that was under way with it may be refused
+	for _, stage := range []string{"ab", "ba", "b", "bc", "cb", "c"} {
+		if stage == "b" { // once a key is removed, a message that was under way with it may be refused
 			wantNoneRejected(t, nodes)
 		}
 		for _, n := range nodes {
-			if err := n.SetKeys(keysOf(step)); err != nil {
+			if err := n.SetKeys(keysOf(stage)); err != nil {
 				t.Fatal(err)
 			}
 			// Changes must pass between nodes with the new keys and those with the old ones.
@@ -52,7 +52,7 @@ func TestKeysRotate(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, other := range nodes {
-				w.await("news of "+n.Self().Name+" at keys "+step, func() bool { return other.sees(n.Self().Name).Council[0] == council })
+				w.await("news of "+n.Self().Name+" at keys "+stage, func() bool { return other.sees(n.Self().Name).Council[0] == council })
 			}
 		}
 	}
@@ -129,7 +129,8 @@ func TestSetKeysReplacesAllKeys(t *testing.T) {
 		if !bytes.Equal(got[0], want[0]) {
 			rt.Errorf("%q is in use, want %q", got[0][:1], want[0][:1])
 		}
-		if got, want = slices.SortedFunc(slices.Values(got), bytes.Compare), slices.SortedFunc(slices.Values(want), bytes.Compare); !slices.EqualFunc(got, want, bytes.Equal) {
+		got, want = slices.SortedFunc(slices.Values(got), bytes.Compare), slices.SortedFunc(slices.Values(want), bytes.Compare)
+		if !slices.EqualFunc(got, want, bytes.Equal) {
 			rt.Errorf("keys %q, want %q", got, want)
 		}
 	})

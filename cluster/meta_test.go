@@ -41,7 +41,8 @@ func TestMetaGolden(t *testing.T) {
 		state: Draining, protocol: 0x0102, protocolMin: 1, council: [16]byte{0xc0, 15: 0x0c},
 		zone: "z", version: "v1", peerAddress: "a:1", fingerprint: "ring", disk: [16]byte{0xd1, 15: 0x1d},
 	}
-	want := "\x01\x02\x02\x01\x01\x00\xc0" + strings.Repeat("\x00", 14) + "\x0c\x01z\x02v1\x03a:1\x04ring" + "\xd1" + strings.Repeat("\x00", 14) + "\x1d"
+	want := "\x01\x02\x02\x01\x01\x00\xc0" + strings.Repeat("\x00", 14) +
+		"\x0c\x01z\x02v1\x03a:1\x04ring" + "\xd1" + strings.Repeat("\x00", 14) + "\x1d"
 	if got := m.encode(); string(got) != want {
 		t.Errorf("encoded as %q, want %q", got, want)
 	}

@@ -29,7 +29,11 @@ type rejected struct {
 // label of the metric, and the explanation for the log. The first match counts.
 var rejectReasons = [...]struct{ reason, line, means string }{
 	{"label", "unacceptable label", "it has another cluster.label than this node"},
-	{"key", "no installed keys could decrypt", "none of this node's gossip keys decrypts it; check that all nodes have the same keys, and that a new key was added everywhere before any node used it"},
+	{
+		"key", "no installed keys could decrypt",
+		"none of this node's gossip keys decrypts it; check that all nodes have the same keys, " +
+			"and that a new key was added everywhere before any node used it",
+	},
 	{"plain", "remote state is not encrypted", "it is not encrypted"},
 	{"malformed", "Decrypt packet failed", "it is not valid gossip"},
 	{"malformed", "stream label header", "it is not valid gossip"},
@@ -52,7 +56,8 @@ func (s *rejected) isRejection(line string) bool {
 		}
 		s.kinds[i].Inc()
 		if s.due(i) {
-			s.log.Warn("gossip refused: "+kind.means, "reason", kind.reason, "detail", strings.TrimPrefix(line, "memberlist: "))
+			s.log.Warn("gossip refused: "+kind.means,
+				"reason", kind.reason, "detail", strings.TrimPrefix(line, "memberlist: "))
 		}
 		return true
 	}

@@ -29,7 +29,10 @@ func TestForeignPacketsDoNotDisturb(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer udp.Close()
-	for _, packet := range []string{"", "x", "\x00\x01\x02\x03", "\x01" + strings.Repeat("a", 60), "\xf4\x04prod" + strings.Repeat("a", 60), strings.Repeat("\xff", 1400)} {
+	for _, packet := range []string{
+		"", "x", "\x00\x01\x02\x03", "\x01" + strings.Repeat("a", 60),
+		"\xf4\x04prod" + strings.Repeat("a", 60), strings.Repeat("\xff", 1400),
+	} {
 		if _, err := udp.Write([]byte(packet)); err != nil {
 			t.Fatal(err)
 		}

@@ -8,22 +8,22 @@ import (
 )
 
 // A block run is a part of a chunk: consecutive whole blocks, fetched for a small read. Its record is
-// that of a chunk, and its chunk number is runFlag plus the number of its first block in the object.
+// that of a chunk, and its chunk number is blockRunFlag plus the number of its first block in the object.
 // No object has so many chunks. So releases up to 0.2.0 never look such a record up, and evict it like
 // any other.
-const runFlag = 1 << 31
+const blockRunFlag = 1 << 31
 
-// runNumber returns the chunk number of the block run that begins at offset. ok is false if none can
+// blockRunNumber returns the chunk number of the block run that begins at offset. ok is false if none can
 // begin there.
-func runNumber(offset int64) (n uint32, ok bool) {
+func blockRunNumber(offset int64) (n uint32, ok bool) {
 	block := offset / object.BlockBytes
-	return runFlag | uint32(block), offset >= 0 && offset%object.BlockBytes == 0 && block < runFlag
+	return blockRunFlag | uint32(block), offset >= 0 && offset%object.BlockBytes == 0 && block < blockRunFlag
 }
 
 // offsetOf returns the position in the object at which the record with a chunk number begins.
 func offsetOf(number uint32) int64 {
-	if number&runFlag != 0 {
-		return int64(number&^runFlag) * object.BlockBytes
+	if number&blockRunFlag != 0 {
+		return int64(number&^blockRunFlag) * object.BlockBytes
 	}
 	return int64(number) * object.ChunkBytes
 }
@@ -33,20 +33,25 @@ func offsetOf(number uint32) int64 {
 func (h *header) hasValidLength() bool {
 	from := offsetOf(h.chunk)
 	to, chunkEnd := from+int64(h.payload), object.ChunkEnd(from, h.size)
-	return from < to && (to == chunkEnd || h.chunk&runFlag != 0 && to < chunkEnd && to%object.BlockBytes == 0)
+	return from < to && (to == chunkEnd || h.chunk&blockRunFlag != 0 && to < chunkEnd && to%object.BlockBytes == 0)
 }
 
 // PutBlocks stores whole blocks of one chunk, which begin at offset in an object of size bytes. If
 // they are the whole chunk, it is PutChunk. Otherwise they replace the block run that begins at the
 // same offset. The errors are those of PutChunk.
-func (s *Store) PutBlocks(key object.Key, v object.Version, size, offset int64, note object.PurgeIndex, data []byte) error {
+func (s *Store) PutBlocks(
+	key object.Key, v object.Version, size, offset int64, purgeIndex object.PurgeIndex, data []byte,
+) error {
 	if offset%object.ChunkBytes == 0 && offset+int64(len(data)) == object.ChunkEnd(offset, size) {
-		return s.PutChunk(key, v, size, object.ChunkOf(offset), note, data)
+		return s.PutChunk(key, v, size, object.ChunkOf(offset), purgeIndex, data)
 	}
-	number, ok := runNumber(offset)
-	h := header{kind: kindChunk, version: v, chunk: number, size: size, note: note, payload: uint32(len(data))}
+	number, ok := blockRunNumber(offset)
+	h := header{
+		kind: kindChunk, version: v, chunk: number, size: size, purgeIndex: purgeIndex, payload: uint32(len(data)),
+	}
 	if !ok || len(data) > object.ChunkBytes || !h.hasValidLength() {
-		return fmt.Errorf("store: %d bytes at %d are not whole blocks of one chunk of an object of %d bytes", len(data), offset, size)
+		return fmt.Errorf("store: %d bytes at %d are not whole blocks of one chunk of an object of %d bytes",
+			len(data), offset, size)
 	}
 	return s.putBytes(key, &h, data)
 }
@@ -61,7 +66,7 @@ func (s *Store) BlockRuns(key object.Key, v object.Version, size, chunk int64) i
 			return
 		}
 		for from := start; from < end; from += object.BlockBytes {
-			number, ok := runNumber(from)
+			number, ok := blockRunNumber(from)
 			if !ok {
 				return
 			}
@@ -74,7 +79,7 @@ func (s *Store) BlockRuns(key object.Key, v object.Version, size, chunk int64) i
 
 // BlockRun opens the block run that begins at offset. The result is used like a chunk that begins there.
 func (s *Store) BlockRun(key object.Key, v object.Version, offset int64) (*Chunk, error) {
-	number, ok := runNumber(offset)
+	number, ok := blockRunNumber(offset)
 	if !ok {
 		return nil, ErrMiss
 	}

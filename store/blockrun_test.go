@@ -11,11 +11,11 @@ import (
 const blockBytes = object.BlockBytes
 
 func (o thing) putBlocks(s *Store, from, to int64) error {
-	return s.PutBlocks(o.key(), o.version(), o.Size, from, o.note(), o.Bytes(from, to))
+	return s.PutBlocks(o.key(), o.version(), o.Size, from, o.purgeIndex(), o.Bytes(from, to))
 }
 
-// mustHaveRuns checks which block runs a chunk has, and all their bytes.
-func (o thing) mustHaveRuns(t *testing.T, s *Store, chunk int64, want map[int64]int64) {
+// mustHaveBlockRuns checks which block runs a chunk has, and all their bytes.
+func (o thing) mustHaveBlockRuns(t *testing.T, s *Store, chunk int64, want map[int64]int64) {
 	t.Helper()
 	if got := maps.Collect(s.BlockRuns(o.key(), o.version(), o.Size, chunk)); !maps.Equal(got, want) {
 		t.Fatalf("chunk %d has the runs %v, want %v", chunk, got, want)
@@ -27,7 +27,7 @@ func (o thing) mustHaveRuns(t *testing.T, s *Store, chunk int64, want map[int64]
 		}
 		p := make([]byte, c.Len())
 		_, err = c.ReadAt(p, 0)
-		if err := errors.Join(err, o.Check(p, from), c.Close()); err != nil || int64(len(p)) != to-from || c.Note() != o.note() {
+		if err := errors.Join(err, o.Check(p, from), c.Close()); err != nil || int64(len(p)) != to-from || c.Note() != o.purgeIndex() {
 			t.Errorf("the run at %d has %d bytes and the note %v: %v", from, len(p), c.Note(), err)
 		}
 	}
@@ -39,8 +39,8 @@ func TestBlockRunsSurviveARestart(t *testing.T) {
 	o := newThing("k", "1", object.ChunkBytes+3*blockBytes+5)
 	first := map[int64]int64{0: blockBytes, 3 * blockBytes: 9 * blockBytes, 15 * blockBytes: object.ChunkBytes}
 	last := map[int64]int64{18 * blockBytes: o.Size}
-	for _, runs := range []map[int64]int64{first, last} {
-		for from, to := range runs {
+	for _, blockRuns := range []map[int64]int64{first, last} {
+		for from, to := range blockRuns {
 			if err := o.putBlocks(s, from, to); err != nil {
 				t.Fatal(err)
 			}
@@ -49,9 +49,9 @@ func TestBlockRunsSurviveARestart(t *testing.T) {
 	mustClose(t, s)
 	s = mustOpen(t, small(opt.Dir, newClock()))
 	defer mustClose(t, s)
-	o.mustHaveRuns(t, s, 0, first)
-	o.mustHaveRuns(t, s, 1, last)
-	newThing("k", "2", o.Size).mustHaveRuns(t, s, 0, nil)
+	o.mustHaveBlockRuns(t, s, 0, first)
+	o.mustHaveBlockRuns(t, s, 1, last)
+	newThing("k", "2", o.Size).mustHaveBlockRuns(t, s, 0, nil)
 	if _, err := s.Chunk(o.key(), o.version(), 0); s.Has(o.key(), o.version(), 0) || !errors.Is(err, ErrMiss) {
 		t.Errorf("a run counts as its chunk: %v", err)
 	}
@@ -70,7 +70,9 @@ func TestPutBlocksTakesWholeBlocksOfOneChunk(t *testing.T) {
 	s := mustOpen(t, small(t.TempDir(), newClock()))
 	defer mustClose(t, s)
 	o := newThing("k", "1", 2*object.ChunkBytes+7)
-	for _, r := range [][2]int64{{0, 0}, {1, blockBytes + 1}, {0, blockBytes - 1}, {15 * blockBytes, 17 * blockBytes}, {0, 2 * object.ChunkBytes}} {
+	for _, r := range [][2]int64{
+		{0, 0}, {1, blockBytes + 1}, {0, blockBytes - 1}, {15 * blockBytes, 17 * blockBytes}, {0, 2 * object.ChunkBytes},
+	} {
 		if o.putBlocks(s, r[0], r[1]) == nil {
 			t.Errorf("the bytes %v were stored", r)
 		}

@@ -41,11 +41,16 @@ func (s *Store) indexed(hash object.Hash, v object.Version, number uint32) (loca
 
 // PutChunk stores one whole chunk of an object of size bytes. The caller may reuse data after
 // PutChunk returns. The error is ErrFull, or describes an invalid argument.
-func (s *Store) PutChunk(key object.Key, v object.Version, size, chunk int64, note object.PurgeIndex, data []byte) error {
+func (s *Store) PutChunk(
+	key object.Key, v object.Version, size, chunk int64, purgeIndex object.PurgeIndex, data []byte,
+) error {
 	if chunk < 0 || chunk >= min(object.Chunks(size), maxChunksStored) || len(data) != object.ChunkLen(size, chunk) {
 		return fmt.Errorf("store: %d bytes cannot be chunk %d of an object of %d bytes", len(data), chunk, size)
 	}
-	h := header{kind: kindChunk, version: v, chunk: uint32(chunk), size: size, note: note, payload: uint32(len(data))}
+	h := header{
+		kind: kindChunk, version: v, chunk: uint32(chunk), size: size,
+		purgeIndex: purgeIndex, payload: uint32(len(data)),
+	}
 	return s.putBytes(key, &h, data)
 }
 
@@ -114,15 +119,15 @@ func (c *Chunk) Len() int { return int(c.at.payload) }
 // Size returns the length in bytes of the whole object.
 func (c *Chunk) Size() int64 { return c.size }
 
-// Note returns the purge note that was stored with the chunk.
-func (c *Chunk) Note() object.PurgeIndex { return c.note }
+// Note returns the purge index that was stored with the chunk.
+func (c *Chunk) Note() object.PurgeIndex { return c.purgeIndex }
 
 // Close releases the chunk's segment. Call it exactly once.
 func (c *Chunk) Close() error { return c.seg.release() }
 
-// ReadAt reads the chunk's bytes at offset off (io.ReaderAt). It verifies each 64 KiB block before
-// it returns any of the block's bytes, unless it needs only a part of a block that Span would return. If a block is bad or cannot be read, the error is ErrMiss,
-// and the bytes before that block are valid.
+// ReadAt reads the chunk's bytes at offset off (io.ReaderAt). It verifies each 64 KiB block before it
+// returns any of the block's bytes, unless it needs only a part of a block that Span would return. If a
+// block is bad or cannot be read, the error is ErrMiss, and the bytes before that block are valid.
 func (c *Chunk) ReadAt(p []byte, off int64) (int, error) {
 	length := int64(c.at.payload)
 	if off < 0 || off > length {
@@ -182,7 +187,7 @@ func (c *Chunk) readBlocks(p []byte, first int) error {
 		p = p[len(block):]
 	}
 	if err == nil {
-		c.noteVerified(state, from, to)
+		c.recordVerified(state, from, to)
 		return nil
 	}
 	return c.s.badRecord(&found{ix: c.ix, seg: c.seg, at: c.at}, c.entry[:chunkKeyBytes], err)

@@ -67,7 +67,7 @@ func churn(s *Store, seed uint64, rounds int) (hits int64, err error) {
 		info := o.info()
 		for _, err := range []error{
 			s.PutInfo(o.key(), &info),
-			s.PutChunk(o.key(), o.version(), o.Size, 0, o.note(), o.chunk(0)),
+			s.PutChunk(o.key(), o.version(), o.Size, 0, o.purgeIndex(), o.chunk(0)),
 			s.DropInfo(o.key(), o.version()),
 		} {
 			if err != nil && !errors.Is(err, ErrFull) {

@@ -58,8 +58,8 @@ func (y *story) size() int64 {
 	return y.rng.Int64N(20_000)
 }
 
-// step does one random operation.
-func (y *story) step() error {
+// operate does one random operation.
+func (y *story) operate() error {
 	if y.flushes && y.rng.IntN(30) == 0 {
 		return y.flush()
 	}
@@ -81,7 +81,7 @@ func (y *story) put() error {
 	body := o.Bytes(0, o.Size)
 	err := y.s.PutInfo(o.key(), &info)
 	if err == nil && o.Size > 0 {
-		err = y.s.PutChunk(o.key(), o.version(), o.Size, 0, o.note(), bytes.Clone(body)) // vfs may modify what it writes
+		err = y.s.PutChunk(o.key(), o.version(), o.Size, 0, o.purgeIndex(), bytes.Clone(body)) // vfs may modify what it writes
 	}
 	y.things, y.bodies = append(y.things, o), append(y.bodies, body)
 	y.current[o.key()] = len(y.things) - 1
@@ -99,7 +99,7 @@ func (y *story) refused(what string, err error) error {
 func (y *story) renew() error {
 	o := y.things[y.rng.IntN(len(y.things))]
 	at, held := y.current[o.key()]
-	err := y.s.Renew(o.key(), o.version(), o.info().Validated.Add(time.Hour), o.note())
+	err := y.s.Renew(o.key(), o.version(), o.info().Validated.Add(time.Hour), o.purgeIndex())
 	if errors.Is(err, ErrMiss) && (!held || y.things[at] != o) {
 		return nil
 	}
@@ -176,9 +176,9 @@ func (y *story) verify() error {
 	return nil
 }
 
-func (y *story) run(steps int) error {
-	for range steps {
-		if err := y.step(); err != nil {
+func (y *story) run(operations int) error {
+	for range operations {
+		if err := y.operate(); err != nil {
 			return err
 		}
 	}

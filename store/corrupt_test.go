@@ -36,8 +36,8 @@ func flip(t *testing.T, path string, off int64) {
 	}
 }
 
-// placeOf returns the file of a record, its offset and its header's length.
-func placeOf(t *testing.T, s *Store, entryKey []byte, key object.Key) (string, int64, int64) {
+// positionOf returns the file of a record, its offset and its header's length.
+func positionOf(t *testing.T, s *Store, entryKey []byte, key object.Key) (string, int64, int64) {
 	t.Helper()
 	value, err := s.index.Load().get(nil, entryKey)
 	if err != nil {
@@ -71,7 +71,7 @@ func TestCorruptRecordsAreMisses(t *testing.T) {
 			s := mustOpen(t, small(t.TempDir(), newClock()))
 			defer mustClose(t, s)
 			o.put(t, s)
-			path, off, head := placeOf(t, s, c.entry, o.key())
+			path, off, head := positionOf(t, s, c.entry, o.key())
 			flip(t, path, off+c.at(head))
 			_, infoHeld := s.Info(o.key())
 			held, err := o.checkChunk(s, 0)
@@ -99,7 +99,7 @@ func TestValidBlocksOfACorruptChunk(t *testing.T) {
 	defer mustClose(t, s)
 	o := newThing("k", "v", 4*object.BlockBytes)
 	o.put(t, s)
-	path, off, head := placeOf(t, s, chunkKey(nil, o.key().Hash(), o.version(), 0), o.key())
+	path, off, head := positionOf(t, s, chunkKey(nil, o.key().Hash(), o.version(), 0), o.key())
 	flip(t, path, off+head+2*object.BlockBytes+5)
 	c, err := s.Chunk(o.key(), o.version(), 0)
 	if err != nil {
@@ -129,7 +129,7 @@ func TestScrubRemovesCorruptAndMissingRecords(t *testing.T) {
 		o.put(t, s)
 	}
 	badKey := chunkKey(nil, bad.key().Hash(), bad.version(), 0)
-	path, off, head := placeOf(t, s, badKey, bad.key())
+	path, off, head := positionOf(t, s, badKey, bad.key())
 	flip(t, path, off+head+70_000)
 	goneKey := chunkKey(nil, gone.key().Hash(), gone.version(), 0)
 	nowhere := location{segment: 999, offset: 5, payload: 10}

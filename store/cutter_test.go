@@ -38,15 +38,15 @@ func (c *cutter) cut() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.cuts++
-	place := len(c.left)
-	if place == cutsKept {
-		if place = c.rng.IntN(c.cuts); place >= cutsKept {
+	slot := len(c.left)
+	if slot == cutsKept {
+		if slot = c.rng.IntN(c.cuts); slot >= cutsKept {
 			return
 		}
 	} else {
 		c.left = append(c.left, nil)
 	}
-	c.left[place] = c.disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: c.rng.IntN(101), RNG: c.rng})
+	c.left[slot] = c.disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: c.rng.IntN(101), RNG: c.rng})
 }
 
 func (c *cutter) taken() []*vfs.MemFS {

@@ -10,7 +10,7 @@
 // Every other fault on the disk (a bad block, a lost index entry, a hash collision of two keys, a
 // full or failing disk, a corrupt index) is counted and treated as a miss, by callers too. Fetching
 // the object again repairs it. The store does not handle freshness, purges, owners or requests: it
-// stores the notes and times that other packages need for their decisions. It never rewrites or
+// stores the purge indexes and times that other packages need for their decisions. It never rewrites or
 // reuses a file that a reader may have open.
 //
 // # Files

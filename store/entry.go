@@ -19,22 +19,22 @@ import (
 // Values of the first three begin with a format byte. A lookup compares the whole key with the
 // record's key before it uses an entry.
 const (
-	entryFormat     = 1
-	infoFormat      = 2 // of an info's entry; in format 1 it has no note
-	partialFormat   = 3 // infoFormat for a partial info, which releases up to 0.2.0 must take for a miss
-	infoKeyBytes    = 1 + 16
-	chunkKeyBytes   = 1 + 16 + 16 + 4
-	locationBytes   = 1 + 8 + 4 + 4
-	unnotedBytes    = locationBytes + 16 + 8 // of an info's entry in format 1
-	infoEntryBytes  = unnotedBytes + object.PurgeIndexBytes
-	maxEntryKey     = chunkKeyBytes
-	maxEntryBytes   = infoEntryBytes
-	infoPrefix      = 'i'
-	chunkPrefix     = 'c'
-	durablePrefix   = 'r'
-	tailKey         = "m tail"
-	diskKey         = "m disk"
-	maxChunksStored = runFlag
+	entryFormat       = 1
+	infoFormat        = 2 // of an info's entry; in format 1 it has no purge index
+	partialFormat     = 3 // infoFormat for a partial info, which releases up to 0.2.0 must take for a miss
+	infoKeyBytes      = 1 + 16
+	chunkKeyBytes     = 1 + 16 + 16 + 4
+	locationBytes     = 1 + 8 + 4 + 4
+	oldInfoEntryBytes = locationBytes + 16 + 8 // of an info's entry in format 1
+	infoEntryBytes    = oldInfoEntryBytes + object.PurgeIndexBytes
+	maxEntryKey       = chunkKeyBytes
+	maxEntryBytes     = infoEntryBytes
+	infoPrefix        = 'i'
+	chunkPrefix       = 'c'
+	durablePrefix     = 'r'
+	tailKey           = "m tail"
+	diskKey           = "m disk"
+	maxChunksStored   = blockRunFlag
 )
 
 var errEntry = errors.New("malformed index entry")
@@ -49,22 +49,22 @@ type location struct {
 // same reports whether two locations are of the same record.
 func (l location) same(o location) bool { return l.segment == o.segment && l.offset == o.offset }
 
-// infoEntry is the index entry of an info. It contains the time of validation and the note, which
+// infoEntry is the index entry of an info. It contains the time of validation and the purge index, which
 // are also in the record. So a revalidation rewrites these 65 bytes and no segment.
 type infoEntry struct {
 	location
-	version   object.Version
-	validated time.Time
-	note      object.PurgeIndex
-	partial   bool // object.Info.Partial
+	version    object.Version
+	validated  time.Time
+	purgeIndex object.PurgeIndex
+	partial    bool // object.Info.Partial
 }
 
-// confirm records a revalidation of the info. If both notes are from the same council, it keeps the
+// confirm records a revalidation of the info. If both purge indexes are from the same council, it keeps the
 // newer one, because revalidations may be recorded out of order.
-func (e *infoEntry) confirm(validated time.Time, note object.PurgeIndex) {
+func (e *infoEntry) confirm(validated time.Time, purgeIndex object.PurgeIndex) {
 	e.validated = validated
-	if note.Council != e.note.Council || note.Applied > e.note.Applied {
-		e.note = note
+	if purgeIndex.Council != e.purgeIndex.Council || purgeIndex.Applied > e.purgeIndex.Applied {
+		e.purgeIndex = purgeIndex
 	}
 }
 
@@ -112,21 +112,23 @@ func (e *infoEntry) append(dst []byte) []byte {
 	if !e.validated.IsZero() {
 		ns = e.validated.UnixNano()
 	}
-	return e.note.Append(binary.LittleEndian.AppendUint64(dst, uint64(ns)))
+	return e.purgeIndex.Append(binary.LittleEndian.AppendUint64(dst, uint64(ns)))
 }
 
 func parseInfoEntry(b []byte) (infoEntry, error) {
 	loc, err := parseLocation(b)
-	noted := err == nil && b[0] != entryFormat
-	if err != nil || len(b) < infoEntryBytes && (noted || len(b) < unnotedBytes) {
+	hasPurgeIndex := err == nil && b[0] != entryFormat
+	if err != nil || len(b) < infoEntryBytes && (hasPurgeIndex || len(b) < oldInfoEntryBytes) {
 		return infoEntry{}, errEntry
 	}
-	e := infoEntry{location: loc, version: object.Version(b[locationBytes : locationBytes+16]), partial: b[0] == partialFormat}
+	e := infoEntry{
+		location: loc, version: object.Version(b[locationBytes : locationBytes+16]), partial: b[0] == partialFormat,
+	}
 	if ns := int64(binary.LittleEndian.Uint64(b[locationBytes+16:])); ns != 0 {
 		e.validated = time.Unix(0, ns).UTC()
 	}
-	if noted {
-		e.note = object.DecodePurgeIndex(b[unnotedBytes:])
+	if hasPurgeIndex {
+		e.purgeIndex = object.DecodePurgeIndex(b[oldInfoEntryBytes:])
 	}
 	return e, nil
 }

@@ -129,7 +129,7 @@ func TestFullDisk(t *testing.T) {
 			newThing("filler", "v", 60_000).put(t, s) // the next one needs a new segment
 			bad.set(0, full)
 			o := newThing("new", "v", 60_000)
-			put := func() error { return s.PutChunk(o.key(), o.version(), o.Size, 0, o.note(), o.chunk(0)) }
+			put := func() error { return s.PutChunk(o.key(), o.version(), o.Size, 0, o.purgeIndex(), o.chunk(0)) }
 			for range 3 {
 				if err := put(); !errors.Is(err, ErrFull) {
 					t.Fatalf("a full disk took bytes: %v", err)
@@ -198,7 +198,7 @@ func TestFullDiskIsRetriedWithoutWrites(t *testing.T) {
 	defer mustClose(t, s)
 	bad.set(0, on(syscall.ENOSPC, ".seg", errorfs.OpFilePreallocate))
 	o := newThing("k", "v", 100)
-	if err := s.PutChunk(o.key(), o.version(), o.Size, 0, o.note(), o.chunk(0)); !errors.Is(err, ErrFull) {
+	if err := s.PutChunk(o.key(), o.version(), o.Size, 0, o.purgeIndex(), o.chunk(0)); !errors.Is(err, ErrFull) {
 		t.Fatal(err)
 	}
 	s.tick()
@@ -247,7 +247,7 @@ func TestCacheIsKeptWhenOtherFilesFillTheDisk(t *testing.T) {
 	bad.set(0, on(syscall.ENOSPC, ".seg", errorfs.OpFileWrite))
 	o := newThing("new", "v", 60_000)
 	for range 10 {
-		if err := s.PutChunk(o.key(), o.version(), o.Size, 0, o.note(), o.chunk(0)); !errors.Is(err, ErrFull) {
+		if err := s.PutChunk(o.key(), o.version(), o.Size, 0, o.purgeIndex(), o.chunk(0)); !errors.Is(err, ErrFull) {
 			t.Fatalf("a full disk took bytes: %v", err)
 		}
 		clock.Advance(retryAfter)
@@ -282,7 +282,7 @@ func TestFailedIndexIsReopened(t *testing.T) {
 					t.Error("a failed index is in use")
 				}
 				o := newThing("during", "v", 100)
-				if err := s.PutChunk(o.key(), o.version(), o.Size, 0, o.note(), o.chunk(0)); !errors.Is(err, ErrFull) {
+				if err := s.PutChunk(o.key(), o.version(), o.Size, 0, o.purgeIndex(), o.chunk(0)); !errors.Is(err, ErrFull) {
 					t.Errorf("put without an index: %v", err)
 				}
 				clock.Advance(retryAfter)
@@ -308,7 +308,7 @@ func TestIndexIsReopenedUnderLoad(t *testing.T) {
 	bad.set(0, nil)
 	o := newThing("k", "v", 100)
 	clock.Advance(retryAfter)
-	if err := s.PutChunk(o.key(), o.version(), o.Size, 0, o.note(), o.chunk(0)); !errors.Is(err, ErrFull) {
+	if err := s.PutChunk(o.key(), o.version(), o.Size, 0, o.purgeIndex(), o.chunk(0)); !errors.Is(err, ErrFull) {
 		t.Fatalf("put without an index: %v", err)
 	}
 	s.tick()

@@ -188,7 +188,8 @@ func BenchmarkOpenMillion(b *testing.B) {
 	for n := range 1_000_000 {
 		key := newThing(fmt.Sprint(n), "v", 1)
 		hash := key.key().Hash()
-		err := errors.Join(ix.update(infoKey(nil, hash), at.append(nil)), ix.update(chunkKey(nil, hash, key.version(), 0), at.location.append(nil)))
+		err := errors.Join(ix.update(infoKey(nil, hash), at.append(nil)),
+			ix.update(chunkKey(nil, hash, key.version(), 0), at.location.append(nil)))
 		if err != nil {
 			b.Fatal(err)
 		}

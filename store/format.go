@@ -26,7 +26,8 @@ type IndexFormatError struct {
 }
 
 func (e *IndexFormatError) Error() string {
-	return fmt.Sprintf("index %s has format %d, and this program reads formats %d to %d: start the release that wrote it, or remove the store's directory to start with an empty store",
+	return fmt.Sprintf("index %s has format %d, and this program reads formats %d to %d: "+
+		"start the release that wrote it, or remove the store's directory to start with an empty store",
 		e.Dir, e.Format, e.Oldest, e.Newest)
 }
 

@@ -52,7 +52,7 @@ func TestIndexOfANewerReleaseIsNotReplaced(t *testing.T) {
 	}
 }
 
-// markFormat notes another format where Pebble does.
+// markFormat writes another format into Pebble's marker.
 func markFormat(t *testing.T, disk vfs.FS, format pebble.FormatMajorVersion) {
 	t.Helper()
 	m, _, err := atomicfs.LocateMarker(disk, "d/index", formatMarker)

@@ -13,8 +13,8 @@ type fullness struct {
 	gaveUp bool      // a segment was evicted, and no write has succeeded since
 }
 
-// note records a failed write. It reports whether the failure is new.
-func (f *fullness) note(now time.Time, reason error) bool {
+// record stores the time and the reason of a failed write. It reports whether the failure is new.
+func (f *fullness) record(now time.Time, reason error) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	news := f.reason == nil

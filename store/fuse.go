@@ -128,7 +128,8 @@ func (f *fuse) blow(err error) {
 
 // countFault counts a failed read, and returns its error.
 func (f *fuse) countFault(err error) error {
-	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, io.EOF) &&
+		!errors.Is(err, io.ErrUnexpectedEOF) {
 		f.faults.Add(1)
 	}
 	return err

@@ -14,14 +14,14 @@ import (
 // head is the result of looking up a record: its location and its header. Heads are shared and
 // never changed.
 type head struct {
-	key   object.Key
-	entry [maxEntryKey]byte // the index key, padded with zeros
-	at    location
-	start int64 // of the payload, in the segment
-	note  object.PurgeIndex
-	size  int64        // bytes of the whole object
-	info  *object.Info // nil for a chunk
-	sums  [4 * object.ChunkBytes / object.BlockBytes]byte
+	key        object.Key
+	entry      [maxEntryKey]byte // the index key, padded with zeros
+	at         location
+	start      int64 // of the payload, in the segment
+	purgeIndex object.PurgeIndex
+	size       int64        // bytes of the whole object
+	info       *object.Info // nil for a chunk
+	sums       [4 * object.ChunkBytes / object.BlockBytes]byte
 }
 
 // newHead creates a head from the result of a lookup of entryKey. It copies everything that it
@@ -29,7 +29,7 @@ type head struct {
 func newHead(entryKey []byte, key object.Key, f *found) *head {
 	h := &head{
 		key: key, at: f.at, start: int64(f.at.offset) + int64(f.h.bytes()),
-		note: f.h.note, size: f.h.size,
+		purgeIndex: f.h.purgeIndex, size: f.h.size,
 	}
 	copy(h.sums[:], f.h.sums)
 	copy(h.entry[:], entryKey)
@@ -64,7 +64,7 @@ func (h *head) bytes() int64 {
 type heads struct {
 	sets   []headSet
 	shards [32]headShard
-	turn   atomic.Uint32 // chooses the slot to replace in a full set
+	victim atomic.Uint32 // chooses the slot to replace in a full set
 	free   atomic.Int64  // bytes for more heads
 }
 
@@ -140,7 +140,8 @@ func (c *heads) put(entryKey []byte, h *head, since uint64) {
 	if h.size <= HotMax || h.bytes() > headBytesMax {
 		return
 	}
-	h.key.Bucket, h.key.Name, h.key.Version = strings.Clone(h.key.Bucket), strings.Clone(h.key.Name), strings.Clone(h.key.Version)
+	h.key = h.key.Clone()
+	h.key.Bucket = strings.Clone(h.key.Bucket)
 	set, shard, tag := c.at(entryKey)
 	shard.mu.Lock()
 	defer shard.mu.Unlock()
@@ -163,7 +164,7 @@ func (c *heads) put(entryKey []byte, h *head, since uint64) {
 // choose returns the slot for a new head. If the set has both kinds, that is a free slot if there is memory for another
 // head, and otherwise a used one.
 func (c *heads) choose(set *headSet, hasMemory bool) int {
-	first := int(c.turn.Add(1) % headWays)
+	first := int(c.victim.Add(1) % headWays)
 	for i := range headWays {
 		if way := (first + i) % headWays; (set.heads[way].Load() == nil) == hasMemory {
 			return way

@@ -20,8 +20,8 @@ type heat struct {
 
 func (h *heat) begin(now int64) { h.since.CompareAndSwap(0, now) }
 
-// note records a read.
-func (h *heat) note(now int64) {
+// record counts a read.
+func (h *heat) record(now int64) {
 	if h.since.Load() != 0 {
 		h.last[(h.reads.Add(1)-1)%keptReads].Store(now)
 	}

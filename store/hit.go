@@ -6,8 +6,8 @@ import (
 	"rookery/internal/object"
 )
 
-// Hit is the info of an object with some or all of its bytes, which were read from the disk and verified. A copy of Info
-// stays valid after Release.
+// Hit is the info of an object with some or all of its bytes, which were read from the disk and verified. A
+// copy of Info stays valid after Release.
 type Hit struct {
 	Info   object.Info       // as Store.Info returns it
 	Note   object.PurgeIndex // that the bytes were stored with
@@ -17,23 +17,23 @@ type Hit struct {
 	buffer []byte
 }
 
-// hitStep is the difference between the sizes of the buffers in hits.
-const hitStep = 16 << 10
+// hitClassBytes is the difference between the sizes of the buffers in hits.
+const hitClassBytes = 16 << 10
 
 // hits has a pool of *Hit for each size of a buffer.
-var hits [(nearBytes+maxHeaderBytes+HotMax)/hitStep + 1]sync.Pool
+var hits [(nearBytes+maxHeaderBytes+HotMax)/hitClassBytes + 1]sync.Pool
 
 // newHit returns a Hit with a buffer of at least n bytes.
 func newHit(n int64) *Hit {
-	class := (n - 1) / hitStep
+	class := (n - 1) / hitClassBytes
 	if o, ok := hits[class].Get().(*Hit); ok {
 		return o
 	}
-	return &Hit{buffer: make([]byte, (class+1)*hitStep)}
+	return &Hit{buffer: make([]byte, (class+1)*hitClassBytes)}
 }
 
 // Release lets the store reuse the hit's memory. Call it exactly once.
 func (o *Hit) Release() {
 	*o = Hit{buffer: o.buffer}
-	hits[len(o.buffer)/hitStep-1].Put(o)
+	hits[len(o.buffer)/hitClassBytes-1].Put(o)
 }

@@ -16,7 +16,7 @@ const HotMax = 256 << 10
 type HotObject struct {
 	Info object.Info
 	Body []byte // nil without a body, and for an empty object
-	// Alive is the purge note of the last check that found the object not purged. Readers update
+	// Alive is the purge index of the last check that found the object not purged. Readers update
 	// it.
 	Alive atomic.Pointer[object.PurgeIndex]
 	// Prepared belongs to the gateway, which caches the object's header lines in it.
@@ -112,7 +112,8 @@ func (s *Store) PutHot(key object.Key, info *object.Info, body []byte) {
 	}
 	o := &HotObject{Info: *info, Body: body, key: key, weight: hotWeight(key, info, cap(body))}
 	hash := key.Hash()
-	if _, held := h.cache.GetEntryQuietly(hash); held || s.HotHasRoom(o.weight) || h.door.admits(hash, o.weight, h.max) {
+	_, held := h.cache.GetEntryQuietly(hash)
+	if held || s.HotHasRoom(o.weight) || h.door.admits(hash, o.weight, h.max) {
 		h.put(o)
 	}
 }

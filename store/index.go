@@ -57,7 +57,8 @@ type indexSizes struct{ memtable, cache, locations, heads, filter, verified, req
 
 func sizesFor(memory, locations int64) indexSizes {
 	sizes := indexSizes{
-		memtable: min(max(memory/8, 64<<10), 4<<20), heads: memory / 4, filter: memory / 8, verified: memory / 16, requests: memory / 16,
+		memtable: min(max(memory/8, 64<<10), 4<<20), heads: memory / 4,
+		filter: memory / 8, verified: memory / 16, requests: memory / 16,
 		locations: locations,
 	}
 	rest := max(memory-memtables*sizes.memtable-sizes.heads-sizes.filter-sizes.verified-sizes.requests, 0)
@@ -71,7 +72,10 @@ const memtables = 3
 // openIndex opens the database in dir. Every error is an *indexFailure. It is marked as corrupt if
 // Pebble could not open the database although no disk operation failed.
 func openIndex(inner vfs.FS, dir string, sizes indexSizes, log *slog.Logger) (*index, error) {
-	ix := &index{log: log, heads: newHeads(sizes.heads), locations: newLocations(sizes.locations), filter: filter{max: sizes.filter}}
+	ix := &index{
+		log: log, heads: newHeads(sizes.heads), locations: newLocations(sizes.locations),
+		filter: filter{max: sizes.filter},
+	}
 	guard, err := newFuse(inner, dir, func(err error) { ix.fail(err, false) })
 	if err != nil {
 		return nil, &indexFailure{err: err}

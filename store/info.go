@@ -59,7 +59,7 @@ func readInfo(f *found, buf []byte) (object.Info, error) {
 	if err != nil || info.Version != entry.version {
 		return object.Info{}, errNoRecord
 	}
-	info.Validated, info.Note = entry.validated, entry.note
+	info.Validated, info.Note = entry.validated, entry.purgeIndex
 	return info, nil
 }
 
@@ -83,10 +83,10 @@ func (s *Store) PutInfo(key object.Key, info *object.Info) error {
 	canonical, hash := appendKey(keys[:0], key)
 	var sums [4 * 2]byte // enough for a payload of MaxInfoBytes
 	h := header{
-		kind: kindInfo, version: info.Version, size: info.Size, note: info.Note,
+		kind: kindInfo, version: info.Version, size: info.Size, purgeIndex: info.Note,
 		payload: uint32(len(payload)), written: s.now(), key: canonical, sums: appendSums(sums[:0], payload),
 	}
-	e := infoEntry{version: info.Version, validated: info.Validated, note: info.Note, partial: info.Partial}
+	e := infoEntry{version: info.Version, validated: info.Validated, purgeIndex: info.Note, partial: info.Partial}
 	var entry [maxEntryKey]byte
 	return s.put(infoKey(entry[:0], hash), &h, payload, func(dst []byte, at location) []byte {
 		e.location = at
@@ -94,13 +94,13 @@ func (s *Store) PutInfo(key object.Key, info *object.Info) error {
 	})
 }
 
-// Renew records that S3 confirmed the info of version v at the time validated. note is the purge
-// note from before the request to S3. It replaces the info's note, unless that one is from the same
-// council and newer. Renew only writes the index entry. The error is ErrMiss if the stored info is
-// not, or no longer, of version v.
-func (s *Store) Renew(key object.Key, v object.Version, validated time.Time, note object.PurgeIndex) error {
+// Renew records that S3 confirmed the info of version v at the time validated. purgeIndex is from before
+// the request to S3. It replaces the info's purge index, unless that one is from the same council and
+// newer. Renew only writes the index entry. The error is ErrMiss if the stored info is not, or no longer,
+// of version v.
+func (s *Store) Renew(key object.Key, v object.Version, validated time.Time, purgeIndex object.PurgeIndex) error {
 	return s.changeInfo(key, v, func(ix *index, entryKey []byte, e infoEntry) error {
-		e.confirm(validated, note)
+		e.confirm(validated, purgeIndex)
 		return ix.renew(entryKey, &e)
 	})
 }
@@ -113,7 +113,7 @@ func (s *Store) Suspect(key object.Key, v object.Version) error {
 	})
 }
 
-// Extend is Renew for weaker evidence than an answer about the object itself. It keeps the note, never
+// Extend is Renew for weaker evidence than a response about the object itself. It keeps the purge index, never
 // lowers the time, and does not undo Suspect.
 func (s *Store) Extend(key object.Key, v object.Version, validated time.Time) error {
 	return s.changeInfo(key, v, func(ix *index, entryKey []byte, e infoEntry) error {

@@ -14,7 +14,7 @@ func TestExtendKeepsASuspectInfo(t *testing.T) {
 		first := o.info().Validated
 		expect := func(err error, want time.Time) {
 			t.Helper()
-			if got, ok := s.Info(o.key()); err != nil || !ok || !got.Validated.Equal(want) || got.Note != o.note() {
+			if got, ok := s.Info(o.key()); err != nil || !ok || !got.Validated.Equal(want) || got.Note != o.purgeIndex() {
 				t.Errorf("got %+v and %v, want the time %v", got, err, want)
 			}
 		}
@@ -22,6 +22,6 @@ func TestExtendKeepsASuspectInfo(t *testing.T) {
 		expect(s.Extend(o.key(), o.version(), first.Add(time.Hour)), first.Add(time.Hour))
 		expect(s.Suspect(o.key(), o.version()), time.Time{})
 		expect(s.Extend(o.key(), o.version(), first.Add(2*time.Hour)), time.Time{})
-		expect(s.Renew(o.key(), o.version(), first, o.note()), first)
+		expect(s.Renew(o.key(), o.version(), first, o.purgeIndex()), first)
 	}
 }

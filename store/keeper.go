@@ -44,7 +44,8 @@ func (s *Store) tick() {
 	s.updateFilter()
 	ix.preloaded.Do(func() {
 		if err := ix.preload(s.stop); err != nil {
-			s.log.Warn("loading the locations of small objects failed; they are loaded at their first reads", "error", err)
+			s.log.Warn("loading the locations of small objects failed; they are loaded at their first reads",
+				"error", err)
 		}
 	})
 	s.scrubSome(ix)
@@ -73,7 +74,7 @@ func (s *Store) reopen() {
 		err = s.openIndex()
 	}
 	if err != nil {
-		s.full.note(s.now(), err)
+		s.full.record(s.now(), err)
 		s.log.Warn("opening the index failed; it will be retried", "after", retryAfter, "error", err)
 		return
 	}
@@ -93,6 +94,6 @@ func (s *Store) probe() {
 		return
 	}
 	if !errors.Is(err, errNoRoom) {
-		s.full.note(s.now(), err)
+		s.full.record(s.now(), err)
 	}
 }

@@ -74,7 +74,7 @@ func (o thing) etag() string    { return fmt.Sprintf("%q", o.Object.Version) }
 
 func (o thing) version() object.Version { return object.VersionOf(o.etag(), o.Size) }
 
-func (o thing) note() object.PurgeIndex {
+func (o thing) purgeIndex() object.PurgeIndex {
 	return object.PurgeIndex{Council: [16]byte{1}, Applied: uint64(o.Size)}
 }
 
@@ -82,7 +82,7 @@ func (o thing) info() object.Info {
 	return object.Info{
 		Version: o.version(), Size: o.Size, ETag: o.etag(), LastModified: time.Unix(1_600_000_000, 0).UTC(),
 		Header: []object.Field{{Name: "Content-Type", Value: "text/" + o.Object.Version}},
-		Note:   o.note(), Validated: time.Unix(1_700_000_000, 0).UTC(),
+		Note:   o.purgeIndex(), Validated: time.Unix(1_700_000_000, 0).UTC(),
 	}
 }
 
@@ -99,7 +99,7 @@ func (o thing) put(t *testing.T, s *Store) {
 		t.Fatal(err)
 	}
 	for n := range object.Chunks(o.Size) {
-		if err := s.PutChunk(o.key(), o.version(), o.Size, n, o.note(), o.chunk(n)); err != nil {
+		if err := s.PutChunk(o.key(), o.version(), o.Size, n, o.purgeIndex(), o.chunk(n)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -121,7 +121,7 @@ func (o thing) compareChunk(s *Store, n int64, want []byte) (bool, error) {
 		return false, fmt.Errorf("not a miss: %w", err)
 	}
 	defer c.Close()
-	if c.Note() != o.note() || c.Size() != o.Size || c.Len() != object.ChunkLen(o.Size, n) {
+	if c.Note() != o.purgeIndex() || c.Size() != o.Size || c.Len() != object.ChunkLen(o.Size, n) {
 		return false, fmt.Errorf("chunk %d of %s has another's size or note", n, o.Key)
 	}
 	p := make([]byte, c.Len())
@@ -139,7 +139,7 @@ func (o thing) compareChunk(s *Store, n int64, want []byte) (bool, error) {
 func (o thing) mustHave(t *testing.T, s *Store) {
 	t.Helper()
 	info, ok := s.Info(o.key())
-	if !ok || info.ETag != o.etag() || info.Size != o.Size || info.Note != o.note() ||
+	if !ok || info.ETag != o.etag() || info.Size != o.Size || info.Note != o.purgeIndex() ||
 		info.Get("Content-Type") != "text/"+o.Object.Version {
 		t.Fatalf("info of %s: %v %+v", o.Key, ok, info)
 	}

@@ -10,18 +10,18 @@ import (
 	"rookery/internal/object"
 )
 
-// locations caches the index entries of small objects, so that a hit from the disk needs no lookup in Pebble. One slot
-// has the entries of an object's info and of its only chunk. A slot has no key: the reader compares that of the record.
-// Every change of an index entry removes it from the slot before the writer continues, so slots are never older than the
-// index. Safe for concurrent use.
+// locations caches the index entries of small objects, so that a hit from the disk needs no lookup in
+// Pebble. One slot has the entries of an object's info and of its only chunk. A slot has no key: the reader
+// compares that of the record. Every change of an index entry removes it from the slot before the writer
+// continues, so slots are never older than the index. Safe for concurrent use.
 type locations struct{ shards [locationShards]locationShard }
 
 type locationShard struct {
 	mu       sync.Mutex
 	changes  uint64 // of index entries
 	sets     [][slotWays]slot
-	turn     uint8      // chooses the slot to replace in a full set
-	councils [][16]byte // of the notes in the slots
+	victim   uint8      // chooses the slot to replace in a full set
+	councils [][16]byte // of the purge indexes in the slots
 }
 
 const (
@@ -29,7 +29,7 @@ const (
 	slotBytes      = 32
 	slotWays       = 16 // slots in a set; an object can be in any slot of its set
 	bodyUnit       = 8  // bytes
-	// A slot's note has the council's position in locationShard.councils in its highest bits.
+	// A slot's purge index has the council's position in locationShard.councils in its highest bits.
 	appliedBits = 60
 	maxCouncils = 1 << (64 - appliedBits)
 )
@@ -40,13 +40,14 @@ type slot struct {
 	segment     uint32
 	info, chunk uint32 // offsets in the segment
 	validated   int64  // nanoseconds since 1970; 0 for none
-	note        uint64
+	purgeIndex  uint64
 }
 
 // located is the content of a slot.
 type located struct {
 	info infoEntry // without the payload's length and the version
-	// chunk is in the info's segment. Its payload's length is rounded up, and is 0 if the chunk's location is not known.
+	// chunk is in the info's segment. Its payload's length is rounded up, and is 0 if the chunk's location
+	// is not known.
 	chunk location
 }
 
@@ -92,7 +93,9 @@ func (l *locations) get(entryKey []byte) (at located, since uint64, ok bool) {
 		at.info.validated = time.Unix(0, s.validated).UTC()
 	}
 	at.info.location = location{segment: uint64(s.segment), offset: s.info}
-	at.info.note = object.PurgeIndex{Council: shard.councils[s.note>>appliedBits], Applied: s.note % (1 << appliedBits)}
+	at.info.purgeIndex = object.PurgeIndex{
+		Council: shard.councils[s.purgeIndex>>appliedBits], Applied: s.purgeIndex % (1 << appliedBits),
+	}
 	at.chunk = location{segment: uint64(s.segment), offset: s.chunk, payload: uint32(s.body) * bodyUnit}
 	return at, shard.changes, true
 }
@@ -107,7 +110,8 @@ func (at *located) entry(entryKey []byte) (infoEntry, bool) {
 
 // isInSlots reports whether an index key may belong to a small object: that of an info, or of a first chunk.
 func isInSlots(entryKey []byte) bool {
-	return entryKey[0] == infoPrefix || entryKey[0] == chunkPrefix && binary.BigEndian.Uint32(entryKey[len(entryKey)-4:]) == 0
+	return entryKey[0] == infoPrefix ||
+		entryKey[0] == chunkPrefix && binary.BigEndian.Uint32(entryKey[len(entryKey)-4:]) == 0
 }
 
 // put caches the entry of a small object's record, unless an entry may have changed after get returned since.
@@ -129,7 +133,7 @@ func (l *locations) set(entryKey []byte, e *infoEntry) {
 // store writes an entry into its object's slot. A chunk is cached only beside its info, and only if both are in one
 // segment.
 func (h *locationShard) store(set *[slotWays]slot, tag uint16, entryKey []byte, e *infoEntry) {
-	if !isInSlots(entryKey) || e.segment > math.MaxUint32 || e.note.Applied >= 1<<appliedBits {
+	if !isInSlots(entryKey) || e.segment > math.MaxUint32 || e.purgeIndex.Applied >= 1<<appliedBits {
 		return
 	}
 	s := slotWith(set, tag)
@@ -139,11 +143,11 @@ func (h *locationShard) store(set *[slotWays]slot, tag uint16, entryKey []byte, 
 		}
 		return
 	}
-	note := h.council(e.note.Council)<<appliedBits | e.note.Applied
+	purgeIndex := h.council(e.purgeIndex.Council)<<appliedBits | e.purgeIndex.Applied
 	if s == nil {
 		s = h.freeSlot(set)
 	}
-	*s = slot{tag: tag, segment: uint32(e.segment), info: e.offset, note: note}
+	*s = slot{tag: tag, segment: uint32(e.segment), info: e.offset, purgeIndex: purgeIndex}
 	if !e.validated.IsZero() {
 		s.validated = e.validated.UnixNano()
 	}
@@ -153,8 +157,8 @@ func (h *locationShard) freeSlot(set *[slotWays]slot) *slot {
 	if s := slotWith(set, 0); s != nil {
 		return s
 	}
-	h.turn++
-	return &set[h.turn%slotWays]
+	h.victim++
+	return &set[h.victim%slotWays]
 }
 
 // council returns the position of a council's id. If there is no room for another id, all slots are dropped.

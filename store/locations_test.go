@@ -63,13 +63,14 @@ func TestLocationsFollowEveryChange(t *testing.T) {
 	old.mustHave(t, s)
 	o.put(t, s)
 	for council := range 3 * maxCouncils {
-		validated, note := time.Unix(int64(council)+1, 7).UTC(), object.PurgeIndex{Council: [16]byte{2, byte(council)}, Applied: 1<<(2*council%64) + 1}
-		if err := s.Renew(o.key(), o.version(), validated, note); err != nil {
+		validated := time.Unix(int64(council)+1, 7).UTC()
+		purgeIndex := object.PurgeIndex{Council: [16]byte{2, byte(council)}, Applied: 1<<(2*council%64) + 1}
+		if err := s.Renew(o.key(), o.version(), validated, purgeIndex); err != nil {
 			t.Fatal(err)
 		}
 		for range 2 {
-			if got, ok := s.Info(o.key()); !ok || got.Version != o.version() || !got.Validated.Equal(validated) || got.Note != note {
-				t.Fatalf("%+v, %t after a renewal with %v", got, ok, note)
+			if got, ok := s.Info(o.key()); !ok || got.Version != o.version() || !got.Validated.Equal(validated) || got.Note != purgeIndex {
+				t.Fatalf("%+v, %t after a renewal with %v", got, ok, purgeIndex)
 			}
 			for _, version := range []thing{o, old} { // the old chunk is still there for its readers
 				if ok, err := version.checkChunk(s, 0); !ok || err != nil {

@@ -34,7 +34,8 @@ func (s *Store) lockDir() (io.Closer, error) {
 			return nil, held
 		}
 		if waited == 0 {
-			s.log.Warn("waiting for another process to close the data directory", "dir", s.opt.Dir, "at_most", lockWait.String())
+			s.log.Warn("waiting for another process to close the data directory",
+				"dir", s.opt.Dir, "at_most", lockWait.String())
 		}
 		select {
 		case <-s.opt.after(lockEvery):

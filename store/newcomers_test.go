@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestNewcomers stores chunks, and requests each three times after others were stored. For the second request, one in two
-// was evicted and is stored again.
+// TestNewcomers stores chunks, and requests each three times after others were stored. For the second
+// request, one in two was evicted and is stored again.
 func TestNewcomers(t *testing.T) {
 	const capacity, chunk = 1000, 1 // each chunk is watched for 1000 requests
 	for _, c := range []struct {

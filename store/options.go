@@ -53,11 +53,11 @@ type Options struct {
 	// ReinsertShare is how many bytes may be copied forward for each byte that is written. 0 means
 	// 0.10; a negative value disables copying.
 	ReinsertShare float64
-	// Dead reports whether a purge has invalidated a record that was stored with the note. Dead
+	// Dead reports whether a purge has invalidated a record that was stored with the purge index. Dead
 	// records are not copied forward, and Records omits them. Any goroutine that stores something
 	// may call Dead, because it may have to reclaim a segment. Dead must not block or call the
 	// store. nil means that no record is dead.
-	Dead func(key object.Key, v object.Version, note object.PurgeIndex) bool
+	Dead func(key object.Key, v object.Version, purgeIndex object.PurgeIndex) bool
 	// OnRead is called for each chunk that is read from the disk, and for each one that was missing
 	// and is stored now (stored is false). hash identifies the chunk. OnRead must not block or call
 	// the store. It may be nil.

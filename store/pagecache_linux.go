@@ -24,13 +24,14 @@ func inPageCache(fd uintptr, off, n int64) bool {
 	return err == nil && stat.Cache >= uint64(pages)
 }
 
-// readFromPageCache reads len(p) bytes at off, and returns false unless they all were in the page cache. It never waits for
-// the disk, so it does not prepare Go's scheduler for a wait. That would wake the runtime's monitor thread whenever the
-// process had been idle, and cost more than the read.
+// readFromPageCache reads len(p) bytes at off, and returns false unless they all were in the page cache. It
+// never waits for the disk, so it does not prepare Go's scheduler for a wait. That would wake the runtime's
+// monitor thread whenever the process had been idle, and cost more than the read.
 func readFromPageCache(fd uintptr, p []byte, off int64) bool {
 	part := unix.Iovec{Base: unsafe.SliceData(p)}
 	part.SetLen(len(p))
-	n, _, failed := unix.RawSyscall6(unix.SYS_PREADV2, fd, uintptr(unsafe.Pointer(&part)), 1, uintptr(off), uintptr(off>>32), unix.RWF_NOWAIT)
+	n, _, failed := unix.RawSyscall6(unix.SYS_PREADV2, fd, uintptr(unsafe.Pointer(&part)), 1,
+		uintptr(off), uintptr(off>>32), unix.RWF_NOWAIT)
 	return failed == 0 && int(n) == len(p)
 }
 
@@ -41,7 +42,8 @@ func inCore(fd int, from, pages int64) bool {
 		return false
 	}
 	in := make([]byte, pages) // the lowest bit of each byte is set if the page is in memory
-	_, _, failed := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&mapped[0])), uintptr(len(mapped)), uintptr(unsafe.Pointer(&in[0])))
+	_, _, failed := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&mapped[0])),
+		uintptr(len(mapped)), uintptr(unsafe.Pointer(&in[0])))
 	err = unix.Munmap(mapped)
 	return failed == 0 && err == nil && bytes.IndexByte(in, 0) < 0
 }

@@ -12,8 +12,9 @@ import (
 // are discarded because an entry of their shard has changed.
 const preloadPage = 512
 
-// preload fills the slots of small objects from a newly opened index, so that their first reads do not need Pebble. It
-// ends when it has found as many objects as there are slots, or when stop is closed. Reads and writes continue meanwhile.
+// preload fills the slots of small objects from a newly opened index, so that their first reads do not need
+// Pebble. It ends when it has found as many objects as there are slots, or when stop is closed. Reads and
+// writes continue meanwhile.
 func (ix *index) preload(stop <-chan struct{}) error {
 	left := ix.locations.slots()
 	for from := []byte{chunkPrefix}; from != nil && left > 0; {
@@ -56,10 +57,11 @@ func (ix *index) preloadSome(db *pebble.DB, from []byte) (rest []byte, found int
 		if err != nil || len(key) != chunkKeyBytes || !isInSlots(key) || chunk.payload > HotMax {
 			continue
 		}
-		if wanted := infoKey(scratch[:0], hashOf(key)); !infos.SeekGE(wanted) || !bytes.Equal(infos.Key(), wanted) {
+		if sought := infoKey(scratch[:0], hashOf(key)); !infos.SeekGE(sought) || !bytes.Equal(infos.Key(), sought) {
 			continue
 		}
-		if info, err := parseInfoEntry(infos.Value()); err == nil && bytes.HasPrefix(key[infoKeyBytes:], info.version[:]) {
+		info, err := parseInfoEntry(infos.Value())
+		if err == nil && bytes.HasPrefix(key[infoKeyBytes:], info.version[:]) {
 			ix.locations.preload(key, &located{info: info, chunk: chunk}, &since)
 			found++
 		}

@@ -122,8 +122,8 @@ func (s *Store) lookup(ix *index, entryKey, key, buf []byte) (found, error) {
 	return f, err
 }
 
-// readCached fills f from a cached entry. It returns false unless the record there is intact and is the wanted one. The
-// index then decides what is wrong.
+// readCached fills f from a cached entry. It returns false unless the record there is intact and is the
+// requested one. The index then decides what is wrong.
 func (s *Store) readCached(f *found, e *infoEntry, entryKey, key, buf []byte) bool {
 	seg := s.segments.acquire(e.segment)
 	if seg == nil {
@@ -154,7 +154,7 @@ func (s *Store) countRead(seg *segment, at location, entryKey []byte) {
 	s.requests.add(entryKey)
 	if entryKey[0] == chunkPrefix {
 		now := s.clock.Add(1)
-		seg.heat.note(now)
+		seg.heat.record(now)
 		hash := xxh3.Hash(entryKey)
 		s.newcomers.read(hash, now)
 		s.opt.OnRead(hash, int(at.payload), true)

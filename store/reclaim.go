@@ -128,7 +128,7 @@ func (s *Store) dead(ix *index, entryKey []byte, at location, h *header) bool {
 }
 
 // recordState returns a record's key, and reports whether the index points to the record (current)
-// and whether a purge has invalidated it (dead). For an info, the note of its last confirmation
+// and whether a purge has invalidated it (dead). For an info, the purge index of its last confirmation
 // decides that. recordState holds no lock that a reader or Options.Dead needs.
 func (s *Store) recordState(ix *index, entryKey []byte, at location, h *header) (key object.Key, current, dead bool) {
 	var scratch [maxEntryBytes]byte
@@ -142,11 +142,11 @@ func (s *Store) recordState(ix *index, entryKey []byte, at location, h *header) 
 	if key, err = object.ParseKey(h.key); err != nil {
 		return key, false, false
 	}
-	note := h.note
+	purgeIndex := h.purgeIndex
 	if e, err := parseInfoEntry(value); h.kind == kindInfo && err == nil {
-		note = e.note
+		purgeIndex = e.purgeIndex
 	}
-	return key, true, s.opt.Dead != nil && s.opt.Dead(key, h.version, note)
+	return key, true, s.opt.Dead != nil && s.opt.Dead(key, h.version, purgeIndex)
 }
 
 // copyForward writes a record again, if its bytes are valid and the index still points to it. The

@@ -175,9 +175,9 @@ func TestReinsertionKeepsRenewedInfo(t *testing.T) {
 	o := newThing("loved", "v", 10_000)
 	o.put(t, s)
 	later := o.info().Validated.AddDate(1, 0, 0)
-	note := o.note()
-	note.Applied++
-	if err := s.Renew(o.key(), o.version(), later, note); err != nil {
+	purgeIndex := o.purgeIndex()
+	purgeIndex.Applied++
+	if err := s.Renew(o.key(), o.version(), later, purgeIndex); err != nil {
 		t.Fatal(err)
 	}
 	if held, err := o.checkChunk(s, 0); !held || err != nil {
@@ -187,7 +187,7 @@ func TestReinsertionKeepsRenewedInfo(t *testing.T) {
 		t.Fatal("no info")
 	}
 	fill(t, s, "k", 2)
-	if info, ok := s.Info(o.key()); !ok || !info.Validated.Equal(later) || info.Note != note {
+	if info, ok := s.Info(o.key()); !ok || !info.Validated.Equal(later) || info.Note != purgeIndex {
 		t.Errorf("%v, validated %v, note %v", ok, info.Validated, info.Note)
 	}
 }
@@ -197,19 +197,20 @@ func TestReinsertionKeepsRenewedInfo(t *testing.T) {
 func TestDeadRecordsAreNotReinserted(t *testing.T) {
 	opt := tiny(nil, t.TempDir(), newClock())
 	opt.ReinsertShare = 1
-	var floor atomic.Uint64
+	var mark atomic.Uint64
 	var s *Store
-	opt.Dead = func(key object.Key, v object.Version, note object.PurgeIndex) bool {
+	opt.Dead = func(key object.Key, v object.Version, purgeIndex object.PurgeIndex) bool {
 		if key.Bucket != "b" || !s.stripe(infoKey(nil, key.Hash())).TryLock() {
 			t.Errorf("asked about %v under a lock", key)
 		} else {
 			s.stripe(infoKey(nil, key.Hash())).Unlock()
 		}
-		return key.Name != "alive" && note.Council == [16]byte{1} && note.Applied < floor.Load()
+		return key.Name != "alive" && purgeIndex.Council == [16]byte{1} && purgeIndex.Applied < mark.Load()
 	}
 	s = mustOpen(t, opt)
 	defer mustClose(t, s)
-	alive, dead, renewed, replaced := newThing("alive", "v", 9000), newThing("dead", "v", 9001), newThing("renewed", "v", 9002), newThing("replaced", "v", 9003)
+	alive, dead := newThing("alive", "v", 9000), newThing("dead", "v", 9001)
+	renewed, replaced := newThing("renewed", "v", 9002), newThing("replaced", "v", 9003)
 	all := []thing{alive, dead, renewed, replaced}
 	for _, o := range all {
 		o.put(t, s)
@@ -218,10 +219,10 @@ func TestDeadRecordsAreNotReinserted(t *testing.T) {
 		o.mustHave(t, s)
 	}
 	newThing("replaced", "w", 20_000).put(t, s) // nobody reads it; the old info is no longer asked about
-	floor.Store(10_000)
-	note := renewed.note()
-	note.Applied = floor.Load()
-	if err := s.Renew(renewed.key(), renewed.version(), renewed.info().Validated, note); err != nil {
+	mark.Store(10_000)
+	purgeIndex := renewed.purgeIndex()
+	purgeIndex.Applied = mark.Load()
+	if err := s.Renew(renewed.key(), renewed.version(), renewed.info().Validated, purgeIndex); err != nil {
 		t.Fatal(err)
 	}
 	fill(t, s, "k", 1)
@@ -285,7 +286,7 @@ func TestOpenChunksCountTowardsTheCapacity(t *testing.T) {
 	var err error
 	for i := 0; err == nil && i < 100; i++ {
 		o := newThing(fmt.Sprint(i), "v", 100_000)
-		if err = s.PutChunk(o.key(), o.version(), o.Size, 0, o.note(), o.chunk(0)); err != nil {
+		if err = s.PutChunk(o.key(), o.version(), o.Size, 0, o.purgeIndex(), o.chunk(0)); err != nil {
 			break
 		}
 		c, cerr := s.Chunk(o.key(), o.version(), 0)

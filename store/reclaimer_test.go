@@ -13,8 +13,8 @@ func roomy(t *testing.T) Options {
 	return opt
 }
 
-// readAgain reads objects, each so many times, and stores those that are gone again, as a node does. It returns how many
-// were gone.
+// readAgain reads objects, each so many times, and stores those that are gone again, as a node does. It
+// returns how many were gone.
 func readAgain(t *testing.T, s *Store, objects []thing, times int) (gone int) {
 	t.Helper()
 	for range times {
@@ -145,7 +145,7 @@ func TestReinsertedRecordsPrecedeTheTail(t *testing.T) {
 
 func TestHeat(t *testing.T) {
 	var h heat
-	h.note(1)
+	h.record(1)
 	if rate := h.rate(1, 100, 0, 0); rate != 0 {
 		t.Errorf("rate %v before it began", rate)
 	}
@@ -155,13 +155,13 @@ func TestHeat(t *testing.T) {
 		t.Errorf("10 moments without a read, and 30 with 15 reads before them: rate %v", rate)
 	}
 	for now := int64(100); now < 110; now++ {
-		h.note(now)
+		h.record(now)
 	}
 	if rate := h.rate(119, 100, 0, 0); rate != 0.5 {
 		t.Errorf("10 reads in 20 moments: rate %v", rate)
 	}
 	for now := int64(1000); now < 1000+2*keptReads; now++ {
-		h.note(now)
+		h.record(now)
 	}
 	if rate := h.rate(1000+2*keptReads-1, 100, 9, 9); rate != 1 {
 		t.Errorf("one read in each of the last moments: rate %v", rate)

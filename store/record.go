@@ -21,7 +21,7 @@ import (
 //	32  4  chunk number (0 for an info)
 //	36  4  length of the payload, in bytes
 //	40  8  size of the whole object, in bytes
-//	48 24  purge note
+//	48 24  purge index
 //	72  8  time of writing, nanoseconds since 1970
 //	80  4  CRC32C of everything before the payload, except these four bytes
 //	84     canonical key, then the blocks' CRC32Cs, then the payload
@@ -34,7 +34,7 @@ const (
 	fixedBytes   = 84
 	crcAt        = 80
 	// maxKeyBytes is the maximum length of a canonical key: three strings of at most 4,096 bytes, a
-	// part number, and object.Key.Place.
+	// part number, and the origin ID (object.Key.Place).
 	maxKeyBytes = 3*(4096+2) + 2 + 8
 	// maxHeaderBytes is the maximum length of a header, including the key and the blocks' CRC32Cs.
 	maxHeaderBytes = fixedBytes + maxKeyBytes + 4*object.ChunkBytes/object.BlockBytes
@@ -57,16 +57,16 @@ var (
 
 // header is a record's header. key and sums alias the bytes that it was parsed from.
 type header struct {
-	kind    kind
-	segment uint64
-	version object.Version
-	chunk   uint32
-	payload uint32 // bytes
-	size    int64  // bytes of the whole object
-	note    object.PurgeIndex
-	written time.Time
-	key     []byte // canonical
-	sums    []byte // 4 bytes for each block of the payload
+	kind       kind
+	segment    uint64
+	version    object.Version
+	chunk      uint32
+	payload    uint32 // bytes
+	size       int64  // bytes of the whole object
+	purgeIndex object.PurgeIndex
+	written    time.Time
+	key        []byte // canonical
+	sums       []byte // 4 bytes for each block of the payload
 }
 
 // blocks returns how many blocks a payload of n bytes has.
@@ -106,7 +106,7 @@ func (h *header) append(dst []byte) []byte {
 	dst = le.AppendUint32(dst, h.chunk)
 	dst = le.AppendUint32(dst, h.payload)
 	dst = le.AppendUint64(dst, uint64(h.size))
-	dst = h.note.Append(dst)
+	dst = h.purgeIndex.Append(dst)
 	dst = le.AppendUint64(dst, uint64(h.written.UnixNano()))
 	dst = le.AppendUint32(dst, 0)
 	dst = append(dst, h.key...)
@@ -159,16 +159,16 @@ func parseHeader(b []byte) (header, error) {
 		return header{}, errNoRecord
 	}
 	h := header{
-		kind:    kind(b[5]),
-		segment: le.Uint64(b[8:]),
-		version: object.Version(b[16:32]),
-		chunk:   le.Uint32(b[32:]),
-		payload: payload,
-		size:    int64(le.Uint64(b[40:])),
-		note:    object.DecodePurgeIndex(b[48:]),
-		written: time.Unix(0, int64(le.Uint64(b[72:]))),
-		key:     b[fixedBytes : fixedBytes+keyBytes : fixedBytes+keyBytes],
-		sums:    b[fixedBytes+keyBytes : n : n],
+		kind:       kind(b[5]),
+		segment:    le.Uint64(b[8:]),
+		version:    object.Version(b[16:32]),
+		chunk:      le.Uint32(b[32:]),
+		payload:    payload,
+		size:       int64(le.Uint64(b[40:])),
+		purgeIndex: object.DecodePurgeIndex(b[48:]),
+		written:    time.Unix(0, int64(le.Uint64(b[72:]))),
+		key:        b[fixedBytes : fixedBytes+keyBytes : fixedBytes+keyBytes],
+		sums:       b[fixedBytes+keyBytes : n : n],
 	}
 	if h.size < 0 {
 		return header{}, errNoRecord

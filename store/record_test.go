@@ -12,14 +12,14 @@ import (
 func someHeader(keyBytes, payload int) header {
 	return header{
 		kind: kindChunk, segment: 7, version: object.Version{1, 2, 3}, chunk: 9, payload: uint32(payload),
-		size: 10 << 20, note: object.PurgeIndex{Council: [16]byte{4}, Applied: 5}, written: time.Unix(0, 123456789),
+		size: 10 << 20, purgeIndex: object.PurgeIndex{Council: [16]byte{4}, Applied: 5}, written: time.Unix(0, 123456789),
 		key: bytes.Repeat([]byte{'k'}, keyBytes), sums: appendSums(nil, make([]byte, payload)),
 	}
 }
 
 func same(a, b header) bool {
 	return a.kind == b.kind && a.segment == b.segment && a.version == b.version && a.chunk == b.chunk &&
-		a.payload == b.payload && a.size == b.size && a.note == b.note && a.written.Equal(b.written) &&
+		a.payload == b.payload && a.size == b.size && a.purgeIndex == b.purgeIndex && a.written.Equal(b.written) &&
 		bytes.Equal(a.key, b.key) && bytes.Equal(a.sums, b.sums)
 }
 
@@ -93,18 +93,22 @@ func TestEntriesRoundTrip(t *testing.T) {
 	if got, err := parseLocation(at.append(nil)); err != nil || got != at {
 		t.Errorf("%v %+v", err, got)
 	}
-	e := infoEntry{location: at, version: object.Version{9}, validated: time.Unix(5, 6).UTC(), note: object.PurgeIndex{Council: [16]byte{3}, Applied: 4}}
+	e := infoEntry{
+		location: at, version: object.Version{9}, validated: time.Unix(5, 6).UTC(),
+		purgeIndex: object.PurgeIndex{Council: [16]byte{3}, Applied: 4},
+	}
 	if got, err := parseInfoEntry(e.append(nil)); err != nil || got != e {
 		t.Errorf("%v %+v", err, got)
 	}
 	moved := location{segment: 7, offset: 8, payload: 12345}
-	if got, err := parseInfoEntry(relocate(nil, e.append(nil), moved)); err != nil || got.location != moved || got.note != e.note {
+	if got, err := parseInfoEntry(relocate(nil, e.append(nil), moved)); err != nil ||
+		got.location != moved || got.purgeIndex != e.purgeIndex {
 		t.Errorf("relocated: %v %+v", err, got)
 	}
-	old := e.append(nil)[:unnotedBytes]
+	old := e.append(nil)[:oldInfoEntryBytes]
 	old[0] = entryFormat
 	want := e
-	want.note = object.PurgeIndex{}
+	want.purgeIndex = object.PurgeIndex{}
 	for _, b := range [][]byte{old, append(old, make([]byte, object.PurgeIndexBytes)...)} {
 		if got, err := parseInfoEntry(b); err != nil || got != want {
 			t.Errorf("of the old format: %v %+v", err, got)
@@ -114,7 +118,9 @@ func TestEntriesRoundTrip(t *testing.T) {
 	if got, err := parseInfoEntry(e.append(nil)); err != nil || got != e {
 		t.Errorf("the zero time: %v %+v", err, got)
 	}
-	for _, b := range [][]byte{nil, {entryFormat}, make([]byte, infoEntryBytes), e.append(nil)[:infoEntryBytes-1], old[:unnotedBytes-1]} {
+	for _, b := range [][]byte{
+		nil, {entryFormat}, make([]byte, infoEntryBytes), e.append(nil)[:infoEntryBytes-1], old[:oldInfoEntryBytes-1],
+	} {
 		if _, err := parseInfoEntry(b); !errors.Is(err, errEntry) {
 			t.Errorf("%x: %v", b, err)
 		}

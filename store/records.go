@@ -22,7 +22,7 @@ type Record struct {
 	Chunk   int64 // the chunk's number, or InfoRecord
 	// From and To are the bytes of a block run in the object. Both are 0 for other records.
 	From, To int64
-	// Note is the purge note that a chunk was stored with. For an info it may be a newer note.
+	// Note is the purge index that a chunk was stored with. For an info it may be a newer one.
 	Note object.PurgeIndex
 	// Read is true if the record was read since it was written, or is in memory.
 	Read bool
@@ -78,7 +78,9 @@ func (w *recordWalk) hot() bool {
 		all = append(all, e.Value)
 	}
 	for _, o := range all {
-		r := Record{Key: o.key, Version: o.Info.Version, Size: o.Info.Size, Chunk: InfoRecord, Note: o.Info.Note, Read: true}
+		r := Record{
+			Key: o.key, Version: o.Info.Version, Size: o.Info.Size, Chunk: InfoRecord, Note: o.Info.Note, Read: true,
+		}
 		if w.ctx.Err() != nil || !w.yield(r) {
 			return false
 		}
@@ -120,10 +122,10 @@ func (w *recordWalk) segment(id uint64, marks []uint64, read bool) bool {
 		if !current || dead {
 			return nil
 		}
-		r := Record{Key: key, Version: h.version, Size: h.size, Chunk: int64(h.chunk), Note: h.note, Read: read}
+		r := Record{Key: key, Version: h.version, Size: h.size, Chunk: int64(h.chunk), Note: h.purgeIndex, Read: read}
 		if h.kind == kindInfo {
 			r.Chunk = InfoRecord
-		} else if h.chunk&runFlag != 0 {
+		} else if h.chunk&blockRunFlag != 0 {
 			r.From = offsetOf(h.chunk)
 			r.Chunk, r.To = object.ChunkOf(r.From), r.From+int64(h.payload)
 		}

@@ -245,6 +245,8 @@ func (s *Store) entryFor(seg *segment, at location, h *header) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := infoEntry{location: at, version: info.Version, validated: info.Validated, note: info.Note, partial: info.Partial}
+	e := infoEntry{
+		location: at, version: info.Version, validated: info.Validated, purgeIndex: info.Note, partial: info.Partial,
+	}
 	return e.append(nil), nil
 }

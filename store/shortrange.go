@@ -2,7 +2,8 @@ package store
 
 import "rookery/internal/object"
 
-// shortRangeBytes is the length of the longest short range. Longer ones are cheaper if the kernel sends them from the file.
+// shortRangeBytes is the length of the longest short range. Longer ones are cheaper if the kernel sends
+// them from the file.
 const shortRangeBytes = 32 << 10
 
 // ReadShortRange is ReadSmall for a short range in one chunk of a large object with a strong ETag. accept gets the hit
@@ -27,7 +28,8 @@ func (s *Store) ReadShortRange(key object.Key, r object.Range, accept func(*Hit)
 	if err != nil || from == to || to-from > shortRangeBytes || to > end || chunk >= maxChunksStored {
 		return nil
 	}
-	if end < object.ExtentEnd(from, info.Size) && ix.heads.byEntry(chunkKey(scratch[:0], hash, info.Version, uint32(chunk+1))) == nil {
+	if end < object.ExtentEnd(from, info.Size) &&
+		ix.heads.byEntry(chunkKey(scratch[:0], hash, info.Version, uint32(chunk+1))) == nil {
 		return nil
 	}
 	h := ix.heads.get(chunkKey(scratch[:0], hash, info.Version, uint32(chunk)), key)
@@ -35,7 +37,7 @@ func (s *Store) ReadShortRange(key object.Key, r object.Range, accept func(*Hit)
 		return nil
 	}
 	o := newHit(to - from)
-	o.Info, o.Note, o.Offset, o.Body = *info, h.note, from, o.buffer[:to-from]
+	o.Info, o.Note, o.Offset, o.Body = *info, h.purgeIndex, from, o.buffer[:to-from]
 	if !accept(o) || !s.countInfo(known) || !s.readFrom(ix, h, o.Body, from%object.ChunkBytes) {
 		o.Release()
 		return nil

@@ -14,7 +14,8 @@ func (o thing) hasShortRange(t *testing.T, s *Store, from, n int64) bool {
 		return false
 	}
 	defer got.Release()
-	if err := o.Check(got.Body, from); err != nil || got.Offset != from || int64(len(got.Body)) != n || got.Note != o.note() || got.Info.ETag != o.etag() {
+	if err := o.Check(got.Body, from); err != nil || got.Offset != from || int64(len(got.Body)) != n ||
+		got.Note != o.purgeIndex() || got.Info.ETag != o.etag() {
 		t.Errorf("%d bytes at %d, want %d at %d; %+v, %v", len(got.Body), got.Offset, n, from, got.Info, err)
 	}
 	return true
@@ -49,7 +50,7 @@ func TestShortRanges(t *testing.T) {
 			t.Errorf("%d bytes at %d: %t, and %d reads were counted", c.n, c.from, has, reads)
 		}
 	}
-	path, offset, head := placeOf(t, s, chunkKey(nil, o.key().Hash(), o.version(), 0), o.key())
+	path, offset, head := positionOf(t, s, chunkKey(nil, o.key().Hash(), o.version(), 0), o.key())
 	flip(t, path, offset+head+50)
 	if o.hasShortRange(t, s, 0, 100) || s.Stats().CorruptRecords != 1 || s.Has(o.key(), o.version(), 0) {
 		t.Error("a damaged chunk was returned, not counted, or kept")

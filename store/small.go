@@ -11,9 +11,9 @@ import (
 // nearBytes is how far a small object's info may begin before its chunk, so that one read gets both.
 const nearBytes = 4 << 10
 
-// bringInfoNear prepares the append of a record to the active segment. If it is the chunk of a small object, and other
-// records were written after the object's info, bringInfoNear writes the info again. The caller holds the entry's stripe
-// lock, which also covers the info, and writer.mu.
+// bringInfoNear prepares the append of a record to the active segment. If it is the chunk of a small
+// object, and other records were written after the object's info, bringInfoNear writes the info again. The
+// caller holds the entry's stripe lock, which also covers the info, and writer.mu.
 func (s *Store) bringInfoNear(ix *index, entryKey []byte, chunk *header) error {
 	if chunk.kind != kindChunk || chunk.size > HotMax || !isInSlots(entryKey) {
 		return nil
@@ -40,11 +40,13 @@ func (s *Store) bringInfoNear(ix *index, entryKey []byte, chunk *header) error {
 		return err
 	}
 	s.counts.written.Add(int(f.h.recordBytes()))
-	return s.appendActive(ix, key, &f.h, payload, func(dst []byte, to location) []byte { return relocate(dst, f.value[:], to) })
+	return s.appendActive(ix, key, &f.h, payload, func(dst []byte, to location) []byte {
+		return relocate(dst, f.value[:], to)
+	})
 }
 
-// ReadSmall reads the info and the bytes of a small object with one read from the disk, and without the index. It returns
-// the object if accept returns true for it. Only then does the read count as a request.
+// ReadSmall reads the info and the bytes of a small object with one read from the disk, and without the
+// index. It returns the object if accept returns true for it. Only then does the read count as a request.
 //
 // A nil result is not a miss. The object's location may not be in memory, or its records may be far apart or damaged.
 // Info and Chunk then decide.
@@ -69,7 +71,8 @@ func (s *Store) ReadSmall(key object.Key, accept func(*Hit) bool) *Hit {
 	n := gap + int64(headerBytes(len(canonical), at.chunk.payload)) + int64(at.chunk.payload)
 	o := newHit(n)
 	b := o.buffer[:min(n, max(seg.size.Load()-int64(at.info.offset), 0))]
-	if int64(len(b)) <= gap || seg.readSmall(b, int64(at.info.offset)) != nil || !o.parseSmall(b[:gap], b[gap:], canonical, &at) || !accept(o) {
+	if int64(len(b)) <= gap || seg.readSmall(b, int64(at.info.offset)) != nil ||
+		!o.parseSmall(b[:gap], b[gap:], canonical, &at) || !accept(o) {
 		o.Release()
 		return nil
 	}
@@ -87,8 +90,8 @@ func (g *segment) readSmall(p []byte, off int64) error {
 	return readFull(g.file, p, off)
 }
 
-// parseSmall fills o from the bytes at the two locations of a slot. It reports whether these are the intact records of one
-// version of the key.
+// parseSmall fills o from the bytes at the two locations of a slot. It reports whether these are the intact
+// records of one version of the key.
 func (o *Hit) parseSmall(infoRecord, chunkRecord, key []byte, at *located) bool {
 	h, payload, ok := parseRecord(infoRecord, key, at.info.segment)
 	if !ok || h.kind != kindInfo {
@@ -98,9 +101,9 @@ func (o *Hit) parseSmall(infoRecord, chunkRecord, key []byte, at *located) bool 
 	if o.Info, err = object.DecodeInfo(payload); err != nil || o.Info.Version != h.version {
 		return false
 	}
-	o.Info.Validated, o.Info.Note = at.info.validated, at.info.note
+	o.Info.Validated, o.Info.Note = at.info.validated, at.info.purgeIndex
 	h, o.Body, ok = parseRecord(chunkRecord, key, at.info.segment)
-	o.Note = h.note
+	o.Note = h.purgeIndex
 	return ok && h.kind == kindChunk && h.chunk == 0 && h.version == o.Info.Version && int64(len(o.Body)) == o.Info.Size
 }
 

@@ -26,7 +26,7 @@ func (o thing) mustReadSmall(t *testing.T, s *Store) {
 		t.Fatalf("%s of %d bytes cannot be read at once", o.Key, o.Size)
 	}
 	defer got.Release()
-	if !reflect.DeepEqual(got.Info, o.info()) || got.Note != o.note() || !bytes.Equal(got.Body, o.chunk(0)) {
+	if !reflect.DeepEqual(got.Info, o.info()) || got.Note != o.purgeIndex() || !bytes.Equal(got.Body, o.chunk(0)) {
 		t.Fatalf("%s: %+v, %v, %d bytes", o.Key, got.Info, got.Note, len(got.Body))
 	}
 }
@@ -40,7 +40,7 @@ func (o thing) putInfo(t *testing.T, s *Store) {
 
 func (o thing) putBody(t *testing.T, s *Store) {
 	t.Helper()
-	if err := s.PutChunk(o.key(), o.version(), o.Size, 0, o.note(), o.chunk(0)); err != nil {
+	if err := s.PutChunk(o.key(), o.version(), o.Size, 0, o.purgeIndex(), o.chunk(0)); err != nil {
 		t.Error(err)
 	}
 }
@@ -86,7 +86,7 @@ func TestSmallObjectsTakeOneRead(t *testing.T) {
 	defer mustClose(t, s)
 	var all []thing
 	for i := range 4 {
-		for _, size := range []int64{1, 7, 8 << 10, hitStep - 300, object.BlockBytes + 1, HotMax} {
+		for _, size := range []int64{1, 7, 8 << 10, hitClassBytes - 300, object.BlockBytes + 1, HotMax} {
 			o := newThing(fmt.Sprint(strings.Repeat("k", 300*i), size), "v", size)
 			o.putInfo(t, s)
 			all = append(all, o)
@@ -124,13 +124,14 @@ func TestReadSmallFollowsEveryChange(t *testing.T) {
 	o.putBody(t, s)
 	o.mustReadSmall(t, s)
 
-	validated, note := time.Unix(1_800_000_000, 7).UTC(), object.PurgeIndex{Council: [16]byte{1}, Applied: 5000}
-	if err := s.Renew(o.key(), o.version(), validated, note); err != nil {
+	validated, purgeIndex := time.Unix(1_800_000_000, 7).UTC(), object.PurgeIndex{Council: [16]byte{1}, Applied: 5000}
+	if err := s.Renew(o.key(), o.version(), validated, purgeIndex); err != nil {
 		t.Fatal(err)
 	}
 	check := func(what string) {
 		t.Helper()
-		if got := s.ReadSmall(o.key(), acceptAll); got == nil || !got.Info.Validated.Equal(validated) || got.Info.Note != note || got.Note != o.note() {
+		if got := s.ReadSmall(o.key(), acceptAll); got == nil || !got.Info.Validated.Equal(validated) ||
+			got.Info.Note != purgeIndex || got.Note != o.purgeIndex() {
 			t.Fatalf("%s: %+v", what, got)
 		}
 	}
@@ -139,7 +140,7 @@ func TestReadSmallFollowsEveryChange(t *testing.T) {
 	o.putBody(t, s)
 	check("after the info was written again")
 	s.usable().locations.forget(infoKey(nil, o.key().Hash()))
-	if got, ok := s.Info(o.key()); !ok || !got.Validated.Equal(validated) || got.Note != note {
+	if got, ok := s.Info(o.key()); !ok || !got.Validated.Equal(validated) || got.Note != purgeIndex {
 		t.Errorf("the index has %+v", got)
 	}
 
@@ -214,13 +215,13 @@ func TestCopiedSmallObjectsTakeOneRead(t *testing.T) {
 	defer mustClose(t, s)
 	popular := newThing("popular", "v", 5000)
 	popular.put(t, s)
-	first, _, _ := placeOf(t, s, infoKey(nil, popular.key().Hash()), popular.key())
+	first, _, _ := positionOf(t, s, infoKey(nil, popular.key().Hash()), popular.key())
 	for i := range 10 {
 		popular.mustReadSmall(t, s)
 		newThing(fmt.Sprint(i), "v", 20_000).put(t, s)
 	}
 	s.retireAll(s.usable(), s.segments.sorted()[0])
-	if now, _, _ := placeOf(t, s, infoKey(nil, popular.key().Hash()), popular.key()); now == first {
+	if now, _, _ := positionOf(t, s, infoKey(nil, popular.key().Hash()), popular.key()); now == first {
 		t.Fatal("the object was not copied")
 	}
 	withoutPebble(s, func() { popular.mustReadSmall(t, s) })

@@ -43,8 +43,8 @@ func (c *Chunk) trustedBytes(v *verified, off, max int64) int64 {
 	return n
 }
 
-// readTrusted reads as many bytes at off into p as Span would return, and does not verify them again. It checks the file
-// after the read, so it also notices a change during the read.
+// readTrusted reads as many bytes at off into p as Span would return, and does not verify them again. It
+// checks the file after the read, so it also notices a change during the read.
 func (c *Chunk) readTrusted(p []byte, off int64) int {
 	if !c.hasSpans() {
 		return 0
@@ -111,9 +111,9 @@ func (c *Chunk) Blocks(off, max int64) (object.Span, []byte) {
 	return object.Span{FD: fd, Offset: c.start + off, Length: n}, c.sums[4*first:][:4*blocks]
 }
 
-// noteVerified records that the blocks of [from, to) were verified. state is the file's settled state
+// recordVerified records that the blocks of [from, to) were verified. state is the file's settled state
 // before they were read, or nil.
-func (c *Chunk) noteVerified(state *fileState, from, to int64) {
+func (c *Chunk) recordVerified(state *fileState, from, to int64) {
 	if state == nil || !c.hasSpans() {
 		return
 	}

@@ -122,7 +122,8 @@ func TestSpanOfManyRecords(t *testing.T) {
 			o.checkSpan(t, at, off)
 			for b := off; b < off+at.Length; b += object.BlockBytes {
 				if when, ok := verified[[2]int64{int64(i), b / object.BlockBytes}]; !ok || clock.Now().Sub(when) > verifiedFor {
-					t.Fatalf("seed %d: block %d of %d was given; verified %v ago: %v", seed, b/object.BlockBytes, i, clock.Now().Sub(when), ok)
+					t.Fatalf("seed %d: block %d of %d was given; verified %v ago: %v",
+						seed, b/object.BlockBytes, i, clock.Now().Sub(when), ok)
 				}
 			}
 			given += at.Length

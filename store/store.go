@@ -94,9 +94,10 @@ func Open(opt Options) (*Store, error) {
 	}
 	s.clock.Store(1)
 	s.buffers.New = func() any { return new([bufferBytes]byte) }
-	if floor := minSegments*opt.SegmentBytes + s.reserve(); opt.Capacity < floor {
-		return nil, fmt.Errorf("store: capacity of %d bytes is too small: with segments of %d bytes it must be at least %d",
-			opt.Capacity, opt.SegmentBytes, floor)
+	if least := minSegments*opt.SegmentBytes + s.reserve(); opt.Capacity < least {
+		return nil, fmt.Errorf(
+			"store: capacity of %d bytes is too small: with segments of %d bytes it must be at least %d",
+			opt.Capacity, opt.SegmentBytes, least)
 	}
 	if err := s.prepareDir(); err != nil {
 		return nil, err
@@ -108,7 +109,7 @@ func Open(opt Options) (*Store, error) {
 		return nil, errors.Join(fmt.Errorf("store: %w", foreign), s.closeFiles())
 	}
 	if err != nil {
-		s.full.note(s.now(), err)
+		s.full.record(s.now(), err)
 		s.log.Error("opening the index failed; the store starts without its disk", "dir", opt.Dir, "error", err)
 	}
 	s.registerGauges()

@@ -82,7 +82,7 @@ func TestPutChunkRefusesInvalidChunks(t *testing.T) {
 		chunk int64
 		bytes int
 	}{{-1, 10}, {2, 10}, {1, 9}, {1, 11}, {0, 10}, {1 << 32, 10}} {
-		err := s.PutChunk(o.key(), o.version(), o.Size, c.chunk, o.note(), make([]byte, c.bytes))
+		err := s.PutChunk(o.key(), o.version(), o.Size, c.chunk, o.purgeIndex(), make([]byte, c.bytes))
 		if err == nil || errors.Is(err, ErrFull) {
 			t.Errorf("chunk %d of %d bytes: %v", c.chunk, c.bytes, err)
 		}
@@ -96,14 +96,14 @@ func TestInfoReplaceRenewAndDrop(t *testing.T) {
 	one.put(t, s)
 	later := time.Unix(1_800_000_000, 7).UTC()
 	written := s.Stats().WrittenBytes
-	newer := object.PurgeIndex{Council: one.note().Council, Applied: one.note().Applied + 5}
+	newer := object.PurgeIndex{Council: one.purgeIndex().Council, Applied: one.purgeIndex().Applied + 5}
 	if err := s.Renew(one.key(), one.version(), later, newer); err != nil {
 		t.Fatal(err)
 	}
 	if s.Stats().WrittenBytes != written {
 		t.Error("Renew wrote to a segment")
 	}
-	older, other := one.note(), object.PurgeIndex{Council: [16]byte{2}}
+	older, other := one.purgeIndex(), object.PurgeIndex{Council: [16]byte{2}}
 	for _, c := range []struct{ given, want object.PurgeIndex }{{newer, newer}, {older, newer}, {other, other}} {
 		if err := s.Renew(one.key(), one.version(), later, c.given); err != nil {
 			t.Fatal(err)
@@ -140,7 +140,7 @@ func TestRestartKeepsAllObjects(t *testing.T) {
 		things = append(things, o)
 	}
 	renewed := time.Unix(1_900_000_000, 0).UTC()
-	if err := s.Renew(things[3].key(), things[3].version(), renewed, things[3].note()); err != nil {
+	if err := s.Renew(things[3].key(), things[3].version(), renewed, things[3].purgeIndex()); err != nil {
 		t.Fatal(err)
 	}
 	mustClose(t, s)

@@ -60,15 +60,15 @@ func (s *Store) put(entryKey []byte, h *header, payload []byte, entry entryOf) e
 		s.newcomers.store(hash, s.clock.Add(1), h.recordBytes())
 		s.opt.OnRead(hash, len(payload), false)
 	}
-	err := s.place(entryKey, h, payload, entry)
+	err := s.lockAndAppend(entryKey, h, payload, entry)
 	for errors.Is(err, errNoRoom) {
 		if !s.makeRoom() {
 			break
 		}
-		err = s.place(entryKey, h, payload, entry)
+		err = s.lockAndAppend(entryKey, h, payload, entry)
 	}
 	if errors.Is(err, syscall.ENOSPC) && s.full.mayGiveUpSegment() && s.reclaimAny() {
-		err = s.place(entryKey, h, payload, entry)
+		err = s.lockAndAppend(entryKey, h, payload, entry)
 	}
 	if err != nil {
 		return s.refuse(err)
@@ -89,15 +89,15 @@ func (s *Store) put(entryKey []byte, h *header, payload []byte, entry entryOf) e
 func (s *Store) refuse(err error) error {
 	if !errors.Is(err, errNoRoom) && !errors.Is(err, errIndexClosed) {
 		s.counts.writeErrors.Inc()
-		if s.full.note(s.now(), err) {
+		if s.full.record(s.now(), err) {
 			s.log.Error("writing to the disk failed; the store pauses writing", "error", err)
 		}
 	}
 	return fmt.Errorf("%w: %w", ErrFull, err)
 }
 
-// place appends a record and updates the index entry to point to it, under the entry's stripe lock.
-func (s *Store) place(entryKey []byte, h *header, payload []byte, entry entryOf) error {
+// lockAndAppend appends a record and updates the index entry to point to it, under the entry's stripe lock.
+func (s *Store) lockAndAppend(entryKey []byte, h *header, payload []byte, entry entryOf) error {
 	ix := s.usable()
 	if ix == nil {
 		return errIndexClosed
@@ -108,7 +108,7 @@ func (s *Store) place(entryKey []byte, h *header, payload []byte, entry entryOf)
 	return s.append(ix, entryKey, h, payload, entry)
 }
 
-// append is place for callers that already hold the stripe lock.
+// append is lockAndAppend for callers that already hold the stripe lock.
 func (s *Store) append(ix *index, entryKey []byte, h *header, payload []byte, entry entryOf) error {
 	w := &s.writer
 	w.mu.Lock()

@@ -15,7 +15,7 @@ func (o *Options) commitTimeout() time.Duration { return 4 * o.Heartbeat }
 
 // commit sends a batch to the leader until it is committed. The leader may change
 // meanwhile. It tries for commitTimeout, and then up to wait while a quorum is running.
-func (s *replica) commit(ctx context.Context, batch []purge.Order, wait time.Duration) (*answer, error) {
+func (s *replica) commit(ctx context.Context, batch []purge.Order, wait time.Duration) (*response, error) {
 	began := s.c.o.Now()
 	ctx, cancel := context.WithTimeout(ctx, max(wait, s.c.o.commitTimeout()))
 	defer cancel()
@@ -42,7 +42,7 @@ func (s *replica) commit(ctx context.Context, batch []purge.Order, wait time.Dur
 }
 
 // send sends entries to the leader.
-func (s *replica) send(ctx context.Context, entries [][]byte) (*answer, error) {
+func (s *replica) send(ctx context.Context, entries [][]byte) (*response, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.c.o.commitTimeout()/2) // leaves time to try again
 	defer cancel()
 	return s.callLeader(ctx, &request{Op: opPurge, Entries: entries})
@@ -50,11 +50,11 @@ func (s *replica) send(ctx context.Context, entries [][]byte) (*answer, error) {
 
 // callLeader sends a request to the leader, which may be this node. It gives up as soon as
 // another node leads, because a leader that hangs keeps its connections open.
-func (s *replica) callLeader(ctx context.Context, q *request) (*answer, error) {
+func (s *replica) callLeader(ctx context.Context, q *request) (*response, error) {
 	leader := s.leader()
 	switch leader {
 	case "":
-		return &answer{}, errNotLeader
+		return &response{}, errNotLeader
 	case s.c.id:
 		return s.handle(ctx, s.c.id, q)
 	}
@@ -93,21 +93,21 @@ func (s *replica) quorumIsUp() bool {
 }
 
 // propose commits entries of orders. Only the leader can.
-func (s *replica) propose(ctx context.Context, entries [][]byte) (*answer, error) {
+func (s *replica) propose(ctx context.Context, entries [][]byte) (*response, error) {
 	f := s.leadership.Load()
 	if f == nil {
 		return nil, errNotLeader
 	}
-	a := new(answer)
+	a := new(response)
 	for _, e := range entries {
 		if _, err := decodeAny(e); err != nil {
 			return nil, err
 		}
-		_, response, err := s.apply(ctx, e)
+		_, result, err := s.apply(ctx, e)
 		if err != nil {
 			return nil, err
 		}
-		outcomes, ok := response.([]outcome)
+		outcomes, ok := result.([]outcome)
 		if !ok {
 			return nil, errEntry
 		}

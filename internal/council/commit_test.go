@@ -43,7 +43,7 @@ func TestCallToAHungLeaderEndsWithTheElection(t *testing.T) {
 		w.freeze(leader)
 		ended := make(chan error, 1)
 		go func() {
-			_, err := s.askStanding(t.Context())
+			_, err := s.fetchStanding(t.Context())
 			ended <- err
 		}()
 		w.leader(w.others(leader))

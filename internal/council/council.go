@@ -58,8 +58,10 @@ func Open(o Options) (*Council, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the council: %w", err)
 	}
-	o.State.Join([16]byte{}) // discards floors of an earlier disk: the state must not be ahead of the log
-	c := &Council{o: o, id: id, process: rand.Text(), lease: ownLease{state: o.State}, own: own, ready: make(chan struct{})}
+	o.State.Join([16]byte{}) // discards purge marks of an earlier disk: the state must not be ahead of the log
+	c := &Council{
+		o: o, id: id, process: rand.Text(), lease: ownLease{state: o.State}, own: own, ready: make(chan struct{}),
+	}
 	c.closing, c.close = context.WithCancel(context.Background())
 	c.pool = newPool(c.connect, o.Now)
 	if c.queue, err = openQueue(o.Disk); err != nil {
@@ -272,7 +274,7 @@ func (c *Council) connect(ctx context.Context, id string, h hello) (net.Conn, er
 		return nil, fmt.Errorf("call %s: %w", node, err)
 	}
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
-	h.wanted, h.from = id, c.id
+	h.recipient, h.from = id, c.id
 	err = greet(conn, &h, helloTimeout)
 	if !stop() && err == nil {
 		err = ctx.Err()

@@ -94,14 +94,14 @@ func TestManyPurgesAtOnce(t *testing.T) {
 				continue
 			}
 			w.checkComplete(r)
-			if r.ID != orders[i].ID || r.Number != reports[0].Number || nodes[2].floor(fmt.Sprint("name ", i)) != r.Number {
+			if r.ID != orders[i].ID || r.Number != reports[0].Number || nodes[2].purgeMark(fmt.Sprint("name ", i)) != r.Number {
 				t.Fatalf("report %d is %+v; the first %+v", i, r, reports[0])
 			}
 		}
 	})
 }
 
-// TestTooManyFloors checks that all nodes remove the oldest floors of a bucket, and
+// TestTooManyFloors checks that all nodes remove the oldest purge marks of a bucket, and
 // that cached objects from before must then be revalidated.
 func TestTooManyFloors(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
@@ -136,7 +136,7 @@ func TestTooManyFloors(t *testing.T) {
 }
 
 // TestFloorsOutliveARestart restarts all nodes after their logs were compacted, when
-// the floors are only in snapshots.
+// the purge marks are only in snapshots.
 func TestFloorsOutliveARestart(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		w.tune = func(o *Options) { o.SnapshotEvery, o.KeepEntries = 16, 4 }
@@ -159,8 +159,8 @@ func TestFloorsOutliveARestart(t *testing.T) {
 		}
 		w.settle(3)
 		for _, n := range nodes {
-			if n.floor("first") != first.Number {
-				t.Errorf("%s holds a lease with the floor %d, want %d", n.name, n.floor("first"), first.Number)
+			if n.purgeMark("first") != first.Number {
+				t.Errorf("%s holds a lease with the floor %d, want %d", n.name, n.purgeMark("first"), first.Number)
 			}
 		}
 	})
@@ -181,7 +181,7 @@ func TestQueuedPurgeWithReusedIDIsRenamed(t *testing.T) {
 		w.split()
 		w.until("both purges are applied on all nodes", time.Minute, func() bool {
 			for _, n := range nodes {
-				if n.floor("x") == 0 || n.floor("kept") == 0 {
+				if n.purgeMark("x") == 0 || n.purgeMark("kept") == 0 {
 					return false
 				}
 			}

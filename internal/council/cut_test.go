@@ -8,7 +8,7 @@ import (
 )
 
 // TestLogOfLongEntriesIsCompacted purges long names in few entries. No log grows far
-// beyond its bound, and the floors survive a restart.
+// beyond its bound, and the purge marks survive a restart.
 func TestLogOfLongEntriesIsCompacted(t *testing.T) {
 	const bound = 64 << 10
 	bubble(t, func(t *testing.T, w *world) {
@@ -45,7 +45,7 @@ func TestLogOfLongEntriesIsCompacted(t *testing.T) {
 		w.settle(3)
 		for i := range purges {
 			for _, n := range nodes {
-				if n.floor(name(i, names-1)) == 0 {
+				if n.purgeMark(name(i, names-1)) == 0 {
 					t.Errorf("%s has lost the floor of purge %d", n.name, i)
 				}
 			}

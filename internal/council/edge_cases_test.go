@@ -190,7 +190,7 @@ func TestConnectionsCloseWhenTheirKeyIsRemoved(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer conn.Close()
-		h := hello{purpose: of, council: n.Status().ID, wanted: n.ID(), from: RaftID("thief", [16]byte{1})}
+		h := hello{purpose: of, council: n.Status().ID, recipient: n.ID(), from: RaftID("thief", [16]byte{1})}
 		if err := greet(conn, &h, 5*time.Second); err != nil {
 			t.Fatal(err)
 		}

@@ -15,7 +15,7 @@ import (
 const (
 	entryPurges = 1 // orders under one number, all hard or all soft
 	entryTick   = 2 // the length of a lease
-	entryTrim   = 3 // removes a bucket's floors up to a mark
+	entryMerge  = 3 // merges a bucket's purge marks up to a number
 )
 
 var errEntry = errors.New("malformed entry")
@@ -49,8 +49,8 @@ func encodeTick(lease time.Duration) []byte {
 	return binary.LittleEndian.AppendUint64([]byte{entryTick}, uint64(lease))
 }
 
-func encodeTrim(bucket string, mark uint64) []byte {
-	return wire.AppendText(binary.LittleEndian.AppendUint64([]byte{entryTrim}, mark), bucket)
+func encodeMerge(bucket string, upTo uint64) []byte {
+	return wire.AppendText(binary.LittleEndian.AppendUint64([]byte{entryMerge}, upTo), bucket)
 }
 
 // decodeOrders decodes an entry of orders without its kind byte.

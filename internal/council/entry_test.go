@@ -19,7 +19,11 @@ func TestOrdersRoundTrip(t *testing.T) {
 	for _, soft := range []bool{false, true} {
 		orders := []purge.Order{
 			{ID: "é", Soft: soft, Scopes: []purge.Scope{{Kind: purge.All}, {Kind: purge.Bucket, Bucket: "b"}}},
-			{ID: "2", Soft: soft, Scopes: []purge.Scope{{Kind: purge.Prefix, Bucket: "b", Name: "\xff\x00/"}, {Kind: purge.Tag, Bucket: "b", Name: "t"}}},
+			{
+				ID: "2", Soft: soft, Scopes: []purge.Scope{
+					{Kind: purge.Prefix, Bucket: "b", Name: "\xff\x00/"}, {Kind: purge.Tag, Bucket: "b", Name: "t"},
+				},
+			},
 		}
 		got, err := decodeAny(encodeOrders(orders))
 		if err != nil || !reflect.DeepEqual(got, orders) {
@@ -33,7 +37,7 @@ func TestOrdersRoundTrip(t *testing.T) {
 func FuzzEntry(f *testing.F) {
 	f.Add(encodeOrders([]purge.Order{order("a", "b"), order("c", "d", "e")}))
 	f.Add(encodeTick(5 * time.Second))
-	f.Add(encodeTrim("b", 3))
+	f.Add(encodeMerge("b", 3))
 	f.Add([]byte{entryPurges, 0, 0xff, 0xff, 0xff, 0xff, 0x0f})
 	f.Add([]byte{99})
 	f.Add([]byte{})
@@ -86,8 +90,8 @@ func TestMachine(t *testing.T) {
 		t.Errorf("outcomes %s, want %s", got, want)
 	}
 	n := node{state: m.state}
-	if n.floor("x") != 3 || n.floor("y") != 3 || n.floor("z") != 0 {
-		t.Errorf("floors: %d %d %d", n.floor("x"), n.floor("y"), n.floor("z"))
+	if n.purgeMark("x") != 3 || n.purgeMark("y") != 3 || n.purgeMark("z") != 0 {
+		t.Errorf("floors: %d %d %d", n.purgeMark("x"), n.purgeMark("y"), n.purgeMark("z"))
 	}
 	if got := fmt.Sprint(apply(4, order("a", "x"))); got != "[{3 false}]" || m.state.Note().Applied != 4 {
 		t.Errorf("repeated: %s, applied %d", got, m.state.Note().Applied)

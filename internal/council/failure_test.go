@@ -56,8 +56,8 @@ func TestPurgesSurviveLeaderFailure(t *testing.T) {
 		}
 		w.open(leader)
 		w.settle(3)
-		if leader.floor("a") != asked.floor("a") {
-			t.Errorf("the floor is %d on the restarted node, want %d", leader.floor("a"), asked.floor("a"))
+		if leader.purgeMark("a") != asked.purgeMark("a") {
+			t.Errorf("the floor is %d on the restarted node, want %d", leader.purgeMark("a"), asked.purgeMark("a"))
 		}
 	})
 }
@@ -93,7 +93,7 @@ func TestPurgeIsQueuedWithoutAQuorum(t *testing.T) {
 			return err == nil && p.Complete && nodes[1].Status().Waiting == 0
 		})
 		for _, n := range nodes {
-			if n.floor("a") == 0 {
+			if n.purgeMark("a") == 0 {
 				t.Errorf("%s has not applied the purge", n.name)
 			}
 		}
@@ -127,8 +127,8 @@ func TestNodeCatchesUpFromSnapshot(t *testing.T) {
 		w.open(away)
 		w.settle(3)
 		for i := range 100 {
-			if name := fmt.Sprint("name ", i); away.floor(name) != nodes[0].floor(name) || away.floor(name) == 0 {
-				t.Fatalf("the floor of %s is %d, want %d", name, away.floor(name), nodes[0].floor(name))
+			if name := fmt.Sprint("name ", i); away.purgeMark(name) != nodes[0].purgeMark(name) || away.purgeMark(name) == 0 {
+				t.Fatalf("the floor of %s is %d, want %d", name, away.purgeMark(name), nodes[0].purgeMark(name))
 			}
 		}
 		again, err := away.Purge(t.Context(), order("first", "first"), time.Second)
@@ -181,7 +181,7 @@ func TestNodeWithLostDiskIsANewMember(t *testing.T) {
 		})
 		t.Logf("it votes again after %v", took)
 		w.settle(3)
-		if lost.floor("before") == 0 {
+		if lost.purgeMark("before") == 0 {
 			t.Error("the node has not applied the earlier purge")
 		}
 		w.until("the old member is removed", time.Minute, func() bool {
@@ -221,7 +221,7 @@ func TestNewCouncilAfterALostQuorum(t *testing.T) {
 		if r, err := nodes[3].Purge(t.Context(), order("kept", "a"), 0); err != nil || r.Number != 0 {
 			t.Errorf("a purge at a node of the old council: %+v, %v", r, err)
 		}
-		note := nodes[4].state.Note()
+		index := nodes[4].state.Note()
 		if err := nodes[4].Found(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -230,7 +230,7 @@ func TestNewCouncilAfterALostQuorum(t *testing.T) {
 			if s := n.Status(); s.ID == old || s.ID != nodes[4].Status().ID {
 				t.Fatalf("%s is in the council %x", n.name, s.ID)
 			}
-			if v := n.state.Judge(object.Key{Bucket: "b", Name: "z"}, nil, note); v != purge.Suspect {
+			if v := n.state.Judge(object.Key{Bucket: "b", Name: "z"}, nil, index); v != purge.Suspect {
 				t.Errorf("%s judges a note of the old council as %v", n.name, v)
 			}
 		}
@@ -238,7 +238,7 @@ func TestNewCouncilAfterALostQuorum(t *testing.T) {
 			p, err := nodes[3].Progress(t.Context(), "kept")
 			return err == nil && p.Complete
 		})
-		if again := w.purge(nodes[1], "old", time.Second); again.Number == r.Number && nodes[1].floor("old") == 0 {
+		if again := w.purge(nodes[1], "old", time.Second); again.Number == r.Number && nodes[1].purgeMark("old") == 0 {
 			t.Error("the new council treats an id of the old one as a repetition")
 		}
 	})
@@ -256,10 +256,10 @@ func TestProgressWithoutALeader(t *testing.T) {
 		if _, err := leader.Purge(t.Context(), order("x", "x"), 0); err != nil {
 			t.Fatal(err)
 		}
-		w.until("the purge is applied", time.Second, func() bool { return asked.floor("x") != 0 })
+		w.until("the purge is applied", time.Second, func() bool { return asked.purgeMark("x") != 0 })
 		w.split("n-0", "n-1", "n-2")
 		w.until("there is no leader", testLease*3/4, func() bool { return asked.Status().Leader == "" })
-		if !deaf.leased() || deaf.floor("x") != 0 {
+		if !deaf.leased() || deaf.purgeMark("x") != 0 {
 			t.Fatal("no member holds a lease without the purge: the test checks nothing")
 		}
 		began := time.Now()
@@ -311,11 +311,13 @@ func TestMembersStayWhileTheCouncilHasALeader(t *testing.T) {
 		if err != nil || !r.Complete {
 			t.Errorf("a purge in the old council: %+v, %v", r, err)
 		}
-		if nodes[3].floor("x") != 0 {
+		if nodes[3].purgeMark("x") != 0 {
 			t.Error("the new council has applied a purge of the old one")
 		}
 		w.split("n-0 n-1", "n-2 n-3")
-		took := w.until("a member without a leader joins the new council", time.Minute, func() bool { return nodes[2].Status().ID == nodes[3].Status().ID })
+		took := w.until("a member without a leader joins the new council", time.Minute, func() bool {
+			return nodes[2].Status().ID == nodes[3].Status().ID
+		})
 		if took < margin(testLease)-testHeartbeat/2 {
 			t.Errorf("it joined the new council %v after it lost its leader, want a full lease", took)
 		}
@@ -367,7 +369,7 @@ func TestRestartWithNewAddresses(t *testing.T) {
 			}
 		}
 		w.settle(3)
-		if nodes[0].Status().ID != id || nodes[2].floor("x") == 0 {
+		if nodes[0].Status().ID != id || nodes[2].purgeMark("x") == 0 {
 			t.Errorf("the council has changed or lost a purge: %+v", nodes[0].Status())
 		}
 	})
@@ -411,12 +413,12 @@ func TestNodeWithFailingDiskGivesUpLeadership(t *testing.T) {
 			return name != "" && name != leader.name
 		})
 		w.purge(other, "x", 30*time.Second)
-		if leader.leased() || leader.floor("x") != 0 {
+		if leader.leased() || leader.purgeMark("x") != 0 {
 			t.Error("a node with a failing disk holds a lease or applies purges")
 		}
 		leader.disk.fail(nil)
 		w.settle(3)
-		if leader.floor("x") == 0 {
+		if leader.purgeMark("x") == 0 {
 			t.Error("the node has not applied the purge after its disk recovered")
 		}
 	})
@@ -427,14 +429,14 @@ func TestNodeWithFailingDiskGivesUpLeadership(t *testing.T) {
 func TestReplacedLeaderCanClose(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		nodes := w.start(3)
-		for turn := range 20 {
+		for round := range 20 {
 			leader := w.settle(3)
 			other := nodes[(slices.Index(nodes, leader)+1)%3]
 			var asking sync.WaitGroup
 			for k := range 8 {
 				asking.Go(func() {
 					for i := range 20 {
-						name := fmt.Sprint(turn, " ", k, " ", i)
+						name := fmt.Sprint(round, " ", k, " ", i)
 						ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 						_, _ = leader.Purge(ctx, order(name, name), 0) // may fail while the leader is frozen
 						cancel()
@@ -442,7 +444,7 @@ func TestReplacedLeaderCanClose(t *testing.T) {
 					}
 				})
 			}
-			time.Sleep(time.Duration(turn) * time.Millisecond)
+			time.Sleep(time.Duration(round) * time.Millisecond)
 			thaw := w.freeze(leader)
 			w.until("another node is the leader", time.Minute, func() bool {
 				name := other.Status().Leader
@@ -456,7 +458,7 @@ func TestReplacedLeaderCanClose(t *testing.T) {
 			select {
 			case <-ended:
 			case <-time.After(time.Minute):
-				t.Fatalf("turn %d: %s does not close", turn, leader.name)
+				t.Fatalf("turn %d: %s does not close", round, leader.name)
 			}
 			w.open(leader)
 		}
@@ -523,7 +525,7 @@ func TestAnEvenSplit(t *testing.T) {
 		w.settle(3)
 		w.until("both purges are applied on all nodes", time.Minute, func() bool {
 			for _, n := range nodes {
-				if n.floor("x") == 0 || n.floor("y") == 0 {
+				if n.purgeMark("x") == 0 || n.purgeMark("y") == 0 {
 					return false
 				}
 			}
@@ -533,7 +535,7 @@ func TestAnEvenSplit(t *testing.T) {
 }
 
 // TestADiskLostByARunningProcess reopens the council with an empty disk and the old
-// purge.State. The node must drop the floors that its new log does not have.
+// purge.State. The node must drop the purge marks that its new log does not have.
 func TestADiskLostByARunningProcess(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		nodes := w.start(3)
@@ -543,12 +545,12 @@ func TestADiskLostByARunningProcess(t *testing.T) {
 		w.stop(lost)
 		lost.disk, lost.lives = newDisk(), true
 		w.open(lost)
-		if note := lost.state.Note(); note != (object.PurgeIndex{}) || lost.floor("x") != 0 || lost.leased() {
-			t.Errorf("with an empty log the state is at %+v", note)
+		if index := lost.state.Note(); index != (object.PurgeIndex{}) || lost.purgeMark("x") != 0 || lost.leased() {
+			t.Errorf("with an empty log the state is at %+v", index)
 		}
 		w.settle(3)
-		if lost.floor("x") != leader.floor("x") {
-			t.Errorf("the floor is %d, want %d", lost.floor("x"), leader.floor("x"))
+		if lost.purgeMark("x") != leader.purgeMark("x") {
+			t.Errorf("the floor is %d, want %d", lost.purgeMark("x"), leader.purgeMark("x"))
 		}
 	})
 }

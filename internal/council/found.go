@@ -113,8 +113,9 @@ func (c *Council) Found(ctx context.Context) error {
 	return nil
 }
 
-// replacedVoters returns the names of the voters that gossip lists with another disk. isLost reports whether the council
-// is without a leader for good because of them. Voters that have only failed may return.
+// replacedVoters returns the names of the voters that gossip lists with another disk. isLost reports
+// whether the council is without a leader for good because of them. Voters that have only failed may
+// return.
 func (s *replica) replacedVoters() (names []string, isLost bool) {
 	nodes, voters := s.c.directory(), 0
 	for _, m := range s.members() {
@@ -123,7 +124,8 @@ func (s *replica) replacedVoters() (names []string, isLost bool) {
 		}
 		voters++
 		id := string(m.ID)
-		if slices.ContainsFunc(nodes, func(n Member) bool { return n.Name == nameOf(id) && n.RaftID != "" && n.RaftID != id }) {
+		hasAnotherDisk := func(n Member) bool { return n.Name == nameOf(id) && n.RaftID != "" && n.RaftID != id }
+		if slices.ContainsFunc(nodes, hasAnotherDisk) {
 			names = append(names, nameOf(id))
 		}
 	}

@@ -39,7 +39,7 @@ func (s *replica) governOnce(f *leadership) (again bool) {
 		}
 		f.open.Store(true)
 	}
-	s.trim()
+	s.mergeMarks()
 	v := s.view(f)
 	s.inviteOthers(v)
 	next := v.plan()
@@ -48,7 +48,7 @@ func (s *replica) governOnce(f *leadership) (again bool) {
 	}
 	err := s.execute(next)
 	if next.verb == promote {
-		f.noteVoteAttempt(next.id, err, s.c.o.Now())
+		f.recordVoteAttempt(next.id, err, s.c.o.Now())
 	}
 	if err != nil {
 		s.c.o.Log.Debug("cannot change the members yet", "member", next.id, "error", err)
@@ -61,7 +61,9 @@ func (s *replica) governOnce(f *leadership) (again bool) {
 	return err == nil
 }
 
-var verbNames = [...]string{add: "added", promote: "promoted to voter", demote: "demoted to non-voter", remove: "removed"}
+var verbNames = [...]string{
+	add: "added", promote: "promoted to voter", demote: "demoted to non-voter", remove: "removed",
+}
 
 // view collects what the leader needs to plan the next change of members.
 func (s *replica) view(f *leadership) *view {
@@ -97,7 +99,7 @@ func (s *replica) view(f *leadership) *view {
 
 // execute makes a planned change. raft refuses it if the configuration has changed
 // since.
-func (s *replica) execute(next step) error {
+func (s *replica) execute(next memberChange) error {
 	limit := s.c.o.Heartbeat
 	id := raft.ServerID(next.id)
 	prev := s.raft.GetConfiguration().Index()

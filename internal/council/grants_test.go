@@ -150,7 +150,7 @@ func TestStandingAcrossVersions(t *testing.T) {
 		w.stop(nodes[3])
 		time.Sleep(2 * testLease)
 		s, _ := nodes[1].present()
-		st, err := s.askStanding(t.Context())
+		st, err := s.fetchStanding(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,7 +16,7 @@ type purpose byte
 
 const (
 	forRaft     purpose = 'r' // raft's own messages
-	forRequests purpose = 'a' // requests and their answers, one at a time
+	forRequests purpose = 'a' // requests and their responses, one at a time
 
 	// forInvite is also allowed between nodes of different councils, or of none.
 	forInvite purpose = 'i'
@@ -26,10 +26,10 @@ const (
 // receiver rejects it if the address now belongs to another node, or if the caller
 // belongs to another council.
 type hello struct {
-	purpose purpose
-	council [16]byte
-	wanted  string // raft id of the called node
-	from    string // the caller's raft id
+	purpose   purpose
+	council   [16]byte
+	recipient string // raft id of the called node
+	from      string // the caller's raft id
 }
 
 const (
@@ -54,7 +54,7 @@ var (
 func (h *hello) encode() []byte {
 	b := append([]byte(helloMagic), byte(h.purpose))
 	b = append(b, h.council[:]...)
-	return wire.AppendText(wire.AppendText(b, h.wanted), h.from)
+	return wire.AppendText(wire.AppendText(b, h.recipient), h.from)
 }
 
 func decodeHello(b []byte) (h hello, err error) {
@@ -62,7 +62,7 @@ func decodeHello(b []byte) (h hello, err error) {
 	magic := r.Next(uint64(len(helloMagic)))
 	h.purpose = purpose(r.Byte())
 	copy(h.council[:], r.Next(16))
-	h.wanted, h.from = r.Text(), r.Text()
+	h.recipient, h.from = r.Text(), r.Text()
 	if r.Failed() || string(magic) != helloMagic { // later versions may append fields: ignore them
 		return h, fmt.Errorf("%w: not a hello", errFrame)
 	}
@@ -77,11 +77,11 @@ func greet(conn net.Conn, h *hello, timeout time.Duration) error {
 	if err := writeFrame(conn, h.encode()); err != nil {
 		return fmt.Errorf("send hello: %w", err)
 	}
-	var answer [1]byte
-	if _, err := io.ReadFull(conn, answer[:]); err != nil {
+	var response [1]byte
+	if _, err := io.ReadFull(conn, response[:]); err != nil {
 		return fmt.Errorf("send hello: %w", err)
 	}
-	switch answer[0] {
+	switch response[0] {
 	case helloYes:
 		return conn.SetDeadline(time.Time{})
 	case helloOtherCouncil:

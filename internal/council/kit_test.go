@@ -444,8 +444,9 @@ func (w *world) checkComplete(r *Report) {
 func (w *world) checkApplied(r *Report) {
 	w.t.Helper()
 	for _, n := range w.all() {
-		if note := n.state.Note(); n.up && n.leased() && note.Applied < r.Number {
-			w.t.Fatalf("%s holds a lease and has applied %d, but the complete purge %q has number %d", n.name, note.Applied, r.ID, r.Number)
+		if index := n.state.Note(); n.up && n.leased() && index.Applied < r.Number {
+			w.t.Fatalf("%s holds a lease and has applied %d, but the complete purge %q has number %d",
+				n.name, index.Applied, r.ID, r.Number)
 		}
 	}
 }
@@ -461,8 +462,8 @@ func (w *world) purge(n *node, id string, longest time.Duration) *Report {
 	return r
 }
 
-// floor returns the number of the newest purge on a node that covers an object.
-func (n *node) floor(name string) uint64 {
+// purgeMark returns the number of the newest purge on a node that covers an object.
+func (n *node) purgeMark(name string) uint64 {
 	return n.state.Floor(object.Key{Bucket: "b", Name: name}, nil).Applied
 }
 
@@ -470,7 +471,7 @@ func (n *node) floor(name string) uint64 {
 func (w *world) waitFor(leader, member *node) time.Duration {
 	w.t.Helper()
 	s, _ := leader.present()
-	st, err := s.askStanding(context.Background())
+	st, err := s.fetchStanding(context.Background())
 	if err != nil {
 		w.t.Fatalf("the standing at %s: %v", leader.name, err)
 	}

@@ -100,8 +100,8 @@ func (f *leadership) endRemoval(id string) {
 	delete(f.removing, id)
 }
 
-// noteVoteAttempt records whether a member could become a voter.
-func (f *leadership) noteVoteAttempt(id string, err error, now time.Time) {
+// recordVoteAttempt records whether a member could become a voter.
+func (f *leadership) recordVoteAttempt(id string, err error, now time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	delete(f.late, id)

@@ -45,7 +45,7 @@ func TestAPurgeWaitsForALeaseToEnd(t *testing.T) {
 		}
 		w.split()
 		w.settle(3)
-		if cut.floor("x") == 0 || cut.floor("y") == 0 {
+		if cut.purgeMark("x") == 0 || cut.purgeMark("y") == 0 {
 			t.Error("the node holds a lease but has not applied the purges")
 		}
 	})
@@ -223,7 +223,7 @@ func TestNewLeaderWaitsForEarlierLeases(t *testing.T) {
 	})
 }
 
-// TestPendingLeaseRequestCountsAsALease commits a purge between the tick and the answer of
+// TestPendingLeaseRequestCountsAsALease commits a purge between the tick and the response of
 // a lease request. The purge must wait for that member.
 func TestPendingLeaseRequestCountsAsALease(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {

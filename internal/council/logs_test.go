@@ -127,13 +127,13 @@ func TestVote(t *testing.T) {
 	if _, err := l.Get([]byte(keyVoteCandidate)); err == nil || err.Error() != "not found" {
 		t.Errorf("a missing value: %v", err)
 	}
-	for _, step := range []error{
+	for _, err := range []error{
 		l.SetUint64([]byte("CurrentTerm"), 7),
 		l.SetUint64([]byte(keyVoteTerm), 7), l.Set([]byte(keyVoteCandidate), []byte("a")),
 		l.SetUint64([]byte(keyVoteTerm), 8), // the power fails before the candidate is set
 	} {
-		if step != nil {
-			t.Fatal(step)
+		if err != nil {
+			t.Fatal(err)
 		}
 	}
 	l = newLogs(t, d)

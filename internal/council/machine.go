@@ -50,9 +50,9 @@ func (m *machine) Apply(l *raft.Log) any {
 		m.largest = max(m.largest, m.lease)
 		m.state.Pass(l.Index)
 		return m.lease
-	case entryTrim:
-		mark := r.Uint64()
-		m.state.Trim(l.Index, r.Text(), mark)
+	case entryMerge:
+		upTo := r.Uint64()
+		m.state.Trim(l.Index, r.Text(), upTo)
 		return nil
 	}
 	m.log.Error("skipped a log entry of an unknown kind: upgrade this node",

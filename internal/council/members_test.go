@@ -87,7 +87,7 @@ func TestARollingRestartKeepsTheCouncil(t *testing.T) {
 					}
 				}
 				for _, n := range nodes {
-					if n.floor("while n-0 is away") == 0 {
+					if n.purgeMark("while n-0 is away") == 0 {
 						t.Errorf("%s has lost a floor", n.name)
 					}
 				}
@@ -160,7 +160,7 @@ func TestFounderFoundsOneCouncil(t *testing.T) {
 		a.disk = newDisk()
 		w.open(a, expect)
 		w.settle(1)
-		if a.Status().ID != id || a.floor("x") == 0 {
+		if a.Status().ID != id || a.purgeMark("x") == 0 {
 			t.Errorf("the founder has founded another council: %+v", a.Status())
 		}
 	})
@@ -178,7 +178,7 @@ func TestSingleNodeCouncil(t *testing.T) {
 		w.stop(n)
 		w.open(n, alone)
 		w.settle(1)
-		if n.floor("x") != r.Number {
+		if n.purgeMark("x") != r.Number {
 			t.Error("the floor is lost after a restart")
 		}
 	})
@@ -202,49 +202,109 @@ func TestPlan(t *testing.T) {
 		name    string
 		members []raft.Server
 		nodes   []Member
-		want    step
+		want    memberChange
 	}{
-		{"nothing to do", []raft.Server{voter("a")}, []Member{here("a")}, step{}},
-		{"a newcomer", []raft.Server{voter("a")}, []Member{here("a"), here("b")}, step{add, id("b")}},
-		{"a node of another council is not added", []raft.Server{voter("a")}, []Member{here("a"), with(here("b"), func(m *Member) { m.Council[0]++ })}, step{}},
-		{"a draining node is not added", []raft.Server{voter("a")}, []Member{here("a"), with(here("b"), drains)}, step{}},
-		{"a failed node is not added", []raft.Server{voter("a")}, []Member{here("a"), with(here("b"), failed)}, step{}},
-		{"two members have one voter", []raft.Server{voter("a"), other("b")}, []Member{here("a"), here("b")}, step{}},
-		{"three members have three voters", []raft.Server{voter("a"), other("n-10"), other("n-9")}, []Member{here("a"), here("n-10"), here("n-9")}, step{promote, id("n-9")}},
-		{"a leader that is one voter too many transfers its leadership", []raft.Server{voter("a"), voter("n-1"), other("c")}, []Member{here("a"), here("n-1"), with(here("c"), drains)}, step{transfer, id("a")}},
+		{"nothing to do", []raft.Server{voter("a")}, []Member{here("a")}, memberChange{}},
+		{"a newcomer", []raft.Server{voter("a")}, []Member{here("a"), here("b")}, memberChange{add, id("b")}},
+		{
+			"a node of another council is not added",
+			[]raft.Server{voter("a")},
+			[]Member{here("a"), with(here("b"), func(m *Member) { m.Council[0]++ })},
+			memberChange{},
+		},
+		{"a draining node is not added", []raft.Server{voter("a")}, []Member{here("a"), with(here("b"), drains)}, memberChange{}},
+		{"a failed node is not added", []raft.Server{voter("a")}, []Member{here("a"), with(here("b"), failed)}, memberChange{}},
+		{"two members have one voter", []raft.Server{voter("a"), other("b")}, []Member{here("a"), here("b")}, memberChange{}},
+		{
+			"three members have three voters",
+			[]raft.Server{voter("a"), other("n-10"), other("n-9")},
+			[]Member{here("a"), here("n-10"), here("n-9")},
+			memberChange{promote, id("n-9")},
+		},
+		{
+			"a leader that is one voter too many transfers its leadership",
+			[]raft.Server{voter("a"), voter("n-1"), other("c")},
+			[]Member{here("a"), here("n-1"), with(here("c"), drains)},
+			memberChange{transfer, id("a")},
+		},
 		{
 			"five voters stay while a non-voter drains",
 			[]raft.Server{voter("a"), voter("n-1"), voter("b"), voter("c"), voter("n-2"), other("n-3")},
 			[]Member{here("a"), here("n-1"), here("b"), here("c"), here("n-2"), with(here("n-3"), drains)},
-			step{},
+			memberChange{},
 		},
 		{
 			"four voters become three",
 			[]raft.Server{voter("a"), voter("n-1"), voter("b"), voter("n-2")},
 			[]Member{here("a"), here("n-1"), here("b"), here("n-2")},
-			step{demote, id("b")},
+			memberChange{demote, id("b")},
 		},
-		{"a node with a new disk is added", []raft.Server{voter("a"), voter("b")}, []Member{here("a"), with(here("b"), newDisk)}, step{add, RaftID("b", [16]byte{2})}},
+		{
+			"a node with a new disk is added",
+			[]raft.Server{voter("a"), voter("b")},
+			[]Member{here("a"), with(here("b"), newDisk)},
+			memberChange{add, RaftID("b", [16]byte{2})},
+		},
 		{
 			"the member with the old disk is demoted",
 			[]raft.Server{voter("a"), voter("b"), {ID: raft.ServerID(RaftID("b", [16]byte{2})), Suffrage: raft.Nonvoter}},
 			[]Member{here("a"), with(here("b"), newDisk)},
-			step{demote, id("b")},
+			memberChange{demote, id("b")},
 		},
 		{
 			"the member with the old disk is removed after that",
 			[]raft.Server{voter("a"), other("b"), {ID: raft.ServerID(RaftID("b", [16]byte{2})), Suffrage: raft.Nonvoter}},
 			[]Member{here("a"), with(here("b"), newDisk)},
-			step{remove, id("b")},
+			memberChange{remove, id("b")},
 		},
-		{"a lost voter without a replacement stays", []raft.Server{voter("a"), voter("b"), voter("c")}, []Member{here("a"), here("b"), with(here("c"), failed)}, step{}},
-		{"a lost voter's replacement is promoted", []raft.Server{voter("a"), voter("b"), voter("c"), other("e")}, []Member{here("a"), here("b"), with(here("c"), failed), here("e")}, step{promote, id("e")}},
-		{"a replaced voter is demoted", []raft.Server{voter("a"), voter("b"), voter("c"), voter("e")}, []Member{here("a"), here("b"), with(here("c"), failed), here("e")}, step{demote, id("c")}},
-		{"a draining leader has another member promoted", []raft.Server{voter("a"), other("b")}, []Member{with(here("a"), drains), here("b")}, step{promote, id("b")}},
-		{"a draining leader transfers its leadership", []raft.Server{voter("a"), voter("b")}, []Member{with(here("a"), drains), here("b")}, step{transfer, id("a")}},
-		{"nothing to do when all members drain", []raft.Server{voter("a"), other("b")}, []Member{with(here("a"), drains), with(here("b"), drains)}, step{}},
-		{"a member that was gone for long is removed", []raft.Server{voter("a"), other("d")}, []Member{here("a")}, step{remove, id("d")}},
-		{"a voter that was gone for long is demoted first", []raft.Server{voter("a"), voter("b"), voter("d")}, []Member{here("a"), here("b")}, step{demote, id("d")}},
+		{
+			"a lost voter without a replacement stays",
+			[]raft.Server{voter("a"), voter("b"), voter("c")},
+			[]Member{here("a"), here("b"), with(here("c"), failed)},
+			memberChange{},
+		},
+		{
+			"a lost voter's replacement is promoted",
+			[]raft.Server{voter("a"), voter("b"), voter("c"), other("e")},
+			[]Member{here("a"), here("b"), with(here("c"), failed), here("e")},
+			memberChange{promote, id("e")},
+		},
+		{
+			"a replaced voter is demoted",
+			[]raft.Server{voter("a"), voter("b"), voter("c"), voter("e")},
+			[]Member{here("a"), here("b"), with(here("c"), failed), here("e")},
+			memberChange{demote, id("c")},
+		},
+		{
+			"a draining leader has another member promoted",
+			[]raft.Server{voter("a"), other("b")},
+			[]Member{with(here("a"), drains), here("b")},
+			memberChange{promote, id("b")},
+		},
+		{
+			"a draining leader transfers its leadership",
+			[]raft.Server{voter("a"), voter("b")},
+			[]Member{with(here("a"), drains), here("b")},
+			memberChange{transfer, id("a")},
+		},
+		{
+			"nothing to do when all members drain",
+			[]raft.Server{voter("a"), other("b")},
+			[]Member{with(here("a"), drains), with(here("b"), drains)},
+			memberChange{},
+		},
+		{
+			"a member that was gone for long is removed",
+			[]raft.Server{voter("a"), other("d")},
+			[]Member{here("a")},
+			memberChange{remove, id("d")},
+		},
+		{
+			"a voter that was gone for long is demoted first",
+			[]raft.Server{voter("a"), voter("b"), voter("d")},
+			[]Member{here("a"), here("b")},
+			memberChange{demote, id("d")},
+		},
 	} {
 		o := Options{ReplaceAfter: time.Minute, ForgetAfter: 2 * time.Hour}
 		v := &view{

@@ -36,7 +36,8 @@ func TestNoticeCommitsOnlyAcknowledgedEntries(t *testing.T) {
 		l, _ := w.settle(1).present()
 		synctest.Wait()
 		n, term, behind := &notices{s: l}, l.raft.CurrentTerm(), l.raft.CommitIndex()-1
-		if q := n.next(&follower{notice: raft.AppendEntriesRequest{Term: term, PrevLogEntry: behind}}); q == nil || q.LeaderCommitIndex != behind {
+		if q := n.next(&follower{notice: raft.AppendEntriesRequest{Term: term, PrevLogEntry: behind}}); q == nil ||
+			q.LeaderCommitIndex != behind {
 			t.Errorf("a follower with %d entries is sent %+v", behind, q)
 		}
 		if q := n.next(&follower{notice: raft.AppendEntriesRequest{Term: term - 1, PrevLogEntry: behind}}); q != nil {

@@ -20,7 +20,7 @@ type Member struct {
 	Zone        string   // "" if unknown
 	Council     [16]byte // zero if it belongs to none
 	Draining    bool     // it is leaving or has left
-	Failed      bool     // gossip gets no answer from it
+	Failed      bool     // gossip gets no response from it
 }
 
 // Options configure a Council. Fields are required unless a default is given.
@@ -72,8 +72,8 @@ type Options struct {
 	// Default 16 MiB.
 	SnapshotBytes int64
 
-	// MaxFloors is the number of floors above which the leader has the oldest removed. Hard
-	// floors of single objects do not count. Default 200,000.
+	// MaxMarks is the number of purge marks above which the leader merges the oldest. Hard marks of single
+	// objects do not count. Default 200,000.
 	MaxFloors int
 
 	Now     func() time.Time // default time.Now

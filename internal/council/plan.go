@@ -35,52 +35,52 @@ const (
 	transfer // transfer leadership to another voter
 )
 
-type step struct {
+type memberChange struct {
 	verb verb
 	id   string
 }
 
-// plan returns the next change that brings the members closer to the wanted ones. raft
+// plan returns the next change that brings the members closer to their target. raft
 // accepts only one change at a time.
-func (v *view) plan() step {
+func (v *view) plan() memberChange {
 	v.votersIn = v.countVoters()
-	for _, next := range []func() step{v.newcomers, v.lostDisks, v.more, v.fewer, v.apart, v.forgotten} {
+	for _, next := range []func() memberChange{v.newcomers, v.lostDisks, v.more, v.fewer, v.apart, v.forgotten} {
 		if s := next(); s.verb != nothing {
 			return s
 		}
 	}
-	return step{}
+	return memberChange{}
 }
 
 // newcomers adds a node of this council that is not a member yet. That includes a
 // known name with a new disk.
-func (v *view) newcomers() step {
+func (v *view) newcomers() memberChange {
 	for _, name := range sortedKeys(v.nodes) {
 		n := v.nodes[name]
 		if n.Council == v.council && n.RaftID != "" && nameOf(n.RaftID) == name && !n.Failed && !n.Draining &&
 			!memberOf(v.members, n.RaftID) {
-			return step{add, n.RaftID}
+			return memberChange{add, n.RaftID}
 		}
 	}
-	return step{}
+	return memberChange{}
 }
 
 // lostDisks removes a member whose node has returned with another disk. It demotes the
 // member at once, and removes it when it can hold no lease.
-func (v *view) lostDisks() step {
+func (v *view) lostDisks() memberChange {
 	for _, m := range v.members {
 		id := string(m.ID)
 		if !v.superseded(id) {
 			continue
 		}
 		if m.Suffrage == raft.Voter && len(v.voters()) > 1 {
-			return step{demote, id}
+			return memberChange{demote, id}
 		}
 		if m.Suffrage != raft.Voter && v.stopLeases(id) {
-			return step{remove, id}
+			return memberChange{remove, id}
 		}
 	}
-	return step{}
+	return memberChange{}
 }
 
 // superseded reports whether a member's node has rejoined as another member.
@@ -116,13 +116,15 @@ func (v *view) voters() (ids []string) {
 	return ids
 }
 
-// wanted returns how many voters there should be: one, three or five, and no more than
+// targetVoters returns how many voters there should be: one, three or five, and no more than
 // there are members that stay. A failed member counts until it is removed, so a
 // failure alone does not reduce the number of voters.
-func (v *view) wanted() int {
+func (v *view) targetVoters() int {
 	stay := 0
 	for _, m := range v.members {
-		if id := string(m.ID); !v.draining(id) && !v.superseded(id) && v.gone[id] <= v.o.ForgetAfter && (m.Suffrage == raft.Voter || !v.lags(id)) {
+		id := string(m.ID)
+		if !v.draining(id) && !v.superseded(id) && v.gone[id] <= v.o.ForgetAfter &&
+			(m.Suffrage == raft.Voter || !v.lags(id)) {
 			stay++
 		}
 	}
@@ -137,7 +139,7 @@ func (v *view) wanted() int {
 
 // more promotes a member if there are too few voters. Voters that are leaving or have
 // been gone for long do not count.
-func (v *view) more() step {
+func (v *view) more() memberChange {
 	good := 0
 	var next []string
 	for _, m := range v.members {
@@ -149,13 +151,14 @@ func (v *view) more() step {
 			good++
 		}
 	}
-	if good >= v.wanted() || len(next) == 0 {
-		return step{}
+	if good >= v.targetVoters() || len(next) == 0 {
+		return memberChange{}
 	}
-	slices.SortFunc(next, func(a, b string) int { // retry lagging members first, so that the number of voters does not stay even
+	// Retry lagging members first, so that the number of voters does not stay even.
+	slices.SortFunc(next, func(a, b string) int {
 		return cmp.Or(cmp.Compare(v.late[b], v.late[a]), v.byCrowd(a, b))
 	})
-	return step{promote, next[0]}
+	return memberChange{promote, next[0]}
 }
 
 // spent reports whether a voter should be replaced.
@@ -165,11 +168,11 @@ func (v *view) spent(id string) bool {
 
 // fewer demotes a voter if there are too many: first those that should be replaced,
 // then one of the zone with the most voters, then the highest ordinal.
-func (v *view) fewer() step {
+func (v *view) fewer() memberChange {
 	voters := v.voters()
 	draining := slices.ContainsFunc(voters, v.draining)
-	if len(voters) == 1 || len(voters) <= v.wanted() && !draining {
-		return step{}
+	if len(voters) == 1 || len(voters) <= v.targetVoters() && !draining {
+		return memberChange{}
 	}
 	slices.SortFunc(voters, func(a, b string) int {
 		if spent := v.spent(a); spent != v.spent(b) {
@@ -181,17 +184,17 @@ func (v *view) fewer() step {
 		return -v.byCrowd(a, b)
 	})
 	last := voters[0]
-	if draining && !v.draining(last) && len(voters) <= v.wanted() {
-		return step{}
+	if draining && !v.draining(last) && len(voters) <= v.targetVoters() {
+		return memberChange{}
 	}
 	if last == v.self {
-		return step{transfer, last}
+		return memberChange{transfer, last}
 	}
-	return step{demote, last}
+	return memberChange{demote, last}
 }
 
 // forgotten removes a member that has been gone for longer than ForgetAfter.
-func (v *view) forgotten() step {
+func (v *view) forgotten() memberChange {
 	for _, m := range v.members {
 		id := string(m.ID)
 		if id == v.self || v.gone[id] <= v.o.ForgetAfter {
@@ -201,10 +204,10 @@ func (v *view) forgotten() step {
 			continue // it is demoted first
 		}
 		if v.stopLeases(id) {
-			return step{remove, id}
+			return memberChange{remove, id}
 		}
 	}
-	return step{}
+	return memberChange{}
 }
 
 // byOrdinal compares raft ids by the number at the end of their node names, then by

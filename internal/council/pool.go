@@ -123,13 +123,13 @@ func (p *pool) close() {
 	p.idle = nil
 }
 
-// call sends a request to a member and returns its answer. Every request may be
+// call sends a request to a member and returns its response. Every request may be
 // repeated, so call tries again when a pooled connection turns out to be dead.
-func (s *replica) call(ctx context.Context, id string, q *request) (*answer, error) {
+func (s *replica) call(ctx context.Context, id string, q *request) (*response, error) {
 	for {
 		conn, used, err := s.c.pool.get(ctx, id, hello{purpose: forRequests, council: s.own.council})
 		if err != nil {
-			return &answer{}, err
+			return &response{}, err
 		}
 		a, err := roundTrip(ctx, conn, q)
 		s.c.pool.put(id, conn, err == nil)
@@ -137,22 +137,22 @@ func (s *replica) call(ctx context.Context, id string, q *request) (*answer, err
 			return a, a.err()
 		}
 		if !used || ctx.Err() != nil {
-			return &answer{}, fmt.Errorf("send %s request to %s: %w", q.Op, nameOf(id), err)
+			return &response{}, fmt.Errorf("send %s request to %s: %w", q.Op, nameOf(id), err)
 		}
 	}
 }
 
-// roundTrip sends one request over a connection and reads the answer.
-func roundTrip(ctx context.Context, conn net.Conn, q *request) (*answer, error) {
+// roundTrip sends one request over a connection and reads the response.
+func roundTrip(ctx context.Context, conn net.Conn, q *request) (*response, error) {
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	b, err := json.Marshal(q)
 	if err == nil {
 		err = writeFrame(conn, b)
 	}
 	if err == nil {
-		b, err = readFrame(conn, maxAnswerBytes)
+		b, err = readFrame(conn, maxResponseBytes)
 	}
-	a := new(answer)
+	a := new(response)
 	if err == nil {
 		err = json.Unmarshal(b, a)
 	}

@@ -64,7 +64,9 @@ func (c *Council) PurgeMany(ctx context.Context, orders []purge.Order, wait time
 }
 
 // purge commits one batch, or queues it if there is no quorum.
-func (c *Council) purge(ctx context.Context, s *replica, batch []purge.Order, asked time.Time, wait time.Duration) ([]*Report, error) {
+func (c *Council) purge(
+	ctx context.Context, s *replica, batch []purge.Order, asked time.Time, wait time.Duration,
+) ([]*Report, error) {
 	a, err := s.commit(ctx, batch, wait-c.o.Now().Sub(asked))
 	if err == nil {
 		reports := make([]*Report, len(batch))
@@ -82,7 +84,8 @@ func (c *Council) purge(ctx context.Context, s *replica, batch []purge.Order, as
 			return nil, fmt.Errorf("%w: %q", ErrConflict, batch[i].ID)
 		}
 	}
-	c.o.Log.Warn("no quorum: purges are stored until there is one", "purges", len(batch), "first", batch[0].ID, "error", err)
+	c.o.Log.Warn("no quorum: purges are stored until there is one",
+		"purges", len(batch), "first", batch[0].ID, "error", err)
 	if err := c.queue.add(batch); err != nil {
 		return nil, err
 	}
@@ -112,7 +115,7 @@ func (s *replica) commitQueued() {
 // trackCommitted tracks queued purges that are committed now. If another purge has used
 // an id meanwhile, the queued one is returned under a new id: its client was told that
 // it will be done.
-func (s *replica) trackCommitted(batch []purge.Order, a *answer) (again []purge.Order) {
+func (s *replica) trackCommitted(batch []purge.Order, a *response) (again []purge.Order) {
 	for i, o := range a.Outcomes {
 		if !o.Conflict {
 			s.c.tracker.track(s, &batch[i], &committed{o.Number, a.Standing, s.c.o.Now()})
@@ -141,7 +144,7 @@ func (c *Council) Progress(ctx context.Context, id string) (*Report, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.o.Heartbeat)
 	defer cancel()
-	st, err := s.askStanding(ctx)
+	st, err := s.fetchStanding(ctx)
 	if err != nil {
 		st = s.ownStanding()
 	} else if err := c.o.State.Await(ctx, object.PurgeIndex{Council: s.own.council, Applied: st.Applied}); err != nil {

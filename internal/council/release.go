@@ -67,7 +67,7 @@ func (c *Council) Release(ctx context.Context) error {
 // leadership, to prove that the process still ran after the election. So a later process of
 // this member cannot have a lease from an earlier leader.
 func (s *replica) reportRelease(ctx context.Context) error {
-	st, err := s.askStanding(ctx)
+	st, err := s.fetchStanding(ctx)
 	if err != nil || st.Leadership == "" {
 		return err
 	}
@@ -75,9 +75,9 @@ func (s *replica) reportRelease(ctx context.Context) error {
 	return err
 }
 
-// noteRelease records that a process holds no lease. It returns errNotLeader if the message was
+// recordRelease records that a process holds no lease. It returns errNotLeader if the message was
 // meant for another leadership.
-func (s *replica) noteRelease(h holder, leadership string) error {
+func (s *replica) recordRelease(h holder, leadership string) error {
 	f := s.leadership.Load()
 	if f == nil || f.id != leadership {
 		return errNotLeader

@@ -24,7 +24,7 @@ type replica struct {
 	machine    *machine
 	ticks      *ticks
 	notices    notices
-	lastTick   atomic.Pointer[time.Time]  // see noteTick
+	lastTick   atomic.Pointer[time.Time]  // see recordTick
 	leadership atomic.Pointer[leadership] // nil unless this node is the leader
 	elected    chan struct{}              // receives a value when leadership changes; room for one
 
@@ -42,14 +42,14 @@ func (c *Council) newReplica(a membership) (*replica, error) {
 	c.o.State.Join(a.council)
 	s := &replica{c: c, own: a, elected: make(chan struct{}, 1), down: make(chan struct{})}
 	s.ctx, s.cancel = context.WithCancel(c.closing)
-	s.machine = &machine{state: c.o.State, log: c.o.Log, restored: s.noteTick}
+	s.machine = &machine{state: c.o.State, log: c.o.Log, restored: s.recordTick}
 	s.notices.s = s
-	s.noteTick()
+	s.recordTick()
 	log, err := openLogs(c.o.Disk, c.diskFails, s.ctx.Done())
 	if err != nil {
 		return nil, err
 	}
-	s.logs, log.ticked = log, s.noteTick
+	s.logs, log.ticked = log, s.recordTick
 	snaps := &snapshots{disk: c.o.Disk, failing: c.diskFails}
 	s.stream = newStream(c.id, func(ctx context.Context, id string) (net.Conn, error) {
 		return c.connect(ctx, id, hello{purpose: forRaft, council: a.council})
@@ -88,9 +88,9 @@ func (o *Options) raft(id string, notify chan<- bool) *raft.Config {
 	config := raft.DefaultConfig()
 	config.LocalID = raft.ServerID(id)
 	config.HeartbeatTimeout, config.ElectionTimeout = o.Heartbeat+electionSlack, o.Heartbeat+electionSlack
-	config.LeaderLeaseTimeout = o.Heartbeat // tolerates late answers from a busy machine
-	// After this time an idle leader sends a request to each member, which costs CPU time on both. Notices tell the members of
-	// commits, so the request matters only if one was lost.
+	config.LeaderLeaseTimeout = o.Heartbeat // tolerates late responses from a busy machine
+	// After this time an idle leader sends a request to each member, which costs CPU time on both. Notices
+	// tell the members of commits, so the request matters only if one was lost.
 	config.CommitTimeout = o.Heartbeat / 10
 	config.ShutdownOnRemove = false // a node that was removed in error is added again
 	config.SnapshotThreshold, config.TrailingLogs = o.SnapshotEvery, o.KeepEntries
@@ -162,7 +162,7 @@ func (s *replica) close() {
 	}()
 	select {
 	case <-idle:
-	case <-s.logs.aborted: // raft's goroutine has ended, so pending proposals get no answer
+	case <-s.logs.aborted: // raft's goroutine has ended, so pending proposals get no response
 	}
 	ended := make(chan struct{})
 	go func() {

@@ -70,13 +70,13 @@ func (c *Council) receive(conn net.Conn, peer string) (hello, error) {
 	return h, conn.SetDeadline(time.Time{})
 }
 
-// checkHello returns the answer to a hello.
+// checkHello returns the response to a hello.
 func (c *Council) checkHello(h *hello, peer string) (byte, error) {
 	c.mu.Lock()
 	own := c.own.council
 	c.mu.Unlock()
 	switch {
-	case h.wanted != c.id || nameOf(h.from) != peer:
+	case h.recipient != c.id || nameOf(h.from) != peer:
 		return helloOtherNode, errOtherNode
 	case h.purpose != forInvite && (h.council != own || own == [16]byte{}):
 		return helloOtherCouncil, errOtherCouncil
@@ -85,7 +85,7 @@ func (c *Council) checkHello(h *hello, peer string) (byte, error) {
 }
 
 // handle answers one request.
-func (c *Council) handle(h hello, b []byte) (*answer, error) {
+func (c *Council) handle(h hello, b []byte) (*response, error) {
 	q := new(request)
 	if err := json.Unmarshal(b, q); err != nil {
 		return nil, fmt.Errorf("%w: %w", errEntry, err)
@@ -94,7 +94,7 @@ func (c *Council) handle(h hello, b []byte) (*answer, error) {
 		if q.Op != opInvite {
 			return nil, errEntry
 		}
-		return &answer{}, c.invited(q.Before)
+		return &response{}, c.invited(q.Before)
 	}
 	s, err := c.present()
 	if err != nil {
@@ -108,15 +108,15 @@ func (c *Council) handle(h hello, b []byte) (*answer, error) {
 	return s.handle(ctx, h.from, q)
 }
 
-// longestWait bounds how long a request may wait for its answer.
+// longestWait bounds how long a request may wait for its response.
 const longestWait = time.Minute
 
 // handle answers a request of a member, which may be this node.
-func (s *replica) handle(ctx context.Context, from string, q *request) (*answer, error) {
+func (s *replica) handle(ctx context.Context, from string, q *request) (*response, error) {
 	switch q.Op {
 	case opLease:
 		got, err := s.grant(ctx, holder{from, q.Process})
-		return &answer{Number: got.number, Lease: got.lease}, err
+		return &response{Number: got.number, Lease: got.lease}, err
 	case opPurge:
 		return s.propose(ctx, q.Entries)
 	case opStanding:
@@ -125,26 +125,26 @@ func (s *replica) handle(ctx context.Context, from string, q *request) (*answer,
 			return nil, err
 		}
 		st, err := s.standing(f)
-		return &answer{Standing: st}, err
+		return &response{Standing: st}, err
 	case opRelease:
-		return &answer{}, s.noteRelease(holder{from, q.Process}, q.Leadership)
+		return &response{}, s.recordRelease(holder{from, q.Process}, q.Leadership)
 	case opApplied:
 		return s.applied(ctx, q)
 	case opForget:
-		return &answer{}, s.forget(ctx, q.Name)
+		return &response{}, s.forget(ctx, q.Name)
 	}
 	return nil, fmt.Errorf("%w: unknown operation %q", errEntry, q.Op)
 }
 
 // applied answers once this node has applied an index. After q.Wait it answers with the
 // index that it has reached.
-func (s *replica) applied(ctx context.Context, q *request) (*answer, error) {
+func (s *replica) applied(ctx context.Context, q *request) (*response, error) {
 	ctx, cancel := context.WithTimeout(ctx, q.Wait)
 	defer cancel()
 	err := s.c.o.State.Await(ctx, object.PurgeIndex{Council: s.own.council, Applied: q.Number})
-	note := s.c.o.State.Note()
-	if err != nil && ctx.Err() == nil || note.Council != s.own.council {
-		return &answer{}, errors.Join(err, errOtherCouncil)
+	index := s.c.o.State.Note()
+	if err != nil && ctx.Err() == nil || index.Council != s.own.council {
+		return &response{}, errors.Join(err, errOtherCouncil)
 	}
-	return &answer{Number: note.Applied}, nil
+	return &response{Number: index.Applied}, nil
 }

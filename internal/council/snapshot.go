@@ -36,7 +36,7 @@ func (m *machine) encode() []byte {
 }
 
 // decode replaces the state machine's content by a snapshot. The caller holds mu. It
-// restores the floors last, because they become visible to readers at once.
+// restores the purge marks last, because they become visible to readers at once.
 func (m *machine) decode(b []byte) error {
 	r := wire.NewReader(b)
 	if version := r.Byte(); version != snapshotVersion {

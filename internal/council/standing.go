@@ -36,7 +36,9 @@ func (st *standing) wait(id string) time.Duration {
 
 // standing returns the standing in a leadership, or errNotLeader if that has ended.
 func (s *replica) standing(f *leadership) (*standing, error) {
-	st := &standing{Applied: s.c.o.State.Note().Applied, Leader: s.c.id, Leadership: f.id, Waits: make(map[string]time.Duration)}
+	st := &standing{
+		Applied: s.c.o.State.Note().Applied, Leader: s.c.id, Leadership: f.id, Waits: make(map[string]time.Duration),
+	}
 	if s.raft.State() != raft.Leader || s.leadership.Load() != f { // Applied may cover ticks of a later leader
 		return nil, errNotLeader
 	}
@@ -66,8 +68,8 @@ func (s *replica) ownStanding() *standing {
 	return st
 }
 
-// askStanding gets the standing from the leader.
-func (s *replica) askStanding(ctx context.Context) (*standing, error) {
+// fetchStanding gets the standing from the leader.
+func (s *replica) fetchStanding(ctx context.Context) (*standing, error) {
 	a, err := s.callLeader(ctx, &request{Op: opStanding})
 	if err == nil && a.Standing == nil {
 		err = errFrame

@@ -148,7 +148,9 @@ type caller struct {
 
 // AppendEntries implements raft.Transport. It retries until the member answers, leaves,
 // or this node is no longer the leader. Members accept repeated entries.
-func (c caller) AppendEntries(id raft.ServerID, to raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) error {
+func (c caller) AppendEntries(
+	id raft.ServerID, to raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse,
+) error {
 	longest := c.s.c.o.Heartbeat / 2 // the interval of raft's heartbeats
 	for wait := 10 * time.Millisecond; ; wait = min(2*wait, longest) {
 		err := c.NetworkTransport.AppendEntries(id, to, q, a)

@@ -75,9 +75,9 @@ func (t *ticks) propose(ctx context.Context) tick {
 	return tick{number: number, lease: response.(time.Duration)}
 }
 
-// noteTick records that a tick has reached this node's log, or may have: in a snapshot, or
+// recordTick records that a tick has reached this node's log, or may have: in a snapshot, or
 // before the replica started.
-func (s *replica) noteTick() {
+func (s *replica) recordTick() {
 	now := s.c.o.Now()
 	s.lastTick.Store(&now)
 }

@@ -64,7 +64,8 @@ type committed struct {
 
 func newTracker(c *Council) *tracker {
 	return &tracker{
-		c: c, byID: make(map[string]*trackedOrder), pending: make(map[logPosition]*trackedIndex), polled: make(map[string]bool),
+		c: c, byID: make(map[string]*trackedOrder), pending: make(map[logPosition]*trackedIndex),
+		polled: make(map[string]bool),
 	}
 }
 
@@ -96,9 +97,9 @@ func (f *tracker) startIndex(at logPosition, got *committed) *trackedIndex {
 		p.shares[id] = &share{Progress{Name: nameOf(id)}, now.Add(got.standing.wait(id))}
 	}
 	f.pending[at] = p
-	f.noteApplied(p, got.standing.Leader, got.standing.Applied)
+	f.recordApplied(p, got.standing.Leader, got.standing.Applied)
 	if here := f.c.o.State.Note(); here.Council == at.council {
-		f.noteApplied(p, f.c.id, here.Applied)
+		f.recordApplied(p, f.c.id, here.Applied)
 	}
 	for id, share := range p.shares {
 		if !share.Applied && !f.polled[id] {
@@ -125,9 +126,9 @@ func (f *tracker) remember(o *trackedOrder) {
 	}
 }
 
-// noteApplied records the highest index that a member has applied. The caller holds
+// recordApplied records the highest index that a member has applied. The caller holds
 // mu.
-func (f *tracker) noteApplied(p *trackedIndex, id string, applied uint64) {
+func (f *tracker) recordApplied(p *trackedIndex, id string, applied uint64) {
 	share := p.shares[id]
 	if share == nil || share.Applied || applied < p.at.number {
 		return

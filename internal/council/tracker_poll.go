@@ -54,9 +54,9 @@ func (f *tracker) pollOnce(s *replica, id string, p *trackedIndex) error {
 	q := &request{Op: opApplied, Number: p.at.number, Wait: longest}
 	ctx, cancel := context.WithTimeout(s.ctx, longest+f.c.o.Heartbeat)
 	defer cancel()
-	applied := func() (*answer, error) { return s.call(ctx, id, q) }
+	applied := func() (*response, error) { return s.call(ctx, id, q) }
 	if id == f.c.id {
-		applied = func() (*answer, error) { return s.applied(ctx, q) }
+		applied = func() (*response, error) { return s.applied(ctx, q) }
 	}
 	a, err := applied()
 	if err != nil {
@@ -66,7 +66,7 @@ func (f *tracker) pollOnce(s *replica, id string, p *trackedIndex) error {
 	defer f.mu.Unlock()
 	for at, p := range f.pending {
 		if at.council == s.own.council {
-			f.noteApplied(p, id, a.Number)
+			f.recordApplied(p, id, a.Number)
 		}
 	}
 	return nil
@@ -89,7 +89,7 @@ func (f *tracker) awaits(id string) bool {
 func (f *tracker) shortenWaits(s *replica, id string) {
 	ctx, cancel := context.WithTimeout(s.ctx, f.c.o.Heartbeat)
 	defer cancel()
-	st, err := s.askStanding(ctx)
+	st, err := s.fetchStanding(ctx)
 	if err != nil || st.Leadership == "" {
 		return // the waits stay as they are
 	}

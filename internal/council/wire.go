@@ -30,8 +30,8 @@ type request struct {
 	Leadership string `json:",omitempty"` // for opRelease: the leadership that it is meant for
 }
 
-// answer is the reply to a request.
-type answer struct {
+// response is the reply to a request.
+type response struct {
 	Fault    fault         `json:",omitempty"`
 	Text     string        `json:",omitempty"` // error text if Fault is set
 	Number   uint64        `json:",omitempty"`
@@ -60,18 +60,18 @@ var faultErrors = map[fault]error{
 	faultMalformed: errEntry,
 }
 
-// failed returns the answer for an error.
-func failed(err error) *answer {
+// failed returns the response for an error.
+func failed(err error) *response {
 	for f, e := range faultErrors {
 		if errors.Is(err, e) {
-			return &answer{Fault: f, Text: err.Error()}
+			return &response{Fault: f, Text: err.Error()}
 		}
 	}
-	return &answer{Fault: faultOther, Text: err.Error()}
+	return &response{Fault: faultOther, Text: err.Error()}
 }
 
-// err returns the error in an answer, or nil.
-func (a *answer) err() error {
+// err returns the error in a response, or nil.
+func (a *response) err() error {
 	if a.Fault == "" {
 		return nil
 	}
@@ -83,6 +83,6 @@ func (a *answer) err() error {
 
 // Bounds of messages from other members.
 const (
-	maxRequestBytes = 16 << 20
-	maxAnswerBytes  = 4 << 20
+	maxRequestBytes  = 16 << 20
+	maxResponseBytes = 4 << 20
 )

@@ -25,21 +25,22 @@ func (v *view) zone(id string) string { return v.nodes[nameOf(id)].Zone }
 
 // apart promotes a member of a zone that has at least two voters less than another zone. Afterwards there is
 // a voter too many, and fewer demotes one of the other zone.
-func (v *view) apart() step {
+func (v *view) apart() memberChange {
 	most := 0
 	for _, voters := range v.votersIn {
 		most = max(most, voters)
 	}
 	var next []string
 	for _, m := range v.members {
-		if id := string(m.ID); m.Suffrage != raft.Voter && v.here(id) && !v.lags(id) && v.votersIn[v.zone(id)]+1 < most {
+		id := string(m.ID)
+		if m.Suffrage != raft.Voter && v.here(id) && !v.lags(id) && v.votersIn[v.zone(id)]+1 < most {
 			next = append(next, id)
 		}
 	}
 	if len(next) == 0 {
-		return step{}
+		return memberChange{}
 	}
-	return step{promote, slices.MinFunc(next, v.byCrowd)}
+	return memberChange{promote, slices.MinFunc(next, v.byCrowd)}
 }
 
 // byCrowd compares members: those with fewer voters in their zone come first, then those with the lower

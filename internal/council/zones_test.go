@@ -42,9 +42,9 @@ func TestVotersAreSpreadOverZones(t *testing.T) {
 			}
 		}
 		v.self = string(v.members[0].ID)
-		steps := 0
+		changes := 0
 		for next := v.plan(); next.verb != nothing; next = v.plan() {
-			if steps++; steps > 20 {
+			if changes++; changes > 20 {
 				t.Fatalf("%v: the changes do not end", c)
 			}
 			v.make(next)
@@ -62,7 +62,7 @@ func TestVotersAreSpreadOverZones(t *testing.T) {
 }
 
 // make makes a planned change.
-func (v *view) make(next step) {
+func (v *view) make(next memberChange) {
 	at := slices.IndexFunc(v.members, func(m raft.Server) bool { return string(m.ID) == next.id })
 	switch next.verb {
 	case promote:

@@ -69,8 +69,12 @@ type peer struct {
 // NewClient returns a client, which the caller closes.
 func NewClient(o Options) *Client {
 	c := &Client{
-		members: o.Members, timeout: o.Timeout, transferred: o.Transferred, log: o.Log, count: newMessageCounters(o.Metrics),
-		transport: &http.Transport{DialContext: o.Dial, IdleConnTimeout: time.Minute, MaxIdleConnsPerHost: maxSending, DisableCompression: true},
+		members: o.Members, timeout: o.Timeout, transferred: o.Transferred,
+		log: o.Log, count: newMessageCounters(o.Metrics),
+		transport: &http.Transport{
+			DialContext: o.Dial, IdleConnTimeout: time.Minute,
+			MaxIdleConnsPerHost: maxSending, DisableCompression: true,
+		},
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c

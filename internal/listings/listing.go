@@ -51,7 +51,9 @@ func decodeListing(message []byte, now time.Time) (*object.Listing, error) {
 	l := &object.Listing{Sent: r.sent(now), Bucket: r.Text(), Place: r.Uvarint(), Replica: r.flag()}
 	l.Entries = make([]object.ListEntry, r.UpTo(uint64(min(maxEntries, len(r.Rest())/minEntryBytes))))
 	for i := range l.Entries {
-		e := object.ListEntry{Name: r.Text(), ETag: r.Text(), Size: r.Varint(), LastModified: time.UnixMilli(r.Varint()).UTC()}
+		e := object.ListEntry{
+			Name: r.Text(), ETag: r.Text(), Size: r.Varint(), LastModified: time.UnixMilli(r.Varint()).UTC(),
+		}
 		if e.Name == "" || len(e.Name) > object.MaxNameBytes {
 			r.Fail()
 		}

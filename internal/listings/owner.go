@@ -30,7 +30,8 @@ func (c *Client) OpenList(ctx context.Context, node string, q object.Query, only
 	bounded, cancel := context.WithCancel(ctx)
 	timer := time.AfterFunc(c.timeout, cancel)
 	end := func() { timer.Stop(); cancel() }
-	response, err := c.post(bounded, p, pagePath, encodeQuery(&q, onlyIfCached)) //nolint:bodyclose // pageBody closes it
+	query := encodeQuery(&q, onlyIfCached)
+	response, err := c.post(bounded, p, pagePath, query) //nolint:bodyclose // pageBody closes it
 	if err != nil {
 		end()
 		return nil, c.ownerFailed(ctx, p, err)

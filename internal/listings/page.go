@@ -19,7 +19,8 @@ func encodeQuery(q *object.Query, onlyIfCached bool) []byte {
 		dst = wire.AppendText(dst, text)
 	}
 	dst = binary.AppendVarint(dst, int64(l.MaxKeys))
-	for _, flag := range [...]bool{l.URLEncoded, l.FetchOwner, l.RestoreStatus, q.Operation == object.ListObjects, onlyIfCached} {
+	isV1 := q.Operation == object.ListObjects
+	for _, flag := range [...]bool{l.URLEncoded, l.FetchOwner, l.RestoreStatus, isV1, onlyIfCached} {
 		dst = appendFlag(dst, flag)
 	}
 	return dst
@@ -51,17 +52,17 @@ func encodeHead(a *object.Result, arrived time.Time) []byte {
 	return dst
 }
 
-// decodeHead returns an answer without a body. It counts the age from when the request was sent, so
+// decodeHead returns a result without a body. It counts the age from when the request was sent, so
 // that a page never seems younger than it is.
 func decodeHead(message []byte, sent time.Time) (*object.Result, error) {
 	r := newReader(message)
 	a := &object.Result{Outcome: object.Miss}
 	a.Info.Validated = sent.Add(-r.duration())
-	note := r.Bytes()
-	if len(note) != object.PurgeIndexBytes {
+	index := r.Bytes()
+	if len(index) != object.PurgeIndexBytes {
 		return nil, errMalformed
 	}
-	a.Info.Note, a.Info.Replica, a.Collapsed = object.DecodePurgeIndex(note), r.flag(), r.flag()
+	a.Info.Note, a.Info.Replica, a.Collapsed = object.DecodePurgeIndex(index), r.flag(), r.flag()
 	if r.flag() {
 		a.Outcome = object.Hit
 	}

@@ -15,7 +15,9 @@ var now = time.Unix(1_800_000_000, 0)
 func encode(l *object.Listing) []byte { return appendListing(appendTime(nil, now, now), l) }
 
 func TestEarlierTimeCounts(t *testing.T) {
-	for ahead, age := range map[time.Duration]time.Duration{0: time.Second, time.Hour: time.Second, -time.Minute: time.Minute + time.Second} {
+	for ahead, age := range map[time.Duration]time.Duration{
+		0: time.Second, time.Hour: time.Second, -time.Minute: time.Minute + time.Second,
+	} {
 		clock := now.Add(ahead) // the sender's
 		l, err := decodeListing(appendListing(appendTime(nil, clock.Add(-time.Second), clock), listingOf(0)), now)
 		if err != nil || now.Sub(l.Sent) != age {
@@ -51,10 +53,13 @@ func TestMalformedListingsAreRefused(t *testing.T) {
 var (
 	fullQuery = object.Query{
 		Operation: object.ListObjects, Key: object.Key{Bucket: "b", Place: 1 << 63},
-		List: object.List{Prefix: "p", Delimiter: "/", After: "a", Token: "t", MaxKeys: -1, URLEncoded: true, FetchOwner: true, RestoreStatus: true},
+		List: object.List{
+			Prefix: "p", Delimiter: "/", After: "a", Token: "t", MaxKeys: -1, URLEncoded: true, FetchOwner: true, RestoreStatus: true,
+		},
 	}
 	fullHead = &object.Result{Outcome: object.Hit, Collapsed: true, Length: 7, Info: object.Info{
-		Validated: now.Add(-time.Second), Replica: true, Note: object.PurgeIndex{Council: [16]byte{3}, Applied: 4}, Header: []object.Field{{Name: "N", Value: "v"}},
+		Validated: now.Add(-time.Second), Replica: true, Note: object.PurgeIndex{Council: [16]byte{3}, Applied: 4},
+		Header: []object.Field{{Name: "N", Value: "v"}},
 	}}
 )
 
@@ -83,7 +88,8 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, message []byte) {
 		if l, err := decodeListing(message, now); err == nil {
 			again, err := decodeListing(encode(l), now)
-			if err != nil || !reflect.DeepEqual(again.Entries, l.Entries) || l.Sent.After(now) || len(l.Entries) > len(message)/minEntryBytes {
+			if err != nil || !reflect.DeepEqual(again.Entries, l.Entries) ||
+				l.Sent.After(now) || len(l.Entries) > len(message)/minEntryBytes {
 				t.Errorf("%+v became %+v, %v", l, again, err)
 			}
 		}

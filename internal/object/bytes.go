@@ -19,29 +19,29 @@ func (b *bytesBody) Close() error {
 	return nil
 }
 
-// SetBytes sets the answer's body to p, which begins at that offset of the object. The answer must
+// SetBytes sets the result's body to p, which begins at that offset of the object. The result must
 // not be copied while its body is read.
-func (a *Result) SetBytes(offset int64, p []byte) {
-	a.Offset, a.Length = offset, int64(len(p))
+func (r *Result) SetBytes(offset int64, p []byte) {
+	r.Offset, r.Length = offset, int64(len(p))
 	if len(p) > 0 {
-		a.inMemory.Reset(p)
-		a.Body = &a.inMemory
+		r.inMemory.Reset(p)
+		r.Body = &r.inMemory
 	}
 }
 
 // SetBorrowedBytes is SetBytes for memory of a lender. The first Close of the body releases it. p must
 // not be empty.
-func (a *Result) SetBorrowedBytes(offset int64, p []byte, from Lender) {
-	a.SetBytes(offset, p)
-	a.inMemory.lender = from
+func (r *Result) SetBorrowedBytes(offset int64, p []byte, from Lender) {
+	r.SetBytes(offset, p)
+	r.inMemory.lender = from
 }
 
-// NewAnswer returns a zero Answer for a hit whose bytes are in this node's memory. It reuses the caller's Lent
-// if there is one. The node must then keep no pointer to the ask, the answer or their context.
-func (a *ReadRequest) NewAnswer() *Result {
-	if a.Lent == nil {
+// NewAnswer returns a zero Result for a hit whose bytes are in this node's memory. It reuses the caller's Lent
+// if there is one. The node must then keep no pointer to the request, the result or their context.
+func (r *ReadRequest) NewAnswer() *Result {
+	if r.Lent == nil {
 		return new(Result)
 	}
-	*a.Lent = Result{}
-	return a.Lent
+	*r.Lent = Result{}
+	return r.Lent
 }

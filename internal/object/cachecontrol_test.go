@@ -10,21 +10,21 @@ func TestLifetimeWithClientDirectives(t *testing.T) {
 	immutable, strict := plain, plain
 	immutable.Immutable = true
 	strict.Strict, strict.StaleWhileRevalidate = true, 0
-	wish := func(change func(*CacheControl)) *CacheControl {
+	control := func(change func(*CacheControl)) *CacheControl {
 		w := &CacheControl{MaxAge: NoLimit, MaxStale: NoLimit}
 		change(w)
 		return w
 	}
-	noCache := wish(func(w *CacheControl) { w.NoCache = true })
-	maxAge := func(d time.Duration) *CacheControl { return wish(func(w *CacheControl) { w.MaxAge = d }) }
-	maxStale := func(d time.Duration) *CacheControl { return wish(func(w *CacheControl) { w.MaxStale = d }) }
-	minFresh := func(d time.Duration) *CacheControl { return wish(func(w *CacheControl) { w.MinFresh = d }) }
+	noCache := control(func(w *CacheControl) { w.NoCache = true })
+	maxAge := func(d time.Duration) *CacheControl { return control(func(w *CacheControl) { w.MaxAge = d }) }
+	maxStale := func(d time.Duration) *CacheControl { return control(func(w *CacheControl) { w.MaxStale = d }) }
+	minFresh := func(d time.Duration) *CacheControl { return control(func(w *CacheControl) { w.MinFresh = d }) }
 	cases := []struct {
-		name string
-		life Lifetime
-		age  time.Duration
-		wish *CacheControl
-		want Use
+		name    string
+		life    Lifetime
+		age     time.Duration
+		control *CacheControl
+		want    Use
 	}{
 		{"fresh", plain, 59 * time.Second, nil, UseFresh},
 		{"stale by nothing", plain, time.Minute, nil, UseWhileRevalidating},
@@ -43,11 +43,14 @@ func TestLifetimeWithClientDirectives(t *testing.T) {
 		{"max-stale and must-revalidate", strict, 61 * time.Second, maxStale(time.Hour), UseNot},
 		{"min-fresh", plain, 40 * time.Second, minFresh(20 * time.Second), UseFresh},
 		{"min-fresh is more", plain, 41 * time.Second, minFresh(20 * time.Second), UseNot},
-		{"only-if-cached alone limits nothing", plain, 61 * time.Second, wish(func(w *CacheControl) { w.OnlyIfCached = true }), UseWhileRevalidating},
+		{
+			"only-if-cached alone limits nothing", plain, 61 * time.Second,
+			control(func(w *CacheControl) { w.OnlyIfCached = true }), UseWhileRevalidating,
+		},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			if got := c.life.For(c.age, c.wish); got != c.want {
+			if got := c.life.For(c.age, c.control); got != c.want {
 				t.Errorf("got %v, want %v", got, c.want)
 			}
 		})

@@ -31,7 +31,12 @@ func TestChunkGeometry(t *testing.T) {
 		}
 	}
 	for _, k := range []struct{ offset, size, chunk, extent, end int64 }{
-		{0, 1, 0, 0, 1}, {c - 1, e, 0, 0, e}, {c, e, 1, 0, e}, {e - 1, e + 5, 63, 0, e}, {e, e + 5, 64, 1, e + 5}, {e + 4, 3 * e, 64, 1, 2 * e},
+		{0, 1, 0, 0, 1},
+		{c - 1, e, 0, 0, e},
+		{c, e, 1, 0, e},
+		{e - 1, e + 5, 63, 0, e},
+		{e, e + 5, 64, 1, e + 5},
+		{e + 4, 3 * e, 64, 1, 2 * e},
 	} {
 		if ChunkOf(k.offset) != k.chunk || ExtentOf(k.offset) != k.extent || ExtentEnd(k.offset, k.size) != k.end {
 			t.Errorf("byte %d of %d: chunk %d, extent %d to %d; want %d, %d, %d", k.offset, k.size,

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Directives yields the members of a Cache-Control field of a request or an answer: names in lower case,
+// Directives yields the members of a Cache-Control field of a request or a response: names in lower case,
 // values without quotes, "" for no value (RFC 9111 §5.2). Commas within quotes do not separate members.
 func Directives(field string) iter.Seq2[string, string] {
 	return func(yield func(name, value string) bool) {
@@ -60,7 +60,7 @@ func DeltaSeconds(s string) (time.Duration, bool) {
 	return time.Duration(n) * time.Second, true
 }
 
-// directives are the directives of all caching fields of an answer together. Times that were not given are
+// directives are the directives of all caching fields of a response together. Times that were not given are
 // below zero.
 type directives struct {
 	noStore, understand, private bool
@@ -86,7 +86,7 @@ func first(old, now time.Duration) time.Duration {
 }
 
 // read adds a directive. An invalid lifetime counts as expired (RFC 9111 §4.2.1), and an invalid stale
-// window as zero. no-cache and private apply to the whole answer even if they name fields (§5.2.2.4,
+// window as zero. no-cache and private apply to the whole response even if they name fields (§5.2.2.4,
 // §5.2.2.7).
 func (d *directives) read(name, value string) {
 	seconds := func() time.Duration {
@@ -125,7 +125,7 @@ func (d *directives) lifetime() time.Duration {
 	return first(d.sharedMaxAge, first(d.maxAge, d.expires))
 }
 
-// storable reports whether a shared cache may store the answer. must-understand overrides no-store, since a 200
+// storable reports whether a shared cache may store the response. must-understand overrides no-store, since a 200
 // is understood (RFC 9111 §5.2.2.3).
 func (d *directives) storable() bool { return !d.private && (!d.noStore || d.understand) }
 

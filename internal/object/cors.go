@@ -1,6 +1,6 @@
 package object
 
-// CORSQuery asks S3 whether a web page may use a bucket. Equal queries have the same answer for all objects,
+// CORSQuery asks S3 whether a web page may use a bucket. Equal queries have the same response for all objects,
 // because S3 has these rules for whole buckets.
 type CORSQuery struct {
 	Origin  string // of the page

@@ -9,19 +9,19 @@ import (
 
 // Errors that packages return to each other and, by number, nodes to each other.
 var (
-	// ErrUnreachable says that a node gave no usable answer: no connection, a timeout, a broken frame, or
+	// ErrUnreachable says that a node gave no usable response: no connection, a timeout, a broken frame, or
 	// it refuses to exchange data with this node. Try the next one.
 	ErrUnreachable = errors.New("node unreachable")
 	// ErrGone says that S3 has replaced the pinned version. Ask the key's owner again with the version as
 	// Suspect.
 	ErrGone = errors.New("version is gone")
-	// ErrNotHeld says that the object is not stored, for an Ask with OnlyIfHave or a client's
+	// ErrNotHeld says that the object is not stored, for a ReadRequest with OnlyIfHave or a client's
 	// only-if-cached.
 	ErrNotHeld = errors.New("not held")
 	// ErrBusy says that a limit on bytes or requests is reached. Clients get a 503 with Retry-After.
 	ErrBusy = errors.New("too busy")
-	// ErrBroken says that an answer of S3 is inconsistent: too short or long, a wrong Content-Range, a
-	// changed ETag. Nothing of it is stored. Clients get a 502 unless the answer has begun.
+	// ErrBroken says that a response of S3 is inconsistent: too short or long, a wrong Content-Range, a
+	// changed ETag. Nothing of it is stored. Clients get a 502 unless the response has begun.
 	ErrBroken = errors.New("inconsistent answer from the origin")
 	// ErrUpload says that a client's body ended early or could not be read. S3 has not received all of it.
 	ErrUpload = errors.New("the client's body broke off")
@@ -29,10 +29,10 @@ var (
 	ErrUnknownBucket = errors.New("unknown bucket")
 )
 
-// OriginError is an error answer of S3, or the failure to get an answer. Status, Code and Message are
+// OriginError is an error response of S3, or the failure to get a response. Status, Code and Message are
 // S3's own.
 type OriginError struct {
-	Status  int    // HTTP status; 502 or 504 when S3 gave no answer
+	Status  int    // HTTP status; 502 or 504 when S3 gave no response
 	Code    string // S3 error code ("NoSuchKey"); "" if unknown, as after a HEAD
 	Message string
 	// Details are more elements of S3's error document, as XML. They say what is wrong with the request, such as
@@ -45,7 +45,7 @@ type OriginError struct {
 	Unsent bool
 	// Remembered is how much longer this error is cached; 0 if it comes directly from S3.
 	Remembered time.Duration
-	// Replica says that the answer came from a replica other than the first, which may lag behind.
+	// Replica says that the response came from a replica other than the first, which may lag behind.
 	Replica bool
 	// DeleteMarker says that the requested version is a delete marker, with LastModified and Version. Those
 	// are zero if S3 did not send them.
@@ -58,7 +58,7 @@ func (e *OriginError) Error() string {
 	return fmt.Sprintf("origin: %d %s: %s", e.Status, e.Code, e.Message)
 }
 
-// Temporary reports whether a retry may succeed: S3 gave no answer or a 5xx, or asked to slow down. A 501
+// Temporary reports whether a retry may succeed: S3 gave no response or a 5xx, or asked to slow down. A 501
 // is permanent, since S3 does not support the request.
 func (e *OriginError) Temporary() bool {
 	return e.Status >= 500 && e.Status != http.StatusNotImplemented || e.Status == http.StatusTooManyRequests

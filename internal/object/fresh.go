@@ -42,13 +42,13 @@ const (
 	ConfirmAlways
 )
 
-// Windows are the three times of an answer; nil leaves a time as it is. Override.Fresh overrides no-cache,
+// Windows are the three times of a response; nil leaves a time as it is. Override.Fresh overrides no-cache,
 // but no field overrides no-store or private.
 type Windows struct {
 	Fresh, StaleWhileRevalidate, StaleIfError *time.Duration
 }
 
-// ReplicaLifetime limits how long an answer from a replica other than the first is used, including
+// ReplicaLifetime limits how long a response from a replica other than the first is used, including
 // stale-while-revalidate, because that replica may lag behind. Only when no replica answers may it be used
 // for longer (StaleIfError).
 const ReplicaLifetime = 30 * time.Second
@@ -64,7 +64,7 @@ type Lifetime struct {
 	// Strict forbids any stale use, even if the client allows it (no-cache, must-revalidate,
 	// proxy-revalidate, s-maxage).
 	Strict bool
-	// Immutable lets a fresh answer ignore a client's max-age (RFC 8246 §2).
+	// Immutable lets a fresh response ignore a client's max-age (RFC 8246 §2).
 	Immutable bool
 }
 
@@ -72,7 +72,9 @@ type Lifetime struct {
 // precedence (RFC 9213 §2.2) over Cache-Control and Expires (RFC 9111 §5.2.2, §5.3), s-maxage over max-age,
 // and max-age over Expires. The policy supplies what they leave open.
 func (f Freshness) Lifetime(i *Info) Lifetime {
-	l := Lifetime{Keep: true, Fresh: f.Default, StaleWhileRevalidate: f.StaleWhileRevalidate, StaleIfError: f.StaleIfError}
+	l := Lifetime{
+		Keep: true, Fresh: f.Default, StaleWhileRevalidate: f.StaleWhileRevalidate, StaleIfError: f.StaleIfError,
+	}
 	d := noDirectives
 	if !f.IgnoreOrigin {
 		d = directivesOf(i)
@@ -136,7 +138,7 @@ func directivesOf(i *Info) directives {
 	return d
 }
 
-// expire reads an Expires field relative to the answer's Date (RFC 9111 §4.2.1). An invalid date counts as
+// expire reads an Expires field relative to the response's Date (RFC 9111 §4.2.1). An invalid date counts as
 // expired (§5.3).
 func (d *directives) expire(value string, made time.Time) {
 	var left time.Duration

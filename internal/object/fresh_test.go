@@ -23,7 +23,11 @@ func TestLifetime(t *testing.T) {
 		{"max-age", []Field{{"Cache-Control", "max-age=60"}}, said(time.Minute)},
 		{"quoted max-age", []Field{{"Cache-Control", `max-age="60"`}}, said(time.Minute)},
 		{"s-maxage goes first, either order", []Field{{"Cache-Control", "s-maxage=5, max-age=60"}}, strict(5 * time.Second)},
-		{"s-maxage goes first, last in line", []Field{{"Cache-Control", "max-age=60, must-revalidate, s-maxage=5"}}, strict(5 * time.Second)},
+		{
+			"s-maxage goes first, last in line",
+			[]Field{{"Cache-Control", "max-age=60, must-revalidate, s-maxage=5"}},
+			strict(5 * time.Second),
+		},
 		{"no-cache beats max-age", []Field{{"Cache-Control", "max-age=60"}, {"Cache-Control", "No-Cache"}}, strict(0)},
 		{"must-revalidate", []Field{{"Cache-Control", "must-revalidate"}}, strict(time.Hour)},
 		{"no-store", []Field{{"Cache-Control", "no-store"}}, with(func(l *Lifetime) { l.Keep = false })},
@@ -36,7 +40,9 @@ func TestLifetime(t *testing.T) {
 		{"no-cache that names fields", []Field{{"Cache-Control", `no-cache="set-cookie, max-age=60"`}}, strict(0)},
 		{"commas in quotes", []Field{{"Cache-Control", `ext="a, no-store, \", private", max-age=60`}}, said(time.Minute)},
 		{"must-understand", []Field{{"Cache-Control", "must-understand, no-store, max-age=60"}}, said(time.Minute)},
-		{"immutable", []Field{{"Cache-Control", "max-age=60, immutable"}}, with(func(l *Lifetime) { l.Fresh, l.StaleWhileRevalidate, l.Immutable = time.Minute, 0, true })},
+		{"immutable", []Field{{"Cache-Control", "max-age=60, immutable"}}, with(func(l *Lifetime) {
+			l.Fresh, l.StaleWhileRevalidate, l.Immutable = time.Minute, 0, true
+		})},
 		{"proxy-revalidate", []Field{{"Cache-Control", "proxy-revalidate, stale-if-error=9"}}, strict(time.Hour)},
 		{"too large is very long", []Field{{"Cache-Control", "max-age=99999999999999999999"}}, said(maxDelta * time.Second)},
 		{"stale windows", []Field{{"Cache-Control", "stale-while-revalidate=7, stale-if-error=8"}}, with(func(l *Lifetime) {
@@ -45,8 +51,16 @@ func TestLifetime(t *testing.T) {
 		{"Expires", []Field{{"Expires", "Fri, 02 Jan 2026 03:05:05 GMT"}}, said(time.Minute)},
 		{"Expires that is no date", []Field{{"Expires", "0"}}, said(0)},
 		{"Expires that has passed", []Field{{"Expires", "Fri, 02 Jan 2026 03:00:05 GMT"}}, said(0)},
-		{"Expires is reckoned from the origin's Date", []Field{{"Date", "Fri, 02 Jan 2026 04:04:05 GMT"}, {"Expires", "Fri, 02 Jan 2026 04:05:05 GMT"}}, said(time.Minute)},
-		{"Expires before the origin's Date", []Field{{"Date", "Fri, 02 Jan 2026 04:04:05 GMT"}, {"Expires", "Fri, 02 Jan 2026 04:03:05 GMT"}}, said(0)},
+		{
+			"Expires is reckoned from the origin's Date",
+			[]Field{{"Date", "Fri, 02 Jan 2026 04:04:05 GMT"}, {"Expires", "Fri, 02 Jan 2026 04:05:05 GMT"}},
+			said(time.Minute),
+		},
+		{
+			"Expires before the origin's Date",
+			[]Field{{"Date", "Fri, 02 Jan 2026 04:04:05 GMT"}, {"Expires", "Fri, 02 Jan 2026 04:03:05 GMT"}},
+			said(0),
+		},
 		{"Expires beside a Date that is none", []Field{{"Date", "foo"}, {"Expires", "Fri, 02 Jan 2026 03:05:05 GMT"}}, said(time.Minute)},
 		{"max-age=0", []Field{{"Cache-Control", "max-age=0"}}, said(0)},
 		{"max-age and a window", []Field{{"Cache-Control", "max-age=60, stale-while-revalidate=7"}}, with(func(l *Lifetime) {
@@ -67,11 +81,15 @@ func TestLifetime(t *testing.T) {
 func TestLifetimeOfAReplicasInfo(t *testing.T) {
 	policy := Freshness{Default: time.Hour, StaleWhileRevalidate: time.Minute, StaleIfError: 24 * time.Hour}
 	for control, want := range map[string]Lifetime{
-		"public":                                {Keep: true, Fresh: 30 * time.Second, StaleIfError: 24 * time.Hour},
-		"max-age=20":                            {Keep: true, Fresh: 20 * time.Second, StaleIfError: 24 * time.Hour},
-		"max-age=20, stale-while-revalidate=60": {Keep: true, Fresh: 20 * time.Second, StaleWhileRevalidate: 10 * time.Second, StaleIfError: 24 * time.Hour},
-		"no-cache":                              {Keep: true, Strict: true},
-		"max-age=5, stale-while-revalidate=3":   {Keep: true, Fresh: 5 * time.Second, StaleWhileRevalidate: 3 * time.Second, StaleIfError: 24 * time.Hour},
+		"public":     {Keep: true, Fresh: 30 * time.Second, StaleIfError: 24 * time.Hour},
+		"max-age=20": {Keep: true, Fresh: 20 * time.Second, StaleIfError: 24 * time.Hour},
+		"max-age=20, stale-while-revalidate=60": {
+			Keep: true, Fresh: 20 * time.Second, StaleWhileRevalidate: 10 * time.Second, StaleIfError: 24 * time.Hour,
+		},
+		"no-cache": {Keep: true, Strict: true},
+		"max-age=5, stale-while-revalidate=3": {
+			Keep: true, Fresh: 5 * time.Second, StaleWhileRevalidate: 3 * time.Second, StaleIfError: 24 * time.Hour,
+		},
 	} {
 		got := policy.Lifetime(&Info{Replica: true, Header: []Field{{"Cache-Control", control}}})
 		if got != want {
@@ -116,7 +134,9 @@ func TestLifetimeOfATargetedField(t *testing.T) {
 		}
 	}
 	policy.StaleWhileRevalidate = time.Minute
-	for field, window := range map[string]time.Duration{"public": time.Minute, "max-age=60": 0, `max-age="60"`: 0, "s-maxage=?1": 0, "stale-while-revalidate=7": 7 * time.Second} {
+	for field, window := range map[string]time.Duration{
+		"public": time.Minute, "max-age=60": 0, `max-age="60"`: 0, "s-maxage=?1": 0, "stale-while-revalidate=7": 7 * time.Second,
+	} {
 		if got := policy.Lifetime(&Info{Header: []Field{{"Cdn-Cache-Control", field}}}); got.StaleWhileRevalidate != window {
 			t.Errorf("%q: stale for %v, want %v", field, got.StaleWhileRevalidate, window)
 		}
@@ -138,15 +158,42 @@ func TestLifetimeOfABucketsRules(t *testing.T) {
 		control string
 		want    Lifetime
 	}{
-		{"ignored", func(f *Freshness) { f.IgnoreOrigin = true }, "no-store, private, max-age=1, must-revalidate", Lifetime{Keep: true, Fresh: time.Hour, StaleWhileRevalidate: 2 * time.Minute, StaleIfError: time.Hour}},
-		{"lifetimes ignored", func(f *Freshness) { f.IgnoreLifetimes = true }, "max-age=1, must-revalidate, immutable", Lifetime{Keep: true, Fresh: time.Hour, StaleWhileRevalidate: 2 * time.Minute, StaleIfError: time.Hour}},
-		{"lifetimes ignored, but not private", func(f *Freshness) { f.IgnoreLifetimes = true }, "private", Lifetime{Fresh: time.Hour, StaleWhileRevalidate: 2 * time.Minute, StaleIfError: time.Hour}},
-		{"overridden", func(f *Freshness) { f.Override.Fresh = &minute }, "no-cache", Lifetime{Keep: true, Fresh: time.Minute, Strict: true}},
-		{"overridden, but not no-store", func(f *Freshness) { f.Override.Fresh = &minute }, "no-store", Lifetime{Fresh: time.Minute, StaleWhileRevalidate: 2 * time.Minute, StaleIfError: time.Hour}},
-		{"stale windows overridden", func(f *Freshness) { f.Override = Windows{StaleWhileRevalidate: &second, StaleIfError: &minute} }, "max-age=5, must-revalidate", Lifetime{Keep: true, Fresh: 5 * time.Second, StaleWhileRevalidate: time.Second, StaleIfError: time.Minute, Strict: true}},
-		{"capped", func(f *Freshness) { f.Max = Windows{&minute, &second, &second} }, "max-age=3600, stale-while-revalidate=60", Lifetime{Keep: true, Fresh: time.Minute, StaleWhileRevalidate: time.Second, StaleIfError: time.Second}},
-		{"below the cap", func(f *Freshness) { f.Max.Fresh = &minute }, "max-age=5", Lifetime{Keep: true, Fresh: 5 * time.Second, StaleIfError: time.Hour}},
-		{"the cap goes before the override", func(f *Freshness) { f.Override.Fresh, f.Max.Fresh = &minute, &second }, "", Lifetime{Keep: true, Fresh: time.Second, StaleWhileRevalidate: 2 * time.Minute, StaleIfError: time.Hour}},
+		{
+			"ignored", func(f *Freshness) { f.IgnoreOrigin = true }, "no-store, private, max-age=1, must-revalidate",
+			Lifetime{Keep: true, Fresh: time.Hour, StaleWhileRevalidate: 2 * time.Minute, StaleIfError: time.Hour},
+		},
+		{
+			"lifetimes ignored", func(f *Freshness) { f.IgnoreLifetimes = true }, "max-age=1, must-revalidate, immutable",
+			Lifetime{Keep: true, Fresh: time.Hour, StaleWhileRevalidate: 2 * time.Minute, StaleIfError: time.Hour},
+		},
+		{
+			"lifetimes ignored, but not private", func(f *Freshness) { f.IgnoreLifetimes = true }, "private",
+			Lifetime{Fresh: time.Hour, StaleWhileRevalidate: 2 * time.Minute, StaleIfError: time.Hour},
+		},
+		{"overridden", func(f *Freshness) {
+			f.Override.Fresh = &minute
+		}, "no-cache", Lifetime{Keep: true, Fresh: time.Minute, Strict: true}},
+		{"overridden, but not no-store", func(f *Freshness) {
+			f.Override.Fresh = &minute
+		}, "no-store", Lifetime{Fresh: time.Minute, StaleWhileRevalidate: 2 * time.Minute, StaleIfError: time.Hour}},
+		{"stale windows overridden", func(f *Freshness) {
+			f.Override = Windows{StaleWhileRevalidate: &second, StaleIfError: &minute}
+		}, "max-age=5, must-revalidate", Lifetime{
+			Keep: true, Fresh: 5 * time.Second, StaleWhileRevalidate: time.Second, StaleIfError: time.Minute, Strict: true,
+		}},
+		{
+			"capped", func(f *Freshness) {
+				f.Max = Windows{&minute, &second, &second}
+			}, "max-age=3600, stale-while-revalidate=60",
+			Lifetime{Keep: true, Fresh: time.Minute, StaleWhileRevalidate: time.Second, StaleIfError: time.Second},
+		},
+		{
+			"below the cap", func(f *Freshness) { f.Max.Fresh = &minute }, "max-age=5",
+			Lifetime{Keep: true, Fresh: 5 * time.Second, StaleIfError: time.Hour},
+		},
+		{"the cap goes before the override", func(f *Freshness) {
+			f.Override.Fresh, f.Max.Fresh = &minute, &second
+		}, "", Lifetime{Keep: true, Fresh: time.Second, StaleWhileRevalidate: 2 * time.Minute, StaleIfError: time.Hour}},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -166,11 +213,17 @@ func TestLifetimeOfABucketsRules(t *testing.T) {
 // A 304 renews the entry that it names, and replaces its caching fields.
 func TestNotModifiedRenews(t *testing.T) {
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	old := Info{ETag: `"a"`, LastModified: at, Validated: at, Header: []Field{{"Age", "7"}, {"Cache-Control", "max-age=1"}, {"X-Amz-Meta-A", "1"}}}
-	said := &NotModified{ETag: `"a"`, LastModified: at, Validated: at.Add(time.Hour), Replica: true, Header: []Field{{"Expires", "0"}, {"Cache-Control", "max-age=2"}}}
+	old := Info{
+		ETag: `"a"`, LastModified: at, Validated: at, Header: []Field{{"Age", "7"}, {"Cache-Control", "max-age=1"}, {"X-Amz-Meta-A", "1"}},
+	}
+	said := &NotModified{
+		ETag: `"a"`, LastModified: at, Validated: at.Add(time.Hour), Replica: true,
+		Header: []Field{{"Expires", "0"}, {"Cache-Control", "max-age=2"}},
+	}
 	got, ok := said.Renew(&old)
 	want := []Field{{"Cache-Control", "max-age=2"}, {"Expires", "0"}, {"X-Amz-Meta-A", "1"}}
-	if !ok || !got.Validated.Equal(said.Validated) || !got.Replica || !slices.Equal(got.Header, want) || old.Header[1].Value != "max-age=1" {
+	if !ok || !got.Validated.Equal(said.Validated) || !got.Replica ||
+		!slices.Equal(got.Header, want) || old.Header[1].Value != "max-age=1" {
 		t.Errorf("%t %+v", ok, got)
 	}
 	for name, e := range map[string]*NotModified{
@@ -191,11 +244,14 @@ func TestNotModifiedRenews(t *testing.T) {
 		{[]Field{{"Date", "now"}}, []Field{{"Date", "now"}, {"Expires", "0"}}},
 		{nil, []Field{{"Expires", "0"}}},
 	} {
-		if got, ok := (&NotModified{ETag: `"a"`, LastModified: at, Header: c.said}).Renew(&dated); !ok || !slices.Equal(got.Header, c.want) {
+		if got, ok := (&NotModified{ETag: `"a"`, LastModified: at, Header: c.said}).Renew(&dated); !ok ||
+			!slices.Equal(got.Header, c.want) {
 			t.Errorf("a 304 with %v: %t %v, want %v", c.said, ok, got.Header, c.want)
 		}
 	}
-	if got, _ := (&NotModified{ETag: `"a"`, LastModified: at, Header: []Field{{"Date", "now"}}}).Renew(&Info{ETag: `"a"`, LastModified: at}); len(got.Header) > 0 {
+	if got, _ := (&NotModified{ETag: `"a"`, LastModified: at, Header: []Field{{"Date", "now"}}}).Renew(&Info{
+		ETag: `"a"`, LastModified: at,
+	}); len(got.Header) > 0 {
 		t.Errorf("a Date without an Expires: %v", got.Header)
 	}
 	weak := Info{ETag: `W/"a"`, LastModified: at}
@@ -234,10 +290,15 @@ func TestParseDate(t *testing.T) {
 
 func TestFreshnessRules(t *testing.T) {
 	rules := FreshnessRules{
-		{"*.m3u8", Freshness{Default: 1}}, {"live/*/latest*.json", Freshness{Default: 2}}, {"exact", Freshness{Default: 3}}, {"a*a", Freshness{Default: 4}}, {"*", Freshness{Default: 5}},
+		{"*.m3u8", Freshness{Default: 1}},
+		{"live/*/latest*.json", Freshness{Default: 2}},
+		{"exact", Freshness{Default: 3}},
+		{"a*a", Freshness{Default: 4}},
+		{"*", Freshness{Default: 5}},
 	}
 	for name, want := range map[string]time.Duration{
-		"x.m3u8": 1, "a/b/c.m3u8": 1, ".m3u8": 1, "x.m3u8.gz": 5, "live/a/latest.json": 2, "live/a/b/latest-2.json": 2, "live/latest.json": 5,
+		"x.m3u8": 1, "a/b/c.m3u8": 1, ".m3u8": 1, "x.m3u8.gz": 5, "live/a/latest.json": 2,
+		"live/a/b/latest-2.json": 2, "live/latest.json": 5,
 		"exact": 3, "exactly": 5, "aa": 4, "aba": 4, "a": 5, "": 5,
 	} {
 		if got := rules.For(name, &Freshness{Default: 9}).Default; got != want {

@@ -42,13 +42,13 @@ type Info struct {
 	LastModified time.Time // in seconds, UTC; zero if the origin gave none
 	// Header contains the origin's other header fields that clients may see, in the origin's order.
 	// It excludes Content-Length, ETag, Last-Modified, Accept-Ranges and hop-by-hop fields. Date is
-	// included only with an Expires, and Age only if another cache gave the answer. Validated
+	// included only with an Expires, and Age only if another cache gave the response. Validated
 	// already accounts for that Age.
 	Header []Field
-	// Validated is when the request was sent that last confirmed this info, minus the answer's Age.
+	// Validated is when the request was sent that last confirmed this info, minus the response's Age.
 	// Freshness counts from it (RFC 9111 §4.2.3).
 	Validated time.Time
-	// Note is the purge note from before the request to the origin.
+	// Note is the purge index from before the request to the origin.
 	Note PurgeIndex
 	// Replica says that the info came from a replica other than the first, which may lag behind.
 	Replica bool
@@ -77,7 +77,7 @@ func (i *Info) Get(name string) string {
 	return ""
 }
 
-// Made is the time at which the origin made the answer: its Date, which is kept with an Expires, or
+// Made is the time at which the origin made the response: its Date, which is kept with an Expires, or
 // else Validated, which is the same by this node's clock.
 func (i *Info) Made() time.Time {
 	if date := i.Get("Date"); date != "" {

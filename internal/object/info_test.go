@@ -14,8 +14,10 @@ func sampleInfo() Info {
 		Version: VersionOf(`"abc"`, 42), Size: 42, ETag: `"abc"`,
 		LastModified: time.Date(2026, 3, 1, 10, 0, 0, 0, time.UTC),
 		Validated:    time.Date(2026, 3, 1, 11, 0, 0, 123456789, time.UTC),
-		Header:       []Field{{"Content-Type", "text/plain"}, {"X-Amz-Meta-Empty", ""}, {"Vary", "a"}, {"Vary", "b"}, {"X-Amz-Meta-Odd", "\x00\u20ac\xff"}},
-		Note:         PurgeIndex{Council: [16]byte{1, 2, 3}, Applied: 77},
+		Header: []Field{
+			{"Content-Type", "text/plain"}, {"X-Amz-Meta-Empty", ""}, {"Vary", "a"}, {"Vary", "b"}, {"X-Amz-Meta-Odd", "\x00\u20ac\xff"},
+		},
+		Note: PurgeIndex{Council: [16]byte{1, 2, 3}, Applied: 77},
 	}
 }
 
@@ -26,7 +28,9 @@ func TestInfoRoundTrip(t *testing.T) {
 	behind.Replica = true
 	local := full
 	local.LastModified = full.LastModified.In(time.FixedZone("x", 3600))
-	for name, c := range map[string]struct{ in, want Info }{"full": {full, full}, "empty": {empty, empty}, "of a replica": {behind, behind}, "times become UTC": {local, full}} {
+	for name, c := range map[string]struct{ in, want Info }{
+		"full": {full, full}, "empty": {empty, empty}, "of a replica": {behind, behind}, "times become UTC": {local, full},
+	} {
 		b, err := c.in.Append([]byte("kept"))
 		if err != nil || !bytes.HasPrefix(b, []byte("kept")) {
 			t.Fatalf("%s: %v", name, err)
@@ -152,7 +156,10 @@ func TestVersions(t *testing.T) {
 }
 
 func TestStrongETag(t *testing.T) {
-	for etag, want := range map[string]bool{`"a"`: true, `"a-2"`: true, `W/"a"`: false, `a`: false, ``: false, `"`: false, `""`: false, `"a`: false, `a"`: false, `"a"b"`: false} {
+	for etag, want := range map[string]bool{
+		`"a"`: true, `"a-2"`: true, `W/"a"`: false, `a`: false, ``: false, `"`: false,
+		`""`: false, `"a`: false, `a"`: false, `"a"b"`: false,
+	} {
 		info := Info{ETag: etag}
 		pin := info.Pin()
 		if StrongETag(etag) != want || info.Strong() != want || pin.Strong() != want {

@@ -28,7 +28,7 @@ type Key struct {
 	// with the part's size and its offset in the object. The bytes are stored under the key without
 	// Part.
 	Part int
-	// Place identifies the S3 bucket behind the configured one. After a configuration change it
+	// Place is the origin ID: it identifies the S3 bucket behind the configured one. After a configuration change it
 	// differs, so that objects stored from the old bucket are not found for the new one. 0 if the
 	// bucket never changed.
 	Place uint64
@@ -49,7 +49,7 @@ const MaxPart = 10_000
 type Hash [16]byte
 
 // AppendCanonical appends the key's canonical bytes to dst: each string after its length, then the
-// part number and the place. Different keys always have different bytes.
+// part number and the origin ID. Different keys always have different bytes.
 func (k Key) AppendCanonical(dst []byte) []byte {
 	for _, part := range [...]string{k.Bucket, k.Name, k.Version} {
 		dst = binary.AppendUvarint(dst, uint64(len(part)))
@@ -71,7 +71,7 @@ func (k Key) Hash() Hash {
 }
 
 // ExtentHash is the position of one extent of the key on the ring. Extent 0 belongs to the key's
-// owner. Place is ignored, so that an object keeps its owner when Place changes.
+// owner. The origin ID is ignored, so that an object keeps its owner when that ID changes.
 func (k Key) ExtentHash(extent int64) uint64 {
 	k.Place = 0
 	var scratch [512]byte

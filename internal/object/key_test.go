@@ -11,7 +11,10 @@ import (
 
 func keys() *rapid.Generator[Key] {
 	return rapid.Custom(func(t *rapid.T) Key {
-		return Key{Bucket: rapid.String().Draw(t, "bucket"), Name: rapid.String().Draw(t, "name"), Version: rapid.String().Draw(t, "version"), Part: rapid.IntRange(0, MaxPart).Draw(t, "part"), Place: rapid.Uint64().Draw(t, "place")}
+		return Key{
+			Bucket: rapid.String().Draw(t, "bucket"), Name: rapid.String().Draw(t, "name"), Version: rapid.String().Draw(t, "version"),
+			Part: rapid.IntRange(0, MaxPart).Draw(t, "part"), Place: rapid.Uint64().Draw(t, "place"),
+		}
 	})
 }
 
@@ -50,7 +53,7 @@ func TestKeysThatLookAlike(t *testing.T) {
 		{"a", "b", "\x01", 0, 0},
 		{"a", "b", "", 128, 0},
 	}
-	hashes, placed := map[Hash]Key{}, map[uint64]Key{}
+	hashes, moved := map[Hash]Key{}, map[uint64]Key{}
 	for _, k := range alike {
 		if other, taken := hashes[k.Hash()]; taken {
 			t.Errorf("%+v and %+v have one hash", k, other)
@@ -58,10 +61,10 @@ func TestKeysThatLookAlike(t *testing.T) {
 		hashes[k.Hash()] = k
 		for extent := range int64(3) {
 			at := k.ExtentHash(extent)
-			if other, taken := placed[at]; taken {
+			if other, taken := moved[at]; taken {
 				t.Errorf("extent %d of %+v has the same hash as that of %+v", extent, k, other)
 			}
-			placed[at] = k
+			moved[at] = k
 		}
 	}
 }
@@ -138,7 +141,9 @@ func TestKeyHashDoesNotAllocate(t *testing.T) {
 }
 
 func TestKeyString(t *testing.T) {
-	for want, k := range map[string]Key{"b:n": {"b", "n", "", 0, 0}, "b:n?versionId=v": {"b", "n", "v", 0, 0}, "b:n?versionId=v?partNumber=3": {"b", "n", "v", 3, 0}} {
+	for want, k := range map[string]Key{
+		"b:n": {"b", "n", "", 0, 0}, "b:n?versionId=v": {"b", "n", "v", 0, 0}, "b:n?versionId=v?partNumber=3": {"b", "n", "v", 3, 0},
+	} {
 		if k.String() != want {
 			t.Errorf("%q, want %q", k, want)
 		}

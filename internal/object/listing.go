@@ -4,7 +4,7 @@ import "time"
 
 // Listing is what one page of a list says about its objects. Every node compares it with its cache.
 type Listing struct {
-	// Bucket and Place are those of the objects' keys.
+	// Bucket and Place (the origin ID) are those of the objects' keys.
 	Bucket string
 	Place  uint64
 	// Sent is when the list was requested from S3 at the earliest, by the clock of the node that compares.

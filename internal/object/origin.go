@@ -25,7 +25,7 @@ type NotModified struct {
 
 // Renew returns the info renewed by the 304, and whether the 304 confirms it: with an equal strong
 // ETag and an equal Last-Modified. A 304 with neither confirms the requested version. The caller
-// sets the Note.
+// sets the purge index.
 func (e *NotModified) Renew(i *Info) (Info, bool) {
 	sameDate := e.LastModified.Equal(i.LastModified) || e.ETag == "" && e.LastModified.IsZero()
 	if !i.Strong() || e.ETag != "" && e.ETag != i.ETag || !sameDate {
@@ -35,7 +35,8 @@ func (e *NotModified) Renew(i *Info) (Info, bool) {
 	renewed.Validated, renewed.Replica = e.Validated, e.Replica
 	renewed.Header = make([]Field, 0, len(i.Header)+len(e.Header))
 	for _, f := range i.Header {
-		if f.Name != "Age" && f.Name != "Date" && !slices.ContainsFunc(e.Header, func(new Field) bool { return new.Name == f.Name }) {
+		if f.Name != "Age" && f.Name != "Date" &&
+			!slices.ContainsFunc(e.Header, func(new Field) bool { return new.Name == f.Name }) {
 			renewed.Header = append(renewed.Header, f)
 		}
 	}
@@ -58,7 +59,7 @@ type Fetch struct {
 	// From and To are the half-open byte interval. If To is 0 the whole object is fetched without a
 	// Range header, and From is 0.
 	From, To int64
-	// Range replaces From and To, which are 0, for an object whose size is not known. The answer has a
+	// Range replaces From and To, which are 0, for an object whose size is not known. The response has a
 	// Partial info, and the bytes that the range selects.
 	Range Range
 	// IfMatch pins the version by its ETag as S3 wrote it, with the quotes; "" for none. It must be
@@ -72,11 +73,11 @@ type Fetch struct {
 // IsWhole reports whether the GET has no Range header.
 func (f *Fetch) IsWhole() bool { return f.To == 0 && f.Range.Kind == Whole }
 
-// Fetched is the origin's answer to a Fetch. The caller closes Body.
+// Fetched is the origin's response to a Fetch. The caller closes Body.
 type Fetched struct {
-	// Info is the object's metadata; it may be nil if the Fetch has From and To. The caller sets its Note.
+	// Info is the object's metadata; it may be nil if the Fetch has From and To. The caller sets its purge index.
 	Info *Info
-	// ETag is the answer's ETag; "" if it had none.
+	// ETag is the response's ETag; "" if it had none.
 	ETag string
 	// Offset and Length locate Body in the object, and Size is the object's, all in bytes. They match the
 	// request; otherwise Fetch fails with ErrBroken.

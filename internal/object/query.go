@@ -33,7 +33,8 @@ func (q *Query) IsList() bool { return q.Operation == ListObjectsV2 || q.Operati
 func (q *Query) Clone() Query {
 	c := *q
 	c.Key = q.Key.Clone()
-	for _, text := range []*string{&c.List.Prefix, &c.List.Delimiter, &c.List.After, &c.List.Token, &c.Attributes.Names} {
+	list := &c.List
+	for _, text := range []*string{&list.Prefix, &list.Delimiter, &list.After, &list.Token, &c.Attributes.Names} {
 		*text = strings.Clone(*text)
 	}
 	return c
@@ -64,7 +65,7 @@ type Attributes struct {
 // bytes, with every byte escaped (%xx), has 3.1 MB; usual pages have 0.1 to 1 MB.
 const MaxDocumentBytes = 4 << 20
 
-// Document is S3's answer to a Query: well-formed XML in which the name of S3's bucket is replaced
+// Document is S3's response to a Query: well-formed XML in which the name of S3's bucket is replaced
 // by the configured one.
 type Document struct {
 	Text      []byte  // immutable

@@ -31,7 +31,8 @@ func TestParseRange(t *testing.T) {
 		}
 	}
 	for _, header := range []string{
-		"", "lines=1-2", "items=0-5", "0-5", "bytes", "bytes=", "bytes=-", "bytes=,", "bytes=0-1,3-4", "bytes=-1,3-4", "bytes=5", "bytes=5-4", "bytes=0--1",
+		"", "lines=1-2", "items=0-5", "0-5", "bytes", "bytes=", "bytes=-", "bytes=,",
+		"bytes=0-1,3-4", "bytes=-1,3-4", "bytes=5", "bytes=5-4", "bytes=0--1",
 		"bytes=+5-6", "bytes=5--6", "bytes=--6", "bytes=a-b", "bytes=1.5-3", "bytes=0x1-2", "bytes=1 -2", "bytes= -1",
 		"bytes=\u0661-", // a digit, but not an ASCII one
 	} {
@@ -83,7 +84,9 @@ func TestResolve(t *testing.T) {
 // FuzzRange checks that every parsed range resolves to bytes inside the body, and that net/http's
 // server agrees on single ranges that both accept.
 func FuzzRange(f *testing.F) {
-	for _, seed := range []string{"", "bytes=0-0", "bytes=5-", "bytes=-5", "bytes=9-1", "bytes=0-1,2-3", "bytes=-0", "lines=1", "bytes=99999999999999999999-"} {
+	for _, seed := range []string{
+		"", "bytes=0-0", "bytes=5-", "bytes=-5", "bytes=9-1", "bytes=0-1,2-3", "bytes=-0", "lines=1", "bytes=99999999999999999999-",
+	} {
 		f.Add(seed, int64(10))
 	}
 	f.Fuzz(func(t *testing.T, header string, size int64) {

@@ -12,8 +12,8 @@ type ReadRequest struct {
 	Key      Key
 	HeadOnly bool  // only the info is needed; Range is ignored
 	Range    Range // with a Pin always FromTo, and within the pinned size
-	// AcceptsPartial says that the reader needs no checksums of the whole object, so the answer's info may be
-	// Partial. Other readers get a partial info only if S3 fails, or if their Wish allows no request to it.
+	// AcceptsPartial says that the reader needs no checksums of the whole object, so the result's info may be
+	// Partial. Other readers get a partial info only if S3 fails, or if their cache directives allow no request to it.
 	AcceptsPartial bool
 	Purpose        Purpose
 	// Pin names the version to read. Without it the receiving node is the key's owner and decides info and
@@ -31,30 +31,30 @@ type ReadRequest struct {
 	// did not answer, so they may have stored its objects.
 	PassedOver bool
 	// Offer says that the node Asker is leaving, stores the bytes that Pin and Range name (or the
-	// info if Range is Whole), and offers them to the receiving node. The answer has no bytes.
+	// info if Range is Whole), and offers them to the receiving node. The result has no bytes.
 	// HeadOnly and OnlyIfHave are also set.
 	Offer bool
 	// Spare says that nobody has read the offered bytes since they were stored, so nothing should
 	// be evicted for them.
 	Spare bool
 	// Ahead asks the receiving node to fetch the bytes that Pin and Range name in parallel, for a reader
-	// that will get there later. The answer has no bytes. HeadOnly is also set.
+	// that will get there later. The result has no bytes. HeadOnly is also set.
 	Ahead bool
 	// Asker is the requesting node according to its certificate; "" if a client sent the request.
 	Asker string
-	// Floor is the purge that invalidated an earlier answer. The answering node must have applied
-	// it. Zero for none.
+	// Floor is the purge mark that invalidated an earlier result. The receiving node must have applied that
+	// purge. Zero for none.
 	Floor PurgeIndex
 	// Wish holds the cache directives of the client's request; nil if it has none or the bucket
 	// ignores them.
 	Wish *CacheControl
 	// RequestID is only for logs.
 	RequestID string
-	// Lent is memory for the answer to a client of this process; nil if the node must allocate one.
+	// Lent is memory for the result of a client of this process; nil if the node must allocate one.
 	Lent *Result
 }
 
-// Purpose says why a reader asks, where that decides how old the answer may be.
+// Purpose says what a read is for, in the cases where that limits the age of the result.
 type Purpose uint8
 
 // The purposes. The numbers are part of the peer protocol.
@@ -67,12 +67,12 @@ const (
 )
 
 // OnlyStored reports whether S3 must not be asked.
-func (a *ReadRequest) OnlyStored() bool { return a.OnlyIfHave || a.Wish != nil && a.Wish.OnlyIfCached }
+func (r *ReadRequest) OnlyStored() bool { return r.OnlyIfHave || r.Wish != nil && r.Wish.OnlyIfCached }
 
 // Accepts reports whether an info has all that the reader needs.
-func (a *ReadRequest) Accepts(info *Info) bool { return a.AcceptsPartial || !info.Partial }
+func (r *ReadRequest) Accepts(info *Info) bool { return r.AcceptsPartial || !info.Partial }
 
-// Source is where an answer's first bytes came from, from the view of the node that serves the client.
+// Source is where a result's first bytes came from, from the view of the node that serves the client.
 type Source uint8
 
 // The sources. The numbers are part of the peer protocol.
@@ -93,7 +93,7 @@ func (s Source) String() string {
 	return "unknown"
 }
 
-// Outcome is how the cache was used for an answer (RFC 9211's hit and fwd).
+// Outcome is how the cache was used for a result (RFC 9211's hit and fwd).
 type Outcome uint8
 
 // The outcomes. The numbers are part of the peer protocol.
@@ -116,11 +116,11 @@ func (o Outcome) String() string {
 
 // Result is the result of a read. The caller must close Body.
 type Result struct {
-	// Info is the object's info. In an answer to an Ask with a Pin only the pin's fields are set.
+	// Info is the object's info. If the request has a Pin, only the pin's fields are set.
 	Info Info
 	// Body streams the bytes [Offset, Offset+Length) of the object; nil exactly when Length is 0.
 	// It ends with io.EOF after Length bytes and with another error otherwise, and never returns
-	// bytes of another version. Its first bytes were available before the Answer was returned. Only
+	// bytes of another version. Its first bytes were available before the Result was returned. Only
 	// one goroutine at a time may read it.
 	//
 	// A node may answer another node with fewer bytes than the Range, namely those of the extents
@@ -138,7 +138,7 @@ type Result struct {
 	Changed bool
 	// Requested says that a fresh entry was stored, and the client's cache directives did not allow it.
 	Requested bool
-	// ForwardStatus is the status of S3's answer to the request for this read: 304 or 200 for a
+	// ForwardStatus is the status of S3's response to the request for this read: 304 or 200 for a
 	// revalidation, or the 5xx for which a stale entry was served. 0 if no request was made, or if
 	// the Outcome implies it.
 	ForwardStatus int
@@ -148,7 +148,7 @@ type Result struct {
 	Owner string
 	// TTL is how much longer the entry is fresh; negative when stale.
 	TTL time.Duration
-	// At is when the answer was made; zero if the node has not read the clock for it.
+	// At is when the result was made; zero if the node has not read the clock for it.
 	At time.Time
 	// Prepared belongs to the object in memory that is served; nil if there is none.
 	Prepared *Prepared
@@ -157,13 +157,13 @@ type Result struct {
 }
 
 // InMemory reports whether the body is in memory, so that reading it cannot fail or wait.
-func (a *Result) InMemory() bool { return a.Body == &a.inMemory }
+func (r *Result) InMemory() bool { return r.Body == &r.inMemory }
 
-// Prepared caches the header lines that a gateway sends with each answer for an object, for as long
+// Prepared caches the header lines that a gateway sends with each response for an object, for as long
 // as the object is in memory. Safe for concurrent use.
 type Prepared struct {
 	Whole     atomic.Pointer[[]byte] // for a 200
 	Unchanged atomic.Pointer[[]byte] // for a 304
-	// The same for answers that shared caches must not store.
+	// The same for responses that shared caches must not store.
 	PrivateWhole, PrivateUnchanged atomic.Pointer[[]byte]
 }

@@ -23,7 +23,7 @@ type SpanSource interface {
 // SpanReader is a body with some of its bytes in a file, from which the kernel can send them
 // without a copy. Only one goroutine at a time may use it.
 type SpanReader interface {
-	// Span returns the place of the next bytes, at most max. The file stays open until the next
+	// Span returns the position of the next bytes, at most max. The file stays open until the next
 	// call of Skip, Read or Close.
 	Span(max int64) Span
 	// Skip moves the body forward by n bytes of the last Span, after they were sent.

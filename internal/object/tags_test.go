@@ -19,7 +19,11 @@ func TestTags(t *testing.T) {
 		{"one", []Field{{"X-Amz-Meta-Cache-Tag", "product:42"}}, []string{"product:42"}},
 		{"nothing but separators", []Field{{"Cache-Tag", " , ,"}, {"Cache-Tag", ""}}, nil},
 		{"the ends", []Field{{"Cache-Tag", " ,a,"}}, []string{"a"}},
-		{"several fields, in order", []Field{{"Cache-Tag", "b"}, {"Vary", "x"}, {"Surrogate-Key", "a"}, {"Cache-Tag", "b,c"}}, []string{"b", "a", "b", "c"}},
+		{
+			"several fields, in order",
+			[]Field{{"Cache-Tag", "b"}, {"Vary", "x"}, {"Surrogate-Key", "a"}, {"Cache-Tag", "b,c"}},
+			[]string{"b", "a", "b", "c"},
+		},
 		{"other letters", []Field{{"Cache-Tag", "ä€,B"}}, []string{"ä€", "B"}},
 	}
 	for _, c := range cases {

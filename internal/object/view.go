@@ -41,12 +41,12 @@ func HasParent(name string) bool {
 	return slices.Contains(segments, "..")
 }
 
-// Every is the name of the configured bucket that shows every bucket of an endpoint, each under its own name. Configured
-// buckets with such a name come first.
+// Every is the name of the configured bucket that shows every bucket of an endpoint, each under its own
+// name. Configured buckets with such a name come first.
 const Every = "*"
 
-// bucketName are the names that S3 accepts for new buckets (S3 User Guide, "General purpose bucket naming rules"), apart
-// from a few reserved ones.
+// bucketName are the names that S3 accepts for new buckets (S3 User Guide, "General purpose bucket naming
+// rules"), apart from a few reserved ones.
 var bucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
 
 // IsBucketName reports whether Every can show a bucket of that name.

@@ -36,13 +36,26 @@ func TestViewOfAPrefix(t *testing.T) {
 }
 
 func TestObjectsThatSeveralBucketsShow(t *testing.T) {
-	all := Views{{"all", "acme", "", false}, {"all", "copy", "", false}, {"team", "acme", "team-a/", false}, {"team", "acme", "team-a/", false}, {"part", "acme", "team-a/x/", false}, {"else", "other", "", false}}
+	all := Views{
+		{"all", "acme", "", false},
+		{"all", "copy", "", false},
+		{"team", "acme", "team-a/", false},
+		{"team", "acme", "team-a/", false},
+		{"part", "acme", "team-a/x/", false},
+		{"else", "other", "", false},
+	}
 	for _, c := range []struct {
 		of   Key
 		want []Key
 	}{
-		{Key{Bucket: "all", Name: "team-a/x/y"}, []Key{{Bucket: "all", Name: "team-a/x/y"}, {Bucket: "team", Name: "x/y"}, {Bucket: "part", Name: "y"}}},
-		{Key{Bucket: "part", Name: "y"}, []Key{{Bucket: "all", Name: "team-a/x/y"}, {Bucket: "team", Name: "x/y"}, {Bucket: "part", Name: "y"}}},
+		{
+			Key{Bucket: "all", Name: "team-a/x/y"},
+			[]Key{{Bucket: "all", Name: "team-a/x/y"}, {Bucket: "team", Name: "x/y"}, {Bucket: "part", Name: "y"}},
+		},
+		{
+			Key{Bucket: "part", Name: "y"},
+			[]Key{{Bucket: "all", Name: "team-a/x/y"}, {Bucket: "team", Name: "x/y"}, {Bucket: "part", Name: "y"}},
+		},
 		{Key{Bucket: "team", Name: "y"}, []Key{{Bucket: "all", Name: "team-a/y"}, {Bucket: "team", Name: "y"}}},
 		{Key{Bucket: "all", Name: "y"}, []Key{{Bucket: "all", Name: "y"}}},
 		{Key{Bucket: "else", Name: "team-a/y"}, []Key{{Bucket: "else", Name: "team-a/y"}}},
@@ -74,11 +87,14 @@ func TestEveryBucket(t *testing.T) {
 			t.Errorf("%s/%s: %v, want %v", c.bucket, c.key, got, c.want)
 		}
 	}
-	if got := all.Twins(Key{Bucket: "acme", Name: "a"}); !slices.Equal(got, []Key{{Bucket: "products", Name: "x/a"}, {Bucket: "acme", Name: "a"}}) {
+	if got := all.Twins(Key{Bucket: "acme", Name: "a"}); !slices.Equal(got, []Key{
+		{Bucket: "products", Name: "x/a"}, {Bucket: "acme", Name: "a"},
+	}) {
 		t.Errorf("%v", got)
 	}
 	for name, want := range map[string]bool{
-		"abc": true, "a.b-c0": true, "ab": false, "": false, "Abc": false, "a_b": false, "a..b": false, "-abc": false, "abc.": false, "a/b": false, "a@b": false, "abc:80": false, "*": false,
+		"abc": true, "a.b-c0": true, "ab": false, "": false, "Abc": false, "a_b": false, "a..b": false,
+		"-abc": false, "abc.": false, "a/b": false, "a@b": false, "abc:80": false, "*": false,
 	} {
 		if IsBucketName(name) != want {
 			t.Errorf("%q", name)

@@ -57,18 +57,19 @@ type Signed struct {
 	Path string // as the client encoded it
 }
 
-// Permission is S3's answer to a client's own request for an object, without the object.
+// Permission is S3's response to a client's own request for an object, without the object.
 type Permission struct {
 	Status int    // 2xx or 304
 	ETag   string // of the present version; "" if S3 did not send it
 }
 
-// Written is S3's answer to a Write that succeeded.
+// Written is S3's response to a Write that succeeded.
 type Written struct {
 	Status   int
 	Header   []Field
 	Document []byte // nil for none
-	// Listing is set if the document answers a GET of a bucket that its client has signed for S3. Its Place is not set.
+	// Listing is set if the document answers a GET of a bucket that its client has signed for S3. Its
+	// origin ID is not set.
 	Listing *Listing
 	// Pending says that other nodes may still serve the former content, because the cluster has lost its quorum.
 	Pending bool

@@ -9,15 +9,15 @@ import (
 	"rookery/internal/object"
 )
 
-// Both sides count. The asker allocates its exchange and the info. The owner allocates the request with its strings, its
-// context, and the handler's answer.
+// Both sides count. The asker allocates its exchange and the info. The owner allocates the request with its
+// strings, its context, and the handler's result.
 func TestAllocationsOfASmallAnswer(t *testing.T) {
 	const most = 13
 	o := testObject(5000)
 	client, _ := startPair(t, fromMemory(o))
-	ask, got := &object.ReadRequest{Key: keyOf(o), RequestID: "an id", Lent: new(object.Result)}, make([]byte, o.Size)
+	req, got := &object.ReadRequest{Key: keyOf(o), RequestID: "an id", Lent: new(object.Result)}, make([]byte, o.Size)
 	n := testing.AllocsPerRun(500, func() {
-		a, err := client.Open(t.Context(), "owner", ask)
+		a, err := client.Open(t.Context(), "owner", req)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -30,7 +30,7 @@ func BenchmarkRoundTrip(b *testing.B) {
 					Body: &storedBody{SectionReader: io.NewSectionReader(bytes.NewReader(data), 0, size.bytes), of: file},
 				}, nil
 			})
-			ask := &object.ReadRequest{Key: keyOf(o)}
+			req := &object.ReadRequest{Key: keyOf(o)}
 			ctx, cancel := context.WithCancel(b.Context())
 			defer cancel()
 			buf := make([]byte, 128<<10) // as the gateway's
@@ -38,7 +38,7 @@ func BenchmarkRoundTrip(b *testing.B) {
 			b.ReportAllocs()
 			defer reportCPU(b)()
 			for b.Loop() {
-				a, err := client.Open(ctx, "owner", ask)
+				a, err := client.Open(ctx, "owner", req)
 				if err != nil {
 					b.Fatal(err)
 				}

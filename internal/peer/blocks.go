@@ -26,7 +26,7 @@ type blockBody interface {
 // verify the bytes themselves, and so detect the damage when the object is read again.
 const distrustTime = time.Minute
 
-// acceptBlocks decides whether an answer may contain blocks, and counts its reader.
+// acceptBlocks decides whether a response may contain blocks, and counts its reader.
 func (c *Client) acceptBlocks(b *body) bool {
 	if b.conn.clear == nil || c.opts.Now().UnixNano() < c.blocksAgain.Load() {
 		return false

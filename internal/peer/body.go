@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// drainBytes is how much of an unwanted answer is read to keep the connection. If it
+	// drainBytes is how much of an abandoned response is read to keep the connection. If it
 	// does not arrive within drainTime, the connection is closed.
 	drainBytes = 128 << 10
 	drainTime  = 250 * time.Millisecond
@@ -23,7 +23,7 @@ const (
 
 var errBodyClosed = errors.New("read of a closed body")
 
-// body is the client's side of one exchange. It owns the connection until the answer is
+// body is the client's side of one exchange. It owns the connection until the response is
 // complete, and holds a small buffer only while there are unread bytes in it.
 type body struct {
 	client *Client
@@ -33,7 +33,7 @@ type body struct {
 	stop   func() bool     // stops watching ctx; nil until the watch begins
 	closed bool
 	left   int64 // bytes not yet received
-	length int64 // of the body; 0 if the answer has none
+	length int64 // of the body; 0 if the response has none
 	key    object.Key
 	data   data // the current data frame
 	blocks bool // counted in the client's blockReaders
@@ -69,7 +69,7 @@ func (b *body) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// Close reads the rest of the answer if it is short and arrives quickly, and returns the
+// Close reads the rest of the response if it is short and arrives quickly, and returns the
 // connection to the pool. Otherwise it closes the connection. It always returns nil.
 func (b *body) Close() error {
 	if b.closed {
@@ -239,7 +239,7 @@ func (b *body) fail(err error) error {
 	return b.err
 }
 
-// finish ends the exchange. The connection is reused if the answer was read completely
+// finish ends the exchange. The connection is reused if the response was read completely
 // and ctx has not closed it.
 func (b *body) finish(whole bool) {
 	if b.conn == nil {

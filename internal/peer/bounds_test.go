@@ -19,13 +19,16 @@ func TestAnswersAreBounded(t *testing.T) {
 	o := testObject(1000)
 	set := metrics.NewSet()
 	begun, release := make(chan struct{}), make(chan struct{})
-	s := startServer(t, ServerOptions{MaxAnswers: most, Metrics: set, Handler: handlerFunc(func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
-		if ask.RequestID == "waits" {
-			begun <- struct{}{}
-			<-release
-		}
-		return holder(o)(ctx, ask)
-	})})
+	s := startServer(t, ServerOptions{
+		MaxAnswers: most, Metrics: set,
+		Handler: handlerFunc(func(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+			if req.RequestID == "waits" {
+				begun <- struct{}{}
+				<-release
+			}
+			return holder(o)(ctx, req)
+		}),
+	})
 	client := startClient(t, s.Addr().String(), ClientOptions{})
 	var waiting sync.WaitGroup
 	for range most {
@@ -35,12 +38,13 @@ func TestAnswersAreBounded(t *testing.T) {
 				t.Error(err)
 				return
 			}
-			checkAnswer(t, a, o, 0, o.Size)
+			checkResult(t, a, o, 0, o.Size)
 		})
 		<-begun
 	}
 	for range 3 {
-		if _, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)}); !errors.Is(err, object.ErrBusy) || errors.Is(err, object.ErrUnreachable) {
+		if _, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)}); !errors.Is(err, object.ErrBusy) ||
+			errors.Is(err, object.ErrUnreachable) {
 			t.Errorf("%v, want busy", err)
 		}
 	}
@@ -53,8 +57,8 @@ func TestAnswersAreBounded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	checkAnswer(t, a, o, 0, o.Size)
-	if n := s.answers.Load(); n > 1 { // the client may have the last answer before the server has ended it
+	checkResult(t, a, o, 0, o.Size)
+	if n := s.responses.Load(); n > 1 { // the client may have the last response before the server has ended it
 		t.Errorf("%d answers in progress", n)
 	}
 }
@@ -70,7 +74,10 @@ func TestSlowReadersHoldSmallBuffers(t *testing.T) {
 				s := startServer(t, ServerOptions{Listener: p, Handler: holder(o), BufferBytes: budget})
 				id := identity(t, "asker")
 				id.latest().sessions = nil
-				c := NewClient(ClientOptions{Self: "asker", Identity: id, Dial: p.dial, Resolve: func(string) (string, bool) { return "", true }, ClearBodies: clearBodies})
+				c := NewClient(ClientOptions{
+					Self: "asker", Identity: id, Dial: p.dial,
+					Resolve: func(string) (string, bool) { return "", true }, ClearBodies: clearBodies,
+				})
 				defer c.Close()
 				a, err := c.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 				if err != nil {
@@ -88,7 +95,7 @@ func TestSlowReadersHoldSmallBuffers(t *testing.T) {
 				if got := c.buffers.used.Load(); got != 0 {
 					t.Errorf("the client holds %d bytes", got)
 				}
-				checkAnswer(t, a, o, 0, o.Size)
+				checkResult(t, a, o, 0, o.Size)
 				synctest.Wait()
 				if got := s.buffers.used.Load() + c.buffers.used.Load(); got != 0 {
 					t.Errorf("%d bytes are still held at the end", got)
@@ -103,19 +110,19 @@ func TestWaitingRequestsHoldNoBuffer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
 		o := testObject(100)
-		client, s := startPiped(t, func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
+		client, s := startPiped(t, func(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 			<-release
-			return holder(o)(ctx, ask)
+			return holder(o)(ctx, req)
 		})
-		var asks sync.WaitGroup
+		var requests sync.WaitGroup
 		for range 10 {
-			asks.Go(func() {
+			requests.Go(func() {
 				a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 				if err != nil {
 					t.Error(err)
 					return
 				}
-				checkAnswer(t, a, o, 0, o.Size)
+				checkResult(t, a, o, 0, o.Size)
 			})
 		}
 		time.Sleep(10 * time.Second)
@@ -124,7 +131,7 @@ func TestWaitingRequestsHoldNoBuffer(t *testing.T) {
 			t.Errorf("%d bytes held", got)
 		}
 		close(release)
-		asks.Wait()
+		requests.Wait()
 	})
 }
 
@@ -144,7 +151,7 @@ func TestSlowReadersOfOtherNodesHoldSmallBuffers(t *testing.T) {
 			t.Errorf("after %d bytes were read, %d are held, want %d: %v", took, got, c.holds, err)
 		}
 		a.Offset, a.Length = int64(took), o.Size-int64(took)
-		checkAnswer(t, a, o, int64(took), o.Size)
+		checkResult(t, a, o, int64(took), o.Size)
 		if got := client.buffers.used.Load(); got != 0 {
 			t.Errorf("%d bytes are still held at the end", got)
 		}

@@ -12,7 +12,7 @@ const (
 	// usualHeadBytes is the largest head frame that is sent together with the first bytes.
 	usualHeadBytes = 4 << 10
 	// bufferBytes holds any frame, or a usual head, a full data frame and an end frame, so
-	// that a small answer is sent in one write.
+	// that a small response is sent in one write.
 	bufferBytes = usualHeadBytes + headerBytes + sumsBytes + maxDataBytes + maxEndBytes
 	// smallBufferBytes holds the frames of one TLS record, or one piece.
 	smallBufferBytes = recordBytes
@@ -36,7 +36,9 @@ func newBuffers(maxBytes int64, role string, set *metrics.Set) *buffers {
 	b := &buffers{maxBytes: maxBytes}
 	b.large.New = func() any { return new(buffer) }
 	b.small.New = func() any { return new(smallBuffer) }
-	set.NewGauge(fmt.Sprintf(`rookery_buffer_bytes{for="peer_%s"}`, role), func() float64 { return float64(b.used.Load()) })
+	set.NewGauge(fmt.Sprintf(`rookery_buffer_bytes{for="peer_%s"}`, role), func() float64 {
+		return float64(b.used.Load())
+	})
 	return b
 }
 
@@ -51,7 +53,7 @@ func (b *buffers) put(buf *buffer) {
 	b.large.Put(buf)
 }
 
-// lease returns a buffer for the duration of an answer: a small one if there are too many
+// lease returns a buffer for the duration of a response: a small one if there are too many
 // large ones.
 func (b *buffers) lease() []byte {
 	if used := b.used.Add(bufferBytes); b.maxBytes == 0 || used <= b.maxBytes {

@@ -27,7 +27,8 @@ func TestDisconnectCancelsTheHandler(t *testing.T) {
 		<-waiting
 		cancel()
 	}()
-	if _, err := client.Open(ctx, "owner", &object.ReadRequest{}); !errors.Is(err, context.Canceled) || errors.Is(err, object.ErrUnreachable) {
+	if _, err := client.Open(ctx, "owner", &object.ReadRequest{}); !errors.Is(err, context.Canceled) ||
+		errors.Is(err, object.ErrUnreachable) {
 		t.Errorf("the client's error after its cancel: %v", err)
 	}
 	if err := <-woken; !errors.Is(err, context.Canceled) {
@@ -55,7 +56,7 @@ func hangingHandler(closed chan struct{}) handlerFunc {
 	return func(ctx context.Context, _ *object.ReadRequest) (*object.Result, error) {
 		return &object.Result{Info: infoOf(o), Length: o.Size, Body: &script{
 			closed: closed,
-			steps:  []func([]byte) (int, error){gives(o, 0, maxDataBytes), hangs(ctx)},
+			reads:  []func([]byte) (int, error){gives(o, 0, maxDataBytes), hangs(ctx)},
 		}}, nil
 	}
 }
@@ -123,7 +124,7 @@ func TestShutdownLetsAnswersFinish(t *testing.T) {
 	client, s := startPair(t, func(context.Context, *object.ReadRequest) (*object.Result, error) {
 		return &object.Result{Info: infoOf(o), Length: o.Size, Body: &script{
 			closed: make(chan struct{}),
-			steps: []func([]byte) (int, error){gives(o, 0, maxDataBytes), func(p []byte) (int, error) {
+			reads: []func([]byte) (int, error){gives(o, 0, maxDataBytes), func(p []byte) (int, error) {
 				close(begun)
 				<-goOn
 				return gives(o, maxDataBytes, o.Size)(p)
@@ -139,7 +140,7 @@ func TestShutdownLetsAnswersFinish(t *testing.T) {
 	go func() { down <- s.Shutdown(t.Context()) }()
 	<-s.draining
 	close(goOn)
-	checkAnswer(t, a, o, 0, o.Size)
+	checkResult(t, a, o, 0, o.Size)
 	if err := <-down; err != nil {
 		t.Errorf("shutdown: %v", err)
 	}
@@ -161,16 +162,19 @@ func TestShutdownAbortsAnswersAtItsDeadline(t *testing.T) {
 	a.Body.Close()
 }
 
-// TestPipelinedRequestsCloseTheConnection sends a request ahead. The owner reads while its answer waits, to detect
+// TestPipelinedRequestsCloseTheConnection sends a request ahead. The owner reads while its response waits, to detect
 // that the client has disconnected, so it cannot keep such requests for later.
 func TestPipelinedRequestsCloseTheConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		canceled := make(chan struct{})
-		s := startServer(t, ServerOptions{Listener: newPipes(), Handler: handlerFunc(func(ctx context.Context, _ *object.ReadRequest) (*object.Result, error) {
-			<-ctx.Done()
-			close(canceled)
-			return nil, ctx.Err()
-		})})
+		s := startServer(t, ServerOptions{
+			Listener: newPipes(),
+			Handler: handlerFunc(func(ctx context.Context, _ *object.ReadRequest) (*object.Result, error) {
+				<-ctx.Done()
+				close(canceled)
+				return nil, ctx.Err()
+			}),
+		})
 		near, far := net.Pipe()
 		defer near.Close()
 		session := newSession(s, far)
@@ -178,13 +182,13 @@ func TestPipelinedRequestsCloseTheConnection(t *testing.T) {
 		var served sync.WaitGroup
 		served.Go(session.serve)
 		served.Go(func() { _, _ = io.Copy(io.Discard, near) })
-		ask, err := appendAsk(beginFrame(nil, frameAsk), request{ask: &object.ReadRequest{HeadOnly: true}})
+		req, err := appendRequest(beginFrame(nil, frameRequest), request{read: &object.ReadRequest{HeadOnly: true}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		endFrame(ask, 0)
+		endFrame(req, 0)
 		for range 2 {
-			if _, err := near.Write(ask); err != nil {
+			if _, err := near.Write(req); err != nil {
 				t.Fatal(err)
 			}
 			synctest.Wait()

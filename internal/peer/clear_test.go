@@ -85,8 +85,8 @@ func (t *tap) readable(o pattern.Object) (kib int64) {
 
 // unstored returns bodies that are not in a file, like those from S3.
 func unstored(h handlerFunc) handlerFunc {
-	return func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
-		a, err := h(ctx, ask)
+	return func(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+		a, err := h(ctx, req)
 		if err == nil && a.Body != nil {
 			a.Body = struct{ io.ReadCloser }{a.Body}
 		}
@@ -100,9 +100,9 @@ func TestOnlyObjectBytesAreUnencrypted(t *testing.T) {
 	o := testObject(object.ChunkBytes + 3*object.BlockBytes)
 	kinds := map[string]handlerFunc{"stored": holder(o), "not stored": unstored(holder(o))}
 	for _, c := range []struct {
-		name         string
-		asker, owner bool
-		kib          int64
+		name             string
+		requester, owner bool
+		kib              int64
 	}{
 		{"neither has ClearBodies", false, false, 0},
 		{"only the client has ClearBodies", true, false, 0},
@@ -113,7 +113,7 @@ func TestOnlyObjectBytesAreUnencrypted(t *testing.T) {
 			t.Run(c.name+", "+kind, func(t *testing.T) {
 				withBodies(t, c.owner)
 				s := startServer(t, ServerOptions{Handler: handler, Fingerprint: "the ring's fingerprint"})
-				withBodies(t, c.asker)
+				withBodies(t, c.requester)
 				tapped := &tap{}
 				client := startClient(t, s.Addr().String(), ClientOptions{Dial: tapped.dial, Fingerprint: "the ring's fingerprint"})
 				for range 2 { // the second on the same connection
@@ -121,7 +121,7 @@ func TestOnlyObjectBytesAreUnencrypted(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					checkAnswer(t, a, o, 0, o.Size)
+					checkResult(t, a, o, 0, o.Size)
 				}
 				if n := client.dials.Get(); n != 1 {
 					t.Errorf("%d connections, want one", n)
@@ -150,7 +150,7 @@ func TestASmallBodyStaysInTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	checkAnswer(t, a, o, 0, o.Size)
+	checkResult(t, a, o, 0, o.Size)
 	if kib := tapped.readable(o); kib != 0 {
 		t.Errorf("%d KiB are visible", kib)
 	}
@@ -238,7 +238,7 @@ func TestBlockReadersAreBoundedByMemory(t *testing.T) {
 	o := testObject(object.ChunkBytes)
 	s := startServer(t, ServerOptions{Handler: holder(o)})
 	client := startClient(t, s.Addr().String(), ClientOptions{BufferBytes: 2 * bufferBytes})
-	var answers []*object.Result
+	var results []*object.Result
 	for _, held := range []int64{bufferBytes, 2 * bufferBytes, 2*bufferBytes + smallBufferBytes, 2*bufferBytes + 2*smallBufferBytes} {
 		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 		if err != nil {
@@ -248,11 +248,11 @@ func TestBlockReadersAreBoundedByMemory(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := client.buffers.used.Load(); got != held {
-			t.Errorf("%d readers hold %d bytes, want %d", len(answers)+1, got, held)
+			t.Errorf("%d readers hold %d bytes, want %d", len(results)+1, got, held)
 		}
-		answers = append(answers, a)
+		results = append(results, a)
 	}
-	for _, a := range answers {
+	for _, a := range results {
 		a.Body.Close()
 	}
 	if held, readers := client.buffers.used.Load(), client.blockReaders.Load(); held != 0 || readers != 0 {
@@ -279,7 +279,10 @@ func TestSilenceWithinClearBytes(t *testing.T) {
 				client := NewClient(ClientOptions{Self: "asker", Identity: blank()})
 				defer client.Close()
 				near, far := net.Pipe()
-				conn := &conn{frameConn: frameConn{Conn: near, raw: near, clear: near.Read}, node: "owner", credentials: client.opts.Identity.latest()}
+				conn := &conn{
+					frameConn: frameConn{Conn: near, raw: near, clear: near.Read},
+					node:      "owner", credentials: client.opts.Identity.latest(),
+				}
 				client.pool.add(conn)
 				b := client.start(t.Context(), conn)
 				defer b.Close()

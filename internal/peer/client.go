@@ -32,7 +32,7 @@ type ClientOptions struct {
 	Resolve func(node string) (addr string, ok bool)
 
 	ConnectTimeout time.Duration // for the TCP connection; 0: 250 ms
-	// FirstByte is how long a node may be silent in a handshake, before its answer, and
+	// FirstByte is how long a node may be silent in a handshake, before its response, and
 	// within it. A node that waits for S3 sends keep-alive frames. 0: 3 s, which is twelve
 	// keep-alive intervals, because a node under full load may send several late.
 	FirstByte      time.Duration
@@ -44,7 +44,7 @@ type ClientOptions struct {
 	// encrypted. It takes effect with nodes that have it set too.
 	ClearBodies bool
 	BufferBytes int64 // bounds the large buffers of slow readers; 0: no bound
-	// Received is called after each answer with a body, with the number of bytes that arrived. It must be safe for
+	// Received is called after each response with a body, with the number of bytes that arrived. It must be safe for
 	// concurrent use and not block. nil: none.
 	Received func(node string, key object.Key, bytes int64)
 
@@ -63,8 +63,8 @@ type Client struct {
 	refusals *refusals
 	liveness *liveness
 	buffers  *buffers
-	// blockReaders is the number of answers that may contain blocks. Until blocksAgain (ns
-	// since 1970) no new answer may.
+	// blockReaders is the number of responses that may contain blocks. Until blocksAgain (ns
+	// since 1970) no new response may.
 	blockReaders atomic.Int64
 	blocksAgain  atomic.Int64
 
@@ -77,7 +77,7 @@ type Client struct {
 	done    sync.WaitGroup
 }
 
-// errSilence means that a connection was closed or got stuck before any byte of the answer.
+// errSilence means that a connection was closed or got stuck before any byte of the response.
 var errSilence = errors.New("connection lost before the answer")
 
 // NewClient returns a client, which the caller must close. It opens connections only when
@@ -137,35 +137,35 @@ func (c *Client) fits(conn *conn) bool {
 	return c.opts.Identity.trusts(latest, conn.Conn.(*tls.Conn).ConnectionState(), x509.ExtKeyUsageServerAuth)
 }
 
-// Open reads from a node. ctx bounds the whole answer: when it ends, Open returns its error within twice
+// Open reads from a node. ctx bounds the whole response: when it ends, Open returns its error within twice
 // promptTime, and a Read that needs the connection at once. The caller closes the Body. A hit with all bytes of a small
-// object may use the ask's Lent.
+// object may use the request's Lent.
 //
 // Errors of package object, including *object.OriginError, are returned as the node sent
 // them. object.ErrUnreachable, from Open or in the middle of the body, means that the
-// node gave no usable answer and the rest must come from elsewhere. Its causes are: no
+// node gave no usable response and the rest must come from elsewhere. Its causes are: no
 // connection, a refusal, a timeout, a malformed frame, or an internal error that the node
 // has logged.
-func (c *Client) Open(ctx context.Context, node string, ask *object.ReadRequest) (*object.Result, error) {
+func (c *Client) Open(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
 	c.counters.requests.Inc()
-	ctx, step := trace.Begin(ctx, trace.Peer, "ask a node")
-	step.Text(trace.Node, node)
-	answer, err := c.open(ctx, node, ask)
+	ctx, traced := trace.Begin(ctx, trace.Peer, "ask a node")
+	traced.Text(trace.Node, node)
+	result, err := c.open(ctx, node, req)
 	if _, isS3s := errors.AsType[*object.OriginError](err); isS3s {
-		step.CountAs(trace.S3)
+		traced.CountAs(trace.S3)
 	}
-	step.End(err)
+	traced.End(err)
 	if err != nil {
 		c.counters.fail(err)
 		return nil, fmt.Errorf("peer %s: %w", node, err)
 	}
-	return answer, nil
+	return result, nil
 }
 
 // open sends a request on a pooled connection, and on a new one if the pooled one is stuck or
 // the other side had closed it. A node that is known to be silent gets no request, except for
 // one now and then as a probe.
-func (c *Client) open(ctx context.Context, node string, ask *object.ReadRequest) (*object.Result, error) {
+func (c *Client) open(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, unreachable(ctx, err)
 	}
@@ -190,12 +190,12 @@ func (c *Client) open(ctx context.Context, node string, ask *object.ReadRequest)
 			c.reused.Inc()
 		}
 		// Only the first attempt leaves a stuck connection, because a busy node looks the same.
-		answer, err := c.exchange(ctx, conn, ask, reused && tries == 1)
+		result, err := c.exchange(ctx, conn, req, reused && tries == 1)
 		if err == nil {
-			answer.Owner = node
+			result.Owner = node
 		}
 		if !reused || tries == maxTries || !errors.Is(err, errSilence) {
-			return answer, err
+			return result, err
 		}
 		c.retried.Inc()
 	}
@@ -205,44 +205,46 @@ func (c *Client) open(ctx context.Context, node string, ask *object.ReadRequest)
 // get one that another request has just finished with, which may have been closed too.
 const maxTries = 3
 
-// exchange sends a request and reads the head of the answer. It returns the connection to
-// the pool or closes it, unless the answer has a body, which then does so.
-func (c *Client) exchange(ctx context.Context, conn *conn, ask *object.ReadRequest, mayResend bool) (*object.Result, error) {
+// exchange sends a request and reads the head of the response. It returns the connection to
+// the pool or closes it, unless the response has a body, which then does so.
+func (c *Client) exchange(
+	ctx context.Context, conn *conn, req *object.ReadRequest, mayResend bool,
+) (*object.Result, error) {
 	b := c.startPrompt(ctx, conn)
 	b.mayResend = mayResend
-	if ask.MaxSize > 0 && !conn.maxSize || ask.Ahead && !conn.partial { // it would not do what is asked
+	if req.MaxSize > 0 && !conn.maxSize || req.Ahead && !conn.partial { // it would not do what is asked
 		b.finish(true)
 		return nil, object.ErrNotHeld
 	}
-	h, err := c.roundTrip(ctx, b, ask)
+	h, err := c.roundTrip(ctx, b, req)
 	if err != nil {
 		b.finish(false)
 		c.refuseBlocks(b)
 		return nil, unreachable(ctx, err)
 	}
 	if h.err == nil && h.length > 0 {
-		return b.answer(&h, ask), nil
+		return b.result(&h, req), nil
 	}
 	b.finish(true)
 	c.refuseBlocks(b)
 	if h.err != nil {
 		return nil, h.err
 	}
-	answer := new(object.Result)
-	h.fill(answer, ask)
-	return answer, nil
+	result := new(object.Result)
+	h.fill(result, req)
+	return result, nil
 }
 
 // roundTrip sends a request and returns the head, checked against the request.
-func (c *Client) roundTrip(ctx context.Context, b *body, ask *object.ReadRequest) (head, error) {
-	r := request{ask: ask, blocks: c.acceptBlocks(b), partial: b.conn.partial}
+func (c *Client) roundTrip(ctx context.Context, b *body, req *object.ReadRequest) (head, error) {
+	r := request{read: req, blocks: c.acceptBlocks(b), partial: b.conn.partial}
 	if deadline, ok := ctx.Deadline(); ok {
 		r.budget = max(time.Millisecond, time.Until(deadline))
 	}
 	if b.conn.observed {
 		r.observed = observedBy(ctx)
 	}
-	if err := c.sendAsk(b, r); err != nil {
+	if err := c.sendRequest(b, r); err != nil {
 		return head{}, err
 	}
 	t, length, err := b.header(time.Time{})
@@ -257,7 +259,7 @@ func (c *Client) roundTrip(ctx context.Context, b *body, ask *object.ReadRequest
 		return head{}, err
 	}
 	h, err := decodeHead(payload, r.timed)
-	if err == nil && h.err == nil && !h.fits(ask) {
+	if err == nil && h.err == nil && !h.fits(req) {
 		err = fmt.Errorf("%w: the head does not match the request", errFrame)
 	}
 	if r.timed {
@@ -266,11 +268,11 @@ func (c *Client) roundTrip(ctx context.Context, b *body, ask *object.ReadRequest
 	return h, err
 }
 
-// sendAsk sends a request. A short one is written by the read of its answer.
-func (c *Client) sendAsk(b *body, r request) error {
+// sendRequest sends a request. A short one is written by the read of its response.
+func (c *Client) sendRequest(b *body, r request) error {
 	buf := c.buffers.get()
 	defer c.buffers.put(buf)
-	frame, err := appendAsk(beginFrame(buf[:0], frameAsk), r)
+	frame, err := appendRequest(beginFrame(buf[:0], frameRequest), r)
 	if err != nil {
 		return err
 	}
@@ -286,7 +288,7 @@ func (c *Client) sendAsk(b *body, r request) error {
 	return nil
 }
 
-// silence marks the error of a connection that was closed or got stuck before any byte of the answer.
+// silence marks the error of a connection that was closed or got stuck before any byte of the response.
 // A timeout is not marked: the node is there but slow.
 func silence(err error) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, io.ErrUnexpectedEOF) {

@@ -14,22 +14,28 @@ import (
 	"rookery/internal/object"
 )
 
-// askSamples and headSamples seed the fuzzers too.
-func askSamples(t testing.TB) [][]byte {
+// requestSamples and headSamples seed the fuzzers too.
+func requestSamples(t testing.TB) [][]byte {
 	var all [][]byte
-	for _, ask := range []*object.ReadRequest{
+	for _, req := range []*object.ReadRequest{
 		{},
-		{Key: object.Key{Bucket: "b", Name: "a/b", Version: "v", Part: 7}, HeadOnly: true, RequestID: "r", PassedOver: true, Offer: true, Spare: true},
+		{
+			Key: object.Key{Bucket: "b", Name: "a/b", Version: "v", Part: 7}, HeadOnly: true,
+			RequestID: "r", PassedOver: true, Offer: true, Spare: true,
+		},
 		{MaxSize: 7000, Range: object.Range{Kind: object.Suffix, Last: 1}},
 		{Wish: &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}},
-		{Wish: &object.CacheControl{NoStore: true, OnlyIfCached: true, MaxStale: 5 * time.Second, MinFresh: time.Second}, Pin: &object.Pin{}},
+		{
+			Wish: &object.CacheControl{NoStore: true, OnlyIfCached: true, MaxStale: 5 * time.Second, MinFresh: time.Second},
+			Pin:  &object.Pin{},
+		},
 		{
 			Key: object.Key{Bucket: "b", Name: strings.Repeat("n", object.MaxNameBytes)}, OnlyIfHave: true,
 			Range: object.Range{Kind: object.FromTo, First: 1, Last: math.MaxInt64}, Floor: object.PurgeIndex{Applied: 1},
 			Pin: &object.Pin{Size: 4, ETag: `"x"`},
 		},
 	} {
-		b, err := appendAsk(nil, request{ask: ask, budget: time.Second})
+		b, err := appendRequest(nil, request{read: req, budget: time.Second})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -45,7 +51,10 @@ func headSamples(t testing.TB) [][]byte {
 		appendFailure(nil, &object.OriginError{Status: 404, Remembered: time.Second}),
 	}
 	for _, full := range []bool{true, false} {
-		a := &object.Result{Info: infoOf(testObject(99)), Offset: 1, Length: 98, Source: object.SourceDisk, Stored: true, TTL: -1, Changed: full, Requested: !full, ForwardStatus: 304}
+		a := &object.Result{
+			Info: infoOf(testObject(99)), Offset: 1, Length: 98, Source: object.SourceDisk,
+			Stored: true, TTL: -1, Changed: full, Requested: !full, ForwardStatus: 304,
+		}
 		b, err := appendHead(nil, a, full, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -65,7 +74,7 @@ func TestTruncatedPayloads(t *testing.T) {
 		decode  func([]byte) error
 		exact   bool
 	}{
-		{"ask", askSamples(t), func(b []byte) error { _, err := decodeAsk(b); return err }, true},
+		{"ask", requestSamples(t), func(b []byte) error { _, err := decodeRequest(b); return err }, true},
 		{"head", headSamples(t), func(b []byte) error { _, err := decodeHead(b, false); return err }, true},
 		{"hello", [][]byte{self.append(nil)}, func(b []byte) error { _, err := decodeHello(b); return err }, false},
 	}
@@ -89,7 +98,7 @@ func TestTruncatedPayloads(t *testing.T) {
 func TestDecodeAskRefuses(t *testing.T) {
 	for _, c := range []struct {
 		name string
-		ask  object.ReadRequest
+		req  object.ReadRequest
 	}{
 		{"an unknown kind of range", object.ReadRequest{Range: object.Range{Kind: 3}}},
 		{"a negative position", object.ReadRequest{Range: object.Range{Kind: object.FromTo, First: -1}}},
@@ -97,11 +106,11 @@ func TestDecodeAskRefuses(t *testing.T) {
 		{"a negative size", object.ReadRequest{Pin: &object.Pin{Size: -1}}},
 		{"a key part that is too long", object.ReadRequest{Key: object.Key{Name: strings.Repeat("n", 4097)}}},
 	} {
-		b, err := appendAsk(nil, request{ask: &c.ask})
+		b, err := appendRequest(nil, request{read: &c.req})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := decodeAsk(b); !errors.Is(err, errFrame) {
+		if _, err := decodeRequest(b); !errors.Is(err, errFrame) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}
@@ -109,20 +118,20 @@ func TestDecodeAskRefuses(t *testing.T) {
 
 func TestTheLargestAskFitsItsFrame(t *testing.T) {
 	part := strings.Repeat("k", 4096)
-	ask := &object.ReadRequest{
+	req := &object.ReadRequest{
 		Key: object.Key{Bucket: part, Name: part, Version: part}, RequestID: part,
 		Pin: &object.Pin{ETag: strings.Repeat("e", maxETagBytes)},
 	}
-	b, err := appendAsk(nil, request{ask: ask, budget: math.MaxInt64})
-	if err != nil || len(b) > maxAskBytes {
-		t.Fatalf("%d bytes of %d: %v", len(b), maxAskBytes, err)
+	b, err := appendRequest(nil, request{read: req, budget: math.MaxInt64})
+	if err != nil || len(b) > maxRequestBytes {
+		t.Fatalf("%d bytes of %d: %v", len(b), maxRequestBytes, err)
 	}
-	got, err := decodeAsk(b)
-	if err != nil || got.ask.RequestID != part[:maxRequestIDBytes] || got.budget != math.MaxUint32*time.Millisecond {
+	got, err := decodeRequest(b)
+	if err != nil || got.read.RequestID != part[:maxRequestIDBytes] || got.budget != math.MaxUint32*time.Millisecond {
 		t.Errorf("%+v: %v", got, err)
 	}
-	ask.Pin.ETag += "e"
-	if _, err := appendAsk(nil, request{ask: ask}); !errors.Is(err, errFrame) {
+	req.Pin.ETag += "e"
+	if _, err := appendRequest(nil, request{read: req}); !errors.Is(err, errFrame) {
 		t.Errorf("a request that is too large: %v", err)
 	}
 }
@@ -151,7 +160,7 @@ func TestHeadsThatDoNotFitTheirAsk(t *testing.T) {
 	beyond := object.Range{Kind: object.FromTo, First: object.ExtentBytes + 5, Last: object.ExtentBytes + 9}
 	for _, c := range []struct {
 		name string
-		ask  object.ReadRequest
+		req  object.ReadRequest
 		head head
 		want bool
 	}{
@@ -159,7 +168,12 @@ func TestHeadsThatDoNotFitTheirAsk(t *testing.T) {
 		{"its first part", object.ReadRequest{}, head{full: true, info: info, length: 1}, true},
 		{"nothing", object.ReadRequest{}, head{full: true, info: info}, false},
 		{"nothing of another node's extent", object.ReadRequest{Range: beyond}, head{full: true, info: large, offset: beyond.First}, true},
-		{"nothing of what is pinned there", object.ReadRequest{Pin: &largePin, Range: beyond}, head{info: large, offset: beyond.First}, false},
+		{
+			"nothing of what is pinned there",
+			object.ReadRequest{Pin: &largePin, Range: beyond},
+			head{info: large, offset: beyond.First},
+			false,
+		},
 		{"nothing of nothing", object.ReadRequest{}, head{full: true}, true},
 		{"too much", object.ReadRequest{}, head{full: true, info: info, length: 101}, false},
 		{"another place", object.ReadRequest{Range: tail}, head{full: true, info: info, offset: 91, length: 9}, false},
@@ -167,9 +181,14 @@ func TestHeadsThatDoNotFitTheirAsk(t *testing.T) {
 		{"bytes for HEAD", object.ReadRequest{HeadOnly: true}, head{full: true, info: info, length: 100}, false},
 		{"the pinned version", object.ReadRequest{Pin: &pin, Range: tail}, head{info: info, offset: 90, length: 10}, true},
 		{"another version", object.ReadRequest{Pin: &other, Range: tail}, head{info: info, offset: 90, length: 10}, false},
-		{"a range past the end", object.ReadRequest{Range: object.Range{Kind: object.FromTo, First: 100}}, head{full: true, info: info, offset: 100}, false},
+		{
+			"a range past the end",
+			object.ReadRequest{Range: object.Range{Kind: object.FromTo, First: 100}},
+			head{full: true, info: info, offset: 100},
+			false,
+		},
 	} {
-		if got := c.head.fits(&c.ask); got != c.want {
+		if got := c.head.fits(&c.req); got != c.want {
 			t.Errorf("%s: fits is %v", c.name, got)
 		}
 	}
@@ -207,14 +226,21 @@ func TestBrokenBodies(t *testing.T) {
 		{"a changed length", bytes.Join([][]byte{flip(data(0, 1000), 2)}, nil), 0, errFrame},
 		{"an end too soon", bytes.Join([][]byte{data(0, 1000), end(nil)}, nil), 1000, errFrame},
 		{"an error in the middle", bytes.Join([][]byte{data(0, 1000), end(object.ErrGone)}, nil), 1000, object.ErrGone},
-		{"an error behind the last byte", bytes.Join([][]byte{data(0, 1000), data(1000, 2000), end(object.ErrBroken)}, nil), 1000, object.ErrBroken},
+		{
+			"an error behind the last byte", bytes.Join([][]byte{data(0, 1000), data(1000, 2000), end(object.ErrBroken)}, nil),
+			1000, object.ErrBroken,
+		},
 		{"more than was said", bytes.Join([][]byte{data(0, 1000), data(0, 1001)}, nil), 1000, errFrame},
 		{"an empty frame", bytes.Join([][]byte{data(0, 1000), data(0, 0)}, nil), 1000, errFrame},
 		{"no end", bytes.Join([][]byte{data(0, 1000), data(1000, 2000)}, nil), 1000, io.ErrUnexpectedEOF},
 		{"cut between frames", data(0, 1000), 1000, object.ErrUnreachable},
 		{"cut in a frame", bytes.Join([][]byte{data(0, 1000), data(1000, 2000)[:500]}, nil), 1000, io.ErrUnexpectedEOF},
 		{"cut in a header", bytes.Join([][]byte{data(0, 1000), data(1000, 2000)[:3]}, nil), 1000, io.ErrUnexpectedEOF},
-		{"garbage in the end", bytes.Join([][]byte{data(0, 1000), data(1000, 2000), endFrame(append(beginFrame(nil, frameEnd), 0, 0), 0)}, nil), 1000, errFrame},
+		{
+			"garbage in the end", bytes.Join([][]byte{
+				data(0, 1000), data(1000, 2000), endFrame(append(beginFrame(nil, frameEnd), 0, 0), 0),
+			}, nil), 1000, errFrame,
+		},
 	} {
 		for name, buf := range map[string][]byte{"large reads": make([]byte, 4096), "small reads": make([]byte, 7)} {
 			t.Run(c.name+", "+name, func(t *testing.T) {
@@ -232,7 +258,8 @@ func TestBrokenBodies(t *testing.T) {
 				if n != c.right || !errors.Is(err, c.want) {
 					t.Errorf("%d right bytes and %v, want %d and %v", n, err, c.right, c.want)
 				}
-				if travelled := errors.Is(c.want, object.ErrGone) || errors.Is(c.want, object.ErrBroken); c.want != nil && errors.Is(err, object.ErrUnreachable) == travelled {
+				travelled := errors.Is(c.want, object.ErrGone) || errors.Is(c.want, object.ErrBroken)
+				if c.want != nil && errors.Is(err, object.ErrUnreachable) == travelled {
 					t.Errorf("error %v, unreachable: %v", err, !travelled)
 				}
 				b.Close()
@@ -254,8 +281,8 @@ func (f *fixedReads) Read(p []byte) (int, error) {
 }
 
 func FuzzFrame(f *testing.F) {
-	for _, ask := range askSamples(f) {
-		f.Add(endFrame(append(beginFrame(nil, frameAsk), ask...), 0))
+	for _, req := range requestSamples(f) {
+		f.Add(endFrame(append(beginFrame(nil, frameRequest), req...), 0))
 	}
 	f.Add([]byte{0xff, 0xff, 0xff, 0xff, byte(frameData)})
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -279,19 +306,19 @@ func FuzzFrame(f *testing.F) {
 }
 
 func FuzzAsk(f *testing.F) {
-	for _, b := range askSamples(f) {
+	for _, b := range requestSamples(f) {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		r, err := decodeAsk(b)
+		r, err := decodeRequest(b)
 		if err != nil {
 			return
 		}
-		again, err := appendAsk(nil, r)
+		again, err := appendRequest(nil, r)
 		if err != nil {
 			t.Fatal(err)
 		}
-		same, err := decodeAsk(again)
+		same, err := decodeRequest(again)
 		if err != nil || !reflect.DeepEqual(same, r) {
 			t.Errorf("%+v becomes %+v: %v", r, same, err)
 		}

@@ -32,7 +32,7 @@ func (c *Client) connect(ctx context.Context, node string) (*conn, error) {
 		raw.Close()
 		if refused, ok := errors.AsType[*refusal](err); ok && ctx.Err() == nil {
 			c.counters.refuse(refused.why)
-			c.refusals.note(node, refused)
+			c.refusals.record(node, refused)
 		}
 		return nil, err
 	}
@@ -67,7 +67,12 @@ func (c *Client) greet(ctx context.Context, node string, raw net.Conn) (*conn, e
 	if err := secure.HandshakeContext(ctx); err != nil {
 		return nil, asRefusal(err)
 	}
-	conn := &conn{frameConn: frameConn{Conn: secure, raw: raw, clear: below.readClear}, link: link, node: node, credentials: credentials}
+	conn := &conn{
+		frameConn:   frameConn{Conn: secure, raw: raw, clear: below.readClear},
+		link:        link,
+		node:        node,
+		credentials: credentials,
+	}
 	if err := c.sayHello(conn); err != nil {
 		return nil, asRefusal(err)
 	}
@@ -78,13 +83,14 @@ func (c *Client) greet(ctx context.Context, node string, raw net.Conn) (*conn, e
 	return conn, nil
 }
 
-// sayHello sends the client's hello and checks the server's answer.
+// sayHello sends the client's hello and checks the server's response.
 func (c *Client) sayHello(conn *conn) error {
 	buf := c.buffers.get()
 	defer c.buffers.put(buf)
 	self := hello{
 		protocol: Protocol, minProtocol: MinProtocol, council: c.opts.CouncilID(),
-		name: c.opts.Self, want: conn.node, fingerprint: c.opts.Fingerprint, clear: c.opts.ClearBodies, markers: true, observed: true, maxSize: true, partial: true,
+		name: c.opts.Self, want: conn.node, fingerprint: c.opts.Fingerprint, clear: c.opts.ClearBodies,
+		markers: true, observed: true, maxSize: true, partial: true,
 	}
 	conn.council = self.council
 	frame := endFrame(self.append(beginFrame(buf[:0], frameHello)), 0)

@@ -21,7 +21,7 @@ const councilALPN = "rookery-council/1"
 
 var errNotServed = errors.New("this node does not serve the protocol")
 
-// httpALPN selects HTTP/1.1 on the peer port, for questions of one node to another that are neither
+// httpALPN selects HTTP/1.1 on the peer port, for requests of one node to another that are neither
 // reads nor the council's. A connection begins as one of the council's does. Nodes of releases
 // without it refuse the handshake.
 const httpALPN = "rookery-http/1"

@@ -27,17 +27,17 @@ func echo(conn net.Conn, node string) {
 	}
 }
 
-// converse sends a text and returns the answer.
+// converse sends a text and returns the response.
 func converse(t *testing.T, conn net.Conn, say string) string {
 	t.Helper()
 	if _, err := io.WriteString(conn, say); err != nil {
 		t.Fatal(err)
 	}
-	answer := make([]byte, len("asker:")+len(say))
-	if _, err := io.ReadFull(conn, answer); err != nil {
+	response := make([]byte, len("asker:")+len(say))
+	if _, err := io.ReadFull(conn, response); err != nil {
 		t.Fatal(err)
 	}
-	return string(answer)
+	return string(response)
 }
 
 // inTime returns a context with a timeout for operations that must not hang.
@@ -62,7 +62,9 @@ func ended(t *testing.T, conn net.Conn) {
 // refuse to exchange objects, and with nodes that gossip does not list.
 func TestCouncilAndReadsShareAPort(t *testing.T) {
 	o := testObject(1000)
-	s := startServer(t, ServerOptions{Handler: holder(o), Fingerprint: "ring-1", Council: echo, Member: func(node string) bool { return node == "asker" }})
+	s := startServer(t, ServerOptions{
+		Handler: holder(o), Fingerprint: "ring-1", Council: echo, Member: func(node string) bool { return node == "asker" },
+	})
 	addr := s.Addr().String()
 	council, err := DialCouncil(inTime(t), identity(t, "asker"), "owner", addr)
 	if err != nil {
@@ -73,13 +75,14 @@ func TestCouncilAndReadsShareAPort(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	checkAnswer(t, a, o, 0, o.Size)
+	checkResult(t, a, o, 0, o.Size)
 	if got := converse(t, council, "hello"); got != "asker:hello" {
 		t.Errorf("answer %q", got)
 	}
 	_, err = startClient(t, addr, ClientOptions{Fingerprint: "ring-2"}).Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	checkRefused(t, err, refusedFingerprint)
-	_, err = startClient(t, addr, ClientOptions{Self: "guest", Fingerprint: "ring-1"}).Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
+	_, err = startClient(t, addr, ClientOptions{Self: "guest", Fingerprint: "ring-1"}).Open(t.Context(),
+		"owner", &object.ReadRequest{Key: keyOf(o)})
 	checkRefused(t, err, refusedStranger)
 	guest, err := DialCouncil(inTime(t), identity(t, "guest"), "owner", addr)
 	if err != nil {
@@ -235,9 +238,9 @@ func TestACouncilKeepsItsConnections(t *testing.T) {
 		if _, err := io.WriteString(theirs, "hello"); err != nil {
 			t.Fatal(err)
 		}
-		answer := make([]byte, 5)
-		if _, err := io.ReadFull(ours, answer); err != nil || string(answer) != "hello" {
-			t.Fatalf("%q, %v", answer, err)
+		response := make([]byte, 5)
+		if _, err := io.ReadFull(ours, response); err != nil || string(response) != "hello" {
+			t.Fatalf("%q, %v", response, err)
 		}
 	}
 }
@@ -304,7 +307,7 @@ func TestCouncilsDoNotReadFromEachOther(t *testing.T) {
 	client := startClient(t, s.Addr().String(), ClientOptions{
 		CouncilID: ours.id, Metrics: set, Now: func() time.Time { return time.Unix(clock.Load(), 0) },
 	})
-	for n, step := range []struct {
+	for n, stage := range []struct {
 		ours, theirs byte
 		reads        bool
 		dials        int // so far
@@ -320,29 +323,29 @@ func TestCouncilsDoNotReadFromEachOther(t *testing.T) {
 		{0, 3, true, 7},
 		{3, 3, true, 8},
 	} {
-		ours.set(step.ours)
-		theirs.set(step.theirs)
+		ours.set(stage.ours)
+		theirs.set(stage.theirs)
 		clock.Add(int64(refusalMemory / time.Second))
 		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 		if err == nil {
-			checkAnswer(t, a, o, 0, o.Size)
+			checkResult(t, a, o, 0, o.Size)
 		}
-		if step.reads && err != nil {
+		if stage.reads && err != nil {
 			t.Errorf("step %d: %v", n, err)
-		} else if !step.reads {
+		} else if !stage.reads {
 			checkRefused(t, err, refusedCouncil)
 		}
-		if dials := count(set, "rookery_peer_dials_total"); dials != step.dials {
-			t.Errorf("step %d: %d connections tried, want %d", n, dials, step.dials)
+		if dials := count(set, "rookery_peer_dials_total"); dials != stage.dials {
+			t.Errorf("step %d: %d connections tried, want %d", n, dials, stage.dials)
 		}
-		if open := client.pool.size(); step.reads && open != 1 {
+		if open := client.pool.size(); stage.reads && open != 1 {
 			t.Errorf("step %d: %d connections", n, open)
 		}
 	}
 }
 
-// TestAChangedCouncilInTheMiddleOfARead checks that the answer in progress continues,
-// because its note names the council, and that the connection is not reused.
+// TestAChangedCouncilInTheMiddleOfARead checks that the response in progress continues,
+// because its purge index names the council, and that the connection is not reused.
 func TestAChangedCouncilInTheMiddleOfARead(t *testing.T) {
 	var ours council
 	o := testObject(300_000)
@@ -353,7 +356,7 @@ func TestAChangedCouncilInTheMiddleOfARead(t *testing.T) {
 		t.Fatal(err)
 	}
 	ours.set(1)
-	checkAnswer(t, a, o, 0, o.Size)
+	checkResult(t, a, o, 0, o.Size)
 	if n := client.pool.size(); n != 0 {
 		t.Errorf("%d connections are kept", n)
 	}

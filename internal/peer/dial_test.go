@@ -82,7 +82,8 @@ func TestConnected(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := syscall.Connect(fd, &syscall.SockaddrInet4{Port: to.Port, Addr: [4]byte{127, 0, 0, 1}}); err != nil && !errors.Is(err, syscall.EINPROGRESS) {
+		if err := syscall.Connect(fd, &syscall.SockaddrInet4{Port: to.Port, Addr: [4]byte{127, 0, 0, 1}}); err != nil &&
+			!errors.Is(err, syscall.EINPROGRESS) {
 			t.Fatal(err)
 		}
 		f := os.NewFile(uintptr(fd), addr)

@@ -1,17 +1,17 @@
 // Package peer transfers objects between nodes. It owns the connections with their mutual
 // TLS, the protocol, and its client and server. Package node decides which node to ask, where
-// an answer comes from, and what to do when a node does not answer.
+// a response comes from, and what to do when a node does not answer.
 //
 // A connection carries one request at a time, so TCP provides the backpressure. It is reused
-// after a complete answer. It begins with a hello in each direction:
+// after a complete response. It begins with a hello in each direction:
 //
-//	client: hello{protocol, name, wanted name, ring fingerprint, council}
+//	client: hello{protocol, name, server's name, ring fingerprint, council}
 //	server: welcome{reason, the server's hello}
 //
 // and then repeats
 //
-//	client: ask{object.ReadRequest, time left}
-//	server: head{error} | head{answer} [data{crcs, bytes}... end{error or ok}]
+//	client: request{object.ReadRequest, time left}
+//	server: head{error} | head{result} [data{crcs, bytes}... end{error or ok}]
 //
 // While the owner waits for S3, before the head or between two frames, it sends wait{} frames
 // as keep-alives. The client can so distinguish a slow S3 from a dead owner.

@@ -31,7 +31,7 @@ const (
 	failedMarked failure = 11
 )
 
-// errTimeUp means that the owner had no answer when the client's time limit ended. The
+// errTimeUp means that the owner had no response when the client's time limit ended. The
 // client may receive it just before its own timer fires.
 var errTimeUp = fmt.Errorf("no answer in time: %w", context.DeadlineExceeded)
 

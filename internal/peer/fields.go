@@ -43,7 +43,7 @@ func (f *fields) id() (id [16]byte) {
 	return id
 }
 
-func (f *fields) note() object.PurgeIndex {
+func (f *fields) purgeIndex() object.PurgeIndex {
 	if p := f.Next(object.PurgeIndexBytes); p != nil {
 		return object.DecodePurgeIndex(p)
 	}

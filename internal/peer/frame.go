@@ -24,7 +24,7 @@ type frameType uint8
 const (
 	frameHello   frameType = 1
 	frameWelcome frameType = 2
-	frameAsk     frameType = 3
+	frameRequest frameType = 3
 	frameHead    frameType = 4
 	frameData    frameType = 5
 	frameEnd     frameType = 6
@@ -35,15 +35,15 @@ const (
 
 // The largest payload of each type, in bytes.
 const (
-	headerBytes   = 5 // length of the payload, type
-	maxDataBytes  = object.BlockBytes
-	pieceBytes    = 16 << 10                                  // the part of a data frame that one CRC32C covers
-	sumsBytes     = 4 * maxDataBytes / pieceBytes             // room for all CRCs, before the data
-	blockSums     = 4 * object.ChunkBytes / object.BlockBytes // the same for a frame of blocks
-	maxHelloBytes = 2 << 10
-	maxAskBytes   = 16 << 10
-	maxHeadBytes  = object.MaxInfoBytes + 1<<10
-	maxEndBytes   = 2 << 10
+	headerBytes     = 5 // length of the payload, type
+	maxDataBytes    = object.BlockBytes
+	pieceBytes      = 16 << 10                                  // the part of a data frame that one CRC32C covers
+	sumsBytes       = 4 * maxDataBytes / pieceBytes             // room for all CRCs, before the data
+	blockSums       = 4 * object.ChunkBytes / object.BlockBytes // the same for a frame of blocks
+	maxHelloBytes   = 2 << 10
+	maxRequestBytes = 16 << 10
+	maxHeadBytes    = object.MaxInfoBytes + 1<<10
+	maxEndBytes     = 2 << 10
 )
 
 var (
@@ -58,8 +58,8 @@ func maxPayload(t frameType) int {
 	switch t {
 	case frameHello, frameWelcome:
 		return maxHelloBytes
-	case frameAsk:
-		return maxAskBytes
+	case frameRequest:
+		return maxRequestBytes
 	case frameHead:
 		return maxHeadBytes
 	case frameData, frameClear:

@@ -90,7 +90,10 @@ func FuzzHello(f *testing.F) {
 // FuzzFailure checks that a decoded failure is within its bounds, and the same after
 // encoding and decoding it again.
 func FuzzFailure(f *testing.F) {
-	for _, err := range []error{nil, object.ErrGone, object.ErrBusy, io.EOF, &object.OriginError{Status: 503, Code: "SlowDown", Message: "m", RetryAfter: 7}, &object.OriginError{Status: 404, Remembered: time.Minute}} {
+	for _, err := range []error{
+		nil, object.ErrGone, object.ErrBusy, io.EOF, &object.OriginError{Status: 503, Code: "SlowDown", Message: "m", RetryAfter: 7},
+		&object.OriginError{Status: 404, Remembered: time.Minute},
+	} {
 		f.Add(appendFailure(nil, err))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -109,7 +112,8 @@ func FuzzFailure(f *testing.F) {
 			t.Errorf("%v became %v", failed, same)
 		}
 		if origin, ok := errors.AsType[*object.OriginError](failed); ok {
-			if origin.RetryAfter > maxRetrySeconds || origin.Status > maxStatus || len(origin.Code) > maxCodeBytes || len(origin.Message) > maxMessageBytes {
+			if origin.RetryAfter > maxRetrySeconds || origin.Status > maxStatus ||
+				len(origin.Code) > maxCodeBytes || len(origin.Message) > maxMessageBytes {
 				t.Errorf("a field beyond its maximum: %+v", origin)
 			}
 		}
@@ -145,10 +149,10 @@ func FuzzBody(f *testing.F) {
 		var got int64
 		var err error
 		buf := make([]byte, min(max(piece, 1), 1<<17))
-		for turns := 0; err == nil; turns++ {
+		for reads := 0; err == nil; reads++ {
 			var n int
 			n, err = b.Read(buf)
-			if got += int64(n); turns > len(frames)+int(min(got, int64(len(frames))))+2 {
+			if got += int64(n); reads > len(frames)+int(min(got, int64(len(frames))))+2 {
 				t.Fatal("the body does not end")
 			}
 		}
@@ -166,8 +170,8 @@ func FuzzBody(f *testing.F) {
 // end the session, and hold no buffer at the end.
 func FuzzSession(f *testing.F) {
 	o := testObject(100_000)
-	ask := func(a *object.ReadRequest) []byte {
-		b, err := appendAsk(beginFrame(nil, frameAsk), request{ask: a, budget: time.Second})
+	req := func(a *object.ReadRequest) []byte {
+		b, err := appendRequest(beginFrame(nil, frameRequest), request{read: a, budget: time.Second})
 		if err != nil {
 			f.Fatal(err)
 		}
@@ -175,10 +179,10 @@ func FuzzSession(f *testing.F) {
 	}
 	info := infoOf(o)
 	pin := info.Pin()
-	f.Add(ask(&object.ReadRequest{Key: keyOf(o)}), int64(0))
-	f.Add(ask(&object.ReadRequest{Key: keyOf(o), HeadOnly: true}), int64(1))
-	f.Add(ask(&object.ReadRequest{Key: keyOf(o), Pin: &pin, Range: object.Range{Kind: object.FromTo, First: 5, Last: 99_000}}), int64(1))
-	f.Add(append(ask(&object.ReadRequest{Key: keyOf(o)}), ask(&object.ReadRequest{Key: keyOf(o)})...), int64(0))
+	f.Add(req(&object.ReadRequest{Key: keyOf(o)}), int64(0))
+	f.Add(req(&object.ReadRequest{Key: keyOf(o), HeadOnly: true}), int64(1))
+	f.Add(req(&object.ReadRequest{Key: keyOf(o), Pin: &pin, Range: object.Range{Kind: object.FromTo, First: 5, Last: 99_000}}), int64(1))
+	f.Add(append(req(&object.ReadRequest{Key: keyOf(o)}), req(&object.ReadRequest{Key: keyOf(o)})...), int64(0))
 	f.Add(beginFrame(nil, frameWait), int64(0))
 	f.Fuzz(func(t *testing.T, b []byte, budget int64) {
 		l := newPipes()

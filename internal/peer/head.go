@@ -7,7 +7,7 @@ import (
 	"rookery/internal/object"
 )
 
-// head is the first part of an answer: an error, or the fields of an object.Result
+// head is the first part of a response: an error, or the fields of an object.Result
 // without its body.
 type head struct {
 	err       error // if set, the other fields are empty
@@ -17,11 +17,11 @@ type head struct {
 	stored    bool
 	changed   bool
 	requested bool
-	forward   int // as Answer.ForwardStatus
+	forward   int // as Result.ForwardStatus
 	ttl       time.Duration
 	offset    int64
 	length    int64
-	// info has only Version and Note in an answer to a pinned request. The client has the
+	// info has only the version and the purge index in a response to a pinned request. The client has the
 	// rest already, so a chunk is sent without the object's headers.
 	info object.Info
 	full bool // info is complete
@@ -39,7 +39,7 @@ const (
 	headForward = 5
 )
 
-// forwardStatuses are the statuses of S3 that an answer can report. Any other is sent as
+// forwardStatuses are the statuses of S3 that a response can report. Any other is sent as
 // 500.
 var forwardStatuses = [...]int{0, 200, 304, 500, 502, 503, 504, 429}
 
@@ -52,7 +52,7 @@ func forwardFlags(status int) byte {
 	return 3 << headForward
 }
 
-// appendHead encodes the head of a successful answer. full includes the whole info. w is nil unless
+// appendHead encodes the head of a successful response. full includes the whole info. w is nil unless
 // the request was timed.
 func appendHead(dst []byte, a *object.Result, full bool, w *waits) ([]byte, error) {
 	var flags byte
@@ -84,7 +84,7 @@ func appendHead(dst []byte, a *object.Result, full bool, w *waits) ([]byte, erro
 	return a.Info.Note.Append(append(dst, a.Info.Version[:]...)), nil
 }
 
-// decodeHead decodes the head of the answer to a request, which may have been timed. The result shares
+// decodeHead decodes the head of the response to a request, which may have been timed. The result shares
 // no memory with b.
 func decodeHead(b []byte, timed bool) (head, error) {
 	f := fieldsOf(b)
@@ -115,7 +115,7 @@ func decodeHead(b []byte, timed bool) (head, error) {
 	if h.full {
 		h.info, err = object.DecodeInfo(f.Next(uint64(len(f.Rest()))))
 	} else {
-		h.info = object.Info{Version: f.id(), Note: f.note()}
+		h.info = object.Info{Version: f.id(), Note: f.purgeIndex()}
 	}
 	if err != nil || !f.Done() || h.source > object.SourceOrigin || h.outcome > object.Bypass {
 		return head{}, fmt.Errorf("%w: head", errFrame)
@@ -127,29 +127,29 @@ func decodeHead(b []byte, timed bool) (head, error) {
 // the first requested byte, and is not too long. It may be empty only if the first
 // requested byte belongs to another node's extent, in which case the key's owner returns
 // just the info.
-func (h *head) fits(ask *object.ReadRequest) bool {
+func (h *head) fits(req *object.ReadRequest) bool {
 	size := h.info.Size
-	if ask.Pin != nil {
-		if h.info.Version != ask.Pin.Version {
+	if req.Pin != nil {
+		if h.info.Version != req.Pin.Version {
 			return false
 		}
-		size = ask.Pin.Size
+		size = req.Pin.Size
 	} else if !h.full {
 		return false
 	}
-	if ask.HeadOnly {
+	if req.HeadOnly {
 		return h.length == 0
 	}
-	from, to, err := ask.Range.Resolve(size)
-	mayBeNone := from == to || ask.Pin == nil && object.ExtentOf(from) != 0
+	from, to, err := req.Range.Resolve(size)
+	mayBeNone := from == to || req.Pin == nil && object.ExtentOf(from) != 0
 	return err == nil && h.offset == from && h.length <= to-from && (h.length > 0 || mayBeNone)
 }
 
-// fill sets a to the answer for the head, without a body.
-func (h *head) fill(a *object.Result, ask *object.ReadRequest) {
+// fill sets a to the result for the head, without a body.
+func (h *head) fill(a *object.Result, req *object.ReadRequest) {
 	info := h.info
-	if ask.Pin != nil {
-		info.Size, info.ETag = ask.Pin.Size, ask.Pin.ETag
+	if req.Pin != nil {
+		info.Size, info.ETag = req.Pin.Size, req.Pin.ETag
 	}
 	*a = object.Result{
 		Info: info, Offset: h.offset, Length: h.length,

@@ -20,7 +20,7 @@ type hello struct {
 	markers               bool   // the node supports failedMarked
 	observed              bool   // the node supports observed
 	maxSize               bool   // the node supports object.ReadRequest.MaxSize
-	partial               bool   // the node supports partial infos, and object.ReadRequest.AcceptsPartial, Ahead and Purpose
+	partial               bool   // the node supports partial infos, and AcceptsPartial, Ahead and Purpose
 }
 
 const (
@@ -83,7 +83,7 @@ func decodeHello(b []byte) (hello, error) {
 	return h, nil
 }
 
-// appendWelcome encodes the server's answer to a hello.
+// appendWelcome encodes the server's response to a hello.
 func appendWelcome(dst []byte, why reason, self *hello) []byte {
 	return self.append(append(dst, byte(why)))
 }
@@ -104,7 +104,7 @@ const (
 	refusedMalformed
 	refusedProtocol
 	refusedName        // the certificate does not contain the name in the hello
-	refusedWrongNode   // the client wanted another node, which had this address before
+	refusedWrongNode   // the client expected another node, which had this address before
 	refusedStranger    // the client is not a member of the cluster
 	refusedFingerprint // the rings differ
 	refusedCertificate // the certificate is not trusted; never sent, because the handshake fails before the hello

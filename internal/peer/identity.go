@@ -64,7 +64,8 @@ func DeriveIdentity(gossipKeys [][]byte, label, node string, now func() time.Tim
 	var own tls.Certificate
 	for i, key := range gossipKeys {
 		if len(key) < minGossipKeyBytes {
-			return nil, fmt.Errorf("peer identity: gossip key of %d bytes, want at least %d", len(key), minGossipKeyBytes)
+			return nil, fmt.Errorf("peer identity: gossip key of %d bytes, want at least %d",
+				len(key), minGossipKeyBytes)
 		}
 		ca, caKey, err := deriveCA(key)
 		if err != nil {
@@ -87,7 +88,9 @@ func DeriveIdentity(gossipKeys [][]byte, label, node string, now func() time.Tim
 //
 // Nodes of clusters with different labels refuse each other even if the same CA has
 // signed both, because the label is part of their protocols' ALPN names.
-func NewIdentity(cert tls.Certificate, roots *x509.CertPool, label, node string, now func() time.Time) (*Identity, error) {
+func NewIdentity(
+	cert tls.Certificate, roots *x509.CertPool, label, node string, now func() time.Time,
+) (*Identity, error) {
 	if err := checkNodeName(node); err != nil {
 		return nil, err
 	}

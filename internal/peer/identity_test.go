@@ -160,20 +160,21 @@ func TestOwnPKI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	asker, err := load("asker", unchanged, "asker")
+	requester, err := load("asker", unchanged, "asker")
 	if err != nil {
 		t.Fatal(err)
 	}
 	o := testObject(5000)
 	s := startServer(t, ServerOptions{Identity: owner, Handler: holder(o)})
-	a, err := startClient(t, s.Addr().String(), ClientOptions{Identity: asker}).Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
+	reader := startClient(t, s.Addr().String(), ClientOptions{Identity: requester})
+	a, err := reader.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	checkAnswer(t, a, o, 0, o.Size)
+	checkResult(t, a, o, 0, o.Size)
 
 	// A certificate of the same CA does not stand for another node, and other CAs are not trusted.
-	_, err = startClient(t, s.Addr().String(), ClientOptions{Identity: asker}).Open(t.Context(), "third", &object.ReadRequest{})
+	_, err = startClient(t, s.Addr().String(), ClientOptions{Identity: requester}).Open(t.Context(), "third", &object.ReadRequest{})
 	checkRefused(t, err, refusedName)
 	_, err = startClient(t, s.Addr().String(), ClientOptions{}).Open(t.Context(), "owner", &object.ReadRequest{})
 	checkRefused(t, err, refusedCertificate)

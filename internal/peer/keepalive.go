@@ -2,16 +2,16 @@ package peer
 
 import "time"
 
-// keepalive is the state of a session's keep-alive frames. Most answers end long before the first one is due, so they
-// leave the timer alone: it stops itself when it finds no answer in progress. session.writing guards the fields.
+// keepalive is the state of a session's keep-alive frames. Most responses end long before the first one is due, so they
+// leave the timer alone: it stops itself when it finds no response in progress. session.writing guards the fields.
 type keepalive struct {
 	timer *time.Timer
 	armed bool      // the timer will call sendKeepalive
-	due   time.Time // of the first frame; zero if no answer is in progress
+	due   time.Time // of the first frame; zero if no response is in progress
 }
 
 // startKeepalive sends keep-alive frames from now on, until stopKeepalive, however long
-// the answer takes.
+// the response takes.
 func (s *session) startKeepalive() {
 	s.writing <- struct{}{}
 	defer s.written()

@@ -46,10 +46,10 @@ func withBodies(t *testing.T, clear bool) {
 var testKey = []byte("a gossip key of 32 bytes, exactly")
 
 // handlerFunc is a function as a Handler.
-type handlerFunc func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error)
+type handlerFunc func(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
 
-func (f handlerFunc) OpenLocal(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
-	return f(ctx, ask)
+func (f handlerFunc) OpenLocal(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	return f(ctx, req)
 }
 
 func identity(t testing.TB, node string) *Identity {
@@ -145,12 +145,12 @@ func keyOf(o pattern.Object) object.Key { return object.Key{Bucket: o.Bucket, Na
 // holder returns a handler that has all of o in a file.
 func holder(o pattern.Object) handlerFunc {
 	stored := sync.OnceValues(func() (*storedObject, error) { return newStoredObject(o) })
-	return func(_ context.Context, ask *object.ReadRequest) (*object.Result, error) {
+	return func(_ context.Context, req *object.ReadRequest) (*object.Result, error) {
 		a := &object.Result{Info: infoOf(o), Source: object.SourceHot, Outcome: object.Hit}
-		if ask.HeadOnly {
+		if req.HeadOnly {
 			return a, nil
 		}
-		from, to, err := ask.Range.Resolve(o.Size)
+		from, to, err := req.Range.Resolve(o.Size)
 		if err != nil {
 			return nil, err
 		}
@@ -166,8 +166,8 @@ func holder(o pattern.Object) handlerFunc {
 	}
 }
 
-// checkAnswer reads an answer to its end and checks every byte.
-func checkAnswer(t testing.TB, a *object.Result, o pattern.Object, from, to int64) {
+// checkResult reads a result to its end and checks every byte.
+func checkResult(t testing.TB, a *object.Result, o pattern.Object, from, to int64) {
 	t.Helper()
 	if a.Offset != from || a.Length != to-from {
 		t.Errorf("answer has bytes [%d, %d), want [%d, %d)", a.Offset, a.Offset+a.Length, from, to)
@@ -186,17 +186,17 @@ func checkAnswer(t testing.TB, a *object.Result, o pattern.Object, from, to int6
 
 // script is a body whose reads are scripted. It closes closed when it is closed.
 type script struct {
-	steps  []func(p []byte) (int, error)
+	reads  []func(p []byte) (int, error)
 	closed chan struct{}
 	once   sync.Once
 }
 
 func (s *script) Read(p []byte) (int, error) {
-	if len(s.steps) == 0 {
+	if len(s.reads) == 0 {
 		return 0, io.EOF
 	}
-	n, err := s.steps[0](p)
-	s.steps = s.steps[1:]
+	n, err := s.reads[0](p)
+	s.reads = s.reads[1:]
 	return n, err
 }
 
@@ -205,17 +205,17 @@ func (s *script) Close() error {
 	return nil
 }
 
-// gives is a step that returns bytes of o.
+// gives is a read that returns bytes of o.
 func gives(o pattern.Object, from, to int64) func([]byte) (int, error) {
 	return func(p []byte) (int, error) { return copy(p, o.Bytes(from, to)), nil }
 }
 
-// fails is a step that returns an error.
+// fails is a read that returns an error.
 func fails(err error) func([]byte) (int, error) {
 	return func([]byte) (int, error) { return 0, err }
 }
 
-// hangs is a step that blocks until ctx ends.
+// hangs is a read that blocks until ctx ends.
 func hangs(ctx context.Context) func([]byte) (int, error) {
 	return func([]byte) (int, error) {
 		<-ctx.Done()

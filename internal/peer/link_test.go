@@ -96,9 +96,9 @@ func listenOnLoopback(t *testing.T) net.Listener {
 func TestASmallAnswerTakesOneWriteAndOneRead(t *testing.T) {
 	for _, size := range []int64{0, 1, 5000, 15_000} {
 		o := testObject(size)
-		var asker, owner calls
+		var requester, owner calls
 		s := startServer(t, ServerOptions{Listener: callsListener{listenOnLoopback(t), &owner}, Handler: fromMemory(o)})
-		client := startClient(t, s.Addr().String(), ClientOptions{Dial: asker.dial})
+		client := startClient(t, s.Addr().String(), ClientOptions{Dial: requester.dial})
 		const exchanges = 100
 		short := 0
 		for range exchanges {
@@ -106,8 +106,8 @@ func TestASmallAnswerTakesOneWriteAndOneRead(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			checkAnswer(t, a, o, 0, size)
-			if here, there := asker.tookTwo(), owner.tookTwo(); here && there {
+			checkResult(t, a, o, 0, size)
+			if here, there := requester.tookTwo(), owner.tookTwo(); here && there {
 				short++
 			}
 		}
@@ -170,20 +170,20 @@ type watchFunc func()
 
 func (f watchFunc) watch() { f() }
 
-// The server begins to drain while an answer is prepared, so no read of a next request writes it.
+// The server begins to drain while a response is prepared, so no read of a next request writes it.
 func TestShutdownSendsAHeldAnswer(t *testing.T) {
 	o := testObject(100)
 	var server atomic.Pointer[Server]
-	client, s := startPair(t, func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
+	client, s := startPair(t, func(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 		server.Load().drain()
-		return fromMemory(o)(ctx, ask)
+		return fromMemory(o)(ctx, req)
 	})
 	server.Store(s)
 	a, err := client.Open(t.Context(), "owner", &object.ReadRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	checkAnswer(t, a, o, 0, o.Size)
+	checkResult(t, a, o, 0, o.Size)
 }
 
 func TestShutdownClosesIdleConnections(t *testing.T) {
@@ -198,15 +198,18 @@ func TestShutdownClosesIdleConnections(t *testing.T) {
 	}
 }
 
-// The owner is frozen after a prompt answer on the same connection.
+// The owner is frozen after a prompt response on the same connection.
 func TestASilentOwnerIsGivenUpOnASocket(t *testing.T) {
-	var asks atomic.Int64
-	s := startServer(t, ServerOptions{keepalive: time.Hour, Handler: handlerFunc(func(ctx context.Context, _ *object.ReadRequest) (*object.Result, error) {
-		if asks.Add(1) > 1 {
-			<-ctx.Done()
-		}
-		return &object.Result{}, ctx.Err()
-	})})
+	var requests atomic.Int64
+	s := startServer(t, ServerOptions{
+		keepalive: time.Hour,
+		Handler: handlerFunc(func(ctx context.Context, _ *object.ReadRequest) (*object.Result, error) {
+			if requests.Add(1) > 1 {
+				<-ctx.Done()
+			}
+			return &object.Result{}, ctx.Err()
+		}),
+	})
 	client := startClient(t, s.Addr().String(), ClientOptions{})
 	if err := headOf(t, client); err != nil {
 		t.Fatal(err)

@@ -145,7 +145,9 @@ func TestAClosedPortMarksANodeSilent(t *testing.T) {
 	l.Close()
 	set := metrics.NewSet()
 	var shift atomic.Int64
-	client := startClient(t, addr, ClientOptions{Metrics: set, Now: func() time.Time { return time.Now().Add(time.Duration(shift.Load())) }})
+	client := startClient(t, addr, ClientOptions{Metrics: set, Now: func() time.Time {
+		return time.Now().Add(time.Duration(shift.Load()))
+	}})
 	wantUnreachable(t, headOf(t, client))
 	shift.Store(-int64(time.Hour)) // otherwise silenceMemory could pass on a busy machine
 	for range 10 {
@@ -203,13 +205,13 @@ func TestALostNodeIsDetectedAfterTheConnectTimeout(t *testing.T) {
 			},
 		})
 		defer client.Close()
-		var asks sync.WaitGroup
+		var requests sync.WaitGroup
 		for range 100 { // eight requests dial, and the others wait no longer than these
-			asks.Go(func() {
+			requests.Go(func() {
 				within(t, 250*time.Millisecond, func() { wantUnreachable(t, headOf(t, client)) })
 			})
 		}
-		asks.Wait()
+		requests.Wait()
 	})
 }
 
@@ -219,11 +221,11 @@ func TestDialIsRetriedWhileTheNodeIsAlive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		busy := make(chan struct{})
 		o := testObject(100)
-		client, _ := startPiped(t, func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
-			if ask.RequestID == "first" {
+		client, _ := startPiped(t, func(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+			if req.RequestID == "first" {
 				<-busy
 			}
-			return holder(o)(ctx, ask)
+			return holder(o)(ctx, req)
 		})
 		var first sync.WaitGroup
 		first.Go(func() {
@@ -256,14 +258,14 @@ func TestDialIsRetriedWhileTheNodeIsAlive(t *testing.T) {
 func TestASilentConnectionToALiveNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := testObject(100)
-		client, _ := startFrozen(t, func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
-			switch ask.RequestID {
+		client, _ := startFrozen(t, func(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+			switch req.RequestID {
 			case "slow":
 				time.Sleep(12 * time.Second)
 			case "never":
 				<-ctx.Done()
 			}
-			return holder(o)(ctx, ask)
+			return holder(o)(ctx, req)
 		})
 		var slow sync.WaitGroup
 		slow.Go(func() {
@@ -272,7 +274,7 @@ func TestASilentConnectionToALiveNode(t *testing.T) {
 				t.Error(err)
 				return
 			}
-			checkAnswer(t, a, o, 0, o.Size)
+			checkResult(t, a, o, 0, o.Size)
 		})
 		for range 13 {
 			time.Sleep(time.Second)
@@ -301,11 +303,11 @@ func TestASilentConnectionToALiveNode(t *testing.T) {
 // request since.
 func TestASilentConnectionDoesNotMakeANodeSilent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		client, _ := startFrozen(t, func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
-			if ask.RequestID == "never" {
+		client, _ := startFrozen(t, func(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+			if req.RequestID == "never" {
 				<-ctx.Done()
 			}
-			return holder(testObject(100))(ctx, ask)
+			return holder(testObject(100))(ctx, req)
 		})
 		var never sync.WaitGroup
 		never.Go(func() {
@@ -330,24 +332,25 @@ func TestASilentConnectionDoesNotMakeANodeSilent(t *testing.T) {
 func TestConcurrentDialsAreBounded(t *testing.T) {
 	o := testObject(100)
 	release := make(chan struct{})
-	s := startServer(t, ServerOptions{Handler: handlerFunc(func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
+	s := startServer(t, ServerOptions{Handler: handlerFunc(func(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 		<-release
-		return holder(o)(ctx, ask)
+		return holder(o)(ctx, req)
 	})})
 	var now, most, dials atomic.Int64
-	client := startClient(t, s.Addr().String(), ClientOptions{Dial: func(ctx context.Context, addr string, timeout time.Duration) (net.Conn, error) {
-		dials.Add(1)
-		n := now.Add(1)
-		for m := most.Load(); n > m && !most.CompareAndSwap(m, n); m = most.Load() {
-		}
-		conn, err := dialTCP(ctx, addr, timeout)
-		now.Add(-1)
-		return conn, err
-	}})
+	client := startClient(t, s.Addr().String(),
+		ClientOptions{Dial: func(ctx context.Context, addr string, timeout time.Duration) (net.Conn, error) {
+			dials.Add(1)
+			n := now.Add(1)
+			for m := most.Load(); n > m && !most.CompareAndSwap(m, n); m = most.Load() {
+			}
+			conn, err := dialTCP(ctx, addr, timeout)
+			now.Add(-1)
+			return conn, err
+		}})
 	const crowd = 200
-	var asks sync.WaitGroup
+	var requests sync.WaitGroup
 	for i := range crowd {
-		asks.Go(func() {
+		requests.Go(func() {
 			if i == crowd/2 {
 				close(release) // half of the requests are in progress: answer them, so that the others get connections
 			}
@@ -356,10 +359,10 @@ func TestConcurrentDialsAreBounded(t *testing.T) {
 				t.Error(err)
 				return
 			}
-			checkAnswer(t, a, o, 0, o.Size)
+			checkResult(t, a, o, 0, o.Size)
 		})
 	}
-	asks.Wait()
+	requests.Wait()
 	if most.Load() > maxDials || dials.Load() > crowd {
 		t.Errorf("%d connections made, %d at once, want %d at most", dials.Load(), most.Load(), maxDials)
 	}
@@ -381,21 +384,21 @@ func TestACanceledWaiterPassesItsTurnOn(t *testing.T) {
 	defer far.Close()
 	c := &conn{frameConn: frameConn{Conn: near, raw: near}, node: "n"}
 	p.add(c)
-	gone, turns := make(chan turn, 1), make(chan turn, 1)
+	gone, grants := make(chan grant, 1), make(chan grant, 1)
 	q := p.queues["n"]
-	q.waiting = []chan turn{gone, turns}
+	q.waiting = []chan grant{gone, grants}
 	p.put(c, time.Now())
 	p.leaveQueue("n", gone)
-	if got := <-turns; got.conn != c {
+	if got := <-grants; got.conn != c {
 		t.Error("the connection is lost")
 	}
-	q.waiting = []chan turn{gone, turns}
+	q.waiting = []chan grant{gone, grants}
 	p.dialed("n")
 	p.leaveQueue("n", gone)
-	if got := <-turns; got != (turn{}) || q.dialing != maxDials {
+	if got := <-grants; got != (grant{}) || q.dialing != maxDials {
 		t.Errorf("the right to dial is lost: %d dial", q.dialing)
 	}
-	q.waiting = []chan turn{gone}
+	q.waiting = []chan grant{gone}
 	p.leaveQueue("n", gone)
 	if len(q.waiting) != 0 {
 		t.Error("the canceled request is still in the queue")

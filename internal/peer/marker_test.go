@@ -17,7 +17,9 @@ func TestDeleteMarkersAreSent(t *testing.T) {
 		{Status: 405, Code: "MethodNotAllowed", DeleteMarker: true, Remembered: 1500 * time.Millisecond},
 		{Status: 404, Code: "NoSuchKey"},
 	} {
-		s := startServer(t, ServerOptions{Handler: handlerFunc(func(context.Context, *object.ReadRequest) (*object.Result, error) { return nil, want })})
+		s := startServer(t, ServerOptions{Handler: handlerFunc(func(context.Context, *object.ReadRequest) (*object.Result, error) {
+			return nil, want
+		})})
 		_, err := startClient(t, s.Addr().String(), ClientOptions{}).Open(t.Context(), "owner", &object.ReadRequest{})
 		if got, ok := errors.AsType[*object.OriginError](err); !ok || !reflect.DeepEqual(got, want) {
 			t.Errorf("got  %+v\nwant %+v", err, want)
@@ -34,7 +36,11 @@ func TestDeleteMarkersNeedSupport(t *testing.T) {
 			t.Errorf("hello with %v: %+v, %v", markers, h, err)
 		}
 	}
-	for _, bad := range [][]byte{{11}, appendMarker(nil, &object.OriginError{DeleteMarker: true}), append(appendMarker(nil, &object.OriginError{DeleteMarker: true}), byte(failedGone))} {
+	for _, bad := range [][]byte{
+		{11},
+		appendMarker(nil, &object.OriginError{DeleteMarker: true}),
+		append(appendMarker(nil, &object.OriginError{DeleteMarker: true}), byte(failedGone)),
+	} {
 		f := fieldsOf(bad)
 		if err := f.failure(); err == nil || !f.Failed() {
 			t.Errorf("%x: %v", bad, err)

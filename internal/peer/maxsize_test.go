@@ -15,8 +15,8 @@ func TestMaxSizeNeedsSupport(t *testing.T) {
 		asked++
 		return &object.Result{}, nil
 	})
-	ask := &object.ReadRequest{HeadOnly: true, MaxSize: 1}
-	if _, err := client.Open(t.Context(), "owner", ask); err != nil {
+	req := &object.ReadRequest{HeadOnly: true, MaxSize: 1}
+	if _, err := client.Open(t.Context(), "owner", req); err != nil {
 		t.Fatal(err)
 	}
 	client.pool.mu.Lock()
@@ -24,11 +24,11 @@ func TestMaxSizeNeedsSupport(t *testing.T) {
 		conn.maxSize = false
 	}
 	client.pool.mu.Unlock()
-	if _, err := client.Open(t.Context(), "owner", ask); !errors.Is(err, object.ErrNotHeld) || asked != 1 {
+	if _, err := client.Open(t.Context(), "owner", req); !errors.Is(err, object.ErrNotHeld) || asked != 1 {
 		t.Errorf("%v after %d requests", err, asked)
 	}
-	ask.MaxSize = 0
-	if _, err := client.Open(t.Context(), "owner", ask); err != nil || asked != 2 { // on the same connection
+	req.MaxSize = 0
+	if _, err := client.Open(t.Context(), "owner", req); err != nil || asked != 2 { // on the same connection
 		t.Errorf("%v after %d requests", err, asked)
 	}
 }

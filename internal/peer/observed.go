@@ -8,7 +8,7 @@ import (
 )
 
 // observed is how a request is measured: it may belong to a trace, and the client may want to know
-// how long the answer waited for S3. It is the last part of a request, and left out if it is zero.
+// how long the response waited for S3. It is the last part of a request, and left out if it is zero.
 type observed struct {
 	remote trace.Remote
 	timed  bool // the head has waits
@@ -45,21 +45,22 @@ func (f *fields) observed() (o observed) {
 		return o
 	}
 	timed := f.Byte()
-	o = observed{timed: timed == 1, remote: trace.Remote{Parent: f.str(maxTraceParentBytes), State: f.str(maxTraceStateBytes)}}
+	remote := trace.Remote{Parent: f.str(maxTraceParentBytes), State: f.str(maxTraceStateBytes)}
+	o = observed{timed: timed == 1, remote: remote}
 	if timed > 1 || o == (observed{}) {
 		f.Fail()
 	}
 	return o
 }
 
-// waits are how long the owner's answer waited for S3, and for a place among the requests to S3 as a
-// part of that.
-type waits struct{ s3, place time.Duration }
+// waits are how long the owner's response waited for S3, and how much of that it waited for a slot in the
+// limit of requests to S3.
+type waits struct{ s3, slot time.Duration }
 
 func waitsOf(t *trace.Times) waits { return waits{t.Of(trace.S3), t.Of(trace.Place)} }
 
 func (w waits) append(dst []byte) []byte {
-	return appendInt(appendInt(dst, int64(w.s3)), int64(w.place))
+	return appendInt(appendInt(dst, int64(w.s3)), int64(w.slot))
 }
 
 func (f *fields) waits() waits {
@@ -70,5 +71,5 @@ func (f *fields) waits() waits {
 func (w waits) addTo(t *trace.Times) {
 	t.Add(trace.Peer, -w.s3)
 	t.Add(trace.S3, w.s3)
-	t.Add(trace.Place, w.place)
+	t.Add(trace.Place, w.slot)
 }

@@ -26,16 +26,21 @@ func TestTracesAndWaitsTravel(t *testing.T) {
 	}
 	defer func() { _ = tracer.Close(context.Background()) }()
 	remotes := make(chan trace.Remote, 1)
-	s := startServer(t, ServerOptions{Tracer: tracer, Handler: handlerFunc(func(ctx context.Context, _ *object.ReadRequest) (*object.Result, error) {
-		remotes <- trace.RemoteOf(ctx)
-		if times := trace.TimesOf(ctx); times != nil {
-			times.Add(trace.S3, 3*time.Second)
-			times.Add(trace.Place, time.Second)
-		}
-		return &object.Result{}, nil
-	})})
+	s := startServer(t, ServerOptions{
+		Tracer: tracer,
+		Handler: handlerFunc(func(ctx context.Context, _ *object.ReadRequest) (*object.Result, error) {
+			remotes <- trace.RemoteOf(ctx)
+			if times := trace.TimesOf(ctx); times != nil {
+				times.Add(trace.S3, 3*time.Second)
+				times.Add(trace.Place, time.Second)
+			}
+			return &object.Result{}, nil
+		}),
+	})
 	client := startClient(t, s.Addr().String(), ClientOptions{})
-	span := tracer.Request(http.Header{"Tracestate": {"vendor=1"}, "Traceparent": {"00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"}}, true, "GET")
+	span := tracer.Request(http.Header{
+		"Tracestate": {"vendor=1"}, "Traceparent": {"00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"},
+	}, true, "GET")
 	for _, c := range []struct {
 		scope   trace.Scope
 		traceID string
@@ -49,7 +54,8 @@ func TestTracesAndWaitsTravel(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := <-remotes
-		if c.traceID == "" && got.Parent != "" || !strings.Contains(got.Parent, c.traceID) || (got.State == "vendor=1") != (c.traceID != "") {
+		if c.traceID == "" && got.Parent != "" || !strings.Contains(got.Parent, c.traceID) ||
+			(got.State == "vendor=1") != (c.traceID != "") {
 			t.Errorf("the owner is in %+v, want trace %q", got, c.traceID)
 		}
 		if times := c.scope.Times; times != nil && (times.Of(trace.S3) != 3*time.Second || times.Of(trace.Place) != time.Second) {
@@ -69,19 +75,21 @@ func TestObservedNeedsSupport(t *testing.T) {
 			t.Errorf("hello with %v: %+v, %v", supported, h, err)
 		}
 	}
-	short, err := appendAsk(nil, request{ask: &object.ReadRequest{}})
+	short, err := appendRequest(nil, request{read: &object.ReadRequest{}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	long, err := appendAsk(nil, request{ask: &object.ReadRequest{}, observed: observed{timed: true, remote: trace.Remote{Parent: "p", State: "s"}}})
+	long, err := appendRequest(nil, request{
+		read: &object.ReadRequest{}, observed: observed{timed: true, remote: trace.Remote{Parent: "p", State: "s"}},
+	})
 	if err != nil || !bytes.HasPrefix(long, short) || len(long) == len(short) {
 		t.Errorf("%x is not %x with more fields: %v", long, short, err)
 	}
-	if r, err := decodeAsk(long); err != nil || r.observed != (observed{timed: true, remote: trace.Remote{Parent: "p", State: "s"}}) {
+	if r, err := decodeRequest(long); err != nil || r.observed != (observed{timed: true, remote: trace.Remote{Parent: "p", State: "s"}}) {
 		t.Errorf("%+v, %v", r, err)
 	}
 	for _, bad := range [][]byte{{0}, {2, 0, 0, 0, 0}, {0, 0, 0, 0, 0}, {1, 65, 0}} {
-		if _, err := decodeAsk(append(bytes.Clone(short), bad...)); err == nil {
+		if _, err := decodeRequest(append(bytes.Clone(short), bad...)); err == nil {
 			t.Errorf("%x is accepted", bad)
 		}
 	}

@@ -11,8 +11,10 @@ import (
 
 // A node of 0.2.0 would reject a request with one of these flags.
 func TestAcceptsPartialNeedsSupport(t *testing.T) {
-	client, _ := startPair(t, func(_ context.Context, ask *object.ReadRequest) (*object.Result, error) {
-		return &object.Result{Info: object.Info{Partial: ask.AcceptsPartial}, Collapsed: ask.Ahead, Changed: ask.Purpose == object.ToRecheck}, nil
+	client, _ := startPair(t, func(_ context.Context, req *object.ReadRequest) (*object.Result, error) {
+		return &object.Result{
+			Info: object.Info{Partial: req.AcceptsPartial}, Collapsed: req.Ahead, Changed: req.Purpose == object.ToRecheck,
+		}, nil
 	})
 	isPartial := func(accepts bool) bool {
 		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{HeadOnly: true, AcceptsPartial: accepts})
@@ -56,12 +58,12 @@ func TestPartialFlagIsHiddenFromOlderNodes(t *testing.T) {
 	for _, supports := range []bool{false, true} {
 		w := hand(t, s)
 		self := hello{protocol: Protocol, minProtocol: MinProtocol, name: "asker", want: "owner", partial: supports}
-		ask, err := appendAsk(beginFrame(nil, frameAsk), request{ask: &object.ReadRequest{HeadOnly: true}})
+		req, err := appendRequest(beginFrame(nil, frameRequest), request{read: &object.ReadRequest{HeadOnly: true}})
 		if err := errors.Join(err, w.send(endFrame(self.append(beginFrame(nil, frameHello)), 0), time.Minute)); err != nil {
 			t.Fatal(err)
 		}
 		_, err = w.readFrame(frameWelcome, new(buffer)[:])
-		if err := errors.Join(err, w.send(endFrame(ask, 0), time.Minute)); err != nil {
+		if err := errors.Join(err, w.send(endFrame(req, 0), time.Minute)); err != nil {
 			t.Fatal(err)
 		}
 		payload, err := w.readFrame(frameHead, new(buffer)[:])

@@ -31,7 +31,7 @@ func TestBodiesOfEverySize(t *testing.T) {
 			if want := infoOf(o); !reflect.DeepEqual(a.Info, want) {
 				t.Errorf("info %+v, want %+v", a.Info, want)
 			}
-			checkAnswer(t, a, o, 0, size)
+			checkResult(t, a, o, 0, size)
 		})
 	}
 }
@@ -55,9 +55,10 @@ func TestRanges(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%+v: %v", c.r, err)
 		}
-		checkAnswer(t, a, o, c.from, c.to)
+		checkResult(t, a, o, c.from, c.to)
 	}
-	_, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o), Range: object.Range{Kind: object.FromTo, First: size, Last: size}})
+	_, err := client.Open(t.Context(), "owner",
+		&object.ReadRequest{Key: keyOf(o), Range: object.Range{Kind: object.FromTo, First: size, Last: size}})
 	if !errors.Is(err, object.ErrUnsatisfiableRange) {
 		t.Errorf("a range past the end: %v", err)
 	}
@@ -66,8 +67,8 @@ func TestRanges(t *testing.T) {
 func TestEveryFieldOfARequestIsSent(t *testing.T) {
 	got := make(chan *object.ReadRequest, 1)
 	deadlines := make(chan time.Duration, 1)
-	client, _ := startPair(t, func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
-		got <- ask
+	client, _ := startPair(t, func(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+		got <- req
 		if d, ok := ctx.Deadline(); ok {
 			deadlines <- time.Until(d)
 		} else {
@@ -75,26 +76,32 @@ func TestEveryFieldOfARequestIsSent(t *testing.T) {
 		}
 		return nil, object.ErrNotHeld
 	})
-	note := object.PurgeIndex{Council: [16]byte{1, 15: 2}, Applied: 77}
-	asks := []*object.ReadRequest{
+	purgeIndex := object.PurgeIndex{Council: [16]byte{1, 15: 2}, Applied: 77}
+	requests := []*object.ReadRequest{
 		{Key: object.Key{Bucket: "b", Name: "//a/../ü\x00", Version: "3/L4kq"}},
 		{Key: object.Key{Bucket: "b", Name: "k"}, HeadOnly: true, RequestID: "req-1", Suspect: object.Version{9, 15: 8}},
-		{Key: object.Key{Bucket: "b", Name: "k"}, Wish: &object.CacheControl{NoStore: true, MaxAge: time.Minute, MaxStale: object.NoLimit, MinFresh: time.Second}},
-		{Key: object.Key{Bucket: "b", Name: "k"}, OnlyIfHave: true, PassedOver: true, Floor: note, Range: object.Range{Kind: object.Suffix, Last: 3}},
+		{
+			Key:  object.Key{Bucket: "b", Name: "k"},
+			Wish: &object.CacheControl{NoStore: true, MaxAge: time.Minute, MaxStale: object.NoLimit, MinFresh: time.Second},
+		},
+		{
+			Key: object.Key{Bucket: "b", Name: "k"}, OnlyIfHave: true, PassedOver: true,
+			Floor: purgeIndex, Range: object.Range{Kind: object.Suffix, Last: 3},
+		},
 		{
 			Key: object.Key{Bucket: "b", Name: "k"}, Range: object.Range{Kind: object.FromTo, First: 5, Last: 6},
-			Pin: &object.Pin{Version: object.Version{3}, Size: 7, ETag: `"e"`, Note: note},
+			Pin: &object.Pin{Version: object.Version{3}, Size: 7, ETag: `"e"`, Note: purgeIndex},
 		},
 		{Key: object.Key{Bucket: "b", Name: "k"}, MaxSize: 7158, Range: object.Range{Kind: object.Suffix, Last: 3}},
 		{Key: object.Key{Bucket: "b", Name: "k"}, Offer: true, Spare: true, HeadOnly: true, OnlyIfHave: true, Pin: &object.Pin{Size: 7}},
 	}
-	for _, want := range asks {
+	for _, want := range requests {
 		want.Asker = "asker" // the server sets it from the certificate
 		if _, err := client.Open(t.Context(), "owner", want); !errors.Is(err, object.ErrNotHeld) {
 			t.Fatal(err)
 		}
-		if ask := <-got; !reflect.DeepEqual(ask, want) {
-			t.Errorf("the handler got %+v, want %+v", ask, want)
+		if req := <-got; !reflect.DeepEqual(req, want) {
+			t.Errorf("the handler got %+v, want %+v", req, want)
 		}
 		if d := <-deadlines; d != 0 {
 			t.Errorf("the handler has a deadline in %v, want none", d)
@@ -102,7 +109,7 @@ func TestEveryFieldOfARequestIsSent(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 	defer cancel()
-	if _, err := client.Open(ctx, "owner", asks[0]); !errors.Is(err, object.ErrNotHeld) {
+	if _, err := client.Open(ctx, "owner", requests[0]); !errors.Is(err, object.ErrNotHeld) {
 		t.Fatal(err)
 	}
 	<-got
@@ -119,17 +126,41 @@ func TestEveryFieldOfAnAnswerIsSent(t *testing.T) {
 	pin := full.Pin()
 	for _, c := range []struct {
 		name      string
-		ask       *object.ReadRequest
+		req       *object.ReadRequest
 		give      object.Result
 		wantInfo  object.Info
 		wantBytes bool
 	}{
-		{"head", &object.ReadRequest{HeadOnly: true}, object.Result{Info: full, Source: object.SourceNone, Outcome: object.Revalidated, TTL: -time.Second}, full, false},
-		{"miss", &object.ReadRequest{}, object.Result{Info: full, Length: 10, Source: object.SourceOrigin, Stored: true, Collapsed: true, TTL: time.Hour}, full, true},
-		{"stale", &object.ReadRequest{}, object.Result{Info: full, Length: 10, Source: object.SourceDisk, Outcome: object.Stale, ForwardStatus: 503}, full, true},
-		{"changed", &object.ReadRequest{}, object.Result{Info: full, Length: 10, Source: object.SourceOrigin, Changed: true, ForwardStatus: 200}, full, true},
-		{"requested", &object.ReadRequest{}, object.Result{Info: full, Length: 10, Source: object.SourceDisk, Outcome: object.Revalidated, Requested: true, ForwardStatus: 304}, full, true},
-		{"bypass", &object.ReadRequest{}, object.Result{Info: full, Length: 10, Source: object.SourceOrigin, Outcome: object.Bypass}, full, true},
+		{
+			"head", &object.ReadRequest{HeadOnly: true},
+			object.Result{Info: full, Source: object.SourceNone, Outcome: object.Revalidated, TTL: -time.Second},
+			full, false,
+		},
+		{
+			"miss", &object.ReadRequest{}, object.Result{
+				Info: full, Length: 10, Source: object.SourceOrigin, Stored: true, Collapsed: true, TTL: time.Hour,
+			}, full, true,
+		},
+		{
+			"stale", &object.ReadRequest{},
+			object.Result{Info: full, Length: 10, Source: object.SourceDisk, Outcome: object.Stale, ForwardStatus: 503},
+			full, true,
+		},
+		{
+			"changed", &object.ReadRequest{},
+			object.Result{Info: full, Length: 10, Source: object.SourceOrigin, Changed: true, ForwardStatus: 200},
+			full, true,
+		},
+		{
+			"requested", &object.ReadRequest{}, object.Result{
+				Info: full, Length: 10, Source: object.SourceDisk, Outcome: object.Revalidated, Requested: true, ForwardStatus: 304,
+			}, full, true,
+		},
+		{
+			"bypass", &object.ReadRequest{},
+			object.Result{Info: full, Length: 10, Source: object.SourceOrigin, Outcome: object.Bypass},
+			full, true,
+		},
 		{
 			"pinned", &object.ReadRequest{Pin: &pin, Range: object.Range{Kind: object.FromTo, Last: 9}},
 			object.Result{Info: pinned, Length: 10, Source: object.SourceHot, Outcome: object.Hit},
@@ -144,14 +175,14 @@ func TestEveryFieldOfAnAnswerIsSent(t *testing.T) {
 				}
 				return &a, nil
 			})
-			a, err := client.Open(t.Context(), "owner", c.ask)
+			a, err := client.Open(t.Context(), "owner", c.req)
 			if err != nil {
 				t.Fatal(err)
 			}
 			want := c.give
 			want.Info, want.Source, want.OwnerSource, want.Owner = c.wantInfo, object.SourcePeer, c.give.Source, "owner"
 			if c.wantBytes {
-				checkAnswer(t, a, o, 0, 10)
+				checkResult(t, a, o, 0, 10)
 			}
 			a.Body = nil
 			if !reflect.DeepEqual(*a, want) {
@@ -180,13 +211,15 @@ func TestErrorsAreSentUnchanged(t *testing.T) {
 			o := testObject(3 * maxDataBytes)
 			set := metrics.NewSet()
 			body := &script{closed: make(chan struct{})}
-			s := startServer(t, ServerOptions{Handler: handlerFunc(func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
-				if ask.RequestID == "at once" {
+			s := startServer(t, ServerOptions{Handler: handlerFunc(func(
+				ctx context.Context, req *object.ReadRequest,
+			) (*object.Result, error) {
+				if req.RequestID == "at once" {
 					return nil, c.give
 				}
-				body.steps = append(body.steps, gives(o, 0, maxDataBytes), fails(c.give))
-				if ask.RequestID == "before any byte" {
-					body.steps = body.steps[1:]
+				body.reads = append(body.reads, gives(o, 0, maxDataBytes), fails(c.give))
+				if req.RequestID == "before any byte" {
+					body.reads = body.reads[1:]
 				}
 				return &object.Result{Info: infoOf(o), Length: o.Size, Body: body}, nil
 			})})
@@ -216,7 +249,7 @@ func checkError(t *testing.T, got, want error) {
 	t.Helper()
 	if !errors.Is(got, want) {
 		origin, ok := errors.AsType[*object.OriginError](got)
-		if wanted, is := want.(*object.OriginError); !ok || !is || *origin != *wanted {
+		if wantOrigin, is := want.(*object.OriginError); !ok || !is || *origin != *wantOrigin {
 			t.Errorf("error %v, want %v", got, want)
 		}
 	}
@@ -236,7 +269,7 @@ func TestConcurrentReads(t *testing.T) {
 					t.Error(err)
 					return
 				}
-				checkAnswer(t, a, o, 0, o.Size)
+				checkResult(t, a, o, 0, o.Size)
 			}
 		})
 	}

@@ -15,7 +15,7 @@ type conn struct {
 	node        string
 	observed    bool         // the node supports observed
 	maxSize     bool         // the node supports object.ReadRequest.MaxSize
-	partial     bool         // the node supports partial infos, and object.ReadRequest.AcceptsPartial, Ahead and Purpose
+	partial     bool         // the node supports partial infos, and AcceptsPartial, Ahead and Purpose
 	council     [16]byte     // this node's council at the time of the hello
 	credentials *credentials // this node's credentials when the other side was last verified
 	idleSince   time.Time
@@ -46,12 +46,12 @@ const maxDials = 8
 // queue counts the dials to a node and holds the requests that wait for a connection.
 type queue struct {
 	dialing int
-	waiting []chan turn // oldest first; each has room for one
+	waiting []chan grant // oldest first; each has room for one
 }
 
-// turn is what a waiting request gets: a connection, an error, or neither. With neither
+// grant is what a waiting request gets: a connection, an error, or neither. With neither
 // it must dial itself and then call dialed.
-type turn struct {
+type grant struct {
 	conn *conn
 	err  error
 }
@@ -100,7 +100,7 @@ func (p *pool) get(ctx context.Context, node string, fresh bool) (*conn, error) 
 		p.mu.Unlock()
 		return nil, nil
 	}
-	mine := make(chan turn, 1)
+	mine := make(chan grant, 1)
 	q.waiting = append(q.waiting, mine)
 	p.mu.Unlock()
 	select {
@@ -132,9 +132,9 @@ func (p *pool) takeIdle(node string, fresh bool) (c *conn, stale []*conn) {
 	return nil, idle
 }
 
-// leaveQueue removes a waiting request from the queue. If it has got a turn meanwhile,
+// leaveQueue removes a waiting request from the queue. If it has got a grant meanwhile,
 // leaveQueue passes that on.
-func (p *pool) leaveQueue(node string, mine chan turn) {
+func (p *pool) leaveQueue(node string, mine chan grant) {
 	p.mu.Lock()
 	q := p.queues[node]
 	if i := slices.Index(q.waiting, mine); i >= 0 {
@@ -151,9 +151,9 @@ func (p *pool) leaveQueue(node string, mine chan turn) {
 	}
 }
 
-// serve gives a turn to the request that has waited longest. It returns false if none
+// serve gives a grant to the request that has waited longest. It returns false if none
 // waits. The caller holds pool.mu.
-func (q *queue) serve(t turn) bool {
+func (q *queue) serve(t grant) bool {
 	if q == nil || len(q.waiting) == 0 {
 		return false
 	}
@@ -168,7 +168,7 @@ func (p *pool) dialed(node string) {
 	defer p.mu.Unlock()
 	q := p.queues[node]
 	q.dialing--
-	for q.dialing < maxDials && q.serve(turn{}) {
+	for q.dialing < maxDials && q.serve(grant{}) {
 		q.dialing++
 	}
 }
@@ -178,16 +178,16 @@ func (p *pool) failWaiting(node string, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	q := p.queues[node]
-	for q.serve(turn{err: err}) { // until the queue is empty
+	for q.serve(grant{err: err}) { // until the queue is empty
 	}
 }
 
-// put returns a connection to the pool after a complete answer.
+// put returns a connection to the pool after a complete response.
 func (p *pool) put(c *conn, now time.Time) {
 	p.mu.Lock()
 	c.idleSince = now
 	fits := p.fits(c)
-	if fits && p.queues[c.node].serve(turn{conn: c}) {
+	if fits && p.queues[c.node].serve(grant{conn: c}) {
 		p.mu.Unlock()
 		return
 	}
@@ -240,7 +240,7 @@ func (p *pool) close() {
 	all := p.all
 	p.closed, p.all, p.idle = true, nil, nil
 	for _, q := range p.queues {
-		for q.serve(turn{err: net.ErrClosed}) { // until the queue is empty
+		for q.serve(grant{err: net.ErrClosed}) { // until the queue is empty
 		}
 	}
 	p.mu.Unlock()

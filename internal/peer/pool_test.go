@@ -17,7 +17,8 @@ import (
 // tally checks how many connections a client opened, reused and found closed.
 func tally(t *testing.T, set *metrics.Set, dials, reused, retried int) {
 	t.Helper()
-	d, u, r := count(set, "rookery_peer_dials_total"), count(set, "rookery_peer_reused_connections_total"), count(set, "rookery_peer_retried_requests_total")
+	d, u := count(set, "rookery_peer_dials_total"), count(set, "rookery_peer_reused_connections_total")
+	r := count(set, "rookery_peer_retried_requests_total")
 	if d != dials || u != reused || r != retried {
 		t.Errorf("%d opened, %d reused, %d found closed; want %d, %d, %d", d, u, r, dials, reused, retried)
 	}
@@ -30,7 +31,7 @@ func TestConnectionsAreReused(t *testing.T) {
 	client := startClient(t, s.Addr().String(), ClientOptions{Metrics: set})
 	buf := make([]byte, o.Size)
 	for i, use := range []func(*object.Result){
-		func(a *object.Result) { checkAnswer(t, a, o, 0, o.Size) },
+		func(a *object.Result) { checkResult(t, a, o, 0, o.Size) },
 		// All bytes, but not the EOF after them.
 		func(a *object.Result) {
 			if _, err := io.ReadFull(a.Body, buf); err != nil {
@@ -89,7 +90,7 @@ func TestAConnectionIsFreeBeforeItsLastBytesAreRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	tally(t, set, 1, 1, 0)
-	checkAnswer(t, second, o, 0, o.Size)
+	checkResult(t, second, o, 0, o.Size)
 	rest, err := io.ReadAll(first.Body)
 	if err != nil || o.Check(rest, 1) != nil || len(rest) != 999 {
 		t.Errorf("the first body's other %d bytes: %v, %v", len(rest), err, o.Check(rest, 1))
@@ -103,14 +104,14 @@ func TestAConnectionClosedWhileIdleIsReplaced(t *testing.T) {
 	s := startServer(t, ServerOptions{Handler: holder(o)})
 	addr := s.Addr().String()
 	client := startClient(t, addr, ClientOptions{Metrics: set})
-	ask := func() error {
+	req := func() error {
 		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 		if err == nil {
-			checkAnswer(t, a, o, 0, o.Size)
+			checkResult(t, a, o, 0, o.Size)
 		}
 		return err
 	}
-	if err := ask(); err != nil {
+	if err := req(); err != nil {
 		t.Fatal(err)
 	}
 	s.Close()
@@ -119,13 +120,13 @@ func TestAConnectionClosedWhileIdleIsReplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 	again := startServer(t, ServerOptions{Listener: l, Handler: holder(o)})
-	if err := ask(); err != nil {
+	if err := req(); err != nil {
 		t.Fatal(err)
 	}
 	tally(t, set, 2, 1, 1)
 	// Only once: without a server the request fails.
 	again.Close()
-	if err := ask(); !errors.Is(err, object.ErrUnreachable) {
+	if err := req(); !errors.Is(err, object.ErrUnreachable) {
 		t.Errorf("error %v", err)
 	}
 	tally(t, set, 3, 2, 2)
@@ -135,22 +136,23 @@ func TestIdleConnectionsAreBounded(t *testing.T) {
 	o := testObject(10)
 	var all sync.WaitGroup
 	all.Add(5)
-	s := startServer(t, ServerOptions{Handler: handlerFunc(func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
+	s := startServer(t, ServerOptions{Handler: handlerFunc(func(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 		all.Done()
 		all.Wait() // five at once, so five connections
-		return holder(o)(ctx, ask)
+		return holder(o)(ctx, req)
 	})})
 	now := time.Unix(1000, 0)
-	client := startClient(t, s.Addr().String(), ClientOptions{MaxIdlePerNode: 3, IdleTimeout: time.Hour, Now: func() time.Time { return now }})
-	var asks sync.WaitGroup
+	client := startClient(t, s.Addr().String(),
+		ClientOptions{MaxIdlePerNode: 3, IdleTimeout: time.Hour, Now: func() time.Time { return now }})
+	var requests sync.WaitGroup
 	for range 5 {
-		asks.Go(func() {
+		requests.Go(func() {
 			if _, err := client.Open(t.Context(), "owner", &object.ReadRequest{HeadOnly: true}); err != nil {
 				t.Error(err)
 			}
 		})
 	}
-	asks.Wait()
+	requests.Wait()
 	if n := client.pool.size(); n != 3 {
 		t.Errorf("%d connections kept, want 3", n)
 	}

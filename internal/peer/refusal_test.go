@@ -119,30 +119,30 @@ func TestNoRequestsForAWhileAfterARefusal(t *testing.T) {
 		Metrics: set, Log: slog.New(slog.NewTextHandler(&log, nil)),
 		Now: func() time.Time { return time.Unix(clock.Load(), 0) },
 	})
-	ask := func(wantDials int) error {
+	req := func(wantDials int) error {
 		t.Helper()
 		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 		if err == nil {
-			checkAnswer(t, a, o, 0, o.Size)
+			checkResult(t, a, o, 0, o.Size)
 		}
 		if n := count(set, "rookery_peer_dials_total"); n != wantDials {
 			t.Errorf("%d connections tried, want %d", n, wantDials)
 		}
 		return err
 	}
-	checkRefused(t, ask(1), refusedStranger)
-	checkRefused(t, ask(1), refusedStranger)
+	checkRefused(t, req(1), refusedStranger)
+	checkRefused(t, req(1), refusedStranger)
 	clock.Add(int64(refusalMemory / time.Second))
-	checkRefused(t, ask(2), refusedStranger)
+	checkRefused(t, req(2), refusedStranger)
 	member.Store(true)
-	checkRefused(t, ask(2), refusedStranger)
+	checkRefused(t, req(2), refusedStranger)
 	clock.Add(int64(refusalMemory / time.Second))
-	if err := ask(3); err != nil {
+	if err := req(3); err != nil {
 		t.Fatal(err)
 	}
 	// The client is removed from the cluster: its connection is closed, and a new one refused.
 	member.Store(false)
-	checkRefused(t, ask(4), refusedStranger)
+	checkRefused(t, req(4), refusedStranger)
 	if n := strings.Count(log.String(), "reason=not_a_member"); n != 2 {
 		t.Errorf("%d refusals logged, want one before and one after the successful request:\n%s", n, &log)
 	}

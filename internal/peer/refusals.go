@@ -40,8 +40,8 @@ func (r *refusals) recall(node string) error {
 	return nil
 }
 
-// note records a refusal by or of a node.
-func (r *refusals) note(node string, why *refusal) {
+// record stores a refusal by or of a node.
+func (r *refusals) record(node string, why *refusal) {
 	r.mu.Lock()
 	n := r.nodes[node]
 	if n == nil {

@@ -18,147 +18,150 @@ const (
 
 // The flags of a request.
 const (
-	askHeadOnly   = 1 << 0
-	askOnlyIfHave = 1 << 1
-	askPinned     = 1 << 2
-	askPassedOver = 1 << 3
-	askWish       = 1 << 4 // nodes of releases without this flag reject the request
-	askOffer      = 1 << 5
-	askSpare      = 1 << 6
-	askBlocks     = 1 << 7
+	requestHeadOnly     = 1 << 0
+	requestOnlyIfHave   = 1 << 1
+	requestPinned       = 1 << 2
+	requestPassedOver   = 1 << 3
+	requestCacheControl = 1 << 4 // nodes of releases without this flag reject the request
+	requestOffer        = 1 << 5
+	requestSpare        = 1 << 6
+	requestBlocks       = 1 << 7
 
 	// These flags are beside the kind of the range. They are only sent to nodes whose hello says that
 	// they support them.
-	askMaxSize = 1 << 7
-	askPartial = 1 << 6
-	askAhead   = 1 << 5
+	requestMaxSize = 1 << 7
+	requestPartial = 1 << 6
+	requestAhead   = 1 << 5
 	// The object.Purpose has the two bits above the kind.
-	purposeShift = 2
-	askPurpose   = 3 << purposeShift
+	purposeShift   = 2
+	requestPurpose = 3 << purposeShift
 )
 
 // request is an object.ReadRequest with what else is sent along.
 type request struct {
-	ask     *object.ReadRequest
-	budget  time.Duration // how long the client waits for the whole answer; 0: no limit
-	blocks  bool          // the answer may contain whole blocks, which the client verifies
+	read    *object.ReadRequest
+	budget  time.Duration // how long the client waits for the whole response; 0: no limit
+	blocks  bool          // the response may contain whole blocks, which the client verifies
 	partial bool          // the other node supports object.ReadRequest.AcceptsPartial and Purpose
 	// observed is only sent to nodes whose hello says that they support it.
 	observed
 }
 
-// appendAsk encodes a request.
-func appendAsk(dst []byte, r request) ([]byte, error) {
+// appendRequest encodes a request.
+func appendRequest(dst []byte, r request) ([]byte, error) {
 	var flags byte
-	ask := r.ask
-	if ask.HeadOnly {
-		flags |= askHeadOnly
+	req := r.read
+	if req.HeadOnly {
+		flags |= requestHeadOnly
 	}
-	if ask.OnlyIfHave {
-		flags |= askOnlyIfHave
+	if req.OnlyIfHave {
+		flags |= requestOnlyIfHave
 	}
-	if ask.Pin != nil {
-		flags |= askPinned
+	if req.Pin != nil {
+		flags |= requestPinned
 	}
-	if ask.PassedOver {
-		flags |= askPassedOver
+	if req.PassedOver {
+		flags |= requestPassedOver
 	}
-	if ask.Wish != nil {
-		flags |= askWish
+	if req.Wish != nil {
+		flags |= requestCacheControl
 	}
-	if ask.Offer {
-		flags |= askOffer
+	if req.Offer {
+		flags |= requestOffer
 	}
-	if ask.Spare {
-		flags |= askSpare
+	if req.Spare {
+		flags |= requestSpare
 	}
 	if r.blocks {
-		flags |= askBlocks
+		flags |= requestBlocks
 	}
 	dst = append(dst, flags, r.kindByte())
 	dst = binary.LittleEndian.AppendUint32(dst, milliseconds(r.budget))
-	dst = appendInt(appendInt(dst, ask.Range.First), ask.Range.Last)
-	dst = append(dst, ask.Suspect[:]...)
-	dst = ask.Floor.Append(dst)
-	dst = appendBytes(dst, cut(ask.RequestID, maxRequestIDBytes))
+	dst = appendInt(appendInt(dst, req.Range.First), req.Range.Last)
+	dst = append(dst, req.Suspect[:]...)
+	dst = req.Floor.Append(dst)
+	dst = appendBytes(dst, cut(req.RequestID, maxRequestIDBytes))
 
 	var scratch [512]byte
-	key := ask.Key.AppendCanonical(scratch[:0])
-	if len(key) > maxKeyBytes || ask.Pin != nil && len(ask.Pin.ETag) > maxETagBytes {
+	key := req.Key.AppendCanonical(scratch[:0])
+	if len(key) > maxKeyBytes || req.Pin != nil && len(req.Pin.ETag) > maxETagBytes {
 		return nil, fmt.Errorf("%w: the request is too large", errFrame)
 	}
 	dst = appendBytes(dst, key)
-	if ask.Wish != nil {
-		dst = appendWish(dst, ask.Wish)
+	if req.Wish != nil {
+		dst = appendCacheControl(dst, req.Wish)
 	}
-	if ask.Pin != nil {
-		dst = append(dst, ask.Pin.Version[:]...)
-		dst = ask.Pin.Note.Append(appendInt(dst, ask.Pin.Size))
-		dst = appendBytes(dst, ask.Pin.ETag)
+	if req.Pin != nil {
+		dst = append(dst, req.Pin.Version[:]...)
+		dst = req.Pin.Note.Append(appendInt(dst, req.Pin.Size))
+		dst = appendBytes(dst, req.Pin.ETag)
 	}
-	if ask.MaxSize > 0 {
-		dst = appendInt(dst, ask.MaxSize)
+	if req.MaxSize > 0 {
+		dst = appendInt(dst, req.MaxSize)
 	}
 	return r.observed.append(dst), nil
 }
 
 // kindByte returns the kind of the range with the flags beside it.
 func (r *request) kindByte() byte {
-	kind := byte(r.ask.Range.Kind)
-	if r.ask.MaxSize > 0 {
-		kind |= askMaxSize
+	kind := byte(r.read.Range.Kind)
+	if r.read.MaxSize > 0 {
+		kind |= requestMaxSize
 	}
-	if r.ask.AcceptsPartial && r.partial {
-		kind |= askPartial
+	if r.read.AcceptsPartial && r.partial {
+		kind |= requestPartial
 	}
 	if r.partial {
-		kind |= byte(r.ask.Purpose) << purposeShift
+		kind |= byte(r.read.Purpose) << purposeShift
 	}
-	if r.ask.Ahead {
-		kind |= askAhead
+	if r.read.Ahead {
+		kind |= requestAhead
 	}
 	return kind
 }
 
-// decodeAsk decodes a request of appendAsk. The result shares no memory with b.
-func decodeAsk(b []byte) (request, error) {
+// decodeRequest decodes a request of appendRequest. The result shares no memory with b.
+func decodeRequest(b []byte) (request, error) {
 	f := fieldsOf(b)
 	flags, kindByte := f.Byte(), f.Byte()
-	kind := object.RangeKind(kindByte &^ (askMaxSize | askPartial | askAhead | askPurpose))
+	kind := object.RangeKind(kindByte &^ (requestMaxSize | requestPartial | requestAhead | requestPurpose))
 	budget := time.Duration(f.u32()) * time.Millisecond
-	ask := &object.ReadRequest{
-		HeadOnly:   flags&askHeadOnly != 0,
-		OnlyIfHave: flags&askOnlyIfHave != 0,
-		PassedOver: flags&askPassedOver != 0,
-		Offer:      flags&askOffer != 0,
-		Spare:      flags&askSpare != 0,
+	req := &object.ReadRequest{
+		HeadOnly:   flags&requestHeadOnly != 0,
+		OnlyIfHave: flags&requestOnlyIfHave != 0,
+		PassedOver: flags&requestPassedOver != 0,
+		Offer:      flags&requestOffer != 0,
+		Spare:      flags&requestSpare != 0,
 		Range:      object.Range{Kind: kind, First: f.size(), Last: f.size()},
 		Suspect:    f.id(),
-		Floor:      f.note(),
+		Floor:      f.purgeIndex(),
 		RequestID:  f.str(maxRequestIDBytes),
 	}
-	ask.AcceptsPartial, ask.Ahead = kindByte&askPartial != 0, kindByte&askAhead != 0
-	ask.Purpose = object.Purpose(kindByte & askPurpose >> purposeShift)
+	req.AcceptsPartial, req.Ahead = kindByte&requestPartial != 0, kindByte&requestAhead != 0
+	req.Purpose = object.Purpose(kindByte & requestPurpose >> purposeShift)
 	key, err := object.ParseKey(f.bytes(maxKeyBytes))
-	if flags&askWish != 0 {
-		ask.Wish = f.wish()
+	if flags&requestCacheControl != 0 {
+		req.Wish = f.cacheControl()
 	}
-	if flags&askPinned != 0 {
-		ask.Pin = &object.Pin{Version: f.id(), Size: f.size(), Note: f.note(), ETag: f.str(maxETagBytes)}
+	if flags&requestPinned != 0 {
+		req.Pin = &object.Pin{Version: f.id(), Size: f.size(), Note: f.purgeIndex(), ETag: f.str(maxETagBytes)}
 	}
-	if kindByte&askMaxSize != 0 {
-		ask.MaxSize = f.size()
-		if ask.MaxSize == 0 {
+	if kindByte&requestMaxSize != 0 {
+		req.MaxSize = f.size()
+		if req.MaxSize == 0 {
 			f.Fail()
 		}
 	}
 	seen := f.observed()
-	backwards := kind == object.FromTo && ask.Range.First > ask.Range.Last
+	backwards := kind == object.FromTo && req.Range.First > req.Range.Last
 	if err != nil || !f.Done() || kind > object.Suffix || backwards {
 		return request{}, fmt.Errorf("%w: request", errFrame)
 	}
-	ask.Key = key
-	return request{ask: ask, budget: budget, blocks: flags&askBlocks != 0, partial: kindByte&(askPartial|askPurpose) != 0, observed: seen}, nil
+	req.Key = key
+	return request{
+		read: req, budget: budget, blocks: flags&requestBlocks != 0,
+		partial: kindByte&(requestPartial|requestPurpose) != 0, observed: seen,
+	}, nil
 }
 
 // milliseconds rounds up, because 0 would mean that there is no limit.

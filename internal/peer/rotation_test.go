@@ -59,8 +59,8 @@ func TestRotationUnderLoad(t *testing.T) {
 	first, second := newPKI(t), newPKI(t)
 	second.ca.Subject.CommonName = "another"
 	for _, c := range []struct {
-		name  string
-		steps []func(node string) *Identity
+		name   string
+		stages []func(node string) *Identity
 	}{
 		{"gossip keys", []func(string) *Identity{
 			func(node string) *Identity { return derived(t, node, "a") },
@@ -80,9 +80,9 @@ func TestRotationUnderLoad(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := testObject(5000)
-			owner, asker := c.steps[0]("owner"), c.steps[0]("asker")
+			owner, requester := c.stages[0]("owner"), c.stages[0]("asker")
 			s := startServer(t, ServerOptions{Identity: owner, Handler: holder(o)})
-			client := startClient(t, s.Addr().String(), ClientOptions{Identity: asker, MaxIdlePerNode: 2})
+			client := startClient(t, s.Addr().String(), ClientOptions{Identity: requester, MaxIdlePerNode: 2})
 			var reads, over atomic.Int64
 			var readers sync.WaitGroup
 			for range 4 {
@@ -93,7 +93,7 @@ func TestRotationUnderLoad(t *testing.T) {
 							t.Error(err)
 							return
 						}
-						checkAnswer(t, a, o, 0, o.Size)
+						checkResult(t, a, o, 0, o.Size)
 						reads.Add(1)
 					}
 				})
@@ -109,10 +109,10 @@ func TestRotationUnderLoad(t *testing.T) {
 				}
 			}
 			flow()
-			for _, step := range c.steps[1:] {
-				owner.Adopt(step("owner"))
+			for _, stage := range c.stages[1:] {
+				owner.Adopt(stage("owner"))
 				flow()
-				asker.Adopt(step("asker"))
+				requester.Adopt(stage("asker"))
 				flow()
 			}
 			over.Store(1)
@@ -134,7 +134,7 @@ func TestARemovedCAIsNoLongerTrusted(t *testing.T) {
 	open := func() error {
 		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 		if err == nil {
-			checkAnswer(t, a, o, 0, o.Size)
+			checkResult(t, a, o, 0, o.Size)
 		}
 		return err
 	}
@@ -170,14 +170,14 @@ func TestClientDropsAnUntrustedOwner(t *testing.T) {
 	ours.ca.Subject.CommonName = "ours"
 	o := testObject(100)
 	s := startServer(t, ServerOptions{Identity: signed(t, "owner", old, ours), Handler: holder(o)})
-	asker := signed(t, "asker", ours, old)
-	client := startClient(t, s.Addr().String(), ClientOptions{Identity: asker})
+	requester := signed(t, "asker", ours, old)
+	client := startClient(t, s.Addr().String(), ClientOptions{Identity: requester})
 	a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	checkAnswer(t, a, o, 0, o.Size)
-	asker.Adopt(signed(t, "asker", ours))
+	checkResult(t, a, o, 0, o.Size)
+	requester.Adopt(signed(t, "asker", ours))
 	_, err = client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	checkRefused(t, err, refusedCertificate)
 }
@@ -194,7 +194,7 @@ func TestExpiredCertificateOpensNoConnection(t *testing.T) {
 		return time.Now()
 	}
 	cert, key, _ := p.issue("asker", func(c *x509.Certificate) { c.NotAfter = time.Now().Add(10 * time.Minute) }, "asker")
-	asker, err := p.load(cert, key, p.dir+"/ca.pem", "asker")
+	requester, err := p.load(cert, key, p.dir+"/ca.pem", "asker")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -202,17 +202,17 @@ func TestExpiredCertificateOpensNoConnection(t *testing.T) {
 	owner.now = clock
 	owner.latest().server = owner.serverTLS(owner.latest())
 	s := startServer(t, ServerOptions{Identity: owner, Handler: holder(o)})
-	client := startClient(t, s.Addr().String(), ClientOptions{Identity: asker})
+	client := startClient(t, s.Addr().String(), ClientOptions{Identity: requester})
 	a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	checkAnswer(t, a, o, 0, o.Size)
+	checkResult(t, a, o, 0, o.Size)
 	late.Store(true)
 	if a, err = client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)}); err != nil {
 		t.Fatalf("an open connection goes on: %v", err)
 	}
-	checkAnswer(t, a, o, 0, o.Size)
+	checkResult(t, a, o, 0, o.Size)
 	client.pool.drop(idleTo(t, client))
 	_, err = client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	checkRefused(t, err, refusedCertificate)
@@ -235,7 +235,7 @@ func TestLabelsKeepClustersApart(t *testing.T) {
 			t.Errorf("label %q: %v", label, err)
 		}
 		if err == nil {
-			checkAnswer(t, a, o, 0, o.Size)
+			checkResult(t, a, o, 0, o.Size)
 		}
 		conn, err := DialCouncil(inTime(t), labelled("asker", label), "owner", s.Addr().String())
 		if fits != (err == nil) {
@@ -248,13 +248,13 @@ func TestLabelsKeepClustersApart(t *testing.T) {
 }
 
 // TestStrangersReadNothing checks that clients without a valid certificate get no byte of
-// an answer, and that a thousand of them do not keep nodes out.
+// a response, and that a thousand of them do not keep nodes out.
 func TestStrangersReadNothing(t *testing.T) {
 	o := testObject(100)
 	set := metrics.NewSet()
 	p := newPKI(t)
-	asked := func(_ context.Context, ask *object.ReadRequest) (*object.Result, error) {
-		return holder(o)(t.Context(), ask)
+	asked := func(_ context.Context, req *object.ReadRequest) (*object.Result, error) {
+		return holder(o)(t.Context(), req)
 	}
 	s := startServer(t, ServerOptions{
 		Identity: signed(t, "owner", p), Handler: handlerFunc(asked), Metrics: set, Council: echo,
@@ -282,7 +282,7 @@ func TestStrangersReadNothing(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		checkAnswer(t, a, o, 0, o.Size)
+		checkResult(t, a, o, 0, o.Size)
 	}
 	read()
 	if n := count(set, "rookery_peer_handshakes_dropped_total"); n < 800 {
@@ -331,7 +331,8 @@ func TestStrangersReadNothing(t *testing.T) {
 		}
 		conn.Close()
 	}
-	_, err := startClient(t, addr, ClientOptions{Self: "guest", Identity: signed(t, "guest", p)}).Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
+	reader := startClient(t, addr, ClientOptions{Self: "guest", Identity: signed(t, "guest", p)})
+	_, err := reader.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	checkRefused(t, err, refusedStranger)
 	read()
 	if n := count(set, `rookery_peer_requests_total{role="server"}`); n != 2 {

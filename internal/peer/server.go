@@ -20,11 +20,11 @@ import (
 // Handler answers requests from other nodes with this node's own data or from S3. It
 // never asks a third node.
 type Handler interface {
-	// OpenLocal returns an answer as object.Result describes; the server closes the Body. ctx
-	// ends when the client disconnects or its time limit is over, or when the server closes.
-	// A blocked OpenLocal and a blocked Read of the Body must then return. The answer to a
-	// pinned request must have Info.Version and Info.Note. OpenLocal is called concurrently.
-	OpenLocal(ctx context.Context, ask *object.ReadRequest) (*object.Result, error)
+	// OpenLocal returns a result as object.Result describes; the server closes the Body. ctx ends when the
+	// client disconnects or its time limit is over, or when the server closes. A blocked OpenLocal and a
+	// blocked Read of the Body must then return. The result of a pinned request must have Info.Version and
+	// Info.Note. OpenLocal is called concurrently.
+	OpenLocal(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
 }
 
 // ServerOptions configure a Server. Listener, Identity, Self, Member and Handler
@@ -56,7 +56,7 @@ type ServerOptions struct {
 	// 1024.
 	MaxHandshakes int
 	MaxAnswers    int           // further concurrent requests get object.ErrBusy; 0: no bound
-	BufferBytes   int64         // above it, answers get small buffers; 0: no bound
+	BufferBytes   int64         // above it, responses get small buffers; 0: no bound
 	StallTimeout  time.Duration // for a handshake, and for sending a frame; 0: 30 s
 	IdleTimeout   time.Duration // how long a connection may be without a request; 0: 5 min
 	ClearBodies   bool          // as ClientOptions.ClearBodies
@@ -78,16 +78,16 @@ const keepaliveInterval = 250 * time.Millisecond
 
 // Server answers requests from other nodes on one listener.
 type Server struct {
-	opts     ServerOptions
-	refusals *refusals
-	buffers  *buffers
-	answers  atomic.Int64 // in progress
-	// maxConns and maxAnswers are the current bounds, see Bound.
-	maxConns, maxAnswers atomic.Int64
-	counters             *counters
-	full                 *metrics.Counter
-	shed                 *metrics.Counter
-	dropped              *metrics.Counter
+	opts      ServerOptions
+	refusals  *refusals
+	buffers   *buffers
+	responses atomic.Int64 // in progress
+	// maxConns and maxResponses are the current bounds, see Bound.
+	maxConns, maxResponses atomic.Int64
+	counters               *counters
+	full                   *metrics.Counter
+	shed                   *metrics.Counter
+	dropped                *metrics.Counter
 
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
@@ -138,13 +138,13 @@ func Serve(o ServerOptions) *Server {
 // Addr returns the listener's address.
 func (s *Server) Addr() net.Addr { return s.opts.Listener.Addr() }
 
-// Bound replaces MaxConns and MaxAnswers. Connections and answers in progress continue.
-func (s *Server) Bound(conns, answers int) {
+// Bound replaces MaxConns and MaxResponses. Connections and responses in progress continue.
+func (s *Server) Bound(conns, responses int) {
 	s.maxConns.Store(int64(conns))
-	s.maxAnswers.Store(int64(answers))
+	s.maxResponses.Store(int64(responses))
 }
 
-// Shutdown accepts no more connections and requests, and returns when the answers in
+// Shutdown accepts no more connections and requests, and returns when the responses in
 // progress are complete. If ctx ends first, it aborts them, waits for all goroutines, and
 // returns ctx's error.
 func (s *Server) Shutdown(ctx context.Context) error {
@@ -159,7 +159,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}
 }
 
-// Close aborts all answers and waits for all goroutines.
+// Close aborts all responses and waits for all goroutines.
 func (s *Server) Close() error {
 	s.drain()
 	s.abort()

@@ -16,7 +16,7 @@ import (
 )
 
 // session is the server's side of one connection. One goroutine reads the requests and answers them. A second one
-// reads only while an answer waits; see answerContext.
+// reads only while a response waits; see responseContext.
 type session struct {
 	server    *Server
 	frameConn frameConn
@@ -64,7 +64,8 @@ func newSession(s *Server, raw net.Conn) *session {
 	credentials := s.opts.Identity.latest()
 	secure := tls.Server(below, credentials.server)
 	return &session{
-		server: s, credentials: credentials, frameConn: frameConn{Conn: secure, raw: raw}, secure: secure, below: below, link: link,
+		server: s, credentials: credentials, frameConn: frameConn{Conn: secure, raw: raw},
+		secure: secure, below: below, link: link,
 		writing: make(chan struct{}, 1),
 	}
 }
@@ -72,7 +73,8 @@ func newSession(s *Server, raw net.Conn) *session {
 // run serves the connection until it is closed or the council has taken it over.
 func (s *session) run() {
 	if err := s.begin(); err != nil {
-		s.server.opts.Log.Debug("peer handshake", "remote", s.frameConn.raw.RemoteAddr().String(), "peer", s.peer, "err", err)
+		s.server.opts.Log.Debug("peer handshake",
+			"remote", s.frameConn.raw.RemoteAddr().String(), "peer", s.peer, "err", err)
 	}
 }
 
@@ -102,16 +104,16 @@ func (s *session) serve() {
 	var r request
 	for ok := true; ok && s.setIdle(true); {
 		if next == nil {
-			ok = s.readAsk(&r)
-			s.link.flush() // the request may have been there before the last answer
+			ok = s.readRequest(&r)
+			s.link.flush() // the request may have been there before the last response
 		} else if read := <-next; read != nil {
 			r = *read
 		} else {
 			ok = false
 		}
 		if next = nil; ok && s.setIdle(false) {
-			ctx := &answerContext{session: s}
-			ok = s.answer(ctx, &r)
+			ctx := &responseContext{session: s}
+			ok = s.respond(ctx, &r)
 			next = ctx.close()
 		}
 	}
@@ -147,17 +149,17 @@ func (s *session) wake() {
 	}
 }
 
-// abort closes the connection and cancels the answer in progress.
+// abort closes the connection and cancels the response in progress.
 func (s *session) abort() {
 	s.cancel()
 	s.frameConn.abort()
 }
 
-// readAsk reads a request into r. It returns false if the connection must be closed.
-func (s *session) readAsk(r *request) bool {
+// readRequest reads a request into r. It returns false if the connection must be closed.
+func (s *session) readRequest(r *request) bool {
 	t, length, err := s.frameConn.readHeader()
 	if err == nil {
-		*r, err = s.decodeAsk(t, length)
+		*r, err = s.decodeRequest(t, length)
 	}
 	if errors.Is(err, errFrame) {
 		s.server.opts.Log.Warn("malformed request from a peer", "peer", s.peer, "err", err)
@@ -165,17 +167,17 @@ func (s *session) readAsk(r *request) bool {
 	return err == nil
 }
 
-// decodeAsk reads the payload of a request. Only now does the session need a buffer.
-func (s *session) decodeAsk(t frameType, length int) (request, error) {
+// decodeRequest reads the payload of a request. Only now does the session need a buffer.
+func (s *session) decodeRequest(t frameType, length int) (request, error) {
 	buf := s.server.buffers.get()
 	defer s.server.buffers.put(buf)
-	payload, err := s.frameConn.readPayload(frameAsk, t, length, buf[:])
+	payload, err := s.frameConn.readPayload(frameRequest, t, length, buf[:])
 	if err != nil {
 		return request{}, err
 	}
-	r, err := decodeAsk(payload)
+	r, err := decodeRequest(payload)
 	if err == nil {
-		r.ask.Asker = s.peer
+		r.read.Asker = s.peer
 	}
 	return r, err
 }
@@ -209,7 +211,8 @@ func (s *session) greet() error {
 	opts := &s.server.opts
 	self := hello{
 		protocol: Protocol, minProtocol: MinProtocol, council: opts.CouncilID(),
-		name: opts.Self, fingerprint: opts.Fingerprint, clear: opts.ClearBodies, markers: true, observed: true, maxSize: true, partial: true,
+		name: opts.Self, fingerprint: opts.Fingerprint, clear: opts.ClearBodies,
+		markers: true, observed: true, maxSize: true, partial: true,
 	}
 	s.council = self.council
 	other, err := decodeHello(payload)
@@ -244,7 +247,7 @@ func (s *session) checkClient(self, other *hello) reason {
 		why = refusedStranger
 	}
 	if why != accepted {
-		s.server.refusals.note(s.peer, &refusal{why: why})
+		s.server.refusals.record(s.peer, &refusal{why: why})
 	}
 	return why
 }

@@ -28,10 +28,10 @@ var errStuck = errors.New("the connection is silent while the node answers on ot
 
 // shouldResend reports whether to send the request again because its connection is stuck. A
 // connection is stuck if it has been silent since began, and the node answered on another one
-// more than FirstByte/2 later. An earlier answer may be the last one of a node that has stopped.
+// more than FirstByte/2 later. An earlier response may be the last one of a node that has stopped.
 //
 // Connections that outlast a network fault can get stuck: TCP takes the fault's duration for a
-// round-trip time, and may then hold back an answer for longer than that.
+// round-trip time, and may then hold back a response for longer than that.
 func (b *body) shouldResend(began time.Time) bool {
 	c := b.client
 	return b.mayResend && c.liveness.alive(b.node, began.Add(c.opts.FirstByte/2))

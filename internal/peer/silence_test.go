@@ -77,7 +77,7 @@ func TestARequestLeavesAStuckConnection(t *testing.T) {
 					case err != nil:
 						t.Error(err)
 					default:
-						checkAnswer(t, a, o, 0, o.Size)
+						checkResult(t, a, o, 0, o.Size)
 					}
 				})
 				if got := client.retried.Get(); got != c.retries {

@@ -77,7 +77,9 @@ func startWithKeepalive(t *testing.T, h handlerFunc, interval time.Duration) (*C
 	s := startServer(t, ServerOptions{Listener: p, Handler: h, keepalive: interval})
 	id := identity(t, "asker")
 	id.latest().sessions = nil // a ticket would block the pipe while both sides write
-	c := NewClient(ClientOptions{Self: "asker", Identity: id, Dial: p.dial, Resolve: func(string) (string, bool) { return "", true }, ClearBodies: clearBodies})
+	c := NewClient(ClientOptions{
+		Self: "asker", Identity: id, Dial: p.dial, Resolve: func(string) (string, bool) { return "", true }, ClearBodies: clearBodies,
+	})
 	t.Cleanup(func() { c.Close() })
 	return c, s
 }
@@ -182,7 +184,7 @@ func TestASilentOwnerIsGivenUp(t *testing.T) {
 }
 
 // TestKeepalivesWhileTheOwnerWaitsForS3 makes the owner wait before and within its
-// answer. The client must not give up.
+// response. The client must not give up.
 func TestKeepalivesWhileTheOwnerWaitsForS3(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := testObject(3 * maxDataBytes)
@@ -264,7 +266,7 @@ func TestCloseDoesNotWaitForASlowOwner(t *testing.T) {
 		client, _ := startPiped(t, func(ctx context.Context, _ *object.ReadRequest) (*object.Result, error) {
 			return &object.Result{Info: infoOf(o), Length: o.Size, Body: &script{
 				closed: make(chan struct{}),
-				steps:  []func([]byte) (int, error){gives(o, 0, maxDataBytes), hangs(ctx)},
+				reads:  []func([]byte) (int, error){gives(o, 0, maxDataBytes), hangs(ctx)},
 			}}, nil
 		})
 		a := openScript(t, t.Context(), client)
@@ -332,7 +334,9 @@ func TestASilentConnectionIsClosed(t *testing.T) {
 func TestConnectTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPipes() // without a server
-		c := NewClient(ClientOptions{Self: "asker", Identity: identity(t, "asker"), Dial: p.dial, Resolve: func(string) (string, bool) { return "", true }})
+		c := NewClient(ClientOptions{
+			Self: "asker", Identity: identity(t, "asker"), Dial: p.dial, Resolve: func(string) (string, bool) { return "", true },
+		})
 		defer c.Close()
 		within(t, 250*time.Millisecond, func() {
 			if _, err := c.Open(t.Context(), "owner", &object.ReadRequest{}); !errors.Is(err, object.ErrUnreachable) {

@@ -7,11 +7,11 @@ import (
 	"rookery/internal/object"
 )
 
-// promptTime is how long an exchange waits for its answer before it watches its context; at most twice as long. To
+// promptTime is how long an exchange waits for its response before it watches its context; at most twice as long. To
 // watch a context costs timers and allocations, and hits come sooner.
 const promptTime = 20 * time.Millisecond
 
-// startPrompt begins an exchange on conn that watches ctx only if the answer is late or long.
+// startPrompt begins an exchange on conn that watches ctx only if the response is late or long.
 func (c *Client) startPrompt(ctx context.Context, conn *conn) *body {
 	if conn.link.socket == nil {
 		return c.start(ctx, conn)
@@ -50,21 +50,23 @@ func (b *body) expect(d time.Duration, deadline time.Time) {
 	if deadline.IsZero() {
 		deadline = time.Now().Add(d)
 	}
-	_ = b.conn.SetReadDeadline(deadline) // it fails only on a closed connection, and then the read returns a better error
+	// This fails only on a closed connection, and then the read returns a better error.
+	_ = b.conn.SetReadDeadline(deadline)
 }
 
-// answer returns the answer for a head with a body. A body that is complete in its first frame is verified and kept in
-// memory, so the connection is free at once. Any other is read from the connection, and so is the error of one that fails.
-func (b *body) answer(h *head, ask *object.ReadRequest) *object.Result {
-	b.left, b.length, b.key = h.length, h.length, ask.Key
+// result returns the result for a head with a body. A body that is complete in its first frame is verified
+// and kept in memory, so the connection is free at once. Any other is read from the connection, and so is
+// the error of one that fails.
+func (b *body) result(h *head, req *object.ReadRequest) *object.Result {
+	b.left, b.length, b.key = h.length, h.length, req.Key
 	whole := b.receiveWhole()
 	var a *object.Result
-	if whole != nil && h.outcome == object.Hit && ask.Pin == nil && h.length == h.info.Size {
-		a = ask.NewAnswer()
+	if whole != nil && h.outcome == object.Hit && req.Pin == nil && h.length == h.info.Size {
+		a = req.NewAnswer()
 	} else {
 		a = new(object.Result)
 	}
-	h.fill(a, ask)
+	h.fill(a, req)
 	if whole != nil {
 		a.SetBorrowedBytes(h.offset, whole, b)
 	} else {

@@ -15,34 +15,35 @@ import (
 // fromMemory returns a handler that has all of o in memory, and never waits.
 func fromMemory(o pattern.Object) handlerFunc {
 	info, data := infoOf(o), o.Bytes(0, o.Size)
-	return func(_ context.Context, ask *object.ReadRequest) (*object.Result, error) {
+	return func(_ context.Context, req *object.ReadRequest) (*object.Result, error) {
 		a := &object.Result{Info: info, Source: object.SourceHot, Outcome: object.Hit}
-		from, to, err := ask.Range.Resolve(o.Size)
-		if err == nil && !ask.HeadOnly {
+		from, to, err := req.Range.Resolve(o.Size)
+		if err == nil && !req.HeadOnly {
 			a.SetBytes(from, data[from:to])
 		}
 		return a, err
 	}
 }
 
-// All answers are opened before any is read, as for slow clients.
+// All results are opened before any is read, as for slow clients.
 func TestAWholeAnswerFreesItsConnection(t *testing.T) {
 	o := testObject(maxDataBytes)
 	client, _ := startPair(t, fromMemory(o))
-	var answers []*object.Result
+	var results []*object.Result
 	for i, length := range []int64{1, 8000, maxHeldBytes, smallBufferBytes, smallBufferBytes + 1, maxDataBytes - 5} {
 		from := int64(i)
-		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Range: object.Range{Kind: object.FromTo, First: from, Last: from + length - 1}})
+		a, err := client.Open(t.Context(), "owner",
+			&object.ReadRequest{Range: object.Range{Kind: object.FromTo, First: from, Last: from + length - 1}})
 		if err != nil || !a.InMemory() || a.Length != length {
 			t.Fatalf("%d bytes: %+v, %v", length, a, err)
 		}
-		answers = append(answers, a)
+		results = append(results, a)
 	}
 	if n := client.dials.Get(); n != 1 {
 		t.Errorf("%d connections, want one", n)
 	}
-	for i, a := range answers {
-		checkAnswer(t, a, o, int64(i), int64(i)+a.Length)
+	for i, a := range results {
+		checkResult(t, a, o, int64(i), int64(i)+a.Length)
 		a.Body.Close() // a second Close must have no effect
 	}
 	if used, readers := client.buffers.used.Load(), client.blockReaders.Load(); used != 0 || readers != 0 {
@@ -54,19 +55,19 @@ func TestWholeAnswersStayWithinTheMemory(t *testing.T) {
 	o := testObject(3 * smallBufferBytes)
 	s := startServer(t, ServerOptions{Handler: fromMemory(o)})
 	client := startClient(t, s.Addr().String(), ClientOptions{BufferBytes: 2 * bufferBytes})
-	var answers []*object.Result
+	var results []*object.Result
 	for range 5 {
 		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		answers = append(answers, a)
+		results = append(results, a)
 	}
 	if used := client.buffers.used.Load(); used != 2*bufferBytes {
 		t.Errorf("%d bytes of buffers held, want %d", used, 2*bufferBytes)
 	}
-	for _, a := range answers {
-		checkAnswer(t, a, o, 0, o.Size)
+	for _, a := range results {
+		checkResult(t, a, o, 0, o.Size)
 	}
 }
 
@@ -92,7 +93,7 @@ func TestABrokenWholeAnswerGivesNoBytes(t *testing.T) {
 		raw := newCanned(bytes.Join(c.frames, nil))
 		conn := &conn{frameConn: frameConn{Conn: raw, raw: raw}, node: "owner", credentials: client.opts.Identity.latest()}
 		client.pool.add(conn)
-		a := client.start(t.Context(), conn).answer(&head{info: infoOf(o), length: o.Size}, &object.ReadRequest{})
+		a := client.start(t.Context(), conn).result(&head{info: infoOf(o), length: o.Size}, &object.ReadRequest{})
 		if got, err := io.ReadAll(a.Body); a.InMemory() || len(got) > 0 || !errors.Is(err, c.want) {
 			t.Errorf("%s: %d bytes and %v, want %v", name, len(got), err, c.want)
 		}
@@ -103,27 +104,27 @@ func TestABrokenWholeAnswerGivesNoBytes(t *testing.T) {
 	}
 }
 
-// Prompt and late answers take turns on one connection. Each handler's context ends after its answer.
+// Prompt and late responses take turns on one connection. Each handler's context ends after its response.
 func TestPromptAndLateAnswers(t *testing.T) {
 	o := testObject(3000)
 	contexts := make(chan context.Context, 100) // also for requests that are sent again
-	client, _ := startPair(t, func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
+	client, _ := startPair(t, func(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 		contexts <- ctx
-		if ask.RequestID == "late" {
+		if req.RequestID == "late" {
 			select {
 			case <-ctx.Done():
 				return nil, ctx.Err()
 			case <-time.After(3 * promptTime):
 			}
 		}
-		return fromMemory(o)(ctx, ask)
+		return fromMemory(o)(ctx, req)
 	})
 	for _, id := range []string{"prompt", "late", "late", "prompt", "prompt", "late"} {
 		a, err := client.Open(t.Context(), "owner", &object.ReadRequest{RequestID: id})
 		if err != nil {
 			t.Fatal(err)
 		}
-		checkAnswer(t, a, o, 0, o.Size)
+		checkResult(t, a, o, 0, o.Size)
 		select {
 		case <-(<-contexts).Done():
 		case <-time.After(10 * time.Second):

@@ -9,9 +9,9 @@ import (
 	"rookery/internal/object"
 )
 
-// underFloors returns a state with n floors of prefixes in bucket "b". Twenty of them cover
+// underMarks returns a state with n marks of prefixes in bucket "b". Twenty of them cover
 // deepName.
-func underFloors(n int) *State {
+func underMarks(n int) *State {
 	s := joined()
 	for i := range n {
 		name := fmt.Sprintf("photos/%04d/%04d/", i/100, i%100)
@@ -20,27 +20,27 @@ func underFloors(n int) *State {
 		}
 		s.Apply(uint64(i)+1, order(i%2 == 0, Scope{Prefix, "b", name}))
 	}
-	s.Apply(uint64(n)+1, order(false, Scope{Prefix, "b", "another/"})) // newer than every note in the benchmarks
+	s.Apply(uint64(n)+1, order(false, Scope{Prefix, "b", "another/"})) // newer than every purge index in the benchmarks
 	return s
 }
 
 const deepName = "videos/2026/11/25/camera-0017/segments/part-000123.ts"
 
-// judgedKeys are covered by one, none and many floors.
-var judgedKeys = []object.Key{
+// checkedKeys are covered by one, none and many marks.
+var checkedKeys = []object.Key{
 	keyOf("b", "photos/0050/0077/picture.jpg"),
 	keyOf("b", "documents/2026/a name of usual length.pdf"),
 	keyOf("b", deepName),
 }
 
 func BenchmarkJudge(b *testing.B) {
-	for _, floors := range []int{0, 100, 10_000, 100_000} {
-		s := underFloors(floors)
-		for _, key := range judgedKeys {
-			b.Run(fmt.Sprintf("%d floors/%.6s", floors, key.Name), func(b *testing.B) {
+	for _, marks := range []int{0, 100, 10_000, 100_000} {
+		s := underMarks(marks)
+		for _, key := range checkedKeys {
+			b.Run(fmt.Sprintf("%d floors/%.6s", marks, key.Name), func(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {
-					s.Judge(key, nil, noted(uint64(floors)))
+					s.Judge(key, nil, indexAt(uint64(marks)))
 				}
 			})
 		}
@@ -55,16 +55,16 @@ func BenchmarkJudgeTags(b *testing.B) {
 	tags := tagged("one", "two", "tag77")
 	b.ReportAllocs()
 	for b.Loop() {
-		s.Judge(keyOf("b", "k"), tags, noted(5000))
+		s.Judge(keyOf("b", "k"), tags, indexAt(5000))
 	}
 }
 
-// BenchmarkApply measures a purge with different numbers of existing floors.
+// BenchmarkApply measures a purge with different numbers of existing marks.
 func BenchmarkApply(b *testing.B) {
-	for _, floors := range []int{0, 10_000, 100_000} {
-		s := underFloors(floors)
+	for _, marks := range []int{0, 10_000, 100_000} {
+		s := underMarks(marks)
 		o := order(false, Scope{Prefix, "b", "photos/0050/"})
-		b.Run(fmt.Sprintf("%d floors", floors), func(b *testing.B) {
+		b.Run(fmt.Sprintf("%d floors", marks), func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				s.Apply(s.Note().Applied+1, o)
@@ -75,18 +75,18 @@ func BenchmarkApply(b *testing.B) {
 
 // TestJudgeDoesNotAllocate matters because Judge runs on every cache hit.
 func TestJudgeDoesNotAllocate(t *testing.T) {
-	s := underFloors(1000)
+	s := underMarks(1000)
 	s.Apply(5000, order(false, Scope{Object, "b", "k"}, Scope{Bucket, "c", ""}))
-	for _, key := range judgedKeys {
-		if n := testing.AllocsPerRun(100, func() { s.Judge(key, nil, noted(999)) }); n > 0 {
+	for _, key := range checkedKeys {
+		if n := testing.AllocsPerRun(100, func() { s.Judge(key, nil, indexAt(999)) }); n > 0 {
 			t.Errorf("Judge of %v: %v allocations", key, n)
 		}
 	}
 }
 
-// BenchmarkSnapshot uses as many floors as a council keeps.
+// BenchmarkSnapshot uses as many marks as a council keeps.
 func BenchmarkSnapshot(b *testing.B) {
-	s := underFloors(200_000)
+	s := underMarks(200_000)
 	snapshot := s.AppendSnapshot(nil)
 	b.Run("append", func(b *testing.B) {
 		for b.Loop() {
@@ -105,7 +105,7 @@ func BenchmarkSnapshot(b *testing.B) {
 
 // BenchmarkTrim also reports the longest time that a cache hit waits meanwhile.
 func BenchmarkTrim(b *testing.B) {
-	s := underFloors(200_000)
+	s := underMarks(200_000)
 	stop, waited := make(chan struct{}), make(chan time.Duration)
 	go func() {
 		var longest time.Duration
@@ -117,7 +117,7 @@ func BenchmarkTrim(b *testing.B) {
 			default:
 			}
 			began := time.Now()
-			s.Judge(judgedKeys[0], nil, noted(200_000))
+			s.Judge(checkedKeys[0], nil, indexAt(200_000))
 			longest = max(longest, time.Since(began))
 		}
 	}()
@@ -134,11 +134,11 @@ func BenchmarkJudgeWritten(b *testing.B) {
 	for i := range uint64(3_000_000) {
 		s.Apply(i+1, order(false, Scope{Object, "b", strconv.FormatUint(i, 36)}))
 	}
-	for _, key := range judgedKeys {
+	for _, key := range checkedKeys {
 		b.Run(fmt.Sprintf("%.6s", key.Name), func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				s.Judge(key, nil, noted(2_999_999))
+				s.Judge(key, nil, indexAt(2_999_999))
 			}
 		})
 	}

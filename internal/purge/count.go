@@ -12,8 +12,8 @@ func (s *State) Buckets() []string {
 	return slices.Sorted(maps.Keys(s.buckets))
 }
 
-// Floors returns how many floors of prefixes and tags a bucket has, and how many soft ones of
-// objects. These are the floors that a trim can remove.
+// Floors returns how many purge marks of prefixes and tags a bucket has, and how many soft ones of
+// objects. These are the marks that Trim can merge.
 func (s *State) Floors(bucket string) int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -34,16 +34,16 @@ func (s *State) AllFloors() int {
 	return n
 }
 
-// Oldest returns the lowest number of the bucket's floors, or 0 if there are none. A trim
-// needs at least this mark to remove a floor. Oldest reads all of the bucket's floors.
+// Oldest returns the lowest number of the bucket's marks, or 0 if there are none. Trim needs at least this
+// number to merge a mark. Oldest reads all of the bucket's marks.
 func (s *State) Oldest(bucket string) uint64 {
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	var oldest uint64
 	if b := s.buckets[bucket]; b != nil {
-		b.each(func(f floor) bool {
-			if oldest == 0 || f.newest() < oldest {
-				oldest = f.newest()
+		b.each(func(m mark) bool {
+			if oldest == 0 || m.newest() < oldest {
+				oldest = m.newest()
 			}
 			return true
 		})
@@ -51,8 +51,8 @@ func (s *State) Oldest(bucket string) uint64 {
 	return oldest
 }
 
-// MarkToKeep returns the lowest trim mark that leaves at most keep of the bucket's floors, or
-// 0 if no trim is needed. It sorts all of the bucket's floors.
+// MarkToKeep returns the lowest merged mark that leaves at most keep of the bucket's marks, or
+// 0 if nothing needs to be merged. It sorts all of the bucket's marks.
 func (s *State) MarkToKeep(bucket string, keep int) uint64 {
 	s.writing.Lock()
 	defer s.writing.Unlock()
@@ -61,8 +61,8 @@ func (s *State) MarkToKeep(bucket string, keep int) uint64 {
 		return 0
 	}
 	numbers := make([]uint64, 0, b.count())
-	b.each(func(f floor) bool {
-		numbers = append(numbers, f.newest())
+	b.each(func(m mark) bool {
+		numbers = append(numbers, m.newest())
 		return true
 	})
 	slices.Sort(numbers)

@@ -17,7 +17,7 @@ var (
 	theirs = [16]byte{2}
 )
 
-func noted(n uint64) object.PurgeIndex { return object.PurgeIndex{Council: ours, Applied: n} }
+func indexAt(n uint64) object.PurgeIndex { return object.PurgeIndex{Council: ours, Applied: n} }
 
 func keyOf(bucket, name string) object.Key { return object.Key{Bucket: bucket, Name: name} }
 
@@ -32,12 +32,12 @@ func joined() *State {
 
 func order(soft bool, scopes ...Scope) *Order { return &Order{ID: "id", Scopes: scopes, Soft: soft} }
 
-// record is one entry of the council's log: a purge or a trim.
+// record is one entry of the council's log: a purge or a merge.
 type record struct {
 	number uint64
 	order  *Order
-	bucket string // of a trim
-	mark   uint64
+	bucket string // of a merge
+	upTo   uint64
 }
 
 // history is a naive model of the state: the list of everything that was applied.
@@ -60,11 +60,11 @@ func (s Scope) covers(key object.Key, tags []string) bool {
 	return false
 }
 
-// over returns the newest hard and soft purge that cover an object, and the trim mark.
-func (h history) over(key object.Key, tags []string) (hard, soft, trim uint64) {
+// over returns the newest hard and soft purge that cover an object, and the merged mark.
+func (h history) over(key object.Key, tags []string) (hard, soft, merged uint64) {
 	for _, e := range h {
 		if e.order == nil && e.bucket == key.Bucket {
-			trim = max(trim, e.mark)
+			merged = max(merged, e.upTo)
 		}
 		for i := 0; e.order != nil && i < len(e.order.Scopes); i++ {
 			if !e.order.Scopes[i].covers(key, tags) {
@@ -77,5 +77,5 @@ func (h history) over(key object.Key, tags []string) (hard, soft, trim uint64) {
 			}
 		}
 	}
-	return hard, soft, trim
+	return hard, soft, merged
 }

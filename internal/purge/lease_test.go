@@ -103,7 +103,7 @@ func TestIgnoredGrants(t *testing.T) {
 		t.Error("leased by another council")
 	}
 	s.Grant(ours, sent, 5*time.Second)
-	s.Grant(ours, sent.Add(-time.Second), 5*time.Second) // a late answer to an earlier request
+	s.Grant(ours, sent.Add(-time.Second), 5*time.Second) // a late response to an earlier request
 	s.Grant(ours, sent, 0)
 	if !s.Leased(sent.Add(5*time.Second - 1)) {
 		t.Error("an older grant shortened the lease")

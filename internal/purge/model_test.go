@@ -59,12 +59,12 @@ func (m *model) pass(t *rapid.T) {
 	m.state.Pass(m.applied)
 }
 
-func (m *model) trim(t *rapid.T) {
+func (m *model) merged(t *rapid.T) {
 	m.applied = m.next(t)
 	bucket := someBucket.Draw(t, "bucket")
-	mark := rapid.Uint64Range(0, m.applied+2).Draw(t, "mark")
-	m.state.Trim(m.applied, bucket, mark)
-	m.log = append(m.log, record{number: m.applied, bucket: bucket, mark: min(mark, m.applied)})
+	upTo := rapid.Uint64Range(0, m.applied+2).Draw(t, "mark")
+	m.state.Trim(m.applied, bucket, upTo)
+	m.log = append(m.log, record{number: m.applied, bucket: bucket, upTo: min(upTo, m.applied)})
 }
 
 // again repeats entries that were applied, as when the log is read after a restart.
@@ -94,38 +94,38 @@ func (m *model) join(t *rapid.T) {
 	m.applied, m.log = 0, nil
 }
 
-// check compares one verdict and one floor with the history.
+// check compares one validity and one mark with the history.
 func (m *model) check(t *rapid.T) {
 	key := object.Key{Bucket: someBucket.Draw(t, "bucket"), Name: name(t), Version: rapid.SampledFrom([]string{"", "v"}).Draw(t, "version")}
 	tags := rapid.SliceOfN(someTag, 0, 2).Draw(t, "tags")
-	hard, soft, trim := m.log.over(key, tags)
-	note := object.PurgeIndex{Council: m.council, Applied: rapid.Uint64Range(0, m.applied+1).Draw(t, "note")}
+	hard, soft, merged := m.log.over(key, tags)
+	index := object.PurgeIndex{Council: m.council, Applied: rapid.Uint64Range(0, m.applied+1).Draw(t, "note")}
 	if rapid.IntRange(0, 9).Draw(t, "stranger") == 0 {
-		note.Council[1] = 1
+		index.Council[1] = 1
 	}
-	got := m.state.Judge(key, tagged(tags...), note)
-	if want := judged(note, m.council, hard, soft, trim); got != want && (want != Suspect || got != Dead || note.Applied >= hard) {
-		t.Errorf("%v %q noted %d: verdict %d, want %d (hard %d, soft %d, trim %d)", key, tags, note.Applied, got, want, hard, soft, trim)
+	got := m.state.Judge(key, tagged(tags...), index)
+	if want := expected(index, m.council, hard, soft, merged); got != want && (want != Suspect || got != Dead || index.Applied >= hard) {
+		t.Errorf("%v %q noted %d: verdict %d, want %d (hard %d, soft %d, trim %d)", key, tags, index.Applied, got, want, hard, soft, merged)
 	}
-	floor := m.state.Floor(key, tagged(tags...))
-	if floor.Council != m.council || floor.Applied != hard && (hard > trim || floor.Applied > hard) {
-		t.Errorf("%v %q: floor %v, want %d (trim %d)", key, tags, floor, hard, trim)
+	mark := m.state.Floor(key, tagged(tags...))
+	if mark.Council != m.council || mark.Applied != hard && (hard > merged || mark.Applied > hard) {
+		t.Errorf("%v %q: floor %v, want %d (trim %d)", key, tags, mark, hard, merged)
 	}
 	if m.state.Note() != (object.PurgeIndex{Council: m.council, Applied: m.applied}) {
 		t.Errorf("note %v, want %d", m.state.Note(), m.applied)
 	}
 }
 
-// judged returns the verdict that follows from the history. Below a trim mark it is Suspect,
-// but the state may still have the floor and return Dead.
-func judged(note object.PurgeIndex, council [16]byte, hard, soft, trim uint64) Verdict {
-	n := note.Applied
+// expected returns the validity that follows from the history. Below a merged mark it is Suspect,
+// but the state may still have the mark and return Dead.
+func expected(index object.PurgeIndex, council [16]byte, hard, soft, merged uint64) Verdict {
+	n := index.Applied
 	switch {
-	case note.Council != council:
+	case index.Council != council:
 		return Suspect
-	case n < hard && hard > trim:
+	case n < hard && hard > merged:
 		return Dead
-	case n < trim:
+	case n < merged:
 		return Suspect
 	case n < soft:
 		return Stale
@@ -133,13 +133,13 @@ func judged(note object.PurgeIndex, council [16]byte, hard, soft, trim uint64) V
 	return Alive
 }
 
-// TestFloorsAgreeWithTheHistory compares the floors, which keep only the newest numbers of each
+// TestFloorsAgreeWithTheHistory compares the marks, which keep only the newest numbers of each
 // scope, with the list of all purges.
 func TestFloorsAgreeWithTheHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := &model{state: NewState()}
 		t.Repeat(map[string]func(*rapid.T){
-			"purge": m.apply, "purge more": m.apply, "tick": m.pass, "trim": m.trim, "log again": m.again,
+			"purge": m.apply, "purge more": m.apply, "tick": m.pass, "trim": m.merged, "log again": m.again,
 			"restart": m.restart, "join": m.join, "": m.check, "check": m.check,
 		})
 	})
@@ -157,11 +157,11 @@ func TestEveryPrefixOfAName(t *testing.T) {
 			if at >= n {
 				want = Dead
 			}
-			if got := s.Judge(keyOf("b", name[:at]), nil, noted(4)); got != want {
+			if got := s.Judge(keyOf("b", name[:at]), nil, indexAt(4)); got != want {
 				t.Errorf("prefix of %d bytes, name of %d: verdict %d", n, at, got)
 			}
 		}
-		if got := s.Judge(keyOf("c", name), nil, noted(4)); got != Alive {
+		if got := s.Judge(keyOf("c", name), nil, indexAt(4)); got != Alive {
 			t.Errorf("another bucket: verdict %d", got)
 		}
 	}
@@ -173,7 +173,7 @@ func TestFloorCounts(t *testing.T) {
 		s.Apply(10+n, order(true, Scope{Object, "a", fmt.Sprint(n)}, Scope{Tag, "a", "t"}))
 	}
 	s.Apply(20, order(false, Scope{Prefix, "a", "p"}, Scope{Tag, "a", "t"}, Scope{Bucket, "a", ""}, Scope{Kind: All}, Scope{Tag, "b", "t"}))
-	s.Apply(21, order(true, Scope{Object, "a", "0"})) // raises an existing floor
+	s.Apply(21, order(true, Scope{Object, "a", "0"})) // raises an existing mark
 	if a, b, c, all := s.Floors("a"), s.Floors("b"), s.Floors("c"), s.AllFloors(); a != 12 || b != 1 || c != 0 || all != 13 {
 		t.Errorf("floors: a %d, b %d, c %d, all %d", a, b, c, all)
 	}

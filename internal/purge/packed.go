@@ -9,11 +9,11 @@ import (
 
 // A snapshot has a first bucket that no configuration can have, with the table. Release 0.1.0
 // does not know the table, but reads that bucket like any other, and never uses it. For its sake,
-// the trim mark of each real bucket in a snapshot also covers the bucket's floors in the table: it
+// the merged mark of each real bucket in a snapshot also covers the bucket's marks in the table: it
 // has S3 confirm the older objects.
 //
-// The bucket's own floor is the applied number. In place of objects it has blocks of the table, and
-// in place of tags the real buckets, each with its own trim mark and the newest number that it has
+// The bucket's own mark is the applied number. In place of objects it has blocks of the table, and
+// in place of tags the real buckets, each with its own merged mark and the newest number that it has
 // in the table. A node of 0.1.0 that applies more entries writes the same bucket again,
 // but now the applied number differs. Then the bucket is ignored.
 const (
@@ -22,7 +22,7 @@ const (
 )
 
 // blocks yields the used lines in blocks. Each line is encoded as its index, the number of its
-// floors, and these. The slice is valid until the next block.
+// marks, and these. The slice is valid until the next block.
 func (t *table) blocks() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		lines, block := 0, make([]byte, 0, maxSnapshotName)
@@ -44,22 +44,22 @@ func (t *table) blocks() iter.Seq[[]byte] {
 
 func (l *line) append(dst []byte) []byte {
 	count := 0
-	for count < lineFloors && l[count] != 0 {
+	for count < lineMarks && l[count] != 0 {
 		count++
 	}
 	dst = append(dst, byte(count))
-	for _, f := range l[:count] {
-		dst = binary.BigEndian.AppendUint64(dst, f)
+	for _, m := range l[:count] {
+		dst = binary.BigEndian.AppendUint64(dst, m)
 	}
 	return dst
 }
 
 // appendTable appends the bucket with the table.
 func (s *State) appendTable(dst []byte, buckets []string) []byte {
-	dst = binary.AppendUvarint(floor{hard: s.applied}.append(wire.AppendText(dst, tableBucket)), 0)
+	dst = binary.AppendUvarint(mark{hard: s.applied}.append(wire.AppendText(dst, tableBucket)), 0)
 	dst = binary.AppendUvarint(dst, uint64((s.table.used+blockLines-1)/blockLines))
 	for block := range s.table.blocks() {
-		dst = floor{hard: 1}.append(wire.AppendText(dst, string(block)))
+		dst = mark{hard: 1}.append(wire.AppendText(dst, string(block)))
 	}
 	var written []string
 	for _, name := range buckets {
@@ -70,25 +70,25 @@ func (s *State) appendTable(dst []byte, buckets []string) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(written)))
 	for _, name := range written {
 		b := s.buckets[name]
-		dst = floor{hard: b.trim, soft: b.written}.append(wire.AppendText(dst, name))
+		dst = mark{hard: b.merged, soft: b.written}.append(wire.AppendText(dst, name))
 	}
 	return binary.AppendUvarint(dst, 0)
 }
 
 // readTable reads the rest of the bucket that appendTable has written.
 func (r *snapshotReader) readTable() {
-	own, trim := r.floor(), r.number()
+	own, merged := r.mark(), r.number()
 	for block := range r.names() {
-		r.floor()
+		r.mark()
 		r.block([]byte(block))
 	}
 	for name := range r.names() {
-		r.exact[name] = r.floor()
+		r.exact[name] = r.mark()
 	}
 	if r.Uvarint() != 0 {
 		r.Fail()
 	}
-	if own.hard != r.applied || trim != 0 {
+	if own.hard != r.applied || merged != 0 {
 		r.table, r.exact = new(table), nil
 	}
 }
@@ -98,7 +98,7 @@ func (r *snapshotReader) block(b []byte) {
 	for block := wire.NewReader(b); !block.Done() && !r.Failed(); {
 		position, count := block.Next(4), int(block.Byte())
 		packed := block.Next(8 * uint64(count))
-		if block.Failed() || binary.BigEndian.Uint32(position) >= tableLines || count < 1 || count > lineFloors {
+		if block.Failed() || binary.BigEndian.Uint32(position) >= tableLines || count < 1 || count > lineMarks {
 			r.Fail()
 			return
 		}

@@ -53,7 +53,7 @@ func (p *pending) add(names []pendingName, delta int) {
 }
 
 // IsPending reports whether any node's cache may be outdated by a write through this node. It must
-// be called before the floors are read.
+// be called before the marks are read.
 func (s *State) IsPending(key object.Key) bool {
 	p := &s.pending
 	if p.writes.Load() == 0 {

@@ -10,7 +10,9 @@ func TestPendingWrites(t *testing.T) {
 	s := NewState()
 	expect := func(when string, want ...bool) {
 		t.Helper()
-		for i, key := range []object.Key{{Bucket: "b", Name: "k", Version: "7"}, {Bucket: "b"}, {Bucket: "b", Name: "other"}, {Bucket: "c"}} {
+		for i, key := range []object.Key{
+			{Bucket: "b", Name: "k", Version: "7"}, {Bucket: "b"}, {Bucket: "b", Name: "other"}, {Bucket: "c"},
+		} {
 			if got := s.IsListPending(key.Bucket, key.Name); got != want[i] {
 				t.Errorf("%s: lists of %v are pending: %v", when, key, got)
 			}

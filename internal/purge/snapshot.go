@@ -12,10 +12,10 @@ import (
 )
 
 // snapshotFormat is the first byte of a snapshot. After it come the applied number, the
-// floor over all buckets, the number of buckets, and the buckets, sorted by name. A bucket
-// is encoded as its name, its own floor, its trim mark, and the floors of its objects, tags
+// mark over all buckets, the number of buckets, and the buckets, sorted by name. A bucket
+// is encoded as its name, its own mark, its merged mark, and the marks of its objects, tags
 // and prefixes. Each of these three lists begins with its length and is sorted by name. A
-// floor is two numbers, a name follows its length, and every number is a uvarint. The
+// mark is two numbers, a name follows its length, and every number is a uvarint. The
 // council's id is not included; the caller has to store it.
 const snapshotFormat = 1
 
@@ -44,40 +44,40 @@ func (s *State) AppendSnapshot(dst []byte) []byte {
 	return dst
 }
 
-func (b *bucketFloors) append(dst []byte) []byte {
-	dst = binary.AppendUvarint(b.whole.append(dst), max(b.trim, b.written))
-	dst = appendFloors(dst, len(b.objects), sorted(b.objects))
-	dst = appendFloors(dst, len(b.tags), sorted(b.tags))
-	return appendFloors(dst, b.prefixes.Len(), b.eachPrefix())
+func (b *bucketMarks) append(dst []byte) []byte {
+	dst = binary.AppendUvarint(b.whole.append(dst), max(b.merged, b.written))
+	dst = appendMarks(dst, len(b.objects), sorted(b.objects))
+	dst = appendMarks(dst, len(b.tags), sorted(b.tags))
+	return appendMarks(dst, b.prefixes.Len(), b.eachPrefix())
 }
 
-func sorted(floors map[string]floor) iter.Seq2[string, floor] {
-	return func(yield func(string, floor) bool) {
-		for _, name := range slices.Sorted(maps.Keys(floors)) {
-			if !yield(name, floors[name]) {
+func sorted(marks map[string]mark) iter.Seq2[string, mark] {
+	return func(yield func(string, mark) bool) {
+		for _, name := range slices.Sorted(maps.Keys(marks)) {
+			if !yield(name, marks[name]) {
 				return
 			}
 		}
 	}
 }
 
-func appendFloors(dst []byte, count int, floors iter.Seq2[string, floor]) []byte {
+func appendMarks(dst []byte, count int, marks iter.Seq2[string, mark]) []byte {
 	dst = binary.AppendUvarint(dst, uint64(count))
-	for name, f := range floors {
-		dst = f.append(wire.AppendText(dst, name))
+	for name, m := range marks {
+		dst = m.append(wire.AppendText(dst, name))
 	}
 	return dst
 }
 
-func (f floor) append(dst []byte) []byte {
-	return binary.AppendUvarint(binary.AppendUvarint(dst, f.hard), f.soft)
+func (m mark) append(dst []byte) []byte {
+	return binary.AppendUvarint(binary.AppendUvarint(dst, m.hard), m.soft)
 }
 
-// Restore replaces the floors by those of a snapshot and then advances Note. The snapshot must
+// Restore replaces the marks by those of a snapshot and then advances the purge index. The snapshot must
 // be from the council that the state has joined. One that is not newer than the state has no
 // effect. If the snapshot is malformed, Restore returns ErrSnapshot and changes nothing.
 func (s *State) Restore(b []byte) error {
-	r := snapshotReader{Reader: wire.NewReader(b), table: new(table), exact: make(map[string]floor)}
+	r := snapshotReader{Reader: wire.NewReader(b), table: new(table), exact: make(map[string]mark)}
 	applied, all, buckets := r.state()
 	if !r.Done() {
 		return ErrSnapshot
@@ -100,42 +100,42 @@ type snapshotReader struct {
 	wire.Reader
 	applied uint64
 	table   *table
-	exact   map[string]floor // by bucket: its trim mark, and its newest number in the table
+	exact   map[string]mark // by bucket: its merged mark, and its newest number in the table
 }
 
-func (r *snapshotReader) state() (applied uint64, all floor, buckets map[string]*bucketFloors) {
+func (r *snapshotReader) state() (applied uint64, all mark, buckets map[string]*bucketMarks) {
 	if r.Byte() != snapshotFormat {
 		r.Fail()
-		return 0, floor{}, nil
+		return 0, mark{}, nil
 	}
 	r.applied = r.Uvarint()
-	all = r.floor()
-	buckets = make(map[string]*bucketFloors)
+	all = r.mark()
+	buckets = make(map[string]*bucketMarks)
 	for name := range r.names() {
 		if name == tableBucket {
 			r.readTable()
 			continue
 		}
-		b := newBucketFloors(seedOf(name))
-		b.whole, b.trim = r.floor(), r.number()
+		b := newBucketMarks(seedOf(name))
+		b.whole, b.merged = r.mark(), r.number()
 		if exact, ok := r.exact[name]; ok {
-			b.trim, b.written = exact.hard, exact.soft
+			b.merged, b.written = exact.hard, exact.soft
 		}
-		b.newest = max(b.whole.newest(), b.trim, b.written)
+		b.newest = max(b.whole.newest(), b.merged, b.written)
 		r.bucket(b)
 		buckets[name] = b
 	}
 	return r.applied, all, buckets
 }
 
-func (r *snapshotReader) bucket(b *bucketFloors) {
+func (r *snapshotReader) bucket(b *bucketMarks) {
 	for name := range r.names() {
-		f := r.named(b)
-		if f.hard > 0 { // of 0.1.0
-			b.raiseObject(r.table, name, f.hard)
+		m := r.named(b)
+		if m.hard > 0 { // of 0.1.0
+			b.raiseObject(r.table, name, m.hard)
 		}
-		if f.soft > 0 {
-			b.objects[name] = floor{soft: f.soft}
+		if m.soft > 0 {
+			b.objects[name] = mark{soft: m.soft}
 		}
 	}
 	for name := range r.names() {
@@ -146,14 +146,14 @@ func (r *snapshotReader) bucket(b *bucketFloors) {
 	}
 }
 
-// named reads the floor that follows a name. An empty floor is malformed.
-func (r *snapshotReader) named(b *bucketFloors) floor {
-	f := r.floor()
-	if f.newest() == 0 {
+// named reads the mark that follows a name. An empty mark is malformed.
+func (r *snapshotReader) named(b *bucketMarks) mark {
+	m := r.mark()
+	if m.newest() == 0 {
 		r.Fail()
 	}
-	b.newest = max(b.newest, f.newest())
-	return f
+	b.newest = max(b.newest, m.newest())
+	return m
 }
 
 // names reads a count and yields that many names, which must be in ascending order. The caller's
@@ -174,7 +174,7 @@ func (r *snapshotReader) names() iter.Seq[string] {
 	}
 }
 
-func (r *snapshotReader) floor() floor { return floor{hard: r.number(), soft: r.number()} }
+func (r *snapshotReader) mark() mark { return mark{hard: r.number(), soft: r.number()} }
 
 // number reads the number of an entry, which must not exceed the applied one.
 func (r *snapshotReader) number() uint64 { return r.UpTo(r.applied) }

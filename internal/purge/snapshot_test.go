@@ -10,7 +10,7 @@ import (
 	"rookery/internal/object"
 )
 
-// full returns a state with a floor of each kind, hard and soft ones, and a trim mark.
+// full returns a state with a mark of each kind, hard and soft ones, and a merged mark.
 func full() *State {
 	s := joined()
 	s.Apply(3, order(false, Scope{Object, "a", "old"}, Scope{Bucket, "z", ""}))
@@ -29,17 +29,17 @@ func TestASnapshotHoldsEverything(t *testing.T) {
 	if err := s.Restore(snapshot); err != nil {
 		t.Fatal(err)
 	}
-	if s.Note() != noted(301) {
+	if s.Note() != indexAt(301) {
 		t.Errorf("note %v", s.Note())
 	}
 	for _, c := range []struct {
-		key  object.Key
-		tags Tags
-		note uint64
-		want Verdict
+		key   object.Key
+		tags  Tags
+		index uint64
+		want  Verdict
 	}{
-		{keyOf("a", "old"), nil, 2, Dead},  // a trim leaves the table as it is
-		{keyOf("a", "old"), nil, 4, Stale}, // by the floor over all buckets
+		{keyOf("a", "old"), nil, 2, Dead},  // a merge leaves the table as it is
+		{keyOf("a", "old"), nil, 4, Stale}, // by the mark over all buckets
 		{keyOf("a", "k"), nil, 5, Alive},
 		{keyOf("a", "\xff\x00"), nil, 4, Stale},
 		{keyOf("a", "p/q"), nil, 6, Dead},
@@ -49,8 +49,8 @@ func TestASnapshotHoldsEverything(t *testing.T) {
 		{keyOf("z", "k"), nil, 3, Stale},
 		{keyOf("gone", "k"), nil, 1, Stale}, // Restore dropped the purge of 2
 	} {
-		if got := s.Judge(c.key, c.tags, noted(c.note)); got != c.want {
-			t.Errorf("%v noted %d: verdict %d, want %d", c.key, c.note, got, c.want)
+		if got := s.Judge(c.key, c.tags, indexAt(c.index)); got != c.want {
+			t.Errorf("%v noted %d: verdict %d, want %d", c.key, c.index, got, c.want)
 		}
 	}
 	if again := s.AppendSnapshot(nil); !bytes.Equal(again, snapshot) {
@@ -99,7 +99,7 @@ func TestMalformedSnapshots(t *testing.T) {
 			if err := s.Restore(b); !errors.Is(err, ErrSnapshot) {
 				t.Fatalf("%s (%d): %v", name, n, err)
 			}
-			if s.Note() != noted(2) || s.Judge(keyOf("b", "k"), nil, noted(1)) != Dead {
+			if s.Note() != indexAt(2) || s.Judge(keyOf("b", "k"), nil, indexAt(1)) != Dead {
 				t.Fatalf("%s (%d): the state has changed", name, n)
 			}
 		}
@@ -118,13 +118,13 @@ func FuzzRestore(f *testing.F) {
 		s := joined()
 		err := s.Restore(b)
 		if err != nil {
-			if s.Note() != noted(0) || s.AllFloors() != 0 || len(s.Buckets()) != 0 {
+			if s.Note() != indexAt(0) || s.AllFloors() != 0 || len(s.Buckets()) != 0 {
 				t.Fatal("a rejected snapshot has changed the state")
 			}
 			return
 		}
 		first := s.AppendSnapshot(nil)
-		if s.Note().Applied > 0 && len(first) > 5*len(b)+50 { // floors by name are shorter than those of the table
+		if s.Note().Applied > 0 && len(first) > 5*len(b)+50 { // marks by name are shorter than those of the table
 			t.Fatalf("%d bytes became %d", len(b), len(first))
 		}
 		again := joined()

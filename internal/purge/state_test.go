@@ -18,12 +18,12 @@ func TestAwait(t *testing.T) {
 		s := joined()
 		s.Apply(3, order(false, Scope{Kind: All}))
 		for _, n := range []uint64{0, 3} {
-			if err := s.Await(t.Context(), noted(n)); err != nil {
+			if err := s.Await(t.Context(), indexAt(n)); err != nil {
 				t.Errorf("await the applied number %d: %v", n, err)
 			}
 		}
 		got := make(chan error, 1)
-		go func() { got <- s.Await(t.Context(), noted(5)) }()
+		go func() { got <- s.Await(t.Context(), indexAt(5)) }()
 		s.Pass(4)
 		synctest.Wait()
 		select {
@@ -43,14 +43,14 @@ func TestAwaitEnds(t *testing.T) {
 		s := joined()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := s.Await(ctx, noted(5)); !errors.Is(err, context.DeadlineExceeded) {
+		if err := s.Await(ctx, indexAt(5)); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("await a number until the deadline: %v", err)
 		}
 		if err := s.Await(t.Context(), object.PurgeIndex{Council: theirs}); !errors.Is(err, ErrOtherCouncil) {
 			t.Errorf("another council: %v", err)
 		}
 		got := make(chan error, 1)
-		go func() { got <- s.Await(t.Context(), noted(5)) }()
+		go func() { got <- s.Await(t.Context(), indexAt(5)) }()
 		synctest.Wait()
 		s.Join(theirs)
 		if err := <-got; !errors.Is(err, ErrOtherCouncil) {
@@ -69,8 +69,8 @@ func TestAwaitEnds(t *testing.T) {
 	})
 }
 
-// TestNoteAdvancesAfterTheFloors reads Note and then the floors that it promises, while purges,
-// trims and snapshots run.
+// TestNoteAdvancesAfterTheFloors reads the purge index and then the marks that it promises, while purges,
+// merges and snapshots run.
 func TestNoteAdvancesAfterTheFloors(t *testing.T) {
 	s := joined()
 	var readers sync.WaitGroup
@@ -78,12 +78,12 @@ func TestNoteAdvancesAfterTheFloors(t *testing.T) {
 	for range 3 {
 		readers.Go(func() {
 			for shown := uint64(0); ; {
-				note := s.Note()
-				if note.Applied < shown {
-					t.Errorf("number %d after %d", note.Applied, shown)
+				index := s.Note()
+				if index.Applied < shown {
+					t.Errorf("number %d after %d", index.Applied, shown)
 				}
-				shown = note.Applied
-				if got := s.Judge(keyOf("b", "k"), nil, noted(shown-2)); shown > 1 && got != Dead {
+				shown = index.Applied
+				if got := s.Judge(keyOf("b", "k"), nil, indexAt(shown-2)); shown > 1 && got != Dead {
 					t.Errorf("Note is at %d, but the purged object has verdict %d", shown, got)
 					return
 				}
@@ -130,7 +130,7 @@ func TestNotesOfAnotherCouncilAreSuspect(t *testing.T) {
 	if got := s.Judge(keyOf("b", "k"), nil, s.Note()); got != Alive {
 		t.Errorf("noted under the new one: %d", got)
 	}
-	if DeadUnder(old, object.PurgeIndex{Council: theirs, Applied: 100}) || !DeadUnder(noted(8), old) || DeadUnder(old, old) {
+	if DeadUnder(old, object.PurgeIndex{Council: theirs, Applied: 100}) || !DeadUnder(indexAt(8), old) || DeadUnder(old, old) {
 		t.Error("DeadUnder must be true only for lower notes of the same council")
 	}
 }

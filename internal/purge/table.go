@@ -2,39 +2,39 @@ package purge
 
 import "github.com/zeebo/xxh3"
 
-// Every write through the cluster leaves a hard floor for one object, so there are far more of
+// Every write through the cluster leaves a hard mark for one object, so there are far more of
 // these than of all others. A table keeps them by the hash of their names, in 16 MiB at most. If
 // two names have the same hash, a purge of one also covers the other, which costs a request to S3.
 const (
 	tableLines = 1 << lineBits // lines of a table
-	lineFloors = 8             // floors of a line: one cache line of the processor
+	lineMarks  = 8             // marks of a line: one cache line of the processor
 	lineBits   = 18            // of the hash select the line
 	pageLines  = 128           // lines are allocated in pages of 8 KiB
-	numberBits = 40            // of a floor are its number; the others are bits of the hash
+	numberBits = 40            // of a mark are its number; the others are bits of the hash
 	maxNumber  = 1<<numberBits - 1
 )
 
-// line holds the newest floors of all names whose hashes select it. Unused floors are 0, and
-// follow the others. Once a line is full, each new floor replaces the oldest. Objects of this line
-// that are older than all of its floors may have had one, and are Suspect.
-type line [lineFloors]uint64
+// line holds the newest marks of all names whose hashes select it. Unused marks are 0, and
+// follow the others. Once a line is full, each new mark replaces the oldest. Objects of this line
+// that are older than all of its marks may have had one, and are Suspect.
+type line [lineMarks]uint64
 
-// table holds the hard floors of single objects, of all buckets.
+// table holds the hard marks of single objects, of all buckets.
 type table struct {
 	pages [tableLines / pageLines]*[pageLines]line
-	used  int // lines with a floor
+	used  int // lines with a mark
 }
 
 // seedOf and hashOf are part of snapshots and must not change.
 func seedOf(bucket string) uint64 { return xxh3.HashString(bucket) }
 
-func (b *bucketFloors) hashOf(name string) uint64 { return xxh3.HashStringSeed(name, b.seed) }
+func (b *bucketMarks) hashOf(name string) uint64 { return xxh3.HashStringSeed(name, b.seed) }
 
-// raiseObject adds the hard floor of a single object.
-func (b *bucketFloors) raiseObject(t *table, name string, number uint64) {
+// raiseObject adds the hard mark of a single object.
+func (b *bucketMarks) raiseObject(t *table, name string, number uint64) {
 	b.newest = max(b.newest, number)
 	if number > maxNumber { // it does not fit into the table
-		b.trim = max(b.trim, number)
+		b.merged = max(b.merged, number)
 		return
 	}
 	b.written = max(b.written, number)
@@ -52,19 +52,19 @@ func (t *table) line(index int) *line {
 	return &(*page)[index%pageLines]
 }
 
-// raise adds a floor, or raises the one that the hash has. number must not exceed maxNumber.
+// raise adds a mark, or raises the one that the hash has. number must not exceed maxNumber.
 func (t *table) raise(hash, number uint64) {
 	l := t.line(indexOf(hash))
 	if l[0] == 0 {
 		t.used++
 	}
 	name, oldest := hash<<numberBits, 0
-	for i, f := range l {
-		if f != 0 && f&^maxNumber == name {
-			l[i] = name | max(f&maxNumber, number)
+	for i, m := range l {
+		if m != 0 && m&^maxNumber == name {
+			l[i] = name | max(m&maxNumber, number)
 			return
 		}
-		if f&maxNumber < l[oldest]&maxNumber {
+		if m&maxNumber < l[oldest]&maxNumber {
 			oldest = i
 		}
 	}
@@ -73,18 +73,18 @@ func (t *table) raise(hash, number uint64) {
 	}
 }
 
-// over returns the floor of a hash, and the number below which its line may have lost floors.
-func (t *table) over(hash uint64) (hard, trim uint64) {
+// over returns the mark of a hash, and the number below which its line may have lost marks.
+func (t *table) over(hash uint64) (hard, merged uint64) {
 	page := t.pages[indexOf(hash)/pageLines]
 	if page == nil {
 		return 0, 0
 	}
-	name, trim := hash<<numberBits, maxNumber
-	for _, f := range page[indexOf(hash)%pageLines] {
-		if f != 0 && f&^maxNumber == name {
-			hard = f & maxNumber
+	name, merged := hash<<numberBits, maxNumber
+	for _, m := range page[indexOf(hash)%pageLines] {
+		if m != 0 && m&^maxNumber == name {
+			hard = m & maxNumber
 		}
-		trim = min(trim, f&maxNumber)
+		merged = min(merged, m&maxNumber)
 	}
-	return hard, trim
+	return hard, merged
 }

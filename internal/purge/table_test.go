@@ -14,7 +14,7 @@ import (
 
 // neighbours returns names of bucket "b" that share a line of the table.
 func neighbours(n int) (names []string) {
-	b := newBucketFloors(seedOf("b"))
+	b := newBucketMarks(seedOf("b"))
 	for i := 0; len(names) < n; i++ {
 		if name := fmt.Sprint(i); indexOf(b.hashOf(name)) == 77 {
 			names = append(names, name)
@@ -23,39 +23,39 @@ func neighbours(n int) (names []string) {
 	return names
 }
 
-// TestFullLine purges one object more than a line has floors.
+// TestFullLine purges one object more than a line has marks.
 func TestFullLine(t *testing.T) {
-	names := neighbours(lineFloors + 2)
+	names := neighbours(lineMarks + 2)
 	s := joined()
-	for i, name := range names[:lineFloors+1] {
+	for i, name := range names[:lineMarks+1] {
 		s.Apply(uint64(i)+10, order(false, Scope{Object, "b", name}))
 	}
-	for i, name := range names[1 : lineFloors+1] {
-		if got := s.Judge(keyOf("b", name), nil, noted(uint64(i)+10)); got != Dead {
+	for i, name := range names[1 : lineMarks+1] {
+		if got := s.Judge(keyOf("b", name), nil, indexAt(uint64(i)+10)); got != Dead {
 			t.Errorf("purged object %d: verdict %d", i+1, got)
 		}
 	}
-	for note, want := range map[uint64]Verdict{9: Suspect, 10: Suspect, 11: Alive, 12: Alive} {
-		for _, name := range []string{names[0], names[lineFloors+1]} {
-			if got := s.Judge(keyOf("b", name), nil, noted(note)); got != want {
-				t.Errorf("object without a floor, noted %d: verdict %d, want %d", note, got, want)
+	for index, want := range map[uint64]Verdict{9: Suspect, 10: Suspect, 11: Alive, 12: Alive} {
+		for _, name := range []string{names[0], names[lineMarks+1]} {
+			if got := s.Judge(keyOf("b", name), nil, indexAt(index)); got != want {
+				t.Errorf("object without a floor, noted %d: verdict %d, want %d", index, got, want)
 			}
 		}
 	}
-	if got := s.Judge(keyOf("c", names[0]), nil, noted(1)); got != Alive {
+	if got := s.Judge(keyOf("c", names[0]), nil, indexAt(1)); got != Alive {
 		t.Errorf("another bucket: verdict %d", got)
 	}
 }
 
-// TestLatePurgeOfAFullLine adds an older floor than the line has, as snapshots of 0.1.0 do.
+// TestLatePurgeOfAFullLine adds an older mark than the line has, as snapshots of 0.1.0 do.
 func TestLatePurgeOfAFullLine(t *testing.T) {
-	names, s := neighbours(lineFloors+1), joined()
+	names, s := neighbours(lineMarks+1), joined()
 	b := s.bucket("b")
 	for i, name := range names {
 		b.raiseObject(s.table, name, uint64(100-i))
 	}
 	s.newest = 100
-	if got := s.Judge(keyOf("b", names[lineFloors]), nil, noted(91)); got != Suspect {
+	if got := s.Judge(keyOf("b", names[lineMarks]), nil, indexAt(91)); got != Suspect {
 		t.Errorf("verdict %d", got)
 	}
 }
@@ -63,28 +63,28 @@ func TestLatePurgeOfAFullLine(t *testing.T) {
 func TestNumberThatDoesNotFit(t *testing.T) {
 	s := joined()
 	s.Apply(maxNumber+2, order(false, Scope{Object, "b", "k"}))
-	if got := s.Judge(keyOf("b", "k"), nil, noted(maxNumber+1)); got != Suspect {
+	if got := s.Judge(keyOf("b", "k"), nil, indexAt(maxNumber+1)); got != Suspect {
 		t.Errorf("verdict %d", got)
 	}
 }
 
-// release010 is the state of a node of 0.1.0, which has floors of objects by their names.
+// release010 is the state of a node of 0.1.0, which has marks of objects by their names.
 type release010 struct {
 	applied uint64
-	all     floor
-	buckets map[string]*bucketFloors
+	all     mark
+	buckets map[string]*bucketMarks
 }
 
 // readRelease010 reads a snapshot as 0.1.0 does.
 func readRelease010(t *testing.T, b []byte) *release010 {
 	t.Helper()
 	r := snapshotReader{Reader: wire.NewReader(b[1:])}
-	s := &release010{applied: r.Uvarint(), buckets: make(map[string]*bucketFloors)}
+	s := &release010{applied: r.Uvarint(), buckets: make(map[string]*bucketMarks)}
 	r.applied = s.applied
-	s.all = r.floor()
+	s.all = r.mark()
 	for name := range r.names() {
-		f := newBucketFloors(0)
-		f.whole, f.trim = r.floor(), r.number()
+		f := newBucketMarks(0)
+		f.whole, f.merged = r.mark(), r.number()
 		for name := range r.names() {
 			f.objects[name] = r.named(f)
 		}
@@ -121,8 +121,8 @@ func TestSnapshotsOfRelease010(t *testing.T) {
 	s.Apply(4000, order(false, Scope{Prefix, "b", "p"}, Scope{Tag, "c", "t"}))
 	s.Trim(4001, tableBucket, 4000) // by a leader of 0.1.0
 	old := readRelease010(t, s.AppendSnapshot(nil))
-	if b := old.buckets["b"]; b.trim != 3009 || old.buckets["c"].trim != 0 {
-		t.Errorf("trim marks %d and %d", b.trim, old.buckets["c"].trim)
+	if b := old.buckets["b"]; b.merged != 3009 || old.buckets["c"].merged != 0 {
+		t.Errorf("trim marks %d and %d", b.merged, old.buckets["c"].merged)
 	}
 	for _, later := range []bool{false, true} {
 		if later {
@@ -134,15 +134,15 @@ func TestSnapshotsOfRelease010(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i := range uint64(3000) {
-			if got := again.Judge(keyOf("b", fmt.Sprint(i)), nil, noted(9+i)); got != Dead && got != Suspect {
+			if got := again.Judge(keyOf("b", fmt.Sprint(i)), nil, indexAt(9+i)); got != Dead && got != Suspect {
 				t.Fatalf("purged object %d: verdict %d (later %t)", i, got, later)
 			}
 		}
 		want := map[bool]Verdict{false: Alive, true: Suspect}[later] // it has not kept the table up to date
-		if got := again.Judge(keyOf("b", "untouched"), nil, noted(1)); got != want {
+		if got := again.Judge(keyOf("b", "untouched"), nil, indexAt(1)); got != want {
 			t.Errorf("untouched object: verdict %d, want %d", got, want)
 		}
-		if got := again.Judge(keyOf("b", "later"), nil, noted(4999)); later && got != Dead {
+		if got := again.Judge(keyOf("b", "later"), nil, indexAt(4999)); later && got != Dead {
 			t.Errorf("object that 0.1.0 purged: verdict %d", got)
 		}
 	}
@@ -162,7 +162,7 @@ func TestWritesKeepOtherObjectsCached(t *testing.T) {
 	)
 	r := rand.New(rand.NewPCG(1, 2))
 	popular := rand.NewZipf(r, 1.01, 20, objects-1)
-	s, notes := joined(), make([]uint64, objects)
+	s, indexes := joined(), make([]uint64, objects)
 	worst := 0.0
 	for hour := range hours {
 		reads, asked := 0, 0
@@ -172,9 +172,9 @@ func TestWritesKeepOtherObjectsCached(t *testing.T) {
 			}
 			for range readsASecond {
 				o := popular.Uint64()
-				if reads++; s.Judge(keyOf("b", fmt.Sprint("old/", o)), nil, noted(notes[o])) != Alive {
+				if reads++; s.Judge(keyOf("b", fmt.Sprint("old/", o)), nil, indexAt(indexes[o])) != Alive {
 					asked++
-					notes[o] = s.Note().Applied
+					indexes[o] = s.Note().Applied
 				}
 			}
 		}

@@ -7,25 +7,25 @@ import (
 )
 
 // Untouched is UntouchedUnder for all names of a bucket.
-func (s *State) Untouched(bucket string, note object.PurgeIndex) bool {
-	return s.UntouchedUnder(bucket, "", note)
+func (s *State) Untouched(bucket string, index object.PurgeIndex) bool {
+	return s.UntouchedUnder(bucket, "", index)
 }
 
-// UntouchedUnder reports whether no purge, hard or soft, that is newer than the note can cover a name
-// with the prefix. It is Judge for a list of names. Tag purges, trim marks, and purges whose names
+// UntouchedUnder reports whether no purge, hard or soft, that is newer than the purge index can cover a name
+// with the prefix. It is Judge for a list of names. Tag purges, merged marks, and purges whose names
 // are no longer recorded cover every prefix. The result is only reliable if the node held a lease
 // before the call.
-func (s *State) UntouchedUnder(bucket, prefix string, note object.PurgeIndex) bool {
+func (s *State) UntouchedUnder(bucket, prefix string, index object.PurgeIndex) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if note.Council != s.council || note.Applied < s.all.newest() {
+	if index.Council != s.council || index.Applied < s.all.newest() {
 		return false
 	}
 	b := s.buckets[bucket]
-	if b == nil || note.Applied >= b.newest {
+	if b == nil || index.Applied >= b.newest {
 		return true
 	}
-	return note.Applied >= max(b.trim, b.unnamed) && !s.recent.covers(bucket, prefix, note.Applied)
+	return index.Applied >= max(b.merged, b.unnamed) && !s.recent.covers(bucket, prefix, index.Applied)
 }
 
 // maxRecent is how many purged names and prefixes are recorded, for all buckets together. They
@@ -69,7 +69,8 @@ func (r *recent) covers(bucket, prefix string, after uint64) bool {
 		if p.number <= after {
 			break
 		}
-		if p.Bucket == bucket && (strings.HasPrefix(p.Name, prefix) || p.Kind == Prefix && strings.HasPrefix(prefix, p.Name)) {
+		if p.Bucket == bucket &&
+			(strings.HasPrefix(p.Name, prefix) || p.Kind == Prefix && strings.HasPrefix(prefix, p.Name)) {
 			return true
 		}
 	}

@@ -57,9 +57,9 @@ func TestPurgesWithoutNamesEndAllLists(t *testing.T) {
 		if s.UntouchedUnder("b", "dir/", before) || !s.Untouched("d", before) || !s.UntouchedUnder("b", "", object.PurgeIndex{Applied: 1}) {
 			t.Errorf("%s: the wrong lists have ended", name)
 		}
-		note := s.Note()
-		s.Apply(note.Applied+1, &Order{Scopes: []Scope{{Object, "b", "new"}}})
-		if s.UntouchedUnder("b", "n", note) || !s.UntouchedUnder("b", "dir/", note) || len(s.recent.purges) > maxRecent {
+		index := s.Note()
+		s.Apply(index.Applied+1, &Order{Scopes: []Scope{{Object, "b", "new"}}})
+		if s.UntouchedUnder("b", "n", index) || !s.UntouchedUnder("b", "dir/", index) || len(s.recent.purges) > maxRecent {
 			t.Errorf("%s: a later purge is not recorded within the limit", name)
 		}
 	}

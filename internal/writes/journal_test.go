@@ -29,7 +29,7 @@ func TestFinishedEntriesAreDeletedTogether(t *testing.T) {
 		writer := w.startWith(func(context.Context) (Disk, error) { return disk, nil })
 		w.pass(0)
 		for range deleteTogether + 3 {
-			if _, err := writer.Write(t.Context(), ask); err != nil {
+			if _, err := writer.Write(t.Context(), req); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -26,7 +26,7 @@ type world struct {
 	began time.Time
 	state *purge.State // of the newest process
 	s3    func() error // what S3 answers
-	// document is S3's answer to a write that succeeds, and changed is what a comparison with S3 finds.
+	// document is S3's response to a write that succeeds, and changed is what a comparison with S3 finds.
 	document string
 	changed  atomic.Bool
 
@@ -58,7 +58,7 @@ func bubble(t *testing.T, test func(t *testing.T, w *world)) {
 	})
 }
 
-func (w *world) note(event string) {
+func (w *world) record(event string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.events = append(w.events, fmt.Sprint(time.Since(w.began), " ", event))
@@ -84,8 +84,8 @@ func (w *world) startWith(disk func(context.Context) (Disk, error)) *Writer {
 	w.state = state
 	made := New(Options{
 		Log: slog.New(slog.DiscardHandler), State: state, Disk: disk,
-		Send: func(_ context.Context, ask *object.Write) (*object.Written, error) {
-			w.note("S3 " + ask.Key.Name)
+		Send: func(_ context.Context, req *object.Write) (*object.Written, error) {
+			w.record("S3 " + req.Key.Name)
 			if err := w.s3(); err != nil {
 				return nil, err
 			}
@@ -97,7 +97,7 @@ func (w *world) startWith(disk func(context.Context) (Disk, error)) *Writer {
 		Watch: func(context.Context, object.Key) func(context.Context) bool {
 			return func(context.Context) bool { return !w.changed.Load() }
 		},
-		Recheck: func(_ context.Context, key object.Key) { w.note("recheck " + key.Bucket + ":" + key.Name) },
+		Recheck: func(_ context.Context, key object.Key) { w.record("recheck " + key.Bucket + ":" + key.Name) },
 		Twins:   func(of object.Key) []object.Key { return []object.Key{of, {Bucket: "twin", Name: of.Name}} },
 	})
 	w.t.Cleanup(made.Close)
@@ -118,7 +118,7 @@ func (w *world) purge(state *purge.State, orders []purge.Order) ([]*council.Repo
 		}
 	}
 	w.mu.Unlock()
-	w.note(strings.Join(words, " "))
+	w.record(strings.Join(words, " "))
 	number := state.Note().Applied + 1
 	switch outcome {
 	case failed:
@@ -157,7 +157,7 @@ func (w *world) expectPending(want bool) {
 	}
 }
 
-var ask = &object.Write{Key: object.Key{Bucket: "b", Name: "k"}, Method: "PUT", Changes: []string{"k"}}
+var req = &object.Write{Key: object.Key{Bucket: "b", Name: "k"}, Method: "PUT", Changes: []string{"k"}}
 
-// purged is the event for a new purge of the object in ask, and again that for a repeated one.
+// purged is the event for a new purge of the object in req, and again that for a repeated one.
 const purged, again = " purge b:k twin:k", " purge again b:k twin:k"

@@ -8,7 +8,7 @@ import (
 	"rookery/internal/purge"
 )
 
-// repeatAfter says when a write is purged again after its answer was lost. S3 may go on with a
+// repeatAfter says when a write is purged again after its response was lost. S3 may go on with a
 // request for minutes, above all with a copy or the completion of an upload in parts.
 var repeatAfter = [...]time.Duration{time.Minute, 5 * time.Minute, 15 * time.Minute}
 

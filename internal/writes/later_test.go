@@ -9,11 +9,11 @@ import (
 	"rookery/internal/object"
 )
 
-// TestUnclearWriteIsPurgedAgain has S3 give no answer. It may do what was asked some time later.
+// TestUnclearWriteIsPurgedAgain has S3 give no response. It may do what was asked some time later.
 func TestUnclearWriteIsPurgedAgain(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		w.s3 = func() error { return &object.OriginError{Status: 504} }
-		if _, err := w.start().Write(t.Context(), ask); err == nil {
+		if _, err := w.start().Write(t.Context(), req); err == nil {
 			t.Error("no error")
 		}
 		w.pass(40 * time.Minute)
@@ -26,7 +26,7 @@ func TestObjectIsPendingUntilItsPurgeIsApplied(t *testing.T) {
 	for _, first := range []outcome{incomplete, failed} {
 		bubble(t, func(t *testing.T, w *world) {
 			w.setOutcome(first)
-			if written, err := w.start().Write(t.Context(), ask); err != nil || !written.Pending {
+			if written, err := w.start().Write(t.Context(), req); err != nil || !written.Pending {
 				t.Errorf("%+v %v", written, err)
 			}
 			w.expectPending(true)
@@ -46,7 +46,7 @@ func TestPendingWriteOutlivesARestart(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		w.setOutcome(incomplete)
 		first := w.start()
-		if _, err := first.Write(t.Context(), ask); err != nil {
+		if _, err := first.Write(t.Context(), req); err != nil {
 			t.Error(err)
 		}
 		first.Close()
@@ -76,7 +76,7 @@ func TestWriteOfAKilledProcessIsPurged(t *testing.T) {
 		w.s3 = func() error { close(sent); <-over; return &object.OriginError{Status: 400} }
 		first := w.start()
 		var done sync.WaitGroup
-		done.Go(func() { _, _ = first.Write(t.Context(), ask) })
+		done.Go(func() { _, _ = first.Write(t.Context(), req) })
 		<-sent
 		first.Close()
 		second := w.start()

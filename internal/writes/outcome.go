@@ -16,12 +16,13 @@ func isRefused(err error) bool {
 		return true
 	}
 	refused, ok := errors.AsType[*object.OriginError](err)
-	return ok && (refused.Status < 500 || refused.Unsent || refused.Status == http.StatusNotImplemented || refused.Status == http.StatusHTTPVersionNotSupported)
+	return ok && (refused.Status < 500 || refused.Unsent || refused.Status == http.StatusNotImplemented ||
+		refused.Status == http.StatusHTTPVersionNotSupported)
 }
 
-// changedBy returns the names of the objects that a write has changed, according to S3's answer. S3 answers
+// changedBy returns the names of the objects that a write has changed, according to S3's response. S3 answers
 // DeleteObjects with a 200 even if the client may delete nothing, and lists the refusals in it.
-func changedBy(ask *object.Write, written *object.Written) []string {
+func changedBy(req *object.Write, written *object.Written) []string {
 	if written.Status == http.StatusNotModified {
 		return nil
 	}
@@ -29,8 +30,8 @@ func changedBy(ask *object.Write, written *object.Written) []string {
 		XMLName xml.Name                     `xml:"DeleteResult"`
 		Errors  []struct{ Key, Code string } `xml:"Error"`
 	}
-	if ask.Key.Name != "" || xml.Unmarshal(written.Document, &result) != nil {
-		return ask.Changes
+	if req.Key.Name != "" || xml.Unmarshal(written.Document, &result) != nil {
+		return req.Changes
 	}
 	refusals, all := map[string]int{}, 0 // a name is there once for each of its versions
 	for _, e := range result.Errors {
@@ -39,10 +40,10 @@ func changedBy(ask *object.Write, written *object.Written) []string {
 			all++
 		}
 	}
-	if all >= len(ask.Changes) { // also if the store spells the names in another way
+	if all >= len(req.Changes) { // also if the store spells the names in another way
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(ask.Changes), func(name string) bool {
+	return slices.DeleteFunc(slices.Clone(req.Changes), func(name string) bool {
 		refusals[name]--
 		return refusals[name] >= 0
 	})

@@ -23,7 +23,8 @@ func TestRefusedDeletionsAreNotPurged(t *testing.T) {
 	} {
 		bubble(t, func(t *testing.T, w *world) {
 			w.document = "<DeleteResult>" + c.result + "</DeleteResult>"
-			if _, err := w.start().Write(t.Context(), &object.Write{Key: object.Key{Bucket: "b"}, Method: "POST", Changes: c.names}); err != nil {
+			if _, err := w.start().Write(t.Context(),
+				&object.Write{Key: object.Key{Bucket: "b"}, Method: "POST", Changes: c.names}); err != nil {
 				t.Error(err)
 			}
 			w.pass(20 * time.Minute)
@@ -37,7 +38,7 @@ func TestRefusedDeletionsAreNotPurged(t *testing.T) {
 func TestFailedWriteOfAStranger(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		w.s3 = func() error { return &object.OriginError{Status: 500} }
-		signed := *ask
+		signed := *req
 		signed.Signed = &object.Signed{}
 		if _, err := w.start().Write(t.Context(), &signed); err == nil {
 			t.Error("no error")
@@ -57,7 +58,7 @@ func TestNamesThatStoresCleanArePurgedToo(t *testing.T) {
 		"a/":    " purge b:a/ twin:a/",
 	} {
 		bubble(t, func(t *testing.T, w *world) {
-			odd := *ask
+			odd := *req
 			odd.Changes = []string{name}
 			if _, err := w.start().Write(t.Context(), &odd); err != nil {
 				t.Error(err)

@@ -1,5 +1,5 @@
-// Package writes sends clients' writes to S3. Every read that begins after the answer to a write sees what was
-// written, through any node: the changed objects are purged from the cluster before the answer.
+// Package writes sends clients' writes to S3. Every read that begins after the response to a write sees what was
+// written, through any node: the changed objects are purged from the cluster before the response.
 //
 // The names of the objects are on the disk before S3 gets the request. After a crash, or when it is unclear whether
 // S3 has done what was asked, they are purged later. Until a purge is complete, this node revalidates its objects for
@@ -44,7 +44,7 @@ type Options struct {
 	// Twins returns an object under all names with which clients can read it: several buckets may show it.
 	Twins func(of object.Key) []object.Key
 	// Watch is called before S3 gets a write that its client has signed for S3, and that anybody may have sent. If S3
-	// fails or gives no answer, the object is purged only once the returned function, if any, reports a change.
+	// fails or gives no response, the object is purged only once the returned function, if any, reports a change.
 	Watch func(ctx context.Context, key object.Key) (isUnchanged func(context.Context) bool)
 	// Recheck has S3 confirm a cached object. It is called before a 412 is answered; nil for no such call.
 	Recheck func(ctx context.Context, key object.Key)
@@ -84,36 +84,36 @@ func (w *Writer) Close() {
 }
 
 // Write implements gateway.Writer. ctx must not end when the client leaves.
-func (w *Writer) Write(ctx context.Context, ask *object.Write) (*object.Written, error) {
+func (w *Writer) Write(ctx context.Context, req *object.Write) (*object.Written, error) {
 	switch {
-	case ask.Method == http.MethodGet:
-		return w.o.Send(ctx, ask)
+	case req.Method == http.MethodGet:
+		return w.o.Send(ctx, req)
 	case !w.o.State.Leased(w.o.Now()):
 		return nil, fmt.Errorf("a node without a lease takes no writes: %w", object.ErrUnreachable)
-	case len(ask.Changes) == 0:
-		return w.o.Send(ctx, ask)
+	case len(req.Changes) == 0:
+		return w.o.Send(ctx, req)
 	}
-	e := &entry{id: w.journal.newID(), orders: w.ordersOf(ask.Key.Bucket, ask.Changes)}
+	e := &entry{id: w.journal.newID(), orders: w.ordersOf(req.Key.Bucket, req.Changes)}
 	if err := w.journal.add(ctx, e); err != nil {
 		return nil, fmt.Errorf("record a write: %w: %w", object.ErrUnreachable, err)
 	}
 	var isUnchanged func(context.Context) bool
-	if ask.Signed != nil && ask.Key.Name != "" && w.o.Watch != nil {
-		isUnchanged = w.o.Watch(ctx, ask.Key)
+	if req.Signed != nil && req.Key.Name != "" && w.o.Watch != nil {
+		isUnchanged = w.o.Watch(ctx, req.Key)
 	}
-	source := ask.Source // Send may replace it
-	written, err := w.o.Send(ctx, ask)
+	source := req.Source // Send may replace it
+	written, err := w.o.Send(ctx, req)
 	switch {
 	case isRefused(err):
 		w.journal.finish(e.id)
-		w.recheck(ctx, err, &ask.Key, source)
+		w.recheck(ctx, err, &req.Key, source)
 	case err != nil: // S3 may still be doing it
 		e.repeatFrom(w.o.Now())
 		e.isUnchanged = isUnchanged
 		w.purgeNow(ctx, e)
 	default:
-		if changed := changedBy(ask, written); len(changed) < len(ask.Changes) {
-			e.orders = w.ordersOf(ask.Key.Bucket, changed)
+		if changed := changedBy(req, written); len(changed) < len(req.Changes) {
+			e.orders = w.ordersOf(req.Key.Bucket, changed)
 		}
 		written.Pending = !w.purgeNow(ctx, e)
 		return written, nil
@@ -124,7 +124,8 @@ func (w *Writer) Write(ctx context.Context, ask *object.Write) (*object.Written,
 // recheck has the objects of a write revalidated if one of its conditions has failed. The client may have
 // taken the condition from an outdated cache, and would fail again. Keys may be nil.
 func (w *Writer) recheck(ctx context.Context, err error, keys ...*object.Key) {
-	if refused, ok := errors.AsType[*object.OriginError](err); !ok || refused.Status != http.StatusPreconditionFailed || w.o.Recheck == nil {
+	refused, ok := errors.AsType[*object.OriginError](err)
+	if !ok || refused.Status != http.StatusPreconditionFailed || w.o.Recheck == nil {
 		return
 	}
 	for _, key := range keys {

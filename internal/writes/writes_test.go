@@ -12,7 +12,7 @@ import (
 
 func TestWriteIsPurgedBeforeItsAnswer(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
-		written, err := w.start().Write(t.Context(), ask)
+		written, err := w.start().Write(t.Context(), req)
 		if err != nil || written.Pending {
 			t.Errorf("%+v %v", written, err)
 		}
@@ -27,7 +27,7 @@ func TestNodeWithoutALeaseTakesNoWrites(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		writer := w.start()
 		w.state.Revoke()
-		if _, err := writer.Write(t.Context(), ask); !errors.Is(err, object.ErrUnreachable) {
+		if _, err := writer.Write(t.Context(), req); !errors.Is(err, object.ErrUnreachable) {
 			t.Error(err)
 		}
 		w.expect()
@@ -35,10 +35,12 @@ func TestNodeWithoutALeaseTakesNoWrites(t *testing.T) {
 }
 
 func TestRefusedWriteIsNotPurged(t *testing.T) {
-	for _, refusal := range []error{&object.OriginError{Status: 403}, &object.OriginError{Status: 501}, fmt.Errorf("%w: unexpected EOF", object.ErrUpload)} {
+	for _, refusal := range []error{
+		&object.OriginError{Status: 403}, &object.OriginError{Status: 501}, fmt.Errorf("%w: unexpected EOF", object.ErrUpload),
+	} {
 		bubble(t, func(t *testing.T, w *world) {
 			w.s3 = func() error { return refusal }
-			if _, err := w.start().Write(t.Context(), ask); !errors.Is(err, refusal) {
+			if _, err := w.start().Write(t.Context(), req); !errors.Is(err, refusal) {
 				t.Error(err)
 			}
 			w.pass(20 * time.Minute)
@@ -51,7 +53,7 @@ func TestRefusedWriteIsNotPurged(t *testing.T) {
 func TestFailedConditionCausesARecheck(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		w.s3 = func() error { return &object.OriginError{Status: 412} }
-		copied := *ask
+		copied := *req
 		copied.Source = &object.Key{Bucket: "b", Name: "source"}
 		if _, err := w.start().Write(t.Context(), &copied); err == nil {
 			t.Error("the write has succeeded")
@@ -64,7 +66,7 @@ func TestFailedConditionCausesARecheck(t *testing.T) {
 // TestImpossibleNamesAreNotPurged deletes objects with names that the council would refuse.
 func TestImpossibleNamesAreNotPurged(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
-		many := *ask
+		many := *req
 		many.Changes = []string{"", "k", strings.Repeat("x", object.MaxNameBytes+1)}
 		if _, err := w.start().Write(t.Context(), &many); err != nil {
 			t.Error(err)
@@ -77,7 +79,7 @@ func TestImpossibleNamesAreNotPurged(t *testing.T) {
 func TestOrderlyStopLeavesNothingToPurge(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		first := w.start()
-		if _, err := first.Write(t.Context(), ask); err != nil {
+		if _, err := first.Write(t.Context(), req); err != nil {
 			t.Error(err)
 		}
 		first.Close()

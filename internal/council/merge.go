@@ -1,8 +1,8 @@
 package council
 
-// trim removes the oldest floors if there are more than MaxFloors. It removes half of
-// the floors of the bucket that has the most, so that the next trim is not due soon.
-func (s *replica) trim() {
+// mergeMarks merges the oldest purge marks into one if there are more than MaxMarks. It merges half of the
+// marks of the bucket that has the most, so that the next merge is not due soon.
+func (s *replica) mergeMarks() {
 	state := s.c.o.State
 	if state.AllFloors() <= s.c.o.MaxFloors {
 		return
@@ -13,11 +13,11 @@ func (s *replica) trim() {
 			bucket, most = b, n
 		}
 	}
-	mark := state.MarkToKeep(bucket, most/2)
-	if mark == 0 {
+	upTo := state.MarkToKeep(bucket, most/2)
+	if upTo == 0 {
 		return
 	}
-	if _, _, err := s.apply(s.ctx, encodeTrim(bucket, mark)); err != nil {
+	if _, _, err := s.apply(s.ctx, encodeMerge(bucket, upTo)); err != nil {
 		s.c.o.Log.Debug("cannot trim floors", "bucket", bucket, "error", err)
 		return
 	}

@@ -19,7 +19,7 @@ import (
 	"rookery/internal/object"
 )
 
-// TestInvalidAnswersOfTheHandler checks that the client never takes an invalid answer for
+// TestInvalidAnswersOfTheHandler checks that the client never takes an invalid result for
 // a complete one, and that the owner logs what is wrong.
 func TestInvalidAnswersOfTheHandler(t *testing.T) {
 	o := testObject(1000)
@@ -30,11 +30,19 @@ func TestInvalidAnswersOfTheHandler(t *testing.T) {
 		give object.Result
 		log  string
 	}{
-		{"a short body", object.Result{Info: infoOf(o), Length: 1000, Body: io.NopCloser(io.LimitReader(o.Reader(), 999))}, "unexpected EOF"},
+		{
+			"a short body",
+			object.Result{Info: infoOf(o), Length: 1000, Body: io.NopCloser(io.LimitReader(o.Reader(), 999))},
+			"unexpected EOF",
+		},
 		{"a long body", object.Result{Info: infoOf(o), Length: 1000, Body: io.NopCloser(testObject(1001).Reader())}, "longer"},
 		{"no body", object.Result{Info: infoOf(o), Length: 1000}, "unexpected EOF"},
 		{"headers that are too long", object.Result{Info: huge, Length: 1000, Body: io.NopCloser(o.Reader())}, "larger than"},
-		{"another offset", object.Result{Info: infoOf(o), Offset: 1, Length: 999, Body: io.NopCloser(io.NewSectionReader(o.Reader(), 1, 999))}, ""},
+		{
+			"another offset", object.Result{
+				Info: infoOf(o), Offset: 1, Length: 999, Body: io.NopCloser(io.NewSectionReader(o.Reader(), 1, 999)),
+			}, "",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var log bytes.Buffer
@@ -42,7 +50,8 @@ func TestInvalidAnswersOfTheHandler(t *testing.T) {
 				Log:     slog.New(slog.NewTextHandler(&log, nil)),
 				Handler: handlerFunc(func(context.Context, *object.ReadRequest) (*object.Result, error) { return &c.give, nil }),
 			})
-			a, err := startClient(t, s.Addr().String(), ClientOptions{}).Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o), RequestID: "r-1"})
+			reader := startClient(t, s.Addr().String(), ClientOptions{})
+			a, err := reader.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o), RequestID: "r-1"})
 			if err == nil {
 				_, err = io.Copy(io.Discard, a.Body)
 				a.Body.Close()
@@ -81,7 +90,8 @@ func TestTheOwnerLogsFaultsWithTheRequest(t *testing.T) {
 				Log:     slog.New(slog.NewTextHandler(&log, nil)),
 				Handler: handlerFunc(func(context.Context, *object.ReadRequest) (*object.Result, error) { return nil, c.err }),
 			})
-			if _, err := startClient(t, s.Addr().String(), ClientOptions{}).Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(testObject(1)), RequestID: "r-1"}); err == nil {
+			if _, err := startClient(t, s.Addr().String(), ClientOptions{}).Open(t.Context(), "owner",
+				&object.ReadRequest{Key: keyOf(testObject(1)), RequestID: "r-1"}); err == nil {
 				t.Error("no error")
 			}
 			s.Close()
@@ -107,7 +117,7 @@ func TestALargeHeadAndItsBody(t *testing.T) {
 		if a.Info.Get("X") != info.Header[0].Value {
 			t.Errorf("a header of %d bytes came as %d", headers, len(a.Info.Get("X")))
 		}
-		checkAnswer(t, a, o, 0, o.Size)
+		checkResult(t, a, o, 0, o.Size)
 	}
 }
 
@@ -132,7 +142,7 @@ func (c *countedConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// TestWritesPerAnswer checks that the head, the bytes and the end of an answer are sent
+// TestWritesPerAnswer checks that the head, the bytes and the end of a response are sent
 // together.
 func TestWritesPerAnswer(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -152,7 +162,7 @@ func TestWritesPerAnswer(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		checkAnswer(t, a, o, 0, bytes)
+		checkResult(t, a, o, 0, bytes)
 		if n := count.writes.Load() - before; n != want {
 			t.Errorf("%d bytes left in %d writes, want %d", bytes, n, want)
 		}
@@ -164,7 +174,7 @@ func TestABodyOfSingleBytes(t *testing.T) {
 	client, _ := startPair(t, func(context.Context, *object.ReadRequest) (*object.Result, error) {
 		drops := &script{closed: make(chan struct{})}
 		for i := range o.Size {
-			drops.steps = append(drops.steps, fails(nil), gives(o, i, i+1))
+			drops.reads = append(drops.reads, fails(nil), gives(o, i, i+1))
 		}
 		return &object.Result{Info: infoOf(o), Length: o.Size, Body: drops}, nil
 	})
@@ -172,7 +182,7 @@ func TestABodyOfSingleBytes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	checkAnswer(t, a, o, 0, o.Size)
+	checkResult(t, a, o, 0, o.Size)
 }
 
 func TestMalformedRequestsCloseTheConnection(t *testing.T) {
@@ -181,8 +191,8 @@ func TestMalformedRequestsCloseTheConnection(t *testing.T) {
 	for name, frame := range map[string][]byte{
 		"another frame":       endFrame(beginFrame(nil, frameEnd), 0),
 		"an unknown type":     {0, 0, 0, 0, 99},
-		"a malformed ask":     endFrame(append(beginFrame(nil, frameAsk), 1, 2, 3), 0),
-		"a frame too large":   {0, 0, 0, 1, byte(frameAsk)},
+		"a malformed ask":     endFrame(append(beginFrame(nil, frameRequest), 1, 2, 3), 0),
+		"a frame too large":   {0, 0, 0, 1, byte(frameRequest)},
 		"half a frame header": {0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -226,19 +236,23 @@ func TestHandshakesAreResumed(t *testing.T) {
 func TestMetrics(t *testing.T) {
 	o := testObject(1000)
 	set := metrics.NewSet() // a node's own: client and server together
-	s := startServer(t, ServerOptions{Metrics: set, Handler: handlerFunc(func(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
-		if ask.OnlyIfHave {
-			return nil, object.ErrNotHeld
-		}
-		return holder(o)(ctx, ask)
-	})})
+	s := startServer(t, ServerOptions{
+		Metrics: set,
+		Handler: handlerFunc(func(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+			if req.OnlyIfHave {
+				return nil, object.ErrNotHeld
+			}
+			return holder(o)(ctx, req)
+		}),
+	})
 	client := startClient(t, s.Addr().String(), ClientOptions{Metrics: set})
 	a, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	checkAnswer(t, a, o, 0, o.Size)
-	if _, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: keyOf(o), OnlyIfHave: true}); !errors.Is(err, object.ErrNotHeld) {
+	checkResult(t, a, o, 0, o.Size)
+	if _, err := client.Open(t.Context(), "owner",
+		&object.ReadRequest{Key: keyOf(o), OnlyIfHave: true}); !errors.Is(err, object.ErrNotHeld) {
 		t.Fatal(err)
 	}
 	var page bytes.Buffer

@@ -11,8 +11,8 @@ import (
 
 var errBodyLong = errors.New("the body is longer than the announced length")
 
-// answer answers one request. It returns false if the connection must be closed.
-func (s *session) answer(own *answerContext, r *request) bool {
+// respond answers one request. It returns false if the connection must be closed.
+func (s *session) respond(own *responseContext, r *request) bool {
 	if !s.server.opts.Member(s.peer) || s.server.opts.CouncilID() != s.council || !s.trusted() {
 		return false // the client reconnects, and the new hello gets the reason
 	}
@@ -30,16 +30,16 @@ func (s *session) answer(own *answerContext, r *request) bool {
 	ctx, span := s.server.opts.Tracer.Continue(ctx, r.remote, times, "answer a node")
 	defer span.End(nil)
 	span.Text(trace.Node, s.peer)
-	w := &reply{session: s, own: own, ctx: ctx, ask: r.ask, blocks: r.blocks, times: times}
+	w := &reply{session: s, own: own, ctx: ctx, req: r.read, blocks: r.blocks, times: times}
 	defer w.release()
-	defer s.server.answers.Add(-1)
-	if n, most := s.server.answers.Add(1), s.server.maxAnswers.Load(); most > 0 && n > most {
+	defer s.server.responses.Add(-1)
+	if n, most := s.server.responses.Add(1), s.server.maxResponses.Load(); most > 0 && n > most {
 		s.server.shed.Inc()
 		return w.fail(object.ErrBusy)
 	}
 	s.startKeepalive()
 	defer s.stopKeepalive()
-	a, err := s.server.opts.Handler.OpenLocal(ctx, r.ask)
+	a, err := s.server.opts.Handler.OpenLocal(ctx, r.read)
 	if err != nil {
 		return w.fail(err)
 	}
@@ -49,22 +49,22 @@ func (s *session) answer(own *answerContext, r *request) bool {
 	return w.send(a)
 }
 
-// turnBytes is the length from which a body waits for its turn when the processors are
+// gatedBytes is the length from which a body waits at the send gate when the processors are
 // busy.
-const turnBytes = 256 << 10
+const gatedBytes = 256 << 10
 
 // minClearBytes is the smallest piece that is sent outside of TLS. Encrypting fewer bytes
 // costs less than another read by the client.
 const minClearBytes = 16 << 10
 
-// reply writes one answer. It collects frames in out, so that one write carries as many
-// as are ready. It takes a buffer only when there is something to write: an answer that
+// reply writes one response. It collects frames in out, so that one write carries as many
+// as are ready. It takes a buffer only when there is something to write: a response that
 // waits for S3 holds none.
 type reply struct {
 	session *session
-	own     *answerContext
+	own     *responseContext
 	ctx     context.Context // the handler's, derived from own
-	ask     *object.ReadRequest
+	req     *object.ReadRequest
 	out     []byte       // nil until the first frame
 	left    bool         // a frame has been sent, so an error can no longer go into the head
 	blocks  bool         // the client accepts blocks
@@ -91,9 +91,9 @@ func (w *reply) release() {
 	}
 }
 
-// send writes a whole answer. It returns false if the connection must be closed.
+// send writes a whole response. It returns false if the connection must be closed.
 func (w *reply) send(a *object.Result) bool {
-	if a.Length >= turnBytes {
+	if a.Length >= gatedBytes {
 		w.session.server.opts.SendGate.Wait(w.ctx)
 	}
 	if a.Length == 0 {
@@ -144,7 +144,7 @@ func (w *reply) head(a *object.Result) (sent bool, err error) {
 	if !w.session.partial { // the info is partial only if S3 could not complete it, and an older node would reject it
 		a.Info.Partial = false
 	}
-	frame, err := appendHead(beginFrame(buf[:0], frameHead), a, w.ask.Pin == nil, waited)
+	frame, err := appendHead(beginFrame(buf[:0], frameHead), a, w.req.Pin == nil, waited)
 	if err != nil {
 		return true, err
 	}
@@ -193,7 +193,7 @@ func (w *reply) end(err error) {
 	w.out = endFrame(appendFailure(beginFrame(w.out, frameEnd), err), start)
 }
 
-// fail sends an error instead of the rest of the answer. Only its number is sent, unless
+// fail sends an error instead of the rest of the response. Only its number is sent, unless
 // it comes from the origin; the log has the details.
 func (w *reply) fail(err error) bool {
 	s := w.session
@@ -203,7 +203,8 @@ func (w *reply) fail(err error) bool {
 	kind := kindOf(err)
 	s.server.counters.errors[kind].Inc()
 	if w.ctx.Err() == nil && isFault(kind, err) {
-		s.server.opts.Log.Warn("answer a peer", "peer", s.peer, "key", w.ask.Key.String(), "request", w.ask.RequestID, "err", err)
+		s.server.opts.Log.Warn("answer a peer",
+			"peer", s.peer, "key", w.req.Key.String(), "request", w.req.RequestID, "err", err)
 	}
 	w.begin()
 	w.out, w.clearFrom, w.clearTo = w.out[:0], 0, 0
@@ -219,7 +220,7 @@ func (w *reply) fail(err error) bool {
 	return w.flushLast()
 }
 
-// isFault reports whether the owner logs an error: a failure of its own, or an answer of S3. Errors that it
+// isFault reports whether the owner logs an error: a failure of its own, or a response of S3. Errors that it
 // has cached were logged before.
 func isFault(kind string, err error) bool {
 	if origin, ok := errors.AsType[*object.OriginError](err); ok {
@@ -228,7 +229,7 @@ func isFault(kind string, err error) bool {
 	return kind == "unreachable" || kind == "canceled" || kind == "broken"
 }
 
-// flushLast sends the last frames of the answer.
+// flushLast sends the last frames of the response.
 func (w *reply) flushLast() bool { return w.flush(!w.own.ending()) }
 
 // flush sends the collected frames. It returns false if the connection must be closed.
@@ -236,7 +237,9 @@ func (w *reply) flush(beforeRead bool) bool {
 	if len(w.out) == 0 {
 		return true
 	}
-	err := w.session.send(parcel{frames: w.out, clearFrom: w.clearFrom, clearTo: w.clearTo, span: w.span, beforeRead: beforeRead})
+	err := w.session.send(parcel{
+		frames: w.out, clearFrom: w.clearFrom, clearTo: w.clearTo, span: w.span, beforeRead: beforeRead,
+	})
 	if w.span.Length > 0 {
 		w.file.Skip(w.span.Length)
 	}
