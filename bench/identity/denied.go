@@ -28,7 +28,7 @@ func (l *load) fillDenied(ctx context.Context) error {
 		for kind, status := range map[int]int{0: http.StatusOK, 2: http.StatusNotFound} {
 			for range 2 {
 				path := deniedPath(kind, n)
-				response, err := l.server.send(ctx, http.MethodGet, path, l.bearer(0))
+				response, err := l.server.send(ctx, path, l.bearer(0))
 				if err != nil {
 					return err
 				}
@@ -94,7 +94,7 @@ func (l *load) latency(ctx context.Context, kind int) (float64, error) {
 // refused sends a request of subject 1 for an object of subject 0, which must be refused.
 func (l *load) refused(ctx context.Context, kind, n int) error {
 	path := deniedPath(kind, n%l.options.objects)
-	response, err := l.server.send(ctx, http.MethodGet, path, l.bearer(1))
+	response, err := l.server.send(ctx, path, l.bearer(1))
 	if err == nil && response.StatusCode != http.StatusForbidden {
 		err = fmt.Errorf("%s: %d, want 403", path, response.StatusCode)
 	}
@@ -105,7 +105,7 @@ func (l *load) refused(ctx context.Context, kind, n int) error {
 func (l *load) stillUnread(ctx context.Context) error {
 	for n := range l.options.objects {
 		path := deniedPath(1, n)
-		response, err := l.server.send(ctx, http.MethodGet, path, l.bearer(0))
+		response, err := l.server.send(ctx, path, l.bearer(0))
 		if err != nil {
 			return err
 		}

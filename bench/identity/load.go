@@ -21,7 +21,7 @@ func (l *load) fill(ctx context.Context) error {
 		for range 2 {
 			for n := range l.options.objects * l.options.subjects {
 				path, header := l.request(bucket, n)
-				response, err := l.server.send(ctx, http.MethodGet, path, header)
+				response, err := l.server.send(ctx, path, header)
 				if err != nil {
 					return err
 				}
@@ -31,7 +31,7 @@ func (l *load) fill(ctx context.Context) error {
 			}
 		}
 	}
-	response, err := l.server.send(ctx, http.MethodGet, "/"+guarded+"/0/0", nil)
+	response, err := l.server.send(ctx, "/"+guarded+"/0/0", nil)
 	if err == nil && response.StatusCode != http.StatusForbidden {
 		err = fmt.Errorf("without a token: %d", response.StatusCode)
 	}

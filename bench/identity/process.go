@@ -80,7 +80,7 @@ func (s *process) cpuTime(round func(ctx context.Context) error) rounds.Way {
 
 // used returns the server's CPU time so far, in seconds.
 func (s *process) used(ctx context.Context) (float64, error) {
-	response, err := s.send(ctx, http.MethodGet, usagePath, nil)
+	response, err := s.send(ctx, usagePath, nil)
 	if err != nil || response.StatusCode != http.StatusOK {
 		return 0, errors.Join(fmt.Errorf("usage: %v", response), err)
 	}
@@ -101,9 +101,9 @@ type reply struct {
 	Body       []byte
 }
 
-// send sends one request and reads its response.
-func (s *process) send(ctx context.Context, method, path string, header http.Header) (*reply, error) {
-	q, err := http.NewRequestWithContext(ctx, method, s.URL+path, http.NoBody)
+// send sends one GET and reads its response.
+func (s *process) send(ctx context.Context, path string, header http.Header) (*reply, error) {
+	q, err := http.NewRequestWithContext(ctx, http.MethodGet, s.URL+path, http.NoBody)
 	if err != nil {
 		return nil, err
 	}
@@ -122,7 +122,7 @@ func (s *process) send(ctx context.Context, method, path string, header http.Hea
 
 // hit reads an object and returns an error if it is not a hit from memory with this size.
 func (s *process) hit(ctx context.Context, path string, header http.Header, size int64) error {
-	response, err := s.send(ctx, http.MethodGet, path, header)
+	response, err := s.send(ctx, path, header)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package speed
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -52,12 +53,19 @@ func TestNginxConfig(t *testing.T) {
 			t.Fatal(err)
 		}
 		file := filepath.Join(s.dir, "nginx.conf")
-		if err := os.WriteFile(file, []byte(nginxConfig(s, s.dir, address)), 0o600); err != nil {
+		ownThird, err := ports.TakeAddress()
+		if err != nil {
 			t.Fatal(err)
 		}
-		check := exec.CommandContext(t.Context(), program, "-t", "-p", s.dir, "-e", filepath.Join(s.dir, "error.log"), "-c", file)
-		if output, err := check.CombinedOutput(); err != nil {
-			t.Errorf("%s: %v\n%s", name, err, output)
+		hashing := fmt.Sprintf(hashingConfig, s.dir, s.nginxAccessLog(s.dir), s.origin.Address, s.origin.Address, address, ownThird)
+		for _, config := range []string{nginxConfig(s, s.dir, address), hashing} {
+			if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			check := exec.CommandContext(t.Context(), program, "-t", "-p", s.dir, "-e", filepath.Join(s.dir, "error.log"), "-c", file)
+			if output, err := check.CombinedOutput(); err != nil {
+				t.Errorf("%s: %v\n%s", name, err, output)
+			}
 		}
 	}
 }
