@@ -17,7 +17,7 @@ func (n *Node) adminHandler() http.Handler {
 	}
 	n.facade = facade.New(facade.Options{
 		Metrics: o.WriteMetrics, Ready: n.Ready, Buckets: n.facadeBuckets, Stats: o.Stats,
-		Prewarm: o.Prewarm, Version: n.options.Version,
+		Prewarm: o.Prewarm, Version: n.options.Version, Readout: &n.readout, Durations: n.durations.facade,
 	})
 	o.WriteMetrics = n.facade.WriteMetrics
 	n.facade.Admin = admin.New(o)

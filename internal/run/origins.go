@@ -22,6 +22,7 @@ func (n *Node) placeOptions(b *config.Bucket, replica string, p *config.Location
 		AccessKey: string(p.AccessKey), SecretKey: string(p.SecretKey), SessionToken: string(p.Credentials.SessionToken), Anonymous: p.Anonymous, KeysFromFile: p.Credentials.Path != "",
 		Near: p.Zone != "" && p.Zone == n.cfg.Node.Zone, Weight: p.Weight, PathStyle: p.PathStyle, CAFile: p.CAFile, AllowLinkLocal: n.cfg.Network.AllowLinkLocal, Timeout: p.Timeout, MaxConns: b.S3.MaxConns, Log: n.log, Metrics: n.metrics,
 		RequesterPays: p.RequesterPays, Used: n.countS3(b.Name), Reserve: n.reserveUpload,
+		Timed: n.durations.ofReplica(b.Name, replica),
 	}
 }
 

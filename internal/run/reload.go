@@ -117,7 +117,7 @@ func (n *Node) use(d *draft) {
 	before := n.current()
 	for name, o := range before.origins {
 		if d.origins[name] != o {
-			o.Hide()
+			n.readout.Remove(o.Hide)
 		}
 	}
 	for _, o := range d.opened {

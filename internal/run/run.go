@@ -33,6 +33,7 @@ import (
 	"rookery/internal/peer"
 	"rookery/internal/prewarm"
 	"rookery/internal/purge"
+	"rookery/internal/readout"
 	"rookery/internal/savings"
 	"rookery/internal/sendgate"
 	"rookery/internal/status"
@@ -76,10 +77,12 @@ type Options struct {
 
 // Node is one running node.
 type Node struct {
-	cfg     *config.Config // the configuration at the start; see current for values that a reload may change
-	options Options
-	log     *slog.Logger
-	metrics *metrics.Set
+	cfg       *config.Config // the configuration at the start; see current for values that a reload may change
+	options   Options
+	log       *slog.Logger
+	metrics   *metrics.Set
+	readout   readout.Reader // of metrics
+	durations durations
 
 	store *store.Store
 	ring  *ring.Ring
@@ -153,6 +156,7 @@ func Start(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	if n.options.AccessLog == nil {
 		n.options.AccessLog = n.log
 	}
+	n.readout.Set, n.durations = n.metrics, newDurations(cfg)
 	n.mesh = n.newMesh()
 	n.turns = sendgate.New(n.metrics)
 	n.initGeneration(cfg)
@@ -350,7 +354,7 @@ func (n *Node) servePublic(context.Context) error {
 	o := gateway.Options{
 		Reader: n.node, Writer: cachingWriter{n.writer, n}, Policy: policy,
 		BufferBytes: divideMemory(n.cfg.Cache.MemoryBytes).buffers, Turns: n.turns, Log: n.log, AccessLog: n.options.AccessLog, Metrics: n.metrics, Ready: n.Ready, Audit: n.audit, Ledger: n.readCounter(),
-		Patience: n.patience(), Tracer: n.tracer, Exemplar: n.exemplars.Add, HoldBody: n.node.HoldBody, SpoolDir: n.cfg.Node.DataDir,
+		Patience: n.patience(), Tracer: n.tracer, Exemplar: n.exemplars.Add, Timed: n.durations.addRequest, HoldBody: n.node.HoldBody, SpoolDir: n.cfg.Node.DataDir,
 	}
 	if n.facade != nil {
 		o.Answered = n.facade.Answered

@@ -41,7 +41,7 @@ func (n *Node) openViews(context.Context) error {
 	v.cache = &status.Cache{Node: n.node, Store: n.store, Purges: n.purges, Current: current}
 	v.copies = &status.Copies{Mesh: n.mesh, Cache: v.cache}
 	v.hottest = &status.Hottest{Mesh: n.mesh, Counter: n.hottest}
-	v.traffic = &status.Traffic{Mesh: n.mesh, Metrics: n.metrics}
+	v.traffic = &status.Traffic{Mesh: n.mesh, Readout: &n.readout, Durations: n.durations.toBuckets}
 	v.nodes = &status.Nodes{
 		Mesh: n.mesh, Health: v.health, Cache: v.cache, Traffic: v.traffic, Purges: n.purges, Current: current,
 		Gossip: func() []cluster.Member { return n.cluster.Members() },

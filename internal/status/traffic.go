@@ -1,17 +1,14 @@
 package status
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"net/url"
 	"time"
 
-	"github.com/VictoriaMetrics/metrics"
-
 	"rookery/admin"
 	"rookery/internal/history"
 	"rookery/internal/mesh"
+	"rookery/internal/readout"
 )
 
 // trafficPath is the path at which nodes give each other their traffic of the last hour.
@@ -19,8 +16,9 @@ const trafficPath = "/traffic"
 
 // Traffic is the view of the responses to clients.
 type Traffic struct {
-	Mesh    *mesh.Mesh
-	Metrics *metrics.Set // the gateway counts its responses here
+	Mesh      *mesh.Mesh
+	Readout   *readout.Reader    // has the gateway's counters
+	Durations *readout.Histogram // of the requests to buckets
 
 	samples history.Traffic
 }
@@ -48,11 +46,34 @@ func (t *Traffic) sample(ctx context.Context) {
 	}
 }
 
-// total returns the responses to clients since the node started.
-func (t *Traffic) total() admin.Traffic {
-	var text bytes.Buffer
-	t.Metrics.WritePrometheus(&text)
-	return trafficOf(bufio.NewScanner(&text))
+// total returns the responses to clients since the node started. Requests without a bucket, such as probes, do not
+// count.
+func (t *Traffic) total() (total admin.Traffic) {
+	const requests = "rookery_requests_total"
+	for _, s := range t.Readout.Read(requests)[requests] {
+		if s.Labels["bucket"] != "" {
+			*tierOf(&total, s.Labels["source"], s.Labels["outcome"]) += uint64(s.Value)
+		}
+	}
+	total.Seconds, total.Counts = t.Durations.Counts()
+	return total
+}
+
+// tierOf returns the counter for responses with these labels.
+func tierOf(t *admin.Traffic, source, outcome string) *uint64 {
+	switch {
+	case outcome == "none":
+		return &t.Other
+	case outcome == "miss" || outcome == "bypass":
+		return &t.Origin // the owner may have asked S3, and then the source is a peer
+	case source == "hot":
+		return &t.Hot
+	case source == "disk":
+		return &t.Disk
+	case source == "peer":
+		return &t.Peer
+	}
+	return &t.Origin
 }
 
 func answersOf(t admin.Traffic) history.Answers {

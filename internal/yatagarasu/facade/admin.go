@@ -11,7 +11,7 @@ import (
 
 // reload answers POST /admin/reload.
 func (f *Facade) reload(w http.ResponseWriter, r *http.Request) {
-	a := f.ask(r, http.MethodPost, "/admin/reload", nil, nil)
+	a := f.callAdmin(r, http.MethodPost, "/admin/reload", nil, nil)
 	if a.status == http.StatusUnprocessableEntity { // the file is refused
 		a.fail(w, http.StatusBadRequest, fields{"message": "Configuration reload failed", "error": a.message()})
 		return
@@ -31,7 +31,7 @@ func (f *Facade) purgeAll(w http.ResponseWriter, r *http.Request) {
 		}
 		return []byte(`{"all": true, "wait": "` + purgeWait + `"}`)
 	}}
-	f.answerPurge(w, f.ask(r, http.MethodPost, "/admin/cache/purge", nil, body), fields{"message": "Cache purged successfully"})
+	f.answerPurge(w, f.callAdmin(r, http.MethodPost, "/admin/cache/purge", nil, body), fields{"message": "Cache purged successfully"})
 }
 
 // purgeWait is how long a client waits until no node serves the old objects.
@@ -44,7 +44,7 @@ func (f *Facade) purge(w http.ResponseWriter, r *http.Request) {
 	if isObject {
 		done = fields{"message": "Cache entry purged", "bucket": bucket, "path": "/" + key, "deleted": true}
 	}
-	f.answerPurge(w, f.ask(r, http.MethodPost, r.URL.Path, url.Values{"wait": {purgeWait}}, nil), done)
+	f.answerPurge(w, f.callAdmin(r, http.MethodPost, r.URL.Path, url.Values{"wait": {purgeWait}}, nil), done)
 }
 
 // answerPurge answers with done if no node serves the old objects any more.
@@ -63,7 +63,7 @@ func (f *Facade) answerPurge(w http.ResponseWriter, a *reply, done fields) {
 // stats answers GET /admin/cache/stats.
 func (f *Facade) stats(w http.ResponseWriter, r *http.Request) {
 	var s admin.Stats
-	if !f.ask(r, http.MethodGet, "/admin/cache/stats", nil, nil).read(w, &s) {
+	if !f.callAdmin(r, http.MethodGet, "/admin/cache/stats", nil, nil).read(w, &s) {
 		return
 	}
 	data := lookups(&s.Reads)
@@ -86,7 +86,7 @@ func lookups(r *admin.Reads) fields {
 // bucketStats answers GET /admin/cache/stats/{bucket}.
 func (f *Facade) bucketStats(w http.ResponseWriter, r *http.Request) {
 	var s admin.BucketStats
-	if f.ask(r, http.MethodGet, r.URL.Path, nil, nil).read(w, &s) {
+	if f.callAdmin(r, http.MethodGet, r.URL.Path, nil, nil).read(w, &s) {
 		f.succeed(w, fields{"bucket": s.Bucket, "data": lookups(&s.Reads)})
 	}
 }
@@ -95,7 +95,7 @@ func (f *Facade) bucketStats(w http.ResponseWriter, r *http.Request) {
 func (f *Facade) info(w http.ResponseWriter, r *http.Request) {
 	key := r.URL.Query().Get("key")
 	var v admin.Info
-	if !f.ask(r, http.MethodGet, "/admin/cache/info", url.Values{"key": {key}}, nil).read(w, &v) {
+	if !f.callAdmin(r, http.MethodGet, "/admin/cache/info", url.Values{"key": {key}}, nil).read(w, &v) {
 		return
 	}
 	bucket, name, _ := strings.Cut(v.Key, ":")

@@ -48,8 +48,8 @@ func (a *reply) WriteHeader(status int) { a.status = status }
 // Write implements http.ResponseWriter.
 func (a *reply) Write(p []byte) (int, error) { return a.body.Write(p) }
 
-// ask sends a request to Rookery's admin API, with the token and the address of r. body may be nil.
-func (f *Facade) ask(r *http.Request, method, path string, query url.Values, body io.Reader) *reply {
+// callAdmin sends a request to Rookery's admin API, with the token and the address of r. body may be nil.
+func (f *Facade) callAdmin(r *http.Request, method, path string, query url.Values, body io.Reader) *reply {
 	inner := r.Clone(r.Context())
 	inner.Method, inner.URL = method, &url.URL{Path: path, RawQuery: query.Encode()}
 	inner.RequestURI, inner.TransferEncoding = inner.URL.RequestURI(), nil

@@ -1,5 +1,5 @@
 // Package facade answers what Yatagarasu answered on its clients' port besides reads: probes, its admin API, and
-// its metrics. It asks Rookery's own admin API and metrics page, and translates their answers.
+// its metrics. It translates the responses of Rookery's own admin API, and the values of Rookery's metrics.
 //
 // The package checks no tokens: each call of the admin API goes to Rookery's, which does.
 package facade
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rookery/admin"
+	"rookery/internal/readout"
 )
 
 // Options are what a Facade needs of its node. All fields but Now are required. The functions are safe for
@@ -17,6 +18,8 @@ import (
 type Options struct {
 	// Admin is Rookery's admin API, and Metrics its page for Prometheus.
 	Admin, Metrics http.Handler
+	Readout        *readout.Reader
+	Durations      *Durations
 	Ready          func() bool
 	Buckets        func() []Bucket
 	Stats          func() admin.Stats

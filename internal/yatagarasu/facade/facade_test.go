@@ -3,25 +3,16 @@ package facade
 import (
 	"math"
 	"testing"
-
-	dto "github.com/prometheus/client_model/go"
 )
 
 // Quantiles are interpolated, and those beyond the last bound are that bound.
 func TestQuantiles(t *testing.T) {
-	d := &distribution{below: map[float64]uint64{}}
-	if got := d.at(0.5); !math.IsNaN(got) {
+	if got := quantile(0.5, nil, nil); !math.IsNaN(got) {
 		t.Errorf("without values: %v", got)
 	}
-	count, bounds, below := uint64(100), []float64{1, 2, 4, math.Inf(1)}, []uint64{0, 50, 90, 100}
-	h := &dto.Histogram{SampleCount: &count}
-	for i := range bounds {
-		h.Bucket = append(h.Bucket, &dto.Bucket{UpperBound: &bounds[i], CumulativeCount: &below[i]})
-	}
-	d.add(h)
-	d.add(h) // another series with the same labels
+	bounds, counts := []float64{1, 2, 4}, []uint64{0, 100, 80, 20}
 	for q, want := range map[float64]float64{0.25: 1.5, 0.5: 2, 0.7: 3, 0.9: 4, 0.99: 4} {
-		if got := d.at(q); math.Abs(got-want) > 1e-9 {
+		if got := quantile(q, bounds, counts); math.Abs(got-want) > 1e-9 {
 			t.Errorf("%v: %v, want %v", q, got, want)
 		}
 	}

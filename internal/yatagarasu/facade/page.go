@@ -1,6 +1,7 @@
 package facade
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"net/http"
@@ -9,69 +10,62 @@ import (
 	"sync"
 	"time"
 
-	dto "github.com/prometheus/client_model/go"
-	"github.com/prometheus/common/expfmt"
-	"github.com/prometheus/common/model"
+	"rookery/internal/readout"
 )
 
 // pageTime is how long clients get the same metrics. Everybody may ask for them, and a page costs milliseconds.
 const pageTime = time.Second
 
+const pageType = "text/plain; version=0.0.4; charset=utf-8"
+
 // latest is the latest page for clients.
 type latest struct {
 	mu   sync.Mutex
 	made time.Time
-	page *reply // nil for none
+	page []byte // nil for none
 }
 
 // metrics answers GET /metrics with Yatagarasu's metrics.
-func (f *Facade) metrics(w http.ResponseWriter, r *http.Request) {
-	page := f.latestPage(r)
-	w.Header().Set("Content-Type", page.header.Get("Content-Type"))
-	w.WriteHeader(page.status)
-	_, _ = w.Write(page.body.Bytes()) // fails only if the client has disconnected
+func (f *Facade) metrics(w http.ResponseWriter, _ *http.Request) {
+	page := f.latestPage()
+	w.Header().Set("Content-Type", pageType)
+	w.WriteHeader(http.StatusOK)
+	_, _ = w.Write(page) // fails only if the client has disconnected
 }
 
-func (f *Facade) latestPage(r *http.Request) *reply {
+func (f *Facade) latestPage() []byte {
 	f.latest.mu.Lock()
 	defer f.latest.mu.Unlock()
 	if now := f.Now(); f.latest.page == nil || now.Sub(f.latest.made) >= pageTime {
-		page := newReply()
-		f.writeMetrics(page, r, false)
-		f.latest.made, f.latest.page = now, page
+		f.latest.made, f.latest.page = now, f.translate()
 	}
 	return f.latest.page
 }
 
 // WriteMetrics answers with Rookery's metrics and Yatagarasu's.
-func (f *Facade) WriteMetrics(w http.ResponseWriter, r *http.Request) { f.writeMetrics(w, r, true) }
-
-func (f *Facade) writeMetrics(w http.ResponseWriter, r *http.Request, withOwn bool) {
+func (f *Facade) WriteMetrics(w http.ResponseWriter, r *http.Request) {
 	own, text := newReply(), r.Clone(r.Context())
-	text.Header = http.Header{"Accept": {"text/plain"}}
+	text.Header = http.Header{"Accept": {"text/plain"}} // OpenMetrics allows nothing after its end
 	f.Metrics.ServeHTTP(own, text)
-	p := page{Facade: f}
-	var err error
-	parser := expfmt.NewTextParser(model.LegacyValidation)
-	if p.own, err = parser.TextToMetricFamilies(strings.NewReader(own.body.String())); err != nil {
-		http.Error(w, "the metrics cannot be translated: "+err.Error(), http.StatusInternalServerError)
-		return
-	}
-	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
-	if withOwn {
-		_, _ = w.Write(own.body.Bytes()) // the next write fails too
-	}
-	var out strings.Builder
+	w.Header().Set("Content-Type", pageType)
+	_, _ = w.Write(own.body.Bytes()) // the next write fails too
+	_, _ = w.Write(f.translate())    // fails only if the client has disconnected
+}
+
+// translate returns Yatagarasu's metrics as text.
+func (f *Facade) translate() []byte {
+	p := page{Facade: f, own: f.Readout.Read(ownMetrics...)}
+	var out bytes.Buffer
 	for _, m := range metrics {
 		m.write(&out, &p)
 	}
-	_, _ = w.Write([]byte(out.String())) // fails only if the client has disconnected
+	return out.Bytes()
 }
 
 // page has the values of one scrape.
 type page struct {
 	*Facade
-	own map[string]*dto.MetricFamily // Rookery's metrics
+	own map[string][]readout.Series // the values of ownMetrics
 }
 
 // samples are a metric's values by their labels, as the page has them.
@@ -84,7 +78,7 @@ type metric struct {
 }
 
 // write writes the metric. One without any value yet is 0.
-func (m *metric) write(out *strings.Builder, p *page) {
+func (m *metric) write(out *bytes.Buffer, p *page) {
 	fmt.Fprintf(out, "# HELP %s %s\n# TYPE %s %s\n", m.name, m.help, m.name, m.kind)
 	values := m.values(p)
 	if len(values) == 0 {
@@ -122,10 +116,10 @@ func layer(of string) label {
 }
 
 // labelsOf returns the labels of a series as the page has them. ok is false if the series lacks one.
-func labelsOf(m *dto.Metric, by []label) (text string, ok bool) {
+func labelsOf(m readout.Series, by []label) (text string, ok bool) {
 	all := make([]string, len(by))
 	for i, l := range by {
-		value, found := valueOf(m, l.of)
+		value, found := m.Labels[l.of]
 		if !found {
 			return "", false
 		}
@@ -139,13 +133,4 @@ func labelsOf(m *dto.Metric, by []label) (text string, ok bool) {
 		all[i] = fmt.Sprintf("%s=%q", name, value)
 	}
 	return strings.Join(all, ","), true
-}
-
-func valueOf(m *dto.Metric, label string) (value string, ok bool) {
-	for _, l := range m.GetLabel() {
-		if l.GetName() == label {
-			return l.GetValue(), true
-		}
-	}
-	return "", false
 }

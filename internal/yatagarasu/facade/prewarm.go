@@ -14,7 +14,7 @@ import (
 func (f *Facade) prewarm(w http.ResponseWriter, r *http.Request) {
 	var task prewarm.Task
 	body := &translatedBody{w: w, body: r.Body, translate: translateOrder}
-	if f.ask(r, http.MethodPost, "/admin/cache/prewarm", nil, body).read(w, &task) {
+	if f.callAdmin(r, http.MethodPost, "/admin/cache/prewarm", nil, body).read(w, &task) {
 		write(w, http.StatusCreated, fields{"status": "success", "task_id": task.ID, "message": "Prewarm task created"})
 	}
 }
@@ -48,7 +48,7 @@ func translateOrder(body []byte) []byte {
 // tasks answers GET /admin/cache/prewarm/tasks.
 func (f *Facade) tasks(w http.ResponseWriter, r *http.Request) {
 	var all admin.PrewarmTasks
-	if !f.ask(r, http.MethodGet, "/admin/cache/prewarm/tasks", nil, nil).read(w, &all) {
+	if !f.callAdmin(r, http.MethodGet, "/admin/cache/prewarm/tasks", nil, nil).read(w, &all) {
 		return
 	}
 	list := make([]fields, len(all.Tasks))
@@ -61,7 +61,7 @@ func (f *Facade) tasks(w http.ResponseWriter, r *http.Request) {
 // task answers GET /admin/cache/prewarm/status/{id}.
 func (f *Facade) task(w http.ResponseWriter, r *http.Request) {
 	var task prewarm.Task
-	if f.ask(r, http.MethodGet, "/admin/cache/prewarm/"+strings.TrimPrefix(r.URL.Path, taskPath), nil, nil).read(w, &task) {
+	if f.callAdmin(r, http.MethodGet, "/admin/cache/prewarm/"+strings.TrimPrefix(r.URL.Path, taskPath), nil, nil).read(w, &task) {
 		write(w, http.StatusOK, taskView(&task))
 	}
 }
@@ -69,7 +69,7 @@ func (f *Facade) task(w http.ResponseWriter, r *http.Request) {
 // cancel answers DELETE /admin/cache/prewarm/{id}.
 func (f *Facade) cancel(w http.ResponseWriter, r *http.Request) {
 	var task prewarm.Task
-	switch a := f.ask(r, http.MethodDelete, r.URL.Path, nil, nil); {
+	switch a := f.callAdmin(r, http.MethodDelete, r.URL.Path, nil, nil); {
 	case !a.read(w, &task):
 	case task.State == prewarm.Complete || task.State == prewarm.Failed:
 		a.fail(w, http.StatusConflict, fields{"message": "The task has ended"})

@@ -2,43 +2,22 @@ package facade
 
 import (
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"time"
 
-	dto "github.com/prometheus/client_model/go"
+	"rookery/internal/readout"
 )
-
-// distribution is a histogram.
-type distribution struct {
-	below map[float64]uint64 // how many values are at most the bound
-	count uint64
-}
 
 // levels are the quantiles that Yatagarasu had.
 var levels = []float64{0.5, 0.9, 0.95, 0.99}
 
-// quantiles estimates the quantiles of one of Rookery's histograms by some of its labels.
-func quantiles(name string, by ...label) func(p *page) samples {
-	return func(p *page) samples {
-		found := map[string]*distribution{}
-		for _, m := range p.own[name].GetMetric() {
-			labels, _ := labelsOf(m, by)
-			d := found[labels]
-			if d == nil {
-				d = &distribution{below: map[float64]uint64{}}
-				found[labels] = d
-			}
-			d.add(m.GetHistogram())
+// addQuantiles adds the estimated quantiles of a histogram, unless it is empty.
+func (s samples) addQuantiles(labels string, h *readout.Histogram) {
+	if bounds, counts := h.Counts(); counts != nil {
+		for _, q := range levels {
+			s[withQuantile(labels, q)] = quantile(q, bounds, counts)
 		}
-		all := samples{}
-		for labels, d := range found {
-			for _, q := range levels {
-				all[withQuantile(labels, q)] = d.at(q)
-			}
-		}
-		return all
 	}
 }
 
@@ -49,29 +28,23 @@ func withQuantile(labels string, q float64) string {
 	return fmt.Sprintf(`%squantile="%g"`, labels, q)
 }
 
-func (d *distribution) add(h *dto.Histogram) {
-	d.count += h.GetSampleCount()
-	for _, b := range h.GetBucket() {
-		d.below[b.GetUpperBound()] += b.GetCumulativeCount()
+// quantile interpolates within the bucket that has the quantile, as histogram_quantile of Prometheus does. counts has
+// one element more than bounds; a quantile in that last bucket is the last bound.
+func quantile(q float64, bounds []float64, counts []uint64) float64 {
+	var total uint64
+	for _, n := range counts {
+		total += n
 	}
-}
-
-// at interpolates within the bucket that has the quantile, as histogram_quantile of Prometheus does.
-func (d *distribution) at(q float64) float64 {
-	if d.count == 0 {
+	if total == 0 {
 		return math.NaN()
 	}
-	rank, before, from := q*float64(d.count), 0.0, 0.0
-	for _, bound := range slices.Sorted(maps.Keys(d.below)) {
-		n := float64(d.below[bound])
-		switch {
-		case n < rank || n == 0:
-			before, from = n, bound
-			continue
-		case math.IsInf(bound, 1):
-			return from
+	rank, before, from := q*float64(total), 0.0, 0.0
+	for i, bound := range bounds {
+		below := before + float64(counts[i])
+		if below >= rank && below > 0 {
+			return from + (bound-from)*(rank-before)/(below-before)
 		}
-		return from + (bound-from)*(rank-before)/(n-before)
+		before, from = below, bound
 	}
 	return from
 }

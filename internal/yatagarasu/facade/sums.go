@@ -3,16 +3,16 @@ package facade
 import (
 	"slices"
 
-	dto "github.com/prometheus/client_model/go"
+	"rookery/internal/readout"
 )
 
 // filter selects series by a label. nil selects all.
-type filter func(m *dto.Metric) bool
+type filter func(m readout.Series) bool
 
 // where selects the series whose label has one of the values.
 func where(label string, values ...string) filter {
-	return func(m *dto.Metric) bool {
-		is, ok := valueOf(m, label)
+	return func(m readout.Series) bool {
+		is, ok := m.Labels[label]
 		return ok && slices.Contains(values, is)
 	}
 }
@@ -21,23 +21,18 @@ func where(label string, values ...string) filter {
 func sum(name string, only filter, by ...label) func(p *page) samples {
 	return func(p *page) samples {
 		all := samples{}
-		for _, m := range p.own["rookery_origin_healthy"].GetMetric() {
+		for _, m := range p.own["rookery_origin_healthy"] {
 			if labels, ok := labelsOf(m, by); ok && len(by) > 0 {
 				all[labels] = 0
 			}
 		}
-		for _, m := range p.own[name].GetMetric() {
+		for _, m := range p.own[name] {
 			if labels, ok := labelsOf(m, by); ok && (only == nil || only(m)) {
-				all[labels] += number(m)
+				all[labels] += m.Value
 			}
 		}
 		return all
 	}
-}
-
-// number returns the value of a counter or a gauge.
-func number(m *dto.Metric) float64 {
-	return m.GetCounter().GetValue() + m.GetGauge().GetValue() + m.GetUntyped().GetValue()
 }
 
 // none is for what Rookery does not do.

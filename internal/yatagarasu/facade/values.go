@@ -2,17 +2,15 @@ package facade
 
 import (
 	"fmt"
+	"os"
 
-	dto "github.com/prometheus/client_model/go"
+	"rookery/internal/readout"
 )
 
 var isError = where("outcome", "client_error", "error")
 
 // inBucket selects requests that match a bucket.
-func inBucket(m *dto.Metric) bool {
-	name, _ := valueOf(m, "bucket")
-	return name != ""
-}
+func inBucket(m readout.Series) bool { return m.Labels["bucket"] != "" }
 
 // statuses returns the answers by status.
 func (p *page) statuses() samples {
@@ -50,9 +48,9 @@ func (p *page) requests(private bool) (n float64) {
 	for _, b := range p.Buckets() {
 		isPrivate[b.Name] = b.Private
 	}
-	for _, m := range p.own["rookery_requests_total"].GetMetric() {
-		if name, _ := valueOf(m, "bucket"); name != "" && isPrivate[name] == private {
-			n += number(m)
+	for _, m := range p.own["rookery_requests_total"] {
+		if name := m.Labels["bucket"]; name != "" && isPrivate[name] == private {
+			n += m.Value
 		}
 	}
 	return n
@@ -76,10 +74,10 @@ func (p *page) backends() samples {
 // breakers returns the state of the circuit breaker of each bucket's best replica.
 func (p *page) breakers() samples {
 	best := samples{}
-	for _, m := range p.own["rookery_origin_breaker_state"].GetMetric() {
+	for _, m := range p.own["rookery_origin_breaker_state"] {
 		labels, _ := labelsOf(m, []label{bucket})
-		if state, known := best[labels]; !known || number(m) < state {
-			best[labels] = number(m)
+		if state, known := best[labels]; !known || m.Value < state {
+			best[labels] = m.Value
 		}
 	}
 	for labels, state := range best {
@@ -107,4 +105,12 @@ func (p *page) sizes() samples {
 		`layer="memory"`: sum("rookery_hot_used_bytes", nil)(p)[""],
 		`layer="disk"`:   sum("rookery_disk_used_bytes", nil)(p)[""],
 	}
+}
+
+// residentBytes returns the memory of the process, as process_resident_memory_bytes does; 0 without /proc.
+func residentBytes(*page) float64 {
+	var size, resident int // in pages
+	statm, _ := os.ReadFile("/proc/self/statm")
+	_, _ = fmt.Sscan(string(statm), &size, &resident)
+	return float64(resident) * float64(os.Getpagesize())
 }
