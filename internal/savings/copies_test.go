@@ -104,19 +104,19 @@ func (c *cluster) total(by Group) uint64 {
 // TestRemovedNodesKeepCounting stops nodes, each of which hands its ledger over, and starts some of them
 // again. Every read counts once at all times.
 func TestRemovedNodesKeepCounting(t *testing.T) {
-	stores, runs := []*disk{newDisk(t), newDisk(t), newDisk(t)}, 0
+	stores, trials := []*disk{newDisk(t), newDisk(t), newDisk(t)}, 0
 	rapid.Check(t, func(r *rapid.T) {
-		runs++
-		c := newCluster(t, stores, fmt.Sprintf("savings%08d", runs))
+		trials++
+		c := newCluster(t, stores, fmt.Sprintf("savings%08d", trials))
 		for range rapid.IntRange(1, 25).Draw(r, "steps") {
 			i := rapid.IntRange(0, len(c.ledgers)-1).Draw(r, "node")
 			to := (i + rapid.IntRange(1, 2).Draw(r, "other")) % len(c.ledgers)
-			switch step := rapid.SampledFrom([]string{"read", "read", "wait", "stop or start"}).Draw(r, "step"); {
-			case step == "wait":
+			switch action := rapid.SampledFrom([]string{"read", "read", "wait", "stop or start"}).Draw(r, "step"); {
+			case action == "wait":
 				c.wait(time.Duration(rapid.IntRange(0, 30*60).Draw(r, "minutes")) * time.Minute)
 			case c.ledgers[i] == nil:
 				c.start(i)
-			case step == "read":
+			case action == "read":
 				c.read(i)
 			case c.ledgers[to] != nil:
 				c.stop(i, to)
@@ -135,12 +135,12 @@ func TestRemovedNodesKeepCounting(t *testing.T) {
 // TestTheNewestCopyCounts stops a node, starts it again while the holder of its copy is away, and stops it once more.
 // The second copy must count, whichever nodes have the two copies, and whatever the node's clock says.
 func TestTheNewestCopyCounts(t *testing.T) {
-	stores, runs := []*disk{newDisk(t), newDisk(t), newDisk(t)}, 0
+	stores, trials := []*disk{newDisk(t), newDisk(t), newDisk(t)}, 0
 	for _, clock := range []time.Duration{0, time.Minute, -time.Minute} {
 		for _, order := range [][2]int{{1, 2}, {2, 1}} {
 			for _, holder := range order {
-				runs++
-				c := newCluster(t, stores, fmt.Sprintf("savings%08d", runs))
+				trials++
+				c := newCluster(t, stores, fmt.Sprintf("savings%08d", trials))
 				c.read(0)
 				c.stop(0, order[0])
 				c.stop(order[0], order[1]) // with its copy of node 0

@@ -58,7 +58,7 @@ func (c *Counts) weight() uint64 {
 	return requests + (c.ReadBytes()+c[S3Bytes])>>16
 }
 
-// cell has the counts of a place since the last flush. Safe for concurrent use.
+// cell has the counts of an account since the last flush. Safe for concurrent use.
 type cell [figureCount]atomic.Uint64
 
 // take returns the counts and resets them.

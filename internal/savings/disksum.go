@@ -3,6 +3,8 @@ package savings
 import (
 	"encoding/binary"
 	"slices"
+
+	"rookery/internal/wire"
 )
 
 // DiskSum is the sum of the ledger on one disk. Several nodes may have one of the same disk: its own
@@ -37,7 +39,7 @@ func EncodeSums(all []DiskSum) []byte {
 	var b []byte
 	for _, s := range all {
 		b = binary.AppendVarint(append(b, s.Disk[:]...), s.Taken)
-		b = appendText(b, string(s.Sum.append(nil)))
+		b = wire.AppendText(b, string(s.Sum.append(nil)))
 	}
 	return b
 }
@@ -45,12 +47,12 @@ func EncodeSums(all []DiskSum) []byte {
 // DecodeSums decodes the sums of another node.
 func DecodeSums(b []byte) ([]DiskSum, error) {
 	var all []DiskSum
-	for d := (decoder{rest: b}); len(d.rest) > 0; {
+	for d := wire.NewReader(b); len(d.Rest()) > 0; {
 		s := DiskSum{}
-		copy(s.Disk[:], d.bytes(uint64(len(s.Disk))))
-		s.Taken = d.signed()
+		copy(s.Disk[:], d.Next(uint64(len(s.Disk))))
+		s.Taken = d.Varint()
 		var err error
-		if s.Sum, err = decodeSum(d.bytes(d.number())); err != nil || d.failed {
+		if s.Sum, err = decodeSum(d.Bytes()); err != nil || d.Failed() {
 			return nil, errRecord
 		}
 		all = append(all, s)

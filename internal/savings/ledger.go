@@ -178,7 +178,7 @@ func (l *Ledger) collect() {
 		l.current.add(Place{}, Counts{NodeSeconds: uint64(up / time.Second)})
 	}
 	if len(l.current) > maxLive {
-		l.current = l.current.largest(2 * maxPlaces)
+		l.current = l.current.largest(2 * maxAccounts)
 	}
 }
 
@@ -214,14 +214,14 @@ func (l *Ledger) CountNotFound(bucket, key string, bytes int64) {
 }
 
 func (l *Ledger) count(bucket, key string, requests, bytes Figure, sent int64) {
-	c := l.live.cell(placeOf(bucket, key, l.live.depth))
+	c := l.live.cell(accountOf(bucket, key, l.live.depth))
 	c[requests].Add(1)
 	c[bytes].Add(uint64(sent))
 }
 
 // Add adds to the figures of a key.
 func (l *Ledger) Add(bucket, key string, counts Counts) {
-	c := l.live.cell(placeOf(bucket, key, l.live.depth))
+	c := l.live.cell(accountOf(bucket, key, l.live.depth))
 	for i, n := range counts {
 		if n != 0 {
 			c[i].Add(n)

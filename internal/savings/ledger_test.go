@@ -167,17 +167,17 @@ func TestCountsByBucketPrefixDayAndHour(t *testing.T) {
 // compares every sum with a simple model: only what was counted after the last flush may be missing
 // after a kill.
 func TestNothingIsLostOrCountedTwice(t *testing.T) {
-	shared, runs := newDisk(t), 0
+	shared, trials := newDisk(t), 0
 	rapid.Check(t, func(r *rapid.T) {
-		runs++
-		d := &disk{t: t, store: shared.store, name: fmt.Sprintf("savings%08d", runs), now: shared.now}
+		trials++
+		d := &disk{t: t, store: shared.store, name: fmt.Sprintf("savings%08d", trials), now: shared.now}
 		l, begin := d.open(), d.now
 		var stored, unstored uint64
 		days := map[time.Time]uint64{}
 		pass := func() { d.now = d.now.Add(time.Duration(rapid.IntRange(0, 30).Draw(r, "hours")) * time.Hour) }
 		for range rapid.IntRange(1, 60).Draw(r, "steps") {
 			d.fault = rapid.SampledFrom([]string{"", "", "before", "after"}).Draw(r, "fault")
-			switch step := rapid.SampledFrom([]string{"read", "read", "wait", "flush", "restart", "kill"}).Draw(r, "step"); step {
+			switch action := rapid.SampledFrom([]string{"read", "read", "wait", "flush", "restart", "kill"}).Draw(r, "step"); action {
 			case "read":
 				n := uint64(rapid.IntRange(1, 9).Draw(r, "reads"))
 				for i := range n {
@@ -194,7 +194,7 @@ func TestNothingIsLostOrCountedTwice(t *testing.T) {
 				d.flush(l)
 				days[d.now.Truncate(24*time.Hour)] += unstored
 				stored, unstored = stored+unstored, 0
-				if step == "restart" {
+				if action == "restart" {
 					pass()
 					l = d.open()
 				}
@@ -317,7 +317,7 @@ func TestManyPrefixesAreBounded(t *testing.T) {
 	for _, c := range rows {
 		sent += c[HotRequests]
 	}
-	if large := rows[Place{Bucket: "b", Prefix: "large/"}]; sent != total || large[HotRequests] != 500 || len(rows) > 2*maxPlaces {
+	if large := rows[Place{Bucket: "b", Prefix: "large/"}]; sent != total || large[HotRequests] != 500 || len(rows) > 2*maxAccounts {
 		t.Errorf("%d reads in %d rows, want %d; %d of the largest, want 500", sent, len(rows), total, large[HotRequests])
 	}
 }

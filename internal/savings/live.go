@@ -6,13 +6,13 @@ import (
 )
 
 const (
-	// maxLive is how many places are counted separately between two flushes.
+	// maxLive is how many accounts are counted separately between two flushes.
 	maxLive = 4096
 	// maxPrefixBytes is the length of the longest prefix with an entry of its own.
 	maxPrefixBytes = 256
 )
 
-// Place is a part of a bucket that has an entry of its own.
+// Account is a part of a bucket that has an entry of its own.
 type Place struct {
 	Bucket string // "" for the node itself
 	// Prefix ends with a slash. It is empty for objects at the top of the bucket.
@@ -34,8 +34,8 @@ type live struct {
 
 func newLive(depth int) *live { return &live{depth: depth, cells: map[Place]*cell{}} }
 
-// placeOf returns where a key is counted.
-func placeOf(bucket, key string, depth int) Place {
+// accountOf returns where a key is counted.
+func accountOf(bucket, key string, depth int) Place {
 	end := 0
 	for range depth {
 		n := strings.IndexByte(key[end:], '/')
@@ -50,7 +50,7 @@ func placeOf(bucket, key string, depth int) Place {
 	return Place{Bucket: bucket, Prefix: key[:end]}
 }
 
-// cell returns the cell of a place. It allocates only for the first request since the last flush.
+// cell returns the cell of an account. It allocates only for the first request since the last flush.
 func (l *live) cell(p Place) *cell {
 	l.mu.RLock()
 	c := l.cells[p]
@@ -72,7 +72,7 @@ func (l *live) cell(p Place) *cell {
 	return c
 }
 
-// take returns the counts since the last call. It removes the places that had none.
+// take returns the counts since the last call. It removes the accounts that had none.
 func (l *live) take() period {
 	l.mu.Lock()
 	defer l.mu.Unlock()

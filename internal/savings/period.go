@@ -9,19 +9,19 @@ import (
 // period has the entries of an hour, of a day, or of a sum.
 type period map[Place]Counts
 
-// add adds counts to the entry of a place.
-func (p period) add(place Place, counts Counts) {
+// add adds counts to the entry of an account.
+func (p period) add(account Place, counts Counts) {
 	if counts == (Counts{}) {
 		return
 	}
-	sum := p[place]
+	sum := p[account]
 	sum.Add(&counts)
-	p[place] = sum
+	p[account] = sum
 }
 
 func (p period) addAll(other period) {
-	for place, counts := range other {
-		p.add(place, counts)
+	for account, counts := range other {
+		p.add(account, counts)
 	}
 }
 
@@ -31,8 +31,8 @@ func (p period) addAll(other period) {
 func (p period) largest(most int) period {
 	kept, small := p.split(most)
 	rests := period{}
-	for place, counts := range small {
-		rests.add(Place{Bucket: place.Bucket, Rest: true}, counts)
+	for account, counts := range small {
+		rests.add(Place{Bucket: account.Bucket, Rest: true}, counts)
 	}
 	rests, small = rests.split(most)
 	for _, counts := range small {
@@ -48,16 +48,16 @@ func (p period) split(most int) (large, small period) {
 	if len(p) <= most {
 		return maps.Clone(p), period{}
 	}
-	places := slices.SortedFunc(maps.Keys(p), func(a, b Place) int {
+	accounts := slices.SortedFunc(maps.Keys(p), func(a, b Place) int {
 		one, other := p[a], p[b]
 		return cmp.Or(cmp.Compare(other.weight(), one.weight()), cmp.Compare(a.Bucket, b.Bucket), cmp.Compare(a.Prefix, b.Prefix))
 	})
 	large, small = make(period, most), make(period, len(p)-most)
-	for i, place := range places {
-		if i < most || place == (Place{}) {
-			large[place] = p[place]
+	for i, account := range accounts {
+		if i < most || account == (Place{}) {
+			large[account] = p[account]
 		} else {
-			small[place] = p[place]
+			small[account] = p[account]
 		}
 	}
 	return large, small

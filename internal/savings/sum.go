@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"time"
+
+	"rookery/internal/wire"
 )
 
 // Group says what the rows of a sum are.
@@ -67,14 +69,14 @@ func (s Sum) addPeriod(by Group, hour int64, p period) {
 		at = hour * hourSeconds
 	}
 	sum := s.period(at)
-	for place, counts := range p {
+	for account, counts := range p {
 		switch by {
 		case ByDay, ByHour:
-			place = Place{}
+			account = Place{}
 		case ByBucket:
-			place = Place{Bucket: place.Bucket, Rest: place.Bucket == "" && place.Rest}
+			account = Place{Bucket: account.Bucket, Rest: account.Bucket == "" && account.Rest}
 		}
-		sum.add(place, counts)
+		sum.add(account, counts)
 	}
 }
 
@@ -161,7 +163,7 @@ func (l *Ledger) addStored(sum Sum, s span, prefix []byte) error {
 // bounded limits the number of prefixes.
 func (s Sum) bounded(by Group) Sum {
 	if by == ByPrefix {
-		s[0] = s.period(0).largest(maxPlaces)
+		s[0] = s.period(0).largest(maxAccounts)
 	}
 	return s
 }
@@ -169,16 +171,16 @@ func (s Sum) bounded(by Group) Sum {
 // append encodes the sum.
 func (s Sum) append(dst []byte) []byte {
 	for at, p := range s {
-		dst = appendText(binary.AppendVarint(dst, at), string(p.append(nil)))
+		dst = wire.AppendText(binary.AppendVarint(dst, at), string(p.append(nil)))
 	}
 	return dst
 }
 
 func decodeSum(b []byte) (Sum, error) {
 	s := Sum{}
-	for d := (decoder{rest: b}); len(d.rest) > 0; {
-		at := d.signed()
-		p, err := decodePeriod(d.bytes(d.number()))
+	for d := wire.NewReader(b); len(d.Rest()) > 0; {
+		at := d.Varint()
+		p, err := decodePeriod(d.Bytes())
 		if err != nil {
 			return nil, err
 		}
@@ -189,14 +191,14 @@ func decodeSum(b []byte) (Sum, error) {
 
 // Each calls each for every entry, in no particular order. at is the beginning of the hour or day,
 // and zero for other groups.
-func (s Sum) Each(each func(at time.Time, place Place, counts Counts)) {
+func (s Sum) Each(each func(at time.Time, account Place, counts Counts)) {
 	for seconds, p := range s {
 		var at time.Time
 		if seconds != 0 {
 			at = time.Unix(seconds, 0).UTC()
 		}
-		for place, counts := range p {
-			each(at, place, counts)
+		for account, counts := range p {
+			each(at, account, counts)
 		}
 	}
 }
