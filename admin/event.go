@@ -128,7 +128,8 @@ func parseEvent(raw json.RawMessage) (event, error) {
 // the highest supported rate. A duplicate that arrives later is purged again.
 const maxSeen = 1 << 16
 
-// seen has the marks of the last events with a committed or queued purge.
+// seen has the marks of the last events with a committed or queued purge. It is no cache.LRU, because it drops marks in
+// the order of their arrival: a lookup must not keep a mark longer.
 type seen struct {
 	mu    sync.Mutex
 	marks map[eventMark]struct{}

@@ -21,9 +21,9 @@ func TestFolderRefusesBeforeItAsksS3(t *testing.T) {
 	o := fixture()
 	o.Buckets = []string{"public", "secret"}
 	o.Operators = func() admin.Operators { return ownFolder{} }
-	asked := make(chan admin.FolderQuery, 1)
+	received := make(chan admin.FolderQuery, 1)
 	o.Folder = func(_ context.Context, q admin.FolderQuery) (admin.Folder, error) {
-		asked <- q
+		received <- q
 		if q.Prefix == "broken/" {
 			return admin.Folder{}, errors.New("no answer")
 		}
@@ -33,7 +33,7 @@ func TestFolderRefusesBeforeItAsksS3(t *testing.T) {
 	for _, c := range []struct {
 		token, query string
 		status       int
-		asked        admin.FolderQuery
+		received     admin.FolderQuery
 	}{
 		{"ann", "bucket=public", 200, admin.FolderQuery{Bucket: "public", Limit: 100}},
 		{"ann", "bucket=secret&prefix=own/a%2Bb/&page=p&limit=1000", 200, admin.FolderQuery{Bucket: "secret", Prefix: "own/a+b/", Page: "p", Limit: 1000}},
@@ -52,10 +52,10 @@ func TestFolderRefusesBeforeItAsksS3(t *testing.T) {
 	} {
 		res, body := request(t, "GET", srv.URL+"/admin/objects?"+c.query, "Bearer "+c.token)
 		var got admin.FolderQuery
-		if len(asked) > 0 {
-			got = <-asked
+		if len(received) > 0 {
+			got = <-received
 		}
-		if res.StatusCode != c.status || got != c.asked || c.status == 200 && compact(t, body) != `{"folders":[],"objects":[],"next":""}` {
+		if res.StatusCode != c.status || got != c.received || c.status == 200 && compact(t, body) != `{"folders":[],"objects":[],"next":""}` {
 			t.Errorf("%s, %.60s: %d %s; S3 was asked for %+v", c.token, c.query, res.StatusCode, body, got)
 		}
 	}

@@ -19,8 +19,8 @@ var errCrowded = errors.New("too many events are waiting for the council")
 // requests that arrive while an entry is being committed share the next one. So single
 // events, as SNS sends them, cost no more log entries than batches.
 type gatherer struct {
-	council Council
-	turn    chan struct{} // holds one element while an entry is being committed
+	council    Council
+	committing chan struct{} // holds one element while an entry is being committed
 
 	mu   sync.Mutex // guards next and the scopes of what it points to
 	next *gathering // nil while no request waits
@@ -34,7 +34,9 @@ type gathering struct {
 	err    error
 }
 
-func newGatherer(c Council) *gatherer { return &gatherer{council: c, turn: make(chan struct{}, 1)} }
+func newGatherer(c Council) *gatherer {
+	return &gatherer{council: c, committing: make(chan struct{}, 1)}
+}
 
 // purge returns the ids of the purges that cover the scopes, once they are committed or
 // durably queued. One of the waiting requests commits the scopes of all of them.
@@ -44,8 +46,8 @@ func (g *gatherer) purge(ctx context.Context, scopes []purge.Scope) ([]string, e
 		return nil, err
 	}
 	select {
-	case g.turn <- struct{}{}:
-		defer func() { <-g.turn }()
+	case g.committing <- struct{}{}:
+		defer func() { <-g.committing }()
 		if g.detach(b) {
 			// The entry has events of other requests too, so it outlives this request.
 			b.commit(context.WithoutCancel(ctx), g.council)
@@ -74,7 +76,7 @@ func (g *gatherer) join(scopes []purge.Scope) (*gathering, error) {
 }
 
 // detach reports whether b still has to be committed, and closes it to further requests.
-// The caller has the turn.
+// The caller has put the element into g.committing.
 func (g *gatherer) detach(b *gathering) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

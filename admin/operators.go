@@ -34,7 +34,7 @@ func (h *handler) operators() Operators {
 
 // audited calls serve and records the request in the audit log, even if serve panics.
 func (h *handler) audited(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter) caller) {
-	c := &call{ResponseWriter: w}
+	c := &auditedResponse{ResponseWriter: w}
 	defer h.record(c, r)
 	c.caller = serve(c)
 }

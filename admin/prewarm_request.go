@@ -117,8 +117,8 @@ func (h *handler) setManifest(ctx context.Context, o *prewarm.Order, manifest st
 	views := h.Settings().views
 	of, _ := views.Of(o.Bucket)
 	o.S3Buckets, o.S3Prefix = views.Buckets(o.Bucket), of.Prefix
-	if place, ok := strings.CutPrefix(manifest, "s3://"); ok {
-		bucket, key, _ := strings.Cut(place, "/")
+	if location, ok := strings.CutPrefix(manifest, "s3://"); ok {
+		bucket, key, _ := strings.Cut(location, "/")
 		sees := sight(ctx)
 		shown := slices.DeleteFunc(views.Shown(bucket, key), func(k object.Key) bool { return views.Hides(k.Bucket) || !sees(k.Bucket) })
 		if len(shown) == 0 {

@@ -20,25 +20,25 @@ func fingerprint(token string) string {
 	return hex.EncodeToString(sum[:4])
 }
 
-// call is the answer to a request that the audit log records.
-type call struct {
+// auditedResponse is the response to a request that the audit log records.
+type auditedResponse struct {
 	http.ResponseWriter
 	caller
 	status int
 }
 
 // WriteHeader keeps the status.
-func (c *call) WriteHeader(status int) {
+func (c *auditedResponse) WriteHeader(status int) {
 	c.status = status
 	c.ResponseWriter.WriteHeader(status)
 }
 
 // Unwrap is for http.ResponseController.
-func (c *call) Unwrap() http.ResponseWriter { return c.ResponseWriter }
+func (c *auditedResponse) Unwrap() http.ResponseWriter { return c.ResponseWriter }
 
-// record writes a call to the audit log. If that fails, it writes the call to the node's log,
-// so that no admin call goes unrecorded.
-func (h *handler) record(c *call, r *http.Request) {
+// record writes a request to the audit log. If that fails, it writes the request to the node's log,
+// so that no admin request goes unrecorded.
+func (h *handler) record(c *auditedResponse, r *http.Request) {
 	if c.status == 0 {
 		c.status = http.StatusOK
 	}

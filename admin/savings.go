@@ -185,13 +185,13 @@ func savingsView(q savings.Query, l *Ledgers) *Savings {
 		Missing: nodeFaults(l.Missing), Synthetic: l.Synthetic, Warnings: l.Warnings, Rows: []SavingsRow{},
 	}
 	var total savings.Counts
-	l.Sum.Each(func(at time.Time, place savings.Place, counts savings.Counts) {
+	l.Sum.Each(func(at time.Time, account savings.Place, counts savings.Counts) {
 		total.Add(&counts)
-		if at.IsZero() && place == (savings.Place{}) {
+		if at.IsZero() && account == (savings.Place{}) {
 			return // the time that the nodes ran belongs to no bucket
 		}
 		row := savingsRow(&counts, &l.Prices)
-		row.Bucket, row.Prefix, row.Rest = place.Bucket, place.Prefix, place.Rest
+		row.Bucket, row.Prefix, row.Rest = account.Bucket, account.Prefix, account.Rest
 		if !at.IsZero() {
 			row.Time = &at
 		}

@@ -15,11 +15,11 @@ import (
 )
 
 // withSavings returns a node whose cluster has counted something in a prefix that looks like a
-// formula. asked receives each query.
-func withSavings(asked *savings.Query) admin.Options {
+// formula. Each query is stored in received.
+func withSavings(received *savings.Query) admin.Options {
 	o := fixture()
 	o.Savings = func(_ context.Context, q savings.Query) (admin.Ledgers, error) {
-		*asked = q
+		*received = q
 		s := savings.Sum{0: {
 			{}:                                  {savings.NodeSeconds: 7200},
 			{Bucket: "public", Prefix: "=1+1/"}: {savings.HotRequests: 3000, savings.HotBytes: 3 << 30, savings.S3Gets: 1000, savings.S3Bytes: 1 << 30},

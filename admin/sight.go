@@ -77,12 +77,12 @@ func visibleSavings(all func(context.Context, savings.Query) (Ledgers, error)) f
 		}
 		sees := sight(ctx)
 		for _, period := range l.Sum {
-			for place, counts := range period {
-				if place.Prefix == "" || sees(place.Bucket) {
+			for account, counts := range period {
+				if account.Prefix == "" || sees(account.Bucket) {
 					continue
 				}
-				delete(period, place)
-				rest := savings.Place{Bucket: place.Bucket, Rest: true}
+				delete(period, account)
+				rest := savings.Place{Bucket: account.Bucket, Rest: true}
 				sum := period[rest]
 				sum.Add(&counts)
 				period[rest] = sum

@@ -55,7 +55,7 @@ func listenWithRealCouncil(t testing.TB) (url string, state *purge.State) {
 func TestPurgeWithACouncil(t *testing.T) {
 	url, state := listenWithRealCouncil(t)
 	before := state.Note()
-	verdict := func(name string) purge.Verdict {
+	stateOf := func(name string) purge.Verdict {
 		return state.Judge(object.Key{Bucket: "public", Name: name}, nil, before)
 	}
 
@@ -67,8 +67,8 @@ func TestPurgeWithACouncil(t *testing.T) {
 	if !got.Complete || got.Number == 0 || len(got.Nodes) != 1 || got.Nodes[0].Name != "rook-0" || !got.Nodes[0].Applied || len(got.Scope.Keys) != 2 {
 		t.Errorf("%+v", got)
 	}
-	if verdict("a") != purge.Dead || verdict("b") != purge.Dead || verdict("c") != purge.Alive {
-		t.Errorf("a %v, b %v, c %v", verdict("a"), verdict("b"), verdict("c"))
+	if stateOf("a") != purge.Dead || stateOf("b") != purge.Dead || stateOf("c") != purge.Alive {
+		t.Errorf("a %v, b %v, c %v", stateOf("a"), stateOf("b"), stateOf("c"))
 	}
 	first := got.Number
 	for _, again := range []string{"post", "get"} {
@@ -89,8 +89,8 @@ func TestPurgeWithACouncil(t *testing.T) {
 	checkFailure(t, res, body, 404, "unknown_member", "rook-9")
 
 	events(t, url+"/admin/events/s3", records(record("ObjectCreated:Put", "c", "1")))
-	if verdict("c") != purge.Dead {
-		t.Errorf("c is %v after an event", verdict("c"))
+	if stateOf("c") != purge.Dead {
+		t.Errorf("c is %v after an event", stateOf("c"))
 	}
 	_, body = request(t, "GET", url+"/admin/cluster", "Bearer "+token)
 	for _, want := range []string{`"leader":"rook-0","voters":["rook-0"],"members":["rook-0"]`, `"lease":{"held":true,"until":"`} {

@@ -24,14 +24,14 @@ type chunk[T any] struct {
 	bytes int64
 	next  uint32 // the one that entered the queue after it
 	reads uint8
-	in    place
+	in    queueID
 }
 
-// place says which queue a chunk is in.
-type place uint8
+// queueID says which queue a chunk is in.
+type queueID uint8
 
 const (
-	inSmall place = iota
+	inSmall queueID = iota
 	inMain
 	wasEvicted
 	removed // it is still in the queue of evicted chunks, but was stored again
@@ -132,7 +132,7 @@ func (s *Cache[T]) read(hash uint64, bytes int64) (stored, known bool) {
 	return false, known
 }
 
-func (s *Cache[T]) queue(in place) *queue {
+func (s *Cache[T]) queue(in queueID) *queue {
 	switch in {
 	case inSmall:
 		return &s.small

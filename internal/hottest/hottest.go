@@ -31,8 +31,8 @@ const (
 	maxExponent = 60
 )
 
-// place is an object or a prefix.
-type place struct{ bucket, name string }
+// item is an object or a prefix.
+type item struct{ bucket, name string }
 
 // Counter counts reads. Safe for concurrent use.
 type Counter struct {
@@ -46,7 +46,7 @@ type Counter struct {
 	// A read at a time t has the weight 2^((t-epoch)/halfLife). So older reads weigh less without
 	// any change to their sums.
 	epoch          time.Time
-	keys, prefixes map[place]float64
+	keys, prefixes map[item]float64
 	sampled        int       // reads counted since
 	since          time.Time // the last adjustment of skip
 }
@@ -58,7 +58,7 @@ func New(depth int, now func() time.Time) *Counter {
 	return &Counter{
 		depth: depth, now: now, random: rand.Uint32,
 		began: at, epoch: at, since: at,
-		keys: map[place]float64{}, prefixes: map[place]float64{},
+		keys: map[item]float64{}, prefixes: map[item]float64{},
 	}
 }
 
@@ -66,12 +66,12 @@ func New(depth int, now func() time.Time) *Counter {
 func (c *Counter) Add(bucket, name string) {
 	skip := c.skip.Load()
 	if skip == 0 || c.random()&skip == 0 {
-		c.count(place{bucket, name}, float64(skip+1))
+		c.count(item{bucket, name}, float64(skip+1))
 	}
 }
 
 // count adds a read that stands for a number of reads.
-func (c *Counter) count(p place, reads float64) {
+func (c *Counter) count(p item, reads float64) {
 	now := c.now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -83,7 +83,7 @@ func (c *Counter) count(p place, reads float64) {
 	}
 	weight := reads * math.Exp2(exponent)
 	add(c.keys, p, weight)
-	add(c.prefixes, place{p.bucket, c.prefix(p.name)}, weight)
+	add(c.prefixes, item{p.bucket, c.prefix(p.name)}, weight)
 	c.sampled++
 	c.adjust(now)
 }
@@ -103,20 +103,20 @@ func (c *Counter) adjust(now time.Time) {
 	c.skip.Store(every - 1)
 }
 
-func scale(all map[place]float64, by float64) {
+func scale(all map[item]float64, by float64) {
 	for p := range all {
 		all[p] *= by
 	}
 }
 
-// add adds weight to a place. If there are too many, it drops the lighter half.
-func add(all map[place]float64, p place, weight float64) {
+// add adds weight to an item. If there are too many, it drops the lighter half.
+func add(all map[item]float64, p item, weight float64) {
 	if _, ok := all[p]; !ok {
 		if len(all) >= maxNames {
 			median := slices.Sorted(maps.Values(all))[len(all)/2]
-			maps.DeleteFunc(all, func(_ place, w float64) bool { return w <= median })
+			maps.DeleteFunc(all, func(_ item, w float64) bool { return w <= median })
 		}
-		p = place{strings.Clone(p.bucket), strings.Clone(p.name)} // they may be parts of a buffer that is reused
+		p = item{strings.Clone(p.bucket), strings.Clone(p.name)} // they may be parts of a buffer that is reused
 	}
 	all[p] += weight
 }

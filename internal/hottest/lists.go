@@ -30,7 +30,7 @@ func (c *Counter) Lists(bucket string) Lists {
 	// A steady rate r has the sum r·halfLife/ln 2, once it has lasted for long.
 	sum := math.Exp2(now.Sub(c.epoch).Seconds()/halfLife.Seconds()) * halfLife.Minutes() / math.Ln2
 	sum *= 1 - math.Exp2(-max(now.Sub(c.began), youngest).Seconds()/halfLife.Seconds())
-	entries := func(all map[place]float64) []Entry {
+	entries := func(all map[item]float64) []Entry {
 		list := []Entry{}
 		for p, weight := range all {
 			if bucket == "" || p.bucket == bucket {
@@ -52,9 +52,9 @@ func Merge(all ...Lists) Lists {
 }
 
 func merge(lists [][]Entry) []Entry {
-	rates := map[place]float64{}
+	rates := map[item]float64{}
 	for _, e := range slices.Concat(lists...) {
-		rates[place{e.Bucket, e.Name}] += e.ReadsPerMinute
+		rates[item{e.Bucket, e.Name}] += e.ReadsPerMinute
 	}
 	merged := make([]Entry, 0, len(rates))
 	for p, rate := range rates {

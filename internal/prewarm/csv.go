@@ -14,7 +14,7 @@ import (
 	"rookery/internal/savedtext"
 )
 
-// columns are the places of values in a CSV file; -1 for those that it lacks.
+// columns are the indexes of values in a CSV file; -1 for those that it lacks.
 type columns struct {
 	bucket, key, latest, deleted, size int
 	count                              int // of the header's columns; 0 without a header

@@ -86,12 +86,12 @@ func (r *ListReader) readInventory(ctx context.Context, name string) error {
 	return nil
 }
 
-// columns returns the places of the values in the files.
+// columns returns the indexes of the values in the files.
 func (m *inventory) columns() (columns, error) {
 	if !strings.EqualFold(m.FileFormat, "CSV") {
 		return columns{}, formatError(m.FileFormat)
 	}
-	place := func(name string) int {
+	column := func(name string) int {
 		column := 0
 		for one := range strings.SplitSeq(m.FileSchema, ",") {
 			if strings.TrimSpace(one) == name {
@@ -101,7 +101,7 @@ func (m *inventory) columns() (columns, error) {
 		}
 		return -1
 	}
-	c := columns{bucket: place("Bucket"), key: place("Key"), latest: place("IsLatest"), deleted: place("IsDeleteMarker"), size: place("Size")}
+	c := columns{bucket: column("Bucket"), key: column("Key"), latest: column("IsLatest"), deleted: column("IsDeleteMarker"), size: column("Size")}
 	if c.bucket < 0 || c.key < 0 {
 		return c, errors.New("the fileSchema of the inventory lacks Bucket and Key")
 	}

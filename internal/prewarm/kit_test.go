@@ -24,17 +24,17 @@ type fakeNode struct {
 
 	mu     sync.Mutex
 	busy   string
-	asks   []time.Time
+	reads  []time.Time
 	cached map[string]bool
-	errs   map[string][]error // for the next asks of an object
+	errs   map[string][]error // for the next reads of an object
 	bypass map[string]bool
 }
 
-func (f *fakeNode) Open(_ context.Context, ask *object.ReadRequest) (*object.Result, error) {
+func (f *fakeNode) Open(_ context.Context, req *object.ReadRequest) (*object.Result, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.asks = append(f.asks, time.Now())
-	name := ask.Key.Name
+	f.reads = append(f.reads, time.Now())
+	name := req.Key.Name
 	if errs := f.errs[name]; len(errs) > 0 {
 		f.errs[name] = errs[1:]
 		return nil, errs[0]
@@ -50,7 +50,7 @@ func (f *fakeNode) Open(_ context.Context, ask *object.ReadRequest) (*object.Res
 		case f.cached[name]:
 			a.Outcome = object.Hit
 		}
-		if from, to, err := ask.Range.Resolve(o.Size); err == nil && !ask.HeadOnly && from < to {
+		if from, to, err := req.Range.Resolve(o.Size); err == nil && !req.HeadOnly && from < to {
 			a.Offset, a.Length = from, to-from
 			a.Body = io.NopCloser(io.LimitReader(zeros{}, a.Length))
 			f.cached[name] = true

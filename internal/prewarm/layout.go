@@ -83,8 +83,8 @@ func (l *layout) reader(text io.Reader) *csv.Reader {
 	return rows
 }
 
-// place returns the first column with one of the titles; -1 if there is none.
-func (l *layout) place(titles ...string) int {
+// column returns the first column with one of the titles; -1 if there is none.
+func (l *layout) column(titles ...string) int {
 	return slices.IndexFunc(l.titles, func(t string) bool { return slices.Contains(titles, t) })
 }
 
@@ -92,14 +92,14 @@ func (l *layout) place(titles ...string) int {
 // each line could be a key: there, a header must be unmistakable.
 func (l *layout) header(inText bool) (c columns, ok bool) {
 	c = columns{
-		bucket: l.place(bucketTitles...), key: l.place(keyTitles...), latest: l.place("islatest"), deleted: l.place("isdeletemarker"),
+		bucket: l.column(bucketTitles...), key: l.column(keyTitles...), latest: l.column("islatest"), deleted: l.column("isdeletemarker"),
 		size: -1, count: len(l.titles), // a spreadsheet may have rounded the sizes
 	}
 	strong := c.key >= 0
 	if !strong {
-		c.key = l.place(weakKeyTitles...)
+		c.key = l.column(weakKeyTitles...)
 	}
-	hasOther := c.bucket >= 0 || l.place(otherTitles...) >= 0
+	hasOther := c.bucket >= 0 || l.column(otherTitles...) >= 0
 	switch {
 	case c.key < 0:
 		return c, false

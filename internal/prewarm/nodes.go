@@ -110,13 +110,13 @@ func (t *Tasks) sync() {
 				err = t.peers.Nudge(ctx, node)
 			}
 		}
-		t.noteAnswer(node, err)
+		t.recordResponse(node, err)
 	})
 }
 
 // spread tells all nodes of a new task, or of the end of one.
 func (t *Tasks) spread() {
-	t.eachOther(nudgeTimeout, func(ctx context.Context, node string) { t.noteAnswer(node, t.peers.Nudge(ctx, node)) })
+	t.eachOther(nudgeTimeout, func(ctx context.Context, node string) { t.recordResponse(node, t.peers.Nudge(ctx, node)) })
 }
 
 // eachOther calls do for the other nodes in the ring, several at once.
@@ -126,23 +126,23 @@ func (t *Tasks) eachOther(timeout time.Duration, do func(ctx context.Context, no
 	}
 	ctx, cancel := context.WithTimeout(t.ctx, timeout)
 	defer cancel()
-	places := make(chan struct{}, atOnce)
+	slots := make(chan struct{}, atOnce)
 	var work sync.WaitGroup
 	for _, node := range t.node.Ring().Members() {
 		if node == t.name {
 			continue
 		}
-		places <- struct{}{}
+		slots <- struct{}{}
 		work.Go(func() {
-			defer func() { <-places }()
+			defer func() { <-slots }()
 			do(ctx, node)
 		})
 	}
 	work.Wait()
 }
 
-// noteAnswer remembers which nodes are absent.
-func (t *Tasks) noteAnswer(node string, err error) {
+// recordResponse records which nodes are absent.
+func (t *Tasks) recordResponse(node string, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if err == nil {

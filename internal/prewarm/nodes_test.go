@@ -116,7 +116,7 @@ func many(count int, size int64) (all []object.Listed) {
 func (n *network) reads() (all int) {
 	for _, f := range n.fakes {
 		f.mu.Lock()
-		all += len(f.asks)
+		all += len(f.reads)
 		f.mu.Unlock()
 	}
 	return all

@@ -122,11 +122,11 @@ func (t *task) read(o object.Listed, isOwn owns) (result, error) {
 
 func (t *task) key(name string) object.Key { return object.Key{Bucket: t.order.Bucket, Name: name} }
 
-// request reads what ask names, as a client would, and tries again after temporary failures.
-func (t *task) request(ask *object.ReadRequest) (info *object.Info, got result, err error) {
-	ask.RequestID = "prewarm-" + t.order.ID
+// request reads what req names, as a client would, and tries again after temporary failures.
+func (t *task) request(req *object.ReadRequest) (info *object.Info, got result, err error) {
+	req.RequestID = "prewarm-" + t.order.ID
 	err = t.try(func() error {
-		own := *ask
+		own := *req
 		info, got, err = t.requestOnce(&own)
 		return err
 	})
@@ -136,8 +136,8 @@ func (t *task) request(ask *object.ReadRequest) (info *object.Info, got result, 
 	return info, got, err
 }
 
-func (t *task) requestOnce(ask *object.ReadRequest) (*object.Info, result, error) {
-	a, err := t.node.Open(t.ctx, ask)
+func (t *task) requestOnce(req *object.ReadRequest) (*object.Info, result, error) {
+	a, err := t.node.Open(t.ctx, req)
 	if err != nil {
 		return nil, failed, err
 	}

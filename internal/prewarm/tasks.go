@@ -18,7 +18,7 @@ import (
 // Node is what prewarming needs from its node. Safe for concurrent use.
 type Node interface {
 	// Open reads an object as for a client.
-	Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error)
+	Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
 	// List requests a page of the names with a prefix from S3. next is the token of the next page.
 	List(ctx context.Context, bucket, prefix, token string) (objects []object.Listed, next string, err error)
 	// Busy returns why clients need the node's resources, or S3's; "" if they do not.
@@ -44,13 +44,13 @@ type Options struct {
 
 // Tasks are the prewarming tasks of a node. Safe for concurrent use.
 type Tasks struct {
-	name  string
-	dir   string
-	node  Node
-	peers Peers
-	log   *slog.Logger
-	met   meter
-	turn  chan struct{} // full while a task reads objects
+	name    string
+	dir     string
+	node    Node
+	peers   Peers
+	log     *slog.Logger
+	met     meter
+	walking chan struct{} // full while a task reads objects
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -74,7 +74,7 @@ var ErrTooMany = fmt.Errorf("%d tasks are in progress: wait until one has ended,
 
 // New returns the tasks of a node. Close them before the node.
 func New(o Options) *Tasks {
-	t := &Tasks{name: o.Name, dir: o.Dir, node: o.Node, peers: o.Peers, log: o.Log, absent: map[string]bool{}, silent: map[string]int{}, turn: make(chan struct{}, 1)}
+	t := &Tasks{name: o.Name, dir: o.Dir, node: o.Node, peers: o.Peers, log: o.Log, absent: map[string]bool{}, silent: map[string]int{}, walking: make(chan struct{}, 1)}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.met = newMeter(o.Metrics, func() float64 { return float64(t.unended()) })
 	if err := os.RemoveAll(t.dir); err != nil {
@@ -135,7 +135,7 @@ func (t *Tasks) begin(order Order, l *list) (*task, error) {
 	}
 	one := &task{
 		Tasks: t, order: order, state: Listing, own: Share{Node: t.name}, others: map[string]Record{}, ready: make(chan struct{}),
-		requests: newPace(float64(order.Requests)), bytes: newPace(float64(order.Limits.Bytes)),
+		requests: newRateLimit(float64(order.Requests)), bytes: newRateLimit(float64(order.Limits.Bytes)),
 	}
 	if l != nil {
 		one.listed = l.Listed

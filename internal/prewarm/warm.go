@@ -15,8 +15,8 @@ import (
 type task struct {
 	*Tasks
 	order    Order
-	requests *pace
-	bytes    *pace
+	requests *rateLimit
+	bytes    *rateLimit
 	ctx      context.Context
 	cancel   context.CancelFunc
 
@@ -119,8 +119,8 @@ func (t *task) setReady() {
 func (t *task) walk(l *list, d *division, former []*division) error {
 	t.setState(Waiting)
 	select { // one task at a time, so that the limits hold for the node
-	case t.turn <- struct{}{}:
-		defer func() { <-t.turn }()
+	case t.walking <- struct{}{}:
+		defer func() { <-t.walking }()
 	case <-t.ctx.Done():
 		return t.ctx.Err()
 	}

@@ -57,7 +57,7 @@ func TestLimitsPerSecond(t *testing.T) {
 				o := order("x")
 				o.Limits = limits
 				run(t, tasks, o)
-				if took := f.asks[49].Sub(f.asks[0]); took < 9700*time.Millisecond || took > 10*time.Second {
+				if took := f.reads[49].Sub(f.reads[0]); took < 9700*time.Millisecond || took > 10*time.Second {
 					t.Errorf("50 reads took %v, want 49/5 of a second", took)
 				}
 			})
@@ -74,8 +74,8 @@ func TestTasksPauseForClients(t *testing.T) {
 		}
 		time.Sleep(time.Hour)
 		v, _ := tasks.Get("x")
-		if len(f.asks) != 0 || v.Nodes[0].Pause != "clients need the memory" {
-			t.Errorf("%d reads, %+v", len(f.asks), v)
+		if len(f.reads) != 0 || v.Nodes[0].Pause != "clients need the memory" {
+			t.Errorf("%d reads, %+v", len(f.reads), v)
 		}
 		f.setBusy("")
 		time.Sleep(time.Second)
@@ -90,8 +90,8 @@ func TestAListLargerThanTheCacheIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tasks, f := newTasks(t, object.Listed{Name: "a", Size: 600}, object.Listed{Name: "b", Size: 600})
 		f.disk = 1000
-		if v := run(t, tasks, order("x")); v.State != prewarm.Failed || !strings.Contains(v.Reason, "do not fit") || len(f.asks) != 0 {
-			t.Errorf("%d reads, %+v", len(f.asks), v)
+		if v := run(t, tasks, order("x")); v.State != prewarm.Failed || !strings.Contains(v.Reason, "do not fit") || len(f.reads) != 0 {
+			t.Errorf("%d reads, %+v", len(f.reads), v)
 		}
 	})
 }

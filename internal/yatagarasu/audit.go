@@ -24,8 +24,8 @@ func (t *translator) audit(old *section) {
 	var outputs []string
 	for _, o := range auditOutputs {
 		section := old.section(o.section)
-		isWanted := old.lists("outputs", o.name) || old.take("outputs") == nil && o.name == "file"
-		if isWanted && section.take(o.keys[0]) != nil {
+		isSelected := old.lists("outputs", o.name) || old.take("outputs") == nil && o.name == "file"
+		if isSelected && section.take(o.keys[0]) != nil {
 			outputs = append(outputs, o.name)
 			for _, key := range o.keys {
 				section.copy(key, log, o.section+"."+key)

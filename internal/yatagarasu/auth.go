@@ -44,7 +44,7 @@ func (t *translator) auth(bucket *section, b *node) {
 			return
 		}
 		t.authorization(inner, b)
-		t.note(inner.at, b.at("authorization", inner.at), "%s: now has an effect: the policy server decides too", inner.path)
+		t.remark(inner.at, b.at("authorization", inner.at), "%s: now has an effect: the policy server decides too", inner.path)
 	}
 }
 
@@ -56,7 +56,7 @@ func (t *translator) issuer(old *section, jwt *node) {
 		old.copy("algorithm", jwt, "algorithm")
 	} else if old.take("secret") != nil {
 		key := jwt.set("algorithm", algorithm, old.at)
-		t.note(old.at, key, "%s: is HS256, since the file does not say", old.key("algorithm"))
+		t.remark(old.at, key, "%s: is HS256, since the file does not say", old.key("algorithm"))
 	}
 	jwt.set("require_expiry", "false", old.at)
 	short := t.secret(old, jwt, algorithm)
@@ -89,7 +89,7 @@ func (t *translator) secret(old *section, to *node, algorithm string) (short boo
 	if length == 0 || length >= shortest[algorithm] {
 		return false
 	}
-	t.note(key.from, key, "%s: %d bytes can be guessed from a token: take %d or more (openssl rand -hex 32)", old.key("secret"), length, shortest[algorithm])
+	t.remark(key.from, key, "%s: %d bytes can be guessed from a token: take %d or more (openssl rand -hex 32)", old.key("secret"), length, shortest[algorithm])
 	return true
 }
 
@@ -98,7 +98,7 @@ var sourceTypes = map[string]string{
 	"bearer": "bearer", "bearer_header": "bearer", "header": "header", "query": "query", "query_param": "query",
 }
 
-// sources translates the places of tokens. Each is there once.
+// sources translates the sources of tokens, without duplicates.
 func (t *translator) sources(old *section, jwt *node) {
 	var seen []string
 	for _, one := range old.list("token_sources") {

@@ -44,12 +44,12 @@ func (t *translator) name(old *section, b *node) {
 	}
 	if name != is && name != "" {
 		key.text = quote(name)
-		t.note(key.from, key, "%s: is now %s: names have only letters, digits, dots, dashes and underscores", old.key("name"), name)
+		t.remark(key.from, key, "%s: is now %s: names have only letters, digits, dots, dashes and underscores", old.key("name"), name)
 	}
 }
 
-// placeKeys are the keys of a bucket at S3, which replicas have too.
-var placeKeys = []string{"bucket", "region", "endpoint", "access_key", "secret_key", "timeout"}
+// replicaKeys are the keys of a bucket at S3, which replicas have too.
+var replicaKeys = []string{"bucket", "region", "endpoint", "access_key", "secret_key", "timeout"}
 
 // s3 translates the origin. With replicas, Yatagarasu used nothing else.
 func (t *translator) s3(old *section, b *node) {
@@ -62,34 +62,34 @@ func (t *translator) s3(old *section, b *node) {
 	})
 	first := old
 	if len(replicas) > 0 {
-		for _, name := range placeKeys {
+		for _, name := range replicaKeys {
 			old.take(name)
 		}
 		first, replicas = replicas[0], replicas[1:]
 		first.take("name")
 	}
-	first.place(s3)
+	first.copyReplica(s3)
 	for _, one := range replicas {
 		replica := s3.add("replicas", one.at)
 		one.copy("name", replica, "name")
 		one.copy("priority", replica, "priority")
-		one.place(replica)
+		one.copyReplica(replica)
 	}
 	old.copy("connection_pool_size", s3, "connection_pool_size")
-	t.care(old, s3)
+	t.protection(old, s3)
 	if key := old.section("rate_limit").copy("requests_per_second", b, "rate_limits.total.requests_per_second"); key != nil {
-		t.note(key.from, key, "%s.rate_limit: limits the requests of clients, as it did", old.path)
+		t.remark(key.from, key, "%s.rate_limit: limits the requests of clients, as it did", old.path)
 	}
 }
 
-func (s *section) place(to *node) {
-	for _, name := range placeKeys {
+func (s *section) copyReplica(to *node) {
+	for _, name := range replicaKeys {
 		s.copy(name, to, name)
 	}
 }
 
-// care translates the sections that have the same keys in both programs.
-func (t *translator) care(old *section, s3 *node) {
+// protection translates the sections that have the same keys in both programs.
+func (t *translator) protection(old *section, s3 *node) {
 	breaker, retry := old.section("circuit_breaker"), old.section("retry")
 	for _, name := range []string{"failure_threshold", "success_threshold", "timeout_seconds", "half_open_max_requests"} {
 		breaker.copy(name, s3, "circuit_breaker."+name)
@@ -105,12 +105,12 @@ func (t *translator) addresses(old *section, b *node) {
 	for _, name := range []string{"allowlist", "blocklist"} {
 		if f := old.take(name); !t.knowsProxies && f != nil {
 			if len(f.Value.Items) > 0 {
-				t.note(f.At, nil, "%s: lets everybody in, as it did: add server.trusted_proxies, with the addresses of your balancer or [], to turn the filter on", old.key(name))
+				t.remark(f.At, nil, "%s: lets everybody in, as it did: add server.trusted_proxies, with the addresses of your balancer or [], to turn the filter on", old.key(name))
 			}
 			continue
 		}
 		if key := old.copy(name, b, "ip_filter."+name); key != nil {
-			t.note(key.from, key, "%s: now restricts the clients; %s", old.key(name), behindABalancer)
+			t.remark(key.from, key, "%s: now restricts the clients; %s", old.key(name), behindABalancer)
 		}
 	}
 }

@@ -22,7 +22,7 @@ func (t *translator) cache(old *section) {
 		t.size("memory", old, "", max(leastMemory, t.memory))
 		t.size("disk", old, "", leastDisk)
 		revalidate(t.file, old.at)
-		t.note(old.at, t.file.at("cache", old.at), "cache: each read is confirmed with S3, since the file does not say cache.enabled: true. The cache makes reads faster and cheaper")
+		t.remark(old.at, t.file.at("cache", old.at), "cache: each read is confirmed with S3, since the file does not say cache.enabled: true. The cache makes reads faster and cheaper")
 		return
 	}
 	for _, b := range t.uncached {
@@ -37,7 +37,7 @@ func (t *translator) cache(old *section) {
 	}
 	disk.skip()
 	key := t.file.set("cache.disk", mib(max(inMemory, leastDisk)), old.at)
-	t.note(old.at, key, "cache: objects are kept on disk too, in node.data_dir")
+	t.remark(old.at, key, "cache: objects are kept on disk too, in node.data_dir")
 }
 
 // size sets cache.memory or cache.disk to an old size, or to the least size if that is smaller.
@@ -57,7 +57,7 @@ func (t *translator) size(name string, old *section, key string, initial int) in
 	}
 	to := t.file.set("cache."+name, mib(max(is, least)), from)
 	if is < least {
-		t.note(from, to, "%s: is %d MiB instead of %d: a node needs as much", old.key(key), least, is)
+		t.remark(from, to, "%s: is %d MiB instead of %d: a node needs as much", old.key(key), least, is)
 	}
 	return max(is, least)
 }

@@ -34,7 +34,7 @@ func (t *translator) word(old *section, name string, words map[string]string) {
 	}
 	word, ok := words[strings.ToLower(t.text(f.Value))]
 	if !ok {
-		t.note(f.At, nil, "%s: has no effect: there is no %q", old.key(name), f.Value.Text)
+		t.remark(f.At, nil, "%s: has no effect: there is no %q", old.key(name), f.Value.Text)
 		return
 	}
 	t.file.set("log."+name, word, f.Value.At)
@@ -51,7 +51,7 @@ func (t *translator) requests(old *section) {
 	t.paths(old, "exclude_paths", "except_paths")
 	old.copy("status_codes", t.file, "log.access_filter.statuses")
 	if old.isOn("log_request_body", false) || old.isOn("log_response_body", false) {
-		t.note(old.at, t.file.at("log", old.at), "%s: bodies are not logged", old.path)
+		t.remark(old.at, t.file.at("log", old.at), "%s: bodies are not logged", old.path)
 	}
 	old.skip() // headers are not logged, so there is nothing to redact
 }
@@ -66,7 +66,7 @@ func (t *translator) paths(old *section, name, to string) {
 	for _, one := range f.Value.Items {
 		prefix, _, isPattern := strings.Cut(one.Text, "*")
 		if isPattern && !strings.HasSuffix(one.Text, prefix+"*") || strings.Contains(prefix, "?") || !strings.HasPrefix(prefix, "/") {
-			t.note(one.At, nil, "%s: %q has no effect: only a * at the end is supported", old.key(name), one.Text)
+			t.remark(one.At, nil, "%s: %q has no effect: only a * at the end is supported", old.key(name), one.Text)
 			continue
 		}
 		all = append(all, quote(prefix))
@@ -84,7 +84,7 @@ func (t *translator) traces(old *section) {
 	}
 	endpoint := old.take("otlp_endpoint")
 	if kind := old.take("exporter"); endpoint == nil || kind != nil && t.text(kind.Value) != "otlp" {
-		t.note(old.at, nil, "%s: no traces are sent: give otlp_endpoint, the address of a receiver of OTLP over HTTP", old.path)
+		t.remark(old.at, nil, "%s: no traces are sent: give otlp_endpoint, the address of a receiver of OTLP over HTTP", old.path)
 		return
 	}
 	to := t.file.at("observability.tracing", old.at)
@@ -92,7 +92,7 @@ func (t *translator) traces(old *section) {
 	text := endpoint.Value.Text
 	if host, isRPC := strings.CutSuffix(strings.TrimSuffix(text, "/"), ":4317"); isRPC {
 		text = host + ":4318"
-		t.note(endpoint.At, to, "%s: is now at port 4318, which is for OTLP over HTTP", old.key("otlp_endpoint"))
+		t.remark(endpoint.At, to, "%s: is now at port 4318, which is for OTLP over HTTP", old.key("otlp_endpoint"))
 	}
 	to.set("endpoint", quote(text), endpoint.Value.At)
 	for _, key := range [][2]string{{"service_name", "yatagarasu"}, {"sampling_ratio", "1.0"}} {

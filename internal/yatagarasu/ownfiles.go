@@ -73,7 +73,7 @@ var OwnFiles = map[string][]OldKey{
 	},
 }
 
-// ignoreListed notes the keys that have no effect in Rookery's own files either, unless they were noted before. name
+// ignoreListed reports the keys that have no effect in Rookery's own files either, unless they were reported before. name
 // is the section in OwnFiles.
 func (s *section) ignoreListed(name string) {
 	for _, key := range OwnFiles[name] {

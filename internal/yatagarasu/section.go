@@ -118,11 +118,11 @@ func (t *translator) text(v *Value) string {
 	return strings.TrimSpace(t.Expand(v.Text))
 }
 
-// ignore notes keys that have no effect.
+// ignore reports keys that have no effect.
 func (s *section) ignore(why string, names ...string) {
 	for _, name := range names {
 		if f := s.take(name); f != nil {
-			s.t.note(f.At, nil, "%s: has no effect: %s", s.key(name), why)
+			s.t.remark(f.At, nil, "%s: has no effect: %s", s.key(name), why)
 		}
 	}
 }
@@ -137,7 +137,7 @@ func (s *section) skip() {
 // elements finds the numbers of a list's elements in a path.
 var elements = regexp.MustCompile(`\[[0-9]+\]`)
 
-// unread notes the keys that nothing has read. Yatagarasu ignored them too. Keys of Rookery are refused:
+// unread reports the keys that nothing has read. Yatagarasu ignored them too. Keys of Rookery are refused:
 // their author expects an effect.
 func (t *translator) unread() {
 	for _, s := range t.sections {
@@ -147,7 +147,7 @@ func (t *translator) unread() {
 			case t.Has(elements.ReplaceAllString(key, "")):
 				t.refuse(f.At, "%s: is a key of Rookery, and this file is read as one of Yatagarasu: start Rookery's own files with rookery serve --config FILE", key)
 			default:
-				t.note(f.At, nil, "%s: has no effect: Yatagarasu had no such key", key)
+				t.remark(f.At, nil, "%s: has no effect: Yatagarasu had no such key", key)
 			}
 		}
 	}

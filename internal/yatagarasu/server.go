@@ -95,7 +95,7 @@ func (t *translator) metrics(old *section, host, clients string) {
 		}
 		t.file.set("admin.address", host, old.at)
 	}
-	t.note(old.at, t.file.at("admin", old.at), "metrics: the port of the metrics also has the admin API, which wants an operator's token")
+	t.remark(old.at, t.file.at("admin", old.at), "metrics: the port of the metrics also has the admin API, which wants an operator's token")
 }
 
 // rates translates the limits on the requests of clients.
@@ -106,7 +106,7 @@ func (t *translator) rates(old *section) {
 	}
 	old.section("global").copy("requests_per_second", t.file, "server.rate_limits.total.requests_per_second")
 	if key := old.section("per_ip").copy("requests_per_second", t.file, "server.rate_limits.per_address.requests_per_second"); key != nil {
-		t.note(key.from, key, "server.rate_limit.per_ip: %s", behindABalancer)
+		t.remark(key.from, key, "server.rate_limit.per_ip: %s", behindABalancer)
 	}
 }
 

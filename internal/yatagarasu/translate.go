@@ -23,8 +23,8 @@ type Options struct {
 	DataDir func() (string, error)
 }
 
-// Note says what became of a key of the old file.
-type Note struct {
+// Remark says what became of a key of the old file.
+type Remark struct {
 	At   Position
 	Text string
 }
@@ -32,10 +32,10 @@ type Note struct {
 // Translation is a file of Rookery that does what the old file asks for.
 type Translation struct {
 	Text []byte
-	// Notes list what was changed or ignored, in the order of the old file.
-	Notes []Note
+	// Remarks list what was changed or ignored, in the order of the old file.
+	Notes []Remark
 	// Refused lists what Rookery cannot do. Then the file must not start a node.
-	Refused []Note
+	Refused []Remark
 
 	lines []Position
 }
@@ -51,10 +51,10 @@ func (t *Translation) Origin(line int) Position {
 // translator holds the state of one translation.
 type translator struct {
 	Options
-	notes, refused []Note
-	sections       []*section          // in the order in which they were opened
-	opened         map[string]*section // by path
-	file           *node               // the new file
+	remarks, refused []Remark
+	sections         []*section          // in the order in which they were opened
+	opened           map[string]*section // by path
+	file             *node               // the new file
 	// memory is the least cache.memory in MiB that the server's limits need.
 	memory int
 	cached bool // at least one bucket is cached
@@ -79,20 +79,20 @@ func Translate(root *Value, o Options) *Translation {
 	t.own(old)
 	t.home(old.section("cache").at)
 	t.unread()
-	for _, all := range [][]Note{t.notes, t.refused} {
-		slices.SortStableFunc(all, func(a, b Note) int {
+	for _, all := range [][]Remark{t.remarks, t.refused} {
+		slices.SortStableFunc(all, func(a, b Remark) int {
 			return cmp.Or(cmp.Compare(a.At.Line, b.At.Line), cmp.Compare(a.At.Column, b.At.Column))
 		})
 	}
-	done := &Translation{Notes: t.notes, Refused: t.refused}
+	done := &Translation{Notes: t.remarks, Refused: t.refused}
 	done.write(t.file)
 	return done
 }
 
-// note records a change. The note is also a comment above the new key, if there is one.
-func (t *translator) note(at Position, to *node, format string, args ...any) {
+// remark records a change. The remark is also a comment above the new key, if there is one.
+func (t *translator) remark(at Position, to *node, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	t.notes = append(t.notes, Note{at, text})
+	t.remarks = append(t.remarks, Remark{at, text})
 	if to != nil {
 		to.comments = append(to.comments, text)
 	}
@@ -100,5 +100,5 @@ func (t *translator) note(at Position, to *node, format string, args ...any) {
 
 // refuse records what Rookery cannot do.
 func (t *translator) refuse(at Position, format string, args ...any) {
-	t.refused = append(t.refused, Note{at, fmt.Sprintf(format, args...)})
+	t.refused = append(t.refused, Remark{at, fmt.Sprintf(format, args...)})
 }

@@ -11,12 +11,12 @@ type writer struct {
 	lines []Position
 }
 
-// write fills in the text. Notes about keys that the new file does not have are at its top.
+// write fills in the text. Remarks about keys that the new file does not have are at its top.
 func (t *Translation) write(file *node) {
-	w, placed := new(writer), map[string]bool{}
-	file.eachComment(func(text string) { placed[text] = true })
+	w, written := new(writer), map[string]bool{}
+	file.eachComment(func(text string) { written[text] = true })
 	for _, n := range t.Notes {
-		if !placed[n.Text] {
+		if !written[n.Text] {
 			w.comment("", n.Text, n.At)
 		}
 	}

@@ -6,18 +6,20 @@ import (
 	"time"
 )
 
-// pace limits requests or bytes per second. How many bytes a read needs is known only when it has
+// rateLimit limits requests or bytes per second. How many bytes a read needs is known only when it has
 // begun. So a read may exceed the limit, and the next ones wait longer. Safe for concurrent use.
-type pace struct {
+type rateLimit struct {
 	mu   sync.Mutex
 	unit float64   // nanoseconds for each request or byte
 	next time.Time // when the next read may begin
 }
 
-func newPace(perSecond float64) *pace { return &pace{unit: float64(time.Second) / perSecond} }
+func newRateLimit(perSecond float64) *rateLimit {
+	return &rateLimit{unit: float64(time.Second) / perSecond}
+}
 
 // wait returns when the next read may begin. It returns ctx's error if ctx ends first.
-func (p *pace) wait(ctx context.Context) error {
+func (p *rateLimit) wait(ctx context.Context) error {
 	for {
 		p.mu.Lock()
 		left := time.Until(p.next)
@@ -32,7 +34,7 @@ func (p *pace) wait(ctx context.Context) error {
 }
 
 // spend counts n requests or bytes. It returns when they may begin.
-func (p *pace) spend(n int64) time.Time {
+func (p *rateLimit) spend(n int64) time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if now := time.Now(); p.next.Before(now) {
@@ -44,7 +46,7 @@ func (p *pace) spend(n int64) time.Time {
 }
 
 // take counts one request, and returns when it may begin. It returns ctx's error if ctx ends first.
-func (p *pace) take(ctx context.Context) error { return pause(ctx, time.Until(p.spend(1))) }
+func (p *rateLimit) take(ctx context.Context) error { return pause(ctx, time.Until(p.spend(1))) }
 
 // pause waits for d. It returns ctx's error if ctx ends first.
 func pause(ctx context.Context, d time.Duration) error {
