@@ -123,11 +123,15 @@ func TestAnswers(t *testing.T) {
 		{"/ready", `{"ready":true,"reasons":[]}`},
 		{"/admin/cluster", `{"members":[` +
 			`{"name":"rook-0","state":"ready","zone":"a","peer_address":"127.0.0.1:7947","version":"v1"},` +
-			`{"name":"rook-1","state":"ready","zone":"","peer_address":"","version":"v0","unfit":"another ring scheme"}],"fingerprint":"f1",` + noCouncil + `}`},
+			`{"name":"rook-1","state":"ready","zone":"","peer_address":"","version":"v0","unfit":"another ring scheme"}],"fingerprint":"f1",` +
+			noCouncil + `}`},
 		{"/admin/ring?key=public:a%2Fb", `{"key":"public:a/b","extent":0,"owner":"rook-0","successors":["rook-1"]}`},
 		{"/admin/ring?key=public:a&offset=67108863", `{"key":"public:a","extent":0,"owner":"rook-0","successors":["rook-1"]}`},
 		{"/admin/ring?key=public:a&offset=67108864", `{"key":"public:a","extent":1,"owner":"rook-1","successors":["rook-0"]}`},
-		{"/admin/ring?key=public:a%3Cb&versionId=v7", `{"key":"public:a<b?versionId=v7","extent":0,"owner":"rook-0","successors":["rook-1"]}`},
+		{
+			"/admin/ring?key=public:a%3Cb&versionId=v7",
+			`{"key":"public:a<b?versionId=v7","extent":0,"owner":"rook-0","successors":["rook-1"]}`,
+		},
 		{"/admin/cache/stats", `{"disk":{"capacity_bytes":100,"used_bytes":50,"segments":3,"full":false,"evictions":9,` +
 			`"reclaimed_bytes":10,"reinserted_bytes":11,"corrupt_records":12},"hot":{"capacity_bytes":20,"used_bytes":10,"entries":2},` +
 			`"flights":{"count":1,"bytes":1048576},"reads":` + reads + `,"buckets":{"public":` + reads + `}}`},
@@ -141,7 +145,8 @@ func TestAnswers(t *testing.T) {
 	for _, c := range cases {
 		t.Run(c.path, func(t *testing.T) {
 			res, body := request(t, "GET", srv.URL+c.path, "Bearer "+token)
-			if res.StatusCode != 200 || res.Header.Get("Content-Type") != "application/json" || res.Header.Get("Cache-Control") != "no-store" {
+			if res.StatusCode != 200 || res.Header.Get("Content-Type") != "application/json" ||
+				res.Header.Get("Cache-Control") != "no-store" {
 				t.Errorf("status %d, headers %v", res.StatusCode, res.Header)
 			}
 			if got := compact(t, body); got != c.want {
@@ -190,7 +195,8 @@ func TestEmptyNode(t *testing.T) {
 	srv := listen(t, opts)
 	cases := []struct{ path, want string }{
 		{"/admin/ring?key=public:a", `{"key":"public:a","extent":0,"owner":"","successors":[]}`},
-		{"/admin/cluster", `{"members":[],"fingerprint":"f1",` + noCouncil + `}`},
+		{"/admin/cluster", `{"members":[],"fingerprint":"f1",` +
+			noCouncil + `}`},
 	}
 	for _, c := range cases {
 		if _, body := request(t, "GET", srv.URL+c.path, "Bearer "+token); compact(t, body) != c.want {

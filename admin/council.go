@@ -194,7 +194,8 @@ func (h *handler) drain(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if h.Drain == nil {
-		refuse(w, http.StatusServiceUnavailable, codeUnavailable, "this node cannot be drained through the admin API: end its process")
+		refuse(w, http.StatusServiceUnavailable, codeUnavailable,
+			"this node cannot be drained through the admin API: end its process")
 		return
 	}
 	h.Log.Info("drain requested", "remote", r.RemoteAddr)

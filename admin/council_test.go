@@ -120,7 +120,9 @@ func (f *fakeCouncil) last(t *testing.T) purge.Order {
 func newCouncil() *fakeCouncil {
 	return &fakeCouncil{
 		known: make(map[string]*council.Report), done: true,
-		nodes: []council.Progress{{Name: "rook-0", Applied: true, Took: 3 * time.Millisecond}, {Name: "rook-1", Applied: true, Took: 5 * time.Millisecond}},
+		nodes: []council.Progress{
+			{Name: "rook-0", Applied: true, Took: 3 * time.Millisecond}, {Name: "rook-1", Applied: true, Took: 5 * time.Millisecond},
+		},
 		status: council.Status{
 			ID: [16]byte{0xab, 15: 0x01}, Leader: "rook-1", Term: 4, Voters: []string{"rook-0", "rook-1"},
 			Members: []string{"rook-0", "rook-1", "rook-2"}, Applied: 40, Commit: 41, Waiting: 2,

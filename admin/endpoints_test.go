@@ -148,7 +148,9 @@ func TestOperatorTokensAndAuditLog(t *testing.T) {
 			t.Fatal(err)
 		}
 		path, _, _ := strings.Cut(c.path, "?")
-		want := audit.Entry{Time: e.Time, Event: audit.Admin, Remote: "192.0.2.1:1234", Method: c.method, Path: path, Token: c.token, Status: c.status}
+		want := audit.Entry{
+			Time: e.Time, Event: audit.Admin, Remote: "192.0.2.1:1234", Method: c.method, Path: path, Token: c.token, Status: c.status,
+		}
 		if c.subject != "" {
 			want.Scheme, want.Issuer, want.Subject = "jwt", "https://id.example", c.subject
 		}

@@ -133,7 +133,8 @@ func TestMethods(t *testing.T) {
 func TestUnknownPaths(t *testing.T) {
 	srv := listen(t, fixture())
 	paths := []string{
-		"/index.html", "/page", "/page/", "/page/LICENSE", "/healthz", "/health/", "//health", "/admin", "/admin/", "/admin/cluster/", "/admin//cluster", "/x/../health",
+		"/index.html", "/page", "/page/", "/page/LICENSE", "/healthz", "/health/", "//health",
+		"/admin", "/admin/", "/admin/cluster/", "/admin//cluster", "/x/../health",
 		"/admin/cache/stats/", "/admin/cache/stats/public/x", "/admin/cache/purge/", "/admin/cache/purges/",
 		"/admin/cache/prewarm/", "/admin/forget/", "/admin/council", "/admin/events",
 	}

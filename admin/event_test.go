@@ -9,7 +9,8 @@ import (
 
 // bridged returns an event of the S3 bucket acme in the format of EventBridge.
 func bridged(kind, key, sequencer string) string {
-	return fmt.Sprintf(`{"id":"1","detail-type":%q,"source":"aws.s3","detail":{"bucket":{"name":"acme"},"object":{"key":%q,"sequencer":%q}}}`,
+	return fmt.Sprintf(`{"id":"1","detail-type":%q,"source":"aws.s3",`+
+		`"detail":{"bucket":{"name":"acme"},"object":{"key":%q,"sequencer":%q}}}`,
 		kind, key, sequencer)
 }
 
@@ -23,7 +24,8 @@ func TestEventBridgeEventKinds(t *testing.T) {
 	} {
 		before := len(c.orders())
 		v := events(t, url, bridged(kind, "k", kind))
-		if purged := len(c.orders()) > before; purged != purges || v.Records != 1 || (v.Purged == 1) != purges || (v.Ignored == 1) == purges {
+		if purged := len(c.orders()) > before; purged != purges || v.Records != 1 ||
+			(v.Purged == 1) != purges || (v.Ignored == 1) == purges {
 			t.Errorf("%s: purged %t, %+v", kind, purged, v)
 		}
 	}

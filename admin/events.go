@@ -43,7 +43,8 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case err != nil:
 		h.Log.Warn("purge for S3 events failed; the sender should retry", "records", len(records), "err", err)
-		refuse(w, http.StatusServiceUnavailable, codeUnavailable, "the purges could not be saved, send the events again: "+err.Error())
+		refuse(w, http.StatusServiceUnavailable, codeUnavailable,
+			"the purges could not be saved, send the events again: "+err.Error())
 	case b.malformed != nil:
 		badRequest(w, fmt.Errorf("%w; the other records were processed", b.malformed))
 	default:

@@ -39,7 +39,9 @@ func sample(t testing.TB, name string) string {
 func eventsURL(t *testing.T, c admin.Council, change ...func(*admin.Options)) (url string) {
 	t.Helper()
 	opts := fixture()
-	opts.Council, opts.Views = c, object.Views{{Name: "public", Bucket: "acme"}, {Name: "empty", Bucket: "acme"}, {Name: "public", Bucket: "far"}}
+	opts.Council, opts.Views = c, object.Views{
+		{Name: "public", Bucket: "acme"}, {Name: "empty", Bucket: "acme"}, {Name: "public", Bucket: "far"},
+	}
 	for _, f := range change {
 		f(&opts)
 	}
@@ -88,8 +90,10 @@ func events(t *testing.T, url, body string) admin.Events {
 func TestEventsOfEverySender(t *testing.T) {
 	for name, want := range map[string][]purge.Scope{
 		"s3-put": inBothBuckets("red flower+ä/Happy Face.jpg"), "sns-put": inBothBuckets("red flower+ä/Happy Face.jpg"),
-		"eventbridge-put": inBothBuckets("red flower+ä/100%25 Happy.jpg"), "sns-eventbridge-put": inBothBuckets("red flower+ä/100%25 Happy.jpg"),
-		"minio-put": inBothBuckets("plain"), "minio-odd-key": inBothBuckets("a b+c%2Fd/ä?x=1&y.txt"), "minio-tagging": inBothBuckets("plain"), "minio-delete": inBothBuckets("plain"),
+		"eventbridge-put":     inBothBuckets("red flower+ä/100%25 Happy.jpg"),
+		"sns-eventbridge-put": inBothBuckets("red flower+ä/100%25 Happy.jpg"),
+		"minio-put":           inBothBuckets("plain"), "minio-odd-key": inBothBuckets("a b+c%2Fd/ä?x=1&y.txt"),
+		"minio-tagging": inBothBuckets("plain"), "minio-delete": inBothBuckets("plain"),
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCouncil()
@@ -124,7 +128,8 @@ func TestMessagesWithoutEvents(t *testing.T) {
 		}
 	}
 	srv.Close()
-	if got := log.String(); !strings.Contains(got, `level=INFO msg="SNS requests`) || !strings.Contains(got, target.URL+"/confirm?Token=1") {
+	if got := log.String(); !strings.Contains(got, `level=INFO msg="SNS requests`) ||
+		!strings.Contains(got, target.URL+"/confirm?Token=1") {
 		t.Errorf("log: %s", got)
 	}
 	if len(c.orders()) != 0 {
@@ -154,7 +159,8 @@ func TestEventKinds(t *testing.T) {
 	if v := events(t, url, records(recordOf("nosuch", "ObjectCreated:Put", "k", "1"))); v.Ignored != 1 || len(c.orders()) != before {
 		t.Errorf("event of a bucket that is not configured: %+v", v)
 	}
-	if v := events(t, url, records(recordOf("far", "ObjectCreated:Put", "k", "1"))); v.Purged != 1 || !slices.Equal(c.last(t).Scopes, objects("k")) {
+	if v := events(t, url, records(recordOf("far", "ObjectCreated:Put", "k", "1"))); v.Purged != 1 ||
+		!slices.Equal(c.last(t).Scopes, objects("k")) {
 		t.Errorf("event of a replica's bucket: %+v", v)
 	}
 	if v := events(t, url, records()); v.Records != 0 {
@@ -287,7 +293,8 @@ func TestEventsAcceptBasicAuth(t *testing.T) {
 		res, body := send(t, url, records(record("ObjectCreated:Put", "k", "1")), bad)
 		checkFailure(t, res, body, 401, "unauthorized", "token")
 		// SNS answers the first challenge, which must have a realm.
-		if got := res.Header.Values("WWW-Authenticate"); len(got) != 2 || got[0] != `Basic realm="rookery admin"` || !strings.HasPrefix(got[1], "Bearer ") {
+		if got := res.Header.Values("WWW-Authenticate"); len(got) != 2 ||
+			got[0] != `Basic realm="rookery admin"` || !strings.HasPrefix(got[1], "Bearer ") {
 			t.Errorf("%s: challenge %q", bad, got)
 		}
 	}

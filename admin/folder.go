@@ -45,7 +45,8 @@ func (h *handler) folder(w http.ResponseWriter, r *http.Request) {
 		writeError(w, http.StatusBadRequest, codeBadRequest, err.Error())
 		return
 	case !allowed(r.Context(), auth.List, q.Bucket, q.Prefix):
-		writeError(w, http.StatusForbidden, codeForbidden, "the access rules of bucket "+q.Bucket+" do not allow your token to list this folder")
+		writeError(w, http.StatusForbidden, codeForbidden,
+			"the access rules of bucket "+q.Bucket+" do not allow your token to list this folder")
 		return
 	case h.Folder == nil:
 		refuse(w, http.StatusServiceUnavailable, codeUnavailable, "this node cannot list objects")
@@ -64,14 +65,18 @@ func (h *handler) folder(w http.ResponseWriter, r *http.Request) {
 
 func readFolderQuery(r *http.Request, s *Settings) (FolderQuery, error) {
 	p := parseQuery(r.URL.RawQuery)
-	q := FolderQuery{Bucket: p.one("bucket"), Prefix: p.one("prefix"), Page: p.one("page"), Limit: p.limit(defaultFolderLimit, object.MaxListKeys)}
+	q := FolderQuery{
+		Bucket: p.one("bucket"), Prefix: p.one("prefix"), Page: p.one("page"),
+		Limit: p.limit(defaultFolderLimit, object.MaxListKeys),
+	}
 	switch {
 	case !s.has(q.Bucket):
 		p.fail(fmt.Errorf("no bucket %q is configured on this node", q.Bucket))
 	case len(q.Prefix) > object.MaxNameBytes || !utf8.ValidString(q.Prefix):
 		p.fail(fmt.Errorf("prefix must be UTF-8 of at most %d bytes", object.MaxNameBytes))
 	case len(q.Page) > maxPageBytes:
-		p.fail(fmt.Errorf("page has more than %d bytes; it must be the value of next in an earlier answer", maxPageBytes))
+		p.fail(fmt.Errorf("page has more than %d bytes; it must be the value of next in an earlier answer",
+			maxPageBytes))
 	}
 	return q, p.err
 }

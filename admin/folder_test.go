@@ -36,7 +36,10 @@ func TestFolderRefusesBeforeItAsksS3(t *testing.T) {
 		received     admin.FolderQuery
 	}{
 		{"ann", "bucket=public", 200, admin.FolderQuery{Bucket: "public", Limit: 100}},
-		{"ann", "bucket=secret&prefix=own/a%2Bb/&page=p&limit=1000", 200, admin.FolderQuery{Bucket: "secret", Prefix: "own/a+b/", Page: "p", Limit: 1000}},
+		{
+			"ann", "bucket=secret&prefix=own/a%2Bb/&page=p&limit=1000", 200,
+			admin.FolderQuery{Bucket: "secret", Prefix: "own/a+b/", Page: "p", Limit: 1000},
+		},
 		{token, "bucket=secret", 200, admin.FolderQuery{Bucket: "secret", Limit: 100}},
 		{token, "bucket=public&prefix=broken/", 502, admin.FolderQuery{Bucket: "public", Prefix: "broken/", Limit: 100}},
 		{token: "ann", query: "bucket=secret", status: 403},
@@ -55,7 +58,8 @@ func TestFolderRefusesBeforeItAsksS3(t *testing.T) {
 		if len(received) > 0 {
 			got = <-received
 		}
-		if res.StatusCode != c.status || got != c.received || c.status == 200 && compact(t, body) != `{"folders":[],"objects":[],"next":""}` {
+		if res.StatusCode != c.status || got != c.received ||
+			c.status == 200 && compact(t, body) != `{"folders":[],"objects":[],"next":""}` {
 			t.Errorf("%s, %.60s: %d %s; S3 was asked for %+v", c.token, c.query, res.StatusCode, body, got)
 		}
 	}

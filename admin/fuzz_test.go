@@ -28,9 +28,12 @@ func postBody(path, body string) (int, []purge.Order) {
 // No body purges a wider scope than encoding/json finds in its fields.
 func FuzzPurge(f *testing.F) {
 	for _, seed := range []string{
-		`{"bucket":"public","key":"a"}`, `{"bucket":"public","keys":["a","b"],"id":"x","wait":"1s"}`, `{"bucket":"public","prefix":"p","soft":true}`,
-		`{"bucket":"public","tags":["t"]}`, `{"bucket":"public"}`, `{"all":true}`, `{"bucket":"public","key":null}`, `{"bucket":"public","Key":"a"}`,
-		`{"bucket":"public","key":"a","key":""}`, `{"bucket":"public"}{"all":true}`, `{"all":true,"bucket":"public"}`, `{"bucket":"public",}`, `{"\u0062ucket":"public"}`,
+		`{"bucket":"public","key":"a"}`, `{"bucket":"public","keys":["a","b"],"id":"x","wait":"1s"}`,
+		`{"bucket":"public","prefix":"p","soft":true}`,
+		`{"bucket":"public","tags":["t"]}`, `{"bucket":"public"}`, `{"all":true}`,
+		`{"bucket":"public","key":null}`, `{"bucket":"public","Key":"a"}`,
+		`{"bucket":"public","key":"a","key":""}`, `{"bucket":"public"}{"all":true}`,
+		`{"all":true,"bucket":"public"}`, `{"bucket":"public",}`, `{"\u0062ucket":"public"}`,
 	} {
 		f.Add(seed)
 	}
@@ -75,7 +78,8 @@ func FuzzEvents(f *testing.F) {
 		}
 		for _, o := range orders {
 			for _, s := range o.Scopes {
-				if s.Kind != purge.Object || s.Name == "" || len(s.Name) > 1024 || !utf8.ValidString(s.Name) || (s.Bucket != "public" && s.Bucket != "empty") {
+				if s.Kind != purge.Object || s.Name == "" || len(s.Name) > 1024 ||
+					!utf8.ValidString(s.Name) || (s.Bucket != "public" && s.Bucket != "empty") {
 					t.Fatalf("ordered %+v", o)
 				}
 			}

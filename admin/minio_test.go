@@ -81,7 +81,8 @@ func startMinio(t *testing.T, events string) *s3.Client {
 		t.Fatal(err)
 	}
 	var output bytes.Buffer
-	cmd := exec.Command(filepath.Join(programs, "minio"), "server", "--quiet", "--address", address, "--console-address", "127.0.0.1:0", t.TempDir())
+	cmd := exec.Command(filepath.Join(programs, "minio"), "server", "--quiet",
+		"--address", address, "--console-address", "127.0.0.1:0", t.TempDir())
 	cmd.Env = append(os.Environ(), "MINIO_ROOT_USER="+realKey, "MINIO_ROOT_PASSWORD="+realSecret, "MINIO_BROWSER=off", "MINIO_UPDATE=off",
 		"MINIO_NOTIFY_WEBHOOK_ENABLE_R=on", "MINIO_NOTIFY_WEBHOOK_ENDPOINT_R="+events, "MINIO_NOTIFY_WEBHOOK_AUTH_TOKEN_R="+token,
 		"MINIO_NOTIFY_WEBHOOK_QUEUE_DIR_R="+t.TempDir())
@@ -137,7 +138,8 @@ func TestRealMinioEvents(t *testing.T) {
 		}
 	}
 	tags := &types.Tagging{TagSet: []types.Tag{{Key: aws.String("a"), Value: aws.String("b")}}}
-	if _, err := client.PutObjectTagging(ctx, &s3.PutObjectTaggingInput{Bucket: bucket, Key: aws.String("plain"), Tagging: tags}); err != nil {
+	if _, err := client.PutObjectTagging(ctx,
+		&s3.PutObjectTaggingInput{Bucket: bucket, Key: aws.String("plain"), Tagging: tags}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: bucket, Key: aws.String("plain")}); err != nil {

@@ -34,7 +34,8 @@ type S3Bucket struct {
 	Healthy bool   `json:"healthy"` // false while the circuit breakers of all replicas are open
 	// Refused is S3's error code while it refuses the node's credentials.
 	Refused string `json:"refused,omitempty"`
-	// Fault is S3's answer while a setting is wrong, such as the bucket's name or region. The node's health has the cure.
+	// Fault is S3's answer while a setting is wrong, such as the bucket's name or region.
+	// The node's health has the cure.
 	Fault string `json:"fault,omitempty"`
 }
 

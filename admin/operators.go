@@ -21,7 +21,8 @@ type Operators interface {
 type caller struct {
 	operator *auth.Identity // nil unless the request had an operator's own token
 	viewer   *viewer        // what the operator may see; nil unless operator is set
-	token    string         // the fingerprint of the admin token, tokenNone or tokenRefused; "" for an operator's own token
+	// token is the fingerprint of the admin token, tokenNone or tokenRefused; "" for an operator's own token.
+	token string
 }
 
 // operators returns the current operators; nil if there are none.

@@ -33,7 +33,8 @@ func TestPage(t *testing.T) {
 			t.Errorf("HEAD %s: %d %v", link[1], head.StatusCode, head.Header)
 		}
 	}
-	if res, _ := request(t, "POST", srv.URL+"/", "Bearer "+token); res.StatusCode != http.StatusMethodNotAllowed || res.Header.Get("Allow") != "GET, HEAD" {
+	if res, _ := request(t, "POST", srv.URL+"/", "Bearer "+token); res.StatusCode != http.StatusMethodNotAllowed ||
+		res.Header.Get("Allow") != "GET, HEAD" {
 		t.Errorf("POST: %d %v", res.StatusCode, res.Header)
 	}
 }

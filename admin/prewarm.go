@@ -49,7 +49,8 @@ func (h *handler) prewarm(w http.ResponseWriter, r *http.Request) {
 		refuseRequest(w, err)
 		return
 	}
-	if key := (object.Key{Bucket: q.order.ManifestBucket, Name: q.order.Manifest}); key.Name != "" && !mayRead(r.Context(), key) {
+	key := object.Key{Bucket: q.order.ManifestBucket, Name: q.order.Manifest}
+	if key.Name != "" && !mayRead(r.Context(), key) {
 		forbidden(w, key)
 		return
 	}
@@ -103,7 +104,8 @@ func (h *handler) prewarmTask(w http.ResponseWriter, r *http.Request) {
 		task, ok = h.Prewarm.Cancel(id)
 	}
 	if !ok {
-		writeError(w, http.StatusNotFound, codeUnknownTask, fmt.Sprintf("no prewarming task %q is known: it may have ended long ago", id))
+		writeError(w, http.StatusNotFound, codeUnknownTask,
+			fmt.Sprintf("no prewarming task %q is known: it may have ended long ago", id))
 		return
 	}
 	writeJSON(w, http.StatusOK, task)
@@ -114,6 +116,7 @@ func (h *handler) prewarmTask(w http.ResponseWriter, r *http.Request) {
 func taskSight(ctx context.Context) func(*prewarm.Order) bool {
 	sees := sight(ctx)
 	return func(o *prewarm.Order) bool {
-		return sees(o.Bucket) && (o.Manifest == "" || sees(o.ManifestBucket) && mayRead(ctx, object.Key{Bucket: o.ManifestBucket, Name: o.Manifest}))
+		manifest := object.Key{Bucket: o.ManifestBucket, Name: o.Manifest}
+		return sees(o.Bucket) && (o.Manifest == "" || sees(o.ManifestBucket) && mayRead(ctx, manifest))
 	}
 }

@@ -42,10 +42,11 @@ func (h *handler) readPrewarm(w http.ResponseWriter, r *http.Request) (prewarmRe
 	if r.ContentLength > prewarm.MaxListBytes {
 		return q, &http.MaxBytesError{Limit: prewarm.MaxListBytes}
 	}
-	body := &boundedValues{Reader: savedtext.Reader(http.MaxBytesReader(w, r.Body, prewarm.MaxListBytes)), left: maxBodyBytes}
-	f, err := parseObject(json.NewDecoder(body), map[string]func(*json.Decoder) error{"keys": func(dec *json.Decoder) error {
-		return h.readKeys(dec, body, &q)
-	}})
+	body := &boundedValues{
+		Reader: savedtext.Reader(http.MaxBytesReader(w, r.Body, prewarm.MaxListBytes)), left: maxBodyBytes,
+	}
+	readKeys := func(dec *json.Decoder) error { return h.readKeys(dec, body, &q) }
+	f, err := parseObject(json.NewDecoder(body), map[string]func(*json.Decoder) error{"keys": readKeys})
 	if err != nil {
 		return q, err
 	}
@@ -62,8 +63,10 @@ func (h *handler) parsePrewarm(ctx context.Context, f fields, q *prewarmRequest)
 	o := &q.order
 	var prefix, manifest, source *string
 	err := errors.Join(
-		f.read("bucket", &o.Bucket), f.read("prefix", &prefix), f.read("manifest", &manifest), f.read("s3_bucket", &source),
-		f.read("requests_per_second", &o.Requests), f.read("bytes_per_second", &o.Limits.Bytes), f.read("concurrency", &o.Concurrency), f.unknown(),
+		f.read("bucket", &o.Bucket), f.read("prefix", &prefix),
+		f.read("manifest", &manifest), f.read("s3_bucket", &source),
+		f.read("requests_per_second", &o.Requests), f.read("bytes_per_second", &o.Limits.Bytes),
+		f.read("concurrency", &o.Concurrency), f.unknown(),
 	)
 	sources := 0
 	for _, given := range []bool{prefix != nil, manifest != nil, q.keys != nil} {
@@ -82,7 +85,8 @@ func (h *handler) parsePrewarm(ctx context.Context, f fields, q *prewarmRequest)
 		return errors.New("give one of prefix, keys and manifest")
 	case prefix != nil:
 		if o.Prefix = *prefix; o.Prefix == "" || len(o.Prefix) > object.MaxNameBytes {
-			return fmt.Errorf("the prefix has %d bytes: it needs 1 to %d, and without it the whole bucket is read", len(o.Prefix), object.MaxNameBytes)
+			return fmt.Errorf("the prefix has %d bytes: it needs 1 to %d, and without it the whole bucket is read",
+				len(o.Prefix), object.MaxNameBytes)
 		}
 	case manifest != nil:
 		if err := h.setManifest(ctx, o, *manifest); err != nil {
@@ -111,7 +115,8 @@ func (h *handler) setSource(q *prewarmRequest, source string) error {
 	return q.keys.ShownBy(&view)
 }
 
-// setManifest accepts the name of an object in the same bucket, or s3://bucket/name with S3's name of a configured bucket.
+// setManifest accepts the name of an object in the same bucket, or s3://bucket/name with S3's name of a configured
+// bucket.
 func (h *handler) setManifest(ctx context.Context, o *prewarm.Order, manifest string) error {
 	o.Manifest, o.ManifestBucket = manifest, o.Bucket
 	views := h.Settings().views
@@ -120,16 +125,20 @@ func (h *handler) setManifest(ctx context.Context, o *prewarm.Order, manifest st
 	if location, ok := strings.CutPrefix(manifest, "s3://"); ok {
 		bucket, key, _ := strings.Cut(location, "/")
 		sees := sight(ctx)
-		shown := slices.DeleteFunc(views.Shown(bucket, key), func(k object.Key) bool { return views.Hides(k.Bucket) || !sees(k.Bucket) })
+		shown := slices.DeleteFunc(views.Shown(bucket, key), func(k object.Key) bool {
+			return views.Hides(k.Bucket) || !sees(k.Bucket)
+		})
 		if len(shown) == 0 {
-			return fmt.Errorf("the manifest is in the S3 bucket %q, and no configured bucket that you may list shows it", bucket)
+			return fmt.Errorf("the manifest is in the S3 bucket %q, "+
+				"and no configured bucket that you may list shows it", bucket)
 		}
 		o.Manifest, o.ManifestBucket = shown[0].Name, shown[0].Bucket
 	}
 	in, _ := views.Of(o.ManifestBucket)
 	o.ManifestPrefix = in.Prefix
 	if o.Manifest == "" || len(o.Manifest) > object.MaxNameBytes {
-		return fmt.Errorf("the manifest's name has %d bytes, and names have 1 to %d", len(o.Manifest), object.MaxNameBytes)
+		return fmt.Errorf("the manifest's name has %d bytes, and names have 1 to %d",
+			len(o.Manifest), object.MaxNameBytes)
 	}
 	return nil
 }

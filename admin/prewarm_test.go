@@ -28,7 +28,9 @@ func (f *fakePrewarm) Start(o prewarm.Order, keys *prewarm.KeyList) (prewarm.Tas
 	if f.full {
 		return prewarm.Task{}, prewarm.ErrTooMany
 	}
-	f.tasks = append(f.tasks, prewarm.Task{Order: o, State: prewarm.Warming, Errors: []prewarm.Failure{{Key: o.Prefix + "x", Error: "404"}}})
+	f.tasks = append(f.tasks, prewarm.Task{
+		Order: o, State: prewarm.Warming, Errors: []prewarm.Failure{{Key: o.Prefix + "x", Error: "404"}},
+	})
 	return f.tasks[len(f.tasks)-1], nil
 }
 
@@ -68,7 +70,8 @@ func TestPrewarm(t *testing.T) {
 		{"GET", "/" + task.ID, `"state":"warming"`},
 		{"DELETE", "/" + task.ID, `"state":"cancelled"`},
 	} {
-		if res, body := request(t, c.method, base+c.path, "Bearer "+token); res.StatusCode != 200 || !strings.Contains(compact(t, body), c.want) {
+		if res, body := request(t, c.method, base+c.path, "Bearer "+token); res.StatusCode != 200 ||
+			!strings.Contains(compact(t, body), c.want) {
 			t.Errorf("%s %s: status %d, %s", c.method, c.path, res.StatusCode, body)
 		}
 	}

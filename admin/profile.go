@@ -19,6 +19,7 @@ func profiles(w http.ResponseWriter, r *http.Request) {
 	case "allocs", "block", "goroutine", "heap", "mutex", "threadcreate":
 		pprof.Handler(name).ServeHTTP(w, r)
 	default:
-		writeError(w, http.StatusNotFound, codeNotFound, "no such profile: use allocs, block, goroutine, heap, mutex, profile, threadcreate or trace")
+		writeError(w, http.StatusNotFound, codeNotFound,
+			"no such profile: use allocs, block, goroutine, heap, mutex, profile, threadcreate or trace")
 	}
 }

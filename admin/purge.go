@@ -147,7 +147,9 @@ func purgeView(r *council.Report, members []Member) Purge {
 	for _, n := range r.Nodes {
 		isMember := slices.ContainsFunc(members, func(m Member) bool { return m.Name == n.Name })
 		if isMember || n.Applied || !n.Excused {
-			v.Nodes = append(v.Nodes, PurgeNode{Name: n.Name, Applied: n.Applied, Excused: n.Excused, MS: n.Took.Milliseconds()})
+			v.Nodes = append(v.Nodes, PurgeNode{
+				Name: n.Name, Applied: n.Applied, Excused: n.Excused, MS: n.Took.Milliseconds(),
+			})
 		}
 	}
 	return v

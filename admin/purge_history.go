@@ -56,7 +56,8 @@ func (h *handler) purgeHistory(w http.ResponseWriter, r *http.Request) {
 	if h.PurgeLog != nil {
 		purges, missing = h.PurgeLog.Newest(r.Context(), limit+1)
 	}
-	v, sees := PurgeHistory{Purges: []PastPurge{}, More: len(purges) > limit, Missing: listed(missing)}, sight(r.Context())
+	v := PurgeHistory{Purges: []PastPurge{}, More: len(purges) > limit, Missing: listed(missing)}
+	sees := sight(r.Context())
 	for _, p := range purges[:min(limit, len(purges))] {
 		hidden := p.Count > 0 && !sees(p.Bucket)
 		if hidden {

@@ -40,7 +40,8 @@ func (h *handler) readPurge(w http.ResponseWriter, r *http.Request) (purgeReques
 	err = errors.Join(
 		f.read("bucket", &form.bucket), f.read("key", &form.key), f.read("keys", &form.keys),
 		f.read("prefix", &form.prefix), f.read("tags", &form.tags), f.read("all", &form.all),
-		f.read("id", &form.id), f.read("soft", &form.soft), f.read("wait", &form.wait), f.read("s3_bucket", &source), f.unknown(),
+		f.read("id", &form.id), f.read("soft", &form.soft),
+		f.read("wait", &form.wait), f.read("s3_bucket", &source), f.unknown(),
 	)
 	if err == nil && source != nil {
 		err = h.translateKeys(r.Context(), &form, *source)
@@ -199,7 +200,8 @@ func namedScopes(kind purge.Kind, field, bucket string, names []string) ([]purge
 		case len(name) > longest:
 			return nil, fmt.Errorf("a name in %s has %d bytes; %d are allowed", field, len(name), longest)
 		case kind == purge.Tag && strings.ContainsAny(name, object.TagSeparators):
-			return nil, fmt.Errorf("the tag %q has a space or a comma, which separate tags: it would match nothing", name)
+			return nil, fmt.Errorf("the tag %q has a space or a comma, which separate tags: it would match nothing",
+				name)
 		}
 		scopes[i] = purge.Scope{Kind: kind, Bucket: bucket, Name: name}
 	}

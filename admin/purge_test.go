@@ -192,7 +192,8 @@ func TestPurgeProgress(t *testing.T) {
 	c.nodes = []council.Progress{{Name: "rook-0", Applied: true, Took: time.Millisecond}, {Name: "rook-2"}, {Name: "rook-1", Excused: true}}
 	base := listenWithCouncil(t, c)
 	const want = `{"id":"a/b?c","scope":{"bucket":"public","key":"k"},"number":1,"complete":false,"pending":["rook-2"],"nodes":[` +
-		`{"name":"rook-0","applied":true,"ms":1},{"name":"rook-2","applied":false,"ms":0},{"name":"rook-1","applied":false,"excused":true,"ms":0}]}`
+		`{"name":"rook-0","applied":true,"ms":1},{"name":"rook-2","applied":false,"ms":0},` +
+		`{"name":"rook-1","applied":false,"excused":true,"ms":0}]}`
 	res, body := post(t, base+"/admin/cache/purge", `{"bucket":"public","key":"k","id":"a/b?c"}`)
 	if res.StatusCode != 202 || compact(t, body) != want {
 		t.Errorf("status %d, got %s\nwant %s", res.StatusCode, compact(t, body), want)
@@ -218,7 +219,11 @@ func TestPurgeProgress(t *testing.T) {
 func TestPurgeLeavesOutDepartedNodes(t *testing.T) {
 	c := newCouncil()
 	c.nodes = []council.Progress{
-		{Name: "here", Applied: true}, {Name: "failed", Excused: true}, {Name: "left", Excused: true}, {Name: "leaving"}, {Name: "left in time", Applied: true},
+		{Name: "here", Applied: true},
+		{Name: "failed", Excused: true},
+		{Name: "left", Excused: true},
+		{Name: "leaving"},
+		{Name: "left in time", Applied: true},
 	}
 	opts := fixture()
 	opts.Council = c
@@ -243,7 +248,8 @@ func TestPurgeIDs(t *testing.T) {
 	c := newCouncil()
 	url := listenWithCouncil(t, c) + "/admin/cache/purge"
 	for range 2 { // the second request gets the purge of the first
-		if res, body := post(t, url, `{"bucket":"public","key":"a","id":"x"}`); res.StatusCode != 200 || !strings.Contains(compact(t, body), `"number":1,`) {
+		if res, body := post(t, url, `{"bucket":"public","key":"a","id":"x"}`); res.StatusCode != 200 ||
+			!strings.Contains(compact(t, body), `"number":1,`) {
 			t.Errorf("status %d, %s", res.StatusCode, body)
 		}
 	}
@@ -289,7 +295,10 @@ func TestPurgeOfSeveralBuckets(t *testing.T) {
 func TestPurgeRequiresPostAndToken(t *testing.T) {
 	c := newCouncil()
 	base := listenWithCouncil(t, c)
-	for _, path := range []string{"/admin/cache/purge", "/admin/cache/purge/public", "/admin/cache/purge/public/a", "/admin/forget", "/admin/council/new", "/admin/drain"} {
+	for _, path := range []string{
+		"/admin/cache/purge", "/admin/cache/purge/public",
+		"/admin/cache/purge/public/a", "/admin/forget", "/admin/council/new", "/admin/drain",
+	} {
 		for _, method := range []string{"GET", "HEAD", "PUT", "DELETE"} {
 			res, body := request(t, method, base+path, "Bearer "+token)
 			if method != "HEAD" {

@@ -50,7 +50,8 @@ func (h *handler) record(c *auditedResponse, r *http.Request) {
 		e.Scheme, e.Issuer, e.Subject = o.Scheme, o.Issuer, o.Subject
 	}
 	if err := h.Audit.Record(e); err != nil {
-		h.Log.Warn("write an admin call to the audit log failed", "method", e.Method, "path", e.Path, "remote", e.Remote,
+		h.Log.Warn("write an admin call to the audit log failed",
+			"method", e.Method, "path", e.Path, "remote", e.Remote,
 			"token", e.Token, "status", e.Status, "err", err)
 	}
 }

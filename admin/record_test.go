@@ -63,7 +63,8 @@ func TestCallsAreAudited(t *testing.T) {
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
 			t.Fatal(err)
 		}
-		if e.Event != audit.Admin || e.Node != "n" || e.RequestID != "r1" || e.Remote != "192.0.2.1:1234" || time.Since(e.Time) > time.Minute {
+		if e.Event != audit.Admin || e.Node != "n" || e.RequestID != "r1" ||
+			e.Remote != "192.0.2.1:1234" || time.Since(e.Time) > time.Minute {
 			t.Errorf("%s", line)
 		}
 		if len(e.Token) == 8 {

@@ -137,7 +137,8 @@ func (h *handler) savings(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, v)
 }
 
-// time reads a time in RFC 3339, a date in UTC, or a duration before now. A date stands for its beginning and dateEnd more.
+// time reads a time in RFC 3339, a date in UTC, or a duration before now. A date stands for its beginning and dateEnd
+// more.
 func (q *query) time(name string, now, initial time.Time, dateEnd time.Duration) time.Time {
 	text := q.one(name)
 	if text == "" {
@@ -151,7 +152,8 @@ func (q *query) time(name string, now, initial time.Time, dateEnd time.Duration)
 	}
 	t, err := time.Parse(time.RFC3339, text)
 	if err != nil {
-		q.fail(fmt.Errorf("%s must be a date such as 2026-12-23, a time such as 2026-12-23T08:00:00Z, or a duration before now such as 7d, not %q", name, text))
+		q.fail(fmt.Errorf("%s must be a date such as 2026-12-23, a time such as 2026-12-23T08:00:00Z, "+
+			"or a duration before now such as 7d, not %q", name, text))
 	}
 	return t
 }
@@ -181,7 +183,8 @@ func inJSONRange(t time.Time) time.Time {
 // largest.
 func savingsView(q savings.Query, l *Ledgers) *Savings {
 	v := &Savings{
-		From: inJSONRange(q.From), To: inJSONRange(q.To), By: string(q.By), Currency: l.Currency, Nodes: slices.Sorted(slices.Values(l.Nodes)),
+		From: inJSONRange(q.From), To: inJSONRange(q.To), By: string(q.By),
+		Currency: l.Currency, Nodes: slices.Sorted(slices.Values(l.Nodes)),
 		Missing: nodeFaults(l.Missing), Synthetic: l.Synthetic, Warnings: l.Warnings, Rows: []SavingsRow{},
 	}
 	var total savings.Counts
@@ -202,7 +205,8 @@ func savingsView(q savings.Query, l *Ledgers) *Savings {
 		if a.Time != nil && b.Time != nil {
 			return a.Time.Compare(*b.Time)
 		}
-		return cmp.Or(cmp.Compare(b.Requests.Objects(), a.Requests.Objects()), cmp.Compare(a.Bucket, b.Bucket), cmp.Compare(a.Prefix, b.Prefix))
+		return cmp.Or(cmp.Compare(b.Requests.Objects(), a.Requests.Objects()),
+			cmp.Compare(a.Bucket, b.Bucket), cmp.Compare(a.Prefix, b.Prefix))
 	})
 	return v
 }
@@ -211,17 +215,21 @@ func savingsRow(c *savings.Counts, p *savings.Prices) SavingsRow {
 	bill := p.Bill(c)
 	return SavingsRow{
 		Requests: BySource{
-			Hot: c[savings.HotRequests], Disk: c[savings.DiskRequests], Peer: c[savings.PeerRequests], Origin: c[savings.OriginRequests],
+			Hot: c[savings.HotRequests], Disk: c[savings.DiskRequests],
+			Peer: c[savings.PeerRequests], Origin: c[savings.OriginRequests],
 			Lists: c[savings.ListRequests], Other: c[savings.OtherRequests],
 		},
 		Bytes: BySource{
-			Hot: c[savings.HotBytes], Disk: c[savings.DiskBytes], Peer: c[savings.PeerBytes], Origin: c[savings.OriginBytes],
+			Hot: c[savings.HotBytes], Disk: c[savings.DiskBytes],
+			Peer: c[savings.PeerBytes], Origin: c[savings.OriginBytes],
 			Lists: c[savings.ListBytes], Other: c[savings.OtherBytes],
 		},
 		S3: S3Requests{
-			Gets: c[savings.S3Gets], Heads: c[savings.S3Heads], Lists: c[savings.S3Lists], Errors: c[savings.S3Errors], Bytes: c[savings.S3Bytes],
+			Gets: c[savings.S3Gets], Heads: c[savings.S3Heads], Lists: c[savings.S3Lists],
+			Errors: c[savings.S3Errors], Bytes: c[savings.S3Bytes],
 		},
-		NotFound: c[savings.NotFoundRequests], ZoneBytes: c[savings.ZoneBytes], NodeHours: rounded(float64(c[savings.NodeSeconds]) / 3600),
+		NotFound: c[savings.NotFoundRequests], ZoneBytes: c[savings.ZoneBytes],
+		NodeHours: rounded(float64(c[savings.NodeSeconds]) / 3600),
 		Cost: Cost{
 			S3Alone: rounded(bill.S3Alone), Paid: rounded(bill.Paid), Saved: rounded(bill.S3Alone - bill.Paid),
 			Nodes: rounded(bill.Nodes), SavedAfterNodes: rounded(bill.Saved()),

@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// Notes returns what a reader of the figures must know: the warnings, whether they are synthetic, and whose counts are missing.
+// Notes returns what a reader of the figures must know: the warnings, whether they are synthetic, and whose counts are
+// missing.
 func (v *Savings) Notes() []string {
 	notes := slices.Clone(v.Warnings)
 	if v.Synthetic {
@@ -26,9 +27,12 @@ func (v *Savings) Notes() []string {
 func (v *Savings) WriteCSV(w io.Writer) error {
 	out := csv.NewWriter(w)
 	err := out.Write([]string{
-		"time", "bucket", "prefix", "rest", "requests_hot", "requests_disk", "requests_peer", "requests_origin", "requests_lists", "requests_other",
-		"bytes_hot", "bytes_disk", "bytes_peer", "bytes_origin", "bytes_lists", "bytes_other", "s3_gets", "s3_heads", "s3_lists", "s3_errors", "s3_bytes",
-		"zone_bytes", "node_hours", "s3_alone", "paid", "saved", "nodes", "saved_after_nodes", "currency", "not_found", "notes",
+		"time", "bucket", "prefix", "rest", "requests_hot", "requests_disk",
+		"requests_peer", "requests_origin", "requests_lists", "requests_other",
+		"bytes_hot", "bytes_disk", "bytes_peer", "bytes_origin", "bytes_lists",
+		"bytes_other", "s3_gets", "s3_heads", "s3_lists", "s3_errors", "s3_bytes",
+		"zone_bytes", "node_hours", "s3_alone", "paid", "saved",
+		"nodes", "saved_after_nodes", "currency", "not_found", "notes",
 	})
 	for _, row := range v.Rows {
 		at := ""
@@ -45,10 +49,15 @@ func (v *Savings) WriteCSV(w io.Writer) error {
 func (r *SavingsRow) cells(at, currency, notes string) []string {
 	cells := []string{at, cellText(r.Bucket), cellText(r.Prefix), strconv.FormatBool(r.Rest)}
 	for _, s := range []BySource{r.Requests, r.Bytes} {
-		cells = append(cells, digits(s.Hot), digits(s.Disk), digits(s.Peer), digits(s.Origin), digits(s.Lists), digits(s.Other))
+		cells = append(cells, digits(s.Hot), digits(s.Disk), digits(s.Peer),
+			digits(s.Origin), digits(s.Lists), digits(s.Other))
 	}
-	cells = append(cells, digits(r.S3.Gets), digits(r.S3.Heads), digits(r.S3.Lists), digits(r.S3.Errors), digits(r.S3.Bytes), digits(r.ZoneBytes))
-	for _, x := range []float64{r.NodeHours, r.Cost.S3Alone, r.Cost.Paid, r.Cost.Saved, r.Cost.Nodes, r.Cost.SavedAfterNodes} {
+	cells = append(cells, digits(r.S3.Gets), digits(r.S3.Heads), digits(r.S3.Lists),
+		digits(r.S3.Errors), digits(r.S3.Bytes), digits(r.ZoneBytes))
+	for _, x := range []float64{
+		r.NodeHours, r.Cost.S3Alone, r.Cost.Paid,
+		r.Cost.Saved, r.Cost.Nodes, r.Cost.SavedAfterNodes,
+	} {
 		cells = append(cells, strconv.FormatFloat(x, 'f', -1, 64))
 	}
 	return append(cells, cellText(currency), digits(r.NotFound), cellText(notes))

@@ -21,9 +21,11 @@ func withSavings(received *savings.Query) admin.Options {
 	o.Savings = func(_ context.Context, q savings.Query) (admin.Ledgers, error) {
 		*received = q
 		s := savings.Sum{0: {
-			{}:                                  {savings.NodeSeconds: 7200},
-			{Bucket: "public", Prefix: "=1+1/"}: {savings.HotRequests: 3000, savings.HotBytes: 3 << 30, savings.S3Gets: 1000, savings.S3Bytes: 1 << 30},
-			{Bucket: "public", Rest: true}:      {savings.OriginRequests: 1000, savings.S3Gets: 3000},
+			{}: {savings.NodeSeconds: 7200},
+			{Bucket: "public", Prefix: "=1+1/"}: {
+				savings.HotRequests: 3000, savings.HotBytes: 3 << 30, savings.S3Gets: 1000, savings.S3Bytes: 1 << 30,
+			},
+			{Bucket: "public", Rest: true}: {savings.OriginRequests: 1000, savings.S3Gets: 3000},
 		}}
 		return admin.Ledgers{
 			Sum: s, Nodes: []string{"rook-1", "rook-0"}, Missing: map[string]string{"rook-2": "the node has failed"},
@@ -45,7 +47,8 @@ func TestSavings(t *testing.T) {
 	if want := (savings.Query{From: day(2, 1), To: day(3, 1), By: savings.ByPrefix}); q != want {
 		t.Errorf("query %v, want %v", q, want)
 	}
-	if len(got.Rows) != 2 || got.Rows[0].Prefix != "=1+1/" || !got.Rows[1].Rest || len(got.Missing) != 1 || !slices.Equal(got.Nodes, []string{"rook-0", "rook-1"}) {
+	if len(got.Rows) != 2 || got.Rows[0].Prefix != "=1+1/" || !got.Rows[1].Rest ||
+		len(got.Missing) != 1 || !slices.Equal(got.Nodes, []string{"rook-0", "rook-1"}) {
 		t.Fatalf("answer %+v", got)
 	}
 	for i, want := range []admin.Cost{
@@ -73,7 +76,8 @@ func TestSavingsAsCSV(t *testing.T) {
 			t.Errorf("row %d: %q", i, rows[i])
 		}
 	}
-	if notes := rows[3][slices.Index(rows[0], "notes")]; notes != "The zones are unknown. The counts of rook-2 are missing: the node has failed" {
+	if notes := rows[3][slices.Index(rows[0],
+		"notes")]; notes != "The zones are unknown. The counts of rook-2 are missing: the node has failed" {
 		t.Errorf("notes %q", notes)
 	}
 	if want := (savings.Query{From: noon.Add(-30 * 24 * time.Hour), To: noon, By: savings.ByPrefix}); q != want {
@@ -86,7 +90,8 @@ func TestSavingsByHourWithoutFrom(t *testing.T) {
 	var q savings.Query
 	srv := listen(t, withSavings(&q))
 	res, _ := request(t, http.MethodGet, srv.URL+"/admin/savings?by=hour", "Bearer "+token)
-	if want := (savings.Query{From: noon.Add(-24 * time.Hour), To: noon, By: savings.ByHour}); q != want || res.StatusCode != http.StatusOK {
+	if want := (savings.Query{From: noon.Add(-24 * time.Hour), To: noon, By: savings.ByHour}); q != want ||
+		res.StatusCode != http.StatusOK {
 		t.Errorf("%d, query %v, want %v", res.StatusCode, q, want)
 	}
 }

@@ -12,7 +12,8 @@ type Settings struct {
 
 // has reports whether a bucket is configured, or could be one of those that object.Every stands for.
 func (s *Settings) has(bucket string) bool {
-	return s.buckets[bucket] && bucket != object.Every || s.buckets[object.Every] && object.IsBucketName(bucket) && !s.views.Hides(bucket)
+	return s.buckets[bucket] && bucket != object.Every ||
+		s.buckets[object.Every] && object.IsBucketName(bucket) && !s.views.Hides(bucket)
 }
 
 // NewSettings returns Settings with these values of Options.

@@ -50,7 +50,8 @@ func mayRead(ctx context.Context, key object.Key) bool {
 
 // forbidden answers a request for an object that mayRead refuses.
 func forbidden(w http.ResponseWriter, key object.Key) {
-	writeError(w, http.StatusForbidden, codeForbidden, "the access rules of bucket "+key.Bucket+" do not allow your token to read this object")
+	writeError(w, http.StatusForbidden, codeForbidden,
+		"the access rules of bucket "+key.Bucket+" do not allow your token to read this object")
 }
 
 // sight returns a function that reports whether the sender of a request may see the names in a
@@ -69,7 +70,9 @@ func sight(ctx context.Context) func(bucket string) bool {
 
 // visibleSavings returns Options.Savings without the prefixes that the sender of the request may not
 // see. Their counts are part of the bucket's rest.
-func visibleSavings(all func(context.Context, savings.Query) (Ledgers, error)) func(context.Context, savings.Query) (Ledgers, error) {
+func visibleSavings(
+	all func(context.Context, savings.Query) (Ledgers, error),
+) func(context.Context, savings.Query) (Ledgers, error) {
 	return func(ctx context.Context, q savings.Query) (Ledgers, error) {
 		l, err := all(ctx, q)
 		if err != nil || q.By != savings.ByPrefix {

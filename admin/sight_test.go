@@ -40,7 +40,9 @@ func (readers) Allowed(_ context.Context, token string, r auth.Request) bool {
 type purged struct{ admin.Council }
 
 func (purged) Progress(context.Context, string) (*council.Report, error) {
-	return &council.Report{ID: "p", Complete: true, Order: purge.Order{Scopes: []purge.Scope{{Kind: purge.Object, Bucket: "secret", Name: "hidden/x"}}}}, nil
+	return &council.Report{
+		ID: "p", Complete: true, Order: purge.Order{Scopes: []purge.Scope{{Kind: purge.Object, Bucket: "secret", Name: "hidden/x"}}},
+	}, nil
 }
 
 // TestOperatorsSeeOnlyNamesThatTheyMayList requests everything that contains names of objects, with
@@ -56,7 +58,11 @@ func TestOperatorsSeeOnlyNamesThatTheyMayList(t *testing.T) {
 	o.Copies = func(context.Context, object.Key) []admin.Copy { return []admin.Copy{{Node: "rook-0"}} }
 	o.Hottest = func(_ context.Context, bucket string) admin.Hottest {
 		list := func() []hottest.Entry {
-			all := []hottest.Entry{{Bucket: "secret", Name: "hidden/", ReadsPerMinute: 9}, {Bucket: "public", Name: "<img src=x>", ReadsPerMinute: 3}, {Bucket: "public", Name: "b", ReadsPerMinute: 2}}
+			all := []hottest.Entry{
+				{Bucket: "secret", Name: "hidden/", ReadsPerMinute: 9},
+				{Bucket: "public", Name: "<img src=x>", ReadsPerMinute: 3},
+				{Bucket: "public", Name: "b", ReadsPerMinute: 2},
+			}
 			return slices.DeleteFunc(all, func(e hottest.Entry) bool { return bucket != "" && e.Bucket != bucket })
 		}
 		return admin.Hottest{Lists: hottest.Lists{Keys: list(), Prefixes: list()}, Nodes: []string{"rook-0"}}
@@ -104,7 +110,8 @@ func TestOperatorsSeeOnlyNamesThatTheyMayList(t *testing.T) {
 	if err := json.Unmarshal([]byte(body), &sums); err != nil {
 		t.Fatal(err)
 	}
-	if len(sums.Rows) != 2 || sums.Rows[0].Bucket != "secret" || !sums.Rows[0].Rest || sums.Rows[0].Requests.Hot != 9 || sums.Total.Requests.Hot != 10 {
+	if len(sums.Rows) != 2 || sums.Rows[0].Bucket != "secret" || !sums.Rows[0].Rest ||
+		sums.Rows[0].Requests.Hot != 9 || sums.Total.Requests.Hot != 10 {
 		t.Errorf("the counts of hidden prefixes are not in the rest: %s", body)
 	}
 	var hot admin.Hottest

@@ -32,7 +32,8 @@ func (h *handler) admit(e *endpoint, w http.ResponseWriter, r *http.Request) (c 
 	guard, operators := h.Settings().guard, h.operators()
 	if !guard.configured && operators == nil {
 		writeError(w, http.StatusForbidden, codeNotConfigured,
-			"the admin API is closed: no token is configured; set admin.token (or jwt.admin_claims) in the node's configuration and send it as \"Authorization: Bearer <token>\"")
+			"the admin API is closed: no token is configured; set admin.token (or jwt.admin_claims) in the node's "+
+				"configuration and send it as \"Authorization: Bearer <token>\"")
 		return caller{token: tokenNone}, false
 	}
 	token, ok := bearer(r.Header)
@@ -41,7 +42,8 @@ func (h *handler) admit(e *endpoint, w http.ResponseWriter, r *http.Request) (c 
 	}
 	if !ok {
 		e.challenge(w, "")
-		writeError(w, http.StatusUnauthorized, codeUnauthorized, "send the admin token as \"Authorization: Bearer <token>\"")
+		writeError(w, http.StatusUnauthorized, codeUnauthorized,
+			"send the admin token as \"Authorization: Bearer <token>\"")
 		return caller{token: tokenNone}, false
 	}
 	if guard.allows(token) {
@@ -51,7 +53,10 @@ func (h *handler) admit(e *endpoint, w http.ResponseWriter, r *http.Request) (c 
 	if operators != nil {
 		var identity *auth.Identity
 		if identity, err = operators.Admit(r.Context(), token); err == nil {
-			return caller{operator: identity, viewer: &viewer{operators: operators, token: token, subject: identity.Subject, remote: remote(r)}}, true
+			return caller{
+				operator: identity,
+				viewer:   &viewer{operators: operators, token: token, subject: identity.Subject, remote: remote(r)},
+			}, true
 		}
 	}
 	h.Log.Warn("admin token refused", "path", r.URL.Path, "remote", r.RemoteAddr, "err", err)

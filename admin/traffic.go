@@ -43,7 +43,9 @@ func (h *handler) traffic(w http.ResponseWriter, r *http.Request) {
 	if h.RecentTraffic != nil {
 		recent = h.RecentTraffic(r.Context())
 	}
-	v := TrafficHistory{StepSeconds: history.StepLength.Seconds(), Steps: []TrafficStep{}, Missing: listed(recent.Missing)}
+	v := TrafficHistory{
+		StepSeconds: history.StepLength.Seconds(), Steps: []TrafficStep{}, Missing: listed(recent.Missing),
+	}
 	for _, s := range recent.Series.Steps {
 		quantile := func(part float64) *float64 {
 			if seconds, ok := s.Quantile(recent.Series.Bounds, part); ok {
@@ -52,7 +54,8 @@ func (h *handler) traffic(w http.ResponseWriter, r *http.Request) {
 			return nil
 		}
 		v.Steps = append(v.Steps, TrafficStep{
-			Time: time.Unix(s.Start, 0).UTC(), Seconds: s.Seconds, Hot: s.Hot, Disk: s.Disk, Peer: s.Peer, Origin: s.Origin, Other: s.Other,
+			Time: time.Unix(s.Start, 0).UTC(), Seconds: s.Seconds, Hot: s.Hot,
+			Disk: s.Disk, Peer: s.Peer, Origin: s.Origin, Other: s.Other,
 			Median: quantile(0.5), P99: quantile(0.99),
 		})
 	}

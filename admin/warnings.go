@@ -64,7 +64,8 @@ func (h *handler) prewarmWarnings(ctx context.Context, q *prewarmRequest) []stri
 // keyWarnings returns the warnings for the names of objects.
 func (a *addressing) keyWarnings(keys []string) (warnings []string) {
 	if len(keys) > 1 && strings.EqualFold(keys[0], "key") {
-		warnings = append(warnings, fmt.Sprintf("the first key, %q, is taken as a name; if it is a header, remove it or use a .csv file", keys[0]))
+		warnings = append(warnings, fmt.Sprintf("the first key, %q, is taken as a name; "+
+			"if it is a header, remove it or use a .csv file", keys[0]))
 	}
 	more := 0
 	for _, key := range keys {

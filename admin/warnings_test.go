@@ -78,11 +78,13 @@ func TestLikelyMistakesGetAWarning(t *testing.T) {
 		}
 		for _, path := range []string{"purge", "prewarm"} {
 			status, got := n.send(token, path, body)
-			if status/100 != 2 || (got == "") != (c[2] == "") || got != "" && (!strings.HasSuffix(got, "did you mean "+c[2]+"?") || !strings.Contains(got, fmt.Sprintf("%q", c[1]))) {
+			if status/100 != 2 || (got == "") != (c[2] == "") ||
+				got != "" && (!strings.HasSuffix(got, "did you mean "+c[2]+"?") || !strings.Contains(got, fmt.Sprintf("%q", c[1]))) {
 				t.Errorf("%s %q: %d, %s", path, c, status, got)
 			}
 		}
-		if scopes := n.council.last(t).Scopes; len(scopes) != 1 || scopes[0].Name != c[1] || (scopes[0].Kind == purge.Prefix) != (c[0] == "prefix") {
+		if scopes := n.council.last(t).Scopes; len(scopes) != 1 || scopes[0].Name != c[1] ||
+			(scopes[0].Kind == purge.Prefix) != (c[0] == "prefix") {
 			t.Errorf("%q purges %+v", c, scopes)
 		}
 	}
@@ -91,7 +93,8 @@ func TestLikelyMistakesGetAWarning(t *testing.T) {
 func TestWarningsAreFew(t *testing.T) {
 	keys := append([]string{"Key", "a"}, strings.Fields(strings.Repeat("/a ", 20))...)
 	_, got := newWarner(t).send(token, "purge", map[string]any{"bucket": "public", "keys": keys})
-	if strings.Count(got, "\n") != 5 || !strings.Contains(got, "if it is a header") || !strings.HasSuffix(got, "\n16 more keys look like mistakes") {
+	if strings.Count(got, "\n") != 5 || !strings.Contains(got, "if it is a header") ||
+		!strings.HasSuffix(got, "\n16 more keys look like mistakes") {
 		t.Error(got)
 	}
 }
@@ -100,12 +103,14 @@ func TestWarningsAreFew(t *testing.T) {
 func TestPurgesHideTheSettingsOfABucket(t *testing.T) {
 	n := newWarner(t)
 	for sender, sees := range map[string]bool{token: true, "ann": false} {
-		if status, got := n.send(sender, "purge", map[string]any{"bucket": "secret", "key": "team-a/x"}); status != 200 || (got != "") != sees {
+		if status, got := n.send(sender, "purge", map[string]any{"bucket": "secret", "key": "team-a/x"}); status != 200 ||
+			(got != "") != sees {
 			t.Errorf("%s: %d, %s", sender, status, got)
 		}
 	}
 	for _, source := range []string{"acme", "other"} {
-		if status, _ := n.send("ann", "purge", map[string]any{"bucket": "secret", "keys": []string{"team-a/x"}, "s3_bucket": source}); status != 403 {
+		if status, _ := n.send("ann", "purge",
+			map[string]any{"bucket": "secret", "keys": []string{"team-a/x"}, "s3_bucket": source}); status != 403 {
 			t.Errorf("keys of %s: %d", source, status)
 		}
 	}
@@ -124,7 +129,8 @@ func FuzzWarnings(f *testing.F) {
 		if key == "" || len(key) > object.MaxNameBytes || !utf8.ValidString(key) {
 			return
 		}
-		if status, _ := n.send(token, "purge", map[string]any{"bucket": "public", "key": key}); status != 200 || n.council.last(t).Scopes[0].Name != key {
+		if status, _ := n.send(token, "purge", map[string]any{"bucket": "public", "key": key}); status != 200 ||
+			n.council.last(t).Scopes[0].Name != key {
 			t.Fatalf("%q: %d, %+v", key, status, n.council.last(t))
 		}
 	})

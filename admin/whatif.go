@@ -60,7 +60,8 @@ func whatIfView(f *Forecasts, now time.Time) *WhatIf {
 	var total savings.Counts
 	f.Sum.Each(func(_ time.Time, _ savings.Place, c savings.Counts) { total.Add(&c) })
 	v := &WhatIf{
-		From: f.From.UTC(), To: now.UTC(), Currency: f.Currency, Nodes: slices.Sorted(slices.Values(f.Nodes)), Missing: nodeFaults(f.Missing),
+		From: f.From.UTC(), To: now.UTC(), Currency: f.Currency,
+		Nodes: slices.Sorted(slices.Values(f.Nodes)), Missing: nodeFaults(f.Missing),
 		Warnings: f.Warnings, Reads: total.Reads(), Capacities: []Capacity{}, Spreads: []SpreadCost{},
 	}
 	if v.Reads == 0 {

@@ -40,7 +40,9 @@ func (f *Forecasts) spreads(counted *savings.Counts) (all []SpreadCost) {
 			c[savings.S3Bytes] = shifted(counted[savings.S3Bytes], then.Bytes, now.Bytes)
 			c[savings.ZoneBytes] = uint64(then.Between)
 		}
-		all = append(all, SpreadCost{s.name, s.name == f.Spread, c[savings.S3Gets], c[savings.ZoneBytes], f.perMonth(counted, f.Prices.Bill(&c))})
+		all = append(all, SpreadCost{
+			s.name, s.name == f.Spread, c[savings.S3Gets], c[savings.ZoneBytes], f.perMonth(counted, f.Prices.Bill(&c)),
+		})
 	}
 	return all
 }

@@ -25,8 +25,10 @@ func TestWhatIf(t *testing.T) {
 				Nodes: []string{"rook-1", "rook-0"}, Missing: map[string]string{"rook-2": "the node has failed"},
 				Prices: savings.Prices{Get: 1}, Currency: "USD",
 			},
-			From:   noon.Add(-2 * time.Hour),
-			Counts: forecast.Counts{Reads: 300, Part: forecast.Part{Misses: [6]float64{400, 250, 200, 100, 20, 0}, Bytes: [6]float64{4, 3, 2, 1, 0, 0}}},
+			From: noon.Add(-2 * time.Hour),
+			Counts: forecast.Counts{
+				Reads: 300, Part: forecast.Part{Misses: [6]float64{400, 250, 200, 100, 20, 0}, Bytes: [6]float64{4, 3, 2, 1, 0, 0}},
+			},
 
 			DiskBytes: 4 << 30,
 		}, nil
@@ -93,7 +95,8 @@ func TestWhatIfOfZones(t *testing.T) {
 					}}},
 					Nodes: []string{"rook-0"}, Prices: savings.Prices{Get: 1000, Zone: 1}, Currency: "USD",
 				},
-				From: noon.Add(-2 * time.Hour), Counts: forecast.Counts{Reads: 300, Part: all, Small: small}, Zones: c.zones, Spread: c.spread,
+				From: noon.Add(-2 * time.Hour), Counts: forecast.Counts{Reads: 300, Part: all, Small: small},
+				Zones: c.zones, Spread: c.spread,
 			}, nil
 		}
 		srv := listen(t, o)
@@ -114,7 +117,8 @@ func TestWhatIfWithoutReads(t *testing.T) {
 	srv := listen(t, o)
 	res, body := request(t, http.MethodGet, srv.URL+"/admin/savings/what-if", "Bearer "+token)
 	var got admin.WhatIf
-	if err := json.Unmarshal([]byte(body), &got); err != nil || res.StatusCode != http.StatusOK || got.Reads != 0 || got.Capacities == nil || len(got.Capacities) != 0 {
+	if err := json.Unmarshal([]byte(body), &got); err != nil || res.StatusCode != http.StatusOK ||
+		got.Reads != 0 || got.Capacities == nil || len(got.Capacities) != 0 {
 		t.Errorf("%d %s", res.StatusCode, body)
 	}
 }

@@ -64,7 +64,8 @@ func TestPurgeWithACouncil(t *testing.T) {
 	if err := json.Unmarshal([]byte(body), &got); err != nil || res.StatusCode != 200 {
 		t.Fatalf("status %d, %v: %s", res.StatusCode, err, body)
 	}
-	if !got.Complete || got.Number == 0 || len(got.Nodes) != 1 || got.Nodes[0].Name != "rook-0" || !got.Nodes[0].Applied || len(got.Scope.Keys) != 2 {
+	if !got.Complete || got.Number == 0 || len(got.Nodes) != 1 ||
+		got.Nodes[0].Name != "rook-0" || !got.Nodes[0].Applied || len(got.Scope.Keys) != 2 {
 		t.Errorf("%+v", got)
 	}
 	if stateOf("a") != purge.Dead || stateOf("b") != purge.Dead || stateOf("c") != purge.Alive {

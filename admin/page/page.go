@@ -20,7 +20,8 @@ var embedded embed.FS
 // server, has none inline, connects to no other host, and cannot be framed. Trusted Types forbid
 // the browser's functions that turn text into HTML.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
-	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
+	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; " +
+	"trusted-types 'none'"
 
 // types are the content types of the files. mime.TypeByExtension would depend on the system.
 var types = map[string]string{

@@ -18,7 +18,8 @@ const maxPEMBytes = 1 << 20
 
 func issuerOf(c *config.Issuer, allowLinkLocal bool) (jwt.Issuer, error) {
 	issuer := jwt.Issuer{
-		Name: c.Name, Algorithms: c.Algorithms, Audience: c.Audience, ExpiryOptional: !c.RequireExpiry, Leeway: c.Leeway,
+		Name: c.Name, Algorithms: c.Algorithms, Audience: c.Audience,
+		ExpiryOptional: !c.RequireExpiry, Leeway: c.Leeway,
 	}
 	for _, k := range c.Keys {
 		key := jwt.Key{ID: k.ID, Algorithm: k.Algorithm, Value: []byte(k.Secret), Short: c.ShortSecrets}

@@ -32,7 +32,9 @@ func newOperators(tokens *auth.Operators, cfg *config.Config, buckets map[string
 	if tokens == nil {
 		return nil
 	}
-	o := &Operators{Operators: tokens, buckets: make(map[string]bucketAccess, len(buckets)), hidden: cfg.Views().Hidden()}
+	o := &Operators{
+		Operators: tokens, buckets: make(map[string]bucketAccess, len(buckets)), hidden: cfg.Views().Hidden(),
+	}
 	for i := range cfg.Buckets {
 		b := &cfg.Buckets[i]
 		access := bucketAccess{guard: buckets[b.Name].Guard}

@@ -72,7 +72,8 @@ func openJWT(ctx context.Context, o jwt.Options, issuers []config.Issuer, allowL
 		return nil, err
 	}
 	if lost := tokens.Lost(o.Before); len(lost) > 0 { // refusing the configuration keeps the keys that work
-		return nil, fmt.Errorf("the keys of issuer %s cannot be fetched from the new URL: see the log", strings.Join(lost, ", "))
+		return nil, fmt.Errorf("the keys of issuer %s cannot be fetched from the new URL: see the log",
+			strings.Join(lost, ", "))
 	}
 	return tokens, nil
 }

@@ -83,7 +83,8 @@ func (f *Forecast) Read(hash uint64, bytes int, stored bool) {
 	c.Reads += float64(f.reads.Swap(0))
 	one := Part{Read: float64(bytes)}
 	hits, known := f.simulate(hash, int64(bytes))
-	if known || !stored { // otherwise it was stored before the simulation began, so nobody knows which caches would have it
+	// Of a chunk that was stored before the simulation began, it is unknown which caches would have it.
+	if known || !stored {
 		for i, hit := range hits {
 			if !hit {
 				one.Misses[i], one.Bytes[i] = 1, float64(bytes)

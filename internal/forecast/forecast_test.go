@@ -61,7 +61,8 @@ func predict(l *load, f *Forecast) (ratios [len(Factors)]float64) {
 // TestASampleIsEnough compares predictions from a small sample with a simulation of all keys.
 func TestASampleIsEnough(t *testing.T) {
 	for _, l := range []*load{
-		zipf(0.7, 30_000, 100_000, false), zipf(0.9, 30_000, 100_000, false), zipf(1.1, 30_000, 100_000, false), zipf(0.9, 30_000, 100_000, true),
+		zipf(0.7, 30_000, 100_000, false), zipf(0.9, 30_000, 100_000, false),
+		zipf(1.1, 30_000, 100_000, false), zipf(0.9, 30_000, 100_000, true),
 	} {
 		t.Run(l.name, func(t *testing.T) {
 			t.Parallel()

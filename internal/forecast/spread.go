@@ -34,7 +34,8 @@ type Spread struct{ SmallApart, LargeApart bool }
 func (c *Counts) Predict(zones int, today, other Spread) Cost {
 	large := c.Part
 	large.add(&c.Small, -1)
-	small, rest := c.Small.predict(float64(zones), today.SmallApart, other.SmallApart), large.predict(float64(zones), today.LargeApart, other.LargeApart)
+	small := c.Small.predict(float64(zones), today.SmallApart, other.SmallApart)
+	rest := large.predict(float64(zones), today.LargeApart, other.LargeApart)
 	return Cost{small.Misses + rest.Misses, small.Bytes + rest.Bytes, small.Between + rest.Between}
 }
 

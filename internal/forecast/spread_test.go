@@ -48,7 +48,8 @@ func TestPartsAreCountedBySize(t *testing.T) {
 		f.ReadFromZone(int64(bytes))
 	}
 	c, _ := f.Counts()
-	if c.Misses[Today] != 2 || c.Small.Misses[Today] != 1 || c.Read != 2001 || c.Small.Read != 1000 || c.Between != 2001 || c.Small.Between != 1000 {
+	if c.Misses[Today] != 2 || c.Small.Misses[Today] != 1 || c.Read != 2001 ||
+		c.Small.Read != 1000 || c.Between != 2001 || c.Small.Between != 1000 {
 		t.Errorf("%+v", c)
 	}
 	// Only the small object is still sent to other zones.

@@ -33,7 +33,9 @@ type Purge struct {
 	Soft  bool     `json:"soft"`
 }
 
-var kinds = map[purge.Kind]string{purge.Object: "key", purge.Prefix: "prefix", purge.Tag: "tag", purge.Bucket: "bucket", purge.All: "all"}
+var kinds = map[purge.Kind]string{
+	purge.Object: "key", purge.Prefix: "prefix", purge.Tag: "tag", purge.Bucket: "bucket", purge.All: "all",
+}
 
 // NewPurge describes an order whose scopes are of one kind and in one bucket, as those of operators are. operator
 // is nil for the admin token.

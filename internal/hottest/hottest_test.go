@@ -42,7 +42,8 @@ func TestRates(t *testing.T) {
 		if len(all.Keys) != 3 || all.Keys[0].Name != "dir/a" || !near(all.Keys[0].ReadsPerMinute, 120, 0.02) {
 			t.Errorf("after %d s: keys %v", seconds, all.Keys)
 		}
-		if len(all.Prefixes) != 2 || all.Prefixes[0] != (Entry{"b", "dir/", all.Prefixes[0].ReadsPerMinute}) || !near(all.Prefixes[0].ReadsPerMinute, 180, 0.02) {
+		if len(all.Prefixes) != 2 || all.Prefixes[0] != (Entry{"b", "dir/", all.Prefixes[0].ReadsPerMinute}) ||
+			!near(all.Prefixes[0].ReadsPerMinute, 180, 0.02) {
 			t.Errorf("after %d s: prefixes %v", seconds, all.Prefixes)
 		}
 	}

@@ -66,7 +66,8 @@ func merge(lists [][]Entry) []Entry {
 // sorted sorts the entries in place.
 func sorted(list []Entry) []Entry {
 	slices.SortFunc(list, func(a, b Entry) int {
-		return cmp.Or(cmp.Compare(b.ReadsPerMinute, a.ReadsPerMinute), cmp.Compare(a.Bucket, b.Bucket), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(b.ReadsPerMinute, a.ReadsPerMinute),
+			cmp.Compare(a.Bucket, b.Bucket), cmp.Compare(a.Name, b.Name))
 	})
 	return list
 }

@@ -129,7 +129,8 @@ func (r *ListReader) parseRow(row []string, c columns) (o object.Listed, use boo
 func (c *columns) check(row []string) (problem string) {
 	switch {
 	case c.count > 0 && len(row) != c.count:
-		return fmt.Sprintf("has %d columns, and the header has %d: put keys that contain the separator in quotation marks", len(row), c.count)
+		return fmt.Sprintf("has %d columns, and the header has %d: "+
+			"put keys that contain the separator in quotation marks", len(row), c.count)
 	case len(row) <= max(c.bucket, c.key):
 		return "has no bucket and key" + c.headerHint()
 	}
@@ -148,7 +149,8 @@ func (c *columns) headerHint() string {
 func decodeKey(encoded string) (name, problem string) {
 	name, err := url.QueryUnescape(encoded)
 	if err != nil || strings.ContainsAny(encoded, " \t\r\n\x00") {
-		return "", `has a key that is not URL-encoded, as keys beside a bucket are: for plain keys, use a header with "key" and no "bucket"`
+		return "", `has a key that is not URL-encoded, as keys beside a bucket are: ` +
+			`for plain keys, use a header with "key" and no "bucket"`
 	}
 	return name, nameProblem(name)
 }

@@ -23,10 +23,11 @@ import (
 type ListReader struct {
 	// Open opens a file: first the list, then the files that it names.
 	Open func(name string) (io.ReadCloser, error)
-	// IsSource reports whether objects may be of a bucket, which has its name at S3. It is not called for lists without buckets.
+	// IsSource reports whether objects may be of a bucket, which has its name at S3. It is not called for lists without
+	// buckets.
 	IsSource func(bucket string) bool
-	// Source translates the keys of that bucket, which are in CSV files, and Files those of the files that a list names.
-	// Keys that Source does not show are left out.
+	// Source translates the keys of that bucket, which are in CSV files, and Files those of the files that a list
+	// names. Keys that Source does not show are left out.
 	Source, Files object.View
 	// Outdated includes the rows of former versions and deleted objects, which are otherwise left out.
 	Outdated bool

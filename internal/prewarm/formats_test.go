@@ -45,7 +45,8 @@ func manifestOf(bucket, format, schema string, files ...string) string {
 	for _, file := range files {
 		list = append(list, fmt.Sprintf(`{"key": %q, "size": 2147, "MD5checksum": "f11166069f1990abeb9c97ace9cdfabc"}`, file))
 	}
-	return fmt.Sprintf(`{"sourceBucket": %q, "destinationBucket": "arn:aws:s3:::lists", "version": "2016-11-30", "creationTimestamp": "1514944800000",
+	return fmt.Sprintf(`{"sourceBucket": %q, "destinationBucket": "arn:aws:s3:::lists", `+
+		`"version": "2016-11-30", "creationTimestamp": "1514944800000",
  "fileFormat": %q, "fileSchema": %q, "files": [%s]}`, bucket, format, schema, strings.Join(list, ", "))
 }
 
@@ -61,7 +62,8 @@ func TestListFormats(t *testing.T) {
 		"Batch.CSV.gz":  gzipped("\ufeff\r\n" + strings.ReplaceAll(batch, "\n", "\r\n \r\n\r\n")),
 		"versions.csv":  `"acme","a%20b%2Bc%252F%2F%C3%BC","V1"` + "\n" + `acme,x%2C%22y,`,
 		"manifest.json": "\ufeff" + manifestOf("acme", "CSV", versions, "data/1.csv.gz", "data/2.csv.gz"),
-		"data/1.csv.gz": gzipped(`"acme","a","V2","true","false","10","STANDARD"` + "\n" + `"acme","a","V1","false","false","20","STANDARD"` + "\n"),
+		"data/1.csv.gz": gzipped(
+			`"acme","a","V2","true","false","10","STANDARD"` + "\n" + `"acme","a","V1","false","false","20","STANDARD"` + "\n"),
 		"data/2.csv.gz": gzipped(`"acme","b","V3","true","true","",""` + "\n" + `"acme","b+c","V4","true","false","0","STANDARD"` + "\n"),
 		"small.json":    manifestOf("acme", "CSV", "Bucket, Key", "data/1.csv.gz"),
 	}
@@ -131,21 +133,24 @@ func TestInvalidLists(t *testing.T) {
 		"line 2 is too long":                       "acme,a\nacme,\"" + strings.Repeat("x\n", 1<<20),
 		`parse error on line 2`:                    "acme,a\nacme,\"b\"c",
 	} {
-		if got, err := readList(map[string]string{"list.csv": text}, "list.csv"); err == nil || !strings.Contains(err.Error(), problem) || len(got) > 1 {
+		if got, err := readList(map[string]string{"list.csv": text}, "list.csv"); err == nil ||
+			!strings.Contains(err.Error(), problem) || len(got) > 1 {
 			t.Errorf("%.30q: %+v, %v; want %s", text, got, err, problem)
 		}
 	}
 	for problem, text := range map[string]string{
-		"the files of the inventory are Parquet: ": manifestOf("acme", "Parquet", "message s3.inventory { required binary bucket (STRING); }", "x.parquet"),
-		"the files of the inventory are ORC: ":     manifestOf("acme", "ORC", "struct<bucket:string,key:string>", "x.orc"),
-		`of the bucket "other"`:                    manifestOf("other", "CSV", versions),
-		"Bucket and Key":                           manifestOf("acme", "CSV", "Bucket, Size"),
-		"nosuch.csv.gz: file does not exist":       manifestOf("acme", "CSV", versions, "nosuch.csv.gz"),
-		"list.csv.gz: line 1 has an invalid size":  manifestOf("acme", "CSV", "Bucket, Key, Size", "list.csv.gz"),
-		"not the manifest of an S3 Inventory":      `["a", "b"]`,
-		"not the manifest of an S3 Inventory: ":    `{}`,
+		"the files of the inventory are Parquet: ": manifestOf("acme", "Parquet",
+			"message s3.inventory { required binary bucket (STRING); }", "x.parquet"),
+		"the files of the inventory are ORC: ":    manifestOf("acme", "ORC", "struct<bucket:string,key:string>", "x.orc"),
+		`of the bucket "other"`:                   manifestOf("other", "CSV", versions),
+		"Bucket and Key":                          manifestOf("acme", "CSV", "Bucket, Size"),
+		"nosuch.csv.gz: file does not exist":      manifestOf("acme", "CSV", versions, "nosuch.csv.gz"),
+		"list.csv.gz: line 1 has an invalid size": manifestOf("acme", "CSV", "Bucket, Key, Size", "list.csv.gz"),
+		"not the manifest of an S3 Inventory":     `["a", "b"]`,
+		"not the manifest of an S3 Inventory: ":   `{}`,
 	} {
-		if got, err := readList(map[string]string{"m.json": text, "list.csv.gz": gzipped("acme,a,-1")}, "m.json"); err == nil || !strings.Contains(err.Error(), problem) || len(got) > 0 {
+		if got, err := readList(map[string]string{"m.json": text, "list.csv.gz": gzipped("acme,a,-1")}, "m.json"); err == nil ||
+			!strings.Contains(err.Error(), problem) || len(got) > 0 {
 			t.Errorf("%.30q: %+v, %v; want %s", text, got, err, problem)
 		}
 	}

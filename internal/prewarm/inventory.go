@@ -45,7 +45,8 @@ const maxManifest = 4 << 20
 
 // formatError refuses the files of an inventory.
 func formatError(format string) error {
-	return fmt.Errorf("the files of the inventory are %.20s: choose CSV as the output format in the inventory's configuration at S3", format)
+	return fmt.Errorf("the files of the inventory are %.20s: "+
+		"choose CSV as the output format in the inventory's configuration at S3", format)
 }
 
 func (m *inventory) decode(text io.Reader) error {
@@ -101,7 +102,10 @@ func (m *inventory) columns() (columns, error) {
 		}
 		return -1
 	}
-	c := columns{bucket: column("Bucket"), key: column("Key"), latest: column("IsLatest"), deleted: column("IsDeleteMarker"), size: column("Size")}
+	c := columns{
+		bucket: column("Bucket"), key: column("Key"), latest: column("IsLatest"),
+		deleted: column("IsDeleteMarker"), size: column("Size"),
+	}
 	if c.bucket < 0 || c.key < 0 {
 		return c, errors.New("the fileSchema of the inventory lacks Bucket and Key")
 	}

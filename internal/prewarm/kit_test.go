@@ -113,5 +113,7 @@ func newTasksOf(t *testing.T, name string, peers prewarm.Peers, objects ...objec
 
 // order returns an order without tight limits.
 func order(id string) prewarm.Order {
-	return prewarm.Order{ID: id, Created: time.Now(), Bucket: "b", Limits: prewarm.Limits{Requests: 10_000, Bytes: 100 << 30, Concurrency: 4}}
+	return prewarm.Order{
+		ID: id, Created: time.Now(), Bucket: "b", Limits: prewarm.Limits{Requests: 10_000, Bytes: 100 << 30, Concurrency: 4},
+	}
 }

@@ -47,7 +47,8 @@ func peekLayout(text io.Reader) (io.Reader, layout) {
 	start, _ := from.Peek(layoutBytes) // an error comes again with the next read
 	l := layout{separator: noSeparator}
 	line, rest := firstLine(string(start))
-	if named, ok := strings.CutPrefix(line, "sep="); ok && len(named) == 1 && strings.Contains(separators, named) { // for Excel
+	// Excel names the separator in a first line.
+	if named, ok := strings.CutPrefix(line, "sep="); ok && len(named) == 1 && strings.Contains(separators, named) {
 		l.skip = 1
 		line, _ = firstLine(rest)
 	}
@@ -92,7 +93,8 @@ func (l *layout) column(titles ...string) int {
 // each line could be a key: there, a header must be unmistakable.
 func (l *layout) header(inText bool) (c columns, ok bool) {
 	c = columns{
-		bucket: l.column(bucketTitles...), key: l.column(keyTitles...), latest: l.column("islatest"), deleted: l.column("isdeletemarker"),
+		bucket: l.column(bucketTitles...), key: l.column(keyTitles...),
+		latest: l.column("islatest"), deleted: l.column("isdeletemarker"),
 		size: -1, count: len(l.titles), // a spreadsheet may have rounded the sizes
 	}
 	strong := c.key >= 0

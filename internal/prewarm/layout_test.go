@@ -31,7 +31,8 @@ func TestTablesWithHeadersAndOtherSeparators(t *testing.T) {
 	const plain = "\"x,y;z\t%20ü\""
 	for _, c := range []struct{ files, text string }{ // | stands for each separator
 		{"l.csv l.tsv l.txt -", `"bucket"|"key"` + "\n" + `"acme"|"` + first + `"` + "\n" + `"acme"|"` + second + `"`},
-		{"l.csv l.txt", "Size|Object Key|bucket_name|is_latest\n1.2E+09|" + first + "|acme|TRUE\n1|old|acme|FALSE\n|||\n2|" + second + "|acme|TRUE"},
+		{"l.csv l.txt", "Size|Object Key|bucket_name|is_latest\n" +
+			"1.2E+09|" + first + "|acme|TRUE\n1|old|acme|FALSE\n|||\n2|" + second + "|acme|TRUE"},
 		{"l.csv l.tsv l.txt", "key|hits\na b+c|3\n" + plain + "|4"},
 		{"l.csv l.txt", "sep=|\nkey|size\na b+c|3\n" + plain + "|4"},
 		{"l.csv", "|key\n0|a b+c\n1|" + plain},
@@ -54,7 +55,10 @@ func TestTablesWithHeadersAndOtherSeparators(t *testing.T) {
 }
 
 func TestKeysThatLookLikeTables(t *testing.T) {
-	for _, first := range []string{"a,b", "a;b", "a\tb", "acme,a", "key", "name,size", "key,value.txt", "key;", `"a","b"`, `"key`, "sep=,"} {
+	for _, first := range []string{
+		"a,b", "a;b", "a\tb", "acme,a", "key",
+		"name,size", "key,value.txt", "key;", `"a","b"`, `"key`, "sep=,",
+	} {
 		if got, err := namesIn("l.txt", first+"\nc;d"); err != nil || !slices.Equal(got, []string{first, "c;d"}) {
 			t.Errorf("%q: %q, %v", first, got, err)
 		}

@@ -16,7 +16,8 @@ import (
 const MaxObjects = 10_000_000
 
 // errTooLong refuses a list.
-var errTooLong = fmt.Errorf("the list has more than %d objects: use several tasks, for example with longer prefixes", MaxObjects)
+var errTooLong = fmt.Errorf("the list has more than %d objects: use several tasks, for example with longer prefixes",
+	MaxObjects)
 
 // list is a task's list of objects. It is in a file, because it may have millions of names.
 //

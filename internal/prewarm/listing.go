@@ -11,7 +11,8 @@ import (
 	"rookery/internal/object"
 )
 
-var errLost = errors.New("the node with the list of keys has failed before another one had copied it: start the task again")
+var errLost = errors.New("the node with the list of keys has failed before another one had copied it: " +
+	"start the task again")
 
 // obtainList makes the list, or copies it from the node that has made it. So all nodes have the same list,
 // and S3 is asked for it once.
@@ -24,7 +25,8 @@ func (t *task) obtainList() (*list, error) {
 			if err == nil || t.ctx.Err() != nil {
 				return l, err
 			}
-			t.log.Warn("copying the list for prewarming failed, and is tried again", "task", t.order.ID, "from", holder, "err", err)
+			t.log.Warn("copying the list for prewarming failed, and is tried again",
+				"task", t.order.ID, "from", holder, "err", err)
 		case t.order.Keys && maker != t.order.Node:
 			return nil, errLost
 		case maker == t.name:
@@ -134,7 +136,8 @@ func (t *task) add(w *listWriter, o object.Listed) error {
 		return err
 	}
 	if most := t.node.DiskBytes(); w.Bytes > most {
-		return fmt.Errorf("the objects do not fit into the cache: the first %d have %d bytes, and the disks of all nodes have %d (cache.disk); choose a longer prefix or fewer keys",
+		return fmt.Errorf("the objects do not fit into the cache: the first %d have %d bytes, "+
+			"and the disks of all nodes have %d (cache.disk); choose a longer prefix or fewer keys",
 			w.Objects, w.Bytes, most)
 	}
 	t.setListed(w.Listed)

@@ -116,7 +116,9 @@ func (t *Tasks) sync() {
 
 // spread tells all nodes of a new task, or of the end of one.
 func (t *Tasks) spread() {
-	t.eachOther(nudgeTimeout, func(ctx context.Context, node string) { t.recordResponse(node, t.peers.Nudge(ctx, node)) })
+	t.eachOther(nudgeTimeout, func(ctx context.Context, node string) {
+		t.recordResponse(node, t.peers.Nudge(ctx, node))
+	})
 }
 
 // eachOther calls do for the other nodes in the ring, several at once.
@@ -189,7 +191,8 @@ func (t *Tasks) merge(node string, records []Record) {
 
 // adopt starts a task that another node has told of; nil if that is not possible.
 func (t *Tasks) adopt(o Order) *task {
-	if isFileName := filepath.Base(filepath.Join("/", o.ID)) == o.ID; !isFileName || o.Check() != nil { // the list's file has the ID as its name
+	isFileName := filepath.Base(filepath.Join("/", o.ID)) == o.ID // the list's file has the ID as its name
+	if !isFileName || o.Check() != nil {
 		return nil
 	}
 	one, err := t.begin(o, nil)

@@ -131,7 +131,8 @@ func TestNodesOfRelease010AreReplaced(t *testing.T) {
 					t.Fatal(err)
 				}
 				for name := range n.tasks {
-					if v := n.await(name, "x"); v.State != prewarm.Complete || v.Objects != 100 || v.Fetched != 100 || len(v.Nodes) != 3-old {
+					if v := n.await(name, "x"); v.State != prewarm.Complete ||
+						v.Objects != 100 || v.Fetched != 100 || len(v.Nodes) != 3-old {
 						t.Errorf("%s: %+v", name, v)
 					}
 				}

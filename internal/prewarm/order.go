@@ -19,8 +19,8 @@ type Order struct {
 	ManifestBucket string `json:"manifest_bucket,omitempty"`
 	// S3Buckets are the names of Bucket at S3, one for each replica. The manifest may name them.
 	S3Buckets []string `json:"s3_buckets,omitempty"`
-	// S3Prefix and ManifestPrefix begin the keys at S3 of the objects in Bucket and in ManifestBucket. Names do not have
-	// them.
+	// S3Prefix and ManifestPrefix begin the keys at S3 of the objects in Bucket and in ManifestBucket. Names do not
+	// have them.
 	S3Prefix       string `json:"s3_prefix,omitempty"`
 	ManifestPrefix string `json:"manifest_prefix,omitempty"`
 	// Keys says that the list came with the request.

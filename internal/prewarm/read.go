@@ -90,8 +90,8 @@ func extents(size int64) []int64 {
 	return all
 }
 
-// read reads this node's extents of an object. A large object needs a HEAD first: if it were requested as a whole, S3 would
-// send bytes that are lost.
+// read reads this node's extents of an object. A large object needs a HEAD first: if it were requested as a whole, S3
+// would send bytes that are lost.
 func (t *task) read(o object.Listed, isOwn owns) (result, error) {
 	if o.Size <= object.ExtentBytes {
 		if t.node.IsStored(t.key(o.Name), nil, 0) {

@@ -74,7 +74,10 @@ var ErrTooMany = fmt.Errorf("%d tasks are in progress: wait until one has ended,
 
 // New returns the tasks of a node. Close them before the node.
 func New(o Options) *Tasks {
-	t := &Tasks{name: o.Name, dir: o.Dir, node: o.Node, peers: o.Peers, log: o.Log, absent: map[string]bool{}, silent: map[string]int{}, walking: make(chan struct{}, 1)}
+	t := &Tasks{
+		name: o.Name, dir: o.Dir, node: o.Node, peers: o.Peers, log: o.Log,
+		absent: map[string]bool{}, silent: map[string]int{}, walking: make(chan struct{}, 1),
+	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.met = newMeter(o.Metrics, func() float64 { return float64(t.unended()) })
 	if err := os.RemoveAll(t.dir); err != nil {
@@ -134,7 +137,8 @@ func (t *Tasks) begin(order Order, l *list) (*task, error) {
 		return nil, ErrTooMany
 	}
 	one := &task{
-		Tasks: t, order: order, state: Listing, own: Share{Node: t.name}, others: map[string]Record{}, ready: make(chan struct{}),
+		Tasks: t, order: order, state: Listing, own: Share{Node: t.name},
+		others: map[string]Record{}, ready: make(chan struct{}),
 		requests: newRateLimit(float64(order.Requests)), bytes: newRateLimit(float64(order.Limits.Bytes)),
 	}
 	if l != nil {

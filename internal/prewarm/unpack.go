@@ -14,7 +14,8 @@ import (
 const maxListLines = 50_000_000
 
 var (
-	errTooManyBytes = fmt.Errorf("the list is longer than %d bytes when it is unpacked: use several lists", MaxListBytes)
+	errTooManyBytes = fmt.Errorf("the list is longer than %d bytes when it is unpacked: use several lists",
+		MaxListBytes)
 	errTooManyLines = fmt.Errorf("the list has more than %d lines when it is unpacked: use several lists", maxListLines)
 )
 

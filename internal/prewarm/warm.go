@@ -177,7 +177,8 @@ func (t *task) checkRead(l *list) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if l.Unsized > 0 && t.own.Bytes > most {
-		return fmt.Errorf("the objects do not fit into the cache: %s has read %d bytes for %d objects, and its disk has %d (cache.disk); choose fewer keys",
+		return fmt.Errorf("the objects do not fit into the cache: "+
+			"%s has read %d bytes for %d objects, and its disk has %d (cache.disk); choose fewer keys",
 			t.name, t.own.Bytes, t.own.Objects, most)
 	}
 	return nil

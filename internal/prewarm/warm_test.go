@@ -27,7 +27,9 @@ func run(t *testing.T, tasks *prewarm.Tasks, o prewarm.Order) prewarm.Task {
 
 func TestCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		tasks, f := newTasks(t, object.Listed{Name: "a", Size: 10}, object.Listed{Name: "b", Size: 20}, object.Listed{Name: "c", Size: 150 << 20},
+		tasks,
+			f := newTasks(t, object.Listed{Name: "a", Size: 10},
+			object.Listed{Name: "b", Size: 20}, object.Listed{Name: "c", Size: 150 << 20},
 			object.Listed{Name: "d"}, object.Listed{Name: "e", Size: 5}, object.Listed{Name: "f", Size: 7})
 		f.cached["b"], f.bypass["e"] = true, true
 		f.errs["a"] = []error{object.ErrBusy, &object.OriginError{Status: 503}} // temporary

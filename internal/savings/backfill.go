@@ -22,7 +22,8 @@ func (l *Ledger) Backfill(disk Disk, past []PastHour) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	empty := true // the keys of days sort before those of hours
-	if err := disk.Scan(keyOf(dayKey, 0), keyOf(hourKey, l.hour), func(_, _ []byte) bool { empty = false; return false }); err != nil {
+	found := func(_, _ []byte) bool { empty = false; return false }
+	if err := disk.Scan(keyOf(dayKey, 0), keyOf(hourKey, l.hour), found); err != nil {
 		return fmt.Errorf("read the savings ledger: %w", err)
 	}
 	if !empty {

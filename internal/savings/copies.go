@@ -57,7 +57,9 @@ func (l *Ledger) copies() ([]copied, error) {
 	var all []copied
 	err := l.disk.Scan([]byte{copiedKey}, []byte{copiedKey + 1}, func(key, value []byte) bool {
 		if len(key) == 17 && len(value) == 16 {
-			all = append(all, copied{[16]byte(key[1:]), int64(binary.BigEndian.Uint64(value)), int64(binary.BigEndian.Uint64(value[8:]))})
+			all = append(all, copied{
+				[16]byte(key[1:]), int64(binary.BigEndian.Uint64(value)), int64(binary.BigEndian.Uint64(value[8:])),
+			})
 		}
 		return true
 	})

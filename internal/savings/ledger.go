@@ -114,7 +114,8 @@ func (l *Ledger) load() error {
 func (l *Ledger) scan(prefix []byte, kind byte, from, to int64, each func(n int64, p period)) error {
 	return l.disk.Scan(copyOf(prefix, kind, from), copyOf(prefix, kind, to), func(key, value []byte) bool {
 		if p, err := decodePeriod(value); err != nil {
-			l.log.Warn("reading a record of the savings ledger failed, its counts are lost", "key", fmt.Sprintf("%x", key), "err", err)
+			l.log.Warn("reading a record of the savings ledger failed, its counts are lost",
+				"key", fmt.Sprintf("%x", key), "err", err)
 		} else {
 			each(int64(binary.BigEndian.Uint32(key[len(prefix)+1:])), p)
 		}
@@ -145,7 +146,9 @@ func (l *Ledger) endHour(hour int64, p period) error {
 	}
 	number := hour / hoursPerDay
 	return l.disk.Write(
-		[][2][]byte{{keyOf(hourKey, 0), keyOf(hourKey, hour-maxHours)}, {keyOf(dayKey, 0), keyOf(dayKey, number-maxDays)}},
+		[][2][]byte{
+			{keyOf(hourKey, 0), keyOf(hourKey, hour-maxHours)}, {keyOf(dayKey, 0), keyOf(dayKey, number-maxDays)},
+		},
 		[][2][]byte{{keyOf(hourKey, hour), p.encode()}, {keyOf(dayKey, number), day.encode()}},
 	)
 }

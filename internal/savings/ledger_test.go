@@ -133,7 +133,9 @@ func TestCountsByBucketPrefixDayAndHour(t *testing.T) {
 	l.CountList("b", "img/", 30)
 	l.CountOther("b", "img/none", 20)
 	l.Add("b", "top", Counts{S3Gets: 1, S3Bytes: 50})
-	img := Counts{HotRequests: 1, HotBytes: 100, DiskRequests: 1, DiskBytes: 200, ListRequests: 1, ListBytes: 30, OtherRequests: 1, OtherBytes: 20}
+	img := Counts{
+		HotRequests: 1, HotBytes: 100, DiskRequests: 1, DiskBytes: 200, ListRequests: 1, ListBytes: 30, OtherRequests: 1, OtherBytes: 20,
+	}
 	top := Counts{OriginRequests: 1, OriginBytes: 50, S3Gets: 1, S3Bytes: 50}
 	other := Counts{PeerRequests: 1, PeerBytes: 1, OriginRequests: 1}
 	both := img
@@ -145,7 +147,9 @@ func TestCountsByBucketPrefixDayAndHour(t *testing.T) {
 		by   Group
 		want map[time.Time]map[Place]Counts
 	}{
-		{ByPrefix, map[time.Time]map[Place]Counts{{}: {{Bucket: "b", Prefix: "img/"}: img, {Bucket: "b"}: top, {Bucket: "c", Prefix: "img/"}: other}}},
+		{ByPrefix, map[time.Time]map[Place]Counts{
+			{}: {{Bucket: "b", Prefix: "img/"}: img, {Bucket: "b"}: top, {Bucket: "c", Prefix: "img/"}: other},
+		}},
 		{ByBucket, map[time.Time]map[Place]Counts{{}: {{Bucket: "b"}: both, {Bucket: "c"}: other}}},
 		{ByHour, map[time.Time]map[Place]Counts{first: {{}: all}}},
 		{ByDay, map[time.Time]map[Place]Counts{first.Truncate(24 * time.Hour): {{}: all}}},

@@ -66,7 +66,8 @@ func (l *live) cell(p Place) *cell {
 	if c := l.cells[p]; c != nil {
 		return c
 	}
-	p.Bucket, p.Prefix = strings.Clone(p.Bucket), strings.Clone(p.Prefix) // they may be part of a request's buffer, which is reused
+	// The names may be part of a request's buffer, which is reused.
+	p.Bucket, p.Prefix = strings.Clone(p.Bucket), strings.Clone(p.Prefix)
 	c = new(cell)
 	l.cells[p] = c
 	return c

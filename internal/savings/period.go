@@ -50,7 +50,8 @@ func (p period) split(most int) (large, small period) {
 	}
 	accounts := slices.SortedFunc(maps.Keys(p), func(a, b Place) int {
 		one, other := p[a], p[b]
-		return cmp.Or(cmp.Compare(other.weight(), one.weight()), cmp.Compare(a.Bucket, b.Bucket), cmp.Compare(a.Prefix, b.Prefix))
+		return cmp.Or(cmp.Compare(other.weight(), one.weight()),
+			cmp.Compare(a.Bucket, b.Bucket), cmp.Compare(a.Prefix, b.Prefix))
 	})
 	large, small = make(period, most), make(period, len(p)-most)
 	for i, account := range accounts {

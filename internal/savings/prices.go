@@ -37,7 +37,8 @@ type Rates struct{ Get, List, Egress, Fetch, Serve, Zone, Node float64 }
 func (p *Prices) Rates() Rates {
 	return Rates{
 		Get: p.Get/1000 + p.KMS/10000, List: p.List / 1000,
-		Egress: (p.Egress + p.Gateway) / bytesPerGB, Fetch: (p.Fetch + p.Gateway) / bytesPerGB, Serve: p.Serve / bytesPerGB, Zone: p.Zone / bytesPerGB,
+		Egress: (p.Egress + p.Gateway) / bytesPerGB, Fetch: (p.Fetch + p.Gateway) / bytesPerGB,
+		Serve: p.Serve / bytesPerGB, Zone: p.Zone / bytesPerGB,
 		Node: p.Node / 3600,
 	}
 }

@@ -33,7 +33,8 @@ func (q Query) Check(now time.Time) error {
 	case !q.From.Before(q.To):
 		return fmt.Errorf("from (%s) is not before to (%s)", q.From.Format(time.RFC3339), q.To.Format(time.RFC3339))
 	case q.By == ByHour && !q.hasHours(now):
-		return fmt.Errorf("by hour: hours are kept for %d days: want a later from than %s", maxHours/hoursPerDay, q.From.Format(time.RFC3339))
+		return fmt.Errorf("by hour: hours are kept for %d days: want a later from than %s",
+			maxHours/hoursPerDay, q.From.Format(time.RFC3339))
 	}
 	return nil
 }

@@ -57,7 +57,9 @@ func (f *Forecasts) Sum(ctx context.Context) (admin.Forecasts, error) {
 		sum.DiskBytes += other.DiskBytes
 		return nil
 	})
-	ledgers, err := f.Savings.Sum(ctx, savings.Query{From: sum.Began, To: time.Now().Add(time.Second), By: savings.ByBucket})
+	ledgers, err := f.Savings.Sum(ctx, savings.Query{
+		From: sum.Began, To: time.Now().Add(time.Second), By: savings.ByBucket,
+	})
 	if err != nil {
 		return admin.Forecasts{}, err
 	}

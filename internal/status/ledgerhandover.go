@@ -73,7 +73,8 @@ func (k *LedgerKeeper) dropOwnCopy(ctx context.Context) {
 		err = k.Ledger.SetHolder("")
 	}
 	if err != nil {
-		k.Log.Debug("deleting the copy of the savings ledger failed; it will be tried again", "holder", holder, "err", err)
+		k.Log.Debug("deleting the copy of the savings ledger failed; it will be tried again",
+			"holder", holder, "err", err)
 	}
 }
 

@@ -35,7 +35,8 @@ func (n *Nodes) Register() {
 func (n *Nodes) Members() (all []admin.Member) {
 	for _, m := range n.Gossip() {
 		all = append(all, admin.Member{
-			Name: m.Name, State: m.State.String(), Zone: m.Zone, PeerAddress: m.PeerAddress, Version: m.Version, Unfit: m.Unfit,
+			Name: m.Name, State: m.State.String(), Zone: m.Zone,
+			PeerAddress: m.PeerAddress, Version: m.Version, Unfit: m.Unfit,
 		})
 	}
 	return all

@@ -35,8 +35,8 @@ const (
 	firstLease = "the node waits for its first lease: "
 )
 
-// reasons are the formats of each state and of its cure, which share their arguments. People match on the beginning of a
-// state, so it must not change. docs/operations.md has a row for each.
+// reasons are the formats of each state and of its cure, which share their arguments. People match on the beginning of
+// a state, so it must not change. docs/operations.md has a row for each.
 var reasons = [reasonCount]struct{ state, cure string }{
 	diskFails: {
 		"nothing can be stored, answers are not cached: %s",
@@ -47,13 +47,16 @@ var reasons = [reasonCount]struct{ state, cure string }{
 		"check S3 and the network to it with `rookery check --connect`; reads resume when S3 answers",
 	},
 	// The cures of these four come from the origin's fault.
-	s3Unreachable:      {"S3 cannot be used for bucket %s: %s (%s)", "%s"},
-	bucketMissing:      {"S3 does not have bucket %s: %s (%s)", "%s"},
-	regionWrong:        {"S3 expects another region for bucket %s: %s (%s)", "%s"},
-	credentialsRefused: {"S3 refuses this node's credentials, only cached objects are served of bucket %s: %s (%s)", "%s"},
+	s3Unreachable: {"S3 cannot be used for bucket %s: %s (%s)", "%s"},
+	bucketMissing: {"S3 does not have bucket %s: %s (%s)", "%s"},
+	regionWrong:   {"S3 expects another region for bucket %s: %s (%s)", "%s"},
+	credentialsRefused: {
+		"S3 refuses this node's credentials, only cached objects are served of bucket %s: %s (%s)", "%s",
+	},
 	reloadRefused: {
 		"the new configuration is refused, the previous one stays in use: %s",
-		"correct the file until `rookery check` accepts it, and reload; restart the node for keys that a reload cannot change",
+		"correct the file until `rookery check` accepts it, and reload; " +
+			"restart the node for keys that a reload cannot change",
 	},
 	secretRefused: {
 		"a changed file with secrets is refused, its former content stays in use: %s",
@@ -61,7 +64,8 @@ var reasons = [reasonCount]struct{ state, cure string }{
 	},
 	certificateExpires: {"the certificate for other nodes (cluster.peer_tls) expires at %s", renewCertificate},
 	certificateExpired: {
-		"the certificate for other nodes (cluster.peer_tls) has expired: new connections from and to this node are refused",
+		"the certificate for other nodes (cluster.peer_tls) has expired: " +
+			"new connections from and to this node are refused",
 		renewCertificate,
 	},
 	notJoined: {

@@ -38,7 +38,9 @@ func (s *Savings) Sum(ctx context.Context, q savings.Query) (admin.Ledgers, erro
 		return all, err
 	}
 	query := url.Values{
-		"from": {strconv.FormatInt(q.From.Unix(), 10)}, "to": {strconv.FormatInt(q.To.Unix(), 10)}, "by": {string(q.By)},
+		"from": {strconv.FormatInt(q.From.Unix(), 10)},
+		"to":   {strconv.FormatInt(q.To.Unix(), 10)},
+		"by":   {string(q.By)},
 	}
 	all.Nodes, all.Missing = s.Mesh.GetFromOthers(ctx, savingsPath, query, func(_ string, body []byte) error {
 		more, err := savings.DecodeSums(body)

@@ -4,7 +4,8 @@
 //
 // Each view is a struct whose exported fields are its dependencies. Set all of them before the first call; the
 // methods are then safe for concurrent use. A view of the whole cluster gathers the other nodes' parts through the
-// mesh, and its Register method serves this node's part to them. Nodes of other releases use the same paths and formats.
+// mesh, and its Register method serves this node's part to them. Nodes of other releases use the same paths and
+// formats.
 package status
 
 import (

@@ -77,7 +77,9 @@ func tierOf(t *admin.Traffic, source, outcome string) *uint64 {
 }
 
 func answersOf(t admin.Traffic) history.Answers {
-	return history.Answers{Hot: t.Hot, Disk: t.Disk, Peer: t.Peer, Origin: t.Origin, Other: t.Other, Durations: t.Counts}
+	return history.Answers{
+		Hot: t.Hot, Disk: t.Disk, Peer: t.Peer, Origin: t.Origin, Other: t.Other, Durations: t.Counts,
+	}
 }
 
 // own returns this node's traffic of the last hour.

@@ -156,7 +156,8 @@ func (t *translator) claims(old *section, to *node, name, path string) {
 		one.copy("claim", condition, "claim")
 		one.copy("operator", condition, "operator")
 		value := one.copy("value", condition, "value")
-		if f := one.take("operator"); value == nil || f == nil || t.text(f.Value) != "in" || one.take("value").Value.Kind == List {
+		f := one.take("operator")
+		if value == nil || f == nil || t.text(f.Value) != "in" || one.take("value").Value.Kind == List {
 			continue
 		}
 		names := strings.Split(one.take("value").Value.Text, ",")

@@ -77,7 +77,8 @@ func (t *translator) s3(old *section, b *node) {
 	}
 	old.copy("connection_pool_size", s3, "connection_pool_size")
 	t.protection(old, s3)
-	if key := old.section("rate_limit").copy("requests_per_second", b, "rate_limits.total.requests_per_second"); key != nil {
+	limit := old.section("rate_limit")
+	if key := limit.copy("requests_per_second", b, "rate_limits.total.requests_per_second"); key != nil {
 		t.remark(key.from, key, "%s.rate_limit: limits the requests of clients, as it did", old.path)
 	}
 }

@@ -5,7 +5,8 @@ import "slices"
 // Looks returns a key that tells that a file was written for Yatagarasu, or nil. Files with sections that
 // only Rookery has are Rookery's own.
 func Looks(root *Value) *Field {
-	if root == nil || slices.ContainsFunc(root.Fields, func(f Field) bool { return slices.Contains(ownSections, f.Name) || f.Name == "log" }) {
+	isOwn := func(f Field) bool { return slices.Contains(ownSections, f.Name) || f.Name == "log" }
+	if root == nil || slices.ContainsFunc(root.Fields, isOwn) {
 		return nil
 	}
 	for i := range root.Fields {
@@ -14,7 +15,8 @@ func Looks(root *Value) *Field {
 		case "logging", "metrics", "image_optimization":
 			return f
 		case "cache":
-			if i := slices.IndexFunc(f.Value.Fields, func(f Field) bool { return f.Name == "cache_layers" || f.Name == "redis" }); i >= 0 {
+			isOld := func(f Field) bool { return f.Name == "cache_layers" || f.Name == "redis" }
+			if i := slices.IndexFunc(f.Value.Fields, isOld); i >= 0 {
 				return &f.Value.Fields[i]
 			}
 		}

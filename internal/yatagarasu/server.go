@@ -105,7 +105,8 @@ func (t *translator) rates(old *section) {
 		return
 	}
 	old.section("global").copy("requests_per_second", t.file, "server.rate_limits.total.requests_per_second")
-	if key := old.section("per_ip").copy("requests_per_second", t.file, "server.rate_limits.per_address.requests_per_second"); key != nil {
+	const perAddress = "server.rate_limits.per_address.requests_per_second"
+	if key := old.section("per_ip").copy("requests_per_second", t.file, perAddress); key != nil {
 		t.remark(key.from, key, "server.rate_limit.per_ip: %s", behindABalancer)
 	}
 }

@@ -68,7 +68,8 @@ func (f *Facade) stats(w http.ResponseWriter, r *http.Request) {
 	}
 	data := lookups(&s.Reads)
 	data["evictions"] = s.Disk.Evictions
-	data["current_size_bytes"], data["max_size_bytes"] = s.Hot.UsedBytes+s.Disk.UsedBytes, s.Hot.CapacityBytes+s.Disk.CapacityBytes
+	data["current_size_bytes"] = s.Hot.UsedBytes + s.Disk.UsedBytes
+	data["max_size_bytes"] = s.Hot.CapacityBytes + s.Disk.CapacityBytes
 	data["current_item_count"] = s.Hot.Entries
 	f.succeed(w, fields{"data": data})
 }

@@ -61,7 +61,8 @@ func (f *Facade) tasks(w http.ResponseWriter, r *http.Request) {
 // task answers GET /admin/cache/prewarm/status/{id}.
 func (f *Facade) task(w http.ResponseWriter, r *http.Request) {
 	var task prewarm.Task
-	if f.callAdmin(r, http.MethodGet, "/admin/cache/prewarm/"+strings.TrimPrefix(r.URL.Path, taskPath), nil, nil).read(w, &task) {
+	id := strings.TrimPrefix(r.URL.Path, taskPath)
+	if f.callAdmin(r, http.MethodGet, "/admin/cache/prewarm/"+id, nil, nil).read(w, &task) {
 		write(w, http.StatusOK, taskView(&task))
 	}
 }
