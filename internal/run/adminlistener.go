@@ -34,14 +34,17 @@ func (n *Node) operatorTokens() admin.Operators {
 // secureAdmin adds TLS to the admin listener if it is configured.
 func (n *Node) secureAdmin() error {
 	if n.cfg.Admin.Token == "" && len(n.cfg.JWT.AdminClaims) == 0 && n.cfg.Admin.Exposed() {
-		n.log.Warn("the admin listener is reachable from other machines, which can read its metrics; without admin.token and jwt.admin_claims everything else is refused",
+		n.log.Warn("the admin listener is reachable from other machines, which can read its metrics; "+
+			"without admin.token and jwt.admin_claims everything else is refused",
 			"address", n.operators.Addr().String())
 	}
 	followed, err := n.openAdminTLS()
 	if followed == nil {
 		return err
 	}
-	n.metrics.NewGauge("rookery_admin_certificate_expiry_seconds", func() float64 { return time.Until(followed.Value().Expires()).Seconds() })
+	n.metrics.NewGauge("rookery_admin_certificate_expiry_seconds", func() float64 {
+		return time.Until(followed.Value().Expires()).Seconds()
+	})
 	n.operators = tls.NewListener(n.operators, certs.ServerTLS(followed, &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{"http/1.1"},
 	}))

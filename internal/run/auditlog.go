@@ -49,7 +49,9 @@ func (n *Node) auditOutputs(ctx context.Context) (all []audit.Output, err error)
 		all = append(all, objects)
 	}
 	if a.File.Path != "" { // last, because it is open from here on
-		file, err := audit.OpenFile(audit.FileOptions{Path: a.File.Path, MaxBytes: a.File.MaxBytes, Backups: a.File.Backups, Daily: a.File.Daily})
+		file, err := audit.OpenFile(audit.FileOptions{
+			Path: a.File.Path, MaxBytes: a.File.MaxBytes, Backups: a.File.Backups, Daily: a.File.Daily,
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -63,7 +65,9 @@ func (n *Node) auditSyslog(s *config.AuditSyslog) *audit.Syslog {
 	if s.Network == "unixgram" {
 		dialer.Control = nil
 	}
-	return audit.NewSyslog(audit.SyslogOptions{Network: s.Network, Address: s.Address, Facility: s.Facility, Dial: dialer.DialContext})
+	return audit.NewSyslog(audit.SyslogOptions{
+		Network: s.Network, Address: s.Address, Facility: s.Facility, Dial: dialer.DialContext,
+	})
 }
 
 // auditTimeout limits an attempt to store an object, because a closing node waits for it.
@@ -71,8 +75,10 @@ const auditTimeout = 10 * time.Second
 
 func (n *Node) auditObjects(ctx context.Context, s *config.AuditS3) (audit.Output, error) {
 	store, err := s3client.NewStore(ctx, origin.Options{
-		Name: "audit_log", Bucket: s.Bucket, Region: s.Region, Endpoint: s.Endpoint, AccessKey: string(s.AccessKey), SecretKey: string(s.SecretKey),
-		PathStyle: s.PathStyle, CAFile: s.CAFile, AllowLinkLocal: n.cfg.Network.AllowLinkLocal, Timeout: auditTimeout, Log: n.log,
+		Name: "audit_log", Bucket: s.Bucket, Region: s.Region, Endpoint: s.Endpoint,
+		AccessKey: string(s.AccessKey), SecretKey: string(s.SecretKey),
+		PathStyle: s.PathStyle, CAFile: s.CAFile,
+		AllowLinkLocal: n.cfg.Network.AllowLinkLocal, Timeout: auditTimeout, Log: n.log,
 	})
 	if err != nil {
 		return audit.Output{}, fmt.Errorf("audit log: %w", err)

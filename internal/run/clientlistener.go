@@ -15,7 +15,9 @@ import (
 
 // serverOptions returns the settings of the clients' listener. They change only with a restart.
 func (n *Node) serverOptions() (gateway.ServerOptions, error) {
-	o := gateway.ServerOptions{Log: n.log, MaxHeaderBytes: n.cfg.Server.SecurityLimits.MaxHeaderBytes, Patience: n.patience()}
+	o := gateway.ServerOptions{
+		Log: n.log, MaxHeaderBytes: n.cfg.Server.SecurityLimits.MaxHeaderBytes, Patience: n.clientTimeouts(),
+	}
 	o.Uploads = slices.ContainsFunc(n.cfg.Buckets, func(b config.Bucket) bool { return b.Writes })
 	if n.cfg.Server.TLS == nil {
 		return o, nil
@@ -32,9 +34,12 @@ func (n *Node) clientTLS(t *config.TLS) (*tls.Config, error) {
 		return nil, fmt.Errorf("server.tls: %w", err)
 	}
 	if leaf := followed.Value().Cert.Leaf; followed.Value().Ended() || time.Now().Before(leaf.NotBefore) {
-		n.log.Warn("the certificate is not valid now: clients will refuse it", "file", t.Cert, "from", leaf.NotBefore, "to", leaf.NotAfter)
+		n.log.Warn("the certificate is not valid now: clients will refuse it",
+			"file", t.Cert, "from", leaf.NotBefore, "to", leaf.NotAfter)
 	}
-	n.metrics.NewGauge("rookery_server_certificate_expiry_seconds", func() float64 { return time.Until(followed.Value().Expires()).Seconds() })
+	n.metrics.NewGauge("rookery_server_certificate_expiry_seconds", func() float64 {
+		return time.Until(followed.Value().Expires()).Seconds()
+	})
 	watch(n, "server_tls", followed, func(*certs.Material) error { return nil })
 	return &tls.Config{MinVersion: t.MinVersion, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		return &followed.Value().Cert, nil
@@ -53,8 +58,10 @@ func (n *Node) clientListener() net.Listener {
 	return n.connections.Listener(ln)
 }
 
-// patience returns the timeouts for clients. They change only with a restart.
-func (n *Node) patience() gateway.Timeouts {
+// clientTimeouts returns the timeouts for clients. They change only with a restart.
+func (n *Node) clientTimeouts() gateway.Timeouts {
 	s := &n.cfg.Server
-	return gateway.Timeouts{Header: s.Timeouts.Header, Idle: s.Timeouts.Idle, Stall: s.Timeouts.Stall, MinRate: s.MinRate}
+	return gateway.Timeouts{
+		Header: s.Timeouts.Header, Idle: s.Timeouts.Idle, Stall: s.Timeouts.Stall, MinRate: s.MinRate,
+	}
 }

@@ -28,9 +28,11 @@ func (n *Node) openPeerClient() error {
 		return err
 	}
 	n.client = peer.NewClient(peer.ClientOptions{
-		Self: n.cfg.Node.Name, Identity: n.self, Fingerprint: n.options.Fingerprint, CouncilID: n.councilID, Resolve: n.members.Address,
+		Self: n.cfg.Node.Name, Identity: n.self, Fingerprint: n.options.Fingerprint,
+		CouncilID: n.councilID, Resolve: n.members.Address,
 		FirstByte: n.cfg.Cluster.PeerTimeout, Log: n.log, Metrics: n.metrics,
-		ClearBodies: n.clearBodies(), BufferBytes: divideMemory(n.cfg.Cache.MemoryBytes).buffers, Received: n.countZoneBytes,
+		ClearBodies: n.clearBodies(),
+		BufferBytes: divideMemory(n.cfg.Cache.MemoryBytes).buffers, Received: n.countZoneBytes,
 	})
 	n.onClose("connections to other nodes", func(context.Context) error { return n.client.Close() })
 	return nil
@@ -89,10 +91,13 @@ func (n *Node) servePeers(ctx context.Context) (net.Addr, error) {
 	}
 	n.serveMesh()
 	n.peers = peer.Serve(peer.ServerOptions{
-		Listener: ln, Identity: n.self, Self: n.cfg.Node.Name, Fingerprint: n.options.Fingerprint, CouncilID: n.councilID,
-		Member: n.isMember, Handler: n.node, Council: n.serveCouncil, HTTP: n.serveMeshConn, StallTimeout: peerStallTimeout,
+		Listener: ln, Identity: n.self, Self: n.cfg.Node.Name,
+		Fingerprint: n.options.Fingerprint, CouncilID: n.councilID,
+		Member: n.council.IsMember, Handler: n.node, Council: n.council.ServeConn,
+		HTTP: n.serveMeshConn, StallTimeout: peerStallTimeout,
 		MaxAnswers: n.cfg.Server.MaxConcurrentRequests, MaxConns: 2 * n.cfg.Server.MaxConcurrentRequests,
-		BufferBytes: divideMemory(n.cfg.Cache.MemoryBytes).buffers, SendGate: n.turns, Log: n.log, Metrics: n.metrics,
+		BufferBytes: divideMemory(n.cfg.Cache.MemoryBytes).buffers,
+		SendGate:    n.sendGate, Log: n.log, Metrics: n.metrics,
 		ClearBodies: n.clearBodies(), Tracer: n.tracer,
 	})
 	n.onClose("listener for other nodes", func(ctx context.Context) error {
@@ -135,7 +140,7 @@ func (n *Node) becomeReady(context.Context) error {
 		close(n.ready)
 		n.log.Info("ready", "clients", n.public.Addr().String(), "operators", n.operators.Addr().String())
 	}()
-	n.onClose("place in the ring", func(context.Context) error {
+	n.onClose("membership in the ring", func(context.Context) error {
 		cancel()
 		<-done
 		n.leaveRing()
@@ -160,8 +165,8 @@ func (n *Node) waitForMembers(ctx context.Context) bool {
 		select {
 		case <-changed:
 		case <-timer.C:
-			n.log.Warn("serving without other nodes: too few are there, or none answers", "expected", n.cfg.Cluster.Expect,
-				"there", count, "joined", n.cluster.Joined())
+			n.log.Warn("serving without other nodes: too few are there, or none answers",
+				"expected", n.cfg.Cluster.Expect, "there", count, "joined", n.cluster.Joined())
 			return false
 		case <-ctx.Done():
 			return false

@@ -65,7 +65,7 @@ func (n *Node) checkBucket(ctx context.Context, b *config.Bucket) ([]s3client.Ch
 	for i := range options {
 		options[i].Used = nil // there is no ledger
 	}
-	o, err := origin.Open(ctx, originCare(&b.S3), options...)
+	o, err := origin.Open(ctx, originProtection(&b.S3), options...)
 	if err != nil {
 		return nil, err
 	}
@@ -83,8 +83,11 @@ func findingOf(subject string, c s3client.Checked) Finding {
 	case c.Warning != nil:
 		return Finding{Subject: subject, Text: status.WithCure(c.Warning.Symptom, c.Warning.Cure)}
 	case c.Denied:
-		return Finding{Subject: subject, Text: status.WithCure("S3 answers 403, which is normal without the right to list the bucket",
-			"read an object through the node, to see that it may")}
+		return Finding{
+			Subject: subject,
+			Text: status.WithCure("S3 answers 403, which is normal without the right to list the bucket",
+				"read an object through the node, to see that it may"),
+		}
 	}
 	return Finding{Subject: subject}
 }

@@ -16,13 +16,15 @@ func (n *Node) connectionBounds(cfg *config.Config) gateway.ConnectionBounds {
 	total, files := connectionsOf(cfg), OpenFiles()
 	if most := ConnectionsWithin(cfg, files); total > most {
 		if cfg.Server.MaxConnections > 0 {
-			n.log.Warn("server.max_connections is reduced: the process may not open enough files (ulimit -n, LimitNOFILE)",
+			n.log.Warn("server.max_connections is reduced: "+
+				"the process may not open enough files (ulimit -n, LimitNOFILE)",
 				"max_connections", total, "instead", most, "files", files)
 		}
 		total = most
 	}
 	return gateway.ConnectionBounds{
-		Total: total, PerAddress: cfg.Server.MaxConnectionsPerAddress, Proxies: auth.NewNetworks(cfg.Server.TrustedProxies),
+		Total: total, PerAddress: cfg.Server.MaxConnectionsPerAddress,
+		Proxies: auth.NewNetworks(cfg.Server.TrustedProxies),
 	}
 }
 

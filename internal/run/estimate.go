@@ -10,9 +10,11 @@ import (
 // EstimateOptions returns what an estimate needs to know about nodes with a configuration. It sets no layouts.
 func EstimateOptions(cfg *config.Config) estimate.Options {
 	o := estimate.Options{
-		Disks: []int64{cfg.Cache.DiskBytes}, HotBytes: divideMemory(cfg.Cache.MemoryBytes).hot, Copies: cfg.Cluster.Copies,
+		Disks:    []int64{cfg.Cache.DiskBytes},
+		HotBytes: divideMemory(cfg.Cache.MemoryBytes).hot, Copies: cfg.Cluster.Copies,
 		FinishAbandoned: cfg.Cache.FinishAbandonedBytes, Prices: pricesOf(&cfg.Prices), Currency: cfg.Prices.Currency,
-		PrefixDepth: cfg.Savings.PrefixDepth, Buckets: map[string]*estimate.Bucket{object.Every: {Freshness: cfg.Cache.Freshness}},
+		PrefixDepth: cfg.Savings.PrefixDepth,
+		Buckets:     map[string]*estimate.Bucket{object.Every: {Freshness: cfg.Cache.Freshness}},
 	}
 	for _, b := range cfg.Buckets {
 		o.Buckets[b.Name] = &estimate.Bucket{Freshness: b.Freshness, Rules: b.Rules, Lists: b.Lists}

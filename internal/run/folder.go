@@ -15,7 +15,9 @@ func (n *Node) folder(ctx context.Context, f admin.FolderQuery) (v admin.Folder,
 		Operation: object.ListObjectsV2, Key: object.Key{Bucket: f.Bucket},
 		List: object.List{Prefix: f.Prefix, Delimiter: "/", Token: f.Page, MaxKeys: f.Limit},
 	}
-	a, err := n.node.OwnQuery(ctx, q, &object.CacheControl{NoCache: true, NoStore: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit})
+	a, err := n.node.OwnQuery(ctx, q, &object.CacheControl{
+		NoCache: true, NoStore: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit,
+	})
 	if err != nil {
 		return v, err
 	}

@@ -71,7 +71,7 @@ func (n *Node) draftOrigins(ctx context.Context, d *draft) error {
 			d.origins[b.Name] = o
 			continue
 		}
-		o, err := origin.Open(ctx, originCare(&b.S3), n.originOptions(b)...)
+		o, err := origin.Open(ctx, originProtection(&b.S3), n.originOptions(b)...)
 		if err != nil {
 			return fmt.Errorf("bucket %s: %w", b.Name, err)
 		}
@@ -133,8 +133,10 @@ func nodeBuckets(g *generation) map[string]node.Bucket {
 	for i := range g.cfg.Buckets {
 		b := &g.cfg.Buckets[i]
 		all[b.Name] = node.Bucket{
-			Origin: g.origins[b.Name], Place: b.OriginID(), Freshness: b.Freshness, Rules: b.Rules, Retry: node.Retry(b.S3.Protection.Retry),
-			TagHeaders: b.TagHeaders, StaleWithoutLease: b.StaleWithoutLease, Lists: b.Lists, Parallel: b.S3.Protection.Parallel,
+			Origin: g.origins[b.Name], Place: b.OriginID(), Freshness: b.Freshness,
+			Rules: b.Rules, Retry: node.Retry(b.S3.Protection.Retry),
+			TagHeaders: b.TagHeaders, StaleWithoutLease: b.StaleWithoutLease,
+			Lists: b.Lists, Parallel: b.S3.Protection.Parallel,
 		}
 	}
 	return all

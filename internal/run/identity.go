@@ -88,7 +88,9 @@ func (n *Node) watchIdentity() {
 		})
 	}
 	if pair := n.files.certs; pair != nil {
-		n.metrics.NewGauge("rookery_peer_certificate_expiry_seconds", func() float64 { return time.Until(pair.Value().Expires()).Seconds() })
+		n.metrics.NewGauge("rookery_peer_certificate_expiry_seconds", func() float64 {
+			return time.Until(pair.Value().Expires()).Seconds()
+		})
 		watch(n, "peer_tls", pair, func(*certs.Material) error { return n.updateIdentity() })
 	}
 }
@@ -116,10 +118,7 @@ func watch[T any](n *Node, files string, followed *certs.Followed[T], use func(T
 		failed.Inc()
 		n.log.Error("reloading changed files failed, the previous ones stay in use", "files", files, "err", err)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	n.goUntilClose("watch of files: "+files, func(ctx context.Context) {
 		followed.Run(ctx, cmp.Or(n.options.FileInterval, fileInterval), func(v T) {
 			if err := use(v); err != nil {
 				refuse(err)
@@ -128,10 +127,5 @@ func watch[T any](n *Node, files string, followed *certs.Followed[T], use func(T
 			reloaded.Inc()
 			n.log.Info("changed files are in use", "files", files)
 		}, refuse)
-	}()
-	n.onClose("watch of files: "+files, func(context.Context) error {
-		cancel()
-		<-done
-		return nil
 	})
 }

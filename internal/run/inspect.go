@@ -19,7 +19,7 @@ func (n *Node) Crash() error {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	errs := []error{n.cluster.Close(), n.publicServer.Close(), n.adminServer.Close()}
-	n.closeCouncil() // Close would release the lease
+	n.council.CloseCouncil() // Close would release the lease
 	err := n.Close(ctx)
 	if errors.Is(err, context.Canceled) {
 		err = nil

@@ -11,7 +11,8 @@ import (
 // openListings creates the client that exchanges lists with other nodes.
 func (n *Node) openListings() *listings.Client {
 	c := listings.NewClient(listings.Options{
-		Members: n.otherLiveMembers, Dial: n.mesh.DialContext, Timeout: n.cfg.Cluster.PeerTimeout, Log: n.log, Metrics: n.metrics,
+		Members: n.otherLiveMembers, Dial: n.mesh.DialContext,
+		Timeout: n.cfg.Cluster.PeerTimeout, Log: n.log, Metrics: n.metrics,
 		Transferred: func(node, bucket string, bytes int64) { n.addZoneBytes(node, object.Key{Bucket: bucket}, bytes) },
 	})
 	n.onClose("lists for other nodes", func(context.Context) error { c.Close(); return nil })

@@ -31,7 +31,7 @@ func (n *Node) serveMesh() {
 
 // serveMeshConn serves a connection of another node, and returns when it is closed.
 func (n *Node) serveMeshConn(conn net.Conn, node string) {
-	if !n.isMember(node) {
+	if !n.council.IsMember(node) {
 		conn.Close()
 		return
 	}

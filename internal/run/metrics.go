@@ -18,7 +18,9 @@ func (n *Node) metricsPage() *metricspage.Page {
 	n.metrics.GetOrCreateGauge("rookery_cluster_members_without_zone", func() float64 {
 		return float64(len(status.NodesWithoutZone(&n.members)))
 	})
-	n.metrics.GetOrCreateGauge("rookery_cluster_members_expected", func() float64 { return float64(max(n.cfg.Cluster.Expect, 1)) })
+	n.metrics.GetOrCreateGauge("rookery_cluster_members_expected", func() float64 {
+		return float64(max(n.cfg.Cluster.Expect, 1))
+	})
 	return &metricspage.Page{Set: n.metrics, Docs: docs.Metrics, Exemplars: &n.exemplars}
 }
 

@@ -23,13 +23,16 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 		return gateway.Policy{}, nil, err
 	}
 	p := gateway.Policy{
-		Domain: cfg.Server.Domain, AllowedHosts: cfg.Server.AllowedHosts, Probes: cfg.Server.Probes, MaxRequests: cfg.Server.MaxConcurrentRequests, NoAccessLog: !cfg.Log.Access,
+		Domain: cfg.Server.Domain, AllowedHosts: cfg.Server.AllowedHosts, Probes: cfg.Server.Probes,
+		MaxRequests: cfg.Server.MaxConcurrentRequests, NoAccessLog: !cfg.Log.Access,
 		AccessFilter:   accessFilter(&cfg.Log.Filter),
 		TrustedProxies: auth.NewNetworks(cfg.Server.TrustedProxies),
 		Addresses:      auth.NewAddresses(cfg.Server.IPFilter.Allow, cfg.Server.IPFilter.Block),
 		Rates:          rates(&cfg.Server.RateLimits), SlowAfter: cfg.Log.Slow,
-		MaxHeaderBytes: cfg.Server.SecurityLimits.MaxHeaderBytes, MaxURIBytes: cfg.Server.SecurityLimits.MaxURIBytes, AnswerWithin: cfg.Server.RequestTimeout,
-		MaxBodyBytes: cfg.Server.SecurityLimits.MaxBodyBytes, RefuseParents: cfg.Server.RefuseParents, Uploads: gateway.UploadLimits(cfg.Server.Uploads),
+		MaxHeaderBytes: cfg.Server.SecurityLimits.MaxHeaderBytes,
+		MaxURIBytes:    cfg.Server.SecurityLimits.MaxURIBytes, AnswerWithin: cfg.Server.RequestTimeout,
+		MaxBodyBytes:  cfg.Server.SecurityLimits.MaxBodyBytes,
+		RefuseParents: cfg.Server.RefuseParents, Uploads: gateway.UploadLimits(cfg.Server.Uploads),
 	}
 	hidden := cfg.Views().Hidden()
 	for i := range cfg.Buckets {
@@ -37,14 +40,17 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 		allowed := guards.Bucket(b.Name)
 		p.Routes = append(p.Routes, gateway.Route{
 			Bucket: b.Name, PathPrefix: b.PathPrefix, Region: b.S3.Region, Guard: allowed.Guard,
-			BearerChallenge: b.Auth.BearerChallenge, AnonymousLists: b.AnonymousLists, ClientCacheControl: b.ClientCacheControl,
-			S3Access:   n.s3Access(b, allowed.Addresses),
-			OwnedBy:    n.isOwnedBy,
-			CORSOfS3:   n.corsOfS3(b),
-			Buckets:    n.bucketsOfS3(b),
-			Hidden:     hidden,
-			AuditReads: b.AuditReads, S3Connections: b.S3.MaxConns, MaxRequests: b.MaxConcurrentRequests, Rates: rates(&b.RateLimits), CORS: corsOf(b.CORS),
-			PrefixOnly: !b.NameInPath, Writes: b.Writes, Passthrough: gateway.Passthrough(b.Passthrough), Uploads: gateway.UploadLimits(b.Uploads),
+			BearerChallenge: b.Auth.BearerChallenge, AnonymousLists: b.AnonymousLists,
+			ClientCacheControl: b.ClientCacheControl,
+			S3Access:           n.s3Access(b, allowed.Addresses),
+			OwnedBy:            n.isOwnedBy,
+			CORSOfS3:           n.corsOfS3(b),
+			Buckets:            n.bucketsOfS3(b),
+			Hidden:             hidden,
+			AuditReads:         b.AuditReads, S3Connections: b.S3.MaxConns,
+			MaxRequests: b.MaxConcurrentRequests, Rates: rates(&b.RateLimits), CORS: corsOf(b.CORS),
+			PrefixOnly: !b.NameInPath, Writes: b.Writes,
+			Passthrough: gateway.Passthrough(b.Passthrough), Uploads: gateway.UploadLimits(b.Uploads),
 			IndexDocument: b.IndexDocument, ErrorDocument: b.ErrorDocument, PlusIsSpace: b.PlusIsSpace,
 		})
 	}
@@ -56,7 +62,9 @@ func (n *Node) s3Access(b *config.Bucket, addresses *auth.Addresses) *gateway.S3
 	if !b.Auth.S3.Enabled {
 		return nil
 	}
-	return &gateway.S3Access{Hosts: b.Auth.S3.Hosts, Remember: b.Auth.S3.Remember, Addresses: addresses, Permit: n.permittedByS3}
+	return &gateway.S3Access{
+		Hosts: b.Auth.S3.Hosts, Remember: b.Auth.S3.Remember, Addresses: addresses, Permit: n.permittedByS3,
+	}
 }
 
 // permittedByS3 sends a client's own request to the bucket's S3.
@@ -130,5 +138,7 @@ func corsOf(rules []config.CORSRule) []gateway.CORSRule {
 }
 
 func rates(l *config.RateLimits) limit.Rates {
-	return limit.Rates{Total: limit.Rate(l.Total), PerAddress: limit.Rate(l.PerAddress), PerSubject: limit.Rate(l.PerSubject)}
+	return limit.Rates{
+		Total: limit.Rate(l.Total), PerAddress: limit.Rate(l.PerAddress), PerSubject: limit.Rate(l.PerSubject),
+	}
 }

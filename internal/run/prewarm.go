@@ -15,7 +15,8 @@ import (
 // openPrewarm prepares the tasks that fill the cache.
 func (n *Node) openPrewarm(context.Context) error {
 	o := prewarm.Options{
-		Name: n.cfg.Node.Name, Dir: filepath.Join(n.cfg.Node.DataDir, "prewarm"), Node: prewarmNode{n}, Log: n.log, Metrics: n.metrics,
+		Name: n.cfg.Node.Name, Dir: filepath.Join(n.cfg.Node.DataDir, "prewarm"),
+		Node: prewarmNode{n}, Log: n.log, Metrics: n.metrics,
 	}
 	if !n.cfg.Cluster.Alone() {
 		o.Peers = prewarm.MeshPeers{Mesh: n.mesh}
@@ -32,12 +33,12 @@ func (n *Node) openPrewarm(context.Context) error {
 // prewarmNode implements prewarm.Node.
 type prewarmNode struct{ *Node }
 
-func (n prewarmNode) Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
-	n.turns.Wait(ctx)
-	if n.isHidden(ask.Key.Bucket) {
+func (n prewarmNode) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	n.sendGate.Wait(ctx)
+	if n.isHidden(req.Key.Bucket) {
 		return nil, object.ErrUnknownBucket
 	}
-	return n.node.Open(ctx, ask)
+	return n.node.Open(ctx, req)
 }
 
 // isHidden reports whether "*" must not show a bucket. A task may have begun before the reload that
@@ -52,8 +53,12 @@ func (n prewarmNode) List(ctx context.Context, bucket, prefix, token string) ([]
 	if n.isHidden(bucket) {
 		return nil, "", object.ErrUnknownBucket
 	}
-	q := object.Query{Key: object.Key{Bucket: bucket}, List: object.List{Prefix: prefix, Token: token, MaxKeys: object.MaxListKeys}}
-	a, err := n.node.OwnQuery(ctx, q, &object.CacheControl{NoCache: true, NoStore: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit})
+	q := object.Query{
+		Key: object.Key{Bucket: bucket}, List: object.List{Prefix: prefix, Token: token, MaxKeys: object.MaxListKeys},
+	}
+	a, err := n.node.OwnQuery(ctx, q, &object.CacheControl{
+		NoCache: true, NoStore: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit,
+	})
 	if err != nil {
 		return nil, "", err
 	}

@@ -15,7 +15,7 @@ func (e restartError) Error() string {
 	return fmt.Sprintf("a reload cannot change %s: restart the node, or restore the old values", strings.Join(e, ", "))
 }
 
-// whyRefused summarizes an error, and returns its place in the file if it has one. Everyone who
+// whyRefused summarizes an error, and returns its position in the file if it has one. Everyone who
 // can reach the admin listener can read the summary, so it contains no value of the file.
 func whyRefused(err error) (why, at string) {
 	if wrong := new(config.Error); errors.As(err, &wrong) {

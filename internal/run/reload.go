@@ -17,9 +17,9 @@ import (
 // under that policy may still be authenticating.
 const retireDelay = 30 * time.Second
 
-// reloads serializes reloads and counts them. Closing the node takes the turn and keeps it.
+// reloads serializes reloads and counts them. Closing the node acquires the permit and keeps it.
 type reloads struct {
-	turn         chan struct{} // has one element while the node runs and no reload does
+	permit       chan struct{} // has one element while the node runs and no reload does
 	done, failed *metrics.Counter
 	last         atomic.Int64 // the last success, in seconds since 1970
 	ended        atomic.Pointer[admin.LastReload]
@@ -29,12 +29,14 @@ type reloads struct {
 }
 
 func (r *reloads) setUp(n *Node) {
-	r.turn = make(chan struct{}, 1)
+	r.permit = make(chan struct{}, 1)
 	r.done = n.metrics.NewCounter(`rookery_config_reloads_total{result="success"}`)
 	r.failed = n.metrics.NewCounter(`rookery_config_reloads_total{result="failure"}`)
 	r.last.Store(time.Now().Unix())
 	n.metrics.NewGauge("rookery_config_generation", func() float64 { return float64(n.current().number) })
-	n.metrics.NewGauge("rookery_config_last_reload_success_timestamp_seconds", func() float64 { return float64(r.last.Load()) })
+	n.metrics.NewGauge("rookery_config_last_reload_success_timestamp_seconds", func() float64 {
+		return float64(r.last.Load())
+	})
 	n.metrics.NewGauge("rookery_config_reload_failed", func() float64 {
 		if r.refused.Load() != nil {
 			return 1
@@ -47,11 +49,11 @@ func (r *reloads) setUp(n *Node) {
 // already running. If it returns an error, nothing has changed.
 func (n *Node) Reload(ctx context.Context) error {
 	select {
-	case <-n.reloads.turn:
+	case <-n.reloads.permit:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	defer func() { n.reloads.turn <- struct{}{} }()
+	defer func() { n.reloads.permit <- struct{}{} }()
 	_, err := n.reload(ctx)
 	return err
 }
@@ -59,11 +61,11 @@ func (n *Node) Reload(ctx context.Context) error {
 // tryReload is Reload, but returns ErrReloading if another reload is running.
 func (n *Node) tryReload(ctx context.Context) (admin.Reloaded, error) {
 	select {
-	case <-n.reloads.turn:
+	case <-n.reloads.permit:
 	default:
 		return admin.Reloaded{}, admin.ErrReloading
 	}
-	defer func() { n.reloads.turn <- struct{}{} }()
+	defer func() { n.reloads.permit <- struct{}{} }()
 	return n.reload(ctx)
 }
 
@@ -88,7 +90,7 @@ func (n *Node) reload(ctx context.Context) (admin.Reloaded, error) {
 }
 
 // applyConfig reads the configuration, prepares all of it, and only then puts it into use. The
-// caller holds the turn.
+// caller holds the permit.
 func (n *Node) applyConfig(ctx context.Context) (changed []string, err error) {
 	if n.options.Load == nil {
 		return nil, errNoFile
@@ -111,7 +113,7 @@ func (n *Node) applyConfig(ctx context.Context) (changed []string, err error) {
 }
 
 // use replaces the current generation by a draft. This cannot fail. A client's request uses one
-// policy throughout, which includes its buckets. So the order of the steps matters only to
+// policy throughout, which includes its buckets. So the order of the changes matters only to
 // other nodes: they find a new bucket before its first client does.
 func (n *Node) use(d *draft) {
 	before := n.current()
@@ -160,9 +162,9 @@ func (n *Node) retire(before, now *generation) {
 
 // openReloads allows reloads until the node closes. Close waits for a running one.
 func (n *Node) openReloads(context.Context) error {
-	n.reloads.turn <- struct{}{}
+	n.reloads.permit <- struct{}{}
 	n.onClose("reloads", func(context.Context) error {
-		<-n.reloads.turn // it is never returned
+		<-n.reloads.permit // it is never returned
 		close(n.closing)
 		n.retired.Wait()
 		return nil

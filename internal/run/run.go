@@ -25,6 +25,7 @@ import (
 	"rookery/gateway"
 	"rookery/internal/audit"
 	"rookery/internal/config"
+	"rookery/internal/councilmember"
 	"rookery/internal/forecast"
 	"rookery/internal/hottest"
 	"rookery/internal/mesh"
@@ -35,6 +36,7 @@ import (
 	"rookery/internal/purge"
 	"rookery/internal/readout"
 	"rookery/internal/savings"
+	"rookery/internal/secretfiles"
 	"rookery/internal/sendgate"
 	"rookery/internal/status"
 	"rookery/internal/writes"
@@ -89,7 +91,7 @@ type Node struct {
 	// allZones is the ring of all zones if ring is that of this node's zone, and nil otherwise.
 	allZones     *ring.Ring
 	purges       *purge.State
-	turns        *sendgate.Gate
+	sendGate     *sendgate.Gate
 	node         *node.Node
 	core         *gateway.Core
 	client       *peer.Client   // nil for a node alone
@@ -98,7 +100,7 @@ type Node struct {
 	files        identityFiles
 	members      mesh.Members
 	mesh         *mesh.Mesh
-	council      councilRef
+	council      *councilmember.Member
 	writer       *writes.Writer
 	cluster      *cluster.Cluster
 	audit        *audit.Log // nil if disabled
@@ -125,7 +127,7 @@ type Node struct {
 
 	live    atomic.Pointer[generation]
 	reloads reloads
-	secrets secretFiles
+	secrets secretfiles.Watcher
 	retired sync.WaitGroup
 	closing chan struct{} // closed when the node begins to close
 	checks  chan struct{} // has an element for each running check of a bucket
@@ -158,7 +160,8 @@ func Start(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	}
 	n.readout.Set, n.durations = n.metrics, newDurations(cfg)
 	n.mesh = n.newMesh()
-	n.turns = sendgate.New(n.metrics)
+	n.council = councilmember.New(&n.members, n.log)
+	n.sendGate = sendgate.New(n.metrics)
 	n.initGeneration(cfg)
 	n.reloads.setUp(n)
 	n.ring.Store(ring.Build(nil))
@@ -166,14 +169,15 @@ func Start(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 		n.allZones = new(ring.Ring)
 	}
 	n.hottest = hottest.New(cfg.Savings.PrefixDepth, time.Now)
-	n.metrics.NewGauge(fmt.Sprintf("rookery_build_info{version=%q,go=%q,ring=%q}", o.Version, runtime.Version(), o.Fingerprint), func() float64 { return 1 })
-	steps := []func(context.Context) error{
+	build := fmt.Sprintf("rookery_build_info{version=%q,go=%q,ring=%q}", o.Version, runtime.Version(), o.Fingerprint)
+	n.metrics.NewGauge(build, func() float64 { return 1 })
+	openers := []func(context.Context) error{
 		n.openAudit, n.openTracing, n.listen, n.openStore, n.openLedger, n.openOrigins, n.openNode, n.openViews,
-		n.joinCluster, n.joinCouncil, n.watchCouncil, n.openWrites, n.openPrewarm, n.keepHistories,
+		n.joinCluster, n.joinCouncil, n.openWrites, n.openPrewarm, n.keepHistories,
 		n.serveAdmin, n.prepareLedgerHandOver, n.servePublic, n.becomeReady, n.openReloads, n.followSecrets,
 	}
-	for _, step := range steps {
-		if err := step(ctx); err != nil {
+	for _, open := range openers {
+		if err := open(ctx); err != nil {
 			return nil, errors.Join(err, n.Close(context.WithoutCancel(ctx)))
 		}
 	}
@@ -208,25 +212,30 @@ func (n *Node) onClose(what string, close func(context.Context) error) {
 	n.closers = append(n.closers, closer{what, close})
 }
 
-// Drain removes the node from the ring and reports it as not ready. The node still serves
-// requests, and hands over its cached objects to their new owners. Close ends both.
-func (n *Node) Drain() {
-	n.draining.Store(true)
-	n.leaveRing()
+// goUntilClose runs loop in the background. Close cancels its context and waits for it.
+func (n *Node) goUntilClose(what string, loop func(context.Context)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		n.node.HandOver(ctx)
+		loop(ctx)
 	}()
-	n.onClose("hand-over", func(context.Context) error {
+	n.onClose(what, func(context.Context) error {
 		cancel()
 		<-done
 		return nil
 	})
 }
 
-// Close removes the node from the ring, waits for running answers within ctx, and closes
+// Drain removes the node from the ring and reports it as not ready. The node still serves
+// requests, and hands over its cached objects to their new owners. Close ends both.
+func (n *Node) Drain() {
+	n.draining.Store(true)
+	n.leaveRing()
+	n.goUntilClose("hand-over", func(ctx context.Context) { n.node.HandOver(ctx) })
+}
+
+// Close removes the node from the ring, waits for running responses within ctx, and closes
 // everything in reverse order.
 func (n *Node) Close(ctx context.Context) error {
 	n.draining.Store(true)
@@ -322,7 +331,8 @@ func (n *Node) openStore(ctx context.Context) error {
 
 func (n *Node) openNode(context.Context) error {
 	o := node.Options{
-		Name: n.cfg.Node.Name, Store: n.store, Ring: n.ring, AllZones: n.allZones, Purges: n.purges, Purge: n.purgeReplaced, Buckets: nodeBuckets(n.current()),
+		Name: n.cfg.Node.Name, Store: n.store, Ring: n.ring, AllZones: n.allZones,
+		Purges: n.purges, Purge: n.purgeReplaced, Buckets: nodeBuckets(n.current()),
 		FlightBytes: divideMemory(n.cfg.Cache.MemoryBytes).flights, FinishBytes: n.cfg.Cache.FinishAbandonedBytes,
 		DocumentBytes: divideMemory(n.cfg.Cache.MemoryBytes).lists,
 		MaxWaiting:    maxWaitingReads(n.cfg.Server.MaxConcurrentRequests),
@@ -352,9 +362,11 @@ func (n *Node) servePublic(context.Context) error {
 		return err
 	}
 	o := gateway.Options{
-		Reader: n.node, Writer: cachingWriter{n.writer, n}, Policy: policy,
-		BufferBytes: divideMemory(n.cfg.Cache.MemoryBytes).buffers, Turns: n.turns, Log: n.log, AccessLog: n.options.AccessLog, Metrics: n.metrics, Ready: n.Ready, Audit: n.audit, Ledger: n.readCounter(),
-		Patience: n.patience(), Tracer: n.tracer, Exemplar: n.exemplars.Add, Timed: n.durations.addRequest, HoldBody: n.node.HoldBody, SpoolDir: n.cfg.Node.DataDir,
+		Reader: n.node, Writer: n.cachingWriter(), Policy: policy,
+		BufferBytes: divideMemory(n.cfg.Cache.MemoryBytes).buffers, Turns: n.sendGate, Log: n.log,
+		AccessLog: n.options.AccessLog, Metrics: n.metrics, Ready: n.Ready, Audit: n.audit, Ledger: n.readCounter(),
+		Patience: n.clientTimeouts(), Tracer: n.tracer, Exemplar: n.exemplars.Add,
+		Timed: n.durations.addRequest, HoldBody: n.node.HoldBody, SpoolDir: n.cfg.Node.DataDir,
 	}
 	if n.facade != nil {
 		o.Answered = n.facade.Answered
@@ -379,7 +391,9 @@ func (n *Node) serveAdmin(context.Context) error {
 		return err
 	}
 	h := n.adminHandler()
-	n.adminServer = &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second, ErrorLog: slog.NewLogLogger(n.log.Handler(), slog.LevelDebug)}
+	n.adminServer = &http.Server{
+		Handler: h, ReadHeaderTimeout: 10 * time.Second, ErrorLog: slog.NewLogLogger(n.log.Handler(), slog.LevelDebug),
+	}
 	n.serve("operators", n.adminServer, func() error { return n.adminServer.Serve(n.operators) })
 	return nil
 }

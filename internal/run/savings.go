@@ -35,7 +35,8 @@ func (n *Node) prepareLedgerHandOver(context.Context) error {
 // countS3 returns the function that counts a bucket's requests to S3.
 func (n *Node) countS3(configured string) func(bucket, name string, u s3client.Usage) {
 	n.zoneBytes(configured) // so that /metrics has it from the start
-	refusedClients := n.metrics.GetOrCreateCounter(fmt.Sprintf("rookery_origin_refused_clients_total{bucket=%q}", configured))
+	series := fmt.Sprintf("rookery_origin_refused_clients_total{bucket=%q}", configured)
+	refusedClients := n.metrics.GetOrCreateCounter(series)
 	return func(bucket, name string, u s3client.Usage) {
 		if u.RefusedClients > 0 {
 			refusedClients.Add(u.RefusedClients)
@@ -44,7 +45,8 @@ func (n *Node) countS3(configured string) func(bucket, name string, u s3client.U
 		n.ledger.Add(bucket, name, savings.Counts{
 			savings.S3Gets: uint64(u.Gets), savings.S3Heads: uint64(u.Heads), savings.S3Lists: uint64(u.Documents),
 			savings.S3Errors: uint64(u.Errors), savings.S3Bytes: uint64(u.Bytes),
-			savings.S3FailedReads: uint64(min(u.Errors, u.Gets+u.Heads)), savings.S3FailedLists: uint64(min(u.Errors, u.Documents)),
+			savings.S3FailedReads: uint64(min(u.Errors, u.Gets+u.Heads)),
+			savings.S3FailedLists: uint64(min(u.Errors, u.Documents)),
 		})
 	}
 }

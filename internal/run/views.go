@@ -36,7 +36,7 @@ func (n *Node) openViews(context.Context) error {
 		Node: n.cfg.Node.Name, Version: n.options.Version, Store: n.store, Purges: n.purges,
 		Council: v.council, Current: current, Progress: n.progress, PeerCertificate: n.files.certs,
 		Isolated:      func() bool { return !c.Alone() && !n.cluster.Joined() },
-		RefusedConfig: n.reloads.refused.Load, RefusedSecrets: n.secrets.refused.Load,
+		RefusedConfig: n.reloads.refused.Load, RefusedSecrets: n.secrets.Refused,
 	}
 	v.cache = &status.Cache{Node: n.node, Store: n.store, Purges: n.purges, Current: current}
 	v.copies = &status.Copies{Mesh: n.mesh, Cache: v.cache}
@@ -85,7 +85,7 @@ func (n *Node) adminOptions() admin.Options {
 		Cluster: n.clusterView, Nodes: v.nodes.All, Owners: n.node.Owners, LeaseEnd: n.purges.LeaseEnd,
 		Stats: v.cache.Stats, Held: v.cache.Held, Copies: v.copies.Of, Hottest: v.hottest.Lists, Folder: n.folder,
 		RecentTraffic: v.traffic.Recent, PurgeLog: v.purges, Savings: v.savings.Sum, Forecasts: v.forecasts.Sum,
-		Council: operatorCouncil{&n.council, n}, Prewarm: n.prewarm.Load(), Reload: n.tryReload, Drain: n.options.Drain,
+		Council: n.council, Prewarm: n.prewarm.Load(), Reload: n.tryReload, Drain: n.options.Drain,
 		Log: n.log, Metrics: n.metrics, Audit: n.audit,
 	}
 }

@@ -9,18 +9,33 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/council"
 	"rookery/internal/object"
+	"rookery/internal/origin"
 	"rookery/internal/purge"
 	"rookery/internal/writes"
+	"rookery/internal/writethrough"
 )
 
 // openWrites creates the part that sends clients' writes to S3.
 func (n *Node) openWrites(context.Context) error {
+	versions := writethrough.Versions{
+		Node: n.node, Twins: n.twins, Origin: func(bucket string) *origin.Origin { return n.current().origin(bucket) },
+	}
 	n.writer = writes.New(writes.Options{
-		Send: n.sendWrite, State: n.purges, Purge: n.council.PurgeMany, Twins: n.twins, Watch: n.watchVersion, Recheck: n.recheck, Log: n.log,
+		Send: n.sendWrite, State: n.purges, Purge: n.council.PurgeMany, Twins: n.twins,
+		Watch: versions.Watch, Recheck: versions.Recheck, Log: n.log,
 		Disk: func(ctx context.Context) (writes.Disk, error) { return n.store.Durable(ctx, "writes") },
 	})
 	n.onClose("writes", func(context.Context) error { n.writer.Close(); return nil })
 	return nil
+}
+
+// cachingWriter returns the gateway's writer.
+func (n *Node) cachingWriter() writethrough.Writer {
+	onWrite := func(bucket string) bool {
+		b := n.current().cfg.Bucket(bucket)
+		return b != nil && b.OnWrite
+	}
+	return writethrough.Writer{Writer: n.writer, Node: n.node, OnWrite: onWrite, Log: n.log}
 }
 
 // sendWrite sends a write to the bucket's S3.
@@ -46,13 +61,6 @@ func (n *Node) sendWrite(ctx context.Context, w *object.Write) (*object.Written,
 		n.node.Announce(written.Listing)
 	}
 	return written, err
-}
-
-// recheck has S3 confirm an object. If that fails, the cache stays as it is.
-func (n *Node) recheck(ctx context.Context, key object.Key) {
-	ctx, cancel := context.WithTimeout(ctx, compareFor)
-	defer cancel()
-	_, _ = n.node.Open(ctx, &object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true, Purpose: object.ToRecheck})
 }
 
 // purgeReplaced implements node.Options.Purge.
@@ -82,7 +90,9 @@ func sourceAtS3(cfg *config.Config, w *object.Write) (*object.Key, error) {
 	source := *w.Source
 	key, ok := view.Key(source.Name)
 	if !ok {
-		return nil, &object.OriginError{Status: http.StatusBadRequest, Code: "InvalidArgument", Message: "The copy source leads out of its bucket."}
+		return nil, &object.OriginError{
+			Status: http.StatusBadRequest, Code: "InvalidArgument", Message: "The copy source leads out of its bucket.",
+		}
 	}
 	source.Bucket, source.Name = view.Bucket, key
 	return &source, nil

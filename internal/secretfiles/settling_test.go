@@ -1,4 +1,4 @@
-package run
+package secretfiles
 
 import (
 	"os"
@@ -24,7 +24,7 @@ func TestHalfWrittenSecretsWait(t *testing.T) {
 		t.Fatal(err)
 	}
 	var s settling
-	for i, step := range []struct {
+	for i, check := range []struct {
 		text        string
 		ready, soon bool
 	}{
@@ -37,12 +37,12 @@ func TestHalfWrittenSecretsWait(t *testing.T) {
 		{"new-token", false, true},
 		{"new-token", true, false},
 	} {
-		write("token", step.text)
-		if _, ready, soon := s.next(c.SecretFiles()); ready != step.ready || soon != step.soon {
-			t.Errorf("step %d: ready %v, soon %v", i, ready, soon)
+		write("token", check.text)
+		if _, ready, soon := s.next(c.SecretFiles()); ready != check.ready || soon != check.soon {
+			t.Errorf("check %d: ready %v, soon %v", i, ready, soon)
 		}
 	}
-	for range secretsRetry - 1 {
+	for range retryChecks - 1 {
 		if _, ready, _ := s.next(c.SecretFiles()); ready {
 			t.Fatal("refused files are tried again too early")
 		}

@@ -1,9 +1,13 @@
-package run
+// Package writethrough connects clients' writes to the node's cache. Writer caches the objects that clients upload, and
+// Versions finds out whether a failed write has changed a cached object. Sending writes to S3 and purging what they
+// change is package writes'.
+package writethrough
 
 import (
 	"bytes"
 	"context"
 	"io"
+	"log/slog"
 	"net/http"
 	"time"
 
@@ -12,22 +16,26 @@ import (
 	"rookery/node"
 )
 
-// cacheUploadFor is how long the answer to an upload waits until the object is cached.
+// cacheUploadFor is how long the response to an upload waits until the object is cached.
 const cacheUploadFor = 5 * time.Second
 
-// cachingWriter also caches the objects that clients upload to buckets with cache.on_write.
-type cachingWriter struct {
+// Writer also caches the objects that clients upload to buckets with cache.on_write. All fields are required. Safe for
+// concurrent use.
+type Writer struct {
 	*writes.Writer
-	node *Node
+	Node *node.Node
+	// OnWrite reports whether a bucket has cache.on_write.
+	OnWrite func(bucket string) bool
+	Log     *slog.Logger
 }
 
 // Write implements gateway.Writer. The object is cached after all nodes have purged it. If that
 // fails, the next reader gets it from S3.
-func (c cachingWriter) Write(ctx context.Context, w *object.Write) (*object.Written, error) {
+func (c Writer) Write(ctx context.Context, w *object.Write) (*object.Written, error) {
 	if !c.isCached(w) {
 		return c.Writer.Write(ctx, w)
 	}
-	free, ok := c.node.node.ReserveUpload(w.Key.Bucket, w.Length)
+	free, ok := c.Node.ReserveUpload(w.Key.Bucket, w.Length)
 	if !ok {
 		return c.Writer.Write(ctx, w)
 	}
@@ -42,17 +50,16 @@ func (c cachingWriter) Write(ctx context.Context, w *object.Write) (*object.Writ
 	}
 	ctx, cancel := context.WithTimeout(ctx, cacheUploadFor)
 	defer cancel()
-	if err := c.node.node.StoreUpload(ctx, w.Key, etagOf(written), body.Bytes()); err != nil {
-		c.node.log.Debug("cannot cache an upload", "key", w.Key.String(), "error", err)
+	if err := c.Node.StoreUpload(ctx, w.Key, etagOf(written), body.Bytes()); err != nil {
+		c.Log.Debug("cannot cache an upload", "key", w.Key.String(), "error", err)
 	}
 	return written, nil
 }
 
 // isCached reports whether a write is a PutObject in a bucket with cache.on_write.
-func (c cachingWriter) isCached(w *object.Write) bool {
-	b := c.node.current().cfg.Bucket(w.Key.Bucket)
+func (c Writer) isCached(w *object.Write) bool {
 	isPut := w.Method == http.MethodPut && w.Query == "" && len(w.Changes) == 1 && w.Source == nil
-	return b != nil && b.OnWrite && isPut && w.Signed == nil && w.Length <= node.MaxUpload
+	return c.OnWrite(w.Key.Bucket) && isPut && w.Signed == nil && w.Length <= node.MaxUpload
 }
 
 func etagOf(w *object.Written) string {

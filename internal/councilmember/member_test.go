@@ -1,8 +1,7 @@
-package run
+package councilmember
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"strings"
 	"sync/atomic"
@@ -15,7 +14,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
-	"rookery/internal/config"
+	"rookery/cluster"
+	"rookery/internal/council"
+	"rookery/internal/mesh"
+	"rookery/internal/peer"
 	"rookery/internal/purge"
 	"rookery/ring"
 	"rookery/store"
@@ -54,19 +56,26 @@ func TestCouncilReopensAfterRepeatedDiskFailures(t *testing.T) {
 // reopenCouncilOn lets a single node rejoin the council on a disk that has lost the council's
 // log, until ctx ends. joined reports whether it has succeeded.
 func reopenCouncilOn(ctx context.Context, s *store.Store) (joined func() bool, ended <-chan error) {
-	n := &Node{
-		cfg: &config.Config{Node: config.Node{Name: "alone"}}, log: slog.New(slog.DiscardHandler), metrics: metrics.NewSet(),
-		store: s, ring: new(ring.Ring), purges: purge.NewState(),
-	}
+	log, set := slog.New(slog.DiscardHandler), metrics.NewSet()
+	m := New(new(mesh.Members), log)
 	lost, done := make(chan struct{}), make(chan error, 1)
 	close(lost)
 	go func() {
-		err := n.joinCluster(ctx)
-		if err == nil {
-			n.reopenCouncil(ctx, lost)
-			n.closeCouncil()
+		gossip, err := cluster.Start(ctx, cluster.Options{
+			Name: "alone", PeerProtocol: peer.Protocol, PeerProtocolMin: peer.MinProtocol,
+			Ring: new(ring.Ring), OnChange: m.members.Set, Log: log, Metrics: set,
+		})
+		if err != nil {
+			done <- err
+			return
 		}
-		done <- errors.Join(err, n.Close(context.WithoutCancel(ctx)))
+		m.options = Options{
+			Store: s, Gossip: gossip,
+			Council: council.Options{Name: "alone", State: purge.NewState(), Alone: true, Log: log, Metrics: set},
+		}
+		m.reopen(ctx, lost)
+		m.CloseCouncil()
+		done <- gossip.Close()
 	}()
-	return func() bool { _, err := n.council.get(); return err == nil }, done
+	return func() bool { _, err := m.Council(); return err == nil }, done
 }
