@@ -123,7 +123,8 @@ func TestAnswers(t *testing.T) {
 		{"/ready", `{"ready":true,"reasons":[]}`},
 		{"/admin/cluster", `{"members":[` +
 			`{"name":"rook-0","state":"ready","zone":"a","peer_address":"127.0.0.1:7947","version":"v1"},` +
-			`{"name":"rook-1","state":"ready","zone":"","peer_address":"","version":"v0","unfit":"another ring scheme"}],"fingerprint":"f1",` +
+			`{"name":"rook-1","state":"ready","zone":"","peer_address":"","version":"v0",` +
+			`"unfit":"another ring scheme"}],"fingerprint":"f1",` +
 			noCouncil + `}`},
 		{"/admin/ring?key=public:a%2Fb", `{"key":"public:a/b","extent":0,"owner":"rook-0","successors":["rook-1"]}`},
 		{"/admin/ring?key=public:a&offset=67108863", `{"key":"public:a","extent":0,"owner":"rook-0","successors":["rook-1"]}`},
