@@ -50,8 +50,8 @@ func (n *Node) getRange(f *infoFetch, key object.Key) (err error) {
 	return n.useGet(f, key, get)
 }
 
-// offerToExtentOwner gives the bytes of an info fetch's chunk fetch to the owner of their extent, if that is
-// another node. Otherwise the owner would fetch them again for a reader that begins before them.
+// offerToExtentOwner offers the bytes of a cold range to the owner of their extent, if that is another node.
+// Otherwise the owner would fetch them again for a reader that begins before them.
 func (n *Node) offerToExtentOwner(f *infoFetch, key object.Key) {
 	from, _ := f.chunks.Fetched()
 	if extent := object.ExtentOf(from); extent == 0 || n.peers == nil || n.spread.owns(key, extent, f.info.Size) {

@@ -71,7 +71,7 @@ func TestColdRangeWithOddAnswers(t *testing.T) {
 	cases := map[string]struct {
 		size        int64
 		req         *object.ReadRequest
-		step        s3test.Step
+		stub        s3test.Step
 		err         error
 		heads, gets int
 	}{
@@ -88,7 +88,7 @@ func TestColdRangeWithOddAnswers(t *testing.T) {
 	for name, s := range cases {
 		s.req.Key.Name = name
 		o := c.put(name, "1", s.size, s3test.Meta{})
-		c.s3.Script(bucket, name, s.step)
+		c.s3.Script(bucket, name, s.stub)
 		for range 2 {
 			a, err := c.nodes["alone"].Open(t.Context(), s.req)
 			if err == nil {

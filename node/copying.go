@@ -111,8 +111,8 @@ func (j *copyJob) copy(read interval) error {
 	return err
 }
 
-// copyBlocks stores blocks of one chunk. Their purge index is the purge mark that the request to the owner
-// names, so every later purge covers the copy.
+// copyBlocks stores blocks of one chunk. The request to the owner names a purge mark, which becomes their
+// purge index, so every later purge covers the copy.
 func (j *copyJob) copyBlocks(blocks interval) error {
 	n, length := j.copies.node, blocks.to-blocks.from
 	if !n.canStore() || j.copies.disk.left(n.store.Stats()) < length {

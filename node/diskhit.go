@@ -11,7 +11,7 @@ import (
 	"rookery/store"
 )
 
-// openOwnDiskHit is openDiskHit for a client of this node, if this node is the key's first candidate. A
+// openOwnDiskHit calls openDiskHit for a client of this node, if this node is the key's first candidate. A
 // traced read is left to OpenLocal, which records a span.
 func (n *Node) openOwnDiskHit(ctx context.Context, req *object.ReadRequest) *object.Result {
 	var room [maxCandidates]candidate

@@ -77,17 +77,17 @@ func TestBrokenBodyResumesWithIfMatch(t *testing.T) {
 		"cut":   {End: &s3test.End{After: mib + 10, How: s3test.Cut}},
 		"503":   {Status: 503, Code: "SlowDown"},
 	}
-	for name, step := range cases {
+	for name, stub := range cases {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, []string{"alone"})
 			o := c.put("k", "1", 3*mib, s3test.Meta{})
-			c.s3.Script(bucket, "k", step)
+			c.s3.Script(bucket, "k", stub)
 			c.nodes["alone"].read(t, get("k"), o)
 			all := c.s3.Requests()
 			if len(all) != 2 {
 				t.Fatalf("S3 got %v", all)
 			}
-			if resumed := step.End != nil; resumed && all[1].Header.Get("If-Match") != s3test.ETag(o) {
+			if resumed := stub.End != nil; resumed && all[1].Header.Get("If-Match") != s3test.ETag(o) {
 				t.Errorf("the body was resumed without If-Match: %v", all[1])
 			}
 		})

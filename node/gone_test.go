@@ -136,8 +136,8 @@ func TestPartOfOtherSizeIsNotStored(t *testing.T) {
 	o := c.put("k", "1", 3*mib, s3test.Meta{})
 	n := c.nodes["alone"]
 	n.read(t, head("k"), o)
-	step := s3test.Step{Method: "GET", Header: http.Header{"Content-Range": {"bytes 0-1048575/4000000"}}}
-	c.s3.Script(bucket, "k", step, step, step)
+	stub := s3test.Step{Method: "GET", Header: http.Header{"Content-Range": {"bytes 0-1048575/4000000"}}}
+	c.s3.Script(bucket, "k", stub, stub, stub)
 	if res, err := n.Open(context.Background(), getRange("k", 0, 99)); err == nil {
 		res.Body.Close()
 		t.Error("an answer with another size than the info was used")

@@ -157,8 +157,8 @@ func (h *handOff) info(ctx context.Context, key object.Key, offeredBy string, co
 	return nil
 }
 
-// body opens the bytes of one version that a former owner has stored, from the byte at from to end, which is
-// at most to. It skips bytes that are dead under the purge mark. get is nil if there are none.
+// body opens the bytes of one version that a former owner has stored, the range [from, end) with end <= to.
+// It skips bytes that are dead under the purge mark. get is nil if there are none.
 func (h *handOff) body(
 	ctx context.Context, key object.Key, pin object.Pin, mark object.PurgeIndex, from, to int64,
 ) (get *flight.Get, end int64) {

@@ -60,7 +60,7 @@ func TestNoLeaseAndNoAnswerFromS3(t *testing.T) {
 	away := map[string]*s3test.Step{
 		"cut off": {Drop: true}, "failing": {Status: 500, Code: "InternalError"}, "slowing down": {Status: 503, Code: "SlowDown"},
 	}
-	for name, step := range away {
+	for name, stub := range away {
 		for _, waived := range []bool{false, true} {
 			t.Run(name, func(t *testing.T) {
 				c := newPurged(t, []string{"alone"}, func(c *testCluster) {
@@ -76,7 +76,7 @@ func TestNoLeaseAndNoAnswerFromS3(t *testing.T) {
 				n.read(t, get("large"), large)
 				c.settle(t)
 				c.revokeLeases("alone")
-				c.s3.Everything(step)
+				c.s3.Everything(stub)
 				c.s3.Forget()
 				if !waived {
 					for _, req := range []*object.ReadRequest{get("small"), head("small"), get("large"), getRange("large", 5, 9)} {

@@ -28,7 +28,7 @@ func (n *Node) ApplyListing(l *object.Listing) {
 // compare compares one entry of a list.
 func (n *Node) compare(l *object.Listing, e *object.ListEntry) {
 	key := l.Key(e)
-	n.markInfoFetches(key, e) // first: an info is then stored before the next line, or is checked by its fetch
+	n.markInfoFetches(key, e) // first, so that a fetch either has stored its info or will compare it itself
 	n.compareStored(key, e, l)
 	n.compareCopies(key, e)
 }
@@ -129,7 +129,8 @@ func (f *infoFetch) contradictsList(info *object.Info, arrived uint64) bool {
 	return l != nil && l.at <= arrived && (l.varies || info == nil || differs(info, &l.ListEntry))
 }
 
-// isOlderThanList is contradictsList for an info fetch that may not be answered yet. The caller holds Node.mu.
+// isOlderThanList reports whether the fetch is answered, and its answer contradicts a list (see
+// contradictsList). The caller holds Node.mu.
 func (f *infoFetch) isOlderThanList(arrived uint64) bool {
 	select {
 	case <-f.done:
@@ -139,7 +140,8 @@ func (f *infoFetch) isOlderThanList(arrived uint64) bool {
 	}
 }
 
-// isListedOtherwise is contradictsList for readers that arrive from now on. The caller holds c.storing.
+// isListedOtherwise reports whether info contradicts any list that has arrived during the fetch. The caller
+// holds f.storing.
 func (n *Node) isListedOtherwise(f *infoFetch, info *object.Info) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -62,7 +62,7 @@ func (l *lists) readFromOwner(
 	return documentResult(d, res)
 }
 
-// shareOwnerFetch is fetchFromOwner, with one request for all clients that ask at the same time.
+// shareOwnerFetch calls fetchFromOwner once for all concurrent clients with the same query.
 func (l *lists) shareOwnerFetch(
 	ctx context.Context, q *object.Query, control *object.CacheControl, owner string,
 ) (*document, object.Result) {

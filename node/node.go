@@ -4,6 +4,15 @@
 //
 // Start at Open in read.go, which serves clients. OpenLocal in local.go serves the owner's
 // part, for clients and for other nodes. Package flight fetches the bytes from S3.
+//
+// The package uses these terms:
+//
+//   - An info fetch (infofetch.go, resolve.go) is one request to S3 for an object's info, shared by several readers.
+//   - A chunk fetch (flight.ChunkFetch) is one GET for bytes of a version, shared by several readers.
+//   - The purge index of an info or a chunk is this node's position in the purge log from before S3 was asked.
+//     Exported fields call it Note.
+//   - The purge mark of an object is the position of the newest purge that covers it. Bytes with a lower purge index
+//     are dead. Exported fields call it Floor.
 package node
 
 import (

@@ -156,14 +156,14 @@ func newLagging(now func() time.Time) *lagging {
 	return &lagging{now: now, nodes: make(map[string]lag)}
 }
 
-// add records that a node has not applied the purge mark.
+// add records that a node has not applied a purge.
 func (l *lagging) add(node string, mark object.PurgeIndex) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.nodes[node] = lag{mark, l.now().Add(laggingFor)}
 }
 
-// has reports whether a node had not applied the purge mark a moment ago.
+// has reports whether a node failed to apply this purge, or an earlier one, a moment ago.
 func (l *lagging) has(node string, mark object.PurgeIndex) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -34,8 +34,8 @@ type popular struct {
 // count adds one read of a key and returns the new count.
 func (p *popular) count(h object.Hash) uint32 { return p.add(h, 1) }
 
-// countSmall is count for an object of length bytes that may be copied to a hot set of hotBytes. The smaller
-// the hot set is, the sooner reads are no longer recent.
+// countSmall is like count, for an object of length bytes that may be copied to a hot set of hotBytes. The
+// smaller the hot set is, the sooner reads are no longer recent.
 func (p *popular) countSmall(h object.Hash, length, hotBytes int64) uint32 {
 	weight := popularAge * length / max(1, popularHotSets*hotBytes)
 	return p.add(h, uint64(min(max(1, weight), maxPopularWeight)))

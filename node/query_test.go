@@ -276,7 +276,7 @@ func TestListsAreRetried(t *testing.T) {
 	cut := s3test.Step{End: &s3test.End{After: 100, How: s3test.Cut}}
 	for _, k := range []struct {
 		name   string
-		steps  []s3test.Step
+		stubs  []s3test.Step
 		status int
 		asked  int
 	}{
@@ -289,7 +289,7 @@ func TestListsAreRetried(t *testing.T) {
 		t.Run(k.name, func(t *testing.T) {
 			c := newCluster(t, []string{"a"}, cacheLists(listLifetime), func(c *testCluster) { c.retry.MaxBackoff = time.Millisecond })
 			c.put("k1", "1", 1, s3test.Meta{})
-			c.s3.Script(bucket, "", k.steps...)
+			c.s3.Script(bucket, "", k.stubs...)
 			_, _, err := c.nodes["a"].readDocument(t.Context(), listOf(""), nil)
 			var refused *object.OriginError
 			switch {

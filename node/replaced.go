@@ -124,8 +124,8 @@ func (n *Node) headAgain(f *infoFetch, key object.Key) (*object.Info, error) {
 	return f.bucket.Origin.Head(ctx, key, "")
 }
 
-// endReplacedCopy is endReplaced for a result from the key's owner. The owner has not noticed the change if
-// it had evicted the old version. A copy from after the owner was asked may be newer than the result.
+// endReplacedCopy is like endReplaced, for a result from the key's owner. The owner has not noticed the change if it
+// had evicted the old version. A copy from after the owner was asked may be newer than the result.
 func (n *Node) endReplacedCopy(ctx context.Context, key object.Key, res *object.Result, err error, asked time.Time) {
 	old := n.copiedInfo(key)
 	if old == nil || old.Validated.After(asked) ||

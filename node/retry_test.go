@@ -25,7 +25,7 @@ func TestRequestsAreRetried(t *testing.T) {
 	once := node.Retry{MaxAttempts: 1}
 	cases := map[string]struct {
 		policy node.Retry
-		steps  []s3test.Step
+		stubs  []s3test.Step
 		want   object.OriginError // zero if the read succeeds
 		gets   int
 	}{
@@ -62,7 +62,7 @@ func TestRequestsAreRetried(t *testing.T) {
 				tc.retry, tc.timeout = c.policy, 500*time.Millisecond
 			})
 			o := cl.put("k", "1", 3*mib, s3test.Meta{})
-			cl.s3.Script(bucket, "k", c.steps...)
+			cl.s3.Script(bucket, "k", c.stubs...)
 			a, err := cl.nodes["alone"].Open(context.Background(), get("k"))
 			if err == nil {
 				err = check(a, o)

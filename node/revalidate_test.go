@@ -288,7 +288,7 @@ func TestStaleWhileRevalidateAsksOncePerCluster(t *testing.T) {
 // stale-if-error applies to each kind of error, until its limit.
 func TestStaleIfErrorForEachError(t *testing.T) {
 	for name, failure := range map[string]struct {
-		step   s3test.Step
+		stub   s3test.Step
 		status int
 		gets   int
 	}{
@@ -303,7 +303,7 @@ func TestStaleIfErrorForEachError(t *testing.T) {
 			n.read(t, get("k"), o)
 			c.settle(t)
 			c.s3.Forget()
-			c.s3.Everything(&failure.step)
+			c.s3.Everything(&failure.stub)
 			c.clock.pass(5 * time.Minute)
 			if res := n.read(t, get("k"), o); res.Outcome != object.Stale ||
 				res.ForwardStatus != failure.status || res.TTL != -4*time.Minute {

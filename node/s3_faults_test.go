@@ -112,7 +112,7 @@ type script struct {
 	size    int64  // of the object
 	etag    string // "" for a strong one
 	known   bool   // its info is stored before the script begins
-	steps   []s3test.Step
+	stubs   []s3test.Step
 	req     *object.ReadRequest
 	want    ending
 	costs   cost
@@ -128,9 +128,9 @@ type script struct {
 // end returns where a scripted body ends early, or 0. S3 stops one byte before that until the
 // reader is there.
 func (s *script) end() int64 {
-	for _, step := range s.steps {
-		if step.End != nil {
-			return step.End.After
+	for _, stub := range s.stubs {
+		if stub.End != nil {
+			return stub.End.After
 		}
 	}
 	return 0
@@ -173,126 +173,126 @@ func scripts(s3 string) []script {
 		{name: "no fault, HEAD", req: head("k"), costs: cost{1, 0, 0}},
 
 		// A second attempt succeeds.
-		{name: "one 503", steps: once(slow), req: whole, costs: cost{0, 2, size}},
-		{name: "one 503 to a HEAD", steps: once(slow), req: head("k"), costs: cost{2, 0, 0}},
-		{name: "503 to the HEAD before a range", steps: once(slow), req: part, costs: cost{2, 1, mib}},
-		{name: "500 twice", steps: times(2, failing), req: whole, costs: cost{0, 3, size}},
-		{name: "500 twice to a part", steps: times(2, partOfIt(failing)), req: part, costs: cost{1, 3, mib}},
-		{name: "dropped", steps: once(s3test.Step{Drop: true}), req: whole, costs: cost{0, 2, size}},
-		{name: "reset in the middle", steps: once(ends(s3test.Reset, mib+10)), req: whole, costs: cost{0, 2, -1}},
-		{name: "cut in the middle", steps: once(ends(s3test.Cut, mib+10)), req: whole, costs: cost{0, 2, size + size - mib - 10}},
-		{name: "cut at the first byte", steps: once(ends(s3test.Cut, 0)), req: whole, costs: cost{0, 2, 2 * size}},
-		{name: "cut at the last byte", steps: once(ends(s3test.Cut, size-1)), req: whole, costs: cost{0, 2, size + 1}},
-		{name: "cut in a part", steps: once(ends(s3test.Cut, 1000)), req: part, costs: cost{1, 2, mib + mib - 1000}},
+		{name: "one 503", stubs: once(slow), req: whole, costs: cost{0, 2, size}},
+		{name: "one 503 to a HEAD", stubs: once(slow), req: head("k"), costs: cost{2, 0, 0}},
+		{name: "503 to the HEAD before a range", stubs: once(slow), req: part, costs: cost{2, 1, mib}},
+		{name: "500 twice", stubs: times(2, failing), req: whole, costs: cost{0, 3, size}},
+		{name: "500 twice to a part", stubs: times(2, partOfIt(failing)), req: part, costs: cost{1, 3, mib}},
+		{name: "dropped", stubs: once(s3test.Step{Drop: true}), req: whole, costs: cost{0, 2, size}},
+		{name: "reset in the middle", stubs: once(ends(s3test.Reset, mib+10)), req: whole, costs: cost{0, 2, -1}},
+		{name: "cut in the middle", stubs: once(ends(s3test.Cut, mib+10)), req: whole, costs: cost{0, 2, size + size - mib - 10}},
+		{name: "cut at the first byte", stubs: once(ends(s3test.Cut, 0)), req: whole, costs: cost{0, 2, 2 * size}},
+		{name: "cut at the last byte", stubs: once(ends(s3test.Cut, size-1)), req: whole, costs: cost{0, 2, size + 1}},
+		{name: "cut in a part", stubs: once(ends(s3test.Cut, 1000)), req: part, costs: cost{1, 2, mib + mib - 1000}},
 		{
-			name: "cut in the second extent", size: large, known: true, steps: []s3test.Step{{Method: "GET"}, ends(s3test.Cut, mib+10)},
+			name: "cut in the second extent", size: large, known: true, stubs: []s3test.Step{{Method: "GET"}, ends(s3test.Cut, mib+10)},
 			req: whole, costs: cost{0, 3, large + 5*mib - 10},
 		},
-		{name: "silent once", timeout: true, steps: once(s3test.Step{Silent: true}), req: whole, costs: cost{0, 2, size}},
+		{name: "silent once", timeout: true, stubs: once(s3test.Step{Silent: true}), req: whole, costs: cost{0, 2, size}},
 		{
-			name: "stalled once in the body", timeout: true, steps: once(ends(s3test.Stall, mib+10)),
+			name: "stalled once in the body", timeout: true, stubs: once(ends(s3test.Stall, mib+10)),
 			req: whole, costs: cost{0, 2, size + size - mib - 10},
 		},
 
 		// All three attempts fail.
-		{name: "503 three times", steps: times(3, slow), req: whole, want: refused(503), costs: cost{0, 3, 0}, again: cost{0, 1, size}},
+		{name: "503 three times", stubs: times(3, slow), req: whole, want: refused(503), costs: cost{0, 3, 0}, again: cost{0, 1, size}},
 		{
-			name: "503 three times to a HEAD", steps: times(3, slow), req: part,
+			name: "503 three times to a HEAD", stubs: times(3, slow), req: part,
 			want: refused(503), costs: cost{3, 0, 0}, again: cost{1, 1, mib},
 		},
 		{
-			name: "503 three times to a part", steps: times(3, partOfIt(slow)),
+			name: "503 three times to a part", stubs: times(3, partOfIt(slow)),
 			req: part, want: refused(503), costs: cost{1, 3, 0}, again: cost{0, 1, mib},
 		},
 		{
-			name: "dropped three times", steps: times(3, s3test.Step{Drop: true}),
+			name: "dropped three times", stubs: times(3, s3test.Step{Drop: true}),
 			req: whole, want: refused(502), costs: cost{0, 3, 0}, again: cost{0, 1, size},
 		},
 		{
-			name: "silent three times", timeout: true, steps: times(3, s3test.Step{Silent: true}),
+			name: "silent three times", timeout: true, stubs: times(3, s3test.Step{Silent: true}),
 			req: whole, want: refused(504), costs: cost{0, 3, 0}, again: cost{0, 1, size},
 		},
 		{
-			name: "cut three times", steps: times(3, ends(s3test.Cut, 1000)), req: whole, want: cut(refused(502)),
+			name: "cut three times", stubs: times(3, ends(s3test.Cut, 1000)), req: whole, want: cut(refused(502)),
 			costs: cost{0, 3, 3*size - 3000}, again: cost{0, 1, size},
 		},
 		{
-			name: "stalled three times", timeout: true, steps: times(3, ends(s3test.Stall, 1000)), req: whole, want: cut(refused(502)),
+			name: "stalled three times", timeout: true, stubs: times(3, ends(s3test.Stall, 1000)), req: whole, want: cut(refused(502)),
 			costs: cost{0, 3, 3*size - 3000}, again: cost{0, 1, size},
 		},
 
 		// Answers that are unusual but correct.
-		{name: "200 to a Range", steps: once(s3test.Step{Method: "GET", IgnoreRange: true}), req: part, costs: cost{1, 1, size}},
+		{name: "200 to a Range", stubs: once(s3test.Step{Method: "GET", IgnoreRange: true}), req: part, costs: cost{1, 1, size}},
 		{
-			name: "200 on resuming", steps: []s3test.Step{ends(s3test.Cut, mib+10), {IgnoreRange: true}},
+			name: "200 on resuming", stubs: []s3test.Step{ends(s3test.Cut, mib+10), {IgnoreRange: true}},
 			req: whole, costs: cost{0, 2, 2 * size},
 		},
-		{name: "a part without length", steps: once(s3test.Step{Method: "GET", NoLength: true}), req: part, costs: cost{1, 1, mib}},
-		{name: "the whole without length", steps: once(s3test.Step{NoLength: true}), req: whole, costs: cost{1, 1, size}},
+		{name: "a part without length", stubs: once(s3test.Step{Method: "GET", NoLength: true}), req: part, costs: cost{1, 1, mib}},
+		{name: "the whole without length", stubs: once(s3test.Step{NoLength: true}), req: whole, costs: cost{1, 1, size}},
 		{
 			name:  "a part of an object of unknown size",
-			steps: once(with("Content-Range", "bytes 1048576-2097151/*")), req: part, costs: cost{2, 1, mib},
+			stubs: once(with("Content-Range", "bytes 1048576-2097151/*")), req: part, costs: cost{2, 1, mib},
 		},
 
 		// Inconsistent answers. Nothing of them is used or stored, and the request is not
 		// retried.
 		{
-			name: "short range", steps: once(s3test.Step{Method: "GET", Extra: -5}),
+			name: "short range", stubs: once(s3test.Step{Method: "GET", Extra: -5}),
 			req: part, want: broken, costs: cost{1, 1, mib - 5}, again: cost{0, 1, mib},
 		},
 		{
-			name: "long range", steps: once(s3test.Step{Method: "GET", Extra: 5}),
+			name: "long range", stubs: once(s3test.Step{Method: "GET", Extra: 5}),
 			req: part, want: broken, costs: cost{1, 1, mib + 5}, again: cost{0, 1, mib},
 		},
 		{
-			name: "another range", steps: once(s3test.Step{Method: "GET", Shift: 4096}),
+			name: "another range", stubs: once(s3test.Step{Method: "GET", Shift: 4096}),
 			req: part, want: broken, costs: cost{1, 1, mib}, again: cost{0, 1, mib},
 		},
 		{
-			name: "wrong Content-Range", steps: once(with("Content-Range", "bytes 0-1048575/3145728")),
+			name: "wrong Content-Range", stubs: once(with("Content-Range", "bytes 0-1048575/3145728")),
 			req: part, want: broken, costs: cost{1, 1, mib}, again: cost{0, 1, mib},
 		},
 		{
-			name: "no Content-Range", steps: once(s3test.Step{Method: "GET", Header: http.Header{"Content-Range": nil}}),
+			name: "no Content-Range", stubs: once(s3test.Step{Method: "GET", Header: http.Header{"Content-Range": nil}}),
 			req: part, want: broken, costs: cost{1, 1, mib}, again: cost{0, 1, mib},
 		},
 		{
-			name: "multipart/byteranges", steps: once(s3test.Step{Method: "GET", Multipart: true}),
+			name: "multipart/byteranges", stubs: once(s3test.Step{Method: "GET", Multipart: true}),
 			req: part, want: broken, costs: cost{1, 1, mib}, again: cost{0, 1, mib},
 		},
 		{
-			name: "no ETag in a part", steps: once(s3test.Step{Method: "GET", Header: http.Header{"Etag": nil}}),
+			name: "no ETag in a part", stubs: once(s3test.Step{Method: "GET", Header: http.Header{"Etag": nil}}),
 			req: part, want: broken, costs: cost{1, 1, mib}, again: cost{0, 1, mib},
 		},
 		{
-			name: "another range on resuming", steps: []s3test.Step{ends(s3test.Cut, mib+10), {Shift: -4096}},
+			name: "another range on resuming", stubs: []s3test.Step{ends(s3test.Cut, mib+10), {Shift: -4096}},
 			req: whole, want: cut(broken),
 			costs: cost{0, 2, size + size - mib - 10}, again: cost{0, 1, 2 * mib},
 		},
 
 		// S3 has another version than the requested one. The info is fetched again, at
 		// most twice, and a body that has begun is cut.
-		{name: "a wrong ETag in a part", steps: once(with("Etag", `"another"`)), req: part, costs: cost{2, 2, 2 * mib}},
+		{name: "a wrong ETag in a part", stubs: once(with("Etag", `"another"`)), req: part, costs: cost{2, 2, 2 * mib}},
 		{
-			name: "a wrong size in a part", steps: once(with("Content-Range", "bytes 1048576-2097151/4000000")),
+			name: "a wrong size in a part", stubs: once(with("Content-Range", "bytes 1048576-2097151/4000000")),
 			req: part, costs: cost{2, 2, 2 * mib},
 		},
 		{
-			name: "412 to a part", steps: once(s3test.Step{Method: "GET", Status: 412, Code: "PreconditionFailed"}),
+			name: "412 to a part", stubs: once(s3test.Step{Method: "GET", Status: 412, Code: "PreconditionFailed"}),
 			req: part, costs: cost{2, 2, mib},
 		},
 		{
-			name: "412 to every part", steps: times(3, s3test.Step{Method: "GET", Status: 412, Code: "PreconditionFailed"}),
+			name: "412 to every part", stubs: times(3, s3test.Step{Method: "GET", Status: 412, Code: "PreconditionFailed"}),
 			req: part, want: gone,
 			costs: cost{3, 3, 0}, again: cost{1, 1, mib},
 		},
 		{
-			name: "a wrong ETag on resuming", steps: []s3test.Step{ends(s3test.Cut, mib+10), with("Etag", `"another"`)},
+			name: "a wrong ETag on resuming", stubs: []s3test.Step{ends(s3test.Cut, mib+10), with("Etag", `"another"`)},
 			req: whole, want: cut(gone), ownerLearns: true,
 			costs: cost{0, 2, 2*size - mib - 10}, again: cost{0, 2, size + 2*mib},
 		},
 		{
-			name: "412 on resuming", steps: []s3test.Step{ends(s3test.Cut, mib+10), {Status: 412, Code: "PreconditionFailed"}},
+			name: "412 on resuming", stubs: []s3test.Step{ends(s3test.Cut, mib+10), {Status: 412, Code: "PreconditionFailed"}},
 			req: whole, want: cut(gone), ownerLearns: true,
 			costs: cost{0, 2, size}, again: cost{0, 2, size + 2*mib},
 		},
@@ -305,22 +305,22 @@ func scripts(s3 string) []script {
 
 		// Without a strong ETag a body is not resumed.
 		{
-			name: "weak, cut in the middle", etag: `W/"1"`, steps: once(ends(s3test.Cut, mib+10)), req: whole, want: cut(refused(502)),
+			name: "weak, cut in the middle", etag: `W/"1"`, stubs: once(ends(s3test.Cut, mib+10)), req: whole, want: cut(refused(502)),
 			costs: cost{0, 1, size}, again: cost{0, 1, size},
 		},
 	}
 	for _, status := range []int{301, 302, 307} { // to an object that exists
 		all = append(all,
 			script{
-				name: fmt.Sprint(status, " to a whole GET"), steps: once(redirect(status)),
+				name: fmt.Sprint(status, " to a whole GET"), stubs: once(redirect(status)),
 				req: whole, want: refused(status), costs: cost{0, 1, 0}, again: cost{0, 1, size},
 			},
 			script{
-				name: fmt.Sprint(status, " to a HEAD"), steps: once(redirect(status)),
+				name: fmt.Sprint(status, " to a HEAD"), stubs: once(redirect(status)),
 				req: part, want: refused(status), costs: cost{1, 0, 0}, again: cost{1, 1, mib},
 			},
 			script{
-				name: fmt.Sprint(status, " to a part"), steps: once(partOfIt(redirect(status))),
+				name: fmt.Sprint(status, " to a part"), stubs: once(partOfIt(redirect(status))),
 				req: part, want: refused(status), costs: cost{1, 1, 0}, again: cost{0, 1, mib},
 			},
 		)
@@ -372,7 +372,7 @@ func playScript(t *testing.T, c *testCluster, s script) {
 		c.settle(t)
 		c.s3.Forget()
 	}
-	c.s3.Script(bucket, "k", s.steps...)
+	c.s3.Script(bucket, "k", s.stubs...)
 	if s.ownerLearns && len(others) > 0 {
 		s.costs.heads++
 		s.again = cost{0, 1, s.again.announced - s.size}

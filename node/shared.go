@@ -11,8 +11,8 @@ import (
 // others stay in their zone until S3 is asked for them again.
 const maxSharing = 64
 
-// lookupSmall is lookup on the owner for all zones, for a sender that does not have the object's size. It
-// serves only small objects whose info is stored, and returns ErrNotHeld for the others. The sender's zone
+// lookupSmall replaces lookup on the owner for all zones, for a sender that does not have the object's size.
+// It serves only small objects whose info is stored, and returns ErrNotHeld for the others. The sender's zone
 // then fetches the object, and gives it to this node if it is small (shareLater).
 func (n *Node) lookupSmall(ctx context.Context, req *object.ReadRequest) (found, error) {
 	info, ok := n.store.Info(req.Key)

@@ -48,8 +48,8 @@ func (n *Node) isStored(key object.Key, pin object.Pin, from, to int64, mark obj
 	return n.flights.StoredEnd(key, pin, mark, from, to) == to
 }
 
-// setFetchedBody answers with the bytes of a small object that the reader's info fetch has fetched. It
-// returns false if there are none.
+// setFetchedBody answers with the bytes of a small object that came with the reader's info fetch. It returns
+// false if there are none.
 func (n *Node) setFetchedBody(f *infoFetch, mark object.PurgeIndex, res *object.Result) bool {
 	if f == nil || f.chunks == nil {
 		return false

@@ -247,11 +247,11 @@ func (s *stress) addFault(r *rand.Rand, keys []string) {
 		from := r.Int64N(4 * mib)
 		s.disk.bad(from, from+r.Int64N(mib)*r.Int64N(2))
 	default:
-		s.s3.Script(bucket, key, s.step(r))
+		s.s3.Script(bucket, key, s.stub(r))
 	}
 }
 
-func (s *stress) step(r *rand.Rand) s3test.Step {
+func (s *stress) stub(r *rand.Rand) s3test.Step {
 	after := []int64{0, 1, 100_000, mib, 2*mib + 5}[r.IntN(5)]
 	return []s3test.Step{
 		{Status: 503, Code: "SlowDown"},

@@ -91,7 +91,8 @@ func (f *ChunkFetch) isComing(mark object.PurgeIndex) bool {
 	return !f.done && f.next < f.end && !f.isDead(mark)
 }
 
-// covers is isComing for the byte at offset.
+// covers reports whether the fetch will bring the byte at offset, and it is not dead under the purge mark.
+// The caller holds Table.mu.
 func (f *ChunkFetch) covers(offset int64, mark object.PurgeIndex) bool {
 	return f.isComing(mark) && f.next <= offset && offset < f.end
 }

@@ -184,7 +184,7 @@ func (u *unstored) get(v versionKey, offset int64, mark object.PurgeIndex) *fill
 	return nil
 }
 
-// unstoredChunk is unstored.get for callers that do not hold mu.
+// unstoredChunk locks mu and calls unstored.get.
 func (t *Table) unstoredChunk(v versionKey, offset int64, mark object.PurgeIndex) *fill {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -50,7 +50,7 @@ func firstMissing(stored blockSet, from int64) int64 {
 }
 
 // endBeforeStored returns the end of a fetch that includes the byte at from. It extends the fetch over the
-// missing blocks that follow, up to to, and stops at a stretch of more than maxRefetch stored bytes.
+// missing blocks in [from, to), and stops at a stretch of more than maxRefetch stored bytes.
 func (t *Table) endBeforeStored(g *target, from, to int64) int64 {
 	end := object.BlockEnd(from, to)
 	var stored blockSet

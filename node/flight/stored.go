@@ -40,7 +40,7 @@ func (t *Table) storedEnd(g *target, from, to int64) int64 {
 	return to
 }
 
-// HeldEnd is StoredEnd for the bytes that are stored or that a fetch in progress will bring.
+// HeldEnd is like StoredEnd, but also counts the bytes that a fetch in progress will bring.
 func (t *Table) HeldEnd(key object.Key, pin object.Pin, mark object.PurgeIndex, from, to int64) int64 {
 	for from < to {
 		// Fetches are checked before the store, because a fetch stores its bytes before it ends.
