@@ -25,8 +25,8 @@ func main() {
 	os.Exit(code)
 }
 
-// run runs the command for the module in root. It returns 0 if all plants are in order, 1 if one
-// is not, and 2 for a usage error.
+// run runs the command for the module in root. It returns 0 if all plants pass, 1 if one does not, and 2 for a
+// usage error.
 func run(ctx context.Context, root string, args []string, out io.Writer) int {
 	flags := flag.NewFlagSet("plants", flag.ContinueOnError)
 	flags.SetOutput(out)

@@ -1,3 +1,3 @@
-// Package access tests with real stores and real nodes that S3 gets only what was authorised, and that no body ends a
-// node. make test-real runs it.
+// Package access checks, with real S3 stores and real nodes, that S3 receives only authorized requests and that no
+// request body can crash a node. `make test-real` runs it.
 package access

@@ -23,9 +23,9 @@ import (
 )
 
 const (
-	rootKey = "AKROOT"                               // of the store, and at the nodes of a client that may do everything
-	secret  = "a-secret-of-thirty-two-bytes-or-more" // of all keys and tokens
-	s3Name  = "s3.test"                              // for which clients sign with auth.s3
+	rootKey = "AKROOT"                               // the store's root key; at the nodes, the key of a client with all rights
+	secret  = "a-secret-of-thirty-two-bytes-or-more" // the secret of all keys and tokens
+	s3Name  = "s3.test"                              // the host name that clients sign for with auth.s3
 )
 
 // startStore starts versitygw or MinIO with some buckets, and returns its address.
@@ -81,7 +81,7 @@ func startNodes(t *testing.T, o nodes.Options) []*nodes.Process {
 	return all
 }
 
-// s3Section returns the keys for a bucket of a store.
+// s3Section returns the configuration of a bucket's S3.
 func s3Section(address, bucket string) string {
 	return fmt.Sprintf("s3: {bucket: %s, region: us-east-1, endpoint: %q, access_key: %s, secret_key: %s}",
 		bucket, "http://"+address, rootKey, secret)
@@ -98,11 +98,11 @@ func until(t *testing.T, what string, is func() bool) {
 	}
 }
 
-// request is sent as it is written, however malformed its target.
+// request is sent exactly as written, even if its target is malformed.
 type request struct {
 	method, path, query, body string
 	header                    http.Header
-	host                      string // "" is the address
+	host                      string // "" means the server's address
 	key                       string // signs the request; "" for no signature
 	presigned, chunked        bool
 }
@@ -169,7 +169,7 @@ func (r *request) send(address string) response {
 	return response{res.StatusCode, res.Header, body.String()}
 }
 
-// sign signs the query as S3 reads it, and leaves it as it was written.
+// sign signs the query as S3 would parse it, but leaves its text unchanged.
 func (r *request) sign(q *http.Request) {
 	keys := aws.Credentials{AccessKeyID: r.key, SecretAccessKey: secret}
 	signer := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping, o.DisableHeaderHoisting = true, true })
@@ -190,7 +190,7 @@ func (r *request) sign(q *http.Request) {
 	}
 }
 
-// elements returns the texts of all elements of a name.
+// elements returns the text of each XML element with this name.
 func elements(document, name string) (texts []string) {
 	for _, rest := range strings.Split(document, "<"+name+">")[1:] {
 		text, _, _ := strings.Cut(rest, "</"+name+">")

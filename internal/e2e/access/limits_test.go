@@ -75,7 +75,7 @@ func TestRealLimits(t *testing.T) {
 	run("a small upload afterwards", node.Client, asRoot("PUT", "/own/k").with("text"), http.StatusOK)
 }
 
-// kind is a limit with a request on each side of it.
+// kind is a limit, with one request just within it and one just beyond it.
 type kind struct {
 	name              string
 	accepted, refused *request
@@ -152,7 +152,8 @@ func formHead(ignored string) (head string) {
 	return head + "--b\r\nContent-Disposition: form-data; name=\"file\"; filename=\"f\"\r\n\r\n"
 }
 
-// packed returns a gzip file of at least size times one byte. It repeats a member, which is quicker than packing all.
+// packed returns a gzip file that expands to at least size copies of one byte. It repeats a gzip member, which is
+// faster than compressing everything.
 func packed(t *testing.T, b byte, size int) string {
 	var member bytes.Buffer
 	z := gzip.NewWriter(&member)

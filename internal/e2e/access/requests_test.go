@@ -15,8 +15,8 @@ import (
 
 var actions = []string{"read", "list", "write", "delete"}
 
-// client has a key with some actions on all names, or a token with some on the names below "mine/". Without any
-// actions it is a stranger with a made-up key.
+// client has either a key that allows some actions on all names, or a token that allows some on the names below
+// "mine/". A client without any actions has a made-up key.
 type client struct {
 	actions  []string
 	hasToken bool
@@ -67,7 +67,8 @@ func authSection() string {
 		keys, secret)
 }
 
-// The parts of random requests. UPLOAD and PART stand for an upload that is under way, and for the ETag of its part.
+// The building blocks of random requests. UPLOAD stands for an upload in progress, and PART for the ETag of its
+// part.
 var (
 	methods  = []string{"GET", "GET", "HEAD", "PUT", "PUT", "POST", "POST", "DELETE", "DELETE"}
 	buckets  = []string{"plain", "lists", "all", "all", "all", "empty", "bkt"}
@@ -75,7 +76,8 @@ var (
 	oddNames = []string{
 		"/", ".", "//", "mine/", "/theirs/a", "theirs//a", "theirs/./a", "theirs/a/", "mine/../theirs/a", "../other/a", "mine//a",
 	}
-	// resources are those of S3's API and some of single stores. Versioning and locks are left out: they cannot be undone.
+	// resources are the sub-resources of S3's API, and some that only one store has. Versioning and locks are left
+	// out, because they cannot be undone.
 	resources = strings.Fields(`abac accelerate acl analytics annotation attributes cors delete encryption intelligent-tiering inventory
 		legal-hold lifecycle location logging metadataConfiguration metadataTable metrics notification ownershipControls policy policyStatus
 		publicAccessBlock renameObject replication requestPayment restore retention select session tagging torrent uploadId uploads versions
@@ -139,7 +141,7 @@ func (g generator) request(c client, method string) (r *request, name string) {
 		f := fields[g.IntN(len(fields))]
 		r.header.Set(f[0], f[1])
 	}
-	if bucket == "bkt" { // S3 decides, and knows no client
+	if bucket == "bkt" { // S3 authorizes this bucket, and has none of the clients' keys
 		r.host, c.hasToken = s3Name, false
 	}
 	switch inQuery := g.IntN(4) == 0; {
@@ -165,7 +167,7 @@ func (g generator) query() string {
 	return strings.Trim(strings.Join(parts, "&"), "&")
 }
 
-// body mostly returns the body that the query asks for.
+// body usually returns the body that the query requires.
 func (g generator) body(query string) string {
 	if g.IntN(6) == 0 {
 		query = g.oneOf(calls)

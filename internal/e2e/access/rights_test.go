@@ -38,7 +38,7 @@ type world struct {
 	store  string
 	nodes  []*nodes.Process
 	start  map[string]stored
-	counts map[string]int // of the effects that were allowed
+	counts map[string]int // counts the effects that were allowed
 }
 
 // TestRealRights sends random requests with each set of rights. Whatever changes at the store or is read from it must
@@ -178,7 +178,7 @@ func (w *world) require(c client, action, name, what string) {
 	}
 }
 
-// checkReads looks for secrets in a text that the client has got or made.
+// checkReads looks for secrets in a text that the client has received or created.
 func (w *world) checkReads(c client, text, what string) {
 	for _, name := range originals {
 		if strings.Contains(text, contentOf(name)) || strings.Contains(text, tagOf(name)) {

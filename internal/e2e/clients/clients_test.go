@@ -8,9 +8,8 @@ import (
 	"testing"
 )
 
-// TestClients gives every client its stories: straight to S3, through a node that has
-// nothing of it yet or not all, and through another, which gets it from the first or
-// from its owner.
+// TestClients runs every client's stories against S3 itself, against a node that has cached none or only part of
+// the data, and against another node, which gets the data from the first node or from the owner.
 func TestClients(t *testing.T) {
 	w := newWorld(t)
 	for _, c := range clients(w.tools) {
@@ -28,12 +27,11 @@ func TestClients(t *testing.T) {
 	}
 }
 
-// compare tells a story to S3 and to a node, and to the other nodes where that costs
-// little.
+// compare runs a story against S3 and one node, and also against the other nodes if that is cheap.
 func (w *world) compare(t *testing.T, c *client, s story, turn int) {
 	node := w.nodes[turn%len(w.nodes)]
 	if s.env != nil && node.tls != nil {
-		node = w.nodes[0] // a proxy is spoken to in clear
+		node = w.nodes[0] // clients talk to a proxy without TLS
 	}
 	node.open = s.open
 	if s.keys != nil {
@@ -71,7 +69,7 @@ func says(text string, words []string) bool {
 	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(text, word) })
 }
 
-// difference is the lines that one text has and the other has not.
+// difference returns the lines that only one of the texts has.
 func difference(a, b string) string {
 	var out strings.Builder
 	only := func(sign string, a, b []string) {

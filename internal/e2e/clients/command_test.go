@@ -18,57 +18,57 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// client is a program of others that speaks S3.
+// client is a third-party program that speaks S3.
 type client struct {
 	name    string
 	program string
-	version []string // arguments that make it tell its version
-	// prepare returns what the program needs to be sent to a place: environment, and
-	// what it has written into its home.
+	version []string // arguments that make it print its version
+	// prepare points the program at a target. It returns the environment, and may write files into the program's
+	// home.
 	prepare func(home string, p place) (env []string, err error)
-	// unsigned are arguments that keep it from signing, where it would.
+	// unsigned are the arguments that turn signing off, if the program needs any.
 	unsigned []string
 	stories  []story
 }
 
-// story is some commands in one directory, the same for every place. What they wrote is
-// compared at the end.
+// story is a sequence of commands that run in one directory and are the same for every target. The files that they
+// write are compared at the end.
 type story struct {
 	name     string
 	commands [][]string
-	// last, if not nil, is what the last command must print; "" is nothing at all.
+	// last, if not nil, is the exact output of the last command. "" means no output.
 	last *string
-	// refused: the last command asks for what nodes do not give, and is for them alone. It
-	// must fail, with one of these words, and soon.
+	// refused is set if the last command uses a feature that nodes refuse. That command runs only against nodes,
+	// and must fail quickly with one of these words.
 	refused []string
-	// open: nodes are asked for the open bucket, without a signature.
+	// open makes the story use the nodes' open bucket, without a signature.
 	open bool
-	// keys, if not nil, are those that nodes are asked with.
+	// keys, if not nil, sign the requests to nodes.
 	keys *keys
-	// fails: the last command fails everywhere, with one of these words.
+	// fails is set if the last command must fail against every target, with one of these words.
 	fails []string
 	env   []string
 	files bool // there are files to upload in {home}/files
 }
 
-// outcome is what a story came to.
+// outcome is the result of a story.
 type outcome struct {
 	said   string // what all commands printed
-	sorted string // its lines, without what differs from place to place
-	last   string // what the last one printed
+	sorted string // the sorted lines of said, without the parts that differ between targets
+	last   string // what the last command printed
 	code   int    // its exit code
 	took   time.Duration
 	tree   map[string]string // path → size and hash
 }
 
 const (
-	// refusedWithin is what a client may take to tell its user that something cannot be
-	// had here: it must not take the refusal for one that passes.
+	// refusedWithin is how long a client may take to report a refusal to its user. It must not treat the refusal
+	// as temporary and retry.
 	refusedWithin = 10 * time.Second
 	commandWithin = time.Minute
 )
 
-// tell runs a story against a place.
+// play runs a story against a target.
 func (c *client) tell(t *testing.T, s story, p place) outcome {
 	t.Helper()
 	home, dir := t.TempDir(), t.TempDir()
@@ -78,7 +78,7 @@ func (c *client) tell(t *testing.T, s story, p place) outcome {
 	}
 	env = append(env, "HOME="+home, "PATH=/usr/bin:/bin", "LANG=C.UTF-8", "TZ=UTC")
 	if p.tls != nil {
-		env = append(env, "SSL_CERT_FILE="+p.tls.Cert) // for Go's and Python's own
+		env = append(env, "SSL_CERT_FILE="+p.tls.Cert) // for the TLS libraries of Go and Python
 	}
 	for _, e := range s.env {
 		env = append(env, at(e, home, p))
@@ -119,8 +119,8 @@ func (c *client) tell(t *testing.T, s story, p place) outcome {
 		o.last = volatile.ReplaceAllString(tidy.Replace(said.String()), "…")
 		o.said += o.last + "\n"
 	}
-	// Some ask in many goroutines and tell in the order of the answers, and versitygw's
-	// fields come in no order.
+	// Some clients send requests concurrently and print in the order of the answers, and versitygw's fields have
+	// no fixed order.
 	lines := strings.Split(o.said, "\n")
 	for i := range lines {
 		lines[i] = strings.TrimSuffix(lines[i], ",")
@@ -146,11 +146,11 @@ func writeFiles(t *testing.T, dir string) {
 	}
 }
 
-// volatile is what differs from one run to the next: request ids, times of the log, speeds.
+// volatile matches the output that differs between runs: request IDs, log timestamps and speeds.
 var volatile = regexp.MustCompile(`(?i)request id: [^,\s]*|host id: [^,\s]*|\d{4}/\d\d/\d\d \d\d:\d\d:\d\d |[┌│├└].*\n` +
 	`|\(\d+ bytes in [^)]*\)|(Elapsed time|Transferred):.*`)
 
-// at fills in where a program is sent to, and the home that it has.
+// at replaces the placeholders for the target and the home directory in s.
 func at(s, home string, p place) string {
 	if p.open {
 		s = strings.ReplaceAll(s, bucket, openBucket)
@@ -158,7 +158,7 @@ func at(s, home string, p place) string {
 	return strings.NewReplacer("{url}", p.url(), "{address}", p.address, "{home}", home).Replace(s)
 }
 
-// treeOf is what lies in a directory.
+// treeOf returns the size and hash of each file in a directory.
 func treeOf(dir string) (map[string]string, error) {
 	all := map[string]string{}
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {

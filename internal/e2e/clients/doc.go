@@ -1,9 +1,6 @@
-// Package clients is the proof that S3 clients which know nothing of Rookery use it
-// unchanged: aws-cli, boto3, rclone, s3cmd, mc and the Go SDK, each as others have
-// built it, are given the same commands for a real S3 (versitygw, a process) and for
-// three nodes in front of it. What they print, what they write to disk and how they
-// end must be the same.
+// Package clients checks that unmodified S3 clients work with Rookery. Stock builds of aws-cli, boto3, rclone,
+// s3cmd, mc and the Go SDK run the same commands against a real S3 (a versitygw process) and against three nodes
+// in front of it. Their output, the files that they write and their exit codes must be the same.
 //
-// It has only tests. `make test-clients` runs it; elsewhere its TestClients is skipped
-// and says why.
+// The package has only tests. `make test-clients` runs them. Otherwise TestClients is skipped and says why.
 package clients

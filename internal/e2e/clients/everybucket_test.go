@@ -9,7 +9,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 )
 
-// TestEveryBucket changes a bucket that the configuration does not name, and that S3 has got after the nodes started.
+// TestEveryBucket changes a bucket that the configuration does not name, and that was created in S3 after the
+// nodes started.
 func TestEveryBucket(t *testing.T) {
 	w := newWorld(t, "  - {name: \"*\", writes: true, s3: {%s}, auth: %s}\n")
 	all := make([]*s3.Client, len(w.nodes))

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The script for boto3 reads the names from a file: it has them all.
+// The script for boto3 reads the names from a file, which must list all of them.
 func TestTheScriptHasAllNames(t *testing.T) {
 	text, err := os.ReadFile("testdata/names.txt")
 	if err != nil {

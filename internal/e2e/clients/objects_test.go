@@ -15,21 +15,22 @@ import (
 const (
 	kib = 1 << 10
 	mib = 1 << 20
-	// partBytes are those of a part of what is uploaded in parts.
+	// partBytes is the size of a part in a multipart upload.
 	partBytes = 5 * mib
 )
 
-// names are those that make clients and servers stumble, as far as versitygw, which
-// keeps objects as files, can be given them.
+// names are object names that clients and servers often mishandle. They are limited to those that versitygw, which
+// stores objects as files, accepts.
 var names = []string{
 	"plain.txt", "with space.txt", "a+b.txt", "100%.txt", "slash%2Fencoded.txt",
 	"percent%20name.txt", "dots..in..name", "dir/.hidden", "..two/dots",
-	"ünï/cödé/日本語.txt", "emoji-\U0001F426.txt", "e\u0301-decomposed.txt", "quote'and\"double.txt", "semi;colon,comma=equals&and.txt",
+	"ünï/cödé/日本語.txt", "emoji-\U0001F426.txt", "e\u0301-decomposed.txt",
+	"quote'and\"double.txt", "semi;colon,comma=equals&and.txt",
 	"question?mark#hash.txt", "tilde~star*paren().txt", "at@colon:dollar$.txt",
 	"bracket[1]{2}.txt", "back`tick^caret|pipe<less>.txt", "trailing space ",
 }
 
-// objects are all that the S3 holds.
+// objects returns all objects in S3.
 func objects() []pattern.Object {
 	all := []pattern.Object{
 		{Key: "sizes/empty", Size: 0},
@@ -49,7 +50,7 @@ func objects() []pattern.Object {
 	return all
 }
 
-// fill puts the objects into a place, by the SDK alone.
+// fill uploads the objects to a target, using only the SDK.
 func fill(t *testing.T, p place) {
 	t.Helper()
 	client := sdk(t, p, nil)

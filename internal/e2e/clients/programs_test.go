@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// nothing is what a second sync says.
+// nothing is the expected output of a second sync.
 var nothing = new(string)
 
-// virtual sends a program in virtual-host style, without a name server: the place is
-// its proxy, and gets the target in absolute form.
+// virtual makes a program use virtual-host style without DNS. The target acts as the program's proxy, and gets the
+// URL in absolute form.
 var virtual = []string{"HTTP_PROXY=http://{address}", "http_proxy=http://{address}", "NO_PROXY=", "no_proxy="}
 
-// clients are the programs, and what is asked of each.
+// clients returns the programs and their stories.
 func clients(tools string) []client {
 	return []client{awsCLI(), rclone(), s3cmd(), mc(tools), boto()}
 }
@@ -104,7 +104,7 @@ func awsCLI() client {
 	}
 }
 
-// awsEnvironment is what aws-cli and boto3 read.
+// awsEnvironment returns the environment for aws-cli and boto3.
 func awsEnvironment(p place) []string {
 	env := []string{
 		"AWS_ACCESS_KEY_ID=" + p.keys.access, "AWS_SECRET_ACCESS_KEY=" + p.keys.secret, fmt.Sprintf("UNSIGNED=%t",
@@ -116,20 +116,20 @@ func awsEnvironment(p place) []string {
 	return env
 }
 
-// denied is how clients tell of a write, or of keys that are none.
+// denied are the words with which clients report a refused write or invalid keys.
 var denied = []string{
 	"MethodNotAllowed", "method is not allowed", "AccessDenied", "Access Denied", "403", "Forbidden",
 	"Insufficient permissions", "SignatureDoesNotMatch", "does not match the signature",
 }
 
-// wrong are keys with another secret.
+// wrong is a valid access key with the wrong secret.
 var wrong = &keys{keysOfNodes.access, "another-secret-than-the-one-of-the-nodes"}
 
-// boto is Debian's boto3, told by a script what to ask.
+// boto is Debian's boto3, driven by a script.
 func boto() client {
 	script, err := filepath.Abs("testdata/boto.py")
 	if err != nil {
-		panic(err) // without a working directory no test can go on
+		panic(err) // no test can run without a working directory
 	}
 	run := func(part string) []string { return []string{script, "{url}", bucket, part} }
 	return client{
@@ -265,7 +265,7 @@ func mc(tools string) client {
 			{name: "no such key", fails: []string{"does not exist"}, commands: [][]string{run("cat", "r/"+bucket+"/none")}},
 			{name: "unsigned", open: true, commands: [][]string{run("cp", "-r", "r/"+bucket+"/sizes/", ".")}},
 			{name: "wrong key", keys: wrong, refused: denied, commands: [][]string{run("cat", "r/"+bucket+"/sizes/one")}},
-			// So it reads MethodNotAllowed.
+			// This is how the client reports MethodNotAllowed.
 			{name: "put", refused: []string{"already exists"}, commands: [][]string{run("put", "{home}/upload", "r/"+bucket+"/new")}},
 		},
 	}

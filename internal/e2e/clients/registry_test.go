@@ -21,7 +21,7 @@ type registry struct {
 	t       *testing.T
 	name    string
 	address string
-	client  *http.Client // follows the registry to the presigned URLs of its bucket
+	client  *http.Client // follows the registry's redirects to presigned URLs
 }
 
 const registryConfig = `
@@ -33,7 +33,7 @@ storage:
   s3: {regionendpoint: %q, region: %s, bucket: %s, accesskey: %s, secretkey: %s, secure: %t, rootdirectory: %s, chunksize: 5242880}
 `
 
-// startRegistry runs a registry whose storage is a place.
+// startRegistry runs a registry that stores its data in a target.
 func startRegistry(t *testing.T, p place, root string) *registry {
 	t.Helper()
 	address, err := ports.TakeAddress()
@@ -102,7 +102,8 @@ func (r *registry) pushBlob(content []byte) string {
 func (r *registry) push(tag string, layer []byte) {
 	r.t.Helper()
 	config := []byte(`{"architecture": "amd64", "os": "linux"}`)
-	manifest := fmt.Sprintf(`{"schemaVersion": 2, "mediaType": %q, "config": {"mediaType": "application/vnd.docker.container.image.v1+json", "size": %d, "digest": %q},
+	manifest := fmt.Sprintf(`{"schemaVersion": 2, "mediaType": %q,
+"config": {"mediaType": "application/vnd.docker.container.image.v1+json", "size": %d, "digest": %q},
 "layers": [{"mediaType": "application/vnd.docker.image.rootfs.diff.tar.gzip", "size": %d, "digest": %q}]}`,
 		manifestType, len(config), r.pushBlob(config), len(layer), r.pushBlob(layer))
 	r.do("PUT", "/v2/app/manifests/"+tag, []byte(manifest), manifestType, http.StatusCreated)

@@ -9,8 +9,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 )
 
-// TestProgramsWithCredentialsOfS3 changes files in a bucket in which S3 decides. Each program signs for S3 in its own
-// way, with signed chunks and checksums after the body too, and S3 must accept what the nodes pass on.
+// TestProgramsWithCredentialsOfS3 changes files in a bucket whose requests S3 authorizes. Each program signs for
+// S3 in its own way, including signed chunks and trailing checksums, and S3 must accept what the nodes forward.
 func TestProgramsWithCredentialsOfS3(t *testing.T) {
 	const owned = "owned"
 	w := newWorld(t,

@@ -24,7 +24,7 @@ import (
 	"rookery/internal/pattern"
 )
 
-// TestSDK does through the Go SDK, in each way to reach a bucket, what the programs do.
+// TestSDK runs the same operations as the programs through the Go SDK, in each addressing style.
 func TestSDK(t *testing.T) {
 	w := newWorld(t)
 	ways := map[string]func(p place) func(*s3.Options){
@@ -36,7 +36,7 @@ func TestSDK(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			for i, node := range w.nodes {
 				if node.tls != nil && name == "virtual host" {
-					continue // its certificate has no such name
+					continue // the node's certificate does not cover that host name
 				}
 				client := reader{sdk(t, node, way(node)), bucket}
 				if name == "unsigned" {
@@ -60,7 +60,7 @@ type reader struct {
 	bucket string
 }
 
-// virtualHost asks a host that no name server knows.
+// virtualHost makes the SDK use a host name that is not in DNS.
 func virtualHost(p place) func(*s3.Options) {
 	return func(o *s3.Options) {
 		o.UsePathStyle, o.BaseEndpoint = false, aws.String("http://"+domain)
@@ -153,7 +153,7 @@ func readParts(t *testing.T, client reader, o pattern.Object) {
 	}
 }
 
-// refusals must be what the SDK knows, and come without retries.
+// refusals checks that the SDK recognizes each refusal and does not retry it.
 func refusals(t *testing.T, client reader) {
 	t.Helper()
 	get := func(bucket, key string, change func(*s3.GetObjectInput)) error {
@@ -192,8 +192,8 @@ func refusals(t *testing.T, client reader) {
 	}
 }
 
-// ofTheServer are the fields in which two servers' answers differ: they tell of the
-// server and the connection, or, as the last ones, are Rookery's own.
+// ofTheServer are the header fields that may differ between two servers. They describe the server and the
+// connection, except for the last ones, which are Rookery's own.
 var ofTheServer = []string{
 	"Connection", "Date", "Server", "X-Amz-Id-2", "X-Amz-Request-Id", "Age", "Cache-Status", "X-Cache", "X-Request-Id",
 }
@@ -230,7 +230,7 @@ func (w *world) sameHeaders(t *testing.T) {
 	}
 }
 
-// leaveOutPrivate takes away what Rookery adds to an answer whose permission is in its URL. It reports whether it was there.
+// leaveOutPrivate removes what Rookery adds to the answer to a presigned URL, and reports whether it was present.
 func leaveOutPrivate(header http.Header) bool {
 	value, found := strings.CutSuffix(header.Get("Cache-Control"), "private")
 	if value = strings.TrimSuffix(value, ", "); value == "" {

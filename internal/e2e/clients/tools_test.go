@@ -24,7 +24,8 @@ func restic() client {
 	}
 }
 
-// resticCommands back two states of a folder up, remove the first one from the repository, and restore the second.
+// resticCommands returns commands that back up two states of a folder, remove the first from the repository, and
+// restore the second.
 func resticCommands() [][]string {
 	run := func(line string) []string { return []string{"-ec", line} }
 	return [][]string{

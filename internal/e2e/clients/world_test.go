@@ -26,7 +26,7 @@ import (
 const (
 	region = "eu-central-1"
 	bucket = "fixtures"
-	// openBucket shows the same objects, at nodes alone, to whoever asks.
+	// openBucket exists only on the nodes, and shows the same objects without authentication.
 	openBucket = "fixtures-open"
 	// written is a bucket that clients may change.
 	written = "written"
@@ -34,14 +34,14 @@ const (
 	part       = "part"
 	partPrefix = "team a+b/"
 	domain     = "s3.localhost"
-	// secured is the node that speaks TLS, and HTTP/2 to those who can.
+	// secured is the index of the node that serves TLS, with HTTP/2 for clients that support it.
 	secured = 2
 )
 
 // keys sign requests.
 type keys struct{ access, secret string }
 
-// The clients of nodes have keys of the nodes, and never those of S3.
+// Clients use the nodes' keys for requests to nodes, never the keys of S3.
 var (
 	keysOfS3    = keys{"ROOKERYTESTKEY", "rookery-test-secret"}
 	keysOfNodes = keys{"CLIENTKEY", "client-test-secret-of-the-nodes"}
@@ -49,13 +49,13 @@ var (
 	keysOfWriters = keys{"WRITERKEY", "writer-test-secret-of-the-nodes"}
 )
 
-// place is somewhere that clients are sent: S3 itself, or a node.
+// target is a server that clients use: S3 itself, or a node.
 type place struct {
 	name    string
 	address string // host:port
 	keys    keys
-	open    bool            // the open bucket is meant, and nothing is signed
-	tls     *certtest.Files // nil for HTTP in clear
+	open    bool            // use the open bucket, and sign nothing
+	tls     *certtest.Files // nil for plain HTTP
 }
 
 func (p place) url() string {
@@ -72,9 +72,9 @@ type world struct {
 	tools  string // where versitygw and mc are
 }
 
-// newWorld starts everything; it ends with the test. Its variables: ROOKERY_CLIENTS is
-// the program, ROOKERY_CLIENTS_TOOLS the directory of versitygw and mc. more are buckets in YAML, in which %s stands for
-// S3's endpoint and credentials, and then for the rules of written.
+// newWorld starts S3 and the nodes, which stop when the test ends. ROOKERY_CLIENTS names the program to test, and
+// ROOKERY_CLIENTS_TOOLS the directory of versitygw and mc. more are additional buckets in YAML. In each, the first
+// %s stands for S3's endpoint and credentials, and the second for the rules of the bucket written.
 func newWorld(t *testing.T, more ...string) *world {
 	t.Helper()
 	program, tools := os.Getenv("ROOKERY_CLIENTS"), os.Getenv("ROOKERY_CLIENTS_TOOLS")
@@ -104,7 +104,8 @@ func newWorld(t *testing.T, more ...string) *world {
   - name: %[9]s
     writes: true
     s3: {bucket: %[9]s, region: %[2]s, endpoint: %[3]q, access_key: %[4]s, secret_key: %[5]s}
-    auth: {enabled: true, sigv4: {keys: [{access_key: %[6]s, secret_key: %[7]s}, {access_key: %[10]s, secret_key: %[11]s, actions: [read, list, write, delete]}]}}
+    auth: {enabled: true, sigv4: {keys: [{access_key: %[6]s, secret_key: %[7]s},
+      {access_key: %[10]s, secret_key: %[11]s, actions: [read, list, write, delete]}]}}
   - name: %[12]s
     writes: true
     passthrough: list
@@ -186,11 +187,11 @@ func startServer(t *testing.T, cmd *exec.Cmd, address string) {
 		if time.Now().After(deadline) {
 			t.Fatalf("%s does not listen on %s: %s", cmd.Path, address, said.String())
 		}
-		<-time.After(50 * time.Millisecond) // another process: nothing else tells us
+		<-time.After(50 * time.Millisecond) // polling is the only way to see that another process listens
 	}
 }
 
-// sdk is the Go SDK's client for a place.
+// sdk returns the Go SDK's client for a target.
 func sdk(t *testing.T, p place, change func(*s3.Options)) *s3.Client {
 	transport := &http.Transport{DisableCompression: true}
 	t.Cleanup(transport.CloseIdleConnections)
@@ -208,7 +209,7 @@ func sdk(t *testing.T, p place, change func(*s3.Options)) *s3.Client {
 	return s3.New(o)
 }
 
-// spoken checks that HTTP/2 is spoken where it can be.
+// spoken checks that HTTP/2 is used wherever it is available.
 type spoken struct {
 	t     *testing.T
 	via   http.RoundTripper
@@ -223,7 +224,7 @@ func (s spoken) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-// within bounds one request.
+// within returns a context with the timeout for one request.
 func within(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)

@@ -64,7 +64,7 @@ func codeOf(err error) string {
 	return fmt.Sprint(err)
 }
 
-// sees checks that every node returns this content; nil is none.
+// sees checks that every node returns this content. nil means that the object must be absent.
 func (w *writer) sees(key string, want []byte) {
 	w.t.Helper()
 	for i, client := range w.all {

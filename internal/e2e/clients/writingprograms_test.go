@@ -22,7 +22,7 @@ func TestWritingPrograms(t *testing.T) {
 	}
 }
 
-// leavesSameFiles tells a story at S3 and through each node, and compares the output and the files that it leaves.
+// leavesSameFiles runs a story against S3 and each node, and compares the output and the resulting files.
 func (c *client) leavesSameFiles(t *testing.T, s story, direct place, nodes []place, k keys) {
 	t.Helper()
 	s.files = true

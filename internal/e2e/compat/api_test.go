@@ -181,7 +181,7 @@ func (a *api) isBrokenBy(change string) bool {
 	}
 	found := changedName.FindStringSubmatch(change)
 	if found == nil {
-		return true // a report of an unknown form must not pass unread
+		return true // a report in an unknown format must not be ignored
 	}
 	named := a.types[found[1]+"."+found[2]]
 	if named != nil && types.IsInterface(named) &&

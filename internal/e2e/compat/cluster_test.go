@@ -18,12 +18,12 @@ import (
 
 const (
 	members = 3
-	// Between two restarts there are so many reads and purges at the least.
+	// The minimum numbers of reads and purges between two restarts.
 	readsBetween, purgesBetween = 500, 10
 )
 
-// cluster upgrades three nodes of the release one after the other, and rolls them back,
-// under a load that is checked to the byte.
+// cluster upgrades three nodes of the release one after another and rolls them back, under a load that verifies
+// every byte.
 func (l *lab) cluster(t *testing.T) {
 	s3 := s3test.Start(t)
 	key := make([]byte, 32)
@@ -75,8 +75,8 @@ log: {access: false}
 `, address(index), strings.Join(join, ", "), key, members)
 }
 
-// readAcross lets every node read from every other: S3 sends each object once, to its
-// owner, and all nodes name the same one.
+// readAcross lets every node read from every other. S3 must send each object once, to its owner, and all nodes
+// must agree on that owner.
 func readAcross(t *testing.T, s3 *s3test.Server, all []*node) {
 	t.Helper()
 	for owner, o := range oneForEachOwner(t, all, rangedBytes) {
@@ -86,7 +86,7 @@ func readAcross(t *testing.T, s3 *s3test.Server, all []*node) {
 		s3.Put(o, s3test.Meta{})
 		owner.read(o, "MISS")
 		for _, n := range all {
-			n.read(o, "") // on a busy machine a node may be without a lease for a moment, and confirm it with S3
+			n.read(o, "") // on a busy machine a node may briefly lack a lease, and revalidate the object
 		}
 		if sent, _ := s3.Bytes(o.Bucket, o.Key); sent != o.Size {
 			t.Errorf("S3 sent %d bytes of an object of %d that %s (%s) owns: the others did not read from it",

@@ -12,8 +12,8 @@ import (
 	"rookery/internal/s3test"
 )
 
-// commands: what --help of the release names is still there, and commands that are
-// right, that fail and that are wrong end as they did, whichever build the node is of.
+// commands checks that everything in the release's --help still exists. It also checks that valid, failing and
+// invalid commands keep their exit codes, against nodes of either build.
 func (l *lab) commands(t *testing.T) {
 	t.Run("help", func(t *testing.T) {
 		today := commandLine(t, l.today)
@@ -31,8 +31,8 @@ var (
 	flagOfHelp    = regexp.MustCompile(`^ +(-[a-z], |    )?(--[a-z][a-z0-9-]*)(=?)`)
 )
 
-// commandLine is every command and flag that a build tells of, as "purge --key=". A flag
-// that takes a value ends in "=".
+// commandLine returns every command and flag in a build's help, such as "purge --key=". A flag that takes a value
+// ends in "=".
 func commandLine(t *testing.T, b build) map[string]bool {
 	t.Helper()
 	all := map[string]bool{}
@@ -62,8 +62,8 @@ func commandLine(t *testing.T, b build) map[string]bool {
 	return all
 }
 
-// exit is a command line and how it ends. NODE stands for the flags that name a running
-// node, DIR for a directory of the command's own, where good.yaml and bad.yaml are.
+// exit is a command line and its exit code. NODE stands for the flags that name a running node. DIR stands for the
+// command's own directory, which contains good.yaml and bad.yaml.
 type exit struct {
 	code int
 	line string
@@ -116,7 +116,7 @@ var exits = []exit{
 	{2, "council old"},
 	{2, "drain NODE --wait=-1s"},
 	{0, "drain NODE"},
-	{1, "drain NODE"}, // it has ended
+	{1, "drain NODE"}, // the node has exited
 }
 
 var exitsSince020 = []exit{

@@ -21,7 +21,7 @@ func TestCompat(t *testing.T) {
 	}
 }
 
-// lab is what all parts of the comparison with one release need.
+// lab holds what all comparisons with one release share.
 type lab struct {
 	release, today build
 	of             release
@@ -31,5 +31,5 @@ type lab struct {
 // build is one program.
 type build struct{ name, program string }
 
-// both are the builds, the release first.
+// both returns the two builds, the release first.
 func (l *lab) both() []build { return []build{l.release, l.today} }

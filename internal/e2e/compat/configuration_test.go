@@ -20,8 +20,8 @@ import (
 	"github.com/goccy/go-yaml"
 )
 
-// configuration: each key that the release's manual has is taken by both builds, and
-// `rookery check` says that the whole file means the same.
+// configuration checks that both builds accept each key in the release's manual, and that `rookery check` prints
+// the same effective configuration.
 func (l *lab) configuration(t *testing.T) {
 	dir := t.TempDir()
 	keys, files := l.files(t, dir)
@@ -61,7 +61,7 @@ func (l *lab) configuration(t *testing.T) {
 	t.Logf("%d keys in %d files", len(keys), len(files))
 }
 
-// differences are what differs between the builds, and in which files.
+// differences records what differs between the builds, and in which files.
 type differences struct {
 	mu sync.Mutex
 	in map[string][]string
@@ -111,7 +111,7 @@ func (b build) check(t *testing.T, file string) (int, map[string]string, string)
 	return code, flatten(effective), strings.ReplaceAll(errs, file, "")
 }
 
-// flatten returns the values of a document by their paths. Those of a list share one.
+// flatten returns the values of a document by their paths. The items of a list share one path.
 func flatten(value any) map[string]string {
 	all := map[string]string{}
 	var walk func(path string, value any)
@@ -133,8 +133,8 @@ func flatten(value any) map[string]string {
 	return all
 }
 
-// files has the release write a configuration for each row of its manual, and adds what
-// that leaves out. It returns the manual's keys and the files.
+// files uses the release to write a configuration for each row of its manual, and adds files for what that leaves
+// out. It returns the manual's keys and the files.
 func (l *lab) files(t *testing.T, dir string) (keys, files []string) {
 	t.Helper()
 	kit := "testdata/files-" + l.of.number + ".go.txt"
@@ -170,7 +170,7 @@ func (l *lab) files(t *testing.T, dir string) (keys, files []string) {
 // writeKeys makes the keys and certificates that the files name.
 func (l *lab) writeKeys(t *testing.T, dir string) {
 	t.Helper()
-	host, err := os.Hostname() // which nodes are called whose name is not given
+	host, err := os.Hostname() // the default name of a node
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,15 +12,14 @@ import (
 )
 
 const (
-	// hotMost is the largest object that is kept in memory as well.
+	// hotMost is the size of the largest object that is also kept in memory.
 	hotMost = 256 << 10
-	// extentBytes is the unit of ownership: beyond it an object has records of its own.
+	// extentBytes is the unit of ownership. A larger object has separate records for each extent.
 	extentBytes = 64 << 20
 )
 
-// disks hands one disk from build to build, there and back. Each finds all that those
-// before it have written, asks S3 for none of it, serves nothing that was purged, and
-// leaves more.
+// disks passes one disk from build to build, in both directions. Each build must find everything that the earlier
+// ones wrote, without asking S3, and must serve nothing that was purged. Then it adds more.
 func (l *lab) disks(t *testing.T) {
 	s3 := s3test.Start(t)
 	n := newNode(t, 0, "server: {address: "+address(0)+", drain: 0s}\n",
@@ -46,11 +45,11 @@ func (l *lab) disks(t *testing.T) {
 	}
 }
 
-// disk is a node's, and what must be on it.
+// disk is a node's disk, and its expected contents.
 type disk struct {
 	*node
 	s3    *s3test.Server
-	heads []pattern.Object // infos alone
+	heads []pattern.Object // objects of which only the metadata is stored
 	kept  []pattern.Object // whole objects
 	// ranged is the object of which the last build has read a range. It is a hit for the next build only if
 	// a release has stored it.
@@ -60,7 +59,7 @@ type disk struct {
 	purged []pattern.Object
 }
 
-// fill reads and purges, and notes what has to be found later.
+// fill reads and purges objects, and records what later builds must find.
 func (d *disk) fill(round int) {
 	d.t.Helper()
 	head := d.put("kept", fmt.Sprintf("%d/head", round), 5000)
@@ -93,7 +92,7 @@ func (d *disk) fill(round int) {
 	}
 }
 
-// put gives S3 a first version of an object, with its name as its tag.
+// put stores the first version of an object in S3, tagged with its name.
 func (d *disk) put(bucket, key string, size int64) pattern.Object {
 	o := pattern.Object{Bucket: bucket, Key: key, Version: "1", Size: size}
 	d.s3.Put(o, s3test.Meta{Header: http.Header{"X-Amz-Meta-Cache-Tag": {key}}})
@@ -107,7 +106,7 @@ func (d *disk) store(o pattern.Object) {
 	until(d.t, o.Key+" is on the disk", func() bool { return d.stored(o) })
 }
 
-// holds checks that everything is there that must be, and nothing else.
+// holds checks that the disk has the expected contents, and nothing else.
 func (d *disk) holds() {
 	d.t.Helper()
 	d.s3.Forget()

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// documentedMetrics: a metric that shows itself in trouble alone is in the manual of both, with
-// its labels. Other tests hold the manual to the source.
+// documentedMetrics checks that both manuals list the metrics that only appear during failures, with their labels.
+// Other tests compare the manual with the source.
 func (l *lab) documentedMetrics(t *testing.T) {
 	today := metricsOf(read(t, filepath.Join(root, "docs", "metrics.md")))
 	released := metricsOf(read(t, filepath.Join(l.source, l.of.metricsPage)))
@@ -34,7 +34,7 @@ var (
 	labelValues = regexp.MustCompile(`\([^)]*\)`)
 )
 
-// metricsOf are those of the manual's tables, with their labels.
+// metricsOf returns the metrics in the manual's tables, with their labels.
 func metricsOf(text string) map[string][]string {
 	all := map[string][]string{}
 	for line := range strings.Lines(text) {
@@ -51,8 +51,7 @@ func metricsOf(text string) map[string][]string {
 
 var route = regexp.MustCompile("(POST )?`(/admin/[a-z0-9/-]+)")
 
-// documentedRoutes: each route that the release's manual has is among those that both
-// builds are asked for.
+// documentedRoutes checks that the requests to both builds cover each route in the release's manual.
 func (l *lab) documentedRoutes(t *testing.T) {
 	count := 0
 	for line := range strings.Lines(read(t, filepath.Join(l.source, l.of.routesPage))) {

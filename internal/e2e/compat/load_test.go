@@ -30,9 +30,8 @@ const (
 	versionHeader = "X-Amz-Meta-Version"
 )
 
-// load is clients that read through the nodes that are ready, and an editor who
-// overwrites objects at S3, purges them and looks through each node. All that they see
-// goes into a history.
+// load consists of clients that read through the ready nodes, and an editor that overwrites objects in S3, purges
+// them and reads them through each node. All results are recorded in a history.
 type load struct {
 	t       *testing.T
 	s3      *s3test.Server
@@ -42,14 +41,14 @@ type load struct {
 	stop    context.CancelFunc
 	all     sync.WaitGroup
 	reads   atomic.Int64
-	purges  atomic.Int64 // that were complete
+	purges  atomic.Int64 // counts the complete purges
 	cut     atomic.Int64 // reads that an overwrite cut short
 
 	mu     sync.Mutex
 	failed []error
 }
 
-// shelf is an object in all its versions.
+// shelf holds all versions of an object.
 type shelf struct {
 	key  object.Key
 	size int64
@@ -89,14 +88,14 @@ func (l *load) String() string {
 	return fmt.Sprintf("%d reads, %d complete purges", l.reads.Load(), l.purges.Load())
 }
 
-// goesOn waits until there was some more of everything.
+// goesOn waits until the load has done more operations of each kind.
 func (l *load) goesOn() {
 	l.t.Helper()
 	reads, purges := l.reads.Load()+readsBetween, l.purges.Load()+purgesBetween
 	until(l.t, "more reads and purges", func() bool { return l.reads.Load() >= reads && l.purges.Load() >= purges })
 }
 
-// end stops the load and judges all of it.
+// end stops the load and checks its history.
 func (l *load) end() {
 	l.t.Helper()
 	l.stop()
@@ -142,7 +141,7 @@ func (l *load) overwrite(s *shelf) {
 	l.record.Overwrite(history.Overwrite{Key: s.key, Version: number, Invoked: began, Completed: l.record.Now()})
 }
 
-// version is the one that an answer names.
+// version returns the version that an answer's header names.
 func (s *shelf) version(h http.Header) (int, pattern.Object, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -183,11 +182,11 @@ func (l *load) edit(ctx context.Context, i int) {
 	}
 }
 
-// purge sends an order through nodes that are ready until one says that it is complete.
+// purge sends an order to ready nodes until one reports it complete.
 func (l *load) purge(ctx context.Context, order map[string]any) bool {
 	body, err := json.Marshal(order)
 	if err != nil {
-		panic(err) // of texts
+		panic(err) // strings always marshal
 	}
 	for ctx.Err() == nil {
 		var answer admin.Purge
@@ -231,8 +230,8 @@ func (l *load) read(b *backend, s *shelf) {
 	l.reads.Add(1)
 }
 
-// get asks for a part of an object, or for all of it. That net/http asks again by itself
-// where a kept connection breaks is an error, as clients of other makes would see it.
+// get requests a range of an object, or all of it. If net/http silently repeats the request because a reused
+// connection broke, get returns an error, as other clients would.
 func (b *backend) get(s *shelf, from, to int64) (*http.Response, error) {
 	var sent atomic.Int32 // the transport writes in a goroutine of its own
 	ctx := httptrace.WithClientTrace(context.Background(),

@@ -20,14 +20,13 @@ import (
 
 const (
 	token = "operators-token"
-	// patience is how long a test waits for something that ought to come.
+	// awaitTimeout is how long a test waits for an expected event.
 	patience = time.Minute
 	// logTail is how much of a node's log a failure shows.
 	logTail = 3000
 )
 
-// node is one node: an address on loopback, a disk, and a process of either build from
-// time to time.
+// node is one node: a loopback address, a disk, and at most one running process of either build.
 type node struct {
 	t             *testing.T
 	name, address string
@@ -37,14 +36,13 @@ type node struct {
 	ended         chan struct{}
 }
 
-// address is one of loopback that this process alone uses, so that nodes keep their
-// ports.
+// address returns a loopback address that only this process uses, so that nodes can keep their ports.
 func address(index int) string {
 	pid := os.Getpid()
 	return fmt.Sprintf("127.%d.%d.%d", 1+pid>>8%254, pid&255, 1+index)
 }
 
-// newNode writes a node's configuration. more are further sections, buckets its list.
+// newNode writes a node's configuration. more has additional sections, and buckets is the list of buckets.
 func newNode(t *testing.T, index int, more, buckets string) *node {
 	t.Helper()
 	dir, name := t.TempDir(), fmt.Sprintf("rook-%d", index)
@@ -67,7 +65,7 @@ cache: {memory: 128MiB, disk: 1GiB}
 	return n
 }
 
-// start runs the node on its disk. It dies with this process, however that ends.
+// start runs the node on its disk. The node dies with the test process, however that ends.
 func (n *node) start(b build) {
 	n.t.Helper()
 	log, err := os.OpenFile(n.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
@@ -85,7 +83,7 @@ func (n *node) start(b build) {
 	n.running, n.process, n.ended = b, p, ended
 	go func() {
 		defer close(ended)
-		_ = p.Wait() // the exit code tells
+		_ = p.Wait() // the exit code is checked later
 	}()
 }
 
@@ -113,7 +111,7 @@ func (n *node) kill() {
 	<-n.ended
 }
 
-// serves waits until the node is ready, sees so many nodes ready and holds a lease.
+// serves waits until the node is ready, sees count ready nodes and holds a lease.
 func (n *node) serves(count int) {
 	n.t.Helper()
 	until(n.t, fmt.Sprintf("%s, %s, ready and leased among %d", n.name, n.running.name, count), func() bool {
@@ -126,7 +124,7 @@ func (n *node) serves(count int) {
 	})
 }
 
-// ready asks as a balancer does.
+// ready polls the node as a load balancer does.
 func (n *node) ready(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -154,7 +152,7 @@ func (n *node) sees(count int) bool {
 func (n *node) public(path string) string    { return "http://" + n.address + ":8080" + path }
 func (n *node) operators(path string) string { return "http://" + n.address + ":9080" + path }
 
-// operatorsClient keeps no connections: nodes end between two questions.
+// operatorsClient does not reuse connections, because nodes may exit between two requests.
 var operatorsClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 
 func (n *node) do(ctx context.Context, method, url, body string) (*http.Response, error) {
@@ -166,8 +164,8 @@ func (n *node) do(ctx context.Context, method, url, body string) (*http.Response
 	return operatorsClient.Do(request)
 }
 
-// ask asks the admin listener, decodes the answer into to and returns its status; 0 if
-// there is none.
+// callAdmin sends a request to the admin listener and decodes the answer into to. It returns the status, or 0 if
+// there is no answer.
 func (n *node) ask(method, path, body string, to any) int {
 	ctx, cancel := context.WithTimeout(n.t.Context(), patience)
 	defer cancel()
@@ -183,13 +181,13 @@ func (n *node) ask(method, path, body string, to any) int {
 	return response.StatusCode
 }
 
-// idle reports whether the node asks S3 nothing.
+// idle reports whether the node has no request to S3 in progress.
 func (n *node) idle() bool {
 	var stats admin.Stats
 	return n.ask(http.MethodGet, "/admin/cache/stats", "", &stats) == http.StatusOK && stats.Flights.Count == 0
 }
 
-// purge purges and waits until that is complete.
+// purge sends a purge and waits until it is complete.
 func (n *node) purge(order string) {
 	n.t.Helper()
 	var answer admin.Purge
@@ -198,7 +196,7 @@ func (n *node) purge(order string) {
 	}
 }
 
-// until waits for something that other processes bring about.
+// until polls a condition that depends on other processes.
 func until(t *testing.T, what string, is func() bool) {
 	t.Helper()
 	tick := time.NewTicker(20 * time.Millisecond)
@@ -213,7 +211,8 @@ func until(t *testing.T, what string, is func() bool) {
 	}
 }
 
-// bucketAt is a bucket that shows one of S3's of the same name, whose objects stay fresh.
+// bucketAt returns the configuration of a bucket that shows the S3 bucket of the same name. Its objects stay
+// fresh.
 func bucketAt(s3 *s3test.Server, name string) string {
 	return fmt.Sprintf("  - {name: %s, s3: {bucket: %[1]s, endpoint: %q, anonymous: true}, cache: {freshness: {default: 24h}}}\n",
 		name, s3.URL)

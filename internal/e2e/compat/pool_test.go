@@ -10,8 +10,7 @@ import (
 
 const pollEvery = 100 * time.Millisecond
 
-// pool is the nodes that a balancer would send clients to: those whose /ready was 200
-// when it was last asked.
+// pool tracks the nodes that a load balancer would use: those whose last poll of /ready returned 200.
 type pool struct {
 	backends []*backend
 	turn     atomic.Uint64
@@ -56,7 +55,7 @@ func (p *pool) close() {
 	}
 }
 
-// ready returns the nodes that are ready, and all where none is.
+// ready returns the ready nodes, or all nodes if none is ready.
 func (p *pool) ready() (ready []*backend) {
 	for _, b := range p.backends {
 		if b.in.Load() {
@@ -69,7 +68,7 @@ func (p *pool) ready() (ready []*backend) {
 	return ready
 }
 
-// next returns them in turn.
+// next returns the ready nodes round robin.
 func (p *pool) next() *backend {
 	ready := p.ready()
 	return ready[p.turn.Add(1)%uint64(len(ready))]

@@ -9,8 +9,8 @@ import (
 	"rookery/internal/s3test"
 )
 
-// Today's build stores a cold range as blocks, with an info that lacks the object's checksums. The
-// releases know neither, and must not serve that info as if it were complete.
+// Today's build stores a cold range as blocks, with an info that lacks the object's checksums. The releases
+// support neither, and must not serve that info as if it were complete.
 
 const (
 	rangedBytes        = 2<<20 + 7
@@ -56,7 +56,7 @@ func (n *node) get(o pattern.Object, field, value string) *http.Response {
 	return response
 }
 
-// rangeAcross reads a cold range at its owner, and then through every node: also the whole object.
+// rangeAcross reads a cold range at its owner. Then it reads the range and the whole object through every node.
 func rangeAcross(t *testing.T, s3 *s3test.Server, all []*node, o pattern.Object, owner *node) {
 	t.Helper()
 	s3.Put(o, withChecksum)

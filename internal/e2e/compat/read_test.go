@@ -15,7 +15,7 @@ func (n *node) stored(o pattern.Object) bool {
 	return n.ask(http.MethodGet, "/admin/cache/info?"+query.Encode(), "", &held) == http.StatusOK && held.Chunks.Held == held.Chunks.Total
 }
 
-// read checks each byte of an object, and its X-Cache where cache names one.
+// read reads an object and checks each byte. It also checks X-Cache, unless cache is "".
 func (n *node) read(o pattern.Object, cache string) {
 	n.t.Helper()
 	response := n.request(http.MethodGet, o, cache)

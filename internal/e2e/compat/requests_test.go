@@ -19,12 +19,12 @@ import (
 	"rookery/internal/s3test"
 )
 
-// request is one of a client or an operator.
+// request is a request of a client or an operator.
 type request struct {
 	method, path string
-	header       string // "Name: value", one a line
+	header       string // "Name: value", one per line
 	body         string
-	told         string // what it is called, where its path or headers differ from run to run
+	told         string // names the request if its path or headers differ between runs
 }
 
 func (q request) String() string {
@@ -34,7 +34,7 @@ func (q request) String() string {
 	return strings.TrimSpace(q.method + " " + q.path + " " + strings.ReplaceAll(q.header, "\n", ", ") + " " + q.body)
 }
 
-// oneAnswer is a client that follows nothing and keeps nothing.
+// oneAnswer is a client that follows no redirects and reuses no connections.
 var oneAnswer = &http.Client{
 	Transport:     &http.Transport{DisableKeepAlives: true, DisableCompression: true},
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -69,8 +69,8 @@ audit_log: {enabled: true, outputs: [stderr]}
 `, address(index), address(1-index), gossipKey)
 }
 
-// surfaceBuckets show the same objects: to everybody, to those with a proof, to whom a
-// policy server lets in, and to few at a time.
+// surfaceBuckets returns buckets that show the same objects: one is public, one requires credentials, one uses a
+// policy server, and one limits its clients.
 func surfaceBuckets(t *testing.T, s3 *s3test.Server) string {
 	policy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		question, _ := io.ReadAll(r.Body)
@@ -85,9 +85,11 @@ func surfaceBuckets(t *testing.T, s3 *s3test.Server) string {
 	at := fmt.Sprintf("{bucket: open, endpoint: %q, anonymous: true}", s3.URL)
 	return fmt.Sprintf(`  - name: open
     anonymous_lists: true
-    s3: {bucket: open, endpoint: %[2]q, anonymous: true, hedge: {enabled: true}, replicas: [{name: far, bucket: open, endpoint: %[2]q, anonymous: true}]}
+    s3: {bucket: open, endpoint: %[2]q, anonymous: true, hedge: {enabled: true},
+      replicas: [{name: far, bucket: open, endpoint: %[2]q, anonymous: true}]}
     cache: {lists: 5s}
-    cors: [{allowed_origins: "https://app.example.com", allowed_methods: [GET, HEAD], allowed_headers: [Authorization], expose_headers: [ETag], max_age: 10m}]
+    cors: [{allowed_origins: "https://app.example.com", allowed_methods: [GET, HEAD], allowed_headers: [Authorization],
+      expose_headers: [ETag], max_age: 10m}]
   - name: guarded
     s3: %[1]s
     auth: {enabled: true, signed_urls: {keys: [{id: web, secret: %[3]s}]}, sigv4: {keys: [{access_key: AKSHOP1, secret_key: %[3]s}]}}
@@ -97,7 +99,7 @@ jwt: {enabled: true, algorithm: EdDSA, issuer: "https://issuer.example.com", jwk
 `, at, s3.URL, longSecret, policy.URL, keys.URL)
 }
 
-// issuerKey is of the issuer of tokens.
+// issuerKey is the token issuer's private key.
 var issuerKey = func() ed25519.PrivateKey {
 	_, key, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
@@ -163,7 +165,7 @@ func clientRequests(t *testing.T) []request {
 	}
 }
 
-// signed reads by a URL that the release has signed.
+// signed returns a read with a URL that the release has signed.
 func (l *lab) signed(t *testing.T) request {
 	t.Helper()
 	const host = "http://rookery.example"

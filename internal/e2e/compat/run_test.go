@@ -12,7 +12,7 @@ const (
 	longSecret = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 )
 
-// environment is all that commands are given: what examples of the manual refer to.
+// environment is the whole environment of commands: the variables that the manual's examples use.
 var environment = []string{
 	"ADMIN_TOKEN=t0ken", "ACCESS_KEY=AKIA", "SECRET_KEY=s3cret", "GOSSIP_KEY=" + gossipKey, "JWT_SECRET=" + longSecret,
 	"ROOKERY_SIGN_SECRET=" + longSecret, "AWS_EC2_METADATA_DISABLED=true",
@@ -31,7 +31,7 @@ func (b build) output(t *testing.T, args ...string) (code int, stdout, stderr st
 	return c.ProcessState.ExitCode(), out.String(), errs.String()
 }
 
-// run is output with both texts in one.
+// run is like output, but combines stdout and stderr.
 func (b build) run(t *testing.T, args ...string) (int, string) {
 	t.Helper()
 	code, stdout, stderr := b.output(t, args...)

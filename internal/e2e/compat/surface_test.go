@@ -13,8 +13,8 @@ import (
 	"rookery/internal/s3test"
 )
 
-// surface asks nodes of each build the same. Whatever the release's tell (headers, the
-// fields of JSON, metrics and their labels) today's tell as well.
+// surface sends the same requests to nodes of each build. Today's nodes must return every header, JSON field,
+// metric and label that the release's nodes return.
 func (l *lab) surface(t *testing.T) {
 	seen := map[string]seen{}
 	for _, b := range l.both() {
@@ -41,7 +41,7 @@ func (l *lab) surface(t *testing.T) {
 	t.Run("documented routes", l.documentedRoutes)
 }
 
-// seen is what a build has shown: statuses, headers and fields by where they were.
+// seen holds the statuses, headers and fields that a build has returned, by where they appeared.
 type seen map[item]string
 
 type item struct{ of, answer, name string }
@@ -53,7 +53,7 @@ var volatile = regexp.MustCompile(`^(Date|Age|Cache-Status|X-Request-Id|X-Amz-Re
 // build once for the cluster, so which of them is a hit differs.
 var cachedList = regexp.MustCompile(`^GET /open[? ]`)
 
-// client notes status, headers and error of an answer to a client.
+// client records the status, headers and error of an answer to a client.
 func (s seen) client(t *testing.T, q string, response *http.Response) {
 	t.Helper()
 	defer response.Body.Close()
@@ -77,7 +77,7 @@ func (s seen) client(t *testing.T, q string, response *http.Response) {
 	}
 }
 
-// admin notes status and fields of an answer to an operator.
+// admin records the status and fields of an answer to an operator.
 func (s seen) admin(t *testing.T, q request, response *http.Response) {
 	t.Helper()
 	defer response.Body.Close()
@@ -97,7 +97,7 @@ func (s seen) admin(t *testing.T, q request, response *http.Response) {
 	s.fields(item{"admin", q.String(), "field "}, document)
 }
 
-// fields notes the kind of each value.
+// fields records the kind of each value.
 func (s seen) fields(at item, value any) {
 	switch value := value.(type) {
 	case map[string]any:
@@ -118,7 +118,7 @@ var (
 	label  = regexp.MustCompile(`([a-z_]+)="((?:[^"\\]|\\.)*)"`)
 )
 
-// metrics notes each metric with the names of its labels.
+// metrics records each metric with the names of its labels.
 func (s seen) metrics(t *testing.T, n *node) {
 	t.Helper()
 	response, err := n.do(t.Context(), http.MethodGet, n.operators("/metrics"), "")
@@ -143,7 +143,7 @@ func (s seen) metrics(t *testing.T, n *node) {
 	}
 }
 
-// observe runs two nodes of a build and asks them everything.
+// observe runs two nodes of a build and sends them all requests.
 func (l *lab) observe(t *testing.T, b build) seen {
 	s3 := s3test.Start(t)
 	for _, o := range objects {
@@ -161,7 +161,7 @@ func (l *lab) observe(t *testing.T, b build) seen {
 	for _, n := range nodes {
 		n.serves(2)
 	}
-	for _, o := range objects { // how much of a large one is held while it is stored is a matter of time
+	for _, o := range objects { // while a large object is being stored, its cached size depends on timing
 		nodes[0].read(o, "MISS")
 		until(t, o.Key+" is on a disk", func() bool { return nodes[0].stored(o) || nodes[1].stored(o) })
 	}
@@ -169,7 +169,7 @@ func (l *lab) observe(t *testing.T, b build) seen {
 	for _, q := range append(clientRequests(t), l.signed(t)) {
 		for _, n := range nodes { // the first may have to ask S3
 			all.client(t, q.String()+" at "+n.name, q.send(t, n.public(q.path)))
-			// A client has its last byte a moment before the object is a hit.
+			// A client gets the last byte shortly before the object becomes a hit.
 			until(t, "no request to S3 is under way", func() bool { return nodes[0].idle() && nodes[1].idle() })
 		}
 	}

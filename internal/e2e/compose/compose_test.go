@@ -89,7 +89,7 @@ func (p *project) stop() {
 	}
 }
 
-// members waits until a node sees so many ready nodes.
+// members waits until a node sees count ready nodes.
 func (p *project) members(count int) {
 	p.t.Helper()
 	until(p.t, strconv.Itoa(count)+" nodes are ready", func() string {

@@ -10,7 +10,7 @@ import (
 	"rookery/internal/config"
 )
 
-// The nodes' containers give their configuration its variables, and enough time to stop.
+// The nodes' containers set the variables that the configuration uses, and allow enough time for a shutdown.
 func TestConfigurationFitsTheContainers(t *testing.T) {
 	text, err := os.ReadFile("../../../docker-compose.cluster.yml")
 	if err != nil {

@@ -17,7 +17,7 @@ type standIn struct {
 	entrypoint string // in JSON
 }
 
-// standIns have the public images' entrypoints, by the images' names without their versions.
+// standIns have the entrypoints of the public images. The keys are image names without a version.
 var standIns = map[string]standIn{
 	"haproxy":           {"haproxy", `["/program", "-W", "-db", "-f", "/usr/local/etc/haproxy/haproxy.cfg"]`},
 	"versity/versitygw": {"../../../.tools/versitygw", `["/program"]`},

@@ -111,7 +111,7 @@ func startReaders(t *testing.T, wanted map[string][]byte) *readers {
 	return r
 }
 
-// more waits until the clients have sent so many more requests.
+// more waits until the clients have sent count more requests.
 func (r *readers) more(count int64) {
 	r.t.Helper()
 	end := r.reads.Load() + count
@@ -149,7 +149,7 @@ func until(t *testing.T, what string, problem func() string) {
 	}
 }
 
-// scraped waits until Prometheus, which finds the nodes by DNS, has so many nodes and no error in a rule.
+// scraped waits until Prometheus, which finds the nodes by DNS, has count nodes and no error in a rule.
 func scraped(t *testing.T, count int) {
 	t.Helper()
 	until(t, "Prometheus has the nodes", func() string {

@@ -130,8 +130,8 @@ func (p *prometheus) checkRules() {
 // growth matches the growth of a counter in a dashboard's query or in a rule.
 var growth = regexp.MustCompile(`(?:increase|rate)\((.+?)\[(?:10s|5m)\]\)`)
 
-// checkMoney compares the dashboard for savings and the recording rules with the nodes' ledgers. It replaces
-// the growth of the counters by their values: everything since the start.
+// checkMoney compares the savings dashboard and the recording rules with the nodes' ledgers. It replaces the
+// growth of each counter by its value, which covers everything since the start.
 func (p *prometheus) checkMoney(all []dashboard, ledger func() admin.Cost) {
 	queries := map[string]string{}
 	for _, d := range all {

@@ -1,4 +1,3 @@
-// Package dashboards tests deploy/grafana and the rules for Prometheus with Debian's Prometheus, which
-// scrapes three nodes under load: each query of a panel returns data, and no alert is raised. Run it with
-// make test-dashboards.
+// Package dashboards tests deploy/grafana and the Prometheus rules with Debian's Prometheus, which scrapes three
+// nodes under load. Each panel's query must return data, and no alert may fire. `make test-dashboards` runs it.
 package dashboards

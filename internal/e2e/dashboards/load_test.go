@@ -24,7 +24,7 @@ const (
 	size    = 50_000
 )
 
-// startNodes starts three nodes before an S3 with objects. ROOKERY_DASHBOARDS is the program.
+// startNodes starts three nodes in front of an S3 with objects. ROOKERY_DASHBOARDS names the program.
 func startNodes(t *testing.T) []*nodes.Process {
 	t.Helper()
 	program := os.Getenv("ROOKERY_DASHBOARDS")
@@ -39,8 +39,10 @@ func startNodes(t *testing.T) []*nodes.Process {
 	all, err := nodes.Start(t.Context(), nodes.Options{
 		Program: program, Nodes: 3, Dir: t.TempDir(), MemoryMiB: 128, DiskMiB: 1024,
 		Buckets: fmt.Sprintf(`
-  - {name: %[1]s, path_prefix: /%[1]s, anonymous_lists: true, s3: {bucket: %[1]s, region: eu-1, endpoint: %[2]q, anonymous: true, path_style: true}}
-prices: {currency: EUR, get_per_1000: 4, list_per_1000: 50, egress_per_gb: 90, fetch_per_gb: 20, serve_per_gb: 10, gateway_per_gb: 5, node_per_hour: 1}
+  - {name: %[1]s, path_prefix: /%[1]s, anonymous_lists: true,
+    s3: {bucket: %[1]s, region: eu-1, endpoint: %[2]q, anonymous: true, path_style: true}}
+prices: {currency: EUR, get_per_1000: 4, list_per_1000: 50, egress_per_gb: 90,
+  fetch_per_gb: 20, serve_per_gb: 10, gateway_per_gb: 5, node_per_hour: 1}
 `, bucket, s3.URL),
 	})
 	t.Cleanup(func() {
@@ -115,7 +117,7 @@ func request(t *testing.T, method, address, body string, v any) {
 	}
 }
 
-// cost returns what the nodes themselves say that the reads have cost.
+// cost returns the cost of the reads as the nodes report it.
 func cost(t *testing.T, n *nodes.Process) admin.Cost {
 	var v admin.Savings
 	request(t, http.MethodGet, "http://"+n.Admin+"/admin/savings", "", &v)

@@ -22,7 +22,7 @@ type prometheus struct {
 	t      *testing.T
 	url    string
 	client *http.Client
-	late   time.Time // when waiting ends
+	late   time.Time // the deadline of all waits
 }
 
 // startPrometheus runs a Prometheus that scrapes the nodes each second, with the rules in deploy/. It
@@ -89,10 +89,10 @@ scrape_configs:
 	return p
 }
 
-// limit is the time for everything that needs some scrapes.
+// limit is the total time allowed for everything that waits for scrapes.
 const limit = 50 * time.Second
 
-// until waits until problem returns "". When the time of the whole test is over, it tries once.
+// until waits until problem returns "". After the deadline of the whole test, it tries only once.
 func (p *prometheus) until(what string, problem func() string) {
 	p.t.Helper()
 	again := time.NewTicker(250 * time.Millisecond)
@@ -129,7 +129,7 @@ func (s *series) last() (value float64) {
 	return value
 }
 
-// get requests a path of the API. It returns an error in Prometheus's words, or "".
+// get requests a path of the API. It returns Prometheus's error message, or "".
 func (p *prometheus) get(path string, query url.Values, data any) (problem string) {
 	response, err := p.client.Get(p.url + "/api/v1/" + path + "?" + query.Encode())
 	if err != nil {

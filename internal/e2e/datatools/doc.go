@@ -1,5 +1,6 @@
-// Package datatools tests what data tools read after their files have changed: DuckDB, PyArrow, Polars, deltalake,
-// PyIceberg, Lance, Zarr, s3fs, s5cmd and OpenTofu, with MinIO behind three nodes in rotation.
+// Package datatools checks what data tools read after their files have changed. The tools are DuckDB, PyArrow,
+// Polars, deltalake, PyIceberg, Lance, Zarr, s3fs, s5cmd and OpenTofu. Their requests go round robin to three
+// nodes in front of MinIO.
 //
-// It has only tests. `make test-data-tools` runs them; elsewhere they are skipped.
+// The package has only tests. `make test-data-tools` runs them. Otherwise they are skipped.
 package datatools

@@ -18,7 +18,7 @@ type tool struct {
 	environment string
 	// layouts are the ways in which it opens data: a "file" by HEAD, a "folder" by list, or a "table" of its format.
 	layouts []string
-	// mayMix says that it reads objects without a HEAD or a list, so the default settings promise nothing.
+	// mayMix says that the tool reads objects without a HEAD or a list, so the default settings guarantee nothing.
 	mayMix bool
 }
 

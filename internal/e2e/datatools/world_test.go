@@ -33,7 +33,7 @@ const (
 	lakehouseBucket = "lakehouse"
 )
 
-// setup is a bucket, and the way that its writers take.
+// setup is a bucket, and the path that writes to it take.
 type setup struct {
 	name   string
 	bucket string
@@ -129,7 +129,7 @@ func client(endpoint string) *s3.Client {
 }
 
 // startBalancer returns the URL of a proxy that sends each request to the next node. The test fails if no answer
-// came from the cache, because it has then shown nothing.
+// came from the cache, because it would then prove nothing.
 func (w *world) startBalancer(t *testing.T) string {
 	t.Helper()
 	var requests, cached atomic.Int64
@@ -189,7 +189,7 @@ func output(cmd *exec.Cmd) (string, error) {
 	return strings.TrimSpace(string(stdout)), nil
 }
 
-// awaitQuietSecond waits for the second by which unseen writers must precede their readers.
+// awaitQuietSecond waits one second, which must pass between a direct write to S3 and the reads that must see it.
 func awaitQuietSecond(t *testing.T) {
 	t.Helper()
 	if err := nodes.Pause(t.Context(), time.Second); err != nil {

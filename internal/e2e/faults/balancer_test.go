@@ -17,11 +17,9 @@ const (
 	dialWithin = time.Second
 )
 
-// balancer spreads requests over the nodes as one in front of a cluster does:
-// round robin over those whose last poll of /ready was 200. A connection that
-// does not come about takes the node out and the request to the next one; a
-// request that has been sent is never sent again. Where no node is left, all are
-// tried.
+// balancer is a typical load balancer: it sends requests round robin to the nodes whose last poll of /ready
+// returned 200. If a connection fails to open, it removes the node from the pool and tries the next one. It never
+// repeats a request that was sent. If the pool is empty, it tries all nodes.
 type balancer struct {
 	backends []*backend
 	next     atomic.Uint64
@@ -32,7 +30,7 @@ type balancer struct {
 type backend struct {
 	*machine
 	client *http.Client
-	in     atomic.Bool // the pool
+	in     atomic.Bool // the node is in the pool
 }
 
 func newBalancer(machines []*machine) *balancer {
@@ -83,7 +81,7 @@ func (b *balancer) Send(ctx context.Context, path, byteRange string) reads.Try {
 			pool = append(pool, e)
 		}
 	}
-	if len(pool) == 0 { // polls are late on a busy machine: better a slow node than none
+	if len(pool) == 0 { // polls are late on a busy machine, and a slow node is better than none
 		pool = b.backends
 	}
 	start := b.next.Add(1)

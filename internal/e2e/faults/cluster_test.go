@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	members = 3 // that run all the time
-	places  = 4 // with the one that joins and leaves
+	members = 3 // the nodes that always run
+	places  = 4 // includes the node that joins and leaves
 )
 
-// names are those of the first count nodes.
+// names returns the names of the first count nodes.
 func names(count int) []string {
 	var all []string
 	for i := range count {
@@ -30,14 +30,14 @@ func names(count int) []string {
 
 func nodeName(index int) string { return fmt.Sprintf("rook-%d", index) }
 
-// options are what a test decides of its cluster.
+// options configures a test's cluster.
 type options struct {
 	program  string
 	lease    string // cluster.lease
-	loopback bool   // no namespaces: nothing can be cut off, and no root is needed
+	loopback bool   // no namespaces: partitions are impossible, and root is not needed
 }
 
-// cluster is everything that runs: the network, S3 in this process, the nodes.
+// cluster consists of the network, an S3 in this process, and the nodes.
 type cluster struct {
 	options
 	network   *network
@@ -48,8 +48,7 @@ type cluster struct {
 	balancer  *balancer
 }
 
-// newCluster builds the network and starts three nodes. The caller closes it,
-// after an error as well.
+// newCluster builds the network and starts three nodes. The caller closes it, even after an error.
 func newCluster(ctx context.Context, o options) (*cluster, error) {
 	c := &cluster{options: o}
 	key := make([]byte, 32)
@@ -83,7 +82,7 @@ func newCluster(ctx context.Context, o options) (*cluster, error) {
 	return c, c.settled(ctx, members)
 }
 
-// close ends everything. It keeps configurations and logs if asked to, and no disk.
+// close stops everything and removes the nodes' disks. If keep is set, the configurations and logs remain.
 func (c *cluster) close(keep bool) error {
 	if c.balancer != nil {
 		c.balancer.close()
@@ -115,8 +114,7 @@ func removeDisks(dir string) error {
 	return errors.Join(errs...)
 }
 
-// settled waits until the nodes that run are so many, each is ready and sees all
-// of them ready.
+// settled waits until exactly count nodes run, and each is ready and sees all the others as ready.
 func (c *cluster) settled(ctx context.Context, count int) error {
 	return await(ctx, fmt.Sprintf("%d nodes ready, each seeing all", count), func() bool {
 		running := 0
@@ -133,7 +131,7 @@ func (c *cluster) settled(ctx context.Context, count int) error {
 	})
 }
 
-// heal undoes every fault: no packet lost, three nodes running, the fourth gone.
+// heal undoes every fault. Afterwards no packets are lost, three nodes run, and the fourth has left.
 func (c *cluster) heal(ctx context.Context) error {
 	if err := join(ctx, c, nil); err != nil {
 		return err
@@ -143,7 +141,7 @@ func (c *cluster) heal(ctx context.Context) error {
 		case i >= members:
 			m.kill()
 		case m.running():
-			_ = m.signal(syscall.SIGCONT) // if it has ended meanwhile, settled tells
+			_ = m.signal(syscall.SIGCONT) // if the process has exited meanwhile, settled reports it
 		default:
 			if err := m.start(); err != nil {
 				return err
@@ -153,10 +151,10 @@ func (c *cluster) heal(ctx context.Context) error {
 	return c.settled(ctx, members)
 }
 
-// patience is how long the harness waits for something that ought to come.
+// awaitTimeout is how long the harness waits for an expected event.
 const patience = time.Minute
 
-// await waits for something that other processes bring about.
+// await polls a condition that depends on other processes.
 func await(ctx context.Context, what string, is func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()

@@ -1,9 +1,8 @@
-// Package faults is the proof that a cluster keeps its word while it is broken:
-// nodes as processes of their own, each in a network namespace, are killed,
-// stopped, cut off and given a bad network while clients read through them, and
-// every byte of every answer is checked.
+// Package faults checks that a cluster serves correct data during failures. Each node is a process in its own
+// network namespace. Nodes are killed, paused, partitioned and given a lossy network while clients read through
+// them, and every byte of every answer is verified.
 //
-// It has only tests, because it needs the scripted S3. `make test-cluster` runs
-// it, as root and with iproute2 and nft; elsewhere its TestFaults is skipped and
-// says why. What it holds the nodes to is in the table that it prints.
+// The package has only tests, because it needs the scripted S3. `make test-cluster` runs them, and requires root,
+// iproute2 and nft. Otherwise TestFaults is skipped and says why. The test prints a table with the criteria that
+// the nodes must meet.
 package faults

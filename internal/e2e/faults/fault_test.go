@@ -9,27 +9,27 @@ import (
 	"rookery/bench/reads"
 )
 
-// fault is what happens to one node while clients read through all of them.
+// fault is a failure of one node, injected while clients read through all nodes.
 type fault struct {
 	name   string
-	rate   int  // requests a second
+	rate   int  // requests per second
 	all    bool // it strikes all nodes
-	cold   bool // nothing has been read before, and there is more than can be
+	cold   bool // the caches start empty, and there is more data than the run can read
 	hold   time.Duration
 	strike func(context.Context, *cluster, *machine) error
 	heal   func(context.Context, *cluster, *machine) error
 	bar    bar
 }
 
-// bar is what a scenario is held to, beside: no wrong byte, and nothing short
+// bar holds the pass criteria of a scenario. In addition, no scenario allows a wrong byte, or a truncated answer
 // that looks complete.
 type bar struct {
-	early    float64       // the share of errors in the first 5 s; none later
-	again    float64       // times that S3 may send all bytes again, for each fault
-	owned    bool          // it may send what the struck node owns again, beside
-	slowest  time.Duration // an answer of a node that was not struck; 0 is any
-	changing bool          // objects change: a read may fail, and S3 is asked again and again
-	excused  bool          // the struck node cannot answer: what was sent to it does not count
+	early    float64       // the allowed share of errors in the first 5 s; none are allowed later
+	again    float64       // how many times S3 may resend all bytes, per fault
+	owned    bool          // S3 may also resend the bytes that the struck node owns
+	slowest  time.Duration // the longest answer time of a node that was not struck; 0 is no limit
+	changing bool          // objects change, so reads may fail and S3 is asked repeatedly
+	excused  bool          // the struck node cannot answer, so requests to it do not count
 }
 
 const (
@@ -38,12 +38,12 @@ const (
 	coldObjects  = 20_000
 	beforeFault  = 2 * time.Second
 	afterFault   = 5 * time.Second
-	keptShare    = 0.01 // of all bytes may be asked of S3 again when all nodes are back
+	keptShare    = 0.01 // the share of all bytes that may be refetched when all nodes are back
 )
 
 func (f fault) named() string { return f.name }
 
-// run brings a fault about, as often as rounds says, each time to another node.
+// run injects the fault once per round, each time into a different node.
 func (f fault) run(ctx context.Context, c *cluster, s settings) ([]*result, error) {
 	r := &result{name: f.name}
 	objects, err := f.prepare(ctx, c, r, s.seed)
@@ -79,7 +79,7 @@ func (f fault) prepare(ctx context.Context, c *cluster, r *result, seed uint64) 
 	return objects, c.settled(ctx, members)
 }
 
-// fill puts new objects into S3 and reads each once, while so many nodes run.
+// fill puts new objects into S3 and reads each once, with the given number of nodes running.
 func (c *cluster) fill(ctx context.Context, nodes int, r *result, seed uint64) (*reads.Catalogue, error) {
 	if err := c.settled(ctx, nodes); err != nil {
 		return nil, err
@@ -118,7 +118,7 @@ func (f fault) rounds(ctx context.Context, c *cluster, l *reads.Load, r *result,
 		if err := f.heal(ctx, c, m); err != nil {
 			return err
 		}
-		one.healed = l.Now() // until heal returns, a part of the fault may last
+		one.healed = l.Now() // part of the fault may last until heal returns
 		r.spans = append(r.spans, one)
 		if err := c.settled(ctx, members); err != nil {
 			return err
@@ -147,7 +147,7 @@ func (c *cluster) lookAgain(ctx context.Context, r *result, objects *reads.Catal
 	return ctx.Err()
 }
 
-// judge holds a result to the bar.
+// judge checks a result against the criteria.
 func (b bar) judge(r *result) {
 	for _, s := range r.samples {
 		if s.Class == reads.Wrong || s.Class == reads.Short {

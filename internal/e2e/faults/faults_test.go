@@ -17,9 +17,11 @@ import (
 	"rookery/bench/reads"
 )
 
-// TestFaults is the whole of it. Its variables: ROOKERY_FAULTS is the program,
-// ROOKERY_FAULTS_DURATION how long it may take, ROOKERY_FAULTS_ONLY the names of
-// the faults to bring about, ROOKERY_FAULTS_SEED a run's order of requests.
+// TestFaults runs all scenarios. It reads these environment variables:
+//   - ROOKERY_FAULTS: the program to test
+//   - ROOKERY_FAULTS_DURATION: how long the run may take
+//   - ROOKERY_FAULTS_ONLY: the names of the faults to inject
+//   - ROOKERY_FAULTS_SEED: the seed for the order of requests
 func TestFaults(t *testing.T) {
 	s := settingsOf(t)
 	ctx, stop := signal.NotifyContext(t.Context(), syscall.SIGINT, syscall.SIGTERM)
@@ -69,10 +71,10 @@ func TestFaults(t *testing.T) {
 	table(os.Stdout, results)
 }
 
-// keepErrs is how many errors of each class are shown.
+// keepErrs is the number of errors that are printed for each class.
 const keepErrs = 5
 
-// report says what is not as it should be.
+// report fails the test for each criterion that a result misses.
 func report(t *testing.T, r *result) {
 	t.Helper()
 	for _, b := range r.broken {
@@ -90,7 +92,7 @@ func report(t *testing.T, r *result) {
 	}
 }
 
-// settings are what the environment says.
+// settings holds the values from the environment.
 type settings struct {
 	program                      string
 	only                         []string

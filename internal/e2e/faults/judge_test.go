@@ -11,8 +11,8 @@ import (
 	"rookery/internal/s3test"
 )
 
-// What the harness calls wrong, short and broken: every row of its table stands
-// on this, so S3 misbehaves here and no node is in between.
+// The harness must classify answers correctly as wrong, short or broken, because every row of its table depends on
+// that. Here S3 misbehaves, with no node in between.
 func TestEachMisbehaviourIsSeen(t *testing.T) {
 	o := pattern.Object{Bucket: "b", Key: "k", Size: 300_000}
 	old := pattern.Object{Bucket: "b", Key: "k", Size: 300_000, Version: "old"}
@@ -43,7 +43,7 @@ func TestEachMisbehaviourIsSeen(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s3 := s3test.Start(t)
 			s3.Put(c.stored, s3test.Meta{})
-			// A client that gets no answer asks again by itself on a kept connection only.
+			// A client retries an unanswered request by itself only on a reused connection.
 			s3.Script("b", "k", c.step)
 			w := reads.Want{Path: reads.PathOf(o), From: c.from, To: c.to, Size: o.Size, Version: func(etag string) (pattern.Object, bool) {
 				return o, etag == s3test.ETag(o)
@@ -57,8 +57,8 @@ func TestEachMisbehaviourIsSeen(t *testing.T) {
 	}
 }
 
-// balanced is a balancer with S3 in place of the nodes: one more, which refuses
-// connections, is passed over each time.
+// balanced returns a balancer whose nodes are S3 itself and one address that refuses connections, which it must
+// skip each time.
 func balanced(s3 *s3test.Server) *balancer {
 	b := &balancer{stop: func() {}}
 	for i, url := range []string{s3.URL, "http://127.0.0.1:1"} {
@@ -71,8 +71,8 @@ func balanced(s3 *s3test.Server) *balancer {
 	return b
 }
 
-// A request that net/http sends again when a kept connection breaks is an error
-// that a client of another make would have seen.
+// net/http silently repeats a request when a reused connection breaks. That counts as an error, because other
+// clients would have seen one.
 func TestSilentRetryIsAnError(t *testing.T) {
 	s3 := s3test.Start(t)
 	o := pattern.Object{Bucket: "b", Key: "k", Size: 10}
@@ -88,7 +88,7 @@ func TestSilentRetryIsAnError(t *testing.T) {
 	}
 }
 
-// at makes samples, one each 10 ms from a time on.
+// at returns one sample for every 10 ms between two times.
 func at(from, to time.Duration, s reads.Sample) (all []reads.Sample) {
 	for s.At = from; s.At < to; s.At += 10 * time.Millisecond {
 		all = append(all, s)
@@ -129,7 +129,7 @@ func TestBar(t *testing.T) {
 		name string
 		bar  bar
 		bad  []reads.Sample
-		want string // part of what is broken; "" is nothing
+		want string // part of the expected failure; "" if the result must pass
 	}{
 		{"nothing", bar{}, nil, ""},
 		{"wrong", bar{changing: true, early: 1}, at(0, 1, there(reads.Wrong)), "WRONG"},

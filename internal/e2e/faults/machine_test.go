@@ -22,15 +22,15 @@ const (
 	adminPort  = 9080
 )
 
-// machine is one node: a namespace, a disk, and a process from time to time.
+// machine is one node: a namespace, a disk, and at most one running process.
 type machine struct {
 	index                   int
 	name, space, address    string
 	program, file, logFile  string
 	process                 *exec.Cmd // nil if it has never run
 	ended                   chan struct{}
-	lives                   int          // that have begun
-	alive                   atomic.Int64 // the present or last one
+	lives                   int          // the number of processes started so far
+	alive                   atomic.Int64 // the number of the current or last process
 	operators               *http.Client
 	publicURL, operatorsURL string
 }
@@ -74,7 +74,7 @@ buckets:
 		strings.Join(join, ", "), c.gossipKey, members, c.s3.URL, c.lease, writerKey, writerSecret), 0o600)
 }
 
-// start runs the node on its disk. It dies with this process, however that ends.
+// start runs the node on its disk. The node dies with the test process, however that ends.
 func (m *machine) start() error {
 	log, err := os.OpenFile(m.logFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -87,7 +87,7 @@ func (m *machine) start() error {
 	}
 	p := exec.Command(args[0], args[1:]...)
 	p.Stdout, p.Stderr = log, log
-	p.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true} // ip becomes the program: it forks nothing
+	p.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true} // ip execs the program without forking
 	if err := p.Start(); err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (m *machine) start() error {
 	m.alive.Store(int64(m.lives))
 	go func() {
 		defer close(ended)
-		_ = p.Wait() // the exit code tells
+		_ = p.Wait() // the exit code is checked later
 	}()
 	return nil
 }
@@ -119,7 +119,7 @@ func (m *machine) running() bool {
 	}
 }
 
-// kill ends the node at once, stopped or not, and waits until it is gone.
+// kill ends the node at once, even if it is paused, and waits until it has exited.
 func (m *machine) kill() {
 	if m.running() {
 		_ = m.signal(syscall.SIGKILL) // it may have ended by itself
@@ -145,7 +145,7 @@ func (m *machine) terminate(ctx context.Context) error {
 	return nil
 }
 
-// ready asks as a balancer does.
+// ready polls the node as a load balancer does.
 func (m *machine) ready(ctx context.Context) bool {
 	response, err := m.get(ctx, m.publicURL+"/ready")
 	if err != nil {

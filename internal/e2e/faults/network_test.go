@@ -12,28 +12,27 @@ import (
 	"time"
 )
 
-// prefix begins the name of everything that is made in the kernel. The number of
-// the process follows, so that runs beside each other do not meet.
+// prefix starts the name of every kernel object that the tests create. The process ID follows it, so that
+// concurrent runs do not collide.
 const prefix = "rkf"
 
-// network is a bridge in the namespace of this process, where the clients and S3
-// are, and a namespace for each node, joined to it by a pair of veth. Or it is
-// loopback, with an address for each node.
+// network is a bridge in this process's namespace, which has the clients and S3, plus one namespace per node,
+// joined to the bridge by a veth pair. Alternatively it is loopback, with one address per node.
 type network struct {
 	bridge string
 	subnet [3]byte
 	spaces []string // a namespace for each node; nil on loopback
 }
 
-// loopback is a network that needs nothing and cannot be cut.
+// loopback returns a network that needs no privileges and cannot be partitioned.
 func loopback() *network {
 	pid := os.Getpid()
 	return &network{subnet: [3]byte{127, byte(1 + pid>>8%254), byte(pid)}}
 }
 
-// clearLeftovers removes what runs that were killed have left behind.
+// clearLeftovers removes the kernel objects that killed runs have left behind.
 func clearLeftovers(ctx context.Context) error {
-	spaces, _ := filepath.Glob("/run/netns/" + prefix + "*") // the pattern is right
+	spaces, _ := filepath.Glob("/run/netns/" + prefix + "*") // the pattern is valid
 	links, err := net.Interfaces()
 	if err != nil {
 		return err
@@ -54,7 +53,7 @@ func clearLeftovers(ctx context.Context) error {
 		}
 	}
 	for _, link := range links {
-		// The other side of a veth takes this one with it: it may be gone by now.
+		// Deleting one end of a veth pair deletes the other, so this link may be gone already.
 		if abandoned(link.Name) && exists(ctx, link.Name) {
 			if err := command(ctx, "ip", "link", "del", link.Name); err != nil && exists(ctx, link.Name) {
 				return err
@@ -79,8 +78,7 @@ func abandoned(name string) bool {
 	return os.IsNotExist(err)
 }
 
-// newNetwork makes the bridge and the namespaces. The caller removes it, after an
-// error as well.
+// newNetwork creates the bridge and the namespaces. The caller removes the network, even after an error.
 func newNetwork(ctx context.Context, nodes int) (*network, error) {
 	pid := os.Getpid()
 	n := &network{bridge: fmt.Sprintf("%s%d", prefix, pid)}
@@ -169,7 +167,7 @@ func (n *network) space(node int) string {
 	return n.spaces[node]
 }
 
-// others are the addresses of all nodes but one, as a set of nft.
+// others returns the addresses of all nodes but one, as an nft set.
 func (n *network) others(node int) string {
 	var all []string
 	for i := range n.spaces {
@@ -180,15 +178,14 @@ func (n *network) others(node int) string {
 	return "{ " + strings.Join(all, ", ") + " }"
 }
 
-// drop loses packets on their way into a node's namespace, by a rule of nft,
-// until undrop. It is never done on their way out: the kernel tells a sender of
-// that, and no network would.
+// drop adds an nft rule that drops packets as they enter a node's namespace, until undrop is called. Outgoing
+// packets are never dropped, because the kernel would report that to the sender, unlike a real network.
 func (n *network) drop(ctx context.Context, node int, which string) error {
 	ruleset := fmt.Sprintf("table inet faults { chain in { type filter hook input priority 0; %s drop; }; }\n", which)
 	return feed(ctx, ruleset, "ip", "netns", "exec", n.spaces[node], "nft", "-f", "-")
 }
 
-// deafen loses everything that a node sends to the others.
+// deafen drops every packet that a node sends to the others.
 func (n *network) deafen(ctx context.Context, from int) error {
 	for i := range n.spaces {
 		if i == from {
@@ -205,8 +202,8 @@ func (n *network) undrop(ctx context.Context, node int) error {
 	return command(ctx, "ip", "netns", "exec", n.spaces[node], "nft", "flush", "ruleset")
 }
 
-// segmentEach makes every packet of a node one segment, and back: where the card
-// would do the cutting, up to 64 KiB travel as one packet and are lost as one.
+// segmentEach turns a node's segmentation offload off, or on again. With offload, up to 64 KiB travel as one
+// packet and are lost together.
 func (n *network) segmentEach(ctx context.Context, node int, on bool) error {
 	segments := "65535"
 	if on {

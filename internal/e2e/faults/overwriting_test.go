@@ -14,23 +14,23 @@ import (
 	"rookery/internal/s3test"
 )
 
-// overwriting changes objects at S3 while they are read: an answer is one
-// version whole, or one that the client knows to be none.
+// overwriting changes objects in S3 while clients read them. Each answer must be one complete version, or a
+// failure that the client can detect.
 type overwriting struct{}
 
 const (
-	changingBucket    = "changing" // nothing in it is fresh
+	changingBucket    = "changing" // its objects are never fresh
 	changingObjects   = 30
-	changingPace      = 20 << 20 // bytes a second of one answer of S3: large bodies are overwritten midway
-	rangeOneIn        = 3        // reads
-	cutEvery          = 10       // overwrites: then S3 breaks a body off, which is to be resumed
-	overwriteRate     = 100      // reads a second
+	changingPace      = 20 << 20 // bytes per second of one S3 response, so that large bodies are overwritten midway
+	rangeOneIn        = 3        // one in this many reads is for a range
+	cutEvery          = 10       // after this many overwrites S3 breaks off a body, which the node must resume
+	overwriteRate     = 100      // reads per second
 	overwritesASecond = 200
-	// overwritesWhole is the share of reads that must succeed, or the rest says nothing.
+	// overwritesWhole is the share of reads that must succeed for the result to be meaningful.
 	overwritesWhole = 0.5
 )
 
-// shelf is every version that there has been.
+// shelf keeps every version that has existed.
 type shelf struct {
 	mu       sync.Mutex
 	random   *rand.Rand
@@ -86,7 +86,7 @@ func (s *shelf) overwrite(s3 *s3test.Server, i int) {
 	s3.Put(*o, s3test.Meta{})
 }
 
-// cut lets S3 break off its next body of an object, somewhere.
+// cut makes S3 break off its next body of an object, partway through.
 func (s *shelf) cut(s3 *s3test.Server, i int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

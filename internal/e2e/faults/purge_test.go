@@ -16,20 +16,21 @@ import (
 )
 
 const (
-	purgeLease    = "2s" // shorter than in production: more of it is seen
+	purgeLease    = "2s" // shorter than in production, so that more leases expire
 	purgeClients  = 24
 	purgeShort    = time.Minute
-	purgeLong     = 3 * time.Minute // from here on a run has to do purgeEnough
+	purgeLong     = 3 * time.Minute // a run of at least this length must reach purgeEnough operations
 	purgeEnough   = 100_000
 	keepBroken    = 10
 	purgePatience = 30 * time.Second
 )
 
-// TestPurge holds real processes to what a purge promises: objects are
-// overwritten, purged and read through all nodes, while these are killed, stopped
-// for longer than a lease, restarted and, as root, cut off from each other. Its
-// variables: ROOKERY_PURGE is the program, ROOKERY_PURGE_DURATION how long it may
-// take, ROOKERY_PURGE_SEED a run's order of operations.
+// TestPurge checks the guarantees of purges with real processes. Clients overwrite, purge and read objects through
+// all nodes. Meanwhile the nodes are killed, paused for longer than a lease, restarted and, if the test runs as
+// root, partitioned. It reads these environment variables:
+//   - ROOKERY_PURGE: the program to test
+//   - ROOKERY_PURGE_DURATION: how long the run may take
+//   - ROOKERY_PURGE_SEED: the seed for the order of operations
 func TestPurge(t *testing.T) {
 	program := os.Getenv("ROOKERY_PURGE")
 	if program == "" {
@@ -81,8 +82,7 @@ func purgeSeed(t *testing.T) uint64 {
 	return binary.LittleEndian.Uint64(b[:])
 }
 
-// canSplit reports whether there can be a network between the nodes that can be
-// cut. Else they are on loopback.
+// canSplit reports whether the test can build a network that can be partitioned. Otherwise the nodes use loopback.
 func canSplit(t *testing.T) bool {
 	why := ""
 	if os.Geteuid() != 0 {
@@ -107,7 +107,7 @@ func canSplit(t *testing.T) bool {
 	return why == ""
 }
 
-// report judges the history and prints what there was.
+// report checks the history and prints the statistics.
 func (p *purging) report(t *testing.T, lasts time.Duration) {
 	v, err := p.record.Check()
 	if err != nil {

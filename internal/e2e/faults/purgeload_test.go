@@ -25,24 +25,24 @@ import (
 	"rookery/internal/purge"
 )
 
-// afterRefusal is how long a client rests at the most after an error.
+// afterRefusal is the longest time that a client pauses after an error.
 const afterRefusal = 300 * time.Millisecond
 
-// purging is a run: the objects, who reads and purges them, and what came of it.
+// purging is the state of one run: the objects, the clients that read and purge them, and the results.
 type purging struct {
 	*cluster
 	seed    uint64
 	record  history.Recorder
 	shelves []*purgeShelf
-	clients []*http.Client // to each machine
-	serial  atomic.Int64   // of purges
-	done    atomic.Int64   // answers and purges
-	trouble atomic.Int32   // how much of it there is at present
+	clients []*http.Client // one for each machine
+	serial  atomic.Int64   // numbers the purges
+	done    atomic.Int64   // counts answers and purges
+	trouble atomic.Int32   // the number of faults in progress
 	writes  *uploads
 
 	mu             sync.Mutex // guards all below
 	hits, refused  int
-	took, tookCalm []time.Duration // of purges, until they were complete
+	took, tookCalm []time.Duration // how long each purge took to complete
 	troubles       map[string]int
 }
 
@@ -62,8 +62,8 @@ func newPurging(c *cluster, seed uint64) *purging {
 	return p
 }
 
-// run does it all for a time, a long one until it is enough, and then looks at
-// everything once more.
+// run applies load and faults for the given time, and then reads everything once more. A long run continues until
+// it has done enough operations.
 func (p *purging) run(ctx context.Context, lasts time.Duration) error {
 	longest := lasts
 	if lasts >= purgeLong {
@@ -95,7 +95,7 @@ func (p *purging) run(ctx context.Context, lasts time.Duration) error {
 	return p.lookAtAll(ctx, rand.New(rand.NewPCG(p.seed, 2)))
 }
 
-// lookAtAll reads everything through all nodes when all is well, before and after a purge.
+// lookAtAll reads everything through all nodes of the healthy cluster, before and after a purge.
 func (p *purging) lookAtAll(ctx context.Context, r *rand.Rand) error {
 	if err := p.readAll(ctx, r); err != nil {
 		return err
@@ -122,7 +122,7 @@ func (p *purging) readAll(ctx context.Context, r *rand.Rand) error {
 	return nil
 }
 
-// one is one operation, or a few that belong together.
+// one runs one operation, or a few related ones.
 func (p *purging) one(ctx context.Context, r *rand.Rand) {
 	s := p.shelves[r.IntN(len(p.shelves))]
 	switch r.IntN(50) {
@@ -152,8 +152,7 @@ func (p *purging) one(ctx context.Context, r *rand.Rand) {
 
 func (p *purging) any(r *rand.Rand) *machine { return p.machines[r.IntN(members)] }
 
-// purge asks a node to purge, and follows that through any node until it is
-// complete or the client has lost its patience.
+// purge asks a node to purge, and polls any node until the purge is complete or the client times out.
 func (p *purging) purge(ctx context.Context, r *rand.Rand, m *machine, scope purge.Scope, soft bool) bool {
 	order := map[string]any{
 		"id": fmt.Sprintf("%x-%d", p.seed, p.serial.Add(1)), "wait": []string{"0s", "1s", "10s"}[r.IntN(3)], "soft": soft,
@@ -173,7 +172,7 @@ func (p *purging) purge(ctx context.Context, r *rand.Rand, m *machine, scope pur
 	}
 	body, err := json.Marshal(order)
 	if err != nil {
-		panic(err) // of strings and booleans
+		panic(err) // strings and booleans always marshal
 	}
 	ctx, cancel := context.WithTimeout(ctx, purgePatience)
 	defer cancel()
@@ -203,15 +202,15 @@ func (p *purging) purge(ctx context.Context, r *rand.Rand, m *machine, scope pur
 	return true
 }
 
-// askPurge returns the status of the answer: 200 is a complete purge, 202 one that
-// is not, and 0 that nothing is known. It notes which nodes have it in place.
+// requestPurge returns the status of the answer: 200 for a complete purge, 202 for an incomplete one, and 0 if the
+// outcome is unknown. It records which nodes have applied the purge.
 func (p *purging) askPurge(ctx context.Context, m *machine, method, path string, body []byte, h *history.Purge) int {
 	ctx, cancel := context.WithTimeout(ctx, 12*time.Second)
 	defer cancel()
 	lives := p.lives()
 	request, err := http.NewRequestWithContext(ctx, method, m.operatorsURL+path, bytes.NewReader(body))
 	if err != nil {
-		panic(err) // a URL of our own
+		panic(err) // the test built the URL
 	}
 	request.Header.Set("Authorization", "Bearer "+token)
 	response, err := p.clients[m.index].Do(request)
@@ -236,7 +235,7 @@ func (p *purging) askPurge(ctx context.Context, m *machine, method, path string,
 	return response.StatusCode
 }
 
-// lives names what runs on the machines at present.
+// lives returns the names of the machines' current processes.
 func (p *purging) lives() (names []string) {
 	for _, m := range p.machines[:members] {
 		names = append(names, m.life())
@@ -244,12 +243,12 @@ func (p *purging) lives() (names []string) {
 	return names
 }
 
-// get reads through a node and notes what it says. An error is no answer, or one
-// that says that it is an error.
+// get reads through a node and records the answer. It returns an error if there is no answer or the answer is an
+// error.
 func (p *purging) get(ctx context.Context, r *rand.Rand, m *machine, s *purgeShelf) error {
 	patience := 2 * time.Second
 	if r.IntN(8) == 0 {
-		patience = 15 * time.Second // it is still there when a stopped node goes on
+		patience = 15 * time.Second // the client is still waiting when a paused node resumes
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -274,8 +273,7 @@ func (p *purging) get(ctx context.Context, r *rand.Rand, m *machine, s *purgeShe
 	return err
 }
 
-// ask sends the request and takes the answer apart. What is wrong with an answer
-// is noted in it.
+// request sends a read and checks the answer. It records a defect of the answer in the Get.
 func (p *purging) ask(ctx context.Context, r *rand.Rand, m *machine, s *purgeShelf, g *history.Get) (hit bool, err error) {
 	method := http.MethodGet
 	if r.IntN(8) == 0 {
@@ -283,7 +281,7 @@ func (p *purging) ask(ctx context.Context, r *rand.Rand, m *machine, s *purgeShe
 	}
 	request, err := http.NewRequestWithContext(ctx, method, m.publicURL+s.path(), nil)
 	if err != nil {
-		panic(err) // a URL of our own
+		panic(err) // the test built the URL
 	}
 	w := reads.Want{}
 	if method == http.MethodGet && r.IntN(6) == 0 {
@@ -325,7 +323,7 @@ func (p *purging) ask(ctx context.Context, r *rand.Rand, m *machine, s *purgeShe
 	return hit, nil
 }
 
-// notFound is nil if it is S3's own word that there is no such object.
+// notFound returns nil if the response is S3's own error for a missing object.
 func notFound(response *http.Response) error {
 	if response.Request.Method == http.MethodHead {
 		return nil
@@ -341,7 +339,7 @@ func (s *purgeShelf) path() string {
 	return reads.PathOf(pattern.Object{Bucket: s.key.Bucket, Key: s.key.Name})
 }
 
-// scope picks what is purged to purge an object.
+// scope picks a random scope that covers the object.
 func (s *purgeShelf) scope(r *rand.Rand) purge.Scope {
 	switch r.IntN(20) {
 	case 0:

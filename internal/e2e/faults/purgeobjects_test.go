@@ -26,7 +26,7 @@ var purgeTags = []string{"red", "green", "blue"}
 // purgeShelf is an object and all its versions.
 type purgeShelf struct {
 	key   object.Key
-	sizes int64 // of which a version is at the most
+	sizes int64 // the largest size of a version
 
 	mu       sync.Mutex
 	versions []pattern.Object // a deletion has no name
@@ -75,7 +75,7 @@ func (s *purgeShelf) another(version string, r *rand.Rand) pattern.Object {
 	return pattern.Object{Bucket: s.key.Bucket, Key: s.key.Name, Version: version, Size: 1024 + r.Int64N(s.sizes)}
 }
 
-// put makes v the next version at S3. mu is held.
+// put makes v the next version in S3. The caller holds mu.
 func (s *purgeShelf) put(s3 *s3test.Server, v pattern.Object, tags []string) {
 	number := len(s.versions) + 1
 	s3.Put(v, s3test.Meta{LastModified: s3test.LastModified.Add(time.Duration(number) * time.Second), Header: http.Header{
@@ -83,7 +83,7 @@ func (s *purgeShelf) put(s3 *s3test.Server, v pattern.Object, tags []string) {
 	}})
 }
 
-// numbered returns a version that there has been.
+// numbered returns the current or past version with a number.
 func (s *purgeShelf) numbered(number int) (pattern.Object, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

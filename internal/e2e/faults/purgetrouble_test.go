@@ -13,8 +13,8 @@ import (
 	"rookery/internal/s3test"
 )
 
-// bringTrouble does one thing after the other to the nodes, the network and S3
-// until ctx ends, with rest between them.
+// bringTrouble injects one fault after another into the nodes, the network and S3 until ctx ends, and pauses
+// between them.
 func (p *purging) bringTrouble(ctx context.Context, r *rand.Rand) error {
 	all := []func(context.Context, *rand.Rand) error{
 		p.kill, p.kill, p.stop, p.stop, p.stopLeader, p.stopLeader, p.restart, p.originAway, p.slowBodies, p.slowBodies, p.many,
@@ -44,9 +44,9 @@ func (p *purging) noted(what string) {
 	p.troubles[what]++
 }
 
-// lasting is longer than a lease, often enough.
+// lasting sleeps for a random time, which is often longer than a lease.
 func lasting(ctx context.Context, r *rand.Rand) {
-	_ = nodes.Pause(ctx, time.Duration(r.Int64N(int64(6*time.Second)))) // the end of the run ends it
+	_ = nodes.Pause(ctx, time.Duration(r.Int64N(int64(6*time.Second)))) // returns early when the run ends
 }
 
 func (p *purging) kill(ctx context.Context, r *rand.Rand) error {
@@ -57,7 +57,7 @@ func (p *purging) kill(ctx context.Context, r *rand.Rand) error {
 	return p.back(ctx, m)
 }
 
-// back starts a node again; sometimes the next trouble comes before it is ready.
+// back restarts a node. Sometimes the next fault begins before the node is ready.
 func (p *purging) back(ctx context.Context, m *machine) error {
 	if err := m.start(); err != nil {
 		return err
@@ -100,8 +100,8 @@ func hang(ctx context.Context, r *rand.Rand, m *machine) error {
 	return m.signal(syscall.SIGCONT)
 }
 
-// many kills one node while another is stopped: there is no quorum, and what was
-// stopped wakes up to it.
+// many kills one node while another is paused. The quorum is lost, and the paused node resumes in a cluster
+// without one.
 func (p *purging) many(ctx context.Context, r *rand.Rand) error {
 	p.noted("kill and stop")
 	first := r.IntN(members)
@@ -122,8 +122,8 @@ func (p *purging) originAway(ctx context.Context, r *rand.Rand) error {
 	return nil
 }
 
-// slowBodies holds S3's answers about some objects when their first byte is on its
-// way: they are of a version that may be purged before the last.
+// slowBodies delays S3's bodies of some objects after the first byte, so that a version can be purged while it is
+// in transit.
 func (p *purging) slowBodies(ctx context.Context, r *rand.Rand) error {
 	p.noted("slow bodies")
 	var held sync.WaitGroup
@@ -140,7 +140,7 @@ func (p *purging) slowBodies(ctx context.Context, r *rand.Rand) error {
 	return nil
 }
 
-// partition cuts a node off from the others, not from its clients and S3.
+// partition cuts a node off from the other nodes, but not from its clients and S3.
 func (p *purging) partition(ctx context.Context, r *rand.Rand) error {
 	p.noted("partition")
 	m := p.any(r)
@@ -148,7 +148,7 @@ func (p *purging) partition(ctx context.Context, r *rand.Rand) error {
 	return p.mended(ctx, r, err)
 }
 
-// cutOff leaves a node nobody.
+// cutOff isolates a node completely.
 func (p *purging) cutOff(ctx context.Context, r *rand.Rand) error {
 	p.noted("cut off")
 	m := p.any(r)
@@ -156,14 +156,14 @@ func (p *purging) cutOff(ctx context.Context, r *rand.Rand) error {
 	return p.mended(ctx, r, err)
 }
 
-// mended makes the network whole again after a time.
+// mended repairs the network after some time.
 func (p *purging) mended(ctx context.Context, r *rand.Rand, err error) error {
 	if err == nil {
 		lasting(ctx, r)
 		lasting(ctx, r)
 	}
 	if ctx.Err() != nil {
-		err = nil // the run is over, and with it what was being done
+		err = nil // the end of the run interrupted the action
 	}
 	if healed := join(context.WithoutCancel(ctx), p.cluster, nil); healed != nil {
 		return fmt.Errorf("mend the network: %w", errors.Join(err, healed))

@@ -30,8 +30,8 @@ const (
 	purgedAfter = 15 * time.Second
 )
 
-// uploads are all writes through the cluster. They go to the bucket "written", which shows the same
-// objects as the bucket that is read.
+// uploads tracks all writes through the cluster. They go to the bucket "written", which shows the same objects as
+// the bucket that is read.
 type uploads struct {
 	mu   sync.Mutex
 	sent map[string]*sent // by their ids
@@ -42,12 +42,12 @@ type sent struct {
 	shelf    *purgeShelf
 	object   pattern.Object
 	tags     []string
-	arrived  int            // how often S3 got it whole
-	stored   history.Moment // when S3 had done it
+	arrived  int            // how often S3 received the whole body
+	stored   history.Moment // when S3 had executed the write
 	answered bool
 }
 
-// begin notes a write before it is sent.
+// begin records a write before it is sent.
 func (u *uploads) begin(s *purgeShelf, r *rand.Rand) (id string, w *sent) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -75,8 +75,8 @@ func (u *uploads) repeated() (all []string) {
 	return all
 }
 
-// store is what S3 does with a write that has arrived whole. Some answers are late, so that a node
-// may be killed after S3 has done what it asked for.
+// store executes a write that S3 has received completely. It delays some answers, so that a node can be killed
+// after S3 has executed its write.
 func (p *purging) store(q *s3test.Request, body []byte) string {
 	p.writes.mu.Lock()
 	w := p.writes.sent[q.Header.Get(writeHeader)]
@@ -106,7 +106,7 @@ func (p *purging) commit(q *s3test.Request, w *sent, body []byte) {
 	w.stored = p.record.Now()
 }
 
-// write uploads an object through a node, and notes the answer.
+// write uploads an object through a node, and records the outcome.
 func (p *purging) write(ctx context.Context, r *rand.Rand, m *machine, s *purgeShelf) {
 	id, w := p.writes.begin(s, r)
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
@@ -141,7 +141,7 @@ func (p *purging) upload(ctx context.Context, m *machine, id string, w *sent) (p
 	q, err := http.NewRequestWithContext(ctx, http.MethodPut,
 		m.publicURL+"/written/"+w.shelf.key.Name, struct{ io.Reader }{bytes.NewReader(body)})
 	if err != nil {
-		panic(err) // a URL of our own
+		panic(err) // the test built the URL
 	}
 	q.ContentLength = w.object.Size
 	q.Header.Set(writeHeader, id)
@@ -166,8 +166,8 @@ func (p *purging) upload(ctx context.Context, m *machine, id string, w *sent) (p
 	return response.Header.Get("X-Rookery-Purge") == "pending", err
 }
 
-// interrupted waits until the nodes must have purged whatever they had sent to S3 when they were
-// killed. From then on those writes count as well.
+// interrupted waits until the nodes must have purged the writes that they had sent to S3 when they were killed.
+// From then on those writes bind reads too.
 func (p *purging) interrupted(ctx context.Context) error {
 	if err := nodes.Pause(ctx, purgedAfter); err != nil {
 		return err

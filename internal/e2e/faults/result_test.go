@@ -9,30 +9,29 @@ import (
 )
 
 const (
-	early  = 5 * time.Second        // after a fault, in which few errors are allowed
-	window = 500 * time.Millisecond // in which a p99 is taken
-	slow   = 500 * time.Millisecond // a p99 above this is not recovered
+	early  = 5 * time.Second        // the period after a fault in which a few errors are allowed
+	window = 500 * time.Millisecond // the period over which a p99 is computed
+	slow   = 500 * time.Millisecond // the cluster has not recovered while the p99 is above this
 )
 
-// span is one fault: when it struck and when it was over, on the load's clock,
-// and the node that it struck (-1: all).
+// span records one fault: its start and end on the load's clock, and the node that it struck (-1 for all).
 type span struct {
 	struck, healed time.Duration
 	node           int
 }
 
-// result is what the clients of one scenario saw, and S3.
+// result holds what the clients and S3 observed during one scenario.
 type result struct {
 	name      string
 	spans     []span
 	samples   []reads.Sample // of the load
 	ran       time.Duration
 	origin    int64 // bytes that S3 sent
-	distinct  int64 // bytes that it had to
-	owned     int64 // of those, the struck nodes', once for each fault
-	refetched int64 // bytes that it sent for a last look at everything
+	distinct  int64 // bytes that S3 had to send at least once
+	owned     int64 // the part of distinct that the struck nodes own, summed over the faults
+	refetched int64 // bytes that S3 sent for the final read of everything
 	notes     []string
-	broken    []string // bars
+	broken    []string // the criteria that were missed
 }
 
 func (r *result) fail(format string, args ...any) {
@@ -62,15 +61,15 @@ func (r *result) during(s reads.Sample) bool {
 	return !r.struck(s) && slices.ContainsFunc(r.spans, func(f span) bool { return s.At >= f.struck && s.At < f.healed })
 }
 
-// struck reports whether a request was sent to the node that had its fault then.
+// struck reports whether a request was sent to a node during that node's fault.
 func (r *result) struck(s reads.Sample) bool {
 	return slices.ContainsFunc(r.spans, func(f span) bool {
 		return s.Node == f.node && s.At+s.Took >= f.struck && s.At < f.healed
 	})
 }
 
-// recovery is the longest time from a fault, and from its end, until the last
-// window with an error or a slow p99.
+// recovery returns the longest time until the last window with an error or a slow p99, measured from the start of
+// a fault and from its end.
 func (r *result) recovery() (fault, end recoveryTime) {
 	for i, f := range r.spans {
 		until := r.ran
@@ -118,7 +117,7 @@ func (r *result) recovered(from, to time.Duration) recoveryTime {
 	return last
 }
 
-// quantile returns 0 for nothing.
+// quantile returns 0 for an empty slice.
 func quantile(of []time.Duration, q float64) time.Duration {
 	if len(of) == 0 {
 		return 0
@@ -127,7 +126,7 @@ func quantile(of []time.Duration, q float64) time.Duration {
 	return of[int(q*float64(len(of)-1))]
 }
 
-// latency are the quantiles of the samples that is picks.
+// latency returns a quantile of the durations of the samples that the filter selects.
 func (r *result) latency(q float64, is func(reads.Sample) bool) time.Duration {
 	var took []time.Duration
 	for _, s := range r.samples {
@@ -138,7 +137,7 @@ func (r *result) latency(q float64, is func(reads.Sample) bool) time.Duration {
 	return quantile(took, q)
 }
 
-// slowest is the slowest of the samples that is picks.
+// slowest returns the longest duration of the samples that the filter selects.
 func (r *result) slowest(is func(reads.Sample) bool) reads.Sample {
 	var slowest reads.Sample
 	for _, s := range r.samples {
@@ -149,7 +148,7 @@ func (r *result) slowest(is func(reads.Sample) bool) reads.Sample {
 	return slowest
 }
 
-// before reports whether a sample is of the time before the first fault.
+// before reports whether a sample precedes the first fault.
 func (r *result) before(s reads.Sample) bool {
 	return len(r.spans) == 0 || s.At+slow < r.spans[0].struck
 }

@@ -9,8 +9,8 @@ import (
 	"rookery/bench/reads"
 )
 
-// rolling restarts one node after the other: SIGTERM, its end, its
-// start on the same disk, /ready, the next.
+// rolling restarts one node after another. It sends SIGTERM, waits for the exit, starts the node on the same disk,
+// and waits for /ready.
 type rolling struct{}
 
 const rollingRate = 300
@@ -40,8 +40,8 @@ func (s rolling) run(ctx context.Context, c *cluster, set settings) ([]*result, 
 	if err == nil {
 		err = c.lookAgain(ctx, r, objects)
 	}
-	// A restarted node keeps its share: an eighth again at most, whatever the number
-	// of restarts.
+	// A restarted node keeps its cache: S3 may resend at most an eighth of the bytes, however many restarts there
+	// are.
 	bar{again: 0.125 / float64(max(1, len(r.spans)))}.judge(r)
 	return []*result{r}, err
 }

@@ -7,9 +7,8 @@ import (
 	"rookery/bench/reads"
 )
 
-// scaling takes a fourth node in and lets it go again, with what was read first by as many
-// nodes as there were. All that moves to another owner is asked for after each step: by
-// the load, and by a look at everything.
+// scaling adds a fourth node and removes it again. Before each step, the nodes of that time have read all objects.
+// After each step, the load and a full read request everything that moved to another owner.
 type scaling struct{}
 
 const scalingRate = 300
@@ -61,7 +60,7 @@ func (s scaling) step(ctx context.Context, c *cluster, r *result, objects *reads
 	if err == nil {
 		err = c.lookAgain(ctx, r, objects)
 	}
-	r.refetched = 0 // is part of what is judged here
+	r.refetched = 0 // already included in the bytes that are checked here
 	fetched := r.origin - before
 	share := float64(fetched) / float64(moved)
 	r.note("%s: %d bytes moved to another owner, S3 sent %d of them again (%.1f %%)", r.name, moved, fetched, 100*share)

@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// scenario is one subtest: it brings something about while clients read, and
-// gives a row of the table for each question that it answers.
+// scenario is one subtest. It injects an event while clients read, and returns one table row for each measurement.
 type scenario interface {
 	named() string
 	run(ctx context.Context, c *cluster, s settings) ([]*result, error)
@@ -24,13 +23,12 @@ func scenarios() []scenario {
 	return append(all, rolling{}, scaling{}, overwriting{})
 }
 
-// faults are the ways to break one node. Readers know after cluster.peer_timeout
-// (3 s) that it is silent. Gossip takes about 14 s to tell that it has failed, which
-// is when it is back: the nodes may lose it for a moment then.
+// faults returns the ways to break one node. Readers detect a silent node after cluster.peer_timeout (3 s). Gossip
+// takes about 14 s to declare it failed, which is just when it comes back, so the nodes may drop it briefly then.
 func faults() []fault {
 	return []fault{
 		{
-			name: "kill -9", rate: 500, hold: 20 * time.Second, // gossip takes it for failed by then
+			name: "kill -9", rate: 500, hold: 20 * time.Second, // long enough for gossip to declare the node failed
 			strike: func(_ context.Context, _ *cluster, m *machine) error { m.kill(); return nil },
 			heal:   func(_ context.Context, _ *cluster, m *machine) error { return m.start() },
 			bar:    bar{early: 0.005, owned: true, again: 0.02},
@@ -81,11 +79,11 @@ func faults() []fault {
 	}
 }
 
-// answersWithin is the budget of a read whose owner is silent: cluster.peer_timeout
-// (3 s), and what the next one takes, which may have to ask S3, on a busy machine.
+// answersWithin is the time allowed for a read whose owner is silent: cluster.peer_timeout (3 s), plus the time
+// that the successor needs on a busy machine, which may include a fetch from S3.
 const answersWithin = 5 * time.Second
 
-// join makes the network whole again.
+// join ends a partition.
 func join(ctx context.Context, c *cluster, _ *machine) error {
 	var errs []error
 	for i := range c.network.spaces {
@@ -96,7 +94,7 @@ func join(ctx context.Context, c *cluster, _ *machine) error {
 
 const lossPercent = 30
 
-// lossy loses packets between all nodes, those of gossip and those of reads.
+// lossy drops some of the packets between all nodes, for both gossip and reads.
 func lossy(ctx context.Context, c *cluster) error {
 	for _, m := range c.machines {
 		some := fmt.Sprintf("ip saddr %s numgen random mod 100 < %d", c.network.others(m.index), lossPercent)

@@ -7,18 +7,17 @@ import (
 	"rookery/internal/purge"
 )
 
-// name is an object, a prefix or a tag of a bucket.
+// name identifies an object, a prefix or a tag in a bucket.
 type name struct{ bucket, name string }
 
-// binding is what the complete purges so far bind: for each scope the one of them
-// that was asked for last.
+// binding indexes the purges that are in force. For each scope it keeps the purge that was requested last.
 type binding struct {
 	all      *Purge
 	buckets  map[string]*Purge
 	objects  map[name]*Purge
 	tags     map[name]*Purge
 	prefixes map[name]*Purge
-	lengths  []int // that prefixes have, rising
+	lengths  []int // the lengths of the prefixes, in ascending order
 }
 
 func newBinding() *binding {
@@ -28,7 +27,7 @@ func newBinding() *binding {
 	}
 }
 
-// later returns the purge that was asked for last; nil counts as never.
+// later returns the purge that was requested last. Either argument may be nil.
 func later(a, b *Purge) *Purge {
 	if a == nil || b != nil && b.Invoked > a.Invoked {
 		return b
@@ -36,8 +35,7 @@ func later(a, b *Purge) *Purge {
 	return a
 }
 
-// over returns the purge that binds answers about a key with those tags; nil if
-// none does.
+// over returns the latest purge that covers a key with these tags, or nil.
 func (b *binding) over(key object.Key, tags []string) *Purge {
 	p := later(b.all, b.buckets[key.Bucket])
 	p = later(p, b.objects[name{key.Bucket, key.Name}])
@@ -53,7 +51,7 @@ func (b *binding) over(key object.Key, tags []string) *Purge {
 	return p
 }
 
-// add lets a complete purge bind.
+// add puts a purge in force.
 func (b *binding) add(p *Purge) {
 	for _, s := range p.Scopes {
 		at := name{s.Bucket, s.Name}

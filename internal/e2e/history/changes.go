@@ -10,13 +10,13 @@ import (
 	"rookery/internal/purge"
 )
 
-// Change records that the first replica answered a node with another strong ETag, or a 404, than that of
-// an older version in the node's cache.
+// Change records that a node found its cached version replaced: the first replica answered with a different strong
+// ETag, or with a 404.
 type Change struct {
 	Key     object.Key
 	Place   uint64
 	Node    string
-	Version int // that S3 had; it may be a deletion
+	Version int // the version in S3; it may be a deletion
 	At      Moment
 	// Order is the purge that the node ordered at once, or was already waiting for; nil if there was none.
 	Order *Order
@@ -26,25 +26,26 @@ type Change struct {
 type Order struct {
 	Key  object.Key
 	Node string
-	// Informed: the node could tell whether a complete purge covered its cached version. It had a lease, the
-	// version was of its council and above all merged marks, and S3 had not just failed.
+	// Informed means that the node could determine whether a complete purge covered its cached version: it had a
+	// lease, the version was from its council and newer than all merged marks, and S3 had not just failed.
 	Informed bool
-	// Unprompted: the node had not just received an answer about the object from S3 or another node.
+	// Unprompted means that the node had not just received an answer about the object from S3 or another node.
 	Unprompted bool
 	// Ended is when answers could stop waiting: the purge was complete, had failed, or had taken 250 ms.
 	Invoked, Ended, Completed Moment
-	// Via says for people which answer came last.
+	// Via describes the last answer that the node received, for reports.
 	Via string
 }
 
 // Changes counts the changes that nodes found, and their purges.
 type Changes struct {
-	// Checked changes bind all reads after the first answer with the new version. Excused ones do not,
-	// because their purge failed or took too long. Unanswered ones reached no client.
+	// Checked changes bind all reads after the first answer with the new version. Excused changes do not, because
+	// their purge failed or took too long. Unanswered changes reached no client.
 	Checked, Excused, Unanswered int
 	// Unpurged are the changes, of any of these kinds, for which the node ordered no purge.
 	Unpurged int
-	// Orders are the purges. Repeated ones followed another without a change at S3 in between.
+	// Orders counts the purges. Repeated counts those that followed another purge without a change in S3 in
+	// between.
 	Orders, Repeated int
 }
 
@@ -116,8 +117,9 @@ func (r *Recorder) firstAnswer(answers map[fetch][]*Get, c *Change) *Get {
 	return nil
 }
 
-// orderBefore returns the purge that a node ordered when it found a change again, before it gave the answer g.
-// So it does after the HEAD for an upload, which a GET follows. It returns nil if there is none, or if g is nil.
+// orderBefore returns the purge that a node ordered when it found the same change again, before it gave the answer
+// g. This happens when a GET follows the HEAD for an upload. It returns nil if there is no such purge, or if g is
+// nil.
 func (r *Recorder) orderBefore(g *Get, c *Change) *Order {
 	for _, again := range r.changes {
 		isSame := again.Key == c.Key && again.Place == c.Place && again.Node == c.Node && again.Version == c.Version
@@ -128,9 +130,9 @@ func (r *Recorder) orderBefore(g *Get, c *Change) *Order {
 	return nil
 }
 
-// checkChanges checks that answers waited for the purges of changes. It returns a purge for each
-// answer that binds later reads. An answer binds them also if the node ordered no purge, but then not
-// cached lists, which only a purge ends.
+// checkChanges checks that answers waited for the purges of changes. It returns a purge for each answer that binds
+// later reads. If the node ordered no purge, the answer still binds reads of the object, but not cached lists,
+// because only a purge invalidates those.
 func (r *Recorder) checkChanges(v *Verdict) (binding []*Purge) {
 	answers := r.fetchedAnswers()
 	for _, c := range r.changes {

@@ -10,7 +10,7 @@ import (
 // Violation is an answer that should not have been given.
 type Violation struct {
 	Get Get
-	// Purge is the one that forbids it; nil where the answer is wrong in itself.
+	// Purge is the purge that forbids the answer, or nil if the answer is wrong regardless of purges.
 	Purge *Purge
 	Why   string
 }
@@ -25,27 +25,26 @@ func (v Violation) String() string {
 	return text
 }
 
-// Verdict is what a check counted.
+// Summary holds the counts and the violations that Check found.
 type Verdict struct {
 	Overwrites, Purges, Gets int
-	// Complete are the purges that were reported complete and bind.
+	// Complete counts the hard purges that were reported complete.
 	Complete int
-	// Acknowledged and Pending are the writes through the cluster, by their answers.
-	// They are neither among the Purges nor among the complete ones.
+	// Acknowledged, Pending and Interrupted count the writes through the cluster by outcome. Purges and Complete
+	// do not include them.
 	Acknowledged, Pending, Interrupted int
-	// Bound are the answers that some purge had something to say about; Newer of
-	// them, those for which the origin had an older version before that purge, so
-	// that it could have been served.
+	// Bound counts the answers that some purge covered. Newer counts those among them for which the origin had an
+	// older version before that purge, so that a stale answer was possible.
 	Bound, Newer int
 	Changes      Changes
 	Lists        Lists
 	Violations   []Violation
 }
 
-// Operations is how many there were of all sorts.
+// Operations returns the total number of overwrites, purges and reads.
 func (v *Verdict) Operations() int { return v.Overwrites + v.Purges + v.Gets }
 
-// count sorts the purges and writes.
+// count tallies the purges and writes by kind.
 func (v *Verdict) count(purges []Purge) {
 	for i := range purges {
 		switch p := &purges[i]; p.Write {
@@ -64,8 +63,7 @@ func (v *Verdict) count(purges []Purge) {
 	}
 }
 
-// Check goes through the history once, in order. It costs O(n log n). Nothing may
-// be recorded meanwhile.
+// Check verifies the history in one ordered pass, in O(n log n). Nothing may be recorded while it runs.
 func (r *Recorder) Check() (*Verdict, error) {
 	v := &Verdict{Gets: len(r.gets)}
 	v.count(r.purges)
@@ -93,7 +91,7 @@ func (r *Recorder) Check() (*Verdict, error) {
 	return v, nil
 }
 
-// begin is that a purge binds a node from a moment on.
+// begin is the moment from which a purge binds a node.
 type begin struct {
 	at    Moment
 	node  string
@@ -103,13 +101,13 @@ type begin struct {
 // everywhere stands for all nodes.
 const everywhere = ""
 
-// readsOfObjects stands for all nodes, without their lists.
+// readsOfObjects stands for all nodes, but only for their reads of objects, not for their lists.
 const readsOfObjects = "objects"
 
-// asWriter stands for a node as far as its own writes bind it.
+// asWriter returns the name under which a node's own writes bind it.
 func asWriter(node string) string { return "writer " + node }
 
-// begins returns from when on the purges bind, in order. ofChanges are complete.
+// begins returns the moments at which the purges start to bind, in order. The purges in ofChanges are complete.
 func (r *Recorder) begins(ofChanges []*Purge) (all []begin) {
 	for _, p := range ofChanges {
 		bound := everywhere
@@ -137,7 +135,7 @@ func (r *Recorder) begins(ofChanges []*Purge) (all []begin) {
 	return all
 }
 
-// rising reports why the changes of one key do not follow each other.
+// rising returns an error if the changes of one key overlap or are not numbered consecutively.
 func rising(all []Overwrite) error {
 	for i, o := range all {
 		if o.Invoked == 0 || o.Completed <= o.Invoked || o.Version != i+1 {
@@ -150,7 +148,7 @@ func rising(all []Overwrite) error {
 	return nil
 }
 
-// judge holds one answer to the rule.
+// checkGet checks one answer against the purges that bind it.
 func (r *Recorder) judge(v *Verdict, bindings map[string]*binding, g Get) {
 	all := r.overwrites[g.Key]
 	if g.Wrong != "" {
@@ -171,7 +169,7 @@ func (r *Recorder) judge(v *Verdict, bindings map[string]*binding, g Get) {
 	if written := bindings[asWriter(g.Node)]; written != nil {
 		p = later(p, written.over(g.Key, tags))
 	}
-	oldest := 0 // the version that the purge demands; 0 while there was none
+	oldest := 0 // the oldest version that the purge allows; 0 if the object did not exist yet
 	if p != nil {
 		oldest = versionAt(all, p.Invoked)
 		v.Bound++
@@ -186,8 +184,7 @@ func (r *Recorder) judge(v *Verdict, bindings map[string]*binding, g Get) {
 	v.Violations = append(v.Violations, Violation{Get: g, Purge: p, Why: why})
 }
 
-// served reports what is wrong with the version of an answer that had to be
-// oldest or newer; "" if nothing is.
+// served checks that an answer has the version oldest or a newer one. It returns what is wrong, or "".
 func served(all []Overwrite, g Get, oldest int) string {
 	newest := sort.Search(len(all), func(i int) bool { return all[i].Invoked > g.Completed })
 	if g.Version != 0 {
@@ -199,7 +196,7 @@ func served(all []Overwrite, g Get, oldest int) string {
 		}
 		return ""
 	}
-	// Before its first version there was no object either.
+	// The object was also absent before its first version.
 	if oldest == 0 {
 		return ""
 	}
@@ -217,7 +214,7 @@ func versionAt(all []Overwrite, at Moment) int {
 	return sort.Search(len(all), func(i int) bool { return all[i].Completed > at })
 }
 
-// String shows a verdict on one line.
+// String formats the summary on one line.
 func (v *Verdict) String() string {
 	return fmt.Sprintf("%d operations: "+
 		"%d overwrites (%d of them acknowledged writes, %d with a pending purge), %d purges (%d complete and hard), "+

@@ -24,7 +24,7 @@ func scope(kind purge.Kind, bucket, name string) purge.Scope {
 	return purge.Scope{Kind: kind, Bucket: bucket, Name: name}
 }
 
-// story is a history told by hand, one thing after the other.
+// story is a history that a test writes by hand, one event after the other.
 type story struct {
 	Recorder
 	versions map[object.Key]int
@@ -48,7 +48,7 @@ func (s *story) purge(scopes ...purge.Scope) {
 	s.Purge(Purge{Scopes: scopes, Invoked: s.Now(), Completed: s.Now()})
 }
 
-// write is the answer to a write that has made the last change.
+// write records the outcome of the write that made the last change.
 func (s *story) write(key object.Key, answer Write) {
 	p := Purge{Scopes: []purge.Scope{scope(purge.Object, key.Bucket, key.Name)}, Write: answer, Invoked: s.Now()}
 	if answer == Acknowledged {
@@ -66,7 +66,7 @@ func TestStories(t *testing.T) {
 	cases := []struct {
 		name string
 		tell func(*story)
-		why  string // "" is none
+		why  string // "" means no violation
 	}{
 		{"older than an acknowledged write", func(s *story) {
 			s.change(catKey)
@@ -299,11 +299,11 @@ func someScope(r *rand.Rand) purge.Scope {
 	}
 }
 
-// random is a history of n things that overlap, of which the answers are any.
+// random returns a history of n overlapping operations with arbitrary answers.
 func random(r *rand.Rand, n int) *Recorder {
 	rec := new(Recorder)
 	latest := make(map[object.Key]int)
-	var open []func() // what has begun, and how it ends
+	var open []func() // a function that ends each operation in progress
 	for range n {
 		if len(open) > 0 && r.IntN(2) == 0 {
 			i := r.IntN(len(open))
@@ -354,7 +354,7 @@ func covers(s purge.Scope, key object.Key, tags []string) bool {
 	}
 }
 
-// legal is the rule word by word: of every purge that binds, one after the other.
+// legal is a naive implementation of the rule: it checks an answer against every purge in turn.
 func legal(r *Recorder, g Get) bool {
 	all := r.overwrites[g.Key]
 	var tags []string
@@ -387,7 +387,7 @@ func legal(r *Recorder, g Get) bool {
 	return slices.ContainsFunc(all, func(o Overwrite) bool { return o.Deleted && o.Version >= oldest && o.Invoked < g.Completed })
 }
 
-// The check finds what the rule, asked for each answer and each purge, finds.
+// Check finds the same violations as the naive implementation.
 func TestCheckIsTheRule(t *testing.T) {
 	found := 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -418,7 +418,7 @@ func TestCheckIsTheRule(t *testing.T) {
 	}
 }
 
-// One violation in a million operations is found, and it takes no time to speak of.
+// Check finds one violation among a million operations, and does so quickly.
 func TestOneInAMillion(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a million operations")

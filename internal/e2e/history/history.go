@@ -1,22 +1,21 @@
-// Package history records what was done to a cluster and what it answered, and
-// finds the answers that a purge had forbidden.
+// Package history records the operations on a cluster and its answers, and finds the answers that a purge forbids.
 //
-// The rule: a purge that was reported complete before a GET was asked binds that
-// GET. It must be served the version that the origin had when the purge was asked
-// for, or a newer one. A write through the cluster is a purge that was asked for
-// when the origin had the new version, and is complete when the client has its
-// answer. So does a purge, complete or not, that the very node which
-// is asked had in place before (but for absences, which nodes tell each other
-// without a note). Staleness that no purge forbids is legal, and so is
-// any answer that says it is an error; soft purges bind nobody. Beside that every
-// answer must be one version, whole, and one that there has been.
+// A purge "binds" a GET if the GET must return the version that the origin had when the purge was requested, or a
+// newer one. The rules are:
+//   - A purge binds every GET that starts after the purge was reported complete.
+//   - A write through the cluster counts as a purge. It is requested when the origin has the new version, and is
+//     complete when the client has its answer.
+//   - A purge, complete or not, also binds later GETs on each node that has applied it. Answers that the object
+//     is absent are exempt, because nodes pass them to each other without a purge index.
+//   - Soft purges bind nothing. A stale answer that no purge forbids is legal, and so is any error.
+//   - Every answer must be exactly one version, complete, and that version must have existed.
 //
-// Two more rules bind reads after writes that went straight to the origin: one for a
-// change that a node has found (changes.go), and one for lists (lists.go).
+// Two more rules bind reads after writes that went straight to the origin: one for a change that a node has found
+// (changes.go), and one for lists (lists.go).
 //
-// Nothing here reads a clock: a Recorder counts, and what one goroutine has seen
-// end before another thing began has the lower number. So the check holds on a
-// clock that stands still as well.
+// The package reads no clock. A Recorder uses a counter as a logical clock: if a goroutine saw one event end
+// before another began, the first has the lower number. The check therefore also works while a fake clock stands
+// still.
 package history
 
 import (
@@ -27,39 +26,39 @@ import (
 	"rookery/internal/purge"
 )
 
-// Moment is a place in the order of all that happened: what ended before another
-// thing began has the lower one. The zero Moment is never.
+// Moment is a logical timestamp: an event that ended before another began has the lower Moment. Zero means never.
 type Moment int64
 
-// Overwrite is one change of an object at the origin. The versions of a key rise,
-// one change after the other.
+// Overwrite is one change of an object at the origin. The changes of a key do not overlap, and have consecutive
+// versions.
 type Overwrite struct {
 	Key                object.Key
-	Version            int      // from 1 on
-	Tags               []string // that this version carries
-	Deleted            bool     // there is no object from now on
+	Version            int      // starts at 1
+	Tags               []string // the tags of this version
+	Deleted            bool     // the change deletes the object
 	Invoked, Completed Moment
-	// ReplacesETag: the first replica had a strong ETag before, and has another one or no object now.
+	// ReplacesETag means that the first replica had a strong ETag before, and now has a different one or no
+	// object.
 	ReplacesETag bool
 }
 
-// Purge is one purge.
+// Purge records one purge.
 type Purge struct {
 	Scopes []purge.Scope
 	Soft   bool
-	// Completed is when it was reported complete; never if it was not.
+	// Completed is when the purge was reported complete, or zero if it never was.
 	Invoked, Completed Moment
-	// Seen are nodes that were known to have it in place.
+	// Seen lists the nodes that were observed to have applied the purge.
 	Seen []Sight
-	// Write is how the write was answered that the purge belongs to.
+	// Write is the outcome of the write that caused the purge.
 	Write Write
-	// Via says for people who was asked, and what became of it.
+	// Via describes which node got the request and how it ended, for reports.
 	Via string
 
-	sparesLists bool // it stands for a change that a node has shown without a purge
+	sparesLists bool // the purge stands for a change that a node served without ordering a purge
 }
 
-// Write is the answer to a write.
+// Write is the outcome of a write through the cluster.
 type Write int
 
 const (
@@ -67,34 +66,34 @@ const (
 	NoWrite Write = iota
 	// Acknowledged writes are seen by every later read. Completed is set.
 	Acknowledged
-	// Pending writes are answered with "X-Rookery-Purge: pending", and bind only the node in Seen,
-	// which took the write. They bind its absences too.
+	// Pending writes are answered with "X-Rookery-Purge: pending". They bind only the node in Seen, which took the
+	// write, including its answers that the object is absent.
 	Pending
-	// Interrupted writes got no answer, but S3 has done them. Completed is when their node
-	// must have purged the object.
+	// Interrupted writes got no answer, but S3 executed them. Completed is the moment by which their node must
+	// have purged the object.
 	Interrupted
 )
 
-// Sight is that a node had a purge in place.
+// Observation records that a node had applied a purge by a given moment.
 type Sight struct {
 	Node string
 	At   Moment
 }
 
-// Get is one answer that was no error.
+// Get records one read that did not fail.
 type Get struct {
 	Key     object.Key
-	Version int    // that was served; 0 when the answer was that there is no object
-	Node    string // that was asked
+	Version int    // the version served; 0 if the answer was that the object is absent
+	Node    string // the node that got the request
 	Invoked Moment
-	// Completed is when the answer was known.
+	// Completed is when the client had the whole answer.
 	Completed Moment
-	// Wrong is why the answer is not one version, whole; "" if it is.
+	// Wrong says why the answer is not exactly one complete version. It is "" for an intact answer.
 	Wrong string
-	// Via says for people how the answer came about.
+	// Via describes how the answer was produced, for reports.
 	Via string
 
-	// The other fields are for changes and lists, and may be left out.
+	// The other fields are optional. The checks of changes and lists use them.
 
 	// IsList says that the version was an entry of a list.
 	IsList bool
@@ -102,18 +101,18 @@ type Get struct {
 	Answered Moment
 	// FetchedBy is the node that asked S3 for this answer; "" if it came from a cache.
 	FetchedBy string
-	// Route are the node that was asked, and those whose answers about the object it received for this read.
+	// Route lists the node that got the request, and the nodes that answered it about the object during this read.
 	Route []string
-	Place uint64 // of the S3 bucket
+	Place uint64 // identifies the S3 bucket
 }
 
-// Recorder writes a history down. Its zero value is ready. Safe for concurrent
-// use, but for Check, which comes last.
+// Recorder records a history. Its zero value is ready to use. It is safe for concurrent use, except for Check,
+// which must be called last.
 type Recorder struct {
 	moment atomic.Int64
 
 	mu         sync.Mutex
-	overwrites map[object.Key][]Overwrite // by rising versions
+	overwrites map[object.Key][]Overwrite // in order of version
 	purges     []Purge
 	gets       []Get
 	changes    []*Change
@@ -122,11 +121,10 @@ type Recorder struct {
 	transfers  map[objectVersion][]Transfer
 }
 
-// Now returns the next moment: to be taken before something is asked for, and
-// after it is known to be done.
+// Now returns the next moment. Call it before an operation starts, and after the operation is known to have ended.
 func (r *Recorder) Now() Moment { return Moment(r.moment.Add(1)) }
 
-// Overwrite notes a change. Who changes a key tells of it before the next change.
+// Overwrite records a change. The caller must record it before the key changes again.
 func (r *Recorder) Overwrite(o Overwrite) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -136,14 +134,14 @@ func (r *Recorder) Overwrite(o Overwrite) {
 	r.overwrites[o.Key] = append(r.overwrites[o.Key], o)
 }
 
-// Purge notes a purge, when it is known how it ended.
+// Purge records a purge once its outcome is known.
 func (r *Recorder) Purge(p Purge) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.purges = append(r.purges, p)
 }
 
-// Get notes an answer.
+// Get records an answer.
 func (r *Recorder) Get(g Get) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 
 // Page is one answer of S3 to a list. Several clients may get it.
 type Page struct {
-	// Place is that of the S3 bucket. The page says nothing about reads from another one.
+	// OriginID identifies the S3 bucket. The page does not bind reads from other S3 buckets.
 	Place   uint64
 	Entries []Entry
 	// Received is when each node had applied the page's message. Set it with Recorder.Receive.
@@ -31,7 +31,7 @@ type Transfer struct {
 	Key      object.Key
 	Version  int
 	From, To string
-	// Asked is when the request arrived at From.
+	// Requested is when the request arrived at From.
 	Asked Moment
 }
 
@@ -39,8 +39,8 @@ type Transfer struct {
 type Lists struct {
 	// Given is how often a client got a list.
 	Given int
-	// Checked and Excused are the reads, by whether all their nodes had received the newest list in time.
-	// An excused read is still checked against earlier lists.
+	// Checked counts the reads whose nodes had all received the newest list in time, and Excused the others. An
+	// excused read is still checked against earlier lists.
 	Checked, Excused int
 	// Older are the excused reads that did get an older version.
 	Older int
@@ -99,7 +99,7 @@ type listed struct {
 // checkLists checks that no read is older than a list that a client had got before. The gets are sorted.
 func (r *Recorder) checkLists(v *Verdict) {
 	v.Lists.Given = len(r.lists)
-	byKey := make(map[object.Key][]listed) // by rising versions; the keys have a Place
+	byKey := make(map[object.Key][]listed) // in order of version; the keys include the origin ID
 	lists := r.lists
 	for i := range r.gets {
 		g := &r.gets[i]
@@ -157,9 +157,9 @@ func (p *Page) isReceived(node string, before Moment) bool {
 	return at != 0 && at < before
 }
 
-// cameFromSilentNode reports whether a read's version can have reached one of its nodes from a silent
-// node, directly or through others, too late for the page's message to end it. A node is silent if the
-// sender stopped waiting for it, and until it receives the message.
+// cameFromSilentNode reports whether a read's version can have reached one of its nodes from a silent node,
+// directly or through others, too late for the page's message to invalidate it. A node is silent from when the
+// sender stops waiting for it until it receives the message.
 func (r *Recorder) cameFromSilentNode(g *Get, p *Page) bool {
 	transfers := r.transfers[objectVersion{g.Key, g.Version}]
 	slices.SortFunc(transfers, func(a, b Transfer) int { return cmp.Compare(a.Asked, b.Asked) })

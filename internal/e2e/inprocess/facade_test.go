@@ -39,10 +39,12 @@ server: {address: 127.0.0.1, port: 8080}
 metrics: {port: 9090}
 node: {name: old, data_dir: %q}
 cache: {enabled: true}
-jwt: {enabled: true, algorithm: HS256, secret: %s, token_sources: [{type: bearer}], admin_claims: [{claim: role, operator: equals, value: admin}]}
+jwt: {enabled: true, algorithm: HS256, secret: %s, token_sources: [{type: bearer}],
+  admin_claims: [{claim: role, operator: equals, value: admin}]}
 buckets:
   - {name: public, path_prefix: /public, s3: {bucket: b, region: eu-1, endpoint: "%s", access_key: A, secret_key: S}}
-  - {name: private, path_prefix: /private, auth: {enabled: true}, s3: {bucket: b, region: eu-1, endpoint: "%[3]s", access_key: A, secret_key: S, rate_limit: {requests_per_second: 1}}}
+  - {name: private, path_prefix: /private, auth: {enabled: true},
+    s3: {bucket: b, region: eu-1, endpoint: "%[3]s", access_key: A, secret_key: S, rate_limit: {requests_per_second: 1}}}
 `, t.TempDir(), tokenSecret, f.s3.URL)
 	load := func() (*config.Config, []config.Warning, error) {
 		cfg, warnings, err := config.Parse("old.yaml", []byte(text), func(string) (string, bool) { return "", false })

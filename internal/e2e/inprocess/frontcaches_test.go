@@ -29,7 +29,8 @@ daemon off; master_process off; pid DIR/nginx.pid; error_log DIR/error.log;
 events { worker_connections 64; }
 http {
   access_log off;
-  client_body_temp_path DIR/body; proxy_temp_path DIR/proxy; fastcgi_temp_path DIR/fastcgi; uwsgi_temp_path DIR/uwsgi; scgi_temp_path DIR/scgi;
+  client_body_temp_path DIR/body; proxy_temp_path DIR/proxy;
+  fastcgi_temp_path DIR/fastcgi; uwsgi_temp_path DIR/uwsgi; scgi_temp_path DIR/scgi;
   proxy_cache_path DIR/cache keys_zone=objects:1m;
   server {
     listen ADDRESS;

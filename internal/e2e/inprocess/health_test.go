@@ -12,7 +12,7 @@ import (
 	"rookery/internal/s3test"
 )
 
-// reports tells whether a reason has this beginning, and this text in its cure.
+// reports returns whether one of the reasons starts with beginning, and has cure in its suggested remedy.
 func reports(reasons []string, beginning, cure string) bool {
 	return slices.ContainsFunc(reasons, func(reason string) bool {
 		_, todo, _ := strings.Cut(reason, " To do: ")

@@ -358,7 +358,7 @@ func (c *testCluster) fetchedOnce(o pattern.Object) {
 	}
 }
 
-// until waits for a condition that other goroutines bring about.
+// until polls a condition that depends on other goroutines.
 func until(t *testing.T, what string, is func() bool) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)

@@ -26,7 +26,8 @@ func (c *testCluster) listMessages(i int) float64 {
 	return m[`rookery_list_messages_total{outcome="delivered"}`] + m[`rookery_list_messages_total{outcome="late"}`]
 }
 
-// TestListsReachAllNodes replaces an object unseen. After a list no node serves the old version, not even a draining one.
+// TestListsReachAllNodes replaces an object directly in S3. After a list no node serves the old version, not even
+// a draining one.
 func TestListsReachAllNodes(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, fastGossip)
@@ -130,7 +131,8 @@ func cpuTime(b *testing.B) time.Duration {
 	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }
 
-// startForBenchmark returns a cluster without a test, so only its methods that cannot fail one may be used.
+// startForBenchmark returns a cluster without a testing.T, so callers may only use methods that cannot fail a
+// test.
 func startForBenchmark(b *testing.B, nodes int) *testCluster {
 	b.Helper()
 	c := &testCluster{s3: s3test.Start(b), nodes: make([]*run.Node, nodes), client: new(http.Client)}

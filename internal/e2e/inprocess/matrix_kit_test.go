@@ -33,9 +33,12 @@ buckets:
   - {name: tokens, s3: {bucket: tokens}, auth: {enabled: true, jwt: {enabled: true}}}
   - {name: signed, s3: {bucket: signed}, auth: {enabled: true, jwt: {enabled: false}, sigv4: {keys: [{access_key: AKIDPROXY, secret_key: ` +
 	signingSecret + `}]}}}
-  - {name: claims, s3: {bucket: claims}, auth: {enabled: true, jwt: {claims: [{or: [{path: "/users/${sub}/**"}, {claim: role, operator: equals, value: admin}]}]}}}
-  - {name: policy, s3: {bucket: policy}, auth: {enabled: true}, authorization: {type: opa, opa_url: "${POLICY}", opa_policy_path: matrix/allow, opa_timeout_ms: 5000, opa_cache_ttl_seconds: 0}}
-  - {name: undecided, s3: {bucket: undecided}, auth: {enabled: true}, authorization: {type: opa, opa_url: "${DOWN}", opa_policy_path: matrix/allow, opa_timeout_ms: 5000, opa_cache_ttl_seconds: 0}}
+  - {name: claims, s3: {bucket: claims},
+    auth: {enabled: true, jwt: {claims: [{or: [{path: "/users/${sub}/**"}, {claim: role, operator: equals, value: admin}]}]}}}
+  - {name: policy, s3: {bucket: policy}, auth: {enabled: true},
+    authorization: {type: opa, opa_url: "${POLICY}", opa_policy_path: matrix/allow, opa_timeout_ms: 5000, opa_cache_ttl_seconds: 0}}
+  - {name: undecided, s3: {bucket: undecided}, auth: {enabled: true},
+    authorization: {type: opa, opa_url: "${DOWN}", opa_policy_path: matrix/allow, opa_timeout_ms: 5000, opa_cache_ttl_seconds: 0}}
   - {name: urls, s3: {bucket: urls}, auth: {enabled: true, jwt: {enabled: false}, signed_urls: {keys: [{id: web, secret: ` + urlSecret +
 	`}], max_expiry: 2h}}}
 `

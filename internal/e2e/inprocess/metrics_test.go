@@ -61,7 +61,7 @@ func TestMetricsInOpenMetrics(t *testing.T) {
 	}
 }
 
-// The page leads from a duration to the trace of a request that took as long.
+// An exemplar links a duration on the metrics page to the trace of a request that took that long.
 func TestTracesAreExemplars(t *testing.T) {
 	receiver := startReceiver(t)
 	c := newCluster(t, 1, receiver.traced(1))

@@ -57,14 +57,18 @@ func TestPage(t *testing.T) {
 		for script, want := range map[string]string{
 			// Node a has answered 10 more requests, b has restarted and answered 7, and c is new.
 			`import("/page/traffic.js?test").then((m) => {
-				const node = (name, hot, counts) => ({name, status: {traffic: {hot, disk: 0, peer: 0, origin: 0, other: 0, seconds: [1, 2], counts}}});
+				const node = (name, hot, counts) =>
+					({name, status: {traffic: {hot, disk: 0, peer: 0, origin: 0, other: 0, seconds: [1, 2], counts}}});
 				m.record([node("a", 100, [100, 0, 0]), node("b", 50, [50, 0, 0])]);
 				m.record([node("a", 110, [103, 7, 0]), node("b", 7, [7, 0, 0]), node("c", 1000, [0, 0, 1000]), {name: "d", status: null}]);
 				const now = m.latest();
-				return [now.hot, m.quantile(now, 0.5), m.quantile(now, 1), m.quantile({counts: [0, 0, 0], bounds: [1, 2]}, 0.5), m.total().hot].join(" ");
+				return [now.hot, m.quantile(now, 0.5), m.quantile(now, 1),
+					m.quantile({counts: [0, 0, 0], bounds: [1, 2]}, 0.5), m.total().hot].join(" ");
 			})`: "17 0.85 2  1117",
-			`import("/page/format.js").then((m) => [m.share(1, 4), m.share(0, 0), m.share(undefined, 4), m.money(4e-7, "USD"), m.money(-1.5, "USD"),
-				m.money(1234.5, "credits"), m.bytes(1536), m.bytes(null), m.duration(-3700), m.count(1e6), m.milliseconds(null)].join(" "))`: "25.0% – unknown $0.0000004 -$1.50 1,234.50 credits 1.5 KiB unknown 1 h 1 min 1,000,000 unknown",
+			`import("/page/format.js").then((m) => [m.share(1, 4), m.share(0, 0), m.share(undefined, 4),
+				m.money(4e-7, "USD"), m.money(-1.5, "USD"), m.money(1234.5, "credits"),
+				m.bytes(1536), m.bytes(null), m.duration(-3700), m.count(1e6), m.milliseconds(null)]
+				.join(" "))`: "25.0% – unknown $0.0000004 -$1.50 1,234.50 credits 1.5 KiB unknown 1 h 1 min 1,000,000 unknown",
 		} {
 			if got, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](script, chromedp.EvalAwaitPromise)); err != nil || got != want {
 				t.Errorf("%q, %v, want %q", got, err, want)

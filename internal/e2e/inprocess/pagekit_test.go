@@ -33,7 +33,8 @@ func (b *browser) press(within, name string) {
 	b.t.Helper()
 	until(b.t, fmt.Sprintf("%s has %q", within, name), func() bool {
 		return evaluate[bool](b, fmt.Sprintf(`{
-			const found = Array.from(document.querySelectorAll(%q + " :is(a, button)")).find((e) => e.checkVisibility() && (e.ariaLabel ?? e.textContent) === %q);
+			const found = Array.from(document.querySelectorAll(%q + " :is(a, button)"))
+				.find((e) => e.checkVisibility() && (e.ariaLabel ?? e.textContent) === %q);
 			found?.focus();
 			found?.click();
 			found !== undefined;

@@ -97,7 +97,7 @@ func (b *browser) export(button string) (name string, rows []map[string]string) 
 	return name, rows
 }
 
-// TestPageOfASyntheticMonth shows the demo as to a manager.
+// TestPageOfASyntheticMonth goes through the demo as a presentation to a manager would.
 func TestPageOfASyntheticMonth(t *testing.T) {
 	b := newRequestedBrowser(t)
 	host := startMonth(t)
@@ -196,7 +196,8 @@ func TestPageHeadline(t *testing.T) {
 		fmt.Sprintf(headline,
 			"{s3_alone: 10, paid: 35, nodes: 0, saved_after_nodes: -25}"): "Extra cost in March so far|$25.00|250.0%|more than S3 alone|" +
 			"$10.00|$35.00|The nodes count as free until prices.node_per_hour is set.",
-		`import("/page/period.js").then((m) => ["month", "last-month", "7"].flatMap((choice) => Object.values(m.period(choice, new Date("2026-01-31T23:00:00Z"))))
+		`import("/page/period.js").then((m) => ["month", "last-month", "7"]
+			.flatMap((choice) => Object.values(m.period(choice, new Date("2026-01-31T23:00:00Z"))))
 			.join(" ").replaceAll(":00:00.000Z", ""))`: "2026-01-01T00 2025-12-01T00 2026-01-01T00 2026-01-24T23",
 	} {
 		if got, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](script, chromedp.EvalAwaitPromise)); err != nil || got != want {

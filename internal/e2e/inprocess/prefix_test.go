@@ -44,7 +44,7 @@ func TestPrefix(t *testing.T) {
 	for _, r := range []struct {
 		target string
 		status int
-		bytes  int // of the object, which has as many as its key at S3
+		bytes  int // the object's size, which equals the length of its key in S3
 	}{
 		{"/team-a/x", 200, len("team-a/x")},
 		{"/team-b/x", 200, len("team-b/x")},
@@ -71,7 +71,7 @@ func TestPrefix(t *testing.T) {
 	}
 }
 
-// TestPurgeOfAnObjectThatSeveralBucketsShow sends an event of S3, which names the key there.
+// TestPurgeOfAnObjectThatSeveralBucketsShow sends an S3 event, which names the object by its key in S3.
 func TestPurgeOfAnObjectThatSeveralBucketsShow(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, teams)

@@ -49,8 +49,8 @@ func (c *testCluster) warm(i int, body string) prewarm.Task {
 	return task
 }
 
-// After prewarming, clients of every node read without a request to S3. S3 has sent each byte once, also of
-// what was cached before.
+// After prewarming, clients of every node read without a request to S3. S3 has sent each byte once, including the
+// bytes that were cached before.
 func TestPrewarmedObjectsCostNoRequests(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	objects := []pattern.Object{
@@ -95,7 +95,8 @@ func TestPrewarmedObjectsCostNoRequests(t *testing.T) {
 	}
 }
 
-// All nodes read the objects of a list, whose names stay exact. It comes with the request, or from S3.
+// All nodes prewarm the objects of a list, and use its names unchanged. The list comes with the request, or from
+// S3.
 func TestPrewarmingByList(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	var names []string
@@ -129,8 +130,8 @@ func TestPrewarmingByList(t *testing.T) {
 	}
 }
 
-// An S3 Inventory and a manifest of S3 Batch Operations are read from S3 as they are, by the node that got the
-// request. The keys are those that S3 has.
+// The node that got the request reads an S3 Inventory, or a manifest of S3 Batch Operations, unchanged from S3.
+// Their keys are the keys in S3.
 func TestPrewarmingByInventory(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	const key, encoded = "a b+c%2F&<ü>/", "a+b%2Bc%252F%26%3C%C3%BC%3E/"

@@ -66,7 +66,8 @@ events { worker_connections 256; }
 http {
   log_format sent 'NAME-$connection-$connection_requests $upstream_addr $upstream_status $request_uri';
   access_log LOG sent;
-  client_body_temp_path DIR/body; proxy_temp_path DIR/proxy; fastcgi_temp_path DIR/fastcgi; uwsgi_temp_path DIR/uwsgi; scgi_temp_path DIR/scgi;
+  client_body_temp_path DIR/body; proxy_temp_path DIR/proxy;
+  fastcgi_temp_path DIR/fastcgi; uwsgi_temp_path DIR/uwsgi; scgi_temp_path DIR/scgi;
   client_header_timeout 1s; client_body_timeout 1s;
   LAX
   upstream node { server NODE; keepalive 1; }

@@ -100,7 +100,7 @@ func TestPurgeAffectsOnlyTheExactName(t *testing.T) {
 			for _, route := range routes {
 				shown[route][key] = n
 			}
-			c.show((i+2)%3, shown) // before the lists, which would end the old version too
+			c.show((i+2)%3, shown) // before the lists, which would also invalidate the old version
 			for _, route := range routes {
 				c.lists(i%3, route, key, n)
 			}
@@ -137,8 +137,8 @@ func (c *testCluster) cacheWithList(i int, route, key string, n int) {
 	c.lists(i, route, key, n)
 }
 
-// lists checks that the list under a route at node i has version n of a name. The list has no other
-// name, whose cached version it would end.
+// lists checks that the list under a route at node i has version n of a name. The list has no other name, so it
+// cannot invalidate another object.
 func (c *testCluster) lists(i int, route, key string, n int) {
 	c.t.Helper()
 	u := c.at(i, route, "")

@@ -29,7 +29,7 @@ type purgeChecker struct {
 	runs sync.WaitGroup
 }
 
-// place is the pair of a node's addresses.
+// addresses holds the two addresses of a node.
 type place struct{ public, admin string }
 
 // startPurgeChecker starts a checker that runs until the cluster stops.

@@ -244,7 +244,8 @@ func TestRealS3DecidesAboutClients(t *testing.T) {
 	}
 }
 
-// changeBehindTheCluster writes an object to S3 itself. S3's answer to the client's own request reveals that.
+// changeBehindTheCluster writes an object directly to S3. S3's answer to the client's own request reveals the
+// change.
 func (c *testCluster) changeBehindTheCluster(t *testing.T, origin *realS3, o *pattern.Object, read func() error) {
 	o.Version = "3"
 	direct := clientAt(t, origin.address, rootKey, rootSecret, true)

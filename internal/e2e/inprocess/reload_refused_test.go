@@ -100,8 +100,8 @@ func TestRefusedReloadChangesNothing(t *testing.T) {
 	c.requests("k", 0, 1) // the object is still cached
 }
 
-// TestRefusedReloadIsReported checks that a refused configuration is reported in /health, in a
-// metric, and in the log with its place in the file, until a reload succeeds.
+// TestRefusedReloadIsReported checks that a refused configuration is reported in /health, in a metric, and in the
+// log with its position in the file, until a reload succeeds.
 func TestRefusedReloadIsReported(t *testing.T) {
 	c := newReloading(t, 1, nil)
 	shows := func(what string, failed float64, state admin.HealthState, reasons ...string) {

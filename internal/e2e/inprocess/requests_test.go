@@ -277,7 +277,7 @@ func TestS3sCORSRules(t *testing.T) {
 			}
 		}
 	}
-	c.requests("o", 0, 2) // the object, and the question about the page
+	c.requests("o", 0, 2) // the object, and the CORS check for the page
 	options, _ := c.do(0, http.MethodOptions, c.target(0, "o"), nil)
 	if options.StatusCode != http.StatusOK || options.Header.Get("Allow") != "GET, HEAD, OPTIONS" {
 		t.Errorf("%s %v", options.Status, options.Header)

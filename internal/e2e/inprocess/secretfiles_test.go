@@ -191,7 +191,7 @@ func TestSecretsRotateUnderLoad(t *testing.T) {
 	}
 }
 
-// TestUnusableSecretsKeepTheFormer replaces both files, one of them by nonsense. The other one is used.
+// TestUnusableSecretsKeepTheFormer replaces both files, one of them with invalid contents. The valid one is used.
 func TestUnusableSecretsKeepTheFormer(t *testing.T) {
 	c := newRotating(t)
 	health := func(i int) string {

@@ -16,8 +16,8 @@ import (
 	"rookery/internal/run"
 )
 
-// TestStrangersCauseNoPurgeAndNoLedgerRow has an S3 that fails every write with a 500. It stores Alice's all the same,
-// and refuses Bob's reads.
+// TestStrangersCauseNoPurgeAndNoLedgerRow uses an S3 that answers every write with a 500. It still stores Alice's
+// writes, and refuses Bob's reads.
 func TestStrangersCauseNoPurgeAndNoLedgerRow(t *testing.T) {
 	t.Parallel()
 	var content atomic.Value

@@ -90,7 +90,7 @@ func TestAnOldFileServes(t *testing.T) {
 		status              int
 	}{
 		{"/public/a/o", "", "", 200},
-		{"/public?list-type=2", "", "", 403}, // as little as Yatagarasu returned
+		{"/public?list-type=2", "", "", 403}, // reveals no more than Yatagarasu did
 		{"/private/a/o", "", "", 403},
 		{"/private/a/o", "X-Auth-Token", "Token " + token("reader"), 200},
 		{"/private/a/o?token=" + token("writer"), "", "", 403},

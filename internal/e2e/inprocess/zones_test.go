@@ -78,8 +78,8 @@ func TestEachZoneFetchesOnce(t *testing.T) {
 	}
 }
 
-// TestZonesShareSmallObjects reads a small object through all nodes. Its second version is there after a
-// purge, on all nodes.
+// TestZonesShareSmallObjects reads a small object through all nodes. After a purge, all nodes serve its second
+// version.
 func TestZonesShareSmallObjects(t *testing.T) {
 	c := newZones(t, "auto")
 	for version := range 3 {

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// The API server accepts all parts that TestKubernetes does not install, from the chart and from Kustomize. The
-// monitoring is left out: its kinds are there only with the Prometheus Operator.
+// The API server accepts all parts of the chart and of the Kustomize manifests that TestKubernetes does not
+// install. Monitoring is left out, because its kinds exist only with the Prometheus Operator.
 func TestTheServerAcceptsAllParts(t *testing.T) {
 	w := newWorld(t.Context(), t, "accepted")
 	writeValues(t, w, 5)

@@ -11,15 +11,15 @@ import (
 	"rookery/bench/reads"
 )
 
-// tool is a way to install Rookery: what it does with its files, and the manual's commands.
+// tool is a way to install Rookery: a function that writes its files, and its commands from the manual.
 type tool struct {
 	name      string
 	configure func(t *testing.T, w *world, drain int) // writes the files
 	install   []string
-	keep      []string // before the files change
-	change    []string // after it
-	back      []string // to what was before the change
-	up, down  []string // to five nodes and back to three
+	keep      []string // runs before the files change
+	change    []string // applies the changed files
+	back      []string // rolls the change back
+	up, down  []string // scale to five nodes, and back to three
 }
 
 // Commands of the manual for Helm.

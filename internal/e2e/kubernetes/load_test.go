@@ -13,27 +13,27 @@ import (
 )
 
 const (
-	rate         = 100 // requests a second
+	rate         = 100 // requests per second
 	smallObjects = 1000
 	largeObjects = 1
 	purged       = "purged" // a bucket whose objects change
 
-	early       = 5 * time.Second // after a pod was deleted by force
+	early       = 5 * time.Second // the period after a forced deletion of a pod
 	earlyErrors = 0.005           // the share of requests that may fail then
 	movedFromS3 = 0.05            // the share of moved bytes that S3 may send again
 
-	shown = 10 // problems of a step
+	shown = 10 // how many problems of a step are printed
 )
 
-// step is something that is done to the cluster under load.
+// step is an action on the cluster under load.
 type step struct {
 	name   string
-	moved  func(*reads.Catalogue) int64 // bytes that have another owner for a while; nil if S3 may send all again
+	moved  func(*reads.Catalogue) int64 // the bytes that change owner temporarily; nil if S3 may resend everything
 	forced bool                         // a pod is lost, so some requests may fail
 	do     func()
 }
 
-// under does a step while clients read and an object is purged. Then it holds the cluster to its promises.
+// under runs a step while clients read and an object is purged, and then checks the results.
 func (w *world) under(ctx context.Context, t *testing.T, objects *reads.Catalogue, s step) {
 	t.Helper()
 	_, before := w.s3.Bytes(reads.Bucket, "")
@@ -74,8 +74,8 @@ func (w *world) under(ctx context.Context, t *testing.T, objects *reads.Catalogu
 	}
 }
 
-// judge holds the answers to what was promised: no wrong byte, and no failure unless a pod was lost. It
-// returns what is wrong.
+// judge checks that no answer has a wrong byte, and that none failed unless a pod was lost. It returns the
+// problems.
 func judge(s step, samples []reads.Sample, began time.Duration) (problems []string) {
 	var first, firstFailed, failed int
 	for _, one := range samples {
@@ -103,7 +103,7 @@ func judge(s step, samples []reads.Sample, began time.Duration) (problems []stri
 }
 
 func TestJudge(t *testing.T) {
-	// A request each 10 ms, and bad ones among them.
+	// One request every 10 ms, some of which fail.
 	load := func(class reads.Class, at ...time.Duration) (all []reads.Sample) {
 		for i := range 2000 {
 			all = append(all, reads.Sample{At: time.Duration(i) * 10 * time.Millisecond, Took: 1})

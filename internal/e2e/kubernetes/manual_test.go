@@ -13,10 +13,10 @@ import (
 	docs "rookery/internal/manual"
 )
 
-// manual is the shell commands in a section of the documentation.
+// manual holds the shell commands of a section of the documentation.
 type manual struct {
-	commands map[string]bool // true for those that the test has
-	dir      string          // in which they run
+	commands map[string]bool // true for the commands that the test uses
+	dir      string          // their working directory
 	env      []string        // with KUBECONFIG
 }
 
@@ -69,7 +69,7 @@ func (m *manual) set(t *testing.T, name, value string) {
 	file.Close()
 }
 
-// Without a cluster, this test finds commands that were changed in the manual alone.
+// This test needs no cluster. It finds commands that were changed only in the manual.
 func TestCommandsAreThoseOfTheManual(t *testing.T) {
 	m := readManual(t, "", nil)
 	commands := []string{

@@ -44,7 +44,7 @@ func TestRepairs(t *testing.T) {
 	w.under(ctx, t, objects, step{name: "new-council", do: func() { w.do(ctx, t, status) }})
 }
 
-// loseVoters deletes the volumes of all pods but the first. A node that stops in order gives up its vote,
+// loseVoters deletes the volumes of all pods but the first. A node that shuts down gracefully gives up its vote,
 // so the first pod stops before the others.
 func (w *world) loseVoters(ctx context.Context, t *testing.T) {
 	t.Helper()
@@ -62,7 +62,7 @@ func (w *world) loseVoters(ctx context.Context, t *testing.T) {
 	w.do(ctx, t, rollout)
 }
 
-// expandableClass returns a storage class whose claims may grow. Whether the volumes do is up to the
+// expandableClass returns a storage class whose claims may grow. Whether the volumes grow too depends on the
 // cluster's provisioner.
 func (w *world) expandableClass(ctx context.Context, t *testing.T) string {
 	t.Helper()

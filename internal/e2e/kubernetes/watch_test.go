@@ -52,7 +52,7 @@ func (w *world) watchPods(ctx context.Context, t *testing.T) *podWatch {
 	return p
 }
 
-// add takes a line of podEvent.
+// add processes one line in the format podEvent.
 func (p *podWatch) add(line string) {
 	fields := strings.Split(line, ",")
 	event, name, uid, stopping, ready := fields[0], fields[1], fields[2], fields[3], fields[4]

@@ -88,7 +88,7 @@ func (w *world) clusterRole(tool string) string {
 
 const zoneLabel = "topology.kubernetes.io/zone"
 
-// labelMachines gives the machines without a zone one, until the test ends.
+// labelMachines assigns a zone to each machine that has none, until the test ends.
 func (w *world) labelMachines(ctx context.Context, t *testing.T) {
 	t.Helper()
 	if bare := strings.Join(strings.Fields(w.must(ctx, t, "kubectl get nodes -o name -l '!"+zoneLabel+"'")), " "); bare != "" {

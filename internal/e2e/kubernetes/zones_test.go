@@ -14,7 +14,7 @@ const (
 	allReady      = "kubectl wait --for=condition=Ready pod -l app=rookery --timeout=5m"
 )
 
-// TestZonesRollOneByOne has a StatefulSet for each of three zones, first with the chart of 0.2.0.
+// TestZonesRollOneByOne installs a StatefulSet for each of three zones, first with the chart of 0.2.0.
 func TestZonesRollOneByOne(t *testing.T) {
 	ctx := t.Context()
 	w := newWorld(ctx, t, "zones")
@@ -64,7 +64,7 @@ func TestZonesRollOneByOne(t *testing.T) {
 	}
 }
 
-// TestPodsGetTheirZone has one StatefulSet, first with the chart of 0.2.0.
+// TestPodsGetTheirZone installs one StatefulSet, first with the chart of 0.2.0.
 func TestPodsGetTheirZone(t *testing.T) {
 	ctx := t.Context()
 	w := newWorld(ctx, t, "zone")

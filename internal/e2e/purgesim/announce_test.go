@@ -13,11 +13,11 @@ import (
 const (
 	// announceWait is how long a list waits for the other nodes.
 	announceWait = 250 * time.Millisecond
-	// announceFor is how long its messages may take.
+	// announceFor is the timeout of the messages that announce a list.
 	announceFor = 10 * time.Second
 )
 
-// Announce implements node.Announcer. Messages that are late arrive nevertheless.
+// Announce implements node.Announcer. Late messages are still delivered.
 func (p *peers) Announce(ctx context.Context, l *object.Listing) {
 	w := p.world
 	page := w.things.takeUnsent(l)

@@ -13,56 +13,52 @@ import (
 	"rookery/internal/purge"
 )
 
-// assembly is what orders the purges of a world and gives its nodes their leases.
+// assembly is the council of a world, real or modelled. It orders purges and grants leases.
 type assembly interface {
-	// sit gives a host that starts its part in the council, which keeps the host's
-	// purge state up to date.
+	// sit joins a starting host to the council, which then keeps the host's purge state up to date.
 	sit(h *host, state *purge.State) (seat, error)
-	// found makes a council anew, if the old one is lost, and reports whether it did.
+	// found founds a new council if the old one is lost, and reports whether it did.
 	found(ctx context.Context) (bool, error)
-	// lost tells that a host's disk is empty.
+	// lost reports to the council that a host's disk has been wiped.
 	lost(h *host)
-	// trim forgets old floors of a bucket.
+	// trim merges the old purge marks of a bucket.
 	trim(bucket string)
 	// leader returns the host that leads, or nil.
 	leader() *host
 }
 
-// seat is one process's part in the council.
+// seat is one process's membership of the council.
 type seat interface {
-	// purge returns the order's number as soon as it has one, and waits no longer
-	// than that; it has number 0 if that is not known.
+	// purge submits an order and returns as soon as it has a purge index. The index is 0 if it is unknown.
 	purge(ctx context.Context, order *purge.Order) (number object.PurgeIndex, err error)
-	// complete waits until the purge is complete. An error says that it is not known
-	// to be.
+	// complete waits until the purge is complete. After an error the purge may or may not be complete.
 	complete(ctx context.Context, order *purge.Order, number object.PurgeIndex) error
-	// PurgeMany is as that of council.Council.
+	// PurgeMany behaves like the method of council.Council.
 	PurgeMany(ctx context.Context, orders []purge.Order, wait time.Duration) ([]*council.Report, error)
-	// Release is as that of council.Council.
+	// Release behaves like the method of council.Council.
 	Release(ctx context.Context) error
-	// leave ends it, as abruptly as a process ends.
+	// leave ends the membership abruptly, as the death of a process does.
 	leave()
 }
 
-// model is a council that is right by construction: one list in memory that is
-// never lost, in a place of its own on the network that never fails. What the
-// protocol demands of the nodes' side of the council is done here word by word.
+// model is a council that is correct by construction. Its log is one list in memory that is never lost, on a
+// separate host that never fails. It implements the nodes' side of the protocol literally.
 type model struct {
 	world *world
-	place *host // where the list is
+	place *host // the host that stores the log
 
 	mu      sync.Mutex
 	id      [16]byte
-	closed  bool // no grants: the council is being lost
+	closed  bool // no leases are granted, because the council is being replaced
 	log     []entry
-	applied map[string]uint64 // as reported, by name
-	moved   chan struct{}     // closed and replaced when any of this changes
+	applied map[string]uint64 // the index that each node has reported, by name
+	moved   chan struct{}     // closed and replaced when any of these fields changes
 }
 
-// entry is one number of the log: a purge, a trim or a tick.
+// entry is one entry of the log: a purge, a trim or a tick.
 type entry struct {
 	order  *purge.Order
-	bucket string // of a trim
+	bucket string // the bucket of a trim
 	mark   uint64
 }
 
@@ -74,13 +70,13 @@ func newModel(w *world) *model {
 	return m
 }
 
-// changed wakes who waits. mu is held.
+// changed wakes all waiters. The caller holds mu.
 func (m *model) changed() {
 	close(m.moved)
 	m.moved = make(chan struct{})
 }
 
-// add commits an entry, and returns its number and whose it is.
+// add commits an entry, and returns its index and the council's ID.
 func (m *model) add(e entry) object.PurgeIndex {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -96,8 +92,8 @@ func (m *model) trim(bucket string) {
 	m.add(entry{bucket: bucket, mark: mark})
 }
 
-// found begins a new list under a new id, when no lease of the old one can run any
-// more: an operator who founds a council anew has waited for that.
+// found starts a new log with a new ID after all leases of the old council have expired. An operator who founds a
+// new council waits for the same.
 func (m *model) found(ctx context.Context) (bool, error) {
 	m.mu.Lock()
 	m.closed = true
@@ -112,10 +108,10 @@ func (m *model) found(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// lost tells nothing to who keeps nothing there.
+// lost does nothing, because the model stores nothing on the hosts' disks.
 func (m *model) lost(*host) {}
 
-// leader returns nil: the list is on no host.
+// leader returns nil, because none of the nodes stores the log.
 func (m *model) leader() *host { return nil }
 
 func (m *model) sit(h *host, state *purge.State) (seat, error) {
@@ -140,15 +136,15 @@ func (s *modelSeat) leave() {
 	s.work.Wait()
 }
 
-// Release ends the lease and tells nobody: the model waits 1.1 leases for every node, as a
-// leader of 0.2.0 does.
+// Release ends the lease without informing the council. The model waits 1.1 leases for every node, as a leader of
+// 0.2.0 does.
 func (s *modelSeat) Release(context.Context) error {
 	s.leave()
 	s.state.Revoke()
 	return nil
 }
 
-// follow brings entries to the node, and reports what it has applied.
+// follow delivers entries to the node, and reports the node's applied index to the council.
 func (s *modelSeat) follow(ctx context.Context) {
 	m, net := s.model, s.model.world.network
 	for ctx.Err() == nil {
@@ -163,7 +159,7 @@ func (s *modelSeat) follow(ctx context.Context) {
 		}
 		reached := note.Applied + uint64(len(entries))
 		if net.travel(ctx, s.host, m.place) != nil {
-			continue // its report is repeated with the next
+			continue // the next round repeats the report
 		}
 		m.mu.Lock()
 		if m.id == note.Council {
@@ -185,8 +181,8 @@ func apply(state *purge.State, number uint64, e entry) {
 	}
 }
 
-// next waits until the council has something that the node has not, or its report
-// is behind. It returns what the node has applied of that council.
+// next waits until the council has entries that the node lacks, or the node's report is out of date. It returns
+// the index that the node has applied from that council.
 func (s *modelSeat) next(ctx context.Context) (from object.PurgeIndex, entries []entry) {
 	m := s.model
 	for {
@@ -209,7 +205,7 @@ func (s *modelSeat) next(ctx context.Context) (from object.PurgeIndex, entries [
 	}
 }
 
-// renew asks for a lease again and again. It counts from when it was asked for.
+// renew requests leases in a loop. A lease starts at the time of its request.
 func (s *modelSeat) renew(ctx context.Context) {
 	for ctx.Err() == nil {
 		asked, cancel := context.WithTimeout(ctx, 2*lease)
@@ -235,7 +231,7 @@ func (s *modelSeat) grant(ctx context.Context) error {
 	if err := net.travel(ctx, m.place, s.host); err != nil {
 		return err
 	}
-	for s.state.Note().Council != tick.Council { // it has not heard of it yet
+	for s.state.Note().Council != tick.Council { // the node has not switched to this council yet
 		if err := rest(ctx, latency); err != nil {
 			return err
 		}
@@ -275,8 +271,7 @@ func (s *modelSeat) PurgeMany(ctx context.Context, orders []purge.Order, wait ti
 	return all, nil
 }
 
-// complete waits until every node has reported the number, or none that has not
-// can hold a lease.
+// complete waits until each node has reported the index or can no longer hold a lease.
 func (s *modelSeat) complete(ctx context.Context, _ *purge.Order, number object.PurgeIndex) error {
 	m := s.model
 	excused := time.NewTimer(lease * 11 / 10)

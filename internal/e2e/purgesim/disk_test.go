@@ -6,8 +6,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// carefulFS leaves what is written to it as it is, which the store asks for and a
-// MemFS under the race detector does not do.
+// carefulFS does not modify the buffers that are written to it. The store requires that, but a MemFS modifies them
+// under the race detector.
 type carefulFS struct{ vfs.FS }
 
 func (f carefulFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {

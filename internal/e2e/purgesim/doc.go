@@ -1,12 +1,13 @@
-// Package purgesim holds the purge's promise to account in a simulated cluster: real
-// nodes with real stores and real purge states in one process, over a network, an
-// S3 and disks in memory, and a clock that does not wait (testing/synctest).
-// Objects are overwritten, purged and read through random nodes, while fills are
-// slow, nodes are killed, restarted, stopped for longer than their lease, cut off
-// and moved about the ring. Unseen writers change objects too, which the nodes find
-// by lists and revalidations. Package history judges every answer.
+// Package purgesim checks the guarantees of purges in a simulated cluster. Real nodes with real stores and purge
+// states run in one process. The network, S3 and the disks are in memory, and the clock is fake
+// (testing/synctest).
 //
-// It is a test: a short form runs with every run of the tests, `make purge-sim`
-// does as many operations as it is asked for. What happens follows from a seed,
-// which is printed, but for the order in which goroutines of one moment run.
+// Clients overwrite, purge and read objects through random nodes. Meanwhile fills are slow, and nodes are killed,
+// restarted, paused for longer than their lease, partitioned and moved on the ring. Other writers change objects
+// directly in S3, and the nodes find these changes through lists and revalidations. Package history checks every
+// answer.
+//
+// The package has only tests. A short simulation is part of every test run; `make purge-sim` runs a given number
+// of operations. A seed, which the test prints, determines everything except the order of goroutines that are
+// runnable at the same instant.
 package purgesim

@@ -28,8 +28,8 @@ type findings struct {
 // finding is the state of one key.
 type finding struct {
 	answered time.Time         // when the last answer arrived, from S3 or another node
-	answer   string            // what that answer was
-	isUnsure bool              // the node could not tell then whether a purge was needed
+	answer   string            // a description of that answer
+	isUnsure bool              // at that time the node could not determine whether a purge was needed
 	changes  []*history.Change // found at that time, and without a purge so far
 	order    *history.Order    // the last one
 }
@@ -46,7 +46,7 @@ func (f *findings) of(key object.Key) *finding {
 	return f.keys[key]
 }
 
-// answered records that an answer about a key arrives. The key has its place.
+// answered records the arrival of an answer about a key. The key includes its origin ID.
 func (f *findings) answered(key object.Key, answer string, hasFailed bool) {
 	isUnsure := hasFailed || f.mayBeSuspect(key)
 	f.mu.Lock()
@@ -58,7 +58,8 @@ func (f *findings) answered(key object.Key, answer string, hasFailed bool) {
 	k.answer, k.isUnsure = answer, k.isUnsure || isUnsure
 }
 
-// mayBeSuspect reports whether the node may have a version of which it cannot tell if a purge covers it.
+// mayBeSuspect reports whether the node may have a version for which it cannot determine whether a purge covers
+// it.
 func (f *findings) mayBeSuspect(key object.Key) bool {
 	if f.host.world.isHealthy.Load() {
 		return false
@@ -74,8 +75,8 @@ func (f *findings) verdict(key object.Key, info *object.Info) purge.Verdict {
 	return f.self.state.Judge(key, info.Tags([]string{tagHeader}), info.Note)
 }
 
-// compare records a change if S3's version contradicts the stored one. sent is the node's note from
-// before the request. A stored version from a later request may be the newer one, so the node asks again.
+// compare records a change if S3's version contradicts the stored one. sent is the node's purge index from before
+// the request. A stored version from a later request may be the newer one, so the node asks S3 again.
 func (f *findings) compare(key object.Key, now *version, sent object.PurgeIndex) {
 	w := f.host.world
 	f.answered(key, fmt.Sprintf("after version %d from S3", now.number), false)

@@ -20,40 +20,39 @@ import (
 
 const (
 	lease = 2 * time.Second
-	// longBucket is fresh for long, shortBucket for a moment.
+	// Objects stay fresh for a long time in longBucket, and only briefly in shortBucket.
 	longBucket, shortBucket = "long", "short"
-	// lakeBucket is fresh for long, and is only written straight at S3.
+	// Objects in lakeBucket stay fresh for a long time, and are only written directly to S3.
 	lakeBucket = "lake"
 )
 
 var hostNames = []string{"rook-0", "rook-1", "rook-2", "rook-3"}
 
-// host is a machine: a disk, a clock, a place on the network, and a process from
-// time to time.
+// host is a simulated machine. It has a disk, a clock, a network address and at most one running process.
 type host struct {
 	name  string
 	world *world
 	gate  gate
-	lag   atomic.Int64 // nanoseconds that a message from or to it takes longer
+	lag   atomic.Int64 // extra delay of messages from or to the host, in nanoseconds
 	ring  ring.Ring    // as this host sees it
-	// began and rate are its clock: the rates of two hosts differ by 8 % at most.
+	// began and rate define the host's clock. The rates of two hosts differ by at most 8 %.
 	began time.Time
 	rate  float64
 
-	struck  sync.Mutex // held by what happens to the host
+	struck  sync.Mutex // held while a fault is applied to the host
 	disk    *vfs.MemFS // guarded by struck
 	lives   int        // guarded by struck
 	crashes int        // guarded by struck
-	look    int        // guarded by struck: which of its configurations it has
+	look    int        // guarded by struck: the number of its current configuration
 	process atomic.Pointer[instance]
 	written *owed
 }
 
-// instance is one life of a host's process.
+// instance is one run of a host's process, from its start to its exit.
 type instance struct {
-	name string // of this life
-	// cache names what the process has in common with the host's earlier ones. A crash begins another
-	// cache, because it may lose what lists have marked.
+	name string // unique to this instance
+	// cache names the cache that the process shares with the host's earlier processes. A crash starts a new one,
+	// because it may lose the marks that lists have set.
 	cache string
 	found *findings
 	node  *node.Node
@@ -73,10 +72,10 @@ func (h *host) now() time.Time {
 	return h.began.Add(time.Duration(float64(time.Since(h.began)) * h.rate))
 }
 
-// running is the host's process, nil if there is none.
+// running returns the host's process, or nil.
 func (h *host) running() *instance { return h.process.Load() }
 
-// start runs a process on the host's disk. struck is held.
+// start runs a process on the host's disk. The caller holds struck.
 func (h *host) start() error {
 	s, err := store.Open(store.Options{
 		Dir: "/cache", FS: carefulFS{h.disk}, Capacity: 64 << 20,
@@ -109,7 +108,7 @@ func (h *host) start() error {
 	return nil
 }
 
-// end ends the process in good order. struck is held.
+// end stops the process gracefully. The caller holds struck.
 func (h *host) end() error {
 	i := h.process.Swap(nil)
 	if i == nil {
@@ -124,8 +123,8 @@ func (h *host) end() error {
 	return errors.Join(i.node.Close(), i.store.Close())
 }
 
-// shutDown releases the lease and ends the process. In between, clients go on reading and purges
-// reach the host late, so that a lease that survived would show. struck is held.
+// shutDown releases the lease and ends the process. In between, clients keep reading and purges reach the host
+// late, so a lease that survived would cause a violation. The caller holds struck.
 func (h *host) shutDown() error {
 	if i := h.running(); i != nil && i.seat.Release(i.life) == nil {
 		h.world.noted("lease released")
@@ -136,8 +135,7 @@ func (h *host) shutDown() error {
 	return h.end()
 }
 
-// kill ends the process at once: of what it has not synced, the disk has some.
-// struck is held.
+// kill ends the process at once. The disk keeps only some of the unsynced data. The caller holds struck.
 func (h *host) kill() error {
 	left := h.disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rand.IntN(101), RNG: rand.New(rand.NewPCG(rand.Uint64(), 0))})
 	err := h.end()
@@ -146,7 +144,7 @@ func (h *host) kill() error {
 	return err
 }
 
-// lose makes a host's disk an empty one. struck is held.
+// lose wipes a host's disk. The caller holds struck.
 func (w *world) lose(h *host) error {
 	h.disk = vfs.NewCrashableMem()
 	h.written.loseDisk()

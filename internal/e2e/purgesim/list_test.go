@@ -14,7 +14,7 @@ import (
 	"rookery/internal/object"
 )
 
-// list asks a host for the names that share a prefix with a key, and notes what they say of the key.
+// list asks a host for the names that share a prefix with a key, and records the key's version in the result.
 func (w *world) list(r *rand.Rand, name string, key object.Key) {
 	ctx, cancel := context.WithTimeout(context.Background(), 400*time.Millisecond+time.Duration(r.Int64N(int64(lease))))
 	defer cancel()
@@ -32,7 +32,7 @@ func (w *world) list(r *rand.Rand, name string, key object.Key) {
 	w.record.Get(g)
 }
 
-// askList is ask for a page of names.
+// requestList is like request, but for a page of names.
 func (w *world) askList(ctx context.Context, h *host, prefix string, g *history.Get) error {
 	if err := h.gate.pass(ctx); err != nil {
 		return err

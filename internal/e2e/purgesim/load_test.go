@@ -15,7 +15,7 @@ import (
 	"rookery/store"
 )
 
-// keys are few, so that what is read has been read before.
+// keys returns only a few keys, so that most reads repeat earlier ones.
 func keys() (all []object.Key) {
 	for _, dir := range []string{"a/", "a/b/", "c/"} {
 		for i := range 9 {
@@ -54,11 +54,11 @@ func isLarge(key object.Key) bool {
 
 var tags = []string{"red", "green", "blue"}
 
-// overwrite makes another version of a key, behind the nodes' back.
+// overwrite creates a new version of a key directly in S3, bypassing the nodes.
 func (w *world) overwrite(r *rand.Rand, key object.Key) { w.things.overwrite(key, another(r, key)) }
 
-// another returns a change of a key: other bytes, a copy in place that changes the
-// headers alone, the bytes and the ETag from before, or that there is none.
+// another returns a random change of a key: new bytes, a copy onto itself that changes only the headers, a return
+// to earlier bytes and their ETag, or a deletion.
 func another(r *rand.Rand, key object.Key) func(last *version) *version {
 	return func(last *version) *version {
 		v := new(version)
@@ -99,7 +99,7 @@ func another(r *rand.Rand, key object.Key) func(last *version) *version {
 
 var everything = []purge.Scope{{Kind: purge.All}}
 
-// scopeOver picks a scope over a key.
+// scopeOver picks a random scope that covers a key.
 func scopeOver(r *rand.Rand, key object.Key) purge.Scope {
 	switch r.IntN(20) {
 	case 0:
@@ -114,8 +114,8 @@ func scopeOver(r *rand.Rand, key object.Key) purge.Scope {
 	return purge.Scope{Kind: purge.Object, Bucket: key.Bucket, Name: key.Name}
 }
 
-// one is one operation, or a few that belong together: what matters most is a read
-// right behind a purge that was right behind an overwrite.
+// one runs one operation, or a few related ones. The most important sequence is an overwrite, a purge and a read
+// in quick succession.
 func (w *world) one(r *rand.Rand) {
 	time.Sleep(time.Duration(r.Int64N(int64(20 * time.Millisecond))))
 	key := w.keys[r.IntN(len(w.keys))]
@@ -155,8 +155,7 @@ func (w *world) one(r *rand.Rand) {
 
 func (w *world) any(r *rand.Rand) string { return hostNames[r.IntN(len(hostNames))] }
 
-// purge asks a host to purge and waits until it is complete, or for as long as
-// the client will wait.
+// purge asks a host to purge, and waits until the purge is complete or the client times out.
 func (w *world) purge(r *rand.Rand, name string, scopes []purge.Scope, soft bool) {
 	h, began := w.hosts[name], time.Now()
 	order := &purge.Order{ID: strconv.FormatInt(w.serial.Add(1), 10), Scopes: scopes, Soft: soft}
@@ -173,7 +172,7 @@ func (w *world) purge(r *rand.Rand, name string, scopes []purge.Scope, soft bool
 	if err != nil || h.gate.pass(ctx) != nil {
 		return
 	}
-	if r.IntN(4) == 0 { // it may not be complete, and binds where it is in place
+	if r.IntN(4) == 0 { // the purge may be incomplete, but binds the nodes that have applied it
 		p.Seen = w.sights(number)
 		for range 4 {
 			w.get(r, w.any(r), w.under(r, scopes))
@@ -192,7 +191,7 @@ func (w *world) purge(r *rand.Rand, name string, scopes []purge.Scope, soft bool
 	w.counts.took = append(w.counts.took, time.Since(began))
 }
 
-// checkLeases fails if a node holds a lease without a complete purge, whether or not a client
+// checkLeases fails if a node holds a lease although it has not applied a complete purge, whether or not a client
 // reads through it at that time.
 func (w *world) checkLeases(number object.PurgeIndex) {
 	for _, h := range w.hosts {
@@ -206,10 +205,10 @@ func (w *world) checkLeases(number object.PurgeIndex) {
 	}
 }
 
-// sights are the nodes that have a purge in place.
+// observe returns the nodes that have applied a purge.
 func (w *world) sights(number object.PurgeIndex) (all []history.Sight) {
 	if number.Applied == 0 {
-		return nil // it is kept until there is a quorum
+		return nil // the order is queued until there is a quorum
 	}
 	for _, h := range w.hosts {
 		if i := h.running(); i != nil {

@@ -10,13 +10,14 @@ import (
 	"rookery/node"
 )
 
-// looks is how many configurations a host may have. All of its buckets show the same
-// objects in each, and are kept, asked for and believed otherwise.
+// variants is the number of configurations that a host can have. The buckets show the same objects in all of them,
+// but differ in how they are cached, fetched and revalidated.
 const looks = 6
 
-// buckets are those of the host's configuration. struck is held, or nobody knows the host yet.
+// buckets returns the buckets of the host's configuration. The caller holds struck, unless the host is not shared
+// yet.
 func (h *host) buckets() map[string]node.Bucket {
-	way := func() *origin { return &origin{things: h.world.things, host: h} } // with other credentials, say
+	way := func() *origin { return &origin{things: h.world.things, host: h} } // for example with other credentials
 	return map[string]node.Bucket{
 		longBucket: {
 			Origin: way(), Place: uint64(h.look % 2), TagHeaders: []string{tagHeader}, Lists: time.Duration(h.look%3) * time.Hour,
@@ -39,7 +40,7 @@ func (h *host) buckets() map[string]node.Bucket {
 	}
 }
 
-// reload gives one host, or each, another configuration, or one that it has had before.
+// reload switches one host, or all, to a random configuration, which may be one that it had before.
 func reload(w *world, _ context.Context, r *rand.Rand) {
 	w.noted("reload")
 	to, everywhere := r.IntN(looks), r.IntN(3) == 0
@@ -50,7 +51,7 @@ func reload(w *world, _ context.Context, r *rand.Rand) {
 	}
 }
 
-// reload changes the configuration, unless something happens to the host at present.
+// reload changes the configuration, unless a fault is being applied to the host.
 func (h *host) reload(to int) {
 	if !h.struck.TryLock() {
 		return

@@ -13,22 +13,22 @@ import (
 )
 
 const (
-	// latency is what a message between nodes takes at the most.
+	// latency is the longest time that a message between nodes takes.
 	latency = 2 * time.Millisecond
-	// unanswered is how long a node waits for one that it does not reach, patience
-	// how long for one that it has reached.
+	// unanswered is how long a node waits for an unreachable peer. answerTimeout is how long it waits for a peer
+	// that it has reached.
 	unanswered = 150 * time.Millisecond
 	patience   = time.Second
 )
 
-// gate is what a stopped process is: nothing comes in and nothing goes out, until
-// it goes on and finds all that has been waiting. Its clock has gone on.
+// gate simulates a paused process. No message gets in or out until the process resumes, and then the waiting
+// messages are delivered. The process's clock keeps running.
 type gate struct {
 	mu   sync.Mutex
-	open chan struct{} // nil while it is open, else closed when it opens
+	open chan struct{} // nil while the gate is open; otherwise closed when the gate opens
 }
 
-// stop and goOn never fail; what is done to a host may.
+// stop and goOn never fail. They return an error because other actions on a host can.
 func (g *gate) stop() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -106,7 +106,7 @@ func (n *network) heal() {
 	clear(n.cut)
 }
 
-// rest lets a time pass, or less if ctx ends.
+// rest sleeps for d, or until ctx ends.
 func rest(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -118,8 +118,8 @@ func rest(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// travel is the way of a message from one host to another: it leaves one that is
-// not stopped, and is read by one that is not stopped.
+// travel simulates the delivery of a message from one host to another. The message waits while its sender or its
+// receiver is paused.
 func (n *network) travel(ctx context.Context, from, to *host) error {
 	if err := from.gate.pass(ctx); err != nil {
 		return err
@@ -136,7 +136,7 @@ func (n *network) travel(ctx context.Context, from, to *host) error {
 
 var errLost = fmt.Errorf("the network is cut: %w", object.ErrUnreachable)
 
-// peers is one node's way to the others.
+// peers is one node's client for the other nodes.
 type peers struct {
 	world *world
 	own   *host
@@ -166,8 +166,8 @@ func (p *peers) Open(ctx context.Context, name string, ask *object.ReadRequest) 
 	return a, err
 }
 
-// exchange has another host's process answer a request. A host that is cut off, stopped or killed
-// gives no answer, and the asker finds out after some time.
+// exchange lets another host's process answer a request. If that host is cut off, paused or killed, the caller
+// gets an error after a timeout.
 func (p *peers) exchange(
 	ctx context.Context, other *host, answer func(*instance) (*object.Result, error),
 ) (*object.Result, *instance, error) {
@@ -210,7 +210,7 @@ func (p *peers) recordAnswer(ctx context.Context, from *instance, t history.Tran
 	}
 }
 
-// lost is what an asker sees of a node that gives no answer.
+// lost returns the error that a caller gets from a node that does not answer.
 func lost(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -218,7 +218,7 @@ func lost(ctx context.Context) error {
 	return object.ErrUnreachable
 }
 
-// peerBody comes behind its answer, and breaks with the connection.
+// peerBody is the body of a peer's answer. It arrives after the header, and fails if the connection breaks.
 type peerBody struct {
 	io.ReadCloser
 	ctx     context.Context

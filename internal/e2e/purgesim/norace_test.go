@@ -2,5 +2,5 @@
 
 package purgesim
 
-// short is how many operations a run of all tests has time for.
+// short is the number of operations in an ordinary test run.
 const short = 20_000

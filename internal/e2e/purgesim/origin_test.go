@@ -21,27 +21,27 @@ import (
 const (
 	versionHeader = "X-Amz-Meta-Version"
 	tagHeader     = "X-Amz-Meta-Cache-Tag"
-	// originTakes is how long S3 takes to answer at the most, and again for a body.
+	// originTakes is the longest time that S3 normally takes for a header, and again for a body.
 	originTakes = 40 * time.Millisecond
-	// slowOneIn parts of S3's time are as long as a lease.
+	// One in slowOneIn of S3's delays is as long as a lease.
 	slowOneIn = 200
 )
 
-// version is what S3 has of a key from one overwrite to the next.
+// version is the state of a key in S3 between two overwrites.
 type version struct {
 	number  int
-	object  pattern.Object // its Version is that of the bytes: a copy in place keeps them
-	etag    string         // "" is none
+	object  pattern.Object // its Version identifies the bytes, which a copy onto itself keeps
+	etag    string         // "" if there is none
 	tags    []string
 	deleted bool
 	control string // Cache-Control
-	replica bool   // another replica than the first one answers
+	replica bool   // a replica other than the first one answers
 	// before is the last version with other bytes, which a writer may restore; nil if there is none.
 	before *version
-	ended  time.Time // when the next version replaced it; guarded by things.mu
+	ended  time.Time // when the next version replaced it; guarded by memoryS3.mu
 }
 
-// things is S3, in memory. It keeps every version, so that answers can be checked.
+// memoryS3 is an S3 in memory. It keeps every version, so that answers can be checked.
 type things struct {
 	record *history.Recorder
 	keys   []object.Key
@@ -94,7 +94,7 @@ func (s *things) outdatedFor(v *version, at time.Time) time.Duration {
 	return at.Sub(v.ended)
 }
 
-// unplaced returns a key as S3 and the history name it: each place has the same objects.
+// withoutOriginID returns a key as S3 and the history name it. All origin IDs have the same objects.
 func unplaced(key object.Key) object.Key { return object.Key{Bucket: key.Bucket, Name: key.Name} }
 
 // numberOf returns the number of an answer's version, and 0 for no answer.
@@ -113,7 +113,7 @@ func isNotFound(err error) bool {
 
 func (v *version) modified() time.Time { return time.Unix(1_700_000_000+int64(v.number), 0).UTC() }
 
-// numbered returns a version that there has been, nil if there was none.
+// numbered returns the current or past version with a number, or nil.
 func (s *things) numbered(key object.Key, text string) *version {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -139,13 +139,13 @@ func (v *version) info(sent time.Time) *object.Info {
 	return i
 }
 
-// origin is one node's way to S3.
+// origin is one node's client for S3.
 type origin struct {
 	things *things
 	host   *host
 }
 
-// takes lets a part of S3's time pass on the way through the node's gate.
+// takes waits for one of S3's delays, and for the node's gate.
 func (o *origin) takes(ctx context.Context) error {
 	long := originTakes / 2
 	if rand.IntN(slowOneIn) == 0 && !o.things.prompt.Load() {
@@ -178,7 +178,7 @@ func (o *origin) find(ctx context.Context, key object.Key, isPinned bool) (*vers
 	return v, err
 }
 
-// lookUp waits for S3's version of a key, and for its way back.
+// lookUp returns S3's version of a key, after the delays of the request and the response.
 func (o *origin) lookUp(ctx context.Context, key object.Key) (*version, error) {
 	if err := o.takes(ctx); err != nil {
 		return nil, err
@@ -241,8 +241,7 @@ func (o *origin) Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, 
 	return f, nil
 }
 
-// originBody comes in two pieces: that a body is on its way while things change
-// is what many of the races need.
+// originBody delivers a body in two pieces, because many races need a body that is in transit during a change.
 type originBody struct {
 	ctx      context.Context
 	origin   *origin

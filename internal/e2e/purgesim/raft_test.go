@@ -19,17 +19,16 @@ import (
 	"rookery/internal/purge"
 )
 
-// heartbeat is to the lease what it is in production.
+// heartbeat has the same ratio to the lease as in production.
 const heartbeat = lease / 5
 
-// raftCouncil is the council as it is: its seats are among the nodes, and call each
-// other over connections in memory.
+// raftCouncil is the real council. Its members run on the nodes, and communicate over connections in memory.
 type raftCouncil struct {
 	world  *world
 	served sync.WaitGroup
 
 	mu      sync.Mutex
-	members map[string]council.Member // as gossip has them
+	members map[string]council.Member // the members that gossip would report
 	disks   map[string]*raftDisk
 	changed chan struct{}
 }
@@ -75,7 +74,7 @@ func (c *raftCouncil) sit(h *host, state *purge.State) (seat, error) {
 	return &raftSeat{own}, nil
 }
 
-// directory is what gossip tells a host: it knows at once who is down or cut off.
+// directory returns the members that gossip would report to a host. It reflects crashes and partitions at once.
 func (c *raftCouncil) directory(h *host) []council.Member {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -111,17 +110,17 @@ func (c *raftCouncil) dial(ctx context.Context, from *host, name string) (net.Co
 	return &wireEnd{Conn: here, wire: w, own: from}, nil
 }
 
-// trim does nothing: the council forgets floors when they are more than MaxFloors.
+// trim does nothing, because the council merges purge marks by itself when their number exceeds its limit.
 func (c *raftCouncil) trim(string) {}
 
-// found loses the disks of most voters at once and, if the quorum is lost with
-// them, begins another council on a node that is left. Nothing else happens to the
-// hosts meanwhile: an operator knows that the old council is gone.
+// found wipes the disks of most voters at once. If that destroys the quorum, it founds a new council on a
+// surviving node. No other fault strikes the hosts meanwhile, because an operator would be sure that the old
+// council is gone.
 func (c *raftCouncil) found(ctx context.Context) (bool, error) {
-	ctx = context.WithoutCancel(ctx) // what is begun here comes to its end
+	ctx = context.WithoutCancel(ctx) // once started, the procedure must finish
 	for _, name := range hostNames {
 		h := c.world.hosts[name]
-		for !h.struck.TryLock() { // what waits for a lock stops the clock
+		for !h.struck.TryLock() { // a goroutine that blocks on a mutex stops the fake clock
 			time.Sleep(latency)
 		}
 		defer h.struck.Unlock()
@@ -142,7 +141,7 @@ func (c *raftCouncil) found(ctx context.Context) (bool, error) {
 	defer cancel()
 	err := own.Found(finding)
 	switch {
-	case errors.Is(err, council.ErrLeader): // a leader was elected meanwhile: an operator leaves it at that
+	case errors.Is(err, council.ErrLeader): // a leader was elected meanwhile, so an operator would stop here
 		return false, nil
 	case err != nil && finding.Err() == nil:
 		return false, err
@@ -152,8 +151,8 @@ func (c *raftCouncil) found(ctx context.Context) (bool, error) {
 	return err == nil, nil
 }
 
-// remembers returns a host that knows a council, if there is one: it is there that an
-// operator founds the next.
+// remembers returns a host that has state from a council, if there is one. An operator founds the next council
+// there.
 func (c *raftCouncil) remembers() *host {
 	all := rand.Perm(len(hostNames))
 	for _, i := range all {
@@ -165,7 +164,7 @@ func (c *raftCouncil) remembers() *host {
 	return c.world.hosts[hostNames[all[0]]]
 }
 
-// led reports whether any node knows of a leader.
+// led reports whether any node sees a leader.
 func (c *raftCouncil) led() bool {
 	for _, h := range c.world.hosts {
 		if i := h.running(); i != nil && i.seat.(*raftSeat).Status().Leader != "" {
@@ -205,8 +204,8 @@ func (s *raftSeat) purge(ctx context.Context, order *purge.Order) (object.PurgeI
 	return object.PurgeIndex{Council: before, Applied: r.Number}, nil
 }
 
-// complete asks again and again: with its id an order is the same one, even while
-// it is kept for want of a quorum.
+// complete resubmits the order in a loop. Its ID makes that idempotent, even while the order is queued for lack of
+// a quorum.
 func (s *raftSeat) complete(ctx context.Context, order *purge.Order, _ object.PurgeIndex) error {
 	for {
 		r, err := s.Purge(ctx, *order, 2*lease)
@@ -224,7 +223,7 @@ func (s *raftSeat) complete(ctx context.Context, order *purge.Order, _ object.Pu
 
 func (s *raftSeat) leave() { _ = s.Close() }
 
-// wire is a connection: it breaks with the network and with either process.
+// wire is a connection. It breaks when the network is cut or either process ends.
 type wire struct {
 	network *network
 	a, b    *host
@@ -236,8 +235,7 @@ func (w *wire) broken() bool {
 	return !w.network.reaches(w.a.name, w.b.name) || b != w.lives[1] || w.lives[0] != nil && a != w.lives[0]
 }
 
-// wireEnd is one side of it: what is sent takes its time, and nothing goes in or
-// out of a stopped process.
+// wireEnd is one end of a wire. It delays what is sent, and blocks while its process is paused.
 type wireEnd struct {
 	net.Conn
 	*wire
@@ -264,7 +262,7 @@ func (e *wireEnd) Write(p []byte) (int, error) {
 	return e.Conn.Write(p)
 }
 
-// raftDisk keeps what the council writes: all of it is synced.
+// raftDisk stores the council's data. Every write counts as synced.
 type raftDisk struct {
 	mu   sync.Mutex
 	data map[string][]byte

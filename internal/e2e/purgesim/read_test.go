@@ -18,10 +18,10 @@ const longestMaxAge = maxAge * 105 / 100
 // get reads through a host and records its answer.
 func (w *world) get(r *rand.Rand, name string, key object.Key) { w.read(r, name, randomAsk(r, key)) }
 
-// randomAsk returns a HEAD or a GET of a key.
+// randomRequest returns a HEAD or a GET of a key.
 func randomAsk(r *rand.Rand, key object.Key) *object.ReadRequest {
 	ask := &object.ReadRequest{Key: key, HeadOnly: r.IntN(6) == 0, AcceptsPartial: r.IntN(4) > 0}
-	if strings.HasSuffix(key.Name, "extents") { // the last bytes of one and the first of the next
+	if strings.HasSuffix(key.Name, "extents") { // the range crosses the boundary between two extents
 		ask.Range = object.Range{Kind: object.FromTo, First: object.ExtentBytes - 1000, Last: object.ExtentBytes}
 	} else if r.IntN(6) == 0 {
 		ask.Range = object.Range{Kind: object.Suffix, Last: 1 + r.Int64N(2000)}
@@ -32,11 +32,11 @@ func randomAsk(r *rand.Rand, key object.Key) *object.ReadRequest {
 	return ask
 }
 
-// read is get for a given ask.
+// read is like get, but for a given request.
 func (w *world) read(r *rand.Rand, name string, ask *object.ReadRequest) {
 	wait := 400 * time.Millisecond
 	if r.IntN(8) == 0 {
-		wait = 4 * lease // it is still there when a stopped node goes on
+		wait = 4 * lease // the client is still waiting when a paused node resumes
 	}
 	_ = w.readWithin(wait, name, ask) // refused reads are counted
 }
@@ -61,8 +61,8 @@ func (w *world) readWithin(wait time.Duration, name string, ask *object.ReadRequ
 	return err
 }
 
-// ask sends the request and takes the answer apart. An error is no answer, or one
-// that says so; what is wrong with an answer is noted in it.
+// request sends a read and checks the answer. It returns an error if there is no answer or the answer is an error.
+// It records a defect of the answer in the Get.
 func (w *world) ask(ctx context.Context, h *host, ask *object.ReadRequest, g *history.Get) error {
 	if err := h.gate.pass(ctx); err != nil {
 		return err
@@ -132,7 +132,7 @@ func (w *world) open(ctx context.Context, h *host, i *instance, ask *object.Read
 	return a, err
 }
 
-// body reads all of an answer. A body that breaks is no answer.
+// body reads an answer's whole body. A body that breaks off counts as no answer.
 func body(a *object.Result, v *version, g *history.Get) error {
 	p, err := io.ReadAll(io.LimitReader(a.Body, a.Length+1))
 	if wrong := v.object.Check(p[:min(int64(len(p)), a.Length)], a.Offset); wrong != nil {

@@ -18,18 +18,18 @@ var (
 	seedFlag       = flag.Uint64("seed", 1, "what the operations follow from; 0 takes the time")
 )
 
-// clients work at the same time.
+// clients is the number of concurrent clients.
 const clients = 24
 
-// setting is one run of the simulation.
+// setting configures one run of the simulation.
 type setting struct {
 	name       string
 	council    func(*world) assembly
 	operations int
-	isHealthy  bool // there is no trouble, so nothing is excused
+	isHealthy  bool // no faults are injected, so no answer is excused
 }
 
-// TestPurgeIsAPromise is the whole of it.
+// TestPurgeIsAPromise runs the simulation and checks its history.
 func TestPurgeIsAPromise(t *testing.T) {
 	seed := *seedFlag
 	if seed == 0 {
@@ -51,7 +51,7 @@ func TestPurgeIsAPromise(t *testing.T) {
 	}
 }
 
-// keepViolations is how many are shown.
+// keepViolations is the number of violations that are printed.
 const keepViolations = 10
 
 func simulate(t *testing.T, seed uint64, s setting) {
@@ -61,7 +61,7 @@ func simulate(t *testing.T, seed uint64, s setting) {
 		if err := w.close(); err != nil {
 			t.Error(err)
 		}
-		time.Sleep(time.Minute) // timers that are left end by themselves
+		time.Sleep(time.Minute) // lets the remaining timers expire
 	}()
 	if err == nil {
 		err = w.run(seed, s.operations, clients, s.isHealthy)
@@ -86,7 +86,7 @@ func simulate(t *testing.T, seed uint64, s setting) {
 
 // checkPurgeCoverage fails a run in which purges bound too few answers.
 func checkPurgeCoverage(t *testing.T, v *history.Verdict) {
-	// A short run may spend most of its time in one trouble.
+	// A short run may spend most of its time in one fault.
 	leastBound, leastComplete := 0.5, 0.25
 	if *operationsFlag < 20_000 {
 		leastBound, leastComplete = 0.1, 0.02
@@ -111,7 +111,7 @@ func checkUnseenCoverage(t *testing.T, v *history.Verdict, s setting) {
 	if s.isHealthy && changes.Excused+lists.Excused > 0 {
 		t.Errorf("%d changes and %d reads were excused in a healthy cluster", changes.Excused, lists.Excused)
 	}
-	if !s.isHealthy && s.operations < 20_000 { // it may spend all its time in one trouble
+	if !s.isHealthy && s.operations < 20_000 { // the run may spend all its time in one fault
 		return
 	}
 	if least := s.operations / 1000; changes.Checked <= least {
@@ -120,17 +120,18 @@ func checkUnseenCoverage(t *testing.T, v *history.Verdict, s setting) {
 	if 4*lists.Checked < v.Gets {
 		t.Errorf("only %d of %d answers were checked against a list", lists.Checked, v.Gets)
 	}
-	// Another purge can cover the old version between the comparison of the simulation and that of the node.
+	// Another purge can cover the old version after the simulation has compared the versions and before the node
+	// does.
 	if 50*changes.Unpurged > changes.Checked+changes.Excused+changes.Unanswered {
 		t.Errorf("%d changes had no purge", changes.Unpurged)
 	}
-	// Without trouble only the owner finds a change. Its next answer may be of a second change before the purge.
+	// Without faults only the owner finds a change. Its next answer may show a second change before the purge.
 	if s.isHealthy && 10*changes.Repeated > changes.Orders {
 		t.Errorf("%d of %d purges were repeated", changes.Repeated, changes.Orders)
 	}
 }
 
-// before tells what happened before a violation.
+// before describes the events that preceded a violation.
 func (c *counts) before(v history.Violation) string {
 	first, last := v.Get.Invoked, v.Get.Completed
 	if v.Purge != nil {
@@ -145,13 +146,13 @@ func (c *counts) before(v history.Violation) string {
 	return strings.Join(lines, "\n")
 }
 
-// report shows what there was, and demands that it is worth something.
+// report prints the counts, and fails if the run exercised too little to be meaningful.
 func (c *counts) report(t *testing.T, answers int) {
 	hits := 0
 	var lines []string
 	for _, how := range slices.Sorted(maps.Keys(c.answered)) {
 		lines = append(lines, fmt.Sprintf("%s %d", how, c.answered[how]))
-		// What is held in part is no hit, and may be as old as one.
+		// An answer from a partly cached object is not a hit, but can be just as stale.
 		if strings.HasPrefix(how, "HIT") || strings.Contains(how, "disk") {
 			hits += c.answered[how]
 		}

@@ -9,14 +9,13 @@ import (
 	"time"
 )
 
-// troubles are all that may happen, the frequent ones several times.
+// troubles lists all faults. The frequent ones appear several times.
 var troubles = []func(*world, context.Context, *rand.Rand){
 	kill, kill, restart, restart, loseDisk, stop, stop, stopLeader, stopLeader,
 	split, split, turn, turn, trim, trim, lag, lag, originAway, newCouncil, reload, reload,
 }
 
-// trouble brings about whatever may happen to a cluster, until ctx ends, and waits
-// until all of it is over.
+// trouble injects random faults until ctx ends, and then waits until all of them are over.
 func (w *world) trouble(ctx context.Context, r *rand.Rand) {
 	defer w.striking.Wait()
 	for {
@@ -29,7 +28,7 @@ func (w *world) trouble(ctx context.Context, r *rand.Rand) {
 	}
 }
 
-// long is how long something goes on: longer than a lease, often enough.
+// long returns a random duration for a fault, which is often longer than a lease.
 func long(r *rand.Rand) time.Duration { return time.Duration(r.Int64N(int64(3 * lease))) }
 
 func kill(w *world, ctx context.Context, r *rand.Rand) {
@@ -61,7 +60,7 @@ func stopLeader(w *world, ctx context.Context, r *rand.Rand) {
 	w.strike(ctx, what, h, lasts, h.gate.stop, h.gate.goOn)
 }
 
-// lag makes messages slow, each as it comes: of two, the second may be there first.
+// lag delays each message independently, so messages may be reordered.
 func lag(w *world, ctx context.Context, r *rand.Rand) {
 	h, by := w.hosts[w.any(r)], long(r)/2
 	set := func(d time.Duration) func() error {
@@ -73,7 +72,7 @@ func lag(w *world, ctx context.Context, r *rand.Rand) {
 	w.strike(ctx, "lag", h, long(r), set(by), set(0))
 }
 
-// split cuts the network in two; on which side the council's list is, is chance.
+// split partitions the network in two. The council's log may end up on either side.
 func split(w *world, ctx context.Context, r *rand.Rand) {
 	w.noted("split")
 	all := append(slices.Clone(hostNames), "council")
@@ -86,7 +85,7 @@ func split(w *world, ctx context.Context, r *rand.Rand) {
 	w.told("the network is whole")
 }
 
-// turn changes the ring, on all hosts or on some of them alone.
+// turn changes the ring, on all hosts or only on some.
 func turn(w *world, _ context.Context, r *rand.Rand) {
 	w.noted("ring")
 	to := w.rings[len(w.rings)-1]
@@ -124,7 +123,7 @@ func newCouncil(w *world, ctx context.Context, _ *rand.Rand) {
 	}
 }
 
-// noted counts a trouble that begins; told says more of it.
+// countTrouble counts a fault that begins. logEvent adds the details.
 func (w *world) noted(what string) {
 	w.counts.mu.Lock()
 	defer w.counts.mu.Unlock()
@@ -137,8 +136,7 @@ func (w *world) told(what string) {
 	w.counts.events = append(w.counts.events, event{w.record.Now(), time.Now(), what})
 }
 
-// strike does something to a host to which nothing happens at present, and undoes
-// it after a time.
+// strike applies a fault to a host that has none at present, and undoes it after some time.
 func (w *world) strike(ctx context.Context, what string, h *host, long time.Duration, strike, heal func() error) {
 	w.striking.Go(func() {
 		if !h.struck.TryLock() {

@@ -8,7 +8,7 @@ import (
 	"rookery/internal/object"
 )
 
-// lakeKeys are only changed by unseen writers, and only purges of everything cover them.
+// lakeKeys returns keys that are only changed directly in S3. Only a purge of everything covers them.
 func lakeKeys() (all []object.Key) {
 	for _, name := range []string{"t/0", "t/1", "t/2", "t/8", "t/p/0", "t/p/1", "u/0", "u/1", "u/8", "u/weak", "u/weak-etag", "u/replica"} {
 		all = append(all, object.Key{Bucket: lakeBucket, Name: name})

@@ -26,26 +26,26 @@ type world struct {
 	council assembly
 	keys    []object.Key
 	lake    []object.Key
-	rings   []*ring.Snapshot // of all sets of members, the last of all hosts
+	rings   []*ring.Snapshot // one for each set of members; the last has all hosts
 
-	left      atomic.Int64 // operations to go
-	serial    atomic.Int64 // of purges
+	left      atomic.Int64 // the number of remaining operations
+	serial    atomic.Int64 // numbers the purges
 	isHealthy atomic.Bool
 	counts    counts
 	failing   sync.Once
-	// striking is what is being done to hosts.
+	// striking waits for the faults in progress.
 	striking sync.WaitGroup
-	defect   atomic.Pointer[error] // of the simulation, or a node that does not start
+	defect   atomic.Pointer[error] // a bug in the simulation, or a node that fails to start
 }
 
-// counts are what there was beside the history.
+// counts holds the statistics that the history does not record.
 type counts struct {
 	mu       sync.Mutex
 	refused  int             // GETs that got no answer, or an error
 	answered map[string]int  // by outcome and source
 	troubles map[string]int  // by name
-	took     []time.Duration // of purges, until they were complete
-	events   []event         // for who looks for the reason of a violation
+	took     []time.Duration // how long each purge took to complete
+	events   []event         // for debugging a violation
 }
 
 // event is something that happened to the world.
@@ -84,7 +84,7 @@ func newWorld(seed uint64, council func(*world) assembly) (*world, error) {
 	for _, name := range hostNames {
 		errs = append(errs, w.hosts[name].start())
 	}
-	time.Sleep(5 * lease) // the council is founded
+	time.Sleep(5 * lease) // waits until the council is founded
 	return w, errors.Join(errs...)
 }
 
@@ -106,8 +106,8 @@ func (w *world) fail(err error) {
 	w.left.Store(0)
 }
 
-// run does so many operations with so many clients, and brings trouble meanwhile unless
-// the cluster is to stay healthy.
+// run executes the operations with concurrent clients. It injects faults meanwhile, unless the cluster is to stay
+// healthy.
 func (w *world) run(seed uint64, operations, clients int, isHealthy bool) error {
 	w.left.Store(int64(operations))
 	w.isHealthy.Store(isHealthy)
@@ -133,8 +133,8 @@ func (w *world) run(seed uint64, operations, clients int, isHealthy bool) error 
 	return w.calm(rand.New(rand.NewPCG(seed, 2)))
 }
 
-// calm is what comes after all trouble: each node has purged what it has written. Then
-// everything is purged, and read through everybody.
+// calm runs after the last fault. It checks that each node has purged what it wrote. Then it purges everything,
+// and reads it through every node.
 func (w *world) calm(r *rand.Rand) error {
 	w.network.heal()
 	w.things.prompt.Store(true)

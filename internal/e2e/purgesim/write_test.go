@@ -20,23 +20,24 @@ import (
 )
 
 const (
-	// unansweredOneIn writes get no answer from S3, which may do them late.
+	// One in unansweredOneIn writes gets no answer from S3, which may still execute it later.
 	unansweredOneIn = 30
 	late            = 30 * time.Second
-	// settled is after which time no write of S3 is late, and all that was unclear has been purged.
+	// settled is the time after which S3 executes no more late writes, and all writes with an unknown outcome have
+	// been purged.
 	settled = 2 * time.Minute
 )
 
-// upload is the body of a write, and what became of it.
+// upload is the body of a write, and records the write's outcome.
 type upload struct {
 	io.Reader
 	change  func(last *version) *version
-	made    *version       // by the change
+	made    *version       // the version that the write created
 	arrived int            // how often S3 got it
 	stored  history.Moment // when S3 had the new version; 0 if it never did
 }
 
-// newWriter returns what sends the writes of a process.
+// newWriter returns the Writer of a process.
 func (h *host) newWriter(i *instance) *writes.Writer {
 	return writes.New(writes.Options{
 		State: i.state, Now: h.now, Log: slog.New(slog.DiscardHandler),
@@ -56,7 +57,7 @@ func (h *host) newWriter(i *instance) *writes.Writer {
 
 var errUnanswered = &object.OriginError{Status: http.StatusGatewayTimeout, Code: "RequestTimeout"}
 
-// send brings a write to S3, which does what it has received even if the node ends.
+// send delivers a write to S3. S3 executes a write that it has received even if the node dies.
 func (h *host) send(ctx context.Context, ask *object.Write) (*object.Written, error) {
 	s, up, disk := h.world.things, ask.Body.(*upload), h.written.disk()
 	o := &origin{things: s, host: h}
@@ -89,7 +90,7 @@ func (h *host) send(ctx context.Context, ask *object.Write) (*object.Written, er
 	return &object.Written{Status: http.StatusOK}, nil
 }
 
-// write changes an object through a host, and notes the answer.
+// write changes an object through a host, and records the outcome.
 func (w *world) write(r *rand.Rand, name string, key object.Key) {
 	h := w.hosts[name]
 	i := h.running()
@@ -123,37 +124,37 @@ func (w *world) write(r *rand.Rand, name string, key object.Key) {
 	w.record.Purge(p)
 }
 
-// cacheUpload keeps what was written, as with cache.on_write.
+// cacheUpload caches a written object, as cache.on_write does.
 func (i *instance) cacheUpload(key object.Key, v *version) {
 	if v.deleted || !object.StrongETag(v.etag) || v.object.Size > node.MaxUpload {
 		return
 	}
 	ctx, cancel := context.WithTimeout(i.life, lease)
 	defer cancel()
-	_ = i.node.StoreUpload(ctx, key, v.etag, v.object.Bytes(0, v.object.Size)) // if it fails, S3 is asked
+	_ = i.node.StoreUpload(ctx, key, v.etag, v.object.Bytes(0, v.object.Size)) // after a failure, reads fetch the object from S3
 }
 
-// owed are the objects that a host has written, each of which it has to purge later than
-// that, however often it is killed.
+// owed tracks the objects that a host has written. The host must purge each of them after the write, however often
+// it is killed.
 type owed struct {
 	mu     sync.Mutex
-	lost   int                           // disks: with each, what was to be purged is forgotten
+	lost   int                           // the number of lost disks; each loss discards the pending purges
 	stored map[object.Key]history.Moment // when S3 had the newest version from this host
-	done   map[object.Key]history.Moment // when the newest purge was begun
+	done   map[object.Key]history.Moment // when the newest purge began
 }
 
 func newOwed() *owed {
 	return &owed{stored: make(map[object.Key]history.Moment), done: make(map[object.Key]history.Moment)}
 }
 
-// disk says which of the host's disks it has at present.
+// disk returns the number of the host's current disk.
 func (o *owed) disk() int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.lost
 }
 
-// add notes a write whose object was recorded on a disk.
+// add records a write whose pending purge was stored on a disk.
 func (o *owed) add(key object.Key, at history.Moment, disk int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -1,9 +1,8 @@
-// Package scale simulates clusters that are too large to be run here: how evenly
-// the ring of 10, 100 and 1,000 nodes spreads the keys, what moves when nodes
-// come, go and fail, what a change of the ring costs, and how long the nodes
-// take to agree on it. There are no sockets: the ring is built as it is, and the
-// gossip is memberlist's own and cluster's own code, over a network in memory
-// and a clock that does not wait (testing/synctest). So it is a test, and a small
-// cluster is simulated with every run of the tests; `make bench-scale` prints the
-// tables of docs/benchmarks.md, "Scale".
+// Package scale simulates clusters that are too large to run for real. For 10, 100 and 1,000 nodes it measures how
+// evenly the ring spreads keys, how many keys move when nodes join, leave and fail, what a change of the ring
+// costs, and how long the nodes take to agree on it.
+//
+// It uses no sockets. The real code of ring, cluster and memberlist runs over a network in memory, with a fake
+// clock (testing/synctest). The package therefore has only tests. Every test run simulates a small cluster; `make
+// bench-scale` prints the tables of docs/benchmarks.md, "Scale".
 package scale

@@ -13,8 +13,8 @@ import (
 	"rookery/ring"
 )
 
-// town is many nodes of which a few are ready: what is measured is how news gets
-// round, and a ring of few members costs nothing to build.
+// gossipCluster is a large cluster in which only a few nodes are ready. The test measures how fast updates spread,
+// and a ring with few members is cheap to build.
 type town struct {
 	t     *testing.T
 	net   *network
@@ -50,7 +50,7 @@ func (w *town) ready(i int) {
 	}
 }
 
-// times is when the first node had the news, when half had it, and when all had.
+// times records when an update had reached the first node, half of the nodes, and all of them.
 type times struct{ first, half, all time.Duration }
 
 func (t times) String() string {
@@ -58,8 +58,7 @@ func (t times) String() string {
 	return fmt.Sprintf("first %v, half %v, all %v", round(t.first), round(t.half), round(t.all))
 }
 
-// await looks again and again, by the clock that does not wait, until knows holds
-// of every node.
+// await polls on the fake clock until knows returns true for every node.
 func (w *town) await(what string, every time.Duration, knows func(*citizen) bool) times {
 	w.t.Helper()
 	var got times
@@ -89,7 +88,7 @@ func (w *town) awaitRing(what string, members ...string) times {
 	return w.await(what, 10*time.Millisecond, func(c *citizen) bool { return c.ring.Load().Digest() == digest })
 }
 
-// gone takes a node out of those that are watched.
+// gone removes a node from the set that await polls.
 func (w *town) gone(i int) *citizen {
 	c := w.nodes[i]
 	w.nodes = slices.Delete(slices.Clone(w.nodes), i, i+1)
@@ -106,11 +105,11 @@ func (w *town) close(all []*citizen) {
 		})
 	}
 	closing.Wait()
-	time.Sleep(time.Minute) // memberlist's last probes end by themselves
+	time.Sleep(time.Minute) // lets memberlist's last probes finish
 }
 
-// How long it takes until every node has the ring of a node that became ready, of
-// one that leaves, and of one that was killed.
+// This test measures how long it takes until every node has the new ring after a node becomes ready, leaves, or is
+// killed.
 func TestAgreementAtScale(t *testing.T) {
 	for _, n := range sizes(t) {
 		began := time.Now()

@@ -19,7 +19,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// sizes are the clusters that are asked for.
+// sizes returns the cluster sizes to simulate.
 func sizes(t *testing.T) []int {
 	t.Helper()
 	var all []int

@@ -11,12 +11,11 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// latency is how long a packet is on its way. Connections are net.Pipes: what
-// goes over them takes no time.
+// latency is the delay of a packet. Connections are net.Pipes and have no delay.
 const latency = 500 * time.Microsecond
 
-// network carries the gossip of many nodes in memory. A node that is down is a
-// process that was killed: packets to it are lost, connections are refused.
+// network carries the gossip of many nodes in memory. A node that is down behaves like a killed process: packets
+// to it are lost, and connections are refused.
 type network struct {
 	mu    sync.Mutex
 	ports map[string]*port
@@ -49,7 +48,7 @@ func (n *network) open(i int) *port {
 func (p *port) String() string  { return fmt.Sprintf("%s:%d", p.ip, gossipPort) }
 func (p *port) Network() string { return "memory" }
 
-// to returns the other end, nil if nothing gets there.
+// to returns the port with an address, or nil if it is unreachable.
 func (p *port) to(addr string, size int) *port {
 	p.net.mu.Lock()
 	defer p.net.mu.Unlock()
@@ -77,7 +76,7 @@ func (p *port) WriteTo(b []byte, addr string) (time.Time, error) {
 	time.AfterFunc(latency, func() {
 		select {
 		case other.packets <- &memberlist.Packet{Buf: buf, From: p, Timestamp: time.Now()}:
-		default: // as a socket whose buffer is full
+		default: // dropped, as by a socket whose buffer is full
 		}
 	})
 	return now, nil

@@ -11,7 +11,7 @@ import (
 	"rookery/ring"
 )
 
-// placement is who owns each of the sampled keys, and who would come next.
+// placement holds the owner and the successor of each sampled key.
 type placement struct{ owner, next []string }
 
 func place(s *ring.Snapshot) placement {
@@ -25,7 +25,7 @@ func place(s *ring.Snapshot) placement {
 	return p
 }
 
-// spread is the fullest and the emptiest member's share over the average.
+// spread returns the largest and the smallest member's share of the keys, relative to the average.
 func (p placement) spread(members int) (most, least float64) {
 	count := make(map[string]int, members)
 	for _, o := range p.owner {
@@ -42,13 +42,13 @@ func (p placement) spread(members int) (most, least float64) {
 	return float64(high) / average, float64(low) / average
 }
 
-// change is what a change of the members moved.
+// change describes the keys that a membership change moved.
 type change struct {
 	moved float64 // the share of all keys that has another owner now
-	// needed is the share that had to move: to who joined, or from who went.
+	// needed is the share that had to move, to a joining node or from a departing one.
 	needed float64
-	// handedOn is the share of what moved that the nodes can hand on by asking one
-	// node: the new owner was next in line before, or the old one is next now.
+	// handedOn is the share of the moved keys that the new owner can get by asking one node: the new owner was the
+	// successor before, or the old owner is the successor now.
 	handedOn float64
 }
 
@@ -78,7 +78,7 @@ func compare(before, after placement, was, is []string) change {
 	return change{float64(moved) / all, float64(needed) / all, float64(handedOn) / max(1, float64(moved))}
 }
 
-// buildCost is what one Build costs the goroutine that makes it.
+// buildCost measures what one Build costs the calling goroutine.
 func buildCost(members []string) (s *ring.Snapshot, took time.Duration, allocs, bytes uint64) {
 	var before, after runtime.MemStats
 	runtime.GC()
@@ -90,8 +90,8 @@ func buildCost(members []string) (s *ring.Snapshot, took time.Duration, allocs, 
 	return s, took, after.Mallocs - before.Mallocs, after.TotalAlloc - before.TotalAlloc
 }
 
-// What the ring of many members is like, and what moves when one joins, one
-// leaves, and a tenth fails at once.
+// This test measures the balance of a large ring, and how many keys move when one node joins, one leaves, or a
+// tenth fail at once.
 func TestRingAtScale(t *testing.T) {
 	for _, n := range sizes(t) {
 		members := names(n + 1)

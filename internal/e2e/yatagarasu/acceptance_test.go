@@ -103,7 +103,7 @@ func TestOperatorsScripts(t *testing.T) {
 	s.want("GET", "/brand/o", "", 404, "")
 }
 
-// A bucket's limit holds for hits too, and reads are in the audit log.
+// A bucket's limit applies to hits too, and reads are in the audit log.
 func TestLimits(t *testing.T) {
 	s := start(t, newPlace(t, newS3(t, "text").URL, ""), "testdata/limits.yaml")
 	answers := map[int]int{}
@@ -141,8 +141,8 @@ func TestPolicies(t *testing.T) {
 	s.want("GET", "/ledgers/o", "Authorization: Bearer "+token(t), 403, "")
 }
 
-// TestOtherFiles starts each file in the folder that ROOKERY_YATAGARASU_FILES names. Public buckets answer with
-// their object, and others want a token. Files with images are refused.
+// TestOtherFiles starts a node with each file in the folder that ROOKERY_YATAGARASU_FILES names. Public buckets
+// serve their object, and the others require a token. Files with images are refused.
 func TestOtherFiles(t *testing.T) {
 	folder := os.Getenv("ROOKERY_YATAGARASU_FILES")
 	if folder == "" {

@@ -1,5 +1,5 @@
-// Package yatagarasu starts nodes on configuration files of Yatagarasu, with its command line, and uses them as
-// its clients and operators did.
+// Package yatagarasu starts nodes with Yatagarasu's configuration files and command line, and sends the requests
+// that Yatagarasu's clients and operators sent.
 //
-// It has only tests. `make test-yatagarasu` runs it.
+// The package has only tests. `make test-yatagarasu` runs them.
 package yatagarasu

@@ -12,9 +12,9 @@ import (
 	"rookery/internal/ports"
 )
 
-// place has the addresses and directories that replace those of a file.
+// testbed has the local addresses and directories that replace those in a configuration file.
 type place struct {
-	s3, policies, dir string // policies is the policy server, in place of all others than S3
+	s3, policies, dir string // policies is the policy server, which replaces every server except S3
 	port, admin       int
 }
 
@@ -33,8 +33,8 @@ func newPlace(t *testing.T, s3, policies string) place {
 	return p
 }
 
-// file writes a copy of an old file for this machine: nothing in it names another one. It returns the copy's path
-// and values for the variables that the file uses.
+// file writes a copy of an old file that refers only to this machine. It returns the copy's path, and values for
+// the variables that the file uses.
 func (p *place) file(t *testing.T, path string) (copied string, environment []string) {
 	t.Helper()
 	text, err := os.ReadFile(path)
@@ -73,7 +73,7 @@ func (p *place) move(value any) {
 			p.move(one)
 		}
 	case map[string]any:
-		if value["region"] != nil { // it is a place at S3
+		if value["region"] != nil { // it is the location of an S3 bucket
 			value["endpoint"], value["bucket"] = p.s3, bucket
 		}
 		for key, one := range value {

@@ -16,7 +16,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 )
 
-// program is the environment's variable with the path of the program.
+// program names the environment variable that holds the program's path.
 const program = "ROOKERY_YATAGARASU"
 
 // secret is the value of all variables in the files.
@@ -46,7 +46,7 @@ func start(t *testing.T, p place, file string) *process {
 	}
 	go func() {
 		defer close(s.ended)
-		_ = s.Wait() // the exit code tells
+		_ = s.Wait() // the exit code is checked later
 	}()
 	t.Cleanup(func() {
 		_ = s.Process.Kill() // it may have ended by itself
