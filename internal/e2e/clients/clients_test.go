@@ -38,21 +38,21 @@ func (w *world) compare(t *testing.T, c *client, s story, turn int) {
 		node.keys = *s.keys
 	}
 	if s.refused != nil {
-		got := c.tell(t, s, node)
+		got := c.play(t, s, node)
 		if got.code == 0 || !says(got.last, s.refused) || got.took > refusedWithin {
 			t.Errorf("through %s it ended with %d after %s, want a refusal soon, with one of %q:\n%s",
 				node.name, got.code, got.took, s.refused, got.said)
 		}
 		return
 	}
-	want := c.tell(t, s, w.direct)
+	want := c.play(t, s, w.direct)
 	if (want.code != 0) != (s.fails != nil) || s.fails != nil && !says(want.last, s.fails) {
 		t.Fatalf("at %s it ended with %d:\n%s", w.direct.name, want.code, want.said)
 	}
 	if s.last != nil && want.last != *s.last {
 		t.Errorf("at %s the last command says %q, want %q", w.direct.name, want.last, *s.last)
 	}
-	got := c.tell(t, s, node)
+	got := c.play(t, s, node)
 	if got.code != want.code || got.sorted != want.sorted {
 		t.Errorf("through %s (-) it ended with %d, at %s (+) with %d:\n%s",
 			node.name, got.code, w.direct.name, want.code, difference(got.sorted, want.sorted))

@@ -25,7 +25,7 @@ type client struct {
 	version []string // arguments that make it print its version
 	// prepare points the program at a target. It returns the environment, and may write files into the program's
 	// home.
-	prepare func(home string, p place) (env []string, err error)
+	prepare func(home string, p target) (env []string, err error)
 	// unsigned are the arguments that turn signing off, if the program needs any.
 	unsigned []string
 	stories  []story
@@ -38,8 +38,8 @@ type story struct {
 	commands [][]string
 	// last, if not nil, is the exact output of the last command. "" means no output.
 	last *string
-	// refused is set if the last command uses a feature that nodes refuse. That command runs only against nodes,
-	// and must fail quickly with one of these words.
+	// refused is set if the last command uses a feature that nodes refuse. The story then runs only against nodes,
+	// and that command must fail quickly with one of these words.
 	refused []string
 	// open makes the story use the nodes' open bucket, without a signature.
 	open bool
@@ -69,7 +69,7 @@ const (
 )
 
 // play runs a story against a target.
-func (c *client) tell(t *testing.T, s story, p place) outcome {
+func (c *client) play(t *testing.T, s story, p target) outcome {
 	t.Helper()
 	home, dir := t.TempDir(), t.TempDir()
 	env, err := c.prepare(home, p)
@@ -151,7 +151,7 @@ var volatile = regexp.MustCompile(`(?i)request id: [^,\s]*|host id: [^,\s]*|\d{4
 	`|\(\d+ bytes in [^)]*\)|(Elapsed time|Transferred):.*`)
 
 // at replaces the placeholders for the target and the home directory in s.
-func at(s, home string, p place) string {
+func at(s, home string, p target) string {
 	if p.open {
 		s = strings.ReplaceAll(s, bucket, openBucket)
 	}

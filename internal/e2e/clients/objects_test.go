@@ -51,7 +51,7 @@ func objects() []pattern.Object {
 }
 
 // fill uploads the objects to a target, using only the SDK.
-func fill(t *testing.T, p place) {
+func fill(t *testing.T, p target) {
 	t.Helper()
 	client := sdk(t, p, nil)
 	if _, err := client.CreateBucket(within(t), &s3.CreateBucketInput{Bucket: aws.String(bucket)}); err != nil {

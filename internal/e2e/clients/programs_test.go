@@ -100,12 +100,12 @@ func awsCLI() client {
 	}
 	return client{
 		name: "aws-cli", program: "/usr/bin/aws", version: []string{"--version"}, stories: stories, unsigned: []string{"--no-sign-request"},
-		prepare: func(_ string, p place) ([]string, error) { return awsEnvironment(p), nil },
+		prepare: func(_ string, p target) ([]string, error) { return awsEnvironment(p), nil },
 	}
 }
 
 // awsEnvironment returns the environment for aws-cli and boto3.
-func awsEnvironment(p place) []string {
+func awsEnvironment(p target) []string {
 	env := []string{
 		"AWS_ACCESS_KEY_ID=" + p.keys.access, "AWS_SECRET_ACCESS_KEY=" + p.keys.secret, fmt.Sprintf("UNSIGNED=%t",
 			p.open), "AWS_DEFAULT_REGION=" + region, "AWS_EC2_METADATA_DISABLED=true", "AWS_PAGER=",
@@ -134,7 +134,7 @@ func boto() client {
 	run := func(part string) []string { return []string{script, "{url}", bucket, part} }
 	return client{
 		name: "boto3", program: "/usr/bin/python3", version: []string{"-c", "import boto3; print('boto3', boto3.__version__)"},
-		prepare: func(_ string, p place) ([]string, error) { return awsEnvironment(p), nil },
+		prepare: func(_ string, p target) ([]string, error) { return awsEnvironment(p), nil },
 		stories: []story{
 			{name: "reads", commands: [][]string{run("reads")}},
 			{name: "names", commands: [][]string{run("names")}},
@@ -154,7 +154,7 @@ func rclone() client {
 	run := func(args ...string) []string { return append(args, "--retries", "1", "-v") }
 	return client{
 		name: "rclone", program: "/usr/bin/rclone", version: []string{"version"},
-		prepare: func(home string, p place) ([]string, error) {
+		prepare: func(home string, p target) ([]string, error) {
 			file := filepath.Join(home, "rclone.conf")
 			text := fmt.Sprintf("[r]\ntype = s3\nprovider = Other\nendpoint = %s\nregion = %s\nno_check_bucket = true\n", p.url(), region)
 			if !p.open {
@@ -199,7 +199,7 @@ func s3cmd() client {
 	run := func(args ...string) []string { return append([]string{"--no-progress"}, args...) }
 	return client{
 		name: "s3cmd", program: "/usr/bin/s3cmd", version: []string{"--version"},
-		prepare: func(home string, p place) ([]string, error) {
+		prepare: func(home string, p target) ([]string, error) {
 			text := fmt.Sprintf("[default]\naccess_key = %s\nsecret_key = %s\nhost_base = %s\nhost_bucket = %s\n"+
 				"use_https = %t\nbucket_location = %s\n", p.keys.access, p.keys.secret, p.address, p.address, p.tls != nil, region)
 			if p.tls != nil {
@@ -239,7 +239,7 @@ func mc(tools string) client {
 	}
 	return client{
 		name: "mc", program: filepath.Join(tools, "mc"), version: []string{"--version"},
-		prepare: func(_ string, p place) ([]string, error) {
+		prepare: func(_ string, p target) ([]string, error) {
 			credentials := p.keys.access + ":" + p.keys.secret + "@"
 			if p.open {
 				credentials = ""

@@ -34,7 +34,7 @@ storage:
 `
 
 // startRegistry runs a registry that stores its data in a target.
-func startRegistry(t *testing.T, p place, root string) *registry {
+func startRegistry(t *testing.T, p target, root string) *registry {
 	t.Helper()
 	address, err := ports.TakeAddress()
 	if err != nil {

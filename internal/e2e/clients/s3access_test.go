@@ -32,7 +32,7 @@ func TestProgramsWithCredentialsOfS3(t *testing.T) {
 						s.commands[i][k] = strings.ReplaceAll(arg, written, owned)
 					}
 				}
-				c.leavesSameFiles(t, s, w.direct, []place{w.nodes[0], w.nodes[secured]}, keysOfS3)
+				c.leavesSameFiles(t, s, w.direct, []target{w.nodes[0], w.nodes[secured]}, keysOfS3)
 			}
 		})
 	}

@@ -27,10 +27,10 @@ import (
 // TestSDK runs the same operations as the programs through the Go SDK, in each addressing style.
 func TestSDK(t *testing.T) {
 	w := newWorld(t)
-	ways := map[string]func(p place) func(*s3.Options){
-		"path style":   func(place) func(*s3.Options) { return nil },
+	ways := map[string]func(p target) func(*s3.Options){
+		"path style":   func(target) func(*s3.Options) { return nil },
 		"virtual host": virtualHost,
-		"unsigned":     func(place) func(*s3.Options) { return unsigned }, // the open bucket
+		"unsigned":     func(target) func(*s3.Options) { return unsigned }, // the open bucket
 	}
 	for name, way := range ways {
 		t.Run(name, func(t *testing.T) {
@@ -61,7 +61,7 @@ type reader struct {
 }
 
 // virtualHost makes the SDK use a host name that is not in DNS.
-func virtualHost(p place) func(*s3.Options) {
+func virtualHost(p target) func(*s3.Options) {
 	return func(o *s3.Options) {
 		o.UsePathStyle, o.BaseEndpoint = false, aws.String("http://"+domain)
 		o.HTTPClient = &http.Client{
@@ -106,12 +106,12 @@ func readWhole(t *testing.T, client reader, o pattern.Object) {
 func readInPieces(t *testing.T, client reader, o pattern.Object, piece int64) {
 	t.Helper()
 	var readers sync.WaitGroup
-	places := make(chan struct{}, 8)
+	slots := make(chan struct{}, 8)
 	for from := int64(0); from < o.Size; from += piece {
 		to := min(from+piece, o.Size)
-		places <- struct{}{}
+		slots <- struct{}{}
 		readers.Go(func() {
-			defer func() { <-places }()
+			defer func() { <-slots }()
 			got, err := client.GetObject(within(t),
 				&s3.GetObjectInput{Bucket: &client.bucket, Key: &o.Key, Range: aws.String(fmt.Sprintf("bytes=%d-%d", from, to-1))})
 			if err != nil {
@@ -244,7 +244,7 @@ func leaveOutPrivate(header http.Header) bool {
 var errorCode = regexp.MustCompile("<Code>[^<]*</Code>")
 
 // presigned gets an object by a URL that a client has signed for somebody else.
-func presigned(t *testing.T, p place, in *s3.GetObjectInput) (status int, header http.Header, body string) {
+func presigned(t *testing.T, p target, in *s3.GetObjectInput) (status int, header http.Header, body string) {
 	t.Helper()
 	signed, err := s3.NewPresignClient(sdk(t, p, nil)).PresignGetObject(t.Context(), in)
 	if err != nil {

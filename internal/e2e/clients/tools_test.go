@@ -15,7 +15,7 @@ import (
 func restic() client {
 	return client{
 		name: "restic", program: "/bin/sh", version: []string{"-c", "restic version"},
-		prepare: func(_ string, p place) ([]string, error) {
+		prepare: func(_ string, p target) ([]string, error) {
 			return []string{
 				"RESTIC_REPOSITORY=s3:" + p.url() + "/" + written + "/restic-" + p.name, "RESTIC_PASSWORD=p",
 				"AWS_ACCESS_KEY_ID=" + p.keys.access, "AWS_SECRET_ACCESS_KEY=" + p.keys.secret, "AWS_DEFAULT_REGION=" + region,
@@ -59,7 +59,7 @@ func javaScript(t *testing.T) client {
 		return c
 	}
 	c.program, c.version = program, []string{"--version"}
-	c.prepare = func(home string, p place) ([]string, error) {
+	c.prepare = func(home string, p target) ([]string, error) {
 		env := []string{
 			"NODE_PATH=" + filepath.Join(modules, "node_modules"), "AWS_ACCESS_KEY_ID=" + p.keys.access,
 			"AWS_SECRET_ACCESS_KEY=" + p.keys.secret, "AWS_REGION=" + region, "NODE_NO_WARNINGS=1",

@@ -50,7 +50,7 @@ var (
 )
 
 // target is a server that clients use: S3 itself, or a node.
-type place struct {
+type target struct {
 	name    string
 	address string // host:port
 	keys    keys
@@ -58,7 +58,7 @@ type place struct {
 	tls     *certtest.Files // nil for plain HTTP
 }
 
-func (p place) url() string {
+func (p target) url() string {
 	if p.tls != nil {
 		return "https://" + p.address
 	}
@@ -67,8 +67,8 @@ func (p place) url() string {
 
 // world is a real S3 with objects in it, and three nodes in front of it.
 type world struct {
-	direct place
-	nodes  []place
+	direct target
+	nodes  []target
 	tools  string // where versitygw and mc are
 }
 
@@ -81,7 +81,7 @@ func newWorld(t *testing.T, more ...string) *world {
 	if program == "" || tools == "" {
 		t.Skip("ROOKERY_CLIENTS and ROOKERY_CLIENTS_TOOLS name no program and no directory of tools: see make test-clients")
 	}
-	w := &world{tools: tools, direct: place{name: "versitygw", keys: keysOfS3, address: startVersity(t, filepath.Join(tools, "versitygw"))}}
+	w := &world{tools: tools, direct: target{name: "versitygw", keys: keysOfS3, address: startVersity(t, filepath.Join(tools, "versitygw"))}}
 	fill(t, w.direct)
 	if _, err := sdk(t, w.direct, nil).CreateBucket(within(t), &s3.CreateBucketInput{Bucket: aws.String(written)}); err != nil {
 		t.Fatal(err)
@@ -123,7 +123,7 @@ func newWorld(t *testing.T, more ...string) *world {
 		t.Fatal(err)
 	}
 	for i, n := range started {
-		p := place{name: n.Name, address: n.Client, keys: keysOfNodes}
+		p := target{name: n.Name, address: n.Client, keys: keysOfNodes}
 		if i == secured {
 			p.tls = &cert
 		}
@@ -192,7 +192,7 @@ func startServer(t *testing.T, cmd *exec.Cmd, address string) {
 }
 
 // sdk returns the Go SDK's client for a target.
-func sdk(t *testing.T, p place, change func(*s3.Options)) *s3.Client {
+func sdk(t *testing.T, p target, change func(*s3.Options)) *s3.Client {
 	transport := &http.Transport{DisableCompression: true}
 	t.Cleanup(transport.CloseIdleConnections)
 	if p.tls != nil {

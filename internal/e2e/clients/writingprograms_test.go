@@ -23,16 +23,16 @@ func TestWritingPrograms(t *testing.T) {
 }
 
 // leavesSameFiles runs a story against S3 and each node, and compares the output and the resulting files.
-func (c *client) leavesSameFiles(t *testing.T, s story, direct place, nodes []place, k keys) {
+func (c *client) leavesSameFiles(t *testing.T, s story, direct target, nodes []target, k keys) {
 	t.Helper()
 	s.files = true
-	want := c.tell(t, s, direct)
+	want := c.play(t, s, direct)
 	if want.code != 0 {
 		t.Fatalf("%s: at %s it ended with %d:\n%s", s.name, direct.name, want.code, want.said)
 	}
 	for _, node := range nodes {
 		node.keys = k
-		got := c.tell(t, s, node)
+		got := c.play(t, s, node)
 		if got.code != 0 || got.sorted != want.sorted {
 			t.Errorf("%s: through %s (-) it ended with %d, at %s (+) with 0:\n%s",
 				s.name, node.name, got.code, direct.name, difference(got.sorted, want.sorted))

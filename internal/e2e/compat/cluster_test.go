@@ -132,7 +132,7 @@ func ownerOf(t *testing.T, all []*node, o pattern.Object) (owner *node) {
 	first := ""
 	for i, n := range all {
 		var ring admin.Ring
-		status := n.ask(http.MethodGet, "/admin/ring?"+query.Encode(), "", &ring)
+		status := n.callAdmin(http.MethodGet, "/admin/ring?"+query.Encode(), "", &ring)
 		if i == 0 {
 			first = ring.Owner
 		}
@@ -159,13 +159,13 @@ func warmAcross(t *testing.T, s3 *s3test.Server, n *node) {
 		s3.Put(all[i], s3test.Meta{})
 	}
 	var task prewarm.Task
-	status := n.ask(http.MethodPost, "/admin/cache/prewarm", `{"bucket":"across","prefix":"`+prefix+`"}`, &task)
+	status := n.callAdmin(http.MethodPost, "/admin/cache/prewarm", `{"bucket":"across","prefix":"`+prefix+`"}`, &task)
 	if status != http.StatusAccepted {
 		t.Errorf("%s: prewarming: status %d", n.name, status)
 		return
 	}
 	until(t, "prewarming has ended", func() bool {
-		n.ask(http.MethodGet, "/admin/cache/prewarm/"+task.ID, "", &task)
+		n.callAdmin(http.MethodGet, "/admin/cache/prewarm/"+task.ID, "", &task)
 		return task.State.Ended()
 	})
 	if task.State != prewarm.Complete || task.Objects != int64(len(all)) || task.Failed != 0 {

@@ -106,20 +106,20 @@ func (l *load) end() {
 			l.t.Error(err)
 		}
 	}
-	verdict, err := l.record.Check()
+	summary, err := l.record.Check()
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	l.t.Logf("%d failed requests, %d cut short by an overwrite; %v", len(l.failed), l.cut.Load(), verdict)
+	l.t.Logf("%d failed requests, %d cut short by an overwrite; %v", len(l.failed), l.cut.Load(), summary)
 	if reads, cut := l.reads.Load(), l.cut.Load(); cut > reads/1000+1 {
 		l.t.Errorf("overwrites cut %d of %d reads short", cut, reads)
 	}
-	for i, violation := range verdict.Violations {
+	for i, violation := range summary.Violations {
 		if i < keepFailures {
 			l.t.Error(violation)
 		}
 	}
-	if verdict.Newer == 0 {
+	if summary.Newer == 0 {
 		l.t.Error("no answer could have been older than a purge allows: nothing is shown")
 	}
 }
@@ -190,7 +190,7 @@ func (l *load) purge(ctx context.Context, order map[string]any) bool {
 	}
 	for ctx.Err() == nil {
 		var answer admin.Purge
-		status := l.pool.next().ask(http.MethodPost, "/admin/cache/purge", string(body), &answer)
+		status := l.pool.next().callAdmin(http.MethodPost, "/admin/cache/purge", string(body), &answer)
 		if status == http.StatusOK && answer.Complete {
 			return true
 		}

@@ -21,7 +21,7 @@ import (
 const (
 	token = "operators-token"
 	// awaitTimeout is how long a test waits for an expected event.
-	patience = time.Minute
+	awaitTimeout = time.Minute
 	// logTail is how much of a node's log a failure shows.
 	logTail = 3000
 )
@@ -95,7 +95,7 @@ func (n *node) stop() {
 	}
 	select {
 	case <-n.ended:
-	case <-time.After(patience):
+	case <-time.After(awaitTimeout):
 		n.t.Fatalf("%s, %s, does not end", n.name, n.running.name)
 	}
 	if code := n.process.ProcessState.ExitCode(); code != 0 {
@@ -138,7 +138,7 @@ func (n *node) ready(ctx context.Context) bool {
 
 func (n *node) sees(count int) bool {
 	var seen admin.Cluster
-	if n.ask(http.MethodGet, "/admin/cluster", "", &seen) != http.StatusOK || !seen.Lease.Held {
+	if n.callAdmin(http.MethodGet, "/admin/cluster", "", &seen) != http.StatusOK || !seen.Lease.Held {
 		return false
 	}
 	for _, m := range seen.Members {
@@ -166,8 +166,8 @@ func (n *node) do(ctx context.Context, method, url, body string) (*http.Response
 
 // callAdmin sends a request to the admin listener and decodes the answer into to. It returns the status, or 0 if
 // there is no answer.
-func (n *node) ask(method, path, body string, to any) int {
-	ctx, cancel := context.WithTimeout(n.t.Context(), patience)
+func (n *node) callAdmin(method, path, body string, to any) int {
+	ctx, cancel := context.WithTimeout(n.t.Context(), awaitTimeout)
 	defer cancel()
 	response, err := n.do(ctx, method, n.operators(path), body)
 	if err != nil {
@@ -184,14 +184,14 @@ func (n *node) ask(method, path, body string, to any) int {
 // idle reports whether the node has no request to S3 in progress.
 func (n *node) idle() bool {
 	var stats admin.Stats
-	return n.ask(http.MethodGet, "/admin/cache/stats", "", &stats) == http.StatusOK && stats.Flights.Count == 0
+	return n.callAdmin(http.MethodGet, "/admin/cache/stats", "", &stats) == http.StatusOK && stats.Flights.Count == 0
 }
 
 // purge sends a purge and waits until it is complete.
 func (n *node) purge(order string) {
 	n.t.Helper()
 	var answer admin.Purge
-	if status := n.ask(http.MethodPost, "/admin/cache/purge", order, &answer); status != http.StatusOK || !answer.Complete {
+	if status := n.callAdmin(http.MethodPost, "/admin/cache/purge", order, &answer); status != http.StatusOK || !answer.Complete {
 		n.t.Fatalf("%s, %s: purge %s: %d %+v", n.name, n.running.name, order, status, answer)
 	}
 }
@@ -201,7 +201,7 @@ func until(t *testing.T, what string, is func() bool) {
 	t.Helper()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	deadline := time.After(patience)
+	deadline := time.After(awaitTimeout)
 	for !is() {
 		select {
 		case <-tick.C:

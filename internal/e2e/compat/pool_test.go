@@ -30,7 +30,7 @@ func newPool(ctx context.Context, nodes []*node) *pool {
 	for _, n := range nodes {
 		b := &backend{
 			node: n, client: &http.Client{
-				Timeout: patience, Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 2 * clients},
+				Timeout: awaitTimeout, Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 2 * clients},
 			},
 		}
 		b.in.Store(true)

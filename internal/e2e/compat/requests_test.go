@@ -24,12 +24,12 @@ type request struct {
 	method, path string
 	header       string // "Name: value", one per line
 	body         string
-	told         string // names the request if its path or headers differ between runs
+	label        string // names the request if its path or headers differ between runs
 }
 
 func (q request) String() string {
-	if q.told != "" {
-		return q.told
+	if q.label != "" {
+		return q.label
 	}
 	return strings.TrimSpace(q.method + " " + q.path + " " + strings.ReplaceAll(q.header, "\n", ", ") + " " + q.body)
 }
@@ -73,8 +73,8 @@ audit_log: {enabled: true, outputs: [stderr]}
 // policy server, and one limits its clients.
 func surfaceBuckets(t *testing.T, s3 *s3test.Server) string {
 	policy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		question, _ := io.ReadAll(r.Body)
-		fmt.Fprintf(w, `{"result": %t}`, strings.Contains(string(question), "small"))
+		input, _ := io.ReadAll(r.Body)
+		fmt.Fprintf(w, `{"result": %t}`, strings.Contains(string(input), "small"))
 	}))
 	t.Cleanup(policy.Close)
 	keys := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -123,10 +123,10 @@ func clientRequests(t *testing.T) []request {
 		{method: "GET", path: "/health"},
 		{method: "GET", path: "/ready"},
 		{method: "GET", path: "/open/small"},
-		{method: "GET", path: "/open/small", told: "GET /open/small again"},
+		{method: "GET", path: "/open/small", label: "GET /open/small again"},
 		{method: "HEAD", path: "/open/small"},
 		{method: "GET", path: "/open/large"},
-		{method: "GET", path: "/open/large", told: "GET /open/large again"},
+		{method: "GET", path: "/open/large", label: "GET /open/large again"},
 		{method: "GET", path: "/open/dir/a%20b?versionId=v1"},
 		{method: "GET", path: "/open/private"},
 		{method: "GET", path: "/open/small", header: "Range: bytes=10-99"},
@@ -148,7 +148,7 @@ func clientRequests(t *testing.T) []request {
 		{method: "HEAD", path: "/open/none"},
 		{method: "GET", path: "/open"},
 		{method: "GET", path: "/open?list-type=2&prefix=dir/"},
-		{method: "GET", path: "/open?list-type=2&prefix=dir/", told: "the list again"},
+		{method: "GET", path: "/open?list-type=2&prefix=dir/", label: "the list again"},
 		{method: "GET", path: "/open?location"},
 		{method: "HEAD", path: "/open"},
 		{method: "GET", path: "/"},
@@ -156,9 +156,9 @@ func clientRequests(t *testing.T) []request {
 		{method: "PUT", path: "/open/small", body: "x"},
 		{method: "DELETE", path: "/open/small"},
 		{method: "POST", path: "/open/small"},
-		{method: "GET", path: "/open/" + strings.Repeat("a", 9000), told: "GET of a long URL"},
+		{method: "GET", path: "/open/" + strings.Repeat("a", 9000), label: "GET of a long URL"},
 		{method: "GET", path: "/guarded/small"},
-		{method: "GET", path: "/guarded/small", header: "Authorization: Bearer " + signed, told: "GET /guarded/small with a token"},
+		{method: "GET", path: "/guarded/small", header: "Authorization: Bearer " + signed, label: "GET /guarded/small with a token"},
 		{method: "GET", path: "/guarded/small", header: "Authorization: Bearer none"},
 		{method: "GET", path: "/policed/small"},
 		{method: "GET", path: "/policed/large"},
@@ -173,7 +173,7 @@ func (l *lab) signed(t *testing.T) request {
 	if code != 0 {
 		t.Fatal(url)
 	}
-	return request{method: "GET", path: strings.TrimPrefix(url, host), told: "GET /guarded/small by a signed URL"}
+	return request{method: "GET", path: strings.TrimPrefix(url, host), label: "GET /guarded/small by a signed URL"}
 }
 
 const operator = "Authorization: Bearer " + token

@@ -32,13 +32,13 @@ func TestCompose(t *testing.T) {
 	p.step("start", func() { p.up() })
 	p.readme()
 	p.put(added...)
-	wanted := samples(t)
+	expected := samples(t)
 	for _, o := range added {
 		get(t, o.Key, contents(o))
 	}
-	wanted[added[0].Key], wanted[added[1].Key] = contents(added[0]), contents(added[1])
+	expected[added[0].Key], expected[added[1].Key] = contents(added[0]), contents(added[1])
 
-	readers := startReaders(t, wanted)
+	readers := startReaders(t, expected)
 	p.step("scale to five", func() { p.up("--scale", "more=2"); p.members(5) })
 	readers.more(200)
 	p.step("purge", func() { p.purge() })
@@ -49,7 +49,7 @@ func TestCompose(t *testing.T) {
 		t.Errorf("%d requests failed during planned changes: %s", len(failed), strings.Join(failed[:min(5, len(failed))], "\n"))
 	}
 
-	readers = startReaders(t, wanted)
+	readers = startReaders(t, expected)
 	p.step("kill a node", func() { p.compose("kill", "rook-2") })
 	readers.more(200)
 	failed := readers.stop()

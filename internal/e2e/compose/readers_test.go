@@ -87,17 +87,17 @@ type readers struct {
 	failed []string
 }
 
-func startReaders(t *testing.T, wanted map[string][]byte) *readers {
+func startReaders(t *testing.T, expected map[string][]byte) *readers {
 	ctx, cancel := context.WithCancel(t.Context())
 	r := &readers{t: t, clients: 4, cancel: cancel}
-	keys := slices.Sorted(maps.Keys(wanted))
+	keys := slices.Sorted(maps.Keys(expected))
 	for i := range r.clients {
 		r.running.Go(func() {
 			pause := time.NewTicker(20 * time.Millisecond)
 			defer pause.Stop()
 			for n := i; ctx.Err() == nil; n += 3 {
 				key := keys[n%len(keys)]
-				if err := read(ctx, key, wanted[key]); err != nil && ctx.Err() == nil {
+				if err := read(ctx, key, expected[key]); err != nil && ctx.Err() == nil {
 					r.mu.Lock()
 					r.failed = append(r.failed, time.Now().Format("15:04:05.000 ")+err.Error())
 					r.mu.Unlock()

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	members = 3 // the nodes that always run
-	places  = 4 // includes the node that joins and leaves
+	members  = 3 // the nodes that always run
+	maxNodes = 4 // includes the node that joins and leaves
 )
 
 // names returns the names of the first count nodes.
@@ -60,13 +60,13 @@ func newCluster(ctx context.Context, o options) (*cluster, error) {
 	}
 	if o.loopback {
 		c.network = loopback()
-	} else if c.network, err = newNetwork(ctx, places); err != nil {
+	} else if c.network, err = newNetwork(ctx, maxNodes); err != nil {
 		return c, err
 	}
 	if c.s3, err = s3test.Listen(c.network.host() + ":0"); err != nil {
 		return c, err
 	}
-	for i := range places {
+	for i := range maxNodes {
 		m, err := newMachine(c, i)
 		if err != nil {
 			return c, err
@@ -108,7 +108,7 @@ func (c *cluster) close(keep bool) error {
 // removeDisks removes what the nodes of a directory have cached.
 func removeDisks(dir string) error {
 	var errs []error
-	for _, name := range names(places) {
+	for _, name := range names(maxNodes) {
 		errs = append(errs, os.RemoveAll(filepath.Join(dir, name)))
 	}
 	return errors.Join(errs...)
@@ -152,11 +152,11 @@ func (c *cluster) heal(ctx context.Context) error {
 }
 
 // awaitTimeout is how long the harness waits for an expected event.
-const patience = time.Minute
+const awaitTimeout = time.Minute
 
 // await polls a condition that depends on other processes.
 func await(ctx context.Context, what string, is func() bool) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, awaitTimeout)
 	defer cancel()
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()

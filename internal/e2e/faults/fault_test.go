@@ -123,7 +123,7 @@ func (f fault) rounds(ctx context.Context, c *cluster, l *reads.Load, r *result,
 		if err := c.settled(ctx, members); err != nil {
 			return err
 		}
-		r.note("%s: %v until all nodes saw each other again", m.name, (l.Now() - one.healed).Round(100*time.Millisecond))
+		r.remark("%s: %v until all nodes saw each other again", m.name, (l.Now() - one.healed).Round(100*time.Millisecond))
 		if err := nodes.Pause(ctx, afterFault); err != nil {
 			return err
 		}
@@ -142,7 +142,7 @@ func (c *cluster) lookAgain(ctx context.Context, r *result, objects *reads.Catal
 	}
 	_, r.origin = c.s3.Bytes("", "")
 	r.refetched, r.distinct = r.origin-before, objects.Distinct()
-	r.note("S3 sent %d bytes of %d again until the end, and %d when everything was read once more",
+	r.remark("S3 sent %d bytes of %d again until the end, and %d when everything was read once more",
 		before-r.distinct, r.distinct, r.refetched)
 	return ctx.Err()
 }

@@ -47,7 +47,7 @@ func TestFaults(t *testing.T) {
 			t.Error(ctx.Err())
 			break
 		}
-		if !s.asked(scenario.named()) {
+		if !s.isSelected(scenario.named()) {
 			continue
 		}
 		t.Run(scenario.named(), func(t *testing.T) {
@@ -87,7 +87,7 @@ func report(t *testing.T, r *result) {
 			t.Logf("%v, at %v through node %d: %v", s.Class, s.At, s.Node, s.Err)
 		}
 	}
-	for _, n := range r.notes {
+	for _, n := range r.remarks {
 		t.Log(n)
 	}
 }
@@ -156,4 +156,6 @@ func settingsOf(t *testing.T) settings {
 	return s
 }
 
-func (s settings) asked(name string) bool { return len(s.only) == 0 || slices.Contains(s.only, name) }
+func (s settings) isSelected(name string) bool {
+	return len(s.only) == 0 || slices.Contains(s.only, name)
+}

@@ -45,7 +45,7 @@ func newMachine(c *cluster, index int) (*machine, error) {
 	m.publicURL = fmt.Sprintf("http://%s:%d", m.address, publicPort)
 	m.operatorsURL = fmt.Sprintf("http://%s:%d", m.address, adminPort)
 	var join []string
-	for i := range places {
+	for i := range maxNodes {
 		if i != index {
 			join = append(join, c.network.address(i)+":7946")
 		}

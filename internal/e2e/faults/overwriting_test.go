@@ -21,7 +21,7 @@ type overwriting struct{}
 const (
 	changingBucket    = "changing" // its objects are never fresh
 	changingObjects   = 30
-	changingPace      = 20 << 20 // bytes per second of one S3 response, so that large bodies are overwritten midway
+	changingRate      = 20 << 20 // bytes per second of one S3 response, so that large bodies are overwritten midway
 	rangeOneIn        = 3        // one in this many reads is for a range
 	cutEvery          = 10       // after this many overwrites S3 breaks off a body, which the node must resume
 	overwriteRate     = 100      // reads per second
@@ -52,7 +52,7 @@ func (s overwriting) run(ctx context.Context, c *cluster, set settings) ([]*resu
 		objects.overwrite(c.s3, i)
 	}
 	c.s3.Forget()
-	c.s3.Limit(changingPace)
+	c.s3.Limit(changingRate)
 	defer c.s3.Limit(0)
 	l := reads.Start(ctx, c.balancer, overwriteRate, objects.pick)
 	var err error
@@ -66,7 +66,7 @@ func (s overwriting) run(ctx context.Context, c *cluster, set settings) ([]*resu
 	r.samples, r.ran = l.End(), l.Now()
 	_, r.origin = c.s3.Bytes("", "")
 	wholes := r.count(func(s reads.Sample) bool { return s.Class == reads.Whole })
-	r.note("%d overwrites, %d reads: %d whole, %d answered with an error, %d cut off", set.overwrites, len(r.samples), wholes,
+	r.remark("%d overwrites, %d reads: %d whole, %d answered with an error, %d cut off", set.overwrites, len(r.samples), wholes,
 		r.count(func(s reads.Sample) bool { return s.Class == reads.Status }),
 		r.count(func(s reads.Sample) bool { return s.Class == reads.Broken }))
 	if float64(wholes) < overwritesWhole*float64(len(r.samples)) {

@@ -16,13 +16,13 @@ import (
 )
 
 const (
-	purgeLease    = "2s" // shorter than in production, so that more leases expire
-	purgeClients  = 24
-	purgeShort    = time.Minute
-	purgeLong     = 3 * time.Minute // a run of at least this length must reach purgeEnough operations
-	purgeEnough   = 100_000
-	keepBroken    = 10
-	purgePatience = 30 * time.Second
+	purgeLease   = "2s" // shorter than in production, so that more leases expire
+	purgeClients = 24
+	purgeShort   = time.Minute
+	purgeLong    = 3 * time.Minute // a run of at least this length must reach purgeEnough operations
+	purgeEnough  = 100_000
+	keepBroken   = 10
+	purgeTimeout = 30 * time.Second
 )
 
 // TestPurge checks the guarantees of purges with real processes. Clients overwrite, purge and read objects through

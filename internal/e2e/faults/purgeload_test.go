@@ -174,7 +174,7 @@ func (p *purging) purge(ctx context.Context, r *rand.Rand, m *machine, scope pur
 	if err != nil {
 		panic(err) // strings and booleans always marshal
 	}
-	ctx, cancel := context.WithTimeout(ctx, purgePatience)
+	ctx, cancel := context.WithTimeout(ctx, purgeTimeout)
 	defer cancel()
 	h := history.Purge{Scopes: []purge.Scope{scope}, Soft: soft, Invoked: p.record.Now()}
 	defer func() {
@@ -182,10 +182,10 @@ func (p *purging) purge(ctx context.Context, r *rand.Rand, m *machine, scope pur
 		p.done.Add(1)
 	}()
 	began, calm := time.Now(), p.trouble.Load() == 0
-	state := p.askPurge(ctx, m, http.MethodPost, "/admin/cache/purge", body, &h)
+	state := p.requestPurge(ctx, m, http.MethodPost, "/admin/cache/purge", body, &h)
 	for state == http.StatusAccepted && nodes.Pause(ctx, 200*time.Millisecond) == nil {
 		path := "/admin/cache/purges/" + url.PathEscape(order["id"].(string))
-		if next := p.askPurge(ctx, p.any(r), http.MethodGet, path, nil, &h); next != 0 {
+		if next := p.requestPurge(ctx, p.any(r), http.MethodGet, path, nil, &h); next != 0 {
 			state = next
 		}
 	}
@@ -204,7 +204,7 @@ func (p *purging) purge(ctx context.Context, r *rand.Rand, m *machine, scope pur
 
 // requestPurge returns the status of the answer: 200 for a complete purge, 202 for an incomplete one, and 0 if the
 // outcome is unknown. It records which nodes have applied the purge.
-func (p *purging) askPurge(ctx context.Context, m *machine, method, path string, body []byte, h *history.Purge) int {
+func (p *purging) requestPurge(ctx context.Context, m *machine, method, path string, body []byte, h *history.Purge) int {
 	ctx, cancel := context.WithTimeout(ctx, 12*time.Second)
 	defer cancel()
 	lives := p.lives()
@@ -227,7 +227,7 @@ func (p *purging) askPurge(ctx context.Context, m *machine, method, path string,
 		for i, life := range lives {
 			for _, n := range answer.Nodes {
 				if n.Name == nodeName(i) && n.Applied && after[i] == life {
-					h.Seen = append(h.Seen, history.Sight{Node: life, At: now})
+					h.Seen = append(h.Seen, history.Observation{Node: life, At: now})
 				}
 			}
 		}
@@ -246,15 +246,15 @@ func (p *purging) lives() (names []string) {
 // get reads through a node and records the answer. It returns an error if there is no answer or the answer is an
 // error.
 func (p *purging) get(ctx context.Context, r *rand.Rand, m *machine, s *purgeShelf) error {
-	patience := 2 * time.Second
+	timeout := 2 * time.Second
 	if r.IntN(8) == 0 {
-		patience = 15 * time.Second // the client is still waiting when a paused node resumes
+		timeout = 15 * time.Second // the client is still waiting when a paused node resumes
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	life := m.life()
 	g := history.Get{Key: s.key, Invoked: p.record.Now(), Node: life}
-	hit, err := p.ask(ctx, r, m, s, &g)
+	hit, err := p.request(ctx, r, m, s, &g)
 	g.Completed = p.record.Now()
 	if m.life() != life {
 		g.Node = "" // another process may have answered
@@ -274,7 +274,7 @@ func (p *purging) get(ctx context.Context, r *rand.Rand, m *machine, s *purgeShe
 }
 
 // request sends a read and checks the answer. It records a defect of the answer in the Get.
-func (p *purging) ask(ctx context.Context, r *rand.Rand, m *machine, s *purgeShelf, g *history.Get) (hit bool, err error) {
+func (p *purging) request(ctx context.Context, r *rand.Rand, m *machine, s *purgeShelf, g *history.Get) (hit bool, err error) {
 	method := http.MethodGet
 	if r.IntN(8) == 0 {
 		method = http.MethodHead

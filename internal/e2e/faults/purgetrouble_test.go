@@ -38,7 +38,7 @@ func (p *purging) bringTrouble(ctx context.Context, r *rand.Rand) error {
 	}
 }
 
-func (p *purging) noted(what string) {
+func (p *purging) countTrouble(what string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.troubles[what]++
@@ -50,7 +50,7 @@ func lasting(ctx context.Context, r *rand.Rand) {
 }
 
 func (p *purging) kill(ctx context.Context, r *rand.Rand) error {
-	p.noted("kill -9")
+	p.countTrouble("kill -9")
 	m := p.any(r)
 	m.kill()
 	lasting(ctx, r)
@@ -67,7 +67,7 @@ func (p *purging) back(ctx context.Context, m *machine) error {
 }
 
 func (p *purging) restart(ctx context.Context, r *rand.Rand) error {
-	p.noted("restart")
+	p.countTrouble("restart")
 	m := p.any(r)
 	if err := m.terminate(context.WithoutCancel(ctx)); err != nil {
 		return err
@@ -76,7 +76,7 @@ func (p *purging) restart(ctx context.Context, r *rand.Rand) error {
 }
 
 func (p *purging) stop(ctx context.Context, r *rand.Rand) error {
-	p.noted("stop")
+	p.countTrouble("stop")
 	return hang(ctx, r, p.any(r))
 }
 
@@ -84,7 +84,7 @@ func (p *purging) stop(ctx context.Context, r *rand.Rand) error {
 func (p *purging) stopLeader(ctx context.Context, r *rand.Rand) error {
 	for _, m := range p.machines[:members] {
 		if m.leads(ctx) {
-			p.noted("hung leader")
+			p.countTrouble("hung leader")
 			return hang(ctx, r, m)
 		}
 	}
@@ -103,7 +103,7 @@ func hang(ctx context.Context, r *rand.Rand, m *machine) error {
 // many kills one node while another is paused. The quorum is lost, and the paused node resumes in a cluster
 // without one.
 func (p *purging) many(ctx context.Context, r *rand.Rand) error {
-	p.noted("kill and stop")
+	p.countTrouble("kill and stop")
 	first := r.IntN(members)
 	killed, stopped := p.machines[first], p.machines[(first+1)%members]
 	if err := stopped.signal(syscall.SIGSTOP); err != nil {
@@ -115,7 +115,7 @@ func (p *purging) many(ctx context.Context, r *rand.Rand) error {
 }
 
 func (p *purging) originAway(ctx context.Context, r *rand.Rand) error {
-	p.noted("S3 away")
+	p.countTrouble("S3 away")
 	p.s3.Everything(&s3test.Step{Status: 503, Code: "SlowDown"})
 	_ = nodes.Pause(ctx, time.Duration(r.Int64N(int64(time.Second))))
 	p.s3.Everything(nil)
@@ -125,7 +125,7 @@ func (p *purging) originAway(ctx context.Context, r *rand.Rand) error {
 // slowBodies delays S3's bodies of some objects after the first byte, so that a version can be purged while it is
 // in transit.
 func (p *purging) slowBodies(ctx context.Context, r *rand.Rand) error {
-	p.noted("slow bodies")
+	p.countTrouble("slow bodies")
 	var held sync.WaitGroup
 	for range 8 {
 		s := p.shelves[r.IntN(len(p.shelves))]
@@ -142,7 +142,7 @@ func (p *purging) slowBodies(ctx context.Context, r *rand.Rand) error {
 
 // partition cuts a node off from the other nodes, but not from its clients and S3.
 func (p *purging) partition(ctx context.Context, r *rand.Rand) error {
-	p.noted("partition")
+	p.countTrouble("partition")
 	m := p.any(r)
 	err := errors.Join(p.network.deafen(ctx, m.index), p.network.drop(ctx, m.index, "ip saddr "+p.network.others(m.index)))
 	return p.mended(ctx, r, err)
@@ -150,7 +150,7 @@ func (p *purging) partition(ctx context.Context, r *rand.Rand) error {
 
 // cutOff isolates a node completely.
 func (p *purging) cutOff(ctx context.Context, r *rand.Rand) error {
-	p.noted("cut off")
+	p.countTrouble("cut off")
 	m := p.any(r)
 	err := errors.Join(p.network.deafen(ctx, m.index), p.network.drop(ctx, m.index, "iif eth0"))
 	return p.mended(ctx, r, err)

@@ -122,7 +122,7 @@ func (p *purging) write(ctx context.Context, r *rand.Rand, m *machine, s *purgeS
 	h := history.Purge{Write: history.Acknowledged, Scopes: w.scopes(), Invoked: w.stored, Via: "written through " + m.name}
 	p.writes.mu.Unlock()
 	if pending {
-		h.Write, h.Seen = history.Pending, []history.Sight{{Node: life, At: p.record.Now()}}
+		h.Write, h.Seen = history.Pending, []history.Observation{{Node: life, At: p.record.Now()}}
 	} else {
 		h.Completed = p.record.Now()
 	}
@@ -160,7 +160,7 @@ func (p *purging) upload(ctx context.Context, m *machine, id string, w *sent) (p
 	if err == nil && response.StatusCode != http.StatusOK {
 		err = fmt.Errorf("%s: %s", response.Status, text)
 		if response.StatusCode < http.StatusInternalServerError && !strings.Contains(string(text), "IncompleteBody") {
-			p.noted("write refused: " + err.Error())
+			p.countTrouble("write refused: " + err.Error())
 		}
 	}
 	return response.Header.Get("X-Rookery-Purge") == "pending", err

@@ -30,7 +30,7 @@ type result struct {
 	distinct  int64 // bytes that S3 had to send at least once
 	owned     int64 // the part of distinct that the struck nodes own, summed over the faults
 	refetched int64 // bytes that S3 sent for the final read of everything
-	notes     []string
+	remarks   []string
 	broken    []string // the criteria that were missed
 }
 
@@ -38,8 +38,8 @@ func (r *result) fail(format string, args ...any) {
 	r.broken = append(r.broken, fmt.Sprintf(format, args...))
 }
 
-func (r *result) note(format string, args ...any) {
-	r.notes = append(r.notes, fmt.Sprintf(format, args...))
+func (r *result) remark(format string, args ...any) {
+	r.remarks = append(r.remarks, fmt.Sprintf(format, args...))
 }
 
 func (r *result) count(is func(reads.Sample) bool) int {

@@ -27,10 +27,10 @@ func (s scaling) run(ctx context.Context, c *cluster, set settings) ([]*result, 
 	}
 	defer objects.Delete(c.s3)
 	fourth := c.machines[members]
-	if err := s.step(ctx, c, up, objects, fourth.start, places); err != nil {
+	if err := s.step(ctx, c, up, objects, fourth.start, maxNodes); err != nil {
 		return both, err
 	}
-	more, err := c.fill(ctx, places, down, set.seed+1)
+	more, err := c.fill(ctx, maxNodes, down, set.seed+1)
 	if err != nil {
 		return both, err
 	}
@@ -40,7 +40,7 @@ func (s scaling) run(ctx context.Context, c *cluster, set settings) ([]*result, 
 
 // step changes the number of nodes under load, and measures what S3 had to send.
 func (s scaling) step(ctx context.Context, c *cluster, r *result, objects *reads.Catalogue, change func() error, count int) error {
-	moved := objects.Moved(names(members), names(places))
+	moved := objects.Moved(names(members), names(maxNodes))
 	_, before := c.s3.Bytes("", "")
 	l := reads.Start(ctx, c.balancer, scalingRate, objects.Pick)
 	err := nodes.Pause(ctx, beforeFault)
@@ -63,7 +63,7 @@ func (s scaling) step(ctx context.Context, c *cluster, r *result, objects *reads
 	r.refetched = 0 // already included in the bytes that are checked here
 	fetched := r.origin - before
 	share := float64(fetched) / float64(moved)
-	r.note("%s: %d bytes moved to another owner, S3 sent %d of them again (%.1f %%)", r.name, moved, fetched, 100*share)
+	r.remark("%s: %d bytes moved to another owner, S3 sent %d of them again (%.1f %%)", r.name, moved, fetched, 100*share)
 	if share > movedFromS3 {
 		r.fail("S3 sent %.1f %% of the moved bytes again, allowed are %.1f %%", 100*share, 100*movedFromS3)
 	}

@@ -25,9 +25,9 @@ func table(w io.Writer, results []*result) {
 		if len(r.spans) == 0 {
 			recovered, after = "–", "–"
 		}
-		verdict := "ok"
+		outcome := "ok"
 		if len(r.broken) > 0 {
-			verdict = "**FAILED**"
+			outcome = "**FAILED**"
 		}
 		ratio := "–"
 		if r.distinct > 0 {
@@ -39,6 +39,6 @@ func table(w io.Writer, results []*result) {
 			r.count(func(s reads.Sample) bool { return s.Class == reads.Short }),
 			ratio, recovered, after,
 			r.latency(0.99, r.before).Round(time.Millisecond), r.latency(0.99, r.during).Round(time.Millisecond),
-			r.latency(1, func(s reads.Sample) bool { return !r.struck(s) }).Round(time.Millisecond), verdict)
+			r.latency(1, func(s reads.Sample) bool { return !r.struck(s) }).Round(time.Millisecond), outcome)
 	}
 }

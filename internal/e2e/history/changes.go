@@ -13,11 +13,11 @@ import (
 // Change records that a node found its cached version replaced: the first replica answered with a different strong
 // ETag, or with a 404.
 type Change struct {
-	Key     object.Key
-	Place   uint64
-	Node    string
-	Version int // the version in S3; it may be a deletion
-	At      Moment
+	Key      object.Key
+	OriginID uint64
+	Node     string
+	Version  int // the version in S3; it may be a deletion
+	At       Moment
 	// Order is the purge that the node ordered at once, or was already waiting for; nil if there was none.
 	Order *Order
 }
@@ -79,10 +79,10 @@ func objectPurge(key object.Key, invoked, completed Moment, via string) *Purge {
 
 // fetch identifies the answers that a node gave with a version that S3 had just sent it.
 type fetch struct {
-	key     object.Key
-	place   uint64
-	node    string
-	version int
+	key      object.Key
+	originID uint64
+	node     string
+	version  int
 }
 
 // fetchedAnswers returns the answers of each fetch, in the order in which they were given.
@@ -90,7 +90,7 @@ func (r *Recorder) fetchedAnswers() map[fetch][]*Get {
 	all := make(map[fetch][]*Get)
 	for i := range r.gets {
 		if g := &r.gets[i]; g.FetchedBy != "" {
-			f := fetch{g.Key, g.Place, g.FetchedBy, g.Version}
+			f := fetch{g.Key, g.OriginID, g.FetchedBy, g.Version}
 			all[f] = append(all[f], g)
 		}
 	}
@@ -102,7 +102,7 @@ func (r *Recorder) fetchedAnswers() map[fetch][]*Get {
 
 // firstAnswer returns the first answer that a change caused, or nil.
 func (r *Recorder) firstAnswer(answers map[fetch][]*Get, c *Change) *Get {
-	f, last := fetch{c.Key, c.Place, c.Node, c.Version}, c.At
+	f, last := fetch{c.Key, c.OriginID, c.Node, c.Version}, c.At
 	if r.overwrites[c.Key][c.Version-1].Deleted {
 		f.version = 0
 	}
@@ -122,7 +122,7 @@ func (r *Recorder) firstAnswer(answers map[fetch][]*Get, c *Change) *Get {
 // nil.
 func (r *Recorder) orderBefore(g *Get, c *Change) *Order {
 	for _, again := range r.changes {
-		isSame := again.Key == c.Key && again.Place == c.Place && again.Node == c.Node && again.Version == c.Version
+		isSame := again.Key == c.Key && again.OriginID == c.OriginID && again.Node == c.Node && again.Version == c.Version
 		if g != nil && isSame && again.Order != nil && c.At < again.At && again.At < g.Answered {
 			return again.Order
 		}
@@ -133,7 +133,7 @@ func (r *Recorder) orderBefore(g *Get, c *Change) *Order {
 // checkChanges checks that answers waited for the purges of changes. It returns a purge for each answer that binds
 // later reads. If the node ordered no purge, the answer still binds reads of the object, but not cached lists,
 // because only a purge invalidates those.
-func (r *Recorder) checkChanges(v *Verdict) (binding []*Purge) {
+func (r *Recorder) checkChanges(v *Summary) (binding []*Purge) {
 	answers := r.fetchedAnswers()
 	for _, c := range r.changes {
 		g, o := r.firstAnswer(answers, c), c.Order
@@ -167,7 +167,7 @@ func (o *Order) purge() *Purge {
 }
 
 // checkOrders checks that each purge had a reason, and returns the complete ones.
-func (r *Recorder) checkOrders(v *Verdict) (complete []*Purge) {
+func (r *Recorder) checkOrders(v *Summary) (complete []*Purge) {
 	slices.SortFunc(r.orders, func(a, b *Order) int { return cmp.Compare(a.Invoked, b.Invoked) })
 	earlier := make(map[object.Key][]*Order)
 	for _, o := range r.orders {

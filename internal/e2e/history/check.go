@@ -26,7 +26,7 @@ func (v Violation) String() string {
 }
 
 // Summary holds the counts and the violations that Check found.
-type Verdict struct {
+type Summary struct {
 	Overwrites, Purges, Gets int
 	// Complete counts the hard purges that were reported complete.
 	Complete int
@@ -42,10 +42,10 @@ type Verdict struct {
 }
 
 // Operations returns the total number of overwrites, purges and reads.
-func (v *Verdict) Operations() int { return v.Overwrites + v.Purges + v.Gets }
+func (v *Summary) Operations() int { return v.Overwrites + v.Purges + v.Gets }
 
 // count tallies the purges and writes by kind.
-func (v *Verdict) count(purges []Purge) {
+func (v *Summary) count(purges []Purge) {
 	for i := range purges {
 		switch p := &purges[i]; p.Write {
 		case Acknowledged:
@@ -64,8 +64,8 @@ func (v *Verdict) count(purges []Purge) {
 }
 
 // Check verifies the history in one ordered pass, in O(n log n). Nothing may be recorded while it runs.
-func (r *Recorder) Check() (*Verdict, error) {
-	v := &Verdict{Gets: len(r.gets)}
+func (r *Recorder) Check() (*Summary, error) {
+	v := &Summary{Gets: len(r.gets)}
 	v.count(r.purges)
 	for key, all := range r.overwrites {
 		v.Overwrites += len(all)
@@ -86,7 +86,7 @@ func (r *Recorder) Check() (*Verdict, error) {
 			bindings[b.node].add(b.purge)
 			begins = begins[1:]
 		}
-		r.judge(v, bindings, g)
+		r.checkGet(v, bindings, g)
 	}
 	return v, nil
 }
@@ -149,7 +149,7 @@ func rising(all []Overwrite) error {
 }
 
 // checkGet checks one answer against the purges that bind it.
-func (r *Recorder) judge(v *Verdict, bindings map[string]*binding, g Get) {
+func (r *Recorder) checkGet(v *Summary, bindings map[string]*binding, g Get) {
 	all := r.overwrites[g.Key]
 	if g.Wrong != "" {
 		v.Violations = append(v.Violations, Violation{Get: g, Why: g.Wrong})
@@ -215,7 +215,7 @@ func versionAt(all []Overwrite, at Moment) int {
 }
 
 // String formats the summary on one line.
-func (v *Verdict) String() string {
+func (v *Summary) String() string {
 	return fmt.Sprintf("%d operations: "+
 		"%d overwrites (%d of them acknowledged writes, %d with a pending purge), %d purges (%d complete and hard), "+
 		"%d answers (%d bound by a purge, %d with something older to serve); %d violations",

@@ -65,7 +65,7 @@ func (s *story) get(key object.Key, version int) {
 func TestStories(t *testing.T) {
 	cases := []struct {
 		name string
-		tell func(*story)
+		play func(*story)
 		why  string // "" means no violation
 	}{
 		{"older than an acknowledged write", func(s *story) {
@@ -116,9 +116,9 @@ func TestStories(t *testing.T) {
 		{"asked before the purge was complete", func(s *story) {
 			s.change(catKey)
 			s.change(catKey)
-			invoked, asked := s.Now(), s.Now()
+			invoked, requested := s.Now(), s.Now()
 			s.Purge(Purge{Scopes: []purge.Scope{scope(purge.All, "", "")}, Invoked: invoked, Completed: s.Now()})
-			s.Get(Get{Key: catKey, Version: 1, Invoked: asked, Completed: s.Now()})
+			s.Get(Get{Key: catKey, Version: 1, Invoked: requested, Completed: s.Now()})
 		}, ""},
 		{"never complete", func(s *story) {
 			s.change(catKey)
@@ -129,21 +129,21 @@ func TestStories(t *testing.T) {
 		{"in place at the node that is asked", func(s *story) {
 			s.change(catKey)
 			s.change(catKey)
-			s.Purge(Purge{Scopes: []purge.Scope{scope(purge.All, "", "")}, Invoked: s.Now(), Seen: []Sight{{"rook-1", s.Now()}}})
+			s.Purge(Purge{Scopes: []purge.Scope{scope(purge.All, "", "")}, Invoked: s.Now(), Seen: []Observation{{"rook-1", s.Now()}}})
 			s.Get(Get{Key: catKey, Version: 1, Node: "rook-1", Invoked: s.Now(), Completed: s.Now()})
 		}, "version 1 was served"},
 		{"in place at another node", func(s *story) {
 			s.change(catKey)
 			s.change(catKey)
-			s.Purge(Purge{Scopes: []purge.Scope{scope(purge.All, "", "")}, Invoked: s.Now(), Seen: []Sight{{"rook-1", s.Now()}}})
+			s.Purge(Purge{Scopes: []purge.Scope{scope(purge.All, "", "")}, Invoked: s.Now(), Seen: []Observation{{"rook-1", s.Now()}}})
 			s.Get(Get{Key: catKey, Version: 1, Node: "rook-0", Invoked: s.Now(), Completed: s.Now()})
 		}, ""},
 		{"in place at the node after it was asked", func(s *story) {
 			s.change(catKey)
 			s.change(catKey)
-			invoked, asked := s.Now(), s.Now()
-			s.Purge(Purge{Scopes: []purge.Scope{scope(purge.All, "", "")}, Invoked: invoked, Seen: []Sight{{"rook-1", s.Now()}}})
-			s.Get(Get{Key: catKey, Version: 1, Node: "rook-1", Invoked: asked, Completed: s.Now()})
+			invoked, requested := s.Now(), s.Now()
+			s.Purge(Purge{Scopes: []purge.Scope{scope(purge.All, "", "")}, Invoked: invoked, Seen: []Observation{{"rook-1", s.Now()}}})
+			s.Get(Get{Key: catKey, Version: 1, Node: "rook-1", Invoked: requested, Completed: s.Now()})
 		}, ""},
 		{"soft", func(s *story) {
 			s.change(catKey)
@@ -239,7 +239,7 @@ func TestStories(t *testing.T) {
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			var s story
-			c.tell(&s)
+			c.play(&s)
 			s.change(dogKey)
 			s.get(dogKey, 1)
 			v, err := s.Check()
@@ -322,7 +322,7 @@ func random(r *rand.Rand, n int) *Recorder {
 		case 2:
 			p := Purge{Scopes: []purge.Scope{someScope(r), someScope(r)}[:1+r.IntN(2)], Soft: r.IntN(6) == 0, Invoked: now}
 			open = append(open, func() {
-				p.Seen = []Sight{{someNodes[r.IntN(2)], rec.Now()}, {someNodes[r.IntN(2)], rec.Now()}}[:r.IntN(3)]
+				p.Seen = []Observation{{someNodes[r.IntN(2)], rec.Now()}, {someNodes[r.IntN(2)], rec.Now()}}[:r.IntN(3)]
 				if r.IntN(3) > 0 {
 					p.Completed = rec.Now()
 				}
@@ -463,7 +463,7 @@ func TestPendingWriteBindsOnlyItsNode(t *testing.T) {
 			r.Overwrite(Overwrite{Key: key, Version: version, Invoked: r.Now(), Completed: r.Now()})
 		}
 		scopes := []purge.Scope{{Kind: purge.Object, Bucket: "b", Name: "k"}}
-		r.Purge(Purge{Write: Pending, Scopes: scopes, Invoked: r.Now(), Seen: []Sight{{Node: "writer", At: r.Now()}}})
+		r.Purge(Purge{Write: Pending, Scopes: scopes, Invoked: r.Now(), Seen: []Observation{{Node: "writer", At: r.Now()}}})
 		r.Get(Get{Key: key, Node: c.node, Version: c.version, Invoked: r.Now(), Completed: r.Now()})
 		if v, err := r.Check(); err != nil || len(v.Violations) != c.violations {
 			t.Errorf("%+v: %v, %v", c, v, err)

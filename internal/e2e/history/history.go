@@ -49,7 +49,7 @@ type Purge struct {
 	// Completed is when the purge was reported complete, or zero if it never was.
 	Invoked, Completed Moment
 	// Seen lists the nodes that were observed to have applied the purge.
-	Seen []Sight
+	Seen []Observation
 	// Write is the outcome of the write that caused the purge.
 	Write Write
 	// Via describes which node got the request and how it ended, for reports.
@@ -75,7 +75,7 @@ const (
 )
 
 // Observation records that a node had applied a purge by a given moment.
-type Sight struct {
+type Observation struct {
 	Node string
 	At   Moment
 }
@@ -102,8 +102,8 @@ type Get struct {
 	// FetchedBy is the node that asked S3 for this answer; "" if it came from a cache.
 	FetchedBy string
 	// Route lists the node that got the request, and the nodes that answered it about the object during this read.
-	Route []string
-	Place uint64 // identifies the S3 bucket
+	Route    []string
+	OriginID uint64 // identifies the S3 bucket
 }
 
 // Recorder records a history. Its zero value is ready to use. It is safe for concurrent use, except for Check,

@@ -12,8 +12,8 @@ import (
 // Page is one answer of S3 to a list. Several clients may get it.
 type Page struct {
 	// OriginID identifies the S3 bucket. The page does not bind reads from other S3 buckets.
-	Place   uint64
-	Entries []Entry
+	OriginID uint64
+	Entries  []Entry
 	// Received is when each node had applied the page's message. Set it with Recorder.Receive.
 	Received map[string]Moment
 	// Announced is when the sender stopped waiting for the other nodes.
@@ -32,7 +32,7 @@ type Transfer struct {
 	Version  int
 	From, To string
 	// Requested is when the request arrived at From.
-	Asked Moment
+	Requested Moment
 }
 
 // Lists counts the reads that began after a client had got a list of their object.
@@ -97,7 +97,7 @@ type listed struct {
 }
 
 // checkLists checks that no read is older than a list that a client had got before. The gets are sorted.
-func (r *Recorder) checkLists(v *Verdict) {
+func (r *Recorder) checkLists(v *Summary) {
 	v.Lists.Given = len(r.lists)
 	byKey := make(map[object.Key][]listed) // in order of version; the keys include the origin ID
 	lists := r.lists
@@ -106,14 +106,14 @@ func (r *Recorder) checkLists(v *Verdict) {
 		for ; len(lists) > 0 && lists[0].at < g.Invoked; lists = lists[1:] {
 			for _, e := range lists[0].page.Entries {
 				key := *e.Key
-				key.Place = lists[0].page.Place
+				key.Place = lists[0].page.OriginID
 				all := byKey[key]
 				at := sort.Search(len(all), func(i int) bool { return all[i].version > e.Version })
 				byKey[key] = slices.Insert(all, at, listed{lists[0], e.Version})
 			}
 		}
 		key := g.Key
-		key.Place = g.Place
+		key.Place = g.OriginID
 		if all := byKey[key]; len(all) > 0 && len(g.Route) > 0 && g.Wrong == "" {
 			r.checkListed(v, g, all)
 		}
@@ -121,7 +121,7 @@ func (r *Recorder) checkLists(v *Verdict) {
 }
 
 // checkListed checks one read against the lists before it.
-func (r *Recorder) checkListed(v *Verdict, g *Get, lists []listed) {
+func (r *Recorder) checkListed(v *Summary, g *Get, lists []listed) {
 	isOlder := false
 	for _, l := range slices.Backward(lists) {
 		if served(r.overwrites[g.Key], *g, l.version) == "" {
@@ -162,11 +162,11 @@ func (p *Page) isReceived(node string, before Moment) bool {
 // sender stops waiting for it until it receives the message.
 func (r *Recorder) cameFromSilentNode(g *Get, p *Page) bool {
 	transfers := r.transfers[objectVersion{g.Key, g.Version}]
-	slices.SortFunc(transfers, func(a, b Transfer) int { return cmp.Compare(a.Asked, b.Asked) })
+	slices.SortFunc(transfers, func(a, b Transfer) int { return cmp.Compare(a.Requested, b.Requested) })
 	tainted := make(map[string]bool)
 	for _, t := range transfers {
-		isSilent := !p.isReceived(t.From, max(p.Announced, t.Asked))
-		if t.Asked < g.Completed && p.isReceived(t.To, t.Asked) && (isSilent || tainted[t.From]) {
+		isSilent := !p.isReceived(t.From, max(p.Announced, t.Requested))
+		if t.Requested < g.Completed && p.isReceived(t.To, t.Requested) && (isSilent || tainted[t.From]) {
 			tainted[t.To] = true
 		}
 	}

@@ -44,7 +44,7 @@ func (s *story) read(version int, route ...string) {
 }
 
 func (s *story) copy(from, to string) {
-	s.Transfer(Transfer{Key: catKey, Version: 1, From: from, To: to, Asked: s.Now()})
+	s.Transfer(Transfer{Key: catKey, Version: 1, From: from, To: to, Requested: s.Now()})
 }
 
 // Each story begins when version 2 has replaced version 1.
@@ -77,15 +77,15 @@ func TestUnseenChanges(t *testing.T) {
 		"through a silent node":       func(s *story) { s.list("a"); s.read(1, "a", "b") },
 		"a message after the list":    func(s *story) { s.Receive(s.list("a"), "b"); s.read(1, "b") },
 		"copied from a silent node":   func(s *story) { s.list("a", "c"); s.copy("b", "a"); s.copy("a", "c"); s.read(1, "c") },
-		"a list of another S3 bucket": func(s *story) { s.list("a").Place = 1; s.read(1, "a") },
+		"a list of another S3 bucket": func(s *story) { s.list("a").OriginID = 1; s.read(1, "a") },
 		"deleted after a list":        func(s *story) { s.list("a"); s.remove(catKey); s.read(0, "a") },
 	}
 	for want, stories := range []map[string]func(*story){allowed, forbidden} {
-		for name, tell := range stories {
+		for name, play := range stories {
 			s := new(story)
 			s.replace()
 			s.replace()
-			tell(s)
+			play(s)
 			if v, err := s.Check(); err != nil || len(v.Violations) != want {
 				t.Errorf("%s: %v, %v; want %d violations", name, v, err, want)
 			}

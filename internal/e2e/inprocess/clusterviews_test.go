@@ -146,7 +146,7 @@ func TestOperatorsSeeWhatTheirTokenMayRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ask := func(c *testCluster, path string) (int, string) {
+	get := func(c *testCluster, path string) (int, string) {
 		u, err := url.Parse("http://" + c.nodes[0].AdminAddr().String() + path)
 		if err != nil {
 			t.Fatal(err)
@@ -186,12 +186,12 @@ func TestOperatorsSeeWhatTheirTokenMayRead(t *testing.T) {
 				alone(cfg, o)
 				tokens(cfg, o)
 			})
-			status, body := ask(c, "/admin/cache/hottest")
+			status, body := get(c, "/admin/cache/hottest")
 			if hidden := strings.Contains(body, `"b"`); status != http.StatusOK || hidden == want.names {
 				t.Errorf("%s, %s: %d %s, want its names to be visible: %v", sources, rules, status, body, want.names)
 			}
 			for key, status := range map[string]int{"ann/x": want.own, "bob/x": want.others} {
-				if got, body := ask(c, "/admin/cache/info?key=b:"+key); got != status {
+				if got, body := get(c, "/admin/cache/info?key=b:"+key); got != status {
 					t.Errorf("%s, %s, %s: %d %s, want %d", sources, rules, key, got, body, status)
 				}
 			}

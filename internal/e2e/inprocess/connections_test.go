@@ -71,15 +71,15 @@ func TestConnectionLimits(t *testing.T) {
 // TestConnectionsAreLimitedByOpenFiles checks that the number of connections is limited by the
 // number of files that the process may open, with a warning if more are configured.
 func TestConnectionsAreLimitedByOpenFiles(t *testing.T) {
-	const wanted = 10_000_000
-	c := newCluster(t, 1, func(cfg *config.Config, _ *run.Options) { cfg.Server.MaxConnections = wanted })
+	const configured = 10_000_000
+	c := newCluster(t, 1, func(cfg *config.Config, _ *run.Options) { cfg.Server.MaxConnections = configured })
 	cfg := c.nodes[0].Config()
 	got, most := int(c.metrics(0)["rookery_connections_max"]), run.ConnectionsWithin(cfg, run.OpenFiles())
-	if got != min(wanted, most) {
-		t.Errorf("%d connections, want %d", got, min(wanted, most))
+	if got != min(configured, most) {
+		t.Errorf("%d connections, want %d", got, min(configured, most))
 	}
 	const warning = "server.max_connections is reduced: the process may not open enough files (ulimit -n, LimitNOFILE)"
-	if said := len(c.logged(0, warning, map[string]any{"instead": float64(most)})) == 1; said != (most < wanted) {
+	if said := len(c.logged(0, warning, map[string]any{"instead": float64(most)})) == 1; said != (most < configured) {
 		t.Errorf("warned: %v, of %d", said, most)
 	}
 	cfg = c.config(0) // with 1 GiB on disk and one bucket

@@ -192,9 +192,9 @@ func TestGossipKeysRotateUnderLoad(t *testing.T) {
 	reads, failed := stop()
 	t.Logf("%d reads, %d failed", reads, failed)
 	c.checkUndisturbed(before)
-	told := c.logged(0, "reloading changed files failed, the previous ones stay in use", map[string]any{"files": "gossip_keys"})
-	if len(told) != 1 || !strings.Contains(fmt.Sprint(told), "line 1: not base64") {
-		t.Errorf("the log tells %v", told)
+	logged := c.logged(0, "reloading changed files failed, the previous ones stay in use", map[string]any{"files": "gossip_keys"})
+	if len(logged) != 1 || !strings.Contains(fmt.Sprint(logged), "line 1: not base64") {
+		t.Errorf("the log tells %v", logged)
 	}
 	for _, lines := range c.logs {
 		for _, line := range lines.lines() {
@@ -304,8 +304,8 @@ func TestClustersWithDifferentLabels(t *testing.T) {
 			}
 		}
 	}
-	if told := prod.logged(0, "gossip refused: it has another cluster.label than this node", nil); len(told) != 1 {
-		t.Errorf("the log tells %v", told)
+	if logged := prod.logged(0, "gossip refused: it has another cluster.label than this node", nil); len(logged) != 1 {
+		t.Errorf("the log tells %v", logged)
 	}
 }
 

@@ -21,18 +21,18 @@ func TestObjectsWithTooLargeHeadersAreRefused(t *testing.T) {
 		o := c.put(name, 100_000, s3test.Meta{Header: header})
 		owner, others := c.owner(o.Key, 0)
 		for _, i := range []int{owner, others[0]} {
-			for _, ask := range []struct{ method, byteRange string }{{"GET", ""}, {"GET", "bytes=10-19"}, {"HEAD", ""}} {
-				asked := http.Header{}
-				if ask.byteRange != "" {
-					asked.Set("Range", ask.byteRange)
+			for _, req := range []struct{ method, byteRange string }{{"GET", ""}, {"GET", "bytes=10-19"}, {"HEAD", ""}} {
+				reqHeader := http.Header{}
+				if req.byteRange != "" {
+					reqHeader.Set("Range", req.byteRange)
 				}
-				response, text := c.do(i, ask.method, c.target(i, o.Key), asked)
+				response, text := c.do(i, req.method, c.target(i, o.Key), reqHeader)
 				if response.StatusCode != http.StatusBadGateway ||
-					ask.method == "GET" && !strings.Contains(text, "<Code>InternalError</Code>") {
-					t.Errorf("%s: %s %s at the owner=%v: %d %.200s", name, ask.method, ask.byteRange, i == owner, response.StatusCode, text)
+					req.method == "GET" && !strings.Contains(text, "<Code>InternalError</Code>") {
+					t.Errorf("%s: %s %s at the owner=%v: %d %.200s", name, req.method, req.byteRange, i == owner, response.StatusCode, text)
 				}
 				if status := response.Header.Get("Cache-Status"); strings.Contains(status, "stored") {
-					t.Errorf("%s: %s %s: Cache-Status %q", name, ask.method, ask.byteRange, status)
+					t.Errorf("%s: %s %s: Cache-Status %q", name, req.method, req.byteRange, status)
 				}
 			}
 		}

@@ -68,8 +68,8 @@ func TestSignedListsAreAnnouncedButNotCached(t *testing.T) {
 			t.Fatalf("%+v, %v", page, err)
 		}
 	}
-	if asked := len(c.s3.Queries(bucket)); asked != 2 {
-		t.Errorf("S3 was asked %d times, want 2", asked)
+	if queries := len(c.s3.Queries(bucket)); queries != 2 {
+		t.Errorf("S3 was asked %d times, want 2", queries)
 	}
 	until(t, "the other node has the entries", func() bool { return c.listMessages(0) == 2 })
 }

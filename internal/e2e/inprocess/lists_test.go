@@ -133,8 +133,8 @@ func TestPurgesRemoveCachedLists(t *testing.T) {
 		everywhere(name, "MISS")
 		c.purged(n%3, `"keys": ["dir", "elsewhere/k"]`)
 		everywhere(name, "HIT")
-		if asked := c.s3.Queries(s3Bucket); len(asked) != 1 {
-			t.Errorf("%s: S3 was asked %d times, want once", scope, len(asked))
+		if queries := c.s3.Queries(s3Bucket); len(queries) != 1 {
+			t.Errorf("%s: S3 was asked %d times, want once", scope, len(queries))
 		}
 	}
 }

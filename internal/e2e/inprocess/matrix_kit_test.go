@@ -50,12 +50,12 @@ func matrixConfig(t *testing.T, p policies) change {
 		t.Fatal(err)
 	}
 	return func(c *config.Config, _ *run.Options) {
-		place := c.Buckets[0]
+		template := c.Buckets[0]
 		c.JWT, c.Buckets = file.JWT, nil
 		for _, b := range file.Buckets {
-			s3 := place.S3
+			s3 := template.S3
 			s3.Bucket = b.Name
-			b.S3, b.Freshness = s3, place.Freshness
+			b.S3, b.Freshness = s3, template.Freshness
 			c.Buckets = append(c.Buckets, b)
 		}
 	}
@@ -168,7 +168,7 @@ func (m *matrix) make(b string, s *state) {
 		if !s.warm {
 			return
 		}
-		a := m.mustAsk(b, &states[0], allowedCaller(b, &states[0]), owner, o.Key)
+		a := m.mustRequest(b, &states[0], allowedCaller(b, &states[0]), owner, o.Key)
 		if a.status != http.StatusOK || int64(len(a.body)) != o.Size {
 			m.t.Fatalf("warming %s:%s: %d", b, o.Key, a.status)
 		}
@@ -214,7 +214,7 @@ type received struct {
 	body   []byte
 }
 
-func (m *matrix) mustAsk(b string, s *state, w *caller, node int, key string) received {
+func (m *matrix) mustRequest(b string, s *state, w *caller, node int, key string) received {
 	m.t.Helper()
 	u := &url.URL{Scheme: "http", Host: m.testCluster.nodes[node].PublicAddr().String(), Path: "/" + b + "/" + key, RawQuery: s.query}
 	if s.query != "" {

@@ -87,7 +87,7 @@ func (m *matrix) denied(down bool) (count int) {
 				}
 				count++
 				at := [2]string{b, s.name}
-				got := m.mustAsk(b, s, w, m.nodes[at], m.objects[at].Key)
+				got := m.mustRequest(b, s, w, m.nodes[at], m.objects[at].Key)
 				kind := w.name + s.method + s.query
 				want, there := first[kind]
 				if !there {
@@ -160,7 +160,7 @@ func (m *matrix) isAllowed(b string, s *state, w *caller, number int) {
 		o = m.putIn(b, s, 1+number)
 		node = m.ownerIn(b, o.Key)
 	}
-	got := m.mustAsk(b, s, w, node, o.Key)
+	got := m.mustRequest(b, s, w, node, o.Key)
 	if got.status != s.status {
 		m.t.Errorf("%s: %d, want %d: %s", cell, got.status, s.status, got.body)
 		return

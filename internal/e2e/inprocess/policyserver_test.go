@@ -23,9 +23,9 @@ import (
 // server allows, from the cache too, and nothing if the server does not answer. Refused
 // requests do not reach S3.
 func TestAPolicyServerDecides(t *testing.T) {
-	var asked atomic.Int64
+	var requests atomic.Int64
 	policy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		asked.Add(1)
+		requests.Add(1)
 		var q struct {
 			Input struct{ Bucket, Path, Method string }
 		}
@@ -55,7 +55,7 @@ func TestAPolicyServerDecides(t *testing.T) {
 			}
 		}
 	}
-	if n := asked.Load(); n != 8 { // decisions are not cached
+	if n := requests.Load(); n != 8 { // decisions are not cached
 		t.Errorf("the policy server received %d requests, want 8", n)
 	}
 	for _, r := range c.s3.Requests() {
@@ -72,9 +72,9 @@ func TestAPolicyServerDecides(t *testing.T) {
 // TestOpenFGADecides checks that a node asks OpenFGA about each client and object, and that clients without a
 // token do not reach it.
 func TestOpenFGADecides(t *testing.T) {
-	var asked atomic.Int64
+	var requests atomic.Int64
 	policy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		asked.Add(1)
+		requests.Add(1)
 		var q struct {
 			Tuple struct{ User, Relation, Object string } `json:"tuple_key"`
 		}
@@ -118,7 +118,7 @@ func TestOpenFGADecides(t *testing.T) {
 			}
 		}
 	}
-	if n := asked.Load(); n != 3 {
+	if n := requests.Load(); n != 3 {
 		t.Errorf("OpenFGA received %d questions, want 3", n)
 	}
 	for _, r := range c.s3.Requests() {

@@ -116,7 +116,7 @@ func TestPrewarmingEndsWhenItsBucketIsProtected(t *testing.T) {
 	r.reload(0, openEveryBucket(true))
 	gate.Open()
 	until(t, "the task has ended", func() bool {
-		r.ask(0, "/admin/cache/prewarm/"+task.ID, &task)
+		r.getAdmin(0, "/admin/cache/prewarm/"+task.ID, &task)
 		return task.State.Ended()
 	})
 	if gets := r.s3.Count(http.MethodGet, "acme-payroll", "hr/y"); gets != 0 || task.Failed == 0 {

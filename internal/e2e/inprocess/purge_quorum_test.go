@@ -108,8 +108,8 @@ func eachHitIsConfirmed(c *testCluster, left int, key string) {
 		if got, response, err := c.version(left, key); err != nil || got != 1 {
 			c.t.Fatalf("version %d, %v (%v)", got, err, response)
 		}
-		if asked := c.s3.Count("", bucket, key); asked != n+1 {
-			c.t.Errorf("%d requests to S3 for %d hits", asked, n+1)
+		if requests := c.s3.Count("", bucket, key); requests != n+1 {
+			c.t.Errorf("%d requests to S3 for %d hits", requests, n+1)
 		}
 	}
 	if _, sent := c.s3.Bytes(bucket, key); sent != 0 {
@@ -166,7 +166,7 @@ func TestNewCouncil(t *testing.T) {
 	for range 2 {
 		c.checkVersion(key, 1)
 	}
-	if asked := c.s3.Count("", bucket, key); asked == 0 {
+	if requests := c.s3.Count("", bucket, key); requests == 0 {
 		t.Error("an object from before the new council is served without revalidation")
 	}
 	// The ids of old purges are lost with the old council, so the same purge counts as new,

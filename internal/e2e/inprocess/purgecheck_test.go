@@ -18,9 +18,9 @@ import (
 // the cluster. The test fails if an answer is older than the last purge that was complete
 // before the request.
 type purgeChecker struct {
-	c      *testCluster
-	places atomic.Pointer[[]place]
-	floors [2]atomic.Int64 // by object: the oldest version that an answer may have
+	c           *testCluster
+	targets     atomic.Pointer[[]addresses]
+	minVersions [2]atomic.Int64 // by object: the oldest version that an answer may have
 
 	purges, reads, hits atomic.Int64 // completed purges, answers, and answers from a cache
 	failed              atomic.Pointer[string]
@@ -30,7 +30,7 @@ type purgeChecker struct {
 }
 
 // addresses holds the two addresses of a node.
-type place struct{ public, admin string }
+type addresses struct{ public, admin string }
 
 // startPurgeChecker starts a checker that runs until the cluster stops.
 func (c *testCluster) startPurgeChecker() *purgeChecker {
@@ -39,7 +39,7 @@ func (c *testCluster) startPurgeChecker() *purgeChecker {
 	a.setNodes(c)
 	ctx, stop := context.WithCancel(context.Background())
 	a.stop = stop
-	for object := range a.floors {
+	for object := range a.minVersions {
 		a.c.write(a.key(object), 0)
 		a.runs.Go(func() { a.overwrite(ctx, object) })
 	}
@@ -68,11 +68,11 @@ func (a *purgeChecker) setNodes(c *testCluster) {
 	if a == nil {
 		return
 	}
-	var places []place
+	var targets []addresses
 	for _, i := range c.running() {
-		places = append(places, place{c.nodes[i].PublicAddr().String(), c.nodes[i].AdminAddr().String()})
+		targets = append(targets, addresses{c.nodes[i].PublicAddr().String(), c.nodes[i].AdminAddr().String()})
 	}
-	a.places.Store(&places)
+	a.targets.Store(&targets)
 }
 
 // waitForMore waits until the cluster, in its current state, has completed more purges and
@@ -91,17 +91,17 @@ func (a *purgeChecker) waitForMore(t *testing.T) {
 func (a *purgeChecker) key(object int) string { return fmt.Sprintf("audited-%d", object) }
 
 // pickNode waits a moment and picks a node; false if ctx has ended.
-func (a *purgeChecker) pickNode(ctx context.Context) (place, bool) {
+func (a *purgeChecker) pickNode(ctx context.Context) (addresses, bool) {
 	tick := time.NewTicker(2 * time.Millisecond)
 	defer tick.Stop()
 	for {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return place{}, false
+			return addresses{}, false
 		}
-		if places := *a.places.Load(); len(places) > 0 {
-			return places[rand.IntN(len(places))], true
+		if targets := *a.targets.Load(); len(targets) > 0 {
+			return targets[rand.IntN(len(targets))], true
 		}
 	}
 }
@@ -119,7 +119,7 @@ func (a *purgeChecker) overwrite(ctx context.Context, object int) {
 		if err != nil || status != http.StatusOK || json.Unmarshal([]byte(text), &p) != nil || !p.Complete {
 			continue // the purge is not complete: the node stopped, or there is no quorum
 		}
-		a.floors[object].Store(n)
+		a.minVersions[object].Store(n)
 		a.purges.Add(1)
 	}
 }
@@ -130,9 +130,9 @@ func (a *purgeChecker) read(ctx context.Context) {
 		if !ok {
 			return
 		}
-		object := rand.IntN(len(a.floors))
-		floor := a.floors[object].Load()
-		n, hit, err := a.ask(ctx, at, a.key(object))
+		object := rand.IntN(len(a.minVersions))
+		minVersion := a.minVersions[object].Load()
+		n, hit, err := a.request(ctx, at, a.key(object))
 		if err != nil {
 			continue // a failed read is not a wrong answer
 		}
@@ -140,14 +140,14 @@ func (a *purgeChecker) read(ctx context.Context) {
 		if hit {
 			a.hits.Add(1)
 		}
-		if int64(n) < floor {
-			why := fmt.Sprintf("%s gives version %d of %s after a purge of version %d was complete", at.public, n, a.key(object), floor)
+		if int64(n) < minVersion {
+			why := fmt.Sprintf("%s gives version %d of %s after a purge of version %d was complete", at.public, n, a.key(object), minVersion)
 			a.failed.CompareAndSwap(nil, &why)
 		}
 	}
 }
 
-func (a *purgeChecker) ask(ctx context.Context, at place, key string) (n int, hit bool, err error) {
+func (a *purgeChecker) request(ctx context.Context, at addresses, key string) (n int, hit bool, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+at.public+"/"+bucket+"/"+key, nil)
 	if err != nil {
 		return 0, false, err

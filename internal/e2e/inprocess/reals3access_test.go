@@ -173,8 +173,8 @@ func newRealCluster(t *testing.T) (*testCluster, *realS3) {
 }
 
 func codeOf(err error) string {
-	if told, ok := errors.AsType[smithy.APIError](err); ok {
-		return told.ErrorCode()
+	if apiErr, ok := errors.AsType[smithy.APIError](err); ok {
+		return apiErr.ErrorCode()
 	}
 	return ""
 }

@@ -24,12 +24,12 @@ type gatedReader struct {
 	goOn   chan struct{}
 }
 
-func (d *gatedReader) Open(ctx context.Context, ask *object.ReadRequest) (*object.Result, error) {
+func (d *gatedReader) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	if d.shut.Load() {
 		d.passed <- struct{}{}
 		<-d.goOn
 	}
-	return d.Reader.Open(ctx, ask)
+	return d.Reader.Open(ctx, req)
 }
 
 // TestReloadAppliesGuardAndBucketTogether reloads a bucket from open to closed, with another S3

@@ -190,16 +190,16 @@ func TestHeadMatchesGet(t *testing.T) {
 // compareHead sends a HEAD and a GET for a key, and returns the GET's headers.
 func (c *testCluster) compareHead(i int, key, what string, headFirst bool) http.Header {
 	c.t.Helper()
-	ask := func(method string) (*http.Response, string) {
+	request := func(method string) (*http.Response, string) {
 		return c.do(i, method, c.target(i, key), http.Header{"Accept-Encoding": {"gzip, br"}})
 	}
 	var head *http.Response
 	if headFirst {
-		head, _ = ask(http.MethodHead)
+		head, _ = request(http.MethodHead)
 	}
-	get, _ := ask(http.MethodGet)
+	get, _ := request(http.MethodGet)
 	if !headFirst {
-		head, _ = ask(http.MethodHead)
+		head, _ = request(http.MethodHead)
 	}
 	if head.StatusCode != get.StatusCode {
 		c.t.Errorf("%s, %s: HEAD %s, GET %s", key, what, head.Status, get.Status)

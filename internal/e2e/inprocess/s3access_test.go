@@ -28,8 +28,8 @@ func TestClientsWithCredentialsOfS3(t *testing.T) {
 	read := func(i int) int {
 		client := clientAt(t, c.nodes[i].PublicAddr().String(), aliceKey, aliceSecret, true)
 		got, err := client.GetObject(t.Context(), &s3.GetObjectInput{Bucket: aws.String(bucket), Key: &o.Key})
-		if told, ok := errors.AsType[*smithyhttp.ResponseError](err); ok {
-			return told.HTTPStatusCode()
+		if responseErr, ok := errors.AsType[*smithyhttp.ResponseError](err); ok {
+			return responseErr.HTTPStatusCode()
 		}
 		if err != nil {
 			t.Fatal(err)

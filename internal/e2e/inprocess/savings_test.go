@@ -16,12 +16,12 @@ import (
 // savings asks node i for the savings of the cluster.
 func (c *testCluster) savings(i int, query string) (v admin.Savings) {
 	c.t.Helper()
-	c.ask(i, "/admin/savings?"+query, &v)
+	c.getAdmin(i, "/admin/savings?"+query, &v)
 	return v
 }
 
-// ask sends a GET to the admin listener of node i, and decodes the answer into v.
-func (c *testCluster) ask(i int, path string, v any) {
+// getAdmin sends a GET to the admin listener of node i, and decodes the answer into v.
+func (c *testCluster) getAdmin(i int, path string, v any) {
 	c.t.Helper()
 	request, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet, "http://"+c.nodes[i].AdminAddr().String()+path, nil)
 	if err != nil {
@@ -86,7 +86,7 @@ func TestSavingsAreTheCountsOfAllNodes(t *testing.T) {
 		check(i)
 	}
 	var forecast admin.WhatIf
-	c.ask(2, "/admin/savings/what-if", &forecast)
+	c.getAdmin(2, "/admin/savings/what-if", &forecast)
 	if len(forecast.Nodes) != 3 || len(forecast.Capacities) != 6 || forecast.Capacities[2].S3Gets != c.savings(0, "").Total.S3.Gets {
 		t.Errorf("prediction %+v", forecast)
 	}
@@ -137,7 +137,7 @@ func TestSavingsWarnOfUnknownZones(t *testing.T) {
 			cfg.Node.Zone = row.zones[cfg.Node.Name[len("rook-")]-'0']
 		})
 		var forecast admin.WhatIf
-		c.ask(0, "/admin/savings/what-if", &forecast)
+		c.getAdmin(0, "/admin/savings/what-if", &forecast)
 		warnings, without := c.savings(0, "").Warnings, c.metrics(0)["rookery_cluster_members_without_zone"]
 		if len(warnings) != min(row.without, 1) || !slices.Equal(forecast.Warnings, warnings) || without != float64(row.without) {
 			t.Errorf("zones %q: %q, %q, and %g nodes without a zone", row.zones, warnings, forecast.Warnings, without)

@@ -210,9 +210,9 @@ func TestUnusableSecretsKeepTheFormer(t *testing.T) {
 			t.Errorf("rook-%d: the old token gets %d, the new one %d", i, was, is)
 		}
 		c.read(i, c.put(fmt.Sprintf("with the old credentials/%d", i), 1000, s3test.Meta{}))
-		told := c.logged(i, "reloading changed files failed, the previous ones stay in use", map[string]any{"files": "secrets"})
-		if len(told) != 1 || !strings.Contains(fmt.Sprint(told), "credentials: has no aws_secret_access_key") {
-			t.Errorf("rook-%d logs %v", i, told)
+		logged := c.logged(i, "reloading changed files failed, the previous ones stay in use", map[string]any{"files": "secrets"})
+		if len(logged) != 1 || !strings.Contains(fmt.Sprint(logged), "credentials: has no aws_secret_access_key") {
+			t.Errorf("rook-%d logs %v", i, logged)
 		}
 	}
 	c.secrets.set(secretsFor("OLD", "new-token"))

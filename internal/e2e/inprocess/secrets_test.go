@@ -20,8 +20,8 @@ func TestSecretsAreNeitherLoggedNorTraced(t *testing.T) {
 	c := newCluster(t, 2, func(cfg *config.Config, o *run.Options) {
 		r.traced(1)(cfg, o)
 		cfg.Log.Slow = 1
-		place := &cfg.Buckets[0].S3.Location
-		place.Anonymous, place.AccessKey, place.SecretKey = false, "AKIA-s3cret", "node-s3cret"
+		location := &cfg.Buckets[0].S3.Location
+		location.Anonymous, location.AccessKey, location.SecretKey = false, "AKIA-s3cret", "node-s3cret"
 		o.Log = slog.New(slog.NewJSONHandler(written, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	})
 	o := c.put("o", 3*mib, s3test.Meta{})

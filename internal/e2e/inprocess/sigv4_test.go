@@ -55,8 +55,8 @@ func TestSDKWithProxyCredentials(t *testing.T) {
 		{"AKIDPROXY", "another secret of the like"}: "SignatureDoesNotMatch", {"AKIDNOBODY", signingSecret}: "InvalidAccessKeyId",
 	} {
 		_, err := c.sdk(0, wrong[0], wrong[1]).GetObject(t.Context(), &s3.GetObjectInput{Bucket: aws.String(bucket), Key: aws.String("o")})
-		var told smithy.APIError
-		if !errors.As(err, &told) || told.ErrorCode() != code {
+		var apiErr smithy.APIError
+		if !errors.As(err, &apiErr) || apiErr.ErrorCode() != code {
 			t.Errorf("%v: %v", wrong, err)
 		}
 	}

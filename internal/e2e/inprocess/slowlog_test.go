@@ -36,16 +36,16 @@ func TestSlowRequestsNameThePhase(t *testing.T) {
 			at = others[0]
 		}
 		gate := c.s3.Hold(bucket, o.Key, s3test.BeforeHeaders)
-		asked := make(chan struct{})
+		arrived := make(chan struct{})
 		go func() {
-			defer close(asked)
+			defer close(arrived)
 			_ = c.s3.Await(t.Context(), func(all []s3test.Request) bool { return len(all) > 0 && all[len(all)-1].Key == o.Key })
 			time.AfterFunc(400*time.Millisecond, gate.Open)
 		}()
 		if response, _ := c.do(at, http.MethodGet, c.target(at, o.Key), nil); (response.StatusCode != http.StatusOK) != test.fails {
 			t.Errorf("%s: %s", o.Key, response.Status)
 		}
-		<-asked
+		<-arrived
 		slow := func() []map[string]any { return c.logged(at, "slow request", map[string]any{"key": o.Key}) }
 		until(t, "the slow request is logged", func() bool { return len(slow()) == 1 })
 		line, sum := slow()[0], 0.0

@@ -37,7 +37,7 @@ type step struct {
 func (w *world) under(ctx context.Context, t *testing.T, objects *reads.Catalogue, s step) {
 	t.Helper()
 	_, before := w.s3.Bytes(reads.Bucket, "")
-	asked := len(w.s3.Requests())
+	requestsBefore := len(w.s3.Requests())
 	l := reads.Start(ctx, w.client, rate, objects.Pick)
 	began := l.Now()
 	purge := make(chan error, 1)
@@ -66,7 +66,7 @@ func (w *world) under(ctx context.Context, t *testing.T, objects *reads.Catalogu
 	t.Logf("%s: %d requests in %v; S3 sent %d of %d moved bytes again", s.name, len(samples), took.Round(time.Second), again, moved)
 	if float64(again) > movedFromS3*float64(moved) {
 		t.Errorf("%s: S3 sent %d bytes again, and %d had moved", s.name, again, moved)
-		for _, r := range w.s3.Requests()[asked:] {
+		for _, r := range w.s3.Requests()[requestsBefore:] {
 			if r.Bucket == reads.Bucket && r.Sent > 0 {
 				t.Logf("S3 sent to %s: %v", r.Remote, r)
 			}

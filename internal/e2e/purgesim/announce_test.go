@@ -20,7 +20,7 @@ const (
 // Announce implements node.Announcer. Late messages are still delivered.
 func (p *peers) Announce(ctx context.Context, l *object.Listing) {
 	w := p.world
-	page := w.things.takeUnsent(l)
+	page := w.memoryS3.takeUnsent(l)
 	if page == nil {
 		w.fail(errors.New("a node announces a list that S3 has not just sent"))
 		return

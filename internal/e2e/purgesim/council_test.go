@@ -44,8 +44,8 @@ type seat interface {
 // model is a council that is correct by construction. Its log is one list in memory that is never lost, on a
 // separate host that never fails. It implements the nodes' side of the protocol literally.
 type model struct {
-	world *world
-	place *host // the host that stores the log
+	world   *world
+	logHost *host // the host that stores the log
 
 	mu      sync.Mutex
 	id      [16]byte
@@ -65,7 +65,7 @@ type entry struct {
 var errNewCouncil = errors.New("another council")
 
 func newModel(w *world) *model {
-	m := &model{world: w, place: &host{name: "council"}, applied: make(map[string]uint64), moved: make(chan struct{})}
+	m := &model{world: w, logHost: &host{name: "council"}, applied: make(map[string]uint64), moved: make(chan struct{})}
 	rand.Read(m.id[:])
 	return m
 }
@@ -148,21 +148,21 @@ func (s *modelSeat) Release(context.Context) error {
 func (s *modelSeat) follow(ctx context.Context) {
 	m, net := s.model, s.model.world.network
 	for ctx.Err() == nil {
-		note, entries := s.next(ctx)
-		if net.travel(ctx, m.place, s.host) != nil {
+		index, entries := s.next(ctx)
+		if net.travel(ctx, m.logHost, s.host) != nil {
 			_ = rest(ctx, unanswered)
 			continue
 		}
-		s.state.Join(note.Council)
+		s.state.Join(index.Council)
 		for i, e := range entries {
-			apply(s.state, note.Applied+uint64(i)+1, e)
+			apply(s.state, index.Applied+uint64(i)+1, e)
 		}
-		reached := note.Applied + uint64(len(entries))
-		if net.travel(ctx, s.host, m.place) != nil {
+		reached := index.Applied + uint64(len(entries))
+		if net.travel(ctx, s.host, m.logHost) != nil {
 			continue // the next round repeats the report
 		}
 		m.mu.Lock()
-		if m.id == note.Council {
+		if m.id == index.Council {
 			m.applied[s.host.name] = max(m.applied[s.host.name], reached)
 			m.changed()
 		}
@@ -208,8 +208,8 @@ func (s *modelSeat) next(ctx context.Context) (from object.PurgeIndex, entries [
 // renew requests leases in a loop. A lease starts at the time of its request.
 func (s *modelSeat) renew(ctx context.Context) {
 	for ctx.Err() == nil {
-		asked, cancel := context.WithTimeout(ctx, 2*lease)
-		_ = s.grant(asked)
+		attempt, cancel := context.WithTimeout(ctx, 2*lease)
+		_ = s.grant(attempt)
 		cancel()
 		_ = rest(ctx, lease/5)
 	}
@@ -218,7 +218,7 @@ func (s *modelSeat) renew(ctx context.Context) {
 func (s *modelSeat) grant(ctx context.Context) error {
 	m, net := s.model, s.model.world.network
 	sent := s.host.now()
-	if err := net.travel(ctx, s.host, m.place); err != nil {
+	if err := net.travel(ctx, s.host, m.logHost); err != nil {
 		return err
 	}
 	m.mu.Lock()
@@ -228,7 +228,7 @@ func (s *modelSeat) grant(ctx context.Context) error {
 		return errNewCouncil
 	}
 	tick := m.add(entry{})
-	if err := net.travel(ctx, m.place, s.host); err != nil {
+	if err := net.travel(ctx, m.logHost, s.host); err != nil {
 		return err
 	}
 	for s.state.Note().Council != tick.Council { // the node has not switched to this council yet
@@ -245,7 +245,7 @@ func (s *modelSeat) grant(ctx context.Context) error {
 
 func (s *modelSeat) purge(ctx context.Context, order *purge.Order) (object.PurgeIndex, error) {
 	m, net := s.model, s.model.world.network
-	if err := net.travel(ctx, s.host, m.place); err != nil {
+	if err := net.travel(ctx, s.host, m.logHost); err != nil {
 		return object.PurgeIndex{}, err
 	}
 	m.mu.Lock()
@@ -255,7 +255,7 @@ func (s *modelSeat) purge(ctx context.Context, order *purge.Order) (object.Purge
 		return object.PurgeIndex{}, errNewCouncil
 	}
 	number := m.add(entry{order: order})
-	return number, net.travel(ctx, m.place, s.host)
+	return number, net.travel(ctx, m.logHost, s.host)
 }
 
 func (s *modelSeat) PurgeMany(ctx context.Context, orders []purge.Order, wait time.Duration) (all []*council.Report, err error) {

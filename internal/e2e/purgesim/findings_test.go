@@ -51,7 +51,7 @@ func (f *findings) answered(key object.Key, answer string, hasFailed bool) {
 	isUnsure := hasFailed || f.mayBeSuspect(key)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	k := f.of(unplaced(key))
+	k := f.of(withoutOriginID(key))
 	if !k.answered.Equal(time.Now()) {
 		k.answered, k.changes, k.isUnsure = time.Now(), nil, false
 	}
@@ -64,14 +64,14 @@ func (f *findings) mayBeSuspect(key object.Key) bool {
 	if f.host.world.isHealthy.Load() {
 		return false
 	}
-	if stored, ok := f.self.store.Info(key); ok && f.verdict(key, &stored) == purge.Suspect {
+	if stored, ok := f.self.store.Info(key); ok && f.purgeStatus(key, &stored) == purge.Suspect {
 		return true
 	}
 	hot, ok := f.self.store.Hot(key)
-	return ok && f.verdict(key, &hot.Info) == purge.Suspect || isLarge(key) // the infos of copies on disk are private
+	return ok && f.purgeStatus(key, &hot.Info) == purge.Suspect || isLarge(key) // the infos of copies on disk are private
 }
 
-func (f *findings) verdict(key object.Key, info *object.Info) purge.Verdict {
+func (f *findings) purgeStatus(key object.Key, info *object.Info) purge.Verdict {
 	return f.self.state.Judge(key, info.Tags([]string{tagHeader}), info.Note)
 }
 
@@ -86,10 +86,10 @@ func (f *findings) compare(key object.Key, now *version, sent object.PurgeIndex)
 	}
 	isLater := stored.Note.Council == f.self.state.Note().Council &&
 		(stored.Note.Council != sent.Council || stored.Note.Applied > sent.Applied)
-	if f.verdict(key, &stored) == purge.Dead || isLater {
+	if f.purgeStatus(key, &stored) == purge.Dead || isLater {
 		return
 	}
-	c := &history.Change{Key: unplaced(key), Place: key.Place, Node: f.self.name, Version: now.number, At: w.record.Now()}
+	c := &history.Change{Key: withoutOriginID(key), OriginID: key.Place, Node: f.self.name, Version: now.number, At: w.record.Now()}
 	w.record.Change(c)
 	f.mu.Lock()
 	defer f.mu.Unlock()

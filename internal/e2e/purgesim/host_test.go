@@ -43,7 +43,7 @@ type host struct {
 	disk    *vfs.MemFS // guarded by struck
 	lives   int        // guarded by struck
 	crashes int        // guarded by struck
-	look    int        // guarded by struck: the number of its current configuration
+	variant int        // guarded by struck: the number of its current configuration
 	process atomic.Pointer[instance]
 	written *owed
 }
@@ -127,7 +127,7 @@ func (h *host) end() error {
 // late, so a lease that survived would cause a violation. The caller holds struck.
 func (h *host) shutDown() error {
 	if i := h.running(); i != nil && i.seat.Release(i.life) == nil {
-		h.world.noted("lease released")
+		h.world.countTrouble("lease released")
 		h.lag.Store(int64(lease / 4))
 		time.Sleep(rand.N(lease / 4))
 		h.lag.Store(0)

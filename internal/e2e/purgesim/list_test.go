@@ -20,7 +20,7 @@ func (w *world) list(r *rand.Rand, name string, key object.Key) {
 	defer cancel()
 	prefixes := []string{"", key.Name[:2], key.Name[:strings.LastIndex(key.Name, "/")+1], key.Name}
 	g := history.Get{Key: key, Node: name, IsList: true, Invoked: w.record.Now()}
-	err := w.askList(ctx, w.hosts[name], prefixes[r.IntN(len(prefixes))], &g)
+	err := w.requestList(ctx, w.hosts[name], prefixes[r.IntN(len(prefixes))], &g)
 	g.Completed = w.record.Now()
 	w.counts.mu.Lock()
 	defer w.counts.mu.Unlock()
@@ -33,7 +33,7 @@ func (w *world) list(r *rand.Rand, name string, key object.Key) {
 }
 
 // requestList is like request, but for a page of names.
-func (w *world) askList(ctx context.Context, h *host, prefix string, g *history.Get) error {
+func (w *world) requestList(ctx context.Context, h *host, prefix string, g *history.Get) error {
 	if err := h.gate.pass(ctx); err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func (w *world) askList(ctx context.Context, h *host, prefix string, g *history.
 	if err := h.gate.pass(ctx); err != nil {
 		return err
 	}
-	page := w.things.page(string(text))
+	page := w.memoryS3.page(string(text))
 	if page == nil {
 		g.Wrong = fmt.Sprintf("a list that S3 has not sent: %q", text)
 		return nil
@@ -77,7 +77,7 @@ func (o *origin) Query(ctx context.Context, q object.Query) (*object.Document, e
 	if err := o.takes(ctx); err != nil {
 		return nil, err
 	}
-	d, away := o.things.list(&q), o.things.away.Load()
+	d, away := o.memoryS3.list(&q), o.memoryS3.away.Load()
 	if err := o.takes(ctx); err != nil {
 		return nil, err
 	}
@@ -89,10 +89,10 @@ func (o *origin) Query(ctx context.Context, q object.Query) (*object.Document, e
 }
 
 // list makes a page of the objects that a query names.
-func (s *things) list(q *object.Query) *object.Document {
+func (s *memoryS3) list(q *object.Query) *object.Document {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	page, d := &history.Page{Place: q.Key.Place}, &object.Document{Text: strconv.AppendInt(nil, int64(len(s.pages)), 10)}
+	page, d := &history.Page{OriginID: q.Key.Place}, &object.Document{Text: strconv.AppendInt(nil, int64(len(s.pages)), 10)}
 	for i := range s.keys {
 		key := &s.keys[i]
 		if key.Bucket != q.Key.Bucket || !strings.HasPrefix(key.Name, q.List.Prefix) {
@@ -112,7 +112,7 @@ func (s *things) list(q *object.Query) *object.Document {
 }
 
 // page returns the page with a number, or nil.
-func (s *things) page(number string) *history.Page {
+func (s *memoryS3) page(number string) *history.Page {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if n, err := strconv.Atoi(number); err == nil && 0 <= n && n < len(s.pages) {
@@ -122,7 +122,7 @@ func (s *things) page(number string) *history.Page {
 }
 
 // takeUnsent returns the page of a listing, or nil if it has been announced before.
-func (s *things) takeUnsent(l *object.Listing) *history.Page {
+func (s *memoryS3) takeUnsent(l *object.Listing) *history.Page {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	page := s.unsent[&l.Entries[0]]

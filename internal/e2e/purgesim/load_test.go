@@ -55,7 +55,7 @@ func isLarge(key object.Key) bool {
 var tags = []string{"red", "green", "blue"}
 
 // overwrite creates a new version of a key directly in S3, bypassing the nodes.
-func (w *world) overwrite(r *rand.Rand, key object.Key) { w.things.overwrite(key, another(r, key)) }
+func (w *world) overwrite(r *rand.Rand, key object.Key) { w.memoryS3.overwrite(key, another(r, key)) }
 
 // another returns a random change of a key: new bytes, a copy onto itself that changes only the headers, a return
 // to earlier bytes and their ETag, or a deletion.
@@ -173,7 +173,7 @@ func (w *world) purge(r *rand.Rand, name string, scopes []purge.Scope, soft bool
 		return
 	}
 	if r.IntN(4) == 0 { // the purge may be incomplete, but binds the nodes that have applied it
-		p.Seen = w.sights(number)
+		p.Seen = w.observe(number)
 		for range 4 {
 			w.get(r, w.any(r), w.under(r, scopes))
 		}
@@ -206,14 +206,14 @@ func (w *world) checkLeases(number object.PurgeIndex) {
 }
 
 // observe returns the nodes that have applied a purge.
-func (w *world) sights(number object.PurgeIndex) (all []history.Sight) {
+func (w *world) observe(number object.PurgeIndex) (all []history.Observation) {
 	if number.Applied == 0 {
 		return nil // the order is queued until there is a quorum
 	}
 	for _, h := range w.hosts {
 		if i := h.running(); i != nil {
 			if n := i.state.Note(); n.Council == number.Council && n.Applied >= number.Applied {
-				all = append(all, history.Sight{Node: i.name, At: w.record.Now()})
+				all = append(all, history.Observation{Node: i.name, At: w.record.Now()})
 			}
 		}
 	}

@@ -17,8 +17,8 @@ const (
 	latency = 2 * time.Millisecond
 	// unanswered is how long a node waits for an unreachable peer. answerTimeout is how long it waits for a peer
 	// that it has reached.
-	unanswered = 150 * time.Millisecond
-	patience   = time.Second
+	unanswered    = 150 * time.Millisecond
+	answerTimeout = time.Second
 )
 
 // gate simulates a paused process. No message gets in or out until the process resumes, and then the waiting
@@ -153,15 +153,15 @@ type route struct {
 type routeKey struct{}
 
 // Open asks another node about an object.
-func (p *peers) Open(ctx context.Context, name string, ask *object.ReadRequest) (*object.Result, error) {
-	var asked history.Moment
+func (p *peers) Open(ctx context.Context, name string, req *object.ReadRequest) (*object.Result, error) {
+	var requested history.Moment
 	a, from, err := p.exchange(ctx, p.world.hosts[name], func(i *instance) (*object.Result, error) {
-		asked = p.world.record.Now()
-		return i.node.OpenLocal(ctx, ask)
+		requested = p.world.record.Now()
+		return i.node.OpenLocal(ctx, req)
 	})
-	if ask.Pin == nil && (err == nil || isNotFound(err)) {
-		p.recordAnswer(ctx, from, history.Transfer{Key: unplaced(ask.Key), Version: numberOf(a), Asked: asked})
-		p.self.found.answered(ask.Key, fmt.Sprintf("after version %d from %s", numberOf(a), from.name), false)
+	if req.Pin == nil && (err == nil || isNotFound(err)) {
+		p.recordAnswer(ctx, from, history.Transfer{Key: withoutOriginID(req.Key), Version: numberOf(a), Requested: requested})
+		p.self.found.answered(req.Key, fmt.Sprintf("after version %d from %s", numberOf(a), from.name), false)
 	}
 	return a, err
 }
@@ -188,7 +188,7 @@ func (p *peers) exchange(
 			a.Body = &peerBody{ReadCloser: a.Body, ctx: ctx, peers: p, other: other, running: running}
 		}
 	}
-	back, cancel := context.WithTimeout(ctx, patience)
+	back, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	if way := p.world.network.travel(back, other, p.own); way != nil || other.running() != running {
 		if err == nil && a.Body != nil {

@@ -42,7 +42,7 @@ type version struct {
 }
 
 // memoryS3 is an S3 in memory. It keeps every version, so that answers can be checked.
-type things struct {
+type memoryS3 struct {
 	record *history.Recorder
 	keys   []object.Key
 	away   atomic.Bool // every request fails
@@ -56,7 +56,7 @@ type things struct {
 }
 
 // overwrite makes another version of a key current.
-func (s *things) overwrite(key object.Key, next func(last *version) *version) {
+func (s *memoryS3) overwrite(key object.Key, next func(last *version) *version) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all := s.versions[key]
@@ -77,7 +77,7 @@ func (s *things) overwrite(key object.Key, next func(last *version) *version) {
 }
 
 // current returns the key's newest version, which may be a deletion.
-func (s *things) current(key object.Key) *version {
+func (s *memoryS3) current(key object.Key) *version {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all := s.versions[key]
@@ -85,7 +85,7 @@ func (s *things) current(key object.Key) *version {
 }
 
 // outdatedFor returns how long before a time S3 had replaced a version.
-func (s *things) outdatedFor(v *version, at time.Time) time.Duration {
+func (s *memoryS3) outdatedFor(v *version, at time.Time) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if v.ended.IsZero() {
@@ -95,7 +95,9 @@ func (s *things) outdatedFor(v *version, at time.Time) time.Duration {
 }
 
 // withoutOriginID returns a key as S3 and the history name it. All origin IDs have the same objects.
-func unplaced(key object.Key) object.Key { return object.Key{Bucket: key.Bucket, Name: key.Name} }
+func withoutOriginID(key object.Key) object.Key {
+	return object.Key{Bucket: key.Bucket, Name: key.Name}
+}
 
 // numberOf returns the number of an answer's version, and 0 for no answer.
 func numberOf(a *object.Result) int {
@@ -114,7 +116,7 @@ func isNotFound(err error) bool {
 func (v *version) modified() time.Time { return time.Unix(1_700_000_000+int64(v.number), 0).UTC() }
 
 // numbered returns the current or past version with a number, or nil.
-func (s *things) numbered(key object.Key, text string) *version {
+func (s *memoryS3) numbered(key object.Key, text string) *version {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n, err := strconv.Atoi(text)
@@ -141,14 +143,14 @@ func (v *version) info(sent time.Time) *object.Info {
 
 // origin is one node's client for S3.
 type origin struct {
-	things *things
-	host   *host
+	memoryS3 *memoryS3
+	host     *host
 }
 
 // takes waits for one of S3's delays, and for the node's gate.
 func (o *origin) takes(ctx context.Context) error {
 	long := originTakes / 2
-	if rand.IntN(slowOneIn) == 0 && !o.things.prompt.Load() {
+	if rand.IntN(slowOneIn) == 0 && !o.memoryS3.prompt.Load() {
 		long = 2 * lease
 	}
 	if err := rest(ctx, rand.N(long)); err != nil {
@@ -183,7 +185,7 @@ func (o *origin) lookUp(ctx context.Context, key object.Key) (*version, error) {
 	if err := o.takes(ctx); err != nil {
 		return nil, err
 	}
-	v, away := o.things.current(unplaced(key)), o.things.away.Load()
+	v, away := o.memoryS3.current(withoutOriginID(key)), o.memoryS3.away.Load()
 	if key.Bucket == lakeBucket && rand.IntN(8) == 0 { // a write and a list can overtake the answer
 		_ = rest(ctx, rand.N(3*originTakes))
 	}

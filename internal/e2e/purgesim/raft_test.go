@@ -147,7 +147,7 @@ func (c *raftCouncil) found(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	_ = rest(ctx, 3*lease) // the others join it
-	c.world.told("another council is founded by " + left.name)
+	c.world.logEvent("another council is founded by " + left.name)
 	return err == nil, nil
 }
 

@@ -16,37 +16,39 @@ import (
 const longestMaxAge = maxAge * 105 / 100
 
 // get reads through a host and records its answer.
-func (w *world) get(r *rand.Rand, name string, key object.Key) { w.read(r, name, randomAsk(r, key)) }
+func (w *world) get(r *rand.Rand, name string, key object.Key) {
+	w.read(r, name, randomRequest(r, key))
+}
 
 // randomRequest returns a HEAD or a GET of a key.
-func randomAsk(r *rand.Rand, key object.Key) *object.ReadRequest {
-	ask := &object.ReadRequest{Key: key, HeadOnly: r.IntN(6) == 0, AcceptsPartial: r.IntN(4) > 0}
+func randomRequest(r *rand.Rand, key object.Key) *object.ReadRequest {
+	req := &object.ReadRequest{Key: key, HeadOnly: r.IntN(6) == 0, AcceptsPartial: r.IntN(4) > 0}
 	if strings.HasSuffix(key.Name, "extents") { // the range crosses the boundary between two extents
-		ask.Range = object.Range{Kind: object.FromTo, First: object.ExtentBytes - 1000, Last: object.ExtentBytes}
+		req.Range = object.Range{Kind: object.FromTo, First: object.ExtentBytes - 1000, Last: object.ExtentBytes}
 	} else if r.IntN(6) == 0 {
-		ask.Range = object.Range{Kind: object.Suffix, Last: 1 + r.Int64N(2000)}
+		req.Range = object.Range{Kind: object.Suffix, Last: 1 + r.Int64N(2000)}
 	}
-	if ask.HeadOnly && r.IntN(2) == 0 {
-		ask.Purpose = object.ToOpen
+	if req.HeadOnly && r.IntN(2) == 0 {
+		req.Purpose = object.ToOpen
 	}
-	return ask
+	return req
 }
 
 // read is like get, but for a given request.
-func (w *world) read(r *rand.Rand, name string, ask *object.ReadRequest) {
+func (w *world) read(r *rand.Rand, name string, req *object.ReadRequest) {
 	wait := 400 * time.Millisecond
 	if r.IntN(8) == 0 {
 		wait = 4 * lease // the client is still waiting when a paused node resumes
 	}
-	_ = w.readWithin(wait, name, ask) // refused reads are counted
+	_ = w.readWithin(wait, name, req) // refused reads are counted
 }
 
 // readWithin is read for a client that waits for the given time. The error says why there was no answer.
-func (w *world) readWithin(wait time.Duration, name string, ask *object.ReadRequest) error {
+func (w *world) readWithin(wait time.Duration, name string, req *object.ReadRequest) error {
 	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	defer cancel()
-	g := history.Get{Key: ask.Key, Node: name, Invoked: w.record.Now()}
-	err := w.ask(ctx, w.hosts[name], ask, &g)
+	g := history.Get{Key: req.Key, Node: name, Invoked: w.record.Now()}
+	err := w.request(ctx, w.hosts[name], req, &g)
 	g.Completed = w.record.Now()
 	w.counts.mu.Lock()
 	if err != nil {
@@ -63,7 +65,7 @@ func (w *world) readWithin(wait time.Duration, name string, ask *object.ReadRequ
 
 // request sends a read and checks the answer. It returns an error if there is no answer or the answer is an error.
 // It records a defect of the answer in the Get.
-func (w *world) ask(ctx context.Context, h *host, ask *object.ReadRequest, g *history.Get) error {
+func (w *world) request(ctx context.Context, h *host, req *object.ReadRequest, g *history.Get) error {
 	if err := h.gate.pass(ctx); err != nil {
 		return err
 	}
@@ -73,7 +75,7 @@ func (w *world) ask(ctx context.Context, h *host, ask *object.ReadRequest, g *hi
 	}
 	g.Node = i.name
 	began := time.Now()
-	a, err := w.open(ctx, h, i, ask, g)
+	a, err := w.open(ctx, h, i, req, g)
 	switch {
 	case isNotFound(err):
 		g.Via = "absent"
@@ -85,7 +87,7 @@ func (w *world) ask(ctx context.Context, h *host, ask *object.ReadRequest, g *hi
 		defer a.Body.Close()
 	}
 	g.Via = fmt.Sprintf("%v from %v (%v)", a.Outcome, a.Source, a.OwnerSource)
-	v := w.things.numbered(g.Key, a.Info.Get(versionHeader))
+	v := w.memoryS3.numbered(g.Key, a.Info.Get(versionHeader))
 	if v == nil {
 		g.Wrong = fmt.Sprintf("an answer of no version: %v", a.Info.Header)
 		return nil
@@ -94,13 +96,13 @@ func (w *world) ask(ctx context.Context, h *host, ask *object.ReadRequest, g *hi
 	if a.Info.Size != v.object.Size || a.Info.ETag != v.etag {
 		g.Wrong = fmt.Sprintf("%d bytes of %s in place of version %d", a.Info.Size, a.Info.ETag, v.number)
 	}
-	if old := w.things.outdatedFor(v, began); g.Key == maxAgeKey && a.Outcome == object.Hit && old > longestMaxAge {
+	if old := w.memoryS3.outdatedFor(v, began); g.Key == maxAgeKey && a.Outcome == object.Hit && old > longestMaxAge {
 		g.Wrong = fmt.Sprintf("version %d is a fresh hit %v after S3 replaced it", v.number, old)
 	}
-	if err := h.gate.pass(ctx); err != nil || ask.HeadOnly || g.Wrong != "" {
+	if err := h.gate.pass(ctx); err != nil || req.HeadOnly || g.Wrong != "" {
 		return err
 	}
-	from, to, err := ask.Range.Resolve(v.object.Size)
+	from, to, err := req.Range.Resolve(v.object.Size)
 	if err != nil || a.Offset != from || a.Length != to-from || (a.Body == nil) != (from == to) {
 		g.Wrong = fmt.Sprintf("bytes [%d, +%d) in place of [%d, %d): %v", a.Offset, a.Length, from, to, err)
 		return nil
@@ -112,10 +114,10 @@ func (w *world) ask(ctx context.Context, h *host, ask *object.ReadRequest, g *hi
 }
 
 // open asks a node, and records which nodes took part in the answer.
-func (w *world) open(ctx context.Context, h *host, i *instance, ask *object.ReadRequest, g *history.Get) (*object.Result, error) {
+func (w *world) open(ctx context.Context, h *host, i *instance, req *object.ReadRequest, g *history.Get) (*object.Result, error) {
 	r := &route{nodes: []*instance{i}}
-	a, err := i.node.Open(context.WithValue(ctx, routeKey{}, r), ask)
-	g.Answered, g.Place = w.record.Now(), ask.Key.Place
+	a, err := i.node.Open(context.WithValue(ctx, routeKey{}, r), req)
+	g.Answered, g.OriginID = w.record.Now(), req.Key.Place
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, n := range r.nodes {

@@ -85,7 +85,7 @@ func simulate(t *testing.T, seed uint64, s setting) {
 }
 
 // checkPurgeCoverage fails a run in which purges bound too few answers.
-func checkPurgeCoverage(t *testing.T, v *history.Verdict) {
+func checkPurgeCoverage(t *testing.T, v *history.Summary) {
 	// A short run may spend most of its time in one fault.
 	leastBound, leastComplete := 0.5, 0.25
 	if *operationsFlag < 20_000 {
@@ -104,7 +104,7 @@ func checkPurgeCoverage(t *testing.T, v *history.Verdict) {
 
 // checkUnseenCoverage fails a run in which too few changes and lists bound later reads, or in which
 // changes and purges do not match.
-func checkUnseenCoverage(t *testing.T, v *history.Verdict, s setting) {
+func checkUnseenCoverage(t *testing.T, v *history.Summary, s setting) {
 	changes, lists := v.Changes, v.Lists
 	t.Log(changes)
 	t.Log(lists)

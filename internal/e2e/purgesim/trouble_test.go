@@ -74,20 +74,20 @@ func lag(w *world, ctx context.Context, r *rand.Rand) {
 
 // split partitions the network in two. The council's log may end up on either side.
 func split(w *world, ctx context.Context, r *rand.Rand) {
-	w.noted("split")
+	w.countTrouble("split")
 	all := append(slices.Clone(hostNames), "council")
 	r.Shuffle(len(all), func(i, k int) { all[i], all[k] = all[k], all[i] })
 	at := 1 + r.IntN(len(all)-1)
-	w.told(fmt.Sprintf("%v from %v", all[:at], all[at:]))
+	w.logEvent(fmt.Sprintf("%v from %v", all[:at], all[at:]))
 	w.network.split(all[:at], all[at:])
 	_ = rest(ctx, long(r))
 	w.network.heal()
-	w.told("the network is whole")
+	w.logEvent("the network is whole")
 }
 
 // turn changes the ring, on all hosts or only on some.
 func turn(w *world, _ context.Context, r *rand.Rand) {
-	w.noted("ring")
+	w.countTrouble("ring")
 	to := w.rings[len(w.rings)-1]
 	if r.IntN(3) > 0 {
 		to = w.rings[r.IntN(len(w.rings))]
@@ -101,36 +101,36 @@ func turn(w *world, _ context.Context, r *rand.Rand) {
 }
 
 func trim(w *world, _ context.Context, _ *rand.Rand) {
-	w.noted("trim")
+	w.countTrouble("trim")
 	w.council.trim(longBucket)
 }
 
 func originAway(w *world, ctx context.Context, r *rand.Rand) {
-	w.noted("S3 away")
-	w.things.away.Store(true)
+	w.countTrouble("S3 away")
+	w.memoryS3.away.Store(true)
 	_ = rest(ctx, long(r)/8)
-	w.things.away.Store(false)
+	w.memoryS3.away.Store(false)
 }
 
 func newCouncil(w *world, ctx context.Context, _ *rand.Rand) {
-	w.noted("new council")
+	w.countTrouble("new council")
 	founded, err := w.council.found(ctx)
 	if err != nil {
 		w.fail(fmt.Errorf("found a council: %w", err))
 	}
 	if founded {
-		w.noted("new council founded")
+		w.countTrouble("new council founded")
 	}
 }
 
 // countTrouble counts a fault that begins. logEvent adds the details.
-func (w *world) noted(what string) {
+func (w *world) countTrouble(what string) {
 	w.counts.mu.Lock()
 	defer w.counts.mu.Unlock()
 	w.counts.troubles[what]++
 }
 
-func (w *world) told(what string) {
+func (w *world) logEvent(what string) {
 	w.counts.mu.Lock()
 	defer w.counts.mu.Unlock()
 	w.counts.events = append(w.counts.events, event{w.record.Now(), time.Now(), what})
@@ -143,11 +143,11 @@ func (w *world) strike(ctx context.Context, what string, h *host, long time.Dura
 			return
 		}
 		defer h.struck.Unlock()
-		w.noted(what)
-		w.told(fmt.Sprintf("%s of %s for %v", what, h.name, long))
+		w.countTrouble(what)
+		w.logEvent(fmt.Sprintf("%s of %s for %v", what, h.name, long))
 		err := strike()
 		_ = rest(ctx, long)
-		w.told(fmt.Sprintf("%s of %s ends", what, h.name))
+		w.logEvent(fmt.Sprintf("%s of %s ends", what, h.name))
 		if err = errors.Join(err, heal()); err != nil {
 			w.fail(fmt.Errorf("%s of %s: %w", what, h.name, err))
 		}

@@ -19,14 +19,14 @@ import (
 
 // world is everything that is simulated.
 type world struct {
-	record  history.Recorder
-	things  *things
-	network *network
-	hosts   map[string]*host
-	council assembly
-	keys    []object.Key
-	lake    []object.Key
-	rings   []*ring.Snapshot // one for each set of members; the last has all hosts
+	record   history.Recorder
+	memoryS3 *memoryS3
+	network  *network
+	hosts    map[string]*host
+	council  assembly
+	keys     []object.Key
+	lake     []object.Key
+	rings    []*ring.Snapshot // one for each set of members; the last has all hosts
 
 	left      atomic.Int64 // the number of remaining operations
 	serial    atomic.Int64 // numbers the purges
@@ -57,7 +57,7 @@ type event struct {
 
 func newWorld(seed uint64, council func(*world) assembly) (*world, error) {
 	w := &world{network: &network{cut: make(map[[2]string]bool)}, hosts: make(map[string]*host)}
-	w.things = &things{record: &w.record, versions: make(map[object.Key][]*version), unsent: make(map[*object.ListEntry]*history.Page)}
+	w.memoryS3 = &memoryS3{record: &w.record, versions: make(map[object.Key][]*version), unsent: make(map[*object.ListEntry]*history.Page)}
 	w.counts.answered, w.counts.troubles = make(map[string]int), make(map[string]int)
 	w.council = council(w)
 	for set := 1; set < 1<<len(hostNames); set++ {
@@ -70,9 +70,9 @@ func newWorld(seed uint64, council func(*world) assembly) (*world, error) {
 		w.rings = append(w.rings, ring.Build(members))
 	}
 	w.keys, w.lake = keys(), lakeKeys()
-	w.things.keys = slices.Concat(w.keys, w.lake)
+	w.memoryS3.keys = slices.Concat(w.keys, w.lake)
 	r := rand.New(rand.NewPCG(seed, 0))
-	for _, key := range w.things.keys {
+	for _, key := range w.memoryS3.keys {
 		w.overwrite(r, key)
 	}
 	var errs []error
@@ -137,7 +137,7 @@ func (w *world) run(seed uint64, operations, clients int, isHealthy bool) error 
 // and reads it through every node.
 func (w *world) calm(r *rand.Rand) error {
 	w.network.heal()
-	w.things.prompt.Store(true)
+	w.memoryS3.prompt.Store(true)
 	time.Sleep(settled)
 	for _, name := range hostNames {
 		if err := w.hosts[name].written.check(name); err != nil {
@@ -145,10 +145,10 @@ func (w *world) calm(r *rand.Rand) error {
 		}
 	}
 	w.purge(r, hostNames[0], everything, false)
-	for _, key := range w.things.keys {
+	for _, key := range w.memoryS3.keys {
 		for _, name := range hostNames {
 			// The quorum may be lost. A read then waits half a second for an owner that lacks a purge, and asks another node.
-			if err := w.readWithin(lease, name, randomAsk(r, key)); err != nil {
+			if err := w.readWithin(lease, name, randomRequest(r, key)); err != nil {
 				return fmt.Errorf("%s gives no answer about %s after all trouble: %w", name, key, err)
 			}
 		}

@@ -58,9 +58,9 @@ func (h *host) newWriter(i *instance) *writes.Writer {
 var errUnanswered = &object.OriginError{Status: http.StatusGatewayTimeout, Code: "RequestTimeout"}
 
 // send delivers a write to S3. S3 executes a write that it has received even if the node dies.
-func (h *host) send(ctx context.Context, ask *object.Write) (*object.Written, error) {
-	s, up, disk := h.world.things, ask.Body.(*upload), h.written.disk()
-	o := &origin{things: s, host: h}
+func (h *host) send(ctx context.Context, req *object.Write) (*object.Written, error) {
+	s, up, disk := h.world.memoryS3, req.Body.(*upload), h.written.disk()
+	o := &origin{memoryS3: s, host: h}
 	if err := o.takes(ctx); err != nil {
 		return nil, err
 	}
@@ -69,11 +69,11 @@ func (h *host) send(ctx context.Context, ask *object.Write) (*object.Written, er
 		return nil, &object.OriginError{Status: http.StatusServiceUnavailable, Code: "SlowDown"}
 	}
 	store := func() {
-		s.overwrite(ask.Key, func(last *version) *version {
+		s.overwrite(req.Key, func(last *version) *version {
 			up.made = up.change(last)
 			return up.made
 		})
-		h.written.add(ask.Key, h.world.record.Now(), disk)
+		h.written.add(req.Key, h.world.record.Now(), disk)
 	}
 	if rand.IntN(unansweredOneIn) == 0 && !s.prompt.Load() {
 		h.world.striking.Go(func() {
@@ -109,7 +109,7 @@ func (w *world) write(r *rand.Rand, name string, key object.Key) {
 	case up.arrived > 1, err == nil && up.stored == 0:
 		w.fail(fmt.Errorf("a write of %v reached S3 %d times", key, up.arrived))
 	case err != nil, h.running() != i, h.gate.pass(context.Background()) != nil:
-		w.noted("write without an answer")
+		w.countTrouble("write without an answer")
 		return
 	}
 	p := history.Purge{
@@ -117,7 +117,7 @@ func (w *world) write(r *rand.Rand, name string, key object.Key) {
 		Via: "written through " + i.name,
 	}
 	if written.Pending {
-		p.Write, p.Seen = history.Pending, []history.Sight{{Node: i.name, At: w.record.Now()}}
+		p.Write, p.Seen = history.Pending, []history.Observation{{Node: i.name, At: w.record.Now()}}
 	} else {
 		p.Completed = w.record.Now()
 	}

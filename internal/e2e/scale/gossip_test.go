@@ -15,21 +15,21 @@ import (
 
 // gossipCluster is a large cluster in which only a few nodes are ready. The test measures how fast updates spread,
 // and a ring with few members is cheap to build.
-type town struct {
+type gossipCluster struct {
 	t     *testing.T
 	net   *network
-	nodes []*citizen
+	nodes []*gossipNode
 }
 
-type citizen struct {
+type gossipNode struct {
 	*cluster.Cluster
 	name string
 	port *port
 	ring ring.Ring
 }
 
-func (w *town) start(i int) {
-	c := &citizen{name: fmt.Sprintf("rook-%d", i), port: w.net.open(i)}
+func (w *gossipCluster) start(i int) {
+	c := &gossipNode{name: fmt.Sprintf("rook-%d", i), port: w.net.open(i)}
 	o := cluster.Options{
 		Name: c.name, GossipKey: []byte("0123456789abcdef"), PeerAddress: fmt.Sprintf("%s:7947", c.port.ip),
 		PeerProtocol: 1, Ring: &c.ring, Profile: cluster.LAN, Transport: c.port,
@@ -44,7 +44,7 @@ func (w *town) start(i int) {
 	w.nodes = append(w.nodes, c)
 }
 
-func (w *town) ready(i int) {
+func (w *gossipCluster) ready(i int) {
 	if err := w.nodes[i].SetState(cluster.Ready); err != nil {
 		w.t.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func (t times) String() string {
 }
 
 // await polls on the fake clock until knows returns true for every node.
-func (w *town) await(what string, every time.Duration, knows func(*citizen) bool) times {
+func (w *gossipCluster) await(what string, every time.Duration, knows func(*gossipNode) bool) times {
 	w.t.Helper()
 	var got times
 	start := time.Now()
@@ -81,21 +81,21 @@ func (w *town) await(what string, every time.Duration, knows func(*citizen) bool
 	return got
 }
 
-func (w *town) awaitRing(what string, members ...string) times {
+func (w *gossipCluster) awaitRing(what string, members ...string) times {
 	w.t.Helper()
 	slices.Sort(members)
 	digest := ring.Build(members).Digest()
-	return w.await(what, 10*time.Millisecond, func(c *citizen) bool { return c.ring.Load().Digest() == digest })
+	return w.await(what, 10*time.Millisecond, func(c *gossipNode) bool { return c.ring.Load().Digest() == digest })
 }
 
 // gone removes a node from the set that await polls.
-func (w *town) gone(i int) *citizen {
+func (w *gossipCluster) gone(i int) *gossipNode {
 	c := w.nodes[i]
 	w.nodes = slices.Delete(slices.Clone(w.nodes), i, i+1)
 	return c
 }
 
-func (w *town) close(all []*citizen) {
+func (w *gossipCluster) close(all []*gossipNode) {
 	var closing sync.WaitGroup
 	for _, c := range all {
 		closing.Go(func() {
@@ -119,14 +119,14 @@ func TestAgreementAtScale(t *testing.T) {
 }
 
 func agree(t *testing.T, n int) {
-	w := &town{t: t, net: &network{ports: make(map[string]*port)}}
+	w := &gossipCluster{t: t, net: &network{ports: make(map[string]*port)}}
 	for i := range n {
 		w.start(i)
 	}
 	all := slices.Clone(w.nodes)
 	defer w.close(all)
 	t.Logf("%4d nodes start at once; all know all: %v",
-		n, w.await("the members", 250*time.Millisecond, func(c *citizen) bool { return len(c.Members()) == n }))
+		n, w.await("the members", 250*time.Millisecond, func(c *gossipNode) bool { return len(c.Members()) == n }))
 	for i := range 3 {
 		w.ready(i)
 	}

@@ -14,7 +14,7 @@ import (
 // placement holds the owner and the successor of each sampled key.
 type placement struct{ owner, next []string }
 
-func place(s *ring.Snapshot) placement {
+func placementOf(s *ring.Snapshot) placement {
 	p := placement{make([]string, *keysFlag), make([]string, *keysFlag)}
 	key := object.Key{Bucket: "sim"}
 	for i := range p.owner {
@@ -96,7 +96,7 @@ func TestRingAtScale(t *testing.T) {
 	for _, n := range sizes(t) {
 		members := names(n + 1)
 		s, took, allocs, bytes := buildCost(members[:n])
-		before := place(s)
+		before := placementOf(s)
 		most, least := before.spread(n)
 		t.Logf("%4d nodes: fullest / average %.3f, emptiest / average %.3f; Build %v, %d allocations, %.1f MB",
 			n, most, least, took.Round(100*time.Microsecond), allocs, float64(bytes)/1e6)
@@ -110,7 +110,7 @@ func TestRingAtScale(t *testing.T) {
 			{"one leaves", slices.Delete(slices.Clone(members[:n]), n/2, n/2+1), 1 / float64(n)},
 			{strconv.Itoa(failed) + " fail", members[failed:n], float64(failed) / float64(n)},
 		} {
-			got := compare(before, place(ring.Build(c.members)), members[:n], c.members)
+			got := compare(before, placementOf(ring.Build(c.members)), members[:n], c.members)
 			t.Logf("%4d nodes, %-10s: moved %.4f of the keys, ideal %.4f; "+
 				"that is %.3f times what had to move; %.4f of it to or from the next in line",
 				n, c.what, got.moved, c.ideal, got.moved/got.needed, got.handedOn)

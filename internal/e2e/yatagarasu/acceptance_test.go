@@ -36,7 +36,7 @@ func put(s3 *s3test.Server, key, text string) {
 // Without cache.enabled, clients see a new version at once. The node stops cleanly.
 func TestTheFirstFile(t *testing.T) {
 	s3 := newS3(t, "old")
-	s := start(t, newPlace(t, s3.URL, s3.URL), "testdata/first.yaml")
+	s := start(t, newTestbed(t, s3.URL, s3.URL), "testdata/first.yaml")
 	put(s3, "downloads", "of the site")
 	s.want("GET", "/site/o", "", 200, "old")
 	put(s3, "o", "new")
@@ -58,7 +58,7 @@ func TestTheFirstFile(t *testing.T) {
 }
 
 func TestTokens(t *testing.T) {
-	s := start(t, newPlace(t, newS3(t, "text").URL, ""), "testdata/tokens.yaml")
+	s := start(t, newTestbed(t, newS3(t, "text").URL, ""), "testdata/tokens.yaml")
 	s.want("GET", "/brand/o", "", 200, "text")
 	s.want("GET", "/brand/o", "Authorization: Basic eDp5", 200, "text")
 	web, other := token(t, "team", "web"), token(t, "team", "sales")
@@ -77,7 +77,7 @@ func TestTokens(t *testing.T) {
 // The operators' scripts purge, reload and read the statistics on the clients' port.
 func TestOperatorsScripts(t *testing.T) {
 	s3 := newS3(t, "old")
-	s := start(t, newPlace(t, s3.URL, s3.URL), "testdata/tokens.yaml")
+	s := start(t, newTestbed(t, s3.URL, s3.URL), "testdata/tokens.yaml")
 	operator, reader := "Authorization: Bearer "+token(t, "role", "operator"), "Authorization: Bearer "+token(t, "team", "web")
 	s.want("GET", "/brand/o", "", 200, "old")
 	put(s3, "o", "new")
@@ -105,7 +105,7 @@ func TestOperatorsScripts(t *testing.T) {
 
 // A bucket's limit applies to hits too, and reads are in the audit log.
 func TestLimits(t *testing.T) {
-	s := start(t, newPlace(t, newS3(t, "text").URL, ""), "testdata/limits.yaml")
+	s := start(t, newTestbed(t, newS3(t, "text").URL, ""), "testdata/limits.yaml")
 	answers := map[int]int{}
 	for range 20 {
 		status, _, _ := s.send("GET", "/o", "", "")
@@ -116,7 +116,7 @@ func TestLimits(t *testing.T) {
 	}
 	s.want("GET", "/metrics", "", 200, fmt.Sprintf(`rate_limit_exceeded_total{bucket="media-files"} %d`, answers[429]))
 	s.until("the reads are in the audit log", func() bool {
-		log, _ := os.ReadFile(filepath.Join(s.place.dir, "audit.log"))
+		log, _ := os.ReadFile(filepath.Join(s.testbed.dir, "audit.log"))
 		return strings.Count(string(log), `"read"`) >= answers[200]
 	})
 }
@@ -124,18 +124,18 @@ func TestLimits(t *testing.T) {
 // The policy server gets the whole path of the request.
 func TestPolicies(t *testing.T) {
 	opa := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var question struct {
+		var query struct {
 			Input struct {
 				Path   string
 				Claims map[string]any `json:"jwt_claims"`
 			}
 		}
 		text, _ := io.ReadAll(r.Body)
-		_ = json.Unmarshal(text, &question) // without an answer the policy refuses
-		fmt.Fprintf(w, `{"result": %t}`, strings.HasPrefix(question.Input.Path, "/ledgers/") && question.Input.Claims["role"] == "auditor")
+		_ = json.Unmarshal(text, &query) // without an answer the policy refuses
+		fmt.Fprintf(w, `{"result": %t}`, strings.HasPrefix(query.Input.Path, "/ledgers/") && query.Input.Claims["role"] == "auditor")
 	}))
 	defer opa.Close()
-	s := start(t, newPlace(t, newS3(t, "text").URL, opa.URL), "testdata/policies.yaml")
+	s := start(t, newTestbed(t, newS3(t, "text").URL, opa.URL), "testdata/policies.yaml")
 	s.want("GET", "/ledgers/o", "", 401, "")
 	s.want("GET", "/ledgers/o", "Authorization: Bearer "+token(t, "role", "auditor"), 200, "text")
 	s.want("GET", "/ledgers/o", "Authorization: Bearer "+token(t), 403, "")
@@ -170,7 +170,7 @@ func TestOtherFiles(t *testing.T) {
 			if err := yaml.Unmarshal(text, &old); err != nil {
 				t.Fatal(err)
 			}
-			where := newPlace(t, s3.URL, others.URL)
+			where := newTestbed(t, s3.URL, others.URL)
 			if old.Images.Enabled {
 				where.refuses(t, file, "image_optimization: not available")
 				return

@@ -24,19 +24,19 @@ const secret = "0123456789abcdef0123456789abcdef"
 
 // process is a node that runs on an old file.
 type process struct {
-	t      *testing.T
-	place  place
-	config string
-	log    bytes.Buffer // read it once the process has ended
+	t       *testing.T
+	testbed testbed
+	config  string
+	log     bytes.Buffer // read it once the process has ended
 	*exec.Cmd
 	ended chan struct{}
 }
 
 // start starts the program on a file, as Yatagarasu was started, and waits until it is ready.
-func start(t *testing.T, p place, file string) *process {
+func start(t *testing.T, p testbed, file string) *process {
 	t.Helper()
 	config, environment := p.file(t, file)
-	s := &process{t: t, place: p, config: config, ended: make(chan struct{})}
+	s := &process{t: t, testbed: p, config: config, ended: make(chan struct{})}
 	s.Cmd = exec.Command(os.Getenv(program), "--config", config)
 	s.Env = slices.Concat(environment, []string{"AWS_EC2_METADATA_DISABLED=true", "TMPDIR=" + p.dir})
 	s.Stdout, s.Stderr = &s.log, &s.log
@@ -60,7 +60,7 @@ func start(t *testing.T, p place, file string) *process {
 }
 
 // refuses checks that the program refuses a file with a message.
-func (p *place) refuses(t *testing.T, file, message string) {
+func (p *testbed) refuses(t *testing.T, file, message string) {
 	t.Helper()
 	config, environment := p.file(t, file)
 	c := exec.Command(os.Getenv(program), "--test", "--config", config)
@@ -92,7 +92,7 @@ var client = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{
 func (s *process) send(method, path, header, body string) (status int, fields http.Header, text string) {
 	s.t.Helper()
 	r, err := http.NewRequestWithContext(s.t.Context(), method,
-		fmt.Sprintf("http://127.0.0.1:%d%s", s.place.port, path), strings.NewReader(body))
+		fmt.Sprintf("http://127.0.0.1:%d%s", s.testbed.port, path), strings.NewReader(body))
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -11,29 +11,29 @@ import (
 )
 
 // variants is the number of configurations that a host can have. The buckets show the same objects in all of them,
-// but differ in how they are cached, fetched and revalidated.
-const looks = 6
+// but differ in their origin IDs and in how they are cached and revalidated.
+const variants = 6
 
 // buckets returns the buckets of the host's configuration. The caller holds struck, unless the host is not shared
 // yet.
 func (h *host) buckets() map[string]node.Bucket {
-	way := func() *origin { return &origin{things: h.world.things, host: h} } // for example with other credentials
+	way := func() *origin { return &origin{memoryS3: h.world.memoryS3, host: h} } // for example with other credentials
 	return map[string]node.Bucket{
 		longBucket: {
-			Origin: way(), Place: uint64(h.look % 2), TagHeaders: []string{tagHeader}, Lists: time.Duration(h.look%3) * time.Hour,
+			Origin: way(), Place: uint64(h.variant % 2), TagHeaders: []string{tagHeader}, Lists: time.Duration(h.variant%3) * time.Hour,
 			Freshness: object.Freshness{Default: 24 * time.Hour, StaleIfError: 24 * time.Hour, NotFound: time.Hour},
 		},
 		lakeBucket: {
-			Origin: way(), Place: 9, TagHeaders: []string{tagHeader}, Lists: time.Duration(h.look%2) * time.Hour,
+			Origin: way(), Place: 9, TagHeaders: []string{tagHeader}, Lists: time.Duration(h.variant%2) * time.Hour,
 			Freshness: object.Freshness{
 				Default: 24 * time.Hour, StaleIfError: 24 * time.Hour, NotFound: time.Hour,
-				OnHead: []object.OnHead{object.ConfirmPartial, object.ConfirmAlways, object.ConfirmNever}[h.look%3],
+				OnHead: []object.OnHead{object.ConfirmPartial, object.ConfirmAlways, object.ConfirmNever}[h.variant%3],
 			},
 		},
 		shortBucket: {
 			Origin: way(), Place: 7, TagHeaders: []string{tagHeader}, Lists: time.Minute,
 			Freshness: object.Freshness{
-				Default: time.Duration(1+h.look) * time.Second, StaleWhileRevalidate: 2 * time.Second,
+				Default: time.Duration(1+h.variant) * time.Second, StaleWhileRevalidate: 2 * time.Second,
 				StaleIfError: time.Hour, NotFound: time.Second,
 			},
 		},
@@ -42,8 +42,8 @@ func (h *host) buckets() map[string]node.Bucket {
 
 // reload switches one host, or all, to a random configuration, which may be one that it had before.
 func reload(w *world, _ context.Context, r *rand.Rand) {
-	w.noted("reload")
-	to, everywhere := r.IntN(looks), r.IntN(3) == 0
+	w.countTrouble("reload")
+	to, everywhere := r.IntN(variants), r.IntN(3) == 0
 	for _, name := range hostNames {
 		if everywhere || r.IntN(2) == 0 {
 			w.hosts[name].reload(to)
@@ -57,9 +57,9 @@ func (h *host) reload(to int) {
 		return
 	}
 	defer h.struck.Unlock()
-	h.look = to
+	h.variant = to
 	if i := h.running(); i != nil {
-		h.world.told(fmt.Sprintf("%s has its configuration %d", h.name, to))
+		h.world.logEvent(fmt.Sprintf("%s has its configuration %d", h.name, to))
 		i.node.Use(i.node.Prepare(h.buckets()))
 	}
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // testbed has the local addresses and directories that replace those in a configuration file.
-type place struct {
+type testbed struct {
 	s3, policies, dir string // policies is the policy server, which replaces every server except S3
 	port, admin       int
 }
@@ -21,9 +21,9 @@ type place struct {
 // bucket is the bucket at S3 that all buckets of a file show.
 const bucket = "b"
 
-func newPlace(t *testing.T, s3, policies string) place {
+func newTestbed(t *testing.T, s3, policies string) testbed {
 	t.Helper()
-	p := place{s3: s3, policies: policies, dir: t.TempDir()}
+	p := testbed{s3: s3, policies: policies, dir: t.TempDir()}
 	for _, port := range []*int{&p.port, &p.admin} {
 		var err error
 		if *port, err = ports.Take(); err != nil {
@@ -35,7 +35,7 @@ func newPlace(t *testing.T, s3, policies string) place {
 
 // file writes a copy of an old file that refers only to this machine. It returns the copy's path, and values for
 // the variables that the file uses.
-func (p *place) file(t *testing.T, path string) (copied string, environment []string) {
+func (p *testbed) file(t *testing.T, path string) (copied string, environment []string) {
 	t.Helper()
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -66,7 +66,7 @@ func (p *place) file(t *testing.T, path string) (copied string, environment []st
 }
 
 // move replaces addresses and directories in a value.
-func (p *place) move(value any) {
+func (p *testbed) move(value any) {
 	switch value := value.(type) {
 	case []any:
 		for _, one := range value {
