@@ -81,7 +81,10 @@ func newWorld(t *testing.T, more ...string) *world {
 	if program == "" || tools == "" {
 		t.Skip("ROOKERY_CLIENTS and ROOKERY_CLIENTS_TOOLS name no program and no directory of tools: see make test-clients")
 	}
-	w := &world{tools: tools, direct: target{name: "versitygw", keys: keysOfS3, address: startVersity(t, filepath.Join(tools, "versitygw"))}}
+	w := &world{
+		tools:  tools,
+		direct: target{name: "versitygw", keys: keysOfS3, address: startVersity(t, filepath.Join(tools, "versitygw"))},
+	}
 	fill(t, w.direct)
 	if _, err := sdk(t, w.direct, nil).CreateBucket(within(t), &s3.CreateBucketInput{Bucket: aws.String(written)}); err != nil {
 		t.Fatal(err)

@@ -12,7 +12,8 @@ import (
 func (n *node) stored(o pattern.Object) bool {
 	var held admin.Info
 	query := url.Values{"key": {o.Bucket + ":" + o.Key}}
-	return n.callAdmin(http.MethodGet, "/admin/cache/info?"+query.Encode(), "", &held) == http.StatusOK && held.Chunks.Held == held.Chunks.Total
+	return n.callAdmin(http.MethodGet, "/admin/cache/info?"+query.Encode(), "", &held) == http.StatusOK &&
+		held.Chunks.Held == held.Chunks.Total
 }
 
 // read reads an object and checks each byte. It also checks X-Cache, unless cache is "".

@@ -122,7 +122,8 @@ func (r *Recorder) firstAnswer(answers map[fetch][]*Get, c *Change) *Get {
 // nil.
 func (r *Recorder) orderBefore(g *Get, c *Change) *Order {
 	for _, again := range r.changes {
-		isSame := again.Key == c.Key && again.OriginID == c.OriginID && again.Node == c.Node && again.Version == c.Version
+		isSame := again.Key == c.Key && again.OriginID == c.OriginID &&
+			again.Node == c.Node && again.Version == c.Version
 		if g != nil && isSame && again.Order != nil && c.At < again.At && again.At < g.Answered {
 			return again.Order
 		}

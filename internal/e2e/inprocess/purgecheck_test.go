@@ -141,7 +141,8 @@ func (a *purgeChecker) read(ctx context.Context) {
 			a.hits.Add(1)
 		}
 		if int64(n) < minVersion {
-			why := fmt.Sprintf("%s gives version %d of %s after a purge of version %d was complete", at.public, n, a.key(object), minVersion)
+			why := fmt.Sprintf("%s gives version %d of %s after a purge of version %d was complete",
+				at.public, n, a.key(object), minVersion)
 			a.failed.CompareAndSwap(nil, &why)
 		}
 	}

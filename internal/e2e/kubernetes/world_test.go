@@ -132,7 +132,7 @@ func (w *world) do(ctx context.Context, t *testing.T, commands ...string) {
 	}
 }
 
-// until repeats a command until its output is as wanted.
+// until repeats a command until it prints the expected output.
 func (w *world) until(ctx context.Context, t *testing.T, command string, is func(output string) bool) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)

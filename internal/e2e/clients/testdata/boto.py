@@ -1,5 +1,5 @@
-"""What boto3 is asked: boto.py ENDPOINT BUCKET PART. It prints what it was told, but for
-what no two answers share, and leaves files in the working directory."""
+"""Usage: boto.py ENDPOINT BUCKET PART. Sends requests with boto3, prints the answers without
+the fields that always differ, and leaves files in the working directory."""
 
 import hashlib
 import json
@@ -71,7 +71,7 @@ def transfer():
 def presigned():
     for client in (s3, boto3.client("s3", endpoint_url=endpoint, config=Config(signature_version="s3v4"))):
         url = client.generate_presigned_url("get_object", Params={"Bucket": bucket, "Key": "names/with space.txt"})
-        # Whoever has the URL needs no keys.
+        # A presigned URL works without keys.
         with urllib.request.urlopen(url) as answer:
             print(answer.status, hashlib.sha256(answer.read()).hexdigest())
 

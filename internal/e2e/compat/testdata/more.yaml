@@ -1,4 +1,4 @@
-# The keys of which the release's manual has no example.
+# The keys that have no example in the release's manual.
 server:
   rate_limits:
     total: {requests_per_second: 500, burst: 900, bytes_per_second: 1GiB}

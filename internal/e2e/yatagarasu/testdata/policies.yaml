@@ -1,4 +1,4 @@
-# A bucket with a secret of its own, whose reads a policy server allows. The documentation had the keys so.
+# A bucket with its own secret and a policy server. The keys are as in Yatagarasu's documentation.
 server: {address: 0.0.0.0, port: 8080}
 buckets:
   - name: ledgers
