@@ -28,7 +28,7 @@ func (o thing) mustHaveBlockRuns(t *testing.T, s *Store, chunk int64, want map[i
 		p := make([]byte, c.Len())
 		_, err = c.ReadAt(p, 0)
 		if err := errors.Join(err, o.Check(p, from), c.Close()); err != nil || int64(len(p)) != to-from || c.Note() != o.purgeIndex() {
-			t.Errorf("the run at %d has %d bytes and the note %v: %v", from, len(p), c.Note(), err)
+			t.Errorf("the run at %d has %d bytes and the purge index %v: %v", from, len(p), c.Note(), err)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 // copy of Info stays valid after Release.
 type Hit struct {
 	Info   object.Info       // as Store.Info returns it
-	Note   object.PurgeIndex // that the bytes were stored with
+	Note   object.PurgeIndex // the purge index that the bytes were stored with
 	Offset int64             // of Body in the object
 	Body   []byte
 

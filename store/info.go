@@ -9,7 +9,7 @@ import (
 )
 
 // Info returns the info of the key's current version, after verifying its checksum. Validated and
-// Note are as the last Renew set them. Every failure is a miss.
+// the purge index are as the last Renew set them. Every failure is a miss.
 func (s *Store) Info(key object.Key) (object.Info, bool) {
 	ix := s.usable()
 	if ix == nil {

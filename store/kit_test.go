@@ -122,7 +122,7 @@ func (o thing) compareChunk(s *Store, n int64, want []byte) (bool, error) {
 	}
 	defer c.Close()
 	if c.Note() != o.purgeIndex() || c.Size() != o.Size || c.Len() != object.ChunkLen(o.Size, n) {
-		return false, fmt.Errorf("chunk %d of %s has another's size or note", n, o.Key)
+		return false, fmt.Errorf("chunk %d of %s has another's size or purge index", n, o.Key)
 	}
 	p := make([]byte, c.Len())
 	got, err := c.ReadAt(p, 0)

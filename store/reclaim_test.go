@@ -188,7 +188,7 @@ func TestReinsertionKeepsRenewedInfo(t *testing.T) {
 	}
 	fill(t, s, "k", 2)
 	if info, ok := s.Info(o.key()); !ok || !info.Validated.Equal(later) || info.Note != purgeIndex {
-		t.Errorf("%v, validated %v, note %v", ok, info.Validated, info.Note)
+		t.Errorf("%v, validated %v, purge index %v", ok, info.Validated, info.Note)
 	}
 }
 

@@ -21,13 +21,13 @@ func TestAFullHotSetWantsObjectsThatAreReadAgainSoon(t *testing.T) {
 		s.PutHot(o.key(), new(o.info()), o.chunk(0))
 	}
 	if isWorth("k") || !isWorth("k") {
-		t.Error("an object is wanted at its first read, or not at its second")
+		t.Error("an object is admitted at its first read, or not at its second")
 	}
 	for range s.hot.max / size {
 		isWorth("other")
 	}
 	if isWorth("k") {
-		t.Error("an object is wanted although the hot set's size was read since its last read")
+		t.Error("an object is admitted although the hot set's size was read since its last read")
 	}
 	if !isWorth("hot0") {
 		t.Error("an entry of the hot set is not replaced")

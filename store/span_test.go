@@ -66,7 +66,7 @@ func TestSpanReturnsVerifiedBlocks(t *testing.T) {
 	verify(t, c, 10, object.BlockBytes) // of two blocks, which are verified whole
 	expect("two blocks were", 0, o.Size, 2*object.BlockBytes)
 	expect("from the middle", 100, o.Size, 2*object.BlockBytes-100)
-	expect("no more than is wanted", 100, 50, 50)
+	expect("no more than is requested", 100, 50, 50)
 	expect("behind them", 2*object.BlockBytes, o.Size, 0)
 	verify(t, c, 5*object.BlockBytes, 100)
 	expect("the short last one", 5*object.BlockBytes+1, o.Size, 99)

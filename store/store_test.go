@@ -109,7 +109,7 @@ func TestInfoReplaceRenewAndDrop(t *testing.T) {
 			t.Fatal(err)
 		}
 		if info, ok := s.Info(one.key()); !ok || !info.Validated.Equal(later) || info.Note != c.want {
-			t.Errorf("after Renew: %v, validated %v, note %v, want %v", ok, info.Validated, info.Note, c.want)
+			t.Errorf("after Renew: %v, validated %v, purge index %v, want %v", ok, info.Validated, info.Note, c.want)
 		}
 	}
 	two.put(t, s)

@@ -28,7 +28,7 @@ func TestPurgeThroughAnyNodeReachesAll(t *testing.T) {
 					for _, at := range nodes {
 						key := object.Key{Bucket: "b", Name: "\xff\x00 no text"}
 						if f := at.state.Floor(key, nil); f.Applied != r.Number || f.Council != before.Council {
-							t.Fatalf("%s has the floor %+v after purge %d", at.name, f, r.Number)
+							t.Fatalf("%s has the mark %+v after purge %d", at.name, f, r.Number)
 						}
 						if p, err := at.Progress(t.Context(), o.ID); err != nil || !p.Complete || p.Number != r.Number {
 							t.Fatalf("progress at %s: %+v, %v", at.name, p, err)
@@ -54,7 +54,7 @@ func TestPurgeIDIsIdempotent(t *testing.T) {
 			t.Errorf("again: %+v, %v; first %+v", again, err, first)
 		}
 		if f := nodes[0].state.Floor(object.Key{Bucket: "b", Name: "a"}, nil); f.Applied != first.Number {
-			t.Errorf("the floor is %d, want the purge's number %d", f.Applied, first.Number)
+			t.Errorf("the mark is %d, want the purge's number %d", f.Applied, first.Number)
 		}
 		other := order("x", "b")
 		if r, err := nodes[0].Purge(t.Context(), other, 0); !errors.Is(err, ErrConflict) {
@@ -122,7 +122,7 @@ func TestTooManyFloors(t *testing.T) {
 		}
 		key := object.Key{Bucket: "b", Name: "untouched"}
 		if v := nodes[0].state.Judge(key, nil, before); v != purge.Alive {
-			t.Fatalf("before the trim it is %v", v)
+			t.Fatalf("before the merge it is %v", v)
 		}
 		w.until("the trim on all nodes", time.Minute, func() bool {
 			for _, n := range nodes {
@@ -160,7 +160,7 @@ func TestFloorsOutliveARestart(t *testing.T) {
 		w.settle(3)
 		for _, n := range nodes {
 			if n.purgeMark("first") != first.Number {
-				t.Errorf("%s holds a lease with the floor %d, want %d", n.name, n.purgeMark("first"), first.Number)
+				t.Errorf("%s holds a lease with the mark %d, want %d", n.name, n.purgeMark("first"), first.Number)
 			}
 		}
 	})

@@ -46,7 +46,7 @@ func TestLogOfLongEntriesIsCompacted(t *testing.T) {
 		for i := range purges {
 			for _, n := range nodes {
 				if n.purgeMark(name(i, names-1)) == 0 {
-					t.Errorf("%s has lost the floor of purge %d", n.name, i)
+					t.Errorf("%s has lost the mark of purge %d", n.name, i)
 				}
 			}
 		}

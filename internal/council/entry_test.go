@@ -91,7 +91,7 @@ func TestMachine(t *testing.T) {
 	}
 	n := node{state: m.state}
 	if n.purgeMark("x") != 3 || n.purgeMark("y") != 3 || n.purgeMark("z") != 0 {
-		t.Errorf("floors: %d %d %d", n.purgeMark("x"), n.purgeMark("y"), n.purgeMark("z"))
+		t.Errorf("marks: %d %d %d", n.purgeMark("x"), n.purgeMark("y"), n.purgeMark("z"))
 	}
 	if got := fmt.Sprint(apply(4, order("a", "x"))); got != "[{3 false}]" || m.state.Note().Applied != 4 {
 		t.Errorf("repeated: %s, applied %d", got, m.state.Note().Applied)

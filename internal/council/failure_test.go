@@ -57,7 +57,7 @@ func TestPurgesSurviveLeaderFailure(t *testing.T) {
 		w.open(leader)
 		w.settle(3)
 		if leader.purgeMark("a") != asked.purgeMark("a") {
-			t.Errorf("the floor is %d on the restarted node, want %d", leader.purgeMark("a"), asked.purgeMark("a"))
+			t.Errorf("the mark is %d on the restarted node, want %d", leader.purgeMark("a"), asked.purgeMark("a"))
 		}
 	})
 }
@@ -128,7 +128,7 @@ func TestNodeCatchesUpFromSnapshot(t *testing.T) {
 		w.settle(3)
 		for i := range 100 {
 			if name := fmt.Sprint("name ", i); away.purgeMark(name) != nodes[0].purgeMark(name) || away.purgeMark(name) == 0 {
-				t.Fatalf("the floor of %s is %d, want %d", name, away.purgeMark(name), nodes[0].purgeMark(name))
+				t.Fatalf("the mark of %s is %d, want %d", name, away.purgeMark(name), nodes[0].purgeMark(name))
 			}
 		}
 		again, err := away.Purge(t.Context(), order("first", "first"), time.Second)
@@ -231,7 +231,7 @@ func TestNewCouncilAfterALostQuorum(t *testing.T) {
 				t.Fatalf("%s is in the council %x", n.name, s.ID)
 			}
 			if v := n.state.Judge(object.Key{Bucket: "b", Name: "z"}, nil, index); v != purge.Suspect {
-				t.Errorf("%s judges a note of the old council as %v", n.name, v)
+				t.Errorf("%s judges a purge index of the old council as %v", n.name, v)
 			}
 		}
 		w.until("the new council commits the queued purge", time.Minute, func() bool {
@@ -550,7 +550,7 @@ func TestADiskLostByARunningProcess(t *testing.T) {
 		}
 		w.settle(3)
 		if lost.purgeMark("x") != leader.purgeMark("x") {
-			t.Errorf("the floor is %d, want %d", lost.purgeMark("x"), leader.purgeMark("x"))
+			t.Errorf("the mark is %d, want %d", lost.purgeMark("x"), leader.purgeMark("x"))
 		}
 	})
 }

@@ -88,7 +88,7 @@ func TestARollingRestartKeepsTheCouncil(t *testing.T) {
 				}
 				for _, n := range nodes {
 					if n.purgeMark("while n-0 is away") == 0 {
-						t.Errorf("%s has lost a floor", n.name)
+						t.Errorf("%s has lost a mark", n.name)
 					}
 				}
 			})
@@ -179,7 +179,7 @@ func TestSingleNodeCouncil(t *testing.T) {
 		w.open(n, alone)
 		w.settle(1)
 		if n.purgeMark("x") != r.Number {
-			t.Error("the floor is lost after a restart")
+			t.Error("the mark is lost after a restart")
 		}
 	})
 }

@@ -97,7 +97,7 @@ type Pin struct {
 	Version Version
 	Size    int64
 	ETag    string
-	Note    PurgeIndex
+	Note    PurgeIndex // as Info.Note
 }
 
 // Strong is Info.Strong for a pin.

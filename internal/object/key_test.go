@@ -105,8 +105,8 @@ func TestParseKeyRefuses(t *testing.T) {
 	long = append(long, make([]byte, maxKeyPart+1)...)
 	for name, b := range map[string][]byte{
 		"a byte too many":   append(bytes.Clone(whole), 0),
-		"half a place":      append(bytes.Clone(whole), 0, 1, 2, 3, 4),
-		"no place":          append(bytes.Clone(whole), 0, 0, 0, 0, 0, 0, 0, 0, 0),
+		"half an origin ID": append(bytes.Clone(whole), 0, 1, 2, 3, 4),
+		"no origin ID":      append(bytes.Clone(whole), 0, 0, 0, 0, 0, 0, 0, 0, 0),
 		"bytes too many":    append(bytes.Clone(whole), 3, 3),
 		"too high a part":   binary.AppendUvarint(bytes.Clone(whole), MaxPart+1),
 		"a part too long":   append(long, 0, 0),

@@ -74,7 +74,7 @@ func TestTruncatedPayloads(t *testing.T) {
 		decode  func([]byte) error
 		exact   bool
 	}{
-		{"ask", requestSamples(t), func(b []byte) error { _, err := decodeRequest(b); return err }, true},
+		{"request", requestSamples(t), func(b []byte) error { _, err := decodeRequest(b); return err }, true},
 		{"head", headSamples(t), func(b []byte) error { _, err := decodeHead(b, false); return err }, true},
 		{"hello", [][]byte{self.append(nil)}, func(b []byte) error { _, err := decodeHello(b); return err }, false},
 	}
@@ -176,7 +176,7 @@ func TestHeadsThatDoNotFitTheirAsk(t *testing.T) {
 		},
 		{"nothing of nothing", object.ReadRequest{}, head{full: true}, true},
 		{"too much", object.ReadRequest{}, head{full: true, info: info, length: 101}, false},
-		{"another place", object.ReadRequest{Range: tail}, head{full: true, info: info, offset: 91, length: 9}, false},
+		{"another offset", object.ReadRequest{Range: tail}, head{full: true, info: info, offset: 91, length: 9}, false},
 		{"no info", object.ReadRequest{}, head{info: info, length: 100}, false},
 		{"bytes for HEAD", object.ReadRequest{HeadOnly: true}, head{full: true, info: info, length: 100}, false},
 		{"the pinned version", object.ReadRequest{Pin: &pin, Range: tail}, head{info: info, offset: 90, length: 10}, true},

@@ -191,7 +191,7 @@ func TestMalformedRequestsCloseTheConnection(t *testing.T) {
 	for name, frame := range map[string][]byte{
 		"another frame":       endFrame(beginFrame(nil, frameEnd), 0),
 		"an unknown type":     {0, 0, 0, 0, 99},
-		"a malformed ask":     endFrame(append(beginFrame(nil, frameRequest), 1, 2, 3), 0),
+		"a malformed request": endFrame(append(beginFrame(nil, frameRequest), 1, 2, 3), 0),
 		"a frame too large":   {0, 0, 0, 1, byte(frameRequest)},
 		"half a frame header": {0, 0},
 	} {

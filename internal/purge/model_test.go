@@ -99,20 +99,21 @@ func (m *model) check(t *rapid.T) {
 	key := object.Key{Bucket: someBucket.Draw(t, "bucket"), Name: name(t), Version: rapid.SampledFrom([]string{"", "v"}).Draw(t, "version")}
 	tags := rapid.SliceOfN(someTag, 0, 2).Draw(t, "tags")
 	hard, soft, merged := m.log.over(key, tags)
-	index := object.PurgeIndex{Council: m.council, Applied: rapid.Uint64Range(0, m.applied+1).Draw(t, "note")}
+	index := object.PurgeIndex{Council: m.council, Applied: rapid.Uint64Range(0, m.applied+1).Draw(t, "purge index")}
 	if rapid.IntRange(0, 9).Draw(t, "stranger") == 0 {
 		index.Council[1] = 1
 	}
 	got := m.state.Judge(key, tagged(tags...), index)
 	if want := expected(index, m.council, hard, soft, merged); got != want && (want != Suspect || got != Dead || index.Applied >= hard) {
-		t.Errorf("%v %q noted %d: verdict %d, want %d (hard %d, soft %d, trim %d)", key, tags, index.Applied, got, want, hard, soft, merged)
+		t.Errorf("%v %q at index %d: validity %d, want %d (hard %d, soft %d, merged %d)",
+			key, tags, index.Applied, got, want, hard, soft, merged)
 	}
 	mark := m.state.Floor(key, tagged(tags...))
 	if mark.Council != m.council || mark.Applied != hard && (hard > merged || mark.Applied > hard) {
-		t.Errorf("%v %q: floor %v, want %d (trim %d)", key, tags, mark, hard, merged)
+		t.Errorf("%v %q: mark %v, want %d (merged %d)", key, tags, mark, hard, merged)
 	}
 	if m.state.Note() != (object.PurgeIndex{Council: m.council, Applied: m.applied}) {
-		t.Errorf("note %v, want %d", m.state.Note(), m.applied)
+		t.Errorf("purge index %v, want %d", m.state.Note(), m.applied)
 	}
 }
 
@@ -158,11 +159,11 @@ func TestEveryPrefixOfAName(t *testing.T) {
 				want = Dead
 			}
 			if got := s.Judge(keyOf("b", name[:at]), nil, indexAt(4)); got != want {
-				t.Errorf("prefix of %d bytes, name of %d: verdict %d", n, at, got)
+				t.Errorf("prefix of %d bytes, name of %d: validity %d", n, at, got)
 			}
 		}
 		if got := s.Judge(keyOf("c", name), nil, indexAt(4)); got != Alive {
-			t.Errorf("another bucket: verdict %d", got)
+			t.Errorf("another bucket: validity %d", got)
 		}
 	}
 }
@@ -175,7 +176,7 @@ func TestFloorCounts(t *testing.T) {
 	s.Apply(20, order(false, Scope{Prefix, "a", "p"}, Scope{Tag, "a", "t"}, Scope{Bucket, "a", ""}, Scope{Kind: All}, Scope{Tag, "b", "t"}))
 	s.Apply(21, order(true, Scope{Object, "a", "0"})) // raises an existing mark
 	if a, b, c, all := s.Floors("a"), s.Floors("b"), s.Floors("c"), s.AllFloors(); a != 12 || b != 1 || c != 0 || all != 13 {
-		t.Errorf("floors: a %d, b %d, c %d, all %d", a, b, c, all)
+		t.Errorf("marks: a %d, b %d, c %d, all %d", a, b, c, all)
 	}
 	if a, b, c := s.Oldest("a"), s.Oldest("b"), s.Oldest("c"); a != 11 || b != 20 || c != 0 {
 		t.Errorf("oldest: a %d, b %d, c %d", a, b, c)
@@ -190,9 +191,9 @@ func TestFloorCounts(t *testing.T) {
 	}
 	s.Trim(30, "a", s.MarkToKeep("a", 4))
 	if n := s.Floors("a"); n != 4 || s.Oldest("a") != 19 {
-		t.Errorf("%d floors after the trim, the oldest %d", n, s.Oldest("a"))
+		t.Errorf("%d marks after the merge, the oldest %d", n, s.Oldest("a"))
 	}
 	if s.MarkToKeep("nowhere", 0) != 0 {
-		t.Error("MarkToKeep returned a mark for a bucket without floors")
+		t.Error("MarkToKeep returned a mark for a bucket without marks")
 	}
 }

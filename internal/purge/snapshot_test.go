@@ -30,7 +30,7 @@ func TestASnapshotHoldsEverything(t *testing.T) {
 		t.Fatal(err)
 	}
 	if s.Note() != indexAt(301) {
-		t.Errorf("note %v", s.Note())
+		t.Errorf("purge index %v", s.Note())
 	}
 	for _, c := range []struct {
 		key   object.Key
@@ -50,7 +50,7 @@ func TestASnapshotHoldsEverything(t *testing.T) {
 		{keyOf("gone", "k"), nil, 1, Stale}, // Restore dropped the purge of 2
 	} {
 		if got := s.Judge(c.key, c.tags, indexAt(c.index)); got != c.want {
-			t.Errorf("%v noted %d: verdict %d, want %d", c.key, c.index, got, c.want)
+			t.Errorf("%v at index %d: validity %d, want %d", c.key, c.index, got, c.want)
 		}
 	}
 	if again := s.AppendSnapshot(nil); !bytes.Equal(again, snapshot) {
@@ -67,7 +67,7 @@ func TestAnOlderSnapshotChangesNothing(t *testing.T) {
 		t.Error(err)
 	}
 	if !bytes.Equal(s.AppendSnapshot(nil), before) {
-		t.Error("an older snapshot replaced newer floors")
+		t.Error("an older snapshot replaced newer marks")
 	}
 }
 
@@ -87,7 +87,7 @@ func TestMalformedSnapshots(t *testing.T) {
 		"too many buckets":        uvarints(9, 0, 0, math.MaxUint64),
 		"a number above the last": uvarints(9, 10, 0, 0),
 		"a bucket without name":   uvarints(9, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0),
-		"an empty floor":          uvarints(9, 0, 0, 1, 1, 'b', 0, 0, 0, 1, 1, 'k', 0, 0, 0, 0),
+		"an empty mark":           uvarints(9, 0, 0, 1, 1, 'b', 0, 0, 0, 1, 1, 'k', 0, 0, 0, 0),
 		"a name twice":            uvarints(9, 0, 0, 1, 1, 'b', 0, 0, 0, 2, 1, 'k', 1, 0, 1, 'k', 1, 0, 0, 0),
 		"a name that is too long": uvarints(9, 0, 0, 1, math.MaxUint64, 'b'),
 	}

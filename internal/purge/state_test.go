@@ -84,7 +84,7 @@ func TestNoteAdvancesAfterTheFloors(t *testing.T) {
 				}
 				shown = index.Applied
 				if got := s.Judge(keyOf("b", "k"), nil, indexAt(shown-2)); shown > 1 && got != Dead {
-					t.Errorf("Note is at %d, but the purged object has verdict %d", shown, got)
+					t.Errorf("the purge index is at %d, but the purged object has validity %d", shown, got)
 					return
 				}
 				select {
@@ -122,16 +122,16 @@ func TestNotesOfAnotherCouncilAreSuspect(t *testing.T) {
 	old := s.Note()
 	s.Join(theirs)
 	if s.Note() != (object.PurgeIndex{Council: theirs}) {
-		t.Errorf("note %v", s.Note())
+		t.Errorf("purge index %v", s.Note())
 	}
 	if got := s.Judge(keyOf("b", "k"), nil, old); got != Suspect {
-		t.Errorf("noted under the old council: %d", got)
+		t.Errorf("purge index of the old council: %d", got)
 	}
 	if got := s.Judge(keyOf("b", "k"), nil, s.Note()); got != Alive {
-		t.Errorf("noted under the new one: %d", got)
+		t.Errorf("purge index of the new one: %d", got)
 	}
 	if DeadUnder(old, object.PurgeIndex{Council: theirs, Applied: 100}) || !DeadUnder(indexAt(8), old) || DeadUnder(old, old) {
-		t.Error("DeadUnder must be true only for lower notes of the same council")
+		t.Error("DeadUnder must be true only for lower purge indexes of the same council")
 	}
 }
 

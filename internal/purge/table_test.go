@@ -32,18 +32,18 @@ func TestFullLine(t *testing.T) {
 	}
 	for i, name := range names[1 : lineMarks+1] {
 		if got := s.Judge(keyOf("b", name), nil, indexAt(uint64(i)+10)); got != Dead {
-			t.Errorf("purged object %d: verdict %d", i+1, got)
+			t.Errorf("purged object %d: validity %d", i+1, got)
 		}
 	}
 	for index, want := range map[uint64]Verdict{9: Suspect, 10: Suspect, 11: Alive, 12: Alive} {
 		for _, name := range []string{names[0], names[lineMarks+1]} {
 			if got := s.Judge(keyOf("b", name), nil, indexAt(index)); got != want {
-				t.Errorf("object without a floor, noted %d: verdict %d, want %d", index, got, want)
+				t.Errorf("object without a mark, at index %d: validity %d, want %d", index, got, want)
 			}
 		}
 	}
 	if got := s.Judge(keyOf("c", names[0]), nil, indexAt(1)); got != Alive {
-		t.Errorf("another bucket: verdict %d", got)
+		t.Errorf("another bucket: validity %d", got)
 	}
 }
 
@@ -56,7 +56,7 @@ func TestLatePurgeOfAFullLine(t *testing.T) {
 	}
 	s.newest = 100
 	if got := s.Judge(keyOf("b", names[lineMarks]), nil, indexAt(91)); got != Suspect {
-		t.Errorf("verdict %d", got)
+		t.Errorf("validity %d", got)
 	}
 }
 
@@ -64,7 +64,7 @@ func TestNumberThatDoesNotFit(t *testing.T) {
 	s := joined()
 	s.Apply(maxNumber+2, order(false, Scope{Object, "b", "k"}))
 	if got := s.Judge(keyOf("b", "k"), nil, indexAt(maxNumber+1)); got != Suspect {
-		t.Errorf("verdict %d", got)
+		t.Errorf("validity %d", got)
 	}
 }
 
@@ -122,7 +122,7 @@ func TestSnapshotsOfRelease010(t *testing.T) {
 	s.Trim(4001, tableBucket, 4000) // by a leader of 0.1.0
 	old := readRelease010(t, s.AppendSnapshot(nil))
 	if b := old.buckets["b"]; b.merged != 3009 || old.buckets["c"].merged != 0 {
-		t.Errorf("trim marks %d and %d", b.merged, old.buckets["c"].merged)
+		t.Errorf("merged marks %d and %d", b.merged, old.buckets["c"].merged)
 	}
 	for _, later := range []bool{false, true} {
 		if later {
@@ -135,15 +135,15 @@ func TestSnapshotsOfRelease010(t *testing.T) {
 		}
 		for i := range uint64(3000) {
 			if got := again.Judge(keyOf("b", fmt.Sprint(i)), nil, indexAt(9+i)); got != Dead && got != Suspect {
-				t.Fatalf("purged object %d: verdict %d (later %t)", i, got, later)
+				t.Fatalf("purged object %d: validity %d (later %t)", i, got, later)
 			}
 		}
 		want := map[bool]Verdict{false: Alive, true: Suspect}[later] // it has not kept the table up to date
 		if got := again.Judge(keyOf("b", "untouched"), nil, indexAt(1)); got != want {
-			t.Errorf("untouched object: verdict %d, want %d", got, want)
+			t.Errorf("untouched object: validity %d, want %d", got, want)
 		}
 		if got := again.Judge(keyOf("b", "later"), nil, indexAt(4999)); later && got != Dead {
-			t.Errorf("object that 0.1.0 purged: verdict %d", got)
+			t.Errorf("object that 0.1.0 purged: validity %d", got)
 		}
 	}
 }
