@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
+	"rookery/internal/cache"
 	"rookery/internal/object"
 )
 
@@ -37,7 +38,7 @@ var corsFields = []string{
 type pages struct {
 	slots chan struct{}
 	mu    sync.Mutex
-	known map[pageQuery]*page
+	known cache.LRU[pageQuery, *page]
 }
 
 // pageQuery tells preflights and reads apart, because some S3s send other fields with each.
@@ -55,22 +56,16 @@ type page struct {
 }
 
 func newPages() *pages {
-	return &pages{slots: make(chan struct{}, maxCORSRequests), known: map[pageQuery]*page{}}
+	return &pages{slots: make(chan struct{}, maxCORSRequests), known: cache.LRU[pageQuery, *page]{Max: maxPages}}
 }
 
 func (p *pages) get(q pageQuery) *page {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	one := p.known[q]
-	if one == nil {
-		if len(p.known) >= maxPages {
-			for any := range p.known {
-				delete(p.known, any)
-				break
-			}
-		}
+	one, ok := p.known.Get(q)
+	if !ok {
 		one = &page{lock: make(chan struct{}, 1)}
-		p.known[q] = one
+		p.known.Add(q, one)
 	}
 	return one
 }

@@ -107,7 +107,7 @@ func TestCORS(t *testing.T) {
 	for i := range 2 * maxPages {
 		o.pages.get(pageQuery{object.CORSQuery{Origin: fmt.Sprint(i)}, true})
 	}
-	if n := len(o.pages.known); n != maxPages {
+	if n := o.pages.known.Len(); n != maxPages {
 		t.Errorf("%d pages are remembered", n)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
+	"rookery/internal/cache"
 	"rookery/internal/object"
 )
 
@@ -20,7 +21,7 @@ const (
 	// bucketsFor is how long a list of the buckets is used, and bucketsAgain how long if it lacks a bucket.
 	bucketsFor   = 5 * time.Minute
 	bucketsAgain = 5 * time.Second
-	// maxNamed is for how many buckets the target of requests is kept.
+	// maxNamed is how many clients of single buckets are kept.
 	maxNamed = 1000
 	// bucketsPerPage is the size of a page of ListBuckets. AWS sends pages only to requests that name a size, and
 	// refuses other requests of accounts that may have more than 10,000 buckets.
@@ -37,11 +38,11 @@ type every struct {
 	mu      sync.Mutex
 	names   []string // sorted
 	listed  time.Time
-	clients map[string]*Client
+	clients cache.LRU[string, *Client]
 }
 
 func newEvery(o Options) *every {
-	return &every{options: o, lock: make(chan struct{}, 1), clients: map[string]*Client{}}
+	return &every{options: o, lock: make(chan struct{}, 1), clients: cache.LRU[string, *Client]{Max: maxNamed}}
 }
 
 func noBucket() error {
@@ -72,11 +73,8 @@ func (c *Client) named(ctx context.Context, bucket string) *Client {
 	e := c.every
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if one := e.clients[bucket]; one != nil {
+	if one, ok := e.clients.Get(bucket); ok {
 		return one
-	}
-	if len(e.clients) >= maxNamed {
-		clear(e.clients)
 	}
 	o := e.options
 	o.Name, o.Bucket = bucket, bucket
@@ -86,7 +84,7 @@ func (c *Client) named(ctx context.Context, bucket string) *Client {
 	if d, ok := one.objects.(*direct); ok {
 		d.anyRegion = true
 	}
-	e.clients[bucket] = &one
+	e.clients.Add(bucket, &one)
 	return &one
 }
 

@@ -64,7 +64,7 @@ func TestEveryBucket(t *testing.T) {
 	for n := range 3 * maxNamed {
 		s.named(within(t), fmt.Sprint("bucket-", n))
 	}
-	if n := len(s.every.clients); n > maxNamed {
+	if n := s.every.clients.Len(); n > maxNamed {
 		t.Errorf("%d clients", n)
 	}
 	for _, name := range s.set.ListMetricNames() {

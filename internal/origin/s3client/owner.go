@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"rookery/internal/cache"
 )
 
 const (
@@ -19,12 +21,13 @@ const (
 // ErrOwnerUnknown says that S3 does not reveal the account that owns the bucket.
 var ErrOwnerUnknown = errors.New("S3 does not reveal the bucket's owner")
 
-// owners caches which accounts own the bucket and which do not.
+// owners caches which accounts own the bucket and which do not. Each bucket has one, and most stay empty, so it
+// uses an LRU, which allocates nothing until its first entry.
 type owners struct {
 	lock chan struct{} // allows one request at a time, since clients may name any account
 
 	mu    sync.Mutex
-	known map[string]owner // by account
+	known cache.LRU[string, owner] // by account
 }
 
 type owner struct {
@@ -33,23 +36,20 @@ type owner struct {
 }
 
 func newOwners() *owners {
-	return &owners{lock: make(chan struct{}, 1), known: map[string]owner{}}
+	return &owners{lock: make(chan struct{}, 1), known: cache.LRU[string, owner]{Max: maxOwners}}
 }
 
 func (o *owners) get(account string, now time.Time) (is, ok bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	found, ok := o.known[account]
+	found, ok := o.known.Get(account)
 	return found.is, ok && now.Before(found.until)
 }
 
 func (o *owners) put(account string, is bool, until time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if len(o.known) >= maxOwners {
-		clear(o.known)
-	}
-	o.known[account] = owner{is, until}
+	o.known.Add(account, owner{is, until})
 }
 
 // OwnedBy reports whether an AWS account owns a bucket, for clients that send
