@@ -107,12 +107,12 @@ func TestDrain(t *testing.T) {
 	rookery(t, env, "drain").isDone(t, "draining\nended\n")
 	<-ended
 
-	asked := 0
-	env = node(t, func(o *admin.Options) { o.Drain = func() { asked++ } })
+	drains := 0
+	env = node(t, func(o *admin.Options) { o.Drain = func() { drains++ } })
 	rookery(t, env, "drain", "--wait", "0", "--json").isDone(t, "{\n  \"draining\": true\n}\n")
 	r := rookery(t, env, "drain", "--wait", "10ms")
-	if r.code != exitFailed || r.stdout != "draining\n" || !strings.Contains(r.stderr, "has not ended after 10ms") || asked != 2 {
-		t.Errorf("%+v, asked %d times", r, asked)
+	if r.code != exitFailed || r.stdout != "draining\n" || !strings.Contains(r.stderr, "has not ended after 10ms") || drains != 2 {
+		t.Errorf("%+v, asked %d times", r, drains)
 	}
 	if r := rookery(t, env, "drain", "--wait", "-1s"); r.code != exitUsage {
 		t.Errorf("%+v", r)

@@ -98,8 +98,8 @@ func (c *estimateCmd) files(ctx context.Context, stdin io.Reader) logs.Files {
 	return func(yield func(logs.File, error) bool) {
 		for _, name := range c.Logs {
 			files := logs.Local(name)
-			if place, ok := strings.CutPrefix(name, "s3://"); ok {
-				files = c.filesInS3(ctx, place)
+			if location, ok := strings.CutPrefix(name, "s3://"); ok {
+				files = c.filesInS3(ctx, location)
 			} else if name == "-" {
 				files = logs.Stream("standard input", stdin)
 			}
@@ -117,14 +117,14 @@ func (c *estimateCmd) files(ctx context.Context, stdin io.Reader) logs.Files {
 	}
 }
 
-func (c *estimateCmd) filesInS3(ctx context.Context, place string) logs.Files {
+func (c *estimateCmd) filesInS3(ctx context.Context, location string) logs.Files {
 	return func(yield func(logs.File, error) bool) {
-		bucket, prefix, _ := strings.Cut(place, "/")
+		bucket, prefix, _ := strings.Cut(location, "/")
 		client, err := s3client.New(ctx, origin.Options{
 			Name: bucket, Bucket: bucket, Region: c.Region, Endpoint: c.Endpoint, PathStyle: c.Endpoint != "", Anonymous: c.Anonymous,
 		})
 		if err != nil {
-			yield(logs.File{}, fmt.Errorf("s3://%s: %w", terminal.Escape(place), err))
+			yield(logs.File{}, fmt.Errorf("s3://%s: %w", terminal.Escape(location), err))
 			return
 		}
 		context.AfterFunc(ctx, client.Close) // files are opened after their list has ended

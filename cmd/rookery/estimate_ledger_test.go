@@ -27,8 +27,8 @@ import (
 	"rookery/internal/s3test"
 )
 
-// realRun is a cluster of real nodes in this process, which write their logs into one folder.
-type realRun struct {
+// realCluster is a cluster of real nodes in this process, which write their logs into one folder.
+type realCluster struct {
 	t            *testing.T
 	s3           *s3test.Server
 	client       *http.Client
@@ -37,9 +37,9 @@ type realRun struct {
 	counted      uint64 // requests that the ledger must have
 }
 
-// startRealRun starts a node in each zone. The disks are smaller than a configuration allows, so that few reads fill them.
-func startRealRun(t *testing.T, zones []string, spread string, disk int64, moreConfig string) *realRun {
-	r := &realRun{t: t, s3: s3test.Start(t), client: &http.Client{Transport: &http.Transport{}}, logs: t.TempDir(), config: filepath.Join(t.TempDir(), "rookery.yaml")}
+// startRealCluster starts a node in each zone. The disks are smaller than a configuration allows, so that few reads fill them.
+func startRealCluster(t *testing.T, zones []string, spread string, disk int64, moreConfig string) *realCluster {
+	r := &realCluster{t: t, s3: s3test.Start(t), client: &http.Client{Transport: &http.Transport{}}, logs: t.TempDir(), config: filepath.Join(t.TempDir(), "rookery.yaml")}
 	for i, zone := range zones {
 		text := fmt.Sprintf(`
 node: {name: rook-%d, zone: %s, data_dir: %q}
@@ -81,7 +81,7 @@ func mustSucceed(t *testing.T, err error) {
 	}
 }
 
-func (r *realRun) stop() {
+func (r *realCluster) stop() {
 	r.client.CloseIdleConnections()
 	var stopped sync.WaitGroup
 	for _, n := range r.nodes {
@@ -91,7 +91,7 @@ func (r *realRun) stop() {
 	r.nodes = nil
 }
 
-func (r *realRun) send(node int, method, target string, header http.Header) {
+func (r *realCluster) send(node int, method, target string, header http.Header) {
 	request, err := http.NewRequestWithContext(r.t.Context(), method, fmt.Sprintf("http://%s/shop/%s", r.nodes[node].PublicAddr(), target), nil)
 	mustSucceed(r.t, err)
 	request.Header = header
@@ -105,7 +105,7 @@ func (r *realRun) send(node int, method, target string, header http.Header) {
 }
 
 // load sends skewed requests: for small and large objects, ranges, HEADs, conditions, missing objects and lists.
-func (r *realRun) load(seed uint64, objects, requests int) {
+func (r *realCluster) load(seed uint64, objects, requests int) {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	all := make([]pattern.Object, objects)
 	for i := range all {
@@ -138,7 +138,7 @@ func (r *realRun) load(seed uint64, objects, requests int) {
 }
 
 // ledger returns the total of the ledger once it has all requests, and stops the nodes.
-func (r *realRun) ledger() admin.SavingsRow {
+func (r *realCluster) ledger() admin.SavingsRow {
 	env := map[string]string{"ROOKERY_ADMIN": "http://" + r.nodes[0].AdminAddr().String(), "ROOKERY_TOKEN": token}
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
 		var s admin.Savings
@@ -174,7 +174,7 @@ func TestEstimateAgreesWithTheLedger(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			more := "cache: {memory: 64MiB, freshness: {negative: 1h, on_head: never}}\nprices: {preset: " + c.preset + "}"
-			r := startRealRun(t, c.zones, "cluster", c.diskMiB<<20, more)
+			r := startRealCluster(t, c.zones, "cluster", c.diskMiB<<20, more)
 			r.load(1, c.objects, c.requests)
 			ledger, n := r.ledger(), fmt.Sprint(len(c.zones))
 			flags := []string{"--config", r.config, "--nodes", n, "--zones", n, "--spread", "cluster", "--disk", fmt.Sprintf("%dMiB,1TiB", c.diskMiB)}

@@ -56,7 +56,7 @@ func (c *barChart) add(group string, b bar) {
 	last.Bars = append(last.Bars, b)
 }
 
-// scale places the bars, on an axis that reaches at least from 0 to high.
+// scale positions the bars, on an axis that reaches at least from 0 to high.
 func (c *barChart) scale(high float64) {
 	low := 0.0
 	for _, g := range c.Groups {
@@ -85,7 +85,7 @@ func (c *barChart) compare(group string, f *estimate.Figures) {
 }
 
 func newEstimatePage(r *estimate.Report) *estimatePage {
-	best, in := &r.Scenarios[r.Verdict.Scenario], ", in "+r.Currency
+	best, in := &r.Scenarios[r.Recommendation.Scenario], ", in "+r.Currency
 	p := &estimatePage{
 		Report: r, Summary: inputText(&r.Input) + demandText(r), Unreadable: strings.TrimSpace(problemsText(&r.Input)), Best: scenarioText(best),
 		Savings: barChart{Title: "Saved in an average month" + in}, Hits: barChart{Title: "Hit ratio"},

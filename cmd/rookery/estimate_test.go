@@ -76,9 +76,9 @@ func TestEstimateReadsFoldersStandardInputAndS3(t *testing.T) {
 		t.Errorf("the name of one log: %+v", got.Input)
 	}
 	s3.Script("b", "logs/2/2", s3test.Step{Status: http.StatusForbidden, Code: "AccessDenied"})
-	for place, text := range map[string]string{"s3://b/logs/2/": "get s3://b/logs/2/2: ", "s3://b/none": "s3://b/none has no files"} {
-		if r := rookery(t, nil, append([]string{"estimate", place}, inS3...)...); r.code != exitFailed || r.stdout != "" || !strings.Contains(r.stderr, text) {
-			t.Errorf("%s: %+v", place, r)
+	for location, text := range map[string]string{"s3://b/logs/2/": "get s3://b/logs/2/2: ", "s3://b/none": "s3://b/none has no files"} {
+		if r := rookery(t, nil, append([]string{"estimate", location}, inS3...)...); r.code != exitFailed || r.stdout != "" || !strings.Contains(r.stderr, text) {
+			t.Errorf("%s: %+v", location, r)
 		}
 	}
 	var stdout bytes.Buffer
@@ -126,7 +126,7 @@ func TestEstimateBehindCloudFront(t *testing.T) {
 	const read = "2026-12-01\t12:00:00\tGET\t/a\t200\t100\t"
 	log := logFile(t, t.TempDir(), "log", "#Fields: date time cs-method cs-uri-stem sc-status sc-bytes x-edge-result-type\n"+read+"Miss\n"+read+"Hit\n"+read+"Miss\n")
 	all, behind := estimated(t, log), estimated(t, "--behind-cdn", log)
-	if all.Scenarios[0].Total.Reads != 3 || behind.Scenarios[0].Total.Reads != 2 || !strings.Contains(strings.Join(all.Notes, ""), "answered 1 of the 3") {
+	if all.Scenarios[0].Total.Reads != 3 || behind.Scenarios[0].Total.Reads != 2 || !strings.Contains(strings.Join(all.Caveats, ""), "answered 1 of the 3") {
 		t.Errorf("%+v\n%+v", all, behind)
 	}
 }
@@ -137,8 +137,8 @@ func TestEstimateWarnsOfCopies(t *testing.T) {
 	logFile(t, folder, "b.log", s3Log(1, "a"))
 	before := estimated(t, folder)
 	logFile(t, folder, "a.log.gz", string(gzipped(s3Log(0, "a"))))
-	if r := estimated(t, folder); before.Input.RepeatedFiles != 0 || r.Input.RepeatedFiles != 1 || !strings.Contains(r.Notes[0], "copies") {
-		t.Errorf("%+v, %q", r.Input, r.Notes)
+	if r := estimated(t, folder); before.Input.RepeatedFiles != 0 || r.Input.RepeatedFiles != 1 || !strings.Contains(r.Caveats[0], "copies") {
+		t.Errorf("%+v, %q", r.Input, r.Caveats)
 	}
 }
 
@@ -175,11 +175,11 @@ func TestEstimateShowsNamesAsText(t *testing.T) {
 	r := rookery(t, nil, "estimate", "--prices=internet", "--html", page, log)
 	html, err := os.ReadFile(page)
 	mustSucceed(t, err)
-	for text, wanted := range map[string][]string{
+	for text, fragments := range map[string][]string{
 		r.stdout:     {"A cache would pay", "<- best", `at-s3/<img src=x>\x1b[2J\t\n/`, "3 requests to S3, 1 unreadable", log + ":4: not a line of", `<script>\x1b[2J`},
 		string(html): {"A cache would pay", `at-s3/&lt;img src=x&gt;\x1b[2J\t\n/`, "&lt;script&gt;", `<rect class="cache" x="0%" width="66.67%"`},
 	} {
-		for _, want := range wanted {
+		for _, want := range fragments {
 			if !strings.Contains(text, want) || strings.Contains(text, "\x1b") {
 				t.Errorf("no %q, or a control character, in\n%s", want, text)
 			}

@@ -17,13 +17,13 @@ type estimateTable struct {
 	Title  string
 	Header []string
 	Rows   [][]string
-	Marked int // the index of the verdict's row, or -1
+	Marked int // the index of the recommended row, or -1
 }
 
 func estimateText(r *estimate.Report) string {
 	var out strings.Builder
-	fmt.Fprintf(&out, "%s\n\n%s%s\n", terminal.Escape(r.Verdict.Text), inputText(&r.Input), demandText(r))
-	for _, t := range []estimateTable{scenarioTable(r), monthTable(&r.Scenarios[r.Verdict.Scenario]), prefixTable(r)} {
+	fmt.Fprintf(&out, "%s\n\n%s%s\n", terminal.Escape(r.Recommendation.Text), inputText(&r.Input), demandText(r))
+	for _, t := range []estimateTable{scenarioTable(r), monthTable(&r.Scenarios[r.Recommendation.Scenario]), prefixTable(r)} {
 		fmt.Fprintf(&out, "\n%s\n\n", t.Title)
 		table := tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(table, strings.ToUpper(strings.Join(t.Header, "\t")))
@@ -35,8 +35,8 @@ func estimateText(r *estimate.Report) string {
 		}
 		_ = table.Flush() // a strings.Builder returns no errors
 	}
-	if len(r.Notes) > 0 {
-		fmt.Fprintf(&out, "\nNotes\n\n- %s\n", strings.Join(r.Notes, "\n- "))
+	if len(r.Caveats) > 0 {
+		fmt.Fprintf(&out, "\nNotes\n\n- %s\n", strings.Join(r.Caveats, "\n- "))
 	}
 	return out.String() + problemsText(&r.Input)
 }
@@ -110,8 +110,8 @@ func scenarioTable(r *estimate.Report) estimateTable {
 		Rows:   [][]string{{"S3 alone", "-", "-", "-", "-", decimal(alone.Requests), size(int64(alone.SentBytes)), "-", money(alone.S3Alone), "-", "-"}},
 		Marked: -1,
 	}
-	if r.Verdict.Pays {
-		t.Marked = 1 + r.Verdict.Scenario
+	if r.Recommendation.Pays {
+		t.Marked = 1 + r.Recommendation.Scenario
 	}
 	for i := range r.Scenarios {
 		s, f := &r.Scenarios[i], &r.Scenarios[i].PerMonth

@@ -17,8 +17,8 @@ type kubernetesCmd struct {
 }
 
 type kubernetesFlags struct {
-	Account  string        `help:"The folder with the service account's token and ca.crt." default:"/var/run/secrets/kubernetes.io/serviceaccount" placeholder:"DIR"`
-	Patience time.Duration `help:"How long to wait for each step; ${default} if not given." default:"30s" placeholder:"TIME"`
+	Account string        `help:"The folder with the service account's token and ca.crt." default:"/var/run/secrets/kubernetes.io/serviceaccount" placeholder:"DIR"`
+	Timeout time.Duration `help:"How long to wait for each step; ${default} if not given." name:"patience" default:"30s" placeholder:"TIME"`
 }
 
 type kubernetesZoneCmd struct {
@@ -40,7 +40,7 @@ func (c *kubernetesZoneCmd) Run(ctx context.Context, p *process) error {
 		return err
 	}
 	defer client.Close()
-	zone, err := client.Zone(ctx, c.Machine, c.Patience)
+	zone, err := client.Zone(ctx, c.Machine, c.Timeout)
 	if err != nil {
 		fmt.Fprintf(p.stderr, "warning: the zone is unknown: %v\n", err)
 		return ctx.Err()
@@ -62,7 +62,7 @@ func (f *statefulSetFlags) with(p *process, do func(*kubernetes.Rollout) error) 
 		return err
 	}
 	defer client.Close()
-	return do(&kubernetes.Rollout{Client: client, Namespace: f.Namespace, Sets: f.Sets, Timeout: f.Patience, Progress: p.stdout})
+	return do(&kubernetes.Rollout{Client: client, Namespace: f.Namespace, Sets: f.Sets, Timeout: f.Timeout, Progress: p.stdout})
 }
 
 type kubernetesRollCmd struct {

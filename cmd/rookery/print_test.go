@@ -26,7 +26,7 @@ func TestControlCharactersAreEscaped(t *testing.T) {
 		}
 		o.Nodes = func(context.Context) []admin.NodeView { return []admin.NodeView{{Member: member, Reason: hostile}} }
 		o.Owners = func(object.Key, int64) []string { return []string{hostile, hostile} }
-		o.Council = &fakeCouncil{steps: []council.Report{progress(7, false, applied(hostile, 3), council.Progress{Name: hostile + "2"})}}
+		o.Council = &fakeCouncil{reports: []council.Report{progress(7, false, applied(hostile, 3), council.Progress{Name: hostile + "2"})}}
 	})
 	refusing := governed(t, &fakeCouncil{err: errors.New("a\x1b[2J\u009b")})
 	warmEnv, _ := warming(t)

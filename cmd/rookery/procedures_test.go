@@ -104,7 +104,7 @@ func TestProcedures(t *testing.T) {
 	p := newProcedures(t)
 	cached := p.put("cached", 5000)
 	p.readAll([]pattern.Object{cached})
-	for _, step := range []struct {
+	for _, procedure := range []struct {
 		name string
 		do   func(*testing.T, pattern.Object)
 	}{
@@ -114,7 +114,7 @@ func TestProcedures(t *testing.T) {
 		{"a node is away", p.loseNode},
 		{"the quorum is away", p.loseQuorum},
 	} {
-		if !t.Run(step.name, func(t *testing.T) { step.do(t, cached) }) {
+		if !t.Run(procedure.name, func(t *testing.T) { procedure.do(t, cached) }) {
 			return
 		}
 	}

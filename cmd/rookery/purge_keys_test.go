@@ -76,7 +76,7 @@ func TestPurgeALongList(t *testing.T) {
 	if r.code != exitDone || !slices.Equal(names, keys) || len(f.orders) != 3 || f.orders[0].ID != "x" || f.orders[2].ID != "x-3" || !f.orders[2].Soft {
 		t.Errorf("%+v, %d names in %d purges", r, len(names), len(f.orders))
 	}
-	f = &fakeCouncil{steps: []council.Report{progress(7, true), progress(8, false)}}
+	f = &fakeCouncil{reports: []council.Report{progress(7, true), progress(8, false)}}
 	r, _ = purgeFile(t, f, "l.txt", strings.Join(keys, "\n"), "--id", "x", "--wait", "1ms")
 	if r.code != exitFailed || !strings.Contains(r.stderr, "keys 1001 to 2000 of 2001") || !strings.Contains(r.stderr, "--id x to wait") {
 		t.Errorf("%+v", r)
@@ -87,7 +87,7 @@ func TestCommandsPrintWarnings(t *testing.T) {
 	const want = `rookery: warning: the prefix "img/*" is taken literally, but has a wildcard: did you mean the prefix "img/"?` + "\n"
 	for _, flags := range []string{"", " --json"} {
 		warmEnv, _ := warming(t)
-		purgeEnv := governed(t, &fakeCouncil{steps: []council.Report{progress(7, false), progress(7, true)}})
+		purgeEnv := governed(t, &fakeCouncil{reports: []council.Report{progress(7, false), progress(7, true)}})
 		for command, env := range map[string]map[string]string{"purge": purgeEnv, "warm": warmEnv} {
 			r := rookery(t, env, strings.Fields(command+" --bucket public --prefix img/*"+flags)...)
 			if !strings.HasPrefix(r.stderr, want) || strings.Count(r.stderr, "warning") != 1 || strings.Contains(r.stdout, `"warnings"`) != (flags != "") {

@@ -21,13 +21,13 @@ import (
 	"rookery/internal/purge"
 )
 
-// fakeCouncil reports the steps of a purge in order, one for each request. It repeats the last one.
+// fakeCouncil returns the reports of a purge in order, one for each request. It repeats the last one.
 type fakeCouncil struct {
 	mu      sync.Mutex
 	orders  []purge.Order
 	waits   []time.Duration
 	polled  []string // ids
-	steps   []council.Report
+	reports []council.Report
 	lost    []error // of the first polls
 	err     error
 	status  council.Status
@@ -42,7 +42,7 @@ func (f *fakeCouncil) Purge(_ context.Context, o purge.Order, wait time.Duration
 		return nil, f.err
 	}
 	f.orders, f.waits = append(f.orders, o), append(f.waits, wait)
-	return f.step(o.ID), nil
+	return f.nextReport(o.ID), nil
 }
 
 func (f *fakeCouncil) PurgeMany(context.Context, []purge.Order, time.Duration) ([]*council.Report, error) {
@@ -58,13 +58,13 @@ func (f *fakeCouncil) Progress(_ context.Context, id string) (*council.Report, e
 		f.lost = f.lost[1:]
 		return nil, err
 	}
-	return f.step(id), nil
+	return f.nextReport(id), nil
 }
 
-func (f *fakeCouncil) step(id string) *council.Report {
-	r := f.steps[0]
-	if len(f.steps) > 1 {
-		f.steps = f.steps[1:]
+func (f *fakeCouncil) nextReport(id string) *council.Report {
+	r := f.reports[0]
+	if len(f.reports) > 1 {
+		f.reports = f.reports[1:]
 	}
 	r.ID, r.Order = id, f.orders[0]
 	return &r
@@ -95,7 +95,7 @@ func applied(name string, ms int) council.Progress {
 }
 
 func done() *fakeCouncil {
-	return &fakeCouncil{steps: []council.Report{progress(7, true, applied("rook-0", 3))}}
+	return &fakeCouncil{reports: []council.Report{progress(7, true, applied("rook-0", 3))}}
 }
 
 func governed(t *testing.T, f *fakeCouncil) (env map[string]string) {
@@ -111,7 +111,7 @@ func governed(t *testing.T, f *fakeCouncil) (env map[string]string) {
 func TestPurgePrintsEachNode(t *testing.T) {
 	waiting, away := council.Progress{Name: "rook-1"}, council.Progress{Name: "rook-2"}
 	excused := council.Progress{Name: "rook-2", Excused: true}
-	f := &fakeCouncil{steps: []council.Report{
+	f := &fakeCouncil{reports: []council.Report{
 		progress(0, false),
 		progress(7, false, applied("rook-0", 3), waiting, away),
 		progress(7, false, applied("rook-0", 3), applied("rook-1", 41), away),
@@ -128,8 +128,8 @@ func TestPurgePrintsEachNode(t *testing.T) {
 // The command goes on polling while the council elects a new leader.
 func TestPurgeRetriesFailedPolls(t *testing.T) {
 	f := &fakeCouncil{
-		steps: []council.Report{progress(7, false, council.Progress{Name: "rook-0"}), progress(7, true, applied("rook-0", 9))},
-		lost:  []error{errors.New("no leader"), errors.New("no leader")},
+		reports: []council.Report{progress(7, false, council.Progress{Name: "rook-0"}), progress(7, true, applied("rook-0", 9))},
+		lost:    []error{errors.New("no leader"), errors.New("no leader")},
 	}
 	rookery(t, governed(t, f), "purge", "--all", "--id", "x").isDone(t, "purge x\nrook-0  applied after 9 ms\ncomplete\n")
 	if len(f.polled) != 3 {
@@ -175,14 +175,14 @@ func TestPurgeScopes(t *testing.T) {
 func TestPurgeThatTakesTooLong(t *testing.T) {
 	pending := progress(7, false, applied("rook-0", 3), council.Progress{Name: "rook-1"}, council.Progress{Name: "rook-2"})
 	for _, c := range []struct {
-		step             council.Report
+		report           council.Report
 		waiting, printed string
 	}{
 		{pending, "rook-1, rook-2", "pending: rook-1, rook-2\n"},
 		{progress(0, false), "a quorum of the council", "pending: a quorum of the council\n"},
 		{progress(7, false, applied("rook-0", 3)), "leases to expire", "pending: leases to expire\n"},
 	} {
-		f := &fakeCouncil{steps: []council.Report{c.step}}
+		f := &fakeCouncil{reports: []council.Report{c.report}}
 		r := rookery(t, governed(t, f), "purge", "--all", "--id", "x", "--wait", "10ms")
 		if r.code != exitFailed || !strings.HasSuffix(r.stdout, c.printed) ||
 			!strings.Contains(r.stderr, "not complete after 10ms, waiting for "+c.waiting+";") || !strings.Contains(r.stderr, "--id x") {
@@ -191,7 +191,7 @@ func TestPurgeThatTakesTooLong(t *testing.T) {
 		if f.waits[0] != 10*time.Millisecond {
 			t.Errorf("the request has the wait %v", f.waits[0])
 		}
-		f = &fakeCouncil{steps: []council.Report{c.step}}
+		f = &fakeCouncil{reports: []council.Report{c.report}}
 		r = rookery(t, governed(t, f), "purge", "--all", "--wait", "0")
 		if r.code != exitDone || r.stderr != "" || !strings.HasSuffix(r.stdout, c.printed) || f.waits[0] != 0 || len(f.polled) != 0 {
 			t.Errorf("%+v, waits %v, polled %v", r, f.waits, f.polled)
@@ -200,7 +200,7 @@ func TestPurgeThatTakesTooLong(t *testing.T) {
 }
 
 func TestPurgeJSON(t *testing.T) {
-	f := &fakeCouncil{steps: []council.Report{progress(7, false, council.Progress{Name: "rook-0"}), progress(7, true, applied("rook-0", 9))}}
+	f := &fakeCouncil{reports: []council.Report{progress(7, false, council.Progress{Name: "rook-0"}), progress(7, true, applied("rook-0", 9))}}
 	rookery(t, governed(t, f), "purge", "--bucket", "public", "--key", "a&b", "--id", "x", "--json").isDone(t, `{
   "id": "x",
   "scope": {
@@ -219,7 +219,7 @@ func TestPurgeJSON(t *testing.T) {
   ]
 }
 `)
-	f = &fakeCouncil{steps: []council.Report{progress(7, false, council.Progress{Name: "rook-0"})}}
+	f = &fakeCouncil{reports: []council.Report{progress(7, false, council.Progress{Name: "rook-0"})}}
 	r := rookery(t, governed(t, f), "purge", "--all", "--wait", "1ms", "--json")
 	var got admin.Purge
 	if err := json.Unmarshal([]byte(r.stdout), &got); err != nil || got.Complete || r.code != exitFailed || r.stderr == "" {

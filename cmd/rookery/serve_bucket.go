@@ -32,8 +32,8 @@ type s3URL struct {
 
 // UnmarshalText parses s3://BUCKET/FOLDER. As in AWS's tools, the folder is not URL-encoded.
 func (u *s3URL) UnmarshalText(text []byte) error {
-	place, ok := strings.CutPrefix(string(text), "s3://")
-	u.name, u.prefix, _ = strings.Cut(place, "/")
+	location, ok := strings.CutPrefix(string(text), "s3://")
+	u.name, u.prefix, _ = strings.Cut(location, "/")
 	switch {
 	case !ok || u.name == "" || u.name == object.Every:
 		return fmt.Errorf("want s3://BUCKET, not %q; a configuration file goes after --config", text)

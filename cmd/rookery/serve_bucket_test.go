@@ -87,7 +87,7 @@ func TestServeABucket(t *testing.T) {
 	c := servingBucket(t, s3, "s3://acme")
 	c.printed(`(because no AWS credentials were found)`)
 	object, page := c.printed(`curl .* (http://127\.0\.0\.1:\d+/acme/img/[\w%.]+)\n`), c.printed(`page at (\S+)`)
-	for i, step := range [][4]string{
+	for i, exchange := range [][4]string{
 		{"GET", object, "", "200 MISS"},
 		{"GET", object, "localhost", "200 HIT"},
 		{"GET", object, "page.test", "403"},
@@ -95,8 +95,8 @@ func TestServeABucket(t *testing.T) {
 		{"GET", page, "", "200"},
 		{"POST", page + "admin/cache/purge/acme", "", "401"},
 	} {
-		if got := answered(t, step[0], step[1], step[2]); got != step[3] {
-			t.Errorf("step %d: %q gave %s", i, step, got)
+		if got := answered(t, exchange[0], exchange[1], exchange[2]); got != exchange[3] {
+			t.Errorf("step %d: %q gave %s", i, exchange, got)
 		}
 	}
 	if file, err := os.Stat(filepath.Join(c.printed(`cache  up to .* in (.*)`), "admin-token")); err != nil || file.Mode().Perm() != 0o600 {
@@ -201,12 +201,12 @@ func TestAdminPortAvoidsOneInUse(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	wanted := port - adminOffset
-	clients, admin, err := choosePorts(&wanted)
+	requested := port - adminOffset
+	clients, admin, err := choosePorts(&requested)
 	if err != nil {
 		t.Skipf("another program has the port: %v", err)
 	}
-	if clients != wanted || admin == port || admin == 0 {
+	if clients != requested || admin == port || admin == 0 {
 		t.Errorf("ports %d and %d, and %d is in use", clients, admin, port)
 	}
 }

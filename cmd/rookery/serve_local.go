@@ -108,10 +108,10 @@ func shareOf(free int64) int64 {
 
 // choosePorts returns free ports of loopback for clients and for the admin listener. wanted is nil if
 // the user has no preference.
-func choosePorts(wanted *int) (clients, admin int, err error) {
+func choosePorts(requested *int) (clients, admin int, err error) {
 	first, last := firstPort, firstPort+triedPorts-1
-	if wanted != nil {
-		first, last = *wanted, *wanted
+	if requested != nil {
+		first, last = *requested, *requested
 	}
 	held, clients, err := listenLoopback(first)
 	for port := first + 1; err != nil && port <= last; port++ {

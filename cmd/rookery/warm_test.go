@@ -23,8 +23,8 @@ import (
 // warmNode has three objects, of which S3 refuses one.
 type warmNode struct{ busy atomic.Bool }
 
-func (*warmNode) Open(_ context.Context, ask *object.ReadRequest) (*object.Result, error) {
-	if strings.HasSuffix(ask.Key.Name, "refused") {
+func (*warmNode) Open(_ context.Context, req *object.ReadRequest) (*object.Result, error) {
+	if strings.HasSuffix(req.Key.Name, "refused") {
 		return nil, &object.OriginError{Status: http.StatusForbidden, Code: "AccessDenied"}
 	}
 	return &object.Result{Length: 1 << 20, Body: io.NopCloser(strings.NewReader(strings.Repeat("x", 1<<20)))}, nil

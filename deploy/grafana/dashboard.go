@@ -70,7 +70,7 @@ func (d *dashboard) encode() ([]byte, error) {
 		"schemaVersion": 39, "version": 1, "editable": true, "graphTooltip": 1, "refresh": "30s",
 		"time":       object{"from": "now-6h", "to": "now"},
 		"templating": object{"list": d.variables()},
-		"panels":     d.place(),
+		"panels":     d.layout(),
 		"links":      []object{{"type": "dashboards", "tags": []string{"rookery"}, "title": "Rookery", "asDropdown": true, "keepTime": true, "includeVars": true}},
 	})
 	return text.Bytes(), err
@@ -98,8 +98,8 @@ func (d *dashboard) variables() []object {
 	}
 }
 
-// place lays the panels out in rows.
-func (d *dashboard) place() []object {
+// layout arranges the panels in rows.
+func (d *dashboard) layout() []object {
 	all, x, y, row := []object{}, 0, 0, 0
 	for i := range d.panels {
 		p := &d.panels[i]
@@ -119,13 +119,13 @@ func (d *dashboard) place() []object {
 }
 
 func (p *panel) encode() object {
-	steps := []object{{"color": "green", "value": nil}}
+	thresholds := []object{{"color": "green", "value": nil}}
 	for _, l := range p.limits {
 		if l.from == 0 { // the colour of the lowest values
-			steps[0]["color"] = l.color
+			thresholds[0]["color"] = l.color
 			continue
 		}
-		steps = append(steps, object{"color": l.color, "value": l.from})
+		thresholds = append(thresholds, object{"color": l.color, "value": l.from})
 	}
 	custom := object{"fillOpacity": 10, "showPoints": "never"}
 	if p.stacked {
@@ -134,7 +134,7 @@ func (p *panel) encode() object {
 	if len(p.limits) > 0 {
 		custom["thresholdsStyle"] = object{"mode": "dashed"}
 	}
-	defaults := object{"unit": p.unit, "min": 0, "thresholds": object{"mode": "absolute", "steps": steps}, "custom": custom}
+	defaults := object{"unit": p.unit, "min": 0, "thresholds": object{"mode": "absolute", "steps": thresholds}, "custom": custom}
 	if p.unit == money {
 		delete(defaults, "min") // savings may be negative
 		defaults["decimals"] = 2

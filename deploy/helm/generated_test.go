@@ -39,7 +39,7 @@ func read(t *testing.T, path string) []byte {
 
 // A chart can only read files below its own folder.
 func TestChartHasTheDashboardsAndAlerts(t *testing.T) {
-	wanted := map[string]bool{}
+	expected := map[string]bool{}
 	for pattern, folder := range map[string]string{"../alerts.yaml": "rules", "../prometheus/*.yaml": "rules", "../grafana/*.json": "grafana"} {
 		sources, err := filepath.Glob(pattern)
 		if err != nil || len(sources) == 0 {
@@ -48,7 +48,7 @@ func TestChartHasTheDashboardsAndAlerts(t *testing.T) {
 		for _, source := range sources {
 			path := filepath.Join("rookery/files", folder, filepath.Base(source))
 			generated(t, path, read(t, source))
-			wanted[path] = true
+			expected[path] = true
 		}
 	}
 	there, err := filepath.Glob("rookery/files/*/*")
@@ -56,7 +56,7 @@ func TestChartHasTheDashboardsAndAlerts(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, path := range there {
-		if !wanted[path] {
+		if !expected[path] {
 			t.Errorf("%s has no source", path)
 		}
 	}

@@ -16,7 +16,7 @@ type Authorization struct {
 	OpenFGA *OpenFGA
 }
 
-// PolicyServer says where a policy server is, and how the node asks it.
+// PolicyServer says where a policy server is, and how the node queries it.
 type PolicyServer struct {
 	URL       string
 	Timeout   time.Duration
@@ -34,7 +34,7 @@ type OPA struct {
 	FullPath   bool   // the input's path begins with the bucket's PathPrefix
 }
 
-// OpenFGA is an OpenFGA server, with the question that the node asks it.
+// OpenFGA is an OpenFGA server, with the relation that the node checks there.
 type OpenFGA struct {
 	PolicyServer
 	Store, Model           string // ids; without a Model, the latest one counts

@@ -52,7 +52,7 @@ type Bucket struct {
 	Passthrough int     // 0: none; 1: lists; 2: all requests
 }
 
-// OriginID identifies the bucket's objects on all nodes: buckets with equal places share their cached
+// OriginID identifies the bucket's objects on all nodes: buckets with equal origin IDs share their cached
 // objects. It depends on the prefix of their keys, and on Identity, or else on the endpoint and bucket of the first
 // replica.
 func (b *Bucket) OriginID() uint64 {
@@ -64,7 +64,7 @@ func (b *Bucket) OriginID() uint64 {
 		identity += "\x00" + b.S3.Prefix
 	}
 	sum := sha256.Sum256([]byte(identity))
-	return binary.BigEndian.Uint64(sum[:]) | 1 // 0 means no place
+	return binary.BigEndian.Uint64(sum[:]) | 1 // 0 means no origin ID
 }
 
 // Bucket returns the bucket with that name, or else the one that shows every bucket, or nil.
@@ -85,7 +85,7 @@ func (c *Config) Views() (all object.Views) {
 	every := c.Bucket(object.Every)
 	for i := range c.Buckets {
 		b := &c.Buckets[i]
-		for _, at := range b.S3.places() {
+		for _, at := range b.S3.locations() {
 			all = append(all, object.View{Name: b.Name, Bucket: at.Bucket, Prefix: b.S3.Prefix, Protected: b.hides(at, every)})
 		}
 	}

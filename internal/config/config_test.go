@@ -43,7 +43,7 @@ func mustParse(t *testing.T, text string, getenv Getenv) *Config {
 	return c
 }
 
-func defaultCare() (c Protection) {
+func defaultProtection() (c Protection) {
 	c.keys().reset()
 	return c
 }
@@ -205,7 +205,7 @@ func TestEveryKeyArrives(t *testing.T) {
 			},
 			{
 				Name: "rest", PathPrefix: "/", IndexDocument: "index.html", ErrorDocument: "errors/404.html", S3CORS: true, Freshness: freshness, TagHeaders: []string{},
-				S3: S3{Location: Location{Bucket: "other", Region: "us-east-1", Anonymous: true, Timeout: 20 * time.Second}, Routing: ByPriority, MaxConns: 50, Protection: defaultCare()},
+				S3: S3{Location: Location{Bucket: "other", Region: "us-east-1", Anonymous: true, Timeout: 20 * time.Second}, Routing: ByPriority, MaxConns: 50, Protection: defaultProtection()},
 			},
 		},
 		Log: Log{Level: slog.LevelDebug, JSON: true, Filter: AccessFilter{

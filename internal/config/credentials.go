@@ -8,7 +8,7 @@ import (
 // credentialKeys are the keys that are read from a shared credentials file of AWS.
 var credentialKeys = []string{"aws_access_key_id", "aws_secret_access_key", "aws_session_token"}
 
-// credentialsFile declares the file with the place's credentials.
+// credentialsFile declares the file with the location's credentials.
 func (o *Location) credentialsFile() value {
 	v := text(&o.Credentials.Path, filePath, "")
 	readPath := v.read

@@ -181,11 +181,11 @@ func completeRouting(file, s3 map[string]any) {
 	if s3["replicas"] != nil {
 		all = append(all, inner(s3, "replicas[]"))
 	}
-	for _, place := range all {
-		if place["weight"] != nil {
+	for _, replica := range all {
+		if replica["weight"] != nil {
 			s3["routing"] = "weighted"
 		}
-		if place["zone"] != nil {
+		if replica["zone"] != nil {
 			inner(file, "node")["zone"] = "z"
 		}
 	}

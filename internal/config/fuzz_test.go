@@ -23,7 +23,7 @@ func FuzzParse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		c, _, err := parse("f", []byte(text), everythingEnvironment(), thisHost)
 		if err != nil {
-			checkPlaces(t, err)
+			checkPositions(t, err)
 			return
 		}
 		again, _, err := parse("f", []byte(unmasked(t, c)), environment(), thisHost)
@@ -34,7 +34,7 @@ func FuzzParse(f *testing.F) {
 }
 
 // FuzzOld checks that the translation of an old file is always YAML, and that errors have the old file's
-// places.
+// positions.
 func FuzzOld(f *testing.F) {
 	files, err := filepath.Glob("testdata/old/*.yaml")
 	if err != nil {
@@ -61,12 +61,12 @@ func FuzzOld(f *testing.F) {
 		}
 		_, _, err := (&document{findings: findings{file: "f"}, getenv: d.getenv, hostname: thisHost, old: true}).parse([]byte(text))
 		if err != nil {
-			checkPlaces(t, err)
+			checkPositions(t, err)
 		}
 	})
 }
 
-func checkPlaces(t *testing.T, err error) {
+func checkPositions(t *testing.T, err error) {
 	t.Helper()
 	var all Errors
 	if !errors.As(err, &all) || len(all) == 0 {
@@ -74,7 +74,7 @@ func checkPlaces(t *testing.T, err error) {
 	}
 	for _, one := range all {
 		if one.Line < 1 || one.Column < 1 || one.Message == "" {
-			t.Errorf("no place or no message: %+v", one)
+			t.Errorf("no position or no message: %+v", one)
 		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"rookery/internal/object"
 )
 
-// places returns the bucket's places at S3, the first replica first.
-func (o *S3) places() []*Location {
+// locations returns the bucket's locations at S3, the first replica first.
+func (o *S3) locations() []*Location {
 	all := []*Location{&o.Location}
 	for i := range o.Replicas {
 		all = append(all, &o.Replicas[i].Location)
@@ -50,7 +50,7 @@ func (b *Bucket) isProtectedFrom(every *Bucket) bool {
 	return b != every && !every.Auth.Enabled && (b.Auth.Enabled || b.OPA != nil || b.OpenFGA != nil || filters)
 }
 
-// hides reports whether "*" must not show the S3 bucket at a place of b. every is nil if there is no "*".
+// hides reports whether "*" must not show the S3 bucket at a location of b. every is nil if there is no "*".
 func (b *Bucket) hides(at *Location, every *Bucket) bool {
 	return every != nil && b.isProtectedFrom(every) && b.sharesKeysWith(every) && at.server() == every.S3.server()
 }
@@ -86,7 +86,7 @@ func warnOverlaps(sections []*section, c *Config) {
 		if b == every {
 			continue
 		}
-		for _, at := range b.S3.places() {
+		for _, at := range b.S3.locations() {
 			for k := range c.Buckets[:i] {
 				if other := &c.Buckets[k]; other.shows(at) {
 					b.warnOverlap(s, at, other, "")
@@ -103,12 +103,12 @@ func warnOverlaps(sections []*section, c *Config) {
 	}
 }
 
-// shows reports whether the bucket or one of its replicas is the S3 bucket at a place.
+// shows reports whether the bucket or one of its replicas is the S3 bucket at a location.
 func (b *Bucket) shows(at *Location) bool {
-	return slices.ContainsFunc(b.S3.places(), func(own *Location) bool { return own.Bucket == at.Bucket && own.server() == at.server() })
+	return slices.ContainsFunc(b.S3.locations(), func(own *Location) bool { return own.Bucket == at.Bucket && own.server() == at.server() })
 }
 
-// warnOverlap is for a bucket other that has the same S3 bucket as a place of b.
+// warnOverlap is for a bucket other that has the same S3 bucket as a location of b.
 func (b *Bucket) warnOverlap(s *section, at *Location, other *Bucket, condition string) {
 	if !b.sharesKeysWith(other) {
 		return

@@ -63,32 +63,32 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// A bucket's place depends only on the bucket and the prefix at S3, or on cache.identity and the prefix.
+// A bucket's origin ID depends only on the bucket and the prefix at S3, or on cache.identity and the prefix.
 func TestPlace(t *testing.T) {
-	place := func(s3, cache string) uint64 {
+	originID := func(s3, cache string) uint64 {
 		c := mustParse(t, "node: {name: n}\nbuckets: [{name: x, s3: {"+s3+"}, cache: {"+cache+"}}]", environment())
 		return c.Buckets[0].OriginID()
 	}
-	first := place("bucket: b, endpoint: \"http://one\"", "")
+	first := originID("bucket: b, endpoint: \"http://one\"", "")
 	for name, other := range map[string]uint64{
-		"another bucket":   place("bucket: c, endpoint: \"http://one\"", ""),
-		"another endpoint": place("bucket: b, endpoint: \"http://two\"", ""),
-		"an identity":      place("bucket: b, endpoint: \"http://one\"", "identity: i"),
-		"a prefix":         place("bucket: b, endpoint: \"http://one\", prefix: a/", ""),
+		"another bucket":   originID("bucket: c, endpoint: \"http://one\"", ""),
+		"another endpoint": originID("bucket: b, endpoint: \"http://two\"", ""),
+		"an identity":      originID("bucket: b, endpoint: \"http://one\"", "identity: i"),
+		"a prefix":         originID("bucket: b, endpoint: \"http://one\", prefix: a/", ""),
 	} {
 		if other == first {
-			t.Errorf("%s is the same place", name)
+			t.Errorf("%s has the same origin ID", name)
 		}
 	}
 	same := "bucket: b, endpoint: \"http://one\", access_key: a, secret_key: s, region: r, replicas: [{name: two, bucket: c}]"
-	if place(same, "") != first {
-		t.Error("other credentials are another place")
+	if originID(same, "") != first {
+		t.Error("other credentials give another origin ID")
 	}
-	if place("bucket: b", "identity: i") != place("bucket: c, endpoint: \"http://two\"", "identity: i") {
-		t.Error("one identity is two places")
+	if originID("bucket: b", "identity: i") != originID("bucket: c, endpoint: \"http://two\"", "identity: i") {
+		t.Error("one identity has two origin IDs")
 	}
-	if place("bucket: b, prefix: a/", "identity: i") == place("bucket: b, prefix: b/", "identity: i") {
-		t.Error("two prefixes are one place, because they have the same identity")
+	if originID("bucket: b, prefix: a/", "identity: i") == originID("bucket: b, prefix: b/", "identity: i") {
+		t.Error("two prefixes have one origin ID, because they have the same identity")
 	}
 }
 

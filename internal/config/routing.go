@@ -10,10 +10,10 @@ const (
 	ByWeight   Routing = "weighted" // each of them, in the proportion of their weights
 )
 
-// Choice is what decides between a place and the bucket's other replicas.
+// Choice has the settings by which routing chooses a replica.
 type Choice struct {
 	Weight int    // 0 stands for 1
-	Zone   string // nodes of this zone prefer the place; "" for none
+	Zone   string // nodes of this zone prefer the location; "" for none
 }
 
 func (o *S3) routingKey() keySpec {
@@ -35,12 +35,12 @@ func (o *S3) checkRouting(s *section, node *Node) {
 	if o.Routing != ByPriority && len(o.Replicas) == 0 {
 		s.fail("routing", "%s chooses between replicas, and there are none", o.Routing)
 	}
-	for _, place := range append(s.list("replicas"), s) {
-		if o.Routing != ByWeight && place.has("weight") {
-			s.doc.warn(place.where("weight"), "%s: has no effect without routing: weighted", place.key("weight"))
+	for _, replica := range append(s.list("replicas"), s) {
+		if o.Routing != ByWeight && replica.has("weight") {
+			s.doc.warn(replica.where("weight"), "%s: has no effect without routing: weighted", replica.key("weight"))
 		}
-		if node.lacksZone(s.doc) && place.has("zone") {
-			s.doc.warn(place.where("zone"), "%s: has no effect on this node, because node.zone is not set", place.key("zone"))
+		if node.lacksZone(s.doc) && replica.has("zone") {
+			s.doc.warn(replica.where("zone"), "%s: has no effect on this node, because node.zone is not set", replica.key("zone"))
 		}
 	}
 }

@@ -39,13 +39,13 @@ type Location struct {
 	RequesterPays bool
 }
 
-// CredentialsFile is the file that a place's keys are from.
+// CredentialsFile is the file that a location's keys are from.
 type CredentialsFile struct {
 	Path         string // "" for none
 	SessionToken Secret // belongs to the keys; "" for none
 }
 
-// Replica is a further place. It gets requests that fail at places with lower numbers.
+// Replica is a further location. It gets requests that fail at locations with lower numbers.
 type Replica struct {
 	Name     string // unique in its bucket: a label in metrics
 	Priority int    // unique in its bucket

@@ -57,13 +57,13 @@ func check(ctx context.Context, o Options, token string) error {
 		for i := range o.Nodes {
 			r := reader{nodeName(i), fmt.Sprintf("http://127.0.0.1:%d", o.Port+i), client}
 			got := r.check(ctx, s)
-			verdict := "right"
+			outcome := "right"
 			if got.problem != nil {
-				verdict = "WRONG: " + got.problem.Error()
+				outcome = "WRONG: " + got.problem.Error()
 				failed++
 			}
 			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%.1f ms\t%s\t\n", s.Key, size(s.Size), r.node, got.cache, got.source,
-				float64(got.took.Microseconds())/1000, verdict)
+				float64(got.took.Microseconds())/1000, outcome)
 		}
 	}
 	if err := table.Flush(); err != nil {
@@ -71,12 +71,12 @@ func check(ctx context.Context, o Options, token string) error {
 	}
 	for i := range o.Nodes {
 		r := reader{nodeName(i), fmt.Sprintf("http://127.0.0.1:%d", o.Port+i), client}
-		verdict := "objects are readable with their user's token only"
+		outcome := "objects are readable with their user's token only"
 		if err := r.checkPrivate(ctx, token); err != nil {
-			verdict = "WRONG: " + err.Error()
+			outcome = "WRONG: " + err.Error()
 			failed++
 		}
-		fmt.Fprintf(o.Out, "the private bucket through %s: %s\n", r.node, verdict)
+		fmt.Fprintf(o.Out, "the private bucket through %s: %s\n", r.node, outcome)
 	}
 	if err := ctx.Err(); err != nil {
 		return err

@@ -19,7 +19,7 @@ const monthPrices = "prices: {node_per_hour: 0.17}\n"
 
 // workload is the synthetic traffic of one prefix.
 type workload struct {
-	place    savings.Place
+	scope    savings.Place
 	perSec   float64 // reads of the whole cluster, on average
 	bytes    float64 // of a read
 	hitRatio float64
@@ -63,7 +63,7 @@ func syntheticMonth(now time.Time, nodes int) []savings.PastHour {
 		for _, w := range shop {
 			reads := w.perSec * seconds * load * (0.92 + 0.16*random.Float64()) / float64(nodes)
 			misses := (1 - w.hitRatio*warmth) * (0.8 + 0.4*random.Float64())
-			counts[w.place] = w.counts(reads, misses, nodes)
+			counts[w.scope] = w.counts(reads, misses, nodes)
 		}
 		hours = append(hours, savings.PastHour{Start: at, Counts: counts})
 	}

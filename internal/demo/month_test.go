@@ -48,7 +48,7 @@ func TestEveryNodeLabelsTheMonthAsSynthetic(t *testing.T) {
 	defer stop()
 	o := Options{Nodes: 2, Port: freePort(t, 2), Month: true, Log: io.Discard}
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	asked := 0
+	queried := 0
 	o.Out = onGreeting(func() {
 		defer stop()
 		for i := range o.Nodes {
@@ -64,11 +64,11 @@ func TestEveryNodeLabelsTheMonthAsSynthetic(t *testing.T) {
 			if days := v.Total.NodeHours / 24 / 2; err != nil || !v.Synthetic || len(v.Rows) < 32 || days < 31 || days > 31.05 || v.Total.Cost.SavedAfterNodes < 3000 || len(v.Warnings) > 0 {
 				t.Errorf("node %d: %v, synthetic: %v, %d rows, %q, %+v", i, err, v.Synthetic, len(v.Rows), v.Warnings, v.Total)
 			}
-			asked++
+			queried++
 		}
 	})
-	if err := Run(ctx, o); err != nil || asked != 2 {
-		t.Errorf("%v, %d nodes were asked", err, asked)
+	if err := Run(ctx, o); err != nil || queried != 2 {
+		t.Errorf("%v, %d nodes were asked", err, queried)
 	}
 }
 

@@ -39,12 +39,12 @@ func (b blockSet) bytes(length int64) int64 {
 	return n
 }
 
-// plan returns the blocks of the next GET for a reader. Some of the wanted blocks must be missing. all are the
+// plan returns the blocks of the next GET for a reader. Some of the needed blocks must be missing. all has the
 // blocks of the chunk.
-func (e *entry) plan(wanted, all blockSet) blockSet {
-	start := bits.TrailingZeros16(uint16(wanted &^ e.blocks))
-	first, end, limit := start, start+1, bits.Len16(uint16(wanted))
-	if e.runs+1 >= denseMisses {
+func (e *entry) plan(needed, all blockSet) blockSet {
+	start := bits.TrailingZeros16(uint16(needed &^ e.blocks))
+	first, end, limit := start, start+1, bits.Len16(uint16(needed))
+	if e.fetches+1 >= denseMisses {
 		limit = bits.Len16(uint16(all))
 		for at := first - 1; at >= 0 && first-at <= maxRefetch+1; at-- {
 			if !e.blocks.has(at) {
@@ -109,9 +109,9 @@ func (c *cluster) countMiss(q *read, p pick, f *fetched) {
 // load reads a chunk on its owner, and fetches the missing blocks.
 func (c *cluster) load(q *read, p pick, isCold bool) (f fetched) {
 	hash, start := chunkID(q.key, p.number)+c.salt, p.number*object.ChunkBytes
-	e, wanted := entry{version: q.version}, blocksOf(q.from-start, q.to-start)
+	e, needed := entry{version: q.version}, blocksOf(q.from-start, q.to-start)
 	if stored := c.disks.find(hash); stored != nil && stored.version == q.version {
-		if e = stored.entry; e.blocks&wanted != 0 {
+		if e = stored.entry; e.blocks&needed != 0 {
 			c.disks.read(stored)
 		}
 		if p.number > 0 && start <= q.from {
@@ -119,24 +119,24 @@ func (c *cluster) load(q *read, p pick, isCold bool) (f fetched) {
 		}
 	}
 	if isCold && object.ExtentOf(start) == object.ExtentOf(q.from) { // the GET for the info brings these bytes in any case
-		e.blocks &^= wanted
+		e.blocks &^= needed
 	}
-	if wanted&^e.blocks == 0 {
+	if needed&^e.blocks == 0 {
 		return f
 	}
-	f.isFirst = !e.blocks.has(bits.TrailingZeros16(uint16(wanted)))
+	f.isFirst = !e.blocks.has(bits.TrailingZeros16(uint16(needed)))
 	length := int64(object.ChunkLen(q.end, p.number))
 	all := blocksOf(0, length)
 	if q.aheadTo != 0 {
-		wanted = blocksOf(q.from-start, length)
+		needed = blocksOf(q.from-start, length)
 	}
-	for wanted&^e.blocks != 0 {
+	for needed&^e.blocks != 0 {
 		blocks := all
 		if isCold || !isSmall(q.size) {
-			blocks = e.plan(wanted, all)
+			blocks = e.plan(needed, all)
 		}
 		c.used.bytes += float64(p.weight * blocks.bytes(length))
-		e.blocks, e.runs = e.blocks|blocks, e.runs+1
+		e.blocks, e.fetches = e.blocks|blocks, e.fetches+1
 		f.blocks, f.gets = f.blocks|blocks, f.gets+1
 	}
 	c.disks.put(hash, infoBytes+e.blocks.bytes(length), p.weight, e)
@@ -160,7 +160,7 @@ func (c *cluster) readAhead(q *read) {
 		}
 		c.used.gets += float64(p.weight) * share
 		c.used.bytes += float64(p.weight * length)
-		c.disks.put(hash, infoBytes+length, p.weight, entry{validated: q.time, version: q.version, blocks: blocksOf(0, length), runs: 1})
+		c.disks.put(hash, infoBytes+length, p.weight, entry{validated: q.time, version: q.version, blocks: blocksOf(0, length), fetches: 1})
 	}
 }
 
@@ -191,16 +191,16 @@ func (c *cluster) mayCopy() bool {
 // useCopy counts a read of a large object's chunk on a node that does not own it. copied are the bytes of a new copy.
 func (c *cluster) useCopy(q *read, p pick) (copied int64, hasCopy bool) {
 	hash, start := chunkID(q.key, p.number)+saltOf(c.node), p.number*object.ChunkBytes
-	wanted, e := blocksOf(q.from-start, q.to-start), entry{version: q.version}
+	needed, e := blocksOf(q.from-start, q.to-start), entry{version: q.version}
 	if stored := c.copies.Get(hash); stored != nil && stored.version == q.version {
 		e = *stored
 	}
-	if wanted&^e.blocks == 0 {
+	if needed&^e.blocks == 0 {
 		return 0, true
 	}
 	length := int64(object.ChunkLen(q.end, p.number))
-	if e.runs = min(e.runs+1, popularFrom); e.runs == popularFrom && c.mayCopy() {
-		copied, e.blocks = wanted.bytes(length), e.blocks|wanted
+	if e.fetches = min(e.fetches+1, popularFrom); e.fetches == popularFrom && c.mayCopy() {
+		copied, e.blocks = needed.bytes(length), e.blocks|needed
 		c.copied += float64(p.weight*copied) * float64(c.Nodes) / float64(c.watched)
 	}
 	c.copies.Put(hash, p.weight*(infoBytes+e.blocks.bytes(length)), e)

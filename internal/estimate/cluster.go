@@ -38,7 +38,7 @@ type entry struct {
 	validated int64 // when S3 last confirmed the info. For other chunks: when they were read ahead, until their first read
 	version   uint32
 	blocks    blockSet
-	runs      uint8 // how many fetches have stored the blocks; for a copy, how many reads there were
+	fetches   uint8 // how many fetches have stored the blocks; for a copy, how many reads there were
 }
 
 // cluster is a model of the nodes with one layout and one size of disk. It applies their rules for freshness, ranges
@@ -59,7 +59,7 @@ type cluster struct {
 	answers        *forecast.Cache[entry] // 404s and lists; each has the size 1
 
 	// These describe the current read.
-	node  int    // that the client asks
+	node  int    // that gets the client's request
 	owner int    // of the object
 	salt  uint64 // for the hashes in disks
 	used  usage

@@ -32,7 +32,7 @@ type disk struct {
 	written                float64 // bytes so far
 	budget                 int64   // bytes that may be copied
 
-	index  map[uint64]uint32 // hash → place in chunks
+	index  map[uint64]uint32 // hash → slot in chunks
 	chunks []storedChunk     // also evicted ones, for their counts
 
 	segments       []*segment // that are full, the oldest first
@@ -80,7 +80,7 @@ func (c *storedChunk) count() { c.requests = min(c.requests+1, maxRequests) }
 func (d *disk) read(c *storedChunk) {
 	c.count()
 	d.clock += float64(c.weight)
-	c.segment.heat.note(d.clock, float64(c.weight))
+	c.segment.heat.addRead(d.clock, float64(c.weight))
 	d.newcomers.read(c, d.clock, d.capacity)
 }
 
@@ -161,12 +161,12 @@ func (d *disk) evict() {
 	d.used -= s.bytes
 	left := min(d.budget, s.bytes/copiedShare)
 	for _, p := range d.empty(s) {
-		space := d.chunks[p.place].space()
+		space := d.chunks[p.slot].space()
 		if left -= space; left < 0 {
 			break
 		}
 		d.budget -= space
-		d.append(&d.copies, p.place)
+		d.append(&d.copies, p.slot)
 	}
 	if d.clock-d.halved > max(halveAfter*d.newcomers.window(d.capacity), float64(len(d.chunks))) {
 		d.halved = d.clock
@@ -178,7 +178,7 @@ func (d *disk) evict() {
 
 // popular is a chunk that may be copied.
 type popular struct {
-	place   uint32
+	slot    uint32
 	density float32 // requests per byte
 }
 

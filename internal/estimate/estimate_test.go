@@ -226,7 +226,7 @@ func TestVerdict(t *testing.T) {
 	} {
 		v := estimate(t, func(o *Options) {
 			o.Prices, o.Layouts, o.MoreDisks = c.prices, []Layout{{3, 1, SpreadCluster}, {1, 1, SpreadCluster}}, 4
-		}, c.lines...).Verdict
+		}, c.lines...).Recommendation
 		if v.Pays != c.pays || v.Scenario != 2 || !strings.Contains(v.Text, c.text) {
 			t.Errorf("%+v, want %q", v, c.text)
 		}
@@ -241,8 +241,8 @@ func TestNotesNameWhatTheLogsLack(t *testing.T) {
 		"only confirm":             get(4000, "a", 10),
 	} {
 		for log, want := range map[string]bool{get(0, "a", 10): false, get(0, "a", 10) + lacking: true} {
-			if notes := estimate(t, nil, log).Notes; strings.Contains(strings.Join(notes, ""), text) != want {
-				t.Errorf("%s: %q", log, notes)
+			if caveats := estimate(t, nil, log).Caveats; strings.Contains(strings.Join(caveats, ""), text) != want {
+				t.Errorf("%s: %q", log, caveats)
 			}
 		}
 	}

@@ -78,7 +78,7 @@ type read struct {
 	policy  *policy
 	version uint32 // changes with the object
 	end     int64  // the object's size, or else the end of the furthest read so far. Nothing beyond it is fetched
-	client  uint64 // a random number, which selects the node that the client asks
+	client  uint64 // a random number, which selects the node that gets the request
 
 	infoWeight int64  // see sample.infoWeight
 	chunks     []pick // of the bytes [from, to)

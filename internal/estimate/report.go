@@ -15,19 +15,19 @@ const HoursPerMonth = 730
 
 // Report is an estimate. Its JSON is the output of rookery estimate --json.
 type Report struct {
-	From     time.Time    `json:"from"`
-	To       time.Time    `json:"to"`
-	Currency string       `json:"currency"`
-	Verdict  Verdict      `json:"verdict"`
-	Notes    []string     `json:"notes"` // what limits the estimate
-	Input    logs.Summary `json:"input"`
-	Gaps     Gaps         `json:"gaps"`
+	From           time.Time      `json:"from"`
+	To             time.Time      `json:"to"`
+	Currency       string         `json:"currency"`
+	Recommendation Recommendation `json:"verdict"`
+	Caveats        []string       `json:"notes"` // what limits the estimate
+	Input          logs.Summary   `json:"input"`
+	Gaps           Gaps           `json:"gaps"`
 	// WorkingSet is the size of all chunks that were read, in bytes.
 	WorkingSet int64 `json:"working_set_bytes"`
 	// Sample is 1 if all chunks were simulated, and otherwise n for at least one in n.
 	Sample    int64      `json:"sample"`
 	Scenarios []Scenario `json:"scenarios"`
-	// Prefixes are for the verdict's scenario and an average month. The most expensive without a cache is first.
+	// Prefixes are for the recommended scenario and an average month. The most expensive without a cache is first.
 	Prefixes []Prefix `json:"prefixes"`
 }
 
@@ -111,8 +111,8 @@ func (s *simulation) complete(r *Report) {
 	for i := range s.results {
 		r.Scenarios = append(r.Scenarios, s.scenario(&s.results[i], r, toMonth))
 	}
-	r.Verdict, r.Notes = verdictOf(r, s.options), notesOf(r, s.options)
-	for i, u := range s.results[r.Verdict.Scenario].usage.prefixes {
+	r.Recommendation, r.Caveats = recommend(r, s.options), caveatsOf(r, s.options)
+	for i, u := range s.results[r.Recommendation.Scenario].usage.prefixes {
 		counts := u.counts(s.demand.prefixes[i])
 		p := Prefix{Rest: i == len(s.listed), Figures: figuresOf(&counts, &s.options.Prices, toMonth)}
 		if !p.Rest {

@@ -2,7 +2,7 @@ package estimate
 
 // segment is the unit of eviction.
 type segment struct {
-	chunks []uint32 // places in disk.chunks
+	chunks []uint32 // slots in disk.chunks
 	left   int      // how many of them have moved to other segments
 	bytes  int64
 	weight float64 // for how many chunks they stood when the segment was full
@@ -22,7 +22,7 @@ type heat struct {
 	last   [keptReads]struct{ at, weightBefore float64 }
 }
 
-func (h *heat) note(now, weight float64) {
+func (h *heat) addRead(now, weight float64) {
 	read := &h.last[h.reads%keptReads]
 	read.at, read.weightBefore = now, h.weight
 	h.reads, h.weight = h.reads+1, h.weight+weight

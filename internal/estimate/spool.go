@@ -95,10 +95,10 @@ func (s *spool) each(visit func(*record) error) error {
 			return err
 		}
 	}
-	var next runs
+	var next runHeap
 	start := int64(0)
 	for i, end := range s.ends {
-		r := &run{number: i, from: bufio.NewReaderSize(io.NewSectionReader(s.file, start, end-start), 16<<10)}
+		r := &sortedRun{number: i, from: bufio.NewReaderSize(io.NewSectionReader(s.file, start, end-start), 16<<10)}
 		if err := r.advance(); err != nil {
 			return spoolError(err)
 		}
@@ -120,15 +120,15 @@ func (s *spool) each(visit func(*record) error) error {
 	return nil
 }
 
-// run reads one run of the file.
-type run struct {
+// sortedRun reads one run of the file.
+type sortedRun struct {
 	record record
 	number int
 	from   *bufio.Reader
 }
 
 // advance reads the next record. The error is io.EOF after the last one.
-func (r *run) advance() error {
+func (r *sortedRun) advance() error {
 	b, err := r.from.Peek(maxRecordBytes)
 	if err != nil && (len(b) < fixedBytes || !errors.Is(err, io.EOF)) {
 		return err
@@ -137,19 +137,19 @@ func (r *run) advance() error {
 	return err
 }
 
-// runs is a heap whose first run has the earliest record.
-type runs []*run
+// runHeap is a heap whose first run has the earliest record.
+type runHeap []*sortedRun
 
-func (h runs) Len() int      { return len(h) }
-func (h runs) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
-func (h *runs) Push(r any)   { *h = append(*h, r.(*run)) }
+func (h runHeap) Len() int      { return len(h) }
+func (h runHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
+func (h *runHeap) Push(r any)   { *h = append(*h, r.(*sortedRun)) }
 
-func (h runs) Less(i, j int) bool {
+func (h runHeap) Less(i, j int) bool {
 	a, b := h[i], h[j]
 	return a.record.time < b.record.time || a.record.time == b.record.time && a.number < b.number
 }
 
-func (h *runs) Pop() any {
+func (h *runHeap) Pop() any {
 	last := (*h)[len(*h)-1]
 	*h = (*h)[:len(*h)-1]
 	return last

@@ -110,10 +110,10 @@ func (c *Client) newRequest(ctx context.Context, method, path string, body any) 
 	return request, nil
 }
 
-// retry repeats try until it succeeds or patience is over, and returns its last error. Refusals are
+// retry repeats try until it succeeds or the timeout has passed, and returns its last error. Refusals are
 // repeated too, because a new role takes a moment to apply.
-func (c *Client) retry(ctx context.Context, patience time.Duration, try func() error) error {
-	end := time.Now().Add(patience)
+func (c *Client) retry(ctx context.Context, timeout time.Duration, try func() error) error {
+	end := time.Now().Add(timeout)
 	for {
 		err := try()
 		if err == nil || time.Now().After(end) {

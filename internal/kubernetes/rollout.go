@@ -27,7 +27,7 @@ func (r *Rollout) Run(ctx context.Context) error {
 	for done := false; !done; {
 		reported := ""
 		err := r.Client.retry(ctx, r.Timeout, func() (err error) {
-			if done, err = r.step(ctx); err != nil && err.Error() != reported {
+			if done, err = r.evictNext(ctx); err != nil && err.Error() != reported {
 				reported = err.Error()
 				fmt.Fprintln(r.Progress, "waiting:", reported)
 			}
@@ -41,8 +41,8 @@ func (r *Rollout) Run(ctx context.Context) error {
 	return nil
 }
 
-// step evicts the next pod, or reports that none is left. An error is a reason to wait.
-func (r *Rollout) step(ctx context.Context) (done bool, err error) {
+// evictNext evicts the next pod, or reports that none is left. An error is a reason to wait.
+func (r *Rollout) evictNext(ctx context.Context) (done bool, err error) {
 	sets := make([]statefulSet, len(r.Sets))
 	for i, name := range r.Sets {
 		if err := r.Client.call(ctx, http.MethodGet, r.setPath(name), nil, &sets[i]); err != nil {

@@ -27,7 +27,7 @@ func newZones(comeback ...string) *zones {
 	return &zones{pods: map[string][]string{"a-0": {"old ready"}, "b-0": {"old ready"}, "c-0": {"old ready"}}, comeback: comeback}
 }
 
-func (z *zones) rollout(t *testing.T, patience time.Duration) *Rollout {
+func (z *zones) rollout(t *testing.T, timeout time.Duration) *Rollout {
 	api := http.NewServeMux()
 	handle := func(pattern string, answer func(r *http.Request) (status int, body any)) {
 		api.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
@@ -43,7 +43,7 @@ func (z *zones) rollout(t *testing.T, patience time.Duration) *Rollout {
 	handle("PATCH "+set, z.patch)
 	handle("GET /api/v1/namespaces/n/pods", z.list)
 	handle("POST /api/v1/namespaces/n/pods/{name}/eviction", z.evict)
-	return &Rollout{Client: serve(t, api), Namespace: "n", Sets: []string{"a", "b", "c"}, Selector: "app=r", Timeout: patience, Progress: io.Discard}
+	return &Rollout{Client: serve(t, api), Namespace: "n", Sets: []string{"a", "b", "c"}, Selector: "app=r", Timeout: timeout, Progress: io.Discard}
 }
 
 func (z *zones) list(r *http.Request) (int, any) {

@@ -11,10 +11,10 @@ import (
 const zoneLabel = "topology.kubernetes.io/zone"
 
 // Zone returns the zone of a machine, which Kubernetes calls a node. It repeats a failed request until
-// patience is over. A machine without a zone is an error.
-func (c *Client) Zone(ctx context.Context, machine string, patience time.Duration) (string, error) {
+// the timeout has passed. A machine without a zone is an error.
+func (c *Client) Zone(ctx context.Context, machine string, timeout time.Duration) (string, error) {
 	var node struct{ Metadata metadata }
-	err := c.retry(ctx, patience, func() error {
+	err := c.retry(ctx, timeout, func() error {
 		return c.call(ctx, http.MethodGet, "/api/v1/nodes/"+url.PathEscape(machine), nil, &node)
 	})
 	if err != nil {

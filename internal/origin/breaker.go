@@ -151,7 +151,7 @@ func refuse(why error, code, message string, wait time.Duration) error {
 
 // settle counts the result of a request that admit let through.
 func (b *breaker) settle(ctx context.Context, p pass, err error) {
-	v := verdictOf(ctx, err)
+	signal := signalOf(ctx, err)
 	if errors.Is(err, s3client.ErrCredentials) {
 		b.requestProbe()
 	}
@@ -160,21 +160,21 @@ func (b *breaker) settle(ctx context.Context, p pass, err error) {
 	switch {
 	case p.term != b.term:
 		return
-	case b.state == closed && v == good:
+	case b.state == closed && signal == good:
 		clear(b.failed)
-	case b.state == closed && v >= bad:
-		b.fail(culprit(p.name, err), v)
+	case b.state == closed && signal >= bad:
+		b.fail(culprit(p.name, err), signal)
 	case b.state == halfOpen && p.again:
 		b.retrying = false
-		if v == good {
-			b.trial(v)
+		if signal == good {
+			b.trial(signal)
 		}
 	case b.state == halfOpen:
 		b.trials--
-		if v >= bad {
+		if signal >= bad {
 			b.failed[culprit(p.name, err)] = struct{}{}
 		}
-		b.trial(v)
+		b.trial(signal)
 	}
 }
 

@@ -21,8 +21,8 @@ func (o *Origin) Write(ctx context.Context, w *object.Write) (*object.Written, e
 // Permit is s3client.Client.Permit at the first replica, with the protection of a read.
 func (o *Origin) Permit(ctx context.Context, w *object.Write) (*object.Permission, error) {
 	m := o.replicas[0]
-	if m.pace != nil {
-		if err := m.pace.wait(ctx); err != nil {
+	if m.rateLimit != nil {
+		if err := m.rateLimit.wait(ctx); err != nil {
 			return nil, err
 		}
 	}

@@ -49,25 +49,25 @@ type lap[T any] struct {
 	second bool
 }
 
-// race calls ask, and calls it again if the first call takes too long. It returns the first useful
+// race calls send, and calls it again if the first call takes too long. It returns the first useful
 // answer. Its context remains valid until the caller cancels it.
-func race[T any](ctx context.Context, h *hedge, ask func(context.Context) (T, error), drop func(T)) (T, context.CancelFunc, error) {
+func race[T any](ctx context.Context, h *hedge, send func(context.Context) (T, error), drop func(T)) (T, context.CancelFunc, error) {
 	if h == nil {
-		answer, err := ask(ctx)
+		answer, err := send(ctx)
 		return answer, func() {}, err
 	}
 	delay, known := h.begin()
 	start := time.Now()
 	first, cancelFirst := context.WithCancel(ctx)
 	if !known {
-		answer, err := ask(first)
+		answer, err := send(first)
 		h.took(start, err)
 		return answer, cancelFirst, err
 	}
 	defer h.losers.Done()
 	laps := make(chan lap[T], 2)
 	h.losers.Go(func() {
-		answer, err := ask(first)
+		answer, err := send(first)
 		laps <- lap[T]{answer, err, false}
 	})
 	timer := time.NewTimer(delay)
@@ -89,7 +89,7 @@ func race[T any](ctx context.Context, h *hedge, ask func(context.Context) (T, er
 		h.slots.leave()
 	})
 	h.losers.Go(func() {
-		answer, err := ask(second)
+		answer, err := send(second)
 		laps <- lap[T]{answer, err, true}
 	})
 	won := decide(ctx, h, laps, drop)
@@ -105,8 +105,8 @@ func race[T any](ctx context.Context, h *hedge, ask func(context.Context) (T, er
 // decide returns the first useful result of the two. It cleans up the other, which the caller cancels.
 func decide[T any](ctx context.Context, h *hedge, laps <-chan lap[T], drop func(T)) lap[T] {
 	won := <-laps
-	if verdictOf(ctx, won.err) != good && ctx.Err() == nil {
-		if other := <-laps; verdictOf(ctx, other.err) == good || won.second {
+	if signalOf(ctx, won.err) != good && ctx.Err() == nil {
+		if other := <-laps; signalOf(ctx, other.err) == good || won.second {
 			won = other
 		}
 	} else {

@@ -44,8 +44,8 @@ func TestALateRequestIsHedged(t *testing.T) {
 		if took := time.Since(start); took != 15*time.Millisecond {
 			t.Errorf("the loser went on for %v", took)
 		}
-		if s.asked != hedgeMinSamples+6 || h.count.won.Get() != 1 || h.count.lost.Get() != 0 {
-			t.Errorf("%d requests, %d hedges won, %d lost", s.asked, h.count.won.Get(), h.count.lost.Get())
+		if s.requests != hedgeMinSamples+6 || h.count.won.Get() != 1 || h.count.lost.Get() != 0 {
+			t.Errorf("%d requests, %d hedges won, %d lost", s.requests, h.count.won.Get(), h.count.lost.Get())
 		}
 	})
 }
@@ -62,7 +62,7 @@ func TestHedgesHaveACap(t *testing.T) {
 			}
 		}
 		h.losers.Wait()
-		if extra := s.asked - 1000; extra < 40 || extra > 50 {
+		if extra := s.requests - 1000; extra < 40 || extra > 50 {
 			t.Errorf("%d second requests of 1000, want at most 50", extra)
 		}
 		if h.count.withheld.Get() == 0 {
@@ -81,8 +81,8 @@ func TestAHedgeNeedsAPlace(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if s.asked != 100 {
-			t.Errorf("%d requests with one place", s.asked)
+		if s.requests != 100 {
+			t.Errorf("%d requests with one slot", s.requests)
 		}
 		slots.max, slots.slowed = 2, 2
 		for range 10 {
@@ -91,8 +91,8 @@ func TestAHedgeNeedsAPlace(t *testing.T) {
 			}
 		}
 		h.losers.Wait()
-		if _, used, _ := slots.load(); s.asked != 120 || used != 0 {
-			t.Errorf("%d requests with two slots, %d still held", s.asked, used)
+		if _, used, _ := slots.load(); s.requests != 120 || used != 0 {
+			t.Errorf("%d requests with two slots, %d still held", s.requests, used)
 		}
 	})
 }
@@ -125,7 +125,7 @@ func TestTheLoserOfARaceIsCancelled(t *testing.T) {
 	}()
 	<-gate.Reached()
 	<-gate.Reached() // the second request has arrived
-	o.asked(hedgeMinSamples + 2)
+	o.expectRequests(hedgeMinSamples + 2)
 	gate.Open()
 	if err := <-done; err != nil {
 		t.Error(err)

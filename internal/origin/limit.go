@@ -14,8 +14,8 @@ import (
 const (
 	// maxWait is how long a request may wait for a slot.
 	maxWait = 10 * time.Second
-	// waitersPerPlace limits the queue.
-	waitersPerPlace = 20
+	// waitersPerSlot limits the queue.
+	waitersPerSlot = 20
 	// calmAfter is how long after a SlowDown all slots are open again.
 	calmAfter = 30 * time.Second
 )
@@ -67,15 +67,15 @@ func (l *limit) enter(ctx context.Context) error {
 		l.used++
 		l.mu.Unlock()
 		return nil
-	case len(l.waiting) >= waitersPerPlace*l.max:
+	case len(l.waiting) >= waitersPerSlot*l.max:
 		l.mu.Unlock()
 		return l.reject()
 	}
 	granted := make(chan struct{})
 	l.waiting = append(l.waiting, granted)
 	l.mu.Unlock()
-	_, step := trace.Begin(ctx, trace.Place, "wait for a place")
-	defer step.End(nil)
+	_, span := trace.Begin(ctx, trace.Place, "wait for a place")
+	defer span.End(nil)
 	timer := time.NewTimer(maxWait)
 	defer timer.Stop()
 	var err error

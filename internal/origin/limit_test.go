@@ -17,17 +17,17 @@ import (
 
 // fakeSource is an S3 without sockets, for tests of timing.
 type fakeSource struct {
-	mu    sync.Mutex
-	asked int
-	takes func(n int) time.Duration // to the headers of the nth request
+	mu       sync.Mutex
+	requests int
+	takes    func(n int) time.Duration // to the headers of the nth request
 }
 
 func (f *fakeSource) wait(ctx context.Context) error {
 	f.mu.Lock()
-	f.asked++
+	f.requests++
 	var takes time.Duration
 	if f.takes != nil {
-		takes = f.takes(f.asked)
+		takes = f.takes(f.requests)
 	}
 	f.mu.Unlock()
 	select {
@@ -72,7 +72,7 @@ func TestWaitsForAPlaceAreBounded(t *testing.T) {
 		}
 		start := time.Now()
 		var waiters sync.WaitGroup
-		for range waitersPerPlace {
+		for range waitersPerSlot {
 			waiters.Go(func() {
 				_, err := m.Head(t.Context(), object.Key{}, "")
 				unsent(t, err, "SlowDown", 1)
@@ -89,10 +89,10 @@ func TestWaitsForAPlaceAreBounded(t *testing.T) {
 		}
 		waiters.Wait()
 		held.Body.Close()
-		if _, err := m.Head(t.Context(), object.Key{}, ""); err != nil || s.asked != 2 {
-			t.Errorf("%v after %d requests", err, s.asked)
+		if _, err := m.Head(t.Context(), object.Key{}, ""); err != nil || s.requests != 2 {
+			t.Errorf("%v after %d requests", err, s.requests)
 		}
-		if n := m.slots.count.rejected.Get(); n != waitersPerPlace+1 {
+		if n := m.slots.count.rejected.Get(); n != waitersPerSlot+1 {
 			t.Errorf("%d rejections counted", n)
 		}
 	})
@@ -118,7 +118,7 @@ func TestRequestsAreServedInTurn(t *testing.T) {
 	})
 }
 
-// Places that reopen after a SlowDown go to waiting requests before new ones.
+// Slots that reopen after a SlowDown go to waiting requests before new ones.
 func TestQueuedRequestsGoFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLimit(8, time.Now, newLimitCounters(testLabels()))
@@ -128,22 +128,22 @@ func TestQueuedRequestsGoFirst(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		var turns []int
+		var admitted []int
 		var all sync.WaitGroup
 		come := func(n int) {
 			all.Go(func() {
 				if err := l.enter(t.Context()); err != nil {
 					t.Error(err)
 				}
-				turns = append(turns, n)
+				admitted = append(admitted, n)
 			})
 			synctest.Wait()
 		}
 		come(1)
-		time.Sleep(4 * time.Second) // in the bubble's time: a fifth place has reopened
+		time.Sleep(4 * time.Second) // in the bubble's time: a fifth slot has reopened
 		come(2)
-		if len(turns) != 1 || turns[0] != 1 {
-			t.Errorf("%v have a place, want the first", turns)
+		if len(admitted) != 1 || admitted[0] != 1 {
+			t.Errorf("%v have a slot, want the first", admitted)
 		}
 		l.leave()
 		all.Wait()
@@ -177,8 +177,8 @@ func TestRequestRateIsLimited(t *testing.T) {
 		_, err := m.Head(t.Context(), object.Key{}, "")
 		unsent(t, err, "SlowDown", 10)
 		all.Wait()
-		if s.asked != 130 {
-			t.Errorf("%d requests were sent", s.asked)
+		if s.requests != 130 {
+			t.Errorf("%d requests were sent", s.requests)
 		}
 	})
 }

@@ -63,7 +63,7 @@ func newBreakerCounters(l s3client.Labels) breakerCounters {
 	}
 }
 
-// limitCounters are shared by the limit and the pace.
+// limitCounters are shared by limit and rateLimit.
 type limitCounters struct{ waited, rejected, slowed, overloaded *metrics.Counter }
 
 func newLimitCounters(l s3client.Labels) limitCounters {

@@ -10,7 +10,7 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// Protection configures the protection of a bucket's S3s. Each replica has its own breaker, limit, pace
+// Protection configures the protection of a bucket's S3s. Each replica has its own breaker, slots, rate limit
 // and hedge.
 type Protection struct {
 	Breaker           Breaker

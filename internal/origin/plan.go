@@ -14,8 +14,8 @@ import (
 type plan struct {
 	order   []int // indices of the replicas
 	healthy int   // how many of them are healthy; these are the first ones
-	// pinned: the request names a version, so that any replica may send its bytes. What a replica
-	// other than the first refuses may be its delay, so the others are asked too.
+	// pinned: the request names a version, so that any replica may send its bytes. A replica other than the
+	// first may refuse only because its replication lags, so the request then goes to the others too.
 	pinned bool
 	// explores: the replica that is asked first is being measured.
 	explores bool
@@ -81,7 +81,7 @@ func isAnswer(ctx context.Context, err error) bool {
 // this node's own limit refused is not sent elsewhere: that would not reduce the load, and the
 // other replica may lag behind.
 func worthFailover(ctx context.Context, err error) bool {
-	return verdictOf(ctx, err) >= bad || errors.Is(err, errOpen) || errors.Is(err, s3client.ErrCredentials)
+	return signalOf(ctx, err) >= bad || errors.Is(err, errOpen) || errors.Is(err, s3client.ErrCredentials)
 }
 
 // capRetryAfter shortens Retry-After to the time in which probes may find a replica healthy again,

@@ -58,15 +58,15 @@ func (o *Origin) probeOnce(ctx context.Context, m *replica) bool {
 	start := m.now()
 	err := m.client.Probe(asking)
 	another := slices.ContainsFunc(o.replicas, func(other *replica) bool { return other != m && !other.breaker.doubted() })
-	v := verdictOf(ctx, err)
+	signal := signalOf(ctx, err)
 	if m.breaker.current() != closed {
 		m.speed.forget() // what was measured during the failure
 	}
 	m.timeHeader(ctx, start, err)
-	m.breaker.probed(v, another)
+	m.breaker.probed(signal, another)
 	if m.breaker.current() != closed {
 		m.prefixes.forget() // its 503s were those of a failure, not of too many requests
 		return true
 	}
-	return v != good
+	return signal != good
 }

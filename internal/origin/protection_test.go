@@ -134,8 +134,8 @@ func (c *testOrigin) mustRead() *object.Info {
 	return info
 }
 
-// asked checks how many requests each S3 received, without probes.
-func (c *testOrigin) asked(want ...int) {
+// expectRequests checks how many requests each S3 received, without probes.
+func (c *testOrigin) expectRequests(want ...int) {
 	c.t.Helper()
 	for i, s := range c.s3 {
 		if got := s.Count("", "b", "k"); got != want[i] {
@@ -167,7 +167,7 @@ func unsent(t *testing.T, err error, code string, retryAfter int) {
 func TestWhatOpensTheBreaker(t *testing.T) {
 	end := func(how s3test.How) s3test.Step { return s3test.Step{End: &s3test.End{After: 1000, How: how}} }
 	for name, c := range map[string]struct {
-		step  s3test.Step
+		stub  s3test.Step
 		opens bool
 	}{
 		"500":       {s3test.Step{Status: 500}, true},
@@ -185,7 +185,7 @@ func TestWhatOpensTheBreaker(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := openProtected(t, 1, Protection{Breaker: Breaker{FailureThreshold: 3}}, func(o *Options) { o.Timeout = 100 * time.Millisecond })
-			o.s3[0].Everything(&c.step)
+			o.s3[0].Everything(&c.stub)
 			for _, key := range []string{"a/1", "b/2", "c/3"} {
 				_ = o.readOther(within(t), key)
 			}
@@ -204,7 +204,7 @@ func TestWhatOpensTheBreaker(t *testing.T) {
 // One object that S3 cannot read, and one that it throttles, are requested repeatedly. Reads of
 // other objects must go on.
 func TestOneBadKeyDoesNotOpenTheBreaker(t *testing.T) {
-	for name, step := range map[string]s3test.Step{
+	for name, stub := range map[string]s3test.Step{
 		"500":       {Status: 500, Code: "InternalError"},
 		"slow down": {Status: 503, Code: "SlowDown"},
 		"no answer": {Drop: true},
@@ -213,7 +213,7 @@ func TestOneBadKeyDoesNotOpenTheBreaker(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			o := openProtected(t, 1, Protection{probeEvery: time.Millisecond}, nil)
 			for range 20 {
-				o.s3[0].Script("b", "bad", step, step) // net/http may repeat one
+				o.s3[0].Script("b", "bad", stub, stub) // net/http may repeat one
 				if err := o.readOther(within(t), "bad"); err == nil || errors.Is(err, errOpen) {
 					t.Fatalf("the failing object: %v", err)
 				}
@@ -232,21 +232,21 @@ func TestProbesOpenAndCloseTheBreaker(t *testing.T) {
 	o.s3[0].Everything(&s3test.Step{Status: 500})
 	_, err := o.read(within(t))
 	failed(t, err)
-	for patience := within(t); o.Healthy(); {
-		if patience.Err() != nil {
+	for deadline := within(t); o.Healthy(); {
+		if deadline.Err() != nil {
 			t.Fatal("the breaker stays closed")
 		}
 	}
 	_, err = o.read(within(t))
 	unsent(t, err, "ServiceUnavailable", 2)
-	o.asked(1)
+	o.expectRequests(1)
 	o.s3[0].Everything(nil)
-	for patience := within(t); !o.Healthy(); {
-		if patience.Err() != nil {
+	for deadline := within(t); !o.Healthy(); {
+		if deadline.Err() != nil {
 			t.Fatal("the breaker stays open without reads")
 		}
 	}
-	o.asked(1)
+	o.expectRequests(1)
 	o.mustRead()
 }
 
@@ -266,7 +266,7 @@ func TestFailedKeysUseNoTrials(t *testing.T) {
 // object. Neither may block reads of other clients. An error after a 200 counts as an error.
 func TestUnsupportedQueriesKeepTheBreakerClosed(t *testing.T) {
 	for name, c := range map[string]struct {
-		step  s3test.Step
+		stub  s3test.Step
 		opens bool
 	}{
 		"not implemented":       {s3test.Step{Status: 501, Code: "NotImplemented"}, false},
@@ -277,12 +277,12 @@ func TestUnsupportedQueriesKeepTheBreakerClosed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := openProtected(t, 1, Protection{Breaker: Breaker{FailureThreshold: 2}}, nil)
-			o.s3[0].Everything(&c.step)
+			o.s3[0].Everything(&c.stub)
 			for i, operation := range []object.Operation{object.GetObjectTagging, object.GetObjectAttributes} {
 				key := object.Key{Bucket: "route", Name: strconv.Itoa(i)}
 				_, err := o.Query(within(t), object.Query{Operation: operation, Key: key, Attributes: object.Attributes{Names: "ETag"}})
 				var refused *object.OriginError
-				if err == nil || errors.As(err, &refused) != (c.opens || c.step.Status != 0) {
+				if err == nil || errors.As(err, &refused) != (c.opens || c.stub.Status != 0) {
 					t.Errorf("%d: %v", operation, err)
 				}
 			}
@@ -312,7 +312,7 @@ func TestACallerThatLeavesDoesNotOpenTheBreaker(t *testing.T) {
 	}
 	gate.Open()
 	o.mustRead()
-	o.asked(4)
+	o.expectRequests(4)
 }
 
 // The breaker closed, open, after a failed trial, and after successful ones.
@@ -328,7 +328,7 @@ func TestTheBreakerOpensAndCloses(t *testing.T) {
 	o.clock.pass(58500 * time.Millisecond)
 	_, err = o.Head(within(t), o.key, "")
 	unsent(t, err, "ServiceUnavailable", 2)
-	o.asked(1)
+	o.expectRequests(1)
 	o.clock.pass(1500 * time.Millisecond)
 	o.fail("6") // a trial
 	_, err = o.read(within(t))
@@ -338,7 +338,7 @@ func TestTheBreakerOpensAndCloses(t *testing.T) {
 	o.shows(`rookery_origin_breaker_state{bucket="route",replica="primary"} 1`,
 		`rookery_origin_breaker_successes{bucket="route",replica="primary"} 1`)
 	o.mustRead()
-	o.asked(3)
+	o.expectRequests(3)
 	o.shows(`rookery_origin_breaker_state{bucket="route",replica="primary"} 0`,
 		`rookery_origin_breaker_opened_total{bucket="route",replica="primary"} 2`,
 		`rookery_origin_breaker_refused_total{bucket="route",replica="primary"} 3`)
@@ -363,7 +363,7 @@ func TestTrialsAreLimited(t *testing.T) {
 	gate.Open()
 	o.mustRead()
 	o.mustRead()
-	o.asked(4)
+	o.expectRequests(4)
 	o.shows(`rookery_origin_breaker_state{bucket="route",replica="primary"} 0`)
 }
 
@@ -431,7 +431,7 @@ func TestABodyHoldsItsPlace(t *testing.T) {
 	limit := o.replicas[0].slots
 	for waiting := 0; waiting == 0; _, _, waiting = limit.load() {
 	}
-	o.asked(2)
+	o.expectRequests(2)
 	ctx, leave := context.WithCancel(within(t))
 	leave()
 	if _, err := o.Head(ctx, o.key, ""); !errors.Is(err, context.Canceled) {
@@ -446,11 +446,11 @@ func TestABodyHoldsItsPlace(t *testing.T) {
 	if slots, used, waiting := limit.load(); slots != 2 || used != 0 || waiting != 0 {
 		t.Errorf("%d of %d slots are used and %d wait", used, slots, waiting)
 	}
-	o.asked(3)
+	o.expectRequests(3)
 	o.shows(`rookery_origin_limit_waits_total{bucket="route",replica="primary",outcome="sent"} 1`)
 }
 
-// TestUploadsDoNotDelayReads reads while an upload uses its only place.
+// TestUploadsDoNotDelayReads reads while an upload uses its only slot.
 func TestUploadsDoNotDelayReads(t *testing.T) {
 	o := openProtected(t, 1, Protection{MaxRequests: 1}, func(o *Options) { o.Timeout = time.Minute })
 	sending, uploaded := make(chan struct{}), make(chan error, 1)
@@ -478,7 +478,7 @@ func TestSlowDownHalvesThePlaces(t *testing.T) {
 	slow := s3test.Step{Status: 503, Code: "SlowDown", Header: http.Header{"Retry-After": {"7"}}}
 	o := openProtected(t, 1, Protection{MaxRequests: 8, Breaker: Breaker{FailureThreshold: 100}}, nil)
 	limit := o.replicas[0].slots
-	for _, step := range []struct {
+	for _, phase := range []struct {
 		pass time.Duration
 		slow bool
 		want int
@@ -488,13 +488,13 @@ func TestSlowDownHalvesThePlaces(t *testing.T) {
 		{time.Millisecond, true, 4}, // refused together with the one before
 		{time.Second, true, 2},
 		{time.Second, true, 1},
-		{time.Second, true, 1}, // at least one place stays open
+		{time.Second, true, 1}, // at least one slot stays open
 		{calmAfter / 2, false, 5},
 		{calmAfter / 2, false, 8},
 		{calmAfter, true, 4},
 	} {
-		o.clock.pass(step.pass)
-		if step.slow {
+		o.clock.pass(phase.pass)
+		if phase.slow {
 			for _, key := range []string{"a/1", "b/1"} {
 				o.s3[0].Script("b", key, slow)
 				err := o.readOther(within(t), key)
@@ -505,8 +505,8 @@ func TestSlowDownHalvesThePlaces(t *testing.T) {
 		} else {
 			o.mustRead()
 		}
-		if slots, _, _ := limit.load(); slots != step.want {
-			t.Errorf("%+v: %d slots", step, slots)
+		if slots, _, _ := limit.load(); slots != phase.want {
+			t.Errorf("%+v: %d slots", phase, slots)
 		}
 	}
 }
@@ -545,8 +545,8 @@ func TestRefusedCredentialsAndTheCareForS3(t *testing.T) {
 		t.Errorf("healthy: %t, refused: %q", o.Healthy(), o.Refused())
 	}
 	first.Accept("AKID")
-	for patience := within(t); o.Refused() != ""; {
-		if patience.Err() != nil {
+	for deadline := within(t); o.Refused() != ""; {
+		if deadline.Err() != nil {
 			t.Fatal("no probe has detected that the credentials are accepted again")
 		}
 	}
@@ -590,9 +590,9 @@ func TestOneProbeIsEnoughForTheLastReplica(t *testing.T) {
 		hang(t, first)
 	}
 	c.s3[1].Everything(&s3test.Step{Status: http.StatusInternalServerError})
-	patience := within(t)
-	for _, err := c.read(patience); err != nil; _, err = c.read(patience) { // until the origin's own probes have succeeded
-		if patience.Err() != nil {
+	deadline := within(t)
+	for _, err := c.read(deadline); err != nil; _, err = c.read(deadline) { // until the origin's own probes have succeeded
+		if deadline.Err() != nil {
 			t.Fatal(err)
 		}
 	}

@@ -9,46 +9,46 @@ import (
 	"rookery/internal/obs/trace"
 )
 
-// pace limits the requests per second. It refuses requests that would have to wait longer than
-// maxWait. A nil pace allows everything. Safe for concurrent use.
-type pace struct {
+// rateLimit limits the requests per second. It refuses requests that would have to wait longer than
+// maxWait. A nil rateLimit allows everything. Safe for concurrent use.
+type rateLimit struct {
 	limiter *rate.Limiter
 	count   limitCounters
 }
 
 var errTooFast = errors.New("too many requests a second to the origin")
 
-// newPace allows bursts of one second's requests.
-func newPace(perSecond int, c limitCounters) *pace {
-	return &pace{limiter: rate.NewLimiter(rate.Limit(perSecond), perSecond), count: c}
+// newRateLimit allows bursts of one second's requests.
+func newRateLimit(perSecond int, c limitCounters) *rateLimit {
+	return &rateLimit{limiter: rate.NewLimiter(rate.Limit(perSecond), perSecond), count: c}
 }
 
-// paced returns send with a wait for its turn before it.
-func paced[T any](p *pace, send func(context.Context) (T, error)) func(context.Context) (T, error) {
+// rateLimited returns send with a wait for the rate limit before it.
+func rateLimited[T any](l *rateLimit, send func(context.Context) (T, error)) func(context.Context) (T, error) {
 	return func(ctx context.Context) (answer T, err error) {
-		if err := p.wait(ctx); err != nil {
+		if err := l.wait(ctx); err != nil {
 			return answer, err
 		}
 		return send(ctx)
 	}
 }
 
-func (p *pace) wait(ctx context.Context) error {
-	if p == nil || p.limiter.Allow() {
+func (l *rateLimit) wait(ctx context.Context) error {
+	if l == nil || l.limiter.Allow() {
 		return nil
 	}
-	_, step := trace.Begin(ctx, trace.Place, "wait for a place")
-	defer step.End(nil)
+	_, span := trace.Begin(ctx, trace.Place, "wait for a place")
+	defer span.End(nil)
 	bounded, cancel := context.WithTimeout(ctx, maxWait)
 	defer cancel()
-	err := p.limiter.Wait(bounded) // fails at once if it would take too long
+	err := l.limiter.Wait(bounded) // fails at once if it would take too long
 	switch {
 	case err == nil:
-		p.count.waited.Inc()
+		l.count.waited.Inc()
 		return nil
 	case ctx.Err() != nil:
 		return ctx.Err()
 	}
-	p.count.rejected.Inc()
+	l.count.rejected.Inc()
 	return refuse(errTooFast, "SlowDown", "Too many requests to the origin.", maxWait)
 }

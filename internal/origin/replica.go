@@ -20,16 +20,16 @@ type source interface {
 // replica is one of the S3s that hold a bucket's objects, with its protection. A request is
 // admitted (see admit), then sent, and perhaps sent again if its answer is late (see hedge).
 type replica struct {
-	name     string
-	client   *s3client.Client
-	s3       source // client, except in tests
-	prefixes *throttle
-	slots    *limit // for reads; nil: no limit
-	uploads  *limit // for writes, so that slow ones do not delay reads; nil: no limit
-	breaker  *breaker
-	hedge    *hedge // nil: off
-	pace     *pace  // nil: no limit
-	now      func() time.Time
+	name      string
+	client    *s3client.Client
+	s3        source // client, except in tests
+	prefixes  *throttle
+	slots     *limit // for reads; nil: no limit
+	uploads   *limit // for writes, so that slow ones do not delay reads; nil: no limit
+	breaker   *breaker
+	hedge     *hedge     // nil: off
+	rateLimit *rateLimit // nil: no limit
+	now       func() time.Time
 
 	// The choice between replicas (see router):
 
@@ -77,7 +77,7 @@ func protect(s3 source, protection Protection, now func() time.Time, label s3cli
 		m.hedge = newHedge(protection.Hedge, m.slots, hedges)
 	}
 	if protection.RequestsPerSecond > 0 {
-		m.pace = newPace(protection.RequestsPerSecond, limits)
+		m.rateLimit = newRateLimit(protection.RequestsPerSecond, limits)
 	}
 	m.prefixes = newThrottle(m.slots, now, limits)
 	m.gauges = newGauges(label, m)
@@ -108,7 +108,7 @@ func roundTrip[T any](ctx context.Context, m *replica, name string, h *hedge, se
 	if err != nil {
 		return answer, err
 	}
-	answer, cancel, err := race(ctx, h, paced(m.pace, send), func(T) {})
+	answer, cancel, err := race(ctx, h, rateLimited(m.rateLimit, send), func(T) {})
 	cancel()
 	a.settle(err)
 	a.leave()
@@ -128,7 +128,7 @@ func (m *replica) Get(ctx context.Context, f object.Fetch) (*object.Fetched, err
 		m.timeHeader(ctx, start, err)
 		return fetched, err
 	}
-	fetched, cancel, err := race(ctx, m.hedge, paced(m.pace, send), func(late *object.Fetched) { late.Body.Close() })
+	fetched, cancel, err := race(ctx, m.hedge, rateLimited(m.rateLimit, send), func(late *object.Fetched) { late.Body.Close() })
 	if err != nil {
 		cancel()
 		a.settle(err)
@@ -152,7 +152,7 @@ func (m *replica) Get(ctx context.Context, f object.Fetch) (*object.Fetched, err
 
 // timeHeader counts the time until S3's answer, unless S3 has failed.
 func (m *replica) timeHeader(ctx context.Context, start time.Time, err error) {
-	if verdictOf(ctx, err) != good {
+	if signalOf(ctx, err) != good {
 		return
 	}
 	now := m.now()

@@ -21,10 +21,10 @@ func (c *testOrigin) hold(i int, version string) pattern.Object {
 // For each failure of the first replica, one read shows which replica is used.
 func TestFailover(t *testing.T) {
 	for name, c := range map[string]struct {
-		first   s3test.Step
-		asked   [2]int
-		replica bool // the answer comes from the second
-		status  int  // of an error
+		first    s3test.Step
+		requests [2]int
+		replica  bool // the answer comes from the second
+		status   int  // of an error
 	}{
 		"well":      {s3test.Step{}, [2]int{1, 0}, false, 0},
 		"500":       {s3test.Step{Status: 500}, [2]int{1, 1}, true, 0},
@@ -43,13 +43,13 @@ func TestFailover(t *testing.T) {
 			case c.status == 0 && (err != nil || info.Replica != c.replica):
 				t.Errorf("got %v, %v, want an info with Replica: %t", info, err, c.replica)
 			}
-			o.asked(c.asked[0], c.asked[1])
+			o.expectRequests(c.requests[0], c.requests[1])
 			o.s3[0].Script("b", "k", c.first)
 			head, err := o.Head(within(t), o.key, "")
 			if c.status == 0 && (err != nil || head.Replica != c.replica) {
 				t.Errorf("HEAD: got %v, %v", head, err)
 			}
-			o.asked(2*c.asked[0], 2*c.asked[1])
+			o.expectRequests(2*c.requests[0], 2*c.requests[1])
 		})
 	}
 }
@@ -67,7 +67,7 @@ func TestAllReplicasFail(t *testing.T) {
 	}
 	_, err := o.read(within(t))
 	unsent(t, err, "ServiceUnavailable", 2) // by then the probes may have found one of them healthy
-	o.asked(0, 0, 0)
+	o.expectRequests(0, 0, 0)
 	if o.Healthy() {
 		t.Error("no replica answers, but the origin counts as healthy")
 	}
@@ -91,7 +91,7 @@ func TestFailoverFromAHangAndBack(t *testing.T) {
 	for range 10 {
 		o.mustRead()
 	}
-	o.asked(1, 11)
+	o.expectRequests(1, 11)
 	gate.Open()
 	probed := func(all []s3test.Request) bool { return len(all) > 1 && all[len(all)-1].Status == 500 }
 	if err := o.s3[0].Await(within(t), probed); err != nil {
@@ -102,7 +102,7 @@ func TestFailoverFromAHangAndBack(t *testing.T) {
 	for o.mustRead().Replica {
 		reads++
 	}
-	o.asked(2, reads)
+	o.expectRequests(2, reads)
 	o.shows(`rookery_origin_healthy{bucket="route",replica="primary"} 1`)
 }
 
@@ -112,7 +112,7 @@ func TestAStalledBodyIsResumedAtAReplica(t *testing.T) {
 	o := openProtected(t, 2, Protection{}, func(o *Options) { o.Timeout = time.Hour })
 	o.s3[0].Script("b", "k", s3test.Step{End: &s3test.End{After: 1000, How: s3test.Stall}})
 	o.resumesAfterAStall()
-	o.asked(1, 1)
+	o.expectRequests(1, 1)
 }
 
 // Answers of replicas other than the first may be outdated, and are marked.

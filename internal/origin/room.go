@@ -13,7 +13,7 @@ func (o *Origin) HasRoom() bool {
 }
 
 func (m *replica) hasRoom() bool {
-	if m.pace != nil && m.pace.limiter.Tokens() < float64(m.pace.limiter.Burst())/2 {
+	if m.rateLimit != nil && m.rateLimit.limiter.Tokens() < float64(m.rateLimit.limiter.Burst())/2 {
 		return false
 	}
 	if m.slots == nil {

@@ -111,7 +111,7 @@ func (r *router) rank(i int, now time.Time) rank {
 	return is
 }
 
-// choose moves the replica for the next read to the front: the one whose turn it is, or one that has
+// choose moves the replica for the next read to the front: the one that the routing selects, or one that has
 // not been read from for a while, which explores reports. The caller holds mu.
 func (r *router) choose(ranks []rank, now time.Time) (explores bool) {
 	same := slices.IndexFunc(ranks, func(o rank) bool { return o.group != ranks[0].group })
@@ -150,7 +150,7 @@ func (r *router) explore(ranks []rank, now time.Time) int {
 	return 0
 }
 
-// nextByWeight takes turns so that each replica gets its share in every sequence of reads. The
+// nextByWeight is a smooth weighted round robin: each replica gets its share of every sequence of reads. The
 // caller holds mu.
 func (r *router) nextByWeight(ranks []rank) int {
 	next, total := 0, 0

@@ -164,7 +164,7 @@ func TestNearBytesAreOfTheCurrentVersion(t *testing.T) {
 			if info := o.mustRead(); info.Replica {
 				t.Error("the info is not from the first replica")
 			}
-			o.asked(1, 1, 0)
+			o.expectRequests(1, 1, 0)
 			if n := o.s3[0].Count("GET", "b", "k"); n != 0 {
 				t.Error("the first replica sent the bytes")
 			}
@@ -174,7 +174,7 @@ func TestNearBytesAreOfTheCurrentVersion(t *testing.T) {
 					t.Error("the info is not from the first replica")
 				}
 			}
-			o.asked(1+2*maxLags, 1+maxLags, 0)
+			o.expectRequests(1+2*maxLags, 1+maxLags, 0)
 		})
 	}
 }
@@ -186,11 +186,11 @@ func TestALaggingReplicaIsLeftOut(t *testing.T) {
 	for range maxLags + 5 {
 		o.mustRead()
 	}
-	o.asked(2*maxLags+5, maxLags, 0)
+	o.expectRequests(2*maxLags+5, maxLags, 0)
 	o.clock.pass(lagFor)
 	o.hold(1, o.object.Version)
 	o.mustRead()
-	o.asked(2*maxLags+6, maxLags+1, 0)
+	o.expectRequests(2*maxLags+6, maxLags+1, 0)
 	o.shows(fmt.Sprintf(`rookery_origin_lacking_total{bucket="route",replica="b"} %d`, maxLags))
 }
 
@@ -215,17 +215,17 @@ func TestPinnedReadsFindTheirVersion(t *testing.T) {
 	if err := read(); err != nil {
 		t.Error(err)
 	}
-	o.asked(1, 1, 0)
+	o.expectRequests(1, 1, 0)
 	o.s3[1].Delete("b", "k")
 	if err := read(); err != nil {
 		t.Error(err)
 	}
-	o.asked(2, 2, 0)
+	o.expectRequests(2, 2, 0)
 	o.hold(0, "3")
 	if err := read(); !errors.Is(err, object.ErrGone) {
 		t.Errorf("a version that was replaced: %v", err)
 	}
-	o.asked(3, 3, 0)
+	o.expectRequests(3, 3, 0)
 	for _, s := range o.s3 {
 		for _, r := range s.Requests() {
 			if r.Header.Get("If-Match") != s3test.ETag(now) {
@@ -262,7 +262,7 @@ func TestAStalledNearBodyIsResumed(t *testing.T) {
 	o := openProtected(t, 2, Protection{}, func(o *Options) { o.Near, o.Timeout = o.Replica != "", time.Hour })
 	o.s3[1].Script("b", "k", s3test.Step{End: &s3test.End{After: 1000, How: s3test.Stall}})
 	o.resumesAfterAStall()
-	o.asked(2, 1)
+	o.expectRequests(2, 1)
 }
 
 // Other replicas answer for metadata only while the first one is down, and are marked.

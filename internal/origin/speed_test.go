@@ -52,8 +52,8 @@ func TestSpeedsDuringAFailureAreForgotten(t *testing.T) {
 	first := o.replicas[0]
 	first.speed.answered(time.Hour, o.clock.now())
 	hang(t, first.breaker)
-	for patience := within(t); first.breaker.current() != closed; {
-		if patience.Err() != nil {
+	for deadline := within(t); first.breaker.current() != closed; {
+		if deadline.Err() != nil {
 			t.Fatal("the breaker stays open")
 		}
 	}

@@ -21,7 +21,7 @@ func TestAThrottledPrefixSlowsNoOther(t *testing.T) {
 	held, waits := make(chan error), make(chan error)
 	read("a/held", held)
 	<-gate.Reached()
-	read("a/waits", waits) // the prefix has one place
+	read("a/waits", waits) // the prefix has one slot
 	prefix := o.replicas[0].prefixes.by["a/"]
 	for waiting := 0; waiting == 0; _, _, waiting = prefix.load() {
 	}
@@ -51,16 +51,16 @@ func TestSlowdownsEndWithAFailure(t *testing.T) {
 	o := openProtected(t, 2, Protection{MaxRequests: 8, probeEvery: time.Millisecond}, nil)
 	o.s3[0].Everything(&s3test.Step{Status: 503, Code: "SlowDown"})
 	first := o.replicas[0]
-	patience := within(t)
+	deadline := within(t)
 	for n := 0; first.breaker.current() == closed; n++ { // a read and a probe are enough
-		if patience.Err() != nil {
+		if deadline.Err() != nil {
 			t.Fatal("the breaker stays closed")
 		}
 		o.mustRead()
 	}
 	o.s3[0].Everything(nil)
 	for first.breaker.current() != closed {
-		if patience.Err() != nil {
+		if deadline.Err() != nil {
 			t.Fatal("the breaker stays open")
 		}
 	}

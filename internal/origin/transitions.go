@@ -10,7 +10,7 @@ import (
 // This file changes the state of a breaker.
 
 // fail counts a failure while the breaker is closed. The caller holds mu.
-func (b *breaker) fail(name string, v verdict) {
+func (b *breaker) fail(name string, v healthSignal) {
 	b.failed[name] = struct{}{}
 	if v == hung || len(b.failed) >= b.policy.FailureThreshold {
 		b.become(open)
@@ -27,7 +27,7 @@ func (b *breaker) requestProbe() {
 }
 
 // trial counts a result while the breaker is half open. The caller holds mu.
-func (b *breaker) trial(v verdict) {
+func (b *breaker) trial(v healthSignal) {
 	switch v {
 	case bad, hung:
 		b.become(open)
@@ -83,7 +83,7 @@ func (b *breaker) proven(p pass) bool {
 // failure. Otherwise a probe counts as a trial, even before the breaker's time is over. If
 // probes were wrong lately, twice as many must succeed each time, as long as another replica can
 // serve the readers.
-func (b *breaker) probed(v verdict, another bool) {
+func (b *breaker) probed(v healthSignal, another bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.state == closed {

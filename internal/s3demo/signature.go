@@ -19,16 +19,16 @@ func signed(r *http.Request) bool {
 		fields[name] = value
 	}
 	accessKey, scope, _ := strings.Cut(fields["Credential"], "/")
-	steps := strings.Split(scope, "/") // date, region, service, "aws4_request"
-	if accessKey != AccessKey || len(steps) != 4 {
+	parts := strings.Split(scope, "/") // date, region, service, "aws4_request"
+	if accessKey != AccessKey || len(parts) != 4 {
 		return false
 	}
 	request := sha256.Sum256([]byte(canonical(r, fields["SignedHeaders"])))
 	text := "AWS4-HMAC-SHA256\n" + r.Header.Get("X-Amz-Date") + "\n" + scope + "\n" + hex.EncodeToString(request[:])
 	key := []byte("AWS4" + SecretKey)
-	for _, step := range append(steps, text) {
+	for _, input := range append(parts, text) {
 		mac := hmac.New(sha256.New, key)
-		mac.Write([]byte(step))
+		mac.Write([]byte(input))
 		key = mac.Sum(nil)
 	}
 	return hmac.Equal([]byte(hex.EncodeToString(key)), []byte(fields["Signature"]))

@@ -40,35 +40,35 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	q := s.begin(r)
 	defer s.end(q)
 	n := name{q.Bucket, q.Key}
-	gates, step := s.gatesOf(n), s.next(n, r.Method)
-	if !s.pass(r.Context(), gates, BeforeHeaders) || step.Drop {
+	gates, stub := s.gatesOf(n), s.next(n, r.Method)
+	if !s.pass(r.Context(), gates, BeforeHeaders) || stub.Drop {
 		panic(http.ErrAbortHandler)
 	}
-	if step.Silent {
+	if stub.Silent {
 		s.stall(r.Context())
 		panic(http.ErrAbortHandler)
 	}
 	w.Header().Set("X-Amz-Request-Id", "S3TEST")
 	w.Header().Set("X-Amz-Id-2", "s3test")
 	w.Header().Set("Server", "s3test")
-	if q.Query != "" && step.Status == 0 {
-		s.document(w, r, q, step)
+	if q.Query != "" && stub.Status == 0 {
+		s.document(w, r, q, stub)
 		return
 	}
-	if step.Status == 0 && q.isHeadBucket() && s.hasBucket(q.Bucket) {
+	if stub.Status == 0 && q.isHeadBucket() && s.hasBucket(q.Bucket) {
 		s.start(q, http.StatusOK, 0, 0)
 		return
 	}
-	if step.Status == 0 && s.upload(w, r, q) {
+	if stub.Status == 0 && s.upload(w, r, q) {
 		return
 	}
-	p := s.plan(q, step)
+	p := s.plan(q, stub)
 	if p.version == nil || p.status >= 300 {
-		s.refuse(w, q, p, step)
+		s.refuse(w, q, p, stub)
 		return
 	}
-	p.to += step.Extra
-	header(w.Header(), q, p, step)
+	p.to += stub.Extra
+	header(w.Header(), q, p, stub)
 	if r.Method == http.MethodHead {
 		s.start(q, p.status, 0, 0)
 		w.WriteHeader(p.status)
@@ -76,13 +76,13 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	s.start(q, p.status, p.from, p.to)
 	w.WriteHeader(p.status)
-	s.body(w, r, q, p, gates, step)
+	s.body(w, r, q, p, gates, stub)
 }
 
 // plan plans the answer. It checks conditions before ranges (RFC 9110 §13.2.2).
-func (s *Server) plan(q *Request, step Step) plan {
-	if step.Status != 0 {
-		return plan{status: step.Status, code: step.Code}
+func (s *Server) plan(q *Request, stub Step) plan {
+	if stub.Status != 0 {
+		return plan{status: stub.Status, code: stub.Code}
 	}
 	if q.Method != http.MethodGet && q.Method != http.MethodHead {
 		return plan{status: http.StatusMethodNotAllowed, code: "MethodNotAllowed"}
@@ -96,22 +96,22 @@ func (s *Server) plan(q *Request, step Step) plan {
 	case v == nil:
 		return plan{status: http.StatusNotFound, code: "NoSuchKey"}
 	}
-	if status := precondition(q.Header, v.meta, step); status != 0 {
+	if status := precondition(q.Header, v.meta, stub); status != 0 {
 		return plan{status: status, code: "PreconditionFailed", version: v}
 	}
 	if q.Part != "" {
 		return partPlan(q, v)
 	}
 	size, asked := v.object.Size, q.Header.Get("Range")
-	if asked == "" || step.IgnoreRange {
+	if asked == "" || stub.IgnoreRange {
 		return plan{status: http.StatusOK, version: v, to: size}
 	}
 	from, to, ok := interval(asked, size)
 	if !ok {
 		return plan{status: http.StatusRequestedRangeNotSatisfiable, code: "InvalidRange", version: v}
 	}
-	p := plan{status: http.StatusPartialContent, version: v, from: from + step.Shift, to: to + step.Shift}
-	if step.Multipart {
+	p := plan{status: http.StatusPartialContent, version: v, from: from + stub.Shift, to: to + stub.Shift}
+	if stub.Multipart {
 		p.before = "--" + boundary + "\r\nContent-Type: binary/octet-stream\r\nContent-Range: " + p.contentRange(0) + "\r\n\r\n"
 		p.after = "\r\n--" + boundary + "--\r\n"
 	}
@@ -147,19 +147,19 @@ func (p plan) contentRange(extra int64) string {
 }
 
 // precondition returns 412 or 304 if a condition fails, and otherwise 0.
-func precondition(h http.Header, m Meta, step Step) int {
+func precondition(h http.Header, m Meta, stub Step) int {
 	since := func(field string) bool { // whether the object was modified since the field's time
 		t, err := http.ParseTime(h.Get(field))
 		return err != nil || m.LastModified.Truncate(time.Second).After(t)
 	}
-	if match := h.Get("If-Match"); match != "" && !step.IgnoreIfMatch {
+	if match := h.Get("If-Match"); match != "" && !stub.IgnoreIfMatch {
 		if match != "*" && (match != m.ETag || strings.HasPrefix(match, "W/")) {
 			return http.StatusPreconditionFailed
 		}
 	} else if h.Get("If-Unmodified-Since") != "" && since("If-Unmodified-Since") {
 		return http.StatusPreconditionFailed
 	}
-	if none := h.Get("If-None-Match"); none != "" && !step.IgnoreIfNoneMatch {
+	if none := h.Get("If-None-Match"); none != "" && !stub.IgnoreIfNoneMatch {
 		if none == "*" || strings.TrimPrefix(none, "W/") == strings.TrimPrefix(m.ETag, "W/") {
 			return http.StatusNotModified
 		}
@@ -189,7 +189,7 @@ func interval(header string, size int64) (from, to int64, ok bool) {
 	return 0, 0, false
 }
 
-func header(h http.Header, q *Request, p plan, step Step) {
+func header(h http.Header, q *Request, p plan, stub Step) {
 	m := p.version.meta
 	whole := p.status == http.StatusOK
 	h.Set("Content-Type", "binary/octet-stream")
@@ -208,12 +208,12 @@ func header(h http.Header, q *Request, p plan, step Step) {
 	case p.before != "":
 		h.Set("Content-Type", "multipart/byteranges; boundary="+boundary)
 	case !whole:
-		h.Set("Content-Range", p.contentRange(step.Extra))
+		h.Set("Content-Range", p.contentRange(stub.Extra))
 	}
-	if !step.NoLength {
+	if !stub.NoLength {
 		h.Set("Content-Length", strconv.FormatInt(int64(len(p.before))+p.to-p.from+int64(len(p.after)), 10))
 	}
-	override(h, step)
+	override(h, stub)
 }
 
 func validators(h http.Header, m Meta) {
@@ -228,8 +228,8 @@ func validators(h http.Header, m Meta) {
 	}
 }
 
-func override(h http.Header, step Step) {
-	for field, values := range step.Header {
+func override(h http.Header, stub Step) {
+	for field, values := range stub.Header {
 		if len(values) == 0 {
 			delete(h, field)
 			continue
@@ -239,7 +239,7 @@ func override(h http.Header, step Step) {
 }
 
 // refuse answers with an error document, if HTTP allows a body.
-func (s *Server) refuse(w http.ResponseWriter, q *Request, p plan, step Step) {
+func (s *Server) refuse(w http.ResponseWriter, q *Request, p plan, stub Step) {
 	document := fmt.Sprintf("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Error><Code>%s</Code><Message>scripted: %s</Message><RequestId>S3TEST</RequestId></Error>", p.code, p.code)
 	if p.status == http.StatusNotModified && p.version != nil {
 		validators(w.Header(), p.version.meta)
@@ -248,7 +248,7 @@ func (s *Server) refuse(w http.ResponseWriter, q *Request, p plan, step Step) {
 		w.Header().Set("Content-Range", fmt.Sprintf("bytes */%d", p.version.object.Size))
 	}
 	w.Header().Set("Content-Type", "application/xml")
-	override(w.Header(), step)
+	override(w.Header(), stub)
 	s.start(q, p.status, 0, 0)
 	w.WriteHeader(p.status)
 	if q.Method != http.MethodHead && p.status != http.StatusNotModified {

@@ -11,14 +11,14 @@ import (
 // writeBytes is the length of one write.
 const writeBytes = 64 << 10
 
-// body writes the planned bytes. It waits at the gates, and ends early if the step says so.
-func (s *Server) body(w http.ResponseWriter, r *http.Request, q *Request, p plan, gates []*Gate, step Step) {
+// body writes the planned bytes. It waits at the gates, and ends early if the stub says so.
+func (s *Server) body(w http.ResponseWriter, r *http.Request, q *Request, p plan, gates []*Gate, stub Step) {
 	length := p.to - p.from
-	if step.End != nil {
-		length = min(length, step.End.After)
+	if stub.End != nil {
+		length = min(length, stub.End.After)
 	}
 	s.mu.Lock()
-	pace := pace{bytesPerSecond: s.bandwidth, start: time.Now()}
+	bandwidthLimit := bandwidthLimit{bytesPerSecond: s.bandwidth, start: time.Now()}
 	s.mu.Unlock()
 	_, _ = io.WriteString(w, p.before) // fails only if the client has disconnected
 	buf := make([]byte, min(writeBytes, length))
@@ -41,12 +41,12 @@ func (s *Server) body(w http.ResponseWriter, r *http.Request, q *Request, p plan
 		s.sent(q, int64(len(piece))) // before the write, so that the log includes every byte that a client has
 		n, err := w.Write(piece)
 		s.sent(q, int64(n-len(piece)))
-		if at += int64(n); err != nil || !pace.wait(r.Context(), s.closing, at) {
+		if at += int64(n); err != nil || !bandwidthLimit.wait(r.Context(), s.closing, at) {
 			panic(http.ErrAbortHandler)
 		}
 	}
-	if step.End != nil {
-		s.endEarly(w, r, step.End.How)
+	if stub.End != nil {
+		s.endEarly(w, r, stub.End.How)
 	}
 	_, _ = io.WriteString(w, p.after)
 }
@@ -77,13 +77,13 @@ func (s *Server) endEarly(w http.ResponseWriter, r *http.Request, how How) {
 	panic(http.ErrAbortHandler) // net/http closes the connection and logs nothing
 }
 
-// pace limits a body's bandwidth; 0 is no limit.
-type pace struct {
+// bandwidthLimit limits a body's bandwidth; 0 is no limit.
+type bandwidthLimit struct {
 	bytesPerSecond int64
 	start          time.Time
 }
 
-func (p pace) wait(ctx context.Context, closing <-chan struct{}, written int64) bool {
+func (p bandwidthLimit) wait(ctx context.Context, closing <-chan struct{}, written int64) bool {
 	if p.bytesPerSecond == 0 {
 		return true
 	}

@@ -35,30 +35,30 @@ func (s *Server) Queries(bucket string) []Request {
 	return slices.DeleteFunc(s.Requests(), func(r Request) bool { return r.Query == "" || r.Bucket != bucket })
 }
 
-// document answers a request for a document, with the step's Text if it has one.
-func (s *Server) document(w http.ResponseWriter, r *http.Request, q *Request, step Step) {
-	text := step.Text
+// document answers a request for a document, with the stub's Text if it has one.
+func (s *Server) document(w http.ResponseWriter, r *http.Request, q *Request, stub Step) {
+	text := stub.Text
 	if text == "" {
 		var p plan
 		if text, p = s.documentText(r, q); text == "" {
-			s.refuse(w, q, p, step)
+			s.refuse(w, q, p, stub)
 			return
 		}
 	}
 	w.Header().Set("Content-Type", "application/xml")
-	if !step.NoLength {
+	if !stub.NoLength {
 		w.Header().Set("Content-Length", strconv.Itoa(len(text)))
 	}
-	override(w.Header(), step)
+	override(w.Header(), stub)
 	s.start(q, http.StatusOK, 0, 0)
 	w.WriteHeader(http.StatusOK)
-	if step.End != nil {
-		text = text[:min(int64(len(text)), step.End.After)]
+	if stub.End != nil {
+		text = text[:min(int64(len(text)), stub.End.After)]
 	}
 	_, _ = w.Write([]byte(text)) // fails only if the client has disconnected
-	if step.End != nil {
+	if stub.End != nil {
 		_ = http.NewResponseController(w).Flush()
-		s.endEarly(w, r, step.End.How)
+		s.endEarly(w, r, stub.End.How)
 	}
 }
 

@@ -180,7 +180,7 @@ func TestSteps(t *testing.T) {
 	ranged := []string{"Range: bytes=1000-1999"}
 	cases := []struct {
 		name     string
-		step     Step
+		stub     Step
 		header   []string
 		status   int
 		from, to int64 // the bytes that come
@@ -203,7 +203,7 @@ func TestSteps(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := Start(t)
 			s.Put(o, Meta{})
-			s.Script("b", "k", c.step)
+			s.Script("b", "k", c.stub)
 			res := get(t, s.URL+"/b/k", c.header...)
 			if res.StatusCode != c.status || res.ContentLength != c.length {
 				t.Fatalf("status %d with length %d", res.StatusCode, res.ContentLength)

@@ -59,7 +59,7 @@ func fetched(res *http.Response, f object.Fetch, sent time.Time) (*object.Fetche
 	case res.StatusCode == http.StatusPartialContent && f.To != 0:
 		return checkPart(res, f, etag)
 	}
-	return nil, fmt.Errorf("%w: status %d with %d bytes to %s", object.ErrBroken, res.StatusCode, res.ContentLength, asked(f))
+	return nil, fmt.Errorf("%w: status %d with %d bytes to %s", object.ErrBroken, res.StatusCode, res.ContentLength, describeFetch(f))
 }
 
 // checkETag returns an error if the answer is of another version than ifMatch. "" matches all.
@@ -82,7 +82,7 @@ func checkPart(res *http.Response, f object.Fetch, etag string) (*object.Fetched
 	contentRange := res.Header.Get("Content-Range")
 	from, to, size, ok := parseContentRange(contentRange)
 	if !ok || from != f.From || to != f.To || len(res.Header.Values("Content-Range")) != 1 {
-		return nil, fmt.Errorf("%w: Content-Range %q to %s", object.ErrBroken, contentRange, asked(f))
+		return nil, fmt.Errorf("%w: Content-Range %q to %s", object.ErrBroken, contentRange, describeFetch(f))
 	}
 	if res.ContentLength >= 0 && res.ContentLength != to-from {
 		return nil, fmt.Errorf("%w: Content-Length %d with Content-Range %q", object.ErrBroken, res.ContentLength, contentRange)
@@ -115,7 +115,7 @@ func parseDigits(s string) (int64, bool) {
 	return n, err == nil
 }
 
-func asked(f object.Fetch) string {
+func describeFetch(f object.Fetch) string {
 	if f.To == 0 {
 		return "a whole GET"
 	}

@@ -21,10 +21,10 @@ func TestInconsistentAnswers(t *testing.T) {
 	whole, part := object.Fetch{}, object.Fetch{From: 1000, To: 2000, IfMatch: etag}
 	head := func(field, value string) s3test.Step { return s3test.Step{Header: http.Header{field: {value}}} }
 	cases := []struct {
-		name string
-		step s3test.Step
-		ask  object.Fetch
-		want error
+		name  string
+		stub  s3test.Step
+		fetch object.Fetch
+		want  error
 	}{
 		{"right whole", s3test.Step{}, whole, nil},
 		{"right part", s3test.Step{}, part, nil},
@@ -56,9 +56,9 @@ func TestInconsistentAnswers(t *testing.T) {
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			s := script(t, size, s3test.Meta{}, nil)
-			s.Script("b", "dir/k", c.step)
-			c.ask.Key = s.key
-			got, err := s.Get(within(t), c.ask)
+			s.Script("b", "dir/k", c.stub)
+			c.fetch.Key = s.key
+			got, err := s.Get(within(t), c.fetch)
 			if !errors.Is(err, c.want) {
 				t.Fatalf("%v, want %v", err, c.want)
 			}
@@ -66,7 +66,7 @@ func TestInconsistentAnswers(t *testing.T) {
 				return
 			}
 			defer got.Body.Close()
-			if to := cmp.Or(c.ask.To, size); got.Offset != c.ask.From || got.Offset+got.Length != to || got.Size != size {
+			if to := cmp.Or(c.fetch.To, size); got.Offset != c.fetch.From || got.Offset+got.Length != to || got.Size != size {
 				t.Errorf("%+v", got)
 			}
 			if _, err := s.object.CheckReader(got.Body, got.Offset, got.Offset+got.Length); err != nil {
@@ -93,7 +93,7 @@ func TestWithoutLengths(t *testing.T) {
 		name string
 		size int64
 		etag string
-		step s3test.Step
+		stub s3test.Step
 		get  error
 		head error
 	}{
@@ -108,7 +108,7 @@ func TestWithoutLengths(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := script(t, c.size, s3test.Meta{ETag: c.etag}, nil)
-			s.Everything(&c.step)
+			s.Everything(&c.stub)
 			info, err := s.Head(within(t), s.key, "")
 			if !errors.Is(err, c.head) || err == nil && info.Size != c.size {
 				t.Errorf("HEAD: %+v, %v", info, err)
@@ -158,12 +158,12 @@ func TestOverwrite(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Put(pattern.Object{Bucket: "b", Key: "dir/k", Version: "2", Size: 5000}, s3test.Meta{})
-	ask := object.Fetch{Key: s.key, From: 4000, To: 6000, IfMatch: info.ETag}
-	if _, err := s.Get(within(t), ask); !errors.Is(err, object.ErrGone) {
+	fetch := object.Fetch{Key: s.key, From: 4000, To: 6000, IfMatch: info.ETag}
+	if _, err := s.Get(within(t), fetch); !errors.Is(err, object.ErrGone) {
 		t.Errorf("If-Match kept: %v", err)
 	}
 	s.Script("b", "dir/k", s3test.Step{IgnoreIfMatch: true})
-	if _, err := s.Get(within(t), ask); !errors.Is(err, object.ErrGone) {
+	if _, err := s.Get(within(t), fetch); !errors.Is(err, object.ErrGone) {
 		t.Errorf("If-Match ignored: %v", err)
 	}
 }

@@ -114,20 +114,20 @@ func TestAChangedCAFile(t *testing.T) {
 	other := anotherCA(t)
 	file := filepath.Join(t.TempDir(), "ca.pem")
 	c := (*Client)(nil)
-	for _, step := range []struct {
+	for _, phase := range []struct {
 		name string
 		text []byte
 		well bool
 	}{{"another CA", other, false}, {"its own", good, true}, {"none", []byte("being written"), true}, {"another CA again", other, false}} {
-		if err := os.WriteFile(file, step.text, 0o600); err != nil {
+		if err := os.WriteFile(file, phase.text, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		if c == nil {
 			c = connect(t, url, func(o *Options) { o.CAFile = file })
 		}
 		c.Close() // closes idle connections
-		if _, err := c.Head(within(t), object.Key{Name: "k"}, ""); (err == nil) != step.well {
-			t.Errorf("%s: %v", step.name, err)
+		if _, err := c.Head(within(t), object.Key{Name: "k"}, ""); (err == nil) != phase.well {
+			t.Errorf("%s: %v", phase.name, err)
 		}
 	}
 }

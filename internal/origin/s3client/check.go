@@ -44,7 +44,7 @@ func (c *Client) Check(ctx context.Context) (found Checked) {
 // checkBucket sends a HeadBucket. Its errors have no document, and it needs the right to list the whole bucket. So
 // unless it succeeds, a GET below the bucket's prefix decides.
 func (c *Client) checkBucket(ctx context.Context) Checked {
-	head, fault := c.sendCheck(ctx, func(ctx context.Context) (*http.Response, error) { return c.askBucket(ctx, "") })
+	head, fault := c.sendCheck(ctx, func(ctx context.Context) (*http.Response, error) { return c.sendHeadBucket(ctx, "") })
 	switch {
 	case fault != nil:
 		return Checked{Fault: fault}
@@ -141,7 +141,7 @@ func (c *Client) checkEvery(ctx context.Context) Checked {
 func (c *Client) listOneBucket(ctx context.Context) (names []string, fault *Fault) {
 	ctx, x := c.begin(ctx, listKind, "")
 	defer x.cancel(nil)
-	out, err := c.askBuckets(ctx)
+	out, err := c.sendListBuckets(ctx)
 	answer, isAnswer := errors.AsType[*smithyhttp.ResponseError](err)
 	switch {
 	case err == nil:
@@ -167,7 +167,7 @@ func (c *Client) listOneBucket(ctx context.Context) (names []string, fault *Faul
 	return nil, cmp.Or(a.ofAnswer(refused, answer.Response.Header), a.notS3(symptomOf(refused), refused.Message))
 }
 
-func (c *Client) askBuckets(ctx context.Context) (out *s3.ListBucketsOutput, err error) {
+func (c *Client) sendListBuckets(ctx context.Context) (out *s3.ListBucketsOutput, err error) {
 	defer noPanic(&err)
 	return c.sdk.ListBuckets(ctx, &s3.ListBucketsInput{MaxBuckets: aws.Int32(1)})
 }

@@ -122,7 +122,7 @@ func (c *Client) Close() { c.http.CloseIdleConnections() }
 //
 // Errors are *object.OriginError (S3's own, or 502 and 504 if it gave no answer), object.ErrBroken,
 // and ctx's. The info's Validated is the time before the request was sent. The caller sets its
-// Note.
+// purge index (Info.Note).
 func (c *Client) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {
 	return c.head(ctx, headKind, key, ifNoneMatch)
 }

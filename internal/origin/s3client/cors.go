@@ -119,7 +119,7 @@ func (c *Client) CORS(ctx context.Context, q object.CORSQuery, key object.Key) [
 		}
 		name = key.Name
 	}
-	latest, valid := c.askCORS(context.WithoutCancel(ctx), q, name)
+	latest, valid := c.fetchCORS(context.WithoutCancel(ctx), q, name)
 	switch valid {
 	case corsFor:
 		fields = latest
@@ -130,9 +130,9 @@ func (c *Client) CORS(ctx context.Context, q object.CORSQuery, key object.Key) [
 	return fields
 }
 
-// askCORS returns S3's answer and how long it is valid: corsFor, corsRetry if S3 gives none, or 0 if the
+// fetchCORS returns S3's answer and how long it is valid: corsFor, corsRetry if S3 gives none, or 0 if the
 // answer says nothing about the page, because some S3s send no CORS fields with errors.
-func (c *Client) askCORS(ctx context.Context, q object.CORSQuery, name string) ([]object.Field, time.Duration) {
+func (c *Client) fetchCORS(ctx context.Context, q object.CORSQuery, name string) ([]object.Field, time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, corsTimeout)
 	defer cancel()
 	kind := headKind

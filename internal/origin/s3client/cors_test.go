@@ -18,16 +18,16 @@ import (
 
 // corsServer is an S3 that allows one origin, and counts the requests.
 type corsServer struct {
-	mu      sync.Mutex
-	asked   []string
-	failing bool
+	mu       sync.Mutex
+	requests []string
+	failing  bool
 }
 
 func (s *corsServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	signed := r.Header.Get("Authorization") != ""
-	s.asked = append(s.asked, fmt.Sprint(r.Method, " ", r.URL.Path, " ", r.Header.Get("Range"), " ", signed))
+	s.requests = append(s.requests, fmt.Sprint(r.Method, " ", r.URL.Path, " ", r.Header.Get("Range"), " ", signed))
 	h := w.Header()
 	switch {
 	case s.failing:
@@ -54,8 +54,8 @@ func (s *corsServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *corsServer) took() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	all := strings.Join(s.asked, ", ")
-	s.asked = nil
+	all := strings.Join(s.requests, ", ")
+	s.requests = nil
 	return all
 }
 
@@ -81,13 +81,13 @@ func TestCORS(t *testing.T) {
 	app, evil := object.CORSQuery{Origin: "https://app.test", Method: "GET"}, object.CORSQuery{Origin: "https://evil.test", Method: "GET"}
 	withHeaders := app
 	withHeaders.Headers = "authorization"
-	check := func(what string, q object.CORSQuery, name, want, asked string) {
+	check := func(what string, q object.CORSQuery, name, want, requests string) {
 		t.Helper()
 		if got := fmt.Sprint(o.CORS(within(t), q, object.Key{Name: name})); got != want {
 			t.Errorf("%s: %s, want %s", what, got, want)
 		}
-		if got := s.took(); got != asked {
-			t.Errorf("%s: S3 got %q, want %q", what, got, asked)
+		if got := s.took(); got != requests {
+			t.Errorf("%s: S3 got %q, want %q", what, got, requests)
 		}
 	}
 	check("an absent object", app, "absent", "[]", "GET /b/absent bytes=0-0 true")

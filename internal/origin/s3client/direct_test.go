@@ -156,11 +156,11 @@ func readAllWays(t *testing.T, c *Client) {
 	t.Helper()
 	key := object.Key{Name: "a b/ü+"}
 	version := object.Key{Name: "k", Version: "a+b/c=="}
-	for _, ask := range []struct {
+	for _, fetch := range []struct {
 		key  object.Key
 		none string
 	}{{key, ""}, {key, `"other"`}, {version, ""}, {object.Key{Name: "k", Part: 1}, ""}, {object.Key{Name: "k", Version: "v", Part: 1}, ""}} {
-		if _, err := c.Head(within(t), ask.key, ask.none); err != nil {
+		if _, err := c.Head(within(t), fetch.key, fetch.none); err != nil {
 			t.Fatal(err)
 		}
 	}

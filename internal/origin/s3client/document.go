@@ -143,7 +143,7 @@ func scan(text []byte) (*scanner, error) {
 // document parses the whole text, which must be one root element.
 func (s *scanner) document() error {
 	for s.at < len(s.text) {
-		if err := s.step(); err != nil {
+		if err := s.nextTag(); err != nil {
 			return err
 		}
 	}
@@ -156,18 +156,18 @@ func (s *scanner) document() error {
 	return nil
 }
 
-// step parses the text before the next tag, and the tag.
-func (s *scanner) step() error {
-	run := s.text[s.at:]
-	end := bytes.IndexByte(run, '<')
+// nextTag parses the text before the next tag, and the tag.
+func (s *scanner) nextTag() error {
+	unread := s.text[s.at:]
+	end := bytes.IndexByte(unread, '<')
 	if end < 0 {
-		end = len(run)
+		end = len(unread)
 	}
-	if len(s.open) == 0 && len(bytes.TrimSpace(run[:end])) > 0 {
+	if len(s.open) == 0 && len(bytes.TrimSpace(unread[:end])) > 0 {
 		return errors.New("text outside of the root")
 	}
 	s.at += end
-	rest := run[end:]
+	rest := unread[end:]
 	switch {
 	case len(rest) == 0:
 		return nil

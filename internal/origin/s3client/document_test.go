@@ -162,9 +162,9 @@ func TestQueries(t *testing.T) {
 			t.Errorf("no %s in %s", want, d.Text)
 		}
 	}
-	asked := s.Queries("b")[0]
-	if asked.Header.Get("X-Amz-Optional-Object-Attributes") != "RestoreStatus" || !strings.Contains(asked.Target, "fetch-owner=true") || asked.Header.Get("Authorization") == "" {
-		t.Errorf("asked for %s, %v", asked.Target, asked.Header)
+	received := s.Queries("b")[0]
+	if received.Header.Get("X-Amz-Optional-Object-Attributes") != "RestoreStatus" || !strings.Contains(received.Target, "fetch-owner=true") || received.Header.Get("Authorization") == "" {
+		t.Errorf("asked for %s, %v", received.Target, received.Header)
 	}
 	for operation, want := range map[object.Operation]string{object.GetObjectTagging: "<Key>a</Key>", object.GetObjectAttributes: "<ObjectSize>7</ObjectSize>"} {
 		d, err := s.Query(within(t), object.Query{Operation: operation, Key: s.key, Attributes: object.Attributes{Names: "ETag,ObjectSize", MaxParts: 3, PartsFrom: 2}})
@@ -174,7 +174,7 @@ func TestQueries(t *testing.T) {
 	}
 	v1 := list
 	v1.Operation = object.ListObjects
-	for name, step := range map[string]s3test.Step{
+	for name, stub := range map[string]s3test.Step{
 		"another document": {Text: "<Error><Code>InternalError</Code></Error>"},
 		"a redirect":       s3test.Redirect(301, "http://elsewhere.test/"),
 		"too large":        {Text: "<ListBucketResult>" + strings.Repeat(" ", object.MaxDocumentBytes) + "</ListBucketResult>"},
@@ -182,7 +182,7 @@ func TestQueries(t *testing.T) {
 		"chunked and cut":  {NoLength: true, End: &s3test.End{After: 50, How: s3test.Cut}},
 		"no content":       {Status: 204},
 	} {
-		s.Script("b", "", step)
+		s.Script("b", "", stub)
 		if d, err := s.Query(within(t), v1); err == nil {
 			t.Errorf("%s: %s", name, d.Text)
 		}

@@ -72,9 +72,9 @@ func TestObjectsComeAsTheyWereStored(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			asked := 0
+			requests := 0
 			s3 := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-				asked++
+				requests++
 				_, _ = w.Write(serve(w, strings.Contains(q.Header.Get("Accept-Encoding"), "gzip")))
 			}))
 			defer s3.Close()
@@ -94,8 +94,8 @@ func TestObjectsComeAsTheyWereStored(t *testing.T) {
 					t.Errorf("%q, %v, %+v", body, err, got.Info)
 				}
 			}
-			if asked > 5 {
-				t.Errorf("%d requests for 3 reads", asked)
+			if requests > 5 {
+				t.Errorf("%d requests for 3 reads", requests)
 			}
 		})
 	}

@@ -20,7 +20,7 @@ func TestRefusals(t *testing.T) {
 	header := func(field, value string) http.Header { return http.Header{field: {value}} }
 	cases := []struct {
 		name string
-		step s3test.Step
+		stub s3test.Step
 		want object.OriginError // the error of a GET; a HEAD has no code
 	}{
 		{"404", s3test.Step{Status: 404, Code: "NoSuchKey"}, object.OriginError{Status: 404, Code: "NoSuchKey"}},
@@ -35,7 +35,7 @@ func TestRefusals(t *testing.T) {
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			s := script(t, 1000, s3test.Meta{}, func(o *Options) { o.Now = func() time.Time { return now } })
-			s.Script("b", "dir/k", c.step, c.step, c.step)
+			s.Script("b", "dir/k", c.stub, c.stub, c.stub)
 			_, getErr := s.Get(within(t), object.Fetch{Key: s.key})
 			_, headErr := s.Head(within(t), s.key, "")
 			get, head := asOriginError(getErr), asOriginError(headErr)
@@ -72,10 +72,10 @@ func TestRefusals(t *testing.T) {
 func TestDeleteMarkers(t *testing.T) {
 	for _, status := range []int{404, 405} {
 		s := script(t, 1000, s3test.Meta{}, nil)
-		step := s3test.Step{Status: status, Code: "x", Header: http.Header{
+		stub := s3test.Step{Status: status, Code: "x", Header: http.Header{
 			"X-Amz-Delete-Marker": {"true"}, "X-Amz-Version-Id": {"marker"}, "Last-Modified": {s3test.LastModified.Format(http.TimeFormat)},
 		}}
-		s.Script("b", "dir/k", step, step)
+		s.Script("b", "dir/k", stub, stub)
 		_, getErr := s.Get(within(t), object.Fetch{Key: s.key})
 		_, headErr := s.Head(within(t), s.key, "")
 		for _, err := range []error{getErr, headErr} {

@@ -78,8 +78,8 @@ func signedBy(q *http.Request, accessKey, secret string) bool {
 		fields[name] = value
 	}
 	who, scope, _ := strings.Cut(fields["Credential"], "/")
-	place := strings.Split(scope, "/")
-	if who != accessKey || len(place) != 4 {
+	parts := strings.Split(scope, "/")
+	if who != accessKey || len(parts) != 4 {
 		return false
 	}
 	path, _, _ := strings.Cut(q.RequestURI, "?")
@@ -95,9 +95,9 @@ func signedBy(q *http.Request, accessKey, secret string) bool {
 	hash := sha256.Sum256([]byte(text))
 	text = "AWS4-HMAC-SHA256\n" + q.Header.Get("X-Amz-Date") + "\n" + scope + "\n" + hex.EncodeToString(hash[:])
 	key := []byte("AWS4" + secret)
-	for _, step := range append(place, text) {
+	for _, input := range append(parts, text) {
 		mac := hmac.New(sha256.New, key)
-		mac.Write([]byte(step))
+		mac.Write([]byte(input))
 		key = mac.Sum(nil)
 	}
 	return hex.EncodeToString(key) == fields["Signature"]

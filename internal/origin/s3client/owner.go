@@ -93,7 +93,7 @@ func (c *Client) OwnedBy(ctx context.Context, bucket, account string) (bool, err
 func (c *Client) headBucket(ctx context.Context, account string) (status int, err error) {
 	ctx, x := c.begin(ctx, headKind, "")
 	defer x.cancel(nil)
-	out, err := c.askBucket(ctx, account)
+	out, err := c.sendHeadBucket(ctx, account)
 	if err != nil {
 		return 0, x.unanswered(err)
 	}
@@ -102,7 +102,7 @@ func (c *Client) headBucket(ctx context.Context, account string) (status int, er
 	return out.StatusCode, nil
 }
 
-func (c *Client) askBucket(ctx context.Context, account string) (res *http.Response, err error) {
+func (c *Client) sendHeadBucket(ctx context.Context, account string) (res *http.Response, err error) {
 	defer noPanic(&err)
 	out, err := c.sdk.HeadBucket(ctx, &s3.HeadBucketInput{
 		Bucket: &c.view.Bucket, ExpectedBucketOwner: optional(account),

@@ -15,9 +15,9 @@ func TestOwnedBy(t *testing.T) {
 		err     error
 	}{"may list": {200, nil}, "may not list": {403, ErrOwnerUnknown}, "no such bucket": {404, ErrOwnerUnknown}} {
 		t.Run(name, func(t *testing.T) {
-			asked := 0
+			requests := 0
 			s3 := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-				asked++
+				requests++
 				if account := q.Header.Get("X-Amz-Expected-Bucket-Owner"); account != "" && account != "111122223333" {
 					w.WriteHeader(http.StatusForbidden)
 					return
@@ -38,8 +38,8 @@ func TestOwnedBy(t *testing.T) {
 					}
 				}
 			}
-			if c.err == nil && asked != 3 {
-				t.Errorf("S3 was asked %d times, want 3", asked)
+			if c.err == nil && requests != 3 {
+				t.Errorf("S3 was asked %d times, want 3", requests)
 			}
 		})
 	}

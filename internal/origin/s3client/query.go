@@ -56,14 +56,14 @@ func kindOf(o object.Operation) kind {
 // send signs and sends the query through the SDK.
 func (c *Client) send(ctx context.Context, q *object.Query) (res *http.Response, err error) {
 	defer noPanic(&err)
-	metadata, err := c.ask(ctx, q)
+	metadata, err := c.sendQuery(ctx, q)
 	if err != nil {
 		return nil, err
 	}
 	return response(metadata)
 }
 
-func (c *Client) ask(ctx context.Context, q *object.Query) (middleware.Metadata, error) {
+func (c *Client) sendQuery(ctx context.Context, q *object.Query) (middleware.Metadata, error) {
 	switch q.Operation {
 	case object.ListObjectsV2:
 		out, err := c.sdk.ListObjectsV2(ctx, c.listV2(&q.List), c.inRegion)

@@ -18,10 +18,10 @@ func TestRangeYieldsPartialInfo(t *testing.T) {
 	field := func(name, value string) s3test.Step { return s3test.Step{Header: http.Header{name: {value}}} }
 	middle := object.Range{Kind: object.FromTo, First: 1000, Last: 1999}
 	cases := map[string]struct {
-		step     s3test.Step
-		ask      object.Range
-		from, to int64
-		err      error
+		stub      s3test.Step
+		requested object.Range
+		from, to  int64
+		err       error
 	}{
 		"middle":         {s3test.Step{Header: sums}, middle, 1000, 2000, nil},
 		"past the end":   {s3test.Step{}, object.Range{Kind: object.FromTo, First: 9000, Last: 2 * size}, 9000, size, nil},
@@ -37,8 +37,8 @@ func TestRangeYieldsPartialInfo(t *testing.T) {
 	o := pattern.Object{Bucket: "b", Key: "dir/k", Size: size}
 	for name, c := range cases {
 		s := script(t, size, s3test.Meta{Header: http.Header{"X-Amz-Meta-Color": {"red"}}}, nil)
-		s.Script("b", "dir/k", c.step)
-		got, err := s.Get(within(t), object.Fetch{Key: s.key, Range: c.ask})
+		s.Script("b", "dir/k", c.stub)
+		got, err := s.Get(within(t), object.Fetch{Key: s.key, Range: c.requested})
 		if !errors.Is(err, c.err) {
 			t.Errorf("%s: got %v, want %v", name, err, c.err)
 		}

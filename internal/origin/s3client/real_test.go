@@ -39,8 +39,8 @@ const (
 	realSecret = "rookery-test-secret"
 	realRegion = "eu-central-1"
 	realBucket = "real-bucket"
-	// realPatience is the time for filling a bucket on a busy machine.
-	realPatience = 2 * time.Minute
+	// realTimeout is the time for filling a bucket on a busy machine.
+	realTimeout = 2 * time.Minute
 )
 
 var realOrigins = []realOrigin{

@@ -63,7 +63,7 @@ func sameDocument(t *testing.T, what string, ours, straight []byte) {
 // realLists pages through a bucket in several ways. The pages must be the same as those of the SDK
 // directly from the origin, byte for byte except for the bucket's name.
 func realLists(t *testing.T, address string, c *Client) {
-	ctx, cancel := context.WithTimeout(t.Context(), realPatience)
+	ctx, cancel := context.WithTimeout(t.Context(), realTimeout)
 	defer cancel()
 	ear := &overheard{RoundTripper: &http.Transport{}}
 	t.Cleanup(ear.RoundTripper.(*http.Transport).CloseIdleConnections)

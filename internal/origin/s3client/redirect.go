@@ -30,12 +30,12 @@ func (d *direct) redirected(ctx context.Context, res *http.Response, name string
 	if to := d.moved(ctx, res, at); to != nil || !isRedirect(res.StatusCode) {
 		return to
 	}
-	asked := res.Request.URL
-	to, err := asked.Parse(res.Header.Get("Location"))
-	if err != nil || to.Path == asked.Path && to.Host == asked.Host || !mayFollow(asked, to) {
+	from := res.Request.URL
+	to, err := from.Parse(res.Header.Get("Location"))
+	if err != nil || to.Path == from.Path && to.Host == from.Host || !mayFollow(from, to) {
 		return nil
 	}
-	if name == "" && to.Path != asked.Path || name != "" && !strings.HasSuffix(to.Path, "/"+name) {
+	if name == "" && to.Path != from.Path || name != "" && !strings.HasSuffix(to.Path, "/"+name) {
 		return nil
 	}
 	sample := *at.request

@@ -15,7 +15,7 @@ func TestRedirectsThatAreFollowed(t *testing.T) {
 	for _, c := range []struct {
 		name, location string
 		loops          bool
-		asked          string // the path of the request after the redirect
+		received       string // the path of the request after the redirect
 	}{
 		{"the same host", "http://HOST/there/dir/o%20%2B", false, "/there/dir/o%20%2B"},
 		{"a path", "/there/dir/o%20%2B", false, "/there/dir/o%20%2B"},
@@ -27,9 +27,9 @@ func TestRedirectsThatAreFollowed(t *testing.T) {
 		{"nowhere", "", false, "/b/dir/o%20%2B"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			var asked []string
+			var received []string
 			s3 := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-				asked = append(asked, q.Method+" "+q.URL.EscapedPath())
+				received = append(received, q.Method+" "+q.URL.EscapedPath())
 				if c.loops || strings.HasPrefix(q.URL.Path, "/b/") {
 					w.Header().Set("Location", strings.ReplaceAll(c.location, "HOST", q.Host))
 					w.Header().Set("X-Amz-Bucket-Region", "eu-west-2")
@@ -47,14 +47,14 @@ func TestRedirectsThatAreFollowed(t *testing.T) {
 			key := object.Key{Name: "dir/o +"}
 			info, headErr := client.Head(within(t), key, "")
 			got, getErr := client.Get(within(t), object.Fetch{Key: key})
-			if moved := !c.loops && strings.HasPrefix(c.asked, "/there/"); moved != (headErr == nil) || moved != (getErr == nil) {
+			if moved := !c.loops && strings.HasPrefix(c.received, "/there/"); moved != (headErr == nil) || moved != (getErr == nil) {
 				t.Errorf("HEAD %v, %v; GET %v, %v", info, headErr, got, getErr)
 			}
 			if getErr == nil {
 				got.Body.Close()
 			}
-			if last := asked[len(asked)-1]; last != "GET "+c.asked || len(asked) > 4 {
-				t.Errorf("asked for %q", asked)
+			if last := received[len(received)-1]; last != "GET "+c.received || len(received) > 4 {
+				t.Errorf("asked for %q", received)
 			}
 		})
 	}

@@ -17,13 +17,13 @@ import (
 // Redirects to other hosts are not followed. They are an error that says what to configure, and the
 // other host gets no request.
 func TestRedirectsAreNotFollowed(t *testing.T) {
-	var elsewhere, asked atomic.Int32
+	var elsewhere, requests atomic.Int32
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { elsewhere.Add(1) }))
 	defer other.Close()
 	for _, status := range []int{300, 301, 302, 303, 307, 308} {
-		asked.Store(0)
+		requests.Store(0)
 		s3 := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			asked.Add(1)
+			requests.Add(1)
 			w.Header().Set("Location", other.URL+"/b/o")
 			w.Header().Set("X-Amz-Bucket-Region", "eu-west-2")
 			w.WriteHeader(status)
@@ -38,7 +38,7 @@ func TestRedirectsAreNotFollowed(t *testing.T) {
 		if refused := asOriginError(err); refused == nil || refused.Status != status || !errors.Is(err, object.ErrBroken) || !strings.Contains(err.Error(), `region "eu-west-2"`) {
 			t.Errorf("GET %d: %v", status, err)
 		}
-		if n := asked.Load(); n != 2 {
+		if n := requests.Load(); n != 2 {
 			t.Errorf("%d: S3 was asked %d times, want 2", status, n)
 		}
 		s3.Close()
@@ -80,9 +80,9 @@ func TestLinkLocalOriginsAreRefused(t *testing.T) {
 // The default credential chain may use the machine's metadata service through its own connections,
 // although origins may not be there.
 func TestTheCredentialChainIsNotGuarded(t *testing.T) {
-	var asked atomic.Int32
+	var requests atomic.Int32
 	metadata := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		asked.Add(1)
+		requests.Add(1)
 		switch r.URL.Path {
 		case "/latest/api/token":
 			w.Header().Set("X-Aws-Ec2-Metadata-Token-Ttl-Seconds", "60")
@@ -108,7 +108,7 @@ func TestTheCredentialChainIsNotGuarded(t *testing.T) {
 	if _, err := c.Head(within(t), object.Key{Bucket: "route", Name: "o"}, ""); asOriginError(err) == nil {
 		t.Errorf("%v", err)
 	}
-	if asked.Load() == 0 {
+	if requests.Load() == 0 {
 		t.Error("the metadata service was not asked for credentials")
 	}
 }

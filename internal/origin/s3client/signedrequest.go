@@ -19,7 +19,7 @@ var errFraming = &object.OriginError{
 	Message: "The signed Content-Length or Transfer-Encoding does not describe the request's body.",
 }
 
-// checkFraming refuses a client's own request if S3 would find the end of its body in another place than the node.
+// checkFraming refuses a client's own request if S3 would find the end of its body at another offset than the node.
 func checkFraming(w *object.Write) error {
 	h := headerOf(w)
 	length, encoding := h["Content-Length"], h["Transfer-Encoding"]

@@ -43,7 +43,7 @@ func TestRequesterPays(t *testing.T) {
 			_, _ = c.Query(within(t), object.Query{Operation: operation, Key: key, Attributes: object.Attributes{Names: "ETag"}})
 		}
 		_ = c.Probe(within(t))
-		c.askCORS(within(t), object.CORSQuery{Origin: "https://app.test", Method: http.MethodGet}, "k")
+		c.fetchCORS(within(t), object.CORSQuery{Origin: "https://app.test", Method: http.MethodGet}, "k")
 		w := putOf([]byte("text"))
 		w.Header = []object.Field{{Name: "x-amz-request-payer", Value: "the client's"}}
 		_, _ = c.Write(within(t), w)

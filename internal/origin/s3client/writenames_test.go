@@ -15,7 +15,7 @@ import (
 
 // TestWritesBelowAPrefix compares what S3 gets, and what the client gets, with the names that the client uses.
 func TestWritesBelowAPrefix(t *testing.T) {
-	var asked, answer string
+	var received, answer string
 	s3 := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
@@ -25,14 +25,14 @@ func TestWritesBelowAPrefix(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-		asked = r.Method + " " + target + " " + string(body)
+		received = r.Method + " " + target + " " + string(body)
 		_, _ = io.WriteString(w, answer)
 	}))
 	defer s3.Close()
 	c := connect(t, s3.URL, func(o *Options) { o.Prefix = "team-a/" })
 	for _, test := range []struct {
 		method, name, query, body string
-		asked                     string
+		received                  string
 		answer, want              string
 	}{
 		{"PUT", "k", "", "text", "PUT /b/team-a/k text", "", ""},
@@ -59,11 +59,11 @@ func TestWritesBelowAPrefix(t *testing.T) {
 			"<DeleteResult><Deleted><Key>a&amp;b</Key></Deleted><Error><Key>c</Key></Error></DeleteResult>",
 		},
 	} {
-		asked, answer = "", test.answer
+		received, answer = "", test.answer
 		w := writeOf(t, test.method, test.name, test.query, test.body)
 		written, err := c.Write(within(t), w)
-		if err != nil || asked != test.asked || string(written.Document) != test.want {
-			t.Errorf("%s %s?%s: S3 was asked for\n%s, want\n%s; the client got %+v %v", test.method, test.name, test.query, asked, test.asked, written, err)
+		if err != nil || received != test.received || string(written.Document) != test.want {
+			t.Errorf("%s %s?%s: S3 was asked for\n%s, want\n%s; the client got %+v %v", test.method, test.name, test.query, received, test.received, written, err)
 		}
 	}
 	answer = "<InitiateMultipartUploadResult><Key>team-b/k</Key></InitiateMultipartUploadResult>"

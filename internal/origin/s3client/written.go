@@ -19,10 +19,10 @@ const maxWriteAnswer = 4 << 20
 const xmlBlanks = " \t\r\n"
 
 // readWritten reads S3's answer to a write.
-func (x *exchange) readWritten(res *http.Response, asked *object.Write) (*object.Written, error) {
+func (x *exchange) readWritten(res *http.Response, write *object.Write) (*object.Written, error) {
 	c := x.client
 	res.Body = &watchedBody{ReadCloser: res.Body, silence: &x.silence}
-	if err := c.refusalOfWrite(res, asked); err != nil {
+	if err := c.refusalOfWrite(res, write); err != nil {
 		return nil, err
 	}
 	w := &object.Written{Status: res.StatusCode}
@@ -32,8 +32,8 @@ func (x *exchange) readWritten(res *http.Response, asked *object.Write) (*object
 		}
 	}
 	var working func()
-	if asked.Working != nil && res.StatusCode == http.StatusOK {
-		working = func() { asked.Working(w.Header) }
+	if write.Working != nil && res.StatusCode == http.StatusOK {
+		working = func() { write.Working(w.Header) }
 	}
 	document, err := x.readResult(res.Body, working)
 	if err != nil {
@@ -42,23 +42,23 @@ func (x *exchange) readWritten(res *http.Response, asked *object.Write) (*object
 	if err := errorAfter200(document); err != nil {
 		return nil, fmt.Errorf("%w: %w", object.ErrAfter200, err)
 	}
-	if w.Document, err = c.ownNames(document, strings.Contains(asked.Query, "encoding-type=url")); err != nil {
+	if w.Document, err = c.ownNames(document, strings.Contains(write.Query, "encoding-type=url")); err != nil {
 		return nil, fmt.Errorf("%w: %w", object.ErrBroken, err)
 	}
-	if asked.Signed != nil && asked.Method == http.MethodGet && asked.Key.Name == "" {
+	if write.Signed != nil && write.Method == http.MethodGet && write.Key.Name == "" {
 		if s, err := scan(document); err == nil { // S3's answer is passed on whatever it is
-			w.Listing = &object.Listing{Bucket: asked.Key.Bucket, Sent: x.start, Entries: s.entries(&c.view)}
+			w.Listing = &object.Listing{Bucket: write.Key.Bucket, Sent: x.start, Entries: s.entries(&c.view)}
 		}
 	}
 	return w, nil
 }
 
 // refusalOfWrite returns the error in an answer's status; nil if a document or nothing follows.
-func (c *Client) refusalOfWrite(res *http.Response, asked *object.Write) error {
+func (c *Client) refusalOfWrite(res *http.Response, write *object.Write) error {
 	switch status := res.StatusCode; {
 	case status == http.StatusNotModified: // some stores answer a copy with an unmet condition so, and AWS with a 412
 		return nil
-	case asked.Signed != nil:
+	case write.Signed != nil:
 		return c.refusalOfClient(res)
 	case status == http.StatusFound, status == http.StatusSeeOther: // these may follow a write that was done
 		return fmt.Errorf("%w: status %d. %s", object.ErrBroken, status, elsewhereMessage(res.Header, ""))

@@ -6,7 +6,7 @@ import "net/http"
 // have no effect on answers without one.
 type Step struct {
 	// Method is "GET", "HEAD" or "" for both. A request with the other method gets the normal answer,
-	// and the step waits for the next request.
+	// and the stub waits for the next request.
 	Method string
 
 	// Status, if not 0, replaces the answer with an error document, which has Code in its XML.
@@ -18,7 +18,7 @@ type Step struct {
 	// Text replaces the document in the answer to a list, or to a request for tags or attributes.
 	Text string
 	// Drop cuts the connection without an answer. On a reused connection, net/http then repeats a GET
-	// by itself, and the repeated request takes the next step.
+	// by itself, and the repeated request takes the next stub.
 	Drop bool
 	// Silent sends nothing until the client disconnects or the server closes.
 	Silent bool
@@ -70,31 +70,31 @@ func Redirect(status int, location string) Step {
 	return Step{Status: status, Code: code, Header: http.Header{"Location": {location}}}
 }
 
-// Script sets the steps for the next requests for an object, one for each request. They come after
-// the steps of earlier calls. Requests after the last step get the normal answer.
-func (s *Server) Script(bucket, key string, steps ...Step) {
+// Script sets the stubs for the next requests for an object, one for each request. They come after
+// the stubs of earlier calls. Requests after the last stub get the normal answer.
+func (s *Server) Script(bucket, key string, stubs ...Step) {
 	n := name{bucket, key}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.scripts[n] = append(s.scripts[n], steps...)
+	s.scripts[n] = append(s.scripts[n], stubs...)
 }
 
-// Everything applies step to every request without a step of Script, until Everything(nil). For
+// Everything applies stub to every request without a stub of Script, until Everything(nil). For
 // example, &Step{Drop: true} is an outage of S3.
-func (s *Server) Everything(step *Step) {
+func (s *Server) Everything(stub *Step) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.fallback = step
+	s.fallback = stub
 }
 
-// next removes and returns the step for a request.
+// next removes and returns the stub for a request.
 func (s *Server) next(n name, method string) Step {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	steps := s.scripts[n]
-	if len(steps) > 0 && (steps[0].Method == "" || steps[0].Method == method) {
-		s.scripts[n] = steps[1:]
-		return steps[0]
+	stubs := s.scripts[n]
+	if len(stubs) > 0 && (stubs[0].Method == "" || stubs[0].Method == method) {
+		s.scripts[n] = stubs[1:]
+		return stubs[0]
 	}
 	if s.fallback != nil && (s.fallback.Method == "" || s.fallback.Method == method) {
 		return *s.fallback

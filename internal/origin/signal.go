@@ -10,18 +10,18 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// verdict is what the outcome of a request says about the health of S3.
-type verdict int
+// healthSignal is what the outcome of a request says about the health of S3.
+type healthSignal int
 
 const (
-	silent verdict = iota // no information about the origin
+	silent healthSignal = iota // no information about the origin
 	good
 	bad
 	hung // bad, and while another replica is healthy the next requests must not wait as long
 )
 
-// verdictOf returns what the outcome of a request says about the origin's health.
-func verdictOf(ctx context.Context, err error) verdict {
+// signalOf returns what the outcome of a request says about the origin's health.
+func signalOf(ctx context.Context, err error) healthSignal {
 	var refused *object.OriginError
 	switch {
 	case err == nil:
@@ -42,7 +42,7 @@ func verdictOf(ctx context.Context, err error) verdict {
 	return good // another version, not modified, or an inconsistent answer: the origin works
 }
 
-func failure(ctx context.Context, timedOut bool) verdict {
+func failure(ctx context.Context, timedOut bool) healthSignal {
 	if timedOut && s3client.HasFailover(ctx) {
 		return hung
 	}

@@ -10,8 +10,8 @@ import (
 	"rookery/internal/estimate/logs"
 )
 
-// Verdict says whether a cache would pay.
-type Verdict struct {
+// Recommendation says whether a cache would pay.
+type Recommendation struct {
 	Pays bool `json:"pays"`
 	// Scenario is the index of the smallest scenario that saves about as much as the best one.
 	Scenario int    `json:"scenario"`
@@ -43,8 +43,8 @@ func choose(all []Scenario) int {
 	return chosen
 }
 
-func verdictOf(r *Report, o *Options) Verdict {
-	v := Verdict{Scenario: choose(r.Scenarios)}
+func recommend(r *Report, o *Options) Recommendation {
+	v := Recommendation{Scenario: choose(r.Scenarios)}
 	s := &r.Scenarios[v.Scenario]
 	f, gross, doubt := &s.PerMonth, s.PerMonth.S3Alone-s.PerMonth.Paid, 0.0
 	if r.Sample > 1 {
@@ -68,38 +68,38 @@ func verdictOf(r *Report, o *Options) Verdict {
 	return v
 }
 
-func notesOf(r *Report, o *Options) []string {
-	notes := []string{}
-	note := func(applies bool, format string, args ...any) {
+func caveatsOf(r *Report, o *Options) []string {
+	caveats := []string{}
+	caveat := func(applies bool, format string, args ...any) {
 		if applies {
-			notes = append(notes, fmt.Sprintf(format, args...))
+			caveats = append(caveats, fmt.Sprintf(format, args...))
 		}
 	}
-	note(r.Input.Unreadable > 0, "Unreadable lines: %d of %d. Their requests are missing in all figures.", r.Input.Unreadable, r.Input.Lines)
-	note(r.Input.RepeatedFiles > 0, "Files that begin with the same request as an earlier one: %d. If they are copies, remove them: their requests count twice, and look like hits.", r.Input.RepeatedFiles)
+	caveat(r.Input.Unreadable > 0, "Unreadable lines: %d of %d. Their requests are missing in all figures.", r.Input.Unreadable, r.Input.Lines)
+	caveat(r.Input.RepeatedFiles > 0, "Files that begin with the same request as an earlier one: %d. If they are copies, remove them: their requests count twice, and look like hits.", r.Input.RepeatedFiles)
 	covered := r.To.Sub(r.From)
-	note(covered < 7*24*time.Hour, "The logs cover only %v, and a month is projected from that. The caches start empty, so a week of logs usually shows more hits.", covered)
+	caveat(covered < 7*24*time.Hour, "The logs cover only %v, and a month is projected from that. The caches start empty, so a week of logs usually shows more hits.", covered)
 	idle := 0
 	for _, m := range r.Scenarios[0].Months {
 		if m.Requests == 0 {
 			idle++
 		}
 	}
-	note(idle > 0, "Months without any read: %d. They lower the average month. Check that no logs are missing, and that no line has a wrong date.", idle)
-	note(r.Gaps.NoRange > 0, "The logs lack ranges: %d reads were for a part of an object, and their lines do not say which. "+
+	caveat(idle > 0, "Months without any read: %d. They lower the average month. Check that no logs are missing, and that no line has a wrong date.", idle)
+	caveat(r.Gaps.NoRange > 0, "The logs lack ranges: %d reads were for a part of an object, and their lines do not say which. "+
 		"Parts of 1 MiB or more are taken to follow each other, and smaller ones to be anywhere in the object. The real hit ratio may be far from this estimate.", r.Gaps.NoRange)
-	note(r.Gaps.NoSize > 0, "The logs lack sizes: the lines of %d reads do not say how large the object is. "+
+	caveat(r.Gaps.NoSize > 0, "The logs lack sizes: the lines of %d reads do not say how large the object is. "+
 		"The size of an earlier line is used, or else the end of the furthest read so far.", r.Gaps.NoSize)
-	best := &r.Scenarios[r.Verdict.Scenario]
-	note(best.Revalidations > best.Total.S3Requests/10, "%.0f %% of the nodes' requests to S3 only confirm a cached object. Logs have no Cache-Control, so the lifetimes are "+
+	best := &r.Scenarios[r.Recommendation.Scenario]
+	caveat(best.Revalidations > best.Total.S3Requests/10, "%.0f %% of the nodes' requests to S3 only confirm a cached object. Logs have no Cache-Control, so the lifetimes are "+
 		"those of the configuration. If objects may be cached for longer, try --ttl.", min(100, 100*float64(best.Revalidations)/float64(best.Total.S3Requests)))
-	note(r.Gaps.EdgeHits > 0 && !o.BehindCDN, "CloudFront answered %d of the %d requests from its own cache. The estimate treats all as requests to S3, as if there were no CloudFront. "+
+	caveat(r.Gaps.EdgeHits > 0 && !o.BehindCDN, "CloudFront answered %d of the %d requests from its own cache. The estimate treats all as requests to S3, as if there were no CloudFront. "+
 		"For a cache between CloudFront and S3, use --behind-cdn.", r.Gaps.EdgeHits, r.Input.Requests[logs.CloudFront])
-	note(r.Gaps.EdgeHits > 0 && o.BehindCDN, "The %d requests that CloudFront answered from its own cache are left out.", r.Gaps.EdgeHits)
-	note(r.Gaps.Writes+r.Gaps.Others > 0, "Writes (%d) and other requests (%d), such as refused and failed ones, cost the same with and without a cache, and are in no amount. "+
+	caveat(r.Gaps.EdgeHits > 0 && o.BehindCDN, "The %d requests that CloudFront answered from its own cache are left out.", r.Gaps.EdgeHits)
+	caveat(r.Gaps.Writes+r.Gaps.Others > 0, "Writes (%d) and other requests (%d), such as refused and failed ones, cost the same with and without a cache, and are in no amount. "+
 		"A write removes its object from the cache.", r.Gaps.Writes, r.Gaps.Others)
-	note(r.Sample > 1, "The logs are large, so the caches were simulated with a sample of at least 1 in %d chunks. "+
+	caveat(r.Sample > 1, "The logs are large, so the caches were simulated with a sample of at least 1 in %d chunks. "+
 		"What S3 alone costs is exact. The hits of a prefix with few objects are rough.", r.Sample)
-	note(o.Prices.Node == 0, "Nodes have no price. Give one with --node-price, and that of their disks with --disk-price.")
-	return notes
+	caveat(o.Prices.Node == 0, "Nodes have no price. Give one with --node-price, and that of their disks with --disk-price.")
+	return caveats
 }
