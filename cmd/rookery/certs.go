@@ -24,8 +24,10 @@ type certsCmd struct {
 
 // Help returns the last part of the --help text.
 func (certsCmd) Help() string {
-	return "For clusters without a PKI. Creates ca.crt and ca.key if they do not exist, and NAME.crt and NAME.key for each node.\n" +
-		"Do not copy ca.key to the nodes: with it, anybody can add nodes. Nodes load renewed files without a restart.\n\n" +
+	return "For clusters without a PKI. " +
+		"Creates ca.crt and ca.key if they do not exist, and NAME.crt and NAME.key for each node.\n" +
+		"Do not copy ca.key to the nodes: with it, anybody can add nodes. " +
+		"Nodes load renewed files without a restart.\n\n" +
 		"Example:\n\n\trookery certs --dir pki rook-0 rook-1 rook-2\n" +
 		"\trookery certs --dir pki --force rook-0    # a new certificate of the same CA\n"
 }
@@ -129,7 +131,8 @@ func replace(path string, text []byte) error {
 // printConfig prints the section of each node's configuration for the new files.
 func (c *certsCmd) printConfig(w io.Writer) error {
 	if len(c.Names) == 0 {
-		_, err := fmt.Fprintf(w, "%s is the CA; give the names of nodes to create their certificates\n", c.path("ca.crt"))
+		_, err := fmt.Fprintf(w, "%s is the CA; give the names of nodes to create their certificates\n",
+			c.path("ca.crt"))
 		return err
 	}
 	for _, name := range c.Names {

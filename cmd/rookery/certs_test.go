@@ -108,7 +108,11 @@ buckets: [{name: b, s3: {bucket: b, anonymous: true, endpoint: "http://127.0.0.1
 		if err != nil {
 			t.Fatal(err)
 		}
-		cfg.Server.Address, cfg.Server.Port, cfg.Admin.Port, cfg.Cluster.Bind, cfg.Cluster.PeerBind = "127.0.0.1", 0, 0, "127.0.0.1:0", "127.0.0.1:0"
+		cfg.Server.Address = "127.0.0.1"
+		cfg.Server.Port = 0
+		cfg.Admin.Port = 0
+		cfg.Cluster.Bind = "127.0.0.1:0"
+		cfg.Cluster.PeerBind = "127.0.0.1:0"
 		for _, n := range nodes {
 			cfg.Cluster.Join = append(cfg.Cluster.Join, n.GossipAddress())
 		}

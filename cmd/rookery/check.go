@@ -18,8 +18,10 @@ type checkCmd struct {
 // Help returns the last part of the --help text.
 func (checkCmd) Help() string {
 	return "Prints each error to stderr on a line of its own, as file:line:column: message.\n" +
-		"With --connect it names the key to change if a bucket cannot be read. Run it as the node's user, with the node's environment.\n\n" +
-		"Example:\n\n\trookery check --config deploy/single.yaml\n\trookery check --config deploy/single.yaml --connect\n"
+		"With --connect it names the key to change if a bucket cannot be read. " +
+		"Run it as the node's user, with the node's environment.\n\n" +
+		"Example:\n\n\trookery check --config deploy/single.yaml\n" +
+		"\trookery check --config deploy/single.yaml --connect\n"
 }
 
 // Run prints the effective configuration. It warns on stderr about keys without an effect.

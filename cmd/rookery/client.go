@@ -46,7 +46,10 @@ type nodeFlags struct {
 // flagsFromEnvironment sets nodeFlags that are not on the command line from the environment. Kong's
 // own env tags would not use getenv.
 func flagsFromEnvironment(getenv func(string) (string, bool)) kong.Resolver {
-	names := map[string]string{"admin": "ROOKERY_ADMIN", "token": "ROOKERY_TOKEN", "token-file": "ROOKERY_TOKEN_FILE", "ca": "ROOKERY_ADMIN_CA"}
+	names := map[string]string{
+		"admin": "ROOKERY_ADMIN", "token": "ROOKERY_TOKEN",
+		"token-file": "ROOKERY_TOKEN_FILE", "ca": "ROOKERY_ADMIN_CA",
+	}
 	other := map[string]string{"token": "token-file", "token-file": "token"}
 	return kong.ResolverFunc(func(c *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
 		value, _ := getenv(names[flag.Name])
@@ -184,7 +187,8 @@ func (c *client) do(ctx context.Context, method, path string, send io.Reader, v 
 	}
 	res, err := c.http.Do(req)
 	if err != nil {
-		return fmt.Errorf("%w from the admin listener at %s (is the node running, and is --admin or ROOKERY_ADMIN right?): %w", errNoAnswer, c.base, cause(err))
+		return fmt.Errorf("%w from the admin listener at %s (is the node running, "+
+			"and is --admin or ROOKERY_ADMIN right?): %w", errNoAnswer, c.base, cause(err))
 	}
 	defer res.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxAnswerBytes))
@@ -210,14 +214,16 @@ func (c *client) answerError(path string, res *http.Response, body []byte) error
 		return fmt.Errorf("%s: %s", c.base, failure.Error.Message)
 	}
 	if c.token == "" {
-		return fmt.Errorf("%s requires the node's admin token: set --token-file, ROOKERY_TOKEN_FILE or ROOKERY_TOKEN", c.base)
+		return fmt.Errorf("%s requires the node's admin token: set --token-file, ROOKERY_TOKEN_FILE or ROOKERY_TOKEN",
+			c.base)
 	}
 	return fmt.Errorf("%s refused the token: it must be the node's admin.token", c.base)
 }
 
 // notAdminError returns the error for an answer that is not from an admin listener.
 func (c *client) notAdminError(path string, res *http.Response) error {
-	return fmt.Errorf("%s%s does not answer like a rookery admin listener (status %d, %q); use the admin port, not the port for clients",
+	return fmt.Errorf("%s%s does not answer like a rookery admin listener (status %d, %q); "+
+		"use the admin port, not the port for clients",
 		c.base, path, res.StatusCode, res.Header.Get("Content-Type"))
 }
 

@@ -39,7 +39,9 @@ func TestRefusedTokens(t *testing.T) {
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			for _, command := range []string{"status", "ring public:a", "purge --all", "drain", "forget a", "council new", "council new --yes"} {
+			for _, command := range []string{
+				"status", "ring public:a", "purge --all", "drain", "forget a", "council new", "council new --yes",
+			} {
 				r := rookery(t, map[string]string{"ROOKERY_ADMIN": c.admin, "ROOKERY_TOKEN": c.token}, strings.Fields(command)...)
 				if r.code != exitFailed || r.stdout != "" || !strings.Contains(r.stderr, c.stderr) || strings.Count(r.stderr, "\n") != 1 {
 					t.Errorf("%s: %+v", command, r)
@@ -67,13 +69,17 @@ func TestTokenFile(t *testing.T) {
 		code   int
 		stderr string
 	}{
-		"a flag":                     {nil, "--token-file " + file, exitDone, ""},
-		"a variable":                 {map[string]string{"ROOKERY_TOKEN_FILE": file}, "", exitDone, ""},
-		"a flag, and a wrong token":  {map[string]string{"ROOKERY_TOKEN": "x"}, "--token-file " + file, exitDone, ""},
-		"a token, and a wrong file":  {map[string]string{"ROOKERY_TOKEN_FILE": "/no/such/file"}, "--token " + token, exitDone, ""},
-		"both flags":                 {nil, "--token x --token-file " + file, exitUsage, "can't be used together"},
-		"both variables":             {map[string]string{"ROOKERY_TOKEN": "x", "ROOKERY_TOKEN_FILE": file}, "", exitUsage, "set one of them"},
-		"a missing file":             {nil, "--token-file /no/such/file", exitFailed, "--token-file or ROOKERY_TOKEN_FILE: open /no/such/file"},
+		"a flag":                    {nil, "--token-file " + file, exitDone, ""},
+		"a variable":                {map[string]string{"ROOKERY_TOKEN_FILE": file}, "", exitDone, ""},
+		"a flag, and a wrong token": {map[string]string{"ROOKERY_TOKEN": "x"}, "--token-file " + file, exitDone, ""},
+		"a token, and a wrong file": {map[string]string{"ROOKERY_TOKEN_FILE": "/no/such/file"}, "--token " + token, exitDone, ""},
+		"both flags":                {nil, "--token x --token-file " + file, exitUsage, "can't be used together"},
+		"both variables": {
+			map[string]string{"ROOKERY_TOKEN": "x", "ROOKERY_TOKEN_FILE": file}, "", exitUsage, "set one of them",
+		},
+		"a missing file": {
+			nil, "--token-file /no/such/file", exitFailed, "--token-file or ROOKERY_TOKEN_FILE: open /no/such/file",
+		},
 		"an empty file":              {nil, "--token-file " + writeConfig(t, "\n"), exitFailed, "is empty"},
 		"the file of a wrong secret": {nil, "--token-file " + writeConfig(t, "x"), exitFailed, "refused the token"},
 	} {

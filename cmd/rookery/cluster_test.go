@@ -53,7 +53,8 @@ func (m *machines) start() *machines {
 	ports := freePorts(t, 12)
 	for i := range 3 {
 		m.nodes = append(m.nodes, &machine{
-			name: fmt.Sprintf("rook-%d", i), host: "127.0.0.1", data: t.TempDir(), public: ports[i], admin: ports[3+i], gossip: ports[6+i], peers: ports[9+i], drain: "2s",
+			name: fmt.Sprintf("rook-%d", i), host: "127.0.0.1", data: t.TempDir(), public: ports[i],
+			admin: ports[3+i], gossip: ports[6+i], peers: ports[9+i], drain: "2s",
 		})
 	}
 	for _, n := range m.nodes {
@@ -83,7 +84,8 @@ cache: {memory: 64MiB, disk: %[14]s}
 buckets:
   - {name: b, s3: {bucket: b, region: eu-1, endpoint: "%[12]s", access_key: AK, secret_key: SK}}
 %[15]s`, n.name, n.data, n.host, n.public, cmp.Or(n.drain, "0s"), n.admin, token, n.gossip, n.peers, strings.Join(join, `", "`),
-		base64.StdEncoding.EncodeToString([]byte(key)), m.s3.URL, cmp.Or(m.lease, "5s"), cmp.Or(n.disk, "1GiB"), strings.ReplaceAll(m.buckets, "S3", m.s3.URL)))
+		base64.StdEncoding.EncodeToString([]byte(key)), m.s3.URL, cmp.Or(m.lease, "5s"),
+		cmp.Or(n.disk, "1GiB"), strings.ReplaceAll(m.buckets, "S3", m.s3.URL)))
 }
 
 // get reads JSON from a node's admin listener. It returns false if there is no answer.
@@ -303,7 +305,9 @@ func (m *machines) restart(n *machine) {
 func (m *machines) refuseOtherKey() {
 	m.t.Helper()
 	ports := freePorts(m.t, 4)
-	other := &machine{name: "rook-3", host: "127.0.0.1", data: m.t.TempDir(), public: ports[0], admin: ports[1], gossip: ports[2], peers: ports[3]}
+	other := &machine{
+		name: "rook-3", host: "127.0.0.1", data: m.t.TempDir(), public: ports[0], admin: ports[1], gossip: ports[2], peers: ports[3],
+	}
 	m.configure(other, strings.Repeat("x", 32))
 	other.child = begin(m.t, "serve", "--config", other.file)
 	until(m.t, "the node has tried to join all of them", func() bool {

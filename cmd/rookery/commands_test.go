@@ -78,8 +78,9 @@ func TestStatusOfADegradedNode(t *testing.T) {
 func TestStatusShowsTheLastReload(t *testing.T) {
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	for refused, want := range map[string]string{
-		"":                         "config   generation 2, in use since 2026-01-02 03:04:05 UTC\n",
-		"f:1:2: this\nf:3:4: that": "config   generation 2, still in use: the reload at 2026-01-02 03:04:05 UTC was refused:\n         f:1:2: this\n         f:3:4: that\nring ",
+		"": "config   generation 2, in use since 2026-01-02 03:04:05 UTC\n",
+		"f:1:2: this\nf:3:4: that": "config   generation 2, still in use: the reload at 2026-01-02 03:04:05 UTC was refused:\n" +
+			"         f:1:2: this\n         f:3:4: that\nring ",
 	} {
 		env := node(t, func(o *admin.Options) {
 			o.Cluster = func() admin.Cluster {
@@ -98,7 +99,8 @@ func TestFlagsAcceptDays(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	warmEnv, _ := warming(t)
-	if r := rookery(t, warmEnv, "warm", "--bucket", "public", "--prefix", "a/", "--wait", "1w"); r.code != exitDone || !strings.Contains(r.stdout, "complete") {
+	if r := rookery(t, warmEnv, "warm", "--bucket", "public", "--prefix", "a/",
+		"--wait", "1w"); r.code != exitDone || !strings.Contains(r.stdout, "complete") {
 		t.Errorf("%+v", r)
 	}
 	if r := rookery(t, env, "purge", "--all", "--wait", "7"); r.code != exitUsage || !strings.Contains(r.stderr, "or 7d") {

@@ -14,7 +14,8 @@ type completionCmd struct {
 
 // Help returns the last part of the --help text.
 func (completionCmd) Help() string {
-	return "Examples:\n\n\tsource <(rookery completion bash)\n\trookery completion fish > ~/.config/fish/completions/rookery.fish\n"
+	return "Examples:\n\n\tsource <(rookery completion bash)\n" +
+		"\trookery completion fish > ~/.config/fish/completions/rookery.fish\n"
 }
 
 // Run prints a script for the shell.
@@ -137,7 +138,8 @@ func fishScript(root *kong.Node) string {
 		}
 		for _, child := range n.Children {
 			if !child.Hidden {
-				fmt.Fprintf(&out, "complete -c rookery -n %s -f -a %s -d %s\n", fishText(condition), child.Name, fishText(child.Help))
+				fmt.Fprintf(&out, "complete -c rookery -n %s -f -a %s -d %s\n",
+					fishText(condition), child.Name, fishText(child.Help))
 			}
 		}
 		for _, argument := range argumentsOf(n) {
@@ -148,7 +150,8 @@ func fishScript(root *kong.Node) string {
 			if flag.IsBool() {
 				value = ""
 			}
-			fmt.Fprintf(&out, "complete -c rookery -n %s -l %s%s -d %s\n", fishText(condition), flag.Name, value, fishText(flag.Help))
+			fmt.Fprintf(&out, "complete -c rookery -n %s -l %s%s -d %s\n",
+				fishText(condition), flag.Name, value, fishText(flag.Help))
 		}
 	})
 	return out.String()

@@ -8,13 +8,14 @@ import (
 
 // completions maps command lines to what the shells must offer for the last word.
 var completions = map[string]string{
-	"rookery pu":                       "purge",
-	"rookery purge --pre":              "--prefix",
-	"rookery purge --bucket b --soft ": "--admin --ca --token --token-file --client-cert --client-key --json --bucket --key --keys --prefix --tag --all --soft --id --wait",
-	"rookery council ":                 "new",
-	"rookery completion b":             "bash",
-	"rookery serve --config ":          "", // files
-	"rookery nonsense ":                "",
+	"rookery pu":          "purge",
+	"rookery purge --pre": "--prefix",
+	"rookery purge --bucket b --soft ": "--admin --ca --token --token-file --client-cert " +
+		"--client-key --json --bucket --key --keys --prefix --tag --all --soft --id --wait",
+	"rookery council ":        "new",
+	"rookery completion b":    "bash",
+	"rookery serve --config ": "", // files
+	"rookery nonsense ":       "",
 }
 
 func TestBashCompletions(t *testing.T) {

@@ -10,7 +10,8 @@ type schemaCmd struct{}
 
 // Help is the end of what --help prints.
 func (schemaCmd) Help() string {
-	return "An editor with a YAML language server then completes and explains keys. Rules between keys are for rookery check alone.\n\n" +
+	return "An editor with a YAML language server then completes and explains keys. " +
+		"Rules between keys are for rookery check alone.\n\n" +
 		"Example:\n\n\trookery config schema > rookery.schema.json\n\n" +
 		"and in the first line of the configuration file:\n\n\t# yaml-language-server: $schema=rookery.schema.json\n"
 }

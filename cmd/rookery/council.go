@@ -18,8 +18,10 @@ type forgetCmd struct {
 
 // Help returns the last part of the --help text.
 func (forgetCmd) Help() string {
-	return "Purges no longer wait for the node, and it no longer counts for the quorum. If it comes back, it is a new member.\n" +
-		"The cluster removes nodes by itself after cluster.forget_after. The command waits until the node's lease has expired.\n\n" +
+	return "Purges no longer wait for the node, and it no longer counts for the quorum. " +
+		"If it comes back, it is a new member.\n" +
+		"The cluster removes nodes by itself after cluster.forget_after. " +
+		"The command waits until the node's lease has expired.\n\n" +
 		"Example:\n\n\trookery forget rook-7\n"
 }
 
@@ -49,9 +51,12 @@ type councilNewCmd struct {
 
 // Help returns the last part of the --help text.
 func (councilNewCmd) Help() string {
-	return "For a cluster whose council has lost more than half of its voters for good. Nodes join the new council when they\n" +
-		"discover it, and revalidate their cached objects with S3 before they serve them again. Do not use this while the old\n" +
-		"council may come back: purges that only the old council has are lost. The command waits until its leases have expired.\n\n" +
+	return "For a cluster whose council has lost more than half of its voters for good. " +
+		"Nodes join the new council when they\n" +
+		"discover it, and revalidate their cached objects with S3 before they serve them again. " +
+		"Do not use this while the old\n" +
+		"council may come back: purges that only the old council has are lost. " +
+		"The command waits until its leases have expired.\n\n" +
 		"Example:\n\n\trookery council new --admin http://rook-0:9080\n"
 }
 
@@ -81,7 +86,9 @@ func (c *councilNewCmd) confirm(ctx context.Context, node *client, p *process) e
 	if err := node.get(ctx, "/admin/cluster", &now); err != nil {
 		return err
 	}
-	fmt.Fprintf(p.stderr, "The council of this node: %s.\nStart a new one in its place? Purges that only the old one has are lost. Type yes: ",
+	fmt.Fprintf(p.stderr,
+		"The council of this node: %s.\n"+
+			"Start a new one in its place? Purges that only the old one has are lost. Type yes: ",
 		councilText(now.Council))
 	line, _ := bufio.NewReader(p.stdin).ReadString('\n') // at the end of input, line is not "yes"
 	if strings.TrimSpace(line) != "yes" {

@@ -33,17 +33,32 @@ func TestNewCouncilAsksForConfirmation(t *testing.T) {
 	for _, c := range []struct {
 		typed string
 		code  int
-	}{{"yes\n", exitDone}, {" yes \n", exitDone}, {"yes", exitDone}, {"y\n", exitFailed}, {"no\nyes\n", exitFailed}, {"", exitFailed}, {"\n", exitFailed}} {
+	}{
+		{"yes\n", exitDone},
+		{" yes \n", exitDone},
+		{"yes", exitDone},
+		{"y\n", exitFailed},
+		{"no\nyes\n", exitFailed},
+		{"", exitFailed},
+		{"\n", exitFailed},
+	} {
 		f := done()
 		f.status = council.Status{ID: [16]byte{0xab}, Voters: []string{"rook-0", "rook-1"}, Applied: 5, Commit: 5}
 		env := governed(t, f)
 		var stdout, stderr bytes.Buffer
-		p := &process{stdin: strings.NewReader(c.typed), stdout: &stdout, stderr: &stderr, getenv: func(name string) (string, bool) { v, ok := env[name]; return v, ok }}
+		p := &process{
+			stdin: strings.NewReader(c.typed), stdout: &stdout, stderr: &stderr, getenv: func(name string) (string, bool) {
+				v, ok := env[name]
+				return v, ok
+			},
+		}
 		code := runCommand(t.Context(), []string{"council", "new"}, p)
-		if code != c.code || (f.founds == 1) != (c.code == exitDone) || !strings.Contains(stderr.String(), "leader -, voters rook-0, rook-1") {
+		if code != c.code || (f.founds == 1) != (c.code == exitDone) ||
+			!strings.Contains(stderr.String(), "leader -, voters rook-0, rook-1") {
 			t.Errorf("%q: exit code %d, %d councils, stderr %s", c.typed, code, f.founds, stderr.String())
 		}
-		if want := "council cd000000000000000000000000000000, leader -, voters rook-0; applied 0 of 0\n"; code == exitDone && stdout.String() != want {
+		want := "council cd000000000000000000000000000000, leader -, voters rook-0; applied 0 of 0\n"
+		if code == exitDone && stdout.String() != want {
 			t.Errorf("stdout %q", stdout.String())
 		}
 	}
@@ -72,7 +87,9 @@ func TestNoNewCouncilBesideAWorkingOne(t *testing.T) {
 
 func TestStatusShowsCouncilAndLease(t *testing.T) {
 	f := done()
-	f.status = council.Status{ID: [16]byte{0xab}, Leader: "rook-1", Voters: []string{"rook-0", "rook-1"}, Applied: 40, Commit: 41, Waiting: 2}
+	f.status = council.Status{
+		ID: [16]byte{0xab}, Leader: "rook-1", Voters: []string{"rook-0", "rook-1"}, Applied: 40, Commit: 41, Waiting: 2,
+	}
 	until := time.Date(2026, 3, 4, 12, 0, 3, 500e6, time.UTC)
 	env := node(t, func(o *admin.Options) {
 		o.Council, o.LeaseEnd = f, func() time.Time { return until }

@@ -19,7 +19,8 @@ type drainCmd struct {
 
 // Help returns the last part of the --help text.
 func (drainCmd) Help() string {
-	return "As after SIGTERM, the node leaves the ring and reports that it is not ready. It serves for another server.drain, so that\n" +
+	return "As after SIGTERM, the node leaves the ring and reports that it is not ready. " +
+		"It serves for another server.drain, so that\n" +
 		"load balancers notice, finishes the requests in progress, and exits with 0.\n\n" +
 		"Example:\n\n\trookery drain --admin http://rook-2:9080\n"
 }

@@ -11,7 +11,7 @@ import (
 
 // durationFlags makes every flag of the type time.Duration accept days and weeks.
 func durationFlags() kong.Option {
-	return kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(func(c *kong.DecodeContext, target reflect.Value) error {
+	parse := func(c *kong.DecodeContext, target reflect.Value) error {
 		var text string
 		if err := c.Scan.PopValueInto("duration", &text); err != nil {
 			return err
@@ -19,5 +19,6 @@ func durationFlags() kong.Option {
 		d, err := duration.Parse(text)
 		target.SetInt(int64(d))
 		return err
-	}))
+	}
+	return kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(parse))
 }

@@ -30,7 +30,8 @@ type estimateCmd struct {
 
 // Help returns the last part of the --help text.
 func (estimateCmd) Help() string {
-	return "Reads S3 server access logs, CloudFront's standard logs and Rookery's own, and simulates clusters with these requests.\n\nExamples:\n\n" +
+	return "Reads S3 server access logs, CloudFront's standard logs and Rookery's own, " +
+		"and simulates clusters with these requests.\n\nExamples:\n\n" +
 		"\trookery estimate --node-price 0.08 s3://my-logs/products/2026-12\n" +
 		"\trookery estimate --prices internet --disk 100GiB,1TiB --html estimate.html logs/\n"
 }
@@ -121,7 +122,8 @@ func (c *estimateCmd) filesInS3(ctx context.Context, location string) logs.Files
 	return func(yield func(logs.File, error) bool) {
 		bucket, prefix, _ := strings.Cut(location, "/")
 		client, err := s3client.New(ctx, origin.Options{
-			Name: bucket, Bucket: bucket, Region: c.Region, Endpoint: c.Endpoint, PathStyle: c.Endpoint != "", Anonymous: c.Anonymous,
+			Name: bucket, Bucket: bucket, Region: c.Region, Endpoint: c.Endpoint,
+			PathStyle: c.Endpoint != "", Anonymous: c.Anonymous,
 		})
 		if err != nil {
 			yield(logs.File{}, fmt.Errorf("s3://%s: %w", terminal.Escape(location), err))

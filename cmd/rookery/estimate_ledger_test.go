@@ -39,7 +39,10 @@ type realCluster struct {
 
 // startRealCluster starts a node in each zone. The disks are smaller than a configuration allows, so that few reads fill them.
 func startRealCluster(t *testing.T, zones []string, spread string, disk int64, moreConfig string) *realCluster {
-	r := &realCluster{t: t, s3: s3test.Start(t), client: &http.Client{Transport: &http.Transport{}}, logs: t.TempDir(), config: filepath.Join(t.TempDir(), "rookery.yaml")}
+	r := &realCluster{
+		t: t, s3: s3test.Start(t), client: &http.Client{Transport: &http.Transport{}},
+		logs: t.TempDir(), config: filepath.Join(t.TempDir(), "rookery.yaml"),
+	}
 	for i, zone := range zones {
 		text := fmt.Sprintf(`
 node: {name: rook-%d, zone: %s, data_dir: %q}
@@ -52,7 +55,11 @@ buckets: [{name: shop, anonymous_lists: true, s3: {bucket: at-s3, endpoint: "%s"
 		cfg, _, err := config.Parse("test", []byte(text), os.LookupEnv)
 		mustSucceed(t, err)
 		mustSucceed(t, os.WriteFile(r.config, []byte(text), 0o600))
-		cfg.Cache.DiskBytes, cfg.Server.Port, cfg.Admin.Port, cfg.Cluster.Bind, cfg.Cluster.PeerBind = disk, 0, 0, "127.0.0.1:0", "127.0.0.1:0"
+		cfg.Cache.DiskBytes = disk
+		cfg.Server.Port = 0
+		cfg.Admin.Port = 0
+		cfg.Cluster.Bind = "127.0.0.1:0"
+		cfg.Cluster.PeerBind = "127.0.0.1:0"
 		for _, other := range r.nodes {
 			cfg.Cluster.Join = append(cfg.Cluster.Join, other.GossipAddress())
 		}
@@ -92,13 +99,15 @@ func (r *realCluster) stop() {
 }
 
 func (r *realCluster) send(node int, method, target string, header http.Header) {
-	request, err := http.NewRequestWithContext(r.t.Context(), method, fmt.Sprintf("http://%s/shop/%s", r.nodes[node].PublicAddr(), target), nil)
+	request, err := http.NewRequestWithContext(r.t.Context(), method,
+		fmt.Sprintf("http://%s/shop/%s", r.nodes[node].PublicAddr(), target), nil)
 	mustSucceed(r.t, err)
 	request.Header = header
 	response, err := r.client.Do(request)
 	mustSucceed(r.t, err)
 	defer response.Body.Close()
-	if _, err := io.Copy(io.Discard, response.Body); err != nil || response.StatusCode >= 400 && response.StatusCode != http.StatusNotFound {
+	if _, err := io.Copy(io.Discard, response.Body); err != nil ||
+		response.StatusCode >= 400 && response.StatusCode != http.StatusNotFound {
 		r.t.Fatalf("%s %s: %s, %v", method, target, response.Status, err)
 	}
 	r.counted++
@@ -177,17 +186,21 @@ func TestEstimateAgreesWithTheLedger(t *testing.T) {
 			r := startRealCluster(t, c.zones, "cluster", c.diskMiB<<20, more)
 			r.load(1, c.objects, c.requests)
 			ledger, n := r.ledger(), fmt.Sprint(len(c.zones))
-			flags := []string{"--config", r.config, "--nodes", n, "--zones", n, "--spread", "cluster", "--disk", fmt.Sprintf("%dMiB,1TiB", c.diskMiB)}
+			flags := []string{
+				"--config", r.config, "--nodes", n, "--zones", n, "--spread", "cluster", "--disk", fmt.Sprintf("%dMiB,1TiB", c.diskMiB),
+			}
 			report := estimated(t, append(flags, r.logs)...)
 			got, hits := report.Scenarios[0].Total, 1-float64(ledger.Requests.Origin)/float64(ledger.Requests.Objects())
-			t.Logf("ledger: hits %.4f, %+v, %d bytes between zones, %+v\nestimate: %+v", hits, ledger.S3, ledger.ZoneBytes, ledger.Cost, got)
+			t.Logf("ledger: hits %.4f, %+v, %d bytes between zones, %+v\nestimate: %+v",
+				hits, ledger.S3, ledger.ZoneBytes, ledger.Cost, got)
 			if got.S3Bytes <= report.Scenarios[1].Total.S3Bytes {
 				t.Error("nothing was evicted")
 			}
 			if got.Reads != ledger.Requests.Objects() || math.Abs(got.HitRatio-hits) > 0.02 {
 				t.Error("the reads differ")
 			}
-			if math.Abs(got.S3Alone-ledger.Cost.S3Alone) > 1e-8 || math.Abs(got.Paid/ledger.Cost.Paid-1) > 0.05 || math.Abs(got.Saved/ledger.Cost.Saved-1) > 0.05 {
+			if math.Abs(got.S3Alone-ledger.Cost.S3Alone) > 1e-8 ||
+				math.Abs(got.Paid/ledger.Cost.Paid-1) > 0.05 || math.Abs(got.Saved/ledger.Cost.Saved-1) > 0.05 {
 				t.Error("the amounts differ")
 			}
 			for name, save := range waysToSave {

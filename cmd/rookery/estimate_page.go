@@ -87,9 +87,11 @@ func (c *barChart) compare(group string, f *estimate.Figures) {
 func newEstimatePage(r *estimate.Report) *estimatePage {
 	best, in := &r.Scenarios[r.Recommendation.Scenario], ", in "+r.Currency
 	p := &estimatePage{
-		Report: r, Summary: inputText(&r.Input) + demandText(r), Unreadable: strings.TrimSpace(problemsText(&r.Input)), Best: scenarioText(best),
+		Report: r, Summary: inputText(&r.Input) + demandText(r),
+		Unreadable: strings.TrimSpace(problemsText(&r.Input)), Best: scenarioText(best),
 		Savings: barChart{Title: "Saved in an average month" + in}, Hits: barChart{Title: "Hit ratio"},
-		ByMonth: barChart{Title: "Cost of each month" + in}, ByPrefix: barChart{Title: "Cost of the prefixes in an average month" + in},
+		ByMonth:       barChart{Title: "Cost of each month" + in},
+		ByPrefix:      barChart{Title: "Cost of the prefixes in an average month" + in},
 		ScenarioTable: scenarioTable(r), MonthTable: monthTable(best), Prefixes: prefixTable(r),
 	}
 	for i := range r.Scenarios {
@@ -97,8 +99,10 @@ func newEstimatePage(r *estimate.Report) *estimatePage {
 		if s.PerMonth.Saved < 0 {
 			class = "loss"
 		}
-		p.Savings.add(layoutText(s.Layout), bar{Label: size(s.DiskBytes), Text: money(s.PerMonth.Saved), Class: class, value: s.PerMonth.Saved})
-		p.Hits.add(layoutText(s.Layout), bar{Label: size(s.DiskBytes), Text: hitsText(&s.PerMonth), Class: "cache", value: s.PerMonth.HitRatio})
+		p.Savings.add(layoutText(s.Layout),
+			bar{Label: size(s.DiskBytes), Text: money(s.PerMonth.Saved), Class: class, value: s.PerMonth.Saved})
+		p.Hits.add(layoutText(s.Layout),
+			bar{Label: size(s.DiskBytes), Text: hitsText(&s.PerMonth), Class: "cache", value: s.PerMonth.HitRatio})
 		p.AllMonths = append(p.AllMonths, monthTable(s))
 	}
 	for _, m := range best.Months {

@@ -48,7 +48,8 @@ func (b *progressBar) show(readBytes int64, simulated float64) {
 	case simulated > 0:
 		b.print("simulating " + barOf(simulated))
 	case b.total > 0:
-		b.print(fmt.Sprintf("reading    %s  %s of %s", barOf(float64(readBytes)/float64(b.total)), size(readBytes), size(b.total)))
+		b.print(fmt.Sprintf("reading    %s  %s of %s",
+			barOf(float64(readBytes)/float64(b.total)), size(readBytes), size(b.total)))
 	default:
 		b.print("reading    " + size(readBytes))
 	}

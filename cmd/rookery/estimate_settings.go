@@ -129,7 +129,8 @@ func (s *estimateSettings) setPrices(p *config.Prices) error {
 	given := []float64{s.DiskPrice}
 	for key, price := range s.Price {
 		if keys[key] == nil {
-			return fmt.Errorf("--price: no key %q: want one of %s", key, strings.Join(slices.Sorted(maps.Keys(keys)), ", "))
+			return fmt.Errorf("--price: no key %q: want one of %s", key,
+				strings.Join(slices.Sorted(maps.Keys(keys)), ", "))
 		}
 		*keys[key], given = price, append(given, price)
 	}
@@ -150,7 +151,8 @@ func (s *estimateSettings) configuration(p *process) (*config.Config, error) {
 	if s.Prices != nil {
 		preset = "{preset: " + *s.Prices + "}"
 	}
-	defaults := "node: {name: estimate}\nadmin: {token: unused}\nprices: " + preset + "\nbuckets: [{name: b, s3: {bucket: b}}]"
+	defaults := "node: {name: estimate}\nadmin: {token: unused}\n" +
+		"prices: " + preset + "\nbuckets: [{name: b, s3: {bucket: b}}]"
 	cfg, _, err := config.Parse("the default configuration", []byte(defaults), p.getenv)
 	if err != nil {
 		return nil, err
@@ -194,7 +196,11 @@ func (s *estimateSettings) options(p *process) (estimate.Options, error) {
 		return estimate.Options{}, err
 	}
 	o := run.EstimateOptions(cfg)
-	o.Layouts, o.MoreDisks, o.DiskPrice, o.Prefixes, o.BehindCDN = s.layouts(cfg.Cluster.Expect), 4, s.DiskPrice, s.Top, s.BehindCDN
+	o.Layouts = s.layouts(cfg.Cluster.Expect)
+	o.MoreDisks = 4
+	o.DiskPrice = s.DiskPrice
+	o.Prefixes = s.Top
+	o.BehindCDN = s.BehindCDN
 	if len(o.Layouts) == 0 {
 		return o, errors.New("--zones: want at least one node in each zone: add --nodes")
 	}

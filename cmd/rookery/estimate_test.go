@@ -23,7 +23,10 @@ import (
 // s3Log returns lines of an S3 server access log: three reads of an object of 1 GiB in an hour of December.
 func s3Log(hour int, key string) string {
 	at := time.Date(2026, 12, 1, hour, 0, 0, 0, time.UTC).Format("02/Jan/2006:15:04:05 -0700")
-	return strings.Repeat(fmt.Sprintf("owner at-s3 [%s] 192.0.2.3 - ID REST.GET.OBJECT %s \"GET /a HTTP/1.1\" 200 - 1073741824 1073741824 7 6 \"-\" \"curl\" -\n", at, key), 3)
+	return strings.Repeat(
+		fmt.Sprintf("owner at-s3 [%s] 192.0.2.3 - ID REST.GET.OBJECT %s \"GET /a "+
+			"HTTP/1.1\" 200 - 1073741824 1073741824 7 6 \"-\" \"curl\" -\n", at, key), 3,
+	)
 }
 
 func gzipped(text string) []byte {
@@ -42,7 +45,9 @@ func logFile(t *testing.T, folder, name, text string) string {
 }
 
 func TestEstimateReadsFoldersStandardInputAndS3(t *testing.T) {
-	for name, value := range map[string]string{"AWS_ACCESS_KEY_ID": "reader", "AWS_SECRET_ACCESS_KEY": "secret", "AWS_EC2_METADATA_DISABLED": "true"} {
+	for name, value := range map[string]string{
+		"AWS_ACCESS_KEY_ID": "reader", "AWS_SECRET_ACCESS_KEY": "secret", "AWS_EC2_METADATA_DISABLED": "true",
+	} {
 		t.Setenv(name, value)
 	}
 	const files = 1010 // more than a page of a list
@@ -65,7 +70,8 @@ func TestEstimateReadsFoldersStandardInputAndS3(t *testing.T) {
 	}
 	inS3 := []string{"--nodes=1", "--endpoint", s3.URL, "--region=eu-1"}
 	for _, args := range [][]string{{"--nodes=1", folder}, append(inS3, "s3://b/logs/")} {
-		if got := estimated(t, args...); !reflect.DeepEqual(got.Scenarios, want.Scenarios) || got.Input.Files != files || got.Input.Unreadable != 0 {
+		got := estimated(t, args...)
+		if !reflect.DeepEqual(got.Scenarios, want.Scenarios) || got.Input.Files != files || got.Input.Unreadable != 0 {
 			t.Errorf("%v: %+v, %+v", args, got.Input, got.Scenarios[0])
 		}
 	}
@@ -77,13 +83,17 @@ func TestEstimateReadsFoldersStandardInputAndS3(t *testing.T) {
 	}
 	s3.Script("b", "logs/2/2", s3test.Step{Status: http.StatusForbidden, Code: "AccessDenied"})
 	for location, text := range map[string]string{"s3://b/logs/2/": "get s3://b/logs/2/2: ", "s3://b/none": "s3://b/none has no files"} {
-		if r := rookery(t, nil, append([]string{"estimate", location}, inS3...)...); r.code != exitFailed || r.stdout != "" || !strings.Contains(r.stderr, text) {
+		r := rookery(t, nil, append([]string{"estimate", location}, inS3...)...)
+		if r.code != exitFailed || r.stdout != "" || !strings.Contains(r.stderr, text) {
 			t.Errorf("%s: %+v", location, r)
 		}
 	}
 	var stdout bytes.Buffer
-	p := &process{stdin: bytes.NewReader(gzipped(all)), stdout: &stdout, stderr: &stdout, getenv: func(string) (string, bool) { return "", false }}
-	if code := runCommand(t.Context(), []string{"estimate", "-"}, p); code != exitDone || stdout.String() != rookery(t, nil, "estimate", whole).stdout {
+	p := &process{
+		stdin: bytes.NewReader(gzipped(all)), stdout: &stdout, stderr: &stdout, getenv: func(string) (string, bool) { return "", false },
+	}
+	code := runCommand(t.Context(), []string{"estimate", "-"}, p)
+	if code != exitDone || stdout.String() != rookery(t, nil, "estimate", whole).stdout {
 		t.Errorf("standard input: exit code %d, %s", code, &stdout)
 	}
 }
@@ -111,12 +121,15 @@ buckets: [{name: shop, s3: {bucket: at-s3}, cache: {rules: [{match: "a/*", fresh
 			t.Errorf("%s: %+v, want %v", flags, got, want)
 		}
 	}
-	r := estimated(t, "--nodes=2,6", "--zones=1,3", "--spread=auto", "--disk=1TiB,2GiB", "--node-price=1", "--disk-price=0.5", "--prefix-depth=2", log)
+	r := estimated(t, "--nodes=2,6", "--zones=1,3", "--spread=auto", "--disk=1TiB,2GiB",
+		"--node-price=1", "--disk-price=0.5", "--prefix-depth=2", log)
 	var got []string
 	for _, s := range r.Scenarios {
 		got = append(got, fmt.Sprintf("%v %.0f", s.Layout, s.PerMonth.NodeCost))
 	}
-	want := []string{"{2 1 cluster} 1462", "{2 1 cluster} 2484", "{6 1 cluster} 4386", "{6 1 cluster} 7452", "{6 3 auto} 4386", "{6 3 auto} 7452"}
+	want := []string{
+		"{2 1 cluster} 1462", "{2 1 cluster} 2484", "{6 1 cluster} 4386", "{6 1 cluster} 7452", "{6 3 auto} 4386", "{6 3 auto} 7452",
+	}
 	if !reflect.DeepEqual(got, want) || r.Prefixes[0].Prefix != "a/b/" {
 		t.Errorf("%q, %+v", got, r.Prefixes)
 	}
@@ -124,9 +137,11 @@ buckets: [{name: shop, s3: {bucket: at-s3}, cache: {rules: [{match: "a/*", fresh
 
 func TestEstimateBehindCloudFront(t *testing.T) {
 	const read = "2026-12-01\t12:00:00\tGET\t/a\t200\t100\t"
-	log := logFile(t, t.TempDir(), "log", "#Fields: date time cs-method cs-uri-stem sc-status sc-bytes x-edge-result-type\n"+read+"Miss\n"+read+"Hit\n"+read+"Miss\n")
+	log := logFile(t, t.TempDir(), "log",
+		"#Fields: date time cs-method cs-uri-stem sc-status sc-bytes x-edge-result-type\n"+read+"Miss\n"+read+"Hit\n"+read+"Miss\n")
 	all, behind := estimated(t, log), estimated(t, "--behind-cdn", log)
-	if all.Scenarios[0].Total.Reads != 3 || behind.Scenarios[0].Total.Reads != 2 || !strings.Contains(strings.Join(all.Caveats, ""), "answered 1 of the 3") {
+	if all.Scenarios[0].Total.Reads != 3 || behind.Scenarios[0].Total.Reads != 2 ||
+		!strings.Contains(strings.Join(all.Caveats, ""), "answered 1 of the 3") {
 		t.Errorf("%+v\n%+v", all, behind)
 	}
 }
@@ -137,7 +152,8 @@ func TestEstimateWarnsOfCopies(t *testing.T) {
 	logFile(t, folder, "b.log", s3Log(1, "a"))
 	before := estimated(t, folder)
 	logFile(t, folder, "a.log.gz", string(gzipped(s3Log(0, "a"))))
-	if r := estimated(t, folder); before.Input.RepeatedFiles != 0 || r.Input.RepeatedFiles != 1 || !strings.Contains(r.Caveats[0], "copies") {
+	r := estimated(t, folder)
+	if before.Input.RepeatedFiles != 0 || r.Input.RepeatedFiles != 1 || !strings.Contains(r.Caveats[0], "copies") {
 		t.Errorf("%+v, %q", r.Input, r.Caveats)
 	}
 }
@@ -171,13 +187,19 @@ func TestEstimateRefusals(t *testing.T) {
 
 func TestEstimateShowsNamesAsText(t *testing.T) {
 	folder := t.TempDir()
-	log, page := logFile(t, folder, "log", s3Log(0, "%3Cimg%20src=x%3E%1B%5B2J%09%0A/a")+"<script>\x1b[2J\n"), filepath.Join(folder, "page.html")
+	log := logFile(t, folder, "log", s3Log(0, "%3Cimg%20src=x%3E%1B%5B2J%09%0A/a")+"<script>\x1b[2J\n")
+	page := filepath.Join(folder, "page.html")
 	r := rookery(t, nil, "estimate", "--prices=internet", "--html", page, log)
 	html, err := os.ReadFile(page)
 	mustSucceed(t, err)
 	for text, fragments := range map[string][]string{
-		r.stdout:     {"A cache would pay", "<- best", `at-s3/<img src=x>\x1b[2J\t\n/`, "3 requests to S3, 1 unreadable", log + ":4: not a line of", `<script>\x1b[2J`},
-		string(html): {"A cache would pay", `at-s3/&lt;img src=x&gt;\x1b[2J\t\n/`, "&lt;script&gt;", `<rect class="cache" x="0%" width="66.67%"`},
+		r.stdout: {
+			"A cache would pay", "<- best", `at-s3/<img src=x>\x1b[2J\t\n/`,
+			"3 requests to S3, 1 unreadable", log + ":4: not a line of", `<script>\x1b[2J`,
+		},
+		string(html): {
+			"A cache would pay", `at-s3/&lt;img src=x&gt;\x1b[2J\t\n/`, "&lt;script&gt;", `<rect class="cache" x="0%" width="66.67%"`,
+		},
 	} {
 		for _, want := range fragments {
 			if !strings.Contains(text, want) || strings.Contains(text, "\x1b") {
@@ -210,7 +232,9 @@ func TestProgressBar(t *testing.T) {
 	}
 	_, err = estimate.Run(t.Context(), options, logs.Local(folder))
 	mustSucceed(t, err)
-	for _, want := range []string{"\rreading    [###############               ]  50 %", "] 100 %", "\rsimulating [#################             ]  58 %"} {
+	for _, want := range []string{
+		"\rreading    [###############               ]  50 %", "] 100 %", "\rsimulating [#################             ]  58 %",
+	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in %q", want, &out)
 		}

@@ -23,7 +23,8 @@ type estimateTable struct {
 func estimateText(r *estimate.Report) string {
 	var out strings.Builder
 	fmt.Fprintf(&out, "%s\n\n%s%s\n", terminal.Escape(r.Recommendation.Text), inputText(&r.Input), demandText(r))
-	for _, t := range []estimateTable{scenarioTable(r), monthTable(&r.Scenarios[r.Recommendation.Scenario]), prefixTable(r)} {
+	recommended := &r.Scenarios[r.Recommendation.Scenario]
+	for _, t := range []estimateTable{scenarioTable(r), monthTable(recommended), prefixTable(r)} {
 		fmt.Fprintf(&out, "\n%s\n\n", t.Title)
 		table := tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(table, strings.ToUpper(strings.Join(t.Header, "\t")))
@@ -53,7 +54,8 @@ func inputText(in *logs.Summary) string {
 		parts = append(parts, fmt.Sprintf("%d without a request", in.OtherLines))
 	}
 	parts = append(parts, fmt.Sprintf("%d unreadable", in.Unreadable))
-	return fmt.Sprintf("Read %s in %s: %s.\n", countOf(in.Lines, "line"), countOf(in.Files, "file"), strings.Join(parts, ", "))
+	return fmt.Sprintf("Read %s in %s: %s.\n",
+		countOf(in.Lines, "line"), countOf(in.Files, "file"), strings.Join(parts, ", "))
 }
 
 func countOf(n int64, thing string) string {
@@ -105,9 +107,15 @@ func decimal(n uint64) string { return strconv.FormatUint(n, 10) }
 func scenarioTable(r *estimate.Report) estimateTable {
 	alone := &r.Scenarios[0].PerMonth
 	t := estimateTable{
-		Title:  fmt.Sprintf("An average month of %d hours, in %s", estimate.HoursPerMonth, terminal.Escape(r.Currency)),
-		Header: []string{"Nodes", "Zones", "Spread", "Disk", "Hits", "S3 requests", "From S3", "Between zones", "Paid", "Node cost", "Saved"},
-		Rows:   [][]string{{"S3 alone", "-", "-", "-", "-", decimal(alone.Requests), size(int64(alone.SentBytes)), "-", money(alone.S3Alone), "-", "-"}},
+		Title: fmt.Sprintf("An average month of %d hours, in %s", estimate.HoursPerMonth, terminal.Escape(r.Currency)),
+		Header: []string{
+			"Nodes", "Zones", "Spread", "Disk", "Hits", "S3 requests",
+			"From S3", "Between zones", "Paid", "Node cost", "Saved",
+		},
+		Rows: [][]string{{
+			"S3 alone", "-", "-", "-", "-", decimal(alone.Requests),
+			size(int64(alone.SentBytes)), "-", money(alone.S3Alone), "-", "-",
+		}},
 		Marked: -1,
 	}
 	if r.Recommendation.Pays {
@@ -116,7 +124,8 @@ func scenarioTable(r *estimate.Report) estimateTable {
 	for i := range r.Scenarios {
 		s, f := &r.Scenarios[i], &r.Scenarios[i].PerMonth
 		t.Rows = append(t.Rows, []string{
-			strconv.Itoa(s.Nodes), strconv.Itoa(s.Zones), s.Spread, size(s.DiskBytes), hitsText(f), decimal(f.S3Requests),
+			strconv.Itoa(s.Nodes), strconv.Itoa(s.Zones), s.Spread,
+			size(s.DiskBytes), hitsText(f), decimal(f.S3Requests),
 			size(int64(f.S3Bytes)), size(int64(f.ZoneBytes)), money(f.Paid), money(f.NodeCost), money(f.Saved),
 		})
 	}
@@ -126,7 +135,10 @@ func scenarioTable(r *estimate.Report) estimateTable {
 var figureHeader = []string{"Requests", "Hits", "Sent", "S3 requests", "From S3", "S3 alone", "Paid"}
 
 func figureCells(f *estimate.Figures) []string {
-	return []string{decimal(f.Requests), hitsText(f), size(int64(f.SentBytes)), decimal(f.S3Requests), size(int64(f.S3Bytes)), money(f.S3Alone), money(f.Paid)}
+	return []string{
+		decimal(f.Requests), hitsText(f), size(int64(f.SentBytes)), decimal(f.S3Requests),
+		size(int64(f.S3Bytes)), money(f.S3Alone), money(f.Paid),
+	}
 }
 
 func monthTable(s *estimate.Scenario) estimateTable {
@@ -135,7 +147,8 @@ func monthTable(s *estimate.Scenario) estimateTable {
 		Header: slices.Concat([]string{"Month", "Hours"}, figureHeader, []string{"Node cost", "Saved"}), Marked: -1,
 	}
 	for _, m := range s.Months {
-		t.Rows = append(t.Rows, slices.Concat([]string{m.Month, fmt.Sprintf("%.1f", m.Hours)}, figureCells(&m.Figures), []string{money(m.NodeCost), money(m.Saved)}))
+		t.Rows = append(t.Rows, slices.Concat([]string{m.Month, fmt.Sprintf("%.1f", m.Hours)},
+			figureCells(&m.Figures), []string{money(m.NodeCost), money(m.Saved)}))
 	}
 	return t
 }
@@ -153,7 +166,8 @@ func prefixTable(r *estimate.Report) estimateTable {
 		Header: slices.Concat([]string{"Prefix"}, figureHeader, []string{"Saved"}), Marked: -1,
 	}
 	for _, p := range r.Prefixes {
-		t.Rows = append(t.Rows, slices.Concat([]string{prefixText(&p)}, figureCells(&p.Figures), []string{money(p.Saved)}))
+		t.Rows = append(t.Rows,
+			slices.Concat([]string{prefixText(&p)}, figureCells(&p.Figures), []string{money(p.Saved)}))
 	}
 	return t
 }

@@ -29,7 +29,8 @@ type kubernetesZoneCmd struct {
 
 // Help returns the last part of the --help text.
 func (kubernetesZoneCmd) Help() string {
-	return "If the zone cannot be read, the command warns, leaves the file alone, and exits with 0, so that the pod starts.\n\n" +
+	return "If the zone cannot be read, the command warns, " +
+		"leaves the file alone, and exits with 0, so that the pod starts.\n\n" +
 		"Example:\n\n\trookery kubernetes zone worker-1 /zone/name\n"
 }
 
@@ -62,7 +63,9 @@ func (f *statefulSetFlags) with(p *process, do func(*kubernetes.Rollout) error) 
 		return err
 	}
 	defer client.Close()
-	return do(&kubernetes.Rollout{Client: client, Namespace: f.Namespace, Sets: f.Sets, Timeout: f.Timeout, Progress: p.stdout})
+	return do(&kubernetes.Rollout{
+		Client: client, Namespace: f.Namespace, Sets: f.Sets, Timeout: f.Timeout, Progress: p.stdout,
+	})
 }
 
 type kubernetesRollCmd struct {
@@ -73,7 +76,8 @@ type kubernetesRollCmd struct {
 // Help returns the last part of the --help text.
 func (kubernetesRollCmd) Help() string {
 	return "A pod is evicted when all others are ready. The command fails if a new pod does not become ready.\n\n" +
-		"Example:\n\n\trookery kubernetes roll --namespace cache --selector app=rookery --patience 10m rookery-a rookery-b\n"
+		"Example:\n\n" +
+		"\trookery kubernetes roll --namespace cache --selector app=rookery --patience 10m rookery-a rookery-b\n"
 }
 
 // Run replaces the outdated pods.

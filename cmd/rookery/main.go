@@ -69,7 +69,9 @@ func main() {
 // newProcess must be called first: for serve, it catches SIGHUP, which would end the process. The
 // other commands still end when their terminal closes.
 func newProcess(args []string) *process {
-	p := &process{stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr, getenv: os.LookupEnv, hup: make(chan os.Signal, 1)}
+	p := &process{
+		stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr, getenv: os.LookupEnv, hup: make(chan os.Signal, 1),
+	}
 	if len(args) > 0 && args[0] == "serve" || isOldCommand(args) {
 		signal.Notify(p.hup, syscall.SIGHUP)
 	}

@@ -74,7 +74,11 @@ func node(t *testing.T, change func(*admin.Options)) (env map[string]string) {
 		},
 		Nodes: func(context.Context) []admin.NodeView {
 			return []admin.NodeView{
-				{Member: admin.Member{Name: "rook-0"}, Status: &admin.NodeStatus{Health: admin.Health{State: admin.HealthOK}, Ready: admin.Ready{Ready: true}}},
+				{
+					Member: admin.Member{Name: "rook-0"}, Status: &admin.NodeStatus{
+						Health: admin.Health{State: admin.HealthOK}, Ready: admin.Ready{Ready: true},
+					},
+				},
 				{Member: admin.Member{Name: "rook-1"}, Reason: "no answer"},
 			}
 		},
@@ -103,9 +107,12 @@ func node(t *testing.T, change func(*admin.Options)) (env map[string]string) {
 }
 
 func TestEveryCommandHelps(t *testing.T) {
-	for _, command := range []string{"demo", "serve", "check", "status", "purge", "ring", "drain", "forget", "council new", "sign", "version"} {
+	for _, command := range []string{
+		"demo", "serve", "check", "status", "purge", "ring", "drain", "forget", "council new", "sign", "version",
+	} {
 		r := rookery(t, nil, append(strings.Fields(command), "--help")...)
-		if r.code != exitDone || r.stderr != "" || !strings.Contains(r.stdout, "Example:") || !strings.Contains(r.stdout, "rookery "+command) {
+		if r.code != exitDone || r.stderr != "" || !strings.Contains(r.stdout, "Example:") ||
+			!strings.Contains(r.stdout, "rookery "+command) {
 			t.Errorf("%s: %+v", command, r)
 		}
 	}
@@ -171,7 +178,8 @@ func TestFailedOutputFailsTheCommand(t *testing.T) {
 	getenv := func(name string) (string, bool) { v, ok := env[name]; return v, ok }
 	for _, args := range []string{
 		"status", "status --json", "ring public:a", "ring public:a --json", "version", "version --json",
-		"purge --all", "purge --all --json", "forget a", "forget a --json", "council new --yes", "council new --yes --json", "drain --wait 0",
+		"purge --all", "purge --all --json", "forget a", "forget a --json",
+		"council new --yes", "council new --yes --json", "drain --wait 0",
 	} {
 		var stderr bytes.Buffer
 		code := runCommand(context.Background(), strings.Fields(args), &process{stdout: brokenPipe{}, stderr: &stderr, getenv: getenv})

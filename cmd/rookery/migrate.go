@@ -8,7 +8,8 @@ type migrateCmd struct {
 
 // Help returns the last part of the --help text.
 func (migrateCmd) Help() string {
-	return "Comments in the new file say what changed and why. The sizes of the cache and of secrets are checked with the\n" +
+	return "Comments in the new file say what changed and why. " +
+		"The sizes of the cache and of secrets are checked with the\n" +
 		"variables of the environment that are set.\n\n" +
 		"Example:\n\n\trookery migrate yatagarasu.yaml > rookery.yaml\n\trookery check --config rookery.yaml\n"
 }

@@ -53,7 +53,9 @@ func (c *oldCLI) test(ctx context.Context, p *process) error {
 	if err := run.Check(ctx, cfg); err != nil {
 		return err
 	}
-	fmt.Fprintf(p.stdout, "Configuration is valid:\n  Version: %s\n  Config file: %s\n  Listen address: %s\n  Buckets configured: %d\n  JWT enabled: %t\n",
+	fmt.Fprintf(p.stdout,
+		"Configuration is valid:\n  Version: %s\n  Config file: %s\n"+
+			"  Listen address: %s\n  Buckets configured: %d\n  JWT enabled: %t\n",
 		readBuild().Version, c.Config, cfg.Server.Listen(), len(cfg.Buckets), cfg.JWT.Enabled)
 	return nil
 }
@@ -61,7 +63,8 @@ func (c *oldCLI) test(ctx context.Context, p *process) error {
 // grammar returns the grammar that args are in.
 func grammar(args []string) (any, kong.Option) {
 	if isOldCommand(args) {
-		return &oldCLI{}, kong.Description("The command line of Yatagarasu, which Rookery succeeds. See rookery --help for Rookery's own.")
+		return &oldCLI{}, kong.Description("The command line of Yatagarasu, which Rookery succeeds. " +
+			"See rookery --help for Rookery's own.")
 	}
 	return &cli{}, kong.Description("Rookery: a clustered cache in front of S3.")
 }

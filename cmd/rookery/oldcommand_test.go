@@ -29,7 +29,9 @@ func TestOldCommandLineServes(t *testing.T) {
 	s := &served{url: fmt.Sprintf("http://127.0.0.1:%d", ports[0])}
 	s.child = begin(t, "-c", writeConfig(t, fmt.Sprintf(oldFile, ports[0], s3.URL, ports[1], t.TempDir())))
 	until(t, "the object", func() bool { status, body := s.get(t, "/images/k"); return status == 200 && len(body) == 1000 })
-	for _, want := range []string{"the configuration is one of Yatagarasu", "server.threads: has no effect", "cache: each read is confirmed with S3"} {
+	for _, want := range []string{
+		"the configuration is one of Yatagarasu", "server.threads: has no effect", "cache: each read is confirmed with S3",
+	} {
 		if got := strings.Count(s.stderr.String(), want); got != 1 {
 			t.Errorf("%d lines with %q, want 1", got, want)
 		}
@@ -41,14 +43,18 @@ func TestOldCommandLine(t *testing.T) {
 	if r := rookery(t, nil, "--version"); r.code != exitDone || !strings.HasPrefix(r.stdout, "rookery ") {
 		t.Errorf("--version: %+v", r)
 	}
-	for _, args := range [][]string{{"--test", "--config", file}, {"--test", "-c", file}, {"--config=" + file, "--test"}, {"-c" + file, "--test"}} {
+	for _, args := range [][]string{
+		{"--test", "--config", file}, {"--test", "-c", file}, {"--config=" + file, "--test"}, {"-c" + file, "--test"},
+	} {
 		r := rookery(t, nil, args...)
-		if r.code != exitDone || !strings.HasPrefix(r.stdout, "Configuration is valid:\n") || !strings.Contains(r.stdout, "  Listen address: 127.0.0.1:8088\n  Buckets configured: 1\n") {
+		if r.code != exitDone || !strings.HasPrefix(r.stdout, "Configuration is valid:\n") ||
+			!strings.Contains(r.stdout, "  Listen address: 127.0.0.1:8088\n  Buckets configured: 1\n") {
 			t.Errorf("%v: %+v", args, r)
 		}
 	}
 	bad := writeConfig(t, "server: {port: 0}\nbuckets: []")
-	if r := rookery(t, nil, "--test", "-c", bad); r.code != exitFailed || r.stdout != "" || !strings.Contains(r.stderr, bad+":1:16: server.port: 0 is out of range") {
+	if r := rookery(t, nil, "--test", "-c", bad); r.code != exitFailed || r.stdout != "" ||
+		!strings.Contains(r.stderr, bad+":1:16: server.port: 0 is out of range") {
 		t.Errorf("an invalid file: %+v", r)
 	}
 	if r := rookery(t, nil, "--test", "--daemon"); r.code != exitUsage {
@@ -58,7 +64,8 @@ func TestOldCommandLine(t *testing.T) {
 
 // The translated file passes check, and check names the ways to use an old one.
 func TestMigrate(t *testing.T) {
-	old := writeConfig(t, fmt.Sprintf(strings.ReplaceAll(oldFile, "node: {data_dir: %q}", "# %s"), 8088, "http://127.0.0.1:9000", 9090, "x"))
+	old := writeConfig(t,
+		fmt.Sprintf(strings.ReplaceAll(oldFile, "node: {data_dir: %q}", "# %s"), 8088, "http://127.0.0.1:9000", 9090, "x"))
 	r := rookery(t, nil, "migrate", old)
 	if r.code != exitDone || r.stderr != "" || !strings.HasPrefix(r.stdout, "# server.threads: has no effect: ") {
 		t.Fatalf("%+v", r)
@@ -66,13 +73,16 @@ func TestMigrate(t *testing.T) {
 	if is := rookery(t, nil, "check", "--config", writeConfig(t, r.stdout)); is.code != exitDone || is.stderr != "" {
 		t.Errorf("check of the new file: %+v\n%s", is, r.stdout)
 	}
-	if is := rookery(t, nil, "check", "--config", old); is.code != exitDone || strings.Count(is.stderr, "rookery migrate FILE translates it") != 1 {
+	if is := rookery(t, nil, "check", "--config", old); is.code != exitDone ||
+		strings.Count(is.stderr, "rookery migrate FILE translates it") != 1 {
 		t.Errorf("check of the old file: %+v", is)
 	}
 	if err := os.WriteFile(old, []byte("buckets: [{image_optimization: {enabled: true}}]"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if is := rookery(t, nil, "migrate", old); is.code != exitFailed || is.stdout != "" || !strings.HasPrefix(is.stderr, old+":1:12: buckets[0].image_optimization: not available") {
+	is := rookery(t, nil, "migrate", old)
+	if is.code != exitFailed || is.stdout != "" ||
+		!strings.HasPrefix(is.stderr, old+":1:12: buckets[0].image_optimization: not available") {
 		t.Errorf("images: %+v", is)
 	}
 }

@@ -43,7 +43,8 @@ func TestControlCharactersAreEscaped(t *testing.T) {
 		for _, args := range [][]string{c.args, append(c.args, "--json")} {
 			r := rookery(t, c.env, args...)
 			out := r.stdout + r.stderr
-			if strings.ContainsFunc(strings.ReplaceAll(out, "\n", ""), terminal.IsControl) || strings.Contains(out, "\nforged") || !strings.Contains(out, `[2J\u009b`) {
+			if strings.ContainsFunc(strings.ReplaceAll(out, "\n", ""), terminal.IsControl) ||
+				strings.Contains(out, "\nforged") || !strings.Contains(out, `[2J\u009b`) {
 				t.Errorf("%q: %q", args, out)
 			}
 		}

@@ -73,7 +73,8 @@ func (p *procedures) run(t *testing.T, n *machine, input string, commands ...str
 	script := strings.NewReplacer(exampleAdmin, n.operators, "NAME", p.nodes[0].name).Replace(strings.Join(commands, "\n"))
 	c := exec.CommandContext(t.Context(), "bash", "-ec", script)
 	c.Dir, c.Stdin = p.dir, strings.NewReader(input)
-	c.Env = append(os.Environ(), "PATH="+p.dir+":"+os.Getenv("PATH"), "CI_JOB_ID=17", "ROOKERY_ADMIN="+n.operators, "ROOKERY_TOKEN_FILE=admin-token")
+	c.Env = append(os.Environ(), "PATH="+p.dir+":"+os.Getenv("PATH"), "CI_JOB_ID=17",
+		"ROOKERY_ADMIN="+n.operators, "ROOKERY_TOKEN_FILE=admin-token")
 	text, err := c.CombinedOutput()
 	return string(text), err
 }

@@ -32,10 +32,12 @@ type purgeCmd struct {
 
 // Help returns the last part of the --help text.
 func (purgeCmd) Help() string {
-	return "Prints each node that has applied the purge. If not all nodes have after --wait, the command fails, but the purge\n" +
+	return "Prints each node that has applied the purge. " +
+		"If not all nodes have after --wait, the command fails, but the purge\n" +
 		"continues. Run the same command with --id to wait for it again.\n" +
 		"Names are taken literally. One that looks like a pattern, a path or a URL gets a warning.\n\n" +
-		"Example:\n\n\trookery purge --bucket products --prefix img/2024/\n\trookery purge --bucket products --key a.jpg --key b.jpg --soft\n" +
+		"Example:\n\n\trookery purge --bucket products --prefix img/2024/\n" +
+		"\trookery purge --bucket products --key a.jpg --key b.jpg --soft\n" +
 		"\trookery purge --bucket products --keys changed.csv\n"
 }
 
@@ -60,14 +62,16 @@ func (c *purgeCmd) Validate() error {
 	}
 	empty := func(text *string) bool { return text != nil && *text == "" }
 	switch {
-	case slices.ContainsFunc([]*string{c.Bucket, c.Keys, c.Prefix, c.ID}, empty) || slices.Contains(c.Key, "") || slices.Contains(c.Tag, ""):
+	case slices.ContainsFunc([]*string{c.Bucket, c.Keys, c.Prefix, c.ID}, empty) ||
+		slices.Contains(c.Key, "") || slices.Contains(c.Tag, ""):
 		return errors.New("--bucket, --key, --keys, --prefix, --tag and --id must not be empty")
 	case scopes > 1:
 		return errors.New("give one of --key, --keys, --prefix, --tag and --all")
 	case c.All && c.Bucket != nil:
 		return errors.New("--all means every bucket: give it without --bucket")
 	case !c.All && c.Bucket == nil:
-		return errors.New("nothing to purge: give --bucket, and --key, --prefix or --tag for a part of it, or give --all")
+		return errors.New("nothing to purge: " +
+			"give --bucket, and --key, --prefix or --tag for a part of it, or give --all")
 	case c.Wait < 0:
 		return errors.New("--wait must not be negative")
 	}
@@ -128,7 +132,8 @@ func (c *purgeCmd) purge(ctx context.Context, p *process, node *client, body map
 		err = out.end(last)
 	}
 	if err == nil && !last.Complete && c.Wait > 0 {
-		err = fmt.Errorf("not complete after %v, waiting for %s; the purge continues: run the command with --id %s to wait again",
+		err = fmt.Errorf("not complete after %v, waiting for %s; "+
+			"the purge continues: run the command with --id %s to wait again",
 			c.Wait, terminal.Escape(waitingFor(last)), id)
 	}
 	return err
@@ -136,14 +141,17 @@ func (c *purgeCmd) purge(ctx context.Context, p *process, node *client, body map
 
 // follow sends the purge, and then polls its progress until it is complete or c.Wait has passed. It
 // returns the last answer.
-func (c *purgeCmd) follow(ctx context.Context, node *client, body map[string]any, out *purgeProgress) (*admin.Purge, error) {
+func (c *purgeCmd) follow(
+	ctx context.Context, node *client, body map[string]any, out *purgeProgress,
+) (*admin.Purge, error) {
 	expired := time.After(c.Wait)
 	last, id := new(admin.Purge), body["id"]
 	if err := node.post(ctx, "/admin/cache/purge", body, last, http.StatusAccepted); err != nil {
 		return nil, err
 	}
 	if last.ID != id {
-		return nil, fmt.Errorf("%s answers for purge %q: it is not a node, or a proxy changes its answers", node.base, last.ID)
+		return nil, fmt.Errorf("%s answers for purge %q: it is not a node, or a proxy changes its answers",
+			node.base, last.ID)
 	}
 	for failed := 0; ; {
 		if err := out.show(last); err != nil || last.Complete {
@@ -198,7 +206,8 @@ func (o *purgeProgress) show(p *admin.Purge) error {
 		if n.Applied {
 			terminal.Fprintf(&text, "%s  applied after %d ms\n", n.Name, n.MS)
 		} else {
-			terminal.Fprintf(&text, "%s  not reachable, and its lease has expired: it must revalidate before it serves\n", n.Name)
+			terminal.Fprintf(&text,
+				"%s  not reachable, and its lease has expired: it must revalidate before it serves\n", n.Name)
 		}
 	}
 	_, err := io.WriteString(o.w, text.String())

@@ -38,7 +38,8 @@ func TestPurgeAList(t *testing.T) {
 		{"l.csv", "Key;Size\na b;1\n\"c;d\";2"},
 		{"l.csv", "bucket,key,is_delete_marker\nacme,team-a/a+b,true\nacme,team-a/c%3Bd,false"},
 	} {
-		if r, names := purgeFile(t, done(), c[0], c[1]); r.code != exitDone || r.stderr != "" || !slices.Equal(names, []string{"a b", "c;d"}) {
+		r, names := purgeFile(t, done(), c[0], c[1])
+		if r.code != exitDone || r.stderr != "" || !slices.Equal(names, []string{"a b", "c;d"}) {
 			t.Errorf("%q: %q, %+v", c, names, r)
 		}
 	}
@@ -73,7 +74,8 @@ func TestPurgeALongList(t *testing.T) {
 	}
 	f := done()
 	r, names := purgeFile(t, f, "l.txt", strings.Join(keys, "\n"), "--id", "x", "--soft")
-	if r.code != exitDone || !slices.Equal(names, keys) || len(f.orders) != 3 || f.orders[0].ID != "x" || f.orders[2].ID != "x-3" || !f.orders[2].Soft {
+	if r.code != exitDone || !slices.Equal(names, keys) || len(f.orders) != 3 ||
+		f.orders[0].ID != "x" || f.orders[2].ID != "x-3" || !f.orders[2].Soft {
 		t.Errorf("%+v, %d names in %d purges", r, len(names), len(f.orders))
 	}
 	f = &fakeCouncil{reports: []council.Report{progress(7, true), progress(8, false)}}
@@ -90,7 +92,8 @@ func TestCommandsPrintWarnings(t *testing.T) {
 		purgeEnv := governed(t, &fakeCouncil{reports: []council.Report{progress(7, false), progress(7, true)}})
 		for command, env := range map[string]map[string]string{"purge": purgeEnv, "warm": warmEnv} {
 			r := rookery(t, env, strings.Fields(command+" --bucket public --prefix img/*"+flags)...)
-			if !strings.HasPrefix(r.stderr, want) || strings.Count(r.stderr, "warning") != 1 || strings.Contains(r.stdout, `"warnings"`) != (flags != "") {
+			if !strings.HasPrefix(r.stderr, want) || strings.Count(r.stderr, "warning") != 1 ||
+				strings.Contains(r.stdout, `"warnings"`) != (flags != "") {
 				t.Errorf("%s%s: %+v", command, flags, r)
 			}
 		}

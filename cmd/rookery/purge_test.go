@@ -103,7 +103,11 @@ func governed(t *testing.T, f *fakeCouncil) (env map[string]string) {
 	return node(t, func(o *admin.Options) {
 		o.Council = f
 		o.Cluster = func() admin.Cluster {
-			return admin.Cluster{Members: []admin.Member{{Name: "rook-0", State: "ready"}, {Name: "rook-1", State: "ready"}, {Name: "rook-2", State: "failed"}}}
+			return admin.Cluster{
+				Members: []admin.Member{
+					{Name: "rook-0", State: "ready"}, {Name: "rook-1", State: "ready"}, {Name: "rook-2", State: "failed"},
+				},
+			}
 		}
 	})
 }
@@ -200,7 +204,9 @@ func TestPurgeThatTakesTooLong(t *testing.T) {
 }
 
 func TestPurgeJSON(t *testing.T) {
-	f := &fakeCouncil{reports: []council.Report{progress(7, false, council.Progress{Name: "rook-0"}), progress(7, true, applied("rook-0", 9))}}
+	f := &fakeCouncil{
+		reports: []council.Report{progress(7, false, council.Progress{Name: "rook-0"}), progress(7, true, applied("rook-0", 9))},
+	}
 	rookery(t, governed(t, f), "purge", "--bucket", "public", "--key", "a&b", "--id", "x", "--json").isDone(t, `{
   "id": "x",
   "scope": {
@@ -260,7 +266,8 @@ func TestPurgeAnsweredByAnotherServer(t *testing.T) {
 		}))
 		r := rookery(t, map[string]string{"ROOKERY_ADMIN": srv.URL}, "purge", "--all", "--id", "x")
 		srv.Close()
-		if r.code != exitFailed || strings.Contains(r.stdout, "complete") || !strings.Contains(r.stderr, "purge x: ") || polled.Load() != 0 {
+		if r.code != exitFailed || strings.Contains(r.stdout, "complete") ||
+			!strings.Contains(r.stderr, "purge x: ") || polled.Load() != 0 {
 			t.Errorf("%s: %+v, polled %d times", answer, r, polled.Load())
 		}
 	}

@@ -18,7 +18,8 @@ type reloadCmd struct {
 
 // Help returns the last part of the --help text.
 func (reloadCmd) Help() string {
-	return "As after SIGHUP, one node reads its file again. If the file is invalid, the node keeps its configuration, and this\n" +
+	return "As after SIGHUP, one node reads its file again. " +
+		"If the file is invalid, the node keeps its configuration, and this\n" +
 		"command prints the reason and exits with 1.\n\n" +
 		"Example:\n\n\trookery reload --admin http://rook-2:9080\n"
 }

@@ -27,7 +27,9 @@ type savingsCmd struct {
 
 // Help returns the last part of the --help text.
 func (savingsCmd) Help() string {
-	return "The prices are those of the configuration (prices).\n\nExamples:\n\n\trookery savings --by prefix --from 2026-12-01\n\trookery savings --by day --from 7d --csv > week.csv\n\trookery savings --what-if\n"
+	return "The prices are those of the configuration (prices).\n\nExamples:\n\n" +
+		"\trookery savings --by prefix --from 2026-12-01\n" +
+		"\trookery savings --by day --from 7d --csv > week.csv\n\trookery savings --what-if\n"
 }
 
 // Validate refuses flags that exclude each other, as a usage error.
@@ -86,7 +88,8 @@ func printCSV(p *process, s *admin.Savings) error {
 func savingsText(s *admin.Savings) string {
 	var out strings.Builder
 	const at = "2006-01-02 15:04 MST"
-	fmt.Fprintf(&out, "from %s to %s, %d nodes, in %s\n\n", s.From.Format(at), s.To.Format(at), len(s.Nodes), quoted(s.Currency))
+	fmt.Fprintf(&out, "from %s to %s, %d nodes, in %s\n\n",
+		s.From.Format(at), s.To.Format(at), len(s.Nodes), quoted(s.Currency))
 	table := tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(table, "%s\tREADS\tHITS\tSENT\tS3 REQUESTS\tFROM S3\tS3 ALONE\tPAID\tSAVED\n", strings.ToUpper(s.By))
 	for i := range s.Rows {
@@ -95,7 +98,8 @@ func savingsText(s *admin.Savings) string {
 	savingsLine(table, "total", &s.Total)
 	_ = table.Flush() // a strings.Builder returns no errors
 	if s.Total.Cost.Nodes != 0 {
-		fmt.Fprintf(&out, "\n%.1f node hours cost %s. After that the cluster has saved %s.\n", s.Total.NodeHours, money(s.Total.Cost.Nodes), money(s.Total.Cost.SavedAfterNodes))
+		fmt.Fprintf(&out, "\n%.1f node hours cost %s. After that the cluster has saved %s.\n",
+			s.Total.NodeHours, money(s.Total.Cost.Nodes), money(s.Total.Cost.SavedAfterNodes))
 	}
 	for _, note := range s.Notes() {
 		terminal.Fprintf(&out, "\n%s\n", note)
@@ -109,7 +113,8 @@ func savingsLine(w io.Writer, name string, r *admin.SavingsRow) {
 		hits = fmt.Sprintf("%.1f %%", 100*float64(reads-r.Requests.Origin)/float64(reads))
 	}
 	fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%d\t%s\t%s\t%s\t%s\n", name, reads, hits, size(int64(r.Bytes.Objects())),
-		r.S3.Gets+r.S3.Heads+r.S3.Lists, size(int64(r.S3.Bytes)), money(r.Cost.S3Alone), money(r.Cost.Paid), money(r.Cost.Saved))
+		r.S3.Gets+r.S3.Heads+r.S3.Lists, size(int64(r.S3.Bytes)),
+		money(r.Cost.S3Alone), money(r.Cost.Paid), money(r.Cost.Saved))
 }
 
 // savingsName returns the first cell of a line.

@@ -16,9 +16,11 @@ func TestSavingsTable(t *testing.T) {
 		o.Savings = func(context.Context, savings.Query) (admin.Ledgers, error) {
 			return admin.Ledgers{
 				Sum: savings.Sum{0: {
-					{}:                                  {savings.NodeSeconds: 36000},
-					{Bucket: "b", Prefix: "a\x1b[31m/"}: {savings.HotRequests: 3, savings.OriginRequests: 1, savings.HotBytes: 2048, savings.S3Gets: 1, savings.S3Bytes: 512},
-					{Bucket: "b", Rest: true}:           {savings.OriginRequests: 1000, savings.S3Gets: 2000},
+					{}: {savings.NodeSeconds: 36000},
+					{Bucket: "b", Prefix: "a\x1b[31m/"}: {
+						savings.HotRequests: 3, savings.OriginRequests: 1, savings.HotBytes: 2048, savings.S3Gets: 1, savings.S3Bytes: 512,
+					},
+					{Bucket: "b", Rest: true}: {savings.OriginRequests: 1000, savings.S3Gets: 2000},
 				}},
 				Nodes: []string{"rook-0", "rook-1"}, Missing: map[string]string{"rook-2": "the node has failed"},
 				Prices: savings.Prices{Get: 0.4, Node: 0.01}, Currency: "EUR",
@@ -48,7 +50,8 @@ The counts of rook-2 are missing: the node has failed
 func TestEveryReportOfSavingsHasTheWarnings(t *testing.T) {
 	const warning = "The zones are unknown."
 	ledgers := admin.Ledgers{
-		Sum: savings.Sum{0: {{Bucket: "b"}: {savings.HotRequests: 1000}}}, Prices: savings.Prices{Get: 0.4}, Currency: "EUR", Warnings: []string{warning},
+		Sum:    savings.Sum{0: {{Bucket: "b"}: {savings.HotRequests: 1000}}},
+		Prices: savings.Prices{Get: 0.4}, Currency: "EUR", Warnings: []string{warning},
 	}
 	env := node(t, func(o *admin.Options) {
 		o.Savings = func(context.Context, savings.Query) (admin.Ledgers, error) { return ledgers, nil }
@@ -60,7 +63,8 @@ func TestEveryReportOfSavingsHasTheWarnings(t *testing.T) {
 		}
 	}
 	r := rookery(t, env, "savings", "--csv")
-	if _, rows, _ := strings.Cut(r.stdout, "\n"); !strings.HasPrefix(rows, ",b,,false,1000,") || !strings.Contains(rows, ",0.4,0,0.4,0,0.4,EUR,") || r.stderr != warning+"\n" {
+	_, rows, _ := strings.Cut(r.stdout, "\n")
+	if !strings.HasPrefix(rows, ",b,,false,1000,") || !strings.Contains(rows, ",0.4,0,0.4,0,0.4,EUR,") || r.stderr != warning+"\n" {
 		t.Errorf("CSV: %+v", r)
 	}
 	if r := rookery(t, env, "savings", "--csv", "--json"); r.code != exitUsage {
@@ -73,10 +77,18 @@ func TestWhatIfTable(t *testing.T) {
 		o.Forecasts = func(context.Context) (admin.Forecasts, error) {
 			return admin.Forecasts{
 				Ledgers: admin.Ledgers{
-					Sum:   savings.Sum{0: {{}: {savings.NodeSeconds: 3600}, {Bucket: "b"}: {savings.DiskRequests: 900, savings.OriginRequests: 100, savings.S3Gets: 100}}},
-					Nodes: []string{"rook-0"}, Missing: map[string]string{"rook-1": "the node has failed"}, Prices: savings.Prices{Get: 0.4}, Currency: "USD",
+					Sum: savings.Sum{
+						0: {
+							{}: {savings.NodeSeconds: 3600}, {Bucket: "b"}: {
+								savings.DiskRequests: 900, savings.OriginRequests: 100, savings.S3Gets: 100,
+							},
+						},
+					},
+					Nodes: []string{"rook-0"}, Missing: map[string]string{"rook-1": "the node has failed"},
+					Prices: savings.Prices{Get: 0.4}, Currency: "USD",
 				},
-				Counts: forecast.Counts{Reads: 1000, Part: forecast.Part{Misses: [6]float64{300, 200, 100, 50, 20, 10}}}, DiskBytes: 100 << 30, Zones: 2, Spread: "cluster",
+				Counts:    forecast.Counts{Reads: 1000, Part: forecast.Part{Misses: [6]float64{300, 200, 100, 50, 20, 10}}},
+				DiskBytes: 100 << 30, Zones: 2, Spread: "cluster",
 			}, nil
 		}
 	})

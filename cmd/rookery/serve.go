@@ -31,7 +31,8 @@ func (c *serveCmd) Validate() error {
 	case c.Config == "":
 		return c.check()
 	case c.bucketFlags != bucketFlags{}:
-		return errors.New("--config goes without a bucket, --endpoint, --region, --anonymous and --port: the file has these settings")
+		return errors.New("--config goes without a bucket, --endpoint, --region, --anonymous and --port: " +
+			"the file has these settings")
 	}
 	return nil
 }
@@ -41,13 +42,18 @@ type loadConfig func(path string, getenv config.Getenv) (*config.Config, []confi
 
 // Help is the end of what --help prints.
 func (serveCmd) Help() string {
-	return "With s3://BUCKET it needs no file: it serves that bucket on loopback, with a cache in your cache folder, and prints\n" +
-		"what to try next. Credentials and region are those of AWS's tools; without any, it reads the bucket as a public one.\n\n" +
-		"With --config, SIGHUP makes it take its configuration anew, as does a change of the file: entirely, or not at all.\n" +
-		"SIGINT, SIGTERM and SIGQUIT end it: it leaves the ring, serves on for server.drain so that balancers notice,\n" +
+	return "With s3://BUCKET it needs no file: " +
+		"it serves that bucket on loopback, with a cache in your cache folder, and prints\n" +
+		"what to try next. " +
+		"Credentials and region are those of AWS's tools; without any, it reads the bucket as a public one.\n\n" +
+		"With --config, SIGHUP makes it take its configuration anew, as does a change of the file: " +
+		"entirely, or not at all.\n" +
+		"SIGINT, SIGTERM and SIGQUIT end it: " +
+		"it leaves the ring, serves on for server.drain so that balancers notice,\n" +
 		"meanwhile hands over what it owned, finishes what it serves within server.body_drain and exits with 0.\n" +
 		"A second signal ends it at once.\n\n" +
-		"Example:\n\n\trookery serve s3://acme-products\n\trookery serve s3://photos/2024/ --endpoint http://127.0.0.1:9000 --port 8081\n" +
+		"Example:\n\n\trookery serve s3://acme-products\n" +
+		"\trookery serve s3://photos/2024/ --endpoint http://127.0.0.1:9000 --port 8081\n" +
 		"\trookery serve --config /etc/rookery/rookery.yaml\n"
 }
 
@@ -102,7 +108,8 @@ func (c *serveCmd) serve(ctx context.Context, p *process) (json bool, err error)
 	ctx, drain := context.WithCancel(ctx)
 	defer drain()
 	n, err := run.Start(ctx, cfg, run.Options{
-		Version: readBuild().Version, Stderr: p.stderr, Metrics: set, Level: level, Load: load, Drain: drain, Log: log, CheckBuckets: true,
+		Version: readBuild().Version, Stderr: p.stderr, Metrics: set,
+		Level: level, Load: load, Drain: drain, Log: log, CheckBuckets: true,
 		AccessLog: accesslog.New(accesslog.Options{To: out, JSON: cfg.Log.JSON, Level: level, Node: cfg.Node.Name}),
 	})
 	if err != nil {

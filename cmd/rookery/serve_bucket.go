@@ -64,7 +64,9 @@ func (f *bucketFlags) check() error {
 
 // node returns the settings that the flags give, and else those of AWS's tools.
 func (f *bucketFlags) node(ambient *s3client.Ambient) *localNode {
-	l := &localNode{bucket: f.Bucket, endpoint: ambient.Endpoint, region: cmp.Or(f.Region, ambient.Region), anonymous: f.Anonymous}
+	l := &localNode{
+		bucket: f.Bucket, endpoint: ambient.Endpoint, region: cmp.Or(f.Region, ambient.Region), anonymous: f.Anonymous,
+	}
 	if f.Endpoint != nil {
 		l.endpoint = *f.Endpoint
 	}
@@ -126,7 +128,8 @@ type localNode struct {
 // allowed_hosts keeps web pages from reading the bucket with the user's credentials.
 const localConfig = `
 node: {name: local, data_dir: "${DIR}"}
-server: {address: 127.0.0.1, port: "${PORT}", allowed_hosts: [localhost], probes: "${PROBES}", drain: 0s, body_drain: 5s}
+server: {address: 127.0.0.1, port: "${PORT}", allowed_hosts: [localhost], ` +
+	`probes: "${PROBES}", drain: 0s, body_drain: 5s}
 admin: {address: 127.0.0.1, port: "${ADMIN_PORT}", token: "${TOKEN}"}
 cache: {memory: 256MiB, disk: "${DISK}"}
 log: {level: warn}
@@ -142,11 +145,13 @@ buckets:
 
 // argumentOfKey translates the keys in errors of the configuration.
 var argumentOfKey = strings.NewReplacer(
-	"buckets[0].name", "the bucket", "buckets[0].s3.prefix", "the folder", "buckets[0].s3.endpoint", "--endpoint", "buckets[0].s3.region", "--region")
+	"buckets[0].name", "the bucket", "buckets[0].s3.prefix", "the folder",
+	"buckets[0].s3.endpoint", "--endpoint", "buckets[0].s3.region", "--region")
 
 func (l *localNode) config() (*config.Config, error) {
 	values := map[string]string{
-		"DIR": l.dir, "PORT": strconv.Itoa(l.port), "ADMIN_PORT": strconv.Itoa(l.adminPort), "TOKEN": l.token, "PROBES": "/",
+		"DIR": l.dir, "PORT": strconv.Itoa(l.port),
+		"ADMIN_PORT": strconv.Itoa(l.adminPort), "TOKEN": l.token, "PROBES": "/",
 		"DISK": strconv.FormatInt(l.diskBytes, 10), "BUCKET": l.bucket.name, "PREFIX": l.bucket.prefix,
 		"REGION": l.region, "ENDPOINT": l.endpoint, "ANONYMOUS": strconv.FormatBool(l.anonymous),
 	}

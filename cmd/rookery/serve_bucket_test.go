@@ -107,7 +107,8 @@ func TestServeABucket(t *testing.T) {
 	token := c.pasted("cat")
 	second := begin(t, "serve", "s3://acme/", "--endpoint", s3.URL+"/", "--port", "0")
 	second.exits(exitFailed)
-	if want := "process " + strconv.Itoa(c.cmd.Process.Pid) + " already serves s3://acme/"; !strings.Contains(second.stderr.String(), want) || c.pasted("cat") != token {
+	if want := "process " + strconv.Itoa(c.cmd.Process.Pid) +
+		" already serves s3://acme/"; !strings.Contains(second.stderr.String(), want) || c.pasted("cat") != token {
 		t.Errorf("the second node: %s", second.stderr)
 	}
 	second = begin(t, "serve", "s3://other", "--endpoint", s3.URL, "--port", c.printed(`at http://127\.0\.0\.1:(\d+)`))
@@ -151,11 +152,13 @@ func TestServeAFolderWithCredentials(t *testing.T) {
 	}
 	c := servingBucket(t, s3, "s3://acme/team-a")
 	object := c.printed(`curl .* (http\S+/acme/x)\n`)
-	if got, outside := answered(t, "GET", object, ""), answered(t, "GET", strings.TrimSuffix(object, "x")+"team-ab", ""); got != "200 MISS" || !strings.HasPrefix(outside, "404") {
+	got, outside := answered(t, "GET", object, ""), answered(t, "GET", strings.TrimSuffix(object, "x")+"team-ab", "")
+	if got != "200 MISS" || !strings.HasPrefix(outside, "404") {
 		t.Errorf("%s, and outside of the folder %s", got, outside)
 	}
 	for _, r := range s3.Requests() {
-		if signature := r.Header.Get("Authorization"); !strings.Contains(signature, "AKID/") || !strings.Contains(signature, "/eu-west-1/") {
+		signature := r.Header.Get("Authorization")
+		if !strings.Contains(signature, "AKID/") || !strings.Contains(signature, "/eu-west-1/") {
 			t.Errorf("%v is signed with %q", r, signature)
 		}
 	}

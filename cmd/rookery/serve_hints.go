@@ -42,12 +42,18 @@ func (l *localNode) printHints(ctx context.Context, w io.Writer) {
 
 	var out strings.Builder
 	l.printReads(ctx, &out, base+"/"+l.bucket.name+"/")
-	terminal.Fprintf(&out, "Use it with S3 clients:\n  aws --endpoint-url %s --no-sign-request s3 ls s3://%s/\n", base, l.bucket.name)
+	terminal.Fprintf(&out, "Use it with S3 clients:\n  aws --endpoint-url %s --no-sign-request s3 ls s3://%s/\n",
+		base, l.bucket.name)
 	admin := fmt.Sprintf("http://127.0.0.1:%d", l.adminPort)
 	program, flags := shellWord(programName()), "--admin "+admin+" --token-file "+shellWord(l.tokenFile())
-	terminal.Fprintf(&out, "See what the cache holds, and what it has saved:\n  %[1]s status %[2]s\n  %[1]s savings %[2]s\n", program, flags)
-	terminal.Fprintf(&out, "Objects are cached for an hour unless S3 says otherwise. After a change at S3:\n  %s purge --bucket %s %s\n", program, l.bucket.name, flags)
-	terminal.Fprintf(&out, "Open the page at %s/ and log in with the token:\n  cat %s\n", admin, shellWord(l.tokenFile()))
+	terminal.Fprintf(&out,
+		"See what the cache holds, and what it has saved:\n  %[1]s status %[2]s\n  %[1]s savings %[2]s\n",
+		program, flags)
+	terminal.Fprintf(&out,
+		"Objects are cached for an hour unless S3 says otherwise. After a change at S3:\n  %s purge --bucket %s %s\n",
+		program, l.bucket.name, flags)
+	terminal.Fprintf(&out, "Open the page at %s/ and log in with the token:\n  cat %s\n",
+		admin, shellWord(l.tokenFile()))
 	fmt.Fprintf(w, "%s\nCtrl-C stops the node. The cache stays for the next start.\n", &out)
 }
 
@@ -63,7 +69,8 @@ func (l *localNode) printReads(ctx context.Context, w io.Writer, folder string) 
 		part = "-r 0-1023 "
 	}
 	name := strings.NewReplacer("+", "%20", "%2F", "/").Replace(url.QueryEscape(sample.Key))
-	terminal.Fprintf(w, "Read an object twice, and see x-cache turn to HIT:\n  curl -sS -D- -o /dev/null %s%s%s\n", part, folder, name)
+	terminal.Fprintf(w, "Read an object twice, and see x-cache turn to HIT:\n  curl -sS -D- -o /dev/null %s%s%s\n",
+		part, folder, name)
 }
 
 // listedObject is an entry of the answer to ListObjectsV2.
@@ -87,8 +94,10 @@ func findSample(ctx context.Context, folder string) (sample listedObject, err er
 		Code     string // of an error
 		Contents []listedObject
 	}
-	if err := xml.NewDecoder(io.LimitReader(res.Body, maxAnswerBytes)).Decode(&answer); err != nil || res.StatusCode != http.StatusOK {
-		return sample, fmt.Errorf("listing the bucket gave %d %s", res.StatusCode, cmp.Or(answer.Code, "and no valid list"))
+	err = xml.NewDecoder(io.LimitReader(res.Body, maxAnswerBytes)).Decode(&answer)
+	if err != nil || res.StatusCode != http.StatusOK {
+		return sample, fmt.Errorf("listing the bucket gave %d %s",
+			res.StatusCode, cmp.Or(answer.Code, "and no valid list"))
 	}
 	for _, o := range answer.Contents {
 		unchanged := path.Clean("/"+o.Key) == "/"+o.Key // curl removes "." and ".."

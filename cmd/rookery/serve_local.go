@@ -70,7 +70,8 @@ func (l *localNode) lockDir() (*os.File, error) {
 	switch {
 	case errors.Is(err, syscall.EWOULDBLOCK):
 		pid, _ := io.ReadAll(io.LimitReader(lock, 20)) // only for the message
-		err = fmt.Errorf("process %s already serves %s from %s: use it, stop it, or give this one another cache folder with XDG_CACHE_HOME", pid, l.bucket, l.dir)
+		err = fmt.Errorf("process %s already serves %s from %s: "+
+			"use it, stop it, or give this one another cache folder with XDG_CACHE_HOME", pid, l.bucket, l.dir)
 	case err != nil:
 		err = fmt.Errorf("lock %s: %w", l.dir, err)
 	default:
@@ -106,7 +107,7 @@ func shareOf(free int64) int64 {
 	return min(max(free/4/leastDiskBytes, 1)*leastDiskBytes, mostDiskBytes)
 }
 
-// choosePorts returns free ports of loopback for clients and for the admin listener. wanted is nil if
+// choosePorts returns free ports of loopback for clients and for the admin listener. requested is nil if
 // the user has no preference.
 func choosePorts(requested *int) (clients, admin int, err error) {
 	first, last := firstPort, firstPort+triedPorts-1

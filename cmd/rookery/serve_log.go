@@ -40,7 +40,8 @@ func logFailure(to io.Writer, err error) error {
 		return errLogged
 	}
 	for _, one := range lines {
-		log.Error("configuration refused", "at", fmt.Sprintf("%s:%d:%d", one.File, one.Line, one.Column), "err", one.Message)
+		log.Error("configuration refused",
+			"at", fmt.Sprintf("%s:%d:%d", one.File, one.Line, one.Column), "err", one.Message)
 	}
 	return errLogged
 }

@@ -25,7 +25,8 @@ func serving(t *testing.T, text string) *served {
 	t.Helper()
 	ports := freePorts(t, 2)
 	s := &served{url: fmt.Sprintf("http://127.0.0.1:%d", ports[0]), operators: fmt.Sprintf("http://127.0.0.1:%d", ports[1])}
-	s.text = fmt.Sprintf("node: {name: rook-0, data_dir: %q}\nserver: {address: 127.0.0.1, port: %d, drain: 0s}\nadmin: {port: %d, token: t}\n", t.TempDir(), ports[0], ports[1]) + text
+	s.text = fmt.Sprintf("node: {name: rook-0, data_dir: %q}\nserver: {address: 127.0.0.1, port: %d, drain: 0s}\n"+
+		"admin: {port: %d, token: t}\n", t.TempDir(), ports[0], ports[1]) + text
 	s.file = writeConfig(t, s.text)
 	s.child = begin(t, "serve", "--config", s.file)
 	until(t, "ready", func() bool { status, _ := s.get(t, "/ready"); return status == 200 })
@@ -120,7 +121,8 @@ func TestSIGHUP(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer response.Body.Close()
-	if body, _ := io.ReadAll(response.Body); response.StatusCode != 422 || !strings.Contains(string(body), s.file+":7:6: buckets[0].nome: unknown key") {
+	body, _ := io.ReadAll(response.Body)
+	if response.StatusCode != 422 || !strings.Contains(string(body), s.file+":7:6: buckets[0].nome: unknown key") {
 		t.Errorf("POST: %d %s", response.StatusCode, body)
 	}
 	http.DefaultClient.CloseIdleConnections()

@@ -48,16 +48,19 @@ func TestServeNamesAPortInUse(t *testing.T) {
 // A node does not start with an invalid configuration, and the error has the line.
 func TestServeRefuses(t *testing.T) {
 	for name, c := range map[string]struct{ from, to, line, message string }{
-		"several nodes without a key": {`gossip_key: "a2tra2tra2tra2tra2tra2tra2tra2tra2tra2tra2s="`, `join: ["10.0.0.1:7946"]`, "5:", "gossip_key"},
-		"several nodes expected":      {`gossip_key: "a2tra2tra2tra2tra2tra2tra2tra2tra2tra2tra2s="`, `expect: 3`, "5:", "gossip_key"},
-		"authentication":              {"{name: b, ", "{name: b, auth: {enabled: true}, ", "7:", "auth"},
-		"an unknown key":              {"token: t", "tokn: t", "4:", "tokn"},
+		"several nodes without a key": {
+			`gossip_key: "a2tra2tra2tra2tra2tra2tra2tra2tra2tra2tra2s="`, `join: ["10.0.0.1:7946"]`, "5:", "gossip_key",
+		},
+		"several nodes expected": {`gossip_key: "a2tra2tra2tra2tra2tra2tra2tra2tra2tra2tra2s="`, `expect: 3`, "5:", "gossip_key"},
+		"authentication":         {"{name: b, ", "{name: b, auth: {enabled: true}, ", "7:", "auth"},
+		"an unknown key":         {"token: t", "tokn: t", "4:", "tokn"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			text := fmt.Sprintf(oneNode, t.TempDir(), 1, 2, 3, 4)
 			file := writeConfig(t, strings.Replace(text, c.from, c.to, 1))
 			r := rookery(t, nil, "serve", "--config", file)
-			if r.code != exitFailed || r.stdout != "" || !strings.HasPrefix(r.stderr, file+":"+c.line) || !strings.Contains(r.stderr, c.message) {
+			if r.code != exitFailed || r.stdout != "" || !strings.HasPrefix(r.stderr, file+":"+c.line) ||
+				!strings.Contains(r.stderr, c.message) {
 				t.Errorf("%+v", r)
 			}
 		})
@@ -127,7 +130,8 @@ func TestBodyDrainEndsASlowAnswer(t *testing.T) {
 	if n, err := io.Copy(io.Discard, response.Body); err == nil {
 		t.Errorf("%d bytes look complete", n)
 	}
-	if log := s.stderr.String(); !strings.Contains(log, "msg=ending node=rook-0 for=300ms") || !strings.Contains(log, "requests cut off at the end") {
+	log := s.stderr.String()
+	if !strings.Contains(log, "msg=ending node=rook-0 for=300ms") || !strings.Contains(log, "requests cut off at the end") {
 		t.Errorf("the log lacks a message about the end: %s", log)
 	}
 }

@@ -23,8 +23,12 @@ type signCmd struct {
 // Help returns the last part of the --help text.
 func (signCmd) Help() string {
 	return "Signing needs only the secret, and no running node.\n\n" +
-		"Example:\n\n\trookery sign --key-id web --secret-file web.secret --url https://cdn.example.com --bucket products --key 'img/a b.jpg' --expires 15m\n" +
-		"\trookery sign --key-id web --url 'https://products.example.com/a.pdf?response-content-disposition=attachment' --bucket products --key a.pdf\n"
+		"Example:\n\n" +
+		"\trookery sign --key-id web --secret-file web.secret --url https://cdn.example.com " +
+		"--bucket products --key 'img/a b.jpg' --expires 15m\n" +
+		"\trookery sign --key-id web " +
+		"--url 'https://products.example.com/a.pdf?response-content-disposition=attachment' " +
+		"--bucket products --key a.pdf\n"
 }
 
 // clientURL is the URL of Rookery for clients. A malformed one is a usage error.

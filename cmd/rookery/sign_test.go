@@ -44,8 +44,16 @@ func TestSignedURLsAreAccepted(t *testing.T) {
 		life  time.Duration
 	}{
 		{nil, []string{"--secret-file", file, "--url", "https://cdn.example.com"}, "/products/a%20b/%C3%BC%2B%3F.jpg", "", time.Hour},
-		{fromEnv, []string{"--url", "https://cdn.example.com/", "--expires", "15m", "--ip", "192.0.2.7"}, "/products/a%20b/%C3%BC%2B%3F.jpg", "", 15 * time.Minute},
-		{fromEnv, []string{"--url", "http://p.example.com:8080/x%2Fy?versionId=a+b&response-expires=0"}, "/x%2Fy", "versionId=a+b&response-expires=0&", time.Hour},
+		{
+			fromEnv,
+			[]string{"--url", "https://cdn.example.com/", "--expires", "15m", "--ip", "192.0.2.7"},
+			"/products/a%20b/%C3%BC%2B%3F.jpg", "", 15 * time.Minute,
+		},
+		{
+			fromEnv,
+			[]string{"--url", "http://p.example.com:8080/x%2Fy?versionId=a+b&response-expires=0"},
+			"/x%2Fy", "versionId=a+b&response-expires=0&", time.Hour,
+		},
 	} {
 		before := time.Now().Truncate(time.Second)
 		u := signedWith(t, c.env, append(c.args, "--key-id", "web", "--bucket", "products", "--key", "a b/ü+?.jpg")...)
@@ -57,7 +65,8 @@ func TestSignedURLsAreAccepted(t *testing.T) {
 			Bucket: "products", Name: "a b/ü+?.jpg",
 		}
 		for after, good := range map[time.Duration]bool{0: true, c.life - time.Second: true, c.life + time.Minute: false} {
-			s, err := auth.NewSignedURLs([]auth.SignedURLKey{{ID: "web", Secret: []byte(urlSecret)}}, 24*time.Hour, func() time.Time { return before.Add(after) })
+			s, err := auth.NewSignedURLs([]auth.SignedURLKey{{ID: "web", Secret: []byte(urlSecret)}},
+				24*time.Hour, func() time.Time { return before.Add(after) })
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -96,7 +96,8 @@ func (s *status) text() string {
 func (s *status) memberTable(w io.Writer) {
 	fmt.Fprintln(w, "MEMBER\tSTATE\tZONE\tPEER ADDRESS\tVERSION\tHEALTH")
 	for _, m := range s.Cluster.Members {
-		terminal.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", m.Name, memberState(m), orNone(m.Zone), orNone(m.PeerAddress), orNone(m.Version), s.healthOf(m.Name))
+		terminal.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n",
+			m.Name, memberState(m), orNone(m.Zone), orNone(m.PeerAddress), orNone(m.Version), s.healthOf(m.Name))
 	}
 	if s.NodesError != "" {
 		terminal.Fprintf(w, "the health of the members is unknown: %s\n", s.NodesError)
@@ -163,7 +164,8 @@ func councilText(c admin.CouncilView) string {
 	if c.ID == "" {
 		return "none"
 	}
-	text := fmt.Sprintf("leader %s, voters %s; applied %d of %d", orNone(c.Leader), orNone(strings.Join(c.Voters, ", ")), c.Applied, c.Commit)
+	text := fmt.Sprintf("leader %s, voters %s; applied %d of %d",
+		orNone(c.Leader), orNone(strings.Join(c.Voters, ", ")), c.Applied, c.Commit)
 	if c.WaitingPurges > 0 {
 		text += fmt.Sprintf("; purges that wait for a quorum: %d", c.WaitingPurges)
 	}

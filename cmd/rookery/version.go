@@ -45,7 +45,10 @@ type build struct {
 }
 
 func readBuild() build {
-	b := build{Version: version, Commit: commit, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH, Ring: ring.Fingerprint()}
+	b := build{
+		Version: version, Commit: commit, Go: runtime.Version(),
+		Platform: runtime.GOOS + "/" + runtime.GOARCH, Ring: ring.Fingerprint(),
+	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return b

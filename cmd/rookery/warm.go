@@ -32,9 +32,13 @@ type warmCmd struct {
 
 // Help returns the last part of the --help text.
 func (warmCmd) Help() string {
-	return "The nodes read the objects as clients would, and yield to clients. Objects that are cached and fresh cost no request to S3.\n" +
+	return "The nodes read the objects as clients would, and yield to clients. " +
+		"Objects that are cached and fresh cost no request to S3.\n" +
 		"The task belongs to the nodes: it goes on if this command ends.\n\n" +
-		"Example:\n\n\trookery warm --bucket products --prefix img/2024/ --rate 50MiB\n\trookery warm --bucket products --keys popular.txt\n\trookery warm --bucket products --manifest s3://lists/products/daily/2024-03-01T01-00Z/manifest.json\n\trookery warm --cancel 5KXQ2M7V4JZ3T6YB\n"
+		"Example:\n\n\trookery warm --bucket products --prefix img/2024/ --rate 50MiB\n" +
+		"\trookery warm --bucket products --keys popular.txt\n" +
+		"\trookery warm --bucket products --manifest s3://lists/products/daily/2024-03-01T01-00Z/manifest.json\n" +
+		"\trookery warm --cancel 5KXQ2M7V4JZ3T6YB\n"
 }
 
 // byteRate is a number of bytes per second; 0 if it is not given.
@@ -55,14 +59,16 @@ func (r *byteRate) UnmarshalText(text []byte) error {
 func (c *warmCmd) Validate() error {
 	sources := given(c.Prefix, c.Keys, c.Manifest)
 	switch {
-	case slices.ContainsFunc([]*string{c.Bucket, c.Prefix, c.Keys, c.Manifest, c.Task, c.Cancel}, func(text *string) bool { return text != nil && *text == "" }):
+	case slices.ContainsFunc([]*string{c.Bucket, c.Prefix, c.Keys, c.Manifest, c.Task, c.Cancel},
+		func(text *string) bool { return text != nil && *text == "" }):
 		return errors.New("--bucket, --prefix, --keys, --manifest, --task and --cancel must not be empty")
 	case given(c.Bucket, c.Task, c.Cancel) != 1:
 		return errors.New("give one of --bucket, --task and --cancel")
 	case sources > 1:
 		return errors.New("give one of --prefix, --keys and --manifest")
 	case c.Bucket == nil && (sources > 0 || c.Rate != 0 || c.Requests != nil || c.Concurrency != nil):
-		return errors.New("--prefix, --keys, --manifest, --rate, --requests and --concurrency are for a new task: give --bucket")
+		return errors.New("--prefix, --keys, --manifest, --rate, " +
+			"--requests and --concurrency are for a new task: give --bucket")
 	case c.Wait != nil && *c.Wait < 0:
 		return errors.New("--wait must not be negative")
 	}
@@ -135,7 +141,8 @@ func (c *warmCmd) begin(ctx context.Context, node *client, stdin io.Reader) (*ad
 	limits := prewarm.DefaultLimits
 	c.setLimits(&limits)
 	body := map[string]any{
-		"bucket": *c.Bucket, "requests_per_second": limits.Requests, "bytes_per_second": limits.Bytes, "concurrency": limits.Concurrency,
+		"bucket": *c.Bucket, "requests_per_second": limits.Requests,
+		"bytes_per_second": limits.Bytes, "concurrency": limits.Concurrency,
 	}
 	switch {
 	case c.Prefix != nil:
@@ -151,7 +158,9 @@ func (c *warmCmd) begin(ctx context.Context, node *client, stdin io.Reader) (*ad
 func taskPath(id string) string { return prewarmPath + "/" + url.PathEscape(id) }
 
 // follow polls the task until it has ended or c.Wait has passed, and returns its last state.
-func (c *warmCmd) follow(ctx context.Context, node *client, task *prewarm.Task, out *warmProgress) (*prewarm.Task, error) {
+func (c *warmCmd) follow(
+	ctx context.Context, node *client, task *prewarm.Task, out *warmProgress,
+) (*prewarm.Task, error) {
 	var expired <-chan time.Time // never, if c.Wait is nil
 	if c.Wait != nil {
 		expired = time.After(*c.Wait)
@@ -162,7 +171,8 @@ func (c *warmCmd) follow(ctx context.Context, node *client, task *prewarm.Task, 
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("interrupted; task %s goes on: wait for it with --task %s, or end it with --cancel %s", task.ID, task.ID, task.ID)
+			return nil, fmt.Errorf("interrupted; task %s goes on: "+
+				"wait for it with --task %s, or end it with --cancel %s", task.ID, task.ID, task.ID)
 		case <-expired:
 			return task, nil
 		case <-time.After(pollInterval):
@@ -173,7 +183,8 @@ func (c *warmCmd) follow(ctx context.Context, node *client, task *prewarm.Task, 
 		case err == nil:
 			task, failures = next, 0
 		case ctx.Err() == nil && failures == maxFailedPolls:
-			return nil, fmt.Errorf("task %s: %w; the task may go on: ask another node with --admin and --task %s", task.ID, err, task.ID)
+			return nil, fmt.Errorf("task %s: %w; the task may go on: ask another node with --admin and --task %s",
+				task.ID, err, task.ID)
 		default:
 			failures++
 		}

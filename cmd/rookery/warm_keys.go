@@ -20,14 +20,17 @@ import (
 const uploadTimeout = time.Hour
 
 // sendKeys starts a task with the names in a file, or from stdin if it is "-". The list is sent while it is read.
-func sendKeys(ctx context.Context, node *client, body map[string]any, list string, stdin io.Reader, task *admin.PrewarmStarted) error {
+func sendKeys(
+	ctx context.Context, node *client, body map[string]any, list string, stdin io.Reader, task *admin.PrewarmStarted,
+) error {
 	if list != "-" {
 		state, err := os.Stat(list)
 		if err != nil {
 			return err
 		}
 		if state.Size() > prewarm.MaxListBytes {
-			return fmt.Errorf("%s has %s, and a list may have %s: use several lists, or --prefix", list, size(state.Size()), size(prewarm.MaxListBytes))
+			return fmt.Errorf("%s has %s, and a list may have %s: use several lists, or --prefix",
+				list, size(state.Size()), size(prewarm.MaxListBytes))
 		}
 	}
 	timeout := node.http.Timeout

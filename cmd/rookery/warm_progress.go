@@ -46,7 +46,8 @@ func warmLine(t *prewarm.Task) string {
 	if t.State == prewarm.Listing {
 		return fmt.Sprintf("listing: %d objects, %s", t.Listed.Objects, size(t.Listed.Bytes))
 	}
-	line := fmt.Sprintf("%s: %d of %d objects, %s read, %d were cached", t.State, t.Objects, t.Listed.Objects, size(t.Bytes), t.Cached)
+	line := fmt.Sprintf("%s: %d of %d objects, %s read, %d were cached",
+		t.State, t.Objects, t.Listed.Objects, size(t.Bytes), t.Cached)
 	if t.Refused > 0 {
 		line += fmt.Sprintf(", %d must not be cached", t.Refused)
 	}

@@ -53,7 +53,9 @@ func (*warmNode) IsStored(object.Key, *object.Info, int64) bool { return false }
 
 func warming(t *testing.T) (env map[string]string, n *warmNode) {
 	n = new(warmNode)
-	tasks := prewarm.New(prewarm.Options{Name: "rook-0", Dir: t.TempDir() + "/prewarm", Node: n, Log: slog.New(slog.DiscardHandler), Metrics: metrics.NewSet()})
+	tasks := prewarm.New(prewarm.Options{
+		Name: "rook-0", Dir: t.TempDir() + "/prewarm", Node: n, Log: slog.New(slog.DiscardHandler), Metrics: metrics.NewSet(),
+	})
 	t.Cleanup(tasks.Close)
 	return node(t, func(o *admin.Options) { o.Prewarm, o.Views = tasks, object.Views{{Name: "public", Bucket: "acme"}} }), n
 }
@@ -61,11 +63,13 @@ func warming(t *testing.T) (env map[string]string, n *warmNode) {
 func TestWarm(t *testing.T) {
 	env, n := warming(t)
 	r := rookery(t, env, "warm", "--bucket", "public", "--prefix", "a/", "--rate", "1GiB")
-	if r.code != exitDone || r.stderr != "" || !strings.HasPrefix(r.stdout, "task ") || !strings.HasSuffix(r.stdout, "complete: 2 of 2 objects, 2.0 MiB read, 0 were cached\n") {
+	if r.code != exitDone || r.stderr != "" || !strings.HasPrefix(r.stdout, "task ") ||
+		!strings.HasSuffix(r.stdout, "complete: 2 of 2 objects, 2.0 MiB read, 0 were cached\n") {
 		t.Errorf("%+v", r)
 	}
 	r = rookery(t, env, "warm", "--bucket", "public")
-	if r.code != exitFailed || !strings.Contains(r.stdout, `"b/refused": origin: 403 AccessDenied`) || !strings.Contains(r.stderr, "1 of 3 objects could not be read") {
+	if r.code != exitFailed || !strings.Contains(r.stdout, `"b/refused": origin: 403 AccessDenied`) ||
+		!strings.Contains(r.stderr, "1 of 3 objects could not be read") {
 		t.Errorf("%+v", r)
 	}
 	r = rookery(t, env, "warm", "--bucket", "public", "--prefix", "a/", "--json")
@@ -94,8 +98,10 @@ func TestWarm(t *testing.T) {
 
 func TestWarmUsage(t *testing.T) {
 	for _, args := range []string{
-		"", "--bucket=", "--prefix a", "--bucket b --prefix=", "--bucket b --task t", "--task t --rate 1MiB", "--bucket b --rate 0", "--bucket b --rate x",
-		"--bucket b --rate 1", "--bucket b --prefix a --keys -", "--bucket b --keys=", "--task t --manifest m", "--bucket b --requests 0", "--bucket b --concurrency 65", "--bucket b --wait -1s",
+		"", "--bucket=", "--prefix a", "--bucket b --prefix=", "--bucket b --task t",
+		"--task t --rate 1MiB", "--bucket b --rate 0", "--bucket b --rate x",
+		"--bucket b --rate 1", "--bucket b --prefix a --keys -", "--bucket b --keys=", "--task t --manifest m",
+		"--bucket b --requests 0", "--bucket b --concurrency 65", "--bucket b --wait -1s",
 	} {
 		if r := rookery(t, nil, append([]string{"warm"}, strings.Fields(args)...)...); r.code != exitUsage || r.stderr == "" {
 			t.Errorf("%s: %+v", args, r)
@@ -144,7 +150,8 @@ func TestWarmListsOfS3(t *testing.T) {
 		}
 	}
 	write("daily/data/1.csv", `"acme","a/1","10"`+"\n"+`"acme","b+c","10"`+"\n")
-	const manifest = `{"sourceBucket": "acme", "fileFormat": "CSV", "fileSchema": "Bucket, Key, Size", "files": [{"key": "lists/acme/daily/data/%s"}]}`
+	const manifest = `{"sourceBucket": "acme", "fileFormat": "CSV", ` +
+		`"fileSchema": "Bucket, Key, Size", "files": [{"key": "lists/acme/daily/data/%s"}]}`
 	write("daily/2024-03-01T01-00Z/manifest.json", fmt.Sprintf(manifest, "1.csv"))
 	write("daily/missing.json", fmt.Sprintf(manifest, "2.csv"))
 	write("batch.csv", "acme,a/1\r\n")

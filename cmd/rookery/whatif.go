@@ -32,11 +32,13 @@ func (c *savingsCmd) runWhatIf(ctx context.Context, p *process) error {
 
 func whatIfText(v *admin.WhatIf) string {
 	var out strings.Builder
-	fmt.Fprintf(&out, "predicted from %d reads since %s, %d nodes, in %s\n\n", v.Reads, v.From.Format("2006-01-02 15:04 MST"), len(v.Nodes), quoted(v.Currency))
+	fmt.Fprintf(&out, "predicted from %d reads since %s, %d nodes, in %s\n\n",
+		v.Reads, v.From.Format("2006-01-02 15:04 MST"), len(v.Nodes), quoted(v.Currency))
 	table := tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "DISKS\tSIZE\tHITS\tS3 GETS\tSAVED PER MONTH")
 	for _, c := range v.Capacities {
-		fmt.Fprintf(table, "x %g\t%s\t%.1f %%\t%d\t%s\n", c.Factor, size(c.DiskBytes), 100*c.HitRatio, c.S3Gets, money(c.SavedPerMonth))
+		fmt.Fprintf(table, "x %g\t%s\t%.1f %%\t%d\t%s\n",
+			c.Factor, size(c.DiskBytes), 100*c.HitRatio, c.S3Gets, money(c.SavedPerMonth))
 	}
 	_ = table.Flush() // a strings.Builder returns no errors
 	if len(v.Spreads) > 0 {

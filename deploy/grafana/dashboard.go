@@ -71,7 +71,10 @@ func (d *dashboard) encode() ([]byte, error) {
 		"time":       object{"from": "now-6h", "to": "now"},
 		"templating": object{"list": d.variables()},
 		"panels":     d.layout(),
-		"links":      []object{{"type": "dashboards", "tags": []string{"rookery"}, "title": "Rookery", "asDropdown": true, "keepTime": true, "includeVars": true}},
+		"links": []object{{
+			"type": "dashboards", "tags": []string{"rookery"}, "title": "Rookery",
+			"asDropdown": true, "keepTime": true, "includeVars": true,
+		}},
 	})
 	return text.Bytes(), err
 }
@@ -134,7 +137,9 @@ func (p *panel) encode() object {
 	if len(p.limits) > 0 {
 		custom["thresholdsStyle"] = object{"mode": "dashed"}
 	}
-	defaults := object{"unit": p.unit, "min": 0, "thresholds": object{"mode": "absolute", "steps": thresholds}, "custom": custom}
+	defaults := object{
+		"unit": p.unit, "min": 0, "thresholds": object{"mode": "absolute", "steps": thresholds}, "custom": custom,
+	}
 	if p.unit == money {
 		delete(defaults, "min") // savings may be negative
 		defaults["decimals"] = 2
@@ -158,7 +163,10 @@ func (p *panel) options() object {
 	case ranked:
 		return object{"reduceOptions": latest, "orientation": "horizontal", "displayMode": "basic"}
 	}
-	return object{"legend": object{"showLegend": true, "displayMode": "list", "placement": "bottom", "calcs": []string{}}, "tooltip": object{"mode": "multi", "sort": "desc"}}
+	return object{
+		"legend":  object{"showLegend": true, "displayMode": "list", "placement": "bottom", "calcs": []string{}},
+		"tooltip": object{"mode": "multi", "sort": "desc"},
+	}
 }
 
 func (p *panel) targets() []object {

@@ -2,11 +2,16 @@ package main
 
 func oneNode() dashboard {
 	return dashboard{
-		name: "rookery-node", title: "Rookery: one node", about: "Whether a node has enough memory, disk, processors and connections.", oneNode: true,
+		name: "rookery-node", title: "Rookery: one node",
+		about: "Whether a node has enough memory, disk, processors and connections.", oneNode: true,
 		panels: []panel{
 			{
-				kind: stat, title: "Running for", width: 8, unit: seconds, about: "Time since the process started, and its version.",
-				queries: []query{{`(time() - process_start_time_seconds{node}) * on (job, instance) group_left (version) rookery_build_info{node}`, "{{version}}"}},
+				kind: stat, title: "Running for", width: 8, unit: seconds,
+				about: "Time since the process started, and its version.",
+				queries: []query{{
+					`(time() - process_start_time_seconds{node}) * on (job, ` +
+						`instance) group_left (version) rookery_build_info{node}`, "{{version}}",
+				}},
 			},
 			{
 				kind: stat, title: "Configuration refused", width: 8, unit: plain, limits: []limit{{1, "red"}},
@@ -28,7 +33,8 @@ func oneNode() dashboard {
 			},
 			{
 				kind: graph, title: "Memory", width: 12, unit: bytesUnit,
-				about: "The hot set has the popular small objects. The process needs up to 80 MiB more than cache.memory, and memory for mapped files.",
+				about: "The hot set has the popular small objects. " +
+					"The process needs up to 80 MiB more than cache.memory, and memory for mapped files.",
 				queries: []query{
 					{`process_resident_memory_anon_bytes{node}`, "process"},
 					{`go_memlimit_bytes{node}`, "limit"},
@@ -37,17 +43,23 @@ func oneNode() dashboard {
 			},
 			{
 				kind: graph, title: "Cache on disk", width: 12, unit: bytesUnit,
-				about:   "A full cache is normal: the objects that are read least make room.",
-				queries: []query{{`rookery_disk_used_bytes{node}`, "used"}, {`rookery_disk_capacity_bytes{node}`, "capacity"}},
+				about: "A full cache is normal: the objects that are read least make room.",
+				queries: []query{
+					{`rookery_disk_used_bytes{node}`, "used"}, {`rookery_disk_capacity_bytes{node}`, "capacity"},
+				},
 			},
 			{
 				kind: graph, title: "Written to disk", width: 12, unit: bytesRate,
-				about:   "New objects, and popular ones that were kept when their segment was evicted.",
-				queries: []query{{`rate(rookery_disk_written_bytes_total{node}[$__rate_interval])`, "written"}, {`rate(rookery_reinserted_bytes_total{node}[$__rate_interval])`, "of them kept"}},
+				about: "New objects, and popular ones that were kept when their segment was evicted.",
+				queries: []query{
+					{`rate(rookery_disk_written_bytes_total{node}[$__rate_interval])`, "written"},
+					{`rate(rookery_reinserted_bytes_total{node}[$__rate_interval])`, "of them kept"},
+				},
 			},
 			{
 				kind: graph, title: "Connections and requests", width: 12, unit: plain,
-				about: "Connections that wait for a request cost little. Requests in progress are limited by server.max_concurrent_requests.",
+				about: "Connections that wait for a request cost little. " +
+					"Requests in progress are limited by server.max_concurrent_requests.",
 				queries: []query{
 					{`rookery_connections{node}`, "connections, {{state}}"},
 					{`rookery_requests_in_flight{node}`, "requests"},

@@ -4,7 +4,8 @@ import "fmt"
 
 // hits returns the share of reads that needed nothing from S3.
 func hits(by, over string) string {
-	return fmt.Sprintf(`sum%[1]s (rate(rookery_requests_total{node,outcome=~"hit|stale"}[%[2]s])) / sum%[1]s (rate(rookery_requests_total{node,outcome!="none"}[%[2]s]))`, by, over)
+	return fmt.Sprintf(`sum%[1]s (rate(rookery_requests_total{node,outcome=~"hit|stale"}[%[2]s])) / `+
+		`sum%[1]s (rate(rookery_requests_total{node,outcome!="none"}[%[2]s]))`, by, over)
 }
 
 // slowest returns the time within which a share of the answers of a histogram have ended.
@@ -14,12 +15,14 @@ func slowest(share float64, histogram, by string) string {
 
 func reads() dashboard {
 	const duration = `rookery_request_duration_seconds_bucket{node,bucket!=""}`
-	const errors = `1 - sum(rate(rookery_requests_total{node,bucket!="",code!="5xx"}[%[1]s])) / sum(rate(rookery_requests_total{node,bucket!=""}[%[1]s]))`
+	const errors = `1 - sum(rate(rookery_requests_total{node,bucket!="",code!="5xx"}[%[1]s])) / ` +
+		`sum(rate(rookery_requests_total{node,bucket!=""}[%[1]s]))`
 	return dashboard{
 		name: "rookery-reads", title: "Rookery: latency and hit ratio", about: "What clients notice.",
 		panels: []panel{
 			{
-				kind: stat, title: "Hit ratio", width: 8, unit: percent, about: "The share of reads that needed nothing from S3.",
+				kind: stat, title: "Hit ratio", width: 8, unit: percent,
+				about:   "The share of reads that needed nothing from S3.",
 				queries: []query{{hits("", "$__range"), ""}},
 			},
 			{
@@ -34,7 +37,8 @@ func reads() dashboard {
 			},
 			{
 				kind: graph, title: "Duration of an answer, 99 %", width: 12, unit: seconds, exemplars: true,
-				about:   "From the request to the last byte, so large objects and slow clients take long. Points are traced requests.",
+				about: "From the request to the last byte, so large objects and slow clients take long. " +
+					"Points are traced requests.",
 				queries: []query{{slowest(0.99, duration, ", source"), "{{source}}"}},
 			},
 			{
@@ -49,18 +53,25 @@ func reads() dashboard {
 			},
 			{
 				kind: graph, title: "Answers by source", width: 12, unit: perSecond, stacked: true,
-				about:   "Where the bytes came from: memory (hot), disk, another node (peer), S3 (origin), or none for errors.",
-				queries: []query{{`sum by (source) (rate(rookery_requests_total{node,bucket!=""}[$__rate_interval]))`, "{{source}}"}},
+				about: "Where the bytes came from: " +
+					"memory (hot), disk, another node (peer), S3 (origin), or none for errors.",
+				queries: []query{{
+					`sum by (source) (rate(rookery_requests_total{node,bucket!=""}[$__rate_interval]))`, "{{source}}",
+				}},
 			},
 			{
 				kind: graph, title: "Answers by status", width: 12, unit: perSecond, stacked: true,
-				about:   "4xx are refusals and objects that do not exist, 5xx failures and overload.",
-				queries: []query{{`sum by (code) (rate(rookery_requests_total{node,bucket!=""}[$__rate_interval]))`, "{{code}}"}},
+				about: "4xx are refusals and objects that do not exist, 5xx failures and overload.",
+				queries: []query{{
+					`sum by (code) (rate(rookery_requests_total{node,bucket!=""}[$__rate_interval]))`, "{{code}}",
+				}},
 			},
 			{
 				kind: graph, title: "Refused by a limit", width: 12, unit: perSecond,
-				about:   "Requests and connections beyond a limit of the configuration. The legend names the limit.",
-				queries: []query{{`sum by (limit) (rate(rookery_limits_hit_total{node}[$__rate_interval]))`, "{{limit}}"}},
+				about: "Requests and connections beyond a limit of the configuration. The legend names the limit.",
+				queries: []query{{
+					`sum by (limit) (rate(rookery_limits_hit_total{node}[$__rate_interval]))`, "{{limit}}",
+				}},
 			},
 		},
 	}

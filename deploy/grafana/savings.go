@@ -18,7 +18,8 @@ func cost(f savings.Formula, over string) string {
 	add := func(sign string, counters []string, item savings.Item) {
 		for _, counter := range counters {
 			products = append(products, fmt.Sprintf(`label_replace(%ssum by (job, bucket) (increase(%s[%s])) `+
-				`* on (job) group_left (currency) max by (job, currency) (rookery_price{item=%q} @ end()), "term", "%d", "", "")`,
+				`* on (job) group_left (currency) max by (job, `+
+				`currency) (rookery_price{item=%q} @ end()), "term", "%d", "", "")`,
 				sign, ofNodes(counter), over, item, len(products)+1))
 		}
 	}
@@ -41,19 +42,24 @@ func s3Alone(over string) string { return cost(savings.S3Alone, over) }
 func paid(over string) string    { return cost(savings.Paid, over) }
 
 // nodes returns what the nodes have cost in the time of the dashboard.
-const nodes = `sum by (job) (count_over_time(rookery_price{node,item="node"}[$__range:$__interval])) * $__interval_ms / 1000 ` +
+const nodes = `sum by (job) ` +
+	`(count_over_time(rookery_price{node,item="node"}[$__range:$__interval])) * $__interval_ms / 1000 ` +
 	`* on (job) group_left (currency) max by (job, currency) (rookery_price{item="node"} @ end())`
 
 func costs() dashboard {
 	sum := func(expr string) string { return "sum by (currency) (\n" + expr + "\n)" }
 	const perCurrency = "{{currency}}"
 	return dashboard{
-		name: "rookery-savings", title: "Rookery: savings", about: "What the cluster saves, at the prices of its configuration.",
+		name: "rookery-savings", title: "Rookery: savings",
+		about: "What the cluster saves, at the prices of its configuration.",
 		panels: append([]panel{
 			{
 				kind: stat, title: "Saved", width: 5, unit: money, limits: []limit{{0, "red"}, {1e-9, "green"}},
-				about:   "What S3 alone would have cost, less what you paid. Red: the cluster costs more than it saves.",
-				queries: []query{{sum(s3Alone("$__range")) + "\n- " + sum(paid("$__range")) + "\n- " + sum(nodes), perCurrency}},
+				about: "What S3 alone would have cost, less what you paid. " +
+					"Red: the cluster costs more than it saves.",
+				queries: []query{{
+					sum(s3Alone("$__range")) + "\n- " + sum(paid("$__range")) + "\n- " + sum(nodes), perCurrency,
+				}},
 			},
 			{
 				kind: stat, title: "S3 alone", width: 5, unit: money,
@@ -72,7 +78,8 @@ func costs() dashboard {
 			},
 			{
 				kind: stat, title: "Nodes with an unknown zone", width: 5, unit: plain, limits: []limit{{1, "red"}},
-				about:   "Above 0, bytes between zones count as free, and the saving may be a loss. Set node.zone or node.zone_file on each node.",
+				about: "Above 0, bytes between zones count as free, and the saving may be a loss. " +
+					"Set node.zone or node.zone_file on each node.",
 				queries: []query{{`max(rookery_cluster_members_without_zone{node})`, ""}},
 			},
 			{
@@ -85,8 +92,11 @@ func costs() dashboard {
 			},
 			{
 				kind: ranked, title: "Saved by bucket", width: 12, unit: money,
-				about:   "The buckets that save most, before the cost of the nodes.",
-				queries: []query{{"topk(15, (\n" + s3Alone("$__range") + "\n) - (\n" + paid("$__range") + "\n))", "{{bucket}}, {{currency}}"}},
+				about: "The buckets that save most, before the cost of the nodes.",
+				queries: []query{{
+					"topk(15, (\n" + s3Alone("$__range") + "\n) - (\n" +
+						paid("$__range") + "\n))", "{{bucket}}, {{currency}}",
+				}},
 			},
 		}, billedTraffic()...),
 	}
@@ -99,7 +109,10 @@ func billedTraffic() []panel {
 			kind: graph, title: "Requests", width: 12, unit: perSecond,
 			about: "Each request to S3 costs money. The fewer of them for the same reads, the better.",
 			queries: []query{
-				{`sum(rate(rookery_requests_total{node,bucket!="",outcome!="none"}[$__rate_interval]))`, "from clients"},
+				{
+					`sum(rate(rookery_requests_total{node,bucket!="",outcome!="none"}[$__rate_interval]))`,
+					"from clients",
+				},
 				{`sum(rate(rookery_origin_requests_total{node}[$__rate_interval]))`, "to S3"},
 			},
 		},

@@ -49,7 +49,8 @@ func configured(t *testing.T, values ...string) (c *config.Config, statefulSet s
 	if err := yaml.Unmarshal([]byte(all["configmap"][0]), &file); err != nil {
 		t.Fatal(err)
 	}
-	c, warnings, err := config.Parse("rookery.yaml", []byte(file.Data["rookery.yaml"]), func(string) (string, bool) { return "rookery-0", true })
+	c, warnings, err := config.Parse("rookery.yaml", []byte(file.Data["rookery.yaml"]),
+		func(string) (string, bool) { return "rookery-0", true })
 	if err != nil || len(warnings) > 0 {
 		t.Fatalf("%v %v\n%s", err, warnings, file.Data["rookery.yaml"])
 	}
@@ -58,7 +59,8 @@ func configured(t *testing.T, values ...string) (c *config.Config, statefulSet s
 
 // The sizes of the cache and the time to stop follow from the pods' values.
 func TestChartDerivesTheConfiguration(t *testing.T) {
-	c, pods := configured(t, `resources.limits.memory="6Gi"`, `volume.size="220Gi"`, "shutdown.drain=60", "replicas=5", `config.log={"level": "debug"}`)
+	c, pods := configured(t, `resources.limits.memory="6Gi"`, `volume.size="220Gi"`,
+		"shutdown.drain=60", "replicas=5", `config.log={"level": "debug"}`)
 	const gib = 1 << 30
 	if c.Cache.MemoryBytes != 4*gib || c.Cache.DiskBytes != 200*gib || c.Cluster.Expect != 3 || c.Log.Level.String() != "DEBUG" {
 		t.Errorf("%+v, %+v, %v", c.Cache, c.Cluster, c.Log.Level)
@@ -73,7 +75,8 @@ func TestChartDerivesTheConfiguration(t *testing.T) {
 // Each zone has a StatefulSet whose pods run there and know it. All nodes have the same founder, which is one of
 // them.
 func TestChartWithZones(t *testing.T) {
-	text, err := render(t, secret, bucket, `zones=["eu-1a", "eu-1b", "eu-1c"]`, "replicas=5", "autoscaling.enabled=false", `config.cluster={"spread": "auto"}`)
+	text, err := render(t, secret, bucket, `zones=["eu-1a", "eu-1b", "eu-1c"]`,
+		"replicas=5", "autoscaling.enabled=false", `config.cluster={"spread": "auto"}`)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}
@@ -84,7 +87,8 @@ func TestChartWithZones(t *testing.T) {
 	for i, zone := range []string{"eu-1a", "eu-1b", "eu-1c"} {
 		for _, want := range []string{
 			"name: rookery-" + zone + "\n", "replicas: " + []string{"2", "2", "1"}[i] + "\n", "{name: ZONE, value: " + zone + "}",
-			"key: topology.kubernetes.io/zone, operator: In, values: [" + zone + "]", "selector: {matchLabels: {app: rookery, rookery/zone: " + zone + "}}",
+			"key: topology.kubernetes.io/zone, operator: In, values: [" + zone + "]",
+			"selector: {matchLabels: {app: rookery, rookery/zone: " + zone + "}}",
 			"serviceName: rookery-nodes",
 		} {
 			if !strings.Contains(sets[i], want) {
@@ -123,7 +127,8 @@ func TestChartIsClean(t *testing.T) {
 	if err != nil {
 		t.Skip("helm is missing")
 	}
-	text, err := exec.CommandContext(t.Context(), helm, "lint", "--strict", "rookery", "--set-json", secret, "--set-json", bucket).CombinedOutput()
+	text, err := exec.CommandContext(t.Context(), helm, "lint", "--strict", "rookery",
+		"--set-json", secret, "--set-json", bucket).CombinedOutput()
 	if err != nil {
 		t.Errorf("%v\n%s", err, text)
 	}
@@ -136,9 +141,15 @@ func TestKustomizeRenders(t *testing.T) {
 		t.Skip("kubectl is missing")
 	}
 	for folder, want := range map[string][]string{
-		"overlays/example":     {"kind: StatefulSet", "kind: NetworkPolicy", "type: LoadBalancer", "storage: 220Gi", "kind: ClusterRoleBinding", "name: zone-token", "image: registry.example.com/rookery:1"},
-		"overlays/demo":        {"kind: Secret", "image: rookery:latest", "- demo"},
-		"../helm/testdata/all": {"kind: PodMonitor", "topology.kubernetes.io/zone']", "mountPath: /zone", "kind: PrometheusRule", "rookery-savings.json", "kind: Ingress", "kind: HorizontalPodAutoscaler"},
+		"overlays/example": {
+			"kind: StatefulSet", "kind: NetworkPolicy", "type: LoadBalancer", "storage: 220Gi",
+			"kind: ClusterRoleBinding", "name: zone-token", "image: registry.example.com/rookery:1",
+		},
+		"overlays/demo": {"kind: Secret", "image: rookery:latest", "- demo"},
+		"../helm/testdata/all": {
+			"kind: PodMonitor", "topology.kubernetes.io/zone']", "mountPath: /zone", "kind: PrometheusRule",
+			"rookery-savings.json", "kind: Ingress", "kind: HorizontalPodAutoscaler",
+		},
 	} {
 		text, err := exec.CommandContext(t.Context(), kubectl, "kustomize", "../kubernetes/"+folder).CombinedOutput()
 		if err != nil {

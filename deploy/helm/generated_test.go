@@ -40,7 +40,9 @@ func read(t *testing.T, path string) []byte {
 // A chart can only read files below its own folder.
 func TestChartHasTheDashboardsAndAlerts(t *testing.T) {
 	expected := map[string]bool{}
-	for pattern, folder := range map[string]string{"../alerts.yaml": "rules", "../prometheus/*.yaml": "rules", "../grafana/*.json": "grafana"} {
+	for pattern, folder := range map[string]string{
+		"../alerts.yaml": "rules", "../prometheus/*.yaml": "rules", "../grafana/*.json": "grafana",
+	} {
 		sources, err := filepath.Glob(pattern)
 		if err != nil || len(sources) == 0 {
 			t.Fatalf("no %s (%v)", pattern, err)

@@ -16,7 +16,11 @@ var manifests = []struct {
 }{
 	{"base", []string{"statefulset", "services", "disruption", "networkpolicy", "serviceaccount"}, []string{"zoneSource=none"}},
 	{"components/monitoring", []string{"monitoring"}, []string{"monitoring.podMonitor=true", "monitoring.rules=true"}},
-	{"components/ingress", []string{"ingress"}, []string{"ingress.enabled=true", "ingress.host=s3.example.com", "ingress.tlsSecret=rookery-tls"}},
+	{
+		"components/ingress",
+		[]string{"ingress"},
+		[]string{"ingress.enabled=true", "ingress.host=s3.example.com", "ingress.tlsSecret=rookery-tls"},
+	},
 	{"components/autoscaling", []string{"autoscaling"}, []string{"autoscaling.enabled=true"}},
 }
 
@@ -88,7 +92,8 @@ func TestManifestsAreThoseOfTheChart(t *testing.T) {
 // nodes derive their memory limit from cache.memory.
 func withoutDerived(text string) string {
 	lines := slices.DeleteFunc(strings.SplitAfter(text, "\n"), func(line string) bool {
-		return strings.Contains(line, "GOMEMLIMIT") || strings.Contains(line, "rookery/restart") || strings.Contains(line, "# Changes with the parts")
+		return strings.Contains(line, "GOMEMLIMIT") || strings.Contains(line, "rookery/restart") ||
+			strings.Contains(line, "# Changes with the parts")
 	})
 	return strings.Join(lines, "")
 }

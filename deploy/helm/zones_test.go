@@ -117,10 +117,12 @@ func TestZonesAreRolledByAJob(t *testing.T) {
 	if job.Metadata.Annotations["helm.sh/hook"] != "post-upgrade,post-rollback" || job.Spec.Template.Metadata.Labels["app"] == "rookery" {
 		t.Errorf("%+v", job)
 	}
-	if args := strings.Join(job.Spec.Template.Spec.Containers[0].Args, " "); !strings.HasSuffix(args, "--selector app=rookery --patience 645s rookery-a rookery-2") {
+	args := strings.Join(job.Spec.Template.Spec.Containers[0].Args, " ")
+	if !strings.HasSuffix(args, "--selector app=rookery --patience 645s rookery-a rookery-2") {
 		t.Errorf("the Job runs %s", args)
 	}
-	const rights = "[{[statefulsets] [get] [rookery-a rookery-2]} {[pods] [list] []} {[pods/eviction] [create] [rookery-a-0 rookery-a-1 rookery-2-0]}]"
+	const rights = "[{[statefulsets] [get] [rookery-a rookery-2]} {[pods] [list] " +
+		"[]} {[pods/eviction] [create] [rookery-a-0 rookery-a-1 rookery-2-0]}]"
 	if got := fmt.Sprint(all["Role"][0].Rules); got != rights {
 		t.Errorf("the Job may %s", got)
 	}
@@ -144,7 +146,8 @@ dependencies:
 `,
 		"values.yaml": `
 global: {team: shop}
-images: {enabled: true, existingSecret: s, config: &config {buckets: [{name: b, s3: {bucket: b}}]}, monitoring: {rules: true, dashboards: true}}
+images: {enabled: true, existingSecret: s, config: &config {buckets: [{name: b, s3: {bucket: b}}]},
+  monitoring: {rules: true, dashboards: true}}
 tables: {enabled: true, existingSecret: s, config: *config, fullnameOverride: tables, zones: [a]}
 unused: {enabled: false}
 `,
@@ -157,7 +160,9 @@ unused: {enabled: false}
 	if err != nil || strings.Count(text, "kind: StatefulSet\n") != 2 {
 		t.Fatalf("%v\n%.2000s", err, text)
 	}
-	for _, want := range []string{"dns+rookery-nodes:7946", "dns+tables-nodes:7946", "name: tables-rollout", "rookery-savings.json", "alert: ", `image: "rookery:1"`} {
+	for _, want := range []string{
+		"dns+rookery-nodes:7946", "dns+tables-nodes:7946", "name: tables-rollout", "rookery-savings.json", "alert: ", `image: "rookery:1"`,
+	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q", want)
 		}

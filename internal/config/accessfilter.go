@@ -29,22 +29,31 @@ func (r Statuses) String() string {
 
 func (f *AccessFilter) keys() keys {
 	return keys{
-		key("buckets", oneOrMore(&f.Buckets, named).as("", "all"), "[public, thumbnails]", "Only requests to these buckets"),
-		key("paths", oneOrMore(&f.Paths, pathStart).as("", "all"), "/public/images/", "Only requests whose decoded path begins with one of these"),
-		key("except_paths", oneOrMore(&f.Except, pathStart), "[/public/icons/]", "No requests whose decoded path begins with one of these"),
-		key("statuses", statuses(&f.Statuses).as("", "all"), "[404, 5xx]", "Only answers with one of these codes. `5xx` stands for 500 to 599"),
-		key("slower_than", duration(&f.Slower, 0, 0, time.Hour), "200ms", "Only requests that took longer, from their arrival to the last byte"),
+		key("buckets", oneOrMore(&f.Buckets, named).as("", "all"), "[public, thumbnails]",
+			"Only requests to these buckets"),
+		key("paths", oneOrMore(&f.Paths, pathStart).as("", "all"), "/public/images/",
+			"Only requests whose decoded path begins with one of these"),
+		key("except_paths", oneOrMore(&f.Except, pathStart), "[/public/icons/]",
+			"No requests whose decoded path begins with one of these"),
+		key("statuses", statuses(&f.Statuses).as("", "all"), "[404, 5xx]",
+			"Only answers with one of these codes. `5xx` stands for 500 to 599"),
+		key("slower_than", duration(&f.Slower, 0, 0, time.Hour), "200ms",
+			"Only requests that took longer, from their arrival to the last byte"),
 		key("sampling_ratio", ratio(&f.Ratio, 1), "0.01",
-			"Share of the requests that are logged. It does not apply to answers with a code from 400 on and to bodies that broke off: these are all logged"),
+			"Share of the requests that are logged. It does not apply to answers with "+
+				"a code from 400 on and to bodies that broke off: these are all logged"),
 	}
 }
 
-var pathStart = matching("path", func(path string) bool { return strings.HasPrefix(path, "/") }, "%q does not start with a slash")
+var pathStart = matching("path", func(path string) bool { return strings.HasPrefix(path, "/") },
+	"%q does not start with a slash")
 
 // statuses is one status code or class, or a list of them.
 func statuses(to *[]Statuses) value {
 	return value{
-		field: to, initial: "none", schema: schema{"type": []string{"string", "integer", "array"}, "items": schema{"type": []string{"string", "integer"}}},
+		field: to, initial: "none", schema: schema{
+			"type": []string{"string", "integer", "array"}, "items": schema{"type": []string{"string", "integer"}},
+		},
 		kind: "code or class, or a list",
 		read: func(s *section, key string) {
 			all, _ := scalars(s, key, s.oneOrMore(key), "a status such as 404 or 5xx", parseStatuses)

@@ -13,7 +13,8 @@ func (f *IPFilter) keys() keys {
 	return keys{
 		key("allowlist", networks(&f.Allow), `[192.0.2.0/24, "2001:db8::/32"]`,
 			"Addresses that requests may come from; all others are refused. `/health` and `/ready` answer everybody"),
-		key("blocklist", networks(&f.Block), "[192.0.2.66]", "Addresses that requests may not come from, even if `allowlist` has them"),
+		key("blocklist", networks(&f.Block), "[192.0.2.66]",
+			"Addresses that requests may not come from, even if `allowlist` has them"),
 	}
 }
 

@@ -24,13 +24,16 @@ type Challenge struct {
 
 // key declares the key challenge.
 func (c *Challenge) key(initial bool, doc string) keySpec {
-	return key("challenge", choice(&c.BearerChallenge, initial, word[bool]{"s3", false}, word[bool]{"bearer", true}), "bearer", doc)
+	return key("challenge",
+		choice(&c.BearerChallenge, initial, word[bool]{"s3", false}, word[bool]{"bearer", true}), "bearer", doc)
 }
 
 // section declares the section auth at the top. Yatagarasu's documents have other keys there.
 func (c *Challenge) section() value {
 	return part(append(keys{
-		c.key(false, "Answer to clients without a valid token: `s3` is 403 `AccessDenied`, `bearer` is 401 with `WWW-Authenticate: Bearer` (RFC 6750). See [401 instead of 403](access.md#401-instead-of-403)"),
+		c.key(false,
+			"Answer to clients without a valid token: `s3` is 403 `AccessDenied`, `bearer` is 401 with "+
+				"`WWW-Authenticate: Bearer` (RFC 6750). See [401 instead of 403](access.md#401-instead-of-403)"),
 	}, obsolete("auth")...))
 }
 
@@ -67,11 +70,13 @@ type SignedURLKey struct {
 
 func (a *BucketAuth) keys(c *Config) keys {
 	on := func() bool { return a.Enabled }
-	challenge := a.Challenge.key(c.Auth.BearerChallenge, "As `auth.challenge`, for this bucket alone. `bearer` needs tokens")
+	challenge := a.Challenge.key(c.Auth.BearerChallenge,
+		"As `auth.challenge`, for this bucket alone. `bearer` needs tokens")
 	challenge.value = challenge.as("", "that of `auth`").shownIf(on)
 	return keys{
 		key("enabled", boolean(&a.Enabled, false), "true",
-			"Clients must prove who they are; others get 403. The node does not start without a way to prove it: `jwt`, `sigv4`, `signed_urls` or `s3`"),
+			"Clients must prove who they are; others get 403. "+
+				"The node does not start without a way to prove it: `jwt`, `sigv4`, `signed_urls` or `s3`"),
 		challenge,
 		nested("jwt", a.JWT.section(a, c).shownIf(on)),
 		nested("sigv4", part(keys{nested("keys", list(&a.SigV4, (*SigV4Key).keys, a.checkSigV4Key))}, wantKeys)),
@@ -83,12 +88,14 @@ func (a *BucketAuth) keys(c *Config) keys {
 // section declares a bucket's jwt section. It has the keys of the jwt section at the top, except those for
 // operators.
 func (t *BucketJWT) section(a *BucketAuth, c *Config) value {
-	enabled := key("enabled", boolean(&t.Enabled, false).as("", "that of `jwt`, or `true` with issuers here"), "true", "Accept tokens")
+	enabled := key("enabled", boolean(&t.Enabled, false).as("", "that of `jwt`, or `true` with issuers here"), "true",
+		"Accept tokens")
 	own := append(t.keys().describedIn("jwt"),
 		key("claims", conditions(&t.Claims, 0), "[{claim: role, operator: equals, value: admin}]",
 			"[Conditions](#conditions) that tokens must meet for this bucket, in addition to `jwt.claims`"),
 		key("write_claims", conditions(&t.WriteClaims, 0), "[{claim: role, operator: equals, value: editor}]",
-			"[Conditions](#conditions) that a token must meet in addition to upload and change objects. Without any, no token may. See [who may write](writes.md#who-may-write)"),
+			"[Conditions](#conditions) that a token must meet in addition to upload and change objects. "+
+				"Without any, no token may. See [who may write](writes.md#who-may-write)"),
 		key("delete_claims", conditions(&t.DeleteClaims, 0), "[{claim: role, operator: equals, value: editor}]",
 			"The same for deleting objects"))
 	own = append(own, obsolete("buckets.auth.jwt")...)
@@ -106,42 +113,55 @@ func (t *BucketJWT) section(a *BucketAuth, c *Config) value {
 		case hasIssuer:
 			t.readOnlyIssuer(s)
 		case !c.JWT.Enabled:
-			s.fail("enabled", "there are no tokens without an issuer: give its keys here, or the jwt section with enabled: true")
+			s.fail("enabled",
+				"there are no tokens without an issuer: give its keys here, or the jwt section with enabled: true")
 		}
 	}
 	return v
 }
 
 func (k *SigV4Key) keys() keys {
-	secretKey := key("secret_key", secret(&k.SecretKey, longEnough(16)).must(), "${JWT_SECRET}", "16 characters or more")
+	secretKey := key("secret_key", secret(&k.SecretKey, longEnough(16)).must(), "${JWT_SECRET}",
+		"16 characters or more")
 	return append(keys{
-		key("access_key", text(&k.AccessKey, accessKey, "").must().after(func(*section) { k.Subject = k.AccessKey }), "AKSHOP1",
-			"Clients sign requests and URLs with these credentials, and never hold those of S3. 3 to 128 letters, digits and `._+@-`. See [signatures](access.md#signatures)"),
-		key("subject", text(&k.Subject, plainText, "").as("", "the access key"), "shop", "Who holds the credentials, for logs and limits"),
-		key("actions", texts(&k.Actions, action).as("", "`[read, list]`"), "[read, list, write, delete]", "What the credentials allow: `read`, `list`, `write` and `delete`. The last two need `writes` in the bucket"),
+		key("access_key",
+			text(&k.AccessKey, accessKey, "").must().after(func(*section) { k.Subject = k.AccessKey }), "AKSHOP1",
+			"Clients sign requests and URLs with these credentials, and never hold those of S3. "+
+				"3 to 128 letters, digits and `._+@-`. See [signatures](access.md#signatures)"),
+		key("subject", text(&k.Subject, plainText, "").as("", "the access key"), "shop",
+			"Who holds the credentials, for logs and limits"),
+		key("actions", texts(&k.Actions, action).as("", "`[read, list]`"), "[read, list, write, delete]",
+			"What the credentials allow: `read`, `list`, `write` and `delete`. "+
+				"The last two need `writes` in the bucket"),
 	}, orFile(secretKey, &k.SecretFile, "/secrets/shop-key")...)
 }
 
 func (a *BucketAuth) signedURLKeys() keys {
 	return keys{
 		nested("keys", list(&a.SignedURLs.Keys, (*SignedURLKey).keys, a.checkSignedURLKey)),
-		key("max_expiry", duration(&a.SignedURLs.MaxExpiry, 24*time.Hour, time.Second, longest), "1h", "No URL is valid for longer than this from now"),
+		key("max_expiry", duration(&a.SignedURLs.MaxExpiry, 24*time.Hour, time.Second, longest), "1h",
+			"No URL is valid for longer than this from now"),
 	}
 }
 
 func (k *SignedURLKey) keys() keys {
 	return append(keys{
 		key("id", text(&k.ID, keyID, "").must(), "k1",
-			"Name of a key for Rookery's own signed URLs, which `rookery sign` makes. Several keys let you change them. See [signed URLs](access.md#signed-urls)"),
-	}, orFile(key("secret", secret(&k.Secret, longEnough(32)).must(), "${JWT_SECRET}", "32 characters or more"), &k.SecretFile, "/secrets/url-key")...)
+			"Name of a key for Rookery's own signed URLs, which `rookery sign` makes. "+
+				"Several keys let you change them. See [signed URLs](access.md#signed-urls)"),
+	}, orFile(key("secret", secret(&k.Secret, longEnough(32)).must(), "${JWT_SECRET}", "32 characters or more"),
+		&k.SecretFile, "/secrets/url-key")...)
 }
 
 var (
 	// accessKey has no character with a meaning in a credential, and AWS's greatest length.
-	accessKey = matching("text", regexp.MustCompile(`^[A-Za-z0-9._+@-]{3,128}$`).MatchString, "want 3 to 128 letters, digits, dots, dashes, underscores, + or @")
-	action    = matching("action", regexp.MustCompile(`^(read|list|write|delete)$`).MatchString, "%q: want read, list, write or delete")
+	accessKey = matching("text", regexp.MustCompile(`^[A-Za-z0-9._+@-]{3,128}$`).MatchString,
+		"want 3 to 128 letters, digits, dots, dashes, underscores, + or @")
+	action = matching("action", regexp.MustCompile(`^(read|list|write|delete)$`).MatchString,
+		"%q: want read, list, write or delete")
 	// keyID needs no encoding in a query.
-	keyID = matching("text", regexp.MustCompile(`^[A-Za-z0-9._~-]{1,64}$`).MatchString, "want 1 to 64 letters, digits, dots, dashes, underscores or tildes")
+	keyID = matching("text", regexp.MustCompile(`^[A-Za-z0-9._~-]{1,64}$`).MatchString,
+		"want 1 to 64 letters, digits, dots, dashes, underscores or tildes")
 )
 
 // longEnough refuses secrets that can be guessed from a signed request or URL.
@@ -161,7 +181,8 @@ func wantKeys(s *section) {
 }
 
 func (a *BucketAuth) checkSigV4Key(k *SigV4Key, s *section) {
-	if k.AccessKey != "" && slices.ContainsFunc(a.SigV4, func(other SigV4Key) bool { return other.AccessKey == k.AccessKey }) {
+	if k.AccessKey != "" &&
+		slices.ContainsFunc(a.SigV4, func(other SigV4Key) bool { return other.AccessKey == k.AccessKey }) {
 		s.fail("access_key", "%s is given twice", k.AccessKey)
 	}
 }
@@ -187,7 +208,9 @@ func (a *BucketAuth) check(s *section) {
 	case a.S3.Enabled:
 		a.leaveToS3(s)
 	case !a.JWT.Enabled && !signatures:
-		s.fail("enabled", "nobody could come in: give the jwt section, with enabled: true, or sigv4.keys, signed_urls.keys or s3 here")
+		s.fail("enabled",
+			"nobody could come in: give the jwt section, with enabled: "+
+				"true, or sigv4.keys, signed_urls.keys or s3 here")
 	case !a.JWT.Enabled && a.BearerChallenge:
 		if s.has("challenge") {
 			s.fail("challenge", "the bucket accepts no tokens: leave it out or say s3")

@@ -45,10 +45,12 @@ type OpenFGA struct {
 func (a *Authorization) section() value {
 	kind := ""
 	own := key("type", choice(&kind, "", oneOf("opa", "openfga")...).must(), "opa",
-		"The server that decides on every read, in addition to `auth` or alone: an [Open Policy Agent](access.md#open-policy-agent) or [OpenFGA](access.md#openfga)")
+		"The server that decides on every read, in addition to `auth` or alone: "+
+			"an [Open Policy Agent](access.md#open-policy-agent) or [OpenFGA](access.md#openfga)")
 	opa, openFGA := new(OPA).ownKeys(), new(OpenFGA).ownKeys()
 	return value{
-		field: a, keys: slices.Concat(keys{own}, opa.neededFor("opa"), openFGA.neededFor("openfga"), new(PolicyServer).keys()),
+		field: a, keys: slices.Concat(keys{own}, opa.neededFor("opa"),
+			openFGA.neededFor("openfga"), new(PolicyServer).keys()),
 		read: func(s *section, key string) {
 			if s = s.section(key); !s.given {
 				return
@@ -91,7 +93,8 @@ func (all keys) neededFor(kind string) keys {
 
 // knowsActions reports whether the policy server is told what a client wants to do.
 func (a *Authorization) knowsActions() bool {
-	return a.OpenFGA == nil || slices.ContainsFunc(a.OpenFGA.Relation, func(part TemplatePart) bool { return part.Value != nil })
+	return a.OpenFGA == nil ||
+		slices.ContainsFunc(a.OpenFGA.Relation, func(part TemplatePart) bool { return part.Value != nil })
 }
 
 func (s *section) refuseAll(others keys, why string) {
@@ -101,7 +104,8 @@ func (s *section) refuseAll(others keys, why string) {
 }
 
 func (p *PolicyServer) keys() keys {
-	token := key("token", secret(&p.Token, inHeader), "${ADMIN_TOKEN}", "The server's bearer token, sent with every question. Visible ASCII without spaces")
+	token := key("token", secret(&p.Token, inHeader), "${ADMIN_TOKEN}",
+		"The server's bearer token, sent with every question. Visible ASCII without spaces")
 	return append(keys{
 		key("ca_file", text(&p.CAFile, filePath, "").as("", "the system's"), "/etc/rookery/opa-ca.pem",
 			"PEM file of the CAs for the server's certificate. Read at the start and at each reload"),
@@ -112,11 +116,15 @@ func (p *PolicyServer) keys() keys {
 func (p *PolicyServer) failMode(name string) keySpec {
 	warn := func(s *section) {
 		if p.FailOpen {
-			s.doc.warn(s.where(name), "%s: is open: while the policy server does not answer, every client that auth and ip_filter let in may read the whole bucket", s.key(name))
+			s.doc.warn(s.where(name),
+				"%s: is open: while the policy server does not answer, "+
+					"every client that auth and ip_filter let in may read the whole bucket", s.key(name))
 		}
 	}
-	return key(name, choice(&p.FailOpen, false, word[bool]{"closed", false}, word[bool]{"open", true}).after(warn), "closed",
-		"While the server does not answer, `closed` refuses all reads. `open` allows them, and gives a warning. See [without an answer](access.md#without-an-answer)")
+	return key(name,
+		choice(&p.FailOpen, false, word[bool]{"closed", false}, word[bool]{"open", true}).after(warn), "closed",
+		"While the server does not answer, `closed` refuses all reads. "+
+			"`open` allows them, and gives a warning. See [without an answer](access.md#without-an-answer)")
 }
 
 func (o *OPA) keys() keys { return append(o.ownKeys(), o.PolicyServer.keys()...) }
@@ -124,11 +132,15 @@ func (o *OPA) keys() keys { return append(o.ownKeys(), o.PolicyServer.keys()...)
 func (o *OPA) ownKeys() keys {
 	return keys{
 		key("opa_url", text(&o.URL, policyURL, "").must(), "http://127.0.0.1:8181", "The agent's address"),
-		key("opa_policy_path", text(&o.PolicyPath, policyPath, "").must(), "authz/allow", "Package and rule, as after `/v1/data/`"),
+		key("opa_policy_path", text(&o.PolicyPath, policyPath, "").must(), "authz/allow",
+			"Package and rule, as after `/v1/data/`"),
 		key("opa_path", choice(&o.FullPath, false, word[bool]{"key", false}, word[bool]{"request", true}), "request",
-			"`input.path`: `key` is a slash and the object's name; `request` has the bucket's `path_prefix` before it, however the client addressed the bucket"),
-		key("opa_timeout_ms", units(&o.Timeout, time.Millisecond, 100, 1, 60_000), "250", "How long one decision may take"),
-		key("opa_cache_ttl_seconds", units(&o.CacheTTL, time.Second, 60, 0, 24*3600), "0", "How long a decision is cached"),
+			"`input.path`: `key` is a slash and the object's name; "+
+				"`request` has the bucket's `path_prefix` before it, however the client addressed the bucket"),
+		key("opa_timeout_ms", units(&o.Timeout, time.Millisecond, 100, 1, 60_000), "250",
+			"How long one decision may take"),
+		key("opa_cache_ttl_seconds", units(&o.CacheTTL, time.Second, 60, 0, 24*3600), "0",
+			"How long a decision is cached"),
 		o.failMode("opa_fail_mode"),
 	}
 }
@@ -137,27 +149,36 @@ func (f *OpenFGA) keys() keys { return append(f.ownKeys(), f.PolicyServer.keys()
 
 func (f *OpenFGA) ownKeys() keys {
 	return append(keys{
-		key("openfga_url", text(&f.URL, policyURL, "").must(), "http://127.0.0.1:8080", "The address of OpenFGA's HTTP API"),
+		key("openfga_url", text(&f.URL, policyURL, "").must(), "http://127.0.0.1:8080",
+			"The address of OpenFGA's HTTP API"),
 		key("openfga_store", text(&f.Store, openFGAID, "").must(), "01H0H015178Y2V4CX10C2KGHF4", "The store's id"),
-		key("openfga_model", text(&f.Model, openFGAID, "").as("", "the latest"), "01GXSA8YR785C4FYS3C0RTG7B1", "The authorization model's id"),
+		key("openfga_model", text(&f.Model, openFGAID, "").as("", "the latest"), "01GXSA8YR785C4FYS3C0RTG7B1",
+			"The authorization model's id"),
 		key("openfga_user", template(&f.User, "user:${sub}", checkOpenFGAName), `"user:${email}"`,
-			"The client: `${…}` is a claim of its token (nothing comes from the environment here). Clients without the claim are refused"),
+			"The client: `${…}` is a claim of its token (nothing comes from the environment here). "+
+				"Clients without the claim are refused"),
 		key("openfga_relation", template(&f.Relation, "viewer", checkRelation, "action"), `"can_${action}"`,
-			"What the client must be to the object. `${action}` is `read`, `list`, `write`, `delete`, or `buckets` for a question about the bucket itself. A bucket with `writes` needs it"),
-		key("openfga_object", template(&f.Object, "${type}:${bucket}/${key}", checkOpenFGAObject, "type", "bucket", "key"), `"document:${key}"`,
+			"What the client must be to the object. `${action}` is `read`, `list`, `write`, `delete`, "+
+				"or `buckets` for a question about the bucket itself. A bucket with `writes` needs it"),
+		key("openfga_object", template(&f.Object, "${type}:${bucket}/${key}",
+			checkOpenFGAObject, "type", "bucket", "key"), `"document:${key}"`,
 			"The object. `${type}` is `folder` for lists and for keys that end with a slash, otherwise `file`"),
-		key("openfga_timeout", duration(&f.Timeout, 100*time.Millisecond, time.Millisecond, time.Minute), "250ms", "How long one decision may take"),
-		key("openfga_cache_ttl", duration(&f.CacheTTL, time.Minute, 0, 24*time.Hour), "0s", "How long a decision is cached"),
+		key("openfga_timeout", duration(&f.Timeout, 100*time.Millisecond, time.Millisecond, time.Minute), "250ms",
+			"How long one decision may take"),
+		key("openfga_cache_ttl", duration(&f.CacheTTL, time.Minute, 0, 24*time.Hour), "0s",
+			"How long a decision is cached"),
 		f.failMode("openfga_fail_mode"),
 	}, obsolete("buckets.authorization")...)
 }
 
 // openFGAID is an id that is a single segment of a path.
-var openFGAID = matching("id", regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`).MatchString, "%q: want an id of OpenFGA, such as 01H0H015178Y2V4CX10C2KGHF4")
+var openFGAID = matching("id", regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`).MatchString,
+	"%q: want an id of OpenFGA, such as 01H0H015178Y2V4CX10C2KGHF4")
 
 var policyURL = form{"URL", func(text string) (string, string) {
 	u, err := url.Parse(text)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" ||
+		u.User != nil || u.RawQuery != "" || u.Fragment != "" {
 		return "", "want a URL such as http://127.0.0.1:8181, without a user, a password or a query"
 	}
 	return text, ""

@@ -32,7 +32,8 @@ buckets:
 func TestOpenFGAKeysArrive(t *testing.T) {
 	c := mustParse(t, openFGAFile, environment())
 	every := &OpenFGA{
-		PolicyServer: PolicyServer{URL: "https://fga.test/api", Timeout: time.Second, CAFile: "/ca.pem"}, Store: "01STORE", Model: "01MODEL",
+		PolicyServer: PolicyServer{URL: "https://fga.test/api", Timeout: time.Second, CAFile: "/ca.pem"},
+		Store:        "01STORE", Model: "01MODEL",
 		User:     Template{{"person:", []string{"org", "id"}}, {"/", []string{"https://a.test/b.c"}}, {}},
 		Relation: Template{{"can_", []string{"action"}}, {}},
 		Object:   Template{{"doc:x-", []string{"key"}}, {}},
@@ -59,13 +60,28 @@ func TestBadAuthorizationIsRefused(t *testing.T) {
 		{at + `type: openfga, openfga_url: http://h}`, `4:3: buckets[0].authorization.openfga_store: is missing`},
 		{at + `type: opa, opa_url: http://h}`, `4:3: buckets[0].authorization.opa_policy_path: is missing`},
 		{fga + `opa_path: key}`, `4:75: buckets[0].authorization.opa_path: is for type: opa`},
-		{at + `type: opa, opa_url: http://h, opa_policy_path: a, openfga_user: "a:b"}`, `4:69: buckets[0].authorization.openfga_user: is for type: openfga`},
-		{at + `type: openfga, openfga_url: http://h, openfga_store: a/b}`, `4:72: buckets[0].authorization.openfga_store: "a/b": want an id of OpenFGA, such as 01H0H015178Y2V4CX10C2KGHF4`},
+		{
+			at + `type: opa, opa_url: http://h, opa_policy_path: a, openfga_user: "a:b"}`,
+			`4:69: buckets[0].authorization.openfga_user: is for type: openfga`,
+		},
+		{
+			at + `type: openfga, openfga_url: http://h, openfga_store: a/b}`,
+			`4:72: buckets[0].authorization.openfga_store: "a/b": want an id of OpenFGA, such as 01H0H015178Y2V4CX10C2KGHF4`,
+		},
 		{fga + `openfga_user: "${sub}"}`, `4:89: buckets[0].authorization.openfga_user: ` + name},
-		{fga + `openfga_user: "user:${a}${b}"}`, `4:89: buckets[0].authorization.openfga_user: want a slash between two values: "a" and "bc" would be read like "ab" and "c"`},
+		{
+			fga + `openfga_user: "user:${a}${b}"}`, `4:89: buckets[0].authorization.openfga_user: ` +
+				`want a slash between two values: "a" and "bc" would be read like "ab" and "c"`,
+		},
 		{fga + `openfga_user: "user:${sub"}`, `4:89: buckets[0].authorization.openfga_user: want ${…} around a name`},
-		{fga + `openfga_relation: "a b"}`, `4:93: buckets[0].authorization.openfga_relation: want the name of a relation, without blanks, colons, # and @`},
-		{fga + `openfga_object: "file:${path}"}`, `4:91: buckets[0].authorization.openfga_object: ${path} is unknown: want one of ${type}, ${bucket}, ${key}`},
+		{
+			fga + `openfga_relation: "a b"}`,
+			`4:93: buckets[0].authorization.openfga_relation: want the name of a relation, without blanks, colons, # and @`,
+		},
+		{
+			fga + `openfga_object: "file:${path}"}`,
+			`4:91: buckets[0].authorization.openfga_object: ${path} is unknown: want one of ${type}, ${bucket}, ${key}`,
+		},
 		{fga + `openfga_object: "file:a#b"}`, `4:91: buckets[0].authorization.openfga_object: want an object, which has no #`},
 	})
 }
@@ -114,7 +130,9 @@ func TestFailModes(t *testing.T) {
 			if got := a.OPA != nil && a.OPA.FailOpen || a.OpenFGA != nil && a.OpenFGA.FailOpen; got != open {
 				t.Errorf("%s: %s: %t", name, mode, got)
 			}
-			if warned := len(warnings) == 1 && strings.Contains(warnings[0].String(), name+": is open: while the policy server does not answer"); warned != open {
+			warned := len(warnings) == 1 &&
+				strings.Contains(warnings[0].String(), name+": is open: while the policy server does not answer")
+			if warned != open {
 				t.Errorf("%s: %s: warnings %v", name, mode, warnings)
 			}
 		}

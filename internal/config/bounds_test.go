@@ -42,7 +42,9 @@ func TestHugeFilesAreRefused(t *testing.T) {
 }
 
 func TestOddYAMLIsRefused(t *testing.T) {
-	for _, text := range []string{":", "?", "-", ": :", "\n:", "[:", "]:", "{:}", "- :", "? :\n: ?", "#:\n:", "...\n:", "---\n:", "*a", "&a", "&a *a", "!!x :"} {
+	for _, text := range []string{
+		":", "?", "-", ": :", "\n:", "[:", "]:", "{:}", "- :", "? :\n: ?", "#:\n:", "...\n:", "---\n:", "*a", "&a", "&a *a", "!!x :",
+	} {
 		if _, _, err := Parse("f", []byte(text), environment()); err == nil {
 			t.Errorf("%q is accepted", text)
 		}
@@ -79,7 +81,9 @@ func TestFilesOfWindowsEditors(t *testing.T) {
 			t.Errorf("UTF-16, %s: node.data_dir is %q", name, c.Node.DataDir)
 		}
 	}
-	for _, text := range []string{"node:\n \u00a0name: a\n", "node:\n  name:\u00a0a\n", "node:\n  name\u00a0: a\n", "node: {name: a\u00a0}\n"} {
+	for _, text := range []string{
+		"node:\n \u00a0name: a\n", "node:\n  name:\u00a0a\n", "node:\n  name\u00a0: a\n", "node: {name: a\u00a0}\n",
+	} {
 		_, _, err := Parse("f", []byte(text), environment())
 		if err == nil || !strings.Contains(err.Error(), "non-breaking space") {
 			t.Errorf("%q: %v", text, err)

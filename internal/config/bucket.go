@@ -86,7 +86,8 @@ func (c *Config) Views() (all object.Views) {
 	for i := range c.Buckets {
 		b := &c.Buckets[i]
 		for _, at := range b.S3.locations() {
-			all = append(all, object.View{Name: b.Name, Bucket: at.Bucket, Prefix: b.S3.Prefix, Protected: b.hides(at, every)})
+			all = append(all,
+				object.View{Name: b.Name, Bucket: at.Bucket, Prefix: b.S3.Prefix, Protected: b.hides(at, every)})
 		}
 	}
 	return all
@@ -95,25 +96,39 @@ func (c *Config) Views() (all object.Views) {
 func (b *Bucket) keys(c *Config) keys {
 	return append(keys{
 		key("name", text(&b.Name, labelledOrEvery, "").must().after(b.setPrefix), "products",
-			"`/<name>/<key>` and the virtual host select the bucket; operators write `name:key`. 1–63 letters, digits, dots, dashes or underscores. `\"*\"` shows [every bucket of an endpoint](#every-bucket-of-an-account) under its own name"),
+			"`/<name>/<key>` and the virtual host select the bucket; operators write `name:key`. "+
+				"1–63 letters, digits, dots, dashes or underscores. "+
+				"`\"*\"` shows [every bucket of an endpoint](#every-bucket-of-an-account) under its own name"),
 		key("path_prefix", text(&b.PathPrefix, pathPrefix, "/").as("", "a slash and the name"), "/shop/products",
-			"A path that also selects the bucket, in whole segments. The longest prefix wins. `/` selects the bucket for all paths that select no other"),
-		key("name_in_path", boolean(&b.NameInPath, true).shownIf(func() bool { return b.Name != object.Every }), "false",
-			"`/<name>/<key>` selects the bucket, as S3's path style does. `false`: in paths, only `path_prefix` selects it"),
+			"A path that also selects the bucket, in whole segments. The longest prefix wins. "+
+				"`/` selects the bucket for all paths that select no other"),
+		key("name_in_path",
+			boolean(&b.NameInPath, true).shownIf(func() bool { return b.Name != object.Every }), "false",
+			"`/<name>/<key>` selects the bucket, as S3's path style does. "+
+				"`false`: in paths, only `path_prefix` selects it"),
 		key("plus_is_space", boolean(&b.PlusIsSpace, false), "true",
-			"Read `+` in paths and copy sources as a space, as AWS does. Clients then write a plus sign as `%2B`. `false`: `+` is a plus sign"),
+			"Read `+` in paths and copy sources as a space, as AWS does. "+
+				"Clients then write a plus sign as `%2B`. `false`: `+` is a plus sign"),
 		key("anonymous_lists", boolean(&b.AnonymousLists, false), "true",
-			"In a bucket without `auth`, clients may list objects without credentials too. Otherwise they can read its objects, and each list gets 403"),
+			"In a bucket without `auth`, clients may list objects without credentials too. "+
+				"Otherwise they can read its objects, and each list gets 403"),
 		nested("s3", part(b.S3.keys(), b.checkS3, func(s *section) { b.S3.checkRouting(s, &c.Node) })),
 		nested("auth", part(b.Auth.keys(c), b.Auth.check)),
 		nested("cache", part(b.cacheKeys(c), b.addProfileRules)),
 		nested("authorization", b.Authorization.section()),
 		key("writes", boolean(&b.Writes, false), "true",
-			"Accept uploads, deletions and the other requests that change the bucket, from clients with [the right to do so](writes.md#who-may-write)"),
-		key("passthrough", choice(&b.Passthrough, 0, word[int]{"none", 0}, word[int]{"list", 1}, word[int]{"all", 2}), "list",
-			"Other requests that go to S3 and are never cached: `list` is ListObjectVersions and ListMultipartUploads, `all` is everything that S3 understands. See [Other requests](writes.md#other-requests)"),
-		key("index_document", text(&b.IndexDocument, matching("name", func(name string) bool { return !strings.Contains(name, "/") }, "%q: want a name without a slash: it is looked for in each folder"), ""), "index.html",
-			"The object that browsers get for the path of a folder: `docs/index.html` for `/docs/`. See [websites](clients.md#websites)"),
+			"Accept uploads, deletions and the other requests that change the bucket, "+
+				"from clients with [the right to do so](writes.md#who-may-write)"),
+		key("passthrough",
+			choice(&b.Passthrough, 0, word[int]{"none", 0}, word[int]{"list", 1}, word[int]{"all", 2}), "list",
+			"Other requests that go to S3 and are never cached: "+
+				"`list` is ListObjectVersions and ListMultipartUploads, `all` is everything that S3 understands. "+
+				"See [Other requests](writes.md#other-requests)"),
+		key("index_document",
+			text(&b.IndexDocument, matching("name", func(name string) bool { return !strings.Contains(name, "/") },
+				"%q: want a name without a slash: it is looked for in each folder"), ""), "index.html",
+			"The object that browsers get for the path of a folder: `docs/index.html` for `/docs/`. "+
+				"See [websites](clients.md#websites)"),
 		key("error_document", text(&b.ErrorDocument, plainText, ""), "errors/404.html",
 			"The object that browsers get with a 404 or 403, in place of S3's XML"),
 		nested("cors", list(&b.CORS, (*CORSRule).keys, (*CORSRule).check)),
@@ -122,11 +137,13 @@ func (b *Bucket) keys(c *Config) keys {
 				s.fail("s3_cors", "cors has other rules: give one of them")
 			}
 		}), "true", "Answer web pages with S3's own CORS rules instead of `cors`. See [CORS](#cors)"),
-		key("max_concurrent_requests", integer(&b.MaxConcurrentRequests, 0, mostPerSecond).as("", "as many as `server.max_concurrent_requests`"), "100",
+		key("max_concurrent_requests", integer(&b.MaxConcurrentRequests, 0,
+			mostPerSecond).as("", "as many as `server.max_concurrent_requests`"), "100",
 			"The bucket's requests under way at once. Further ones get 503 with `Retry-After`"),
 		nested("rate_limits", part(b.RateLimits.keys())),
 		nested("uploads", part(b.Uploads.keys("to the bucket", 0))),
-		key("audit", choice(&b.AuditReads, false, word[bool]{"denied", false}, word[bool]{"reads", true}).shownIf(func() bool { return b.AuditReads }), "denied",
+		key("audit", choice(&b.AuditReads, false, word[bool]{"denied", false},
+			word[bool]{"reads", true}).shownIf(func() bool { return b.AuditReads }), "denied",
 			"`reads`: the audit log has every read of the bucket, not only refused ones"),
 		nested("ip_filter", part(b.IPFilter.keys())),
 	}, obsolete("buckets")...)
@@ -150,10 +167,14 @@ func (b *Bucket) check(s *section) {
 	}
 	tokens := len(b.Auth.JWT.WriteClaims)+len(b.Auth.JWT.DeleteClaims) > 0
 	if b.Writes && !tokens && !slices.ContainsFunc(b.Auth.SigV4, may) {
-		s.fail("writes", "nobody could write: give auth.enabled: true, and a key in auth.sigv4.keys with actions such as [read, list, write, delete], or auth.jwt.write_claims")
+		s.fail("writes",
+			"nobody could write: give auth.enabled: true, and a key in auth.sigv4.keys with actions such as [read, "+
+				"list, write, delete], or auth.jwt.write_claims")
 	}
 	if b.Writes && !b.knowsActions() {
-		s.fail("writes", "OpenFGA would allow writes to all who may read: say authorization.openfga_relation: \"can_${action}\", or another relation with ${action}")
+		s.fail("writes",
+			"OpenFGA would allow writes to all who may read: say authorization.openfga_relation: \"can_${action}\", "+
+				"or another relation with ${action}")
 	}
 }
 
@@ -161,23 +182,33 @@ func (b *Bucket) cacheKeys(c *Config) keys {
 	freshness := part(inherited(freshnessKeys(&b.Freshness), "cache.freshness"))
 	freshness.reset = func() { b.Freshness = c.Cache.Freshness }
 	return append(keys{
-		key("profile", choice(&b.Profile, "", oneOf(immutableProfile, lakehouseProfile, strictProfile)...).after(b.applyProfile), "lakehouse",
-			"A [named set](consistency.md#profiles) of freshness settings and rules. It replaces the lifetimes of `cache.freshness`. The bucket's own `freshness` and `rules` override it"),
+		key("profile", choice(&b.Profile, "",
+			oneOf(immutableProfile, lakehouseProfile, strictProfile)...).after(b.applyProfile), "lakehouse",
+			"A [named set](consistency.md#profiles) of freshness settings and rules. "+
+				"It replaces the lifetimes of `cache.freshness`. The bucket's own `freshness` and `rules` override it"),
 		key("freshness", freshness, "", ""),
 		nested("rules", list((*[]object.FreshnessRule)(&b.Rules), b.ruleKeys)),
 		key("stale_without_lease", boolean(&b.StaleWithoutLease, false), "true",
 			"Serve cached objects while cut off from the council, though the node may have missed a purge"),
 		key("tag_header", b.tagHeaders(), "[x-amz-meta-tags]",
-			"Headers of S3's answers that carry an object's tags, separated by commas or spaces, up to 1,024 of them. `[]` turns tags off"),
+			"Headers of S3's answers that carry an object's tags, "+
+				"separated by commas or spaces, up to 1,024 of them. `[]` turns tags off"),
 		key("client_cache_control", boolean(&b.ClientCacheControl, false), "true",
-			"Follow a client's Cache-Control (`no-cache`, `no-store`, `max-age`, `max-stale`, `min-fresh`, `only-if-cached`). Clients can then cause requests to S3, which cost money"),
+			"Follow a client's Cache-Control (`no-cache`, `no-store`, `max-age`, `max-stale`, "+
+				"`min-fresh`, `only-if-cached`). Clients can then cause requests to S3, which cost money"),
 		key("lists", duration(&b.Lists, 0, 0, 5*time.Minute), "5s",
-			"How long a page of names (ListObjects) is kept in memory. One node fetches it for the cluster or zone. A write or purge of a name with its prefix drops it, and without a lease S3 is asked. `0s`: S3 is asked each time"),
+			"How long a page of names (ListObjects) is kept in memory. One node fetches it for the cluster or zone. "+
+				"A write or purge of a name with its prefix drops it, and without a lease S3 is asked. "+
+				"`0s`: S3 is asked each time"),
 		key("on_write", boolean(&b.OnWrite, false), "true",
-			"Cache uploaded objects of up to 16 MiB at once, so that the first read needs no request to S3. With `writes: true`"),
+			"Cache uploaded objects of up to 16 MiB at once, so that the first read needs no request to S3. "+
+				"With `writes: true`"),
 		key("identity", text(&b.Identity, named, "").as("", "from `s3.endpoint` and `s3.bucket`"), "products-2026",
-			"Name of the bucket's cached objects. Nothing stored under one identity is served under another; nodes with the same identity share what they cache. Set it where nodes reach one S3 bucket by different endpoints, or to keep the cache when the endpoint moves"),
-		key("ttl_seconds", moved(".freshness.default", units(&b.Freshness.Default, time.Second, 0, 0, int(longest/time.Second))), "600", ""),
+			"Name of the bucket's cached objects. Nothing stored under one identity is served under another; "+
+				"nodes with the same identity share what they cache. Set it where nodes reach one "+
+				"S3 bucket by different endpoints, or to keep the cache when the endpoint moves"),
+		key("ttl_seconds", moved(".freshness.default",
+			units(&b.Freshness.Default, time.Second, 0, 0, int(longest/time.Second))), "600", ""),
 	}, obsolete("buckets.cache")...)
 }
 
@@ -187,7 +218,9 @@ func (b *Bucket) ruleKeys(r *object.FreshnessRule) keys {
 	freshness.reset = func() { r.Freshness = b.Freshness }
 	return keys{
 		key("match", text(&r.Match, plainText, "").must(), `"*.m3u8"`,
-			"Names of objects, in which `*` stands for any text, slashes included. The first rule that matches applies: its `freshness` has the keys of [`cache.freshness`](#cache), and those of the bucket as defaults"),
+			"Names of objects, in which `*` stands for any text, slashes included. "+
+				"The first rule that matches applies: "+
+				"its `freshness` has the keys of [`cache.freshness`](#cache), and those of the bucket as defaults"),
 		key("freshness", freshness, "", ""),
 	}
 }

@@ -56,32 +56,50 @@ func (c *Cluster) PeerAdvertise() string {
 func (c *Cluster) keys() keys {
 	return keys{
 		key("bind", text(&c.Bind, hostPort, "0.0.0.0:7946"), "10.0.0.1:7946", "Where gossip listens, TCP and UDP"),
-		key("advertise", text(&c.Advertise, hostPort, "").as("", "found at the start"), "10.0.0.1:7946", "Where other nodes reach `bind`. They reach `peer_bind` at the same host"),
-		key("peer_bind", text(&c.PeerBind, hostPort, "0.0.0.0:7947"), "10.0.0.1:7947", "Where reads between nodes arrive, TCP"),
+		key("advertise", text(&c.Advertise, hostPort, "").as("", "found at the start"), "10.0.0.1:7946",
+			"Where other nodes reach `bind`. They reach `peer_bind` at the same host"),
+		key("peer_bind", text(&c.PeerBind, hostPort, "0.0.0.0:7947"), "10.0.0.1:7947",
+			"Where reads between nodes arrive, TCP"),
 		key("join", texts(&c.Join, joinAddress), `["dns+rook:7946", "10.0.0.2:7946"]`,
-			"Nodes through which this node finds the others, again and again. `dns+` takes every address of the name. Needs `gossip_key` or `gossip_key_file`"),
+			"Nodes through which this node finds the others, again and again. "+
+				"`dns+` takes every address of the name. Needs `gossip_key` or `gossip_key_file`"),
 		key("gossip_key", gossipSecret(&c.GossipKey), "${GOSSIP_KEY}",
-			"The same on every node: `openssl rand -base64 32`. It encrypts gossip, and the certificates between nodes derive from it"),
+			"The same on every node: `openssl rand -base64 32`. "+
+				"It encrypts gossip, and the certificates between nodes derive from it"),
 		key("gossip_key_file", text(&c.GossipKeyFile, filePath, ""), "/keys/gossip",
-			"In place of `gossip_key`: a file with one key a line. The first encrypts, all decrypt. Changes are used while the node runs, so keys can be [changed](secrets.md#change-the-gossip-key) without a restart"),
+			"In place of `gossip_key`: a file with one key a line. The first encrypts, all decrypt. "+
+				"Changes are used while the node runs, "+
+				"so keys can be [changed](secrets.md#change-the-gossip-key) without a restart"),
 		key("label", text(&c.Label, named, ""), "prod",
-			"Name of the cluster, the same on every node. Nodes with another label, or none, never join, whatever keys they have"),
-		key("founder", text(&c.Founder, named, "").as("", "the node itself if alone, else its name with its number replaced by 0"), "rook-5",
-			"The only node that may start the council, which keeps the order of purges. The same on every node. Needed where names do not end in a number, unless the node is alone"),
+			"Name of the cluster, the same on every node. "+
+				"Nodes with another label, or none, never join, whatever keys they have"),
+		key("founder", text(&c.Founder, named,
+			"").as("", "the node itself if alone, else its name with its number replaced by 0"), "rook-5",
+			"The only node that may start the council, which keeps the order of purges. "+
+				"The same on every node. Needed where names do not end in a number, unless the node is alone"),
 		key("expect", integer(&c.Expect, 1, 10000), "3",
-			"How many nodes the cluster has. A founder that would not wait for others gets a warning. A starting node waits for them, 10 s at most, before it takes its place in the ring; the council starts only when they are there. More than 1 needs `gossip_key` or `gossip_key_file`"),
+			"How many nodes the cluster has. A founder that would not wait for others gets a warning. "+
+				"A starting node waits for them, 10 s at most, before it takes its place in the ring; "+
+				"the council starts only when they are there. More than 1 needs `gossip_key` or `gossip_key_file`"),
 		key("lease", duration(&c.Lease, 5*time.Second, time.Second, time.Minute), "6s",
-			"How long a node without contact to the council serves cached objects without asking S3. A purge may wait as long for such a node. The same on every node: the council's leader decides"),
+			"How long a node without contact to the council serves cached objects without asking S3. "+
+				"A purge may wait as long for such a node. The same on every node: the council's leader decides"),
 		key("forget_after", duration(&c.ForgetAfter, time.Hour, time.Minute, longest), "2h",
 			"A member that is gone for so long is removed from the council. It is a new member when it comes back"),
 		key("peer_timeout", duration(&c.PeerTimeout, 3*time.Second, time.Second, time.Minute), "2s",
-			"How long an owner may be silent, before its answer and within it; then the next owner is asked. An owner that waits for S3 says so every 250 ms"),
+			"How long an owner may be silent, before its answer and within it; then the next owner is asked. "+
+				"An owner that waits for S3 says so every 250 ms"),
 		key("copies", notNegative(&c.Copies, 0.2).as("number from 0 to 0.5", "").after(c.checkCopies), "0.1",
-			"Share of `cache.disk` for copies of other nodes' popular large objects, so that a node answers its readers itself. `0`: no copies"),
+			"Share of `cache.disk` for copies of other nodes' popular large objects, "+
+				"so that a node answers its readers itself. `0`: no copies"),
 		key("spread", choice(&c.Spread, "cluster", oneOf("cluster", "zone", "auto")...), "zone",
-			"`cluster`: each object has one owner in the cluster. `zone`: it has one in each zone (`node.zone`), so S3 sends it to each zone once, and no object travels between zones. `auto`: what costs less by `prices`, for the object's size; on a node without a zone it acts as `cluster`, with a warning. See [zones](zones.md)"),
+			"`cluster`: each object has one owner in the cluster. "+
+				"`zone`: it has one in each zone (`node.zone`), so S3 sends it to each zone once, "+
+				"and no object travels between zones. `auto`: what costs less by `prices`, for the object's size; "+
+				"on a node without a zone it acts as `cluster`, with a warning. See [zones](zones.md)"),
 		key("peer_encryption", choice(&c.PeerEncryption, "tls", oneOf("tls", "none")...), "none",
-			"`none` is for networks that are encrypted already: objects then travel between nodes in clear, if both nodes say so. Everything else stays encrypted, and nodes still prove who they are"),
+			"`none` is for networks that are encrypted already: objects then travel between nodes in clear, "+
+				"if both nodes say so. Everything else stays encrypted, and nodes still prove who they are"),
 		nested("peer_tls", optional(&c.PeerTLS, (*PeerTLS).keys, c.checkPeerTLS)),
 	}
 }
@@ -89,7 +107,9 @@ func (c *Cluster) keys() keys {
 func (t *PeerTLS) keys() keys {
 	return keys{
 		key("cert", text(&t.Cert, filePath, ""), "/tls/tls.crt",
-			"PEM file of a certificate of your own PKI, for reads between nodes. It is for servers and clients, and has `node.name` among its DNS names. `rookery certs` makes such files. Changed files are used while the node runs"),
+			"PEM file of a certificate of your own PKI, for reads between nodes. "+
+				"It is for servers and clients, and has `node.name` among its DNS names. "+
+				"`rookery certs` makes such files. Changed files are used while the node runs"),
 		key("key", text(&t.Key, filePath, ""), "/tls/tls.key", "PEM file of the certificate's private key"),
 		key("ca", text(&t.CA, filePath, ""), "/tls/ca.crt", "PEM file of the CAs of all nodes' certificates"),
 	}
@@ -119,7 +139,8 @@ var joinAddress = form{"addresses", func(address string) (string, string) {
 // check has the rules between keys.
 func (c *Cluster) check(s *section, node *Node) {
 	if s.has("gossip_key") && s.has("gossip_key_file") && c.GossipKeyFile != "" {
-		s.fail("gossip_key_file", "give gossip_key or gossip_key_file, not both: the file's first key is the one that encrypts")
+		s.fail("gossip_key_file",
+			"give gossip_key or gossip_key_file, not both: the file's first key is the one that encrypts")
 	}
 	if c.Founder == "" {
 		c.Founder = founderOf(node.Name, c)
@@ -147,10 +168,16 @@ func founderOf(name string, k *Cluster) string {
 func checkFounder(s *section, name string, k *Cluster) {
 	switch {
 	case k.Alone() && k.Founder != name && s.has("founder") && name != "":
-		s.fail("founder", "%s is another node, but this one is alone (no join, no gossip_key): nobody would start its council", k.Founder)
+		s.fail("founder",
+			"%s is another node, but this one is alone (no join, no gossip_key): nobody would start its council",
+			k.Founder)
 	case k.Founder == "" && !s.has("founder") && name != "":
-		s.doc.warn(s.at, "%s: no node is to start the council, without which nothing can be purged: node.name does not end in a number, so name the founder", s.key("founder"))
+		s.doc.warn(s.at,
+			"%s: no node is to start the council, without which nothing can be purged: "+
+				"node.name does not end in a number, so name the founder", s.key("founder"))
 	case len(k.Join) > 0 && k.Founder == name && k.Expect == 1:
-		s.doc.warn(s.keyAt("join"), "%s: is 1, so this node begins a council of its own if its disk is lost and nobody answers when it starts; purges then reach some of the nodes only. Set it to how many nodes there are", s.key("expect"))
+		s.doc.warn(s.keyAt("join"),
+			"%s: is 1, so this node begins a council of its own if its disk is lost and nobody answers when it "+
+				"starts; purges then reach some of the nodes only. Set it to how many nodes there are", s.key("expect"))
 	}
 }

@@ -103,7 +103,9 @@ func (s *source) looksOld() *Error {
 	if key == nil {
 		return nil
 	}
-	return d.at(position{key.At.Line, key.At.Column}, "%s: the file looks like one of Yatagarasu: rookery --config FILE starts it as Yatagarasu did, and rookery migrate FILE translates it", key.Name)
+	return d.at(position{key.At.Line, key.At.Column},
+		"%s: the file looks like one of Yatagarasu: "+
+			"rookery --config FILE starts it as Yatagarasu did, and rookery migrate FILE translates it", key.Name)
 }
 
 // has reports whether Rookery has a key of its own, such as "buckets.auth.enabled".
@@ -151,5 +153,7 @@ func (d *document) valueOf(n ast.Node) *yatagarasu.Value {
 
 func (d *document) fieldOf(entry *ast.MappingValueNode) yatagarasu.Field {
 	at := positionOf(entry.Key)
-	return yatagarasu.Field{Name: keyName(entry), At: yatagarasu.Position{Line: at.line, Column: at.column}, Value: d.valueOf(entry.Value)}
+	return yatagarasu.Field{
+		Name: keyName(entry), At: yatagarasu.Position{Line: at.line, Column: at.column}, Value: d.valueOf(entry.Value),
+	}
 }

@@ -37,7 +37,8 @@ func TestCompatReadsAnOldFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := c.Buckets[0]
-	if !c.IsOld() || c.Server.Listen() != "127.0.0.1:8088" || b.S3.Bucket != "b" || b.PathPrefix != "/" || b.NameInPath || b.Freshness.OnHead != object.ConfirmPartial {
+	if !c.IsOld() || c.Server.Listen() != "127.0.0.1:8088" || b.S3.Bucket != "b" ||
+		b.PathPrefix != "/" || b.NameInPath || b.Freshness.OnHead != object.ConfirmPartial {
 		t.Errorf("%+v", c)
 	}
 	for _, header := range []string{"", "max-age=60, stale-while-revalidate=60, stale-if-error=60"} {
@@ -64,14 +65,21 @@ func TestCompatMetricsOnTheClientsPort(t *testing.T) {
 // Errors that only the translated file shows have the line of the old one.
 func TestCompatErrorsHaveTheOldLines(t *testing.T) {
 	for text, want := range map[string]string{
-		strings.Replace(simpleOld, "8088", "88088", 1):                          "y:2:36: server.port: 88088 is out of range: want 1 to 65535",
-		strings.Replace(simpleOld, "name: images", "name: []", 1):               "y:5:18: buckets[0].name: is missing",
-		strings.Replace(simpleOld, "path_prefix: /", "path_prefix: x", 1):       `y:5:18: buckets[0].path_prefix: "x" does not start with a slash`,
-		simpleOld + "    cors: []\n":                                            "y:7:5: buckets[0].cors: is a key of Rookery, and this file is read as one of Yatagarasu: start Rookery's own files with rookery serve --config FILE",
-		simpleOld + "    watermark: {enabled: true}\n":                          "y:7:5: buckets[0].watermark: not available in this version: images would be served as they are",
-		simpleOld + "compression: {enabled: true}\n":                            "y:7:1: compression: not available in this version: answers would be sent as S3 has them",
-		simpleOld + "    auth: {enabled: true}\n":                               "y:7:21: buckets[0].auth.enabled: nobody could come in: give the jwt section, with enabled: true, or sigv4.keys, signed_urls.keys or s3 here",
-		simpleOld + "node: {data_dir: 7}\n":                                     "y:7:18: node.data_dir: want text, got a number: put it in quotes",
+		strings.Replace(simpleOld, "8088", "88088",
+			1): "y:2:36: server.port: 88088 is out of range: want 1 to 65535",
+		strings.Replace(simpleOld, "name: images", "name: []", 1): "y:5:18: buckets[0].name: is missing",
+		strings.Replace(simpleOld, "path_prefix: /", "path_prefix: x",
+			1): `y:5:18: buckets[0].path_prefix: "x" does not start with a slash`,
+		simpleOld + "    cors: []\n": "y:7:5: buckets[0].cors: " +
+			"is a key of Rookery, and this file is read as one of Yatagarasu: start Rookery's own files with rookery serve --config FILE",
+		simpleOld + "    watermark: {enabled: true}\n": "y:7:5: buckets[0].watermark: " +
+			"not available in this version: images would be served as they are",
+		simpleOld + "compression: {enabled: true}\n": "y:7:1: compression: " +
+			"not available in this version: answers would be sent as S3 has them",
+		simpleOld + "    auth: {enabled: true}\n": "y:7:21: buckets[0].auth.enabled: " +
+			"nobody could come in: give the jwt section, with enabled: true, or sigv4.keys, signed_urls.keys or s3 here",
+		simpleOld + "node: {data_dir: 7}\n": "y:7:18: node.data_dir: " +
+			"want text, got a number: put it in quotes",
 		"compat: yatagarasu\nbuckets: 7":                                        "y:2:10: buckets: want a list",
 		"compat: yatagarasu\nbuckets: [{s3: 7}]":                                "y:2:16: buckets[0].s3: want a section of keys and values",
 		strings.Replace(simpleOld, "s3: {bucket: b", "s3: {bucket: ${NONE}", 1): "y:6:18: buckets[0].s3.bucket: ${NONE} is not set",

@@ -58,16 +58,21 @@ func conditions(to *[]Condition, depth int) value {
 func (c *Condition) keys(depth int) keys {
 	return keys{
 		key("claim", c.claim(), "realm_access.roles",
-			"The claim to compare. Dots go into nested claims, but a name with `/` or `:` in it is one name, dots and all. A list gives the names one by one, as they are"),
+			"The claim to compare. Dots go into nested claims, but a name with `/` or `:` in it is one name, "+
+				"dots and all. A list gives the names one by one, as they are"),
 		key("operator", choice(&c.Operator, "", oneOf(operators...)...), "contains",
-			"Needed with `claim`. `contains`: the value is in the array, or the text in the text. `regex` must match the whole text (RE2)"),
+			"Needed with `claim`. `contains`: the value is in the array, or the text in the text. "+
+				"`regex` must match the whole text (RE2)"),
 		key("value", c.value(), "admin", "What the claim is compared with"),
 		key("path", c.path(), `"/users/${sub}/**"`,
-			"The object's name matches the pattern, or one of the list. `${…}` is a claim (nothing comes from the environment here), `*` one whole segment, `/**` at the end everything below. See [JWT](access.md#jwt)"),
+			"The object's name matches the pattern, or one of the list. `${…}` is a claim (nothing comes from the "+
+				"environment here), `*` one whole segment, `/**` at the end everything below. "+
+				"See [JWT](access.md#jwt)"),
 		key("and", conditions(&c.And, depth+1), "[{claim: n, operator: gt, value: 5}]", "All of them are met"),
 		key("or", conditions(&c.Or, depth+1), "[{claim: n, operator: lte, value: 5}]", "One of them is met"),
 		key("not", c.not(depth), "{claim: guest, operator: exists}",
-			"The condition is not met. If a claim is missing or of another kind, only `exists` can be met, with `not` or without"),
+			"The condition is not met. "+
+				"If a claim is missing or of another kind, only `exists` can be met, with `not` or without"),
 	}
 }
 
@@ -77,7 +82,8 @@ func readCondition(s *section, depth int) (c Condition) {
 		s.doc.fail(s.at, "%s: conditions within conditions, more than %d deep", s.name(), maxConditionDepth)
 		s.off = true
 	}
-	kinds := slices.DeleteFunc([]string{"claim", "path", "and", "or", "not"}, func(key string) bool { return !s.has(key) })
+	kinds := slices.DeleteFunc([]string{"claim", "path", "and", "or", "not"},
+		func(key string) bool { return !s.has(key) })
 	if len(kinds) != 1 && !s.off {
 		s.doc.fail(s.at, "%s: want one of claim, path, and, or, not, got %d", s.name(), len(kinds))
 	}

@@ -40,7 +40,8 @@ type Reload struct {
 // keys declares the whole file. A section comes after those that its defaults depend on: a bucket
 // inherits cache.freshness, and cluster.founder depends on node.name.
 func (c *Config) keys() keys {
-	return append(c.sections(), nested("buckets", list(&c.Buckets, func(b *Bucket) keys { return b.keys(c) }, (*Bucket).check).live()))
+	return append(c.sections(),
+		nested("buckets", list(&c.Buckets, func(b *Bucket) keys { return b.keys(c) }, (*Bucket).check).live()))
 }
 
 // sections declares everything but the buckets.
@@ -50,12 +51,18 @@ func (c *Config) sections() keys {
 		nested("server", part(c.Server.keys())),
 		nested("admin", part(c.Admin.keys())),
 		nested("cluster", part(c.Cluster.keys(), func(s *section) { c.Cluster.check(s, &c.Node) })),
-		nested("cache", part(c.Cache.keys(&c.Node), func(s *section) { c.Server.readMaxRequests(s.doc.sections[0].section("server"), c.Cache.MemoryBytes) })),
+		nested("cache", part(c.Cache.keys(&c.Node),
+			func(s *section) { c.Server.readMaxRequests(s.doc.sections[0].section("server"), c.Cache.MemoryBytes) })),
 		nested("network", part(keys{key("allow_link_local", boolean(&c.Network.AllowLinkLocal, false), "true",
-			"Let S3, JWKS and policy servers be at link-local addresses (169.254.0.0/16, fe80::/10), where clouds have their metadata services. Otherwise they are refused, whatever name leads there")})),
+			"Let S3, JWKS and policy servers be at link-local addresses (169.254.0.0/16, fe80::/10), "+
+				"where clouds have their metadata services. Otherwise they are refused, whatever name leads there")})),
 		nested("audit_log", part(c.AuditLog.keys(), c.AuditLog.check)),
 		nested("log", part(c.Log.keys())),
-		nested("observability", part(append(keys{nested("tracing", part(c.Tracing.keys(), c.Tracing.check).shownIf(func() bool { return c.Tracing.Enabled }))}, c.Log.oldKeys()...))),
+		nested("observability",
+			part(append(keys{
+				nested("tracing",
+					part(c.Tracing.keys(), c.Tracing.check).shownIf(func() bool { return c.Tracing.Enabled })),
+			}, c.Log.oldKeys()...))),
 		nested("reload", part(keys{key("watch", boolean(&c.Reload.Watch, true), "false",
 			"Reload the file when it changes. SIGHUP and `POST /admin/reload` reload it in any case")})),
 		nested("prices", part(c.Prices.keys()).live()),
@@ -100,7 +107,8 @@ func readConfig(root *section) *Config {
 	}
 	listeners := []listener{{server, "port", c.Server.Listen()}, {root.section("admin"), "port", c.Admin.Listen()}}
 	if !c.Cluster.Alone() {
-		listeners = append(listeners, listener{cluster, "bind", c.Cluster.Bind}, listener{cluster, "peer_bind", c.Cluster.PeerBind})
+		listeners = append(listeners, listener{cluster, "bind", c.Cluster.Bind},
+			listener{cluster, "peer_bind", c.Cluster.PeerBind})
 	}
 	checkListeners(listeners)
 	return c

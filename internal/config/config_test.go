@@ -57,7 +57,11 @@ buckets:
 
 const everything = `
 node: {name: rook-1, zone: eu-1a, data_dir: /data}
-server: {address: 10.0.0.1, port: 80, domain: S3.Example.test, allowed_hosts: [Cache.test], probes: /-/, drain: 0s, body_drain: 2m, max_concurrent_requests: 777, max_connections: 888, max_connections_per_address: 99, tls: {cert: /c, key: /k, min_version: "1.3"}, security_limits: {max_header_size: 32KiB, max_uri_length: 4KB, max_body_size: 20MB}, timeouts: {header: 3s, idle: 4s, stall: 5s}, min_rate: 0, request_timeout: 2m, uploads: {max_size: 2GiB, max_concurrent: 66}}
+server: {address: 10.0.0.1, port: 80, domain: S3.Example.test, allowed_hosts: [Cache.test], probes: /-/, drain: 0s,
+  body_drain: 2m, max_concurrent_requests: 777, max_connections: 888, max_connections_per_address: 99,
+  tls: {cert: /c, key: /k, min_version: "1.3"}, security_limits: {max_header_size: 32KiB, max_uri_length: 4KB,
+  max_body_size: 20MB}, timeouts: {header: 3s, idle: 4s, stall: 5s}, min_rate: 0, request_timeout: 2m,
+  uploads: {max_size: 2GiB, max_concurrent: 66}}
 admin: {address: 127.0.0.1, port: 9000, token: "${ADMIN_TOKEN}", tls: {cert: a.pem, key: a.key, client_ca: ops.pem}}
 cluster:
   bind: 0.0.0.0:1001
@@ -79,13 +83,17 @@ cache:
   memory: 1GiB
   disk: 50GB
   finish_abandoned: 0
-  freshness: {default: 10m, stale_while_revalidate: 0s, stale_if_error: 1h, negative: 1s, on_head: always, immutable: true, ignore_lifetimes: true}
+  freshness: {default: 10m, stale_while_revalidate: 0s, stale_if_error: 1h, negative: 1s, on_head: always, immutable: true,
+    ignore_lifetimes: true}
 reload: {watch: false}
-prices: {preset: internet, currency: EUR, get_per_1000: 0.0005, list_per_1000: 0.006, kms_per_10000: 0.03, egress_per_gb: 0.08, serve_per_gb: 0.01, gateway_per_gb: 0.045, cross_zone_per_gb: 0.03, node_per_hour: 0.4}
+prices: {preset: internet, currency: EUR, get_per_1000: 0.0005, list_per_1000: 0.006, kms_per_10000: 0.03,
+  egress_per_gb: 0.08, serve_per_gb: 0.01, gateway_per_gb: 0.045, cross_zone_per_gb: 0.03, node_per_hour: 0.4}
 savings: {prefix_depth: 2}
 auth: {challenge: bearer}
-log: {level: debug, format: json, access: false, access_filter: {buckets: products, paths: [/a, /b/], except_paths: /b/c, statuses: [404, 5xx], slower_than: 200ms, sampling_ratio: 0.25}}
-observability: {tracing: {enabled: true, endpoint: "https://traces.example.test/otlp", headers: [{name: Authorization, value: "Bearer ${ADMIN_TOKEN}"}], sampling_ratio: 0.5, service_name: images}}
+log: {level: debug, format: json, access: false, access_filter: {buckets: products, paths: [/a, /b/], except_paths: /b/c,
+  statuses: [404, 5xx], slower_than: 200ms, sampling_ratio: 0.25}}
+observability: {tracing: {enabled: true, endpoint: "https://traces.example.test/otlp",
+  headers: [{name: Authorization, value: "Bearer ${ADMIN_TOKEN}"}], sampling_ratio: 0.5, service_name: images}}
 buckets:
   - name: products
     path_prefix: /shop/products/
@@ -112,11 +120,13 @@ buckets:
       hedge: {enabled: true, quantile: 0.9, max_extra: 0.02}
       parallel: 3
       replicas:
-        - {name: far, bucket: acme-far, region: us-west-2, weight: 9, zone: eu-1a, endpoint: "http://far:9000", access_key: FAR, secret_key: far-s3cret, priority: 7, timeout: 2, requester_pays: true}
+        - {name: far, bucket: acme-far, region: us-west-2, weight: 9, zone: eu-1a, endpoint: "http://far:9000",
+            access_key: FAR, secret_key: far-s3cret, priority: 7, timeout: 2, requester_pays: true}
         - {name: near, bucket: copy, region: eu-central-1}
     auth: {enabled: false}
     cache:
-      freshness: {default: 30s, ignore_origin: true, negative_403: 3s, override: {fresh: 0s, stale_if_error: 1m}, max: {fresh: 24h, stale_while_revalidate: 2m}}
+      freshness: {default: 30s, ignore_origin: true, negative_403: 3s, override: {fresh: 0s, stale_if_error: 1m},
+        max: {fresh: 24h, stale_while_revalidate: 2m}}
       client_cache_control: true
       lists: 5s
       on_write: true
@@ -124,7 +134,8 @@ buckets:
       stale_without_lease: true
       tag_header: [x-amz-meta-tags, EDGE-TAG]
     cors:
-      - {allowed_origins: ["https://*.example.com", "null"], allowed_methods: [GET, HEAD], allowed_headers: ["x-amz-*"], expose_headers: [ETag], max_age: 10m}
+      - {allowed_origins: ["https://*.example.com", "null"], allowed_methods: [GET, HEAD], allowed_headers: ["x-amz-*"],
+          expose_headers: [ETag], max_age: 10m}
       - {allowed_origins: "*", allowed_methods: GET}
   - name: rest
     path_prefix: /
@@ -144,7 +155,10 @@ func everythingEnvironment() Getenv {
 
 func TestEveryKeyArrives(t *testing.T) {
 	got := mustParse(t, everything, everythingEnvironment())
-	freshness := Freshness{Default: 10 * time.Minute, StaleIfError: time.Hour, NotFound: time.Second, Forbidden: time.Second, OnHead: object.ConfirmAlways, Immutable: true, IgnoreLifetimes: true}
+	freshness := Freshness{
+		Default: 10 * time.Minute, StaleIfError: time.Hour, NotFound: time.Second,
+		Forbidden: time.Second, OnHead: object.ConfirmAlways, Immutable: true, IgnoreLifetimes: true,
+	}
 	own := freshness
 	own.Default, own.IgnoreOrigin, own.Forbidden = 30*time.Second, true, 3*time.Second
 	never, minute, two, day := time.Duration(0), time.Minute, 2*time.Minute, 24*time.Hour
@@ -153,9 +167,12 @@ func TestEveryKeyArrives(t *testing.T) {
 	want := &Config{
 		Node: Node{Name: "rook-1", Zone: "eu-1a", DataDir: "/data"},
 		Server: Server{
-			Address: "10.0.0.1", Port: 80, Probes: "/-/", Domain: "s3.example.test", AllowedHosts: []string{"cache.test"}, BodyDrain: 2 * time.Minute, MaxConcurrentRequests: 777, MaxConnections: 888, MaxConnectionsPerAddress: 99, TLS: &TLS{Cert: "/c", Key: "/k", MinVersion: tls.VersionTLS13},
-			SecurityLimits: SecurityLimits{MaxHeaderBytes: 32768, MaxURIBytes: 4000, MaxBodyBytes: 20_000_000}, RequestTimeout: 2 * time.Minute,
-			Timeouts: Timeouts{Header: 3 * time.Second, Idle: 4 * time.Second, Stall: 5 * time.Second}, Uploads: Uploads{2 << 30, 66},
+			Address: "10.0.0.1", Port: 80, Probes: "/-/", Domain: "s3.example.test", AllowedHosts: []string{"cache.test"},
+			BodyDrain: 2 * time.Minute, MaxConcurrentRequests: 777, MaxConnections: 888,
+			MaxConnectionsPerAddress: 99, TLS: &TLS{Cert: "/c", Key: "/k", MinVersion: tls.VersionTLS13},
+			SecurityLimits: SecurityLimits{MaxHeaderBytes: 32768, MaxURIBytes: 4000, MaxBodyBytes: 20_000_000},
+			RequestTimeout: 2 * time.Minute,
+			Timeouts:       Timeouts{Header: 3 * time.Second, Idle: 4 * time.Second, Stall: 5 * time.Second}, Uploads: Uploads{2 << 30, 66},
 		},
 		Admin: Admin{Address: "127.0.0.1", Port: 9000, Token: "t0ken", TLS: &AdminTLS{Cert: "a.pem", Key: "a.key", ClientCA: "ops.pem"}},
 		Cluster: Cluster{
@@ -165,13 +182,16 @@ func TestEveryKeyArrives(t *testing.T) {
 			Label:     "prod.eu",
 			PeerTLS:   &PeerTLS{Cert: "c.pem", Key: "k.pem", CA: "ca.pem"},
 			Founder:   "rook-3", Expect: 3,
-			Lease: 6 * time.Second, ForgetAfter: 2 * time.Hour, PeerTimeout: 2500 * time.Millisecond, Copies: 0.1, PeerEncryption: "none", Spread: "zone",
+			Lease: 6 * time.Second, ForgetAfter: 2 * time.Hour, PeerTimeout: 2500 * time.Millisecond,
+			Copies: 0.1, PeerEncryption: "none", Spread: "zone",
 		},
 		Cache: Cache{MemoryBytes: 1 << 30, DiskBytes: 50e9, Freshness: freshness},
 		Buckets: []Bucket{
 			{
-				Name: "products", PathPrefix: "/shop/products", NameInPath: true, PlusIsSpace: true, Freshness: own, ClientCacheControl: true, Lists: 5 * time.Second, OnWrite: true, AnonymousLists: true,
-				StaleWithoutLease: true, TagHeaders: []string{"X-Amz-Meta-Tags", "Edge-Tag"}, Identity: "products-1", Uploads: Uploads{1_000_000, 6},
+				Name: "products", PathPrefix: "/shop/products", NameInPath: true, PlusIsSpace: true, Freshness: own,
+				ClientCacheControl: true, Lists: 5 * time.Second, OnWrite: true, AnonymousLists: true,
+				StaleWithoutLease: true, TagHeaders: []string{"X-Amz-Meta-Tags", "Edge-Tag"},
+				Identity: "products-1", Uploads: Uploads{1_000_000, 6},
 				CORS: []CORSRule{
 					{
 						AllowedOrigins: []string{"https://*.example.com", "null"}, AllowedMethods: []string{"GET", "HEAD"},
@@ -181,13 +201,15 @@ func TestEveryKeyArrives(t *testing.T) {
 				},
 				S3: S3{
 					Location: Location{
-						Choice: Choice{Weight: 3}, Bucket: "acme-products", Region: "eu-central-1", Endpoint: "https://minio.example.test:9000",
+						Choice: Choice{Weight: 3}, Bucket: "acme-products",
+						Region: "eu-central-1", Endpoint: "https://minio.example.test:9000",
 						AccessKey: "AKIA", SecretKey: "s3cret", CAFile: "/etc/minio-ca.pem", Timeout: 5 * time.Second, RequesterPays: true,
 					},
 					Replicas: []Replica{
 						{Name: "near", Priority: 2, Location: Location{Bucket: "copy", Region: "eu-central-1", Timeout: 20 * time.Second}},
 						{Name: "far", Priority: 7, Location: Location{
-							Choice: Choice{Weight: 9, Zone: "eu-1a"}, Bucket: "acme-far", Region: "us-west-2", Endpoint: "http://far:9000", AccessKey: "FAR", SecretKey: "far-s3cret",
+							Choice: Choice{Weight: 9, Zone: "eu-1a"}, Bucket: "acme-far", Region: "us-west-2",
+							Endpoint: "http://far:9000", AccessKey: "FAR", SecretKey: "far-s3cret",
 							PathStyle: true, Timeout: 2 * time.Second, RequesterPays: true,
 						}},
 					},
@@ -195,8 +217,10 @@ func TestEveryKeyArrives(t *testing.T) {
 					Routing:  ByWeight,
 					MaxConns: 200,
 					Protection: Protection{
-						Retry:             Retry{MaxAttempts: 5, InitialBackoff: 50 * time.Millisecond, MaxBackoff: 2 * time.Second},
-						Breaker:           Breaker{FailureThreshold: 7, SuccessThreshold: 1, Timeout: 30 * time.Second, HalfOpenRequests: 9},
+						Retry: Retry{MaxAttempts: 5, InitialBackoff: 50 * time.Millisecond, MaxBackoff: 2 * time.Second},
+						Breaker: Breaker{
+							FailureThreshold: 7, SuccessThreshold: 1, Timeout: 30 * time.Second, HalfOpenRequests: 9,
+						},
 						RequestsPerSecond: 300,
 						Hedge:             Hedge{Enabled: true, Quantile: 0.9, MaxExtra: 0.02},
 						Parallel:          3,
@@ -204,12 +228,17 @@ func TestEveryKeyArrives(t *testing.T) {
 				},
 			},
 			{
-				Name: "rest", PathPrefix: "/", IndexDocument: "index.html", ErrorDocument: "errors/404.html", S3CORS: true, Freshness: freshness, TagHeaders: []string{},
-				S3: S3{Location: Location{Bucket: "other", Region: "us-east-1", Anonymous: true, Timeout: 20 * time.Second}, Routing: ByPriority, MaxConns: 50, Protection: defaultProtection()},
+				Name: "rest", PathPrefix: "/", IndexDocument: "index.html", ErrorDocument: "errors/404.html",
+				S3CORS: true, Freshness: freshness, TagHeaders: []string{},
+				S3: S3{
+					Location: Location{Bucket: "other", Region: "us-east-1", Anonymous: true, Timeout: 20 * time.Second},
+					Routing:  ByPriority, MaxConns: 50, Protection: defaultProtection(),
+				},
 			},
 		},
 		Log: Log{Level: slog.LevelDebug, JSON: true, Filter: AccessFilter{
-			Buckets: []string{"products"}, Paths: []string{"/a", "/b/"}, Except: []string{"/b/c"}, Statuses: []Statuses{{404, 404}, {500, 599}},
+			Buckets: []string{"products"}, Paths: []string{"/a", "/b/"},
+			Except: []string{"/b/c"}, Statuses: []Statuses{{404, 404}, {500, 599}},
 			Slower: 200 * time.Millisecond, Ratio: 0.25,
 		}},
 		Tracing: Tracing{
@@ -217,7 +246,8 @@ func TestEveryKeyArrives(t *testing.T) {
 			Headers: []TracingHeader{{Name: "Authorization", Value: "Bearer t0ken"}},
 		},
 		Prices: Prices{
-			Preset: "internet", Currency: "EUR", GetPer1000: 0.0005, ListPer1000: 0.006, KMSPer10000: 0.03, EgressPerGB: 0.08, FetchPerGB: 0.09,
+			Preset: "internet", Currency: "EUR", GetPer1000: 0.0005, ListPer1000: 0.006,
+			KMSPer10000: 0.03, EgressPerGB: 0.08, FetchPerGB: 0.09,
 			ServePerGB: 0.01, GatewayPerGB: 0.045, CrossZonePerGB: 0.03, NodePerHour: 0.4,
 		},
 		Savings: Savings{PrefixDepth: 2},
@@ -269,7 +299,8 @@ func TestSingleTagHeader(t *testing.T) {
 
 // An event of S3 names a bucket at S3, and concerns every bucket of Rookery that serves it.
 func TestViews(t *testing.T) {
-	c := mustParse(t, everything+"  - {name: again, s3: {bucket: acme-far, replicas: [{name: same, bucket: acme-far, region: far-1}]}}\n", everythingEnvironment())
+	c := mustParse(t, everything+"  - {name: again, s3: {bucket: acme-far, replicas: [{name: same, bucket: acme-far, region: far-1}]}}\n",
+		everythingEnvironment())
 	want := object.Views{
 		{Name: "products", Bucket: "acme-products", Prefix: "team-a/"},
 		{Name: "products", Bucket: "copy", Prefix: "team-a/"},
@@ -405,9 +436,11 @@ func TestExamplesLoad(t *testing.T) {
 }
 
 func TestEveryBucket(t *testing.T) {
-	c := mustParse(t, `buckets: [{name: "*", s3: {endpoint: "http://h:1", prefix: x/}}, {name: products, s3: {bucket: acme}}]`, environment())
+	c := mustParse(t,
+		`buckets: [{name: "*", s3: {endpoint: "http://h:1", prefix: x/}}, {name: products, s3: {bucket: acme}}]`, environment())
 	every, products := &c.Buckets[0], &c.Buckets[1]
-	if every.S3.Bucket != object.Every || every.PathPrefix != "" || c.Bucket("news") != every || c.Bucket("products") != products || c.Bucket(object.Every) != every {
+	if every.S3.Bucket != object.Every || every.PathPrefix != "" || c.Bucket("news") != every ||
+		c.Bucket("products") != products || c.Bucket(object.Every) != every {
 		t.Errorf("%+v", c.Buckets)
 	}
 	if view, ok := c.Views().Of("news"); !ok || view != (object.View{Name: "news", Bucket: "news", Prefix: "x/"}) {

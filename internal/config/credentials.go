@@ -43,7 +43,8 @@ func (o *Location) fillCredentials(file secretFile) (problem string) {
 			return "has no " + name
 		}
 	}
-	o.AccessKey, o.SecretKey, o.Credentials.SessionToken = Secret(profile[credentialKeys[0]]), Secret(profile[credentialKeys[1]]), Secret(profile[credentialKeys[2]])
+	o.AccessKey, o.SecretKey, o.Credentials.SessionToken = Secret(profile[credentialKeys[0]]),
+		Secret(profile[credentialKeys[1]]), Secret(profile[credentialKeys[2]])
 	return ""
 }
 

@@ -25,10 +25,11 @@ type form struct {
 var (
 	plainText = checked("text", anyText)
 	filePath  = checked("path", anyText)
-	named     = matching("name", nodeName.MatchString, "%q: want 1 to 63 letters, digits, dots, dashes or underscores, a letter or digit at both ends")
-	host      = matching("host or IP", isHost, "%q is not an IP address or a host name")
-	hostPort  = checked("address", checkHostPort)
-	domain    = form{"domain", func(name string) (string, string) {
+	named     = matching("name", nodeName.MatchString,
+		"%q: want 1 to 63 letters, digits, dots, dashes or underscores, a letter or digit at both ends")
+	host     = matching("host or IP", isHost, "%q is not an IP address or a host name")
+	hostPort = checked("address", checkHostPort)
+	domain   = form{"domain", func(name string) (string, string) {
 		name = strings.ToLower(strings.TrimSuffix(name, "."))
 		if !isDomain(name) {
 			return "", strconv.Quote(name) + " is not a domain name"

@@ -15,7 +15,8 @@ func encodeKey(key []byte) string { return base64.StdEncoding.EncodeToString(key
 // configuration of an accepted file gives the same one again.
 func FuzzParse(f *testing.F) {
 	for _, text := range []string{
-		"", smallest, everything, oldFile, "a: &a [*a]", "a: &a\n  b: *a", "? a\n: b", "- - -", "a: |\n  b", "a: >-\n b\n", "%YAML 1.2\n---\n",
+		"", smallest, everything, oldFile, "a: &a [*a]", "a: &a\n  b: *a",
+		"? a\n: b", "- - -", "a: |\n  b", "a: >-\n b\n", "%YAML 1.2\n---\n",
 		"node: {name: \"${A:-x}\"}", "\ufeffnode:\r\n  name: n\r\n", "[[[[", "{{{{", "!!", "&", "*", "a:\t1", "<<: *x", "'", "\"\\x", "# c",
 	} {
 		f.Add(text)

@@ -77,7 +77,9 @@ func checkEncrypted(s *section, k *Cluster) {
 	if s.has("gossip_key") || s.has("gossip_key_file") { // errors in them are reported already
 		return
 	}
-	const missing = "several nodes need cluster.gossip_key or cluster.gossip_key_file (gossip is never sent in clear, and without cluster.peer_tls the peers' certificates derive from it): make one with: openssl rand -base64 32"
+	const missing = "several nodes need cluster.gossip_key or cluster.gossip_key_file (gossip is never sent in " +
+		"clear, and without cluster.peer_tls the peers' certificates derive from it): " +
+		"make one with: openssl rand -base64 32"
 	switch {
 	case len(k.Join) > 0:
 		s.doc.fail(s.keyAt("join"), "%s: %s", s.key("join"), missing)

@@ -58,7 +58,9 @@ cluster: {join: ["rook-1:7946"], gossip_key_file: /keys/gossip, expect: 3}`+oneB
 }
 
 func TestExposed(t *testing.T) {
-	for address, want := range map[string]bool{"127.0.0.1": false, "::1": false, "localhost": false, "0.0.0.0": true, "10.0.0.1": true, "rook-0": true} {
+	for address, want := range map[string]bool{
+		"127.0.0.1": false, "::1": false, "localhost": false, "0.0.0.0": true, "10.0.0.1": true, "rook-0": true,
+	} {
 		if got := (&Admin{Address: address}).Exposed(); got != want {
 			t.Errorf("%s: %v", address, got)
 		}

@@ -50,40 +50,57 @@ func (i *Issuer) keys() keys {
 		published = new(JWKS)
 	}
 	return append(keys{
-		key("issuer", text(&i.Name, plainText, "").as("", "any; required if there are several"), "https://issuer.example.com", "`iss` of the tokens"),
-		key("algorithm", oneOrMore(&i.Algorithms, algorithm).as("text or list", "those of `keys`").after(func(*section) { i.Algorithms = unique(i.Algorithms) }), "HS256",
-			"What the issuer signs with; no other algorithm is accepted. One of "+strings.Join(tokenAlgorithms, ", ")+". An issuer has either HS… or others"),
-		key("audience", oneOrMore(&i.Audience, plainText).as("text or list", "any"), "[shop, app]", "A token must be for one of them"),
+		key("issuer", text(&i.Name, plainText, "").as("", "any; required if there are several"),
+			"https://issuer.example.com", "`iss` of the tokens"),
+		key("algorithm",
+			oneOrMore(&i.Algorithms, algorithm).as("text or list", "those of `keys`").after(func(*section) {
+				i.Algorithms = unique(i.Algorithms)
+			}), "HS256",
+			"What the issuer signs with; no other algorithm is accepted. One of "+strings.Join(tokenAlgorithms, ", ")+
+				". An issuer has either HS… or others"),
+		key("audience", oneOrMore(&i.Audience, plainText).as("text or list", "any"), "[shop, app]",
+			"A token must be for one of them"),
 		key("require_expiry", boolean(&i.RequireExpiry, true), "false", "Refuse tokens without `exp`"),
-		key("leeway", duration(&i.Leeway, 30*time.Second, 0, 10*time.Minute), "0s", "How far clocks may differ for `exp`, `nbf` and `iat`"),
+		key("leeway", duration(&i.Leeway, 30*time.Second, 0, 10*time.Minute), "0s",
+			"How far clocks may differ for `exp`, `nbf` and `iat`"),
 		key("short_secrets", boolean(&i.ShortSecrets, false), "true",
-			"Accept secrets that are shorter than their algorithm wants. A client that has a token can guess them, and then sign tokens for everybody. It is for keys that cannot be changed at once"),
-		key("secret", i.given("secret", "HS", func(k *TokenKey) value { return secret(&k.Secret, anyText) }), "${JWT_SECRET}",
+			"Accept secrets that are shorter than their algorithm wants. A client that has a token can guess them, "+
+				"and then sign tokens for everybody. It is for keys that cannot be changed at once"),
+		key("secret", i.given("secret", "HS", func(k *TokenKey) value { return secret(&k.Secret, anyText) }),
+			"${JWT_SECRET}",
 			"For the one HS… in `algorithm`: 32, 48 or 64 bytes at least, as it is (no base64)"),
-		key("secret_file", i.given("secret_file", "HS", func(k *TokenKey) value { return k.secretKeys()[1].value }), "/secrets/jwt-secret",
-			"A file with `secret` alone, in place of that key. A changed file is [used while the node runs](secrets.md)"),
+		key("secret_file", i.given("secret_file", "HS", func(k *TokenKey) value { return k.secretKeys()[1].value }),
+			"/secrets/jwt-secret",
+			"A file with `secret` alone, in place of that key. "+
+				"A changed file is [used while the node runs](secrets.md)"),
 		key("rsa_public_key_path", i.given("rsa_public_key_path", "RS PS", keyPath), "/keys/rsa.pem",
 			"PEM file of a public key or a certificate, for the one RS… or PS… in `algorithm`. 2048 bits at least"),
-		key("ecdsa_public_key_path", i.given("ecdsa_public_key_path", "ES", keyPath), "/keys/ecdsa.pem", "PEM file for the one ES… in `algorithm`"),
+		key("ecdsa_public_key_path", i.given("ecdsa_public_key_path", "ES", keyPath), "/keys/ecdsa.pem",
+			"PEM file for the one ES… in `algorithm`"),
 		nested("keys", list(&i.Keys, (*TokenKey).keys, i.checkKey)),
-		key("jwks_url", text(&published.URL, jwksURL, "").after(func(*section) { i.JWKS = published }), "https://issuer.example.com/keys",
+		key("jwks_url", text(&published.URL, jwksURL, "").after(func(*section) { i.JWKS = published }),
+			"https://issuer.example.com/keys",
 			"Where the issuer publishes its keys. https; http only to 127.0.0.1 and ::1"),
 	}, published.keys()...)
 }
 
 func (j *JWKS) keys() keys {
 	return keys{
-		key("jwks_refresh_interval_secs", units(&j.Refresh, time.Second, 3600, 10, 7*24*3600), "600", "Seconds between two fetches"),
+		key("jwks_refresh_interval_secs", units(&j.Refresh, time.Second, 3600, 10, 7*24*3600), "600",
+			"Seconds between two fetches"),
 		key("jwks_keep", duration(&j.Keep, 24*time.Hour, time.Minute, 30*24*time.Hour), "2h",
 			"How long the last keys are used while no new ones can be fetched. Then tokens are refused"),
-		key("jwks_ca_path", text(&j.CA, filePath, "").as("", "the system's"), "/keys/ca.pem", "PEM file of the CAs for the server's certificate"),
+		key("jwks_ca_path", text(&j.CA, filePath, "").as("", "the system's"), "/keys/ca.pem",
+			"PEM file of the CAs for the server's certificate"),
 	}
 }
 
 func (k *TokenKey) keys() keys {
 	return slices.Concat(keys{
-		key("id", text(&k.ID, plainText, "").as("", "none: for tokens whose `kid` names no other key"), "k1", "`kid` of the tokens that the key is for"),
-		key("algorithm", choice(&k.Algorithm, "", oneOf(tokenAlgorithms...)...).as("one of those of `algorithm` above", "the one in `algorithm`"), "HS512",
+		key("id", text(&k.ID, plainText, "").as("", "none: for tokens whose `kid` names no other key"), "k1",
+			"`kid` of the tokens that the key is for"),
+		key("algorithm", choice(&k.Algorithm, "",
+			oneOf(tokenAlgorithms...)...).as("one of those of `algorithm` above", "the one in `algorithm`"), "HS512",
 			"The only algorithm that the key is used with"),
 	}, k.secretKeys(), keys{
 		key("path", keyPath(k), "/keys/ed25519.pem", "PEM file of a public key, for all other algorithms"),
@@ -92,7 +109,8 @@ func (k *TokenKey) keys() keys {
 
 // secretKeys declares the secret and its file.
 func (k *TokenKey) secretKeys() keys {
-	return orFile(key("secret", secret(&k.Secret, anyText), "${JWT_SECRET}", "For HS…"), &k.SecretFile, "/secrets/jwt-secret")
+	return orFile(key("secret", secret(&k.Secret, anyText), "${JWT_SECRET}", "For HS…"),
+		&k.SecretFile, "/secrets/jwt-secret")
 }
 
 func keyPath(k *TokenKey) value { return text(&k.Path, filePath, "") }
@@ -133,7 +151,8 @@ func (s *section) algorithmFor(key string, i *Issuer, families string) string {
 		}
 	}
 	if len(fit) != 1 {
-		s.fail(key, "want an algorithm beside it, one of those that begin with %s", strings.ReplaceAll(families, " ", " or "))
+		s.fail(key, "want an algorithm beside it, one of those that begin with %s",
+			strings.ReplaceAll(families, " ", " or "))
 		return ""
 	}
 	return fit[0]
@@ -178,7 +197,8 @@ func (i *Issuer) checkMaterial(k *TokenKey, s *section) {
 // checkSecret refuses a secret that can be guessed from a token, unless short_secrets is set.
 func (i *Issuer) checkSecret(s *section, key string, k *TokenKey) {
 	if want := secretBytes[k.Algorithm]; len(k.Secret) < want && !i.ShortSecrets {
-		s.fail(key, "%d bytes are too few: %s wants %d at least (openssl rand -base64 %d)", len(k.Secret), k.Algorithm, want, want)
+		s.fail(key, "%d bytes are too few: %s wants %d at least (openssl rand -base64 %d)",
+			len(k.Secret), k.Algorithm, want, want)
 	}
 }
 
@@ -206,14 +226,16 @@ func (i *Issuer) check(s *section) {
 	}
 	if i.JWKS != nil {
 		if i.JWKS.Keep < i.JWKS.Refresh {
-			s.fail("jwks_keep", "%s is less than jwks_refresh_interval_secs: there would be no keys in between", formatDuration(i.JWKS.Keep))
+			s.fail("jwks_keep", "%s is less than jwks_refresh_interval_secs: there would be no keys in between",
+				formatDuration(i.JWKS.Keep))
 		}
 		if len(i.Algorithms) == 0 {
 			s.missing("algorithm")
 		}
 	}
 	if len(i.Keys) == 0 && i.JWKS == nil && !s.off && !s.has("keys") && !s.has("secret") && !s.has("secret_file") {
-		s.doc.fail(s.at, "%s: has no key: give secret, rsa_public_key_path, ecdsa_public_key_path, keys or jwks_url", s.name())
+		s.doc.fail(s.at,
+			"%s: has no key: give secret, rsa_public_key_path, ecdsa_public_key_path, keys or jwks_url", s.name())
 	}
 	i.checkFamilies(s)
 }

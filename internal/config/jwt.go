@@ -11,13 +11,15 @@ type JWT struct {
 // section declares the jwt section.
 func (j *JWT) section() value {
 	own := append(keys{
-		key("enabled", boolean(&j.Enabled, false), "true", "Required in a `jwt` section. `buckets[].auth.enabled` says which buckets want tokens"),
+		key("enabled", boolean(&j.Enabled, false), "true",
+			"Required in a `jwt` section. `buckets[].auth.enabled` says which buckets want tokens"),
 	}, j.keys()...)
 	own = append(own,
 		key("claims", conditions(&j.Claims, 0), "[{claim: role, operator: in, value: [reader, admin]}]",
 			"[Conditions](#conditions) that every token must meet, whatever bucket it is for"),
 		key("admin_claims", conditions(&j.AdminClaims, 0), "[{claim: role, operator: equals, value: admin}]",
-			"[Conditions](#conditions) that make a bearer token an operator's. Without any, no token is. `path` is refused: operators read no objects"))
+			"[Conditions](#conditions) that make a bearer token an operator's. "+
+				"Without any, no token is. `path` is refused: operators read no objects"))
 	v := part(append(own, onlyIssuer()...))
 	v.read = func(s *section, key string) {
 		s = s.section(key)

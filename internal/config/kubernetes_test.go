@@ -99,7 +99,9 @@ func TestKubernetesPodsHaveRoomForTheirCaches(t *testing.T) {
 		}
 		return n
 	}
-	for pods, path := range map[string]string{"base/statefulset.yaml": "base/rookery.yaml", "overlays/example/nodes.yaml": "overlays/example/rookery.yaml"} {
+	for pods, path := range map[string]string{
+		"base/statefulset.yaml": "base/rookery.yaml", "overlays/example/nodes.yaml": "overlays/example/rookery.yaml",
+	} {
 		set := statefulSet(t, pods)
 		c, _, err := Parse(path, []byte(readText(t, kubernetes+path)), everythingEnvironment())
 		if err != nil {

@@ -8,7 +8,8 @@ import (
 
 // texts is a list of texts of a form.
 func texts(to *[]string, f form) value {
-	return listOfTexts(to, (*section).items, f.check, escape).described("list of "+f.kind, listOf(schema{"type": "string"}))
+	return listOfTexts(to, (*section).items, f.check, escape).described("list of "+f.kind,
+		listOf(schema{"type": "string"}))
 }
 
 // oneOrMore is a text of a form, or a list of them.
@@ -18,11 +19,14 @@ func oneOrMore(to *[]string, f form) value {
 
 // networks is a list of networks in CIDR notation, or of single addresses.
 func networks(to *[]netip.Prefix) value {
-	return listOfTexts(to, (*section).items, parseNetwork, netip.Prefix.String).described("list of networks", listOf(schema{"type": "string"}))
+	return listOfTexts(to, (*section).items, parseNetwork, netip.Prefix.String).described("list of networks",
+		listOf(schema{"type": "string"}))
 }
 
 // listOfTexts declares a field that a list of texts sets. nodes returns the texts of a key.
-func listOfTexts[T any](to *[]T, nodes func(*section, string) []ast.Node, parse func(string) (T, string), print func(T) string) value {
+func listOfTexts[T any](
+	to *[]T, nodes func(*section, string) []ast.Node, parse func(string) (T, string), print func(T) string,
+) value {
 	return value{
 		field: to, initial: "none", schema: schema{},
 		read: func(s *section, key string) {

@@ -26,7 +26,8 @@ func units[T ~int | ~int64](to *T, unit T, initial, lowest, highest int) value {
 	if highest >= mostUnits {
 		kind = fmt.Sprintf("number from %d", lowest)
 	}
-	return scalarOf(to, T(initial)*unit, "a whole number", parse, from(T(lowest)*unit, func(is T) int { return int(is / unit) })).
+	return scalarOf(to, T(initial)*unit, "a whole number", parse,
+		from(T(lowest)*unit, func(is T) int { return int(is / unit) })).
 		described(kind, orReference(schema{"type": "integer", "minimum": lowest, "maximum": highest}))
 }
 
@@ -57,7 +58,8 @@ func (v scalar) integer(lowest, highest int) (n int, problem string) {
 
 // duration is a duration within bounds. A default below lowest means none.
 func duration(to *time.Duration, initial, lowest, highest time.Duration) value {
-	return durationOf(to, initial, lowest, highest, func(v scalar) (time.Duration, string) { return v.duration(lowest, highest) })
+	return durationOf(to, initial, lowest, highest,
+		func(v scalar) (time.Duration, string) { return v.duration(lowest, highest) })
 }
 
 // seconds is a duration that may also be a whole number of seconds.
@@ -73,9 +75,12 @@ func seconds(to *time.Duration, initial, lowest, highest time.Duration) value {
 	return v.as(v.kind+", or whole seconds", "")
 }
 
-func durationOf(to *time.Duration, initial, lowest, highest time.Duration, parse func(scalar) (time.Duration, string)) value {
+func durationOf(
+	to *time.Duration, initial, lowest, highest time.Duration, parse func(scalar) (time.Duration, string),
+) value {
 	return scalarOf(to, initial, "a duration such as 30s", parse, from(lowest, formatDuration)).
-		described("duration "+formatDuration(lowest)+"–"+formatDuration(highest), schema{"type": "string", "pattern": durationPattern + "|" + referencePattern})
+		described("duration "+formatDuration(lowest)+"–"+formatDuration(highest),
+			schema{"type": "string", "pattern": durationPattern + "|" + referencePattern})
 }
 
 func (v scalar) duration(lowest, highest time.Duration) (d time.Duration, problem string) {
@@ -84,7 +89,8 @@ func (v scalar) duration(lowest, highest time.Duration) (d time.Duration, proble
 	case err != nil:
 		return 0, fmt.Sprintf("want a duration with its unit, such as 30s, 5m, 24h or 7d, got %q", v.source)
 	case d < lowest || d > highest:
-		return 0, fmt.Sprintf("%s is out of range: want %s to %s", v.source, formatDuration(lowest), formatDuration(highest))
+		return 0, fmt.Sprintf("%s is out of range: want %s to %s",
+			v.source, formatDuration(lowest), formatDuration(highest))
 	}
 	return d, ""
 }
@@ -108,7 +114,9 @@ func size(to *int64, initial, lowest, highest int64) value {
 		kind = "size from " + formatSize(lowest)
 	}
 	return scalarOf(to, initial, "a size such as 64MiB", parse, from(lowest, formatSize)).
-		described(kind, schema{"type": []string{"string", "integer"}, "pattern": sizePattern + "|" + referencePattern, "minimum": 0})
+		described(kind, schema{
+			"type": []string{"string", "integer"}, "pattern": sizePattern + "|" + referencePattern, "minimum": 0,
+		})
 }
 
 // number is a number that may have a fraction. kind describes the numbers that fits accepts.

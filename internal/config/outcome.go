@@ -24,7 +24,8 @@ func moved(newer string, v value) value {
 	v.outcome, v.use = movedKey, newer
 	v.read = func(s *section, key string) {
 		if other, name := s.find(newer); s.has(key) && other.has(name) {
-			s.doc.fail(s.keyAt(key), "%s: %s says the same (line %d): give one of them", s.key(key), other.key(name), other.keyAt(name).line)
+			s.doc.fail(s.keyAt(key), "%s: %s says the same (line %d): give one of them",
+				s.key(key), other.key(name), other.keyAt(name).line)
 		}
 		read(s, key)
 	}
@@ -57,7 +58,9 @@ func mustBeOn(why string) value {
 // mustBeOff is a section that gives an error unless it has enabled: false. Its other keys are not
 // checked.
 func mustBeOff(why string) value {
-	off := schema{"type": "object", "properties": schema{"enabled": schema{"const": false}}, "required": []string{"enabled"}}
+	off := schema{
+		"type": "object", "properties": schema{"enabled": schema{"const": false}}, "required": []string{"enabled"},
+	}
 	return value{outcome: refusedKey, why: why, schema: off, read: func(s *section, key string) {
 		sub := s.section(key)
 		if !sub.given || sub.off {

@@ -105,7 +105,8 @@ func warnOverlaps(sections []*section, c *Config) {
 
 // shows reports whether the bucket or one of its replicas is the S3 bucket at a location.
 func (b *Bucket) shows(at *Location) bool {
-	return slices.ContainsFunc(b.S3.locations(), func(own *Location) bool { return own.Bucket == at.Bucket && own.server() == at.server() })
+	return slices.ContainsFunc(b.S3.locations(),
+		func(own *Location) bool { return own.Bucket == at.Bucket && own.server() == at.server() })
 }
 
 // warnOverlap is for a bucket other that has the same S3 bucket as a location of b.
@@ -114,7 +115,9 @@ func (b *Bucket) warnOverlap(s *section, at *Location, other *Bucket, condition 
 		return
 	}
 	if rules := b.otherRules(other); len(rules) > 0 {
-		s.doc.warn(s.where("name"), "%s: %sthe buckets %q and %q both show objects of the S3 bucket %s, with different %s: a client needs to pass the rules of only one of them",
+		s.doc.warn(s.where("name"),
+			"%s: %sthe buckets %q and %q both show objects of the S3 bucket %s, with different %s: "+
+				"a client needs to pass the rules of only one of them",
 			s.path, condition, b.Name, other.Name, at.Bucket, strings.Join(rules, ", "))
 	}
 }

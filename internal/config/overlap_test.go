@@ -28,10 +28,27 @@ func TestOverlappingBuckets(t *testing.T) {
 		{"a policy server", []string{every, pay + opa}, []string{"acme"}, ""},
 		{"* checks only addresses", []string{every + ", " + office, pay + keys}, []string{"acme"}, ""},
 		{"a part", []string{every, "name: pay, s3: {bucket: acme, prefix: hr/}, " + keys}, []string{"acme"}, ""},
-		{"a replica", []string{every, "name: pay, s3: {bucket: acme, replicas: [{name: r, bucket: copy}]}, " + keys}, []string{"acme", "copy"}, ""},
-		{"an endpoint of AWS", []string{every, "name: pay, s3: {bucket: acme, endpoint: 'https://s3.eu-west-1.amazonaws.com'}, " + keys}, []string{"acme"}, ""},
-		{"two spellings", []string{`name: "*", s3: {endpoint: 'http://S3.test'}`, "name: pay, s3: {bucket: acme, endpoint: 'https://s3.test:443'}, " + keys}, []string{"acme"}, ""},
-		{"loopback", []string{`name: "*", s3: {endpoint: 'http://localhost:9'}`, "name: pay, s3: {bucket: acme, endpoint: 'http://127.0.0.1:9'}, " + keys}, []string{"acme"}, ""},
+		{
+			"a replica",
+			[]string{every, "name: pay, s3: {bucket: acme, replicas: [{name: r, bucket: copy}]}, " + keys},
+			[]string{"acme", "copy"},
+			"",
+		},
+		{
+			"an endpoint of AWS", []string{
+				every, "name: pay, s3: {bucket: acme, endpoint: 'https://s3.eu-west-1.amazonaws.com'}, " + keys,
+			}, []string{"acme"}, "",
+		},
+		{
+			"two spellings", []string{
+				`name: "*", s3: {endpoint: 'http://S3.test'}`, "name: pay, s3: {bucket: acme, endpoint: 'https://s3.test:443'}, " + keys,
+			}, []string{"acme"}, "",
+		},
+		{
+			"loopback", []string{
+				`name: "*", s3: {endpoint: 'http://localhost:9'}`, "name: pay, s3: {bucket: acme, endpoint: 'http://127.0.0.1:9'}, " + keys,
+			}, []string{"acme"}, "",
+		},
 
 		{"no rules", []string{every, "name: pay, s3: {bucket: acme}"}, nil, ""},
 		{"the same addresses", []string{every + ", " + office, pay + office}, nil, ""},
@@ -42,13 +59,31 @@ func TestOverlappingBuckets(t *testing.T) {
 		{"two parts", []string{"name: a, s3: {bucket: acme, prefix: a/}", "name: b, s3: {bucket: acme, prefix: b/}, " + keys}, nil, ""},
 		{"two servers", []string{"name: a, s3: {bucket: acme, endpoint: 'http://s3.test'}", pay + keys}, nil, ""},
 
-		{"* has other keys", []string{every + ", " + other, pay + keys}, nil, `the buckets "pay" and "*" both show objects of the S3 bucket acme, with different auth:`},
+		{
+			"* has other keys",
+			[]string{every + ", " + other, pay + keys},
+			nil,
+			`the buckets "pay" and "*" both show objects of the S3 bucket acme, with different auth:`,
+		},
 		{"* is stricter", []string{every + ", " + keys, "name: pay, s3: {bucket: acme}"}, nil, `"pay" and "*"`},
 		{"* allows lists", []string{every + ", anonymous_lists: true", "name: pay, s3: {bucket: acme}"}, nil, "different anonymous_lists:"},
-		{"* has another endpoint", []string{every, "name: pay, s3: {bucket: acme, endpoint: 'http://s3.test'}, " + keys}, nil, "if both endpoints lead to the same S3"},
-		{"two names", []string{"name: a, s3: {bucket: acme}, " + office, pay + opa}, nil, `"pay" and "a" both show objects of the S3 bucket acme, with different authorization, ip_filter:`},
+		{
+			"* has another endpoint",
+			[]string{every, "name: pay, s3: {bucket: acme, endpoint: 'http://s3.test'}, " + keys},
+			nil, "if both endpoints lead to the same S3",
+		},
+		{
+			"two names",
+			[]string{"name: a, s3: {bucket: acme}, " + office, pay + opa},
+			nil,
+			`"pay" and "a" both show objects of the S3 bucket acme, with different authorization, ip_filter:`,
+		},
 		{"a part and the whole", []string{pay + keys, "name: a, s3: {bucket: acme, prefix: a/}"}, nil, `"a" and "pay"`},
-		{"the replica of another", []string{"name: a, s3: {bucket: else, replicas: [{name: r, bucket: acme}]}", pay + keys}, nil, `"pay" and "a"`},
+		{
+			"the replica of another", []string{
+				"name: a, s3: {bucket: else, replicas: [{name: r, bucket: acme}]}", pay + keys,
+			}, nil, `"pay" and "a"`,
+		},
 	} {
 		text := "node: {name: n}\nbuckets:\n- {" + strings.Join(c.buckets, "}\n- {") + "}\n"
 		cfg, warnings, err := Parse("f", []byte(text), environment())

@@ -13,7 +13,8 @@ import (
 // withCache parses a file with one bucket. global is cache.freshness, and own is the bucket's section cache.
 func withCache(t *testing.T, global, own string) *Config {
 	t.Helper()
-	return mustParse(t, "node: {name: n}\ncache: {freshness: {"+global+"}}\nbuckets: [{name: b, s3: {bucket: o}, cache: {"+own+"}}]", environment())
+	return mustParse(t,
+		"node: {name: n}\ncache: {freshness: {"+global+"}}\nbuckets: [{name: b, s3: {bucket: o}, cache: {"+own+"}}]", environment())
 }
 
 func policyOf(c *Config, name string) *Freshness {
@@ -38,12 +39,16 @@ var (
 		"events/part-00000-" + uuid + "-c000.snappy.parquet", "events/deletion_vector_" + uuid + ".bin",
 		"events/_delta_log/00000000000000000029.json", "_delta_log/00000000000000000000.json",
 		"events/_delta_log/00000000000000000010.checkpoint.parquet",
-		"db/t/data/00000-0-" + uuid + ".parquet", "db/t/data/00000-0-" + uuid + "-00001.avro", "db/t/data/00000-0-" + uuid + "-00001-deletes.puffin",
-		"db/t/metadata/00001-" + uuid + ".metadata.json", "db/t/metadata/" + uuid + "-m0.avro", "db/t/metadata/snap-3051729675574597004-0-" + uuid + ".avro",
-		"emb.lance/data/001000010110011110110100234e7d4e8eaa88c6b86f1d2441.lance", "emb.lance/_deletions/0-1-7453417392.arrow", "emb.lance/_indices/" + uuid + "/index.idx",
+		"db/t/data/00000-0-" + uuid + ".parquet", "db/t/data/00000-0-" + uuid + "-00001.avro",
+		"db/t/data/00000-0-" + uuid + "-00001-deletes.puffin",
+		"db/t/metadata/00001-" + uuid + ".metadata.json", "db/t/metadata/" + uuid + "-m0.avro",
+		"db/t/metadata/snap-3051729675574597004-0-" + uuid + ".avro",
+		"emb.lance/data/001000010110011110110100234e7d4e8eaa88c6b86f1d2441.lance",
+		"emb.lance/_deletions/0-1-7453417392.arrow", "emb.lance/_indices/" + uuid + "/index.idx",
 	}
 	pointers = []string{
-		"events/_delta_log/_last_checkpoint", "db/t/metadata/version-hint.text", "emb.lance/_versions/1.manifest", "emb.lance/_latest.manifest",
+		"events/_delta_log/_last_checkpoint", "db/t/metadata/version-hint.text",
+		"emb.lance/_versions/1.manifest", "emb.lance/_latest.manifest",
 		"cube.zarr/zarr.json", "zarr.json", "cube.zarr/t/.zarray", "cube.zarr/.zattrs", "cube.zarr/.zgroup", "cube.zarr/.zmetadata",
 		"env:/prod/terraform.tfstate", "terraform.tfstate.tflock", "jobs/nightly.lock",
 	}

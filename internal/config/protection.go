@@ -41,17 +41,22 @@ func (c *Protection) keys() keys {
 			"Requests to S3 in a second. Requests that would wait for more than 10 s get 503 with `Retry-After`")})),
 		nested("hedge", part(c.Hedge.keys())),
 		key("parallel", integer(&c.Parallel, 8, 64), "4",
-			"How many parts of 8 MiB are fetched at once while the client of a large object waits for S3. `1` turns it off"),
+			"How many parts of 8 MiB are fetched at once while the client of a large object waits for S3. "+
+				"`1` turns it off"),
 	}
 }
 
 func (r *Retry) keys() keys {
 	return keys{
 		key("max_attempts", integer(&r.MaxAttempts, 3, 10), "5",
-			"How often a request is sent in all if S3 answers with 5xx or not at all. Second attempts are at most a fifth of the bucket's requests, and ten"),
+			"How often a request is sent in all if S3 answers with 5xx or not at all. "+
+				"Second attempts are at most a fifth of the bucket's requests, and ten"),
 		key("initial_backoff_ms", units(&r.InitialBackoff, time.Millisecond, 100, 1, 60_000), "50",
-			"The longest wait before the second attempt. The wait is random, and its limit doubles with each attempt. The node also waits for a `Retry-After` of up to 3 s; a longer one goes to the client at once"),
-		key("max_backoff_ms", units(&r.MaxBackoff, time.Millisecond, 1000, 1, 60_000), "500", "No random wait is longer"),
+			"The longest wait before the second attempt. "+
+				"The wait is random, and its limit doubles with each attempt. "+
+				"The node also waits for a `Retry-After` of up to 3 s; a longer one goes to the client at once"),
+		key("max_backoff_ms", units(&r.MaxBackoff, time.Millisecond, 1000, 1, 60_000), "500",
+			"No random wait is longer"),
 	}
 }
 
@@ -63,18 +68,25 @@ func (r *Retry) check(s *section) {
 	if !s.has(key) {
 		key = "initial_backoff_ms"
 	}
-	s.fail(key, "max_backoff_ms (%d) is less than initial_backoff_ms (%d)", r.MaxBackoff.Milliseconds(), r.InitialBackoff.Milliseconds())
+	s.fail(key, "max_backoff_ms (%d) is less than initial_backoff_ms (%d)",
+		r.MaxBackoff.Milliseconds(), r.InitialBackoff.Milliseconds())
 }
 
 func (b *Breaker) keys() keys {
 	return keys{
 		key("failure_threshold", integer(&b.FailureThreshold, 5, 10000), "10",
-			"After failures of so many different keys in a row (5xx, silence, broken bodies) the node stops asking S3 for a while. A prefix that S3 throttles counts as one key, and a failed probe as another. Meanwhile the node serves hits, and stale objects within `stale_if_error`; other reads get 503 with `Retry-After`"),
-		key("success_threshold", integer(&b.SuccessThreshold, 2, 10000), "1", "After so many successful trials all requests go to S3 again"),
+			"After failures of so many different keys in a row (5xx, silence, "+
+				"broken bodies) the node stops asking S3 for a while. "+
+				"A prefix that S3 throttles counts as one key, and a failed probe as another. "+
+				"Meanwhile the node serves hits, and stale objects within `stale_if_error`; "+
+				"other reads get 503 with `Retry-After`"),
+		key("success_threshold", integer(&b.SuccessThreshold, 2, 10000), "1",
+			"After so many successful trials all requests go to S3 again"),
 		key("timeout_seconds", units(&b.Timeout, time.Second, 60, 1, 3600), "30",
 			"How long the node waits before it tries S3 again. Probes, one a second, may end the wait earlier"),
 		key("half_open_max_requests", integer(&b.HalfOpenRequests, 3, 10000), "1",
-			"How many requests at once then try S3. One failure, and the wait begins again. Keys that have failed before are not tried"),
+			"How many requests at once then try S3. One failure, and the wait begins again. "+
+				"Keys that have failed before are not tried"),
 	}
 }
 
@@ -85,8 +97,11 @@ func (h *Hedge) keys() keys {
 	}
 	return keys{
 		key("enabled", enabled, "true",
-			"Send a request a second time if its headers take long (see `quantile`), and use the answer that comes first. A `hedge` section without this key means `true`"),
-		key("quantile", share(&h.Quantile, 0.95), "0.99", "A request is sent again if it takes longer than this share of the last 128 requests"),
-		key("max_extra", share(&h.MaxExtra, 0.05), "0.02", "Second requests are at most this share of all: they cost money"),
+			"Send a request a second time if its headers take long (see `quantile`), "+
+				"and use the answer that comes first. A `hedge` section without this key means `true`"),
+		key("quantile", share(&h.Quantile, 0.95), "0.99",
+			"A request is sent again if it takes longer than this share of the last 128 requests"),
+		key("max_extra", share(&h.MaxExtra, 0.05), "0.02",
+			"Second requests are at most this share of all: they cost money"),
 	}
 }

@@ -25,19 +25,28 @@ const mostPerSecond = 1_000_000
 func (l *RateLimits) keys() keys {
 	return keys{
 		nested("total", part(l.Total.keys("all clients together"), l.Total.check)),
-		nested("per_address", part(l.PerAddress.keys("each address (an IPv4 address, or a /64 of IPv6)"), l.PerAddress.check)),
-		nested("per_subject", part(l.PerSubject.keys("each subject that has proved who it is, but not holders of Rookery's signed URLs, which many may share"), l.PerSubject.check)),
+		nested("per_address",
+			part(l.PerAddress.keys("each address (an IPv4 address, or a /64 of IPv6)"), l.PerAddress.check)),
+		nested("per_subject",
+			part(
+				l.PerSubject.keys("each subject that has proved who it is, "+
+					"but not holders of Rookery's signed URLs, which many may share"), l.PerSubject.check,
+			)),
 	}
 }
 
 func (l *RateLimit) keys(whose string) keys {
 	return keys{
-		key("requests_per_second", integer(&l.Requests, 0, mostPerSecond), "500", "Requests of "+whose+". Beyond it clients get 429 with `Retry-After`"),
-		key("burst", integer(&l.Burst, 0, mostPerSecond).as("", "as many as a second's"), "1000", "Requests at once after a pause"),
+		key("requests_per_second", integer(&l.Requests, 0, mostPerSecond), "500",
+			"Requests of "+whose+". Beyond it clients get 429 with `Retry-After`"),
+		key("burst", integer(&l.Burst, 0, mostPerSecond).as("", "as many as a second's"), "1000",
+			"Requests at once after a pause"),
 		key("window", duration(&l.Window, 0, time.Second, time.Hour), "10s",
-			"A sliding window instead of bursts: no period of this length has more than `requests_per_second` times its seconds"),
+			"A sliding window instead of bursts: "+
+				"no period of this length has more than `requests_per_second` times its seconds"),
 		key("bytes_per_second", size(&l.Bytes, 0, 1, math.MaxInt64), "50MiB",
-			"Bytes of answers to "+whose+", and of their uploads. A body is sent whole at full speed; then requests are refused until the rate allows more. The debt may be one second's bytes, or a `window`'s"),
+			"Bytes of answers to "+whose+", and of their uploads. A body is sent whole at full speed; then "+
+				"requests are refused until the rate allows more. The debt may be one second's bytes, or a `window`'s"),
 	}
 }
 

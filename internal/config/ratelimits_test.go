@@ -24,7 +24,8 @@ buckets:
 		PerAddress: RateLimit{Requests: 2, Window: 30 * time.Second},
 	}
 	b := c.Buckets[0]
-	if c.Server.RateLimits != server || b.MaxConcurrentRequests != 40 || b.RateLimits != (RateLimits{PerSubject: RateLimit{Bytes: 5 << 20}}) {
+	if c.Server.RateLimits != server || b.MaxConcurrentRequests != 40 ||
+		b.RateLimits != (RateLimits{PerSubject: RateLimit{Bytes: 5 << 20}}) {
 		t.Errorf("%+v\n%+v", c.Server, b)
 	}
 	again := mustParse(t, string(c.Effective()), environment())

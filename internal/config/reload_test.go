@@ -30,7 +30,10 @@ func TestCompare(t *testing.T) {
 			nil,
 		},
 		"inside a bucket": {
-			[]string{"bucket: b}}", "bucket: x, hedge: {}, retry: {max_attempts: 1}, connection_pool_size: 7}, path_prefix: /x, cache: {tag_header: [], identity: i, freshness: {default: 1m, negative_404: 1s}}}"},
+			[]string{
+				"bucket: b}}", "bucket: x, hedge: {}, retry: {max_attempts: 1}, connection_pool_size: 7}, " +
+					"path_prefix: /x, cache: {tag_header: [], identity: i, freshness: {default: 1m, negative_404: 1s}}}",
+			},
 			[]string{
 				"buckets.b.path_prefix", "buckets.b.s3.bucket", "buckets.b.s3.connection_pool_size", "buckets.b.s3.retry.max_attempts",
 				"buckets.b.s3.hedge.enabled", "buckets.b.cache.freshness.default", "buckets.b.cache.freshness.negative_404",
@@ -39,7 +42,9 @@ func TestCompare(t *testing.T) {
 			nil,
 		},
 		"bounds of requests": {
-			[]string{"node: {name: rook-0}", "node: {name: rook-0}\nserver: {security_limits: {max_body_size: 1MiB, max_header_size: 32KiB}}"},
+			[]string{
+				"node: {name: rook-0}", "node: {name: rook-0}\nserver: {security_limits: {max_body_size: 1MiB, max_header_size: 32KiB}}",
+			},
 			nil,
 			[]string{"server.security_limits.max_header_size", "server.security_limits.max_body_size"},
 		},
@@ -49,7 +54,10 @@ func TestCompare(t *testing.T) {
 			nil,
 		},
 		"keys that need a restart": {
-			[]string{"node: {name: rook-0}", "node: {name: rook-1, zone: z}\nserver: {port: 81, domain: d}\ncache: {memory: 1GiB}\nlog: {level: debug, format: json}\ncluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==}"},
+			[]string{
+				"node: {name: rook-0}", "node: {name: rook-1, zone: z}\nserver: {port: 81, domain: d}\n" +
+					"cache: {memory: 1GiB}\nlog: {level: debug, format: json}\ncluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==}",
+			},
 			[]string{"server.domain", "server.max_concurrent_requests", "log.level"},
 			[]string{"node.name", "node.zone", "server.port", "cluster.gossip_key", "cache.memory", "log.format"},
 		},

@@ -35,7 +35,10 @@ type source struct {
 // load parses the text. It reads the files with secrets that are not in s.secrets, and the
 // certificates if withCertificates is set.
 func (s *source) load(withCertificates bool) (*Config, []Warning, error) {
-	d := &document{findings: findings{file: s.name}, getenv: s.getenv, hostname: os.Hostname, readsFiles: withCertificates, unusable: SecretFiles{}, old: s.old}
+	d := &document{
+		findings: findings{file: s.name}, getenv: s.getenv, hostname: os.Hostname,
+		readsFiles: withCertificates, unusable: SecretFiles{}, old: s.old,
+	}
 	used := SecretFiles{}
 	d.readSecret = func(path string) secretFile {
 		if _, again := used[path]; again {

@@ -22,7 +22,10 @@ func TestEverySecretMayBeInAFile(t *testing.T) {
 	one, two := strings.Repeat("1", 64), strings.Repeat("2", 64)
 	secrets := func(c *Config) []Secret {
 		b := &c.Buckets[0]
-		return []Secret{c.Admin.Token, c.JWT.Issuers[0].Keys[0].Secret, c.JWT.Issuers[1].Keys[0].Secret, b.OPA.Token, b.Auth.SigV4[0].SecretKey, b.Auth.SignedURLs.Keys[0].Secret}
+		return []Secret{
+			c.Admin.Token, c.JWT.Issuers[0].Keys[0].Secret, c.JWT.Issuers[1].Keys[0].Secret,
+			b.OPA.Token, b.Auth.SigV4[0].SecretKey, b.Auth.SignedURLs.Keys[0].Secret,
+		}
 	}
 	names := []string{"admin", "issuer", "key", "opa", "sigv4", "url"}
 	for _, name := range names {
@@ -31,18 +34,21 @@ func TestEverySecretMayBeInAFile(t *testing.T) {
 	write("rookery.yaml", strings.ReplaceAll(`
 node: {name: n}
 admin: {token_file: DIR/admin}
-jwt: {enabled: true, issuers: [{issuer: a, algorithm: HS256, secret_file: DIR/issuer}, {issuer: b, keys: [{algorithm: HS512, secret_file: DIR/key}]}]}
+jwt: {enabled: true, issuers: [{issuer: a, algorithm: HS256, secret_file: DIR/issuer},
+  {issuer: b, keys: [{algorithm: HS512, secret_file: DIR/key}]}]}
 buckets:
   - name: b
     s3: {bucket: b}
     authorization: {type: opa, opa_url: "http://h:1", opa_policy_path: a/b, token_file: DIR/opa}
-    auth: {enabled: true, sigv4: {keys: [{access_key: AKIA, secret_key_file: DIR/sigv4}]}, signed_urls: {keys: [{id: k, secret_file: DIR/url}]}}
+    auth: {enabled: true, sigv4: {keys: [{access_key: AKIA, secret_key_file: DIR/sigv4}]},
+      signed_urls: {keys: [{id: k, secret_file: DIR/url}]}}
 `, "DIR", dir))
 	c, _, err := Load(filepath.Join(dir, "rookery.yaml"), environment())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if shown := string(c.Effective()); strings.Contains(shown, one) || strings.Contains(shown, mask) || strings.Count(shown, "_file: "+dir) != len(names) {
+	shown := string(c.Effective())
+	if strings.Contains(shown, one) || strings.Contains(shown, mask) || strings.Count(shown, "_file: "+dir) != len(names) {
 		t.Errorf("printed as %s", shown)
 	}
 	for i, name := range names {

@@ -62,7 +62,9 @@ func warnHidden(server *section, sections []*section, c *Config) {
 	}
 	for i, s := range sections {
 		if c.Buckets[i].PathPrefix == "/" {
-			s.doc.warn(s.where("path_prefix"), "%s: the probes hide its objects health and ready: move them with server.probes: /-/, or keep them with server.probes: /",
+			s.doc.warn(s.where("path_prefix"),
+				"%s: the probes hide its objects health and ready: "+
+					"move them with server.probes: /-/, or keep them with server.probes: /",
 				s.key("path_prefix"))
 		}
 	}
@@ -73,7 +75,9 @@ func warnHidden(server *section, sections []*section, c *Config) {
 func warnNameInPath(sections []*section, c *Config) {
 	for i, s := range sections {
 		if b := c.Buckets[i]; b.PathPrefix == "/" && !s.has("name_in_path") {
-			s.doc.warn(s.where("name"), "%s: /%s/x is the object x, not %s/x: say name_in_path: false for the latter, or true to keep it so", s.key("name"), b.Name, b.Name)
+			s.doc.warn(s.where("name"),
+				"%s: /%s/x is the object x, not %s/x: say name_in_path: false for the latter, or true to keep it so",
+				s.key("name"), b.Name, b.Name)
 		}
 	}
 }

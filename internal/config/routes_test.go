@@ -23,7 +23,9 @@ func TestObjectsHiddenByProbesGiveAWarning(t *testing.T) {
 		sections := root.list("buckets")
 		warnHidden(root.section("server"), sections, read)
 		_, warnings := d.sorted()
-		if got := fmt.Sprint(warnings); strings.Contains(got, "f:3:26: buckets[0].path_prefix: the probes hide its objects health and ready") != c.warned || !c.warned && len(warnings) > 0 {
+		got := fmt.Sprint(warnings)
+		if strings.Contains(got, "f:3:26: buckets[0].path_prefix: the probes hide its objects health and ready") != c.warned ||
+			!c.warned && len(warnings) > 0 {
 			t.Errorf("%s at %s: %s", c.server, c.prefix, got)
 		}
 	}
@@ -31,12 +33,14 @@ func TestObjectsHiddenByProbesGiveAWarning(t *testing.T) {
 
 func TestObjectsHiddenByTheBucketsNameGiveAWarning(t *testing.T) {
 	for text, want := range map[string]string{
-		"path_prefix: /":                      "[f:2:10: buckets[0].name: /b/x is the object x, not b/x: say name_in_path: false for the latter, or true to keep it so]",
+		"path_prefix: /": "[f:2:10: buckets[0].name: " +
+			"/b/x is the object x, not b/x: say name_in_path: false for the latter, or true to keep it so]",
 		"path_prefix: /, name_in_path: true":  "[]",
 		"path_prefix: /, name_in_path: false": "[]",
 		"path_prefix: /a":                     "[]",
 	} {
-		_, warnings, err := parse("f", []byte("buckets:\n- {name: b, "+text+", s3: {bucket: b}}\nserver: {probes: /-/}"), environment(), thisHost)
+		_, warnings, err := parse("f",
+			[]byte("buckets:\n- {name: b, "+text+", s3: {bucket: b}}\nserver: {probes: /-/}"), environment(), thisHost)
 		if got := fmt.Sprint(warnings); err != nil || got != want {
 			t.Errorf("%s: %v\ngot  %s\nwant %s", text, err, got, want)
 		}

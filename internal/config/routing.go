@@ -17,15 +17,19 @@ type Choice struct {
 }
 
 func (o *S3) routingKey() keySpec {
-	return key("routing", choice(&o.Routing, ByPriority, word[Routing]{"priority", ByPriority}, word[Routing]{"latency", ByLatency}, word[Routing]{"weighted", ByWeight}), "latency",
-		"Which replica sends the bytes of objects: the first one that works (`priority`), the fastest (`latency`), or each in the proportion of its `weight` (`weighted`). See [regions](regions.md)")
+	return key("routing", choice(&o.Routing, ByPriority, word[Routing]{"priority", ByPriority},
+		word[Routing]{"latency", ByLatency}, word[Routing]{"weighted", ByWeight}), "latency",
+		"Which replica sends the bytes of objects: the first one that works (`priority`), the fastest (`latency`), "+
+			"or each in the proportion of its `weight` (`weighted`). See [regions](regions.md)")
 }
 
 func (c *Choice) keys() keys {
 	return keys{
-		key("weight", integer(&c.Weight, 0, 1000).as("", "`1`"), "3", "The replica's share of the reads with `routing: weighted`, in proportion to the other weights"),
+		key("weight", integer(&c.Weight, 0, 1000).as("", "`1`"), "3",
+			"The replica's share of the reads with `routing: weighted`, in proportion to the other weights"),
 		key("zone", text(&c.Zone, named, ""), "eu-1a",
-			"Nodes with this `node.zone` read bytes from the replica as long as it works, whatever `routing` says. See [zones](regions.md#replicas-in-a-zone)"),
+			"Nodes with this `node.zone` read bytes from the replica as long as it works, whatever `routing` says. "+
+				"See [zones](regions.md#replicas-in-a-zone)"),
 	}
 }
 
@@ -40,7 +44,8 @@ func (o *S3) checkRouting(s *section, node *Node) {
 			s.doc.warn(replica.where("weight"), "%s: has no effect without routing: weighted", replica.key("weight"))
 		}
 		if node.lacksZone(s.doc) && replica.has("zone") {
-			s.doc.warn(replica.where("zone"), "%s: has no effect on this node, because node.zone is not set", replica.key("zone"))
+			s.doc.warn(replica.where("zone"), "%s: has no effect on this node, because node.zone is not set",
+				replica.key("zone"))
 		}
 	}
 }

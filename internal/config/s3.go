@@ -72,9 +72,12 @@ func (o Location) withoutSecretsOfFile() Location {
 func (o *S3) keys() keys {
 	own := keys{
 		key("prefix", text(&o.Prefix, keyPrefix, ""), "team-a/",
-			"Show only the objects whose keys at S3 begin with this text. Clients see and write names without it, and reach no other key. See [one S3 bucket for several teams](access.md#one-s3-bucket-for-several-teams)"),
+			"Show only the objects whose keys at S3 begin with this text. "+
+				"Clients see and write names without it, and reach no other key. "+
+				"See [one S3 bucket for several teams](access.md#one-s3-bucket-for-several-teams)"),
 		key("connection_pool_size", integer(&o.MaxConns, 50, 10000), "200",
-			"Reads from S3 at once, from their sending until their bodies are read, and as many writes. Twenty times as many may wait, 10 s at most; further ones get 503 with `Retry-After`"),
+			"Reads from S3 at once, from their sending until their bodies are read, and as many writes. "+
+				"Twenty times as many may wait, 10 s at most; further ones get 503 with `Retry-After`"),
 	}
 	replicas := keys{nested("replicas", list(&o.Replicas, (*Replica).keys, (*Replica).check))}
 	return slices.Concat(o.Location.keys(), own, o.Protection.keys(), keys{o.routingKey()}, replicas)
@@ -82,7 +85,8 @@ func (o *S3) keys() keys {
 
 func (r *Replica) keys() keys {
 	return append(keys{
-		key("name", text(&r.Name, labelled, "").must(), "far", "The replica's label in metrics. `s3` itself is called `primary`"),
+		key("name", text(&r.Name, labelled, "").must(), "far",
+			"The replica's label in metrics. `s3` itself is called `primary`"),
 		key("priority", integer(&r.Priority, 0, math.MaxInt32).as("", "its place in the list"), "2",
 			"`s3` itself is asked first, then the lowest number. No two may be equal"),
 	}, r.Location.keys()...)
@@ -92,26 +96,37 @@ func (o *Location) keys() keys {
 	return append(keys{
 		key("bucket", text(&o.Bucket, plainText, "").as("", "required"), "acme-products", "The bucket's name at S3"),
 		key("region", text(&o.Region, plainText, "us-east-1"), "eu-central-1", "The bucket's region"),
-		key("endpoint", text(&o.Endpoint, endpoint, "").as("", "AWS").after(o.usePathStyle), "https://minio.internal:9000", "An S3 that is not AWS"),
-		key("access_key", secret(&o.AccessKey, anyText).as("", "the SDK's default chain").shownIf(o.givesKeys), "${ACCESS_KEY}", "Credentials for S3. Give both keys or none"),
-		key("secret_key", secret(&o.SecretKey, anyText).as("", "the SDK's default chain").shownIf(o.givesKeys), "${SECRET_KEY}", "The secret key of these credentials"),
+		key("endpoint", text(&o.Endpoint, endpoint, "").as("", "AWS").after(o.usePathStyle),
+			"https://minio.internal:9000", "An S3 that is not AWS"),
+		key("access_key", secret(&o.AccessKey, anyText).as("", "the SDK's default chain").shownIf(o.givesKeys),
+			"${ACCESS_KEY}", "Credentials for S3. Give both keys or none"),
+		key("secret_key", secret(&o.SecretKey, anyText).as("", "the SDK's default chain").shownIf(o.givesKeys),
+			"${SECRET_KEY}", "The secret key of these credentials"),
 		key("credentials_file", o.credentialsFile(), "/secrets/s3/credentials",
-			"A file with the credentials, in place of both keys: AWS's shared credentials file with the profile `default` or a single one, or a directory with a file for each of `aws_access_key_id`, `aws_secret_access_key` and, if there is one, `aws_session_token`. A changed file is [used while the node runs](secrets.md)"),
+			"A file with the credentials, in place of both keys: "+
+				"AWS's shared credentials file with the profile `default` or a single one, "+
+				"or a directory with a file for each of `aws_access_key_id`, `aws_secret_access_key` and, "+
+				"if there is one, `aws_session_token`. A changed file is [used while the node runs](secrets.md)"),
 		key("anonymous", boolean(&o.Anonymous, false), "true", "Do not sign requests"),
-		key("path_style", boolean(&o.PathStyle, false).as("", "`false`; with `endpoint` `true`"), "true", "Ask S3 for `/<bucket>/<key>` instead of `<bucket>.<host>`"),
+		key("path_style", boolean(&o.PathStyle, false).as("", "`false`; with `endpoint` `true`"), "true",
+			"Ask S3 for `/<bucket>/<key>` instead of `<bucket>.<host>`"),
 		key("requester_pays", boolean(&o.RequesterPays, false), "true",
-			"Send `x-amz-request-payer` to S3, so that the node's account pays for a requester-pays bucket. The same header from a client is ignored, unless the client signs it for S3 (`auth.s3`)"),
+			"Send `x-amz-request-payer` to S3, so that the node's account pays for a requester-pays bucket. "+
+				"The same header from a client is ignored, unless the client signs it for S3 (`auth.s3`)"),
 		key("ca_file", text(&o.CAFile, filePath, "").as("", "the system's"), "/etc/rookery/minio-ca.pem",
-			"PEM file of the CAs for the certificate of `endpoint`. A changed file counts for new connections, without a reload. `AWS_CA_BUNDLE` counts where this is not set"),
+			"PEM file of the CAs for the certificate of `endpoint`. A changed file counts for new connections, "+
+				"without a reload. `AWS_CA_BUNDLE` counts where this is not set"),
 		key("timeout", seconds(&o.Timeout, 20*time.Second, 100*time.Millisecond, 10*time.Minute), "5s",
-			"How long S3 may take until the headers of its answer, and for each wait within a body, also between the blanks of a slow copy. While another replica is healthy, none may be silent for more than 2 s"),
+			"How long S3 may take until the headers of its answer, and for each wait within a body, also between "+
+				"the blanks of a slow copy. While another replica is healthy, none may be silent for more than 2 s"),
 	}, o.Choice.keys()...)
 }
 
 var keyPrefix = form{"text that ends with a slash", func(text string) (string, string) {
 	switch {
 	case !strings.HasSuffix(text, "/"):
-		return "", "want a slash at the end, such as team-a/: without it, keys that begin with team-ab would belong to it too"
+		return "", "want a slash at the end, such as team-a/: " +
+			"without it, keys that begin with team-ab would belong to it too"
 	case strings.HasPrefix(text, "/"):
 		return "", "want no slash at the beginning: keys at S3 have none"
 	case object.HasParent(text):
@@ -181,7 +196,8 @@ func (o *S3) check(s *section) {
 		}
 		for _, same := range o.Replicas[:i] {
 			if same.Name == r.Name && same.Name != "" {
-				sections[i].fail("name", "%s is the name of another replica too (line %d)", same.Name, lines[same.Name].line)
+				sections[i].fail("name", "%s is the name of another replica too (line %d)",
+					same.Name, lines[same.Name].line)
 			}
 			if same.Priority == r.Priority {
 				sections[i].fail("priority", "%d is the priority of replica %s too", same.Priority, same.Name)
@@ -192,13 +208,17 @@ func (o *S3) check(s *section) {
 	slices.SortStableFunc(o.Replicas, func(a, b Replica) int { return a.Priority - b.Priority })
 	o.takeFirst(s)
 	if slices.ContainsFunc(o.Replicas, func(r Replica) bool { return r.Name == primary }) {
-		s.doc.fail(lines[primary], "%s: %s is what s3 is called, the first: give this replica another name", s.key("replicas"), primary)
+		s.doc.fail(lines[primary], "%s: %s is what s3 is called, the first: give this replica another name",
+			s.key("replicas"), primary)
 	}
 }
 
 // takeFirst removes s3 itself from the replicas.
 func (o *S3) takeFirst(s *section) {
-	alone := slices.ContainsFunc([]string{"bucket", "region", "endpoint", "access_key", "secret_key", "credentials_file", "anonymous", "path_style", "requester_pays", "timeout", "weight", "zone"}, s.has)
+	alone := slices.ContainsFunc([]string{
+		"bucket", "region", "endpoint", "access_key", "secret_key", "credentials_file",
+		"anonymous", "path_style", "requester_pays", "timeout", "weight", "zone",
+	}, s.has)
 	if !alone && len(o.Replicas) > 0 {
 		o.Location, o.Replicas = o.Replicas[0].Location, o.Replicas[1:]
 		return
@@ -211,6 +231,7 @@ func (o *S3) takeFirst(s *section) {
 	case i == 0:
 		o.Location, o.Replicas = o.Replicas[0].Location, o.Replicas[1:]
 	case i > 0:
-		s.fail("replicas", "%s is s3 itself, which is the first: leave it out or give it the lowest priority", o.Replicas[i].Name)
+		s.fail("replicas", "%s is s3 itself, which is the first: leave it out or give it the lowest priority",
+			o.Replicas[i].Name)
 	}
 }

@@ -20,17 +20,21 @@ type S3Access struct {
 func (a *S3Access) keys() keys {
 	return keys{
 		key("enabled", boolean(&a.Enabled, false), "true",
-			"S3 decides: clients sign for S3 with credentials of their own, and the node sends S3 their requests. See [clients with credentials of S3](access.md#clients-with-credentials-of-s3)"),
-		key("hosts", oneOrMore(&a.Hosts, hostName).as("", "that of `s3.endpoint`, or AWS's for `s3.region`"), "s3.example.com",
+			"S3 decides: clients sign for S3 with credentials of their own, and the node sends S3 their requests. "+
+				"See [clients with credentials of S3](access.md#clients-with-credentials-of-s3)"),
+		key("hosts", oneOrMore(&a.Hosts, hostName).as("", "that of `s3.endpoint`, or AWS's for `s3.region`"),
+			"s3.example.com",
 			"Names of the endpoint for which clients sign, if the node itself reaches S3 under another one"),
 		key("remember", duration(&a.Remember, 10*time.Second, 0, 5*time.Minute), "1m",
-			"How long S3's permission counts for the identical request, such as a presigned URL. `0s`: S3 is asked each time"),
+			"How long S3's permission counts for the identical request, such as a presigned URL. "+
+				"`0s`: S3 is asked each time"),
 	}
 }
 
 // leaveToS3 turns off every way in which the node itself would decide. It refuses a section that turns one on.
 func (a *BucketAuth) leaveToS3(s *section) {
-	if len(a.SigV4)+len(a.SignedURLs.Keys) > 0 || a.JWT.Enabled && s.section("jwt").given || a.BearerChallenge && s.has("challenge") {
+	if len(a.SigV4)+len(a.SignedURLs.Keys) > 0 || a.JWT.Enabled && s.section("jwt").given ||
+		a.BearerChallenge && s.has("challenge") {
 		s.fail("s3", "S3 decides who may do what: leave out jwt, sigv4, signed_urls and challenge")
 	}
 	*a = BucketAuth{Enabled: true, S3: a.S3}
@@ -56,11 +60,14 @@ func (b *Bucket) checkS3Access(s *section) {
 		s.fail("cache", "on_write cannot cache uploads that clients have signed for S3: leave it out")
 	}
 	for key, isSet := range map[string]bool{
-		"path_prefix": b.PathPrefix != "" && b.PathPrefix != "/"+b.Name, "anonymous_lists": b.AnonymousLists, "passthrough": b.Passthrough != 0,
-		"authorization": b.OPA != nil || b.OpenFGA != nil, "index_document": b.IndexDocument != "", "error_document": b.ErrorDocument != "",
+		"path_prefix":     b.PathPrefix != "" && b.PathPrefix != "/"+b.Name,
+		"anonymous_lists": b.AnonymousLists, "passthrough": b.Passthrough != 0,
+		"authorization":  b.OPA != nil || b.OpenFGA != nil,
+		"index_document": b.IndexDocument != "", "error_document": b.ErrorDocument != "",
 	} {
 		if isSet {
-			s.fail(key, "has no effect with auth.s3, since S3 decides by the requests that clients have signed for it: leave it out")
+			s.fail(key, "has no effect with auth.s3, "+
+				"since S3 decides by the requests that clients have signed for it: leave it out")
 		}
 	}
 	if len(b.Auth.S3.Hosts) > 0 {

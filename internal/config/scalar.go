@@ -91,7 +91,9 @@ func fromText[T any](parse func(text string) (T, string)) func(scalar) (T, strin
 
 // scalars parses scalars, and returns their positions too. want names the type in errors. parse
 // returns the value or what is wrong with it.
-func scalars[T any](s *section, key string, nodes []ast.Node, want string, parse func(scalar) (T, string)) ([]T, []position) {
+func scalars[T any](
+	s *section, key string, nodes []ast.Node, want string, parse func(scalar) (T, string),
+) ([]T, []position) {
 	return elements(s, key, nodes, func(n ast.Node) (parsed T, problem string) {
 		v, problem := s.doc.readScalar(n, want)
 		if problem != "" {
@@ -102,7 +104,9 @@ func scalars[T any](s *section, key string, nodes []ast.Node, want string, parse
 }
 
 // elements parses values with their aliases followed, and returns their positions too.
-func elements[T any](s *section, key string, nodes []ast.Node, parse func(ast.Node) (T, string)) (all []T, at []position) {
+func elements[T any](
+	s *section, key string, nodes []ast.Node, parse func(ast.Node) (T, string),
+) (all []T, at []position) {
 	for _, n := range nodes {
 		here := positionOf(n)
 		if n = s.doc.resolve(n); n == nil {

@@ -49,8 +49,12 @@ func validate(t *testing.T, s *jsonschema.Schema, text string) error {
 
 func TestSchemaAcceptsFilesThatStartANode(t *testing.T) {
 	s := compiledSchema(t)
-	files := map[string]string{"everything": everything, "smallest": smallest, "tokens": tokensFile, "old": readText(t, "testdata/yatagarasu.yaml")}
-	for _, pattern := range []string{"../../deploy/single.yaml", "../../deploy/three-nodes/*.yaml", "../../deploy/kubernetes/base/rookery.yaml"} {
+	files := map[string]string{
+		"everything": everything, "smallest": smallest, "tokens": tokensFile, "old": readText(t, "testdata/yatagarasu.yaml"),
+	}
+	for _, pattern := range []string{
+		"../../deploy/single.yaml", "../../deploy/three-nodes/*.yaml", "../../deploy/kubernetes/base/rookery.yaml",
+	} {
 		paths, _ := filepath.Glob(pattern)
 		if len(paths) == 0 {
 			t.Errorf("no %s", pattern)

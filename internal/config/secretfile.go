@@ -47,7 +47,11 @@ func orFile(k keySpec, path *string, example string) keys {
 	}
 	k.required = false
 	k.value = k.shownIf(func() bool { return *path == "" })
-	return keys{k, key(name, v, example, "A file with `"+k.name+"` alone, in place of that key. A changed file is [used while the node runs](secrets.md)")}
+	return keys{
+		k, key(name, v, example,
+			"A file with `"+k.name+
+				"` alone, in place of that key. A changed file is [used while the node runs](secrets.md)"),
+	}
 }
 
 // readSecret passes the text of a secret's file to fill, without blanks around it. fill returns what

@@ -38,20 +38,26 @@ const (
 
 func TestTokenFile(t *testing.T) {
 	for name, text := range map[string]string{
-		"alone": "t0ken", "a line": "t0ken\n", "CRLF and blanks": " t0ken \r\n\r\n", "a byte order mark": "\ufefft0ken", "UTF-16": inUTF16("t0ken\r\n"),
+		"alone": "t0ken", "a line": "t0ken\n", "CRLF and blanks": " t0ken \r\n\r\n",
+		"a byte order mark": "\ufefft0ken", "UTF-16": inUTF16("t0ken\r\n"),
 	} {
 		c, path, err := loadWith(t, withTokenFile, text)
 		if err != nil || c.Admin.Token != "t0ken" {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		if shown := string(c.Effective()); !strings.Contains(shown, "token_file: "+path) || strings.Contains(shown, "token:") || strings.Contains(shown, "t0ken") {
+		shown := string(c.Effective())
+		if !strings.Contains(shown, "token_file: "+path) || strings.Contains(shown, "token:") || strings.Contains(shown, "t0ken") {
 			t.Errorf("%s: printed as %s", name, shown)
 		}
 	}
-	for text, want := range map[string]string{"": "is empty", " \n": "is empty", "t0k en": "want visible ASCII", "t0ken\nt0ken": "line break", "***": "mask", strings.Repeat("x", maxSecretBytes+1): "larger than"} {
+	for text, want := range map[string]string{
+		"": "is empty", " \n": "is empty", "t0k en": "want visible ASCII", "t0ken\nt0ken": "line break",
+		"***": "mask", strings.Repeat("x", maxSecretBytes+1): "larger than",
+	} {
 		_, path, err := loadWith(t, withTokenFile, text)
-		if err == nil || !strings.Contains(err.Error(), "c.yaml:2:21: admin.token_file: "+path+": ") || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "t0k") {
+		if err == nil || !strings.Contains(err.Error(), "c.yaml:2:21: admin.token_file: "+path+": ") ||
+			!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "t0k") {
 			t.Errorf("%.20q: %v, want %s", text, err, want)
 		}
 	}
@@ -60,11 +66,14 @@ func TestTokenFile(t *testing.T) {
 func TestCredentialsFile(t *testing.T) {
 	const plain = "[default]\naws_access_key_id = AKIA\naws_secret_access_key = a/b+c=\naws_session_token = s3ssion\n"
 	for name, text := range map[string]string{
-		"plain": plain, "CRLF": strings.ReplaceAll(plain, "\n", "\r\n"), "CR": strings.ReplaceAll(plain, "\n", "\r"), "blanks": strings.ReplaceAll(plain, "\n", " \t\n\n "),
-		"a byte order mark": "\ufeff" + plain, "UTF-16": inUTF16(plain), "comments": "# mine\n; of 2026\n" + strings.ReplaceAll(plain, "\n", " # a comment\n"),
+		"plain": plain, "CRLF": strings.ReplaceAll(plain, "\n", "\r\n"), "CR": strings.ReplaceAll(plain,
+			"\n", "\r"), "blanks": strings.ReplaceAll(plain, "\n", " \t\n\n "),
+		"a byte order mark": "\ufeff" + plain, "UTF-16": inUTF16(plain), "comments": "# mine\n; of 2026\n" +
+			strings.ReplaceAll(plain, "\n", " # a comment\n"),
 		"other profiles": "[old]\naws_access_key_id = OLD\n" + plain + "[profile next]\nregion = eu-1\n",
 		"another name":   strings.Replace(plain, "default", "rookery", 1), "no section": strings.Replace(plain, "[default]", "", 1),
-		"capitals": strings.ReplaceAll(plain, "aws_access_key_id", "AWS_ACCESS_KEY_ID"), "quotes": strings.Replace(plain, "AKIA", `"AKIA"`, 1),
+		"capitals": strings.ReplaceAll(plain, "aws_access_key_id", "AWS_ACCESS_KEY_ID"),
+		"quotes":   strings.Replace(plain, "AKIA", `"AKIA"`, 1),
 	} {
 		c, path, err := loadWith(t, withCredentialsFile, text)
 		if err != nil {
@@ -81,7 +90,8 @@ func TestCredentialsFile(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"": "is empty", "[default]": "has no aws_access_key_id", "[default]\naws_access_key_id = a": "has no aws_secret_access_key",
-		"[a]\nx = 1\n[b]\nx = 1": "has several profiles, but not [default]", "[default]\n\ns3cret": "line 3: want name = value", "[default": "line 1: want a ]",
+		"[a]\nx = 1\n[b]\nx = 1": "has several profiles, but not [default]",
+		"[default]\n\ns3cret":    "line 3: want name = value", "[default": "line 1: want a ]",
 	} {
 		_, path, err := loadWith(t, withCredentialsFile, text)
 		if err == nil || !strings.Contains(err.Error(), "buckets[0].s3.credentials_file: "+path+": "+want) {
@@ -126,15 +136,19 @@ func TestCredentialsDirectory(t *testing.T) {
 
 func TestSecretFilesThatCannotBeRead(t *testing.T) {
 	for yaml, want := range map[string]string{
-		strings.ReplaceAll(withTokenFile, "FILE", "/no/such/file"):                       "admin.token_file: /no/such/file: no such file or directory",
-		strings.ReplaceAll(withTokenFile, "FILE", t.TempDir()):                           "is a directory",
-		strings.ReplaceAll(withTokenFile, "FILE", os.DevNull):                            "is not a regular file",
-		strings.ReplaceAll(withTokenFile, "FILE", "FILE, token: t"):                      "admin.token_file: give token or token_file, not both",
-		strings.ReplaceAll(withCredentialsFile, "FILE", "FILE, access_key: a"):           "give access_key and secret_key, or credentials_file, not both",
+		strings.ReplaceAll(withTokenFile, "FILE",
+			"/no/such/file"): "admin.token_file: /no/such/file: no such file or directory",
+		strings.ReplaceAll(withTokenFile, "FILE", t.TempDir()): "is a directory",
+		strings.ReplaceAll(withTokenFile, "FILE", os.DevNull):  "is not a regular file",
+		strings.ReplaceAll(withTokenFile, "FILE",
+			"FILE, token: t"): "admin.token_file: give token or token_file, not both",
+		strings.ReplaceAll(withCredentialsFile, "FILE",
+			"FILE, access_key: a"): "give access_key and secret_key, or credentials_file, not both",
 		strings.ReplaceAll(withCredentialsFile, "FILE", "FILE, anonymous: true"):         "anonymous: true contradict each other",
 		strings.ReplaceAll(withCredentialsFile, "FILE", "FILE, credential_file: /other"): "unknown key",
 	} {
-		if _, _, err := loadWith(t, yaml, "[default]\naws_access_key_id = a\naws_secret_access_key = b"); err == nil || !strings.Contains(err.Error(), want) {
+		_, _, err := loadWith(t, yaml, "[default]\naws_access_key_id = a\naws_secret_access_key = b")
+		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s:\n%v, want %s", yaml, err, want)
 		}
 	}

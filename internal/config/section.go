@@ -31,7 +31,10 @@ type field struct {
 
 // newSection reads the mapping n. A missing or empty one has no fields.
 func (d *document) newSection(path string, at position, n ast.Node) *section {
-	s := &section{doc: d, path: path, at: at, fields: map[string]field{}, children: map[string]*section{}, lists: map[string][]*section{}}
+	s := &section{
+		doc: d, path: path, at: at, fields: map[string]field{},
+		children: map[string]*section{}, lists: map[string][]*section{},
+	}
 	d.sections = append(d.sections, s)
 	if n != nil {
 		n = d.resolve(n)

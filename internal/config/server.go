@@ -60,36 +60,63 @@ func (s *Server) keys() keys {
 	return append(keys{
 		key("address", text(&s.Address, host, "0.0.0.0"), "127.0.0.1", "Address of the clients' listener"),
 		key("port", integer(&s.Port, 8080, maxPort), "80", "Port of that listener"),
-		key("domain", text(&s.Domain, domain, "").live(), "s3.example.com", "Turns virtual hosts on: `<name>.<domain>` selects a bucket"),
+		key("domain", text(&s.Domain, domain, "").live(), "s3.example.com",
+			"Turns virtual hosts on: `<name>.<domain>` selects a bucket"),
 		key("allowed_hosts", texts(&s.AllowedHosts, hostName).as("", "all").live(), "[localhost, cache.internal]",
-			"Names that clients may use for the node, besides IP addresses and virtual hosts. Requests with another `Host` get 403. This keeps web pages from reading an open bucket in a private network (DNS rebinding)"),
+			"Names that clients may use for the node, besides IP addresses and virtual hosts. "+
+				"Requests with another `Host` get 403. "+
+				"This keeps web pages from reading an open bucket in a private network (DNS rebinding)"),
 		key("probes", text(&s.Probes, probes, "/").live(), "/-/",
-			"Directory of `/health` and `/ready`: `/-/health` and `/-/ready` in the example. A bucket at `/` then shows its own objects of these names"),
+			"Directory of `/health` and `/ready`: `/-/health` and `/-/ready` in the example. "+
+				"A bucket at `/` then shows its own objects of these names"),
 		key("refuse_parents", boolean(&s.RefuseParents, false).live(), "true",
-			"Answer a name with a segment `..` with 400: in a path, a form, a copy source, DeleteObjects or the prefix of a list. For S3 such a segment is part of a name, but a server behind Rookery that resolves it could send another bucket's object"),
+			"Answer a name with a segment `..` with 400: in a path, a form, a copy source, "+
+				"DeleteObjects or the prefix of a list. For S3 such a segment is part of a name, "+
+				"but a server behind Rookery that resolves it could send another bucket's object"),
 		key("drain", duration(&s.Drain, 5*time.Second, 0, 10*time.Minute).live(), "15s",
-			"How long a node that is told to end goes on serving, out of the ring and not ready, before its port closes. Set it to the time that your balancer takes to notice. Other nodes take over the node's objects meanwhile: before you scale down, allow enough time for that"),
+			"How long a node that is told to end goes on serving, out of the ring and not ready, "+
+				"before its port closes. Set it to the time that your balancer takes to notice. "+
+				"Other nodes take over the node's objects meanwhile: "+
+				"before you scale down, allow enough time for that"),
 		key("body_drain", duration(&s.BodyDrain, 30*time.Second, 0, time.Hour).live(), "5m",
-			"How long answers under way may take after `server.drain`, when the port is closed. Then the node cuts them off and ends. See [how long a stop takes](operations.md#how-long-a-stop-takes)"),
+			"How long answers under way may take after `server.drain`, when the port is closed. "+
+				"Then the node cuts them off and ends. "+
+				"See [how long a stop takes](operations.md#how-long-a-stop-takes)"),
 		key("max_concurrent_requests", integer(&s.MaxConcurrentRequests, 0, mostConnections).live().readLater().
-			as("number from 1 to one for each 32 KiB of `cache.memory`", "one for each 64 KiB of `cache.memory`: 8192 for 512 MiB"), "1000",
-			"Requests under way at once. Further ones get 503 with `Retry-After`. The node accepts as many reads of other nodes in addition. At most seven eighths of the requests may wait for S3 or another node, so that hits are served when misses are not"),
+			as("number from 1 to one for each 32 KiB of `cache.memory`", "one for each 64 KiB of `cache.memory`: "+
+				"8192 for 512 MiB"), "1000",
+			"Requests under way at once. Further ones get 503 with `Retry-After`. "+
+				"The node accepts as many reads of other nodes in addition. At most seven eighths of the "+
+				"requests may wait for S3 or another node, so that hits are served when misses are not"),
 		nested("security_limits", part(s.SecurityLimits.keys(), s.SecurityLimits.check)),
 		nested("timeouts", part(s.Timeouts.keys())),
 		key("min_rate", size(&s.MinRate, 2*kib, 0, gib), "16KiB",
-			"Bytes a second that a client must read while an answer waits for it, or send in an [upload](writes.md#limits-on-uploads). It may be behind by `server.timeouts.stall`, or by what this rate needs for 512 KiB. `0`: the client must read each 128 KiB within `stall`. See [slow clients](throttling.md#slow-clients-and-large-requests)"),
+			"Bytes a second that a client must read while an answer waits for it, "+
+				"or send in an [upload](writes.md#limits-on-uploads). "+
+				"It may be behind by `server.timeouts.stall`, or by what this rate needs for 512 KiB. "+
+				"`0`: the client must read each 128 KiB within `stall`. "+
+				"See [slow clients](throttling.md#slow-clients-and-large-requests)"),
 		key("max_connections", integer(&s.MaxConnections, 0, mostConnections).live().
-			as("", "a quarter more than `server.max_concurrent_requests`: 10240 for 512 MiB; less if the process may open few files"), "20000",
-			"Connections of clients at once. Beyond it the connection that has been idle longest is closed for the new one. A connection takes about 20 KiB, which is not part of `cache.memory`. See [many connections](throttling.md#many-connections)"),
+			as("", "a quarter more than `server.max_concurrent_requests`: "+
+				"10240 for 512 MiB; less if the process may open few files"), "20000",
+			"Connections of clients at once. "+
+				"Beyond it the connection that has been idle longest is closed for the new one. "+
+				"A connection takes about 20 KiB, which is not part of `cache.memory`. "+
+				"See [many connections](throttling.md#many-connections)"),
 		key("max_connections_per_address", integer(&s.MaxConnectionsPerAddress, 0, mostConnections).live(), "200",
-			"Connections from one IPv4 address or /64 of IPv6; further ones are closed. Connections of `server.trusted_proxies`, and the balancers' own of `server.proxy_protocol`, do not count"),
+			"Connections from one IPv4 address or /64 of IPv6; further ones are closed. Connections of "+
+				"`server.trusted_proxies`, and the balancers' own of `server.proxy_protocol`, do not count"),
 		key("request_timeout", seconds(&s.RequestTimeout, 0, time.Second, time.Hour).live(), "30",
-			"How long a request may take until its answer begins, with all timeouts and retries of S3; then the client gets 504. It does not bound the body"),
+			"How long a request may take until its answer begins, with all timeouts and retries of S3; "+
+				"then the client gets 504. It does not bound the body"),
 		nested("tls", optional(&s.TLS, (*TLS).keys, checkPair)),
 		key("proxy_protocol", networks(&s.ProxyProtocol), "[10.0.0.0/8]",
-			"Balancers whose connections begin with a header of the PROXY protocol, version 1 or 2. Connections without one are closed. See [the PROXY protocol](access.md#the-proxy-protocol)"),
+			"Balancers whose connections begin with a header of the PROXY protocol, version 1 or 2. "+
+				"Connections without one are closed. See [the PROXY protocol](access.md#the-proxy-protocol)"),
 		key("trusted_proxies", networks(&s.TrustedProxies).live(), "[10.0.0.0/8]",
-			"Proxies whose `X-Forwarded-For`, `Forwarded`, `X-Forwarded-Proto` and `X-Forwarded-Host` are trusted: the client is the last address in them that is not one of these. See [addresses](access.md#addresses)"),
+			"Proxies whose `X-Forwarded-For`, `Forwarded`, `X-Forwarded-Proto` and `X-Forwarded-Host` are trusted: "+
+				"the client is the last address in them that is not one of these. "+
+				"See [addresses](access.md#addresses)"),
 		nested("ip_filter", part(s.IPFilter.keys()).live()),
 		nested("rate_limits", part(s.RateLimits.keys()).live()),
 		nested("uploads", part(s.Uploads.keys("to the node", mostUploads)).live()),
@@ -99,11 +126,14 @@ func (s *Server) keys() keys {
 func (l *SecurityLimits) keys() keys {
 	return keys{
 		key("max_header_size", size(&l.MaxHeaderBytes, 64*kib, kib, mib), "32KB",
-			"Size of a request line and its header fields, as HTTP/1.1 writes them. Beyond it the client gets 431. See [large requests](throttling.md#slow-clients-and-large-requests)"),
+			"Size of a request line and its header fields, as HTTP/1.1 writes them. "+
+				"Beyond it the client gets 431. See [large requests](throttling.md#slow-clients-and-large-requests)"),
 		key("max_uri_length", size(&l.MaxURIBytes, 8*kib, 256, 64*kib), "16KiB",
-			"Length of a path and its query, as they are sent. Beyond it the client gets 414. It is part of `max_header_size`, and no larger where only that is given"),
+			"Length of a path and its query, as they are sent. Beyond it the client gets 414. "+
+				"It is part of `max_header_size`, and no larger where only that is given"),
 		key("max_body_size", size(&l.MaxBodyBytes, 10*mib, 1, math.MaxInt64), "20MB",
-			"Size of a request's body. Reads have none, so a request with a body gets 400, and one with a larger body 413. See [one request](throttling.md#one-request-is-one-request)"),
+			"Size of a request's body. Reads have none, so a request with a body gets 400, "+
+				"and one with a larger body 413. See [one request](throttling.md#one-request-is-one-request)"),
 	}
 }
 
@@ -113,18 +143,22 @@ func (l *SecurityLimits) check(s *section) {
 		l.MaxURIBytes = min(l.MaxURIBytes, l.MaxHeaderBytes)
 	}
 	if l.MaxURIBytes > l.MaxHeaderBytes {
-		s.fail("max_uri_length", "a URI of %s does not fit into max_header_size, which is %s", formatSize(l.MaxURIBytes), formatSize(l.MaxHeaderBytes))
+		s.fail("max_uri_length", "a URI of %s does not fit into max_header_size, which is %s",
+			formatSize(l.MaxURIBytes), formatSize(l.MaxHeaderBytes))
 	}
 }
 
 func (t *Timeouts) keys() keys {
 	return keys{
 		key("header", duration(&t.Header, 10*time.Second, time.Second, 5*time.Minute), "5s",
-			"For a TLS handshake, and for a request line and its header from the first byte on. Then the connection is closed"),
+			"For a TLS handshake, and for a request line and its header from the first byte on. "+
+				"Then the connection is closed"),
 		key("idle", duration(&t.Idle, 2*time.Minute, time.Second, time.Hour), "65s",
 			"How long a connection without a request stays open. Set it longer than your balancer keeps connections"),
 		key("stall", duration(&t.Stall, time.Minute, time.Second, time.Hour), "30s",
-			"How far a client may be behind in reading its answer. With this and `server.min_rate` at their defaults, slow clients are cut off only when connections, requests or memory run short, the slowest first"),
+			"How far a client may be behind in reading its answer. "+
+				"With this and `server.min_rate` at their defaults, "+
+				"slow clients are cut off only when connections, requests or memory run short, the slowest first"),
 	}
 }
 

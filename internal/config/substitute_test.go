@@ -66,7 +66,8 @@ cluster: {join: [${HOST}:7946, "dns+${N}.x:${PORT}"], gossip_key: ${KEY:-MDEyMzQ
 buckets: [{name: &name b, s3: {bucket: *name, endpoint: http://${HOST}:9000, secret_key: "$${N}", access_key: k}}]
 `
 	c := mustParse(t, text, getenv)
-	if c.Node != (Node{Name: "n-4", Zone: "n-1", DataDir: "x}, admin: {token: known"}) || c.Admin != (Admin{Address: "127.0.0.1", Port: 9081}) {
+	if c.Node != (Node{Name: "n-4", Zone: "n-1", DataDir: "x}, admin: {token: known"}) ||
+		c.Admin != (Admin{Address: "127.0.0.1", Port: 9081}) {
 		t.Errorf("%+v %+v", c.Node, c.Admin)
 	}
 	if !reflect.DeepEqual(c.Server, serverAt("127.0.0.1", 8081)) || c.Log.Access || c.Log.Level.String() != "WARN" {

@@ -13,7 +13,8 @@ import (
 
 // Errors in a certificate or key have the position of the file's name.
 func TestBadCertificatesAreReported(t *testing.T) {
-	good, other := certtest.Write(t, t.TempDir(), 1, time.Now().Add(time.Hour)), certtest.Write(t, t.TempDir(), 2, time.Now().Add(time.Hour))
+	good := certtest.Write(t, t.TempDir(), 1, time.Now().Add(time.Hour))
+	other := certtest.Write(t, t.TempDir(), 2, time.Now().Add(time.Hour))
 	for _, c := range []struct{ cert, key, want string }{
 		{good.Cert, good.Key, ""},
 		{good.Cert + "x", good.Key, "2:14: server.tls.cert: open " + good.Cert + "x: "},

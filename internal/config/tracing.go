@@ -25,17 +25,20 @@ func (t *Tracing) keys() keys {
 	return append(keys{
 		key("enabled", boolean(&t.Enabled, false).after(off), "true", "Required in a `tracing` section"),
 		key("endpoint", text(&t.Endpoint, receiver, "").as("", "required"), "http://otel-collector:4318",
-			"A receiver of OTLP over HTTP, which gets [traces](logs.md#traces). `/v1/traces` is added if it is missing"),
+			"A receiver of OTLP over HTTP, which gets [traces](logs.md#traces). "+
+				"`/v1/traces` is added if it is missing"),
 		nested("headers", list(&t.Headers, (*TracingHeader).keys)),
 		key("sampling_ratio", ratio(&t.Ratio, 0.01), "1",
-			"Share of the requests that are traced. The sampled flag of `traceparent` decides instead if a proxy of `server.trusted_proxies` sends it"),
+			"Share of the requests that are traced. "+
+				"The sampled flag of `traceparent` decides instead if a proxy of `server.trusted_proxies` sends it"),
 		key("service_name", text(&t.Service, plainText, "rookery"), "images-cache", "`service.name` of the traces"),
 	}, oldTracingKeys()...)
 }
 
 func (h *TracingHeader) keys() keys {
 	return keys{
-		key("name", text(&h.Name, matching("header name", headerName.MatchString, "%q is not a header's name"), "").must(), "Authorization",
+		key("name", text(&h.Name, matching("header name", headerName.MatchString, "%q is not a header's name"),
+			"").must(), "Authorization",
 			"A header field for the receiver, such as its credentials"),
 		key("value", secret(&h.Value, anyText).must(), `"Bearer ${ADMIN_TOKEN}"`, "The field's value"),
 	}
@@ -56,8 +59,10 @@ func (t *Tracing) check(s *section) {
 
 var receiver = form{"URL", func(text string) (string, string) {
 	u, err := url.Parse(text)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
-		return "", strconv.Quote(text) + ": want a URL such as http://otel-collector:4318, without a user, a password or a query"
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" ||
+		u.User != nil || u.RawQuery != "" || u.Fragment != "" {
+		return "", strconv.Quote(text) +
+			": want a URL such as http://otel-collector:4318, without a user, a password or a query"
 	}
 	return text, ""
 }}

@@ -11,7 +11,10 @@ import (
 // scalarOf declares a field that a scalar sets. For want and parse see scalars. print returns what
 // `rookery check` prints, nil for a value that means "not set".
 func scalarOf[T any](to *T, initial T, want string, parse func(scalar) (T, string), print func(T) any) value {
-	v := value{field: to, reset: func() { *to = initial }, shown: func() any { return print(*to) }, initial: "none", schema: schema{}}
+	v := value{
+		field: to, reset: func() { *to = initial },
+		shown: func() any { return print(*to) }, initial: "none", schema: schema{},
+	}
 	if text := print(initial); text != nil {
 		v.initial = fmt.Sprintf("`%v`", text)
 		v.schema["default"] = text
@@ -52,7 +55,8 @@ func secret(to *Secret, check func(text string) (problem string)) value {
 		}
 		return Secret(text), check(text)
 	}
-	v := scalarOf(to, "", "text", fromText(parse), func(is Secret) any { return orMask(is != "") }).described("secret", schema{"type": "string"})
+	v := scalarOf(to, "", "text", fromText(parse), func(is Secret) any { return orMask(is != "") }).described("secret",
+		schema{"type": "string"})
 	v.fill = func(text string) (problem string) {
 		if strings.ContainsFunc(text, isControl) {
 			return controlCharacter
@@ -114,5 +118,6 @@ func choice[T comparable](to *T, initial T, words ...word[T]) value {
 		return nil
 	}
 	return scalarOf(to, initial, "text", parse, print).
-		described(strings.Join(texts, ", "), schema{"type": "string", "anyOf": []schema{{"enum": texts}, {"pattern": referencePattern}}})
+		described(strings.Join(texts, ", "),
+			schema{"type": "string", "anyOf": []schema{{"enum": texts}, {"pattern": referencePattern}}})
 }

@@ -12,7 +12,8 @@ func TestWritesNeedAKeyThatMayWrite(t *testing.T) {
 	const token = ", auth: {enabled: true, jwt: {algorithm: HS256, secret: 0123456789abcdef0123456789abcdef"
 	const openFGA = `, authorization: {type: openfga, openfga_url: "http://h", openfga_store: S`
 	for text, want := range map[string]string{
-		writes + openFGA + "}" + key + ", actions: [write]}]}}}]":                                    "OpenFGA would allow writes to all who may read",
+		writes + openFGA + "}" + key +
+			", actions: [write]}]}}}]": "OpenFGA would allow writes to all who may read",
 		writes + openFGA + `, openfga_relation: "can_${action}"}` + key + ", actions: [write]}]}}}]": "",
 		writes + "}]":           "nobody could write",
 		writes + key + "}]}}}]": "nobody could write",

@@ -29,7 +29,8 @@ func (c *Config) oldKeys() keys {
 		})),
 		nested("metrics", part(append(obsolete("metrics"),
 			key("port", moved("admin.port", integer(&c.Admin.Port, 0, maxPort)), "9090",
-				"`/metrics` is on the admin listener, which only this machine reaches unless `admin.address` says otherwise"),
+				"`/metrics` is on the admin listener, "+
+					"which only this machine reaches unless `admin.address` says otherwise"),
 		))),
 	}, obsolete("")...)
 }
@@ -46,12 +47,14 @@ func (l *Log) oldKeys() keys {
 
 func oldTracingKeys() keys {
 	const onlyOTLP = "traces are sent as OTLP over HTTP: leave it out or say otlp"
-	exporter := value{outcome: refusedKey, why: onlyOTLP, schema: schema{"const": "otlp"}, read: func(s *section, key string) {
-		is := "otlp"
-		if text(&is, plainText, is).read(s, key); is != "otlp" {
-			s.fail(key, "%s", onlyOTLP)
-		}
-	}}
+	exporter := value{
+		outcome: refusedKey, why: onlyOTLP, schema: schema{"const": "otlp"}, read: func(s *section, key string) {
+			is := "otlp"
+			if text(&is, plainText, is).read(s, key); is != "otlp" {
+				s.fail(key, "%s", onlyOTLP)
+			}
+		},
+	}
 	return append(keys{key("exporter", exporter, "otlp", "")}, obsolete("observability.tracing")...)
 }
 
@@ -66,7 +69,8 @@ func (l *Log) oldSlowKeys() keys {
 	}
 	return keys{
 		key("enabled", enabled, "false", "`false` is `log.slow: 0s`"),
-		key("threshold_ms", moved("log.slow", units(&l.Slow, time.Millisecond, 1000, 1, 3_600_000)), "1000", "In ms. A `slow_query` section without it means 1000"),
+		key("threshold_ms", moved("log.slow", units(&l.Slow, time.Millisecond, 1000, 1, 3_600_000)), "1000",
+			"In ms. A `slow_query` section without it means 1000"),
 	}
 }
 
@@ -80,7 +84,8 @@ func (s *Server) oldKeys() keys {
 	}
 	return append(keys{
 		nested("rate_limit", s.RateLimits.old()),
-		nested("coalescing", part(append(obsolete("server.coalescing"), key("strategy", strategy, "wait_for_complete", "`streaming` gives no warning")))),
+		nested("coalescing", part(append(obsolete("server.coalescing"),
+			key("strategy", strategy, "wait_for_complete", "`streaming` gives no warning")))),
 	}, obsolete("server")...)
 }
 
@@ -88,12 +93,15 @@ func (s *Server) oldKeys() keys {
 func (l *RateLimits) old() value {
 	on, given := new(bool), new(RateLimits)
 	return part(keys{
-		key("enabled", moved("", boolean(on, false)), "false", "Required in this section. The limits count if it is `true`"),
+		key("enabled", moved("", boolean(on, false)), "false",
+			"Required in this section. The limits count if it is `true`"),
 		nested("global", part(keys{
-			key("requests_per_second", moved("", integer(&given.Total.Requests, 0, mostPerSecond)), "500", "`server.rate_limits.total.requests_per_second`"),
+			key("requests_per_second", moved("", integer(&given.Total.Requests, 0, mostPerSecond)), "500",
+				"`server.rate_limits.total.requests_per_second`"),
 		})),
 		nested("per_ip", part(keys{
-			key("requests_per_second", moved("", integer(&given.PerAddress.Requests, 0, mostPerSecond)), "20", "`server.rate_limits.per_address.requests_per_second`"),
+			key("requests_per_second", moved("", integer(&given.PerAddress.Requests, 0, mostPerSecond)), "20",
+				"`server.rate_limits.per_address.requests_per_second`"),
 		})),
 	}, func(s *section) {
 		switch {
@@ -105,7 +113,8 @@ func (l *RateLimits) old() value {
 		case *on:
 			for _, name := range []string{"total", "per_address"} {
 				if newer, _ := s.find("server.rate_limits." + name); newer.has(name) {
-					s.fail("enabled", "%s says the same (line %d): give one of them", newer.key(name), newer.keyAt(name).line)
+					s.fail("enabled", "%s says the same (line %d): give one of them",
+						newer.key(name), newer.keyAt(name).line)
 				}
 			}
 			l.Total.Requests, l.PerAddress.Requests = given.Total.Requests, given.PerAddress.Requests
@@ -115,14 +124,17 @@ func (l *RateLimits) old() value {
 
 func (c *Cache) oldMemoryKeys() keys {
 	return append(keys{
-		key("max_cache_size_mb", moved("", units(&c.MemoryBytes, mib, 0, minMemoryBytes/mib, mostUnits)), "1024", "`cache.memory`, in MiB"),
-		key("default_ttl_seconds", moved("cache.freshness.default", units(&c.Freshness.Default, time.Second, 0, 0, int(longest/time.Second))), "3600", ""),
+		key("max_cache_size_mb", moved("", units(&c.MemoryBytes, mib, 0, minMemoryBytes/mib, mostUnits)), "1024",
+			"`cache.memory`, in MiB"),
+		key("default_ttl_seconds", moved("cache.freshness.default",
+			units(&c.Freshness.Default, time.Second, 0, 0, int(longest/time.Second))), "3600", ""),
 	}, obsolete("cache.memory")...)
 }
 
 func (c *Cache) oldDiskKeys(n *Node) keys {
 	return append(keys{
-		key("max_disk_cache_size_mb", moved("", units(&c.DiskBytes, mib, 0, minDiskBytes/mib, mostUnits)), "10240", "`cache.disk`, in MiB"),
+		key("max_disk_cache_size_mb", moved("", units(&c.DiskBytes, mib, 0, minDiskBytes/mib, mostUnits)), "10240",
+			"`cache.disk`, in MiB"),
 		key("cache_dir", moved("node.data_dir", text(&n.DataDir, filePath, "")), "/var/cache/yatagarasu", ""),
 	}, obsolete("cache.disk")...)
 }

@@ -117,18 +117,45 @@ func TestUnsupportedSettingsAreRefused(t *testing.T) {
 		{`server: {timeouts: {write: 1s}}`, `1:21: server.timeouts.write: unknown key`},
 		{`server: {min_rate: 2GiB}`, `1:20: server.min_rate: 2GiB is too large: want at most 1GiB`},
 		{`server: {max_concurrent_requests: 0}`, `1:35: server.max_concurrent_requests: 0 is out of range: want 1 to 16384`},
-		{`server: {rate_limit: {enabled: true}}`, `1:32: server.rate_limit.enabled: limits nothing: give global.requests_per_second or per_ip.requests_per_second`},
+		{
+			`server: {rate_limit: {enabled: true}}`,
+			`1:32: server.rate_limit.enabled: limits nothing: give global.requests_per_second or per_ip.requests_per_second`,
+		},
 		{`server: {rate_limit: {per_ip: {requests_per_second: 1}}}`, `1:10: server.rate_limit: say enabled: true or enabled: false`},
-		{`server: {rate_limit: {enabled: true, per_ip: {requests_per_second: 1}}, rate_limits: {per_address: {requests_per_second: 1}}}`, `1:32: server.rate_limit.enabled: server.rate_limits.per_address says the same (line 1): give one of them`},
-		{`server: {rate_limits: {total: {}}}`, `1:24: server.rate_limits.total: limits nothing: give requests_per_second or bytes_per_second`},
-		{`server: {rate_limits: {total: {requests_per_second: 1, burst: 2, window: 1s}}}`, `1:63: server.rate_limits.total.burst: burst and window contradict each other: a window has no bursts`},
-		{`server: {rate_limits: {total: {bytes_per_second: 1, burst: 2}}}`, `1:60: server.rate_limits.total.burst: requests_per_second is missing beside it`},
+		{
+			`server: {rate_limit: {enabled: true, per_ip: {requests_per_second: 1}}, rate_limits: {per_address: {requests_per_second: 1}}}`,
+			`1:32: server.rate_limit.enabled: server.rate_limits.per_address says the same (line 1): give one of them`,
+		},
+		{
+			`server: {rate_limits: {total: {}}}`,
+			`1:24: server.rate_limits.total: limits nothing: give requests_per_second or bytes_per_second`,
+		},
+		{
+			`server: {rate_limits: {total: {requests_per_second: 1, burst: 2, window: 1s}}}`,
+			`1:63: server.rate_limits.total.burst: burst and window contradict each other: a window has no bursts`,
+		},
+		{
+			`server: {rate_limits: {total: {bytes_per_second: 1, burst: 2}}}`,
+			`1:60: server.rate_limits.total.burst: requests_per_second is missing beside it`,
+		},
 		{`server: {rate_limit: {enabled: flase}}`, `1:32: server.rate_limit.enabled: want true or false, got "flase"`},
 		{`server: {rate_limit: 7}`, `1:22: server.rate_limit: want a section of keys and values, got a number`},
-		{`server: {security_limits: {max_uri_length: 100}}`, `1:44: server.security_limits.max_uri_length: 100 is too small: want at least 256`},
-		{`server: {security_limits: {max_uri_length: 64KiB, max_header_size: 16KiB}}`, `1:44: server.security_limits.max_uri_length: a URI of 64KiB does not fit into max_header_size, which is 16KiB`},
-		{`server: {security_limits: {max_header_size: 2MB}}`, `1:45: server.security_limits.max_header_size: 2MB is too large: want at most 1MiB`},
-		{`server: {security_limits: {max_header_size: none}}`, `1:45: server.security_limits.max_header_size: "none": want bytes or a size such as 64MiB or 50GB`},
+		{
+			`server: {security_limits: {max_uri_length: 100}}`,
+			`1:44: server.security_limits.max_uri_length: 100 is too small: want at least 256`,
+		},
+		{
+			`server: {security_limits: {max_uri_length: 64KiB, max_header_size: 16KiB}}`,
+			`1:44: server.security_limits.max_uri_length: a URI of 64KiB does not fit into max_header_size, which is 16KiB`,
+		},
+		{
+			`server: {security_limits: {max_header_size: 2MB}}`,
+			`1:45: server.security_limits.max_header_size: 2MB is too large: want at most 1MiB`,
+		},
+		{
+			`server: {security_limits: {max_header_size: none}}`,
+			`1:45: server.security_limits.max_header_size: "none": want bytes or a size such as 64MiB or 50GB`,
+		},
 		{`server: {security_limits: {max_body_size: 0}}`, `1:43: server.security_limits.max_body_size: 0 is too small: want at least 1`},
 		{`server: {coalescing: {enabled: false}}`, `1:32: server.coalescing.enabled: requests for the same bytes always share one fetch`},
 		{`auth: {jwt: {}}`, `1:8: auth.jwt: is not a key of Rookery: use jwt, and auth.enabled in each bucket`},
@@ -141,20 +168,44 @@ func TestUnsupportedSettingsAreRefused(t *testing.T) {
 		{`audit_log: {enabled: true, outputs: [stderr], file: {path: /a}}`, `1:47: audit_log.file: file is not among audit_log.outputs`},
 		{`audit_log: {enabled: true, outputs: [syslog, stderr]}`, `1:1: audit_log.syslog.address: is missing`},
 		{`audit_log: {enabled: true, outputs: [s3, stderr]}`, `1:1: audit_log.s3_export.bucket: is missing`},
-		{`audit_log: {enabled: true, outputs: [stderr], syslog: {address: "h:514"}}`, `1:47: audit_log.syslog: syslog is not among audit_log.outputs`},
+		{
+			`audit_log: {enabled: true, outputs: [stderr], syslog: {address: "h:514"}}`,
+			`1:47: audit_log.syslog: syslog is not among audit_log.outputs`,
+		},
 		{`audit_log: {enabled: true, outputs: syslog, syslog: {address: h}}`, `1:63: audit_log.syslog.address: "h" is not host:port`},
-		{`audit_log: {enabled: true, outputs: syslog, syslog: {address: /dev/log, protocol: tcp}}`, `1:83: audit_log.syslog.protocol: a unix socket has none: leave it out`},
-		{`audit_log: {enabled: true, outputs: s3, s3_export: {bucket: b, access_key: k}}`, `1:76: audit_log.s3_export.access_key: secret_key is missing beside it: give both or none`},
+		{
+			`audit_log: {enabled: true, outputs: syslog, syslog: {address: /dev/log, protocol: tcp}}`,
+			`1:83: audit_log.syslog.protocol: a unix socket has none: leave it out`,
+		},
+		{
+			`audit_log: {enabled: true, outputs: s3, s3_export: {bucket: b, access_key: k}}`,
+			`1:76: audit_log.s3_export.access_key: secret_key is missing beside it: give both or none`,
+		},
 		{`audit_log: {enabled: true, outputs: [printer]}`, `1:38: audit_log.outputs: want file, stderr, syslog or s3, got "printer"`},
-		{`audit_log: {enabled: true, file: {path: /a, rotation_policy: never}}`, `1:62: audit_log.file.rotation_policy: want one of size, daily, got "never"`},
+		{
+			`audit_log: {enabled: true, file: {path: /a, rotation_policy: never}}`,
+			`1:62: audit_log.file.rotation_policy: want one of size, daily, got "never"`,
+		},
 		{`observability: {tracing: {exporter: otlp}}`, `1:17: observability.tracing: say enabled: true or enabled: false`},
-		{"log: {access: true}\nobservability: {request_logging: {enabled: true}}", `2:35: observability.request_logging.enabled: log.access says the same (line 1): give one of them`},
-		{`observability: {slow_query: {threshold_ms: 0}}`, `1:44: observability.slow_query.threshold_ms: 0 is out of range: want 1 to 3600000`},
+		{
+			"log: {access: true}\nobservability: {request_logging: {enabled: true}}",
+			`2:35: observability.request_logging.enabled: log.access says the same (line 1): give one of them`,
+		},
+		{
+			`observability: {slow_query: {threshold_ms: 0}}`,
+			`1:44: observability.slow_query.threshold_ms: 0 is out of range: want 1 to 3600000`,
+		},
 		{`cache: {enabled: false}`, `1:18: cache.enabled: there is no Rookery without its cache`},
 		{`cache: {memory: {max_cache_size_mb: 63}}`, `1:37: cache.memory.max_cache_size_mb: 63 is out of range: want 64 to 1073741824`},
 		{`cache: {memory: {max_cache_size_mb: 64MiB}}`, `1:37: cache.memory.max_cache_size_mb: want a whole number, got "64MiB"`},
-		{`cache: {memory: {default_ttl_seconds: 1}, freshness: {default: 1s}}`, `1:18: cache.memory.default_ttl_seconds: cache.freshness.default says the same (line 1): give one of them`},
-		{"node: {data_dir: /a}\ncache: {disk: {cache_dir: /b}}", `2:16: cache.disk.cache_dir: node.data_dir says the same (line 1): give one of them`},
+		{
+			`cache: {memory: {default_ttl_seconds: 1}, freshness: {default: 1s}}`,
+			`1:18: cache.memory.default_ttl_seconds: cache.freshness.default says the same (line 1): give one of them`,
+		},
+		{
+			"node: {data_dir: /a}\ncache: {disk: {cache_dir: /b}}",
+			`2:16: cache.disk.cache_dir: node.data_dir says the same (line 1): give one of them`,
+		},
 		{"log: {level: info}\nlogging: {level: warn}", `2:11: logging.level: log.level says the same (line 1): give one of them`},
 	})
 }
@@ -162,14 +213,29 @@ func TestUnsupportedSettingsAreRefused(t *testing.T) {
 func TestUnsupportedBucketSettingsAreRefused(t *testing.T) {
 	const at = "buckets:\n- name: b\n  s3: {bucket: o}\n  "
 	checkRefusals(t, "", []refusal{
-		{at + `ip_filter: {allowlist: [10.0.0.0/33]}`, `4:27: buckets[0].ip_filter.allowlist: "10.0.0.0/33" is not a network such as 10.0.0.0/8, nor an address`},
-		{at + `ip_filter: {allowlist: [192.0.2.1, 10.1.0.0/8]}`, `4:38: buckets[0].ip_filter.allowlist: "10.1.0.0/8" has bits set behind its length: write 10.0.0.0/8`},
-		{at + `ip_filter: {allowlist: ["fe80::1%eth0"]}`, `4:27: buckets[0].ip_filter.allowlist: "fe80::1%eth0" is not a network such as 10.0.0.0/8, nor an address`},
+		{
+			at + `ip_filter: {allowlist: [10.0.0.0/33]}`,
+			`4:27: buckets[0].ip_filter.allowlist: "10.0.0.0/33" is not a network such as 10.0.0.0/8, nor an address`,
+		},
+		{
+			at + `ip_filter: {allowlist: [192.0.2.1, 10.1.0.0/8]}`,
+			`4:38: buckets[0].ip_filter.allowlist: "10.1.0.0/8" has bits set behind its length: write 10.0.0.0/8`,
+		},
+		{
+			at + `ip_filter: {allowlist: ["fe80::1%eth0"]}`,
+			`4:27: buckets[0].ip_filter.allowlist: "fe80::1%eth0" is not a network such as 10.0.0.0/8, nor an address`,
+		},
 		{at + `ip_filter: {blocklist: 10.0.0.0/8}`, `4:26: buckets[0].ip_filter.blocklist: want a list, got text`},
 		{at + `watermark: {text: x}`, `4:3: buckets[0].watermark: not available in this version: leave it out or say enabled: false`},
-		{at + `image_optimization: {}`, `4:3: buckets[0].image_optimization: not available in this version: leave it out or say enabled: false`},
+		{
+			at + `image_optimization: {}`,
+			`4:3: buckets[0].image_optimization: not available in this version: leave it out or say enabled: false`,
+		},
 		{at + `cache: {enabled: false}`, `4:20: buckets[0].cache.enabled: every bucket is cached`},
-		{at + `cache: {ttl_seconds: 1, freshness: {default: 1s}}`, `4:11: buckets[0].cache.ttl_seconds: buckets[0].cache.freshness.default says the same (line 4): give one of them`},
+		{
+			at + `cache: {ttl_seconds: 1, freshness: {default: 1s}}`,
+			`4:11: buckets[0].cache.ttl_seconds: buckets[0].cache.freshness.default says the same (line 4): give one of them`,
+		},
 	})
 }
 
@@ -182,8 +248,10 @@ func TestOldReplicas(t *testing.T) {
         - {name: primary, bucket: acme, region: us-west-2, access_key: A, secret_key: S, priority: 1, timeout: 5}`
 	want := S3{
 		Location: Location{Bucket: "acme", Region: "us-west-2", AccessKey: "A", SecretKey: "S", Timeout: 5 * time.Second},
-		Replicas: []Replica{{Name: "backup", Priority: 2, Location: Location{Bucket: "acme-backup", Region: "us-east-1", Timeout: 8 * time.Second}}},
-		Routing:  ByPriority, MaxConns: 50, Protection: defaultProtection(),
+		Replicas: []Replica{{
+			Name: "backup", Priority: 2, Location: Location{Bucket: "acme-backup", Region: "us-east-1", Timeout: 8 * time.Second},
+		}},
+		Routing: ByPriority, MaxConns: 50, Protection: defaultProtection(),
 	}
 	for _, first := range []string{"", "\n      bucket: acme\n      region: us-west-2\n      access_key: A\n      secret_key: S"} {
 		c := mustParse(t, "buckets:\n  - name: b\n    s3:"+first+replicas, environment())

@@ -40,9 +40,12 @@ func (n *Node) readZoneFile(s *section) {
 	case file.problem != "":
 		s.fail("zone_file", "%s: %s", n.ZoneFile, file.problem)
 	case name == "":
-		s.doc.warn(s.where("zone_file"), "%s: %s is empty or missing, so this node's zone is unknown", s.key("zone_file"), n.ZoneFile)
+		s.doc.warn(s.where("zone_file"), "%s: %s is empty or missing, so this node's zone is unknown",
+			s.key("zone_file"), n.ZoneFile)
 	case !nodeName.MatchString(name): // not quoted: a wrong path may lead to a secret
-		s.fail("zone_file", "%s: want one line with the zone's name alone: 1 to 63 letters, digits, dots, dashes or underscores", n.ZoneFile)
+		s.fail("zone_file",
+			"%s: want one line with the zone's name alone: 1 to 63 letters, digits, dots, dashes or underscores",
+			n.ZoneFile)
 	default:
 		n.Zone = name
 	}
@@ -75,7 +78,9 @@ func (c *Cluster) checkSpread(s *section, node *Node) {
 	case c.Spread == "cluster" || !node.lacksZone(s.doc):
 	case c.Spread == "auto":
 		c.Spread = "cluster"
-		s.doc.warn(s.where("spread"), "%s: auto acts as cluster, because this node's zone is unknown. Bytes between zones are neither avoided nor counted: set node.zone or node.zone_file", s.key("spread"))
+		s.doc.warn(s.where("spread"),
+			"%s: auto acts as cluster, because this node's zone is unknown. "+
+				"Bytes between zones are neither avoided nor counted: set node.zone or node.zone_file", s.key("spread"))
 	default:
 		s.fail("spread", "%s needs node.zone, the name of this node's zone", c.Spread)
 	}

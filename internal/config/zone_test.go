@@ -12,7 +12,8 @@ import (
 func zoneFiles(t *testing.T, node, spread string, files map[string]string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	files["rookery.yaml"] = fmt.Sprintf("node: {name: n, %s}\ncluster: {spread: %s}\nadmin: {token_file: DIR/token}\nbuckets: [{name: b, s3: {bucket: b}}]", node, spread)
+	files["rookery.yaml"] = fmt.Sprintf("node: {name: n, %s}\ncluster: {spread: %s}\n"+
+		"admin: {token_file: DIR/token}\nbuckets: [{name: b, s3: {bucket: b}}]", node, spread)
 	files["token"] = "first"
 	for name, text := range files {
 		writeIn(t, dir, name, strings.ReplaceAll(text, "DIR", dir))
@@ -52,7 +53,8 @@ func TestWithoutAZoneAutoActsAsCluster(t *testing.T) {
 	} {
 		files := map[string]string{"empty": "", "blank": "\ufeff \r\n"}
 		c, warnings, err := loadIn(zoneFiles(t, node, "auto", files))
-		if err != nil || c.Node.Zone != "" || c.Cluster.Spread != "cluster" || !strings.Contains(fmt.Sprint(warnings), "auto acts as cluster") {
+		if err != nil || c.Node.Zone != "" || c.Cluster.Spread != "cluster" ||
+			!strings.Contains(fmt.Sprint(warnings), "auto acts as cluster") {
 			t.Errorf("%s: %+v, %v, %v", node, c, warnings, err)
 		}
 		if _, _, err := loadIn(zoneFiles(t, node, "zone", files)); err == nil || !strings.Contains(err.Error(), "zone needs node.zone") {

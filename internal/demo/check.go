@@ -62,7 +62,8 @@ func check(ctx context.Context, o Options, token string) error {
 				outcome = "WRONG: " + got.problem.Error()
 				failed++
 			}
-			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%.1f ms\t%s\t\n", s.Key, size(s.Size), r.node, got.cache, got.source,
+			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%.1f ms\t%s\t\n",
+				s.Key, size(s.Size), r.node, got.cache, got.source,
 				float64(got.took.Microseconds())/1000, outcome)
 		}
 	}
@@ -142,7 +143,8 @@ func (r reader) checkRanges(ctx context.Context, s pattern.Object) error {
 		}
 	}
 	past := http.Header{"Range": {fmt.Sprintf("bytes=%d-", s.Size)}}
-	if _, err := r.read(ctx, s, exchange{http.MethodGet, past, http.StatusRequestedRangeNotSatisfiable, 0, 0}); err != nil {
+	_, err := r.read(ctx, s, exchange{http.MethodGet, past, http.StatusRequestedRangeNotSatisfiable, 0, 0})
+	if err != nil {
 		return fmt.Errorf("a range past the end: %w", err)
 	}
 	return nil
@@ -164,7 +166,8 @@ func (r reader) checkConditions(ctx context.Context, s pattern.Object, whole htt
 		if s.Size > 8<<20 && c.to > 0 {
 			continue // the whole object has been compared already
 		}
-		if _, err := r.read(ctx, s, exchange{http.MethodGet, http.Header{c.name: {c.value}}, c.status, 0, c.to}); err != nil {
+		_, err := r.read(ctx, s, exchange{http.MethodGet, http.Header{c.name: {c.value}}, c.status, 0, c.to})
+		if err != nil {
 			return fmt.Errorf("%s: %s: %w", c.name, c.value, err)
 		}
 	}

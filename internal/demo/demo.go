@@ -169,7 +169,8 @@ jwt: {enabled: true, algorithm: HS256, secret: %[13]q}
 	if o.Month {
 		text += monthPrices
 	}
-	cfg, _, err := config.Parse(fmt.Sprintf("demo node %d", i), []byte(text), func(string) (string, bool) { return "", false })
+	cfg, _, err := config.Parse(fmt.Sprintf("demo node %d", i),
+		[]byte(text), func(string) (string, bool) { return "", false })
 	return cfg, err
 }
 

@@ -15,13 +15,18 @@ import (
 func greet(o Options, token string) {
 	fmt.Fprintf(o.Out, "Rookery %s: %d nodes in front of an S3 origin, all on this machine.\n\n", o.Version, o.Nodes)
 	for i := range o.Nodes {
-		fmt.Fprintf(o.Out, "  %s   gateway http://127.0.0.1:%d/public/   admin http://127.0.0.1:%d\n", nodeName(i), o.Port+i, o.Port+adminOffset+i)
+		fmt.Fprintf(o.Out, "  %s   gateway http://127.0.0.1:%d/public/   admin http://127.0.0.1:%d\n",
+			nodeName(i), o.Port+i, o.Port+adminOffset+i)
 	}
 	fmt.Fprintf(o.Out, "  origin   http://127.0.0.1:%d (bucket %s)\n\n", o.Port+originOffset, s3demo.Bucket)
-	fmt.Fprintf(o.Out, "Open http://127.0.0.1:%d/ in a browser and log in with the token %q. A few simulated clients read all the time.\n",
+	fmt.Fprintf(o.Out,
+		"Open http://127.0.0.1:%d/ in a browser and log in with the token %q. "+
+			"A few simulated clients read all the time.\n",
 		o.Port+adminOffset, adminToken)
 	if o.Month {
-		fmt.Fprintf(o.Out, "The savings begin with %d synthetic days of an imaginary web shop. They are not a measurement.\n", monthDays)
+		fmt.Fprintf(o.Out,
+			"The savings begin with %d synthetic days of an imaginary web shop. They are not a measurement.\n",
+			monthDays)
 	}
 	fmt.Fprint(o.Out, "\nSample objects:\n\n")
 	for _, s := range s3demo.Samples() {

@@ -77,8 +77,10 @@ func (w *workload) counts(reads, missRatio float64, nodes int) savings.Counts {
 	hot, disk, origin := uint64(hits*w.inMemory), uint64(onDisks/float64(nodes)), uint64(reads*missRatio)
 	peer, size := disk*uint64(nodes-1), uint64(w.bytes)
 	return savings.Counts{
-		savings.HotRequests: hot, savings.DiskRequests: disk, savings.PeerRequests: peer, savings.OriginRequests: origin,
-		savings.HotBytes: hot * size, savings.DiskBytes: disk * size, savings.PeerBytes: peer * size, savings.OriginBytes: origin * size,
+		savings.HotRequests: hot, savings.DiskRequests: disk,
+		savings.PeerRequests: peer, savings.OriginRequests: origin,
+		savings.HotBytes: hot * size, savings.DiskBytes: disk * size,
+		savings.PeerBytes: peer * size, savings.OriginBytes: origin * size,
 		savings.S3Gets: origin, savings.S3Bytes: origin * size,
 	}
 }

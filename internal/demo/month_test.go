@@ -27,7 +27,8 @@ func TestTheSyntheticMonthAddsUp(t *testing.T) {
 		}
 		seconds := now.Sub(hours[0].Start).Seconds()
 		perSecond, misses := float64(sum.Reads())*float64(nodes)/seconds, float64(sum[savings.S3Gets])/float64(sum.Reads())
-		if hours[0].Start.Month() != time.February || sum[savings.NodeSeconds] != uint64(seconds) || perSecond < 4000 || perSecond > 4500 || misses < 0.05 || misses > 0.07 {
+		if hours[0].Start.Month() != time.February || sum[savings.NodeSeconds] != uint64(seconds) ||
+			perSecond < 4000 || perSecond > 4500 || misses < 0.05 || misses > 0.07 {
 			t.Errorf("%d nodes: from %v, %.0f reads a second, %.3f misses: %v", nodes, hours[0].Start, perSecond, misses, sum)
 		}
 	}
@@ -52,7 +53,8 @@ func TestEveryNodeLabelsTheMonthAsSynthetic(t *testing.T) {
 	o.Out = onGreeting(func() {
 		defer stop()
 		for i := range o.Nodes {
-			request, _ := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://127.0.0.1:%d/admin/savings?by=day&from=2020-01-01", o.Port+adminOffset+i), nil)
+			request, _ := http.NewRequestWithContext(ctx, http.MethodGet,
+				fmt.Sprintf("http://127.0.0.1:%d/admin/savings?by=day&from=2020-01-01", o.Port+adminOffset+i), nil)
 			request.Header.Set("Authorization", "Bearer "+adminToken)
 			response, err := client.Do(request)
 			if err != nil {
@@ -61,7 +63,9 @@ func TestEveryNodeLabelsTheMonthAsSynthetic(t *testing.T) {
 			defer response.Body.Close()
 			var v admin.Savings
 			err = json.NewDecoder(response.Body).Decode(&v)
-			if days := v.Total.NodeHours / 24 / 2; err != nil || !v.Synthetic || len(v.Rows) < 32 || days < 31 || days > 31.05 || v.Total.Cost.SavedAfterNodes < 3000 || len(v.Warnings) > 0 {
+			days := v.Total.NodeHours / 24 / 2
+			if err != nil || !v.Synthetic || len(v.Rows) < 32 || days < 31 || days > 31.05 ||
+				v.Total.Cost.SavedAfterNodes < 3000 || len(v.Warnings) > 0 {
 				t.Errorf("node %d: %v, synthetic: %v, %d rows, %q, %+v", i, err, v.Synthetic, len(v.Rows), v.Warnings, v.Total)
 			}
 			queried++

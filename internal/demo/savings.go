@@ -71,7 +71,8 @@ func checkSavings(ctx context.Context, o Options, before counted, sent *tally) e
 		select {
 		case <-again.C:
 		case <-late.Done():
-			return fmt.Errorf("the savings have %d requests and %d bytes, but the client received %d and %d", requests, bytes, sent.requests.Load(), sent.bytes.Load())
+			return fmt.Errorf("the savings have %d requests and %d bytes, but the client received %d and %d",
+				requests, bytes, sent.requests.Load(), sent.bytes.Load())
 		}
 	}
 }
@@ -79,17 +80,21 @@ func checkSavings(ctx context.Context, o Options, before counted, sent *tally) e
 // reportSavings checks the money, to six decimals, and prints it.
 func reportSavings(to io.Writer, before, now counted) error {
 	dollars := func(x float64) string { return fmt.Sprintf("%.6f", x) }
-	alone, paid := dollars(float64(now.objects-before.objects)*pricePerGet), dollars(float64(now.toS3-before.toS3)*pricePerGet)
+	alone := dollars(float64(now.objects-before.objects) * pricePerGet)
+	paid := dollars(float64(now.toS3-before.toS3) * pricePerGet)
 	if a, p := dollars(now.alone-before.alone), dollars(now.paid-before.paid); a != alone || p != paid {
-		return fmt.Errorf("the savings say that S3 alone costs %s, and the cluster %s: want %s and %s", a, p, alone, paid)
+		return fmt.Errorf("the savings say that S3 alone costs %s, and the cluster %s: want %s and %s",
+			a, p, alone, paid)
 	}
-	fmt.Fprintf(to, "the savings count every request and byte: S3 alone would have cost $%s, and the cluster $%s\n", alone, paid)
+	fmt.Fprintf(to, "the savings count every request and byte: S3 alone would have cost $%s, and the cluster $%s\n",
+		alone, paid)
 	return nil
 }
 
 // readSavings returns the cluster's total.
 func readSavings(ctx context.Context, o Options) (c counted, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://127.0.0.1:%d/admin/savings", o.Port+adminOffset), nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet,
+		fmt.Sprintf("http://127.0.0.1:%d/admin/savings", o.Port+adminOffset), nil)
 	if err != nil {
 		return c, err
 	}
@@ -107,6 +112,7 @@ func readSavings(ctx context.Context, o Options) (c counted, err error) {
 	total := &v.Total
 	return counted{
 		requests: total.Requests.Objects() + total.Requests.Other, bytes: total.Bytes.Objects() + total.Bytes.Other,
-		objects: total.Requests.Objects() + total.NotFound, toS3: total.S3.Gets + total.S3.Heads, alone: total.Cost.S3Alone, paid: total.Cost.Paid,
+		objects: total.Requests.Objects() + total.NotFound, toS3: total.S3.Gets + total.S3.Heads,
+		alone: total.Cost.S3Alone, paid: total.Cost.Paid,
 	}, nil
 }

@@ -35,7 +35,8 @@ func visit(ctx context.Context, o Options) {
 	defer tick.Stop()
 	for {
 		at := min(bits.TrailingZeros64(rand.Uint64()), len(paths)-1)
-		request, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://127.0.0.1:%d%s", o.Port+rand.IntN(o.Nodes), paths[at]), nil)
+		request, err := http.NewRequestWithContext(ctx, http.MethodGet,
+			fmt.Sprintf("http://127.0.0.1:%d%s", o.Port+rand.IntN(o.Nodes), paths[at]), nil)
 		if err != nil {
 			return
 		}

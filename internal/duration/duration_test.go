@@ -11,13 +11,17 @@ const day = 24 * time.Hour
 func TestParse(t *testing.T) {
 	for text, want := range map[string]time.Duration{
 		"0": 0, "90s": 90 * time.Second, "1h30m": 90 * time.Minute, "7d": 7 * day, "0d": 0, "1.5d": 36 * time.Hour, ".5d": 12 * time.Hour,
-		"1d12h": 36 * time.Hour, "2w": 14 * day, "1w1d1ms": 8*day + time.Millisecond, "-1d1h": -25 * time.Hour, "+1d": day, "106751d": 106751 * day,
+		"1d12h": 36 * time.Hour, "2w": 14 * day, "1w1d1ms": 8*day + time.Millisecond,
+		"-1d1h": -25 * time.Hour, "+1d": day, "106751d": 106751 * day,
 	} {
 		if got, err := Parse(text); got != want || err != nil {
 			t.Errorf("Parse(%q) = %v, %v; want %v", text, got, err, want)
 		}
 	}
-	for _, text := range []string{"", "7", "d", ".d", "7D", "7 d", " 7d", "7days", "1y", "1d2", "1d-1h", "--1d", "1.2.3d", "106752d", "106751d24h", "99999999999999999999d"} {
+	for _, text := range []string{
+		"", "7", "d", ".d", "7D", "7 d", " 7d", "7days", "1y", "1d2", "1d-1h",
+		"--1d", "1.2.3d", "106752d", "106751d24h", "99999999999999999999d",
+	} {
 		if got, err := Parse(text); err == nil {
 			t.Errorf("Parse(%q) = %v, want an error", text, got)
 		}
@@ -34,7 +38,8 @@ func FuzzParse(f *testing.F) {
 		if got < 0 && text[0] != '-' {
 			t.Fatalf("Parse(%q) overflows to %v", text, got)
 		}
-		if want, wantErr := time.ParseDuration(text); !strings.ContainsAny(text, "dw") && (got != want || (err == nil) != (wantErr == nil)) {
+		want, wantErr := time.ParseDuration(text)
+		if !strings.ContainsAny(text, "dw") && (got != want || (err == nil) != (wantErr == nil)) {
 			t.Fatalf("Parse(%q) = %v, %v; want %v, %v", text, got, err, want, wantErr)
 		}
 	})

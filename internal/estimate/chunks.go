@@ -118,7 +118,8 @@ func (c *cluster) load(q *read, p pick, isCold bool) (f fetched) {
 			f.isComing, stored.validated, e.validated = q.time-e.validated < aheadMillis, 0, 0
 		}
 	}
-	if isCold && object.ExtentOf(start) == object.ExtentOf(q.from) { // the GET for the info brings these bytes in any case
+	// the GET for the info brings these bytes in any case
+	if isCold && object.ExtentOf(start) == object.ExtentOf(q.from) {
 		e.blocks &^= needed
 	}
 	if needed&^e.blocks == 0 {
@@ -160,7 +161,8 @@ func (c *cluster) readAhead(q *read) {
 		}
 		c.used.gets += float64(p.weight) * share
 		c.used.bytes += float64(p.weight * length)
-		c.disks.put(hash, infoBytes+length, p.weight, entry{validated: q.time, version: q.version, blocks: blocksOf(0, length), fetches: 1})
+		c.disks.put(hash, infoBytes+length, p.weight,
+			entry{validated: q.time, version: q.version, blocks: blocksOf(0, length), fetches: 1})
 	}
 }
 

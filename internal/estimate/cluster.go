@@ -35,7 +35,9 @@ func (u *usage) add(other *usage) {
 
 // entry is a cached chunk. That of an object's first chunk also has its info, even without any bytes.
 type entry struct {
-	validated int64 // when S3 last confirmed the info. For other chunks: when they were read ahead, until their first read
+	// validated is when S3 last confirmed the info. For other chunks it is when they were read ahead, until their
+	// first read.
+	validated int64
 	version   uint32
 	blocks    blockSet
 	fetches   uint8 // how many fetches have stored the blocks; for a copy, how many reads there were
@@ -71,7 +73,8 @@ func newCluster(o *Options, l Layout, diskBytes int64, g *grid, isExact bool) *c
 	disks := newDisk(l.Nodes, diskBytes, memory)
 	return &cluster{
 		result:     result{l, diskBytes, newSums[usage](g)},
-		sharedSize: o.Prices.SharedSize(), isExact: isExact, copyShare: o.Copies, capacity: disks.capacity, watched: watched, disks: disks, memory: memory,
+		sharedSize: o.Prices.SharedSize(), isExact: isExact, copyShare: o.Copies,
+		capacity: disks.capacity, watched: watched, disks: disks, memory: memory,
 		copies:  forecast.NewCache[entry](int64(o.Copies * float64(int64(watched)*diskBytes))),
 		answers: forecast.NewCache[entry](int64(l.Nodes) * maxAnswers),
 	}
@@ -106,7 +109,7 @@ func (c *cluster) serve(q *read) {
 	}
 }
 
-// route chooses the nodes. Clients ask all nodes equally often. Node n is in the zone n modulo Zones.
+// route chooses the nodes. All nodes get equally many requests. Node n is in the zone n modulo Zones.
 func (c *cluster) route(q *read) {
 	c.node, c.owner, c.salt = below(q.client, c.Nodes), below(q.key, c.Nodes), 0
 	if c.Zones > 1 && (c.Spread == SpreadZone || c.Spread == SpreadAuto && sizeOrMax(q.size) > c.sharedSize) {
@@ -160,7 +163,8 @@ func (c *cluster) inMemory(q *read, node int) (entry, bool) {
 		return entry{}, false
 	}
 	e := c.memory.Get(q.key + saltOf(node))
-	if e == nil || e.version != q.version || q.time-e.validated >= q.policy.fresh || q.isConfirmed(q.time-e.validated, true) {
+	if e == nil || e.version != q.version || q.time-e.validated >= q.policy.fresh ||
+		q.isConfirmed(q.time-e.validated, true) {
 		return entry{}, false
 	}
 	return *e, true
@@ -189,8 +193,8 @@ func (q *read) isConfirmed(age int64, isWhole bool) bool {
 	return q.kind == logs.Head && !q.is(versioned) && q.policy.confirmsHead(age, isWhole)
 }
 
-// isWhole reports whether the owner has all bytes of a HEAD's object, as far as the sample shows. Like a node, it cannot
-// tell for several extents.
+// isWhole reports whether the owner has all bytes of a HEAD's object, as far as the sample shows. Like a node, it
+// cannot tell for several extents.
 func (c *cluster) isWhole(q *read) bool {
 	if sizeOrMax(q.size) > object.ExtentBytes {
 		return false

@@ -23,8 +23,8 @@ const (
 const maxSegments = 256
 
 // disk simulates the stores of several nodes as one. It evicts the segment that is read least, and first copies the
-// chunks with the most requests per byte. That keeps more small objects than S3-FIFO does: with objects of very different
-// sizes, the hit ratios of the two differ by several points.
+// chunks with the most requests per byte. That keeps more small objects than S3-FIFO does: with objects of very
+// different sizes, the hit ratios of the two differ by several points.
 type disk struct {
 	capacity, segmentBytes int64
 	realSegmentBytes       int64   // of one node
@@ -59,7 +59,8 @@ func (c *storedChunk) space() int64 { return c.weight * int64(c.bytes) }
 
 func newDisk(nodes int, diskBytes int64, memory *forecast.Cache[entry]) *disk {
 	segmentBytes := min(max(diskBytes/32, minSegmentBytes), maxSegmentBytes)
-	capacity := int64(nodes) * max(0, diskBytes-reserveBytes-2*segmentBytes) // there is room for one more, and two are half empty
+	// there is room for one more, and two are half empty
+	capacity := int64(nodes) * max(0, diskBytes-reserveBytes-2*segmentBytes)
 	return &disk{
 		capacity: capacity, segmentBytes: max(segmentBytes, capacity/maxSegments), index: map[uint64]uint32{},
 		active: &segment{}, copies: &segment{}, realSegmentBytes: segmentBytes, memory: memory,
@@ -84,8 +85,8 @@ func (d *disk) read(c *storedChunk) {
 	d.newcomers.read(c, d.clock, d.capacity)
 }
 
-// put stores a chunk that stands for weight chunks. If it has the stored version, it replaces the stored chunk. The bytes
-// of another version stay until their segment is evicted.
+// put stores a chunk that stands for weight chunks. If it has the stored version, it replaces the stored chunk. The
+// bytes of another version stay until their segment is evicted.
 func (d *disk) put(hash uint64, bytes, weight int64, e entry) {
 	n, ok := d.index[hash]
 	if !ok {
@@ -139,7 +140,8 @@ func (d *disk) append(open **segment, n uint32) {
 
 // dropLeft removes the chunks that have moved to other segments from a segment's list.
 func (d *disk) dropLeft(s *segment) {
-	s.chunks, s.left = slices.Clone(slices.DeleteFunc(s.chunks, func(n uint32) bool { return d.chunks[n].segment != s })), 0
+	s.chunks = slices.Clone(slices.DeleteFunc(s.chunks, func(n uint32) bool { return d.chunks[n].segment != s }))
+	s.left = 0
 }
 
 // victim removes the least read segment from the list. The newest ones had no time to be read.

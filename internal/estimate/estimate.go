@@ -14,7 +14,8 @@ import (
 const (
 	// maxEntries limits the entries of the caches that are simulated at the same time. Each takes about 80 bytes.
 	maxEntries = 1_500_000
-	// maxReads limits the reads of all simulated clusters, unless the logs are very long. Each takes up to a microsecond.
+	// maxReads limits the reads of all simulated clusters, unless the logs are very long. Each takes up to a
+	// microsecond.
 	maxReads = 16_000_000
 )
 

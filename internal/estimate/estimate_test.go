@@ -24,7 +24,8 @@ var start = time.Date(2026, 11, 30, 0, 0, 0, 0, time.UTC)
 // line returns a line of Rookery's log, some seconds after start.
 func line(seconds float64, method, key string, status int, fields string) string {
 	at := start.Add(time.Duration(seconds * float64(time.Second)))
-	return fmt.Sprintf("time=%s msg=request method=%s bucket=b key=%s status=%d %s\n", at.Format(time.RFC3339Nano), method, key, status, fields)
+	return fmt.Sprintf("time=%s msg=request method=%s bucket=b key=%s status=%d %s\n",
+		at.Format(time.RFC3339Nano), method, key, status, fields)
 }
 
 func get(seconds float64, key string, size int64) string {
@@ -44,8 +45,10 @@ func estimate(t testing.TB, change func(*Options), lines ...string) *Report {
 	t.Helper()
 	o := Options{
 		Layouts: []Layout{{1, 1, SpreadCluster}}, Disks: []int64{10 << 30}, HotBytes: 16 * mib, Copies: 0.2, FinishAbandoned: 8 * mib,
-		Buckets: map[string]*Bucket{object.Every: {Freshness: object.Freshness{Default: time.Hour, NotFound: 10 * time.Second, OnHead: object.ConfirmPartial}}},
-		Prices:  savings.Prices{Get: 1000, List: 10_000}, Currency: "USD", PrefixDepth: 1, Prefixes: 2, run: 1000,
+		Buckets: map[string]*Bucket{
+			object.Every: {Freshness: object.Freshness{Default: time.Hour, NotFound: 10 * time.Second, OnHead: object.ConfirmPartial}},
+		},
+		Prices: savings.Prices{Get: 1000, List: 10_000}, Currency: "USD", PrefixDepth: 1, Prefixes: 2, run: 1000,
 	}
 	if change != nil {
 		change(&o)
@@ -78,15 +81,27 @@ func TestRulesOfTheNodes(t *testing.T) {
 		{"fresh", nil, []string{get(0, "a", 100), get(3599, "a", 100)}, 1, 2, 1, 100},
 		{"stale", nil, []string{get(0, "a", 100), get(3600, "a", 100), get(3601, "a", 100)}, 2, 3, 2, 100},
 		{"not in order", nil, []string{get(3600, "a", 100), get(0, "a", 100), get(5400, "a", 100)}, 2, 3, 2, 100},
-		{"longer lifetime", func(b *Bucket) { b.SetLifetime(2 * time.Hour) }, []string{get(0, "a", 100), get(3600, "a", 100)}, 1, 2, 1, 100},
-		{"outcomes do not count", nil, []string{line(0, "GET", "a", 200, "bytes=9 source=hot outcome=HIT"), line(1, "GET", "a", 200, "bytes=9 source=origin outcome=MISS")}, 1, 2, 1, 9},
+		{
+			"longer lifetime", func(b *Bucket) { b.SetLifetime(2 * time.Hour) },
+			[]string{get(0, "a", 100), get(3600, "a", 100)},
+			1, 2, 1, 100,
+		},
+		{
+			"outcomes do not count", nil, []string{
+				line(0, "GET", "a", 200, "bytes=9 source=hot outcome=HIT"), line(1, "GET", "a", 200, "bytes=9 source=origin outcome=MISS"),
+			}, 1, 2, 1, 9,
+		},
 		{"empty object", nil, []string{get(0, "a", 0), get(1, "a", 0)}, 1, 2, 1, 0},
 		{"written", nil, []string{get(0, "a", 100), write, get(2, "a", 100)}, 0, 2, 2, 200},
 		{"another size", nil, []string{get(0, "a", 100), get(2, "a", 101)}, 0, 2, 2, 201},
 		{"404s", nil, []string{missing(0), missing(9), missing(10)}, 0, 3, 2, 0},
 		{"created", nil, []string{missing(0), write, get(2, "a", 100), get(3, "a", 100)}, 1, 3, 2, 100},
 		{"304s", nil, []string{line(0, "GET", "a", 304, "bytes=0"), line(5, "GET", "a", 304, "bytes=0"), get(6, "a", 100)}, 1, 3, 2, 100},
-		{"failed and refused", nil, []string{get(0, "a", 100), line(1, "GET", "a", 503, "bytes=9"), line(1, "GET", "a", 403, "bytes=9")}, 0, 1, 1, 100},
+		{
+			"failed and refused", nil, []string{
+				get(0, "a", 100), line(1, "GET", "a", 503, "bytes=9"), line(1, "GET", "a", 403, "bytes=9"),
+			}, 0, 1, 1, 100,
+		},
 		{"HEAD of a whole object", nil, []string{get(0, "a", 2*mib), head(5, 2*mib)}, 1, 2, 1, 2 * mib},
 		{"HEAD of a part", nil, []string{part(0, 0, 10, 2*mib), head(0.5, 2*mib), head(5, 2*mib)}, 2, 3, 2, 64 * kib},
 		{"HEAD of a first chunk", nil, []string{part(0, 0, mib, 2*mib), head(5, 2*mib)}, 1, 2, 2, mib},
@@ -99,8 +114,16 @@ func TestRulesOfTheNodes(t *testing.T) {
 		{"a GET for each extent", nil, []string{get(0, "a", 130*mib), part(1, 100*mib, 10, 130*mib)}, 1, 2, 3, 130 * mib},
 		{"abandoned", nil, []string{line(0, "GET", "a", 200, "bytes=10 size=50000000")}, 0, 1, 1, mib},
 		{"blocks", nil, []string{part(0, 10, 10, 2*mib), part(0, 100, 10, 2*mib), part(0, mib-1, 2, 2*mib)}, 1, 3, 2, 3 * 64 * kib},
-		{"third miss", nil, []string{part(0, 0, 1, mib), part(0, 128*kib, 1, mib), part(0, 256*kib, 1, mib), part(0, mib-1, 1, mib)}, 1, 4, 3, mib + 64*kib},
-		{"read-ahead", nil, []string{part(0, 0, mib, 4*mib), part(1, mib, mib, 4*mib), part(2, 2*mib, mib, 4*mib), part(3, 3*mib, mib, 4*mib)}, 1, 4, 4, 4 * mib},
+		{
+			"third miss", nil, []string{
+				part(0, 0, 1, mib), part(0, 128*kib, 1, mib), part(0, 256*kib, 1, mib), part(0, mib-1, 1, mib),
+			}, 1, 4, 3, mib + 64*kib,
+		},
+		{
+			"read-ahead", nil, []string{
+				part(0, 0, mib, 4*mib), part(1, mib, mib, 4*mib), part(2, 2*mib, mib, 4*mib), part(3, 3*mib, mib, 4*mib),
+			}, 1, 4, 4, 4 * mib,
+		},
 		{"parts without sizes", nil, []string{noSize(0), noSize(1), noSize(2), noSize(3)}, 0, 4, 4, 4 * mib},
 		{"parts without ranges", nil, []string{noRange(8 * mib), noRange(8 * mib), noRange(8 * mib), noRange(8 * mib)}, 1, 4, 3, 24 * mib},
 	} {
@@ -118,11 +141,21 @@ func TestRulesOfTheNodes(t *testing.T) {
 func TestMonthsAndPrefixes(t *testing.T) {
 	const day = 24 * 3600
 	r := estimate(t, func(o *Options) { o.Prices.Node, o.DiskPrice, o.Layouts = 0.25, 0.073, []Layout{{2, 1, SpreadCluster}} },
-		get(0, "x/a", 1), get(day-1, "y/z/a", 1), get(day, "y/z/a", 1), get(day+1, "y/b", 1), get(day, "a", 1), get(day+1, "a", 1), get(3*day-1, "z/a", 1))
+		get(0, "x/a", 1), get(day-1, "y/z/a", 1), get(day, "y/z/a", 1), get(day+1, "y/b", 1),
+		get(day, "a", 1), get(day+1, "a", 1), get(3*day-1, "z/a", 1))
 	s := r.Scenarios[0]
 	want := []Month{
-		{"2026-11", 24, Figures{Reads: 2, Requests: 2, SentBytes: 2, S3Requests: 2, S3Bytes: 2, S3Alone: 2, Paid: 2, NodeCost: 12.048, Saved: -12.048}},
-		{"2026-12", 48, Figures{Reads: 5, HitRatio: 0.4, Requests: 5, SentBytes: 5, S3Requests: 3, S3Bytes: 3, S3Alone: 5, Paid: 3, NodeCost: 24.096, Saved: -22.096}},
+		{
+			"2026-11", 24, Figures{
+				Reads: 2, Requests: 2, SentBytes: 2, S3Requests: 2, S3Bytes: 2, S3Alone: 2, Paid: 2, NodeCost: 12.048, Saved: -12.048,
+			},
+		},
+		{
+			"2026-12", 48, Figures{
+				Reads: 5, HitRatio: 0.4, Requests: 5, SentBytes: 5, S3Requests: 3,
+				S3Bytes: 3, S3Alone: 5, Paid: 3, NodeCost: 24.096, Saved: -22.096,
+			},
+		},
 	}
 	if !reflect.DeepEqual(s.Months, want) || s.PerMonth.NodeCost != 2*(0.25*730+0.73) || s.PerMonth.Reads != 71 {
 		t.Errorf("%+v", s)
@@ -158,7 +191,9 @@ func TestZones(t *testing.T) {
 		o.Layouts = []Layout{{3, 1, SpreadCluster}, {3, 3, SpreadCluster}, {3, 3, SpreadZone}, {3, 3, SpreadAuto}}
 	}, lines...)
 	// Two other nodes get a large object three times, and then a copy. They keep a small one unless it was a miss.
-	for i, want := range []struct{ gets, leastBytes, mostBytes uint64 }{{20, 0, 0}, {20, 80*mib + 20_000, 80*mib + 30_000}, {60, 0, 0}, {40, 20_000, 30_000}} {
+	for i, want := range []struct{ gets, leastBytes, mostBytes uint64 }{
+		{20, 0, 0}, {20, 80*mib + 20_000, 80*mib + 30_000}, {60, 0, 0}, {40, 20_000, 30_000},
+	} {
 		if f := r.Scenarios[i].Total; f.S3Requests != want.gets || f.ZoneBytes < want.leastBytes || f.ZoneBytes > want.mostBytes {
 			t.Errorf("%+v: %+v, want %+v", r.Scenarios[i].Layout, f, want)
 		}
@@ -218,9 +253,22 @@ func TestVerdict(t *testing.T) {
 		pays   bool
 		text   string
 	}{
-		{once, savings.Prices{Get: 1000}, false, "would not pay. S3 alone costs 2.00 USD a month. With a cache, requests and transfers cost 2.00 USD"},
-		{often, savings.Prices{Get: 1000, Node: 1}, false, "would not pay. It saves 100.00 USD of the 102.00 USD a month that S3 alone costs, but its nodes and disks cost 730.00 USD"},
-		{often, savings.Prices{Get: 10}, false, "would not pay. It saves 1.00 USD of the 1.02 USD a month that S3 alone costs, which is less than a machine"},
+		{
+			once,
+			savings.Prices{Get: 1000},
+			false,
+			"would not pay. S3 alone costs 2.00 USD a month. With a cache, requests and transfers cost 2.00 USD",
+		},
+		{
+			often, savings.Prices{Get: 1000, Node: 1}, false, "would not pay. " +
+				"It saves 100.00 USD of the 102.00 USD a month that S3 alone costs, but its nodes and disks cost 730.00 USD",
+		},
+		{
+			often,
+			savings.Prices{Get: 10},
+			false,
+			"would not pay. It saves 1.00 USD of the 1.02 USD a month that S3 alone costs, which is less than a machine",
+		},
 		{often, savings.Prices{Get: 1000}, true, "would pay if a node costs less than 100.00 USD a month"},
 		{often, savings.Prices{Get: 1000, Node: 0.1}, true, "would pay. After the price of its nodes, it saves 27.00 USD"},
 	} {
@@ -259,7 +307,8 @@ func FuzzNumbers(f *testing.F) {
 		fields := fmt.Sprintf("bytes=%d range=%q", sent%most, ranges)
 		sized := fmt.Sprintf("%s size=%d", fields, size%most)
 		r := estimate(t, func(o *Options) { o.entries, o.Layouts = 1000, []Layout{{4, 3, SpreadAuto}} },
-			line(0, "GET", "a", 206, sized), line(1, "GET", "a", 206, fields), head(2, int64(otherSize%most)), line(3, "GET", "a", 200, sized), line(4, "GET", "a", 206, fields))
+			line(0, "GET", "a", 206, sized), line(1, "GET", "a", 206, fields), head(2, int64(otherSize%most)),
+			line(3, "GET", "a", 200, sized), line(4, "GET", "a", 206, fields))
 		if f := r.Scenarios[0].Total; f.Reads != 5 || f.HitRatio < 0 || f.HitRatio > 1 || f.S3Bytes > 1<<50 {
 			t.Errorf("%+v", f)
 		}

@@ -45,7 +45,8 @@ type intake struct {
 func newIntake(o *Options, s *sample) *intake {
 	return &intake{
 		options: o, rates: o.Prices.Rates(), spool: spool{records: make([]record, 0, o.run)}, sample: s,
-		prefixes: prefixes{o.PrefixDepth, map[uint64]*prefix{}}, first: math.MaxInt64, indexes: map[*object.Freshness]uint16{},
+		prefixes: prefixes{o.PrefixDepth, map[uint64]*prefix{}},
+		first:    math.MaxInt64, indexes: map[*object.Freshness]uint16{},
 	}
 }
 
@@ -83,7 +84,9 @@ func (c counted) Read(p []byte) (int, error) {
 }
 
 func (in *intake) add(q *logs.Request) error {
-	r := record{time: q.Time.UnixMilli(), key: hashOf(q.Bucket, q.Key, q.Version), size: q.Size, sent: q.Sent, kind: q.Kind}
+	r := record{
+		time: q.Time.UnixMilli(), key: hashOf(q.Bucket, q.Key, q.Version), size: q.Size, sent: q.Sent, kind: q.Kind,
+	}
 	in.first, in.last = min(in.first, r.time), max(in.last, r.time)
 	if q.EdgeHit {
 		if in.gaps.EdgeHits++; in.options.BehindCDN {

@@ -42,7 +42,9 @@ func (p *prefixes) add(bucket, key string, cost float64) uint64 {
 				delete(p.all, cheap.hash)
 			}
 		}
-		found = &prefix{hash: hash, bucket: strings.Clone(bucket[:min(len(bucket), 255)]), name: strings.Clone(key[:end])}
+		found = &prefix{
+			hash: hash, bucket: strings.Clone(bucket[:min(len(bucket), 255)]), name: strings.Clone(key[:end]),
+		}
 		p.all[hash] = found
 	}
 	found.cost += cost

@@ -161,7 +161,8 @@ func spaced(all []pick) []pick {
 	return all[:most]
 }
 
-// identify sets the version of a read's object, and its size if an earlier line has it. Another size is another version.
+// identify sets the version of a read's object, and its size if an earlier line has it. Another size is another
+// version.
 func (p *replay) identify(q *read) {
 	o, ok := p.objects[q.key]
 	was := o

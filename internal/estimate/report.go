@@ -77,10 +77,16 @@ func figuresOf(c *savings.Counts, prices *savings.Prices, scale float64) Figures
 	scaled := func(n uint64) uint64 { return uint64(min(math.Round(scale*float64(n)), 1<<62)) }
 	bill := prices.Bill(c)
 	f := Figures{
-		Reads: scaled(c.Reads()), Requests: scaled(c.Reads() + c[savings.NotFoundRequests] + c[savings.ListRequests]), SentBytes: scaled(c.ReadBytes()),
-		S3Requests: scaled(c[savings.S3Gets] + c[savings.S3Heads] + c[savings.S3Lists]), S3Bytes: scaled(c[savings.S3Bytes]),
-		ZoneBytes: scaled(c[savings.ZoneBytes]),
-		S3Alone:   rounded(scale * bill.S3Alone), Paid: rounded(scale * bill.Paid), NodeCost: rounded(scale * bill.Nodes), Saved: rounded(scale * bill.Saved()),
+		Reads:      scaled(c.Reads()),
+		Requests:   scaled(c.Reads() + c[savings.NotFoundRequests] + c[savings.ListRequests]),
+		SentBytes:  scaled(c.ReadBytes()),
+		S3Requests: scaled(c[savings.S3Gets] + c[savings.S3Heads] + c[savings.S3Lists]),
+		S3Bytes:    scaled(c[savings.S3Bytes]),
+		ZoneBytes:  scaled(c[savings.ZoneBytes]),
+		S3Alone:    rounded(scale * bill.S3Alone),
+		Paid:       rounded(scale * bill.Paid),
+		NodeCost:   rounded(scale * bill.Nodes),
+		Saved:      rounded(scale * bill.Saved()),
 	}
 	if c.Reads() > 0 {
 		f.HitRatio = math.Round(1e4*float64(c[savings.DiskRequests])/float64(c.Reads())) / 1e4
@@ -94,10 +100,13 @@ func rounded(money float64) float64 { return math.Round(money*1e9) / 1e9 }
 // counts returns what a ledger would have counted.
 func (u *usage) counts(demand savings.Counts) savings.Counts {
 	whole := func(x float64) uint64 { return uint64(min(math.Round(x), 1<<62)) }
-	misses, heads := min(whole(u.misses), demand[savings.DiskRequests]), min(whole(u.heads), demand[savings.DiskRequests]) // a sample may show more
+	// A sample may show more misses and HEADs than there were reads.
+	misses := min(whole(u.misses), demand[savings.DiskRequests])
+	heads := min(whole(u.heads), demand[savings.DiskRequests])
 	demand[savings.DiskRequests] -= misses
 	demand.Add(&savings.Counts{
-		savings.OriginRequests: misses, savings.S3Gets: whole(u.gets), savings.S3Heads: heads, savings.S3Lists: whole(u.lists),
+		savings.OriginRequests: misses, savings.S3Gets: whole(u.gets),
+		savings.S3Heads: heads, savings.S3Lists: whole(u.lists),
 		savings.S3Bytes: whole(u.bytes), savings.ZoneBytes: whole(u.zoneBytes),
 	})
 	return demand
@@ -122,7 +131,8 @@ func (s *simulation) complete(r *Report) {
 			r.Prefixes = append(r.Prefixes, p)
 		}
 	}
-	slices.SortStableFunc(r.Prefixes[:len(s.listed)], func(a, b Prefix) int { return cmp.Compare(b.S3Alone, a.S3Alone) })
+	slices.SortStableFunc(r.Prefixes[:len(s.listed)],
+		func(a, b Prefix) int { return cmp.Compare(b.S3Alone, a.S3Alone) })
 }
 
 func (s *simulation) scenario(from *result, r *Report, toMonth float64) Scenario {
@@ -137,7 +147,8 @@ func (s *simulation) scenario(from *result, r *Report, toMonth float64) Scenario
 		counts[savings.NodeSeconds] = uint64(seconds) * uint64(from.Nodes)
 		total.Add(&counts)
 		v.Revalidations += uint64(u.revalidations)
-		v.Months = append(v.Months, Month{start.Format("2006-01"), float64(seconds) / 3600, figuresOf(&counts, &prices, 1)})
+		v.Months = append(v.Months,
+			Month{start.Format("2006-01"), float64(seconds) / 3600, figuresOf(&counts, &prices, 1)})
 	}
 	v.Total, v.PerMonth = figuresOf(&total, &prices, 1), figuresOf(&total, &prices, toMonth)
 	return v

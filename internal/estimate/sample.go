@@ -7,8 +7,8 @@ import (
 	"rookery/internal/object"
 )
 
-// strata are the first chunk numbers of the parts of objects that are sampled separately. So millions of small objects do
-// not thin out the sample of a few large ones. The first chunk also stands for the object's info.
+// strata are the first chunk numbers of the parts of objects that are sampled separately. So millions of small objects
+// do not thin out the sample of a few large ones. The first chunk also stands for the object's info.
 var strata = [...]int64{0, 1, 16, 256, math.MaxInt64}
 
 // sample selects the chunks that are simulated, by their hashes (SHARDS, Waldspurger et al., FAST 2015). It has all
@@ -40,7 +40,8 @@ func newSample(limit int, maxReads int64) *sample {
 	return s
 }
 
-// span returns the first chunk of the sample in stratum i that has some of the bytes [from, to), and where these chunks end.
+// span returns the first chunk of the sample in stratum i that has some of the bytes [from, to), and where these chunks
+// end.
 func (s *sample) span(i int, key uint64, from, to int64) (first, end int64) {
 	first, end = max(strata[i], object.ChunkOf(from)), min(strata[i+1], object.Chunks(to))
 	return first + int64(-chunkID(key, first)&uint64(s.strata[i].stride-1)), end

@@ -42,7 +42,8 @@ func InCluster(getenv func(string) (string, bool), account string) (*Client, err
 	host, _ := getenv("KUBERNETES_SERVICE_HOST")
 	port, _ := getenv("KUBERNETES_SERVICE_PORT")
 	if host == "" || port == "" {
-		return nil, errors.New("KUBERNETES_SERVICE_HOST or KUBERNETES_SERVICE_PORT is not set: this command runs in a pod")
+		return nil, errors.New("KUBERNETES_SERVICE_HOST or KUBERNETES_SERVICE_PORT is not set: " +
+			"this command runs in a pod")
 	}
 	ca, err := os.ReadFile(filepath.Join(account, "ca.crt"))
 	if err != nil {
@@ -54,7 +55,9 @@ func InCluster(getenv func(string) (string, bool), account string) (*Client, err
 	}
 	return &Client{
 		Interval: time.Second, server: "https://" + net.JoinHostPort(host, port), account: account,
-		http: &http.Client{Timeout: requestTimeout, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}},
+		http: &http.Client{
+			Timeout: requestTimeout, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}},
+		},
 	}, nil
 }
 

@@ -42,7 +42,8 @@ func serve(t *testing.T, api http.Handler) *Client {
 }
 
 func TestOutsideOfAPod(t *testing.T) {
-	if _, err := InCluster(func(string) (string, bool) { return "", false }, t.TempDir()); err == nil || !strings.Contains(err.Error(), "runs in a pod") {
+	_, err := InCluster(func(string) (string, bool) { return "", false }, t.TempDir())
+	if err == nil || !strings.Contains(err.Error(), "runs in a pod") {
 		t.Error(err)
 	}
 }

@@ -81,7 +81,8 @@ func outdatedPods(sets []statefulSet, pods []pod) ([]*pod, error) {
 	}
 	for _, p := range pods {
 		if _, surplus := byName[p.Metadata.Name]; surplus {
-			return nil, fmt.Errorf("pod %s is not wanted by any of the StatefulSets, and may stop soon", p.Metadata.Name)
+			return nil, fmt.Errorf("pod %s is not wanted by any of the StatefulSets, and may stop soon",
+				p.Metadata.Name)
 		}
 	}
 	return outdated, nil

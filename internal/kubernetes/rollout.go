@@ -50,7 +50,8 @@ func (r *Rollout) evictNext(ctx context.Context) (done bool, err error) {
 		}
 	}
 	var pods struct{ Items []pod }
-	if err := r.Client.call(ctx, http.MethodGet, r.podsPath()+"?labelSelector="+url.QueryEscape(r.Selector), nil, &pods); err != nil {
+	selected := r.podsPath() + "?labelSelector=" + url.QueryEscape(r.Selector)
+	if err := r.Client.call(ctx, http.MethodGet, selected, nil, &pods); err != nil {
 		return false, err
 	}
 	next, err := nextPod(sets, pods.Items)
@@ -67,10 +68,12 @@ func (r *Rollout) evictNext(ctx context.Context) (done bool, err error) {
 func (r *Rollout) evict(ctx context.Context, pod metadata) error {
 	eviction := map[string]any{
 		"apiVersion": "policy/v1", "kind": "Eviction",
-		"metadata":      map[string]string{"name": pod.Name},
-		"deleteOptions": map[string]any{"preconditions": map[string]string{"uid": pod.UID}}, // not a newer pod of that name
+		"metadata": map[string]string{"name": pod.Name},
+		// The UID protects a newer pod of the same name.
+		"deleteOptions": map[string]any{"preconditions": map[string]string{"uid": pod.UID}},
 	}
-	if err := r.Client.call(ctx, http.MethodPost, r.podsPath()+"/"+url.PathEscape(pod.Name)+"/eviction", eviction, nil); err != nil {
+	err := r.Client.call(ctx, http.MethodPost, r.podsPath()+"/"+url.PathEscape(pod.Name)+"/eviction", eviction, nil)
+	if err != nil {
 		return err
 	}
 	fmt.Fprintln(r.Progress, "evicted", pod.Name)
@@ -83,7 +86,8 @@ func (r *Rollout) evict(ctx context.Context, pod metadata) error {
 func (r *Rollout) Prepare(ctx context.Context) error {
 	patch := map[string]any{"spec": map[string]any{"updateStrategy": map[string]any{"rollingUpdate": nil}}}
 	for _, name := range r.Sets {
-		err := r.Client.retry(ctx, r.Timeout, func() error { return r.Client.call(ctx, http.MethodPatch, r.setPath(name), patch, nil) })
+		err := r.Client.retry(ctx, r.Timeout,
+			func() error { return r.Client.call(ctx, http.MethodPatch, r.setPath(name), patch, nil) })
 		if err != nil {
 			return err
 		}

@@ -43,7 +43,9 @@ func (z *zones) rollout(t *testing.T, timeout time.Duration) *Rollout {
 	handle("PATCH "+set, z.patch)
 	handle("GET /api/v1/namespaces/n/pods", z.list)
 	handle("POST /api/v1/namespaces/n/pods/{name}/eviction", z.evict)
-	return &Rollout{Client: serve(t, api), Namespace: "n", Sets: []string{"a", "b", "c"}, Selector: "app=r", Timeout: timeout, Progress: io.Discard}
+	return &Rollout{
+		Client: serve(t, api), Namespace: "n", Sets: []string{"a", "b", "c"}, Selector: "app=r", Timeout: timeout, Progress: io.Discard,
+	}
 }
 
 func (z *zones) list(r *http.Request) (int, any) {
@@ -111,7 +113,8 @@ func TestRolloutReplacesOnePodAtATime(t *testing.T) {
 func TestRolloutStopsAtAPodThatDoesNotBecomeReady(t *testing.T) {
 	z := newZones("new down")
 	err := z.rollout(t, 50*time.Millisecond).Run(t.Context())
-	if got := z.history(); !strings.Contains(fmt.Sprint(err), "pod a-0 is not ready") || !slices.Equal(got, []string{"evict a-0", "a-0 new down"}) {
+	got := z.history()
+	if !strings.Contains(fmt.Sprint(err), "pod a-0 is not ready") || !slices.Equal(got, []string{"evict a-0", "a-0 new down"}) {
 		t.Errorf("%v after %q", err, got)
 	}
 }

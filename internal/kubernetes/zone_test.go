@@ -24,7 +24,9 @@ func TestZone(t *testing.T) {
 	if zone, err := c.Zone(t.Context(), "late", time.Hour); zone != "eu-1a" || err != nil {
 		t.Errorf("after two refusals: %q, %v", zone, err)
 	}
-	for machine, want := range map[string]string{"bare": "has no label topology.kubernetes.io/zone", "other": "403 Forbidden: nodes is forbidden"} {
+	for machine, want := range map[string]string{
+		"bare": "has no label topology.kubernetes.io/zone", "other": "403 Forbidden: nodes is forbidden",
+	} {
 		if zone, err := c.Zone(t.Context(), machine, 0); zone != "" || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %q, %v", machine, zone, err)
 		}

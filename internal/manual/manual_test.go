@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-const page = Text("# Page\n\n## One\n\nRun `rookery status` or `make`.\n\n```sh\nrookery   purge --all \\\n  --soft   # a comment\n\nls\n```\n\n```yaml\na: b\n```\n\n### Part\n\n```sh\npwd\n```\n")
+const page = Text("# Page\n\n## One\n\nRun `rookery status` or `make`.\n\n" +
+	"```sh\nrookery   purge --all \\\n  --soft   # a comment\n\nls\n```\n\n```yaml\na: b\n```\n\n### Part\n\n```sh\npwd\n```\n")
 
 func TestCommands(t *testing.T) {
 	one, err := page.Section("One")

@@ -6,8 +6,8 @@ import (
 	"rookery/internal/origin/s3client"
 )
 
-// Check asks S3 about the bucket at each replica, in the order of their priority. The requests count as probes. Once ctx
-// has ended, the results mean nothing.
+// Check asks S3 about the bucket at each replica, in the order of their priority. The requests count as probes. Once
+// ctx has ended, the results mean nothing.
 func (o *Origin) Check(ctx context.Context) []s3client.Checked {
 	all := make([]s3client.Checked, len(o.replicas))
 	for i, m := range o.replicas {

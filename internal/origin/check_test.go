@@ -19,7 +19,8 @@ func TestWatchFollowsTheFaults(t *testing.T) {
 	set(missing)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { (*s3.Load())(w, r) }))
 	t.Cleanup(server.Close)
-	o, err := Open(t.Context(), Protection{probeEvery: time.Millisecond}, Options{Name: "route", Bucket: "b", Endpoint: server.URL, PathStyle: true, AccessKey: "A", SecretKey: "S"})
+	o, err := Open(t.Context(), Protection{probeEvery: time.Millisecond},
+		Options{Name: "route", Bucket: "b", Endpoint: server.URL, PathStyle: true, AccessKey: "A", SecretKey: "S"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +46,8 @@ func TestWatchFollowsTheFaults(t *testing.T) {
 	set(right)
 	await("")
 	for code, h := range map[string]http.HandlerFunc{
-		"NoSuchBucket": missing, "PermanentRedirect": s3test.Refusing(301, "PermanentRedirect", ""), "InvalidToken": s3test.Refusing(400, "InvalidToken", ""),
+		"NoSuchBucket": missing, "PermanentRedirect": s3test.Refusing(301, "PermanentRedirect",
+			""), "InvalidToken": s3test.Refusing(400, "InvalidToken", ""),
 	} {
 		set(h)
 		_, err := o.Get(within(t), object.Fetch{Key: object.Key{Name: "k"}})

@@ -51,7 +51,9 @@ type lap[T any] struct {
 
 // race calls send, and calls it again if the first call takes too long. It returns the first useful
 // answer. Its context remains valid until the caller cancels it.
-func race[T any](ctx context.Context, h *hedge, send func(context.Context) (T, error), drop func(T)) (T, context.CancelFunc, error) {
+func race[T any](
+	ctx context.Context, h *hedge, send func(context.Context) (T, error), drop func(T),
+) (T, context.CancelFunc, error) {
 	if h == nil {
 		answer, err := send(ctx)
 		return answer, func() {}, err

@@ -104,7 +104,8 @@ func TestAFailureLosesToAnAnswer(t *testing.T) {
 		laps := make(chan lap[int], 2)
 		laps <- lap[int]{err: &object.OriginError{Status: 500}, second: failed}
 		laps <- lap[int]{err: absent, second: !failed}
-		if won := decide(t.Context(), newHedge(Hedge{}, nil, newHedgeCounters(testLabels())), laps, func(int) {}); !errors.Is(won.err, absent) {
+		won := decide(t.Context(), newHedge(Hedge{}, nil, newHedgeCounters(testLabels())), laps, func(int) {})
+		if !errors.Is(won.err, absent) {
 			t.Errorf("the second failed: %t; won has %v", failed, won.err)
 		}
 	}
@@ -113,7 +114,8 @@ func TestAFailureLosesToAnAnswer(t *testing.T) {
 // Over sockets: the first GET blocks before its header, the second returns the body, and the first
 // is cancelled at S3.
 func TestTheLoserOfARaceIsCancelled(t *testing.T) {
-	o := openProtected(t, 1, Protection{MaxRequests: 8, Hedge: Hedge{Quantile: 0.9, MaxExtra: 1}}, func(o *Options) { o.Timeout = 10 * time.Second })
+	o := openProtected(t, 1, Protection{MaxRequests: 8, Hedge: Hedge{Quantile: 0.9, MaxExtra: 1}},
+		func(o *Options) { o.Timeout = 10 * time.Second })
 	for range hedgeMinSamples {
 		o.mustRead()
 	}

@@ -13,7 +13,8 @@ import (
 func TestRenew(t *testing.T) {
 	s3 := s3test.StartPicky(t, 403, "InvalidAccessKeyId")
 	s3.Accept("ONE")
-	o, err := Open(t.Context(), Protection{}, Options{Name: "b", Bucket: "b", Endpoint: s3.URL, PathStyle: true, AccessKey: "ONE", SecretKey: "S"})
+	o, err := Open(t.Context(), Protection{},
+		Options{Name: "b", Bucket: "b", Endpoint: s3.URL, PathStyle: true, AccessKey: "ONE", SecretKey: "S"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -42,7 +42,8 @@ func (l *limit) observe(took time.Duration) {
 	defer l.mu.Unlock()
 	c, now, slots := &l.overload, l.now(), l.slots()
 	c.sum, c.samples, c.full = c.sum+took, c.samples+1, c.full || l.used >= slots
-	if c.samples < overloadSamples || now.Sub(c.began) < max(overloadEvery, 3*c.tried) { // until the answers to earlier requests are few
+	// until the answers to earlier requests are few
+	if c.samples < overloadSamples || now.Sub(c.began) < max(overloadEvery, 3*c.tried) {
 		return
 	}
 	mean, full := c.sum/time.Duration(c.samples), c.full

@@ -17,7 +17,7 @@ type plan struct {
 	// pinned: the request names a version, so that any replica may send its bytes. A replica other than the
 	// first may refuse only because its replication lags, so the request then goes to the others too.
 	pinned bool
-	// explores: the replica that is asked first is being measured.
+	// explores: the replica that gets the request first is being measured.
 	explores bool
 }
 

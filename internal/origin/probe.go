@@ -57,7 +57,8 @@ func (o *Origin) probeOnce(ctx context.Context, m *replica) bool {
 	m.unmeasured.Store(false)
 	start := m.now()
 	err := m.client.Probe(asking)
-	another := slices.ContainsFunc(o.replicas, func(other *replica) bool { return other != m && !other.breaker.doubted() })
+	another := slices.ContainsFunc(o.replicas,
+		func(other *replica) bool { return other != m && !other.breaker.doubted() })
 	signal := signalOf(ctx, err)
 	if m.breaker.current() != closed {
 		m.speed.forget() // what was measured during the failure

@@ -184,7 +184,8 @@ func TestWhatOpensTheBreaker(t *testing.T) {
 		"right":     {s3test.Step{}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := openProtected(t, 1, Protection{Breaker: Breaker{FailureThreshold: 3}}, func(o *Options) { o.Timeout = 100 * time.Millisecond })
+			o := openProtected(t, 1, Protection{Breaker: Breaker{FailureThreshold: 3}},
+				func(o *Options) { o.Timeout = 100 * time.Millisecond })
 			o.s3[0].Everything(&c.stub)
 			for _, key := range []string{"a/1", "b/2", "c/3"} {
 				_ = o.readOther(within(t), key)
@@ -345,7 +346,8 @@ func TestTheBreakerOpensAndCloses(t *testing.T) {
 }
 
 func TestTrialsAreLimited(t *testing.T) {
-	o := openProtected(t, 1, Protection{Breaker: Breaker{FailureThreshold: 1, HalfOpenRequests: 2}}, func(o *Options) { o.Timeout = 10 * time.Second })
+	o := openProtected(t, 1, Protection{Breaker: Breaker{FailureThreshold: 1, HalfOpenRequests: 2}},
+		func(o *Options) { o.Timeout = 10 * time.Second })
 	o.fail("bad")
 	o.clock.pass(time.Minute)
 	gate := o.s3[0].Hold("b", "k", s3test.BeforeHeaders)
@@ -369,7 +371,8 @@ func TestTrialsAreLimited(t *testing.T) {
 
 // A trial succeeds once enough of its body has arrived, however long its reader takes for the rest.
 func TestLongBodiesEndTheirTrialEarly(t *testing.T) {
-	o := openProtected(t, 1, Protection{Breaker: Breaker{FailureThreshold: 1, SuccessThreshold: 1, HalfOpenRequests: 1}}, func(o *Options) { o.Timeout = 10 * time.Second })
+	o := openProtected(t, 1, Protection{Breaker: Breaker{FailureThreshold: 1, SuccessThreshold: 1, HalfOpenRequests: 1}},
+		func(o *Options) { o.Timeout = 10 * time.Second })
 	o.fail("bad")
 	o.clock.pass(time.Minute)
 	long, err := o.Get(within(t), object.Fetch{Key: o.key})
@@ -498,7 +501,8 @@ func TestSlowDownHalvesThePlaces(t *testing.T) {
 			for _, key := range []string{"a/1", "b/1"} {
 				o.s3[0].Script("b", key, slow)
 				err := o.readOther(within(t), key)
-				if refused := asOriginError(err); refused == nil || refused.Code != "SlowDown" || refused.RetryAfter != 7 || refused.Unsent {
+				refused := asOriginError(err)
+				if refused == nil || refused.Code != "SlowDown" || refused.RetryAfter != 7 || refused.Unsent {
 					t.Errorf("got %v", err)
 				}
 			}
@@ -527,7 +531,10 @@ func TestRefusedCredentialsAndTheCareForS3(t *testing.T) {
 	first, second := s3test.StartPicky(t, 403, "InvalidAccessKeyId"), s3test.StartPicky(t, 403, "InvalidAccessKeyId")
 	first.Accept("none")
 	second.Accept("AKID")
-	options := Options{Name: "route", Bucket: "b", Endpoint: first.URL, PathStyle: true, AccessKey: "AKID", SecretKey: "SECRET", Log: slog.New(slog.DiscardHandler)}
+	options := Options{
+		Name: "route", Bucket: "b", Endpoint: first.URL, PathStyle: true,
+		AccessKey: "AKID", SecretKey: "SECRET", Log: slog.New(slog.DiscardHandler),
+	}
 	replica := options
 	replica.Endpoint, replica.Replica = second.URL, "far"
 	o, err := Open(t.Context(), Protection{probeEvery: time.Millisecond}, options, replica)

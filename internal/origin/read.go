@@ -64,7 +64,9 @@ func (o *Origin) Get(ctx context.Context, f object.Fetch) (*object.Fetched, erro
 
 // try calls one for each replica until one answers. So far no bytes have reached the reader. by is
 // the index of the replica that gave the answer or the error.
-func try[T any](ctx context.Context, o *Origin, p plan, one func(context.Context, *replica) (T, error)) (answer T, by int, err error) {
+func try[T any](
+	ctx context.Context, o *Origin, p plan, one func(context.Context, *replica) (T, error),
+) (answer T, by int, err error) {
 	t := tries{plan: p, by: p.order[0]}
 	for n, i := range p.order {
 		m, own := o.replicas[i], ctx
@@ -122,7 +124,9 @@ func (t *tries) answered(m *replica) {
 // answers a HEAD. The bytes are used if their ETag is the one in that answer, which is as good as
 // If-Match, and saves the wait for the ETag. So the read takes as long as the slower of the two
 // requests. done is false if the replica did not send these bytes; then the first one must.
-func (o *Origin) getConfirmed(ctx context.Context, f object.Fetch, from *replica) (fetched *object.Fetched, done bool, err error) {
+func (o *Origin) getConfirmed(
+	ctx context.Context, f object.Fetch, from *replica,
+) (fetched *object.Fetched, done bool, err error) {
 	reading, cancel := context.WithCancel(ctx)
 	head := o.headFirst(ctx, f.Key, cancel)
 	fetched, err = from.Get(s3client.WithFailover(reading, from.breaker), f)

@@ -64,7 +64,8 @@ func newReplica(ctx context.Context, protection Protection, options Options) (*r
 
 // protect returns a replica without a name and a client.
 func protect(s3 source, protection Protection, now func() time.Time, label s3client.Labels) *replica {
-	limits, hedges := newLimitCounters(label), newHedgeCounters(label) // also for what is off, so that the metrics exist
+	// The counters exist even if limits or hedging are off, so that their metrics do.
+	limits, hedges := newLimitCounters(label), newHedgeCounters(label)
 	m := &replica{
 		s3: s3, now: now, isTimed: protection.Routing == ByLatency,
 		breaker: newBreaker(protection.Breaker, now, newBreakerCounters(label)), count: newReplicaCounters(label),
@@ -103,7 +104,9 @@ func (m *replica) Query(ctx context.Context, q object.Query) (*object.Document, 
 }
 
 // roundTrip sends a request whose answer is complete when send returns.
-func roundTrip[T any](ctx context.Context, m *replica, name string, h *hedge, send func(context.Context) (T, error)) (answer T, err error) {
+func roundTrip[T any](
+	ctx context.Context, m *replica, name string, h *hedge, send func(context.Context) (T, error),
+) (answer T, err error) {
 	a, err := m.admit(ctx, name)
 	if err != nil {
 		return answer, err
@@ -128,7 +131,8 @@ func (m *replica) Get(ctx context.Context, f object.Fetch) (*object.Fetched, err
 		m.timeHeader(ctx, start, err)
 		return fetched, err
 	}
-	fetched, cancel, err := race(ctx, m.hedge, rateLimited(m.rateLimit, send), func(late *object.Fetched) { late.Body.Close() })
+	fetched, cancel, err := race(ctx, m.hedge, rateLimited(m.rateLimit, send),
+		func(late *object.Fetched) { late.Body.Close() })
 	if err != nil {
 		cancel()
 		a.settle(err)

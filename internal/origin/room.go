@@ -1,8 +1,8 @@
 package origin
 
-// HasRoom reports whether S3 has room for requests that can wait. It has if, at the replicas in use, at least half of the
-// slots and of the rate are free, no request waits, and S3 has not asked to slow down lately. Without a
-// working replica there is no room.
+// HasRoom reports whether S3 has room for requests that can wait. That is so if the replicas in use have at least half
+// of their slots and of their rate free, no request waits, and S3 has not asked to slow down lately. Without a working
+// replica there is no room.
 func (o *Origin) HasRoom() bool {
 	p := o.byPriority()
 	if p.healthy == 0 || !o.replicas[p.order[0]].hasRoom() {

@@ -37,7 +37,9 @@ func TestAverages(t *testing.T) {
 func TestFailedBodiesAreNotMeasured(t *testing.T) {
 	m := protect(nil, Protection{Routing: ByLatency}, time.Now, testLabels())
 	for _, end := range []error{errors.New("reset"), io.EOF} {
-		body := &timed{ReadCloser: io.NopCloser(io.MultiReader(strings.NewReader(strings.Repeat("x", 2*leastMeasured)), iotest.ErrReader(end))), m: m}
+		body := &timed{
+			ReadCloser: io.NopCloser(io.MultiReader(strings.NewReader(strings.Repeat("x", 2*leastMeasured)), iotest.ErrReader(end))), m: m,
+		}
 		_, _ = io.Copy(io.Discard, body)
 		body.Close()
 		if _, read := m.speed.measuredAt(); read.IsZero() != (end != io.EOF) {

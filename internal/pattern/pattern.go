@@ -41,7 +41,8 @@ func (o Object) At(p []byte, offset int64) {
 // Check compares p with the object's bytes from offset on. Its error names the first wrong byte.
 func (o Object) Check(p []byte, offset int64) error {
 	if offset < 0 || offset+int64(len(p)) > o.Size {
-		return fmt.Errorf("%s/%s: bytes %d to %d are outside the object of %d bytes", o.Bucket, o.Key, offset, offset+int64(len(p)), o.Size)
+		return fmt.Errorf("%s/%s: bytes %d to %d are outside the object of %d bytes",
+			o.Bucket, o.Key, offset, offset+int64(len(p)), o.Size)
 	}
 	seed := o.seed()
 	var block [BlockBytes]byte

@@ -35,7 +35,7 @@ func TestCheckFindsWrongBytes(t *testing.T) {
 	}{
 		{"one bit", flipped, 0, "wrong byte at 5000"},
 		{"another version", other.Bytes(0, 10), 0, "wrong byte at 0"},
-		{"another place", o.Bytes(4096, 8192), 0, "wrong byte at 0"},
+		{"another offset", o.Bytes(4096, 8192), 0, "wrong byte at 0"},
 		{"past the end", o.Bytes(0, 10), o.Size - 5, "outside"},
 	}
 	for _, c := range cases {

@@ -87,7 +87,9 @@ func (s sample) object(part *gofakes3.ObjectRange) *gofakes3.Object {
 
 // PutObject stores only the headers that describe the object. gofakes3 passes every x-amz-*
 // header of the request, and would send them all with the object.
-func (b *backend) PutObject(bucket, key string, meta map[string]string, in io.Reader, size int64, c *gofakes3.PutConditions) (gofakes3.PutObjectResult, error) {
+func (b *backend) PutObject(
+	bucket, key string, meta map[string]string, in io.Reader, size int64, c *gofakes3.PutConditions,
+) (gofakes3.PutObjectResult, error) {
 	maps.DeleteFunc(meta, func(name, _ string) bool {
 		return strings.HasPrefix(name, "X-Amz-") && !strings.HasPrefix(name, "X-Amz-Meta-")
 	})
@@ -95,7 +97,9 @@ func (b *backend) PutObject(bucket, key string, meta map[string]string, in io.Re
 }
 
 // ListBucket lists the clients' objects and the samples that they do not hide.
-func (b *backend) ListBucket(bucket string, prefix *gofakes3.Prefix, page gofakes3.ListBucketPage) (*gofakes3.ObjectList, error) {
+func (b *backend) ListBucket(
+	bucket string, prefix *gofakes3.Prefix, page gofakes3.ListBucketPage,
+) (*gofakes3.ObjectList, error) {
 	stored, err := b.Backend.ListBucket(bucket, nil, gofakes3.ListBucketPage{})
 	if err != nil {
 		return nil, err

@@ -22,11 +22,14 @@ func (f front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case authorization == "" && !read && r.Method != http.MethodOptions:
 		refuse(w, r, http.StatusForbidden, "AccessDenied", "Only "+AccessKey+" may write.")
 	case authorization != "" && !signed(r):
-		refuse(w, r, http.StatusForbidden, "SignatureDoesNotMatch", "The request is not signed with "+AccessKey+"'s secret.")
+		refuse(w, r, http.StatusForbidden, "SignatureDoesNotMatch",
+			"The request is not signed with "+AccessKey+"'s secret.")
 	case read && !f.holds(r):
-		refuse(w, r, http.StatusPreconditionFailed, "PreconditionFailed", "At least one of the preconditions did not hold.")
+		refuse(w, r, http.StatusPreconditionFailed, "PreconditionFailed",
+			"At least one of the preconditions did not hold.")
 	case read && isUnsupported(r):
-		refuse(w, r, http.StatusNotImplemented, "NotImplemented", "The demo's objects have neither tags nor attributes.")
+		refuse(w, r, http.StatusNotImplemented, "NotImplemented",
+			"The demo's objects have neither tags nor attributes.")
 	default:
 		f.next.ServeHTTP(w, r)
 	}

@@ -122,7 +122,8 @@ func TestConditions(t *testing.T) {
 		t.Error(err)
 	}
 	var refused *object.OriginError
-	if _, err := c.Get(within(t), object.Fetch{Key: object.Key{Name: "none"}, IfMatch: `"x"`}); !errors.As(err, &refused) || refused.Code != "NoSuchKey" {
+	if _, err := c.Get(within(t), object.Fetch{Key: object.Key{Name: "none"}, IfMatch: `"x"`}); !errors.As(err, &refused) ||
+		refused.Code != "NoSuchKey" {
 		t.Error(err)
 	}
 }
@@ -152,7 +153,8 @@ func TestSignatures(t *testing.T) {
 	s := start(t)
 	wrong := connect(t, s, "wrong")
 	var refused *object.OriginError
-	if _, err := wrong.Get(within(t), object.Fetch{Key: object.Key{Name: "five.bin"}}); !errors.As(err, &refused) || refused.Status != 502 || refused.Code != "SignatureDoesNotMatch" {
+	if _, err := wrong.Get(within(t), object.Fetch{Key: object.Key{Name: "five.bin"}}); !errors.As(err, &refused) ||
+		refused.Status != 502 || refused.Code != "SignatureDoesNotMatch" {
 		t.Error(err)
 	}
 	if _, err := wrong.Head(within(t), object.Key{Name: "five.bin"}, ""); !errors.As(err, &refused) || refused.Status != 502 {
@@ -172,7 +174,8 @@ func TestNeitherTagsNorAttributes(t *testing.T) {
 	c := connect(t, start(t), "")
 	for _, operation := range []object.Operation{object.GetObjectTagging, object.GetObjectAttributes} {
 		var refused *object.OriginError
-		_, err := c.Query(within(t), object.Query{Operation: operation, Key: object.Key{Name: "five.bin"}, Attributes: object.Attributes{Names: "ETag"}})
+		_, err := c.Query(within(t),
+			object.Query{Operation: operation, Key: object.Key{Name: "five.bin"}, Attributes: object.Attributes{Names: "ETag"}})
 		if !errors.As(err, &refused) || refused.Status != http.StatusNotImplemented {
 			t.Errorf("%d: %v", operation, err)
 		}

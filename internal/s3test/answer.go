@@ -102,17 +102,18 @@ func (s *Server) plan(q *Request, stub Step) plan {
 	if q.Part != "" {
 		return partPlan(q, v)
 	}
-	size, asked := v.object.Size, q.Header.Get("Range")
-	if asked == "" || stub.IgnoreRange {
+	size, header := v.object.Size, q.Header.Get("Range")
+	if header == "" || stub.IgnoreRange {
 		return plan{status: http.StatusOK, version: v, to: size}
 	}
-	from, to, ok := interval(asked, size)
+	from, to, ok := interval(header, size)
 	if !ok {
 		return plan{status: http.StatusRequestedRangeNotSatisfiable, code: "InvalidRange", version: v}
 	}
 	p := plan{status: http.StatusPartialContent, version: v, from: from + stub.Shift, to: to + stub.Shift}
 	if stub.Multipart {
-		p.before = "--" + boundary + "\r\nContent-Type: binary/octet-stream\r\nContent-Range: " + p.contentRange(0) + "\r\n\r\n"
+		p.before = "--" + boundary + "\r\nContent-Type: binary/octet-stream\r\n" +
+			"Content-Range: " + p.contentRange(0) + "\r\n\r\n"
 		p.after = "\r\n--" + boundary + "--\r\n"
 	}
 	return p
@@ -240,7 +241,8 @@ func override(h http.Header, stub Step) {
 
 // refuse answers with an error document, if HTTP allows a body.
 func (s *Server) refuse(w http.ResponseWriter, q *Request, p plan, stub Step) {
-	document := fmt.Sprintf("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Error><Code>%s</Code><Message>scripted: %s</Message><RequestId>S3TEST</RequestId></Error>", p.code, p.code)
+	document := fmt.Sprintf("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"+
+		"<Error><Code>%s</Code><Message>scripted: %s</Message><RequestId>S3TEST</RequestId></Error>", p.code, p.code)
 	if p.status == http.StatusNotModified && p.version != nil {
 		validators(w.Header(), p.version.meta)
 	}

@@ -178,9 +178,11 @@ func (s *Server) list(bucket string, q url.Values) string {
 	}
 	p := s.pageOf(bucket, q.Get("prefix"), q.Get("delimiter"), after, most)
 	var b strings.Builder
-	b.WriteString(xml.Header + "<ListBucketResult" + namespace + ">" + element("Name", bucket) + element("Prefix", encode(q.Get("prefix"))))
+	b.WriteString(xml.Header + "<ListBucketResult" + namespace +
+		">" + element("Name", bucket) + element("Prefix", encode(q.Get("prefix"))))
 	if version2 {
-		b.WriteString(optional("StartAfter", encode(q.Get("start-after"))) + optional("ContinuationToken", q.Get("continuation-token")))
+		b.WriteString(optional("StartAfter",
+			encode(q.Get("start-after"))) + optional("ContinuationToken", q.Get("continuation-token")))
 		if p.truncated {
 			b.WriteString(element("NextContinuationToken", base64.URLEncoding.EncodeToString([]byte(p.last))))
 		}
@@ -191,7 +193,8 @@ func (s *Server) list(bucket string, q url.Values) string {
 			b.WriteString(element("NextMarker", encode(p.last)))
 		}
 	}
-	b.WriteString(element("MaxKeys", strconv.Itoa(most)) + optional("Delimiter", encode(q.Get("delimiter"))) + optional("EncodingType", q.Get("encoding-type")))
+	b.WriteString(element("MaxKeys", strconv.Itoa(most)) + optional("Delimiter",
+		encode(q.Get("delimiter"))) + optional("EncodingType", q.Get("encoding-type")))
 	b.WriteString(element("IsTruncated", strconv.FormatBool(p.truncated)))
 	for _, v := range p.contents {
 		b.WriteString(v.content(encode, !version2 || q.Get("fetch-owner") == "true"))

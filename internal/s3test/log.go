@@ -32,7 +32,8 @@ type Request struct {
 }
 
 func (r Request) String() string {
-	return fmt.Sprintf("%s %s %s → %d, bytes %d to %d, %d sent", r.Method, r.Target, r.Header.Get("Range"), r.Status, r.From, r.To, r.Sent)
+	return fmt.Sprintf("%s %s %s → %d, bytes %d to %d, %d sent",
+		r.Method, r.Target, r.Header.Get("Range"), r.Status, r.From, r.To, r.Sent)
 }
 
 func (r Request) isHeadBucket() bool { return r.Method == http.MethodHead && r.Key == "" }
@@ -127,7 +128,8 @@ func (s *Server) begin(r *http.Request) *Request {
 	parameters := r.URL.Query()
 	q := &Request{
 		Method: r.Method, Target: r.RequestURI, Host: r.Host, Remote: r.RemoteAddr,
-		Bucket: n.bucket, Key: n.key, VersionID: parameters.Get("versionId"), Part: parameters.Get("partNumber"), Header: r.Header.Clone(),
+		Bucket: n.bucket, Key: n.key, VersionID: parameters.Get("versionId"),
+		Part: parameters.Get("partNumber"), Header: r.Header.Clone(),
 		Query: queryOf(r.Method, n, parameters),
 	}
 	s.mu.Lock()

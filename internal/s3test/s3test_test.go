@@ -88,7 +88,13 @@ func TestAnswers(t *testing.T) {
 	}{
 		{"whole", big, nil, 200, 0, o.Size, http.Header{"Etag": {ETag(o)}, "Content-Encoding": {"gzip"}, "X-Amz-Checksum-Crc32": nil}},
 		{"checksum mode", big, []string{"X-Amz-Checksum-Mode: ENABLED"}, 200, 0, o.Size, http.Header{"X-Amz-Checksum-Crc32": {"AAAAAA=="}}},
-		{"first byte", big, []string{"Range: bytes=0-0", "X-Amz-Checksum-Mode: ENABLED"}, 206, 0, 1, http.Header{"Content-Range": {"bytes 0-0/3145733"}, "X-Amz-Checksum-Crc32": nil}},
+		{
+			"first byte", big,
+			[]string{"Range: bytes=0-0", "X-Amz-Checksum-Mode: ENABLED"},
+			206, 0,
+			1,
+			http.Header{"Content-Range": {"bytes 0-0/3145733"}, "X-Amz-Checksum-Crc32": nil},
+		},
 		{"open end", big, []string{"Range: bytes=3145730-"}, 206, 3145730, o.Size, nil},
 		{"suffix", big, []string{"Range: bytes=-7"}, 206, o.Size - 7, o.Size, nil},
 		{"beyond the end", big, []string{"Range: bytes=3145000-9999999"}, 206, 3145000, o.Size, nil},
@@ -231,7 +237,8 @@ func TestErrorsByScript(t *testing.T) {
 	s.Script("b", "k", Step{Status: 503, Code: "SlowDown", Header: http.Header{"Retry-After": {"7"}}}, Step{Drop: true})
 	res := get(t, s.URL+"/b/k")
 	body, _ := io.ReadAll(res.Body)
-	if res.StatusCode != http.StatusServiceUnavailable || res.Header.Get("Retry-After") != "7" || !strings.Contains(string(body), "<Code>SlowDown</Code>") {
+	if res.StatusCode != http.StatusServiceUnavailable || res.Header.Get("Retry-After") != "7" ||
+		!strings.Contains(string(body), "<Code>SlowDown</Code>") {
 		t.Errorf("%s %s", res.Status, body)
 	}
 	if res, err := do(t, http.MethodGet, s.URL+"/b/k"); err == nil {

@@ -99,8 +99,8 @@ type LineError struct {
 
 func (e *LineError) Error() string { return fmt.Sprintf("line %d %s", e.Line, e.Text) }
 
-// Lines returns the lines of a text, of at most longest bytes each. It removes line ends and the blanks before them, and
-// leaves out empty lines. The error of an invalid line is a *LineError, and the last one.
+// Lines returns the lines of a text, of at most longest bytes each. It removes line ends and the blanks before them,
+// and leaves out empty lines. The error of an invalid line is a *LineError, and the last one.
 func Lines(text io.Reader, longest int) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		from := bufio.NewReaderSize(Reader(text), max(longest+1024, 4096)) // some blanks may follow the line

@@ -50,7 +50,9 @@ func (b Bucket) Files(ctx context.Context, prefix string) Files {
 }
 
 func (b Bucket) list(ctx context.Context, prefix, token string) (objects []object.Listed, next string, err error) {
-	q := object.Query{Key: object.Key{Bucket: b.Name}, List: object.List{Prefix: prefix, Token: token, MaxKeys: object.MaxListKeys}}
+	q := object.Query{
+		Key: object.Key{Bucket: b.Name}, List: object.List{Prefix: prefix, Token: token, MaxKeys: object.MaxListKeys},
+	}
 	page, err := retried(ctx, func() (*object.Document, error) { return b.Client.Query(ctx, q) })
 	if err != nil {
 		return nil, "", err

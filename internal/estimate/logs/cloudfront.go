@@ -10,10 +10,12 @@ import (
 )
 
 // standardColumns are the fields of a log without a header (CloudFront developer guide, "Standard logging reference").
-var standardColumns = columnsOf(`date time x-edge-location sc-bytes c-ip cs-method cs(Host) cs-uri-stem sc-status cs(Referer) cs(User-Agent)
-	cs-uri-query cs(Cookie) x-edge-result-type x-edge-request-id x-host-header cs-protocol cs-bytes time-taken x-forwarded-for ssl-protocol
-	ssl-cipher x-edge-response-result-type cs-protocol-version fle-status fle-encrypted-fields c-port time-to-first-byte
-	x-edge-detailed-result-type sc-content-type sc-content-len sc-range-start sc-range-end`)
+var standardColumns = columnsOf(`
+	date time x-edge-location sc-bytes c-ip cs-method cs(Host) cs-uri-stem sc-status cs(Referer) cs(User-Agent)
+	cs-uri-query cs(Cookie) x-edge-result-type x-edge-request-id x-host-header cs-protocol cs-bytes time-taken
+	x-forwarded-for ssl-protocol ssl-cipher x-edge-response-result-type cs-protocol-version fle-status
+	fle-encrypted-fields c-port time-to-first-byte x-edge-detailed-result-type sc-content-type sc-content-len
+	sc-range-start sc-range-end`)
 
 // oldestColumns is the number of standard fields up to x-edge-result-type, which every log has had.
 const oldestColumns = 14
@@ -45,7 +47,8 @@ func (p *parser) splitColumns(line string) error {
 	return nil
 }
 
-var errCloudFrontFields = errors.New("a CloudFront log needs the fields date, time, cs-method, cs-uri-stem, sc-status, and sc-bytes or sc-content-len")
+var errCloudFrontFields = errors.New("a CloudFront log needs the fields date, " +
+	"time, cs-method, cs-uri-stem, sc-status, and sc-bytes or sc-content-len")
 
 // cloudFront makes a request of the fields.
 func (p *parser) cloudFront(r *Request) (err error) {
@@ -57,7 +60,8 @@ func (p *parser) cloudFront(r *Request) (err error) {
 		return err
 	}
 	r.Format, r.Bucket, r.Key = CloudFront, f[fieldBucket], unescaped(strings.TrimPrefix(f[fieldStem], "/"))
-	r.Version, r.EdgeHit = parameter(f[fieldQuery], "versionId"), f[fieldResult] == "Hit" || f[fieldResult] == "OriginShieldHit"
+	r.Version = parameter(f[fieldQuery], "versionId")
+	r.EdgeHit = f[fieldResult] == "Hit" || f[fieldResult] == "OriginShieldHit"
 	var n numbers
 	r.classify(f[fieldMethod], int(n.parse("sc-status", f[fieldStatus], 0)))
 	length := n.parse("sc-content-len", f[fieldSize], Unknown)

@@ -42,11 +42,13 @@ const (
 )
 
 var fieldNames = map[string]field{
-	"time": fieldTime, "method": fieldMethod, "status": fieldStatus, "bytes": fieldBytes, "size": fieldSize, "bucket": fieldBucket,
+	"time": fieldTime, "method": fieldMethod, "status": fieldStatus,
+	"bytes": fieldBytes, "size": fieldSize, "bucket": fieldBucket,
 	"msg": fieldMessage, "key": fieldKey, "version": fieldVersion, "range": fieldRange, "source": fieldSource,
 	"document": fieldDocument, "error": fieldError, "log": fieldWrapped,
 
-	"date": fieldDate, "cs-method": fieldMethod, "sc-status": fieldStatus, "sc-bytes": fieldBytes, "sc-content-len": fieldSize,
+	"date": fieldDate, "cs-method": fieldMethod, "sc-status": fieldStatus,
+	"sc-bytes": fieldBytes, "sc-content-len": fieldSize,
 	"cs(Host)": fieldBucket, "cs-uri-stem": fieldStem, "cs-uri-query": fieldQuery, "x-edge-result-type": fieldResult,
 	"sc-range-start": fieldFirst, "sc-range-end": fieldLast,
 }
@@ -97,7 +99,8 @@ func (f *fields) readJSON(line string) error {
 		rest, ok := strings.CutPrefix(trimBlanks(rest), ":")
 		value, rest := cutValue(trimBlanks(rest))
 		line = trimBlanks(rest)
-		if name == "" || !ok || line == "" || line[0] != ',' && line[0] != '}' || f.set(name[1:len(name)-1], value, unquoteJSON) != nil {
+		if name == "" || !ok || line == "" || line[0] != ',' && line[0] != '}' ||
+			f.set(name[1:len(name)-1], value, unquoteJSON) != nil {
 			return errJSON
 		}
 	}

@@ -83,7 +83,8 @@ func (r *Request) classifyS3(operation, query string, status int) {
 	case "REST.HEAD.OBJECT", "WEBSITE.HEAD.OBJECT":
 		r.classify(http.MethodHead, status)
 		r.Version = parameter(query, "versionId")
-	case "REST.PUT.OBJECT", "REST.POST.OBJECT", "REST.COPY.OBJECT", "REST.POST.UPLOAD", "REST.DELETE.OBJECT", "BATCH.DELETE.OBJECT":
+	case "REST.PUT.OBJECT", "REST.POST.OBJECT", "REST.COPY.OBJECT",
+		"REST.POST.UPLOAD", "REST.DELETE.OBJECT", "BATCH.DELETE.OBJECT":
 		r.classify(http.MethodPut, status)
 	case "REST.GET.BUCKET":
 		if status == http.StatusOK {

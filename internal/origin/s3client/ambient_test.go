@@ -21,8 +21,11 @@ credential_process = false
 		env, region, endpoint string
 		has, fails            bool
 	}{
-		"nothing":            {region: "us-east-1"},
-		"variables":          {env: "AWS_DEFAULT_REGION=eu-north-1 AWS_ENDPOINT_URL_S3=http://127.0.0.1:2 AWS_ACCESS_KEY_ID=a AWS_SECRET_ACCESS_KEY=s", region: "eu-north-1", endpoint: "http://127.0.0.1:2", has: true},
+		"nothing": {region: "us-east-1"},
+		"variables": {
+			env:    "AWS_DEFAULT_REGION=eu-north-1 AWS_ENDPOINT_URL_S3=http://127.0.0.1:2 AWS_ACCESS_KEY_ID=a AWS_SECRET_ACCESS_KEY=s",
+			region: "eu-north-1", endpoint: "http://127.0.0.1:2", has: true,
+		},
 		"a profile":          {env: "AWS_PROFILE=minio", region: "eu-west-1", endpoint: "http://127.0.0.1:1", has: true},
 		"a failing provider": {env: "AWS_PROFILE=broken", region: "us-east-1", fails: true},
 	} {
@@ -37,7 +40,8 @@ credential_process = false
 				t.Fatal(err)
 			}
 			t.Setenv("AWS_CONFIG_FILE", file)
-			for _, variable := range strings.Fields("AWS_EC2_METADATA_DISABLED=true AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull + " " + c.env) {
+			for _, variable := range strings.Fields("AWS_EC2_METADATA_DISABLED=true AWS_SHARED_CREDENTIALS_FILE=" +
+				os.DevNull + " " + c.env) {
 				name, value, _ := strings.Cut(variable, "=")
 				t.Setenv(name, value)
 			}

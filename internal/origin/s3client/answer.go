@@ -53,13 +53,17 @@ func fetched(res *http.Response, f object.Fetch, sent time.Time) (*object.Fetche
 	switch {
 	case res.StatusCode == http.StatusOK && f.To == 0,
 		res.StatusCode == http.StatusOK && f.From == 0 && f.To == res.ContentLength:
-		return &object.Fetched{Info: newInfo(res, sent), ETag: etag, Length: res.ContentLength, Size: res.ContentLength}, nil
-	case res.StatusCode == http.StatusOK && f.From <= maxSkipped && (res.ContentLength < 0 || f.To <= res.ContentLength):
+		return &object.Fetched{
+			Info: newInfo(res, sent), ETag: etag, Length: res.ContentLength, Size: res.ContentLength,
+		}, nil
+	case res.StatusCode == http.StatusOK && f.From <= maxSkipped &&
+		(res.ContentLength < 0 || f.To <= res.ContentLength):
 		return &object.Fetched{ETag: etag, Offset: f.From, Length: f.To - f.From, Size: res.ContentLength}, nil
 	case res.StatusCode == http.StatusPartialContent && f.To != 0:
 		return checkPart(res, f, etag)
 	}
-	return nil, fmt.Errorf("%w: status %d with %d bytes to %s", object.ErrBroken, res.StatusCode, res.ContentLength, describeFetch(f))
+	return nil, fmt.Errorf("%w: status %d with %d bytes to %s",
+		object.ErrBroken, res.StatusCode, res.ContentLength, describeFetch(f))
 }
 
 // checkETag returns an error if the answer is of another version than ifMatch. "" matches all.
@@ -85,7 +89,8 @@ func checkPart(res *http.Response, f object.Fetch, etag string) (*object.Fetched
 		return nil, fmt.Errorf("%w: Content-Range %q to %s", object.ErrBroken, contentRange, describeFetch(f))
 	}
 	if res.ContentLength >= 0 && res.ContentLength != to-from {
-		return nil, fmt.Errorf("%w: Content-Length %d with Content-Range %q", object.ErrBroken, res.ContentLength, contentRange)
+		return nil, fmt.Errorf("%w: Content-Length %d with Content-Range %q",
+			object.ErrBroken, res.ContentLength, contentRange)
 	}
 	return &object.Fetched{ETag: etag, Offset: from, Length: to - from, Size: size}, nil
 }

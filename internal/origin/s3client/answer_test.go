@@ -31,8 +31,18 @@ func TestInconsistentAnswers(t *testing.T) {
 		{"200 to a part", s3test.Step{IgnoreRange: true}, part, nil},
 		{"200 to a beginning", s3test.Step{IgnoreRange: true}, object.Fetch{To: 2000}, nil},
 		{"200 to a part, without length", s3test.Step{IgnoreRange: true, NoLength: true}, part, nil},
-		{"200 to a part past its end", s3test.Step{IgnoreRange: true}, object.Fetch{From: 1000, To: size + 1, IfMatch: etag}, object.ErrBroken},
-		{"200 to a part past its end, without length", s3test.Step{IgnoreRange: true, NoLength: true}, object.Fetch{From: 1000, To: size + 1, IfMatch: etag}, object.ErrBroken},
+		{
+			"200 to a part past its end",
+			s3test.Step{IgnoreRange: true},
+			object.Fetch{From: 1000, To: size + 1, IfMatch: etag},
+			object.ErrBroken,
+		},
+		{
+			"200 to a part past its end, without length",
+			s3test.Step{IgnoreRange: true, NoLength: true},
+			object.Fetch{From: 1000, To: size + 1, IfMatch: etag},
+			object.ErrBroken,
+		},
 		{"200 to a part that is everything", s3test.Step{IgnoreRange: true}, object.Fetch{To: size}, nil},
 		{"part is longer", s3test.Step{Extra: 1}, part, object.ErrBroken},
 		{"part is shorter", s3test.Step{Extra: -1}, part, object.ErrBroken},
@@ -43,7 +53,11 @@ func TestInconsistentAnswers(t *testing.T) {
 		{"part in signs", head("Content-Range", "bytes +1000-1999/10000"), part, object.ErrBroken},
 		{"part in other units", head("Content-Range", "items 1000-1999/10000"), part, object.ErrBroken},
 		{"part without place", s3test.Step{Header: http.Header{"Content-Range": nil}}, part, object.ErrBroken},
-		{"part with two places", s3test.Step{Header: http.Header{"Content-Range": {"bytes 1000-1999/10000", "bytes 0-999/10000"}}}, part, object.ErrBroken},
+		{
+			"part with two places", s3test.Step{
+				Header: http.Header{"Content-Range": {"bytes 1000-1999/10000", "bytes 0-999/10000"}},
+			}, part, object.ErrBroken,
+		},
 		{"part without length", s3test.Step{NoLength: true}, part, nil},
 		{"whole without length", s3test.Step{NoLength: true}, whole, nil},
 		{"another ETag", head("Etag", `"new"`), part, object.ErrGone},
@@ -121,7 +135,8 @@ func TestWithoutLengths(t *testing.T) {
 				return
 			}
 			defer got.Body.Close()
-			if _, err := s.object.CheckReader(got.Body, 0, c.size); err != nil || got.Size != c.size || got.Length != c.size || got.Info.Size != c.size {
+			if _, err := s.object.CheckReader(got.Body, 0, c.size); err != nil ||
+				got.Size != c.size || got.Length != c.size || got.Info.Size != c.size {
 				t.Errorf("%+v: %v", got, err)
 			}
 			if c.etag == "" && got.Info.Version != object.VersionOf(got.ETag, c.size) {

@@ -25,8 +25,8 @@ type Checked struct {
 	Fault *Fault
 	// Warning is a wrong setting that the node works around; nil if there is none.
 	Warning *Fault
-	// Denied says that S3 has answered only with 403. It also does so for credentials that may read objects but not list
-	// them, so this is no fault.
+	// Denied says that S3 has answered only with 403. It also does so for credentials that may read objects but not
+	// list them, so this is no fault.
 	Denied bool
 }
 
@@ -44,7 +44,9 @@ func (c *Client) Check(ctx context.Context) (found Checked) {
 // checkBucket sends a HeadBucket. Its errors have no document, and it needs the right to list the whole bucket. So
 // unless it succeeds, a GET below the bucket's prefix decides.
 func (c *Client) checkBucket(ctx context.Context) Checked {
-	head, fault := c.sendCheck(ctx, func(ctx context.Context) (*http.Response, error) { return c.sendHeadBucket(ctx, "") })
+	head, fault := c.sendCheck(ctx, func(ctx context.Context) (*http.Response, error) {
+		return c.sendHeadBucket(ctx, "")
+	})
 	switch {
 	case fault != nil:
 		return Checked{Fault: fault}
@@ -66,7 +68,9 @@ func (c *Client) checkBucket(ctx context.Context) Checked {
 	if fault != nil {
 		return Checked{Fault: fault}
 	}
-	return Checked{Warning: c.warning(get.header), Denied: get.refused != nil && get.refused.Status == http.StatusForbidden}
+	return Checked{
+		Warning: c.warning(get.header), Denied: get.refused != nil && get.refused.Status == http.StatusForbidden,
+	}
 }
 
 // checkAnswer is S3's answer to a request of a check.
@@ -78,11 +82,14 @@ type checkAnswer struct {
 // isPage reports whether a web server has answered, such as the console of an S3.
 func (a checkAnswer) isPage() bool {
 	failed := a.refused != nil && (a.refused.Code != "" || a.refused.Status != http.StatusNotFound)
-	return !failed && strings.HasPrefix(a.header.Get("Content-Type"), "text/html") && a.header.Get("X-Amz-Request-Id") == ""
+	return !failed && strings.HasPrefix(a.header.Get("Content-Type"), "text/html") &&
+		a.header.Get("X-Amz-Request-Id") == ""
 }
 
 // sendCheck sends and counts one request. It returns a fault if there is no answer.
-func (c *Client) sendCheck(ctx context.Context, send func(context.Context) (*http.Response, error)) (checkAnswer, *Fault) {
+func (c *Client) sendCheck(
+	ctx context.Context, send func(context.Context) (*http.Response, error),
+) (checkAnswer, *Fault) {
 	ctx, x := c.begin(ctx, probeKind, "")
 	defer x.cancel(nil)
 	res, err := send(ctx)
@@ -132,7 +139,8 @@ func (c *Client) checkEvery(ctx context.Context) Checked {
 		return Checked{Fault: fault}
 	}
 	found := c.named(ctx, names[0]).checkBucket(ctx)
-	if found.Fault != nil && found.Fault.Cause == WrongBucket { // it was deleted just now, or is closed; the others are not
+	// it was deleted just now, or is closed; the others are not
+	if found.Fault != nil && found.Fault.Cause == WrongBucket {
 		return Checked{}
 	}
 	return found

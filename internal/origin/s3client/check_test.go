@@ -68,38 +68,77 @@ func TestCheckNamesTheWrongKey(t *testing.T) {
 		change func(*Options)
 		want   string
 	}{
-		"right":                     {ok, nil, "ok"},
-		"403 to HeadBucket":         {atPath("/b", denied, noKey), nil, "ok"},
-		"no HeadBucket":             {atPath("/b", s3test.Refusing(501, "NotImplemented", ""), noKey), nil, "ok"},
-		"rights below a prefix":     {atPath("/b/team/"+ProbeKey, noKey, denied), func(o *Options) { o.Prefix = "team/" }, "ok"},
-		"an empty probe object":     {atPath("/b", denied, s3test.Refusing(416, "InvalidRange", "")), nil, "ok"},
-		"no right to list":          {denied, nil, "denied"},
-		"no bucket":                 {s3test.Refusing(404, "NoSuchBucket", ""), nil, "bucket: NoSuchBucket: correct s3.bucket"},
-		"no bucket at a replica":    {s3test.Refusing(404, "NoSuchBucket", ""), func(o *Options) { o.Replica = "far" }, "bucket: NoSuchBucket: correct s3.replicas[far].bucket"},
-		"no name of a bucket":       {s3test.Refusing(400, "InvalidBucketName", ""), nil, "bucket: InvalidBucketName: correct s3.bucket"},
-		"region as by versitygw":    {s3test.Refusing(400, malformed, `the region "eu-central-1" is wrong; expecting "us-west-2"`), nil, "region: " + malformed + ": set s3.region to us-west-2"},
-		"region as by MinIO":        {s3test.Refusing(400, malformed, `the region is wrong; expecting &#39;us-west-2&#39;.`), nil, "region: " + malformed + ": set s3.region to us-west-2"},
-		"region in a redirect":      {s3test.Refusing(301, "PermanentRedirect", "", bucketRegion, "us-west-2"), nil, "region: PermanentRedirect: set s3.region to us-west-2"},
-		"region without a name":     {s3test.Refusing(400, malformed, "wrong region", bucketRegion, "<b> c"), nil, "region: " + malformed + ": set s3.region to the bucket's region"},
-		"malformed key":             {s3test.Refusing(400, malformed, "Credential is mal-formed", bucketRegion, "eu-central-1"), nil, "credentials: " + malformed + ": correct the credentials in s3.access_key"},
+		"right":                 {ok, nil, "ok"},
+		"403 to HeadBucket":     {atPath("/b", denied, noKey), nil, "ok"},
+		"no HeadBucket":         {atPath("/b", s3test.Refusing(501, "NotImplemented", ""), noKey), nil, "ok"},
+		"rights below a prefix": {atPath("/b/team/"+ProbeKey, noKey, denied), func(o *Options) { o.Prefix = "team/" }, "ok"},
+		"an empty probe object": {atPath("/b", denied, s3test.Refusing(416, "InvalidRange", "")), nil, "ok"},
+		"no right to list":      {denied, nil, "denied"},
+		"no bucket":             {s3test.Refusing(404, "NoSuchBucket", ""), nil, "bucket: NoSuchBucket: correct s3.bucket"},
+		"no bucket at a replica": {
+			s3test.Refusing(404, "NoSuchBucket", ""), func(o *Options) { o.Replica = "far" },
+			"bucket: NoSuchBucket: correct s3.replicas[far].bucket",
+		},
+		"no name of a bucket": {s3test.Refusing(400, "InvalidBucketName", ""), nil, "bucket: InvalidBucketName: correct s3.bucket"},
+		"region as by versitygw": {
+			s3test.Refusing(400, malformed, `the region "eu-central-1" is wrong; expecting "us-west-2"`), nil,
+			"region: " + malformed + ": set s3.region to us-west-2",
+		},
+		"region as by MinIO": {
+			s3test.Refusing(400, malformed, `the region is wrong; expecting &#39;us-west-2&#39;.`), nil,
+			"region: " + malformed + ": set s3.region to us-west-2",
+		},
+		"region in a redirect": {
+			s3test.Refusing(301, "PermanentRedirect", "", bucketRegion, "us-west-2"), nil,
+			"region: PermanentRedirect: set s3.region to us-west-2",
+		},
+		"region without a name": {
+			s3test.Refusing(400, malformed, "wrong region", bucketRegion, "<b> c"), nil,
+			"region: " + malformed + ": set s3.region to the bucket's region",
+		},
+		"malformed key": {
+			s3test.Refusing(400, malformed, "Credential is mal-formed", bucketRegion, "eu-central-1"), nil,
+			"credentials: " + malformed + ": correct the credentials in s3.access_key",
+		},
 		"wrong key":                 {badKey, nil, "credentials: InvalidAccessKeyId: correct the credentials in s3.access_key"},
 		"wrong key as by versitygw": {s3test.Refusing(404, "XAdminUserNotFound", ""), nil, "credentials: XAdminUserNotFound: correct"},
-		"wrong key in a file":       {badKey, func(o *Options) { o.KeysFromFile = true }, "credentials: InvalidAccessKeyId: write valid credentials to s3.credentials_file"},
-		"clock":                     {s3test.Refusing(403, "RequestTimeTooSkewed", "", "Date", date(time.Hour)), nil, "clock: RequestTimeTooSkewed: set this machine's clock, for example with NTP: it is 60 minutes behind"},
-		"clock that S3 accepts":     {s3test.Refusing(404, "NoSuchKey", "", "Date", date(-10*time.Minute)), nil, "warning: set this machine's clock, for example with NTP: it is 10 minutes ahead"},
-		"a web page":                {answering(200, "text/html", "<html>"), nil, "endpoint: the answer is a web page: set s3.endpoint"},
-		"a web server":              {http.NotFound, nil, "endpoint: status 404: set s3.endpoint"},
-		"a code that is no word":    {s3test.Refusing(400, "a\tb", ""), nil, "endpoint: status 400: set s3.endpoint"},
-		"S3 fails":                  {s3test.Refusing(503, "SlowDown", ""), nil, "endpoint: SlowDown: check that the S3 at s3.endpoint works"},
-		"no TLS":                    {ok, func(o *Options) { o.Endpoint = strings.Replace(o.Endpoint, "http", "https", 1) }, "endpoint: the server does not use TLS: begin s3.endpoint with http://"},
-		"no answer":                 {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, nil, "endpoint: no answer: check s3.endpoint"},
-		"every bucket":              {atPath("/", listed, ok), every, "ok"},
-		"every bucket, none":        {answering(200, "", "<ListAllMyBucketsResult/>"), every, "ok"},
-		"every bucket, one gone":    {atPath("/", listed, s3test.Refusing(404, "NoSuchBucket", "")), every, "ok"},
-		"every bucket, no list":     {denied, every, "credentials: AccessDenied: allow the credentials s3:ListAllMyBuckets"},
-		"every bucket, wrong key":   {badKey, every, "credentials: InvalidAccessKeyId: correct"},
-		"every bucket, no answer":   {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, every, "endpoint: no answer"},
-		"every bucket, its region":  {atPath("/", listed, s3test.Refusing(400, malformed, "", bucketRegion, "r-1")), every, "region: " + malformed + ": set s3.region to r-1"},
+		"wrong key in a file": {
+			badKey, func(o *Options) { o.KeysFromFile = true },
+			"credentials: InvalidAccessKeyId: write valid credentials to s3.credentials_file",
+		},
+		"clock": {
+			s3test.Refusing(403, "RequestTimeTooSkewed", "", "Date", date(time.Hour)), nil,
+			"clock: RequestTimeTooSkewed: set this machine's clock, for example with NTP: it is 60 minutes behind",
+		},
+		"clock that S3 accepts": {
+			s3test.Refusing(404, "NoSuchKey", "", "Date", date(-10*time.Minute)), nil,
+			"warning: set this machine's clock, for example with NTP: it is 10 minutes ahead",
+		},
+		"a web page":             {answering(200, "text/html", "<html>"), nil, "endpoint: the answer is a web page: set s3.endpoint"},
+		"a web server":           {http.NotFound, nil, "endpoint: status 404: set s3.endpoint"},
+		"a code that is no word": {s3test.Refusing(400, "a\tb", ""), nil, "endpoint: status 400: set s3.endpoint"},
+		"S3 fails": {
+			s3test.Refusing(503, "SlowDown", ""), nil, "endpoint: SlowDown: check that the S3 at s3.endpoint works",
+		},
+		"no TLS": {
+			ok, func(o *Options) { o.Endpoint = strings.Replace(o.Endpoint, "http", "https", 1) },
+			"endpoint: the server does not use TLS: begin s3.endpoint with http://",
+		},
+		"no answer": {
+			func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, nil, "endpoint: no answer: check s3.endpoint",
+		},
+		"every bucket":            {atPath("/", listed, ok), every, "ok"},
+		"every bucket, none":      {answering(200, "", "<ListAllMyBucketsResult/>"), every, "ok"},
+		"every bucket, one gone":  {atPath("/", listed, s3test.Refusing(404, "NoSuchBucket", "")), every, "ok"},
+		"every bucket, no list":   {denied, every, "credentials: AccessDenied: allow the credentials s3:ListAllMyBuckets"},
+		"every bucket, wrong key": {badKey, every, "credentials: InvalidAccessKeyId: correct"},
+		"every bucket, no answer": {
+			func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, every, "endpoint: no answer",
+		},
+		"every bucket, its region": {
+			atPath("/", listed, s3test.Refusing(400, malformed, "", bucketRegion, "r-1")),
+			every, "region: " + malformed + ": set s3.region to r-1",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var received, billed atomic.Int64
@@ -118,7 +157,8 @@ func TestCheckNamesTheWrongKey(t *testing.T) {
 			if got := summary(client.Check(within(t))); !strings.HasPrefix(got, c.want) {
 				t.Errorf("%q, want %q", got, c.want)
 			}
-			if requests, _ := client.Counts(); received.Load() > 0 && int64(requests) != received.Load() || name == "right" && billed.Load() != 1 {
+			requests, _ := client.Counts()
+			if received.Load() > 0 && int64(requests) != received.Load() || name == "right" && billed.Load() != 1 {
 				t.Errorf("S3 received %d requests; %d are counted and %d billed", received.Load(), requests, billed.Load())
 			}
 		})

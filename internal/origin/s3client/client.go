@@ -48,13 +48,13 @@ type Options struct {
 
 	Log     *slog.Logger // the SDK's warnings; nil discards them
 	Metrics *metrics.Set // nil: a new Set
-	// Used is called for every use of S3 that may cost money, with the names of the bucket and of the object, as clients
-	// see them. It must be safe for concurrent use and not block. nil: none.
+	// Used is called for every use of S3 that may cost money, with the names of the bucket and of the object, as
+	// clients see them. It must be safe for concurrent use and not block. nil: none.
 	Used func(bucket, name string, u Usage)
 	// Timed is called with each value of rookery_origin_request_duration_seconds; it may be nil.
 	Timed func(took time.Duration)
-	// Reserve reserves memory for the body of a write, so that the write can be repeated. It returns false if there is no
-	// room, and must be safe for concurrent use. nil: there is never room.
+	// Reserve reserves memory for the body of a write, so that the write can be repeated. It returns false if there is
+	// no room, and must be safe for concurrent use. nil: there is never room.
 	Reserve func(bucket string, size int64) (free func(), ok bool)
 	Now     func() time.Time // nil is time.Now
 

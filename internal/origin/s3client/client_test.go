@@ -65,7 +65,8 @@ func TestHeadAndWholeGetGiveTheSameInfo(t *testing.T) {
 		}
 		etag := s3test.ETag(s.object)
 		if info.Size != s.object.Size || info.ETag != etag || info.Version != object.VersionOf(etag, s.object.Size) ||
-			!info.LastModified.Equal(s3test.LastModified) || !info.Validated.Equal(sent.Add(-5*time.Second)) || info.Note != (object.PurgeIndex{}) {
+			!info.LastModified.Equal(s3test.LastModified) ||
+			!info.Validated.Equal(sent.Add(-5*time.Second)) || info.Note != (object.PurgeIndex{}) {
 			t.Errorf("%s: %+v", from, info)
 		}
 	}
@@ -97,7 +98,8 @@ func TestGetPart(t *testing.T) {
 			t.Errorf("%v: %+v", part, got)
 		}
 		request := s.Requests()[0]
-		if request.Header.Get("If-Match") != etag || request.Header.Get("X-Amz-Checksum-Mode") != "" || request.From != part[0] || request.To != part[1] {
+		if request.Header.Get("If-Match") != etag || request.Header.Get("X-Amz-Checksum-Mode") != "" ||
+			request.From != part[0] || request.To != part[1] {
 			t.Errorf("%v: %v %v", part, request, request.Header)
 		}
 	}
@@ -149,7 +151,8 @@ func TestNotModified(t *testing.T) {
 	_, getErr := s.Get(within(t), object.Fetch{Key: s.key, IfNoneMatch: etag})
 	for from, err := range map[string]error{"HEAD": headErr, "GET": getErr} {
 		var same *object.NotModified
-		if !errors.Is(err, object.ErrNotModified) || !errors.As(err, &same) || same.ETag != etag || !same.LastModified.Equal(s3test.LastModified) {
+		if !errors.Is(err, object.ErrNotModified) || !errors.As(err, &same) ||
+			same.ETag != etag || !same.LastModified.Equal(s3test.LastModified) {
 			t.Errorf("%s: %v", from, err)
 		}
 	}
@@ -158,8 +161,14 @@ func TestNotModified(t *testing.T) {
 	}})
 	_, err := s.Get(within(t), object.Fetch{Key: s.key, IfNoneMatch: etag})
 	var same *object.NotModified
-	want := []object.Field{{Name: "Cache-Control", Value: "max-age=1"}, {Name: "Cache-Control", Value: "private"}, {Name: "Date", Value: "then"}, {Name: "Age", Value: "9"}}
-	if !errors.As(err, &same) || !slices.Equal(same.Header, want) || !same.LastModified.IsZero() || time.Since(same.Validated) < 9*time.Second {
+	want := []object.Field{
+		{Name: "Cache-Control", Value: "max-age=1"},
+		{Name: "Cache-Control", Value: "private"},
+		{Name: "Date", Value: "then"},
+		{Name: "Age", Value: "9"},
+	}
+	if !errors.As(err, &same) || !slices.Equal(same.Header, want) ||
+		!same.LastModified.IsZero() || time.Since(same.Validated) < 9*time.Second {
 		t.Errorf("%v %+v", err, same)
 	}
 	if info, err := s.Head(within(t), s.key, `"other"`); err != nil || info.ETag != etag {

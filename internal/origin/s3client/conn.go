@@ -14,8 +14,8 @@ const earlyAnswer = time.Second
 
 // lenientConn lets http.Transport read an answer that S3 has sent before it stopped reading the request: some servers
 // refuse an upload and close the connection while the body is still being sent. Transport returns the error of the
-// write if it comes first, so a failed write waits until Transport has closed the connection. It does so when the answer
-// was read, or when none can be read.
+// write if it comes first, so a failed write waits until Transport has closed the connection. It does so when the
+// answer was read, or when none can be read.
 type lenientConn struct {
 	net.Conn
 	closing sync.Once

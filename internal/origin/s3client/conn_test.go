@@ -29,7 +29,8 @@ func TestRefusalsWhileABodyIsSent(t *testing.T) {
 			if _, err := http.ReadRequest(bufio.NewReader(conn)); err == nil {
 				_, _ = io.WriteString(conn, "HTTP/1.1 100 Continue\r\n\r\n")
 				_, _ = io.CopyN(io.Discard, conn, 1<<20)
-				_, _ = io.WriteString(conn, "HTTP/1.1 403 Forbidden\r\nConnection: close\r\nContent-Length: 40\r\n\r\n<Error><Code>AccessDenied</Code></Error>")
+				_, _ = io.WriteString(conn,
+					"HTTP/1.1 403 Forbidden\r\nConnection: close\r\nContent-Length: 40\r\n\r\n<Error><Code>AccessDenied</Code></Error>")
 			}
 			conn.Close()
 		}
@@ -37,7 +38,10 @@ func TestRefusalsWhileABodyIsSent(t *testing.T) {
 	c := connect(t, "http://"+ln.Addr().String(), nil)
 	body := make([]byte, 8<<20)
 	for range 50 {
-		_, err := c.Write(within(t), &object.Write{Key: object.Key{Name: "k"}, Method: http.MethodPut, Body: bytes.NewReader(body), Length: int64(len(body)), Hash: "UNSIGNED-PAYLOAD"})
+		_, err := c.Write(within(t), &object.Write{
+			Key: object.Key{Name: "k"}, Method: http.MethodPut, Body: bytes.NewReader(body),
+			Length: int64(len(body)), Hash: "UNSIGNED-PAYLOAD",
+		})
 		if refused, ok := errors.AsType[*object.OriginError](err); !ok || refused.Code != "AccessDenied" {
 			t.Fatal(err)
 		}

@@ -72,7 +72,8 @@ func TestCORS(t *testing.T) {
 	server := httptest.NewServer(s)
 	defer server.Close()
 	clock := &clock{at: time.Now()}
-	o, err := New(t.Context(), Options{Name: "route", Bucket: "b", Endpoint: server.URL, PathStyle: true, AccessKey: "AKID", SecretKey: "SECRET", Now: clock.now})
+	o, err := New(t.Context(),
+		Options{Name: "route", Bucket: "b", Endpoint: server.URL, PathStyle: true, AccessKey: "AKID", SecretKey: "SECRET", Now: clock.now})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -95,7 +96,9 @@ func TestCORS(t *testing.T) {
 	check("another read", app, "p", exposed, "")
 	check("another origin", evil, "dir/o", "[]", "GET /b/dir/o bytes=0-0 true")
 	check("another origin again", evil, "dir/o", "[]", "")
-	check("a preflight", withHeaders, "", "[{Access-Control-Allow-Origin https://app.test} {Access-Control-Allow-Headers authorization} {Access-Control-Expose-Headers ETag, X-Other}]", "OPTIONS /b/k  false")
+	check("a preflight", withHeaders, "",
+		"[{Access-Control-Allow-Origin https://app.test} {Access-Control-Allow-Headers "+
+			"authorization} {Access-Control-Expose-Headers ETag, X-Other}]", "OPTIONS /b/k  false")
 	check("a refused preflight", evil, "", "[]", "OPTIONS /b/k  false")
 	s.fail(true)
 	clock.pass(corsFor + time.Second)
@@ -115,14 +118,21 @@ func TestCORS(t *testing.T) {
 // realCORS reads an object and sends a preflight as a page that the bucket allows.
 func realCORS(t *testing.T, w writer, address string) {
 	bucket := realBucket
-	rules := &types.CORSConfiguration{CORSRules: []types.CORSRule{{AllowedOrigins: []string{"https://app.test"}, AllowedMethods: []string{"GET"}, AllowedHeaders: []string{"*"}}}}
+	rules := &types.CORSConfiguration{
+		CORSRules: []types.CORSRule{{
+			AllowedOrigins: []string{"https://app.test"}, AllowedMethods: []string{"GET"}, AllowedHeaders: []string{"*"},
+		}},
+	}
 	if _, err := w.PutBucketCors(within(t), &s3.PutBucketCorsInput{Bucket: &bucket, CORSConfiguration: rules}); err != nil {
 		t.Logf("the rules are those of the whole server: %v", err)
 	}
 	if err := w.put(within(t), pattern.Object{Bucket: realBucket, Key: "page", Version: "1", Size: 10}); err != nil {
 		t.Fatal(err)
 	}
-	o, err := New(t.Context(), Options{Name: "route", Bucket: realBucket, Region: realRegion, Endpoint: "http://" + address, PathStyle: true, AccessKey: realKey, SecretKey: realSecret})
+	o, err := New(t.Context(), Options{
+		Name: "route", Bucket: realBucket, Region: realRegion, Endpoint: "http://" + address,
+		PathStyle: true, AccessKey: realKey, SecretKey: realSecret,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -31,9 +31,12 @@ func (c *Client) deletesAtS3(w *object.Write) error {
 	if err != nil {
 		return err
 	}
-	w.Body, w.Length, w.Hash, w.Trailer, w.TrailerValue = newDeletesBody(list), length, hex.EncodeToString(sum.Sum(nil)), "", nil
-	w.Header = slices.DeleteFunc(slices.Clone(w.Header), func(f object.Field) bool { return s3api.IsChecksumField(f.Name) })
-	w.Header = append(w.Header, object.Field{Name: "Content-Md5", Value: base64.StdEncoding.EncodeToString(digest.Sum(nil))})
+	w.Body, w.Length, w.Hash = newDeletesBody(list), length, hex.EncodeToString(sum.Sum(nil))
+	w.Trailer, w.TrailerValue = "", nil
+	w.Header = slices.DeleteFunc(slices.Clone(w.Header),
+		func(f object.Field) bool { return s3api.IsChecksumField(f.Name) })
+	w.Header = append(w.Header,
+		object.Field{Name: "Content-Md5", Value: base64.StdEncoding.EncodeToString(digest.Sum(nil))})
 	return nil
 }
 

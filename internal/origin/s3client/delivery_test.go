@@ -84,7 +84,8 @@ func TestRedirectedWrites(t *testing.T) {
 			if got != c.want || (len(stored) == 1) != (got == done) || s3.requests.Load() > 2 {
 				t.Fatalf("%s (%v), want %s; %d requests, %d stored", got, err, c.want, s3.requests.Load(), len(stored))
 			}
-			if got == done && (stored[0].RequestURI != "/there/k?"+c.w.Query || !bytes.Equal(stored[0].content(), numbered(int(c.w.Length)))) {
+			if got == done &&
+				(stored[0].RequestURI != "/there/k?"+c.w.Query || !bytes.Equal(stored[0].content(), numbered(int(c.w.Length)))) {
 				t.Errorf("S3 stored %d bytes at %s", len(stored[0].content()), stored[0].RequestURI)
 			}
 		})

@@ -140,10 +140,17 @@ func targetOf(sample *http.Request, region string) *target {
 	if sample == nil || !strings.HasSuffix(sample.URL.EscapedPath(), "/"+sampleKey) {
 		return nil
 	}
-	return &target{region: region, request: &http.Request{Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Host: sample.Host, URL: &url.URL{
-		Scheme: sample.URL.Scheme, Host: sample.URL.Host, RawQuery: sample.URL.RawQuery,
-		Path: strings.TrimSuffix(sample.URL.Path, sampleKey), RawPath: strings.TrimSuffix(sample.URL.EscapedPath(), sampleKey),
-	}}}
+	return &target{
+		region: region,
+		request: &http.Request{
+			Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Host: sample.Host,
+			URL: &url.URL{
+				Scheme: sample.URL.Scheme, Host: sample.URL.Host, RawQuery: sample.URL.RawQuery,
+				Path:    strings.TrimSuffix(sample.URL.Path, sampleKey),
+				RawPath: strings.TrimSuffix(sample.URL.EscapedPath(), sampleKey),
+			},
+		},
+	}
 }
 
 // send sends the request, and repeats it once if the answer requires another target or encoding.

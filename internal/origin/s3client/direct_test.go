@@ -159,7 +159,13 @@ func readAllWays(t *testing.T, c *Client) {
 	for _, fetch := range []struct {
 		key  object.Key
 		none string
-	}{{key, ""}, {key, `"other"`}, {version, ""}, {object.Key{Name: "k", Part: 1}, ""}, {object.Key{Name: "k", Version: "v", Part: 1}, ""}} {
+	}{
+		{key, ""},
+		{key, `"other"`},
+		{version, ""},
+		{object.Key{Name: "k", Part: 1}, ""},
+		{object.Key{Name: "k", Version: "v", Part: 1}, ""},
+	} {
 		if _, err := c.Head(within(t), fetch.key, fetch.none); err != nil {
 			t.Fatal(err)
 		}
@@ -178,7 +184,10 @@ func readAllWays(t *testing.T, c *Client) {
 func TestSpecialBucketsUseTheSDK(t *testing.T) {
 	cases := []struct{ bucket, host, has string }{
 		{"dir--euc1-az1--x-s3", "dir--euc1-az1--x-s3.s3express-euc1-az1.eu-central-1.amazonaws.com", "X-Amz-S3session-Token:[SESSION]"},
-		{"arn:aws:s3:eu-central-1:123456789012:accesspoint/point", "point-123456789012.s3-accesspoint.eu-central-1.amazonaws.com", "/eu-central-1/s3/aws4_request"},
+		{
+			"arn:aws:s3:eu-central-1:123456789012:accesspoint/point",
+			"point-123456789012.s3-accesspoint.eu-central-1.amazonaws.com", "/eu-central-1/s3/aws4_request",
+		},
 		{"arn:aws:s3::123456789012:accesspoint/multi.mrap", "multi.mrap.accesspoint.s3-global.amazonaws.com", "AWS4-ECDSA-P256-SHA256"},
 	}
 	for _, c := range cases {
@@ -200,7 +209,8 @@ func TestUnusableBucketReportsTheReason(t *testing.T) {
 	s3 := newEverywhere(t)
 	client := s3.connect(t, func(o *Options) { o.Region = "no region" })
 	_, err := client.Head(within(t), object.Key{Name: "k"}, "")
-	if refused := asOriginError(err); refused == nil || refused.Status != http.StatusBadGateway || !strings.Contains(err.Error(), "region") {
+	refused := asOriginError(err)
+	if refused == nil || refused.Status != http.StatusBadGateway || !strings.Contains(err.Error(), "region") {
 		t.Error(err)
 	}
 	if got := s3.take(); got != nil {

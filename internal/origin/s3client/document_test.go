@@ -19,24 +19,31 @@ func TestRewrite(t *testing.T) {
 	deep := strings.Repeat("<a>", maxDepth) + strings.Repeat("</a>", maxDepth)
 	cases := []struct{ name, text, want string }{ // want of "" means refused
 		{
-			"a list", head + `<ListBucketResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Name>acme</Name><Prefix></Prefix><Marker/></ListBucketResult>`,
-			head + `<ListBucketResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Name>a&amp;b</Name><Prefix></Prefix><Marker/></ListBucketResult>`,
+			"a list", head + `<ListBucketResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/">` +
+				`<Name>acme</Name><Prefix></Prefix><Marker/></ListBucketResult>`,
+			head + `<ListBucketResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/">` +
+				`<Name>a&amp;b</Name><Prefix></Prefix><Marker/></ListBucketResult>`,
 		},
 		{
-			"names of other things", `<ListBucketResult><Name>acme</Name><Contents><Key>k</Key><Name>n</Name></Contents></ListBucketResult>`,
+			"names of other things",
+			`<ListBucketResult><Name>acme</Name><Contents><Key>k</Key><Name>n</Name></Contents></ListBucketResult>`,
 			`<ListBucketResult><Name>a&amp;b</Name><Contents><Key>k</Key><Name>n</Name></Contents></ListBucketResult>`,
 		},
 		{"no name", "<ListBucketResult></ListBucketResult>\n", "<ListBucketResult></ListBucketResult>\n"},
 		{"an empty root", "<ListBucketResult />", "<ListBucketResult />"},
 		{
-			"references that XML does not know", "<ListBucketResult><Name>x</Name><Contents><Key>&#x1;&amp;</Key></Contents></ListBucketResult>",
+			"references that XML does not know",
+			"<ListBucketResult><Name>x</Name><Contents><Key>&#x1;&amp;</Key></Contents></ListBucketResult>",
 			"<ListBucketResult><Name>a&amp;b</Name><Contents><Key>&#x1;&amp;</Key></Contents></ListBucketResult>",
 		},
 		{
 			"comments and quotes", `<!-- <Name> --><ListBucketResult a='>' b="'"><Name >x</Name ></ListBucketResult><!-- -->`,
 			`<!-- <Name> --><ListBucketResult a='>' b="'"><Name >a&amp;b</Name ></ListBucketResult><!-- -->`,
 		},
-		{"a tag over lines", "<ListBucketResult\n a='b'\n><Name\n>x</Name\n></ListBucketResult>", "<ListBucketResult\n a='b'\n><Name\n>a&amp;b</Name\n></ListBucketResult>"},
+		{
+			"a tag over lines", "<ListBucketResult\n a='b'\n><Name\n>x</Name\n></ListBucketResult>",
+			"<ListBucketResult\n a='b'\n><Name\n>a&amp;b</Name\n></ListBucketResult>",
+		},
 
 		{"nothing", "", ""},
 		{"text", "hello", ""},
@@ -157,17 +164,25 @@ func TestQueries(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"<Name>route</Name>", "<CommonPrefixes><Prefix>dir/sp+ace%2Bplus%26</Prefix></CommonPrefixes>", "<MaxKeys>5</MaxKeys>", "<StartAfter>a%2Bb</StartAfter>"} {
+	for _, want := range []string{
+		"<Name>route</Name>", "<CommonPrefixes><Prefix>dir/sp+ace%2Bplus%26</Prefix></CommonPrefixes>",
+		"<MaxKeys>5</MaxKeys>", "<StartAfter>a%2Bb</StartAfter>",
+	} {
 		if !strings.Contains(string(d.Text), want) {
 			t.Errorf("no %s in %s", want, d.Text)
 		}
 	}
 	received := s.Queries("b")[0]
-	if received.Header.Get("X-Amz-Optional-Object-Attributes") != "RestoreStatus" || !strings.Contains(received.Target, "fetch-owner=true") || received.Header.Get("Authorization") == "" {
+	if received.Header.Get("X-Amz-Optional-Object-Attributes") != "RestoreStatus" ||
+		!strings.Contains(received.Target, "fetch-owner=true") || received.Header.Get("Authorization") == "" {
 		t.Errorf("asked for %s, %v", received.Target, received.Header)
 	}
-	for operation, want := range map[object.Operation]string{object.GetObjectTagging: "<Key>a</Key>", object.GetObjectAttributes: "<ObjectSize>7</ObjectSize>"} {
-		d, err := s.Query(within(t), object.Query{Operation: operation, Key: s.key, Attributes: object.Attributes{Names: "ETag,ObjectSize", MaxParts: 3, PartsFrom: 2}})
+	for operation, want := range map[object.Operation]string{
+		object.GetObjectTagging: "<Key>a</Key>", object.GetObjectAttributes: "<ObjectSize>7</ObjectSize>",
+	} {
+		d, err := s.Query(within(t), object.Query{
+			Operation: operation, Key: s.key, Attributes: object.Attributes{Names: "ETag,ObjectSize", MaxParts: 3, PartsFrom: 2},
+		})
 		if err != nil || !strings.Contains(string(d.Text), want) {
 			t.Errorf("%d: %v, %+v", operation, err, d)
 		}
@@ -187,15 +202,18 @@ func TestQueries(t *testing.T) {
 			t.Errorf("%s: %s", name, d.Text)
 		}
 	}
-	if _, err := s.Query(within(t), object.Query{Operation: object.GetObjectTagging, Key: object.Key{Bucket: "route"}}); asOriginError(err) == nil {
+	if _, err := s.Query(within(t),
+		object.Query{Operation: object.GetObjectTagging, Key: object.Key{Bucket: "route"}}); asOriginError(err) == nil {
 		t.Errorf("tags with an empty name: %v", err)
 	}
 }
 
 // The keys of a bucket with a prefix have it in every part of S3's documents, and clients see none of it.
 func TestNamesWithoutThePrefix(t *testing.T) {
-	const list = `<ListBucketResult><Name>acme</Name><Prefix>%[1]sx</Prefix><Marker>%[1]s</Marker><StartAfter></StartAfter><NextMarker>%[1]sz</NextMarker>` +
-		`<Contents><Key>%[1]sx&amp;%%25</Key><Owner><ID>a/</ID></Owner></Contents><CommonPrefixes><Prefix>%[1]sx/</Prefix></CommonPrefixes></ListBucketResult>`
+	const list = `<ListBucketResult><Name>acme</Name><Prefix>%[1]sx</Prefix>` +
+		`<Marker>%[1]s</Marker><StartAfter></StartAfter><NextMarker>%[1]sz</NextMarker>` +
+		`<Contents><Key>%[1]sx&amp;%%25</Key><Owner><ID>a/</ID></Owner></Contents>` +
+		`<CommonPrefixes><Prefix>%[1]sx/</Prefix></CommonPrefixes></ListBucketResult>`
 	for _, c := range []struct {
 		prefix, text string
 		encoded      bool

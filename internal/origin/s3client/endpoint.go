@@ -53,7 +53,8 @@ func chooseEndpoint(o *s3.Options, configured string) {
 	kind := &o.EndpointOptions
 	if configured != "" {
 		o.BaseEndpoint = &configured
-		kind.UseFIPSEndpoint, kind.UseDualStackEndpoint = aws.FIPSEndpointStateDisabled, aws.DualStackEndpointStateDisabled
+		kind.UseFIPSEndpoint = aws.FIPSEndpointStateDisabled
+		kind.UseDualStackEndpoint = aws.DualStackEndpointStateDisabled
 		return
 	}
 	if isOn(fipsVariable) {

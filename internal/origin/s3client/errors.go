@@ -59,7 +59,8 @@ func (c *Client) readRefusal(res *http.Response) (refused *object.OriginError, d
 	}
 	text, err := readError(res)
 	if err == nil && xml.Unmarshal(text, &document) == nil {
-		refused.Code, refused.Message, refused.Details = document.Code, document.Message, document.details(isAboutRequest)
+		refused.Code, refused.Message = document.Code, document.Message
+		refused.Details = document.details(isAboutRequest)
 	}
 	return refused, document
 }

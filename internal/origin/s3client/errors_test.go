@@ -26,11 +26,31 @@ func TestRefusals(t *testing.T) {
 		{"404", s3test.Step{Status: 404, Code: "NoSuchKey"}, object.OriginError{Status: 404, Code: "NoSuchKey"}},
 		{"403", s3test.Step{Status: 403, Code: "AccessDenied"}, object.OriginError{Status: 403, Code: "AccessDenied"}},
 		{"500", s3test.Step{Status: 500, Code: "InternalError"}, object.OriginError{Status: 500, Code: "InternalError"}},
-		{"503 in seconds", s3test.Step{Status: 503, Code: "SlowDown", Header: header("Retry-After", "7")}, object.OriginError{Status: 503, Code: "SlowDown", RetryAfter: 7}},
-		{"503 with a date", s3test.Step{Status: 503, Code: "SlowDown", Header: header("Retry-After", "Thu, 01 Jan 2026 00:00:09 GMT")}, object.OriginError{Status: 503, Code: "SlowDown", RetryAfter: 9}},
-		{"503 for years", s3test.Step{Status: 503, Code: "SlowDown", Header: header("Retry-After", "99999999")}, object.OriginError{Status: 503, Code: "SlowDown", RetryAfter: 3600}},
-		{"redirect", s3test.Step{Status: 301, Code: "PermanentRedirect", Header: header("Location", "/b/other")}, object.OriginError{Status: 301, Code: "PermanentRedirect"}},
-		{"temporary redirect", s3test.Step{Status: 307, Code: "TemporaryRedirect", Header: header("Location", "/b/other")}, object.OriginError{Status: 307, Code: "TemporaryRedirect"}},
+		{
+			"503 in seconds",
+			s3test.Step{Status: 503, Code: "SlowDown", Header: header("Retry-After", "7")},
+			object.OriginError{Status: 503, Code: "SlowDown", RetryAfter: 7},
+		},
+		{
+			"503 with a date",
+			s3test.Step{Status: 503, Code: "SlowDown", Header: header("Retry-After", "Thu, 01 Jan 2026 00:00:09 GMT")},
+			object.OriginError{Status: 503, Code: "SlowDown", RetryAfter: 9},
+		},
+		{
+			"503 for years",
+			s3test.Step{Status: 503, Code: "SlowDown", Header: header("Retry-After", "99999999")},
+			object.OriginError{Status: 503, Code: "SlowDown", RetryAfter: 3600},
+		},
+		{
+			"redirect",
+			s3test.Step{Status: 301, Code: "PermanentRedirect", Header: header("Location", "/b/other")},
+			object.OriginError{Status: 301, Code: "PermanentRedirect"},
+		},
+		{
+			"temporary redirect",
+			s3test.Step{Status: 307, Code: "TemporaryRedirect", Header: header("Location", "/b/other")},
+			object.OriginError{Status: 307, Code: "TemporaryRedirect"},
+		},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -79,7 +99,8 @@ func TestDeleteMarkers(t *testing.T) {
 		_, getErr := s.Get(within(t), object.Fetch{Key: s.key})
 		_, headErr := s.Head(within(t), s.key, "")
 		for _, err := range []error{getErr, headErr} {
-			if e := asOriginError(err); e == nil || e.Status != status || !e.DeleteMarker || e.Version != "marker" || !e.LastModified.Equal(s3test.LastModified) {
+			e := asOriginError(err)
+			if e == nil || e.Status != status || !e.DeleteMarker || e.Version != "marker" || !e.LastModified.Equal(s3test.LastModified) {
 				t.Errorf("%d: %+v", status, e)
 			}
 		}
@@ -151,7 +172,9 @@ func TestEmptyNamesAreNotSent(t *testing.T) {
 func TestDetailsOfErrors(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusBadRequest)
-		_, _ = io.WriteString(w, "<Error><Code>InvalidArgument</Code><Message>m</Message><ArgumentName>a</ArgumentName><ArgumentValue>&lt;b</ArgumentValue><BucketName>acme</BucketName><AWSAccessKeyId>AK</AWSAccessKeyId></Error>")
+		_, _ = io.WriteString(w,
+			"<Error><Code>InvalidArgument</Code><Message>m</Message><ArgumentName>a</ArgumentName>"+
+				"<ArgumentValue>&lt;b</ArgumentValue><BucketName>acme</BucketName><AWSAccessKeyId>AK</AWSAccessKeyId></Error>")
 	}))
 	defer s.Close()
 	_, err := connect(t, s.URL, nil).Write(within(t), &object.Write{Method: "PUT", Key: object.Key{Name: "k"}, Hash: "UNSIGNED-PAYLOAD"})

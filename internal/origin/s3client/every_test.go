@@ -57,7 +57,8 @@ func TestEveryBucket(t *testing.T) {
 	if got := read("stranger"); got != "8" {
 		t.Errorf("a new bucket: %s", got)
 	}
-	d, err := s.Query(within(t), object.Query{Operation: object.ListObjectsV2, Key: object.Key{Bucket: "news"}, List: object.List{MaxKeys: -1}})
+	d, err := s.Query(within(t),
+		object.Query{Operation: object.ListObjectsV2, Key: object.Key{Bucket: "news"}, List: object.List{MaxKeys: -1}})
 	if err != nil || !strings.Contains(string(d.Text), "<Name>news</Name>") {
 		t.Errorf("%v %v", d, err)
 	}

@@ -32,7 +32,8 @@ func connectToEvery(t *testing.T, s3 http.HandlerFunc) *Client {
 }
 
 func bucketPage(name, token string) string {
-	return "<ListAllMyBucketsResult><Buckets><Bucket><Name>" + name + "</Name></Bucket></Buckets><ContinuationToken>" + token + "</ContinuationToken></ListAllMyBucketsResult>"
+	return "<ListAllMyBucketsResult><Buckets><Bucket><Name>" + name +
+		"</Name></Bucket></Buckets><ContinuationToken>" + token + "</ContinuationToken></ListAllMyBucketsResult>"
 }
 
 // TestTheFirstRequestFindsTheRegion sends each kind of request to a bucket that the client has not used before.

@@ -59,7 +59,8 @@ func (a advisor) fault(cause Cause, symptom, cure, detail string) *Fault {
 func (a advisor) ofSilence(err error) *Fault {
 	symptom, cure := "no answer", "check "+a.key("endpoint")+", and that this machine can reach it"
 	if a.o.Endpoint == "" {
-		cure = "check " + a.key("region") + ", and that this machine can reach AWS; for another S3, set " + a.key("endpoint")
+		cure = "check " + a.key("region") +
+			", and that this machine can reach AWS; for another S3, set " + a.key("endpoint")
 	}
 	switch {
 	case has[*net.DNSError](err):
@@ -68,11 +69,13 @@ func (a advisor) ofSilence(err error) *Fault {
 			cure += "; if buckets have no host names of their own, set " + a.key("path_style") + " to true"
 		}
 	case has[x509.UnknownAuthorityError](err):
-		symptom, cure = "the certificate is from an unknown CA", "set "+a.key("ca_file")+" to the CA of "+a.key("endpoint")
+		symptom, cure = "the certificate is from an unknown CA",
+			"set "+a.key("ca_file")+" to the CA of "+a.key("endpoint")
 	case has[x509.HostnameError](err):
 		symptom, cure = "the certificate is for another host", "use a name from the certificate in "+a.key("endpoint")
 	case has[x509.CertificateInvalidError](err):
-		symptom, cure = "the certificate is not valid", "check this machine's clock, and the certificate of "+a.key("endpoint")
+		symptom, cure = "the certificate is not valid",
+			"check this machine's clock, and the certificate of "+a.key("endpoint")
 	case has[tls.RecordHeaderError](err):
 		symptom, cure = "the server does not use TLS", "begin "+a.key("endpoint")+" with http://, or correct its port"
 	}
@@ -93,8 +96,10 @@ func (a advisor) ofAnswer(e *object.OriginError, h http.Header) *Fault {
 	case e.Code == "NoSuchBucket", e.Code == "InvalidBucketName":
 		return a.fault(WrongBucket, symptom, "correct "+a.key("bucket")+", or create the bucket", e.Message)
 	case e.Code == "AllAccessDisabled", e.Code == "AccountProblem":
-		return a.fault(WrongBucket, symptom, "check "+a.key("bucket")+", and the account that owns the bucket", e.Message)
-	case e.Status == http.StatusForbidden, e.Status == http.StatusRequestedRangeNotSatisfiable, e.Status == http.StatusNotFound && e.Code != "":
+		return a.fault(WrongBucket, symptom,
+			"check "+a.key("bucket")+", and the account that owns the bucket", e.Message)
+	case e.Status == http.StatusForbidden, e.Status == http.StatusRequestedRangeNotSatisfiable,
+		e.Status == http.StatusNotFound && e.Code != "":
 		return nil
 	case e.Status == http.StatusUnauthorized:
 		return a.fault(WrongCredentials, symptom, a.credentialsCure(), e.Message)
@@ -140,7 +145,8 @@ func (a advisor) credentialsCure() string {
 	case a.o.AccessKey != "":
 		return "correct the credentials in " + a.key("access_key") + " and " + a.key("secret_key")
 	}
-	return "give the process valid AWS credentials (variables, profile or role), or set " + a.key("access_key") + " and " + a.key("secret_key") +
+	return "give the process valid AWS credentials (variables, profile or role), or set " + a.key("access_key") +
+		" and " + a.key("secret_key") +
 		"; for a public bucket, set " + a.key("anonymous") + " to true"
 }
 

@@ -11,7 +11,10 @@ import (
 
 // FuzzParseFolders reads a name as a document, which must not panic, and as the folders of a list.
 func FuzzParseFolders(f *testing.F) {
-	for _, seed := range []string{"a/", "/", "<a&b>\"'/", "</Prefix></CommonPrefixes>", "<CommonPrefixes></CommonPrefixes>", "ä\t日本/", "&amp;/", "<CommonPrefixes><Prefix>&x;</Prefix></CommonPrefixes>"} {
+	for _, seed := range []string{
+		"a/", "/", "<a&b>\"'/", "</Prefix></CommonPrefixes>", "<CommonPrefixes></CommonPrefixes>", "ä\t日本/", "&amp;/",
+		"<CommonPrefixes><Prefix>&x;</Prefix></CommonPrefixes>",
+	} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, name string) {

@@ -51,7 +51,8 @@ func TestRefusedCredentialsAreTheNodesFailure(t *testing.T) {
 			for range 5 {
 				err := readBoth(t, client)
 				refused := asOriginError(err)
-				if want := map[bool]int{true: http.StatusBadGateway, false: c.status}[c.ours]; refused == nil || refused.Status != want || refused.Code != code || errors.Is(err, ErrCredentials) != c.ours {
+				want := map[bool]int{true: http.StatusBadGateway, false: c.status}[c.ours]
+				if refused == nil || refused.Status != want || refused.Code != code || errors.Is(err, ErrCredentials) != c.ours {
 					t.Errorf("got %v, want %d", err, want)
 				}
 			}
@@ -83,7 +84,9 @@ func TestRotatedCredentials(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	chain(t, map[string]string{"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "", "AWS_SHARED_CREDENTIALS_FILE": file, "AWS_EC2_METADATA_DISABLED": "true"})
+	chain(t, map[string]string{
+		"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "", "AWS_SHARED_CREDENTIALS_FILE": file, "AWS_EC2_METADATA_DISABLED": "true",
+	})
 	clock := &clock{at: time.Now()}
 	s3 := s3test.StartPicky(t, 403, "InvalidAccessKeyId")
 	write("ONE")
@@ -118,13 +121,18 @@ func TestRotatedCredentials(t *testing.T) {
 // If S3 refuses credentials that a service has given for a token, the token's file is read again. The
 // service here returns the token itself as the access key.
 func TestRotatedTokens(t *testing.T) {
-	const sts = "<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>%s</AccessKeyId><SecretAccessKey>S</SecretAccessKey>" +
-		"<SessionToken>T</SessionToken><Expiration>2099-01-01T00:00:00Z</Expiration></Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>"
+	const sts = "<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult>" +
+		"<Credentials><AccessKeyId>%s</AccessKeyId><SecretAccessKey>S</SecretAccessKey>" +
+		"<SessionToken>T</SessionToken>" +
+		"<Expiration>2099-01-01T00:00:00Z</Expiration></Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>"
 	for name, c := range map[string]struct {
 		url, file string // the variables with the service's URL and the token's file
 		answer    string
 	}{
-		"container":    {"AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", `{"AccessKeyId":"%s","SecretAccessKey":"S","Token":"T","Expiration":"2099-01-01T00:00:00Z"}`},
+		"container": {
+			"AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE",
+			`{"AccessKeyId":"%s","SecretAccessKey":"S","Token":"T","Expiration":"2099-01-01T00:00:00Z"}`,
+		},
 		"web identity": {"AWS_ENDPOINT_URL_STS", "AWS_WEB_IDENTITY_TOKEN_FILE", sts},
 	} {
 		t.Run(name, func(t *testing.T) {

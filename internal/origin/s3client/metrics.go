@@ -29,6 +29,8 @@ const (
 	permissionKind kind = "permission"
 )
 
+var kinds = [...]kind{getKind, headKind, listKind, attributesKind, taggingKind, probeKind, writeKind, permissionKind}
+
 var outcomes = [...]string{"ok", "not_modified", "client_error", "error", "canceled"}
 
 // counters are the metrics of one replica. The counters exist from the start, so that rates begin
@@ -48,13 +50,14 @@ func newCounters(l Labels, timed func(time.Duration)) counters {
 		bytes:    l.Counter("rookery_origin_bytes_total", ""),
 		timed:    timed,
 	}
-	for _, k := range [...]kind{getKind, headKind, listKind, attributesKind, taggingKind, probeKind, writeKind, permissionKind} {
+	for _, k := range kinds {
 		c.requests[k] = map[string]*metrics.Counter{}
 		for _, o := range outcomes {
 			c.requests[k][o] = l.Counter("rookery_origin_requests_total", fmt.Sprintf(`,kind=%q,outcome=%q`, k, o))
 		}
 		c.seconds[k] = sync.OnceValue(func() *metrics.PrometheusHistogram {
-			return l.Set.GetOrCreatePrometheusHistogram(l.Name("rookery_origin_request_duration_seconds", fmt.Sprintf(`,kind=%q`, k)))
+			name := l.Name("rookery_origin_request_duration_seconds", fmt.Sprintf(`,kind=%q`, k))
+			return l.Set.GetOrCreatePrometheusHistogram(name)
 		})
 	}
 	return c

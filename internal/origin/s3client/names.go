@@ -10,7 +10,9 @@ import (
 
 // outside returns the error for a name that could lead out of the bucket's view.
 func outside() error {
-	return &object.OriginError{Status: http.StatusBadRequest, Code: "InvalidURI", Message: "Couldn't parse the specified URI."}
+	return &object.OriginError{
+		Status: http.StatusBadRequest, Code: "InvalidURI", Message: "Couldn't parse the specified URI.",
+	}
 }
 
 // keyOf replaces the name of an object by its key at S3.

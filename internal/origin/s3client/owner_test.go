@@ -26,7 +26,9 @@ func TestOwnedBy(t *testing.T) {
 			}))
 			defer s3.Close()
 			clock := &clock{at: time.Now()}
-			o, err := New(t.Context(), Options{Name: "route", Bucket: "b", Endpoint: s3.URL, PathStyle: true, AccessKey: "AKID", SecretKey: "SECRET", Now: clock.now})
+			o, err := New(t.Context(), Options{
+				Name: "route", Bucket: "b", Endpoint: s3.URL, PathStyle: true, AccessKey: "AKID", SecretKey: "SECRET", Now: clock.now,
+			})
 			if err != nil {
 				t.Fatal(err)
 			}

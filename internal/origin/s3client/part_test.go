@@ -18,7 +18,8 @@ func TestHeadOfAPart(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if info.Get("Content-Range") != want || info.Get("X-Amz-Mp-Parts-Count") != "3" || info.Get("X-Amz-Checksum-Crc32") != "" || info.ETag != s3test.ETag(s.object) {
+		if info.Get("Content-Range") != want || info.Get("X-Amz-Mp-Parts-Count") != "3" ||
+			info.Get("X-Amz-Checksum-Crc32") != "" || info.ETag != s3test.ETag(s.object) {
 			t.Errorf("part %d: %+v", part, info)
 		}
 	}
@@ -39,7 +40,7 @@ func TestInvalidHeadsOfAPart(t *testing.T) {
 	}{
 		"another length":  {2, http.Header{"Content-Range": {"bytes 10-19/25"}}, false},
 		"no size":         {2, http.Header{"Content-Range": {"bytes 10-24/*"}}, false},
-		"no place at all": {2, http.Header{"Content-Range": nil}, false},
+		"no range at all": {2, http.Header{"Content-Range": nil}, false},
 	} {
 		s.Script("b", "dir/k", s3test.Step{Header: c.header})
 		key := s.key

@@ -104,7 +104,8 @@ func (c *Client) inRegion(o *s3.Options) {
 
 func (c *Client) listV2(l *object.List) *s3.ListObjectsV2Input {
 	in := &s3.ListObjectsV2Input{
-		Bucket: &c.view.Bucket, Prefix: optional(l.Prefix), Delimiter: optional(l.Delimiter), StartAfter: optional(l.After),
+		Bucket: &c.view.Bucket, Prefix: optional(l.Prefix),
+		Delimiter: optional(l.Delimiter), StartAfter: optional(l.After),
 		ContinuationToken: optional(l.Token), MaxKeys: maxKeys(l), EncodingType: encoding(l),
 		OptionalObjectAttributes: extras(l),
 	}

@@ -28,7 +28,8 @@ func fetchedRange(res *http.Response, r object.Range, sent time.Time) (*object.F
 			return nil, err
 		}
 	default:
-		return nil, fmt.Errorf("%w: status %d and the size %d to a GET of a range", object.ErrBroken, res.StatusCode, size)
+		return nil, fmt.Errorf("%w: status %d and the size %d to a GET of a range",
+			object.ErrBroken, res.StatusCode, size)
 	}
 	f.Info = newInfo(res, sent)
 	f.Info.Header, f.Info.Partial = slices.DeleteFunc(f.Info.Header, describesBody), true

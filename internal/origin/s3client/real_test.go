@@ -201,7 +201,8 @@ func realReads(t *testing.T, w writer, c *Client) {
 		whole.Body.Close()
 		for from, info := range map[string]*object.Info{"HEAD": head, "GET": whole.Info} {
 			if info.Size != size || !info.Strong() || info.LastModified.IsZero() || info.Get("Content-Type") != "text/x-rookery" ||
-				info.Get("Content-Encoding") != "x-pattern" || info.Get("Cache-Control") != "max-age=77" || info.Get("X-Amz-Meta-Colour") != "blue" {
+				info.Get("Content-Encoding") != "x-pattern" || info.Get("Cache-Control") != "max-age=77" ||
+				info.Get("X-Amz-Meta-Colour") != "blue" {
 				t.Errorf("%s of %d bytes: %+v", from, size, info)
 			}
 		}

@@ -26,7 +26,10 @@ const (
 
 // listName spreads the names over directories, and uses each special name about twenty times.
 func listName(n int) string {
-	odd := []string{"plain", "sp ace", "plus+", "per%20cent", "amp&<>\"'", "\u00fcn\u00ef", "\u65e5\u672c\u8a9e", "\U0001f426", "q?#;=", "*()!~", "e\u0301", "c\x01l"}
+	odd := []string{
+		"plain", "sp ace", "plus+", "per%20cent", "amp&<>\"'", "\u00fcn\u00ef",
+		"\u65e5\u672c\u8a9e", "\U0001f426", "q?#;=", "*()!~", "e\u0301", "c\x01l",
+	}
 	return fmt.Sprintf("dir %d/%s/%04d", n%7, odd[n%len(odd)], n)
 }
 
@@ -142,7 +145,8 @@ func realPages(ctx context.Context, t *testing.T, c *Client, straight *s3.Client
 	}
 	ours = object.Query{Operation: object.ListObjects, Key: ours.Key, List: l}
 	v1 := &s3.ListObjectsInput{
-		Bucket: in.Bucket, Prefix: in.Prefix, Delimiter: in.Delimiter, Marker: in.StartAfter, MaxKeys: in.MaxKeys, EncodingType: in.EncodingType,
+		Bucket: in.Bucket, Prefix: in.Prefix, Delimiter: in.Delimiter,
+		Marker: in.StartAfter, MaxKeys: in.MaxKeys, EncodingType: in.EncodingType,
 	}
 	for page := 1; page <= 30; page++ {
 		out, err := straight.ListObjects(ctx, v1)
@@ -191,7 +195,9 @@ func realSaid(ctx context.Context, t *testing.T, c *Client, straight *s3.Client,
 		t.Fatal(err)
 	}
 	sameDocument(t, "tags", d.Text, ear.text)
-	if _, err := straight.GetObjectAttributes(ctx, &s3.GetObjectAttributesInput{Bucket: &bucket, Key: &key, ObjectAttributes: []types.ObjectAttributes{"ETag", "ObjectSize", "StorageClass"}}); err != nil {
+	if _, err := straight.GetObjectAttributes(ctx, &s3.GetObjectAttributesInput{
+		Bucket: &bucket, Key: &key, ObjectAttributes: []types.ObjectAttributes{"ETag", "ObjectSize", "StorageClass"},
+	}); err != nil {
 		t.Fatal(err)
 	}
 	q.Operation, q.Attributes.Names = object.GetObjectAttributes, "ETag,ObjectSize,StorageClass"

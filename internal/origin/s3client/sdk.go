@@ -126,10 +126,13 @@ func awsConfig(ctx context.Context, o *Options) (aws.Config, *keys, error) {
 		return cfg, nil, err
 	}
 	cfg.Region = cmp.Or(cfg.Region, "us-east-1")
-	found := &keys{now: o.Now, log: o.Log.With("bucket", o.Name, "replica", o.Replica), find: func(ctx context.Context) (aws.CredentialsProvider, error) {
-		again, err := config.LoadDefaultConfig(ctx, with...)
-		return again.Credentials, err
-	}}
+	found := &keys{
+		now: o.Now, log: o.Log.With("bucket", o.Name, "replica", o.Replica),
+		find: func(ctx context.Context) (aws.CredentialsProvider, error) {
+			again, err := config.LoadDefaultConfig(ctx, with...)
+			return again.Credentials, err
+		},
+	}
 	first := cfg.Credentials
 	found.found.Store(&first)
 	cfg.Credentials = found
@@ -178,9 +181,9 @@ type standIn struct{ result any }
 
 func (standIn) ID() string { return "OperationDeserializer" }
 
-func (s standIn) HandleDeserialize(ctx context.Context, in middleware.DeserializeInput, next middleware.DeserializeHandler) (
-	middleware.DeserializeOutput, middleware.Metadata, error,
-) {
+func (s standIn) HandleDeserialize(
+	ctx context.Context, in middleware.DeserializeInput, next middleware.DeserializeHandler,
+) (middleware.DeserializeOutput, middleware.Metadata, error) {
 	out, metadata, err := next.HandleDeserialize(ctx, in)
 	out.Result = s.result
 	return out, metadata, err

@@ -35,7 +35,9 @@ func TestRedirectsAreNotFollowed(t *testing.T) {
 			t.Errorf("HEAD %d: %v", status, err)
 		}
 		_, err = c.Get(within(t), object.Fetch{Key: key})
-		if refused := asOriginError(err); refused == nil || refused.Status != status || !errors.Is(err, object.ErrBroken) || !strings.Contains(err.Error(), `region "eu-west-2"`) {
+		refused := asOriginError(err)
+		if refused == nil || refused.Status != status || !errors.Is(err, object.ErrBroken) ||
+			!strings.Contains(err.Error(), `region "eu-west-2"`) {
 			t.Errorf("GET %d: %v", status, err)
 		}
 		if n := requests.Load(); n != 2 {
@@ -90,7 +92,11 @@ func TestTheCredentialChainIsNotGuarded(t *testing.T) {
 		case "/latest/meta-data/iam/security-credentials/":
 			_, _ = w.Write([]byte("role"))
 		default:
-			_, _ = w.Write([]byte(`{"Code":"Success","AccessKeyId":"AKID","SecretAccessKey":"SECRET","Token":"T","Expiration":"2099-01-01T00:00:00Z"}`))
+			_, _ = w.Write(
+				[]byte(
+					`{"Code":"Success","AccessKeyId":"AKID","SecretAccessKey":"SECRET","Token":"T","Expiration":"2099-01-01T00:00:00Z"}`,
+				),
+			)
 		}
 	}))
 	defer metadata.Close()

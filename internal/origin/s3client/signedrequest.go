@@ -24,7 +24,8 @@ func checkFraming(w *object.Write) error {
 	h := headerOf(w)
 	length, encoding := h["Content-Length"], h["Transfer-Encoding"]
 	switch {
-	case length != nil && (encoding != nil || w.Length < 0 || !slices.Equal(length, []string{strconv.FormatInt(w.Length, 10)})),
+	case length != nil &&
+		(encoding != nil || w.Length < 0 || !slices.Equal(length, []string{strconv.FormatInt(w.Length, 10)})),
 		encoding != nil && !slices.Equal(encoding, []string{"chunked"}):
 		return errFraming
 	}

@@ -35,7 +35,8 @@ func setSize(info *object.Info, size int64) {
 // end. For a longer one it requests the size, which must belong to the same version.
 func (c *Client) measure(x *exchange, res *http.Response, key object.Key, f *object.Fetched) error {
 	whole := f.Info != nil
-	if whole && slices.Contains(res.TransferEncoding, "chunked") { // without chunked encoding a truncated body looks complete
+	// without chunked encoding a truncated body looks complete
+	if whole && slices.Contains(res.TransferEncoding, "chunked") {
 		text, err := x.readUpTo(res.Body, maxBuffered+1)
 		if err != nil {
 			return err

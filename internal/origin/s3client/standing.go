@@ -41,8 +41,8 @@ func newStanding(o Options, region string, found *keys) *standing {
 // tellEvery is how often a continuing refusal is logged.
 const tellEvery = time.Minute
 
-// refuse turns S3's refusal of the credentials into a 502, since the node and not the client has failed. h is the header
-// of the answer, if there is one.
+// refuse turns S3's refusal of the credentials into a 502, since the node and not the client has failed. h is the
+// header of the answer, if there is one.
 func (s *standing) refuse(e *object.OriginError, h http.Header) error {
 	s.recordRefusal(s.advisor.ofRefusal(e, h))
 	s.requestCheck() // a probe may not detect the end of the refusal, since the 404 to a HEAD has no code
@@ -82,8 +82,8 @@ func (s *standing) works() {
 	}
 }
 
-// doubtBucket requests a check after an answer that the bucket is missing or elsewhere. The answer alone proves no fault:
-// it may be about the source of a copy.
+// doubtBucket requests a check after an answer that the bucket is missing or elsewhere. The answer alone proves no
+// fault: it may be about the source of a copy.
 func (s *standing) doubtBucket() {
 	if s.advisor.o.Bucket != object.Every { // its buckets come and go
 		s.requestCheck()

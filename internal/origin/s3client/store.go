@@ -31,7 +31,9 @@ func NewStore(ctx context.Context, o Options) (*Store, error) {
 	}
 	// Some S3s refuse the SDK's checksums. Buckets with Object Lock want one, and accept Content-MD5.
 	cfg.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
-	return &Store{client: newSDK(cfg, &o, transport), bucket: o.Bucket, http: transport, keys: found, timeout: o.Timeout}, nil
+	return &Store{
+		client: newSDK(cfg, &o, transport), bucket: o.Bucket, http: transport, keys: found, timeout: o.Timeout,
+	}, nil
 }
 
 // Put stores an object, or replaces it. It ends after Options.Timeout.

@@ -13,7 +13,8 @@ import (
 func realStore(t *testing.T, w writer, address string) {
 	open := func(secret string) *Store {
 		s, err := NewStore(t.Context(), Options{
-			Name: "audit_log", Bucket: realBucket, Region: realRegion, Endpoint: "http://" + address, PathStyle: true, AccessKey: realKey, SecretKey: secret,
+			Name: "audit_log", Bucket: realBucket, Region: realRegion, Endpoint: "http://" + address,
+			PathStyle: true, AccessKey: realKey, SecretKey: secret,
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -21,12 +21,15 @@ const ackTimeout = 3 * time.Second
 // dialer returns the dialer of every connection to S3.
 func (o *Options) dialer() *net.Dialer {
 	allowed := netguard.Control(o.AllowLinkLocal)
-	return &net.Dialer{Timeout: o.Timeout, KeepAlive: 30 * time.Second, Control: func(network, address string, c syscall.RawConn) error {
-		if err := allowed(network, address, c); err != nil {
-			return err
-		}
-		return limitAcks(c, ackTimeout)
-	}}
+	return &net.Dialer{
+		Timeout: o.Timeout, KeepAlive: 30 * time.Second,
+		Control: func(network, address string, c syscall.RawConn) error {
+			if err := allowed(network, address, c); err != nil {
+				return err
+			}
+			return limitAcks(c, ackTimeout)
+		},
+	}
 }
 
 // newTransport uses HTTP/1.1, so that each body has its own connection and a slow one blocks no other.

@@ -73,7 +73,9 @@ func numbered(size int) []byte {
 }
 
 func putOf(body []byte) *object.Write {
-	return &object.Write{Method: http.MethodPut, Key: object.Key{Name: "k"}, Body: bytes.NewReader(body), Length: int64(len(body)), Hash: "UNSIGNED-PAYLOAD"}
+	return &object.Write{
+		Method: http.MethodPut, Key: object.Key{Name: "k"}, Body: bytes.NewReader(body), Length: int64(len(body)), Hash: "UNSIGNED-PAYLOAD",
+	}
 }
 
 func withCRC32(w *object.Write) *object.Write {
@@ -186,7 +188,8 @@ func TestUploadsWithATrailer(t *testing.T) {
 		if want = append(want, "0\r\nx-amz-checksum-crc32:AAAAAA==\r\n\r\n"...); !bytes.Equal(got.body, want) {
 			t.Errorf("%d bytes are encoded as %d, want %d in chunks of %v", size, len(got.body), len(want), chunks)
 		}
-		if !slices.Equal(got.Header["Content-Encoding"], []string{"gzip,aws-chunked"}) || got.Header.Get("X-Amz-Decoded-Content-Length") != strconv.Itoa(size) {
+		if !slices.Equal(got.Header["Content-Encoding"], []string{"gzip,aws-chunked"}) ||
+			got.Header.Get("X-Amz-Decoded-Content-Length") != strconv.Itoa(size) {
 			t.Errorf("%d bytes: %v", size, got.Header)
 		}
 	}

@@ -11,7 +11,9 @@ import (
 type Usage struct {
 	Gets, Heads int
 	Documents   int // lists, attributes and tags
-	Errors      int // requests that failed with a 5xx or without an answer; they are in the other numbers too, apart from writes
+	// Errors counts requests that failed with a 5xx or without an answer. Except for writes, the other numbers
+	// include them.
+	Errors int
 	// RefusedClients are requests with a client's own signature that S3 refused. AWS does not bill them to the
 	// bucket's owner, and they are in no other number.
 	RefusedClients int

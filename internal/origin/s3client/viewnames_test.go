@@ -38,7 +38,8 @@ func TestReadsBelowAPrefix(t *testing.T) {
 		_, getErr := s.Get(within(t), object.Fetch{Key: object.Key{Name: name}})
 		_, tagErr := s.Query(within(t), object.Query{Operation: object.GetObjectTagging, Key: object.Key{Name: name}})
 		for _, err := range []error{err, getErr, tagErr} {
-			if refused := asOriginError(err); refused == nil || refused.Status != http.StatusNotFound && refused.Status != http.StatusBadRequest {
+			refused := asOriginError(err)
+			if refused == nil || refused.Status != http.StatusNotFound && refused.Status != http.StatusBadRequest {
 				t.Errorf("%q: %v", name, err)
 			}
 		}
@@ -81,7 +82,9 @@ func TestReadsBelowAPrefix(t *testing.T) {
 				}
 			}
 			slices.Sort(names)
-			if got := strings.Join(slices.Compact(names), " "); got != c.want || strings.Contains(text, "team") != strings.Contains(text, "<Name>team</Name>") || strings.Contains(text, "team-a") {
+			got := strings.Join(slices.Compact(names), " ")
+			if got != c.want || strings.Contains(text, "team") != strings.Contains(text, "<Name>team</Name>") ||
+				strings.Contains(text, "team-a") {
 				t.Errorf("%+v: %s, want %s in %s", c.list, got, c.want, text)
 			}
 		}

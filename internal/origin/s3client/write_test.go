@@ -39,7 +39,9 @@ func TestRequesterPays(t *testing.T) {
 		if got, err := c.Get(within(t), object.Fetch{Key: key}); err == nil {
 			got.Body.Close()
 		}
-		for _, operation := range []object.Operation{object.ListObjectsV2, object.ListObjects, object.GetObjectTagging, object.GetObjectAttributes} {
+		for _, operation := range []object.Operation{
+			object.ListObjectsV2, object.ListObjects, object.GetObjectTagging, object.GetObjectAttributes,
+		} {
 			_, _ = c.Query(within(t), object.Query{Operation: operation, Key: key, Attributes: object.Attributes{Names: "ETag"}})
 		}
 		_ = c.Probe(within(t))

@@ -44,17 +44,23 @@ func TestWritesBelowAPrefix(t *testing.T) {
 		},
 		{
 			"GET", "", "uploads=&prefix=x&prefix=&key-marker=xa", "", "GET /b?key-marker=team-a/xa&prefix=team-a/x&uploads= ",
-			"<ListMultipartUploadsResult><Prefix>team-a/x</Prefix><KeyMarker>team-a/xa</KeyMarker><NextKeyMarker/><Upload><Key>team-a/xb</Key></Upload></ListMultipartUploadsResult>",
-			"<ListMultipartUploadsResult><Prefix>x</Prefix><KeyMarker>xa</KeyMarker><NextKeyMarker/><Upload><Key>xb</Key></Upload></ListMultipartUploadsResult>",
+			"<ListMultipartUploadsResult><Prefix>team-a/x</Prefix><KeyMarker>team-a/xa</KeyMarker>" +
+				"<NextKeyMarker/><Upload><Key>team-a/xb</Key></Upload></ListMultipartUploadsResult>",
+			"<ListMultipartUploadsResult><Prefix>x</Prefix><KeyMarker>xa</KeyMarker>" +
+				"<NextKeyMarker/><Upload><Key>xb</Key></Upload></ListMultipartUploadsResult>",
 		},
 		{
 			"GET", "", "versions&encoding-type=url", "", "GET /b?encoding-type=url&key-marker=team-a/&prefix=team-a/&versions= ",
-			"<ListVersionsResult><Version><Key>team-a%2Fx</Key></Version><DeleteMarker><Key>team-a/y</Key></DeleteMarker></ListVersionsResult>",
+			"<ListVersionsResult><Version><Key>team-a%2Fx</Key></Version>" +
+				"<DeleteMarker><Key>team-a/y</Key></DeleteMarker></ListVersionsResult>",
 			"<ListVersionsResult><Version><Key>x</Key></Version><DeleteMarker><Key>y</Key></DeleteMarker></ListVersionsResult>",
 		},
 		{
-			"POST", "", "delete=", `<Delete xmlns="u"><Quiet>true</Quiet><Object><Key>a&amp;b</Key><VersionId>v</VersionId></Object><Object><Key>c</Key><ETag>"e"</ETag></Object></Delete>`,
-			`POST /b?delete= <Delete><Object><Key>team-a/a&amp;b</Key><VersionId>v</VersionId></Object><Object><Key>team-a/c</Key><ETag>&#34;e&#34;</ETag></Object><Quiet>true</Quiet></Delete>`,
+			"POST", "", "delete=",
+			`<Delete xmlns="u"><Quiet>true</Quiet><Object><Key>a&amp;b</Key>` +
+				`<VersionId>v</VersionId></Object><Object><Key>c</Key><ETag>"e"</ETag></Object></Delete>`,
+			`POST /b?delete= <Delete><Object><Key>team-a/a&amp;b</Key><VersionId>v</VersionId></Object>` +
+				`<Object><Key>team-a/c</Key><ETag>&#34;e&#34;</ETag></Object><Quiet>true</Quiet></Delete>`,
 			"<DeleteResult><Deleted><Key>team-a/a&amp;b</Key></Deleted><Error><Key>team-a/c</Key></Error></DeleteResult>",
 			"<DeleteResult><Deleted><Key>a&amp;b</Key></Deleted><Error><Key>c</Key></Error></DeleteResult>",
 		},
@@ -63,11 +69,13 @@ func TestWritesBelowAPrefix(t *testing.T) {
 		w := writeOf(t, test.method, test.name, test.query, test.body)
 		written, err := c.Write(within(t), w)
 		if err != nil || received != test.received || string(written.Document) != test.want {
-			t.Errorf("%s %s?%s: S3 was asked for\n%s, want\n%s; the client got %+v %v", test.method, test.name, test.query, received, test.received, written, err)
+			t.Errorf("%s %s?%s: S3 was asked for\n%s, want\n%s; the client got %+v %v",
+				test.method, test.name, test.query, received, test.received, written, err)
 		}
 	}
 	answer = "<InitiateMultipartUploadResult><Key>team-b/k</Key></InitiateMultipartUploadResult>"
-	if _, err := c.Write(within(t), &object.Write{Method: "POST", Key: object.Key{Name: "k"}, Query: "uploads="}); !errors.Is(err, object.ErrBroken) {
+	_, err := c.Write(within(t), &object.Write{Method: "POST", Key: object.Key{Name: "k"}, Query: "uploads="})
+	if !errors.Is(err, object.ErrBroken) {
 		t.Errorf("an answer about another key: %v", err)
 	}
 }
@@ -75,7 +83,10 @@ func TestWritesBelowAPrefix(t *testing.T) {
 // writeOf returns a write as the gateway makes it.
 func writeOf(t *testing.T, method, name, query, body string) *object.Write {
 	t.Helper()
-	w := &object.Write{Method: method, Key: object.Key{Name: name}, Query: query, Body: strings.NewReader(body), Length: int64(len(body)), Hash: "UNSIGNED-PAYLOAD"}
+	w := &object.Write{
+		Method: method, Key: object.Key{Name: name}, Query: query,
+		Body: strings.NewReader(body), Length: int64(len(body)), Hash: "UNSIGNED-PAYLOAD",
+	}
 	if query == "delete=" {
 		var err error
 		if w.Deletes, err = s3api.ReadDeletes(w.Body); err != nil {

@@ -35,14 +35,21 @@ func TestSlowResults(t *testing.T) {
 		is       error // another error; nil for none
 	}{
 		{name: "at once", pieces: []string{xml.Header + result}, document: xml.Header + result},
-		{name: "ten minutes", pieces: slices.Concat([]string{xml.Header}, blanks, []string{result}), working: 41, document: declaration + result},
+		{
+			name: "ten minutes", pieces: slices.Concat([]string{xml.Header}, blanks,
+				[]string{result}), working: 41, document: declaration + result,
+		},
 		{name: "blanks first", pieces: []string{" ", "\n" + declaration + result}, working: 1, document: declaration + result},
-		{name: "a split declaration", pieces: []string{"<?xml ", `version="1.0" encoding="UTF-8"?>`, result}, working: 1, document: declaration + result},
+		{
+			name: "a split declaration", pieces: []string{"<?xml ", `version="1.0" encoding="UTF-8"?>`, result},
+			working: 1, document: declaration + result,
+		},
 		{name: "blanks within", pieces: []string{"<R>a", " ", "b</R>"}, document: "<R>a b</R>"},
 		{name: "silence", pieces: []string{xml.Header, silence, result}, working: 1, status: 504},
 		{name: "no document", pieces: []string{xml.Header, " "}, working: 2, is: object.ErrBroken},
 		{
-			name: "an error", pieces: slices.Concat(slices.Repeat([]string{strings.Repeat(" ", 400)}, 200), []string{"<Error><Code>InvalidPart</Code></Error>"}),
+			name: "an error", pieces: slices.Concat(slices.Repeat([]string{strings.Repeat(" ", 400)}, 200),
+				[]string{"<Error><Code>InvalidPart</Code></Error>"}),
 			working: 200, status: 500, is: object.ErrAfter200,
 		},
 	} {
