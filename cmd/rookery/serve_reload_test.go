@@ -116,14 +116,21 @@ func TestSIGHUP(t *testing.T) {
 		t.Fatal(err)
 	}
 	request.Header.Set("Authorization", "Bearer t")
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer response.Body.Close()
-	body, _ := io.ReadAll(response.Body)
-	if response.StatusCode != 422 || !strings.Contains(string(body), s.file+":7:6: buckets[0].nome: unknown key") {
-		t.Errorf("POST: %d %s", response.StatusCode, body)
+	// The node logs the refusal shortly before its reload ends, and answers 409 until then.
+	var status int
+	var body []byte
+	until(t, "the end of the reload", func() bool {
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer response.Body.Close()
+		status = response.StatusCode
+		body, _ = io.ReadAll(response.Body)
+		return status != http.StatusConflict
+	})
+	if status != 422 || !strings.Contains(string(body), s.file+":7:6: buckets[0].nome: unknown key") {
+		t.Errorf("POST: %d %s", status, body)
 	}
 	http.DefaultClient.CloseIdleConnections()
 	s.signal(syscall.SIGTERM)
