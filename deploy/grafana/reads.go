@@ -14,65 +14,74 @@ func slowest(share float64, histogram, by string) string {
 }
 
 func reads() dashboard {
-	const duration = `rookery_request_duration_seconds_bucket{node,bucket!=""}`
-	const errors = `1 - sum(rate(rookery_requests_total{node,bucket!="",code!="5xx"}[%[1]s])) / ` +
-		`sum(rate(rookery_requests_total{node,bucket!=""}[%[1]s]))`
 	return dashboard{
 		name: "rookery-reads", title: "Rookery: latency and hit ratio", about: "What clients notice.",
-		panels: []panel{
-			{
-				kind: stat, title: "Hit ratio", width: 8, unit: percent,
-				about:   "The share of reads that needed nothing from S3.",
-				queries: []query{{hits("", "$__range"), ""}},
-			},
-			{
-				kind: stat, title: "Errors", width: 8, unit: percent, limits: []limit{{0.001, "orange"}, {0.01, "red"}},
-				about:   "The share of answers with a 5xx status. The objective of the alerts is 0.1 %.",
-				queries: []query{{fmt.Sprintf(errors, "$__range"), ""}},
-			},
-			{
-				kind: stat, title: "Incomplete answers", width: 8, unit: plain, limits: []limit{{1, "red"}},
-				about:   "Bodies that were cut short because the rest of the object could not be read. See the log.",
-				queries: []query{{`sum(increase(rookery_bodies_aborted_total{node,reason="source"}[$__range]))`, ""}},
-			},
-			{
-				kind: graph, title: "Duration of an answer, 99 %", width: 12, unit: seconds, exemplars: true,
-				about: "From the request to the last byte, so large objects and slow clients take long. " +
-					"Points are traced requests.",
-				queries: []query{{slowest(0.99, duration, ", source"), "{{source}}"}},
-			},
-			{
-				kind: graph, title: "Duration of an answer, 50 %", width: 12, unit: seconds,
-				about:   "Half of the answers take longer. hot is memory, peer another node, origin S3.",
-				queries: []query{{slowest(0.5, duration, ", source"), "{{source}}"}},
-			},
-			{
-				kind: graph, title: "Hit ratio by bucket", width: 12, unit: percent,
-				about:   "A falling line means new objects, too little disk, or short lifetimes of objects.",
-				queries: []query{{hits(" by (bucket)", "$__rate_interval"), "{{bucket}}"}},
-			},
-			{
-				kind: graph, title: "Answers by source", width: 12, unit: perSecond, stacked: true,
-				about: "Where the bytes came from: " +
-					"memory (hot), disk, another node (peer), S3 (origin), or none for errors.",
-				queries: []query{{
-					`sum by (source) (rate(rookery_requests_total{node,bucket!=""}[$__rate_interval]))`, "{{source}}",
-				}},
-			},
-			{
-				kind: graph, title: "Answers by status", width: 12, unit: perSecond, stacked: true,
-				about: "4xx are refusals and objects that do not exist, 5xx failures and overload.",
-				queries: []query{{
-					`sum by (code) (rate(rookery_requests_total{node,bucket!=""}[$__rate_interval]))`, "{{code}}",
-				}},
-			},
-			{
-				kind: graph, title: "Refused by a limit", width: 12, unit: perSecond,
-				about: "Requests and connections beyond a limit of the configuration. The legend names the limit.",
-				queries: []query{{
-					`sum by (limit) (rate(rookery_limits_hit_total{node}[$__rate_interval]))`, "{{limit}}",
-				}},
-			},
+		panels: append(readStats(), readGraphs()...),
+	}
+}
+
+func readStats() []panel {
+	const errors = `1 - sum(rate(rookery_requests_total{node,bucket!="",code!="5xx"}[%[1]s])) / ` +
+		`sum(rate(rookery_requests_total{node,bucket!=""}[%[1]s]))`
+	return []panel{
+		{
+			kind: stat, title: "Hit ratio", width: 8, unit: percent,
+			about:   "The share of reads that needed nothing from S3.",
+			queries: []query{{hits("", "$__range"), ""}},
+		},
+		{
+			kind: stat, title: "Errors", width: 8, unit: percent, limits: []limit{{0.001, "orange"}, {0.01, "red"}},
+			about:   "The share of answers with a 5xx status. The objective of the alerts is 0.1 %.",
+			queries: []query{{fmt.Sprintf(errors, "$__range"), ""}},
+		},
+		{
+			kind: stat, title: "Incomplete answers", width: 8, unit: plain, limits: []limit{{1, "red"}},
+			about:   "Bodies that were cut short because the rest of the object could not be read. See the log.",
+			queries: []query{{`sum(increase(rookery_bodies_aborted_total{node,reason="source"}[$__range]))`, ""}},
+		},
+	}
+}
+
+func readGraphs() []panel {
+	const duration = `rookery_request_duration_seconds_bucket{node,bucket!=""}`
+	return []panel{
+		{
+			kind: graph, title: "Duration of an answer, 99 %", width: 12, unit: seconds, exemplars: true,
+			about: "From the request to the last byte, so large objects and slow clients take long. " +
+				"Points are traced requests.",
+			queries: []query{{slowest(0.99, duration, ", source"), "{{source}}"}},
+		},
+		{
+			kind: graph, title: "Duration of an answer, 50 %", width: 12, unit: seconds,
+			about:   "Half of the answers take longer. hot is memory, peer another node, origin S3.",
+			queries: []query{{slowest(0.5, duration, ", source"), "{{source}}"}},
+		},
+		{
+			kind: graph, title: "Hit ratio by bucket", width: 12, unit: percent,
+			about:   "A falling line means new objects, too little disk, or short lifetimes of objects.",
+			queries: []query{{hits(" by (bucket)", "$__rate_interval"), "{{bucket}}"}},
+		},
+		{
+			kind: graph, title: "Answers by source", width: 12, unit: perSecond, stacked: true,
+			about: "Where the bytes came from: " +
+				"memory (hot), disk, another node (peer), S3 (origin), or none for errors.",
+			queries: []query{{
+				`sum by (source) (rate(rookery_requests_total{node,bucket!=""}[$__rate_interval]))`, "{{source}}",
+			}},
+		},
+		{
+			kind: graph, title: "Answers by status", width: 12, unit: perSecond, stacked: true,
+			about: "4xx are refusals and objects that do not exist, 5xx failures and overload.",
+			queries: []query{{
+				`sum by (code) (rate(rookery_requests_total{node,bucket!=""}[$__rate_interval]))`, "{{code}}",
+			}},
+		},
+		{
+			kind: graph, title: "Refused by a limit", width: 12, unit: perSecond,
+			about: "Requests and connections beyond a limit of the configuration. The legend names the limit.",
+			queries: []query{{
+				`sum by (limit) (rate(rookery_limits_hit_total{node}[$__rate_interval]))`, "{{limit}}",
+			}},
 		},
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"math"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -57,7 +58,12 @@ const (
 )
 
 func (s *Server) keys() keys {
-	return append(keys{
+	return slices.Concat(s.listenerKeys(), s.limitKeys(), s.clientKeys(), s.oldKeys())
+}
+
+// listenerKeys say where the node listens, which names it serves, and how it stops.
+func (s *Server) listenerKeys() keys {
+	return keys{
 		key("address", text(&s.Address, host, "0.0.0.0"), "127.0.0.1", "Address of the clients' listener"),
 		key("port", integer(&s.Port, 8080, maxPort), "80", "Port of that listener"),
 		key("domain", text(&s.Domain, domain, "").live(), "s3.example.com",
@@ -82,6 +88,12 @@ func (s *Server) keys() keys {
 			"How long answers under way may take after `server.drain`, when the port is closed. "+
 				"Then the node cuts them off and ends. "+
 				"See [how long a stop takes](operations.md#how-long-a-stop-takes)"),
+	}
+}
+
+// limitKeys bound requests and connections.
+func (s *Server) limitKeys() keys {
+	return keys{
 		key("max_concurrent_requests", integer(&s.MaxConcurrentRequests, 0, mostConnections).live().readLater().
 			as("number from 1 to one for each 32 KiB of `cache.memory`", "one for each 64 KiB of `cache.memory`: "+
 				"8192 for 512 MiB"), "1000",
@@ -109,6 +121,12 @@ func (s *Server) keys() keys {
 		key("request_timeout", seconds(&s.RequestTimeout, 0, time.Second, time.Hour).live(), "30",
 			"How long a request may take until its answer begins, with all timeouts and retries of S3; "+
 				"then the client gets 504. It does not bound the body"),
+	}
+}
+
+// clientKeys say how clients connect, how their addresses are found, and what they may send.
+func (s *Server) clientKeys() keys {
+	return keys{
 		nested("tls", optional(&s.TLS, (*TLS).keys, checkPair)),
 		key("proxy_protocol", networks(&s.ProxyProtocol), "[10.0.0.0/8]",
 			"Balancers whose connections begin with a header of the PROXY protocol, version 1 or 2. "+
@@ -120,7 +138,7 @@ func (s *Server) keys() keys {
 		nested("ip_filter", part(s.IPFilter.keys()).live()),
 		nested("rate_limits", part(s.RateLimits.keys()).live()),
 		nested("uploads", part(s.Uploads.keys("to the node", mostUploads)).live()),
-	}, s.oldKeys()...)
+	}
 }
 
 func (l *SecurityLimits) keys() keys {
