@@ -47,9 +47,11 @@ func (r *record) append(dst []byte, earlier int64) []byte {
 	return dst
 }
 
-// decode replaces the record with the next one, and returns the length of its encoding.
+// decode replaces the record with the next one, and returns the length of its encoding. It does not use
+// wire.Reader: this process wrote the input, and the checks of that reader make decoding about 70 % slower.
 func (r *record) decode(b []byte) int {
-	r.key, r.prefix, r.policy = binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:]), binary.LittleEndian.Uint16(b[16:])
+	r.key, r.prefix = binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:])
+	r.policy = binary.LittleEndian.Uint16(b[16:])
 	r.kind, r.flags = logs.Kind(b[18]), flags(b[19])
 	at := fixedBytes
 	var n [5]int64
