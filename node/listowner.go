@@ -29,7 +29,7 @@ func (l *lists) owner(b *bucket, q *object.Query) string {
 }
 
 // ownerFetch is a request to a list's owner. Later clients of this node wait for it, and then use the copy
-// that it has cached. It is not a cache.Flights, because the first client gets a counted reference to the
+// that it has cached. It is not a cache.Loading, because the first client gets a counted reference to the
 // document, which it must release.
 type ownerFetch struct {
 	done   chan struct{}

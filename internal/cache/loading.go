@@ -2,14 +2,17 @@ package cache
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/maypok86/otter/v2"
 )
 
 // Loading is a bounded cache whose entries expire. When it is full, it keeps the entries that are
-// used most often (W-TinyLFU), so it may drop a new entry at once. It is safe for concurrent use,
-// and has no goroutine of its own. Callers pass the time, so that their tests can set it.
+// used most often (W-TinyLFU), so it may drop a new entry at once. It is safe for concurrent use.
+// Callers pass the time, so that their tests can set it.
 type Loading[K comparable, V any] struct{ entries *otter.Cache[K, Entry[V]] }
 
 // Entry is a value, and the time at which it expires.
@@ -18,11 +21,18 @@ type Entry[V any] struct {
 	Until time.Time
 }
 
+// Loader fetches an entry. Its context has the values of the first caller's, but never ends,
+// because others may be waiting. So a Loader must limit its own time.
+type Loader[V any] func(context.Context) (Entry[V], error)
+
+// ErrPanicked is wrapped by the error that the callers get if their Loader panics.
+var ErrPanicked = errors.New("the loader panicked")
+
 // NewLoading returns a cache for at most size entries.
 func NewLoading[K comparable, V any](size int) *Loading[K, V] {
 	return &Loading[K, V]{otter.Must(&otter.Options[K, Entry[V]]{
 		MaximumSize: size,
-		Executor:    func(maintain func()) { maintain() },
+		Executor:    func(maintain func()) { maintain() }, // no goroutines in the background
 		Logger:      &otter.NoopLogger{},
 	})}
 }
@@ -35,25 +45,34 @@ func (c *Loading[K, V]) Get(key K, now time.Time) (value V, ok bool) {
 	return value, false
 }
 
-// Add stores value under key until the given time.
-func (c *Loading[K, V]) Add(key K, value V, until time.Time) {
-	c.entries.Set(key, Entry[V]{value, until})
-}
-
-// Load returns the value of key, and calls load if it is missing or has expired by now. Concurrent
-// callers share one call, which gets the first caller's ctx; the others wait until it returns,
-// even if their own ctx ends. An error is not cached.
-func (c *Loading[K, V]) Load(
-	ctx context.Context, key K, now time.Time, load func(context.Context) (Entry[V], error),
-) (V, error) {
-	if found, ok := c.entries.GetIfPresent(key); ok {
-		if now.Before(found.Until) {
-			return found.Value, nil
+// Load returns the value of key, and calls load if it is missing or has expired by now. An error is
+// not cached. Concurrent callers share one load. The caller that has started it waits for its
+// result; the others return their context's error as soon as it ends.
+func (c *Loading[K, V]) Load(ctx context.Context, key K, now time.Time, load Loader[V]) (V, error) {
+	c.removeExpired(key, now)
+	var (
+		loaded  Entry[V]
+		err     error
+		isFirst atomic.Bool
+	)
+	done := make(chan struct{})
+	go func() { // otter's own wait ignores contexts
+		defer close(done)
+		loader := otter.LoaderFunc[K, Entry[V]](func(ctx context.Context, _ K) (Entry[V], error) {
+			isFirst.Store(true)
+			return load.recovering(ctx)
+		})
+		loaded, err = c.entries.Get(context.WithoutCancel(ctx), key, loader)
+	}()
+	select {
+	case <-done:
+	case <-ctx.Done():
+		if !isFirst.Load() {
+			var none V
+			return none, ctx.Err()
 		}
-		c.removeExpired(key, now)
+		<-done
 	}
-	loader := func(ctx context.Context, _ K) (Entry[V], error) { return load(ctx) }
-	loaded, err := c.entries.Get(ctx, key, otter.LoaderFunc[K, Entry[V]](loader))
 	return loaded.Value, err
 }
 
@@ -67,11 +86,12 @@ func (c *Loading[K, V]) removeExpired(key K, now time.Time) {
 	})
 }
 
-// Remove removes the entry of key, if there is one.
-func (c *Loading[K, V]) Remove(key K) { c.entries.Invalidate(key) }
-
-// Len returns the number of entries, those that have expired included.
-func (c *Loading[K, V]) Len() int {
-	c.entries.CleanUp()
-	return c.entries.EstimatedSize()
+// recovering turns a panic into an error. In the goroutine of a load it would end the process.
+func (load Loader[V]) recovering(ctx context.Context) (_ Entry[V], err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("%w: %v", ErrPanicked, cause)
+		}
+	}()
+	return load(ctx)
 }
