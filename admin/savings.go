@@ -188,9 +188,9 @@ func savingsView(q savings.Query, l *Ledgers) *Savings {
 		Missing: nodeFaults(l.Missing), Synthetic: l.Synthetic, Warnings: l.Warnings, Rows: []SavingsRow{},
 	}
 	var total savings.Counts
-	l.Sum.Each(func(at time.Time, account savings.Place, counts savings.Counts) {
+	l.Sum.Each(func(at time.Time, account savings.Account, counts savings.Counts) {
 		total.Add(&counts)
-		if at.IsZero() && account == (savings.Place{}) {
+		if at.IsZero() && account == (savings.Account{}) {
 			return // the time that the nodes ran belongs to no bucket
 		}
 		row := savingsRow(&counts, &l.Prices)

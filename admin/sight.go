@@ -85,7 +85,7 @@ func visibleSavings(
 					continue
 				}
 				delete(period, account)
-				rest := savings.Place{Bucket: account.Bucket, Rest: true}
+				rest := savings.Account{Bucket: account.Bucket, Rest: true}
 				sum := period[rest]
 				sum.Add(&counts)
 				period[rest] = sum

@@ -58,7 +58,7 @@ func (h *handler) whatIf(w http.ResponseWriter, r *http.Request) {
 
 func whatIfView(f *Forecasts, now time.Time) *WhatIf {
 	var total savings.Counts
-	f.Sum.Each(func(_ time.Time, _ savings.Place, c savings.Counts) { total.Add(&c) })
+	f.Sum.Each(func(_ time.Time, _ savings.Account, c savings.Counts) { total.Add(&c) })
 	v := &WhatIf{
 		From: f.From.UTC(), To: now.UTC(), Currency: f.Currency,
 		Nodes: slices.Sorted(slices.Values(f.Nodes)), Missing: nodeFaults(f.Missing),

@@ -55,7 +55,7 @@ func listenWithRealCouncil(t testing.TB) (url string, state *purge.State) {
 func TestPurgeWithACouncil(t *testing.T) {
 	url, state := listenWithRealCouncil(t)
 	before := state.Note()
-	stateOf := func(name string) purge.Verdict {
+	stateOf := func(name string) purge.Validity {
 		return state.Judge(object.Key{Bucket: "public", Name: name}, nil, before)
 	}
 

@@ -86,7 +86,7 @@ func TestClientNoCache(t *testing.T) {
 		n.read(t, withCacheControl(get("k"), wantsNoCache), o)
 	}
 	c.expectRequests("k", 0, 4)
-	c.s3.Everything(&s3test.Step{Status: 500})
+	c.s3.Everything(&s3test.Stub{Status: 500})
 	if _, err := n.Open(context.Background(), withCacheControl(get("k"), wantsNoCache)); err == nil {
 		t.Error("a client that sent no-cache got a stale object")
 	}

@@ -94,7 +94,7 @@ func TestShortBodyIsAnError(t *testing.T) {
 	t.Run("S3", func(t *testing.T) {
 		c := newCluster(t, []string{"alone"})
 		c.put("k", "1", 3*mib, s3test.Meta{NoETag: true})
-		c.s3.Script(bucket, "k", s3test.Step{End: &s3test.End{After: 2*mib + 300_000, How: s3test.Cut}})
+		c.s3.Script(bucket, "k", s3test.Stub{End: &s3test.End{After: 2*mib + 300_000, How: s3test.Cut}})
 		a, err := c.nodes["alone"].Open(context.Background(), get("k"))
 		if err != nil {
 			t.Fatal(err)

@@ -67,22 +67,22 @@ func TestColdRangeIsOneGet(t *testing.T) {
 
 // A HEAD follows if S3's answer to the range does not describe the object.
 func TestColdRangeWithOddAnswers(t *testing.T) {
-	noSize := s3test.Step{Method: "GET", Header: http.Header{"Content-Range": {"bytes 65536-131071/*"}}}
+	noSize := s3test.Stub{Method: "GET", Header: http.Header{"Content-Range": {"bytes 65536-131071/*"}}}
 	cases := map[string]struct {
 		size        int64
 		req         *object.ReadRequest
-		stub        s3test.Step
+		stub        s3test.Stub
 		err         error
 		heads, gets int
 	}{
-		"past the end":           {1000, readOf("k", mib, 2*mib), s3test.Step{}, object.ErrUnsatisfiableRange, 1, 1},
-		"past the end, in block": {1000, readOf("k", 1000, 2000), s3test.Step{}, object.ErrUnsatisfiableRange, 0, 1},
-		"past any end":           {1000, readOf("k", math.MaxInt64-1, math.MaxInt64), s3test.Step{}, object.ErrUnsatisfiableRange, 1, 0},
-		"empty":                  {0, readOf("k", 0, mib), s3test.Step{}, object.ErrUnsatisfiableRange, 1, 1},
-		"empty, 200":             {0, suffixOf("k", 10), s3test.Step{IgnoreRange: true}, nil, 0, 1},
-		"200":                    {mib, readOf("k", block+1, block+9), s3test.Step{IgnoreRange: true}, nil, 0, 1},
+		"past the end":           {1000, readOf("k", mib, 2*mib), s3test.Stub{}, object.ErrUnsatisfiableRange, 1, 1},
+		"past the end, in block": {1000, readOf("k", 1000, 2000), s3test.Stub{}, object.ErrUnsatisfiableRange, 0, 1},
+		"past any end":           {1000, readOf("k", math.MaxInt64-1, math.MaxInt64), s3test.Stub{}, object.ErrUnsatisfiableRange, 1, 0},
+		"empty":                  {0, readOf("k", 0, mib), s3test.Stub{}, object.ErrUnsatisfiableRange, 1, 1},
+		"empty, 200":             {0, suffixOf("k", 10), s3test.Stub{IgnoreRange: true}, nil, 0, 1},
+		"200":                    {mib, readOf("k", block+1, block+9), s3test.Stub{IgnoreRange: true}, nil, 0, 1},
 		"no size":                {mib, readOf("k", block+1, block+9), noSize, nil, 1, 2},
-		"other bytes":            {mib, readOf("k", block+1, block+9), s3test.Step{Shift: 1}, nil, 1, 2},
+		"other bytes":            {mib, readOf("k", block+1, block+9), s3test.Stub{Shift: 1}, nil, 1, 2},
 	}
 	c := newCluster(t, []string{"alone"})
 	for name, s := range cases {

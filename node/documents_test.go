@@ -19,7 +19,7 @@ func TestDocumentMemoryIsLimited(t *testing.T) {
 	})
 	n := c.nodes["a"]
 	large := "<ListBucketResult><Name>b</Name><Filler>" + strings.Repeat("x", 1500<<10) + "</Filler></ListBucketResult>"
-	c.s3.Everything(&s3test.Step{Text: large})
+	c.s3.Everything(&s3test.Stub{Text: large})
 	var open []*object.Result
 	for i := range 8 {
 		res, err := n.Query(t.Context(), listOf(fmt.Sprint(i)), nil)
@@ -44,7 +44,7 @@ func TestDocumentMemoryIsLimited(t *testing.T) {
 	if held := n.DocumentBytes(); held > 4<<20 || held < 3_000_000 {
 		t.Errorf("%d bytes are cached, want two lists", held)
 	}
-	c.s3.Everything(&s3test.Step{
+	c.s3.Everything(&s3test.Stub{
 		Text: "<ListBucketResult><Name>b</Name>" + strings.Repeat(" ", object.MaxDocumentBytes) + "</ListBucketResult>",
 	})
 	if _, _, err := n.readDocument(t.Context(), listOf("too large"), nil); !errors.Is(err, object.ErrBroken) {

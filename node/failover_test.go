@@ -72,7 +72,7 @@ func TestBrokenPartWithoutStrongETag(t *testing.T) {
 }
 
 func TestBrokenBodyResumesWithIfMatch(t *testing.T) {
-	cases := map[string]s3test.Step{
+	cases := map[string]s3test.Stub{
 		"reset": {End: &s3test.End{After: mib + 10, How: s3test.Reset}},
 		"cut":   {End: &s3test.End{After: mib + 10, How: s3test.Cut}},
 		"503":   {Status: 503, Code: "SlowDown"},
@@ -113,7 +113,7 @@ func TestOverwrittenObjectIsReadAgain(t *testing.T) {
 func TestOverwriteCutsBody(t *testing.T) {
 	c := newCluster(t, []string{"alone"})
 	old := c.put("k", "1", 4*mib, s3test.Meta{})
-	c.s3.Script(bucket, "k", s3test.Step{End: &s3test.End{After: 2 * mib, How: s3test.Cut}})
+	c.s3.Script(bucket, "k", s3test.Stub{End: &s3test.End{After: 2 * mib, How: s3test.Cut}})
 	gate := c.s3.Hold(bucket, "k", 2*mib-10)
 	n := c.nodes["alone"]
 	a, err := n.Open(context.Background(), get("k"))
@@ -147,7 +147,7 @@ func TestErrorsReachTheClientUnchanged(t *testing.T) {
 	c.clock.pass(11e9)
 	owner.read(t, get("absent"), o)
 
-	c.s3.Script(bucket, "secret", s3test.Step{Status: 403, Code: "AccessDenied"})
+	c.s3.Script(bucket, "secret", s3test.Stub{Status: 403, Code: "AccessDenied"})
 	_, err := others[0].Open(context.Background(), get("secret"))
 	var refused *object.OriginError
 	if !errors.As(err, &refused) || refused.Status != 403 || refused.Code != "AccessDenied" {

@@ -73,7 +73,7 @@ func TestNoStrongETagDoesNotJoinHead(t *testing.T) {
 func TestNoStrongETagBrokenGetStoresNothing(t *testing.T) {
 	c := newCluster(t, []string{"alone"})
 	o := c.put("k", "1", 3*mib, s3test.Meta{NoETag: true})
-	c.s3.Script(bucket, "k", s3test.Step{End: &s3test.End{After: 2*mib + 10, How: s3test.Cut}})
+	c.s3.Script(bucket, "k", s3test.Stub{End: &s3test.End{After: 2*mib + 10, How: s3test.Cut}})
 	n := c.nodes["alone"]
 	a, err := n.Open(context.Background(), get("k"))
 	if err != nil {
@@ -169,7 +169,7 @@ func TestNewHeadersWithSameLastModified(t *testing.T) {
 			n.awaitFlights(t)
 			put(c.after)
 			if c.before == "" { // only some S3 servers send the header with the 304
-				cluster.s3.Script(bucket, "k", s3test.Step{Status: http.StatusNotModified, Header: http.Header{
+				cluster.s3.Script(bucket, "k", s3test.Stub{Status: http.StatusNotModified, Header: http.Header{
 					"Etag": {s3test.ETag(o)}, "Last-Modified": {s3test.LastModified.Format(http.TimeFormat)}, c.field: {c.after},
 				}})
 			}
@@ -217,7 +217,7 @@ func TestStaleIfError(t *testing.T) {
 	o := c.put("k", "1", 100, s3test.Meta{})
 	n := c.nodes["alone"]
 	n.read(t, get("k"), o)
-	c.s3.Everything(&s3test.Step{Status: 500, Code: "InternalError"})
+	c.s3.Everything(&s3test.Stub{Status: 500, Code: "InternalError"})
 	c.clock.pass(20 * time.Hour)
 	if res := n.read(t, get("k"), o); res.Outcome != object.Stale {
 		t.Errorf("outcome %v, want STALE", res.Outcome)

@@ -136,7 +136,7 @@ func TestPartOfOtherSizeIsNotStored(t *testing.T) {
 	o := c.put("k", "1", 3*mib, s3test.Meta{})
 	n := c.nodes["alone"]
 	n.read(t, head("k"), o)
-	stub := s3test.Step{Method: "GET", Header: http.Header{"Content-Range": {"bytes 0-1048575/4000000"}}}
+	stub := s3test.Stub{Method: "GET", Header: http.Header{"Content-Range": {"bytes 0-1048575/4000000"}}}
 	c.s3.Script(bucket, "k", stub, stub, stub)
 	if res, err := n.Open(context.Background(), getRange("k", 0, 99)); err == nil {
 		res.Body.Close()
@@ -155,7 +155,7 @@ func TestStaleIfAnswerIsInconsistent(t *testing.T) {
 	n := c.nodes["alone"]
 	n.read(t, get("k"), o)
 	c.clock.pass(20 * time.Hour)
-	c.s3.Script(bucket, "k", s3test.Step{Method: "GET", Status: http.StatusNoContent})
+	c.s3.Script(bucket, "k", s3test.Stub{Method: "GET", Status: http.StatusNoContent})
 	if res := n.read(t, get("k"), o); res.Outcome != object.Stale {
 		t.Errorf("outcome %v, want STALE", res.Outcome)
 	}

@@ -46,7 +46,7 @@ func TestIndexFailureDoesNotRestoreOldVersion(t *testing.T) {
 		c.clock.pass(time.Millisecond)
 		return n.store.Healthy() == nil
 	})
-	c.s3.Everything(&s3test.Step{Status: 500})
+	c.s3.Everything(&s3test.Stub{Status: 500})
 	if res := n.read(t, get("k"), old); res.Outcome != object.Stale {
 		t.Errorf("while S3 fails: %v", res.Outcome)
 	}

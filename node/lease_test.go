@@ -37,7 +37,7 @@ func TestNoLeaseRevalidatesEachHit(t *testing.T) {
 		n.read(t, get("k"), c.put("k", "2", size, s3test.Meta{}))
 		c.s3.Delete(bucket, "k")
 		n.expectStatus(t, get("k"), 404)
-		c.s3.Everything(&s3test.Step{Status: 404, Code: "NoSuchKey"})
+		c.s3.Everything(&s3test.Stub{Status: 404, Code: "NoSuchKey"})
 		n.expectStatus(t, get("k"), 404)
 	}
 }
@@ -57,7 +57,7 @@ func TestNoLeaseFetchesWeakObjectsAgain(t *testing.T) {
 // Without a lease and without S3, nothing is served, not even with stale-if-error: it may have
 // been purged. A bucket can be configured to serve it.
 func TestNoLeaseAndNoAnswerFromS3(t *testing.T) {
-	away := map[string]*s3test.Step{
+	away := map[string]*s3test.Stub{
 		"cut off": {Drop: true}, "failing": {Status: 500, Code: "InternalError"}, "slowing down": {Status: 503, Code: "SlowDown"},
 	}
 	for name, stub := range away {

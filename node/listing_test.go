@@ -52,7 +52,7 @@ func TestNoReadIsOlderThanAList(t *testing.T) {
 			c.list(entryOf(now))
 			c.list(entryOf(c.object("k", "2", size))) // a list that was delayed
 			c.restart()
-			c.s3.Everything(&s3test.Step{Status: http.StatusInternalServerError})
+			c.s3.Everything(&s3test.Stub{Status: http.StatusInternalServerError})
 			c.nodes[first].expectStatus(t, get("k"), http.StatusServiceUnavailable)
 			c.s3.Everything(nil)
 			c.nodes[first].read(t, get("k"), now)

@@ -62,7 +62,7 @@ func TestHeadIsServedIfS3CannotConfirmIt(t *testing.T) {
 	n, o := c.nodes[three[0]], c.put("k", "1", 2*mib, s3test.Meta{})
 	n.read(t, readOf("k", 0, 5), o)
 	c.clock.pass(time.Minute)
-	c.s3.Everything(&s3test.Step{Status: http.StatusInternalServerError})
+	c.s3.Everything(&s3test.Stub{Status: http.StatusInternalServerError})
 	if res := n.read(t, withPurpose(head("k"), object.ToOpen), o); res.Outcome != object.Hit || c.s3.Count("HEAD", bucket, "k") == 0 {
 		t.Errorf("%v after %v", res.Outcome, c.s3.Requests())
 	}

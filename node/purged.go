@@ -52,13 +52,13 @@ func notRevalidated(err error) error {
 }
 
 // checkPurges checks an info against the purges that this node has applied.
-func (n *Node) checkPurges(key object.Key, info *object.Info) purge.Verdict {
+func (n *Node) checkPurges(key object.Key, info *object.Info) purge.Validity {
 	return n.purges.Judge(key, n.tags(key, info), info.Note)
 }
 
 // checkPurgesSince is like checkPurges, but ignores purges after the reader arrived. arrival is this node's
 // purge index at that time. Otherwise a steady stream of purges would restart the read again and again.
-func (n *Node) checkPurgesSince(key object.Key, info *object.Info, arrival object.PurgeIndex) purge.Verdict {
+func (n *Node) checkPurgesSince(key object.Key, info *object.Info, arrival object.PurgeIndex) purge.Validity {
 	if info.Note.Council == arrival.Council && info.Note.Applied >= arrival.Applied {
 		return purge.Alive
 	}

@@ -176,7 +176,7 @@ func TestSoftPurgeKeepsStaleLimits(t *testing.T) {
 	}
 	c.expectRequests("k", 0, 2)
 	c.soft(everything)
-	c.s3.Everything(&s3test.Step{Status: 500, Code: "InternalError"})
+	c.s3.Everything(&s3test.Stub{Status: 500, Code: "InternalError"})
 	if res := n.read(t, get("k"), o); res.Outcome != object.Stale {
 		t.Errorf("%v, want STALE: S3 fails", res.Outcome)
 	}
@@ -196,7 +196,7 @@ func TestPurgeCoversAbsences(t *testing.T) {
 					c := newPurged(t, three)
 					c.put("other", "1", 1, s3test.Meta{})
 					if status == 403 {
-						c.s3.Script(bucket, "k", s3test.Step{Status: 403, Code: "AccessDenied"})
+						c.s3.Script(bucket, "k", s3test.Stub{Status: 403, Code: "AccessDenied"})
 					}
 					for _, n := range c.nodes {
 						n.expectStatus(t, get("k"), status)
@@ -332,7 +332,7 @@ func TestPurgedObjectIsNotServedStale(t *testing.T) {
 	c := newPurged(t, three)
 	c.readEverywhere(t, "small", "1", 1000, withTags("red"))
 	c.readEverywhere(t, "large", "1", 2*mib, withTags("red"))
-	c.s3.Everything(&s3test.Step{Status: 500, Code: "InternalError"})
+	c.s3.Everything(&s3test.Stub{Status: 500, Code: "InternalError"})
 	c.purge(tagScope("red"))
 	for _, n := range c.nodes {
 		for _, req := range []*object.ReadRequest{get("small"), head("small"), get("large"), getRange("large", 5, 9)} {

@@ -251,7 +251,7 @@ func TestListErrorIsShared(t *testing.T) {
 	c := newCluster(t, []string{"a"}, cacheLists(0), func(c *testCluster) { c.retry.MaxAttempts = 1 })
 	c.put("k1", "1", 1, s3test.Meta{})
 	gate := c.s3.Hold(bucket, "", s3test.BeforeHeaders)
-	c.s3.Script(bucket, "", s3test.Step{Status: 500, Code: "InternalError"})
+	c.s3.Script(bucket, "", s3test.Stub{Status: 500, Code: "InternalError"})
 	n := c.nodes["a"]
 	var wait sync.WaitGroup
 	read := func() {
@@ -272,19 +272,19 @@ func TestListErrorIsShared(t *testing.T) {
 
 // Requests for lists are retried like those for objects.
 func TestListsAreRetried(t *testing.T) {
-	failed := s3test.Step{Status: 500, Code: "InternalError"}
-	cut := s3test.Step{End: &s3test.End{After: 100, How: s3test.Cut}}
+	failed := s3test.Stub{Status: 500, Code: "InternalError"}
+	cut := s3test.Stub{End: &s3test.End{After: 100, How: s3test.Cut}}
 	for _, k := range []struct {
 		name   string
-		stubs  []s3test.Step
+		stubs  []s3test.Stub
 		status int
 		asked  int
 	}{
-		{"two 500", []s3test.Step{failed, failed}, 0, 3},
-		{"three 500", []s3test.Step{failed, failed, failed}, 500, 3},
-		{"cut short", []s3test.Step{cut}, 0, 2},
-		{"forbidden", []s3test.Step{{Status: 403, Code: "AccessDenied"}}, 403, 1},
-		{"no XML", []s3test.Step{{Text: "<ListBucketResult><Name>b</Name>"}}, -1, 1},
+		{"two 500", []s3test.Stub{failed, failed}, 0, 3},
+		{"three 500", []s3test.Stub{failed, failed, failed}, 500, 3},
+		{"cut short", []s3test.Stub{cut}, 0, 2},
+		{"forbidden", []s3test.Stub{{Status: 403, Code: "AccessDenied"}}, 403, 1},
+		{"no XML", []s3test.Stub{{Text: "<ListBucketResult><Name>b</Name>"}}, -1, 1},
 	} {
 		t.Run(k.name, func(t *testing.T) {
 			c := newCluster(t, []string{"a"}, cacheLists(listLifetime), func(c *testCluster) { c.retry.MaxBackoff = time.Millisecond })
@@ -337,7 +337,7 @@ func TestReplicaListExpiresEarly(t *testing.T) {
 		o := c.put("k1", "1", 1, s3test.Meta{})
 		s3.Put(o, s3test.Meta{})
 	}
-	c.s3.Everything(&s3test.Step{Status: 503})
+	c.s3.Everything(&s3test.Stub{Status: 503})
 	c.nodes["a"].expectList(t, listOf(""), "k1", object.Miss)
 	c.clock.pass(object.ReplicaLifetime - 1)
 	c.nodes["a"].expectList(t, listOf(""), "k1", object.Hit)

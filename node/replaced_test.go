@@ -187,7 +187,7 @@ func TestWhatCausesNoPurge(t *testing.T) {
 		"another replica": func(c *watchingCluster) pattern.Object {
 			o := c.object("k", "2", 1000)
 			c.replica.Put(o, s3test.Meta{})
-			c.s3.Everything(&s3test.Step{Status: http.StatusServiceUnavailable})
+			c.s3.Everything(&s3test.Stub{Status: http.StatusServiceUnavailable})
 			return o
 		},
 	} {

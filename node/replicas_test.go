@@ -26,7 +26,7 @@ func TestHitsWhileBreakerIsOpen(t *testing.T) {
 	}
 	n.awaitFlights(t)
 	c.clock.pass(10 * time.Minute)
-	c.s3.Everything(&s3test.Step{Status: 500, Code: "InternalError"})
+	c.s3.Everything(&s3test.Stub{Status: 500, Code: "InternalError"})
 	c.s3.Forget()
 	for _, key := range []string{"cold", "colder", "coldest"} {
 		if _, err := n.Open(context.Background(), get(key)); err == nil {
@@ -75,7 +75,7 @@ func TestReplicaAnswersExpireEarly(t *testing.T) {
 	now := c.put("k", "2", 3*mib, s3test.Meta{})
 	old := pattern.Object{Bucket: bucket, Key: "k", Version: "1", Size: 3 * mib}
 	c.replica.Put(old, s3test.Meta{})
-	c.s3.Everything(&s3test.Step{Drop: true})
+	c.s3.Everything(&s3test.Stub{Drop: true})
 	res := n.read(t, get("k"), old)
 	if !res.Info.Replica || res.TTL > object.ReplicaLifetime {
 		t.Errorf("fresh for %v, marked: %t", res.TTL, res.Info.Replica)
@@ -103,7 +103,7 @@ func TestReplicaRevalidatesForThirtySeconds(t *testing.T) {
 	n.read(t, get("k"), o)
 	n.awaitFlights(t)
 	c.clock.pass(2 * time.Hour)
-	c.s3.Everything(&s3test.Step{Drop: true})
+	c.s3.Everything(&s3test.Stub{Drop: true})
 	if res := n.read(t, get("k"), o); res.Outcome != object.Revalidated || res.TTL > object.ReplicaLifetime {
 		t.Errorf("%v, fresh for %v", res.Outcome, res.TTL)
 	}
@@ -120,7 +120,7 @@ func TestReplicaRevalidatesForThirtySeconds(t *testing.T) {
 func TestReplicaAbsenceExpiresEarly(t *testing.T) {
 	c, n := withReplica(t, func(c *testCluster) { c.fresh.NotFound = time.Hour })
 	o := c.put("k", "1", 1000, s3test.Meta{})
-	c.s3.Everything(&s3test.Step{Drop: true})
+	c.s3.Everything(&s3test.Stub{Drop: true})
 	_, err := n.Open(context.Background(), get("k"))
 	var refused *object.OriginError
 	if !errors.As(err, &refused) || refused.Status != 404 {
@@ -143,14 +143,14 @@ func TestBodyResumesAtReplica(t *testing.T) {
 				other.Version = "1"
 			}
 			c.replica.Put(other, s3test.Meta{})
-			c.s3.Script(bucket, "k", s3test.Step{End: &s3test.End{After: mib + 10, How: s3test.Cut}})
+			c.s3.Script(bucket, "k", s3test.Stub{End: &s3test.End{After: mib + 10, How: s3test.Cut}})
 			gate := c.s3.Hold(bucket, "k", mib+10)
 			a, err := n.Open(context.Background(), get("k"))
 			if err != nil {
 				t.Fatal(err)
 			}
 			<-gate.Reached()
-			c.s3.Everything(&s3test.Step{Drop: true})
+			c.s3.Everything(&s3test.Stub{Drop: true})
 			gate.Open()
 			err = check(a, o)
 			if behind != errors.Is(err, object.ErrGone) || !behind && err != nil {

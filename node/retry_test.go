@@ -15,46 +15,46 @@ import (
 // Each case is one read of a cold object while S3 fails: what the reader gets, and how many
 // requests S3 gets.
 func TestRequestsAreRetried(t *testing.T) {
-	slow := func(after string) s3test.Step {
-		return s3test.Step{Status: 503, Code: "SlowDown", Header: http.Header{"Retry-After": {after}}}
+	slow := func(after string) s3test.Stub {
+		return s3test.Stub{Status: 503, Code: "SlowDown", Header: http.Header{"Retry-After": {after}}}
 	}
-	broken := s3test.Step{Status: 500, Code: "InternalError"}
-	cut := func(after int64, how s3test.How) s3test.Step {
-		return s3test.Step{End: &s3test.End{After: after, How: how}}
+	broken := s3test.Stub{Status: 500, Code: "InternalError"}
+	cut := func(after int64, how s3test.How) s3test.Stub {
+		return s3test.Stub{End: &s3test.End{After: after, How: how}}
 	}
 	once := node.Retry{MaxAttempts: 1}
 	cases := map[string]struct {
 		policy node.Retry
-		stubs  []s3test.Step
+		stubs  []s3test.Stub
 		want   object.OriginError // zero if the read succeeds
 		gets   int
 	}{
-		"one 500": {node.Retry{}, []s3test.Step{broken}, object.OriginError{}, 2},
-		"two 500": {node.Retry{}, []s3test.Step{broken, broken}, object.OriginError{}, 3},
+		"one 500": {node.Retry{}, []s3test.Stub{broken}, object.OriginError{}, 2},
+		"two 500": {node.Retry{}, []s3test.Stub{broken, broken}, object.OriginError{}, 3},
 		"four 500": {
-			node.Retry{}, []s3test.Step{broken, broken, broken, broken}, object.OriginError{Status: 500, Code: "InternalError"}, 3,
+			node.Retry{}, []s3test.Stub{broken, broken, broken, broken}, object.OriginError{Status: 500, Code: "InternalError"}, 3,
 		},
 		"five attempts": {
-			node.Retry{MaxAttempts: 5, MaxBackoff: 1}, []s3test.Step{broken, broken, broken, broken}, object.OriginError{}, 5,
+			node.Retry{MaxAttempts: 5, MaxBackoff: 1}, []s3test.Stub{broken, broken, broken, broken}, object.OriginError{}, 5,
 		},
-		"no retry":            {once, []s3test.Step{broken}, object.OriginError{Status: 500, Code: "InternalError"}, 1},
-		"slow down, a second": {node.Retry{}, []s3test.Step{slow("1")}, object.OriginError{}, 2},
+		"no retry":            {once, []s3test.Stub{broken}, object.OriginError{Status: 500, Code: "InternalError"}, 1},
+		"slow down, a second": {node.Retry{}, []s3test.Stub{slow("1")}, object.OriginError{}, 2},
 		"slow down for long": {
-			node.Retry{}, []s3test.Step{slow("9")}, object.OriginError{Status: 503, Code: "SlowDown", RetryAfter: 9}, 1,
+			node.Retry{}, []s3test.Stub{slow("9")}, object.OriginError{Status: 503, Code: "SlowDown", RetryAfter: 9}, 1,
 		},
 		"slow down three times": {
 			node.Retry{},
-			[]s3test.Step{slow("0"), slow("0"), slow("1")},
+			[]s3test.Stub{slow("0"), slow("0"), slow("1")},
 			object.OriginError{Status: 503, Code: "SlowDown", RetryAfter: 1},
 			3,
 		},
 		"forbidden": {
-			node.Retry{}, []s3test.Step{{Status: 403, Code: "AccessDenied"}}, object.OriginError{Status: 403, Code: "AccessDenied"}, 1,
+			node.Retry{}, []s3test.Stub{{Status: 403, Code: "AccessDenied"}}, object.OriginError{Status: 403, Code: "AccessDenied"}, 1,
 		},
-		"reset, resumed": {node.Retry{}, []s3test.Step{cut(mib+10, s3test.Reset)}, object.OriginError{}, 2},
-		"cut, cut":       {node.Retry{}, []s3test.Step{cut(10, s3test.Cut), cut(10, s3test.Cut)}, object.OriginError{}, 3},
-		"stalled":        {node.Retry{}, []s3test.Step{cut(mib+10, s3test.Stall)}, object.OriginError{}, 2},
-		"cut, no retry":  {once, []s3test.Step{cut(10, s3test.Cut)}, object.OriginError{Status: 502}, 1},
+		"reset, resumed": {node.Retry{}, []s3test.Stub{cut(mib+10, s3test.Reset)}, object.OriginError{}, 2},
+		"cut, cut":       {node.Retry{}, []s3test.Stub{cut(10, s3test.Cut), cut(10, s3test.Cut)}, object.OriginError{}, 3},
+		"stalled":        {node.Retry{}, []s3test.Stub{cut(mib+10, s3test.Stall)}, object.OriginError{}, 2},
+		"cut, no retry":  {once, []s3test.Stub{cut(10, s3test.Cut)}, object.OriginError{Status: 502}, 1},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -88,7 +88,7 @@ func TestRequestsAreRetried(t *testing.T) {
 // If S3 fails for all reads, the number of retries is limited to a fifth of the requests, and ten.
 func TestRetriesAreLimited(t *testing.T) {
 	cl := newCluster(t, []string{"alone"}, func(tc *testCluster) { tc.retry = node.Retry{MaxBackoff: 1} })
-	cl.s3.Everything(&s3test.Step{Status: 503, Code: "SlowDown"})
+	cl.s3.Everything(&s3test.Stub{Status: 503, Code: "SlowDown"})
 	for i := range 200 {
 		if _, err := cl.nodes["alone"].Open(context.Background(), get(string(rune('a'+i)))); err == nil {
 			t.Fatal("the read succeeded")

@@ -136,7 +136,7 @@ func TestErrorIsSharedWithLaterReaders(t *testing.T) {
 	c := newCluster(t, []string{"alone"})
 	n := c.nodes["alone"]
 	putNoCache(t, c, n, 1000)
-	c.s3.Everything(&s3test.Step{Status: 500, Code: "InternalError"})
+	c.s3.Everything(&s3test.Stub{Status: 500, Code: "InternalError"})
 	gate := c.s3.Hold(bucket, "k", s3test.BeforeHeaders)
 	var readers sync.WaitGroup
 	fail := func() {
@@ -193,7 +193,7 @@ func TestNotModifiedWithOtherValidators(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, []string{"alone"})
 			read := putNoCache(t, c, c.nodes["alone"], 1000)
-			c.s3.Script(bucket, "k", s3test.Step{Method: "GET", Status: 304, Header: header})
+			c.s3.Script(bucket, "k", s3test.Stub{Method: "GET", Status: 304, Header: header})
 			if res := read(); res.Outcome != object.Revalidated || res.ForwardStatus != 200 {
 				t.Errorf("%v, S3 answered %d, want 200 from the HEAD", res.Outcome, res.ForwardStatus)
 			}
@@ -206,7 +206,7 @@ func TestNotModifiedWithOtherValidators(t *testing.T) {
 func TestNotModifiedWithoutValidators(t *testing.T) {
 	c := newCluster(t, []string{"alone"})
 	read := putNoCache(t, c, c.nodes["alone"], 1000)
-	c.s3.Script(bucket, "k", s3test.Step{Method: "GET", Status: 304, Header: http.Header{"Etag": nil, "Last-Modified": nil}})
+	c.s3.Script(bucket, "k", s3test.Stub{Method: "GET", Status: 304, Header: http.Header{"Etag": nil, "Last-Modified": nil}})
 	if res := read(); res.Outcome != object.Revalidated || res.ForwardStatus != 304 {
 		t.Errorf("%v, S3 answered %d, want 304", res.Outcome, res.ForwardStatus)
 	}
@@ -221,7 +221,7 @@ func TestNotModifiedUpdatesFreshness(t *testing.T) {
 	n.read(t, get("k"), o)
 	c.settle(t)
 	c.clock.pass(2 * time.Minute)
-	c.s3.Script(bucket, "k", s3test.Step{Status: 304, Header: http.Header{
+	c.s3.Script(bucket, "k", s3test.Stub{Status: 304, Header: http.Header{
 		"Etag": {s3test.ETag(o)}, "Last-Modified": {s3test.LastModified.Format(http.TimeFormat)},
 		"Cache-Control": {"max-age=100"}, "Age": {"40"},
 	}})
@@ -288,13 +288,13 @@ func TestStaleWhileRevalidateAsksOncePerCluster(t *testing.T) {
 // stale-if-error applies to each kind of error, until its limit.
 func TestStaleIfErrorForEachError(t *testing.T) {
 	for name, failure := range map[string]struct {
-		stub   s3test.Step
+		stub   s3test.Stub
 		status int
 		gets   int
 	}{
-		"500":     {s3test.Step{Status: 500}, 500, 3},
-		"503":     {s3test.Step{Status: 503, Code: "SlowDown"}, 503, 3},
-		"silence": {s3test.Step{Silent: true}, 504, 3},
+		"500":     {s3test.Stub{Status: 500}, 500, 3},
+		"503":     {s3test.Stub{Status: 503, Code: "SlowDown"}, 503, 3},
+		"silence": {s3test.Stub{Silent: true}, 504, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, []string{"alone"}, func(c *testCluster) { c.timeout = 100 * time.Millisecond })
@@ -333,7 +333,7 @@ func TestCachedAbsencesExpire(t *testing.T) {
 			t.Errorf("%s: %+v, want %d, remembered for %v", key, err, status, remembered)
 		}
 	}
-	c.s3.Script(bucket, "secret", s3test.Step{Status: 403, Code: "AccessDenied"}, s3test.Step{Status: 403, Code: "AccessDenied"})
+	c.s3.Script(bucket, "secret", s3test.Stub{Status: 403, Code: "AccessDenied"}, s3test.Stub{Status: 403, Code: "AccessDenied"})
 	req("absent", 404, 0)
 	req("secret", 403, 0)
 	c.clock.pass(1500 * time.Millisecond)

@@ -112,7 +112,7 @@ type script struct {
 	size    int64  // of the object
 	etag    string // "" for a strong one
 	known   bool   // its info is stored before the script begins
-	stubs   []s3test.Step
+	stubs   []s3test.Stub
 	req     *object.ReadRequest
 	want    ending
 	costs   cost
@@ -136,23 +136,23 @@ func (s *script) end() int64 {
 	return 0
 }
 
-func times(n int, s s3test.Step) []s3test.Step {
-	all := make([]s3test.Step, n)
+func times(n int, s s3test.Stub) []s3test.Stub {
+	all := make([]s3test.Stub, n)
 	for i := range all {
 		all[i] = s
 	}
 	return all
 }
 
-func once(s s3test.Step) []s3test.Step { return times(1, s) }
+func once(s s3test.Stub) []s3test.Stub { return times(1, s) }
 
 // ends is an answer to a GET whose body ends early.
-func ends(how s3test.How, after int64) s3test.Step {
-	return s3test.Step{Method: "GET", End: &s3test.End{After: after, How: how}}
+func ends(how s3test.How, after int64) s3test.Stub {
+	return s3test.Stub{Method: "GET", End: &s3test.End{After: after, How: how}}
 }
 
-func with(field, value string) s3test.Step {
-	return s3test.Step{Method: "GET", Header: http.Header{field: {value}}}
+func with(field, value string) s3test.Stub {
+	return s3test.Stub{Method: "GET", Header: http.Header{field: {value}}}
 }
 
 const elsewhere = "elsewhere"
@@ -162,11 +162,11 @@ const elsewhere = "elsewhere"
 // request on a reused connection, net/http repeats it, which costs a request but no attempt.
 func scripts(s3 string) []script {
 	const size, large = 3 * mib, 70 * mib
-	redirect := func(status int) s3test.Step { return s3test.Redirect(status, s3+"/"+bucket+"/"+elsewhere) }
-	slow := s3test.Step{Status: 503, Code: "SlowDown", Header: http.Header{"Retry-After": {"1"}}}
-	failing := s3test.Step{Status: 500, Code: "InternalError"}
+	redirect := func(status int) s3test.Stub { return s3test.Redirect(status, s3+"/"+bucket+"/"+elsewhere) }
+	slow := s3test.Stub{Status: 503, Code: "SlowDown", Header: http.Header{"Retry-After": {"1"}}}
+	failing := s3test.Stub{Status: 500, Code: "InternalError"}
 	whole, part := get("k"), getRange("k", mib+5, 2*mib-1)
-	partOfIt := func(s s3test.Step) s3test.Step { s.Method = "GET"; return s }
+	partOfIt := func(s s3test.Stub) s3test.Stub { s.Method = "GET"; return s }
 	all := []script{
 		{name: "no fault, whole", req: whole, costs: cost{0, 1, size}},
 		{name: "no fault, range", req: part, costs: cost{1, 1, mib}},
@@ -178,17 +178,17 @@ func scripts(s3 string) []script {
 		{name: "503 to the HEAD before a range", stubs: once(slow), req: part, costs: cost{2, 1, mib}},
 		{name: "500 twice", stubs: times(2, failing), req: whole, costs: cost{0, 3, size}},
 		{name: "500 twice to a part", stubs: times(2, partOfIt(failing)), req: part, costs: cost{1, 3, mib}},
-		{name: "dropped", stubs: once(s3test.Step{Drop: true}), req: whole, costs: cost{0, 2, size}},
+		{name: "dropped", stubs: once(s3test.Stub{Drop: true}), req: whole, costs: cost{0, 2, size}},
 		{name: "reset in the middle", stubs: once(ends(s3test.Reset, mib+10)), req: whole, costs: cost{0, 2, -1}},
 		{name: "cut in the middle", stubs: once(ends(s3test.Cut, mib+10)), req: whole, costs: cost{0, 2, size + size - mib - 10}},
 		{name: "cut at the first byte", stubs: once(ends(s3test.Cut, 0)), req: whole, costs: cost{0, 2, 2 * size}},
 		{name: "cut at the last byte", stubs: once(ends(s3test.Cut, size-1)), req: whole, costs: cost{0, 2, size + 1}},
 		{name: "cut in a part", stubs: once(ends(s3test.Cut, 1000)), req: part, costs: cost{1, 2, mib + mib - 1000}},
 		{
-			name: "cut in the second extent", size: large, known: true, stubs: []s3test.Step{{Method: "GET"}, ends(s3test.Cut, mib+10)},
+			name: "cut in the second extent", size: large, known: true, stubs: []s3test.Stub{{Method: "GET"}, ends(s3test.Cut, mib+10)},
 			req: whole, costs: cost{0, 3, large + 5*mib - 10},
 		},
-		{name: "silent once", timeout: true, stubs: once(s3test.Step{Silent: true}), req: whole, costs: cost{0, 2, size}},
+		{name: "silent once", timeout: true, stubs: once(s3test.Stub{Silent: true}), req: whole, costs: cost{0, 2, size}},
 		{
 			name: "stalled once in the body", timeout: true, stubs: once(ends(s3test.Stall, mib+10)),
 			req: whole, costs: cost{0, 2, size + size - mib - 10},
@@ -205,11 +205,11 @@ func scripts(s3 string) []script {
 			req: part, want: refused(503), costs: cost{1, 3, 0}, again: cost{0, 1, mib},
 		},
 		{
-			name: "dropped three times", stubs: times(3, s3test.Step{Drop: true}),
+			name: "dropped three times", stubs: times(3, s3test.Stub{Drop: true}),
 			req: whole, want: refused(502), costs: cost{0, 3, 0}, again: cost{0, 1, size},
 		},
 		{
-			name: "silent three times", timeout: true, stubs: times(3, s3test.Step{Silent: true}),
+			name: "silent three times", timeout: true, stubs: times(3, s3test.Stub{Silent: true}),
 			req: whole, want: refused(504), costs: cost{0, 3, 0}, again: cost{0, 1, size},
 		},
 		{
@@ -222,13 +222,13 @@ func scripts(s3 string) []script {
 		},
 
 		// Answers that are unusual but correct.
-		{name: "200 to a Range", stubs: once(s3test.Step{Method: "GET", IgnoreRange: true}), req: part, costs: cost{1, 1, size}},
+		{name: "200 to a Range", stubs: once(s3test.Stub{Method: "GET", IgnoreRange: true}), req: part, costs: cost{1, 1, size}},
 		{
-			name: "200 on resuming", stubs: []s3test.Step{ends(s3test.Cut, mib+10), {IgnoreRange: true}},
+			name: "200 on resuming", stubs: []s3test.Stub{ends(s3test.Cut, mib+10), {IgnoreRange: true}},
 			req: whole, costs: cost{0, 2, 2 * size},
 		},
-		{name: "a part without length", stubs: once(s3test.Step{Method: "GET", NoLength: true}), req: part, costs: cost{1, 1, mib}},
-		{name: "the whole without length", stubs: once(s3test.Step{NoLength: true}), req: whole, costs: cost{1, 1, size}},
+		{name: "a part without length", stubs: once(s3test.Stub{Method: "GET", NoLength: true}), req: part, costs: cost{1, 1, mib}},
+		{name: "the whole without length", stubs: once(s3test.Stub{NoLength: true}), req: whole, costs: cost{1, 1, size}},
 		{
 			name:  "a part of an object of unknown size",
 			stubs: once(with("Content-Range", "bytes 1048576-2097151/*")), req: part, costs: cost{2, 1, mib},
@@ -237,15 +237,15 @@ func scripts(s3 string) []script {
 		// Inconsistent answers. Nothing of them is used or stored, and the request is not
 		// retried.
 		{
-			name: "short range", stubs: once(s3test.Step{Method: "GET", Extra: -5}),
+			name: "short range", stubs: once(s3test.Stub{Method: "GET", Extra: -5}),
 			req: part, want: broken, costs: cost{1, 1, mib - 5}, again: cost{0, 1, mib},
 		},
 		{
-			name: "long range", stubs: once(s3test.Step{Method: "GET", Extra: 5}),
+			name: "long range", stubs: once(s3test.Stub{Method: "GET", Extra: 5}),
 			req: part, want: broken, costs: cost{1, 1, mib + 5}, again: cost{0, 1, mib},
 		},
 		{
-			name: "another range", stubs: once(s3test.Step{Method: "GET", Shift: 4096}),
+			name: "another range", stubs: once(s3test.Stub{Method: "GET", Shift: 4096}),
 			req: part, want: broken, costs: cost{1, 1, mib}, again: cost{0, 1, mib},
 		},
 		{
@@ -253,19 +253,19 @@ func scripts(s3 string) []script {
 			req: part, want: broken, costs: cost{1, 1, mib}, again: cost{0, 1, mib},
 		},
 		{
-			name: "no Content-Range", stubs: once(s3test.Step{Method: "GET", Header: http.Header{"Content-Range": nil}}),
+			name: "no Content-Range", stubs: once(s3test.Stub{Method: "GET", Header: http.Header{"Content-Range": nil}}),
 			req: part, want: broken, costs: cost{1, 1, mib}, again: cost{0, 1, mib},
 		},
 		{
-			name: "multipart/byteranges", stubs: once(s3test.Step{Method: "GET", Multipart: true}),
+			name: "multipart/byteranges", stubs: once(s3test.Stub{Method: "GET", Multipart: true}),
 			req: part, want: broken, costs: cost{1, 1, mib}, again: cost{0, 1, mib},
 		},
 		{
-			name: "no ETag in a part", stubs: once(s3test.Step{Method: "GET", Header: http.Header{"Etag": nil}}),
+			name: "no ETag in a part", stubs: once(s3test.Stub{Method: "GET", Header: http.Header{"Etag": nil}}),
 			req: part, want: broken, costs: cost{1, 1, mib}, again: cost{0, 1, mib},
 		},
 		{
-			name: "another range on resuming", stubs: []s3test.Step{ends(s3test.Cut, mib+10), {Shift: -4096}},
+			name: "another range on resuming", stubs: []s3test.Stub{ends(s3test.Cut, mib+10), {Shift: -4096}},
 			req: whole, want: cut(broken),
 			costs: cost{0, 2, size + size - mib - 10}, again: cost{0, 1, 2 * mib},
 		},
@@ -278,21 +278,21 @@ func scripts(s3 string) []script {
 			req: part, costs: cost{2, 2, 2 * mib},
 		},
 		{
-			name: "412 to a part", stubs: once(s3test.Step{Method: "GET", Status: 412, Code: "PreconditionFailed"}),
+			name: "412 to a part", stubs: once(s3test.Stub{Method: "GET", Status: 412, Code: "PreconditionFailed"}),
 			req: part, costs: cost{2, 2, mib},
 		},
 		{
-			name: "412 to every part", stubs: times(3, s3test.Step{Method: "GET", Status: 412, Code: "PreconditionFailed"}),
+			name: "412 to every part", stubs: times(3, s3test.Stub{Method: "GET", Status: 412, Code: "PreconditionFailed"}),
 			req: part, want: gone,
 			costs: cost{3, 3, 0}, again: cost{1, 1, mib},
 		},
 		{
-			name: "a wrong ETag on resuming", stubs: []s3test.Step{ends(s3test.Cut, mib+10), with("Etag", `"another"`)},
+			name: "a wrong ETag on resuming", stubs: []s3test.Stub{ends(s3test.Cut, mib+10), with("Etag", `"another"`)},
 			req: whole, want: cut(gone), ownerLearns: true,
 			costs: cost{0, 2, 2*size - mib - 10}, again: cost{0, 2, size + 2*mib},
 		},
 		{
-			name: "412 on resuming", stubs: []s3test.Step{ends(s3test.Cut, mib+10), {Status: 412, Code: "PreconditionFailed"}},
+			name: "412 on resuming", stubs: []s3test.Stub{ends(s3test.Cut, mib+10), {Status: 412, Code: "PreconditionFailed"}},
 			req: whole, want: cut(gone), ownerLearns: true,
 			costs: cost{0, 2, size}, again: cost{0, 2, size + 2*mib},
 		},

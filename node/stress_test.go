@@ -251,9 +251,9 @@ func (s *stress) addFault(r *rand.Rand, keys []string) {
 	}
 }
 
-func (s *stress) stub(r *rand.Rand) s3test.Step {
+func (s *stress) stub(r *rand.Rand) s3test.Stub {
 	after := []int64{0, 1, 100_000, mib, 2*mib + 5}[r.IntN(5)]
-	return []s3test.Step{
+	return []s3test.Stub{
 		{Status: 503, Code: "SlowDown"},
 		{Status: 412, Code: "PreconditionFailed"},
 		{Status: 404, Code: "NoSuchKey"},

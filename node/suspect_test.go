@@ -80,7 +80,7 @@ func TestSuspectObjectIsNotServedWithoutS3(t *testing.T) {
 				c.readEverywhere(t, key, "1", size, s3test.Meta{})
 			}
 			makeSuspect(c, three...)
-			c.s3.Everything(&s3test.Step{Status: 500, Code: "InternalError"})
+			c.s3.Everything(&s3test.Stub{Status: 500, Code: "InternalError"})
 			for _, n := range c.nodes {
 				for _, req := range []*object.ReadRequest{get("small"), head("small"), get("large"), getRange("large", 5, 9)} {
 					n.expectStatus(t, req, 503)

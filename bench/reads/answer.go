@@ -28,17 +28,17 @@ func (c Class) String() string {
 	return [...]string{"whole", "error answer", "broken", "WRONG", "SHORT"}[c]
 }
 
-// Want is a request, with the versions that are a correct response.
-type Want struct {
+// Request is a request, with the versions that are a correct response.
+type Request struct {
 	Path     string
 	From, To int64
 	Size     int64                                         // of the object
 	Version  func(etag string) (o pattern.Object, ok bool) // the version that a strong ETag names
 }
 
-func (w Want) ranged() bool { return w.From > 0 || w.To < w.Size }
+func (w Request) ranged() bool { return w.From > 0 || w.To < w.Size }
 
-func (w Want) header() string {
+func (w Request) header() string {
 	if !w.ranged() {
 		return ""
 	}
@@ -63,9 +63,9 @@ type Try struct {
 	Resent   bool // net/http sent it again by itself when a kept connection broke
 }
 
-// Ask sends a request and checks each byte of the answer. It returns the outcome, the node that
+// Check sends a request and checks each byte of the answer. It returns the outcome, the node that
 // answered (-1 if none did), and an error that describes any fault.
-func Ask(ctx context.Context, s Sender, w Want) (Class, int, error) {
+func Check(ctx context.Context, s Sender, w Request) (Class, int, error) {
 	ctx, cancel := context.WithTimeout(ctx, clientTimeout)
 	defer cancel()
 	t := s.Send(ctx, w.Path, w.header())
@@ -73,15 +73,15 @@ func Ask(ctx context.Context, s Sender, w Want) (Class, int, error) {
 		return Broken, t.Node, t.Err
 	}
 	defer t.Response.Body.Close()
-	c, err := Judge(t.Response, w)
+	c, err := Classify(t.Response, w)
 	if c == Whole && t.Resent {
 		return Broken, t.Node, errors.New("the connection broke before the answer, and net/http asked again")
 	}
 	return c, t.Node, err
 }
 
-// Judge reads a response to its end, and returns its class.
-func Judge(r *http.Response, w Want) (Class, error) {
+// Classify reads a response to its end, and returns its class.
+func Classify(r *http.Response, w Request) (Class, error) {
 	expected := http.StatusOK
 	if w.ranged() {
 		expected = http.StatusPartialContent

@@ -30,7 +30,7 @@ type Load struct {
 
 // Start begins a load of so many requests a second. pick is called by one
 // goroutine.
-func Start(ctx context.Context, s Sender, perSecond int, pick func() Want) *Load {
+func Start(ctx context.Context, s Sender, perSecond int, pick func() Request) *Load {
 	starting, stop := context.WithCancel(ctx)
 	l := &Load{began: time.Now(), stop: stop}
 	l.running.Go(func() {
@@ -46,9 +46,9 @@ func Start(ctx context.Context, s Sender, perSecond int, pick func() Want) *Load
 	return l
 }
 
-func (l *Load) one(ctx context.Context, s Sender, w Want, at time.Duration) {
+func (l *Load) one(ctx context.Context, s Sender, w Request, at time.Duration) {
 	late := time.Since(l.began) - at
-	c, node, err := Ask(ctx, s, w)
+	c, node, err := Check(ctx, s, w)
 	one := Sample{At: at, Late: late, Took: time.Since(l.began) - at, Class: c, Node: node, Err: err}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -71,9 +71,9 @@ func (l *Load) End() []Sample {
 const sweepers = 16
 
 // Sweep sends each request once, with a few clients in parallel.
-func Sweep(ctx context.Context, s Sender, all []Want) []Sample {
+func Sweep(ctx context.Context, s Sender, all []Request) []Sample {
 	l := &Load{began: time.Now(), stop: func() {}}
-	next := make(chan Want)
+	next := make(chan Request)
 	for range sweepers {
 		l.running.Go(func() {
 			for w := range next {

@@ -73,7 +73,7 @@ func (c *Catalogue) Delete(s3 *s3test.Server) {
 }
 
 // Pick is the next request of a load.
-func (c *Catalogue) Pick() Want {
+func (c *Catalogue) Pick() Request {
 	if len(c.large) == 0 || c.random.IntN(largeOneIn) > 0 {
 		o := c.small[c.popular.Uint64()]
 		return c.want(o, 0, o.Size)
@@ -84,8 +84,8 @@ func (c *Catalogue) Pick() Want {
 }
 
 // Everything is a request for each byte.
-func (c *Catalogue) Everything() []Want {
-	var all []Want
+func (c *Catalogue) Everything() []Request {
+	var all []Request
 	for _, o := range c.All() {
 		for from := int64(0); from < o.Size; from += sweepBytes {
 			all = append(all, c.want(o, from, min(from+sweepBytes, o.Size)))
@@ -94,11 +94,11 @@ func (c *Catalogue) Everything() []Want {
 	return all
 }
 
-func (c *Catalogue) want(o pattern.Object, from, to int64) Want {
+func (c *Catalogue) want(o pattern.Object, from, to int64) Request {
 	for n := object.ChunkOf(from); n <= object.ChunkOf(to-1); n++ {
 		c.touched[piece{o.Key, n}] = int64(object.ChunkLen(o.Size, n))
 	}
-	return Want{
+	return Request{
 		Path: PathOf(o), From: from, To: to, Size: o.Size,
 		Version: func(etag string) (pattern.Object, bool) { return o, etag == s3test.ETag(o) },
 	}

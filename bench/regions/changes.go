@@ -126,7 +126,7 @@ func (c *changes) read(ctx context.Context, i int) {
 	least := c.least[i]
 	c.mu.Unlock()
 	version := 0
-	class, _, _ := reads.Ask(ctx, c.w, reads.Want{
+	class, _, _ := reads.Check(ctx, c.w, reads.Request{
 		Path: "/b/" + object(i, 1).Key, To: changingBytes, Size: changingBytes,
 		Version: func(etag string) (pattern.Object, bool) {
 			o, ok := c.w.version(etag)

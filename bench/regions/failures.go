@@ -37,7 +37,7 @@ func failures() (all []failure) {
 		{"hung", 0, on(func(r *region) { r.link.hang(true) }), on(func(r *region) { r.link.hang(false) })},
 		{
 			"answers 503", 0,
-			on(func(r *region) { r.s3.Everything(&s3test.Step{Status: 503, Code: "SlowDown"}) }),
+			on(func(r *region) { r.s3.Everything(&s3test.Stub{Status: 503, Code: "SlowDown"}) }),
 			on(func(r *region) { r.s3.Everything(nil) }),
 		},
 		{"ten times slower", 0, on(func(r *region) { r.link.slow(10) }), on(func(r *region) { r.link.slow(0.1) })},

@@ -111,12 +111,12 @@ func (w *world) version(etag string) (o pattern.Object, ok bool) {
 var sizes = [...]int64{64 << 10, 256 << 10, 1 << 20}
 
 // next returns the read of an object that nobody has read yet.
-func (w *world) next() reads.Want {
+func (w *world) next() reads.Request {
 	w.cold++
 	key := fmt.Sprintf("cold/%06d", w.cold)
 	o := pattern.Object{Bucket: bucket, Key: key, Version: "1", Size: sizes[w.cold%len(sizes)]}
 	w.put(o, w.regions...)
-	return reads.Want{Path: "/b/" + o.Key, To: o.Size, Size: o.Size, Version: w.version}
+	return reads.Request{Path: "/b/" + o.Key, To: o.Size, Size: o.Size, Version: w.version}
 }
 
 // Send implements reads.Sender.

@@ -111,10 +111,10 @@ func (r *coldRead) measure(ctx context.Context, s3 *s3sim.Server, node string, c
 	var straight, through, ratios []float64
 	var requests, bytes float64
 	for round := range count {
-		wants := make([]reads.Want, r.reads)
+		wants := make([]reads.Request, r.reads)
 		for i := range wants {
 			object, from := s3.Put(fmt.Sprintf("%s/%d-%d", r.name, round, i), r.size), random.Int64N(r.size-r.length+1)
-			wants[i] = reads.Want{
+			wants[i] = reads.Request{
 				Path: reads.PathOf(object), From: from, To: from + r.length, Size: r.size,
 				Version: func(etag string) (pattern.Object, bool) { return object, etag == s3test.ETag(object) },
 			}
@@ -142,11 +142,11 @@ func (r *coldRead) measure(ctx context.Context, s3 *s3sim.Server, node string, c
 
 // timeReads reads one after the other. It returns the mean time in milliseconds, and what the reads cost S3.
 func timeReads(
-	ctx context.Context, s3 *s3sim.Server, s reads.Sender, wants []reads.Want,
+	ctx context.Context, s3 *s3sim.Server, s reads.Sender, wants []reads.Request,
 ) (float64, s3sim.Counts, error) {
 	began := time.Now()
 	for _, w := range wants {
-		if _, _, err := reads.Ask(ctx, s, w); err != nil {
+		if _, _, err := reads.Check(ctx, s, w); err != nil {
 			return 0, s3sim.Counts{}, fmt.Errorf("%s: %w", w.Path, err)
 		}
 	}
@@ -163,6 +163,6 @@ type sender struct {
 
 // Send implements reads.Sender.
 func (s *sender) Send(ctx context.Context, path, byteRange string) reads.Try {
-	response, sent, err := reads.Get(ctx, s.client, s.url+path, byteRange) //nolint:bodyclose // reads.Ask closes it
+	response, sent, err := reads.Get(ctx, s.client, s.url+path, byteRange) //nolint:bodyclose // reads.Check closes it
 	return reads.Try{Response: response, Err: err, Resent: sent > 1}
 }

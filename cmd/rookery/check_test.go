@@ -47,7 +47,7 @@ func TestCheckConnects(t *testing.T) {
 		t.Errorf("without --connect: %+v", r)
 	}
 
-	s3.Everything(&s3test.Step{Status: 403, Code: "AccessDenied"})
+	s3.Everything(&s3test.Stub{Status: 403, Code: "AccessDenied"})
 	if r := check(dir, "copy", "--connect"); r.code != exitDone || r.stdout != allRight ||
 		!strings.Contains(r.stderr, "bucket a: warning: S3 answers 403") {
 		t.Errorf("without the right to list: %+v", r)

@@ -62,7 +62,7 @@ func TestEstimateReadsFoldersStandardInputAndS3(t *testing.T) {
 	}
 	logFile(t, folder, ".DS_Store", "\x00")
 	s3.Put(pattern.Object{Bucket: "b", Key: "other", Version: "1", Size: 10}, s3test.Meta{})
-	s3.Script("b", "logs/1/1", s3test.Step{Status: http.StatusServiceUnavailable, Code: "SlowDown"})
+	s3.Script("b", "logs/1/1", s3test.Stub{Status: http.StatusServiceUnavailable, Code: "SlowDown"})
 	whole := logFile(t, t.TempDir(), "all", all)
 	want := estimated(t, "--nodes=1", whole)
 	if total := want.Scenarios[0].Total; total.Reads != 3*files || total.S3Requests != files || len(want.Scenarios[0].Months) != 2 {
@@ -81,7 +81,7 @@ func TestEstimateReadsFoldersStandardInputAndS3(t *testing.T) {
 	if got := estimated(t, append(inS3, "s3://b/logs/1/1")...); got.Input.Files != 1 {
 		t.Errorf("the name of one log: %+v", got.Input)
 	}
-	s3.Script("b", "logs/2/2", s3test.Step{Status: http.StatusForbidden, Code: "AccessDenied"})
+	s3.Script("b", "logs/2/2", s3test.Stub{Status: http.StatusForbidden, Code: "AccessDenied"})
 	for location, text := range map[string]string{"s3://b/logs/2/": "get s3://b/logs/2/2: ", "s3://b/none": "s3://b/none has no files"} {
 		r := rookery(t, nil, append([]string{"estimate", location}, inS3...)...)
 		if r.code != exitFailed || r.stdout != "" || !strings.Contains(r.stderr, text) {

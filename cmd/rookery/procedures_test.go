@@ -159,7 +159,7 @@ func (p *procedures) planCapacity(t *testing.T, cached pattern.Object) {
 }
 
 func (p *procedures) loseS3(t *testing.T, cached pattern.Object) {
-	p.s3.Everything(&s3test.Step{Drop: true})
+	p.s3.Everything(&s3test.Stub{Drop: true})
 	p.readAll([]pattern.Object{cached})
 	n := p.nodes[0]
 	for i := range 10 {
@@ -229,7 +229,7 @@ func (p *procedures) loseQuorum(t *testing.T, cached pattern.Object) {
 	if response.StatusCode != http.StatusAccepted {
 		t.Errorf("a purge: %s", response.Status)
 	}
-	p.s3.Everything(&s3test.Step{Drop: true})
+	p.s3.Everything(&s3test.Stub{Drop: true})
 	if strict, lax := p.code(t, n, "/b/cached"), p.code(t, n, waived); strict != http.StatusServiceUnavailable || lax != http.StatusOK {
 		t.Errorf("without S3 too: %d, and %d with stale_without_lease", strict, lax)
 	}

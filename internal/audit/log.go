@@ -28,8 +28,8 @@ type Output struct {
 	// To gets whole lines. If it returns an error, the lines after the returned number of bytes are written
 	// again.
 	To io.WriteCloser
-	// Patient makes Record wait for up to Wait while the buffer is full. It is for disks.
-	Patient bool
+	// Blocking makes Record wait for up to Wait while the buffer is full. It is for disks.
+	Blocking bool
 	// Collect is how long entries wait for others, so that one write has many. 0 writes them at once.
 	Collect time.Duration
 	// Size is the limit of one write in bytes. Entries do not wait longer once there are so many. 0 is 64 KiB.

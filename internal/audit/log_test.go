@@ -121,7 +121,7 @@ func TestEntriesAreBounded(t *testing.T) {
 func TestASlowDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, set := &disk{gate: make(chan struct{})}, metrics.NewSet()
-		l := New(Options{Outputs: []Output{{To: d, Patient: true}}, Metrics: set})
+		l := New(Options{Outputs: []Output{{To: d, Blocking: true}}, Metrics: set})
 		lost, recorded := 0, 0
 		for ; lost < 3; recorded++ {
 			before := time.Now()
@@ -165,7 +165,7 @@ func TestASlowDisk(t *testing.T) {
 func TestADiskThatFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, set := &disk{fail: errors.New("no space left")}, metrics.NewSet()
-		l := New(Options{Outputs: []Output{{To: d, Patient: true}}, Metrics: set})
+		l := New(Options{Outputs: []Output{{To: d, Blocking: true}}, Metrics: set})
 		for i := range 10 {
 			if err := l.Record(Entry{Key: fmt.Sprint(i)}); err != nil {
 				t.Fatal(err)

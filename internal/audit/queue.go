@@ -72,7 +72,7 @@ func (q *queue) add(line []byte) bool {
 		}
 		room, failing := q.room, q.failing
 		q.mu.Unlock()
-		if failing || !q.Patient {
+		if failing || !q.Blocking {
 			return false
 		}
 		if timeout == nil {

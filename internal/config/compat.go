@@ -53,7 +53,7 @@ func (d *document) translate(root *section) *yatagarasu.Translation {
 	for _, n := range done.Refused {
 		d.fail(position{n.At.Line, n.At.Column}, "%s", n.Text)
 	}
-	for _, n := range done.Notes {
+	for _, n := range done.Remarks {
 		d.warn(position{n.At.Line, n.At.Column}, "%s", n.Text)
 	}
 	return done

@@ -105,7 +105,7 @@ func TestManyPurgesAtOnce(t *testing.T) {
 // that cached objects from before must then be revalidated.
 func TestTooManyFloors(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
-		w.tune = func(o *Options) { o.MaxFloors = 100 }
+		w.tune = func(o *Options) { o.MaxMarks = 100 }
 		nodes := w.start(3)
 		w.settle(3)
 		before := nodes[0].state.Note()

@@ -4,7 +4,7 @@ package council
 // marks of the bucket that has the most, so that the next merge is not due soon.
 func (s *replica) mergeMarks() {
 	state := s.c.o.State
-	if state.AllFloors() <= s.c.o.MaxFloors {
+	if state.AllFloors() <= s.c.o.MaxMarks {
 		return
 	}
 	bucket, most := "", 0

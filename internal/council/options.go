@@ -74,7 +74,7 @@ type Options struct {
 
 	// MaxMarks is the number of purge marks above which the leader merges the oldest. Hard marks of single
 	// objects do not count. Default 200,000.
-	MaxFloors int
+	MaxMarks int
 
 	Now     func() time.Time // default time.Now
 	Log     *slog.Logger
@@ -104,7 +104,7 @@ func (o *Options) complete() error {
 	o.Heartbeat = fallback(o.Heartbeat, time.Second)
 	o.SnapshotEvery, o.KeepEntries = fallback(o.SnapshotEvery, 4096), fallback(o.KeepEntries, 2048)
 	o.SnapshotBytes = fallback(o.SnapshotBytes, 16<<20)
-	o.MaxFloors = fallback(o.MaxFloors, 200_000)
+	o.MaxMarks = fallback(o.MaxMarks, 200_000)
 	return nil
 }
 

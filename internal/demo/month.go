@@ -19,7 +19,7 @@ const monthPrices = "prices: {node_per_hour: 0.17}\n"
 
 // workload is the synthetic traffic of one prefix.
 type workload struct {
-	scope    savings.Place
+	scope    savings.Account
 	perSec   float64 // reads of the whole cluster, on average
 	bytes    float64 // of a read
 	hitRatio float64
@@ -28,11 +28,11 @@ type workload struct {
 
 // shop is the traffic of an imaginary web shop.
 var shop = []workload{
-	{savings.Place{Bucket: "public", Prefix: "thumbnails/"}, 2100, 14 << 10, 0.985, 0.80},
-	{savings.Place{Bucket: "public", Prefix: "products/"}, 950, 160 << 10, 0.95, 0.45},
-	{savings.Place{Bucket: "public", Prefix: "assets/"}, 620, 45 << 10, 0.998, 0.97},
-	{savings.Place{Bucket: "public", Prefix: "video/"}, 70, 2 << 20, 0.86, 0.10},
-	{savings.Place{Bucket: "private", Prefix: "users/"}, 260, 90 << 10, 0.62, 0.25},
+	{savings.Account{Bucket: "public", Prefix: "thumbnails/"}, 2100, 14 << 10, 0.985, 0.80},
+	{savings.Account{Bucket: "public", Prefix: "products/"}, 950, 160 << 10, 0.95, 0.45},
+	{savings.Account{Bucket: "public", Prefix: "assets/"}, 620, 45 << 10, 0.998, 0.97},
+	{savings.Account{Bucket: "public", Prefix: "video/"}, 70, 2 << 20, 0.86, 0.10},
+	{savings.Account{Bucket: "private", Prefix: "users/"}, 260, 90 << 10, 0.62, 0.25},
 }
 
 // replayMonth puts the synthetic month into the ledgers of the nodes.
@@ -59,7 +59,7 @@ func syntheticMonth(now time.Time, nodes int) []savings.PastHour {
 			load *= 1.2
 		}
 		warmth := 1 - 0.7*math.Exp(-at.Sub(first).Hours()/12)
-		counts := map[savings.Place]savings.Counts{{}: {savings.NodeSeconds: uint64(seconds)}}
+		counts := map[savings.Account]savings.Counts{{}: {savings.NodeSeconds: uint64(seconds)}}
 		for _, w := range shop {
 			reads := w.perSec * seconds * load * (0.92 + 0.16*random.Float64()) / float64(nodes)
 			misses := (1 - w.hitRatio*warmth) * (0.8 + 0.4*random.Float64())

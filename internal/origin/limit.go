@@ -74,7 +74,7 @@ func (l *limit) enter(ctx context.Context) error {
 	granted := make(chan struct{})
 	l.waiting = append(l.waiting, granted)
 	l.mu.Unlock()
-	_, span := trace.Begin(ctx, trace.Place, "wait for a place")
+	_, span := trace.Begin(ctx, trace.Slot, "wait for a place")
 	defer span.End(nil)
 	timer := time.NewTimer(maxWait)
 	defer timer.Stop()

@@ -118,7 +118,7 @@ func (c *testOrigin) readOther(ctx context.Context, key string) error {
 func (c *testOrigin) fail(keys ...string) {
 	c.t.Helper()
 	for _, key := range keys {
-		c.s3[0].Script("b", key, s3test.Step{Status: 500})
+		c.s3[0].Script("b", key, s3test.Stub{Status: 500})
 		if err := c.readOther(within(c.t), key); err == nil || errors.Is(err, errOpen) {
 			c.t.Errorf("%s: %v, want S3's 500", key, err)
 		}
@@ -165,23 +165,23 @@ func unsent(t *testing.T, err error, code string, retryAfter int) {
 }
 
 func TestWhatOpensTheBreaker(t *testing.T) {
-	end := func(how s3test.How) s3test.Step { return s3test.Step{End: &s3test.End{After: 1000, How: how}} }
+	end := func(how s3test.How) s3test.Stub { return s3test.Stub{End: &s3test.End{After: 1000, How: how}} }
 	for name, c := range map[string]struct {
-		stub  s3test.Step
+		stub  s3test.Stub
 		opens bool
 	}{
-		"500":       {s3test.Step{Status: 500}, true},
-		"503":       {s3test.Step{Status: 503, Code: "SlowDown"}, true},
-		"501":       {s3test.Step{Status: 501, Code: "NotImplemented"}, false},
-		"no answer": {s3test.Step{Drop: true}, true},
+		"500":       {s3test.Stub{Status: 500}, true},
+		"503":       {s3test.Stub{Status: 503, Code: "SlowDown"}, true},
+		"501":       {s3test.Stub{Status: 501, Code: "NotImplemented"}, false},
+		"no answer": {s3test.Stub{Drop: true}, true},
 		"cut":       {end(s3test.Cut), true},
 		"reset":     {end(s3test.Reset), true},
 		"stalled":   {end(s3test.Stall), true},
-		"404":       {s3test.Step{Status: 404, Code: "NoSuchKey"}, false},
-		"403":       {s3test.Step{Status: 403, Code: "AccessDenied"}, false},
-		"redirect":  {s3test.Step{Status: 307}, false},
-		"no length": {s3test.Step{NoLength: true}, false},
-		"right":     {s3test.Step{}, false},
+		"404":       {s3test.Stub{Status: 404, Code: "NoSuchKey"}, false},
+		"403":       {s3test.Stub{Status: 403, Code: "AccessDenied"}, false},
+		"redirect":  {s3test.Stub{Status: 307}, false},
+		"no length": {s3test.Stub{NoLength: true}, false},
+		"right":     {s3test.Stub{}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := openProtected(t, 1, Protection{Breaker: Breaker{FailureThreshold: 3}},
@@ -205,7 +205,7 @@ func TestWhatOpensTheBreaker(t *testing.T) {
 // One object that S3 cannot read, and one that it throttles, are requested repeatedly. Reads of
 // other objects must go on.
 func TestOneBadKeyDoesNotOpenTheBreaker(t *testing.T) {
-	for name, stub := range map[string]s3test.Step{
+	for name, stub := range map[string]s3test.Stub{
 		"500":       {Status: 500, Code: "InternalError"},
 		"slow down": {Status: 503, Code: "SlowDown"},
 		"no answer": {Drop: true},
@@ -230,7 +230,7 @@ func TestOneBadKeyDoesNotOpenTheBreaker(t *testing.T) {
 // If only one object of a bucket is read, probes detect that S3 is down, and that it has recovered.
 func TestProbesOpenAndCloseTheBreaker(t *testing.T) {
 	o := openProtected(t, 1, Protection{probeEvery: time.Millisecond}, nil)
-	o.s3[0].Everything(&s3test.Step{Status: 500})
+	o.s3[0].Everything(&s3test.Stub{Status: 500})
 	_, err := o.read(within(t))
 	failed(t, err)
 	for deadline := within(t); o.Healthy(); {
@@ -267,14 +267,14 @@ func TestFailedKeysUseNoTrials(t *testing.T) {
 // object. Neither may block reads of other clients. An error after a 200 counts as an error.
 func TestUnsupportedQueriesKeepTheBreakerClosed(t *testing.T) {
 	for name, c := range map[string]struct {
-		stub  s3test.Step
+		stub  s3test.Stub
 		opens bool
 	}{
-		"not implemented":       {s3test.Step{Status: 501, Code: "NotImplemented"}, false},
-		"the object, not UTF-8": {s3test.Step{Text: "\xff\x00"}, false},
-		"the object, a text":    {s3test.Step{Text: "hello"}, false},
-		"the object, a page":    {s3test.Step{Text: "<html></html>"}, false},
-		"an error behind a 200": {s3test.Step{Text: "<Error><Code>InternalError</Code></Error>"}, true},
+		"not implemented":       {s3test.Stub{Status: 501, Code: "NotImplemented"}, false},
+		"the object, not UTF-8": {s3test.Stub{Text: "\xff\x00"}, false},
+		"the object, a text":    {s3test.Stub{Text: "hello"}, false},
+		"the object, a page":    {s3test.Stub{Text: "<html></html>"}, false},
+		"an error behind a 200": {s3test.Stub{Text: "<Error><Code>InternalError</Code></Error>"}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := openProtected(t, 1, Protection{Breaker: Breaker{FailureThreshold: 2}}, nil)
@@ -478,7 +478,7 @@ func TestUploadsDoNotDelayReads(t *testing.T) {
 
 // If one prefix after the other is throttled, the whole bucket is slowed down.
 func TestSlowDownHalvesThePlaces(t *testing.T) {
-	slow := s3test.Step{Status: 503, Code: "SlowDown", Header: http.Header{"Retry-After": {"7"}}}
+	slow := s3test.Stub{Status: 503, Code: "SlowDown", Header: http.Header{"Retry-After": {"7"}}}
 	o := openProtected(t, 1, Protection{MaxRequests: 8, Breaker: Breaker{FailureThreshold: 100}}, nil)
 	limit := o.replicas[0].slots
 	for _, phase := range []struct {
@@ -596,7 +596,7 @@ func TestOneProbeIsEnoughForTheLastReplica(t *testing.T) {
 		}
 		hang(t, first)
 	}
-	c.s3[1].Everything(&s3test.Step{Status: http.StatusInternalServerError})
+	c.s3[1].Everything(&s3test.Stub{Status: http.StatusInternalServerError})
 	deadline := within(t)
 	for _, err := c.read(deadline); err != nil; _, err = c.read(deadline) { // until the origin's own probes have succeeded
 		if deadline.Err() != nil {

@@ -37,7 +37,7 @@ func (l *rateLimit) wait(ctx context.Context) error {
 	if l == nil || l.limiter.Allow() {
 		return nil
 	}
-	_, span := trace.Begin(ctx, trace.Place, "wait for a place")
+	_, span := trace.Begin(ctx, trace.Slot, "wait for a place")
 	defer span.End(nil)
 	bounded, cancel := context.WithTimeout(ctx, maxWait)
 	defer cancel()

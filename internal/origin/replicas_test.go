@@ -21,17 +21,17 @@ func (c *testOrigin) hold(i int, version string) pattern.Object {
 // For each failure of the first replica, one read shows which replica is used.
 func TestFailover(t *testing.T) {
 	for name, c := range map[string]struct {
-		first    s3test.Step
+		first    s3test.Stub
 		requests [2]int
 		replica  bool // the answer comes from the second
 		status   int  // of an error
 	}{
-		"well":      {s3test.Step{}, [2]int{1, 0}, false, 0},
-		"500":       {s3test.Step{Status: 500}, [2]int{1, 1}, true, 0},
-		"slow down": {s3test.Step{Status: 503, Code: "SlowDown"}, [2]int{1, 1}, true, 0},
-		"no answer": {s3test.Step{Drop: true}, [2]int{1, 1}, true, 0},
-		"absent":    {s3test.Step{Status: 404, Code: "NoSuchKey"}, [2]int{1, 0}, false, 404},
-		"forbidden": {s3test.Step{Status: 403, Code: "AccessDenied"}, [2]int{1, 0}, false, 403},
+		"well":      {s3test.Stub{}, [2]int{1, 0}, false, 0},
+		"500":       {s3test.Stub{Status: 500}, [2]int{1, 1}, true, 0},
+		"slow down": {s3test.Stub{Status: 503, Code: "SlowDown"}, [2]int{1, 1}, true, 0},
+		"no answer": {s3test.Stub{Drop: true}, [2]int{1, 1}, true, 0},
+		"absent":    {s3test.Stub{Status: 404, Code: "NoSuchKey"}, [2]int{1, 0}, false, 404},
+		"forbidden": {s3test.Stub{Status: 403, Code: "AccessDenied"}, [2]int{1, 0}, false, 403},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := openProtected(t, 2, Protection{}, nil)
@@ -57,7 +57,7 @@ func TestFailover(t *testing.T) {
 func TestAllReplicasFail(t *testing.T) {
 	o := openProtected(t, 3, Protection{Breaker: Breaker{FailureThreshold: 2}}, nil)
 	for i, s := range o.s3 {
-		s.Everything(&s3test.Step{Status: 502 + i})
+		s.Everything(&s3test.Stub{Status: 502 + i})
 	}
 	for _, key := range []string{"a/1", "b/2"} {
 		err := o.readOther(within(t), key)
@@ -84,7 +84,7 @@ func TestFailoverFromAHangAndBack(t *testing.T) {
 	t.Parallel()
 	o := openProtected(t, 2, Protection{}, func(o *Options) { o.Timeout = time.Hour })
 	gate := o.s3[0].Hold("b", "k", s3test.BeforeHeaders)
-	o.s3[0].Everything(&s3test.Step{Method: "HEAD", Status: 500}) // the probes fail
+	o.s3[0].Everything(&s3test.Stub{Method: "HEAD", Status: 500}) // the probes fail
 	if !o.mustRead().Replica {
 		t.Error("the first replica answered")
 	}
@@ -110,7 +110,7 @@ func TestFailoverFromAHangAndBack(t *testing.T) {
 func TestAStalledBodyIsResumedAtAReplica(t *testing.T) {
 	t.Parallel()
 	o := openProtected(t, 2, Protection{}, func(o *Options) { o.Timeout = time.Hour })
-	o.s3[0].Script("b", "k", s3test.Step{End: &s3test.End{After: 1000, How: s3test.Stall}})
+	o.s3[0].Script("b", "k", s3test.Stub{End: &s3test.End{After: 1000, How: s3test.Stall}})
 	o.resumesAfterAStall()
 	o.expectRequests(1, 1)
 }
@@ -120,7 +120,7 @@ func TestAReplicaThatIsBehind(t *testing.T) {
 	o := openProtected(t, 2, Protection{}, nil)
 	now := o.hold(0, "2")
 	old := o.hold(1, "1")
-	o.s3[0].Everything(&s3test.Step{Drop: true})
+	o.s3[0].Everything(&s3test.Stub{Drop: true})
 	pinned := object.Fetch{Key: o.key, To: 10, IfMatch: s3test.ETag(now)}
 	if _, err := o.Get(within(t), pinned); !errors.Is(err, object.ErrGone) {
 		t.Errorf("a pinned read of another version gave %v", err)

@@ -156,8 +156,8 @@ func TestNearBytesAreOfTheCurrentVersion(t *testing.T) {
 	for name, old := range map[string]func(c *testOrigin){
 		"an older version":       func(c *testOrigin) { c.hold(1, "0") },
 		"none":                   func(c *testOrigin) { c.s3[1].Delete("b", "k") },
-		"an ETag of its own":     func(c *testOrigin) { c.s3[1].Everything(&s3test.Step{Header: http.Header{"Etag": {`"own"`}}}) },
-		"no answer at all today": func(c *testOrigin) { c.s3[1].Everything(&s3test.Step{Status: 500}) },
+		"an ETag of its own":     func(c *testOrigin) { c.s3[1].Everything(&s3test.Stub{Header: http.Header{"Etag": {`"own"`}}}) },
+		"no answer at all today": func(c *testOrigin) { c.s3[1].Everything(&s3test.Stub{Status: 500}) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := nearSecond(t)
@@ -260,7 +260,7 @@ func TestReadsLeaveAHungReplicaTogether(t *testing.T) {
 func TestAStalledNearBodyIsResumed(t *testing.T) {
 	t.Parallel()
 	o := openProtected(t, 2, Protection{}, func(o *Options) { o.Near, o.Timeout = o.Replica != "", time.Hour })
-	o.s3[1].Script("b", "k", s3test.Step{End: &s3test.End{After: 1000, How: s3test.Stall}})
+	o.s3[1].Script("b", "k", s3test.Stub{End: &s3test.End{After: 1000, How: s3test.Stall}})
 	o.resumesAfterAStall()
 	o.expectRequests(2, 1)
 }
@@ -276,7 +276,7 @@ func TestOnlyTheFirstReplicaAnswersForMetadata(t *testing.T) {
 	if _, err := o.Head(within(t), o.key, ""); !absent(err) {
 		t.Errorf("HEAD: got %v, want the first replica's 404", err)
 	}
-	o.s3[0].Everything(&s3test.Step{Drop: true})
+	o.s3[0].Everything(&s3test.Stub{Drop: true})
 	if info := o.mustRead(); !info.Replica {
 		t.Error("the second replica's answer is not marked")
 	}
@@ -293,7 +293,7 @@ func TestOnlyTheFirstReplicaAnswersForMetadata(t *testing.T) {
 func TestWeakETagsComeFromTheFirstReplica(t *testing.T) {
 	o := nearSecond(t)
 	for _, s := range o.s3 {
-		s.Everything(&s3test.Step{Header: http.Header{"Etag": {`W/"1"`}}})
+		s.Everything(&s3test.Stub{Header: http.Header{"Etag": {`W/"1"`}}})
 	}
 	o.mustRead()
 	if n := o.s3[0].Count("GET", "b", "k"); n != 1 {

@@ -14,7 +14,7 @@ func TestAThrottledPrefixSlowsNoOther(t *testing.T) {
 	gate := o.s3[0].Hold("b", "a/held", s3test.BeforeHeaders)
 	read := func(key string, done chan<- error) { go func() { done <- o.readOther(within(t), key) }() }
 	for range 3 {
-		o.s3[0].Script("b", "a/slow", s3test.Step{Status: 503, Code: "SlowDown"})
+		o.s3[0].Script("b", "a/slow", s3test.Stub{Status: 503, Code: "SlowDown"})
 		failed(t, o.readOther(within(t), "a/slow"))
 		o.clock.pass(time.Second)
 	}
@@ -49,7 +49,7 @@ func TestAThrottledPrefixSlowsNoOther(t *testing.T) {
 // The 503s of an S3 that has failed altogether do not slow its requests down when it has recovered.
 func TestSlowdownsEndWithAFailure(t *testing.T) {
 	o := openProtected(t, 2, Protection{MaxRequests: 8, probeEvery: time.Millisecond}, nil)
-	o.s3[0].Everything(&s3test.Step{Status: 503, Code: "SlowDown"})
+	o.s3[0].Everything(&s3test.Stub{Status: 503, Code: "SlowDown"})
 	first := o.replicas[0]
 	deadline := within(t)
 	for n := 0; first.breaker.current() == closed; n++ { // a read and a probe are enough

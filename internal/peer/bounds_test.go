@@ -20,7 +20,7 @@ func TestAnswersAreBounded(t *testing.T) {
 	set := metrics.NewSet()
 	begun, release := make(chan struct{}), make(chan struct{})
 	s := startServer(t, ServerOptions{
-		MaxAnswers: most, Metrics: set,
+		MaxResponses: most, Metrics: set,
 		Handler: handlerFunc(func(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 			if req.RequestID == "waits" {
 				begun <- struct{}{}

@@ -57,7 +57,7 @@ func (f *fields) observed() (o observed) {
 // limit of requests to S3.
 type waits struct{ s3, slot time.Duration }
 
-func waitsOf(t *trace.Times) waits { return waits{t.Of(trace.S3), t.Of(trace.Place)} }
+func waitsOf(t *trace.Times) waits { return waits{t.Of(trace.S3), t.Of(trace.Slot)} }
 
 func (w waits) append(dst []byte) []byte {
 	return appendInt(appendInt(dst, int64(w.s3)), int64(w.slot))
@@ -71,5 +71,5 @@ func (f *fields) waits() waits {
 func (w waits) addTo(t *trace.Times) {
 	t.Add(trace.Peer, -w.s3)
 	t.Add(trace.S3, w.s3)
-	t.Add(trace.Place, w.slot)
+	t.Add(trace.Slot, w.slot)
 }

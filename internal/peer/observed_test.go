@@ -32,7 +32,7 @@ func TestTracesAndWaitsTravel(t *testing.T) {
 			remotes <- trace.RemoteOf(ctx)
 			if times := trace.TimesOf(ctx); times != nil {
 				times.Add(trace.S3, 3*time.Second)
-				times.Add(trace.Place, time.Second)
+				times.Add(trace.Slot, time.Second)
 			}
 			return &object.Result{}, nil
 		}),
@@ -58,8 +58,8 @@ func TestTracesAndWaitsTravel(t *testing.T) {
 			(got.State == "vendor=1") != (c.traceID != "") {
 			t.Errorf("the owner is in %+v, want trace %q", got, c.traceID)
 		}
-		if times := c.scope.Times; times != nil && (times.Of(trace.S3) != 3*time.Second || times.Of(trace.Place) != time.Second) {
-			t.Errorf("the read has waited %v for S3, and %v for a place", times.Of(trace.S3), times.Of(trace.Place))
+		if times := c.scope.Times; times != nil && (times.Of(trace.S3) != 3*time.Second || times.Of(trace.Slot) != time.Second) {
+			t.Errorf("the read has waited %v for S3, and %v for a place", times.Of(trace.S3), times.Of(trace.Slot))
 		}
 		if times := c.scope.Times; times != nil && times.Of(trace.Peer) > -2*time.Second { // the owner has made up its 3 seconds
 			t.Errorf("the read has waited %v for the owner alone", times.Of(trace.Peer))

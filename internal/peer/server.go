@@ -55,7 +55,7 @@ type ServerOptions struct {
 	// more closes the oldest of them, so that silent strangers cannot lock nodes out. 0:
 	// 1024.
 	MaxHandshakes int
-	MaxAnswers    int           // further concurrent requests get object.ErrBusy; 0: no bound
+	MaxResponses  int           // further concurrent requests get object.ErrBusy; 0: no bound
 	BufferBytes   int64         // above it, responses get small buffers; 0: no bound
 	StallTimeout  time.Duration // for a handshake, and for sending a frame; 0: 30 s
 	IdleTimeout   time.Duration // how long a connection may be without a request; 0: 5 min
@@ -123,7 +123,7 @@ func Serve(o ServerOptions) *Server {
 		sessions: make(map[*session]struct{}),
 		shaking:  list.New(),
 	}
-	s.Bound(o.MaxConns, o.MaxAnswers)
+	s.Bound(o.MaxConns, o.MaxResponses)
 	s.counters = newCounters(o.Metrics, "server", func() float64 { return float64(s.size()) })
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.drain = sync.OnceFunc(func() {

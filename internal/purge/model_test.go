@@ -119,7 +119,7 @@ func (m *model) check(t *rapid.T) {
 
 // expected returns the validity that follows from the history. Below a merged mark it is Suspect,
 // but the state may still have the mark and return Dead.
-func expected(index object.PurgeIndex, council [16]byte, hard, soft, merged uint64) Verdict {
+func expected(index object.PurgeIndex, council [16]byte, hard, soft, merged uint64) Validity {
 	n := index.Applied
 	switch {
 	case index.Council != council:

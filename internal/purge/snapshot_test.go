@@ -36,7 +36,7 @@ func TestASnapshotHoldsEverything(t *testing.T) {
 		key   object.Key
 		tags  Tags
 		index uint64
-		want  Verdict
+		want  Validity
 	}{
 		{keyOf("a", "old"), nil, 2, Dead},  // a merge leaves the table as it is
 		{keyOf("a", "old"), nil, 4, Stale}, // by the mark over all buckets

@@ -13,12 +13,12 @@ import (
 type Tags = iter.Seq[string]
 
 // Validity is the result of checking a cached object against the purge marks.
-type Verdict uint8
+type Validity uint8
 
 // The values, in order of severity.
 const (
 	// Alive means that no purge covers the object.
-	Alive Verdict = iota
+	Alive Validity = iota
 	// Stale means that a soft purge covers the object.
 	Stale
 	// Suspect means that the object may have been purged: its purge index is from another
@@ -172,7 +172,7 @@ func (s *State) Join(council [16]byte) {
 
 // Judge checks a cached object, or a cached absence, against the marks. tags may be nil
 // if there are none. The result is only reliable if the node held a lease before the call.
-func (s *State) Judge(key object.Key, tags Tags, index object.PurgeIndex) Verdict {
+func (s *State) Judge(key object.Key, tags Tags, index object.PurgeIndex) Validity {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if index.Council != s.council {

@@ -35,7 +35,7 @@ func TestFullLine(t *testing.T) {
 			t.Errorf("purged object %d: validity %d", i+1, got)
 		}
 	}
-	for index, want := range map[uint64]Verdict{9: Suspect, 10: Suspect, 11: Alive, 12: Alive} {
+	for index, want := range map[uint64]Validity{9: Suspect, 10: Suspect, 11: Alive, 12: Alive} {
 		for _, name := range []string{names[0], names[lineMarks+1]} {
 			if got := s.Judge(keyOf("b", name), nil, indexAt(index)); got != want {
 				t.Errorf("object without a mark, at index %d: validity %d, want %d", index, got, want)
@@ -138,7 +138,7 @@ func TestSnapshotsOfRelease010(t *testing.T) {
 				t.Fatalf("purged object %d: validity %d (later %t)", i, got, later)
 			}
 		}
-		want := map[bool]Verdict{false: Alive, true: Suspect}[later] // it has not kept the table up to date
+		want := map[bool]Validity{false: Alive, true: Suspect}[later] // it has not kept the table up to date
 		if got := again.Judge(keyOf("b", "untouched"), nil, indexAt(1)); got != want {
 			t.Errorf("untouched object: validity %d, want %d", got, want)
 		}

@@ -36,7 +36,7 @@ func (n *Node) auditOutputs(ctx context.Context) (all []audit.Output, err error)
 		if n.options.Stderr == nil {
 			return nil, errors.New("audit log: this process has no stderr to write to")
 		}
-		all = append(all, audit.Output{Name: "stderr", To: unclosed{n.options.Stderr}, Patient: a.File.Path == ""})
+		all = append(all, audit.Output{Name: "stderr", To: unclosed{n.options.Stderr}, Blocking: a.File.Path == ""})
 	}
 	if a.Syslog.Address != "" {
 		all = append(all, audit.Output{Name: "syslog", To: n.auditSyslog(&a.Syslog)})
@@ -55,7 +55,7 @@ func (n *Node) auditOutputs(ctx context.Context) (all []audit.Output, err error)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, audit.Output{Name: "file", To: file, Patient: true})
+		all = append(all, audit.Output{Name: "file", To: file, Blocking: true})
 	}
 	return all, nil
 }

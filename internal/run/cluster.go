@@ -95,7 +95,7 @@ func (n *Node) servePeers(ctx context.Context) (net.Addr, error) {
 		Fingerprint: n.options.Fingerprint, CouncilID: n.councilID,
 		Member: n.council.IsMember, Handler: n.node, Council: n.council.ServeConn,
 		HTTP: n.serveMeshConn, StallTimeout: peerStallTimeout,
-		MaxAnswers: n.cfg.Server.MaxConcurrentRequests, MaxConns: 2 * n.cfg.Server.MaxConcurrentRequests,
+		MaxResponses: n.cfg.Server.MaxConcurrentRequests, MaxConns: 2 * n.cfg.Server.MaxConcurrentRequests,
 		BufferBytes: divideMemory(n.cfg.Cache.MemoryBytes).buffers,
 		SendGate:    n.sendGate, Log: n.log, Metrics: n.metrics,
 		ClearBodies: n.clearBodies(), Tracer: n.tracer,

@@ -80,7 +80,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 }
 
 // plan plans the answer. It checks conditions before ranges (RFC 9110 §13.2.2).
-func (s *Server) plan(q *Request, stub Step) plan {
+func (s *Server) plan(q *Request, stub Stub) plan {
 	if stub.Status != 0 {
 		return plan{status: stub.Status, code: stub.Code}
 	}
@@ -148,7 +148,7 @@ func (p plan) contentRange(extra int64) string {
 }
 
 // precondition returns 412 or 304 if a condition fails, and otherwise 0.
-func precondition(h http.Header, m Meta, stub Step) int {
+func precondition(h http.Header, m Meta, stub Stub) int {
 	since := func(field string) bool { // whether the object was modified since the field's time
 		t, err := http.ParseTime(h.Get(field))
 		return err != nil || m.LastModified.Truncate(time.Second).After(t)
@@ -190,7 +190,7 @@ func interval(header string, size int64) (from, to int64, ok bool) {
 	return 0, 0, false
 }
 
-func header(h http.Header, q *Request, p plan, stub Step) {
+func header(h http.Header, q *Request, p plan, stub Stub) {
 	m := p.version.meta
 	whole := p.status == http.StatusOK
 	h.Set("Content-Type", "binary/octet-stream")
@@ -229,7 +229,7 @@ func validators(h http.Header, m Meta) {
 	}
 }
 
-func override(h http.Header, stub Step) {
+func override(h http.Header, stub Stub) {
 	for field, values := range stub.Header {
 		if len(values) == 0 {
 			delete(h, field)
@@ -240,7 +240,7 @@ func override(h http.Header, stub Step) {
 }
 
 // refuse answers with an error document, if HTTP allows a body.
-func (s *Server) refuse(w http.ResponseWriter, q *Request, p plan, stub Step) {
+func (s *Server) refuse(w http.ResponseWriter, q *Request, p plan, stub Stub) {
 	document := fmt.Sprintf("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"+
 		"<Error><Code>%s</Code><Message>scripted: %s</Message><RequestId>S3TEST</RequestId></Error>", p.code, p.code)
 	if p.status == http.StatusNotModified && p.version != nil {

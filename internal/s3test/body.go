@@ -12,7 +12,7 @@ import (
 const writeBytes = 64 << 10
 
 // body writes the planned bytes. It waits at the gates, and ends early if the stub says so.
-func (s *Server) body(w http.ResponseWriter, r *http.Request, q *Request, p plan, gates []*Gate, stub Step) {
+func (s *Server) body(w http.ResponseWriter, r *http.Request, q *Request, p plan, gates []*Gate, stub Stub) {
 	length := p.to - p.from
 	if stub.End != nil {
 		length = min(length, stub.End.After)

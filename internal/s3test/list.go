@@ -36,7 +36,7 @@ func (s *Server) Queries(bucket string) []Request {
 }
 
 // document answers a request for a document, with the stub's Text if it has one.
-func (s *Server) document(w http.ResponseWriter, r *http.Request, q *Request, stub Step) {
+func (s *Server) document(w http.ResponseWriter, r *http.Request, q *Request, stub Stub) {
 	text := stub.Text
 	if text == "" {
 		var p plan

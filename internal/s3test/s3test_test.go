@@ -186,24 +186,24 @@ func TestSteps(t *testing.T) {
 	ranged := []string{"Range: bytes=1000-1999"}
 	cases := []struct {
 		name     string
-		stub     Step
+		stub     Stub
 		header   []string
 		status   int
 		from, to int64 // the bytes that come
 		length   int64 // the Content-Length
 		err      error // how the body ends
 	}{
-		{"right", Step{}, ranged, 206, 1000, 2000, 1000, nil},
-		{"for HEAD only", Step{Method: "HEAD", Status: 500}, ranged, 206, 1000, 2000, 1000, nil},
-		{"ignores Range", Step{IgnoreRange: true}, ranged, 200, 0, size, size, nil},
-		{"ignores If-Match", Step{IgnoreIfMatch: true}, []string{`If-Match: "old"`}, 200, 0, size, size, nil},
-		{"without length", Step{NoLength: true}, nil, 200, 0, size, -1, nil},
-		{"long", Step{Extra: 10}, ranged, 206, 1000, 2010, 1010, nil},
-		{"short", Step{Extra: -10}, ranged, 206, 1000, 1990, 990, nil},
-		{"another part", Step{Shift: 500}, ranged, 206, 1500, 2500, 1000, nil},
-		{"cut", Step{End: &End{After: 70_000}}, nil, 200, 0, 70_000, size, io.ErrUnexpectedEOF},
-		{"cut at once", Step{End: &End{}}, nil, 200, 0, 0, size, io.ErrUnexpectedEOF},
-		{"reset", Step{End: &End{After: 10_000, How: Reset}}, nil, 200, 0, 10_000, size, syscall.ECONNRESET},
+		{"right", Stub{}, ranged, 206, 1000, 2000, 1000, nil},
+		{"for HEAD only", Stub{Method: "HEAD", Status: 500}, ranged, 206, 1000, 2000, 1000, nil},
+		{"ignores Range", Stub{IgnoreRange: true}, ranged, 200, 0, size, size, nil},
+		{"ignores If-Match", Stub{IgnoreIfMatch: true}, []string{`If-Match: "old"`}, 200, 0, size, size, nil},
+		{"without length", Stub{NoLength: true}, nil, 200, 0, size, -1, nil},
+		{"long", Stub{Extra: 10}, ranged, 206, 1000, 2010, 1010, nil},
+		{"short", Stub{Extra: -10}, ranged, 206, 1000, 1990, 990, nil},
+		{"another part", Stub{Shift: 500}, ranged, 206, 1500, 2500, 1000, nil},
+		{"cut", Stub{End: &End{After: 70_000}}, nil, 200, 0, 70_000, size, io.ErrUnexpectedEOF},
+		{"cut at once", Stub{End: &End{}}, nil, 200, 0, 0, size, io.ErrUnexpectedEOF},
+		{"reset", Stub{End: &End{After: 10_000, How: Reset}}, nil, 200, 0, 10_000, size, syscall.ECONNRESET},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -234,7 +234,7 @@ func TestSteps(t *testing.T) {
 func TestErrorsByScript(t *testing.T) {
 	s := Start(t)
 	s.Put(pattern.Object{Bucket: "b", Key: "k", Size: 10}, Meta{})
-	s.Script("b", "k", Step{Status: 503, Code: "SlowDown", Header: http.Header{"Retry-After": {"7"}}}, Step{Drop: true})
+	s.Script("b", "k", Stub{Status: 503, Code: "SlowDown", Header: http.Header{"Retry-After": {"7"}}}, Stub{Drop: true})
 	res := get(t, s.URL+"/b/k")
 	body, _ := io.ReadAll(res.Body)
 	if res.StatusCode != http.StatusServiceUnavailable || res.Header.Get("Retry-After") != "7" ||
@@ -247,7 +247,7 @@ func TestErrorsByScript(t *testing.T) {
 	if res := get(t, s.URL+"/b/k"); res.StatusCode != http.StatusOK {
 		t.Error("the script did not end", res.Status)
 	}
-	s.Everything(&Step{Status: 500})
+	s.Everything(&Stub{Status: 500})
 	if res := get(t, s.URL+"/b/other"); res.StatusCode != http.StatusInternalServerError {
 		t.Error(res.Status)
 	}
@@ -261,7 +261,7 @@ func TestMultipart(t *testing.T) {
 	s := Start(t)
 	o := pattern.Object{Bucket: "b", Key: "k", Size: 300_000}
 	s.Put(o, Meta{})
-	s.Script("b", "k", Step{Multipart: true})
+	s.Script("b", "k", Stub{Multipart: true})
 	res := get(t, s.URL+"/b/k", "Range: bytes=1000-1999")
 	kind, params, err := mime.ParseMediaType(res.Header.Get("Content-Type"))
 	if err != nil || kind != "multipart/byteranges" || res.StatusCode != 206 || res.Header.Get("Content-Range") != "" {
@@ -292,7 +292,7 @@ func TestRedirect(t *testing.T) {
 func TestSilence(t *testing.T) {
 	s := Start(t)
 	s.Put(pattern.Object{Bucket: "b", Key: "k", Size: 10}, Meta{})
-	s.Script("b", "k", Step{Silent: true})
+	s.Script("b", "k", Stub{Silent: true})
 	ctx, leave := context.WithCancel(t.Context())
 	go func() {
 		_ = s.Await(t.Context(), func(all []Request) bool { return len(all) == 1 })

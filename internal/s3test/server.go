@@ -19,8 +19,8 @@ type Server struct {
 
 	mu        sync.Mutex
 	objects   map[name][]*version // newest last
-	scripts   map[name][]Step
-	fallback  *Step
+	scripts   map[name][]Stub
+	fallback  *Stub
 	gates     map[name][]*Gate
 	bandwidth int64
 	store     func(*Request, []byte) (etag string) // answers PUTs
@@ -59,7 +59,7 @@ func Listen(address string) (*Server, error) {
 	s := &Server{
 		closing: make(chan struct{}),
 		objects: map[name][]*version{},
-		scripts: map[name][]Step{},
+		scripts: map[name][]Stub{},
 		gates:   map[name][]*Gate{},
 		fetches: map[name][]int{},
 		changed: make(chan struct{}),

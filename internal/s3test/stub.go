@@ -2,9 +2,9 @@ package s3test
 
 import "net/http"
 
-// Step changes the answer to one request. The zero Step is the normal answer. Fields for the body
+// Stub changes the answer to one request. The zero Stub is the normal answer. Fields for the body
 // have no effect on answers without one.
-type Step struct {
+type Stub struct {
 	// Method is "GET", "HEAD" or "" for both. A request with the other method gets the normal answer,
 	// and the stub waits for the next request.
 	Method string
@@ -62,17 +62,17 @@ const (
 
 // Redirect returns a redirect to location. S3 answers so for a bucket in another region (301, 307),
 // and proxies do (302).
-func Redirect(status int, location string) Step {
+func Redirect(status int, location string) Stub {
 	code := "TemporaryRedirect"
 	if status == http.StatusMovedPermanently {
 		code = "PermanentRedirect"
 	}
-	return Step{Status: status, Code: code, Header: http.Header{"Location": {location}}}
+	return Stub{Status: status, Code: code, Header: http.Header{"Location": {location}}}
 }
 
 // Script sets the stubs for the next requests for an object, one for each request. They come after
 // the stubs of earlier calls. Requests after the last stub get the normal answer.
-func (s *Server) Script(bucket, key string, stubs ...Step) {
+func (s *Server) Script(bucket, key string, stubs ...Stub) {
 	n := name{bucket, key}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,15 +80,15 @@ func (s *Server) Script(bucket, key string, stubs ...Step) {
 }
 
 // Everything applies stub to every request without a stub of Script, until Everything(nil). For
-// example, &Step{Drop: true} is an outage of S3.
-func (s *Server) Everything(stub *Step) {
+// example, &Stub{Drop: true} is an outage of S3.
+func (s *Server) Everything(stub *Stub) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.fallback = stub
 }
 
 // next removes and returns the stub for a request.
-func (s *Server) next(n name, method string) Step {
+func (s *Server) next(n name, method string) Stub {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	stubs := s.scripts[n]
@@ -99,5 +99,5 @@ func (s *Server) next(n name, method string) Step {
 	if s.fallback != nil && (s.fallback.Method == "" || s.fallback.Method == method) {
 		return *s.fallback
 	}
-	return Step{}
+	return Stub{}
 }

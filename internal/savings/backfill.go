@@ -9,7 +9,7 @@ import (
 // PastHour has the counts of an hour, for Backfill.
 type PastHour struct {
 	Start  time.Time
-	Counts map[Place]Counts
+	Counts map[Account]Counts
 }
 
 // ErrNotEmpty means that a ledger has a past of its own.

@@ -13,14 +13,14 @@ func backfilledReads(t *testing.T, d *disk, l *Ledger, ago time.Duration) (reads
 	if err != nil {
 		t.Fatal(err)
 	}
-	Merge(sums).Each(func(_ time.Time, _ Place, c Counts) { reads += c.Reads() })
+	Merge(sums).Each(func(_ time.Time, _ Account, c Counts) { reads += c.Reads() })
 	return reads
 }
 
 // readPerHour returns one read for each hour from 31 days ago until an hour in the future.
 func readPerHour(now time.Time) (past []PastHour) {
 	for hour := -31 * 24; hour <= 1; hour++ {
-		past = append(past, PastHour{now.Add(time.Duration(hour) * time.Hour), map[Place]Counts{{Bucket: "b"}: {HotRequests: 1}}})
+		past = append(past, PastHour{now.Add(time.Duration(hour) * time.Hour), map[Account]Counts{{Bucket: "b"}: {HotRequests: 1}}})
 	}
 	return past
 }

@@ -97,7 +97,7 @@ func (c *cluster) total(by Group) uint64 {
 		all = append(all, sums...)
 	}
 	reads := uint64(0)
-	Merge(all).Each(func(_ time.Time, _ Place, counts Counts) { reads += counts[HotRequests] })
+	Merge(all).Each(func(_ time.Time, _ Account, counts Counts) { reads += counts[HotRequests] })
 	return reads
 }
 

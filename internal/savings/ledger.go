@@ -178,7 +178,7 @@ func (l *Ledger) collect() {
 	l.current.addAll(l.live.take())
 	if up := l.now().Sub(l.counted).Truncate(time.Second); up > 0 {
 		l.counted = l.counted.Add(up)
-		l.current.add(Place{}, Counts{NodeSeconds: uint64(up / time.Second)})
+		l.current.add(Account{}, Counts{NodeSeconds: uint64(up / time.Second)})
 	}
 	if len(l.current) > maxLive {
 		l.current = l.current.largest(2 * maxAccounts)

@@ -88,7 +88,7 @@ func (d *disk) flush(l *Ledger) {
 }
 
 // sum returns the sum of a query, without the time that the node ran.
-func sum(t testing.TB, l *Ledger, from, to time.Time, by Group) map[time.Time]map[Place]Counts {
+func sum(t testing.TB, l *Ledger, from, to time.Time, by Group) map[time.Time]map[Account]Counts {
 	t.Helper()
 	s, err := l.Sums(Query{From: from, To: to, By: by})
 	if err != nil {
@@ -99,13 +99,13 @@ func sum(t testing.TB, l *Ledger, from, to time.Time, by Group) map[time.Time]ma
 		t.Fatal(err)
 	}
 	decoded := Merge(sums)
-	all := map[time.Time]map[Place]Counts{}
-	decoded.Each(func(at time.Time, p Place, c Counts) {
+	all := map[time.Time]map[Account]Counts{}
+	decoded.Each(func(at time.Time, p Account, c Counts) {
 		if c[NodeSeconds] = 0; c == (Counts{}) {
 			return
 		}
 		if all[at] == nil {
-			all[at] = map[Place]Counts{}
+			all[at] = map[Account]Counts{}
 		}
 		all[at][p] = c
 	})
@@ -118,7 +118,7 @@ const longAgo = (maxHours + hoursPerDay) * time.Hour
 // hotReads returns the number of reads from memory in a time.
 func hotReads(t testing.TB, l *Ledger, from, to time.Time) uint64 {
 	t.Helper()
-	return sum(t, l, from, to, ByBucket)[time.Time{}][Place{Bucket: "b"}][HotRequests]
+	return sum(t, l, from, to, ByBucket)[time.Time{}][Account{Bucket: "b"}][HotRequests]
 }
 
 func TestCountsByBucketPrefixDayAndHour(t *testing.T) {
@@ -145,14 +145,14 @@ func TestCountsByBucketPrefixDayAndHour(t *testing.T) {
 	first := time.Date(2026, 12, 23, 10, 0, 0, 0, time.UTC)
 	for _, c := range []struct {
 		by   Group
-		want map[time.Time]map[Place]Counts
+		want map[time.Time]map[Account]Counts
 	}{
-		{ByPrefix, map[time.Time]map[Place]Counts{
+		{ByPrefix, map[time.Time]map[Account]Counts{
 			{}: {{Bucket: "b", Prefix: "img/"}: img, {Bucket: "b"}: top, {Bucket: "c", Prefix: "img/"}: other},
 		}},
-		{ByBucket, map[time.Time]map[Place]Counts{{}: {{Bucket: "b"}: both, {Bucket: "c"}: other}}},
-		{ByHour, map[time.Time]map[Place]Counts{first: {{}: all}}},
-		{ByDay, map[time.Time]map[Place]Counts{first.Truncate(24 * time.Hour): {{}: all}}},
+		{ByBucket, map[time.Time]map[Account]Counts{{}: {{Bucket: "b"}: both, {Bucket: "c"}: other}}},
+		{ByHour, map[time.Time]map[Account]Counts{first: {{}: all}}},
+		{ByDay, map[time.Time]map[Account]Counts{first.Truncate(24 * time.Hour): {{}: all}}},
 	} {
 		if got := sum(t, l, from, d.now, c.by); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("by %s:\n%v\nwant\n%v", c.by, got, c.want)
@@ -161,7 +161,7 @@ func TestCountsByBucketPrefixDayAndHour(t *testing.T) {
 	d.now = d.now.Add(time.Hour)
 	d.flush(l) // ends the first hour
 	l.CountRead("b", "img/1/a.png", object.SourceHot, 7)
-	second := map[time.Time]map[Place]Counts{first: {{}: all}, first.Add(time.Hour): {{}: {HotRequests: 1, HotBytes: 7}}}
+	second := map[time.Time]map[Account]Counts{first: {{}: all}, first.Add(time.Hour): {{}: {HotRequests: 1, HotBytes: 7}}}
 	if got := sum(t, l, from, d.now, ByHour); !reflect.DeepEqual(got, second) {
 		t.Errorf("two hours:\n%v\nwant\n%v", got, second)
 	}
@@ -218,8 +218,8 @@ func TestNothingIsLostOrCountedTwice(t *testing.T) {
 		for _, source := range []string{"hours", "days"} {
 			got := sum(t, l, begin, to, ByDay)
 			for day, reads := range days {
-				if got[day][Place{}][HotRequests] != reads {
-					r.Fatalf("%s, from the %s: %d reads, want %d", day, source, got[day][Place{}][HotRequests], reads)
+				if got[day][Account{}][HotRequests] != reads {
+					r.Fatalf("%s, from the %s: %d reads, want %d", day, source, got[day][Account{}][HotRequests], reads)
 				}
 			}
 			d.now = d.now.Add((maxHours + 24) * time.Hour) // the hours are dropped
@@ -284,7 +284,7 @@ func TestOldHoursAndDaysAreDropped(t *testing.T) {
 	if hours > 16 || days < 396 || days > 398 {
 		t.Errorf("%d hours and %d days are stored", hours, days)
 	}
-	year := sum(t, l, d.now.Add(-365*24*time.Hour), d.now, ByBucket)[time.Time{}][Place{Bucket: "b"}]
+	year := sum(t, l, d.now.Add(-365*24*time.Hour), d.now, ByBucket)[time.Time{}][Account{Bucket: "b"}]
 	if year[HotRequests] != 365 {
 		t.Errorf("%d reads in a year, want 365", year[HotRequests])
 	}
@@ -321,7 +321,7 @@ func TestManyPrefixesAreBounded(t *testing.T) {
 	for _, c := range rows {
 		sent += c[HotRequests]
 	}
-	if large := rows[Place{Bucket: "b", Prefix: "large/"}]; sent != total || large[HotRequests] != 500 || len(rows) > 2*maxAccounts {
+	if large := rows[Account{Bucket: "b", Prefix: "large/"}]; sent != total || large[HotRequests] != 500 || len(rows) > 2*maxAccounts {
 		t.Errorf("%d reads in %d rows, want %d; %d of the largest, want 500", sent, len(rows), total, large[HotRequests])
 	}
 }
@@ -341,7 +341,7 @@ func TestConcurrentCountsAreExact(t *testing.T) {
 		d.flush(l)
 	}
 	readers.Wait()
-	got := sum(t, l, d.now.Add(-time.Hour), d.now.Add(time.Hour), ByBucket)[time.Time{}][Place{Bucket: "b"}]
+	got := sum(t, l, d.now.Add(-time.Hour), d.now.Add(time.Hour), ByBucket)[time.Time{}][Account{Bucket: "b"}]
 	if got[HotRequests] != 40_000 || got[HotBytes] != 80_000 {
 		t.Errorf("%d reads of %d bytes", got[HotRequests], got[HotBytes])
 	}
@@ -352,10 +352,10 @@ func TestConcurrentCountsAreExact(t *testing.T) {
 func TestALateCountIsNotLost(t *testing.T) {
 	d := newDisk(t)
 	l := d.open()
-	c := l.live.cell(Place{Bucket: "b"})
+	c := l.live.cell(Account{Bucket: "b"})
 	d.flush(l)
 	c[HotRequests].Add(1)
-	if got := sum(t, l, d.now.Add(-time.Hour), d.now.Add(time.Hour), ByBucket)[time.Time{}][Place{Bucket: "b"}]; got[HotRequests] != 1 {
+	if got := sum(t, l, d.now.Add(-time.Hour), d.now.Add(time.Hour), ByBucket)[time.Time{}][Account{Bucket: "b"}]; got[HotRequests] != 1 {
 		t.Errorf("%d reads, want 1", got[HotRequests])
 	}
 }
@@ -368,7 +368,7 @@ func TestADamagedRecordIsSkipped(t *testing.T) {
 	if err := l.disk.Write(nil, [][2][]byte{{keyOf(hourKey, l.hour-1), []byte("?")}}); err != nil {
 		t.Fatal(err)
 	}
-	if got := sum(t, d.open(), d.now.Add(-3*time.Hour), d.now, ByBucket)[time.Time{}][Place{Bucket: "b"}]; got[HotRequests] != 1 {
+	if got := sum(t, d.open(), d.now.Add(-3*time.Hour), d.now, ByBucket)[time.Time{}][Account{Bucket: "b"}]; got[HotRequests] != 1 {
 		t.Errorf("%d reads, want 1", got[HotRequests])
 	}
 	if !strings.Contains(d.log.String(), "savings ledger") {
@@ -383,7 +383,7 @@ func TestNodeSeconds(t *testing.T) {
 	d.flush(l)
 	d.now = d.now.Add(400 * time.Millisecond)
 	s, err := l.Sums(Query{From: d.now.Add(-time.Hour), To: d.now, By: ByBucket})
-	if got := Merge(s)[0][Place{}][NodeSeconds]; err != nil || got != 91 {
+	if got := Merge(s)[0][Account{}][NodeSeconds]; err != nil || got != 91 {
 		t.Errorf("%d seconds, %v", got, err)
 	}
 }

@@ -13,7 +13,7 @@ const (
 )
 
 // Account is a part of a bucket that has an entry of its own.
-type Place struct {
+type Account struct {
 	Bucket string // "" for the node itself
 	// Prefix ends with a slash. It is empty for objects at the top of the bucket.
 	Prefix string
@@ -26,16 +26,16 @@ type live struct {
 	depth int // how many segments of a key belong to its prefix
 
 	mu    sync.RWMutex
-	cells map[Place]*cell
+	cells map[Account]*cell
 	// removed are cells that the last flush took out of the map. A request that had found its cell
 	// before that may still count in it.
-	removed map[Place]*cell
+	removed map[Account]*cell
 }
 
-func newLive(depth int) *live { return &live{depth: depth, cells: map[Place]*cell{}} }
+func newLive(depth int) *live { return &live{depth: depth, cells: map[Account]*cell{}} }
 
 // accountOf returns where a key is counted.
-func accountOf(bucket, key string, depth int) Place {
+func accountOf(bucket, key string, depth int) Account {
 	end := 0
 	for range depth {
 		n := strings.IndexByte(key[end:], '/')
@@ -45,13 +45,13 @@ func accountOf(bucket, key string, depth int) Place {
 		end += n + 1
 	}
 	if end > maxPrefixBytes {
-		return Place{Bucket: bucket, Rest: true}
+		return Account{Bucket: bucket, Rest: true}
 	}
-	return Place{Bucket: bucket, Prefix: key[:end]}
+	return Account{Bucket: bucket, Prefix: key[:end]}
 }
 
 // cell returns the cell of an account. It allocates only for the first request since the last flush.
-func (l *live) cell(p Place) *cell {
+func (l *live) cell(p Account) *cell {
 	l.mu.RLock()
 	c := l.cells[p]
 	l.mu.RUnlock()
@@ -81,7 +81,7 @@ func (l *live) take() period {
 	for p, c := range l.removed {
 		all.add(p, c.take())
 	}
-	l.removed = map[Place]*cell{}
+	l.removed = map[Account]*cell{}
 	for p, c := range l.cells {
 		counts := c.take()
 		if counts == (Counts{}) {

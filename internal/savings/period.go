@@ -7,10 +7,10 @@ import (
 )
 
 // period has the entries of an hour, of a day, or of a sum.
-type period map[Place]Counts
+type period map[Account]Counts
 
 // add adds counts to the entry of an account.
-func (p period) add(account Place, counts Counts) {
+func (p period) add(account Account, counts Counts) {
 	if counts == (Counts{}) {
 		return
 	}
@@ -32,11 +32,11 @@ func (p period) largest(most int) period {
 	kept, small := p.split(most)
 	rests := period{}
 	for account, counts := range small {
-		rests.add(Place{Bucket: account.Bucket, Rest: true}, counts)
+		rests.add(Account{Bucket: account.Bucket, Rest: true}, counts)
 	}
 	rests, small = rests.split(most)
 	for _, counts := range small {
-		rests.add(Place{Rest: true}, counts)
+		rests.add(Account{Rest: true}, counts)
 	}
 	kept.addAll(rests)
 	return kept
@@ -48,14 +48,14 @@ func (p period) split(most int) (large, small period) {
 	if len(p) <= most {
 		return maps.Clone(p), period{}
 	}
-	accounts := slices.SortedFunc(maps.Keys(p), func(a, b Place) int {
+	accounts := slices.SortedFunc(maps.Keys(p), func(a, b Account) int {
 		one, other := p[a], p[b]
 		return cmp.Or(cmp.Compare(other.weight(), one.weight()),
 			cmp.Compare(a.Bucket, b.Bucket), cmp.Compare(a.Prefix, b.Prefix))
 	})
 	large, small = make(period, most), make(period, len(p)-most)
 	for i, account := range accounts {
-		if i < most || account == (Place{}) {
+		if i < most || account == (Account{}) {
 			large[account] = p[account]
 		} else {
 			small[account] = p[account]

@@ -64,7 +64,7 @@ func decodePeriod(b []byte) (period, error) {
 	}
 	d, p := wire.NewReader(b[1:]), period{}
 	for len(d.Rest()) > 0 {
-		account := Place{Rest: d.Byte() == 1, Bucket: d.Text(), Prefix: d.Text()}
+		account := Account{Rest: d.Byte() == 1, Bucket: d.Text(), Prefix: d.Text()}
 		var counts Counts
 		present := d.Uvarint()
 		for i := 0; present != 0; i, present = i+1, present>>1 {

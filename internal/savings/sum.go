@@ -73,9 +73,9 @@ func (s Sum) addPeriod(by Group, hour int64, p period) {
 	for account, counts := range p {
 		switch by {
 		case ByDay, ByHour:
-			account = Place{}
+			account = Account{}
 		case ByBucket:
-			account = Place{Bucket: account.Bucket, Rest: account.Bucket == "" && account.Rest}
+			account = Account{Bucket: account.Bucket, Rest: account.Bucket == "" && account.Rest}
 		}
 		sum.add(account, counts)
 	}
@@ -192,7 +192,7 @@ func decodeSum(b []byte) (Sum, error) {
 
 // Each calls each for every entry, in no particular order. at is the beginning of the hour or day,
 // and zero for other groups.
-func (s Sum) Each(each func(at time.Time, account Place, counts Counts)) {
+func (s Sum) Each(each func(at time.Time, account Account, counts Counts)) {
 	for seconds, p := range s {
 		var at time.Time
 		if seconds != 0 {

@@ -70,7 +70,7 @@ func (x *Exchange) setAnswered(found *object.Result) {
 		e.Answered = x.core.now()
 	}
 	if t := e.Timing; t != nil {
-		t.Slot, t.Peer = t.times.Of(trace.Place), t.times.Of(trace.Peer)
+		t.Slot, t.Peer = t.times.Of(trace.Slot), t.times.Of(trace.Peer)
 		t.S3 = max(0, t.times.Of(trace.S3)-t.Slot)
 	}
 }

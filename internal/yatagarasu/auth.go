@@ -44,7 +44,8 @@ func (t *translator) auth(bucket *section, b *node) {
 			return
 		}
 		t.authorization(inner, b)
-		t.remark(inner.at, b.at("authorization", inner.at), "%s: now has an effect: the policy server decides too", inner.path)
+		t.remark(inner.at, b.at("authorization", inner.at),
+			"%s: now has an effect: the policy server decides too", inner.path)
 	}
 }
 
@@ -60,7 +61,9 @@ func (t *translator) issuer(old *section, jwt *node) {
 	}
 	jwt.set("require_expiry", "false", old.at)
 	short := t.secret(old, jwt, algorithm)
-	for _, name := range []string{"rsa_public_key_path", "ecdsa_public_key_path", "jwks_url", "jwks_refresh_interval_secs"} {
+	for _, name := range []string{
+		"rsa_public_key_path", "ecdsa_public_key_path", "jwks_url", "jwks_refresh_interval_secs",
+	} {
 		old.copy(name, jwt, name)
 	}
 	for _, one := range old.list("keys") {
@@ -89,7 +92,8 @@ func (t *translator) secret(old *section, to *node, algorithm string) (short boo
 	if length == 0 || length >= shortest[algorithm] {
 		return false
 	}
-	t.remark(key.from, key, "%s: %d bytes can be guessed from a token: take %d or more (openssl rand -hex 32)", old.key("secret"), length, shortest[algorithm])
+	t.remark(key.from, key, "%s: %d bytes can be guessed from a token: take %d or more (openssl rand -hex 32)",
+		old.key("secret"), length, shortest[algorithm])
 	return true
 }
 
@@ -113,7 +117,8 @@ func (t *translator) sources(old *section, jwt *node) {
 			t.refuse(kind.Value.At, "%s: want bearer, header or query, got %q", one.key(kind.Name), kind.Value.Text)
 			continue
 		}
-		if is == "header" && name != nil && prefix != nil && strings.EqualFold(t.text(name.Value), "authorization") && t.text(prefix.Value) == "Bearer" {
+		if is == "header" && name != nil && prefix != nil &&
+			strings.EqualFold(t.text(name.Value), "authorization") && t.text(prefix.Value) == "Bearer" {
 			is = "bearer"
 		}
 		source := &node{from: one.at}

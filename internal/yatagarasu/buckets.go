@@ -44,7 +44,8 @@ func (t *translator) name(old *section, b *node) {
 	}
 	if name != is && name != "" {
 		key.text = quote(name)
-		t.remark(key.from, key, "%s: is now %s: names have only letters, digits, dots, dashes and underscores", old.key("name"), name)
+		t.remark(key.from, key, "%s: is now %s: names have only letters, digits, dots, dashes and underscores",
+			old.key("name"), name)
 	}
 }
 
@@ -92,7 +93,9 @@ func (s *section) copyReplica(to *node) {
 // protection translates the sections that have the same keys in both programs.
 func (t *translator) protection(old *section, s3 *node) {
 	breaker, retry := old.section("circuit_breaker"), old.section("retry")
-	for _, name := range []string{"failure_threshold", "success_threshold", "timeout_seconds", "half_open_max_requests"} {
+	for _, name := range []string{
+		"failure_threshold", "success_threshold", "timeout_seconds", "half_open_max_requests",
+	} {
 		breaker.copy(name, s3, "circuit_breaker."+name)
 	}
 	for _, name := range []string{"max_attempts", "initial_backoff_ms", "max_backoff_ms"} {
@@ -106,7 +109,9 @@ func (t *translator) addresses(old *section, b *node) {
 	for _, name := range []string{"allowlist", "blocklist"} {
 		if f := old.take(name); !t.knowsProxies && f != nil {
 			if len(f.Value.Items) > 0 {
-				t.remark(f.At, nil, "%s: lets everybody in, as it did: add server.trusted_proxies, with the addresses of your balancer or [], to turn the filter on", old.key(name))
+				t.remark(f.At, nil,
+					"%s: lets everybody in, as it did: add server.trusted_proxies, "+
+						"with the addresses of your balancer or [], to turn the filter on", old.key(name))
 			}
 			continue
 		}

@@ -22,7 +22,9 @@ func (t *translator) cache(old *section) {
 		t.size("memory", old, "", max(leastMemory, t.memory))
 		t.size("disk", old, "", leastDisk)
 		revalidate(t.file, old.at)
-		t.remark(old.at, t.file.at("cache", old.at), "cache: each read is confirmed with S3, since the file does not say cache.enabled: true. The cache makes reads faster and cheaper")
+		t.remark(old.at, t.file.at("cache", old.at),
+			"cache: each read is confirmed with S3, since the file does not say cache.enabled: true. "+
+				"The cache makes reads faster and cheaper")
 		return
 	}
 	for _, b := range t.uncached {

@@ -18,7 +18,9 @@ func (t *translator) home(at Position) {
 		t.refuse(at, "cache: %v: mount a directory for it, and add node: {data_dir: DIRECTORY}", err)
 	case dir != "":
 		key := t.file.set("node.data_dir", quote(dir), at)
-		t.remark(at, key, "cache: is in %s, since this user cannot write to Rookery's usual directory: mount another, and add node: {data_dir: DIRECTORY}", dir)
+		t.remark(at, key,
+			"cache: is in %s, since this user cannot write to Rookery's usual directory: mount another, "+
+				"and add node: {data_dir: DIRECTORY}", dir)
 	}
 }
 

@@ -4,7 +4,9 @@ import "strings"
 
 // levels and formats are Yatagarasu's words for the log, and Rookery's.
 var (
-	levels  = map[string]string{"trace": "debug", "debug": "debug", "info": "info", "warn": "warn", "warning": "warn", "error": "error"}
+	levels = map[string]string{
+		"trace": "debug", "debug": "debug", "info": "info", "warn": "warn", "warning": "warn", "error": "error",
+	}
 	formats = map[string]string{"json": "json", "text": "text", "pretty": "text", "compact": "text", "full": "text"}
 )
 
@@ -65,7 +67,8 @@ func (t *translator) paths(old *section, name, to string) {
 	var all []string
 	for _, one := range f.Value.Items {
 		prefix, _, isPattern := strings.Cut(one.Text, "*")
-		if isPattern && !strings.HasSuffix(one.Text, prefix+"*") || strings.Contains(prefix, "?") || !strings.HasPrefix(prefix, "/") {
+		if isPattern && !strings.HasSuffix(one.Text, prefix+"*") ||
+			strings.Contains(prefix, "?") || !strings.HasPrefix(prefix, "/") {
 			t.remark(one.At, nil, "%s: %q has no effect: only a * at the end is supported", old.key(name), one.Text)
 			continue
 		}
@@ -84,7 +87,8 @@ func (t *translator) traces(old *section) {
 	}
 	endpoint := old.take("otlp_endpoint")
 	if kind := old.take("exporter"); endpoint == nil || kind != nil && t.text(kind.Value) != "otlp" {
-		t.remark(old.at, nil, "%s: no traces are sent: give otlp_endpoint, the address of a receiver of OTLP over HTTP", old.path)
+		t.remark(old.at, nil,
+			"%s: no traces are sent: give otlp_endpoint, the address of a receiver of OTLP over HTTP", old.path)
 		return
 	}
 	to := t.file.at("observability.tracing", old.at)

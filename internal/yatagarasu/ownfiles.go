@@ -73,8 +73,8 @@ var OwnFiles = map[string][]OldKey{
 	},
 }
 
-// ignoreListed reports the keys that have no effect in Rookery's own files either, unless they were reported before. name
-// is the section in OwnFiles.
+// ignoreListed reports the keys that have no effect in Rookery's own files either, unless they were reported before.
+// name is the section in OwnFiles.
 func (s *section) ignoreListed(name string) {
 	for _, key := range OwnFiles[name] {
 		if key.Outcome == Ignored && !s.read[key.Name] {

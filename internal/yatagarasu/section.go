@@ -145,7 +145,8 @@ func (t *translator) unread() {
 			switch key := s.key(f.Name); {
 			case s.read[f.Name]:
 			case t.Has(elements.ReplaceAllString(key, "")):
-				t.refuse(f.At, "%s: is a key of Rookery, and this file is read as one of Yatagarasu: start Rookery's own files with rookery serve --config FILE", key)
+				t.refuse(f.At, "%s: is a key of Rookery, and this file is read as one of Yatagarasu: "+
+					"start Rookery's own files with rookery serve --config FILE", key)
 			default:
 				t.remark(f.At, nil, "%s: has no effect: Yatagarasu had no such key", key)
 			}

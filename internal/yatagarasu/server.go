@@ -95,7 +95,8 @@ func (t *translator) metrics(old *section, host, clients string) {
 		}
 		t.file.set("admin.address", host, old.at)
 	}
-	t.remark(old.at, t.file.at("admin", old.at), "metrics: the port of the metrics also has the admin API, which wants an operator's token")
+	t.remark(old.at, t.file.at("admin", old.at),
+		"metrics: the port of the metrics also has the admin API, which wants an operator's token")
 }
 
 // rates translates the limits on the requests of clients.

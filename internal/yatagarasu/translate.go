@@ -33,7 +33,7 @@ type Remark struct {
 type Translation struct {
 	Text []byte
 	// Remarks list what was changed or ignored, in the order of the old file.
-	Notes []Remark
+	Remarks []Remark
 	// Refused lists what Rookery cannot do. Then the file must not start a node.
 	Refused []Remark
 
@@ -84,7 +84,7 @@ func Translate(root *Value, o Options) *Translation {
 			return cmp.Or(cmp.Compare(a.At.Line, b.At.Line), cmp.Compare(a.At.Column, b.At.Column))
 		})
 	}
-	done := &Translation{Notes: t.remarks, Refused: t.refused}
+	done := &Translation{Remarks: t.remarks, Refused: t.refused}
 	done.write(t.file)
 	return done
 }

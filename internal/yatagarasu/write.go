@@ -15,7 +15,7 @@ type writer struct {
 func (t *Translation) write(file *node) {
 	w, written := new(writer), map[string]bool{}
 	file.eachComment(func(text string) { written[text] = true })
-	for _, n := range t.Notes {
+	for _, n := range t.Remarks {
 		if !written[n.Text] {
 			w.comment("", n.Text, n.At)
 		}

@@ -57,7 +57,7 @@ func (b *Budget) Acquire(ctx context.Context, bucket string, bytes int64) error 
 		return nil
 	default:
 	}
-	_, span := trace.Begin(ctx, trace.Place, "wait for memory")
+	_, span := trace.Begin(ctx, trace.Slot, "wait for memory")
 	defer span.End(nil)
 	select {
 	case <-r.granted:

@@ -35,7 +35,7 @@ func startNodes(t *testing.T) []*nodes.Process {
 	for i := range objects {
 		s3.Put(pattern.Object{Bucket: bucket, Key: key(i), Version: "1", Size: size}, s3test.Meta{})
 	}
-	s3.Script(bucket, key(1), s3test.Step{Status: http.StatusInternalServerError}) // the node repeats the request
+	s3.Script(bucket, key(1), s3test.Stub{Status: http.StatusInternalServerError}) // the node repeats the request
 	all, err := nodes.Start(t.Context(), nodes.Options{
 		Program: program, Nodes: 3, Dir: t.TempDir(), MemoryMiB: 128, DiskMiB: 1024,
 		Buckets: fmt.Sprintf(`

@@ -20,24 +20,24 @@ func TestEachMisbehaviourIsSeen(t *testing.T) {
 	cases := []struct {
 		name     string
 		stored   pattern.Object
-		step     s3test.Step
+		step     s3test.Stub
 		from, to int64
 		class    reads.Class
 	}{
-		{"right", o, s3test.Step{}, 0, o.Size, reads.Whole},
-		{"right range", o, s3test.Step{}, 1000, 200_000, reads.Whole},
-		{"right first byte", o, s3test.Step{}, 0, 1, reads.Whole},
-		{"an error", o, s3test.Step{Status: 503, Code: "SlowDown"}, 0, o.Size, reads.Status},
-		{"no answer", o, s3test.Step{Drop: true}, 0, o.Size, reads.Broken},
-		{"cut off", o, s3test.Step{End: &s3test.End{After: 100_000}}, 0, o.Size, reads.Broken},
-		{"reset", o, s3test.Step{End: &s3test.End{After: 100_000, How: s3test.Reset}}, 0, o.Size, reads.Broken},
-		{"cut off in a range", o, s3test.Step{End: &s3test.End{After: 10}}, 1000, 200_000, reads.Broken},
-		{"short, with a length that agrees", o, s3test.Step{Extra: -1000}, 0, o.Size, reads.Short},
-		{"long", o, s3test.Step{Extra: 5}, 0, o.Size, reads.Wrong},
-		{"another version's bytes", old, s3test.Step{Header: etag}, 0, o.Size, reads.Wrong},
-		{"an unknown version", old, s3test.Step{}, 0, o.Size, reads.Wrong},
-		{"everything for a range", o, s3test.Step{IgnoreRange: true}, 1000, 200_000, reads.Wrong},
-		{"another range", o, s3test.Step{Header: http.Header{"Content-Range": {"bytes 999-199998/300000"}}}, 1000, 200_000, reads.Wrong},
+		{"right", o, s3test.Stub{}, 0, o.Size, reads.Whole},
+		{"right range", o, s3test.Stub{}, 1000, 200_000, reads.Whole},
+		{"right first byte", o, s3test.Stub{}, 0, 1, reads.Whole},
+		{"an error", o, s3test.Stub{Status: 503, Code: "SlowDown"}, 0, o.Size, reads.Status},
+		{"no answer", o, s3test.Stub{Drop: true}, 0, o.Size, reads.Broken},
+		{"cut off", o, s3test.Stub{End: &s3test.End{After: 100_000}}, 0, o.Size, reads.Broken},
+		{"reset", o, s3test.Stub{End: &s3test.End{After: 100_000, How: s3test.Reset}}, 0, o.Size, reads.Broken},
+		{"cut off in a range", o, s3test.Stub{End: &s3test.End{After: 10}}, 1000, 200_000, reads.Broken},
+		{"short, with a length that agrees", o, s3test.Stub{Extra: -1000}, 0, o.Size, reads.Short},
+		{"long", o, s3test.Stub{Extra: 5}, 0, o.Size, reads.Wrong},
+		{"another version's bytes", old, s3test.Stub{Header: etag}, 0, o.Size, reads.Wrong},
+		{"an unknown version", old, s3test.Stub{}, 0, o.Size, reads.Wrong},
+		{"everything for a range", o, s3test.Stub{IgnoreRange: true}, 1000, 200_000, reads.Wrong},
+		{"another range", o, s3test.Stub{Header: http.Header{"Content-Range": {"bytes 999-199998/300000"}}}, 1000, 200_000, reads.Wrong},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -45,12 +45,14 @@ func TestEachMisbehaviourIsSeen(t *testing.T) {
 			s3.Put(c.stored, s3test.Meta{})
 			// A client retries an unanswered request by itself only on a reused connection.
 			s3.Script("b", "k", c.step)
-			w := reads.Want{Path: reads.PathOf(o), From: c.from, To: c.to, Size: o.Size, Version: func(etag string) (pattern.Object, bool) {
-				return o, etag == s3test.ETag(o)
-			}}
+			w := reads.Request{
+				Path: reads.PathOf(o), From: c.from, To: c.to, Size: o.Size, Version: func(etag string) (pattern.Object, bool) {
+					return o, etag == s3test.ETag(o)
+				},
+			}
 			b := balanced(s3)
 			defer b.close()
-			if got, node, err := reads.Ask(t.Context(), b, w); got != c.class || node != 0 || (err == nil) != (got == reads.Whole) {
+			if got, node, err := reads.Check(t.Context(), b, w); got != c.class || node != 0 || (err == nil) != (got == reads.Whole) {
 				t.Errorf("%v through %d: %v, want %v", got, node, err, c.class)
 			}
 		})
@@ -77,12 +79,12 @@ func TestSilentRetryIsAnError(t *testing.T) {
 	s3 := s3test.Start(t)
 	o := pattern.Object{Bucket: "b", Key: "k", Size: 10}
 	s3.Put(o, s3test.Meta{})
-	s3.Script("b", "k", s3test.Step{}, s3test.Step{Drop: true})
+	s3.Script("b", "k", s3test.Stub{}, s3test.Stub{Drop: true})
 	b := balanced(s3)
 	defer b.close()
-	w := reads.Want{Path: reads.PathOf(o), To: o.Size, Size: o.Size, Version: func(string) (pattern.Object, bool) { return o, true }}
+	w := reads.Request{Path: reads.PathOf(o), To: o.Size, Size: o.Size, Version: func(string) (pattern.Object, bool) { return o, true }}
 	for i, class := range []reads.Class{reads.Whole, reads.Broken, reads.Whole} {
-		if got, _, err := reads.Ask(t.Context(), b, w); got != class {
+		if got, _, err := reads.Check(t.Context(), b, w); got != class {
 			t.Errorf("request %d: %v (%v), want %v", i, got, err, class)
 		}
 	}

@@ -91,14 +91,14 @@ func (s *shelf) cut(s3 *s3test.Server, i int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	o := s.current[i]
-	s3.Script(o.Bucket, o.Key, s3test.Step{Method: http.MethodGet, End: &s3test.End{After: s.random.Int64N(o.Size)}})
+	s3.Script(o.Bucket, o.Key, s3test.Stub{Method: http.MethodGet, End: &s3test.End{After: s.random.Int64N(o.Size)}})
 }
 
-func (s *shelf) pick() reads.Want {
+func (s *shelf) pick() reads.Request {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	o := s.current[s.random.IntN(len(s.current))]
-	w := reads.Want{Path: reads.PathOf(o), To: o.Size, Size: o.Size}
+	w := reads.Request{Path: reads.PathOf(o), To: o.Size, Size: o.Size}
 	if s.random.IntN(rangeOneIn) == 0 {
 		w.From = s.random.Int64N(o.Size)
 		w.To = w.From + 1 + s.random.Int64N(o.Size-w.From)

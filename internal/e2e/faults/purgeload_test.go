@@ -283,7 +283,7 @@ func (p *purging) request(ctx context.Context, r *rand.Rand, m *machine, s *purg
 	if err != nil {
 		panic(err) // the test built the URL
 	}
-	w := reads.Want{}
+	w := reads.Request{}
 	if method == http.MethodGet && r.IntN(6) == 0 {
 		w.From = 1 + r.Int64N(1000)
 		request.Header.Set("Range", fmt.Sprintf("bytes=%d-", w.From))
@@ -313,7 +313,7 @@ func (p *purging) request(ctx context.Context, r *rand.Rand, m *machine, s *purg
 	}
 	w.To, w.Size = o.Size, o.Size
 	w.Version = func(string) (pattern.Object, bool) { return o, true }
-	switch c, err := reads.Judge(response, w); c {
+	switch c, err := reads.Classify(response, w); c {
 	case reads.Wrong, reads.Short:
 		g.Wrong = err.Error()
 	case reads.Whole:

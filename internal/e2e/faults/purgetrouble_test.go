@@ -116,7 +116,7 @@ func (p *purging) many(ctx context.Context, r *rand.Rand) error {
 
 func (p *purging) originAway(ctx context.Context, r *rand.Rand) error {
 	p.countTrouble("S3 away")
-	p.s3.Everything(&s3test.Step{Status: 503, Code: "SlowDown"})
+	p.s3.Everything(&s3test.Stub{Status: 503, Code: "SlowDown"})
 	_ = nodes.Pause(ctx, time.Duration(r.Int64N(int64(time.Second))))
 	p.s3.Everything(nil)
 	return nil

@@ -109,14 +109,14 @@ func TestLedgerAndMetricsHaveTheSameCosts(t *testing.T) {
 	c.wantCost("refusals", 225, 202)
 
 	flaky := c.put("dir/flaky", 1000, s3test.Meta{})
-	c.s3.Script(bucket, flaky.Key, s3test.Step{Status: http.StatusInternalServerError})
+	c.s3.Script(bucket, flaky.Key, s3test.Stub{Status: http.StatusInternalServerError})
 	c.read(0, flaky)
 	c.wantCost("a read whose first GET failed", 226, 203)
 
 	c.warm(0, `{"bucket": "b", "prefix": "nothing/"}`)
 	c.wantCost("a list for prewarming", 226, 303)
 
-	c.s3.Everything(&s3test.Step{Status: http.StatusInternalServerError})
+	c.s3.Everything(&s3test.Stub{Status: http.StatusInternalServerError})
 	send(http.MethodGet, "", "list-type=2", 1, http.StatusBadGateway)
 	c.wantCost("a list that failed", 226, 303)
 }
@@ -153,7 +153,7 @@ func TestCostsOfPermissionsAndWrites(t *testing.T) {
 	read("gone", false)
 	c.wantCost("a 404 to the client's own request", 4, 5)
 
-	c.s3.Script(bucket, o.Key, s3test.Step{Status: http.StatusForbidden, Code: "AccessDenied"})
+	c.s3.Script(bucket, o.Key, s3test.Stub{Status: http.StatusForbidden, Code: "AccessDenied"})
 	read(o.Key, false)
 	_, err := client.PutObject(t.Context(),
 		&s3.PutObjectInput{Bucket: aws.String(bucket), Key: aws.String("new"), Body: strings.NewReader("text")})

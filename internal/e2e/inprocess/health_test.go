@@ -71,7 +71,7 @@ func TestMissingBucketsAreReported(t *testing.T) {
 func TestAWrongRegionIsNotBlamedOnTheCredentials(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, alone)
-	c.s3.Everything(&s3test.Step{Status: 400, Code: "AuthorizationHeaderMalformed", Header: http.Header{"X-Amz-Bucket-Region": {"eu-2"}}})
+	c.s3.Everything(&s3test.Stub{Status: 400, Code: "AuthorizationHeaderMalformed", Header: http.Header{"X-Amz-Bucket-Region": {"eu-2"}}})
 	c.status(0, "/"+bucket+"/k")
 	if all := c.reasons(0); len(all) != 1 || !reports(all, "S3 expects another region for bucket b", "set s3.region to eu-2") {
 		t.Errorf("%q", all)

@@ -42,7 +42,7 @@ func TestAccessMatrix(t *testing.T) {
 	m.settle()
 	before := m.work()
 	denied := m.denied(false)
-	m.s3.Everything(&s3test.Step{Status: http.StatusServiceUnavailable, Code: "ServiceUnavailable"})
+	m.s3.Everything(&s3test.Stub{Status: http.StatusServiceUnavailable, Code: "ServiceUnavailable"})
 	denied += m.denied(true)
 	m.s3.Everything(nil)
 	if after := m.work(); !maps.Equal(before, after) {
@@ -53,7 +53,7 @@ func TestAccessMatrix(t *testing.T) {
 		}
 	}
 	allowed := m.allowed(false)
-	m.s3.Everything(&s3test.Step{Status: http.StatusServiceUnavailable, Code: "ServiceUnavailable"})
+	m.s3.Everything(&s3test.Stub{Status: http.StatusServiceUnavailable, Code: "ServiceUnavailable"})
 	allowed += m.allowed(true)
 	m.s3.Everything(nil)
 	t.Logf("%d cells (%d callers, %d kinds of bucket, %d states): %d denied, %d allowed; %d leaks",

@@ -33,7 +33,7 @@ func TestRetryAfter(t *testing.T) {
 	c.put("slow", 10, s3test.Meta{})
 	owner, others := c.owner("slow", 0)
 	c.read(owner, hit)
-	c.s3.Everything(&s3test.Step{Status: 503, Code: "SlowDown", Header: http.Header{"Retry-After": {"7"}}})
+	c.s3.Everything(&s3test.Stub{Status: 503, Code: "SlowDown", Header: http.Header{"Retry-After": {"7"}}})
 	for n := range 5 {
 		if after := c.refused(others[0], "slow", "SlowDown"); after != 7 {
 			t.Errorf("Retry-After is %d, want S3's 7", after)
@@ -77,7 +77,7 @@ func TestReplicaFailover(t *testing.T) {
 		return o
 	}
 	o := put("hangs")
-	c.s3.Everything(&s3test.Step{Method: http.MethodHead, Status: 500}) // probes
+	c.s3.Everything(&s3test.Stub{Method: http.MethodHead, Status: 500}) // probes
 	gate := c.s3.Hold(bucket, o.Key, s3test.BeforeHeaders)
 	c.read(0, o)
 	owner, _ := c.owner(o.Key, 0)

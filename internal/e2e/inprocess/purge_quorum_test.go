@@ -62,7 +62,7 @@ func TestPurgeWithoutAQuorum(t *testing.T) {
 	t.Run("each hit is revalidated", func(t *testing.T) { eachHitIsConfirmed(c.in(t), left, key) })
 	t.Run("nothing is served while S3 fails", func(t *testing.T) {
 		c := c.in(t)
-		c.s3.Everything(&s3test.Step{Drop: true})
+		c.s3.Everything(&s3test.Stub{Drop: true})
 		defer c.s3.Everything(nil)
 		if response, _ := c.do(left, http.MethodGet, c.target(left, key), nil); response.StatusCode != http.StatusServiceUnavailable {
 			t.Errorf("while S3 fails too: %s", response.Status)

@@ -22,7 +22,7 @@ func TestRefusedCredentialsAreReported(t *testing.T) {
 	stale := c.put("stale", 1000, s3test.Meta{Header: http.Header{"Cache-Control": {"max-age=0, stale-if-error=600"}}})
 	c.read(0, stale)
 	other := c.put("other", 1000, s3test.Meta{})
-	for _, e := range []s3test.Step{
+	for _, e := range []s3test.Stub{
 		{Status: 403, Code: "InvalidAccessKeyId"},
 		{Status: 403, Code: "SignatureDoesNotMatch"},
 		{Status: 403, Code: "RequestTimeTooSkewed"},

@@ -89,7 +89,7 @@ var hostile = http.Header{
 // not tested, because net/http sets them.
 func TestOriginsCannotInjectHeaders(t *testing.T) {
 	c := newCluster(t, 2, nil)
-	c.s3.Everything(&s3test.Step{Header: hostile})
+	c.s3.Everything(&s3test.Stub{Header: hostile})
 	o := c.put("o", 300_000, s3test.Meta{Header: http.Header{"X-Amz-Meta-Colour": {"blue"}}})
 	own := []string{
 		"Accept-Ranges", "Age", "Cache-Status", "Content-Length", "Content-Range", "Content-Type", "Date", "Etag", "Last-Modified",
@@ -175,7 +175,7 @@ func TestHeadMatchesGet(t *testing.T) {
 			c.compareHead(i, o.Key, "any", false)
 		}
 	}
-	c.s3.Everything(&s3test.Step{Drop: true})
+	c.s3.Everything(&s3test.Stub{Drop: true})
 	for i := range 3 {
 		if h := c.compareHead(i, "expired", "stale", false); h.Get("X-Cache") != "STALE" {
 			t.Errorf("X-Cache is %s", h.Get("X-Cache"))
@@ -231,7 +231,7 @@ func TestCORS(t *testing.T) {
 			AllowedOrigins: []string{"https://app.example"}, AllowedMethods: []string{"GET"}, AllowedHeaders: []string{"*"},
 		}}
 	})
-	c.s3.Everything(&s3test.Step{Header: http.Header{"Access-Control-Allow-Origin": {"*"}, "Vary": {"Origin", "Accept-Encoding"}}})
+	c.s3.Everything(&s3test.Stub{Header: http.Header{"Access-Control-Allow-Origin": {"*"}, "Vary": {"Origin", "Accept-Encoding"}}})
 	c.put("o", 1000, s3test.Meta{})
 	const vary = "Accept-Encoding|Origin, Access-Control-Request-Headers, Access-Control-Request-Method"
 	for turn := range 4 {
@@ -263,7 +263,7 @@ func TestCORS(t *testing.T) {
 // TestS3sCORSRules checks that s3_cors lets pages read what S3 allows them to, from the cache too.
 func TestS3sCORSRules(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *config.Config, _ *run.Options) { cfg.Buckets[0].S3CORS = true })
-	c.s3.Everything(&s3test.Step{Header: http.Header{"Access-Control-Allow-Origin": {"*"}}})
+	c.s3.Everything(&s3test.Stub{Header: http.Header{"Access-Control-Allow-Origin": {"*"}}})
 	c.put("o", 1000, s3test.Meta{})
 	for range 2 {
 		for origin, want := range map[string]string{"https://app.example": "*", "": ""} {

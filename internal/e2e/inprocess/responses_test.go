@@ -334,7 +334,7 @@ func versions(c *testCluster) {
 func errorsOfS3(c *testCluster) {
 	c.put("secret", 100, s3test.Meta{})
 	for range 3 * len(c.nodes) {
-		c.s3.Script(bucket, "secret", s3test.Step{Status: http.StatusForbidden, Code: "AccessDenied"})
+		c.s3.Script(bucket, "secret", s3test.Stub{Status: http.StatusForbidden, Code: "AccessDenied"})
 	}
 	for key, want := range map[string]struct {
 		status int
@@ -356,7 +356,7 @@ func errorsOfS3(c *testCluster) {
 		}
 		c.requests(key, 0, 1) // the absence is cached for a while on all nodes
 	}
-	c.s3.Everything(&s3test.Step{Status: http.StatusInternalServerError, Code: "InternalError"})
+	c.s3.Everything(&s3test.Stub{Status: http.StatusInternalServerError, Code: "InternalError"})
 	defer c.s3.Everything(nil)
 	response, text := c.do(0, http.MethodGet, c.target(0, "broken"), nil)
 	if response.StatusCode != http.StatusBadGateway {

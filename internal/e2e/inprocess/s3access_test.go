@@ -57,7 +57,7 @@ func TestClientsWithCredentialsOfS3(t *testing.T) {
 		}
 	}
 
-	own := s3test.Step{Method: http.MethodGet}
+	own := s3test.Stub{Method: http.MethodGet}
 	for status, want := range map[int]int{
 		http.StatusForbidden: http.StatusForbidden, http.StatusNotFound: http.StatusNotFound,
 		http.StatusInternalServerError: http.StatusBadGateway,

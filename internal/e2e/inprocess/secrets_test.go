@@ -27,7 +27,7 @@ func TestSecretsAreNeitherLoggedNorTraced(t *testing.T) {
 	o := c.put("o", 3*mib, s3test.Meta{})
 	c.put("broken", 1000, s3test.Meta{})
 	for range 20 {
-		c.s3.Script(bucket, "broken", s3test.Step{Status: 500, Code: "InternalError"})
+		c.s3.Script(bucket, "broken", s3test.Stub{Status: 500, Code: "InternalError"})
 	}
 	signed := url.Values{
 		"X-Amz-Algorithm":  {"AWS4-HMAC-SHA256"},

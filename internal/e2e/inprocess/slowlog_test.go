@@ -28,7 +28,7 @@ func TestSlowRequestsNameThePhase(t *testing.T) {
 	} {
 		o := c.put(test.key, test.size, s3test.Meta{})
 		if test.fails {
-			fault := s3test.Step{Status: 500, Code: "InternalError"}
+			fault := s3test.Stub{Status: 500, Code: "InternalError"}
 			c.s3.Script(bucket, o.Key, fault, fault, fault)
 		}
 		at, others := c.owner(o.Key, 0)

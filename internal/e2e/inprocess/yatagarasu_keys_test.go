@@ -202,7 +202,7 @@ func (c *testCluster) raw(text string) string {
 // TestOldKeysForS3 checks the effect of Yatagarasu's keys for requests to S3.
 func TestOldKeysForS3(t *testing.T) {
 	once := "retry: {max_attempts: 1}, "
-	fails := &s3test.Step{Status: 500, Code: "InternalError"}
+	fails := &s3test.Stub{Status: 500, Code: "InternalError"}
 	for _, one := range []struct {
 		key  string
 		file old
@@ -213,7 +213,7 @@ func TestOldKeysForS3(t *testing.T) {
 			signedBy(t, c.s3, "b", "AK", "SK", "eu-1")
 		}},
 		{"timeout", old{s3: once + "timeout: 1"}, func(t *testing.T, c *testCluster) {
-			c.s3.Everything(&s3test.Step{Silent: true})
+			c.s3.Everything(&s3test.Stub{Silent: true})
 			start := time.Now()
 			status, took := c.get("o"), time.Since(start)
 			if status != http.StatusGatewayTimeout || took < time.Second || took >= s3client.DefaultTimeout {
@@ -305,7 +305,7 @@ func TestOldReplicas(t *testing.T) {
 		s3: "retry: {max_attempts: 1}, replicas: [" + fmt.Sprintf(replica, "third", third.URL, 9) +
 			", " + fmt.Sprintf(replica, "second", second.URL, 2) + "]",
 	})
-	c.s3.Everything(&s3test.Step{Status: 500, Code: "InternalError"})
+	c.s3.Everything(&s3test.Stub{Status: 500, Code: "InternalError"})
 	if status := c.get("o"); status != http.StatusNotFound {
 		t.Errorf("an object that no replica has: %d", status)
 	}
@@ -313,7 +313,7 @@ func TestOldReplicas(t *testing.T) {
 	if n := len(third.Requests()); n != 0 {
 		t.Errorf("the third replica received %d requests", n)
 	}
-	second.Everything(&s3test.Step{Status: 500, Code: "InternalError"})
+	second.Everything(&s3test.Stub{Status: 500, Code: "InternalError"})
 	c.get("another")
 	signedBy(t, third, "b-third", "AK-third", "SK-third", "eu-third")
 }

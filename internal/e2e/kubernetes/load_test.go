@@ -142,13 +142,13 @@ func (w *world) purge(ctx context.Context, name string) error {
 				return err
 			}
 		}
-		want := reads.Want{
+		want := reads.Request{
 			Path: reads.PathOf(o), To: o.Size, Size: o.Size, Version: func(etag string) (pattern.Object, bool) {
 				return o, etag == s3test.ETag(o)
 			},
 		}
 		for range 20 {
-			if class, _, err := reads.Ask(ctx, w.client, want); class != reads.Whole {
+			if class, _, err := reads.Check(ctx, w.client, want); class != reads.Whole {
 				return fmt.Errorf("version %d of a purged object: %v: %w", version, class, err)
 			}
 		}

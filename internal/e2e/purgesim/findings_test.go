@@ -71,7 +71,7 @@ func (f *findings) mayBeSuspect(key object.Key) bool {
 	return ok && f.purgeStatus(key, &hot.Info) == purge.Suspect || isLarge(key) // the infos of copies on disk are private
 }
 
-func (f *findings) purgeStatus(key object.Key, info *object.Info) purge.Verdict {
+func (f *findings) purgeStatus(key object.Key, info *object.Info) purge.Validity {
 	return f.self.state.Judge(key, info.Tags([]string{tagHeader}), info.Note)
 }
 

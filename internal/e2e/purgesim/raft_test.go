@@ -49,7 +49,7 @@ func (c *raftCouncil) sit(h *host, state *purge.State) (seat, error) {
 	own, err := council.Open(council.Options{
 		Name: h.name, Disk: disk, State: state, Founder: h.name == hostNames[0], Expect: len(hostNames),
 		Lease: lease, Heartbeat: heartbeat, ReplaceAfter: 10 * lease,
-		ForgetAfter: time.Hour, SnapshotEvery: 500, KeepEntries: 100, MaxFloors: 12,
+		ForgetAfter: time.Hour, SnapshotEvery: 500, KeepEntries: 100, MaxMarks: 12,
 		Directory: func() []council.Member { return c.directory(h) },
 		Changed: func() <-chan struct{} {
 			c.mu.Lock()

@@ -76,7 +76,7 @@ func (w *Wait) End() {
 	if w.times != nil {
 		w.times.Add(S3, time.Since(w.began))
 		if w.fetch != nil {
-			w.times.spent[Place].Add(int64(w.fetch.times.slotWaitSince(w.began)))
+			w.times.spent[Slot].Add(int64(w.fetch.times.slotWaitSince(w.began)))
 		}
 	}
 	w.span.End(nil)

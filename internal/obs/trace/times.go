@@ -13,7 +13,7 @@ type Phase uint8
 // The phases. Waits for a slot are part of those for S3.
 const (
 	Unmeasured Phase = iota
-	Place            // for a slot among the requests to S3
+	Slot             // for a slot among the requests to S3
 	S3               // for S3, until the first bytes
 	Peer             // for another node, until the first bytes, without its own waits for S3
 	phases
@@ -40,12 +40,12 @@ func (t *Times) Of(p Phase) time.Duration { return time.Duration(t.spent[p].Load
 // Add adds to the time that was spent in a phase.
 func (t *Times) Add(p Phase, d time.Duration) {
 	t.spent[p].Add(int64(d))
-	if p == Place {
+	if p == Slot {
 		t.slotTaken.Store(time.Now().UnixNano())
 	}
 }
 
 // slotWaitSince returns how much of the time since began was spent waiting for a slot.
 func (t *Times) slotWaitSince(began time.Time) time.Duration {
-	return max(0, min(t.Of(Place), time.Duration(t.slotTaken.Load()-began.UnixNano())))
+	return max(0, min(t.Of(Slot), time.Duration(t.slotTaken.Load()-began.UnixNano())))
 }

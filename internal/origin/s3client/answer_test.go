@@ -19,53 +19,53 @@ func TestInconsistentAnswers(t *testing.T) {
 	const size = 10_000
 	etag := s3test.ETag(pattern.Object{Bucket: "b", Key: "dir/k", Size: size})
 	whole, part := object.Fetch{}, object.Fetch{From: 1000, To: 2000, IfMatch: etag}
-	head := func(field, value string) s3test.Step { return s3test.Step{Header: http.Header{field: {value}}} }
+	head := func(field, value string) s3test.Stub { return s3test.Stub{Header: http.Header{field: {value}}} }
 	cases := []struct {
 		name  string
-		stub  s3test.Step
+		stub  s3test.Stub
 		fetch object.Fetch
 		want  error
 	}{
-		{"right whole", s3test.Step{}, whole, nil},
-		{"right part", s3test.Step{}, part, nil},
-		{"200 to a part", s3test.Step{IgnoreRange: true}, part, nil},
-		{"200 to a beginning", s3test.Step{IgnoreRange: true}, object.Fetch{To: 2000}, nil},
-		{"200 to a part, without length", s3test.Step{IgnoreRange: true, NoLength: true}, part, nil},
+		{"right whole", s3test.Stub{}, whole, nil},
+		{"right part", s3test.Stub{}, part, nil},
+		{"200 to a part", s3test.Stub{IgnoreRange: true}, part, nil},
+		{"200 to a beginning", s3test.Stub{IgnoreRange: true}, object.Fetch{To: 2000}, nil},
+		{"200 to a part, without length", s3test.Stub{IgnoreRange: true, NoLength: true}, part, nil},
 		{
 			"200 to a part past its end",
-			s3test.Step{IgnoreRange: true},
+			s3test.Stub{IgnoreRange: true},
 			object.Fetch{From: 1000, To: size + 1, IfMatch: etag},
 			object.ErrBroken,
 		},
 		{
 			"200 to a part past its end, without length",
-			s3test.Step{IgnoreRange: true, NoLength: true},
+			s3test.Stub{IgnoreRange: true, NoLength: true},
 			object.Fetch{From: 1000, To: size + 1, IfMatch: etag},
 			object.ErrBroken,
 		},
-		{"200 to a part that is everything", s3test.Step{IgnoreRange: true}, object.Fetch{To: size}, nil},
-		{"part is longer", s3test.Step{Extra: 1}, part, object.ErrBroken},
-		{"part is shorter", s3test.Step{Extra: -1}, part, object.ErrBroken},
+		{"200 to a part that is everything", s3test.Stub{IgnoreRange: true}, object.Fetch{To: size}, nil},
+		{"part is longer", s3test.Stub{Extra: 1}, part, object.ErrBroken},
+		{"part is shorter", s3test.Stub{Extra: -1}, part, object.ErrBroken},
 		{"part is elsewhere", head("Content-Range", "bytes 1001-2000/10000"), part, object.ErrBroken},
 		{"part ends elsewhere", head("Content-Range", "bytes 1000-2000/10000"), part, object.ErrBroken},
 		{"part of unknown size", head("Content-Range", "bytes 1000-1999/*"), part, nil},
 		{"part past its size", head("Content-Range", "bytes 1000-1999/1999"), part, object.ErrBroken},
 		{"part in signs", head("Content-Range", "bytes +1000-1999/10000"), part, object.ErrBroken},
 		{"part in other units", head("Content-Range", "items 1000-1999/10000"), part, object.ErrBroken},
-		{"part without place", s3test.Step{Header: http.Header{"Content-Range": nil}}, part, object.ErrBroken},
+		{"part without place", s3test.Stub{Header: http.Header{"Content-Range": nil}}, part, object.ErrBroken},
 		{
-			"part with two places", s3test.Step{
+			"part with two places", s3test.Stub{
 				Header: http.Header{"Content-Range": {"bytes 1000-1999/10000", "bytes 0-999/10000"}},
 			}, part, object.ErrBroken,
 		},
-		{"part without length", s3test.Step{NoLength: true}, part, nil},
-		{"whole without length", s3test.Step{NoLength: true}, whole, nil},
+		{"part without length", s3test.Stub{NoLength: true}, part, nil},
+		{"whole without length", s3test.Stub{NoLength: true}, whole, nil},
 		{"another ETag", head("Etag", `"new"`), part, object.ErrGone},
-		{"no ETag", s3test.Step{Header: http.Header{"Etag": nil}}, part, object.ErrBroken},
-		{"another ETag and everything", s3test.Step{IgnoreRange: true, Header: http.Header{"Etag": {`"new"`}}}, part, object.ErrGone},
-		{"412", s3test.Step{Status: 412, Code: "PreconditionFailed"}, part, object.ErrGone},
-		{"416 to a pinned part", s3test.Step{Status: 416, Code: "InvalidRange"}, part, object.ErrGone},
-		{"204", s3test.Step{Status: 204}, whole, object.ErrBroken},
+		{"no ETag", s3test.Stub{Header: http.Header{"Etag": nil}}, part, object.ErrBroken},
+		{"another ETag and everything", s3test.Stub{IgnoreRange: true, Header: http.Header{"Etag": {`"new"`}}}, part, object.ErrGone},
+		{"412", s3test.Stub{Status: 412, Code: "PreconditionFailed"}, part, object.ErrGone},
+		{"416 to a pinned part", s3test.Stub{Status: 416, Code: "InvalidRange"}, part, object.ErrGone},
+		{"204", s3test.Stub{Status: 204}, whole, object.ErrBroken},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -92,7 +92,7 @@ func TestInconsistentAnswers(t *testing.T) {
 
 func TestPartToAWholeGet(t *testing.T) {
 	s := script(t, 1000, s3test.Meta{}, nil)
-	s.Script("b", "dir/k", s3test.Step{Status: 206, Code: "x"})
+	s.Script("b", "dir/k", s3test.Stub{Status: 206, Code: "x"})
 	if _, err := s.Get(within(t), object.Fetch{Key: s.key}); !errors.Is(err, object.ErrBroken) {
 		t.Error(err)
 	}
@@ -101,13 +101,13 @@ func TestPartToAWholeGet(t *testing.T) {
 // If S3 never sends a length, the client finds it out. A body without a length is either complete
 // or an error.
 func TestWithoutLengths(t *testing.T) {
-	unsized := s3test.Step{NoLength: true}
-	unplaced := s3test.Step{NoLength: true, IgnoreRange: true}
+	unsized := s3test.Stub{NoLength: true}
+	unplaced := s3test.Stub{NoLength: true, IgnoreRange: true}
 	for _, c := range []struct {
 		name string
 		size int64
 		etag string
-		stub s3test.Step
+		stub s3test.Stub
 		get  error
 		head error
 	}{
@@ -177,7 +177,7 @@ func TestOverwrite(t *testing.T) {
 	if _, err := s.Get(within(t), fetch); !errors.Is(err, object.ErrGone) {
 		t.Errorf("If-Match kept: %v", err)
 	}
-	s.Script("b", "dir/k", s3test.Step{IgnoreIfMatch: true})
+	s.Script("b", "dir/k", s3test.Stub{IgnoreIfMatch: true})
 	if _, err := s.Get(within(t), fetch); !errors.Is(err, object.ErrGone) {
 		t.Errorf("If-Match ignored: %v", err)
 	}

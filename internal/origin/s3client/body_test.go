@@ -21,7 +21,7 @@ func TestBodyEndsEarly(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := script(t, size, s3test.Meta{}, func(o *Options) { o.Timeout = 300 * time.Millisecond })
-			s.Script("b", "dir/k", s3test.Step{End: &end})
+			s.Script("b", "dir/k", s3test.Stub{End: &end})
 			got, err := s.Get(within(t), object.Fetch{Key: s.key})
 			if err != nil {
 				t.Fatal(err)

@@ -156,7 +156,7 @@ func TestNotModified(t *testing.T) {
 			t.Errorf("%s: %v", from, err)
 		}
 	}
-	s.Script("b", "dir/k", s3test.Step{Status: 304, Header: http.Header{
+	s.Script("b", "dir/k", s3test.Stub{Status: 304, Header: http.Header{
 		"Etag": {etag}, "Cache-Control": {"max-age=1", "private"}, "Age": {"9, 7"}, "X-Amz-Meta-A": {"no"}, "Date": {"then"},
 	}})
 	_, err := s.Get(within(t), object.Fetch{Key: s.key, IfNoneMatch: etag})
@@ -175,7 +175,7 @@ func TestNotModified(t *testing.T) {
 		t.Error(info, err)
 	}
 	// A 304 without If-None-Match is an error.
-	s.Script("b", "dir/k", s3test.Step{Status: 304}, s3test.Step{Status: 304})
+	s.Script("b", "dir/k", s3test.Stub{Status: 304}, s3test.Stub{Status: 304})
 	if _, err := s.Head(within(t), s.key, ""); err == nil || errors.Is(err, object.ErrNotModified) {
 		t.Error(err)
 	}
@@ -194,7 +194,7 @@ func TestMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 	got.Body.Close()
-	s.Script("b", "dir/k", s3test.Step{Method: "GET", Status: 503}, s3test.Step{Method: "GET", Shift: 4})
+	s.Script("b", "dir/k", s3test.Stub{Method: "GET", Status: 503}, s3test.Stub{Method: "GET", Shift: 4})
 	cancelled, cancel := context.WithCancel(t.Context())
 	cancel()
 	for range 2 {

@@ -189,7 +189,7 @@ func TestQueries(t *testing.T) {
 	}
 	v1 := list
 	v1.Operation = object.ListObjects
-	for name, stub := range map[string]s3test.Step{
+	for name, stub := range map[string]s3test.Stub{
 		"another document": {Text: "<Error><Code>InternalError</Code></Error>"},
 		"a redirect":       s3test.Redirect(301, "http://elsewhere.test/"),
 		"too large":        {Text: "<ListBucketResult>" + strings.Repeat(" ", object.MaxDocumentBytes) + "</ListBucketResult>"},

@@ -20,35 +20,35 @@ func TestRefusals(t *testing.T) {
 	header := func(field, value string) http.Header { return http.Header{field: {value}} }
 	cases := []struct {
 		name string
-		stub s3test.Step
+		stub s3test.Stub
 		want object.OriginError // the error of a GET; a HEAD has no code
 	}{
-		{"404", s3test.Step{Status: 404, Code: "NoSuchKey"}, object.OriginError{Status: 404, Code: "NoSuchKey"}},
-		{"403", s3test.Step{Status: 403, Code: "AccessDenied"}, object.OriginError{Status: 403, Code: "AccessDenied"}},
-		{"500", s3test.Step{Status: 500, Code: "InternalError"}, object.OriginError{Status: 500, Code: "InternalError"}},
+		{"404", s3test.Stub{Status: 404, Code: "NoSuchKey"}, object.OriginError{Status: 404, Code: "NoSuchKey"}},
+		{"403", s3test.Stub{Status: 403, Code: "AccessDenied"}, object.OriginError{Status: 403, Code: "AccessDenied"}},
+		{"500", s3test.Stub{Status: 500, Code: "InternalError"}, object.OriginError{Status: 500, Code: "InternalError"}},
 		{
 			"503 in seconds",
-			s3test.Step{Status: 503, Code: "SlowDown", Header: header("Retry-After", "7")},
+			s3test.Stub{Status: 503, Code: "SlowDown", Header: header("Retry-After", "7")},
 			object.OriginError{Status: 503, Code: "SlowDown", RetryAfter: 7},
 		},
 		{
 			"503 with a date",
-			s3test.Step{Status: 503, Code: "SlowDown", Header: header("Retry-After", "Thu, 01 Jan 2026 00:00:09 GMT")},
+			s3test.Stub{Status: 503, Code: "SlowDown", Header: header("Retry-After", "Thu, 01 Jan 2026 00:00:09 GMT")},
 			object.OriginError{Status: 503, Code: "SlowDown", RetryAfter: 9},
 		},
 		{
 			"503 for years",
-			s3test.Step{Status: 503, Code: "SlowDown", Header: header("Retry-After", "99999999")},
+			s3test.Stub{Status: 503, Code: "SlowDown", Header: header("Retry-After", "99999999")},
 			object.OriginError{Status: 503, Code: "SlowDown", RetryAfter: 3600},
 		},
 		{
 			"redirect",
-			s3test.Step{Status: 301, Code: "PermanentRedirect", Header: header("Location", "/b/other")},
+			s3test.Stub{Status: 301, Code: "PermanentRedirect", Header: header("Location", "/b/other")},
 			object.OriginError{Status: 301, Code: "PermanentRedirect"},
 		},
 		{
 			"temporary redirect",
-			s3test.Step{Status: 307, Code: "TemporaryRedirect", Header: header("Location", "/b/other")},
+			s3test.Stub{Status: 307, Code: "TemporaryRedirect", Header: header("Location", "/b/other")},
 			object.OriginError{Status: 307, Code: "TemporaryRedirect"},
 		},
 	}
@@ -92,7 +92,7 @@ func TestRefusals(t *testing.T) {
 func TestDeleteMarkers(t *testing.T) {
 	for _, status := range []int{404, 405} {
 		s := script(t, 1000, s3test.Meta{}, nil)
-		stub := s3test.Step{Status: status, Code: "x", Header: http.Header{
+		stub := s3test.Stub{Status: status, Code: "x", Header: http.Header{
 			"X-Amz-Delete-Marker": {"true"}, "X-Amz-Version-Id": {"marker"}, "Last-Modified": {s3test.LastModified.Format(http.TimeFormat)},
 		}}
 		s.Script("b", "dir/k", stub, stub)
@@ -116,7 +116,7 @@ func TestNoAnswer(t *testing.T) {
 	s := script(t, 1000, s3test.Meta{}, func(o *Options) { o.Timeout = 200 * time.Millisecond })
 	refused := connect(t, "http://"+closed.Addr().String(), nil)
 	_, refusedErr := refused.Get(within(t), object.Fetch{Key: s.key})
-	s.Script("b", "dir/k", s3test.Step{Drop: true})
+	s.Script("b", "dir/k", s3test.Stub{Drop: true})
 	_, droppedErr := s.Get(within(t), object.Fetch{Key: s.key})
 	gate := s.Hold("b", "dir/k", s3test.BeforeHeaders)
 	_, silentErr := s.Head(within(t), s.key, "")

@@ -77,7 +77,7 @@ func TestEveryBucket(t *testing.T) {
 
 func TestEveryBucketWithoutTheRightToListThem(t *testing.T) {
 	s := script(t, 7, s3test.Meta{}, func(o *Options) { o.Name, o.Bucket = object.Every, object.Every })
-	s.Script("", "", s3test.Step{Status: http.StatusForbidden, Code: "AccessDenied"})
+	s.Script("", "", s3test.Stub{Status: http.StatusForbidden, Code: "AccessDenied"})
 	_, err := s.Head(within(t), object.Key{Bucket: "news", Name: "k"}, "")
 	if refused := asOriginError(err); refused == nil || refused.Status != http.StatusBadGateway || errors.Is(err, ErrCredentials) {
 		t.Errorf("%v", err)

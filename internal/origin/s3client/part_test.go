@@ -42,7 +42,7 @@ func TestInvalidHeadsOfAPart(t *testing.T) {
 		"no size":         {2, http.Header{"Content-Range": {"bytes 10-24/*"}}, false},
 		"no range at all": {2, http.Header{"Content-Range": nil}, false},
 	} {
-		s.Script("b", "dir/k", s3test.Step{Header: c.header})
+		s.Script("b", "dir/k", s3test.Stub{Header: c.header})
 		key := s.key
 		key.Part = c.part
 		if _, err := s.Head(within(t), key, ""); !errors.Is(err, object.ErrBroken) {

@@ -15,24 +15,24 @@ import (
 func TestRangeYieldsPartialInfo(t *testing.T) {
 	const size = 10_000
 	sums := http.Header{"X-Amz-Checksum-Crc32": {"AAAAAA=="}, "Content-Md5": {"of the part"}}
-	field := func(name, value string) s3test.Step { return s3test.Step{Header: http.Header{name: {value}}} }
+	field := func(name, value string) s3test.Stub { return s3test.Stub{Header: http.Header{name: {value}}} }
 	middle := object.Range{Kind: object.FromTo, First: 1000, Last: 1999}
 	cases := map[string]struct {
-		stub      s3test.Step
+		stub      s3test.Stub
 		requested object.Range
 		from, to  int64
 		err       error
 	}{
-		"middle":         {s3test.Step{Header: sums}, middle, 1000, 2000, nil},
-		"past the end":   {s3test.Step{}, object.Range{Kind: object.FromTo, First: 9000, Last: 2 * size}, 9000, size, nil},
-		"open end":       {s3test.Step{}, object.Range{Kind: object.FromTo, First: 9000, Last: math.MaxInt64}, 9000, size, nil},
-		"suffix":         {s3test.Step{}, object.Range{Kind: object.Suffix, Last: 10}, size - 10, size, nil},
-		"200":            {s3test.Step{IgnoreRange: true}, middle, 1000, 2000, nil},
-		"200, no length": {s3test.Step{IgnoreRange: true, NoLength: true}, middle, 0, 0, object.ErrBroken},
+		"middle":         {s3test.Stub{Header: sums}, middle, 1000, 2000, nil},
+		"past the end":   {s3test.Stub{}, object.Range{Kind: object.FromTo, First: 9000, Last: 2 * size}, 9000, size, nil},
+		"open end":       {s3test.Stub{}, object.Range{Kind: object.FromTo, First: 9000, Last: math.MaxInt64}, 9000, size, nil},
+		"suffix":         {s3test.Stub{}, object.Range{Kind: object.Suffix, Last: 10}, size - 10, size, nil},
+		"200":            {s3test.Stub{IgnoreRange: true}, middle, 1000, 2000, nil},
+		"200, no length": {s3test.Stub{IgnoreRange: true, NoLength: true}, middle, 0, 0, object.ErrBroken},
 		"no size":        {field("Content-Range", "bytes 1000-1999/*"), middle, 0, 0, object.ErrBroken},
-		"no place":       {s3test.Step{Header: http.Header{"Content-Range": nil}}, middle, 0, 0, object.ErrBroken},
-		"elsewhere":      {s3test.Step{Shift: 1}, middle, 0, 0, object.ErrBroken},
-		"shorter":        {s3test.Step{Extra: -1}, middle, 0, 0, object.ErrBroken},
+		"no place":       {s3test.Stub{Header: http.Header{"Content-Range": nil}}, middle, 0, 0, object.ErrBroken},
+		"elsewhere":      {s3test.Stub{Shift: 1}, middle, 0, 0, object.ErrBroken},
+		"shorter":        {s3test.Stub{Extra: -1}, middle, 0, 0, object.ErrBroken},
 	}
 	o := pattern.Object{Bucket: "b", Key: "dir/k", Size: size}
 	for name, c := range cases {

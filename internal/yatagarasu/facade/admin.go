@@ -31,7 +31,8 @@ func (f *Facade) purgeAll(w http.ResponseWriter, r *http.Request) {
 		}
 		return []byte(`{"all": true, "wait": "` + purgeWait + `"}`)
 	}}
-	f.answerPurge(w, f.callAdmin(r, http.MethodPost, "/admin/cache/purge", nil, body), fields{"message": "Cache purged successfully"})
+	f.answerPurge(w, f.callAdmin(r, http.MethodPost, "/admin/cache/purge", nil, body),
+		fields{"message": "Cache purged successfully"})
 }
 
 // purgeWait is how long a client waits until no node serves the old objects.
@@ -54,7 +55,10 @@ func (f *Facade) answerPurge(w http.ResponseWriter, a *reply, done fields) {
 		return
 	}
 	if !report.Complete {
-		write(w, http.StatusAccepted, fields{"status": "pending", "message": fmt.Sprintf("The purge waits for %d nodes", len(report.Pending)), "id": report.ID})
+		write(w, http.StatusAccepted, fields{
+			"status": "pending", "message": fmt.Sprintf("The purge waits for %d nodes",
+				len(report.Pending)), "id": report.ID,
+		})
 		return
 	}
 	f.succeed(w, done)
@@ -101,8 +105,10 @@ func (f *Facade) info(w http.ResponseWriter, r *http.Request) {
 	}
 	bucket, name, _ := strings.Cut(v.Key, ":")
 	data := fields{
-		"bucket": bucket, "object_key": name, "content_type": http.Header(v.Headers).Get("Content-Type"), "content_length": v.SizeBytes,
-		"etag": v.ETag, "last_modified": nil, "created_at": v.Validated.Unix(), "expires_at": f.Now().Unix() + v.TTLSeconds,
+		"bucket": bucket, "object_key": name,
+		"content_type": http.Header(v.Headers).Get("Content-Type"), "content_length": v.SizeBytes,
+		"etag": v.ETag, "last_modified": nil, "created_at": v.Validated.Unix(),
+		"expires_at": f.Now().Unix() + v.TTLSeconds,
 	}
 	if v.LastModified != nil {
 		data["last_modified"] = v.LastModified.Format(http.TimeFormat)

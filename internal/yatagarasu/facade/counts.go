@@ -8,7 +8,9 @@ import (
 )
 
 // methods are those that are counted by name. The last one stands for all others.
-var methods = [...]string{http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodPost, http.MethodPut, http.MethodDelete, "other"}
+var methods = [...]string{
+	http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodPost, http.MethodPut, http.MethodDelete, "other",
+}
 
 // counts are what Rookery's own metrics do not tell apart.
 type counts struct {

@@ -4,7 +4,8 @@ import "net/http"
 
 // health answers GET /health.
 func (f *Facade) health(w http.ResponseWriter, _ *http.Request) {
-	write(w, http.StatusOK, fields{"status": "healthy", "uptime_seconds": int64(f.Now().Sub(f.started).Seconds()), "version": f.Version})
+	write(w, http.StatusOK,
+		fields{"status": "healthy", "uptime_seconds": int64(f.Now().Sub(f.started).Seconds()), "version": f.Version})
 }
 
 // ready answers GET /ready. The node is ready while S3 fails, since it serves cached objects.
