@@ -11,7 +11,7 @@ import (
 	"os"
 	"time"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 	"rookery/internal/pattern"
 )
 

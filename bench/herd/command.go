@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"rookery/bench/harness"
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 	"rookery/internal/pattern"
 )
 

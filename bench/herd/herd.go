@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 	"rookery/internal/pattern"
 )
 

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"sync"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 	"rookery/internal/pattern"
 )
 

@@ -6,7 +6,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 )
 
 // results has the results of all runs.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"rookery/bench/harness"
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 )
 
 const mib = 1 << 20

@@ -5,7 +5,7 @@ import (
 	"io"
 	"net/http"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 	"rookery/internal/pattern"
 )
 

@@ -5,7 +5,7 @@ import (
 	"io"
 	"text/tabwriter"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 )
 
 // minServed is the lowest share of the requested rate for a valid run. It does not apply to a run with

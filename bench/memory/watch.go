@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 )
 
 // resident has the resident memory of one node.

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"rookery/bench/harness"
-	"rookery/bench/nodes"
 	"rookery/bench/rounds"
+	"rookery/internal/e2e/nodes"
 )
 
 const mib = 1 << 20

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"rookery/bench/harness"
-	"rookery/bench/nodes"
-	"rookery/bench/reads"
+	"rookery/internal/e2e/nodes"
+	"rookery/internal/e2e/reads"
 )
 
 type options struct {

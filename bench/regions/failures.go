@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"rookery/bench/harness"
-	"rookery/bench/nodes"
-	"rookery/bench/reads"
+	"rookery/internal/e2e/nodes"
+	"rookery/internal/e2e/reads"
 	"rookery/internal/s3test"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 	"rookery/internal/pattern"
 	"rookery/internal/s3test"
 )

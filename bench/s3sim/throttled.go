@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 )
 
 const (

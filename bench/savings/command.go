@@ -17,7 +17,7 @@ import (
 
 	"rookery/admin"
 	"rookery/bench/harness"
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 )
 
 type options struct {

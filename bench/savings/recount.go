@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 )
 
 const (

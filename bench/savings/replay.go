@@ -13,8 +13,8 @@ import (
 	"strconv"
 	"sync/atomic"
 
-	"rookery/bench/nodes"
 	"rookery/bench/rounds"
+	"rookery/internal/e2e/nodes"
 )
 
 // sectorBytes is the unit of the column lbn.

@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"rookery/bench/harness"
-	"rookery/bench/nodes"
 	"rookery/bench/rounds"
+	"rookery/internal/e2e/nodes"
 )
 
 type options struct {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 )
 
 // figures are the results of one round.

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 )
 
 // load has the clients and their requests.

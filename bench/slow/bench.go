@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"rookery/bench/nodes"
 	"rookery/bench/rounds"
+	"rookery/internal/e2e/nodes"
 )
 
 // bench has the node, its normal client, and the results.

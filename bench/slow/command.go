@@ -14,8 +14,8 @@ import (
 	"fmt"
 
 	"rookery/bench/harness"
-	"rookery/bench/nodes"
 	"rookery/bench/rounds"
+	"rookery/internal/e2e/nodes"
 )
 
 type options struct {

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 	"rookery/internal/pattern"
 )
 

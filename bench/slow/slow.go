@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 )
 
 // kind is a kind of slow client.

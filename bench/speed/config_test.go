@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"rookery/bench/nodes"
 	"rookery/internal/config"
+	"rookery/internal/e2e/nodes"
 	"rookery/internal/ports"
 )
 

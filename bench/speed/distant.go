@@ -9,10 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"rookery/bench/nodes"
-	"rookery/bench/reads"
 	"rookery/bench/rounds"
 	"rookery/bench/s3sim"
+	"rookery/internal/e2e/nodes"
+	"rookery/internal/e2e/reads"
 	"rookery/internal/pattern"
 	"rookery/internal/s3test"
 )

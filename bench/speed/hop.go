@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 
 	"rookery/admin"
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 )
 
 // firstReads is the number of new objects in each round of first reads.

@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 )
 
 const (

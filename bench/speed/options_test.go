@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rookery/bench/harness"
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 )
 
 func parseOptions(args []string) (options, error) {

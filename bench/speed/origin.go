@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 	"rookery/internal/pattern"
 )
 

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 	"rookery/internal/ports"
 )
 

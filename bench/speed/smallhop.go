@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 	"rookery/internal/ports"
 )
 

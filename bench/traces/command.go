@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"rookery/bench/harness"
-	"rookery/bench/nodes"
 	"rookery/bench/s3sim"
+	"rookery/internal/e2e/nodes"
 )
 
 type options struct {

@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"time"
 
-	"rookery/bench/reads"
 	"rookery/bench/s3sim"
+	"rookery/internal/e2e/reads"
 	"rookery/internal/s3test"
 )
 

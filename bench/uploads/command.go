@@ -16,8 +16,8 @@ import (
 	"os"
 
 	"rookery/bench/harness"
-	"rookery/bench/nodes"
 	"rookery/bench/rounds"
+	"rookery/internal/e2e/nodes"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 	"rookery/store"
 )
 

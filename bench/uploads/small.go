@@ -7,8 +7,8 @@ import (
 	"io"
 	"time"
 
-	"rookery/bench/nodes"
 	"rookery/bench/rounds"
+	"rookery/internal/e2e/nodes"
 )
 
 const (

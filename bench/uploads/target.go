@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rookery/bench/nodes"
 	"rookery/bench/rounds"
+	"rookery/internal/e2e/nodes"
 	"rookery/store"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 	"rookery/internal/pattern"
 )
 

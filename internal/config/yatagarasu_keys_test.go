@@ -30,58 +30,70 @@ var oldKeys = []struct {
 	key, value string
 	fate       fate
 }{
-	{"server.address", `127.0.0.1`, does(func(c *Config) any { return c.Server.Address }, "127.0.0.1", "run TestWhatClientsSee")},
+	{"server.address", `127.0.0.1`, does(func(c *Config) any { return c.Server.Address }, "127.0.0.1", "e2e/inprocess TestWhatClientsSee")},
 	{"server.port", `8081`, does(func(c *Config) any { return c.Server.Port }, 8081, "cmd/rookery TestServeNamesAPortInUse")},
 	{"server.threads", `4`, warns("all processors that the process may use are used")},
 	{
 		"server.request_timeout", `30`, does(func(c *Config) any { return c.Server.RequestTimeout },
-			30*time.Second, "run TestAnAnswerThatDoesNotBegin"),
+			30*time.Second, "e2e/inprocess TestAnAnswerThatDoesNotBegin"),
 	},
 	{
 		"server.max_concurrent_requests", `77`,
-		does(func(c *Config) any { return c.Server.MaxConcurrentRequests }, 77, "run TestOldBoundOfRequests"),
+		does(func(c *Config) any { return c.Server.MaxConcurrentRequests }, 77, "e2e/inprocess TestOldBoundOfRequests"),
 	},
 	{
 		"server.rate_limit.enabled", `false`, does(func(c *Config) any { return c.Server.RateLimits },
-			RateLimits{}, "run TestOldKeysForClients"),
+			RateLimits{}, "e2e/inprocess TestOldKeysForClients"),
 	},
 	{
 		"server.rate_limit.global.requests_per_second", `7`,
-		does(func(c *Config) any { return c.Server.RateLimits.Total.Requests }, 7, "run TestOldKeysForClients"),
+		does(func(c *Config) any { return c.Server.RateLimits.Total.Requests }, 7, "e2e/inprocess TestOldKeysForClients"),
 	},
 	{
 		"server.rate_limit.per_ip.requests_per_second", `8`,
-		does(func(c *Config) any { return c.Server.RateLimits.PerAddress.Requests }, 8, "run TestOldKeysForClients"),
+		does(func(c *Config) any { return c.Server.RateLimits.PerAddress.Requests }, 8, "e2e/inprocess TestOldKeysForClients"),
 	},
 	{
 		"server.security_limits.max_body_size", `20MB`, does(func(c *Config) any { return c.Server.SecurityLimits.MaxBodyBytes },
-			int64(20_000_000), "run TestOldKeysForClients"),
+			int64(20_000_000), "e2e/inprocess TestOldKeysForClients"),
 	},
 	{
 		"server.security_limits.max_header_size", `32KB`,
-		does(func(c *Config) any { return c.Server.SecurityLimits.MaxHeaderBytes }, int64(32_000), "run TestOldKeysForClients"),
+		does(func(c *Config) any { return c.Server.SecurityLimits.MaxHeaderBytes }, int64(32_000), "e2e/inprocess TestOldKeysForClients"),
 	},
 	{
 		"server.security_limits.max_uri_length", `4096`,
-		does(func(c *Config) any { return c.Server.SecurityLimits.MaxURIBytes }, int64(4096), "run TestOldKeysForClients"),
+		does(func(c *Config) any { return c.Server.SecurityLimits.MaxURIBytes }, int64(4096), "e2e/inprocess TestOldKeysForClients"),
 	},
 	{"server.coalescing.enabled", `false`, refuses("requests for the same bytes always share one fetch")},
 	{"server.coalescing.strategy", `wait_for_complete`, warns("readers always stream what has arrived")},
 	{"buckets[].name", `b2`, does(func(c *Config) any { return c.Buckets[0].Name }, "b2", "serve TestRoutes")},
 	{"buckets[].path_prefix", `/p`, does(func(c *Config) any { return c.Buckets[0].PathPrefix }, "/p", "serve TestRoutes")},
-	{"buckets[].s3.bucket", `o2`, does(func(c *Config) any { return c.Buckets[0].S3.Bucket }, "o2", "run TestOldKeysForS3")},
-	{"buckets[].s3.region", `eu-1`, does(func(c *Config) any { return c.Buckets[0].S3.Region }, "eu-1", "run TestOldKeysForS3")},
-	{"buckets[].s3.access_key", `A`, does(func(c *Config) any { return string(c.Buckets[0].S3.AccessKey) }, "A", "run TestOldKeysForS3")},
-	{"buckets[].s3.secret_key", `S`, does(func(c *Config) any { return string(c.Buckets[0].S3.SecretKey) }, "S", "run TestOldKeysForS3")},
+	{"buckets[].s3.bucket", `o2`, does(func(c *Config) any { return c.Buckets[0].S3.Bucket }, "o2", "e2e/inprocess TestOldKeysForS3")},
+	{"buckets[].s3.region", `eu-1`, does(func(c *Config) any { return c.Buckets[0].S3.Region }, "eu-1", "e2e/inprocess TestOldKeysForS3")},
+	{
+		"buckets[].s3.access_key", `A`, does(func(c *Config) any { return string(c.Buckets[0].S3.AccessKey) },
+			"A", "e2e/inprocess TestOldKeysForS3"),
+	},
+	{
+		"buckets[].s3.secret_key", `S`, does(func(c *Config) any { return string(c.Buckets[0].S3.SecretKey) },
+			"S", "e2e/inprocess TestOldKeysForS3"),
+	},
 	{
 		"buckets[].s3.endpoint", `"http://h:9000"`, does(func(c *Config) any { return c.Buckets[0].S3.Endpoint },
-			"http://h:9000", "run TestOldKeysForS3"),
+			"http://h:9000", "e2e/inprocess TestOldKeysForS3"),
 	},
-	{"buckets[].s3.timeout", `9`, does(func(c *Config) any { return c.Buckets[0].S3.Timeout }, 9*time.Second, "run TestOldKeysForS3")},
-	{"buckets[].s3.connection_pool_size", `20`, does(func(c *Config) any { return c.Buckets[0].S3.MaxConns }, 20, "run TestOldKeysForS3")},
+	{
+		"buckets[].s3.timeout", `9`, does(func(c *Config) any { return c.Buckets[0].S3.Timeout },
+			9*time.Second, "e2e/inprocess TestOldKeysForS3"),
+	},
+	{
+		"buckets[].s3.connection_pool_size", `20`, does(func(c *Config) any { return c.Buckets[0].S3.MaxConns },
+			20, "e2e/inprocess TestOldKeysForS3"),
+	},
 	{
 		"buckets[].s3.circuit_breaker.failure_threshold", `9`,
-		does(func(c *Config) any { return c.Buckets[0].S3.Protection.Breaker.FailureThreshold }, 9, "run TestOldKeysForS3"),
+		does(func(c *Config) any { return c.Buckets[0].S3.Protection.Breaker.FailureThreshold }, 9, "e2e/inprocess TestOldKeysForS3"),
 	},
 	{
 		"buckets[].s3.circuit_breaker.success_threshold", `3`, does(func(c *Config) any {
@@ -90,7 +102,7 @@ var oldKeys = []struct {
 	},
 	{
 		"buckets[].s3.circuit_breaker.timeout_seconds", `30`,
-		does(func(c *Config) any { return c.Buckets[0].S3.Protection.Breaker.Timeout }, 30*time.Second, "run TestOldKeysForS3"),
+		does(func(c *Config) any { return c.Buckets[0].S3.Protection.Breaker.Timeout }, 30*time.Second, "e2e/inprocess TestOldKeysForS3"),
 	},
 	{
 		"buckets[].s3.circuit_breaker.half_open_max_requests", `2`,
@@ -98,11 +110,11 @@ var oldKeys = []struct {
 	},
 	{
 		"buckets[].s3.rate_limit.requests_per_second", `50`,
-		does(func(c *Config) any { return c.Buckets[0].S3.Protection.RequestsPerSecond }, 50, "run TestOldKeysForS3"),
+		does(func(c *Config) any { return c.Buckets[0].S3.Protection.RequestsPerSecond }, 50, "e2e/inprocess TestOldKeysForS3"),
 	},
 	{
 		"buckets[].s3.retry.max_attempts", `4`,
-		does(func(c *Config) any { return c.Buckets[0].S3.Protection.Retry.MaxAttempts }, 4, "run TestOldKeysForS3"),
+		does(func(c *Config) any { return c.Buckets[0].S3.Protection.Retry.MaxAttempts }, 4, "e2e/inprocess TestOldKeysForS3"),
 	},
 	{
 		"buckets[].s3.retry.initial_backoff_ms", `50`, does(func(c *Config) any { return c.Buckets[0].S3.Protection.Retry.InitialBackoff },
@@ -114,31 +126,31 @@ var oldKeys = []struct {
 	},
 	{
 		"buckets[].s3.replicas[].name", `r2`,
-		does(func(c *Config) any { return c.Buckets[0].S3.Replicas[0].Name }, "r2", "run TestOldReplicas"),
+		does(func(c *Config) any { return c.Buckets[0].S3.Replicas[0].Name }, "r2", "e2e/inprocess TestOldReplicas"),
 	},
 	{
 		"buckets[].s3.replicas[].bucket", `rb2`,
-		does(func(c *Config) any { return c.Buckets[0].S3.Replicas[0].Bucket }, "rb2", "run TestOldReplicas"),
+		does(func(c *Config) any { return c.Buckets[0].S3.Replicas[0].Bucket }, "rb2", "e2e/inprocess TestOldReplicas"),
 	},
 	{
 		"buckets[].s3.replicas[].region", `eu-2`,
-		does(func(c *Config) any { return c.Buckets[0].S3.Replicas[0].Region }, "eu-2", "run TestOldReplicas"),
+		does(func(c *Config) any { return c.Buckets[0].S3.Replicas[0].Region }, "eu-2", "e2e/inprocess TestOldReplicas"),
 	},
 	{
 		"buckets[].s3.replicas[].access_key", `A`,
-		does(func(c *Config) any { return c.Buckets[0].S3.Replicas[0].AccessKey }, Secret("A"), "run TestOldReplicas"),
+		does(func(c *Config) any { return c.Buckets[0].S3.Replicas[0].AccessKey }, Secret("A"), "e2e/inprocess TestOldReplicas"),
 	},
 	{
 		"buckets[].s3.replicas[].secret_key", `S`,
-		does(func(c *Config) any { return c.Buckets[0].S3.Replicas[0].SecretKey }, Secret("S"), "run TestOldReplicas"),
+		does(func(c *Config) any { return c.Buckets[0].S3.Replicas[0].SecretKey }, Secret("S"), "e2e/inprocess TestOldReplicas"),
 	},
 	{
 		"buckets[].s3.replicas[].endpoint", `"http://h:9001"`,
-		does(func(c *Config) any { return c.Buckets[0].S3.Replicas[0].Endpoint }, "http://h:9001", "run TestOldReplicas"),
+		does(func(c *Config) any { return c.Buckets[0].S3.Replicas[0].Endpoint }, "http://h:9001", "e2e/inprocess TestOldReplicas"),
 	},
 	{
 		"buckets[].s3.replicas[].priority", `3`,
-		does(func(c *Config) any { return c.Buckets[0].S3.Replicas[0].Priority }, 3, "run TestOldReplicas"),
+		does(func(c *Config) any { return c.Buckets[0].S3.Replicas[0].Priority }, 3, "e2e/inprocess TestOldReplicas"),
 	},
 	{
 		"buckets[].s3.replicas[].timeout", `5`, does(func(c *Config) any { return c.Buckets[0].S3.Replicas[0].Timeout },
@@ -146,25 +158,25 @@ var oldKeys = []struct {
 	},
 	{
 		"buckets[].auth.enabled", `true`, does(func(c *Config) any { return c.Buckets[0].Auth.Enabled },
-			true, "run TestTokensOpenWhatTheyMay"),
+			true, "e2e/inprocess TestTokensOpenWhatTheyMay"),
 	},
 	{"buckets[].cache.enabled", `false`, refuses("every bucket is cached")},
 	{
 		"buckets[].cache.ttl_seconds", `90`, does(func(c *Config) any { return c.Buckets[0].Freshness.Default },
-			90*time.Second, "run TestOldKeysForClients"),
+			90*time.Second, "e2e/inprocess TestOldKeysForClients"),
 	},
 	{"buckets[].cache.max_item_size_mb", `5`, warns("objects of every size are cached, in chunks")},
 	{
 		"buckets[].authorization.type", `opa`, does(func(c *Config) any { return c.Buckets[0].OPA != nil },
-			true, "run TestAPolicyServerDecides"),
+			true, "e2e/inprocess TestAPolicyServerDecides"),
 	},
 	{
 		"buckets[].authorization.opa_url", `"http://h:8181"`, does(func(c *Config) any { return c.Buckets[0].OPA.URL },
-			"http://h:8181", "run TestAPolicyServerDecides"),
+			"http://h:8181", "e2e/inprocess TestAPolicyServerDecides"),
 	},
 	{
 		"buckets[].authorization.opa_policy_path", `a/b`,
-		does(func(c *Config) any { return c.Buckets[0].OPA.PolicyPath }, "a/b", "run TestAPolicyServerDecides"),
+		does(func(c *Config) any { return c.Buckets[0].OPA.PolicyPath }, "a/b", "e2e/inprocess TestAPolicyServerDecides"),
 	},
 	{
 		"buckets[].authorization.opa_timeout_ms", `50`, does(func(c *Config) any { return c.Buckets[0].OPA.Timeout },
@@ -176,7 +188,7 @@ var oldKeys = []struct {
 	},
 	{
 		"buckets[].authorization.opa_fail_mode", `closed`,
-		does(func(c *Config) any { return c.Buckets[0].OPA.FailOpen }, false, "run TestReadsWithoutADecision"),
+		does(func(c *Config) any { return c.Buckets[0].OPA.FailOpen }, false, "e2e/inprocess TestReadsWithoutADecision"),
 	},
 	{
 		"buckets[].authorization.openfga_endpoint", `"http://h"`,
@@ -184,18 +196,18 @@ var oldKeys = []struct {
 	},
 	{
 		"buckets[].ip_filter.allowlist", `[10.0.0.0/8]`, does(func(c *Config) any { return fmt.Sprint(c.Buckets[0].IPFilter.Allow) },
-			"[10.0.0.0/8]", "run TestOldKeysForClients"),
+			"[10.0.0.0/8]", "e2e/inprocess TestOldKeysForClients"),
 	},
 	{
 		"buckets[].ip_filter.blocklist", `[192.0.2.1]`, does(func(c *Config) any { return fmt.Sprint(c.Buckets[0].IPFilter.Block) },
-			"[192.0.2.1/32]", "run TestOldKeysForClients"),
+			"[192.0.2.1/32]", "e2e/inprocess TestOldKeysForClients"),
 	},
 	{"buckets[].watermark", `{text: x}`, refuses("not available in this version")},
-	{"jwt.enabled", `true`, does(func(c *Config) any { return c.JWT.Enabled }, true, "run TestTokensOpenWhatTheyMay")},
+	{"jwt.enabled", `true`, does(func(c *Config) any { return c.JWT.Enabled }, true, "e2e/inprocess TestTokensOpenWhatTheyMay")},
 	{
 		"jwt.secret", `0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef`, does(func(c *Config) any {
 			return string(c.JWT.Issuers[0].Keys[0].Secret)
-		}, "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef", "run TestAnOldFileServes"),
+		}, "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef", "e2e/inprocess TestAnOldFileServes"),
 	},
 	{
 		"jwt.algorithm", `HS256`, does(func(c *Config) any { return fmt.Sprint(c.JWT.Issuers[0].Algorithms) },
@@ -207,23 +219,32 @@ var oldKeys = []struct {
 	},
 	{
 		"jwt.ecdsa_public_key_path", `/e.pem`, does(func(c *Config) any { return c.JWT.Issuers[0].Keys[0].Path },
-			"/e.pem", "run TestAReloadReadsKeyFiles"),
+			"/e.pem", "e2e/inprocess TestAReloadReadsKeyFiles"),
 	},
-	{"jwt.token_sources[].type", `query`, does(func(c *Config) any { return c.JWT.Sources[0].Type }, "query", "run TestAnOldFileServes")},
-	{"jwt.token_sources[].name", `tok`, does(func(c *Config) any { return c.JWT.Sources[0].Name }, "tok", "run TestAnOldFileServes")},
+	{
+		"jwt.token_sources[].type", `query`, does(func(c *Config) any { return c.JWT.Sources[0].Type },
+			"query", "e2e/inprocess TestAnOldFileServes"),
+	},
+	{
+		"jwt.token_sources[].name", `tok`, does(func(c *Config) any { return c.JWT.Sources[0].Name },
+			"tok", "e2e/inprocess TestAnOldFileServes"),
+	},
 	{
 		"jwt.token_sources[].prefix", `"Token "`, does(func(c *Config) any { return c.JWT.Sources[0].Prefix },
-			"Token ", "run TestAnOldFileServes"),
+			"Token ", "e2e/inprocess TestAnOldFileServes"),
 	},
 	{
 		"jwt.claims[].claim", `role`, does(func(c *Config) any { return fmt.Sprint(c.JWT.Claims[0].Claim) },
-			"[role]", "run TestAnOldFileServes"),
+			"[role]", "e2e/inprocess TestAnOldFileServes"),
 	},
 	{"jwt.claims[].operator", `gte`, does(func(c *Config) any { return c.JWT.Claims[0].Operator }, "gte", "auth TestClaims")},
-	{"jwt.claims[].value", `5`, does(func(c *Config) any { return fmt.Sprint(c.JWT.Claims[0].Values) }, "[5]", "run TestAnOldFileServes")},
+	{
+		"jwt.claims[].value", `5`, does(func(c *Config) any { return fmt.Sprint(c.JWT.Claims[0].Values) },
+			"[5]", "e2e/inprocess TestAnOldFileServes"),
+	},
 	{
 		"jwt.admin_claims", `[{claim: role, operator: equals, value: admin}]`,
-		does(func(c *Config) any { return fmt.Sprint(c.JWT.AdminClaims[0].Values) }, "[admin]", "run TestOperatorsTokens"),
+		does(func(c *Config) any { return fmt.Sprint(c.JWT.AdminClaims[0].Values) }, "[admin]", "e2e/inprocess TestOperatorsTokens"),
 	},
 	{"jwt.keys[].id", `k1`, does(func(c *Config) any { return c.JWT.Issuers[0].Keys[0].ID }, "k1", "auth/jwt TestEveryAlgorithmVerifies")},
 	{
@@ -241,7 +262,7 @@ var oldKeys = []struct {
 	},
 	{
 		"jwt.jwks_url", `"https://h/k"`, does(func(c *Config) any { return c.JWT.Issuers[0].JWKS.URL },
-			"https://h/k", "run TestAReloadLosesNoPublishedKeys"),
+			"https://h/k", "e2e/inprocess TestAReloadLosesNoPublishedKeys"),
 	},
 	{
 		"jwt.jwks_refresh_interval_secs", `600`, does(func(c *Config) any { return c.JWT.Issuers[0].JWKS.Refresh },
@@ -252,17 +273,17 @@ var oldKeys = []struct {
 	{"cache.memory.max_item_size_mb", `10`, warns("objects of every size are cached, in chunks")},
 	{
 		"cache.memory.max_cache_size_mb", `1024`, does(func(c *Config) any { return c.Cache.MemoryBytes },
-			int64(1<<30), "run TestOldSizesOfTheCache"),
+			int64(1<<30), "e2e/inprocess TestOldSizesOfTheCache"),
 	},
 	{
 		"cache.memory.default_ttl_seconds", `60`, does(func(c *Config) any { return c.Cache.Freshness.Default },
-			time.Minute, "run TestOldKeysForClients"),
+			time.Minute, "e2e/inprocess TestOldKeysForClients"),
 	},
 	{"cache.disk.enabled", `false`, warns("what is cached is always kept on disk too")},
-	{"cache.disk.cache_dir", `/d`, does(func(c *Config) any { return c.Node.DataDir }, "/d", "run TestOldSizesOfTheCache")},
+	{"cache.disk.cache_dir", `/d`, does(func(c *Config) any { return c.Node.DataDir }, "/d", "e2e/inprocess TestOldSizesOfTheCache")},
 	{
 		"cache.disk.max_disk_cache_size_mb", `1024`, does(func(c *Config) any { return c.Cache.DiskBytes },
-			int64(1<<30), "run TestOldSizesOfTheCache"),
+			int64(1<<30), "e2e/inprocess TestOldSizesOfTheCache"),
 	},
 	{"cache.disk.sendfile.enabled", `true`, warns("the node decides how bytes leave")},
 	{"cache.disk.sendfile.threshold_bytes", `65536`, warns("the node decides how bytes leave")},
@@ -270,9 +291,15 @@ var oldKeys = []struct {
 	{"cache.warming.concurrency", `10`, warns("not available in this version")},
 	{"cache.warming.rate_limit", `100`, warns("not available in this version")},
 	{"image_optimization", `{enabled: true}`, refuses("not available in this version")},
-	{"audit_log.enabled", `true`, does(func(c *Config) any { return c.AuditLog.Enabled }, true, "run TestANodesAuditLog")},
-	{"audit_log.outputs", `[file, stderr]`, does(func(c *Config) any { return c.AuditLog.Stderr }, true, "run TestANodesAuditLog")},
-	{"audit_log.file.path", `/a.log`, does(func(c *Config) any { return c.AuditLog.File.Path }, "/a.log", "run TestANodesAuditLog")},
+	{"audit_log.enabled", `true`, does(func(c *Config) any { return c.AuditLog.Enabled }, true, "e2e/inprocess TestANodesAuditLog")},
+	{
+		"audit_log.outputs", `[file, stderr]`, does(func(c *Config) any { return c.AuditLog.Stderr },
+			true, "e2e/inprocess TestANodesAuditLog"),
+	},
+	{
+		"audit_log.file.path", `/a.log`, does(func(c *Config) any { return c.AuditLog.File.Path },
+			"/a.log", "e2e/inprocess TestANodesAuditLog"),
+	},
 	{
 		"audit_log.file.max_file_size_mb", `7`, does(func(c *Config) any { return c.AuditLog.File.MaxBytes },
 			int64(7<<20), "audit TestRotation"),
@@ -287,26 +314,32 @@ var oldKeys = []struct {
 	{"audit_log.syslog.facility", `local7`, does(func(c *Config) any { return c.AuditLog.Syslog.Facility }, 23, "audit TestSyslog")},
 	{
 		"audit_log.s3_export.bucket", `logs`, does(func(c *Config) any { return c.AuditLog.S3.Bucket },
-			"logs", "run TestAuditLogOverTheNetwork"),
+			"logs", "e2e/inprocess TestAuditLogOverTheNetwork"),
 	},
 	{
 		"audit_log.s3_export.region", `eu-1`, does(func(c *Config) any { return c.AuditLog.S3.Region },
-			"eu-1", "run TestAuditLogOverTheNetwork"),
+			"eu-1", "e2e/inprocess TestAuditLogOverTheNetwork"),
 	},
 	{
 		"audit_log.s3_export.path_prefix", `/logs/`, does(func(c *Config) any { return c.AuditLog.S3.Prefix },
-			"logs/", "run TestAuditLogOverTheNetwork"),
+			"logs/", "e2e/inprocess TestAuditLogOverTheNetwork"),
 	},
 	{
 		"audit_log.s3_export.export_interval_seconds", `300`,
 		does(func(c *Config) any { return c.AuditLog.S3.Interval }, 5*time.Minute, "audit TestObjects"),
 	},
-	{"observability.tracing.enabled", `true`, does(func(c *Config) any { return c.Tracing.Enabled }, true, "run TestATraceAcrossNodes")},
+	{
+		"observability.tracing.enabled", `true`, does(func(c *Config) any { return c.Tracing.Enabled },
+			true, "e2e/inprocess TestATraceAcrossNodes"),
+	},
 	{
 		"observability.tracing.service_name", `images`,
-		does(func(c *Config) any { return c.Tracing.Service }, "images", "run TestATraceAcrossNodes"),
+		does(func(c *Config) any { return c.Tracing.Service }, "images", "e2e/inprocess TestATraceAcrossNodes"),
 	},
-	{"observability.tracing.sampling_ratio", `0.5`, does(func(c *Config) any { return c.Tracing.Ratio }, 0.5, "run TestATraceAcrossNodes")},
+	{
+		"observability.tracing.sampling_ratio", `0.5`, does(func(c *Config) any { return c.Tracing.Ratio },
+			0.5, "e2e/inprocess TestATraceAcrossNodes"),
+	},
 	{"observability.tracing.exporter", `jaeger`, refuses("traces are sent as OTLP over HTTP")},
 	{"observability.tracing.otlp_endpoint", `"http://h:4317"`, refuses("is not a key of Rookery: use observability.tracing.endpoint")},
 	{"observability.tracing.jaeger_endpoint", `"http://h:14268"`, refuses("is not a key of Rookery: use observability.tracing.endpoint")},
@@ -314,11 +347,11 @@ var oldKeys = []struct {
 	{"observability.tracing.propagate_context", `false`, warns("the traces of clients are always continued")},
 	{
 		"observability.request_logging", `{enabled: false}`,
-		does(func(c *Config) any { return c.Log.Access }, false, "run TestOldKeysForClients"),
+		does(func(c *Config) any { return c.Log.Access }, false, "e2e/inprocess TestOldKeysForClients"),
 	},
 	{
 		"observability.slow_query.threshold_ms", `250`, does(func(c *Config) any { return c.Log.Slow },
-			250*time.Millisecond, "run TestOldKeysForClients"),
+			250*time.Millisecond, "e2e/inprocess TestOldKeysForClients"),
 	},
 	{"metrics.enabled", `false`, warns("/metrics is always on the admin listener")},
 	{
@@ -334,16 +367,16 @@ var oldKeys = []struct {
 	{"claims_verification", `[]`, refuses("is not a key of Rookery: use jwt.claims")},
 	{
 		"buckets[].auth.jwt.secret", jwtSecret, does(func(c *Config) any { return string(c.Buckets[0].Auth.JWT.Issuers[0].Keys[0].Secret) },
-			jwtSecret, "run TestBucketsWithIssuersOfTheirOwn"),
+			jwtSecret, "e2e/inprocess TestBucketsWithIssuersOfTheirOwn"),
 	},
 	{
 		"buckets[].auth.jwt.algorithm", `HS256`, does(func(c *Config) any {
 			return fmt.Sprint(c.Buckets[0].Auth.JWT.Issuers[0].Algorithms)
-		}, "[HS256]", "run TestBucketsWithIssuersOfTheirOwn"),
+		}, "[HS256]", "e2e/inprocess TestBucketsWithIssuersOfTheirOwn"),
 	},
 	{
 		"buckets[].auth.jwt.token_sources", `[{type: query, name: t}]`,
-		does(func(c *Config) any { return c.Buckets[0].Auth.JWT.Sources[0].Name }, "t", "run TestBucketsWithIssuersOfTheirOwn"),
+		does(func(c *Config) any { return c.Buckets[0].Auth.JWT.Sources[0].Name }, "t", "e2e/inprocess TestBucketsWithIssuersOfTheirOwn"),
 	},
 	{"buckets[].auth.jwt.claims_verification", `[]`, refuses("is not a key of Rookery: use buckets[0].auth.jwt.claims")},
 	{"auth.jwt", `{}`, refuses("is not a key of Rookery: use jwt, and auth.enabled in each bucket")},
@@ -462,19 +495,16 @@ func fileOf(t *testing.T, key, value string) []byte {
 // checkShown checks that a test exists.
 func checkShown(t *testing.T, key, shown string) {
 	t.Helper()
-	room, test, _ := strings.Cut(shown, " ")
-	inside, _ := filepath.Glob("../" + room + "/*_test.go")
-	outside, _ := filepath.Glob("../../" + room + "/*_test.go")
-	if room == "run" {
-		inside, _ = filepath.Glob("../e2e/inprocess/*_test.go")
-	}
+	pkg, test, _ := strings.Cut(shown, " ")
+	inside, _ := filepath.Glob("../" + pkg + "/*_test.go")
+	outside, _ := filepath.Glob("../../" + pkg + "/*_test.go")
 	for _, path := range append(inside, outside...) {
 		text, err := os.ReadFile(path)
 		if err == nil && strings.Contains(string(text), "\nfunc "+test+"(") {
 			return
 		}
 	}
-	t.Errorf("%s: %s has no %s", key, room, test)
+	t.Errorf("%s: %s has no %s", key, pkg, test)
 }
 
 // testdata/yatagarasu.keys is from Yatagarasu's source.

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 )
 
 var (

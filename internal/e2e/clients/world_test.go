@@ -18,8 +18,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	"rookery/bench/nodes"
 	"rookery/internal/certtest"
+	"rookery/internal/e2e/nodes"
 	"rookery/internal/ports"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 	"rookery/internal/pattern"
 	"rookery/internal/s3test"
 )

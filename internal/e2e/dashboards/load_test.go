@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"rookery/admin"
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 	"rookery/internal/pattern"
 	"rookery/internal/s3test"
 )

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 	"rookery/internal/ports"
 )
 

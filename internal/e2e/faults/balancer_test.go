@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rookery/bench/reads"
+	"rookery/internal/e2e/reads"
 )
 
 const (

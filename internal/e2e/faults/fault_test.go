@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"rookery/bench/nodes"
-	"rookery/bench/reads"
+	"rookery/internal/e2e/nodes"
+	"rookery/internal/e2e/reads"
 )
 
 // fault is a failure of one node, injected while clients read through all nodes.

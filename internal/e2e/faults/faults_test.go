@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"rookery/bench/reads"
+	"rookery/internal/e2e/reads"
 )
 
 // TestFaults runs all scenarios. It reads these environment variables:

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"rookery/bench/reads"
+	"rookery/internal/e2e/reads"
 	"rookery/internal/pattern"
 	"rookery/internal/s3test"
 )

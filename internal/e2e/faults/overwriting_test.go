@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"rookery/bench/nodes"
-	"rookery/bench/reads"
+	"rookery/internal/e2e/nodes"
+	"rookery/internal/e2e/reads"
 	"rookery/internal/pattern"
 	"rookery/internal/s3test"
 )

@@ -18,9 +18,9 @@ import (
 	"time"
 
 	"rookery/admin"
-	"rookery/bench/nodes"
-	"rookery/bench/reads"
 	"rookery/internal/e2e/history"
+	"rookery/internal/e2e/nodes"
+	"rookery/internal/e2e/reads"
 	"rookery/internal/pattern"
 	"rookery/internal/purge"
 )

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"rookery/bench/nodes"
+	"rookery/internal/e2e/nodes"
 	"rookery/internal/s3test"
 )
 

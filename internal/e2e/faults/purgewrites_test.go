@@ -14,8 +14,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
-	"rookery/bench/nodes"
 	"rookery/internal/e2e/history"
+	"rookery/internal/e2e/nodes"
 	"rookery/internal/pattern"
 	"rookery/internal/purge"
 	"rookery/internal/s3test"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"rookery/bench/reads"
+	"rookery/internal/e2e/reads"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"rookery/bench/nodes"
-	"rookery/bench/reads"
+	"rookery/internal/e2e/nodes"
+	"rookery/internal/e2e/reads"
 )
 
 // rolling restarts one node after another. It sends SIGTERM, waits for the exit, starts the node on the same disk,

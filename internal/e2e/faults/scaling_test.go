@@ -3,8 +3,8 @@ package faults
 import (
 	"context"
 
-	"rookery/bench/nodes"
-	"rookery/bench/reads"
+	"rookery/internal/e2e/nodes"
+	"rookery/internal/e2e/reads"
 )
 
 // scaling adds a fourth node and removes it again. Before each step, the nodes of that time have read all objects.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"rookery/bench/reads"
+	"rookery/internal/e2e/reads"
 )
 
 // table prints the results as the documentation shows them.

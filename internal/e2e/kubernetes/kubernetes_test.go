@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/bench/reads"
+	"rookery/internal/e2e/reads"
 )
 
 // tool is a way to install Rookery: a function that writes its files, and its commands from the manual.

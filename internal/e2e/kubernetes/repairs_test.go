@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"rookery/bench/reads"
+	"rookery/internal/e2e/reads"
 )
 
 const (

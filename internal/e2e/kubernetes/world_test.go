@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"rookery/bench/nodes"
-	"rookery/bench/reads"
+	"rookery/internal/e2e/nodes"
+	"rookery/internal/e2e/reads"
 	"rookery/internal/s3test"
 )
 
