@@ -28,6 +28,7 @@ linters:
     - gocritic
     - gocyclo
     - godox
+    - lll
     - misspell
     - nakedret
     - nestif
@@ -51,6 +52,9 @@ linters:
         - fmt.Fprint
         - fmt.Fprintf
         - fmt.Fprintln
+    lll:
+      line-length: 120
+      tab-width: 4
     funlen:
       lines: 60
       statements: -1
@@ -124,6 +128,7 @@ linters:
             - "${base-path}/internal/audit/*.go"
             - "${base-path}/internal/cache/*.go"
             - "${base-path}/internal/wire/*.go"
+            - "${base-path}/internal/readout/*.go"
             - "${base-path}/internal/sendgate/*.go"
             - "${base-path}/internal/sockets/*.go"
             - "${base-path}/internal/hottest/*.go"
@@ -231,13 +236,28 @@ linters:
         status:
           files: ["${base-path}/internal/status/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/admin$, rookery/cluster$, rookery/node$, rookery/store$, rookery/internal/certs$, rookery/internal/config$, rookery/internal/council$, rookery/internal/forecast$, rookery/internal/history$, rookery/internal/hottest$, rookery/internal/mesh$, rookery/internal/object$, rookery/internal/origin$, rookery/internal/origin/s3client$, rookery/internal/purge$, rookery/internal/savings$, rookery/internal/cache$, rookery/internal/wire$]
+          allow: [rookery/admin$, rookery/internal/readout$, rookery/cluster$, rookery/node$, rookery/store$, rookery/internal/certs$, rookery/internal/config$, rookery/internal/council$, rookery/internal/forecast$, rookery/internal/history$, rookery/internal/hottest$, rookery/internal/mesh$, rookery/internal/object$, rookery/internal/origin$, rookery/internal/origin/s3client$, rookery/internal/purge$, rookery/internal/savings$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: status reads the parts of a node for admin and does not import the gateway}]
         writes:
           files: ["${base-path}/internal/writes/*.go", "!$test"]
           list-mode: lax
           allow: [rookery/internal/council$, rookery/internal/purge$, rookery/internal/object$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: "writes knows council, purge and object"}]
+        councilmember:
+          files: ["${base-path}/internal/councilmember/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/cluster$, rookery/store$, rookery/internal/council$, rookery/internal/mesh$, rookery/internal/purge$, rookery/internal/status$]
+          deny: [{pkg: rookery, desc: "councilmember knows cluster, council, mesh, purge, status and store"}]
+        secretfiles:
+          files: ["${base-path}/internal/secretfiles/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/config$]
+          deny: [{pkg: rookery, desc: "secretfiles imports config alone"}]
+        writethrough:
+          files: ["${base-path}/internal/writethrough/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/node$, rookery/internal/object$, rookery/internal/origin$, rookery/internal/writes$]
+          deny: [{pkg: rookery, desc: "writethrough knows node, origin, writes and object"}]
         estimate:
           files: ["${base-path}/internal/estimate/*.go", "${base-path}/internal/estimate/logs/*.go", "!$test"]
           list-mode: lax
@@ -246,7 +266,7 @@ linters:
         facade:
           files: ["${base-path}/internal/yatagarasu/facade/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/admin$, rookery/internal/prewarm$, rookery/internal/cache$, rookery/internal/wire$]
+          allow: [rookery/admin$, rookery/internal/readout$, rookery/internal/prewarm$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: the facade translates the admin API and knows nothing else}]
         kits:
           files: ["${base-path}/internal/{certtest,manual,obs,pattern,ports,s3test,savedtext}/**", "!$test"]
@@ -309,9 +329,9 @@ linters:
           list-mode: lax
           deny: [{pkg: github.com/goccy/go-yaml, desc: the configuration belongs to config}]
         groupcache:
-          files: ["$all", "!$test", "!${base-path}/internal/cache/*.go", "!${base-path}/node/*.go", "!${base-path}/node/flight/*.go", "!${base-path}/internal/auth/{policy,sigv4}/*.go"]
+          files: ["$all", "!$test", "!${base-path}/internal/cache/*.go"]
           list-mode: lax
-          deny: [{pkg: github.com/golang/groupcache, desc: small caches belong to node, flight and auth}]
+          deny: [{pkg: github.com/golang/groupcache, desc: small caches belong to cache}]
         kong:
           files: ["$all", "!$test", "!${base-path}/cmd/**/*.go", "!${base-path}/{bench,internal/e2e}/**"]
           list-mode: lax
@@ -337,6 +357,13 @@ linters:
       - path: _test\.go
         linters: [revive]
         text: "(file-length-limit|max-control-nesting|argument-limit|context-as-argument)"
+      # Tests may have 140 columns, for their tables and messages. The pattern counts a tab as one.
+      - path: _test\.go
+        linters: [lll]
+        source: '^.{0,140}$'
+      # A struct tag cannot be broken.
+      - linters: [lll]
+        source: '`[a-z]+:"'
       # Comparing a call with itself is how a test shows that it never repeats.
       - path: _test\.go
         linters: [staticcheck]
