@@ -49,7 +49,7 @@ func readWhole(t *testing.T, from interface {
 
 // If a bucket's origin ID changes, objects of the former one are not used, and are found again when it
 // changes back. Reads that began with an origin ID continue with it.
-func TestPlacesDoNotShareObjects(t *testing.T) {
+func TestOriginIDsDoNotShareObjects(t *testing.T) {
 	one := pattern.Object{Bucket: "one", Key: "k", Version: "1", Size: 3 * mib}
 	two := pattern.Object{Bucket: "two", Key: "k", Version: "1", Size: 3 * mib}
 	first, second := countedOrigin(one), countedOrigin(two)
@@ -77,7 +77,7 @@ func TestPlacesDoNotShareObjects(t *testing.T) {
 }
 
 // A node does not answer another node that has configured another origin ID for the bucket.
-func TestOtherPlaceIsUnknownBucket(t *testing.T) {
+func TestOtherOriginIDIsUnknownBucket(t *testing.T) {
 	o := pattern.Object{Bucket: "one", Key: "k", Version: "1", Size: 1000}
 	origin := countedOrigin(o)
 	n := newSingleNode(t, origin, func(opts *node.Options) {

@@ -48,7 +48,7 @@ func newInfoFetchNode(t *testing.T) (n *Node, key object.Key, pin object.Pin) {
 
 // A reader that needs an answer from after its arrival joins only an info fetch that is not sent yet. The
 // info fetch must then be sent, and not be answered from the store.
-func TestJoinOrStartCall(t *testing.T) {
+func TestJoinOrStartInfoFetch(t *testing.T) {
 	n, key, _ := newInfoFetchNode(t)
 	sent := n.requests.tick()
 	for name, c := range map[string]struct {
@@ -86,7 +86,7 @@ func TestJoinOrStartCall(t *testing.T) {
 }
 
 // An info may be stored after the reader looked and before its info fetch is sent.
-func TestCallLooksIntoStoreFirst(t *testing.T) {
+func TestInfoFetchLooksIntoStoreFirst(t *testing.T) {
 	n, key, pin := newInfoFetchNode(t)
 	n.Use(n.Prepare(map[string]Bucket{"b": {Origin: hangingOrigin{}, Freshness: object.Freshness{Default: 1 << 40}}}))
 	info := object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Validated: n.now(), Note: n.purges.Note()}

@@ -156,7 +156,7 @@ func TestLeasedOwnerAnswersNodeWithoutLease(t *testing.T) {
 
 // Without a lease, only readers that arrived before a request was sent share its answer. Later
 // ones share the next request, which is sent after the first answer.
-func TestNoLeaseDoesNotJoinSentCalls(t *testing.T) {
+func TestNoLeaseDoesNotJoinSentFetches(t *testing.T) {
 	for name, req := range map[string]*object.ReadRequest{"held": get("k"), "new": get("new")} {
 		t.Run(name, func(t *testing.T) {
 			n, s3, state := newHeldNode(t)
@@ -212,7 +212,7 @@ func TestNoLeaseReaderLeaves(t *testing.T) {
 
 // The lease is checked before the purge marks are read. In the other order, the node could miss a purge that
 // was complete before the read.
-func TestLeaseIsCheckedBeforeFloors(t *testing.T) {
+func TestLeaseIsCheckedBeforePurgeMarks(t *testing.T) {
 	// The purge comes when the read looks at the clock. For the hot set, that is tried with each look. For
 	// an object on disk, only the first look is for the lease.
 	for size, most := range map[int64]int64{1000: 10, 2 * mib: 1} {
@@ -243,7 +243,7 @@ func TestLeaseIsCheckedBeforeFloors(t *testing.T) {
 
 // The lease ends, and a purge is missed, while S3 is asked. Later readers do not use S3's earlier
 // answer.
-func TestLeaseEndsDuringCall(t *testing.T) {
+func TestLeaseEndsDuringInfoFetch(t *testing.T) {
 	n, s3, state := newHeldNode(t)
 	old, now := heldObject{testObject("k", "1", 1000), `"1"`, ""}, heldObject{testObject("k", "2", 1000), `"2"`, ""}
 	s3.put(old)

@@ -164,7 +164,7 @@ func TestObjectsThatAreNotHandedOver(t *testing.T) {
 
 // The leaving node has not applied a purge. The chunks that it hands over keep their purge index, so the
 // purge covers them at their new owner.
-func TestAcceptedChunksKeepTheirNote(t *testing.T) {
+func TestAcceptedChunksKeepTheirPurgeIndex(t *testing.T) {
 	c := newPurged(t, four)
 	o := c.put(movedKey(t, "k"), "1", 2*mib, withTags("red"))
 	c.nodes[four[3]].read(t, get(o.Key), o)

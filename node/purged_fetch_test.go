@@ -247,7 +247,7 @@ func TestPurgedFetchIsNotStored(t *testing.T) {
 
 // A request to S3 may take so long that the purge marks from its time are trimmed, or that the node has
 // joined another council. Later readers start a new request.
-func TestCallFromBeforeTrimIsNotJoined(t *testing.T) {
+func TestFetchFromBeforeMergedMarkIsNotJoined(t *testing.T) {
 	first, second := [16]byte{1}, [16]byte{2}
 	cases := []struct {
 		name string

@@ -240,7 +240,7 @@ func drain(res *object.Result) error {
 
 // A GET from before a purge breaks off, and a former owner has the rest from after the purge. The chunk gets
 // the lower purge index.
-func TestMixedBytesGetLowestNote(t *testing.T) {
+func TestMixedBytesGetLowestPurgeIndex(t *testing.T) {
 	s3 := newHeldS3()
 	c := newPurged(t, four, func(c *testCluster) {
 		c.adjustNode = func(o *node.Options) {
@@ -275,7 +275,7 @@ func TestMixedBytesGetLowestNote(t *testing.T) {
 
 // A former owner's bytes get the purge mark of the request as their purge index, even if this node has applied later
 // purges. The former owner does not know the object's tags, so it may send bytes that a purge by tag covers.
-func TestFormerOwnersBytesGetLowNote(t *testing.T) {
+func TestFormerOwnersBytesGetLowPurgeIndex(t *testing.T) {
 	c := newPurged(t, four)
 	c.members(four[:3]...)
 	key := movedKey(t, "k")

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestVerdict(t *testing.T) {
+func TestBars(t *testing.T) {
 	o := options{clients: 2, nodes: 1, pieceMiB: 4, objectMiB: 100, slowKiB: 10, slowdown: 1.25, memoryMiB: 512, beyondMiB: 256}
 	for name, c := range map[string]struct {
 		change func(r *results)

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestVerdict(t *testing.T) {
+func TestBars(t *testing.T) {
 	o := options{clients: 2, rateMiB: 1, duration: 10 * time.Second, memoryMiB: 256, beyondMiB: 128, nodes: 1, diskMiB: 1}
 	throttled := o
 	throttled.originMiB = 1

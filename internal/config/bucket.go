@@ -35,7 +35,7 @@ type Bucket struct {
 	MaxConcurrentRequests int        // 0: as many as the server's
 	RateLimits            RateLimits // in addition to the server's
 	AuditReads            bool       // log every read, not only refused ones
-	// Identity separates the cached objects from those of other buckets, see Place. "" stands for
+	// Identity separates the cached objects from those of other buckets, see OriginID. "" stands for
 	// S3's endpoint and bucket.
 	Identity string
 	CORS     []CORSRule

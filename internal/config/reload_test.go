@@ -72,7 +72,7 @@ func TestCompare(t *testing.T) {
 }
 
 // A bucket's origin ID depends only on the bucket and the prefix at S3, or on cache.identity and the prefix.
-func TestPlace(t *testing.T) {
+func TestOriginID(t *testing.T) {
 	originID := func(s3, cache string) uint64 {
 		c := mustParse(t, "node: {name: n}\nbuckets: [{name: x, s3: {"+s3+"}, cache: {"+cache+"}}]", environment())
 		return c.Buckets[0].OriginID()

@@ -101,9 +101,9 @@ func TestManyPurgesAtOnce(t *testing.T) {
 	})
 }
 
-// TestTooManyFloors checks that all nodes remove the oldest purge marks of a bucket, and
+// TestTooManyPurgeMarks checks that all nodes remove the oldest purge marks of a bucket, and
 // that cached objects from before must then be revalidated.
-func TestTooManyFloors(t *testing.T) {
+func TestTooManyPurgeMarks(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		w.tune = func(o *Options) { o.MaxMarks = 100 }
 		nodes := w.start(3)
@@ -135,9 +135,9 @@ func TestTooManyFloors(t *testing.T) {
 	})
 }
 
-// TestFloorsOutliveARestart restarts all nodes after their logs were compacted, when
+// TestPurgeMarksOutliveARestart restarts all nodes after their logs were compacted, when
 // the purge marks are only in snapshots.
-func TestFloorsOutliveARestart(t *testing.T) {
+func TestPurgeMarksOutliveARestart(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		w.tune = func(o *Options) { o.SnapshotEvery, o.KeepEntries = 16, 4 }
 		nodes := w.start(3)

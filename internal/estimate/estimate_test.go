@@ -244,7 +244,7 @@ func TestASampleIsEnough(t *testing.T) {
 	}
 }
 
-func TestVerdict(t *testing.T) {
+func TestRecommendation(t *testing.T) {
 	const end = HoursPerMonth*3600 - 1
 	once, often := []string{get(0, "a", 1), get(end, "b", 1)}, []string{strings.Repeat(get(0, "a", 1), 101), get(end, "b", 1)}
 	for _, c := range []struct {
@@ -281,7 +281,7 @@ func TestVerdict(t *testing.T) {
 	}
 }
 
-func TestNotesNameWhatTheLogsLack(t *testing.T) {
+func TestCaveatsNameWhatTheLogsLack(t *testing.T) {
 	for text, lacking := range map[string]string{
 		"lack ranges: 1 reads":     line(0, "GET", "a", 206, "bytes=5 size=10"),
 		"lack sizes: the lines of": line(0, "GET", "a", 206, `bytes=5 range="bytes=0-4"`),

@@ -71,7 +71,7 @@ func TestHedgesHaveACap(t *testing.T) {
 	})
 }
 
-func TestAHedgeNeedsAPlace(t *testing.T) {
+func TestAHedgeNeedsASlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeSource{takes: func(n int) time.Duration { return time.Duration(n) * time.Millisecond }}
 		m := protected(s, Protection{MaxRequests: 1, Hedge: Hedge{Quantile: 0.5, MaxExtra: 1}})

@@ -62,7 +62,7 @@ func testLabels() s3client.Labels {
 	return s3client.NewLabels(Options{Name: "route", Replica: s3client.Primary, Metrics: metrics.NewSet()})
 }
 
-func TestWaitsForAPlaceAreBounded(t *testing.T) {
+func TestWaitsForASlotAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeSource{}
 		m := protected(s, Protection{MaxRequests: 1})

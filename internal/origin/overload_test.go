@@ -56,7 +56,7 @@ func TestThePoolAdaptsToAnOverloadedS3(t *testing.T) {
 }
 
 // If S3's time does not depend on the number of requests, fewer of them would only cost throughput.
-func TestASlowerS3KeepsItsPlaces(t *testing.T) {
+func TestASlowerS3KeepsItsSlots(t *testing.T) {
 	clock := &clock{at: time.Unix(1e9, 0)}
 	l := newLimit(100, clock.now, newLimitCounters(testLabels()))
 	for _, took := range []time.Duration{20 * time.Millisecond, 100 * time.Millisecond, 30 * time.Millisecond, 300 * time.Millisecond} {

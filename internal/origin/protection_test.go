@@ -416,7 +416,7 @@ func TestAnswersFromBeforeTheBreakerOpened(t *testing.T) {
 	o.shows(`rookery_origin_breaker_state{bucket="route",replica="primary"} 0`)
 }
 
-func TestABodyHoldsItsPlace(t *testing.T) {
+func TestABodyHoldsItsSlot(t *testing.T) {
 	o := openProtected(t, 1, Protection{MaxRequests: 2}, nil)
 	var bodies []io.Closer
 	for range 2 {
@@ -477,7 +477,7 @@ func TestUploadsDoNotDelayReads(t *testing.T) {
 }
 
 // If one prefix after the other is throttled, the whole bucket is slowed down.
-func TestSlowDownHalvesThePlaces(t *testing.T) {
+func TestSlowDownHalvesTheSlots(t *testing.T) {
 	slow := s3test.Stub{Status: 503, Code: "SlowDown", Header: http.Header{"Retry-After": {"7"}}}
 	o := openProtected(t, 1, Protection{MaxRequests: 8, Breaker: Breaker{FailureThreshold: 100}}, nil)
 	limit := o.replicas[0].slots
@@ -527,7 +527,7 @@ func hang(t *testing.T, b *breaker) {
 
 // Refused credentials do not open the breaker, since S3 is healthy. A replica with other
 // credentials may be used. Without reads, a probe detects when the credentials are accepted again.
-func TestRefusedCredentialsAndTheCareForS3(t *testing.T) {
+func TestRefusedCredentialsAndTheProtectionOfS3(t *testing.T) {
 	first, second := s3test.StartPicky(t, 403, "InvalidAccessKeyId"), s3test.StartPicky(t, 403, "InvalidAccessKeyId")
 	first.Accept("none")
 	second.Accept("AKID")

@@ -79,7 +79,7 @@ func TestTheFastestReplicaSendsBytes(t *testing.T) {
 }
 
 // Replicas that are about as fast do not replace each other.
-func TestSimilarReplicasKeepTheirPlaces(t *testing.T) {
+func TestSimilarReplicasKeepTheirOrder(t *testing.T) {
 	r, clock := routed(ByLatency, 2)
 	r.serve(clock, 10, 100*time.Millisecond, 100*time.Millisecond)
 	chosen := r.current

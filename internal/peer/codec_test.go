@@ -95,7 +95,7 @@ func TestTruncatedPayloads(t *testing.T) {
 	}
 }
 
-func TestDecodeAskRefuses(t *testing.T) {
+func TestDecodeRequestRefuses(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		req  object.ReadRequest
@@ -116,7 +116,7 @@ func TestDecodeAskRefuses(t *testing.T) {
 	}
 }
 
-func TestTheLargestAskFitsItsFrame(t *testing.T) {
+func TestTheLargestRequestFitsItsFrame(t *testing.T) {
 	part := strings.Repeat("k", 4096)
 	req := &object.ReadRequest{
 		Key: object.Key{Bucket: part, Name: part, Version: part}, RequestID: part,
@@ -148,7 +148,7 @@ func TestTheLargestHeadAndEndFitTheirFrames(t *testing.T) {
 	}
 }
 
-func TestHeadsThatDoNotFitTheirAsk(t *testing.T) {
+func TestHeadsThatDoNotFitTheirRequest(t *testing.T) {
 	o := testObject(100)
 	info := infoOf(o)
 	pin := info.Pin()
@@ -305,7 +305,7 @@ func FuzzFrame(f *testing.F) {
 	})
 }
 
-func FuzzAsk(f *testing.F) {
+func FuzzReadRequest(f *testing.F) {
 	for _, b := range requestSamples(f) {
 		f.Add(b)
 	}

@@ -134,9 +134,9 @@ func expected(index object.PurgeIndex, council [16]byte, hard, soft, merged uint
 	return Alive
 }
 
-// TestFloorsAgreeWithTheHistory compares the marks, which keep only the newest numbers of each
+// TestMarksAgreeWithTheHistory compares the marks, which keep only the newest numbers of each
 // scope, with the list of all purges.
-func TestFloorsAgreeWithTheHistory(t *testing.T) {
+func TestMarksAgreeWithTheHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := &model{state: NewState()}
 		t.Repeat(map[string]func(*rapid.T){
@@ -168,7 +168,7 @@ func TestEveryPrefixOfAName(t *testing.T) {
 	}
 }
 
-func TestFloorCounts(t *testing.T) {
+func TestMarkCounts(t *testing.T) {
 	s := joined()
 	for n := range uint64(10) {
 		s.Apply(10+n, order(true, Scope{Object, "a", fmt.Sprint(n)}, Scope{Tag, "a", "t"}))

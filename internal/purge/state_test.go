@@ -69,9 +69,9 @@ func TestAwaitEnds(t *testing.T) {
 	})
 }
 
-// TestNoteAdvancesAfterTheFloors reads the purge index and then the marks that it promises, while purges,
+// TestPurgeIndexAdvancesAfterTheMarks reads the purge index and then the marks that it promises, while purges,
 // merges and snapshots run.
-func TestNoteAdvancesAfterTheFloors(t *testing.T) {
+func TestPurgeIndexAdvancesAfterTheMarks(t *testing.T) {
 	s := joined()
 	var readers sync.WaitGroup
 	done := make(chan struct{})
@@ -116,7 +116,7 @@ func TestNoteAdvancesAfterTheFloors(t *testing.T) {
 	readers.Wait()
 }
 
-func TestNotesOfAnotherCouncilAreSuspect(t *testing.T) {
+func TestPurgeIndexesOfAnotherCouncilAreSuspect(t *testing.T) {
 	s := joined()
 	s.Apply(9, order(false, Scope{Kind: All}))
 	old := s.Note()

@@ -35,7 +35,7 @@ func TestNoDelayWhileProcessorsAreFree(t *testing.T) {
 	})
 }
 
-func TestTurnsAreFirstComeFirstServed(t *testing.T) {
+func TestGateIsFirstComeFirstServed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		gate, now := crowded(4)
 		now.Store(4)
@@ -70,7 +70,7 @@ func TestTurnsAreFirstComeFirstServed(t *testing.T) {
 	})
 }
 
-func TestTurnsContinueUnderLoad(t *testing.T) {
+func TestBodiesPassUnderLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		gate, now := crowded(4)
 		now.Store(1_000_000)
