@@ -424,6 +424,28 @@ func TestNodeWithFailingDiskGivesUpLeadership(t *testing.T) {
 	})
 }
 
+// TestLeaderThatCannotReadItsLogIsReplaced lets only reads fail. raft steps down after a failed write,
+// but here it waits for the disk, and its heartbeats would keep it the leader.
+func TestLeaderThatCannotReadItsLogIsReplaced(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world) {
+		nodes := w.start(3)
+		leader := w.settle(3)
+		leader.disk.failReads(errors.New("input/output error"))
+		defer leader.disk.failReads(nil)
+		other := nodes[(slices.Index(nodes, leader)+1)%3]
+		w.until("another node is the leader", time.Minute, func() bool {
+			name := other.Status().Leader
+			return name != "" && name != leader.name
+		})
+		w.purge(other, "x", 30*time.Second)
+		leader.disk.failReads(nil)
+		w.settle(3)
+		if leader.purgeMark("x") == 0 {
+			t.Error("the node has not applied the purge after its disk recovered")
+		}
+	})
+}
+
 // TestReplacedLeaderCanClose freezes a leader with entries in flight until another is
 // elected. After it wakes and sees the newer term, it must still be able to close.
 func TestReplacedLeaderCanClose(t *testing.T) {

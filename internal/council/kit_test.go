@@ -23,11 +23,12 @@ import (
 
 // memDisk is a Disk in memory that can fail or be slow.
 type memDisk struct {
-	mu      sync.Mutex
-	data    map[string][]byte
-	broken  error
-	written int
-	took    time.Duration // how long a write takes
+	mu         sync.Mutex
+	data       map[string][]byte
+	broken     error
+	unreadable error // for Get alone
+	written    int
+	took       time.Duration // how long a write takes
 }
 
 func newDisk() *memDisk { return &memDisk{data: map[string][]byte{}} }
@@ -45,9 +46,19 @@ func (d *memDisk) fail(err error) {
 	d.broken = err
 }
 
+// failReads makes Get fail with err, while writes go on. nil ends that.
+func (d *memDisk) failReads(err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.unreadable = err
+}
+
 func (d *memDisk) Get(key []byte) ([]byte, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if d.unreadable != nil {
+		return nil, d.unreadable
+	}
 	if v, ok := d.data[string(key)]; ok {
 		return slices.Clone(v), d.broken
 	}
