@@ -109,6 +109,6 @@ func BenchmarkDiskOpen1M(b *testing.B) {
 	})
 }
 
-func BenchmarkHotHit4K(b *testing.B)            { benchmarkHit(b, 4<<10, object.SourceHot, 0) }
+func BenchmarkHotHit4K(b *testing.B)                { benchmarkHit(b, 4<<10, object.SourceHot, 0) }
 func BenchmarkHotHit4KUnderPurgeMarks(b *testing.B) { benchmarkHit(b, 4<<10, object.SourceHot, 10_000) }
-func BenchmarkDiskHit1M(b *testing.B)           { benchmarkHit(b, 1<<20, object.SourceDisk, 0) }
+func BenchmarkDiskHit1M(b *testing.B)               { benchmarkHit(b, 1<<20, object.SourceDisk, 0) }
