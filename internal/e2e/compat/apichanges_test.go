@@ -32,6 +32,11 @@ var (
 			func (*Key) Part() Part { return Part{} }
 			func (*Key) Hash() int { return 0 }
 			type Part struct { Number int }
+			type Former int
+			func (Former) Same(before int) {}
+			func (Former) Other(n int) {}
+			func (*Key) Renamed(Action) Former { return 0 }
+			func (*Key) Replaced(Action) Former { return 0 }
 			type Hidden struct { Gone int }
 			type Longer [2]int
 			type Shorter [2]int
@@ -61,6 +66,12 @@ var (
 			type Key struct { Added string; Action Action; Mode Mode }
 			func (*Key) Part() Part { return Part{} }
 			type Part struct{}
+			type Former = Present
+			type Present int
+			func (Present) Same(after int) {}
+			func (Present) Other(n uint) {}
+			func (*Key) Renamed(Action) Present { return 0 }
+			func (*Key) Replaced(Action) Part { return Part{} }
 			type Longer [3]int
 			type Shorter [1]int
 			type Retyped [3]uint
@@ -73,6 +84,9 @@ func TestBreakingChanges(t *testing.T) {
 	slices.Sort(got)
 	want := []string{
 		"./internal/key.(*Key).Hash: removed",
+		"./internal/key.(*Key).Replaced: changed from func(Action) Former to func(Action) Part",
+		"./internal/key.Former.Other: changed from func(int) to func(uint)",
+		"./internal/key.Former: moved without the method Other func(int)",
 		"./internal/key.Key.Name: removed",
 		"./internal/key.Mode: moved without the field Lost int",
 		"./internal/key.Mode: moved without the method Gone func()",

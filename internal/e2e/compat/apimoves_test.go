@@ -2,11 +2,12 @@ package compat
 
 import (
 	"go/types"
+	"regexp"
 	"slices"
 	"strings"
 )
 
-// moves has the usable types that are now in another package, by their old keys. apidiff
+// moves has the usable types that now have another package or name, by their old keys. apidiff
 // reports each use of such a type as changed, although the alias keeps programs compiling.
 type moves map[string]move
 
@@ -30,11 +31,26 @@ func (a *api) findMoves(importNew types.Importer) moves {
 	return found
 }
 
-// explains reports whether a change is nothing but the new package of a moved type.
+// explains reports whether a change is nothing but the new package or name of a moved type.
 func (m moves) explains(change string) bool {
 	_, both, _ := strings.Cut(change, ": changed from ")
 	from, to, ok := strings.Cut(both, " to ")
+	if found := changedName.FindStringSubmatch(change); found != nil {
+		to = m.withOldNames(found[1], to)
+	}
 	return ok && m.unqualified(from) == m.unqualified(to)
+}
+
+// withOldNames restores the names of the types that were renamed within pkg, such as ./node. In a report
+// about that package, apidiff writes them without it.
+func (m moves) withOldNames(pkg, text string) string {
+	for key, one := range m {
+		from, to := one.from.Obj(), one.to.Obj()
+		if key == pkg+"."+from.Name() && to.Pkg().Path() == from.Pkg().Path() {
+			text = regexp.MustCompile(`(^|[^.\w])`+to.Name()+`\b`).ReplaceAllString(text, "${1}"+from.Name())
+		}
+	}
+	return text
 }
 
 // unqualified removes the packages from the names of moved types in text.
@@ -63,7 +79,9 @@ func (m moves) losses() (changes []string) {
 
 // members describes the exported fields and methods of a type, and what it is if not a struct.
 func (m moves) members(named *types.Named) (all []string) {
-	add := func(name string, t types.Type) { all = append(all, name+" "+m.unqualified(t.String())) }
+	add := func(name string, t types.Type) {
+		all = append(all, name+" "+m.unqualified(withoutParameterNames(t).String()))
+	}
 	if fields, ok := named.Underlying().(*types.Struct); ok {
 		for field := range fields.Fields() {
 			if field.Exported() {
@@ -79,4 +97,27 @@ func (m moves) members(named *types.Named) (all []string) {
 		}
 	}
 	return all
+}
+
+// withoutParameterNames returns a function type, or an interface, without the names of parameters and results. No
+// program can depend on them.
+func withoutParameterNames(t types.Type) types.Type {
+	unnamed := func(named *types.Tuple) *types.Tuple {
+		var all []*types.Var
+		for variable := range named.Variables() {
+			all = append(all, types.NewParam(0, nil, "", variable.Type()))
+		}
+		return types.NewTuple(all...)
+	}
+	switch t := t.(type) {
+	case *types.Signature:
+		return types.NewSignatureType(nil, nil, nil, unnamed(t.Params()), unnamed(t.Results()), t.Variadic())
+	case *types.Interface:
+		var all []*types.Func
+		for method := range t.Methods() {
+			all = append(all, types.NewFunc(0, method.Pkg(), method.Name(), withoutParameterNames(method.Type()).(*types.Signature)))
+		}
+		return types.NewInterfaceType(all, nil)
+	}
+	return t
 }
