@@ -5,6 +5,7 @@ version: "2"
 run:
   timeout: 10m
   relative-path-mode: cfg
+  build-tags: [nodynamic]
 
 formatters:
   enable: [gofumpt, gci]

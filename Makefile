@@ -18,6 +18,9 @@ ARGS     ?=
 TESTARGS ?=
 PACKAGES ?= ./...
 
+# Without this tag the WebP and AVIF modules load the system's libraries, and the binary is not static.
+export GOFLAGS += -tags=nodynamic
+
 # -pgo=off avoids that cmd/rookery's tests compile all packages a second time. make lint runs vet.
 GOTEST = go test -pgo=off -vet=off
 

@@ -16,7 +16,7 @@ ARG VERSION=unknown
 ARG COMMIT
 RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
     CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH \
-    go build -trimpath -ldflags "-s -w -X main.version=$VERSION -X main.commit=$COMMIT" -o /image/rookery ./cmd/rookery && \
+    go build -tags nodynamic -trimpath -ldflags "-s -w -X main.version=$VERSION -X main.commit=$COMMIT" -o /image/rookery ./cmd/rookery && \
     mkdir /image/cache
 
 FROM scratch
