@@ -126,12 +126,22 @@ func TestFilterIncludesRecordsStoredDuringItsConstruction(t *testing.T) {
 	defer mustClose(t, s)
 	ix := s.index.Load()
 	var next *bloom
-	for next == nil { // the keeper builds the first
-		next = ix.filter.begin(0)
+	for next == nil {
+		// The store builds its first filter in the background. If it began later, it would find the record in the index.
+		if ix.filter.now.Load() != nil {
+			next = ix.filter.begin(0)
+		}
 	}
 	o := newThing("k", "v", 100)
 	o.put(t, s)
 	ix.filter.end(next)
+	// Reads of a new record find its location in memory, so they would not show that the filter lacks it.
+	hash := o.key().Hash()
+	for _, key := range [][]byte{infoKey(nil, hash), chunkKey(nil, hash, o.version(), 0)} {
+		if _, err := ix.get(nil, key); err != nil {
+			t.Errorf("the index key %x: %v", key, err)
+		}
+	}
 	o.mustHave(t, s)
 	if s.Has(o.key(), newThing("k", "w", 100).version(), 0) {
 		t.Error("another version is there")
