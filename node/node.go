@@ -71,6 +71,8 @@ type Options struct {
 	// calls it when S3 has replaced a stored version. nil: the node only drops that version.
 	Purge   func(ctx context.Context, o purge.Order, wait time.Duration) error
 	Buckets map[string]Bucket
+	// Deriver may be nil. Then other nodes make the variants.
+	Deriver Deriver
 	// FlightBytes limits the memory of fetches from S3. It must be at least one chunk.
 	FlightBytes int64
 	// DocumentBytes limits the memory of documents. Half of it is for cached lists. 0 means no
@@ -96,6 +98,7 @@ type Node struct {
 	announcer  Announcer
 	purge      func(context.Context, purge.Order, time.Duration) error
 	buckets    atomic.Pointer[Buckets]
+	deriver    atomic.Pointer[Deriver]
 	now        func() time.Time
 	metrics    *metrics.Set
 	log        *slog.Logger
@@ -160,6 +163,7 @@ func New(o Options) (*Node, error) {
 	n.listed = newListedKeys(n.now)
 	n.count = newCounters(o.Metrics, n.flights)
 	n.lists = newLists(n, &o)
+	n.UseDeriver(o.Deriver)
 	n.Use(&Buckets{node: n})
 	n.Use(n.Prepare(o.Buckets))
 	return n, nil

@@ -32,12 +32,22 @@ type Key struct {
 	// differs, so that objects stored from the old bucket are not found for the new one. 0 if the
 	// bucket never changed.
 	Place uint64
+	// Variant is "" for the object itself. Otherwise the key names an object that is made from that source, and this
+	// is its canonical description, "KIND:REST", of at most MaxVariantBytes. It contains everything that decides the
+	// bytes apart from the source, so that any node can make them. Part must be 0.
+	Variant string
 }
 
-// Clone returns a key whose name and version share no memory with k's. A key from a client is a part
+// Source returns the key of the object that a variant is made from.
+func (k Key) Source() Key {
+	k.Variant = ""
+	return k
+}
+
+// Clone returns a key whose name, version and variant share no memory with k's. A key from a client is a part
 // of the whole request, which must not be kept with it.
 func (k Key) Clone() Key {
-	k.Name, k.Version = strings.Clone(k.Name), strings.Clone(k.Version)
+	k.Name, k.Version, k.Variant = strings.Clone(k.Name), strings.Clone(k.Version), strings.Clone(k.Variant)
 	return k
 }
 
@@ -49,11 +59,16 @@ const MaxPart = 10_000
 type Hash [16]byte
 
 // AppendCanonical appends the key's canonical bytes to dst: each string after its length, then the
-// part number and the origin ID. Different keys always have different bytes.
+// part number, the origin ID and the variant. Different keys always have different bytes. Releases without variants
+// reject the bytes of a variant's key.
 func (k Key) AppendCanonical(dst []byte) []byte {
 	for _, part := range [...]string{k.Bucket, k.Name, k.Version} {
 		dst = binary.AppendUvarint(dst, uint64(len(part)))
 		dst = append(dst, part...)
+	}
+	if k.Variant != "" {
+		dst = binary.BigEndian.AppendUint64(binary.AppendUvarint(dst, uint64(k.Part)), k.Place)
+		return wire.AppendText(dst, k.Variant)
 	}
 	if k.Part != 0 || k.Place != 0 {
 		dst = binary.AppendUvarint(dst, uint64(k.Part))
@@ -71,8 +86,12 @@ func (k Key) Hash() Hash {
 }
 
 // ExtentHash is the position of one extent of the key on the ring. Extent 0 belongs to the key's
-// owner. The origin ID is ignored, so that an object keeps its owner when that ID changes.
+// owner. The origin ID is ignored, so that an object keeps its owner when that ID changes. All extents of a
+// variant belong to the owner of its source, which makes them together.
 func (k Key) ExtentHash(extent int64) uint64 {
+	if k.Variant != "" {
+		k.Variant, extent = "", 0
+	}
 	k.Place = 0
 	var scratch [512]byte
 	return xxh3.Hash(binary.BigEndian.AppendUint64(k.AppendCanonical(scratch[:0]), uint64(extent)))
@@ -86,6 +105,9 @@ func (k Key) String() string {
 	}
 	if k.Part != 0 {
 		s += "?partNumber=" + strconv.Itoa(k.Part)
+	}
+	if k.Variant != "" {
+		s += "#" + k.Variant
 	}
 	return s
 }
@@ -105,10 +127,15 @@ func ParseKey(b []byte) (Key, error) {
 		return k, nil
 	}
 	originID := r.Next(8)
+	if len(r.Rest()) > 0 {
+		if k.Variant = string(r.Next(r.UpTo(MaxVariantBytes))); k.Variant == "" {
+			return Key{}, errKey
+		}
+	}
 	if !r.Done() {
 		return Key{}, errKey
 	}
-	if k.Place = binary.BigEndian.Uint64(originID); k.Place == 0 {
+	if k.Place = binary.BigEndian.Uint64(originID); k.Place == 0 && k.Variant == "" {
 		return Key{}, errKey
 	}
 	return k, nil

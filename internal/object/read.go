@@ -48,6 +48,8 @@ type ReadRequest struct {
 	// Wish holds the cache directives of the client's request; nil if it has none or the bucket
 	// ignores them.
 	Wish *CacheControl
+	// Transient is for a variant that only this client may get. This node makes it, and neither stores nor shares it.
+	Transient bool
 	// RequestID is only for logs.
 	RequestID string
 	// Lent is memory for the result of a client of this process; nil if the node must allocate one.
@@ -138,6 +140,10 @@ type Result struct {
 	Changed bool
 	// Requested says that a fresh entry was stored, and the client's cache directives did not allow it.
 	Requested bool
+	// Made says that this read of a variant started a job. Outcome is then Miss or Bypass, and Collapsed is false.
+	Made bool
+	// Unchanged says that a read of a variant got the source, because the variant would not differ from it.
+	Unchanged bool
 	// ForwardStatus is the status of S3's response to the request for this read: 304 or 200 for a
 	// revalidation, or the 5xx for which a stale entry was served. 0 if no request was made, or if
 	// the Outcome implies it.
