@@ -1,0 +1,57 @@
+package spec
+
+import (
+	"image"
+	"strconv"
+	"strings"
+
+	"rookery/internal/derive/image/probe"
+)
+
+// Negotiate returns s for a client with this Accept header. It changes only a Spec with Auto.
+// Wildcards do not count: browsers that cannot show WebP or AVIF send image/* too.
+func (s Spec) Negotiate(accept string) Spec {
+	if s.Auto {
+		s.WebP = s.WebP && accepts(accept, "image/webp")
+		s.AVIF = s.AVIF && !s.WebP && accepts(accept, "image/avif")
+	}
+	return s
+}
+
+// accepts reports whether header lists mediaType with a weight above 0 (RFC 9110 §12.5.1).
+func accepts(header, mediaType string) bool {
+	for item := range strings.SplitSeq(header, ",") {
+		name, parameters, _ := strings.Cut(item, ";")
+		if !strings.EqualFold(strings.TrimSpace(name), mediaType) {
+			continue
+		}
+		for parameter := range strings.SplitSeq(parameters, ";") {
+			if key, value, _ := strings.Cut(strings.TrimSpace(parameter), "="); key == "q" || key == "Q" {
+				weight, err := strconv.ParseFloat(value, 64)
+				return err == nil && weight > 0
+			}
+		}
+		return true
+	}
+	return false
+}
+
+// chooseFormat returns the output's format. alpha says whether the output has translucent pixels.
+func (s Spec) chooseFormat(h probe.Header, output image.Point, alpha bool) probe.Format {
+	wants := func(f probe.Format) bool { return s.Auto || h.Format == f }
+	switch {
+	case s.Format != "":
+		return s.Format
+	case s.WebP && wants(probe.WebP):
+		return probe.WebP
+	case h.Frames > 1:
+		return probe.GIF
+	case s.AVIF && wants(probe.AVIF) && area(output) <= MaxAVIFPixels:
+		return probe.AVIF
+	case h.Format == probe.GIF || h.Format == probe.PNG:
+		return h.Format
+	case alpha:
+		return probe.PNG
+	}
+	return probe.JPEG
+}

@@ -1,0 +1,138 @@
+// Package spec describes what a client wants of an image, and plans how an engine makes it.
+//
+// Parse reads a query into a Spec, whose text names the variant. Plan combines a Spec with the source's header and
+// computes every size once, so that all engines agree. The package imports no decoder: it runs in the node.
+package spec
+
+import (
+	"image/color"
+
+	"rookery/internal/derive/image/probe"
+)
+
+// Spec is a request for an image in canonical form: requests that mean the same are equal under ==.
+// Get one from Parse or ParseCanonical.
+type Spec struct {
+	// Width and Height are the box that the image is fitted to, before Rotate. They include the device pixel ratio.
+	Width, Height Length
+	Fit           Fit
+	Gravity       Gravity
+	Enlarge       bool
+	Crop          Crop
+
+	IgnoreOrientation bool
+	Rotate            int  // degrees clockwise: 0, 90, 180 or 270
+	Mirror            bool // left and right change places after Rotate; a vertical flip is a half turn and Mirror
+
+	Blur, Sharpen                    float64 // sigma in pixels of the output, in steps of 0.1
+	Brightness, Contrast, Saturation int     // -100 to 100
+	Grayscale                        bool
+	// Background fills the padding. JPEG output is flattened on it.
+	Background color.NRGBA
+
+	// Format is the format that the client named, if any.
+	Format probe.Format
+	// Auto is fmt=auto. The caller must call Negotiate, and answer with Vary: Accept.
+	Auto bool
+	// WebP and AVIF say whether Plan may choose these formats if Format is empty.
+	WebP, AVIF bool
+	Quality    int
+	// Reencode is set if the client named a quality. A lossy source is then never sent as it is.
+	Reencode bool
+
+	MaxWidth, MaxHeight int // of the output
+}
+
+// Length is a number of pixels or a share of the source. The zero value leaves the side open.
+type Length struct {
+	Pixels   int
+	Permille int
+}
+
+// Crop is a rectangle of the upright source. A side of 0 reaches to the edge; the zero value keeps everything.
+type Crop struct{ X, Y, Width, Height int }
+
+// Fit says how an image is fitted to a box.
+type Fit string
+
+// The values of the parameter fit.
+const (
+	Cover   Fit = "cover"   // fill the box and cut off the rest
+	Contain Fit = "contain" // fit within the box
+	Fill    Fit = "fill"    // stretch to the box
+	Inside  Fit = "inside"  // Contain, but never enlarge; Parse turns it into Contain
+	Outside Fit = "outside" // cover the box without cutting
+	Pad     Fit = "pad"     // Contain, centred on a canvas as large as the box
+)
+
+// Gravity says which part of the image Cover keeps.
+type Gravity string
+
+// The values of the parameter g.
+const (
+	Center    Gravity = "c"
+	North     Gravity = "n"
+	South     Gravity = "s"
+	East      Gravity = "e"
+	West      Gravity = "w"
+	NorthEast Gravity = "ne"
+	NorthWest Gravity = "nw"
+	SouthEast Gravity = "se"
+	SouthWest Gravity = "sw"
+	Smart     Gravity = "sm" // the part with the most detail
+)
+
+var white = color.NRGBA{R: 255, G: 255, B: 255, A: 255}
+
+// Reframes reports whether s can crop, pad, rotate or flip. Each of these moves a watermark to another part of the
+// picture, so a client that may choose them freely can assemble the picture without it.
+func (s Spec) Reframes() bool {
+	cuts := s.Crop != Crop{} || s.Fit == Cover && s.hasBox()
+	return cuts || s.Fit == Pad || s.Rotate != 0 || s.Mirror || s.IgnoreOrientation
+}
+
+// HasEffects reports whether s changes colours or sharpness.
+func (s Spec) HasEffects() bool {
+	return s.Blur > 0 || s.Sharpen > 0 || s.Brightness != 0 || s.Contrast != 0 || s.Saturation != 0 || s.Grayscale
+}
+
+func (s Spec) hasSize() bool { return s.Width != Length{} || s.Height != Length{} }
+func (s Spec) hasBox() bool  { return s.Width != Length{} && s.Height != Length{} }
+
+// normalize resets the fields that cannot affect the result.
+func (s *Spec) normalize() {
+	s.normalizeGeometry()
+	if s.Saturation == -100 || s.Grayscale {
+		s.Saturation, s.Grayscale = 0, true
+	}
+	if s.Background.A == 0 {
+		s.Background = color.NRGBA{}
+	}
+	if s.Fit != Pad && s.Format != probe.JPEG {
+		s.Background = white
+	}
+	if s.Format != "" {
+		s.Auto, s.WebP, s.AVIF = false, false, false
+	}
+	if s.Format == probe.PNG {
+		s.Quality, s.Reencode = DefaultQuality, false
+	}
+}
+
+func (s *Spec) normalizeGeometry() {
+	if s.Fit == Inside {
+		s.Fit, s.Enlarge = Contain, false
+	}
+	if !s.hasSize() {
+		s.Fit, s.Enlarge = Cover, false
+	}
+	if !s.hasBox() && s.Fit != Pad {
+		s.Fit = Cover
+	}
+	if !s.hasBox() || s.Fit != Cover {
+		s.Gravity = Center
+	}
+	if s.Crop.Width == 0 && s.Crop.Height == 0 {
+		s.Crop = Crop{}
+	}
+}
