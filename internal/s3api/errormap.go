@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"time"
 
 	"rookery/internal/object"
 )
@@ -38,6 +39,10 @@ var errorTable = []struct {
 		Status: 503, Code: "ServiceUnavailable", RetryAfter: RetrySeconds,
 		Message: "Please try again.",
 	}},
+	{object.ErrCannotDerive, &Error{
+		Status: 503, Code: "ServiceUnavailable", RetryAfter: RetrySeconds,
+		Message: "No node can make this variant of the object.",
+	}},
 	{object.ErrNotHeld, &Error{
 		Status: 504, Code: "ServiceUnavailable",
 		Message: "The object is not in the cache, and the request says only-if-cached.",
@@ -62,11 +67,15 @@ var errorTable = []struct {
 func ErrorOf(ctx context.Context, err error) *Error {
 	var own *Error
 	var origin *object.OriginError
+	var derive *object.DeriveError
 	switch {
 	case errors.As(err, &own):
 		return own
 	case errors.Is(ctx.Err(), context.Canceled):
 		return errClientGone
+	case errors.As(err, &derive):
+		retryAfter := int((derive.RetryAfter + time.Second - 1) / time.Second)
+		return &Error{Status: derive.Status, Code: derive.Code, Message: derive.Message, RetryAfter: retryAfter}
 	case errors.As(err, &origin):
 		return ErrorOfOrigin(origin)
 	}

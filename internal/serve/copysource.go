@@ -39,6 +39,9 @@ func (x *Exchange) CopySource(ctx context.Context, values []string) (*object.Key
 	if err != nil {
 		return nil, err
 	}
+	if x.withholds(from, &request, who) {
+		return nil, x.deny(&auth.Denied{Reason: withheldOriginal, Who: who}, entry)
+	}
 	if from.AuditReads {
 		entry.Event = audit.Read
 		x.record(entry, who)

@@ -24,6 +24,9 @@ type Exchange struct {
 
 	// IsPage says that a browser reads a website, so the query belongs to the page.
 	IsPage bool
+	// Variant is served in place of the object. The handlers in Route.Variants set it; a later one leaves a variant
+	// that an earlier one has named.
+	Variant Variant
 
 	Response
 	// Event is what the observers get. Handlers add what only they can tell.
@@ -39,6 +42,8 @@ type Exchange struct {
 	authRequest auth.Request // the last request that the guard authorised or refused
 	grant       grant
 	read        readRequest
+
+	sharesContext bool // a handler's own read may have left the context with the node
 }
 
 // EarlyWriter sends the header of a 200 before the response is complete, and keeps the connection alive.
@@ -78,5 +83,5 @@ func (x *Exchange) RefusesName(name string) bool { return x.policy.refusesName(n
 func (x *Exchange) IsReusable() bool {
 	e := &x.Event
 	plainHit := x.found != nil && e.Outcome == object.Hit && (e.Source == object.SourceHot || x.found == &x.read.given)
-	return !x.context.waitedFor() && x.page == nil && (e.Answered.IsZero() || plainHit)
+	return !x.context.waitedFor() && x.page == nil && !x.sharesContext && (e.Answered.IsZero() || plainHit)
 }

@@ -20,8 +20,8 @@ type HandlerFunc func(ctx context.Context, x *Exchange) error
 func (f HandlerFunc) Serve(ctx context.Context, x *Exchange) error { return f(ctx, x) }
 
 // Middleware returns a handler that answers some requests itself, and passes the others to next. It is called once
-// for each route at each reload. The handler runs before the client is authorised, so it may replace x.Op, unless
-// the bucket has S3Access.
+// for each route at each reload. Except in Route.Variants, the handler runs before the client is authorised, so it may
+// replace x.Op, unless the bucket has S3Access.
 type Middleware func(next Handler) Handler
 
 // Chain is what a route has in addition to the handlers of a plain bucket.
@@ -34,8 +34,12 @@ type Chain struct {
 
 // handler returns the first handler of the chain.
 func (c *Chain) handler() Handler {
-	var h Handler = authorizer{next: HandlerFunc(Read)}
-	for _, wrap := range slices.Backward(c.Middleware) {
+	return wrapped(authorizer{next: HandlerFunc(Read)}, c.Middleware)
+}
+
+// wrapped returns a handler that runs the middleware in its order, and then h.
+func wrapped(h Handler, middleware []Middleware) Handler {
+	for _, wrap := range slices.Backward(middleware) {
 		if wrap != nil {
 			h = wrap(h)
 		}

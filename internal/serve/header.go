@@ -68,6 +68,9 @@ func (x *Exchange) completeHeader(fields []object.Field) []object.Field {
 func (x *Exchange) addRequestFields(h *headerBuilder) {
 	h.add("X-Request-ID", x.Event.RequestID)
 	h.add("x-amz-request-id", x.Event.RequestID)
+	if x.vary != "" {
+		h.add("Vary", x.vary)
+	}
 	if h.asLines {
 		h.bytes = appendFields(h.bytes, x.ExtraHeader)
 	} else {

@@ -114,6 +114,11 @@ type Route struct {
 	// Middleware are further handlers of the bucket. They run in this order, after the CORS fields are set and before
 	// all other handlers. nil elements are skipped.
 	Middleware []Middleware
+	// Variants are handlers for the reads of objects. They run in this order, after the client is authorised for the
+	// final name, and may set Exchange.Variant. nil elements are skipped.
+	Variants []Middleware
+	// Originals withholds objects from most clients; nil withholds none.
+	Originals Originals
 }
 
 // policy is a prepared Policy. Immutable.
@@ -160,6 +165,7 @@ func (c *Core) Prepare(p Policy) (Prepared, error) {
 		}
 		chain := c.options.Chain(&b.Route)
 		b.handler, b.options, b.observers = chain.handler(), chain.Options, c.options.Observers(&p, &b.Route)
+		b.reader = wrapped(HandlerFunc(readVariant), b.Variants)
 	}
 	made := &policy{
 		routes: routes, unrouted: &routeState{observers: c.options.Observers(&p, &Route{})},

@@ -35,7 +35,7 @@ func (x *Exchange) appendLasting(dst []byte) []byte {
 func (x *Exchange) prepared() *atomic.Pointer[[]byte] {
 	kept := x.found.Prepared
 	switch {
-	case kept == nil, x.checksums, x.overrides != nil:
+	case kept == nil, x.checksums, x.overrides != nil, x.neverPublic:
 		return nil
 	case x.Status == http.StatusOK && x.Private:
 		return &kept.PrivateWhole

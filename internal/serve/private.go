@@ -15,14 +15,14 @@ func (x *Exchange) keepPrivateFor(b *Bucket, r *auth.Request, who *auth.Identity
 }
 
 // keepPrivate marks a private response so that shared caches do not store it, unless the object itself
-// is marked public.
+// is marked public and ForcePrivate was not called.
 func (x *Exchange) keepPrivate(fields []object.Field) []object.Field {
 	if !x.Private {
 		return fields
 	}
 	replaced := slices.ContainsFunc(x.overrides, func(f object.Field) bool { return f.Name == "Cache-Control" })
-	markPrivate(fields, "Cdn-Cache-Control", false) // takes precedence over Cache-Control (RFC 9213 §2.2)
-	if !markPrivate(fields, "Cache-Control", replaced) {
+	markPrivate(fields, "Cdn-Cache-Control", x.neverPublic) // takes precedence over Cache-Control (RFC 9213 §2.2)
+	if !markPrivate(fields, "Cache-Control", replaced || x.neverPublic) {
 		fields = append(fields, object.Field{Name: "Cache-Control", Value: "private"})
 	}
 	return fields

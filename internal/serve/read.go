@@ -3,12 +3,9 @@ package serve
 import (
 	"context"
 	"errors"
-	"math"
 	"net/http"
-	"time"
 
 	"rookery/internal/auth"
-	"rookery/internal/auth/sigv4"
 	"rookery/internal/object"
 	"rookery/internal/s3api"
 )
@@ -22,7 +19,7 @@ func Read(ctx context.Context, x *Exchange) error {
 	case x.Op.Err != nil:
 		return x.Op.Err
 	case x.Op.Kind == s3api.GetObject:
-		return x.readObject(ctx)
+		return x.Bucket.reader.Serve(ctx, x)
 	case x.Op.Kind.IsForS3():
 		return s3api.ErrNotImplemented
 	case x.Op.Kind == s3api.HeadBucket, x.Op.Kind == s3api.GetLocation:
@@ -43,7 +40,8 @@ func (x *Exchange) readObject(ctx context.Context) error {
 	if x.grant.Revalidate {
 		q.revalidate()
 	}
-	x.Event.Key, x.Event.Range, x.signed = q.key, q.rangeHeader, sigv4.SignedForAWS(r.Target, r.Header)
+	x.Event.Key, x.Event.Range, x.signed = q.key, q.rangeHeader, x.IsSignedForAWS()
+	q.key.Variant, q.transient = x.Variant.Description, x.Variant.Transient // not in the log: it may have a client's data
 	q.requestID, q.reader = x.Event.RequestID, x.policy.reader
 	found, v, err := q.open(ctx)
 	if q.failsAgainstCache(found, v, err) && q.hasChanged(ctx, found) {
@@ -95,12 +93,12 @@ func (x *Exchange) readDocument(ctx context.Context) error {
 }
 
 // OpenOther authorises and opens another object of the bucket than the requested one. It returns nil if there is none,
-// or if the client may not read it; such a refusal is not recorded. The caller closes the body, if there is one.
+// or if the client may not read its original; such a refusal is not recorded. The caller closes the body, if any.
 func (x *Exchange) OpenOther(ctx context.Context, read *object.ReadRequest) *object.Result {
 	b := x.Bucket
 	request := x.Request.ForGuard(b, s3api.Right{Action: auth.Read, Name: read.Key.Name})
 	who, err := b.Guard.Authorize(ctx, &request)
-	if err != nil {
+	if err != nil || x.withholds(b, &request, who) {
 		return nil
 	}
 	x.keepPrivateFor(b, &request, who)
@@ -123,12 +121,6 @@ func (x *Exchange) CachedInfo(ctx context.Context) (info *object.Info, isCached 
 	}
 	key := x.Key()
 	key.Part = x.Op.Part
-	anyAge := &object.CacheControl{OnlyIfCached: true, MaxAge: object.NoLimit, MaxStale: math.MaxUint32 * time.Second}
-	req := &object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true, Wish: anyAge}
-	found, err := x.policy.reader.Open(ctx, req)
-	if err != nil {
-		return nil, !errors.Is(err, object.ErrNotHeld)
-	}
-	drop(found)
-	return &found.Info, true
+	info, err := x.storedInfo(ctx, key)
+	return info, !errors.Is(err, object.ErrNotHeld)
 }

@@ -15,6 +15,7 @@ import (
 // readRequest is a parsed read of an object: its key, range and conditions.
 type readRequest struct {
 	key         object.Key
+	transient   bool
 	headOnly    bool
 	rng         object.Range
 	rangeHeader string // as received, for the log
@@ -65,6 +66,7 @@ func (q *readRequest) forNode(headOnly bool, rng object.Range) *object.ReadReque
 	}
 	read.Key, read.HeadOnly, read.Range, read.Wish, read.RequestID = q.key, headOnly, rng, q.control, q.requestID
 	read.AcceptsPartial, read.Purpose = !q.sendsChecksums(headOnly, rng), q.purpose()
+	read.Transient = q.transient
 	return read
 }
 

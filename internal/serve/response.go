@@ -37,6 +37,9 @@ type Response struct {
 	overrides []object.Field
 	checksums bool // the client asked for them
 	signed    bool // the request has an AWS signature, checked or not
+
+	vary        string // the request fields that handlers have used
+	neverPublic bool   // Private applies even to an object that is marked public
 }
 
 // Length returns the number of bytes that Send will write.

@@ -22,6 +22,7 @@ type routeState struct {
 	limited
 	uploads   []uploadLimit // the node's and the bucket's
 	handler   Handler
+	reader    Handler // Route.Variants, and then the read of the object
 	options   Handler // nil refuses OPTIONS
 	observers []Observer
 }

@@ -51,6 +51,8 @@ type S3Access struct {
 	Addresses *auth.Addresses
 	// Permit sends a client's own GET or HEAD to S3, which verifies it. Errors are those of Reader.
 	Permit func(ctx context.Context, w *object.Write) (*object.Permission, error)
+	// Views are those of all buckets. They translate the sources of copies, which clients name as S3 does.
+	Views object.Views
 }
 
 // IsSignedFor reports whether the host and the path of a request mean the same object at S3 as for the node. name is ""

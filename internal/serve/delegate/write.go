@@ -63,11 +63,9 @@ func signedBody(x *serve.Exchange, q *signedRequest) (s3api.Body, error) {
 	if err = cmp.Or(x.Op.Err, err); err != nil {
 		return s3api.Body{}, err
 	}
-	if sources := header.Values("X-Amz-Copy-Source"); len(sources) > 0 && x.RefusesParents() {
-		source, err := s3api.ParseCopySource(sources, func(string) bool { return false })
-		if err != nil || x.RefusesName(source.Bucket+"/"+source.Name) {
-			const message = "Invalid copy source object key"
-			return s3api.Body{}, s3api.InvalidArgument(message, "x-amz-copy-source", sources[0])
+	if sources := header.Values("X-Amz-Copy-Source"); len(sources) > 0 {
+		if err := refuseSource(x, sources); err != nil {
+			return s3api.Body{}, err
 		}
 	}
 	body, err := s3api.ParseBody(x.Request.BodyBytes, q.Hash, header.Values("X-Amz-Decoded-Content-Length"))
@@ -81,12 +79,26 @@ func signedBody(x *serve.Exchange, q *signedRequest) (s3api.Body, error) {
 	return body, err
 }
 
+// refuseSource checks the values of x-amz-copy-source.
+func refuseSource(x *serve.Exchange, sources []string) error {
+	if x.RefusesParents() {
+		source, err := s3api.ParseCopySource(sources, func(string) bool { return false })
+		if err != nil || x.RefusesName(source.Bucket+"/"+source.Name) {
+			return s3api.InvalidArgument("Invalid copy source object key", "x-amz-copy-source", sources[0])
+		}
+	}
+	return x.RefuseWithheldSource(sources)
+}
+
 // passOn sends a client's own request to S3, and passes the response on. Nothing is cached: what a list shows may
 // depend on the client's rights.
 func (h *handler) passOn(ctx context.Context, x *serve.Exchange, q *signedRequest) error {
 	x.LiftTimeLimit()
 	x.CORS.AddFields(ctx, x, false)
 	if err := serve.RefuseCustomerKeys(x.Request.Header); err != nil {
+		return err
+	}
+	if err := x.RefuseWithheld(); err != nil {
 		return err
 	}
 	if serve.IsWrite(x.Request.Method) || x.Bucket.AuditReads {

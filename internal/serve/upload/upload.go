@@ -82,6 +82,9 @@ func (s *Sender) serveWrite(ctx context.Context, x *serve.Exchange) error {
 	if !x.Bucket.Forwards(x.Request.Method, x.Op.Kind) {
 		return Refusal(ctx, x.Bucket, x.Op.Kind)
 	}
+	if err := x.RefuseWithheld(); err != nil {
+		return err
+	}
 	x.Event.Key = x.Key()
 	write, err := writeOf(ctx, x)
 	if err != nil {
