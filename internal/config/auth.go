@@ -13,7 +13,7 @@ type BucketAuth struct {
 	Challenge
 	JWT        BucketJWT
 	SigV4      []SigV4Key // none: signatures are refused
-	SignedURLs SignedURLs
+	SignedURLs SignedURLs // without Enabled they only sign the parameters of images
 	S3         S3Access
 }
 
@@ -131,8 +131,9 @@ func (k *SigV4Key) keys() keys {
 		key("subject", text(&k.Subject, plainText, "").as("", "the access key"), "shop",
 			"Who holds the credentials, for logs and limits"),
 		key("actions", texts(&k.Actions, action).as("", "`[read, list]`"), "[read, list, write, delete]",
-			"What the credentials allow: `read`, `list`, `write` and `delete`. "+
-				"The last two need `writes` in the bucket"),
+			"What the credentials allow: `read`, `list`, `write`, `delete` and `original`. "+
+				"`write` and `delete` need `writes` in the bucket. "+
+				"With `original` beside `read`, images come without [watermarks](images.md#watermarks)"),
 	}, orFile(secretKey, &k.SecretFile, "/secrets/shop-key")...)
 }
 
@@ -157,8 +158,8 @@ var (
 	// accessKey has no character with a meaning in a credential, and AWS's greatest length.
 	accessKey = matching("text", regexp.MustCompile(`^[A-Za-z0-9._+@-]{3,128}$`).MatchString,
 		"want 3 to 128 letters, digits, dots, dashes, underscores, + or @")
-	action = matching("action", regexp.MustCompile(`^(read|list|write|delete)$`).MatchString,
-		"%q: want read, list, write or delete")
+	action = matching("action", regexp.MustCompile(`^(read|list|write|delete|original)$`).MatchString,
+		"%q: want read, list, write, delete or original")
 	// keyID needs no encoding in a query.
 	keyID = matching("text", regexp.MustCompile(`^[A-Za-z0-9._~-]{1,64}$`).MatchString,
 		"want 1 to 64 letters, digits, dots, dashes, underscores or tildes")
@@ -185,6 +186,9 @@ func (a *BucketAuth) checkSigV4Key(k *SigV4Key, s *section) {
 		slices.ContainsFunc(a.SigV4, func(other SigV4Key) bool { return other.AccessKey == k.AccessKey }) {
 		s.fail("access_key", "%s is given twice", k.AccessKey)
 	}
+	if slices.Contains(k.Actions, "original") && !slices.Contains(k.Actions, "read") {
+		s.fail("actions", "original only lifts watermarks: give read too")
+	}
 }
 
 func (a *BucketAuth) checkSignedURLKey(k *SignedURLKey, s *section) {
@@ -204,7 +208,7 @@ func (a *BucketAuth) check(s *section) {
 	case (s.section("jwt").given || s.has("challenge") || signatures || a.S3.Enabled) && !s.has("enabled"):
 		s.missing("enabled")
 	case !a.Enabled:
-		*a = BucketAuth{}
+		*a = BucketAuth{SignedURLs: a.SignedURLs} // for images.allow; see Bucket.checkImages
 	case a.S3.Enabled:
 		a.leaveToS3(s)
 	case !a.JWT.Enabled && !signatures:

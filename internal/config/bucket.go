@@ -50,6 +50,9 @@ type Bucket struct {
 	Uploads     Uploads // in addition to the server's
 	OnWrite     bool    // cache what clients upload
 	Passthrough int     // 0: none; 1: lists; 2: all requests
+
+	Images   Images
+	Compress Compress
 }
 
 // OriginID identifies the bucket's objects on all nodes: buckets with equal origin IDs share their cached
@@ -146,6 +149,8 @@ func (b *Bucket) keys(c *Config) keys {
 			word[bool]{"reads", true}).shownIf(func() bool { return b.AuditReads }), "denied",
 			"`reads`: the audit log has every read of the bucket, not only refused ones"),
 		nested("ip_filter", part(b.IPFilter.keys())),
+		nested("images", b.imagesSection()),
+		nested("compress", b.Compress.section()),
 	}, obsolete("buckets")...)
 }
 

@@ -9,6 +9,7 @@ type Config struct {
 	Admin    Admin
 	Cluster  Cluster
 	Cache    Cache
+	Derive   Derive
 	Buckets  []Bucket // at least one, in the file's order
 	Log      Log
 	Tracing  Tracing
@@ -53,6 +54,7 @@ func (c *Config) sections() keys {
 		nested("cluster", part(c.Cluster.keys(), func(s *section) { c.Cluster.check(s, &c.Node) })),
 		nested("cache", part(c.Cache.keys(&c.Node),
 			func(s *section) { c.Server.readMaxRequests(s.doc.sections[0].section("server"), c.Cache.MemoryBytes) })),
+		nested("derive", part(c.Derive.keys())),
 		nested("network", part(keys{key("allow_link_local", boolean(&c.Network.AllowLinkLocal, false), "true",
 			"Let S3, JWKS and policy servers be at link-local addresses (169.254.0.0/16, fe80::/10), "+
 				"where clouds have their metadata services. Otherwise they are refused, whatever name leads there")})),
@@ -95,6 +97,7 @@ func readConfig(root *section) *Config {
 	}
 	server, cluster := root.section("server"), root.section("cluster")
 	checkRoutes(buckets, c)
+	checkMarkSources(buckets, c)
 	warnHidden(server, buckets, c)
 	warnNameInPath(buckets, c)
 	if len(root.doc.errors) == 0 { // otherwise buckets may be incomplete

@@ -85,6 +85,7 @@ cache:
   finish_abandoned: 0
   freshness: {default: 10m, stale_while_revalidate: 0s, stale_if_error: 1h, negative: 1s, on_head: always, immutable: true,
     ignore_lifetimes: true}
+derive: {memory: 1GiB, workers: 3, queue: 7, timeout: 1m}
 reload: {watch: false}
 prices: {preset: internet, currency: EUR, get_per_1000: 0.0005, list_per_1000: 0.006, kms_per_10000: 0.03,
   egress_per_gb: 0.08, serve_per_gb: 0.01, gateway_per_gb: 0.045, cross_zone_per_gb: 0.03, node_per_hour: 0.4}
@@ -185,7 +186,8 @@ func TestEveryKeyArrives(t *testing.T) {
 			Lease: 6 * time.Second, ForgetAfter: 2 * time.Hour, PeerTimeout: 2500 * time.Millisecond,
 			Copies: 0.1, PeerEncryption: "none", Spread: "zone",
 		},
-		Cache: Cache{MemoryBytes: 1 << 30, DiskBytes: 50e9, Freshness: freshness},
+		Cache:  Cache{MemoryBytes: 1 << 30, DiskBytes: 50e9, Freshness: freshness},
+		Derive: Derive{MemoryBytes: 1 << 30, Workers: 3, Queue: 7, Timeout: time.Minute},
 		Buckets: []Bucket{
 			{
 				Name: "products", PathPrefix: "/shop/products", NameInPath: true, PlusIsSpace: true, Freshness: own,

@@ -111,6 +111,8 @@ func inner(section map[string]any, name string) map[string]any {
 			child["allowed_origins"], child["allowed_methods"] = "*", "GET"
 		case "rules":
 			child["match"] = "*"
+		case "watermarks":
+			child["match"] = "*"
 		case "replicas":
 			child["name"], child["bucket"] = "r", "rb"
 		case "token_sources":
@@ -133,6 +135,7 @@ func complete(file, bucket map[string]any) {
 	if s3, ok := bucket["s3"].(map[string]any); ok {
 		completeRouting(file, s3)
 	}
+	completeDerived(bucket)
 	if bucket["passthrough"] == "all" {
 		inner(inner(bucket, "auth"), "jwt")
 	}
@@ -173,6 +176,37 @@ func complete(file, bucket map[string]any) {
 		issuer = inner(tokens, "issuers[]")
 	}
 	completeIssuer(issuer)
+}
+
+// completeDerived adds the required keys of images and compress.
+func completeDerived(bucket map[string]any) {
+	if compress, ok := bucket["compress"].(map[string]any); ok {
+		compress["enabled"] = true
+	}
+	images, ok := bucket["images"].(map[string]any)
+	if !ok {
+		return
+	}
+	orElse(images, map[string]any{"enabled": true, "allow": "any"})
+	if images["allow"] == "signed" {
+		inner(inner(bucket, "auth"), "signed_urls")
+	}
+	if images["watermarks"] == nil {
+		return
+	}
+	rule := inner(images, "watermarks[]")
+	if rule["glob"] != nil {
+		delete(rule, "match")
+	}
+	if rule["original_claims"] != nil {
+		inner(inner(bucket, "auth"), "jwt")
+	}
+	mark := inner(rule, "marks[]")
+	needs := map[string]any{"type": "text", "text": "x", "position": "center"}
+	if mark["source"] != nil || mark["width"] != nil || mark["height"] != nil {
+		needs = map[string]any{"type": "image", "source": "s3://b/logo.png", "position": "center"}
+	}
+	orElse(mark, needs)
 }
 
 // completeRouting adds what the choice between replicas needs.

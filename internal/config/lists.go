@@ -2,6 +2,8 @@ package config
 
 import (
 	"net/netip"
+	"slices"
+	"strings"
 
 	"github.com/goccy/go-yaml/ast"
 )
@@ -15,6 +17,25 @@ func texts(to *[]string, f form) value {
 // oneOrMore is a text of a form, or a list of them.
 func oneOrMore(to *[]string, f form) value {
 	return listOfTexts(to, (*section).oneOrMore, f.check, escape).described(f.kind+", or a list", oneOrList())
+}
+
+// someOf is a list of different words, at least one. The default is all of them.
+func someOf(to *[]string, words ...string) value {
+	all := strings.Join(words, ", ")
+	v := texts(to, matching(all, func(w string) bool { return slices.Contains(words, w) }, "%q: want one of "+all))
+	read := v.read
+	v.reset = func() { *to = slices.Clone(words) }
+	v.read = func(s *section, key string) {
+		if s.has(key) {
+			*to = nil
+			s.wantOne(key)
+		}
+		read(s, key)
+		if len(slices.Compact(slices.Sorted(slices.Values(*to)))) < len(*to) {
+			s.fail(key, "has a word twice")
+		}
+	}
+	return v.as("", "`["+all+"]`")
 }
 
 // networks is a list of networks in CIDR notation, or of single addresses.

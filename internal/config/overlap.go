@@ -47,7 +47,9 @@ func (b *Bucket) sharesKeysWith(other *Bucket) bool {
 // isProtectedFrom reports whether the bucket "*" needs no credentials, and would bypass a rule of b.
 func (b *Bucket) isProtectedFrom(every *Bucket) bool {
 	filters := len(b.IPFilter.Allow)+len(b.IPFilter.Block) > 0 && !reflect.DeepEqual(b.IPFilter, every.IPFilter)
-	return b != every && !every.Auth.Enabled && (b.Auth.Enabled || b.OPA != nil || b.OpenFGA != nil || filters)
+	marks := len(b.Images.Watermarks) > 0 && !reflect.DeepEqual(b.Images.Watermarks, every.Images.Watermarks)
+	return b != every && !every.Auth.Enabled &&
+		(b.Auth.Enabled || b.OPA != nil || b.OpenFGA != nil || filters || marks)
 }
 
 // hides reports whether "*" must not show the S3 bucket at a location of b. every is nil if there is no "*".
@@ -69,6 +71,7 @@ func (b *Bucket) otherRules(other *Bucket) (names []string) {
 		{"anonymous_lists", b.AnonymousLists != other.AnonymousLists},
 		{"writes", b.Writes != other.Writes},
 		{"passthrough", b.Passthrough != other.Passthrough},
+		{"images.watermarks", !reflect.DeepEqual(b.Images.Watermarks, other.Images.Watermarks)},
 	} {
 		if rule.differs {
 			names = append(names, rule.name)

@@ -150,6 +150,8 @@ func another(t *testing.T, field reflect.Value) reflect.Value {
 		is.Set(reflect.New(field.Type().Elem()))
 	case field.Kind() == reflect.Slice:
 		is.Set(reflect.MakeSlice(field.Type(), 1, 1))
+	case field.Kind() == reflect.Map:
+		is.Set(reflect.MakeMap(field.Type()))
 	default:
 		t.Fatalf("no other value of a %s", field.Type())
 	}

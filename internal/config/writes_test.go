@@ -23,7 +23,7 @@ func TestWritesNeedAKeyThatMayWrite(t *testing.T) {
 		writes + token + "}}}]":                                 "nobody could write",
 		writes + token + ", write_claims: [{path: /a/**}]}}}]":  "",
 		writes + token + ", delete_claims: [{path: /a/**}]}}}]": "",
-		writes + key + ", actions: [write, all]}]}}}]":          "want read, list, write or delete",
+		writes + key + ", actions: [write, all]}]}}}]":          "want read, list, write, delete or original",
 	} {
 		_, _, err := parse("f", []byte("cluster: {expect: 1}\n"+text), environment(), thisHost)
 		if got := fmt.Sprint(err); want == "" && err != nil || !strings.Contains(got, want) && want != "" {

@@ -51,6 +51,10 @@ cache:
     immutable: false
     no_store: false
     max_size: "0"
+derive:
+  memory: 512MiB
+  queue: 128
+  timeout: 30s
 network:
   allow_link_local: false
 audit_log:
@@ -138,3 +142,7 @@ buckets:
     writes: false
     passthrough: none
     s3_cors: false
+    images:
+      enabled: false
+    compress:
+      enabled: false

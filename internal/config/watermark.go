@@ -1,0 +1,87 @@
+package config
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"rookery/internal/object"
+)
+
+// Watermark is a rule: the images that it matches get all its marks, in order. The first rule that matches applies.
+type Watermark struct {
+	Match, Glob    string // one of them is set; see Matches
+	Marks          []Mark // at least one
+	OriginalClaims []Condition
+
+	pattern *regexp.Regexp
+}
+
+// Matches reports whether the rule covers an object's name.
+func (w *Watermark) Matches(name string) bool { return w.pattern.MatchString(name) }
+
+// mostMarks bounds the work of one job, and the length of a variant's description.
+const mostMarks = 8
+
+func (b *Bucket) watermarkKeys(w *Watermark) keys {
+	return keys{
+		key("match", text(&w.Match, namePattern, "").as("", "required, or `glob`"), `"previews/*"`,
+			"Names of objects, in which `*` stands for any text, slashes included. The first rule that matches applies. "+
+				"See [watermarks](images.md#watermarks)"),
+		key("glob", text(&w.Glob, namePattern, ""), `"previews/**/*.jp?"`,
+			"Instead of `match`: `*` and `?` stop at a slash, and `**` does not"),
+		nested("marks", list(&w.Marks, (*Mark).keys, (*Mark).check, b.checkMarkClaims)),
+		key("original_claims", conditions(&w.OriginalClaims, 0), "[{claim: plan, operator: equals, value: paid}]",
+			"Clients whose tokens meet these [conditions](#conditions) get no marks. Without any, no token does"),
+	}
+}
+
+var namePattern = matching("text", func(pattern string) bool { return !strings.HasPrefix(pattern, "/") },
+	"%q: want an object's name, without the bucket's path and a slash in front")
+
+var (
+	matchWildcards = strings.NewReplacer(`\*`, `.*`)
+	globWildcards  = strings.NewReplacer(`\*\*/`, `(?:.*/)?`, `\*\*`, `.*`, `\*`, `[^/]*`, `\?`, `[^/]`)
+)
+
+func (b *Bucket) checkWatermark(w *Watermark, s *section) {
+	if s.has("match") == s.has("glob") && !s.off {
+		s.doc.fail(s.at, "%s: want one of match and glob", s.name())
+	}
+	expression := matchWildcards.Replace(regexp.QuoteMeta(w.Match)) + globWildcards.Replace(regexp.QuoteMeta(w.Glob))
+	var err error
+	if w.pattern, err = regexp.Compile(`(?s)^` + expression + `$`); err != nil {
+		s.doc.fail(s.at, "%s: %v", s.name(), err)
+	}
+	s.wantOne("marks")
+	if len(w.Marks) > mostMarks {
+		s.fail("marks", "want at most %d", mostMarks)
+	}
+	if len(w.OriginalClaims) > 0 && !b.Auth.JWT.Enabled {
+		s.fail("original_claims", "the bucket accepts no tokens: give auth.enabled: true and the jwt section")
+	}
+	if slices.ContainsFunc(b.Images.Watermarks, func(o Watermark) bool { return o.Match == "*" || o.Glob == "**" }) {
+		s.doc.warn(s.at, "%s: never applies, since an earlier rule matches every name", s.name())
+	}
+}
+
+// checkMarkClaims refuses a text of claims alone where no client has any, since an empty text is not drawn.
+func (b *Bucket) checkMarkClaims(m *Mark, s *section) {
+	if !b.Auth.JWT.Enabled && m.Text != "" && strings.TrimSpace(claimVariable.ReplaceAllString(m.Text, "")) == "" {
+		s.fail("text", "is always empty, since the bucket accepts no tokens: give auth.enabled: true and the jwt section")
+	}
+}
+
+// checkMarkSources checks that the marks' images are in buckets of the file. sections are those of c.Buckets.
+func checkMarkSources(sections []*section, c *Config) {
+	for i := range c.Buckets {
+		rules := sections[i].section("images").list("watermarks")
+		for j, rule := range c.Buckets[i].Images.Watermarks {
+			for k, m := range rule.Marks {
+				if bucket, _, ok := m.Object(); ok && (bucket == object.Every || c.Bucket(bucket) == nil) {
+					rules[j].list("marks")[k].fail("source", "no bucket of this file has the name %q", bucket)
+				}
+			}
+		}
+	}
+}
