@@ -1,0 +1,150 @@
+package probe
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+)
+
+// The markers of ITU T.81, table B.1.
+const (
+	markerTEM   = 0x01
+	markerSOF0  = 0xc0
+	markerSOF2  = 0xc2
+	markerDHT   = 0xc4
+	markerSOF15 = 0xcf
+	markerRST0  = 0xd0
+	markerRST7  = 0xd7
+	markerSOI   = 0xd8
+	markerEOI   = 0xd9
+	markerSOS   = 0xda
+	markerAPP0  = 0xe0
+	markerAPP1  = 0xe1
+	markerAPP2  = 0xe2
+	markerAPP14 = 0xee
+)
+
+const iccPrefix = "ICC_PROFILE\x00"
+
+type jpegParser struct {
+	*parser
+	unscanned []byte      // the components that no scan has begun
+	profile   [256][]byte // the pieces of the profile, by their numbers
+	hasEXIF   bool
+}
+
+func (p *parser) readJPEG() {
+	j := jpegParser{parser: p}
+	p.skip(2)
+	for previous := byte(markerSOI); p.err == nil; {
+		marker := j.nextMarker()
+		if previous == markerSOS && p.err == nil && p.file != nil {
+			p.Scan = bytes.TrimRight(p.file[:p.offset-1], "\xff")
+		}
+		if marker == markerEOI {
+			break
+		}
+		size := int(be.Uint16(p.take(2))) - 2
+		if size < 0 || marker == markerSOI {
+			p.damaged("a JPEG segment is invalid")
+			break
+		}
+		j.readSegment(marker, p.take(size))
+		previous = marker
+	}
+	if len(j.unscanned) > 0 {
+		p.damaged("a JPEG channel has no scan")
+	}
+	if p.HasProfile && p.file != nil {
+		p.Profile = bytes.Join(j.profile[:], nil)
+	}
+}
+
+// nextMarker skips a scan's data and restart markers, and stray bytes between segments.
+func (j *jpegParser) nextMarker() byte {
+	for j.err == nil {
+		skipped, err := j.r.ReadSlice(0xff)
+		j.offset += int64(len(skipped))
+		if errors.Is(err, bufio.ErrBufferFull) {
+			continue
+		}
+		j.readFailed(err)
+		marker := j.next()
+		for marker == 0xff {
+			marker = j.next()
+		}
+		if marker > markerTEM && (marker < markerRST0 || marker > markerRST7) {
+			return marker
+		}
+	}
+	return markerEOI
+}
+
+func (j *jpegParser) readSegment(marker byte, segment []byte) {
+	switch {
+	case marker >= markerSOF0 && marker <= markerSOF2:
+		j.Progressive = marker == markerSOF2
+		j.readFrame(segment)
+	case marker > markerSOF2 && marker <= markerSOF15 && marker != markerDHT:
+		j.unsupported("JPEG with lossless, hierarchical or arithmetic coding")
+	case marker == markerSOS:
+		j.readScan(segment)
+	case marker >= markerAPP0:
+		j.readApplication(marker, segment)
+	}
+}
+
+func (j *jpegParser) readFrame(segment []byte) {
+	if j.Frames++; j.Frames > 1 {
+		j.damaged("the JPEG has several frame headers")
+	}
+	if len(segment) < 6 || len(segment) != 6+3*int(segment[5]) {
+		j.damaged("the JPEG's frame header is invalid")
+		return
+	}
+	j.Height, j.Width = int(be.Uint16(segment[1:])), int(be.Uint16(segment[3:]))
+	channels := segment[5]
+	j.Gray, j.CMYK = channels == 1, channels == 4
+	switch {
+	case segment[0] != 8:
+		j.unsupported("JPEG with more than 8 bits")
+	case j.Height == 0:
+		j.unsupported("JPEG with its height after the scan")
+	case channels != 3 && !j.Gray && !j.CMYK:
+		j.unsupported("JPEG with other than 1, 3 or 4 channels")
+	}
+	for i := 6; i < len(segment); i += 3 {
+		j.unscanned = append(j.unscanned, segment[i])
+	}
+}
+
+func (j *jpegParser) readScan(segment []byte) {
+	j.Scans++
+	if j.Frames == 0 || len(segment) == 0 || len(segment) != 4+2*int(segment[0]) {
+		j.damaged("a JPEG scan header is invalid")
+		return
+	}
+	if firstCoefficient := segment[len(segment)-3]; j.Progressive && firstCoefficient > 0 {
+		return
+	}
+	for i := range int(segment[0]) {
+		if k := bytes.IndexByte(j.unscanned, segment[1+2*i]); k >= 0 {
+			j.unscanned = append(j.unscanned[:k], j.unscanned[k+1:]...)
+		}
+	}
+}
+
+func (j *jpegParser) readApplication(marker byte, segment []byte) {
+	has := func(prefix string) bool { return bytes.HasPrefix(segment, []byte(prefix)) }
+	switch {
+	case marker == markerAPP2 && has(iccPrefix) && len(segment) > len(iccPrefix)+2:
+		j.HasProfile = true
+		j.profile[segment[len(iccPrefix)]] = j.since(j.offset - int64(len(segment)-len(iccPrefix)-2))
+	case marker == markerAPP1 && has(exifPrefix) && !j.hasEXIF:
+		j.Orientation, j.HasMetadata, j.hasEXIF = exifOrientation(segment), true, true
+	case marker == markerAPP0 && has("JFIF\x00"), marker == markerAPP14 && has("Adobe"):
+		// These only say how the channels are coded.
+	default:
+		j.HasMetadata = true
+	}
+}
