@@ -96,6 +96,13 @@ func (s Spec) HasEffects() bool {
 	return s.Blur > 0 || s.Sharpen > 0 || s.Brightness != 0 || s.Contrast != 0 || s.Saturation != 0 || s.Grayscale
 }
 
+// Matte returns the opaque colour that translucent pixels are flattened on: Background over white.
+func (s Spec) Matte() color.NRGBA {
+	c := s.Background
+	over := func(v uint8) uint8 { return 255 - uint8((int(255-v)*int(c.A)+127)/255) }
+	return color.NRGBA{R: over(c.R), G: over(c.G), B: over(c.B), A: 255}
+}
+
 func (s Spec) hasSize() bool { return s.Width != Length{} || s.Height != Length{} }
 func (s Spec) hasBox() bool  { return s.Width != Length{} && s.Height != Length{} }
 
