@@ -197,6 +197,9 @@ func (b *clusterBody) openNext() (*object.Result, error) {
 		if err == nil {
 			return b.use(res, name), nil
 		}
+		if errors.Is(err, object.ErrCannotDerive) {
+			continue
+		}
 		if !isPassedOver(b.ctx, err) {
 			return nil, err
 		}

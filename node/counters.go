@@ -59,6 +59,8 @@ func newBucketCounters(set *metrics.Set, name string) *bucketCounters {
 // result counts a result from this node's memory or disk, or from S3.
 func (b *bucketCounters) result(res *object.Result) {
 	switch {
+	case res.Info.Unchanged: // the read of the source follows
+		return
 	case res.Outcome == object.Bypass:
 		b.bypassed.Inc()
 	case res.Outcome == object.Miss: // even if its first bytes were stored
@@ -91,6 +93,9 @@ func (b *bucketCounters) document(res *object.Result) {
 
 // peerResult counts another node's result.
 func (b *bucketCounters) peerResult(res *object.Result) {
+	if res.Info.Unchanged { // the read of the source follows
+		return
+	}
 	if res.Outcome == object.Miss || res.OwnerSource == object.SourceOrigin || res.OwnerSource == object.SourceNone {
 		b.peerMisses.Inc()
 	} else {

@@ -28,7 +28,7 @@ func (n *Node) openHot(req *object.ReadRequest) (*object.Result, error) {
 	res.Info, res.Source, res.Outcome = hot.Info, object.SourceHot, object.Hit
 	res.TTL, res.At, res.Prepared = ttl, now, &hot.Prepared
 	n.policy(req.Key).count.result(res)
-	if req.HeadOnly {
+	if req.HeadOnly || hot.Info.Unchanged {
 		return res, nil
 	}
 	from, to, err := req.Range.Resolve(hot.Info.Size)

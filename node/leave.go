@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -63,7 +64,7 @@ type leaving struct {
 func (l *leaving) isOwned(r *store.Record) bool {
 	extent := extentOf(r)
 	owned := func(former *ring.Snapshot) bool { return former.Owners(r.Key, extent)[0] == l.node.name }
-	if !slices.ContainsFunc(l.former[l.node.spread.ringOf(r.Size)], owned) {
+	if !slices.ContainsFunc(l.former[l.node.spread.ringFor(r.Key, r.Size)], owned) {
 		return false
 	}
 	info, ok := l.node.store.Info(r.Key)
@@ -109,7 +110,7 @@ func (n *Node) offer(ctx context.Context, r *store.Record) error {
 			break
 		}
 		_, err = retryBusy(ctx, func() (*object.Result, error) { return n.peers.Open(ctx, name, req) })
-		if !isPassedOver(ctx, err) {
+		if !isPassedOver(ctx, err) && !errors.Is(err, object.ErrCannotDerive) {
 			break
 		}
 	}

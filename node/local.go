@@ -12,8 +12,9 @@ import (
 )
 
 // OpenLocal answers with what this node has stored or fetches from S3. It never asks another node for the
-// result, so a read makes at most one hop. If the request has no Pin, this node acts as the key's owner. The
-// result may end before the range does, at the first extent that another node owns.
+// result, so a read makes at most one hop, and one more for the source of a variant. If the request has no Pin,
+// this node acts as the key's owner. The result may end before the range does, at the first extent that another
+// node owns.
 func (n *Node) OpenLocal(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	ctx, span := trace.Begin(ctx, trace.Unmeasured, "look up")
 	res, err := n.openLocal(ctx, req)
@@ -44,11 +45,8 @@ func (n *Node) openLocal(ctx context.Context, req *object.ReadRequest) (*object.
 	if err := n.awaitPurge(ctx, req.Floor); err != nil {
 		return nil, err
 	}
-	if req.Pin != nil && req.Ahead {
-		return n.fetchParts(ctx, req)
-	}
 	if req.Pin != nil {
-		return n.openPinned(ctx, req)
+		return n.openVersion(ctx, req)
 	}
 	n.comparePending(&req.Key)
 	if req.Purpose == object.ToRecheck {
@@ -68,8 +66,22 @@ func (n *Node) openLocal(ctx context.Context, req *object.ReadRequest) (*object.
 	}
 }
 
+// openVersion answers a request with a Pin.
+func (n *Node) openVersion(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	switch {
+	case req.Key.Variant != "":
+		return n.variants.openPinned(ctx, req)
+	case req.Ahead:
+		return n.fetchParts(ctx, req)
+	}
+	return n.openPinned(ctx, req)
+}
+
 // openAsOwner looks up the object's info, on this node's disk or at S3, and opens the bytes.
 func (n *Node) openAsOwner(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	if req.Key.Variant != "" {
+		return n.variants.open(ctx, req)
+	}
 	find := n.lookup
 	if req.MaxSize > 0 {
 		find = n.lookupSmall

@@ -3,7 +3,8 @@
 // nodes; S3 and the other nodes are the interfaces Origin and Peers.
 //
 // Start at Open in read.go, which serves clients. OpenLocal in local.go serves the owner's
-// part, for clients and for other nodes. Package flight fetches the bytes from S3.
+// part, for clients and for other nodes. Package flight fetches the bytes from S3. A Deriver makes
+// those of variants (variants.go).
 //
 // The package uses these terms:
 //
@@ -98,7 +99,6 @@ type Node struct {
 	announcer  Announcer
 	purge      func(context.Context, purge.Order, time.Duration) error
 	buckets    atomic.Pointer[Buckets]
-	deriver    atomic.Pointer[Deriver]
 	now        func() time.Time
 	metrics    *metrics.Set
 	log        *slog.Logger
@@ -113,6 +113,7 @@ type Node struct {
 	copies     *copies
 	gate       *flight.Gate
 	lists      *lists
+	variants   *variants
 	replaced   *replacements
 	rechecks   *rechecks
 
@@ -162,8 +163,7 @@ func New(o Options) (*Node, error) {
 	n.replaced, n.rechecks = newReplacements(), newRechecks()
 	n.listed = newListedKeys(n.now)
 	n.count = newCounters(o.Metrics, n.flights)
-	n.lists = newLists(n, &o)
-	n.UseDeriver(o.Deriver)
+	n.lists, n.variants = newLists(n, &o), newVariants(n, o.Deriver)
 	n.Use(&Buckets{node: n})
 	n.Use(n.Prepare(o.Buckets))
 	return n, nil
@@ -181,13 +181,15 @@ func (n *Node) Close() error {
 	return nil
 }
 
-// inBackground calls f in a goroutine for which Close waits, unless the node is closed.
-func (n *Node) inBackground(f func()) {
+// inBackground calls f in a goroutine for which Close waits, unless the node is closed. It reports whether it did.
+func (n *Node) inBackground(f func()) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.ctx.Err() == nil {
-		n.work.Go(f)
+	if n.ctx.Err() != nil {
+		return false
 	}
+	n.work.Go(f)
+	return true
 }
 
 // Flights returns how many fetches from S3 are in progress, and the memory that they use.

@@ -43,7 +43,8 @@ func (p *parallel) isReaderFaster(pos int64, now time.Time) bool {
 
 // mayFetchInParallel reports whether the result of a request has enough bytes that may come from S3.
 func (n *Node) mayFetchInParallel(ctx context.Context, req *object.ReadRequest, res *object.Result, length int64) bool {
-	return length > 2*flight.PartBytes && res.Info.Strong() && !req.OnlyStored() && n.from(ctx, req.Key).Parallel > 1
+	return length > 2*flight.PartBytes && res.Info.Strong() && !req.OnlyStored() && req.Key.Variant == "" &&
+		n.from(ctx, req.Key).Parallel > 1
 }
 
 // fetchAhead asks for the next parts after each lap in which the reader was faster than S3.

@@ -25,7 +25,7 @@ const maxRestarts = 2
 //
 // Errors are *object.OriginError (S3's own answer), object.ErrUnsatisfiableRange,
 // ErrUnknownBucket, ErrBusy, ErrGone (S3 replaced the object faster than it could be read),
-// ErrBroken, or the context's.
+// ErrBroken, or the context's. For a variant they may also be *object.DeriveError and ErrCannotDerive.
 //
 // Open changes the request's Key: it sets the origin ID (Place), and may replace the strings by copies.
 func (s *Buckets) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
@@ -34,7 +34,15 @@ func (s *Buckets) Open(ctx context.Context, req *object.ReadRequest) (*object.Re
 		return nil, object.ErrUnknownBucket
 	}
 	req.Key.Place = b.Place
-	n := s.node
+	if req.Key.Variant != "" {
+		return s.node.variants.read(ctx, b, req)
+	}
+	return b.open(ctx, req)
+}
+
+// open is Buckets.Open for a key that has the bucket's origin ID.
+func (b *bucket) open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	n := b.node
 	n.comparePending(&req.Key)
 	if n.purges.IsPending(req.Key) {
 		revalidating := *req
@@ -96,6 +104,7 @@ func (n *Node) openAtOwner(ctx context.Context, req *object.ReadRequest) (res *o
 		case c.ifShared && errors.Is(err, object.ErrNotHeld):
 			notShared = true
 		case refusesOnlyBytes(req, err): // a node of release 0.2.0 returns its cached refusal of a GET
+		case errors.Is(err, object.ErrCannotDerive):
 		case isPassedOver(ctx, err):
 			n.passedOver.unreachable(c.node)
 		default:
@@ -117,7 +126,7 @@ type responder struct {
 // complete extends a node's result to the whole range, and keeps a copy of a popular small object in the hot
 // set. On an error the result's body is closed.
 func (n *Node) complete(ctx context.Context, req *object.ReadRequest, res *object.Result, by responder) error {
-	if req.HeadOnly || res.Outcome == object.Bypass {
+	if req.HeadOnly || res.Outcome == object.Bypass || res.Info.Unchanged {
 		return nil
 	}
 	from, to, err := req.Range.Resolve(res.Info.Size)

@@ -160,9 +160,10 @@ func isReplaced(old, now *object.Info, err error) bool {
 	return ok && old.Strong() && refused.Status == http.StatusNotFound && !refused.Replica
 }
 
-// needsPurge reports whether a version is replaced, and no purge has covered it yet.
+// needsPurge reports whether a version is replaced, and no purge has covered it yet. Another version of a
+// variant does not show that the source has changed: a second job may give other bytes.
 func (n *Node) needsPurge(key object.Key, old, now *object.Info, err error) bool {
-	return n.purge != nil && isReplaced(old, now, err) && n.checkPurges(key, old) != purge.Dead
+	return n.purge != nil && key.Variant == "" && isReplaced(old, now, err) && n.checkPurges(key, old) != purge.Dead
 }
 
 // purgeIfReplaced starts the purge of a version that needs one.

@@ -46,10 +46,18 @@ func (s *spread) ringOf(size int64) *ring.Ring {
 	return s.near
 }
 
+// ringFor is ringOf for a key. The owner of a variant is needed before its size is known, so the size does not count.
+func (s *spread) ringFor(key object.Key, size int64) *ring.Ring {
+	if key.Variant != "" {
+		size = 0
+	}
+	return s.ringOf(size)
+}
+
 // actingRing returns the ring under which this node reads an object from S3. A node that does so for its
 // zone does not stand in for the owner of all zones.
 func (s *spread) actingRing(key object.Key, extent, size int64) *ring.Ring {
-	r := s.ringOf(size)
+	r := s.ringFor(key, size)
 	if r == s.near || isFirst(r.Load().Owners(key, extent), s.self) ||
 		!isFirst(s.near.Load().Owners(key, extent), s.self) {
 		return r
@@ -59,7 +67,7 @@ func (s *spread) actingRing(key object.Key, extent, size int64) *ring.Ring {
 
 // owners returns an extent's owner and its successors.
 func (s *spread) owners(key object.Key, extent, size int64) []string {
-	return s.ringOf(size).Load().Owners(key, extent)
+	return s.ringFor(key, size).Load().Owners(key, extent)
 }
 
 // owns reports whether this node is the extent's owner.
@@ -88,9 +96,9 @@ const maxCandidates = 3 * ring.Candidates
 //
 // The list ends before this node, which then reads from S3. size is 0 if it is not known.
 func (s *spread) candidates(dst []candidate, key object.Key, extent, size int64) []candidate {
-	r := s.ringOf(size)
+	r := s.ringFor(key, size)
 	owners := r.Load().Owners(key, extent)
-	if size == 0 && r == s.near && s.sharedSize() > 0 && !s.large.has(key) {
+	if size == 0 && r == s.near && s.sharedSize() > 0 && key.Variant == "" && !s.large.has(key) {
 		for _, name := range s.far.Load().Owners(key, extent) {
 			ifShared := !isFirst(owners, name)
 			if name == s.self && !ifShared {

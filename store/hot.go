@@ -154,7 +154,7 @@ func (h *hotSet) put(o *HotObject) {
 
 // hotWeight returns the memory in bytes that an object takes in the hot set.
 func hotWeight(key object.Key, info *object.Info, body int) int64 {
-	n := hotOverhead + body + len(key.Bucket) + len(key.Name) + len(key.Version) + len(info.ETag)
+	n := hotOverhead + body + len(key.Bucket) + len(key.Name) + len(key.Version) + len(key.Variant) + len(info.ETag)
 	for _, f := range info.Header {
 		n += hotFieldOverhead + 2*(len(f.Name)+len(f.Value))
 	}

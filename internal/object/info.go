@@ -54,6 +54,8 @@ type Info struct {
 	Replica bool
 	// Partial says that the info came from a 206, so Header lacks the checksums of the whole object.
 	Partial bool
+	// Unchanged says of a variant that clients get its source instead. Such a variant is empty, and only nodes see it.
+	Unchanged bool
 }
 
 // Strong reports whether the version has a strong validator (RFC 9110 §8.8.3). Without one, its
@@ -113,6 +115,7 @@ const (
 	infoFormat    = 1
 	replicaFlag   = 1
 	partialFlag   = 2
+	unchangedFlag = 4
 	maxInfoFields = 512
 )
 
@@ -131,6 +134,9 @@ func (i *Info) Append(dst []byte) ([]byte, error) {
 	}
 	if i.Partial {
 		format += partialFlag
+	}
+	if i.Unchanged {
+		format += unchangedFlag
 	}
 	dst = append(dst, format)
 	dst = append(dst, i.Version[:]...)
@@ -154,12 +160,12 @@ const infoFixedBytes = 1 + 16 + 8 + 8 + 8 + PurgeIndexBytes
 // DecodeInfo decodes an info that Append has encoded. b must contain nothing else. The result
 // shares no memory with b.
 func DecodeInfo(b []byte) (Info, error) {
-	if len(b) < infoFixedBytes || len(b) > MaxInfoBytes || b[0]-infoFormat > replicaFlag|partialFlag {
+	if len(b) < infoFixedBytes || len(b) > MaxInfoBytes || b[0]-infoFormat > replicaFlag|partialFlag|unchangedFlag {
 		return Info{}, errInfo
 	}
 	var i Info
 	flags := b[0] - infoFormat
-	i.Replica, i.Partial = flags&replicaFlag != 0, flags&partialFlag != 0
+	i.Replica, i.Partial, i.Unchanged = flags&replicaFlag != 0, flags&partialFlag != 0, flags&unchangedFlag != 0
 	i.Version = Version(b[1:17])
 	i.Size = int64(binary.LittleEndian.Uint64(b[17:]))
 	i.LastModified = decodeTime(b[25:])

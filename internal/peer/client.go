@@ -141,7 +141,7 @@ func (c *Client) fits(conn *conn) bool {
 // promptTime, and a Read that needs the connection at once. The caller closes the Body. A hit with all bytes of a small
 // object may use the request's Lent.
 //
-// Errors of package object, including *object.OriginError, are returned as the node sent
+// Errors of package object, including *object.OriginError and *object.DeriveError, are returned as the node sent
 // them. object.ErrUnreachable, from Open or in the middle of the body, means that the
 // node gave no usable response and the rest must come from elsewhere. Its causes are: no
 // connection, a refusal, a timeout, a malformed frame, or an internal error that the node
@@ -215,6 +215,10 @@ func (c *Client) exchange(
 	if req.MaxSize > 0 && !conn.maxSize || req.Ahead && !conn.partial { // it would not do what is asked
 		b.finish(true)
 		return nil, object.ErrNotHeld
+	}
+	if req.Key.Variant != "" && !conn.variants {
+		b.finish(true)
+		return nil, object.ErrCannotDerive
 	}
 	h, err := c.roundTrip(ctx, b, req)
 	if err != nil {

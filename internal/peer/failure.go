@@ -29,6 +29,9 @@ const (
 	// failedMarked is a delete marker's time and version, followed by failedOrigin or failedBefore.
 	// It is sent only to nodes whose hello says that they support it.
 	failedMarked failure = 11
+	// These answer only requests for variants, which older nodes do not send.
+	failedDerive       failure = 12 // followed by an *object.DeriveError
+	failedCannotDerive failure = 13
 )
 
 // errTimeUp means that the owner had no response when the client's time limit ended. The
@@ -48,6 +51,7 @@ var wireErrors = [...]struct {
 	{failedBucket, object.ErrUnknownBucket, "unknown_bucket"},
 	{failedRange, object.ErrUnsatisfiableRange, "range"},
 	{failedTime, errTimeUp, "canceled"},
+	{failedCannotDerive, object.ErrCannotDerive, "cannot_derive"},
 }
 
 const (
@@ -62,6 +66,11 @@ const (
 func appendFailure(dst []byte, err error) []byte {
 	if err == nil {
 		return append(dst, byte(failedNot))
+	}
+	if refused, ok := errors.AsType[*object.DeriveError](err); ok {
+		dst = binary.LittleEndian.AppendUint16(append(dst, byte(failedDerive)), uint16(refused.Status))
+		dst = binary.LittleEndian.AppendUint32(dst, milliseconds(refused.RetryAfter))
+		return appendBytes(appendBytes(dst, cut(refused.Code, maxCodeBytes)), cut(refused.Message, maxMessageBytes))
 	}
 	if origin, ok := errors.AsType[*object.OriginError](err); ok {
 		if origin.Remembered > 0 {
@@ -124,6 +133,8 @@ func (f *fields) failure() error {
 		return nil
 	case number == failedMarked:
 		return f.marked()
+	case number == failedDerive:
+		return f.deriveError()
 	case number == failedOrigin, number == failedBefore:
 		var left time.Duration
 		if number == failedBefore {
@@ -142,6 +153,17 @@ func (f *fields) failure() error {
 	}
 }
 
+// deriveError decodes what follows failedDerive.
+func (f *fields) deriveError() error {
+	status, retry := f.u16(), time.Duration(f.u32())*time.Millisecond
+	if status > maxStatus {
+		f.Fail()
+	}
+	return &object.DeriveError{
+		Status: int(status), RetryAfter: retry, Code: f.str(maxCodeBytes), Message: f.str(maxMessageBytes),
+	}
+}
+
 func (n failure) err() error {
 	for _, t := range wireErrors {
 		if n == t.number {
@@ -153,7 +175,7 @@ func (n failure) err() error {
 
 // kinds returns all values of kindOf.
 func kinds() []string {
-	all := []string{"unreachable", "origin"}
+	all := []string{"unreachable", "origin", "derive"}
 	for _, t := range wireErrors {
 		all = append(all, t.kind)
 	}
@@ -164,6 +186,9 @@ func kinds() []string {
 func kindOf(err error) string {
 	if _, ok := errors.AsType[*object.OriginError](err); ok {
 		return "origin"
+	}
+	if _, ok := errors.AsType[*object.DeriveError](err); ok {
+		return "derive"
 	}
 	for _, t := range wireErrors {
 		if errors.Is(err, t.err) {

@@ -137,7 +137,7 @@ func (h *head) fits(req *object.ReadRequest) bool {
 	} else if !h.full {
 		return false
 	}
-	if req.HeadOnly {
+	if req.HeadOnly || h.info.Unchanged && req.Key.Variant != "" {
 		return h.length == 0
 	}
 	from, to, err := req.Range.Resolve(size)

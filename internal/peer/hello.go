@@ -21,6 +21,7 @@ type hello struct {
 	observed              bool   // the node supports observed
 	maxSize               bool   // the node supports object.ReadRequest.MaxSize
 	partial               bool   // the node supports partial infos, and AcceptsPartial, Ahead and Purpose
+	variants              bool   // the node supports keys with a Variant, and their errors
 }
 
 const (
@@ -32,6 +33,7 @@ const (
 	helloObserved       = 1 << 2
 	helloMaxSize        = 1 << 3
 	helloPartial        = 1 << 4
+	helloVariants       = 1 << 5
 )
 
 func (h *hello) append(dst []byte) []byte {
@@ -58,6 +60,9 @@ func (h *hello) append(dst []byte) []byte {
 	if h.partial {
 		flags |= helloPartial
 	}
+	if h.variants {
+		flags |= helloVariants
+	}
 	if flags != 0 {
 		dst = append(dst, flags)
 	}
@@ -78,7 +83,7 @@ func decodeHello(b []byte) (hello, error) {
 	if len(f.Rest()) > 0 {
 		flags := f.Byte()
 		h.clear, h.markers, h.observed = flags&helloClear != 0, flags&helloMarkers != 0, flags&helloObserved != 0
-		h.maxSize, h.partial = flags&helloMaxSize != 0, flags&helloPartial != 0
+		h.maxSize, h.partial, h.variants = flags&helloMaxSize != 0, flags&helloPartial != 0, flags&helloVariants != 0
 	}
 	return h, nil
 }

@@ -16,6 +16,7 @@ type conn struct {
 	observed    bool         // the node supports observed
 	maxSize     bool         // the node supports object.ReadRequest.MaxSize
 	partial     bool         // the node supports partial infos, and AcceptsPartial, Ahead and Purpose
+	variants    bool         // the node supports keys with a Variant
 	council     [16]byte     // this node's council at the time of the hello
 	credentials *credentials // this node's credentials when the other side was last verified
 	idleSince   time.Time

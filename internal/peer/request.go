@@ -12,7 +12,8 @@ import (
 const (
 	maxRequestIDBytes = 128
 	maxETagBytes      = 2 << 10
-	// maxKeyBytes is the length of the longest canonical key that object.ParseKey accepts.
+	// maxKeyBytes is the length of the longest canonical key of a source that object.ParseKey accepts. It leaves room
+	// for a variant of any name that S3 accepts.
 	maxKeyBytes = 3*(4096+2) + 2 + 8
 )
 

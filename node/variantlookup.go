@@ -1,0 +1,182 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/purge"
+)
+
+// errOutdated says that the stored variant is made from another version than the source's present one.
+var errOutdated = errors.New("the variant is outdated")
+
+// open is openAsOwner for a variant.
+func (v *variants) open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	n := v.node
+	unleased := !n.isLeased(req.Key) // before the purge marks are read
+	f, ok := v.lookup(ctx, req)
+	switch {
+	case !ok:
+		return v.make(ctx, req, ifMissing)
+	case req.OnlyIfHave: // the other node checks its age and purges itself
+		return v.serveCounted(ctx, req, f)
+	}
+	s := n.checkInfo(req.Key, f, unleased)
+	res, err := v.useStored(ctx, req, &s)
+	switch {
+	case errors.Is(err, object.ErrNotHeld): // the bytes are lost, or the client allows no request to S3
+		return v.make(ctx, req, evenIfStored)
+	case errors.Is(err, errOutdated):
+		if res, err = v.make(ctx, req, ifMissing); err == nil {
+			res.Changed = res.Outcome == object.Miss
+		}
+	}
+	return res, err
+}
+
+// lookup finds a stored variant that no hard purge covers, with the bytes that the reader needs.
+func (v *variants) lookup(ctx context.Context, req *object.ReadRequest) (f found, ok bool) {
+	n := v.node
+	f = found{outcome: object.Hit, source: object.SourceDisk, changes: n.changes.now(req.Key)}
+	info, ok := n.store.Info(req.Key)
+	if !ok && !req.OnlyIfHave && allowsStoring(req) && v.copyFromFormerOwner(ctx, req.Key) {
+		f.source, f.changes = object.SourcePeer, 0
+		info, ok = n.store.Info(req.Key)
+	}
+	if !ok || n.checkPurges(req.Key, &info) == purge.Dead {
+		return found{}, false
+	}
+	f.info, f.life = &info, n.lifetime(req.Key, &info)
+	return f, f.life.Keep && v.hasBytes(req, &info)
+}
+
+// hasBytes reports whether the bytes that a reader needs of a variant are stored, and not dead.
+func (v *variants) hasBytes(req *object.ReadRequest, info *object.Info) bool {
+	from, to, err := req.Range.Resolve(info.Size)
+	return req.HeadOnly || err != nil || v.node.isStored(req.Key, info.Pin(), from, to, v.mark(req.Key, info))
+}
+
+// mark returns the purge mark for a reader's bytes. Purges after the info's purge index are left out: the info would
+// be dead too.
+func (v *variants) mark(key object.Key, info *object.Info) object.PurgeIndex {
+	return purge.Lower(v.node.purgeMark(key, info), info.Note)
+}
+
+// useStored answers with a stored variant if it is fresh, if the source's info confirms it, or if it may be served
+// stale. The source's read decides whether S3 is asked, and whether in the background.
+func (v *variants) useStored(ctx context.Context, req *object.ReadRequest, s *storedInfo) (*object.Result, error) {
+	use := s.use(req)
+	if (use == object.UseFresh || use == object.UseStale) &&
+		!v.node.confirmsHead(req, s.life, s.age, func() bool { return true }) {
+		return v.serveCounted(ctx, req, s.usedAs(use))
+	}
+	source, err := readSource(ctx, v.node.from(ctx, req.Key), confirmationRequest(req, s.info))
+	if err != nil {
+		return v.withoutSource(ctx, req, s, err)
+	}
+	info := renewedBy(&source.Info, s.info)
+	if info == nil || !v.node.lifetime(req.Key, info).Keep || !v.hasBytes(req, info) {
+		return nil, errOutdated
+	}
+	if allowsStoring(req) {
+		v.putInfo(req.Key, info)
+	}
+	return v.serve(ctx, req, v.confirmed(req.Key, info, source))
+}
+
+// withoutSource answers a reader after the source's info could not be read.
+func (v *variants) withoutSource(
+	ctx context.Context, req *object.ReadRequest, s *storedInfo, err error,
+) (*object.Result, error) {
+	switch use := s.use(req); {
+	case isAbsent(err):
+		v.node.dropInfo(req.Key, s.info.Version)
+		return nil, err
+	case use != object.UseNot && isServerError(err) && ctx.Err() == nil:
+		return v.serve(ctx, req, s.usedAs(use))
+	case errors.Is(err, object.ErrNotHeld):
+		return nil, err
+	}
+	f, err := s.withoutS3(ctx, req, err)
+	if err != nil {
+		return nil, err
+	}
+	return v.serve(ctx, req, f)
+}
+
+// notHeld returns the error for a reader that accepts only a stored variant, if there is none: S3's cached 404 or 403
+// for the source, or object.ErrNotHeld.
+func (v *variants) notHeld(ctx context.Context, req *object.ReadRequest) error {
+	source := sourceRequest(req)
+	if cached, _ := v.node.absences.get(source.Key); cached != nil && !req.OnlyIfHave {
+		source.HeadOnly = true
+		if _, err := v.node.OpenLocal(ctx, source); isAbsent(err) {
+			return err
+		}
+	}
+	return object.ErrNotHeld
+}
+
+// confirmed returns the lookup's result for a stored variant that a read of its source has confirmed.
+func (v *variants) confirmed(key object.Key, info *object.Info, source *object.Result) found {
+	f := found{
+		info: info, life: v.node.lifetime(key, info), outcome: source.Outcome, source: object.SourceDisk,
+		status: source.ForwardStatus, requested: source.Requested, collapsed: source.Collapsed,
+	}
+	if f.outcome == object.Miss || f.outcome == object.Bypass { // for a variant these say that a job has made it
+		f.outcome = object.Revalidated
+	}
+	return f
+}
+
+// serveCounted is serve for a read that did not need the source. Other reads are counted as the source's.
+func (v *variants) serveCounted(ctx context.Context, req *object.ReadRequest, f found) (*object.Result, error) {
+	res, err := v.serve(ctx, req, f)
+	if err == nil {
+		v.node.policy(req.Key).count.result(res)
+	}
+	return res, err
+}
+
+// serve answers with a stored variant. The error is object.ErrNotHeld if its first byte is missing.
+func (v *variants) serve(ctx context.Context, req *object.ReadRequest, f found) (*object.Result, error) {
+	n := v.node
+	res, err := v.result(req, &f)
+	switch {
+	case err != nil:
+		return nil, err
+	case f.info.Size == 0 && n.spread.owns(req.Key, 0, 0):
+		n.putHot(req.Key, f.info, nil, f.changes)
+	case req.HeadOnly:
+		n.putHotInfo(req.Key, f.info)
+	case res.Length > 0 && !n.setSmallBody(req.Key, &f, res):
+		if err := v.openStored(ctx, req, v.mark(req.Key, f.info), res); err != nil {
+			return nil, err
+		}
+	}
+	return res, nil
+}
+
+// result returns a reader's result without its body.
+func (v *variants) result(req *object.ReadRequest, f *found) (*object.Result, error) {
+	res := &object.Result{
+		Info: *f.info, Source: f.source, Outcome: f.outcome, Collapsed: f.collapsed,
+		TTL: v.node.ttl(v.node.now(), f.info, f.life), Requested: f.requested, ForwardStatus: f.status,
+	}
+	if f.outcome == object.Stale {
+		res.TTL = min(res.TTL, -time.Second)
+	}
+	if req.HeadOnly || f.info.Unchanged {
+		return res, nil
+	}
+	from, to, err := req.Range.Resolve(f.info.Size)
+	res.Offset, res.Length = from, to-from
+	return res, err
+}
+
+// allowsStoring reports whether a reader's variant may be stored.
+func allowsStoring(req *object.ReadRequest) bool {
+	return !req.Transient && (req.Wish == nil || !req.Wish.NoStore)
+}

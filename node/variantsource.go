@@ -1,0 +1,181 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/obs/trace"
+)
+
+// anyAge is a limit in a request's cache directives that every object meets.
+const anyAge = 50 * 365 * 24 * time.Hour
+
+// sourceRequest returns the request for the whole source of a reader's variant, with the reader's cache directives.
+func sourceRequest(req *object.ReadRequest) *object.ReadRequest {
+	source := &object.ReadRequest{Key: req.Key.Source(), AcceptsPartial: true, Wish: req.Wish, RequestID: req.RequestID}
+	if req.Suspect != (object.Version{}) {
+		source.Wish = withNoCache(req.Wish)
+	}
+	return source
+}
+
+// confirmationRequest returns the request for the source's info, to confirm a stored variant.
+func confirmationRequest(req *object.ReadRequest, variant *object.Info) *object.ReadRequest {
+	source := sourceRequest(req)
+	source.HeadOnly = true
+	if req.Purpose == object.ToOpen {
+		source.Purpose = object.ToOpen
+	}
+	if source.Wish == nil && mayMixVersions(req, variant.Size) { // any max-age rules out stale-while-revalidate
+		source.Wish = &object.CacheControl{MaxAge: anyAge, MaxStale: object.NoLimit}
+	}
+	return source
+}
+
+// readSource reads a source as a client of this node would. The result's time of validation is by this node's clock.
+func readSource(ctx context.Context, b *bucket, req *object.ReadRequest) (*object.Result, error) {
+	asked := b.node.now()
+	res, err := b.open(ctx, req)
+	if err == nil && res.Source == object.SourcePeer && (res.Outcome == object.Stale || res.Outcome == object.Bypass) {
+		res.Info.Validated = asked.Add(res.TTL - b.node.lifetime(req.Key, &res.Info).Fresh) // see setValidated
+	}
+	return res, err
+}
+
+// source is one reader's read of a whole source. One GET brings the info and the bytes. If the reader starts a job,
+// the job takes the source over.
+type source struct {
+	bucket *bucket
+	req    *object.ReadRequest
+	res    *object.Result // its Body is only used through first
+	// detach stops the reader's context from ending the read. It returns false if that has happened.
+	detach func() bool
+	cancel context.CancelFunc
+
+	mu    sync.Mutex
+	first *firstBody // nil if res has no body
+	lent  bool       // the Deriver has got first
+}
+
+// openSource reads the source of a reader's variant. The caller closes it.
+func (v *variants) openSource(ctx context.Context, req *object.ReadRequest) (*source, error) {
+	s := &source{bucket: v.node.from(ctx, req.Key), req: sourceRequest(req)}
+	own, cancel := context.WithCancel(trace.Detach(v.node.ctx, ctx))
+	s.cancel, s.detach = cancel, context.AfterFunc(ctx, cancel)
+	var err error
+	if s.res, err = readSource(own, s.bucket, s.req); err != nil {
+		s.close()
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		return nil, err
+	}
+	if s.res.Body != nil {
+		s.first = &firstBody{body: s.res.Body}
+	}
+	// The fetch would go on for as long as the body is open, and a Deriver may need only some ranges of such an object.
+	if s.res.Info.Size > object.ExtentBytes && s.res.Info.Strong() && s.res.Outcome != object.Bypass {
+		s.takeFirst().close()
+	}
+	return s, nil
+}
+
+// takeFirst returns the first body to the first caller, and nil to all others.
+func (s *source) takeFirst() *firstBody {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.lent {
+		return nil
+	}
+	s.lent = true
+	return s.first
+}
+
+// open implements object.Original.Open. While the source is being stored, the first body stays open until the job
+// ends, even if the Deriver has closed it: otherwise the fetch would stop, and a later call would need another GET.
+func (s *source) open(ctx context.Context, r object.Range) (io.ReadCloser, error) {
+	if r.Kind != object.Whole && s.res.Stored {
+		return s.openAgain(ctx, r)
+	}
+	first := s.takeFirst()
+	if first == nil || r.Kind != object.Whole {
+		first.close()
+		return s.openAgain(ctx, r)
+	}
+	return &lentBody{firstBody: first, staysOpen: s.res.Stored, stop: context.AfterFunc(ctx, s.cancel)}, nil
+}
+
+// openAgain reads the same version once more. Its age does not matter.
+func (s *source) openAgain(ctx context.Context, r object.Range) (io.ReadCloser, error) {
+	req := *s.req
+	req.Range = r
+	req.Wish = &object.CacheControl{NoStore: !allowsStoring(s.req), MaxAge: object.NoLimit, MaxStale: anyAge}
+	res, err := s.bucket.open(ctx, &req)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("read the source: %w", err)
+	case stableVersion(&res.Info) != stableVersion(&s.res.Info):
+		closeBody(res)
+		return nil, fmt.Errorf("read the source: %w", object.ErrGone)
+	case res.Body == nil:
+		return io.NopCloser(strings.NewReader("")), nil
+	}
+	return res.Body, nil
+}
+
+// close ends the read.
+func (s *source) close() {
+	s.detach()
+	s.cancel()
+	s.first.close()
+}
+
+// firstBody is the body of a source's first read. The job may close it while the Deriver reads it.
+type firstBody struct {
+	mu   sync.Mutex
+	body io.ReadCloser // nil once it is closed
+}
+
+// Read implements io.Reader.
+func (b *firstBody) Read(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.body == nil {
+		return 0, io.ErrClosedPipe
+	}
+	return b.body.Read(p)
+}
+
+// close may be called more than once, and on nil.
+func (b *firstBody) close() {
+	if b == nil {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.body != nil {
+		b.body.Close()
+		b.body = nil
+	}
+}
+
+// lentBody is the first body as the Deriver has it.
+type lentBody struct {
+	*firstBody
+	staysOpen bool
+	stop      func() bool // stops the Deriver's context from ending the read
+}
+
+// Close implements io.Closer.
+func (b *lentBody) Close() error {
+	b.stop()
+	if !b.staysOpen {
+		b.close()
+	}
+	return nil
+}

@@ -1,0 +1,96 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+
+	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/store"
+)
+
+// put stores a variant that a job has made, and reports whether all of it is on the disk.
+func (v *variants) put(key object.Key, info *object.Info, body []byte) bool {
+	n := v.node
+	isStored := v.putInfo(key, info)
+	if isStored {
+		if err := v.putChunks(key, info, info.Note, bytes.NewReader(body)); err != nil {
+			n.log.Debug("cannot store a variant", "key", key.String(), "err", err)
+			isStored = false
+		}
+	}
+	// The hot set also works without a disk.
+	if info.Size <= store.HotMax && n.lifetime(key, info).Keep && n.spread.owns(key, 0, 0) {
+		n.putHot(key, info, bytes.Clone(body), 0)
+	}
+	return isStored
+}
+
+// putInfo stores or renews a variant's info, and reports whether its version is the stored one now. Jobs end in any
+// order, so the info does not replace one whose source was validated later.
+func (v *variants) putInfo(key object.Key, info *object.Info) bool {
+	n := v.node
+	mu := &v.storing[int(key.Hash()[0])%len(v.storing)]
+	mu.Lock()
+	defer mu.Unlock()
+	if n.checkPurges(key, info) == purge.Dead {
+		return false
+	}
+	stored, ok := n.store.Info(key)
+	if ok && stored.Validated.After(info.Validated) && n.checkPurges(key, &stored) == purge.Alive {
+		return stored.Version == info.Version
+	}
+	return n.putInfo(new(infoFetch), key, info)
+}
+
+// putChunks stores all bytes of a variant.
+func (v *variants) putChunks(key object.Key, info *object.Info, purgeIndex object.PurgeIndex, body io.Reader) error {
+	buf := make([]byte, object.ChunkLen(info.Size, 0))
+	for chunk := range object.Chunks(info.Size) {
+		data := buf[:object.ChunkLen(info.Size, chunk)]
+		if _, err := io.ReadFull(body, data); err != nil {
+			return fmt.Errorf("read chunk %d: %w", chunk, err)
+		}
+		if err := v.node.store.PutChunk(key, info.Version, info.Size, chunk, purgeIndex, data); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copyFromFormerOwner copies a variant from a node that owned it before, and reports whether its info is stored now.
+// Concurrent readers share one copy.
+func (v *variants) copyFromFormerOwner(ctx context.Context, key object.Key) bool {
+	n, hash := v.node, key.Hash()
+	if n.peers == nil || !n.canStore() {
+		return false
+	}
+	isCopied, _, _ := v.copying.Do(string(hash[:]), func() (any, error) {
+		if _, ok := n.store.Info(key); ok {
+			return true, nil
+		}
+		info := n.handOff.info(ctx, key, "", false)
+		return info != nil && v.copyVersion(ctx, key, info), nil
+	})
+	return isCopied.(bool)
+}
+
+// copyVersion stores a former owner's variant, if that node has all of its bytes. They are stored with the purge
+// mark that the request names, as in copyJob.copyBlocks.
+func (v *variants) copyVersion(ctx context.Context, key object.Key, info *object.Info) bool {
+	if info.Size > 0 {
+		mark := v.mark(key, info)
+		get, end := v.node.handOff.body(ctx, key, info.Pin(), mark, 0, info.Size)
+		if get == nil {
+			return false
+		}
+		defer get.Close()
+		if end != info.Size || v.putChunks(key, info, mark, get.Body) != nil {
+			return false
+		}
+		v.node.policy(key).count.formerBytes.Add(int(info.Size))
+	}
+	return v.putInfo(key, info)
+}
