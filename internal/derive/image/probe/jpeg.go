@@ -37,9 +37,10 @@ func (p *parser) readJPEG() {
 	j := jpegParser{parser: p}
 	p.skip(2)
 	for previous := byte(markerSOI); p.err == nil; {
+		start := p.offset
 		marker := j.nextMarker()
 		if previous == markerSOS && p.err == nil && p.file != nil {
-			p.Scan = bytes.TrimRight(p.file[:p.offset-1], "\xff")
+			p.BeforeScan, p.Scan = p.file[:start], bytes.TrimRight(p.file[start:p.offset-1], "\xff")
 		}
 		if marker == markerEOI {
 			break

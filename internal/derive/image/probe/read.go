@@ -21,8 +21,8 @@ type Layout struct {
 	Profile []byte
 	// Parts are the frames of a GIF or WebP.
 	Parts []Part
-	// Scan ends with the last byte of a JPEG's last scan, and begins where the file does.
-	Scan []byte
+	// Scan is the coded data of a JPEG's last scan, and BeforeScan all that precedes it.
+	Scan, BeforeScan []byte
 	// Crop is the visible part of an AVIF.
 	Crop image.Rectangle
 }

@@ -1,0 +1,118 @@
+package codec
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"image"
+	"image/jpeg"
+	"io"
+
+	"github.com/gen2brain/jpegn"
+	strictjpeg "github.com/kovidgoyal/imaging/jpeg"
+
+	"rookery/internal/derive/image/probe"
+)
+
+// decodeJPEG tries the decoder that can shrink, and then the one that reads more kinds of files.
+//
+// The first decoder hides damage: it stops, or repeats the last colour. decodeShrunk
+// can notice that only in a file with one scan, so other files go to the second at once.
+// So do files with four channels, whose colours the first decoder gets wrong.
+func decodeJPEG(file []byte, layout *probe.Layout, shrink int) (image.Image, int, error) {
+	if layout.Scans > probe.MaxScans {
+		return nil, 0, fmt.Errorf("%w: JPEG with more than %d scans", probe.ErrUnsupported, probe.MaxScans)
+	}
+	if layout.Scans == 1 && !layout.Progressive && !layout.CMYK {
+		if img := decodeShrunk(layout.BeforeScan, layout.Scan, shrink); img != nil {
+			return img, shrink, nil
+		}
+	}
+	img, err := strictjpeg.Decode(bytes.NewReader(file))
+	if unsupported := strictjpeg.UnsupportedError(""); errors.As(err, &unsupported) {
+		return nil, 0, fmt.Errorf("%w: %w", probe.ErrUnsupported, err)
+	} else if err != nil {
+		return nil, 0, err
+	}
+	switch img.(type) {
+	case *image.YCbCr, *image.Gray, *image.CMYK:
+		return img, 1, nil
+	}
+	return packed(img), 1, nil
+}
+
+// tripwire is 40 bits of ones, stuffed. No Huffman code consists of ones alone (ITU T.81, annex C),
+// so a decoder that runs out of a scan's data and into these bytes stops.
+const tripwire = "\xff\x00\xff\x00\xff\x00\xff\x00\xff\x00"
+
+// decodeShrunk returns nil unless the first decoder wrote every block.
+func decodeShrunk(head, scan []byte, shrink int) image.Image {
+	defer func() { _ = recover() }() // The second decoder reports the error.
+	file, restarts := withTripwires(head, scan)
+	img, err := jpegn.Decode(file, &jpegn.Options{ScaleDenom: shrink})
+	if err != nil {
+		return nil
+	}
+	// A block that was not written is zero in all planes. For a grey image
+	// that is also black, and the second decoder settles it.
+	var unwritten func(x, y int) bool
+	switch img := img.(type) {
+	case *image.YCbCr:
+		// Cr is written last, and at zero it is beyond nearly all colours.
+		unwritten = func(x, y int) bool { return img.Cr[img.COffset(x, y)] == 0 && img.Y[img.YOffset(x, y)] < 128 }
+	case *image.Gray:
+		unwritten = func(x, y int) bool { return img.Pix[img.PixOffset(x, y)] == 0 }
+	default:
+		return nil
+	}
+	last := img.Bounds().Max.Sub(image.Pt(1, 1))
+	if unwritten(last.X, last.Y) {
+		return nil
+	}
+	// The decoder resumes at each restart marker, so a gap may be anywhere.
+	for y := last.Y; restarts && y >= 0; y -= 8 / shrink {
+		for x := last.X; x >= 0; x -= 8 / shrink {
+			if unwritten(x, y) {
+				return nil
+			}
+		}
+	}
+	return img
+}
+
+// withTripwires returns the file with a tripwire at the end of each restart interval and of the scan.
+func withTripwires(head, scan []byte) (file *bytes.Buffer, restarts bool) {
+	file = bytes.NewBuffer(make([]byte, 0, len(head)+len(scan)+len(scan)/64+64))
+	file.Write(head)
+	for {
+		i := bytes.IndexByte(scan, 0xff)
+		if i < 0 || i+1 == len(scan) {
+			break
+		}
+		file.Write(scan[:i])
+		switch scan[i+1] {
+		case 0xff: // a fill byte
+			scan = scan[i+1:]
+			continue
+		case 0:
+		default:
+			file.WriteString(tripwire)
+			restarts = true
+		}
+		file.Write(scan[i : i+2])
+		scan = scan[i+2:]
+	}
+	file.Write(scan)
+	file.WriteString(tripwire + "\xff\xd9")
+	return file, restarts
+}
+
+func encodeJPEG(w io.Writer, img image.Image, quality int) error {
+	switch img.(type) {
+	case *image.YCbCr, *image.Gray:
+	default:
+		// The encoder reads RGBA much faster than NRGBA. It ignores alpha.
+		img = (*image.RGBA)(packed(img))
+	}
+	return jpeg.Encode(w, img, &jpeg.Options{Quality: quality})
+}
