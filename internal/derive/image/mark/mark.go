@@ -50,7 +50,7 @@ const (
 const (
 	// MaxLength is the most pixels that a size, a margin or a spacing can have.
 	MaxLength = 1 << 16
-	// MaxTextRunes is the number of characters that are drawn. A longer text ends with an ellipsis.
+	// MaxTextRunes is the number of characters that are drawn. A longer text loses its middle.
 	MaxTextRunes = 512
 )
 

@@ -1,0 +1,110 @@
+// Package overlay draws watermarks. A mark never vanishes: it is drawn over transparent pixels too, and it shrinks
+// to fit an output that is too small for it. The work for a mark is bounded by the size of the output.
+package overlay
+
+import (
+	"errors"
+	"fmt"
+	"image"
+	"math"
+
+	"rookery/internal/derive/image/mark"
+)
+
+// Layer is the picture of all marks for outputs of one size. It is safe for concurrent use.
+type Layer struct {
+	pixels *image.NRGBA
+}
+
+var errImageCount = errors.New("the number of images differs from the number of image marks")
+
+// New draws marks in their order, for an output of w by h pixels. images has one image for each image mark, upright
+// and in sRGB. New does not change them.
+func New(marks []mark.Mark, images []image.Image, w, h int) (*Layer, error) {
+	layer, output := &Layer{&image.NRGBA{}}, image.Pt(w, h)
+	for i, m := range marks {
+		if err := m.Validate(); err != nil {
+			return nil, fmt.Errorf("mark %d: %w", i+1, err)
+		}
+		var stamp *image.NRGBA
+		var err error
+		switch {
+		case !m.IsImage():
+			stamp, err = textStamp(m, output)
+		case len(images) == 0:
+			err = errImageCount
+		default:
+			stamp, err = imageStamp(m, images[0], output)
+			images = images[1:]
+		}
+		if err != nil {
+			return nil, fmt.Errorf("mark %d: %w", i+1, err)
+		}
+		layer.add(m, stamp, output)
+	}
+	if len(images) > 0 {
+		return nil, errImageCount
+	}
+	return layer, nil
+}
+
+// Memory returns the most bytes that New holds at a time, without the marks' images and their conversion to NRGBA.
+func Memory(w, h int) int64 {
+	const perPixel = 20 // the layer while it grows, and up to three steps of a stamp
+	return perPixel*int64(w)*int64(h) + 512*int64(w+h) + 8<<20
+}
+
+// Draw puts the marks on dst, which has the size that New was given.
+func (l *Layer) Draw(dst *image.NRGBA) {
+	over(dst, l.pixels, dst.Rect.Min.Add(l.pixels.Rect.Min))
+}
+
+// Image returns the layer for another program to draw. Its bounds are the part of the output that has marks, and
+// are empty if there is nothing to draw. Its rows have no gaps. The caller must not change it.
+func (l *Layer) Image() *image.NRGBA {
+	return l.pixels
+}
+
+// add draws stamp, which it changes, at each place of m.
+func (l *Layer) add(m mark.Mark, stamp *image.NRGBA, output image.Point) {
+	if stamp.Rect.Empty() {
+		return
+	}
+	for i := 3; i < len(stamp.Pix); i += 4 {
+		stamp.Pix[i] = byte(math.Round(float64(stamp.Pix[i]) * m.Opacity))
+	}
+	bounds, size := l.pixels.Rect, stamp.Rect.Size()
+	for at := range places(m, size, output) {
+		bounds = bounds.Union(image.Rectangle{at, at.Add(size)})
+	}
+	if bounds = bounds.Intersect(image.Rectangle{Max: output}); bounds != l.pixels.Rect {
+		grown := image.NewNRGBA(bounds)
+		over(grown, l.pixels, l.pixels.Rect.Min)
+		l.pixels = grown
+	}
+	for at := range places(m, size, output) {
+		over(l.pixels, stamp, at)
+	}
+}
+
+// over draws src on dst, with its top left corner at a point. image/draw has no fast path for an NRGBA destination,
+// and would round the colours of the translucent pixels that src leaves uncovered.
+func over(dst, src *image.NRGBA, at image.Point) {
+	area := dst.Rect.Intersect(image.Rectangle{at, at.Add(src.Rect.Size())})
+	for y := area.Min.Y; y < area.Max.Y; y++ {
+		out := dst.Pix[dst.PixOffset(area.Min.X, y):][:4*area.Dx()]
+		in := src.Pix[(y-at.Y)*src.Stride+4*(area.Min.X-at.X):]
+		for x := 0; x < len(out); x += 4 {
+			if in[x+3] == 0 {
+				continue
+			}
+			s, d := in[x:x+4:x+4], out[x:x+4:x+4]
+			top, below := uint32(s[3])*255, uint32(d[3])*uint32(255-s[3])
+			total := top + below
+			for c := range 3 {
+				d[c] = byte((uint32(s[c])*top + uint32(d[c])*below + total/2) / total)
+			}
+			d[3] = byte((total + 127) / 255)
+		}
+	}
+}
