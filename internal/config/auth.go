@@ -10,10 +10,11 @@ import (
 // BucketAuth configures how clients prove who they are.
 type BucketAuth struct {
 	Enabled bool // false: clients need no credentials
+	Public  bool // with Enabled: clients without credentials may read too
 	Challenge
 	JWT        BucketJWT
 	SigV4      []SigV4Key // none: signatures are refused
-	SignedURLs SignedURLs // without Enabled they only sign the parameters of images
+	SignedURLs SignedURLs
 	S3         S3Access
 }
 
@@ -77,6 +78,9 @@ func (a *BucketAuth) keys(c *Config) keys {
 		key("enabled", boolean(&a.Enabled, false), "true",
 			"Clients must prove who they are; others get 403. "+
 				"The node does not start without a way to prove it: `jwt`, `sigv4`, `signed_urls` or `s3`"),
+		key("public", boolean(&a.Public, false).shownIf(on), "true",
+			"Clients without credentials may read too. Credentials that are sent are checked, so they can "+
+				"[sign the parameters of images](images.md#sign-the-parameters), lift watermarks or allow writes"),
 		challenge,
 		nested("jwt", a.JWT.section(a, c).shownIf(on)),
 		nested("sigv4", part(keys{nested("keys", list(&a.SigV4, (*SigV4Key).keys, a.checkSigV4Key))}, wantKeys)),
@@ -197,6 +201,14 @@ func (a *BucketAuth) checkSignedURLKey(k *SignedURLKey, s *section) {
 	}
 }
 
+// isRequired reports whether clients need credentials to read.
+func (a *BucketAuth) isRequired() bool { return a.Enabled && !a.Public }
+
+// hasOtherKeys reports whether the section has more than signatures that would need auth.enabled.
+func (a *BucketAuth) hasOtherKeys(s *section) bool {
+	return s.section("jwt").given || s.has("challenge") || a.S3.Enabled || a.Public
+}
+
 // check refuses a bucket with auth.enabled that no client could read, and one whose auth section
 // does not say whether it is on.
 func (a *BucketAuth) check(s *section) {
@@ -205,10 +217,10 @@ func (a *BucketAuth) check(s *section) {
 		a.SignedURLs = SignedURLs{}
 	}
 	switch {
-	case (s.section("jwt").given || s.has("challenge") || signatures || a.S3.Enabled) && !s.has("enabled"):
+	case (signatures || a.hasOtherKeys(s)) && !s.has("enabled"):
 		s.missing("enabled")
 	case !a.Enabled:
-		*a = BucketAuth{SignedURLs: a.SignedURLs} // for images.allow; see Bucket.checkImages
+		*a = BucketAuth{}
 	case a.S3.Enabled:
 		a.leaveToS3(s)
 	case !a.JWT.Enabled && !signatures:

@@ -167,8 +167,9 @@ func (b *Bucket) check(s *section) {
 	if b.Passthrough == 2 && b.S3.Prefix != "" {
 		s.fail("passthrough", "the settings are those of the whole bucket at S3, not only of s3.prefix: say list")
 	}
-	if b.Passthrough == 2 && !b.Auth.Enabled {
-		s.fail("passthrough", "everybody could read the bucket's settings: give auth.enabled: true, or say list")
+	if b.Passthrough == 2 && !b.Auth.isRequired() {
+		s.fail("passthrough",
+			"everybody could read the bucket's settings: give auth.enabled: true without auth.public, or say list")
 	}
 	tokens := len(b.Auth.JWT.WriteClaims)+len(b.Auth.JWT.DeleteClaims) > 0
 	if b.Writes && !tokens && !slices.ContainsFunc(b.Auth.SigV4, may) {

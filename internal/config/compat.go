@@ -66,7 +66,7 @@ func (d *document) readOld(root *section) *Config {
 		return nil
 	}
 	next := *d
-	next.findings, next.sections, next.old = findings{file: d.file}, nil, false
+	next.findings, next.sections, next.old, next.translated = findings{file: d.file}, nil, false, true
 	var c *Config
 	if root := next.open(done.Text); root != nil {
 		c = readConfig(root)

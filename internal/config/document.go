@@ -25,11 +25,12 @@ type document struct {
 	// readSecret reads a file with secrets; nil leaves the secrets empty.
 	readSecret func(path string) secretFile
 	// readZone reads node.zone_file; nil leaves the zone empty.
-	readZone func(path string) secretFile
-	unusable SecretFiles // the files with secrets that cause errors
-	anchors  map[string]ast.Node
-	sections []*section
-	old      bool // it is a file of Yatagarasu, whatever it says
+	readZone   func(path string) secretFile
+	unusable   SecretFiles // the files with secrets that cause errors
+	anchors    map[string]ast.Node
+	sections   []*section
+	old        bool // it is a file of Yatagarasu, whatever it says
+	translated bool // the text is the translation of an old file
 }
 
 // start is the position of errors about the whole file.

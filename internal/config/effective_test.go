@@ -48,6 +48,7 @@ func unmasked(t *testing.T, c *Config) string {
 func TestEffectiveParsesAgain(t *testing.T) {
 	for name, text := range map[string]string{
 		"smallest": smallest, "everything": everything, "old": oldFile, "tokens": tokensFile, "openfga": openFGAFile,
+		"images": imagesFile,
 		"credentials of S3": `
 node: {name: n}
 jwt: {enabled: true, algorithm: HS256, secret: 0123456789abcdef0123456789abcdef}

@@ -1,14 +1,10 @@
 package config
 
 import (
-	"maps"
 	"math"
-	"net/url"
-	"regexp"
-	"slices"
-	"strings"
 
-	"github.com/goccy/go-yaml"
+	"rookery/internal/derive/image/probe"
+	"rookery/internal/derive/image/spec"
 )
 
 // Images configures the images that a bucket derives from its objects. It is the zero value unless it is enabled.
@@ -31,6 +27,15 @@ type Images struct {
 	MaxVariants int                            // of each source
 	NewVariants struct{ PerSecond, Burst int } // of each client
 	Watermarks  []Watermark
+}
+
+// Defaults returns the settings with which the bucket's queries and presets are parsed.
+func (m *Images) Defaults() spec.Defaults {
+	d := spec.Defaults{Quality: m.Quality, MaxWidth: m.MaxWidth, MaxHeight: m.MaxHeight}
+	for _, name := range m.Formats {
+		d.Formats = append(d.Formats, probe.Format(name))
+	}
+	return d
 }
 
 // The parameters that clients may choose. Each value includes those before it.
@@ -60,11 +65,11 @@ func (b *Bucket) imagesSection() value {
 			"Named sets of [parameters](images.md#parameters), each a map or a query. Clients write `?preset=thumb`"),
 		key("engine", choice(&m.Engine, EngineGo, oneOf(EngineGo, EngineVips)...), "vips",
 			"`go` is built in. `vips` needs the program [`rookery-vips`](images.md#engines)"),
-		key("quality", integer(&m.Quality, 80, 100), "70", "The quality for requests without `q`"),
+		key("quality", integer(&m.Quality, spec.DefaultQuality, 100), "70", "The quality for requests without `q`"),
 		key("formats", someOf(&m.Formats, "jpeg", "png", "webp", "avif"), "[jpeg, png, webp]",
 			"The formats that `fmt` may name. WebP and AVIF are written only if they are listed"),
-		key("max_width", integer(&m.MaxWidth, 4096, longestSide), "2000", "The greatest width of a result, in pixels"),
-		key("max_height", integer(&m.MaxHeight, 4096, longestSide), "2000", "The greatest height of a result"),
+		key("max_width", integer(&m.MaxWidth, 4096, spec.MaxSide), "2000", "The greatest width of a result, in pixels"),
+		key("max_height", integer(&m.MaxHeight, 4096, spec.MaxSide), "2000", "The greatest height of a result"),
 		key("max_bytes", size(&m.MaxBytes, 50*mib, 1, gib), "20MiB", "The greatest size of a source"),
 		key("max_pixels", units(&m.MaxPixels, 1, 50_000_000, 1, math.MaxInt32), "25000000",
 			"The most pixels of a source, summed over its frames"),
@@ -79,85 +84,24 @@ func (b *Bucket) imagesSection() value {
 			key("burst", integer(&m.NewVariants.Burst, 100, mostPerSecond), "20", "Such images at once after a pause"),
 		})),
 		nested("watermarks", list(&m.Watermarks, b.watermarkKeys, b.checkWatermark)),
-	}, b.checkImages)
+	}, b.checkImages, m.checkPresets)
 }
 
 // checkImages refuses settings that look like a protection and are none.
 func (b *Bucket) checkImages(s *section) {
 	m := &b.Images
-	if !b.Auth.Enabled && (!m.Enabled || m.Allow == AllowPresets) {
-		b.Auth.SignedURLs = SignedURLs{}
-	}
 	marks := len(m.Watermarks) > 0
 	switch {
 	case !m.Enabled && marks:
 		s.fail("watermarks", "images are off, so clients would get them unmarked: say enabled: true, or remove the rules")
 	case !m.Enabled:
 	case marks && b.Auth.S3.Enabled:
-		s.fail("watermarks", "with auth.s3 clients have credentials with which S3 gives them the originals: leave one out")
+		s.doc.warn(s.keyAt("watermarks"), "%s: with auth.s3, the objects that they match get 403, "+
+			"and clients can still read them at S3", s.key("watermarks"))
 	case m.Allow == AllowSigned && len(b.Auth.SignedURLs.Keys)+len(b.Auth.SigV4) == 0 && !b.Auth.S3.Enabled:
-		s.fail("allow", "nobody could sign: give auth.signed_urls.keys")
+		s.fail("allow", "nobody could sign: give auth.signed_urls.keys and auth.enabled: true. "+
+			"With auth.public: true, other reads still need no credentials")
 	case m.Allow == AllowPresets && s.isEmpty("presets") && !marks:
 		s.doc.warn(s.at, "%s: clients can ask for nothing: give presets, or say allow: signed or any", s.name())
 	}
-}
-
-var presetName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
-
-// presetMap is a section whose keys are names that the file chooses.
-func presetMap(to *map[string]string) value {
-	return value{
-		field: to, kind: "map of names", initial: "none",
-		schema: schema{"type": []string{"object", "null"}, "additionalProperties": schema{
-			"type": []string{"string", "object"},
-		}},
-		read: func(s *section, key string) {
-			s = s.section(key)
-			for _, name := range s.order {
-				if !presetName.MatchString(name) {
-					s.doc.fail(s.keyAt(name), "%s: want a name of 1 to 64 letters, digits, dots, dashes or underscores",
-						s.key(name))
-				}
-				if *to == nil {
-					*to = map[string]string{}
-				}
-				(*to)[name] = readPreset(s, name).Encode()
-			}
-		},
-		shown: func() any {
-			if len(*to) == 0 {
-				return nil
-			}
-			var all yaml.MapSlice
-			for _, name := range slices.Sorted(maps.Keys(*to)) {
-				all = append(all, yaml.MapItem{Key: name, Value: (*to)[name]})
-			}
-			return all
-		},
-	}
-}
-
-// readPreset reads a map of parameters or a query.
-func readPreset(s *section, name string) url.Values {
-	if !s.isSection(name) {
-		all, _ := scalars(s, name, s.one(name), "a map of parameters or a query", fromText(parseQuery))
-		if len(all) == 0 {
-			return nil
-		}
-		return all[0]
-	}
-	own, query := s.section(name), url.Values{}
-	for _, parameter := range own.order {
-		query[parameter], _ = scalars(own, parameter, own.one(parameter), "a value",
-			func(v scalar) (string, string) { return v.text, "" })
-	}
-	return query
-}
-
-func parseQuery(text string) (query url.Values, problem string) {
-	query, err := url.ParseQuery(strings.TrimPrefix(text, "?"))
-	if err != nil {
-		return nil, "want a query such as w=200&h=200: " + err.Error()
-	}
-	return query, ""
 }

@@ -44,12 +44,19 @@ func (b *Bucket) sharesKeysWith(other *Bucket) bool {
 	return strings.HasPrefix(b.S3.Prefix, other.S3.Prefix) || strings.HasPrefix(other.S3.Prefix, b.S3.Prefix)
 }
 
-// isProtectedFrom reports whether the bucket "*" needs no credentials, and would bypass a rule of b.
+// isProtectedFrom reports whether the bucket "*" would bypass b's watermarks, or needs no credentials and would bypass
+// another rule of b.
 func (b *Bucket) isProtectedFrom(every *Bucket) bool {
 	filters := len(b.IPFilter.Allow)+len(b.IPFilter.Block) > 0 && !reflect.DeepEqual(b.IPFilter, every.IPFilter)
 	marks := len(b.Images.Watermarks) > 0 && !reflect.DeepEqual(b.Images.Watermarks, every.Images.Watermarks)
-	return b != every && !every.Auth.Enabled &&
-		(b.Auth.Enabled || b.OPA != nil || b.OpenFGA != nil || filters || marks)
+	return b != every &&
+		(marks || !every.Auth.isRequired() && (b.Auth.isRequired() || b.OPA != nil || b.OpenFGA != nil || filters))
+}
+
+// undoesMarksOf reports whether everybody gets the images from b that other has watermarks for.
+func (b *Bucket) undoesMarksOf(other *Bucket) bool {
+	return len(other.Images.Watermarks) > 0 && len(b.Images.Watermarks) == 0 &&
+		!b.Auth.isRequired() && b.OPA == nil && b.OpenFGA == nil && len(b.IPFilter.Allow) == 0
 }
 
 // hides reports whether "*" must not show the S3 bucket at a location of b. every is nil if there is no "*".
@@ -115,6 +122,11 @@ func (b *Bucket) shows(at *Location) bool {
 // warnOverlap is for a bucket other that has the same S3 bucket as a location of b.
 func (b *Bucket) warnOverlap(s *section, at *Location, other *Bucket, condition string) {
 	if !b.sharesKeysWith(other) {
+		return
+	}
+	if condition == "" && !s.doc.translated && (b.undoesMarksOf(other) || other.undoesMarksOf(b)) {
+		s.fail("name", "the buckets %q and %q both show objects of the S3 bucket %s, and one gives them to everybody "+
+			"without the other's watermarks: give it auth or watermarks", b.Name, other.Name, at.Bucket)
 		return
 	}
 	if rules := b.otherRules(other); len(rules) > 0 {

@@ -37,6 +37,9 @@ func (a *BucketAuth) leaveToS3(s *section) {
 		a.BearerChallenge && s.has("challenge") {
 		s.fail("s3", "S3 decides who may do what: leave out jwt, sigv4, signed_urls and challenge")
 	}
+	if a.Public {
+		s.fail("public", "with s3, only S3 decides who may read: leave it out")
+	}
 	*a = BucketAuth{Enabled: true, S3: a.S3}
 }
 

@@ -1,0 +1,91 @@
+package config
+
+import (
+	"maps"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/goccy/go-yaml"
+
+	"rookery/internal/derive/image/spec"
+)
+
+var presetName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
+
+// presetMap is a section whose keys are names that the file chooses.
+func presetMap(to *map[string]string) value {
+	return value{
+		field: to, kind: "map of names", initial: "none",
+		schema: schema{"type": []string{"object", "null"}, "additionalProperties": schema{
+			"type": []string{"string", "object"},
+		}},
+		read: func(s *section, key string) {
+			s = s.section(key)
+			for _, name := range s.order {
+				if !presetName.MatchString(name) {
+					s.doc.fail(s.keyAt(name), "%s: want a name of 1 to 64 letters, digits, dots, dashes or underscores",
+						s.key(name))
+				}
+				if *to == nil {
+					*to = map[string]string{}
+				}
+				(*to)[name] = readPreset(s, name).Encode()
+			}
+		},
+		shown: func() any {
+			if len(*to) == 0 {
+				return nil
+			}
+			var all yaml.MapSlice
+			for _, name := range slices.Sorted(maps.Keys(*to)) {
+				all = append(all, yaml.MapItem{Key: name, Value: (*to)[name]})
+			}
+			return all
+		},
+	}
+}
+
+// readPreset reads a map of parameters or a query.
+func readPreset(s *section, name string) url.Values {
+	if !s.isSection(name) {
+		all, _ := scalars(s, name, s.one(name), "a map of parameters or a query", fromText(parseQuery))
+		if len(all) == 0 {
+			return nil
+		}
+		return all[0]
+	}
+	own, query := s.section(name), url.Values{}
+	for _, parameter := range own.order {
+		query[parameter], _ = scalars(own, parameter, own.one(parameter), "a value",
+			func(v scalar) (string, string) { return v.text, "" })
+	}
+	return query
+}
+
+func parseQuery(text string) (query url.Values, problem string) {
+	query, err := url.ParseQuery(strings.TrimPrefix(text, "?"))
+	if err != nil {
+		return nil, "want a query such as w=200&h=200: " + err.Error()
+	}
+	return query, ""
+}
+
+// checkPresets parses each preset as a request. Unlike a request, it must not have other parameters.
+func (m *Images) checkPresets(images *section) {
+	s := images.section("presets")
+	for name, text := range m.Presets {
+		query, _ := url.ParseQuery(text) // Encode has written it
+		_, named, err := spec.Parse(query, m.Defaults())
+		unknown := slices.DeleteFunc(slices.Sorted(maps.Keys(query)), spec.IsParameter)
+		switch {
+		case len(unknown) > 0:
+			s.fail(name, "%q is not a parameter of images", unknown[0])
+		case err != nil:
+			s.fail(name, "%v", err)
+		case !named:
+			s.fail(name, "changes nothing: give a parameter such as w, h or fmt")
+		}
+	}
+}
