@@ -39,7 +39,7 @@ func Migrate(path string, getenv Getenv) ([]byte, error) {
 
 // translate translates an old file, and reports what it changed or refused.
 func (d *document) translate(root *section) *yatagarasu.Translation {
-	o := yatagarasu.Options{Has: has, Expand: func(text string) string {
+	o := yatagarasu.Options{Has: has, IsVariable: markVariable.MatchString, Expand: func(text string) string {
 		text, err := substitute(text, d.getenv)
 		if err != nil {
 			return ""

@@ -72,10 +72,12 @@ func TestCompatErrorsHaveTheOldLines(t *testing.T) {
 			1): `y:5:18: buckets[0].path_prefix: "x" does not start with a slash`,
 		simpleOld + "    cors: []\n": "y:7:5: buckets[0].cors: " +
 			"is a key of Rookery, and this file is read as one of Yatagarasu: start Rookery's own files with rookery serve --config FILE",
-		simpleOld + "    watermark: {enabled: true}\n": "y:7:5: buckets[0].watermark: " +
-			"not available in this version: images would be served as they are",
-		simpleOld + "compression: {enabled: true}\n": "y:7:1: compression: " +
-			"not available in this version: answers would be sent as S3 has them",
+		simpleOld + "watermark: {enabled: true}\n": "y:7:1: watermark: would mark nothing here: move it into a bucket",
+		simpleOld + "image_optimization: {enabled: true, require_signature: true}\n": "y:7:37: " +
+			"image_optimization.require_signature: nobody could sign: give signature_key",
+		simpleOld + "    watermark: {enabled: true, rules: [{pattern: a, watermarks: [{type: text, text: a,\n      position: top}]}]}\n": "y:8:17: " +
+			"buckets[0].images.watermarks[0].marks[0].position: want one of top-left, top-center, top-right, center-left, center, " +
+			`center-right, bottom-left, bottom-center, bottom-right, tiled, diagonal-band, got "top"`,
 		simpleOld + "    auth: {enabled: true}\n": "y:7:21: buckets[0].auth.enabled: " +
 			"nobody could come in: give the jwt section, with enabled: true, or sigv4.keys, signed_urls.keys or s3 here",
 		simpleOld + "node: {data_dir: 7}\n": "y:7:18: node.data_dir: " +

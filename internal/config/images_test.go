@@ -128,6 +128,7 @@ func TestImagesThatAreRefused(t *testing.T) {
 func TestWatermarksMatchNames(t *testing.T) {
 	for pattern, names := range map[string]map[string]bool{
 		`match: "p/*.jpg"`:   {"p/a.jpg": true, "p/a/b.jpg": true, "p/a\n.jpg": true, "p/a.jpgx": false, "xp/a.jpg": false, "p/axjpg": false},
+		`glob: [a, "b*"]`:    {"a": true, "bc": true, "ab": false, "cb": false},
 		`match: "a?"`:        {"a?": true, "ab": false},
 		`glob: "p/*.jp?"`:    {"p/a.jpg": true, "p/\xff.jpg": true, "p/a/b.jpg": false, "p/a.jp/": false},
 		`glob: "p/**/*.jpg"`: {"p/a.jpg": true, "p/a/b/c.jpg": true, "pa.jpg": false},

@@ -10,8 +10,9 @@ import (
 
 // Watermark is a rule: the images that it matches get all its marks, in order. The first rule that matches applies.
 type Watermark struct {
-	Match, Glob    string // one of them is set; see Matches
-	Marks          []Mark // at least one
+	Match          string   // see Matches
+	Globs          []string // instead of Match
+	Marks          []Mark   // at least one
 	OriginalClaims []Condition
 
 	pattern *regexp.Regexp
@@ -28,7 +29,7 @@ func (b *Bucket) watermarkKeys(w *Watermark) keys {
 		key("match", text(&w.Match, namePattern, "").as("", "required, or `glob`"), `"previews/*"`,
 			"Names of objects, in which `*` stands for any text, slashes included. The first rule that matches applies. "+
 				"See [watermarks](images.md#watermarks)"),
-		key("glob", text(&w.Glob, namePattern, ""), `"previews/**/*.jp?"`,
+		key("glob", oneOrMore(&w.Globs, namePattern), `["previews/**/*.jpg", "*.pn?"]`,
 			"Instead of `match`: `*` and `?` stop at a slash, and `**` does not"),
 		nested("marks", list(&w.Marks, (*Mark).keys, (*Mark).check, b.checkMarkClaims)),
 		key("original_claims", conditions(&w.OriginalClaims, 0), "[{claim: plan, operator: equals, value: paid}]",
@@ -48,9 +49,13 @@ func (b *Bucket) checkWatermark(w *Watermark, s *section) {
 	if s.has("match") == s.has("glob") && !s.off {
 		s.doc.fail(s.at, "%s: want one of match and glob", s.name())
 	}
-	expression := matchWildcards.Replace(regexp.QuoteMeta(w.Match)) + globWildcards.Replace(regexp.QuoteMeta(w.Glob))
+	expression := matchWildcards.Replace(regexp.QuoteMeta(w.Match))
+	if s.has("glob") {
+		s.wantOne("glob")
+		expression = globWildcards.Replace(strings.Join(mapped(w.Globs, regexp.QuoteMeta), "|"))
+	}
 	var err error
-	if w.pattern, err = regexp.Compile(`(?s)^` + expression + `$`); err != nil {
+	if w.pattern, err = regexp.Compile(`(?s)^(?:` + expression + `)$`); err != nil {
 		s.doc.fail(s.at, "%s: %v", s.name(), err)
 	}
 	s.wantOne("marks")
@@ -60,7 +65,8 @@ func (b *Bucket) checkWatermark(w *Watermark, s *section) {
 	if len(w.OriginalClaims) > 0 && !b.Auth.JWT.Enabled {
 		s.fail("original_claims", "the bucket accepts no tokens: give auth.enabled: true and the jwt section")
 	}
-	if slices.ContainsFunc(b.Images.Watermarks, func(o Watermark) bool { return o.Match == "*" || o.Glob == "**" }) {
+	matchesAll := func(o Watermark) bool { return o.Match == "*" || slices.Contains(o.Globs, "**") }
+	if slices.ContainsFunc(b.Images.Watermarks, matchesAll) {
 		s.doc.warn(s.at, "%s: never applies, since an earlier rule matches every name", s.name())
 	}
 }

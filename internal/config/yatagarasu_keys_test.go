@@ -202,7 +202,7 @@ var oldKeys = []struct {
 		"buckets[].ip_filter.blocklist", `[192.0.2.1]`, does(func(c *Config) any { return fmt.Sprint(c.Buckets[0].IPFilter.Block) },
 			"[192.0.2.1/32]", "e2e/inprocess TestOldKeysForClients"),
 	},
-	{"buckets[].watermark", `{text: x}`, refuses("not available in this version")},
+	{"buckets[].watermark", `{text: x}`, refuses("use buckets[].images, which rookery migrate writes")},
 	{"jwt.enabled", `true`, does(func(c *Config) any { return c.JWT.Enabled }, true, "e2e/inprocess TestTokensOpenWhatTheyMay")},
 	{
 		"jwt.secret", `0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef`, does(func(c *Config) any {
@@ -290,7 +290,7 @@ var oldKeys = []struct {
 	{"cache.redis", `{enabled: true}`, warns("the cluster takes its place")},
 	{"cache.warming.concurrency", `10`, warns("not available in this version")},
 	{"cache.warming.rate_limit", `100`, warns("not available in this version")},
-	{"image_optimization", `{enabled: true}`, refuses("not available in this version")},
+	{"image_optimization", `{enabled: true}`, refuses("use buckets[].images, which rookery migrate writes")},
 	{"audit_log.enabled", `true`, does(func(c *Config) any { return c.AuditLog.Enabled }, true, "e2e/inprocess TestANodesAuditLog")},
 	{
 		"audit_log.outputs", `[file, stderr]`, does(func(c *Config) any { return c.AuditLog.Stderr },

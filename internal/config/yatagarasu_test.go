@@ -161,7 +161,7 @@ func TestUnsupportedSettingsAreRefused(t *testing.T) {
 		{`auth: {jwt: {}}`, `1:8: auth.jwt: is not a key of Rookery: use jwt, and auth.enabled in each bucket`},
 		{`claims_verification: []`, `1:1: claims_verification: is not a key of Rookery: use jwt.claims`},
 		{`metrics: {port: 9090, path: /m}`, `1:23: metrics.path: unknown key`},
-		{`image_optimization: {enabled: true}`, `1:31: image_optimization.enabled: not available in this version`},
+		{`image_optimization: {enabled: true}`, `1:31: image_optimization.enabled: use buckets[].images, which rookery migrate writes`},
 		{`audit_log: {enabled: true}`, `1:1: audit_log.file.path: is missing`},
 		{`audit_log: {outputs: [file]}`, `1:1: audit_log: say enabled: true or enabled: false`},
 		{`audit_log: {enabled: true, outputs: []}`, `1:37: audit_log.outputs: want one or more of file, stderr, syslog, s3`},
@@ -226,10 +226,10 @@ func TestUnsupportedBucketSettingsAreRefused(t *testing.T) {
 			`4:27: buckets[0].ip_filter.allowlist: "fe80::1%eth0" is not a network such as 10.0.0.0/8, nor an address`,
 		},
 		{at + `ip_filter: {blocklist: 10.0.0.0/8}`, `4:26: buckets[0].ip_filter.blocklist: want a list, got text`},
-		{at + `watermark: {text: x}`, `4:3: buckets[0].watermark: not available in this version: leave it out or say enabled: false`},
+		{at + `watermark: {text: x}`, `4:3: buckets[0].watermark: use buckets[].images, which rookery migrate writes: leave it out or say enabled: false`},
 		{
 			at + `image_optimization: {}`,
-			`4:3: buckets[0].image_optimization: not available in this version: leave it out or say enabled: false`,
+			`4:3: buckets[0].image_optimization: use buckets[].images, which rookery migrate writes: leave it out or say enabled: false`,
 		},
 		{at + `cache: {enabled: false}`, `4:20: buckets[0].cache.enabled: every bucket is cached`},
 		{

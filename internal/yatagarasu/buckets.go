@@ -3,6 +3,7 @@ package yatagarasu
 import (
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // buckets translates the list of buckets.
@@ -22,7 +23,8 @@ func (t *translator) buckets(file *section) {
 		t.authorization(old.section("authorization"), b)
 		t.bucketCache(old.section("cache"), b, global)
 		t.addresses(old.section("ip_filter"), b)
-		old.refuseLacking()
+		t.images(file, old, b)
+		old.compression()
 		if audited {
 			b.set("audit", "reads", old.at)
 		}
@@ -32,16 +34,17 @@ func (t *translator) buckets(file *section) {
 // notInNames are characters that names of Rookery do not have.
 var notInNames = regexp.MustCompile(`^[^A-Za-z0-9]+|[^A-Za-z0-9._-]+`)
 
+func validName(old string) string {
+	return strings.TrimLeft(notInNames.ReplaceAllString(old, "-"), "-")
+}
+
 func (t *translator) name(old *section, b *node) {
 	key := old.copy("name", b, "name")
 	if key == nil {
 		return
 	}
 	is := t.text(old.take("name").Value)
-	name := notInNames.ReplaceAllString(is, "-")
-	for name != "" && name[0] == '-' {
-		name = name[1:]
-	}
+	name := validName(is)
 	if name != is && name != "" {
 		key.text = quote(name)
 		t.remark(key.from, key, "%s: is now %s: names have only letters, digits, dots, dashes and underscores",

@@ -1,7 +1,7 @@
 package yatagarasu
 
 // ownSections are sections of Rookery that an old file may have too: they say what Yatagarasu had no keys for.
-var ownSections = []string{"node", "admin", "cluster", "network", "reload", "prices", "savings"}
+var ownSections = []string{"node", "admin", "cluster", "derive", "network", "reload", "prices", "savings"}
 
 // own copies Rookery's own sections as they are.
 func (t *translator) own(file *section) {

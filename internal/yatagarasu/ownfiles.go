@@ -23,6 +23,7 @@ type OldKey struct {
 
 const (
 	notYet     = "not available in this version"
+	useImages  = "use buckets[].images, which rookery migrate writes"
 	everySize  = "objects of every size are cached, in chunks"
 	noOtherWay = "`true` gives no warning"
 )
@@ -31,7 +32,7 @@ const (
 // them, and those that have an equivalent.
 var OwnFiles = map[string][]OldKey{
 	"": {
-		{"image_optimization", MustBeOff, notYet, "{enabled: false}", ""},
+		{"image_optimization", MustBeOff, useImages, "{enabled: false}", ""},
 		{"claims_verification", Instead, "jwt.claims", "", ""},
 	},
 	"metrics": {{"enabled", AlwaysOn, "/metrics is always on the admin listener", "false", noOtherWay}},
@@ -58,8 +59,8 @@ var OwnFiles = map[string][]OldKey{
 		{"sendfile", Ignored, "the node decides how bytes leave", "{enabled: true}", ""},
 	},
 	"buckets": {
-		{"watermark", MustBeOff, notYet, "{enabled: false}", ""},
-		{"image_optimization", MustBeOff, notYet, "{enabled: false}", ""},
+		{"watermark", MustBeOff, useImages, "{enabled: false}", ""},
+		{"image_optimization", MustBeOff, useImages, "{enabled: false}", ""},
 	},
 	"buckets.cache": {
 		{"enabled", MustBeOn, "every bucket is cached", "true", ""},

@@ -120,21 +120,3 @@ func (s *section) refuseSection(name, why string) {
 	}
 	old.skip()
 }
-
-// lacking are sections for what Rookery does not do, with what would happen instead. They are off by default.
-var lacking = [][2]string{
-	{"image_optimization", "images would be served as they are"},
-	{"watermark", "images would be served as they are"},
-	{"compression", "answers would be sent as S3 has them"},
-}
-
-// refuseLacking refuses these sections if they are on.
-func (s *section) refuseLacking() {
-	for _, one := range lacking {
-		old := s.section(one[0])
-		if old.isOn("enabled", false) {
-			s.t.refuse(old.at, "%s: not available in this version: %s", old.path, one[1])
-		}
-		old.skip()
-	}
-}

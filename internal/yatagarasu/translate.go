@@ -19,6 +19,8 @@ type Options struct {
 	Expand func(text string) string
 	// Has reports whether Rookery has a key, such as "buckets.auth.jwt.secret".
 	Has func(key string) bool
+	// IsVariable reports whether the text of a watermark may have a variable, such as "{{date}}".
+	IsVariable func(text string) bool
 	// DataDir returns a directory for a node whose file names none; see Home. Nil leaves the key out.
 	DataDir func() (string, error)
 }
@@ -75,7 +77,7 @@ func Translate(root *Value, o Options) *Translation {
 	t.cache(old.section("cache"))
 	t.log(old)
 	t.audit(old.section("audit_log"))
-	old.refuseLacking()
+	t.imagesAtTheTop(old)
 	t.own(old)
 	t.home(old.section("cache").at)
 	t.unread()
