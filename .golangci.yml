@@ -214,6 +214,16 @@ linters:
           list-mode: lax
           allow: [rookery/internal/serve$, rookery/internal/serve/upload$, rookery/internal/object$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/auth/sigv4$, rookery/internal/audit$, rookery/internal/obs, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: a handler reaches the node only through serve}]
+        workers:
+          files: ["${base-path}/internal/derive/*.go", "${base-path}/internal/derive/worker/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/derive/worker$, rookery/internal/object$, rookery/internal/cache$, rookery/internal/wire$]
+          deny: [{pkg: rookery, desc: derive and worker know no kind of variant}]
+        compress:
+          files: ["${base-path}/internal/derive/compress/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/derive/worker$, rookery/internal/serve$, rookery/internal/object$]
+          deny: [{pkg: rookery, desc: "compress knows serve, worker and object"}]
         admin:
           files: ["${base-path}/admin/*.go", "!$test"]
           list-mode: lax

@@ -32,8 +32,8 @@ type process struct {
 	expiry   *time.Timer      // while it is idle
 }
 
-// findProgram returns the path of a Job's Program.
-func findProgram(program string) (string, error) {
+// Find returns the path of a Job's Program, or the reason why a Pool cannot start it.
+func Find(program string) (string, error) {
 	if program == Self {
 		if !hasMain.Load() {
 			return "", errors.New("this binary does not call worker.Main")
@@ -55,7 +55,7 @@ func findProgram(program string) (string, error) {
 // startProcess starts a worker, and does not wait for its hello. A goroutine of reapers waits for
 // its end, and then calls ended.
 func startProcess(program string, reapers *sync.WaitGroup, ended func(*process)) (*process, error) {
-	path, err := findProgram(program)
+	path, err := Find(program)
 	if err != nil {
 		return nil, err
 	}
