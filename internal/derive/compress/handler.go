@@ -1,0 +1,111 @@
+// Package compress serves text objects with gzip, Brotli or zstd, as variants, so that the cluster
+// compresses each object once. It has three parts: the handler that chooses an encoding, the Maker
+// on the object's owner, and Process in a worker. Whatever fails, the client gets the source.
+package compress
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"rookery/internal/object"
+	"rookery/internal/serve"
+)
+
+// Options are the section compress of a bucket.
+type Options struct {
+	Enabled          bool
+	Encodings        []string // of br, zstd and gzip; the preferred one first
+	MinSize, MaxSize int64    // of the source, in bytes
+}
+
+// New returns the handler for serve.Route.Variants, or nil for a bucket without compression.
+func New(o Options) serve.Middleware {
+	if !o.Enabled {
+		return nil
+	}
+	return func(next serve.Handler) serve.Handler {
+		h := &handler{next: next, encodings: o.Encodings, sizes: sizes{o.MinSize, o.MaxSize}}
+		for _, encoding := range o.Encodings {
+			h.descriptions = append(h.descriptions, recipe{encoding, h.sizes}.String())
+		}
+		return h
+	}
+}
+
+type handler struct {
+	next         serve.Handler
+	encodings    []string
+	descriptions []string // of each encoding's variant
+	sizes        sizes
+}
+
+// Serve has to choose before it has the object's type. A name that suggests text goes straight to
+// the variant, whose Maker checks the type. Any other name is read as it is, and read again only if
+// it turns out to be text. So both common cases take one read.
+func (h *handler) Serve(ctx context.Context, x *serve.Exchange) error {
+	if !isNegotiable(x) {
+		return h.next.Serve(ctx, x)
+	}
+	if suggestsText(x.Op.Name) {
+		x.Vary("Accept-Encoding")
+		if description := h.choose(&x.Request); description != "" {
+			return h.serveVariant(ctx, x, description)
+		}
+		return h.next.Serve(ctx, x)
+	}
+	err := h.next.Serve(ctx, x)
+	if info := x.ObjectInfo(); info == nil || !isCompressible(info, h.sizes) {
+		return err
+	}
+	x.Vary("Accept-Encoding")
+	description := h.choose(&x.Request)
+	if description == "" || x.Event.Outcome == object.Bypass { // a second read would be a second GET
+		return err
+	}
+	x.Discard()
+	return h.serveVariant(ctx, x, description)
+}
+
+// isNegotiable reports whether Accept-Encoding can have an effect on the resource. S3 clients expect
+// the stored bytes.
+func isNegotiable(x *serve.Exchange) bool {
+	return x.Variant.Description == "" && !x.IsWithheld() && x.Op.Part == 0 && !x.IsSignedForAWS() &&
+		!slices.ContainsFunc(x.Op.Overrides, func(f object.Field) bool { return f.Name == "Content-Encoding" })
+}
+
+// choose returns the description of the variant that a request gets; "" for the source.
+func (h *handler) choose(r *serve.Request) string {
+	i := negotiate(r.List("Accept-Encoding"), h.encodings)
+	if i < 0 || r.First("Range") != "" || forbidsTransform(r.List("Cache-Control")) {
+		return ""
+	}
+	return h.descriptions[i]
+}
+
+// serveVariant serves a variant, or the source if the variant cannot be made.
+func (h *handler) serveVariant(ctx context.Context, x *serve.Exchange, description string) error {
+	x.Variant = serve.Variant{Description: description}
+	err := h.next.Serve(ctx, x)
+	if _, isRefused := errors.AsType[*object.DeriveError](err); !isRefused && !errors.Is(err, object.ErrCannotDerive) {
+		return err
+	}
+	x.Discard()
+	x.Variant = serve.Variant{}
+	return h.next.Serve(ctx, x)
+}
+
+// suggestsText reports whether a name has an extension that is common for text on the web. It is
+// only a guess at the cheaper way, and never decides whether an object is compressed.
+func suggestsText(name string) bool {
+	dot := strings.LastIndexByte(name, '.')
+	if dot < 0 {
+		return false
+	}
+	switch name[dot+1:] {
+	case "html", "htm", "css", "js", "mjs", "json", "svg", "xml", "txt", "csv", "wasm", "webmanifest":
+		return true
+	}
+	return false
+}
