@@ -17,6 +17,7 @@ import (
 	_ "golang.org/x/crypto/x509roots/fallback" // root CAs for S3 in a container image that has none
 
 	"rookery/internal/config"
+	"rookery/internal/run"
 	"rookery/internal/terminal"
 )
 
@@ -62,6 +63,7 @@ type cli struct {
 }
 
 func main() {
+	run.ServeIfWorker()
 	p := newProcess(os.Args[1:])
 	os.Exit(p.run(os.Args[1:]))
 }

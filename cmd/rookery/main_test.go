@@ -16,10 +16,12 @@ import (
 
 	"rookery/admin"
 	"rookery/internal/object"
+	"rookery/internal/run"
 )
 
 // TestMain runs rookery instead of the tests if a test has started this binary as rookery.
 func TestMain(m *testing.M) {
+	run.ServeIfWorker()
 	if os.Getenv(asRookery) != "" {
 		if os.Getenv(hupEarly) != "" {
 			p := newProcess(os.Args[1:])

@@ -10,9 +10,11 @@ import (
 	"rookery/internal/access"
 	"rookery/internal/auth"
 	"rookery/internal/config"
+	"rookery/internal/derive/compress"
 	"rookery/internal/limit"
 	"rookery/internal/object"
 	"rookery/internal/origin/s3client"
+	"rookery/internal/serve"
 )
 
 // policyOf creates the gateway's policy and its guards from a configuration. The goroutines
@@ -52,6 +54,7 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 			PrefixOnly: !b.NameInPath, Writes: b.Writes,
 			Passthrough: gateway.Passthrough(b.Passthrough), Uploads: gateway.UploadLimits(b.Uploads),
 			IndexDocument: b.IndexDocument, ErrorDocument: b.ErrorDocument, PlusIsSpace: b.PlusIsSpace,
+			Variants: []serve.Middleware{compress.New(compress.Options(b.Compress))},
 		})
 	}
 	return p, guards, nil

@@ -135,6 +135,7 @@ func (n *Node) use(d *draft) {
 	if n.peers != nil {
 		n.peers.Bound(2*most, most)
 	}
+	n.workers.SetLimits(workerLimits(&d.cfg.Derive))
 	n.core.Use(d.policy)
 	n.connections.Bound(n.connectionBounds(d.cfg))
 	if n.options.Level != nil {

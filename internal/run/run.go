@@ -26,6 +26,7 @@ import (
 	"rookery/internal/audit"
 	"rookery/internal/config"
 	"rookery/internal/councilmember"
+	"rookery/internal/derive/worker"
 	"rookery/internal/forecast"
 	"rookery/internal/hottest"
 	"rookery/internal/mesh"
@@ -93,6 +94,7 @@ type Node struct {
 	purges       *purge.State
 	sendGate     *sendgate.Gate
 	node         *node.Node
+	workers      *worker.Pool
 	core         *gateway.Core
 	client       *peer.Client   // nil for a node alone
 	peers        *peer.Server   // nil for a node alone
@@ -172,8 +174,8 @@ func Start(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	build := fmt.Sprintf("rookery_build_info{version=%q,go=%q,ring=%q}", o.Version, runtime.Version(), o.Fingerprint)
 	n.metrics.NewGauge(build, func() float64 { return 1 })
 	openers := []func(context.Context) error{
-		n.openAudit, n.openTracing, n.listen, n.openStore, n.openLedger, n.openOrigins, n.openNode, n.openViews,
-		n.joinCluster, n.joinCouncil, n.openWrites, n.openPrewarm, n.keepHistories,
+		n.openAudit, n.openTracing, n.listen, n.openStore, n.openLedger, n.openOrigins, n.openNode, n.openWorkers,
+		n.openViews, n.joinCluster, n.joinCouncil, n.openWrites, n.openPrewarm, n.keepHistories,
 		n.serveAdmin, n.prepareLedgerHandOver, n.servePublic, n.becomeReady, n.openReloads, n.followSecrets,
 	}
 	for _, open := range openers {
