@@ -41,17 +41,17 @@ func TestKeyRoundTrip(t *testing.T) {
 // Different keys have different bytes even if their concatenated parts are equal.
 func TestKeysThatLookAlike(t *testing.T) {
 	alike := []Key{
-		{"a", "b", "", 0, 0},
-		{"", "ab", "", 0, 0},
-		{"ab", "", "", 0, 0},
-		{"a", "", "b", 0, 0},
-		{"", "", "ab", 0, 0},
-		{"a\x01b", "", "", 0, 0},
-		{"a", "\x01b", "", 0, 0},
-		{"a", "b", "\x00", 0, 0},
-		{"a", "b", "", 1, 0},
-		{"a", "b", "\x01", 0, 0},
-		{"a", "b", "", 128, 0},
+		{"a", "b", "", 0, 0, ""},
+		{"", "ab", "", 0, 0, ""},
+		{"ab", "", "", 0, 0, ""},
+		{"a", "", "b", 0, 0, ""},
+		{"", "", "ab", 0, 0, ""},
+		{"a\x01b", "", "", 0, 0, ""},
+		{"a", "\x01b", "", 0, 0, ""},
+		{"a", "b", "\x00", 0, 0, ""},
+		{"a", "b", "", 1, 0, ""},
+		{"a", "b", "\x01", 0, 0, ""},
+		{"a", "b", "", 128, 0, ""},
 	}
 	hashes, moved := map[Hash]Key{}, map[uint64]Key{}
 	for _, k := range alike {
@@ -95,7 +95,7 @@ func hexOf(h Hash) string {
 }
 
 func TestParseKeyRefuses(t *testing.T) {
-	whole := Key{"b", "n", "v", 0, 0}.AppendCanonical(nil)
+	whole := Key{"b", "n", "v", 0, 0, ""}.AppendCanonical(nil)
 	for n := range whole {
 		if k, err := ParseKey(whole[:n]); err == nil {
 			t.Errorf("the first %d bytes make %+v", n, k)
@@ -120,7 +120,7 @@ func TestParseKeyRefuses(t *testing.T) {
 }
 
 func FuzzKey(f *testing.F) {
-	f.Add(Key{"b", "n", "v", 3, 7}.AppendCanonical(nil))
+	f.Add(Key{"b", "n", "v", 3, 7, ""}.AppendCanonical(nil))
 	f.Add([]byte{0, 0, 0})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		k, err := ParseKey(b)
@@ -146,6 +146,38 @@ func TestKeyString(t *testing.T) {
 	} {
 		if k.String() != want {
 			t.Errorf("%q, want %q", k, want)
+		}
+	}
+}
+
+func TestKeysOfVariants(t *testing.T) {
+	for _, source := range []Key{{Bucket: "b", Name: "n"}, {Bucket: "b", Name: "n", Version: "v", Place: 7}} {
+		for _, description := range []string{"image:w=1", strings.Repeat("x", MaxVariantBytes)} {
+			k := source
+			k.Variant = description
+			if got, err := ParseKey(k.AppendCanonical(nil)); got != k || err != nil {
+				t.Errorf("%.40v is parsed as %.40v, %v", k, got, err)
+			}
+			if k.Hash() == source.Hash() || k.Source() != source {
+				t.Errorf("%.40v has its source's hash, or another source", k)
+			}
+			if k.ExtentHash(0) != source.ExtentHash(0) || k.ExtentHash(3) != source.ExtentHash(0) {
+				t.Errorf("%.40v does not belong to its source's owner", k)
+			}
+		}
+	}
+	// The bytes are on disks. Release 0.2.0 rejects them, because something follows the origin ID.
+	encoded := Key{Bucket: "b", Name: "n", Variant: "k:x"}.AppendCanonical(nil)
+	if want := "\x01b\x01n\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x03k:x"; string(encoded) != want {
+		t.Errorf("canonical bytes %q", encoded)
+	}
+	for name, b := range map[string][]byte{
+		"a cut description":      encoded[:len(encoded)-1],
+		"an empty description":   append(Key{Place: 1}.AppendCanonical(nil), 0),
+		"a description too long": Key{Variant: strings.Repeat("x", MaxVariantBytes+1)}.AppendCanonical(nil),
+	} {
+		if k, err := ParseKey(b); err == nil {
+			t.Errorf("%s makes %.40v", name, k)
 		}
 	}
 }
