@@ -1,24 +1,120 @@
 package spec
 
-import "rookery/internal/derive/image/probe"
+import (
+	"slices"
 
-// Memory returns an upper estimate of the bytes that a worker needs for the job. inputBytes is the size of all inputs.
+	"rookery/internal/derive/image/probe"
+)
+
+// AVIFWarmupMemory is what the Go engine needs, once in each process, to compile its AVIF codec.
+const AVIFWarmupMemory = 200 << 20
+
+// NeedsAVIFWarmup reports whether the job needs AVIFWarmupMemory beside Memory.
+func (j Job) NeedsAVIFWarmup(e Engine, l Layout) bool {
+	isAVIF := func(h probe.Header) bool { return h.Format == probe.AVIF }
+	// Both engines decode the marks' images in Go.
+	return slices.ContainsFunc(j.MarkHeaders, isAVIF) || e == Go && (l.Format == probe.AVIF || isAVIF(j.Header))
+}
+
+// Memory returns an upper estimate of the bytes that a worker needs for the job, beyond those of an idle worker.
+// inputBytes is the size of all inputs. enginetest.CheckMemory compares the estimate with real processes.
 func (j Job) Memory(e Engine, l Layout, inputBytes int64) int64 {
-	need := 16<<20 + 2*inputBytes + 16*j.Header.Pixels/int64(l.Shrink*l.Shrink) + 32*area(l.Output)
-	if j.Header.Progressive {
-		need += 15 * j.Header.Pixels
+	// A decoder may copy its file twice. The resizer has weights and strips for each row and column.
+	need := 8<<20 + 3*inputBytes + 512*int64(l.Upright.X+l.Upright.Y+l.Output.X+l.Output.Y)
+	need += decodeMemory(j.Header) + area(l.Output)*(j.finishBytes()+l.encodeBytes())
+	if l.Animated {
+		// The encoded frames, which are copied when their buffer grows, and the encoder's previous frames.
+		need += area(l.Output) * (3*int64(j.Header.Frames) + 16)
 	}
-	if e == Go && (l.Format == probe.AVIF || j.Header.Format == probe.AVIF) {
-		need += 180 << 20
+	if len(j.Marks) > 0 {
+		need += 8<<20 + 20*area(l.Output)
 	}
-	return need
+	for _, h := range j.MarkHeaders {
+		need += decodeMemory(h) + 8*h.Pixels
+	}
+	if e == Vips {
+		need += 48 << 20
+	}
+	return need + need/6 // The garbage collector needs room to work in.
+}
+
+// decodeMemory is for the full size even if Layout.Shrink is set: the second JPEG decoder cannot shrink.
+func decodeMemory(h probe.Header) int64 {
+	var perPixel int64
+	switch h.Format {
+	case probe.JPEG:
+		perPixel = jpegBytes(h)
+	case probe.PNG:
+		perPixel = pngBytes(h)
+	case probe.AVIF:
+		perPixel = 24
+		if h.Depth > 8 {
+			perPixel = 40
+		}
+	default: // a canvas, the part of it that a frame covers, and the frame
+		perPixel = 14
+	}
+	return perPixel * h.Pixels
+}
+
+func jpegBytes(h probe.Header) int64 {
+	channels, converted := int64(3), int64(1)
+	switch {
+	case h.CMYK:
+		channels, converted = 4, 4
+	case h.Gray:
+		channels = 1
+	}
+	if h.Progressive { // Every coefficient is kept until the last scan, in four bytes.
+		return 5*channels + converted
+	}
+	return channels + converted
+}
+
+func pngBytes(h probe.Header) int64 {
+	n := int64(4)
+	switch {
+	case h.Paletted:
+		n = 5
+	case h.Gray && !h.Alpha:
+		n = 1
+	}
+	if h.Depth > 8 {
+		n *= 2
+	}
+	if h.Progressive { // Each pass is an image of its own.
+		n *= 2
+	}
+	return n
+}
+
+// finishBytes is for each pixel of the output: the resized picture, one copy, and the effects' buffers.
+func (j Job) finishBytes() int64 {
+	if j.Spec.Blur > 0 || j.Spec.Sharpen > 0 {
+		return 20
+	}
+	return 8
+}
+
+// encodeBytes is for each pixel of the output.
+func (l Layout) encodeBytes() int64 {
+	switch {
+	case l.Format == probe.AVIF:
+		return 60
+	case l.Format == probe.WebP && l.Alpha:
+		return 48
+	case l.Format == probe.WebP:
+		return 20
+	case l.Format == probe.JPEG:
+		return 3
+	}
+	return 10
 }
 
 // MaxBytes returns an upper bound on the size of the encoded result.
 func (l Layout) MaxBytes(h probe.Header) int64 {
-	frames := int64(1)
 	if l.Animated {
-		frames = int64(h.Frames)
+		return 64<<10 + int64(h.Frames)*(1024+3*area(l.Output)/2)
 	}
-	return 64<<10 + frames*(1024+5*area(l.Output))
+	return 64<<10 + 5*area(l.Output)
 }
