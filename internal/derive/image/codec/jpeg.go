@@ -53,13 +53,12 @@ func decodeShrunk(head, scan []byte, shrink int) image.Image {
 	if err != nil {
 		return nil
 	}
-	// A block that was not written is zero in all planes. For a grey image
-	// that is also black, and the second decoder settles it.
+	// A block that was not written is zero, and Cr is written last. Pure
+	// cyan and a grey image's black look the same: the second decoder settles it.
 	var unwritten func(x, y int) bool
 	switch img := img.(type) {
 	case *image.YCbCr:
-		// Cr is written last, and at zero it is beyond nearly all colours.
-		unwritten = func(x, y int) bool { return img.Cr[img.COffset(x, y)] == 0 && img.Y[img.YOffset(x, y)] < 128 }
+		unwritten = func(x, y int) bool { return img.Cr[img.COffset(x, y)] == 0 }
 	case *image.Gray:
 		unwritten = func(x, y int) bool { return img.Pix[img.PixOffset(x, y)] == 0 }
 	default:
