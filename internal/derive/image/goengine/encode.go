@@ -20,8 +20,8 @@ func (t *Task) Encode(img image.Image) (worker.Output, error) {
 	return t.Output(body), nil
 }
 
-// Animate finishes and encodes frames, one at a time. Each is what Finish takes.
-func (t *Task) Animate(frames iter.Seq2[codec.Frame, error]) (worker.Output, error) {
+// encodeFrames finishes and encodes frames, one at a time. Each is what Finish takes.
+func (t *Task) encodeFrames(frames iter.Seq2[codec.Frame, error]) (worker.Output, error) {
 	animation := codec.NewAnimation(t.encodeOptions())
 	count := 0
 	for frame, err := range frames {

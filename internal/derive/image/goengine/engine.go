@@ -23,7 +23,7 @@ import (
 func Process(params []byte, inputs [][]byte) (worker.Output, error) {
 	return Run(params, inputs, func(t *Task) (worker.Output, error) {
 		if t.Layout.Animated {
-			return t.animation()
+			return t.Animation()
 		}
 		return t.still()
 	})
@@ -48,9 +48,10 @@ func (t *Task) onlyResizesJPEG(p codec.Picture) bool {
 	return t.Layout.Format == probe.JPEG && t.Layout.Orientation == 1 && !t.HasFinish() && icc.IsSRGB(p.Profile)
 }
 
-func (t *Task) animation() (worker.Output, error) {
+// Animation does a job whose Layout is Animated.
+func (t *Task) Animation() (worker.Output, error) {
 	profile := codec.Profile(t.Source)
-	return t.Animate(func(yield func(codec.Frame, error) bool) {
+	return t.encodeFrames(func(yield func(codec.Frame, error) bool) {
 		var window raster.Window // The first frame decides, so that a smart window does not jump.
 		for frame, err := range codec.Frames(t.Source) {
 			picture := codec.Picture{Image: frame.Image, Shrink: 1, Profile: profile}
