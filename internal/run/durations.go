@@ -42,3 +42,10 @@ func (d *durations) ofReplica(bucket, replica string) func(time.Duration) {
 	}
 	return d.facade.Replica(bucket, cmp.Or(replica, s3client.Primary))
 }
+
+// addImage counts the time that making an image took.
+func (d *durations) addImage(took time.Duration) {
+	if d.facade != nil {
+		d.facade.AddImage(took)
+	}
+}

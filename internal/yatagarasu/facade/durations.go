@@ -13,7 +13,7 @@ import (
 // Durations counts the durations of which Yatagarasu's metrics have quantiles. It is separate from the Facade, because
 // a node opens its origins first. Safe for concurrent use.
 type Durations struct {
-	requests *readout.Histogram
+	requests, images *readout.Histogram
 
 	mu       sync.Mutex
 	replicas map[string]*readout.Histogram // by their labels on the page
@@ -21,11 +21,17 @@ type Durations struct {
 
 // NewDurations takes the bounds of rookery_request_duration_seconds.
 func NewDurations(requestBounds []float64) *Durations {
-	return &Durations{requests: readout.NewHistogram(requestBounds), replicas: map[string]*readout.Histogram{}}
+	return &Durations{
+		requests: readout.NewHistogram(requestBounds), images: readout.NewHistogram(vm.PrometheusHistogramDefaultBuckets),
+		replicas: map[string]*readout.Histogram{},
+	}
 }
 
 // AddRequest counts the duration of a client's request.
 func (d *Durations) AddRequest(took time.Duration) { d.requests.Add(took) }
+
+// AddImage counts the time that making an image took.
+func (d *Durations) AddImage(took time.Duration) { d.images.Add(took) }
 
 // Replica returns the function that counts the durations of requests to one replica of a bucket. The counts continue
 // if a reload opens the replica again.

@@ -21,6 +21,13 @@ var ownMetrics = []string{
 	"rookery_disk_used_bytes",
 	"rookery_evictions_total",
 	"rookery_hot_used_bytes",
+	"rookery_image_errors_total",
+	"rookery_image_jobs_total",
+	"rookery_image_operations_total",
+	"rookery_image_output_bytes_total",
+	"rookery_image_requests_total",
+	"rookery_image_saved_bytes_total",
+	"rookery_image_source_bytes_total",
 	"rookery_limits_hit_total",
 	"rookery_origin_breaker_failures",
 	"rookery_origin_breaker_state",
@@ -187,16 +194,3 @@ var cacheMetrics = []metric{
 	},
 	{"yatagarasu_prewarm_duration_seconds", summary, "durations of prewarming tasks", prewarmTimes},
 }
-
-// imageMetrics are all 0.
-var imageMetrics = func() (all []metric) {
-	for _, name := range []string{
-		"bytes_original_total", "bytes_processed_total", "bytes_saved_total",
-		"cache_hits_total", "cache_misses_total", "errors_by_type_total",
-		"formats_total", "processing_duration_us", "processing_errors_total",
-		"processing_total", "transformations_total",
-	} {
-		all = append(all, metric{"yatagarasu_image_" + name, "untyped", "0: images are served as they are", none})
-	}
-	return all
-}()
