@@ -59,3 +59,32 @@ func TestChartAcceptsSizesThatFit(t *testing.T) {
 		t.Errorf("sizes from the environment: %v\n%s", err, text)
 	}
 }
+
+func TestChartMakesRoomForWorkers(t *testing.T) {
+	with := func(keys string) string { return `config.buckets=[{"name":"b","s3":{"bucket":"b"},` + keys + `}]` }
+	images, vips := with(`"images":{"enabled":true,"allow":"any"}`), with(`"images":{"enabled":true,"allow":"any","engine":"vips"}`)
+	for values, want := range map[string]struct {
+		cache        int64
+		limit, image string
+	}{
+		with(`"images":{"enabled":false,"engine":"vips"}`):                    {1024, "1382MiB", "rookery:"},
+		with(`"compress":{"enabled":true}`) + `,config.derive.memory="96MiB"`: {960, "1296MiB", "rookery:"},
+		images: {682, "921MiB", "rookery:"},
+		vips:   {682, "921MiB", "rookery-vips:"},
+		vips + `,image.vipsRepository="own/full"`: {682, "921MiB", "own/full:"},
+	} {
+		c, pods := configured(t, values)
+		if c.Cache.MemoryBytes != want.cache<<20 || !strings.Contains(pods, "value: "+want.limit) || !strings.Contains(pods, `image: "`+want.image) {
+			t.Errorf("%s: cache.memory is %d MiB, want %+v in\n%s", values, c.Cache.MemoryBytes>>20, want, pods)
+		}
+	}
+	for values, want := range map[string]string{
+		`config.cache.memory="945MiB"`:     "(1536Mi, less 512 MiB for derive.memory): the pods would be killed",
+		`config.derive.memory="1400MiB"`:   "less 1400 MiB for derive.memory) is too small",
+		`config.derive.memory="${MEMORY}"`: "cannot come from the environment",
+	} {
+		if text, err := render(t, secret, images, values); err == nil || !strings.Contains(text, want) {
+			t.Errorf("%s: %v, want an error with %q\n%.500s", values, err, want, text)
+		}
+	}
+}

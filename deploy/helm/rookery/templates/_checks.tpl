@@ -22,7 +22,9 @@
 
 {{- define "rookery.checkMemory" -}}
 {{- $limit := .root.Values.resources.limits.memory }}
-{{- $room := sub (include "rookery.memoryLimit" .root) 80 }}
+{{- $room := sub (include "rookery.nodeMemory" .root) 80 }}
+{{- $workers := include "rookery.workersMemory" .root | int }}
+{{- if $workers }}{{ $limit = printf "%v, less %d MiB for derive.memory" $limit $workers }}{{ end }}
 {{- if lt $room 64 }}
 {{- fail (printf "resources.limits.memory (%v) is too small: a node needs at least 144Mi" $limit) }}
 {{- end }}

@@ -18,8 +18,15 @@
 {{- else }}{{ default "default" .Values.serviceAccount.name }}{{ end }}
 {{- end }}
 
+{{- /* The image with rookery-vips if a bucket needs that program, and otherwise the small one. */}}
 {{- define "rookery.image" -}}
-{{ printf "%s:%s" .Values.image.repository (default .Chart.AppVersion .Values.image.tag) | quote }}
+{{- $repository := .Values.image.repository }}
+{{- range .Values.config.buckets }}
+{{- if and (.images).enabled (eq (toString (.images).engine) "vips") }}
+{{- $repository = default (print $.Values.image.repository "-vips") $.Values.image.vipsRepository }}
+{{- end }}
+{{- end -}}
+{{ printf "%s:%s" $repository (default .Chart.AppVersion .Values.image.tag) | quote }}
 {{- end }}
 
 {{- define "rookery.labels" -}}

@@ -16,13 +16,25 @@
 {{- divf (include "rookery.quantity" .) 1048576000 | floor | int64 }}
 {{- end }}
 
-{{- define "rookery.memoryLimit" -}}
-{{- include "rookery.mebibytes" (list "resources.limits.memory" .Values.resources.limits.memory) }}
+{{- /* derive.memory in MiB if a bucket has images or compression, and otherwise 0. */}}
+{{- define "rookery.workersMemory" -}}
+{{- $size := "0" }}
+{{- range .Values.config.buckets }}
+{{- if or (.images).enabled (.compress).enabled }}{{ $size = default "512MiB" ($.Values.config.derive).memory }}{{ end }}
+{{- end }}
+{{- with include "rookery.bytes" (dict "size" $size) }}{{ divf . 1048576 | ceil | int64 }}
+{{- else }}{{ fail "config.derive.memory cannot come from the environment: the chart subtracts it from the memory limit" }}
+{{- end }}
+{{- end }}
+
+{{- /* The MiB of the memory limit that the workers leave to the node's own process. */}}
+{{- define "rookery.nodeMemory" -}}
+{{- sub (include "rookery.mebibytes" (list "resources.limits.memory" .Values.resources.limits.memory)) (include "rookery.workersMemory" .) }}
 {{- end }}
 
 {{- /* The sizes of the cache that follow from the memory limit and the volume. The process needs 80 MiB beside cache.memory. */}}
 {{- define "rookery.cache" -}}
-{{- $limit := include "rookery.memoryLimit" . -}}
+{{- $limit := include "rookery.nodeMemory" . -}}
 memory: {{ max 0 (min (div (mul $limit 2) 3) (sub $limit 80)) }}MiB
 disk: {{ div (mul (include "rookery.mebibytes" (list "volume.size" .Values.volume.size)) 10) 11 }}MiB
 {{- end }}

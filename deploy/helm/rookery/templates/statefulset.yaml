@@ -104,7 +104,7 @@ spec:
             {{- if eq $source "pod" }}
             - {name: ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ default "topology.kubernetes.io/zone" .Values.zoneLabel }}']"}}}
             {{- end }}
-            - {name: GOMEMLIMIT, value: {{ div (mul (include "rookery.memoryLimit" .) 9) 10 }}MiB} # nine tenths of the limit
+            - {name: GOMEMLIMIT, value: {{ div (mul (include "rookery.nodeMemory" .) 9) 10 }}MiB} # nine tenths of the limit
             - {name: ROOKERY_TOKEN_FILE, value: /secrets/admin_token} # for commands such as rookery status
             {{- with .Values.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
