@@ -28,7 +28,8 @@ func (signCmd) Help() string {
 		"--bucket products --key 'img/a b.jpg' --expires 15m\n" +
 		"\trookery sign --key-id web " +
 		"--url 'https://products.example.com/a.pdf?response-content-disposition=attachment' " +
-		"--bucket products --key a.pdf\n"
+		"--bucket products --key a.pdf\n" +
+		"\trookery sign --key-id web --url 'https://cdn.example.com?w=800&fmt=auto' --bucket products --key a.jpg\n"
 }
 
 // clientURL is the URL of Rookery for clients. A malformed one is a usage error.

@@ -75,6 +75,9 @@ func (g *Guards) Operators() *Operators {
 	return g.operators
 }
 
+// Conditions returns the conditions on claims that a configuration describes.
+func Conditions(all []config.Condition) ([]auth.Condition, error) { return conditionsOf(all) }
+
 // builder has what the guards of all buckets share.
 type builder struct {
 	cfg       *config.Config
@@ -107,5 +110,5 @@ func (bl *builder) guardOf(ctx context.Context, b *config.Bucket) (*auth.Guard, 
 		return nil, err
 	}
 	schemes = append(schemes, signatures...)
-	return auth.NewGuard(false, schemes, append(rules, policyRules...)).WithRights(rights), nil
+	return auth.NewGuard(b.Auth.Public, schemes, append(rules, policyRules...)).WithRights(rights), nil
 }

@@ -13,6 +13,10 @@ func signatureSchemes(a *config.BucketAuth) (schemes []auth.Scheme, err error) {
 		for i, k := range a.SigV4 {
 			keys[i] = sigv4.Key{AccessKey: k.AccessKey, Secret: string(k.SecretKey), Subject: k.Subject}
 			for _, action := range k.Actions {
+				if action == "original" { // it is no action of a request
+					keys[i].ReadsOriginals = true
+					continue
+				}
 				keys[i].Actions = append(keys[i].Actions, actions[action])
 			}
 		}

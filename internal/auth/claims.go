@@ -23,6 +23,14 @@ func (c Claims) Allow(_ context.Context, r *Request, who *Identity) error {
 	return &Denied{Reason: BadClaims}
 }
 
+// Meets reports whether a client has a token that meets all conditions. Without conditions, no client does.
+func Meets(conditions []Condition, r Request, who *Identity) bool {
+	return who.Scheme == authn.SchemeJWT && len(conditions) > 0 && All(conditions).allows(&r, who)
+}
+
+// FindClaim returns the claim at a path, and nil if there is none.
+func FindClaim(claims map[string]any, path []string) any { return authn.FindClaim(claims, path) }
+
 // Operators accepts tokens for the admin API, in addition to the admin token: those whose
 // claims meet the conditions for operators. Safe for concurrent use.
 type Operators struct {

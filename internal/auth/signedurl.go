@@ -200,8 +200,8 @@ func macOfURL(secret []byte, bucket, name string, parameters []authn.Parameter) 
 // URLToSign describes a signed URL.
 type URLToSign struct {
 	Bucket, Name string
-	// Query is the URL's own query: versionId, response-*. It is signed unchanged, and must not
-	// contain the parameters of a signature.
+	// Query is the URL's own query: versionId, response-*, the parameters of an image. It is signed unchanged, and
+	// must not contain the parameters of a signature.
 	Query   string
 	Expires time.Time
 	From    string // an address or a prefix; "" for every address

@@ -6,6 +6,9 @@ import (
 	"sync/atomic"
 )
 
+// SchemeS3 is the Identity.Scheme of clients whose signature S3 has verified.
+const SchemeS3 = "s3"
+
 // The values of Identity.Scheme for clients that the node itself has authenticated.
 const (
 	SchemeJWT       = "jwt"
@@ -19,6 +22,8 @@ type Identity struct {
 	Subject string         // unique within its issuer
 	Issuer  string         // "" for schemes without issuers
 	Claims  map[string]any // as encoding/json decodes them; nil without a token
+	// ReadsOriginals says that the client's key gets objects that are withheld from others.
+	ReadsOriginals bool
 
 	results atomic.Value
 }
@@ -29,6 +34,11 @@ func (i *Identity) Anonymous() bool { return i.Scheme == "" }
 // Bearer reports whether the client used a signed URL. The subject is then the key that signed
 // the URL, and many clients may share it.
 func (i *Identity) Bearer() bool { return i.Scheme == SchemeSignedURL }
+
+// SignsQuery reports whether a verified signature covers every parameter of the client's request.
+func (i *Identity) SignsQuery() bool {
+	return i.Scheme == SchemeSignedURL || i.Scheme == SchemeSigV4 || i.Scheme == SchemeS3
+}
 
 // Results returns the variable in which package auth caches the results of conditions on Claims. They last as long
 // as the identity.

@@ -48,5 +48,5 @@ func ReadForS3(r *authn.Request) (*ForS3, error) {
 
 // Identity returns the client that has signed the request. Call it after S3 has allowed the request.
 func (s *ForS3) Identity() *authn.Identity {
-	return &authn.Identity{Scheme: "s3", Subject: s.AccessKey}
+	return &authn.Identity{Scheme: authn.SchemeS3, Subject: s.AccessKey}
 }

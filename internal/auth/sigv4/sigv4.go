@@ -28,6 +28,8 @@ type Key struct {
 	Subject           string // the holder; "" is the access key
 	// Actions are those that the key allows besides Buckets; none means Read and List.
 	Actions []s3api.Action
+	// ReadsOriginals is passed on to the key's identity.
+	ReadsOriginals bool
 }
 
 // Verifier is the scheme of AWS Signature Version 4 for S3, in the Authorization header (S3 API
@@ -68,8 +70,8 @@ func New(keys []Key, now func() time.Time) (*Verifier, error) {
 			k.Actions = []s3api.Action{s3api.Read, s3api.List}
 		}
 		s.keys[k.AccessKey] = &storedKey{
-			secret: k.Secret, identity: authn.Identity{Scheme: authn.SchemeSigV4, Subject: k.Subject},
-			actions: append([]s3api.Action{s3api.Buckets}, k.Actions...),
+			secret: k.Secret, actions: append([]s3api.Action{s3api.Buckets}, k.Actions...),
+			identity: authn.Identity{Scheme: authn.SchemeSigV4, Subject: k.Subject, ReadsOriginals: k.ReadsOriginals},
 		}
 	}
 	return s, nil
