@@ -14,7 +14,7 @@ func (o *Operation) readForObject(r *Request) {
 		switch err := o.readOne(p); {
 		case err != nil:
 			o.fail(err)
-		case !isOfRead(p.Name):
+		case !IsOfRead(p.Name):
 			o.HasUnknown = true
 		}
 	}
@@ -46,8 +46,8 @@ func (o *Operation) readOne(p Parameter) *Error {
 	return nil
 }
 
-// isOfRead reports whether S3 takes a GET with this parameter for GetObject.
-func isOfRead(name string) bool {
+// IsOfRead reports whether S3 takes a GET with this parameter for GetObject.
+func IsOfRead(name string) bool {
 	return name == "" || name == "versionId" || name == "partNumber" || name == "x-id" ||
 		IsAmz(name) || overrideField(name) != ""
 }

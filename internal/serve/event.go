@@ -44,6 +44,7 @@ type Event struct {
 	// Cached says that the node has returned a result, which the rest of this block describes.
 	Cached              bool
 	IsDocument          bool  // it is a document from S3, such as a list
+	Made                bool  // this request has had a variant made
 	Size                int64 // of the whole object
 	Source, OwnerSource object.Source
 	Owner               string // the node that gave the bytes, if it is another one
@@ -66,7 +67,7 @@ type Audited struct {
 func (x *Exchange) setResult(found *object.Result) {
 	x.found = found
 	e := &x.Event
-	e.Cached, e.Size = true, found.Info.Size
+	e.Cached, e.Made, e.Size = true, found.Made, found.Info.Size
 	e.Source, e.OwnerSource, e.Owner, e.Outcome = found.Source, found.OwnerSource, found.Owner, found.Outcome
 }
 

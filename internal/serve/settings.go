@@ -53,6 +53,8 @@ type S3Access struct {
 	Permit func(ctx context.Context, w *object.Write) (*object.Permission, error)
 	// Views are those of all buckets. They translate the sources of copies, which clients name as S3 does.
 	Views object.Views
+	// Ignores reports whether a query parameter is for Route.Variants and means nothing to S3. nil: none is.
+	Ignores func(name string) bool
 }
 
 // IsSignedFor reports whether the host and the path of a request mean the same object at S3 as for the node. name is ""

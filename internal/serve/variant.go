@@ -56,9 +56,17 @@ func (x *Exchange) SourceInfo(ctx context.Context) (*object.Info, error) {
 	if !x.grant.covers(x.Bucket, &x.Op) {
 		return nil, errNotAuthorised
 	}
-	read := &object.ReadRequest{Key: x.Key(), HeadOnly: true, AcceptsPartial: true, RequestID: x.Event.RequestID}
-	x.sharesContext = true
+	return x.LookUp(ctx, &object.ReadRequest{Key: x.Key(), HeadOnly: true, AcceptsPartial: true})
+}
+
+// LookUp returns the info of an object in any bucket, and authorises nothing. So the key must not come from the client,
+// and the client must not get the info. Errors are those of Reader.
+func (x *Exchange) LookUp(ctx context.Context, read *object.ReadRequest) (*object.Info, error) {
+	read.RequestID = x.Event.RequestID
 	found, err := x.policy.reader.Open(ctx, read)
+	if err != nil || found.Outcome != object.Hit || found.Source != object.SourceHot {
+		x.sharesContext = true
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +79,6 @@ func (x *Exchange) SourceInfo(ctx context.Context) (*object.Info, error) {
 func (x *Exchange) IsVariantStored(ctx context.Context) bool {
 	key := x.Key()
 	key.Variant = x.Variant.Description
-	x.sharesContext = true
 	_, err := x.storedInfo(ctx, key)
 	_, isOfS3 := errors.AsType[*object.OriginError](err)
 	return err == nil || isOfS3
@@ -80,13 +87,7 @@ func (x *Exchange) IsVariantStored(ctx context.Context) bool {
 // storedInfo returns the info of a stored version of any age. The error is object.ErrNotHeld if there is none.
 func (x *Exchange) storedInfo(ctx context.Context, key object.Key) (*object.Info, error) {
 	anyAge := &object.CacheControl{OnlyIfCached: true, MaxAge: object.NoLimit, MaxStale: math.MaxUint32 * time.Second}
-	req := &object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true, Wish: anyAge}
-	found, err := x.policy.reader.Open(ctx, req)
-	if err != nil {
-		return nil, err
-	}
-	drop(found)
-	return &found.Info, nil
+	return x.LookUp(ctx, &object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true, Wish: anyAge})
 }
 
 // readVariant is the handler after Route.Variants. It checks the grant again, because they may have changed x.Op.

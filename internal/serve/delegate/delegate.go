@@ -72,7 +72,7 @@ func (h *handler) Serve(ctx context.Context, x *serve.Exchange) error {
 	switch {
 	case serve.IsWrite(x.Request.Method):
 		return h.writeSigned(ctx, x, q)
-	case x.Op.Kind == s3api.GetObject && x.Op.HasUnknown: // S3 might allow another operation than to read the object
+	case x.Op.Kind == s3api.GetObject && h.hasUnknown(x): // S3 might allow another operation than to read the object
 		return unknownParameter
 	case x.Op.Kind == s3api.GetObject, x.Op.Kind == s3api.HeadBucket:
 		return h.readPermitted(ctx, x, q)
@@ -82,6 +82,19 @@ func (h *handler) Serve(ctx context.Context, x *serve.Exchange) error {
 		return s3api.ErrInvalidURI
 	}
 	return h.passOn(ctx, x, q)
+}
+
+// hasUnknown reports whether a read has a parameter that is neither S3's nor a variant's.
+func (h *handler) hasUnknown(x *serve.Exchange) bool {
+	if !x.Op.HasUnknown || h.access.Ignores == nil {
+		return x.Op.HasUnknown
+	}
+	for p := range s3api.Parameters(x.Target.Query) {
+		if !s3api.IsOfRead(p.Name) && !h.access.Ignores(p.Name) {
+			return true
+		}
+	}
+	return false
 }
 
 // parse parses a request that S3 will verify. It refuses requests that are not signed for the bucket's S3.
