@@ -219,6 +219,11 @@ linters:
           list-mode: lax
           allow: [rookery/internal/derive/worker$, rookery/internal/object$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: derive and worker know no kind of variant}]
+        images:
+          files: ["${base-path}/internal/derive/image/*.go", "${base-path}/internal/derive/image/watermark/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/derive/image/spec$, rookery/internal/derive/image/probe$, rookery/internal/derive/image/mark$, rookery/internal/derive/image/watermark$, rookery/internal/derive/worker$, rookery/internal/serve$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/limit$, rookery/internal/netguard$, rookery/internal/object$, rookery/internal/cache$]
+          deny: [{pkg: rookery, desc: "the handler and the maker of images run in the node, and import no decoder"}]
         compress:
           files: ["${base-path}/internal/derive/compress/*.go", "!$test"]
           list-mode: lax

@@ -8,6 +8,8 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/derive"
 	"rookery/internal/derive/compress"
+	"rookery/internal/derive/image"
+	"rookery/internal/derive/image/goengine"
 	"rookery/internal/derive/image/spec"
 	"rookery/internal/derive/worker"
 )
@@ -18,6 +20,7 @@ func ServeIfWorker() {
 	worker.Main(func() (worker.Engine, map[string]worker.Handler, error) {
 		handlers := map[string]worker.Handler{
 			compress.Kind: compress.Process,
+			spec.Kind:     goengine.Process,
 		}
 		return worker.Engine{Name: string(spec.Go), Version: spec.GoVersion}, handlers, nil
 	})
@@ -32,6 +35,7 @@ func (n *Node) openWorkers(context.Context) error {
 	})
 	makers := map[string]derive.Maker{
 		compress.Kind: compress.Maker{Pool: n.workers},
+		image.Kind:    n.openImages(),
 	}
 	n.node.UseDeriver(derive.New(derive.Options{Makers: makers, Metrics: n.metrics}))
 	return nil

@@ -36,7 +36,8 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 		MaxBodyBytes:  cfg.Server.SecurityLimits.MaxBodyBytes,
 		RefuseParents: cfg.Server.RefuseParents, Uploads: gateway.UploadLimits(cfg.Server.Uploads),
 	}
-	hidden := cfg.Views().Hidden()
+	views := cfg.Views()
+	hidden := views.Hidden()
 	for i := range cfg.Buckets {
 		b := &cfg.Buckets[i]
 		allowed := guards.Bucket(b.Name)
@@ -44,7 +45,7 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 			Bucket: b.Name, PathPrefix: b.PathPrefix, Region: b.S3.Region, Guard: allowed.Guard,
 			BearerChallenge: b.Auth.BearerChallenge, AnonymousLists: b.AnonymousLists,
 			ClientCacheControl: b.ClientCacheControl,
-			S3Access:           n.s3Access(b, allowed.Addresses),
+			S3Access:           n.s3Access(b, allowed.Addresses, views),
 			OwnedBy:            n.isOwnedBy,
 			CORSOfS3:           n.corsOfS3(b),
 			Buckets:            n.bucketsOfS3(b),
@@ -56,17 +57,21 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 			IndexDocument: b.IndexDocument, ErrorDocument: b.ErrorDocument, PlusIsSpace: b.PlusIsSpace,
 			Variants: []serve.Middleware{compress.New(compress.Options(b.Compress))},
 		})
+		if err := n.addImages(ctx, &p.Routes[i], &b.Images); err != nil {
+			return gateway.Policy{}, nil, fmt.Errorf("bucket %s: images: %w", b.Name, err)
+		}
 	}
 	return p, guards, nil
 }
 
 // s3Access returns how S3 decides about the bucket's clients; nil if the node does.
-func (n *Node) s3Access(b *config.Bucket, addresses *auth.Addresses) *gateway.S3Access {
+func (n *Node) s3Access(b *config.Bucket, addresses *auth.Addresses, views object.Views) *gateway.S3Access {
 	if !b.Auth.S3.Enabled {
 		return nil
 	}
 	return &gateway.S3Access{
 		Hosts: b.Auth.S3.Hosts, Remember: b.Auth.S3.Remember, Addresses: addresses, Permit: n.permittedByS3,
+		Views: views,
 	}
 }
 

@@ -95,6 +95,7 @@ type Node struct {
 	sendGate     *sendgate.Gate
 	node         *node.Node
 	workers      *worker.Pool
+	images       *imageState
 	core         *gateway.Core
 	client       *peer.Client   // nil for a node alone
 	peers        *peer.Server   // nil for a node alone
@@ -202,6 +203,7 @@ func Check(ctx context.Context, cfg *config.Config) error {
 	}
 	over, end := context.WithCancel(ctx)
 	end()
+	n.images = n.newImageState()
 	_, _, err := n.policyOf(over, cfg)
 	if err == nil {
 		_, err = n.serverOptions()

@@ -1,0 +1,76 @@
+// Package image serves images as variants. Its handler turns a request into a variant's description, and applies the
+// bucket's rules on who may ask for what. Its maker turns a description into a job for a worker, after it has checked
+// the source against the limits. It imports no decoder: pixels stay in the workers.
+package image
+
+import (
+	"fmt"
+	"strings"
+
+	"rookery/internal/derive/image/spec"
+	"rookery/internal/derive/image/watermark"
+	"rookery/internal/derive/worker"
+	"rookery/internal/object"
+)
+
+// Kind begins the descriptions of images.
+const Kind = "image"
+
+// Limits bound a source. All are above 0.
+type Limits struct {
+	Bytes        int64
+	Pixels       int64 // of all frames together
+	Side, Frames int
+}
+
+// description is everything that the maker needs besides the source. Its text is
+//
+//	image:ENGINE/VERSION;BYTES,PIXELS,SIDE,FRAMES,VARIANTS;SPEC;MARKS
+//
+// where MARKS is empty, or the text of watermark.Resolved.
+type description struct {
+	engine worker.Engine
+	limits Limits
+	// maxVariants limits the source's variants that have such a limit; 0 for one that is not counted.
+	maxVariants int
+	spec        spec.Spec
+	marks       []watermark.Mark
+}
+
+const limitsFormat = "%d,%d,%d,%d,%d"
+
+// beforeMarks returns the text up to MARKS.
+func (d *description) beforeMarks() string {
+	l := &d.limits
+	return fmt.Sprintf("%s:%s/%s;"+limitsFormat+";%s;",
+		Kind, d.engine.Name, d.engine.Version, l.Bytes, l.Pixels, l.Side, l.Frames, d.maxVariants, d.spec)
+}
+
+// isOfThisRelease reports whether this node plans jobs as the engine expects. A library's version may follow the
+// engine's own, after a dash; the pool compares that with the worker's.
+func isOfThisRelease(e worker.Engine) bool {
+	own, _, _ := strings.Cut(e.Version, "-")
+	return own != "" && own == spec.Engine(e.Name).Version()
+}
+
+// parseDescription returns object.ErrCannotDerive for a text that this release has not written.
+func parseDescription(text string) (*description, error) {
+	parts := strings.SplitN(text, ";", 4)
+	if len(parts) != 4 {
+		return nil, object.ErrCannotDerive
+	}
+	d := new(description)
+	d.engine.Name, d.engine.Version, _ = strings.Cut(strings.TrimPrefix(parts[0], Kind+":"), "/")
+	l := &d.limits
+	_, err := fmt.Sscanf(parts[1], limitsFormat, &l.Bytes, &l.Pixels, &l.Side, &l.Frames, &d.maxVariants)
+	if err == nil {
+		d.spec, err = spec.ParseCanonical(parts[2])
+	}
+	if err == nil && parts[3] != "" {
+		d.marks, err = watermark.Parse(parts[3])
+	}
+	if err != nil || !isOfThisRelease(d.engine) || d.beforeMarks()+parts[3] != text {
+		return nil, object.ErrCannotDerive
+	}
+	return d, nil
+}

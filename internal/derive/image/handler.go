@@ -1,0 +1,190 @@
+package image
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+
+	"rookery/internal/derive/image/spec"
+	"rookery/internal/derive/image/watermark"
+	"rookery/internal/derive/worker"
+	"rookery/internal/limit"
+	"rookery/internal/object"
+	"rookery/internal/s3api"
+	"rookery/internal/serve"
+)
+
+// Allow says which clients may choose parameters. All may name a preset.
+type Allow string
+
+// The values of Allow.
+const (
+	AllowPresets Allow = "presets" // none
+	AllowSigned  Allow = "signed"  // those whose signature covers the query
+	AllowAny     Allow = "any"     // all, within MaxVariants and NewVariants
+)
+
+// Settings are those of one bucket.
+type Settings struct {
+	Allow    Allow
+	Presets  map[string]string // queries by name
+	Engine   worker.Engine     // from EngineOf
+	Defaults spec.Defaults
+	Limits   Limits
+	// MaxVariants limits the variants of a source that clients choose without a signature.
+	MaxVariants int
+	// NewVariants limits how often a client has such a variant made, or one with a private mark. It counts addresses
+	// and subjects. nil: no limit.
+	NewVariants *limit.Limiter
+	// Watermarks must be the route's Originals too; nil for none.
+	Watermarks *watermark.Rules
+}
+
+// New returns the middleware for a route's Variants, or an error if a preset is invalid.
+func New(s Settings, m *Metrics) (serve.Middleware, error) {
+	parser, err := newRequests(&s)
+	if err != nil {
+		return nil, err
+	}
+	return func(next serve.Handler) serve.Handler {
+		return &handler{Settings: &s, requests: parser, metrics: m, stored: newStoredVariants(), next: next}
+	}, nil
+}
+
+type handler struct {
+	*Settings
+	requests *requests
+	metrics  *Metrics
+	stored   *storedVariants
+	next     serve.Handler
+}
+
+var (
+	errOnlyPresets = forbidden("The bucket allows only presets (images.allow): write preset=NAME and no other " +
+		"image parameter.")
+	errUnsigned = forbidden("Image parameters need a signed URL or a preset (images.allow).")
+	errReframes = forbidden("An image with a watermark can be cropped, padded, rotated or flipped only by a preset " +
+		"or a signed URL. To fit it into w and h, add fit=contain.")
+	errLongMarks = errors.New("the description of the watermarks is too long")
+)
+
+func forbidden(message string) *s3api.Error {
+	return &s3api.Error{Status: http.StatusForbidden, Code: "AccessDenied", Message: message}
+}
+
+func (h *handler) Serve(ctx context.Context, x *serve.Exchange) error {
+	isMarked := x.IsWithheld()
+	if !isMarked && x.Target.Query == "" {
+		return h.next.Serve(ctx, x)
+	}
+	if isMarked && (x.IsSignedForAWS() || x.Op.Part != 0) { // S3 clients would take the marked bytes for the object's
+		return x.DenyOriginal()
+	}
+	isCounted, err := h.nameVariant(ctx, x, isMarked)
+	switch {
+	case err != nil:
+		return h.refuse(ctx, x, err, isMarked)
+	case x.Variant.Description == "":
+		return h.next.Serve(ctx, x)
+	case isCounted || x.Variant.Transient:
+		return h.serveLimited(ctx, x, isMarked)
+	}
+	return h.serveVariant(ctx, x)
+}
+
+// nameVariant sets x.Variant, unless the client gets the source. isCounted says that the limits on variants apply.
+func (h *handler) nameVariant(ctx context.Context, x *serve.Exchange, isMarked bool) (isCounted bool, err error) {
+	r, err := h.requests.of(x.Target.Query)
+	if err != nil || !r.isNamed && !isMarked {
+		return false, err
+	}
+	if isCounted, err = h.permit(x, r, isMarked); err != nil {
+		return false, err
+	}
+	formats := formatsIndex(&r.spec)
+	if r.spec.Auto {
+		x.Vary("Accept")
+		negotiated := r.spec.Negotiate(x.Request.List("Accept"))
+		formats = formatsIndex(&negotiated)
+	}
+	var marks watermark.Resolved
+	if isMarked {
+		if marks, err = h.Watermarks.Resolve(ctx, x); err != nil {
+			return false, err
+		}
+	}
+	text := r.uncounted[formats]
+	if isCounted && !marks.IsPrivate {
+		text = r.counted[formats]
+	}
+	if text += marks.Text; len(text) > object.MaxVariantBytes {
+		return false, errLongMarks
+	}
+	x.Variant = serve.Variant{Description: text, Transient: marks.IsPrivate, Conceals: isMarked}
+	return isCounted, nil
+}
+
+// permit returns an error unless the client may ask for r.
+func (h *handler) permit(x *serve.Exchange, r *request, isMarked bool) (isCounted bool, err error) {
+	switch {
+	case !r.isChosen:
+		return false, nil
+	case h.Allow != AllowSigned && h.Allow != AllowAny:
+		return false, errOnlyPresets
+	case x.Identity().SignsQuery():
+		return false, nil
+	case h.Allow != AllowAny:
+		return false, errUnsigned
+	case isMarked && r.spec.Reframes():
+		return false, errReframes
+	}
+	return true, nil
+}
+
+// refuse returns the refusal of a request's parameters, unless the object is no image. Links to pages and scripts have
+// parameters such as q and h for their own purposes.
+func (h *handler) refuse(ctx context.Context, x *serve.Exchange, refusal error, isMarked bool) error {
+	if isMarked {
+		return refusal
+	}
+	info, err := x.SourceInfo(ctx)
+	switch {
+	case err != nil:
+		return err
+	case mayBeImage(info):
+		return refusal
+	}
+	x.Variant = serve.Variant{}
+	return h.next.Serve(ctx, x)
+}
+
+func (h *handler) serveVariant(ctx context.Context, x *serve.Exchange) error {
+	err := h.next.Serve(ctx, x)
+	h.metrics.countRequest(&x.Event)
+	return err
+}
+
+// mediaType returns an object's type in lower case, without parameters.
+func mediaType(info *object.Info) string {
+	name, _, _ := strings.Cut(info.Get("Content-Type"), ";")
+	return strings.ToLower(strings.TrimSpace(name))
+}
+
+// isImageType reports whether an object's type is that of a format that can be read.
+func isImageType(info *object.Info) bool {
+	switch mediaType(info) {
+	case "image/jpeg", "image/jpg", "image/pjpeg", "image/png", "image/apng", "image/gif", "image/webp", "image/avif":
+		return true
+	}
+	return false
+}
+
+// mayBeImage is isImageType, and also true for the types that an upload gets if it names none.
+func mayBeImage(info *object.Info) bool {
+	switch mediaType(info) {
+	case "", "application/octet-stream", "binary/octet-stream", "application/x-www-form-urlencoded":
+		return true
+	}
+	return isImageType(info)
+}
