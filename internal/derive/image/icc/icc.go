@@ -10,11 +10,11 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"image"
-	"slices"
 	"sync"
 
 	"github.com/kovidgoyal/imaging/prism/meta/icc"
 
+	"rookery/internal/cache"
 	"rookery/internal/derive/image/raster"
 )
 
@@ -66,32 +66,30 @@ func IsSRGB(profile []byte) bool {
 // remembered is the number of profiles whose tables are kept. The largest tables have 650 KiB.
 const remembered = 8
 
-type entry struct {
-	hash       [sha256.Size]byte
-	conversion conversion
-}
-
-// recent has the latest entry first.
 var recent struct {
 	sync.Mutex
-	entries []entry
+	byHash cache.LRU[[sha256.Size]byte, conversion]
 }
 
 func conversionFor(profile []byte) conversion {
 	if !isBounded(profile) {
 		return conversion{}
 	}
-	found := entry{hash: sha256.Sum256(profile)}
+	hash := sha256.Sum256(profile)
 	recent.Lock()
 	defer recent.Unlock()
-	if i := slices.IndexFunc(recent.entries, func(e entry) bool { return e.hash == found.hash }); i >= 0 {
-		found = recent.entries[i]
-		recent.entries = slices.Delete(recent.entries, i, i+1)
-	} else if c, err := newConversion(profile); err == nil {
-		found.conversion = c
+	if c, ok := recent.byHash.Get(hash); ok {
+		return c
 	}
-	recent.entries = slices.Insert(recent.entries[:min(len(recent.entries), remembered-1)], 0, found)
-	return found.conversion
+	c, err := newConversion(profile)
+	if err != nil {
+		c = conversion{}
+	}
+	recent.byHash.Add(hash, c)
+	if recent.byHash.Len() > remembered {
+		recent.byHash.RemoveOldest()
+	}
+	return c
 }
 
 // newConversion makes all calls of the library, which panics for some damaged profiles.
