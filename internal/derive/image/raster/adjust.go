@@ -12,7 +12,8 @@ func Flatten(img *image.NRGBA, bg color.NRGBA) {
 	eachRow(img, func(row []byte) {
 		for p := row; len(p) >= 4; p = p[4:] {
 			if a := p[3]; a != 255 {
-				p[0], p[1], p[2], p[3] = blend(p[0], under[0], a), blend(p[1], under[1], a), blend(p[2], under[2], a), 255
+				p[0], p[1], p[2] = blend(p[0], under[0], a), blend(p[1], under[1], a), blend(p[2], under[2], a)
+				p[3] = 255
 			}
 		}
 	})

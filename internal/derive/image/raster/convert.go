@@ -1,6 +1,7 @@
 package raster
 
 import (
+	"encoding/binary"
 	"image"
 	"image/color"
 	"image/draw"
@@ -24,8 +25,8 @@ func viewNRGBA(img image.Image) *image.NRGBA {
 	if same, ok := img.(*image.NRGBA); ok {
 		return same
 	}
-	if rgba, ok := img.(*image.RGBA); ok && rgba.Opaque() {
-		return &image.NRGBA{Pix: rgba.Pix, Stride: rgba.Stride, Rect: rgba.Rect}
+	if rgba, ok := img.(*image.RGBA); ok && isOpaque(planeOf((*image.NRGBA)(rgba))) {
+		return (*image.NRGBA)(rgba)
 	}
 	dst := image.NewNRGBA(image.Rectangle{Max: img.Bounds().Size()})
 	switch img := img.(type) {
@@ -39,6 +40,24 @@ func viewNRGBA(img image.Image) *image.NRGBA {
 		draw.Draw(dst, dst.Rect, img, img.Bounds().Min, draw.Src)
 	}
 	return dst
+}
+
+// isOpaque is the Opaque method of NRGBA, four pixels at a time.
+func isOpaque(img plane) bool {
+	const alphas = 0xff000000_ff000000
+	for y := range img.h {
+		p, all := img.row(y), uint64(alphas)
+		for ; len(p) >= 16; p = p[16:] {
+			all &= binary.LittleEndian.Uint64(p) & binary.LittleEndian.Uint64(p[8:])
+		}
+		for ; len(p) >= 4; p = p[4:] {
+			all &= uint64(p[3]) * 0x01000000_01000000
+		}
+		if all != alphas {
+			return false
+		}
+	}
+	return true
 }
 
 // fullChroma returns img with a chroma sample for each pixel.

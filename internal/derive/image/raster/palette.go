@@ -43,7 +43,7 @@ func (p palette) colors() color.Palette {
 	return colors
 }
 
-// choosePalette splits the colours of src into clusters, always the one with the largest error, and returns their means.
+// choosePalette splits the colours of src into clusters, the widest first, and returns their means.
 func choosePalette(src plane, o QuantizeOptions) palette {
 	var clusters []cluster
 	for _, points := range sample(src, o) {
@@ -138,7 +138,9 @@ func (c cluster) split() (low, high cluster) {
 type finder struct {
 	entries palette
 	sums    []int32
-	recent  [1 << 13]struct {
+	// starts has the first entry whose sum is at least the index plus transparentAlpha.
+	starts [3*255 + opaqueAlpha - transparentAlpha + 1]uint16
+	recent [1 << 13]struct {
 		color uint32
 		index byte
 	}
@@ -149,6 +151,10 @@ func newFinder(entries palette) *finder {
 	f := &finder{entries: entries}
 	for _, entry := range entries {
 		f.sums = append(f.sums, entry.sum())
+	}
+	for i := range f.starts {
+		start, _ := slices.BinarySearch(f.sums, int32(i)+transparentAlpha)
+		f.starts[i] = uint16(start)
 	}
 	return f
 }
@@ -164,18 +170,16 @@ func (f *finder) find(v uint32) byte {
 // search goes both ways from the entries whose sum is that of p. An entry whose sum differs by d is at least d/2 away.
 func (f *finder) search(p point) byte {
 	sum := p.sum()
-	start, _ := slices.BinarySearch(f.sums, sum)
-	best, least := 0, int32(1<<28)
+	start := int(f.starts[sum-transparentAlpha])
+	best := int64(1) << 40 // the squared distance, and the index in the low byte
 	for _, way := range [2]struct{ from, step int }{{start, 1}, {start - 1, -1}} {
 		for i := way.from; i >= 0 && i < len(f.sums); i += way.step {
-			if d := f.sums[i] - sum; d*d >= 4*least {
+			if d := int64(f.sums[i] - sum); d*d > best>>8*4 {
 				break
 			}
 			e := &f.entries[i]
 			r, g, b, a := e[0]-p[0], e[1]-p[1], e[2]-p[2], e[3]-p[3]
-			if distance := r*r + g*g + b*b + a*a; distance < least {
-				best, least = i, distance
-			}
+			best = min(best, int64(r*r+g*g+b*b+a*a)<<8|int64(i))
 		}
 	}
 	return byte(best)

@@ -39,7 +39,7 @@ func Resize(src image.Image, win Window, w, h int) image.Image {
 		return dst
 	}
 	dst := image.NewNRGBA(rect)
-	if from := viewNRGBA(src); isCrop(planeOf(dst), planeOf(from), win) || from.Opaque() {
+	if from := viewNRGBA(src); isCrop(planeOf(dst), planeOf(from), win) || isOpaque(planeOf(from)) {
 		resizePlane(planeOf(dst), planeOf(from), win)
 	} else {
 		resample(planeOf(dst), planeOf(from), win, filterAlpha)
