@@ -27,7 +27,7 @@ func imageStamp(m mark.Mark, img image.Image, output image.Point) (*image.NRGBA,
 	factor := fit(m, boxW, boxH, output)
 	size := wholePixels(math.Round(w*factor), math.Round(h*factor))
 	stamp := raster.ToNRGBA(raster.Resize(img, raster.Whole(img), size.X, size.Y))
-	if m.Rotation == 0 {
+	if m.Rotation == 0 || min(size.X, size.Y) == 1 { // turning a line of pixels would only fade it
 		return stamp, nil
 	}
 	box := wholePixels(turned(float64(size.X), float64(size.Y)))

@@ -63,9 +63,8 @@ func diagonal(stamp, step, output image.Point) iter.Seq[image.Point] {
 	centre, n := output.Sub(stamp).Div(2), int(0.5/share)+1
 	return func(yield func(image.Point) bool) {
 		for i := -n; i <= n; i++ {
-			along := float64(i) * share
-			at := centre.Add(image.Pt(int(math.Round(along*float64(output.X))), int(math.Round(along*float64(output.Y)))))
-			if !yield(at) {
+			x, y := float64(i*output.X)*share, float64(i*output.Y)*share
+			if !yield(centre.Add(image.Pt(int(math.Round(x)), int(math.Round(y))))) {
 				return
 			}
 		}

@@ -28,9 +28,9 @@ type curve struct {
 // outline is the shape of a text, in ems. It is rotated and scaled before it is filled, so its edges stay sharp.
 type outline []curve
 
-func newOutline(font *sfnt.Font, lines [][]rune) (outline, error) {
+// appendText adds lines, one below the other, to shape.
+func appendText(shape outline, font *sfnt.Font, lines [][]rune) (outline, error) {
 	const em = 256 << 6 // outlines come in 64ths of a pixel, at this size
-	var shape outline
 	var buffer sfnt.Buffer
 	for row, line := range lines {
 		for column, r := range line {
@@ -44,6 +44,9 @@ func newOutline(font *sfnt.Font, lines [][]rune) (outline, error) {
 			}
 			at := func(p fixed.Point26_6) point {
 				return point{float64(column)*cellWidth + float64(p.X)/em, float64(row)*cellHeight + float64(p.Y)/em}
+			}
+			if cap(shape)-len(shape) < len(segments) {
+				shape = slices.Grow(shape, 2*len(shape)) // append would copy a long text far more often
 			}
 			for _, s := range segments { // TrueType has no cubic curves
 				c := curve{at(s.Args[0]), at(s.Args[0]), s.Op == sfnt.SegmentOpMoveTo}

@@ -50,8 +50,9 @@ func New(marks []mark.Mark, images []image.Image, w, h int) (*Layer, error) {
 
 // Memory returns the most bytes that New holds at a time, without the marks' images and their conversion to NRGBA.
 func Memory(w, h int) int64 {
-	const perPixel = 20 // the layer while it grows, and up to three steps of a stamp
-	return perPixel*int64(w)*int64(h) + 512*int64(w+h) + 8<<20
+	const perPixel = 20       // the layer while it grows, and up to three steps of a stamp
+	const outlines = 12 << 20 // of the longest text
+	return perPixel*int64(w)*int64(h) + 512*int64(w+h) + outlines
 }
 
 // Draw puts the marks on dst, which has the size that New was given.

@@ -49,10 +49,10 @@ func textStamp(m mark.Mark, output image.Point) (*image.NRGBA, error) {
 
 // layOut returns the rotated outline of lines and its font size. It tries ever shorter lines until the size is legible.
 func layOut(font *sfnt.Font, m mark.Mark, lines [][]rune, columns int, output image.Point) (outline, float64, error) {
-	var best outline
+	var best, spare outline
 	var bestSize float64
 	for ; columns > 0; columns = columns * 2 / 3 {
-		shape, err := newOutline(font, wrap(lines, columns))
+		shape, err := appendText(spare[:0], font, wrap(lines, columns))
 		if err != nil {
 			return nil, 0, err
 		}
@@ -66,8 +66,8 @@ func layOut(font *sfnt.Font, m mark.Mark, lines [][]rune, columns int, output im
 		if best != nil && size < bestSize {
 			break
 		}
-		if best == nil || size > bestSize {
-			best, bestSize = shape, size
+		if spare = shape; best == nil || size > bestSize {
+			best, spare, bestSize = shape, best, size
 		}
 		if size >= min(wanted, legibleSize) {
 			break
