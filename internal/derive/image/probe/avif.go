@@ -45,6 +45,9 @@ func (p *parser) readAVIF() {
 			p.HasProfile, p.Profile = true, profile.data
 		}
 	}
+	if nclx := m.property(primary, "colr", "nclx"); nclx != nil {
+		p.Primaries, p.Transfer = int(nclx.bits(16)), int(nclx.bits(16))
+	}
 	p.Crop = cleanAperture(m.size(primary), m.property(primary, "clap", ""))
 	p.Width, p.Height, p.Frames = p.Crop.Dx(), p.Crop.Dy(), 1
 	p.Orientation = avifOrientation(m.property(primary, "irot", ""), m.property(primary, "imir", ""))

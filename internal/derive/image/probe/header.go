@@ -60,11 +60,15 @@ type Header struct {
 	Depth int
 	// Scans is the number of scans in a JPEG. Callers refuse more than MaxScans.
 	Scans int
+	// Primaries and Transfer are the colour space of an AVIF or PNG by ITU-T H.273, or 0. A profile overrides them.
+	Primaries, Transfer int
 
 	Alpha       bool // some pixels may be transparent
 	Gray        bool
 	Paletted    bool
 	CMYK        bool // also YCCK
+	RGB         bool // a JPEG whose three channels may be other than YCbCr
+	Subsampled  bool // a JPEG with 4:2:0 chroma
 	Progressive bool // a progressive JPEG or an interlaced PNG
 	Lossless    bool // PNG, GIF, or a WebP without lossy frames
 	HasProfile  bool // an ICC profile

@@ -31,6 +31,8 @@ type jpegParser struct {
 	unscanned []byte      // the components that no scan has begun
 	profile   [256][]byte // the pieces of the profile, by their numbers
 	hasEXIF   bool
+	// untransformed is set if an Adobe segment says that the channels are not luma and chroma.
+	untransformed bool
 }
 
 func (p *parser) readJPEG() {
@@ -56,6 +58,7 @@ func (p *parser) readJPEG() {
 	if len(j.unscanned) > 0 {
 		p.damaged("a JPEG channel has no scan")
 	}
+	p.RGB = p.RGB || j.untransformed && !p.Gray && !p.CMYK
 	if p.HasProfile && p.file != nil {
 		p.Profile = bytes.Join(j.profile[:], nil)
 	}
@@ -117,6 +120,8 @@ func (j *jpegParser) readFrame(segment []byte) {
 	for i := 6; i < len(segment); i += 3 {
 		j.unscanned = append(j.unscanned, segment[i])
 	}
+	j.RGB = string(j.unscanned) == "RGB"
+	j.Subsampled = channels == 3 && string([]byte{segment[7], segment[10], segment[13]}) == "\x22\x11\x11"
 }
 
 func (j *jpegParser) readScan(segment []byte) {
@@ -143,8 +148,9 @@ func (j *jpegParser) readApplication(marker byte, segment []byte) {
 		j.profile[segment[len(iccPrefix)]] = j.since(j.offset - int64(len(segment)-len(iccPrefix)-2))
 	case marker == markerAPP1 && has(exifPrefix) && !j.hasEXIF:
 		j.Orientation, j.HasMetadata, j.hasEXIF = exifOrientation(segment), true, true
-	case marker == markerAPP0 && has("JFIF\x00"), marker == markerAPP14 && has("Adobe"):
-		// These only say how the channels are coded.
+	case marker == markerAPP14 && has("Adobe") && len(segment) >= 12:
+		j.untransformed = segment[11] == 0
+	case marker == markerAPP0 && has("JFIF\x00"):
 	default:
 		j.HasMetadata = true
 	}

@@ -28,6 +28,10 @@ func (p *parser) readPNG() {
 			p.Alpha = true
 		case "eXIf":
 			p.readEXIF(size)
+		case "cICP":
+			if size == 4 {
+				p.Primaries, p.Transfer = int(p.next()), int(p.next())
+			}
 		case "iCCP":
 			p.HasProfile = true
 			// A name and the number of a compression method precede the profile.
