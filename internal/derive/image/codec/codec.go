@@ -24,7 +24,7 @@ type Picture struct {
 	// Shrink is what the sides were divided by, rounding up. Pixel x covers
 	// the source's pixels from x*Shrink to (x+1)*Shrink.
 	Shrink int
-	// Profile is the file's ICC profile, or nil.
+	// Profile is the file's ICC profile, or one for the colour space that it names, or nil.
 	Profile []byte
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"image"
 
+	"rookery/internal/derive/image/icc"
 	"rookery/internal/derive/image/probe"
 )
 
@@ -54,7 +55,10 @@ func Profile(file []byte) []byte {
 }
 
 func profile(layout *probe.Layout) []byte {
-	if layout.Format == probe.PNG && layout.HasProfile {
+	switch {
+	case !layout.HasProfile:
+		return icc.FromCICP(layout.Primaries, layout.Transfer)
+	case layout.Format == probe.PNG:
 		return inflateProfile(layout.Profile)
 	}
 	return layout.Profile

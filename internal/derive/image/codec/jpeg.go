@@ -23,7 +23,7 @@ func decodeJPEG(file []byte, layout *probe.Layout, shrink int) (image.Image, int
 	if layout.Scans > probe.MaxScans {
 		return nil, 0, fmt.Errorf("%w: JPEG with more than %d scans", probe.ErrUnsupported, probe.MaxScans)
 	}
-	if layout.Scans == 1 && !layout.Progressive && !layout.CMYK {
+	if layout.Scans == 1 && !layout.Progressive && !layout.CMYK && !layout.RGB {
 		if img := decodeShrunk(layout.BeforeScan, layout.Scan, shrink); img != nil {
 			return img, shrink, nil
 		}
@@ -50,33 +50,38 @@ func decodeShrunk(head, scan []byte, shrink int) image.Image {
 	defer func() { _ = recover() }() // The second decoder reports the error.
 	file, restarts := withTripwires(head, scan)
 	img, err := jpegn.Decode(file, &jpegn.Options{ScaleDenom: shrink})
-	if err != nil {
+	if err != nil || !complete(img, 8/shrink, restarts) {
 		return nil
 	}
-	// A block that was not written is zero, and Cr is written last. Pure
-	// cyan and a grey image's black look the same: the second decoder settles it.
-	var unwritten func(x, y int) bool
+	return img
+}
+
+// complete looks for blocks that are still zero in the plane that is written last.
+// Pure cyan and a grey image's black look the same: the second decoder settles those.
+func complete(img image.Image, block int, restarts bool) bool {
+	var sample func(x, y int) uint8
 	switch img := img.(type) {
 	case *image.YCbCr:
-		unwritten = func(x, y int) bool { return img.Cr[img.COffset(x, y)] == 0 }
+		sample = func(x, y int) uint8 { return img.Cr[img.COffset(x, y)] }
 	case *image.Gray:
-		unwritten = func(x, y int) bool { return img.Pix[img.PixOffset(x, y)] == 0 }
+		sample = func(x, y int) uint8 { return img.Pix[img.PixOffset(x, y)] }
 	default:
-		return nil
+		return false
 	}
 	last := img.Bounds().Max.Sub(image.Pt(1, 1))
-	if unwritten(last.X, last.Y) {
-		return nil
+	first := last
+	if restarts { // The decoder resumes at each restart marker, so a gap may be anywhere.
+		first = image.Point{}
 	}
-	// The decoder resumes at each restart marker, so a gap may be anywhere.
-	for y := last.Y; restarts && y >= 0; y -= 8 / shrink {
-		for x := last.X; x >= 0; x -= 8 / shrink {
-			if unwritten(x, y) {
-				return nil
+	for y := first.Y / block * block; y <= last.Y; y += block {
+		for x := first.X / block * block; x <= last.X; x += block {
+			right, bottom := min(x+block-1, last.X), min(y+block-1, last.Y)
+			if sample(x, y)|sample(right, y)|sample(x, bottom)|sample(right, bottom) == 0 {
+				return false
 			}
 		}
 	}
-	return img
+	return true
 }
 
 // withTripwires returns the file with a tripwire at the end of each restart interval and of the scan.
