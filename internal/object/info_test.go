@@ -103,7 +103,7 @@ func TestDecodeInfoRefuses(t *testing.T) {
 	}
 	for name, b := range map[string][]byte{
 		"a byte too many": append(bytes.Clone(whole), 0),
-		"another format":  change(0, infoFormat+replicaFlag+partialFlag+1),
+		"another format":  change(0, infoFormat+replicaFlag+partialFlag+unchangedFlag+1),
 		"a negative size": change(17+7, 0x80),
 	} {
 		if i, err := DecodeInfo(b); err == nil {

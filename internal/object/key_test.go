@@ -142,7 +142,7 @@ func TestKeyHashDoesNotAllocate(t *testing.T) {
 
 func TestKeyString(t *testing.T) {
 	for want, k := range map[string]Key{
-		"b:n": {"b", "n", "", 0, 0}, "b:n?versionId=v": {"b", "n", "v", 0, 0}, "b:n?versionId=v?partNumber=3": {"b", "n", "v", 3, 0},
+		"b:n": {"b", "n", "", 0, 0, ""}, "b:n?versionId=v": {"b", "n", "v", 0, 0, ""}, "b:n?versionId=v?partNumber=3": {"b", "n", "v", 3, 0, ""},
 	} {
 		if k.String() != want {
 			t.Errorf("%q, want %q", k, want)
