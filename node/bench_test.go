@@ -16,14 +16,19 @@ import (
 // benchmarkHit reads a stored object into one buffer, as a gateway does. marks is the number of purges of
 // other prefixes since the object was stored.
 func benchmarkHit(b *testing.B, size int64, source object.Source, marks int) {
+	benchmarkRead(b, get("k"), size, source, marks)
+}
+
+// benchmarkRead is benchmarkHit for a request, which may be for a variant of that size.
+func benchmarkRead(b *testing.B, req *object.ReadRequest, size int64, source object.Source, marks int) {
 	o := pattern.Object{Bucket: bucket, Key: "k", Version: "1", Size: size}
 	info := infoOf(o, `"x"`,
 		object.Field{Name: "Cache-Control", Value: "public, max-age=3600"}, object.Field{Name: "Content-Type", Value: "image/png"})
 	state := leasedState(100)
 	n := newSingleNode(b, &fakeOrigin{get: func(_ context.Context, f object.Fetch) (*object.Fetched, error) {
 		return fetched(o, info, f), nil
-	}}, func(o *node.Options) { o.Purges = state })
-	req, p := get("k"), make([]byte, 256<<10)
+	}}, func(o *node.Options) { o.Purges, o.Deriver = state, deriverOn{new(fakeDeriver), ""} })
+	p := make([]byte, 256<<10)
 	read := func() object.Source {
 		res, err := n.Open(context.Background(), req)
 		if err != nil {
@@ -112,3 +117,11 @@ func BenchmarkDiskOpen1M(b *testing.B) {
 func BenchmarkHotHit4K(b *testing.B)                { benchmarkHit(b, 4<<10, object.SourceHot, 0) }
 func BenchmarkHotHit4KUnderPurgeMarks(b *testing.B) { benchmarkHit(b, 4<<10, object.SourceHot, 10_000) }
 func BenchmarkDiskHit1M(b *testing.B)               { benchmarkHit(b, 1<<20, object.SourceDisk, 0) }
+
+func BenchmarkHotVariant4K(b *testing.B) {
+	benchmarkRead(b, variant("k", 4<<10), 4<<10, object.SourceHot, 0)
+}
+
+func BenchmarkDiskVariant1M(b *testing.B) {
+	benchmarkRead(b, variant("k", 1<<20), 1<<20, object.SourceDisk, 0)
+}

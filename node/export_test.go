@@ -121,3 +121,13 @@ func (n *Node) WaitForPurges(d time.Duration) { n.replaced.wait = d }
 
 // PendingLists returns how many lists are not compared completely.
 func (n *Node) PendingLists() int { return len(n.pendingLists.get()) }
+
+// JobReaders returns how many readers wait for shared jobs.
+func (n *Node) JobReaders() (readers int) {
+	n.variants.mu.Lock()
+	defer n.variants.mu.Unlock()
+	for _, j := range n.variants.jobs {
+		readers += j.refs - 1 // without the job's goroutine
+	}
+	return readers
+}
