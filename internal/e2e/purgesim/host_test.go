@@ -93,7 +93,7 @@ func (h *host) start() error {
 	others := &peers{h.world, h, i}
 	i.node, err = node.New(node.Options{
 		Name: h.name, Store: s, Ring: &h.ring, Purges: state, Peers: others, Announcer: others, ListOwners: others, Purge: i.found.purge,
-		FlightBytes: 32 << 20, DocumentBytes: 4 << 20, Now: h.now, Buckets: h.buckets(),
+		FlightBytes: 32 << 20, DocumentBytes: 4 << 20, Now: h.now, Buckets: h.buckets(), Deriver: deriver{h},
 	})
 	if err != nil {
 		return errors.Join(err, s.Close())

@@ -159,7 +159,7 @@ func (p *peers) Open(ctx context.Context, name string, req *object.ReadRequest) 
 		requested = p.world.record.Now()
 		return i.node.OpenLocal(ctx, req)
 	})
-	if req.Pin == nil && (err == nil || isNotFound(err)) {
+	if req.Pin == nil && req.Key.Variant == "" && (err == nil || isNotFound(err)) {
 		p.recordAnswer(ctx, from, history.Transfer{Key: withoutOriginID(req.Key), Version: numberOf(a), Requested: requested})
 		p.self.found.answered(req.Key, fmt.Sprintf("after version %d from %s", numberOf(a), from.name), false)
 	}

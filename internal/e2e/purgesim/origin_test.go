@@ -162,6 +162,9 @@ func (o *origin) takes(ctx context.Context) error {
 // find answers a request about a key, and records the answer. isPinned says that the request is for the
 // bytes of one version.
 func (o *origin) find(ctx context.Context, key object.Key, isPinned bool) (*version, error) {
+	if key.Variant != "" {
+		o.host.world.fail(fmt.Errorf("%s asks S3 for %s", o.host.name, key))
+	}
 	i, sent := o.host.running(), object.PurgeIndex{}
 	if i != nil {
 		sent = i.state.Note()

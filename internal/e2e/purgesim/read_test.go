@@ -20,7 +20,7 @@ func (w *world) get(r *rand.Rand, name string, key object.Key) {
 	w.read(r, name, randomRequest(r, key))
 }
 
-// randomRequest returns a HEAD or a GET of a key.
+// randomRequest returns a HEAD or a GET of a key, or of one of its variants.
 func randomRequest(r *rand.Rand, key object.Key) *object.ReadRequest {
 	req := &object.ReadRequest{Key: key, HeadOnly: r.IntN(6) == 0, AcceptsPartial: r.IntN(4) > 0}
 	if strings.HasSuffix(key.Name, "extents") { // the range crosses the boundary between two extents
@@ -31,6 +31,7 @@ func randomRequest(r *rand.Rand, key object.Key) *object.ReadRequest {
 	if req.HeadOnly && r.IntN(2) == 0 {
 		req.Purpose = object.ToOpen
 	}
+	req.Key.Variant = randomVariant(r, key)
 	return req
 }
 
@@ -47,7 +48,7 @@ func (w *world) read(r *rand.Rand, name string, req *object.ReadRequest) {
 func (w *world) readWithin(wait time.Duration, name string, req *object.ReadRequest) error {
 	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	defer cancel()
-	g := history.Get{Key: req.Key, Node: name, Invoked: w.record.Now()}
+	g := history.Get{Key: req.Key.Source(), Node: name, Invoked: w.record.Now()}
 	err := w.request(ctx, w.hosts[name], req, &g)
 	g.Completed = w.record.Now()
 	w.counts.mu.Lock()
@@ -87,17 +88,20 @@ func (w *world) request(ctx context.Context, h *host, req *object.ReadRequest, g
 		defer a.Body.Close()
 	}
 	g.Via = fmt.Sprintf("%v from %v (%v)", a.Outcome, a.Source, a.OwnerSource)
+	if req.Key.Variant != "" {
+		g.Via = fmt.Sprintf("%v %s", a.Outcome, ofVariant)
+	}
 	v := w.memoryS3.numbered(g.Key, a.Info.Get(versionHeader))
 	if v == nil {
 		g.Wrong = fmt.Sprintf("an answer of no version: %v", a.Info.Header)
 		return nil
 	}
 	g.Version = v.number
-	if a.Info.Size != v.object.Size || a.Info.ETag != v.etag {
-		g.Wrong = fmt.Sprintf("%d bytes of %s in place of version %d", a.Info.Size, a.Info.ETag, v.number)
-	}
 	if old := w.memoryS3.outdatedFor(v, began); g.Key == maxAgeKey && a.Outcome == object.Hit && old > longestMaxAge {
 		g.Wrong = fmt.Sprintf("version %d is a fresh hit %v after S3 replaced it", v.number, old)
+	}
+	if v = expected(v, req, a, g); a.Info.Size != v.object.Size || a.Info.ETag != v.etag {
+		g.Wrong = fmt.Sprintf("%d bytes of %s in place of version %d", a.Info.Size, a.Info.ETag, v.number)
 	}
 	if err := h.gate.pass(ctx); err != nil || req.HeadOnly || g.Wrong != "" {
 		return err
@@ -118,6 +122,9 @@ func (w *world) open(ctx context.Context, h *host, i *instance, req *object.Read
 	r := &route{nodes: []*instance{i}}
 	a, err := i.node.Open(context.WithValue(ctx, routeKey{}, r), req)
 	g.Answered, g.OriginID = w.record.Now(), req.Key.Place
+	if req.Key.Variant != "" { // purges bind it, but lists do not
+		return a, err
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, n := range r.nodes {

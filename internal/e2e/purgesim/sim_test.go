@@ -173,6 +173,9 @@ func (c *counts) report(t *testing.T, answers int) {
 	if hits*5 < answers {
 		t.Errorf("%d hits in %d answers: too few to mean anything", hits, answers)
 	}
+	if variantHits := c.answered["HIT "+ofVariant]; variantHits*200 < answers {
+		t.Errorf("%d hits of variants in %d answers: too few to mean anything", variantHits, answers)
+	}
 	if c.refused > answers {
 		t.Errorf("%d reads were refused, %d answered", c.refused, answers)
 	}
