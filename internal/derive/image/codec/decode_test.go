@@ -97,6 +97,18 @@ func TestShrink(t *testing.T) {
 	}
 }
 
+func TestSoundFilesAreShrunk(t *testing.T) {
+	for seed := range uint64(40) {
+		file := imagetest.JPEG(imagetest.Photo(seed, 40, 40), jpegOptions{Restart: int(seed % 3)})
+		if seed%2 == 0 {
+			file = append(file[:len(file)-2], 0xff, 0xff, 0xff, 0xd9) // with fill bytes
+		}
+		if got, err := decode(file, 2); err != nil || got.Shrink != 2 {
+			t.Errorf("seed %d: shrunk by %d, %v", seed, got.Shrink, err)
+		}
+	}
+}
+
 // The files keep their ends, so that only a decoder can notice what is missing.
 func TestMissingPixelsAreAnError(t *testing.T) {
 	photo := imagetest.Photo(1, 96, 64)

@@ -90,16 +90,15 @@ func withTripwires(head, scan []byte) (file *bytes.Buffer, restarts bool) {
 	file.Write(head)
 	for {
 		i := bytes.IndexByte(scan, 0xff)
-		if i < 0 || i+1 == len(scan) {
+		if i < 0 {
 			break
 		}
 		file.Write(scan[:i])
-		switch scan[i+1] {
-		case 0xff: // a fill byte
+		if i+1 == len(scan) || scan[i+1] == 0xff { // a fill byte
 			scan = scan[i+1:]
 			continue
-		case 0:
-		default:
+		}
+		if scan[i+1] != 0 {
 			file.WriteString(tripwire)
 			restarts = true
 		}

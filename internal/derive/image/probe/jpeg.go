@@ -42,7 +42,7 @@ func (p *parser) readJPEG() {
 		start := p.offset
 		marker := j.nextMarker()
 		if previous == markerSOS && p.err == nil && p.file != nil {
-			p.BeforeScan, p.Scan = p.file[:start], bytes.TrimRight(p.file[start:p.offset-1], "\xff")
+			p.BeforeScan, p.Scan = p.file[:start], p.file[start:p.offset-2]
 		}
 		if marker == markerEOI {
 			break

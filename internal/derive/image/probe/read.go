@@ -21,7 +21,7 @@ type Layout struct {
 	Profile []byte
 	// Parts are the frames of a GIF or WebP.
 	Parts []Part
-	// Scan is the coded data of a JPEG's last scan, and BeforeScan all that precedes it.
+	// Scan is the coded data of a JPEG's last scan with any fill bytes, and BeforeScan all that precedes it.
 	Scan, BeforeScan []byte
 	// Crop is the visible part of an AVIF.
 	Crop image.Rectangle
