@@ -82,6 +82,17 @@ func (k Key) AppendCanonical(dst []byte) []byte {
 // Hash returns the key's hash. It does not allocate for keys of usual length.
 func (k Key) Hash() Hash {
 	var scratch [512]byte
+	if len(k.Variant) > len(scratch)/2 {
+		return k.longHash()
+	}
+	return Hash(xxh3.Hash128(k.AppendCanonical(scratch[:0])).Bytes())
+}
+
+// longHash is Hash for a variant with a long description. Other keys do not pay for its large frame.
+//
+//go:noinline
+func (k Key) longHash() Hash {
+	var scratch [512 + MaxVariantBytes]byte
 	return Hash(xxh3.Hash128(k.AppendCanonical(scratch[:0])).Bytes())
 }
 

@@ -161,6 +161,9 @@ func TestKeysOfVariants(t *testing.T) {
 			if k.Hash() == source.Hash() || k.Source() != source {
 				t.Errorf("%.40v has its source's hash, or another source", k)
 			}
+			if testing.AllocsPerRun(10, func() { k.Hash() }) != 0 {
+				t.Errorf("the hash of %.40v allocates", k)
+			}
 			if k.ExtentHash(0) != source.ExtentHash(0) || k.ExtentHash(3) != source.ExtentHash(0) {
 				t.Errorf("%.40v does not belong to its source's owner", k)
 			}
