@@ -40,8 +40,8 @@ type result struct {
 }
 
 // check reads every sample through every node (whole, HEAD, ranges, conditions), compares each
-// byte, and prints a table. Then it checks that the private bucket requires the right token, and that
-// the savings are true.
+// byte, and prints a table. Then it checks that the private bucket requires the right token, that
+// the savings are true, and that the photo can be resized.
 func check(ctx context.Context, o Options, token string) error {
 	table := tabwriter.NewWriter(o.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "object\tsize\tnode\tcache\tsource\twhole read\tHEAD, ranges, conditions\t")
@@ -83,6 +83,10 @@ func check(ctx context.Context, o Options, token string) error {
 		return err
 	}
 	if err := checkSavings(ctx, o, before, sent); err != nil {
+		fmt.Fprintf(o.Out, "WRONG: %v\n", err)
+		failed++
+	}
+	if err := checkImages(ctx, o); err != nil {
 		fmt.Fprintf(o.Out, "WRONG: %v\n", err)
 		failed++
 	}

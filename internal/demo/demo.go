@@ -163,9 +163,20 @@ buckets:
       secret_key: %[11]s
       path_style: true
     auth: {enabled: true, jwt: {claims: [{path: "/users/${sub}/**"}]}}
+  - name: photos
+    cache: {identity: demo-photos}
+    s3: {bucket: %[14]s, endpoint: "http://127.0.0.1:%[9]d", access_key: %[10]s, secret_key: %[11]s}
+    images:
+      enabled: true
+      allow: any
+      presets: {thumb: {w: 300, h: 300, g: smart, fmt: auto}}
+      watermarks:
+        - match: previews/*
+          marks: [{type: text, text: Rookery, position: tiled, scale: 0.2, rotation: -30, tile_spacing: 40}]
 jwt: {enabled: true, algorithm: HS256, secret: %[13]q}
 `, nodeName(i), filepath.Join(dir, nodeName(i)), o.Port+i, o.Port+adminOffset+i, adminToken, key, o.Nodes,
-		s3demo.Bucket, o.Port+originOffset, s3demo.AccessKey, s3demo.SecretKey, s3demo.Private, tokenSecret)
+		s3demo.Bucket, o.Port+originOffset, s3demo.AccessKey, s3demo.SecretKey, s3demo.Private, tokenSecret,
+		s3demo.Photos)
 	if o.Month {
 		text += monthPrices
 	}

@@ -16,13 +16,17 @@ import (
 	"go.uber.org/goleak"
 
 	"rookery/internal/ports"
+	"rookery/internal/run"
 	"rookery/internal/s3demo"
 )
 
 // A probe of memberlist may run on for a short time after Shutdown, which does not wait for it.
 var probes = goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode")
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m, probes) }
+func TestMain(m *testing.M) {
+	run.ServeIfWorker()
+	goleak.VerifyTestMain(m, probes)
+}
 
 // freePort returns a port for the first gateway, with all ports of such a demo free.
 func freePort(t *testing.T, nodes int) int {
@@ -77,6 +81,9 @@ func runCheck(t *testing.T, o Options) map[string][]string {
 	}
 	if private := strings.Count(out.String(), ": objects are readable with their user's token only\n"); private != o.Nodes {
 		t.Errorf("the check of the private bucket passed through %d of %d nodes:\n%s", private, o.Nodes, out.String())
+	}
+	if !strings.Contains(out.String(), "the photo at 480×320 is right") {
+		t.Errorf("the photo was not checked:\n%s", out.String())
 	}
 	if want := len(s3demo.Samples()) * o.Nodes; len(rows) != want {
 		t.Errorf("%d rows, want %d, in\n%s", len(rows), want, out.String())

@@ -49,6 +49,7 @@ Try:
   curl -sD- -o /dev/null -H 'Authorization: Bearer %[11]s' 'http://127.0.0.1:%[1]d/private/%[9]s'
   curl -sD- -o /dev/null -H 'Authorization: Bearer %[11]s' 'http://127.0.0.1:%[1]d/private/%[10]s'
 
+%[12]s
   # the owner of an object, and the cached data on its owner
   curl -sH 'Authorization: Bearer %[5]s' 'http://127.0.0.1:%[6]d/admin/ring?key=public:%[7]s'
   curl -sH 'Authorization: Bearer %[5]s' 'http://127.0.0.1:%[8]d/admin/cache/info?key=public:%[7]s'
@@ -56,7 +57,7 @@ Try:
 
 Press Ctrl-C to stop.
 `, o.Port, path(small), last, path(large), adminToken, admin, url.QueryEscape(large), admin+owner(o, large),
-		s3demo.Own, s3demo.Others, token)
+		s3demo.Own, s3demo.Others, token, imageLines(o))
 }
 
 // owner returns the number of the node that owns a sample.

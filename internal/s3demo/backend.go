@@ -57,7 +57,7 @@ func (b *backend) GetObject(bucket, key string, r *gofakes3.ObjectRangeRequest) 
 	if !ok {
 		return o, err
 	}
-	part, err := r.Range(s.Size)
+	part, err := r.Range(s.body().Size())
 	if err != nil {
 		return nil, err
 	}
@@ -75,12 +75,12 @@ func (b *backend) withinSize(bucket, key string, r gofakes3.ObjectRangeRequest) 
 }
 
 func (s sample) object(part *gofakes3.ObjectRange) *gofakes3.Object {
-	var body io.Reader = s.Reader()
+	body := s.body()
 	if part != nil {
-		body = io.NewSectionReader(s.Reader(), part.Start, part.Length)
+		body = io.NewSectionReader(body, part.Start, part.Length)
 	}
 	return &gofakes3.Object{
-		Name: s.Key, Metadata: maps.Clone(s.header), Size: s.Size,
+		Name: s.Key, Metadata: maps.Clone(s.header), Size: s.body().Size(),
 		Contents: io.NopCloser(body), Hash: s.hash(), Range: part,
 	}
 }

@@ -1,8 +1,10 @@
 package s3demo
 
 import (
+	"bytes"
 	"encoding/hex"
 	"fmt"
+	"io"
 	"net/http"
 	"time"
 
@@ -16,6 +18,13 @@ import (
 const (
 	Bucket  = "demo-public"
 	Private = "demo-private" // for a route that requires tokens; this S3 endpoint itself requires none
+	Photos  = "demo-photos"
+)
+
+// The objects of Photos. They are the same JPEG.
+const (
+	Photo   = "lake.jpg"
+	Preview = "previews/lake.jpg"
 )
 
 // Subject is the user of the demo's token. Own is an object of this user in Private, and Others
@@ -36,6 +45,15 @@ const (
 type sample struct {
 	pattern.Object
 	header map[string]string
+	file   func() []byte // returns the bytes, if they are not those of Object
+}
+
+// body returns the sample's bytes.
+func (s sample) body() *io.SectionReader {
+	if s.file == nil {
+		return io.NewSectionReader(s.Reader(), 0, s.Size)
+	}
+	return io.NewSectionReader(bytes.NewReader(s.file()), 0, int64(len(s.file())))
 }
 
 // modified is the Last-Modified of every sample.
@@ -85,6 +103,15 @@ func samples() []sample {
 		binary("big/256MiB.bin", 256<<20),
 		diary(Own),
 		diary(Others),
+		picture(Photo),
+		picture(Preview),
+	}
+}
+
+func picture(key string) sample {
+	return sample{
+		Object: pattern.Object{Bucket: Photos, Key: key}, file: photo,
+		header: map[string]string{"Content-Type": "image/jpeg", "Last-Modified": modified.Format(http.TimeFormat)},
 	}
 }
 
@@ -111,13 +138,13 @@ func binary(key string, size int64) sample {
 
 // hash returns the sample's ETag in binary form.
 func (s sample) hash() []byte {
-	h := xxh3.HashString128(fmt.Sprintf("%q %d", s.Key, s.Size)).Bytes()
+	h := xxh3.HashString128(fmt.Sprintf("%q %d", s.Key, s.body().Size())).Bytes()
 	return h[:]
 }
 
 func (s sample) content() *gofakes3.Content {
 	return &gofakes3.Content{
-		Key: s.Key, Size: s.Size, LastModified: gofakes3.NewContentTime(modified),
+		Key: s.Key, Size: s.body().Size(), LastModified: gofakes3.NewContentTime(modified),
 		ETag: `"` + hex.EncodeToString(s.hash()) + `"`, StorageClass: gofakes3.StorageStandard,
 	}
 }
