@@ -63,3 +63,14 @@ func TestServeNamesTheDataDirectory(t *testing.T) {
 		t.Errorf("stderr: %s", c.stderr)
 	}
 }
+
+func TestCheckMissesTheWorkerWithLibvips(t *testing.T) {
+	t.Setenv("PATH", t.TempDir())
+	for engine, isMissed := range map[string]bool{"go": false, "vips": true} {
+		file := writeConfig(t, "buckets: [{name: a, s3: {bucket: a, anonymous: true}, images: {enabled: true, allow: any, engine: "+engine+"}}]")
+		r := rookery(t, nil, "check", "--config", file)
+		if strings.Contains(r.stderr, "bucket a: engine vips needs rookery-vips") != isMissed || (r.code != 0) != isMissed {
+			t.Errorf("engine %s: %+v", engine, r)
+		}
+	}
+}

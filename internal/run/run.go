@@ -208,7 +208,7 @@ func Check(ctx context.Context, cfg *config.Config) error {
 	if err == nil {
 		_, err = n.serverOptions()
 	}
-	return errors.Join(err, n.openOrigins(ctx), n.Close(ctx))
+	return errors.Join(err, n.checkEngines(ctx), n.openOrigins(ctx), n.Close(ctx))
 }
 
 // onClose registers a function that Close calls.
