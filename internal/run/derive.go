@@ -35,7 +35,7 @@ func (n *Node) openWorkers(context.Context) error {
 	})
 	makers := map[string]derive.Maker{
 		compress.Kind: compress.Maker{Pool: n.workers},
-		image.Kind:    n.openImages(),
+		image.Kind:    n.durations.ofImages(n.openImages()),
 	}
 	n.node.UseDeriver(derive.New(derive.Options{Makers: makers, Metrics: n.metrics}))
 	return nil

@@ -2,9 +2,12 @@ package run
 
 import (
 	"cmp"
+	"context"
 	"time"
 
 	"rookery/internal/config"
+	"rookery/internal/derive"
+	"rookery/internal/object"
 	"rookery/internal/origin/s3client"
 	"rookery/internal/readout"
 	"rookery/internal/serve/observe"
@@ -43,9 +46,24 @@ func (d *durations) ofReplica(bucket, replica string) func(time.Duration) {
 	return d.facade.Replica(bucket, cmp.Or(replica, s3client.Primary))
 }
 
-// addImage counts the time that making an image took.
-func (d *durations) addImage(took time.Duration) {
-	if d.facade != nil {
-		d.facade.AddImage(took)
+// ofImages returns a maker that also counts the time for each image that it makes.
+func (d *durations) ofImages(maker derive.Maker) derive.Maker {
+	if d.facade == nil {
+		return maker
 	}
+	return timedMaker{maker, d.facade.AddImage}
+}
+
+type timedMaker struct {
+	derive.Maker
+	add func(time.Duration)
+}
+
+func (m timedMaker) Derive(ctx context.Context, key object.Key, source object.Original) (*object.Derived, error) {
+	begun := time.Now()
+	made, err := m.Maker.Derive(ctx, key, source)
+	if err == nil && !made.Unchanged {
+		m.add(time.Since(begun))
+	}
+	return made, err
 }

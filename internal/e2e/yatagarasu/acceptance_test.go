@@ -3,6 +3,7 @@ package yatagarasu
 import (
 	"encoding/json"
 	"fmt"
+	"image"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -142,7 +143,7 @@ func TestPolicies(t *testing.T) {
 }
 
 // TestOtherFiles starts a node with each file in the folder that ROOKERY_YATAGARASU_FILES names. Public buckets
-// serve their object, and the others require a token. Files with images are refused.
+// serve their object, and the others require a token. Public buckets with watermarks mark a PNG.
 func TestOtherFiles(t *testing.T) {
 	folder := os.Getenv("ROOKERY_YATAGARASU_FILES")
 	if folder == "" {
@@ -154,6 +155,7 @@ func TestOtherFiles(t *testing.T) {
 	}
 	s3, others := newS3(t, "text"), httptest.NewServer(http.NotFoundHandler())
 	defer others.Close()
+	putPicture(t, s3, "o.png")
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			text, err := os.ReadFile(file)
@@ -162,24 +164,22 @@ func TestOtherFiles(t *testing.T) {
 			}
 			var old struct {
 				Buckets []struct {
-					Prefix string `yaml:"path_prefix"`
-					Auth   struct{ Enabled bool }
+					Prefix          string `yaml:"path_prefix"`
+					Auth, Watermark struct{ Enabled bool }
 				}
-				Images struct{ Enabled bool } `yaml:"image_optimization"`
 			}
 			if err := yaml.Unmarshal(text, &old); err != nil {
 				t.Fatal(err)
 			}
-			where := newTestbed(t, s3.URL, others.URL)
-			if old.Images.Enabled {
-				where.refuses(t, file, "image_optimization: not available")
-				return
-			}
-			s := start(t, where, file)
+			s := start(t, newTestbed(t, s3.URL, others.URL), file)
 			for _, b := range old.Buckets {
 				path := strings.TrimSuffix(b.Prefix, "/") + "/o"
 				if b.Auth.Enabled {
 					s.want("GET", path, "", 401, "")
+					continue
+				}
+				if b.Watermark.Enabled {
+					s.wantPicture(path+".png", "png", image.Pt(400, 200), true)
 					continue
 				}
 				s.want("GET", path, "", 200, "text")

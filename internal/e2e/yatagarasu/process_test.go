@@ -59,17 +59,6 @@ func start(t *testing.T, p testbed, file string) *process {
 	return s
 }
 
-// refuses checks that the program refuses a file with a message.
-func (p *testbed) refuses(t *testing.T, file, message string) {
-	t.Helper()
-	config, environment := p.file(t, file)
-	c := exec.Command(os.Getenv(program), "--test", "--config", config)
-	c.Env = environment
-	if output, err := c.CombinedOutput(); err == nil || !strings.Contains(string(output), message) {
-		t.Errorf("%v, want an error with %q: %s", err, message, output)
-	}
-}
-
 // until waits for something that the process does.
 func (s *process) until(what string, is func() bool) {
 	s.t.Helper()

@@ -79,6 +79,8 @@ func (p *testbed) move(value any) {
 		for key, one := range value {
 			switch text, _ := one.(string); {
 			case text == p.s3:
+			case key == "source" && strings.HasPrefix(text, "https://"): // of a watermark
+				value[key] = "s3://" + bucket + "/o.png"
 			case strings.Contains(text, "://"), key == "url", strings.HasSuffix(key, "_url"), strings.HasSuffix(key, "_endpoint"):
 				value[key] = p.policies
 			case strings.HasPrefix(text, "/var/"):

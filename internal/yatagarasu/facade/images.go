@@ -20,11 +20,11 @@ var imageMetrics = []metric{
 	},
 	{
 		"yatagarasu_image_bytes_original_total", counter, "bytes of the sources of made images",
-		sum("rookery_image_source_bytes_total", nil),
+		sum("rookery_derive_source_bytes_total", where("kind", "image")),
 	},
 	{
 		"yatagarasu_image_bytes_processed_total", counter, "bytes of made images",
-		sum("rookery_image_output_bytes_total", nil),
+		sum("rookery_derive_output_bytes_total", where("kind", "image")),
 	},
 	{
 		"yatagarasu_image_bytes_saved_total", counter, "bytes by which made images were smaller than their sources",
