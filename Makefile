@@ -34,6 +34,32 @@ help: ## List the targets
 build: ## Build bin/rookery, one static binary
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o bin/rookery ./cmd/rookery
 
+# VIPS is the prefix of a libvips that is not the system's. Go's build cache ignores PKG_CONFIG_PATH, but the flag
+# for the linker keeps the builds apart.
+VIPS ?=
+VIPS_ENV = CGO_ENABLED=1 $(if $(VIPS),PKG_CONFIG_PATH='$(abspath $(VIPS))/lib/pkgconfig' CGO_LDFLAGS='-Wl$(comma)-rpath$(comma)$(abspath $(VIPS))/lib')
+VIPS_TAGS = nodynamic,vips
+VIPS_PACKAGES = ./cmd/rookery-vips ./internal/derive/image/vipsengine ./bench/images/thumbnail
+comma := ,
+
+.PHONY: build-vips
+build-vips: ## Build bin/rookery-vips, the image engine with libvips 8.14 or later (Debian's libvips-dev, or VIPS=PREFIX)
+	$(VIPS_ENV) go build -tags $(VIPS_TAGS) -trimpath -ldflags '$(LDFLAGS)' -o bin/rookery-vips ./cmd/rookery-vips
+
+.PHONY: test-vips
+test-vips: ## Test the image engine with libvips (VIPS=PREFIX)
+	$(VIPS_ENV) $(GOTEST) -tags $(VIPS_TAGS) -count=1 -timeout 10m $(value TESTARGS) $(VIPS_PACKAGES)
+
+.PHONY: lint-vips
+lint-vips: ## Check the code that needs libvips with the linter
+	@.ci/tools golangci-lint
+	$(VIPS_ENV) .tools/golangci-lint run --build-tags $(VIPS_TAGS) $(VIPS_PACKAGES)
+
+.PHONY: image-vips
+image-vips: ## Build the container image that also has rookery-vips, with a Docker engine (IMAGE=rookery-vips:latest)
+	docker build -f deploy/docker/Dockerfile.vips --build-arg VERSION='$(VERSION)' --build-arg COMMIT='$(COMMIT)' \
+		-t '$(patsubst rookery:latest,rookery-vips:latest,$(IMAGE))' .
+
 .PHONY: image
 image: ## Build the container image without Docker, and load it if Docker runs (IMAGE=rookery:latest, ARCH=arm64)
 	CGO_ENABLED=0 GOOS=linux GOARCH=$(ARCH) go build -trimpath -ldflags '$(LDFLAGS)' -o bin/image/rookery ./cmd/rookery
@@ -49,7 +75,7 @@ install: build ## Install the binary, the man page and completions (PREFIX=/usr/
 	deploy/packages/stage bin/rookery '$(DESTDIR)$(PREFIX)'
 
 .PHONY: dist
-dist: build ## Build archives, Debian and RPM packages, and their checksums in dist/
+dist: build ## Build archives, Debian and RPM packages, and their checksums in dist/ (WITH_VIPS=yes adds rookery-vips)
 	@.ci/tools nfpm
 	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' deploy/packages/build $(PLATFORMS)
 

@@ -1,0 +1,107 @@
+//go:build vips
+
+package vipsengine
+
+import (
+	"encoding/binary"
+	"fmt"
+	"image"
+
+	"rookery/internal/derive/image/codec"
+	"rookery/internal/derive/image/goengine"
+	"rookery/internal/derive/image/icc"
+	"rookery/internal/derive/image/probe"
+	"rookery/internal/derive/image/raster"
+	"rookery/internal/derive/image/spec"
+	"rookery/internal/derive/worker"
+)
+
+// Start is the argument for worker.Main. The engine's version includes that of libvips, because it changes the bytes
+// of the results.
+func Start() (worker.Engine, map[string]worker.Handler, error) {
+	engine := worker.Engine{Name: string(spec.Vips), Version: spec.VipsVersion + "-" + Version()}
+	return engine, map[string]worker.Handler{spec.Kind: Process}, start()
+}
+
+// Process does a job of the kind spec.Kind. Its errors are those of goengine.Run, and object.ErrCannotDerive if
+// libvips was built without a format. Calls must not overlap, because libvips has one buffer for error messages.
+func Process(params []byte, inputs [][]byte) (worker.Output, error) {
+	if err := start(); err != nil {
+		return worker.Output{}, fmt.Errorf("start libvips: %w", err)
+	}
+	return goengine.Run(params, inputs, func(t *goengine.Task) (worker.Output, error) {
+		if t.Layout.Animated {
+			return t.Animation()
+		}
+		out, err := still(t, strictness(t.Job.Header.Format))
+		if isHarmlessWarning(t, err) {
+			return still(t, failOnError)
+		}
+		return out, err
+	})
+}
+
+func still(t *goengine.Task, failOn string) (worker.Output, error) {
+	var s scope
+	defer s.close()
+	img, err := resized(&s, t, failOn)
+	if err != nil {
+		return worker.Output{}, err
+	}
+	img = raster.Orient(icc.ToSRGB(img, codec.Profile(t.Source)), t.Layout.Orientation)
+	return encode(&s, t, t.Finish(img))
+}
+
+// encode writes a finished image.
+func encode(s *scope, t *goengine.Task, img image.Image) (worker.Output, error) {
+	l := t.Layout
+	if l.Format == probe.GIF || l.Palette {
+		return t.Encode(img)
+	}
+	bands, space := 3, "srgb"
+	if l.Alpha {
+		bands = 4
+	} else if l.Gray {
+		bands, space = 1, "b-w"
+	}
+	p := s.fromPixels(raster.ToNRGBA(img).Pix, l.Output, 4).
+		then("extract_band", args{"band": 0, "n": bands}).
+		then("copy", args{"interpretation": space})
+	body, err := p.save(saver(l.Format, t.Job.Spec.Quality))
+	if err != nil {
+		return worker.Output{}, fmt.Errorf("encode %s: %w", l.Format, err)
+	}
+	if l.Format == probe.WebP {
+		body = withoutEXIF(body)
+	}
+	return t.Output(body), nil
+}
+
+// withoutEXIF removes the last chunk of a WebP if it is EXIF (RFC 9649 §2.7). libvips 8.14 adds one despite strip.
+func withoutEXIF(file []byte) []byte {
+	const firstChunk, flags, hasEXIF = 12, 20, 0x08
+	for at := firstChunk; at+8 <= len(file); {
+		if string(file[at:at+4]) == "EXIF" {
+			file[flags] &^= hasEXIF
+			binary.LittleEndian.PutUint32(file[4:], uint32(at-8))
+			return file[:at]
+		}
+		size := int(binary.LittleEndian.Uint32(file[at+4:]))
+		at += 8 + size + size%2
+	}
+	return file
+}
+
+// saver returns the operation that writes a format, and its options.
+func saver(format probe.Format, quality int) (string, args) {
+	switch format {
+	case probe.PNG:
+		const allFilters = 0xf8 // libvips 8.14 does not parse the names of flags
+		return "pngsave_buffer", args{"filter": allFilters}
+	case probe.WebP:
+		return "webpsave_buffer", args{"Q": quality}
+	case probe.AVIF:
+		return "heifsave_buffer", args{"Q": quality, "compression": "av1", "bitdepth": 8, "effort": 1}
+	}
+	return "jpegsave_buffer", args{"Q": quality, "optimize_coding": true}
+}
