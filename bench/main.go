@@ -15,6 +15,7 @@ import (
 	"rookery/bench/harness"
 	"rookery/bench/herd"
 	"rookery/bench/identity"
+	"rookery/bench/images"
 	"rookery/bench/memory"
 	"rookery/bench/parts"
 	"rookery/bench/ratio"
@@ -39,6 +40,7 @@ func commands() []harness.Command {
 		estimate.Command(),
 		herd.Command(),
 		identity.Command(),
+		images.Command(),
 		memory.Command(),
 		parts.Command(),
 		ratio.Command(),

@@ -54,6 +54,17 @@ bench-lease: ## Measure a hit without purge marks and with 10,000 (Go benchmarks
 bench-identity: ## Measure the cost of a cached token for a hit, in paired rounds
 	$(BENCH) identity $(ARGS)
 
+.PHONY: bench-images
+bench-images: build ## Compare both image engines with libvips 8.18, from conda-forge or VIPS=PREFIX (ARGS='-photo FILE')
+ifeq ($(VIPS),)
+	@.ci/vips
+	@$(MAKE) --no-print-directory -o build bench-images VIPS=.tools/vips
+else
+	@$(MAKE) --no-print-directory build-vips
+	$(VIPS_ENV) go build -tags $(VIPS_TAGS) -trimpath -o bin/thumbnail ./bench/images/thumbnail
+	$(BENCH) images $(ARGS)
+endif
+
 .PHONY: bench-savings
 bench-savings: build ## Compare the reported savings with the access logs, or with S3's count (ARGS='-trace FILE')
 	$(BENCH) savings $(ARGS)
