@@ -61,11 +61,12 @@ type meter struct {
 }
 
 func newMeter(set *metrics.Set, kind string) *meter {
+	duration := fmt.Sprintf("rookery_derive_duration_seconds{kind=%q}", kind)
 	m := &meter{
 		jobs:    map[outcome]*metrics.Counter{},
 		source:  set.NewCounter(fmt.Sprintf("rookery_derive_source_bytes_total{kind=%q}", kind)),
 		output:  set.NewCounter(fmt.Sprintf("rookery_derive_output_bytes_total{kind=%q}", kind)),
-		seconds: set.NewPrometheusHistogramExt(fmt.Sprintf("rookery_derive_duration_seconds{kind=%q}", kind), durationBounds),
+		seconds: set.NewPrometheusHistogramExt(duration, durationBounds),
 	}
 	for _, o := range outcomes {
 		m.jobs[o] = set.NewCounter(fmt.Sprintf("rookery_derive_jobs_total{kind=%q,outcome=%q}", kind, o))

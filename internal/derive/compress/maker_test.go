@@ -47,7 +47,9 @@ func derive(t *testing.T, m Maker, r recipe, content []byte, header ...string) *
 	for i := 0; i < len(header); i += 2 {
 		info.Header = append(info.Header, object.Field{Name: header[i], Value: header[i+1]})
 	}
-	open := func(context.Context, object.Range) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(content)), nil }
+	open := func(context.Context, object.Range) (io.ReadCloser, error) {
+		return io.NopCloser(bytes.NewReader(content)), nil
+	}
 	d, err := m.Derive(t.Context(), object.Key{Variant: r.String()}, object.Original{Info: info, Open: open})
 	if err != nil {
 		t.Fatalf("%v, %d bytes: %v", r, len(content), err)

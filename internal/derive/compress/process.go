@@ -31,7 +31,7 @@ var encoders = map[string]func(to io.Writer, windowBits int) (io.WriteCloser, er
 
 // memoryFor returns the bytes that Process needs for a source: input, output, and the encoder's
 // tables and window.
-func memoryFor(size int64) int64 { return 2*size + 8<<20 + 8*min(size, 1<<maxWindowBits) }
+func memoryFor(size int64) int64 { return 2*size + 8<<20 + 12*min(size, 1<<maxWindowBits) }
 
 // Process is the worker.Handler of Kind. params is the encoding. The result is Unchanged unless it
 // saves a twentieth of the input.

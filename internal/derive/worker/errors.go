@@ -11,12 +11,15 @@ import (
 
 // The codes of the errors that a Pool makes.
 const (
-	CodeBusy     = "SlowDown"         // 503: the queue is full, or the job has waited too long
-	CodeTooLarge = "EntityTooLarge"   // 413: too much memory or output
-	CodeTimeout  = "DeriveTimeout"    // 504
-	CodeFailed   = "DeriveFailed"     // 500: the worker crashed, or its Handler failed
-	retryAfter   = 1 * time.Second    // of CodeBusy
-	mib          = int64(1024 * 1024) // bytes
+	CodeBusy     = "SlowDown"       // 503: the queue is full, or the job has waited too long
+	CodeTooLarge = "EntityTooLarge" // 413: too much memory or output
+	CodeTimeout  = "DeriveTimeout"  // 504
+	CodeFailed   = "DeriveFailed"   // 500: the worker crashed, or its Handler failed
+)
+
+const (
+	retryAfter = time.Second // of CodeBusy
+	mib        = int64(1 << 20)
 )
 
 var (

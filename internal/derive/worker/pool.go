@@ -131,7 +131,7 @@ func (p *Pool) pickIdle(job *Job) (best *process) {
 	bestScore := -1
 	for _, w := range p.idle {
 		score := 0
-		if _, isWarm := w.warmups[job.Warmup.Name]; isWarm {
+		if w.has(job.Warmup) {
 			score = 2
 		} else if len(w.warmups) == 0 {
 			score = 1
@@ -160,7 +160,7 @@ func (p *Pool) keepIdle(w *process) {
 		}
 	})
 	w.expiry = expiry
-	if p.closing.Err() != nil || w.engine != p.engines[w.program] {
+	if p.closing.Err() != nil || w.hasEnded || w.engine != p.engines[w.program] {
 		p.evict(w, endEvicted)
 	}
 }
@@ -196,6 +196,7 @@ func (p *Pool) processEnded(w *process) {
 	p.counters.processes.Add(-1)
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	w.hasEnded = true
 	if w.expiry != nil {
 		p.evict(w, endCrashed)
 	}

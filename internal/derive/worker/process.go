@@ -30,6 +30,7 @@ type process struct {
 	warmups  map[string]int64 // the memory of each Warmup that it has
 	resident int64            // while it is idle: its share of the budget
 	expiry   *time.Timer      // while it is idle
+	hasEnded bool             // guarded by the pool's mutex
 }
 
 // Find returns the path of a Job's Program, or the reason why a Pool cannot start it.
@@ -71,7 +72,8 @@ func startProcess(program string, reapers *sync.WaitGroup, ended func(*process))
 	}
 	defer stdout.Close()
 	w := &process{
-		program: program, requests: requests, replies: replies, exited: make(chan struct{}), warmups: map[string]int64{},
+		program: program, requests: requests, replies: replies,
+		exited: make(chan struct{}), warmups: map[string]int64{},
 	}
 	w.cmd = &exec.Cmd{
 		Path: path, Args: []string{w.name(), command}, Env: []string{}, Dir: "/",
@@ -126,6 +128,15 @@ func (w *process) kill() {
 func (w *process) closePipes() {
 	w.requests.Close()
 	w.replies.Close()
+}
+
+// has reports whether a worker has a Warmup. w may be nil.
+func (w *process) has(warmup Warmup) bool {
+	if w == nil {
+		return false
+	}
+	_, ok := w.warmups[warmup.Name]
+	return ok
 }
 
 // footprint returns the memory that a worker needs between jobs, once it has the given Warmup too.

@@ -15,6 +15,10 @@ import (
 // of new memory in that time.
 const watchInterval = 10 * time.Millisecond
 
+// warmupTimeFactor extends the time of a worker that warms up, though not the wait of the job's caller.
+// Otherwise a busy node could kill each worker before it is warm.
+const warmupTimeFactor = 4
+
 // Do runs a job, after it has waited for a slot and for its memory. The caller releases the output.
 //
 // The error is the context's, an input's, object.ErrCannotDerive if this node lacks the program, the
@@ -34,7 +38,16 @@ func (p *Pool) Do(ctx context.Context, job Job) (*Output, error) {
 		return nil, err
 	}
 	r := &run{pool: p, job: &job, held: held, worker: held.worker, memory: held.bytes - job.MaxOutput}
-	return r.do(ctx)
+	if job.Warmup.Name == "" || r.worker.has(job.Warmup) {
+		return r.do(ctx, held.Timeout)
+	}
+	hurried, cancel := context.WithTimeout(ctx, held.Timeout)
+	defer cancel()
+	output, err := r.do(hurried, warmupTimeFactor*held.Timeout)
+	if err != nil && hurried.Err() != nil && ctx.Err() == nil {
+		err = timeoutError(held.Timeout)
+	}
+	return output, err
 }
 
 // beginTask makes Close wait for the caller, who then calls tasks.Done.
@@ -69,7 +82,8 @@ type result struct {
 	err    error
 }
 
-func (r *run) do(ctx context.Context) (*Output, error) {
+// do runs the job, and kills the worker after the given time.
+func (r *run) do(ctx context.Context, limit time.Duration) (*Output, error) {
 	isNew := r.worker == nil
 	if isNew {
 		if err := r.startWorker(); err != nil {
@@ -79,7 +93,7 @@ func (r *run) do(ctx context.Context) (*Output, error) {
 	}
 	r.ctx, r.stop = context.WithCancelCause(r.pool.closing)
 	r.watched = make(chan struct{})
-	go r.watch()
+	go r.watch(limit)
 	if isNew {
 		if err := r.greet(); err != nil {
 			return r.finish(reply{}, err)
@@ -122,9 +136,9 @@ func (r *run) greet() (err error) {
 }
 
 // watch kills the worker if the job exceeds its time or its memory, or is stopped for another reason.
-func (r *run) watch() {
+func (r *run) watch(limit time.Duration) {
 	defer close(r.watched)
-	deadline, tick := time.NewTimer(r.held.Timeout), time.NewTicker(watchInterval)
+	deadline, tick := time.NewTimer(limit), time.NewTicker(watchInterval)
 	defer deadline.Stop()
 	defer tick.Stop()
 	for {
@@ -149,7 +163,8 @@ func (r *run) watch() {
 func (r *run) send(ctx context.Context) (unread, err error) {
 	w := r.worker
 	w.printed.drain()
-	q := request{kind: r.job.Kind, params: r.job.Params, memory: r.memory, keep: w.footprint(r.job.Warmup) + spareBytes/2}
+	keep := w.footprint(r.job.Warmup) + spareBytes/2
+	q := request{kind: r.job.Kind, params: r.job.Params, memory: r.memory, keep: keep}
 	for _, in := range r.job.Inputs {
 		q.sizes = append(q.sizes, in.Size)
 	}

@@ -100,9 +100,20 @@ func TestHangCostsOneJob(t *testing.T) {
 		p.SetLimits(hasty)
 		_, err := p.Do(t.Context(), j)
 		wantStatus(t, err, 504, "derive.timeout")
-		if n := p.counters.processes.Load(); n != 0 {
-			t.Fatalf("%d workers are left", n)
-		}
+		until(t, p, "the worker has ended", func() bool { return p.counters.processes.Load() == 0 && p.running == 0 })
+	}
+}
+
+func TestWarmupGoesOnAfterItsJobHasTimedOut(t *testing.T) {
+	p := newPool(t, Options{Limits: roomy})
+	before, fifo := must(t, p, job("pid", "")), newFIFO(t)
+	hasty := roomy
+	hasty.Timeout = time.Second
+	p.SetLimits(hasty)
+	_, err := p.Do(t.Context(), warm(job("wait", fifo)))
+	wantStatus(t, err, 504, "derive.timeout (1s)")
+	if p.counters.ends[endTimeout].Get() != 0 {
+		t.Fatalf("worker %s was killed", before)
 	}
 }
 
