@@ -17,7 +17,7 @@ type JPEGOptions struct {
 	Quality      int // 92 by default
 	Subsample444 bool
 	Progressive  bool
-	// Extended marks the file as extended sequential, which the first decoder refuses.
+	// Extended marks the file as extended sequential.
 	Extended bool
 	// YCCK codes the inks of an *image.CMYK as luma and chroma.
 	YCCK bool
