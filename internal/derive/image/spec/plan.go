@@ -67,8 +67,8 @@ func Plan(s Spec, h probe.Header) (Layout, error) {
 	l.fit(s)
 	l.Offset = l.Canvas.Sub(l.Size).Div(2)
 	l.Output = Turned(l.Canvas, l.Turn)
-	l.Shrink = l.shrink(h)
 	l.chooseEncoding(s, h)
+	l.Shrink = l.shrink(h)
 	l.Unchanged = l.keepsGeometry() && l.keepsEncoding(s, h) && !s.HasEffects()
 	if err := l.checkLimits(s, h); err != nil {
 		return Layout{}, err
@@ -112,11 +112,15 @@ func (l *Layout) fit(s Spec) {
 }
 
 // shrink leaves the resizer at least a fifth more pixels on each axis than it writes, which keeps edges sharp.
+// PNG and AVIF get twice that: their encoders cost far more than the larger decoding, and PNG shows all chroma.
 func (l *Layout) shrink(h probe.Header) int {
-	n := 1
+	n, surplus := 1, 1.2
+	if l.Format == probe.PNG || l.Format == probe.AVIF {
+		surplus *= 2
+	}
 	if h.Format == probe.JPEG {
 		spare := min(ratio(l.Window.Dx(), l.Size.X), ratio(l.Window.Dy(), l.Size.Y))
-		for n < 8 && spare >= 1.2*float64(2*n) {
+		for n < 8 && spare >= surplus*float64(2*n) {
 			n *= 2
 		}
 	}

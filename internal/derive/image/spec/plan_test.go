@@ -31,6 +31,7 @@ func TestGeometry(t *testing.T) {
 	const whole = "(0,0)-(4000,3000) "
 	for query, want := range map[string]string{ // the window, its new size, the output, and the shrink
 		"w=800":                                   whole + "(800,600) (800,600) 4",
+		"w=800&fmt=png":                           whole + "(800,600) (800,600) 2",
 		"h=100":                                   whole + "(133,100) (133,100) 8",
 		"w=1000":                                  whole + "(1000,750) (1000,750) 2",
 		"w=50p&h=10p&fit=fill":                    whole + "(2000,300) (2000,300) 1",
