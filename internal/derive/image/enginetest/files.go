@@ -36,8 +36,14 @@ func (s suite) unusualJPEGs() {
 		o.Quality = 95
 		file := imagetest.JPEG(imagetest.Quadrants(330, 170), o)
 		s.render("w=66&q=95", file).is(probe.JPEG, 66, 34).corners(red, green, blue, yellow)
+		s.render("w=66&q=95", withStrayBytes(file)).is(probe.JPEG, 66, 34).corners(red, green, blue, yellow)
 		s.render("w=66", append(file, "trailing bytes"...)).is(probe.JPEG, 66, 34)
 	}
+}
+
+// withStrayBytes puts bytes between two segments of a JPEG. Browsers skip them, and strict decoders do not.
+func withStrayBytes(file []byte) []byte {
+	return bytes.Replace(file, []byte{0xff, 0xc4}, []byte{0, 0, 0xff, 0xc4}, 1)
 }
 
 // All uses of AVIF are here, because the first one in a process can take seconds.

@@ -79,8 +79,8 @@ func memoryCases() []memoryCase {
 		{name: "marks", source: func() []byte { return jpegOf(photo) }, queries: []string{"q=80"}, marks: []mark.Mark{
 			{Position: mark.Tiled, Opacity: 1, Text: "SAMPLE", Scale: 1, Rotation: 30},
 		}},
-		{name: "extended JPEG", queries: small, source: func() []byte {
-			return jpeg(photo, imagetest.JPEGOptions{Extended: true, Subsample444: true})
+		{name: "irregular JPEG", queries: small, source: func() []byte {
+			return withStrayBytes(jpeg(photo, imagetest.JPEGOptions{Subsample444: true}))
 		}},
 		{name: "progressive JPEG", queries: small, source: func() []byte {
 			return jpeg(photo, imagetest.JPEGOptions{Progressive: true})
@@ -90,7 +90,10 @@ func memoryCases() []memoryCase {
 		}},
 		{name: "16-bit PNG", queries: small, source: func() []byte { return imagetest.PNG(as(image.NewRGBA64(photo.Rect))) }},
 		{name: "noise", source: func() []byte { return imagetest.PNG(noise) }, queries: []string{
-			"r=90", "fmt=webp&q=100", "fmt=avif&q=100&w=1200",
+			"r=90", "fmt=webp&q=100", "fmt=avif&q=100",
+		}},
+		{name: "opaque noise", queries: []string{"fmt=webp&q=100", "fmt=jpeg&q=100", "fmt=avif&q=100"}, source: func() []byte {
+			return jpeg(noise, imagetest.JPEGOptions{Subsample444: true})
 		}},
 		{name: "WebP", queries: small, source: func() []byte { return imagetest.LossyWebP(photo) }},
 		{name: "AVIF", queries: small, source: func() []byte { return imagetest.AVIF(photo) }},

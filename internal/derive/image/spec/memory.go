@@ -47,28 +47,32 @@ func decodeMemory(h probe.Header) int64 {
 	case probe.PNG:
 		perPixel = pngBytes(h)
 	case probe.AVIF:
-		perPixel = 24
+		perPixel = 32
 		if h.Depth > 8 {
-			perPixel = 40
+			perPixel = 48
 		}
 	default: // a canvas, the part of it that a frame covers, and the frame
-		perPixel = 14
+		perPixel = 16
 	}
 	return perPixel * h.Pixels
 }
 
 func jpegBytes(h probe.Header) int64 {
-	channels, converted := int64(3), int64(1)
+	halves, converted := int64(6), int64(1) // halves is twice the samples of a pixel
 	switch {
 	case h.CMYK:
-		channels, converted = 4, 4
+		halves, converted = 8, 4
+	case h.RGB:
+		converted = 7
 	case h.Gray:
-		channels = 1
+		halves = 2
+	case h.Subsampled:
+		halves = 3
 	}
 	if h.Progressive { // Every coefficient is kept until the last scan, in four bytes.
-		return 5*channels + converted
+		halves *= 5
 	}
-	return channels + converted
+	return (halves+1)/2 + converted
 }
 
 func pngBytes(h probe.Header) int64 {
@@ -100,11 +104,11 @@ func (j Job) finishBytes() int64 {
 func (l Layout) encodeBytes() int64 {
 	switch {
 	case l.Format == probe.AVIF:
-		return 60
+		return 110
 	case l.Format == probe.WebP && l.Alpha:
-		return 48
+		return 100
 	case l.Format == probe.WebP:
-		return 20
+		return 36
 	case l.Format == probe.JPEG:
 		return 3
 	}
