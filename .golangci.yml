@@ -219,6 +219,11 @@ linters:
           list-mode: lax
           allow: [rookery/internal/derive/worker$, rookery/internal/object$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: derive and worker know no kind of variant}]
+        image-spec:
+          files: ["${base-path}/internal/derive/image/spec/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/derive/image/probe$, rookery/internal/derive/image/mark$]
+          deny: [{pkg: rookery, desc: spec runs in the node and imports no decoder}]
         images:
           files: ["${base-path}/internal/derive/image/*.go", "${base-path}/internal/derive/image/watermark/*.go", "!$test"]
           list-mode: lax

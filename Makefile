@@ -141,6 +141,10 @@ test-data-tools: build ## Test DuckDB, PyArrow, Polars, deltalake, PyIceberg, La
 	ROOKERY_DATA_TOOLS='$(CURDIR)/bin/rookery' ROOKERY_DATA_TOOLS_DIR='$(CURDIR)/.tools' AWS_EC2_METADATA_DISABLED=true \
 		CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -parallel 3 -v $(value TESTARGS) ./internal/e2e/datatools
 
+.PHONY: test-image-memory
+test-image-memory: ## Compare the memory that image jobs reserve with the peak of real processes
+	ROOKERY_IMAGE_MEMORY=1 CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run '^TestMemoryEstimate$$' ./internal/derive/image/goengine
+
 .PHONY: test-fronts
 test-fronts: ## Test behind Debian's nginx and haproxy
 	ROOKERY_FRONTS=1 CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run 'Front|ThroughProxies|FromHAProxy' ./internal/e2e/inprocess
