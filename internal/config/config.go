@@ -56,7 +56,8 @@ func (c *Config) sections() keys {
 			func(s *section) { c.Server.readMaxRequests(s.doc.sections[0].section("server"), c.Cache.MemoryBytes) })),
 		nested("derive", part(c.Derive.keys()).live()),
 		nested("network", part(keys{key("allow_link_local", boolean(&c.Network.AllowLinkLocal, false), "true",
-			"Let S3, JWKS and policy servers be at link-local addresses (169.254.0.0/16, fe80::/10), "+
+			"Let S3, JWKS, policy servers and the images of watermarks be at link-local addresses "+
+				"(169.254.0.0/16, fe80::/10), "+
 				"where clouds have their metadata services. Otherwise they are refused, whatever name leads there")})),
 		nested("audit_log", part(c.AuditLog.keys(), c.AuditLog.check)),
 		nested("log", part(c.Log.keys())),

@@ -21,7 +21,7 @@ const longSecret = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789ab
 // docsEnvironment has all variables of the examples in the docs.
 func docsEnvironment() Getenv {
 	return environment("ADMIN_TOKEN", "t0ken", "ACCESS_KEY", "AKIA", "SECRET_KEY", "s3cret",
-		"GOSSIP_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=", "JWT_SECRET", longSecret)
+		"GOSSIP_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=", "JWT_SECRET", longSecret, "SIGN_SECRET", longSecret)
 }
 
 // Every example in the manual's tables is accepted. It gives a warning only if the manual says
@@ -306,6 +306,7 @@ var yamlBlock = regexp.MustCompile("(?ms)^```yaml\n(.*?)^```$")
 func TestExamplesInDocsLoad(t *testing.T) {
 	for path, want := range map[string]int{
 		manual: 3, "../../README.md": 1, "../../docs/access.md": 1, "../../docs/audit.md": 1, "../../docs/throttling.md": 1,
+		"../../docs/images.md": 3, "../../docs/compression.md": 1,
 	} {
 		blocks := yamlBlock.FindAllStringSubmatch(readText(t, path), -1)
 		if len(blocks) < want {
