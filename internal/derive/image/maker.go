@@ -34,9 +34,6 @@ func EngineOf(ctx context.Context, name spec.Engine, pool *worker.Pool) (worker.
 	return e, nil
 }
 
-// avifWarmup is the compiled AVIF codec of the Go engine.
-var avifWarmup = worker.Warmup{Name: "avif", Memory: 200 << 20}
-
 // MakerOptions are the parts of a Maker. All are required.
 type MakerOptions struct {
 	Pool    *worker.Pool
@@ -166,17 +163,8 @@ func (m *Maker) run(
 	switch {
 	case engine.Name == string(spec.Vips):
 		work.Program, work.Engine = vipsProgram, engine
-	case usesAVIF(job, layout):
-		work.Warmup = avifWarmup
+	case job.NeedsAVIFWarmup(spec.Go, *layout):
+		work.Warmup = worker.Warmup{Name: "avif", Memory: spec.AVIFWarmupMemory}
 	}
 	return m.options.Pool.Do(ctx, work)
-}
-
-func usesAVIF(job *spec.Job, layout *spec.Layout) bool {
-	for _, h := range job.MarkHeaders {
-		if h.Format == probe.AVIF {
-			return true
-		}
-	}
-	return job.Header.Format == probe.AVIF || layout.Format == probe.AVIF
 }

@@ -1,0 +1,287 @@
+package imageaccess
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	"rookery/internal/derive/image/imagetest"
+	"rookery/internal/s3test"
+)
+
+const text = `{type: text, text: "%s", position: center, opacity: 1, font_size: 12}`
+
+// shop marks its objects below paid/. The bucket drop accepts copies, and S3 decides about the bucket judged.
+var shop = `
+  - name: shop
+    path_prefix: /pictures
+    plus_is_space: true
+    writes: true
+    passthrough: list
+    index_document: index.png
+    error_document: paid/error.png
+    s3: {S3, bucket: stock, prefix: site/}
+    ` + publicAuth + `
+    compress: {enabled: true, min_size: 1}
+    images:
+      enabled: true
+      allow: any
+      presets: {thumb: {w: 32, h: 32}}
+      watermarks:
+        - match: "paid/*"
+          marks: [` + fmt.Sprintf(text, "SHOP") + `]
+          original_claims: [{claim: plan, operator: equals, value: paid}]
+        - match: "never sold/*"
+          marks: [` + fmt.Sprintf(text, "MINE") + `]
+  - name: drop
+    writes: true
+    s3: {S3, bucket: drop}
+    ` + publicAuth + `
+  - name: judged
+    writes: true
+    s3: {S3, bucket: judged}
+    auth: {enabled: true, s3: {enabled: true, hosts: s3.test}}`
+
+// startShop starts the shop, which either everybody may read, or passes everything on.
+func startShop(t *testing.T, isPublic bool) *world {
+	t.Helper()
+	buckets := shop
+	if !isPublic {
+		buckets = strings.NewReplacer("public: true", "public: false", "passthrough: list", "passthrough: all", ", prefix: site/", "").Replace(shop)
+	}
+	w := start(t, buckets)
+	public := func(m *s3test.Meta) {
+		m.VersionID = "v1"
+		m.Header.Set("Cache-Control", "public, max-age=600")
+		m.Header.Set("Cdn-Cache-Control", "public, max-age=600")
+	}
+	for _, name := range []string{"paid/a.png", "paid/index.png", "paid/error.png", "never sold/a.png", "free/a.png"} {
+		w.put("stock/site/"+name, "image/png", photo, public)
+	}
+	return w
+}
+
+func TestEveryReadIsMarked(t *testing.T) {
+	w := startShop(t, true)
+	w.get("/shop/free/a.png").equals(photo) // so the source may be in the cache under another name
+	w.get("/shop/paid/a.png", signedBy("OWNER")).equals(photo)
+	marked := w.get("/shop/paid/a.png").isMarked(true).has("Cache-Control", "public, max-age=600")
+	for _, target := range []string{
+		"/shop/paid/a.png?versionId=v1", "/pictures/paid/a.png", "/shop/%70aid%2Fa.png", "/shop/paid/", "/shop/never+sold/a.png",
+		"/shop/paid/a.png?w=60", "/shop/paid/a.png?fmt=png", "/shop/paid/a.png?fmt=webp", "/shop/paid/a.png?preset=thumb",
+		"/shop/paid/a.png?w=60&h=60&fit=contain", "/shop/paid/a.png?torrent=page",
+	} {
+		w.get(target, header("Accept-Encoding", "gzip, br")).isMarked(true)
+	}
+	for _, client := range []option{signedURL, token("sub", "ann"), token("plan", "free")} {
+		w.get("/shop/paid/a.png", client).equals(marked.body)
+	}
+	w.get("/shop/never+sold/a.png", token("plan", "paid")).isMarked(true)
+	if part := w.get("/shop/paid/a.png", header("Range", "bytes=20-")).is(206); !bytes.Equal(part.body, marked.body[20:]) {
+		t.Error("a range is not of the marked image")
+	}
+	w.do(http.MethodHead, "/shop/paid/a.png").is(200).has("ETag", marked.header.Get("ETag"))
+	w.get("/shop/missing").is(404, "NoSuchKey") // the error document is withheld
+	w.get("/shop/missing", token("plan", "paid"), header("Range", "bytes=0-")).has("Content-Type", "image/png").has("Cache-Control", "private")
+}
+
+// Some stores take names for paths.
+func TestOtherSpellingsOfANameAreMarked(t *testing.T) {
+	w := startShop(t, true)
+	for _, name := range []string{"./paid/a.png", "/paid/a.png", `paid\a.png`} {
+		w.put("stock/site/"+name, "image/png", photo)
+		w.get("/shop/" + name).isMarked(true)
+	}
+}
+
+func TestOriginalsArePrivate(t *testing.T) {
+	w := startShop(t, true)
+	for _, client := range []option{token("plan", "paid"), signedBy("OWNER"), presignedBy("OWNER")} {
+		for range 2 { // the header of a hit is cached
+			r := w.get("/shop/paid/a.png", client).equals(photo).has("Cache-Control", "private").has("Cdn-Cache-Control", "private")
+			w.get("/shop/paid/a.png", header("If-None-Match", r.header.Get("ETag")), client).is(304).has("Cache-Control", "private")
+			w.get("/shop/paid/a.png", header("If-None-Match", r.header.Get("ETag"))).isMarked(true)
+			w.get("/shop/paid/a.png?w=40&h=40", client).isWide(40).isMarked(false).has("Cache-Control", "private")
+			w.get("/shop/free/a.png", client).equals(photo).has("Cache-Control", "public, max-age=600")
+		}
+	}
+}
+
+func TestReadsThatCannotBeMarkedAreRefused(t *testing.T) {
+	w := startShop(t, true)
+	const a = "/shop/paid/a.png"
+	for _, client := range []option{signedBy("DEFAULT"), signedBy("WRITER"), presignedBy("DEFAULT")} {
+		w.get(a, client).is(403)
+		w.get(a+"?w=20", client).is(403)
+		w.do(http.MethodHead, a, client).is(403)
+	}
+	w.get(a + "?partNumber=1").is(403)
+	w.get(a + "?w=x").is(400)
+	for _, query := range []string{"?cw=10", "?w=20&h=20", "?r=90", "?flip=h", "?w=60&h=99&fit=pad", "?preset=thumb&g=n"} {
+		w.get(a+query).is(403, "preset")
+		w.get(a+query, signedURL).is(200)
+	}
+	for i, contentType := range []string{"image/svg+xml", "text/html", "image/tiff", "application/octet-stream"} {
+		name := fmt.Sprint("paid/", i, ".svg")
+		w.put("stock/site/"+name, contentType, bytes.Repeat([]byte("<svg/>"), 500))
+		w.get("/shop/"+name, header("Accept-Encoding", "gzip")).is(403, "watermark")
+		w.get("/shop/" + name + "?w=x").is(400)
+		w.get("/shop/"+name, token("plan", "paid")).is(200, "<svg/>")
+	}
+	w.put("stock/site/paid/cut.png", "image/png", photo[:len(photo)-20])
+	w.get("/shop/paid/cut.png").is(422)
+	if w.count(`rookery_denied_total{bucket="shop",reason="original"}`) != 10 {
+		t.Error("the refusals are not counted")
+	}
+}
+
+// reachesS3 reports whether S3 got a request while send ran. A request that does not must get a 403.
+func (w *world) reachesS3(send func() *reply) bool {
+	w.t.Helper()
+	w.s3.Forget()
+	r := send()
+	if slices.ContainsFunc(w.s3.Requests(), func(q s3test.Request) bool { return q.Method != http.MethodHead }) {
+		return true
+	}
+	r.is(403)
+	return false
+}
+
+func TestCopiesOfMarkedObjectsAreRefused(t *testing.T) {
+	w := startShop(t, true)
+	for _, target := range []string{"/shop/free/copy.png", "/drop/copy.png", "/drop/copy.png?uploadId=u&partNumber=1"} {
+		copies := func(source, accessKey string) bool {
+			return w.reachesS3(func() *reply { return w.do(http.MethodPut, target, header("X-Amz-Copy-Source", source), signedBy(accessKey)) })
+		}
+		for _, source := range []string{"shop/paid/a.png", "/shop/%70aid/a.png?versionId=v1", "shop/never+sold/a.png", "shop/./paid/a.png"} {
+			if copies(source, "WRITER") || !copies(source, "OWNER") {
+				t.Errorf("%s from %s: want only the owner's copy", target, source)
+			}
+		}
+		if !copies("shop/free/a.png", "WRITER") {
+			t.Errorf("%s: a free object was not copied", target)
+		}
+	}
+	inQuery := func() *reply {
+		return w.do(http.MethodPut, "/drop/copy.png?x-amz-copy-source=shop/paid/a.png", presignedBy("WRITER"))
+	}
+	if w.reachesS3(inQuery) {
+		t.Error("a source in the query was copied")
+	}
+	for source, want := range map[string]bool{
+		"stock/site/paid/a.png": false, "stock/site/never+sold/a.png": false, "judged/../stock/site/paid/a.png": false,
+		"stock/site/free/a.png": true,
+	} {
+		send := func() *reply {
+			return w.do(http.MethodPut, "/judged/copy.png", host("s3.test"), header("X-Amz-Copy-Source", source), signedBy("ANN"))
+		}
+		if got := w.reachesS3(send); got != want {
+			t.Errorf("a copy of %s where S3 decides: passed on is %v", source, got)
+		}
+	}
+}
+
+func TestPassedOnRequestsForMarkedObjectsAreRefused(t *testing.T) {
+	w := startShop(t, false)
+	passes := func(request, accessKey string) bool {
+		method, target, _ := strings.Cut(request, " ")
+		return w.reachesS3(func() *reply { return w.do(method, target, signedBy(accessKey)) })
+	}
+	for _, request := range []string{
+		"GET /shop/paid/a.png?torrent", "POST /shop/paid/a.png?select&select-type=2", "PUT /shop/paid/a.png?acl", "PUT /shop?policy",
+	} {
+		if passes(request, "WRITER") || !passes(request, "OWNER") {
+			t.Errorf("%s: want only the owner's request at S3", request)
+		}
+	}
+	for _, request := range []string{"GET /shop/free/a.png?torrent", "PUT /shop/paid/new.png", "DELETE /shop/paid/a.png"} {
+		if !passes(request, "WRITER") {
+			t.Errorf("%s was refused", request)
+		}
+	}
+}
+
+func TestRulesOfEveryBucket(t *testing.T) {
+	marks := `images: {enabled: true, watermarks: [{match: "*.png", marks: [` + fmt.Sprintf(text, "{{bucket}}") + `]}]}`
+	w := start(t, "\n  - {name: \"*\", s3: {S3, parallel: 1}, "+marks+"}")
+	w.put("one/a.png", "image/png", photo)
+	w.put("two/a.png", "image/png", photo)
+	if bytes.Equal(w.get("/one/a.png").isMarked(true).body, w.get("/two/a.png").isMarked(true).body) {
+		t.Error("both have the same text")
+	}
+
+	w = start(t, "\n  - {name: \"*\", s3: {S3, parallel: 1}}\n  - {name: shop, s3: {S3, bucket: stock}, "+marks+"}")
+	w.put("stock/a.png", "image/png", photo)
+	w.get("/shop/a.png").isMarked(true)
+	w.get("/stock/a.png").is(404, "NoSuchBucket")
+}
+
+// ruleFor returns a rule with one text, for the names that begin with a word.
+func ruleFor(word, template string) string {
+	return fmt.Sprintf(`{match: "%s*", marks: [`+text+`]}`, word, template)
+}
+
+func TestMarksWithAClientsDataArePrivate(t *testing.T) {
+	rules := []string{
+		ruleFor("sub", "{{jwt.sub}}"), ruleFor("ip", "{{ip}}"), ruleFor("header", "{{header.x-name}}"),
+		ruleFor("date", "{{date}}"), ruleFor("path", "{{path}}"),
+	}
+	w := start(t, bucket("shop", "watermarks: ["+strings.Join(rules, ", ")+"]")+
+		bucket("slow", "new_variants: {per_second: 1, burst: 1}, watermarks: ["+ruleFor("", "{{ip}}")+"]"))
+	for _, name := range []string{"shop/sub", "shop/ip", "shop/header", "shop/date", "shop/path", "slow/a"} {
+		w.put(name, "image/png", photo, func(m *s3test.Meta) { m.Header.Set("Cache-Control", "public, max-age=600") })
+	}
+	for target, clients := range map[string][2]option{
+		"/shop/sub": {token("sub", "ann"), token("sub", "bob")}, "/shop/ip": {from("192.0.2.1"), from("192.9.9.9")},
+		"/shop/header": {header("X-Name", "ann"), header("X-Name", `"}];`)},
+	} {
+		first := w.get(target, clients[0]).isMarked(true).has("Cache-Control", "private")
+		if bytes.Equal(w.get(target, clients[1]).isMarked(true).body, first.body) {
+			t.Errorf("%s: two clients got the same image", target)
+		}
+		made := w.count(`rookery_image_operations_total{type="watermark"}`)
+		w.get(target, clients[0]).equals(first.body)
+		if w.count(`rookery_image_operations_total{type="watermark"}`) != made+1 {
+			t.Errorf("%s: the image was stored", target)
+		}
+	}
+	w.get("/shop/date").isMarked(true).has("Cache-Control", "private")
+	w.get("/shop/path").isMarked(true)
+	w.get("/shop/path").has("Cache-Control", "public, max-age=600").has("X-Cache", "HIT")
+	w.get("/shop/sub").is(403) // an empty text would leave the original
+	w.get("/shop/header", header("X-Name", "\u200b")).is(403)
+	exhaust(t, func(int) *reply { return w.get("/slow/a") })
+}
+
+func TestMarksFollowTheirImages(t *testing.T) {
+	broken := httptest.NewUnstartedServer(http.NotFoundHandler()) // the node does not trust its certificate
+	broken.Config.ErrorLog = log.New(io.Discard, "", 0)
+	broken.StartTLS()
+	defer broken.Close()
+	rule := `{match: "%s", marks: [{type: image, source: "%s", position: center, opacity: 1}]}`
+	w := start(t, bucket("shop", "watermarks: ["+fmt.Sprintf(rule+", "+rule, "web", broken.URL, "*", "s3://logos/logo.png")+"]")+`
+  - name: logos
+    writes: true
+    s3: {S3, bucket: logos}
+    `+strings.Replace(publicAuth, "public: true", "public: false", 1))
+	w.put("shop/a.png", "image/png", photo)
+	w.put("shop/web", "image/png", photo)
+	w.get("/shop/web").is(503, "WatermarkUnavailable").has("Retry-After", "1")
+	w.get("/shop/a.png").is(503, "WatermarkUnavailable")
+	for _, logo := range [][]byte{imagetest.PNG(imagetest.Solid(8, 8, imagetest.Red)), imagetest.PNG(imagetest.Solid(8, 8, imagetest.Green))} {
+		w.do(http.MethodPut, "/logos/logo.png", body(logo), signedBy("WRITER")).is(200)
+		got := imagetest.Decode(w.get("/shop/a.png").is(200).body).At(32, 24)
+		if want := imagetest.Decode(logo).At(0, 0); !imagetest.Near(got, want, 4) {
+			t.Errorf("the mark is %v, want %v", got, want)
+		}
+		w.get("/shop/a.png").has("X-Cache", "HIT")
+	}
+	w.do(http.MethodPut, "/logos/logo.png", body([]byte("no image")), signedBy("WRITER")).is(200)
+	w.get("/shop/a.png").is(503, "WatermarkUnavailable")
+}
