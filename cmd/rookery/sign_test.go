@@ -49,6 +49,7 @@ func TestSignedURLsAreAccepted(t *testing.T) {
 			[]string{"--url", "https://cdn.example.com/", "--expires", "15m", "--ip", "192.0.2.7"},
 			"/products/a%20b/%C3%BC%2B%3F.jpg", "", 15 * time.Minute,
 		},
+		{fromEnv, []string{"--url", "https://cdn.example.com?w=800"}, "/products/a%20b/%C3%BC%2B%3F.jpg", "w=800&", time.Hour},
 		{
 			fromEnv,
 			[]string{"--url", "http://p.example.com:8080/x%2Fy?versionId=a+b&response-expires=0"},
