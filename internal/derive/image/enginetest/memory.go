@@ -74,11 +74,14 @@ func memoryCases() []memoryCase {
 	small := []string{"w=800&fmt=jpeg"}
 	return []memoryCase{
 		{name: "JPEG", source: func() []byte { return jpegOf(photo) }, queries: []string{
-			"w=800", "q=100&r=90", "sharpen=3&blur=50", "fmt=png", "fmt=webp&q=100", "w=800&fmt=avif", "w=2048&fmt=avif",
+			"w=800", "r=90", "sharpen=3&blur=50", "fmt=png", "fmt=webp", "w=800&fmt=avif", "w=2048&fmt=avif",
 		}},
-		{name: "marks", source: func() []byte { return jpegOf(photo) }, queries: []string{"q=80"}, marks: []mark.Mark{
-			{Position: mark.Tiled, Opacity: 1, Text: "SAMPLE", Scale: 1, Rotation: 30},
-		}},
+		{
+			name: "marks", source: func() []byte { return jpegOf(photo) }, queries: []string{"q=80"},
+			marks: []mark.Mark{
+				{Position: mark.Tiled, Opacity: 1, Text: "SAMPLE", Scale: 1, Rotation: 30},
+			},
+		},
 		{name: "irregular JPEG", queries: small, source: func() []byte {
 			return withStrayBytes(jpeg(photo, imagetest.JPEGOptions{Subsample444: true}))
 		}},
@@ -88,19 +91,25 @@ func memoryCases() []memoryCase {
 		{name: "progressive CMYK", queries: small, source: func() []byte {
 			return jpeg(as(image.NewCMYK(photo.Rect)), imagetest.JPEGOptions{Progressive: true})
 		}},
-		{name: "16-bit PNG", queries: small, source: func() []byte { return imagetest.PNG(as(image.NewRGBA64(photo.Rect))) }},
+		{name: "16-bit PNG", queries: small, source: func() []byte {
+			return imagetest.PNG(as(image.NewRGBA64(photo.Rect)))
+		}},
 		{name: "noise", source: func() []byte { return imagetest.PNG(noise) }, queries: []string{
 			"r=90", "fmt=webp&q=100", "fmt=avif&q=100",
 		}},
-		{name: "opaque noise", queries: []string{"fmt=webp&q=100", "fmt=jpeg&q=100", "fmt=avif&q=100"}, source: func() []byte {
-			return jpeg(noise, imagetest.JPEGOptions{Subsample444: true})
+		{name: "opaque noise", source: func() []byte { return jpegOf(noise) }, queries: []string{
+			"fmt=webp&q=100", "fmt=jpeg&q=100", "fmt=avif&q=100",
+		}},
+		{name: "alpha", queries: []string{"fmt=webp&w=2000"}, source: func() []byte {
+			return imagetest.PNG(fill(imagetest.Photo(2, 2000, 1500), image.Rect(0, 0, 700, 700), transparent))
 		}},
 		{name: "WebP", queries: small, source: func() []byte { return imagetest.LossyWebP(photo) }},
 		{name: "AVIF", queries: small, source: func() []byte { return imagetest.AVIF(photo) }},
 		{name: "animation", queries: []string{"r=90", "fmt=webp"}, source: func() []byte {
 			a := imagetest.Animation{Width: 1200, Height: 800}
 			for i := range 20 {
-				a.Frames = append(a.Frames, imagetest.Frame{Rect: image.Rect(i, i, 1200, 800), Color: rgb(uint8(12*i), 0, 0)})
+				frame := imagetest.Frame{Rect: image.Rect(i, i, 1200, 800), Color: rgb(uint8(12*i), 0, 0)}
+				a.Frames = append(a.Frames, frame)
 			}
 			return imagetest.GIF(a)
 		}},
@@ -145,8 +154,13 @@ func runChild(t *testing.T, dir string, process worker.Handler) {
 	limit, err := strconv.ParseInt(os.Getenv(limitVariable), 10, 64)
 	must(t, err)
 	debug.SetMemoryLimit(limit)
-	_, err = process(read(dir, "params"), [][]byte{read(dir, "source")})
+	out, err := process(read(dir, "params"), [][]byte{read(dir, "source")})
 	must(t, err)
+	job, err := spec.ParseJob(read(dir, "params"))
+	must(t, err)
+	if layout, _ := job.Plan(); int64(len(out.Body)) > layout.MaxBytes(job.Header) {
+		t.Errorf("the output has %d bytes, which is more than Layout.MaxBytes", len(out.Body))
+	}
 	fmt.Printf("%s", read("/proc/self/status"))
 }
 

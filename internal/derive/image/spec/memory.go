@@ -21,7 +21,13 @@ func (j Job) NeedsAVIFWarmup(e Engine, l Layout) bool {
 func (j Job) Memory(e Engine, l Layout, inputBytes int64) int64 {
 	// A decoder may copy its file twice. The resizer has weights and strips for each row and column.
 	need := 8<<20 + 3*inputBytes + 512*int64(l.Upright.X+l.Upright.Y+l.Output.X+l.Output.Y)
-	need += decodeMemory(j.Header) + area(l.Output)*(j.finishBytes()+l.encodeBytes())
+	drawing := decodeMemory(j.Header) + area(l.Output)*j.finishBytes()
+	encoding := area(l.Output) * (4 + l.encodeBytes(j.Spec.Quality))
+	if e == Go && !l.Animated { // The source's pixels are garbage by the time the encoder starts.
+		need += max(drawing, encoding)
+	} else {
+		need += drawing + encoding
+	}
 	if l.Animated {
 		// The encoded frames, which are copied when their buffer grows, and the encoder's previous frames.
 		need += area(l.Output) * (3*int64(j.Header.Frames) + 16)
@@ -101,24 +107,33 @@ func (j Job) finishBytes() int64 {
 }
 
 // encodeBytes is for each pixel of the output.
-func (l Layout) encodeBytes() int64 {
+func (l Layout) encodeBytes(quality int) int64 {
+	var n int64
 	switch {
-	case l.Format == probe.AVIF:
-		return 110
-	case l.Format == probe.WebP && l.Alpha:
-		return 100
-	case l.Format == probe.WebP:
-		return 36
 	case l.Format == probe.JPEG:
-		return 3
+		return 8
+	case l.Format == probe.AVIF:
+		n = 62
+	case l.Format == probe.WebP && l.Alpha:
+		n = 80
+	case l.Format == probe.WebP:
+		n = 24
+	default:
+		return 12
 	}
-	return 10
+	if quality > 90 { // These encoders keep all coded coefficients until the end.
+		n += 36
+	}
+	return n
 }
 
 // MaxBytes returns an upper bound on the size of the encoded result.
 func (l Layout) MaxBytes(h probe.Header) int64 {
 	if l.Animated {
 		return 64<<10 + int64(h.Frames)*(1024+3*area(l.Output)/2)
+	}
+	if l.Format != probe.PNG && !l.Alpha {
+		return 64<<10 + 3*area(l.Output)
 	}
 	return 64<<10 + 5*area(l.Output)
 }
