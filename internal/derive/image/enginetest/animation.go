@@ -40,13 +40,16 @@ func (s suite) animations() {
 	for _, loops := range []int{0, 1, 3} {
 		a := cartoon()
 		a.Loops = loops
-		for source, file := range map[probe.Format][]byte{probe.GIF: imagetest.GIF(a), probe.WebP: imagetest.AnimatedWebP(a)} {
-			for query, format := range map[string]probe.Format{"": source, "fmt=webp": probe.WebP, "fmt=auto": probe.GIF} {
+		for _, file := range [][]byte{imagetest.GIF(a), imagetest.AnimatedWebP(a)} {
+			source := headerOf(s, file).Format
+			formats := map[string]probe.Format{"": source, "fmt=webp": probe.WebP, "fmt=auto": probe.GIF}
+			for query, format := range formats {
 				r := s.render("w=64&q=95&"+query, file).is(format, 64, 32)
 				frames, delays := r.frames(3)
 				for i, frame := range frames {
 					if frame.corners(want[i]...); delays[i] != a.Frames[i].Delay || r.Loops != loops {
-						s.Errorf("%s to %s: frame %d lasts %v, and %d loops became %d", source, format, i, delays[i], loops, r.Loops)
+						s.Errorf("%s to %s: frame %d lasts %v, and %d loops became %d",
+							source, format, i, delays[i], loops, r.Loops)
 					}
 				}
 			}

@@ -27,7 +27,8 @@ func (s suite) cmyk() {
 		inks.SetCMYK(i%32, i/32, color.CMYK{M: 255, Y: 255})
 	}
 	for _, ycck := range []bool{false, true} {
-		r := s.render("w=32", imagetest.JPEG(inks, imagetest.JPEGOptions{Quality: 95, YCCK: ycck})).is(probe.JPEG, 32, 16)
+		file := imagetest.JPEG(inks, imagetest.JPEGOptions{Quality: 95, YCCK: ycck})
+		r := s.render("w=32", file).is(probe.JPEG, 32, 16)
 		if r.at(4, 8, rgb(255, 0, 0), 50).at(28, 8, white, lossy); r.CMYK {
 			s.Error("the result is CMYK")
 		}
@@ -122,7 +123,8 @@ func (s suite) colorEffects() {
 }
 
 func (s suite) sharpness() {
-	file := imagetest.PNG(fill(imagetest.Solid(64, 16, rgb(100, 100, 100)), image.Rect(32, 0, 64, 16), rgb(200, 200, 200)))
+	dark := imagetest.Solid(64, 16, rgb(100, 100, 100))
+	file := imagetest.PNG(fill(dark, image.Rect(32, 0, 64, 16), rgb(200, 200, 200)))
 	// Pixel 27 is 4.5 pixels before the edge, which leaves it 13 % of the step for a sigma of 4.
 	s.render("blur=4", file).at(27, 8, rgb(113, 113, 113), 3).at(0, 0, rgb(100, 100, 100), lossless)
 	// The unsharp mask doubles the difference from the blurred image: 40 % of the step beside the edge.

@@ -13,7 +13,8 @@ import (
 
 func (s suite) formats() {
 	photo := imagetest.Photo(3, 160, 120)
-	for _, file := range [][]byte{jpegOf(photo), imagetest.PNG(photo), imagetest.WebP(photo), imagetest.LossyWebP(photo)} {
+	files := [][]byte{jpegOf(photo), imagetest.PNG(photo), imagetest.WebP(photo), imagetest.LossyWebP(photo)}
+	for _, file := range files {
 		source := imagetest.Decode(file)
 		for _, format := range []probe.Format{probe.JPEG, probe.PNG, probe.WebP} {
 			good := s.render("q=95&fmt="+string(format), file).is(format, 160, 120)

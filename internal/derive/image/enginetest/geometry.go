@@ -16,11 +16,13 @@ func (s suite) orientation() {
 		for _, file := range [][]byte{jpegOf(stored), imagetest.PNG(stored), imagetest.WebP(stored)} {
 			file = imagetest.WithOrientation(file, n)
 			s.render("w=64&fmt=jpeg&q=95", file).is(probe.JPEG, 64, 32).corners(red, green, blue, yellow)
-			s.render("cx=170&cy=10&cw=100&ch=50&fmt=png", file).is(probe.PNG, 100, 50).corners(green, green, green, green)
+			s.render("cx=170&cy=10&cw=100&ch=50&fmt=png", file).is(probe.PNG, 100, 50).
+				corners(green, green, green, green)
 			s.render("w=20&h=40&g=w&fmt=png", file).is(probe.PNG, 20, 40).corners(red, red, blue, blue)
 			s.render("w=64&r=90&fmt=png", file).is(probe.PNG, 32, 64).corners(blue, red, yellow, green)
 			size := stored.Bounds().Size()
-			s.render("auto_rotate=0&fmt=png", file).is(probe.PNG, size.X, size.Y).at(5, 5, imagetest.At(stored, 5, 5), lossy)
+			s.render("auto_rotate=0&fmt=png", file).is(probe.PNG, size.X, size.Y).
+				at(5, 5, imagetest.At(stored, 5, 5), lossy)
 		}
 	}
 }

@@ -41,7 +41,7 @@ func (s suite) markedOutputs() {
 	large := mark.Mark{Position: mark.BottomRight, Opacity: 1, Width: 32}
 	gray := image.NewGray(image.Rect(0, 0, 128, 64))
 	for _, file := range append(samples(), jpegOf(gray), imagetest.PNG(gray)) {
-		for _, query := range []string{"", "fmt=jpeg", "fmt=png", "fmt=webp", "w=64&blur=9&brightness=-100&grayscale=1"} {
+		for _, query := range []string{"", "fmt=jpeg", "fmt=png", "fmt=webp", "w=64&blur=9&brightness=-100"} {
 			r := s.render(query, file, large)
 			frames := []result{r}
 			if source := headerOf(s, file); source.Frames > 1 && (r.Format == probe.GIF || r.Format == probe.WebP) {

@@ -156,12 +156,11 @@ func (r result) at(x, y int, want color.NRGBA, tolerance int) result {
 }
 
 // corners checks a pixel near each corner, in reading order.
-func (r result) corners(want ...color.NRGBA) result {
+func (r result) corners(want ...color.NRGBA) {
 	r.t.Helper()
 	for i, c := range want {
 		r.at(r.Width*(1+i%2*8)/10, r.Height*(1+i/2*8)/10, c, lossy)
 	}
-	return r
 }
 
 // boundsOf returns the smallest rectangle around the pixels that are close to c.

@@ -92,7 +92,8 @@ func TestLimitsOnTheOutput(t *testing.T) {
 
 func TestChoiceOfFormat(t *testing.T) {
 	const both, onlyAVIF, old = "image/avif,image/webp,*/*;q=0.8", "IMAGE/AVIF; q=0.5, image/webp ;q=0", "image/*,*/*"
-	jpeg, large, translucent, animation := header(probe.JPEG, 8, 8), header(probe.AVIF, 4000, 3000), header(probe.WebP, 8, 8), header(probe.WebP, 8, 8)
+	jpeg, large := header(probe.JPEG, 8, 8), header(probe.AVIF, 4000, 3000)
+	translucent, animation := header(probe.WebP, 8, 8), header(probe.WebP, 8, 8)
 	translucent.Alpha, animation.Frames = true, 2
 	for _, c := range []struct {
 		query, accept string
@@ -130,8 +131,9 @@ func TestChoiceOfFormat(t *testing.T) {
 func TestSourceIsSentOnlyIfNothingHasToChange(t *testing.T) {
 	plain := header(probe.JPEG, 40, 30)
 	for want, queries := range map[bool]string{
-		true:  "w=40 w=900 w=100p&h=30 fmt=jpeg fmt=auto cw=99 w=40&h=30&fit=pad",
-		false: "w=39 w=41&enlarge=1 w=41&fit=pad cw=39 q=80 fmt=png r=180 flip=h blur=1 sharpen=1 brightness=1 contrast=1 saturation=1 grayscale=1",
+		true: "w=40 w=900 w=100p&h=30 fmt=jpeg fmt=auto cw=99 w=40&h=30&fit=pad",
+		false: "w=39 w=41&enlarge=1 w=41&fit=pad cw=39 q=80 fmt=png r=180 flip=h " +
+			"blur=1 sharpen=1 brightness=1 contrast=1 saturation=1 grayscale=1",
 	} {
 		for query := range strings.FieldsSeq(queries) {
 			if got := plan(t, parse(t, query, Defaults{}).Negotiate(""), plain).Unchanged; got != want {

@@ -7,14 +7,14 @@ import (
 )
 
 const (
-	markerSOF0  = 0xc0
-	markerSOF1  = 0xc1
-	markerDHT   = 0xc4
-	markerRST0  = 0xd0
-	markerSOS   = 0xda
-	markerDQT   = 0xdb
-	markerDRI   = 0xdd
-	markerAPP0  = 0xe0
+	markerSOF0 = 0xc0
+	markerSOF1 = 0xc1
+	markerDHT  = 0xc4
+	markerRST0 = 0xd0
+	markerSOS  = 0xda
+	markerDQT  = 0xdb
+	markerDRI  = 0xdd
+	markerAPP0 = 0xe0
 )
 
 // subsamplings maps the blocks of Y in a unit, beside one block each of Cb and Cr, to Go's name for that.
