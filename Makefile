@@ -157,6 +157,12 @@ test-page: ## Test the operators' page in Debian's Chromium (SHOTS=DIR saves scr
 test-dashboards: build ## Test all dashboards and alerts with Debian's Prometheus
 	ROOKERY_DASHBOARDS='$(CURDIR)/bin/rookery' CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v ./internal/e2e/dashboards
 
+.PHONY: test-image-sets
+test-image-sets: build ## Read public sets of test images through a node (ROOKERY_IMAGE_SETS=FOLDER)
+	@test -n "$$ROOKERY_IMAGE_SETS" || { echo 'ROOKERY_IMAGE_SETS names no folder'; exit 1; }
+	ROOKERY_IMAGE_SETS='$(abspath $(ROOKERY_IMAGE_SETS))' ROOKERY_IMAGE_PROGRAM='$(CURDIR)/bin/rookery' \
+		CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 15m $(value TESTARGS) ./internal/e2e/imagesets
+
 .PHONY: test-compose
 test-compose: image ## Test docker-compose.cluster.yml with a Docker engine
 	@.ci/tools versitygw
