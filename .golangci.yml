@@ -224,6 +224,10 @@ linters:
           list-mode: lax
           allow: [rookery/internal/derive/image/probe$, rookery/internal/derive/image/mark$]
           deny: [{pkg: rookery, desc: spec runs in the node and imports no decoder}]
+        probe:
+          files: ["${base-path}/internal/derive/image/probe/*.go", "!$test"]
+          list-mode: strict
+          allow: [bufio$, bytes$, encoding/binary$, errors$, fmt$, image$, io$, iter$, math$, strings$, time$]
         images:
           files: ["${base-path}/internal/derive/image/*.go", "${base-path}/internal/derive/image/watermark/*.go", "!$test"]
           list-mode: lax
@@ -304,12 +308,13 @@ linters:
             - {pkg: rookery/bench, desc: bench is a leaf}
             - {pkg: rookery/internal/e2e, desc: for suites and benchmarks}
         test-kits:
-          files: ["$all", "!$test", "!${base-path}/{bench,internal/e2e}/**"]
+          files: ["$all", "!$test", "!${base-path}/{bench,internal/e2e}/**", "!${base-path}/internal/derive/image/enginetest/*.go"]
           list-mode: lax
           deny:
             - {pkg: rookery/internal/auth/authtest, desc: for tests}
             - {pkg: rookery/internal/certtest, desc: for tests}
             - {pkg: rookery/internal/manual, desc: for tests}
+            - {pkg: rookery/internal/derive/image/imagetest, desc: for tests and benchmarks}
             - {pkg: rookery/internal/ports, desc: for tests and benchmarks}
             - {pkg: rookery/internal/s3test, desc: for tests}
 
@@ -357,6 +362,10 @@ linters:
           files: ["$all", "!$test", "!${base-path}/cmd/**/*.go", "!${base-path}/{bench,internal/e2e}/**"]
           list-mode: lax
           deny: [{pkg: github.com/alecthomas/kong, desc: flags belong to the commands}]
+        codecs:
+          files: ["$all", "!$test", "!${base-path}/internal/derive/image/{codec,imagetest}/*.go"]
+          list-mode: lax
+          deny: [{pkg: github.com/gen2brain, desc: WebP and AVIF belong to codec}]
         gofakes3:
           files: ["$all", "!$test", "!${base-path}/internal/s3demo/*.go"]
           list-mode: lax
