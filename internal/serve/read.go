@@ -41,7 +41,8 @@ func (x *Exchange) readObject(ctx context.Context) error {
 		q.revalidate()
 	}
 	x.Event.Key, x.Event.Range, x.signed = q.key, q.rangeHeader, x.IsSignedForAWS()
-	q.key.Variant, q.transient = x.Variant.Description, x.Variant.Transient // not in the log: it may have a client's data
+	// The event has no description, because that may contain a client's data.
+	q.key.Variant, q.transient = x.Variant.Description, x.Variant.Transient
 	q.requestID, q.reader = x.Event.RequestID, x.policy.reader
 	found, v, err := q.open(ctx)
 	if q.failsAgainstCache(found, v, err) && q.hasChanged(ctx, found) {

@@ -29,7 +29,7 @@ func EngineOf(ctx context.Context, name spec.Engine, pool *worker.Pool) (worker.
 		return e, fmt.Errorf("engine vips needs %s beside this program or in PATH: %w", vipsProgram, err)
 	}
 	if !isOfThisRelease(e) {
-		return e, fmt.Errorf("%s is of another release: its version is %s, not %s", vipsProgram, e.Version, name.Version())
+		return e, fmt.Errorf("%s is of another release: version %s, not %s", vipsProgram, e.Version, name.Version())
 	}
 	return e, nil
 }

@@ -53,7 +53,9 @@ func startShop(t *testing.T, isPublic bool) *world {
 	t.Helper()
 	buckets := shop
 	if !isPublic {
-		buckets = strings.NewReplacer("public: true", "public: false", "passthrough: list", "passthrough: all", ", prefix: site/", "").Replace(shop)
+		buckets = strings.NewReplacer(
+			"public: true", "public: false", "passthrough: list", "passthrough: all", ", prefix: site/", "",
+		).Replace(shop)
 	}
 	w := start(t, buckets)
 	public := func(m *s3test.Meta) {
@@ -157,7 +159,9 @@ func TestCopiesOfMarkedObjectsAreRefused(t *testing.T) {
 	w := startShop(t, true)
 	for _, target := range []string{"/shop/free/copy.png", "/drop/copy.png", "/drop/copy.png?uploadId=u&partNumber=1"} {
 		copies := func(source, accessKey string) bool {
-			return w.reachesS3(func() *reply { return w.do(http.MethodPut, target, header("X-Amz-Copy-Source", source), signedBy(accessKey)) })
+			return w.reachesS3(func() *reply {
+				return w.do(http.MethodPut, target, header("X-Amz-Copy-Source", source), signedBy(accessKey))
+			})
 		}
 		for _, source := range []string{"shop/paid/a.png", "/shop/%70aid/a.png?versionId=v1", "shop/never+sold/a.png", "shop/./paid/a.png"} {
 			if copies(source, "WRITER") || !copies(source, "OWNER") {
