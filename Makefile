@@ -145,6 +145,10 @@ test-data-tools: build ## Test DuckDB, PyArrow, Polars, deltalake, PyIceberg, La
 test-image-memory: ## Compare the memory that image jobs reserve with the peak of real processes
 	ROOKERY_IMAGE_MEMORY=1 CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run '^TestMemoryEstimate$$' ./internal/derive/image/goengine
 
+.PHONY: test-images
+test-images: build ## Test images and compression through nodes and workers, and in Chromium if it is installed
+	ROOKERY_IMAGES='$(CURDIR)/bin/rookery' CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v $(value TESTARGS) ./internal/e2e/images
+
 .PHONY: test-fronts
 test-fronts: ## Test behind Debian's nginx and haproxy
 	ROOKERY_FRONTS=1 CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run 'Front|ThroughProxies|FromHAProxy' ./internal/e2e/inprocess

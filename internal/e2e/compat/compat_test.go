@@ -15,6 +15,7 @@ func TestCompat(t *testing.T) {
 			t.Run("disk", l.disks)
 			t.Run("cluster", l.cluster)
 			if r.number == release020.number {
+				t.Run("variants", l.variants)
 				t.Run("api", l.api)
 			}
 		})

@@ -1,0 +1,80 @@
+package images
+
+import (
+	"fmt"
+	"image/color"
+	"os"
+	"os/exec"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"rookery/internal/derive/image/imagetest"
+)
+
+// page draws each image on a canvas. Its function look returns the image's size and the colour at its top left.
+const page = `<!doctype html><title>variants</title><body>%s<script>
+function look(n) {
+  const img = document.images[n], pen = new OffscreenCanvas(100, 100).getContext('2d');
+  if (!img.naturalWidth) return [];
+  pen.drawImage(img, 0, 0);
+  return [img.naturalWidth, img.naturalHeight, ...pen.getImageData(10, 10, 1, 1).data];
+}
+</script>`
+
+func TestChromiumShowsEachFormat(t *testing.T) {
+	chromium, err := exec.LookPath("chromium")
+	if err != nil {
+		t.Skip("chromium is not installed")
+	}
+	c := start(t, 1, anyImage, "derive: {timeout: 5m}")
+	c.put("turned", imagetest.WithOrientation(imagetest.JPEG(imagetest.Stored(imagetest.Quadrants(400, 300), 6), imagetest.JPEGOptions{}), 6))
+	glass := color.NRGBA{0, 0, 255, 128}
+	c.put("glass", solid(glass))
+	c.put("moving", imagetest.GIF(imagetest.Animation{Width: 400, Height: 300, Frames: []imagetest.Frame{
+		{Color: imagetest.Green, Delay: 10 * time.Minute}, {Color: imagetest.Red, Delay: time.Second},
+	}}))
+	cases := []struct {
+		target, mediaType string
+		colour            color.NRGBA
+	}{
+		{"turned?w=80&fmt=jpeg", "image/jpeg", imagetest.Red},
+		{"turned?w=80&fmt=png", "image/png", imagetest.Red},
+		{"turned?w=80&fmt=webp", "image/webp", imagetest.Red},
+		{"turned?w=80&fmt=avif", "image/avif", imagetest.Red},
+		{"glass?w=80&fmt=png", "image/png", glass},
+		{"glass?w=80&fmt=webp", "image/webp", glass},
+		{"glass?w=80&fmt=avif", "image/avif", glass},
+		{"glass?w=80&fmt=auto", "image/png", glass}, // Chromium itself accepts WebP
+		{"moving?w=80", "image/gif", imagetest.Green},
+		{"moving?w=80&fmt=webp", "image/webp", imagetest.Green},
+	}
+	var tags string
+	for _, one := range cases {
+		if r := c.get(0, one.target); r.header.Get("Content-Type") != one.mediaType {
+			t.Errorf("%s: %v", one.target, r)
+		}
+		tags += `<img src="` + one.target + `">`
+	}
+	c.put("page", fmt.Appendf(nil, page, tags))
+
+	options := []chromedp.ExecAllocatorOption{
+		chromedp.ExecPath(chromium), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
+	}
+	if os.Getuid() == 0 {
+		options = append(options, chromedp.NoSandbox)
+	}
+	ctx, end := chromedp.NewContext(t.Context(), chromedp.WithAllocatorOptions(options...))
+	defer end()
+	if err := chromedp.Do(ctx, chromedp.Navigate(c.url(0, "page"))); err != nil {
+		t.Fatal(err)
+	}
+	for n, one := range cases {
+		seen, err := chromedp.Run(ctx, chromedp.Evaluate[[]int](fmt.Sprintf("look(%d)", n)))
+		if err != nil || len(seen) != 6 || seen[0] != 80 || seen[1] != 60 ||
+			!imagetest.Near(color.NRGBA{uint8(seen[2]), uint8(seen[3]), uint8(seen[4]), uint8(seen[5])}, one.colour, 12) {
+			t.Errorf("%s: Chromium shows the size and colour %v, want 80 by 60 and %v: %v", one.target, seen, one.colour, err)
+		}
+	}
+}

@@ -1,0 +1,187 @@
+package images
+
+import (
+	"context"
+	"fmt"
+	"hash/crc32"
+	"image/color"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+
+	"rookery/internal/derive/image/imagetest"
+	"rookery/internal/e2e/nodes"
+	"rookery/internal/pattern"
+	"rookery/internal/s3test"
+)
+
+const (
+	bucket = "b"
+	// anyImage lets a test ask for as many variants as it likes.
+	anyImage = "images: {enabled: true, allow: any, max_variants: 100000, new_variants: {per_second: 100000, burst: 100000}}"
+)
+
+// program returns the binary under test.
+func program(t *testing.T) string {
+	t.Helper()
+	path := os.Getenv("ROOKERY_IMAGES")
+	if path == "" {
+		t.Skip("ROOKERY_IMAGES names no program: make test-images does")
+	}
+	return path
+}
+
+// cluster is a cluster with one bucket, and its S3.
+type cluster struct {
+	t      *testing.T
+	s3     *s3test.Server
+	nodes  []*nodes.Process
+	client *http.Client
+}
+
+// start starts nodes. keys are further keys of the bucket, and sections are further sections of the file.
+func start(t *testing.T, count int, keys, sections string) *cluster {
+	t.Helper()
+	options := nodes.Options{Program: program(t), Nodes: count, Dir: t.TempDir(), MemoryMiB: 128, DiskMiB: 1024}
+	c := &cluster{t: t, s3: s3test.Start(t)}
+	c.client = &http.Client{Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}}
+	options.Buckets = c.buckets(keys) + sections + "\n"
+	var err error
+	c.nodes, err = nodes.Start(t.Context(), options)
+	t.Cleanup(func() {
+		c.client.CloseIdleConnections()
+		if err := nodes.Stop(c.nodes); err != nil {
+			t.Error(err)
+		}
+		for _, n := range c.nodes {
+			if text, _ := os.ReadFile(n.LogFile()); t.Failed() {
+				t.Logf("%s:\n%s", n.Name, text[max(0, len(text)-2000):])
+			}
+		}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func (c *cluster) buckets(keys string) string {
+	return fmt.Sprintf("  - {name: %s, s3: {bucket: %[1]s, endpoint: %q, region: eu-1, access_key: a, secret_key: b}, %s}\n",
+		bucket, c.s3.URL, keys)
+}
+
+// put stores a file at S3, and returns its ETag. header has names and values.
+func (c *cluster) put(key string, file []byte, header ...string) string {
+	o := pattern.Object{Bucket: bucket, Key: key, Version: fmt.Sprint(crc32.ChecksumIEEE(file)), Size: int64(len(file))}
+	h := fields(header)
+	if h.Get("Content-Type") == "" {
+		h.Set("Content-Type", http.DetectContentType(file))
+	}
+	c.s3.Put(o, s3test.Meta{Text: string(file), Header: h})
+	return s3test.ETag(o)
+}
+
+func fields(namesAndValues []string) http.Header {
+	h := http.Header{}
+	for i := 0; i < len(namesAndValues); i += 2 {
+		h.Add(namesAndValues[i], namesAndValues[i+1])
+	}
+	return h
+}
+
+// response is a whole response. A failed request has the status 0, and the error as its body.
+type response struct {
+	status int
+	header http.Header
+	body   []byte
+}
+
+func (r response) String() string { return fmt.Sprintf("%d %v %.300q", r.status, r.header, r.body) }
+
+// url returns the address at node i of a key with its query.
+func (c *cluster) url(i int, target string) string {
+	return "http://" + c.nodes[i%len(c.nodes)].Client + "/" + bucket + "/" + target
+}
+
+func (c *cluster) get(i int, target string, header ...string) response {
+	return c.do(c.request(c.t.Context(), http.MethodGet, c.url(i, target), "", header...))
+}
+
+func (c *cluster) request(ctx context.Context, method, url, body string, header ...string) *http.Request {
+	r, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
+	if err != nil {
+		panic(err)
+	}
+	r.Header = fields(header)
+	return r
+}
+
+func (c *cluster) do(r *http.Request) response {
+	got, err := c.client.Do(r)
+	if err != nil {
+		return response{body: []byte(err.Error())}
+	}
+	defer got.Body.Close()
+	body, err := io.ReadAll(got.Body)
+	if err != nil {
+		return response{body: []byte(err.Error())}
+	}
+	return response{got.StatusCode, got.Header, body}
+}
+
+// purge sends a purge to node i, and waits until it is complete. scope has JSON members.
+func (c *cluster) purge(i int, scope string) {
+	c.t.Helper()
+	got := c.do(c.request(c.t.Context(), http.MethodPost, "http://"+c.nodes[i%len(c.nodes)].Admin+"/admin/cache/purge",
+		`{"wait": "1m", `+scope+"}", "Authorization", "Bearer bench"))
+	if got.status != http.StatusOK {
+		c.t.Fatalf("purge %s: %v", scope, got)
+	}
+}
+
+// metric returns the sum of a metric over all nodes.
+func (c *cluster) metric(name string) (sum int) {
+	c.t.Helper()
+	for _, n := range c.nodes {
+		value, err := n.Metric(c.t.Context(), name)
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		sum += int(value)
+	}
+	return sum
+}
+
+func (c *cluster) jobs() int { return c.metric("rookery_derive_jobs_total") }
+
+// solid returns a PNG of 400 by 300 pixels in one colour.
+func solid(colour color.Color) []byte { return imagetest.PNG(imagetest.Solid(400, 300, colour)) }
+
+// shows checks that a response is a picture of a width, with a colour at its centre.
+func shows(t *testing.T, r response, width int, colour color.Color) {
+	t.Helper()
+	if r.status != http.StatusOK {
+		t.Fatalf("no picture: %v", r)
+	}
+	img := imagetest.Decode(r.body)
+	size := img.Bounds().Size()
+	if centre := imagetest.At(img, size.X/2, size.Y/2); size.X != width || !imagetest.Near(centre, colour, 8) {
+		t.Errorf("the picture has the size %v and the colour %v, want the width %d and %v", size, centre, width, colour)
+	}
+}
+
+// restart stops all nodes in order, and starts them on the same disks.
+func (c *cluster) restart() {
+	c.t.Helper()
+	c.client.CloseIdleConnections()
+	if err := nodes.Stop(c.nodes); err != nil {
+		c.t.Fatal(err)
+	}
+	for _, n := range c.nodes {
+		if err := n.Restart(c.t.Context()); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+}
