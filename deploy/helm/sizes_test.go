@@ -74,7 +74,8 @@ func TestChartMakesRoomForWorkers(t *testing.T) {
 		vips + `,image.vipsRepository="own/full"`: {682, "921MiB", "own/full:"},
 	} {
 		c, pods := configured(t, values)
-		if c.Cache.MemoryBytes != want.cache<<20 || !strings.Contains(pods, "value: "+want.limit) || !strings.Contains(pods, `image: "`+want.image) {
+		if c.Cache.MemoryBytes != want.cache<<20 || !strings.Contains(pods, "value: "+want.limit) ||
+			!strings.Contains(pods, `image: "`+want.image) {
 			t.Errorf("%s: cache.memory is %d MiB, want %+v in\n%s", values, c.Cache.MemoryBytes>>20, want, pods)
 		}
 	}

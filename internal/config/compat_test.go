@@ -75,7 +75,8 @@ func TestCompatErrorsHaveTheOldLines(t *testing.T) {
 		simpleOld + "watermark: {enabled: true}\n": "y:7:1: watermark: would mark nothing here: move it into a bucket",
 		simpleOld + "image_optimization: {enabled: true, require_signature: true}\n": "y:7:37: " +
 			"image_optimization.require_signature: nobody could sign: give signature_key",
-		simpleOld + "    watermark: {enabled: true, rules: [{pattern: a, watermarks: [{type: text, text: a,\n      position: top}]}]}\n": "y:8:17: " +
+		simpleOld + "    watermark: {enabled: true, rules: [{pattern: a, watermarks: [{type: text, text: a,\n" +
+			"      position: top}]}]}\n": "y:8:17: " +
 			"buckets[0].images.watermarks[0].marks[0].position: want one of top-left, top-center, top-right, center-left, center, " +
 			`center-right, bottom-left, bottom-center, bottom-right, tiled, diagonal-band, got "top"`,
 		simpleOld + "    auth: {enabled: true}\n": "y:7:21: buckets[0].auth.enabled: " +

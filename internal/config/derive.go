@@ -41,8 +41,9 @@ type Compress struct {
 }
 
 func (c *Compress) section() value {
-	return switched(c, &c.Enabled, "Compress text types for clients that send `Accept-Encoding`, once for the cluster. "+
-		"See [compression](compression.md)", keys{
+	const doc = "Compress text types for clients that send `Accept-Encoding`, once for the cluster. " +
+		"See [compression](compression.md)"
+	return switched(c, &c.Enabled, doc, keys{
 		key("encodings", someOf(&c.Encodings, "br", "zstd", "gzip"), "[gzip]",
 			"The encodings on offer. Of those that a client accepts equally, it gets the first"),
 		key("min_size", size(&c.MinSize, 1024, 0, gib), "4KiB", "Smaller objects are sent as they are"),

@@ -93,7 +93,8 @@ func (b *Bucket) checkImages(s *section) {
 	marks := len(m.Watermarks) > 0
 	switch {
 	case !m.Enabled && marks:
-		s.fail("watermarks", "images are off, so clients would get them unmarked: say enabled: true, or remove the rules")
+		s.fail("watermarks",
+			"images are off, so clients would get them unmarked: say enabled: true, or remove the rules")
 	case !m.Enabled:
 	case marks && b.Auth.S3.Enabled:
 		s.doc.warn(s.keyAt("watermarks"), "%s: with auth.s3, the objects that they match get 403, "+

@@ -83,14 +83,15 @@ func TestImagesThatAreRefused(t *testing.T) {
 	preset := func(text string) string { return "images: {enabled: true, formats: [jpeg], presets: {" + text + "}}" }
 	for keys, want := range map[string]string{
 		`images: {allow: any}`: "images.enabled: is missing",
-		`images: {enabled: false, watermarks: [{match: "*", ` + plain + `}]}`:                                          "watermarks: images are off",
-		`images: {enabled: true, allow: signed}`:                                                                       "allow: nobody could sign",
-		`images: {enabled: true, allow: any, formats: []}`:                                                             "formats: want at least one",
-		`compress: {enabled: true, encodings: [deflate]}`:                                                              `"deflate": want one of br, zstd, gzip`,
-		`compress: {enabled: true, encodings: [br, br]}`:                                                               "has a word twice",
-		`compress: {enabled: true, min_size: 1GiB}`:                                                                    "min_size: is above max_size",
-		`auth: {public: true}`:                                                                                         "auth.enabled: is missing",
-		`auth: {enabled: true, public: true, s3: {enabled: true}}`:                                                     "public: with s3, only S3 decides",
+		`images: {enabled: false, watermarks: [{match: "*", ` + plain + `}]}`: "watermarks: images are off",
+		`images: {enabled: true, allow: signed}`:                              "allow: nobody could sign",
+		`images: {enabled: true, allow: any, formats: []}`:                    "formats: want at least one",
+		`compress: {enabled: true, encodings: [deflate]}`:                     `"deflate": want one of br, zstd, gzip`,
+		`compress: {enabled: true, encodings: [br, br]}`:                      "has a word twice",
+		`compress: {enabled: true, min_size: 1GiB}`:                           "min_size: is above max_size",
+		`auth: {public: true}`:                                                "auth.enabled: is missing",
+		`auth: {enabled: true, public: true, s3: {enabled: true}}`:            "public: with s3, only S3 decides",
+
 		`auth: {enabled: true, sigv4: {keys: [{access_key: ABC, secret_key: 0123456789abcdef, actions: [original]}]}}`: "give read too",
 
 		preset(`a: {width: 5}`):   `presets.a: "width" is not a parameter`,

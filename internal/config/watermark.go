@@ -27,8 +27,8 @@ const mostMarks = 8
 func (b *Bucket) watermarkKeys(w *Watermark) keys {
 	return keys{
 		key("match", text(&w.Match, namePattern, "").as("", "required, or `glob`"), `"previews/*"`,
-			"Names of objects, in which `*` stands for any text, slashes included. The first rule that matches applies. "+
-				"See [watermarks](images.md#watermarks)"),
+			"Names of objects, in which `*` stands for any text, slashes included. "+
+				"The first rule that matches applies. See [watermarks](images.md#watermarks)"),
 		key("glob", oneOrMore(&w.Globs, namePattern), `["previews/**/*.jpg", "*.pn?"]`,
 			"Instead of `match`: `*` and `?` stop at a slash, and `**` does not"),
 		nested("marks", list(&w.Marks, (*Mark).keys, (*Mark).check, b.checkMarkClaims)),
@@ -74,7 +74,8 @@ func (b *Bucket) checkWatermark(w *Watermark, s *section) {
 // checkMarkClaims refuses a text of claims alone where no client has any, since an empty text is not drawn.
 func (b *Bucket) checkMarkClaims(m *Mark, s *section) {
 	if !b.Auth.JWT.Enabled && m.Text != "" && strings.TrimSpace(claimVariable.ReplaceAllString(m.Text, "")) == "" {
-		s.fail("text", "is always empty, since the bucket accepts no tokens: give auth.enabled: true and the jwt section")
+		s.fail("text",
+			"is always empty, since the bucket accepts no tokens: give auth.enabled: true and the jwt section")
 	}
 }
 

@@ -226,7 +226,10 @@ func TestUnsupportedBucketSettingsAreRefused(t *testing.T) {
 			`4:27: buckets[0].ip_filter.allowlist: "fe80::1%eth0" is not a network such as 10.0.0.0/8, nor an address`,
 		},
 		{at + `ip_filter: {blocklist: 10.0.0.0/8}`, `4:26: buckets[0].ip_filter.blocklist: want a list, got text`},
-		{at + `watermark: {text: x}`, `4:3: buckets[0].watermark: use buckets[].images, which rookery migrate writes: leave it out or say enabled: false`},
+		{
+			at + `watermark: {text: x}`,
+			`4:3: buckets[0].watermark: use buckets[].images, which rookery migrate writes: leave it out or say enabled: false`,
+		},
 		{
 			at + `image_optimization: {}`,
 			`4:3: buckets[0].image_optimization: use buckets[].images, which rookery migrate writes: leave it out or say enabled: false`,

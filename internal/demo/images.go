@@ -33,7 +33,8 @@ func checkImages(ctx context.Context, o Options) error {
 	const width, height = s3demo.PhotoWidth / 4, s3demo.PhotoHeight / 4
 	var first []byte
 	for i := range o.Nodes {
-		file, cache, err := get(ctx, client, fmt.Sprintf("http://127.0.0.1:%d/photos/%s?w=%d", o.Port+i, s3demo.Photo, width))
+		url := fmt.Sprintf("http://127.0.0.1:%d/photos/%s?w=%d", o.Port+i, s3demo.Photo, width)
+		file, cache, err := get(ctx, client, url)
 		switch {
 		case err != nil:
 			return fmt.Errorf("a variant of the photo through %s: %w", nodeName(i), err)

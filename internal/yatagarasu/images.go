@@ -32,7 +32,8 @@ func (t *translator) images(file, old *section, b *node) {
 		settings.own.skip()
 	}
 	if settings.own.given && on != settings.global.isOn("enabled", false) {
-		t.remark(settings.own.at, nil, "%s: now has an effect: Yatagarasu read only the section at the top", settings.own.path)
+		t.remark(settings.own.at, nil,
+			"%s: now has an effect: Yatagarasu read only the section at the top", settings.own.path)
 	}
 	if marked {
 		t.watermarks(file, old, b)
@@ -81,7 +82,8 @@ func (t *translator) signatures(settings imageSettings, old *section, b *node) {
 	key.set("id", "images", at)
 	secret.copy("signature_key", key, "secret")
 	t.remark(at, b.set("images.allow", "signed", at),
-		"%s: now has an effect: parameters get 403 unless the URL is signed as by rookery sign; sig and exp do not count", name)
+		"%s: now has an effect: parameters get 403 unless the URL is signed as by rookery sign; "+
+			"sig and exp do not count", name)
 }
 
 // compression warns about a section that is on. Yatagarasu documented it and never compressed.

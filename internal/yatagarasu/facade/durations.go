@@ -22,7 +22,8 @@ type Durations struct {
 // NewDurations takes the bounds of rookery_request_duration_seconds.
 func NewDurations(requestBounds []float64) *Durations {
 	return &Durations{
-		requests: readout.NewHistogram(requestBounds), images: readout.NewHistogram(vm.PrometheusHistogramDefaultBuckets),
+		requests: readout.NewHistogram(requestBounds),
+		images:   readout.NewHistogram(vm.PrometheusHistogramDefaultBuckets),
 		replicas: map[string]*readout.Histogram{},
 	}
 }
