@@ -10,7 +10,7 @@ import (
 
 	strictjpeg "github.com/kovidgoyal/imaging/jpeg"
 
-	"rookery/internal/derive/image/codec/baseline"
+	"rookery/internal/derive/image/codec/fastjpeg"
 	"rookery/internal/derive/image/probe"
 )
 
@@ -20,7 +20,7 @@ func decodeJPEG(file []byte, layout *probe.Layout, shrink int) (image.Image, int
 		return nil, 0, fmt.Errorf("%w: JPEG with more than %d scans", probe.ErrUnsupported, probe.MaxScans)
 	}
 	if layout.Scans == 1 && !layout.Progressive && !layout.CMYK && !layout.RGB {
-		if img, err := baseline.Decode(layout.BeforeScan, layout.Scan, shrink); err == nil {
+		if img, err := fastjpeg.Decode(layout.BeforeScan, layout.Scan, shrink); err == nil {
 			return img, shrink, nil
 		}
 	}

@@ -1,4 +1,4 @@
-package baseline_test
+package fastjpeg_test
 
 import (
 	"bytes"
@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"rookery/internal/derive/image/codec/baseline"
+	"rookery/internal/derive/image/codec/fastjpeg"
 	"rookery/internal/derive/image/imagetest"
 	"rookery/internal/derive/image/probe"
 )
@@ -24,7 +24,7 @@ func split(t testing.TB, file []byte) (head, scan []byte) {
 
 func decode(t *testing.T, head, scan []byte, shrink int) image.Image {
 	t.Helper()
-	img, err := baseline.Decode(head, scan, shrink)
+	img, err := fastjpeg.Decode(head, scan, shrink)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,7 +99,7 @@ func TestRestartIntervals(t *testing.T) {
 			t.Errorf("unit %d is %v", i, got)
 		}
 	}
-	if _, err := baseline.Decode(head, bytes.Replace(scan, []byte{0xff, 0xd3}, []byte{0xff, 0xd4}, 1), 2); err == nil {
+	if _, err := fastjpeg.Decode(head, bytes.Replace(scan, []byte{0xff, 0xd3}, []byte{0xff, 0xd4}, 1), 2); err == nil {
 		t.Error("a marker out of order was accepted")
 	}
 }
@@ -107,16 +107,16 @@ func TestRestartIntervals(t *testing.T) {
 func TestEveryCutIsAnError(t *testing.T) {
 	head, scan := split(t, imagetest.JPEG(imagetest.Photo(3, 40, 24), imagetest.JPEGOptions{Quality: 90}))
 	for n := range len(scan) - 1 { // The last byte may be the zero after 0xff.
-		if _, err := baseline.Decode(head, scan[:n], 1<<(n%4)); err == nil {
+		if _, err := fastjpeg.Decode(head, scan[:n], 1<<(n%4)); err == nil {
 			t.Errorf("%d of %d bytes of the scan were accepted", n, len(scan))
 		}
 	}
 	for n := range head {
-		if _, err := baseline.Decode(head[:n], scan, 1); err == nil {
+		if _, err := fastjpeg.Decode(head[:n], scan, 1); err == nil {
 			t.Errorf("%d of %d bytes of the head were accepted", n, len(head))
 		}
 	}
-	if _, err := baseline.Decode(head, bytes.Repeat([]byte{0xff, 0}, len(scan)), 4); err == nil {
+	if _, err := fastjpeg.Decode(head, bytes.Repeat([]byte{0xff, 0}, len(scan)), 4); err == nil {
 		t.Error("a scan of undefined codes was accepted")
 	}
 }
@@ -127,7 +127,7 @@ func FuzzDecode(f *testing.F) {
 	head, scan = split(f, imagetest.JPEG(imagetest.Photo(3, 20, 12), imagetest.JPEGOptions{Quality: 90}))
 	f.Add(head, scan, uint8(0))
 	f.Fuzz(func(_ *testing.T, head, scan []byte, shift uint8) {
-		if img, err := baseline.Decode(head, scan, 1<<(shift%4)); err == nil {
+		if img, err := fastjpeg.Decode(head, scan, 1<<(shift%4)); err == nil {
 			img.At(img.Bounds().Dx()-1, img.Bounds().Dy()-1) // panics if a plane is too short
 		}
 	})

@@ -1,4 +1,4 @@
-package baseline
+package fastjpeg
 
 // zigzag maps the order in which coefficients are coded to their index in a block of 8 by 8, row by row.
 var zigzag = func() (order [64]uint8) {

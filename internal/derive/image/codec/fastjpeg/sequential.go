@@ -1,8 +1,8 @@
-// Package baseline decodes the JPEG files that cameras write: sequential, with Huffman codes and one scan, in grey or
+// Package fastjpeg decodes the JPEG files that cameras write: sequential, with Huffman codes and one scan, in grey or
 // YCbCr (ITU T.81). It can decode at 1/2, 1/4 or 1/8 of the size, and then skips the coefficients that do not show.
 //
 // It repairs nothing. Every other file, and every irregular one, is an error and needs a general decoder.
-package baseline
+package fastjpeg
 
 import (
 	"bytes"

@@ -1,4 +1,4 @@
-package baseline
+package fastjpeg
 
 // All numbers are integers, so that every machine gives the same pixels. The quantizer and each of the two passes
 // multiply by 1<<precision.
