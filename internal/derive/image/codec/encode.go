@@ -32,7 +32,7 @@ func Encode(img image.Image, options EncodeOptions) (file []byte, err error) {
 	case probe.AVIF:
 		err = encodeAVIF(&out, img, options.Quality)
 	case probe.GIF:
-		w := gifWriter{loops: 1}
+		w := gifWriter{loops: 1, still: true}
 		err = w.add(img, 0)
 		out.Write(w.bytes())
 	default:

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"image"
 	"image/color"
+	"image/color/palette"
 	"image/gif"
 	"slices"
 	"testing"
@@ -103,6 +104,27 @@ func TestAnimationsSurviveEncoding(t *testing.T) {
 				t.Error(err)
 			}
 		}
+	}
+}
+
+func TestFullPaletteLeavesRoomForTransparency(t *testing.T) {
+	img := image.NewPaletted(image.Rect(0, 0, 16, 16), palette.Plan9)
+	for i := range img.Pix {
+		img.Pix[i] = byte(i)
+	}
+	animation := codec.NewAnimation(codec.EncodeOptions{Format: probe.GIF})
+	for _, frame := range []image.Image{img, img, image.NewPaletted(img.Rect, color.Palette{imagetest.Transparent})} {
+		if err := animation.Add(frame, time.Second); err != nil {
+			t.Fatal(err)
+		}
+	}
+	file := animation.Bytes()
+	layout, err := probe.Locate(file)
+	if err != nil || layout.Parts[0].Transparent >= 0 || layout.Parts[1].Transparent < 0 || layout.Parts[1].Dispose != probe.Clear {
+		t.Fatalf("%+v, %v", layout.Parts, err)
+	}
+	if psnr := imagetest.PSNR(imagetest.Frames(file)[1].Image, img); psnr < 45 {
+		t.Errorf("%.1f dB", psnr)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"image"
 	"image/color"
+	"math"
 	"math/bits"
 	"slices"
 	"time"
@@ -21,6 +22,7 @@ const (
 // only the disposal of the frame before it can, so each frame waits for the next.
 type gifWriter struct {
 	loops   int
+	still   bool
 	out     []byte
 	waiting *gifFrame
 }
@@ -38,7 +40,7 @@ func (w *gifWriter) add(img image.Image, delay time.Duration) error {
 	if !ok || len(src.Palette) == 0 || len(src.Palette) > 256 {
 		return errors.New("a GIF needs a palette of up to 256 colours")
 	}
-	frame := newGIFFrame(src, delay)
+	frame := newGIFFrame(src, delay, w.still)
 	switch last := w.waiting; {
 	case last == nil:
 		w.writeHeader(frame.canvas.Rect.Size())
@@ -60,7 +62,7 @@ func (w *gifWriter) bytes() []byte {
 	return append(w.out, ';')
 }
 
-func newGIFFrame(src *image.Paletted, delay time.Duration) *gifFrame {
+func newGIFFrame(src *image.Paletted, delay time.Duration, still bool) *gifFrame {
 	colors := colorsOf(src.Palette)
 	for i, c := range colors {
 		if colors[i].A = 255; c.A < 128 {
@@ -73,11 +75,37 @@ func newGIFFrame(src *image.Paletted, delay time.Duration) *gifFrame {
 	for y := range size.Y {
 		f.indices = append(f.indices, src.Pix[y*src.Stride:][:size.X]...)
 	}
+	if !still && len(f.colors) == 256 && !slices.Contains(f.colors, color.NRGBA{}) {
+		f.freeIndex()
+	}
 	for i, index := range f.indices {
 		c := colors[index]
 		copy(f.canvas.Pix[4*i:], []byte{c.R, c.G, c.B, c.A})
 	}
 	return f
+}
+
+// freeIndex makes room for a transparent colour in a full palette, by the merging of two colours that shows least.
+func (f *gifFrame) freeIndex() {
+	var counts [256]int
+	for _, index := range f.indices {
+		counts[index]++
+	}
+	from, to, least := 0, 0, math.MaxInt
+	for i, a := range f.colors {
+		for j, b := range f.colors {
+			red, green, blue := int(a.R)-int(b.R), int(a.G)-int(b.G), int(a.B)-int(b.B)
+			if cost := counts[i] * (red*red + green*green + blue*blue); i != j && cost < least {
+				from, to, least = i, j, cost
+			}
+		}
+	}
+	for i, index := range f.indices {
+		if int(index) == from {
+			f.indices[i] = byte(to)
+		}
+	}
+	f.colors[from] = color.NRGBA{}
 }
 
 // erases reports whether a pixel that is visible before is transparent after.
@@ -105,11 +133,14 @@ func (w *gifWriter) writeFrame(f *gifFrame, disposal byte) {
 		rect = changed(f.under, f.canvas)
 	}
 	transparent := slices.Index(f.colors, color.NRGBA{})
-	if transparent < 0 && len(f.colors) < 256 && (f.under != nil || disposal == gifClear) {
+	if transparent < 0 && (f.under != nil || disposal == gifClear) {
 		// Some decoders clear to transparent only after a frame that has a transparent colour.
 		transparent, f.colors = len(f.colors), append(f.colors, color.NRGBA{})
 	}
 	flags := disposal << 2
+	if f.under == nil && disposal == gifKeep && f.canvas.Opaque() {
+		transparent = -1 // Readers would take the whole animation for transparent.
+	}
 	if transparent >= 0 {
 		flags |= 1
 	}
