@@ -52,6 +52,7 @@ func TestDecode(t *testing.T) {
 		{"JPEG 4:4:4", imagetest.JPEG(photo, jpegOptions{Subsample444: true}), photo, "YCbCr", 40},
 		{"JPEG with restarts", imagetest.JPEG(photo, jpegOptions{Restart: 3}), photo, "YCbCr", 40},
 		{"extended JPEG", imagetest.JPEG(photo, jpegOptions{Extended: true}), photo, "YCbCr", 40},
+		{"JPEG for the second decoder", imagetest.JPEG(photo, jpegOptions{ScanPerChannel: true}), photo, "YCbCr", 40},
 		{"progressive JPEG", imagetest.JPEG(photo, jpegOptions{Progressive: true, Restart: 4}), photo, "YCbCr", 40},
 		{"grey JPEG", imagetest.JPEG(gray, jpegOptions{}), gray, "Gray", 35},
 		{"black JPEG", imagetest.JPEG(image.NewGray(photo.Rect), jpegOptions{}), image.NewGray(photo.Rect), "Gray", exact},
@@ -85,7 +86,7 @@ func TestSixteenBitsAreRounded(t *testing.T) {
 func TestShrink(t *testing.T) {
 	src := imagetest.Quadrants(131, 99)
 	for _, shrink := range []int{2, 4, 8} {
-		for options, want := range map[jpegOptions]int{{}: shrink, {Restart: 5}: shrink, {Extended: true}: shrink, {Progressive: true}: 1} {
+		for options, want := range map[jpegOptions]int{{}: shrink, {Progressive: true}: shrink, {ScanPerChannel: true}: 1, {Restart: 5}: shrink, {Extended: true}: shrink, {Progressive: true}: 1} {
 			got, err := decode(imagetest.JPEG(src, options), shrink)
 			if err != nil || got.Shrink != want || got.Image.Bounds().Max != image.Pt((130+want)/want, (98+want)/want) {
 				t.Fatalf("%+v by %d: shrunk by %d, %v", options, shrink, got.Shrink, err)

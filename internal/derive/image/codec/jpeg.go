@@ -19,10 +19,8 @@ func decodeJPEG(file []byte, layout *probe.Layout, shrink int) (image.Image, int
 	if layout.Scans > probe.MaxScans {
 		return nil, 0, fmt.Errorf("%w: JPEG with more than %d scans", probe.ErrUnsupported, probe.MaxScans)
 	}
-	if layout.Scans == 1 && !layout.Progressive && !layout.CMYK && !layout.RGB {
-		if img, err := fastjpeg.Decode(layout.BeforeScan, layout.Scan, shrink); err == nil {
-			return img, shrink, nil
-		}
+	if img := decodeShrunk(file, layout, shrink); img != nil {
+		return img, shrink, nil
 	}
 	img, err := strictjpeg.Decode(bytes.NewReader(file))
 	if unsupported := strictjpeg.UnsupportedError(""); errors.As(err, &unsupported) {
@@ -35,6 +33,18 @@ func decodeJPEG(file []byte, layout *probe.Layout, shrink int) (image.Image, int
 		return img, 1, nil
 	}
 	return packed(img), 1, nil
+}
+
+// decodeShrunk returns nil after any error. The second decoder then reads the file, or names its fault.
+func decodeShrunk(file []byte, layout *probe.Layout, shrink int) (img image.Image) {
+	switch {
+	case layout.CMYK || layout.RGB:
+	case layout.Progressive:
+		img, _ = fastjpeg.DecodeProgressive(file, shrink)
+	case layout.Scans == 1:
+		img, _ = fastjpeg.Decode(layout.BeforeScan, layout.Scan, shrink)
+	}
+	return img
 }
 
 func encodeJPEG(w io.Writer, img image.Image, quality int) error {

@@ -19,6 +19,8 @@ type JPEGOptions struct {
 	Progressive  bool
 	// Extended marks the file as extended sequential.
 	Extended bool
+	// ScanPerChannel gives each channel a sequential scan of its own, which the first decoder refuses.
+	ScanPerChannel bool
 	// YCCK codes the inks of an *image.CMYK as luma and chroma.
 	YCCK bool
 	// Restart is the number of blocks between restart markers.
@@ -40,13 +42,18 @@ func JPEG(img image.Image, options JPEGOptions) []byte {
 	w := jpegWriter{options: options, blocks: transform(img, options.YCCK, step), out: []byte{0xff, 0xd8}}
 	w.writeHeader(img.Bounds().Size(), step)
 	all := []int{0, 1, 2, 3}[:len(w.blocks)]
-	if options.Progressive {
+	switch {
+	case options.Progressive:
 		w.writeScan(all, 0, 0)
 		for c := range all {
 			w.writeScan(all[c:c+1], 1, 5)
 			w.writeScan(all[c:c+1], 6, 63)
 		}
-	} else {
+	case options.ScanPerChannel:
+		for c := range all {
+			w.writeScan(all[c:c+1], 0, 63)
+		}
+	default:
 		w.writeScan(all, 0, 63)
 	}
 	return append(w.out, 0xff, 0xd9)

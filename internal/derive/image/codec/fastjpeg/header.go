@@ -9,8 +9,10 @@ import (
 const (
 	markerSOF0 = 0xc0
 	markerSOF1 = 0xc1
+	markerSOF2 = 0xc2
 	markerDHT  = 0xc4
 	markerRST0 = 0xd0
+	markerEOI  = 0xd9
 	markerSOS  = 0xda
 	markerDQT  = 0xdb
 	markerDRI  = 0xdd
@@ -38,6 +40,8 @@ type component struct {
 
 	quantizer *quantizer
 	dc, ac    *code
+
+	blocks [][64]int16 // of a progressive file, in coded order
 
 	pix    []byte
 	stride int

@@ -3,7 +3,7 @@ package fastjpeg
 import "encoding/binary"
 
 // symbol is a decoded Huffman code. From the low byte up it has: the bits that the code and its value take together,
-// how many coefficients it advances, and the bits of the value.
+// how many coefficients it advances, the bits of the value, and the bits of a count of empty blocks.
 type symbol uint32
 
 // Two numbers of coefficients that no valid run reaches, so that one comparison ends a block.
@@ -12,8 +12,9 @@ const (
 	noSuchCode = 255
 )
 
-func (s symbol) length() uint  { return uint(s & 63) }
-func (s symbol) advance() uint { return uint(uint8(s >> 8)) }
+func (s symbol) length() uint    { return uint(s & 63) }
+func (s symbol) advance() uint   { return uint(uint8(s >> 8)) }
+func (s symbol) countBits() uint { return uint(s >> 24) }
 
 // value returns the signed number that follows the code at the top of bits (T.81 §F.2.2.1).
 func (s symbol) value(bits uint64) int64 {
@@ -65,8 +66,10 @@ func newSymbol(v byte, length int, isAC bool) symbol {
 	switch {
 	case isAC && v == 0:
 		advance = endOfBlock
-	case size > 11, run > 0 && !isAC, size == 0 && run > 0 && run < 15:
+	case size > 11, run > 0 && !isAC:
 		return noSuchCode << 8
+	case size == 0 && run > 0 && run < 15: // valid only in a progressive file
+		return symbol(length | noSuchCode<<8 | run<<24)
 	}
 	return symbol((length + size) | advance<<8 | size<<16)
 }

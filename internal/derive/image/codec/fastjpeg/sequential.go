@@ -1,5 +1,5 @@
-// Package fastjpeg decodes the JPEG files that cameras write: sequential, with Huffman codes and one scan, in grey or
-// YCbCr (ITU T.81). It can decode at 1/2, 1/4 or 1/8 of the size, and then skips the coefficients that do not show.
+// Package fastjpeg decodes the usual JPEG files: in grey or YCbCr, with Huffman codes, and either progressive or with
+// one scan (ITU T.81). It can decode at 1/2, 1/4 or 1/8 of the size, and then skips the coefficients that do not show.
 //
 // It repairs nothing. Every other file, and every irregular one, is an error and needs a general decoder.
 package fastjpeg
@@ -11,7 +11,7 @@ import (
 )
 
 var (
-	errHeader = errors.New("not a baseline JPEG in grey or YCbCr")
+	errHeader = errors.New("not a regular JPEG in grey or YCbCr")
 	errScan   = errors.New("invalid coded data in a JPEG")
 )
 
@@ -23,34 +23,49 @@ func Decode(head, scan []byte, shrink int) (image.Image, error) {
 	if !f.readSegments(head) {
 		return nil, errHeader
 	}
-	luma := &f.components[0]
-	across, down := divideUp(f.width, 8*luma.across), divideUp(f.height, 8*luma.down)
+	across, down := f.units()
 	if across*down > 4*len(scan) { // A block takes at least two bits.
 		return nil, errScan
 	}
-	side := 8 / shrink
+	f.allocatePlanes(8 / shrink)
+	if !f.decodeScan(scan, across, down, 8/shrink) {
+		return nil, errScan
+	}
+	return f.image(shrink), nil
+}
+
+// units returns how many units (MCUs) cover the image.
+func (f *frame) units() (across, down int) {
+	luma := &f.components[0]
+	return divideUp(f.width, 8*luma.across), divideUp(f.height, 8*luma.down)
+}
+
+// allocatePlanes makes room for blocks of side by side pixels.
+func (f *frame) allocatePlanes(side int) {
+	across, down := f.units()
 	for i := range f.components {
 		c := &f.components[i]
 		c.stride = across * c.across * side
 		c.pix = make([]byte, c.stride*down*c.down*side)
 	}
-	if !f.decodeScan(scan, across, down, side) {
-		return nil, errScan
-	}
+}
+
+func (f *frame) image(shrink int) image.Image {
+	luma := &f.components[0]
 	rect := image.Rect(0, 0, divideUp(f.width, shrink), divideUp(f.height, shrink))
 	if len(f.components) == 1 {
-		return &image.Gray{Pix: luma.pix, Stride: luma.stride, Rect: rect}, nil
+		return &image.Gray{Pix: luma.pix, Stride: luma.stride, Rect: rect}
 	}
 	cb, cr := &f.components[1], &f.components[2]
 	return &image.YCbCr{
 		Y: luma.pix, Cb: cb.pix, Cr: cr.pix, YStride: luma.stride, CStride: cb.stride,
 		SubsampleRatio: subsamplings[image.Pt(luma.across, luma.down)], Rect: rect,
-	}, nil
+	}
 }
 
 func divideUp(a, b int) int { return (a + b - 1) / b }
 
-// decodeScan decodes across times down units (MCUs) into blocks of side by side pixels.
+// decodeScan decodes across times down units into blocks of side by side pixels.
 func (f *frame) decodeScan(scan []byte, across, down, side int) bool {
 	units, interval := across*down, f.restartInterval
 	if interval == 0 {
