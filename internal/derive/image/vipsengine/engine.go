@@ -52,22 +52,20 @@ func still(t *goengine.Task, failOn string) (worker.Output, error) {
 	return encode(&s, t, t.Finish(img))
 }
 
-// encode writes a finished image.
+// encode writes a finished image, and may change its pixels.
 func encode(s *scope, t *goengine.Task, img image.Image) (worker.Output, error) {
 	l := t.Layout
 	if l.Format == probe.GIF || l.Palette {
 		return t.Encode(img)
 	}
-	bands, space := 3, "srgb"
-	if l.Alpha {
-		bands = 4
-	} else if l.Gray {
-		bands, space = 1, "b-w"
+	rgba := raster.ToNRGBA(img)
+	samples, bands, space := rgba.Pix, 4, "srgb"
+	if l.Gray && !l.Alpha {
+		samples, bands, space = raster.ToGray(rgba).Pix, 1, "b-w"
+	} else if !l.Alpha {
+		samples, bands = dropAlpha(samples), 3
 	}
-	p := s.fromPixels(raster.ToNRGBA(img).Pix, l.Output, 4).
-		then("extract_band", args{"band": 0, "n": bands}).
-		then("copy", args{"interpretation": space})
-	body, err := p.save(saver(l.Format, t.Job.Spec.Quality))
+	body, err := s.fromPixels(samples, l.Output, bands).then("copy", args{"interpretation": space}).save(saver(t))
 	if err != nil {
 		return worker.Output{}, fmt.Errorf("encode %s: %w", l.Format, err)
 	}
@@ -92,16 +90,22 @@ func withoutEXIF(file []byte) []byte {
 	return file
 }
 
-// saver returns the operation that writes a format, and its options.
-func saver(format probe.Format, quality int) (string, args) {
-	switch format {
+// saver returns the operation that writes the result, and its options.
+func saver(t *goengine.Task) (string, args) {
+	h, quality := t.Job.Header, t.Job.Spec.Quality
+	switch t.Layout.Format {
 	case probe.PNG:
-		const allFilters = 0xf8 // libvips 8.14 does not parse the names of flags
-		return "pngsave_buffer", args{"filter": allFilters}
+		// A drawing is small because it repeats itself, and a long search for matches pays. A photo has few matches,
+		// but gains a third from a filter.
+		if isDrawing := h.Lossless && int64(len(t.Source)) < h.Pixels/2; isDrawing {
+			return "pngsave_buffer", nil
+		}
+		const paeth = 0x80 // libvips 8.14 does not parse the names of flags
+		return "pngsave_buffer", args{"filter": paeth, "compression": 1}
 	case probe.WebP:
 		return "webpsave_buffer", args{"Q": quality}
 	case probe.AVIF:
 		return "heifsave_buffer", args{"Q": quality, "compression": "av1", "bitdepth": 8, "effort": 1}
 	}
-	return "jpegsave_buffer", args{"Q": quality, "optimize_coding": true}
+	return "jpegsave_buffer", args{"Q": quality}
 }

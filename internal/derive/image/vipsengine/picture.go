@@ -86,14 +86,24 @@ func toRGBA(samples []byte, bands int) []byte {
 		return samples
 	}
 	rgba := make([]byte, len(samples)/bands*4)
-	for from, to := samples, rgba; len(to) >= 4; from, to = from[bands:], to[4:] {
-		if bands == 2 {
+	if bands == 2 {
+		for from, to := samples, rgba; len(from) >= 2 && len(to) >= 4; from, to = from[2:], to[4:] {
 			to[0], to[1], to[2], to[3] = from[0], from[0], from[0], from[1]
-		} else {
-			to[0], to[1], to[2], to[3] = from[0], from[1], from[2], 255
 		}
+		return rgba
+	}
+	for from, to := samples, rgba; len(from) >= 3 && len(to) >= 4; from, to = from[3:], to[4:] {
+		to[0], to[1], to[2], to[3] = from[0], from[1], from[2], 255
 	}
 	return rgba
+}
+
+// dropAlpha turns RGBA into RGB, in place.
+func dropAlpha(rgba []byte) []byte {
+	for from, to := rgba, rgba; len(from) >= 4 && len(to) >= 3; from, to = from[4:], to[3:] {
+		to[0], to[1], to[2] = from[0], from[1], from[2]
+	}
+	return rgba[:len(rgba)/4*3]
 }
 
 // save runs a saver, and returns a file without metadata.
