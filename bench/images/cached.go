@@ -5,11 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"path"
-	"strings"
-	"sync"
-	"time"
 
 	"rookery/bench/harness"
 	"rookery/bench/rounds"
@@ -22,62 +18,14 @@ const (
 	requests    = 2000 // in a round
 )
 
-// The plain hits come from a bucket without images, so they include none of that handler's cost.
-const bucketsYAML = `
-  - name: photos
-    path_prefix: /photos
-    s3: &s3 {bucket: bench, region: us-east-1, endpoint: %q, anonymous: true, path_style: true}
-    images: {enabled: true, allow: any}
-  - {name: plain, path_prefix: /plain, s3: *s3}
-`
-
-// hits is a node whose origin has the photo, and copies of its variants as plain objects.
-type hits struct {
-	node    *nodes.Process
-	client  *http.Client
-	objects sync.Map // []byte by name
-}
-
 // measureCached prints the node's CPU time for cached variants of two sizes, and reports whether both meet the bar.
-func measureCached(ctx context.Context, o options, photo []byte) (allMet bool, err error) {
-	h := &hits{client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: clients}, Timeout: time.Minute}}
-	defer h.client.CloseIdleConnections()
-	h.objects.Store("photo.jpg", photo)
-	origin, err := nodes.Serve(nodes.FreePort, http.HandlerFunc(h.serveOrigin))
+func (h *hits) measureCached(ctx context.Context, count int) (met bool, err error) {
+	large, err := h.compare(ctx, 800, 2*count)
 	if err != nil {
 		return false, err
 	}
-	defer origin.Close()
-	cluster := nodes.Options{
-		Program: o.binary, Nodes: 1, MemoryMiB: 256, DiskMiB: 1024, Buckets: fmt.Sprintf(bucketsYAML, origin.URL),
-	}
-	fmt.Println()
-	allMet = true
-	err = nodes.Use(ctx, cluster, func(all []*nodes.Process) error {
-		h.node = all[0]
-		for _, width := range []int{800, 160} {
-			met, err := h.compare(ctx, width, 2*o.rounds)
-			if err != nil {
-				return err
-			}
-			allMet = allMet && met
-		}
-		return nil
-	})
-	return allMet, err
-}
-
-func (h *hits) serveOrigin(w http.ResponseWriter, r *http.Request) {
-	name := path.Base(r.URL.Path)
-	body, ok := h.objects.Load(name)
-	if !ok {
-		http.NotFound(w, r)
-		return
-	}
-	w.Header().Set("Cache-Control", "max-age=86400")
-	w.Header().Set("Content-Type", "image/jpeg")
-	w.Header().Set("ETag", `"`+name+`"`)
-	http.ServeContent(w, r, name, time.Unix(1_700_000_000, 0), bytes.NewReader(body.([]byte)))
+	small, err := h.compare(ctx, 160, 2*count)
+	return large && small, err
 }
 
 func (h *hits) compare(ctx context.Context, width, count int) (met bool, err error) {
@@ -111,34 +59,11 @@ func (h *hits) round(target string, size int64) rounds.Way {
 		if err != nil {
 			return 0, err
 		}
-		err = rounds.Clients(clients, requests, func(int) error {
-			n, status, err := h.get(ctx, target, io.Discard)
-			if err == nil && (n != size || !strings.Contains(status, "; hit")) {
-				err = fmt.Errorf("%s: %d bytes with Cache-Status %q are not the expected hit", target, n, status)
-			}
-			return err
-		})
+		err = rounds.Clients(clients, requests, func(int) error { return h.hit(ctx, target, size) })
 		if err != nil {
 			return 0, err
 		}
 		after, err := nodes.CPU(h.node.Pid())
 		return (after - before).Seconds() * 1e6 / requests, err
 	}
-}
-
-func (h *hits) get(ctx context.Context, target string, body io.Writer) (n int64, cacheStatus string, err error) {
-	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+h.node.Client+target, http.NoBody)
-	if err != nil {
-		return 0, "", err
-	}
-	response, err := h.client.Do(q)
-	if err != nil {
-		return 0, "", err
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return 0, "", fmt.Errorf("%s: %s", target, response.Status)
-	}
-	n, err = io.Copy(body, response.Body)
-	return n, response.Header.Get("Cache-Status"), err
 }

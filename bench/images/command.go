@@ -1,5 +1,6 @@
 // Package images compares both image engines with libvips' own thumbnail: the CPU time of a warm process for one
-// image, the quality of the result, and its size. It also compares the cost of a cached variant with a plain hit.
+// image, the quality of the result, and its size. It also compares the cost of a cached variant with a plain hit,
+// and the latency of hits beside idle and busy workers.
 package images
 
 import (
@@ -33,13 +34,17 @@ func defineFlags(set *flag.FlagSet, o *options) {
 	set.StringVar(&o.keep, "keep", "", "a `directory` in which to keep the sources and the results")
 }
 
-const cachedRow = "cached"
+// The rows that measure a whole node.
+const (
+	cachedRow    = "cached"
+	saturatedRow = "saturated"
+)
 
 func rowNames() (names []string) {
 	for _, r := range rows {
 		names = append(names, r.name)
 	}
-	return append(names, cachedRow)
+	return append(names, cachedRow, saturatedRow)
 }
 
 // Check refuses flags with which nothing would be measured.
@@ -98,15 +103,9 @@ func runIn(ctx context.Context, o options, dir string) error {
 		}
 		allMet = report(table, r, results) && allMet
 	}
-	if o.wants(cachedRow) {
-		met, err := measureCached(ctx, o, photo)
-		if err != nil {
-			return fmt.Errorf("row %s: %w", cachedRow, err)
-		}
-		allMet = allMet && met
-	}
-	if !allMet {
+	hitsMet, err := measureHits(ctx, o, photo)
+	if err == nil && !(allMet && hitsMet) {
 		return harness.ErrMissed
 	}
-	return nil
+	return err
 }
