@@ -135,8 +135,10 @@ func TestCompiler(t *testing.T) {
 		}
 		return numbers
 	}
-	needs, has := version("../../go.mod", `\ngo `), version("Dockerfile", `golang:`)
-	if has[0] != needs[0] || has[1] < needs[1] || has[1] == needs[1] && has[2] < needs[2] {
-		t.Errorf("the image is built with Go %v, and go.mod requires %v", has, needs)
+	for _, file := range []string{"Dockerfile", "Dockerfile.vips"} {
+		needs, has := version("../../go.mod", `\ngo `), version(file, `golang:`)
+		if has[0] != needs[0] || has[1] < needs[1] || has[1] == needs[1] && has[2] < needs[2] {
+			t.Errorf("%s builds with Go %v, and go.mod requires %v", file, has, needs)
+		}
 	}
 }
