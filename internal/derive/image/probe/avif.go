@@ -132,8 +132,8 @@ func cleanAperture(sides image.Point, clap *fields) image.Rectangle {
 	fraction := func() float64 { return float64(int32(clap.bits(32))) / float64(max(clap.bits(32), 1)) }
 	width, height := math.Round(fraction()), math.Round(fraction())
 	// The offsets are between the centres.
-	x := math.Floor((float64(sides.X)-width)/2 + fraction())
-	y := math.Floor((float64(sides.Y)-height)/2 + fraction())
+	x := math.Round((float64(sides.X)-width)/2 + fraction())
+	y := math.Round((float64(sides.Y)-height)/2 + fraction())
 	crop := image.Rectangle{Min: image.Pt(int(x), int(y)), Max: image.Pt(int(x+width), int(y+height))}
 	if clap.short || crop.Empty() || !crop.In(whole) {
 		return whole
