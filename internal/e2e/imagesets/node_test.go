@@ -37,7 +37,10 @@ func openSet(t *testing.T, folder string) *set {
 		key := strings.TrimPrefix(r.URL.Path, "/sets/")
 		if file, ok := s.objects.Load(key); ok {
 			w.Header().Set("ETag", `"1"`)
-			http.ServeContent(w, r, key, time.Unix(1e9, 0), bytes.NewReader(file.([]byte))) // with the type of its name
+			if strings.HasSuffix(key, ".icc") { // a picture with that profile
+				key = ""
+			}
+			http.ServeContent(w, r, key, time.Unix(1e9, 0), bytes.NewReader(file.([]byte))) // with a type by name or content
 		} else {
 			http.NotFound(w, r)
 		}
