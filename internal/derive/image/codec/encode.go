@@ -10,7 +10,7 @@ import (
 	"rookery/internal/derive/image/probe"
 )
 
-// Encode writes a still image. For JPEG, flatten alpha first. For GIF, img must be an *image.Paletted.
+// Encode writes a still image. For JPEG, flatten alpha first. GIF reduces the colours to 256.
 // PNG keeps *image.Gray and *image.Paletted as they are, and JPEG keeps *image.Gray.
 func Encode(img image.Image, options EncodeOptions) (file []byte, err error) {
 	defer func() {
@@ -80,8 +80,7 @@ func NewAnimation(options EncodeOptions) *Animation {
 	return a
 }
 
-// Add encodes the next frame, which is the whole canvas. For GIF, img must be an
-// *image.Paletted. Add keeps no reference to img.
+// Add encodes the next frame, which is the whole canvas. It keeps no reference to img.
 func (a *Animation) Add(img image.Image, delay time.Duration) error {
 	if a.size == (image.Point{}) {
 		a.size = img.Bounds().Size()

@@ -131,15 +131,15 @@ func TestFullPaletteLeavesRoomForTransparency(t *testing.T) {
 func TestAnimationsHoldOnlyChanges(t *testing.T) {
 	for _, format := range []probe.Format{probe.GIF, probe.WebP} {
 		animation := codec.NewAnimation(codec.EncodeOptions{Format: format, Quality: 90})
-		img := image.NewPaletted(image.Rect(0, 0, 64, 64), color.Palette{imagetest.Red, imagetest.Blue})
+		img := imagetest.Photo(1, 64, 64)
 		for range 2 {
 			if err := animation.Add(img, time.Second); err != nil {
 				t.Fatal(err)
 			}
-			img.SetColorIndex(10, 20, 1)
+			imagetest.Fill(img, image.Rect(10, 20, 30, 40), imagetest.Blue)
 		}
 		layout, err := probe.Locate(animation.Bytes())
-		if err != nil || !slices.EqualFunc(layout.Parts, []image.Rectangle{img.Rect, image.Rect(10, 20, 11, 21)},
+		if err != nil || !slices.EqualFunc(layout.Parts, []image.Rectangle{img.Rect, image.Rect(10, 20, 30, 40)},
 			func(p probe.Part, want image.Rectangle) bool { return p.Rect == want }) {
 			t.Errorf("%s: %+v, %v", format, layout.Parts, err)
 		}

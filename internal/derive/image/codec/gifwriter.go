@@ -1,15 +1,13 @@
 package codec
 
 import (
-	"bytes"
-	"compress/lzw"
-	"errors"
 	"image"
 	"image/color"
-	"math"
 	"math/bits"
 	"slices"
 	"time"
+
+	"rookery/internal/derive/image/raster"
 )
 
 // The disposal methods of GIF.
@@ -27,20 +25,14 @@ type gifWriter struct {
 	waiting *gifFrame
 }
 
-type gifFrame struct {
-	indices []byte
-	colors  []color.NRGBA // opaque, or all zero
-	delay   time.Duration
-	canvas  *image.NRGBA // what is shown with the frame
-	under   *image.NRGBA // what is shown before it, or nil for nothing
-}
-
 func (w *gifWriter) add(img image.Image, delay time.Duration) error {
-	src, ok := img.(*image.Paletted)
-	if !ok || len(src.Palette) == 0 || len(src.Palette) > 256 {
-		return errors.New("a GIF needs a palette of up to 256 colours")
+	source := clone(packed(img))
+	reduced, ok := img.(*image.Paletted)
+	if !ok || len(reduced.Palette) > 256 {
+		reduced = raster.Quantize(source, raster.QuantizeOptions{BinaryAlpha: true})
 	}
-	frame := newGIFFrame(src, delay, w.still)
+	frame := newGIFFrame(reduced, delay, w.still)
+	frame.source = source
 	switch last := w.waiting; {
 	case last == nil:
 		w.writeHeader(frame.canvas.Rect.Size())
@@ -48,7 +40,7 @@ func (w *gifWriter) add(img image.Image, delay time.Duration) error {
 		w.writeFrame(last, gifClear)
 	default:
 		w.writeFrame(last, gifKeep)
-		frame.under = last.canvas
+		frame.follow(last)
 	}
 	w.waiting = frame
 	return nil
@@ -60,62 +52,6 @@ func (w *gifWriter) bytes() []byte {
 	}
 	w.writeFrame(w.waiting, gifKeep)
 	return append(w.out, ';')
-}
-
-func newGIFFrame(src *image.Paletted, delay time.Duration, still bool) *gifFrame {
-	colors := colorsOf(src.Palette)
-	for i, c := range colors {
-		if colors[i].A = 255; c.A < 128 {
-			colors[i] = color.NRGBA{}
-		}
-	}
-	size := src.Rect.Size()
-	f := &gifFrame{colors: colors[:len(src.Palette)], delay: delay, canvas: image.NewNRGBA(image.Rectangle{Max: size})}
-	f.indices = make([]byte, 0, size.X*size.Y)
-	for y := range size.Y {
-		f.indices = append(f.indices, src.Pix[y*src.Stride:][:size.X]...)
-	}
-	if !still && len(f.colors) == 256 && !slices.Contains(f.colors, color.NRGBA{}) {
-		f.freeIndex()
-	}
-	for i, index := range f.indices {
-		c := colors[index]
-		copy(f.canvas.Pix[4*i:], []byte{c.R, c.G, c.B, c.A})
-	}
-	return f
-}
-
-// freeIndex makes room for a transparent colour in a full palette, by the merging of two colours that shows least.
-func (f *gifFrame) freeIndex() {
-	var counts [256]int
-	for _, index := range f.indices {
-		counts[index]++
-	}
-	from, to, least := 0, 0, math.MaxInt
-	for i, a := range f.colors {
-		for j, b := range f.colors {
-			red, green, blue := int(a.R)-int(b.R), int(a.G)-int(b.G), int(a.B)-int(b.B)
-			if cost := counts[i] * (red*red + green*green + blue*blue); i != j && cost < least {
-				from, to, least = i, j, cost
-			}
-		}
-	}
-	for i, index := range f.indices {
-		if int(index) == from {
-			f.indices[i] = byte(to)
-		}
-	}
-	f.colors[from] = color.NRGBA{}
-}
-
-// erases reports whether a pixel that is visible before is transparent after.
-func erases(before, after *image.NRGBA) bool {
-	for i := 3; i < len(after.Pix); i += 4 {
-		if after.Pix[i] < before.Pix[i] {
-			return true
-		}
-	}
-	return false
 }
 
 func (w *gifWriter) writeHeader(size image.Point) {
@@ -161,25 +97,6 @@ func (w *gifWriter) writeFrame(f *gifFrame, disposal byte) {
 		w.out = append(append(w.out, byte(len(block))), block...)
 	}
 	w.out = append(w.out, 0)
-}
-
-// compress codes the indices in rect. Unchanged pixels become transparent, which makes long runs.
-func (f *gifFrame) compress(rect image.Rectangle, transparent, depth int) []byte {
-	var out bytes.Buffer
-	codes := lzw.NewWriter(&out, lzw.LSB, depth)
-	for y := range rect.Dy() {
-		start := (rect.Min.Y+y)*f.canvas.Rect.Dx() + rect.Min.X
-		line := f.indices[start:][:rect.Dx()]
-		for x := 0; transparent >= 0 && x < len(line); x++ {
-			pixel := le.Uint32(f.canvas.Pix[4*(start+x):])
-			if pixel == 0 || f.under != nil && pixel == le.Uint32(f.under.Pix[4*(start+x):]) {
-				line[x] = byte(transparent)
-			}
-		}
-		_, _ = codes.Write(line) // The indices fit the depth, and a buffer does not fail.
-	}
-	_ = codes.Close()
-	return out.Bytes()
 }
 
 func appendUint16(b []byte, values ...int) []byte {

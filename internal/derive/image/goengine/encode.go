@@ -31,7 +31,7 @@ func (t *Task) encodeFrames(frames iter.Seq2[codec.Frame, error]) (worker.Output
 		if count++; count > t.Job.Header.Frames { // The limits were applied to the header's number.
 			break
 		}
-		if err := animation.Add(t.reduce(t.Finish(frame.Image)), frame.Delay); err != nil {
+		if err := animation.Add(t.Finish(frame.Image), frame.Delay); err != nil {
 			return worker.Output{}, fmt.Errorf("encode frame %d: %w", count, err)
 		}
 	}
