@@ -33,7 +33,9 @@ func (s suite) formats() {
 }
 
 func (s suite) unusualJPEGs() {
-	for _, o := range []imagetest.JPEGOptions{{Extended: true}, {ScanPerChannel: true}, {Progressive: true}, {Subsample444: true}} {
+	for _, o := range []imagetest.JPEGOptions{
+		{Extended: true}, {ScanPerChannel: true}, {Progressive: true}, {Subsample444: true},
+	} {
 		o.Quality = 95
 		file := imagetest.JPEG(imagetest.Quadrants(330, 170), o)
 		s.render("w=66&q=95", file).is(probe.JPEG, 66, 34).corners(red, green, blue, yellow)
