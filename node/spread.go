@@ -98,7 +98,7 @@ const maxCandidates = 3 * ring.Candidates
 func (s *spread) candidates(dst []candidate, key object.Key, extent, size int64) []candidate {
 	r := s.ringFor(key, size)
 	owners := r.Load().Owners(key, extent)
-	if size == 0 && r == s.near && s.sharedSize() > 0 && key.Variant == "" && !s.large.has(key) {
+	if size == 0 && r == s.near && s.mayBeShared(key) {
 		for _, name := range s.far.Load().Owners(key, extent) {
 			ifShared := !isFirst(owners, name)
 			if name == s.self && !ifShared {
@@ -124,6 +124,11 @@ func (s *spread) candidates(dst []candidate, key object.Key, extent, size int64)
 		}
 	}
 	return dst
+}
+
+// mayBeShared reports whether an object of unknown size may belong to the owner for all zones.
+func (s *spread) mayBeShared(key object.Key) bool {
+	return s.sharedSize() > 0 && key.Variant == "" && !s.large.has(key)
 }
 
 // learn remembers whether an object is large, after its owner has answered.

@@ -38,8 +38,8 @@ func (v *variants) openPinned(ctx context.Context, req *object.ReadRequest) (*ob
 func (v *variants) remake(
 	ctx context.Context, key object.Key, version object.Version, bytes interval,
 ) (*object.Result, error) {
-	req := &object.ReadRequest{Key: key, Range: object.Range{Kind: object.FromTo, First: bytes.from, Last: bytes.to - 1}}
-	res, err := v.make(ctx, req, evenIfStored)
+	rest := object.Range{Kind: object.FromTo, First: bytes.from, Last: bytes.to - 1}
+	res, err := v.make(ctx, &object.ReadRequest{Key: key, Range: rest}, evenIfStored)
 	switch {
 	case err == nil && res.Info.Version == version:
 		return res, nil
@@ -66,7 +66,9 @@ func (v *variants) openStored(
 	case req.OnlyStored():
 		res.Body = stored
 	default:
-		res.Body = &variantBody{variants: v, ctx: ctx, key: req.Key, version: res.Info.Version, left: bytes, stored: stored}
+		res.Body = &variantBody{
+			variants: v, ctx: ctx, key: req.Key, version: res.Info.Version, left: bytes, stored: stored,
+		}
 	}
 	return nil
 }
