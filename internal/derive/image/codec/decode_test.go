@@ -86,7 +86,10 @@ func TestSixteenBitsAreRounded(t *testing.T) {
 func TestShrink(t *testing.T) {
 	src := imagetest.Quadrants(131, 99)
 	for _, shrink := range []int{2, 4, 8} {
-		for options, want := range map[jpegOptions]int{{}: shrink, {Progressive: true}: shrink, {ScanPerChannel: true}: 1, {Restart: 5}: shrink, {Extended: true}: shrink, {Progressive: true}: 1} {
+		for options, want := range map[jpegOptions]int{
+			{}: shrink, {Progressive: true}: shrink, {Restart: 5}: shrink, {Extended: true}: shrink,
+			{ScanPerChannel: true}: 1,
+		} {
 			got, err := decode(imagetest.JPEG(src, options), shrink)
 			if err != nil || got.Shrink != want || got.Image.Bounds().Max != image.Pt((130+want)/want, (98+want)/want) {
 				t.Fatalf("%+v by %d: shrunk by %d, %v", options, shrink, got.Shrink, err)

@@ -27,7 +27,10 @@ func moving(dispose probe.Disposal) imagetest.Animation {
 func TestDisposal(t *testing.T) {
 	for dispose, left := range []color.NRGBA{probe.Keep: imagetest.Blue, probe.Clear: imagetest.Transparent, probe.Restore: imagetest.Red} {
 		a := moving(probe.Disposal(dispose))
-		want := []*image.NRGBA{imagetest.Solid(48, 32, imagetest.Red), imagetest.Solid(48, 32, imagetest.Red), imagetest.Solid(48, 32, imagetest.Red)}
+		var want []*image.NRGBA
+		for range a.Frames {
+			want = append(want, imagetest.Solid(48, 32, imagetest.Red))
+		}
 		imagetest.Fill(want[1], a.Frames[1].Rect, imagetest.Blue)
 		imagetest.Fill(want[2], a.Frames[1].Rect, left)
 		imagetest.Fill(want[2], a.Frames[2].Rect, imagetest.Green)

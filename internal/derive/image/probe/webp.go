@@ -112,7 +112,7 @@ func (w *webpParser) readFrame(size int64) {
 // readBitstream returns the size that the bitstream itself states.
 func (w *webpParser) readBitstream(kind string, size int64, part *Part) (sides image.Point) {
 	start := w.offset
-	valid := false
+	var valid bool
 	if part.Lossless = kind == "VP8L"; part.Lossless {
 		b := w.take(5)
 		bits := le.Uint32(b[1:])
