@@ -77,12 +77,12 @@ func TestMigrate(t *testing.T) {
 		strings.Count(is.stderr, "rookery migrate FILE translates it") != 1 {
 		t.Errorf("check of the old file: %+v", is)
 	}
-	if err := os.WriteFile(old, []byte("buckets: [{image_optimization: {enabled: true}}]"), 0o600); err != nil {
+	if err := os.WriteFile(old, []byte("buckets: [{image_optimization: {enabled: true, require_signature: true}}]"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	is := rookery(t, nil, "migrate", old)
 	if is.code != exitFailed || is.stdout != "" ||
-		!strings.HasPrefix(is.stderr, old+":1:12: buckets[0].image_optimization: not available") {
+		!strings.HasPrefix(is.stderr, old+":1:48: buckets[0].image_optimization.require_signature: nobody could sign") {
 		t.Errorf("images: %+v", is)
 	}
 }
