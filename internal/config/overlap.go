@@ -48,9 +48,14 @@ func (b *Bucket) sharesKeysWith(other *Bucket) bool {
 // another rule of b.
 func (b *Bucket) isProtectedFrom(every *Bucket) bool {
 	filters := len(b.IPFilter.Allow)+len(b.IPFilter.Block) > 0 && !reflect.DeepEqual(b.IPFilter, every.IPFilter)
-	marks := len(b.Images.Watermarks) > 0 && !reflect.DeepEqual(b.Images.Watermarks, every.Images.Watermarks)
+	marks := len(b.Images.Watermarks) > 0 && !b.hasMarksOf(every)
 	return b != every &&
 		(marks || !every.Auth.isRequired() && (b.Auth.isRequired() || b.OPA != nil || b.OpenFGA != nil || filters))
+}
+
+func (b *Bucket) hasMarksOf(other *Bucket) bool {
+	return slices.EqualFunc(b.Images.Watermarks, other.Images.Watermarks,
+		func(own, others Watermark) bool { return reflect.DeepEqual(own, others) })
 }
 
 // undoesMarksOf reports whether everybody gets the images from b that other has watermarks for.
@@ -78,7 +83,7 @@ func (b *Bucket) otherRules(other *Bucket) (names []string) {
 		{"anonymous_lists", b.AnonymousLists != other.AnonymousLists},
 		{"writes", b.Writes != other.Writes},
 		{"passthrough", b.Passthrough != other.Passthrough},
-		{"images.watermarks", !reflect.DeepEqual(b.Images.Watermarks, other.Images.Watermarks)},
+		{"images.watermarks", !b.hasMarksOf(other)},
 	} {
 		if rule.differs {
 			names = append(names, rule.name)
