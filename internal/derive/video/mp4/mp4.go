@@ -1,0 +1,68 @@
+// Package mp4 reads the index of an MP4 or QuickTime file by byte ranges, cuts
+// its tracks into segments, and writes them as fragmented MP4 (ISO/IEC 14496-12).
+//
+// It runs in the node on untrusted bytes. It decodes no picture and no sound,
+// and checks every count against Limits before it allocates. It takes H.264,
+// HEVC and AAC, and refuses everything else with an *Error.
+package mp4
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// Ranges fills p with the file's bytes from offset on, or fails. It is never
+// called for bytes past the file's size. Its errors are wrapped with %w.
+type Ranges func(ctx context.Context, p []byte, offset int64) error
+
+// Limits bound what a file may cost. A field that is zero has its default.
+type Limits struct {
+	MoovBytes    int64 // the size of the moov box; 64 MiB
+	Samples      int   // the samples of the video and the audio track together; 4,000,000
+	SegmentBytes int64 // the samples' bytes in one segment; 128 MiB
+}
+
+func (l Limits) withDefaults() Limits {
+	return Limits{cmp.Or(l.MoovBytes, 64<<20), cmp.Or(l.Samples, 4_000_000), cmp.Or(l.SegmentBytes, 128<<20)}
+}
+
+// These limits are fixed.
+const (
+	maxTopBoxes       = 64   // before moov; each may cost a read
+	maxBoxes          = 1024 // in one parent
+	maxTracks         = 128
+	maxDescription    = 64 << 10 // bytes of a sample description
+	maxSegmentSamples = 1 << 16
+	maxDuration       = 100 * time.Hour
+)
+
+// The causes of an *Error, for errors.Is.
+var (
+	ErrContainer  = errors.New("unsupported container")
+	ErrCodec      = errors.New("unsupported codec")
+	ErrEncrypted  = errors.New("encrypted track")
+	ErrFragmented = errors.New("fragmented MP4")
+	ErrEdits      = errors.New("unsupported edit list")
+	ErrTooLarge   = errors.New("video exceeds a limit")
+	ErrMalformed  = errors.New("malformed MP4")
+	ErrNoSegment  = errors.New("no such segment")
+)
+
+// Error says why a file is refused. The same bytes always give the same
+// Error. Its text is printable ASCII and may be shown to a client.
+type Error struct {
+	Cause  error // one of this package's Err values
+	Detail string
+}
+
+func (e *Error) Error() string { return e.Cause.Error() + ": " + e.Detail }
+
+// Unwrap returns the cause.
+func (e *Error) Unwrap() error { return e.Cause }
+
+func refuse(cause error, format string, args ...any) error {
+	return &Error{Cause: cause, Detail: fmt.Sprintf(format, args...)}
+}
