@@ -22,6 +22,7 @@ import (
 // set is the folder of one set, and a node that serves the files that tests upload.
 type set struct {
 	dir     string
+	engine  string
 	url     string
 	objects sync.Map
 }
@@ -49,13 +50,13 @@ func openSet(t *testing.T, folder string) *set {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { origin.Close() })
-	engine := cmp.Or(os.Getenv("ROOKERY_IMAGE_ENGINE"), "go")
+	s.engine = cmp.Or(os.Getenv("ROOKERY_IMAGE_ENGINE"), "go")
 	all, err := nodes.Start(t.Context(), nodes.Options{
 		Program: os.Getenv("ROOKERY_IMAGE_PROGRAM"), Nodes: 1, Dir: t.TempDir(), MemoryMiB: 128, DiskMiB: 1024,
 		Buckets: fmt.Sprintf(`
   - {name: sets, path_prefix: /sets, images: {enabled: true, allow: any, engine: %s, new_variants: {burst: 10000}},
     s3: {bucket: sets, region: eu-1, endpoint: %q, anonymous: true, path_style: true}}
-`, engine, origin.URL),
+`, s.engine, origin.URL),
 	})
 	t.Cleanup(func() {
 		if err := nodes.Stop(all); err != nil {

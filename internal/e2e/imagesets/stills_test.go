@@ -93,8 +93,13 @@ func TestAVIFSamples(t *testing.T) {
 		if strings.Contains(name, "monochrome") {
 			want = imagetest.Convert(image.NewGray(want.Bounds()), want)
 		}
+		least := 30.0
+		if s.engine == "vips" && (strings.Contains(name, "monochrome") || name == "kimono.crop.avif") {
+			// Exceptions: libheif leaves grey in its limited range, and places an aperture at half a pixel differently.
+			least = 27
+		}
 		// A PNG of this size would take longer to write than the AVIF takes to read.
-		wantPSNR(t, mirror(decode(t, jpeg.Decode, s.get(t, s.read(t, name), "&fmt=jpeg&q=100", http.StatusOK))), want, 30)
+		wantPSNR(t, mirror(decode(t, jpeg.Decode, s.get(t, s.read(t, name), "&fmt=jpeg&q=100", http.StatusOK))), want, least)
 	}, "fox*.avif", "kimono*.avif")
 }
 
