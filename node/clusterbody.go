@@ -15,15 +15,16 @@ import (
 // If a part breaks off, the next successor continues at the next byte, and this node last. Only
 // one goroutine at a time may use it.
 type clusterBody struct {
-	node      *Node
-	ctx       context.Context
-	key       object.Key
-	pin       object.Pin
-	mark      object.PurgeIndex // the newest purge over the object when the read began
-	leased    bool              // the node had a lease when the read began, so it may use its own copies
-	info      *object.Info      // from the key's owner; nil if the bytes must not be copied
-	asked     time.Time         // when the key's owner was asked
-	requestID string
+	node        *Node
+	ctx         context.Context
+	key         object.Key
+	pin         object.Pin
+	mark        object.PurgeIndex // the newest purge over the object when the read began
+	leased      bool              // the node had a lease when the read began, so it may use its own copies
+	info        *object.Info      // from the key's owner; nil if the bytes must not be copied
+	asked       time.Time         // when the key's owner was asked
+	requestID   string
+	noReadAhead bool
 
 	pos, end int64
 	part     io.ReadCloser // the bytes [pos, partEnd); nil between two parts
@@ -48,7 +49,7 @@ func (n *Node) extend(
 	b := &clusterBody{
 		node: n, ctx: ctx, key: req.Key, pin: res.Info.Pin(), leased: leased,
 		mark:  purge.Lower(n.purgeMark(req.Key, &res.Info), res.Info.Note),
-		asked: by.asked, requestID: req.RequestID, pos: from, end: to,
+		asked: by.asked, requestID: req.RequestID, noReadAhead: req.NoReadAhead, pos: from, end: to,
 	}
 	if isCopyable(res) && (req.Wish == nil || !req.Wish.NoStore) {
 		info := res.Info
@@ -215,7 +216,7 @@ func (b *clusterBody) openNext() (*object.Result, error) {
 // requestFor returns the request for the bytes [from, to) of one extent.
 func (b *clusterBody) requestFor(from, to int64) *object.ReadRequest {
 	return &object.ReadRequest{
-		Key: b.key, Pin: &b.pin, Floor: b.mark, RequestID: b.requestID,
+		Key: b.key, Pin: &b.pin, Floor: b.mark, RequestID: b.requestID, NoReadAhead: b.noReadAhead,
 		Range: object.Range{Kind: object.FromTo, First: from, Last: to - 1},
 	}
 }

@@ -48,6 +48,14 @@ func (n *Node) openLocal(ctx context.Context, req *object.ReadRequest) (*object.
 	if req.Pin != nil {
 		return n.openVersion(ctx, req)
 	}
+	if req.Ahead && req.Key.Variant != "" {
+		return n.variants.makeAhead(ctx, req)
+	}
+	return n.openCurrent(ctx, req)
+}
+
+// openCurrent answers a request without a Pin.
+func (n *Node) openCurrent(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	n.comparePending(&req.Key)
 	if req.Purpose == object.ToRecheck {
 		return n.recheck(ctx, req)
@@ -183,7 +191,7 @@ func (n *Node) openBody(
 ) error {
 	part := flight.Part{
 		S3: n.from(ctx, req.Key).s3, Key: req.Key, Info: f.info, Pin: pin, Floor: mark,
-		From: res.Offset, To: res.Offset + res.Length, OnlyStored: req.OnlyStored(),
+		From: res.Offset, To: res.Offset + res.Length, OnlyStored: req.OnlyStored(), NoReadAhead: req.NoReadAhead,
 	}
 	if f.fetch != nil {
 		part.CallRun = f.fetch.chunks

@@ -37,7 +37,9 @@ type variantJob struct {
 	key      object.Key
 	source   *source
 	cancel   context.CancelFunc
-	refs     int // readers, bodies and the job's goroutine; guarded by variants.mu
+	refs     int  // readers, bodies and the job's goroutine; guarded by variants.mu, as are the next two
+	isAhead  bool // the job has never had a reader
+	isQueued bool // see object.Queued
 
 	done     chan struct{} // closed when the fields below are set
 	content  content
@@ -70,6 +72,11 @@ func (v *variants) make(ctx context.Context, req *object.ReadRequest, when remak
 	}
 	jobCtx, cancel := context.WithCancel(trace.Detach(v.node.ctx, ctx))
 	j, joined := v.enterJob(req, s, cancel)
+	if j == nil {
+		cancel()
+		s.close()
+		return nil, errNotAhead
+	}
 	defer j.Release()
 	if run := func() { j.run(jobCtx, deriver, when) }; joined {
 		cancel()
@@ -87,6 +94,7 @@ func (v *variants) make(ctx context.Context, req *object.ReadRequest, when remak
 
 // enterJob joins the job for the reader's version of the source, or returns a new one that the caller runs. A job is
 // not joined if a purge that the reader's source has passed covers the job's: S3 may have other bytes under that ETag.
+// A request with Ahead gets nil unless it starts a job that stores its result.
 func (v *variants) enterJob(req *object.ReadRequest, s *source, cancel func()) (j *variantJob, joined bool) {
 	info := &s.res.Info
 	id := jobID{
@@ -96,11 +104,19 @@ func (v *variants) enterJob(req *object.ReadRequest, s *source, cancel func()) (
 	mark := v.mark(req.Key, info)
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if j = v.jobs[id]; j != nil && !req.Transient && !purge.DeadUnder(j.source.res.Info.Note, mark) {
+	j = v.jobs[id]
+	joined = j != nil && !req.Transient && !purge.DeadUnder(j.source.res.Info.Note, mark)
+	if req.Ahead && (joined || !id.stores) {
+		return nil, false
+	}
+	if joined {
 		j.refs++
+		j.isAhead = false
+		j.makeRoom()
 		return j, true
 	}
 	j = &variantJob{variants: v, id: id, key: req.Key, source: s, cancel: cancel, refs: 2, done: make(chan struct{})}
+	j.isAhead = req.Ahead
 	if !req.Transient {
 		v.jobs[id] = j
 	}
@@ -144,6 +160,7 @@ func (j *variantJob) findStored() bool {
 // derive makes the variant and stores it.
 func (j *variantJob) derive(ctx context.Context, d Deriver) {
 	info := &j.source.res.Info
+	ctx = object.OnQueued(ctx, j.noteQueued)
 	derived, err := d.Derive(ctx, j.key, object.Original{Key: j.key.Source(), Info: info, Open: j.source.open})
 	if err != nil {
 		j.err = j.failure(ctx, err)

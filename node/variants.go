@@ -30,6 +30,8 @@ type variants struct {
 	node    *Node
 	deriver atomic.Pointer[Deriver]
 
+	ahead *ahead
+
 	copying singleflight.Group // from former owners, by key
 	storing [64]sync.Mutex     // by key; held while an info is compared with the stored one and replaces it
 
@@ -38,7 +40,7 @@ type variants struct {
 }
 
 func newVariants(n *Node, d Deriver) *variants {
-	v := &variants{node: n, jobs: make(map[jobID]*variantJob)}
+	v := &variants{node: n, ahead: newAhead(), jobs: make(map[jobID]*variantJob)}
 	v.deriver.Store(&d)
 	return v
 }
@@ -52,6 +54,9 @@ var errVariantKey = &object.DeriveError{
 func (v *variants) read(ctx context.Context, b *bucket, req *object.ReadRequest) (*object.Result, error) {
 	if req.Key.Part != 0 || len(req.Key.Variant) > object.MaxVariantBytes {
 		return nil, errVariantKey
+	}
+	if req.Ahead {
+		return v.askAhead(b, req), nil
 	}
 	var suspect object.Version // of the source
 	for restarts := 0; ; restarts++ {

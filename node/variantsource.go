@@ -16,8 +16,12 @@ import (
 const anyAge = 50 * 365 * 24 * time.Hour
 
 // sourceRequest returns the request for the whole source of a reader's variant, with the reader's cache directives.
+// For a variant with a spread number it is only for the info.
 func sourceRequest(req *object.ReadRequest) *object.ReadRequest {
 	source := &object.ReadRequest{Key: req.Key.Source(), AcceptsPartial: true, Wish: req.Wish, RequestID: req.RequestID}
+	if _, _, isSpread := req.Key.Spread(); isSpread {
+		source.HeadOnly, source.NoReadAhead = true, true
+	}
 	if req.Suspect != (object.Version{}) {
 		source.Wish = withNoCache(req.Wish)
 	}
@@ -47,8 +51,8 @@ func readSource(ctx context.Context, b *bucket, req *object.ReadRequest) (*objec
 	return res, err
 }
 
-// source is one reader's read of a whole source. One GET brings the info and the bytes. If the reader starts a job,
-// the job takes the source over.
+// source is one reader's read of a whole source. One GET brings the info and the bytes, unless the variant has a
+// spread number. If the reader starts a job, the job takes the source over.
 type source struct {
 	bucket *bucket
 	req    *object.ReadRequest
@@ -113,7 +117,7 @@ func (s *source) open(ctx context.Context, r object.Range) (io.ReadCloser, error
 // openAgain reads the same version once more. Its age does not matter.
 func (s *source) openAgain(ctx context.Context, r object.Range) (io.ReadCloser, error) {
 	req := *s.req
-	req.Range = r
+	req.Range, req.HeadOnly = r, false
 	req.Wish = &object.CacheControl{NoStore: !allowsStoring(s.req), MaxAge: object.NoLimit, MaxStale: anyAge}
 	res, err := s.bucket.open(ctx, &req)
 	switch {

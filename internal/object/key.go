@@ -34,7 +34,7 @@ type Key struct {
 	Place uint64
 	// Variant is "" for the object itself. Otherwise the key names an object that is made from that source, and this
 	// is its canonical description, "KIND:REST", of at most MaxVariantBytes. It contains everything that decides the
-	// bytes apart from the source, so that any node can make them. Part must be 0.
+	// bytes apart from the source, so that any node can make them. Part must be 0. See also SpreadVariant.
 	Variant string
 }
 
@@ -98,10 +98,11 @@ func (k Key) longHash() Hash {
 
 // ExtentHash is the position of one extent of the key on the ring. Extent 0 belongs to the key's
 // owner. The origin ID is ignored, so that an object keeps its owner when that ID changes. All extents of a
-// variant belong to the owner of its source, which makes them together.
+// variant belong to one node, which makes them together: the owner of its source, unless it has a spread number.
 func (k Key) ExtentHash(extent int64) uint64 {
 	if k.Variant != "" {
-		k.Variant, extent = "", 0
+		number, _, _ := k.Spread()
+		k.Variant, extent = "", int64(number)
 	}
 	k.Place = 0
 	var scratch [512]byte

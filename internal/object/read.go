@@ -39,7 +39,12 @@ type ReadRequest struct {
 	Spare bool
 	// Ahead asks the receiving node to fetch the bytes that Pin and Range name in parallel, for a reader
 	// that will get there later. The result has no bytes. HeadOnly is also set.
+	//
+	// For a variant it needs no Pin, and a client may set it: the owner makes and stores the variant if it has room for
+	// that. The result is empty, and does not wait for any other node.
 	Ahead bool
+	// NoReadAhead says that the range is no sign of what the reader will need next.
+	NoReadAhead bool
 	// Asker is the requesting node according to its certificate; "" if a client sent the request.
 	Asker string
 	// Floor is the purge mark that invalidated an earlier result. The receiving node must have applied that

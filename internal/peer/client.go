@@ -241,6 +241,10 @@ func (c *Client) exchange(
 
 // roundTrip sends a request and returns the head, checked against the request.
 func (c *Client) roundTrip(ctx context.Context, b *body, req *object.ReadRequest) (head, error) {
+	if req.NoReadAhead && !b.conn.variants { // it would reject the request
+		plain := *req
+		plain.NoReadAhead, req = false, &plain
+	}
 	r := request{read: req, blocks: c.acceptBlocks(b), partial: b.conn.partial}
 	if deadline, ok := ctx.Deadline(); ok {
 		r.budget = max(time.Millisecond, time.Until(deadline))

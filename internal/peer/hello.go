@@ -21,7 +21,7 @@ type hello struct {
 	observed              bool   // the node supports observed
 	maxSize               bool   // the node supports object.ReadRequest.MaxSize
 	partial               bool   // the node supports partial infos, and AcceptsPartial, Ahead and Purpose
-	variants              bool   // the node supports keys with a Variant, and their errors
+	variants              bool   // the node supports keys with a Variant, their errors, and NoReadAhead
 }
 
 const (

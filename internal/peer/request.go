@@ -33,6 +33,7 @@ const (
 	requestMaxSize = 1 << 7
 	requestPartial = 1 << 6
 	requestAhead   = 1 << 5
+	requestExact   = 1 << 4 // object.ReadRequest.NoReadAhead; for nodes that support variants
 	// The object.Purpose has the two bits above the kind.
 	purposeShift   = 2
 	requestPurpose = 3 << purposeShift
@@ -118,6 +119,9 @@ func (r *request) kindByte() byte {
 	if r.read.Ahead {
 		kind |= requestAhead
 	}
+	if r.read.NoReadAhead {
+		kind |= requestExact
+	}
 	return kind
 }
 
@@ -125,7 +129,7 @@ func (r *request) kindByte() byte {
 func decodeRequest(b []byte) (request, error) {
 	f := fieldsOf(b)
 	flags, kindByte := f.Byte(), f.Byte()
-	kind := object.RangeKind(kindByte &^ (requestMaxSize | requestPartial | requestAhead | requestPurpose))
+	kind := object.RangeKind(kindByte &^ (requestMaxSize | requestPartial | requestAhead | requestExact | requestPurpose))
 	budget := time.Duration(f.u32()) * time.Millisecond
 	req := &object.ReadRequest{
 		HeadOnly:   flags&requestHeadOnly != 0,
@@ -139,6 +143,7 @@ func decodeRequest(b []byte) (request, error) {
 		RequestID:  f.str(maxRequestIDBytes),
 	}
 	req.AcceptsPartial, req.Ahead = kindByte&requestPartial != 0, kindByte&requestAhead != 0
+	req.NoReadAhead = kindByte&requestExact != 0
 	req.Purpose = object.Purpose(kindByte & requestPurpose >> purposeShift)
 	key, err := object.ParseKey(f.bytes(maxKeyBytes))
 	if flags&requestCacheControl != 0 {

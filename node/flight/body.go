@@ -20,6 +20,8 @@ type Part struct {
 	From, To int64             // bytes
 	// OnlyStored: do not ask S3.
 	OnlyStored bool
+	// NoReadAhead: the part does not count as one of a sequence.
+	NoReadAhead bool
 	// CallRun is the fetch that began with the reader's info fetch; nil if there was none. If it covered the reader's
 	// first byte and failed before it stored anything, the reader fails too, because all attempts are spent.
 	CallRun *ChunkFetch
@@ -57,7 +59,7 @@ func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
 		table: t, ctx: ctx, part: p, target: target{p.Key, p.Pin, p.Floor},
 		version: versionKey{p.Key.Hash(), p.Pin.Version}, pos: p.From,
 	}
-	if !p.OnlyStored {
+	if !p.OnlyStored && !p.NoReadAhead {
 		b.sequential = t.readAhead(b)
 	}
 	if err := b.locate(); err != nil {

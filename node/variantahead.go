@@ -1,0 +1,139 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"sync"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// This file makes variants ahead of their readers. All of it may be dropped at any step: the reader then starts the
+// job itself.
+
+const (
+	// maxAhead bounds the requests that a node is sending to owners, and again the variants that wait at an owner.
+	maxAhead = 64
+	// aheadTimeout limits the sending of a request. The owner answers at once.
+	aheadTimeout = 5 * time.Second
+)
+
+// errNotAhead says that a job for a variant without a reader would be useless.
+var errNotAhead = errors.New("the variant is being made, or cannot be stored")
+
+// ahead is the work for variants that have no reader yet.
+type ahead struct {
+	asking, making backlog
+	slots          chan struct{} // one for each job that may run
+}
+
+func newAhead() *ahead { return &ahead{slots: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))} }
+
+// backlog is a set of at most maxAhead keys with background work. Safe for concurrent use.
+type backlog struct {
+	mu   sync.Mutex
+	keys map[object.Hash]bool
+}
+
+// start calls work in the background, unless the backlog has the key already or is full.
+func (l *backlog) start(n *Node, key object.Key, work func()) {
+	hash := key.Hash()
+	if !l.add(hash) {
+		return
+	}
+	if !n.inBackground(func() { work(); l.remove(hash) }) {
+		l.remove(hash)
+	}
+}
+
+func (l *backlog) add(hash object.Hash) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.keys[hash] || len(l.keys) == maxAhead {
+		return false
+	}
+	if l.keys == nil {
+		l.keys = make(map[object.Hash]bool)
+	}
+	l.keys[hash] = true
+	return true
+}
+
+func (l *backlog) remove(hash object.Hash) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.keys, hash)
+}
+
+// askAhead answers a client's request with Ahead at once, and passes it to the variant's owner in the background.
+func (v *variants) askAhead(b *bucket, req *object.ReadRequest) *object.Result {
+	if n := v.node; allowsStoring(req) && !req.OnlyStored() {
+		own := &object.ReadRequest{Key: req.Key.Clone(), HeadOnly: true, Ahead: true}
+		v.ahead.asking.start(n, own.Key, func() { v.sendAhead(b.within(n.ctx), own) })
+	}
+	return new(object.Result)
+}
+
+// sendAhead sends a request with Ahead to the node that a reader would get the variant from.
+func (v *variants) sendAhead(ctx context.Context, req *object.ReadRequest) {
+	n := v.node
+	ctx, cancel := context.WithTimeout(ctx, aheadTimeout)
+	defer cancel()
+	var room [maxCandidates]candidate
+	for _, c := range n.spread.candidates(room[:0], req.Key, 0, 0) {
+		if n.peers == nil {
+			break
+		}
+		_, err := n.requestAhead(ctx, aheadRequest{c.node, req})
+		if !errors.Is(err, object.ErrCannotDerive) && !isPassedOver(ctx, err) {
+			return
+		}
+	}
+	_, _ = n.OpenLocal(ctx, req) // the reader will get the error
+}
+
+// makeAhead answers a request with Ahead as the variant's owner. It does not wait for the job.
+func (v *variants) makeAhead(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	n := v.node
+	if *v.deriver.Load() == nil {
+		return nil, object.ErrCannotDerive
+	}
+	ctx = n.from(ctx, req.Key).within(n.ctx)
+	whole := &object.ReadRequest{Key: req.Key, Ahead: true}
+	v.ahead.making.start(n, req.Key, func() {
+		if _, isStored := v.lookup(ctx, whole); isStored || !n.canStore() {
+			return
+		}
+		select {
+		case v.ahead.slots <- struct{}{}:
+			defer func() { <-v.ahead.slots }()
+		case <-ctx.Done():
+			return
+		}
+		_, _ = v.make(ctx, &object.ReadRequest{Key: req.Key, HeadOnly: true, Ahead: true}, ifMissing)
+	})
+	return new(object.Result), nil
+}
+
+// noteQueued records whether the job waits for the Deriver's workers or memory.
+func (j *variantJob) noteQueued(waits bool) {
+	j.variants.mu.Lock()
+	defer j.variants.mu.Unlock()
+	j.isQueued = waits
+	j.makeRoom()
+}
+
+// makeRoom cancels all jobs that never had a reader, if this one has and must wait. The caller holds variants.mu.
+func (j *variantJob) makeRoom() {
+	if !j.isQueued || j.isAhead {
+		return
+	}
+	for _, other := range j.variants.jobs {
+		if other.isAhead {
+			other.remove()
+			other.cancel()
+		}
+	}
+}
