@@ -53,6 +53,7 @@ type Bucket struct {
 
 	Images   Images
 	Compress Compress
+	Video    Video
 }
 
 // OriginID identifies the bucket's objects on all nodes: buckets with equal origin IDs share their cached
@@ -150,6 +151,7 @@ func (b *Bucket) keys(c *Config) keys {
 			"`reads`: the audit log has every read of the bucket, not only refused ones"),
 		nested("ip_filter", part(b.IPFilter.keys())),
 		nested("images", b.imagesSection()),
+		nested("video", b.Video.section()),
 		nested("compress", b.Compress.section()),
 	}, obsolete("buckets")...)
 }

@@ -28,9 +28,11 @@ func (d *Derive) keys() keys {
 	}
 }
 
-// Derives reports whether a bucket has images or compression, so that the node may start workers.
+// Derives reports whether a bucket has derived objects, so that the node may start workers.
 func (c *Config) Derives() bool {
-	return slices.ContainsFunc(c.Buckets, func(b Bucket) bool { return b.Images.Enabled || b.Compress.Enabled })
+	return slices.ContainsFunc(c.Buckets, func(b Bucket) bool {
+		return b.Images.Enabled || b.Compress.Enabled || b.Video.Enabled
+	})
 }
 
 // Compress configures the compression of a bucket's text objects. It is the zero value unless it is enabled.

@@ -180,6 +180,14 @@ func complete(file, bucket map[string]any) {
 
 // completeDerived adds the required keys of images and compress.
 func completeDerived(bucket map[string]any) {
+	if video, ok := bucket["video"].(map[string]any); ok {
+		video["enabled"] = true
+		if renditions, ok := video["renditions"].([]any); ok {
+			if first, ok := renditions[0].(map[string]any); ok {
+				orElse(first, map[string]any{"height": 720})
+			}
+		}
+	}
 	if compress, ok := bucket["compress"].(map[string]any); ok {
 		compress["enabled"] = true
 	}

@@ -60,6 +60,9 @@ func (k *keySpec) jsonSchema() schema {
 	}
 	if k.keys != nil {
 		all = schemaOf(k.keys)
+		if short, ok := k.schema["items"]; ok { // an element may be a scalar
+			all = schema{"anyOf": []any{all, short}}
+		}
 		if k.isList {
 			all = listOf(all)
 		}

@@ -150,8 +150,10 @@ func (s *section) node(key string) ast.Node {
 }
 
 // isSection reports whether the key has a section, where a scalar is possible too.
-func (s *section) isSection(key string) bool {
-	switch s.node(key).(type) {
+func (s *section) isSection(key string) bool { return isMapping(s.node(key)) }
+
+func isMapping(n ast.Node) bool {
+	switch n.(type) {
 	case *ast.MappingNode, *ast.MappingValueNode:
 		return true
 	}

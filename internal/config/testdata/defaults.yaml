@@ -144,5 +144,7 @@ buckets:
     s3_cors: false
     images:
       enabled: false
+    video:
+      enabled: false
     compress:
       enabled: false
