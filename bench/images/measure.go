@@ -108,7 +108,7 @@ func report(table harness.Table, r row, results []result) (allMet bool) {
 		if i > 0 {
 			limit := vipsTimes
 			if got.name == string(spec.Go) {
-				limit = r.goTimes
+				limit = r.times
 			}
 			slower, larger := ratios(got.ms, rival.ms), float64(got.bytes)/float64(rival.bytes)
 			fast, sharp, small := rounds.Median(slower) <= limit, got.psnr >= rival.psnr-r.loss, larger <= sizeTimes

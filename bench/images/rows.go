@@ -19,8 +19,8 @@ type row struct {
 	query  string // for the engines, without the width
 	suffix string // the same for libvips
 
-	goTimes float64 // the Go engine's bar: its CPU time as a multiple of libvips'
-	loss    float64 // the bar for both engines: dB below libvips' PSNR
+	times float64 // the Go engine's bar: its CPU time as a multiple of libvips'
+	loss  float64 // the bar for both engines: dB below libvips' PSNR
 }
 
 // The bars that all rows share.
@@ -31,11 +31,11 @@ const (
 
 // libvips has its default settings, but for AVIF: its default effort takes several times as long.
 var rows = []row{
-	{name: "jpeg", source: asIs, width: 800, query: "fmt=jpeg&q=80", suffix: ".jpg[Q=80]", goTimes: 2, loss: 1.5},
-	{name: "webp", source: asIs, width: 800, query: "fmt=webp&q=80", suffix: ".webp[Q=80]", goTimes: 2, loss: 1.5},
-	{name: "avif", source: asIs, width: 800, query: "fmt=avif&q=55", suffix: ".avif[Q=55,effort=1]", goTimes: 2, loss: 2},
-	{name: "png", source: asPNG, width: 400, query: "fmt=png", suffix: ".png", goTimes: 2.5, loss: 1.5},
-	{name: "rotated", source: rotatedP3, width: 600, query: "fmt=jpeg&q=80", suffix: ".jpg[Q=80]", goTimes: 2, loss: 1.5},
+	{name: "jpeg", source: asIs, width: 800, query: "fmt=jpeg&q=80", suffix: ".jpg[Q=80]", times: 2, loss: 1.5},
+	{name: "webp", source: asIs, width: 800, query: "fmt=webp&q=80", suffix: ".webp[Q=80]", times: 2, loss: 1.5},
+	{name: "avif", source: asIs, width: 800, query: "fmt=avif&q=55", suffix: ".avif[Q=55,effort=1]", times: 2, loss: 2},
+	{name: "png", source: asPNG, width: 400, query: "fmt=png", suffix: ".png", times: 2.5, loss: 1.5},
+	{name: "rotated", source: rotatedP3, width: 600, query: "fmt=jpeg&q=80", suffix: ".jpg[Q=80]", times: 2, loss: 1.5},
 }
 
 // cameraQuality is the JPEG quality of the generated sources.

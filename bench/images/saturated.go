@@ -48,7 +48,8 @@ func (h *hits) measureSaturated(ctx context.Context, count int) (met bool, err e
 	ofIdle, ofBusy := rounds.Median(rounds.Column(costs, 0)), rounds.Median(rounds.Column(costs, 1))
 	met = ofBusy <= max(busyTimes*ofIdle, ofIdle+busyMoreMS)
 	fmt.Printf("p99 of hits with idle workers: %.2f ms, while they make %d variants: %.2f ms; "+
-		"at most %d times, or %d ms more: %s\n", ofIdle, variants.Load(), ofBusy, busyTimes, busyMoreMS, harness.Outcome(met))
+		"at most %d times, or %d ms more: %s\n",
+		ofIdle, variants.Load(), ofBusy, busyTimes, busyMoreMS, harness.Outcome(met))
 	return met, nil
 }
 

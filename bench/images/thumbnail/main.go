@@ -114,6 +114,7 @@ func serve(data []byte, width, hasProfile C.int, suffix *C.char) error {
 		}
 		var file unsafe.Pointer
 		var length C.size_t
+		//nolint:gocritic // it reads the code that cgo generates
 		if C.thumbnail(source, C.size_t(len(data)), width, hasProfile, suffix, &file, &length) != 0 {
 			return lastError()
 		}

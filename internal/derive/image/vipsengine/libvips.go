@@ -122,7 +122,7 @@ func (s *scope) run(name string, arguments args, output string) unsafe.Pointer {
 			return nil
 		}
 	}
-	if C.vips_cache_operation_buildp(&op) != 0 {
+	if C.vips_cache_operation_buildp(&op) != 0 { //nolint:gocritic // it reads the code that cgo generates
 		s.err = lastError()
 		return nil
 	}
