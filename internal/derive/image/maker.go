@@ -160,10 +160,10 @@ func (m *Maker) run(
 		Kind: spec.Kind, Params: params, Inputs: inputs,
 		Memory: job.Memory(spec.Engine(engine.Name), *layout, inputBytes), MaxOutput: layout.MaxBytes(job.Header),
 	}
-	switch {
-	case engine.Name == string(spec.Vips):
+	if engine.Name == string(spec.Vips) {
 		work.Program, work.Engine = vipsProgram, engine
-	case job.NeedsAVIFWarmup(spec.Go, *layout):
+	}
+	if job.NeedsAVIFWarmup(spec.Engine(engine.Name), *layout) {
 		work.Warmup = worker.Warmup{Name: "avif", Memory: spec.AVIFWarmupMemory}
 	}
 	return m.options.Pool.Do(ctx, work)

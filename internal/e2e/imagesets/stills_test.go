@@ -94,8 +94,8 @@ func TestAVIFSamples(t *testing.T) {
 			want = imagetest.Convert(image.NewGray(want.Bounds()), want)
 		}
 		least := 30.0
-		if s.engine == "vips" && (strings.Contains(name, "monochrome") || name == "kimono.crop.avif") {
-			// Exceptions: libheif leaves grey in its limited range, and places an aperture at half a pixel differently.
+		if s.engine == "vips" && name == "kimono.crop.avif" {
+			// Exception: libheif places an aperture at half a pixel differently.
 			least = 27
 		}
 		// A PNG of this size would take longer to write than the AVIF takes to read.

@@ -12,8 +12,9 @@ const AVIFWarmupMemory = 200 << 20
 // NeedsAVIFWarmup reports whether the job needs AVIFWarmupMemory beside Memory.
 func (j Job) NeedsAVIFWarmup(e Engine, l Layout) bool {
 	isAVIF := func(h probe.Header) bool { return h.Format == probe.AVIF }
-	// Both engines decode the marks' images in Go.
-	return slices.ContainsFunc(j.MarkHeaders, isAVIF) || e == Go && (l.Format == probe.AVIF || isAVIF(j.Header))
+	// Both engines decode the marks' images and grey sources in Go.
+	return slices.ContainsFunc(j.MarkHeaders, isAVIF) || isAVIF(j.Header) && (e == Go || j.Header.Gray) ||
+		e == Go && l.Format == probe.AVIF
 }
 
 // Memory returns an upper estimate of the bytes that a worker needs for the job, beyond those of an idle worker.

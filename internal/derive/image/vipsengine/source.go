@@ -76,8 +76,8 @@ type source struct {
 
 func load(s *scope, t *goengine.Task, failOn string) source {
 	h := t.Job.Header
-	if h.Format == probe.GIF {
-		return source{picture: loadGIF(s, t), shrink: 1}
+	if h.Format == probe.GIF || h.Format == probe.AVIF && h.Gray {
+		return source{picture: loadInGo(s, t), shrink: 1}
 	}
 	loader, ok := loaders[h.Format]
 	if !ok || len(t.Source) == 0 {
@@ -99,8 +99,9 @@ func load(s *scope, t *goengine.Task, failOn string) source {
 	return source{picture: p, shrink: shrink}
 }
 
-// loadGIF decodes in Go. libvips paints the canvas black around a small frame, where browsers show nothing.
-func loadGIF(s *scope, t *goengine.Task) picture {
+// loadInGo is for files that libvips shows differently from browsers. It paints the canvas black around a GIF's
+// small frame, and leaves a grey AVIF in its limited range.
+func loadInGo(s *scope, t *goengine.Task) picture {
 	decoded, err := codec.Decode(t.Source, t.Job.Header, codec.Options{})
 	if err != nil {
 		s.err = err
