@@ -20,22 +20,32 @@ type Ranges func(ctx context.Context, p []byte, offset int64) error
 
 // Limits bound what a file may cost. A field that is zero has its default.
 type Limits struct {
-	MoovBytes    int64 // the size of the moov box; 64 MiB
-	Samples      int   // the samples of the video and the audio track together; 4,000,000
+	MoovBytes    int64 // the size of the moov box; 32 MiB
+	Samples      int   // the samples of the video and the audio track together; 2,000,000
 	SegmentBytes int64 // the samples' bytes in one segment; 128 MiB
 }
 
 func (l Limits) withDefaults() Limits {
-	return Limits{cmp.Or(l.MoovBytes, 64<<20), cmp.Or(l.Samples, 4_000_000), cmp.Or(l.SegmentBytes, 128<<20)}
+	return Limits{cmp.Or(l.MoovBytes, 32<<20), cmp.Or(l.Samples, 2_000_000), cmp.Or(l.SegmentBytes, 128<<20)}
+}
+
+// ReadMemory returns the most bytes that Read holds for a file of size bytes, its result
+// included. A film of two hours needs about 12 MB; the bound is for the worst file of that size.
+func (l Limits) ReadMemory(size int64) int64 {
+	l = l.withDefaults()
+	// A packed sample takes up to 8 bytes, and more only for an entry in a table of moov.
+	moov, samples := min(l.MoovBytes, size), min(int64(l.Samples), size)
+	return moov*5/2 + samples*10 + min(samples*256, 24<<20) + 1<<20
 }
 
 // These limits are fixed.
 const (
-	maxTopBoxes       = 64   // before moov; each may cost a read
+	maxTopBoxes       = 256  // before moov; each may cost a read
 	maxBoxes          = 1024 // in one parent
 	maxTracks         = 128
 	maxDescription    = 64 << 10 // bytes of a sample description
 	maxSegmentSamples = 1 << 16
+	maxSegmentReads   = 2048
 	maxDuration       = 100 * time.Hour
 )
 
