@@ -55,7 +55,7 @@ func Find(program string) (string, error) {
 
 // startProcess starts a worker, and does not wait for its hello. A goroutine of reapers waits for
 // its end, and then calls ended.
-func startProcess(program string, reapers *sync.WaitGroup, ended func(*process)) (*process, error) {
+func startProcess(program string, args []string, reapers *sync.WaitGroup, ended func(*process)) (*process, error) {
 	path, err := Find(program)
 	if err != nil {
 		return nil, err
@@ -76,7 +76,7 @@ func startProcess(program string, reapers *sync.WaitGroup, ended func(*process))
 		exited: make(chan struct{}), warmups: map[string]int64{},
 	}
 	w.cmd = &exec.Cmd{
-		Path: path, Args: []string{w.name(), command}, Env: []string{}, Dir: "/",
+		Path: path, Args: append([]string{w.name()}, args...), Env: []string{}, Dir: "/",
 		Stdin: stdin, Stdout: stdout, Stderr: &w.printed, SysProcAttr: processAttributes(), WaitDelay: time.Second,
 	}
 	started := make(chan error)

@@ -86,7 +86,7 @@ type result struct {
 func (r *run) do(ctx context.Context, limit time.Duration) (*Output, error) {
 	isNew := r.worker == nil
 	if isNew {
-		if err := r.startWorker(); err != nil {
+		if err := r.startWorker(command); err != nil {
 			r.held.Release()
 			return nil, err
 		}
@@ -112,9 +112,9 @@ func (r *run) do(ctx context.Context, limit time.Duration) (*Output, error) {
 	return r.await(ctx)
 }
 
-func (r *run) startWorker() (err error) {
+func (r *run) startWorker(args ...string) (err error) {
 	p := r.pool
-	if r.worker, err = startProcess(r.job.Program, &p.tasks, p.processEnded); err != nil {
+	if r.worker, err = startProcess(r.job.Program, args, &p.tasks, p.processEnded); err != nil {
 		return fmt.Errorf("%w: start a worker: %w", object.ErrCannotDerive, err)
 	}
 	p.counters.processes.Add(1)

@@ -1,9 +1,11 @@
 package worker
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -34,6 +36,24 @@ func forbidCoreDumps() {
 	if unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{}) != nil {
 		_ = unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0)
 	}
+}
+
+// restrict lowers the limits of a running process for good.
+func restrict(pid int, addressSpace int64, cpu time.Duration) error {
+	for resource, limit := range map[int]uint64{
+		unix.RLIMIT_AS: uint64(addressSpace), unix.RLIMIT_CPU: uint64(cpu/time.Second) + 1,
+		unix.RLIMIT_FSIZE: 0, unix.RLIMIT_NOFILE: 32, unix.RLIMIT_CORE: 0,
+	} {
+		var inherited unix.Rlimit
+		err := unix.Prlimit(pid, resource, nil, &inherited)
+		if limit = min(limit, inherited.Max); err == nil {
+			err = unix.Prlimit(pid, resource, &unix.Rlimit{Cur: limit, Max: limit}, nil)
+		}
+		if err != nil && !errors.Is(err, unix.ESRCH) { // it may have ended already
+			return err
+		}
+	}
+	return nil
 }
 
 // residentMemory returns the resident bytes of a process that no file backs. The pages of the

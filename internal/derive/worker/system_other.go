@@ -5,6 +5,7 @@ package worker
 import (
 	"os"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -20,6 +21,9 @@ func ownNice() (int, error) { return unix.Getpriority(unix.PRIO_PROCESS, 0) }
 func offerToOOMKiller(int) error { return nil }
 
 func forbidCoreDumps() { _ = unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{}) }
+
+// restrict cannot limit another process here.
+func restrict(int, int64, time.Duration) error { return nil }
 
 // residentMemory cannot measure another process here. Only the Go runtime's limit in the worker
 // then keeps a job near its reservation.
