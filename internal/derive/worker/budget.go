@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"rookery/internal/object"
 )
 
 // Reservation is a slot among the jobs that run at once, and a share of the memory.
@@ -64,6 +66,12 @@ func (p *Pool) reserve(ctx context.Context, w *waiter) (*Reservation, error) {
 	maxWait, err := p.enqueue(w)
 	if err != nil {
 		return nil, err
+	}
+	select {
+	case <-w.decided:
+	default:
+		object.Queued(ctx, true)
+		defer object.Queued(ctx, false)
 	}
 	start := time.Now()
 	timer := time.NewTimer(maxWait)
