@@ -35,3 +35,8 @@ func checkDecodable(t *mp4.Track) error {
 func tooLarge(format string, args ...any) error {
 	return worker.Refuse(http.StatusRequestEntityTooLarge, worker.CodeTooLarge, format, args...)
 }
+
+func damaged() error {
+	return worker.Refuse(http.StatusUnprocessableEntity, CodeDamaged,
+		"This part of the video is damaged: ffmpeg cannot decode all its frames.")
+}

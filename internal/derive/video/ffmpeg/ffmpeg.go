@@ -1,14 +1,24 @@
 // Package ffmpeg transcodes segments of video and extracts frames, with the program of that name.
+//
+// Each segment is one process that converts a pipe to a pipe. It never sees a file, an address or the
+// source's times: it gets numbered frames, and this package gives the results their times. Its
+// arguments are made of numbers and fixed words. Sound is not transcoded.
 package ffmpeg
 
 import (
 	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"runtime"
+	"strings"
 	"time"
 
-	"rookery/internal/derive/video/mp4"
 	"rookery/internal/derive/worker"
-	"rookery/internal/object"
 )
+
+// revision is part of every ID. Raise it when results change for another reason than the arguments.
+const revision = 1
 
 // Program is an installed ffmpeg.
 type Program struct {
@@ -21,32 +31,44 @@ type Program struct {
 }
 
 // Find looks for ffmpeg next to the node's binary and in PATH, and tries it. That takes about 0.3 s.
-func Find(context.Context) (*Program, error) { return nil, object.ErrCannotDerive }
-
-// Runner runs ffmpeg within the slots and the memory of a pool.
-type Runner struct {
-	Program *Program // nil if this node has none
-	Pool    *worker.Pool
-}
-
-// Source is a file, and the ffmpeg that must convert it.
-type Source struct {
-	Index     *mp4.Index
-	Ranges    mp4.Ranges // called only after the job has left the queue
-	ProgramID string
-}
-
-// Video returns segment n of a rendition.
-func (r Runner) Video(context.Context, Source, Rendition, int) (*worker.Output, error) {
-	return nil, object.ErrCannotDerive
-}
-
-// Init returns the init segment of a rendition.
-func (r Runner) Init(context.Context, Source, Rendition) (*worker.Output, error) {
-	return nil, object.ErrCannotDerive
-}
-
-// Frame returns the picture that a player shows at a time, as PNG.
-func (r Runner) Frame(context.Context, Source, time.Duration) (*worker.Output, error) {
-	return nil, object.ErrCannotDerive
+func Find(ctx context.Context) (*Program, error) {
+	path, err := worker.Find("ffmpeg")
+	if err != nil {
+		return nil, err
+	}
+	pool := worker.NewPool(worker.Options{
+		Limits: worker.Limits{Memory: 256 * mib, Workers: 1, Queue: 1, Timeout: time.Minute},
+	})
+	defer pool.Close()
+	try := func(input []byte, args []string) ([]byte, error) {
+		out, err := pool.Run(ctx, worker.Command{
+			Program: path, Args: args, Memory: 128 * mib, MaxOutput: mib,
+			Input: func(context.Context) ([][]byte, error) { return [][]byte{input}, nil },
+		})
+		if err != nil {
+			return nil, err
+		}
+		return out.Body, nil
+	}
+	versions, err := try(nil, []string{"-version"})
+	if err != nil {
+		return nil, fmt.Errorf("run %s: %w", path, err)
+	}
+	p := &Program{Path: path}
+	if _, err := fmt.Sscanf(string(versions), "ffmpeg version %s", &p.Version); err != nil {
+		return nil, fmt.Errorf("%s names no version of ffmpeg", path)
+	}
+	// Only its output has the version of x264, which is a library of its own.
+	plan := Plan{Width: 16, Height: 16, bitrate: 100_000, frameRate: 25, level: 30}
+	sample, err := try(make([]byte, 16*16), strings.Fields(
+		"-nostdin -v error -f rawvideo -pixel_format gray -video_size 16x16 -i pipe:0 "+plan.outputArgs(0, 0)))
+	if _, ok := errors.AsType[*worker.ExitError](err); ok {
+		p.CannotEncode = fmt.Errorf("%s is version %s, and must be 5.1 or later with libx264: %w", path, p.Version, err)
+	} else if err != nil {
+		return nil, fmt.Errorf("run %s: %w", path, err)
+	}
+	sum := sha256.Sum256(fmt.Appendln(nil,
+		revision, runtime.GOARCH, versions, sample, inputArgs, plan.outputArgs(0, 0), frameArgs(0, 0, 0)))
+	p.ID = fmt.Sprintf("%x", sum[:8])
+	return p, nil
 }

@@ -98,6 +98,6 @@ func (p *Plan) lowestLevel() int {
 // segmentBytes returns the size to which the encoder limits a segment. It begins each segment with a
 // buffer of one second, and counts every frame at the average rate.
 func (p *Plan) segmentBytes(frames int) int64 {
-	const tableBytes = 16 // for each frame
-	return int64(float64(p.bitrate)/8*(1+float64(frames)/p.frameRate)) + tableBytes*int64(frames)
+	const tableBytes, headerBytes = 16, 1024 // for each frame, and once
+	return int64(float64(p.bitrate)/8*(1+float64(frames)/p.frameRate)) + tableBytes*int64(frames) + headerBytes
 }
