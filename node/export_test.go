@@ -131,3 +131,19 @@ func (n *Node) JobReaders() (readers int) {
 	}
 	return readers
 }
+
+// AheadBacklog returns how many requests for variants without a reader are being sent, wait or run.
+func (n *Node) AheadBacklog() (count int) {
+	for _, l := range []*backlog{&n.variants.ahead.asking, &n.variants.ahead.making} {
+		l.mu.Lock()
+		count += len(l.keys)
+		l.mu.Unlock()
+	}
+	return count
+}
+
+// MaxAhead is the size of each backlog.
+const MaxAhead = maxAhead
+
+// AheadSlots returns how many jobs without a reader may run at once.
+func (n *Node) AheadSlots() int { return cap(n.variants.ahead.slots) }

@@ -46,6 +46,9 @@ func (d deriverOn) Derive(ctx context.Context, key object.Key, source object.Ori
 	if d.unchanged != nil && d.unchanged(source.Info) {
 		return &object.Derived{Unchanged: true}, nil
 	}
+	if _, description, ok := key.Spread(); ok {
+		return cutSlice(ctx, description, source)
+	}
 	// As for an image, the beginning is read first.
 	if _, err := readOriginal(ctx, source, 10); err != nil {
 		return nil, err

@@ -55,3 +55,23 @@ func TestErrorsOfVariantsAreSentUnchanged(t *testing.T) {
 		t.Errorf("got %v, want %v", err, object.ErrCannotDerive)
 	}
 }
+
+// A node of 0.2.0 would reject the flag.
+func TestNoReadAheadIsSentOnlyIfSupported(t *testing.T) {
+	got := make(chan bool, 1)
+	client, _ := startPair(t, func(_ context.Context, req *object.ReadRequest) (*object.Result, error) {
+		got <- req.NoReadAhead
+		return new(object.Result), nil
+	})
+	for _, want := range []bool{true, false} {
+		_, err := client.Open(t.Context(), "owner", &object.ReadRequest{Key: variantKey.Source(), HeadOnly: true, NoReadAhead: true})
+		if err != nil || <-got != want {
+			t.Fatalf("the flag is not %v: %v", want, err)
+		}
+		client.pool.mu.Lock()
+		for conn := range client.pool.all {
+			conn.variants = false
+		}
+		client.pool.mu.Unlock()
+	}
+}
