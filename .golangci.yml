@@ -153,7 +153,7 @@ linters:
             - "${base-path}/internal/listings/*.go"
             - "!$test"
           list-mode: lax
-          allow: [rookery/internal/object$, rookery/internal/derive/image/mark$, rookery/internal/derive/image/probe$, rookery/internal/derive/image/spec$, rookery/internal/s3api$, rookery/internal/netguard$, rookery/internal/obs, rookery/internal/savedtext, rookery/internal/duration$, rookery/internal/yatagarasu$, rookery/internal/cache$, rookery/internal/wire$]
+          allow: [rookery/internal/object$, rookery/internal/serve/hooks/expr$, rookery/internal/derive/image/mark$, rookery/internal/derive/image/probe$, rookery/internal/derive/image/spec$, rookery/internal/s3api$, rookery/internal/netguard$, rookery/internal/obs, rookery/internal/savedtext, rookery/internal/duration$, rookery/internal/yatagarasu$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: this package imports object and no other package}]
         origin:
           files: ["${base-path}/internal/origin/*.go", "!$test"]
@@ -212,8 +212,13 @@ linters:
         handlers:
           files: ["${base-path}/internal/serve/*/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/serve$, rookery/internal/serve/upload$, rookery/internal/object$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/auth/sigv4$, rookery/internal/audit$, rookery/internal/obs, rookery/internal/cache$, rookery/internal/wire$]
+          allow: [rookery/internal/serve$, rookery/internal/serve/upload$, rookery/internal/serve/hooks/expr$, rookery/internal/object$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/auth/sigv4$, rookery/internal/audit$, rookery/internal/obs, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: a handler reaches the node only through serve}]
+        expressions:
+          files: ["${base-path}/internal/serve/hooks/expr/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/object$, rookery/internal/s3api$]
+          deny: [{pkg: rookery, desc: "config imports expr, which knows only object and s3api"}]
         workers:
           files: ["${base-path}/internal/derive/*.go", "${base-path}/internal/derive/worker/*.go", "!$test"]
           list-mode: lax
@@ -366,6 +371,10 @@ linters:
           files: ["$all", "!$test", "!${base-path}/internal/derive/image/{codec,imagetest}/*.go"]
           list-mode: lax
           deny: [{pkg: github.com/gen2brain, desc: WebP and AVIF belong to codec}]
+        cel:
+          files: ["$all", "!$test", "!${base-path}/internal/serve/hooks/expr/*.go"]
+          list-mode: lax
+          deny: [{pkg: cel.dev, desc: CEL belongs to expr}]
         gofakes3:
           files: ["$all", "!$test", "!${base-path}/internal/s3demo/*.go"]
           list-mode: lax

@@ -118,7 +118,13 @@ func New(o Options) (*Core, error) {
 func chainOf(r *Route, sender *upload.Sender) serve.Chain {
 	rules := cors.New(r)
 	all := append([]serve.Middleware{rules.Middleware}, r.Middleware...)
-	all = append(all, delegate.New(r, sender), website.New(r), sender.Middleware(r))
+	if r.S3Access == nil {
+		all = append(all, website.New(r))
+	}
+	if r.Hooks != nil {
+		all = append(all, r.Hooks.Middleware)
+	}
+	all = append(all, delegate.New(r, sender), sender.Middleware(r))
 	return serve.Chain{Middleware: all, Options: rules.Options()}
 }
 

@@ -51,6 +51,8 @@ type Bucket struct {
 	OnWrite     bool    // cache what clients upload
 	Passthrough int     // 0: none; 1: lists; 2: all requests
 
+	Hooks Hooks
+
 	Images   Images
 	Compress Compress
 	Video    Video
@@ -150,6 +152,7 @@ func (b *Bucket) keys(c *Config) keys {
 			word[bool]{"reads", true}).shownIf(func() bool { return b.AuditReads }), "denied",
 			"`reads`: the audit log has every read of the bucket, not only refused ones"),
 		nested("ip_filter", part(b.IPFilter.keys())),
+		nested("hooks", b.hooksSection()),
 		nested("images", b.imagesSection()),
 		nested("video", b.Video.section()),
 		nested("compress", b.Compress.section()),

@@ -144,6 +144,13 @@ buckets:
     error_document: errors/404.html
     name_in_path: false
     s3_cors: true
+    hooks:
+      request:
+        - {match: "old/*", when: "host != 'a'", redirect: "'/new/' + key", status: 308}
+        - {rewrite: key}
+        - {if_missing: "'index.html'"}
+        - {deny: true}
+      response: [{match: "*.pdf", when: status < 400, set: {X-A: b}, compute: {X-Key: key}, remove: ["x-amz-meta-*"]}]
     s3: {bucket: other, anonymous: true}
     cache: {tag_header: []}
 `

@@ -136,6 +136,7 @@ func complete(file, bucket map[string]any) {
 		completeRouting(file, s3)
 	}
 	completeDerived(bucket)
+	completeHooks(bucket)
 	if bucket["passthrough"] == "all" {
 		inner(inner(bucket, "auth"), "jwt")
 	}
@@ -176,6 +177,23 @@ func complete(file, bucket map[string]any) {
 		issuer = inner(tokens, "issuers[]")
 	}
 	completeIssuer(issuer)
+}
+
+// completeHooks gives each hook one effect.
+func completeHooks(bucket map[string]any) {
+	hooks, _ := bucket["hooks"].(map[string]any)
+	if hooks["response"] != nil {
+		orElse(inner(hooks, "response[]"), map[string]any{"remove": []any{"Server"}})
+	}
+	if hooks["request"] == nil {
+		return
+	}
+	switch hook := inner(hooks, "request[]"); {
+	case hook["status"] != nil:
+		hook["redirect"] = "'/'"
+	case hook["match"] != nil, hook["when"] != nil:
+		hook["deny"] = true
+	}
 }
 
 // completeDerived adds the required keys of images and compress.

@@ -3,6 +3,7 @@ package config
 import (
 	"bytes"
 	"errors"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/goccy/go-yaml"
@@ -29,8 +30,9 @@ type document struct {
 	unusable   SecretFiles // the files with secrets that cause errors
 	anchors    map[string]ast.Node
 	sections   []*section
-	old        bool // it is a file of Yatagarasu, whatever it says
-	translated bool // the text is the translation of an old file
+	lines      []string // of the text
+	old        bool     // it is a file of Yatagarasu, whatever it says
+	translated bool     // the text is the translation of an old file
 }
 
 // start is the position of errors about the whole file.
@@ -42,6 +44,7 @@ func (d *document) open(text []byte) *section {
 	if !d.checkText(text) {
 		return nil
 	}
+	d.lines = strings.Split(string(text), "\n")
 	tokens := lexer.Tokenize(string(protect(text)))
 	if !d.checkSize(tokens) || !d.checkSpaces(tokens) {
 		return nil

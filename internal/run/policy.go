@@ -57,6 +57,9 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 			IndexDocument: b.IndexDocument, ErrorDocument: b.ErrorDocument, PlusIsSpace: b.PlusIsSpace,
 			Variants: []serve.Middleware{compress.New(compress.Options(b.Compress))},
 		})
+		if _, err := n.addHooks(&p.Routes[i], b); err != nil {
+			return gateway.Policy{}, nil, err
+		}
 		if err := n.addImages(ctx, &p.Routes[i], &b.Images); err != nil {
 			return gateway.Policy{}, nil, fmt.Errorf("bucket %s: images: %w", b.Name, err)
 		}

@@ -72,16 +72,21 @@ func (x *Exchange) callGuard(ctx context.Context, op *s3api.Operation, form auth
 		err = &auth.Denied{Reason: auth.NoCredentials}
 	}
 	if denied, ok := errors.AsType[*auth.Denied](err); ok {
-		refusal := x.deny(denied, entryOf(b, op))
-		if p := challenge(denied, b.Bucket); b.BearerChallenge && p != nil {
-			return nil, p
-		}
-		return nil, refusal
+		return nil, x.denyOrChallenge(denied, op)
 	}
 	if err == nil {
 		x.auditRead(op.Right, who)
 	}
 	return who, err
+}
+
+// denyOrChallenge is Deny for a refusal of the guard, which may be answered with a request for a token.
+func (x *Exchange) denyOrChallenge(denied *auth.Denied, op *s3api.Operation) error {
+	refusal := x.deny(denied, entryOf(x.Bucket, op))
+	if p := challenge(denied, x.Bucket.Bucket); x.Bucket.BearerChallenge && p != nil {
+		return p
+	}
+	return refusal
 }
 
 // Payload returns the body of an authorised write, which fails to read if it does not match the request's signature.

@@ -33,6 +33,9 @@ func (x *Exchange) CopySource(ctx context.Context, values []string) (*object.Key
 	request := x.Request.ForGuard(from, s3api.Right{Action: auth.Read, Name: key.Name})
 	entry := audit.Entry{Bucket: key.Bucket, Action: auth.Read.String(), Key: key.Name, Version: key.Version}
 	who, err := from.Guard.Authorize(ctx, &request)
+	if err == nil {
+		err = x.checkRead(from, &request, who)
+	}
 	if denied, ok := errors.AsType[*auth.Denied](err); ok {
 		return nil, x.deny(denied, entry)
 	}

@@ -92,6 +92,11 @@ func (c *Core) Serve(ctx context.Context, x *Exchange) {
 	if err != nil {
 		x.refuse(ctx, err)
 	}
+	if err := x.hookResponse(); err != nil {
+		x.drop() // an error document too
+		x.refuse(ctx, err)
+		_ = x.hookResponse() // the hooks that work still apply
+	}
 	if !x.ofObject() && x.Status != s3api.StatusClientGone {
 		x.Header = x.completeHeader(x.Header)
 	}
@@ -142,14 +147,15 @@ func (c *Core) route(ctx context.Context, x *Exchange, inFlight int64) (err erro
 	case virtual || t.Path != "/":
 		return s3api.ErrNoSuchBucket
 	}
+	if r.plusIsSpace = bucket != nil && bucket.PlusIsSpace; r.plusIsSpace {
+		name = t.WithSpaces(name)
+	}
+	x.requested.Name = name // for the hooks of a response that no handler makes
 	if err := c.shed(p, inFlight); err != nil {
 		return err
 	}
 	if err := x.admitToBucket(); err != nil {
 		return err
-	}
-	if r.plusIsSpace = bucket != nil && bucket.PlusIsSpace; r.plusIsSpace {
-		name = t.WithSpaces(name)
 	}
 	return x.dispatch(ctx, name)
 }

@@ -13,7 +13,7 @@ func (x *Exchange) HeaderFields() []object.Field {
 	}
 	h := headerBuilder{fieldText: fieldText{make([]byte, 0, 64)}}
 	x.buildObjectHeader(&h)
-	return h.fields
+	return x.edits.apply(h.fields)
 }
 
 // AppendHeader appends the header as the lines of HTTP/1.1. now is the Date of responses that have none of their own.
@@ -26,6 +26,9 @@ func (x *Exchange) AppendHeader(dst []byte, now string) []byte {
 	}
 	h := headerBuilder{fieldText: fieldText{dst}, asLines: true}
 	x.buildObjectHeader(&h)
+	if !x.edits.isEmpty() {
+		return x.edits.applyToLines(h.bytes, len(dst))
+	}
 	return h.bytes
 }
 
@@ -61,7 +64,7 @@ func (x *Exchange) withoutSignedDate(lasting []object.Field) []object.Field {
 func (x *Exchange) completeHeader(fields []object.Field) []object.Field {
 	h := headerBuilder{fields: x.keepPrivate(fields)}
 	x.addRequestFields(&h)
-	return h.fields
+	return x.edits.apply(h.fields)
 }
 
 // addRequestFields adds the fields that depend on the request and not on the response.

@@ -123,7 +123,7 @@ func (x *Exchange) admitToBucket() error {
 // countIdentity counts an authorised request against the limits of its identity.
 func (x *Exchange) countIdentity(who *auth.Identity) error {
 	t := &x.charges
-	if who.Anonymous() || who.Bearer() || t.node == nil && t.bucket == nil {
+	if who.Anonymous() || who.Bearer() || t.node == nil && t.bucket == nil || t.who != (limit.Who{}) {
 		return nil
 	}
 	t.who = limit.Who{Scheme: who.Scheme, Issuer: who.Issuer, Subject: who.Subject}

@@ -117,6 +117,8 @@ type Route struct {
 	// Variants are handlers for the reads of objects. They run in this order, after the client is authorised for the
 	// final name, and may set Exchange.Variant. nil elements are skipped.
 	Variants []Middleware
+	// Hooks are the operator's own rules; nil for none.
+	Hooks Hooks
 	// Originals withholds objects from most clients; nil withholds none.
 	Originals Originals
 }

@@ -20,6 +20,8 @@ func Read(ctx context.Context, x *Exchange) error {
 		return x.Op.Err
 	case x.Op.Kind == s3api.GetObject:
 		return x.Bucket.reader.Serve(ctx, x)
+	case x.Op.Kind == s3api.GetAttributes && x.IsWithheld(): // they have the checksums of the original
+		return x.DenyOriginal()
 	case x.Op.Kind.IsForS3():
 		return s3api.ErrNotImplemented
 	case x.Op.Kind == s3api.HeadBucket, x.Op.Kind == s3api.GetLocation:
@@ -99,7 +101,7 @@ func (x *Exchange) OpenOther(ctx context.Context, read *object.ReadRequest) *obj
 	b := x.Bucket
 	request := x.Request.ForGuard(b, s3api.Right{Action: auth.Read, Name: read.Key.Name})
 	who, err := b.Guard.Authorize(ctx, &request)
-	if err != nil || x.withholds(b, &request, who) {
+	if err != nil || x.checkRead(b, &request, who) != nil || x.withholds(b, &request, who) {
 		return nil
 	}
 	x.keepPrivateFor(b, &request, who)

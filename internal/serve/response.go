@@ -38,6 +38,8 @@ type Response struct {
 	checksums bool // the client asked for them
 	signed    bool // the request has an AWS signature, checked or not
 
+	edits HeaderEdits
+
 	vary        string // the request fields that handlers have used
 	neverPublic bool   // Private applies even to an object that is marked public
 }
@@ -63,6 +65,8 @@ func (x *Exchange) Respond(status int, text string, header ...object.Field) {
 // BeginEarly sends a 200 with that header through x.Early.
 func (x *Exchange) BeginEarly(header []object.Field) {
 	x.Event.Answered = x.core.now()
+	x.Status, x.Header = http.StatusOK, header
+	_ = x.hookResponse() // it fails again when the response is complete
 	x.Header = x.completeHeader(header)
 	x.Early.Begin(x)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"net/netip"
+	"strings"
 	"time"
 
 	"rookery/internal/auth"
@@ -42,6 +43,11 @@ func (x *Exchange) IsSignedForAWS() bool {
 // Vary adds a request field's name to the Vary of the response, whatever its status.
 func (x *Exchange) Vary(name string) {
 	if x.vary != "" {
+		for listed := range strings.SplitSeq(x.vary, ", ") {
+			if listed == name {
+				return
+			}
+		}
 		name = x.vary + ", " + name
 	}
 	x.vary = name

@@ -54,6 +54,9 @@ func (h *handler) writeSigned(ctx context.Context, x *serve.Exchange, q *signedR
 	if x.Request.BodyBytes < 0 && q.signs("Transfer-Encoding") {
 		q.write.Length = -1
 	}
+	if err := x.CheckWrite(ctx, &q.write, body.Length); err != nil {
+		return err
+	}
 	return h.passOn(ctx, x, q)
 }
 
@@ -86,6 +89,9 @@ func refuseSource(x *serve.Exchange, sources []string) error {
 		if err != nil || x.RefusesName(source.Bucket+"/"+source.Name) {
 			return s3api.InvalidArgument("Invalid copy source object key", "x-amz-copy-source", sources[0])
 		}
+	}
+	if err := x.RefuseDeniedSource(sources); err != nil {
+		return err
 	}
 	return x.RefuseWithheldSource(sources)
 }

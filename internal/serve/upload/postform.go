@@ -54,6 +54,9 @@ func (s *Sender) serveForm(ctx context.Context, x *serve.Exchange) error {
 	if err != nil {
 		return BodyError(x, err)
 	}
+	if err := x.CheckWrite(ctx, write, write.Length); err != nil {
+		return err
+	}
 	if err := s.Send(ctx, x, write); err != nil {
 		return err
 	}

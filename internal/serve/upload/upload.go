@@ -110,6 +110,9 @@ func (s *Sender) serveWrite(ctx context.Context, x *serve.Exchange) error {
 			return err
 		}
 	}
+	if err := x.CheckWrite(ctx, write, write.Length); err != nil {
+		return err
+	}
 	return s.Send(ctx, x, write)
 }
 

@@ -1,0 +1,153 @@
+package config
+
+import (
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/goccy/go-yaml"
+
+	"rookery/internal/serve/hooks/expr"
+)
+
+// Hooks are a bucket's own rules for requests and responses. Their expressions are in CEL, and have been checked.
+type Hooks struct {
+	Request  []RequestHook // the first that matches applies
+	Response []ResponseHook
+}
+
+// RequestHook has one of Rewrite, Redirect, IfMissing, Transform and Deny.
+type RequestHook struct {
+	Match, When                  string
+	Rewrite, Redirect, IfMissing string
+	Transform                    string
+	Status                       int // of Redirect
+	Deny                         bool
+}
+
+// ResponseHook changes header fields. Their names are as in the file.
+type ResponseHook struct {
+	Match, When string
+	Set         map[string]string
+	Compute     map[string]string
+	Remove      []string
+}
+
+// mostHooks bounds the work of one request, together with the cost of each expression.
+const mostHooks = 256
+
+func (b *Bucket) hooksSection() value {
+	return part(keys{
+		nested("request", list(&b.Hooks.Request, b.requestHookKeys, b.checkRequestHook)),
+		nested("response", list(&b.Hooks.Response, b.responseHookKeys, checkResponseHook)),
+	}, func(s *section) {
+		if len(b.Hooks.Request)+len(b.Hooks.Response) > mostHooks {
+			s.doc.fail(s.at, "%s: want at most %d hooks", s.name(), mostHooks)
+		}
+	})
+}
+
+func (b *Bucket) requestHookKeys(h *RequestHook) keys {
+	return keys{
+		key("match", text(&h.Match, namePattern, "").as("", "every name"), `"old/*"`,
+			"Names of objects as the client sent them, in which `*` stands for any text, slashes included. "+
+				"The first hook that matches applies. See [hooks](hooks.md)"),
+		key("deny", boolean(&h.Deny, false).shownIf(func() bool { return h.Deny }), "true",
+			"Refuse the request with 403"),
+		key("when", b.expression(&h.When, func() expr.Kind {
+			if h.Deny {
+				return expr.DenyCondition
+			}
+			return expr.RequestCondition
+		}), `"key.endsWith('.png')"`, "A condition that must hold too"),
+		key("rewrite", b.expression(&h.Rewrite, always(expr.Name)), `"'new/' + key.substring(4)"`,
+			"The name of the object to read instead. The access rules apply to it"),
+		key("redirect", b.expression(&h.Redirect, always(expr.Location)), `"'/new/' + key.substring(4)"`,
+			"The path or URL to send the client to"),
+		key("status", units(&h.Status, 1, http.StatusFound, 301, 308).as("301, 302, 303, 307 or 308", "").
+			shownIf(func() bool { return h.Redirect != "" }), "308", "The status of `redirect`"),
+		key("if_missing", b.expression(&h.IfMissing, always(expr.Name)), `"'index.html'"`,
+			"The name of the object to read if the bucket does not have the requested one"),
+		key("transform", text(&h.Transform, named, ""), "redact",
+			"One of the bucket's `transforms`, whose result clients get in place of the object"),
+	}
+}
+
+func (b *Bucket) checkRequestHook(h *RequestHook, s *section) {
+	effects := slices.DeleteFunc([]string{"rewrite", "redirect", "if_missing", "transform", "deny"},
+		func(key string) bool { return !s.has(key) || key == "deny" && !h.Deny })
+	switch {
+	case s.off:
+	case len(effects) != 1:
+		s.doc.fail(s.at, "%s: want one of rewrite, redirect, if_missing, transform and deny: true", s.name())
+	case s.has("status") && effects[0] != "redirect":
+		s.fail("status", "is only for redirect")
+	case h.Status > http.StatusSeeOther && h.Status < http.StatusTemporaryRedirect:
+		s.fail("status", "want 301, 302, 303, 307 or 308")
+	case b.Auth.S3.Enabled && effects[0] != "deny" && effects[0] != "transform":
+		s.fail(effects[0], "never applies with auth.s3, where every request has an AWS signature")
+	}
+}
+
+func (b *Bucket) responseHookKeys(h *ResponseHook) keys {
+	return keys{
+		key("match", text(&h.Match, namePattern, "").as("", "every name"), `"*.html"`,
+			"Final names of objects. All hooks that match apply in their order, to errors too"),
+		key("when", b.expression(&h.When, always(expr.ResponseCondition)), `"status < 400"`,
+			"A condition that must hold too"),
+		key("set", headerMap(&h.Set, "text", func(to *string) value { return text(to, plainText, "") }),
+			`{X-Frame-Options: DENY}`, "Headers to add or replace"),
+		key("compute", headerMap(&h.Compute, "expression", func(to *string) value {
+			return b.expression(to, always(expr.HeaderValue))
+		}), `{X-Object: key}`, "Headers whose values are computed. An empty result changes nothing"),
+		key("remove", texts(&h.Remove, quoted("header name", expr.CheckRemove)), `["x-amz-meta-*"]`,
+			"Headers to leave out. A name may end in `*`"),
+	}
+}
+
+func checkResponseHook(h *ResponseHook, s *section) {
+	if !s.off && !s.has("set") && !s.has("compute") && !s.has("remove") {
+		s.doc.fail(s.at, "%s: want set, compute or remove", s.name())
+	}
+	var seen []string
+	for _, name := range slices.Concat(slices.Sorted(maps.Keys(h.Set)), slices.Sorted(maps.Keys(h.Compute))) {
+		if slices.Contains(seen, strings.ToLower(name)) {
+			s.doc.fail(s.at, "%s: sets %s twice", s.name(), name)
+		}
+		seen = append(seen, strings.ToLower(name))
+	}
+}
+
+// headerMap is a map from the names of headers that hooks may set to values of a kind.
+func headerMap(to *map[string]string, kind string, valueOf func(to *string) value) value {
+	return value{
+		field: to, kind: "map of header names to " + kind, initial: "none",
+		schema: schema{"type": []string{"object", "null"}, "additionalProperties": schema{"type": "string"}},
+		read: func(s *section, key string) {
+			s = s.section(key)
+			for _, name := range s.order {
+				if problem := expr.CheckSet(name); problem != "" && !s.off {
+					s.doc.fail(s.keyAt(name), "%s: %s %s", s.name(), strconv.Quote(name), problem)
+				}
+				var text string
+				valueOf(&text).read(s, name)
+				if *to == nil {
+					*to = map[string]string{}
+				}
+				(*to)[name] = text
+			}
+		},
+		shown: func() any {
+			if len(*to) == 0 {
+				return nil
+			}
+			var all yaml.MapSlice
+			for _, name := range slices.Sorted(maps.Keys(*to)) {
+				all = append(all, yaml.MapItem{Key: name, Value: escape((*to)[name])})
+			}
+			return all
+		},
+	}
+}

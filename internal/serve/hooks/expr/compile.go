@@ -1,0 +1,133 @@
+// Package expr compiles and evaluates the CEL expressions of hooks, and says which header fields hooks may change. It
+// imports nothing of the request path, so that the configuration can report errors at their positions.
+package expr
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+
+	"cel.dev/cel-go/cel"
+	"cel.dev/cel-go/common"
+	"cel.dev/cel-go/common/cost"
+	"cel.dev/cel-go/common/types"
+	"cel.dev/cel-go/common/types/ref"
+	"cel.dev/cel-go/ext"
+
+	"rookery/internal/object"
+	"rookery/internal/s3api"
+)
+
+// Kind is the purpose of an expression. It decides its variables and its type.
+type Kind uint8
+
+// The kinds.
+const (
+	RequestCondition  Kind = iota // `when` of a request hook
+	DenyCondition                 // `when` of a hook that denies; it also sees what is uploaded
+	ResponseCondition             // `when` of a response hook
+	Name                          // an object's name
+	Location                      // the target of a redirect
+	HeaderValue                   // the value of a response's field
+)
+
+func (k Kind) isCondition() bool { return k <= ResponseCondition }
+
+// Error is a fault in an expression.
+type Error struct {
+	Offset  int // in characters from the expression's start
+	Message string
+}
+
+func (e *Error) Error() string { return fmt.Sprintf("character %d: %s", e.Offset+1, e.Message) }
+
+// Program is a compiled expression. It is safe for concurrent use.
+type Program struct {
+	Reads   Reads
+	kind    Kind
+	program cel.Program
+}
+
+// The limits of an expression and of its inputs. The estimate of its cost assumes them.
+const (
+	maxSource  = 4096 // characters
+	maxText    = 8192 // bytes of a parameter or a header field
+	maxEntries = 256  // parameters of a query
+	// maxCost is in CEL's units, which are about one operation, or ten characters that are compared.
+	maxCost = 1_000_000
+)
+
+// environment is made at the first use, so that a node without hooks does not pay for it.
+var environment = sync.OnceValues(func() (*cel.Env, error) {
+	texts := cel.MapType(cel.StringType, cel.StringType)
+	return cel.NewEnv(
+		cel.Variable("action", cel.StringType), cel.Variable("key", cel.StringType),
+		cel.Variable("host", cel.StringType), cel.Variable("address", cel.StringType),
+		cel.Variable("query", texts), cel.Variable("headers", texts),
+		cel.Variable("claims", cel.MapType(cel.StringType, cel.DynType)),
+		cel.Variable("content_type", cel.StringType), cel.Variable("content_length", cel.IntType),
+		cel.Variable("status", cel.IntType), cel.Variable("object", texts),
+		cel.OptionalTypes(), ext.Strings(), ext.Network(), cel.CrossTypeNumericComparisons(true),
+		cel.Function("escape", cel.Overload("escape_string", []*cel.Type{cel.StringType}, cel.StringType,
+			cel.UnaryBinding(func(text ref.Val) ref.Val {
+				return types.String(s3api.Escape(unmask(string(text.(types.String)))))
+			}))),
+		cel.ASTValidators(cel.ValidateRegexLiterals(), cel.ValidateDurationLiterals(), cel.ValidateTimestampLiterals()),
+		cel.ParserExpressionSizeLimit(maxSource), cel.ParserRecursionLimit(64),
+	)
+})
+
+// Compile checks an expression and its cost. The error is an *Error.
+func Compile(source string, kind Kind) (*Program, error) {
+	env, err := environment()
+	if err != nil {
+		return nil, &Error{Message: err.Error()}
+	}
+	checked, issues := env.Compile(source)
+	if issues.Err() != nil {
+		first := issues.Errors()[0]
+		offset, _ := common.NewTextSource(source).LocationOffset(first.Location)
+		return nil, &Error{Offset: max(0, int(offset)), Message: strings.TrimSuffix(first.Message, " (in container '')")}
+	}
+	want := cel.StringType
+	if kind.isCondition() {
+		want = cel.BoolType
+	}
+	if got := checked.OutputType(); !got.IsExactType(want) && !got.IsExactType(cel.DynType) {
+		return nil, &Error{Message: fmt.Sprintf("want an expression of the type %s, got %s", want, got)}
+	}
+	p := &Program{kind: kind}
+	if p.Reads, err = readsOf(checked.NativeRep(), kind); err != nil {
+		return nil, err
+	}
+	if estimate, err := env.EstimateCost(checked, sizes{}); err != nil || estimate.Max > maxCost {
+		return nil, &Error{Message: "may take too long for each request: " +
+			"use fewer loops, shorter patterns, or several hooks with match"}
+	}
+	if p.program, err = env.Program(checked, cel.EvalOptions(cel.OptOptimize)); err != nil {
+		return nil, &Error{Message: err.Error()}
+	}
+	return p, nil
+}
+
+// sizes gives CEL's estimate the greatest sizes of the inputs. Without them every estimate is unbounded.
+type sizes struct{}
+
+func (sizes) EstimateSize(node cost.AstNode) *cost.SizeEstimate {
+	path := node.Path()
+	switch kind := node.Type().Kind(); {
+	case len(path) == 1 && path[0] == "key":
+		return &cost.SizeEstimate{Max: object.MaxNameBytes}
+	case kind == types.MapKind, kind == types.ListKind:
+		return &cost.SizeEstimate{Max: maxEntries}
+	case kind == types.DynKind: // a claim, which may be a text or a list
+		return &cost.SizeEstimate{Max: object.MaxNameBytes}
+	case kind == types.StringKind, kind == types.BytesKind, kind == types.OpaqueKind:
+		return &cost.SizeEstimate{Max: maxText}
+	}
+	return nil
+}
+
+func (sizes) EstimateCallCost(string, string, *cost.AstNode, []cost.AstNode) *cost.CallEstimate {
+	return nil
+}

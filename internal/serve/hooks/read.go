@@ -1,0 +1,178 @@
+package hooks
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"rookery/internal/auth"
+	"rookery/internal/object"
+	"rookery/internal/s3api"
+	"rookery/internal/serve"
+	"rookery/internal/serve/hooks/expr"
+	"rookery/internal/serve/upload"
+)
+
+// Middleware applies the request hooks to the requests that change nothing. Writes get to CheckWrite.
+func (h *Hooks) Middleware(next serve.Handler) serve.Handler {
+	if h.effects == 0 {
+		return next
+	}
+	return serve.HandlerFunc(func(ctx context.Context, x *serve.Exchange) error {
+		if serve.IsWrite(x.Request.Method) {
+			return next.Serve(ctx, x)
+		}
+		d, err := h.decideRead(ctx, x)
+		switch {
+		case err != nil:
+			x.CORS.AddFields(ctx, x, false)
+			return err
+		case d.is(redirect):
+			x.CORS.AddFields(ctx, x, false)
+			x.Respond(d.hook.status, "",
+				object.Field{Name: "Location", Value: d.target}, object.Field{Name: "Content-Length", Value: "0"})
+			return nil
+		case d.is(rewrite):
+			rename(x, d.target)
+		case d.is(fallback):
+			return h.serveWithFallback(ctx, x, next, d)
+		}
+		return next.Serve(ctx, x)
+	})
+}
+
+// decideRead identifies the client if a hook may apply, and then evaluates the hooks. It returns the error for a
+// request that is denied.
+func (h *Hooks) decideRead(ctx context.Context, x *serve.Exchange) (d decision, err error) {
+	right := rightOf(&x.Op)
+	page := right.Name // differs from the name as sent for an index document
+	if x.Op.Name != "" {
+		right.Name = x.RequestedName()
+	}
+	if err := h.checkName(right.Name); err != nil {
+		return d, err
+	}
+	effects := effectsOn(x)
+	mayApply := h.mark(x, right.Name, effects)
+	if mayDenyPage := isOther(page, right.Name) && h.markDeny(x, page); !mayApply && !mayDenyPage {
+		return d, nil
+	}
+	var who *auth.Identity
+	if x.Bucket.S3Access == nil {
+		if who, err = x.Identify(ctx); err != nil {
+			return d, err
+		}
+	}
+	if who != nil && who.Bearer() { // the signature covers the name
+		effects &= deny | transform
+	}
+	in := newInput(x, right.Action, right.Name)
+	defer release(in)
+	in.Claims = claimsOf(who)
+	if d, err = h.decide(in, effects); err == nil {
+		err = h.checkPage(in, &d, page, who)
+	}
+	return d, refusal(x, err, right)
+}
+
+// checkPage counts a decision, and returns an *auth.Denied if it denies the request, or a hook denies the page.
+func (h *Hooks) checkPage(in *expr.Input, d *decision, page string, who *auth.Identity) error {
+	if d.hook != nil && !d.is(fallback) {
+		d.hook.applied.Inc()
+	}
+	switch {
+	case d.is(deny):
+		return &auth.Denied{Reason: deniedReason, Who: who}
+	case d.is(rewrite | redirect), !isOther(page, in.Key):
+		return nil
+	}
+	in.Key = page
+	return h.check(in, who)
+}
+
+// isOther reports whether a store may read another object for a page than the one with the name as sent.
+func isOther(page, sent string) bool { return page != sent || shortest(page) != page }
+
+// refusal records an *auth.Denied and returns the client's error for it. Other errors stay as they are.
+func refusal(x *serve.Exchange, err error, right s3api.Right) error {
+	if denied, ok := errors.AsType[*auth.Denied](err); ok {
+		return x.DenyRight(denied, right)
+	}
+	return err
+}
+
+// rightOf returns the action and the key that hooks see of a request that changes nothing.
+func rightOf(op *s3api.Operation) s3api.Right {
+	if op.Kind.IsForS3() && op.Kind != s3api.ListParts {
+		return upload.ReadRight(op)
+	}
+	return op.Right
+}
+
+// effectsOn returns the effects that hooks can have on a request that changes nothing.
+func effectsOn(x *serve.Exchange) effect {
+	op, effects := &x.Op, deny
+	switch op.Kind {
+	case s3api.GetObject:
+		effects |= rewrite | redirect | fallback | transform
+	case s3api.ListObjects, s3api.HeadBucket:
+		if !s3api.IsAPIQuery(s3api.ListObjects, x.Target.Query) { // a browser asks for the root
+			effects |= redirect
+		}
+	}
+	if x.Bucket.S3Access != nil || x.IsSignedForAWS() { // S3 clients expect exactly the object that they name
+		effects &= deny | transform
+	}
+	return effects
+}
+
+// rename makes the request a read of another object, which the guard then decides about.
+func rename(x *serve.Exchange, name string) { x.Op.Name, x.Op.Right.Name = name, name }
+
+// serveWithFallback answers with the decision's target if the client may read the object and S3 does not have it.
+func (h *Hooks) serveWithFallback(ctx context.Context, x *serve.Exchange, next serve.Handler, d decision) error {
+	fields := len(x.ExtraHeader)
+	err := next.Serve(ctx, x)
+	if !isMissing(err) || x.Op.Version != "" || x.Op.Name == d.target || h.isFolder(ctx, x) {
+		return err
+	}
+	right := s3api.Right{Action: auth.Read, Name: d.target}
+	request := x.Request.ForGuard(x.Bucket, right)
+	if err := h.CheckRead(x, &request, x.Identity()); err != nil {
+		return refusal(x, err, right)
+	}
+	d.hook.applied.Inc()
+	x.ExtraHeader = x.ExtraHeader[:fields]
+	x.ForgetRead()
+	rename(x, d.target)
+	return next.Serve(ctx, x)
+}
+
+// isMissing reports whether S3 has no such object. It answers 403 instead of 404 if the node may not list the bucket.
+// Refusals of the node itself are other errors.
+func isMissing(err error) bool {
+	refused, ok := errors.AsType[*object.OriginError](err)
+	return ok && (refused.Status == http.StatusNotFound || refused.Status == http.StatusForbidden)
+}
+
+// isFolder reports whether the missing object is a folder with an index document, to which the website redirects.
+func (h *Hooks) isFolder(ctx context.Context, x *serve.Exchange) bool {
+	if !x.IsPage || h.index == "" || x.IsRenamed() {
+		return false
+	}
+	key := object.Key{Name: x.Op.Name + "/" + h.index}
+	index := x.OpenOther(ctx, &object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true})
+	if index != nil && index.Body != nil {
+		_ = index.Body.Close() // its error does not matter
+	}
+	return index != nil
+}
+
+// CheckRead applies the hooks that deny to a fallback, a document of a website, or the source of a copy.
+func (h *Hooks) CheckRead(x *serve.Exchange, r *auth.Request, who *auth.Identity) error {
+	h.markDeny(x, r.Name)
+	h.mark(x, r.Name, transform)
+	in := inputOfRead(r, who)
+	defer release(in)
+	return h.check(in, who)
+}
