@@ -55,7 +55,9 @@ type Bucket struct {
 
 	Images   Images
 	Compress Compress
-	Video    Video
+
+	Transforms map[string]Transform // by name
+	Video      Video
 }
 
 // OriginID identifies the bucket's objects on all nodes: buckets with equal origin IDs share their cached
@@ -156,6 +158,7 @@ func (b *Bucket) keys(c *Config) keys {
 		nested("images", b.imagesSection()),
 		nested("video", b.Video.section()),
 		nested("compress", b.Compress.section()),
+		nested("transforms", transformMap(&b.Transforms)),
 	}, obsolete("buckets")...)
 }
 

@@ -99,6 +99,7 @@ func readConfig(root *section) *Config {
 	server, cluster := root.section("server"), root.section("cluster")
 	checkRoutes(buckets, c)
 	checkMarkSources(buckets, c)
+	checkTransforms(buckets, c)
 	warnHidden(server, buckets, c)
 	warnNameInPath(buckets, c)
 	if len(root.doc.errors) == 0 { // otherwise buckets may be incomplete

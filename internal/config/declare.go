@@ -34,6 +34,7 @@ type value struct {
 	schema  schema
 	keys    keys    // the keys of a section, or of each section in a list
 	isList  bool    // a list of sections
+	isMap   bool    // sections under names that the file chooses
 	oldKeys keys    // the keys of the section that Yatagarasu has here
 	outcome outcome // of a key of Yatagarasu
 	why     string  // the reason for the outcome

@@ -209,6 +209,9 @@ func completeDerived(bucket map[string]any) {
 	if compress, ok := bucket["compress"].(map[string]any); ok {
 		compress["enabled"] = true
 	}
+	if transforms, ok := bucket["transforms"].(map[string]any); ok {
+		orElse(inner(transforms, "NAME"), map[string]any{"url": "http://redact:8000/"})
+	}
 	images, ok := bucket["images"].(map[string]any)
 	if !ok {
 		return

@@ -82,6 +82,8 @@ func declaredIn(path string, keys keys, live bool) (all []declared) {
 		switch {
 		case k.keys == nil:
 			all = append(all, declared{path + k.name, k, may})
+		case k.isMap:
+			all = append(all, declaredIn(path+k.name+".NAME.", k.keys, may)...)
 		case k.isList:
 			all = append(all, declaredIn(path+k.name+"[].", k.keys, may)...)
 		default:

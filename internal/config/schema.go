@@ -66,6 +66,9 @@ func (k *keySpec) jsonSchema() schema {
 		if k.isList {
 			all = listOf(all)
 		}
+		if k.isMap {
+			all = schema{"type": []string{"object", "null"}, "additionalProperties": all}
+		}
 	}
 	if k.oldKeys != nil {
 		all = schema{"anyOf": []schema{all, schemaOf(k.oldKeys)}}

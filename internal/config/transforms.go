@@ -1,0 +1,127 @@
+package config
+
+import (
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/goccy/go-yaml"
+
+	"rookery/internal/s3api"
+)
+
+// Transform is a service that makes another object from an object's bytes.
+type Transform struct {
+	URL     Secret
+	Version string
+	// Params has the values that clients may choose for each parameter. The first is the default.
+	Params              map[string][]string
+	MaxInput, MaxOutput int64 // bytes
+	Timeout             time.Duration
+	MaxConcurrent       int // calls of one node
+}
+
+// mostParams bounds the length of a variant's description.
+const mostParams = 8
+
+func (t *Transform) keys() keys {
+	return keys{
+		key("url", secret(&t.URL, checkServiceURL).must(), "http://redact:8000/",
+			"The service, which gets each object in a POST. The URL may contain a secret: it is never printed. "+
+				"See [hooks](hooks.md)"),
+		key("version", text(&t.Version, named, "1"), `"3"`,
+			"Change it when the service gives other results. Stored results of other versions and URLs are not used"),
+		key("params", mapOf(&t.Params, readParam, showParam).described("map of lists",
+			schema{"additionalProperties": listOf(schema{"type": "string"})}).after(t.checkParams), "{lang: [en, de]}",
+			"Up to 8 query parameters, each with the values that clients may choose. The first value is the default"),
+		key("max_input", size(&t.MaxInput, 64*mib, 1, 64*gib), "1GiB", "Larger objects get 413"),
+		key("max_output", size(&t.MaxOutput, 64*mib, 1, gib), "8MiB",
+			"A larger result is a failure, and the client gets 502. Results count in `derive.memory`"),
+		key("timeout", duration(&t.Timeout, 30*time.Second, 100*time.Millisecond, time.Hour), "1m",
+			"Limit on one call, from connecting to the last byte, and again on the wait for its turn"),
+		key("max_concurrent", integer(&t.MaxConcurrent, 8, 1024), "2",
+			"Calls that each node makes at once. Up to `derive.queue` more wait, and further ones get 503"),
+	}
+}
+
+func transformMap(to *map[string]Transform) value {
+	v := mapOf(to,
+		func(s *section, name string) Transform { return *readNew(s.section(name), (*Transform).keys) },
+		func(t Transform) any { return t.keys().shown() })
+	v.keys, v.isMap = new(Transform).keys(), true
+	return v
+}
+
+// mapOf is a section whose keys are names that the file chooses.
+func mapOf[T any](to *map[string]T, read func(s *section, name string) T, show func(T) any) value {
+	return value{
+		field: to, initial: "none", schema: schema{"type": []string{"object", "null"}},
+		read: func(s *section, key string) {
+			s = s.section(key)
+			for _, name := range s.order {
+				if _, problem := named.check(name); problem != "" {
+					s.doc.fail(s.keyAt(name), "%s: %s", s.name(), problem)
+				}
+				if *to == nil {
+					*to = map[string]T{}
+				}
+				(*to)[name] = read(s, name)
+			}
+		},
+		shown: func() any {
+			if len(*to) == 0 {
+				return nil
+			}
+			var all yaml.MapSlice
+			for _, name := range slices.Sorted(maps.Keys(*to)) {
+				all = append(all, yaml.MapItem{Key: name, Value: show((*to)[name])})
+			}
+			return all
+		},
+	}
+}
+
+var paramValue = matching("text", func(text string) bool { return len(text) <= 128 }, "want at most 128 bytes")
+
+func readParam(s *section, name string) (values []string) {
+	texts(&values, paramValue).read(s, name)
+	read := s3api.Parse(&s3api.Request{Method: http.MethodGet, Name: "key", Query: name + "=1"})
+	switch {
+	case name == "transform", s3api.IsAmz(name), read.Kind != s3api.GetObject, !read.HasUnknown:
+		s.fail(name, "the parameter has another meaning in a request: choose another name")
+	case s.isEmpty(name):
+		s.fail(name, "want at least one value")
+	}
+	return values
+}
+
+func showParam(values []string) any { return mapped(values, escape) }
+
+func (t *Transform) checkParams(s *section) {
+	if len(t.Params) > mostParams {
+		s.fail("params", "want at most %d", mostParams)
+	}
+}
+
+// checkServiceURL does not repeat the URL, which may contain a secret.
+func checkServiceURL(text string) (problem string) {
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.Fragment != "" {
+		return "want an http or https URL without a fragment"
+	}
+	return ""
+}
+
+// checkTransforms checks the rules between a bucket's transforms and other sections. sections are those of c.Buckets.
+func checkTransforms(sections []*section, c *Config) {
+	for i, s := range sections {
+		b := &c.Buckets[i]
+		for name, t := range b.Transforms {
+			if t.MaxOutput > c.Derive.MemoryBytes {
+				s.section("transforms").section(name).fail("max_output", "is above derive.memory, which holds the results")
+			}
+		}
+	}
+}
