@@ -1,7 +1,9 @@
 package serve
 
 import (
+	"path"
 	"slices"
+	"strings"
 
 	"rookery/internal/auth"
 	"rookery/internal/object"
@@ -17,16 +19,30 @@ type Originals interface {
 	Allows(r auth.Request, who *auth.Identity) bool
 }
 
+// ShortestName returns the shortest spelling of a name. Some stores take names for paths, and give the same object for
+// "a//b", "./a/b" and "a/b". So Originals apply their rules to both spellings.
+func ShortestName(name string) string {
+	name = path.Clean(strings.ReplaceAll(name, `\`, "/"))
+	for strings.HasPrefix(name, "../") {
+		name = name[len("../"):]
+	}
+	return strings.TrimPrefix(name, "/")
+}
+
 // withheldOriginal is the reason in the audit log and in the metrics.
 const withheldOriginal = "original"
 
 // withholds reports whether the client may not have the bytes of the object r.Name. If it has the right to an object
 // that others do not get, the response becomes private.
 func (x *Exchange) withholds(b *Bucket, r *auth.Request, who *auth.Identity) bool {
-	if b.Originals == nil || !b.Originals.Withholds(r.Name) {
+	return x.isKeptBy(b.Originals, r, who)
+}
+
+func (x *Exchange) isKeptBy(o Originals, r *auth.Request, who *auth.Identity) bool {
+	if o == nil || !o.Withholds(r.Name) {
 		return false
 	}
-	if !b.Originals.Allows(*r, who) {
+	if !o.Allows(*r, who) {
 		return true
 	}
 	x.ForcePrivate()
@@ -34,12 +50,15 @@ func (x *Exchange) withholds(b *Bucket, r *auth.Request, who *auth.Identity) boo
 }
 
 // IsWithheld reports whether the authorised client may get the object x.Op.Name only as a variant that conceals it.
-func (x *Exchange) IsWithheld() bool {
-	if x.Bucket.Originals == nil {
+func (x *Exchange) IsWithheld() bool { return x.IsWithheldBy(x.Bucket.Originals) }
+
+// IsWithheldBy is IsWithheld for one part of the route's Originals. o may be nil.
+func (x *Exchange) IsWithheldBy(o Originals) bool {
+	if o == nil {
 		return false
 	}
 	r := x.Request.ForGuard(x.Bucket, s3api.Right{Action: auth.Read, Name: x.Op.Name})
-	return x.withholds(x.Bucket, &r, x.client())
+	return x.isKeptBy(o, &r, x.client())
 }
 
 // client is Identity, but anonymous for a request that S3 has yet to verify.
@@ -68,7 +87,8 @@ func (x *Exchange) RefuseWithheld() error {
 	case op.Name == "":
 		reveals = isWrite && op.Kind == s3api.Other &&
 			!b.Originals.Allows(x.Request.ForGuard(b, s3api.Right{Action: auth.Read}), x.client())
-	case op.Kind == s3api.Other, op.Kind == s3api.ChangeObject && setsACL(x.Target.Query):
+	case op.Kind == s3api.Other, op.Kind == s3api.GetAttributes,
+		op.Kind == s3api.ChangeObject && setsACL(x.Target.Query):
 		reveals = x.IsWithheld()
 	}
 	if reveals {
