@@ -238,6 +238,11 @@ linters:
           list-mode: lax
           allow: [rookery/internal/derive/image/spec$, rookery/internal/derive/image/probe$, rookery/internal/derive/image/mark$, rookery/internal/derive/image/watermark$, rookery/internal/derive/worker$, rookery/internal/serve$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/limit$, rookery/internal/netguard$, rookery/internal/object$, rookery/internal/cache$]
           deny: [{pkg: rookery, desc: "the handler and the maker of images run in the node, and import no decoder"}]
+        transform:
+          files: ["${base-path}/internal/derive/transform/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/derive/worker$, rookery/internal/serve$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/netguard$, rookery/internal/object$]
+          deny: [{pkg: rookery, desc: "transform knows serve and worker, and no other kind of variant"}]
         compress:
           files: ["${base-path}/internal/derive/compress/*.go", "!$test"]
           list-mode: lax

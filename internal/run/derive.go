@@ -11,6 +11,7 @@ import (
 	"rookery/internal/derive/image"
 	"rookery/internal/derive/image/goengine"
 	"rookery/internal/derive/image/spec"
+	"rookery/internal/derive/transform"
 	"rookery/internal/derive/worker"
 )
 
@@ -34,8 +35,9 @@ func (n *Node) openWorkers(context.Context) error {
 		return nil
 	})
 	makers := map[string]derive.Maker{
-		compress.Kind: compress.Maker{Pool: n.workers},
-		image.Kind:    n.durations.ofImages(n.openImages()),
+		compress.Kind:  compress.Maker{Pool: n.workers},
+		image.Kind:     n.durations.ofImages(n.openImages()),
+		transform.Kind: n.transformMaker(),
 	}
 	n.node.UseDeriver(derive.New(derive.Options{Makers: makers, Metrics: n.metrics}))
 	return nil
