@@ -48,7 +48,11 @@ func still(t *goengine.Task, failOn string) (worker.Output, error) {
 	if err != nil {
 		return worker.Output{}, err
 	}
-	img = raster.Orient(icc.ToSRGB(img, codec.Profile(t.Source)), t.Layout.Orientation)
+	var profile []byte
+	if h := t.Job.Header; h.HasProfile || h.Format != probe.JPEG { // saves a pass over the file
+		profile = codec.Profile(t.Source)
+	}
+	img = raster.Orient(icc.ToSRGB(img, profile), t.Layout.Orientation)
 	return encode(&s, t, t.Finish(img))
 }
 

@@ -7,6 +7,7 @@ import "C"
 
 import (
 	"bytes"
+	"encoding/binary"
 	"image"
 	"maps"
 	"unsafe"
@@ -92,9 +93,11 @@ func toRGBA(samples []byte, bands int) []byte {
 		}
 		return rgba
 	}
-	for from, to := samples, rgba; len(from) >= 3 && len(to) >= 4; from, to = from[3:], to[4:] {
-		to[0], to[1], to[2], to[3] = from[0], from[1], from[2], 255
+	from, to := samples, rgba
+	for ; len(from) >= 4 && len(to) >= 4; from, to = from[3:], to[4:] {
+		binary.LittleEndian.PutUint32(to, binary.LittleEndian.Uint32(from)|255<<24)
 	}
+	to[0], to[1], to[2], to[3] = from[0], from[1], from[2], 255 // the last pixel has no fourth byte to read
 	return rgba
 }
 
