@@ -149,6 +149,11 @@ test-image-memory: ## Compare the memory that image jobs reserve with the peak o
 test-images: build ## Test images and compression through nodes and workers, and in Chromium if it is installed
 	ROOKERY_IMAGES='$(CURDIR)/bin/rookery' CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v $(value TESTARGS) ./internal/e2e/images
 
+.PHONY: test-video
+test-video: build ## Test video through three nodes with ffprobe, and with npm's hls.js in Chromium (needs ffmpeg, chromium and npm)
+	script=$$(.ci/hls-js) && ROOKERY_HLS_JS=$$script ROOKERY_VIDEO='$(CURDIR)/bin/rookery' CGO_ENABLED=0 \
+		$(GOTEST) -count=1 -timeout 15m -v $(value TESTARGS) ./internal/e2e/video
+
 .PHONY: test-fronts
 test-fronts: ## Test behind Debian's nginx and haproxy
 	ROOKERY_FRONTS=1 CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run 'Front|ThroughProxies|FromHAProxy' ./internal/e2e/inprocess

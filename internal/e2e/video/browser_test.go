@@ -1,0 +1,129 @@
+package video
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"os"
+	"os/exec"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+	"github.com/golang-jwt/jwt/v5"
+
+	"rookery/internal/e2e/nodes"
+)
+
+const secret = "0123456789abcdef0123456789abcdef"
+
+// page plays the address in its fragment. It sets outcome to "ok" or to what went wrong.
+const page = `<!doctype html><title>player</title><video muted></video><script src="/hls.js"></script><script>
+const video = document.querySelector('video'), hls = new Hls({maxBufferLength: 4, maxMaxBufferLength: 8});
+let outcome = '', step = 'starting';
+// Stalls depend on the machine's speed.
+const harmless = ['bufferStalledError', 'bufferNudgeOnStall', 'aborted'];
+hls.on(Hls.Events.ERROR, (_, e) => {
+  if (e.fatal || !harmless.includes(e.details)) outcome ||= step + ': ' + e.details + ': ' + e.error?.message;
+});
+async function until(what, is) {
+  step = what;
+  while (!is()) await new Promise(done => setTimeout(done, 20));
+}
+async function play(what, height) {
+  await until(what + ', waiting for the picture', () => !video.seeking && video.videoHeight == height && video.readyState > 2);
+  const from = video.currentTime, frames = video.getVideoPlaybackQuality().totalVideoFrames, sound = video.webkitAudioDecodedByteCount;
+  await until(what, () => video.currentTime > from + 1 && video.getVideoPlaybackQuality().totalVideoFrames > frames &&
+    video.webkitAudioDecodedByteCount > sound);
+}
+function choose(height) { hls.currentLevel = hls.levels.findIndex(level => level.height == height); }
+async function watch() {
+  hls.loadSource(location.hash.slice(1));
+  hls.attachMedia(video);
+  await until('reading the playlist', () => hls.levels.length == 2);
+  choose(180);
+  await video.play();
+  await play('playing', 180);
+  if (Math.abs(video.duration - 30) > 0.3) throw 'the duration is ' + video.duration;
+  video.currentTime = 17;
+  await play('seeking', 180);
+  choose(90);
+  await play('changing to the rendition', 90);
+  video.currentTime = 6;
+  await play('seeking back', 90);
+  video.playbackRate = 4;
+  await until('crossing segments', () => video.currentTime > 13);
+  video.playbackRate = 1;
+  choose(180);
+  await play('changing to the source', 180);
+  video.currentTime = 28.5;
+  await until('ending', () => video.ended);
+}
+watch().then(() => outcome ||= 'ok', e => outcome ||= step + ': ' + e);
+</script>`
+
+// balancer serves the player, and sends each other request to the next node.
+func (c *cluster) balancer(script string) *httptest.Server {
+	var turn atomic.Int64
+	mux := http.NewServeMux()
+	mux.HandleFunc("/player", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, page) })
+	mux.HandleFunc("/hls.js", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, script) })
+	mux.Handle("/"+bucket+"/", &httputil.ReverseProxy{Transport: c.client.Transport, Rewrite: func(r *httputil.ProxyRequest) {
+		r.Out.URL.Scheme, r.Out.URL.Host = "http", c.nodes[int(turn.Add(1))%len(c.nodes)].Client
+	}})
+	server := httptest.NewServer(mux)
+	c.t.Cleanup(server.Close)
+	return server
+}
+
+func TestChromiumPlaysSeeksAndChangesRenditions(t *testing.T) {
+	script := os.Getenv("ROOKERY_HLS_JS")
+	chromium, err := exec.LookPath("chromium")
+	if err != nil || script == "" {
+		t.Skip("this needs chromium, and hls.js in the file that ROOKERY_HLS_JS names: make test-video installs that")
+	}
+	const keys = "video: {enabled: true, renditions: [90]}"
+	film := clip(t, 30)
+	t.Run("public", func(t *testing.T) {
+		c := start(t, keys)
+		c.put("a film.mp4", film)
+		watch(t, chromium, c.balancer(script).URL+"/player#/b/a%20film.mp4?hls")
+	})
+	t.Run("with a token", func(t *testing.T) {
+		c := start(t, keys+", auth: {enabled: true, jwt: {algorithm: HS256, secret: "+secret+", token_sources: [{type: query, name: token}]}}")
+		c.put("film.mp4", film)
+		c.get(0, "/b/film.mp4?hls", http.StatusUnauthorized)
+		token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{"exp": time.Now().Add(time.Hour).Unix()}).SignedString([]byte(secret))
+		if err != nil {
+			t.Fatal(err)
+		}
+		watch(t, chromium, c.balancer(script).URL+"/player#/b/film.mp4?hls&token="+token)
+	})
+}
+
+// watch opens the player, and waits for its outcome.
+func watch(t *testing.T, chromium, address string) {
+	t.Helper()
+	options := []chromedp.ExecAllocatorOption{
+		chromedp.ExecPath(chromium), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
+	}
+	if os.Getuid() == 0 {
+		options = append(options, chromedp.NoSandbox)
+	}
+	ctx, end := chromedp.NewContext(t.Context(), chromedp.WithAllocatorOptions(options...))
+	defer end()
+	if err := chromedp.Do(ctx, chromedp.Navigate(address)); err != nil {
+		t.Fatal(err)
+	}
+	for deadline := time.Now().Add(3 * time.Minute); ; {
+		state, err := chromedp.Run(ctx, chromedp.Evaluate[[]string]("[outcome, step, String(video.currentTime)]"))
+		switch {
+		case err == nil && state[0] == "ok":
+			return
+		case err != nil || state[0] != "" || time.Now().After(deadline) || nodes.Pause(ctx, 200*time.Millisecond) != nil:
+			t.Fatalf("the player's outcome, step and time are %q: %v", state, err)
+		}
+	}
+}

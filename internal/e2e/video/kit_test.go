@@ -1,0 +1,156 @@
+package video
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+
+	"rookery/internal/e2e/nodes"
+)
+
+const (
+	bucket = "b"
+	// remuxed and transcoded are keys of the bucket. Nothing is made ahead, so jobs can be counted.
+	remuxed    = "video: {enabled: true}"
+	transcoded = "video: {enabled: true, renditions: [90], ahead: 0}"
+)
+
+// cluster is three nodes with one bucket, and its S3.
+type cluster struct {
+	t      *testing.T
+	nodes  []*nodes.Process
+	client *http.Client
+	files *sync.Map // *file by key
+}
+
+// file is an object at S3.
+type file struct {
+	content io.ReaderAt
+	size    int64
+	version int
+	fetches nodes.Fetches
+}
+
+// start starts the nodes. keys are further keys of the bucket.
+func start(t *testing.T, keys string) *cluster {
+	t.Helper()
+	options := nodes.Options{Program: os.Getenv("ROOKERY_VIDEO"), Nodes: 3, MemoryMiB: 128, DiskMiB: 1024}
+	if options.Program == "" {
+		t.Skip("ROOKERY_VIDEO names no program: make test-video does")
+	}
+	c := &cluster{t: t, files: new(sync.Map), client: &http.Client{Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}}}
+	s3, err := nodes.Serve(nodes.FreePort, http.HandlerFunc(c.serveS3))
+	if err != nil {
+		t.Fatal(err)
+	}
+	options.Dir = t.TempDir()
+	options.Buckets = fmt.Sprintf(`  - {name: %s, s3: {bucket: %[1]s, endpoint: %q, region: eu-1, access_key: a, secret_key: b}, %s}
+derive: {timeout: 5m, workers: 4, memory: 4GiB}
+`, bucket, s3.URL, keys)
+	c.nodes, err = nodes.Start(t.Context(), options)
+	t.Cleanup(func() {
+		c.client.CloseIdleConnections()
+		if err := nodes.Stop(c.nodes); err != nil {
+			t.Error(err)
+		}
+		s3.Close()
+		for _, n := range c.nodes {
+			if text, _ := os.ReadFile(n.LogFile()); t.Failed() {
+				t.Logf("%s:\n%s", n.Name, text[max(0, len(text)-1000):])
+			}
+		}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func (c *cluster) serveS3(w http.ResponseWriter, r *http.Request) {
+	stored, ok := c.files.Load(strings.TrimPrefix(r.URL.Path, "/"+bucket+"/"))
+	if !ok {
+		http.NotFound(w, r)
+		return
+	}
+	f := stored.(*file)
+	w.Header().Set("Cache-Control", "max-age=3600")
+	nodes.ServeObject(w, r, fmt.Sprint("version", f.version), f.fetches.Record(f.content, f.size))
+}
+
+// put stores or replaces a file at S3.
+func (c *cluster) put(key string, content []byte) *file {
+	return c.putAt(key, bytes.NewReader(content), int64(len(content)))
+}
+
+func (c *cluster) putAt(key string, content io.ReaderAt, size int64) *file {
+	f := &file{content: content, size: size}
+	if old, ok := c.files.Load(key); ok {
+		f.version = old.(*file).version + 1
+	}
+	c.files.Store(key, f)
+	return f
+}
+
+// url returns the address of a path and query at node i.
+func (c *cluster) url(i int, target string) string {
+	return "http://" + c.nodes[i%len(c.nodes)].Client + target
+}
+
+// do returns a response's status and body. A failed request has the status 0, and the error as its body.
+func (c *cluster) do(method, url, body, authorization string) (int, []byte) {
+	r, err := http.NewRequestWithContext(c.t.Context(), method, url, strings.NewReader(body))
+	if err != nil {
+		return 0, []byte(err.Error())
+	}
+	if authorization != "" {
+		r.Header.Set("Authorization", authorization)
+	}
+	got, err := c.client.Do(r)
+	if err != nil {
+		return 0, []byte(err.Error())
+	}
+	defer got.Body.Close()
+	content, err := io.ReadAll(got.Body)
+	if err != nil {
+		return 0, []byte(err.Error())
+	}
+	return got.StatusCode, content
+}
+
+// get reads through node i, and expects a status. It may be called in any goroutine.
+func (c *cluster) get(i int, target string, want int) []byte {
+	c.t.Helper()
+	status, body := c.do(http.MethodGet, c.url(i, target), "", "")
+	if status != want {
+		c.t.Errorf("%s: %d %.400q, want %d", target, status, body, want)
+	}
+	return body
+}
+
+// purge purges an object, and waits until that is complete.
+func (c *cluster) purge(key string) {
+	c.t.Helper()
+	order := fmt.Sprintf(`{"wait": "1m", "bucket": %q, "key": %q}`, bucket, key)
+	if status, body := c.do(http.MethodPost, "http://"+c.nodes[0].Admin+"/admin/cache/purge", order, "Bearer bench"); status != http.StatusOK {
+		c.t.Fatalf("purge: %d %s", status, body)
+	}
+}
+
+// jobs returns how many jobs have ended on each node, and on all.
+func (c *cluster) jobs() (each [3]int, all int) {
+	c.t.Helper()
+	for i, n := range c.nodes {
+		value, err := n.Metric(c.t.Context(), "rookery_derive_jobs_total")
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		each[i] = int(value)
+		all += each[i]
+	}
+	return each, all
+}
