@@ -85,7 +85,7 @@ func (t *Track) cut(limit int64, isDue func(last, at time.Duration) bool) error 
 	}
 	t.Cuts = slices.Clone(t.Cuts)
 	for i := range t.Cuts {
-		t.Cuts[i].Duration = t.Time(int64(t.Cuts[i].Duration)) // it was in ticks until now
+		t.Cuts[i].Duration = max(t.Time(int64(t.Cuts[i].Duration)), 1) // it was in ticks until now
 	}
 	return nil
 }

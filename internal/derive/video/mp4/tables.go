@@ -39,6 +39,9 @@ func parseTables(t *trak) (*tables, error) {
 		s.chunks, s.chunkWidth = entries("co64", 8), 8
 	}
 	s.allKeys = s.stss == nil || t.handler == audioHandler
+	if len(s.stss) == 0 {
+		s.stss = words(1) // a decoder can begin at the first sample, even if an empty table denies it
+	}
 	if !s.parseSizes(t.stbl) {
 		damaged = "stsz"
 	}
