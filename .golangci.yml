@@ -243,6 +243,10 @@ linters:
           list-mode: lax
           allow: [rookery/internal/derive/worker$, rookery/internal/serve$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/netguard$, rookery/internal/object$]
           deny: [{pkg: rookery, desc: "transform knows serve and worker, and no other kind of variant"}]
+        mp4:
+          files: ["${base-path}/internal/derive/video/{mp4,videotest}/*.go", "!$test"]
+          list-mode: strict
+          allow: [$gostd, github.com/Eyevinn/mp4ff/bits$]
         compress:
           files: ["${base-path}/internal/derive/compress/*.go", "!$test"]
           list-mode: lax
@@ -325,6 +329,7 @@ linters:
             - {pkg: rookery/internal/certtest, desc: for tests}
             - {pkg: rookery/internal/manual, desc: for tests}
             - {pkg: rookery/internal/derive/image/imagetest, desc: for tests and benchmarks}
+            - {pkg: rookery/internal/derive/video/videotest, desc: for tests and benchmarks}
             - {pkg: rookery/internal/ports, desc: for tests and benchmarks}
             - {pkg: rookery/internal/s3test, desc: for tests}
 
