@@ -79,7 +79,7 @@ func (t *Track) cut(limit int64, isDue func(last, at time.Duration) bool) error 
 		c.End, c.Duration = i+1, time.Duration(ticks)
 		c.Bytes = int64(fragmentHeaderSize(c.End-c.First)) + data
 		if data > min(limit, math.MaxInt32/2) || c.End-c.First > maxSegmentSamples {
-			return refuse(ErrTooLarge, "a segment has more than %d bytes or %d samples; the key frames are too far apart",
+			return refuse(ErrTooLarge, "a segment between key frames has more than %d bytes or %d samples",
 				limit, maxSegmentSamples)
 		}
 	}

@@ -275,11 +275,12 @@ func TestOpenGroupsOfPictures(t *testing.T) {
 
 func TestFrameAt(t *testing.T) {
 	x := readFile(t, film{}.File())
-	for milliseconds, want := range map[time.Duration][2]int{
+	for milliseconds, want := range map[int][2]int{
 		0: {0, 0}, 39: {0, 0}, 40: {0, 2}, 80: {0, 1}, 3999: {50, 99}, 4000: {100, 100}, 6050: {150, 152}, 9999: {200, 249},
 		10000: {-1}, -1: {-1},
 	} {
-		if from, frame, ok := x.FrameAt(milliseconds * time.Millisecond); ok != (want[0] >= 0) || ok && [2]int{from, frame} != want {
+		from, frame, ok := x.FrameAt(time.Duration(milliseconds) * time.Millisecond)
+		if ok != (want[0] >= 0) || ok && [2]int{from, frame} != want {
 			t.Errorf("at %d ms: frame %d from %d on, %v; want %v", milliseconds, frame, from, ok, want)
 		}
 	}

@@ -66,7 +66,7 @@ func checkSegments(t *testing.T, file *videotest.File, track *mp4.Track, extents
 		var ticks int64
 		for _, s := range got {
 			if e, want := extents[next], samples[next]; !bytes.Equal(s.Data, data[e.Offset:][:e.Size]) || s.IsSync() != want.Key ||
-				int64(s.DecodeTime) != want.Decode || int64(s.PresentationTime()) != want.Present {
+				int64(s.DecodeTime) != want.Decode || s.PresentationTime() != want.Present {
 				t.Fatalf("sample %d in segment %d is %+v, want %+v", next, n, s.Sample, want)
 			}
 			ticks, next = ticks+int64(s.Dur), next+1

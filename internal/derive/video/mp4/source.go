@@ -86,7 +86,7 @@ func (s *source) selectSamples(fileSize, lead int64) (selection, error) {
 	switch limit := maxTicks(s.format.Timescale); {
 	case err != nil:
 		return sel, err
-	case latest > limit || s.edit.delay > limit || sel.advance > limit:
+	case max(latest, s.edit.delay, sel.advance) > limit:
 		return sel, errTooLong()
 	case sel.advance+longestDelay > math.MaxInt32:
 		return sel, refuse(ErrMalformed, "presentation times are too far from decode times")

@@ -77,7 +77,8 @@ func (f *Format) readSignal(children boxes, s signal) {
 		f.pixelAspect = float64(s.aspect[0]) / float64(s.aspect[1])
 	}
 	const unspecified, pq, hlg = 2, 16, 18 // transfer characteristics of ITU-T H.273
-	if colr := children.get("colr"); len(colr) >= 10 && string(colr[:3]) == "ncl" && be.Uint16(colr[6:]) != unspecified {
+	colr := children.get("colr")
+	if len(colr) >= 10 && string(colr[:3]) == "ncl" && be.Uint16(colr[6:]) != unspecified {
 		s.transfer = uint(be.Uint16(colr[6:]))
 	}
 	dolby := dolbyConfiguration(children)

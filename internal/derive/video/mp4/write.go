@@ -47,7 +47,8 @@ func (f *Format) Init() []byte {
 		words(uint32(f.squareWidth())<<16, uint32(f.Height)<<16))
 	mvhd := newBox("mvhd", words(0, 0, 0, f.Timescale, 0, 1<<16, 1<<24, 0, 0), identity,
 		words(0, 0, 0, 0, 0, 0, trackID+1))
-	moov := newBox("moov", mvhd, newBox("trak", tkhd, mdia), newBox("mvex", newBox("trex", words(0, trackID, 1, 0, 0, 0))))
+	mvex := newBox("mvex", newBox("trex", words(0, trackID, 1, 0, 0, 0)))
+	moov := newBox("moov", mvhd, newBox("trak", tkhd, mdia), mvex)
 	return append(newBox("ftyp", []byte("iso6"), words(0), []byte("iso6mp41")), moov...)
 }
 

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/binary"
 	"fmt"
 	"os"
 	"os/exec"
@@ -85,9 +84,8 @@ func (c Clip) videoOptions() string {
 }
 
 func matrix(rotation int) []byte {
-	cos, sin := []int32{1, 0, -1, 0}[rotation/90], []int32{0, 1, 0, -1}[rotation/90]
-	b, _ := binary.Append(nil, binary.BigEndian, []int32{cos << 16, sin << 16, 0, -sin << 16, cos << 16, 0, 0, 0, 1 << 30})
-	return b
+	cos, sin := []int64{1, 0, -1, 0}[rotation/90]<<16, []int64{0, 1, 0, -1}[rotation/90]<<16
+	return Words(cos, sin, 0, -sin, cos, 0, 0, 0, 1<<30)
 }
 
 // Run runs ffmpeg or ffprobe and returns its output. It skips the test if

@@ -24,7 +24,8 @@ func (f Film) tracks() (tracks []*track) {
 	}
 	seconds := cmp.Or(f.Seconds, 10)
 	if !f.NoVideo {
-		add(&track{handler: "vide", timescale: 12800, duration: 512, mediaStart: 512}, 25*seconds, cmp.Or(f.FrameBytes, 200))
+		video := &track{handler: "vide", timescale: 12800, duration: 512, mediaStart: 512}
+		add(video, 25*seconds, cmp.Or(f.FrameBytes, 200))
 	}
 	if !f.NoAudio {
 		audio := &track{handler: "soun", timescale: 48000, duration: 1024, mediaStart: 1024, delay: int64(f.AudioDelay)}
@@ -69,7 +70,8 @@ func (f Film) boxMaker(track string) boxMaker {
 
 // moov returns the index of a file whose samples begin at base. wide selects 64-bit offsets.
 func (f Film) moov(tracks []*track, base int64, wide bool) []byte {
-	parts := [][]byte{f.boxMaker("")("mvhd", Words(0, 0, 0, 1000, 0, 1<<16, 1<<24, 0, 0), matrix(0), Words(0, 0, 0, 0, 0, 0, 3))}
+	mvhd := slices.Concat(Words(0, 0, 0, 1000, 0, 1<<16, 1<<24, 0, 0), matrix(0), Words(0, 0, 0, 0, 0, 0, 3))
+	parts := [][]byte{f.boxMaker("")("mvhd", mvhd)}
 	for i, t := range tracks {
 		box, count := f.boxMaker(t.handler), int64(len(t.samples))
 		edits := Words(0, 1)
@@ -141,6 +143,7 @@ func (f Film) videoDescription(box boxMaker) []byte {
 }
 
 func audioDescription(box boxMaker) []byte {
-	esds := box("esds", Words(0), []byte{3, 25, 0, 1, 0, 4, 17, 0x40, 0x15}, make([]byte, 11), []byte{5, 2, 0x11, 0x90, 6, 1, 2})
+	esds := box("esds", Words(0), []byte{3, 25, 0, 1, 0, 4, 17, 0x40, 0x15}, make([]byte, 11),
+		[]byte{5, 2, 0x11, 0x90, 6, 1, 2})
 	return box("stsd", Words(0, 1), box("mp4a", Words(0, 1, 0, 0, 2<<16|16, 0, 48000<<16), esds))
 }
