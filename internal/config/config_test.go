@@ -239,6 +239,18 @@ func TestEveryKeyArrives(t *testing.T) {
 			{
 				Name: "rest", PathPrefix: "/", IndexDocument: "index.html", ErrorDocument: "errors/404.html",
 				S3CORS: true, Freshness: freshness, TagHeaders: []string{},
+				Hooks: Hooks{
+					Request: []RequestHook{
+						{Match: "old/*", When: "host != 'a'", Redirect: "'/new/' + key", Status: 308},
+						{Rewrite: "key", Status: 302},
+						{IfMissing: "'index.html'", Status: 302},
+						{Deny: true, Status: 302},
+					},
+					Response: []ResponseHook{{
+						Match: "*.pdf", When: "status < 400", Set: map[string]string{"X-A": "b"},
+						Compute: map[string]string{"X-Key": "key"}, Remove: []string{"x-amz-meta-*"},
+					}},
+				},
 				S3: S3{
 					Location: Location{Bucket: "other", Region: "us-east-1", Anonymous: true, Timeout: 20 * time.Second},
 					Routing:  ByPriority, MaxConns: 50, Protection: defaultProtection(),

@@ -204,6 +204,7 @@ var otherMetrics = map[string]bool{
 	"rookery_openfga_requests_total":            true, "rookery_openfga_cached_total": true, "rookery_openfga_duration_seconds": true,
 	"rookery_opa_undecided_allowed_total": true, "rookery_openfga_undecided_allowed_total": true,
 	"rookery_opa_requests_total": true, "rookery_opa_cached_total": true, "rookery_opa_duration_seconds": true,
+	"rookery_hooks_total": true, "rookery_hook_errors_total": true,
 	"rookery_proxy_protocol_refused_total": true, "rookery_log_lost_total": true,
 }
 
