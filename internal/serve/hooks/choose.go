@@ -10,22 +10,17 @@ import (
 	"rookery/internal/auth"
 	"rookery/internal/object"
 	"rookery/internal/s3api"
+	"rookery/internal/serve"
 	"rookery/internal/serve/hooks/expr"
 )
 
-// dependent is a response that depends on what hooks read.
-type dependent interface {
-	Vary(name string)
-	ForcePrivate()
-}
-
 // markFor marks a response for a hook that has been evaluated, or would have been for another client.
-func markFor(response dependent, c *condition) {
+func markFor(x *serve.Exchange, c *condition) {
 	for _, name := range c.reads.Headers {
-		response.Vary(name)
+		x.Vary(name)
 	}
 	if c.reads.Claims || c.reads.Address {
-		response.ForcePrivate()
+		x.ForcePrivate()
 	}
 }
 
@@ -46,9 +41,9 @@ func (h *Hooks) candidates(name string, effects effect, isUpload bool) iter.Seq[
 }
 
 // mark marks a response for the candidates of a read, and reports whether there are any.
-func (h *Hooks) mark(response dependent, name string, effects effect) (found bool) {
+func (h *Hooks) mark(x *serve.Exchange, name string, effects effect) (found bool) {
 	for hook := range h.candidates(name, effects, false) {
-		markFor(response, &hook.condition)
+		markFor(x, &hook.condition)
 		found = true
 	}
 	return found
@@ -62,6 +57,9 @@ func (h *Hooks) first(in *expr.Input, effects effect) (*requestHook, error) {
 			return nil, h.failed("request", &hook.condition, err)
 		}
 		if holds {
+			if hook.target == nil {
+				h.reportRequest(hook, "")
+			}
 			return hook, nil
 		}
 	}
@@ -86,9 +84,9 @@ func shortest(name string) string {
 }
 
 // markDeny is mark for check.
-func (h *Hooks) markDeny(response dependent, name string) bool {
-	found := h.mark(response, name, deny)
-	return h.mark(response, shortest(name), deny) || found
+func (h *Hooks) markDeny(x *serve.Exchange, name string) bool {
+	found := h.mark(x, name, deny)
+	return h.mark(x, shortest(name), deny) || found
 }
 
 // denier returns the first hook that denies either spelling of in.Key; nil if none does.
@@ -156,8 +154,9 @@ func (h *Hooks) decide(in *expr.Input, effects effect) (d decision, err error) {
 		err = h.checkName(d.target)
 	}
 	if d.target == "" {
-		err = h.failed("request", &d.hook.condition, errEmpty)
+		return decision{}, h.failed("request", &d.hook.condition, errEmpty)
 	}
+	h.reportRequest(d.hook, d.target)
 	return d, err
 }
 

@@ -53,6 +53,32 @@ type Hooks struct {
 	effects  effect // of all request hooks
 	index    string
 	failures *metrics.Counter
+	watcher  func(Match) // nil in a node
+}
+
+// Match is a hook that has applied to a request, or failed.
+type Match struct {
+	List     string // "request" or "response"
+	Position int    // in the list
+	Effect   string // the key of a request hook, such as "rewrite"
+	Target   string // its name, location or transform
+	Err      error
+}
+
+// Watch has f called with each Match, maybe more than once for a request. It must be called before the first request.
+func (h *Hooks) Watch(f func(Match)) { h.watcher = f }
+
+func (h *Hooks) report(m Match) {
+	if h.watcher != nil {
+		h.watcher(m)
+	}
+}
+
+// reportRequest reports a request hook. target is the result of its expression, if it has one.
+func (h *Hooks) reportRequest(hook *requestHook, target string) {
+	if h.watcher != nil {
+		h.watcher(Match{"request", hook.position, effectNames[hook.effect], target + hook.transform, nil})
+	}
 }
 
 // effect is what a request hook does, or a set of these.
@@ -212,6 +238,7 @@ var errTooLarge = &s3api.Error{
 
 // failed returns the error for an expression that has failed. Unless the request has caused it, the client gets a 500.
 func (h *Hooks) failed(list string, c *condition, err error) error {
+	h.report(Match{List: list, Position: c.position, Err: err})
 	switch {
 	case errors.Is(err, expr.ErrTooLarge):
 		return errTooLarge

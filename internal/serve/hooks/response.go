@@ -28,8 +28,8 @@ func (h *Hooks) Respond(x *serve.Exchange) error {
 	if x.Status < http.StatusBadRequest {
 		in.Object = x.ObjectInfo()
 	}
-	edits, caching, err := h.edit(x, in, nil)
-	if caching && (x.Private || isPersonal(x.Request.Header, x.Header, x.ObjectInfo())) {
+	edits, caching, err := h.edit(x, in)
+	if caching && (x.Private || isPersonal(x)) {
 		edits = keepPrivate(edits)
 	}
 	x.EditHeader(edits)
@@ -37,15 +37,14 @@ func (h *Hooks) Respond(x *serve.Exchange) error {
 }
 
 // edit returns the edits of the response hooks that apply, and the first error. caching says that they change a field
-// that tells caches what to store. applied gets the position of each hook unless it is nil.
-func (h *Hooks) edit(response dependent, in *expr.Input, applied *[]int) (all serve.HeaderEdits, caching bool, _ error) {
-	var failure error
+// that tells caches what to store.
+func (h *Hooks) edit(x *serve.Exchange, in *expr.Input) (all serve.HeaderEdits, caching bool, failure error) {
 	for i := range h.response {
 		hook := &h.response[i]
 		if !hook.matches(in.Key) {
 			continue
 		}
-		markFor(response, &hook.condition)
+		markFor(x, &hook.condition)
 		edits, holds, err := hook.evaluate(in)
 		if err != nil && failure == nil {
 			failure = h.failed("response", &hook.condition, err)
@@ -55,9 +54,7 @@ func (h *Hooks) edit(response dependent, in *expr.Input, applied *[]int) (all se
 		}
 		all.Then(edits)
 		caching = caching || hook.caching
-		if applied != nil {
-			*applied = append(*applied, i)
-		}
+		h.report(Match{List: "response", Position: i})
 	}
 	return all, caching, failure
 }
@@ -91,8 +88,8 @@ func isCaching(name string) bool {
 }
 
 // isPersonal reports whether shared caches would not store a response that the node has not marked private: because of
-// the request's Authorization (RFC 9111 §3.5), or of its own fields. info may be nil.
-func isPersonal(request serve.Header, response []object.Field, info *object.Info) bool {
+// the request's Authorization (RFC 9111 §3.5), or of its own fields.
+func isPersonal(x *serve.Exchange) bool {
 	forbids := func(f object.Field) bool {
 		if f.Name != "Cache-Control" && f.Name != "Cdn-Cache-Control" {
 			return false
@@ -104,7 +101,8 @@ func isPersonal(request serve.Header, response []object.Field, info *object.Info
 		}
 		return false
 	}
-	return len(request.Values("Authorization")) > 0 || slices.ContainsFunc(response, forbids) ||
+	info := x.ObjectInfo()
+	return len(x.Request.Header.Values("Authorization")) > 0 || slices.ContainsFunc(x.Header, forbids) ||
 		info != nil && slices.ContainsFunc(info.Header, forbids)
 }
 

@@ -52,9 +52,10 @@ type Program struct {
 const (
 	maxSource  = 4096 // characters
 	maxText    = 8192 // bytes of a parameter or a header field
-	maxEntries = 256  // parameters of a query
+	maxEntries = 64   // parameters of a query
+	maxClaim   = 1024 // characters or items; only assumed, since the issuer chooses them
 	// maxCost is in CEL's units, which are about one operation, or ten characters that are compared.
-	maxCost = 1_000_000
+	maxCost = 3_000_000
 )
 
 // environment is made at the first use, so that a node without hooks does not pay for it.
@@ -114,20 +115,43 @@ func Compile(source string, kind Kind) (*Program, error) {
 type sizes struct{}
 
 func (sizes) EstimateSize(node cost.AstNode) *cost.SizeEstimate {
-	path := node.Path()
-	switch kind := node.Type().Kind(); {
-	case len(path) == 1 && path[0] == "key":
+	if path := node.Path(); len(path) == 1 && path[0] == "key" {
 		return &cost.SizeEstimate{Max: object.MaxNameBytes}
-	case kind == types.MapKind, kind == types.ListKind:
-		return &cost.SizeEstimate{Max: maxEntries}
-	case kind == types.DynKind: // a claim, which may be a text or a list
-		return &cost.SizeEstimate{Max: object.MaxNameBytes}
-	case kind == types.StringKind, kind == types.BytesKind, kind == types.OpaqueKind:
-		return &cost.SizeEstimate{Max: maxText}
 	}
-	return nil
+	return &cost.SizeEstimate{Max: greatest(node.Type().Kind())}
 }
 
-func (sizes) EstimateCallCost(string, string, *cost.AstNode, []cost.AstNode) *cost.CallEstimate {
-	return nil
+func greatest(kind types.Kind) uint64 {
+	switch kind {
+	case types.MapKind, types.ListKind:
+		return maxEntries
+	case types.DynKind: // a claim, which may be a text or a list
+		return maxClaim
+	case types.StringKind, types.BytesKind, types.OpaqueKind:
+		return maxText
+	}
+	return 1
+}
+
+// EstimateCallCost gives the results of orValue and escape a size, which CEL cannot find out.
+func (sizes) EstimateCallCost(function, _ string, target *cost.AstNode, args []cost.AstNode) *cost.CallEstimate {
+	if function != "orValue" && function != "escape" {
+		return nil
+	}
+	size := args[0].ComputedSize()
+	if size == nil {
+		return nil
+	}
+	if function == "escape" {
+		const growth = 12 // a character has up to four bytes
+		escaped := size.Multiply(cost.FixedSizeEstimate(growth))
+		return &cost.CallEstimate{CostEstimate: size.MultiplyByCostFactor(1), ResultSize: &escaped}
+	}
+	either := *size
+	if held := (*target).Type().Parameters(); len(held) == 1 {
+		either.Max = max(either.Max, greatest(held[0].Kind()))
+	} else {
+		either.Max = max(either.Max, maxText)
+	}
+	return &cost.CallEstimate{ResultSize: &either}
 }

@@ -35,6 +35,7 @@ func TestConditionsAndWhatTheyRead(t *testing.T) {
 		`!('range' in headers) && !has(.headers.range)`:                        {Headers: []string{"Range"}, Others: true},
 		`'admin' in claims.roles && claims.roles.exists(r, r == 'admin')`:      {Claims: true, Others: true},
 		`!key.startsWith('users/' + claims.?sub.orValue('') + '/')`:            {Claims: true, Others: true},
+		`claims.?roles.orValue([]).exists(r, r.startsWith('ad'))`:              {Claims: true, Others: true},
 		`cidr('10.0.0.0/8').containsIP(address)`:                               {Address: true, Others: true},
 		`escape(key.replace('a', ' ').lowerAscii()) == '%20%2Fb.png'`:          {},
 	} {
