@@ -44,7 +44,7 @@ func (c *variantCounts) reserve(source *object.Original, d *description, now tim
 	if d.maxVariants == 0 {
 		return func() {}, nil
 	}
-	key, hash := source.Key.Hash(), maphash.Comparable(c.seed, d.spec)
+	key, hash := source.Key.Hash(), maphash.Comparable(c.seed, d.spec)^maphash.String(c.seed, d.still)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	count, ok := c.sources.Get(key)

@@ -35,6 +35,7 @@ type description struct {
 	maxVariants int
 	spec        spec.Spec
 	marks       []watermark.Mark
+	still       string // Picture.ID, which is not in the text
 }
 
 const limitsFormat = "%d,%d,%d,%d,%d"

@@ -74,6 +74,9 @@ func forbidden(message string) *s3api.Error {
 }
 
 func (h *handler) Serve(ctx context.Context, x *serve.Exchange) error {
+	if x.Variant.Description != "" {
+		return h.next.Serve(ctx, x)
+	}
 	isMarked := x.IsWithheld()
 	if !isMarked && x.Target.Query == "" {
 		return h.next.Serve(ctx, x)
@@ -102,6 +105,11 @@ func (h *handler) nameVariant(ctx context.Context, x *serve.Exchange, isMarked b
 	if isCounted, err = h.permit(x, r, isMarked); err != nil {
 		return false, err
 	}
+	return isCounted, h.describe(ctx, x, r, isCounted, isMarked)
+}
+
+// describe sets x.Variant for a request that is permitted.
+func (h *handler) describe(ctx context.Context, x *serve.Exchange, r *request, isCounted, isMarked bool) (err error) {
 	formats := formatsIndex(&r.spec)
 	if r.spec.Auto {
 		x.Vary("Accept")
@@ -111,7 +119,7 @@ func (h *handler) nameVariant(ctx context.Context, x *serve.Exchange, isMarked b
 	var marks watermark.Resolved
 	if isMarked {
 		if marks, err = h.Watermarks.Resolve(ctx, x); err != nil {
-			return false, err
+			return err
 		}
 	}
 	text := r.uncounted[formats]
@@ -119,10 +127,10 @@ func (h *handler) nameVariant(ctx context.Context, x *serve.Exchange, isMarked b
 		text = r.counted[formats]
 	}
 	if text += marks.Text; len(text) > object.MaxVariantBytes {
-		return false, errLongMarks
+		return errLongMarks
 	}
 	x.Variant = serve.Variant{Description: text, Transient: marks.IsPrivate, Conceals: isMarked}
-	return isCounted, nil
+	return nil
 }
 
 // permit returns an error unless the client may ask for r.

@@ -27,13 +27,14 @@ func (s *storedVariants) slot(x *serve.Exchange) (*atomic.Uint64, uint64) {
 	return &s.slots[hash%uint64(len(s.slots))], hash
 }
 
-// serveLimited serves a variant that counts against the client's rate unless it is stored.
-func (h *handler) serveLimited(ctx context.Context, x *serve.Exchange, isMarked bool) error {
+// serveLimited serves a variant that counts against the client's rate unless it is stored. needsVariant says that
+// the source must not be served in its place.
+func (h *handler) serveLimited(ctx context.Context, x *serve.Exchange, needsVariant bool) error {
 	slot, hash := h.stored.slot(x)
 	isKnown := slot.Load() == hash
 	if x.Variant.Transient || !isKnown && !x.IsVariantStored(ctx) {
 		if err := h.countNew(x); err != nil {
-			return h.refuse(ctx, x, err, isMarked)
+			return h.refuse(ctx, x, err, needsVariant)
 		}
 	}
 	err := h.serveVariant(ctx, x)
