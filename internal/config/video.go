@@ -107,3 +107,15 @@ func formatBitrate(rate int) string {
 	}
 	return strconv.FormatFloat(float64(rate)/1000, 'f', -1, 64) + "k"
 }
+
+// PosterImages returns the settings for the bucket's posters. If its images are off, these are their defaults, and
+// clients may choose the parameters.
+func (b *Bucket) PosterImages() *Images {
+	if b.Images.Enabled {
+		return &b.Images
+	}
+	var other Bucket
+	other.imagesSection().reset()
+	other.Images.Allow = AllowAny
+	return &other.Images
+}

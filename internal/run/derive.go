@@ -34,11 +34,13 @@ func (n *Node) openWorkers(context.Context) error {
 		n.workers.Close()
 		return nil
 	})
+	images := n.openImages()
 	makers := map[string]derive.Maker{
 		compress.Kind:  compress.Maker{Pool: n.workers},
-		image.Kind:     n.durations.ofImages(n.openImages()),
+		image.Kind:     n.durations.ofImages(images),
 		transform.Kind: n.transformMaker(),
 	}
+	n.addVideoMakers(makers, images)
 	n.node.UseDeriver(derive.New(derive.Options{Makers: makers, Metrics: n.metrics}))
 	return nil
 }

@@ -9,7 +9,6 @@ import (
 	"rookery/gateway"
 	"rookery/internal/access"
 	"rookery/internal/config"
-	"rookery/internal/derive"
 	"rookery/internal/derive/image"
 	"rookery/internal/derive/image/spec"
 	"rookery/internal/derive/image/watermark"
@@ -50,7 +49,7 @@ func (n *Node) newImageState() *imageState {
 }
 
 // openImages prepares the node for images, and returns their maker. The workers must be open.
-func (n *Node) openImages() derive.Maker {
+func (n *Node) openImages() *image.Maker {
 	n.images = n.newImageState()
 	return image.NewMaker(image.MakerOptions{
 		Pool: n.workers, Marks: watermark.Images{Open: n.node.Open, Web: n.images.web},
@@ -63,25 +62,11 @@ func (n *Node) addImages(ctx context.Context, r *gateway.Route, c *config.Images
 	if !c.Enabled {
 		return nil
 	}
-	rate := limit.Rate{Requests: c.NewVariants.PerSecond, Burst: c.NewVariants.Burst}
-	s := image.Settings{
-		Allow: image.Allow(c.Allow), Presets: c.Presets, Defaults: c.Defaults(),
-		Limits:      image.Limits{Bytes: c.MaxBytes, Pixels: c.MaxPixels, Side: c.MaxSide, Frames: c.MaxFrames},
-		MaxVariants: c.MaxVariants,
-		NewVariants: n.images.limiter(r.Bucket, rate),
+	s, err := n.imageSettings(ctx, r.Bucket, c)
+	if err != nil {
+		return err
 	}
-	if n.workers != nil { // Check starts none
-		var err error
-		if s.Engine, err = image.EngineOf(ctx, spec.Engine(c.Engine), n.workers); err != nil {
-			return err
-		}
-	}
-	if len(c.Watermarks) > 0 {
-		rules, err := watermarkRules(c.Watermarks)
-		if err != nil {
-			return err
-		}
-		s.Watermarks = watermark.New(rules, n.images.web)
+	if s.Watermarks != nil {
 		r.Originals = s.Watermarks
 	}
 	handler, err := image.New(s, n.images.metrics)
@@ -93,6 +78,30 @@ func (n *Node) addImages(ctx context.Context, r *gateway.Route, c *config.Images
 		r.S3Access.Ignores = image.IsParameter
 	}
 	return nil
+}
+
+func (n *Node) imageSettings(ctx context.Context, bucket string, c *config.Images) (image.Settings, error) {
+	rate := limit.Rate{Requests: c.NewVariants.PerSecond, Burst: c.NewVariants.Burst}
+	s := image.Settings{
+		Allow: image.Allow(c.Allow), Presets: c.Presets, Defaults: c.Defaults(),
+		Limits:      image.Limits{Bytes: c.MaxBytes, Pixels: c.MaxPixels, Side: c.MaxSide, Frames: c.MaxFrames},
+		MaxVariants: c.MaxVariants,
+		NewVariants: n.images.limiter(bucket, rate),
+	}
+	if n.workers != nil { // Check starts none
+		var err error
+		if s.Engine, err = image.EngineOf(ctx, spec.Engine(c.Engine), n.workers); err != nil {
+			return s, err
+		}
+	}
+	if len(c.Watermarks) > 0 {
+		rules, err := watermarkRules(c.Watermarks)
+		if err != nil {
+			return s, err
+		}
+		s.Watermarks = watermark.New(rules, n.images.web)
+	}
+	return s, nil
 }
 
 func watermarkRules(all []config.Watermark) ([]watermark.Rule, error) {

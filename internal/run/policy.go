@@ -63,6 +63,9 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 		if err := n.addImages(ctx, &p.Routes[i], &b.Images); err != nil {
 			return gateway.Policy{}, nil, fmt.Errorf("bucket %s: images: %w", b.Name, err)
 		}
+		if err := n.addVideo(ctx, &p.Routes[i], cfg, b); err != nil {
+			return gateway.Policy{}, nil, fmt.Errorf("bucket %s: video: %w", b.Name, err)
+		}
 		addTransforms(&p.Routes[i], b) // last, because it wraps the other variants
 	}
 	return p, guards, nil

@@ -96,6 +96,7 @@ type Node struct {
 	node         *node.Node
 	workers      *worker.Pool
 	images       *imageState
+	video        videoState
 	core         *gateway.Core
 	client       *peer.Client   // nil for a node alone
 	peers        *peer.Server   // nil for a node alone

@@ -1,0 +1,227 @@
+package video
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"rookery/internal/auth/authn"
+	"rookery/internal/derive/image"
+	"rookery/internal/derive/video/ffmpeg"
+	"rookery/internal/object"
+	"rookery/internal/serve"
+)
+
+// Settings are those of one bucket.
+type Settings struct {
+	FFmpeg        *ffmpeg.Program // nil if the node has none
+	Renditions    []ffmpeg.Rendition
+	Ahead         int // transcoded segments that are made after the one that a client has read
+	MaxIndexBytes int64
+	Posters       *image.Stills
+}
+
+// New returns the middleware for a route's Variants. It must run before that of images.
+func New(s Settings) serve.Middleware {
+	return func(next serve.Handler) serve.Handler { return &handler{Settings: s, next: next} }
+}
+
+type handler struct {
+	Settings
+	next serve.Handler
+}
+
+func (h *handler) Serve(ctx context.Context, x *serve.Exchange) error {
+	if x.Target.Query == "" || x.Variant.Description != "" {
+		return h.next.Serve(ctx, x)
+	}
+	a, isNamed, refused := addressOf(x.Target.Query)
+	if !isNamed {
+		return h.next.Serve(ctx, x)
+	}
+	info, err := x.LookUp(ctx, &object.ReadRequest{Key: x.Key(), HeadOnly: true, AcceptsPartial: true, Wish: wish(x)})
+	switch {
+	case err == nil && strings.HasPrefix(info.Get("Content-Type"), "text/html"): // the query belongs to the page
+		return h.next.Serve(ctx, x)
+	case refused != nil:
+		return cmp.Or(err, refused)
+	}
+	if refused := h.permit(x, a); refused != nil {
+		return refused
+	}
+	if a.version != "" {
+		return h.serveNamed(ctx, x, a, info, err)
+	}
+	if err != nil {
+		return err
+	}
+	return h.serveCurrent(ctx, x, a, info)
+}
+
+// wish returns those of the client's cache directives that apply to the handler's own reads too.
+func wish(x *serve.Exchange) *object.CacheControl {
+	c := x.CacheControl()
+	if c == nil {
+		return nil
+	}
+	return &object.CacheControl{
+		OnlyIfCached: c.OnlyIfCached, NoStore: c.NoStore, MaxAge: object.NoLimit, MaxStale: c.MaxStale,
+	}
+}
+
+// permit returns an error unless the client may have what it asks for.
+func (h *handler) permit(x *serve.Exchange, a address) error {
+	switch {
+	case a.part != partPoster && x.IsWithheld():
+		return x.DenyOriginal()
+	case a.part != partPoster:
+		return nil
+	case h.FFmpeg == nil:
+		return errNoFFmpeg
+	}
+	return h.Posters.Check(x)
+}
+
+// serveNamed serves an address that names a version. info and err are the result of the source's look-up. Another node
+// may have written the address after a change that this one has not seen, so S3 confirms a contradiction.
+func (h *handler) serveNamed(ctx context.Context, x *serve.Exchange, a address, info *object.Info, err error) error {
+	if isCachedAbsence(err) || err == nil && versionOf(info) != a.version {
+		info, err = confirm(ctx, x)
+	}
+	switch {
+	case err != nil:
+		return err
+	case versionOf(info) != a.version:
+		return errReplaced
+	}
+	return h.serveVersion(ctx, x, a)
+}
+
+// serveCurrent serves a master playlist or a poster. It begins again once if the source changes meanwhile.
+func (h *handler) serveCurrent(ctx context.Context, x *serve.Exchange, a address, info *object.Info) error {
+	a.version = versionOf(info)
+	err := h.serveVersion(ctx, x, a)
+	if !isReplaced(err) {
+		return err
+	}
+	x.Discard()
+	if info, err = confirm(ctx, x); err != nil {
+		return err
+	}
+	a.version = versionOf(info)
+	if err = h.serveVersion(ctx, x, a); isReplaced(err) {
+		return object.ErrGone
+	}
+	return err
+}
+
+func confirm(ctx context.Context, x *serve.Exchange) (*object.Info, error) {
+	read := recheck(x.Key())
+	if read.Wish = wish(x); read.OnlyStored() {
+		return nil, object.ErrNotHeld
+	}
+	return x.LookUp(ctx, read)
+}
+
+// serveVersion serves an address whose version is that of the source.
+func (h *handler) serveVersion(ctx context.Context, x *serve.Exchange, a address) error {
+	if a.part == partMaster {
+		return h.servePlaylist(ctx, x, h.describe(a))
+	}
+	text, err := h.read(ctx, x, address{part: partOutline, version: a.version})
+	if err != nil {
+		return err
+	}
+	var video outline
+	if err := json.Unmarshal(text, &video); err != nil {
+		return fmt.Errorf("decode the outline: %w", err)
+	}
+	if err := video.check(a); err != nil {
+		return err
+	}
+	switch a.part {
+	case partPoster:
+		return h.servePoster(ctx, x, a)
+	case partMedia:
+		return h.servePlaylist(ctx, x, h.describe(a))
+	default:
+		return h.serveSegment(ctx, x, a, video.Segments[a.track])
+	}
+}
+
+// describe returns the description of an address. It has only the settings that decide the variant's bytes.
+func (h *handler) describe(a address) *description {
+	d := &description{part: a.part, version: a.version, maxIndex: h.MaxIndexBytes, track: a.track, number: a.number}
+	isRemuxed := a.track == trackVideo || a.track == trackAudio
+	switch {
+	case a.part == partPoster:
+		d.program = h.FFmpeg.ID
+	case a.part == partTimes, a.part == partMedia, isRemuxed, h.FFmpeg == nil, h.FFmpeg.CannotEncode != nil:
+	case a.track == "":
+		d.program, d.renditions = h.FFmpeg.ID, h.Renditions
+	case a.track == trackUpright:
+		d.program, d.renditions = h.FFmpeg.ID, []ffmpeg.Rendition{upright}
+	default: // the outline has the track, so it is configured
+		i := slices.IndexFunc(h.Renditions, func(r ffmpeg.Rendition) bool { return nameOf(r) == a.track })
+		d.program, d.renditions = h.FFmpeg.ID, h.Renditions[i:i+1]
+	}
+	return d
+}
+
+func (h *handler) keyOf(x *serve.Exchange, a address) object.Key {
+	key := x.Key()
+	key.Variant = h.describe(a).String()
+	return key
+}
+
+// read returns a variant that the handler needs itself.
+func (h *handler) read(ctx context.Context, x *serve.Exchange, a address) ([]byte, error) {
+	return x.ReadWhole(ctx, &object.ReadRequest{Key: h.keyOf(x, a), Wish: wish(x)})
+}
+
+func (h *handler) servePlaylist(ctx context.Context, x *serve.Exchange, d *description) error {
+	if x.Identity().Scheme == authn.SchemeS3 && x.Request.First("Authorization") == "" {
+		return errSignedForS3
+	}
+	delegate, err := x.Delegate()
+	if err != nil {
+		return err
+	}
+	x.Variant = serve.Variant{Description: d.String()}
+	if delegate == nil {
+		return h.next.Serve(ctx, x)
+	}
+	return x.ServeEdited(ctx, h.next, func(stored []byte) ([]byte, error) { return withCredentials(stored, delegate) })
+}
+
+// serveSegment serves a segment or an init segment. Only a client's request has later ones made, so the work stops when
+// the player does.
+func (h *handler) serveSegment(ctx context.Context, x *serve.Exchange, a address, count int) error {
+	d := h.describe(a)
+	x.Variant = serve.Variant{Description: d.String()}
+	err := h.next.Serve(ctx, x)
+	if err != nil || a.part != partSegment || d.kind() != kindTranscode || x.Request.Method != "GET" {
+		return err
+	}
+	last := min(a.number+int64(h.Ahead), int64(count-1))
+	for a.number < last {
+		a.number++
+		ahead := &object.ReadRequest{Key: h.keyOf(x, a), HeadOnly: true, Ahead: true, Wish: wish(x)}
+		_, _ = x.LookUp(ctx, ahead) // the player's own request will get the error
+	}
+	return nil
+}
+
+func (h *handler) servePoster(ctx context.Context, x *serve.Exchange, a address) error {
+	if a.number > 0 {
+		times, err := h.read(ctx, x, address{part: partTimes, version: a.version, number: a.number / int64(timesWindow)})
+		if err != nil {
+			return err
+		}
+		a.number = frameTimes(times).snap(a.number)
+	}
+	return h.Posters.Serve(ctx, x, image.Still{Prefix: h.describe(a).String(), IsChosen: a.number > 0}, h.next)
+}

@@ -1,0 +1,78 @@
+package run
+
+import (
+	"context"
+	"sync/atomic"
+
+	"rookery/gateway"
+	"rookery/internal/config"
+	"rookery/internal/derive"
+	"rookery/internal/derive/image"
+	"rookery/internal/derive/video"
+	"rookery/internal/derive/video/ffmpeg"
+	"rookery/internal/serve"
+)
+
+// indexShare is the part of derive.memory that cached indexes may use in addition to it.
+const indexShare = 8
+
+// videoState is the part of video that outlasts a reload.
+type videoState struct {
+	ffmpeg     atomic.Pointer[ffmpeg.Program] // nil until a bucket has video, and if there is none
+	indexBytes atomic.Int64
+}
+
+// addVideoMakers adds the makers of playlists, segments and posters. The workers must be open.
+func (n *Node) addVideoMakers(makers map[string]derive.Maker, images *image.Maker) {
+	maker := video.NewMaker(video.MakerOptions{
+		Pool: n.workers, Images: images, Open: n.node.Open,
+		FFmpeg: n.video.ffmpeg.Load, IndexBytes: n.video.indexBytes.Load,
+	})
+	for _, kind := range video.Kinds {
+		makers[kind] = maker
+	}
+}
+
+// findFFmpeg returns nil if the node has none. It then looks again at the next reload.
+func (n *Node) findFFmpeg(ctx context.Context, bucket string) *ffmpeg.Program {
+	if found := n.video.ffmpeg.Load(); found != nil || n.workers == nil { // Check starts no workers
+		return found
+	}
+	found, err := ffmpeg.Find(ctx)
+	if err != nil {
+		n.log.Warn("cannot use ffmpeg: videos have no renditions and no posters", "bucket", bucket, "err", err)
+		return nil
+	}
+	if found.CannotEncode != nil {
+		n.log.Warn("ffmpeg cannot encode: videos have no renditions", "err", found.CannotEncode)
+	}
+	n.video.ffmpeg.Store(found)
+	return found
+}
+
+// addVideo gives a route its bucket's playlists and posters. Their handler runs before that of images.
+func (n *Node) addVideo(ctx context.Context, r *gateway.Route, cfg *config.Config, b *config.Bucket) error {
+	if !b.Video.Enabled {
+		return nil
+	}
+	n.video.indexBytes.Store(cfg.Derive.MemoryBytes / indexShare)
+	s := video.Settings{FFmpeg: n.findFFmpeg(ctx, b.Name), Ahead: b.Video.Ahead, MaxIndexBytes: b.Video.MaxIndexBytes}
+	for _, one := range b.Video.Renditions {
+		s.Renditions = append(s.Renditions, ffmpeg.Rendition{Height: one.Height, Bitrate: int64(one.Bitrate)})
+	}
+	posters, err := n.imageSettings(ctx, r.Bucket, b.PosterImages())
+	if err != nil {
+		return err
+	}
+	if s.Posters, err = image.NewStills(posters, n.images.metrics); err != nil {
+		return err
+	}
+	r.Variants = append([]serve.Middleware{video.New(s)}, r.Variants...)
+	if r.S3Access != nil {
+		others := r.S3Access.Ignores
+		r.S3Access.Ignores = func(name string) bool {
+			return video.IsParameter(name) || image.IsParameter(name) || others != nil && others(name)
+		}
+	}
+	return nil
+}
