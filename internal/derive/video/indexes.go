@@ -2,6 +2,7 @@ package video
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -48,7 +49,7 @@ func (c *indexes) of(ctx context.Context, source *object.Original, maxIndex int6
 			return index, nil
 		}
 		if other == nil {
-			index, err := c.read(ctx, source, mp4.Limits{MoovBytes: maxIndex})
+			index, err := c.read(ctx, source, maxIndex)
 			c.end(id, index)
 			return index, err
 		}
@@ -91,7 +92,17 @@ func (c *indexes) end(id indexID, index *mp4.Index) {
 	}
 }
 
-func (c *indexes) read(ctx context.Context, source *object.Original, limits mp4.Limits) (*mp4.Index, error) {
+// read reserves memory for the worst file within its limits. So it first tries limits that most films meet, and whose
+// reservation fits into the smallest derive.memory.
+func (c *indexes) read(ctx context.Context, source *object.Original, maxIndex int64) (*mp4.Index, error) {
+	index, err := c.readWithin(ctx, source, mp4.Limits{MoovBytes: min(maxIndex, 8<<20), Samples: 1_000_000})
+	if errors.Is(err, mp4.ErrTooLarge) {
+		return c.readWithin(ctx, source, mp4.Limits{MoovBytes: maxIndex})
+	}
+	return index, err
+}
+
+func (c *indexes) readWithin(ctx context.Context, source *object.Original, limits mp4.Limits) (*mp4.Index, error) {
 	held, err := c.pool.Reserve(ctx, limits.ReadMemory(source.Info.Size))
 	if err != nil {
 		return nil, err
