@@ -13,6 +13,10 @@ import (
 // spareAddressSpace is what a Command may map beside its Memory: libraries, stacks and unused heaps.
 const spareAddressSpace = 2048 * mib
 
+// commandWatchInterval is longer than a worker's, because a command runs for seconds and each
+// measurement wakes the node.
+const commandWatchInterval = 5 * watchInterval
+
 // Command is one run of a program that reads its standard input and writes its standard output.
 type Command struct {
 	Program string // as in a Job, or an absolute path
@@ -73,7 +77,7 @@ func (r *run) command(ctx context.Context, c *Command) ([]byte, error) {
 	defer w.closePipes()
 	r.ctx, r.stop = context.WithCancelCause(r.pool.closing)
 	r.watched = make(chan struct{})
-	go r.watch(r.held.Timeout)
+	go r.watch(r.held.Timeout, commandWatchInterval)
 	defer context.AfterFunc(ctx, func() { r.stop(&stopError{endCanceled, ctx.Err()}) })()
 
 	output, err := r.exchange(ctx, c)

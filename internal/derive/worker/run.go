@@ -93,7 +93,7 @@ func (r *run) do(ctx context.Context, limit time.Duration) (*Output, error) {
 	}
 	r.ctx, r.stop = context.WithCancelCause(r.pool.closing)
 	r.watched = make(chan struct{})
-	go r.watch(limit)
+	go r.watch(limit, watchInterval)
 	if isNew {
 		if err := r.greet(); err != nil {
 			return r.finish(reply{}, err)
@@ -136,9 +136,9 @@ func (r *run) greet() (err error) {
 }
 
 // watch kills the worker if the job exceeds its time or its memory, or is stopped for another reason.
-func (r *run) watch(limit time.Duration) {
+func (r *run) watch(limit, interval time.Duration) {
 	defer close(r.watched)
-	deadline, tick := time.NewTimer(limit), time.NewTicker(watchInterval)
+	deadline, tick := time.NewTimer(limit), time.NewTicker(interval)
 	defer deadline.Stop()
 	defer tick.Stop()
 	for {
