@@ -247,6 +247,10 @@ linters:
           files: ["${base-path}/internal/derive/video/{mp4,videotest}/*.go", "!$test"]
           list-mode: strict
           allow: [$gostd, github.com/Eyevinn/mp4ff/bits$]
+        ffmpeg:
+          files: ["${base-path}/internal/derive/video/ffmpeg/*.go", "!$test"]
+          list-mode: strict
+          allow: [$gostd, rookery/internal/derive/video/mp4$, rookery/internal/derive/worker$, rookery/internal/object$]
         compress:
           files: ["${base-path}/internal/derive/compress/*.go", "!$test"]
           list-mode: lax

@@ -19,8 +19,8 @@ import (
 const (
 	mib          = int64(1 << 20)
 	processBytes = 48 * mib
-	decoderBytes = 30 // for each pixel of the source
-	encoderBytes = 72 // for each pixel of a rendition
+	decoderBytes = 32 // for each pixel of the source
+	encoderBytes = 88 // for each pixel of a rendition
 	pngBytes     = 16 // for each pixel of a frame
 )
 
