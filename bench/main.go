@@ -25,6 +25,7 @@ import (
 	"rookery/bench/slow"
 	"rookery/bench/traces"
 	"rookery/bench/uploads"
+	"rookery/bench/video"
 )
 
 func main() {
@@ -50,5 +51,6 @@ func commands() []harness.Command {
 		slow.Command(),
 		traces.Command(),
 		uploads.Command(),
+		video.Command(),
 	)
 }

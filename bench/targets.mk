@@ -65,6 +65,10 @@ else
 	$(BENCH) images $(ARGS)
 endif
 
+.PHONY: bench-video
+bench-video: ## Compare the CPU time of remuxing and transcoding with ffmpeg's (ARGS='-seconds 8' or ARGS='-clip FILE')
+	$(BENCH) video $(ARGS)
+
 .PHONY: bench-savings
 bench-savings: build ## Compare the reported savings with the access logs, or with S3's count (ARGS='-trace FILE')
 	$(BENCH) savings $(ARGS)
