@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"rookery/internal/config"
+	"rookery/internal/derive/video/ffmpeg"
 	"rookery/internal/run"
 	"rookery/internal/terminal"
 )
@@ -34,11 +36,36 @@ func (c *checkCmd) Run(ctx context.Context, p *process) error {
 	if err := run.Check(ctx, cfg); err != nil {
 		return err
 	}
+	if err := checkFFmpeg(ctx, cfg, p.stderr); err != nil {
+		return err
+	}
 	if c.Connect {
 		return checkConnections(ctx, cfg, p)
 	}
 	_, err = p.stdout.Write(cfg.Effective())
 	return err
+}
+
+// checkFFmpeg fails if this machine cannot make a bucket's renditions. For posters it only warns, because
+// a bucket with video may never get a request for one.
+func checkFFmpeg(ctx context.Context, cfg *config.Config, stderr io.Writer) error {
+	withVideo := slices.IndexFunc(cfg.Buckets, func(b config.Bucket) bool { return b.Video.Enabled })
+	if withVideo < 0 {
+		return nil
+	}
+	program, err := ffmpeg.Find(ctx)
+	if i := slices.IndexFunc(cfg.Buckets, func(b config.Bucket) bool { return len(b.Video.Renditions) > 0 }); i >= 0 {
+		if err == nil {
+			err = program.CannotEncode
+		}
+		if err != nil {
+			return fmt.Errorf("bucket %s: video.renditions need ffmpeg with libx264: %w", cfg.Buckets[i].Name, err)
+		}
+	}
+	if err != nil {
+		terminal.Fprintf(stderr, "bucket %s: warning: posters need ffmpeg: %s\n", cfg.Buckets[withVideo].Name, err.Error())
+	}
+	return nil
 }
 
 // checkConnections prints what works to stdout, and warnings and failures to stderr.

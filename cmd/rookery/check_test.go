@@ -74,3 +74,30 @@ func TestCheckMissesTheWorkerWithLibvips(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckMissesFFmpeg(t *testing.T) {
+	const withoutX264 = "#!/bin/sh\n[ $1 = -version ] && echo ffmpeg version 7.1 && exit\necho Unknown encoder >&2; exit 1\n"
+	for _, c := range []struct {
+		program, video, want string
+		fails                bool
+	}{
+		{"", "{enabled: false}", "", false},
+		{"", "{enabled: true}", "bucket a: warning: posters need ffmpeg", false},
+		{"", "{enabled: true, renditions: [360]}", "bucket a: video.renditions need ffmpeg with libx264", true},
+		{withoutX264, "{enabled: true}", "", false},
+		{withoutX264, "{enabled: true, renditions: [360]}", "Unknown encoder", true},
+	} {
+		dir := t.TempDir()
+		t.Setenv("PATH", dir)
+		if c.program != "" {
+			if err := os.WriteFile(filepath.Join(dir, "ffmpeg"), []byte(c.program), 0o700); err != nil {
+				t.Fatal(err)
+			}
+		}
+		file := writeConfig(t, "buckets: [{name: a, s3: {bucket: a, anonymous: true}, video: "+c.video+"}]")
+		r := rookery(t, nil, "check", "--config", file)
+		if !strings.Contains(r.stderr, c.want) || strings.Contains(r.stderr, "ffmpeg") != (c.want != "") || (r.code != 0) != c.fails {
+			t.Errorf("%+v: %+v", c, r)
+		}
+	}
+}
