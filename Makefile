@@ -55,10 +55,10 @@ lint-vips: ## Check the code that needs libvips with the linter
 	@.ci/tools golangci-lint
 	$(VIPS_ENV) .tools/golangci-lint run --build-tags $(VIPS_TAGS) $(VIPS_PACKAGES)
 
-.PHONY: image-vips
-image-vips: ## Build the container image that also has rookery-vips, with a Docker engine (IMAGE=rookery-vips:latest)
-	docker build -f deploy/docker/Dockerfile.vips --build-arg VERSION='$(VERSION)' --build-arg COMMIT='$(COMMIT)' \
-		-t '$(patsubst rookery:latest,rookery-vips:latest,$(IMAGE))' .
+.PHONY: image-media
+image-media: ## Build the container image that also has rookery-vips and ffmpeg, with a Docker engine (IMAGE=rookery-media:latest)
+	docker build -f deploy/docker/Dockerfile.media --build-arg VERSION='$(VERSION)' --build-arg COMMIT='$(COMMIT)' \
+		-t '$(patsubst rookery:latest,rookery-media:latest,$(IMAGE))' .
 
 .PHONY: image
 image: ## Build the container image without Docker, and load it if Docker runs (IMAGE=rookery:latest, ARCH=arm64)

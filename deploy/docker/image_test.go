@@ -135,7 +135,7 @@ func TestCompiler(t *testing.T) {
 		}
 		return numbers
 	}
-	for _, file := range []string{"Dockerfile", "Dockerfile.vips"} {
+	for _, file := range []string{"Dockerfile", "Dockerfile.media"} {
 		needs, has := version("../../go.mod", `\ngo `), version(file, `golang:`)
 		if has[0] != needs[0] || has[1] < needs[1] || has[1] == needs[1] && has[2] < needs[2] {
 			t.Errorf("%s builds with Go %v, and go.mod requires %v", file, has, needs)

@@ -69,9 +69,10 @@ func TestChartMakesRoomForWorkers(t *testing.T) {
 	}{
 		with(`"images":{"enabled":false,"engine":"vips"}`):                    {1024, "1382MiB", "rookery:"},
 		with(`"compress":{"enabled":true}`) + `,config.derive.memory="96MiB"`: {960, "1296MiB", "rookery:"},
-		images: {682, "921MiB", "rookery:"},
-		vips:   {682, "921MiB", "rookery-vips:"},
-		vips + `,image.vipsRepository="own/full"`: {682, "921MiB", "own/full:"},
+		with(`"video":{"enabled":true}`):                                      {682, "921MiB", "rookery-media:"},
+		images:                                                                {682, "921MiB", "rookery:"},
+		vips:                                                                  {682, "921MiB", "rookery-media:"},
+		vips + `,image.mediaRepository="own/full"`:                            {682, "921MiB", "own/full:"},
 	} {
 		c, pods := configured(t, values)
 		if c.Cache.MemoryBytes != want.cache<<20 || !strings.Contains(pods, "value: "+want.limit) ||

@@ -35,5 +35,8 @@ deb:
 rpm:
   buildhost: localhost
 overrides:
+  deb:
+    recommends: [ffmpeg] # for renditions and posters of video
   rpm:
     depends: [/usr/sbin/useradd]
+    recommends: [ffmpeg]

@@ -3,7 +3,7 @@
 
 image:
   repository: rookery # make image builds it
-  vipsRepository: "" # in its place if a bucket has images.engine: vips. Default: repository with -vips; make image-vips builds it
+  mediaRepository: "" # in its place if a bucket has video or images.engine: vips. Default: repository with -media; make image-media builds it
   tag: "" # default: the chart's appVersion
   pullPolicy: IfNotPresent
 imagePullSecrets: []
@@ -37,8 +37,8 @@ zoneLabel: "" # the pods' label in place of topology.kubernetes.io/zone. It impl
 # zoneSource. Most clusters are better off without. Read "One StatefulSet for each zone" in docs/kubernetes.md first.
 zones: []
 
-# cache.memory is two thirds of the memory limit, and GOMEMLIMIT nine tenths. If a bucket has images or compress,
-# derive.memory (512MiB by default) is subtracted from the limit first.
+# cache.memory is two thirds of the memory limit, and GOMEMLIMIT nine tenths. If a bucket has images, compress,
+# transforms or video, derive.memory (512MiB by default) is subtracted from the limit first.
 resources:
   requests: {cpu: 250m, memory: 1536Mi}
   limits: {memory: 1536Mi}

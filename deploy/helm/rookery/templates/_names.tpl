@@ -18,12 +18,12 @@
 {{- else }}{{ default "default" .Values.serviceAccount.name }}{{ end }}
 {{- end }}
 
-{{- /* The image with rookery-vips if a bucket needs that program, and otherwise the small one. */}}
+{{- /* The image with rookery-vips and ffmpeg if a bucket needs one of them, and otherwise the small one. */}}
 {{- define "rookery.image" -}}
 {{- $repository := .Values.image.repository }}
 {{- range .Values.config.buckets }}
-{{- if and (.images).enabled (eq (toString (.images).engine) "vips") }}
-{{- $repository = default (print $.Values.image.repository "-vips") $.Values.image.vipsRepository }}
+{{- if or (.video).enabled (and (.images).enabled (eq (toString (.images).engine) "vips")) }}
+{{- $repository = default (print $.Values.image.repository "-media") $.Values.image.mediaRepository }}
 {{- end }}
 {{- end -}}
 {{ printf "%s:%s" $repository (default .Chart.AppVersion .Values.image.tag) | quote }}

@@ -16,11 +16,11 @@
 {{- divf (include "rookery.quantity" .) 1048576000 | floor | int64 }}
 {{- end }}
 
-{{- /* derive.memory in MiB if a bucket has images or compression, and otherwise 0. */}}
+{{- /* derive.memory in MiB if a bucket has images, compression, transforms or video, and otherwise 0. */}}
 {{- define "rookery.workersMemory" -}}
 {{- $size := "0" }}
 {{- range .Values.config.buckets }}
-{{- if or (.images).enabled (.compress).enabled }}{{ $size = default "512MiB" ($.Values.config.derive).memory }}{{ end }}
+{{- if or (.images).enabled (.compress).enabled .transforms (.video).enabled }}{{ $size = default "512MiB" ($.Values.config.derive).memory }}{{ end }}
 {{- end }}
 {{- with include "rookery.bytes" (dict "size" $size) }}{{ divf . 1048576 | ceil | int64 }}
 {{- else }}{{ fail "config.derive.memory cannot come from the environment: the chart subtracts it from the memory limit" }}
