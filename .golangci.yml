@@ -243,6 +243,11 @@ linters:
           list-mode: lax
           allow: [rookery/internal/derive/worker$, rookery/internal/serve$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/netguard$, rookery/internal/object$]
           deny: [{pkg: rookery, desc: "transform knows serve and worker, and no other kind of variant"}]
+        video:
+          files: ["${base-path}/internal/derive/video/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/derive/video/mp4$, rookery/internal/derive/video/ffmpeg$, rookery/internal/derive/image$, rookery/internal/derive/worker$, rookery/internal/serve$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/auth/authn$, rookery/internal/object$, rookery/internal/cache$]
+          deny: [{pkg: rookery, desc: "video knows its own packages, image, serve and worker"}]
         mp4:
           files: ["${base-path}/internal/derive/video/{mp4,videotest}/*.go", "!$test"]
           list-mode: strict

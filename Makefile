@@ -152,7 +152,7 @@ test-images: build ## Test images and compression through nodes and workers, and
 .PHONY: test-video
 test-video: build ## Test video through three nodes with ffprobe, and with npm's hls.js in Chromium (needs ffmpeg, chromium and npm)
 	script=$$(.ci/hls-js) && ROOKERY_HLS_JS=$$script ROOKERY_VIDEO='$(CURDIR)/bin/rookery' CGO_ENABLED=0 \
-		$(GOTEST) -count=1 -timeout 15m -v $(value TESTARGS) ./internal/derive/video/... ./internal/e2e/video
+		$(GOTEST) -count=1 -timeout 15m -v $(value TESTARGS) ./internal/derive/video/... ./internal/e2e/video ./internal/e2e/videoaccess
 
 .PHONY: test-fronts
 test-fronts: ## Test behind Debian's nginx and haproxy

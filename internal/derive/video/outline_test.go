@@ -1,0 +1,71 @@
+package video
+
+import (
+	"errors"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"rookery/internal/derive/video/mp4"
+	"rookery/internal/derive/video/videotest"
+)
+
+func indexOf(t *testing.T, film videotest.Film) *mp4.Index {
+	file := film.File()
+	index, err := mp4.Read(t.Context(), file.Ranges, file.Size(), mp4.Limits{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return index
+}
+
+func TestTimesSnapToTheBeginningOfTheirFrame(t *testing.T) {
+	index := indexOf(t, videotest.Film{Seconds: 45})
+	end := outlineOf(index, &description{}).End
+	if end != 45*time.Second {
+		t.Fatalf("the video ends at %s", end)
+	}
+	frameAt := func(at time.Duration) int {
+		_, frame, _ := index.FrameAt(at)
+		return frame
+	}
+	const ms = time.Millisecond // FrameAt rounds to ticks
+	random := rand.New(rand.NewPCG(1, 2))
+	times := []time.Duration{0, ms, timesWindow - ms, timesWindow, timesWindow + ms, end - ms}
+	for range 200 {
+		times = append(times, time.Duration(random.Int64N(int64(end))).Truncate(ms))
+	}
+	for _, at := range times {
+		got := time.Duration(frameTimesOf(index, int64(at/timesWindow)).snap(int64(at)))
+		if frameAt(got) != frameAt(at) || got > 0 && frameAt(got-ms) == frameAt(at) {
+			t.Errorf("%s snaps to %s", at, got)
+		}
+	}
+}
+
+func TestMediaPlaylist(t *testing.T) {
+	p := playlist{index: indexOf(t, videotest.Film{}), version: someVersion}
+	const want = `#EXTM3U
+#EXT-X-VERSION:7
+#EXT-X-INDEPENDENT-SEGMENTS
+#EXT-X-TARGETDURATION:4
+#EXT-X-PLAYLIST-TYPE:VOD
+#EXT-X-MAP:URI="?hls=0123456789abcdef-video-init.mp4&t"
+#EXTINF:4.000000,
+?hls=0123456789abcdef-video-0.m4s&t
+#EXTINF:4.000000,
+?hls=0123456789abcdef-video-1.m4s&t
+#EXTINF:2.000000,
+?hls=0123456789abcdef-video-2.m4s&t
+#EXT-X-ENDLIST
+`
+	got, err := withCredentials(p.media(trackVideo), func(query string) (string, error) { return query + "&t", nil })
+	if err != nil || string(got) != want {
+		t.Errorf("got %v and\n%s", err, got)
+	}
+	long := strings.Repeat("t", maxPlaylistBytes/4)
+	if _, err = withCredentials(got, func(query string) (string, error) { return query + long, nil }); !errors.Is(err, errLongPlaylist) {
+		t.Errorf("a long token gives %v", err)
+	}
+}

@@ -1,0 +1,200 @@
+package videoaccess
+
+import (
+	"bytes"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	"github.com/golang-jwt/jwt/v5"
+
+	"rookery/internal/auth"
+	"rookery/internal/s3test"
+)
+
+const credentials = `jwt: {algorithm: HS256, secret: ` + secret + `,
+        token_sources: [{type: bearer}, {type: query, name: token}, {type: cookie, name: session}]},
+      signed_urls: {keys: [{id: web, secret: ` + secret + `}]},
+      sigv4: {keys: [{access_key: ANN, secret_key: ` + secret + `},
+        {access_key: OWNER, secret_key: ` + secret + `, actions: [read, original]}]}`
+
+const (
+	privateAuth = "audit: reads, auth: {enabled: true, " + credentials + "}"
+	publicAuth  = "auth: {enabled: true, public: true, " + credentials + "}"
+)
+
+func token(t *testing.T, subject string) string {
+	claims := jwt.MapClaims{"exp": time.Now().Add(time.Hour).Unix(), "sub": subject}
+	text, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(secret))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
+}
+
+func signer() *v4.Signer {
+	return v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
+}
+
+func signedBy(accessKey string) option {
+	return func(t *testing.T, r *http.Request) {
+		r.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
+		keys := aws.Credentials{AccessKeyID: accessKey, SecretAccessKey: secret}
+		if err := signer().SignHTTP(t.Context(), keys, r, "UNSIGNED-PAYLOAD", "s3", "eu-1", time.Now()); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// presigned presigns a URL an hour ago, for two hours.
+func presigned(t *testing.T, r *http.Request) {
+	r.URL.RawQuery += "&X-Amz-Expires=7200"
+	keys := aws.Credentials{AccessKeyID: "ANN", SecretAccessKey: secret}
+	signed, _, err := signer().PresignHTTP(t.Context(), keys, r, "UNSIGNED-PAYLOAD", "s3", "eu-1", time.Now().Add(-time.Hour))
+	if err == nil {
+		r.URL, err = url.Parse(signed)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// signedURL signs a URL with Rookery's own scheme, for clients on loopback.
+func signedURL(t *testing.T, r *http.Request) {
+	bucket, name, _ := strings.Cut(r.URL.Path[1:], "/")
+	key := auth.SignedURLKey{ID: "web", Secret: []byte(secret)}
+	query, err := key.Sign(&auth.URLToSign{
+		Bucket: bucket, Name: name, Query: r.URL.RawQuery, Expires: time.Now().Add(30 * time.Minute), From: "127.0.0.1",
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.URL.RawQuery = query
+}
+
+func queryOf(t *testing.T, link string) url.Values {
+	parsed, err := url.Parse(link)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return parsed.Query()
+}
+
+func TestSignaturesInAPlaylistGrantNoMoreThanItsOwn(t *testing.T) {
+	w := start(t, bucket("films", video, privateAuth))
+	w.put("films/a b.mp4", film, s3test.Meta{VersionID: "v+1"})
+	w.put("films/other.mp4", film)
+	for _, c := range []struct {
+		sign  option
+		terms []string
+	}{
+		{signedURL, []string{"rk-key", "rk-expires", "versionId"}},
+		{presigned, []string{"X-Amz-Credential", "X-Amz-Date", "X-Amz-Expires", "X-Amz-SignedHeaders", "versionId"}},
+	} {
+		master := w.get("/films/a%20b.mp4?versionId=v%2B1&hls", c.sign).has("Cache-Control", "private")
+		segment := last(w.play(master))
+		for _, name := range c.terms {
+			if got, want := queryOf(t, segment).Get(name), master.url.Query().Get(name); got != want || got == "" {
+				t.Errorf("%s of a segment is %q, want %q", name, got, want)
+			}
+		}
+		for old, changed := range map[string]string{
+			"-2.m4s": "-1.m4s", "a%20b.mp4": "other.mp4", "hls=": "other=", "versionId=v%2B1&": "",
+		} {
+			w.get(strings.Replace(segment, old, changed, 1)).is(403)
+		}
+	}
+	media := last(w.get("/films/other.mp4?hls", signedURL).links())
+	w.get(media, header("X-Forwarded-For", "192.0.2.1")).is(403)
+	w.get(last(w.get(media).links()), header("X-Forwarded-For", "192.0.2.1")).is(403)
+
+	withHeader := header("X-Player", "one")
+	media = last(w.get("/films/other.mp4?hls", withHeader, presigned).links())
+	w.get(media, withHeader).is(200)
+	w.get(media, header("X-Player", "two")).is(403)
+}
+
+func TestEachClientGetsOnlyItsOwnToken(t *testing.T) {
+	w := start(t, bucket("films", video, privateAuth))
+	w.put("films/a.mp4", film, s3test.Meta{Header: http.Header{"Cache-Control": {"public, max-age=600"}}})
+	ann, bob := token(t, "ann"), token(t, "bob")
+	w.get("/films/a.mp4?hls").is(403)
+	first := w.get("/films/a.mp4?hls&token="+ann).has("Cache-Control", "private")
+	segment := last(w.play(first))
+	w.get(strings.TrimSuffix(segment, "&token="+ann)).is(403)
+
+	made := w.jobs("playlist", "made")
+	second := w.get("/films/a.mp4?token="+bob+"&hls", header("If-None-Match", first.header.Get("ETag"))).has("X-Cache", "HIT")
+	if w.play(second); bytes.Contains(second.body, []byte(ann)) || w.jobs("playlist", "made") != made {
+		t.Errorf("after %d more jobs Bob gets %s", w.jobs("playlist", "made")-made, second.body)
+	}
+	for _, send := range []option{header("Authorization", "Bearer "+bob), header("Cookie", "session="+bob), signedBy("ANN")} {
+		plain := w.get("/films/a.mp4?hls", send)
+		if w.play(plain, send); bytes.Contains(plain.body, []byte("&")) {
+			t.Errorf("a playlist for credentials in the header has others: %s", plain.body)
+		}
+	}
+	w.get("/films/a.mp4?hls=x&token=" + ann).is(400)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if log := w.log.String(); !strings.Contains(log, "a.mp4") || strings.Contains(log, ann) || strings.Contains(log, bob) {
+		t.Errorf("the log has a token, or no request:\n%.2000s", log)
+	}
+}
+
+func TestAPlaylistWithCredentialsHasItsOwnLengthAndValidators(t *testing.T) {
+	w := start(t, bucket("films", video, publicAuth))
+	w.put("films/a.mp4", film)
+	stored := w.get("/films/a.mp4?hls").has("Cache-Control", "")
+	target := "/films/a.mp4?hls&token=" + token(t, "ann")
+	own := w.get(target).is(200)
+	etag, length := own.header.Get("ETag"), strconv.Itoa(len(own.body))
+	w.do(http.MethodHead, target).is(200).has("Content-Length", length).has("ETag", etag).has("Cache-Control", "private")
+	w.get(target, header("If-None-Match", etag)).is(304).has("Cache-Control", "private")
+	w.get(target, header("If-None-Match", stored.header.Get("ETag"))).is(200)
+	w.get(target, header("If-Match", stored.header.Get("ETag"))).is(412)
+	w.get(target, header("Range", "bytes="+length+"-")).is(416)
+	if tail := w.get(target, header("Range", "bytes=-50"), header("If-Range", etag)).is(206); !bytes.HasSuffix(own.body, tail.body) {
+		t.Errorf("the range has %q", tail.body)
+	}
+	w.get("/films/a.mp4?hls").has("ETag", stored.header.Get("ETag")).has("Cache-Control", "")
+}
+
+func TestS3ClientsGetTheObject(t *testing.T) {
+	w := start(t, bucket("films", video, privateAuth)+
+		bucket("judged", video, "auth: {enabled: true, s3: {enabled: true, hosts: s3.test}}"))
+	w.put("films/a.mp4", film)
+	w.put("judged/a.mp4", film)
+	for _, sign := range []option{signedBy("ANN"), presigned} {
+		w.get("/films/a.mp4?x-id=GetObject", sign).is(200, string(film))
+	}
+	host := func(_ *testing.T, r *http.Request) { r.Host = "s3.test" }
+	w.play(w.get("/judged/a.mp4?hls", host, signedBy("ANN")), host, signedBy("ANN"))
+	w.get("/judged/a.mp4?hls", host, presigned).is(400, "auth.s3")
+	w.get("/judged/a.mp4?hls", host).is(403)
+}
+
+const marks = `watermarks: [{match: "paid/*", marks: [{type: text, text: SHOP, position: center, opacity: 1}],
+      original_claims: [{claim: sub, operator: equals, value: ann}]}]`
+
+func TestNoPlaylistOrSegmentGetsAroundAWatermark(t *testing.T) {
+	w := start(t, bucket("films", video, publicAuth, "images: {enabled: true, "+marks+"}"))
+	w.put("films/paid/a.mp4", film)
+	w.put("films/free/a.mp4", film)
+	w.play(w.get("/films/free/a.mp4?hls"))
+	ann := header("Authorization", "Bearer "+token(t, "ann"))
+	master := w.get("/films/paid/a.mp4?hls", ann).has("Cache-Control", "private")
+	w.get("/films/paid/a.mp4?hls", signedBy("OWNER")).is(200)
+	for _, link := range append(append(w.play(master, ann), master.links()...), "/films/paid/a.mp4?hls", "/films/paid/a.mp4") {
+		w.get(link).is(403)
+		for _, other := range []option{header("Authorization", "Bearer "+token(t, "bob")), signedURL, presigned, signedBy("ANN")} {
+			w.get(link, other).is(403)
+		}
+	}
+	w.get("/films/paid/a.mp4?hls=0123456789abcdef-video-9.m4s").is(403) // no 404 tells which versions exist
+}
