@@ -38,7 +38,8 @@ func (c *clip) generate(ctx context.Context, seconds int) error {
 // runRival runs ffmpeg by itself. Its output is counted and dropped.
 func (c *clip) runRival(ctx context.Context, args ...[]string) (cost, error) {
 	var total cost
-	cmd := exec.CommandContext(ctx, c.program.Path, append([]string{"-nostdin", "-v", "error"}, slices.Concat(args...)...)...)
+	cmd := exec.CommandContext(ctx, c.program.Path, "-nostdin", "-v", "error")
+	cmd.Args = append(cmd.Args, slices.Concat(args...)...)
 	cmd.Stdout, cmd.Stderr = &total, os.Stderr
 	if err := cmd.Run(); err != nil {
 		return cost{}, fmt.Errorf("run ffmpeg: %w", err)
@@ -106,7 +107,9 @@ func (c *clip) transcode(ctx context.Context, to ffmpeg.Rendition) (result compa
 
 // makeRendition makes the init segment and all others as a node does, and returns their size.
 func (c *clip) makeRendition(ctx context.Context, to ffmpeg.Rendition) (bytes int, err error) {
-	pool := worker.NewPool(worker.Options{Limits: worker.Limits{Memory: 2 << 30, Workers: 1, Queue: 1, Timeout: time.Hour}})
+	pool := worker.NewPool(worker.Options{
+		Limits: worker.Limits{Memory: 2 << 30, Workers: 1, Queue: 1, Timeout: time.Hour},
+	})
 	defer pool.Close()
 	runner := ffmpeg.Runner{Program: c.program, Pool: pool}
 	source := ffmpeg.Source{Index: c.index, Ranges: c.ranges, ProgramID: c.program.ID}

@@ -45,7 +45,8 @@ func (p *Plan) outputArgs(start int64, copies int) string {
 
 // frameArgs write the frame of a time as PNG. It has no colour tags, so it is shown as sRGB.
 func frameArgs(at int64, width, height int) string {
-	return fmt.Sprintf("-vf trim=start_pts=%d:end_pts=%d,scale=%d:%d:flags=bicubic+accurate_rnd+full_chroma_int+bitexact,"+
+	return fmt.Sprintf("-vf trim=start_pts=%d:end_pts=%d,"+
+		"scale=%d:%d:flags=bicubic+accurate_rnd+full_chroma_int+bitexact,"+
 		"format=rgb24,setsar=1,setparams=color_primaries=unknown:color_trc=unknown,setpts=0 "+
 		"-frames:v 1 %s -c:v png -compression_level 1 -f image2pipe pipe:1", at, at+1, width, height, exactArgs)
 }

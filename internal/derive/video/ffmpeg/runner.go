@@ -114,10 +114,11 @@ func (r Runner) Frame(ctx context.Context, s Source, at time.Duration) (*worker.
 		return nil, worker.Refuse(http.StatusBadRequest, CodeNoFrame, "The video has no frame at %g s.", at.Seconds())
 	}
 	samples := numbered(t.Samples(from, frame+1))
+	shown := max(samples[frame-from].Present, samples[0].Present) // as in encode, for frames before the first key frame
 	width, height := t.Display()
 	pixels := int64(width * height)
 	return r.run(ctx, s, samples, worker.Command{
-		Args:   strings.Fields(inputArgs + frameArgs(max(samples[frame-from].Present, samples[0].Present), width, height)),
+		Args:   strings.Fields(inputArgs + frameArgs(shown, width, height)),
 		Memory: pngBytes * pixels, MaxOutput: 3*pixels + pixels/16 + mib/4, Buffers: 3 * pixels,
 		Convert: func(png []byte) ([]byte, error) {
 			if len(png) == 0 {

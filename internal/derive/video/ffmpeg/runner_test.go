@@ -148,8 +148,8 @@ func TestFrameIsExactAndUpright(t *testing.T) {
 	file := clip(videotest.Clip{Seconds: 3, OpenGOP: true, Rotation: 270}, "").Make(t)
 	r, s := open(t, file)
 	all := pictures(t, videotest.Write(t, file), "48x64")
-	for milliseconds, want := range map[time.Duration]int{0: 0, 1399: 13, 1500: 15, 2950: 29} {
-		picture, err := png.Decode(bytes.NewReader(body(t)(r.Frame(t.Context(), s, milliseconds*time.Millisecond))))
+	for milliseconds, want := range map[int]int{0: 0, 1399: 13, 1500: 15, 2950: 29} {
+		picture, err := png.Decode(bytes.NewReader(body(t)(r.Frame(t.Context(), s, time.Duration(milliseconds)*time.Millisecond))))
 		if err != nil || picture.Bounds().Dx() != 48 || picture.Bounds().Dy() != 64 {
 			t.Fatal(picture.Bounds(), err)
 		}
