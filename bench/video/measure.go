@@ -19,6 +19,9 @@ import (
 
 const toFragments = " -f mp4 -movflags empty_moov+default_base_moof+frag_keyframe+skip_trailer"
 
+// workerNice is the nice value of a worker whose node has the usual one.
+const workerNice = 10
+
 type clip struct {
 	program   *ffmpeg.Program
 	path      string
@@ -41,7 +44,13 @@ func (c *clip) runRival(ctx context.Context, args ...[]string) (cost, error) {
 	cmd := exec.CommandContext(ctx, c.program.Path, "-nostdin", "-v", "error")
 	cmd.Args = append(cmd.Args, slices.Concat(args...)...)
 	cmd.Stdout, cmd.Stderr = &total, os.Stderr
-	if err := cmd.Run(); err != nil {
+	err := cmd.Start()
+	if err == nil {
+		// With a higher priority than the node's ffmpeg it would end first, and see another machine.
+		_ = syscall.Setpriority(syscall.PRIO_PROCESS, cmd.Process.Pid, workerNice)
+		err = cmd.Wait()
+	}
+	if err != nil {
 		return cost{}, fmt.Errorf("run ffmpeg: %w", err)
 	}
 	total.cpu = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
