@@ -137,7 +137,8 @@ func (k *SigV4Key) keys() keys {
 		key("actions", texts(&k.Actions, action).as("", "`[read, list]`"), "[read, list, write, delete]",
 			"What the credentials allow: `read`, `list`, `write`, `delete` and `original`. "+
 				"`write` and `delete` need `writes` in the bucket. "+
-				"With `original` beside `read`, images come without [watermarks](images.md#watermarks)"),
+				"With `original` beside `read`, objects come without [watermarks](images.md#watermarks) "+
+				"and without the transforms that hooks enforce"),
 	}, orFile(secretKey, &k.SecretFile, "/secrets/shop-key")...)
 }
 
@@ -191,7 +192,7 @@ func (a *BucketAuth) checkSigV4Key(k *SigV4Key, s *section) {
 		s.fail("access_key", "%s is given twice", k.AccessKey)
 	}
 	if slices.Contains(k.Actions, "original") && !slices.Contains(k.Actions, "read") {
-		s.fail("actions", "original only lifts watermarks: give read too")
+		s.fail("actions", "original only lifts watermarks and transforms: give read too")
 	}
 }
 

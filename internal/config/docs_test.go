@@ -189,6 +189,8 @@ func completeHooks(bucket map[string]any) {
 		return
 	}
 	switch hook := inner(hooks, "request[]"); {
+	case hook["transform"] != nil:
+		bucket["transforms"] = map[string]any{"redact": map[string]any{"url": "http://redact:8000/"}}
 	case hook["status"] != nil:
 		hook["redirect"] = "'/'"
 	case hook["match"] != nil, hook["when"] != nil:

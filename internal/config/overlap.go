@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"net/netip"
 	"net/url"
 	"reflect"
@@ -44,13 +45,14 @@ func (b *Bucket) sharesKeysWith(other *Bucket) bool {
 	return strings.HasPrefix(b.S3.Prefix, other.S3.Prefix) || strings.HasPrefix(other.S3.Prefix, b.S3.Prefix)
 }
 
-// isProtectedFrom reports whether the bucket "*" would bypass b's watermarks, or needs no credentials and would bypass
-// another rule of b.
+// isProtectedFrom reports whether the bucket "*" would bypass b's watermarks or the hooks that deny or transform, or
+// needs no credentials and would bypass another rule of b.
 func (b *Bucket) isProtectedFrom(every *Bucket) bool {
 	filters := len(b.IPFilter.Allow)+len(b.IPFilter.Block) > 0 && !reflect.DeepEqual(b.IPFilter, every.IPFilter)
 	marks := len(b.Images.Watermarks) > 0 && !b.hasMarksOf(every)
-	return b != every &&
-		(marks || !every.Auth.isRequired() && (b.Auth.isRequired() || b.OPA != nil || b.OpenFGA != nil || filters))
+	hooks := len(b.guardingHooks()) > 0 && !b.hasGuardingHooksOf(every)
+	return b != every && (marks || hooks ||
+		!every.Auth.isRequired() && (b.Auth.isRequired() || b.OPA != nil || b.OpenFGA != nil || filters))
 }
 
 func (b *Bucket) hasMarksOf(other *Bucket) bool {
@@ -58,10 +60,30 @@ func (b *Bucket) hasMarksOf(other *Bucket) bool {
 		func(own, others Watermark) bool { return reflect.DeepEqual(own, others) })
 }
 
-// undoesMarksOf reports whether everybody gets the images from b that other has watermarks for.
-func (b *Bucket) undoesMarksOf(other *Bucket) bool {
-	return len(other.Images.Watermarks) > 0 && len(b.Images.Watermarks) == 0 &&
-		!b.Auth.isRequired() && b.OPA == nil && b.OpenFGA == nil && len(b.IPFilter.Allow) == 0
+// guardingHooks returns the hooks that keep objects from clients.
+func (b *Bucket) guardingHooks() []RequestHook {
+	return slices.DeleteFunc(slices.Clone(b.Hooks.Request),
+		func(h RequestHook) bool { return !h.Deny && h.Transform == "" })
+}
+
+// hasGuardingHooksOf reports whether the buckets have the same such hooks, with the same services, for the same keys.
+func (b *Bucket) hasGuardingHooksOf(other *Bucket) bool {
+	return slices.EqualFunc(b.guardingHooks(), other.guardingHooks(), func(own, others RequestHook) bool {
+		return own == others && b.S3.Prefix == other.S3.Prefix &&
+			reflect.DeepEqual(b.Transforms[own.Transform], other.Transforms[own.Transform])
+	})
+}
+
+// undoes returns the key of other's protection that everybody can bypass through b; "" for none.
+func (b *Bucket) undoes(other *Bucket) string {
+	switch {
+	case b.Auth.isRequired() || b.OPA != nil || b.OpenFGA != nil || len(b.IPFilter.Allow) > 0:
+	case len(other.Images.Watermarks) > 0 && len(b.Images.Watermarks) == 0:
+		return "watermarks"
+	case other.EnforcesTransforms() && !b.EnforcesTransforms():
+		return "enforced transforms"
+	}
+	return ""
 }
 
 // hides reports whether "*" must not show the S3 bucket at a location of b. every is nil if there is no "*".
@@ -84,6 +106,7 @@ func (b *Bucket) otherRules(other *Bucket) (names []string) {
 		{"writes", b.Writes != other.Writes},
 		{"passthrough", b.Passthrough != other.Passthrough},
 		{"images.watermarks", !b.hasMarksOf(other)},
+		{"hooks.request", !b.hasGuardingHooksOf(other)},
 	} {
 		if rule.differs {
 			names = append(names, rule.name)
@@ -129,9 +152,9 @@ func (b *Bucket) warnOverlap(s *section, at *Location, other *Bucket, condition 
 	if !b.sharesKeysWith(other) {
 		return
 	}
-	if condition == "" && !s.doc.translated && (b.undoesMarksOf(other) || other.undoesMarksOf(b)) {
+	if undone := cmp.Or(b.undoes(other), other.undoes(b)); undone != "" && condition == "" && !s.doc.translated {
 		s.fail("name", "the buckets %q and %q both show objects of the S3 bucket %s, and one gives them to everybody "+
-			"without the other's watermarks: give it auth or watermarks", b.Name, other.Name, at.Bucket)
+			"without the other's %s: give it auth or %[4]s", b.Name, other.Name, at.Bucket, undone)
 		return
 	}
 	if rules := b.otherRules(other); len(rules) > 0 {

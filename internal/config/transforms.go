@@ -114,13 +114,29 @@ func checkServiceURL(text string) (problem string) {
 	return ""
 }
 
-// checkTransforms checks the rules between a bucket's transforms and other sections. sections are those of c.Buckets.
+// EnforcesTransforms reports whether a hook gives clients the result of a transform in place of an object.
+func (b *Bucket) EnforcesTransforms() bool {
+	return slices.ContainsFunc(b.Hooks.Request, func(h RequestHook) bool { return h.Transform != "" })
+}
+
+// checkTransforms checks the rules between transforms and other sections. sections are those of c.Buckets.
 func checkTransforms(sections []*section, c *Config) {
 	for i, s := range sections {
 		b := &c.Buckets[i]
 		for name, t := range b.Transforms {
 			if t.MaxOutput > c.Derive.MemoryBytes {
-				s.section("transforms").section(name).fail("max_output", "is above derive.memory, which holds the results")
+				s.section("transforms").section(name).fail("max_output", "is above derive.memory, which holds results")
+			}
+		}
+		for k, hook := range s.section("hooks").list("request") {
+			name := b.Hooks.Request[k].Transform
+			switch _, ok := b.Transforms[name]; {
+			case name == "":
+			case !ok:
+				hook.fail("transform", "the bucket's transforms have none with the name %q", name)
+			case b.Auth.S3.Enabled:
+				s.doc.warn(hook.keyAt("transform"), "%s: with auth.s3, clients can still read the originals at S3, "+
+					"and S3 checks their conditions and ranges against those", hook.key("transform"))
 			}
 		}
 	}
