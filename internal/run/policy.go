@@ -57,7 +57,8 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 			IndexDocument: b.IndexDocument, ErrorDocument: b.ErrorDocument, PlusIsSpace: b.PlusIsSpace,
 			Variants: []serve.Middleware{compress.New(compress.Options(b.Compress))},
 		})
-		if _, err := n.addHooks(&p.Routes[i], b); err != nil {
+		hooks, err := n.addHooks(&p.Routes[i], b)
+		if err != nil {
 			return gateway.Policy{}, nil, err
 		}
 		if err := n.addImages(ctx, &p.Routes[i], &b.Images); err != nil {
@@ -66,7 +67,7 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 		if err := n.addVideo(ctx, &p.Routes[i], cfg, b); err != nil {
 			return gateway.Policy{}, nil, fmt.Errorf("bucket %s: video: %w", b.Name, err)
 		}
-		addTransforms(&p.Routes[i], b) // last, because it wraps the other variants
+		addTransforms(&p.Routes[i], b, hooks) // last, because it wraps the other variants
 	}
 	return p, guards, nil
 }

@@ -33,7 +33,7 @@ func serviceOf(b *config.Bucket, name string) transform.Service {
 }
 
 // addTransforms gives a route its bucket's transforms. The route must have all its other variants already.
-func addTransforms(r *gateway.Route, b *config.Bucket) {
+func addTransforms(r *gateway.Route, b *config.Bucket, hooks transform.Hooks) {
 	if len(b.Transforms) == 0 {
 		return
 	}
@@ -41,5 +41,8 @@ func addTransforms(r *gateway.Route, b *config.Bucket) {
 	for name := range b.Transforms {
 		services = append(services, serviceOf(b, name))
 	}
-	transform.Add(r, services, nil)
+	if !b.EnforcesTransforms() {
+		hooks = nil
+	}
+	transform.Add(r, services, hooks)
 }
