@@ -7,6 +7,7 @@ import (
 	"net/http/httputil"
 	"os"
 	"os/exec"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -64,6 +65,8 @@ async function watch() {
 watch().then(() => outcome ||= 'ok', e => outcome ||= step + ': ' + e);
 </script>`
 
+const progress = "[outcome, step, String(video.currentTime)]"
+
 // balancer serves the player, and sends each other request to the next node.
 func (c *cluster) balancer(script string) *httptest.Server {
 	var turn atomic.Int64
@@ -89,7 +92,7 @@ func TestChromiumPlaysSeeksAndChangesRenditions(t *testing.T) {
 	t.Run("public", func(t *testing.T) {
 		c := start(t, keys)
 		c.put("a film.mp4", film)
-		watch(t, chromium, c.balancer(script).URL+"/player#/b/a%20film.mp4?hls")
+		watch(t, chromium, c.balancer(script).URL+"/player#/b/a%20film.mp4?hls", progress)
 	})
 	t.Run("with a token", func(t *testing.T) {
 		c := start(t, keys+", auth: {enabled: true, jwt: {algorithm: HS256, secret: "+secret+", token_sources: [{type: query, name: token}]}}")
@@ -99,12 +102,31 @@ func TestChromiumPlaysSeeksAndChangesRenditions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		watch(t, chromium, c.balancer(script).URL+"/player#/b/film.mp4?hls&token="+token)
+		watch(t, chromium, c.balancer(script).URL+"/player#/b/film.mp4?hls&token="+token, progress)
+	})
+	t.Run("the manual's page", func(t *testing.T) {
+		c := start(t, remuxed)
+		_, html, _ := strings.Cut(string(readFile(t, "../../../docs/video.md")), "```html\n")
+		html, _, _ = strings.Cut(html, "```")
+		c.put("play.html", []byte(html))
+		c.put("hls.min.js", readFile(t, script))
+		c.put("lake.mp4", film)
+		watch(t, chromium, c.url(0, "/b/play.html"),
+			`video.muted = true; video.play(); [video.currentTime > 1 && video.src.startsWith('blob:') ? 'ok' : '', video.src]`)
 	})
 }
 
-// watch opens the player, and waits for its outcome.
-func watch(t *testing.T, chromium, address string) {
+func readFile(t *testing.T, path string) []byte {
+	t.Helper()
+	content, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return content
+}
+
+// watch opens a player, and waits for its outcome: the first text in the list that a script returns.
+func watch(t *testing.T, chromium, address, script string) {
 	t.Helper()
 	options := []chromedp.ExecAllocatorOption{
 		chromedp.ExecPath(chromium), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
@@ -118,12 +140,12 @@ func watch(t *testing.T, chromium, address string) {
 		t.Fatal(err)
 	}
 	for deadline := time.Now().Add(3 * time.Minute); ; {
-		state, err := chromedp.Run(ctx, chromedp.Evaluate[[]string]("[outcome, step, String(video.currentTime)]"))
+		state, err := chromedp.Run(ctx, chromedp.Evaluate[[]string](script))
 		switch {
 		case err == nil && state[0] == "ok":
 			return
 		case err != nil || state[0] != "" || time.Now().After(deadline) || nodes.Pause(ctx, 200*time.Millisecond) != nil:
-			t.Fatalf("the player's outcome, step and time are %q: %v", state, err)
+			t.Fatalf("the player's state is %q: %v", state, err)
 		}
 	}
 }

@@ -2,13 +2,17 @@ package video
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
+	"mime"
 	"net/http"
 	"os"
+	"path"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"rookery/internal/e2e/nodes"
 )
@@ -25,7 +29,7 @@ type cluster struct {
 	t      *testing.T
 	nodes  []*nodes.Process
 	client *http.Client
-	files *sync.Map // *file by key
+	files  *sync.Map // *file by key
 }
 
 // file is an object at S3.
@@ -79,7 +83,9 @@ func (c *cluster) serveS3(w http.ResponseWriter, r *http.Request) {
 	}
 	f := stored.(*file)
 	w.Header().Set("Cache-Control", "max-age=3600")
-	nodes.ServeObject(w, r, fmt.Sprint("version", f.version), f.fetches.Record(f.content, f.size))
+	w.Header().Set("Content-Type", cmp.Or(mime.TypeByExtension(path.Ext(r.URL.Path)), "video/mp4"))
+	w.Header().Set("ETag", fmt.Sprintf(`"version%d"`, f.version))
+	http.ServeContent(w, r, "", time.Unix(1e9, 0), f.fetches.Record(f.content, f.size))
 }
 
 // put stores or replaces a file at S3.

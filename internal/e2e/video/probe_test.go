@@ -97,9 +97,15 @@ func TestFFprobeFindsEveryPacket(t *testing.T) {
 				c.compare(streams[clip.small], "v", video, false),
 				c.compare(streams[""], "a", audio, true),
 			}
+			if clip.Rotation != 0 {
+				asStored := *streams[clip.source]
+				asStored.address = strings.Replace(asStored.address, "upright", "video", 1)
+				shifts = append(shifts, c.compare(&asStored, "v", video, true))
+			}
 			if slices.Max(shifts)-slices.Min(shifts) > tolerance {
 				t.Errorf("the streams are out of step: they are shifted by %v s", shifts)
 			}
+			run(t, "ffprobe", c.url(2, "/"+bucket+"/"+clip.name+"?hls"))
 			t.Logf("%d and %d packets, shifted by %.4f s", len(video.Packets), len(audio.Packets), shifts)
 		})
 	}
@@ -167,7 +173,7 @@ func (c *cluster) checkStream(s *stream, got probed, isCopy bool) {
 	if st.Frames != len(got.Packets) {
 		c.t.Errorf("%s: %d packets give %d frames", s.address, len(got.Packets), st.Frames)
 	}
-	if size := fmt.Sprintf("%dx%d", st.Width, st.Height); !isCopy && (size != s.resolution || !strings.EqualFold(st.Codec, "h264")) {
+	if size := fmt.Sprintf("%dx%d", st.Width, st.Height); !isCopy && (size != s.resolution || st.Codec != "h264") {
 		c.t.Errorf("%s is %s of %s, want H.264 of %s", s.address, st.Codec, size, s.resolution)
 	}
 	var listed float64
