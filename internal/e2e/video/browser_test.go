@@ -2,6 +2,8 @@ package video
 
 import (
 	"fmt"
+	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -15,6 +17,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/golang-jwt/jwt/v5"
 
+	"rookery/internal/derive/video/videotest"
 	"rookery/internal/e2e/nodes"
 )
 
@@ -27,6 +30,8 @@ let outcome = '', step = 'starting';
 // Stalls depend on the machine's speed.
 const harmless = ['bufferStalledError', 'bufferNudgeOnStall', 'aborted'];
 hls.on(Hls.Events.ERROR, (_, e) => {
+  // hls.js begins at the first decode time, which B-frames put two frames before the first picture.
+  if (!e.fatal && e.details == 'bufferSeekOverHole' && video.currentTime < 0.2) return;
   if (e.fatal || !harmless.includes(e.details)) outcome ||= step + ': ' + e.details + ': ' + e.error?.message;
 });
 async function until(what, is) {
@@ -73,9 +78,13 @@ func (c *cluster) balancer(script string) *httptest.Server {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/player", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, page) })
 	mux.HandleFunc("/hls.js", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, script) })
-	mux.Handle("/"+bucket+"/", &httputil.ReverseProxy{Transport: c.client.Transport, Rewrite: func(r *httputil.ProxyRequest) {
-		r.Out.URL.Scheme, r.Out.URL.Host = "http", c.nodes[int(turn.Add(1))%len(c.nodes)].Client
-	}})
+	mux.Handle("/"+bucket+"/", &httputil.ReverseProxy{
+		Transport: c.client.Transport,
+		ErrorLog:  log.New(io.Discard, "", 0), // a player that seeks cancels requests
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.Out.URL.Scheme, r.Out.URL.Host = "http", c.nodes[int(turn.Add(1))%len(c.nodes)].Client
+		},
+	})
 	server := httptest.NewServer(mux)
 	c.t.Cleanup(server.Close)
 	return server
@@ -88,7 +97,7 @@ func TestChromiumPlaysSeeksAndChangesRenditions(t *testing.T) {
 		t.Skip("this needs chromium, and hls.js in the file that ROOKERY_HLS_JS names: make test-video installs that")
 	}
 	const keys = "video: {enabled: true, renditions: [90]}"
-	film := clip(t, 30)
+	film := videotest.Clip{Seconds: 30, Width: 320, Height: 180, Rate: "30000/1001"}.Make(t)
 	t.Run("public", func(t *testing.T) {
 		c := start(t, keys)
 		c.put("a film.mp4", film)
@@ -97,7 +106,7 @@ func TestChromiumPlaysSeeksAndChangesRenditions(t *testing.T) {
 	t.Run("with a token", func(t *testing.T) {
 		c := start(t, keys+", auth: {enabled: true, jwt: {algorithm: HS256, secret: "+secret+", token_sources: [{type: query, name: token}]}}")
 		c.put("film.mp4", film)
-		c.get(0, "/b/film.mp4?hls", http.StatusUnauthorized)
+		c.get(0, "/b/film.mp4?hls", http.StatusForbidden)
 		token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{"exp": time.Now().Add(time.Hour).Unix()}).SignedString([]byte(secret))
 		if err != nil {
 			t.Fatal(err)

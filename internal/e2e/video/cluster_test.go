@@ -39,8 +39,8 @@ func (c *cluster) getTogether(target string) {
 func TestReadersShareOneJobForEachSegment(t *testing.T) {
 	c := start(t, transcoded)
 	c.put("film", clip(t, 14))
-	streams := c.streams("film")
 	for _, when := range []string{"at first", "after a purge"} {
+		streams := c.streams("film")
 		_, before := c.jobs()
 		count := 0
 		for _, s := range streams {
