@@ -43,9 +43,6 @@ const magicBytes = 4096
 // end, so that no worker has to wait for S3. The error is errNoImage for a source that is to be served as it is.
 func inspect(ctx context.Context, source *object.Original, limits *Limits) (probe.Header, error) {
 	info, part := source.Info, object.Range{}
-	if info.Get("Content-Encoding") != "" && isImageType(info) {
-		return probe.Header{}, errUnsupported
-	}
 	isTooLarge := info.Size > limits.Bytes
 	if isTooLarge {
 		if isImageType(info) {
@@ -79,7 +76,8 @@ func refusalOf(err error, info *object.Info) error {
 	switch {
 	case errors.Is(err, probe.ErrUnknownFormat) && !isImageType(info):
 		return errNoImage
-	case errors.Is(err, probe.ErrUnsupported):
+	case errors.Is(err, probe.ErrUnsupported),
+		errors.Is(err, probe.ErrUnknownFormat) && info.Get("Content-Encoding") != "":
 		return errUnsupported
 	case errors.Is(err, probe.ErrUnknownFormat), errors.Is(err, probe.ErrDamaged):
 		return errDamaged

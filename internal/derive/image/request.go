@@ -71,8 +71,10 @@ func (all *requests) of(query string) (*request, error) {
 	var room [maxKeyBytes]byte
 	key := room[:0]
 	for pair := range strings.SplitSeq(query, "&") {
-		if name, _, _ := strings.Cut(pair, "="); IsParameter(name) {
-			key = append(append(key, pair...), '&')
+		// Signatures cover decoded names, so a parameter must not lose its effect by an escape.
+		rawName, _, _ := strings.Cut(pair, "=")
+		if name, _ := url.QueryUnescape(rawName); IsParameter(name) {
+			key = append(append(append(key, name...), pair[len(rawName):]...), '&')
 		}
 	}
 	all.mu.RLock()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"image"
 	"net/http"
+	"strings"
 	"testing"
 
 	"rookery/internal/derive/image/imagetest"
@@ -51,6 +52,20 @@ func TestWhoMayChooseParameters(t *testing.T) {
 		w.get("/signed/a.png?w=20", sign).isWide(20)
 		w.get("/presets/a.png?w=20", sign).is(403, "images.allow")
 	}
+}
+
+// Signatures cover the decoded query, so they stay valid if a client escapes a name.
+func TestASignedURLCannotLoseParameters(t *testing.T) {
+	w := start(t, bucket("signed", "allow: signed"))
+	w.put("signed/a.png", "image/png", photo)
+	escape := func(_ *testing.T, r *http.Request) {
+		r.URL.RawQuery = strings.NewReplacer("w=20", "%77=20", "preset=", "pres%65t=").Replace(r.URL.RawQuery)
+	}
+	for _, sign := range []option{signedURL, presignedBy("DEFAULT")} {
+		w.get("/signed/a.png?w=20", sign, escape).isWide(20)
+		w.get("/signed/a.png?preset=thumb", sign, escape).isWide(16)
+	}
+	w.get("/signed/a.png?w=20", escape).is(403, "images.allow")
 }
 
 func TestASignatureThatNobodyChecksAllowsNothing(t *testing.T) {
@@ -119,6 +134,20 @@ func TestOtherTypesPassUnchanged(t *testing.T) {
 	w.put("any/untyped", "application/octet-stream", photo)
 	w.get("/any/untyped?w=20").isWide(20).has("Content-Type", "image/png")
 	w.get("/any/missing?w=20").is(404)
+}
+
+// Uploaders often name an encoding that the bytes do not have. Browsers ignore it.
+func TestTheBytesDecideWhetherAnImageIsEncoded(t *testing.T) {
+	w := start(t, bucket("any", "allow: any"))
+	encoded := func(name string) func(*s3test.Meta) {
+		return func(m *s3test.Meta) { m.Header.Set("Content-Encoding", name) }
+	}
+	for _, name := range []string{"base64", "UTF-8", "aws-chunked"} {
+		w.put("any/"+name, "image/png", photo, encoded(name))
+		w.get("/any/"+name+"?w=20").isWide(20).has("Content-Encoding", "")
+	}
+	w.put("any/gzip", "image/png", []byte("\x1f\x8b\x08 and so on"), encoded("gzip"))
+	w.get("/any/gzip?w=20").is(415, "UnsupportedImage")
 }
 
 func TestSourcesBeyondTheLimitsStartNoWorker(t *testing.T) {
