@@ -64,8 +64,8 @@ var (
 	errOnlyPresets = forbidden("The bucket allows only presets (images.allow): write preset=NAME and no other " +
 		"image parameter.")
 	errUnsigned = forbidden("Image parameters need a signed URL or a preset (images.allow).")
-	errReframes = forbidden("An image with a watermark can be cropped, padded, rotated or flipped only by a preset " +
-		"or a signed URL. To fit it into w and h, add fit=contain.")
+	errReframes = forbidden("An image with a watermark can be cropped, padded, enlarged, rotated or flipped only by " +
+		"a preset or a signed URL. To fit it into w and h, add fit=contain.")
 	errLongMarks = errors.New("the description of the watermarks is too long")
 )
 

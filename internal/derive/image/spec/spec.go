@@ -84,11 +84,11 @@ const (
 
 var white = color.NRGBA{R: 255, G: 255, B: 255, A: 255}
 
-// Reframes reports whether s can crop, pad, rotate or flip. Each of these moves a watermark to another part of the
-// picture, so a client that may choose them freely can assemble the picture without it.
+// Reframes reports whether s can crop, pad, rotate, flip or enlarge. Each of these moves a watermark to another part
+// of the picture, or lets it cover less. A client that may choose them freely can assemble the picture without it.
 func (s Spec) Reframes() bool {
 	cuts := s.Crop != Crop{} || s.Fit == Cover && s.hasBox()
-	return cuts || s.Fit == Pad || s.Rotate != 0 || s.Mirror || s.IgnoreOrientation
+	return cuts || s.Fit == Pad || s.Rotate != 0 || s.Mirror || s.IgnoreOrientation || s.Enlarge
 }
 
 // HasEffects reports whether s changes colours or sharpness.
