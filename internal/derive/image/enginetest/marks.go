@@ -60,3 +60,18 @@ func (s suite) markedOutputs() {
 		}
 	}
 }
+
+// A GIF has no translucent pixels, so the opacity decides how many of the mark's pixels show.
+func (s suite) faintMarksInGIFs() {
+	dot := imagetest.Frame{Rect: image.Rect(0, 0, 1, 1), Color: black}
+	sticker := imagetest.GIF(imagetest.Animation{Width: 64, Height: 32, Frames: []imagetest.Frame{dot, dot}})
+	for _, opacity := range []float64{0.05, 0.25, 0.45} {
+		faint := mark.Mark{Position: mark.BottomRight, Opacity: opacity}
+		frames, _ := s.render("", sticker, faint).frames(2)
+		for _, frame := range frames {
+			if got := frame.boundsOf(logo); got.Dx() < 12 || !got.In(image.Rect(48, 24, 64, 32)) {
+				s.Errorf("a mark with opacity %v is at %v", opacity, got)
+			}
+		}
+	}
+}

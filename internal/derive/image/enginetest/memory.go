@@ -77,8 +77,9 @@ func memoryCases() []memoryCase {
 			"w=800", "r=90", "sharpen=3&blur=50", "fmt=png", "fmt=webp", "w=800&fmt=avif", "w=2048&fmt=avif",
 		}},
 		{
-			name: "marks", source: func() []byte { return jpegOf(photo) }, queries: []string{"q=80"},
+			name: "marks", source: func() []byte { return jpegOf(photo) }, queries: []string{"q=80", "fmt=webp"},
 			marks: []mark.Mark{
+				{Position: mark.Center, Opacity: 1, Text: "SAMPLE", Scale: 0.5, Rotation: 90},
 				{Position: mark.Tiled, Opacity: 1, Text: "SAMPLE", Scale: 1, Rotation: 30},
 			},
 		},

@@ -38,6 +38,7 @@ func Run(t *testing.T, process worker.Handler) {
 		{"AVIF", suite.avif},
 		{"MarksCoverTransparentPixelsAndKeepTheirSize", suite.markSizes},
 		{"MarksAreOnEveryOutput", suite.markedOutputs},
+		{"FaintMarksShowOnTransparentGIFs", suite.faintMarksInGIFs},
 		{"Fit", suite.fit},
 		{"Gravity", suite.gravity},
 		{"RotateAndFlip", suite.turns},

@@ -11,8 +11,9 @@ import (
 	"rookery/internal/derive/worker"
 )
 
-// Encode writes a finished still image.
+// Encode writes a finished still image. It is the task's last step.
 func (t *Task) Encode(img image.Image) (worker.Output, error) {
+	t.steps = nil // they hold the marks' layer
 	body, err := codec.Encode(t.reduce(img), t.encodeOptions())
 	if err != nil {
 		return worker.Output{}, fmt.Errorf("encode %s: %w", t.Layout.Format, err)

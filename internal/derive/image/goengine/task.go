@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"image"
 	"net/http"
+	"runtime/debug"
 
 	"rookery/internal/derive/image/codec"
 	"rookery/internal/derive/image/icc"
@@ -15,6 +16,9 @@ import (
 	"rookery/internal/derive/image/spec"
 	"rookery/internal/derive/worker"
 )
+
+// largeJob is the estimate from which the garbage of drawing the marks may exceed a worker's slack.
+const largeJob = 48 << 20
 
 // Task is a planned job, with the steps that all engines share. It is not safe for concurrent use.
 type Task struct {
@@ -68,7 +72,12 @@ func newTask(params []byte, inputs [][]byte) (*Task, error) {
 		if err != nil {
 			return nil, errors.New("prepare watermark: " + err.Error()) // not wrapped: the source is not at fault
 		}
-		drawMarks = layer.Draw
+		if drawMarks = layer.Draw; t.Layout.Format == probe.GIF {
+			drawMarks = layer.DrawStippled
+		}
+		if job.Memory(spec.Go, t.Layout, 0) > largeJob {
+			debug.FreeOSMemory() // the estimate uses the marks' memory again, and libvips starts no collection
+		}
 	}
 	t.steps = t.finishSteps(drawMarks)
 	return t, nil

@@ -60,6 +60,23 @@ func (l *Layer) Draw(dst *image.NRGBA) {
 	over(dst, l.pixels, dst.Rect.Min.Add(l.pixels.Rect.Min))
 }
 
+// DrawStippled is Draw for a format in which a pixel is opaque or transparent. There a faint mark would vanish over
+// transparent pixels, so a share of its pixels, as large as its alpha, becomes opaque.
+func (l *Layer) DrawStippled(dst *image.NRGBA) {
+	l.Draw(dst)
+	area := l.pixels.Rect
+	for y := area.Min.Y; y < area.Max.Y; y++ {
+		for x := area.Min.X; x < area.Max.X; x++ {
+			if l.pixels.NRGBAAt(x, y).A > 16*bayer[y%4][x%4] {
+				dst.Pix[dst.PixOffset(dst.Rect.Min.X+x, dst.Rect.Min.Y+y)+3] = 255
+			}
+		}
+	}
+}
+
+// bayer spreads any number of 16 pixels evenly.
+var bayer = [4][4]byte{{0, 8, 2, 10}, {12, 4, 14, 6}, {3, 11, 1, 9}, {15, 7, 13, 5}}
+
 // Image returns the layer for another program to draw. Its bounds are the part of the output that has marks, and
 // are empty if there is nothing to draw. Its rows have no gaps. The caller must not change it.
 func (l *Layer) Image() *image.NRGBA {

@@ -22,27 +22,40 @@ func (j Job) NeedsAVIFWarmup(e Engine, l Layout) bool {
 func (j Job) Memory(e Engine, l Layout, inputBytes int64) int64 {
 	// A decoder may copy its file twice. The resizer has weights and strips for each row and column.
 	need := 8<<20 + 3*inputBytes + 512*int64(l.Upright.X+l.Upright.Y+l.Output.X+l.Output.Y)
-	drawing := decodeMemory(j.Header) + area(l.Output)*j.finishBytes()
-	encoding := area(l.Output) * (4 + l.encodeBytes(j.Spec.Quality))
-	if e == Go && !l.Animated { // The source's pixels are garbage by the time the encoder starts.
-		need += max(drawing, encoding)
-	} else {
-		need += drawing + encoding
-	}
-	if l.Animated {
-		// The encoded frames, which are copied when their buffer grows, and the encoder's previous frames.
-		need += area(l.Output) * (3*int64(j.Header.Frames) + 16)
-	}
-	if len(j.Marks) > 0 {
-		need += 8<<20 + 20*area(l.Output)
-	}
-	for _, h := range j.MarkHeaders {
-		need += decodeMemory(h) + 8*h.Pixels
-	}
+	need += max(j.layerMemory(l), j.renderMemory(e, l))
 	if e == Vips {
 		need += 48 << 20
 	}
 	return need + need/6 // The garbage collector needs room to work in.
+}
+
+// layerMemory is for drawing the marks into their layer. That ends before the source is decoded.
+func (j Job) layerMemory(l Layout) int64 {
+	if len(j.Marks) == 0 {
+		return 0
+	}
+	need := 8<<20 + 20*area(l.Output)
+	for _, h := range j.MarkHeaders {
+		need += decodeMemory(h) + 8*h.Pixels
+	}
+	return need
+}
+
+// renderMemory is for the steps from decoding the source to encoding the result.
+func (j Job) renderMemory(e Engine, l Layout) int64 {
+	drawing := decodeMemory(j.Header) + area(l.Output)*j.finishBytes()
+	if len(j.Marks) > 0 {
+		drawing += 8<<20 + 4*area(l.Output) // the layer
+	}
+	encoding := area(l.Output) * (4 + l.encodeBytes(j.Spec.Quality))
+	switch {
+	case l.Animated:
+		// The encoded frames, which are copied when their buffer grows, and the encoder's previous frames.
+		return drawing + encoding + area(l.Output)*(3*int64(j.Header.Frames)+16)
+	case e == Go: // The source's pixels and the layer are garbage by the time the encoder starts.
+		return max(drawing, encoding)
+	}
+	return drawing + encoding
 }
 
 // decodeMemory is for the full size even if Layout.Shrink is set: the second JPEG decoder cannot shrink.
