@@ -22,7 +22,9 @@ func setups(t *testing.T) map[string]*setup {
 	if encrypted.keys, err = newKeys(plain.dir); err != nil {
 		t.Fatal(err)
 	}
-	return map[string]*setup{"plain": &plain, "with TLS and access logs": &encrypted}
+	hooked := plain
+	hooked.hooks = benchHooks
+	return map[string]*setup{"plain": &plain, "with hooks": &hooked, "with TLS and access logs": &encrypted}
 }
 
 func TestRookeryConfig(t *testing.T) {

@@ -67,6 +67,10 @@ func rookeryConfig(shared *setup, dir, address, admin string) string {
 	if shared.logs {
 		level = "info" // for the access log
 	}
+	hooks := ""
+	if shared.hooks != "" {
+		hooks = "\n    hooks: " + shared.hooks
+	}
 	return fmt.Sprintf(`
 node: {name: bench, data_dir: %[1]q}
 server: {address: 127.0.0.1, port: %[2]s, drain: 0s, timeouts: {idle: 1h}%[3]s}
@@ -75,7 +79,7 @@ cache: {memory: %[5]dMiB, disk: %[6]dMiB}
 log: {access: %[7]t, level: %[10]s}
 buckets:
   - name: %[8]s
-    path_prefix: /%[8]s
+    path_prefix: /%[8]s%[13]s
     s3: {bucket: %[8]s, region: us-east-1, endpoint: "http://%[9]s", anonymous: true, path_style: true}
   - name: signed
     path_prefix: /%[8]s/signed
@@ -83,5 +87,5 @@ buckets:
     auth: {enabled: true, sigv4: {keys: [{access_key: %[11]s, secret_key: %[12]s}]}}
 `, filepath.Join(dir, "data"), port(address), encryption, port(admin),
 		cmp.Or(shared.memoryMiB, memoryMiB), diskMiB, shared.logs, bucket,
-		shared.origin.Address, level, accessKey, secretKey)
+		shared.origin.Address, level, accessKey, secretKey, hooks)
 }

@@ -32,6 +32,8 @@ type setup struct {
 	keys   *keys // nil without TLS
 	// against is the build that replaces the other servers, unless it is empty.
 	against string
+	// hooks is the value of the key hooks in the first bucket of a node; "" for none.
+	hooks string
 	// memoryMiB replaces the usual cache.memory of a node, unless it is 0.
 	memoryMiB int
 }

@@ -27,7 +27,7 @@ func checkRows(only string) error {
 	for _, r := range coldReads() {
 		names = append(names, r.name)
 	}
-	rows := slices.Concat(beyondMemory(), farBeyondMemory(), new(smallHop).rows(), plain(), encrypted(),
+	rows := slices.Concat(beyondMemory(), farBeyondMemory(), new(smallHop).rows(), plain(), hooked(), encrypted(),
 		new(cluster).rows(), (&cluster{clear: true}).rows())
 	for _, r := range rows {
 		names = append(names, r.name)
@@ -52,7 +52,7 @@ func compare(ctx context.Context, o *options, shared *setup) ([]*result, error) 
 	if o.only == "" {
 		fmt.Fprint(os.Stderr, "The first table follows in about five minutes.\n\n")
 	}
-	plainResults, err := runStages(ctx, &quiet, shared, comparePlain)
+	plainResults, err := runStages(ctx, &quiet, shared, comparePlain, compareHooks)
 	var leading []*result
 	if err == nil {
 		leading, err = runStages(ctx, o, shared,
