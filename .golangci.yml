@@ -322,7 +322,7 @@ linters:
           allow: [rookery/internal/object$, rookery/internal/obs, rookery/internal/pattern, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: the kits know object alone}]
         commands-are-leaves:
-          files: ["$all", "!${base-path}/cmd/**/*.go", "!${base-path}/{bench,internal/e2e}/**", "!${base-path}/internal/{run,demo}/*.go"]
+          files: ["$all", "!${base-path}/cmd/**/*.go", "!${base-path}/{bench,internal/e2e}/**", "!${base-path}/internal/{run,demo,try}/*.go"]
           list-mode: lax
           deny:
             - {pkg: rookery/internal/run, desc: run wires the packages; no package knows it}

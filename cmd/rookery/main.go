@@ -42,6 +42,7 @@ type cli struct {
 	Estimate estimateCmd `cmd:"" help:"Predict from access logs what a cluster would save, before you run one."`
 	Serve    serveCmd    `cmd:"" help:"Run one node."`
 	Check    checkCmd    `cmd:"" help:"Check a configuration file and print the effective settings, with secrets masked."`
+	Try      tryCmd      `cmd:"" help:"Show which bucket, hooks and rules apply to a request, without a node."`
 	Config   configCmd   `cmd:"" help:"Describe configuration files."`
 	Migrate  migrateCmd  `cmd:"" help:"Translate a configuration file of Yatagarasu."`
 	Status   statusCmd   `cmd:"" help:"Show a node's health, its cluster and its cache."`
