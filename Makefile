@@ -155,8 +155,8 @@ test-video: build ## Test video through three nodes with ffprobe, and with npm's
 		$(GOTEST) -count=1 -timeout 15m -v $(value TESTARGS) ./internal/derive/video/... ./internal/e2e/video ./internal/e2e/videoaccess
 
 .PHONY: test-fronts
-test-fronts: ## Test behind Debian's nginx and haproxy
-	ROOKERY_FRONTS=1 CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run 'Front|ThroughProxies|FromHAProxy' ./internal/e2e/inprocess
+test-fronts: ## Test behind Debian's nginx, haproxy and varnish
+	ROOKERY_FRONTS=1 CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run 'Front|ThroughProxies|FromHAProxy' ./internal/e2e/inprocess ./internal/e2e/hooks
 
 .PHONY: test-page
 test-page: ## Test the operators' page in Debian's Chromium (SHOTS=DIR saves screenshots)
