@@ -154,12 +154,12 @@ func (p *prepared) describe(query string) (string, error) {
 	if chosen == nil {
 		return p.defaultsText, nil
 	}
-	d, invalid := p.defaults, ""
-	if d.query, invalid = p.queryFor(chosen); invalid != "" {
+	canonical, invalid := p.queryFor(chosen)
+	if invalid != "" {
 		return "", invalidArgument(fmt.Sprintf("The parameter %s must have one of the values in transforms.%s.params.",
 			invalid, p.Name))
 	}
-	return d.String(), nil
+	return description{p.Name, p.defaults.hash, canonical}.String(), nil
 }
 
 func invalidArgument(message string) error {

@@ -101,7 +101,8 @@ func TestTheRequestThatAServiceGets(t *testing.T) {
 		"Content-Type": {"text/plain"}, "Content-Encoding": {"gzip"}, "Content-Length": {"4"},
 		"Rookery-Bucket": {"b"}, "Rookery-Key": {"dir%2F%C3%A4%20%2B.txt"}, "Rookery-Transform": {"redact"}, "Rookery-Transform-Version": {"3"},
 	}
-	if got := <-requests; got.Method != http.MethodPost || got.RequestURI != "/run?key="+secret+"&lang=de" || !reflect.DeepEqual(got.Header, want) {
+	got := <-requests
+	if got.Method != http.MethodPost || got.RequestURI != "/run?key="+secret+"&lang=de" || !reflect.DeepEqual(got.Header, want) {
 		t.Errorf("%s %s %v", got.Method, got.RequestURI, got.Header)
 	}
 }
