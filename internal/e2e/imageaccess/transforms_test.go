@@ -206,7 +206,9 @@ func TestOtherWaysToATransformedObjectAreRefused(t *testing.T) {
 	}
 
 	w = startFiles(t, "public: true", "public: false", "passthrough: list", "passthrough: all")
-	for _, request := range []string{"GET " + a + "?torrent", "POST " + a + "?select&select-type=2", "PUT " + a + "?acl", "PUT /files?policy"} {
+	for _, request := range []string{
+		"GET " + a + "?torrent", "POST " + a + "?select&select-type=2", "PUT " + a + "?acl", "PUT /files?policy",
+	} {
 		method, target, _ := strings.Cut(request, " ")
 		passes := func(key string) bool {
 			return w.reachesS3(func() *reply { return w.do(method, target, signedBy(key)) })

@@ -1,0 +1,112 @@
+package inprocess
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"rookery/internal/config"
+	"rookery/internal/run"
+	"rookery/internal/s3test"
+)
+
+// shouter is a service that returns its name, the number of the call, and the object in upper case.
+type shouter struct {
+	url   string
+	calls atomic.Int64
+}
+
+func newShouter(t *testing.T, name string) *shouter {
+	s := new(shouter)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		fmt.Fprintf(w, "%s %d %s", name, s.calls.Add(1), bytes.ToUpper(body))
+	}))
+	t.Cleanup(server.Close)
+	s.url = server.URL
+	return s
+}
+
+func (s *shouter) addTo(b *config.Bucket) {
+	b.Freshness.StaleWhileRevalidate = 0
+	b.Transforms = map[string]config.Transform{"shout": {
+		URL: config.Secret(s.url), Version: "1", MaxInput: 8 * mib, MaxOutput: 8 * mib, Timeout: time.Minute, MaxConcurrent: 8,
+	}}
+}
+
+// wantShouted reads a key's transform through node i. It may be called from any goroutine.
+func (c *testCluster) wantShouted(i int, key, want string) {
+	u := c.target(i, key)
+	u.RawQuery = "transform=shout"
+	response, err := c.send(c.t.Context(), i, http.MethodGet, u, nil)
+	if err != nil {
+		c.t.Error(err)
+		return
+	}
+	defer response.Body.Close()
+	if got, err := io.ReadAll(response.Body); err != nil || string(got) != want {
+		c.t.Errorf("rook-%d: %s with %d bytes, %.200q, %v; want %.20q", i, response.Status, len(got), got, err, want)
+	}
+}
+
+func TestTransformRunsOnceForTheCluster(t *testing.T) {
+	service := newShouter(t, "a")
+	c := newCluster(t, 3, func(cfg *config.Config, _ *run.Options) { service.addTo(&cfg.Buckets[0]) })
+	text := strings.Repeat("quiet ", 20_000) // sent from the disk
+	c.put("text", int64(len(text)), s3test.Meta{Text: text})
+	readAll := func(calls int) {
+		t.Helper()
+		want := fmt.Sprint("a ", calls, " ", strings.ToUpper(text))
+		var readers sync.WaitGroup
+		for i := range 64 {
+			readers.Go(func() { c.wantShouted(i%3, "text", want) })
+		}
+		readers.Wait()
+		got, jobs := service.calls.Load(), c.deriveMetric(`jobs_total{kind="transform",outcome="made"}`)
+		if got != int64(calls) || jobs != calls {
+			t.Fatalf("%d calls and %d jobs, want %d", got, jobs, calls)
+		}
+	}
+	readAll(1)
+	c.requests("text", 0, 1)
+	c.purged(1, `"key": "text"`)
+	readAll(2)
+
+	// A read of the variant confirms the source with a HEAD, and a read of the source with a conditional GET.
+	for _, status := range []int{http.StatusOK, http.StatusNotModified} {
+		c.s3.Forget()
+		c.purged(2, `"key": "text", "soft": true`)
+		if status == http.StatusNotModified {
+			c.do(0, http.MethodGet, c.target(0, "text"), nil)
+		}
+		readAll(2)
+		if all := c.s3.Requests(); len(all) == 0 || all[0].Status != status {
+			t.Errorf("S3 has not confirmed the source with a %d: %v", status, all)
+		}
+	}
+}
+
+func TestNodesWithDifferentServicesKeepTheirResultsApart(t *testing.T) {
+	before, after := newShouter(t, "old"), newShouter(t, "new")
+	r := newReloading(t, 2, changeBucket(before.addTo))
+	r.put("text", 2, s3test.Meta{Text: "hi"})
+	owner, others := r.owner("text", 0)
+	r.reload(others[0], changeBucket(after.addTo))
+	for range 2 {
+		r.wantShouted(others[0], "text", "new 1 HI")
+		r.wantShouted(owner, "text", "old 1 HI")
+	}
+	r.reload(owner, changeBucket(after.addTo))
+	u := r.target(owner, "text")
+	u.RawQuery = "transform=shout"
+	if _, got := r.do(owner, http.MethodGet, u, nil); !strings.HasPrefix(got, "new ") {
+		t.Errorf("after the reload: %q", got)
+	}
+}
