@@ -7,7 +7,7 @@ import (
 
 // SpreadVariant returns the description "KIND:@NUMBER REST" of a variant that is made from some ranges of its source,
 // such as a segment of a film. The number decides its owner together with the source's key, so that many nodes can work
-// on one source; 0 is the source's owner. S3 is asked only for the source's info and for the ranges that the maker opens.
+// on one source; 0 is the source's owner. S3 is asked only for the source's info and the maker's ranges.
 func SpreadVariant(kind string, number uint32, rest string) string {
 	return kind + ":@" + strconv.FormatUint(uint64(number), 10) + " " + rest
 }

@@ -129,7 +129,8 @@ func (r *request) kindByte() byte {
 func decodeRequest(b []byte) (request, error) {
 	f := fieldsOf(b)
 	flags, kindByte := f.Byte(), f.Byte()
-	kind := object.RangeKind(kindByte &^ (requestMaxSize | requestPartial | requestAhead | requestExact | requestPurpose))
+	const beside = requestMaxSize | requestPartial | requestAhead | requestExact | requestPurpose
+	kind := object.RangeKind(kindByte &^ beside)
 	budget := time.Duration(f.u32()) * time.Millisecond
 	req := &object.ReadRequest{
 		HeadOnly:   flags&requestHeadOnly != 0,

@@ -107,7 +107,8 @@ func TestChromiumPlaysSeeksAndChangesRenditions(t *testing.T) {
 		c := start(t, keys+", auth: {enabled: true, jwt: {algorithm: HS256, secret: "+secret+", token_sources: [{type: query, name: token}]}}")
 		c.put("film.mp4", film)
 		c.get(0, "/b/film.mp4?hls", http.StatusForbidden)
-		token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{"exp": time.Now().Add(time.Hour).Unix()}).SignedString([]byte(secret))
+		claims := jwt.MapClaims{"exp": time.Now().Add(time.Hour).Unix()}
+		token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(secret))
 		if err != nil {
 			t.Fatal(err)
 		}

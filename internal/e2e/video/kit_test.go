@@ -47,7 +47,8 @@ func start(t *testing.T, keys string) *cluster {
 	if options.Program == "" {
 		t.Skip("ROOKERY_VIDEO names no program: make test-video does")
 	}
-	c := &cluster{t: t, files: new(sync.Map), client: &http.Client{Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}}}
+	c := &cluster{t: t, files: new(sync.Map)}
+	c.client = &http.Client{Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}}
 	s3, err := nodes.Serve(nodes.FreePort, http.HandlerFunc(c.serveS3))
 	if err != nil {
 		t.Fatal(err)
