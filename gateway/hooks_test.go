@@ -197,6 +197,8 @@ func TestSignedRequestsAreNotRewrittenButDenied(t *testing.T) {
 	rules := hooks.Options{Request: onRequest{{Rewrite: "'other'"}, {Match: "secret", Deny: true}}}
 	f := newHooked(t, rules, func(r *gateway.Route) { r.Guard = auth.NewGuard(true, []auth.Scheme{urls}, nil) }, "a", "other", "secret")
 	f.gives("secret", "200 other")
+	f.addFields("a", "Cache-Control", "public")
+	f.gives("a", "200 a", "Authorization", "AWS4-HMAC-SHA256 Credential=unchecked").hasFields(t, "Cache-Control", "private")
 	for name, want := range map[string]string{"a": "200 a", "secret": "403"} {
 		query, err := signer.Sign(&auth.URLToSign{Bucket: "public", Name: name, Expires: clock.Add(time.Minute)})
 		if err != nil {

@@ -52,7 +52,7 @@ func (h *Hooks) decideRead(ctx context.Context, x *serve.Exchange) (d decision, 
 	if err := h.checkName(right.Name); err != nil {
 		return d, err
 	}
-	effects := effectsOn(x)
+	effects := h.effectsOn(x, right.Name)
 	mayApply := h.mark(x, right.Name, effects)
 	if mayDenyPage := isOther(page, right.Name) && h.markDeny(x, page); !mayApply && !mayDenyPage {
 		return d, nil
@@ -110,7 +110,7 @@ func rightOf(op *s3api.Operation) s3api.Right {
 }
 
 // effectsOn returns the effects that hooks can have on a request that changes nothing.
-func effectsOn(x *serve.Exchange) effect {
+func (h *Hooks) effectsOn(x *serve.Exchange, name string) effect {
 	op, effects := &x.Op, deny
 	switch op.Kind {
 	case s3api.GetObject:
@@ -120,10 +120,14 @@ func effectsOn(x *serve.Exchange) effect {
 			effects |= redirect
 		}
 	}
-	if x.Bucket.S3Access != nil || x.IsSignedForAWS() { // S3 clients expect exactly the object that they name
-		effects &= deny | transform
+	if x.Bucket.S3Access == nil && !x.IsSignedForAWS() {
+		return effects
 	}
-	return effects
+	// S3 clients expect exactly the object that they name. A shared cache must not give it to the others.
+	if h.mark(x, name, effects&(rewrite|redirect)) {
+		x.ForcePrivate()
+	}
+	return effects & (deny | transform)
 }
 
 // rename makes the request a read of another object, which the guard then decides about.
