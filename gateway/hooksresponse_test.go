@@ -82,7 +82,9 @@ func TestVaryAndPrivateFollowFromTheExpressions(t *testing.T) {
 
 func TestHooksCannotMakeAPrivateResponseCacheable(t *testing.T) {
 	const shared = "public, s-maxage=9, max-age=60"
-	caching := byName{"Cache-Control": shared, "CDN-Cache-Control": shared, "Surrogate-Control": shared, "Expires": "1", "X-Accel-Expires": "1"}
+	caching := byName{
+		"Cache-Control": shared, "CDN-Cache-Control": shared, "Surrogate-Control": shared, "Expires": "1", "X-Accel-Expires": "1",
+	}
 	f := newHooked(t, hooks.Options{Response: onResponse{
 		{Match: "set*", Set: caching},
 		{Match: "computed", Compute: byName{"cache-control": "'public, max-age=60'"}},

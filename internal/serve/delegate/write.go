@@ -51,6 +51,11 @@ func (h *handler) writeSigned(ctx context.Context, x *serve.Exchange, q *signedR
 			return upload.BodyError(x, fmt.Errorf("%w: %w", object.ErrUpload, err))
 		}
 	}
+	return h.passOnWrite(ctx, x, q, body)
+}
+
+// passOnWrite is passOn for a write whose names and body are set.
+func (h *handler) passOnWrite(ctx context.Context, x *serve.Exchange, q *signedRequest, body s3api.Body) error {
 	if x.Request.BodyBytes < 0 && q.signs("Transfer-Encoding") {
 		q.write.Length = -1
 	}

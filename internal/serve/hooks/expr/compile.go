@@ -88,7 +88,8 @@ func Compile(source string, kind Kind) (*Program, error) {
 	if issues.Err() != nil {
 		first := issues.Errors()[0]
 		offset, _ := common.NewTextSource(source).LocationOffset(first.Location)
-		return nil, &Error{Offset: max(0, int(offset)), Message: strings.TrimSuffix(first.Message, " (in container '')")}
+		message := strings.TrimSuffix(first.Message, " (in container '')")
+		return nil, &Error{Offset: max(0, int(offset)), Message: message}
 	}
 	want := cel.StringType
 	if kind.isCondition() {

@@ -16,7 +16,8 @@ var fixedFields = []string{
 func isFieldName(name string) bool {
 	const others = "!#$%&'+-.^_`|~"
 	return name != "" && !strings.ContainsFunc(name, func(r rune) bool {
-		return !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || strings.ContainsRune(others, r))
+		isAlphanumeric := 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9'
+		return !isAlphanumeric && !strings.ContainsRune(others, r)
 	})
 }
 
@@ -38,7 +39,8 @@ func CheckRemove(pattern string) (problem string) {
 	switch {
 	case strings.HasPrefix(prefix, "x-") && isFieldName(prefix):
 		return ""
-	case isPrefix && (slices.ContainsFunc(fixedFields, begins) || begins("cache-control") || begins("cdn-cache-control")):
+	case isPrefix && slices.ContainsFunc(fixedFields, begins),
+		isPrefix && (begins("cache-control") || begins("cdn-cache-control")):
 		return "covers headers that clients and caches rely on"
 	}
 	return CheckSet(prefix)

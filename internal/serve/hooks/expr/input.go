@@ -50,7 +50,7 @@ type State uint8
 const (
 	Unset   State = iota // the request does not set it: expressions that need it have no result
 	Known                // it has the value
-	Unknown              // the node cannot tell it: expressions that need it fail with ErrUnknownType or ErrUnknownLength
+	Unknown              // expressions that need it fail with ErrUnknownType or ErrUnknownLength
 )
 
 // Errors of expressions that are caused by the request.
