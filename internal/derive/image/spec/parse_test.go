@@ -110,7 +110,7 @@ func TestModifiersAloneAreNoImageRequest(t *testing.T) {
 
 func TestReframes(t *testing.T) {
 	for want, queries := range map[bool]string{
-		true:  "cw=5 ch=5 w=5&h=5 w=5&h=5&g=n w=5&h=5&fit=pad w=9999&fit=pad r=90 rot=180 flip=h flip=v w=5&auto_rotate=0 " +
+		true: "cw=5 ch=5 w=5&h=5 w=5&h=5&g=n w=5&h=5&fit=pad w=9999&fit=pad r=90 rot=180 flip=h flip=v w=5&auto_rotate=0 " +
 			"w=4000&enlarge=1 dpr=4&enlarge=1 w=4000&h=500&fit=fill&enlarge=1",
 		false: "w=5 h=5&g=n w=5&h=5&fit=contain w=5&h=5&fit=outside w=5&h=5&fit=fill r=0 fmt=png blur=3 w=4000 w=9&fit=inside&enlarge=1",
 	} {
