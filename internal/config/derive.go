@@ -18,7 +18,7 @@ func (d *Derive) keys() keys {
 	return keys{
 		key("memory", size(&d.MemoryBytes, 512*mib, 64*mib, math.MaxInt64), "1GiB",
 			"Memory of all workers together, in addition to `cache.memory`. A job reserves its estimated need first, "+
-				"and one that can never fit gets 413. Used only while a bucket has `images` or `compress`"),
+				"and one that can never fit gets 413. Used only while a bucket has derived objects"),
 		key("workers", integer(&d.Workers, 0, 1024).as("", "one for each CPU"), "2",
 			"Worker processes, each with one job at a time. They start on demand and have a low priority"),
 		key("queue", integer(&d.Queue, 128, 65536), "32",
@@ -31,7 +31,7 @@ func (d *Derive) keys() keys {
 // Derives reports whether a bucket has derived objects, so that the node may start workers.
 func (c *Config) Derives() bool {
 	return slices.ContainsFunc(c.Buckets, func(b Bucket) bool {
-		return b.Images.Enabled || b.Compress.Enabled || b.Video.Enabled
+		return b.Images.Enabled || b.Compress.Enabled || b.Video.Enabled || len(b.Transforms) > 0
 	})
 }
 

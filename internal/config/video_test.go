@@ -40,3 +40,12 @@ func TestVideoRefusals(t *testing.T) {
 		}
 	}
 }
+
+func TestPostersWithoutImagesHaveTheirDefaults(t *testing.T) {
+	c := mustParse(t, withVideo("{enabled: true}")+"    images: {enabled: true, allow: any}\n", environment())
+	want := c.Buckets[0].Images
+	want.Enabled = false
+	if got := mustParse(t, withVideo("{enabled: true}"), environment()).Buckets[0].PosterImages(); !reflect.DeepEqual(*got, want) {
+		t.Errorf("got %+v, want %+v", *got, want)
+	}
+}

@@ -67,7 +67,9 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 		if err := n.addVideo(ctx, &p.Routes[i], cfg, b); err != nil {
 			return gateway.Policy{}, nil, fmt.Errorf("bucket %s: video: %w", b.Name, err)
 		}
-		addTransforms(&p.Routes[i], b, hooks) // last, because it wraps the other variants
+		marks := p.Routes[i].Originals
+		addTransforms(&p.Routes[i], b, hooks) // after the other variants, because it wraps them
+		closeVideo(&p.Routes[i], b, marks)
 	}
 	return p, guards, nil
 }

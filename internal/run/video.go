@@ -76,3 +76,10 @@ func (n *Node) addVideo(ctx context.Context, r *gateway.Route, cfg *config.Confi
 	}
 	return nil
 }
+
+// closeVideo refuses playlists and posters where a hook enforces a transform. marks are the route's watermarks.
+func closeVideo(r *gateway.Route, b *config.Bucket, marks serve.Originals) {
+	if b.Video.Enabled && len(b.Transforms) > 0 {
+		r.Variants = append([]serve.Middleware{video.RefuseWithheld(marks)}, r.Variants...)
+	}
+}

@@ -2,7 +2,9 @@ package videoaccess
 
 import (
 	"bytes"
+	"io"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"strconv"
 	"strings"
@@ -197,4 +199,33 @@ func TestNoPlaylistOrSegmentGetsAroundAWatermark(t *testing.T) {
 		}
 	}
 	w.get("/films/paid/a.mp4?hls=0123456789abcdef-video-9.m4s").is(403) // no 404 tells which versions exist
+}
+
+func TestNoVideoGetsAroundAnEnforcedTransform(t *testing.T) {
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		_, _ = io.WriteString(w, "blurred")
+	}))
+	defer service.Close()
+	w := start(t, bucket("films", video, publicAuth, "images: {enabled: true, "+marks+"}",
+		`transforms: {blur: {url: "`+service.URL+`"}}`,
+		`hooks: {request: [{match: "*.mp4", when: "claims.?sub.orValue('') != 'ann'", transform: blur}]}`))
+	ann := header("Authorization", "Bearer "+token(t, "ann"))
+	for _, path := range []string{"/films/a.mp4", "/films/paid/a.mp4"} {
+		w.put(path[1:], film)
+		master := w.get(path+"?hls", ann).has("Cache-Control", "private")
+		for _, link := range append(append(w.play(master, ann), master.links()...), path+"?hls", path+"?poster=1") {
+			w.get(link).is(403)
+			w.get(link + "&transform=blur").is(403)
+		}
+	}
+	w.get("/films/a.mp4").is(200, "blurred")
+}
+
+func TestAddressesKeepAPathThatAHookRewrites(t *testing.T) {
+	w := start(t, bucket("films", video, privateAuth, `hooks: {request: [{match: "latest", rewrite: "'2026/a.mp4'"}]}`))
+	w.put("films/2026/a.mp4", film)
+	if segment := last(w.play(w.get("/films/latest?hls&token=" + token(t, "ann")))); !strings.Contains(segment, "/films/latest?") {
+		t.Errorf("a segment is at %s", segment)
+	}
 }
