@@ -43,10 +43,11 @@ func (v *Video) section() value {
 
 func (v *Video) check(s *section) {
 	for i, r := range v.Renditions {
+		isSame := func(other Rendition) bool { return other.Height == r.Height }
 		switch {
 		case r.Height%2 != 0:
 			s.fail("renditions", "the height %d is odd: H.264 needs an even one", r.Height)
-		case r.Height > 0 && slices.ContainsFunc(v.Renditions[:i], func(o Rendition) bool { return o.Height == r.Height }):
+		case r.Height > 0 && slices.ContainsFunc(v.Renditions[:i], isSame):
 			s.fail("renditions", "has the height %d twice", r.Height)
 		}
 	}

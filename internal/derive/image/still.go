@@ -62,7 +62,8 @@ func (s *Stills) Serve(ctx context.Context, x *serve.Exchange, still Still, next
 	if err := h.describe(ctx, x, r, isCounted, isMarked); err != nil {
 		return err
 	}
-	if x.Variant.Description = still.Prefix + x.Variant.Description; len(x.Variant.Description) > object.MaxVariantBytes {
+	x.Variant.Description = still.Prefix + x.Variant.Description
+	if len(x.Variant.Description) > object.MaxVariantBytes {
 		return errLongMarks
 	}
 	if isCounted || x.Variant.Transient {

@@ -46,7 +46,8 @@ func TestDescriptions(t *testing.T) {
 	} {
 		d.version, d.maxIndex = someVersion, 1024
 		text := d.String()
-		if got, _, err := parseDescription(object.Key{Variant: text}); err != nil || !reflect.DeepEqual(*got, d) || text[:len(prefix)] != prefix {
+		got, _, err := parseDescription(object.Key{Variant: text})
+		if err != nil || !reflect.DeepEqual(*got, d) || text[:len(prefix)] != prefix {
 			t.Errorf("%q gives %+v, %v; want the prefix %q", text, got, err, prefix)
 		}
 		for _, other := range []string{text + "more", text[:len(text)-1], prefix + "v2" + text[len(prefix)+2:], "x" + text} {

@@ -217,7 +217,8 @@ func (h *handler) serveSegment(ctx context.Context, x *serve.Exchange, a address
 
 func (h *handler) servePoster(ctx context.Context, x *serve.Exchange, a address) error {
 	if a.number > 0 {
-		times, err := h.read(ctx, x, address{part: partTimes, version: a.version, number: a.number / int64(timesWindow)})
+		window := address{part: partTimes, version: a.version, number: a.number / int64(timesWindow)}
+		times, err := h.read(ctx, x, window)
 		if err != nil {
 			return err
 		}

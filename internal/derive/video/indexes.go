@@ -117,7 +117,8 @@ func rangesOf(source *object.Original) mp4.Ranges {
 		if len(p) == 0 {
 			return nil
 		}
-		body, err := source.Open(ctx, object.Range{Kind: object.FromTo, First: offset, Last: offset + int64(len(p)) - 1})
+		last := offset + int64(len(p)) - 1
+		body, err := source.Open(ctx, object.Range{Kind: object.FromTo, First: offset, Last: last})
 		if err != nil {
 			return err
 		}

@@ -43,9 +43,8 @@ func (p *playlist) master(streams []stream) []byte {
 	var sound stream
 	if video != nil && audio != nil {
 		sound = remuxed(trackAudio, audio)
-		text = fmt.Appendf(text,
-			`#EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID="audio",NAME="audio",DEFAULT=YES,AUTOSELECT=YES,CHANNELS="%d",URI="%s"`+"\n",
-			audio.Channels, p.reference(partMedia, trackAudio, 0))
+		text = append(text, `#EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID="audio",NAME="audio",DEFAULT=YES,AUTOSELECT=YES,`...)
+		text = fmt.Appendf(text, `CHANNELS="%d",URI="%s"`+"\n", audio.Channels, p.reference(partMedia, trackAudio, 0))
 	}
 	for _, s := range streams {
 		text = fmt.Appendf(text, "#EXT-X-STREAM-INF:BANDWIDTH=%d", max(1, s.peak+sound.peak))

@@ -83,7 +83,8 @@ func (o *offer) add(name string, r ffmpeg.Rendition, video *mp4.Track) bool {
 		o.refusals[name], _ = errors.AsType[*object.DeriveError](err)
 		return false
 	}
-	if !slices.ContainsFunc(o.streams, func(s stream) bool { return s.width == plan.Width && s.height == plan.Height }) {
+	hasSize := func(s stream) bool { return s.width == plan.Width && s.height == plan.Height }
+	if !slices.ContainsFunc(o.streams, hasSize) {
 		o.streams = append(o.streams,
 			stream{name: name, codecs: plan.Codecs, width: plan.Width, height: plan.Height, peak: plan.Bandwidth})
 	}

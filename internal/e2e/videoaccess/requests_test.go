@@ -18,7 +18,9 @@ var otherFilm = videotest.Film{Seconds: 20}.File().Bytes()
 
 func TestPlaylistsWorkForAnyKeyAndPrefix(t *testing.T) {
 	w := start(t, bucket("films", "path_prefix: /my/tv", "video: {enabled: true, renditions: [360]}", "compress: {enabled: true}"))
-	for _, key := range []string{"a b.mp4", "why?.mp4", "no#1", `"q".mp4`, "é/映画.mov", "http://x/y", "a:b", "50%+1&hls", "line\n.mp4"} {
+	for _, key := range []string{
+		"a b.mp4", "why?.mp4", "no#1", `"q".mp4`, "é/映画.mov", "http://x/y", "a:b", "50%+1&hls", "line\n.mp4",
+	} {
 		w.put("films/"+key, film)
 		master := w.get((&url.URL{Path: "/my/tv/" + key, RawQuery: "hls"}).String())
 		master.is(200, `CODECS="avc1.`, `,mp4a.40.2",AUDIO="audio"`, "RESOLUTION=1280x720", "BANDWIDTH=", "TYPE=AUDIO")
@@ -37,7 +39,10 @@ func TestOnlyExistingAddressesStartAJob(t *testing.T) {
 	w := start(t, bucket("films", video)+bucket("plain", "compress: {enabled: true}"))
 	w.put("films/a.mp4", film)
 	segment := last(w.play(w.get("/films/a.mp4?hls")))
-	made := w.jobs("remux", "made") + w.jobs("playlist", "made")
+	jobs := func() uint64 {
+		return w.jobs("remux", "made") + w.jobs("remux", "refused") + w.jobs("playlist", "made") + w.jobs("playlist", "refused")
+	}
+	before := jobs()
 	for end, status := range map[string]int{
 		"video-3.m4s": 404, "video-999999999.m4s": 404, "720p-0.m4s": 404, "upright.m3u8": 404, "outline-init.mp4": 404,
 		"video-02.m4s": 400, "video--1.m4s": 400, "video-9999999999.m4s": 400, "video-2": 400, "video-2.m4s%0A": 400,
@@ -48,7 +53,7 @@ func TestOnlyExistingAddressesStartAJob(t *testing.T) {
 	for _, time := range []string{"-1", "NaN", "1e3", "1h1", "1,5", ".", "99999999999"} {
 		w.get("/films/a.mp4?poster="+time).is(400, "poster")
 	}
-	if more := w.jobs("remux", "made") + w.jobs("playlist", "made") - made + w.jobs("remux", "refused") + w.jobs("playlist", "refused"); more != 0 {
+	if more := jobs() - before; more != 0 {
 		t.Errorf("%d jobs for addresses that do not exist", more)
 	}
 	w.get("/films/missing.mp4?hls").is(404, "NoSuchKey")
