@@ -3,12 +3,11 @@
 package watermark
 
 import (
-	"path"
-	"strings"
 	"sync/atomic"
 
 	"rookery/internal/auth"
 	"rookery/internal/derive/image/mark"
+	"rookery/internal/serve"
 )
 
 // Mark is a mark with its image. In a Rule, Text is a template and Version is empty.
@@ -71,23 +70,14 @@ func (all *Rules) Allows(r auth.Request, who *auth.Identity) bool {
 	return found != nil && auth.Meets(found.OriginalClaims, r, who)
 }
 
-// find returns the rule for a name; nil if there is none. Some stores take names for paths, and give the same object
-// for "a//b", "./a/b" and "a/b". So a name also gets the rule of its shortest form.
+// find returns the rule for a name; nil if there is none. A name also gets the rule of its shortest form.
 func (all *Rules) find(name string) *rule {
-	if shortest := shortestForm(name); shortest != name {
+	if shortest := serve.ShortestName(name); shortest != name {
 		if r := all.first(shortest); r != nil {
 			return r
 		}
 	}
 	return all.first(name)
-}
-
-func shortestForm(name string) string {
-	name = path.Clean(strings.ReplaceAll(name, `\`, "/"))
-	for strings.HasPrefix(name, "../") {
-		name = name[len("../"):]
-	}
-	return strings.TrimPrefix(name, "/")
 }
 
 func (all *Rules) first(name string) *rule {
