@@ -89,9 +89,8 @@ func frameTimesOf(index *mp4.Index, window int64) frameTimes {
 
 // roundedUp returns the first nanosecond that is not before a tick.
 func roundedUp(ticks int64, timescale uint32) time.Duration {
-	scale := time.Duration(timescale)
-	whole, rest := time.Duration(ticks)/scale, time.Duration(ticks)%scale
-	return whole*time.Second + (rest*time.Second+scale-1)/scale
+	scale, second := int64(timescale), int64(time.Second)
+	return time.Duration(ticks/scale*second + (ticks%scale*second+scale-1)/scale)
 }
 
 // snap returns the time at which the frame begins that is shown at a time of the window.
