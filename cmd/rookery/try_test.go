@@ -102,7 +102,8 @@ func TestTryNeedsNoNetworkAndPrintsNoSecrets(t *testing.T) {
 			t.Errorf("%s: a secret is in %s", args, all)
 		}
 	}
-	if r := tryWith(t, text, "/shop/broken/a"); r.code != exitFailed || !strings.Contains(r.stdout, "500") || !strings.Contains(r.stderr, "name") {
+	r := tryWith(t, text, "/shop/broken/a")
+	if r.code != exitFailed || !strings.Contains(r.stdout, "500") || !strings.Contains(r.stderr, "name") {
 		t.Errorf("a failed expression: %+v", r)
 	}
 	if n := connections.Load(); n > 0 {

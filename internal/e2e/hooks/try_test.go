@@ -80,7 +80,9 @@ func TestTryAgreesAboutTheRecipes(t *testing.T) {
 
 	w := start(t, recipe(t, "A single-page application"))
 	w.put("acme-app/index.html", "text/html", "index.html 1970")
-	for target, status := range map[string]int{"/": 200, "/settings": 404, "/settings/": 404, "/a.js": 404, "/old/a%20b": 404, "/old//a": 404} {
+	for target, status := range map[string]int{
+		"/": 200, "/settings": 404, "/settings/": 404, "/a.js": 404, "/old/a%20b": 404, "/old//a": 404,
+	} {
 		w.compareWithTry(get(target), try.Request{Status: status})
 	}
 
