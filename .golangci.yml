@@ -360,7 +360,7 @@ linters:
           list-mode: lax
           deny: [{pkg: github.com/maypok86/otter, desc: "the hot set belongs to store, and small caches to cache"}]
         aws:
-          files: ["$all", "!$test", "!${base-path}/internal/origin/s3client/*.go"]
+          files: ["$all", "!$test", "!${base-path}/internal/origin/s3client/*.go", "!${base-path}/internal/try/offline.go"]
           list-mode: lax
           deny:
             - {pkg: github.com/aws, desc: S3 and its credentials belong to s3client}
@@ -369,13 +369,13 @@ linters:
           list-mode: lax
           deny: [{pkg: github.com/hashicorp/raft, desc: the log belongs to council}]
         jwt:
-          files: ["$all", "!$test", "!${base-path}/internal/auth/{jwt,authtest}/*.go", "!${base-path}/internal/demo/*.go", "!${base-path}/{bench,internal/e2e}/**"]
+          files: ["$all", "!$test", "!${base-path}/internal/auth/{jwt,authtest}/*.go", "!${base-path}/internal/demo/*.go", "!${base-path}/{bench,internal/e2e}/**", "!${base-path}/internal/try/offline.go"]
           list-mode: lax
           deny:
             - {pkg: github.com/golang-jwt, desc: tokens belong to auth/jwt}
             - {pkg: github.com/MicahParks, desc: tokens belong to auth/jwt}
         yaml:
-          files: ["$all", "!$test", "!${base-path}/internal/config/*.go"]
+          files: ["$all", "!$test", "!${base-path}/internal/config/*.go", "!${base-path}/internal/try/lines.go"]
           list-mode: lax
           deny: [{pkg: github.com/goccy/go-yaml, desc: the configuration belongs to config}]
         groupcache:

@@ -40,11 +40,13 @@ type tryCmd struct {
 func (tryCmd) Help() string {
 	return "The request passes the same code as in a node, but nothing is sent over the network. " +
 		"Every object is assumed to exist, and policy servers to allow the request.\n" +
-		"Exits with 0 also if the request would be refused, and with 1 if the file is invalid or an expression fails.\n\n" +
+		"Exits with 0 also if the request would be refused, " +
+		"and with 1 if the file is invalid or an expression fails.\n\n" +
 		"Example:\n\n" +
 		"\trookery try --config rookery.yaml --status 404 https://app.example.com/settings\n" +
 		"\trookery try --config rookery.yaml --claims '{\"sub\": \"ann\"}' /files/me/a.pdf\n" +
-		"\trookery try --config rookery.yaml --method PUT --access-key UPLOADER -H 'Content-Type: text/html' /photos/a.png\n"
+		"\trookery try --config rookery.yaml --method PUT --access-key UPLOADER " +
+		"-H 'Content-Type: text/html' /photos/a.png\n"
 }
 
 // triedURL is the URL of a request. A malformed one is a usage error.
