@@ -51,7 +51,8 @@ type Bucket struct {
 	OnWrite     bool    // cache what clients upload
 	Passthrough int     // 0: none; 1: lists; 2: all requests
 
-	Hooks Hooks
+	Hooks  Hooks
+	Events bool // clients may follow the changes
 
 	Images   Images
 	Compress Compress
@@ -154,6 +155,8 @@ func (b *Bucket) keys(c *Config) keys {
 			word[bool]{"reads", true}).shownIf(func() bool { return b.AuditReads }), "denied",
 			"`reads`: the audit log has every read of the bucket, not only refused ones"),
 		nested("ip_filter", part(b.IPFilter.keys())),
+		key("events", boolean(&b.Events, false), "true",
+			"Clients with the right to list may follow the bucket's changes as a stream of events"),
 		nested("hooks", b.hooksSection()),
 		nested("images", b.imagesSection()),
 		nested("video", b.Video.section()),

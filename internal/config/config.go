@@ -10,6 +10,7 @@ type Config struct {
 	Cluster  Cluster
 	Cache    Cache
 	Derive   Derive
+	Events   Events
 	Buckets  []Bucket // at least one, in the file's order
 	Log      Log
 	Tracing  Tracing
@@ -55,6 +56,7 @@ func (c *Config) sections() keys {
 		nested("cache", part(c.Cache.keys(&c.Node),
 			func(s *section) { c.Server.readMaxRequests(s.doc.sections[0].section("server"), c.Cache.MemoryBytes) })),
 		nested("derive", part(c.Derive.keys()).live()),
+		nested("events", part(c.Events.keys())),
 		nested("network", part(keys{key("allow_link_local", boolean(&c.Network.AllowLinkLocal, false), "true",
 			"Let S3, JWKS, policy servers and the images of watermarks be at link-local addresses "+
 				"(169.254.0.0/16, fe80::/10), "+

@@ -61,6 +61,9 @@ type Order struct {
 	// Soft marks the objects stale instead of dead: they may be served while S3 is
 	// asked for a newer version.
 	Soft bool
+	// Details is nil, or has an element for each scope. It is not part of the order's content: of several orders with
+	// one ID, the details of the first count.
+	Details []Details `json:"-"`
 }
 
 // ErrOrder means that an order is malformed.

@@ -1,0 +1,50 @@
+package config
+
+import (
+	"math"
+	"slices"
+	"time"
+)
+
+// Events bounds the journal of events and the clients' streams.
+type Events struct {
+	Keep       time.Duration
+	DiskBytes  int64 // see Config.JournalBytes
+	MaxStreams int
+}
+
+func (e *Events) keys() keys {
+	return keys{
+		key("keep", duration(&e.Keep, 24*time.Hour, time.Second, 30*24*time.Hour).live(), "1h",
+			"How long each node keeps events for clients that resume. Used only while a bucket has `events`"),
+		key("disk", size(&e.DiskBytes, 256*mib, 64<<10, math.MaxInt64).live(), "1GiB",
+			"Disk space for these events; the oldest make room. It is a part of the cache's disk, and at most an eighth"),
+		key("max_streams", integer(&e.MaxStreams, 5000, 1_000_000).live(), "20000",
+			"Streams of events that one node serves at once. Further ones get 503 with `Retry-After`"),
+	}
+}
+
+// HasEvents reports whether a bucket has events, so that the node keeps a journal.
+func (c *Config) HasEvents() bool {
+	return slices.ContainsFunc(c.Buckets, func(b Bucket) bool { return b.Events })
+}
+
+// JournalBytes returns the limit of the journal. The journal is never evicted, so it must leave room for the cache and
+// for the council's log.
+func (c *Config) JournalBytes() int64 { return min(c.Events.DiskBytes, c.Cache.DiskBytes/8) }
+
+// SameS3 reports whether the buckets that clients know by two names read from one bucket at S3 first. Purges of
+// writes go by the name at S3 alone, so they also reach buckets of other endpoints.
+func (c *Config) SameS3(one, other string) bool {
+	if one == other {
+		return true
+	}
+	a, b := c.Bucket(one), c.Bucket(other)
+	if a == nil || b == nil {
+		return false
+	}
+	views := c.Views()
+	viewA, _ := views.Of(one)
+	viewB, _ := views.Of(other)
+	return a.Identity != "" && a.Identity == b.Identity || a.S3.Endpoint == b.S3.Endpoint && viewA.Bucket == viewB.Bucket
+}

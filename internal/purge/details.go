@@ -1,0 +1,46 @@
+package purge
+
+import "time"
+
+// Cause says what has happened to the objects of a scope. The numbers are stored in the council's log.
+type Cause uint8
+
+// The causes.
+const (
+	Changed Cause = 0 // anything else, or unknown
+	Created Cause = 1 // a new version was written
+	Removed Cause = 2
+	Quiet   Cause = 3 // the purge only protects the cache, and clients get no event
+)
+
+// Details say why a scope is purged. They become part of its event, and have no effect on the purge. The zero value
+// says nothing.
+type Details struct {
+	Cause     Cause
+	HasSize   bool
+	Size      int64     // in bytes
+	ETag      string    // without quotes
+	Time      time.Time // of the change; zero for the time of the purge
+	Sequencer string    // of S3's notification
+	Version   string    // S3's version id
+}
+
+// MaxDetailBytes bounds each text of Details. The council leaves longer ones out.
+const MaxDetailBytes = 256
+
+// DetailsOf returns the details of the order's scope number i.
+func (o *Order) DetailsOf(i int) Details {
+	if i < len(o.Details) {
+		return o.Details[i]
+	}
+	return Details{}
+}
+
+// Step is the advance of a node's state by one entry of the council's log.
+type Step struct {
+	Council [16]byte
+	// After is the number that the node had applied before, by an entry or by a snapshot.
+	After, Number uint64
+	Time          time.Time // when the leader appended the entry
+	Orders        []Order   // without those that repeat an id
+}
