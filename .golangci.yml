@@ -180,6 +180,11 @@ linters:
           list-mode: lax
           allow: [rookery/internal/object$, rookery/internal/purge$, rookery/internal/obs, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: council imports object and purge alone}]
+        events:
+          files: ["${base-path}/internal/events/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/object$, rookery/internal/purge$, rookery/internal/wire$]
+          deny: [{pkg: rookery, desc: "events knows purge and object; the council and the disk are small interfaces that it declares"}]
         cluster:
           files: ["${base-path}/cluster/*.go", "!$test"]
           list-mode: lax

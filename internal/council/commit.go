@@ -21,10 +21,13 @@ func (s *replica) commit(ctx context.Context, batch []purge.Order, wait time.Dur
 	defer cancel()
 	stop := context.AfterFunc(s.ctx, cancel)
 	defer stop()
-	entries := [][]byte{encodeOrders(batch)}
+	q := &request{Op: opPurge, Entries: [][]byte{encodeOrders(batch)}}
+	if details := encodeDetails(batch, s.c.o.HasEvents); details != nil {
+		q.Details = [][]byte{details}
+	}
 	why := errNotLeader
 	for {
-		a, err := s.send(ctx, entries)
+		a, err := s.send(ctx, q)
 		if err == nil && len(a.Outcomes) != len(batch) {
 			err = errEntry
 		}
@@ -42,10 +45,10 @@ func (s *replica) commit(ctx context.Context, batch []purge.Order, wait time.Dur
 }
 
 // send sends entries to the leader.
-func (s *replica) send(ctx context.Context, entries [][]byte) (*response, error) {
+func (s *replica) send(ctx context.Context, q *request) (*response, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.c.o.commitTimeout()/2) // leaves time to try again
 	defer cancel()
-	return s.callLeader(ctx, &request{Op: opPurge, Entries: entries})
+	return s.callLeader(ctx, q)
 }
 
 // callLeader sends a request to the leader, which may be this node. It gives up as soon as
@@ -93,17 +96,21 @@ func (s *replica) quorumIsUp() bool {
 }
 
 // propose commits entries of orders. Only the leader can.
-func (s *replica) propose(ctx context.Context, entries [][]byte) (*response, error) {
+func (s *replica) propose(ctx context.Context, q *request) (*response, error) {
 	f := s.leadership.Load()
 	if f == nil {
 		return nil, errNotLeader
 	}
 	a := new(response)
-	for _, e := range entries {
+	for i, e := range q.Entries {
 		if _, err := decodeAny(e); err != nil {
 			return nil, err
 		}
-		_, result, err := s.apply(ctx, e)
+		entry := raft.Log{Data: e}
+		if i < len(q.Details) {
+			entry.Extensions = q.Details[i]
+		}
+		_, result, err := s.apply(ctx, entry)
 		if err != nil {
 			return nil, err
 		}

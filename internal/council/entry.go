@@ -100,7 +100,7 @@ const (
 
 // sizeOf returns an upper bound of the bytes that an order adds to an entry.
 func sizeOf(o *purge.Order) int {
-	size := len(o.ID) + 8
+	size := len(o.ID) + 8 + sizeOfDetails(o)
 	for _, s := range o.Scopes {
 		size += len(s.Bucket) + len(s.Name) + 8
 	}

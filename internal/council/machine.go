@@ -21,6 +21,7 @@ type machine struct {
 
 	mu      sync.Mutex // guards all below
 	state   *purge.State
+	observe func(*purge.Step) // nil for none
 	recent  recentPurges
 	lease   time.Duration // of the newest tick
 	largest time.Duration // of all ticks
@@ -37,6 +38,8 @@ type outcome struct {
 func (m *machine) Apply(l *raft.Log) any {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	step := m.beginStep(l.Index)
+	defer m.endStep(step)
 	if len(l.Data) == 0 {
 		m.state.Pass(l.Index)
 		return nil
@@ -44,7 +47,7 @@ func (m *machine) Apply(l *raft.Log) any {
 	r := wire.NewReader(l.Data[1:])
 	switch l.Data[0] {
 	case entryPurges:
-		return m.purges(l)
+		return m.purges(l, step)
 	case entryTick:
 		m.lease = time.Duration(r.Uint64())
 		m.largest = max(m.largest, m.lease)
@@ -62,14 +65,16 @@ func (m *machine) Apply(l *raft.Log) any {
 }
 
 // purges applies the orders of one entry that have new ids, all under the entry's
-// index. The caller holds mu.
-func (m *machine) purges(l *raft.Log) any {
+// index, and adds them to the step. The caller holds mu.
+func (m *machine) purges(l *raft.Log, step *purge.Step) any {
 	orders, err := decodeOrders(l.Data[1:])
 	if err != nil {
 		m.log.Error("cannot decode a log entry", "number", l.Index, "error", err)
 		m.state.Pass(l.Index)
 		return nil
 	}
+	attachDetails(orders, l.Extensions)
+	step.Time = l.AppendedAt
 	outcomes := make([]outcome, len(orders))
 	var all purge.Order
 	for i := range orders {
@@ -79,6 +84,7 @@ func (m *machine) purges(l *raft.Log) any {
 		if first.number == l.Index && !outcomes[i].Conflict {
 			all.Soft = o.Soft
 			all.Scopes = append(all.Scopes, o.Scopes...)
+			step.Orders = append(step.Orders, *o)
 		}
 	}
 	if len(all.Scopes) == 0 {
@@ -94,7 +100,22 @@ func (m *machine) purges(l *raft.Log) any {
 func (m *machine) StoreConfiguration(index uint64, _ raft.Configuration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	step := m.beginStep(index)
 	m.state.Pass(index)
+	m.endStep(step)
+}
+
+// beginStep returns the step from the state's present index to an entry. The caller holds mu.
+func (m *machine) beginStep(number uint64) *purge.Step {
+	now := m.state.Note()
+	return &purge.Step{Council: now.Council, After: now.Applied, Number: number}
+}
+
+// endStep reports a step that the state has taken. The caller holds mu.
+func (m *machine) endStep(step *purge.Step) {
+	if m.observe != nil {
+		m.observe(step)
+	}
 }
 
 // retire detaches the machine from the node's state, which the next replica uses. A
@@ -102,7 +123,7 @@ func (m *machine) StoreConfiguration(index uint64, _ raft.Configuration) {
 func (m *machine) retire() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.state = purge.NewState()
+	m.state, m.observe = purge.NewState(), nil
 }
 
 // leases returns the current length of a lease and the longest since the council began.
@@ -135,7 +156,11 @@ func (m *machine) Restore(from io.ReadCloser) error {
 	m.restored()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.decode(b)
+	if err := m.decode(b); err != nil {
+		return err
+	}
+	m.endStep(m.beginStep(0))
+	return nil
 }
 
 // sumOf returns a hash of an order's content, to compare orders with the same id.

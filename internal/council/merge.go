@@ -1,5 +1,7 @@
 package council
 
+import "github.com/hashicorp/raft"
+
 // mergeMarks merges the oldest purge marks into one if there are more than MaxMarks. It merges half of the
 // marks of the bucket that has the most, so that the next merge is not due soon.
 func (s *replica) mergeMarks() {
@@ -17,7 +19,7 @@ func (s *replica) mergeMarks() {
 	if upTo == 0 {
 		return
 	}
-	if _, _, err := s.apply(s.ctx, encodeMerge(bucket, upTo)); err != nil {
+	if _, _, err := s.apply(s.ctx, raft.Log{Data: encodeMerge(bucket, upTo)}); err != nil {
 		s.c.o.Log.Debug("cannot trim floors", "bucket", bucket, "error", err)
 		return
 	}

@@ -76,6 +76,12 @@ type Options struct {
 	// objects do not count. Default 200,000.
 	MaxMarks int
 
+	// Observe is called after each step of the State, in their order. After a restart it gets earlier steps again. It
+	// must not block. Default: nothing.
+	Observe func(*purge.Step)
+	// HasEvents reports whether the details of a bucket's purges belong in the log. Default: none do.
+	HasEvents func(bucket string) bool
+
 	Now     func() time.Time // default time.Now
 	Log     *slog.Logger
 	Metrics *metrics.Set
@@ -93,6 +99,9 @@ func (o *Options) complete() error {
 	}
 	if o.Changed == nil {
 		o.Changed = func() <-chan struct{} { return nil }
+	}
+	if o.HasEvents == nil {
+		o.HasEvents = func(string) bool { return false }
 	}
 	if o.Now == nil {
 		o.Now = time.Now

@@ -42,7 +42,7 @@ func (c *Council) newReplica(a membership) (*replica, error) {
 	c.o.State.Join(a.council)
 	s := &replica{c: c, own: a, elected: make(chan struct{}, 1), down: make(chan struct{})}
 	s.ctx, s.cancel = context.WithCancel(c.closing)
-	s.machine = &machine{state: c.o.State, log: c.o.Log, restored: s.recordTick}
+	s.machine = &machine{state: c.o.State, log: c.o.Log, restored: s.recordTick, observe: c.o.Observe}
 	s.notices.s = s
 	s.recordTick()
 	log, err := openLogs(c.o.Disk, c.diskFails, s.ctx.Done())
@@ -220,7 +220,7 @@ const diskLogEvery = 30 * time.Second
 
 // apply proposes an entry and waits until it is committed and applied on this node.
 // The entry may be committed even if apply returns an error.
-func (s *replica) apply(ctx context.Context, entry []byte) (number uint64, response any, err error) {
+func (s *replica) apply(ctx context.Context, entry raft.Log) (number uint64, response any, err error) {
 	type result struct {
 		number   uint64
 		response any
@@ -228,7 +228,7 @@ func (s *replica) apply(ctx context.Context, entry []byte) (number uint64, respo
 	}
 	done := make(chan result, 1)
 	if !s.spawn(func() {
-		f := s.raft.Apply(entry, s.c.o.Heartbeat)
+		f := s.raft.ApplyLog(entry, s.c.o.Heartbeat)
 		if err := f.Error(); err != nil {
 			done <- result{err: err}
 			return

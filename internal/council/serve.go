@@ -118,7 +118,7 @@ func (s *replica) handle(ctx context.Context, from string, q *request) (*respons
 		got, err := s.grant(ctx, holder{from, q.Process})
 		return &response{Number: got.number, Lease: got.lease}, err
 	case opPurge:
-		return s.propose(ctx, q.Entries)
+		return s.propose(ctx, q)
 	case opStanding:
 		f, err := s.leads()
 		if err != nil {
@@ -130,6 +130,8 @@ func (s *replica) handle(ctx context.Context, from string, q *request) (*respons
 		return &response{}, s.recordRelease(holder{from, q.Process}, q.Leadership)
 	case opApplied:
 		return s.applied(ctx, q)
+	case opComplete:
+		return &response{}, s.awaitComplete(ctx, q.Number)
 	case opForget:
 		return &response{}, s.forget(ctx, q.Name)
 	}

@@ -67,7 +67,7 @@ func (t *ticks) run() {
 }
 
 func (t *ticks) propose(ctx context.Context) tick {
-	number, response, err := t.s.apply(ctx, encodeTick(t.s.c.o.Lease))
+	number, response, err := t.s.apply(ctx, raft.Log{Data: encodeTick(t.s.c.o.Lease)})
 	if err != nil {
 		return tick{err: err}
 	}

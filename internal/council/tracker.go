@@ -28,6 +28,7 @@ const maxTracked = 10_000
 type logPosition struct {
 	council [16]byte
 	number  uint64
+	watched bool // tracked for AwaitComplete, apart from the purges and their metrics
 }
 
 // trackedOrder is one purge. Purges in one log entry share the trackedIndex.
@@ -73,7 +74,7 @@ func newTracker(c *Council) *tracker {
 func (f *tracker) track(s *replica, o *purge.Order, got *committed) *Report {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	at := logPosition{s.own.council, got.number}
+	at := logPosition{council: s.own.council, number: got.number}
 	if old := f.byID[o.ID]; old != nil && old.of.at == at {
 		return f.reportOf(old)
 	}
@@ -158,7 +159,9 @@ func (f *tracker) updateComplete(p *trackedIndex) {
 		return
 	}
 	p.complete = true
-	f.c.counts.completed(f.c.o.Now().Sub(p.asked))
+	if !p.at.watched {
+		f.c.counts.completed(f.c.o.Now().Sub(p.asked))
+	}
 	close(p.done)
 }
 
@@ -200,16 +203,25 @@ func (f *tracker) wait(ctx context.Context, r *Report, longest time.Duration) *R
 	}
 	ctx, cancel := context.WithTimeout(ctx, longest)
 	defer cancel()
+	f.await(ctx, o.of)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.reportOf(o)
+}
+
+// await waits until an entry is complete. It returns false if ctx ends first.
+func (f *tracker) await(ctx context.Context, p *trackedIndex) bool {
 	for {
 		f.mu.Lock()
-		r, next := f.reportOf(o), o.of.nextEnd()
+		f.updateComplete(p)
+		complete, next := p.complete, p.nextEnd()
 		f.mu.Unlock()
-		if r.Complete || ctx.Err() != nil {
-			return r
+		if complete || ctx.Err() != nil {
+			return complete
 		}
 		timer := time.NewTimer(max(next.Sub(f.c.o.Now()), time.Millisecond))
 		select {
-		case <-o.of.done:
+		case <-p.done:
 		case <-timer.C:
 		case <-ctx.Done():
 		}

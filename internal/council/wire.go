@@ -12,6 +12,7 @@ const (
 	opPurge    = "purge"    // to the leader: commit orders
 	opStanding = "standing" // to the leader: return the standing
 	opApplied  = "applied"  // to any member: answer when an index is applied
+	opComplete = "complete" // to the leader: answer when an index is complete
 	opForget   = "forget"   // to the leader: remove a member that is gone for good
 	opInvite   = "invite"   // to a node of no council or an earlier one: join this council
 )
@@ -21,7 +22,8 @@ const (
 type request struct {
 	Op      string
 	Entries [][]byte      `json:",omitempty"` // of orders, for opPurge
-	Number  uint64        `json:",omitempty"` // for opApplied
+	Details [][]byte      `json:",omitempty"` // of each of the Entries; a leader of 0.2.0 drops them
+	Number  uint64        `json:",omitempty"` // for opApplied and opComplete
 	Wait    time.Duration `json:",omitempty"`
 	Name    string        `json:",omitempty"` // for opForget
 	Before  []byte        `json:",omitempty"` // for opInvite: the council and the ones it succeeds

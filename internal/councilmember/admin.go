@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rookery/internal/council"
+	"rookery/internal/object"
 	"rookery/internal/purge"
 )
 
@@ -24,6 +25,15 @@ func (m *Member) PurgeMany(ctx context.Context, orders []purge.Order, wait time.
 		return nil, err
 	}
 	return c.PurgeMany(ctx, orders, wait)
+}
+
+// AwaitComplete waits until purges are complete, as council.Council.AwaitComplete does.
+func (m *Member) AwaitComplete(ctx context.Context, upTo object.PurgeIndex) error {
+	c, err := m.Council()
+	if err != nil {
+		return err
+	}
+	return c.AwaitComplete(ctx, upTo)
 }
 
 // Progress reports how far a purge has come.

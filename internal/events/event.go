@@ -68,7 +68,7 @@ func recordsOf(step *purge.Step) (records []record) {
 				continue
 			}
 			if details.Time.IsZero() {
-				details.Time = step.Time
+				details.Time = step.Time.Truncate(time.Millisecond) // as on the disk
 			}
 			records = append(records, record{at, scope, details})
 		}

@@ -36,7 +36,7 @@ func (o *Order) DetailsOf(i int) Details {
 	return Details{}
 }
 
-// Step is the advance of a node's state by one entry of the council's log.
+// Step is the advance of a node's state by one entry of the council's log. A snapshot is a step with only After.
 type Step struct {
 	Council [16]byte
 	// After is the number that the node had applied before, by an entry or by a snapshot.

@@ -63,7 +63,7 @@ type Order struct {
 	Soft bool
 	// Details is nil, or has an element for each scope. It is not part of the order's content: of several orders with
 	// one ID, the details of the first count.
-	Details []Details `json:"-"`
+	Details []Details `json:",omitempty"`
 }
 
 // ErrOrder means that an order is malformed.

@@ -32,7 +32,7 @@ func (n *Node) councilOptions() councilmember.Options {
 		Council: council.Options{
 			Name: n.cfg.Node.Name, State: n.purges, Founder: c.Founder == n.cfg.Node.Name, Expect: c.Expect,
 			Alone: c.Alone(), Lease: c.Lease, ForgetAfter: c.ForgetAfter, Dial: n.dialCouncil,
-			Log: n.log, Metrics: n.metrics,
+			Observe: n.feed.Record, HasEvents: n.hasEvents, Log: n.log, Metrics: n.metrics,
 		},
 	}
 }

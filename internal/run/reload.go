@@ -136,6 +136,7 @@ func (n *Node) use(d *draft) {
 		n.peers.Bound(2*most, most)
 	}
 	n.workers.SetLimits(workerLimits(&d.cfg.Derive))
+	n.useFeed(context.Background(), d.cfg)
 	n.core.Use(d.policy)
 	n.connections.Bound(n.connectionBounds(d.cfg))
 	if n.options.Level != nil {

@@ -27,6 +27,7 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/councilmember"
 	"rookery/internal/derive/worker"
+	"rookery/internal/events"
 	"rookery/internal/forecast"
 	"rookery/internal/hottest"
 	"rookery/internal/mesh"
@@ -105,6 +106,7 @@ type Node struct {
 	members      mesh.Members
 	mesh         *mesh.Mesh
 	council      *councilmember.Member
+	feed         *events.Feed
 	writer       *writes.Writer
 	cluster      *cluster.Cluster
 	audit        *audit.Log // nil if disabled
@@ -165,6 +167,7 @@ func Start(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	n.readout.Set, n.durations = n.metrics, newDurations(cfg)
 	n.mesh = n.newMesh()
 	n.council = councilmember.New(&n.members, n.log)
+	n.feed = n.newFeed()
 	n.sendGate = sendgate.New(n.metrics)
 	n.initGeneration(cfg)
 	n.reloads.setUp(n)
@@ -177,8 +180,9 @@ func Start(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	n.metrics.NewGauge(build, func() float64 { return 1 })
 	openers := []func(context.Context) error{
 		n.openAudit, n.openTracing, n.listen, n.openStore, n.openLedger, n.openOrigins, n.openNode, n.openWorkers,
-		n.openViews, n.joinCluster, n.joinCouncil, n.openWrites, n.openPrewarm, n.keepHistories,
-		n.serveAdmin, n.prepareLedgerHandOver, n.servePublic, n.becomeReady, n.openReloads, n.followSecrets,
+		n.openViews, n.joinCluster, n.openFeed, n.joinCouncil, n.openWrites, n.openPrewarm, n.keepHistories,
+		n.serveAdmin, n.prepareLedgerHandOver, n.servePublic, n.drainFeedAtClose, n.becomeReady,
+		n.openReloads, n.followSecrets,
 	}
 	for _, open := range openers {
 		if err := open(ctx); err != nil {
@@ -236,6 +240,7 @@ func (n *Node) goUntilClose(what string, loop func(context.Context)) {
 // requests, and hands over its cached objects to their new owners. Close ends both.
 func (n *Node) Drain() {
 	n.draining.Store(true)
+	n.feed.Drain()
 	n.leaveRing()
 	n.goUntilClose("hand-over", func(ctx context.Context) { n.node.HandOver(ctx) })
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"rookery/internal/config"
@@ -22,7 +23,7 @@ func (n *Node) openWrites(context.Context) error {
 	}
 	n.writer = writes.New(writes.Options{
 		Send: n.sendWrite, State: n.purges, Purge: n.council.PurgeMany, Twins: n.twins,
-		Watch: versions.Watch, Recheck: versions.Recheck, Log: n.log,
+		Watch: versions.Watch, Recheck: versions.Recheck, Events: n.writeEvents(), Log: n.log,
 		Disk: func(ctx context.Context) (writes.Disk, error) { return n.store.Durable(ctx, "writes") },
 	})
 	n.onClose("writes", func(context.Context) error { n.writer.Close(); return nil })
@@ -63,8 +64,10 @@ func (n *Node) sendWrite(ctx context.Context, w *object.Write) (*object.Written,
 	return written, err
 }
 
-// purgeReplaced implements node.Options.Purge.
+// purgeReplaced implements node.Options.Purge. It gives no event: a read causes it, so the event would depend on what
+// is cached, and repeat that of the write or of S3's notification.
 func (n *Node) purgeReplaced(ctx context.Context, o purge.Order, wait time.Duration) error {
+	o.Details = slices.Repeat([]purge.Details{{Cause: purge.Quiet}}, len(o.Scopes))
 	_, err := n.council.PurgeMany(ctx, []purge.Order{o}, wait)
 	if errors.Is(err, council.ErrNoCouncil) { // no node has a lease
 		return nil

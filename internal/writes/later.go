@@ -43,11 +43,15 @@ func (e *entry) repeatFrom(lost time.Time) {
 
 // renewIDs makes the orders new purges. The id of an order that was committed has no effect.
 func (e *entry) renewIDs() {
-	var scopes []purge.Scope
+	var renewed []purge.Order
 	for _, o := range e.orders {
-		scopes = append(scopes, o.Scopes...)
+		for i, s := range o.Scopes {
+			if s.Check() == nil { // it may come from the disk
+				renewed = appendScope(renewed, s, o.DetailsOf(i))
+			}
+		}
 	}
-	e.orders = newOrders(scopes)
+	e.orders = renewed
 }
 
 // retry keeps an entry whose purge is not complete. The orders keep their ids, so that the council

@@ -14,7 +14,6 @@ import (
 	"log/slog"
 	"net/http"
 	"path"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -31,7 +30,7 @@ const (
 	retryEvery = 5 * time.Second
 )
 
-// Options are the parts of a Writer. All but Now and Watch are required.
+// Options are the parts of a Writer. All but Now, Watch and Events are required.
 type Options struct {
 	// Send sends a request to S3. An *object.OriginError with a status below 500 says that nothing has changed.
 	Send func(ctx context.Context, w *object.Write) (*object.Written, error)
@@ -48,6 +47,7 @@ type Options struct {
 	Watch func(ctx context.Context, key object.Key) (isUnchanged func(context.Context) bool)
 	// Recheck has S3 confirm a cached object. It is called before a 412 is answered; nil for no such call.
 	Recheck func(ctx context.Context, key object.Key)
+	Events  *Events
 	Now     func() time.Time // nil is time.Now
 	Log     *slog.Logger
 }
@@ -93,7 +93,7 @@ func (w *Writer) Write(ctx context.Context, req *object.Write) (*object.Written,
 	case len(req.Changes) == 0:
 		return w.o.Send(ctx, req)
 	}
-	e := &entry{id: w.journal.newID(), orders: w.ordersOf(req.Key.Bucket, req.Changes)}
+	e := &entry{id: w.journal.newID(), orders: w.ordersOf(req.Key.Bucket, req.Changes, nil)}
 	if err := w.journal.add(ctx, e); err != nil {
 		return nil, fmt.Errorf("record a write: %w: %w", object.ErrUnreachable, err)
 	}
@@ -112,8 +112,9 @@ func (w *Writer) Write(ctx context.Context, req *object.Write) (*object.Written,
 		e.isUnchanged = isUnchanged
 		w.purgeNow(ctx, e)
 	default:
-		if changed := changedBy(req, written); len(changed) < len(req.Changes) {
-			e.orders = w.ordersOf(req.Key.Bucket, changed)
+		changed, details := changedBy(req, written), w.describe(ctx, req, written)
+		if len(changed) < len(req.Changes) || details != nil {
+			e.orders = w.ordersOf(req.Key.Bucket, changed, details)
 		}
 		written.Pending = !w.purgeNow(ctx, e)
 		return written, nil
@@ -151,37 +152,47 @@ func (w *Writer) purgeNow(ctx context.Context, e *entry) (complete bool) {
 	return complete
 }
 
-// ordersOf returns the purges for objects of a bucket.
-func (w *Writer) ordersOf(bucket string, names []string) []purge.Order {
-	var scopes []purge.Scope
-	for _, name := range names {
-		twins := w.o.Twins(object.Key{Bucket: bucket, Name: name})
-		// Stores that keep objects in files take "a//b" and "/a/./b" for "a/b".
-		if cleaned := path.Clean("/" + name)[1:]; cleaned != strings.TrimSuffix(name, "/") && cleaned != "" {
-			twins = append(twins, w.o.Twins(object.Key{Bucket: bucket, Name: cleaned})...)
-		}
-		for _, twin := range twins {
-			scopes = append(scopes, purge.Scope{Kind: purge.Object, Bucket: twin.Bucket, Name: twin.Name})
+// ordersOf returns the purges for objects of a bucket, with their details by name. It leaves out names that no object
+// can have, such as empty ones: the council would refuse them, and all that is sent with them.
+func (w *Writer) ordersOf(bucket string, names []string, details map[string]purge.Details) (orders []purge.Order) {
+	add := func(name string, d purge.Details) {
+		for _, twin := range w.o.Twins(object.Key{Bucket: bucket, Name: name}) {
+			if scope := (purge.Scope{Kind: purge.Object, Bucket: twin.Bucket, Name: twin.Name}); scope.Check() == nil {
+				orders = appendScope(orders, scope, w.o.Events.detailsFor(bucket, twin, d))
+			}
 		}
 	}
-	return newOrders(scopes)
-}
-
-// newOrders returns purges with new ids. It leaves out names that no object can have, such as
-// empty ones: the council would refuse them, and all that is sent with them.
-func newOrders(scopes []purge.Scope) (orders []purge.Order) {
-	scopes = slices.DeleteFunc(scopes, func(s purge.Scope) bool { return s.Check() != nil })
-	for len(scopes) > 0 {
-		n := min(len(scopes), purge.MaxScopes)
-		orders = append(orders, purge.Order{ID: "write-" + rand.Text(), Scopes: scopes[:n]})
-		scopes = scopes[n:]
+	for _, name := range names {
+		add(name, details[name])
+		// Stores that keep objects in files take "a//b" and "/a/./b" for "a/b".
+		if cleaned := path.Clean("/" + name)[1:]; cleaned != strings.TrimSuffix(name, "/") && cleaned != "" {
+			add(cleaned, purge.Details{})
+		}
 	}
 	return orders
 }
 
+// appendScope adds a scope to the last order, or to a new one if that is full.
+func appendScope(orders []purge.Order, s purge.Scope, d purge.Details) []purge.Order {
+	if len(orders) == 0 || len(orders[len(orders)-1].Scopes) == purge.MaxScopes {
+		orders = append(orders, purge.Order{ID: newOrderID()})
+	}
+	o := &orders[len(orders)-1]
+	if o.Details == nil && d != (purge.Details{}) {
+		o.Details = make([]purge.Details, len(o.Scopes))
+	}
+	if o.Details != nil {
+		o.Details = append(o.Details, d)
+	}
+	o.Scopes = append(o.Scopes, s)
+	return orders
+}
+
+func newOrderID() string { return "write-" + rand.Text() }
+
 // purgeAll returns the orders for a write whose objects are unknown.
 func purgeAll() []purge.Order {
-	return newOrders([]purge.Scope{{Kind: purge.All}})
+	return appendScope(nil, purge.Scope{Kind: purge.All}, purge.Details{})
 }
 
 // purge commits orders and waits for them. It returns the highest of their numbers, and whether

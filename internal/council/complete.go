@@ -1,0 +1,59 @@
+package council
+
+import (
+	"context"
+	"errors"
+
+	"rookery/internal/object"
+)
+
+// AwaitComplete returns nil once all purges up to a committed index are complete, whichever nodes they were sent to.
+// After an error, such as a change of the leader, the caller may try again.
+func (c *Council) AwaitComplete(ctx context.Context, upTo object.PurgeIndex) error {
+	s, err := c.present()
+	if err != nil {
+		return err
+	}
+	if s.own.council != upTo.Council {
+		return errOtherCouncil
+	}
+	_, largest := s.machine.leases()
+	ctx, cancel := context.WithTimeout(ctx, margin(largest)+c.o.commitTimeout())
+	defer cancel()
+	stop := context.AfterFunc(s.ctx, cancel)
+	defer stop()
+	// The leader asks the members once for all nodes. Otherwise each node would ask each other one.
+	_, err = s.callLeader(ctx, &request{Op: opComplete, Number: upTo.Applied})
+	if errors.Is(err, errEntry) { // a leader of 0.2.0 does not have the operation
+		return s.awaitComplete(ctx, upTo.Applied)
+	}
+	return err
+}
+
+var errLeaderBehind = errors.New("the leader has not applied the entry yet")
+
+// awaitComplete asks the members until an index is complete.
+func (s *replica) awaitComplete(ctx context.Context, number uint64) error {
+	if err := s.c.o.State.Await(ctx, object.PurgeIndex{Council: s.own.council, Applied: number}); err != nil {
+		return err
+	}
+	st, err := s.fetchStanding(ctx)
+	if err != nil {
+		return err
+	}
+	if st.Applied < number {
+		return errLeaderBehind
+	}
+	f := s.c.tracker
+	at := logPosition{council: s.own.council, number: number, watched: true}
+	f.mu.Lock()
+	p := f.pending[at]
+	if p == nil {
+		p = f.startIndex(at, &committed{number, st, s.c.o.Now()})
+	}
+	f.mu.Unlock()
+	if !f.await(ctx, p) {
+		return ctx.Err()
+	}
+	return nil
+}
