@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"strconv"
 	"sync/atomic"
+	"time"
 )
 
 // SchemeS3 is the Identity.Scheme of clients whose signature S3 has verified.
@@ -24,6 +25,8 @@ type Identity struct {
 	Claims  map[string]any // as encoding/json decodes them; nil without a token
 	// ReadsOriginals says that the client's key gets objects that are withheld from others.
 	ReadsOriginals bool
+	// Expires is when the client's token is no longer accepted; zero for never, and for other schemes.
+	Expires time.Time
 
 	results atomic.Value
 }

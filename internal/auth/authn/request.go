@@ -3,6 +3,7 @@ package authn
 import (
 	"fmt"
 	"net/netip"
+	"time"
 
 	"rookery/internal/s3api"
 )
@@ -36,6 +37,9 @@ type Request struct {
 	NamesFollow bool
 	// PlusIsSpace says that a plus in the target's path stands for a space.
 	PlusIsSpace bool
+	// Received is set when the request of a stream is checked again. The date of a signature in the header is compared
+	// with it, because that date limits when a request may arrive, and not how long it may last.
+	Received time.Time
 }
 
 // OnlyValue returns the value of a header field or parameter that must occur once and not be empty.

@@ -139,6 +139,7 @@ func (i *issuer) verify(ctx context.Context, t *jws, claims map[string]any) (*ve
 	v.identity.Issuer, _ = claims["iss"].(string)
 	if expiry, err := gojwt.MapClaims(claims).GetExpirationTime(); err == nil && expiry != nil {
 		v.until = expiry.Add(i.Leeway)
+		v.identity.Expires = v.until
 	}
 	return v, nil
 }

@@ -96,9 +96,22 @@ func (s *Verifier) Identify(_ context.Context, r *authn.Request) (*authn.Identit
 	return &key.identity, nil
 }
 
+// Expiry returns when a presigned URL expires; the zero time for other requests.
+func Expiry(r *authn.Request) time.Time {
+	var signed signedRequest
+	if isSigned, err := signed.parse(r); !isSigned || err != nil || signed.expires == 0 {
+		return time.Time{}
+	}
+	return signed.at.Add(signed.expires)
+}
+
 // verify returns the key that has signed the request.
 func (s *Verifier) verify(r *authn.Request, signed *signedRequest) (*storedKey, error) {
-	if err := signed.checkTime(s.now()); err != nil {
+	now := s.now()
+	if signed.expires == 0 && !r.Received.IsZero() {
+		now = r.Received
+	}
+	if err := signed.checkTime(now); err != nil {
 		return nil, err
 	}
 	key := s.keys[signed.accessKey]
