@@ -84,12 +84,13 @@ func (o *Options) setDefaults() {
 	}
 }
 
-// Core answers requests. It is safe for concurrent use, starts no goroutines and needs no closing.
+// Core answers requests. It is safe for concurrent use. It starts goroutines only for streams: see EndStreams.
 type Core struct {
 	inner    *serve.Core
 	log      *slog.Logger
 	ready    func() bool
 	timeouts Timeouts
+	streams  streams
 }
 
 // New returns an error if SetPolicy does.
@@ -101,6 +102,7 @@ func New(o Options) (*Core, error) {
 		Exemplar: o.Exemplar, Answered: o.Answered, Timed: o.Timed,
 	}
 	c := &Core{log: o.Log, ready: o.Ready, timeouts: o.Patience.orDefault()}
+	c.streams.ctx, c.streams.end = context.WithCancel(context.Background())
 	c.inner = serve.New(serve.Options{
 		Reader: o.Reader, Writes: o.Writer != nil, Observers: outputs.Observers,
 		Chain: func(r *Route) serve.Chain { return chainOf(r, sender) },
@@ -125,7 +127,7 @@ func chainOf(r *Route, sender *upload.Sender) serve.Chain {
 		all = append(all, r.Hooks.Middleware)
 	}
 	all = append(all, delegate.New(r, sender), sender.Middleware(r))
-	return serve.Chain{Middleware: all, Options: rules.Options()}
+	return serve.Chain{Middleware: all, Options: rules.Options(), CORS: rules.Middleware}
 }
 
 // SetPolicy replaces the policy. After an error, which is one of Prepare, the old policy stays.

@@ -54,6 +54,11 @@ func NewFront(c *Core, s *http.Server, ln net.Listener) *Front {
 // the Core. It must be called before Serve.
 func (f *Front) Leave(is func(target string) bool) { f.leaves = is }
 
+// isForServer reports whether net/http must answer a plain request.
+func (f *Front) isForServer(target string) bool {
+	return f.leaves != nil && f.leaves(target) || f.core.inner.MayStream(target)
+}
+
 // Serve answers requests until the Front is shut down, and then returns http.ErrServerClosed.
 func (f *Front) Serve() error { return f.server.Serve(f.Listener()) }
 

@@ -122,7 +122,7 @@ func (c *frontConn) advance() connAction {
 	for x.held > 0 {
 		n, parsed := x.head.Parse(x.in[:x.held], x.scanned)
 		switch {
-		case parsed == http1.Plain && c.front.leaves != nil && c.front.leaves(x.head.Target):
+		case parsed == http1.Plain && c.front.isForServer(x.head.Target):
 			return handOn
 		case parsed == http1.Plain:
 			if !c.answer(n) || !c.rest() {

@@ -117,7 +117,7 @@ func (c *Core) Handler() http.Handler {
 		x.Request = Request{
 			Method: r.Method, Target: targetOf(r), Host: r.Host, Header: r.Header,
 			Remote: r.RemoteAddr, Secure: r.TLS != nil,
-			HeaderBytes: headerBytes(r), BodyBytes: bodyBytes(w, r),
+			HeaderBytes: headerBytes(r), BodyBytes: bodyBytes(w, r), CanStream: true,
 		}
 		var early *earlyAnswer
 		if serve.IsWrite(r.Method) {
@@ -127,6 +127,10 @@ func (c *Core) Handler() http.Handler {
 			x.Request.Body, x.Early = body, early
 		}
 		c.inner.Serve(r.Context(), x)
+		if x.Stream() != nil {
+			c.serveStream(w, r, x)
+			return
+		}
 		if early.HasBegun() {
 			early.finish(x)
 		} else {

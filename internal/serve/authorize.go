@@ -120,6 +120,6 @@ func (x *Exchange) deny(denied *auth.Denied, e audit.Entry) error {
 func (r *Request) ForGuard(b *Bucket, right s3api.Right) auth.Request {
 	return auth.Request{
 		Method: r.Method, Target: r.Target, Host: r.Host, Header: r.Header, Remote: r.client, Secure: r.Secure,
-		Bucket: b.Bucket, Action: right.Action, Name: right.Name, PlusIsSpace: r.plusIsSpace,
+		Bucket: b.Bucket, Action: right.Action, Name: right.Name, PlusIsSpace: r.plusIsSpace, Received: r.received,
 	}
 }

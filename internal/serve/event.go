@@ -38,7 +38,8 @@ type Event struct {
 	// Answered is when the node or S3 returned its result, first bytes included; zero if neither was called.
 	Answered time.Time
 	Took     time.Duration
-	Timing   *Timing // nil unless the request is traced, or slow requests are logged
+	Streamed time.Duration // how long a Stream lasted, which is not part of Took
+	Timing   *Timing       // nil unless the request is traced, or slow requests are logged
 
 	ReadFailed bool // the node or S3 refused the read of an object
 	// Cached says that the node has returned a result, which the rest of this block describes.

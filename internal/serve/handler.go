@@ -30,6 +30,8 @@ type Chain struct {
 	Middleware []Middleware
 	// Options answers requests with the method OPTIONS, which pass no other handler. nil refuses them.
 	Options Handler
+	// CORS is the element of Middleware that adds the CORS fields; nil for none.
+	CORS Middleware
 }
 
 // handler returns the first handler of the chain.

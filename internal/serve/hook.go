@@ -16,7 +16,7 @@ type Hooks interface {
 	// Middleware sees each request before it is authorised, and after a website has chosen its page.
 	Middleware(next Handler) Handler
 	// CheckRead returns an error if the client must not read r.Name, which is not the name in its request's path. A
-	// refusal is an *auth.Denied.
+	// refusal is an *auth.Denied. If r.Action is List, r.Name is a prefix.
 	CheckRead(x *Exchange, r *auth.Request, who *auth.Identity) error
 	// CheckWrite is called with each write just before S3 gets it, and returns the error for the client. length is that
 	// of its content. It may add conditions to the write.

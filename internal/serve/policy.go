@@ -114,6 +114,8 @@ type Route struct {
 	// Middleware are further handlers of the bucket. They run in this order, after the CORS fields are set and before
 	// all other handlers. nil elements are skipped.
 	Middleware []Middleware
+	// StreamParameters are the names of the query parameters with which a request may get a Stream.
+	StreamParameters []string
 	// Variants are handlers for the reads of objects. They run in this order, after the client is authorised for the
 	// final name, and may set Exchange.Variant. nil elements are skipped.
 	Variants []Middleware
@@ -143,13 +145,22 @@ type policy struct {
 	addresses   *auth.Addresses
 	noParents   bool
 	writes      bool // some bucket accepts them
+
+	streamParameters []string      // of all routes
+	replaced         chan struct{} // closed when another policy is in force
 }
 
 // Prepared is a valid Policy, ready for Use.
 type Prepared struct{ policy *policy }
 
 // Use replaces the policy by a prepared one.
-func (c *Core) Use(p Prepared) { c.policy.Store(p.policy) }
+func (c *Core) Use(p Prepared) {
+	next := *p.policy // a Prepared may be used again
+	next.replaced = make(chan struct{})
+	if former := c.policy.Swap(&next); former != nil {
+		close(former.replaced)
+	}
+}
 
 // Prepare checks a policy and builds the chains of its buckets for Use, and changes nothing. It returns an error if two
 // routes have the same path or host.
@@ -167,6 +178,7 @@ func (c *Core) Prepare(p Policy) (Prepared, error) {
 		}
 		chain := c.options.Chain(&b.Route)
 		b.handler, b.options, b.observers = chain.handler(), chain.Options, c.options.Observers(&p, &b.Route)
+		b.originCheck = wrapped(HandlerFunc(recheckOrigin), []Middleware{chain.CORS})
 		b.reader = wrapped(HandlerFunc(readVariant), b.Variants)
 	}
 	made := &policy{
@@ -174,7 +186,7 @@ func (c *Core) Prepare(p Policy) (Prepared, error) {
 		probes: cmp.Or(p.Probes, "/"), hosts: p.AllowedHosts, reader: p.Reader, noParents: p.RefuseParents,
 		trusted: p.TrustedProxies, addresses: p.Addresses, limiter: limits[""].limiter, limits: limits,
 		maxRequests: int64(p.MaxRequests), maxHeader: p.MaxHeaderBytes, maxURI: p.MaxURIBytes, maxBody: p.MaxBodyBytes,
-		within: p.AnswerWithin, slowAfter: p.SlowAfter,
+		within: p.AnswerWithin, slowAfter: p.SlowAfter, streamParameters: streamParametersOf(p.Routes),
 		options: slices.ContainsFunc(p.Routes, func(r Route) bool { return r.CORSOfS3 != nil }),
 		writes:  c.options.Writes && slices.ContainsFunc(p.Routes, func(r Route) bool { return r.Writes }),
 	}

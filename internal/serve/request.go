@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
+	"time"
 )
 
 // Header returns all values of a request header field, in the order in which they arrived. The name
@@ -32,12 +33,16 @@ type Request struct {
 	// then.
 	Watch func(gone func()) (stop func())
 
+	// CanStream says that the server can send a Stream.
+	CanStream bool
+
 	// RemoteAddr is the address in Remote as AddressOf returns it; the zero Addr if the server has not parsed it.
 	RemoteAddr netip.Addr
 
 	// The Core sets the following.
 	client      netip.Addr // the client's address according to the policy; the zero Addr if unknown
 	plusIsSpace bool       // the bucket's setting
+	received    time.Time  // set if the request is checked again
 }
 
 // IsPreflight reports whether this is a browser's CORS preflight.

@@ -27,6 +27,7 @@ type Response struct {
 	KeepAlive bool
 
 	body      io.ReadCloser // nil for HEAD, 304 and errors
+	stream    *Stream       // nil for other responses
 	text      string        // the body of errors, probes and writes
 	length    int64         // bytes that Send will write
 	sentEarly int64         // bytes of the body that an EarlyWriter has sent
@@ -94,6 +95,7 @@ func (x *Exchange) drop() {
 		_ = x.body.Close() // its error no longer matters
 		x.body = nil
 	}
+	x.closeStream()
 	x.length, x.page = 0, nil
 }
 

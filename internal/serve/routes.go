@@ -25,6 +25,8 @@ type routeState struct {
 	reader    Handler // Route.Variants, and then the read of the object
 	options   Handler // nil refuses OPTIONS
 	observers []Observer
+	// originCheck applies the CORS rules to a WebSocket that began under another policy.
+	originCheck Handler
 }
 
 // routes finds the bucket of a request. Immutable.

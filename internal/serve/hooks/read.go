@@ -172,11 +172,15 @@ func (h *Hooks) isFolder(ctx context.Context, x *serve.Exchange) bool {
 	return index != nil
 }
 
-// CheckRead applies the hooks that deny to a fallback, a document of a website, or the source of a copy.
+// CheckRead applies the hooks that deny to a fallback, a document of a website, the source of a copy, or
+// a stream's prefix.
 func (h *Hooks) CheckRead(x *serve.Exchange, r *auth.Request, who *auth.Identity) error {
 	h.markDeny(x, r.Name)
 	h.mark(x, r.Name, transform)
 	in := inputOfRead(r, who)
+	if r.Action == s3api.List {
+		in.Action = s3api.List
+	}
 	defer release(in)
 	return h.check(in, who)
 }

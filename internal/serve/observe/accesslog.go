@@ -13,7 +13,7 @@ import (
 const maxAgentBytes = 200
 
 // maxAttrs is the largest number of attributes of a log line.
-const maxAttrs = 19
+const maxAttrs = 20
 
 // lines pools the arrays that hold a log line's attributes while it is written.
 var lines = sync.Pool{New: func() any { return new([maxAttrs]slog.Attr) }}
@@ -72,6 +72,9 @@ func appendLine(attrs []slog.Attr, e *serve.Event) []slog.Attr {
 	attrs = append(attrs,
 		slog.Float64("duration_ms", milliseconds(e.Took)), slog.Float64("ttfb_ms", milliseconds(ttfb)),
 		slog.String("remote", e.Remote), slog.String("user_agent", agent))
+	if e.Streamed > 0 {
+		attrs = append(attrs, slog.Float64("stream_ms", milliseconds(e.Streamed)))
+	}
 	if e.Failure != "" {
 		attrs = append(attrs, slog.String("error", e.Failure))
 	}
