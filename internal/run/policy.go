@@ -57,6 +57,9 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 			IndexDocument: b.IndexDocument, ErrorDocument: b.ErrorDocument, PlusIsSpace: b.PlusIsSpace,
 			Variants: []serve.Middleware{compress.New(compress.Options(b.Compress))},
 		})
+		if b.Events {
+			n.streams.AddTo(&p.Routes[i])
+		}
 		hooks, err := n.addHooks(&p.Routes[i], b)
 		if err != nil {
 			return gateway.Policy{}, nil, err

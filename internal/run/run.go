@@ -40,6 +40,7 @@ import (
 	"rookery/internal/savings"
 	"rookery/internal/secretfiles"
 	"rookery/internal/sendgate"
+	serveevents "rookery/internal/serve/events"
 	"rookery/internal/status"
 	"rookery/internal/writes"
 	"rookery/internal/yatagarasu/facade"
@@ -107,6 +108,7 @@ type Node struct {
 	mesh         *mesh.Mesh
 	council      *councilmember.Member
 	feed         *events.Feed
+	streams      *serveevents.Streams
 	writer       *writes.Writer
 	cluster      *cluster.Cluster
 	audit        *audit.Log // nil if disabled
@@ -168,6 +170,7 @@ func Start(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	n.mesh = n.newMesh()
 	n.council = councilmember.New(&n.members, n.log)
 	n.feed = n.newFeed()
+	n.streams = n.newStreams()
 	n.sendGate = sendgate.New(n.metrics)
 	n.initGeneration(cfg)
 	n.reloads.setUp(n)
@@ -393,6 +396,7 @@ func (n *Node) servePublic(context.Context) error {
 	n.connections.SpareSlowest(n.core)
 	n.publicServer = n.clientServer(server)
 	n.serve("clients", n.publicServer, n.publicServer.Serve)
+	n.endStreamsOnClose()
 	return nil
 }
 
