@@ -86,6 +86,7 @@ cache:
   freshness: {default: 10m, stale_while_revalidate: 0s, stale_if_error: 1h, negative: 1s, on_head: always, immutable: true,
     ignore_lifetimes: true}
 derive: {memory: 1GiB, workers: 3, queue: 7, timeout: 1m}
+events: {keep: 2h, disk: 1MiB, max_streams: 9}
 reload: {watch: false}
 prices: {preset: internet, currency: EUR, get_per_1000: 0.0005, list_per_1000: 0.006, kms_per_10000: 0.03,
   egress_per_gb: 0.08, serve_per_gb: 0.01, gateway_per_gb: 0.045, cross_zone_per_gb: 0.03, node_per_hour: 0.4}
@@ -144,6 +145,7 @@ buckets:
     error_document: errors/404.html
     name_in_path: false
     s3_cors: true
+    events: true
     hooks:
       request:
         - {match: "old/*", when: "host != 'a'", redirect: "'/new/' + key", status: 308}
@@ -195,6 +197,7 @@ func TestEveryKeyArrives(t *testing.T) {
 		},
 		Cache:  Cache{MemoryBytes: 1 << 30, DiskBytes: 50e9, Freshness: freshness},
 		Derive: Derive{MemoryBytes: 1 << 30, Workers: 3, Queue: 7, Timeout: time.Minute},
+		Events: Events{Keep: 2 * time.Hour, DiskBytes: 1 << 20, MaxStreams: 9},
 		Buckets: []Bucket{
 			{
 				Name: "products", PathPrefix: "/shop/products", NameInPath: true, PlusIsSpace: true, Freshness: own,
@@ -239,6 +242,7 @@ func TestEveryKeyArrives(t *testing.T) {
 			{
 				Name: "rest", PathPrefix: "/", IndexDocument: "index.html", ErrorDocument: "errors/404.html",
 				S3CORS: true, Freshness: freshness, TagHeaders: []string{},
+				Events: true,
 				Hooks: Hooks{
 					Request: []RequestHook{
 						{Match: "old/*", When: "host != 'a'", Redirect: "'/new/' + key", Status: 308},

@@ -55,6 +55,10 @@ derive:
   memory: 512MiB
   queue: 128
   timeout: 30s
+events:
+  keep: 24h
+  disk: 256MiB
+  max_streams: 5000
 network:
   allow_link_local: false
 audit_log:
@@ -142,6 +146,7 @@ buckets:
     writes: false
     passthrough: none
     s3_cors: false
+    events: false
     images:
       enabled: false
     video:
