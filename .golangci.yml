@@ -299,8 +299,8 @@ linters:
         councilmember:
           files: ["${base-path}/internal/councilmember/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/cluster$, rookery/store$, rookery/internal/council$, rookery/internal/mesh$, rookery/internal/purge$, rookery/internal/status$]
-          deny: [{pkg: rookery, desc: "councilmember knows cluster, council, mesh, purge, status and store"}]
+          allow: [rookery/cluster$, rookery/store$, rookery/internal/council$, rookery/internal/mesh$, rookery/internal/object$, rookery/internal/purge$, rookery/internal/status$]
+          deny: [{pkg: rookery, desc: "councilmember knows cluster, council, mesh, object, purge, status and store"}]
         secretfiles:
           files: ["${base-path}/internal/secretfiles/*.go", "!$test"]
           list-mode: lax

@@ -18,7 +18,8 @@ func (e *Events) keys() keys {
 		key("keep", duration(&e.Keep, 24*time.Hour, time.Second, 30*24*time.Hour).live(), "1h",
 			"How long each node keeps events for clients that resume. Used only while a bucket has `events`"),
 		key("disk", size(&e.DiskBytes, 256*mib, 64<<10, math.MaxInt64).live(), "1GiB",
-			"Disk space for these events; the oldest make room. It is a part of the cache's disk, and at most an eighth"),
+			"Disk space for these events; the oldest make room. "+
+				"It is a part of the cache's disk, and at most an eighth"),
 		key("max_streams", integer(&e.MaxStreams, 5000, 1_000_000).live(), "20000",
 			"Streams of events that one node serves at once. Further ones get 503 with `Retry-After`"),
 	}
@@ -46,5 +47,6 @@ func (c *Config) SameS3(one, other string) bool {
 	views := c.Views()
 	viewA, _ := views.Of(one)
 	viewB, _ := views.Of(other)
-	return a.Identity != "" && a.Identity == b.Identity || a.S3.Endpoint == b.S3.Endpoint && viewA.Bucket == viewB.Bucket
+	return a.Identity != "" && a.Identity == b.Identity ||
+		a.S3.Endpoint == b.S3.Endpoint && viewA.Bucket == viewB.Bucket
 }

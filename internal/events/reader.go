@@ -130,7 +130,7 @@ func (r *Reader) reset(released uint64) []Event {
 }
 
 // Cursor returns the position after all events that Read has returned. It advances while no event matches, so a
-// client that stores it does not fall behind the journal. A cursor that gave Open a Reset still does, until that is read.
+// client that stores it does not fall behind the journal. While a Reset is unread, the cursor gives one too.
 func (r *Reader) Cursor() Cursor {
 	after, _, _ := r.state()
 	return r.journal.seal.cursor(after)

@@ -48,6 +48,7 @@ func TestDetailsOfWrites(t *testing.T) {
 	chunked := []object.Field{
 		{Name: "X-Amz-Content-Sha256", Value: "STREAMING-AWS4-HMAC-SHA256-PAYLOAD"}, {Name: "X-Amz-Decoded-Content-Length", Value: "5"},
 	}
+	signed := object.Write{Method: "PUT", Query: "x-id=PutObject&X-Amz-Date=1", Length: 99, Header: chunked, Signed: &object.Signed{}}
 	bubble(t, func(t *testing.T, w *world) {
 		made := w.start()
 		taken := withEvents(made, true)
@@ -57,7 +58,7 @@ func TestDetailsOfWrites(t *testing.T) {
 			want     purge.Details
 		}{
 			"put":     {object.Write{Method: "PUT", Length: 5}, "", put},
-			"chunked": {object.Write{Method: "PUT", Query: "x-id=PutObject&X-Amz-Date=1", Length: 99, Header: chunked, Signed: &object.Signed{}}, "", put},
+			"chunked": {signed, "", put},
 			"copy":    {object.Write{Method: "PUT", Source: &object.Key{}}, result, asked},
 			"parts":   {object.Write{Method: "POST", Query: "uploadId=1", Length: 5}, result, asked},
 			"no etag": {object.Write{Method: "POST", Query: "uploadId=1"}, "<Result/>", changed},
