@@ -6,6 +6,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/coder/websocket"
@@ -66,12 +67,14 @@ func (c promptConn) Close() error {
 // when that ends.
 type socket struct {
 	*stream
-	ws   *websocket.Conn
-	conn net.Conn
+	ws      *websocket.Conn
+	reading sync.WaitGroup
+	conn    net.Conn
 }
 
 func (s *socket) serve() error {
 	goAway := func() { s.Close(int(websocket.StatusGoingAway), "") }
+	defer s.reading.Wait()
 	defer goAway()
 	defer s.onCancel(goAway)()
 	return s.x.Stream().Socket(s.ctx, s)
@@ -99,7 +102,15 @@ func (s *socket) Receive(maxBytes int64) ([]byte, error) {
 	return message, err
 }
 
-func (s *socket) RefuseMessages() { context.AfterFunc(s.ws.CloseRead(context.Background()), s.cancel) }
+// RefuseMessages does not use the library's CloseRead, which waits 15 s for its own goroutine after a message.
+func (s *socket) RefuseMessages() {
+	s.reading.Go(func() {
+		defer s.cancel()
+		if _, _, err := s.ws.Reader(context.Background()); err == nil {
+			s.Close(int(websocket.StatusPolicyViolation), "no messages are expected")
+		}
+	})
+}
 
 func (s *socket) Close(code int, reason string) {
 	_ = s.conn.SetDeadline(time.Now().Add(closeWait)) // fails only on a dead connection
