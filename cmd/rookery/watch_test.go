@@ -1,0 +1,69 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// watchScript runs the command against a server that gives these responses in turn, and then refuses. A response is a
+// stream's body, or "" for a 503. It returns what the requests had as their cursor and token.
+func watchScript(t *testing.T, responses []string, args ...string) (stdout, stderr string, requests []string) {
+	t.Helper()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		requests = append(requests, r.Header.Get("Last-Event-Id")+" "+r.Header.Get("Authorization"))
+		switch i := len(requests) - 1; {
+		case r.URL.Path != "/photos" || r.URL.Query().Get("prefix") != "a &/" || !r.URL.Query().Has("events"):
+			t.Errorf("the request is for %s", r.URL)
+			w.WriteHeader(http.StatusNotFound)
+		case i >= len(responses):
+			http.Error(w, "<Error><Message>Access Denied</Message></Error>", http.StatusForbidden)
+		case responses[i] == "":
+			w.WriteHeader(http.StatusServiceUnavailable)
+		default:
+			w.Header().Set("Content-Type", "text/event-stream")
+			fmt.Fprint(w, responses[i])
+		}
+	}))
+	environment := map[string]string{"ROOKERY_ENDPOINT": server.URL, "ROOKERY_BEARER": "client", "ROOKERY_TOKEN": "admin"}
+	var out, errs bytes.Buffer
+	p := &process{stdout: &out, stderr: &errs, getenv: func(name string) (string, bool) { v, ok := environment[name]; return v, ok }}
+	code := runCommand(t.Context(), append([]string{"watch", "photos", "--prefix", "a &/"}, args...), p)
+	server.Close()
+	if code != exitFailed || !strings.Contains(errs.String(), "status 403: Access Denied") {
+		t.Errorf("exit code %d, and the errors %q", code, errs.String())
+	}
+	return out.String(), errs.String(), requests
+}
+
+const createdWithControls = "data: {\"id\":\"e1\",\"type\":\"created\",\"key\":\"a\\n\\u001b[2J\u009b\",\"size\":5,\"time\":\"T1\"}\n\n"
+
+func TestWatchCommandResumesAfterItsLastWholeMessage(t *testing.T) {
+	stdout, stderr, requests := watchScript(t, []string{
+		`data: {"id":"c1","type":"cursor"}` + "\n\n", "", createdWithControls + `id: e2` + "\n" + `data: {"id":"e2","ty`,
+		`data: {"id":"e3","type":"reset","time":"T3"}` + "\n\n",
+	}, "--after", "c0")
+	want := []string{"c0 Bearer client", "c1 Bearer client", "c1 Bearer client", "e1 Bearer client", "e3 Bearer client"}
+	if !slices.Equal(requests, want) || !strings.Contains(stderr, "resuming") {
+		t.Errorf("requests %q, want %q; errors %q", requests, want, stderr)
+	}
+	rows := strings.Split(strings.TrimSpace(stdout), "\n")
+	if len(rows) != 3 || !strings.HasPrefix(rows[0], "TIME") || !slices.Equal(strings.Fields(rows[1])[:3], []string{"T1", "created", "5"}) ||
+		!strings.Contains(rows[2], "events are missing") || strings.ContainsAny(stdout, "\x1b\u009b") {
+		t.Errorf("the table is %q", stdout)
+	}
+}
+
+func TestWatchCommandPrintsJSONWithoutControlCharacters(t *testing.T) {
+	stdout, _, _ := watchScript(t, []string{`data: {"id":"c1","type":"cursor"}` + "\n\n" + createdWithControls}, "--json")
+	var event struct{ ID, Key string }
+	err := json.Unmarshal([]byte(stdout), &event)
+	if err != nil || event.ID != "e1" || event.Key != "a\n\x1b[2J\u009b" || strings.ContainsAny(stdout, "\x1b\u009b") {
+		t.Errorf("the output is %q: %v", stdout, err)
+	}
+}
