@@ -1,0 +1,202 @@
+package events
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+
+	"rookery/internal/auth"
+	"rookery/internal/purge"
+)
+
+const (
+	keys     = "events: true, auth: {enabled: true, sigv4: {keys: [{access_key: AKLIST, secret_key: " + secret + "}]}}"
+	denyHook = `, hooks: {request: [{match: "private/*", when: "action == 'list'", deny: true}]}`
+	ownPage  = ", cors: [{allowed_origins: ['https://app.example.com'], allowed_methods: [GET]}]"
+	anyPage  = ", cors: [{allowed_origins: ['*'], allowed_methods: [GET]}]"
+	cookies  = "events: true, auth: {enabled: true, jwt: {" + jwtRules + ", token_sources: [{type: cookie, name: session}]}}"
+)
+
+func TestStreamNeedsTheRightToList(t *testing.T) {
+	paths := "events: true, auth: {enabled: true, jwt: {" + jwtRules + ", claims: [{path: '/${sub}/**'}]}}"
+	urls := "events: true, auth: {enabled: true, signed_urls: {keys: [{id: k, secret: " + secret + "}]}}"
+	signed, err := (&auth.SignedURLKey{ID: "k", Secret: []byte(secret)}).Sign(
+		&auth.URLToSign{Bucket: "photos", Name: "a", Query: "prefix=a", Expires: time.Now().Add(time.Minute)})
+	must(t, err)
+	ann := []string{"Authorization", "Bearer " + token(t, "ann", time.Now().Add(time.Hour))}
+	for _, c := range []struct {
+		name, bucket, query string
+		header              []string
+		status              int
+	}{
+		{"no anonymous lists", "events: true", "", nil, 403},
+		{"no token", tokens, "", nil, 403},
+		{"no token, and a wrong query", tokens, "suffix=%ff", nil, 403},
+		{"own path", paths, "prefix=ann/", ann, 200},
+		{"another's path", paths, "prefix=bob/", ann, 403},
+		{"wider than the own path", paths, "prefix=ann", ann, 403},
+		{"no key", keys, "", nil, 403},
+		{"signed URL", urls, signed, nil, 403},
+		{"own address", public + ", ip_filter: {allowlist: [127.0.0.0/8]}", "", nil, 200},
+		{"other address", public + ", ip_filter: {allowlist: [192.0.2.0/24]}", "", nil, 403},
+		{"hook denies", public + denyHook, "prefix=private/", nil, 403},
+		{"hook allows", public + denyHook, "prefix=open/", nil, 200},
+		{"S3 decides", "events: true, auth: {enabled: true, s3: {enabled: true, hosts: s3.example.com}}", "", nil, 501},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := newSite(t, setup{}, c.bucket)
+			for _, transport := range []string{overSSE, overSocket, overMinIO} {
+				w := s.open(transport, "events&"+c.query, c.header...)
+				if w.StatusCode != c.status && (w.socket == nil || c.status != 200) {
+					t.Errorf("%s: status %d, want %d", transport, w.StatusCode, c.status)
+				}
+			}
+		})
+	}
+}
+
+func TestReloadEndsAStreamWithoutItsRight(t *testing.T) {
+	for name, next := range map[string][]string{
+		"no anonymous lists": {"events: true"},
+		"no events":          {"anonymous_lists: true"},
+		"tokens":             {tokens},
+		"bucket's addresses": {public + ", ip_filter: {blocklist: [127.0.0.0/8]}"},
+		"node's addresses":   {public, "server: {ip_filter: {blocklist: [127.0.0.0/8]}}"},
+		"hook":               {public + denyHook},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, setup{}, public)
+			sse, socket := s.open(overSSE, "events&prefix=private/"), s.open(overSocket, "events&prefix=private/")
+			s.reload(public)
+			s.change(purge.Created, "private/1")
+			sse.expect("created private/1")
+			socket.expect("created private/1")
+			s.reload(next[0], next[1:]...)
+			s.change(purge.Created, "private/2")
+			sse.expectEnd(closeRefused)
+			socket.expectEnd(closeRefused)
+		})
+	}
+}
+
+func TestPolicyServerIsAskedAgain(t *testing.T) {
+	var denies atomic.Bool
+	opa := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		input, _ := io.ReadAll(r.Body)
+		fmt.Fprintf(w, `{"result": %t}`, !denies.Load() && strings.Contains(string(input), "shared/"))
+	}))
+	t.Cleanup(opa.Close)
+	s := newSite(t, setup{recheck: 5 * time.Millisecond},
+		tokens+", authorization: {type: opa, opa_url: '"+opa.URL+"', opa_policy_path: a/allow, opa_cache_ttl_seconds: 0, opa_timeout_ms: 10000}")
+	ann := "Bearer " + token(t, "ann", time.Now().Add(time.Hour))
+	if w := s.open(overSSE, "events&prefix=other/", "Authorization", ann); w.StatusCode != http.StatusForbidden {
+		t.Errorf("status %d", w.StatusCode)
+	}
+	w := s.open(overSSE, "events&prefix=shared/", "Authorization", ann)
+	s.change(purge.Created, "shared/1")
+	w.expect("created shared/1")
+	denies.Store(true)
+	w.expectEnd(0)
+	s.eventually("both refusals are audited", func() bool { return s.audit.count(`"denied"`) == 2 })
+}
+
+// signed returns a request that a key has signed at a time: in its header or, with a validity, in its URL.
+func (s *site) signed(at time.Time, validity time.Duration) *http.Request {
+	key := aws.Credentials{AccessKeyID: "AKLIST", SecretAccessKey: secret}
+	req, err := http.NewRequest(http.MethodGet, s.url+"/photos?events=", nil)
+	must(s.t, err)
+	if validity == 0 {
+		req.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
+		must(s.t, v4.NewSigner().SignHTTP(s.t.Context(), key, req, "UNSIGNED-PAYLOAD", "s3", "us-east-1", at))
+		return req
+	}
+	req.URL.RawQuery += fmt.Sprintf("&X-Amz-Expires=%d", validity/time.Second)
+	url, _, err := v4.NewSigner().PresignHTTP(s.t.Context(), key, req, "UNSIGNED-PAYLOAD", "s3", "us-east-1", at)
+	must(s.t, err)
+	req, err = http.NewRequest(http.MethodGet, url, nil)
+	must(s.t, err)
+	return req
+}
+
+// openInTime returns a stream whose credentials expire soon, but not before a slow machine has accepted them.
+func openInTime(t *testing.T, open func(validity time.Duration) *watcher) *watcher {
+	t.Helper()
+	for validity := time.Second; validity < time.Minute; validity *= 2 {
+		if w := open(validity); w.StatusCode < 400 {
+			return w
+		}
+	}
+	t.Fatal("the credentials are always refused")
+	return nil
+}
+
+func TestStreamEndsWhenItsCredentialsExpire(t *testing.T) {
+	t.Parallel()
+	never := setup{keepAlive: time.Hour, recheck: time.Hour}
+	withTokens, withKeys := newSite(t, never, tokens), newSite(t, never, keys)
+	byToken := openInTime(t, func(validity time.Duration) *watcher {
+		return withTokens.open(overSocket, "events", "Authorization", "Bearer "+token(t, "ann", time.Now().Add(validity)))
+	})
+	byURL := openInTime(t, func(validity time.Duration) *watcher {
+		return withKeys.send(overSSE, withKeys.signed(time.Now(), validity))
+	})
+	byToken.expectEnd(closeRefused)
+	byURL.expectEnd(0)
+}
+
+func TestSignatureInTheHeaderLastsAsLongAsItsKey(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, setup{}, keys)
+	var at time.Time
+	w := openInTime(t, func(validity time.Duration) *watcher {
+		at = time.Now().Add(validity - 15*time.Minute)
+		return s.send(overSSE, s.signed(at, 0))
+	})
+	<-time.After(time.Until(at.Add(15 * time.Minute))) // from now on a new request with that date is refused
+	s.reload(keys)
+	s.change(purge.Created, "1")
+	w.expect("created 1")
+	s.reload(strings.Replace(keys, "AKLIST", "AKOTHER", 1))
+	w.expectEnd(0)
+}
+
+func TestSocketsOriginMustPassTheCORSRules(t *testing.T) {
+	cookie := "session=" + token(t, "ann", time.Now().Add(time.Hour))
+	for _, c := range []struct {
+		name, bucket, origin string
+		allowed              bool
+	}{
+		{"no rules", public, "https://app.example.com", false},
+		{"no origin", cookies, "", true},
+		{"own origin", cookies, "own", true},
+		{"listed", cookies + ownPage, "https://app.example.com", true},
+		{"not listed", cookies + ownPage, "https://other.example.com", false},
+		{"null", cookies + ownPage, "null", false},
+		{"every origin", public + anyPage, "https://other.example.com", true},
+		{"every origin, but without credentials", cookies + anyPage, "https://other.example.com", false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := newSite(t, setup{}, c.bucket)
+			w := s.open(overSocket, "events", "Cookie", cookie, "Origin", strings.Replace(c.origin, "own", s.url, 1))
+			if (w.socket != nil) != c.allowed || !c.allowed && (w.StatusCode != 403 || !s.metric("rookery_event_streams 0")) {
+				t.Errorf("status %d, or the slot is not free", w.StatusCode)
+			}
+		})
+	}
+	s := newSite(t, setup{}, public+ownPage)
+	w := s.open(overSocket, "events", "Origin", "https://app.example.com")
+	s.reload(public + ownPage)
+	s.change(purge.Created, "1")
+	w.expect("created 1")
+	s.reload(public)
+	s.change(purge.Created, "2")
+	w.expectEnd(closeRefused)
+}
