@@ -47,15 +47,25 @@ func isCanonical(query string) bool {
 
 // canonicalQuery returns the encoded parameters, sorted by name and value, without the
 // signature itself.
-func canonicalQuery(all []authn.Parameter) string {
+func canonicalQuery(all []authn.Parameter) string { return sortedQuery(all, true) }
+
+// queryOfMinIO returns the canonical query of MinIO's clients, which sign the values of a repeated parameter in the
+// order in which they send them. That fixes the same parameters, and their order too.
+func queryOfMinIO(target string) string {
+	_, _, query := authn.SplitTarget(target)
+	all, _ := authn.ParseParameters(query) // the signature's parser has accepted it
+	return sortedQuery(all, false)
+}
+
+func sortedQuery(all []authn.Parameter, byValue bool) string {
 	encoded := make([]authn.Parameter, 0, len(all))
 	for _, p := range all {
 		if p.Name != paramSignature {
 			encoded = append(encoded, authn.Parameter{Name: s3api.Escape(p.Name), Value: s3api.Escape(p.Value)})
 		}
 	}
-	slices.SortFunc(encoded, func(a, b authn.Parameter) int {
-		if by := strings.Compare(a.Name, b.Name); by != 0 {
+	slices.SortStableFunc(encoded, func(a, b authn.Parameter) int {
+		if by := strings.Compare(a.Name, b.Name); by != 0 || !byValue {
 			return by
 		}
 		return strings.Compare(a.Value, b.Value)

@@ -52,6 +52,17 @@ func newSigningKey(secret string, q *signedRequest) *signingKey {
 func (k *signingKey) verify(r *authn.Request, q *signedRequest) (matches bool, err error) {
 	s := k.signers.Get().(*signer)
 	defer k.signers.Put(s)
+	if matches, err = s.verify(r, q); matches || err != nil {
+		return matches, err
+	}
+	other := *q
+	if other.query = queryOfMinIO(r.Target); other.query == q.query {
+		return false, nil
+	}
+	return s.verify(r, &other)
+}
+
+func (s *signer) verify(r *authn.Request, q *signedRequest) (matches bool, err error) {
 	// S3 signs the path after decoding and encoding it again; some clients sign it as they send it. Both mean the same
 	// object.
 	for _, asSent := range [...]bool{false, true} {

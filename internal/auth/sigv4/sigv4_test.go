@@ -356,3 +356,27 @@ func TestVerifyingDoesNotAllocate(t *testing.T) {
 		t.Errorf("%.0f allocations", allocations)
 	}
 }
+
+// mc watch repeats a parameter, and does not sort its values before it signs.
+func TestRepeatedParametersMayBeSignedAsSent(t *testing.T) {
+	const headers = "host;x-amz-content-sha256;x-amz-date"
+	s := newSigV4(t, exampleTime)
+	for _, c := range []struct {
+		sent, signed string
+		valid        bool
+	}{
+		{"p=1&e=b&e=c&e=a", "e=a&e=b&e=c&p=1", true},
+		{"p=1&e=b&e=c&e=a", "e=b&e=c&e=a&p=1", true},
+		{"p=1&e=c&e=b&e=a", "e=b&e=c&e=a&p=1", false},
+		{"p=1&e=b&e=c&e=a&e=d", "e=b&e=c&e=a&p=1", false},
+		{"p=2&e=b&e=c&e=a", "e=b&e=c&e=a&p=1", false},
+	} {
+		r := exampleRequest("/b?"+c.sent, headers, "")
+		signature := signByHand(r, exampleSecret, "20130524T000000Z", headers, "/b", c.signed, emptyHash)
+		r.Header.(http.Header).Set("Authorization",
+			"AWS4-HMAC-SHA256 Credential="+exampleKey+"/20130524/eu/s3/aws4_request,SignedHeaders="+headers+",Signature="+signature)
+		if who, err := s.Identify(t.Context(), r); (who != nil && err == nil) != c.valid {
+			t.Errorf("%s, signed as %s: %+v, %v", c.sent, c.signed, who, err)
+		}
+	}
+}
