@@ -154,6 +154,12 @@ test-video: build ## Test video through three nodes with ffprobe, and with npm's
 	script=$$(.ci/hls-js) && ROOKERY_HLS_JS=$$script ROOKERY_VIDEO='$(CURDIR)/bin/rookery' CGO_ENABLED=0 \
 		$(GOTEST) -count=1 -timeout 15m -v $(value TESTARGS) ./internal/derive/video/... ./internal/e2e/video ./internal/e2e/videoaccess
 
+.PHONY: test-events
+test-events: build ## Follow events with mc, Chromium and npm's ws while nodes are killed (needs chromium and npm; TESTARGS='-writes 1000')
+	@.ci/tools mc
+	ws=$$(.ci/ws) && browser=$$(command -v chromium) && ROOKERY_WS=$$ws ROOKERY_BROWSER=$$browser ROOKERY_MC='$(CURDIR)/.tools/mc' \
+		ROOKERY_EVENTS='$(CURDIR)/bin/rookery' CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 15m -v ./internal/e2e/events $(value TESTARGS)
+
 .PHONY: test-fronts
 test-fronts: ## Test behind Debian's nginx, haproxy and varnish
 	ROOKERY_FRONTS=1 CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run 'Front|ThroughProxies|FromHAProxy' ./internal/e2e/inprocess ./internal/e2e/hooks
