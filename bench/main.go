@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"rookery/bench/estimate"
+	"rookery/bench/events"
 	"rookery/bench/harness"
 	"rookery/bench/herd"
 	"rookery/bench/identity"
@@ -39,6 +40,7 @@ func main() {
 func commands() []harness.Command {
 	return append(linuxCommands(),
 		estimate.Command(),
+		events.Command(),
 		herd.Command(),
 		identity.Command(),
 		images.Command(),

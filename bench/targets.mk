@@ -69,6 +69,10 @@ endif
 bench-video: ## Compare the CPU time of remuxing and transcoding with ffmpeg's (ARGS='-seconds 8' or ARGS='-clip FILE')
 	$(BENCH) video $(ARGS)
 
+.PHONY: bench-events
+bench-events: build ## Measure the memory of 5,000 idle streams, and the delay of events (ARGS='-only delay')
+	$(BENCH) events $(ARGS)
+
 .PHONY: bench-savings
 bench-savings: build ## Compare the reported savings with the access logs, or with S3's count (ARGS='-trace FILE')
 	$(BENCH) savings $(ARGS)
