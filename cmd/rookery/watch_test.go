@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -65,5 +67,22 @@ func TestWatchCommandPrintsJSONWithoutControlCharacters(t *testing.T) {
 	err := json.Unmarshal([]byte(stdout), &event)
 	if err != nil || event.ID != "e1" || event.Key != "a\n\x1b[2J\u009b" || strings.ContainsAny(stdout, "\x1b\u009b") {
 		t.Errorf("the output is %q: %v", stdout, err)
+	}
+}
+
+// Both commands build the policy without a node, and so without a feed.
+func TestCheckAndTryAcceptABucketWithEvents(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "rookery.yaml")
+	text := `buckets: [{name: photos, events: true, anonymous_lists: true,
+  s3: {bucket: photos, region: us-east-1, endpoint: "http://127.0.0.1:1", access_key: key, secret_key: secret}}]`
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, args := range [][]string{{"check", "--config", path}, {"try", "--config", path, "/photos?events"}} {
+		var out bytes.Buffer
+		p := &process{stdout: &out, stderr: &out, getenv: func(string) (string, bool) { return "", false }}
+		if code := runCommand(t.Context(), args, p); code != exitDone {
+			t.Errorf("%s: exit code %d: %s", args[0], code, &out)
+		}
 	}
 }

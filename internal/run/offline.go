@@ -15,7 +15,7 @@ import (
 func PolicyWithoutNode(ctx context.Context, cfg *config.Config) (gateway.Policy, error) {
 	n := &Node{cfg: cfg, log: slog.New(slog.DiscardHandler), metrics: metrics.NewSet()}
 	n.initGeneration(cfg)
-	n.images = n.newImageState()
+	n.images, n.streams = n.newImageState(), n.newStreams()
 	p, _, err := n.policyOf(ctx, cfg)
 	return p, err
 }

@@ -211,7 +211,7 @@ func Check(ctx context.Context, cfg *config.Config) error {
 	}
 	over, end := context.WithCancel(ctx)
 	end()
-	n.images = n.newImageState()
+	n.images, n.streams = n.newImageState(), n.newStreams()
 	_, _, err := n.policyOf(over, cfg)
 	if err == nil {
 		_, err = n.serverOptions()

@@ -20,6 +20,7 @@ import (
 
 // Options are the parts of Streams.
 type Options struct {
+	// Feed is nil if the policy is used without a node. Open then returns ErrUnavailable.
 	Feed *events.Feed
 	// HasEvents and MaxStreams return the present configuration.
 	HasEvents  func(bucket string) bool
@@ -106,6 +107,9 @@ func (s *Streams) Open(
 ) (*Subscription, error) {
 	if !s.o.HasEvents(right.Bucket) {
 		return nil, ErrNoEvents
+	}
+	if s.o.Feed == nil {
+		return nil, ErrUnavailable
 	}
 	release, err := s.Reserve()
 	if err != nil {
