@@ -269,8 +269,13 @@ linters:
         admin:
           files: ["${base-path}/admin/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/admin/page$, rookery/internal/history$, rookery/internal/object$, rookery/node$, rookery/cluster$, rookery/internal/council$, rookery/internal/purge$, rookery/internal/auth$, rookery/internal/audit$, rookery/internal/savings$, rookery/internal/forecast$, rookery/internal/hottest$, rookery/internal/prewarm$, rookery/internal/obs, rookery/internal/savedtext, rookery/internal/duration$, rookery/internal/cache$, rookery/internal/wire$]
-          deny: [{pkg: rookery, desc: "admin knows node, cluster, council, purge, auth, audit, savings, forecast, history, hottest, prewarm and object"}]
+          allow: [rookery/admin/page$, rookery/internal/s3event$, rookery/internal/history$, rookery/internal/object$, rookery/node$, rookery/cluster$, rookery/internal/council$, rookery/internal/purge$, rookery/internal/auth$, rookery/internal/audit$, rookery/internal/savings$, rookery/internal/forecast$, rookery/internal/hottest$, rookery/internal/prewarm$, rookery/internal/obs, rookery/internal/savedtext, rookery/internal/duration$, rookery/internal/cache$, rookery/internal/wire$]
+          deny: [{pkg: rookery, desc: "admin knows node, cluster, council, purge, auth, audit, savings, forecast, history, hottest, prewarm, s3event and object"}]
+        s3event:
+          files: ["${base-path}/internal/s3event/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/object$, rookery/internal/purge$]
+          deny: [{pkg: rookery, desc: s3event imports object and purge alone}]
         history:
           files: ["${base-path}/internal/history/*.go", "!$test"]
           list-mode: lax

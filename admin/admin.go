@@ -20,6 +20,7 @@ import (
 	"rookery/admin/page"
 	"rookery/internal/audit"
 	"rookery/internal/object"
+	"rookery/internal/s3event"
 	"rookery/internal/savings"
 )
 
@@ -92,7 +93,7 @@ type Options struct {
 func New(opts Options) http.Handler {
 	h := &handler{
 		Options: opts, page: page.New(),
-		gatherer: newGatherer(opts.Council), met: newEventMeter(opts.Metrics),
+		gatherer: newGatherer(opts.Council), webhook: s3event.NewSource(opts.Metrics),
 	}
 	if h.Now == nil {
 		h.Now = time.Now
@@ -140,8 +141,7 @@ type handler struct {
 	page      *page.Page
 	endpoints []endpoint
 	gatherer  *gatherer
-	seen      seen
-	met       eventMeter
+	webhook   *s3event.Source
 }
 
 // endpoint is one path. A path that ends in a slash also matches one more segment, or,

@@ -1,4 +1,4 @@
-package admin
+package s3event
 
 import (
 	"encoding/binary"

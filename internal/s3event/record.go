@@ -1,4 +1,4 @@
-package admin
+package s3event
 
 import (
 	"cmp"
@@ -8,35 +8,10 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
-	"sync"
 	"unicode/utf8"
-
-	"github.com/VictoriaMetrics/metrics"
 
 	"rookery/internal/object"
 )
-
-// message is a message of S3, SNS, EventBridge or MinIO, with the fields that matter here.
-// Senders may add others. The formats are described at docs.aws.amazon.com in "Event message
-// structure", "Parsing Amazon SNS message formats" and "Amazon S3 event notification message
-// structure for EventBridge".
-type message struct {
-	Records []json.RawMessage
-	// S3's test event.
-	Event, Bucket string
-	// SNS.
-	Type, Message, SubscribeURL, TopicArn string
-	// EventBridge, which sends one event in each message.
-	DetailType string `json:"detail-type"`
-}
-
-func parseMessage(body []byte) (message, error) {
-	var m message
-	if err := json.Unmarshal(body, &m); err != nil {
-		return m, malformed(err)
-	}
-	return m, nil
-}
 
 // event is one record: a kind of change, and its object.
 type event struct {
@@ -122,63 +97,4 @@ func parseEvent(raw json.RawMessage) (event, error) {
 	sum := sha256.Sum256(raw)
 	e.mark = eventMark(sum[:len(e.mark)])
 	return e, nil
-}
-
-// maxSeen is the number of events that are kept to detect duplicates: about a minute at
-// the highest supported rate. A duplicate that arrives later is purged again.
-const maxSeen = 1 << 16
-
-// seen has the marks of the last events with a committed or queued purge. It is no cache.LRU, because it drops marks in
-// the order of their arrival: a lookup must not keep a mark longer.
-type seen struct {
-	mu    sync.Mutex
-	marks map[eventMark]struct{}
-	ring  []eventMark // the same marks, in the order of their arrival
-	next  int         // index of the oldest mark, once the ring is full
-}
-
-func (s *seen) has(m eventMark) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	_, ok := s.marks[m]
-	return ok
-}
-
-func (s *seen) add(marks []eventMark) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, m := range marks {
-		s.addOne(m)
-	}
-}
-
-// addOne adds a mark, and drops the oldest if there are too many. The caller holds mu.
-func (s *seen) addOne(m eventMark) {
-	if _, again := s.marks[m]; again { // two concurrent requests had the same event
-		return
-	}
-	if s.marks == nil {
-		s.marks = make(map[eventMark]struct{})
-	}
-	s.marks[m] = struct{}{}
-	if len(s.ring) < maxSeen {
-		s.ring = append(s.ring, m)
-		return
-	}
-	delete(s.marks, s.ring[s.next])
-	s.ring[s.next] = m
-	s.next = (s.next + 1) % maxSeen
-}
-
-// eventMeter counts records by their outcome.
-type eventMeter struct{ purged, duplicates, ignored, malformed *metrics.Counter }
-
-func newEventMeter(set *metrics.Set) eventMeter {
-	if set == nil {
-		set = metrics.NewSet()
-	}
-	outcome := func(name string) *metrics.Counter {
-		return set.NewCounter(fmt.Sprintf("rookery_s3_events_total{outcome=%q}", name))
-	}
-	return eventMeter{outcome("purged"), outcome("duplicate"), outcome("ignored"), outcome("malformed")}
 }
