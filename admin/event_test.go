@@ -20,7 +20,7 @@ func TestEventBridgeEventKinds(t *testing.T) {
 	for kind, purges := range map[string]bool{
 		"Object Created": true, "Object Deleted": true, "Object Tags Added": true, "Object Tags Deleted": true, "Object ACL Updated": true,
 		"Object Restore Initiated": true, "Object Restore Completed": true, "Object Restore Expired": true,
-		"Object Storage Class Changed": false, "Object Access Tier Changed": false, "AWS API Call via CloudTrail": false,
+		"Object Storage Class Changed": true, "Object Access Tier Changed": true, "Something New": true,
 	} {
 		before := len(c.orders())
 		v := events(t, url, bridged(kind, "k", kind))
@@ -28,6 +28,9 @@ func TestEventBridgeEventKinds(t *testing.T) {
 			(v.Purged == 1) != purges || (v.Ignored == 1) == purges {
 			t.Errorf("%s: purged %t, %+v", kind, purged, v)
 		}
+	}
+	if v := events(t, url, `{"detail-type":"AWS API Call via CloudTrail","detail":{}}`); v.Ignored != 1 {
+		t.Errorf("an event without an object: %+v", v)
 	}
 	if v := events(t, url, bridged("Object Created", "k", "Object Created")); v.Duplicates != 1 {
 		t.Errorf("the same event again: %+v", v)

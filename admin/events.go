@@ -51,8 +51,8 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) {
 
 // purgeBatch sends the batch to the council. Only then it marks the events as seen.
 func (h *handler) purgeBatch(r *http.Request, b *s3event.Batch) (ids []string, err error) {
-	if len(b.Scopes) > 0 {
-		if ids, err = h.gatherer.purge(r.Context(), b.Scopes); err != nil {
+	if len(b.Purges) > 0 {
+		if ids, err = h.gatherer.purge(r.Context(), b.Purges); err != nil {
 			return nil, err
 		}
 	}

@@ -88,11 +88,12 @@ func events(t *testing.T, url, body string) admin.Events {
 
 // Events of S3, SNS, EventBridge and MinIO purge the object in every bucket that shows it.
 func TestEventsOfEverySender(t *testing.T) {
+	encoded := inBothBuckets("red flower+ä/Happy Face.jpg", "red+flower+ä/Happy Face.jpg", "red+flower%2B%C3%A4/Happy%20Face.jpg")
+	plain := inBothBuckets("red flower+ä/100%25 Happy.jpg", "red flower ä/100% Happy.jpg", "red flower+ä/100% Happy.jpg")
 	for name, want := range map[string][]purge.Scope{
-		"s3-put": inBothBuckets("red flower+ä/Happy Face.jpg"), "sns-put": inBothBuckets("red flower+ä/Happy Face.jpg"),
-		"eventbridge-put":     inBothBuckets("red flower+ä/100%25 Happy.jpg"),
-		"sns-eventbridge-put": inBothBuckets("red flower+ä/100%25 Happy.jpg"),
-		"minio-put":           inBothBuckets("plain"), "minio-odd-key": inBothBuckets("a b+c%2Fd/ä?x=1&y.txt"),
+		"s3-put": encoded, "sns-put": encoded, "eventbridge-put": plain, "sns-eventbridge-put": plain,
+		"minio-put":     inBothBuckets("plain"),
+		"minio-odd-key": inBothBuckets("a b+c%2Fd/ä?x=1&y.txt", "a+b+c%2Fd/ä?x=1&y.txt", "a+b%2Bc%252Fd%2F%C3%A4%3Fx%3D1%26y.txt"),
 		"minio-tagging": inBothBuckets("plain"), "minio-delete": inBothBuckets("plain"),
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -146,8 +147,8 @@ func TestEventKinds(t *testing.T) {
 		"LifecycleExpiration:Delete": true, "LifecycleExpiration:DeleteMarkerCreated": true,
 		"ObjectRestore:Post": true, "ObjectRestore:Completed": true, "ObjectRestore:Delete": true,
 		"ObjectTagging:Put": true, "ObjectTagging:Delete": true, "ObjectAcl:Put": true,
-		"LifecycleTransition": false, "IntelligentTiering": false, "ReducedRedundancyLostObject": false,
-		"Replication:OperationMissedThreshold": false, "s3:ObjectAccessed:Get": false, "ObjectCreatedX:Put": false,
+		"LifecycleTransition": true, "IntelligentTiering": true, "ReducedRedundancyLostObject": true,
+		"Replication:OperationMissedThreshold": true, "s3:ObjectAccessed:Get": false, "ObjectCreatedX:Put": true,
 	} {
 		before := len(c.orders())
 		v := events(t, url, records(record(name, "k", "")))
@@ -248,15 +249,13 @@ func TestMalformedEvents(t *testing.T) {
 		``: "malformed JSON", `[]`: "malformed JSON", `{"Records":`: "malformed JSON", `{}`: "no Records", `{"Records":null}`: "no Records",
 		`{"Records":[]}{}`: "malformed JSON", `{"Records":{}}`: "malformed JSON", "{\"Records\":[],\"x\":\"\xff\"}": "not UTF-8",
 		`{"Type":"Notification","Message":"hello"}`: "the Message of SNS", `{"Type":"Notification"}`: "the Message of SNS",
-		`{"Type":"Notification","Message":"{\"Type\":\"Notification\"}"}`:                    "no Records",
-		`{"Event":"s3:OtherEvent"}`:                                                          "no Records",
-		records(`7`):                                                                         "record 0: malformed JSON",
-		records(`{}`):                                                                        "record 0: no eventName",
-		records(`{"eventName":"ObjectCreated:Put"}`):                                         "no name of a bucket",
-		records(record("ObjectCreated:Put", "", "1")):                                        "no key of an object",
-		records(record("ObjectCreated:Put", "%zz", "1")):                                     "not form-encoded",
-		records(record("ObjectCreated:Put", "%ff", "1")):                                     "not UTF-8",
-		records(record("ObjectCreated:Put", strings.Repeat("k", 1025), "1")):                 "at most 1024 bytes",
+		`{"Type":"Notification","Message":"{\"Type\":\"Notification\"}"}`:    "no Records",
+		`{"Event":"s3:OtherEvent"}`:                                          "no Records",
+		records(`7`):                                                         "record 0: malformed JSON",
+		records(`{}`):                                                        "record 0: no eventName",
+		records(`{"eventName":"ObjectCreated:Put"}`):                         "no name of a bucket",
+		records(record("ObjectCreated:Put", "", "1")):                        "no key of an object",
+		records(record("ObjectCreated:Put", strings.Repeat("k", 1025), "1")): "at most 1024 bytes",
 		records(slices.Repeat([]string{record("ObjectCreated:Put", "k", "1")}, 1001)...):     "1001 records",
 		records(`{"eventName":"ObjectCreated:Put","s3":{"object":{"key":"a"}}}`):             "no name of a bucket",
 		records(`{"eventName":"ObjectCreated:Put","s3":{"bucket":{"name":"a"},"object":7}}`): "record 0: malformed JSON",
@@ -307,7 +306,7 @@ func TestEventsAreCounted(t *testing.T) {
 	set := metrics.NewSet()
 	url := eventsURL(t, newCouncil(), func(o *admin.Options) { o.Metrics = set })
 	a := record("ObjectCreated:Put", "a", "1")
-	events(t, url, records(a, a, record("IntelligentTiering", "a", "1"), record("ObjectCreated:Put", "b", "1")))
+	events(t, url, records(a, a, record("s3:ObjectAccessed:Get", "a", "1"), record("ObjectCreated:Put", "b", "1")))
 	post(t, url, records(`{}`))
 	var text bytes.Buffer
 	set.WritePrometheus(&text)

@@ -2,11 +2,11 @@ package admin
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"sync"
 
 	"rookery/internal/purge"
+	"rookery/internal/s3event"
 )
 
 // maxGathered bounds the scopes that wait for the next log entry. It is more than arrives
@@ -28,7 +28,7 @@ type gatherer struct {
 
 // gathering is the content of one log entry. Its ids and err are set before done closes.
 type gathering struct {
-	scopes []purge.Scope
+	scopes []s3event.Purge
 	done   chan struct{}
 	ids    []string
 	err    error
@@ -40,7 +40,7 @@ func newGatherer(c Council) *gatherer {
 
 // purge returns the ids of the purges that cover the scopes, once they are committed or
 // durably queued. One of the waiting requests commits the scopes of all of them.
-func (g *gatherer) purge(ctx context.Context, scopes []purge.Scope) ([]string, error) {
+func (g *gatherer) purge(ctx context.Context, scopes []s3event.Purge) ([]string, error) {
 	b, err := g.join(scopes)
 	if err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func (g *gatherer) purge(ctx context.Context, scopes []purge.Scope) ([]string, e
 	return b.ids, b.err
 }
 
-func (g *gatherer) join(scopes []purge.Scope) (*gathering, error) {
+func (g *gatherer) join(scopes []s3event.Purge) (*gathering, error) {
 	if g.council == nil {
 		return nil, errors.New("this node has no council")
 	}
@@ -90,13 +90,9 @@ func (g *gatherer) detach(b *gathering) bool {
 // commit sends the gathering to the council as one log entry.
 func (b *gathering) commit(ctx context.Context, c Council) {
 	defer close(b.done)
-	var orders []purge.Order
-	for rest := b.scopes; len(rest) > 0; {
-		n := min(len(rest), purge.MaxScopes)
-		id := "s3-" + rand.Text()
-		b.ids = append(b.ids, id)
-		orders = append(orders, purge.Order{ID: id, Scopes: rest[:n:n]})
-		rest = rest[n:]
+	orders := s3event.Orders(b.scopes)
+	for _, o := range orders {
+		b.ids = append(b.ids, o.ID)
 	}
 	_, b.err = c.PurgeMany(ctx, orders, 0)
 }

@@ -1,8 +1,10 @@
 package s3event
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -30,22 +32,41 @@ func NewSource(set *metrics.Set) *Source {
 	}
 }
 
+// Purge is the purge of one object, and its reason.
+type Purge struct {
+	Key     object.Key
+	Details purge.Details
+}
+
+// Orders returns the fewest orders that hold the purges, with new ids.
+func Orders(purges []Purge) (orders []purge.Order) {
+	for some := range slices.Chunk(purges, purge.MaxScopes) {
+		o := purge.Order{ID: "s3-" + rand.Text()}
+		for _, p := range some {
+			o.Scopes = append(o.Scopes, purge.Scope{Kind: purge.Object, Bucket: p.Key.Bucket, Name: p.Key.Name})
+			o.Details = append(o.Details, p.Details)
+		}
+		orders = append(orders, o)
+	}
+	return orders
+}
+
 // Batch has the purges for the records of some messages, and the number of records by outcome. Only one goroutine may
 // use it.
 type Batch struct {
-	Scopes                      []purge.Scope
+	Purges                      []Purge
 	Purged, Duplicates, Ignored int
 
 	source  *Source
 	views   object.Views
-	marks   []eventMark // of the events behind the scopes
+	marks   []eventMark // of the events behind the purges
 	here    map[eventMark]bool
-	covered map[purge.Scope]bool
+	covered map[Purge]bool
 }
 
 // NewBatch returns an empty batch for the configured buckets.
 func (s *Source) NewBatch(views object.Views) *Batch {
-	return &Batch{source: s, views: views, here: map[eventMark]bool{}, covered: map[purge.Scope]bool{}}
+	return &Batch{source: s, views: views, here: map[eventMark]bool{}, covered: map[Purge]bool{}}
 }
 
 // Add classifies the records of a message. It returns the error of the first one that cannot be parsed, which does
@@ -56,36 +77,47 @@ func (s *Source) NewBatch(views object.Views) *Batch {
 func (b *Batch) Add(records []json.RawMessage) (first error) {
 	for i, raw := range records {
 		e, err := parseEvent(raw)
-		shown := b.views.Shown(e.bucket, e.name)
+		purges := e.purges(b.views)
 		switch {
 		case err != nil:
 			b.source.malformed.Inc()
 			if first == nil {
 				first = fmt.Errorf("record %d: %w", i, err)
 			}
-		case !e.changes || len(shown) == 0:
+		case len(purges) == 0:
 			b.Ignored++
 		case e.exact && (b.here[e.mark] || b.source.seen.has(e.mark)):
 			b.Duplicates++
 		default:
 			b.Purged++
-			b.add(e, shown)
+			b.add(&e, purges)
 		}
 	}
 	return first
 }
 
-// add puts an event's object into the batch, under its names in all buckets that show it.
-func (b *Batch) add(e event, shown []object.Key) {
+// purges returns a purge for each reading of the key, in each bucket that shows it. Only the most likely reading gives
+// clients an event: the other objects probably do not exist.
+func (e *event) purges(views object.Views) (all []Purge) {
+	details := e.details
+	for _, name := range e.names {
+		for _, key := range views.Shown(e.bucket, name) {
+			all = append(all, Purge{key, details})
+		}
+		details = purge.Details{Cause: purge.Quiet}
+	}
+	return all
+}
+
+func (b *Batch) add(e *event, purges []Purge) {
 	if e.exact {
 		b.here[e.mark] = true
 		b.marks = append(b.marks, e.mark)
 	}
-	for _, key := range shown {
-		s := purge.Scope{Kind: purge.Object, Bucket: key.Bucket, Name: key.Name}
-		if !b.covered[s] {
-			b.covered[s] = true
-			b.Scopes = append(b.Scopes, s)
+	for _, p := range purges {
+		if !b.covered[p] {
+			b.covered[p] = true
+			b.Purges = append(b.Purges, p)
 		}
 	}
 }

@@ -7,17 +7,22 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
+	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"rookery/internal/object"
+	"rookery/internal/purge"
 )
 
-// event is one record: a kind of change, and its object.
+// event is one record: a change, and its object. A record that changes no object has no names.
 type event struct {
-	changes bool   // S3's answers for the object may have changed
-	bucket  string // at S3
-	name    string
+	bucket string // at S3
+	// names are the readings of the record's key, beginning with the most likely one.
+	names   []string
+	details purge.Details
 	mark    eventMark
 	// exact is true if two records with this mark must be the same event, delivered twice.
 	exact bool
@@ -26,70 +31,71 @@ type event struct {
 // eventMark identifies a record by its bytes: 128 bits of their SHA-256.
 type eventMark [16]byte
 
-// changing are the kinds of events that may change S3's answer to a GET or HEAD of the
-// object: its bytes, its headers, its existence or the right to read it. Moves between
-// storage classes are not among them: the bytes stay the same, and fetching them again
-// from an archive would fail or cost a retrieval.
-var changing = map[string]bool{
-	"ObjectCreated":       true,
-	"ObjectRemoved":       true,
-	"LifecycleExpiration": true,
-	"ObjectRestore":       true,
-	"ObjectTagging":       true, // policies may depend on tags
-	"ObjectAcl":           true,
+// record is a record of S3 or MinIO, or an event of EventBridge.
+type record struct {
+	EventName string
+	EventTime optional
+	S3        subject
+
+	DetailType string `json:"detail-type"`
+	Time       optional
+	Detail     subject
 }
 
-// bridged translates EventBridge's names of the kinds in changing.
-var bridged = map[string]string{
-	"Object Created":           "ObjectCreated",
-	"Object Deleted":           "ObjectRemoved", // by an expiry too
-	"Object Restore Initiated": "ObjectRestore",
-	"Object Restore Completed": "ObjectRestore",
-	"Object Restore Expired":   "ObjectRestore",
-	"Object Tags Added":        "ObjectTagging",
-	"Object Tags Deleted":      "ObjectTagging",
-	"Object ACL Updated":       "ObjectAcl",
-}
-
-// eventObject is the object that an event names.
-type eventObject struct {
+// subject is the object that a record names.
+type subject struct {
 	Bucket struct{ Name string }
-	Object struct{ Key, Sequencer string }
+	Object struct {
+		Key, Sequencer        string
+		Size, ETag, VersionID optional
+		BridgedVersionID      optional `json:"version-id"`
+	}
+	DeletionType optional `json:"deletion-type"`
+}
+
+// optional is a string or a number that only describes a change. A value of another type is left out, so that it does
+// not prevent the purge.
+type optional string
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (o *optional) UnmarshalJSON(value []byte) error {
+	var number json.Number
+	if json.Unmarshal(value, (*string)(o)) != nil && json.Unmarshal(value, &number) == nil {
+		*o = optional(number)
+	}
+	return nil
+}
+
+// ofObjects matches the beginnings of the kinds that always name an object. "Object " is EventBridge's.
+var ofObjects = []string{
+	"ObjectCreated", "ObjectRemoved", "LifecycleExpiration", "ObjectRestore", "ObjectTagging", "ObjectAcl", "Object ",
 }
 
 func parseEvent(raw json.RawMessage) (event, error) {
-	var r struct {
-		EventName  string
-		S3         eventObject
-		DetailType string `json:"detail-type"` // EventBridge's
-		Detail     eventObject
-	}
+	var r record
 	if err := json.Unmarshal(raw, &r); err != nil {
 		return event{}, malformed(err)
 	}
 	// "ObjectCreated:Put" as S3 writes it, "s3:ObjectCreated:Put" as MinIO does.
-	kind, _, _ := strings.Cut(strings.TrimPrefix(r.EventName, "s3:"), ":")
-	at := r.S3
+	kind, at, when := strings.TrimPrefix(r.EventName, "s3:"), &r.S3, r.EventTime
 	if r.DetailType != "" {
-		kind, at = cmp.Or(bridged[r.DetailType], r.DetailType), r.Detail
+		kind, at, when = r.DetailType, &r.Detail, r.Time
 	}
-	e := event{changes: changing[kind], bucket: at.Bucket.Name, name: at.Object.Key}
+	unnamed := at.Bucket.Name == "" || at.Object.Key == ""
 	switch {
 	case kind == "":
 		return event{}, errors.New("no eventName")
-	case !e.changes:
-		return e, nil
-	case e.bucket == "" || e.name == "":
+	case unnamed && slices.ContainsFunc(ofObjects, func(k string) bool { return strings.HasPrefix(kind, k) }):
 		return event{}, errors.New("no name of a bucket or no key of an object")
+	case unnamed, strings.HasPrefix(kind, "ObjectAccessed"): // MinIO reports reads, those of the nodes too
+		return event{}, nil
 	}
-	if r.DetailType == "" { // EventBridge does not encode the key
-		var err error
-		if e.name, err = url.QueryUnescape(at.Object.Key); err != nil {
-			return event{}, fmt.Errorf("the key is not form-encoded: %w", err)
-		}
-	}
-	if len(e.name) > object.MaxNameBytes || !utf8.ValidString(e.name) {
+	e := event{bucket: at.Bucket.Name, names: readings(at.Object.Key, r.DetailType == ""), details: at.details(kind)}
+	if len(e.names) == 0 {
 		return event{}, fmt.Errorf("the key is not UTF-8 of at most %d bytes", object.MaxNameBytes)
+	}
+	if t, err := time.Parse(time.RFC3339, string(when)); err == nil {
+		e.details.Time = t.UTC()
 	}
 	// Without a sequencer, two events can have the same bytes: the object was written twice
 	// with the same content in one second, and with other content in between.
@@ -97,4 +103,46 @@ func parseEvent(raw json.RawMessage) (event, error) {
 	sum := sha256.Sum256(raw)
 	e.mark = eventMark(sum[:len(e.mark)])
 	return e, nil
+}
+
+// readings returns the valid names that a key may stand for. S3 form-encodes keys and EventBridge does not, but
+// other senders and relays use the same formats with other encodings. A purge too many costs one request to S3; a
+// missing one serves an old version.
+func readings(key string, isEncoded bool) (names []string) {
+	// Both functions return "" for a key that is not encoded.
+	asForm, _ := url.QueryUnescape(key)
+	asPath, _ := url.PathUnescape(key)
+	all := []string{key, asForm, asPath}
+	if isEncoded {
+		all = []string{asForm, asPath, key}
+	}
+	for _, name := range all {
+		if name != "" && len(name) <= object.MaxNameBytes && utf8.ValidString(name) && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// details describes the change for the feed of events. Only a creation is known to concern the current version, so
+// the others have no size and no ETag.
+func (s *subject) details(kind string) purge.Details {
+	o := &s.Object
+	d := purge.Details{Sequencer: o.Sequencer, Version: string(cmp.Or(o.VersionID, o.BridgedVersionID))}
+	switch kind {
+	case "ObjectCreated:Put", "ObjectCreated:Post", "ObjectCreated:Copy", "ObjectCreated:CompleteMultipartUpload",
+		"Object Created":
+		d.Cause, d.ETag = purge.Created, strings.Trim(string(o.ETag), `"`)
+		if size, err := strconv.ParseInt(string(o.Size), 10, 64); err == nil && size >= 0 {
+			d.HasSize, d.Size = true, size
+		}
+	case "ObjectRemoved:DeleteMarkerCreated", "LifecycleExpiration:DeleteMarkerCreated":
+		d.Cause = purge.Removed
+	case "ObjectRemoved:Delete", "LifecycleExpiration:Delete", "Object Deleted":
+		// After the deletion of one version, another may be the current one.
+		if d.Version == "" || s.DeletionType == "Delete Marker Created" {
+			d.Cause = purge.Removed
+		}
+	}
+	return d
 }
