@@ -8,23 +8,23 @@ import (
 // credentialKeys are the keys that are read from a shared credentials file of AWS.
 var credentialKeys = []string{"aws_access_key_id", "aws_secret_access_key", "aws_session_token"}
 
-// credentialsFile declares the file with the location's credentials.
-func (o *Location) credentialsFile() value {
-	v := text(&o.Credentials.Path, filePath, "")
+// credentialsFile declares a file with credentials, which sets both keys.
+func credentialsFile(to *CredentialsFile, accessKey, secretKey *Secret) value {
+	v := text(&to.Path, filePath, "")
 	readPath := v.read
-	v.field = &o.Credentials
+	v.field = to
 	v.read = func(s *section, key string) {
 		readPath(s, key)
-		if o.Credentials.Path != "" {
-			s.readSecret(key, o.Credentials.Path, o.fillCredentials)
+		if to.Path != "" {
+			s.readSecret(key, to.Path, func(file secretFile) string { return to.fill(file, accessKey, secretKey) })
 		}
 	}
 	return v
 }
 
-// fillCredentials sets the credentials from the text of a shared credentials file. The SDK's own
+// fill sets the credentials from the text of a shared credentials file. The SDK's own
 // parser reads neither UTF-16 nor a byte order mark, and skips lines that it cannot read.
-func (o *Location) fillCredentials(file secretFile) (problem string) {
+func (f *CredentialsFile) fill(file secretFile, accessKey, secretKey *Secret) (problem string) {
 	profiles, problem := parseCredentials(file.text)
 	if problem != "" {
 		return problem
@@ -43,7 +43,7 @@ func (o *Location) fillCredentials(file secretFile) (problem string) {
 			return "has no " + name
 		}
 	}
-	o.AccessKey, o.SecretKey, o.Credentials.SessionToken = Secret(profile[credentialKeys[0]]),
+	*accessKey, *secretKey, f.SessionToken = Secret(profile[credentialKeys[0]]),
 		Secret(profile[credentialKeys[1]]), Secret(profile[credentialKeys[2]])
 	return ""
 }

@@ -102,7 +102,7 @@ func (o *Location) keys() keys {
 			"${ACCESS_KEY}", "Credentials for S3. Give both keys or none"),
 		key("secret_key", secret(&o.SecretKey, anyText).as("", "the SDK's default chain").shownIf(o.givesKeys),
 			"${SECRET_KEY}", "The secret key of these credentials"),
-		key("credentials_file", o.credentialsFile(), "/secrets/s3/credentials",
+		key("credentials_file", credentialsFile(&o.Credentials, &o.AccessKey, &o.SecretKey), "/secrets/s3/credentials",
 			"A file with the credentials, in place of both keys: "+
 				"AWS's shared credentials file with the profile `default` or a single one, "+
 				"or a directory with a file for each of `aws_access_key_id`, `aws_secret_access_key` and, "+

@@ -1,0 +1,46 @@
+package s3client
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+)
+
+// Access has the credentials and the guarded connections for another service of AWS. Safe for concurrent use.
+type Access struct {
+	Region      string
+	Credentials aws.CredentialsProvider
+	HTTP        aws.HTTPClient // follows no redirects
+
+	found     *keys // nil if the credentials are configured
+	transport *http.Transport
+}
+
+// NewAccess uses the options for the region, the credentials and the connections. Like New, it sends nothing, but may
+// read the files and the environment of the default credential chain.
+func NewAccess(ctx context.Context, o Options) (*Access, error) {
+	o.fillDefaults()
+	transport, err := newTransport(&o)
+	if err != nil {
+		return nil, err
+	}
+	cfg, found, err := awsConfig(ctx, &o)
+	if err != nil {
+		return nil, fmt.Errorf("default credential chain: %w", err)
+	}
+	return &Access{
+		Region: cfg.Region, Credentials: cfg.Credentials, HTTP: wire{transport}, found: found, transport: transport,
+	}, nil
+}
+
+// Refused loads the credentials of the default chain again, since a file or a token may have been replaced.
+func (a *Access) Refused() {
+	if a.found != nil {
+		a.found.renew()
+	}
+}
+
+// Close closes the idle connections.
+func (a *Access) Close() { a.transport.CloseIdleConnections() }
