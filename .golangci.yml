@@ -271,6 +271,11 @@ linters:
           list-mode: lax
           allow: [rookery/admin/page$, rookery/internal/s3event$, rookery/internal/history$, rookery/internal/object$, rookery/node$, rookery/cluster$, rookery/internal/council$, rookery/internal/purge$, rookery/internal/auth$, rookery/internal/audit$, rookery/internal/savings$, rookery/internal/forecast$, rookery/internal/hottest$, rookery/internal/prewarm$, rookery/internal/obs, rookery/internal/savedtext, rookery/internal/duration$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: "admin knows node, cluster, council, purge, auth, audit, savings, forecast, history, hottest, prewarm, s3event and object"}]
+        sqs:
+          files: ["${base-path}/internal/sqs/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/object$, rookery/internal/purge$, rookery/internal/council$, rookery/internal/s3event$, rookery/internal/origin/s3client$]
+          deny: [{pkg: rookery, desc: "sqs knows s3event, council, purge, object and s3client's credentials; the node is an interface that it declares"}]
         s3event:
           files: ["${base-path}/internal/s3event/*.go", "!$test"]
           list-mode: lax
@@ -370,10 +375,10 @@ linters:
           list-mode: lax
           deny: [{pkg: github.com/maypok86/otter, desc: "the hot set belongs to store, and small caches to cache"}]
         aws:
-          files: ["$all", "!$test", "!${base-path}/internal/origin/s3client/*.go", "!${base-path}/internal/try/offline.go"]
+          files: ["$all", "!$test", "!${base-path}/internal/origin/s3client/*.go", "!${base-path}/internal/sqs/client.go", "!${base-path}/internal/try/offline.go"]
           list-mode: lax
           deny:
-            - {pkg: github.com/aws, desc: S3 and its credentials belong to s3client}
+            - {pkg: github.com/aws, desc: S3 and its credentials belong to s3client; SQS belongs to sqs/client.go}
         raft:
           files: ["$all", "!$test", "!${base-path}/internal/council/*.go"]
           list-mode: lax

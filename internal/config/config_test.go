@@ -86,7 +86,8 @@ cache:
   freshness: {default: 10m, stale_while_revalidate: 0s, stale_if_error: 1h, negative: 1s, on_head: always, immutable: true,
     ignore_lifetimes: true}
 derive: {memory: 1GiB, workers: 3, queue: 7, timeout: 1m}
-events: {keep: 2h, disk: 1MiB, max_streams: 9}
+events: {keep: 2h, disk: 1MiB, max_streams: 9, sqs: [
+  {url: "https://sqs.example.test/1/a", region: eu-west-1, access_key: a, secret_key: b, ca_file: ca.pem, warm: true}]}
 reload: {watch: false}
 prices: {preset: internet, currency: EUR, get_per_1000: 0.0005, list_per_1000: 0.006, kms_per_10000: 0.03,
   egress_per_gb: 0.08, serve_per_gb: 0.01, gateway_per_gb: 0.045, cross_zone_per_gb: 0.03, node_per_hour: 0.4}

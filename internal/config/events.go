@@ -6,11 +6,12 @@ import (
 	"time"
 )
 
-// Events bounds the journal of events and the clients' streams.
+// Events bounds the journal of events and the clients' streams, and has the queues with S3's notifications.
 type Events struct {
 	Keep       time.Duration
 	DiskBytes  int64 // see Config.JournalBytes
 	MaxStreams int
+	Queues     []Queue
 }
 
 func (e *Events) keys() keys {
@@ -22,6 +23,7 @@ func (e *Events) keys() keys {
 				"It is a part of the cache's disk, and at most an eighth"),
 		key("max_streams", integer(&e.MaxStreams, 5000, 1_000_000).live(), "20000",
 			"Streams of events that one node serves at once. Further ones get 503 with `Retry-After`"),
+		e.queuesKey(),
 	}
 }
 

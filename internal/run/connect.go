@@ -20,7 +20,7 @@ import (
 
 // Finding is the result of one check of Connect.
 type Finding struct {
-	Subject string // the data directory, a bucket or a replica
+	Subject string // the data directory, a bucket, a replica or a queue
 	Failed  bool
 	// Text says what is wrong and what to do; "" if nothing is. Unless the check has failed, it is a warning.
 	Text string
@@ -28,8 +28,8 @@ type Finding struct {
 	Detail string
 }
 
-// Connect checks the data directory, and asks S3 about each replica of each bucket. It leaves nothing on the disk, and
-// works beside a running node.
+// Connect checks the data directory, asks S3 about each replica of each bucket, and SQS about each queue. It leaves
+// nothing on the disk, and works beside a running node.
 func Connect(ctx context.Context, cfg *config.Config) ([]Finding, error) {
 	all := []Finding{{Subject: "node.data_dir"}}
 	if err := checkDataDir(cfg.Node.DataDir); err != nil {
@@ -57,7 +57,7 @@ func Connect(ctx context.Context, cfg *config.Config) ([]Finding, error) {
 			all = append(all, findingOf(subject, checked))
 		}
 	}
-	return all, errors.Join(append(errs, ctx.Err())...)
+	return append(all, checkQueues(ctx, cfg)...), errors.Join(append(errs, ctx.Err())...)
 }
 
 func (n *Node) checkBucket(ctx context.Context, b *config.Bucket) ([]s3client.Checked, error) {

@@ -138,6 +138,7 @@ func (n *Node) use(d *draft) {
 	n.workers.SetLimits(workerLimits(&d.cfg.Derive))
 	n.useFeed(context.Background(), d.cfg)
 	n.core.Use(d.policy)
+	n.queues.Use(queuesOf(d.cfg))
 	n.connections.Bound(n.connectionBounds(d.cfg))
 	if n.options.Level != nil {
 		n.options.Level.Set(d.cfg.Log.Level)

@@ -41,6 +41,7 @@ import (
 	"rookery/internal/secretfiles"
 	"rookery/internal/sendgate"
 	serveevents "rookery/internal/serve/events"
+	"rookery/internal/sqs"
 	"rookery/internal/status"
 	"rookery/internal/writes"
 	"rookery/internal/yatagarasu/facade"
@@ -122,6 +123,7 @@ type Node struct {
 	// forecast simulates the disk with other sizes.
 	forecast *forecast.Forecast
 	prewarm  atomic.Pointer[prewarm.Tasks] // nil until the node is in its cluster
+	queues   *sqs.Readers
 
 	facade *facade.Facade // nil unless the configuration is one of Yatagarasu
 
@@ -185,6 +187,7 @@ func Start(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 		n.openAudit, n.openTracing, n.listen, n.openStore, n.openLedger, n.openOrigins, n.openNode, n.openWorkers,
 		n.openViews, n.joinCluster, n.openFeed, n.joinCouncil, n.openWrites, n.openPrewarm, n.keepHistories,
 		n.serveAdmin, n.prepareLedgerHandOver, n.servePublic, n.drainFeedAtClose, n.becomeReady,
+		n.openQueues,
 		n.openReloads, n.followSecrets,
 	}
 	for _, open := range openers {

@@ -21,6 +21,10 @@ tests:
       - {series: 'rookery_jwks_fetched_timestamp_seconds{job="rookery",instance="a",issuer="i"}', values: '0x400'}
       - {series: 'rookery_origin_healthy{job="rookery",instance="a",bucket="b",replica="primary"}', values: '0x400'}
       - {series: 'rookery_log_lost_total{job="rookery",instance="a"}', values: '0+1x400'}
+      - {series: 'rookery_sqs_poll_age_seconds{job="rookery",instance="a",queue="q"}', values: '0+60x400'}
+      - {series: 'rookery_sqs_message_age_seconds_sum{job="rookery",instance="a",queue="q"}', values: '0+900x400'}
+      - {series: 'rookery_sqs_message_age_seconds_count{job="rookery",instance="a",queue="q"}', values: '0+10x400'}
+      - {series: 'rookery_sqs_messages_total{job="rookery",instance="a",queue="q",outcome="unreadable"}', values: '0+1x400'}
       - {series: 'rookery_requests_total{job="rookery",instance="a",bucket="b",code="2xx"}', values: '0+90x400'}
       - {series: 'rookery_requests_total{job="rookery",instance="a",bucket="b",code="5xx"}', values: '0+10x400'}
       - {series: 'rookery_request_duration_seconds_bucket{job="rookery",instance="a",bucket="b",source="hot",le="0.5"}', values: '0+50x400'}
@@ -44,6 +48,9 @@ tests:
           - {labels: '{alertname="RookeryQuorumLost"}', value: 1}
           - {labels: '{alertname="RookeryReloadFailed"}', value: 1}
           - {labels: '{alertname="RookeryRingsDiffer"}', value: 1}
+          - {labels: '{alertname="RookerySQSBehind"}', value: 1}
+          - {labels: '{alertname="RookerySQSNotPolled"}', value: 1}
+          - {labels: '{alertname="RookerySQSUnreadable"}', value: 1}
           - {labels: '{alertname="RookerySlowHits"}', value: 1}
           - {labels: '{alertname="RookerySlowHitsFast"}', value: 1}
           - {labels: '{alertname="RookeryTokenKeysOld"}', value: 1}
@@ -120,6 +127,12 @@ tests:
       - {series: 'rookery_jwks_fetched_timestamp_seconds{job="rookery",instance="a",issuer="i"}', values: '0+60x400'}
       - {series: 'rookery_origin_healthy{job="rookery",instance="a",bucket="b",replica="primary"}', values: '1x400'}
       - {series: 'rookery_log_lost_total{job="rookery",instance="a"}', values: '3x400'}
+      - {series: 'rookery_sqs_poll_age_seconds{job="rookery",instance="a",queue="q"}', values: '19x400'}
+      - {series: 'rookery_sqs_poll_age_seconds{job="rookery",instance="b",queue="q"}', values: '0+60x400'}
+      - {series: 'rookery_sqs_message_age_seconds_sum{job="rookery",instance="a",queue="q"}', values: '0+300x400'}
+      - {series: 'rookery_sqs_message_age_seconds_count{job="rookery",instance="a",queue="q"}', values: '0+1000x400'}
+      - {series: 'rookery_sqs_messages_total{job="rookery",instance="a",queue="q",outcome="unreadable"}', values: '2x400'}
+      - {series: 'rookery_sqs_messages_total{job="rookery",instance="a",queue="q",outcome="deleted"}', values: '0+1000x400'}
       - {series: 'rookery_requests_total{job="rookery",instance="a",bucket="b",code="2xx"}', values: '0+100000x400'}
       - {series: 'rookery_requests_total{job="rookery",instance="a",bucket="b",code="5xx"}', values: '0+10x400'}
       - {series: 'rookery_request_duration_seconds_bucket{job="rookery",instance="a",bucket="b",source="hot",le="0.5"}', values: '0+999x400'}

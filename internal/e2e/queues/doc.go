@@ -1,0 +1,2 @@
+// Package queues tests nodes in processes of their own against a queue of SQS on loopback.
+package queues

@@ -1,0 +1,98 @@
+package s3event
+
+import (
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"slices"
+	"testing"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/purge"
+)
+
+func ofS3(kind, fields string) string {
+	return fmt.Sprintf(`{"eventName":%q,"s3":{"bucket":{"name":"acme"},"object":{%s}}}`, kind, fields)
+}
+
+func ofBridge(kind, fields, more string) string {
+	return fmt.Sprintf(`{"detail-type":%q,"detail":{"bucket":{"name":"acme"},"object":{%s}%s}}`, kind, fields, more)
+}
+
+func newBatch() *Batch {
+	return NewSource(nil).NewBatch(object.Views{{Name: "public", Bucket: "acme"}})
+}
+
+func purgesOf(t *testing.T, record string) []Purge {
+	t.Helper()
+	b := newBatch()
+	if err := b.Add([]json.RawMessage{[]byte(record)}); err != nil {
+		t.Fatalf("%s: %v", record, err)
+	}
+	return b.Purges
+}
+
+func TestEachReadingOfAKeyIsPurgedAndOnlyOneIsAnEvent(t *testing.T) {
+	for record, want := range map[string][]string{
+		ofS3("ObjectCreated:Put", `"key":"a"`):           {"a"},
+		ofS3("ObjectCreated:Put", `"key":"a+b"`):         {"a b", "a+b"},
+		ofS3("ObjectCreated:Put", `"key":"a+%41"`):       {"a A", "a+A", "a+%41"},
+		ofS3("ObjectCreated:Put", `"key":"100%"`):        {"100%"},
+		ofS3("ObjectCreated:Put", `"key":"%ff"`):         {"%ff"},
+		ofBridge("Object Created", `"key":"a+b"`, ""):    {"a+b", "a b"},
+		ofBridge("Object Created", `"key":"%C3%A4"`, ""): {"%C3%A4", "ä"},
+	} {
+		var got []string
+		for i, p := range purgesOf(t, record) {
+			got = append(got, p.Key.Name)
+			if (p.Details.Cause == purge.Quiet) != (i > 0) {
+				t.Errorf("%s: %+v", record, p)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", record, got, want)
+		}
+	}
+}
+
+func TestDetailsOfRecords(t *testing.T) {
+	const k, marker = `"key":"k"`, `,"deletion-type":"Delete Marker Created"`
+	created := purge.Details{Cause: purge.Created, HasSize: true, Size: 5, ETag: "e", Sequencer: "0A", Version: "v"}
+	for record, want := range map[string]purge.Details{
+		ofS3("ObjectCreated:Copy", k+`,"size":5,"eTag":"e","sequencer":"0A","versionId":"v"`):      created,
+		ofBridge("Object Created", k+`,"size":5,"etag":"e","sequencer":"0A","version-id":"v"`, ""): created,
+
+		ofS3("ObjectCreated:Put", k+`,"size":{},"eTag":[],"versionId":null`):  {Cause: purge.Created},
+		ofS3("s3:ObjectCreated:PutTagging", k+`,"size":5`):                    {},
+		ofS3("ObjectRemoved:Delete", k):                                       {Cause: purge.Removed},
+		ofS3("ObjectRemoved:Delete", k+`,"versionId":"v"`):                    {Version: "v"},
+		ofS3("LifecycleExpiration:DeleteMarkerCreated", k+`,"versionId":"v"`): {Cause: purge.Removed, Version: "v"},
+		ofBridge("Object Deleted", k+`,"version-id":"v"`, marker):             {Cause: purge.Removed, Version: "v"},
+		ofBridge("Object Deleted", k+`,"version-id":"v"`, ""):                 {Version: "v"},
+
+		`{"eventTime":"2026-01-02T03:04:05Z",` + ofS3("LifecycleTransition", k)[1:]: {Time: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)},
+	} {
+		if got := Orders(purgesOf(t, record)); len(got) != 1 || !slices.Equal(got[0].Details, []purge.Details{want}) {
+			t.Errorf("%s: got %+v, want %+v", record, got, want)
+		}
+	}
+}
+
+// No message gives an order that the council would refuse, which would hold up the other messages of its batch.
+func FuzzMessage(f *testing.F) {
+	f.Add(`{"Records":[` + ofS3("ObjectCreated:Put", `"key":"a+%41%00","size":5`) + `,{}]}`)
+	f.Add(fmt.Sprintf(`{"Type":"Notification","Message":%q}`, ofBridge("Object Deleted", `"key":"%ff"`, "")))
+	f.Fuzz(func(t *testing.T, body string) {
+		records, _ := Records([]byte(body), slog.New(slog.DiscardHandler))
+		b := newBatch()
+		if err := b.Add(records); err == nil && b.Purged+b.Duplicates+b.Ignored != len(records) {
+			t.Errorf("%d records, but %+v", len(records), b)
+		}
+		for _, o := range Orders(b.Purges) {
+			if err := o.Check(); err != nil || len(o.Details) != len(o.Scopes) {
+				t.Errorf("%+v: %v", o, err)
+			}
+		}
+	})
+}
