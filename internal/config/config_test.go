@@ -198,7 +198,9 @@ func TestEveryKeyArrives(t *testing.T) {
 		},
 		Cache:  Cache{MemoryBytes: 1 << 30, DiskBytes: 50e9, Freshness: freshness},
 		Derive: Derive{MemoryBytes: 1 << 30, Workers: 3, Queue: 7, Timeout: time.Minute},
-		Events: Events{Keep: 2 * time.Hour, DiskBytes: 1 << 20, MaxStreams: 9},
+		Events: Events{Keep: 2 * time.Hour, DiskBytes: 1 << 20, MaxStreams: 9, Queues: []Queue{
+			{URL: "https://sqs.example.test/1/a", Region: "eu-west-1", AccessKey: "a", SecretKey: "b", CAFile: "ca.pem", Warm: true},
+		}},
 		Buckets: []Bucket{
 			{
 				Name: "products", PathPrefix: "/shop/products", NameInPath: true, PlusIsSpace: true, Freshness: own,

@@ -84,6 +84,10 @@ func dropDoubles(in any) {
 			if secret, isFile := strings.CutSuffix(key, "_file"); isFile {
 				delete(in, secret)
 			}
+			if key == "credentials_file" {
+				delete(in, "access_key")
+				delete(in, "secret_key")
+			}
 			dropDoubles(value)
 		}
 	case []any:
@@ -115,6 +119,8 @@ func inner(section map[string]any, name string) map[string]any {
 			child["match"] = "*"
 		case "replicas":
 			child["name"], child["bucket"] = "r", "rb"
+		case "sqs":
+			orElse(child, map[string]any{"url": "https://sqs.example.test/1/q", "access_key": "a", "secret_key": "b"})
 		case "token_sources":
 			child["type"], child["name"] = "header", "X-Other"
 		case "keys":

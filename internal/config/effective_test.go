@@ -3,6 +3,7 @@ package config
 import (
 	"os"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -32,7 +33,13 @@ func unmasked(t *testing.T, c *Config) string {
 	for _, h := range c.Tracing.Headers {
 		tokens = append([]string{string(h.Value)}, tokens...)
 	}
-	secrets = append(secrets[:2], append(tokens, secrets[2:]...)...)
+	var queues []string
+	for _, q := range c.Events.Queues {
+		if q.Credentials.Path == "" {
+			queues = append(queues, string(q.AccessKey), string(q.SecretKey))
+		}
+	}
+	secrets = slices.Concat(secrets[:2], queues, tokens, secrets[2:])
 	text := string(c.Effective())
 	for _, secret := range secrets {
 		if secret != "" {

@@ -31,7 +31,8 @@ func (e *Events) queuesKey() keySpec {
 func (q *Queue) keys() keys {
 	givesKeys := func() bool { return q.Credentials.Path == "" }
 	return keys{
-		key("url", text(&q.URL, queueURL, "").must().live(), "https://sqs.eu-central-1.amazonaws.com/111122223333/rookery",
+		key("url", text(&q.URL, queueURL, "").must().live(),
+			"https://sqs.eu-central-1.amazonaws.com/111122223333/rookery",
 			"A queue with [S3's notifications](purge.md#read-the-events-from-sqs). "+
 				"Requests go to the URL's host. Each cluster needs its own queue"),
 		key("region", text(&q.Region, plainText, "").as("", "that in `url`, or else `us-east-1`").live(),

@@ -59,7 +59,7 @@ func checkQueues(ctx context.Context, cfg *config.Config) (all []Finding) {
 			f.Text = status.WithCure("the queue's attributes cannot be read",
 				"check its url and region, and that the credentials have sqs:GetQueueAttributes")
 		case !hasDeadLetterRule:
-			f.Text = status.WithCure("the queue has no dead-letter rule, so unreadable messages return until they expire",
+			f.Text = status.WithCure("the queue has no dead-letter rule, so unreadable messages keep returning",
 				"give it a RedrivePolicy")
 		}
 		all = append(all, f)

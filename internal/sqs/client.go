@@ -90,7 +90,9 @@ func (c *client) receive(ctx context.Context, wait time.Duration) ([]message, er
 	}
 	all := make([]message, len(out.Messages))
 	for i, m := range out.Messages {
-		all[i] = message{id: aws.ToString(m.MessageId), receipt: aws.ToString(m.ReceiptHandle), body: aws.ToString(m.Body)}
+		all[i] = message{
+			id: aws.ToString(m.MessageId), receipt: aws.ToString(m.ReceiptHandle), body: aws.ToString(m.Body),
+		}
 		if ms, err := strconv.ParseInt(m.Attributes[string(sentAt)], 10, 64); err == nil {
 			all[i].sent = time.UnixMilli(ms)
 		}

@@ -134,7 +134,8 @@ func (s *Server) delete(q *request, fault Fault) any {
 		isValid := strings.Contains(e.ReceiptHandle, "#")
 		if !isValid || fault == Half && i%2 == 0 {
 			code := map[bool]string{true: "InternalError", false: "ReceiptHandleIsInvalid"}[isValid]
-			results["Failed"] = append(results["Failed"], map[string]any{"Id": e.ID, "Code": code, "SenderFault": !isValid})
+			results["Failed"] = append(results["Failed"],
+				map[string]any{"Id": e.ID, "Code": code, "SenderFault": !isValid})
 			continue
 		}
 		results["Successful"] = append(results["Successful"], map[string]any{"Id": e.ID})

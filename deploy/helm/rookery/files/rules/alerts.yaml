@@ -82,6 +82,20 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations: {summary: "S3 fails for bucket {{ $labels.bucket }}, replica {{ $labels.replica }}; cached objects are still served.", runbook: docs/metrics.md#rookeryoriginunhealthy}
+      - alert: RookerySQSNotPolled
+        expr: min by (job, queue) (rookery_sqs_poll_age_seconds) > 120
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "No node reads {{ $labels.queue }}, so changed objects are not purged.", runbook: docs/metrics.md#rookerysqsnotpolled}
+      - alert: RookerySQSBehind
+        expr: sum by (job, queue) (rate(rookery_sqs_message_age_seconds_sum[5m])) / sum by (job, queue) (rate(rookery_sqs_message_age_seconds_count[5m])) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "Purges from {{ $labels.queue }} are {{ $value | humanizeDuration }} late.", runbook: docs/metrics.md#rookerysqsbehind}
+      - alert: RookerySQSUnreadable
+        expr: sum by (job, queue) (increase(rookery_sqs_messages_total{outcome="unreadable"}[15m])) > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.queue }} has unreadable messages, whose objects are not purged.", runbook: docs/metrics.md#rookerysqsunreadable}
       - alert: RookeryLogLost
         expr: increase(rookery_log_lost_total[15m]) > 0 or increase(rookery_audit_lost_total[15m]) > 0
         labels: {severity: warning}
