@@ -55,7 +55,8 @@ func TestWatchCommandResumesAfterItsLastWholeMessage(t *testing.T) {
 		t.Errorf("requests %q, want %q; errors %q", requests, want, stderr)
 	}
 	rows := strings.Split(strings.TrimSpace(stdout), "\n")
-	if len(rows) != 3 || !strings.HasPrefix(rows[0], "TIME") || !slices.Equal(strings.Fields(rows[1])[:3], []string{"T1", "created", "5"}) ||
+	if len(rows) != 3 || !strings.HasPrefix(rows[0], "TIME") ||
+		!slices.Equal(strings.Fields(rows[1])[:3], []string{"T1", "created", "5"}) ||
 		!strings.Contains(rows[2], "events are missing") || strings.ContainsAny(stdout, "\x1b\u009b") {
 		t.Errorf("the table is %q", stdout)
 	}

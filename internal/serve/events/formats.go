@@ -58,13 +58,13 @@ var socketFormat = format{
 	cursor: cursorMessage,
 }
 
-// cursorMessage needs no escapes, because a cursor is base64. It spares idle streams the stack that encoding/json needs.
+// cursorMessage needs no escapes, because a cursor is base64. It spares idle streams the stack of encoding/json.
 func cursorMessage(c events.Cursor) []byte { return []byte(`{"id":"` + c + `","type":"cursor"}`) }
 
 // retry lets an EventSource reconnect after a second.
 const retry = "retry: 1000\n"
 
-// sseFormat is that of Server-Sent Events (HTML standard, §9.2). Keep-alives have a name, so onmessage gets only events.
+// sseFormat is that of Server-Sent Events (HTML standard, §9.2). Keep-alives have a name, so onmessage skips them.
 var sseFormat = format{
 	event: func(e *events.Event) []byte {
 		return []byte("id: " + string(e.ID) + "\ndata: " + string(marshal(messageOf(e))) + "\n\n")

@@ -222,7 +222,8 @@ func (s *site) send(transport string, req *http.Request) *watcher {
 	var err error
 	if transport == overSocket {
 		options := &websocket.DialOptions{HTTPClient: s.client, HTTPHeader: req.Header}
-		if w.socket, w.Response, err = websocket.Dial(s.t.Context(), req.URL.String(), options); err == nil { //nolint:bodyclose // Dial does
+		w.socket, w.Response, err = websocket.Dial(s.t.Context(), req.URL.String(), options) //nolint:bodyclose // Dial does
+		if err == nil {
 			s.t.Cleanup(w.close)
 		} else if w.Response == nil {
 			s.t.Fatal(err)
@@ -316,7 +317,8 @@ func (w *watcher) expectEnd(code websocket.StatusCode) {
 }
 
 func token(t *testing.T, subject string, expires time.Time) string {
-	text, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{"sub": subject, "exp": expires.Unix()}).SignedString([]byte(secret))
+	claims := jwt.MapClaims{"sub": subject, "exp": expires.Unix()}
+	text, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(secret))
 	must(t, err)
 	return text
 }

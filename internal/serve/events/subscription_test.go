@@ -95,7 +95,8 @@ func TestPolicyServerIsAskedAgain(t *testing.T) {
 	}))
 	t.Cleanup(opa.Close)
 	s := newSite(t, setup{recheck: 5 * time.Millisecond},
-		tokens+", authorization: {type: opa, opa_url: '"+opa.URL+"', opa_policy_path: a/allow, opa_cache_ttl_seconds: 0, opa_timeout_ms: 10000}")
+		tokens+", authorization: {type: opa, opa_url: '"+opa.URL+"', opa_policy_path: a/allow, "+
+			"opa_cache_ttl_seconds: 0, opa_timeout_ms: 10000}")
 	ann := "Bearer " + token(t, "ann", time.Now().Add(time.Hour))
 	if w := s.open(overSSE, "events&prefix=other/", "Authorization", ann); w.StatusCode != http.StatusForbidden {
 		t.Errorf("status %d", w.StatusCode)
