@@ -152,6 +152,7 @@ func (c *cluster) live(key string, written *atomic.Int64) error {
 // judge compares a follower's events with the writes, and with the order that another follower saw.
 func (f *follower) judge(got, order []watch.Message, keys []string) {
 	t := f.cluster.t
+	until(t, "the reads of "+f.name+" have ended", func() bool { return len(f.reading) == 0 })
 	missing := missingWrites(got, keys)
 	f.mu.Lock()
 	defer f.mu.Unlock()

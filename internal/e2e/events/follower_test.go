@@ -21,6 +21,7 @@ var opened = watch.Message{Type: "open"}
 type follower struct {
 	name    string
 	cluster *cluster
+	reading chan struct{} // holds a value for each read in progress
 
 	mu       sync.Mutex
 	streams  int
@@ -31,7 +32,7 @@ type follower struct {
 }
 
 func (c *cluster) newFollower(name string) *follower {
-	return &follower{name: name, cluster: c, seen: map[string]bool{}}
+	return &follower{name: name, cluster: c, reading: make(chan struct{}, 2*writers), seen: map[string]bool{}}
 }
 
 // followScript returns the follower of a client in testdata/follow.js.
@@ -73,12 +74,12 @@ func (c *cluster) followNode(n *nodes.Process) *follower {
 }
 
 func (f *follower) receive(m watch.Message) {
-	fault := f.cluster.check(m)
+	if m != opened && m.IsEvent() {
+		f.reading <- struct{}{}
+		go f.readAfter(m)
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if fault != nil {
-		f.faults = append(f.faults, fmt.Sprintf("%+v: %v", m, fault))
-	}
 	switch {
 	case m == opened:
 		f.streams++
@@ -91,11 +92,18 @@ func (f *follower) receive(m watch.Message) {
 	}
 }
 
+// readAfter runs beside the stream. A client that fell behind would find only objects whose purges ended long ago.
+func (f *follower) readAfter(m watch.Message) {
+	defer func() { <-f.reading }()
+	if err := f.cluster.check(m); err != nil {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.faults = append(f.faults, fmt.Sprintf("%+v: %v", m, err))
+	}
+}
+
 // check reads an event's object, which must be at least as new as the event.
 func (c *cluster) check(m watch.Message) error {
-	if m == opened || !m.IsEvent() {
-		return nil
-	}
 	least, err := versionOf(m)
 	if err != nil {
 		return err
