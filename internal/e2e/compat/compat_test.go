@@ -16,6 +16,7 @@ func TestCompat(t *testing.T) {
 			t.Run("cluster", l.cluster)
 			if r.number == release020.number {
 				t.Run("variants", l.variants)
+				t.Run("events", l.events)
 				t.Run("api", l.api)
 			}
 		})
