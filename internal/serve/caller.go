@@ -1,0 +1,216 @@
+package serve
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+
+	"rookery/internal/auth"
+	"rookery/internal/object"
+	"rookery/internal/s3api"
+)
+
+// IsQuery reports whether the request is for the bucket's Route.QueryResource.
+func (x *Exchange) IsQuery() bool {
+	b := x.Bucket
+	return b != nil && b.QueryResource != "" && x.requested.Name == "" && hasParameter(x.Target.Query, b.QueryResource)
+}
+
+// MethodForRules returns the method by which CORS rules judge the request: a query only reads, even with POST.
+func (x *Exchange) MethodForRules(method string) string {
+	if method == http.MethodPost && x.IsQuery() {
+		return http.MethodGet
+	}
+	return method
+}
+
+// mayBeQuery reports whether a POST is for the QueryResource of any bucket.
+func (p *policy) mayBeQuery(r *Request) bool {
+	_, query, _ := strings.Cut(r.Target, "?")
+	return r.Method == http.MethodPost && slices.ContainsFunc(p.routes.all, func(b *Bucket) bool {
+		return b.QueryResource != "" && hasParameter(query, b.QueryResource)
+	})
+}
+
+func hasParameter(query, name string) bool {
+	for p := range s3api.Parameters(query) {
+		if p.Name == name {
+			return true
+		}
+	}
+	return false
+}
+
+// RespondFrom is Respond for a body of length bytes. The Core closes the body, whether it is sent or not.
+func (x *Exchange) RespondFrom(status int, body io.ReadCloser, length int64, header ...object.Field) {
+	x.Respond(status, "", header...)
+	x.body, x.length = body, length
+}
+
+// Caller is a client for which a handler makes inner requests. Each passes the rest of the bucket's chain and its
+// observers, as if the client had sent it. It is safe for concurrent use until the handler returns.
+type Caller struct {
+	Who *auth.Identity
+
+	outer           *Exchange
+	header          Header
+	next            Handler
+	reads, onlyAsks *Bucket // the bucket with the caller's guard; the second one opens no object
+}
+
+// Caller verifies the client's credentials, and counts the request against the limits of its identity. It authorises
+// nothing. next is the rest of the chain.
+func (x *Exchange) Caller(ctx context.Context, next Handler) (*Caller, error) {
+	x.Op = s3api.Operation{Kind: s3api.HeadBucket, Right: s3api.Right{Action: auth.Buckets}}
+	who, err := x.Identify(ctx)
+	if err == nil {
+		err = x.countIdentity(who)
+	}
+	if err != nil {
+		return nil, err
+	}
+	header := &sharedHeader{header: x.Request.Header}
+	credentials := x.Request.ForGuard(x.Bucket, x.Op.Right)
+	credentials.Header = header
+	reads := *x.Bucket
+	reads.Guard = reads.Guard.OnBehalfOf(&credentials)
+	onlyAsks, state := reads, *reads.routeState
+	onlyAsks.routeState, state.reader = &state, HandlerFunc(func(_ context.Context, x *Exchange) error {
+		x.Respond(http.StatusNoContent, "")
+		return nil
+	})
+	return &Caller{Who: who, outer: x, header: innerHeader{header}, next: next, reads: &reads, onlyAsks: &onlyAsks}, nil
+}
+
+// Count counts further requests against all rate limits of the caller. Inner requests are not counted otherwise.
+func (c *Caller) Count(requests int) error {
+	x, now := c.outer, c.outer.Now()
+	t := &x.charges
+	for range requests {
+		if err := x.tooMany("", t.node.Arrive(now, t.from)); err != nil {
+			return err
+		}
+		if err := x.tooMany("bucket_", t.bucket.Arrive(now, t.from)); err != nil {
+			return err
+		}
+		if err := x.tooMany("", t.node.Identified(now, t.who)); err != nil {
+			return err
+		}
+		if err := x.tooMany("bucket_", t.bucket.Identified(now, t.who)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Path returns the escaped path at which the caller reaches an object.
+func (c *Caller) Path(name string) string {
+	path := strings.TrimSuffix(c.outer.Target.Path, "/") + "/" + name
+	return strings.ReplaceAll(s3api.Escape(path), "%2F", "/")
+}
+
+// Inner is a read in the caller's bucket.
+type Inner struct {
+	Method string // GET or HEAD
+	Name   string // "" for the bucket
+	Query  string // raw
+	// OnlyAsk ends the read of an object with a 204 as soon as it is authorised. Nothing is looked up.
+	OnlyAsk bool
+	// Body gets the body of the response.
+	Body io.Writer
+}
+
+// Reply is the response to an inner request.
+type Reply struct {
+	Status int
+	Header []object.Field // as the client would get it
+	// Name is the object's name after the handlers, which may have changed it.
+	Name string
+	// IsVariant says that the response describes a variant. IsWithheld says that the caller gets no other response.
+	IsVariant, IsWithheld bool
+}
+
+// Do makes an inner request. The error is the *s3api.Error that the client would get.
+func (c *Caller) Do(ctx context.Context, in Inner) (*Reply, error) {
+	x := c.exchange(ctx, &in)
+	err := c.serve(x, in.Name)
+	if err == nil {
+		err = x.hookResponse()
+	}
+	if err != nil {
+		x.drop()
+		x.refuse(ctx, err)
+		_ = x.Send(ctx, io.Discard) // for the observers
+		return nil, s3api.ErrorOf(ctx, err)
+	}
+	if !x.ofObject() {
+		x.Header = x.completeHeader(x.Header)
+	}
+	reply := &Reply{
+		Status: x.Status, Header: x.HeaderFields(), Name: x.Op.Name,
+		IsVariant: x.Variant.Description != "", IsWithheld: in.OnlyAsk && x.IsWithheld(),
+	}
+	if in.Body == nil {
+		in.Body = io.Discard
+	}
+	if err := x.Send(ctx, in.Body); err != nil {
+		return nil, s3api.ErrorOf(ctx, err)
+	}
+	return reply, nil
+}
+
+// exchange returns the exchange for an inner request. It is under way until Send.
+func (c *Caller) exchange(ctx context.Context, in *Inner) *Exchange {
+	o := c.outer
+	x := &Exchange{Request: o.Request, Bucket: c.reads, CORS: noCORSHooks{}, core: o.core, policy: o.policy, route: o.route}
+	if in.OnlyAsk {
+		x.Bucket = c.onlyAsks
+	}
+	r := &x.Request
+	r.Method, r.Target, r.Header, r.Body, r.BodyBytes, r.Watch = in.Method, c.Path(in.Name), c.header, nil, 0, nil
+	if in.Query != "" {
+		r.Target += "?" + in.Query
+	}
+	x.Event = Event{
+		Started: o.Now(), Method: in.Method, Bucket: o.Event.Bucket,
+		RequestID: o.Event.RequestID, Remote: o.Event.Remote, UserAgent: o.Event.UserAgent,
+	}
+	x.context.client, x.context.now = ctx, o.core.options.Now
+	o.core.inFlight.Add(1)
+	return x
+}
+
+func (c *Caller) serve(x *Exchange, name string) (err error) {
+	if x.Target, err = x.policy.parse(&x.Request, &x.Event); err != nil {
+		return err
+	}
+	x.parseOperation(name)
+	return c.next.Serve(&x.context, x)
+}
+
+// sharedHeader makes a Header safe for concurrent use.
+type sharedHeader struct {
+	mu     sync.Mutex
+	header Header
+}
+
+func (h *sharedHeader) Values(name string) []string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Clone(h.header.Values(name))
+}
+
+// innerHeader hides the fields that concern only the outer request's body and response.
+type innerHeader struct{ outer Header }
+
+func (h innerHeader) Values(name string) []string {
+	switch name {
+	case "Accept", "Accept-Encoding", "Content-Length", "Content-Type", "Range",
+		"If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-Since", "If-Range":
+		return nil
+	}
+	return h.outer.Values(name)
+}
