@@ -217,7 +217,7 @@ linters:
         handlers:
           files: ["${base-path}/internal/serve/*/*.go", "!$test"]
           list-mode: lax
-          allow: [rookery/internal/serve$, rookery/internal/events$, rookery/internal/serve/upload$, rookery/internal/serve/hooks/expr$, rookery/internal/object$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/auth/sigv4$, rookery/internal/audit$, rookery/internal/obs, rookery/internal/cache$, rookery/internal/wire$]
+          allow: [rookery/internal/serve$, rookery/internal/events$, rookery/internal/serve/events$, rookery/internal/serve/upload$, rookery/internal/serve/hooks/expr$, rookery/internal/object$, rookery/internal/s3api$, rookery/internal/auth$, rookery/internal/auth/sigv4$, rookery/internal/audit$, rookery/internal/obs, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: a handler reaches the node only through serve}]
         expressions:
           files: ["${base-path}/internal/serve/hooks/expr/*.go", "!$test"]
@@ -409,6 +409,10 @@ linters:
           files: ["$all", "!$test", "!${base-path}/internal/serve/hooks/expr/*.go"]
           list-mode: lax
           deny: [{pkg: cel.dev, desc: CEL belongs to expr}]
+        graphql-go:
+          files: ["$all", "!$test", "!${base-path}/internal/serve/graphql/*.go"]
+          list-mode: lax
+          deny: [{pkg: github.com/graph-gophers, desc: the GraphQL library belongs to serve/graphql}]
         gofakes3:
           files: ["$all", "!$test", "!${base-path}/internal/s3demo/*.go"]
           list-mode: lax

@@ -47,11 +47,6 @@ require (
 )
 
 require (
-	github.com/coder/websocket v1.8.15 // indirect
-	github.com/graph-gophers/graphql-go v1.11.1 // indirect
-)
-
-require (
 	cel.dev/cel-go v0.33.4 // indirect
 	cel.dev/expr v0.25.2 // indirect
 	github.com/Eyevinn/mp4ff v0.56.0

@@ -59,6 +59,7 @@ type Bucket struct {
 
 	Transforms map[string]Transform // by name
 	Video      Video
+	GraphQL    GraphQL
 }
 
 // OriginID identifies the bucket's objects on all nodes: buckets with equal origin IDs share their cached
@@ -162,6 +163,7 @@ func (b *Bucket) keys(c *Config) keys {
 		nested("video", b.Video.section()),
 		nested("compress", b.Compress.section()),
 		nested("transforms", transformMap(&b.Transforms)),
+		nested("graphql", b.graphQLSection()),
 	}, obsolete("buckets")...)
 }
 

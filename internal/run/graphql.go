@@ -17,7 +17,7 @@ func (n *Node) addGraphQL(r *gateway.Route, b *config.Bucket) {
 	o := graphql.Options{
 		MaxCost: b.GraphQL.MaxCost, MaxAnswer: b.GraphQL.MaxAnswer, Presets: b.Images.Presets,
 		Hold: func(ctx context.Context, bytes int64) (func(), error) { return n.node.HoldBody(ctx, bytes) },
-		Log:  n.log, Metrics: n.metrics,
+		Log:  n.log, Metrics: n.metrics, Streams: n.streams,
 	}
 	if b.GraphQL.SignURLs {
 		key := b.Auth.SignedURLs.Keys[0]

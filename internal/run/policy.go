@@ -57,6 +57,7 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 			IndexDocument: b.IndexDocument, ErrorDocument: b.ErrorDocument, PlusIsSpace: b.PlusIsSpace,
 			Variants: []serve.Middleware{compress.New(compress.Options(b.Compress))},
 		})
+		n.addGraphQL(&p.Routes[i], b)
 		if b.Events {
 			n.streams.AddTo(&p.Routes[i])
 		}

@@ -13,43 +13,6 @@ import (
 	"rookery/internal/s3api"
 )
 
-// IsQuery reports whether the request is for the bucket's Route.QueryResource.
-func (x *Exchange) IsQuery() bool {
-	b := x.Bucket
-	return b != nil && b.QueryResource != "" && x.requested.Name == "" && hasParameter(x.Target.Query, b.QueryResource)
-}
-
-// MethodForRules returns the method by which CORS rules judge the request: a query only reads, even with POST.
-func (x *Exchange) MethodForRules(method string) string {
-	if method == http.MethodPost && x.IsQuery() {
-		return http.MethodGet
-	}
-	return method
-}
-
-// mayBeQuery reports whether a POST is for the QueryResource of any bucket.
-func (p *policy) mayBeQuery(r *Request) bool {
-	_, query, _ := strings.Cut(r.Target, "?")
-	return r.Method == http.MethodPost && slices.ContainsFunc(p.routes.all, func(b *Bucket) bool {
-		return b.QueryResource != "" && hasParameter(query, b.QueryResource)
-	})
-}
-
-func hasParameter(query, name string) bool {
-	for p := range s3api.Parameters(query) {
-		if p.Name == name {
-			return true
-		}
-	}
-	return false
-}
-
-// RespondFrom is Respond for a body of length bytes. The Core closes the body, whether it is sent or not.
-func (x *Exchange) RespondFrom(status int, body io.ReadCloser, length int64, header ...object.Field) {
-	x.Respond(status, "", header...)
-	x.body, x.length = body, length
-}
-
 // Caller is a client for which a handler makes inner requests. Each passes the rest of the bucket's chain and its
 // observers, as if the client had sent it. It is safe for concurrent use until the handler returns.
 type Caller struct {
@@ -165,12 +128,14 @@ func (c *Caller) Do(ctx context.Context, in Inner) (*Reply, error) {
 // exchange returns the exchange for an inner request. It is under way until Send.
 func (c *Caller) exchange(ctx context.Context, in *Inner) *Exchange {
 	o := c.outer
-	x := &Exchange{Request: o.Request, Bucket: c.reads, CORS: noCORSHooks{}, core: o.core, policy: o.policy, route: o.route}
+	x := &Exchange{Request: o.Request, Bucket: c.reads, CORS: noCORSHooks{}}
+	x.core, x.policy, x.route = o.core, o.policy, o.route
 	if in.OnlyAsk {
 		x.Bucket = c.onlyAsks
 	}
 	r := &x.Request
 	r.Method, r.Target, r.Header, r.Body, r.BodyBytes, r.Watch = in.Method, c.Path(in.Name), c.header, nil, 0, nil
+	r.HeaderBytes, r.CanStream = 0, false
 	if in.Query != "" {
 		r.Target += "?" + in.Query
 	}

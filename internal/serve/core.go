@@ -166,7 +166,7 @@ func (x *Exchange) dispatch(ctx context.Context, name string) error {
 	switch {
 	case r.Method == http.MethodOptions:
 		return x.serveOptions(ctx)
-	case IsWrite(r.Method) && (x.Bucket == nil || !x.Bucket.Writes):
+	case IsWrite(r.Method) && (x.Bucket == nil || !x.Bucket.Writes) && !(r.Method == http.MethodPost && x.IsQuery()):
 		return s3api.ErrMethodNotAllowed
 	case x.Bucket == nil && !every.isOfS3(&x.Target):
 		return x.listBuckets(ctx)
@@ -210,7 +210,7 @@ func (p *policy) allows(r *Request) bool {
 	case http.MethodOptions:
 		return p.options || r.IsPreflight()
 	}
-	return p.writes && IsWrite(r.Method)
+	return p.writes && IsWrite(r.Method) || p.mayBeQuery(r)
 }
 
 // parse refuses methods that no bucket accepts, and parses the target.

@@ -116,6 +116,9 @@ type Route struct {
 	Middleware []Middleware
 	// StreamParameters are the names of the query parameters with which a request may get a Stream.
 	StreamParameters []string
+	// QueryResource is the sub-resource of the bucket at which a POST only reads, so it needs no Writes; "" for none.
+	// One of Middleware must answer it.
+	QueryResource string
 	// Variants are handlers for the reads of objects. They run in this order, after the client is authorised for the
 	// final name, and may set Exchange.Variant. nil elements are skipped.
 	Variants []Middleware

@@ -48,7 +48,7 @@ func (c *Rules) Middleware(next serve.Handler) serve.Handler {
 		return next
 	}
 	return serve.HandlerFunc(func(ctx context.Context, x *serve.Exchange) error {
-		x.ExtraHeader = c.appendFields(append(x.ExtraHeader, vary), &x.Request)
+		x.ExtraHeader = c.appendFields(append(x.ExtraHeader, vary), x)
 		if c.ofS3 != nil {
 			x.CORS = c.ofS3
 		}
@@ -56,13 +56,13 @@ func (c *Rules) Middleware(next serve.Handler) serve.Handler {
 	})
 }
 
-func (c *Rules) appendFields(fields []object.Field, r *serve.Request) []object.Field {
-	origin := r.List("Origin")
+func (c *Rules) appendFields(fields []object.Field, x *serve.Exchange) []object.Field {
+	origin := x.Request.List("Origin")
 	if origin == "" {
 		return fields
 	}
 	for i := range c.own {
-		if allowed, ok := c.own[i].allows(origin, r.Method); ok {
+		if allowed, ok := c.own[i].allows(origin, x.MethodForRules(x.Request.Method)); ok {
 			return append(append(fields, allowed...), c.own[i].fixed...)
 		}
 	}
@@ -93,7 +93,7 @@ var noBody = object.Field{Name: "Content-Length", Value: "0"}
 // authorisation, since browsers send no credentials with it, and looks nothing up.
 func (c *Rules) preflight(ctx context.Context, x *serve.Exchange) error {
 	r := &x.Request
-	origin, method := r.List("Origin"), r.List("Access-Control-Request-Method")
+	origin, method := r.List("Origin"), x.MethodForRules(r.List("Access-Control-Request-Method"))
 	if method == "" {
 		return errNoMethod
 	}

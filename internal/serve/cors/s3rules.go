@@ -25,7 +25,8 @@ func (s s3Rules) AddFields(ctx context.Context, x *serve.Exchange, mayRead bool)
 	if mayRead && x.Op.Err == nil && x.Op.Kind == s3api.GetObject {
 		key.Name = x.Op.Name
 	}
-	x.ExtraHeader = append(x.ExtraHeader, s(ctx, object.CORSQuery{Origin: origin, Method: x.Request.Method}, key)...)
+	q := object.CORSQuery{Origin: origin, Method: x.MethodForRules(x.Request.Method)}
+	x.ExtraHeader = append(x.ExtraHeader, s(ctx, q, key)...)
 }
 
 // BeforeWrite adds the page's origin to a write that S3's rules allow, because some stores name the fields that a page

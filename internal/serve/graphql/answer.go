@@ -23,10 +23,11 @@ const (
 	streamType   = "text/event-stream"
 )
 
-// answer is the encoded response to an operation. The one who gets it calls free after sending it.
+// answer is the encoded response to an operation. Its sender calls free afterwards.
 type answer struct {
 	json    []byte
 	hasData bool
+	errors  queryErrors
 	// refusal is set if the operation has failed for a reason that HTTP has a status for, such as a rate limit.
 	refusal *s3api.Error
 	free    func()
@@ -34,7 +35,7 @@ type answer struct {
 
 func newAnswer(r *gql.Response) *answer {
 	text, _ := json.Marshal(r) // the library has encoded the data, and errors are plain values
-	return &answer{json: text, hasData: r.Data != nil, free: func() {}}
+	return &answer{json: text, hasData: r.Data != nil, errors: r.Errors, free: func() {}}
 }
 
 // failure is an error of a field or of an operation, with the code and the status that the S3 API has for it.

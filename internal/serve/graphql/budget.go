@@ -20,10 +20,12 @@ const (
 	leastFieldBytes = 48
 	// errorBytes is the size of a field's error, apart from its message and the names in its path.
 	errorBytes = 100
-	// holdStep is the unit in which memory is reserved, and holdWithin how long a query waits for it. The wait must
-	// end, because queries that wait hold memory themselves.
-	holdStep, holdWithin = 64 << 10, time.Second
+	// holdWithin is how long a query waits for memory. The wait must end, because the query holds memory itself.
+	holdWithin = time.Second
 )
+
+// holdSteps are the amounts in which a query reserves memory. The last one repeats.
+var holdSteps = [...]int64{64 << 10, 256 << 10, 2 << 20}
 
 // budget counts what one query uses. The first limit that is exceeded ends the query. Safe for concurrent use.
 type budget struct {
@@ -34,10 +36,10 @@ type budget struct {
 	stop   context.CancelCauseFunc
 
 	answerBytes atomic.Int64
-	spare       atomic.Int64 // bytes that are reserved and not in use
 
 	mu     sync.Mutex
 	points int
+	spare  int64 // bytes that are reserved and not in use
 	held   []func()
 }
 
@@ -60,7 +62,8 @@ func (b *budget) pay(points int) error {
 		return err
 	}
 	if b.points+points > b.limits.MaxCost {
-		return b.end(limitError("CostLimitExceeded", fmt.Sprintf("The query costs more than %d points.", b.limits.MaxCost)))
+		message := fmt.Sprintf("The query costs more than %d points.", b.limits.MaxCost)
+		return b.end(limitError("CostLimitExceeded", message))
 	}
 	if err := b.count(points); err != nil {
 		return b.end(err)
@@ -72,13 +75,13 @@ func (b *budget) pay(points int) error {
 // grow counts bytes of the answer, and reserves memory for them: for the library's copy and for the final one.
 func (b *budget) grow(bytes int) error {
 	if b.answerBytes.Add(int64(bytes)) > b.limits.MaxAnswer {
-		return b.end(b.tooLarge())
+		return b.end(tooLarge(b.limits.MaxAnswer))
 	}
 	return b.hold(2 * int64(bytes))
 }
 
-func (b *budget) tooLarge() *s3api.Error {
-	return limitError("AnswerTooLarge", fmt.Sprintf("The answer would have more than %d bytes.", b.limits.MaxAnswer))
+func tooLarge(maxAnswer int64) *s3api.Error {
+	return limitError("AnswerTooLarge", fmt.Sprintf("The answer would have more than %d bytes.", maxAnswer))
 }
 
 // growByElements counts the names and short values of the fields of n objects, which the field with that name returns.
@@ -122,22 +125,19 @@ func (b *budget) fail(err error) error {
 
 // hold reserves memory until free is called.
 func (b *budget) hold(bytes int64) error {
-	if err := b.ctx.Err(); err != nil || b.spare.Add(-bytes) >= 0 {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(b.ctx, holdWithin)
-	defer cancel()
-	for missing := bytes; missing > 0; missing -= holdStep {
-		free, err := b.limits.Hold(ctx, holdStep)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for b.spare -= bytes; b.spare < 0 && b.ctx.Err() == nil; {
+		step := holdSteps[min(len(b.held), len(holdSteps)-1)]
+		ctx, cancel := context.WithTimeout(b.ctx, holdWithin)
+		free, err := b.limits.Hold(ctx, step)
+		cancel()
 		if err != nil {
 			return b.end(object.ErrBusy)
 		}
-		b.spare.Add(holdStep)
-		b.mu.Lock()
-		b.held = append(b.held, free)
-		b.mu.Unlock()
+		b.spare, b.held = b.spare+step, append(b.held, free)
 	}
-	return nil
+	return b.ctx.Err()
 }
 
 // free releases the memory of a query that has ended. It may be called again.

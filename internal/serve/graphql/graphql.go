@@ -7,6 +7,7 @@ package graphql
 import (
 	"context"
 	_ "embed"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -17,9 +18,9 @@ import (
 	gqllog "github.com/graph-gophers/graphql-go/log"
 
 	"rookery/internal/auth"
-	"rookery/internal/object"
 	"rookery/internal/s3api"
 	"rookery/internal/serve"
+	"rookery/internal/serve/events"
 )
 
 // resource is the query parameter that selects the endpoint.
@@ -49,6 +50,7 @@ type Options struct {
 	Presets   map[string]string // of the bucket's images; only the names are used
 	// Hold reserves memory, and waits for it until ctx ends.
 	Hold    func(ctx context.Context, bytes int64) (free func(), err error)
+	Streams *events.Streams
 	Log     *slog.Logger
 	Metrics *metrics.Set
 }
@@ -74,7 +76,7 @@ const (
 // Add gives a route the endpoint. Its inner requests pass all other middleware of the route.
 func Add(r *serve.Route, o Options) {
 	e := newEndpoint(r.Bucket, o)
-	r.QueryResource = resource
+	r.QueryResource, r.StreamParameters = resource, append(r.StreamParameters, resource)
 	r.Middleware = append([]serve.Middleware{e.middleware}, r.Middleware...)
 }
 
@@ -100,7 +102,7 @@ func (e *endpoint) logPanic(ctx context.Context, value any) {
 
 func (e *endpoint) middleware(next serve.Handler) serve.Handler {
 	return serve.HandlerFunc(func(ctx context.Context, x *serve.Exchange) error {
-		if !x.IsQuery() || x.Bucket.Bucket == object.Every {
+		if !x.IsQuery() {
 			return next.Serve(ctx, x)
 		}
 		x.ForcePrivate()
@@ -118,6 +120,8 @@ func (e *endpoint) serve(ctx context.Context, x *serve.Exchange, next serve.Hand
 		return s3api.ErrNotImplemented
 	case method != http.MethodGet && method != http.MethodPost:
 		return errMethod
+	case x.Request.IsUpgrade():
+		return e.upgrade(x)
 	}
 	caller, err := x.Caller(ctx, next)
 	if err != nil {
@@ -127,6 +131,22 @@ func (e *endpoint) serve(ctx context.Context, x *serve.Exchange, next serve.Hand
 	if err != nil {
 		return err
 	}
-	respond(x, e.execute(ctx, x, caller, r))
+	var a *answer
+	relay, _ := ctx.Value(relayKey{}).(*relay)
+	switch p, err := e.plan(ctx, r); {
+	case err == nil:
+		a = e.execute(ctx, x, caller, r, p)
+	case errors.Is(err, errIsSubscription) && relay != nil: // the socket subscribes
+	case errors.Is(err, errIsSubscription) && accepted(&x.Request) == streamType:
+		return e.streamEvents(ctx, x, r)
+	default:
+		a = e.rejection(err)
+	}
+	if relay != nil {
+		relay.who, relay.answer = caller.Who, a
+		x.Respond(http.StatusNoContent, "")
+		return nil
+	}
+	respond(x, a)
 	return nil
 }

@@ -54,7 +54,8 @@ func (a *listArguments) query() string {
 		first = int(*a.First.Value)
 	}
 	parameters := []object.Field{
-		{Name: "list-type", Value: "2"}, {Name: "encoding-type", Value: "url"},
+		{Name: "list-type", Value: "2"},
+		{Name: "encoding-type", Value: "url"},
 		{Name: "max-keys", Value: strconv.Itoa(first)},
 	}
 	for name, value := range map[string]*string{

@@ -22,7 +22,7 @@ type plan struct {
 	widths map[string]int
 	// fieldsLeft bounds the dry run itself, because introspection has its real lists.
 	fieldsLeft int
-	stop       context.CancelCauseFunc
+	stop       context.CancelFunc
 }
 
 const (
@@ -55,8 +55,8 @@ func (e *endpoint) plan(ctx context.Context, r *request) (p *plan, err error) {
 			p, err = nil, queryErrors{{Message: "The query is invalid."}}
 		}
 	}()
-	ctx, stop := context.WithCancelCause(context.WithoutCancel(ctx))
-	defer stop(nil)
+	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
+	defer stop()
 	p = &plan{widths: map[string]int{}, fieldsLeft: planBytes / (plannedFieldBytes + longestWord(r.Query)), stop: stop}
 	dry := e.schema.Exec(context.WithValue(ctx, plannedKey{}, &planned{plan: p}), r.Query, r.OperationName, r.Variables)
 	switch {
@@ -75,7 +75,8 @@ func (e *endpoint) plan(ctx context.Context, r *request) (p *plan, err error) {
 
 // longestWord returns a bound on the length of the names in a query.
 func longestWord(query string) (longest int) {
-	for word := range strings.FieldsFuncSeq(query, func(r rune) bool { return strings.ContainsRune(" \t\n,:(){}/", r) }) {
+	separates := func(r rune) bool { return strings.ContainsRune(" \t\n,:(){}/", r) }
+	for word := range strings.FieldsFuncSeq(query, separates) {
 		longest = max(longest, len(word))
 	}
 	return longest
@@ -97,8 +98,10 @@ func (f *planned) add(name string) *planned {
 	defer p.mu.Unlock()
 	f.fields++
 	p.widths[f.name] = max(p.widths[f.name], f.fields)
-	if p.fieldsLeft--; p.fieldsLeft < 0 {
-		p.stop(errTooComplex)
+	// The library accepts introspection on every type. In a list it would be repeated for each object.
+	isMisplaced := f.name != "" && (name == "__schema" || name == "__type")
+	if p.fieldsLeft--; p.fieldsLeft < 0 || isMisplaced {
+		p.stop()
 	}
 	return &planned{plan: p, name: name}
 }

@@ -56,7 +56,7 @@ func (e *endpoint) execute(ctx context.Context, x *serve.Exchange, caller *serve
 	if ctx.Err() == nil {
 		a := newAnswer(response)
 		if int64(len(a.json)) > e.MaxAnswer { // the budget leaves out introspection, which the plan has bounded
-			stop(q.tooLarge())
+			stop(tooLarge(e.MaxAnswer))
 		} else if q.hold(int64(len(a.json))-2*q.answerBytes.Load()) == nil {
 			e.results[resultOf(response)].Inc()
 			a.free = q.free

@@ -1,0 +1,3 @@
+// Package graphql tests the GraphQL endpoint of a running node: against the S3 API's answers, past each limit, and with
+// npm's clients (make test-graphql).
+package graphql
