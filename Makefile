@@ -160,6 +160,11 @@ test-events: build ## Follow events with mc, Chromium and npm's ws while nodes a
 	ws=$$(.ci/ws) && browser=$$(command -v chromium) && ROOKERY_WS=$$ws ROOKERY_BROWSER=$$browser ROOKERY_MC='$(CURDIR)/.tools/mc' \
 		ROOKERY_EVENTS='$(CURDIR)/bin/rookery' CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 15m -v ./internal/e2e/events $(value TESTARGS)
 
+.PHONY: test-graphql
+test-graphql: ## Test GraphQL with npm's graphql-http, graphql-ws and graphql-sse (needs npm)
+	modules=$$(.ci/graphql-js) && ROOKERY_GRAPHQL_JS=$$modules CGO_ENABLED=0 \
+		$(GOTEST) -count=1 -timeout 10m -v $(value TESTARGS) ./internal/e2e/graphql
+
 .PHONY: test-fronts
 test-fronts: ## Test behind Debian's nginx, haproxy and varnish
 	ROOKERY_FRONTS=1 CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run 'Front|ThroughProxies|FromHAProxy' ./internal/e2e/inprocess ./internal/e2e/hooks

@@ -147,6 +147,7 @@ buckets:
     name_in_path: false
     s3_cors: true
     events: true
+    graphql: {enabled: true, max_cost: 50, max_answer: 1MiB, sign_urls: false}
     hooks:
       request:
         - {match: "old/*", when: "host != 'a'", redirect: "'/new/' + key", status: 308}
@@ -245,7 +246,7 @@ func TestEveryKeyArrives(t *testing.T) {
 			{
 				Name: "rest", PathPrefix: "/", IndexDocument: "index.html", ErrorDocument: "errors/404.html",
 				S3CORS: true, Freshness: freshness, TagHeaders: []string{},
-				Events: true,
+				Events: true, GraphQL: GraphQL{Enabled: true, MaxCost: 50, MaxAnswer: 1 << 20},
 				Hooks: Hooks{
 					Request: []RequestHook{
 						{Match: "old/*", When: "host != 'a'", Redirect: "'/new/' + key", Status: 308},

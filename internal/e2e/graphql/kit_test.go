@@ -278,6 +278,5 @@ func (r *reply) statusOf(field string) int {
 
 func (w *world) reload() {
 	w.t.Helper()
-	_, err := w.node.Reload(w.t.Context())
-	must(w.t, err)
+	must(w.t, w.node.Reload(w.t.Context()))
 }
