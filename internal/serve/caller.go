@@ -4,9 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
-	"slices"
 	"strings"
-	"sync"
 
 	"rookery/internal/auth"
 	"rookery/internal/object"
@@ -35,9 +33,8 @@ func (x *Exchange) Caller(ctx context.Context, next Handler) (*Caller, error) {
 	if err != nil {
 		return nil, err
 	}
-	header := &sharedHeader{header: x.Request.Header}
+	header := innerHeader{x.Request.Header}
 	credentials := x.Request.ForGuard(x.Bucket, x.Op.Right)
-	credentials.Header = header
 	reads := *x.Bucket
 	reads.Guard = reads.Guard.OnBehalfOf(&credentials)
 	onlyAsks, state := reads, *reads.routeState
@@ -45,7 +42,7 @@ func (x *Exchange) Caller(ctx context.Context, next Handler) (*Caller, error) {
 		x.Respond(http.StatusNoContent, "")
 		return nil
 	})
-	return &Caller{Who: who, outer: x, header: innerHeader{header}, next: next, reads: &reads, onlyAsks: &onlyAsks}, nil
+	return &Caller{Who: who, outer: x, header: header, next: next, reads: &reads, onlyAsks: &onlyAsks}, nil
 }
 
 // Count counts further requests against all rate limits of the caller. Inner requests are not counted otherwise.
@@ -154,18 +151,6 @@ func (c *Caller) serve(x *Exchange, name string) (err error) {
 	}
 	x.parseOperation(name)
 	return c.next.Serve(&x.context, x)
-}
-
-// sharedHeader makes a Header safe for concurrent use.
-type sharedHeader struct {
-	mu     sync.Mutex
-	header Header
-}
-
-func (h *sharedHeader) Values(name string) []string {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return slices.Clone(h.header.Values(name))
 }
 
 // innerHeader hides the fields that concern only the outer request's body and response.

@@ -153,3 +153,5 @@ buckets:
       enabled: false
     compress:
       enabled: false
+    graphql:
+      enabled: false

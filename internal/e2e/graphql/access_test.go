@@ -111,7 +111,7 @@ func TestObjectAgreesWithTheS3API(t *testing.T) {
 	for name, client := range clients {
 		for _, key := range []string{
 			"users/ann/a.png", "users/ann/b +%é?&.png", "users/ann/alias", "users/ann/missing", "users/bob/a.png",
-			"users/ann/hidden", "users/ann/hidden-missing", "users/ann/embargoed", "users/ann/" + strings.Repeat("x", 1100),
+			"users/ann/hidden", "users/ann/hidden-missing", "users/ann/embargoed",
 		} {
 			want, status, tagsStatus := w.fromS3API(key, client)
 			r := w.query(fmt.Sprintf("{object(key:%q){%s}}", key, allFields), client)
@@ -126,9 +126,12 @@ func TestObjectAgreesWithTheS3API(t *testing.T) {
 			}
 		}
 	}
-	if seen[200] == 0 || seen[400] == 0 || seen[403] == 0 || seen[404] == 0 {
+	if seen[200] == 0 || seen[403] == 0 || seen[404] == 0 {
 		t.Errorf("the statuses were %v", seen)
 	}
+	long := "users/ann/" + strings.Repeat("x", 1100)
+	w.do("GET", pathOf(long), "", clients["ann"]).is(400, "KeyTooLong")
+	w.query(`{object(key:"`+long+`"){size}}`, clients["ann"]).is(200, "KeyTooLong")
 	w.awaitAudit(`"denied"`, `"users/bob/a.png"`, `"ann"`)
 	w.query(`{objects(prefix:"users/ann/audited"){next}}`, clients["ann"])
 	w.awaitAudit(`"list"`, `"users/ann/audited"`, `"ann"`)
@@ -231,7 +234,7 @@ func TestWatermarksAndPresets(t *testing.T) {
     images:
       enabled: true
       presets: {thumb: {w: 32}}
-      watermarks: [{match: "users/ann/marked*", marks: [{type: text, text: MINE, font_size: 12}]}]`)
+      watermarks: [{match: "users/ann/marked*", marks: [{type: text, text: MINE, position: center, font_size: 12}]}]`+auditLog)
 	for _, key := range []string{"users/ann/free", "users/ann/marked"} {
 		w.put(key, string(imagetest.PNG(imagetest.Solid(64, 48, imagetest.Blue))), s3test.Meta{Header: http.Header{"Content-Type": {"image/png"}}})
 	}

@@ -49,7 +49,7 @@ func TestPages(t *testing.T) {
 }
 
 func TestNewerVersionOfTheHeadReplacesThatOfTheList(t *testing.T) {
-	w := start(t, open+"\n    cache: {lists: 1h}")
+	w := start(t, open+"\n    cache: {lists: 5m}")
 	w.put("a", "old", s3test.Meta{})
 	w.query(`{objects{nodes{size}}}`).is(200, `"size":3`)
 	etag := w.put("a", "newer", s3test.Meta{LastModified: time.Now()})

@@ -89,8 +89,8 @@ func (b *budget) growByElements(field string, n int) error {
 	return b.grow(n * b.plan.widths[field] * max(leastFieldBytes, b.plan.nameBytes+len(`"":"2006-01-02T15:04:05Z",`)))
 }
 
-// text counts a string of the answer, and returns it. If that exceeds a limit, the answer is dropped anyway.
-func (b *budget) text(s string) string {
+// encodedBytes returns the size of a string in JSON.
+func encodedBytes(s string) int {
 	size := len(s) + len(`"",`)
 	for _, c := range []byte(s) {
 		switch {
@@ -100,7 +100,12 @@ func (b *budget) text(s string) string {
 			size++
 		}
 	}
-	if b.grow(size) != nil {
+	return size
+}
+
+// text counts a string of the answer, and returns it. If that exceeds a limit, the answer is dropped anyway.
+func (b *budget) text(s string) string {
+	if b.grow(encodedBytes(s)) != nil {
 		return ""
 	}
 	return s

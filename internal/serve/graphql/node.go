@@ -112,31 +112,18 @@ func (n *node) pairs(field string, pairs []pair) (*[]pairResolver, error) {
 	if n.q == nil {
 		return &[]pairResolver{{}}, nil
 	}
-	if err := n.q.growByElements(field, len(pairs)); err != nil {
-		return nil, err
-	}
-	all := make([]pairResolver, len(pairs))
+	all, textBytes := make([]pairResolver, len(pairs)), 0
 	for i, p := range pairs {
-		all[i] = pairResolver{n.q, p}
+		all[i], textBytes = pairResolver{p}, textBytes+max(encodedBytes(p.Key), encodedBytes(p.Value))
 	}
-	return &all, nil
+	return &all, errors.Join(n.q.growByElements(field, len(pairs)), n.q.grow(textBytes*n.q.plan.widths[field]))
 }
 
 // pairResolver resolves the type Pair.
-type pairResolver struct {
-	q    *query // nil in a dry run
-	pair pair
-}
+type pairResolver struct{ pair pair }
 
-func (p pairResolver) Name() string  { return p.text(p.pair.Key) }
-func (p pairResolver) Value() string { return p.text(p.pair.Value) }
-
-func (p pairResolver) text(s string) string {
-	if p.q == nil {
-		return ""
-	}
-	return p.q.text(s)
-}
+func (p pairResolver) Name() string  { return p.pair.Key }
+func (p pairResolver) Value() string { return p.pair.Value }
 
 // int64Scalar is the scalar Int64, because GraphQL's Int has 32 bits.
 type int64Scalar int64

@@ -2,6 +2,7 @@ package graphql
 
 import (
 	"context"
+	"errors"
 	"net/url"
 	"strconv"
 
@@ -84,7 +85,10 @@ func (*root) Objects(ctx context.Context, args listArguments) (*page, error) {
 	if err != nil {
 		return nil, p.q.fail(err)
 	}
-	return p, p.q.growByElements("objects", 1)
+	if gql.HasSelectedField(ctx, "nodes") {
+		err = p.q.growByElements("nodes", len(p.listing.Contents))
+	}
+	return p, errors.Join(err, p.q.growByElements("objects", 1))
 }
 
 // page resolves the type Page.
@@ -97,9 +101,6 @@ func (p *page) Nodes(ctx context.Context) ([]*node, error) {
 	q, entries := p.q, p.listing.Contents
 	if q == nil {
 		return []*node{{}}, nil
-	}
-	if err := q.growByElements("nodes", len(entries)); err != nil {
-		return nil, err
 	}
 	nodes, hasHead := make([]*node, len(entries)), selectsHead(ctx)
 	for i := range entries {

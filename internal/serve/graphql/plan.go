@@ -86,7 +86,9 @@ func longestWord(query string) (longest int) {
 type planned struct {
 	plan   *plan
 	name   string
-	fields int // in its selection so far
+	parent *planned
+	// fields counts those in its selection, and ofNodes those in all selections of nodes in it.
+	fields, ofNodes int
 }
 
 type plannedKey struct{}
@@ -96,14 +98,18 @@ func (f *planned) add(name string) *planned {
 	p := f.plan
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	f.fields++
-	p.widths[f.name] = max(p.widths[f.name], f.fields)
+	count := &f.fields
+	if f.name == "nodes" { // all aliases of one page count together
+		count = &f.parent.ofNodes
+	}
+	*count++
+	p.widths[f.name] = max(p.widths[f.name], *count)
 	// The library accepts introspection on every type. In a list it would be repeated for each object.
 	isMisplaced := f.name != "" && (name == "__schema" || name == "__type")
 	if p.fieldsLeft--; p.fieldsLeft < 0 || isMisplaced {
 		p.stop()
 	}
-	return &planned{plan: p, name: name}
+	return &planned{plan: p, name: name, parent: f}
 }
 
 // fieldCounter is the library's tracer, which is its only hook for all fields, __typename and introspection included.

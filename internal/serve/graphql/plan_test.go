@@ -17,7 +17,7 @@ func TestPlanCountsAliasesAndFragments(t *testing.T) {
 	p, err := testEndpoint(t).plan(t.Context(), &request{Query: `
 		{ objects { few: nodes { key } nodes { ...f key __typename tags { a: name b: name } } } }
 		fragment f on Object { key aVeryLongAlias: size }`})
-	if err != nil || p.widths["nodes"] != 4 || p.widths["tags"] != 2 || p.nameBytes != len("aVeryLongAlias") {
+	if err != nil || p.widths["nodes"] != 5 || p.widths["tags"] != 2 || p.nameBytes != len("aVeryLongAlias") {
 		t.Errorf("%+v, %v", p, err)
 	}
 }
