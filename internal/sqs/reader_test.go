@@ -98,8 +98,8 @@ func TestBackOffGrowsAndEnds(t *testing.T) {
 	w.start()
 	w.await("a poll after the failures", func() bool { return w.Requests(receive) == 12 })
 	pauses := locked(w, &w.pauses)
-	for i, ms := range []time.Duration{250, 500, 1000, 2000, 4000, 8000, 16000, 20000, 20000, 250} {
-		if most := ms * time.Millisecond; pauses[i] < most/2 || pauses[i] > most {
+	for i, ms := range []int{250, 500, 1000, 2000, 4000, 8000, 16000, 20000, 20000, 250} {
+		if most := time.Duration(ms) * time.Millisecond; pauses[i] < most/2 || pauses[i] > most {
 			t.Errorf("pause %d is %v", i, pauses[i])
 		}
 	}
