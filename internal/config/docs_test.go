@@ -204,8 +204,19 @@ func completeHooks(bucket map[string]any) {
 	}
 }
 
+// completeGraphQL adds the keys that graphql requires.
+func completeGraphQL(bucket map[string]any) {
+	if graphQL, ok := bucket["graphql"].(map[string]any); ok {
+		graphQL["enabled"] = true
+		if graphQL["sign_urls"] != nil {
+			inner(inner(bucket, "auth"), "signed_urls")
+		}
+	}
+}
+
 // completeDerived adds the required keys of images and compress.
 func completeDerived(bucket map[string]any) {
+	completeGraphQL(bucket)
 	if video, ok := bucket["video"].(map[string]any); ok {
 		video["enabled"] = true
 		if renditions, ok := video["renditions"].([]any); ok {
@@ -343,7 +354,7 @@ var yamlBlock = regexp.MustCompile("(?ms)^```yaml\n(.*?)^```$")
 func TestExamplesInDocsLoad(t *testing.T) {
 	for path, want := range map[string]int{
 		manual: 3, "../../README.md": 1, "../../docs/access.md": 1, "../../docs/audit.md": 1, "../../docs/throttling.md": 1,
-		"../../docs/images.md": 3, "../../docs/compression.md": 1,
+		"../../docs/images.md": 3, "../../docs/compression.md": 1, "../../docs/graphql.md": 2,
 	} {
 		blocks := yamlBlock.FindAllStringSubmatch(readText(t, path), -1)
 		if len(blocks) < want {
