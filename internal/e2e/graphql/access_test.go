@@ -66,7 +66,9 @@ func startGuarded(t *testing.T) *world {
 	}))
 	t.Cleanup(opa.Close)
 	w := start(t, guarded+"\n    authorization: {type: opa, opa_url: "+opa.URL+", opa_policy_path: rookery/allow}"+auditLog)
-	for _, key := range []string{"users/ann/a.png", "users/ann/b +%é?&.png", "users/ann/hidden", "users/ann/embargoed", "users/bob/a.png"} {
+	for _, key := range []string{
+		"users/ann/a.png", "users/ann/b +%é?&.png", "users/ann/hidden", "users/ann/embargoed", "users/bob/a.png",
+	} {
 		w.putPicture(key)
 	}
 	return w
@@ -236,7 +238,8 @@ func TestWatermarksAndPresets(t *testing.T) {
       presets: {thumb: {w: 32}}
       watermarks: [{match: "users/ann/marked*", marks: [{type: text, text: MINE, position: center, font_size: 12}]}]`+auditLog)
 	for _, key := range []string{"users/ann/free", "users/ann/marked"} {
-		w.put(key, string(imagetest.PNG(imagetest.Solid(64, 48, imagetest.Blue))), s3test.Meta{Header: http.Header{"Content-Type": {"image/png"}}})
+		picture := imagetest.PNG(imagetest.Solid(64, 48, imagetest.Blue))
+		w.put(key, string(picture), s3test.Meta{Header: http.Header{"Content-Type": {"image/png"}}})
 	}
 	ann := clients["ann"]
 	thumb := w.do("GET", w.urlOf("users/ann/free", `(preset:"thumb")`, ann).RequestURI(), "").is(200)

@@ -117,13 +117,17 @@ func TestQueriesPastEachLimitAreRefusedInLittleMemory(t *testing.T) {
 		query, want string
 		atS3        int // the most requests
 	}{
-		"length":           {"{" + strings.Repeat(" ", 17<<10) + "__typename}", "query length", 0},
-		"body":             {strings.Repeat(" ", 70<<10), "EntityTooLarge", 0},
-		"depth":            {"{__schema{types{" + strings.Repeat("ofType{", 15) + "name" + strings.Repeat("}", 18), "max depth", 0},
-		"selections":       {"{" + repeat(501, "a#:__typename") + "}", "too many selections", 0},
-		"nested fragments": {"{...f0}" + repeat(40, "fragment f# on Query{...f^ ...f^}") + "fragment f40 on Query{__typename}", "too many selections", 0},
-		"overlaps":         {"{" + repeat(1400, "__typename") + "}", "verlap", 0},
-		"variables":        {repeat(500, "{...f}") + "fragment f on Query{object(key:[" + repeat(2000, "$a") + "]){key}}", "QueryTooComplex", 0},
+		"length":     {"{" + strings.Repeat(" ", 17<<10) + "__typename}", "query length", 0},
+		"body":       {strings.Repeat(" ", 70<<10), "EntityTooLarge", 0},
+		"depth":      {"{__schema{types{" + strings.Repeat("ofType{", 15) + "name" + strings.Repeat("}", 18), "max depth", 0},
+		"selections": {"{" + repeat(501, "a#:__typename") + "}", "too many selections", 0},
+		"nested fragments": {
+			"{...f0}" + repeat(40, "fragment f# on Query{...f^ ...f^}") + "fragment f40 on Query{__typename}", "too many selections", 0,
+		},
+		"overlaps": {"{" + repeat(1400, "__typename") + "}", "verlap", 0},
+		"variables": {
+			repeat(500, "{...f}") + "fragment f on Query{object(key:[" + repeat(2000, "$a") + "]){key}}", "QueryTooComplex", 0,
+		},
 		"introspection": {
 			"{__schema{types{" + strings.Repeat(types, 3) + repeat(240, "a#:name") + strings.Repeat("}", 12) +
 				"fields{" + repeat(240, "b#:name") + "}}}}", "QueryTooComplex", 0,
