@@ -35,7 +35,7 @@ func defineFlags(set *flag.FlagSet, o *options) {
 	harness.BinaryFlag(set, &o.binary)
 	set.StringVar(&o.only, "only", "", "measure only `memory` or delay")
 	set.IntVar(&o.idle, "idle", 5000, "idle streams")
-	set.DurationVar(&o.idleFor, "idle-for", 70*time.Second, "how long they stay open; their right is checked each minute")
+	set.DurationVar(&o.idleFor, "idle-for", 70*time.Second, "how long they stay open; rights are checked each minute")
 	set.IntVar(&o.streams, "streams", 1000, "streams while objects are written; a multiple of 10")
 	set.IntVar(&o.rate, "rate", 100, "writes a second")
 	set.DurationVar(&o.writeFor, "for", 30*time.Second, "how long objects are written")

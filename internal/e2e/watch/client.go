@@ -24,7 +24,7 @@ type Client struct {
 // NewClient returns a client. The caller closes the idle connections of its HTTP.
 func NewClient() *Client {
 	claims := jwt.MapClaims{"sub": "watcher", "exp": time.Now().Add(24 * time.Hour).Unix()}
-	token, _ := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(tokenSecret)) // the key fits the method
+	token, _ := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(tokenSecret)) // the key fits
 	return &Client{token, &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64, DisableCompression: true}}}
 }
 
