@@ -152,6 +152,12 @@ type unstored struct {
 	chunks     []unstoredChunk // the oldest first
 }
 
+// newUnstored takes a quarter of the memory for fetches, or up to half of it if that is less than a chunk. A chunk that
+// does not fit is freed as it completes, and its readers would start one fetch after the other.
+func newUnstored(fetchBytes int64) unstored {
+	return unstored{max: max(fetchBytes/4, min(fetchBytes/2, object.ChunkBytes))}
+}
+
 type unstoredChunk struct {
 	version versionKey
 	fill    *fill

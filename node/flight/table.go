@@ -76,7 +76,7 @@ type Table struct {
 func New(o Options) *Table {
 	return &Table{
 		node: o.Node, ctx: o.Context, store: o.Store, purges: o.Purges, gate: o.Gate, now: o.Now,
-		budget: NewBudget(o.Bytes, object.ChunkBytes), unstored: unstored{max: o.Bytes / 4}, sequences: newSequences(),
+		budget: NewBudget(o.Bytes, object.ChunkBytes), unstored: newUnstored(o.Bytes), sequences: newSequences(),
 		bodies: newHeldBodies(o.Bytes), finishBytes: o.FinishBytes,
 		fetches: make(map[versionKey][]*ChunkFetch),
 	}
