@@ -152,7 +152,7 @@ func TestEveryReadIsTransformed(t *testing.T) {
 	ofSource := w.get(a, signedBy("OWNER")).equals(record).has("Cache-Control", "private").header.Get("ETag")
 	etag := w.get(a).equals(redacted).has("Cache-Control", isPublic).header.Get("ETag")
 	for _, target := range []string{
-		a + "?versionId=v1", a + "?lang=de", a + "?transform=redact", a + "?w=10", a + "?hls", a + "?poster=1",
+		a + "?versionId=v1", a + "?lang=de", a + "?transform=redact", a + "?w=10",
 		"/files/%73ecret%2Fa.txt", "/files/secret/", "/files/alias/a.txt", "/files/app/missing",
 	} {
 		w.get(target, header("Accept-Encoding", "gzip, br")).equals(redacted)
@@ -179,6 +179,8 @@ func TestOtherWaysToATransformedObjectAreRefused(t *testing.T) {
 	const a = "/files/secret/a.txt"
 	w.get(a + "?transform=hasty").hides(403)
 	w.get(a + "?transform=redact&lang=de").hides(403)
+	w.get(a + "?hls").hides(403)
+	w.get(a + "?poster=1").hides(403)
 	w.get(a + "?partNumber=1").hides(400)
 	w.get("/files/missing").hides(404, "NoSuchKey") // the error document is withheld
 	attributes := header("X-Amz-Object-Attributes", "Checksum")
