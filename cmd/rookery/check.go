@@ -63,7 +63,8 @@ func checkFFmpeg(ctx context.Context, cfg *config.Config, stderr io.Writer) erro
 		}
 	}
 	if err != nil {
-		terminal.Fprintf(stderr, "bucket %s: warning: posters need ffmpeg: %s\n", cfg.Buckets[withVideo].Name, err.Error())
+		name := cfg.Buckets[withVideo].Name
+		terminal.Fprintf(stderr, "bucket %s: warning: posters need ffmpeg: %s\n", name, err.Error())
 	}
 	return nil
 }

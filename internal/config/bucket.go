@@ -156,6 +156,12 @@ func (b *Bucket) keys(c *Config) keys {
 			word[bool]{"reads", true}).shownIf(func() bool { return b.AuditReads }), "denied",
 			"`reads`: the audit log has every read of the bucket, not only refused ones"),
 		nested("ip_filter", part(b.IPFilter.keys())),
+	}, b.featureKeys()...)
+}
+
+// featureKeys are the keys of the features that plug into the bucket's chain.
+func (b *Bucket) featureKeys() keys {
+	return append(keys{
 		key("events", boolean(&b.Events, false), "true",
 			"Clients with the right to list may follow the bucket's changes as a stream of events"),
 		nested("hooks", b.hooksSection()),

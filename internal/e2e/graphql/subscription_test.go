@@ -35,7 +35,7 @@ const annsChanges = `subscription($p: String = "users/ann/"){changes(prefix:$p, 
 func (w *world) events(query string, client option) (next func() string) {
 	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
 	r := w.request("POST", "/photos?graphql", bodyOf(query), header("Accept", "text/event-stream"), client)
-	res, err := http.DefaultTransport.RoundTrip(r.WithContext(ctx)) //nolint:bodyclose // cancel does
+	res, err := http.DefaultTransport.RoundTrip(r.WithContext(ctx))
 	w.t.Cleanup(cancel)
 	must(w.t, err)
 	lines, isFirst := bufio.NewScanner(res.Body), true
@@ -89,7 +89,7 @@ type socket struct {
 
 func (w *world) dial(origin string) (s *socket, status int) {
 	options := &websocket.DialOptions{Subprotocols: []string{"graphql-transport-ws"}, HTTPHeader: http.Header{"Origin": {origin}}}
-	conn, res, err := websocket.Dial(w.t.Context(), w.url+"/photos?graphql", options) //nolint:bodyclose // Dial does
+	conn, res, err := websocket.Dial(w.t.Context(), w.url+"/photos?graphql", options)
 	if err == nil {
 		w.t.Cleanup(func() { _ = conn.CloseNow() })
 	}

@@ -62,8 +62,9 @@ func TestAVariantHasRangesAndConditions(t *testing.T) {
 		t.Fatal(whole)
 	}
 	for i := range c.nodes {
-		if r := c.get(i, target, "Range", "bytes=1000-1999"); r.status != http.StatusPartialContent || !bytes.Equal(r.body, whole.body[1000:2000]) {
-			t.Errorf("a range: %v", r)
+		part := c.get(i, target, "Range", "bytes=1000-1999")
+		if part.status != http.StatusPartialContent || !bytes.Equal(part.body, whole.body[1000:2000]) {
+			t.Errorf("a range: %v", part)
 		}
 		if r := c.get(i, target, "If-None-Match", etag); r.status != http.StatusNotModified {
 			t.Errorf("If-None-Match: %v", r)

@@ -222,7 +222,7 @@ func (s *site) send(transport string, req *http.Request) *watcher {
 	var err error
 	if transport == overSocket {
 		options := &websocket.DialOptions{HTTPClient: s.client, HTTPHeader: req.Header}
-		w.socket, w.Response, err = websocket.Dial(s.t.Context(), req.URL.String(), options) //nolint:bodyclose // Dial does
+		w.socket, w.Response, err = websocket.Dial(s.t.Context(), req.URL.String(), options)
 		if err == nil {
 			s.t.Cleanup(w.close)
 		} else if w.Response == nil {
@@ -233,7 +233,7 @@ func (s *site) send(transport string, req *http.Request) *watcher {
 	if transport == overSSE {
 		req.Header.Set("Accept", "text/event-stream")
 	}
-	w.Response, err = s.client.Do(req) //nolint:bodyclose // close does
+	w.Response, err = s.client.Do(req)
 	must(s.t, err)
 	w.body = bufio.NewReader(w.Body)
 	s.t.Cleanup(w.close)
@@ -308,7 +308,7 @@ func (w *watcher) expectEnd(code websocket.StatusCode) {
 		text, err := w.read()
 		switch {
 		case err == nil && bytes.Contains(text, []byte(`"cursor"`)):
-		case w.socket != nil && websocket.CloseStatus(err) == code, w.socket == nil && err == io.EOF: //nolint:errorlint // not wrapped
+		case w.socket != nil && websocket.CloseStatus(err) == code, w.socket == nil && err == io.EOF:
 			return
 		default:
 			w.t.Fatalf("got %q and %v, want the end", text, err)
