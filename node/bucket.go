@@ -27,6 +27,8 @@ type Bucket struct {
 	StaleWithoutLease bool
 	// Lists is how long a list of names is cached; 0 means not at all.
 	Lists time.Duration
+	// Tier is asked before S3, and gets the objects that S3 sends; nil for none.
+	Tier Tier
 }
 
 // Retry is a bucket's policy for requests to S3 that failed temporarily.
