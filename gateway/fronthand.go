@@ -49,9 +49,7 @@ func (c *replayedConn) Read(p []byte) (int, error) {
 	if len(c.read) == 0 {
 		return c.tcpConn.Read(p)
 	}
-	n := copy(p, c.read)
-	c.read = c.read[n:]
-	return n, nil
+	return take(p, &c.read), nil
 }
 
 // replayedTLS is a replayedConn over TLS. It embeds *tls.Conn so that net/http finds its
@@ -65,7 +63,15 @@ func (c *replayedTLS) Read(p []byte) (int, error) {
 	if len(c.read) == 0 {
 		return c.Conn.Read(p)
 	}
-	n := copy(p, c.read)
-	c.read = c.read[n:]
-	return n, nil
+	return take(p, &c.read), nil
+}
+
+// take moves bytes from the start of read to p. It lets go of their memory with the last one, because the connection
+// may last for days.
+func take(p []byte, read *[]byte) int {
+	n := copy(p, *read)
+	if *read = (*read)[n:]; len(*read) == 0 {
+		*read = nil
+	}
+	return n
 }

@@ -12,8 +12,11 @@ import (
 	"github.com/coder/websocket"
 )
 
-// socketBuffer is the size of a WebSocket's two buffers. It holds a usual event; longer messages bypass it.
-const socketBuffer = 512
+// The sizes of a WebSocket's buffers. Longer messages bypass them.
+const (
+	socketReadBytes  = 128 // holds a usual ping
+	socketWriteBytes = 512 // holds a usual event
+)
 
 // upgrade answers the handshake of a WebSocket, and runs the stream in a new goroutine.
 func (s *stream) upgrade(w http.ResponseWriter, r *http.Request) {
@@ -49,10 +52,10 @@ func (h *handshake) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 		return nil, nil, err
 	}
 	early, _ := large.Peek(large.Reader.Buffered()) // buffered bytes cannot fail
-	small := bufio.NewReaderSize(bytes.NewReader(early), max(len(early), socketBuffer))
+	small := bufio.NewReaderSize(bytes.NewReader(early), max(len(early), socketReadBytes))
 	_, _ = small.Peek(len(early)) // Accept keeps the buffered bytes, and then reads from conn
 	h.conn = conn
-	return promptConn{conn}, bufio.NewReadWriter(small, bufio.NewWriterSize(conn, socketBuffer)), nil
+	return promptConn{conn}, bufio.NewReadWriter(small, bufio.NewWriterSize(conn, socketWriteBytes)), nil
 }
 
 // promptConn is a connection that closes within closeWait.
