@@ -271,6 +271,11 @@ linters:
           list-mode: lax
           allow: [rookery/admin/page$, rookery/internal/s3event$, rookery/internal/history$, rookery/internal/object$, rookery/node$, rookery/cluster$, rookery/internal/council$, rookery/internal/purge$, rookery/internal/auth$, rookery/internal/audit$, rookery/internal/savings$, rookery/internal/forecast$, rookery/internal/hottest$, rookery/internal/prewarm$, rookery/internal/obs, rookery/internal/savedtext, rookery/internal/duration$, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: "admin knows node, cluster, council, purge, auth, audit, savings, forecast, history, hottest, prewarm, s3event and object"}]
+        acme:
+          files: ["${base-path}/internal/acme/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/mesh$, rookery/internal/netguard$, rookery/internal/savedtext$]
+          deny: [{pkg: rookery, desc: "acme knows mesh, netguard and savedtext"}]
         sqs:
           files: ["${base-path}/internal/sqs/*.go", "!$test"]
           list-mode: lax

@@ -40,8 +40,9 @@ require (
 	go.opentelemetry.io/otel/trace v1.47.0
 	go.opentelemetry.io/proto/otlp v1.11.0
 	go.uber.org/goleak v1.3.0
+	golang.org/x/crypto v0.60.0
 	golang.org/x/crypto/x509roots/fallback v0.0.0-20261202032733-168022f7de66
-	golang.org/x/net v0.61.0
+	golang.org/x/net v0.63.0
 	golang.org/x/time v0.16.0
 	pgregory.net/rapid v1.3.0
 )
