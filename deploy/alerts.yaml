@@ -39,6 +39,11 @@ groups:
         expr: 'label_replace({__name__=~"rookery_(server|admin|peer)_certificate_expiry_seconds"}, "certificate", "$1", "__name__", "[a-z]+_([a-z]+)_.+") < 7 * 86400'
         labels: {severity: warning}
         annotations: {summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.", runbook: docs/metrics.md#rookerycertificateexpires}
+      - alert: RookeryCertificateNotIssued
+        expr: rookery_acme_order_due == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} needs a new certificate, and has got none from the CA.", runbook: docs/metrics.md#rookerycertificatenotissued}
       - alert: RookeryDiskFull
         expr: rookery_disk_full == 1
         for: 10m

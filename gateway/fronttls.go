@@ -92,10 +92,13 @@ func (c *frontConn) handshake() connAction {
 	}
 	c.reads.extend(time.Now(), c.front.timeouts.Header)
 	c.Conn, c.secure = secure, &secureConn{secure, under, &c.front.bundles}
-	if secure.ConnectionState().NegotiatedProtocol == "h2" {
+	switch secure.ConnectionState().NegotiatedProtocol {
+	case "h2":
 		return handOn
+	case "", "http/1.1", "http/1.0":
+		return readOn
 	}
-	return readOn
+	return endHere // not HTTP, such as a CA's challenge
 }
 
 // refuseHandshake sends an explanation to a client that speaks plain HTTP, as net/http does.

@@ -41,6 +41,7 @@ type value struct {
 	use     string  // the key to use instead
 
 	required, reloadable bool
+	partner              string // a key that the schema requires beside this one; "" for none
 	// elsewhere is the section in which the manual describes the same key; "" if it describes this one.
 	elsewhere string
 }
@@ -55,6 +56,12 @@ func (v value) live() value {
 // must makes a key required.
 func (v value) must() value {
 	v.required = true
+	return v
+}
+
+// with makes the schema require another key of the section beside this one. Files are checked by the section's rules.
+func (v value) with(partner string) value {
+	v.partner = partner
 	return v
 }
 

@@ -36,7 +36,7 @@ var link = regexp.MustCompile(`\[([^]]+)\]\([^)]+\)`)
 
 // schemaOf returns the schema of a section.
 func schemaOf(keys keys) schema {
-	properties, required := schema{}, []string{}
+	properties, dependencies, required := schema{}, schema{}, []string{}
 	for _, k := range keys {
 		if k.outcome == refusedKey && k.schema == nil {
 			continue
@@ -45,10 +45,16 @@ func schemaOf(keys keys) schema {
 		if k.required {
 			required = append(required, k.name)
 		}
+		if k.partner != "" {
+			dependencies[k.name] = schema{"required": []string{k.partner}}
+		}
 	}
 	all := schema{"type": []string{"object", "null"}, "properties": properties, "additionalProperties": false}
 	if len(required) > 0 {
 		all["required"] = required
+	}
+	if len(dependencies) > 0 {
+		all["dependencies"] = dependencies
 	}
 	return all
 }

@@ -127,7 +127,7 @@ func (s *Server) limitKeys() keys {
 // clientKeys say how clients connect, how their addresses are found, and what they may send.
 func (s *Server) clientKeys() keys {
 	return keys{
-		nested("tls", optional(&s.TLS, (*TLS).keys, checkPair)),
+		nested("tls", optional(&s.TLS, (*TLS).keys, checkSource, checkPair)),
 		key("proxy_protocol", networks(&s.ProxyProtocol), "[10.0.0.0/8]",
 			"Balancers whose connections begin with a header of the PROXY protocol, version 1 or 2. "+
 				"Connections without one are closed. See [the PROXY protocol](access.md#the-proxy-protocol)"),

@@ -10,19 +10,22 @@ import (
 // TLS configures TLS on the clients' listener.
 type TLS struct {
 	Cert, Key  string // PEM files; changed files are used without a restart
+	ACME       *ACME  // nil unless it replaces Cert and Key
 	MinVersion uint16 // as in crypto/tls
 }
 
 func (t *TLS) keys() keys {
 	return keys{
-		key("cert", text(&t.Cert, filePath, "").must(), "/tls/tls.crt",
+		key("cert", text(&t.Cert, filePath, "").with("key").as("", "required without `acme`"), "/tls/tls.crt",
 			"PEM file of the certificate, and its chain after it. "+
 				"With `server.tls` the port speaks TLS alone, with HTTP/2 and HTTP/1.1. "+
 				"Changed files are used within 5 s; the node logs a pair that does not fit, and does not use it"),
-		key("key", text(&t.Key, filePath, "").must(), "/tls/tls.key", "PEM file of the certificate's private key"),
+		key("key", text(&t.Key, filePath, "").with("cert").as("", "required without `acme`"), "/tls/tls.key",
+			"PEM file of the certificate's private key"),
 		key("min_version", choice(&t.MinVersion, tls.VersionTLS12,
 			word[uint16]{"1.2", tls.VersionTLS12}, word[uint16]{"1.3", tls.VersionTLS13}), `"1.3"`,
 			"The oldest version of TLS that clients may speak"),
+		nested("acme", optional(&t.ACME, (*ACME).keys, checkACME)),
 	}
 }
 

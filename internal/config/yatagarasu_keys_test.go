@@ -390,6 +390,8 @@ var beside = map[string]string{
 	"buckets[].rate_limits.per_address.": "buckets[].rate_limits.per_address.requests_per_second=1",
 	"buckets[].rate_limits.per_subject.": "buckets[].rate_limits.per_subject.requests_per_second=1",
 	"server.tls.":                        "server.tls.cert=/c server.tls.key=/k",
+	"server.tls.acme.": "server.tls.acme.domains=[a.test] server.tls.acme.accept_terms=true " +
+		"server.tls.acme.directory=https://127.0.0.1:1/dir",
 	"server.rate_limits.total.":          "server.rate_limits.total.requests_per_second=1",
 	"server.rate_limits.per_address.":    "server.rate_limits.per_address.requests_per_second=1",
 	"server.rate_limits.per_subject.":    "server.rate_limits.per_subject.requests_per_second=1",

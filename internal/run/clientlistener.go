@@ -24,11 +24,17 @@ func (n *Node) serverOptions() (gateway.ServerOptions, error) {
 	}
 	var err error
 	o.TLS, err = n.clientTLS(n.cfg.Server.TLS)
+	if err == nil && n.acme != nil {
+		n.acme.AnswerChallenges(o.TLS)
+	}
 	return o, err
 }
 
 // clientTLS returns a TLS configuration that always uses the latest certificate in the files.
 func (n *Node) clientTLS(t *config.TLS) (*tls.Config, error) {
+	if t.ACME != nil {
+		return n.acmeTLS(t), nil
+	}
 	followed, err := certs.Open(certs.Files{Cert: t.Cert, Key: t.Key})
 	if err != nil {
 		return nil, fmt.Errorf("server.tls: %w", err)

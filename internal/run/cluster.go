@@ -131,6 +131,9 @@ func (n *Node) becomeReady(context.Context) error {
 			n.stage.Store(int32(status.AwaitsLease))
 			n.waitForLease(ctx)
 		}
+		if n.acme != nil {
+			n.acme.Prepare(ctx)
+		}
 		if ctx.Err() != nil {
 			return
 		}

@@ -20,7 +20,7 @@ import (
 
 // Finding is the result of one check of Connect.
 type Finding struct {
-	Subject string // the data directory, a bucket, a replica or a queue
+	Subject string // the data directory, a bucket, a replica, a queue or the CA
 	Failed  bool
 	// Text says what is wrong and what to do; "" if nothing is. Unless the check has failed, it is a warning.
 	Text string
@@ -28,8 +28,8 @@ type Finding struct {
 	Detail string
 }
 
-// Connect checks the data directory, asks S3 about each replica of each bucket, and SQS about each queue. It leaves
-// nothing on the disk, and works beside a running node.
+// Connect checks the data directory, asks S3 about each replica of each bucket, SQS about each queue, and the CA
+// for its directory. It leaves nothing on the disk, and works beside a running node.
 func Connect(ctx context.Context, cfg *config.Config) ([]Finding, error) {
 	all := []Finding{{Subject: "node.data_dir"}}
 	if err := checkDataDir(cfg.Node.DataDir); err != nil {
@@ -57,6 +57,7 @@ func Connect(ctx context.Context, cfg *config.Config) ([]Finding, error) {
 			all = append(all, findingOf(subject, checked))
 		}
 	}
+	all = append(all, checkCA(ctx, cfg)...)
 	return append(all, checkQueues(ctx, cfg)...), errors.Join(append(errs, ctx.Err())...)
 }
 

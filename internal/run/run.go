@@ -23,6 +23,7 @@ import (
 
 	"rookery/cluster"
 	"rookery/gateway"
+	"rookery/internal/acme"
 	"rookery/internal/audit"
 	"rookery/internal/config"
 	"rookery/internal/councilmember"
@@ -124,6 +125,7 @@ type Node struct {
 	forecast *forecast.Forecast
 	prewarm  atomic.Pointer[prewarm.Tasks] // nil until the node is in its cluster
 	queues   *sqs.Readers
+	acme     *acme.Manager // nil without server.tls.acme
 
 	facade *facade.Facade // nil unless the configuration is one of Yatagarasu
 
@@ -185,9 +187,9 @@ func Start(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	n.metrics.NewGauge(build, func() float64 { return 1 })
 	openers := []func(context.Context) error{
 		n.openAudit, n.openTracing, n.listen, n.openStore, n.openLedger, n.openOrigins, n.openNode, n.openWorkers,
-		n.openViews, n.joinCluster, n.openFeed, n.joinCouncil, n.openWrites, n.openPrewarm, n.keepHistories,
+		n.openACME, n.openViews, n.joinCluster, n.openFeed, n.joinCouncil, n.openWrites, n.openPrewarm, n.keepHistories,
 		n.serveAdmin, n.prepareLedgerHandOver, n.servePublic, n.drainFeedAtClose, n.becomeReady,
-		n.openQueues,
+		n.openQueues, n.renewCertificate,
 		n.openReloads, n.followSecrets,
 	}
 	for _, open := range openers {
@@ -210,6 +212,9 @@ func Check(ctx context.Context, cfg *config.Config) error {
 		}
 	}
 	if _, err := n.openAdminTLS(); err != nil {
+		return err
+	}
+	if err := n.newACME(); err != nil {
 		return err
 	}
 	over, end := context.WithCancel(ctx)

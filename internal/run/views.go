@@ -36,7 +36,7 @@ func (n *Node) openViews(context.Context) error {
 		Node: n.cfg.Node.Name, Version: n.options.Version, Store: n.store, Purges: n.purges,
 		Council: v.council, Current: current, Progress: n.progress, PeerCertificate: n.files.certs,
 		Isolated:      func() bool { return !c.Alone() && !n.cluster.Joined() },
-		RefusedConfig: n.reloads.refused.Load, RefusedSecrets: n.secrets.Refused,
+		RefusedConfig: n.reloads.refused.Load, RefusedSecrets: n.secrets.Refused, Ordered: n.orderedCertificate,
 	}
 	v.cache = &status.Cache{Node: n.node, Store: n.store, Purges: n.purges, Current: current}
 	v.copies = &status.Copies{Mesh: n.mesh, Cache: v.cache}

@@ -39,13 +39,21 @@ type Health struct {
 	RefusedConfig, RefusedSecrets func() *string
 	// PeerCertificate is cluster.peer_tls; nil if it is not configured.
 	PeerCertificate *certs.Followed[*certs.Material]
+	Ordered         func() OrderedCertificate
+}
+
+// OrderedCertificate is the state of server.tls.acme. The zero value has no problem.
+type OrderedCertificate struct {
+	Expires time.Time // zero if there is no certificate
+	Overdue string    // why a new certificate is missing
+	Unsaved string    // why it is not on the disk
 }
 
 // Report returns the node's problems. None of them is a reason to restart it.
 func (h *Health) Report() admin.Health {
 	report := admin.Health{State: admin.HealthOK, Node: h.Node, Version: h.Version}
 	report.Reasons = slices.Concat(
-		h.outages(), h.bucketFaults(), h.refusals(), h.clusterFaults(), h.certificateFaults(),
+		h.outages(), h.bucketFaults(), h.refusals(), h.clusterFaults(), h.certificateFaults(), h.orderFaults(),
 	)
 	if len(report.Reasons) > 0 {
 		report.State = admin.HealthDegraded
@@ -67,6 +75,10 @@ func (h *Health) Ready() admin.Ready {
 		r.Reasons = append(r.Reasons, h.Council.missingNodesReason())
 	}
 	r.Reasons = append(r.Reasons, h.bucketFaults()...) // the node is still ready: it serves cached objects
+	// The node is ready without a certificate too, or the balancer would not pass on the CA's challenge.
+	if c := h.Ordered(); c.Overdue != "" && c.Expires.IsZero() {
+		r.Reasons = append(r.Reasons, notIssued.text(c.Overdue))
+	}
 	return r
 }
 
@@ -149,4 +161,20 @@ func (h *Health) certificateFaults() []string {
 		return []string{certificateExpires.text(end.UTC().Format(time.RFC3339))}
 	}
 	return nil
+}
+
+// orderFaults lists the problems with the certificate from a CA.
+func (h *Health) orderFaults() (all []string) {
+	c := h.Ordered()
+	switch {
+	case c.Overdue == "":
+	case c.Expires.IsZero():
+		all = append(all, notIssued.text(c.Overdue))
+	default:
+		all = append(all, notRenewed.text(c.Expires.UTC().Format(time.RFC3339), c.Overdue))
+	}
+	if c.Unsaved != "" {
+		all = append(all, notStored.text(c.Unsaved))
+	}
+	return all
 }

@@ -16,6 +16,9 @@ const (
 	secretRefused
 	certificateExpires
 	certificateExpired
+	notIssued
+	notRenewed
+	notStored
 	notJoined
 	otherCouncil
 	purgesWait
@@ -68,6 +71,12 @@ var reasons = [reasonCount]struct{ state, cure string }{
 			"new connections from and to this node are refused",
 		renewCertificate,
 	},
+	notIssued:  {"the CA has issued no certificate yet, clients get a self-signed one: %s", reachCA},
+	notRenewed: {"the CA has issued no new certificate, the present one expires at %s: %s", reachCA},
+	notStored: {
+		"the certificate from the CA cannot be stored: %s",
+		"make room on the disk of node.data_dir; the node tries again each minute",
+	},
 	notJoined: {
 		"no other node has answered yet: see cluster.join and cluster.gossip_key",
 		"start the other nodes, give all the same key, and open the port of cluster.bind between them, for TCP and UDP",
@@ -112,6 +121,9 @@ var reasons = [reasonCount]struct{ state, cure string }{
 
 // LostQuorumCure is what an operator does if the council has lost its quorum for good.
 const LostQuorumCure = "run `rookery council new` on one node"
+
+const reachCA = "check that port 443 of each name in server.tls.acme reaches the nodes, " +
+	"and that `rookery check --connect` reaches the CA; the nodes try again by themselves"
 
 const renewCertificate = "write a new certificate and key to its files, for example with `rookery certs`; " +
 	"no restart is needed"

@@ -10,6 +10,7 @@ tests:
       - {series: 'rookery_config_reload_failed{job="rookery",instance="a"}', values: '1x400'}
       - {series: 'rookery_file_reload_errors_total{job="rookery",instance="a",files="peer_tls"}', values: '0+1x400'}
       - {series: 'rookery_server_certificate_expiry_seconds{job="rookery",instance="a"}', values: '86400x400'}
+      - {series: 'rookery_acme_order_due{job="rookery",instance="a"}', values: '1x400'}
       - {series: 'rookery_disk_full{job="rookery",instance="a"}', values: '1x400'}
       - {series: 'rookery_corrupt_records_total{job="rookery",instance="a"}', values: '0+1x400'}
       - {series: 'rookery_ring_digest{job="rookery",instance="a"}', values: '1x400'}
@@ -35,6 +36,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="RookeryBodiesAborted"}', value: 1}
           - {labels: '{alertname="RookeryCertificateExpires"}', value: 1}
+          - {labels: '{alertname="RookeryCertificateNotIssued"}', value: 1}
           - {labels: '{alertname="RookeryCorruptRecords"}', value: 1}
           - {labels: '{alertname="RookeryDiskFull"}', value: 1}
           - {labels: '{alertname="RookeryErrors"}', value: 1}
@@ -114,6 +116,7 @@ tests:
       - {series: 'rookery_config_reload_failed{job="rookery",instance="a"}', values: '0x400'}
       - {series: 'rookery_file_reload_errors_total{job="rookery",instance="a",files="peer_tls"}', values: '5x400'}
       - {series: 'rookery_server_certificate_expiry_seconds{job="rookery",instance="a"}', values: '8640000x400'}
+      - {series: 'rookery_acme_order_due{job="rookery",instance="a"}', values: '0x350 1x20 0x30'}
       - {series: 'rookery_disk_full{job="rookery",instance="a"}', values: '0x400'}
       - {series: 'rookery_corrupt_records_total{job="rookery",instance="a"}', values: '1x400'}
       - {series: 'rookery_ring_digest{job="rookery",instance="a"}', values: '1x400'}

@@ -73,6 +73,15 @@ spec:
           "certificate", "$1", "__name__", "[a-z]+_([a-z]+)_.+") < 7 * 86400
         labels:
           severity: warning
+      - alert: RookeryCertificateNotIssued
+        annotations:
+          runbook: docs/metrics.md#rookerycertificatenotissued
+          summary: '{{ $labels.instance }} needs a new certificate, and has got none from
+            the CA.'
+        expr: rookery_acme_order_due == 1
+        for: 30m
+        labels:
+          severity: warning
       - alert: RookeryDiskFull
         annotations:
           runbook: docs/metrics.md#rookerydiskfull
@@ -151,6 +160,33 @@ spec:
         for: 2m
         labels:
           severity: critical
+      - alert: RookerySQSNotPolled
+        annotations:
+          runbook: docs/metrics.md#rookerysqsnotpolled
+          summary: No node reads {{ $labels.queue }}, so changed objects are not purged.
+        expr: min by (job, queue) (rookery_sqs_poll_age_seconds) > 120
+        for: 1m
+        labels:
+          severity: critical
+      - alert: RookerySQSBehind
+        annotations:
+          runbook: docs/metrics.md#rookerysqsbehind
+          summary: Purges from {{ $labels.queue }} are {{ $value | humanizeDuration }}
+            late.
+        expr: sum by (job, queue) (rate(rookery_sqs_message_age_seconds_sum[5m])) / sum
+          by (job, queue) (rate(rookery_sqs_message_age_seconds_count[5m])) > 60
+        for: 5m
+        labels:
+          severity: warning
+      - alert: RookerySQSUnreadable
+        annotations:
+          runbook: docs/metrics.md#rookerysqsunreadable
+          summary: '{{ $labels.queue }} has unreadable messages, whose objects are not
+            purged.'
+        expr: sum by (job, queue) (increase(rookery_sqs_messages_total{outcome="unreadable"}[15m]))
+          > 0
+        labels:
+          severity: warning
       - alert: RookeryLogLost
         annotations:
           runbook: docs/metrics.md#rookeryloglost
