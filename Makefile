@@ -165,6 +165,12 @@ test-graphql: ## Test GraphQL with npm's graphql-http, graphql-ws and graphql-ss
 	modules=$$(.ci/graphql-js) && ROOKERY_GRAPHQL_JS=$$modules CGO_ENABLED=0 \
 		$(GOTEST) -count=1 -timeout 10m -v $(value TESTARGS) ./internal/e2e/graphql
 
+.PHONY: test-acme
+test-acme: build ## Order and renew certificates at Pebble, the test CA of Let's Encrypt, on loopback
+	@.ci/tools pebble pebble-challtestsrv
+	ROOKERY_ACME='$(CURDIR)/bin/rookery' ROOKERY_ACME_TOOLS='$(CURDIR)/.tools' CGO_ENABLED=0 \
+		$(GOTEST) -count=1 -timeout 10m -parallel 3 -v $(value TESTARGS) ./internal/e2e/acme
+
 .PHONY: test-fronts
 test-fronts: ## Test behind Debian's nginx, haproxy and varnish
 	ROOKERY_FRONTS=1 CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run 'Front|ThroughProxies|FromHAProxy' ./internal/e2e/inprocess ./internal/e2e/hooks

@@ -17,6 +17,7 @@ func TestCompat(t *testing.T) {
 			if r.number == release020.number {
 				t.Run("variants", l.variants)
 				t.Run("events", l.events)
+				t.Run("acme", l.acme)
 				t.Run("api", l.api)
 			}
 		})

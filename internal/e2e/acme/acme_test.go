@@ -1,0 +1,160 @@
+package acme
+
+import (
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"rookery/internal/e2e/nodes"
+)
+
+const month = 30 * 24 * time.Hour
+
+func TestOneNode(t *testing.T) {
+	s := newSite(t, month)
+	s.options.Buckets = fmt.Sprintf("  - {name: b, s3: {bucket: b, endpoint: %q, anonymous: true, path_style: true}}\n", s.origin.URL)
+	s.start(1, `min_version: "1.3", `+s.ca.keys("a.test", "b.test"))
+	n := s.nodes[0]
+	first := s.await("a.test", nil, n)
+	if left := s.metric(n, "rookery_server_certificate_expiry_seconds"); left < (month-time.Hour).Seconds() ||
+		s.metric(n, "rookery_acme_order_due") != 0 || s.trusted(n, "b.test") == nil || s.trusted(n, "c.test") != nil {
+		t.Errorf("a certificate for %v with %v s left", first.DNSNames, left)
+	}
+
+	// The connection of a challenge carries no requests (RFC 8737 §4).
+	conn, err := tls.Dial("tcp", n.Client, &tls.Config{ServerName: "a.test", NextProtos: []string{"acme-tls/1"}, InsecureSkipVerify: true})
+	must(t, err)
+	defer conn.Close()
+	fmt.Fprint(conn, "GET /b/o HTTP/1.0\r\n\r\n")
+	if answer, _ := io.ReadAll(conn); len(answer) > 0 {
+		t.Errorf("the connection of a challenge got %.40q", answer)
+	}
+
+	must(t, n.ReloadBuckets(t.Context(), s.options.Buckets+strings.Replace(s.options.Buckets, "name: b", "name: c", 1)))
+	s.restart(n)
+	if !first.Equal(s.trusted(n, "a.test")) {
+		t.Error("a reload or a restart has changed the certificate")
+	}
+	s.wantOrders(1)
+
+	s.edit(n, "b.test", "c.test")
+	if err := n.ReloadBuckets(t.Context(), s.options.Buckets); !strings.Contains(fmt.Sprint(err), "server.tls") {
+		t.Errorf("a reload with another name: %v", err)
+	}
+	s.restart(n)
+	s.await("c.test", first, n)
+	s.wantOrders(2)
+}
+
+func TestRenewalThroughThreeNodes(t *testing.T) {
+	const lifetime = 45 * time.Second
+	s, began := newSite(t, lifetime), time.Now()
+	s.options.Cluster = "peer_encryption: none"
+	s.start(3, s.ca.keys("a.test", "b.test"))
+	first := s.await("a.test", nil, s.nodes...)
+	at := -1
+	until(t, "the order is counted", func() bool {
+		at = slices.IndexFunc(s.nodes, func(n *nodes.Process) bool { return s.metric(n, "rookery_acme_orders_total") > 0 })
+		return at >= 0
+	})
+	for i, n := range s.nodes {
+		if s.passed[i].Load() == 0 {
+			t.Errorf("no challenge has reached %s", n.Name)
+		}
+		t.Logf("%s: %d challenges, leader %v, orders %v", n.Name, s.passed[i].Load(),
+			s.metric(n, "rookery_council_leader"), s.metric(n, "rookery_acme_orders_total"))
+	}
+	second := s.await("b.test", first, s.nodes...)
+
+	must(t, s.nodes[at].Kill())
+	third := s.await("a.test", second, slices.Delete(slices.Clone(s.nodes), at, at+1)...)
+	s.restart(s.nodes[at])
+	s.await("a.test", second, s.nodes...)
+
+	// Certificates have whole seconds, so a renewal may be early by one.
+	most := 1 + int(time.Since(began)/(lifetime*2/3-2*time.Second))
+	if got, accounts := s.ca.orders(), s.ca.count("accounts in memory"); got > most || accounts != 1 {
+		t.Errorf("%d orders of %d accounts, want at most %d of one", got, accounts, most)
+	}
+	t.Logf("%d orders; certificates from %v, %v and %v", s.ca.orders(), first.NotBefore, second.NotBefore, third.NotBefore)
+}
+
+func TestNewDisksAndRestartsCauseNoOrder(t *testing.T) {
+	s := newSite(t, month)
+	s.start(3, s.ca.keys("a.test"))
+	first := s.await("a.test", nil, s.nodes...)
+	for _, n := range slices.Backward(s.nodes[1:]) {
+		must(t, n.Kill())
+		must(t, os.RemoveAll(filepath.Join(s.options.Dir, n.Name, "acme")))
+		s.restart(n)
+		if !first.Equal(s.trusted(n, "a.test")) {
+			t.Errorf("%s is ready without the certificate", n.Name)
+		}
+	}
+	must(t, nodes.Stop(s.nodes))
+	s.restart(s.nodes[2])
+	if !first.Equal(s.trusted(s.nodes[2], "a.test")) {
+		t.Error("the certificate was not stored")
+	}
+	s.wantOrders(1)
+	_, ofClients := get(prober, "https://"+s.nodes[2].Client+"/acme/state")
+	if _, ofOperators := s.admin(s.nodes[2], "/acme/state"); strings.Contains(ofClients+ofOperators, "PRIVATE KEY") {
+		t.Error("the keys are served outside of the link between nodes")
+	}
+}
+
+func TestFailedValidation(t *testing.T) {
+	s, began := newSite(t, month), time.Now()
+	s.closed.Store(true)
+	s.start(1, s.ca.keys("a.test"))
+	n := s.nodes[0]
+	until(t, "an order fails", func() bool { return s.metric(n, "rookery_acme_orders_total") > 0 })
+	s.restart(n)
+	for _, path := range []string{"/health", "/ready"} {
+		status, body := s.admin(n, path)
+		if status != http.StatusOK || !strings.Contains(body, "the CA has issued no certificate yet") || !strings.Contains(body, "a.test") {
+			t.Errorf("%s: %d %s", path, status, body)
+		}
+	}
+	if status, _ := get(prober, "https://"+n.Client+"/ready"); status != http.StatusOK || s.trusted(n, "a.test") != nil ||
+		s.metric(n, "rookery_acme_order_due") != 1 || s.metric(n, "rookery_server_certificate_expiry_seconds") != 0 {
+		t.Errorf("want a ready node without a certificate; /ready answers %d", status)
+	}
+	s.closed.Store(false)
+	s.await("a.test", nil, n)
+	if waited := time.Since(began); waited < time.Minute {
+		t.Errorf("the second order was complete after %v, before the first wait could end", waited)
+	}
+	s.wantOrders(2)
+}
+
+func TestCheck(t *testing.T) {
+	s := newSite(t, month)
+	file, data := filepath.Join(s.options.Dir, "rookery.yaml"), filepath.Join(s.options.Dir, "data")
+	good := s.ca.keys("a.test")
+	for _, c := range []struct{ keys, flag, want string }{
+		{good, "", s.ca.directory},
+		{strings.Replace(good, s.ca.caFile, file, 1), "", "server.tls.acme: ca_file: " + file + ": no certificate found"},
+		{good, "--connect", "server.tls.acme: ok"},
+		{strings.Replace(good, "/dir", "/none", 1), "--connect", "the CA cannot be used"},
+	} {
+		must(t, os.WriteFile(file, fmt.Appendf(nil, "node: {data_dir: %q}\nserver: {tls: {%s}}\n"+
+			"buckets: [{name: b, s3: {bucket: b, endpoint: %q, anonymous: true}}]", data, c.keys, s.origin.URL), 0o600))
+		before := s.ca.count("GET /dir")
+		out, _ := exec.Command(s.options.Program, strings.Fields("check --config "+file+" "+c.flag)...).CombinedOutput()
+		if !strings.Contains(string(out), c.want) || c.flag == "" && s.ca.count("GET /dir") != before {
+			t.Errorf("check %s: want %q, and no request without --connect:\n%s", c.flag, c.want, out)
+		}
+	}
+	if _, err := os.Stat(data); err == nil || s.ca.count("accounts in memory") > 0 {
+		t.Error("check has created the data directory or an account")
+	}
+}

@@ -1,0 +1,139 @@
+package acme
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"rookery/internal/certtest"
+	"rookery/internal/ports"
+)
+
+// pebble is a CA, and a DNS server that gives every name the address 127.0.0.1.
+type pebble struct {
+	t         *testing.T
+	directory string
+	caFile    string         // for the directory's own certificate
+	roots     *x509.CertPool // for the certificates that it issues
+	log       string
+}
+
+// startPebble starts a CA that validates names at a port of 127.0.0.1.
+func startPebble(t *testing.T, port int, lifetime time.Duration) *pebble {
+	t.Helper()
+	dir, dns, listen, manage := t.TempDir(), freeAddress(t), freeAddress(t), freeAddress(t)
+	own := certtest.Write(t, dir, 1, time.Now().Add(time.Hour))
+	config := filepath.Join(dir, "pebble.json")
+	must(t, os.WriteFile(config, fmt.Appendf(nil, `{"pebble": {
+		"listenAddress": %q, "managementListenAddress": %q, "certificate": %q, "privateKey": %q, "httpPort": %d, "tlsPort": %[5]d,
+		"retryAfter": {"authz": 1, "order": 1}, "profiles": {"default": {"description": "tests", "validityPeriod": %d}}}}`,
+		listen, manage, own.Cert, own.Key, port, int(lifetime.Seconds())), 0o600))
+	startTool(t, "pebble-challtestsrv", "-dnsserver", dns, "-management", freeAddress(t), "-defaultIPv4", "127.0.0.1", "-defaultIPv6", "",
+		"-http01", "", "-https01", "", "-tlsalpn01", "", "-doh", "")
+	p := &pebble{t: t, directory: "https://" + listen + "/dir", caFile: own.Cert, roots: x509.NewCertPool()}
+	p.log = startTool(t, "pebble", "-config", config, "-dnsserver", dns, "-strict")
+	client := newClient(&tls.Config{RootCAs: own.Pool(t)})
+	until(t, "Pebble and its DNS server listen", func() bool {
+		conn, err := net.Dial("tcp", dns)
+		if err != nil {
+			return false
+		}
+		conn.Close()
+		status, _ := get(client, p.directory)
+		_, root := get(client, "https://"+manage+"/roots/0")
+		return status == http.StatusOK && p.roots.AppendCertsFromPEM([]byte(root))
+	})
+	return p
+}
+
+// keys returns the content of server.tls for these names.
+func (p *pebble) keys(domains ...string) string {
+	return fmt.Sprintf("acme: {domains: [%s], email: ops@example.test, accept_terms: true, directory: %q, ca_file: %q}",
+		strings.Join(domains, ", "), p.directory, p.caFile)
+}
+
+// orders returns how many orders the CA has got.
+func (p *pebble) orders() int { return p.count("Added order") }
+
+func (p *pebble) count(line string) int {
+	text, err := os.ReadFile(p.log)
+	must(p.t, err)
+	return strings.Count(string(text), line)
+}
+
+// startTool runs a program until the test ends, and returns the path of its log.
+func startTool(t *testing.T, name string, args ...string) string {
+	t.Helper()
+	log, err := os.Create(filepath.Join(t.TempDir(), name+".log"))
+	must(t, err)
+	defer log.Close()
+	c := exec.CommandContext(t.Context(), filepath.Join(os.Getenv("ROOKERY_ACME_TOOLS"), name), args...)
+	// Every order is validated. Pebble still refuses 5 % of the nonces.
+	c.Env, c.Stdout, c.Stderr = []string{"PEBBLE_VA_NOSLEEP=1", "PEBBLE_AUTHZREUSE=0"}, log, log
+	must(t, c.Start())
+	t.Cleanup(func() {
+		_ = c.Wait() // it was killed
+		showIfFailed(t, log.Name())
+	})
+	return log.Name()
+}
+
+func showIfFailed(t *testing.T, log string) {
+	if text, _ := os.ReadFile(log); t.Failed() {
+		t.Logf("%s:\n%s", filepath.Base(log), text[max(0, len(text)-3000):])
+	}
+}
+
+func freeAddress(t *testing.T) string {
+	t.Helper()
+	address, err := ports.TakeAddress()
+	must(t, err)
+	return address
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func newClient(c *tls.Config) *http.Client {
+	return &http.Client{Transport: &http.Transport{TLSClientConfig: c, DisableKeepAlives: true}, Timeout: time.Minute}
+}
+
+// get returns the status and the body, or 0 and the error.
+func get(client *http.Client, url string) (int, string) {
+	response, err := client.Get(url)
+	if err != nil {
+		return 0, err.Error()
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if err != nil {
+		return 0, err.Error()
+	}
+	return response.StatusCode, string(body)
+}
+
+// until polls a condition that depends on other processes. It waits longer than a broken-off order holds up the next.
+func until(t *testing.T, what string, is func() bool) {
+	t.Helper()
+	tick, deadline := time.Tick(200*time.Millisecond), time.After(4*time.Minute)
+	for !is() {
+		select {
+		case <-tick:
+		case <-deadline:
+			t.Fatal("never: " + what)
+		}
+	}
+}
