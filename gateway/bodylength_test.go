@@ -150,3 +150,15 @@ func TestHeldBodiesAreInTheBudget(t *testing.T) {
 		t.Errorf("files are left: %v, %v", left, err)
 	}
 }
+
+func TestFormOfABucketWithoutDiskIsNotSpooled(t *testing.T) {
+	f, w := newWritableWith(t, func(o *gateway.Options) {
+		o.Policy.Routes[len(o.Policy.Routes)-1].NoDisk = true
+		o.SpoolDir = t.TempDir()
+		o.HoldBody = func(context.Context, int64) (func(), error) { return nil, context.DeadlineExceeded }
+	})
+	form := valid(func(u *upload) { u.file = strings.Repeat("x", 100_000) })
+	if got := f.post(&form); got.status != http.StatusServiceUnavailable || len(w.received) > 0 {
+		t.Errorf("a form without memory: %d %s", got.status, got.body)
+	}
+}

@@ -16,7 +16,8 @@ func (n *Node) acceptOffer(ctx context.Context, req *object.ReadRequest) (*objec
 	if !n.spread.near.Load().Has(n.name) {
 		return nil, fmt.Errorf("%s is leaving too: %w", n.name, object.ErrUnreachable)
 	}
-	if req.Pin == nil || req.Asker == "" || n.peers == nil || !n.canStore() || req.Spare && !n.store.Filling() {
+	if req.Pin == nil || req.Asker == "" || n.peers == nil || !n.store.Accepts(req.Key, req.Pin.Size) ||
+		req.Spare && !n.store.Filling() {
 		return nil, object.ErrNotHeld
 	}
 	accept := n.acceptChunk

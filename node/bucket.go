@@ -29,6 +29,8 @@ type Bucket struct {
 	Lists time.Duration
 	// Tier is asked before S3, and gets the objects that S3 sends; nil for none.
 	Tier Tier
+	// Tiers says where objects may be cached. Without the disk, larger ones than the other tiers take are not.
+	Tiers object.Tiers
 }
 
 // Retry is a bucket's policy for requests to S3 that failed temporarily.
@@ -74,7 +76,7 @@ func (n *Node) Prepare(configured map[string]Bucket) *Buckets {
 
 // newBucket returns a bucket that takes over the counters and retries of before, which may be nil.
 func (n *Node) newBucket(name string, b Bucket, before *bucket) *bucket {
-	own := &bucket{Bucket: b, node: n, name: name, warnOriginID: new(sync.Once)}
+	own := &bucket{Bucket: n.limitedToTiers(b), node: n, name: name, warnOriginID: new(sync.Once)}
 	if before == nil {
 		own.count = newBucketCounters(n.metrics, name)
 	} else {
@@ -93,6 +95,7 @@ func (n *Node) newBucket(name string, b Bucket, before *bucket) *bucket {
 // have begun keep the former ones. If a bucket has another Origin now, cached 404s and 403s are
 // dropped, because the new one may have other credentials.
 func (n *Node) Use(b *Buckets) {
+	n.store.UseTiers(b.tiersForStore()) // first, so that no read of a new bucket finds the store without its tiers
 	before := n.buckets.Swap(b)
 	if before == nil {
 		return

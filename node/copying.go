@@ -32,7 +32,7 @@ type interval struct{ from, to int64 }
 // countRead counts the bytes [from, to) that another node sends to a reader here, and starts to
 // copy the chunks that have become popular.
 func (c *copies) countRead(job *copyJob, from, to int64) {
-	if c.disk.max.Load() == 0 {
+	if c.disk.max.Load() == 0 || c.node.policy(job.key).Tiers.NoDisk {
 		return
 	}
 	job.copies, job.mark = c, c.node.purgeMark(job.key, job.info)
@@ -115,7 +115,7 @@ func (j *copyJob) copy(read interval) error {
 // purge index, so every later purge covers the copy.
 func (j *copyJob) copyBlocks(blocks interval) error {
 	n, length := j.copies.node, blocks.to-blocks.from
-	if !n.canStore() || j.copies.disk.left(n.store.Stats()) < length {
+	if !n.store.Accepts(j.key, j.pin.Size) || j.copies.disk.left(n.store.Stats()) < length {
 		return errNoRoom
 	}
 	err := n.copyBlocks(n.ctx, &blockCopy{

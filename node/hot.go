@@ -1,8 +1,6 @@
 package node
 
 import (
-	"fmt"
-	"io"
 	"time"
 
 	"rookery/internal/object"
@@ -35,7 +33,11 @@ func (n *Node) openHot(req *object.ReadRequest) (*object.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	res.SetBytes(from, hot.Body[from:to])
+	if from < to && len(hot.Body) > store.HotMax {
+		res.SetBorrowedBytes(from, hot.Body[from:to], hot.Lend())
+	} else {
+		res.SetBytes(from, hot.Body[from:to])
+	}
 	return res, nil
 }
 
@@ -57,7 +59,7 @@ func (n *Node) freshFor(req *object.ReadRequest, info *object.Info, now time.Tim
 	return max(ttl, 0)
 }
 
-// putHot offers a complete small object to the hot set, which then owns body. known is the key's change count
+// putHot offers a complete object to the hot set, which then owns body. known is the key's change count
 // from when the info was read or stored; 0 if the caller does not have it.
 //
 // If another version is stored meanwhile, the object must not stay in the hot set. A writer of another
@@ -94,10 +96,10 @@ func (n *Node) recheckHot(key object.Key, info *object.Info) {
 // hasChanged reports whether the stored info is another one by now, or is suspect.
 func (n *Node) hasChanged(key object.Key, info *object.Info) bool {
 	now, ok := n.store.Info(key)
-	return ok && (!isSameObject(&now, info) || isSuspect(&now)) || !ok && n.store.Healthy() == nil
+	return ok && (!isSameObject(&now, info) || isSuspect(&now)) || !ok && n.store.Accepts(key, 0)
 }
 
-// keepHotCopy keeps a small object of another node in the hot set if it is popular, or if there is room. So a
+// keepHotCopy keeps an object of another node in the hot set if it is popular, or if there is room. So a
 // popular key does not overload its owner. The copy is fresh for the TTL in the owner's result. keepHotCopy
 // reads the whole body before the client gets any of it, so an error can still be answered. asked is when the
 // owner was asked: its result may be older than a list.
@@ -105,28 +107,24 @@ func (n *Node) keepHotCopy(req *object.ReadRequest, res *object.Result, asked ti
 	if !n.isWorthHotCopy(req, res) {
 		return nil
 	}
-	body := make([]byte, res.Length)
-	_, err := io.ReadFull(res.Body, body)
-	res.Body.Close()
-	if err != nil {
-		return fmt.Errorf("read a copy of %s: %w", req.Key, err)
-	}
-	if !n.listed.mayContradict(req.Key, &res.Info, asked) {
-		n.store.PutHot(req.Key, &res.Info, body)
-	}
-	if n.listed.mayContradict(req.Key, &res.Info, asked) { // a list may have arrived meanwhile
-		n.store.DropHot(req.Key)
-	}
-	res.SetBytes(0, body)
-	return nil
+	return n.readForHot(req.Key, res, func(body []byte) {
+		if !n.listed.mayContradict(req.Key, &res.Info, asked) {
+			n.store.PutHot(req.Key, &res.Info, body)
+		}
+		if n.listed.mayContradict(req.Key, &res.Info, asked) { // a list may have arrived meanwhile
+			n.store.DropHot(req.Key)
+		}
+	})
 }
 
-// isWorthHotCopy reports whether the result is a whole small object that its owner has stored, and worth its
-// memory here. An object that S3 is still sending is passed on as it comes.
+// isWorthHotCopy reports whether the result is a whole object that its owner has stored, and worth its
+// memory here. An object that S3 is still sending is passed on as it comes. A large one may come from a copy on
+// this node's disk.
 func (n *Node) isWorthHotCopy(req *object.ReadRequest, res *object.Result) bool {
-	whole := res.Length == res.Info.Size && res.Length > 0 && res.Length <= store.HotMax
+	whole := res.Length == res.Info.Size && res.Length > 0 && n.store.FitsHot(req.Key, res.Length)
 	stored := res.Outcome == object.Hit || res.Outcome == object.Revalidated
-	if !whole || !stored || res.Source != object.SourcePeer || res.TTL <= 0 || !res.Info.Strong() {
+	isOthers := res.Source == object.SourcePeer || res.Source == object.SourceDisk && res.Length > store.HotMax
+	if !whole || !stored || !isOthers || res.TTL <= 0 || !res.Info.Strong() {
 		return false
 	}
 	return n.popular.countSmall(req.Key.Hash(), res.Length, n.hotBytes) >= popularFrom || n.store.HotHasRoom(res.Length)

@@ -68,6 +68,11 @@ func (n *Node) openCurrent(ctx context.Context, req *object.ReadRequest) (*objec
 	}
 	for restarts := 0; ; restarts++ {
 		res, err := n.openAsOwner(ctx, req)
+		if err == nil {
+			if err = n.keepLargeHot(req, res); err != nil {
+				res = nil
+			}
+		}
 		if !errors.Is(err, object.ErrGone) || restarts == maxRestarts {
 			return res, err
 		}
@@ -111,7 +116,7 @@ func (n *Node) openAsOwner(ctx context.Context, req *object.ReadRequest) (*objec
 	if !f.life.Keep {
 		return n.openBypass(ctx, req, f, res)
 	}
-	res.Stored = f.outcome == object.Miss && n.canStore()
+	res.Stored = f.outcome == object.Miss && n.store.Accepts(req.Key, f.info.Size)
 	if !req.HeadOnly {
 		err := n.addBody(ctx, req, f, res)
 		if errors.Is(err, object.ErrGone) && f.fetch != nil {
@@ -124,6 +129,7 @@ func (n *Node) openAsOwner(ctx context.Context, req *object.ReadRequest) (*objec
 	} else if f.outcome == object.Hit {
 		n.putHotInfo(req.Key, f.info)
 	}
+	n.nameSource(req.Key, res)
 	n.policy(req.Key).count.result(res)
 	return res, nil
 }
@@ -150,7 +156,7 @@ func (n *Node) addBody(ctx context.Context, req *object.ReadRequest, f found, re
 		}
 	}
 	if f.fetch != nil && f.fetch.chunks != nil { // the bytes may be stored by now, but they were fetched for this read
-		res.Source, res.Stored = object.SourceOrigin, n.canStore()
+		res.Source, res.Stored = object.SourceOrigin, n.store.Accepts(req.Key, f.info.Size)
 		res.Collapsed = f.collapsed // the chunk fetch is that of the reader's own info fetch
 	}
 	return nil
@@ -180,6 +186,7 @@ func (n *Node) openPinned(ctx context.Context, req *object.ReadRequest) (*object
 	if err := n.openBody(ctx, req, found{}, pin, mark, res); err != nil {
 		return nil, err
 	}
+	n.nameSource(req.Key, res)
 	n.policy(req.Key).count.result(res)
 	return res, nil
 }
@@ -203,12 +210,13 @@ func (n *Node) openBody(
 	res.Body, res.Source, res.Stored = b, b.Source(), false
 	switch {
 	case res.Source == object.SourceOrigin:
-		res.Stored, res.Collapsed = n.canStore(), res.Collapsed || b.IsShared()
+		res.Stored, res.Collapsed = n.store.Accepts(req.Key, pin.Size), res.Collapsed || b.IsShared()
 		if res.Outcome != object.Stale {
 			res.Outcome = object.Miss
 		}
 	case res.Source == object.SourceDisk && res.Outcome != object.Stale && !b.RestIsStored():
-		res.Outcome, res.Stored, res.Collapsed = object.Miss, n.canStore(), res.Collapsed || b.IsShared()
+		res.Outcome, res.Collapsed = object.Miss, res.Collapsed || b.IsShared()
+		res.Stored = n.store.Accepts(req.Key, pin.Size)
 	}
 	return nil
 }

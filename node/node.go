@@ -126,6 +126,8 @@ type Node struct {
 	changes      changes
 	listed       *listedKeys
 
+	readingForHot sync.Map // has the object.Hash of each large object that is being read into the hot set
+
 	mu          sync.Mutex
 	sharing     int // how many objects are being given to the owner for all zones
 	infoFetches map[object.Hash]*infoFetch

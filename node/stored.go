@@ -2,9 +2,6 @@ package node
 
 import "rookery/internal/object"
 
-// canStore reports whether the disk can store what comes from S3.
-func (n *Node) canStore() bool { return n.store.Healthy() == nil }
-
 // servedEnd returns up to which byte this node, as the key's owner, serves a read of [from, to). The key's
 // owner sends the GET of a cold range even for another node's extent, so it also serves the bytes that it has
 // of such an extent.

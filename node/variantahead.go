@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"math"
 	"runtime"
 	"sync"
 	"time"
@@ -103,7 +104,8 @@ func (v *variants) makeAhead(ctx context.Context, req *object.ReadRequest) (*obj
 	ctx = n.from(ctx, req.Key).within(n.ctx)
 	whole := &object.ReadRequest{Key: req.Key, Ahead: true}
 	v.ahead.making.start(n, req.Key, func() {
-		if _, isStored := v.lookup(ctx, whole); isStored || !n.canStore() {
+		// The variant's size is not known yet, so only the disk is certain to take it.
+		if _, isStored := v.lookup(ctx, whole); isStored || !n.store.Accepts(req.Key, math.MaxInt64) {
 			return
 		}
 		select {

@@ -29,6 +29,7 @@ func (v *variants) openPinned(ctx context.Context, req *object.ReadRequest) (*ob
 	if v.openStored(ctx, req, purge.Higher(v.node.purgeMark(req.Key, nil), req.Floor), res) != nil {
 		return v.remake(ctx, req.Key, pin.Version, interval{from, to})
 	}
+	v.node.nameSource(req.Key, res)
 	v.node.policy(req.Key).count.result(res)
 	return res, nil
 }

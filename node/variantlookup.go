@@ -156,6 +156,7 @@ func (v *variants) serve(ctx context.Context, req *object.ReadRequest, f found) 
 			return nil, err
 		}
 	}
+	n.nameSource(req.Key, res)
 	return res, nil
 }
 

@@ -11,7 +11,7 @@ import (
 	"rookery/store"
 )
 
-// put stores a variant that a job has made, and reports whether all of it is on the disk.
+// put stores a variant that a job has made, and reports whether all of it is stored.
 func (v *variants) put(key object.Key, info *object.Info, body []byte) bool {
 	n := v.node
 	isStored := v.putInfo(key, info)
@@ -64,7 +64,7 @@ func (v *variants) putChunks(key object.Key, info *object.Info, purgeIndex objec
 // Concurrent readers share one copy.
 func (v *variants) copyFromFormerOwner(ctx context.Context, key object.Key) bool {
 	n, hash := v.node, key.Hash()
-	if n.peers == nil || !n.canStore() {
+	if n.peers == nil || !n.store.Accepts(key, 0) {
 		return false
 	}
 	isCopied, _, _ := v.copying.Do(string(hash[:]), func() (any, error) {

@@ -70,7 +70,7 @@ func (s *Store) BlockRuns(key object.Key, v object.Version, size, chunk int64) i
 			if !ok {
 				return
 			}
-			if at, ok := s.indexed(hash, v, number); ok && !yield(from, from+int64(at.payload)) {
+			if n, ok := s.storedLength(key, hash, v, number); ok && !yield(from, from+n) {
 				return
 			}
 		}

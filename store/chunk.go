@@ -15,8 +15,20 @@ func (s *Store) Has(key object.Key, v object.Version, chunk int64) bool {
 	if chunk < 0 || chunk >= maxChunksStored {
 		return false
 	}
-	_, ok := s.indexed(key.Hash(), v, uint32(chunk))
+	_, ok := s.storedLength(key, key.Hash(), v, uint32(chunk))
 	return ok
+}
+
+// storedLength returns the length of a chunk or block run, without reading it. hash is the key's.
+func (s *Store) storedLength(key object.Key, hash object.Hash, v object.Version, number uint32) (int64, bool) {
+	if !s.isOffDisk(key) {
+		at, ok := s.indexed(hash, v, number)
+		return int64(at.payload), ok
+	}
+	if run, _ := s.hot.findRun(key, v, number); run != nil {
+		return int64(len(run.data)), true
+	}
+	return 0, false
 }
 
 // indexed returns the location of a chunk or block run, if the index has it and its segment exists.
@@ -56,6 +68,9 @@ func (s *Store) PutChunk(
 
 // putBytes stores a chunk or block run. It adds the key, the time and the checksums to its header.
 func (s *Store) putBytes(key object.Key, described *header, data []byte) error {
+	if s.isOffDisk(key) {
+		return s.putInMemory(key, described, data)
+	}
 	var keys [512]byte
 	canonical, hash := appendKey(keys[:0], key)
 	var sums [4 * object.ChunkBytes / object.BlockBytes]byte
@@ -77,6 +92,9 @@ func (s *Store) Chunk(key object.Key, v object.Version, chunk int64) (*Chunk, er
 
 // openBytes opens a chunk or block run.
 func (s *Store) openBytes(key object.Key, v object.Version, number uint32) (*Chunk, error) {
+	if s.isOffDisk(key) {
+		return s.openInMemory(key, v, number)
+	}
 	ix := s.usable()
 	if ix == nil {
 		return nil, fmt.Errorf("%w: %w", ErrMiss, errIndexClosed)
@@ -111,6 +129,10 @@ type Chunk struct {
 	s   *Store
 	ix  *index
 	seg *segment
+
+	// A chunk of a key without the disk has these fields instead of the three above.
+	memory []byte
+	lender object.Lender // may be nil
 }
 
 // Len returns the chunk's length in bytes.
@@ -123,7 +145,15 @@ func (c *Chunk) Size() int64 { return c.size }
 func (c *Chunk) Note() object.PurgeIndex { return c.purgeIndex }
 
 // Close releases the chunk's segment. Call it exactly once.
-func (c *Chunk) Close() error { return c.seg.release() }
+func (c *Chunk) Close() error {
+	if c.memory == nil {
+		return c.seg.release()
+	}
+	if c.lender != nil {
+		c.lender.Release()
+	}
+	return nil
+}
 
 // ReadAt reads the chunk's bytes at offset off (io.ReaderAt). It verifies each 64 KiB block before it
 // returns any of the block's bytes, unless it needs only a part of a block that Span would return. If a
@@ -152,6 +182,9 @@ func (c *Chunk) ReadAt(p []byte, off int64) (int, error) {
 // as many whole blocks as fit, directly into p. Otherwise it reads only the requested bytes if they are
 // trusted, or reads one block into a buffer and copies the requested part.
 func (c *Chunk) readSome(p []byte, off int64) (int, error) {
+	if c.memory != nil {
+		return copy(p, c.memory[off:]), nil
+	}
 	length := int64(c.at.payload)
 	first := off / object.BlockBytes
 	from := first * object.BlockBytes

@@ -1,6 +1,7 @@
 // Package store caches on one node what the node has read from S3. It has three parts: append-only
 // segment files with the objects' bytes, a Pebble database that maps keys to locations in these
-// files (the index), and the hot set, which keeps whole small objects in memory.
+// files (the index), and the hot set, which keeps whole small objects in memory. The records of a bucket
+// without the disk are in the hot set too (tiers.go, memory.go).
 //
 // The store owns its directory: nothing else writes there, and all its files together never exceed
 // Options.Capacity. The store also chooses what to evict: the segment with the fewest reads, of which

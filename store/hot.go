@@ -8,10 +8,11 @@ import (
 	"rookery/internal/object"
 )
 
-// HotMax is the size in bytes of the largest body that the hot set accepts.
+// HotMax is the size in bytes of the largest small object. The hot set accepts larger bodies only with
+// Options.HotObjectBytes.
 const HotMax = 256 << 10
 
-// HotObject is a small object in memory with its body, or only the info of an object of any size.
+// HotObject is an object in memory with its body, or only the info of an object of any size.
 // It is shared. Only Alive and Prepared may change.
 type HotObject struct {
 	Info object.Info
@@ -24,6 +25,15 @@ type HotObject struct {
 
 	key    object.Key
 	weight int64
+	// counted is the entry's own part of hotSet.used. It is guarded by otter's lock of the key.
+	counted int64
+	large   *largeBody // accounts for the rest of the weight; nil if there is none
+
+	// Only for a key without the disk:
+
+	records  *memoryRecords
+	buffer   []byte // Body, or a former Body whose memory the records still use
+	isHidden bool   // the entry has only records, and Hot does not return it
 }
 
 // hotOverhead is an estimate of an object's memory apart from its key, headers and body: the
@@ -46,20 +56,26 @@ type hotSet struct {
 	counts  counters
 }
 
-// newHotSet returns a hot set of at most max bytes. If max is 0, it stores nothing.
-func newHotSet(max int64, counts counters) *hotSet {
+// newHotSet returns a hot set of at most max bytes, for bodies of at most largest bytes. If max is 0, it
+// stores nothing.
+func newHotSet(max, largest int64, counts counters) *hotSet {
 	h := &hotSet{max: max, counts: counts}
 	if max <= 0 {
 		return h
 	}
 	h.rereads = newRereads(max)
+	spare := min(max/8, 4*HotMax)
+	if largest > HotMax {
+		spare += largest
+	}
 	h.cache = otter.Must(&otter.Options[object.Hash, *HotObject]{
 		// The limit is below max, so that otter evicts objects before reserve fails. A completely
 		// full hot set would accept no new objects.
-		MaximumWeight: uint64(max - min(max/8, 4*HotMax)),
+		MaximumWeight: uint64(max - spare),
 		Weigher:       func(_ object.Hash, o *HotObject) uint32 { return uint32(o.weight) },
 		OnAtomicDeletion: func(e otter.DeletionEvent[object.Hash, *HotObject]) {
-			h.used.Add(-e.Value.weight)
+			h.used.Add(-e.Value.counted)
+			e.Value.large.Release()
 			if e.WasEvicted() {
 				h.counts.hotEvicted.Inc()
 			}
@@ -95,34 +111,35 @@ func (s *Store) Hot(key object.Key) (*HotObject, bool) {
 		return nil, false
 	}
 	o, ok := s.hot.cache.GetIfPresent(key.Hash())
-	if !ok || o.key != key {
+	if !ok || o.key != key || o.isHidden {
 		return nil, false
 	}
 	return o, true
 }
 
 // PutHot stores a whole object in memory and replaces the key's previous one. The caller must not
-// change body or the contents of info afterwards. PutHot ignores objects larger than HotMax and
+// change body or the contents of info afterwards. PutHot ignores objects that FitsHot refuses and
 // objects that do not fit at the moment. While less than a quarter of the hot set is free, it also
 // ignores large objects that are offered for the first time.
 func (s *Store) PutHot(key object.Key, info *object.Info, body []byte) {
 	h := s.hot
-	if h.cache == nil || len(body) > HotMax || int64(len(body)) != info.Size {
+	if !s.FitsHot(key, info.Size) || int64(len(body)) != info.Size {
 		return
 	}
 	o := &HotObject{Info: *info, Body: body, key: key, weight: hotWeight(key, info, cap(body))}
+	o.large = h.newLargeBody(body)
 	hash := key.Hash()
 	_, held := h.cache.GetEntryQuietly(hash)
 	if held || s.HotHasRoom(o.weight) || h.door.admits(hash, o.weight, h.max) {
-		h.put(o)
+		s.putHot(o)
 	}
 }
 
-// IsWorthHot records that a small object was read from the disk, and reports whether to offer it to PutHot: if the
+// IsWorthHot records that an object was read from the disk, and reports whether to offer it to PutHot: if the
 // hot set has room, has an outdated entry for the key, or if the object was read shortly before.
 func (s *Store) IsWorthHot(key object.Key, info *object.Info) bool {
 	h := s.hot
-	if h.cache == nil {
+	if !s.FitsHot(key, info.Size) {
 		return false
 	}
 	hash, weight := key.Hash(), hotWeight(key, info, int(info.Size))
@@ -135,9 +152,21 @@ func (s *Store) IsWorthHot(key object.Key, info *object.Info) bool {
 
 // PutHotInfo stores the info of an object of any size in memory, without the body.
 func (s *Store) PutHotInfo(key object.Key, info *object.Info) {
-	if s.hot.cache != nil {
-		s.hot.put(&HotObject{Info: *info, key: key, weight: hotWeight(key, info, 0)})
+	if s.FitsHot(key, 0) {
+		s.putHot(&HotObject{Info: *info, key: key, weight: hotWeight(key, info, 0)})
 	}
+}
+
+// putHot replaces the key's object. A key without the disk keeps its records.
+func (s *Store) putHot(o *HotObject) {
+	if !s.isOffDisk(o.key) {
+		s.hot.put(o)
+		return
+	}
+	_ = s.hot.change(o.key, func(next *HotObject) error { // an object that does not fit is ignored
+		next.show(o)
+		return nil
+	})
 }
 
 func (h *hotSet) put(o *HotObject) {
@@ -149,6 +178,8 @@ func (h *hotSet) put(o *HotObject) {
 			return
 		}
 	}
+	o.counted = o.weight - o.large.size()
+	o.large.retain()
 	h.cache.Set(o.key.Hash(), o)
 }
 
@@ -165,9 +196,14 @@ func hotWeight(key object.Key, info *object.Info, body int) int64 {
 // bytes.
 func (s *Store) HotHasRoom(n int64) bool { return s.hot.used.Load()+n <= s.hot.max/4*3 }
 
-// DropHot removes the key's object from memory.
+// DropHot removes the key's object from memory. A key without the disk keeps its records.
 func (s *Store) DropHot(key object.Key) {
-	if s.hot.cache != nil {
+	if s.isOffDisk(key) {
+		_ = s.hot.change(key, func(o *HotObject) error { // after an error there is no entry at all
+			o.Info, o.Body, o.isHidden = object.Info{}, nil, true
+			return nil
+		})
+	} else if s.hot.cache != nil {
 		s.hot.cache.Invalidate(key.Hash())
 	}
 }

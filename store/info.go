@@ -11,6 +11,9 @@ import (
 // Info returns the info of the key's current version, after verifying its checksum. Validated and
 // the purge index are as the last Renew set them. Every failure is a miss.
 func (s *Store) Info(key object.Key) (object.Info, bool) {
+	if s.isOffDisk(key) {
+		return s.infoInMemory(key)
+	}
 	ix := s.usable()
 	if ix == nil {
 		return object.Info{}, false
@@ -79,6 +82,9 @@ func (s *Store) PutInfo(key object.Key, info *object.Info) error {
 	if err != nil {
 		return fmt.Errorf("store: info of %v: %w", key, err)
 	}
+	if s.isOffDisk(key) {
+		return s.putInfoInMemory(key, *info)
+	}
 	var keys [512]byte
 	canonical, hash := appendKey(keys[:0], key)
 	var sums [4 * 2]byte // enough for a payload of MaxInfoBytes
@@ -99,28 +105,42 @@ func (s *Store) PutInfo(key object.Key, info *object.Info) error {
 // newer. Renew only writes the index entry. The error is ErrMiss if the stored info is not, or no longer,
 // of version v.
 func (s *Store) Renew(key object.Key, v object.Version, validated time.Time, purgeIndex object.PurgeIndex) error {
-	return s.changeInfo(key, v, func(ix *index, entryKey []byte, e infoEntry) error {
+	return s.renewInfo(key, v, func(e *infoEntry) bool {
 		e.confirm(validated, purgeIndex)
-		return ix.renew(entryKey, &e)
+		return true
 	})
 }
 
 // Suspect erases the time of validation of the key's info, until the next Renew. The errors are those of Renew.
 func (s *Store) Suspect(key object.Key, v object.Version) error {
-	return s.changeInfo(key, v, func(ix *index, entryKey []byte, e infoEntry) error {
+	return s.renewInfo(key, v, func(e *infoEntry) bool {
 		e.validated = time.Time{}
-		return ix.renew(entryKey, &e)
+		return true
 	})
 }
 
 // Extend is Renew for weaker evidence than a response about the object itself. It keeps the purge index, never
 // lowers the time, and does not undo Suspect.
 func (s *Store) Extend(key object.Key, v object.Version, validated time.Time) error {
-	return s.changeInfo(key, v, func(ix *index, entryKey []byte, e infoEntry) error {
+	return s.renewInfo(key, v, func(e *infoEntry) bool {
 		if e.validated.IsZero() || !validated.After(e.validated) {
-			return nil
+			return false
 		}
 		e.validated = validated
+		return true
+	})
+}
+
+// renewInfo calls change with the entry of the key's info, and stores the entry if change returns true. The errors are
+// those of changeInfo.
+func (s *Store) renewInfo(key object.Key, v object.Version, change func(*infoEntry) bool) error {
+	if s.isOffDisk(key) {
+		return s.changeInfoInMemory(key, v, change)
+	}
+	return s.changeInfo(key, v, func(ix *index, entryKey []byte, e infoEntry) error {
+		if !change(&e) {
+			return nil
+		}
 		return ix.renew(entryKey, &e)
 	})
 }
@@ -128,6 +148,10 @@ func (s *Store) Extend(key object.Key, v object.Version, validated time.Time) er
 // DropInfo deletes the key's info if it is of version v, and does nothing otherwise. The version's
 // chunks are then no longer requested, and are evicted with their segments.
 func (s *Store) DropInfo(key object.Key, v object.Version) error {
+	if s.isOffDisk(key) {
+		s.dropInfoInMemory(key, v)
+		return nil
+	}
 	err := s.changeInfo(key, v, func(ix *index, entryKey []byte, _ infoEntry) error { return ix.delete(entryKey) })
 	if errors.Is(err, ErrMiss) {
 		return nil

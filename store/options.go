@@ -50,6 +50,9 @@ type Options struct {
 	// HotBytes limits the memory of the hot set, in bytes, including all metadata. 0 disables the
 	// hot set.
 	HotBytes int64
+	// HotObjectBytes is the size of the largest body in the hot set. It is at least HotMax. Above that,
+	// it may be at most two fifths of HotBytes.
+	HotObjectBytes int64
 	// ReinsertShare is how many bytes may be copied forward for each byte that is written. 0 means
 	// 0.10; a negative value disables copying.
 	ReinsertShare float64
@@ -96,10 +99,19 @@ func (o *Options) complete() error {
 	if o.LocationMemory == 0 {
 		o.LocationMemory = o.IndexMemory / 4
 	}
+	if o.HotObjectBytes = max(o.HotObjectBytes, HotMax); o.HotObjectBytes > max(HotMax, o.HotBytes/5*2) {
+		return fmt.Errorf("store: objects of %d bytes are too large for a hot set of %d", o.HotObjectBytes, o.HotBytes)
+	}
 	if o.ReinsertShare == 0 {
 		o.ReinsertShare = defaultReinsertShare
 	}
 	o.ReinsertShare = max(o.ReinsertShare, 0)
+	o.completeHooks()
+	return nil
+}
+
+// completeHooks sets the defaults of the functions, the log and the metrics.
+func (o *Options) completeHooks() {
 	if o.OnRead == nil {
 		o.OnRead = func(uint64, int, bool) {}
 	}
@@ -115,5 +127,4 @@ func (o *Options) complete() error {
 	if o.Metrics == nil {
 		o.Metrics = metrics.NewSet()
 	}
-	return nil
 }

@@ -129,7 +129,8 @@ func (s *Store) dead(ix *index, entryKey []byte, at location, h *header) bool {
 
 // recordState returns a record's key, and reports whether the index points to the record (current)
 // and whether a purge has invalidated it (dead). For an info, the purge index of its last confirmation
-// decides that. recordState holds no lock that a reader or Options.Dead needs.
+// decides that. The records of a key without the disk are dead too.
+// recordState holds no lock that a reader or Options.Dead needs.
 func (s *Store) recordState(ix *index, entryKey []byte, at location, h *header) (key object.Key, current, dead bool) {
 	var scratch [maxEntryBytes]byte
 	value, err := ix.get(scratch[:0], entryKey)
@@ -146,7 +147,7 @@ func (s *Store) recordState(ix *index, entryKey []byte, at location, h *header) 
 	if e, err := parseInfoEntry(value); h.kind == kindInfo && err == nil {
 		purgeIndex = e.purgeIndex
 	}
-	return key, true, s.opt.Dead != nil && s.opt.Dead(key, h.version, purgeIndex)
+	return key, true, s.isOffDisk(key) || s.opt.Dead != nil && s.opt.Dead(key, h.version, purgeIndex)
 }
 
 // copyForward writes a record again, if its bytes are valid and the index still points to it. The

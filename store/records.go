@@ -28,6 +28,15 @@ type Record struct {
 	Read bool
 }
 
+// setBytes describes the chunk or block run with that number and length.
+func (r *Record) setBytes(number uint32, length int) {
+	r.Chunk = object.ChunkOf(offsetOf(number))
+	if number&blockRunFlag != 0 {
+		r.From = offsetOf(number)
+		r.To = r.From + int64(length)
+	}
+}
+
 // Records returns the stored records that no purge has invalidated, without their data, until ctx
 // ends. The first are the objects in memory, the most popular ones first. Then come the records
 // that were read since they were written, and then all others, both from the newest segment to the
@@ -68,6 +77,9 @@ type recordWalk struct {
 // errStopWalk ends the walk through a segment.
 var errStopWalk = errors.New("the caller needs no more records")
 
+// isLast yields a record, and reports whether the iteration must end.
+func (w *recordWalk) isLast(r Record) bool { return w.ctx.Err() != nil || !w.yield(r) }
+
 // hot yields the records of the objects in memory. It returns false if the iteration must end.
 func (w *recordWalk) hot() bool {
 	if w.s.hot.cache == nil {
@@ -78,10 +90,16 @@ func (w *recordWalk) hot() bool {
 		all = append(all, e.Value)
 	}
 	for _, o := range all {
+		if o.records != nil {
+			if slices.ContainsFunc(o.records.list(o.key), w.isLast) {
+				return false
+			}
+			continue
+		}
 		r := Record{
 			Key: o.key, Version: o.Info.Version, Size: o.Info.Size, Chunk: InfoRecord, Note: o.Info.Note, Read: true,
 		}
-		if w.ctx.Err() != nil || !w.yield(r) {
+		if w.isLast(r) {
 			return false
 		}
 		c, err := w.s.Chunk(r.Key, r.Version, 0)
@@ -122,12 +140,9 @@ func (w *recordWalk) segment(id uint64, marks []uint64, read bool) bool {
 		if !current || dead {
 			return nil
 		}
-		r := Record{Key: key, Version: h.version, Size: h.size, Chunk: int64(h.chunk), Note: h.purgeIndex, Read: read}
-		if h.kind == kindInfo {
-			r.Chunk = InfoRecord
-		} else if h.chunk&blockRunFlag != 0 {
-			r.From = offsetOf(h.chunk)
-			r.Chunk, r.To = object.ChunkOf(r.From), r.From+int64(h.payload)
+		r := Record{Key: key, Version: h.version, Size: h.size, Chunk: InfoRecord, Note: h.purgeIndex, Read: read}
+		if h.kind != kindInfo {
+			r.setBytes(h.chunk, int(h.payload))
 		}
 		if !w.yield(r) {
 			return errStopWalk

@@ -13,7 +13,7 @@ const shortRangeBytes = 32 << 10
 // reader that may need a read-ahead does not get its bytes here.
 func (s *Store) ReadShortRange(key object.Key, r object.Range, accept func(*Hit) bool) *Hit {
 	ix := s.usable()
-	if ix == nil {
+	if ix == nil || s.isOffDisk(key) {
 		return nil
 	}
 	var scratch [maxEntryKey]byte

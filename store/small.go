@@ -52,7 +52,7 @@ func (s *Store) bringInfoNear(ix *index, entryKey []byte, chunk *header) error {
 // Info and Chunk then decide.
 func (s *Store) ReadSmall(key object.Key, accept func(*Hit) bool) *Hit {
 	ix := s.usable()
-	if ix == nil {
+	if ix == nil || s.isOffDisk(key) {
 		return nil
 	}
 	var keys [512]byte

@@ -18,6 +18,8 @@ type Stats struct {
 	HotCapacity int64
 	HotBytes    int64
 	HotEntries  int
+	// HotObjectBytes is the size of the largest body that the hot set takes.
+	HotObjectBytes int64
 
 	// Since the store was opened:
 	EvictedRecords  uint64
@@ -64,7 +66,7 @@ func newCounters(set *metrics.Set) counters {
 func (s *Store) Stats() Stats {
 	st := Stats{
 		Capacity: s.opt.Capacity, Used: s.used(), Segments: s.segments.count(),
-		HotCapacity: s.hot.max, HotBytes: s.hot.used.Load(),
+		HotCapacity: s.hot.max, HotBytes: s.hot.used.Load(), HotObjectBytes: s.opt.HotObjectBytes,
 		EvictedRecords: s.counts.evicted.Get(), ReclaimedBytes: s.counts.reclaimed.Get(),
 		ReinsertedBytes: s.counts.reinserted.Get(), WrittenBytes: s.counts.written.Get(),
 		CorruptRecords: s.counts.corrupt.Get(), IndexBytes: s.indexBytes(),

@@ -43,6 +43,7 @@ type Store struct {
 	requests    *requestCounts
 	newcomers   newcomers
 	hot         *hotSet
+	tiers       atomic.Pointer[tiersOf] // nil: all keys have all tiers
 	counts      counters
 
 	// outage is when the index was last reopened after a failure, in Unix nanoseconds, or 0 if it
@@ -103,7 +104,7 @@ func Open(opt Options) (*Store, error) {
 		return nil, err
 	}
 	s.counts = newCounters(opt.Metrics)
-	s.hot = newHotSet(opt.HotBytes, s.counts)
+	s.hot = newHotSet(opt.HotBytes, opt.HotObjectBytes, s.counts)
 	err := s.openIndex()
 	if foreign := new(IndexFormatError); errors.As(err, &foreign) {
 		return nil, errors.Join(fmt.Errorf("store: %w", foreign), s.closeFiles())

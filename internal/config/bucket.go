@@ -26,6 +26,7 @@ type Bucket struct {
 	Profile     string // "" for none. Freshness and Rules include it
 	Freshness   Freshness
 	Rules       object.FreshnessRules
+	Tiers       object.Tiers
 	// StaleWithoutLease serves cached objects while the node is cut off and may miss purges.
 	StaleWithoutLease     bool
 	TagHeaders            []string // in canonical form
@@ -213,6 +214,8 @@ func (b *Bucket) cacheKeys(c *Config) keys {
 				"It replaces the lifetimes of `cache.freshness`. The bucket's own `freshness` and `rules` override it"),
 		key("freshness", freshness, "", ""),
 		nested("rules", list((*[]object.FreshnessRule)(&b.Rules), b.ruleKeys)),
+		key("tiers", tiers(&b.Tiers, func() bool { return false }), "[memory]",
+			"Where the bucket's objects and variants are cached. Without `disk`, none of their bytes is written to a disk"),
 		key("stale_without_lease", boolean(&b.StaleWithoutLease, false), "true",
 			"Serve cached objects while cut off from the council, though the node may have missed a purge"),
 		key("tag_header", b.tagHeaders(), "[x-amz-meta-tags]",

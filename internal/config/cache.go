@@ -11,6 +11,8 @@ import (
 type Cache struct {
 	MemoryBytes int64 // hot set, fetches, buffers and index caches together
 	DiskBytes   int64 // everything under the data directory
+	// MemoryObjectBytes is the size of the largest object in the hot set.
+	MemoryObjectBytes int64
 	// A fetch without readers goes on if at most FinishAbandonedBytes are left of it. Otherwise
 	// it ends with the current chunk.
 	FinishAbandonedBytes int64
@@ -34,6 +36,10 @@ func (c *Cache) keys(n *Node) keys {
 		key("memory", size(&c.MemoryBytes, 512*mib, minMemoryBytes, math.MaxInt64).orSection(c.oldMemoryKeys()), "2GiB",
 			"Memory for popular objects, fetches under way, buffers and the index together. "+
 				"The process needs about 80 MiB more"),
+		key("memory_max_object",
+			size(&c.MemoryObjectBytes, leastMemoryObject, leastMemoryObject, largestMemoryObject), "10MiB",
+			"The largest object that is kept in memory. A bucket without the disk in its `cache.tiers` "+
+				"gets larger ones from Redis or S3"),
 		key("disk", size(&c.DiskBytes, 10*gib, minDiskBytes, math.MaxInt64).orSection(c.oldDiskKeys(n)), "200GiB",
 			"Disk for everything under the data directory"),
 		key("finish_abandoned", size(&c.FinishAbandonedBytes, 8*mib, 0, math.MaxInt64), "0",

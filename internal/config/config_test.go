@@ -83,6 +83,7 @@ cache:
   memory: 1GiB
   disk: 50GB
   finish_abandoned: 0
+  memory_max_object: 3MiB
   freshness: {default: 10m, stale_while_revalidate: 0s, stale_if_error: 1h, negative: 1s, on_head: always, immutable: true,
     ignore_lifetimes: true}
 derive: {memory: 1GiB, workers: 3, queue: 7, timeout: 1m}
@@ -135,6 +136,7 @@ buckets:
       on_write: true
       identity: products-1
       stale_without_lease: true
+      tiers: [memory]
       tag_header: [x-amz-meta-tags, EDGE-TAG]
     cors:
       - {allowed_origins: ["https://*.example.com", "null"], allowed_methods: [GET, HEAD], allowed_headers: ["x-amz-*"],
@@ -197,7 +199,7 @@ func TestEveryKeyArrives(t *testing.T) {
 			Lease: 6 * time.Second, ForgetAfter: 2 * time.Hour, PeerTimeout: 2500 * time.Millisecond,
 			Copies: 0.1, PeerEncryption: "none", Spread: "zone",
 		},
-		Cache:  Cache{MemoryBytes: 1 << 30, DiskBytes: 50e9, Freshness: freshness},
+		Cache:  Cache{MemoryBytes: 1 << 30, DiskBytes: 50e9, MemoryObjectBytes: 3 << 20, Freshness: freshness},
 		Derive: Derive{MemoryBytes: 1 << 30, Workers: 3, Queue: 7, Timeout: time.Minute},
 		Events: Events{Keep: 2 * time.Hour, DiskBytes: 1 << 20, MaxStreams: 9, Queues: []Queue{
 			{URL: "https://sqs.example.test/1/a", Region: "eu-west-1", AccessKey: "a", SecretKey: "b", CAFile: "ca.pem", Warm: true},
@@ -206,6 +208,7 @@ func TestEveryKeyArrives(t *testing.T) {
 			{
 				Name: "products", PathPrefix: "/shop/products", NameInPath: true, PlusIsSpace: true, Freshness: own,
 				ClientCacheControl: true, Lists: 5 * time.Second, OnWrite: true, AnonymousLists: true,
+				Tiers:             object.Tiers{NoDisk: true, NoRedis: true},
 				StaleWithoutLease: true, TagHeaders: []string{"X-Amz-Meta-Tags", "Edge-Tag"},
 				Identity: "products-1", Uploads: Uploads{1_000_000, 6},
 				CORS: []CORSRule{

@@ -136,7 +136,7 @@ func nodeBuckets(g *generation) map[string]node.Bucket {
 			Origin: g.origins[b.Name], Place: b.OriginID(), Freshness: b.Freshness,
 			Rules: b.Rules, Retry: node.Retry(b.S3.Protection.Retry),
 			TagHeaders: b.TagHeaders, StaleWithoutLease: b.StaleWithoutLease,
-			Lists: b.Lists, Parallel: b.S3.Protection.Parallel,
+			Lists: b.Lists, Parallel: b.S3.Protection.Parallel, Tiers: b.Tiers,
 		}
 	}
 	return all

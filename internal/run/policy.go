@@ -52,7 +52,7 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 			Hidden:             hidden,
 			AuditReads:         b.AuditReads, S3Connections: b.S3.MaxConns,
 			MaxRequests: b.MaxConcurrentRequests, Rates: rates(&b.RateLimits), CORS: corsOf(b.CORS),
-			PrefixOnly: !b.NameInPath, Writes: b.Writes,
+			PrefixOnly: !b.NameInPath, Writes: b.Writes, NoDisk: b.Tiers.NoDisk,
 			Passthrough: gateway.Passthrough(b.Passthrough), Uploads: gateway.UploadLimits(b.Uploads),
 			IndexDocument: b.IndexDocument, ErrorDocument: b.ErrorDocument, PlusIsSpace: b.PlusIsSpace,
 			Variants: []serve.Middleware{compress.New(compress.Options(b.Compress))},

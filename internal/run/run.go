@@ -337,7 +337,8 @@ func (n *Node) openStore(ctx context.Context) error {
 	s, err := store.Open(store.Options{
 		Dir: filepath.Join(n.cfg.Node.DataDir, "cache"), Capacity: n.cfg.Cache.DiskBytes,
 		IndexMemory: share.index, LocationMemory: share.locations, HotBytes: share.hot,
-		Dead: n.isPurged, OnRead: n.forecast.Read, Log: n.log, Metrics: n.metrics, Stop: ctx.Done(),
+		HotObjectBytes: n.cfg.Cache.MemoryObjectBytes,
+		Dead:           n.isPurged, OnRead: n.forecast.Read, Log: n.log, Metrics: n.metrics, Stop: ctx.Done(),
 	})
 	if _, isOfFile := errors.AsType[*fs.PathError](err); isOfFile {
 		return fmt.Errorf("open store: %w. To do: %s", err, dataDirCure)

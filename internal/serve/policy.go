@@ -72,6 +72,8 @@ type Route struct {
 	IndexDocument, ErrorDocument string
 	// PlusIsSpace reads a plus in paths and copy sources as a space, as AWS does.
 	PlusIsSpace bool
+	// NoDisk forbids temporary files with the bucket's objects.
+	NoDisk bool
 	// Region is the bucket's region at S3, for clients that ask for it; "" is us-east-1.
 	Region string
 	// Guard authorises requests before anything is looked up; nil allows everybody to read.

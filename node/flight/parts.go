@@ -28,7 +28,8 @@ func (t *Table) FetchParts(ctx context.Context, p Part) {
 	}
 	m := missing{target: target{p.Key, p.Pin, p.Floor}, ctx: ctx, s3: p.S3}
 	end := object.BlockEnd(object.ExtentEnd(p.From, p.To)-1, p.Pin.Size)
-	for from := object.BlockStart(p.From); from < end && t.HalfFree() && t.store.Healthy() == nil; from = m.to {
+	isStorable := t.store.Accepts(p.Key, p.Pin.Size)
+	for from := object.BlockStart(p.From); from < end && t.HalfFree() && isStorable; from = m.to {
 		m.to = min(from-from%PartBytes+PartBytes, end)
 		if m.from = t.storedEnd(&m.target, from, m.to); m.from < m.to {
 			t.startAhead(&m, true)

@@ -88,7 +88,7 @@ func (t *Table) fetchAhead(m missing) {
 		}
 		m.from = end
 	}
-	if t.store.Healthy() == nil {
+	if t.store.Accepts(m.key, m.pin.Size) {
 		t.startAhead(&m, false)
 	}
 }

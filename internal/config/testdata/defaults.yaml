@@ -37,6 +37,7 @@ cluster:
   peer_encryption: tls
 cache:
   memory: 512MiB
+  memory_max_object: 256KiB
   disk: 10GiB
   finish_abandoned: 8MiB
   freshness:

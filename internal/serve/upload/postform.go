@@ -87,14 +87,23 @@ func checkFormKey(x *serve.Exchange, name string) error {
 const formWait = 50 * time.Millisecond
 
 // roomFor returns the way to read a form's file. The size of a file is only certain at its end, so small files are
-// read first: into memory, or into a file without a name if slow forms hold all of it. The caller calls release when S3
-// has answered.
-func (s *Sender) roomFor(ctx context.Context, f *form) (open func() (io.Reader, int64, error), release func()) {
+// read first: into memory, or into a file without a name if slow forms hold all of it. With noDisk the form waits for
+// memory instead. The caller calls release when S3 has answered.
+func (s *Sender) roomFor(ctx context.Context, f *form, noDisk bool) (
+	open func() (io.Reader, int64, error), release func(),
+) {
 	if f.rest > maxHeldForm {
 		return f.stream, func() {}
 	}
-	if free, err := s.hold(ctx, f.rest, formWait); err == nil {
+	wait := formWait
+	if noDisk {
+		wait = waitForMemory
+	}
+	switch free, err := s.hold(ctx, f.rest, wait); {
+	case err == nil:
 		return f.hold, free
+	case noDisk:
+		return func() (io.Reader, int64, error) { return nil, 0, err }, free
 	}
 	file, err := os.CreateTemp(s.SpoolDir, "form-")
 	if err != nil {
@@ -109,7 +118,7 @@ func (s *Sender) roomFor(ctx context.Context, f *form) (open func() (io.Reader, 
 func (s *Sender) openFile(ctx context.Context, x *serve.Exchange, f *form, w *object.Write) (
 	release func(), err error,
 ) {
-	open, release := s.roomFor(ctx, f)
+	open, release := s.roomFor(ctx, f, x.Bucket.NoDisk)
 	var body io.Reader
 	if body, w.Length, err = open(); err == nil {
 		err = f.fields.CheckSize(w.Length)

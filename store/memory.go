@@ -1,0 +1,212 @@
+package store
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"github.com/maypok86/otter/v2"
+
+	"rookery/internal/object"
+)
+
+// errNoMemory is the error for a record of a key without the disk that the hot set does not take.
+var errNoMemory = fmt.Errorf("%w: the bucket has no disk, and the record is not kept in memory", ErrFull)
+
+// runOverhead is an estimate of a memoryRun's memory apart from its bytes.
+const runOverhead = 96
+
+// memoryRecords are the records of a key without the disk. They are part of the key's entry in the hot set, so they
+// share its limit and are evicted with it. Immutable once the entry is in the set.
+type memoryRecords struct {
+	info *object.Info // nil if there is none
+	// runs are the chunks and block runs of one version of size bytes.
+	runs    []memoryRun
+	version object.Version
+	size    int64
+}
+
+// memoryRun is a chunk or block run in memory.
+type memoryRun struct {
+	number     uint32 // as header.chunk
+	purgeIndex object.PurgeIndex
+	data       []byte
+	isShared   bool // data is a part of the entry's buffer
+}
+
+// entry returns the key's entry, also a hidden one, or nil. It does not count as a read.
+func (h *hotSet) entry(key object.Key) *HotObject {
+	if h.cache == nil {
+		return nil
+	}
+	if e, ok := h.cache.GetEntryQuietly(key.Hash()); ok && e.Value.key == key {
+		return e.Value
+	}
+	return nil
+}
+
+// change replaces the entry of a key without the disk by a copy that edit has changed. edit may be called twice, and
+// must not call the store. If it returns an error, the entry stays. If the copy does not fit, the entry is dropped.
+func (h *hotSet) change(key object.Key, edit func(next *HotObject) error) (err error) {
+	if h.cache == nil {
+		return errNoMemory
+	}
+	for range 2 {
+		fits := true
+		h.cache.Compute(key.Hash(), func(old *HotObject, found bool) (*HotObject, otter.ComputeOp) {
+			if !found || old.key != key {
+				old = &HotObject{key: key, isHidden: true}
+			}
+			next := old.clone()
+			if err = edit(next); err != nil {
+				return nil, otter.CancelOp
+			}
+			if next.weigh(); next.isHidden && next.records.info == nil && len(next.records.runs) == 0 {
+				return nil, otter.InvalidateOp
+			}
+			if fits = h.takeOver(old, next); !fits {
+				return nil, otter.CancelOp
+			}
+			return next, otter.WriteOp
+		})
+		if fits {
+			return err
+		}
+		h.cache.CleanUp() // finishes pending evictions, whose bytes still count
+	}
+	h.counts.hotRefused.Inc()
+	h.cache.Invalidate(key.Hash())
+	return errNoMemory
+}
+
+// takeOver reserves the memory that next needs beyond that of old, and reports whether it is free. The caller holds
+// otter's lock of the key, and replaces old afterwards.
+func (h *hotSet) takeOver(old, next *HotObject) bool {
+	more := next.counted - old.counted
+	if next.large != old.large {
+		more += next.large.size()
+	}
+	if !h.reserve(more) {
+		return false
+	}
+	old.counted = 0
+	next.large.retain()
+	return true
+}
+
+func (o *HotObject) clone() *HotObject {
+	next := &HotObject{
+		Info: o.Info, Body: o.Body, key: o.key, isHidden: o.isHidden, buffer: o.buffer, large: o.large,
+		records: new(memoryRecords),
+	}
+	if o.records != nil {
+		*next.records = *o.records
+		next.records.runs = slices.Clone(o.records.runs)
+	}
+	return next
+}
+
+// weigh drops the buffer of an entry with records if nothing uses it, and sets the entry's weight.
+func (o *HotObject) weigh() {
+	r := o.records
+	if o.Body == nil && !slices.ContainsFunc(r.runs, func(run memoryRun) bool { return run.isShared }) {
+		o.buffer, o.large = nil, nil
+	}
+	o.weight = hotWeight(o.key, &o.Info, cap(o.buffer))
+	if r.info != nil {
+		o.weight += hotWeight(object.Key{}, r.info, 0)
+	}
+	for _, run := range r.runs {
+		if o.weight += runOverhead; !run.isShared {
+			o.weight += int64(cap(run.data))
+		}
+	}
+	o.counted = o.weight - o.large.size()
+}
+
+// show makes an entry with records return another object to Hot. Records with the same bytes as its
+// body then use its memory.
+func (o *HotObject) show(shown *HotObject) {
+	o.Info, o.Body, o.isHidden = shown.Info, shown.Body, false
+	if o.Body == nil {
+		return
+	}
+	o.buffer, o.large = shown.Body, shown.large
+	r := o.records
+	kept := r.runs[:0]
+	for _, run := range r.runs {
+		from := offsetOf(run.number)
+		switch {
+		case r.size == o.Info.Size && bytes.HasPrefix(o.Body[from:], run.data):
+			run.data, run.isShared = o.Body[from:][:len(run.data)], true
+		case run.isShared: // it would keep the former buffer
+			continue
+		}
+		kept = append(kept, run)
+	}
+	clear(r.runs[len(kept):])
+	r.runs = kept
+}
+
+// putInMemory is putBytes for a key without the disk. The records of another version are dropped.
+func (s *Store) putInMemory(key object.Key, h *header, data []byte) error {
+	if !s.FitsHot(key, h.size) {
+		return errNoMemory
+	}
+	if h.size > HotMax && !s.HotHasRoom(int64(len(data))) {
+		part := key.Hash() // each chunk passes the door by itself, or the first one would open it for the others
+		binary.LittleEndian.PutUint32(part[:], binary.LittleEndian.Uint32(part[:])+h.chunk+1)
+		if !s.hot.door.admits(part, int64(len(data)), s.hot.max) {
+			return errNoMemory
+		}
+	}
+	run := memoryRun{number: h.chunk, purgeIndex: h.purgeIndex, data: bytes.Clone(data)}
+	err := s.hot.change(key, func(o *HotObject) error {
+		r := o.records
+		if r.version != h.version || r.size != h.size {
+			r.runs, r.version, r.size = nil, h.version, h.size
+		}
+		r.runs = append(slices.DeleteFunc(r.runs, run.replaces), run)
+		return nil
+	})
+	if err == nil && s.hot.entry(key) == nil { // otter has preferred more popular objects
+		return errNoMemory
+	}
+	return err
+}
+
+// replaces reports whether the run has the other's number, or is a whole chunk that includes it.
+func (r *memoryRun) replaces(other memoryRun) bool {
+	return r.number == other.number || int64(r.number) == object.ChunkOf(offsetOf(other.number))
+}
+
+// findRun returns a chunk or block run of a key without the disk, and its entry. Both are nil if there is none.
+func (h *hotSet) findRun(key object.Key, v object.Version, number uint32) (*memoryRun, *HotObject) {
+	o := h.entry(key)
+	if o == nil || o.records == nil || o.records.version != v {
+		return nil, nil
+	}
+	for i := range o.records.runs {
+		if run := &o.records.runs[i]; run.number == number {
+			return run, o
+		}
+	}
+	return nil, nil
+}
+
+// openInMemory is openBytes for a key without the disk.
+func (s *Store) openInMemory(key object.Key, v object.Version, number uint32) (*Chunk, error) {
+	run, o := s.hot.findRun(key, v, number)
+	if run == nil {
+		return nil, ErrMiss
+	}
+	c := &Chunk{
+		head:   &head{at: location{payload: uint32(len(run.data))}, purgeIndex: run.purgeIndex, size: o.records.size},
+		memory: run.data,
+	}
+	if run.isShared {
+		c.lender = o.Lend()
+	}
+	return c, nil
+}

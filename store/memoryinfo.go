@@ -1,0 +1,67 @@
+package store
+
+import (
+	"rookery/internal/object"
+)
+
+// infoInMemory is Info for a key without the disk.
+func (s *Store) infoInMemory(key object.Key) (object.Info, bool) {
+	if o := s.hot.entry(key); o != nil && o.records != nil && o.records.info != nil {
+		return *o.records.info, true
+	}
+	s.unindex(key)
+	return object.Info{}, false
+}
+
+// putInfoInMemory is PutInfo for a key without the disk. info is a copy.
+func (s *Store) putInfoInMemory(key object.Key, info object.Info) error {
+	s.unindex(key)
+	if !s.FitsHot(key, 0) {
+		return errNoMemory
+	}
+	return s.hot.change(key, func(o *HotObject) error {
+		o.records.info = &info
+		return nil
+	})
+}
+
+// changeInfoInMemory replaces the info of a key without the disk, if it is of version v. change gets its index entry,
+// as it would be on the disk. Otherwise the error is ErrMiss.
+func (s *Store) changeInfoInMemory(key object.Key, v object.Version, change func(*infoEntry) bool) error {
+	return s.hot.change(key, func(o *HotObject) error {
+		if o.records.info == nil || o.records.info.Version != v {
+			return ErrMiss
+		}
+		info := *o.records.info
+		e := infoEntry{version: v, validated: info.Validated, purgeIndex: info.Note}
+		change(&e)
+		info.Validated, info.Note, o.records.info = e.validated, e.purgeIndex, &info
+		return nil
+	})
+}
+
+// dropInfoInMemory is DropInfo for a key without the disk. The version's bytes stay for their readers.
+func (s *Store) dropInfoInMemory(key object.Key, v object.Version) {
+	s.unindex(key)
+	_ = s.hot.change(key, func(o *HotObject) error { // after any error the version has no info either
+		if o.records.info == nil || o.records.info.Version != v {
+			return ErrMiss
+		}
+		o.records.info = nil
+		return nil
+	})
+}
+
+// list returns the records of a key: its bytes first, so that a new owner has them when it gets the info.
+func (r *memoryRecords) list(key object.Key) (all []Record) {
+	for _, run := range r.runs {
+		one := Record{Key: key, Version: r.version, Size: r.size, Note: run.purgeIndex, Read: true}
+		one.setBytes(run.number, len(run.data))
+		all = append(all, one)
+	}
+	if info := r.info; info != nil {
+		all = append(all,
+			Record{Key: key, Version: info.Version, Size: info.Size, Chunk: InfoRecord, Note: info.Note, Read: true})
+	}
+	return all
+}
