@@ -115,6 +115,7 @@ func retryAfter(err error) time.Duration {
 		return 0
 	}
 	// RateLimit parses the header only for its own type, but a CA also sends it when it is unavailable.
-	wait, _ := acme.RateLimit(&acme.Error{ProblemType: "urn:ietf:params:acme:error:rateLimited", Header: problem.Header})
+	const rateLimited = "urn:ietf:params:acme:error:rateLimited"
+	wait, _ := acme.RateLimit(&acme.Error{ProblemType: rateLimited, Header: problem.Header})
 	return wait
 }

@@ -69,7 +69,8 @@ var certifiedName = form{"domain", func(name string) (string, string) {
 	switch {
 	case strings.HasPrefix(name, "*."):
 		return "", strconv.Quote(name) + ": wildcards cannot be ordered: list each name, or use cert and key"
-	case net.ParseIP(strings.TrimSuffix(name, ".")) != nil || strings.Contains(name, "_") || strings.HasSuffix(name, ".."):
+	case net.ParseIP(strings.TrimSuffix(name, ".")) != nil ||
+		strings.Contains(name, "_") || strings.HasSuffix(name, ".."):
 		return "", strconv.Quote(name) + " is not a name for a certificate"
 	}
 	return domain.check(name)
