@@ -20,11 +20,14 @@ type Originals interface {
 }
 
 // ShortestName returns the shortest spelling of a name. Some stores take names for paths, and give the same object for
-// "a//b", "./a/b" and "a/b". So Originals apply their rules to both spellings.
+// "a//b", "./a/b" and "a/b". So Originals and Hooks apply their rules to both spellings.
 func ShortestName(name string) string {
 	name = path.Clean(strings.ReplaceAll(name, `\`, "/"))
 	for strings.HasPrefix(name, "../") {
 		name = name[len("../"):]
+	}
+	if name == "." {
+		return ""
 	}
 	return strings.TrimPrefix(name, "/")
 }

@@ -3,7 +3,6 @@ package hooks
 import (
 	"errors"
 	"iter"
-	"path"
 	"strings"
 	"unicode/utf8"
 
@@ -69,18 +68,17 @@ func (h *Hooks) first(in *expr.Input, effects effect) (*requestHook, error) {
 // deniedReason is the reason in the audit log and in the metrics.
 const deniedReason = "hook"
 
-// shortest returns the shortest spelling of a name. Some stores take names for paths, and have the same object for
-// "a//b", "./a/b" and "a/b". So a name is denied if either spelling is.
+// shortest is serve.ShortestName, but keeps the slash that ends a folder's name or a list's prefix. A name is denied if
+// either spelling is, so a hook that allows only "img/" would otherwise deny that prefix as "img".
 func shortest(name string) string {
-	if !strings.HasPrefix(name, "/") && !strings.Contains(name, "//") && !strings.Contains(name, "./") &&
-		!strings.Contains(name, `\`) && !strings.HasSuffix(name, "/.") {
-		return name
+	short := serve.ShortestName(name)
+	switch folder, isFolder := strings.CutSuffix(name, "/"); {
+	case !isFolder || short == "":
+		return short
+	case short == folder:
+		return name // without an allocation
 	}
-	short := path.Clean("/" + strings.ReplaceAll(name, `\`, "/"))[1:]
-	if short != "" && strings.HasSuffix(name, "/") {
-		short += "/"
-	}
-	return short
+	return short + "/"
 }
 
 // markDeny is mark for check.
