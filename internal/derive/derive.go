@@ -66,6 +66,7 @@ func (d *Deriver) Derive(ctx context.Context, key object.Key, source object.Orig
 		k.meter.count(remembered)
 		return nil, err
 	}
+	opened := countOpened(&source)
 	derived, err := k.maker.Derive(ctx, key, source)
 	if err != nil {
 		outcome := outcomeOf(ctx, err)
@@ -75,6 +76,6 @@ func (d *Deriver) Derive(ctx context.Context, key object.Key, source object.Orig
 		}
 		return nil, err
 	}
-	k.meter.countSuccess(source.Info.Size, derived, d.now().Sub(start))
+	k.meter.countSuccess(min(opened.Load(), source.Info.Size), derived, d.now().Sub(start))
 	return derived, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -22,6 +23,7 @@ type bench struct {
 	result  object.Derived
 	err     error
 	calls   int
+	reads   []object.Range // of the source
 }
 
 func newBench(err error) *bench {
@@ -30,8 +32,11 @@ func newBench(err error) *bench {
 	return b
 }
 
-func (b *bench) Derive(context.Context, object.Key, object.Original) (*object.Derived, error) {
+func (b *bench) Derive(ctx context.Context, _ object.Key, source object.Original) (*object.Derived, error) {
 	b.calls++
+	for _, r := range b.reads {
+		_, _ = source.Open(ctx, r) // it has no body
+	}
 	if b.err != nil {
 		return nil, b.err
 	}
@@ -40,6 +45,7 @@ func (b *bench) Derive(context.Context, object.Key, object.Original) (*object.De
 
 func (b *bench) ask(ctx context.Context, name, variant, etag string) error {
 	source := object.Original{Info: &object.Info{Version: object.VersionOf(etag, 10), Size: 10}}
+	source.Open = func(context.Context, object.Range) (io.ReadCloser, error) { return nil, nil }
 	_, err := b.deriver.Derive(ctx, object.Key{Bucket: "b", Name: name, Variant: variant}, source)
 	return err
 }
@@ -66,7 +72,19 @@ func TestMakerIsChosenByKind(t *testing.T) {
 		}
 	}
 	b.wantMetrics(t, `jobs_total{kind="test",outcome="made"} 1`, `jobs_total{kind="test",outcome="unchanged"} 1`,
-		`source_bytes_total{kind="test"} 10`, `output_bytes_total{kind="test"} 3`, `duration_seconds_count{kind="test"} 1`)
+		`output_bytes_total{kind="test"} 3`, `duration_seconds_count{kind="test"} 1`)
+}
+
+func TestSourceBytesAreThoseThatAJobReads(t *testing.T) {
+	whole, start := object.Range{}, object.Range{Kind: object.FromTo, Last: 2}
+	for want, reads := range map[int][]object.Range{0: nil, 6: {start, start}, 10: {start, whole}} {
+		b := newBench(nil)
+		b.reads = reads
+		if err := b.ask(t.Context(), "o", "test:", "1"); err != nil {
+			t.Error(err)
+		}
+		b.wantMetrics(t, fmt.Sprintf(`source_bytes_total{kind="test"} %d`, want))
+	}
 }
 
 func TestWhichFailuresAreRemembered(t *testing.T) {

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -75,6 +77,18 @@ func newMeter(set *metrics.Set, kind string) *meter {
 }
 
 func (m *meter) count(o outcome) { m.jobs[o].Inc() }
+
+// countOpened makes a source add up the lengths of the ranges that are opened. A job for a video needs only a few.
+func countOpened(source *object.Original) *atomic.Int64 {
+	opened, open, size := new(atomic.Int64), source.Open, source.Info.Size
+	source.Open = func(ctx context.Context, r object.Range) (io.ReadCloser, error) {
+		if from, to, err := r.Resolve(size); err == nil {
+			opened.Add(to - from)
+		}
+		return open(ctx, r)
+	}
+	return opened
+}
 
 func (m *meter) countSuccess(sourceBytes int64, d *object.Derived, took time.Duration) {
 	if d.Unchanged {
