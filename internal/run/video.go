@@ -56,7 +56,10 @@ func (n *Node) addVideo(ctx context.Context, r *gateway.Route, cfg *config.Confi
 		return nil
 	}
 	n.video.indexBytes.Store(cfg.Derive.MemoryBytes / indexShare)
-	s := video.Settings{FFmpeg: n.findFFmpeg(ctx, b.Name), Ahead: b.Video.Ahead, MaxIndexBytes: b.Video.MaxIndexBytes}
+	s := video.Settings{
+		FFmpeg: n.findFFmpeg(ctx, b.Name), Ahead: b.Video.Ahead,
+		MaxIndexBytes: b.Video.MaxIndexBytes, MemoryBytes: cfg.Derive.MemoryBytes,
+	}
 	for _, one := range b.Video.Renditions {
 		s.Renditions = append(s.Renditions, ffmpeg.Rendition{Height: one.Height, Bitrate: int64(one.Bitrate)})
 	}

@@ -38,7 +38,7 @@ func FuzzAddress(f *testing.F) {
 func TestDescriptions(t *testing.T) {
 	renditions := []ffmpeg.Rendition{{Height: 360}, {Height: 720, Bitrate: 2_500_000}}
 	for prefix, d := range map[string]description{
-		"playlist:@0 ":  {part: partMaster, program: "abc", renditions: renditions},
+		"playlist:@0 ":  {part: partMaster, program: "abc", renditions: renditions, memory: 1 << 29},
 		"remux:@0 ":     {part: partSegment, track: trackAudio, number: 7},
 		"transcode:@0 ": {part: partInit, track: "360p", program: "abc", renditions: renditions[:1]},
 		"transcode:@8 ": {part: partSegment, track: "360p", number: 7, program: "abc", renditions: renditions[:1]},

@@ -44,7 +44,7 @@ var parts = []part{partOutline, partTimes, partMaster, partMedia, partInit, part
 
 // description is everything that the maker needs besides the source. After its kind and spread number, its text is
 //
-//	v1 PART VERSION MAX_INDEX track=TRACK NUMBER ffmpeg=ID renditions=HEIGHT/BITRATE,…;
+//	v1 PART VERSION MAX_INDEX track=TRACK NUMBER ffmpeg=ID MEMORY renditions=HEIGHT/BITRATE,…;
 //
 // The description of an image follows for a poster. Raise v1 with every change to a variant's bytes.
 type description struct {
@@ -57,9 +57,10 @@ type description struct {
 	// program is the ID of the ffmpeg that makes the variant, or that may transcode the streams which it lists.
 	program    string
 	renditions []ffmpeg.Rendition // all configured ones for a list of streams; else that of the track, if any
+	memory     int64              // for a list of streams: the most bytes that a rendition's job may need
 }
 
-const descriptionFormat = "v1 %s %s %d %s %d %s %s"
+const descriptionFormat = "v1 %s %s %d %s %d %s %d %s"
 
 func (d *description) kind() string {
 	switch d.part {
@@ -89,7 +90,7 @@ func (d *description) String() string {
 		renditions = fmt.Appendf(renditions, "%d/%d,", r.Height, r.Bitrate)
 	}
 	return object.SpreadVariant(d.kind(), spread, fmt.Sprintf(descriptionFormat+";",
-		d.part, d.version, d.maxIndex, "track="+d.track, d.number, "ffmpeg="+d.program, renditions))
+		d.part, d.version, d.maxIndex, "track="+d.track, d.number, "ffmpeg="+d.program, d.memory, renditions))
 }
 
 // parseDescription also returns the text after the description. The error is object.ErrCannotDerive for a text that
@@ -100,7 +101,7 @@ func parseDescription(key object.Key) (d *description, after string, err error) 
 	d = new(description)
 	var renditions string
 	_, err = fmt.Sscanf(text, descriptionFormat,
-		&d.part, &d.version, &d.maxIndex, &d.track, &d.number, &d.program, &renditions)
+		&d.part, &d.version, &d.maxIndex, &d.track, &d.number, &d.program, &d.memory, &renditions)
 	d.track, d.program = strings.TrimPrefix(d.track, "track="), strings.TrimPrefix(d.program, "ffmpeg=")
 	for one := range strings.SplitSeq(strings.TrimPrefix(renditions, "renditions="), ",") {
 		var r ffmpeg.Rendition

@@ -21,6 +21,7 @@ type Settings struct {
 	Renditions    []ffmpeg.Rendition
 	Ahead         int // transcoded segments that are made after the one that a client has read
 	MaxIndexBytes int64
+	MemoryBytes   int64 // of the workers; a rendition that needs more is not offered
 	Posters       *image.Stills
 }
 
@@ -161,7 +162,7 @@ func (h *handler) describe(a address) *description {
 		d.program = h.FFmpeg.ID
 	case a.part == partTimes, a.part == partMedia, isRemuxed, h.FFmpeg == nil, h.FFmpeg.CannotEncode != nil:
 	case a.track == "":
-		d.program, d.renditions = h.FFmpeg.ID, h.Renditions
+		d.program, d.renditions, d.memory = h.FFmpeg.ID, h.Renditions, h.MemoryBytes
 	case a.track == trackUpright:
 		d.program, d.renditions = h.FFmpeg.ID, []ffmpeg.Rendition{upright}
 	default: // the outline has the track, so it is configured

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"rookery/internal/derive/video/ffmpeg"
 	"rookery/internal/derive/video/mp4"
 	"rookery/internal/derive/video/videotest"
 )
@@ -40,6 +41,38 @@ func TestTimesSnapToTheBeginningOfTheirFrame(t *testing.T) {
 		got := time.Duration(frameTimesOf(index, int64(at/timesWindow)).snap(int64(at)))
 		if frameAt(got) != frameAt(at) || got > 0 && frameAt(got-ms) == frameAt(at) {
 			t.Errorf("%s snaps to %s", at, got)
+		}
+	}
+}
+
+func TestOnlyRenditionsThatFitIntoTheMemoryAreOffered(t *testing.T) {
+	index := indexOf(t, videotest.Film{FrameBytes: 200_000}) // 40 Mbit/s, as from a phone
+	index.Video.Width, index.Video.Height = 3840, 2160
+	for _, c := range []struct {
+		rotation         int
+		mebibytes        int64
+		offered, refused string
+	}{
+		{0, 1024, "video 720p 1080p", ""},
+		{0, 512, "video 720p", "1080p"},
+		{0, 256, "video", "720p 1080p"},
+		{90, 1024, "720p 1080p", ""},
+		{90, 512, "video 720p", "1080p upright"},
+	} {
+		index.Video.Rotation = c.rotation
+		d := &description{program: "abc", renditions: []ffmpeg.Rendition{{Height: 720}, {Height: 1080}}, memory: c.mebibytes << 20}
+		var offered []string
+		for _, s := range offerOf(index, d).streams {
+			offered = append(offered, s.name)
+		}
+		if got := strings.Join(offered, " "); got != c.offered {
+			t.Errorf("%+v: %s are offered", c, got)
+		}
+		for name := range strings.FieldsSeq(c.refused) {
+			err := outlineOf(index, d).check(address{part: partMedia, track: name})
+			if err == nil || !strings.Contains(err.Error(), "derive.memory") {
+				t.Errorf("%+v: %s gives %v", c, name, err)
+			}
 		}
 	}
 }

@@ -45,7 +45,7 @@ type offer struct {
 	refusals map[string]*object.DeriveError // why configured renditions cannot be made
 }
 
-// offerOf returns the remuxed source, and the renditions in d that are not larger than it.
+// offerOf returns the remuxed source, and the renditions in d that are not larger than it and can be made.
 func offerOf(index *mp4.Index, d *description) *offer {
 	video := index.Video
 	if video == nil {
@@ -56,10 +56,10 @@ func offerOf(index *mp4.Index, d *description) *offer {
 		width, height := video.Display()
 		for _, r := range d.renditions {
 			if r.Height <= min(width, height) {
-				o.add(nameOf(r), r, video)
+				o.add(nameOf(r), r, video, d.memory)
 			}
 		}
-		if video.Rotation != 0 && o.add(trackUpright, upright, video) {
+		if video.Rotation != 0 && o.add(trackUpright, upright, video, d.memory) {
 			return o
 		}
 	}
@@ -77,8 +77,11 @@ func remuxed(name string, t *mp4.Track) stream {
 }
 
 // add adds a rendition unless there is one of its size, and reports whether the track can be transcoded to it.
-func (o *offer) add(name string, r ffmpeg.Rendition, video *mp4.Track) bool {
+func (o *offer) add(name string, r ffmpeg.Rendition, video *mp4.Track, memory int64) bool {
 	plan, err := r.Plan(video)
+	if err == nil {
+		err = plan.CheckMemory(video, memory)
+	}
 	if err != nil {
 		o.refusals[name], _ = errors.AsType[*object.DeriveError](err)
 		return false

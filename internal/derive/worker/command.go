@@ -32,6 +32,11 @@ type Command struct {
 	MaxOutput int64 // the most bytes of the standard output; they are allocated at once
 }
 
+// Reservation returns the bytes that Run reserves for the command.
+func (c *Command) Reservation() int64 {
+	return clampSize(c.Memory) + clampSize(c.Buffers) + clampSize(c.MaxOutput)
+}
+
 // ExitError says that a Command has ended by itself with a status other than 0.
 type ExitError struct {
 	Status  int
@@ -51,7 +56,7 @@ func (p *Pool) Run(ctx context.Context, c Command) (*Output, error) {
 	}
 	defer p.tasks.Done()
 	c.Memory, c.MaxOutput = clampSize(c.Memory), clampSize(c.MaxOutput)
-	held, err := p.Reserve(ctx, c.Memory+clampSize(c.Buffers)+c.MaxOutput)
+	held, err := p.Reserve(ctx, c.Reservation())
 	if err != nil {
 		return nil, err
 	}

@@ -93,13 +93,42 @@ func (r Runner) encode(
 	// No decoder can show the frames that refer to a group before the first. Its key frame replaces them.
 	times := presentationTimes(samples[c.First-c.DecodeFrom:])
 	lost, _ := slices.BinarySearch(times, samples[0].Present)
+	command := plan.encoder(len(times))
+	command.Args, command.Convert = strings.Fields(inputArgs+plan.outputArgs(times[lost], lost)), convert
+	return r.run(ctx, s, samples, command)
+}
+
+// encoder returns a command with the memory for encoding a number of frames.
+func (p *Plan) encoder(frames int) worker.Command {
 	// The encoder exceeds a very low rate rather than drop frames.
-	pixels := int64(plan.Width * plan.Height)
-	maxOutput := 2*plan.segmentBytes(len(times)) + pixels*int64(len(times))/32 + mib/4
-	return r.run(ctx, s, samples, worker.Command{
-		Args: strings.Fields(inputArgs + plan.outputArgs(times[lost], lost)), Convert: convert,
-		Memory: encoderBytes * pixels, MaxOutput: maxOutput, Buffers: maxOutput,
-	})
+	pixels := int64(p.Width * p.Height)
+	maxOutput := 2*p.segmentBytes(frames) + pixels*int64(frames)/32 + mib/4
+	return worker.Command{Memory: encoderBytes * pixels, MaxOutput: maxOutput, Buffers: maxOutput}
+}
+
+// addDecoder adds the memory for reading and decoding samples of a track to a command.
+func addDecoder(c *worker.Command, t *mp4.Track, samples []mp4.Sample) {
+	var total, largest int64
+	for _, sample := range samples {
+		total, largest = total+int64(sample.Size), max(largest, int64(sample.Size))
+	}
+	c.Memory += processBytes + decoderBytes*int64(t.Width*t.Height) + 4*largest
+	c.Buffers += total + mp4.SegmentOverhead
+}
+
+// CheckMemory returns an *object.DeriveError with the status 413 if a segment of the plan's track would reserve more
+// than limit bytes.
+func (p *Plan) CheckMemory(t *mp4.Track, limit int64) error {
+	var most int64
+	for _, cut := range t.Cuts {
+		c := p.encoder(cut.End - cut.First)
+		addDecoder(&c, t, t.Samples(cut.DecodeFrom, cut.End))
+		most = max(most, c.Reservation())
+	}
+	if most > limit {
+		return tooLarge("This rendition needs %d MiB, which is more than derive.memory.", (most+mib-1)/mib)
+	}
+	return nil
 }
 
 // Frame returns the picture that a player shows at a time of the source, as PNG. It is upright and
@@ -135,13 +164,8 @@ func (r Runner) run(ctx context.Context, s Source, samples []mp4.Sample, c worke
 		return nil, fmt.Errorf("%w: ffmpeg is missing or differs from %s", object.ErrCannotDerive, s.ProgramID)
 	}
 	t := s.Index.Video
-	var total, largest int64
-	for _, sample := range samples {
-		total, largest = total+int64(sample.Size), max(largest, int64(sample.Size))
-	}
 	c.Program = r.Program.Path
-	c.Memory += processBytes + decoderBytes*int64(t.Width*t.Height) + 4*largest
-	c.Buffers += total + mp4.SegmentOverhead
+	addDecoder(&c, t, samples)
 	c.Input = func(ctx context.Context) ([][]byte, error) {
 		format := t.Format
 		format.Timescale = 25 * frameTicks
