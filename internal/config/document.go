@@ -44,6 +44,7 @@ func (d *document) open(text []byte) *section {
 	if !d.checkText(text) {
 		return nil
 	}
+	text = withLineFeeds(text)
 	d.lines = strings.Split(string(text), "\n")
 	tokens := lexer.Tokenize(string(protect(text)))
 	if !d.checkSize(tokens) || !d.checkSpaces(tokens) {
