@@ -55,7 +55,9 @@ type world struct {
 	t       *testing.T
 	cfg     *config.Config
 	s3      *s3test.Server
+	node    *run.Node
 	address string // the node's
+	file    string // the part of the configuration that the test has written
 
 	writes       atomic.Int64 // that S3 has received
 	calls        atomic.Int64 // of the service
@@ -65,26 +67,32 @@ type world struct {
 // start starts a node. It adds the test's S3 to each region in the text, and replaces the address of the service.
 func start(t *testing.T, text string) *world {
 	t.Helper()
-	w := &world{t: t, s3: s3test.Start(t)}
+	w := &world{t: t, s3: s3test.Start(t), file: text}
 	store, service := httptest.NewServer(w.store()), httptest.NewServer(http.HandlerFunc(w.redact))
 	t.Cleanup(store.Close)
 	t.Cleanup(service.Close)
-	text = strings.NewReplacer(
+	servers := strings.NewReplacer(
 		"region: "+region, fmt.Sprintf("region: %s, endpoint: %q, access_key: NODE, secret_key: %s", region, store.URL, secret),
-		"http://redact:8000", service.URL,
-	).Replace(text) + fmt.Sprintf(`
+		"http://redact:8000", service.URL)
+	rest := fmt.Sprintf(`
 node: {name: rook, data_dir: %q}
 server: {address: 127.0.0.1, trusted_proxies: [127.0.0.1]}
 admin: {address: 127.0.0.1}
 cache: {memory: 128MiB, disk: 1GiB, freshness: {default: 1h}}
 `, t.TempDir())
+	load := func() (*config.Config, []config.Warning, error) {
+		getenv := func(name string) (string, bool) { return secret, strings.HasSuffix(name, "_SECRET") }
+		cfg, warnings, err := config.Parse("test", []byte(servers.Replace(w.file)+rest), getenv)
+		if err == nil {
+			cfg.Server.Port, cfg.Admin.Port = 0, 0
+		}
+		return cfg, warnings, err
+	}
 	var err error
-	w.cfg, _, err = config.Parse("test", []byte(text), func(name string) (string, bool) { return secret, strings.HasSuffix(name, "_SECRET") })
-	if err != nil {
+	if w.cfg, _, err = load(); err != nil {
 		t.Fatal(err)
 	}
-	w.cfg.Server.Port, w.cfg.Admin.Port = 0, 0
-	node, err := run.Start(t.Context(), w.cfg, run.Options{Log: slog.New(slog.DiscardHandler)})
+	node, err := run.Start(t.Context(), w.cfg, run.Options{Log: slog.New(slog.DiscardHandler), Load: load})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -96,7 +104,7 @@ cache: {memory: 128MiB, disk: 1GiB, freshness: {default: 1h}}
 	if err := node.AwaitReady(t.Context(), 1); err != nil {
 		t.Fatal(err)
 	}
-	w.address = node.PublicAddr().String()
+	w.node, w.address = node, node.PublicAddr().String()
 	return w
 }
 

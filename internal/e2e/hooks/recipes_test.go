@@ -132,3 +132,13 @@ func TestARedactingService(t *testing.T) {
 		t.Errorf("the error has the original: %s", r.body)
 	}
 }
+
+func TestSecurityHeadersOnAnswersWithoutAContentType(t *testing.T) {
+	listed := strings.Replace(recipe(t, "Security headers"), "    hooks:", "    anonymous_lists: true\n    hooks:", 1)
+	w := start(t, listed+"        - {when: \"object['x-amz-meta-kind'] == 'a'\", set: {X-Kind: a}}\n")
+	w.put("acme-site/a", "", "text", "X-Amz-Meta-Kind", "a")
+	w.get("/site/a").equals("text").has("X-Kind", "a")
+	for _, target := range []string{"/site/", "/site?list-type=2", "/site?location", "/site/a?tagging"} {
+		w.get(target).is(200).has("X-Content-Type-Options", "nosniff").has("X-Kind", "")
+	}
+}

@@ -25,7 +25,7 @@ func (h *Hooks) Respond(x *serve.Exchange) error {
 	in := newInput(x, right.Action, key)
 	defer release(in)
 	in.Status, in.Claims, in.Unverified = x.Status, claimsOf(x.Identity()), x.Identity() == nil
-	if x.Status < http.StatusBadRequest {
+	if x.Status < http.StatusBadRequest && !x.Event.IsDocument {
 		in.Object = x.ObjectInfo()
 	}
 	edits, caching, err := h.edit(x, in)
