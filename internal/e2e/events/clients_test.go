@@ -20,7 +20,7 @@ func TestMcWatchGetsEveryEvent(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	node := c.nodes[0]
-	command := exec.CommandContext(ctx, mc, "--config-dir", t.TempDir(), "--json", "watch", "--prefix", "img/", "--suffix", ".jpg",
+	command := exec.CommandContext(ctx, mc, "--config-dir", t.TempDir(), "--json", "watch", "--prefix", "img", "--suffix", ".jpg",
 		"r/"+watch.Bucket)
 	command.Env = []string{
 		"HOME=" + t.TempDir(), "MC_UPDATE_DISABLE=on", "MC_HOST_r=http://" + watch.AccessKey + ":" + watch.SecretKey + "@" + node.Client,
@@ -39,7 +39,7 @@ func TestMcWatchGetsEveryEvent(t *testing.T) {
 	lines, count := json.NewDecoder(output), 0
 	for i := range 10 {
 		for _, name := range []string{"plain", "a b", "a+b", "100%25", "größe/猫", `"&?#=`} {
-			key := fmt.Sprintf("img/%s-%d.jpg", name, i)
+			key := fmt.Sprintf("img%s%s-%d.jpg", []string{"/", "-"}[i%2], name, i) // mc decodes only keys with %2F
 			path := "http://" + node.Client + "/" + watch.Bucket + "/" + key
 			c.mustWrite("other/"+key, 1)
 			c.mustWrite(key+".txt", 1)

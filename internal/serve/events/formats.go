@@ -2,7 +2,6 @@ package events
 
 import (
 	"encoding/json"
-	"net/url"
 	"unicode/utf8"
 
 	"rookery/internal/events"
@@ -88,10 +87,11 @@ var minioNames = map[events.Type]string{
 	events.Changed: "rookery:Changed", events.Purged: "rookery:Purged", events.Reset: "rookery:Reset",
 }
 
-// minioLine returns an event as a notification of S3 (S3 User Guide, "Event message structure").
+// minioLine returns an event as a notification of S3 (S3 User Guide, "Event message structure"). Unlike its
+// webhooks, MinIO's streams do not encode the key.
 func minioLine(e *events.Event) []byte {
 	type fields = map[string]any
-	object := fields{"key": url.QueryEscape(e.Key), "eTag": e.ETag, "sequencer": e.Sequencer}
+	object := fields{"key": e.Key, "eTag": e.ETag, "sequencer": e.Sequencer}
 	if e.HasSize {
 		object["size"] = e.Size
 	}

@@ -92,7 +92,7 @@ func TestKeysStayTextInEveryFormat(t *testing.T) {
 		}
 		line, _ := minio.read()
 		must(t, json.Unmarshal(line, &got))
-		if exact, _ := url.QueryUnescape(got.Records[0].S3.Object.Key); exact != key || got.Records[0].EventName != "s3:ObjectCreated:Put" {
+		if r := got.Records[0]; r.S3.Object.Key != strings.ToValidUTF8(key, "\ufffd") || r.EventName != "s3:ObjectCreated:Put" {
 			t.Errorf("%q is sent as %s", key, line)
 		}
 	}
