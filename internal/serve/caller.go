@@ -125,7 +125,7 @@ func (c *Caller) Do(ctx context.Context, in Inner) (*Reply, error) {
 // exchange returns the exchange for an inner request. It is under way until Send.
 func (c *Caller) exchange(ctx context.Context, in *Inner) *Exchange {
 	o := c.outer
-	x := &Exchange{Request: o.Request, Bucket: c.reads, CORS: noCORSHooks{}}
+	x := &Exchange{Request: o.Request, Bucket: c.reads, CORS: noCORSHooks{}, IsInner: true}
 	x.core, x.policy, x.route = o.core, o.policy, o.route
 	if in.OnlyAsk {
 		x.Bucket = c.onlyAsks

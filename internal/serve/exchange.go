@@ -24,6 +24,8 @@ type Exchange struct {
 
 	// IsPage says that a browser reads a website, so the query belongs to the page.
 	IsPage bool
+	// IsInner says that a handler makes the request for its client (see Caller), and needs S3's answer, never a page.
+	IsInner bool
 	// Variant is served in place of the object. The handlers in Route.Variants set it; a later one leaves a variant
 	// that an earlier one has named.
 	Variant Variant

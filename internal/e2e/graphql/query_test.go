@@ -71,6 +71,7 @@ func TestHTTP(t *testing.T) {
 	w.query("subscription{changes{id}}", strict).is(400, "text/event-stream")
 	w.query("subscription{changes{id}}", header("Accept", "text/event-stream")).is(501, "no events")
 	w.query("{__typename}", header("Content-Type", "text/plain")).is(415)
+	w.do("POST", "/photos?graphql", "\ufeff"+body+"\r\n").is(200, `"Query"`)
 	w.do("POST", "/photos?graphql", "["+body+"]").is(400, "Batches")
 	w.do("POST", "/photos?graphql", body, app).is(200).has("Access-Control-Allow-Origin", "https://app.test")
 	post := header("Access-Control-Request-Method", "POST")
@@ -82,6 +83,19 @@ func TestHTTP(t *testing.T) {
 		w.do("POST", target, body).is(405)
 	}
 	w.do("DELETE", "/photos?graphql", "").is(405)
+}
+
+func TestFieldsOfAWebsiteAreNoPages(t *testing.T) {
+	w := start(t, `
+  - {name: photos, s3: {S3, bucket: photos}, index_document: index.html, error_document: index.html, graphql: {enabled: true}}`)
+	for _, key := range []string{"index.html", "docs/index.html", "folder/", "folder/index.html"} {
+		w.putPicture(key)
+	}
+	w.put("moved", "", s3test.Meta{Header: http.Header{"X-Amz-Website-Redirect-Location": {"/docs/"}}})
+	w.query(`{objects{nodes{key}}}`).is(200, "AccessDenied")
+	w.query(`{a:object(key:"docs"){key} b:object(key:"docs/"){key}}`).is(200, `{"data":{"a":null,"b":null}`)
+	w.query(`{object(key:"folder/"){size tags{name}}}`).is(200, `{"data":{"object":{"size":15,"tags":[{"name":"album"}]}}`)
+	w.query(`{object(key:"moved"){size}}`).is(200, `{"data":{"object":{"size":0}}`)
 }
 
 func TestPointsCountInRateLimits(t *testing.T) {

@@ -64,7 +64,7 @@ func (q *query) lookupOf(key string) *lookup {
 	return q.lookups[key]
 }
 
-// do makes an inner request. A redirect by a hook or a website is an error.
+// do makes an inner request. A redirect by a hook is an error.
 func (q *query) do(in serve.Inner) (*serve.Reply, error) {
 	if err := q.ctx.Err(); err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package graphql
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -67,7 +68,7 @@ func readRequest(x *serve.Exchange, who *auth.Identity) (*request, error) {
 			return nil, x.Deny(&auth.Denied{Reason: unsignedOperation, Who: who})
 		}
 	}
-	return parseBody(body)
+	return parseBody(bytes.TrimPrefix(body, []byte("\ufeff"))) // as an editor may have saved it (RFC 8259 §8.1)
 }
 
 func readBody(r *serve.Request) ([]byte, error) {

@@ -42,7 +42,7 @@ func (s *site) Serve(ctx context.Context, x *serve.Exchange) error {
 func (s *site) isForBrowser(x *serve.Exchange) bool {
 	r, op, query := &x.Request, &x.Op, x.Target.Query
 	switch {
-	case serve.IsWrite(r.Method), sigv4.SignedForAWS(r.Target, r.Header):
+	case serve.IsWrite(r.Method), x.IsInner, sigv4.SignedForAWS(r.Target, r.Header):
 		return false
 	case op.Name == "" && s.index == "": // there is no page; an error of the list gets the error document
 		return op.Kind != s3api.GetLocation && !op.Kind.IsForS3() && !s3api.IsAPIQuery(s3api.ListObjects, query)
