@@ -395,7 +395,7 @@ linters:
             - {pkg: github.com/golang-jwt, desc: tokens belong to auth/jwt}
             - {pkg: github.com/MicahParks, desc: tokens belong to auth/jwt}
         yaml:
-          files: ["$all", "!$test", "!${base-path}/internal/config/*.go", "!${base-path}/internal/try/lines.go"]
+          files: ["$all", "!$test", "!${base-path}/internal/config/*.go"]
           list-mode: lax
           deny: [{pkg: github.com/goccy/go-yaml, desc: the configuration belongs to config}]
         groupcache:

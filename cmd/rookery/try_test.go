@@ -111,6 +111,49 @@ func TestTryNeedsNoNetworkAndPrintsNoSecrets(t *testing.T) {
 	}
 }
 
+func TestTryNamesTheLinesOfAnyFileThatANodeAccepts(t *testing.T) {
+	const text = `buckets:
+  # a comment
+  - name: b # another
+    s3: {bucket: b, region: eu-1, access_key: KEY, secret_key: SECRET}
+
+    hooks:
+      request:
+        - deny: true
+          when: >-
+            key == 'a' ||
+            key == 'b'
+        - {match: c, deny: true}
+`
+	plain := strings.Replace(text, "SECRET", "secret", 1)
+	wide := "\xff\xfe" + strings.Join(strings.Split(plain, ""), "\x00") + "\x00"
+	for name, saved := range map[string]string{
+		"plain": plain, "BOM": "\ufeff" + plain, "UTF-16": wide, "CRLF": strings.ReplaceAll(plain, "\n", "\r\n"),
+		"a variable in braces": strings.Replace(text, "SECRET", "${JWT_SECRET}", 1),
+	} {
+		for target, want := range map[string]string{"/b/b": "request[0], line 8: deny", "/b/c": "request[1], line 12: deny"} {
+			if r := tryWith(t, saved, target); !strings.Contains(r.stdout, want) {
+				t.Errorf("%s: no %q in %+v", name, want, r)
+			}
+		}
+	}
+}
+
+func TestTryAnswersForEveryFeatureWithoutANode(t *testing.T) {
+	const text = `buckets: [{name: b, s3: {bucket: b, region: eu-1}, anonymous_lists: true, events: true, graphql: {enabled: true},
+  video: {enabled: true}, images: {enabled: true, allow: any}, compress: {enabled: true}, transforms: {t: {url: "http://t.test"}}}]`
+	for _, target := range []string{
+		"/b?events", "/b/a?hls", "/b/a?hls=0000000000000000-video-0.m4s", "/b/a?poster", "/b/a.png?w=10", "/b/a.txt", "/b/a?transform=t",
+		`/b?graphql&query={object(key:"a"){size,url,tags{name}}}`, "/b?graphql&query={objects{next}}",
+		"/b?graphql&query=subscription{changes{id}}",
+	} {
+		r := tryWith(t, text, target, "-H", "Accept: text/event-stream", "-H", "Accept-Encoding: gzip")
+		if r.code != exitDone || !strings.Contains(r.stdout, "status") {
+			t.Errorf("%s: %+v", target, r)
+		}
+	}
+}
+
 const plainBucket = "buckets: [{name: b, s3: {bucket: b, region: eu-1}}]"
 
 func TestTryEscapesControlCharacters(t *testing.T) {

@@ -16,8 +16,7 @@ func (n *Node) addGraphQL(r *gateway.Route, b *config.Bucket) {
 	}
 	o := graphql.Options{
 		MaxCost: b.GraphQL.MaxCost, MaxAnswer: b.GraphQL.MaxAnswer, Presets: b.Images.Presets,
-		Hold: func(ctx context.Context, bytes int64) (func(), error) { return n.node.HoldBody(ctx, bytes) },
-		Log:  n.log, Metrics: n.metrics, Streams: n.streams,
+		Hold: n.holdAnswer, Log: n.log, Metrics: n.metrics, Streams: n.streams,
 	}
 	if b.GraphQL.SignURLs {
 		key := b.Auth.SignedURLs.Keys[0]
@@ -25,4 +24,12 @@ func (n *Node) addGraphQL(r *gateway.Route, b *config.Bucket) {
 		o.MaxExpiry = b.Auth.SignedURLs.MaxExpiry
 	}
 	graphql.Add(r, o)
+}
+
+// holdAnswer reserves memory for an answer. A policy without a node has no limit.
+func (n *Node) holdAnswer(ctx context.Context, bytes int64) (free func(), err error) {
+	if n.node == nil {
+		return func() {}, nil
+	}
+	return n.node.HoldBody(ctx, bytes)
 }

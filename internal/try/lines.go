@@ -5,9 +5,6 @@ import (
 	"os"
 	"slices"
 
-	"github.com/goccy/go-yaml"
-	"github.com/goccy/go-yaml/parser"
-
 	"rookery/internal/config"
 )
 
@@ -17,19 +14,13 @@ func (r *Report) FindLines(cfg *config.Config, path string) {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || len(r.Hooks) == 0 {
 		return
 	}
-	file, err := parser.ParseFile(path, 0)
+	text, err := os.ReadFile(path)
 	if err != nil {
 		return
 	}
 	name := cfg.Bucket(r.Bucket).Name
 	bucket := slices.IndexFunc(cfg.Buckets, func(b config.Bucket) bool { return b.Name == name })
 	for i := range r.Hooks {
-		place, err := yaml.PathString(fmt.Sprintf("$.buckets[%d].%s", bucket, r.Hooks[i].Key))
-		if err != nil {
-			continue
-		}
-		if hook, err := place.FilterFile(file); err == nil && hook != nil {
-			r.Hooks[i].Line = hook.GetToken().Position.Line
-		}
+		r.Hooks[i].Line = config.LineOf(text, fmt.Sprintf("buckets[%d].%s", bucket, r.Hooks[i].Key))
 	}
 }
