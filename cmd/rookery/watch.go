@@ -39,7 +39,9 @@ type watchCmd struct {
 	Prefix     string `help:"Only keys that begin with this text." placeholder:"TEXT"`
 	Suffix     string `help:"Only keys that end with this text." placeholder:"TEXT"`
 	After      string `help:"Begin after the event with this id, instead of now." placeholder:"ID"`
-	BearerFile string `help:"A file with a client's token that may list the prefix. It is read again for each connection. $$ROOKERY_BEARER may have the token instead." placeholder:"FILE"`
+	BearerFile string `help:"A file with a client's token that may list the prefix. It is read again for each connection. $$ROOKERY_BEARER may have the token instead." xor:"credentials" placeholder:"FILE"`
+	AccessKey  string `help:"Sign the requests with this key of the bucket's auth.sigv4, instead of sending a token." xor:"credentials" placeholder:"ID"`
+	SecretFile string `help:"A file with the secret of --access-key. Without it, the secret is read from $$ROOKERY_SECRET_KEY." placeholder:"FILE"`
 	JSON       bool   `name:"json" help:"Print each event as a line of JSON instead of a table."`
 }
 
@@ -162,16 +164,7 @@ func (w *follower) request(ctx context.Context) (*http.Request, error) {
 	if w.cursor != "" {
 		req.Header.Set("Last-Event-Id", w.cursor)
 	}
-	token, _ := w.p.getenv("ROOKERY_BEARER")
-	if w.BearerFile != "" {
-		if token, err = readSecret(w.BearerFile); err != nil {
-			return nil, fmt.Errorf("--bearer-file: %w", err)
-		}
-	}
-	if token != "" {
-		req.Header.Set("Authorization", "Bearer "+token)
-	}
-	return req, nil
+	return req, w.addCredentials(req)
 }
 
 // refusal returns nil if the response is a stream of events.

@@ -11,6 +11,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"rookery/internal/auth"
+	"rookery/internal/auth/sigv4"
 )
 
 // watchScript runs the command against a server that gives these responses in turn, and then refuses. A response is a
@@ -68,6 +71,37 @@ func TestWatchCommandPrintsJSONWithoutControlCharacters(t *testing.T) {
 	err := json.Unmarshal([]byte(stdout), &event)
 	if err != nil || event.ID != "e1" || event.Key != "a\n\x1b[2J\u009b" || strings.ContainsAny(stdout, "\x1b\u009b") {
 		t.Errorf("the output is %q: %v", stdout, err)
+	}
+}
+
+func TestWatchCommandSignsWithAnAccessKey(t *testing.T) {
+	verifier, err := sigv4.New([]sigv4.Key{{AccessKey: "KEY", Secret: trySecret}}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		request := &auth.Request{Method: r.Method, Target: r.RequestURI, Host: r.Host, Header: r.Header, Action: auth.List}
+		who, err := verifier.Identify(r.Context(), request)
+		http.Error(w, fmt.Sprintf("<Error><Message>verified: %t</Message></Error>", err == nil && who != nil), http.StatusForbidden)
+	}))
+	defer server.Close()
+	file := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(file, []byte("\ufeff"+trySecret+"\r\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ flags, variable, want string }{
+		{"--access-key KEY", trySecret + "\r", "verified: true"},
+		{"--access-key KEY --secret-file FILE", "wrong", "verified: true"},
+		{"--access-key KEY", "wrong", "verified: false"},
+		{"--access-key KEY", "", "set --secret-file or ROOKERY_SECRET_KEY"},
+		{"--secret-file FILE", "", "needs --access-key"},
+		{"--access-key KEY --bearer-file FILE", trySecret, "can't be used together"},
+	} {
+		environment := map[string]string{"ROOKERY_ENDPOINT": server.URL, "ROOKERY_SECRET_KEY": c.variable, "ROOKERY_BEARER": "unused"}
+		args := append(strings.Fields(strings.ReplaceAll(c.flags, "FILE", file)), "--prefix", "a +%ü/", "--after", "c0")
+		if r := rookery(t, environment, append([]string{"watch", "photos"}, args...)...); !strings.Contains(r.stderr, c.want) {
+			t.Errorf("%+v: %+v", c, r)
+		}
 	}
 }
 
