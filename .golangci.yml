@@ -281,6 +281,11 @@ linters:
           list-mode: lax
           allow: [rookery/internal/object$, rookery/internal/purge$, rookery/internal/council$, rookery/internal/s3event$, rookery/internal/origin/s3client$]
           deny: [{pkg: rookery, desc: "sqs knows s3event, council, purge, object and s3client's credentials; the node is an interface that it declares"}]
+        redis:
+          files: ["${base-path}/internal/tier/redis/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/object$, rookery/internal/netguard$, rookery/internal/savedtext$]
+          deny: [{pkg: rookery, desc: "redis knows object and netguard; what is in a record belongs to node"}]
         s3event:
           files: ["${base-path}/internal/s3event/*.go", "!$test"]
           list-mode: lax

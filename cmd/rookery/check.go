@@ -14,7 +14,7 @@ import (
 
 type checkCmd struct {
 	Config  string `required:"" help:"The configuration file." placeholder:"FILE"`
-	Connect bool   `help:"Also ask S3 about each bucket and try the data directory, and print the results in place of the settings."`
+	Connect bool   `help:"Also ask S3 about each bucket and try the data directory and Redis, and print the results in place of the settings."`
 }
 
 // Help returns the last part of the --help text.

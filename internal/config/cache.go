@@ -17,6 +17,7 @@ type Cache struct {
 	// it ends with the current chunk.
 	FinishAbandonedBytes int64
 	Freshness            Freshness
+	Redis                *Redis // nil: none
 }
 
 // Freshness is how long cached objects are served without asking S3 (RFC 9111 §4.2, RFC 5861).
@@ -45,6 +46,7 @@ func (c *Cache) keys(n *Node) keys {
 		key("finish_abandoned", size(&c.FinishAbandonedBytes, 8*mib, 0, math.MaxInt64), "0",
 			"A fetch without readers goes on if no more than this is left of it"),
 		nested("freshness", part(freshnessKeys(&c.Freshness)).live()),
+		nested("redis", c.redisSection()),
 	}, obsolete("cache")...)
 }
 

@@ -58,7 +58,7 @@ func (c *Config) sections() keys {
 		nested("derive", part(c.Derive.keys()).live()),
 		nested("events", part(c.Events.keys())),
 		nested("network", part(keys{key("allow_link_local", boolean(&c.Network.AllowLinkLocal, false), "true",
-			"Let S3, JWKS, policy servers and the images of watermarks be at link-local addresses "+
+			"Let S3, Redis, JWKS, policy servers and the images of watermarks be at link-local addresses "+
 				"(169.254.0.0/16, fe80::/10), "+
 				"where clouds have their metadata services. Otherwise they are refused, whatever name leads there")})),
 		nested("audit_log", part(c.AuditLog.keys(), c.AuditLog.check)),
@@ -104,6 +104,7 @@ func readConfig(root *section) *Config {
 	checkTransforms(buckets, c)
 	warnHidden(server, buckets, c)
 	warnNameInPath(buckets, c)
+	warnRedis(root.section("cache"), c)
 	if len(root.doc.errors) == 0 { // otherwise buckets may be incomplete
 		warnOverlaps(buckets, c)
 	}

@@ -21,7 +21,8 @@ const longSecret = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789ab
 // docsEnvironment has all variables of the examples in the docs.
 func docsEnvironment() Getenv {
 	return environment("ADMIN_TOKEN", "t0ken", "ACCESS_KEY", "AKIA", "SECRET_KEY", "s3cret",
-		"GOSSIP_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=", "JWT_SECRET", longSecret, "SIGN_SECRET", longSecret)
+		"GOSSIP_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=", "JWT_SECRET", longSecret, "SIGN_SECRET", longSecret,
+		"REDIS_SECRET", longSecret, "REDIS_PASSWORD", "p")
 }
 
 // Every example in the manual's tables is accepted. It gives a warning only if the manual says
@@ -141,6 +142,7 @@ func complete(file, bucket map[string]any) {
 	if s3, ok := bucket["s3"].(map[string]any); ok {
 		completeRouting(file, s3)
 	}
+	completeRedis(file)
 	completeDerived(bucket)
 	completeHooks(bucket)
 	if bucket["passthrough"] == "all" {
@@ -183,6 +185,19 @@ func complete(file, bucket map[string]any) {
 		issuer = inner(tokens, "issuers[]")
 	}
 	completeIssuer(issuer)
+}
+
+// completeRedis adds what the keys of cache.redis require, unless the section is Yatagarasu's.
+func completeRedis(file map[string]any) {
+	cache, _ := file["cache"].(map[string]any)
+	redis, ok := cache["redis"].(map[string]any)
+	if !ok || redis["enabled"] != nil {
+		return
+	}
+	orElse(redis, map[string]any{"url": "rediss://h", "password": "p", "secret": longSecret, "cluster": redis["addresses"] != nil})
+	if sentinel, ok := redis["sentinel"].(map[string]any); ok {
+		orElse(sentinel, map[string]any{"master": "m", "addresses": []any{"s:26379"}})
+	}
 }
 
 // completeHooks gives each hook one effect.

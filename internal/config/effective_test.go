@@ -39,7 +39,11 @@ func unmasked(t *testing.T, c *Config) string {
 			queues = append(queues, string(q.AccessKey), string(q.SecretKey))
 		}
 	}
-	secrets = slices.Concat(secrets[:2], queues, tokens, secrets[2:])
+	var redis []string
+	if r := c.Cache.Redis; r != nil {
+		redis = []string{string(r.Password), string(r.Sentinel.Password), string(r.Secret)}
+	}
+	secrets = slices.Concat(secrets[:2], redis, queues, tokens, secrets[2:])
 	text := string(c.Effective())
 	for _, secret := range secrets {
 		if secret != "" {

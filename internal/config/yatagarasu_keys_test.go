@@ -287,7 +287,7 @@ var oldKeys = []struct {
 	},
 	{"cache.disk.sendfile.enabled", `true`, warns("the node decides how bytes leave")},
 	{"cache.disk.sendfile.threshold_bytes", `65536`, warns("the node decides how bytes leave")},
-	{"cache.redis", `{enabled: true}`, warns("the cluster takes its place")},
+	{"cache.redis", `{enabled: true}`, warns(oldRedis)},
 	{"cache.warming.concurrency", `10`, warns("not available in this version")},
 	{"cache.warming.rate_limit", `100`, warns("not available in this version")},
 	{"image_optimization", `{enabled: true}`, refuses("use buckets[].images, which rookery migrate writes")},

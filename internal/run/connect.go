@@ -20,7 +20,7 @@ import (
 
 // Finding is the result of one check of Connect.
 type Finding struct {
-	Subject string // the data directory, a bucket, a replica, a queue or the CA
+	Subject string // the data directory, a bucket, a replica, Redis, a queue or the CA
 	Failed  bool
 	// Text says what is wrong and what to do; "" if nothing is. Unless the check has failed, it is a warning.
 	Text string
@@ -29,7 +29,8 @@ type Finding struct {
 }
 
 // Connect checks the data directory, asks S3 about each replica of each bucket, SQS about each queue, and the CA
-// for its directory. It leaves nothing on the disk, and works beside a running node.
+// for its directory. It tries Redis with a record that expires. It leaves nothing on the disk, and works beside a
+// running node.
 func Connect(ctx context.Context, cfg *config.Config) ([]Finding, error) {
 	all := []Finding{{Subject: "node.data_dir"}}
 	if err := checkDataDir(cfg.Node.DataDir); err != nil {
@@ -58,6 +59,7 @@ func Connect(ctx context.Context, cfg *config.Config) ([]Finding, error) {
 		}
 	}
 	all = append(all, checkCA(ctx, cfg)...)
+	all = append(all, n.checkRedis(ctx)...)
 	return append(all, checkQueues(ctx, cfg)...), errors.Join(append(errs, ctx.Err())...)
 }
 

@@ -11,6 +11,7 @@ import (
 	"rookery/internal/access"
 	"rookery/internal/config"
 	"rookery/internal/origin"
+	"rookery/internal/tier/redis"
 	"rookery/node"
 )
 
@@ -20,6 +21,7 @@ type generation struct {
 	number  uint64 // the first is 1
 	cfg     *config.Config
 	origins map[string]*origin.Origin // by bucket name
+	redis   *redis.Tier               // nil for none
 	admin   *admin.Settings
 	end     context.CancelFunc // stops what the policy has started
 	guards  *access.Guards     // nil until the first policy exists
@@ -39,15 +41,19 @@ func (n *Node) current() *generation { return n.live.Load() }
 // draft is a complete generation that is not in use yet.
 type draft struct {
 	*generation
-	opened  []*origin.Origin // the origins that the draft has opened itself
-	buckets *node.Buckets
-	policy  gateway.Prepared
+	opened      []*origin.Origin // the origins that the draft has opened itself
+	openedRedis *redis.Tier      // nil unless the draft has opened it itself
+	buckets     *node.Buckets
+	policy      gateway.Prepared
 }
 
 // draft creates the next generation. If it returns an error, everything it opened is closed.
 func (n *Node) draft(ctx context.Context, cfg *config.Config) (*draft, error) {
 	d := &draft{generation: &generation{number: n.current().number + 1, cfg: cfg, admin: adminSettings(cfg)}}
 	err := n.draftOrigins(ctx, d)
+	if err == nil {
+		err = n.draftRedis(d)
+	}
 	if err == nil {
 		d.buckets = n.node.Prepare(nodeBuckets(d.generation))
 		err = n.draftPolicy(d)
@@ -125,6 +131,9 @@ func (d *draft) drop() {
 	for _, o := range d.opened {
 		o.Close()
 	}
+	if d.openedRedis != nil {
+		d.openedRedis.Close()
+	}
 }
 
 // nodeBuckets returns the node's settings for the buckets.
@@ -134,7 +143,7 @@ func nodeBuckets(g *generation) map[string]node.Bucket {
 		b := &g.cfg.Buckets[i]
 		all[b.Name] = node.Bucket{
 			Origin: g.origins[b.Name], Place: b.OriginID(), Freshness: b.Freshness,
-			Rules: b.Rules, Retry: node.Retry(b.S3.Protection.Retry),
+			Rules: b.Rules, Retry: node.Retry(b.S3.Protection.Retry), Tier: g.tierOf(b),
 			TagHeaders: b.TagHeaders, StaleWithoutLease: b.StaleWithoutLease,
 			Lists: b.Lists, Parallel: b.S3.Protection.Parallel, Tiers: b.Tiers,
 		}

@@ -131,6 +131,7 @@ func (n *Node) use(d *draft) {
 	n.live.Store(d.generation)
 	most := d.cfg.Server.MaxConcurrentRequests
 	n.node.Use(d.buckets)
+	n.useRedis(before, d)
 	n.node.Bound(maxWaitingReads(most))
 	if n.peers != nil {
 		n.peers.Bound(2*most, most)
@@ -151,6 +152,7 @@ func (n *Node) use(d *draft) {
 func (n *Node) retire(before, now *generation) {
 	n.retired.Go(func() {
 		defer before.end()
+		before.closeRedis(now.redis)
 		for name, o := range before.origins {
 			if now.origins[name] != o {
 				o.Close()

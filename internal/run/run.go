@@ -186,7 +186,8 @@ func Start(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	build := fmt.Sprintf("rookery_build_info{version=%q,go=%q,ring=%q}", o.Version, runtime.Version(), o.Fingerprint)
 	n.metrics.NewGauge(build, func() float64 { return 1 })
 	openers := []func(context.Context) error{
-		n.openAudit, n.openTracing, n.listen, n.openStore, n.openLedger, n.openOrigins, n.openNode, n.openWorkers,
+		n.openAudit, n.openTracing, n.listen, n.openStore, n.openLedger, n.openOrigins,
+		n.openRedis, n.connectRedis, n.openNode, n.openWorkers,
 		n.openACME, n.openViews, n.joinCluster, n.openFeed, n.joinCouncil, n.openWrites, n.openPrewarm, n.keepHistories,
 		n.serveAdmin, n.prepareLedgerHandOver, n.servePublic, n.drainFeedAtClose, n.becomeReady,
 		n.openQueues, n.renewCertificate,
@@ -224,7 +225,7 @@ func Check(ctx context.Context, cfg *config.Config) error {
 	if err == nil {
 		_, err = n.serverOptions()
 	}
-	return errors.Join(err, n.checkEngines(ctx), n.openOrigins(ctx), n.Close(ctx))
+	return errors.Join(err, n.checkEngines(ctx), n.openOrigins(ctx), n.openRedis(ctx), n.Close(ctx))
 }
 
 // onClose registers a function that Close calls.

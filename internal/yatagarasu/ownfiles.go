@@ -50,7 +50,6 @@ var OwnFiles = map[string][]OldKey{
 	"cache": {
 		{"enabled", MustBeOn, "there is no Rookery without its cache", "true", ""},
 		{"cache_layers", Ignored, "memory and disk are always used", "[memory]", ""},
-		{"redis", Ignored, "the cluster takes its place", "{enabled: true}", ""},
 		{"warming", Ignored, notYet, "{concurrency: 10}", ""},
 	},
 	"cache.memory": {{"max_item_size_mb", Ignored, everySize, "10", ""}},

@@ -1,0 +1,185 @@
+package config
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/goccy/go-yaml/ast"
+)
+
+// Redis is the tier behind memory and disk: a Redis or Valkey server, a Redis Cluster, or the master that Sentinel
+// names.
+type Redis struct {
+	URL          Secret // as in the file; see Server
+	Username     string
+	Password     Secret
+	PasswordFile string // the file that Password is from; "" for none
+	CAFile       string // CAs for the servers' certificates; "" for the system's
+	Cluster      bool
+	Addresses    []string // further nodes of the Redis Cluster
+	Sentinel     *Sentinel
+
+	Secret     Secret // seals the records; "" for none
+	SecretFile string // the file that Secret is from; "" for none
+	Prefix     string
+	TTL        time.Duration
+	MaxSize    int64 // of an object, in bytes
+	Timeout    time.Duration
+}
+
+// Sentinel says whom to ask for the address of the master.
+type Sentinel struct {
+	Master       string
+	Addresses    []string
+	Username     string
+	Password     Secret
+	PasswordFile string // the file that Password is from; "" for none
+}
+
+// redisSection declares cache.redis. Release 0.2.0 accepted anything there, so a section in the words of Yatagarasu
+// is still ignored.
+func (c *Cache) redisSection() value {
+	v := optional(&c.Redis, (*Redis).keys, (*Redis).check).live()
+	read := v.read
+	v.read = func(s *section, key string) {
+		if !s.isSection(key) {
+			s.unused(key, oldRedis)
+			return
+		}
+		switch own := s.section(key); {
+		case own.isOldRedis():
+			s.unused(key, oldRedis)
+			own.off = true
+		case !own.has("sentinel") && own.isBlank("url"):
+			own.off = true
+		default:
+			read(s, key)
+		}
+	}
+	return v
+}
+
+const oldRedis = "to use Redis, give its url, and none of Yatagarasu's keys"
+
+func (s *section) isOldRedis() bool {
+	isOld := func(key string) bool { return key == "enabled" || strings.HasPrefix(key, "redis_") }
+	return slices.ContainsFunc(s.order, isOld) || !s.has("url") && !s.has("sentinel")
+}
+
+// isBlank reports whether a key has an empty text, such as that of an empty variable.
+func (s *section) isBlank(key string) bool {
+	n, isText := s.node(key).(*ast.StringNode)
+	if !isText {
+		return false
+	}
+	text, err := substitute(reveal(n.Value), s.doc.getenv)
+	return err == nil && text == ""
+}
+
+func (r *Redis) keys() keys {
+	return slices.Concat(keys{
+		key("url", redisURL(&r.URL), "rediss://cache.internal:6379/0",
+			"A Redis or Valkey server as a [third tier](tiers.md). `rediss` is TLS, and the path is the database. "+
+				"It may have a user and a password. An empty text turns the tier off"),
+	}, redisUser(&r.Username, &r.Password, &r.PasswordFile, "Redis. It replaces the one in `url`"), keys{
+		key("ca_file", text(&r.CAFile, filePath, "").as("", "the system's"), "/etc/rookery/minio-ca.pem",
+			"PEM file of the CAs for the servers' certificates. It is read for each new connection"),
+		key("cluster", boolean(&r.Cluster, false), "true", "`url` names a node of a Redis Cluster"),
+		key("addresses", texts(&r.Addresses, hostPort), `["redis-1:6379", "redis-2:6379"]`,
+			"With `cluster`: further nodes, for a start while the one in `url` is down"),
+		nested("sentinel", optional(&r.Sentinel, (*Sentinel).keys, func(_ *Sentinel, s *section) {
+			s.wantOne("addresses")
+		})),
+	}, orFile(key("secret", secret(&r.Secret, longEnough(32)), "${REDIS_SECRET}",
+		"Seals the records, so that Redis can neither read nor forge them. 32 characters or more, the same on all "+
+			"nodes that share records. Without it, only [open buckets](tiers.md#without-a-secret) use Redis"),
+		&r.SecretFile, "/secrets/redis-secret"), keys{
+		key("prefix", text(&r.Prefix, plainText, "rookery:"), `"shop:"`, "The beginning of each name in Redis"),
+		key("ttl", duration(&r.TTL, 24*time.Hour, time.Second, longest), "7d",
+			"How long Redis keeps a record after it was written. It has no influence on freshness"),
+		key("max_size", size(&r.MaxSize, mib, 1, 16*mib), "4MiB", "Larger objects are not stored in Redis"),
+		key("timeout", duration(&r.Timeout, 50*time.Millisecond, time.Millisecond, 30*time.Second), "200ms",
+			"How long a read waits for Redis before it asks S3"),
+	}, obsolete("cache.redis"))
+}
+
+func (t *Sentinel) keys() keys {
+	return append(keys{
+		key("master", text(&t.Master, plainText, "").must(), "mymaster",
+			"The name of the master at the sentinels. `url` is then optional, and no connection goes to its host"),
+		key("addresses", texts(&t.Addresses, hostPort).as("", "required"), `["sentinel-0:26379", "sentinel-1:26379"]`,
+			"The sentinels. They are asked with TLS if `url` says so"),
+	}, redisUser(&t.Username, &t.Password, &t.PasswordFile, "the sentinels")...)
+}
+
+func redisUser(name *string, password *Secret, file *string, of string) keys {
+	return append(keys{
+		key("username", text(name, plainText, "").as("", "Redis's default user"), "rookery", "The ACL user at "+of),
+	}, orFile(key("password", secret(password, anyText), "${REDIS_PASSWORD}", "The password at "+of),
+		file, "/secrets/redis-password")...)
+}
+
+func (r *Redis) check(s *section) {
+	server, problem := r.server()
+	switch {
+	case problem != "": // reported when the key was read
+	case r.Sentinel == nil && !s.has("url"):
+		s.missing("url")
+	case r.Sentinel == nil && r.URL != "" && server.Address == "":
+		s.fail("url", "has no host")
+	case r.Cluster && r.Sentinel != nil:
+		s.fail("cluster", "a Redis Cluster has no sentinels: give cluster or sentinel, not both")
+	case r.Cluster && server.Database != 0:
+		s.fail("url", "a Redis Cluster has only the database 0")
+	case !r.Cluster && len(r.Addresses) > 0:
+		s.fail("addresses", "are further nodes of a Redis Cluster: say cluster: true")
+	case r.CAFile != "" && !server.TLS:
+		s.fail("ca_file", "is for TLS: begin url with rediss://")
+	case server.Username != "" && server.Password == "" && r.PasswordFile == "":
+		s.doc.fail(s.at, "%s: the user %s has no password: give password_file", s.name(), server.Username)
+	}
+}
+
+// RedisOf returns cache.redis if a bucket uses it, and nil otherwise.
+func (c *Config) RedisOf(b *Bucket) *Redis {
+	if r := c.Cache.Redis; r != nil && (r.Secret != "" || c.IsOpen(b)) {
+		return r
+	}
+	return nil
+}
+
+// IsOpen reports whether every client may read every object of a bucket as S3 has it.
+func (c *Config) IsOpen(b *Bucket) bool {
+	return !b.Auth.Enabled && b.OPA == nil && b.OpenFGA == nil &&
+		len(b.IPFilter.Allow)+len(b.IPFilter.Block)+len(c.Server.IPFilter.Allow) == 0 &&
+		len(b.Images.Watermarks)+len(b.guardingHooks()) == 0
+}
+
+// warnRedis gives a warning if max_size cannot be reached, and if Redis has no secret. s is the section cache.
+func warnRedis(s *section, c *Config) {
+	r := c.Cache.Redis
+	if r == nil {
+		return
+	}
+	own := s.section("redis")
+	if most := c.Cache.MemoryBytes / 8; r.MaxSize >= most {
+		s.doc.warn(own.where("max_size"),
+			"cache.redis.max_size: only objects below an eighth of cache.memory (%s) are stored", formatSize(most))
+	}
+	if own.has("secret") || own.has("secret_file") {
+		return
+	}
+	var closed []string
+	for i := range c.Buckets {
+		if b := &c.Buckets[i]; !c.IsOpen(b) {
+			closed = append(closed, b.Name)
+		}
+	}
+	others := ""
+	if len(closed) > 0 {
+		others = ", and buckets with access rules do not use it (" + strings.Join(closed, ", ") + ")"
+	}
+	s.doc.warn(s.keyAt("redis"),
+		"cache.redis: has no secret_file: whoever reaches Redis can read and replace the objects in it%s", others)
+}
