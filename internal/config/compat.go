@@ -29,7 +29,7 @@ func Migrate(path string, getenv Getenv) ([]byte, error) {
 	d := &document{findings: findings{file: path}, getenv: getenv}
 	var done *yatagarasu.Translation
 	if root := d.open(text); root != nil {
-		done = d.translate(root)
+		done = d.translate(root, nil)
 	}
 	if errs, _ := d.sorted(); len(errs) > 0 {
 		return nil, errs
@@ -37,15 +37,15 @@ func Migrate(path string, getenv Getenv) ([]byte, error) {
 	return done.Text, nil
 }
 
-// translate translates an old file, and reports what it changed or refused.
-func (d *document) translate(root *section) *yatagarasu.Translation {
+// translate translates an old file, and reports what it changed or refused. checkRedis may be nil.
+func (d *document) translate(root *section, checkRedis func([]byte) string) *yatagarasu.Translation {
 	o := yatagarasu.Options{Has: has, IsVariable: markVariable.MatchString, Expand: func(text string) string {
 		text, err := substitute(text, d.getenv)
 		if err != nil {
 			return ""
 		}
 		return text
-	}}
+	}, CheckRedis: checkRedis}
 	if d.readSecret != nil { // the file is loaded, not only parsed
 		o.DataDir = func() (string, error) { return yatagarasu.Home(defaultDataDir) }
 	}
@@ -59,9 +59,21 @@ func (d *document) translate(root *section) *yatagarasu.Translation {
 	return done
 }
 
+// checkRedis returns the first error in the translation of cache.redis, or "". It reads no file.
+func (d *document) checkRedis(text []byte) (problem string) {
+	alone := &document{getenv: d.getenv}
+	if root := alone.open(text); root != nil {
+		root.read(keys{nested("redis", new(Cache).redisSection())})
+	}
+	if len(alone.errors) > 0 {
+		return strings.TrimPrefix(alone.errors[0].Message, "redis.")
+	}
+	return ""
+}
+
 // readOld reads an old file by its translation.
 func (d *document) readOld(root *section) *Config {
-	done := d.translate(root)
+	done := d.translate(root, d.checkRedis)
 	if len(d.errors) > 0 {
 		return nil
 	}

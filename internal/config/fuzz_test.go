@@ -55,7 +55,7 @@ func FuzzOld(f *testing.F) {
 		if root == nil || len(d.errors) > 0 {
 			return
 		}
-		done := d.translate(root)
+		done := d.translate(root, d.checkRedis)
 		next := &document{findings: findings{file: "new"}, getenv: d.getenv}
 		if next.open(done.Text); len(next.errors) > 0 {
 			t.Errorf("%v\n%s", next.errors, done.Text)

@@ -143,7 +143,7 @@ func (r *Redis) check(s *section) {
 
 // RedisOf returns cache.redis if a bucket uses it, and nil otherwise.
 func (c *Config) RedisOf(b *Bucket) *Redis {
-	if r := c.Cache.Redis; r != nil && (r.Secret != "" || c.IsOpen(b)) {
+	if r := c.Cache.Redis; r != nil && !b.Tiers.NoRedis && (r.Secret != "" || c.IsOpen(b)) {
 		return r
 	}
 	return nil
@@ -172,7 +172,7 @@ func warnRedis(s *section, c *Config) {
 	}
 	var closed []string
 	for i := range c.Buckets {
-		if b := &c.Buckets[i]; !c.IsOpen(b) {
+		if b := &c.Buckets[i]; !c.IsOpen(b) && !b.Tiers.NoRedis {
 			closed = append(closed, b.Name)
 		}
 	}

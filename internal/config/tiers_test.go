@@ -8,6 +8,7 @@ import (
 )
 
 func TestTiers(t *testing.T) {
+	const redis = `redis: {url: "redis://h"}`
 	for _, c := range []struct {
 		cache, tiers string
 		want         object.Tiers
@@ -16,6 +17,9 @@ func TestTiers(t *testing.T) {
 		{"", "[memory]", object.Tiers{NoDisk: true, NoRedis: true}, ""},
 		{"", "[disk]", object.Tiers{NoMemory: true, NoRedis: true}, ""},
 		{"", "[disk, memory]", object.Tiers{NoRedis: true}, ""},
+		{redis, "[redis]", object.Tiers{NoMemory: true, NoDisk: true}, ""},
+		{redis, "[memory, redis]", object.Tiers{NoDisk: true}, ""},
+		{redis, "[memory, disk, redis]", object.Tiers{}, ""},
 		{"", "[memory, redis]", object.Tiers{}, "there is no Redis"},
 		{"", "[]", object.Tiers{}, "at least one"},
 		{"", "", object.Tiers{}, "tiers"},

@@ -269,7 +269,7 @@ var oldKeys = []struct {
 			10*time.Minute, "auth/jwt TestUnknownKeysAreFetchedOnceInAWhile"),
 	},
 	{"cache.enabled", `false`, refuses("there is no Rookery without its cache")},
-	{"cache.cache_layers", `[memory]`, warns("memory and disk are always used")},
+	{"cache.cache_layers", `[memory]`, warns("use buckets[].cache.tiers")},
 	{"cache.memory.max_item_size_mb", `10`, warns("objects of every size are cached, in chunks")},
 	{
 		"cache.memory.max_cache_size_mb", `1024`, does(func(c *Config) any { return c.Cache.MemoryBytes },
@@ -279,7 +279,7 @@ var oldKeys = []struct {
 		"cache.memory.default_ttl_seconds", `60`, does(func(c *Config) any { return c.Cache.Freshness.Default },
 			time.Minute, "e2e/inprocess TestOldKeysForClients"),
 	},
-	{"cache.disk.enabled", `false`, warns("what is cached is always kept on disk too")},
+	{"cache.disk.enabled", `false`, warns("only buckets[].cache.tiers keeps objects off the disk")},
 	{"cache.disk.cache_dir", `/d`, does(func(c *Config) any { return c.Node.DataDir }, "/d", "e2e/inprocess TestOldSizesOfTheCache")},
 	{
 		"cache.disk.max_disk_cache_size_mb", `1024`, does(func(c *Config) any { return c.Cache.DiskBytes },

@@ -272,7 +272,7 @@ buckets: [{name: b, s3: {bucket: o}}]`
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := `[f:2:25: cache.disk.enabled: has no effect: what is cached is always kept on disk too]`
+	want := `[f:2:25: cache.disk.enabled: has no effect: only buckets[].cache.tiers keeps objects off the disk]`
 	if got := fmt.Sprint(warnings); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

@@ -12,7 +12,6 @@ const (
 // cache translates the sizes of the cache and the lifetime of its objects.
 func (t *translator) cache(old *section) {
 	old.ignore("use rookery warm", "warming")
-	old.ignoreListed("cache")
 	memory, disk := old.section("memory"), old.section("disk")
 	memory.ignoreListed("cache.memory")
 	disk.ignoreListed("cache.disk")
@@ -27,6 +26,7 @@ func (t *translator) cache(old *section) {
 				"The cache makes reads faster and cheaper")
 		return
 	}
+	t.cached = true
 	for _, b := range t.uncached {
 		revalidate(b, b.from)
 	}

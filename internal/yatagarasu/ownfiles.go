@@ -49,12 +49,12 @@ var OwnFiles = map[string][]OldKey{
 	"server.coalescing": {{"enabled", MustBeOn, "requests for the same bytes always share one fetch", "true", ""}},
 	"cache": {
 		{"enabled", MustBeOn, "there is no Rookery without its cache", "true", ""},
-		{"cache_layers", Ignored, "memory and disk are always used", "[memory]", ""},
+		{"cache_layers", Ignored, "use buckets[].cache.tiers", "[memory]", ""},
 		{"warming", Ignored, notYet, "{concurrency: 10}", ""},
 	},
 	"cache.memory": {{"max_item_size_mb", Ignored, everySize, "10", ""}},
 	"cache.disk": {
-		{"enabled", AlwaysOn, "what is cached is always kept on disk too", "false", noOtherWay},
+		{"enabled", AlwaysOn, "only buckets[].cache.tiers keeps objects off the disk", "false", noOtherWay},
 		{"sendfile", Ignored, "the node decides how bytes leave", "{enabled: true}", ""},
 	},
 	"buckets": {

@@ -23,6 +23,8 @@ type Options struct {
 	IsVariable func(text string) bool
 	// DataDir returns a directory for a node whose file names none; see Home. Nil leaves the key out.
 	DataDir func() (string, error)
+	// CheckRedis returns what is wrong with a text that has only the key redis, or "". With nil, nothing is.
+	CheckRedis func(text []byte) (problem string)
 }
 
 // Remark says what became of a key of the old file.
@@ -59,7 +61,7 @@ type translator struct {
 	file             *node               // the new file
 	// memory is the least cache.memory in MiB that the server's limits need.
 	memory int
-	cached bool // at least one bucket is cached
+	cached bool // the file or one of its buckets turns the cache on
 	// knowsProxies: the file has server.trusted_proxies.
 	knowsProxies bool
 	// uncached are the buckets whose reads are all confirmed with S3.
@@ -75,6 +77,7 @@ func Translate(root *Value, o Options) *Translation {
 	t.buckets(old)
 	t.tokens(old.section("jwt"))
 	t.cache(old.section("cache"))
+	t.redis(old.section("cache"))
 	t.log(old)
 	t.audit(old.section("audit_log"))
 	t.imagesAtTheTop(old)

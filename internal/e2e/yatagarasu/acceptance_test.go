@@ -104,7 +104,7 @@ func TestOperatorsScripts(t *testing.T) {
 	s.want("GET", "/brand/o", "", 404, "")
 }
 
-// A bucket's limit applies to hits too, and reads are in the audit log.
+// A bucket's limit applies to hits too, and reads are in the audit log. The file's Redis cannot be reached.
 func TestLimits(t *testing.T) {
 	s := start(t, newTestbed(t, newS3(t, "text").URL, ""), "testdata/limits.yaml")
 	answers := map[int]int{}
@@ -116,6 +116,7 @@ func TestLimits(t *testing.T) {
 		t.Errorf("answers by status: %v", answers)
 	}
 	s.want("GET", "/metrics", "", 200, fmt.Sprintf(`rate_limit_exceeded_total{bucket="media-files"} %d`, answers[429]))
+	s.want("GET", "/metrics", "", 200, `yatagarasu_cache_misses_by_bucket_layer{bucket="media-files",layer="redis"} 1`)
 	s.until("the reads are in the audit log", func() bool {
 		log, _ := os.ReadFile(filepath.Join(s.testbed.dir, "audit.log"))
 		return strings.Count(string(log), `"read"`) >= answers[200]

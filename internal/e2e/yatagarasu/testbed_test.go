@@ -1,6 +1,7 @@
 package yatagarasu
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -16,6 +17,7 @@ import (
 type testbed struct {
 	s3, policies, dir string // policies is the policy server, which replaces every server except S3
 	port, admin       int
+	redis             int // a port on which nothing listens
 }
 
 // bucket is the bucket at S3 that all buckets of a file show.
@@ -24,7 +26,7 @@ const bucket = "b"
 func newTestbed(t *testing.T, s3, policies string) testbed {
 	t.Helper()
 	p := testbed{s3: s3, policies: policies, dir: t.TempDir()}
-	for _, port := range []*int{&p.port, &p.admin} {
+	for _, port := range []*int{&p.port, &p.admin, &p.redis} {
 		var err error
 		if *port, err = ports.Take(); err != nil {
 			t.Fatal(err)
@@ -79,6 +81,8 @@ func (p *testbed) move(value any) {
 		for key, one := range value {
 			switch text, _ := one.(string); {
 			case text == p.s3:
+			case key == "redis_url":
+				value[key] = fmt.Sprint("redis://127.0.0.1:", p.redis)
 			case key == "source" && strings.HasPrefix(text, "https://"): // of a watermark
 				value[key] = "s3://" + bucket + "/o.png"
 			case strings.Contains(text, "://"), key == "url", strings.HasSuffix(key, "_url"), strings.HasSuffix(key, "_endpoint"):

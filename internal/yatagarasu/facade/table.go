@@ -42,6 +42,7 @@ var ownMetrics = []string{
 	"rookery_requests_in_flight",
 	"rookery_requests_total",
 	"rookery_sent_bytes_total",
+	"rookery_tier_reads_total",
 }
 
 var clientMetrics = []metric{
@@ -158,7 +159,7 @@ var cacheMetrics = []metric{
 	{"yatagarasu_cache_evictions_total", counter, "evicted records and objects", sum("rookery_evictions_total", nil)},
 	{"yatagarasu_cache_purges_total", counter, "purges requested from this node", sum("rookery_purges_total", nil)},
 	{
-		"yatagarasu_cache_hits_by_bucket_layer", counter, "answers by tier: memory, disk, or peer for another node",
+		"yatagarasu_cache_hits_by_bucket_layer", counter, "answers by tier: memory, disk, redis, or peer for a node",
 		sum("rookery_cache_hits_total", nil, bucket, layer("source")),
 	},
 	{"yatagarasu_cache_misses_by_bucket_layer", counter, "lookups in a tier that found nothing", (*page).layerMisses},

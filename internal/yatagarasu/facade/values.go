@@ -86,7 +86,7 @@ func (p *page) breakers() samples {
 	return best
 }
 
-// layerMisses returns the lookups that found nothing: those in memory, and those on the disk, which follow.
+// layerMisses returns the lookups that found nothing: in memory, then on the disk, and then in Redis.
 func (p *page) layerMisses() samples {
 	all := samples{}
 	for labels, n := range sum("rookery_cache_misses_total", nil, bucket)(p) {
@@ -95,6 +95,16 @@ func (p *page) layerMisses() samples {
 	}
 	for labels, n := range sum("rookery_cache_hits_total", where("source", "disk"), bucket)(p) {
 		all[labels+`,layer="memory"`] += n
+	}
+	for labels, n := range sum("rookery_cache_hits_total", where("source", "redis"), bucket)(p) {
+		all[labels+`,layer="memory"`] += n
+		all[labels+`,layer="disk"`] += n
+	}
+	inVain := where("outcome", "missing", "purged", "invalid", "failed")
+	for labels, n := range sum("rookery_tier_reads_total", inVain, bucket)(p) {
+		if n > 0 {
+			all[labels+`,layer="redis"`] = n
+		}
 	}
 	return all
 }
