@@ -281,6 +281,14 @@ func TestCacheStatus(t *testing.T) {
 			object.Result{Outcome: object.Hit, Source: object.SourcePeer, OwnerSource: object.SourceHot},
 			"rookery; hit; ttl=0; detail=peer", "HIT", "90",
 		},
+		{
+			object.Result{Outcome: object.Hit, Source: object.SourcePeer, OwnerSource: object.SourceRedis},
+			"rookery; hit; ttl=0; detail=redis", "HIT", "90",
+		},
+		{
+			object.Result{Outcome: object.Revalidated, Source: object.SourceRedis},
+			"rookery; fwd=stale; fwd-status=304; detail=redis", "REVALIDATED", "90",
+		},
 		{object.Result{Outcome: object.Hit}, "rookery; hit; ttl=0", "HIT", "90"},
 		{
 			object.Result{Outcome: object.Stale, Source: object.SourceDisk, TTL: -5 * time.Second},

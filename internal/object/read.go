@@ -89,9 +89,10 @@ const (
 	SourceDisk   Source = 2
 	SourcePeer   Source = 3
 	SourceOrigin Source = 4
+	SourceRedis  Source = 5 // the tier outside the cluster; older nodes get SourceDisk instead
 )
 
-var sourceNames = [...]string{"none", "hot", "disk", "peer", "origin"}
+var sourceNames = [...]string{"none", "hot", "disk", "peer", "origin", "redis"}
 
 func (s Source) String() string {
 	if int(s) < len(sourceNames) {
@@ -165,6 +166,15 @@ type Result struct {
 	Prepared *Prepared
 
 	inMemory bytesBody // Body points to it after SetBytes
+}
+
+// ShownSource returns the source that clients and operators see. All nodes share Redis, so it is the source also if
+// another node has read from it.
+func (r *Result) ShownSource() Source {
+	if r.Source == SourcePeer && r.OwnerSource == SourceRedis {
+		return SourceRedis
+	}
+	return r.Source
 }
 
 // InMemory reports whether the body is in memory, so that reading it cannot fail or wait.

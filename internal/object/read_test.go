@@ -4,7 +4,7 @@ import "testing"
 
 // Nodes exchange the numbers, and metrics contain the names, so neither may change.
 func TestSourcesAndOutcomes(t *testing.T) {
-	for n, want := range []string{"none", "hot", "disk", "peer", "origin", "unknown"} {
+	for n, want := range []string{"none", "hot", "disk", "peer", "origin", "redis", "unknown"} {
 		if got := Source(n).String(); got != want {
 			t.Errorf("source %d: %q, want %q", n, got, want)
 		}

@@ -117,7 +117,7 @@ func decodeHead(b []byte, timed bool) (head, error) {
 	} else {
 		h.info = object.Info{Version: f.id(), Note: f.purgeIndex()}
 	}
-	if err != nil || !f.Done() || h.source > object.SourceOrigin || h.outcome > object.Bypass {
+	if err != nil || !f.Done() || h.source > object.SourceRedis || h.outcome > object.Bypass {
 		return head{}, fmt.Errorf("%w: head", errFrame)
 	}
 	return h, nil

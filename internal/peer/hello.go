@@ -22,6 +22,7 @@ type hello struct {
 	maxSize               bool   // the node supports object.ReadRequest.MaxSize
 	partial               bool   // the node supports partial infos, and AcceptsPartial, Ahead and Purpose
 	variants              bool   // the node supports keys with a Variant, their errors, and NoReadAhead
+	redis                 bool   // the node supports object.SourceRedis
 }
 
 const (
@@ -34,6 +35,7 @@ const (
 	helloMaxSize        = 1 << 3
 	helloPartial        = 1 << 4
 	helloVariants       = 1 << 5
+	helloRedis          = 1 << 6
 )
 
 func (h *hello) append(dst []byte) []byte {
@@ -63,6 +65,9 @@ func (h *hello) append(dst []byte) []byte {
 	if h.variants {
 		flags |= helloVariants
 	}
+	if h.redis {
+		flags |= helloRedis
+	}
 	if flags != 0 {
 		dst = append(dst, flags)
 	}
@@ -84,6 +89,7 @@ func decodeHello(b []byte) (hello, error) {
 		flags := f.Byte()
 		h.clear, h.markers, h.observed = flags&helloClear != 0, flags&helloMarkers != 0, flags&helloObserved != 0
 		h.maxSize, h.partial, h.variants = flags&helloMaxSize != 0, flags&helloPartial != 0, flags&helloVariants != 0
+		h.redis = flags&helloRedis != 0
 	}
 	return h, nil
 }

@@ -50,14 +50,14 @@ func TestAcceptsPartialNeedsSupport(t *testing.T) {
 	}
 }
 
-// A node of 0.2.0 would reject a partial info. An owner answers it with one only if S3 fails.
+// A node of 0.2.0 would reject a partial info, and the source Redis. An owner answers it with a partial info only if S3 fails.
 func TestPartialFlagIsHiddenFromOlderNodes(t *testing.T) {
 	s := startServer(t, ServerOptions{Handler: handlerFunc(func(context.Context, *object.ReadRequest) (*object.Result, error) {
-		return &object.Result{Info: object.Info{Partial: true}}, nil
+		return &object.Result{Info: object.Info{Partial: true}, Source: object.SourceRedis}, nil
 	})})
 	for _, supports := range []bool{false, true} {
 		w := hand(t, s)
-		self := hello{protocol: Protocol, minProtocol: MinProtocol, name: "asker", want: "owner", partial: supports}
+		self := hello{protocol: Protocol, minProtocol: MinProtocol, name: "asker", want: "owner", partial: supports, redis: supports}
 		req, err := appendRequest(beginFrame(nil, frameRequest), request{read: &object.ReadRequest{HeadOnly: true}})
 		if err := errors.Join(err, w.send(endFrame(self.append(beginFrame(nil, frameHello)), 0), time.Minute)); err != nil {
 			t.Fatal(err)
@@ -67,8 +67,9 @@ func TestPartialFlagIsHiddenFromOlderNodes(t *testing.T) {
 			t.Fatal(err)
 		}
 		payload, err := w.readFrame(frameHead, new(buffer)[:])
-		if h, bad := decodeHead(payload, false); err != nil || bad != nil || h.info.Partial != supports {
-			t.Errorf("support %v: got %+v: %v, %v", supports, h.info, err, bad)
+		source := map[bool]object.Source{false: object.SourceDisk, true: object.SourceRedis}[supports]
+		if h, bad := decodeHead(payload, false); err != nil || bad != nil || h.info.Partial != supports || h.source != source {
+			t.Errorf("support %v: got %+v: %v, %v", supports, h, err, bad)
 		}
 	}
 }

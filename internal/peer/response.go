@@ -144,6 +144,9 @@ func (w *reply) head(a *object.Result) (sent bool, err error) {
 	if !w.session.partial { // the info is partial only if S3 could not complete it, and an older node would reject it
 		a.Info.Partial = false
 	}
+	if a.Source == object.SourceRedis && !w.session.redis {
+		a.Source = object.SourceDisk
+	}
 	frame, err := appendHead(beginFrame(buf[:0], frameHead), a, w.req.Pin == nil, waited)
 	if err != nil {
 		return true, err

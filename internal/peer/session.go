@@ -26,6 +26,8 @@ type session struct {
 	clear     bool  // objects' bytes are sent outside of TLS
 	// partial is set if the client supports partial infos.
 	partial bool
+	// redis is set if the client supports object.SourceRedis.
+	redis bool
 	// markers is set if the client supports failedMarked.
 	markers     bool
 	peer        string       // the client node's name; "" until the hello
@@ -212,7 +214,7 @@ func (s *session) greet() error {
 	self := hello{
 		protocol: Protocol, minProtocol: MinProtocol, council: opts.CouncilID(),
 		name: opts.Self, fingerprint: opts.Fingerprint, clear: opts.ClearBodies,
-		markers: true, observed: true, maxSize: true, partial: true, variants: true,
+		markers: true, observed: true, maxSize: true, partial: true, variants: true, redis: true,
 	}
 	s.council = self.council
 	other, err := decodeHello(payload)
@@ -230,6 +232,7 @@ func (s *session) greet() error {
 	}
 	s.server.refusals.forget(s.peer)
 	s.clear, s.markers, s.partial = self.clear && other.clear, other.markers, other.partial
+	s.redis = other.redis
 	return s.frameConn.SetDeadline(time.Time{})
 }
 

@@ -9,7 +9,7 @@ type Figure int
 const (
 	HotRequests    Figure = iota // reads that were answered from this node's memory
 	DiskRequests                 // from its disk
-	PeerRequests                 // from the cache of another node
+	PeerRequests                 // from the cache of another node, or from Redis
 	OriginRequests               // with bytes that S3 sent, to this node or to another one
 	OtherRequests                // without an object, such as errors and refusals
 	ListRequests                 // lists and other documents, from the cache or from S3
@@ -29,7 +29,11 @@ const (
 	NotFoundRequests // reads of objects that do not exist; they are in OtherRequests too
 	S3FailedReads    // the GETs and HEADs among S3Errors
 	S3FailedLists    // the lists among S3Errors
-	figureCount      // the number of figures
+	// Reads that were answered from Redis, and their bytes. They are in PeerRequests and PeerBytes too, so that
+	// releases without these figures compute the same savings.
+	RedisRequests
+	RedisBytes
+	figureCount // the number of figures
 )
 
 // Counts has a value for each figure.

@@ -192,6 +192,7 @@ var figures = [...][2]Figure{
 	object.SourceDisk:   {DiskRequests, DiskBytes},
 	object.SourcePeer:   {PeerRequests, PeerBytes},
 	object.SourceOrigin: {OriginRequests, OriginBytes},
+	object.SourceRedis:  {PeerRequests, PeerBytes},
 }
 
 // CountRead counts a client's read that was answered with an object or its headers. from is where
@@ -199,6 +200,9 @@ var figures = [...][2]Figure{
 func (l *Ledger) CountRead(bucket, key string, from object.Source, bytes int64) {
 	f := figures[from]
 	l.count(bucket, key, f[0], f[1], bytes)
+	if from == object.SourceRedis {
+		l.count(bucket, key, RedisRequests, RedisBytes, bytes)
+	}
 }
 
 // CountList counts a client's request for a document, such as a list of a prefix.

@@ -37,6 +37,9 @@ func (t *fieldText) cacheStatus(found *object.Result, status int) {
 		t.forwarded("miss", found.ForwardStatus, status)
 	}
 	t.storage(found)
+	if found.Outcome == object.Revalidated && found.ShownSource() == object.SourceRedis {
+		t.text("; detail=redis")
+	}
 }
 
 // forwardReason says why a cached object was requested from S3 again.
@@ -84,7 +87,7 @@ func (t *fieldText) lifeOf(found *object.Result) {
 	t.number(int64(found.TTL.Seconds()))
 	if found.Source != object.SourceNone {
 		t.text("; detail=")
-		t.text(found.Source.String())
+		t.text(found.ShownSource().String())
 	}
 }
 

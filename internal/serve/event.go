@@ -69,7 +69,7 @@ func (x *Exchange) setResult(found *object.Result) {
 	x.found = found
 	e := &x.Event
 	e.Cached, e.Made, e.Size = true, found.Made, found.Info.Size
-	e.Source, e.OwnerSource, e.Owner, e.Outcome = found.Source, found.OwnerSource, found.Owner, found.Outcome
+	e.Source, e.OwnerSource, e.Owner, e.Outcome = found.ShownSource(), found.OwnerSource, found.Owner, found.Outcome
 }
 
 // finish releases the request's limits, and completes the event and passes it to the observers.

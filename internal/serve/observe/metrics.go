@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	sources  = int(object.SourceOrigin) + 1
+	sources  = int(object.SourceRedis) + 1
 	outcomes = int(object.Bypass) + 2 // and one for responses without the cache
 	classes  = 6                      // 0 for none, 1xx to 5xx
 )
