@@ -43,6 +43,8 @@ type bucket struct {
 	name  string
 	s3    *flight.S3
 	count *bucketCounters
+	// tierCount is nil without a Tier.
+	tierCount *tierCounters
 	// isRemoved: the bucket is no longer configured. Reads that began before may continue.
 	isRemoved bool
 	// warnOriginID logs once that another node is configured with another origin ID.
@@ -81,6 +83,9 @@ func (n *Node) newBucket(name string, b Bucket, before *bucket) *bucket {
 		own.count = newBucketCounters(n.metrics, name)
 	} else {
 		own.count = before.count
+	}
+	if b.Tier != nil {
+		own.tierCount = newTierCounters(n.metrics, name)
 	}
 	own.s3 = &flight.S3{Getter: b.Origin, Context: n.ctx, FormerBytes: own.count.formerBytes}
 	if before == nil || before.Retry != b.Retry {

@@ -17,6 +17,7 @@ type counters struct{ failedOwners *metrics.Counter }
 // bucketCounters count this node's results for one bucket, to its clients and to other nodes.
 type bucketCounters struct {
 	hot, disk, former, misses, bypassed, collapsed *metrics.Counter
+	redis                                          *metrics.Counter
 	documentHits, documentMisses, documentsShared  *metrics.Counter
 	formerBytes                                    *metrics.Counter // copied from former owners
 	replaced                                       *metrics.Counter // versions purged because S3 had replaced them
@@ -37,6 +38,7 @@ func newBucketCounters(set *metrics.Set, name string) *bucketCounters {
 		hot:       counter(`rookery_cache_hits_total{bucket=%q,source="hot"}`),
 		disk:      counter(`rookery_cache_hits_total{bucket=%q,source="disk"}`),
 		former:    counter(`rookery_cache_hits_total{bucket=%q,source="peer"}`),
+		redis:     counter(`rookery_cache_hits_total{bucket=%q,source="redis"}`),
 		misses:    counter(`rookery_cache_misses_total{bucket=%q}`),
 		bypassed:  counter(`rookery_cache_bypassed_total{bucket=%q}`),
 		collapsed: counter(`rookery_collapsed_reads_total{bucket=%q}`),
@@ -56,6 +58,24 @@ func newBucketCounters(set *metrics.Set, name string) *bucketCounters {
 	}
 }
 
+// tierCounters count the requests to one bucket's tier, by their outcomes.
+type tierCounters struct {
+	found, missing, purged, invalid, readsFailed *metrics.Counter
+	written, dropped, writesFailed               *metrics.Counter
+}
+
+func newTierCounters(set *metrics.Set, name string) *tierCounters {
+	counter := func(kind, outcome string) *metrics.Counter {
+		return set.GetOrCreateCounter(fmt.Sprintf(kind+`{bucket=%q,outcome=%q}`, name, outcome))
+	}
+	const reads, writes = "rookery_tier_reads_total", "rookery_tier_writes_total"
+	return &tierCounters{
+		found: counter(reads, "found"), missing: counter(reads, "missing"), purged: counter(reads, "purged"),
+		invalid: counter(reads, "invalid"), readsFailed: counter(reads, "failed"),
+		written: counter(writes, "written"), dropped: counter(writes, "dropped"), writesFailed: counter(writes, "failed"),
+	}
+}
+
 // result counts a result from this node's memory or disk, or from S3.
 func (b *bucketCounters) result(res *object.Result) {
 	switch {
@@ -71,6 +91,8 @@ func (b *bucketCounters) result(res *object.Result) {
 		b.disk.Inc()
 	case res.Source == object.SourcePeer:
 		b.former.Inc()
+	case res.Source == object.SourceRedis:
+		b.redis.Inc()
 	default:
 		b.misses.Inc()
 	}
@@ -107,6 +129,8 @@ func (b *bucketCounters) peerResult(res *object.Result) {
 type Reads struct {
 	Hot, Disk, Misses, Bypassed, Collapsed uint64 // answered by this node, for clients and other nodes
 	PeerHits, PeerMisses                   uint64 // answered by other nodes, for this node's clients
+	// Redis is like Disk. RedisMisses is Misses for a bucket with a Tier, and 0 for others.
+	Redis, RedisMisses uint64
 }
 
 // Reads returns the counts of all configured buckets.
@@ -118,10 +142,15 @@ func (n *Node) Reads() map[string]Reads {
 			continue
 		}
 		b := known.count
-		all[name] = Reads{
+		reads := Reads{
 			Hot: b.hot.Get(), Disk: b.disk.Get(), Misses: b.misses.Get(), Bypassed: b.bypassed.Get(),
 			Collapsed: b.collapsed.Get(), PeerHits: b.peerHits.Get(), PeerMisses: b.peerMisses.Get(),
+			Redis: b.redis.Get(),
 		}
+		if known.Tier != nil {
+			reads.RedisMisses = reads.Misses
+		}
+		all[name] = reads
 	}
 	return all
 }

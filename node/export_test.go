@@ -147,3 +147,29 @@ const MaxAhead = maxAhead
 
 // AheadSlots returns how many jobs without a reader may run at once.
 func (n *Node) AheadSlots() int { return cap(n.variants.ahead.slots) }
+
+// AwaitTierWrites waits until no record is being written.
+func (n *Node) AwaitTierWrites() {
+	for {
+		n.tiering.mu.Lock()
+		writing := len(n.tiering.writing)
+		n.tiering.mu.Unlock()
+		if writing == 0 {
+			return
+		}
+		runtime.Gosched()
+	}
+}
+
+// HeldRecords returns how many records reads are using.
+func (n *Node) HeldRecords() int {
+	n.tiering.mu.Lock()
+	defer n.tiering.mu.Unlock()
+	return len(n.tiering.held)
+}
+
+// WaitForRecordMemory changes how long a record waits for its memory.
+func (n *Node) WaitForRecordMemory(d time.Duration) { n.tiering.memoryWait = d }
+
+// BucketSettings returns the settings of a bucket in use.
+func (n *Node) BucketSettings(name string) Bucket { return n.buckets.Load().configured(name).Bucket }

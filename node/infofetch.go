@@ -49,6 +49,8 @@ type infoNeed struct {
 	// afterArrival: the reader needs an answer that S3 gives after the reader arrived. This node
 	// may have missed a purge, or the client demands it.
 	afterArrival bool
+	// takesRecord: the reader has no info, and checks that of a record in the tier itself (see useRecord).
+	takesRecord bool
 }
 
 // isNewer reports whether the reader can only use a request that is sent after it arrived.
@@ -94,6 +96,10 @@ type infoFetch struct {
 	isUnstored bool
 	// fromFormer: the info came from a former owner and may be stale. S3 was not asked.
 	fromFormer bool
+	// record is held for the readers; nil if there is none. fromTier: the info is the record's, and may be stale or
+	// suspect. S3 was not asked.
+	record   *record
+	fromTier bool
 	// inBackground: no reader waits for the info fetch. A small object is fetched to its end nevertheless.
 	// Guarded by Node.mu until the info fetch is sent.
 	inBackground bool
@@ -145,14 +151,26 @@ func (n *Node) fetchInfo(ctx context.Context, key object.Key, need infoNeed) (sh
 		case f.err != nil:
 			n.release(f.infoFetch)
 			return share{}, f.err
-		case need.complete && f.info.Partial:
-		case f.fromFormer && need.isNewer(): // the reader has seen this info already
-		case f.joined && n.checkPurgesSince(key, f.info, arrival) >= purge.Suspect: // a purged tag is seen only now
-		default:
+		case n.fits(f, key, &need, arrival):
 			return f, nil
 		}
 		n.release(f.infoFetch)
 	}
+}
+
+// fits reports whether a reader can use the info of an answered fetch. arrival is this node's purge index from when the
+// reader arrived.
+func (n *Node) fits(f share, key object.Key, need *infoNeed, arrival object.PurgeIndex) bool {
+	switch {
+	case f.fromTier:
+		return need.takesRecord && n.checkPurges(key, f.info) != purge.Dead
+	case need.complete && f.info.Partial:
+	case f.fromFormer && need.isNewer(): // the reader has seen this info already
+	case f.joined && n.checkPurgesSince(key, f.info, arrival) >= purge.Suspect: // a purged tag is seen only now
+	default:
+		return true
+	}
+	return false
 }
 
 // await waits until the info fetch is answered.
@@ -235,6 +253,7 @@ func (n *Node) enterInfoFetch(ctx context.Context, key object.Key, need infoNeed
 		f.add(&need)
 	}
 	f.refs++
+	f.takesRecord = f.takesRecord && need.takesRecord
 	return share{infoFetch: f, joined: true, predates: f.sent != 0 && f.sent <= need.arrived}, nil
 }
 
@@ -330,6 +349,7 @@ func (n *Node) release(f *infoFetch) {
 	if !isLast {
 		return
 	}
+	n.tiering.release(f.record)
 	if f.chunks != nil {
 		f.chunks.Leave()
 	}

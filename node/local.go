@@ -130,6 +130,7 @@ func (n *Node) openAsOwner(ctx context.Context, req *object.ReadRequest) (*objec
 		n.putHotInfo(req.Key, f.info)
 	}
 	n.nameSource(req.Key, res)
+	n.tiering.finish(ctx, req, &f, res)
 	n.policy(req.Key).count.result(res)
 	return res, nil
 }
@@ -208,6 +209,9 @@ func (n *Node) openBody(
 		return err
 	}
 	res.Body, res.Source, res.Stored = b, b.Source(), false
+	if b.WasKept() && n.policy(req.Key).hasTier(req.Key) { // the tier has what the store has refused
+		res.Source = object.SourceHot
+	}
 	switch {
 	case res.Source == object.SourceOrigin:
 		res.Stored, res.Collapsed = n.store.Accepts(req.Key, pin.Size), res.Collapsed || b.IsShared()

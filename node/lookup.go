@@ -91,7 +91,7 @@ const (
 // first, one after needsGet, and one after needsNewFetch.
 func (n *Node) lookupAtS3(ctx context.Context, req *object.ReadRequest, need infoNeed) (found, error) {
 	first := need
-	need.part = coldRange(req)
+	need.part, need.takesRecord = coldRange(req), true
 	need.afterArrival = need.afterArrival || req.Wish.Strict()
 	if !req.HeadOnly && req.Range.Kind == object.Whole {
 		need.request = getRequest
@@ -100,6 +100,9 @@ func (n *Node) lookupAtS3(ctx context.Context, req *object.ReadRequest, need inf
 		f, err := n.fetchInfo(ctx, req.Key, need)
 		if err != nil {
 			return found{}, err
+		}
+		if f.fromTier {
+			return n.useRecord(ctx, req, f, first)
 		}
 		life := n.lifetime(req.Key, f.info)
 		switch n.useOf(f, req, life) {

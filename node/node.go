@@ -1,5 +1,5 @@
 // Package node answers reads of objects on one node. It decides where the bytes come from: the hot set, this
-// node's disk, the node that owns the object, or S3. It is independent of HTTP or of the protocol between
+// node's disk, the node that owns the object, a Tier, or S3. It is independent of HTTP or of the protocol between
 // nodes; S3 and the other nodes are the interfaces Origin and Peers.
 //
 // Start at Open in read.go, which serves clients. OpenLocal in local.go serves the owner's
@@ -105,6 +105,7 @@ type Node struct {
 	count      *counters
 	flights    *flight.Table
 	handOff    *handOff
+	tiering    *tiering
 	passedOver *passedOver
 	lagging    *lagging
 	absences   *absences
@@ -163,7 +164,7 @@ func New(o Options) (*Node, error) {
 	})
 	n.handOff, n.passedOver, n.lagging, n.copies = newHandOff(n), newPassedOver(n.now), newLagging(n.now), newCopies(n)
 	n.replaced, n.rechecks = newReplacements(), newRechecks()
-	n.listed = newListedKeys(n.now)
+	n.listed, n.tiering = newListedKeys(n.now), newTiering(n)
 	n.count = newCounters(o.Metrics, n.flights)
 	n.lists, n.variants = newLists(n, &o), newVariants(n, o.Deriver)
 	n.Use(&Buckets{node: n})
@@ -222,5 +223,5 @@ func (f flightNode) KeepHot(key object.Key, info *object.Info, body []byte, chan
 func (f flightNode) FormerOwner(
 	ctx context.Context, key object.Key, pin object.Pin, mark object.PurgeIndex, from, to int64,
 ) (*flight.Get, int64) {
-	return f.node.handOff.body(ctx, key, pin, mark, from, to)
+	return f.node.bytesWithoutS3(ctx, key, pin, mark, interval{from, to})
 }

@@ -107,11 +107,14 @@ func (n *Node) isLater(purgeIndex, other object.PurgeIndex) bool {
 	return purgeIndex.Applied > other.Applied
 }
 
-// cachedInfo returns the key's stored info, or else that of a copy, or nil.
+// cachedInfo returns the key's stored info, or else that of the info fetch's record or of a copy, or nil.
 func (n *Node) cachedInfo(f *infoFetch, key object.Key) *object.Info {
 	if info, ok := n.currentInfo(f, key); ok {
 		stored := info // only a hit moves to the heap
 		return &stored
+	}
+	if f.record != nil && n.isTrusted(key, &f.record.info) {
+		return &f.record.info
 	}
 	return n.copiedInfo(key)
 }

@@ -25,8 +25,10 @@ func (n *Node) resolve(f *infoFetch, key object.Key) {
 	case n.resolveWithoutS3(f, key):
 	case f.offeredBy != "":
 		f.err = errNoOffer
+	case n.resolveFromTier(f, key):
 	default:
 		n.requestS3(f, key)
+		n.tiering.answered(f, key)
 	}
 	if !f.isUnstored {
 		n.removeInfoFetch(f, key)

@@ -79,22 +79,27 @@ func (n *Node) revalidateLater(ctx context.Context, key object.Key, info *object
 }
 
 // infoToConfirm returns the stored info for a conditional GET, or nil if the GET must not be
-// conditional. A 304 is only useful if some of the bytes are stored, here or perhaps on a former
-// owner.
+// conditional. A 304 is only useful if some of the bytes are stored, here, in the fetch's record, or perhaps on a
+// former owner.
 func (n *Node) infoToConfirm(f *infoFetch, key object.Key) *object.Info {
-	if !f.isNewer() {
+	if !f.isNewer() && f.record == nil {
 		return nil
 	}
-	info, ok := n.store.Info(key)
+	info, ok := n.knownInfo(f, key)
 	if !ok || !info.Strong() || info.Partial && f.complete || n.checkPurges(key, &info) == purge.Dead {
 		return nil
 	}
-	hasBytes := info.Size == 0 || n.hasSomeChunk(key, &info) || n.flights.HasBegun(key, info.Version) ||
-		len(n.handOff.formerOwners(n.spread.actingRing(key, 0, info.Size), key, 0)) > 0
-	if !hasBytes {
+	isRecorded := f.record != nil && f.record.info.Version == info.Version
+	if !isRecorded && !n.mayHaveBytes(key, &info) {
 		return nil
 	}
 	return &info
+}
+
+// mayHaveBytes reports whether this node or a former owner may have some bytes of a version.
+func (n *Node) mayHaveBytes(key object.Key, info *object.Info) bool {
+	return info.Size == 0 || n.hasSomeChunk(key, info) || n.flights.HasBegun(key, info.Version) ||
+		len(n.handOff.formerOwners(n.spread.actingRing(key, 0, info.Size), key, 0)) > 0
 }
 
 // hasSomeChunk reports whether a whole chunk of the object's first extent is stored.

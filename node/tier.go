@@ -2,8 +2,13 @@ package node
 
 import (
 	"context"
+	"sync"
+	"sync/atomic"
+	"time"
 
+	"rookery/internal/cache"
 	"rookery/internal/object"
+	"rookery/node/flight"
 )
 
 // Tier is a store outside the cluster that outlives its nodes, such as Redis. It has one opaque record for each key.
@@ -20,3 +25,112 @@ type Tier interface {
 
 // RecordOverhead is the most that a record in a Tier has beside the object's bytes.
 const RecordOverhead = object.MaxInfoBytes + 64
+
+const (
+	// maxTierKeys limits the keys in tiering.answers and tiering.stored. Each needs about 200 bytes.
+	maxTierKeys = 10_000
+	// recordMemoryWait is how long a record waits for its part of the memory for fetches.
+	recordMemoryWait = time.Second
+)
+
+// tiering reads (tierread.go) and writes (tierwrite.go) the records in the buckets' tiers. Safe for concurrent use.
+type tiering struct {
+	node                    *Node
+	readMemory, writeMemory *flight.RecordMemory
+	memoryWait              time.Duration // recordMemoryWait
+
+	mu sync.Mutex
+	// held has the newest record of each key that reads are using, so that one read asks the tier once.
+	held map[object.Hash]*record
+	// answers has S3's last answer about each key. It is the zero stamp for a 404 or 403.
+	answers cache.LRU[object.Hash, stamp]
+	// stored has the record that this node has last read, written or begun to write.
+	stored  cache.LRU[object.Hash, stamp]
+	writing map[object.Hash]int // the number of writes in progress
+	failed  time.Time           // when a tier last returned an error
+}
+
+func newTiering(n *Node) *tiering {
+	return &tiering{
+		node: n, memoryWait: recordMemoryWait, held: make(map[object.Hash]*record), writing: make(map[object.Hash]int),
+		readMemory: n.flights.NewRecordMemory(), writeMemory: n.flights.NewRecordMemory(),
+		answers: cache.LRU[object.Hash, stamp]{Max: maxTierKeys}, stored: cache.LRU[object.Hash, stamp]{Max: maxTierKeys},
+	}
+}
+
+// stamp is the part of an info that says which state of the object it has, and how new it is.
+type stamp struct {
+	version             object.Version
+	modified, validated time.Time
+	purgeIndex          object.PurgeIndex
+	isPartial           bool
+}
+
+func stampOf(info *object.Info) stamp {
+	return stamp{info.Version, info.LastModified, info.Validated, info.Note, info.Partial}
+}
+
+// matches is isSameVersion for a stamp.
+func (s *stamp) matches(info *object.Info) bool {
+	return s.version == info.Version && s.modified.Equal(info.LastModified)
+}
+
+// hasTier reports whether the bucket's tier may have the key. b may be nil. Variants are made again from their
+// source, because S3 could not confirm them for another council. The keys of parts have no bytes.
+func (b *bucket) hasTier(key object.Key) bool {
+	return b != nil && b.Tier != nil && key.Variant == "" && key.Part == 0
+}
+
+// tierTakes is hasTier for an object whose size is known.
+func (b *bucket) tierTakes(key object.Key, size int64) bool {
+	return b.hasTier(key) && size <= min(b.Tier.MaxSize(), b.node.tiering.readMemory.Max())
+}
+
+// record is a record that was read from a tier, and that no hard purge covered then.
+type record struct {
+	key object.Hash
+	// info has a purge index that this node has applied, or that of another council. It is suspect (see isSuspect) if
+	// S3 must confirm it for another reason than a purge.
+	info object.Info
+	body []byte // nil if the memory was short, or the object is empty
+	free func() // frees the memory of body; nil without it
+	refs int    // guarded by tiering.mu
+	// isSpread: the chunks have been offered to the store.
+	isSpread atomic.Bool
+}
+
+// retain returns the record of the key that other reads are using, or nil. The caller releases it.
+func (t *tiering) retain(key object.Key) *record {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	r := t.held[key.Hash()]
+	if r != nil {
+		r.refs++
+	}
+	return r
+}
+
+// release drops a reference to a record, which may be nil.
+func (t *tiering) release(r *record) {
+	if r == nil {
+		return
+	}
+	t.mu.Lock()
+	r.refs--
+	isLast := r.refs == 0
+	if isLast && t.held[r.key] == r {
+		delete(t.held, r.key)
+	}
+	t.mu.Unlock()
+	if isLast && r.free != nil {
+		r.free()
+	}
+}
+
+// setFailed records that a tier has returned an error.
+func (t *tiering) setFailed() {
+	now := t.node.now()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.failed = now
+}

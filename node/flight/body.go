@@ -50,6 +50,7 @@ type Body struct {
 	unreadable bool
 	// sequential: the reader has read the ranges before this one in order.
 	sequential bool
+	wasKept    bool
 }
 
 // Open returns a body when its first bytes are available. If the reader has read earlier
@@ -68,10 +69,10 @@ func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
 	}
 	b.admitted, b.part.CallRun = true, nil // for later chunks the reader makes its own attempts
 	switch {
-	case b.fetch != nil && b.fetch.isFromFormer():
-		b.source = object.SourcePeer
-	case b.fetch != nil || b.fill != nil:
-		b.source = object.SourceOrigin
+	case b.fetch != nil:
+		b.source = b.fetch.source()
+	case b.fill != nil:
+		b.source, b.wasKept = object.SourceOrigin, true
 	default:
 		b.source = object.SourceDisk
 	}
@@ -81,9 +82,12 @@ func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
 	return b, nil
 }
 
-// Source returns where the first bytes came from: SourceDisk, SourceOrigin, or SourcePeer for
-// a former owner.
+// Source returns where the first bytes came from: SourceDisk, SourceOrigin, SourceRedis for a tier, or
+// SourcePeer for a former owner.
 func (b *Body) Source() object.Source { return b.source }
+
+// WasKept reports whether the first bytes were still in memory from an earlier fetch that could not store them.
+func (b *Body) WasKept() bool { return b.wasKept }
 
 // IsShared reports whether another reader's fetch covers some of the bytes.
 func (b *Body) IsShared() bool { return b.joined || b.source == object.SourceDisk && b.fetch != nil }

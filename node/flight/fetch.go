@@ -40,6 +40,7 @@ type ChunkFetch struct {
 	filling    *fill             // the bytes from next on, while they arrive
 	unstored   bool              // the last fill could not be stored
 	fromFormer bool              // the bytes come from a former owner at present, not from S3
+	fromTier   bool              // a tier is that former owner
 	small      []byte            // all bytes of a small object when they have arrived; read-only
 	purgeIndex object.PurgeIndex // of the chunks, read before S3 was asked
 	done       bool
@@ -185,9 +186,15 @@ func (f *ChunkFetch) SmallBody(mark object.PurgeIndex) []byte {
 	return f.small
 }
 
-// isFromFormer reports whether the fetch's bytes come from a former owner at present.
-func (f *ChunkFetch) isFromFormer() bool {
+// source returns where the fetch's bytes come from at present.
+func (f *ChunkFetch) source() object.Source {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
-	return f.fromFormer
+	switch {
+	case f.fromTier:
+		return object.SourceRedis
+	case f.fromFormer:
+		return object.SourcePeer
+	}
+	return object.SourceOrigin
 }

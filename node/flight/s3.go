@@ -35,11 +35,13 @@ type S3 struct {
 // Get is a GET in progress. The caller closes it.
 type Get struct {
 	*object.Fetched
-	cancel func()
+	// FromTier says that a result of Node.FormerOwner comes from a tier, not from another node.
+	FromTier bool
+	cancel   func()
 }
 
 // NewGet returns a Get that calls cancel when it is closed.
-func NewGet(f *object.Fetched, cancel func()) *Get { return &Get{f, cancel} }
+func NewGet(f *object.Fetched, cancel func()) *Get { return &Get{Fetched: f, cancel: cancel} }
 
 // Close closes the body and ends the request.
 func (g *Get) Close() {

@@ -49,7 +49,7 @@ func (s *stream) read(p []byte) (int, error) {
 		switch {
 		case n > 0:
 			s.offset += int64(n)
-			if s.source == former {
+			if s.source == former && !s.body.FromTier {
 				s.fetch.s3.FormerBytes.Add(n)
 			}
 			if s.received += int64(n); s.received >= object.ChunkBytes {
@@ -102,7 +102,7 @@ func (s *stream) setSource(now source) {
 	s.source = now
 	s.fetch.table.mu.Lock()
 	defer s.fetch.table.mu.Unlock()
-	s.fetch.fromFormer = now == former
+	s.fetch.fromFormer, s.fetch.fromTier = now == former, now == former && s.body.FromTier
 	if now == former { // its bytes may be older than the fetch, but not than the purge mark
 		s.fetch.purgeIndex = purge.Lower(s.fetch.mark, s.fetch.purgeIndex)
 	}

@@ -26,8 +26,8 @@ type Node interface {
 	// KeepHot offers a complete small object to the hot set, which then owns body. For
 	// changes see Whole.Changes.
 	KeepHot(key object.Key, info *object.Info, body []byte, changes uint64)
-	// FormerOwner opens the bytes that a former owner has stored, the range [from, end) with end <= to. It
-	// skips bytes that are dead under the purge mark. get is nil if there are none. ctx is only for traces.
+	// FormerOwner opens the bytes that a former owner or a tier has stored, the range [from, end) with end <= to.
+	// It skips bytes that are dead under the purge mark. get is nil if there are none. ctx is only for traces.
 	FormerOwner(
 		ctx context.Context, key object.Key, pin object.Pin, mark object.PurgeIndex, from, to int64,
 	) (get *Get, end int64)

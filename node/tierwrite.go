@@ -1,0 +1,196 @@
+package node
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/node/flight"
+	"rookery/store"
+)
+
+const (
+	// maxTierWrites limits the keys whose records are being written or wait for memory.
+	maxTierWrites = 1024
+	// tierPause is how long after an error of a tier S3 is not asked for the rest of an object to write its record.
+	tierPause = time.Second
+	// rewriteUnfresh is how often the record of an object that is never fresh is written again. That keeps it from
+	// expiring in the tier.
+	rewriteUnfresh = time.Minute
+)
+
+// tierWrite is the write of one record. It reads the object like a client, so it shares the client's chunk fetch.
+type tierWrite struct {
+	*tiering
+	bucket *bucket
+	key    object.Key
+	info   *object.Info
+	mark   object.PurgeIndex
+	// fetch got the info, and the write holds a reference to it; nil if there was none.
+	fetch *infoFetch
+	// isFetched: S3 has sent some of the bytes just now. Only then may it be asked for the others.
+	isFetched bool
+	// isWhole: S3 is sending all bytes anyway.
+	isWhole bool
+}
+
+// answered is called when S3 has answered an info fetch, before its readers wake. It writes the record if S3 sends
+// bytes, and renews it if S3 has confirmed bytes that are here.
+func (t *tiering) answered(f *infoFetch, key object.Key) {
+	if !f.bucket.hasTier(key) || f.err != nil && !isAbsent(f.err) {
+		return
+	}
+	var answer stamp
+	if f.err == nil {
+		answer = stampOf(f.info)
+	}
+	t.mu.Lock()
+	t.answers.Add(key.Hash(), answer)
+	t.mu.Unlock()
+	if f.err != nil || !f.bucket.tierTakes(key, f.info.Size) {
+		return
+	}
+	w := &tierWrite{tiering: t, bucket: f.bucket, key: key, info: f.info, fetch: f, isFetched: f.chunks != nil}
+	w.isWhole = f.isGet || f.info.Size <= object.BlockBytes
+	if w.isFetched || f.record.has(f.info.Pin(), t.node.purgeMark(key, f.info)) || t.node.isWhollyStored(key, f.info) {
+		w.start()
+	}
+}
+
+// fetched is called when a read has started a fetch of bytes that did not come with the info.
+func (t *tiering) fetched(ctx context.Context, key object.Key, res *object.Result) {
+	if b := t.node.from(ctx, key); b.tierTakes(key, res.Info.Size) {
+		info := res.Info
+		w := &tierWrite{tiering: t, bucket: b, key: key, info: &info, isFetched: true, isWhole: res.Length == info.Size}
+		w.start()
+	}
+}
+
+// start writes the record in the background, unless it must not be stored or the tier has one that is as good.
+func (w *tierWrite) start() {
+	n := w.node
+	life := n.lifetime(w.key, w.info)
+	w.mark = n.purgeMark(w.key, w.info) // before the check, so it is not above the info's purge index
+	if !isRecordable(w.info) || !life.Keep || !n.isTrusted(w.key, w.info) || !w.begin(life) {
+		return
+	}
+	if w.fetch != nil {
+		n.mu.Lock()
+		w.fetch.refs++
+		n.mu.Unlock()
+	}
+	if !n.inBackground(w.run) {
+		w.leaveFetch()
+	}
+}
+
+// begin counts the write as in progress, and reports whether it is needed and may start.
+func (w *tierWrite) begin(life object.Lifetime) bool {
+	hash, now := w.key.Hash(), w.node.now()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if stored, ok := w.stored.Get(hash); ok && w.isAsGood(&stored, life) {
+		return false
+	}
+	if len(w.writing) >= maxTierWrites || w.isFetched && !w.isWhole && now.Sub(w.failed) < tierPause {
+		w.bucket.tierCount.dropped.Inc()
+		return false
+	}
+	w.stored.Add(hash, stampOf(w.info))
+	w.writing[hash]++
+	return true
+}
+
+// isAsGood reports whether a record in the tier makes the write needless. A write sends all bytes again, so one that
+// only renews the record waits until half of its lifetime has passed.
+func (w *tierWrite) isAsGood(stored *stamp, life object.Lifetime) bool {
+	renewAfter := life.Fresh / 2
+	if life.Fresh == 0 {
+		renewAfter = rewriteUnfresh
+	}
+	return stored.matches(w.info) && (!stored.isPartial || w.info.Partial) &&
+		w.info.Validated.Sub(stored.validated) < renewAfter &&
+		w.node.purges.Judge(w.key, w.node.tags(w.key, w.info), stored.purgeIndex) == purge.Alive
+}
+
+func (w *tierWrite) run() {
+	count := w.bucket.tierCount
+	outcome := count.dropped
+	var encoded []byte
+	if free := w.holdMemory(); free != nil {
+		defer free()
+		encoded, _ = encodeRecord(w.key, w.info, w.fill) // a client gets the same error, if there is one
+	}
+	w.leaveFetch()
+	// A reload may have taken the tier from the bucket, for example because it is no longer open to all.
+	if encoded != nil && w.node.policy(w.key).Tier != nil {
+		outcome = count.written
+		if err := w.bucket.Tier.Put(w.node.ctx, w.key, encoded); err != nil {
+			outcome = count.writesFailed
+			w.setFailed()
+		}
+	}
+	outcome.Inc()
+	w.end(outcome == count.written)
+}
+
+// holdMemory reserves the memory for the record, or returns nil. A renewal does not wait for it, because it may hold
+// a record in the memory of reads.
+func (w *tierWrite) holdMemory() (free func()) {
+	if w.isFetched {
+		return w.awaitMemory(w.writeMemory, w.info.Size)
+	}
+	return w.writeMemory.TryHold(w.info.Size)
+}
+
+func (w *tierWrite) leaveFetch() {
+	if w.fetch != nil {
+		w.node.release(w.fetch)
+	}
+}
+
+func (w *tierWrite) end(isWritten bool) {
+	hash := w.key.Hash()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !isWritten {
+		w.stored.Remove(hash)
+	}
+	if w.writing[hash]--; w.writing[hash] == 0 {
+		delete(w.writing, hash)
+	}
+}
+
+// fill reads all bytes of the object. None of them is dead under the purge mark, so they may have the info's purge
+// index.
+func (w *tierWrite) fill(body []byte) error {
+	if known := w.inMemory(); known != nil || len(body) == 0 {
+		copy(body, known)
+		return nil
+	}
+	r, err := w.node.flights.Open(w.node.ctx, flight.Part{
+		S3: w.bucket.s3, Key: w.key, Info: w.info, Pin: w.info.Pin(), Floor: w.mark, To: w.info.Size,
+		OnlyStored: !w.isFetched, NoReadAhead: true,
+	})
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	_, err = io.ReadFull(r, body)
+	return err
+}
+
+// inMemory returns the object's bytes if the info fetch has them, or nil.
+func (w *tierWrite) inMemory() []byte {
+	switch f := w.fetch; {
+	case f == nil:
+	case f.chunks != nil && w.info.Size <= store.HotMax:
+		f.chunks.Wait()
+		return f.chunks.SmallBody(w.mark)
+	case f.chunks == nil && f.record.has(w.info.Pin(), w.mark):
+		return f.record.body
+	}
+	return nil
+}
