@@ -46,6 +46,7 @@ type Traffic struct {
 	Peer   uint64 `json:"peer"`   // from the cache of another node
 	Origin uint64 `json:"origin"` // with bytes that S3 sent
 	Other  uint64 `json:"other"`  // lists, errors and refusals
+	Redis  uint64 `json:"redis,omitempty"`
 	// Seconds are the upper bounds of the durations that Counts counts. Counts has one element more,
 	// for longer ones.
 	Seconds []float64 `json:"seconds"`

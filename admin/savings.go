@@ -73,10 +73,11 @@ type BySource struct {
 	Origin uint64 `json:"origin"` // S3
 	Lists  uint64 `json:"lists"`
 	Other  uint64 `json:"other"` // errors, refusals, and answers from the configuration
+	Redis  uint64 `json:"redis,omitempty"`
 }
 
 // Objects returns the sum for answers with an object or its headers.
-func (s *BySource) Objects() uint64 { return s.Hot + s.Disk + s.Peer + s.Origin }
+func (s *BySource) Objects() uint64 { return s.Hot + s.Disk + s.Peer + s.Redis + s.Origin }
 
 // S3Requests counts the nodes' requests to S3.
 type S3Requests struct {
@@ -213,15 +214,18 @@ func savingsView(q savings.Query, l *Ledgers) *Savings {
 
 func savingsRow(c *savings.Counts, p *savings.Prices) SavingsRow {
 	bill := p.Bill(c)
+	// The figures of other nodes include those of Redis. A flush may fall between the two counts of a read.
+	redis := min(c[savings.RedisRequests], c[savings.PeerRequests])
+	redisBytes := min(c[savings.RedisBytes], c[savings.PeerBytes])
 	return SavingsRow{
 		Requests: BySource{
 			Hot: c[savings.HotRequests], Disk: c[savings.DiskRequests],
-			Peer: c[savings.PeerRequests], Origin: c[savings.OriginRequests],
+			Peer: c[savings.PeerRequests] - redis, Redis: redis, Origin: c[savings.OriginRequests],
 			Lists: c[savings.ListRequests], Other: c[savings.OtherRequests],
 		},
 		Bytes: BySource{
 			Hot: c[savings.HotBytes], Disk: c[savings.DiskBytes],
-			Peer: c[savings.PeerBytes], Origin: c[savings.OriginBytes],
+			Peer: c[savings.PeerBytes] - redisBytes, Redis: redisBytes, Origin: c[savings.OriginBytes],
 			Lists: c[savings.ListBytes], Other: c[savings.OtherBytes],
 		},
 		S3: S3Requests{

@@ -32,7 +32,7 @@ func (v *Savings) WriteCSV(w io.Writer) error {
 		"bytes_hot", "bytes_disk", "bytes_peer", "bytes_origin", "bytes_lists",
 		"bytes_other", "s3_gets", "s3_heads", "s3_lists", "s3_errors", "s3_bytes",
 		"zone_bytes", "node_hours", "s3_alone", "paid", "saved",
-		"nodes", "saved_after_nodes", "currency", "not_found", "notes",
+		"nodes", "saved_after_nodes", "currency", "not_found", "notes", "requests_redis", "bytes_redis",
 	})
 	for _, row := range v.Rows {
 		at := ""
@@ -60,7 +60,8 @@ func (r *SavingsRow) cells(at, currency, notes string) []string {
 	} {
 		cells = append(cells, strconv.FormatFloat(x, 'f', -1, 64))
 	}
-	return append(cells, cellText(currency), digits(r.NotFound), cellText(notes))
+	cells = append(cells, cellText(currency), digits(r.NotFound), cellText(notes))
+	return append(cells, digits(r.Requests.Redis), digits(r.Bytes.Redis))
 }
 
 func digits(n uint64) string { return strconv.FormatUint(n, 10) }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rookery/admin"
+	"rookery/internal/object"
 	"rookery/internal/savings"
 )
 
@@ -59,6 +60,30 @@ func TestSavings(t *testing.T) {
 		if cost := append(got.Rows, got.Total)[i].Cost; cost != want {
 			t.Errorf("row %d: %+v, want %+v", i, cost, want)
 		}
+	}
+}
+
+// S3 has confirmed 1,000 of 3,000 reads from Redis.
+func TestSavingsOfRedis(t *testing.T) {
+	o := fixture()
+	o.Savings = func(_ context.Context, q savings.Query) (admin.Ledgers, error) {
+		l := savings.New(savings.Options{Now: func() time.Time { return noon.Add(-time.Hour) }})
+		for range 3000 {
+			l.CountRead("public", "k", object.SourceRedis, 10)
+		}
+		l.CountRead("public", "k", object.SourcePeer, 7)
+		l.Add("public", "k", savings.Counts{savings.S3Gets: 1000})
+		sums, err := l.Sums(q)
+		return admin.Ledgers{Sum: savings.Merge(sums), Prices: savings.Prices{Get: 1}}, err
+	}
+	_, body := request(t, http.MethodGet, listen(t, o).URL+"/admin/savings", "Bearer "+token)
+	var got admin.Savings
+	if err := json.Unmarshal([]byte(body), &got); err != nil {
+		t.Fatal(err)
+	}
+	if r := got.Total; r.Requests != (admin.BySource{Peer: 1, Redis: 3000}) || r.Bytes != (admin.BySource{Peer: 7, Redis: 30_000}) ||
+		r.Cost.S3Alone != 3.001 || r.Cost.Paid != 1 {
+		t.Errorf("total %+v", r)
 	}
 }
 

@@ -48,6 +48,8 @@ type Reads struct {
 	Hot  Tier `json:"hot"`
 	Disk Tier `json:"disk"`
 	Peer Tier `json:"peer"` // a miss is a read that the owner had to fetch from S3
+	// Redis has this node's reads of buckets with that tier, for its clients and for other nodes.
+	Redis Tier `json:"redis,omitzero"`
 	// Bypassed counts answers that must not be cached (no-store, private).
 	Bypassed uint64 `json:"bypassed"`
 	// Collapsed counts readers that shared a request to S3 with another reader.

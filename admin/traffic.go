@@ -29,6 +29,7 @@ type TrafficStep struct {
 	Peer    uint64    `json:"peer"`
 	Origin  uint64    `json:"origin"`
 	Other   uint64    `json:"other"`
+	Redis   uint64    `json:"redis,omitempty"`
 	// Median and P99 are durations of answers, in seconds; null without answers.
 	Median *float64 `json:"median_seconds"`
 	P99    *float64 `json:"p99_seconds"`
@@ -55,7 +56,7 @@ func (h *handler) traffic(w http.ResponseWriter, r *http.Request) {
 		}
 		v.Steps = append(v.Steps, TrafficStep{
 			Time: time.Unix(s.Start, 0).UTC(), Seconds: s.Seconds, Hot: s.Hot,
-			Disk: s.Disk, Peer: s.Peer, Origin: s.Origin, Other: s.Other,
+			Disk: s.Disk, Peer: s.Peer, Redis: s.Redis, Origin: s.Origin, Other: s.Other,
 			Median: quantile(0.5), P99: quantile(0.99),
 		})
 	}

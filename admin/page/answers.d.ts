@@ -10,6 +10,8 @@ interface Sources {
   hot: number;
   disk: number;
   peer: number;
+  /** left out if 0 */
+  redis?: number;
   origin: number;
 }
 

@@ -134,6 +134,9 @@ func (s *status) cacheTable(w io.Writer) {
 		size(hot.UsedBytes), size(hot.CapacityBytes), hot.Entries)
 	fmt.Fprintf(w, "disk\t%d\t%d\t%s of %s, %d segments%s\n", reads.Disk.Hits, reads.Disk.Misses,
 		size(disk.UsedBytes), size(disk.CapacityBytes), disk.Segments, full)
+	if reads.Redis != (admin.Tier{}) {
+		fmt.Fprintf(w, "redis\t%d\t%d\t-\n", reads.Redis.Hits, reads.Redis.Misses)
+	}
 	fmt.Fprintf(w, "peer\t%d\t%d\t-\n\n", reads.Peer.Hits, reads.Peer.Misses)
 	fmt.Fprintf(w, "origin\t%d requests, %s received\n", reads.Origin.Requests, size(int64(reads.Origin.Bytes)))
 	fmt.Fprintf(w, "collapsed\t%d readers waited for another's request\n", reads.Collapsed)

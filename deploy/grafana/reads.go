@@ -1,6 +1,9 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // hits returns the share of reads that needed nothing from S3.
 func hits(by, over string) string {
@@ -16,7 +19,7 @@ func slowest(share float64, histogram, by string) string {
 func reads() dashboard {
 	return dashboard{
 		name: "rookery-reads", title: "Rookery: latency and hit ratio", about: "What clients notice.",
-		panels: append(readStats(), readGraphs()...),
+		panels: slices.Concat(readStats(), readGraphs(), redisGraphs()),
 	}
 }
 
@@ -64,7 +67,7 @@ func readGraphs() []panel {
 		{
 			kind: graph, title: "Answers by source", width: 12, unit: perSecond, stacked: true,
 			about: "Where the bytes came from: " +
-				"memory (hot), disk, another node (peer), S3 (origin), or none for errors.",
+				"memory (hot), disk, another node (peer), redis, S3 (origin), or none for errors.",
 			queries: []query{{
 				`sum by (source) (rate(rookery_requests_total{node,bucket!=""}[$__rate_interval]))`, "{{source}}",
 			}},
@@ -81,6 +84,26 @@ func readGraphs() []panel {
 			about: "Requests and connections beyond a limit of the configuration. The legend names the limit.",
 			queries: []query{{
 				`sum by (limit) (rate(rookery_limits_hit_total{node}[$__rate_interval]))`, "{{limit}}",
+			}},
+		},
+	}
+}
+
+func redisGraphs() []panel {
+	return []panel{
+		{
+			kind: graph, title: "Redis: records read", width: 12, unit: perSecond, stacked: true,
+			about: "Only with cache.redis. S3 sends the objects whose records are missing, purged or invalid, " +
+				"and those for which Redis failed.",
+			queries: []query{{
+				`sum by (outcome) (rate(rookery_tier_reads_total{node}[$__rate_interval]))`, "{{outcome}}",
+			}},
+		},
+		{
+			kind: graph, title: "Redis: records written", width: 12, unit: perSecond, stacked: true,
+			about: "Only with cache.redis. Writes are dropped while the memory for fetches is short.",
+			queries: []query{{
+				`sum by (outcome) (rate(rookery_tier_writes_total{node}[$__rate_interval]))`, "{{outcome}}",
 			}},
 		},
 	}

@@ -20,7 +20,7 @@ const (
 
 // Answers counts the answers to clients by their source, and by their duration.
 type Answers struct {
-	Hot, Disk, Peer, Origin, Other uint64
+	Hot, Disk, Peer, Redis, Origin, Other uint64
 	// Durations has a count for each of Series.Bounds, and one more for longer answers.
 	Durations []uint64
 }
@@ -28,7 +28,7 @@ type Answers struct {
 // combine sets each count to f of itself and of the same count in other. It never changes a shared slice.
 func (a *Answers) combine(other *Answers, f func(own, other uint64) uint64) {
 	a.Hot, a.Disk, a.Peer = f(a.Hot, other.Hot), f(a.Disk, other.Disk), f(a.Peer, other.Peer)
-	a.Origin, a.Other = f(a.Origin, other.Origin), f(a.Other, other.Other)
+	a.Redis, a.Origin, a.Other = f(a.Redis, other.Redis), f(a.Origin, other.Origin), f(a.Other, other.Other)
 	durations := make([]uint64, max(len(a.Durations), len(other.Durations)))
 	copy(durations, a.Durations)
 	for i, n := range other.Durations {

@@ -49,11 +49,12 @@ func (c *Cache) Stats() admin.Stats {
 // readsView converts a node's counters into tiers. The misses of one tier are the requests to
 // the next.
 func readsView(r node.Reads) admin.Reads {
-	below := r.Misses + r.Bypassed
+	below := r.Redis + r.Misses + r.Bypassed
 	return admin.Reads{
-		Hot:  admin.Tier{Hits: r.Hot, Misses: r.Disk + below},
-		Disk: admin.Tier{Hits: r.Disk, Misses: below},
-		Peer: admin.Tier{Hits: r.PeerHits, Misses: r.PeerMisses},
+		Hot:   admin.Tier{Hits: r.Hot, Misses: r.Disk + below},
+		Disk:  admin.Tier{Hits: r.Disk, Misses: below},
+		Peer:  admin.Tier{Hits: r.PeerHits, Misses: r.PeerMisses},
+		Redis: admin.Tier{Hits: r.Redis, Misses: r.RedisMisses},
 
 		Bypassed: r.Bypassed, Collapsed: r.Collapsed,
 	}
@@ -64,7 +65,7 @@ func addReads(a, b admin.Reads) admin.Reads {
 		return admin.Tier{Hits: a.Hits + b.Hits, Misses: a.Misses + b.Misses}
 	}
 	return admin.Reads{
-		Hot: tier(a.Hot, b.Hot), Disk: tier(a.Disk, b.Disk), Peer: tier(a.Peer, b.Peer),
+		Hot: tier(a.Hot, b.Hot), Disk: tier(a.Disk, b.Disk), Peer: tier(a.Peer, b.Peer), Redis: tier(a.Redis, b.Redis),
 		Origin: admin.Origin{Requests: a.Origin.Requests + b.Origin.Requests, Bytes: a.Origin.Bytes + b.Origin.Bytes},
 
 		Bypassed: a.Bypassed + b.Bypassed, Collapsed: a.Collapsed + b.Collapsed,

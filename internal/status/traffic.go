@@ -72,13 +72,15 @@ func tierOf(t *admin.Traffic, source, outcome string) *uint64 {
 		return &t.Disk
 	case source == "peer":
 		return &t.Peer
+	case source == "redis":
+		return &t.Redis
 	}
 	return &t.Origin
 }
 
 func answersOf(t admin.Traffic) history.Answers {
 	return history.Answers{
-		Hot: t.Hot, Disk: t.Disk, Peer: t.Peer, Origin: t.Origin, Other: t.Other, Durations: t.Counts,
+		Hot: t.Hot, Disk: t.Disk, Peer: t.Peer, Redis: t.Redis, Origin: t.Origin, Other: t.Other, Durations: t.Counts,
 	}
 }
 

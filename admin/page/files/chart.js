@@ -10,6 +10,7 @@ const lines = [
   { light: "#b3541e", dark: "#eba072", dash: [7, 4], legend: "dashed" },
   { light: "#4d7a2f", dark: "#a5cc86", dash: [2, 3], legend: "dotted" },
   { light: "#6b6f75", dark: "#a0aab2", dash: [12, 3, 2, 3], legend: "dashed" },
+  { light: "#8a3f8f", dark: "#d9a0dd", dash: [4, 2], legend: "dotted" },
 ];
 
 // Chart draws lines over time in a figure. series has a name for each line, and format turns a value
@@ -39,6 +40,14 @@ export class Chart {
       this.plot.setData(this.data);
     } else {
       this.draw();
+    }
+  }
+
+  // rename replaces the names of the lines. Call show afterwards.
+  rename(series) {
+    if (series.join() !== this.series.join()) {
+      this.plot?.destroy();
+      Object.assign(this, { series, plot: null, data: null });
     }
   }
 

@@ -21,7 +21,8 @@ export async function refresh(nodes) {
   const all = total();
   showNow(now?.reads > 0 ? now : all, now, nodes);
   byId("sources-head").replaceChildren(...heads("Source", ["Since the start"], ["Share"], ["Last minute"], ["Share"]));
-  fill(byId("sources-rows"), sources.map((name) =>
+  const shown = sources.filter((name) => name !== "redis" || all.redis > 0);
+  fill(byId("sources-rows"), shown.map((name) =>
     row(sourceNames[name], [count(all[name])], [share(all[name], all.reads)], [now ? count(now[name]) : "–"], [now ? share(now[name], now.reads) : "–"])), "");
   if (performance.now() - historyShown >= historyInterval) {
     await Promise.all([headline.refresh(), refreshHour(), refreshDay()]);

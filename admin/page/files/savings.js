@@ -90,7 +90,7 @@ function showTimes(sums, hours) {
 }
 
 function savingsRow(r) {
-  const reads = r.requests.hot + r.requests.disk + r.requests.peer + r.requests.origin;
+  const reads = r.requests.hot + r.requests.disk + r.requests.peer + (r.requests.redis ?? 0) + r.requests.origin;
   const sent = Object.values(r.bytes).reduce((sum, n) => sum + n, 0);
   return row(placeOf(r), [count(reads)], [share(reads - r.requests.origin, reads)], [bytes(sent)], [bytes(r.s3.bytes)],
     [money(r.cost.s3_alone, currency)], [money(r.cost.paid, currency)], [money(r.cost.saved, currency)]);

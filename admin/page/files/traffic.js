@@ -4,7 +4,7 @@
 const kept = 60; // samples: more than a minute
 const samples = [];
 
-export const sources = ["hot", "disk", "peer", "origin"];
+export const sources = ["hot", "disk", "peer", "redis", "origin"];
 
 // record keeps a sample of all nodes that answered.
 export function record(nodes) {
@@ -27,16 +27,16 @@ export function latest() {
 // between subtracts the counters of two samples. Those of a node that has restarted since count from
 // zero again, and a node that is missing in the first sample counts only in total.
 function between(before, after) {
-  const sum = { at: after.at, seconds: after.at - before.at, hot: 0, disk: 0, peer: 0, origin: 0, other: 0, counts: [], bounds: [] };
+  const sum = { at: after.at, seconds: after.at - before.at, hot: 0, disk: 0, peer: 0, redis: 0, origin: 0, other: 0, counts: [], bounds: [] };
   for (const [node, now] of after.counters) {
     const then = before.counters.get(node);
     if (!then && before.at > 0) {
       continue;
     }
-    const restarted = then && [...sources, "other"].some((name) => now[name] < then[name]);
+    const restarted = then && [...sources, "other"].some((name) => (now[name] ?? 0) < then[name]);
     const start = restarted ? undefined : then;
     for (const name of [...sources, "other"]) {
-      sum[name] += now[name] - (start?.[name] ?? 0);
+      sum[name] += (now[name] ?? 0) - (start?.[name] ?? 0);
     }
     (now.counts ?? []).forEach((n, i) => {
       sum.counts[i] = (sum.counts[i] ?? 0) + n - (start?.counts?.[i] ?? 0);

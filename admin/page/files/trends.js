@@ -8,7 +8,7 @@ import { missing, showWarnings } from "./notices.js";
 import { period } from "./period.js";
 
 /** @type {Record<keyof Sources, string>} */
-export const sourceNames = { hot: "Memory", disk: "Disk", peer: "Other node", origin: "S3" };
+export const sourceNames = { hot: "Memory", disk: "Disk", peer: "Other node", origin: "S3", redis: "Redis" };
 
 const sources = /** @type {(keyof Sources)[]} */ (Object.keys(sourceNames));
 const hour = 3600;
@@ -17,14 +17,14 @@ let currency = "";
 /** @param {number} value */
 const percent = (value) => share(value, 1);
 /** @param {Sources} counts */
-const reads = (counts) => sources.reduce((sum, name) => sum + counts[name], 0);
+const reads = (counts) => sources.reduce((sum, name) => sum + (counts[name] ?? 0), 0);
 /** @type {(part: number, counts: Sources) => number | null} */
 const partOf = (part, counts) => (reads(counts) > 0 ? part / reads(counts) : null);
 /** @param {string} time */
 const secondsOf = (time) => Date.parse(time) / 1000;
 
 const charts = {
-  sources: new Chart(byId("sources-chart"), { series: Object.values(sourceNames), format: percent }),
+  sources: new Chart(byId("sources-chart"), { series: [], format: percent }),
   requests: new Chart(byId("requests-chart"), { series: ["Requests"], format: decimal }),
   latency: new Chart(byId("latency-chart"), { series: ["Median", "99th percentile"], format: milliseconds }),
   cost: new Chart(byId("day-cost-chart"), { series: ["S3 alone", "With Rookery"], format: (/** @type {number} */ value) => money(value, currency) }),
@@ -70,7 +70,9 @@ export async function refreshHour() {
   const steps = settled(traffic.steps.map((step) => ({ ...step, at: secondsOf(step.time) })), 5);
   const plot = plotter(steps, { step: traffic.step_seconds, shortest: 120, name: "last hour" });
   plot(charts.requests, "Requests per second", (s) => (reads(s) + s.other) / s.seconds);
-  plot(charts.sources, "Reads by source", ...sources.map((name) => (/** @type {Sources} */ s) => partOf(s[name], s)));
+  const shown = sources.filter((name) => name !== "redis" || steps.some((s) => s.redis));
+  charts.sources.rename(shown.map((name) => sourceNames[name]));
+  plot(charts.sources, "Reads by source", ...shown.map((name) => (/** @type {Sources} */ s) => partOf(s[name] ?? 0, s)));
   plot(charts.latency, "Latency", (s) => s.median_seconds, (s) => s.p99_seconds);
 }
 

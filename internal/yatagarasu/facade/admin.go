@@ -80,7 +80,7 @@ func (f *Facade) stats(w http.ResponseWriter, r *http.Request) {
 
 // lookups returns the hits and misses of all tiers together.
 func lookups(r *admin.Reads) fields {
-	hits, misses := r.Hot.Hits+r.Disk.Hits+r.Peer.Hits, r.Disk.Misses-r.Bypassed
+	hits, misses := r.Hot.Hits+r.Disk.Hits+r.Peer.Hits+r.Redis.Hits, r.Disk.Misses-r.Redis.Hits-r.Bypassed
 	rate := 0.0
 	if hits+misses > 0 {
 		rate = float64(hits) / float64(hits+misses)
