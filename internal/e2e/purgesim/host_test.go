@@ -89,6 +89,9 @@ func (h *host) start() error {
 	i := &instance{
 		name: fmt.Sprintf("%s life %d", h.name, h.lives), cache: fmt.Sprintf("%s cache %d", h.name, h.crashes), store: s, state: state,
 	}
+	if h.world.tier != nil { // a list binds records only until the process ends
+		i.cache = i.name
+	}
 	i.found = newFindings(h, i)
 	others := &peers{h.world, h, i}
 	i.node, err = node.New(node.Options{

@@ -97,7 +97,7 @@ func (w *world) request(ctx context.Context, h *host, req *object.ReadRequest, g
 		return nil
 	}
 	g.Version = v.number
-	if old := w.memoryS3.outdatedFor(v, began); g.Key == maxAgeKey && a.Outcome == object.Hit && old > longestMaxAge {
+	if old := w.memoryS3.outdatedFor(v, began); g.Key == maxAgeKey && a.Outcome == object.Hit && old > longestMaxAge+w.skew() {
 		g.Wrong = fmt.Sprintf("version %d is a fresh hit %v after S3 replaced it", v.number, old)
 	}
 	if v = expected(v, req, a, g); a.Info.Size != v.object.Size || a.Info.ETag != v.etag {

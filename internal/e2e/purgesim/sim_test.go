@@ -27,6 +27,7 @@ type setting struct {
 	council    func(*world) assembly
 	operations int
 	isHealthy  bool // no faults are injected, so no answer is excused
+	hasTier    bool
 }
 
 // TestPurgeIsAPromise runs the simulation and checks its history.
@@ -41,6 +42,7 @@ func TestPurgeIsAPromise(t *testing.T) {
 		{name: "healthy", council: raft, operations: *operationsFlag / 2, isHealthy: true},
 		{name: "model", council: model, operations: *operationsFlag},
 		{name: "raft", council: raft, operations: *operationsFlag},
+		{name: "tier", council: model, operations: *operationsFlag, hasTier: true},
 	} {
 		t.Run(s.name, func(t *testing.T) {
 			t.Logf("seed %d", seed)
@@ -56,7 +58,7 @@ const keepViolations = 10
 
 func simulate(t *testing.T, seed uint64, s setting) {
 	began := time.Now()
-	w, err := newWorld(seed, s.council)
+	w, err := newWorld(seed, s)
 	defer func() {
 		if err := w.close(); err != nil {
 			t.Error(err)
@@ -80,6 +82,9 @@ func simulate(t *testing.T, seed uint64, s setting) {
 		}
 	}
 	w.counts.report(t, v.Gets)
+	if fromTier := w.counts.answersFrom("redis"); s.hasTier && 50*fromTier < v.Gets {
+		t.Errorf("%d of %d answers came from the tier: too few to mean anything", fromTier, v.Gets)
+	}
 	checkPurgeCoverage(t, v)
 	checkUnseenCoverage(t, v, s)
 }
@@ -146,6 +151,16 @@ func (c *counts) before(v history.Violation) string {
 	return strings.Join(lines, "\n")
 }
 
+// answersFrom returns how many answers came from a source, on any node.
+func (c *counts) answersFrom(source string) (answers int) {
+	for how, n := range c.answered {
+		if strings.Contains(how, source) {
+			answers += n
+		}
+	}
+	return answers
+}
+
 // report prints the counts, and fails if the run exercised too little to be meaningful.
 func (c *counts) report(t *testing.T, answers int) {
 	hits := 0
@@ -153,7 +168,7 @@ func (c *counts) report(t *testing.T, answers int) {
 	for _, how := range slices.Sorted(maps.Keys(c.answered)) {
 		lines = append(lines, fmt.Sprintf("%s %d", how, c.answered[how]))
 		// An answer from a partly cached object is not a hit, but can be just as stale.
-		if strings.HasPrefix(how, "HIT") || strings.Contains(how, "disk") {
+		if strings.HasPrefix(how, "HIT") || strings.Contains(how, "disk") || strings.Contains(how, "redis") {
 			hits += c.answered[how]
 		}
 	}

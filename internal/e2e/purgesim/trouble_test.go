@@ -18,12 +18,16 @@ var troubles = []func(*world, context.Context, *rand.Rand){
 // trouble injects random faults until ctx ends, and then waits until all of them are over.
 func (w *world) trouble(ctx context.Context, r *rand.Rand) {
 	defer w.striking.Wait()
+	all := troubles
+	if w.tier != nil {
+		all = slices.Concat(troubles, tierTroubles)
+	}
 	for {
-		for _, i := range r.Perm(len(troubles)) {
+		for _, i := range r.Perm(len(all)) {
 			if rest(ctx, time.Duration(r.Int64N(int64(time.Second)))) != nil {
 				return
 			}
-			troubles[i](w, ctx, r)
+			all[i](w, ctx, r)
 		}
 	}
 }

@@ -18,7 +18,7 @@ const variants = 6
 // yet.
 func (h *host) buckets() map[string]node.Bucket {
 	way := func() *origin { return &origin{memoryS3: h.world.memoryS3, host: h} } // for example with other credentials
-	return map[string]node.Bucket{
+	all := map[string]node.Bucket{
 		longBucket: {
 			Origin: way(), Place: uint64(h.variant % 2), TagHeaders: []string{tagHeader}, Lists: time.Duration(h.variant%3) * time.Hour,
 			Freshness: object.Freshness{Default: 24 * time.Hour, StaleIfError: 24 * time.Hour, NotFound: time.Hour},
@@ -38,6 +38,11 @@ func (h *host) buckets() map[string]node.Bucket {
 			},
 		},
 	}
+	for name, b := range all {
+		b.Tier, b.Tiers = tierOf(h.world), h.chosenTiers()
+		all[name] = b
+	}
+	return all
 }
 
 // reload switches one host, or all, to a random configuration, which may be one that it had before.

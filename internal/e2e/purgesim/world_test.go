@@ -21,6 +21,7 @@ import (
 type world struct {
 	record   history.Recorder
 	memoryS3 *memoryS3
+	tier     *memoryTier // nil for none
 	network  *network
 	hosts    map[string]*host
 	council  assembly
@@ -55,11 +56,14 @@ type event struct {
 	what string
 }
 
-func newWorld(seed uint64, council func(*world) assembly) (*world, error) {
+func newWorld(seed uint64, s setting) (*world, error) {
 	w := &world{network: &network{cut: make(map[[2]string]bool)}, hosts: make(map[string]*host)}
 	w.memoryS3 = &memoryS3{record: &w.record, versions: make(map[object.Key][]*version), unsent: make(map[*object.ListEntry]*history.Page)}
 	w.counts.answered, w.counts.troubles = make(map[string]int), make(map[string]int)
-	w.council = council(w)
+	w.council = s.council(w)
+	if s.hasTier {
+		w.tier = &memoryTier{records: make(map[object.Key][]byte)}
+	}
 	for set := 1; set < 1<<len(hostNames); set++ {
 		var members []string
 		for i, name := range hostNames {
