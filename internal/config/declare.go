@@ -32,6 +32,7 @@ type value struct {
 	kind    string                       // the type and its bounds, for the manual
 	initial string                       // the default, for the manual
 	schema  schema
+	other   schema  // what a section may be instead of its keys; nil for nothing
 	keys    keys    // the keys of a section, or of each section in a list
 	isList  bool    // a list of sections
 	isMap   bool    // sections under names that the file chooses

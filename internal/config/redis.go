@@ -41,6 +41,10 @@ type Sentinel struct {
 // is still ignored.
 func (c *Cache) redisSection() value {
 	v := optional(&c.Redis, (*Redis).keys, (*Redis).check).live()
+	has := func(key string) schema { return schema{"type": "object", "required": []string{key}} }
+	v.other = schema{"anyOf": []schema{
+		has("enabled"), has("redis_url"), {"not": schema{"anyOf": []schema{has("url"), has("sentinel")}}},
+	}}
 	read := v.read
 	v.read = func(s *section, key string) {
 		if !s.isSection(key) {
@@ -163,9 +167,9 @@ func warnRedis(s *section, c *Config) {
 		return
 	}
 	own := s.section("redis")
-	if most := c.Cache.MemoryBytes / 8; r.MaxSize >= most {
+	if most := c.Cache.MemoryBytes / 16; r.MaxSize >= most {
 		s.doc.warn(own.where("max_size"),
-			"cache.redis.max_size: only objects below an eighth of cache.memory (%s) are stored", formatSize(most))
+			"cache.redis.max_size: only objects below a sixteenth of cache.memory (%s) are stored", formatSize(most))
 	}
 	if own.has("secret") || own.has("secret_file") {
 		return

@@ -97,9 +97,9 @@ func TestOnlyOpenBucketsUseRedisWithoutASecret(t *testing.T) {
 }
 
 func TestRedisMayChangeInAReload(t *testing.T) {
-	without, _, _ := parseRedis(`{url: ""}`, "")
+	without, _, _ := parseRedis(`{url: ""}, memory: 128MiB`, "")
 	with, warnings, _ := parseRedis(`{url: "redis://h", max_size: 16MiB, `+sealed+"}, memory: 128MiB", "")
-	if len(warnings) != 1 || !strings.Contains(warnings[0].Message, "an eighth of cache.memory") {
+	if len(warnings) != 1 || !strings.Contains(warnings[0].Message, "a sixteenth of cache.memory") {
 		t.Errorf("warnings: %v", warnings)
 	}
 	if changed, _ := Compare(without, with); !reflect.DeepEqual(changed, []string{"cache.redis"}) {

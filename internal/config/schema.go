@@ -69,6 +69,9 @@ func (k *keySpec) jsonSchema() schema {
 		if short, ok := k.schema["items"]; ok { // an element may be a scalar
 			all = schema{"anyOf": []any{all, short}}
 		}
+		if k.other != nil {
+			all = schema{"anyOf": []schema{all, k.other}}
+		}
 		if k.isList {
 			all = listOf(all)
 		}
