@@ -3,7 +3,7 @@
 #   docker compose -f docker-compose.cluster.yml up -d --wait
 #
 # Only this machine can reach the ports. All secrets here are for trying it out: to use the cluster for
-# more, set GOSSIP_KEY, ADMIN_TOKEN, S3_ACCESS_KEY and S3_SECRET_KEY in a file named .env.
+# more, set GOSSIP_KEY, ADMIN_TOKEN, S3_ACCESS_KEY, S3_SECRET_KEY and REDIS_SECRET in a file named .env.
 # docs/install.md, "With Docker Compose", tells how to add nodes, purge and stop.
 name: rookery
 
@@ -16,6 +16,8 @@ x-node: &node
     ROOKERY_TOKEN: ${ADMIN_TOKEN:-demo} # for commands such as rookery status
     S3_ACCESS_KEY: &access_key ${S3_ACCESS_KEY:-demo}
     S3_SECRET_KEY: &secret_key ${S3_SECRET_KEY:-demo-secret}
+    REDIS_URL: ${REDIS_URL:-} # see the service valkey
+    REDIS_SECRET: ${REDIS_SECRET:-demo-secret-replace-it-by-one-of-your-own}
   networks: {default: {aliases: [nodes]}} # the nodes, HAProxy and Prometheus find all nodes by this name
   read_only: true
   cap_drop: [ALL]
@@ -77,6 +79,15 @@ services:
       RCLONE_CONFIG_S3_SECRET_ACCESS_KEY: *secret_key
     volumes: ["./docs:/samples:ro"]
     depends_on: [s3]
+
+  # A third tier, which outlives the nodes and their volumes. It starts only with its profile:
+  #   REDIS_URL=redis://valkey docker compose -f docker-compose.cluster.yml --profile valkey up -d --wait
+  valkey:
+    image: valkey/valkey:9.1-alpine
+    profiles: [valkey]
+    command: [valkey-server, --maxmemory, 256mb, --maxmemory-policy, allkeys-lfu, --save, ""]
+    restart: unless-stopped
+    healthcheck: {test: [CMD, valkey-cli, ping], interval: 2s, timeout: 2s, retries: 30}
 
   prometheus:
     image: prom/prometheus:v3.15.0

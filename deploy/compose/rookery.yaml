@@ -14,6 +14,9 @@ cluster:
 cache:
   memory: 256MiB
   disk: 5GiB
+  redis: # off while the URL is empty
+    url: ${REDIS_URL:-}
+    secret: ${REDIS_SECRET}
 buckets:
   - name: products
     path_prefix: /products

@@ -2,6 +2,7 @@ package compose
 
 import (
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -25,15 +26,20 @@ func TestConfigurationFitsTheContainers(t *testing.T) {
 	if err := yaml.Unmarshal(text, &file); err != nil {
 		t.Fatal(err)
 	}
-	c, warnings, err := config.Load("../../../deploy/compose/rookery.yaml", func(name string) (string, bool) {
-		value, ok := file.Node.Environment[name]
-		if name == "GOSSIP_KEY" {
-			value = value[len("${GOSSIP_KEY:-") : len(value)-1]
+	var c *config.Config
+	for _, redisURL := range []string{"", "redis://valkey"} {
+		var warnings []config.Warning
+		c, warnings, err = config.Load("../../../deploy/compose/rookery.yaml", func(name string) (string, bool) {
+			value, ok := file.Node.Environment[name]
+			if name == "REDIS_URL" {
+				return redisURL, ok
+			}
+			_, initial, _ := strings.Cut(value, ":-")
+			return strings.TrimSuffix(initial, "}"), ok
+		})
+		if err != nil || len(warnings) > 0 || (c.Cache.Redis == nil) != (redisURL == "") {
+			t.Fatal(redisURL, err, warnings)
 		}
-		return value, ok
-	})
-	if err != nil || len(warnings) > 0 {
-		t.Fatal(err, warnings)
 	}
 	const closing = 10 * time.Second // docs/operations.md, "How long a stop takes"
 	if grace, err := time.ParseDuration(file.Node.Grace); err != nil || grace < c.Server.Drain+c.Server.BodyDrain+closing {
