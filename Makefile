@@ -160,6 +160,12 @@ test-events: build ## Follow events with mc, Chromium and npm's ws while nodes a
 	ws=$$(.ci/ws) && browser=$$(command -v chromium) && ROOKERY_WS=$$ws ROOKERY_BROWSER=$$browser ROOKERY_MC='$(CURDIR)/.tools/mc' \
 		ROOKERY_EVENTS='$(CURDIR)/bin/rookery' CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 15m -v ./internal/e2e/events $(value TESTARGS)
 
+.PHONY: test-redis
+test-redis: build ## Test the third tier with Redis and Valkey: empty nodes, failovers, restores, damage, TLS (needs redis-server)
+	@.ci/valkey
+	redis=$$(command -v redis-server) && ROOKERY_REDIS_SERVERS="$$redis:$(CURDIR)/.tools/valkey/bin/valkey-server" \
+		ROOKERY_REDIS='$(CURDIR)/bin/rookery' CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 15m -parallel 4 -v $(value TESTARGS) ./internal/e2e/redis
+
 .PHONY: test-graphql
 test-graphql: ## Test GraphQL with npm's graphql-http, graphql-ws and graphql-sse (needs npm)
 	modules=$$(.ci/graphql-js) && ROOKERY_GRAPHQL_JS=$$modules CGO_ENABLED=0 \

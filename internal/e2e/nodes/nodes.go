@@ -39,6 +39,8 @@ type Options struct {
 	Server func(node int) string
 	// Cluster, if not "", has more keys for the cluster section, as YAML.
 	Cluster string
+	// Cache, if not "", has more keys for the cache section, as YAML.
+	Cache string
 }
 
 // Process is a node in a process of its own.
@@ -130,11 +132,11 @@ func (n *Process) config(o Options) string {
 node: {name: %s, data_dir: %q}
 server: {address: 127.0.0.1, port: %s, drain: 0s%s}
 admin: {address: 127.0.0.1, port: %s, token: bench}
-cache: {memory: %dMiB, disk: %dMiB}
+cache: {memory: %dMiB, disk: %dMiB, %s}
 log: {%s}
 buckets:
 %s`, n.Name, filepath.Join(o.Dir, n.Name), port(n.Client), server, port(n.Admin),
-		o.MemoryMiB, o.DiskMiB, log, o.Buckets)
+		o.MemoryMiB, o.DiskMiB, o.Cache, log, o.Buckets)
 }
 
 func (n *Process) clusterConfig(o Options, first, key string) string {

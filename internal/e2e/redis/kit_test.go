@@ -1,0 +1,235 @@
+package redis
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"rookery/internal/e2e/nodes"
+	"rookery/internal/pattern"
+	"rookery/internal/s3test"
+)
+
+const (
+	sealed = "secret: a-secret-of-more-than-32-characters"
+	// relaxed keeps a busy machine from turning hits into misses.
+	relaxed = "timeout: 30s"
+	// onlyRedis sends each read to Redis.
+	onlyRedis = "cache: {tiers: [redis]}"
+)
+
+// cluster is some nodes with the bucket b, and its S3.
+type cluster struct {
+	t       *testing.T
+	s3      *s3test.Server
+	options nodes.Options
+	nodes   []*nodes.Process
+	client  *http.Client
+	turn    atomic.Int64
+}
+
+// start starts nodes. bucket and redis are keys of the bucket and of cache.redis.
+func start(t *testing.T, count int, bucket string, redis ...string) *cluster {
+	t.Helper()
+	c := &cluster{t: t, s3: s3test.Start(t), client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}, Timeout: patience}}
+	c.options = nodes.Options{
+		Program: os.Getenv("ROOKERY_REDIS"), Nodes: count, Dir: t.TempDir(), MemoryMiB: 128, DiskMiB: 512,
+		Buckets: c.buckets(bucket), Cache: "redis: {" + strings.Join(redis, ", ") + "}",
+	}
+	t.Cleanup(c.stop)
+	c.startNodes()
+	return c
+}
+
+func urlOf(s *server) string { return fmt.Sprintf("url: %q", "redis://"+s.address) }
+
+func (c *cluster) buckets(keys string) string {
+	return fmt.Sprintf("  - {name: b, s3: {bucket: b, region: us-east-1, endpoint: %q, anonymous: true, path_style: true}, %s}\n",
+		c.s3.URL, keys)
+}
+
+func (c *cluster) startNodes() {
+	c.t.Helper()
+	var err error
+	if c.nodes, err = nodes.Start(c.t.Context(), c.options); err != nil {
+		c.t.Fatal(err)
+	}
+	c.awaitLeases()
+}
+
+// awaitLeases waits until records have a council's purge index, and can be served without S3.
+func (c *cluster) awaitLeases() {
+	c.t.Helper()
+	until(c.t, "all nodes have a lease", func() bool {
+		for _, n := range c.nodes {
+			if left, _ := n.Metric(c.t.Context(), "rookery_council_lease_seconds"); left <= 0 {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+func (c *cluster) stop() {
+	c.client.CloseIdleConnections()
+	if err := nodes.Stop(c.nodes); err != nil {
+		c.t.Error(err)
+	}
+	if text := c.log(); c.t.Failed() {
+		c.t.Log(text[max(0, len(text)-3000):])
+	}
+}
+
+func (c *cluster) log() (all string) {
+	for _, n := range c.nodes {
+		text, _ := os.ReadFile(n.LogFile())
+		all += string(text)
+	}
+	return all
+}
+
+// replace kills all nodes, and starts others with empty disks, which found a new council.
+func (c *cluster) replace() {
+	c.t.Helper()
+	for _, n := range c.nodes {
+		_ = n.Kill() // it has ended either way
+	}
+	c.options.Dir = c.t.TempDir()
+	c.startNodes()
+	c.s3.Forget()
+}
+
+// emptyCaches restarts each node without its cache. The council stays.
+func (c *cluster) emptyCaches() {
+	c.t.Helper()
+	for _, n := range c.nodes {
+		_ = n.Kill() // it has ended either way
+		if err := os.RemoveAll(filepath.Join(c.options.Dir, n.Name, "cache")); err != nil {
+			c.t.Fatal(err)
+		}
+		if err := n.Restart(c.t.Context()); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+	c.awaitLeases()
+	c.s3.Forget()
+}
+
+func (c *cluster) put(key, version string, size int64) pattern.Object {
+	o := pattern.Object{Bucket: "b", Key: key, Version: version, Size: size}
+	c.s3.Put(o, s3test.Meta{})
+	return o
+}
+
+func (c *cluster) putMany(prefix string, count int) (all []pattern.Object) {
+	for i := range count {
+		all = append(all, c.put(fmt.Sprint(prefix, i), "1", int64(20_000+i)))
+	}
+	return all
+}
+
+// get reads an object through the next node, and checks each byte.
+func (c *cluster) get(o pattern.Object) (fromRedis bool, err error) {
+	n := c.nodes[int(c.turn.Add(1))%len(c.nodes)]
+	response, err := c.client.Get("http://" + n.Client + "/b/" + o.Key)
+	if err != nil {
+		return false, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		text, _ := io.ReadAll(response.Body)
+		return false, fmt.Errorf("%s: %s: %s", o.Key, response.Status, text)
+	}
+	_, err = o.CheckReader(response.Body, 0, o.Size)
+	return strings.Contains(response.Header.Get("Cache-Status"), "detail=redis"), err
+}
+
+// read reads objects, and returns how many came from Redis.
+func (c *cluster) read(objects ...pattern.Object) (fromRedis int) {
+	c.t.Helper()
+	for _, o := range objects {
+		is, err := c.get(o)
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		if is {
+			fromRedis++
+		}
+	}
+	return fromRedis
+}
+
+// awaitHits reads objects until all come from Redis. The bucket must have no other tier.
+func (c *cluster) awaitHits(objects ...pattern.Object) {
+	c.t.Helper()
+	until(c.t, "all objects come from Redis", func() bool { return c.read(objects...) == len(objects) })
+}
+
+// sent returns how many bytes of an object S3 has sent, or of all for "".
+func (c *cluster) sent(key string) int64 {
+	promised, _ := c.s3.Bytes("b", key)
+	return promised
+}
+
+func (c *cluster) metric(name string) (sum float64) {
+	c.t.Helper()
+	for _, n := range c.nodes {
+		value, err := n.Metric(c.t.Context(), name)
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		sum += value
+	}
+	return sum
+}
+
+func (c *cluster) errors() float64 { return c.metric("rookery_redis_errors_total") }
+
+func (c *cluster) rookery(arguments ...string) (string, error) {
+	text, err := exec.CommandContext(c.t.Context(), c.options.Program, arguments...).CombinedOutput()
+	return string(text), err
+}
+
+func (c *cluster) purge(scope ...string) {
+	c.t.Helper()
+	words := []string{"purge", "--admin", "http://" + c.nodes[0].Admin, "--token", "bench", "--bucket", "b"}
+	if text, err := c.rookery(append(words, scope...)...); err != nil {
+		c.t.Fatal(text)
+	}
+}
+
+// load reads objects with four clients until the test ends. Each failed read fails the test. more waits for some reads.
+func (c *cluster) load(objects []pattern.Object) (more func(reads int64)) {
+	var reads, hits atomic.Int64
+	var clients sync.WaitGroup
+	for range 4 {
+		clients.Go(func() {
+			for nodes.Pause(c.t.Context(), 10*time.Millisecond) == nil {
+				fromRedis, err := c.get(objects[int(reads.Add(1))%len(objects)])
+				if err != nil {
+					c.t.Error(err)
+					return
+				}
+				if fromRedis {
+					hits.Add(1)
+				}
+			}
+		})
+	}
+	c.t.Cleanup(func() {
+		clients.Wait()
+		c.t.Logf("%d reads, %d of them from Redis", reads.Load(), hits.Load())
+	})
+	return func(count int64) {
+		want := reads.Load() + count
+		until(c.t, "the clients go on", func() bool { return reads.Load() >= want })
+	}
+}
