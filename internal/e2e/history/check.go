@@ -63,8 +63,11 @@ func (v *Summary) count(purges []Purge) {
 	}
 }
 
-// Check verifies the history in one ordered pass, in O(n log n). Nothing may be recorded while it runs.
+// Check verifies the history in one ordered pass, in O(n log n). The history may continue afterwards, but each
+// change at the origin so far must be recorded.
 func (r *Recorder) Check() (*Summary, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	v := &Summary{Gets: len(r.gets)}
 	v.count(r.purges)
 	for key, all := range r.overwrites {

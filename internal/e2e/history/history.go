@@ -106,8 +106,7 @@ type Get struct {
 	OriginID uint64 // identifies the S3 bucket
 }
 
-// Recorder records a history. Its zero value is ready to use. It is safe for concurrent use, except for Check,
-// which must be called last.
+// Recorder records a history. Its zero value is ready to use. It is safe for concurrent use.
 type Recorder struct {
 	moment atomic.Int64
 

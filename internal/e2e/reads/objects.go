@@ -98,6 +98,11 @@ func (c *Catalogue) want(o pattern.Object, from, to int64) Request {
 	for n := object.ChunkOf(from); n <= object.ChunkOf(to-1); n++ {
 		c.touched[piece{o.Key, n}] = int64(object.ChunkLen(o.Size, n))
 	}
+	return Range(o, from, to)
+}
+
+// Range returns the request for the bytes [from, to) of an object that never changes.
+func Range(o pattern.Object, from, to int64) Request {
 	return Request{
 		Path: PathOf(o), From: from, To: to, Size: o.Size,
 		Version: func(etag string) (pattern.Object, bool) { return o, etag == s3test.ETag(o) },

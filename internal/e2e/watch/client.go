@@ -19,13 +19,16 @@ type Client struct {
 	// Token may read, list, write and delete for a day.
 	Token string
 	HTTP  *http.Client
+	// Bucket is the bucket of all requests.
+	Bucket string
 }
 
 // NewClient returns a client. The caller closes the idle connections of its HTTP.
 func NewClient() *Client {
 	claims := jwt.MapClaims{"sub": "watcher", "exp": time.Now().Add(24 * time.Hour).Unix()}
 	token, _ := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(tokenSecret)) // the key fits
-	return &Client{token, &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64, DisableCompression: true}}}
+	transport := &http.Transport{MaxIdleConnsPerHost: 64, DisableCompression: true}
+	return &Client{Token: token, HTTP: &http.Client{Transport: transport}, Bucket: Bucket}
 }
 
 // Write writes a version of an object. It succeeds only if the purge is complete too.
@@ -68,7 +71,7 @@ func (c *Client) Read(ctx context.Context, node, key string) (version int, hit b
 }
 
 func (c *Client) do(ctx context.Context, method, node, key, body string) (*http.Response, error) {
-	target := url.URL{Scheme: "http", Host: node, Path: "/" + Bucket + "/" + key}
+	target := url.URL{Scheme: "http", Host: node, Path: "/" + c.Bucket + "/" + key}
 	request, err := http.NewRequestWithContext(ctx, method, target.String(), strings.NewReader(body))
 	if err != nil {
 		return nil, err

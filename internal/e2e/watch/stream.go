@@ -50,7 +50,7 @@ func (c *Client) Open(ctx context.Context, node string, over Transport, query ur
 	if over == WebSocket {
 		open = c.openSocket
 	}
-	s, err := open(ctx, "http://"+node+"/"+Bucket+"?events&"+query.Encode())
+	s, err := open(ctx, "http://"+node+"/"+c.Bucket+"?events&"+query.Encode())
 	if err != nil {
 		return nil, err
 	}
