@@ -217,6 +217,13 @@ test-purge: build ## Purge, overwrite and read while nodes are killed and stoppe
 	ROOKERY_PURGE='$(CURDIR)/bin/rookery' ROOKERY_PURGE_DURATION='$(DURATION)' \
 		CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 0 -v -run '^TestPurge$$' ./internal/e2e/faults
 
+# The default of DURATION is for the shorter tests.
+.PHONY: soak
+soak: build ## Run three nodes under load and faults, with a report and plots in bin/soak (root; DURATION=1h)
+	ROOKERY_SOAK='$(CURDIR)/bin/rookery' ROOKERY_SOAK_REPORT='$(CURDIR)/bin/soak' \
+		ROOKERY_SOAK_DURATION='$(if $(filter file,$(origin DURATION)),1h,$(DURATION))' AWS_EC2_METADATA_DISABLED=true \
+		CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 0 -v -run '^TestSoak$$' ./internal/e2e/faults
+
 .PHONY: test-compat
 test-compat: build ## Compare with 0.1.0 and 0.2.0: commands, keys, routes, disks, an upgrade, a rollback and the Go API
 	@.ci/tools apidiff

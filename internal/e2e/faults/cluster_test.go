@@ -34,6 +34,8 @@ func nodeName(index int) string { return fmt.Sprintf("rook-%d", index) }
 type options struct {
 	program  string
 	lease    string // cluster.lease
+	buckets  string // the nodes' buckets in YAML, with %[1]q for the endpoint of S3
+	volumes  bool   // each node has a file system of its own, which can be filled
 	loopback bool   // no namespaces: partitions are impossible, and root is not needed
 }
 
@@ -75,6 +77,11 @@ func newCluster(ctx context.Context, o options) (*cluster, error) {
 	}
 	c.balancer = newBalancer(c.machines)
 	for _, m := range c.machines[:members] {
+		if o.volumes {
+			if m.volume, err = newVolume(ctx, filepath.Join(c.dir, m.name)); err != nil {
+				return c, err
+			}
+		}
 		if err := m.start(); err != nil {
 			return c, err
 		}
@@ -97,9 +104,8 @@ func (c *cluster) close(keep bool) error {
 	if c.network != nil {
 		errs = append(errs, c.network.remove())
 	}
-	if keep {
-		errs = append(errs, removeDisks(c.dir))
-	} else {
+	errs = append(errs, removeDisks(c.dir))
+	if !keep {
 		errs = append(errs, os.RemoveAll(c.dir))
 	}
 	return errors.Join(errs...)
@@ -109,7 +115,9 @@ func (c *cluster) close(keep bool) error {
 func removeDisks(dir string) error {
 	var errs []error
 	for _, name := range names(maxNodes) {
-		errs = append(errs, os.RemoveAll(filepath.Join(dir, name)))
+		disk := filepath.Join(dir, name)
+		_ = syscall.Unmount(disk, syscall.MNT_DETACH) // fails unless it is a volume
+		errs = append(errs, os.RemoveAll(disk))
 	}
 	return errors.Join(errs...)
 }

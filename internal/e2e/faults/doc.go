@@ -4,5 +4,5 @@
 //
 // The package has only tests, because it needs the scripted S3. `make test-cluster` runs them, and requires root,
 // iproute2 and nft. Otherwise TestFaults is skipped and says why. The test prints a table with the criteria that
-// the nodes must meet.
+// the nodes must meet. `make test-purge` runs TestPurge, and `make soak` runs TestSoak.
 package faults

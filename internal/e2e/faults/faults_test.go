@@ -1,10 +1,8 @@
 package faults
 
 import (
-	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"slices"
@@ -29,7 +27,7 @@ func TestFaults(t *testing.T) {
 	if err := clearLeftovers(ctx); err != nil {
 		t.Fatal(err)
 	}
-	c, err := newCluster(ctx, options{program: s.program, lease: "5s"})
+	c, err := newCluster(ctx, options{program: s.program, lease: "5s", buckets: faultBuckets})
 	defer func() {
 		if err := c.close(t.Failed()); err != nil {
 			t.Error(err)
@@ -117,20 +115,8 @@ func settingsOf(t *testing.T) settings {
 	if program == "" {
 		t.Skip("ROOKERY_FAULTS names no program: make test-cluster does")
 	}
-	if os.Geteuid() != 0 {
-		t.Skip("network namespaces need root")
-	}
-	for _, tool := range []string{"ip", "nft"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			t.Skipf("%s is missing (Debian: iproute2, nftables)", tool)
-		}
-	}
-	probe := fmt.Sprintf("%s%d-probe", prefix, os.Getpid())
-	if err := command(context.Background(), "ip", "netns", "add", probe); err != nil {
-		t.Skipf("no network namespaces here: %v", err)
-	}
-	if err := command(context.Background(), "ip", "netns", "del", probe); err != nil {
-		t.Fatal(err)
+	if why := whyNoNamespaces(t); why != "" {
+		t.Skipf("no network namespaces here: %s", why)
 	}
 	s := settings{rounds: 1, restarts: 2 * members, overwrites: 2000, seed: uint64(time.Now().UnixNano())}
 	var err error

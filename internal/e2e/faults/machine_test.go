@@ -20,7 +20,24 @@ const (
 	token      = "operators-token"
 	publicPort = 8080
 	adminPort  = 9080
+	diskBytes  = 1 << 30 // cache.disk
 )
+
+// faultBuckets are the buckets of TestFaults and TestPurge.
+const faultBuckets = `
+  - {name: still, s3: {bucket: still, endpoint: %[1]q, anonymous: true}}
+  - name: changing
+    s3: {bucket: changing, endpoint: %[1]q, anonymous: true}
+    cache: {freshness: {default: 0s, stale_while_revalidate: 0s, stale_if_error: 0s}}
+  - name: purged
+    s3: {bucket: purged, endpoint: %[1]q, anonymous: true, circuit_breaker: {timeout_seconds: 1}}
+    cache: {freshness: {default: 24h, negative: 1h}}
+  - name: written
+    writes: true
+    s3: {bucket: purged, endpoint: %[1]q, anonymous: true, circuit_breaker: {timeout_seconds: 1}}
+    auth: ` + writerAuth + `
+    cache: {on_write: true}
+`
 
 // machine is one node: a namespace, a disk, and at most one running process.
 type machine struct {
@@ -31,6 +48,8 @@ type machine struct {
 	ended                   chan struct{}
 	lives                   int          // the number of processes started so far
 	alive                   atomic.Int64 // the number of the current or last process
+	pid                     atomic.Int64 // of that process
+	volume                  *volume      // nil without options.volumes
 	operators               *http.Client
 	publicURL, operatorsURL string
 }
@@ -55,23 +74,11 @@ node: {name: %s, data_dir: %q}
 server: {address: %[6]s, port: %[3]d, drain: 2s}
 admin: {address: %[6]s, port: %[4]d, token: %[5]s}
 cluster: {bind: "%[6]s:7946", peer_bind: "%[6]s:7947", join: [%[7]s], gossip_key: %[8]q, expect: %[9]d, lease: %[11]s}
-cache: {memory: 128MiB, disk: 1GiB}
+cache: {memory: 128MiB, disk: %[12]dMiB}
 log: {access: false}
 buckets:
-  - {name: still, s3: {bucket: still, endpoint: %[10]q, anonymous: true}}
-  - name: changing
-    s3: {bucket: changing, endpoint: %[10]q, anonymous: true}
-    cache: {freshness: {default: 0s, stale_while_revalidate: 0s, stale_if_error: 0s}}
-  - name: purged
-    s3: {bucket: purged, endpoint: %[10]q, anonymous: true, circuit_breaker: {timeout_seconds: 1}}
-    cache: {freshness: {default: 24h, negative: 1h}}
-  - name: written
-    writes: true
-    s3: {bucket: purged, endpoint: %[10]q, anonymous: true, circuit_breaker: {timeout_seconds: 1}}
-    auth: {enabled: true, sigv4: {keys: [{access_key: %[12]s, secret_key: %[13]s, actions: [write]}]}}
-    cache: {on_write: true}
-`, m.name, filepath.Join(c.dir, m.name), publicPort, adminPort, token, m.address,
-		strings.Join(join, ", "), c.gossipKey, members, c.s3.URL, c.lease, writerKey, writerSecret), 0o600)
+%[10]s`, m.name, filepath.Join(c.dir, m.name), publicPort, adminPort, token, m.address,
+		strings.Join(join, ", "), c.gossipKey, members, fmt.Sprintf(c.buckets, c.s3.URL), c.lease, diskBytes>>20), 0o600)
 }
 
 // start runs the node on its disk. The node dies with the test process, however that ends.
@@ -93,6 +100,7 @@ func (m *machine) start() error {
 	}
 	ended := make(chan struct{})
 	m.process, m.ended = p, ended
+	m.pid.Store(int64(p.Process.Pid))
 	m.lives++
 	m.alive.Store(int64(m.lives))
 	go func() {

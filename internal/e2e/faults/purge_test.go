@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"rookery/internal/e2e/soak"
 )
 
 const (
@@ -36,7 +38,7 @@ func TestPurge(t *testing.T) {
 	if program == "" {
 		t.Skip("ROOKERY_PURGE names no program: make test-purge does")
 	}
-	lasts, seed := purgeShort, purgeSeed(t)
+	lasts, seed := purgeShort, seedOf(t, "ROOKERY_PURGE_SEED")
 	if text := os.Getenv("ROOKERY_PURGE_DURATION"); text != "" {
 		var err error
 		if lasts, err = time.ParseDuration(text); err != nil {
@@ -50,7 +52,11 @@ func TestPurge(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := newCluster(ctx, options{program: program, lease: purgeLease, loopback: !canSplit(t)})
+	why := whyNoNamespaces(t)
+	if why != "" {
+		t.Logf("nodes are on loopback and not cut off from each other: %s", why)
+	}
+	c, err := newCluster(ctx, options{program: program, lease: purgeLease, buckets: faultBuckets, loopback: why != ""})
 	defer func() {
 		if err := c.close(t.Failed()); err != nil {
 			t.Error(err)
@@ -62,15 +68,16 @@ func TestPurge(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := newPurging(c, seed)
+	p := newPurging(c, seed, newPurgeShelves(1500<<10))
 	if err := p.run(ctx, lasts); err != nil {
 		t.Error(err)
 	}
 	p.report(t, lasts)
 }
 
-func purgeSeed(t *testing.T) uint64 {
-	if text := os.Getenv("ROOKERY_PURGE_SEED"); text != "" {
+// seedOf returns the seed in an environment variable, or a random one.
+func seedOf(t *testing.T, variable string) uint64 {
+	if text := os.Getenv(variable); text != "" {
 		seed, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
 			t.Fatal(err)
@@ -82,15 +89,15 @@ func purgeSeed(t *testing.T) uint64 {
 	return binary.LittleEndian.Uint64(b[:])
 }
 
-// canSplit reports whether the test can build a network that can be partitioned. Otherwise the nodes use loopback.
-func canSplit(t *testing.T) bool {
+// whyNoNamespaces returns why the test cannot build a network that can be partitioned, or "".
+func whyNoNamespaces(t *testing.T) string {
 	why := ""
 	if os.Geteuid() != 0 {
 		why = "this is not root"
 	}
 	for _, tool := range []string{"ip", "nft"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			why = tool + " is missing"
+			why = tool + " is missing (Debian: iproute2, nftables)"
 		}
 	}
 	probe := fmt.Sprintf("%s%d-probe", prefix, os.Getpid())
@@ -101,10 +108,7 @@ func canSplit(t *testing.T) bool {
 			t.Fatal(err)
 		}
 	}
-	if why != "" {
-		t.Logf("nodes are on loopback and not cut off from each other: %s", why)
-	}
-	return why == ""
+	return why
 }
 
 // report checks the history and prints the statistics.
@@ -143,6 +147,10 @@ func (p *purging) report(t *testing.T, lasts time.Duration) {
 	}
 }
 
-func median(of []time.Duration) time.Duration { return quantile(of, 0.5).Round(100 * time.Microsecond) }
+func median(of []time.Duration) time.Duration {
+	return soak.Quantile(of, 0.5).Round(100 * time.Microsecond)
+}
 
-func p99(of []time.Duration) time.Duration { return quantile(of, 0.99).Round(100 * time.Microsecond) }
+func p99(of []time.Duration) time.Duration {
+	return soak.Quantile(of, 0.99).Round(100 * time.Microsecond)
+}

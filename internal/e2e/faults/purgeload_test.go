@@ -46,10 +46,10 @@ type purging struct {
 	troubles       map[string]int
 }
 
-func newPurging(c *cluster, seed uint64) *purging {
+func newPurging(c *cluster, seed uint64, shelves []*purgeShelf) *purging {
 	p := &purging{cluster: c, seed: seed, troubles: make(map[string]int), writes: &uploads{sent: make(map[string]*sent)}}
 	r := rand.New(rand.NewPCG(seed, 0))
-	for _, s := range newPurgeShelves() {
+	for _, s := range shelves {
 		p.shelves = append(p.shelves, s)
 		s.overwrite(c.s3, &p.record, r)
 	}
@@ -138,7 +138,9 @@ func (p *purging) one(ctx context.Context, r *rand.Rand) {
 		}
 	case 3, 4:
 		writer := p.any(r)
-		p.write(ctx, r, writer, s)
+		if _, _, err := p.write(ctx, r, writer, s); err != nil {
+			_ = nodes.Pause(ctx, time.Duration(r.Int64N(int64(afterRefusal))))
+		}
 		_ = p.get(ctx, r, writer, s)
 		for range 2 {
 			_ = p.get(ctx, r, p.any(r), s)
@@ -243,8 +245,7 @@ func (p *purging) lives() (names []string) {
 	return names
 }
 
-// get reads through a node and records the answer. It returns an error if there is no answer or the answer is an
-// error.
+// get is read for a client with little patience.
 func (p *purging) get(ctx context.Context, r *rand.Rand, m *machine, s *purgeShelf) error {
 	timeout := 2 * time.Second
 	if r.IntN(8) == 0 {
@@ -252,9 +253,15 @@ func (p *purging) get(ctx context.Context, r *rand.Rand, m *machine, s *purgeShe
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	return p.read(m, s, func(g *history.Get) (bool, error) { return p.request(ctx, r, m, s, g) })
+}
+
+// read records the answer to a request through a node. It returns an error if there is no answer or the answer is
+// an error.
+func (p *purging) read(m *machine, s *purgeShelf, request func(*history.Get) (hit bool, err error)) error {
 	life := m.life()
 	g := history.Get{Key: s.key, Invoked: p.record.Now(), Node: life}
-	hit, err := p.request(ctx, r, m, s, &g)
+	hit, err := request(&g)
 	g.Completed = p.record.Now()
 	if m.life() != life {
 		g.Node = "" // another process may have answered
@@ -293,23 +300,10 @@ func (p *purging) request(ctx context.Context, r *rand.Rand, m *machine, s *purg
 		return false, err
 	}
 	defer response.Body.Close()
-	g.Via = fmt.Sprintf("%s %s %s", m.name, method, response.Header.Get("Cache-Status"))
 	hit = response.Header.Get("X-Cache") == "HIT"
-	if response.StatusCode == http.StatusNotFound {
-		return hit, notFound(response)
-	}
-	if response.StatusCode >= 400 {
-		return hit, errors.New(response.Status)
-	}
-	number, _ := strconv.Atoi(response.Header.Get(versionHeader))
-	o, ok := s.numbered(number)
-	if !ok {
-		g.Wrong = fmt.Sprintf("an answer of no version: %v", response.Header)
-		return hit, nil
-	}
-	g.Version = number
-	if method == http.MethodHead {
-		return hit, nil
+	o, err := s.identify(m, response, g)
+	if g.Version == 0 || method == http.MethodHead {
+		return hit, err
 	}
 	w.To, w.Size = o.Size, o.Size
 	w.Version = func(string) (pattern.Object, bool) { return o, true }
@@ -321,6 +315,26 @@ func (p *purging) request(ctx context.Context, r *rand.Rand, m *machine, s *purg
 		return hit, err
 	}
 	return hit, nil
+}
+
+// identify records the version of a response in the Get, and returns that version. It leaves the version 0 if the
+// response has no object.
+func (s *purgeShelf) identify(m *machine, response *http.Response, g *history.Get) (pattern.Object, error) {
+	g.Via = fmt.Sprintf("%s %s %s", m.name, response.Request.Method, response.Header.Get("Cache-Status"))
+	if response.StatusCode == http.StatusNotFound {
+		return pattern.Object{}, notFound(response)
+	}
+	if response.StatusCode >= 400 {
+		return pattern.Object{}, errors.New(response.Status)
+	}
+	number, _ := strconv.Atoi(response.Header.Get(versionHeader))
+	o, ok := s.numbered(number)
+	if ok {
+		g.Version = number
+	} else {
+		g.Wrong = fmt.Sprintf("an answer of no version: %v", response.Header)
+	}
+	return o, nil
 }
 
 // notFound returns nil if the response is S3's own error for a missing object.

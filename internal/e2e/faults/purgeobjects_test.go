@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -27,15 +28,18 @@ var purgeTags = []string{"red", "green", "blue"}
 type purgeShelf struct {
 	key   object.Key
 	sizes int64 // the largest size of a version
+	// render, if not nil, makes a file from a version's pattern. The file is the object's content.
+	render func(pattern.Object) (file []byte, contentType string)
 
 	mu       sync.Mutex
 	versions []pattern.Object // a deletion has no name
 }
 
-func newPurgeShelves() (all []*purgeShelf) {
+// newPurgeShelves returns objects in three directories. Versions have at least 1 KiB, and up to largest bytes more.
+func newPurgeShelves(largest int64) (all []*purgeShelf) {
 	for _, dir := range []string{"a/", "a/b/", "c/"} {
 		for i := range 16 {
-			sizes := []int64{4 << 10, 64 << 10, 300 << 10, 1500 << 10}[max(0, i-12)]
+			sizes := []int64{4 << 10, 64 << 10, 300 << 10, largest}[max(0, i-12)]
 			all = append(all, &purgeShelf{key: object.Key{Bucket: purgedBucket, Name: fmt.Sprintf("%s%d", dir, i)}, sizes: sizes})
 		}
 	}
@@ -72,15 +76,38 @@ func someTags(r *rand.Rand) (tags []string) {
 
 // another returns other bytes for the object.
 func (s *purgeShelf) another(version string, r *rand.Rand) pattern.Object {
-	return pattern.Object{Bucket: s.key.Bucket, Key: s.key.Name, Version: version, Size: 1024 + r.Int64N(s.sizes)}
+	o := pattern.Object{Bucket: s.key.Bucket, Key: s.key.Name, Version: version, Size: 1024 + r.Int64N(s.sizes)}
+	if s.render != nil {
+		file, _ := s.render(o)
+		o.Size = int64(len(file))
+	}
+	return o
 }
 
 // put makes v the next version in S3. The caller holds mu.
 func (s *purgeShelf) put(s3 *s3test.Server, v pattern.Object, tags []string) {
 	number := len(s.versions) + 1
-	s3.Put(v, s3test.Meta{LastModified: s3test.LastModified.Add(time.Duration(number) * time.Second), Header: http.Header{
+	meta := s3test.Meta{LastModified: s3test.LastModified.Add(time.Duration(number) * time.Second), Header: http.Header{
 		versionHeader: {strconv.Itoa(number)}, tagsHeader: {strings.Join(tags, ",")},
-	}})
+	}}
+	if s.render != nil {
+		file, contentType := s.render(v)
+		meta.Text = string(file)
+		meta.Header.Set("Content-Type", contentType)
+	}
+	s3.Put(v, meta)
+}
+
+// tagged returns the number and the size of the version with an ETag; 0 if there is none.
+func (s *purgeShelf) tagged(etag string) (number int, size int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i, v := range slices.Backward(s.versions) {
+		if s3test.ETag(v) == etag {
+			return i + 1, v.Size
+		}
+	}
+	return 0, 0
 }
 
 // numbered returns the current or past version with a number.

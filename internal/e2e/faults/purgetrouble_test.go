@@ -144,8 +144,7 @@ func (p *purging) slowBodies(ctx context.Context, r *rand.Rand) error {
 func (p *purging) partition(ctx context.Context, r *rand.Rand) error {
 	p.countTrouble("partition")
 	m := p.any(r)
-	err := errors.Join(p.network.deafen(ctx, m.index), p.network.drop(ctx, m.index, "ip saddr "+p.network.others(m.index)))
-	return p.mended(ctx, r, err)
+	return p.mended(ctx, r, split(ctx, p.cluster, m))
 }
 
 // cutOff isolates a node completely.

@@ -23,6 +23,8 @@ import (
 
 const (
 	writerKey, writerSecret = "AKWRITER", "a-secret-of-the-writer"
+	writerAuth              = "{enabled: true, sigv4: {keys: [{access_key: " + writerKey +
+		", secret_key: " + writerSecret + ", actions: [write]}]}}"
 	// writeHeader identifies a write. S3 stores it.
 	writeHeader = "X-Amz-Meta-Write"
 	lateOneIn   = 10
@@ -106,16 +108,14 @@ func (p *purging) commit(q *s3test.Request, w *sent, body []byte) {
 	w.stored = p.record.Now()
 }
 
-// write uploads an object through a node, and records the outcome.
-func (p *purging) write(ctx context.Context, r *rand.Rand, m *machine, s *purgeShelf) {
+// write uploads an object through a node, and records the outcome. pending means that its purge is not complete.
+func (p *purging) write(ctx context.Context, r *rand.Rand, m *machine, s *purgeShelf) (w *sent, pending bool, err error) {
 	id, w := p.writes.begin(s, r)
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
 	life := m.life()
-	pending, err := p.upload(ctx, m, id, w)
-	if err != nil {
-		_ = nodes.Pause(ctx, time.Duration(r.Int64N(int64(afterRefusal))))
-		return
+	if pending, err = p.upload(ctx, m, id, w); err != nil {
+		return w, false, err
 	}
 	p.writes.mu.Lock()
 	w.answered = true
@@ -128,6 +128,7 @@ func (p *purging) write(ctx context.Context, r *rand.Rand, m *machine, s *purgeS
 	}
 	p.record.Purge(h)
 	p.done.Add(1)
+	return w, pending, nil
 }
 
 func (w *sent) scopes() []purge.Scope {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rookery/internal/e2e/reads"
+	"rookery/internal/e2e/soak"
 )
 
 const (
@@ -107,7 +108,7 @@ func (r *result) recovered(from, to time.Duration) recoveryTime {
 				took, bad = append(took, s.Took), bad || s.Failed()
 			}
 		}
-		if bad || quantile(took, 0.99) > slow {
+		if bad || soak.Quantile(took, 0.99) > slow {
 			last = recoveryTime(at + window - from)
 			if at+2*window > to {
 				return never
@@ -115,15 +116,6 @@ func (r *result) recovered(from, to time.Duration) recoveryTime {
 		}
 	}
 	return last
-}
-
-// quantile returns 0 for an empty slice.
-func quantile(of []time.Duration, q float64) time.Duration {
-	if len(of) == 0 {
-		return 0
-	}
-	slices.Sort(of)
-	return of[int(q*float64(len(of)-1))]
 }
 
 // latency returns a quantile of the durations of the samples that the filter selects.
@@ -134,7 +126,7 @@ func (r *result) latency(q float64, is func(reads.Sample) bool) time.Duration {
 			took = append(took, s.Took)
 		}
 	}
-	return quantile(took, q)
+	return soak.Quantile(took, q)
 }
 
 // slowest returns the longest duration of the samples that the filter selects.

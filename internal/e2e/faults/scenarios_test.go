@@ -53,10 +53,7 @@ func faults() []fault {
 		},
 		{
 			name: "partition", rate: 300, hold: 12 * time.Second,
-			strike: func(ctx context.Context, c *cluster, m *machine) error {
-				return errors.Join(c.network.deafen(ctx, m.index), c.network.drop(ctx, m.index, "ip saddr "+c.network.others(m.index)))
-			},
-			heal: join, bar: bar{again: 1.05, slowest: answersWithin},
+			strike: split, heal: join, bar: bar{again: 1.05, slowest: answersWithin},
 		},
 		{
 			name: "cut off", rate: 300, hold: 12 * time.Second,
@@ -82,6 +79,11 @@ func faults() []fault {
 // answersWithin is the time allowed for a read whose owner is silent: cluster.peer_timeout (3 s), plus the time
 // that the successor needs on a busy machine, which may include a fetch from S3.
 const answersWithin = 5 * time.Second
+
+// split cuts a node off from the other nodes, but not from its clients and S3.
+func split(ctx context.Context, c *cluster, m *machine) error {
+	return errors.Join(c.network.deafen(ctx, m.index), c.network.drop(ctx, m.index, "ip saddr "+c.network.others(m.index)))
+}
 
 // join ends a partition.
 func join(ctx context.Context, c *cluster, _ *machine) error {

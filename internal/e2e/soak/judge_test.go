@@ -28,19 +28,19 @@ func passing() *Run {
 }
 
 // raise adds 1 to a node's samples from a minute of the run on.
-func raise(node string, resource Resource, minute time.Duration) func(*Run) {
+func raise(node string, resource Resource, minute float64) func(*Run) {
 	return func(r *Run) {
 		for i, s := range r.Samples {
-			if s.Node == node && s.Resource == resource && s.At >= minute*time.Minute {
+			if s.Node == node && s.Resource == resource && s.At.Minutes() >= minute {
 				r.Samples[i].Value++
 			}
 		}
 	}
 }
 
-func drop(resource Resource, minute time.Duration) func(*Run) {
+func drop(resource Resource, minute float64) func(*Run) {
 	return func(r *Run) {
-		r.Samples = slices.DeleteFunc(r.Samples, func(s Sample) bool { return s.Resource == resource && s.At >= minute*time.Minute })
+		r.Samples = slices.DeleteFunc(r.Samples, func(s Sample) bool { return s.Resource == resource && s.At.Minutes() >= minute })
 	}
 }
 
