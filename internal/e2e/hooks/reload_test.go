@@ -33,12 +33,14 @@ func TestReloadsChangeHooksForCachedObjects(t *testing.T) {
 	}
 	isPlain()
 	for hooks, check := range map[string]func(r *reply){
-		`request: [{match: a, deny: true}]`:                         func(r *reply) { r.is(403) },
-		`request: [{match: a, rewrite: "'other'"}]`:                 func(r *reply) { r.equals("other") },
-		`request: [{match: a, redirect: "'/to'"}]`:                  func(r *reply) { r.is(302).has("Location", "/to") },
-		`request: [{match: a, transform: redact}]`:                  func(r *reply) { r.equals("a #") },
-		`response: [{remove: ["x-amz-meta-*"]}]`:                    func(r *reply) { r.has("X-Amz-Meta-Author", "") },
-		`response: [{compute: {X-Hook: "address"}}]`:                func(r *reply) { r.has("X-Hook", "127.0.0.1").has("Cache-Control", "private") },
+		`request: [{match: a, deny: true}]`:         func(r *reply) { r.is(403) },
+		`request: [{match: a, rewrite: "'other'"}]`: func(r *reply) { r.equals("other") },
+		`request: [{match: a, redirect: "'/to'"}]`:  func(r *reply) { r.is(302).has("Location", "/to") },
+		`request: [{match: a, transform: redact}]`:  func(r *reply) { r.equals("a #") },
+		`response: [{remove: ["x-amz-meta-*"]}]`:    func(r *reply) { r.has("X-Amz-Meta-Author", "") },
+		`response: [{compute: {X-Hook: "address"}}]`: func(r *reply) {
+			r.has("X-Hook", "127.0.0.1").has("Cache-Control", "private")
+		},
 		`response: [{when: "!('a' in headers)", set: {X-Hook: b}}]`: func(r *reply) { r.has("X-Hook", "b").has("Vary", "A") },
 	} {
 		w.reload(hooked("1", hooks))
