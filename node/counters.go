@@ -72,7 +72,8 @@ func newTierCounters(set *metrics.Set, name string) *tierCounters {
 	return &tierCounters{
 		found: counter(reads, "found"), missing: counter(reads, "missing"), purged: counter(reads, "purged"),
 		invalid: counter(reads, "invalid"), readsFailed: counter(reads, "failed"),
-		written: counter(writes, "written"), dropped: counter(writes, "dropped"), writesFailed: counter(writes, "failed"),
+		written: counter(writes, "written"), dropped: counter(writes, "dropped"),
+		writesFailed: counter(writes, "failed"),
 	}
 }
 

@@ -54,7 +54,8 @@ func newTiering(n *Node) *tiering {
 	return &tiering{
 		node: n, memoryWait: recordMemoryWait, held: make(map[object.Hash]*record), writing: make(map[object.Hash]int),
 		readMemory: n.flights.NewRecordMemory(), writeMemory: n.flights.NewRecordMemory(),
-		answers: cache.LRU[object.Hash, stamp]{Max: maxTierKeys}, stored: cache.LRU[object.Hash, stamp]{Max: maxTierKeys},
+		answers: cache.LRU[object.Hash, stamp]{Max: maxTierKeys},
+		stored:  cache.LRU[object.Hash, stamp]{Max: maxTierKeys},
 	}
 }
 

@@ -86,7 +86,8 @@ func TestS3ConfirmsARecord(t *testing.T) {
 			func() { c.soft(everything); c.clock.pass(61 * time.Minute) },
 			func() { c.joinCouncil(2) },
 		} {
-			whole, part := c.put(fmt.Sprint("whole", i), "1", mib+5, s3test.Meta{}), c.put(fmt.Sprint("part", i), "1", 500_000, s3test.Meta{})
+			whole := c.put(fmt.Sprint("whole", i), "1", mib+5, s3test.Meta{})
+			part := c.put(fmt.Sprint("part", i), "1", 500_000, s3test.Meta{})
 			c.expect(get(whole.Key), whole, object.Miss, object.SourceOrigin)
 			c.expect(get(part.Key), part, object.Miss, object.SourceOrigin)
 			doubt()

@@ -22,8 +22,7 @@ func (n *Node) resolveFromTier(f *infoFetch, key object.Key) bool {
 	stored, isStored := n.currentInfo(f, key)
 	isAlive := isStored && n.checkPurges(key, &stored) != purge.Dead
 	if isAlive || !n.takesRecord(f) {
-		lacksBytes := f.isGet && f.bucket.tierTakes(key, stored.Size) && stored.Strong() && !n.isWhollyStored(key, &stored)
-		if f.record = n.tiering.retain(key); f.record == nil && (!isAlive || lacksBytes) {
+		if f.record = n.tiering.retain(key); f.record == nil && (!isAlive || n.lacksBytes(f, key, &stored)) {
 			f.record = n.tiering.read(f.ctx, f.bucket, key, nil)
 		}
 		return false
@@ -41,6 +40,11 @@ func (n *Node) resolveFromTier(f *infoFetch, key object.Key) bool {
 		n.putInfo(f, key, &info)
 	}
 	return true
+}
+
+// lacksBytes reports whether an info fetch's GET would bring bytes of a stored version that the tier may have.
+func (n *Node) lacksBytes(f *infoFetch, key object.Key, stored *object.Info) bool {
+	return f.isGet && f.bucket.tierTakes(key, stored.Size) && stored.Strong() && !n.isWhollyStored(key, stored)
 }
 
 func (n *Node) takesRecord(f *infoFetch) bool {

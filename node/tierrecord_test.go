@@ -80,7 +80,8 @@ func FuzzDecodeRecord(f *testing.F) {
 		if err != nil || len(again) > len(body)+RecordOverhead {
 			t.Fatalf("%d bytes for a body of %d: %v", len(again), len(body), err)
 		}
-		if same, sameBody, err := decodeRecord(recordKey, again); err != nil || !reflect.DeepEqual(same, info) || !bytes.Equal(sameBody, body) {
+		same, sameBody, err := decodeRecord(recordKey, again)
+		if err != nil || !reflect.DeepEqual(same, info) || !bytes.Equal(sameBody, body) {
 			t.Fatalf("%+v became %+v: %v", info, same, err)
 		}
 	})
