@@ -170,6 +170,11 @@ linters:
           list-mode: lax
           allow: [rookery/internal/auth/authn$, rookery/internal/s3api$, rookery/internal/netguard$, rookery/internal/obs, rookery/internal/cache$, rookery/internal/wire$]
           deny: [{pkg: rookery, desc: "jwt, sigv4 and policy know authn, s3api and netguard"}]
+        clientcert:
+          files: ["${base-path}/internal/auth/clientcert/*.go", "!$test"]
+          list-mode: lax
+          allow: [rookery/internal/auth/authn$, rookery/internal/savedtext$, rookery/internal/cache$]
+          deny: [{pkg: rookery, desc: "clientcert knows authn, and reads no files"}]
         peer:
           files: ["${base-path}/internal/peer/*.go", "!$test"]
           list-mode: lax

@@ -70,7 +70,7 @@ type bundleConn struct {
 
 type bundleKey struct{}
 
-// withBundle is an http.Server's ConnContext.
+// withBundle adds a connection that can buffer writes to its context.
 func withBundle(ctx context.Context, c net.Conn) context.Context {
 	if b, ok := c.(*bundleConn); ok {
 		return context.WithValue(ctx, bundleKey{}, b)

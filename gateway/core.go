@@ -146,5 +146,8 @@ func (c *Core) Prepare(p Policy) (Prepared, error) { return c.inner.Prepare(p) }
 // Use replaces the policy by a prepared one.
 func (c *Core) Use(p Prepared) { c.inner.Use(p) }
 
+// RecheckStreams has the rights of all streams checked again, as after a reload.
+func (c *Core) RecheckStreams() { c.inner.RecheckStreams() }
+
 // EndSlowest aborts the response that has waited longest for its client, to make room for a connection or a request.
 func (c *Core) EndSlowest() bool { return c.inner.SlowReaders().EndSlowest() }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rookery/gateway/http1"
+	"rookery/internal/auth"
 	"rookery/internal/serve"
 )
 
@@ -30,6 +31,7 @@ type frontConn struct {
 	tcp      *net.TCPConn
 	socket   syscall.RawConn // of tcp
 	secure   *secureConn     // nil in clear
+	hello    *auth.Handshake // nil in clear
 	remote   string
 	address  netip.Addr
 	watch    func(gone func()) (stop func()) // c.watchClient

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"rookery/internal/auth"
 	"rookery/internal/object"
 	"rookery/internal/serve"
 )
@@ -92,10 +93,11 @@ func (c *frontConn) handshake() connAction {
 	}
 	c.reads.extend(time.Now(), c.front.timeouts.Header)
 	c.Conn, c.secure = secure, &secureConn{secure, under, &c.front.bundles}
-	switch secure.ConnectionState().NegotiatedProtocol {
+	switch state := secure.ConnectionState(); state.NegotiatedProtocol {
 	case "h2":
 		return handOn
 	case "", "http/1.1", "http/1.0":
+		c.hello = auth.NewHandshake(&state)
 		return readOn
 	}
 	return endHere // not HTTP, such as a CA's challenge

@@ -72,7 +72,7 @@ func NewServer(h http.Handler, o ServerOptions) *http.Server {
 		ReadHeaderTimeout: timeouts.Header,
 		IdleTimeout:       timeouts.Idle,
 		MaxHeaderBytes:    int(o.MaxHeaderBytes),
-		ConnContext:       withBundle,
+		ConnContext:       withConnection,
 		ConnState:         connState,
 		ErrorLog:          slog.NewLogLogger(o.Log.Handler(), slog.LevelDebug),
 		Protocols:         new(http.Protocols),
@@ -116,7 +116,7 @@ func (c *Core) Handler() http.Handler {
 		x := httpExchanges.Get().(*serve.Exchange)
 		x.Request = Request{
 			Method: r.Method, Target: targetOf(r), Host: r.Host, Header: r.Header,
-			Remote: r.RemoteAddr, Secure: r.TLS != nil,
+			Remote: r.RemoteAddr, Secure: r.TLS != nil, Handshake: handshakeOf(r),
 			HeaderBytes: headerBytes(r), BodyBytes: bodyBytes(w, r), CanStream: true,
 		}
 		var early *earlyAnswer

@@ -23,9 +23,10 @@ func (c Claims) Allow(_ context.Context, r *Request, who *Identity) error {
 	return &Denied{Reason: BadClaims}
 }
 
-// Meets reports whether a client has a token that meets all conditions. Without conditions, no client does.
+// Meets reports whether a client has claims that meet all conditions. Without conditions, no client does.
 func Meets(conditions []Condition, r Request, who *Identity) bool {
-	return who.Scheme == authn.SchemeJWT && len(conditions) > 0 && All(conditions).allows(&r, who)
+	hasClaims := who.Scheme == authn.SchemeJWT || who.Scheme == authn.SchemeCertificate
+	return hasClaims && len(conditions) > 0 && All(conditions).allows(&r, who)
 }
 
 // FindClaim returns the claim at a path, and nil if there is none.

@@ -7,10 +7,21 @@ import (
 	"rookery/internal/auth/sigv4"
 )
 
-// Expiry returns when the token or the presigned URL of an allowed request expires; the zero time for never.
-func Expiry(r *Request, who *Identity) time.Time {
+// Expiry returns when the first credential that an allowed request depends on expires: its token, its presigned URL,
+// its certificate, or a revocation list for that. It returns the zero time for never.
+func (g *Guard) Expiry(r *Request, who *Identity) time.Time {
+	end := who.Expires
 	if who.Scheme == authn.SchemeSigV4 {
-		return sigv4.Expiry(r)
+		end = sigv4.Expiry(r)
 	}
-	return who.Expires
+	if g == nil || !g.certificates.wereUsedFor(who) {
+		return end
+	}
+	switch holder, until, _ := g.certificates.Verifier.Verify(r); {
+	case holder == nil:
+		return time.Unix(0, 0) // it has been refused since
+	case end.IsZero() || until.Before(end):
+		return until
+	}
+	return end
 }

@@ -33,6 +33,8 @@ type Guard struct {
 	first   []Rule // checked before authentication
 	rights  Rights
 	sources TokenSources
+
+	certificates *Certificates // nil if they are not used
 }
 
 // NewGuard returns a guard. Unless it is open, it refuses requests without credentials. A guard
@@ -54,7 +56,7 @@ func (g *Guard) Behind(rule Rule) *Guard {
 
 // Authorize returns the client's identity if the request is allowed, and otherwise a *Denied.
 // An open bucket too refuses invalid credentials and more than one credential (S3 API
-// reference, "Authenticating Requests"). Only SigV4 keys and tokens may
+// reference, "Authenticating Requests"). Only SigV4 keys, tokens and certificates may
 // change a bucket, if they have the right to do so.
 func (g *Guard) Authorize(ctx context.Context, r *Request) (*Identity, error) {
 	if g == nil {
@@ -63,23 +65,14 @@ func (g *Guard) Authorize(ctx context.Context, r *Request) (*Identity, error) {
 		}
 		return anonymous, nil
 	}
-	who := anonymous
 	for _, rule := range g.first {
-		if err := rule.Allow(ctx, r, who); err != nil {
+		if err := rule.Allow(ctx, r, anonymous); err != nil {
 			return nil, authn.AsDenied(err)
 		}
 	}
-	for _, s := range g.schemes {
-		one, err := s.Identify(ctx, r)
-		switch {
-		case err != nil:
-			return nil, authn.AsDenied(err)
-		case one == nil:
-		case !who.Anonymous():
-			return nil, &Denied{Reason: TwoCredentials}
-		default:
-			who = one
-		}
+	who, err := g.identify(ctx, r)
+	if err != nil {
+		return nil, authn.AsDenied(err)
 	}
 	if refusal := g.checkScheme(r, who); refusal != nil {
 		return nil, refusal
@@ -95,6 +88,24 @@ func (g *Guard) Authorize(ctx context.Context, r *Request) (*Identity, error) {
 		}
 	}
 	return who, nil
+}
+
+// identify returns the identity of the request's only credential. A certificate counts only if there is no other.
+func (g *Guard) identify(ctx context.Context, r *Request) (*Identity, error) {
+	who := anonymous
+	for _, s := range g.schemes {
+		one, err := s.Identify(ctx, r)
+		switch {
+		case err != nil:
+			return nil, err
+		case one == nil:
+		case !who.Anonymous():
+			return nil, &Denied{Reason: TwoCredentials}
+		default:
+			who = one
+		}
+	}
+	return g.certificates.identify(r, who)
 }
 
 // checkScheme refuses a client whose scheme or rights do not suffice for the action.

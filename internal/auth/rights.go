@@ -2,8 +2,8 @@ package auth
 
 import "rookery/internal/auth/authn"
 
-// Rights are the conditions on which clients with a token may change a bucket, in addition to those for reading.
-// Without a condition for an action, no token allows it.
+// Rights are the conditions on which clients with claims may change a bucket, in addition to those for reading.
+// Without a condition for an action, no claims allow it.
 type Rights struct{ Write, Delete []Condition }
 
 // WithRights returns a guard that gives these rights to clients with a token.
@@ -13,12 +13,17 @@ func (g *Guard) WithRights(rights Rights) *Guard {
 	return &other
 }
 
-// allow reports whether the client's token allows the request, which changes the bucket.
-func (r *Rights) allow(q *Request, who *Identity) bool {
-	conditions := r.Write
-	if q.Action == Delete {
-		conditions = r.Delete
+// conditions returns the conditions for an action that changes the bucket.
+func (r *Rights) conditions(action Action) []Condition {
+	if action == Delete {
+		return r.Delete
 	}
+	return r.Write
+}
+
+// allow reports whether the client's claims allow the request, which changes the bucket.
+func (r *Rights) allow(q *Request, who *Identity) bool {
+	conditions := r.conditions(q.Action)
 	return len(conditions) > 0 && All(conditions).allows(q, who)
 }
 
@@ -30,6 +35,8 @@ func (g *Guard) mayChange(r *Request, who *Identity) bool {
 		return true
 	case authn.SchemeJWT:
 		return r.Form == nil && g.rights.allow(r, who)
+	case authn.SchemeCertificate:
+		return r.Form == nil && g.certificates.Rights.allow(r, who)
 	}
 	return false
 }

@@ -9,8 +9,8 @@ import (
 
 // OnAuthorizationAlone reports whether the guard allowed a request by its Authorization header
 // alone, or without credentials. Shared caches in front of Rookery recognize no other
-// credentials (RFC 9111 §3.5). An answer that depends on a signed URL, a cookie or an address
-// is therefore private to the client.
+// credentials (RFC 9111 §3.5). An answer that depends on a signed URL, a cookie, a certificate or
+// an address is therefore private to the client.
 func (g *Guard) OnAuthorizationAlone(r *Request, who *Identity) bool {
 	if g == nil {
 		return true
@@ -23,7 +23,7 @@ func (g *Guard) OnAuthorizationAlone(r *Request, who *Identity) bool {
 			return false // it may depend on the address or on other properties
 		}
 	}
-	return who == nil || who.Anonymous() || g.byAuthorization(r, who)
+	return who == nil || who.Anonymous() || !g.certificates.wereUsedFor(who) && g.byAuthorization(r, who)
 }
 
 // byAuthorization reports whether the client's credentials were in the Authorization header.

@@ -1,6 +1,8 @@
 package auth
 
 import (
+	"crypto/tls"
+
 	"rookery/internal/auth/authn"
 	"rookery/internal/auth/sigv4"
 	"rookery/internal/s3api"
@@ -11,6 +13,8 @@ type (
 	Denied = authn.Denied
 	// Form has the fields of a browser's upload.
 	Form = authn.Form
+	// Handshake is what a client has sent in the TLS handshake.
+	Handshake = authn.Handshake
 	// Header has the header fields of a request.
 	Header = authn.Header
 	// Identity is the authenticated client.
@@ -22,6 +26,9 @@ type (
 	// Payload is the decoded body of a request.
 	Payload = sigv4.Payload
 )
+
+// NewHandshake returns the Handshake of a connection.
+func NewHandshake(state *tls.ConnectionState) *Handshake { return authn.NewHandshake(state) }
 
 // Action is what a client must be allowed to do.
 type Action = s3api.Action
@@ -63,4 +70,5 @@ const (
 	LargeFile        = authn.LargeFile
 	WrongHash        = authn.WrongHash
 	InvalidToken     = authn.InvalidToken
+	WrongConnection  = authn.WrongConnection
 )

@@ -109,7 +109,8 @@ func (c *Core) begin(ctx context.Context, x *Exchange) {
 	x.core, x.policy, x.route, x.CORS = c, p, p.unrouted, noCORSHooks{}
 	e.Started, e.Method, e.UserAgent = c.now(), r.Method, r.First("User-Agent")
 	r.client, e.Remote, r.Secure = p.sender(r)
-	p.readHost(r)
+	r.fromProxy = p.isFromProxy(r)
+	r.readHost()
 	e.RequestID = r.First("X-Request-Id")
 	if !saneID(e.RequestID) {
 		e.RequestID = c.options.NewRequestID()

@@ -40,11 +40,16 @@ func (p *policy) sender(r *Request) (client netip.Addr, remote string, secure bo
 	return client, "unknown, by " + r.Remote, secure
 }
 
+// isFromProxy reports whether the request's connection is that of a trusted proxy.
+func (p *policy) isFromProxy(r *Request) bool {
+	return p.trusted != nil && p.trusted.Contains(r.peer())
+}
+
 // readHost replaces the request's host with the one that a trusted proxy names. It is used both for
 // checking signatures and for finding the bucket: otherwise a URL signed for one bucket could open
 // another.
-func (p *policy) readHost(r *Request) {
-	if p.trusted == nil || !p.trusted.Contains(r.peer()) {
+func (r *Request) readHost() {
+	if !r.fromProxy {
 		return
 	}
 	hosts := r.Header.Values("X-Forwarded-Host")

@@ -17,7 +17,7 @@ import (
 // concurrent use.
 type ListRight struct {
 	Bucket, Prefix string
-	// Expires is when the client's token or presigned URL does; zero for never.
+	// Expires is when the client's first credential does; zero for never.
 	Expires time.Time
 
 	of       *Exchange
@@ -78,10 +78,10 @@ func (x *Exchange) authorizeList(ctx context.Context, prefix string) error {
 }
 
 func (r *ListRight) renew(x *Exchange) {
-	r.Expires, r.replaced = auth.Expiry(&x.authRequest, x.grant.Who), x.policy.replaced
+	r.Expires, r.replaced = x.Bucket.Guard.Expiry(&x.authRequest, x.grant.Who), x.policy.replaced
 }
 
-// Replaced returns a channel that is closed when a reload has replaced the rules of the last check.
+// Replaced returns a channel that is closed when the rules of the last check may have changed.
 func (r *ListRight) Replaced() <-chan struct{} { return r.replaced }
 
 // Recheck applies the present rules, and records a refusal. It counts against no rate.
@@ -103,6 +103,7 @@ func (r *ListRight) check(ctx context.Context) (*Exchange, error) {
 	}
 	x.Status, x.Event.RequestID, x.Event.Started = http.StatusOK, first.Event.RequestID, x.core.now()
 	x.Request.client, x.Event.Remote, _ = p.sender(&x.Request)
+	x.Request.fromProxy = p.isFromProxy(&x.Request)
 	x.Request.Header, x.Request.received = r.header, first.Event.Started
 	if p.addresses.Allow(ctx, &auth.Request{Remote: x.Request.client}, nil) != nil {
 		x.Op.Right = s3api.Right{Action: auth.List, Name: r.Prefix}
@@ -124,11 +125,8 @@ func recheckOrigin(ctx context.Context, x *Exchange) error {
 	return x.checkOrigin()
 }
 
-// wrongOrigin is the reason in the audit log and in the metrics.
-const wrongOrigin = "origin"
-
 // checkOrigin refuses the WebSocket of a page that could not read the bucket with fetch. Browsers apply no CORS rules
-// to WebSockets, and always send cookies with them (RFC 6455 §10.2).
+// to WebSockets, and always send cookies and certificates with them (RFC 6455 §10.2).
 func (x *Exchange) checkOrigin() error {
 	r := &x.Request
 	own := "http://" + r.Host
@@ -141,9 +139,11 @@ func (x *Exchange) checkOrigin() error {
 	has := func(name string) bool {
 		return slices.ContainsFunc(x.ExtraHeader, func(f object.Field) bool { return f.Name == name })
 	}
-	mayUseCookie := x.Bucket.Guard.TokenSources().InCookie && hasValue(r.Header, "Cookie")
-	if has("Access-Control-Allow-Origin") && (!mayUseCookie || has("Access-Control-Allow-Credentials")) {
+	guard := x.Bucket.Guard
+	needsCredentials := guard.TokenSources().InCookie && hasValue(r.Header, "Cookie") ||
+		guard.MayUseCertificate(new(r.ForGuard(x.Bucket, x.Op.Right)))
+	if has("Access-Control-Allow-Origin") && (!needsCredentials || has("Access-Control-Allow-Credentials")) {
 		return nil
 	}
-	return x.Deny(&auth.Denied{Reason: wrongOrigin, Who: x.grant.Who})
+	return x.Deny(&auth.Denied{Reason: auth.WrongOrigin, Who: x.grant.Who})
 }

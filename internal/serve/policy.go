@@ -167,6 +167,16 @@ func (c *Core) Use(p Prepared) {
 	}
 }
 
+// RecheckStreams has the rights of all streams checked again, as after a reload.
+func (c *Core) RecheckStreams() {
+	former := c.policy.Load()
+	next := *former
+	next.replaced = make(chan struct{})
+	if c.policy.CompareAndSwap(former, &next) { // otherwise another call, or Use, has just done the same
+		close(former.replaced)
+	}
+}
+
 // Prepare checks a policy and builds the chains of its buckets for Use, and changes nothing. It returns an error if two
 // routes have the same path or host.
 func (c *Core) Prepare(p Policy) (Prepared, error) {

@@ -57,7 +57,7 @@ func (x *Exchange) Post(ctx context.Context, header Header, body []byte) error {
 	r := &x.Request
 	post := &Exchange{Request: Request{
 		Method: http.MethodPost, Target: r.Target, Host: r.Host, Header: header, Remote: r.Remote, Secure: r.Secure,
-		Body: bytes.NewReader(body), BodyBytes: int64(len(body)),
+		Body: bytes.NewReader(body), BodyBytes: int64(len(body)), Handshake: r.Handshake,
 	}}
 	x.core.Serve(ctx, post)
 	var err error

@@ -65,6 +65,9 @@ var refusals = map[auth.Told]*s3api.Error{
 		Status: 400, Code: "EntityTooLarge",
 		Message: "Your proposed upload exceeds the maximum allowed size",
 	},
+	auth.WrongConnection: {
+		Status: 421, Code: "MisdirectedRequest", Message: "This host needs a connection of its own.",
+	},
 	auth.UnknownToken: {
 		Status: 400, Code: "InvalidToken", Message: "The provided token is malformed or otherwise invalid.",
 	},

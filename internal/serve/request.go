@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"strings"
 	"time"
+
+	"rookery/internal/auth"
 )
 
 // Header returns all values of a request header field, in the order in which they arrived. The name
@@ -22,6 +24,8 @@ type Request struct {
 	Header Header
 	Remote string // remote address and port of the connection
 	Secure bool   // the request came over TLS
+	// Handshake is shared by the requests of a connection; nil if that has no TLS.
+	Handshake *auth.Handshake
 	// HeaderBytes is the size of the request line and the header fields as HTTP/1.1 writes them, also
 	// for HTTP/2.
 	HeaderBytes int64
@@ -41,6 +45,7 @@ type Request struct {
 
 	// The Core sets the following.
 	client      netip.Addr // the client's address according to the policy; the zero Addr if unknown
+	fromProxy   bool       // the connection is that of a trusted proxy
 	plusIsSpace bool       // the bucket's setting
 	received    time.Time  // set if the request is checked again
 }

@@ -49,6 +49,8 @@ type S3Access struct {
 	Remember time.Duration
 	// Addresses checks the client's address before S3 is asked; nil allows all.
 	Addresses *auth.Addresses
+	// Certificate checks the client's certificate before S3 is asked; nil if none is required.
+	Certificate auth.Rule
 	// Permit sends a client's own GET or HEAD to S3, which verifies it. Errors are those of Reader.
 	Permit func(ctx context.Context, w *object.Write) (*object.Permission, error)
 	// Views are those of all buckets. They translate the sources of copies, which clients name as S3 does.

@@ -15,17 +15,22 @@ const (
 	SchemeJWT       = "jwt"
 	SchemeSigV4     = "sigv4"
 	SchemeSignedURL = "signed_url"
+
+	SchemeCertificate = "certificate"
 )
+
+// CertificateHash is the claim with the SHA-256 hash of a certificate, in hexadecimal.
+const CertificateHash = "sha256"
 
 // Identity is the authenticated client. Its exported fields never change: many requests may share one.
 type Identity struct {
-	Scheme  string         // the scheme that authenticated the client: "jwt", "sigv4", "signed_url"; "" if none did
+	Scheme  string         // the scheme that authenticated the client, such as "jwt"; "" if none did
 	Subject string         // unique within its issuer
 	Issuer  string         // "" for schemes without issuers
-	Claims  map[string]any // as encoding/json decodes them; nil without a token
+	Claims  map[string]any // as encoding/json decodes them; nil without a token or certificate
 	// ReadsOriginals says that the client's key gets objects that are withheld from others.
 	ReadsOriginals bool
-	// Expires is when the client's token is no longer accepted; zero for never, and for other schemes.
+	// Expires is when the client's token or certificate expires; zero for never, and for other schemes.
 	Expires time.Time
 
 	results atomic.Value

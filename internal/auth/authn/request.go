@@ -23,6 +23,9 @@ type Request struct {
 	Header Header
 	Remote netip.Addr // the client's address; the zero Addr if unknown
 	Secure bool       // received over TLS
+	// FromProxy says that the connection is that of a trusted proxy.
+	FromProxy bool
+	Handshake *Handshake // nil unless the connection has TLS
 
 	Bucket string // the configured bucket
 	Action s3api.Action

@@ -24,4 +24,5 @@ const (
 	LargeFile             // larger than the form's policy allows
 	WrongHash             // Err is an InvalidHash
 	InvalidToken          // a JSON Web Token that is invalid for another reason than its expiry
+	WrongConnection       // the client must open a connection for the request's host
 )

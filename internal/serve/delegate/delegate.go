@@ -101,9 +101,12 @@ func (h *handler) hasUnknown(x *serve.Exchange) bool {
 func (h *handler) parse(x *serve.Exchange) (*signedRequest, error) {
 	b, t := x.Bucket, &x.Target
 	request := x.Request.ForGuard(b, x.Op.Right)
-	x.Private = x.Private || h.access.Addresses != nil
+	x.Private = x.Private || h.access.Addresses != nil || h.access.Certificate != nil
 	var signed *sigv4.ForS3
 	err := h.access.Addresses.Allow(context.Background(), &request, nil)
+	if err == nil && h.access.Certificate != nil {
+		err = h.access.Certificate.Allow(context.Background(), &request, nil)
+	}
 	if err == nil {
 		signed, err = sigv4.ReadForS3(&request)
 	}

@@ -1,0 +1,36 @@
+package gateway
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"net/http"
+	"sync"
+
+	"rookery/internal/auth"
+)
+
+type handshakeKey struct{}
+
+// withConnection is an http.Server's ConnContext.
+func withConnection(ctx context.Context, c net.Conn) context.Context {
+	secure, ok := c.(interface{ ConnectionState() tls.ConnectionState })
+	if !ok {
+		return withBundle(ctx, c)
+	}
+	// The handshake may not have begun yet, so the first request reads its result.
+	return context.WithValue(ctx, handshakeKey{}, sync.OnceValue(func() *auth.Handshake {
+		return auth.NewHandshake(new(secure.ConnectionState()))
+	}))
+}
+
+// handshakeOf returns the handshake of a request's connection; nil without TLS.
+func handshakeOf(r *http.Request) *auth.Handshake {
+	if r.TLS == nil {
+		return nil
+	}
+	if ofConnection, ok := r.Context().Value(handshakeKey{}).(func() *auth.Handshake); ok {
+		return ofConnection()
+	}
+	return auth.NewHandshake(r.TLS) // the server is not one of NewServer
+}
