@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -45,6 +46,7 @@ type credentials struct {
 	roots    *x509.CertPool
 	sessions tls.ClientSessionCache
 	server   *tls.Config
+	refuse   func(chain []*x509.Certificate) error
 }
 
 // DeriveIdentity creates a node's identity from the cluster's gossip keys. From each key
@@ -111,10 +113,15 @@ func NewIdentity(
 		}
 	}
 	own := &credentials{cert: cert, roots: roots, sessions: tls.NewLRUClientSessionCache(0)}
+	own.refuse = func([]*x509.Certificate) error { return nil }
 	own.server = id.serverTLS(own)
 	id.credentials.Store(own)
 	return id, nil
 }
+
+// Refuse adds a check for the chains of other nodes that the roots trust. It must be called before the identity is
+// used or adopted.
+func (id *Identity) Refuse(check func(chain []*x509.Certificate) error) { id.latest().refuse = check }
 
 // Adopt replaces the certificate and the roots by those of other, an identity of the same
 // node. New connections use only these. Open connections continue if the new roots trust
@@ -139,7 +146,7 @@ func (id *Identity) watch() (*credentials, <-chan struct{}) {
 
 // trusts reports whether the other side of an open connection would still be accepted.
 func (id *Identity) trusts(p *credentials, state tls.ConnectionState, as x509.ExtKeyUsage) bool {
-	return verify(state.PeerCertificates, p.roots, id.now(), as) == nil
+	return verify(state.PeerCertificates, p.roots, id.now(), as) == nil && p.refuse(state.PeerCertificates) == nil
 }
 
 // ServerTLS returns the configuration for a listener: TLS 1.3, and only clients with a
@@ -150,7 +157,10 @@ func (id *Identity) serverTLS(p *credentials) *tls.Config {
 	c := id.base(p, id.read, id.council, id.http)
 	c.ClientAuth = tls.RequireAndVerifyClientCert
 	c.ClientCAs = p.roots
-	c.VerifyConnection = checkALPN(id.read, id.council, id.http)
+	hasProtocol := checkALPN(id.read, id.council, id.http)
+	c.VerifyConnection = func(state tls.ConnectionState) error {
+		return cmp.Or(hasProtocol(state), p.refuse(state.PeerCertificates))
+	}
 	return c
 }
 
@@ -175,7 +185,7 @@ func (id *Identity) client(p *credentials, node, protocol string) *tls.Config {
 		if !names(state.PeerCertificates[0], node) {
 			return errWrongName
 		}
-		return checkALPN(protocol)(state)
+		return cmp.Or(checkALPN(protocol)(state), p.refuse(state.PeerCertificates))
 	}
 	return c
 }
