@@ -55,7 +55,7 @@ type cli struct {
 	Drain    drainCmd    `cmd:"" help:"Take a node out of the ring and stop it."`
 	Forget   forgetCmd   `cmd:"" help:"Remove a node that will not come back from the council."`
 	Council  councilCmd  `cmd:"" help:"Start a new council after the old one has lost its quorum for good."`
-	Certs    certsCmd    `cmd:"" help:"Create a CA and the nodes' certificates, for clusters without a PKI."`
+	Certs    certsCmd    `cmd:"" help:"Create CAs and the certificates of nodes and clients, if you have no PKI."`
 	Sign     signCmd     `cmd:"" help:"Create a signed URL, which gives access to one object for a limited time."`
 	Version  versionCmd  `cmd:"" help:"Print the version and build of this binary."`
 

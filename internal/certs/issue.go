@@ -26,6 +26,11 @@ const backdated = 10 * time.Minute
 // NewCA creates a CA for one cluster that is valid from now. It can sign nodes but no
 // other CAs. All keys are ECDSA P-256, which every TLS library supports.
 func NewCA(name string, now time.Time, valid time.Duration) (*Issued, error) {
+	return newCA(name, now, valid)
+}
+
+// newCA limits the certificates of the CA to these usages, if there are any.
+func newCA(name string, now time.Time, valid time.Duration, usages ...x509.ExtKeyUsage) (*Issued, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
@@ -35,7 +40,7 @@ func NewCA(name string, now time.Time, valid time.Duration) (*Issued, error) {
 		return nil, err
 	}
 	template.IsCA, template.BasicConstraintsValid, template.MaxPathLenZero = true, true, true
-	template.KeyUsage = x509.KeyUsageCertSign | x509.KeyUsageCRLSign
+	template.KeyUsage, template.ExtKeyUsage = x509.KeyUsageCertSign|x509.KeyUsageCRLSign, usages
 	return issue(template, template, key, key)
 }
 
@@ -43,6 +48,42 @@ func NewCA(name string, now time.Time, valid time.Duration) (*Issued, error) {
 // It contains the node's name and the names in also; IP addresses among these become IP
 // names. It does not outlive the CA.
 func NewNode(ca *Issued, node string, also []string, now time.Time, valid time.Duration) (*Issued, error) {
+	return newLeaf(ca, node, now, valid, func(c *x509.Certificate) {
+		c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
+		c.DNSNames = []string{node}
+		for _, name := range also {
+			if ip := net.ParseIP(name); ip != nil {
+				c.IPAddresses = append(c.IPAddresses, ip)
+			} else {
+				c.DNSNames = append(c.DNSNames, name)
+			}
+		}
+	})
+}
+
+// newLeaf creates a certificate that does not outlive its CA. fill adds its usages and further names.
+func newLeaf(
+	ca *Issued, name string, now time.Time, valid time.Duration, fill func(*x509.Certificate),
+) (*Issued, error) {
+	signer, err := signerOf(ca, now)
+	if err != nil {
+		return nil, err
+	}
+	template, err := template(name, now, min(valid, signer.Leaf.NotAfter.Sub(now)))
+	if err != nil {
+		return nil, err
+	}
+	template.KeyUsage = x509.KeyUsageDigitalSignature
+	fill(template)
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	return issue(template, signer.Leaf, key, signer.PrivateKey)
+}
+
+// signerOf parses a CA that is still valid.
+func signerOf(ca *Issued, now time.Time) (*tls.Certificate, error) {
 	signer, err := tls.X509KeyPair(savedtext.PEM(ca.Cert), savedtext.PEM(ca.Key))
 	if err != nil {
 		return nil, fmt.Errorf("the CA: %w", err)
@@ -53,28 +94,7 @@ func NewNode(ca *Issued, node string, also []string, now time.Time, valid time.D
 	if !now.Before(signer.Leaf.NotAfter) {
 		return nil, fmt.Errorf("the CA: expired on %s", signer.Leaf.NotAfter.Format(time.DateOnly))
 	}
-	template, err := template(node, now, valid)
-	if err != nil {
-		return nil, err
-	}
-	if template.NotAfter.After(signer.Leaf.NotAfter) {
-		template.NotAfter = signer.Leaf.NotAfter
-	}
-	template.KeyUsage = x509.KeyUsageDigitalSignature
-	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
-	template.DNSNames = []string{node}
-	for _, name := range also {
-		if ip := net.ParseIP(name); ip != nil {
-			template.IPAddresses = append(template.IPAddresses, ip)
-		} else {
-			template.DNSNames = append(template.DNSNames, name)
-		}
-	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, err
-	}
-	return issue(template, signer.Leaf, key, signer.PrivateKey)
+	return &signer, nil
 }
 
 func template(name string, now time.Time, valid time.Duration) (*x509.Certificate, error) {
