@@ -162,3 +162,12 @@ func TestKustomizeRenders(t *testing.T) {
 		}
 	}
 }
+
+func TestProbesSpeakTLSOnlyIfTheNodeDoes(t *testing.T) {
+	for tls, want := range map[string]string{`{"cert": "c", "key": "k"}`: `"scheme":"HTTPS"`, `{"client_ca": "ca"}`: `"scheme":"HTTP"`} {
+		out, err := render(t, secret, bucket, "config.server.tls="+tls)
+		if err != nil || !strings.Contains(out, want) {
+			t.Errorf("%s: no %q: %v", tls, want, err)
+		}
+	}
+}

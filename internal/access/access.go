@@ -18,8 +18,10 @@ import (
 type Options struct {
 	// Previous are the guards in use, whose fetched keys the new ones take over; nil at the start.
 	Previous *Guards
-	Log      *slog.Logger
-	Metrics  *metrics.Set
+	// Certificates is nil if the node has no CAs of clients.
+	Certificates auth.CertificateVerifier
+	Log          *slog.Logger
+	Metrics      *metrics.Set
 }
 
 // Guards are the guards of one configuration. They are immutable and safe for concurrent use.
@@ -33,6 +35,8 @@ type Guards struct {
 type Bucket struct {
 	Guard     *auth.Guard     // nil if everyone may read the bucket; it also checks Addresses
 	Addresses *auth.Addresses // the bucket's ip_filter; nil if it has none
+	// Certificate is the rule that requires a certificate, which Guard checks too; nil if none is required.
+	Certificate auth.Rule
 }
 
 // New builds the guards of a configuration. The goroutines that it starts, for example to fetch keys, end
@@ -46,19 +50,16 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Guards, error) {
 	if err != nil {
 		return nil, fmt.Errorf("jwt.admin_claims: %w", err)
 	}
-	bl := &builder{cfg: cfg, verifiers: tokens, log: o.Log, metrics: o.Metrics}
+	if o.Certificates != nil && len(claims) > 0 {
+		claims = append(claims, auth.Unbound()) // the admin listener does not see the certificates of clients
+	}
+	bl := &builder{cfg: cfg, verifiers: tokens, certificates: o.Certificates, log: o.Log, metrics: o.Metrics}
 	buckets := make(map[string]Bucket, len(cfg.Buckets))
 	for i := range cfg.Buckets {
 		b := &cfg.Buckets[i]
-		guard, err := bl.guardOf(ctx, b)
-		if err != nil {
+		if buckets[b.Name], err = bl.bucketOf(ctx, b); err != nil {
 			return nil, fmt.Errorf("bucket %s: %w", b.Name, err)
 		}
-		addresses := auth.NewAddresses(b.IPFilter.Allow, b.IPFilter.Block)
-		if addresses != nil {
-			guard = guard.Behind(addresses)
-		}
-		buckets[b.Name] = Bucket{Guard: guard, Addresses: addresses}
 	}
 	operators := newOperators(auth.NewOperators(tokens[""], claims), cfg, buckets)
 	return &Guards{verifiers: tokens, buckets: buckets, operators: operators}, nil
@@ -80,13 +81,32 @@ func Conditions(all []config.Condition) ([]auth.Condition, error) { return condi
 
 // builder has what the guards of all buckets share.
 type builder struct {
-	cfg       *config.Config
-	verifiers verifiers
-	log       *slog.Logger
-	metrics   *metrics.Set
+	cfg          *config.Config
+	verifiers    verifiers
+	certificates auth.CertificateVerifier
+	log          *slog.Logger
+	metrics      *metrics.Set
 }
 
-// guardOf creates the guard of a bucket; nil if everyone may read it.
+func (bl *builder) bucketOf(ctx context.Context, b *config.Bucket) (made Bucket, err error) {
+	if made.Guard, err = bl.guardOf(ctx, b); err != nil {
+		return made, err
+	}
+	if made.Addresses = auth.NewAddresses(b.IPFilter.Allow, b.IPFilter.Block); made.Addresses != nil {
+		made.Guard = made.Guard.Behind(made.Addresses)
+	}
+	certificates, err := bl.certificatesOf(&b.Auth)
+	if err != nil || certificates == nil {
+		return made, err
+	}
+	made.Guard = made.Guard.WithCertificates(certificates)
+	if certificates.Required {
+		made.Certificate = certificates
+	}
+	return made, nil
+}
+
+// guardOf creates the guard of a bucket, without its rules on addresses and certificates; nil if it needs none.
 func (bl *builder) guardOf(ctx context.Context, b *config.Bucket) (*auth.Guard, error) {
 	policyRules, err := bl.policyServerRules(ctx, b)
 	switch {
@@ -105,7 +125,7 @@ func (bl *builder) guardOf(ctx context.Context, b *config.Bucket) (*auth.Guard, 
 	if err != nil {
 		return nil, err
 	}
-	rights, err := rightsOf(&b.Auth.JWT)
+	rights, err := rightsOf(b.Auth.JWT.WriteClaims, b.Auth.JWT.DeleteClaims)
 	if err != nil {
 		return nil, err
 	}

@@ -95,10 +95,10 @@ func (v verifiers) guard(cfg *config.Config, b *config.Bucket) (schemes []auth.S
 	return []auth.Scheme{tokens.WithSources(sourcesOf(cfg, b))}, []auth.Rule{auth.Claims(all)}, nil
 }
 
-// rightsOf returns the conditions for tokens that may change a bucket.
-func rightsOf(b *config.BucketJWT) (rights auth.Rights, err error) {
-	if rights.Write, err = conditionsOf(b.WriteClaims); err == nil {
-		rights.Delete, err = conditionsOf(b.DeleteClaims)
+// rightsOf returns the conditions for claims that may change a bucket.
+func rightsOf(toWrite, toDelete []config.Condition) (rights auth.Rights, err error) {
+	if rights.Write, err = conditionsOf(toWrite); err == nil {
+		rights.Delete, err = conditionsOf(toDelete)
 	}
 	return rights, err
 }

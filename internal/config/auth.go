@@ -16,6 +16,8 @@ type BucketAuth struct {
 	SigV4      []SigV4Key // none: signatures are refused
 	SignedURLs SignedURLs
 	S3         S3Access
+
+	Certificates *Certificates // nil: they identify nobody
 }
 
 // Challenge is the answer to clients without a valid token.
@@ -77,7 +79,8 @@ func (a *BucketAuth) keys(c *Config) keys {
 	return keys{
 		key("enabled", boolean(&a.Enabled, false), "true",
 			"Clients must prove who they are; others get 403. "+
-				"The node does not start without a way to prove it: `jwt`, `sigv4`, `signed_urls` or `s3`"),
+				"The node does not start without a way to prove it: "+
+				"`jwt`, `sigv4`, `signed_urls`, `certificates` or `s3`"),
 		key("public", boolean(&a.Public, false).shownIf(on), "true",
 			"Clients without credentials may read too. Credentials that are sent are checked, so they can "+
 				"[sign the parameters of images](images.md#sign-the-parameters), lift watermarks or allow writes"),
@@ -85,6 +88,7 @@ func (a *BucketAuth) keys(c *Config) keys {
 		nested("jwt", a.JWT.section(a, c).shownIf(on)),
 		nested("sigv4", part(keys{nested("keys", list(&a.SigV4, (*SigV4Key).keys, a.checkSigV4Key))}, wantKeys)),
 		nested("signed_urls", part(a.signedURLKeys(), wantKeys)),
+		nested("certificates", optional(&a.Certificates, (*Certificates).keys)),
 		nested("s3", part(a.S3.keys()).shownIf(func() bool { return a.S3.Enabled })),
 	}
 }
@@ -203,11 +207,13 @@ func (a *BucketAuth) checkSignedURLKey(k *SignedURLKey, s *section) {
 }
 
 // isRequired reports whether clients need credentials to read.
-func (a *BucketAuth) isRequired() bool { return a.Enabled && !a.Public }
+func (a *BucketAuth) isRequired() bool {
+	return a.Enabled && (!a.Public || a.Certificates != nil && a.Certificates.Required)
+}
 
 // hasOtherKeys reports whether the section has more than signatures that would need auth.enabled.
 func (a *BucketAuth) hasOtherKeys(s *section) bool {
-	return s.section("jwt").given || s.has("challenge") || a.S3.Enabled || a.Public
+	return s.section("jwt").given || s.has("challenge") || a.S3.Enabled || a.Public || a.Certificates != nil
 }
 
 // check refuses a bucket with auth.enabled that no client could read, and one whose auth section
@@ -224,10 +230,10 @@ func (a *BucketAuth) check(s *section) {
 		*a = BucketAuth{}
 	case a.S3.Enabled:
 		a.leaveToS3(s)
-	case !a.JWT.Enabled && !signatures:
+	case !a.JWT.Enabled && !signatures && a.Certificates == nil:
 		s.fail("enabled",
 			"nobody could come in: give the jwt section, with enabled: "+
-				"true, or sigv4.keys, signed_urls.keys or s3 here")
+				"true, or sigv4.keys, signed_urls.keys, certificates or s3 here")
 	case !a.JWT.Enabled && a.BearerChallenge:
 		if s.has("challenge") {
 			s.fail("challenge", "the bucket accepts no tokens: leave it out or say s3")

@@ -191,8 +191,7 @@ func (b *Bucket) check(s *section) {
 		s.fail("passthrough",
 			"everybody could read the bucket's settings: give auth.enabled: true without auth.public, or say list")
 	}
-	tokens := len(b.Auth.JWT.WriteClaims)+len(b.Auth.JWT.DeleteClaims) > 0
-	if b.Writes && !tokens && !slices.ContainsFunc(b.Auth.SigV4, may) {
+	if b.Writes && !b.Auth.claimsMayWrite() && !slices.ContainsFunc(b.Auth.SigV4, may) {
 		s.fail("writes",
 			"nobody could write: give auth.enabled: true, and a key in auth.sigv4.keys with actions such as [read, "+
 				"list, write, delete], or auth.jwt.write_claims")

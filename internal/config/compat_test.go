@@ -80,7 +80,7 @@ func TestCompatErrorsHaveTheOldLines(t *testing.T) {
 			"buckets[0].images.watermarks[0].marks[0].position: want one of top-left, top-center, top-right, center-left, center, " +
 			`center-right, bottom-left, bottom-center, bottom-right, tiled, diagonal-band, got "top"`,
 		simpleOld + "    auth: {enabled: true}\n": "y:7:21: buckets[0].auth.enabled: " +
-			"nobody could come in: give the jwt section, with enabled: true, or sigv4.keys, signed_urls.keys or s3 here",
+			"nobody could come in: give the jwt section, with enabled: true, or sigv4.keys, signed_urls.keys, certificates or s3 here",
 		simpleOld + "node: {data_dir: 7}\n": "y:7:18: node.data_dir: " +
 			"want text, got a number: put it in quotes",
 		"compat: yatagarasu\nbuckets: 7":                                        "y:2:10: buckets: want a list",

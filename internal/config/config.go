@@ -102,6 +102,7 @@ func readConfig(root *section) *Config {
 	checkRoutes(buckets, c)
 	checkMarkSources(buckets, c)
 	checkTransforms(buckets, c)
+	checkCertificates(server, buckets, c)
 	warnHidden(server, buckets, c)
 	warnNameInPath(buckets, c)
 	warnRedis(root.section("cache"), c)

@@ -145,6 +145,7 @@ func complete(file, bucket map[string]any) {
 	completeRedis(file)
 	completeDerived(bucket)
 	completeHooks(bucket)
+	completeCertificates(file, bucket)
 	if bucket["passthrough"] == "all" {
 		inner(inner(bucket, "auth"), "jwt")
 	}
@@ -370,7 +371,7 @@ func TestExamplesInDocsLoad(t *testing.T) {
 	for path, want := range map[string]int{
 		manual: 3, "../../README.md": 1, "../../docs/access.md": 1, "../../docs/audit.md": 1, "../../docs/throttling.md": 1,
 		"../../docs/images.md": 3, "../../docs/compression.md": 1, "../../docs/graphql.md": 2,
-		"../../docs/tiers.md": 4,
+		"../../docs/tiers.md": 4, "../../docs/certificates.md": 2,
 	} {
 		blocks := yamlBlock.FindAllStringSubmatch(readText(t, path), -1)
 		if len(blocks) < want {

@@ -24,7 +24,7 @@ func (b *Bucket) expression(to *string, kind func() expr.Kind) value {
 		program, err := expr.Compile(*to, kind())
 		if fault, ok := errors.AsType[*expr.Error](err); ok {
 			s.doc.fail(s.doc.positionIn(read[0], fault.Offset), "%s: %s", s.key(key), fault.Message)
-		} else if program.Reads.Claims && !b.Auth.JWT.Enabled {
+		} else if program.Reads.Claims && !b.Auth.hasClaims() {
 			s.fail(key, "reads claims, but the bucket accepts no tokens: give auth.enabled: true and the jwt section")
 		}
 	}

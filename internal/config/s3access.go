@@ -40,7 +40,8 @@ func (a *BucketAuth) leaveToS3(s *section) {
 	if a.Public {
 		s.fail("public", "with s3, only S3 decides who may read: leave it out")
 	}
-	*a = BucketAuth{Enabled: true, S3: a.S3}
+	a.Certificates.checkBesideS3(s)
+	*a = BucketAuth{Enabled: true, S3: a.S3, Certificates: a.Certificates}
 }
 
 var hostName = form{"host name", func(text string) (string, string) {

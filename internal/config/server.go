@@ -38,6 +38,7 @@ type Server struct {
 	RequestTimeout           time.Duration // 0: none
 	TLS                      *TLS          // nil: HTTP/1.1 in clear
 	TrustedProxies           []netip.Prefix
+	ClientCertHeader         bool     // trusted proxies forward the certificates of clients
 	IPFilter                 IPFilter // for all buckets, in addition to their own
 	ProxyProtocol            []netip.Prefix
 }
@@ -127,7 +128,11 @@ func (s *Server) limitKeys() keys {
 // clientKeys say how clients connect, how their addresses are found, and what they may send.
 func (s *Server) clientKeys() keys {
 	return keys{
-		nested("tls", optional(&s.TLS, (*TLS).keys, checkSource, checkPair)),
+		key("client_cert_header", boolean(&s.ClientCertHeader, false).live(), "true",
+			"Take the certificates of clients from the header `Client-Cert` (RFC 9440) of `trusted_proxies`. "+
+				"`server.tls` may then have only the CAs, and the port speaks plain HTTP. "+
+				"See [behind a proxy](certificates.md#behind-a-proxy)"),
+		nested("tls", optional(&s.TLS, (*TLS).keys, s.checkOwnCertificate, checkPair)),
 		key("proxy_protocol", networks(&s.ProxyProtocol), "[10.0.0.0/8]",
 			"Balancers whose connections begin with a header of the PROXY protocol, version 1 or 2. "+
 				"Connections without one are closed. See [the PROXY protocol](access.md#the-proxy-protocol)"),

@@ -12,10 +12,11 @@ type TLS struct {
 	Cert, Key  string // PEM files; changed files are used without a restart
 	ACME       *ACME  // nil unless it replaces Cert and Key
 	MinVersion uint16 // as in crypto/tls
+	ClientCAs
 }
 
 func (t *TLS) keys() keys {
-	return keys{
+	return append(keys{
 		key("cert", text(&t.Cert, filePath, "").with("key").as("", "required without `acme`"), "/tls/tls.crt",
 			"PEM file of the certificate, and its chain after it. "+
 				"With `server.tls` the port speaks TLS alone, with HTTP/2 and HTTP/1.1. "+
@@ -26,7 +27,7 @@ func (t *TLS) keys() keys {
 			word[uint16]{"1.2", tls.VersionTLS12}, word[uint16]{"1.3", tls.VersionTLS13}), `"1.3"`,
 			"The oldest version of TLS that clients may speak"),
 		nested("acme", optional(&t.ACME, (*ACME).keys, checkACME)),
-	}
+	}, t.ClientCAs.keys()...)
 }
 
 // checkPair reports a certificate and key that cannot be used.

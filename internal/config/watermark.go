@@ -33,7 +33,7 @@ func (b *Bucket) watermarkKeys(w *Watermark) keys {
 			"Instead of `match`: `*` and `?` stop at a slash, and `**` does not"),
 		nested("marks", list(&w.Marks, (*Mark).keys, (*Mark).check, b.checkMarkClaims)),
 		key("original_claims", conditions(&w.OriginalClaims, 0), "[{claim: plan, operator: equals, value: paid}]",
-			"Clients whose tokens meet these [conditions](#conditions) get no marks. Without any, no token does"),
+			"Clients whose claims meet these [conditions](#conditions) get no marks. Without any, no claims do"),
 	}
 }
 
@@ -62,7 +62,7 @@ func (b *Bucket) checkWatermark(w *Watermark, s *section) {
 	if len(w.Marks) > mostMarks {
 		s.fail("marks", "want at most %d", mostMarks)
 	}
-	if len(w.OriginalClaims) > 0 && !b.Auth.JWT.Enabled {
+	if len(w.OriginalClaims) > 0 && !b.Auth.hasClaims() {
 		s.fail("original_claims", "the bucket accepts no tokens: give auth.enabled: true and the jwt section")
 	}
 	matchesAll := func(o Watermark) bool { return o.Match == "*" || slices.Contains(o.Globs, "**") }
@@ -73,7 +73,7 @@ func (b *Bucket) checkWatermark(w *Watermark, s *section) {
 
 // checkMarkClaims refuses a text of claims alone where no client has any, since an empty text is not drawn.
 func (b *Bucket) checkMarkClaims(m *Mark, s *section) {
-	if !b.Auth.JWT.Enabled && m.Text != "" && strings.TrimSpace(claimVariable.ReplaceAllString(m.Text, "")) == "" {
+	if !b.Auth.hasClaims() && m.Text != "" && strings.TrimSpace(claimVariable.ReplaceAllString(m.Text, "")) == "" {
 		s.fail("text",
 			"is always empty, since the bucket accepts no tokens: give auth.enabled: true and the jwt section")
 	}

@@ -19,11 +19,15 @@ func (n *Node) serverOptions() (gateway.ServerOptions, error) {
 		Log: n.log, MaxHeaderBytes: n.cfg.Server.SecurityLimits.MaxHeaderBytes, Patience: n.clientTimeouts(),
 	}
 	o.Uploads = slices.ContainsFunc(n.cfg.Buckets, func(b config.Bucket) bool { return b.Writes })
-	if n.cfg.Server.TLS == nil {
+	if !n.cfg.Server.SpeaksTLS() {
 		return o, nil
 	}
 	var err error
 	o.TLS, err = n.clientTLS(n.cfg.Server.TLS)
+	if err == nil && n.clientCAs != nil {
+		o.TLS.NextProtos = []string{"h2", "http/1.1"}
+		o.TLS = n.certificateVerifier(&n.cfg.Server).ServerTLS(o.TLS)
+	}
 	if err == nil && n.acme != nil {
 		n.acme.AnswerChallenges(o.TLS)
 	}

@@ -46,8 +46,10 @@ func (n *Node) openIdentityFiles() (p identityFiles, err error) {
 	}
 	if t := c.PeerTLS; t != nil {
 		p.certs, err = certs.OpenChecked(certs.Files(*t), func(m *certs.Material) error {
-			_, err := n.identityOf(m)
-			return err
+			if _, err := n.identityOf(m); err != nil {
+				return err
+			}
+			return n.separateCAs.use(nil, m)
 		})
 		if err != nil {
 			return p, fmt.Errorf("cluster.peer_tls: %w", err)
@@ -73,7 +75,11 @@ func (n *Node) identity() (*peer.Identity, error) {
 }
 
 func (n *Node) identityOf(m *certs.Material) (*peer.Identity, error) {
-	return peer.NewIdentity(m.Cert, m.Roots, n.cfg.Cluster.Label, n.cfg.Node.Name, time.Now)
+	id, err := peer.NewIdentity(m.Cert, m.Roots, n.cfg.Cluster.Label, n.cfg.Node.Name, time.Now)
+	if err == nil {
+		id.Refuse(n.refuseClient)
+	}
+	return id, err
 }
 
 // watchIdentity applies changes of the files while the node runs. Gossip gets new keys first,

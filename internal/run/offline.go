@@ -16,6 +16,9 @@ func PolicyWithoutNode(ctx context.Context, cfg *config.Config) (gateway.Policy,
 	n := &Node{cfg: cfg, log: slog.New(slog.DiscardHandler), metrics: metrics.NewSet()}
 	n.initGeneration(cfg)
 	n.images, n.streams = n.newImageState(), n.newStreams()
+	if err := n.openClientCAs(ctx); err != nil {
+		return gateway.Policy{}, err
+	}
 	p, _, err := n.policyOf(ctx, cfg)
 	return p, err
 }

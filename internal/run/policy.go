@@ -20,7 +20,9 @@ import (
 // policyOf creates the gateway's policy and its guards from a configuration. The goroutines
 // that it starts, for example to fetch keys, end with ctx.
 func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy, *access.Guards, error) {
-	guards, err := access.New(ctx, cfg, access.Options{Previous: n.current().guards, Log: n.log, Metrics: n.metrics})
+	guards, err := access.New(ctx, cfg, access.Options{
+		Previous: n.current().guards, Certificates: n.certificatesForGuards(cfg), Log: n.log, Metrics: n.metrics,
+	})
 	if err != nil {
 		return gateway.Policy{}, nil, err
 	}
@@ -45,7 +47,7 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 			Bucket: b.Name, PathPrefix: b.PathPrefix, Region: b.S3.Region, Guard: allowed.Guard,
 			BearerChallenge: b.Auth.BearerChallenge, AnonymousLists: b.AnonymousLists,
 			ClientCacheControl: b.ClientCacheControl,
-			S3Access:           n.s3Access(b, allowed.Addresses, views),
+			S3Access:           n.s3Access(b, allowed, views),
 			OwnedBy:            n.isOwnedBy,
 			CORSOfS3:           n.corsOfS3(b),
 			Buckets:            n.bucketsOfS3(b),
@@ -79,13 +81,13 @@ func (n *Node) policyOf(ctx context.Context, cfg *config.Config) (gateway.Policy
 }
 
 // s3Access returns how S3 decides about the bucket's clients; nil if the node does.
-func (n *Node) s3Access(b *config.Bucket, addresses *auth.Addresses, views object.Views) *gateway.S3Access {
+func (n *Node) s3Access(b *config.Bucket, allowed access.Bucket, views object.Views) *gateway.S3Access {
 	if !b.Auth.S3.Enabled {
 		return nil
 	}
 	return &gateway.S3Access{
-		Hosts: b.Auth.S3.Hosts, Remember: b.Auth.S3.Remember, Addresses: addresses, Permit: n.permittedByS3,
-		Views: views,
+		Hosts: b.Auth.S3.Hosts, Remember: b.Auth.S3.Remember, Permit: n.permittedByS3, Views: views,
+		Addresses: allowed.Addresses, Certificate: allowed.Certificate,
 	}
 }
 

@@ -25,6 +25,8 @@ import (
 	"rookery/gateway"
 	"rookery/internal/acme"
 	"rookery/internal/audit"
+	"rookery/internal/auth/clientcert"
+	"rookery/internal/certs"
 	"rookery/internal/config"
 	"rookery/internal/councilmember"
 	"rookery/internal/derive/worker"
@@ -106,6 +108,8 @@ type Node struct {
 	peers        *peer.Server   // nil for a node alone
 	self         *peer.Identity // nil for a node alone
 	files        identityFiles
+	clientCAs    *certs.Followed[*clientcert.Trust] // nil without server.tls.client_ca
+	separateCAs  separateCAs
 	members      mesh.Members
 	mesh         *mesh.Mesh
 	council      *councilmember.Member
@@ -186,12 +190,12 @@ func Start(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	build := fmt.Sprintf("rookery_build_info{version=%q,go=%q,ring=%q}", o.Version, runtime.Version(), o.Fingerprint)
 	n.metrics.NewGauge(build, func() float64 { return 1 })
 	openers := []func(context.Context) error{
-		n.openAudit, n.openTracing, n.listen, n.openStore, n.openLedger, n.openOrigins,
+		n.openClientCAs, n.openAudit, n.openTracing, n.listen, n.openStore, n.openLedger, n.openOrigins,
 		n.openRedis, n.connectRedis, n.openNode, n.openWorkers,
 		n.openACME, n.openViews, n.joinCluster, n.openFeed, n.joinCouncil, n.openWrites, n.openPrewarm, n.keepHistories,
 		n.serveAdmin, n.prepareLedgerHandOver, n.servePublic, n.drainFeedAtClose, n.becomeReady,
 		n.openQueues, n.renewCertificate,
-		n.openReloads, n.followSecrets,
+		n.openReloads, n.followSecrets, n.watchClientCAs,
 	}
 	for _, open := range openers {
 		if err := open(ctx); err != nil {
@@ -207,6 +211,9 @@ func Start(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 func Check(ctx context.Context, cfg *config.Config) error {
 	n := &Node{cfg: cfg, log: slog.New(slog.DiscardHandler), metrics: metrics.NewSet()}
 	n.initGeneration(cfg)
+	if err := n.openClientCAs(ctx); err != nil {
+		return err
+	}
 	if !cfg.Cluster.Alone() {
 		if err := n.openIdentity(); err != nil {
 			return err

@@ -125,6 +125,7 @@ func (t *trial) access(b *config.Bucket) *Access {
 		{key: "auth.jwt", applies: on && b.Auth.JWT.Enabled},
 		{key: "auth.sigv4", applies: on && len(b.Auth.SigV4) > 0},
 		{key: "auth.signed_urls", applies: on && len(b.Auth.SignedURLs.Keys) > 0},
+		{key: "auth.certificates", applies: b.Auth.Certificates != nil},
 		{key: "auth.s3", applies: b.Auth.S3.Enabled, assumed: true},
 		{key: "authorization", applies: b.OPA != nil || b.OpenFGA != nil, assumed: true},
 	} {

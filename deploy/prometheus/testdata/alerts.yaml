@@ -11,6 +11,7 @@ tests:
       - {series: 'rookery_file_reload_errors_total{job="rookery",instance="a",files="peer_tls"}', values: '0+1x400'}
       - {series: 'rookery_server_certificate_expiry_seconds{job="rookery",instance="a"}', values: '86400x400'}
       - {series: 'rookery_acme_order_due{job="rookery",instance="a"}', values: '1x400'}
+      - {series: 'rookery_client_crl_expiry_seconds{job="rookery",instance="a"}', values: '3600x400'}
       - {series: 'rookery_disk_full{job="rookery",instance="a"}', values: '1x400'}
       - {series: 'rookery_corrupt_records_total{job="rookery",instance="a"}', values: '0+1x400'}
       - {series: 'rookery_ring_digest{job="rookery",instance="a"}', values: '1x400'}
@@ -49,6 +50,7 @@ tests:
           - {labels: '{alertname="RookeryOriginUnhealthy"}', value: 1}
           - {labels: '{alertname="RookeryQuorumLost"}', value: 1}
           - {labels: '{alertname="RookeryReloadFailed"}', value: 1}
+          - {labels: '{alertname="RookeryRevocationListExpires"}', value: 1}
           - {labels: '{alertname="RookeryRingsDiffer"}', value: 1}
           - {labels: '{alertname="RookerySQSBehind"}', value: 1}
           - {labels: '{alertname="RookerySQSNotPolled"}', value: 1}
@@ -61,12 +63,14 @@ tests:
     input_series:
       - {series: 'rookery_server_certificate_expiry_seconds{job="rookery",instance="a"}', values: '86400x5'}
       - {series: 'rookery_admin_certificate_expiry_seconds{job="rookery",instance="a"}', values: '86400x5'}
+      - {series: 'rookery_client_ca_expiry_seconds{job="rookery",instance="a"}', values: '86400x5'}
       - {series: 'rookery_peer_certificate_expiry_seconds{job="rookery",instance="a"}', values: '86400x5'}
     promql_expr_test:
       - expr: count by (alertname, certificate) (ALERTS{alertstate="firing"})
         eval_time: 3m
         exp_samples:
           - {labels: '{alertname="RookeryCertificateExpires",certificate="admin"}', value: 1}
+          - {labels: '{alertname="RookeryCertificateExpires",certificate="client"}', value: 1}
           - {labels: '{alertname="RookeryCertificateExpires",certificate="peer"}', value: 1}
           - {labels: '{alertname="RookeryCertificateExpires",certificate="server"}', value: 1}
   - name: targets that end

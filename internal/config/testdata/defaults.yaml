@@ -18,6 +18,7 @@ server:
     idle: 2m
     stall: 1m
   min_rate: 2KiB
+  client_cert_header: false
   uploads:
     max_concurrent: 500
 admin:

@@ -207,6 +207,7 @@ var otherMetrics = map[string]bool{
 	"rookery_sqs_messages_total": true, "rookery_sqs_message_age_seconds": true, "rookery_sqs_poll_age_seconds": true,
 	"rookery_sqs_errors_total": true, "rookery_sqs_warmed_total": true,
 	"rookery_acme_orders_total": true, "rookery_acme_order_due": true,
+	"rookery_client_ca_expiry_seconds": true, "rookery_client_crl_expiry_seconds": true,
 	"rookery_tier_reads_total": true, "rookery_tier_writes_total": true,
 	"rookery_hooks_total": true, "rookery_hook_errors_total": true, "rookery_redis_errors_total": true,
 	"rookery_proxy_protocol_refused_total": true, "rookery_log_lost_total": true,

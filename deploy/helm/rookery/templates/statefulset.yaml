@@ -3,7 +3,8 @@
 {{- $secret := include "rookery.secret" . }}
 {{- include "rookery.check" (dict "root" . "config" $config) }}
 {{- $source := include "rookery.zoneSource" . }}
-{{- $probe := dict "port" "http" "scheme" (ternary "HTTPS" "HTTP" (hasKey $config.server "tls")) }}
+{{- $tls := default dict $config.server.tls }}
+{{- $probe := dict "port" "http" "scheme" (ternary "HTTPS" "HTTP" (or (hasKey $tls "cert") (hasKey $tls "acme"))) }}
 {{- $probes := default "/" $config.server.probes }}
 {{- range $index, $zone := default (list "") .Values.zones }}
 {{- with $ }}

@@ -69,7 +69,7 @@ spec:
           runbook: docs/metrics.md#rookerycertificateexpires
           summary: The {{ $labels.certificate }} certificate of {{ $labels.instance }}
             expires in {{ $value | humanizeDuration }}.
-        expr: label_replace({__name__=~"rookery_(server|admin|peer)_certificate_expiry_seconds"},
+        expr: label_replace({__name__=~"rookery_((server|admin|peer)_certificate|client_ca)_expiry_seconds"},
           "certificate", "$1", "__name__", "[a-z]+_([a-z]+)_.+") < 7 * 86400
         labels:
           severity: warning
@@ -82,6 +82,14 @@ spec:
         for: 30m
         labels:
           severity: warning
+      - alert: RookeryRevocationListExpires
+        annotations:
+          runbook: docs/metrics.md#rookeryrevocationlistexpires
+          summary: A revocation list of {{ $labels.instance }} expires in {{ $value |
+            humanizeDuration }}. Then all certificates of its CA are refused.
+        expr: rookery_client_crl_expiry_seconds < 4 * 3600
+        labels:
+          severity: critical
       - alert: RookeryDiskFull
         annotations:
           runbook: docs/metrics.md#rookerydiskfull

@@ -36,7 +36,7 @@ groups:
         annotations: {summary: "{{ $labels.instance }} cannot use the changed files of {{ $labels.files }} and keeps using the old ones.", runbook: docs/metrics.md#rookeryfilesnotreloaded}
       - alert: RookeryCertificateExpires
         # An alert has no metric name, so a label tells the certificates of a node apart.
-        expr: 'label_replace({__name__=~"rookery_(server|admin|peer)_certificate_expiry_seconds"}, "certificate", "$1", "__name__", "[a-z]+_([a-z]+)_.+") < 7 * 86400'
+        expr: 'label_replace({__name__=~"rookery_((server|admin|peer)_certificate|client_ca)_expiry_seconds"}, "certificate", "$1", "__name__", "[a-z]+_([a-z]+)_.+") < 7 * 86400'
         labels: {severity: warning}
         annotations: {summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.", runbook: docs/metrics.md#rookerycertificateexpires}
       - alert: RookeryCertificateNotIssued
@@ -44,6 +44,11 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} needs a new certificate, and has got none from the CA.", runbook: docs/metrics.md#rookerycertificatenotissued}
+      - alert: RookeryRevocationListExpires
+        # Some CAs publish lists that last only a day.
+        expr: rookery_client_crl_expiry_seconds < 4 * 3600
+        labels: {severity: critical}
+        annotations: {summary: "A revocation list of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. Then all certificates of its CA are refused.", runbook: docs/metrics.md#rookeryrevocationlistexpires}
       - alert: RookeryDiskFull
         expr: rookery_disk_full == 1
         for: 10m
