@@ -177,6 +177,10 @@ test-acme: build ## Order and renew certificates at Pebble, the test CA of Let's
 	ROOKERY_ACME='$(CURDIR)/bin/rookery' ROOKERY_ACME_TOOLS='$(CURDIR)/.tools' CGO_ENABLED=0 \
 		$(GOTEST) -count=1 -timeout 10m -parallel 3 -v $(value TESTARGS) ./internal/e2e/acme
 
+.PHONY: test-certificates
+test-certificates: build ## Test certificates of clients with Debian's curl, rclone, python3-boto3, chromium, libnss3-tools and haproxy
+	ROOKERY_CERTIFICATES='$(CURDIR)/bin/rookery' CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v $(value TESTARGS) ./internal/e2e/certificates
+
 .PHONY: test-fronts
 test-fronts: ## Test behind Debian's nginx, haproxy and varnish
 	ROOKERY_FRONTS=1 CGO_ENABLED=0 $(GOTEST) -count=1 -timeout 10m -v -run 'Front|ThroughProxies|FromHAProxy' ./internal/e2e/inprocess ./internal/e2e/hooks

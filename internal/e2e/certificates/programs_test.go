@@ -1,0 +1,219 @@
+package certificates
+
+import (
+	"bufio"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"rookery/internal/certtest"
+	"rookery/internal/ports"
+)
+
+// deployment is a node in a process of its own, with certificates of rookery certs.
+type deployment struct {
+	*world
+	program string
+}
+
+const ownCAs = "client_ca: DIR/client-ca.crt, client_crl: DIR/client-ca.crl"
+
+func deploy(t *testing.T, server string) *deployment {
+	t.Helper()
+	program := os.Getenv("ROOKERY_CERTIFICATES")
+	if program == "" {
+		t.Skip("ROOKERY_CERTIFICATES names no program: run make test-certificates")
+	}
+	port, err := ports.Take()
+	must(t, err)
+	admin, err := ports.Take()
+	must(t, err)
+	d := &deployment{program: program, world: prepare(t, fmt.Sprintf("port: %d, %s", port, server),
+		bucket("b", "writes: true", "audit: reads",
+			`auth: {enabled: true, certificates: {claims: `+ofRender+`, write_claims: [{path: "/${cn}/**"}]}}`))}
+	d.address = fmt.Sprintf("127.0.0.1:%d", port)
+	d.put("b/o.txt", "secret")
+	d.write("servers.crt", certtest.PEM(d.servers))
+	d.write("rookery.yaml", d.configuration(admin))
+	d.run(program, "certs", "--dir", d.dir, "--ou", "render", "--client", "curl,rclone,boto,chromium,proxied")
+	d.run(program, "certs", "--dir", d.dir, "--ou", "web", "--client", "other")
+	d.run(program, "check", "--config", "rookery.yaml")
+	d.background(d.command(program, "serve", "--config", "rookery.yaml"))
+	d.await("the node", func() bool { return d.command("curl", "-fs", fmt.Sprintf("127.0.0.1:%d/ready", admin)).Run() == nil })
+	return d
+}
+
+// command runs in the world's folder, which is also its home, and gets no proxies or credentials from the environment.
+func (d *deployment) command(name string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(d.t.Context(), name, args...)
+	cmd.Dir, cmd.Stderr = d.dir, d.world
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + d.dir, "AWS_EC2_METADATA_DISABLED=true"}
+	return cmd
+}
+
+func (d *deployment) run(name string, args ...string) string {
+	d.t.Helper()
+	out, err := d.command(name, args...).Output()
+	if err != nil {
+		d.t.Fatalf("%s %s: %v\n%s\n%s", name, args, err, out, d.logged())
+	}
+	return string(out)
+}
+
+// background starts a command, which is killed when the test ends.
+func (d *deployment) background(cmd *exec.Cmd) {
+	d.t.Helper()
+	must(d.t, cmd.Start())
+	d.t.Cleanup(func() { _ = cmd.Wait() })
+}
+
+// revoke returns when the node uses the new list.
+func (d *deployment) revoke(name string) {
+	d.t.Helper()
+	reloads := func() int { return strings.Count(d.logged(), "changed files are in use") }
+	before := reloads()
+	d.run(d.program, "certs", "--dir", d.dir, "--revoke", name)
+	d.await("the new list", func() bool { return reloads() > before })
+}
+
+// curl returns the body, the status and the version of HTTP. name is the client's; "" for none.
+func (d *deployment) curl(name string, args ...string) string {
+	d.t.Helper()
+	if name != "" {
+		args = append(args, "--cert", name+".crt", "--key", name+".key")
+	}
+	return d.run("curl", append(args, "-sS", "--cacert", "servers.crt", "-w", " %{http_code} %{http_version}")...)
+}
+
+func expect(t *testing.T, got string, want ...string) {
+	t.Helper()
+	if !hasAll(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+const ownTLS = "tls: {cert: DIR/server.crt, key: DIR/server.key, " + ownCAs + "}"
+
+func TestCurl(t *testing.T) {
+	d := deploy(t, ownTLS)
+	url := "https://" + d.address + "/b/"
+	expect(t, d.curl("curl", "--http1.1", url+"o.txt"), "secret 200 1.1")
+	expect(t, d.curl("curl", "--http2", url+"o.txt"), "secret 200 2")
+	expect(t, d.curl("curl", "-T", "servers.crt", url+"curl/new"), " 200")
+	expect(t, d.curl("other", url+"o.txt"), " 403")
+	expect(t, d.curl("", url+"o.txt"), " 403")
+	d.revoke("curl")
+	expect(t, d.curl("curl", url+"o.txt"), " 403")
+	d.run("openssl", "crl", "-in", "client-ca.crl", "-CAfile", "client-ca.crt", "-noout")
+}
+
+func TestRclone(t *testing.T) {
+	d := deploy(t, ownTLS)
+	rclone := func(args ...string) []string {
+		return append(args, "--client-cert", "rclone.crt", "--client-key", "rclone.key", "--ca-cert", "servers.crt",
+			"--s3-provider", "Other", "--s3-endpoint", "https://"+d.address, "--s3-no-check-bucket", "--s3-no-head",
+			"--retries", "1", "--low-level-retries", "1")
+	}
+	d.write("new", []byte("from rclone"))
+	d.run("rclone", rclone("copyto", "new", ":s3:b/rclone/new", "--ignore-checksum")...)
+	expect(t, d.run("rclone", rclone("lsf", ":s3:b")...), "o.txt", "rclone/")
+	expect(t, d.run("rclone", rclone("cat", ":s3:b/rclone/new")...), "from rclone")
+	d.revoke("rclone")
+	if out, err := d.command("rclone", rclone("cat", ":s3:b/o.txt")...).Output(); err == nil {
+		t.Errorf("a revoked certificate reads %q", out)
+	}
+}
+
+// The audit log's entries for the two reads have the same remote port, so the connection has stayed open.
+func TestBoto3IsRevokedOnItsOpenConnection(t *testing.T) {
+	d := deploy(t, ownTLS)
+	script, err := os.ReadFile("testdata/client.py")
+	must(t, err)
+	cmd := d.command("/usr/bin/python3", "-c", string(script), "https://"+d.address, "servers.crt", "boto.crt", "boto.key")
+	in, err := cmd.StdinPipe()
+	must(t, err)
+	out, err := cmd.StdoutPipe()
+	must(t, err)
+	d.background(cmd)
+	lines := bufio.NewScanner(out)
+	read := func() string {
+		_, _ = io.WriteString(in, "\n") // a failure shows in the output
+		lines.Scan()
+		return lines.Text()
+	}
+	lines.Scan()
+	expect(t, lines.Text(), "boto/new")
+	expect(t, read(), "from boto3")
+	d.revoke("boto")
+	expect(t, read(), "AccessDenied")
+	d.awaitLog("certificate_revoked")
+	remotes := regexp.MustCompile(`"remote":"[^"]*"`).FindAllString(d.logged(), -1)
+	if n := len(remotes); n < 2 || remotes[n-1] != remotes[n-2] {
+		t.Errorf("the connections are %v\n%s", remotes, d.logged())
+	}
+}
+
+func TestChromium(t *testing.T) {
+	d := deploy(t, ownTLS)
+	d.put("b/page.html", `<body><script>(async () => {
+		const read = await fetch('o.txt'), write = await fetch('chromium/new', {method: 'PUT', body: 'new'});
+		document.body.textContent = ['read', await read.text(), read.headers.get('cache-control'), 'write', write.status].join();
+	})()</script>`)
+	const store = "sql:.pki/nssdb"
+	must(t, os.MkdirAll(d.path(".pki/nssdb"), 0o700))
+	d.run("certutil", "-d", store, "-N", "--empty-password")
+	d.run("certutil", "-d", store, "-A", "-t", "C,,", "-n", "servers", "-i", "servers.crt")
+	d.run("openssl", "pkcs12", "-export", "-in", "chromium.crt", "-inkey", "chromium.key", "-out", "chromium.p12", "-passout", "pass:p")
+	d.run("pk12util", "-d", store, "-i", "chromium.p12", "-W", "p")
+	must(t, os.MkdirAll(d.path("profile/Default"), 0o700))
+	load := func() string {
+		// This setting answers the dialog that asks for a certificate.
+		d.write("profile/Default/Preferences", []byte(`{"profile": {"content_settings": {"exceptions":
+			{"auto_select_certificate": {"https://`+d.address+`,*": {"setting": {"filters": [{}]}}}}}}}`))
+		return d.run("timeout", "120", "chromium", "--headless", "--no-sandbox", "--disable-gpu", "--user-data-dir=profile",
+			"--disable-background-networking", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+			"--virtual-time-budget=10000", "--dump-dom", "https://"+d.address+"/b/page.html?"+strings.ToLower(rand.Text()))
+	}
+	expect(t, load(), "read,secret,private,write,403")
+	d.awaitLog(`"reason":"origin"`, `"subject":"chromium"`)
+	d.revoke("chromium")
+	expect(t, load(), "AccessDenied")
+	d.awaitLog(`"reason":"certificate_revoked"`, `"subject":"chromium"`)
+}
+
+// HAProxy gets the configuration in the manual. The node has no TLS of its own.
+func TestHAProxy(t *testing.T) {
+	d := deploy(t, "trusted_proxies: [127.0.0.1], client_cert_header: true, tls: {"+ownCAs+"}")
+	address, err := ports.TakeAddress()
+	must(t, err)
+	manual, err := os.ReadFile("../../../docs/certificates.md")
+	must(t, err)
+	example := regexp.MustCompile("(?s)```haproxy\n(.*?)```").FindSubmatch(manual)[1]
+	d.write("haproxy.cfg", []byte(strings.NewReplacer(":443", address, "rook-0:8080", d.address, "/tls/", "").Replace(string(example))))
+	certificate, err := os.ReadFile(d.path("server.crt"))
+	must(t, err)
+	key, err := os.ReadFile(d.path("server.key"))
+	must(t, err)
+	d.write("server.pem", slices.Concat(certificate, key))
+	d.background(d.command("haproxy", "-db", "-f", "haproxy.cfg"))
+	d.await("HAProxy", func() bool {
+		conn, err := net.Dial("tcp", address)
+		return err == nil && conn.Close() == nil
+	})
+	url := "https://" + address + "/b/o.txt"
+	made := "Client-Cert: :" + strings.Join(strings.Fields(strings.Split(d.run("cat", "proxied.crt"), "-----")[2]), "") + ":"
+	expect(t, d.curl("proxied", url), "secret 200")
+	expect(t, d.curl("other", url, "-H", made), " 403")
+	expect(t, d.curl("", url, "-H", made), " 403")
+	expect(t, d.curl("", "http://"+d.address+"/b/o.txt", "-H", made), "secret 200") // from the proxy's address
+	expect(t, d.curl("", "http://"+d.address+"/b/o.txt", "-H", made, "--interface", "127.0.0.2"), " 403")
+	d.revoke("proxied")
+	expect(t, d.curl("proxied", url), " 403")
+}
