@@ -11,15 +11,18 @@ import (
 	"rookery/internal/certtest"
 )
 
-// rights are those of docs/tiers.md.
-const rights = "~rookery:* +getrange +set +select +role +cluster|slots +asking +info"
+const (
+	// user has the rights in docs/tiers.md. asUser are its keys in cache.redis.
+	user   = "user rookery on >first ~rookery:* +getrange +set +select +role +cluster|slots +asking +info"
+	asUser = "username: rookery, password: first"
+)
 
 func TestTLSAndACLUsers(t *testing.T) {
 	withEachProgram(t, func(t *testing.T, program string) {
 		dir, port := t.TempDir(), freePort(t)
 		tls := certtest.Write(t, dir, 1, time.Now().Add(time.Hour))
 		r := startServer(t, program, fmt.Sprint("tls-port ", port), "tls-cert-file "+tls.Cert, "tls-key-file "+tls.Key,
-			"tls-auth-clients no", "user rookery on >first "+rights)
+			"tls-auth-clients no", user)
 		ca, err := os.ReadFile(tls.Cert)
 		if err != nil {
 			t.Fatal(err)

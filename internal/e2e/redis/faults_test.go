@@ -40,20 +40,23 @@ func TestNoReadFailsWithRedis(t *testing.T) {
 
 func TestFailoversOfSentinel(t *testing.T) {
 	withEachProgram(t, func(t *testing.T, program string) {
-		first := startServer(t, program)
-		second := startServer(t, program, fmt.Sprint("replicaof 127.0.0.1 ", first.port))
+		first := startServer(t, program, user)
+		second := startServer(t, program, user, fmt.Sprint("replicaof 127.0.0.1 ", first.port))
 		until(t, "the replica follows", func() bool { return second.says("master_link_status:up", "INFO", "replication") })
 		sentinel := startServer(t, program, fmt.Sprintf("sentinel monitor m 127.0.0.1 %d 1", first.port),
-			"sentinel down-after-milliseconds m 3000", "sentinel failover-timeout m 5000")
+			"sentinel down-after-milliseconds m 3000", "sentinel failover-timeout m 5000",
+			"user asker on >p +sentinel|get-master-addr-by-name")
 		gone := startServer(t, program)
 		gone.kill()
-		c := start(t, 1, onlyRedis, fmt.Sprintf("sentinel: {master: m, addresses: [%q, %q]}", gone.address, sentinel.address), sealed, brief)
+		c := start(t, 1, onlyRedis, asUser, sealed, brief,
+			fmt.Sprintf("sentinel: {master: m, addresses: [%q, %q], username: asker, password: p}", gone.address, sentinel.address))
 		objects := c.putMany("o", 10)
 		more := c.load(objects)
 		failOver := func(to *server, fault func()) {
 			c.awaitHits(objects...)
 			until(t, "the replica has the records", func() bool {
-				return to.says("master_link_status:up", "INFO", "replication") && sentinel.says("master-link-status ok", "SENTINEL", "replicas", "m")
+				return to.says("master_link_status:up", "INFO", "replication") &&
+					sentinel.says("master-link-status ok", "SENTINEL", "replicas", "m")
 			})
 			fault()
 			until(t, "the replica is the master", func() bool { return to.says("role:master", "INFO", "replication") })
@@ -70,7 +73,7 @@ func TestFailoversOfSentinel(t *testing.T) {
 func TestFailoversOfRedisCluster(t *testing.T) {
 	withEachProgram(t, func(t *testing.T, program string) {
 		masters, replicas := startCluster(t, program)
-		c := start(t, 1, onlyRedis, urlOf(masters[0]), "cluster: true", sealed, brief)
+		c := start(t, 1, onlyRedis, urlOf(masters[0]), "cluster: true", asUser, sealed, brief)
 		objects := c.putMany("o", 30)
 		c.awaitHits(objects...)
 		awaitRecords(t, len(objects), masters...)

@@ -1,12 +1,14 @@
 package redis
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -107,20 +109,37 @@ func (c *cluster) replace() {
 	c.s3.Forget()
 }
 
-// emptyCaches restarts each node without its cache. The council stays.
+// emptyCaches kills one node after the other, and starts it with an empty disk. In a cluster the council stays.
 func (c *cluster) emptyCaches() {
 	c.t.Helper()
 	for _, n := range c.nodes {
+		until(c.t, "all nodes vote, so that one may be lost", func() bool { return !slices.ContainsFunc(c.nodes, c.lacksVoters) })
 		_ = n.Kill() // it has ended either way
-		if err := os.RemoveAll(filepath.Join(c.options.Dir, n.Name, "cache")); err != nil {
+		if err := os.RemoveAll(filepath.Join(c.options.Dir, n.Name)); err != nil {
 			c.t.Fatal(err)
 		}
 		if err := n.Restart(c.t.Context()); err != nil {
 			c.t.Fatal(err)
 		}
+		c.awaitLeases()
 	}
-	c.awaitLeases()
 	c.s3.Forget()
+}
+
+func (c *cluster) lacksVoters(n *nodes.Process) bool {
+	c.t.Helper()
+	request, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet, "http://"+n.Admin+"/admin/cluster", nil)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	request.Header.Set("Authorization", "Bearer bench")
+	response, err := c.client.Do(request)
+	if err != nil {
+		return true
+	}
+	defer response.Body.Close()
+	var view struct{ Council struct{ Voters []string } }
+	return json.NewDecoder(response.Body).Decode(&view) != nil || len(view.Council.Voters) < len(c.nodes)
 }
 
 func (c *cluster) put(key, version string, size int64) pattern.Object {

@@ -41,7 +41,7 @@ func TestEmptyNodesGetNoBytesFromS3(t *testing.T) {
 func TestRestoredRedisUndoesNoPurge(t *testing.T) {
 	withEachProgram(t, func(t *testing.T, program string) {
 		r := startServer(t, program)
-		c := start(t, 1, "", urlOf(r), sealed, relaxed)
+		c := start(t, 3, "", urlOf(r), sealed, relaxed)
 		kept := c.put("kept", "1", 5000)
 		c.read(kept, c.put("key", "1", 5000), c.put("folder/a", "1", 500_000))
 		awaitRecords(t, 3, r)

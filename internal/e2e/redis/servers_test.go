@@ -138,10 +138,17 @@ func (s *server) do(command string, args ...any) any {
 	return reply
 }
 
-// says reports whether the reply to a command contains a text.
+// says reports whether the reply to a command contains a text. It repeats the command, because a failover closes the
+// clients' connections.
 func (s *server) says(text, command string, args ...any) bool {
 	s.t.Helper()
-	return strings.Contains(fmt.Sprintf("%s", s.do(command, args...)), text)
+	var reply any
+	until(s.t, command+" succeeds", func() bool {
+		var err error
+		reply, err = s.try(command, args...)
+		return err == nil
+	})
+	return strings.Contains(fmt.Sprintf("%s", reply), text)
 }
 
 // values returns all values by their names.
@@ -169,7 +176,7 @@ func awaitRecords(t *testing.T, want int, servers ...*server) {
 }
 
 // quick lets a cluster notice a failure soon, and promote a replica however long ago it has lost its master.
-var quick = []string{"cluster-enabled yes", "cluster-node-timeout 2000", "cluster-replica-validity-factor 0"}
+var quick = []string{"cluster-enabled yes", "cluster-node-timeout 2000", "cluster-replica-validity-factor 0", user}
 
 // startCluster starts a Redis Cluster of three masters with a replica each.
 func startCluster(t *testing.T, program string) (masters, replicas []*server) {
