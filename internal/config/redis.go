@@ -40,7 +40,7 @@ type Sentinel struct {
 // redisSection declares cache.redis. Release 0.2.0 accepted anything there, so a section in the words of Yatagarasu
 // is still ignored.
 func (c *Cache) redisSection() value {
-	v := optional(&c.Redis, (*Redis).keys, (*Redis).check).live()
+	v := optional(&c.Redis, (*Redis).keys, (*Redis).check, (*Redis).checkCluster).live()
 	has := func(key string) schema { return schema{"type": "object", "required": []string{key}} }
 	v.other = schema{"anyOf": []schema{
 		has("enabled"), has("redis_url"), {"not": schema{"anyOf": []schema{has("url"), has("sentinel")}}},
@@ -132,16 +132,21 @@ func (r *Redis) check(s *section) {
 		s.missing("url")
 	case r.Sentinel == nil && r.URL != "" && server.Address == "":
 		s.fail("url", "has no host")
-	case r.Cluster && r.Sentinel != nil:
-		s.fail("cluster", "a Redis Cluster has no sentinels: give cluster or sentinel, not both")
-	case r.Cluster && server.Database != 0:
-		s.fail("url", "a Redis Cluster has only the database 0")
-	case !r.Cluster && len(r.Addresses) > 0:
-		s.fail("addresses", "are further nodes of a Redis Cluster: say cluster: true")
 	case r.CAFile != "" && !server.TLS:
 		s.fail("ca_file", "is for TLS: begin url with rediss://")
 	case server.Username != "" && server.Password == "" && r.PasswordFile == "":
 		s.doc.fail(s.at, "%s: the user %s has no password: give password_file", s.name(), server.Username)
+	}
+}
+
+func (r *Redis) checkCluster(s *section) {
+	switch {
+	case r.Cluster && r.Sentinel != nil:
+		s.fail("cluster", "a Redis Cluster has no sentinels: give cluster or sentinel, not both")
+	case r.Cluster && r.Server().Database != 0:
+		s.fail("url", "a Redis Cluster has only the database 0")
+	case !r.Cluster && len(r.Addresses) > 0:
+		s.fail("addresses", "are further nodes of a Redis Cluster: say cluster: true")
 	}
 }
 

@@ -15,8 +15,10 @@ const sealed = `secret: "${REDIS_SECRET}"`
 
 func TestRedisServer(t *testing.T) {
 	for keys, want := range map[string]RedisServer{
-		`url: "redis://h"`:                                              {Address: "h:6379"},
-		`url: "rediss://u:p%40ss@[::1]:7000/3"`:                         {Address: "[::1]:7000", TLS: true, Database: 3, Username: "u", Password: "p@ss"},
+		`url: "redis://h"`: {Address: "h:6379"},
+		`url: "rediss://u:p%40ss@[::1]:7000/3"`: {
+			Address: "[::1]:7000", TLS: true, Database: 3, Username: "u", Password: "p@ss",
+		},
 		`url: "redis://u:p@h/", username: v, password: q`:               {Address: "h:6379", Username: "v", Password: "q"},
 		`sentinel: {master: m, addresses: ["s:1"]}`:                     {},
 		`url: "rediss:///2", sentinel: {master: m, addresses: ["s:1"]}`: {TLS: true, Database: 2},

@@ -37,7 +37,7 @@ func (c *client) attempt(command string, args []any) (reply any, err error) {
 	if err == nil {
 		conn := found.Get()
 		reply, err = conn.Do(command, args...)
-		conn.Close()
+		_ = conn.Close() // the pool drops a broken connection
 	}
 	if isFailure(err) {
 		c.end(s)
@@ -66,7 +66,7 @@ func (c *client) end(s *session) {
 		return
 	}
 	if found, err := s.servers(); err == nil {
-		found.Close()
+		_ = found.Close() // closing pools cannot fail
 	}
 }
 

@@ -46,7 +46,8 @@ func (f *finder) find() (servers, error) {
 // newPool returns a pool without a limit: the lanes limit the requests, and so the connections.
 func newPool(address string, dial func(string) (redigo.Conn, error)) *redigo.Pool {
 	return &redigo.Pool{
-		Dial: func() (redigo.Conn, error) { return dial(address) }, MaxIdle: maxGets + maxSets, IdleTimeout: time.Minute,
+		Dial:    func() (redigo.Conn, error) { return dial(address) },
+		MaxIdle: maxGets + maxSets, IdleTimeout: time.Minute,
 	}
 }
 
@@ -100,8 +101,7 @@ func (f *finder) dialMaster(address string) (redigo.Conn, error) {
 		err = fmt.Errorf("%s is no master: its role is %q", address, role)
 	}
 	if err != nil {
-		conn.Close()
-		return nil, err
+		return nil, errors.Join(err, conn.Close())
 	}
 	return conn, nil
 }
