@@ -287,7 +287,7 @@ func TestCacheStatus(t *testing.T) {
 		},
 		{
 			object.Result{Outcome: object.Revalidated, Source: object.SourceRedis},
-			"rookery; fwd=stale; fwd-status=304; detail=redis", "REVALIDATED", "90",
+			"rookery; fwd=stale; fwd-status=304; detail=redis", "REVALIDATED", "",
 		},
 		{object.Result{Outcome: object.Hit}, "rookery; hit; ttl=0", "HIT", "90"},
 		{

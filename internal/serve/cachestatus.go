@@ -37,9 +37,6 @@ func (t *fieldText) cacheStatus(found *object.Result, status int) {
 		t.forwarded("miss", found.ForwardStatus, status)
 	}
 	t.storage(found)
-	if found.Outcome == object.Revalidated && found.ShownSource() == object.SourceRedis {
-		t.text("; detail=redis")
-	}
 }
 
 // forwardReason says why a cached object was requested from S3 again.
@@ -50,13 +47,17 @@ func forwardReason(found *object.Result) string {
 	return "stale"
 }
 
-// storage writes whether the response was stored, and whether several requests shared one fetch.
+// storage writes whether the response was stored, whether several requests shared one fetch, and whether S3 has
+// confirmed a record from Redis.
 func (t *fieldText) storage(found *object.Result) {
 	if found.Stored {
 		t.text("; stored")
 	}
 	if found.Collapsed {
 		t.text("; collapsed")
+	}
+	if found.Outcome == object.Revalidated && found.ShownSource() == object.SourceRedis {
+		t.text("; detail=redis")
 	}
 }
 
