@@ -2,6 +2,7 @@ package config
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -37,13 +38,17 @@ type Sentinel struct {
 	PasswordFile string // the file that Password is from; "" for none
 }
 
-// redisSection declares cache.redis. Release 0.2.0 accepted anything there, so a section in the words of Yatagarasu
-// is still ignored.
+// redisSection declares cache.redis. Release 0.2.0 accepted anything there, so a section with other keys, such as
+// those of Yatagarasu, is still ignored.
 func (c *Cache) redisSection() value {
 	v := optional(&c.Redis, (*Redis).keys, (*Redis).check, (*Redis).checkCluster).live()
+	var names []string
+	for _, k := range v.keys {
+		names = append(names, k.name)
+	}
 	has := func(key string) schema { return schema{"type": "object", "required": []string{key}} }
-	v.other = schema{"anyOf": []schema{
-		has("enabled"), has("redis_url"), {"not": schema{"anyOf": []schema{has("url"), has("sentinel")}}},
+	v.other = schema{"not": schema{
+		"propertyNames": schema{"enum": names}, "anyOf": []schema{has("url"), has("sentinel")},
 	}}
 	read := v.read
 	v.read = func(s *section, key string) {
@@ -51,9 +56,14 @@ func (c *Cache) redisSection() value {
 			s.unused(key, oldRedis)
 			return
 		}
-		switch own := s.section(key); {
-		case own.isOldRedis():
+		own := s.section(key)
+		other := slices.IndexFunc(own.order, func(name string) bool { return !slices.Contains(names, name) })
+		switch {
+		case !own.has("url") && !own.has("sentinel"):
 			s.unused(key, oldRedis)
+			own.off = true
+		case other >= 0:
+			s.unused(key, "to use Redis, remove the unknown key "+strconv.Quote(own.order[other]))
 			own.off = true
 		case !own.has("sentinel") && own.isBlank("url"):
 			own.off = true
@@ -65,11 +75,6 @@ func (c *Cache) redisSection() value {
 }
 
 const oldRedis = "to use Redis, give its url, and none of Yatagarasu's keys"
-
-func (s *section) isOldRedis() bool {
-	isOld := func(key string) bool { return key == "enabled" || strings.HasPrefix(key, "redis_") }
-	return slices.ContainsFunc(s.order, isOld) || !s.has("url") && !s.has("sentinel")
-}
 
 // isBlank reports whether a key has an empty text, such as that of an empty variable.
 func (s *section) isBlank(key string) bool {
@@ -105,7 +110,7 @@ func (r *Redis) keys() keys {
 		key("max_size", size(&r.MaxSize, mib, 1, 16*mib), "4MiB", "Larger objects are not stored in Redis"),
 		key("timeout", duration(&r.Timeout, 50*time.Millisecond, time.Millisecond, 30*time.Second), "200ms",
 			"How long a read waits for Redis before it asks S3"),
-	}, obsolete("cache.redis"))
+	})
 }
 
 func (t *Sentinel) keys() keys {

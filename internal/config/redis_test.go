@@ -41,8 +41,8 @@ func TestRefusedRedis(t *testing.T) {
 		`url: "redis://:***@h"`: "mask", `url: "redis://u@h"`: "has no password", `url: "redis://h", ca_file: ca`: "rediss://",
 		`url: "redis://h/1", cluster: true`: "only the database 0", `url: "redis://h", addresses: ["a:1"]`: "say cluster: true",
 		`url: "redis://h", secret: short`: "32 characters", `url: "redis://h", max_size: 17MiB`: "at most 16MiB",
-		`url: "redis://h", secrets: x`: "did you mean secret?", "cluster: true, " + sentinel: "not both",
-		"sentinel: {master: m}": "addresses: is missing", "sentinel: {master: m, addresses: []}": "at least one",
+		"cluster: true, " + sentinel: "not both",
+		"sentinel: {master: m}":      "addresses: is missing", "sentinel: {master: m, addresses: []}": "at least one",
 		"sentinel: null": "url: is missing",
 	} {
 		_, _, err := parseRedis("{"+keys+"}", "")
@@ -66,10 +66,23 @@ func TestRedisSectionsWithoutEffect(t *testing.T) {
 	for section, warns := range map[string]int{
 		`{enabled: true, url: "redis://h"}`: 1, `{redis_url: "${UNSET}", other: 1}`: 1, `{pool: 3}`: 1, "true": 1, "[a]": 1, "null": 1,
 		`{url: "${UNSET:-}", secret_file: /missing}`: 0,
+		`{url: "h:6379", pool_size: 10}`:             1, `{url: "redis://h", secrets: x}`: 1, `{sentinel: [a], db: 1}`: 1,
 	} {
 		c, warnings, err := parseRedis(section, "")
 		if err != nil || c.Cache.Redis != nil || len(warnings) != warns {
 			t.Errorf("%s: %v %v", section, warnings, err)
+		}
+	}
+}
+
+func TestOnlyOldRedisSectionsLookLikeYatagarasu(t *testing.T) {
+	for section, want := range map[string]bool{
+		`{redis_url: "redis://h"}`: true, "true": true,
+		`{url: "redis://h"}`: false, `{sentinel: {master: m, addresses: ["s:1"]}}`: false,
+	} {
+		s := &source{name: "test", text: []byte("cache: {redis: " + section + "}"), getenv: docsEnvironment()}
+		if hint := s.looksOld(); (hint != nil) != want {
+			t.Errorf("%s: got the hint %v", section, hint)
 		}
 	}
 }

@@ -15,11 +15,16 @@ func Looks(root *Value) *Field {
 		case "logging", "metrics", "image_optimization":
 			return f
 		case "cache":
-			isOld := func(f Field) bool { return f.Name == "cache_layers" || f.Name == "redis" }
-			if i := slices.IndexFunc(f.Value.Fields, isOld); i >= 0 {
+			if i := slices.IndexFunc(f.Value.Fields, isOldCacheKey); i >= 0 {
 				return &f.Value.Fields[i]
 			}
 		}
 	}
 	return nil
+}
+
+// isOldCacheKey reports whether a key of the section cache is one that only Yatagarasu's files have.
+func isOldCacheKey(f Field) bool {
+	namesServer := func(f Field) bool { return f.Name == "url" || f.Name == "sentinel" }
+	return f.Name == "cache_layers" || f.Name == "redis" && !slices.ContainsFunc(f.Value.Fields, namesServer)
 }
