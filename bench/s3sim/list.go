@@ -33,7 +33,7 @@ type listedPrefix struct{ Prefix string }
 // List returns the first page of the list that a query requests.
 func (s *Server) List(query url.Values) []byte {
 	s.mu.Lock()
-	sizes := maps.Clone(s.sizes)
+	objects := maps.Clone(s.objects)
 	s.mu.Unlock()
 	prefix, delimiter := query.Get("prefix"), query.Get("delimiter")
 	page := listResult{Name: Bucket, MaxKeys: 1000, EncodingType: query.Get("encoding-type")}
@@ -41,7 +41,7 @@ func (s *Server) List(query url.Values) []byte {
 	if most, err := strconv.Atoi(query.Get("max-keys")); err == nil {
 		page.MaxKeys = min(page.MaxKeys, most)
 	}
-	for _, key := range slices.Sorted(maps.Keys(sizes)) {
+	for _, key := range slices.Sorted(maps.Keys(objects)) {
 		rest, below := strings.CutPrefix(key, prefix)
 		folder, _, nested := strings.Cut(rest, delimiter)
 		nested = nested && delimiter != ""
@@ -55,7 +55,7 @@ func (s *Server) List(query url.Values) []byte {
 		default:
 			page.Contents = append(page.Contents, listedObject{
 				page.encode(key), s3test.LastModified.Format("2006-01-02T15:04:05.000Z"),
-				s3test.ETag(Object(key, sizes[key])), sizes[key],
+				s3test.ETag(objects[key]), objects[key].Size,
 			})
 		}
 		page.KeyCount = len(page.Contents) + len(page.CommonPrefixes)

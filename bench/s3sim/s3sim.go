@@ -5,7 +5,9 @@ package s3sim
 
 import (
 	"context"
+	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -47,24 +49,40 @@ type Server struct {
 	link Link
 
 	mu      sync.Mutex
-	sizes   map[string]int64 // by key
+	objects map[string]pattern.Object // by key
 	counts  Counts
 	running int // answers that have not ended
 }
 
 // Start starts a server without objects. The caller closes it.
 func Start(address string, link Link) (s *Server, err error) {
-	s = &Server{link: link, sizes: map[string]int64{}}
+	s = &Server{link: link, objects: map[string]pattern.Object{}}
 	s.Server, err = nodes.Serve(address, s)
 	return s, err
 }
 
-// Put adds an object and returns it.
-func (s *Server) Put(key string, size int64) pattern.Object {
+// Buckets returns nodes.Options.Buckets for this server. cache has the keys of the bucket's section cache.
+func (s *Server) Buckets(cache string) string {
+	return fmt.Sprintf(`
+  - name: %[1]s
+    path_prefix: /%[1]s
+    anonymous_lists: true
+    s3: {bucket: %[1]s, region: us-east-1, endpoint: %[2]q, anonymous: true, path_style: true}
+    cache: {%[3]s}
+`, Bucket, s.URL, cache)
+}
+
+// Put adds the first version of an object and returns it.
+func (s *Server) Put(key string, size int64) pattern.Object { return s.PutVersion(key, size, 1) }
+
+// PutVersion adds or replaces an object and returns it. Each version has its own bytes and ETag.
+func (s *Server) PutVersion(key string, size int64, version int) pattern.Object {
+	object := Object(key, size)
+	object.Version = strconv.Itoa(version)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.sizes[key] = size
-	return Object(key, size)
+	s.objects[key] = object
+	return object
 }
 
 // Object returns the object that Put adds.
@@ -97,7 +115,7 @@ func (s *Server) Settle(ctx context.Context, idle time.Duration) (Counts, error)
 // ServeHTTP counts a request, and answers it after the link's delay.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	bucket, key, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
-	size, exists := s.begin(r.Method, key)
+	object, exists := s.begin(r.Method, key)
 	defer s.end()
 	throttled := &throttledWriter{
 		ResponseWriter: w, ctx: r.Context(), server: s, head: r.Method == http.MethodHead,
@@ -115,21 +133,20 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		throttled.document(http.StatusOK, s.List(r.URL.Query()))
 	case !exists:
 		throttled.refuse(http.StatusNotFound, "NoSuchKey")
-	case size == 0 && r.Header.Get("Range") != "": // net/http would ignore the range
+	case object.Size == 0 && r.Header.Get("Range") != "": // net/http would ignore the range
 		throttled.WriteHeader(http.StatusRequestedRangeNotSatisfiable)
 	default:
-		object := Object(key, size)
 		w.Header().Set("Content-Type", "application/octet-stream")
 		w.Header().Set("ETag", s3test.ETag(object))
 		http.ServeContent(throttled, r, "", s3test.LastModified, object.Reader())
 	}
 }
 
-// begin counts a request, and returns the size of its object.
-func (s *Server) begin(method, key string) (size int64, exists bool) {
+// begin counts a request, and returns its object.
+func (s *Server) begin(method, key string) (object pattern.Object, exists bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	size, exists = s.sizes[key]
+	object, exists = s.objects[key]
 	s.running++
 	switch {
 	case method == http.MethodHead:
@@ -141,7 +158,7 @@ func (s *Server) begin(method, key string) (size int64, exists bool) {
 	default:
 		s.counts.MissingGets++
 	}
-	return size, exists
+	return object, exists
 }
 
 func (s *Server) end() {

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rookery/internal/pattern"
 	"rookery/internal/s3test"
 )
 
@@ -34,7 +35,9 @@ func TestAnswers(t *testing.T) {
 		{"PUT", "/bench/a/1", "", "", 405, "<Code>MethodNotAllowed</Code>", Counts{Others: 1}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &Server{link: Link{30 * time.Millisecond, 1e6}, sizes: map[string]int64{"a/1": 100_000, "empty": 0}}
+			s := &Server{link: Link{30 * time.Millisecond, 1e6}, objects: map[string]pattern.Object{}}
+			s.Put("a/1", 100_000)
+			s.Put("empty", 0)
 			request, w := httptest.NewRequest(c.method, c.path, nil), httptest.NewRecorder()
 			request.Header.Set(c.field, c.value)
 			began := time.Now()
@@ -56,7 +59,7 @@ func TestAnswers(t *testing.T) {
 
 func TestSettleCountsBackgroundFetches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &Server{link: Link{5 * time.Second, 1e6}, sizes: map[string]int64{"a": 1000}}
+		s := &Server{link: Link{5 * time.Second, 1e6}, objects: map[string]pattern.Object{"a": Object("a", 1000)}}
 		time.AfterFunc(time.Second/2, func() { s.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/bench/a", nil)) })
 		if got, err := s.Settle(t.Context(), time.Second); err != nil || got != (Counts{Gets: 1, Bytes: 1000}) {
 			t.Errorf("counted %+v, %v", got, err)

@@ -69,20 +69,15 @@ func run(ctx context.Context, o options) error {
 }
 
 // chooseTraces returns the traces of -dir and -only.
-func chooseTraces(o options) (all []*trace, err error) {
-	if o.dir == "" {
-		all = synthetic()
-	} else if all, err = readTraces(o.dir); err != nil {
-		return nil, err
-	}
-	if o.only == "" {
-		return all, nil
+func chooseTraces(o options) (all []*Trace, err error) {
+	if all, err = Load(o.dir); err != nil || o.only == "" {
+		return all, err
 	}
 	var names []string
 	for _, t := range all {
 		names = append(names, t.name)
 	}
-	var chosen []*trace
+	var chosen []*Trace
 	for name := range strings.SplitSeq(o.only, ",") {
 		at := slices.Index(names, name)
 		if at < 0 {
@@ -94,40 +89,24 @@ func chooseTraces(o options) (all []*trace, err error) {
 }
 
 // measure replays a trace straight, cold and warm.
-func measure(ctx context.Context, o options, t *trace) (r *result, err error) {
-	s3, err := s3sim.Start(nodes.FreePort, t.link)
+func measure(ctx context.Context, o options, t *Trace) (r *result, err error) {
+	s3, err := t.StartS3()
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, s3.Close()) }()
-	for _, request := range t.requests {
-		if request.exists() {
-			s3.Put(request.key, request.size)
-		}
-	}
 	r = &result{name: t.name, reads: t.reads()}
 	if r.straight, err = replay(ctx, t, s3, []string{s3.URL}); err != nil {
 		return nil, fmt.Errorf("straight: %w", err)
 	}
 	cluster := nodes.Options{
 		Program: o.binary, Nodes: o.nodes, MemoryMiB: 512, DiskMiB: 20 << 10,
-		Logs: o.logs, Buckets: buckets(s3, ""),
+		Logs: o.logs, Buckets: s3.Buckets(""),
 	}
 	return r, nodes.Use(ctx, cluster, func(all []*nodes.Process) error { return r.replayThrough(ctx, t, s3, all) })
 }
 
-// buckets returns the nodes' buckets as YAML. cache has the keys of the section cache.
-func buckets(s3 *s3sim.Server, cache string) string {
-	return fmt.Sprintf(`
-  - name: %[1]s
-    path_prefix: /%[1]s
-    anonymous_lists: true
-    s3: {bucket: %[1]s, region: us-east-1, endpoint: %[2]q, anonymous: true, path_style: true}
-    cache: {%[3]s}
-`, s3sim.Bucket, s3.URL, cache)
-}
-
-func (r *result) replayThrough(ctx context.Context, t *trace, s3 *s3sim.Server, all []*nodes.Process) (err error) {
+func (r *result) replayThrough(ctx context.Context, t *Trace, s3 *s3sim.Server, all []*nodes.Process) (err error) {
 	var urls []string
 	for _, n := range all {
 		urls = append(urls, "http://"+n.Client)
@@ -157,7 +136,7 @@ func (r *result) replayThrough(ctx context.Context, t *trace, s3 *s3sim.Server, 
 // useLakehouse gives the nodes the profile lakehouse. They keep their caches.
 func useLakehouse(ctx context.Context, s3 *s3sim.Server, all []*nodes.Process) error {
 	for _, n := range all {
-		if err := n.ReloadBuckets(ctx, buckets(s3, "profile: lakehouse")); err != nil {
+		if err := n.ReloadBuckets(ctx, s3.Buckets("profile: lakehouse")); err != nil {
 			return err
 		}
 	}

@@ -28,7 +28,7 @@ var (
 )
 
 // readTraces reads the CSV files in dir.
-func readTraces(dir string) (all []*trace, err error) {
+func readTraces(dir string) (all []*Trace, err error) {
 	files, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func readTraces(dir string) (all []*trace, err error) {
 }
 
 // parse reads a trace: a line with the delays, a line with the names of the columns, and a line for each request.
-func parse(saved []byte) (*trace, error) {
+func parse(saved []byte) (*Trace, error) {
 	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(savedtext.UTF8(saved)))
 	first, rest, _ := strings.Cut(text, "\n")
 	link, err := parseLink(first)
@@ -76,7 +76,7 @@ func parse(saved []byte) (*trace, error) {
 		case errors.Is(err, io.EOF) && len(p.requests) == 0:
 			return nil, errors.New("has no requests")
 		case errors.Is(err, io.EOF):
-			return &trace{link: link, requests: p.requests}, nil
+			return &Trace{link: link, requests: p.requests}, nil
 		case err != nil:
 			return nil, err // names the line
 		}

@@ -18,7 +18,7 @@ const (
 
 func TestParseReadsWhatPeopleSave(t *testing.T) {
 	const ms, plain = time.Millisecond, delays + names + lines
-	want := &trace{link: s3sim.Link{FirstByte: 100 * ms, PerSecond: 25e6}, requests: []request{
+	want := &Trace{link: s3sim.Link{FirstByte: 100 * ms, PerSecond: 25e6}, requests: []request{
 		{end: 100 * ms, method: "LIST", key: "list-type=2&prefix=a%2F", status: 200, size: missing},
 		{start: 103 * ms, end: 204*ms + ms/2, method: "GET", key: "a/é", byteRange: "bytes=-10", ifMatch: true, status: 206, size: 536},
 		{start: 210 * ms, end: 310 * ms, method: "HEAD", key: "b", status: 404, size: missing},

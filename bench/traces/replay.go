@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rookery/bench/s3sim"
+	"rookery/internal/e2e/nodes"
 	"rookery/internal/e2e/reads"
 	"rookery/internal/s3test"
 )
@@ -26,8 +27,28 @@ type pass struct {
 	s3sim.Counts
 }
 
+// StartS3 starts an S3 with the trace's objects and link. The caller closes it.
+func (t *Trace) StartS3() (*s3sim.Server, error) {
+	s3, err := s3sim.Start(nodes.FreePort, t.link)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range t.requests {
+		if r.exists() {
+			s3.Put(r.key, r.size)
+		}
+	}
+	return s3, nil
+}
+
+// Replay sends the requests to the URLs in turn, checks every answer, and returns what S3 has counted.
+func (t *Trace) Replay(ctx context.Context, s3 *s3sim.Server, urls []string) (s3sim.Counts, error) {
+	p, err := replay(ctx, t, s3, urls)
+	return p.Counts, err
+}
+
 // replay sends the trace's requests to the URLs in turn, and checks every answer.
-func replay(ctx context.Context, t *trace, s3 *s3sim.Server, urls []string) (p pass, err error) {
+func replay(ctx context.Context, t *Trace, s3 *s3sim.Server, urls []string) (p pass, err error) {
 	client := &http.Client{
 		Transport: &http.Transport{MaxIdleConnsPerHost: 256, DisableCompression: true},
 		Timeout:   answerWithin,

@@ -14,8 +14,8 @@ import (
 
 // synthetic returns generated traces. They imitate the sizes, the order and the concurrency of the tools' requests. No
 // tool has sent them.
-func synthetic() []*trace {
-	return []*trace{
+func synthetic() []*Trace {
+	return []*Trace{
 		generate("boto3-checkpoint", boto3),
 		generate("delta-read", delta),
 		generate("duckdb-count", duckDB(func(file) []request { return nil })),
@@ -123,19 +123,19 @@ func zarr(g *generator) {
 
 // generator gives requests the times that they would have in a recording.
 type generator struct {
-	trace
+	Trace
 	random *rand.Rand
 	now    time.Duration // the end of all requests so far
 }
 
-func generate(name string, tool func(*generator)) *trace {
+func generate(name string, tool func(*generator)) *Trace {
 	g := &generator{
-		trace:  trace{name: name, link: s3sim.Link{FirstByte: 100 * time.Millisecond, PerSecond: 25e6}},
+		Trace:  Trace{name: name, link: s3sim.Link{FirstByte: 100 * time.Millisecond, PerSecond: 25e6}},
 		random: rand.New(rand.NewPCG(1, 1)),
 	}
 	tool(g)
 	slices.SortStableFunc(g.requests, func(a, b request) int { return cmp.Compare(a.start, b.start) })
-	return &g.trace
+	return &g.Trace
 }
 
 // inParallel gives each task to the first free worker, which sends its requests in order. The tool computes for 1 to

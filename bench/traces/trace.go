@@ -13,12 +13,23 @@ import (
 // methodList is the method of a list in a trace. Its key is the query.
 const methodList = "LIST"
 
-// trace is the requests of one run of a tool.
-type trace struct {
+// Trace is the requests of one run of a tool.
+type Trace struct {
 	name     string
 	link     s3sim.Link
 	requests []request
 }
+
+// Load returns the recorded traces in a directory, or the synthetic ones if dir is "".
+func Load(dir string) ([]*Trace, error) {
+	if dir == "" {
+		return synthetic(), nil
+	}
+	return readTraces(dir)
+}
+
+// Name returns the name of the trace, such as duckdb-count.
+func (t *Trace) Name() string { return t.name }
 
 // request is a request of a trace, with the answer that it must get.
 type request struct {
@@ -63,7 +74,7 @@ func (r *request) span() (from, to int64, status int, err error) {
 }
 
 // reads returns the number of GETs of existing objects.
-func (t *trace) reads() (n int64) {
+func (t *Trace) reads() (n int64) {
 	for _, r := range t.requests {
 		if r.method == http.MethodGet && r.exists() {
 			n++
