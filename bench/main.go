@@ -11,6 +11,7 @@ import (
 	"os/signal"
 	"syscall"
 
+	"rookery/bench/cost"
 	"rookery/bench/estimate"
 	"rookery/bench/events"
 	"rookery/bench/harness"
@@ -39,6 +40,7 @@ func main() {
 // commands returns the benchmarks that this system can run.
 func commands() []harness.Command {
 	return append(linuxCommands(),
+		cost.Command(),
 		estimate.Command(),
 		events.Command(),
 		herd.Command(),

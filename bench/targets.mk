@@ -77,6 +77,10 @@ bench-events: build ## Measure the memory of 5,000 idle streams, and the delay o
 bench-savings: build ## Compare the reported savings with the access logs, or with S3's count (ARGS='-trace FILE')
 	$(BENCH) savings $(ARGS)
 
+.PHONY: bench-cost
+bench-cost: build ## Compare S3's bill without and with a cluster, for a web site's day and for data tools (ARGS='-only web')
+	$(BENCH) cost $(ARGS)
+
 .PHONY: bench-estimate
 bench-estimate: build ## Measure the CPU time and memory of rookery estimate for ten million lines
 	$(BENCH) estimate $(ARGS)
