@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -52,7 +53,8 @@ var testHandlers = map[string]Handler{
 	"describe": func([]byte, [][]byte) (Output, error) {
 		var core unix.Rlimit
 		err := unix.Getrlimit(unix.RLIMIT_CORE, &core)
-		return text(len(os.Environ()), runtime.GOMAXPROCS(0), core.Max), err
+		variables := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "GOCOVERDIR=") })
+		return text(len(variables), runtime.GOMAXPROCS(0), core.Max), err
 	},
 	"refuse": func([]byte, [][]byte) (Output, error) {
 		return Output{}, fmt.Errorf("wrapped: %w", Refuse(415, "Odd", "An odd %s.", "file"))

@@ -177,7 +177,7 @@ func (p *Pool) removeIdle(w *process) {
 func (p *Pool) evict(w *process, reason endReason) {
 	p.removeIdle(w)
 	p.counters.ends[reason].Inc()
-	w.kill()
+	w.dismiss()
 }
 
 // evictDownTo ends idle workers until at most limit bytes are in use, those without a Warmup first.

@@ -76,7 +76,7 @@ func startProcess(program string, args []string, reapers *sync.WaitGroup, ended 
 		exited: make(chan struct{}), warmups: map[string]int64{},
 	}
 	w.cmd = &exec.Cmd{
-		Path: path, Args: append([]string{w.name()}, args...), Env: []string{}, Dir: "/",
+		Path: path, Args: append([]string{w.name()}, args...), Env: environment(), Dir: "/",
 		Stdin: stdin, Stdout: stdout, Stderr: &w.printed, SysProcAttr: processAttributes(), WaitDelay: time.Second,
 	}
 	started := make(chan error)

@@ -2,6 +2,7 @@ package compat
 
 import (
 	"bytes"
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -16,6 +17,7 @@ const (
 var environment = []string{
 	"ADMIN_TOKEN=t0ken", "ACCESS_KEY=AKIA", "SECRET_KEY=s3cret", "GOSSIP_KEY=" + gossipKey, "JWT_SECRET=" + longSecret,
 	"ROOKERY_SIGN_SECRET=" + longSecret, "AWS_EC2_METADATA_DISABLED=true",
+	"GOCOVERDIR=" + os.Getenv("GOCOVERDIR"), // for make cover
 }
 
 // output runs a command to its end and returns its exit code and what it printed.

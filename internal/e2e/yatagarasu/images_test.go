@@ -67,7 +67,7 @@ func TestImages(t *testing.T) {
 	s.wantPicture("/signed/a/b.png", "png", image.Pt(400, 200), false)
 	s.want("GET", "/signed/a/b.png?w=100&sig=abc", "", 403, "signed URL")
 	sign := exec.Command(os.Getenv(program), "sign", "--key-id", "images", "--url", "http://h?w=100", "--bucket", "signed", "--key", "a/b.png")
-	sign.Env = []string{"ROOKERY_SIGN_SECRET=" + secret}
+	sign.Env = []string{"ROOKERY_SIGN_SECRET=" + secret, "GOCOVERDIR=" + os.Getenv("GOCOVERDIR")}
 	url, err := sign.Output()
 	if err != nil {
 		t.Fatal(err)

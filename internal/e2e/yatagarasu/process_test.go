@@ -38,7 +38,9 @@ func start(t *testing.T, p testbed, file string) *process {
 	config, environment := p.file(t, file)
 	s := &process{t: t, testbed: p, config: config, ended: make(chan struct{})}
 	s.Cmd = exec.Command(os.Getenv(program), "--config", config)
-	s.Env = slices.Concat(environment, []string{"AWS_EC2_METADATA_DISABLED=true", "TMPDIR=" + p.dir})
+	s.Env = slices.Concat(environment, []string{
+		"AWS_EC2_METADATA_DISABLED=true", "TMPDIR=" + p.dir, "GOCOVERDIR=" + os.Getenv("GOCOVERDIR"),
+	})
 	s.Stdout, s.Stderr = &s.log, &s.log
 	s.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := s.Start(); err != nil {
