@@ -21,8 +21,16 @@ PACKAGES ?= ./...
 # Without this tag the WebP and AVIF modules load the system's libraries, and the binary is not static.
 export GOFLAGS += -tags=nodynamic
 
+# .ci/cover sets ROOKERY_COVER to a directory for counts. Programs and tests get the same flags, so that each package
+# is compiled once.
+ifdef ROOKERY_COVER
+COVER_TAG = ,cover
+COVER_BUILD = -cover -coverpkg=./... -pgo=off -trimpath -tags nodynamic$(COVER_TAG)
+COVER_TEST = $(COVER_BUILD) -exec '"$(CURDIR)/.ci/cover-exec"'
+endif
+
 # -pgo=off avoids that cmd/rookery's tests compile all packages a second time. make lint runs vet.
-GOTEST = go test -pgo=off -vet=off
+GOTEST = go test -pgo=off -vet=off $(COVER_TEST)
 
 .DEFAULT_GOAL := help
 
@@ -32,19 +40,19 @@ help: ## List the targets
 
 .PHONY: build
 build: ## Build bin/rookery, one static binary
-	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o bin/rookery ./cmd/rookery
+	CGO_ENABLED=0 go build $(COVER_BUILD) -trimpath -ldflags '$(LDFLAGS)' -o bin/rookery ./cmd/rookery
 
 # VIPS is the prefix of a libvips that is not the system's. Go's build cache ignores PKG_CONFIG_PATH, but the flag
 # for the linker keeps the builds apart.
 VIPS ?=
 VIPS_ENV = CGO_ENABLED=1 $(if $(VIPS),PKG_CONFIG_PATH='$(abspath $(VIPS))/lib/pkgconfig' CGO_LDFLAGS='-Wl$(comma)-rpath$(comma)$(abspath $(VIPS))/lib')
-VIPS_TAGS = nodynamic,vips
+VIPS_TAGS = nodynamic,vips$(COVER_TAG)
 VIPS_PACKAGES = ./cmd/rookery-vips ./internal/derive/image/vipsengine ./bench/images/thumbnail
 comma := ,
 
 .PHONY: build-vips
 build-vips: ## Build bin/rookery-vips, the image engine with libvips 8.14 or later (Debian's libvips-dev, or VIPS=PREFIX)
-	$(VIPS_ENV) go build -tags $(VIPS_TAGS) -trimpath -ldflags '$(LDFLAGS)' -o bin/rookery-vips ./cmd/rookery-vips
+	$(VIPS_ENV) go build $(COVER_BUILD) -tags $(VIPS_TAGS) -trimpath -ldflags '$(LDFLAGS)' -o bin/rookery-vips ./cmd/rookery-vips
 
 .PHONY: test-vips
 test-vips: ## Test the image engine with libvips (VIPS=PREFIX)
@@ -245,6 +253,10 @@ purge-sim: ## Simulate purges, overwrites and reads with failures (OPS=1000000; 
 .PHONY: plants
 plants: ## Plant bugs and check that the tests detect them (ARGS='NAME...', ARGS=-check)
 	.ci/plants $(ARGS)
+
+.PHONY: cover
+cover: ## Measure which statements the suites run, and fail at 90 % or less (ARGS='-add images ./ring', ARGS=-report)
+	@.ci/cover $(ARGS)
 
 include bench/targets.mk
 
