@@ -106,12 +106,17 @@ func TestLargeHitDoesNotAllocate(t *testing.T) {
 	c.readOnAll(get("k"), c.put("k", "1", 2*mib, s3test.Meta{}))
 	req := get("k")
 	req.Lent = new(object.Result)
-	if allocations := testing.AllocsPerRun(100, func() {
+	hit := func() {
 		if res, err := c.nodes["a"].Node.Open(t.Context(), req); err != nil || res.Body.Close() != nil {
 			t.Fatal(err)
 		}
-	}); allocations > 0 {
-		t.Errorf("%v allocations", allocations)
+	}
+	least := testing.AllocsPerRun(1, hit)
+	for range 100 { // the allocations of other goroutines count too
+		least = min(least, testing.AllocsPerRun(1, hit))
+	}
+	if least > 0 {
+		t.Errorf("%v allocations", least)
 	}
 }
 

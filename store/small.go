@@ -51,8 +51,8 @@ func (s *Store) bringInfoNear(ix *index, entryKey []byte, chunk *header) error {
 // A nil result is not a miss. The object's location may not be in memory, or its records may be far apart or damaged.
 // Info and Chunk then decide.
 func (s *Store) ReadSmall(key object.Key, accept func(*Hit) bool) *Hit {
-	ix := s.usable()
-	if ix == nil || s.isOffDisk(key) {
+	ix := s.usableFor(key)
+	if ix == nil {
 		return nil
 	}
 	var keys [512]byte

@@ -38,6 +38,14 @@ func (f *tiersOf) get(key object.Key) object.Tiers {
 // isOffDisk reports whether the key's records must not be on the disk.
 func (s *Store) isOffDisk(key object.Key) bool { return s.tiers.Load().get(key).NoDisk }
 
+// usableFor is usable, and returns nil for a key without the disk too.
+func (s *Store) usableFor(key object.Key) *index {
+	if s.isOffDisk(key) {
+		return nil
+	}
+	return s.usable()
+}
+
 // FitsHot reports whether the hot set may keep the key's object if it has size bytes.
 func (s *Store) FitsHot(key object.Key, size int64) bool {
 	return s.hot.cache != nil && size <= s.opt.HotObjectBytes && !s.tiers.Load().get(key).NoMemory

@@ -214,7 +214,8 @@ func (b *Bucket) cacheKeys(c *Config) keys {
 		key("freshness", freshness, "", ""),
 		nested("rules", list((*[]object.FreshnessRule)(&b.Rules), b.ruleKeys)),
 		key("tiers", tiers(&b.Tiers, func() bool { return c.Cache.Redis != nil }), "[memory]",
-			"Where the bucket's objects and variants are cached. Without `disk`, none of their bytes is written to a disk"),
+			"Where the bucket's objects and variants are cached. "+
+				"Without `disk`, none of their bytes is written to a disk"),
 		key("stale_without_lease", boolean(&b.StaleWithoutLease, false), "true",
 			"Serve cached objects while cut off from the council, though the node may have missed a purge"),
 		key("tag_header", b.tagHeaders(), "[x-amz-meta-tags]",
