@@ -249,13 +249,14 @@ func TestMalformedEvents(t *testing.T) {
 		``: "malformed JSON", `[]`: "malformed JSON", `{"Records":`: "malformed JSON", `{}`: "no Records", `{"Records":null}`: "no Records",
 		`{"Records":[]}{}`: "malformed JSON", `{"Records":{}}`: "malformed JSON", "{\"Records\":[],\"x\":\"\xff\"}": "not UTF-8",
 		`{"Type":"Notification","Message":"hello"}`: "the Message of SNS", `{"Type":"Notification"}`: "the Message of SNS",
-		`{"Type":"Notification","Message":"{\"Type\":\"Notification\"}"}`:    "no Records",
-		`{"Event":"s3:OtherEvent"}`:                                          "no Records",
-		records(`7`):                                                         "record 0: malformed JSON",
-		records(`{}`):                                                        "record 0: no eventName",
+		`{"Type":"Notification","Message":"{\"Type\":\"Notification\"}"}`: "no Records", `{"Event":"s3:OtherEvent"}`: "no Records",
+
+		records(`7`):  "record 0: malformed JSON",
+		records(`{}`): "record 0: no eventName",
 		records(`{"eventName":"ObjectCreated:Put"}`):                         "no name of a bucket",
 		records(record("ObjectCreated:Put", "", "1")):                        "no key of an object",
 		records(record("ObjectCreated:Put", strings.Repeat("k", 1025), "1")): "at most 1024 bytes",
+
 		records(slices.Repeat([]string{record("ObjectCreated:Put", "k", "1")}, 1001)...):     "1001 records",
 		records(`{"eventName":"ObjectCreated:Put","s3":{"object":{"key":"a"}}}`):             "no name of a bucket",
 		records(`{"eventName":"ObjectCreated:Put","s3":{"bucket":{"name":"a"},"object":7}}`): "record 0: malformed JSON",

@@ -195,7 +195,7 @@ func (c *testCluster) metrics(i int) map[string]float64 {
 
 var documented = regexp.MustCompile("`(rookery_[a-z0-9_]+)`")
 
-// otherMetrics need files, a policy server, proxies or a log that this test's nodes do not
+// otherMetrics need files, servers, features or a log that this test's nodes do not
 // have.
 var otherMetrics = map[string]bool{
 	"rookery_peer_certificate_expiry_seconds": true, "rookery_admin_certificate_expiry_seconds": true,
@@ -206,6 +206,10 @@ var otherMetrics = map[string]bool{
 	"rookery_opa_requests_total": true, "rookery_opa_cached_total": true, "rookery_opa_duration_seconds": true,
 	"rookery_sqs_messages_total": true, "rookery_sqs_message_age_seconds": true, "rookery_sqs_poll_age_seconds": true,
 	"rookery_sqs_errors_total": true, "rookery_sqs_warmed_total": true,
+	"rookery_event_streams": true, "rookery_event_streams_ended_total": true, "rookery_events_sent_total": true,
+	"rookery_events_recorded_total": true, "rookery_events_release_seconds": true, "rookery_events_resets_total": true,
+	"rookery_events_journal_bytes": true, "rookery_events_journal_gaps_total": true,
+	"rookery_graphql_operations_total": true, "rookery_graphql_cost_points_total": true,
 	"rookery_acme_orders_total": true, "rookery_acme_order_due": true,
 	"rookery_client_ca_expiry_seconds": true, "rookery_client_crl_expiry_seconds": true,
 	"rookery_tier_reads_total": true, "rookery_tier_writes_total": true,
