@@ -103,7 +103,11 @@ func TestLargeObjectsInMemoryOnAllNodes(t *testing.T) {
 
 func TestLargeHitDoesNotAllocate(t *testing.T) {
 	c := newCluster(t, []string{"a"}, withTiers(onlyMemory))
-	c.readOnAll(get("k"), c.put("k", "1", 2*mib, s3test.Meta{}))
+	o := c.put("k", "1", 2*mib, s3test.Meta{})
+	for range 2 { // the fetch must have ended before the hit that moves the object
+		c.nodes["a"].read(t, get("k"), o)
+		c.settle(t)
+	}
 	req := get("k")
 	req.Lent = new(object.Result)
 	hit := func() {
