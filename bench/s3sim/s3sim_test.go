@@ -43,6 +43,9 @@ func TestAnswers(t *testing.T) {
 			began := time.Now()
 			s.ServeHTTP(w, request)
 			took, name := time.Since(began), c.method+" "+c.path+" "+c.value
+			if w.Code == 304 && w.Header().Get("Last-Modified") == "" {
+				t.Errorf("%s: no Last-Modified", name)
+			}
 			if w.Code != c.status || !strings.Contains(w.Body.String(), c.body) || c.body == "" && w.Body.Len() > 0 {
 				t.Errorf("%s: %d %.200q", name, w.Code, w.Body)
 			}

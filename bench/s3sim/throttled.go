@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rookery/internal/e2e/nodes"
+	"rookery/internal/s3test"
 )
 
 const (
@@ -29,13 +30,16 @@ type throttledWriter struct {
 	refused bool      // an error document has been sent
 }
 
-// WriteHeader replaces the errors of http.ServeContent with S3's documents.
+// WriteHeader replaces the errors and the 304 of http.ServeContent with S3's.
 func (w *throttledWriter) WriteHeader(status int) {
 	switch status {
 	case http.StatusPreconditionFailed:
 		w.refuse(status, "PreconditionFailed")
 	case http.StatusRequestedRangeNotSatisfiable:
 		w.refuse(status, "InvalidRange")
+	case http.StatusNotModified: // net/http has removed the date; without it a node sends a HEAD too
+		w.Header().Set("Last-Modified", s3test.LastModified.Format(http.TimeFormat))
+		w.ResponseWriter.WriteHeader(status)
 	default:
 		w.ResponseWriter.WriteHeader(status)
 		_ = http.NewResponseController(w.ResponseWriter).Flush() // if the client has left, the next write fails too
