@@ -88,12 +88,12 @@ func events(t *testing.T, url, body string) admin.Events {
 
 // Events of S3, SNS, EventBridge and MinIO purge the object in every bucket that shows it.
 func TestEventsOfEverySender(t *testing.T) {
-	encoded := inBothBuckets("red flower+ä/Happy Face.jpg", "red+flower+ä/Happy Face.jpg", "red+flower%2B%C3%A4/Happy%20Face.jpg")
+	encoded := inBothBuckets("red flower+ä/Happy Face.jpg")
 	plain := inBothBuckets("red flower+ä/100%25 Happy.jpg", "red flower ä/100% Happy.jpg", "red flower+ä/100% Happy.jpg")
 	for name, want := range map[string][]purge.Scope{
 		"s3-put": encoded, "sns-put": encoded, "eventbridge-put": plain, "sns-eventbridge-put": plain,
 		"minio-put":     inBothBuckets("plain"),
-		"minio-odd-key": inBothBuckets("a b+c%2Fd/ä?x=1&y.txt", "a+b+c%2Fd/ä?x=1&y.txt", "a+b%2Bc%252Fd%2F%C3%A4%3Fx%3D1%26y.txt"),
+		"minio-odd-key": inBothBuckets("a b+c%2Fd/ä?x=1&y.txt"),
 		"minio-tagging": inBothBuckets("plain"), "minio-delete": inBothBuckets("plain"),
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -21,9 +21,11 @@ import (
 type event struct {
 	bucket string // at S3
 	// names are the readings of the record's key, beginning with the most likely one.
-	names   []string
-	details purge.Details
-	mark    eventMark
+	names []string
+	// isEncoded is true for S3's form, whose keys are form-encoded.
+	isEncoded bool
+	details   purge.Details
+	mark      eventMark
 	// exact is true if two records with this mark must be the same event, delivered twice.
 	exact bool
 }
@@ -90,8 +92,8 @@ func parseEvent(raw json.RawMessage) (event, error) {
 	case unnamed, strings.HasPrefix(kind, "ObjectAccessed"): // MinIO reports reads, those of the nodes too
 		return event{}, nil
 	}
-	e := event{bucket: at.Bucket.Name, names: readings(at.Object.Key, r.DetailType == ""), details: at.details(kind)}
-	if len(e.names) == 0 {
+	e := event{bucket: at.Bucket.Name, isEncoded: r.DetailType == "", details: at.details(kind)}
+	if e.names = readings(at.Object.Key, e.isEncoded); len(e.names) == 0 {
 		return event{}, fmt.Errorf("the key is not UTF-8 of at most %d bytes", object.MaxNameBytes)
 	}
 	if t, err := time.Parse(time.RFC3339, string(when)); err == nil {
