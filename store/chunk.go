@@ -131,7 +131,7 @@ type Chunk struct {
 	seg *segment
 
 	// A chunk of a key without the disk has these fields instead of the three above.
-	memory []byte
+	memory *memoryRun
 	lender object.Lender // may be nil
 }
 
@@ -183,7 +183,7 @@ func (c *Chunk) ReadAt(p []byte, off int64) (int, error) {
 // trusted, or reads one block into a buffer and copies the requested part.
 func (c *Chunk) readSome(p []byte, off int64) (int, error) {
 	if c.memory != nil {
-		return copy(p, c.memory[off:]), nil
+		return copy(p, c.memory.data[off:]), nil
 	}
 	length := int64(c.at.payload)
 	first := off / object.BlockBytes

@@ -203,7 +203,7 @@ func (s *Store) openInMemory(key object.Key, v object.Version, number uint32) (*
 	}
 	c := &Chunk{
 		head:   &head{at: location{payload: uint32(len(run.data))}, purgeIndex: run.purgeIndex, size: o.records.size},
-		memory: run.data,
+		memory: run,
 	}
 	if run.isShared {
 		c.lender = o.Lend()
