@@ -94,6 +94,10 @@ func (l *lab) compare(t *testing.T, file string, d *differences) {
 		}
 	}
 	for line := range strings.Lines(warnings) {
+		const noEffect = ": has no effect: " // the advice after it changes with what the product can do
+		if key, _, isUnused := strings.Cut(line, noEffect); isUnused && strings.Contains(warned, key+noEffect) {
+			continue
+		}
 		if !strings.Contains(warned, line) {
 			d.add(file, "a new warning: %s", line)
 		}
