@@ -76,6 +76,11 @@ func (l *lab) events(t *testing.T) {
 func (m *mixed) settle() {
 	for _, n := range m.all {
 		n.serves(members)
+		until(m.t, "all nodes vote, so that the leader may be killed", func() bool {
+			var seen admin.Cluster
+			n.callAdmin(http.MethodGet, "/admin/cluster", "", &seen)
+			return len(seen.Council.Voters) == members
+		})
 	}
 }
 
