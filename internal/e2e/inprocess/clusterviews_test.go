@@ -29,6 +29,19 @@ func TestViewsOfAllNodes(t *testing.T) {
 		c.read(i, strange)
 	}
 	for i := range c.nodes {
+		until(t, "all requests are counted", func() bool { // a client has its last byte before that
+			var all admin.Nodes
+			c.operators(i, "/admin/nodes", &all)
+			timed := uint64(0)
+			for _, n := range all.Nodes {
+				for k := 0; n.Status != nil && k < len(n.Status.Traffic.Counts); k++ {
+					timed += n.Status.Traffic.Counts[k]
+				}
+			}
+			return timed >= 3*(rounds+1)
+		})
+	}
+	for i := range c.nodes {
 		var all admin.Nodes
 		if status, text := c.operators(i, "/admin/nodes", &all); status != http.StatusOK || len(all.Nodes) != 3 {
 			t.Fatalf("%d %s", status, text)
