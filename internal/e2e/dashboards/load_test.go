@@ -38,6 +38,7 @@ func startNodes(t *testing.T) []*nodes.Process {
 	s3.Script(bucket, key(1), s3test.Stub{Status: http.StatusInternalServerError}) // the node repeats the request
 	all, err := nodes.Start(t.Context(), nodes.Options{
 		Program: program, Nodes: 3, Dir: t.TempDir(), MemoryMiB: 128, DiskMiB: 1024,
+		Cache: `redis: {url: "redis://127.0.0.1:1"}`, // its failures give the panels of Redis data
 		Buckets: fmt.Sprintf(`
   - {name: %[1]s, path_prefix: /%[1]s, anonymous_lists: true,
     s3: {bucket: %[1]s, region: eu-1, endpoint: %[2]q, anonymous: true, path_style: true}}
