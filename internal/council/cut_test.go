@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -30,6 +31,7 @@ func TestLogOfLongEntriesIsCompacted(t *testing.T) {
 			if _, err := nodes[i%3].Purge(t.Context(), order(fmt.Sprint(i), all...), time.Minute); err != nil {
 				t.Fatal(err)
 			}
+			synctest.Wait() // for compactions that have begun
 			for _, n := range nodes {
 				if size := logBytes(t, n); size > 2*bound {
 					t.Fatalf("after %d purges the log of %s has %d bytes, want compaction at %d", i+1, n.name, size, bound)
