@@ -1,8 +1,8 @@
 package s3api
 
 import (
-	"go/build"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -12,11 +12,11 @@ import (
 // The SDK's operations contain S3's sub-resources in their URIs. An unknown one would be ignored
 // like other parameters, and answered with the object's bytes.
 func TestAllSubResourcesOfTheSDKAreKnown(t *testing.T) {
-	sdk, err := build.Import("github.com/aws/aws-sdk-go-v2/service/s3", ".", build.FindOnly)
+	sdk, err := exec.CommandContext(t.Context(), "go", "list", "-f", "{{.Dir}}", "github.com/aws/aws-sdk-go-v2/service/s3").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
-	source, err := os.ReadFile(filepath.Join(sdk.Dir, "serializers.go"))
+	source, err := os.ReadFile(filepath.Join(strings.TrimSpace(string(sdk)), "serializers.go"))
 	if err != nil {
 		t.Fatal(err)
 	}
