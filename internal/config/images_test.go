@@ -147,22 +147,25 @@ func TestWatermarksMatchNames(t *testing.T) {
 
 // A second name for the same objects must not give everybody the originals.
 func TestWatermarksAreAnAccessRule(t *testing.T) {
-	const file = `
-jwt: {enabled: true, algorithm: HS256, secret: 0123456789abcdef0123456789abcdef}
-buckets:
-  - {name: b, s3: {bucket: photos}, images: {enabled: true, watermarks: [{match: "*", marks: [{type: text, text: x, position: center}]}]}}
-  - `
+	const marked = `{name: b, s3: {bucket: photos},
+  images: {enabled: true, watermarks: [{match: "*", marks: [{type: text, text: x, position: center}]}]}}`
+	file := func(first, second string) string {
+		return "jwt: {enabled: true, algorithm: HS256, secret: 0123456789abcdef0123456789abcdef}\n" +
+			"buckets: [" + first + ", " + second + "]"
+	}
 	for other, want := range map[string]string{
 		`{name: c, s3: {bucket: photos}}`:                                      "without the other's watermarks",
 		`{name: c, s3: {bucket: photos}, auth: {enabled: true, public: true}}`: "without the other's watermarks",
 		`{name: c, s3: {bucket: photos}, auth: {enabled: true}}`:               "with different auth, images.watermarks",
 	} {
-		_, warnings, err := parse("f", []byte(file+other), environment(), thisHost)
-		if !strings.Contains(fmt.Sprint(err, warnings), want) || (err == nil) != strings.HasPrefix(want, "with different") {
-			t.Errorf("%s: %v, %v, want %s", other, err, warnings, want)
+		for _, text := range []string{file(marked, other), file(other, marked)} {
+			_, warnings, err := parse("f", []byte(text), environment(), thisHost)
+			if !strings.Contains(fmt.Sprint(err, warnings), want) || (err == nil) != strings.HasPrefix(want, "with different") {
+				t.Errorf("%s: %v, %v, want %s", text, err, warnings, want)
+			}
 		}
 	}
-	if c := mustParse(t, file+`{name: "*", auth: {enabled: true}}`, environment()); !c.Views().Hides("photos") {
+	if c := mustParse(t, file(marked, `{name: "*", auth: {enabled: true}}`), environment()); !c.Views().Hides("photos") {
 		t.Error(`the bucket "*" shows the originals`)
 	}
 }
