@@ -3,8 +3,10 @@ package probe_test
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"image"
 	"slices"
+	"strings"
 	"testing"
 
 	"rookery/internal/derive/image/imagetest"
@@ -59,6 +61,41 @@ func TestBitstreamMustFitItsHeader(t *testing.T) {
 	for _, bitstream := range [][]byte{sequenceHeader(16000, 64), append(sequenceHeader(64, 64), sequenceHeader(64, 16000)...)} {
 		if _, err := probe.Locate(grid(4, bitstream)); !errors.Is(err, probe.ErrDamaged) {
 			t.Errorf("%x: %v", bitstream, err)
+		}
+	}
+}
+
+// fullHeader returns an AV1 sequence header that is not reduced. points has the bits from the timing
+// information to the last operating point (AV1 §5.5.1); blanks are ignored.
+func fullHeader(points string, width, height int) []byte {
+	bits := strings.ReplaceAll(fmt.Sprintf("000 0 0 %s 1111 1111 %016b %016b", points, width-1, height-1), " ", "")
+	unit := make([]byte, (len(bits)+7)/8)
+	for i := range len(bits) {
+		unit[i/8] |= (bits[i] - '0') << (7 - i%8)
+	}
+	return append([]byte{0x0a, byte(len(unit))}, unit...)
+}
+
+// The size follows fields of varying length. A wrong count of their bits would let a huge frame pass.
+func TestSizeInAFullSequenceHeader(t *testing.T) {
+	const idc = " 000100000001 "
+	timing := "1 " + strings.Repeat("10", 32)
+	model := " 1 00010 " + strings.Repeat("10", 21) // its delays have three bits
+	for name, points := range map[string]string{
+		"one point":         "0 0 00000" + idc + "00100",
+		"a level with tier": "0 0 00000" + idc + "01000 1",
+		"display delays":    "0 1 00001" + idc + "00100 1 1001" + idc + "00100 0",
+		"timing":            timing + "0 0 0 00000" + idc + "00100",
+		"equal intervals":   timing + "1 0001101 0 0 00000" + idc + "00100",
+		"a decoder model":   timing + "0" + model + "0 00001" + idc + "00100 1 101 101 1" + idc + "01001 0 0",
+	} {
+		if _, err := probe.Locate(grid(4, fullHeader(points, 64+128, 64+128))); err != nil {
+			t.Errorf("%s: the largest frame that fits: %v", name, err)
+		}
+		for _, sides := range []image.Point{{64 + 129, 64}, {64, 64 + 129}} {
+			if _, err := probe.Locate(grid(4, fullHeader(points, sides.X, sides.Y))); !errors.Is(err, probe.ErrDamaged) {
+				t.Errorf("%s: a frame of %v: %v", name, sides, err)
+			}
 		}
 	}
 }
