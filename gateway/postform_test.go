@@ -275,3 +275,26 @@ func (c *counter) readFrom(w *object.Write) (int64, error) {
 	}
 	return n, err
 }
+
+// A form has its tags as XML, and PutObject takes them as a header.
+func TestTagsOfAForm(t *testing.T) {
+	for document, want := range map[string]string{
+		"<Tagging><TagSet><Tag><Key>a b</Key><Value>1&amp;2</Value></Tag><Tag><Key>c</Key><Value/></Tag></TagSet></Tagging>": "a+b=1%262&c=",
+		"<Tagging><TagSet>": "",
+		"<Other/>":          "",
+	} {
+		f, w := newWritable(t)
+		form := valid(func(u *upload) {
+			u.conditions += `, ["starts-with", "$tagging", ""]`
+			u.fields = append(u.fields, "tagging", document)
+		})
+		got := f.post(&form)
+		if want == "" {
+			if got.status != 400 || !bytes.Contains(got.body, []byte("MalformedXML")) || len(w.received) > 0 {
+				t.Errorf("%s: %d %s; S3 was asked for %q", document, got.status, got.body, w.received)
+			}
+		} else if got.status != 204 || len(w.header) != 1 || w.header[0] != (object.Field{Name: "X-Amz-Tagging", Value: want}) {
+			t.Errorf("%s: %d %s; S3 got %v, want the tags %s", document, got.status, got.body, w.header, want)
+		}
+	}
+}
