@@ -142,8 +142,9 @@ func TestTryNamesTheLinesOfAnyFileThatANodeAccepts(t *testing.T) {
 func TestTryAnswersForEveryFeatureWithoutANode(t *testing.T) {
 	const text = `buckets: [{name: b, s3: {bucket: b, region: eu-1}, anonymous_lists: true, events: true, graphql: {enabled: true},
   video: {enabled: true}, images: {enabled: true, allow: any}, compress: {enabled: true},
-  transforms: {t: {url: "http://t.test"}}}]`
+  transforms: {t: {url: "http://t.test"}}, hooks: {request: [{when: 'key == "denied"', deny: true}]}}]`
 	for _, target := range []string{
+		`/b?graphql&query={a:object(key:"a"){size},b:object(key:"b"){size},c:object(key:"denied"){size,tags{name}}}`,
 		"/b?events", "/b/a?hls", "/b/a?hls=0000000000000000-video-0.m4s", "/b/a?poster",
 		"/b/a.png?w=10", "/b/a.txt", "/b/a?transform=t",
 		`/b?graphql&query={object(key:"a"){size,url,tags{name}}}`, "/b?graphql&query={objects{next}}",

@@ -14,6 +14,8 @@ import (
 
 // watchHook records a hook that has applied or failed. A request may pass the same hook twice.
 func (t *trial) watchHook(m hooks.Match) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	isSame := func(other hooks.Match) bool { return other.List == m.List && other.Position == m.Position }
 	if !slices.ContainsFunc(t.matches, isSame) {
 		t.matches = append(t.matches, m)

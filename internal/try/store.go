@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"rookery/internal/object"
@@ -17,13 +18,14 @@ const etag = `"try"`
 // store stands for the node and S3. It has every object, apart from the one that Request.Status is about.
 type store struct {
 	*Request
-	first object.Key // the first object that the client was authorised to read
+	first atomic.Pointer[object.Key] // the first object that the client was authorised to read
 }
 
 // Open returns an object of zeros.
 func (s *store) Open(_ context.Context, r *object.ReadRequest) (*object.Result, error) {
 	// A missing name is no folder either.
-	isFirst := r.Key.Bucket == s.first.Bucket && strings.HasPrefix(r.Key.Name+"/", s.first.Name+"/")
+	first := s.first.Load()
+	isFirst := first != nil && r.Key.Bucket == first.Bucket && strings.HasPrefix(r.Key.Name+"/", first.Name+"/")
 	if isFirst && s.Status != http.StatusOK {
 		return nil, s.refusal()
 	}

@@ -13,13 +13,13 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"sync"
 
 	"github.com/VictoriaMetrics/metrics"
 
 	"rookery/gateway"
 	"rookery/internal/auth"
 	"rookery/internal/config"
-	"rookery/internal/object"
 	"rookery/internal/run"
 	"rookery/internal/s3api"
 	"rookery/internal/serve"
@@ -50,7 +50,9 @@ type trial struct {
 	store   *store
 	metrics *metrics.Set
 
-	// The gateway's handlers set the following.
+	// The gateway's handlers set the following. The reads of a GraphQL query run at the same time, so mu guards
+	// what they set: bucket, matches and failure.
+	mu       sync.Mutex
 	bucket   string // "" for none
 	isParsed bool   // the request has reached the bucket's handlers, so sent and final are set
 	sent     s3api.Operation
@@ -140,6 +142,8 @@ func (t *trial) newGateway(ctx context.Context) (*gateway.Core, error) {
 	return gateway.New(gateway.Options{
 		Reader: t.store, Writer: t.store, Policy: policy, Metrics: t.metrics,
 		Answered: func(bucket, _ string, _ int, failure string) {
+			t.mu.Lock()
+			defer t.mu.Unlock()
 			t.bucket, t.failure = cmp.Or(t.bucket, bucket), failure
 		},
 	})
@@ -158,9 +162,8 @@ func (t *trial) watchRequest(next serve.Handler) serve.Handler {
 // watchRead tells the store which object the client reads first.
 func (t *trial) watchRead(next serve.Handler) serve.Handler {
 	return serve.HandlerFunc(func(ctx context.Context, x *serve.Exchange) error {
-		if t.store.first == (object.Key{}) {
-			t.store.first = x.Key()
-		}
+		key := x.Key()
+		t.store.first.CompareAndSwap(nil, &key)
 		return next.Serve(ctx, x)
 	})
 }
