@@ -87,6 +87,17 @@ func (p *procedures) must(t *testing.T, n *machine, input, want string, commands
 	}
 }
 
+const allVoters = "voters rook-0, rook-1, rook-2"
+
+// awaitStatus waits until a node's status has a text.
+func (p *procedures) awaitStatus(t *testing.T, n *machine, want string) {
+	t.Helper()
+	until(t, "the status has "+want, func() bool {
+		output, err := p.run(t, n, "", "rookery status")
+		return err == nil && strings.Contains(output, want)
+	})
+}
+
 // code returns the status of an answer to a client.
 func (p *procedures) code(t *testing.T, n *machine, path string) int {
 	t.Helper()
@@ -176,6 +187,7 @@ func (p *procedures) loseS3(t *testing.T, cached pattern.Object) {
 // loseNode kills a node for good, and then starts it again as a new one.
 func (p *procedures) loseNode(t *testing.T, cached pattern.Object) {
 	lost, others := p.nodes[0], p.nodes[1:]
+	p.awaitStatus(t, lost, allVoters) // a restart of one of three nodes leaves one voter for some seconds
 	lost.signal(syscall.SIGKILL)
 	<-lost.ended
 	fresh := p.put("fresh", 1000)
@@ -198,13 +210,8 @@ func (p *procedures) loseNode(t *testing.T, cached pattern.Object) {
 // loseQuorum kills two of three voters for good.
 func (p *procedures) loseQuorum(t *testing.T, cached pattern.Object) {
 	n := p.nodes[2]
-	status := func(want string) {
-		until(t, "the status has "+want, func() bool {
-			output, err := p.run(t, n, "", "rookery status")
-			return err == nil && strings.Contains(output, want)
-		})
-	}
-	status("voters rook-0, rook-1, rook-2")
+	status := func(want string) { p.awaitStatus(t, n, want) }
+	status(allVoters)
 	waived := p.ownedBy(t, n)
 	if code := p.code(t, n, waived); code != http.StatusOK {
 		t.Fatal(code)
@@ -214,7 +221,7 @@ func (p *procedures) loseQuorum(t *testing.T, cached pattern.Object) {
 		<-lost.ended
 	}
 	status("lease    none")
-	status("leader -, voters rook-0, rook-1, rook-2")
+	status("leader -, " + allVoters)
 	p.confirms(t, n, cached, 3)
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, n.operators+"/admin/cache/purge/products?wait=0s", nil)
 	if err != nil {
