@@ -23,12 +23,7 @@ var added = []pattern.Object{
 
 func TestCompose(t *testing.T) {
 	p := open(t)
-	p.images()
-	t.Cleanup(func() {
-		if text, err := exec.Command(p.program[0], append(p.program[1:], "down", "--volumes")...).CombinedOutput(); err != nil {
-			t.Errorf("remove everything: %v: %s", err, text)
-		}
-	})
+	p.prepare()
 	p.step("start", func() { p.up() })
 	p.readme()
 	p.put(added...)
@@ -60,6 +55,43 @@ func TestCompose(t *testing.T) {
 	p.step("start it again", func() { p.up(); p.members(3) })
 	scraped(t, 3)
 	p.step("stop", func() { p.stop() })
+}
+
+// With the profile valkey, nodes that lost their volumes get an object from Valkey.
+func TestValkeyOutlivesTheNodes(t *testing.T) {
+	p := open(t)
+	t.Setenv("REDIS_URL", "redis://valkey")
+	p.program = append(p.program, "--profile", "valkey")
+	p.prepare()
+	p.up()
+	o := added[0]
+	p.put(o)
+	if status := get(t, o.Key, contents(o)); strings.Contains(status, "detail=redis") {
+		t.Errorf("the first read has Cache-Status %q", status)
+	}
+	until(t, "Valkey has the object", func() string {
+		if p.compose("exec", "-T", "valkey", "valkey-cli", "dbsize") == "0" {
+			return "it is empty"
+		}
+		return ""
+	})
+
+	p.compose("down", "--volumes", "haproxy", "rook-0", "rook-1", "rook-2")
+	p.up()
+	if status := get(t, o.Key, contents(o)); !strings.Contains(status, "detail=redis") {
+		t.Errorf("a read through empty nodes has Cache-Status %q, want detail=redis", status)
+	}
+}
+
+// prepare makes the missing images, and removes all containers and volumes when the test ends.
+func (p *project) prepare() {
+	p.t.Helper()
+	p.images()
+	p.t.Cleanup(func() {
+		if text, err := exec.Command(p.program[0], append(p.program[1:], "down", "--volumes")...).CombinedOutput(); err != nil {
+			p.t.Errorf("remove everything: %v: %s", err, text)
+		}
+	})
 }
 
 // step logs how long a step takes.

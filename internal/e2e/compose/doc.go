@@ -1,5 +1,6 @@
 // Package compose tests docker-compose.cluster.yml with a Docker engine: the README's commands, more
-// and fewer nodes under load, a purge, and a killed node. Run it with make test-compose.
+// and fewer nodes under load, a purge, a killed node, and the profile with Valkey. Run it with
+// make test-compose.
 //
-// Public images that the engine does not have are replaced by stand-ins with Debian's programs.
+// Public images that the engine does not have are replaced by stand-ins with local programs.
 package compose

@@ -11,18 +11,23 @@ import (
 	"testing"
 )
 
-// standIn replaces a public image: a program of Debian, or one of .tools, and its arguments.
+// standIn replaces a public image with programs of Debian or of .tools.
 type standIn struct {
-	program    string
-	entrypoint string // in JSON
+	programs   []string // for /bin; health checks need all but the first
+	entrypoint string   // in JSON
 }
+
+const tools = "../../../.tools/"
 
 // standIns have the entrypoints of the public images. The keys are image names without a version.
 var standIns = map[string]standIn{
-	"haproxy":           {"haproxy", `["/program", "-W", "-db", "-f", "/usr/local/etc/haproxy/haproxy.cfg"]`},
-	"versity/versitygw": {"../../../.tools/versitygw", `["/program"]`},
-	"rclone/rclone":     {"rclone", `["/program"]`},
-	"prom/prometheus":   {"prometheus", `["/program", "--config.file=/etc/prometheus/prometheus.yml", "--storage.tsdb.path=/prometheus"]`},
+	"haproxy":           {[]string{"haproxy", "busybox"}, `["haproxy", "-W", "-db", "-f", "/usr/local/etc/haproxy/haproxy.cfg"]`},
+	"versity/versitygw": {[]string{tools + "versitygw"}, `["versitygw"]`},
+	"rclone/rclone":     {[]string{"rclone"}, `["rclone"]`},
+	"valkey/valkey":     {[]string{tools + "valkey/bin/valkey-server", tools + "valkey/bin/valkey-cli"}, `[]`},
+	"prom/prometheus": {
+		[]string{"prometheus"}, `["prometheus", "--config.file=/etc/prometheus/prometheus.yml", "--storage.tsdb.path=/prometheus"]`,
+	},
 }
 
 // images makes stand-ins for the images that the engine does not have. They are removed at the end.
@@ -34,11 +39,7 @@ func (p *project) images() {
 		if !ok || exec.Command("docker", "image", "inspect", image).Run() == nil {
 			continue
 		}
-		program, err := exec.LookPath(s.program)
-		if err != nil {
-			p.t.Skipf("neither the image %s nor the program %s is here", image, s.program)
-		}
-		run(p.t, root(p.t, program), "docker", "import", "--change", "ENTRYPOINT "+s.entrypoint, "-", image)
+		run(p.t, archive(p.t, s.files(p.t)), "docker", "import", "--change", "ENTRYPOINT "+s.entrypoint, "-", image)
 		p.t.Cleanup(func() {
 			if text, err := exec.Command("docker", "rmi", image).CombinedOutput(); err != nil {
 				p.t.Errorf("remove %s: %s", image, text)
@@ -49,20 +50,33 @@ func (p *project) images() {
 
 var library = regexp.MustCompile(`(/\S+) \(0x`)
 
-// root returns the files of an image: a program as /program, its shared libraries, and busybox for
-// health checks.
-func root(t *testing.T, program string) *bytes.Buffer {
+// files returns the programs and their shared libraries, by their names in the image. It skips the test if a
+// program is missing.
+func (s standIn) files(t *testing.T) map[string]string {
 	t.Helper()
-	files := map[string]string{"program": program}
-	if busybox, err := exec.LookPath("busybox"); err == nil {
-		files["bin/wget"] = busybox
-	}
-	for _, file := range []string{program, files["bin/wget"]} {
-		libraries, _ := exec.Command("ldd", file).Output() // fails for a static program
+	files := map[string]string{}
+	for _, program := range s.programs {
+		path, err := exec.LookPath(program)
+		if err != nil {
+			t.Skipf("neither the image nor the program %s is here", program)
+		}
+		files["bin/"+strings.Replace(filepath.Base(path), "busybox", "wget", 1)] = path
+		libraries, _ := exec.Command("ldd", path).Output() // fails for a static program
 		for _, found := range library.FindAllStringSubmatch(string(libraries), -1) {
-			files[found[1][1:]] = found[1]
+			// conda-forge's programs look for their libraries in ../lib.
+			name := found[1][1:]
+			if _, relative, ok := strings.Cut(name, "/bin/../"); ok {
+				name = filepath.Clean(relative)
+			}
+			files[name] = found[1]
 		}
 	}
+	return files
+}
+
+// archive returns a tar archive with the contents of files.
+func archive(t *testing.T, files map[string]string) *bytes.Buffer {
+	t.Helper()
 	var b bytes.Buffer
 	w := tar.NewWriter(&b)
 	for name, file := range files {

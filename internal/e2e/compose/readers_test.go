@@ -44,35 +44,37 @@ func contents(o pattern.Object) []byte {
 	return data
 }
 
-// read reads an object through HAProxy and compares each byte.
-func read(ctx context.Context, key string, want []byte) error {
+// read reads an object through HAProxy and compares each byte. It returns the header Cache-Status.
+func read(ctx context.Context, key string, want []byte) (string, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://127.0.0.1:8080/products/"+key, nil)
 	if err != nil {
-		return err
+		return "", err
 	}
 	response, err := client.Do(request)
 	if err != nil {
-		return err
+		return "", err
 	}
 	defer response.Body.Close()
 	got, err := io.ReadAll(response.Body)
 	if err != nil {
-		return fmt.Errorf("%s after %d bytes: %w", key, len(got), err)
+		return "", fmt.Errorf("%s after %d bytes: %w", key, len(got), err)
 	}
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s: %.200s", key, response.Status, got)
+		return "", fmt.Errorf("%s: %s: %.200s", key, response.Status, got)
 	}
 	if !bytes.Equal(got, want) {
-		return fmt.Errorf("%s has wrong bytes", key)
+		return "", fmt.Errorf("%s has wrong bytes", key)
 	}
-	return nil
+	return response.Header.Get("Cache-Status"), nil
 }
 
-func get(t *testing.T, key string, want []byte) {
+func get(t *testing.T, key string, want []byte) (cacheStatus string) {
 	t.Helper()
-	if err := read(t.Context(), key, want); err != nil {
+	cacheStatus, err := read(t.Context(), key, want)
+	if err != nil {
 		t.Error(err)
 	}
+	return cacheStatus
 }
 
 // readers are clients that read objects all the time.
@@ -97,7 +99,7 @@ func startReaders(t *testing.T, expected map[string][]byte) *readers {
 			defer pause.Stop()
 			for n := i; ctx.Err() == nil; n += 3 {
 				key := keys[n%len(keys)]
-				if err := read(ctx, key, expected[key]); err != nil && ctx.Err() == nil {
+				if _, err := read(ctx, key, expected[key]); err != nil && ctx.Err() == nil {
 					r.mu.Lock()
 					r.failed = append(r.failed, time.Now().Format("15:04:05.000 ")+err.Error())
 					r.mu.Unlock()
