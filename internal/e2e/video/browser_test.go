@@ -25,8 +25,16 @@ const secret = "0123456789abcdef0123456789abcdef"
 
 // page plays the address in its fragment. It sets outcome to "ok" or to what went wrong.
 const page = `<!doctype html><title>player</title><video muted></video><script src="/hls.js"></script><script>
-const video = document.querySelector('video'), hls = new Hls({maxBufferLength: 4, maxMaxBufferLength: 8});
-let outcome = '', step = 'starting';
+const video = document.querySelector('video');
+// On a busy machine a segment of the rendition may take longer than the 10 s that hls.js waits by default.
+const patient = {default: {...Hls.DefaultConfig.fragLoadPolicy.default, maxTimeToFirstByteMs: 120000}};
+const hls = new Hls({maxBufferLength: 4, maxMaxBufferLength: 8, fragLoadPolicy: patient});
+let outcome = '', step = 'starting', shown = 0;
+function onPicture(_, frame) {
+  shown = frame.mediaTime;
+  video.requestVideoFrameCallback(onPicture);
+}
+video.requestVideoFrameCallback(onPicture);
 // Stalls depend on the machine's speed.
 const harmless = ['bufferStalledError', 'bufferNudgeOnStall', 'aborted'];
 hls.on(Hls.Events.ERROR, (_, e) => {
@@ -62,6 +70,9 @@ async function watch() {
   video.playbackRate = 4;
   await until('crossing segments', () => video.currentTime > 13);
   video.playbackRate = 1;
+  // The clock follows the sound, and runs on for seconds if a segment of the picture is late. A change of level
+  // then loads only from the clock's segment on, and Chromium waits forever for the pictures before it.
+  await until('catching up with the sound', () => shown > 13 && video.currentTime - shown < 0.2);
   choose(180);
   await play('changing to the source', 180);
   video.currentTime = 28.5;
@@ -70,7 +81,10 @@ async function watch() {
 watch().then(() => outcome ||= 'ok', e => outcome ||= step + ': ' + e);
 </script>`
 
-const progress = "[outcome, step, String(video.currentTime)]"
+const progress = `[outcome, step, JSON.stringify({
+  time: video.currentTime, shown, height: video.videoHeight, readyState: video.readyState, seeking: video.seeking,
+  buffered: Array.from(video.buffered, (_, i) => [video.buffered.start(i), video.buffered.end(i)]), loading: hls.inFlightFragments.main.state,
+})]`
 
 // balancer serves the player, and sends each other request to the next node.
 func (c *cluster) balancer(script string) *httptest.Server {
