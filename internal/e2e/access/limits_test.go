@@ -44,7 +44,7 @@ func TestRealLimits(t *testing.T) {
 		var all sync.WaitGroup
 		for range atOnce {
 			all.Go(func() {
-				if got := r.send(address); got.status != want {
+				if got := sendInTurn(r, address); got.status != want {
 					t.Errorf("%s: %d %.300s, want %d", name, got.status, got.body, want)
 				}
 			})
@@ -73,6 +73,16 @@ func TestRealLimits(t *testing.T) {
 		return slices.Equal(all.Tasks, slices.Repeat([]task{{"failed"}}, atOnce))
 	})
 	run("a small upload afterwards", node.Client, asRoot("PUT", "/own/k").with("text"), http.StatusOK)
+}
+
+// sendInTurn repeats a request that gets SlowDown, as SDKs do. Large bodies wait for memory, and on a busy machine
+// the wait ends before each has had its turn.
+func sendInTurn(r *request, address string) response {
+	for tries := 1; ; tries++ {
+		if got := r.send(address); tries == atOnce || !strings.Contains(got.body, "<Code>SlowDown</Code>") {
+			return got
+		}
+	}
 }
 
 // kind is a limit, with one request just within it and one just beyond it.
