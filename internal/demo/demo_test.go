@@ -120,7 +120,8 @@ func TestCheckTwiceInOneDirectory(t *testing.T) {
 	}
 	for row, got := range runCheck(t, o) {
 		// On a busy machine a node may be without a lease for a moment. It then asks S3 whether the object is unchanged.
-		if got[0] != "HIT" && got[0] != "REVALIDATED" {
+		// The object may also have expired since the first run.
+		if got[0] != "HIT" && got[0] != "REVALIDATED" && got[0] != "STALE" {
 			t.Errorf("%s, second run: %v", row, got)
 		}
 	}
