@@ -85,7 +85,7 @@ services:
   valkey:
     image: valkey/valkey:9.1-alpine
     profiles: [valkey]
-    command: [valkey-server, --maxmemory, 256mb, --maxmemory-policy, allkeys-lfu, --save, ""]
+    command: [valkey-server, --maxmemory, 256mb, --maxmemory-policy, allkeys-lfu, --save, "", --protected-mode, "no"] # no port is published
     restart: unless-stopped
     healthcheck: {test: [CMD, valkey-cli, ping], interval: 2s, timeout: 2s, retries: 30}
 

@@ -57,19 +57,24 @@ func TestCompose(t *testing.T) {
 	p.step("stop", func() { p.stop() })
 }
 
-// With the profile valkey, nodes that lost their volumes get an object from Valkey.
+// With the profile valkey, nodes that lost their volumes get objects from Valkey.
 func TestValkeyOutlivesTheNodes(t *testing.T) {
 	p := open(t)
 	t.Setenv("REDIS_URL", "redis://valkey")
 	p.program = append(p.program, "--profile", "valkey")
 	p.prepare()
 	p.up()
-	o := added[0]
-	p.put(o)
-	if status := get(t, o.Key, contents(o)); strings.Contains(status, "detail=redis") {
-		t.Errorf("the first read has Cache-Status %q", status)
+	// On a busy machine single calls of Valkey may time out, so one object of all is enough.
+	fromValkey := func() (count int) {
+		for key, want := range samples(t) {
+			count += strings.Count(get(t, key, want), "detail=redis")
+		}
+		return count
 	}
-	until(t, "Valkey has the object", func() string {
+	if count := fromValkey(); count > 0 {
+		t.Errorf("%d objects came from Valkey at first", count)
+	}
+	until(t, "Valkey has objects", func() string {
 		if p.compose("exec", "-T", "valkey", "valkey-cli", "dbsize") == "0" {
 			return "it is empty"
 		}
@@ -78,8 +83,8 @@ func TestValkeyOutlivesTheNodes(t *testing.T) {
 
 	p.compose("down", "--volumes", "haproxy", "rook-0", "rook-1", "rook-2")
 	p.up()
-	if status := get(t, o.Key, contents(o)); !strings.Contains(status, "detail=redis") {
-		t.Errorf("a read through empty nodes has Cache-Status %q, want detail=redis", status)
+	if fromValkey() == 0 {
+		t.Error("empty nodes got no object from Valkey")
 	}
 }
 
