@@ -83,7 +83,8 @@ watch().then(() => outcome ||= 'ok', e => outcome ||= step + ': ' + e);
 
 const progress = `[outcome, step, JSON.stringify({
   time: video.currentTime, shown, height: video.videoHeight, readyState: video.readyState, seeking: video.seeking,
-  buffered: Array.from(video.buffered, (_, i) => [video.buffered.start(i), video.buffered.end(i)]), loading: hls.inFlightFragments.main.state,
+  buffered: Array.from(video.buffered, (_, i) => [video.buffered.start(i), video.buffered.end(i)]),
+  loading: hls.inFlightFragments.main.state,
 })]`
 
 // balancer serves the player, and sends each other request to the next node.
