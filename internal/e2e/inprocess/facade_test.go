@@ -277,6 +277,9 @@ func TestMetricsOfYatagarasu(t *testing.T) {
 		if status, _, text := f.do("GET", c.path, c.role, ""); status != c.status {
 			t.Errorf("%s: %d, want %d: %.200s", c.path, status, c.status, text)
 		}
+		until(t, "the object is in memory", func() bool { // the first reader gets it before it is stored
+			return strings.Contains(f.scrape(f.node.AdminAddr()), "\n"+`yatagarasu_cache_items_by_layer{layer="memory"} 1`+"\n")
+		})
 	}
 	names, err := os.ReadFile("../../yatagarasu/facade/testdata/metrics.txt")
 	if err != nil {
