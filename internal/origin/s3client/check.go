@@ -32,7 +32,9 @@ type Checked struct {
 
 // Check asks S3 about the bucket. The requests count as probes. Once ctx has ended, the result means nothing.
 func (c *Client) Check(ctx context.Context) (found Checked) {
-	switch {
+	switch other, isDialect := c.objects.(byDialect); {
+	case isDialect:
+		found.Fault = other.check(ctx, c)
 	case c.every != nil:
 		found = c.checkEvery(ctx)
 	case c.view.isPath:
@@ -198,6 +200,9 @@ func (c *Client) sendListBuckets(ctx context.Context) (out *s3.ListBucketsOutput
 
 // Probe sends a HEAD for an object, or lists the buckets if no single one is configured.
 func (c *Client) Probe(ctx context.Context) error {
+	if other, isDialect := c.objects.(byDialect); isDialect {
+		return other.probeError(ctx, c)
+	}
 	if c.every != nil {
 		_, err := c.listBuckets(ctx)
 		return err

@@ -32,6 +32,8 @@ type Options struct {
 
 	PathStyle bool // bucket in the path instead of the host
 	WebServer bool // the server takes keys for paths, and has no API of S3
+	// Dialect reads the objects from an origin that has another API; nil for S3. It needs Anonymous.
+	Dialect Dialect
 	// RequesterPays adds x-amz-request-payer to the node's own requests to the bucket.
 	RequesterPays bool
 	// Timeout limits the wait for the header of an answer, including the connection, and each wait
@@ -182,7 +184,9 @@ func (c *Client) Get(ctx context.Context, f object.Fetch) (*object.Fetched, erro
 	}
 	ctx, x := c.begin(ctx, getKind, f.Key.Name)
 	b := &body{exchange: x}
-	b.observer.GotConn = b.gotConn
+	if _, isDialect := c.objects.(byDialect); !isDialect { // its body may not be that of its last connection
+		b.observer.GotConn = b.gotConn
+	}
 	res, err := c.objects.send(httptrace.WithClientTrace(ctx, &b.observer), &request{http.MethodGet, f})
 	if err != nil {
 		return nil, x.unanswered(err)

@@ -65,6 +65,9 @@ type direct struct {
 
 // newSender returns the sender for requests for the bucket's objects.
 func newSender(ctx context.Context, client *s3.Client, o *Options, via connections) sender {
+	if o.Dialect != nil {
+		return byDialect{o.Dialect, wire{via.Transport}}
+	}
 	if !object.HasSpecialSigning(o.Bucket) {
 		if d := newDirect(client.Options(), sample(ctx, client, o.Bucket, "")); d != nil {
 			d.http, d.reads = wire{via.Transport}, wire{via.reads}

@@ -7,6 +7,8 @@
 // The SDK's client sends all others, and those to buckets with special signing. Answers are
 // parsed here, because an Info keeps every header as S3 sent it.
 //
+// A Dialect replaces the requests for objects, for an origin that has another API.
+//
 // It also tells which setting is wrong if a bucket cannot be read (check.go, fault.go).
 //
 // The package does not retry a failed request at the same S3, follow redirects to other

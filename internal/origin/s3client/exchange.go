@@ -45,6 +45,7 @@ func (x *exchange) unanswered(err error) error {
 		err = x.caller.Err()
 	case errors.Is(err, ErrCredentials): // no credentials were found
 		err = x.client.standing.refuse(&object.OriginError{Message: err.Error()}, nil)
+	case has[*object.OriginError](err): // of a Dialect
 	default:
 		err = sendError(err, x.silenced())
 	}
@@ -57,6 +58,9 @@ func (x *exchange) unanswered(err error) error {
 func (x *exchange) answered(err error) {
 	x.silence.disarm()
 	x.ignore()
+	if refused, ok := errors.AsType[*object.OriginError](err); ok && refused.Unsent {
+		return
+	}
 	x.client.count.request(x.kind, err, x.client.now().Sub(x.start))
 	name := x.name
 	if x.kind == permissionKind && err != nil { // anybody may have chosen the name

@@ -48,7 +48,10 @@ type advisor struct{ o *Options }
 
 // key returns the name of one of the replica's keys, below its bucket.
 func (a advisor) key(name string) string {
-	if a.o.Replica == Primary {
+	switch {
+	case a.o.Dialect != nil:
+		return a.o.Dialect.Section() + "." + name
+	case a.o.Replica == Primary:
 		return "s3." + name
 	}
 	return "s3.replicas[" + a.o.Replica + "]." + name

@@ -21,6 +21,9 @@ import (
 //
 // Errors are those of Head. An invalid or larger document is object.ErrBroken.
 func (c *Client) Query(ctx context.Context, q object.Query) (*object.Document, error) {
+	if _, isDialect := c.objects.(byDialect); isDialect {
+		return nil, errNoQueries()
+	}
 	c, err := c.of(ctx, q.Key.Bucket)
 	if err != nil {
 		return nil, err

@@ -1,0 +1,62 @@
+package s3client
+
+import (
+	"context"
+	"net/http"
+
+	"rookery/internal/object"
+)
+
+// Dialect reads from an origin that has another API than S3's. The Client checks its responses like those of S3, and
+// counts them. It must be safe for concurrent use.
+type Dialect interface {
+	// Send makes S3's response to a HEAD or GET, with as many requests through via as it needs. The caller closes the
+	// body. An *object.OriginError reaches the Client's caller as it is.
+	Send(ctx context.Context, via Transport, method string, f object.Fetch) (*http.Response, error)
+	// Probe sends a request that shows whether the origin responds.
+	Probe(ctx context.Context, via Transport) (*http.Response, error)
+	// Section is the part of a bucket's configuration that has the keys endpoint and ca_file, for faults.
+	Section() string
+}
+
+// Transport sends one request, and follows no redirect. It has the Client's CAs, proxy and address guard.
+type Transport interface {
+	Do(r *http.Request) (*http.Response, error)
+}
+
+// byDialect is the sender of a Client with a Dialect.
+type byDialect struct {
+	dialect Dialect
+	via     Transport
+}
+
+func (b byDialect) send(ctx context.Context, r *request) (*http.Response, error) {
+	return b.dialect.Send(ctx, b.via, r.method, r.Fetch)
+}
+
+func (b byDialect) probe(ctx context.Context) (*http.Response, error) {
+	return b.dialect.Probe(ctx, b.via)
+}
+
+// check only finds out whether the origin responds.
+func (b byDialect) check(ctx context.Context, c *Client) *Fault {
+	answer, fault := c.sendCheck(ctx, b.probe)
+	if a := c.standing.advisor; answer.refused != nil && answer.refused.Status >= http.StatusInternalServerError {
+		return a.fault(WrongEndpoint, symptomOf(answer.refused),
+			"check that the server at "+a.key("endpoint")+" works", answer.refused.Message)
+	}
+	return fault
+}
+
+// probeError is check for Client.Probe.
+func (b byDialect) probeError(ctx context.Context, c *Client) error {
+	if fault := b.check(ctx, c); fault != nil {
+		return &object.OriginError{Status: http.StatusBadGateway, Message: fault.Symptom}
+	}
+	return nil
+}
+
+// errNoQueries is the error for a list, or for the tags or attributes of an object, with a Dialect.
+func errNoQueries() error {
+	return &object.OriginError{Status: http.StatusNotImplemented, Message: "The origin has no lists and no tags."}
+}
