@@ -22,6 +22,8 @@ type Bucket struct {
 	NameInPath bool // /<Name>/ selects the bucket too
 	// PlusIsSpace reads "+" in paths and copy sources as a space, as AWS does.
 	PlusIsSpace bool
+	// HuggingFace is nil unless the bucket is a mirror. S3 then has the Hub's endpoint and protection.
+	HuggingFace *HuggingFace
 	S3          S3
 	Profile     string // "" for none. Freshness and Rules include it
 	Freshness   Freshness
@@ -125,7 +127,8 @@ func (b *Bucket) keys(c *Config) keys {
 		key("anonymous_lists", boolean(&b.AnonymousLists, false), "true",
 			"In a bucket without `auth`, clients may list objects without credentials too. "+
 				"Otherwise they can read its objects, and each list gets 403"),
-		nested("s3", part(b.S3.keys(), b.checkS3, func(s *section) { b.S3.checkRouting(s, &c.Node) })),
+		nested("huggingface", optional(&b.HuggingFace, (*HuggingFace).keys, (*HuggingFace).check)),
+		nested("s3", part(b.S3.keys(), b.checkS3, func(s *section) { b.S3.checkRouting(s, &c.Node) }).shownIf(b.isOfS3)),
 		nested("auth", part(b.Auth.keys(c), b.Auth.check)),
 		nested("cache", part(b.cacheKeys(c), b.addProfileRules)),
 		nested("authorization", b.Authorization.section()),
@@ -178,6 +181,10 @@ func (b *Bucket) featureKeys() keys {
 
 // check refuses writes if no key and no token allows them, or if the policy server cannot tell them from reads.
 func (b *Bucket) check(s *section) {
+	if !b.isOfS3() {
+		b.checkMirror(s)
+		return
+	}
 	b.checkEvery(s)
 	b.warnSpecialSigning(s)
 	if b.Auth.S3.Enabled {
@@ -214,7 +221,7 @@ func (b *Bucket) cacheKeys(c *Config) keys {
 			oneOf(immutableProfile, lakehouseProfile, strictProfile)...).after(b.applyProfile), "lakehouse",
 			"A [named set](consistency.md#profiles) of freshness settings and rules. "+
 				"It replaces the lifetimes of `cache.freshness`. The bucket's own `freshness` and `rules` override it"),
-		key("freshness", freshness, "", ""),
+		key("freshness", freshness.shownIf(b.isOfS3), "", ""),
 		nested("rules", list((*[]object.FreshnessRule)(&b.Rules), b.ruleKeys)),
 		key("tiers", tiers(&b.Tiers, func() bool { return c.Cache.Redis != nil }), "[memory]",
 			"Where the bucket's objects and variants are cached. "+

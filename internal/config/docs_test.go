@@ -23,7 +23,7 @@ func docsEnvironment() Getenv {
 	return environment("ADMIN_TOKEN", "t0ken", "ACCESS_KEY", "AKIA", "SECRET_KEY", "s3cret",
 		"GOSSIP_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=", "JWT_SECRET", longSecret, "SIGN_SECRET", longSecret,
 		"REDIS_SECRET", longSecret, "REPORTS_SECRET", longSecret, "CLIENT_SECRET", longSecret,
-		"REDIS_PASSWORD", "p")
+		"REDIS_PASSWORD", "p", "HF_TOKEN", "hf_token")
 }
 
 // Every example in the manual's tables is accepted. It gives a warning only if the manual says
@@ -141,6 +141,10 @@ func inner(section map[string]any, name string) map[string]any {
 
 // complete adds required keys.
 func complete(file, bucket map[string]any) {
+	if hub, ok := bucket["huggingface"].(map[string]any); ok {
+		delete(bucket, "s3")
+		orElse(hub, map[string]any{"repos": "models/acme/*"})
+	}
 	if cluster := inner(file, "cluster"); cluster["peer_checksums"] != nil {
 		cluster["peer_encryption"] = "none"
 	}

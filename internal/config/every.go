@@ -13,6 +13,8 @@ func (b *Bucket) setPrefix(*section) {
 // checkS3 checks the section s3, in which the bucket for every name names none.
 func (b *Bucket) checkS3(s *section) {
 	switch {
+	case !b.isOfS3():
+		return
 	case b.Name != object.Every && b.S3.Bucket == object.Every:
 		s.fail("bucket", "stands for every bucket, so the name of this one must be \"*\" too")
 	case b.Name != object.Every:

@@ -10,6 +10,9 @@ import (
 func (c *Config) Places() (all object.Places) {
 	for i := range c.Buckets {
 		b := &c.Buckets[i]
+		if !b.isOfS3() {
+			continue
+		}
 		for _, at := range b.S3.locations() {
 			all = append(all, object.Place{
 				View:  object.View{Name: b.Name, Bucket: at.Bucket, Prefix: b.S3.Prefix},

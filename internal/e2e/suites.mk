@@ -42,6 +42,13 @@ test-data-tools: env = ROOKERY_DATA_TOOLS=$(PROGRAM) ROOKERY_DATA_TOOLS_DIR=$(TO
 test-data-tools: suite = ./internal/e2e/datatools
 test-data-tools: flags = -parallel 3
 
+SUITES += test-hub
+test-hub: build ## Test a mirror of Hugging Face with huggingface_hub, transformers and datasets, against a stand-in for the Hub
+test-hub: setup = .ci/hub && .tools/hub/bin/ruff check --no-cache $(suite)/testdata && \
+	.tools/hub/bin/ruff format --no-cache --diff $(suite)/testdata
+test-hub: env = ROOKERY_HUB=$(PROGRAM) ROOKERY_HUB_PYTHON=$(TOOLS)/hub/bin/python
+test-hub: limit = 15m
+
 SUITES += test-vips
 test-vips: ## Test the image engine with libvips (VIPS=PREFIX)
 test-vips: env = $(VIPS_ENV)

@@ -111,7 +111,7 @@ func sameOrigin(before []config.Bucket, b *config.Bucket) bool {
 		was.Protection.Retry, is.Protection.Retry = config.Retry{}, config.Retry{} // the node does the retries
 		was.Protection.Parallel, is.Protection.Parallel = 0, 0                     // and divides the fetches
 		was, is = was.WithoutSecretsOfFiles(), is.WithoutSecretsOfFiles()
-		return reflect.DeepEqual(was, is)
+		return reflect.DeepEqual(was, is) && reflect.DeepEqual(before[i].HuggingFace, b.HuggingFace)
 	}
 	return false
 }
@@ -119,6 +119,9 @@ func sameOrigin(before []config.Bucket, b *config.Bucket) bool {
 // openBucket opens a bucket's S3 and its replicas. The caller closes the origin.
 func (o *origins) openBucket(ctx context.Context, b *config.Bucket) (*origin.Origin, error) {
 	all := []origin.Options{o.replicaOptions(b, "", &b.S3.Location)}
+	if err := useHub(&all[0], b.HuggingFace); err != nil {
+		return nil, err
+	}
 	for i := range b.S3.Replicas {
 		r := &b.S3.Replicas[i]
 		all = append(all, o.replicaOptions(b, r.Name, &r.Location))

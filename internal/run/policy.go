@@ -127,6 +127,7 @@ func (rs *routes) routeOf(b *config.Bucket, allowed access.Bucket, views object.
 		IndexDocument: b.IndexDocument, ErrorDocument: b.ErrorDocument, PlusIsSpace: b.PlusIsSpace,
 	}
 	rs.addGraphQL(&r, b)
+	addMirror(&r, b.HuggingFace)
 	if b.Events {
 		rs.streams.AddTo(&r)
 	}

@@ -8,6 +8,7 @@ import (
 	"rookery/admin"
 	"rookery/internal/lib/sendgate"
 	"rookery/internal/object"
+	"rookery/internal/origin/hub"
 	"rookery/internal/origin/s3client"
 	"rookery/internal/peer/mesh"
 	"rookery/internal/prewarm"
@@ -44,6 +45,9 @@ func (w *warmer) Open(ctx context.Context, req *object.ReadRequest) (*object.Res
 	if w.isHidden(req.Key.Bucket) {
 		return nil, object.ErrUnknownBucket
 	}
+	if isMirror(w.live.config(), req.Key.Bucket) {
+		return hub.Warmer{Cache: w.cache}.Open(ctx, req)
+	}
 	return w.cache.Open(ctx, req)
 }
 
@@ -57,6 +61,9 @@ func (w *warmer) isHidden(bucket string) bool {
 func (w *warmer) List(ctx context.Context, bucket, prefix, token string) ([]object.Listed, string, error) {
 	if w.isHidden(bucket) {
 		return nil, "", object.ErrUnknownBucket
+	}
+	if isMirror(w.live.config(), bucket) {
+		return hub.Warmer{Cache: w.cache}.List(ctx, bucket, prefix, token)
 	}
 	text, err := listAtS3(ctx, w.cache, object.Query{
 		Key: object.Key{Bucket: bucket}, List: object.List{Prefix: prefix, Token: token, MaxKeys: object.MaxListKeys},

@@ -170,3 +170,6 @@ func (c readCounter) CountRead(bucket, name string, from object.Source, bytes in
 	c.Ledger.CountRead(bucket, name, from, bytes)
 	c.hottest.Add(bucket, name)
 }
+
+// CountUnbilled counts a read that saves no money.
+func (c readCounter) CountUnbilled(bucket, name string) { c.hottest.Add(bucket, name) }

@@ -64,7 +64,11 @@ func (w writeBuckets) Find(name string) (writes.Bucket, bool) {
 		return writes.Bucket{}, false
 	}
 	b := w.of.cfg.Bucket(name)
-	return writes.Bucket{Origin: at, Endpoint: b.S3.Endpoint, Place: b.OriginID()}, true
+	endpoint := b.S3.Endpoint
+	if b.HuggingFace != nil { // no S3 can copy from a mirror, whatever its address
+		endpoint = "huggingface"
+	}
+	return writes.Bucket{Origin: at, Endpoint: endpoint, Place: b.OriginID()}, true
 }
 
 func (w writeBuckets) Views() object.Views { return w.of.cfg.Views() }

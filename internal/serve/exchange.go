@@ -113,7 +113,7 @@ func (x *Exchange) ClientAddress() netip.Addr { return x.Request.client }
 // IsSignedForAWS reports whether the request has an AWS signature, checked or not.
 func (x *Exchange) IsSignedForAWS() bool { return x.Request.isSignedForAWS() }
 
-// IsQuery reports whether the request is for the bucket's Route.QueryResource.
+// IsQuery reports whether the request only reads even as a POST: see Route.QueryResource and Route.ReadsByPost.
 func (x *Exchange) IsQuery() bool { return x.facts.isQuery() }
 
 // MethodForRules returns the method by which CORS rules judge the request: a query only reads, even with POST.

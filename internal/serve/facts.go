@@ -34,11 +34,14 @@ func (f *facts) key() object.Key {
 	return object.Key{Bucket: f.bucket().Bucket, Name: f.op.Name, Version: f.op.Version}
 }
 
-// isQuery reports whether the request is for the bucket's Route.QueryResource.
+// isQuery reports whether the request is for the bucket's Route.QueryResource, or the bucket has Route.ReadsByPost.
 func (f *facts) isQuery() bool {
 	b := f.bucket()
-	return b != nil && b.QueryResource != "" && b.Bucket != object.Every && f.requested.Name == "" &&
-		hasParameter(f.target.Query, b.QueryResource)
+	if b == nil || b.Bucket == object.Every {
+		return false
+	}
+	return b.ReadsByPost ||
+		b.QueryResource != "" && f.requested.Name == "" && hasParameter(f.target.Query, b.QueryResource)
 }
 
 func hasParameter(query, name string) bool {
@@ -50,11 +53,11 @@ func hasParameter(query, name string) bool {
 	return false
 }
 
-// mayBeQuery reports whether a POST is for the QueryResource of any bucket.
+// mayBeQuery reports whether a POST would only read in some bucket.
 func (p *policy) mayBeQuery(r *Request) bool {
 	_, query, _ := strings.Cut(r.Target, "?")
 	return r.Method == http.MethodPost && slices.ContainsFunc(p.routes.all, func(b *Bucket) bool {
-		return b.QueryResource != "" && hasParameter(query, b.QueryResource)
+		return b.ReadsByPost || b.QueryResource != "" && hasParameter(query, b.QueryResource)
 	})
 }
 

@@ -121,6 +121,10 @@ type Route struct {
 	// QueryResource is the sub-resource of the bucket at which a POST only reads, so it needs no Writes; "" for none.
 	// One of Middleware must answer it.
 	QueryResource string
+	// ReadsByPost is QueryResource for every POST to the bucket.
+	ReadsByPost bool
+	// Unbilled says that the origin is no S3 with prices, so the bucket's requests save no money.
+	Unbilled bool
 	// Variants are handlers for the reads of objects. They run in this order, after the client is authorised for the
 	// final name, and may set Exchange.Variant. nil elements are skipped.
 	Variants []Middleware

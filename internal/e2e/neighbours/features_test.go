@@ -14,6 +14,8 @@ type feature struct {
 	clients []client
 	// ways are the requests that the feature adds. {path} stands for each object in turn, and {file} for its file name.
 	ways []string
+	// direct, unless empty, replaces s3Ways for a bucket that has another API.
+	direct []string
 	// streams are like ways, for streams of events.
 	streams []string
 	// excludes names the later rows that the configuration refuses in one bucket with this one.
@@ -35,6 +37,18 @@ const (
 )
 
 var features = []feature{
+	{
+		name: "Hugging Face", keys: `s3: null, anonymous_lists: null, huggingface: {endpoint: HUB, refresh: 1h}`,
+		direct: []string{"/acme/dirs/resolve/" + hubCommit + "/{path}", "/api/models/acme/dirs/tree/" + hubCommit + "?recursive=true"},
+		ways: []string{
+			"/acme/dirs/resolve/main/{path}", "/acme/Dirs/resolve/" + hubCommit + "/{path}", "/acme/dirs/resolve/main/{folder}/none",
+			"/api/models/acme/dirs", "/api/models/acme/dirs/tree/main/{folder}", "/models/acme/dirs/files/" + hubCommit + "/{path}",
+		},
+		excludes: []string{
+			"credentials of S3", "rewrites", "redirects", "fallbacks", "hide", "transforms", "images", "watermarks",
+			"originals by claim", "video", "website", "events", "GraphQL", "second bucket",
+		},
+	},
 	{
 		name: "tokens", denies: "open",
 		keys: `auth: {enabled: true, jwt: {` + jwtKeys + `, token_sources: [{type: bearer}, {type: cookie, name: session}],

@@ -22,6 +22,14 @@ var s3Ways = []string{
 	"/{path}", "/{path}?tagging", "?list-type=2", "?list-type=2&prefix=dir-&delimiter=/", "?list-type=2&prefix={folder}/",
 }
 
+// directWays returns s3Ways, or the ways that stand for them. A row with those comes first.
+func (f *feature) directWays() []string {
+	if f.direct != nil {
+		return f.direct
+	}
+	return s3Ways
+}
+
 // commonWays are further ways into every bucket.
 var commonWays = []string{
 	"/{folder}/" + text + "?partNumber=1", "/{folder}/" + picture + "?versionId=v1", "/{folder}/" + text + "?response-cache-control=public",
@@ -72,7 +80,7 @@ func newVisit(t *testing.T, w *world, p *pair) *visit {
 }
 
 func (v *visit) run() {
-	ways := v.pair.ways(s3Ways...)
+	ways := v.pair.ways(v.pair.features[0].directWays()...)
 	for _, c := range v.clients {
 		v.allowed[c.name] = v.learn(c, ways)
 		v.checkRules(c, v.allowed[c.name], false)
@@ -103,7 +111,7 @@ func (v *visit) checkEffect(f feature) {
 	showsFacts := func(patterns ...string) bool {
 		return slices.ContainsFunc(v.pair.ways(patterns...), func(one way) bool { return v.shown[one.target] })
 	}
-	if own := slices.Concat(f.ways, f.streams); !showsFacts("/{path}") || len(own) > 0 && !showsFacts(own...) {
+	if own := slices.Concat(f.ways, f.streams); !showsFacts(f.directWays()[0]) || len(own) > 0 && !showsFacts(own...) {
 		v.t.Errorf("no client has seen anything through %s", f.name)
 	}
 }

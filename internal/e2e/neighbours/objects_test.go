@@ -7,8 +7,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"testing"
 
 	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit/hubtest"
 	"rookery/internal/testkit/imagetest"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/videotest"
@@ -74,6 +76,19 @@ func putObjects(s3 *s3test.Server, bucket string, objects []stored) {
 			Header: http.Header{"Content-Type": {o.contentType}, "Cache-Control": {"max-age=3600"}, "X-Amz-Meta-Fact": {o.fact("meta")}},
 		})
 	}
+}
+
+// hubCommit has all objects as the files of the model acme/dirs.
+var hubCommit = hubtest.CommitID("models/acme/dirs", 0)
+
+// startHub returns the URL of a Hub with hubCommit.
+func startHub(t *testing.T) string {
+	hub, files := hubtest.Start(t), hubtest.Files{}
+	for _, o := range objects {
+		files[o.path()] = hubtest.File{Text: string(o.body), IsLarge: o.file == film}
+	}
+	hub.Commit("models/acme/dirs", "main", files)
+	return hub.URL
 }
 
 // facts are what responses have shown:

@@ -51,7 +51,7 @@ func start(t *testing.T) *world {
 		t.Cleanup(server.Close)
 		return server.URL
 	}
-	w.servers = strings.NewReplacer("STORE", serve(checkingKeys(s3)), "SERVICE", serve(redact), "POLICY", serve(decide))
+	w.servers = strings.NewReplacer("STORE", serve(checkingKeys(s3)), "SERVICE", serve(redact), "POLICY", serve(decide), "HUB", startHub(t))
 	ca := certtest.NewCA(t, "clients")
 	w.certificates = map[string]string{"staff": ca.Issue(t, "staff").Field(), "ann": ca.Issue(t, "ann").Field()}
 	if err := os.WriteFile(filepath.Join(w.dir, "ca.pem"), certtest.PEM(ca), 0o600); err != nil {

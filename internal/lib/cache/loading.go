@@ -45,6 +45,9 @@ func (c *Loading[K, V]) Get(key K, now time.Time) (value V, ok bool) {
 	return value, false
 }
 
+// Add stores an entry in place of any other for key.
+func (c *Loading[K, V]) Add(key K, entry Entry[V]) { c.entries.Set(key, entry) }
+
 // Load returns the value of key, and calls load if it is missing or has expired by now. An error is
 // not cached. Concurrent callers share one load. The caller that has started it waits for its
 // result; the others return their context's error as soon as it ends.

@@ -46,7 +46,7 @@ func (h *Hooks) Middleware(next serve.Handler) serve.Handler {
 func (h *Hooks) decideRead(ctx context.Context, x *serve.Exchange) (d decision, err error) {
 	right := rightOf(&x.Op)
 	page := right.Name // differs from the name as sent for an index document
-	if x.Op.Name != "" {
+	if x.IsPage && x.Op.Name != "" {
 		right.Name = x.RequestedName()
 	}
 	if err := h.checkName(right.Name); err != nil {

@@ -23,6 +23,20 @@ type notFoundLedger interface {
 	CountNotFound(bucket, name string, bytes int64)
 }
 
+// unbilledLedger is a Ledger that also has a use for the reads of routes with Unbilled.
+type unbilledLedger interface {
+	CountUnbilled(bucket, name string)
+}
+
+// unbilledCounter counts the reads of a route with Unbilled.
+type unbilledCounter struct{ ledger unbilledLedger }
+
+func (c unbilledCounter) Done(e *serve.Event) {
+	if e.Cached {
+		c.ledger.CountUnbilled(e.Bucket, e.Key.Name)
+	}
+}
+
 // ledgerCounter counts the requests of one route in the ledger.
 type ledgerCounter struct {
 	ledger  Ledger

@@ -36,7 +36,10 @@ func (o *Options) Observers(p *serve.Policy, r *serve.Route) []serve.Observer {
 	if o.Timed != nil {
 		all = append(all, observerFunc(func(e *serve.Event) { o.Timed(route, e.Took) }))
 	}
-	if o.Ledger != nil && route != "" {
+	switch unbilled, countsUnbilled := o.Ledger.(unbilledLedger); {
+	case r.Unbilled && countsUnbilled:
+		all = append(all, unbilledCounter{unbilled})
+	case !r.Unbilled && o.Ledger != nil && route != "":
 		all = append(all, &ledgerCounter{ledger: o.Ledger, isEvery: route == object.Every})
 	}
 	if o.Answered != nil {

@@ -1,0 +1,186 @@
+package hub
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"rookery/internal/testkit"
+	"rookery/internal/testkit/hubtest"
+	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/sigtest"
+)
+
+// readRepo reads a model in every way, and returns the replies.
+func (w *world) readRepo(id, commit string, fields ...string) []*reply {
+	w.t.Helper()
+	files, documents := "/hf/"+id+"/resolve/", "/hf/api/models/"+id
+	return []*reply{
+		w.head(files+"main/config.json", fields...), w.get(files+commit+"/config.json", fields...),
+		w.get(files+commit+"/model.safetensors", fields...), w.get(documents, fields...),
+		w.get(documents+"/revision/"+commit, fields...), w.get(documents+"/tree/main", fields...),
+		w.post(documents+"/paths-info/main", "paths=empty", fields...), w.post(documents+"/paths-info/"+commit, "paths=sub", fields...),
+	}
+}
+
+func (w *world) mayRead(id, commit string, fields ...string) {
+	w.t.Helper()
+	for i, got := range w.readRepo(id, commit, fields...) {
+		if i == 0 {
+			got.is(307)
+		} else {
+			got.is(200)
+		}
+	}
+}
+
+func (w *world) mayNotRead(status int, id, commit string, fields ...string) {
+	w.t.Helper()
+	w.asksHub(0, func() {
+		for _, got := range w.readRepo(id, commit, fields...) {
+			got.is(status, "X-Error-Code", "RepoNotFound", "X-Repo-Commit", "")
+		}
+	})
+}
+
+func TestOnlyTheHubGetsATokenAndOnlyTheNodes(t *testing.T) {
+	w := start(t, withToken)
+	w.hub.SetAccess("models/acme/tiny", hubtest.Private)
+	w.mayRead("acme/tiny", w.commit, "Authorization", "Bearer hf_OfTheClient", "Cookie", "token=OfTheClient")
+	w.get(api + "/tree/main/sub?token=OfTheClient").is(200)
+	for _, r := range w.hub.Requests() {
+		if hasToken := r.Header.Get("Authorization") != ""; hasToken == r.IsForCDN || strings.Contains(fmt.Sprint(r), "OfTheClient") {
+			t.Errorf("%v", r)
+		}
+	}
+	if strings.Contains(w.log.String(), hubtest.Token) {
+		t.Error("the log has the token")
+	}
+}
+
+func TestOtherRepositoriesAreRefusedEvenIfTheyAreCached(t *testing.T) {
+	w := start(t, open)
+	commit := w.hub.Commit("models/rival/tiny", "main", tiny)
+	w.hub.Commit("models/rival/other", "main", tiny)
+	w.mayRead("rival/tiny", commit)
+	w.reload(withToken)
+	w.mayNotRead(404, "rival/tiny", commit)
+	w.mayNotRead(404, "acme", commit)
+	w.asksHub(0, func() {
+		w.get("/hf/api/datasets/acme/tiny").is(404)
+		if task := w.warm(`"keys": ["models/rival/other/refs/main", "models/acme/../rival/x/refs/main"]`); task.Failed != 2 {
+			t.Errorf("prewarming: %+v", task)
+		}
+	})
+}
+
+func TestRequestsThatAreNeverPassedOn(t *testing.T) {
+	w := start(t, withToken)
+	w.asksHub(0, func() {
+		for _, target := range []string{
+			"/hf", "/hf/", "/hf?list-type=2", "/hf/api/whoami-v2", "/hf/api/models", "/hf/acme/tiny", api + "/refs", api + "/commits/main",
+			api + "/xet-read-token/main", api + "/revision/main/more", "/hf/acme/tiny/raw/main/config.json", resolve + "main", resolve + "main/",
+			"/hf/models/acme/tiny/files/COMMIT/config.json", "/hf/acme/../resolve/main/f", "/hf/acme/%2e%2e/resolve/main/f",
+			"/hf/acme%2Ftiny/resolve/main/f", "/hf%2Facme/tiny/resolve/main/f", "/hf//acme/tiny/resolve/main/f",
+			"/hf/api/resolve-cache/models/acme/tiny/COMMIT/f", "/hf/api/models/datasets/acme", "/hf/api/kernels/acme/tiny",
+		} {
+			w.get(target).is(404, "X-Error-Code", "")
+		}
+		for _, target := range []string{
+			resolve + "main/../../../../rival/x/resolve/main/f", resolve + "COMMIT/%2e%2e/f", resolve + "COMMIT/..%2Ff", resolve + "COMMIT/a/./b",
+			resolve + "COMMIT/..%5Cf", resolve + "COMMIT/a//b", resolve + "COMMIT/a%00", resolve + "../f", resolve + "..%2F..%2Frival/f",
+			api + "/tree/main/..", api + "/tree/..", api + "/revision/%2E", api + "/tree/main?recursive=perhaps", api + "?expand=a%26b",
+			resolve + "COMMIT/" + strings.Repeat("x", 1024),
+		} {
+			w.get(target).is(400)
+		}
+		for _, method := range []string{"PUT", "DELETE", "POST", "PATCH"} {
+			w.do(method, resolve+"main/config.json", "x").is(405)
+			w.do(method, api, "x").is(405)
+		}
+		w.get(api+"/paths-info/main").is(405, "Allow", "POST")
+	})
+}
+
+func TestAPostToAnotherBucketIsStillRefused(t *testing.T) {
+	s3 := s3test.Start(t)
+	w := start(t, open+fmt.Sprintf(`, {name: plain, s3: {bucket: plain, endpoint: %q, anonymous: true}}`, s3.URL))
+	w.post("/plain/api/models/acme/tiny/paths-info/main", "paths=a").is(405)
+	w.post("/", "").is(405)
+}
+
+func TestAMirrorIsNoSourceOfACopy(t *testing.T) {
+	w := start(t, open+`, {name: own, writes: true, s3: {bucket: own, endpoint: HUB, anonymous: true},
+		auth: {enabled: true, sigv4: {keys: [{access_key: ANN, secret_key: SECRET, actions: [read, write]}]}}}`)
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://"+w.node.PublicAddr().String()+"/own/copy", nil)
+	testkit.Must(t, err)
+	r.Header.Set("X-Amz-Copy-Source", "hf/models/acme/tiny/refs/main")
+	sigtest.Signer{AccessKey: "ANN", Secret: secret}.Sign(r)
+	res, err := transport.RoundTrip(r)
+	testkit.Must(t, err)
+	defer res.Body.Close()
+	if res.StatusCode != http.StatusNotImplemented {
+		t.Errorf("the copy gets %s", res.Status)
+	}
+}
+
+func TestARedirectToAnotherRepositoryGoesToTheClient(t *testing.T) {
+	w := start(t, withToken)
+	commit := w.hub.Commit("models/rival/secret", "main", tiny)
+	w.hub.Alias("models/acme/sold", "models/rival/secret")
+	for _, got := range w.readRepo("acme/sold", commit) {
+		to := strings.TrimSuffix(got.is(307).header.Get("Location"), "/revision/main")
+		if !strings.HasSuffix(strings.Replace(got.request, "acme/sold", "rival/secret", 1), to) {
+			t.Errorf("%s leads to %s", got.request, to)
+		}
+	}
+	w.get("/hf/acme/Tiny/resolve/COMMIT/empty").is(307, "Location", resolve+w.commit+"/empty")
+	if n := w.hub.Count(func(r hubtest.Request) bool { return strings.Contains(r.Target, "rival") }); n > 0 {
+		t.Errorf("%d requests for the other repository", n)
+	}
+}
+
+func TestRedirectsOfTheHubAreChecked(t *testing.T) {
+	w := start(t, `{name: hf, huggingface: {endpoint: HUB, token: TOKEN, repos: "models/acme/*", retry: {max_attempts: 1},
+		circuit_breaker: {failure_threshold: 100}}}`)
+	isFirst := func(r hubtest.Request) bool { return strings.HasPrefix(r.Target, "/acme/") }
+	port := w.hub.CDN[strings.LastIndexByte(w.hub.CDN, ':'):]
+	for _, to := range []string{"http://0.0.0.0" + port + "/f", "ftp://127.0.0.1/f", "", strings.Replace(w.hub.CDN, "//", "//ann:x@", 1)} {
+		w.answer(isFirst, 302, "", "Location", to)
+		w.asksHub(1, func() { w.get(weights).is(502) })
+	}
+	w.answer(isFirst, 302, "", "Location", "/acme/tiny/resolve/main/loop")
+	w.asksHub(6, func() { w.get(weights).is(502) })
+
+	for _, to := range []string{"/api/whoami-v2", w.hub.CDN + "/acme/tiny/resolve/main/f", "/acme/tiny/resolve/main/%2e%2e/%2e%2e/x"} {
+		before := len(w.hub.Requests())
+		w.answer(func(r hubtest.Request) bool { return strings.HasSuffix(r.Target, ".safetensors") }, 302, "", "Location", to)
+		w.get(weights)
+		if r := w.hub.Requests()[before+1]; r.Header.Get("Authorization") != "" {
+			t.Errorf("%s has got the token", r.Target)
+		}
+	}
+}
+
+func TestClaimsDecideByTheNamesOfObjects(t *testing.T) {
+	w := start(t, `{name: hf, huggingface: {endpoint: HUB},
+		auth: {enabled: true, jwt: {algorithm: HS256, secret: SECRET, claims: [{path: "/models/${sub}/**"}]}}}`)
+	w.mayRead("acme/tiny", w.commit, bearer(t, "acme")...)
+	w.mayNotRead(403, "acme/tiny", w.commit, bearer(t, "rival")...)
+	w.mayNotRead(403, "acme/tiny", w.commit, "Authorization", "Bearer hf_OfTheClient")
+	w.mayNotRead(403, "acme/tiny", w.commit)
+	w.get("/hf/api/whoami-v2").is(403)
+}
+
+func TestHooksDenyByTheNamesOfObjects(t *testing.T) {
+	w := start(t, `{name: hf, huggingface: {endpoint: HUB}, hooks: {
+		request: [{match: "*.html", deny: true}, {when: "!key.startsWith('models/acme/')", deny: true}],
+		response: [{remove: ["x-amz-*"], set: {X-Seen: hook}}]}}`)
+	commit := w.hub.Commit("models/rival/tiny", "main", tiny)
+	w.mayRead("acme/tiny", w.commit)
+	w.mayNotRead(403, "rival/tiny", commit)
+	w.head(resolve+"main/page.html").is(403, "X-Linked-Etag", "")
+	w.get(resolve + "COMMIT/page.html").is(403)
+	w.get(weights).is(200, "X-Seen", "hook", "X-Repo-Commit", w.commit)
+}

@@ -1,0 +1,121 @@
+package hub
+
+import (
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+
+	"rookery/internal/testkit"
+	"rookery/internal/testkit/hubtest"
+)
+
+func TestErrorsHaveTheCodesOfTheHubAndAreCached(t *testing.T) {
+	w := start(t, open)
+	for name, access := range map[string]hubtest.Access{"models/acme/gated": hubtest.Gated, "models/acme/private": hubtest.Private} {
+		w.hub.Commit(name, "main", tiny)
+		w.hub.SetAccess(name, access)
+	}
+	missing := func() {
+		for _, target := range []string{resolve + "main/none", resolve + "COMMIT/none", api + "/tree/main/none"} {
+			fields := []string{"X-Error-Code", "EntryNotFound", "X-Repo-Commit", w.commit, "ETag", ""}
+			w.get(target, "Range", "bytes=5-9").is(404, fields...)
+			w.get(target, "If-None-Match", "*").is(404, fields...)
+			w.head(target).is(404, fields...)
+		}
+	}
+	missing()
+	w.asksHub(0, missing)
+	w.get(resolve+"none/config.json").is(404, "X-Error-Code", "RevisionNotFound", "X-Error-Message", "Invalid rev id: none")
+	w.get(resolve+strings.Repeat("a", 40)+"/config.json").is(404, "X-Error-Code", "RevisionNotFound", "X-Repo-Commit", "")
+	w.head("/hf/acme/gated/resolve/main/config.json").is(401, "X-Error-Code", "GatedRepo")
+	w.get("/hf/api/models/acme/private").is(401, "X-Error-Code", "RepoNotFound")
+	w.post("/hf/api/models/acme/none/paths-info/main", "paths=a").is(401, "X-Error-Code", "RepoNotFound")
+}
+
+func TestTheLastCommitIsServedWhileTheHubFails(t *testing.T) {
+	for name, fail := range map[string]func(w *world){
+		"429":             func(w *world) { w.answerAll(429, "RateLimit", `"api";r=0;t=55`) },
+		"500":             func(w *world) { w.answerAll(500, "X-Error-Message", "Internal error") },
+		"a firewall":      func(w *world) { w.answerAll(403) },
+		"a proxy's 404":   func(w *world) { w.answerAll(404) },
+		"a captive page":  func(w *world) { w.answerAll(200) },
+		"a revoked token": func(w *world) { w.answerAll(401, "X-Error-Message", "Invalid credentials in Authorization header") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := start(t, `{name: hf, huggingface: {endpoint: HUB, refresh: 1s, token: TOKEN, repos: "*"}}`)
+			w.get(api).is(200)
+			fail(w)
+			before := len(w.hub.Requests())
+			testkit.Until(t, "a failed request to the Hub", func() bool {
+				w.get(api).is(200, "X-Repo-Commit", w.commit)
+				return len(w.hub.Requests()) > before
+			})
+			w.get(api).is(200, "X-Repo-Commit", w.commit)
+
+			commit := w.hub.Commit("models/acme/tiny", "main", tiny)
+			w.hub.Intercept(nil)
+			testkit.Until(t, "the new commit", func() bool { return w.get(api).is(200).header.Get("X-Repo-Commit") == commit })
+		})
+	}
+}
+
+func TestTheLastCommitIsServedWhileTheHubHangs(t *testing.T) {
+	testkit.Slow(t)
+	w := start(t, `{name: hf, huggingface: {endpoint: HUB, refresh: 1s, timeout: 10m}}`)
+	w.get(api).is(200)
+	w.hub.Intercept(func(http.ResponseWriter, hubtest.Request) bool { <-t.Context().Done(); return true })
+	before := len(w.hub.Requests())
+	testkit.Until(t, "a request to the Hub", func() bool {
+		w.get(api).is(200, "X-Repo-Commit", w.commit)
+		return len(w.hub.Requests()) > before
+	})
+}
+
+func TestAColdReadGetsTheHubs429(t *testing.T) {
+	w := start(t, open)
+	w.answerAll(429, "RateLimit", `"resolvers";r=0;t=55`)
+	w.asksHub(1, func() { w.get(weights).is(429, "Retry-After", "55", "X-Error-Code", "") })
+}
+
+func TestOneFailureOfTheHubReachesNoClient(t *testing.T) {
+	w := start(t, open)
+	var seen sync.Map
+	w.answer(func(r hubtest.Request) bool {
+		_, again := seen.LoadOrStore(r.Target, true)
+		return !again && !strings.Contains(r.Target, "resolve-cache")
+	}, 500, "")
+	w.mayRead("acme/tiny", w.commit)
+}
+
+func TestARestartWithoutTheHub(t *testing.T) {
+	w := start(t, hasty)
+	w.hub.Alias("models/tiny", "models/acme/tiny")
+	read := func() {
+		w.head("/hf/tiny/resolve/main/config.json").is(307, "Location", resolve+"main/config.json")
+		w.head(resolve+"main/model.safetensors").is(307, "X-Repo-Commit", w.commit)
+		w.get(weights).is(200).has(tiny["model.safetensors"], 0, 3*mib+17)
+		w.head(resolve+"main/none").is(404, "X-Error-Code", "EntryNotFound")
+		w.get(api + "/tree/main").is(200)
+	}
+	read()
+	w.hub.Close()
+	testkit.Must(t, w.node.Close(t.Context()))
+	w.startNode()
+	testkit.Until(t, "a stale commit", func() bool {
+		read()
+		return strings.Contains(w.admin("GET", "/metrics", "").body, `outcome="stale"`)
+	})
+	w.get(resolve+"COMMIT/empty").is(502, "X-Error-Code", "")
+	testkit.Until(t, "a hint in the log", func() bool { return strings.Contains(w.log.String(), "check huggingface.endpoint") })
+}
+
+func TestAWrongTokenIsTheNodesFault(t *testing.T) {
+	w := start(t, `{name: hf, huggingface: {endpoint: HUB, token: hf_wrong, repos: "models/*"}}`)
+	w.get(api).is(502)
+	if log := w.log.String(); !strings.Contains(log, "correct huggingface.token") || strings.Contains(log, "hf_wrong") {
+		t.Errorf("the log: %s", log)
+	}
+	w.reload(withToken)
+	w.get(api).is(200)
+}

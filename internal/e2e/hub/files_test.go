@@ -1,0 +1,155 @@
+package hub
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"testing"
+
+	"rookery/internal/testkit"
+	"rookery/internal/testkit/hubtest"
+)
+
+const (
+	resolve = "/hf/acme/tiny/resolve/"
+	weights = resolve + "COMMIT/model.safetensors"
+)
+
+func escaped(path string) string { return strings.ReplaceAll(url.PathEscape(path), "%2F", "/") }
+
+func TestFilesHaveTheHubsBytesAndFieldsAndAreFetchedOnce(t *testing.T) {
+	w := start(t, open)
+	readAll := func() {
+		for path, f := range tiny {
+			size, etag := f.Open().Size(), `"`+f.ID()+`"`
+			redirect := w.head(resolve+"main/"+escaped(path)).is(307, "X-Repo-Commit", w.commit, "X-Linked-Etag", etag,
+				"X-Linked-Size", strconv.FormatInt(size, 10), "Cache-Control", "no-store")
+			to := redirect.header.Get("Location")
+			if got, _ := url.PathUnescape(to); got != resolve+w.commit+"/"+path {
+				t.Fatalf("%s leads to %s", path, to)
+			}
+			fields := []string{"X-Repo-Commit", w.commit, "ETag", etag, "Content-Length", strconv.FormatInt(size, 10), "X-Xet-Hash", "", "Link", ""}
+			w.head(to).is(200, fields...)
+			w.get(to).is(200, fields...).has(f, 0, size)
+			w.get(to, "If-None-Match", etag).is(304, "X-Repo-Commit", w.commit)
+		}
+	}
+	readAll()
+	w.asksHub(0, readAll)
+	if got, want := w.hub.CDNBytes(), int64(3*mib+17+1000); got != want {
+		t.Errorf("the CDN has sent %d bytes, want %d", got, want)
+	}
+	w.get(resolve+"COMMIT/page.html").is(200, "Content-Type", "text/plain; charset=utf-8")
+}
+
+func TestColdRanges(t *testing.T) {
+	w := start(t, open)
+	for i, f := range []hubtest.File{tiny["model.safetensors"], tiny["config.json"]} {
+		size := f.Open().Size()
+		for header, want := range map[string][2]int64{"bytes=8-99": {8, 100}, "bytes=-10": {size - 10, size}, "bytes=3000-": {3000, size}} {
+			target := resolve + w.hub.Commit("models/acme/tiny", fmt.Sprint(i), hubtest.Files{"f": f}) + "/f"
+			w.get(target, "Range", header).is(206, "Content-Range", fmt.Sprintf("bytes %d-%d/%d", want[0], want[1]-1, size)).has(f, want[0], want[1])
+			w.get(target).is(200).has(f, 0, size)
+		}
+	}
+	w.get(weights, "Range", "bytes=99999999-").is(416)
+	w.get(resolve+"COMMIT/empty", "Range", "bytes=0-").is(416)
+}
+
+func TestRoutesOfAllKindsOfRepositories(t *testing.T) {
+	w := start(t, `{name: hf, path_prefix: "/a b/mirror", huggingface: {endpoint: HUB}}`)
+	for name, route := range map[string]string{
+		"datasets/acme/rows": "datasets/acme/rows", "spaces/acme/app": "spaces/acme/app", "models/acme/resolve": "acme/resolve",
+		"datasets/squad": "datasets/squad", "models/gpt2": "gpt2",
+	} {
+		f := hubtest.Large(name, 100)
+		commit := w.hub.Commit(name, "refs/pr/1", hubtest.Files{"f": f})
+		for _, base := range []string{"/hf/", "/a%20b/mirror/"} {
+			to := base + route + "/resolve/" + commit + "/f?download=true"
+			w.get(base+route+"/resolve/refs%2Fpr%2F1/f?download=true").is(307, "Location", to)
+			w.get(to).is(200).has(f, 0, 100)
+			w.get(base+"api/"+name+"/tree/refs%2Fpr%2F1").is(200, "X-Repo-Commit", commit)
+		}
+	}
+}
+
+func TestADownloadStaysAtItsCommitWhileTheBranchMoves(t *testing.T) {
+	w := start(t, hasty)
+	first := w.head(resolve + "main/model.safetensors").is(307).header.Get("Location")
+	newer := hubtest.Large("newer", 3*mib+17)
+	commit := w.hub.Commit("models/acme/tiny", "main", hubtest.Files{"model.safetensors": newer})
+	testkit.Until(t, "the new commit", func() bool {
+		return w.head(resolve+"main/model.safetensors").is(307).header.Get("X-Repo-Commit") == commit
+	})
+	w.get(first).is(200).has(tiny["model.safetensors"], 0, 3*mib+17)
+	w.get(resolve+commit+"/model.safetensors").is(200).has(newer, 0, 3*mib+17)
+}
+
+func TestALocationServesManyRangesAndIsRenewedOnce(t *testing.T) {
+	w := start(t, open)
+	read := func(from int64) {
+		w.get(weights, "Range", fmt.Sprintf("bytes=%d-%d", from, from+9)).is(206).has(tiny["model.safetensors"], from, from+10)
+	}
+	read(3 * mib)
+	read(2 * mib)
+	if got := w.hub.Count(isForHub); got != 1 {
+		t.Errorf("%d requests to the Hub for two ranges, want 1", got)
+	}
+	w.hub.ExpireURLs()
+	read(mib)
+	read(0)
+	if got := w.hub.Count(isForHub); got != 2 {
+		t.Errorf("%d requests to the Hub after the URL has expired, want 2", got)
+	}
+}
+
+func TestWrongResponsesOfTheCDNReachNoClient(t *testing.T) {
+	w := start(t, `{name: hf, huggingface: {endpoint: HUB, retry: {max_attempts: 1}, circuit_breaker: {failure_threshold: 100}}}`)
+	const target = resolve + "COMMIT/sub/deep/%C3%BC%3F%23.bin"
+	for _, wrong := range []struct {
+		status int
+		body   string
+		fields []string
+	}{
+		{200, strings.Repeat("x", 999), nil},
+		{200, strings.Repeat("x", 5000), nil}, // in chunks, without a length
+		{200, strings.Repeat("x", 1000), []string{"Content-Encoding", "gzip"}},
+		{206, strings.Repeat("x", 1000), []string{"Content-Range", "bytes 0-999/2000"}},
+		{206, strings.Repeat("x", 999), []string{"Content-Range", "bytes 1-999/1000"}},
+		{403, "", nil},
+		{404, "", []string{"X-Error-Code", "EntryNotFound"}},
+	} {
+		w.answer(isForCDN, wrong.status, wrong.body, wrong.fields...)
+		w.get(target).is(502)
+	}
+	w.hub.Intercept(nil)
+	w.get(target).is(200).has(tiny["sub/deep/ü?#.bin"], 0, 1000)
+	if strings.Contains(w.log.String(), "Signature") {
+		t.Error("the log has a signed URL")
+	}
+}
+
+func TestAFileOfAnotherCommitIsRefused(t *testing.T) {
+	w := start(t, open)
+	w.answer(isForHub, 200, "other", "X-Repo-Commit", strings.Repeat("a", 40), "ETag", `"a"`, "Content-Length", "5")
+	w.get(weights).is(502)
+}
+
+func TestCompressionLeavesHeadsAndPagesAlone(t *testing.T) {
+	w := start(t, `{name: hf, huggingface: {endpoint: HUB}, compress: {enabled: true}}`)
+	files := hubtest.Files{}
+	for i := range 100 {
+		files[fmt.Sprint("file-", i)] = hubtest.File{Text: "x"}
+	}
+	w.hub.PageSize = 60
+	w.hub.Commit("models/acme/many", "main", files)
+	gzip := []string{"Accept-Encoding", "gzip"}
+	w.get(resolve+"COMMIT/config.json", gzip...).is(200, "Content-Encoding", "gzip", "X-Repo-Commit", w.commit)
+	w.head(resolve+"COMMIT/config.json", gzip...).is(200, "Content-Length", "4013", "ETag", `"`+tiny["config.json"].ID()+`"`)
+	w.get(resolve+"COMMIT/missing.json", gzip...).is(http.StatusNotFound, "X-Error-Code", "EntryNotFound")
+	if w.get("/hf/api/models/acme/many/tree/main", gzip...).is(200).header.Get("Link") == "" {
+		t.Error("the first page has no link")
+	}
+}

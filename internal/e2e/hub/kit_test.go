@@ -1,0 +1,243 @@
+package hub
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"rookery/internal/config"
+	"rookery/internal/run"
+	"rookery/internal/testkit"
+	"rookery/internal/testkit/hubtest"
+	"rookery/internal/testkit/nodes/inproc"
+)
+
+func TestMain(m *testing.M) {
+	run.ServeIfWorker()
+	m.Run()
+}
+
+const (
+	secret = "0123456789abcdef0123456789abcdef"
+	mib    = 1 << 20
+
+	open      = `{name: hf, huggingface: {endpoint: HUB, refresh: 1h}}`
+	hasty     = `{name: hf, huggingface: {endpoint: HUB, refresh: 1s}}`
+	withToken = `{name: hf, huggingface: {endpoint: HUB, token: TOKEN, repos: ["models/acme/*"]}}`
+)
+
+// tiny are the files of models/acme/tiny.
+var tiny = hubtest.Files{
+	"config.json":       {Text: `{"layers": 2}` + strings.Repeat(" ", 4000)},
+	"model.safetensors": hubtest.Large("weights", 3*mib+17),
+	"empty":             {},
+	"sub/a b+c%20d.txt": {Text: "odd"},
+	"sub/deep/ü?#.bin":  hubtest.Large("odd", 1000),
+	"page.html":         {Text: "<html><script>alert(1)</script>"},
+}
+
+// world is a node and its Hub, which has the model acme/tiny.
+type world struct {
+	t       *testing.T
+	hub     *hubtest.Hub
+	commit  string // of acme/tiny
+	node    *run.Node
+	dir     string
+	buckets atomic.Value // the text that a reload reads
+	log     lockedBuffer
+}
+
+type lockedBuffer struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+func (b *lockedBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(p)
+}
+
+func (b *lockedBuffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.String()
+}
+
+// start starts a node with some buckets, in which HUB, TOKEN and SECRET are replaced.
+func start(t *testing.T, buckets string) *world {
+	t.Helper()
+	t.Parallel()
+	w := &world{t: t, hub: hubtest.Start(t), dir: t.TempDir()}
+	w.commit = w.hub.Commit("models/acme/tiny", "main", tiny)
+	w.buckets.Store(buckets)
+	w.startNode()
+	return w
+}
+
+func (w *world) startNode() {
+	w.t.Helper()
+	log := slog.New(slog.NewTextHandler(&w.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	w.node = inproc.Start(w.t, nil, run.Options{Load: w.load, Log: log, CheckBuckets: true})
+	inproc.AwaitReady(w.t, w.node)
+}
+
+func (w *world) load() (*config.Config, []config.Warning, error) {
+	buckets := strings.NewReplacer("HUB", w.hub.URL, "TOKEN", hubtest.Token, "SECRET", secret).Replace(w.buckets.Load().(string))
+	return inproc.Parse(fmt.Sprintf(`
+node: {name: rook, data_dir: %q}
+server: {address: 127.0.0.1, trusted_proxies: [127.0.0.1], drain: 0s}
+admin: {address: 127.0.0.1, token: %s}
+cache: {memory: 128MiB, disk: 1GiB, freshness: {default: 1h, ignore_origin: true}}
+buckets: [%s]`, filepath.Join(w.dir, "data"), secret, buckets), inproc.NoEnv)
+}
+
+func (w *world) reload(buckets string) {
+	w.t.Helper()
+	w.buckets.Store(buckets)
+	testkit.Must(w.t, w.node.Reload(w.t.Context()))
+}
+
+// reply is a response with its body.
+type reply struct {
+	t       *testing.T
+	request string
+	status  int
+	header  http.Header
+	body    string
+}
+
+var transport = &http.Transport{DisableCompression: true, DisableKeepAlives: true}
+
+// send sends a request, and follows no redirect. fields are pairs of names and values.
+func send(t *testing.T, method, url, body string, fields ...string) *reply {
+	t.Helper()
+	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
+	testkit.Must(t, err)
+	for i := 0; i < len(fields); i += 2 {
+		r.Header.Set(fields[i], fields[i+1])
+	}
+	res, err := transport.RoundTrip(r)
+	testkit.Must(t, err)
+	defer res.Body.Close()
+	text, err := io.ReadAll(res.Body)
+	testkit.Must(t, err)
+	return &reply{t, method + " " + url, res.StatusCode, res.Header, string(text)}
+}
+
+// do sends a request to the node. COMMIT in the target stands for that of acme/tiny.
+func (w *world) do(method, target, body string, fields ...string) *reply {
+	w.t.Helper()
+	return send(w.t, method, "http://"+w.node.PublicAddr().String()+strings.ReplaceAll(target, "COMMIT", w.commit), body, fields...)
+}
+
+func (w *world) get(target string, fields ...string) *reply {
+	w.t.Helper()
+	return w.do(http.MethodGet, target, "", fields...)
+}
+
+func (w *world) head(target string, fields ...string) *reply {
+	w.t.Helper()
+	return w.do(http.MethodHead, target, "", fields...)
+}
+
+func (w *world) post(target, form string, fields ...string) *reply {
+	w.t.Helper()
+	return w.do(http.MethodPost, target, form, append([]string{"Content-Type", "application/x-www-form-urlencoded"}, fields...)...)
+}
+
+// admin calls the admin API.
+func (w *world) admin(method, path, body string) *reply {
+	w.t.Helper()
+	return send(w.t, method, "http://"+w.node.AdminAddr().String()+path, body, "Authorization", "Bearer "+secret)
+}
+
+// is checks the status, and pairs of the names and values of fields.
+func (r *reply) is(status int, fields ...string) *reply {
+	r.t.Helper()
+	if r.status != status {
+		r.t.Fatalf("%s: status %d, want %d: %.300s", r.request, r.status, status, r.body)
+	}
+	for i := 0; i < len(fields); i += 2 {
+		if got := r.header.Get(fields[i]); got != fields[i+1] {
+			r.t.Errorf("%s: %s is %q, want %q", r.request, fields[i], got, fields[i+1])
+		}
+	}
+	return r
+}
+
+// has checks that the body is a range of a file.
+func (r *reply) has(f hubtest.File, from, to int64) {
+	r.t.Helper()
+	want := make([]byte, to-from)
+	if _, err := f.Open().ReadAt(want, from); len(want) > 0 && err != nil || r.body != string(want) {
+		r.t.Errorf("%s: %d other bytes than those from %d to %d (%v)", r.request, len(r.body), from, to, err)
+	}
+}
+
+// paths returns the paths in a list of entries.
+func (r *reply) paths() (all []string) {
+	r.t.Helper()
+	var entries []struct{ Path string }
+	testkit.Must(r.t, json.Unmarshal([]byte(r.body), &entries))
+	for _, e := range entries {
+		all = append(all, e.Path)
+	}
+	return all
+}
+
+// asksHub checks how many requests the Hub and the CDN get during a function.
+func (w *world) asksHub(want int, during func()) {
+	w.t.Helper()
+	before := len(w.hub.Requests())
+	during()
+	if got := w.hub.Requests()[before:]; len(got) != want {
+		w.t.Errorf("the Hub got %d requests, want %d: %.600v", len(got), want, got)
+	}
+}
+
+// answerAll makes the Hub and the CDN respond to all requests with a status, and with pairs of names and values.
+func (w *world) answerAll(status int, fields ...string) {
+	w.answer(func(hubtest.Request) bool { return true }, status, "", fields...)
+}
+
+// answer makes the Hub and the CDN give one response to some requests.
+func (w *world) answer(applies func(hubtest.Request) bool, status int, body string, fields ...string) {
+	header := http.Header{}
+	for i := 0; i < len(fields); i += 2 {
+		header.Set(fields[i], fields[i+1])
+	}
+	w.hub.Intercept(func(to http.ResponseWriter, r hubtest.Request) bool {
+		if !applies(r) || r.Target == "/" {
+			return false
+		}
+		maps.Copy(to.Header(), header)
+		to.WriteHeader(status)
+		fmt.Fprint(to, body)
+		return true
+	})
+}
+
+func isForCDN(r hubtest.Request) bool { return r.IsForCDN }
+func isForHub(r hubtest.Request) bool { return !r.IsForCDN }
+
+// bearer returns the Authorization of a client with a JWT.
+func bearer(t *testing.T, subject string) []string {
+	t.Helper()
+	claims := jwt.MapClaims{"sub": subject, "exp": time.Now().Add(time.Hour).Unix()}
+	token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(secret))
+	testkit.Must(t, err)
+	return []string{"Authorization", "Bearer " + token}
+}

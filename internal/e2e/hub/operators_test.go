@@ -1,0 +1,83 @@
+package hub
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"rookery/admin"
+	"rookery/internal/prewarm"
+	"rookery/internal/testkit"
+	"rookery/internal/testkit/hubtest"
+)
+
+// warm runs a task of prewarming to its end. keys are those of its request, besides the bucket.
+func (w *world) warm(keys string) prewarm.Task {
+	w.t.Helper()
+	var started admin.PrewarmStarted
+	testkit.Must(w.t, json.Unmarshal([]byte(w.admin("POST", "/admin/cache/prewarm", `{"bucket": "hf", `+keys+`}`).is(202).body), &started))
+	task := started.Task
+	testkit.Until(w.t, "the end of the task", func() bool {
+		testkit.Must(w.t, json.Unmarshal([]byte(w.admin("GET", "/admin/cache/prewarm/"+task.ID, "").is(200).body), &task))
+		return task.State.Ended()
+	})
+	return task
+}
+
+func TestPrewarmingARepository(t *testing.T) {
+	w := start(t, open)
+	w.hub.PageSize = 3
+	// the branch, the description, three pages and six files
+	if task := w.warm(`"prefix": "models/acme/tiny/"`); task.State != prewarm.Complete || task.Failed != 0 || task.Listed.Objects != 11 {
+		t.Fatalf("%+v", task)
+	}
+	w.asksHub(0, func() {
+		w.get(api + "/revision/main").is(200)
+		w.get(api + "/tree/COMMIT?recursive=True&expand=False").is(200)
+		for path, f := range tiny {
+			w.get(resolve+"COMMIT/"+escaped(path)).is(200).has(f, 0, f.Open().Size())
+		}
+	})
+	commit := w.hub.Commit("models/acme/tiny", "refs/pr/1", hubtest.Files{"a": {Text: "a"}, "b": {Text: "b"}})
+	for prefix, want := range map[string]int64{"refs/refs/pr/1": 5, "refs/" + commit: 4, "files/" + commit + "/b": 3} {
+		if task := w.warm(`"prefix": "models/acme/tiny/` + prefix + `"`); task.Failed != 0 || int64(task.Listed.Objects) != want {
+			t.Errorf("%s: %+v", prefix, task)
+		}
+	}
+}
+
+func TestPrewarmingReportsRefusals(t *testing.T) {
+	w := start(t, open)
+	w.hub.SetAccess("models/acme/tiny", hubtest.Gated)
+	if task := w.warm(`"prefix": "models/acme/tiny"`); int(task.Failed) != len(tiny) {
+		t.Errorf("a gated repository: %+v", task)
+	}
+	for prefix, reason := range map[string]string{"models/acme/none/": "RepoNotFound", "models/acme/": "one repository", "m": "one repository"} {
+		if task := w.warm(`"prefix": "` + prefix + `"`); task.State != prewarm.Failed || !strings.Contains(task.Reason, reason) {
+			t.Errorf("%s: %+v", prefix, task)
+		}
+	}
+}
+
+func TestAPurgeOfARepositoryEndsWhatTheHubHasWithdrawn(t *testing.T) {
+	w := start(t, open)
+	w.mayRead("acme/tiny", w.commit)
+	w.hub.SetAccess("models/acme/tiny", hubtest.Private)
+	w.mayRead("acme/tiny", w.commit)
+	w.admin("POST", "/admin/cache/purge", `{"bucket": "hf", "prefix": "models/acme/tiny/", "wait": "1m"}`).is(200)
+	for _, got := range w.readRepo("acme/tiny", w.commit) {
+		got.is(401, "X-Error-Code", "RepoNotFound")
+	}
+}
+
+func TestAMirrorHasMetricsAndSavesNoMoney(t *testing.T) {
+	w := start(t, open)
+	w.get(weights).is(200)
+	w.get(weights).is(200, "X-Cache", "HIT")
+	testkit.Until(t, "a hit in the metrics", func() bool {
+		return strings.Contains(w.admin("GET", "/metrics", "").body, `outcome="hit",code="2xx"} 1`)
+	})
+	if got := w.admin("GET", "/admin/savings", "").is(200).body; strings.Contains(got, `"hf"`) {
+		t.Errorf("the savings have the mirror: %s", got)
+	}
+}

@@ -1,0 +1,126 @@
+package hub
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+
+	"rookery/internal/object"
+	"rookery/internal/object/hubname"
+)
+
+// maxDocumentBytes limits a JSON document of the Hub. The description of a repository lists all its files.
+const maxDocumentBytes = 16 << 20
+
+// document reads a document about a commit.
+func (c *call) document(ctx context.Context) (*entity, error) {
+	text, header, err := c.readJSON(ctx, c.name.Query)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.checkDocument(text); err != nil {
+		return nil, err
+	}
+	next := object.Field{Name: hubname.NextField}
+	if next.Value, err = c.nextPage(header); err != nil {
+		return nil, err
+	}
+	return inMemory(withoutXet(text), "application/json; charset=utf-8", atCommit, next), nil
+}
+
+func (c *call) checkDocument(text []byte) error {
+	if c.name.Subject != hubname.Info {
+		if !json.Valid(text) || !bytes.HasPrefix(bytes.TrimSpace(text), []byte("[")) {
+			return broken("no list of entries")
+		}
+		return nil
+	}
+	commit, err := c.commitIn(text)
+	if commit != "" && commit != c.name.Revision {
+		return broken("the description of another commit")
+	}
+	return err
+}
+
+// readJSON sends the call's request to the API, and reads the whole response.
+func (c *call) readJSON(ctx context.Context, query string) ([]byte, http.Header, error) {
+	method, target, form := http.MethodGet, strings.TrimSuffix(c.route()+"?"+query, "?"), ""
+	if c.name.Subject == hubname.PathsInfo {
+		method, target, form = http.MethodPost, c.route(), query
+	}
+	r, err := newRequest(ctx, method, target, form)
+	if err != nil {
+		return nil, nil, err
+	}
+	res, err := c.follow(r, nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer res.Body.Close()
+	if res.StatusCode != http.StatusOK {
+		return nil, nil, c.hub.errorOf(res)
+	}
+	text, err := io.ReadAll(io.LimitReader(res.Body, maxDocumentBytes+1))
+	switch {
+	case err != nil:
+		return nil, nil, fmt.Errorf("read a document of the Hub: %w", err)
+	case len(text) > maxDocumentBytes: // a refusal is neither tried again, nor a failure of the Hub
+		return nil, nil, &hubname.Refusal{
+			Status: http.StatusUnprocessableEntity, Message: "The Hub's document is larger than the mirror's 16 MiB.",
+		}
+	}
+	return text, res.Header, nil
+}
+
+var nextLink = regexp.MustCompile(`<([^>]*)>\s*;\s*rel="?next\b`)
+
+// nextPage returns the query of a tree's next page; "" for none.
+func (c *call) nextPage(h http.Header) (string, error) {
+	found := nextLink.FindStringSubmatch(strings.Join(h.Values("Link"), ", "))
+	if found == nil || c.name.Subject != hubname.Tree {
+		return "", nil
+	}
+	next := c.name
+	link, err := url.Parse(found[1])
+	if err != nil || link.Query().Get("cursor") == "" || next.SetQuery(link.RawQuery) != nil || next == c.name {
+		return "", broken("an invalid link to the next page") // without it, the tree would look complete
+	}
+	return next.Query, nil
+}
+
+// xetKey is the member of a file's entry with which clients would fetch it from the Hub's storage directly.
+const xetKey = "xetHash"
+
+// withoutXet removes xetKey from a valid document.
+func withoutXet(text []byte) []byte {
+	if !bytes.Contains(text, []byte(`"`+xetKey+`"`)) {
+		return text
+	}
+	var document any
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	_ = decoder.Decode(&document) // it is valid
+	removeXet(document)
+	text, _ = json.Marshal(document) // as is all that was decoded
+	return text
+}
+
+func removeXet(value any) {
+	switch value := value.(type) {
+	case []any:
+		for _, element := range value {
+			removeXet(element)
+		}
+	case map[string]any:
+		delete(value, xetKey)
+		for _, member := range value {
+			removeXet(member)
+		}
+	}
+}

@@ -1,0 +1,98 @@
+package hub
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/object/hubname"
+)
+
+// The lifetimes of objects, which replace the Hub's Cache-Control.
+const (
+	atCommit = "max-age=31536000, immutable, " + whileFailing
+	// whileFailing lets the cache serve a stale object for 30 days while the Hub fails.
+	whileFailing = "stale-if-error=2592000"
+	// ofRefusal is short, because a repository may be created or opened at any time.
+	ofRefusal = "max-age=10"
+)
+
+// untilRefresh returns the lifetime of an object that can change.
+func (h *Hub) untilRefresh() string {
+	return fmt.Sprintf("max-age=%d, %s", h.o.Refresh/time.Second, whileFailing)
+}
+
+// entity is an object as the Hub has it now.
+type entity struct {
+	header http.Header // with a strong ETag
+	size   int64
+	// open returns the bytes from..to, which are not empty. isWhole says that it returns all bytes instead.
+	open func(ctx context.Context, from, to int64) (body io.ReadCloser, isWhole bool, err error)
+}
+
+// inMemory returns an object whose ETag is the hash of its bytes and fields.
+func inMemory(body []byte, contentType, lifetime string, fields ...object.Field) *entity {
+	header, hash := http.Header{"Content-Type": {contentType}, "Cache-Control": {lifetime}}, sha256.New()
+	hash.Write(body)
+	for _, f := range fields {
+		if f.Value != "" {
+			header.Set(f.Name, f.Value)
+			fmt.Fprintf(hash, "\n%s: %s", f.Name, f.Value)
+		}
+	}
+	header.Set("ETag", fmt.Sprintf(`"%x"`, hash.Sum(nil)))
+	return &entity{header, int64(len(body)), func(_ context.Context, from, to int64) (io.ReadCloser, bool, error) {
+		return io.NopCloser(bytes.NewReader(body[from:to])), false, nil
+	}}
+}
+
+// entityOf returns the empty object that stands for a refusal.
+func (h *Hub) entityOf(r *hubname.Refusal) *entity {
+	lifetime := ofRefusal
+	switch {
+	case r.MovedTo != "":
+		lifetime = h.untilRefresh()
+	case r.Code == hubname.EntryNotFound: // a commit never gets another file
+		lifetime = atCommit
+	}
+	return inMemory(nil, "text/plain", lifetime, r.Fields()...)
+}
+
+// respond returns the response that S3 would give for the object. The conditions are compared here, because the CDN has
+// other ETags than the Hub.
+func (e *entity) respond(ctx context.Context, method string, f object.Fetch) (*http.Response, error) {
+	res := &http.Response{StatusCode: http.StatusOK, Header: e.header, ContentLength: e.size, Body: http.NoBody}
+	wanted := f.Range
+	if f.To != 0 {
+		wanted = object.Range{Kind: object.FromTo, First: f.From, Last: f.To - 1}
+	}
+	from, to, err := wanted.Resolve(e.size)
+	switch etag := e.header.Get("ETag"); {
+	case f.IfMatch != "" && f.IfMatch != etag:
+		res.StatusCode = http.StatusPreconditionFailed
+	case f.IfNoneMatch == etag:
+		res.StatusCode = http.StatusNotModified
+	case method == http.MethodHead, e.size == 0 && f.To == 0: // a reader of any range gets the fields of a refusal
+	case err != nil:
+		res.StatusCode = http.StatusRequestedRangeNotSatisfiable
+	default:
+		var isWhole bool
+		if res.Body, isWhole, err = e.open(ctx, from, to); err != nil {
+			return nil, err
+		}
+		if !isWhole && !f.IsWhole() {
+			res.StatusCode, res.ContentLength = http.StatusPartialContent, to-from
+			res.Header.Set("Content-Range", contentRange(from, to, e.size))
+		}
+	}
+	return res, nil
+}
+
+func contentRange(from, to, size int64) string {
+	return fmt.Sprintf("bytes %d-%d/%d", from, to-1, size)
+}

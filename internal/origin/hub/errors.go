@@ -1,0 +1,79 @@
+package hub
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/object/hubname"
+)
+
+const (
+	maxMessageBytes = 512
+	// warnEvery is how often a continuing refusal of the token is logged.
+	warnEvery = time.Minute
+)
+
+// errorOf returns the error for a response with an unexpected status. It is a *hubname.Refusal only if the Hub itself
+// has said what it refuses. A bare 403 or 404 may come from a proxy or a firewall, and must not replace the last commit
+// of a branch.
+func (h *Hub) errorOf(res *http.Response) error {
+	status, isOfHub := res.StatusCode, h.isHub(res.Request.URL)
+	code, message := printable(res.Header.Get("X-Error-Code")), printable(res.Header.Get("X-Error-Message"))
+	hasToken := res.Request.Header.Get("Authorization") != ""
+	switch {
+	case status == http.StatusTooManyRequests:
+		return &object.OriginError{
+			Status: status, Code: "SlowDown", Message: "The Hub limits the requests of this mirror.",
+			RetryAfter: retryAfter(res.Header),
+		}
+	case !isOfHub, status < http.StatusBadRequest, status >= http.StatusInternalServerError:
+	case status == http.StatusUnauthorized && hasToken && (code == "" || strings.HasPrefix(message, "Invalid cred")):
+		h.warnOfToken(message)
+		return &object.OriginError{Status: http.StatusBadGateway, Message: "The Hub refuses huggingface.token."}
+	case status == http.StatusUnauthorized: // the Hub does not tell anonymous clients whether a repository exists
+		return &hubname.Refusal{Status: status, Code: cmp.Or(code, hubname.RepoNotFound), Message: message}
+	case code != "" || message != "":
+		return &hubname.Refusal{Status: status, Code: code, Message: message}
+	}
+	return &object.OriginError{
+		Status: http.StatusBadGateway, Message: fmt.Sprintf("%s answers with %d.", res.Request.URL.Host, status),
+	}
+}
+
+// printable shortens a field's value, and drops the characters that are not printable ASCII.
+func printable(value string) string {
+	return strings.Map(func(c rune) rune {
+		if c < ' ' || c > '~' {
+			return -1
+		}
+		return c
+	}, value[:min(len(value), maxMessageBytes)])
+}
+
+// resetTime finds the seconds until the Hub's limit is reset, in a field such as RateLimit: "api";r=0;t=55.
+var resetTime = regexp.MustCompile(`;\s*t=(\d+)`)
+
+// retryAfter returns the seconds that a 429 asks to wait, up to an hour; 0 if it names none.
+func retryAfter(h http.Header) int {
+	text := h.Get("Retry-After")
+	if found := resetTime.FindStringSubmatch(h.Get("Ratelimit")); text == "" && found != nil {
+		text = found[1]
+	}
+	seconds, _ := strconv.Atoi(text) // 0 for a date
+	return min(max(seconds, 0), 3600)
+}
+
+// warnOfToken logs the refusal of the token. Nobody would see it otherwise, while stale commits are served.
+func (h *Hub) warnOfToken(message string) {
+	now, last := h.o.Now().UnixNano(), h.warned.Load()
+	if (last == 0 || now-last >= int64(warnEvery)) && h.warned.CompareAndSwap(last, now) {
+		h.o.Log.Error("the Hub refuses this node's token: nothing new can be read from it",
+			"message", strings.ReplaceAll(message, h.o.Token, "***"), "cure", "correct huggingface.token")
+	}
+}

@@ -1,0 +1,186 @@
+package hub
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"rookery/internal/lib/cache"
+	"rookery/internal/object"
+	"rookery/internal/object/hubname"
+)
+
+// locationTime is how long the URL of a file is used. The Hub signs those of its CDN for an hour. Without this, each
+// part of 8 MiB would cost a request to the Hub.
+const locationTime = 10 * time.Minute
+
+// fileVersion is the key of a location.
+type fileVersion struct{ name, etag string }
+
+// location says where the bytes of a file are. Immutable.
+type location struct {
+	url               string // a secret, if it is signed
+	etag, contentType string
+	size              int64
+	expires           time.Time
+}
+
+// file finds a file. Only a request for more bytes of a known version uses a remembered location, so after a purge the
+// Hub decides again.
+func (c *call) file(ctx context.Context) (*entity, error) {
+	var at *location
+	var err error
+	if c.fetch.IfMatch != "" {
+		at, err = c.remembered(ctx, c.fetch.IfMatch, c.hub.o.Now())
+	} else if at, err = c.locate(ctx); err == nil {
+		c.hub.locations.Add(fileVersion{c.fetch.Key.Name, at.etag}, at.entry())
+	}
+	if err != nil {
+		return nil, err
+	}
+	header := http.Header{"Etag": {at.etag}, "Content-Type": {at.contentType}, "Cache-Control": {atCommit}}
+	return &entity{header, at.size, func(ctx context.Context, from, to int64) (io.ReadCloser, bool, error) {
+		return c.open(ctx, at, from, to)
+	}}, nil
+}
+
+func (at *location) entry() cache.Entry[*location] {
+	return cache.Entry[*location]{Value: at, Until: at.expires}
+}
+
+// remembered returns a location that lasts beyond a time. The parts of a file share one request for it.
+func (c *call) remembered(ctx context.Context, etag string, beyond time.Time) (*location, error) {
+	load := func(ctx context.Context) (cache.Entry[*location], error) {
+		ctx, cancel := context.WithTimeout(ctx, c.hub.o.Timeout)
+		defer cancel()
+		at, err := c.locate(ctx)
+		if err != nil {
+			return cache.Entry[*location]{}, err
+		}
+		return at.entry(), nil
+	}
+	return c.hub.locations.Load(ctx, fileVersion{c.fetch.Key.Name, etag}, beyond, load)
+}
+
+// locate asks the Hub for a file with a HEAD. A large file gives a redirect to the CDN, whose own Content-Length is not
+// the file's.
+func (c *call) locate(ctx context.Context) (*location, error) {
+	r, err := newRequest(ctx, http.MethodHead, c.route(), "")
+	if err != nil {
+		return nil, err
+	}
+	var etag, commit string // of the first response that has them
+	isLinked := func(res *http.Response) bool {
+		etag, commit = cmp.Or(etag, res.Header.Get("X-Linked-Etag")), cmp.Or(commit, res.Header.Get("X-Repo-Commit"))
+		return etag != "" && res.Header.Get("X-Linked-Size") != ""
+	}
+	res, err := c.follow(r, isLinked)
+	if err != nil {
+		return nil, err
+	}
+	defer res.Body.Close()
+	if res.StatusCode != http.StatusOK && !isRedirect(res.StatusCode) {
+		return nil, c.hub.errorOf(res)
+	}
+	isLinked(res)
+	at := locationOf(res)
+	at.etag, at.expires = strongETag(cmp.Or(etag, res.Header.Get("ETag"))), c.hub.o.Now().Add(locationTime)
+	switch {
+	case hubname.IsCommit(commit) && commit != c.name.Revision:
+		return nil, broken("a file of another commit")
+	case !object.StrongETag(at.etag) || at.size < 0:
+		return nil, broken("a file without its ETag or its size")
+	}
+	return at, nil
+}
+
+// locationOf reads a 200, or a redirect with X-Linked-Size. The size is -1 if the response does not show it.
+func locationOf(res *http.Response) *location {
+	at := &location{url: res.Request.URL.String(), size: res.ContentLength, contentType: "application/octet-stream"}
+	if to, err := res.Location(); err == nil && isRedirect(res.StatusCode) {
+		at.url = to.String()
+		if at.size, err = strconv.ParseInt(res.Header.Get("X-Linked-Size"), 10, 64); err != nil {
+			at.size = -1
+		}
+		return at
+	}
+	if isEncoded(res) {
+		at.size = -1
+	}
+	// Anybody can put a web page into a repository, and a browser would run its scripts with the node's cookies.
+	if text := res.Header.Get("Content-Type"); strings.HasPrefix(text, "text/") || strings.Contains(text, "json") {
+		at.contentType = "text/plain; charset=utf-8"
+	}
+	return at
+}
+
+func isEncoded(res *http.Response) bool {
+	encoding := res.Header.Get("Content-Encoding")
+	return encoding != "" && encoding != "identity"
+}
+
+// strongETag returns an ETag with quotes and without W/. Clients name their local files by it.
+func strongETag(etag string) string {
+	return `"` + strings.Trim(strings.TrimPrefix(etag, "W/"), `"`) + `"`
+}
+
+// open gets some bytes of a file. If the location's signature has expired, it asks the Hub once for a new one.
+func (c *call) open(ctx context.Context, at *location, from, to int64) (io.ReadCloser, bool, error) {
+	res, err := c.getRange(ctx, at, from, to)
+	if err == nil && isExpired(res.StatusCode) {
+		drop(res)
+		var renewed *location
+		if renewed, err = c.remembered(ctx, at.etag, at.expires); err != nil {
+			return nil, false, err
+		}
+		if renewed.etag != at.etag || renewed.size != at.size {
+			return nil, false, broken("two versions of a file of one commit")
+		}
+		res, err = c.getRange(ctx, renewed, from, to)
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	if err := c.checkBytes(res, at, contentRange(from, to, at.size)); err != nil {
+		res.Body.Close()
+		return nil, false, err
+	}
+	return res.Body, res.StatusCode == http.StatusOK, nil
+}
+
+func isExpired(status int) bool {
+	return status == http.StatusUnauthorized || status == http.StatusForbidden || status == http.StatusGone
+}
+
+// getRange always sends a Range: the CDN refuses very large files without one.
+func (c *call) getRange(ctx context.Context, at *location, from, to int64) (*http.Response, error) {
+	r, err := newRequest(ctx, http.MethodGet, at.url, "")
+	if err != nil {
+		return nil, err
+	}
+	r.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", from, to-1))
+	return c.follow(r, nil)
+}
+
+// checkBytes returns an error unless a response has the requested range, or all, of a file of the location's size.
+func (c *call) checkBytes(res *http.Response, at *location, wanted string) error {
+	etag := cmp.Or(res.Header.Get("X-Linked-Etag"), res.Header.Get("ETag"))
+	var fits bool
+	switch res.StatusCode {
+	case http.StatusOK:
+		fits = res.ContentLength == at.size || res.ContentLength < 0 && strongETag(etag) == at.etag
+	case http.StatusPartialContent:
+		fits = res.Header.Get("Content-Range") == wanted
+	default:
+		return c.hub.errorOf(res)
+	}
+	if !fits || isEncoded(res) {
+		return broken("other bytes than %s", wanted)
+	}
+	return nil
+}

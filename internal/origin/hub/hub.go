@@ -1,0 +1,115 @@
+// Package hub reads the objects of a mirror from the Hugging Face Hub. It is a dialect of s3client, so the breaker, the
+// limits, the retries and the metrics of S3 apply. Package hubname has the objects' names.
+//
+// The package owns the node's token. A request has it only if it goes to the endpoint, and is about the repository of
+// the object, which must be one of Options.Repos. A redirect to another repository is not followed: it becomes a
+// hubname.Refusal, so that the client asks for the new name, and the rules for that name apply.
+//
+// The Hub's behaviour is taken from the sources of its clients and from public reports.
+package hub
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"sync/atomic"
+	"time"
+
+	"rookery/internal/lib/cache"
+	"rookery/internal/object"
+	"rookery/internal/object/hubname"
+	"rookery/internal/origin/s3client"
+)
+
+// Options select the Hub, and what is read from it.
+type Options struct {
+	Endpoint string   // a URL without a last slash
+	Token    string   // "" for none
+	Repos    []string // as for hubname.Repo.IsIn
+	// Refresh is how long the commit of a branch is fresh.
+	Refresh time.Duration
+	// Timeout limits the search for a file's location, which several requests may share.
+	Timeout time.Duration
+	// AllowLinkLocal is as in s3client.Options.
+	AllowLinkLocal bool
+	Log            *slog.Logger
+	Now            func() time.Time
+}
+
+// remembered bounds the locations of files, and the branches that rest.
+const remembered = 4096
+
+// Hub implements s3client.Dialect. It is safe for concurrent use, and needs no closing.
+type Hub struct {
+	o         Options
+	endpoint  *url.URL
+	locations *cache.Loading[fileVersion, *location]
+	resting   *cache.Loading[string, int] // the status with which a branch's last request has just failed
+	warned    atomic.Int64                // when the refusal of the token was last logged
+}
+
+// New sends nothing.
+func New(o Options) (*Hub, error) {
+	endpoint, err := url.Parse(o.Endpoint)
+	if err != nil {
+		return nil, fmt.Errorf("the Hub's endpoint: %w", err)
+	}
+	return &Hub{
+		o: o, endpoint: endpoint, locations: cache.NewLoading[fileVersion, *location](remembered),
+		resting: cache.NewLoading[string, int](remembered),
+	}, nil
+}
+
+// Section implements s3client.Dialect.
+func (*Hub) Section() string { return "huggingface" }
+
+// Probe implements s3client.Dialect. It has no token, and does not count against the Hub's limit for its API.
+func (h *Hub) Probe(ctx context.Context, via s3client.Transport) (*http.Response, error) {
+	r, err := newRequest(ctx, http.MethodHead, h.o.Endpoint+"/", "")
+	if err != nil {
+		return nil, err
+	}
+	return via.Do(r)
+}
+
+// Send implements s3client.Dialect.
+func (h *Hub) Send(ctx context.Context, via s3client.Transport, method string, f object.Fetch) (*http.Response, error) {
+	name, ok := hubname.Parse(f.Key.Name)
+	if !ok || !name.Repo.IsIn(h.o.Repos) || f.Key.Version != "" || f.Key.Part != 0 {
+		return nil, &object.OriginError{
+			Status: http.StatusNotFound, Code: "NoSuchKey", Message: "The mirror has no object with such a name.",
+		}
+	}
+	c := &call{hub: h, via: via, name: name, fetch: f}
+	found, err := c.find(ctx)
+	var res *http.Response
+	if err == nil {
+		res, err = found.respond(ctx, method, f)
+	}
+	if refusal, ok := errors.AsType[*hubname.Refusal](err); ok {
+		return h.entityOf(refusal).respond(ctx, method, f)
+	}
+	return res, err
+}
+
+// call is one HEAD or GET of an object.
+type call struct {
+	hub   *Hub
+	via   s3client.Transport
+	name  hubname.Name
+	fetch object.Fetch
+}
+
+// find returns the object. The error may be a *hubname.Refusal.
+func (c *call) find(ctx context.Context) (*entity, error) {
+	switch c.name.Subject {
+	case hubname.File:
+		return c.file(ctx)
+	case hubname.Ref:
+		return c.ref(ctx)
+	}
+	return c.document(ctx)
+}

@@ -1,0 +1,138 @@
+package hub
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"mime"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"rookery/internal/object"
+	"rookery/internal/object/hubname"
+	"rookery/internal/serve"
+)
+
+// The limits of paths-info.
+const (
+	maxFormBytes = 128 << 10
+	// maxPaths applies if the paths do not fit into one object's name, and each needs a request to the Hub.
+	maxPaths = 100
+	// maxAnswerBytes bounds the memory of a request. An entry has less than 2 KiB.
+	maxAnswerBytes = 1 << 20
+)
+
+// pathsInfo answers a POST with the entries of some paths.
+func (q *request) pathsInfo(ctx context.Context, in *inner) error {
+	form, err := readForm(q.x)
+	if err != nil {
+		return err
+	}
+	if err := badRoute(q.sent.SetParameters(form)); err != nil {
+		return err
+	}
+	if err := q.resolve(ctx, in); err != nil {
+		return err
+	}
+	names, err := split(q.atCommit())
+	if err != nil {
+		return err
+	}
+	var lists []string
+	room := maxAnswerBytes
+	for _, name := range names {
+		list := boundedBuffer{room: room}
+		if _, err := in.read(ctx, name, &list); list.room < 0 {
+			return badRequest(http.StatusBadRequest, "the answer would be larger than 1 MiB: ask for fewer paths")
+		} else if err != nil {
+			return err
+		}
+		room = list.room
+		if entries := elementsOf(list.text); entries != "" {
+			lists = append(lists, entries)
+		}
+	}
+	answer := "[" + strings.Join(lists, ",") + "]"
+	q.x.Respond(http.StatusOK, answer, object.Field{Name: "Content-Type", Value: "application/json; charset=utf-8"},
+		object.Field{Name: "Content-Length", Value: strconv.Itoa(len(answer))},
+		object.Field{Name: commitField, Value: q.commit}, noStore)
+	return nil
+}
+
+// elementsOf returns the text between the brackets of a valid JSON array.
+func elementsOf(array []byte) string {
+	array = bytes.TrimPrefix(bytes.TrimSpace(array), []byte("["))
+	return string(bytes.TrimSpace(bytes.TrimSuffix(array, []byte("]"))))
+}
+
+// split returns the name itself if it is short enough, and otherwise one for each of its paths.
+func split(name hubname.Name) ([]hubname.Name, error) {
+	if len(name.String()) <= object.MaxNameBytes {
+		return []hubname.Name{name}, nil
+	}
+	form, _ := url.ParseQuery(name.Query) // SetParameters has encoded it
+	paths := form["paths"]
+	if len(paths) > maxPaths {
+		return nil, badRequest(http.StatusBadRequest, fmt.Sprintf("paths-info takes at most %d paths", maxPaths))
+	}
+	names := make([]hubname.Name, len(paths))
+	for i, path := range paths {
+		form.Set("paths", path)
+		names[i], names[i].Query = name, form.Encode()
+	}
+	return names, nil
+}
+
+// readForm reads the parameters in the request's body: a form from Python, or JSON from JavaScript.
+func readForm(x *serve.Exchange) (url.Values, error) {
+	r := &x.Request
+	var body []byte
+	var err error
+	if r.BodyBytes != 0 && r.BodyBytes <= maxFormBytes {
+		body, err = io.ReadAll(io.LimitReader(r.Body, maxFormBytes+1))
+	}
+	switch {
+	case r.BodyBytes > maxFormBytes || len(body) > maxFormBytes:
+		return nil, badRequest(http.StatusRequestEntityTooLarge, "the body of paths-info has at most 128 KiB")
+	case err != nil:
+		return nil, badRequest(http.StatusBadRequest, "the body is incomplete")
+	}
+	x.KeepAlive = true
+	var form url.Values
+	if mediaType, _, _ := mime.ParseMediaType(r.First("Content-Type")); mediaType == "application/json" {
+		form, err = formOfJSON(body)
+	} else {
+		form, err = url.ParseQuery(string(body))
+	}
+	if err != nil {
+		return nil, badRequest(http.StatusBadRequest, "the body is neither a form nor JSON with paths and expand")
+	}
+	return form, nil
+}
+
+func formOfJSON(body []byte) (url.Values, error) {
+	var given struct {
+		Paths  []string
+		Expand bool
+	}
+	err := json.Unmarshal(bytes.TrimPrefix(body, []byte("\ufeff")), &given)
+	return url.Values{"paths": given.Paths, "expand": {strconv.FormatBool(given.Expand)}}, err
+}
+
+// boundedBuffer fails once its room is below zero.
+type boundedBuffer struct {
+	text []byte
+	room int
+}
+
+func (b *boundedBuffer) Write(p []byte) (int, error) {
+	if b.room -= len(p); b.room < 0 {
+		return 0, io.ErrShortWrite
+	}
+	b.text = append(b.text, p...)
+	return len(p), nil
+}
