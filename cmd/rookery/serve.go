@@ -46,6 +46,8 @@ func (serveCmd) Help() string {
 		"it serves that bucket on loopback, with a cache in your cache folder, and prints\n" +
 		"what to try next. " +
 		"Credentials and region are those of AWS's tools; without any, it reads the bucket as a public one.\n\n" +
+		"With hf:// it is a mirror of Hugging Face in the same way. " +
+		"hf://OWNER/ or hf://OWNER/NAME limits it to those\nrepositories, which it then reads with $HF_TOKEN.\n\n" +
 		"With --config, SIGHUP makes it take its configuration anew, as does a change of the file: " +
 		"entirely, or not at all.\n" +
 		"SIGINT, SIGTERM and SIGQUIT end it: " +
@@ -54,6 +56,7 @@ func (serveCmd) Help() string {
 		"A second signal ends it at once.\n\n" +
 		"Example:\n\n\trookery serve s3://acme-products\n" +
 		"\trookery serve s3://photos/2024/ --endpoint http://127.0.0.1:9000 --port 8081\n" +
+		"\trookery serve hf://\n" +
 		"\trookery serve --config /etc/rookery/rookery.yaml\n"
 }
 

@@ -17,21 +17,26 @@ import (
 
 // bucketFlags are the arguments with which serve needs no file.
 type bucketFlags struct {
-	Bucket    *s3URL  `arg:"" optional:"" help:"Instead of --config: s3://BUCKET or s3://BUCKET/FOLDER, to serve it to this machine alone."`
-	Endpoint  *string `aliases:"endpoint-url" help:"With a bucket: the URL of an S3 other than AWS. Also $$AWS_ENDPOINT_URL." placeholder:"URL"`
-	Region    string  `help:"With a bucket: its region. Also $$AWS_REGION, or that of the profile." placeholder:"NAME"`
-	Anonymous bool    `aliases:"no-sign-request" help:"With a bucket: read it without credentials, because it is public."`
-	Port      *int    `help:"With a bucket: the port for clients; the first free one from 8080 if not given. With 0, any free one." placeholder:"N"`
+	Bucket    *bucketURL `arg:"" optional:"" help:"Instead of --config: s3://BUCKET, s3://BUCKET/FOLDER, or hf:// for Hugging Face, to serve it to this machine alone."`
+	Endpoint  *string    `aliases:"endpoint-url" help:"With a bucket: the URL of an S3 other than AWS, or of another Hub. Also $$AWS_ENDPOINT_URL or $$HF_ENDPOINT." placeholder:"URL"`
+	Region    string     `help:"With a bucket: its region. Also $$AWS_REGION, or that of the profile." placeholder:"NAME"`
+	Anonymous bool       `aliases:"no-sign-request" help:"With a bucket: read it without credentials, because it is public."`
+	Port      *int       `help:"With a bucket: the port for clients; the first free one from 8080 if not given. With 0, any free one." placeholder:"N"`
 }
 
-// s3URL is a bucket at S3, or a folder in it.
-type s3URL struct {
+// bucketURL is a bucket at S3, a folder in it, or repositories at Hugging Face.
+type bucketURL struct {
 	name   string
 	prefix string // "", or a text that ends with a slash
+	isHub  bool
+	repos  string // a pattern for huggingface.repos; "" for all
 }
 
 // UnmarshalText parses s3://BUCKET/FOLDER. As in AWS's tools, the folder is not URL-encoded.
-func (u *s3URL) UnmarshalText(text []byte) error {
+func (u *bucketURL) UnmarshalText(text []byte) error {
+	if repos, ok := strings.CutPrefix(string(text), hubScheme); ok {
+		return u.parseHub(repos)
+	}
 	location, ok := strings.CutPrefix(string(text), "s3://")
 	u.name, u.prefix, _ = strings.Cut(location, "/")
 	switch {
@@ -46,7 +51,12 @@ func (u *s3URL) UnmarshalText(text []byte) error {
 }
 
 // String implements fmt.Stringer.
-func (u *s3URL) String() string { return "s3://" + u.name + "/" + u.prefix }
+func (u *bucketURL) String() string {
+	if u.isHub {
+		return hubScheme + u.repos
+	}
+	return "s3://" + u.name + "/" + u.prefix
+}
 
 // check refuses values with which no node would start.
 func (f *bucketFlags) check() error {
@@ -55,6 +65,8 @@ func (f *bucketFlags) check() error {
 		return fmt.Errorf("--port must be 0 to %d", maxPort)
 	case f.Endpoint != nil && *f.Endpoint == "": // often a shell variable that is not set, and would mean AWS
 		return errors.New("--endpoint must not be empty")
+	case f.Bucket.isHub && f.Region != "":
+		return errors.New("hf:// has no --region")
 	}
 	trial := f.node(&s3client.Ambient{Region: "us-east-1"})
 	trial.dir, trial.token, trial.port, trial.adminPort, trial.diskBytes = "trial", "trial", 1, 2, mostDiskBytes
@@ -73,20 +85,34 @@ func (f *bucketFlags) node(ambient *s3client.Ambient) *localNode {
 	return l
 }
 
-// serveBucket serves the bucket until ctx ends.
-func (c *serveCmd) serveBucket(ctx context.Context, p *process) error {
-	signal.Stop(p.hup) // there is no file to reload, and the node must not outlive its terminal
+// withEnvironment returns the settings of the flags, and of AWS's or Hugging Face's tools.
+func (f *bucketFlags) withEnvironment(ctx context.Context, getenv config.Getenv) (*localNode, error) {
+	if f.Bucket.isHub {
+		l := f.node(new(s3client.Ambient))
+		l.useHubVariables(getenv)
+		return l, nil
+	}
 	ambient, err := s3client.ReadAmbient(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	l := c.node(ambient)
+	l := f.node(ambient)
 	if !l.anonymous {
 		has, err := ambient.HasCredentials(ctx)
 		if err != nil {
-			return fmt.Errorf("get the credentials of AWS (a public bucket needs none: add --anonymous): %w", err)
+			return nil, fmt.Errorf("get the credentials of AWS (a public bucket needs none: add --anonymous): %w", err)
 		}
 		l.anonymous, l.lacksCredentials = !has, !has
+	}
+	return l, nil
+}
+
+// serveBucket serves the bucket until ctx ends.
+func (c *serveCmd) serveBucket(ctx context.Context, p *process) error {
+	signal.Stop(p.hup) // there is no file to reload, and the node must not outlive its terminal
+	l, err := c.withEnvironment(ctx, p.getenv)
+	if err != nil {
+		return err
 	}
 	lock, err := l.openDir(p.getenv)
 	if err != nil {
@@ -117,10 +143,11 @@ func (c *serveCmd) serveBucket(ctx context.Context, p *process) error {
 
 // localNode is a node that serves one bucket to this machine.
 type localNode struct {
-	bucket           *s3URL
+	bucket           *bucketURL
 	endpoint, region string
 	anonymous        bool
 	lacksCredentials bool // anonymous without the flag
+	hubToken         string
 
 	dir, token      string
 	diskBytes       int64
@@ -139,7 +166,10 @@ log: {level: warn}
 reload: {watch: false}
 buckets:
   - name: "${BUCKET}"
-    anonymous_lists: true
+`
+
+// localS3 has the bucket's keys for S3.
+const localS3 = `    anonymous_lists: true
     s3:
       bucket: "${BUCKET}"
       region: "${REGION}"
@@ -149,7 +179,8 @@ buckets:
 // argumentOfKey translates the keys in errors of the configuration.
 var argumentOfKey = strings.NewReplacer(
 	"buckets[0].name", "the bucket", "buckets[0].s3.prefix", "the folder",
-	"buckets[0].s3.endpoint", "--endpoint", "buckets[0].s3.region", "--region")
+	"buckets[0].s3.endpoint", "--endpoint", "buckets[0].s3.region", "--region",
+	"buckets[0].huggingface.endpoint", "--endpoint or HF_ENDPOINT", "buckets[0].huggingface.token", "HF_TOKEN")
 
 func (l *localNode) config() (*config.Config, error) {
 	values := map[string]string{
@@ -157,20 +188,30 @@ func (l *localNode) config() (*config.Config, error) {
 		"ADMIN_PORT": strconv.Itoa(l.adminPort), "TOKEN": l.token, "PROBES": "/",
 		"DISK": strconv.FormatInt(l.diskBytes, 10), "BUCKET": l.bucket.name, "PREFIX": l.bucket.prefix,
 		"REGION": l.region, "ENDPOINT": l.endpoint, "ANONYMOUS": strconv.FormatBool(l.anonymous),
+		"REPOS": l.bucket.repos, "HF_TOKEN": l.hubToken,
 	}
 	if l.bucket.name == "health" || l.bucket.name == "ready" { // the probes would hide its lists
 		values["PROBES"] = "/-/"
 	}
-	text := localConfig
+	text := localConfig + l.bucketKeys()
+	cfg, _, err := config.Parse("", []byte(text), func(name string) (string, bool) { return values[name], true })
+	if all, ok := errors.AsType[config.Errors](err); ok {
+		return nil, errors.New(argumentOfKey.Replace(all[0].Message))
+	}
+	return cfg, err
+}
+
+// bucketKeys returns the keys of the bucket in localConfig.
+func (l *localNode) bucketKeys() string {
+	if l.bucket.isHub {
+		return l.hubKeys()
+	}
+	text := localS3
 	if l.endpoint != "" {
 		text += "      endpoint: \"${ENDPOINT}\"\n"
 	}
 	if l.bucket.prefix != "" {
 		text += "      prefix: \"${PREFIX}\"\n"
 	}
-	cfg, _, err := config.Parse("", []byte(text), func(name string) (string, bool) { return values[name], true })
-	if all, ok := errors.AsType[config.Errors](err); ok {
-		return nil, errors.New(argumentOfKey.Replace(all[0].Message))
-	}
-	return cfg, err
+	return text
 }

@@ -186,14 +186,14 @@ func TestServeUsage(t *testing.T) {
 			t.Errorf("%s: %+v", args, r)
 		}
 	}
-	if err := (&bucketFlags{Bucket: &s3URL{name: "b"}, Endpoint: new("")}).check(); err == nil {
+	if err := (&bucketFlags{Bucket: &bucketURL{name: "b"}, Endpoint: new("")}).check(); err == nil {
 		t.Error("an empty endpoint is accepted")
 	}
 }
 
 func TestCacheTakesAQuarterOfTheDisk(t *testing.T) {
 	for free, want := range map[int64]int64{0: 512 << 20, 9 << 30: 2 << 30, 1 << 40: 10 << 30} {
-		if got := shareOf(free); got != want {
+		if got := shareOf(free, mostDiskBytes); got != want {
 			t.Errorf("%d bytes are free: %d, want %d", free, got, want)
 		}
 	}

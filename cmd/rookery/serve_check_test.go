@@ -52,7 +52,7 @@ func TestServeEndsOnlyIfASettingIsCertainlyWrong(t *testing.T) {
 			}
 			continue
 		}
-		l := &localNode{bucket: &s3URL{name: "shop"}, endpoint: s3.URL, region: "us-east-1"}
+		l := &localNode{bucket: &bucketURL{name: "shop"}, endpoint: s3.URL, region: "us-east-1"}
 		l.dir, l.token, l.port, l.adminPort, l.diskBytes = t.TempDir(), "t", 1, 2, mostDiskBytes
 		cfg, err := l.config()
 		testkit.Must(t, err)

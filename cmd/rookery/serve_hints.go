@@ -27,6 +27,10 @@ const (
 
 // printHints prints where the node serves, and commands to try.
 func (l *localNode) printHints(ctx context.Context, w io.Writer) {
+	if l.bucket.isHub {
+		l.printHubHints(w)
+		return
+	}
 	base := fmt.Sprintf("http://127.0.0.1:%d", l.port)
 	access := "with your AWS credentials"
 	switch {
@@ -37,24 +41,39 @@ func (l *localNode) printHints(ctx context.Context, w io.Writer) {
 	}
 	terminal.Fprintf(w, "Serving %s at %s/%s/\n", l.bucket, base, l.bucket.name)
 	terminal.Fprintf(w, "  from   %s (%s), %s\n", cmp.Or(l.endpoint, "AWS"), l.region, access)
-	terminal.Fprintf(w, "  to     every program and user of this machine, for reading only\n")
-	terminal.Fprintf(w, "  cache  up to %s in %s\n\n", size(l.diskBytes), l.dir)
+	l.printAudience(w)
 
 	var out strings.Builder
 	l.printReads(ctx, &out, base+"/"+l.bucket.name+"/")
 	terminal.Fprintf(&out, "Use it with S3 clients:\n  aws --endpoint-url %s --no-sign-request s3 ls s3://%s/\n",
 		base, l.bucket.name)
-	admin := fmt.Sprintf("http://127.0.0.1:%d", l.adminPort)
-	program, flags := shellWord(programName()), "--admin "+admin+" --token-file "+shellWord(l.tokenFile())
+	program, flags := shellWord(programName()), l.adminFlags()
 	terminal.Fprintf(&out,
 		"See what the cache holds, and what it has saved:\n  %[1]s status %[2]s\n  %[1]s savings %[2]s\n",
 		program, flags)
 	terminal.Fprintf(&out,
 		"Objects are cached for an hour unless S3 says otherwise. After a change at S3:\n  %s purge --bucket %s %s\n",
 		program, l.bucket.name, flags)
-	terminal.Fprintf(&out, "Open the page at %s/ and log in with the token:\n  cat %s\n",
-		admin, shellWord(l.tokenFile()))
-	fmt.Fprintf(w, "%s\nCtrl-C stops the node. The cache stays for the next start.\n", &out)
+	l.printEnd(w, &out)
+}
+
+func (l *localNode) printAudience(w io.Writer) {
+	terminal.Fprintf(w, "  to     every program and user of this machine, for reading only\n")
+	terminal.Fprintf(w, "  cache  up to %s in %s\n\n", size(l.diskBytes), l.dir)
+}
+
+func (l *localNode) adminURL() string { return fmt.Sprintf("http://127.0.0.1:%d", l.adminPort) }
+
+// adminFlags returns the flags with which other commands reach the node.
+func (l *localNode) adminFlags() string {
+	return "--admin " + l.adminURL() + " --token-file " + shellWord(l.tokenFile())
+}
+
+// printEnd writes the hints so far and the last ones, in one piece.
+func (l *localNode) printEnd(w io.Writer, hints *strings.Builder) {
+	terminal.Fprintf(hints, "Open the page at %s/ and log in with the token:\n  cat %s\n",
+		l.adminURL(), shellWord(l.tokenFile()))
+	fmt.Fprintf(w, "%s\nCtrl-C stops the node. The cache stays for the next start.\n", hints)
 }
 
 // printReads prints a command that reads an object of the bucket at folder, or why there is none.

@@ -49,12 +49,19 @@ func (l *localNode) openDir(getenv func(string) (string, bool)) (io.Closer, erro
 	}
 	l.token = rand.Text()
 	if err = os.WriteFile(l.tokenFile(), []byte(l.token+"\n"), 0o600); err == nil {
-		l.diskBytes, err = diskShare(l.dir)
+		l.diskBytes, err = diskShare(l.dir, l.mostDiskBytes())
 	}
 	if err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
 	return lock, nil
+}
+
+func (l *localNode) mostDiskBytes() int64 {
+	if l.bucket.isHub {
+		return mostHubDiskBytes
+	}
+	return mostDiskBytes
 }
 
 func (l *localNode) tokenFile() string { return filepath.Join(l.dir, "admin-token") }
@@ -87,7 +94,7 @@ func (l *localNode) lockDir() (*os.File, error) {
 
 // diskShare returns the size of a cache in dir. Files that are in dir count as free space, so that a
 // full cache does not shrink at each start.
-func diskShare(dir string) (int64, error) {
+func diskShare(dir string, most int64) (int64, error) {
 	var disk syscall.Statfs_t
 	if err := syscall.Statfs(dir, &disk); err != nil {
 		return 0, fmt.Errorf("find the free space of %s: %w", dir, err)
@@ -99,12 +106,12 @@ func diskShare(dir string) (int64, error) {
 		}
 		return err
 	})
-	return shareOf(free), err
+	return shareOf(free, most), err
 }
 
 // shareOf returns a quarter of the free space in steps of leastDiskBytes, within the bounds.
-func shareOf(free int64) int64 {
-	return min(max(free/4/leastDiskBytes, 1)*leastDiskBytes, mostDiskBytes)
+func shareOf(free, most int64) int64 {
+	return min(max(free/4/leastDiskBytes, 1)*leastDiskBytes, most)
 }
 
 // choosePorts returns free ports of loopback for clients and for the admin listener. requested is nil if

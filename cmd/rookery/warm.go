@@ -8,18 +8,21 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"rookery/admin"
 	"rookery/internal/cli/terminal"
 	"rookery/internal/config"
+	"rookery/internal/object/hubname"
 	"rookery/internal/prewarm"
 )
 
 type warmCmd struct {
 	nodeFlags
-	Bucket      *string        `help:"The bucket. Without --prefix, --keys or --manifest, all of its objects are read." placeholder:"NAME"`
+	Bucket      *string        `help:"The bucket. Without --prefix, --repo, --keys or --manifest, all of its objects are read." placeholder:"NAME"`
 	Prefix      *string        `help:"Read the objects whose names begin with this text." placeholder:"TEXT"`
+	Repo        *string        `help:"In a mirror of Hugging Face, read a repository: [datasets/]OWNER/NAME[@REVISION]." placeholder:"REPO"`
 	Keys        *string        `help:"Read the objects that this file names: a text with a key in each line, a .csv of S3 Batch Operations, a table with a column named key, or the manifest.json of an S3 Inventory. - is a text from standard input." placeholder:"FILE"`
 	Manifest    *string        `help:"The same with a file in S3: its name in the bucket, or s3://bucket/name." placeholder:"KEY"`
 	Rate        byteRate       `help:"The most that each node reads per second, such as 50MiB; 100MiB if not given." placeholder:"SIZE"`
@@ -38,6 +41,7 @@ func (warmCmd) Help() string {
 		"Example:\n\n\trookery warm --bucket products --prefix img/2024/ --rate 50MiB\n" +
 		"\trookery warm --bucket products --keys popular.txt\n" +
 		"\trookery warm --bucket products --manifest s3://lists/products/daily/2024-03-01T01-00Z/manifest.json\n" +
+		"\trookery warm --bucket hf --repo acme/tiny@main\n" +
 		"\trookery warm --cancel 5KXQ2M7V4JZ3T6YB\n"
 }
 
@@ -57,6 +61,9 @@ func (r *byteRate) UnmarshalText(text []byte) error {
 // Validate refuses flags that contradict each other, as a usage error. An empty value is invalid too: it
 // is often a shell variable that is not set.
 func (c *warmCmd) Validate() error {
+	if err := c.repoToPrefix(); err != nil {
+		return err
+	}
 	sources := given(c.Prefix, c.Keys, c.Manifest)
 	switch {
 	case slices.ContainsFunc([]*string{c.Bucket, c.Prefix, c.Keys, c.Manifest, c.Task, c.Cancel},
@@ -75,6 +82,27 @@ func (c *warmCmd) Validate() error {
 	limits := prewarm.DefaultLimits
 	c.setLimits(&limits)
 	return limits.Check()
+}
+
+// repoToPrefix replaces --repo by the prefix that stands for it.
+func (c *warmCmd) repoToPrefix() error {
+	if c.Repo == nil {
+		return nil
+	}
+	id, revision, hasRevision := strings.Cut(strings.TrimPrefix(*c.Repo, hubScheme), "@")
+	repo, ok := hubname.ParseRepo(id)
+	prefix := repo.Prefix()
+	if hasRevision {
+		prefix = hubname.Name{Repo: repo, Subject: hubname.Ref, Revision: revision}.String()
+	}
+	switch {
+	case !ok || hasRevision && revision == "":
+		return fmt.Errorf("--repo: want OWNER/NAME, datasets/OWNER/NAME or OWNER/NAME@REVISION, not %q", *c.Repo)
+	case c.Bucket == nil || given(c.Prefix, c.Keys, c.Manifest) > 0:
+		return errors.New("--repo goes with --bucket, and without --prefix, --keys and --manifest")
+	}
+	c.Prefix, c.Repo = &prefix, nil
+	return nil
 }
 
 // given returns how many of the flags are on the command line.
