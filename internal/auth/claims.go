@@ -12,13 +12,19 @@ import (
 const BadClaims = "claims"
 
 // Claims is the Rule for clients that send a token: its claims must meet all conditions.
-// Identities of other schemes pass.
+// Identities of the schemes without tokens pass. A scheme that is not listed here is refused, so that a new one
+// cannot open a bucket by mistake.
 type Claims []Condition
 
 // Allow refuses the request unless every condition is met. An unknown result is not enough.
 func (c Claims) Allow(_ context.Context, r *Request, who *Identity) error {
-	if who.Scheme != authn.SchemeJWT || All(c).allows(r, who) {
+	switch who.Scheme {
+	case "", authn.SchemeSigV4, authn.SchemeSignedURL, authn.SchemeCertificate, authn.SchemeS3:
 		return nil
+	case authn.SchemeJWT:
+		if All(c).allows(r, who) {
+			return nil
+		}
 	}
 	return &Denied{Reason: BadClaims}
 }
