@@ -35,6 +35,8 @@ type JWKS struct {
 	Refresh time.Duration
 	Keep    time.Duration // how long the last keys are used while fetching fails
 	CA      string        // PEM file of CAs for the server; "" for the system's
+	// TokenFile has a bearer token for the server; "" for none.
+	TokenFile string
 }
 
 // secretBytes are the least lengths of secrets (RFC 7518 §3.2).
@@ -92,6 +94,8 @@ func (j *JWKS) keys() keys {
 			"How long the last keys are used while no new ones can be fetched. Then tokens are refused"),
 		key("jwks_ca_path", text(&j.CA, filePath, "").as("", "the system's"), "/keys/ca.pem",
 			"PEM file of the CAs for the server's certificate"),
+		key("jwks_token_file", text(&j.TokenFile, filePath, ""), "/var/run/secrets/kubernetes.io/serviceaccount/token",
+			"A file with a bearer token for `jwks_url`, which Kubernetes requires. It is read for each fetch"),
 	}
 }
 

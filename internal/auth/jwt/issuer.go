@@ -79,6 +79,11 @@ func (i *issuer) prepareJWKS(o *Options) error {
 	if err != nil {
 		return fmt.Errorf("the URL of the issuer's keys: %w", err)
 	}
+	if i.JWKS.TokenFile != "" {
+		if _, err := readTokenFile(i.JWKS.TokenFile); err != nil {
+			return err
+		}
+	}
 	i.fetched = &fetched{
 		JWKS: *i.JWKS, issuer: i.Name, algorithms: i.Algorithms, client: client, now: o.Now,
 		log: o.Log, meter: newJWKSMeter(o.Metrics, i.Name, o.Bucket), wake: make(chan struct{}, 1),

@@ -253,7 +253,14 @@ func (f *fetched) get(ctx context.Context) ([]*key, error) {
 	if err != nil {
 		return nil, err
 	}
-	request.Header.Set("Accept", "application/json")
+	request.Header.Set("Accept", "application/json, application/jwk-set+json") // Kubernetes has only the second
+	if f.TokenFile != "" {
+		token, err := readTokenFile(f.TokenFile)
+		if err != nil {
+			return nil, err
+		}
+		request.Header.Set("Authorization", "Bearer "+token)
+	}
 	response, err := f.client.Do(request)
 	if err != nil {
 		return nil, err

@@ -22,6 +22,8 @@ type JWKS struct {
 	// Keep is how long the last set is used while fetches fail.
 	Keep  time.Duration
 	Roots *x509.CertPool // the CAs for the server's certificate; nil uses the system's
+	// TokenFile has a bearer token for the server; "" for none. Each fetch reads it, because such tokens are replaced.
+	TokenFile string
 	// AllowLinkLocal allows a server at a link-local address.
 	AllowLinkLocal bool
 

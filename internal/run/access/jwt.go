@@ -41,7 +41,10 @@ func issuerOf(c *config.Issuer, allowLinkLocal bool) (jwt.Issuer, error) {
 	if c.JWKS == nil {
 		return issuer, nil
 	}
-	issuer.JWKS = &jwt.JWKS{URL: c.JWKS.URL, Refresh: c.JWKS.Refresh, Keep: c.JWKS.Keep, AllowLinkLocal: allowLinkLocal}
+	issuer.JWKS = &jwt.JWKS{
+		URL: c.JWKS.URL, Refresh: c.JWKS.Refresh, Keep: c.JWKS.Keep, TokenFile: c.JWKS.TokenFile,
+		AllowLinkLocal: allowLinkLocal,
+	}
 	if c.JWKS.CA != "" {
 		var err error
 		if issuer.JWKS.Roots, err = readAuthorities(c.JWKS.CA); err != nil {
