@@ -78,22 +78,36 @@ func (s *signer) verify(r *authn.Request, q *signedRequest) (matches bool, err e
 func (s *signer) sign(r *authn.Request, q *signedRequest, pathAsSent bool) (
 	signature [2 * sha256.Size]byte, err error,
 ) {
-	s.text = appendLines(s.text[:0], r.Method)
-	if pathAsSent {
-		s.text = append(s.text, q.rawPath...)
-	} else {
-		s.text = appendPath(s.text, q.path)
-	}
-	if s.text, err = q.appendRequest(s.text, r.Header); err != nil {
+	request, err := hashRequest(r, q, pathAsSent)
+	if err != nil {
 		return signature, err
 	}
-	request := sha256.Sum256(s.text)
 	s.text = q.appendScope(appendLines(s.text[:0], algorithmSigV4, q.timestamp))
 	s.text = hex.AppendEncode(append(s.text, '\n'), request[:])
 	s.mac.Reset()
 	s.mac.Write(s.text)
 	hex.Encode(signature[:], s.mac.Sum(s.text[:0]))
 	return signature, nil
+}
+
+// requestTexts has the buffers for canonical requests. All keys share them, so that they stay in the processor's cache
+// when many keys are in use.
+var requestTexts = sync.Pool{New: func() any { return new([]byte) }}
+
+// hashRequest returns the hash of the canonical request.
+func hashRequest(r *authn.Request, q *signedRequest, pathAsSent bool) (sum [sha256.Size]byte, err error) {
+	buffer := requestTexts.Get().(*[]byte)
+	defer requestTexts.Put(buffer)
+	text := appendLines((*buffer)[:0], r.Method)
+	if pathAsSent {
+		text = append(text, q.rawPath...)
+	} else {
+		text = appendPath(text, q.path)
+	}
+	if *buffer, err = q.appendRequest(text, r.Header); err != nil {
+		return sum, err
+	}
+	return sha256.Sum256(*buffer), nil
 }
 
 func (q *signedRequest) appendScope(b []byte) []byte {
