@@ -29,6 +29,8 @@ const (
 // return no error, because signing with static keys cannot fail.
 type Signer struct {
 	AccessKey, Secret string
+	// Token is the token of a session; empty for a permanent key.
+	Token string
 	// Region is the region of the signature's scope. Empty means us-east-1.
 	Region string
 	// At is the time of signing. Zero means the time of each call.
@@ -104,7 +106,7 @@ func (s Signer) now() time.Time {
 }
 
 func (s Signer) keys() aws.Credentials {
-	return aws.Credentials{AccessKeyID: s.AccessKey, SecretAccessKey: s.Secret}
+	return aws.Credentials{AccessKeyID: s.AccessKey, SecretAccessKey: s.Secret, SessionToken: s.Token}
 }
 
 // sdk returns a signer with the rule of S3, which does not escape a path a second time.
