@@ -97,6 +97,9 @@ func (c *Certificates) identify(r *Request, who *Identity) (*Identity, error) {
 // bindingClaim has the hash of the certificate that a token is bound to (RFC 8705 §3.1).
 var bindingClaim = []string{"cnf", "x5t#S256"}
 
+// IsBound reports whether the client's token is valid only together with a certificate.
+func IsBound(who *Identity) bool { return isBound(who) }
+
 func isBound(who *Identity) bool { return authn.FindClaim(who.Claims, bindingClaim) != nil }
 
 // Unbound returns a condition that only tokens meet which are bound to no certificate.

@@ -11,14 +11,14 @@ import (
 // request.
 const BadClaims = "claims"
 
-// Claims is the Rule for clients that send a token: its claims must meet all conditions.
+// Claims is the Rule for clients with a token or a session: its claims must meet all conditions.
 // Identities of the schemes without tokens pass. A scheme that is not listed here is refused, so that a new one
 // cannot open a bucket by mistake.
 type Claims []Condition
 
 // Allow refuses the request unless every condition is met. An unknown result is not enough.
 func (c Claims) Allow(_ context.Context, r *Request, who *Identity) error {
-	switch who.Scheme {
+	switch who.SchemeOfRights() {
 	case "", authn.SchemeSigV4, authn.SchemeSignedURL, authn.SchemeCertificate, authn.SchemeS3:
 		return nil
 	case authn.SchemeJWT:
@@ -31,7 +31,7 @@ func (c Claims) Allow(_ context.Context, r *Request, who *Identity) error {
 
 // Meets reports whether a client has claims that meet all conditions. Without conditions, no client does.
 func Meets(conditions []Condition, r Request, who *Identity) bool {
-	hasClaims := who.Scheme == authn.SchemeJWT || who.Scheme == authn.SchemeCertificate
+	hasClaims := who.SchemeOfRights() == authn.SchemeJWT || who.Scheme == authn.SchemeCertificate
 	return hasClaims && len(conditions) > 0 && All(conditions).allows(&r, who)
 }
 

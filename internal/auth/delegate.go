@@ -28,7 +28,7 @@ func (g *Guard) Delegate(r *Request, who *Identity) (Delegate, error) {
 		if urls, ok := scheme.(*SignedURLs); ok && who.Scheme == authn.SchemeSignedURL {
 			return urls.delegate(r, query)
 		}
-		if keys, ok := scheme.(*sigv4.Verifier); ok && who.Scheme == authn.SchemeSigV4 {
+		if keys, ok := scheme.(*sigv4.Verifier); ok && isSigV4(who) {
 			presign, err := keys.Presigner(r)
 			return inFront(presign), err
 		}

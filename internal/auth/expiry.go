@@ -3,16 +3,17 @@ package auth
 import (
 	"time"
 
-	"rookery/internal/auth/authn"
 	"rookery/internal/auth/sigv4"
 )
 
-// Expiry returns when the first credential that an allowed request depends on expires: its token, its presigned URL,
-// its certificate, or a revocation list for that. It returns the zero time for never.
+// Expiry returns when the first credential that an allowed request depends on expires: its token or session, its
+// presigned URL, its certificate, or a revocation list for that. It returns the zero time for never.
 func (g *Guard) Expiry(r *Request, who *Identity) time.Time {
 	end := who.Expires
-	if who.Scheme == authn.SchemeSigV4 {
-		end = sigv4.Expiry(r)
+	if isSigV4(who) {
+		if ofURL := sigv4.Expiry(r); end.IsZero() || !ofURL.IsZero() && ofURL.Before(end) {
+			end = ofURL
+		}
 	}
 	if g == nil || !g.certificates.wereUsedFor(who) {
 		return end

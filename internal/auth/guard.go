@@ -57,7 +57,7 @@ func (g *Guard) Behind(rule Rule) *Guard {
 
 // Authorize returns the client's identity if the request is allowed, and otherwise a *Denied.
 // An open bucket too refuses invalid credentials and more than one credential (S3 API
-// reference, "Authenticating Requests"). Only SigV4 keys, tokens and certificates may
+// reference, "Authenticating Requests"). Only SigV4 keys, tokens, sessions and certificates may
 // change a bucket, if they have the right to do so.
 func (g *Guard) Authorize(ctx context.Context, r *Request) (*Identity, error) {
 	if g == nil {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 
+	"rookery/internal/auth/authn"
 	"rookery/internal/auth/sigv4"
 )
 
@@ -13,6 +14,11 @@ import (
 // the body is not what its header announces, also while Body is read.
 func (g *Guard) Payload(_ context.Context, r *Request, body io.Reader, length int64) (*Payload, error) {
 	return sigv4.OpenPayload(g.sigV4(), r, body, length)
+}
+
+// isSigV4 reports whether the guard's scheme for signed requests has authenticated the client.
+func isSigV4(who *Identity) bool {
+	return who.Scheme == authn.SchemeSigV4 || who.Scheme == authn.SchemeSession
 }
 
 // sigV4 returns the guard's scheme for signed requests; nil if it has none.

@@ -30,7 +30,7 @@ func (r *Rights) allow(q *Request, who *Identity) bool {
 // mayChange reports whether the client's scheme and rights suffice to change the bucket. The actions of SigV4 keys
 // are checked by their scheme.
 func (g *Guard) mayChange(r *Request, who *Identity) bool {
-	switch who.Scheme {
+	switch who.SchemeOfRights() {
 	case authn.SchemeSigV4:
 		return true
 	case authn.SchemeJWT:

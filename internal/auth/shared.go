@@ -31,7 +31,7 @@ func (g *Guard) byAuthorization(r *Request, who *Identity) bool {
 	switch who.Scheme {
 	case authn.SchemeSignedURL:
 		return false
-	case authn.SchemeSigV4:
+	case authn.SchemeSigV4, authn.SchemeSession:
 		values := r.Header.Values("Authorization")
 		return len(values) == 1 && strings.HasPrefix(values[0], "AWS")
 	}

@@ -82,7 +82,7 @@ func (g *Guard) HasSignedSize(r *Request) bool {
 // SignsOnlyASize reports whether the client's signed or presigned URL does no more than allow the parameters of an
 // image: the guard would let any client read the object, from any address. g may be nil.
 func (g *Guard) SignsOnlyASize(r *Request, who *Identity) bool {
-	if g == nil || g.sizes == nil || !g.open || who == nil || !who.SignsQuery() || r.Action != Read ||
+	if g == nil || g.sizes == nil || !g.open || who == nil || !who.ApprovesQuery() || r.Action != Read ||
 		len(r.Header.Values("Authorization")) > 0 || !g.OnAuthorizationAlone(r, anonymous) {
 		return false
 	}

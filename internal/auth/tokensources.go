@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"rookery/internal/auth/jwt"
+	"rookery/internal/auth/sigv4"
 )
 
 // TokenSources are the names of the parameters and header fields in which a guard looks for tokens. S3 must not get
@@ -12,7 +13,7 @@ type TokenSources struct {
 	Parameters, Headers []string
 	InCookie            bool // a cookie may have a token
 
-	fields []string // Headers, and Authorization and Cookie if they may have a token
+	fields []string // Headers, and Authorization and Cookie if they may have a token or a session
 }
 
 // TokenSources returns the guard's sources, with canonical names of header fields. The caller must not change them.
@@ -25,6 +26,9 @@ func (g *Guard) TokenSources() TokenSources {
 
 func tokenSourcesOf(schemes []Scheme) (sources TokenSources) {
 	for _, scheme := range schemes {
+		if keys, ok := scheme.(*sigv4.Verifier); ok && keys.AcceptsSessions() {
+			sources.fields = append(sources.fields, "Authorization") // its access key stands for the session's claims
+		}
 		tokens, ok := scheme.(*jwt.Verifier)
 		if !ok {
 			continue

@@ -71,4 +71,5 @@ const (
 	WrongHash        = authn.WrongHash
 	InvalidToken     = authn.InvalidToken
 	WrongConnection  = authn.WrongConnection
+	ExpiredSession   = authn.ExpiredSession
 )

@@ -16,6 +16,7 @@ type BucketAuth struct {
 	SigV4      []SigV4Key // none: signatures are refused
 	SignedURLs SignedURLs
 	S3         S3Access
+	Sessions   bool // sessions are accepted, with the rights of their tokens
 
 	Certificates *Certificates // nil: they identify nobody
 }
@@ -87,6 +88,7 @@ func (a *BucketAuth) keys(c *Config) keys {
 				"[sign the parameters of images](images.md#sign-the-parameters), lift watermarks or allow writes"),
 		challenge,
 		nested("jwt", a.JWT.section(a, c).shownIf(on)),
+		a.sessionsKey(),
 		nested("sigv4", part(keys{nested("keys", list(&a.SigV4, (*SigV4Key).keys, a.checkSigV4Key))}, wantKeys)),
 		nested("signed_urls", part(a.signedURLKeys(), wantKeys)),
 		nested("certificates", optional(&a.Certificates, (*Certificates).keys)),
@@ -217,7 +219,8 @@ func (a *BucketAuth) isRequired() bool {
 
 // hasOtherKeys reports whether the section has more than signatures that would need auth.enabled.
 func (a *BucketAuth) hasOtherKeys(s *section) bool {
-	return s.section("jwt").given || s.has("challenge") || a.S3.Enabled || a.Public || a.Certificates != nil
+	return s.section("jwt").given || s.has("challenge") || a.S3.Enabled || a.Public || a.Certificates != nil ||
+		a.Sessions
 }
 
 // check refuses a bucket with auth.enabled that no client could read, and one whose auth section

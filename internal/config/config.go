@@ -20,6 +20,7 @@ type Config struct {
 	AuditLog AuditLog
 	Reload   Reload
 	JWT      JWT
+	Sessions Sessions
 	Auth     Challenge // for buckets without a challenge of their own
 
 	source *source // nil if Load did not read it
@@ -73,6 +74,7 @@ func (c *Config) sections() keys {
 		nested("prices", part(c.Prices.keys()).live()),
 		nested("savings", part(c.Savings.keys())),
 		nested("jwt", c.JWT.section().live()),
+		nested("sessions", c.Sessions.section(&c.JWT).live()),
 		nested("auth", c.Auth.section().live()),
 	}, c.oldKeys()...)
 }
@@ -103,6 +105,7 @@ func readConfig(root *section) *Config {
 	checkMarkSources(buckets, c)
 	checkTransforms(buckets, c)
 	checkCertificates(server, buckets, c)
+	checkSessions(buckets, c)
 	warnHidden(server, buckets, c)
 	warnNameInPath(buckets, c)
 	warnRedis(root.section("cache"), c)

@@ -154,6 +154,7 @@ func complete(file, bucket map[string]any) {
 	completeDerived(bucket)
 	completeHooks(bucket)
 	completeCertificates(file, bucket)
+	completeSessions(file, bucket)
 	if bucket["passthrough"] == "all" {
 		inner(inner(bucket, "auth"), "jwt")
 	}

@@ -40,6 +40,9 @@ func (a *BucketAuth) leaveToS3(s *section) {
 	if a.Public {
 		s.fail("public", "with s3, only S3 decides who may read: leave it out")
 	}
+	if a.Sessions {
+		s.fail("sessions", "with s3, clients sign with credentials of S3: leave it out")
+	}
 	a.Certificates.checkBesideS3(s)
 	*a = BucketAuth{Enabled: true, S3: a.S3, Certificates: a.Certificates}
 }

@@ -19,6 +19,7 @@ import (
 	"rookery/internal/serve"
 	serveevents "rookery/internal/serve/events"
 	"rookery/internal/serve/hooks"
+	"rookery/internal/serve/sts"
 )
 
 // routes turns a configuration into the gateway's policy. It is immutable, and has what the handlers of all
@@ -89,6 +90,7 @@ func (rs *routes) prepare(ctx context.Context, d *draft) error {
 	for i := range p.Routes {
 		p.Routes[i].Protections = protectionsOf(cfg, &cfg.Buckets[i], compiled)
 	}
+	p.Endpoints = sts.New(guards.Sessions(), rs.metrics)
 	d.policy, d.next.guards = p, guards
 	return nil
 }

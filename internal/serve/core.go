@@ -147,6 +147,7 @@ func (c *Core) route(ctx context.Context, x *Exchange, inFlight int64) (err erro
 		return err
 	}
 	switch {
+	case p.endpoints.answers(t.Path, virtual):
 	case bucket != nil:
 		x.Bucket, x.facts.route, x.Event.Bucket = bucket, bucket.routeState, bucket.Bucket
 	case virtual || t.Path != "/":
@@ -169,6 +170,8 @@ func (c *Core) route(ctx context.Context, x *Exchange, inFlight int64) (err erro
 func (c *Core) dispatch(ctx context.Context, x *Exchange, name string) error {
 	r, every := &x.Request, x.facts.policy.routes.every
 	switch {
+	case x.Bucket == nil && x.Target.Path != "/":
+		return x.facts.policy.endpoints.at(x.Target.Path).Serve(ctx, x)
 	case r.Method == http.MethodOptions:
 		return c.serveOptions(ctx, x)
 	case IsWrite(r.Method) && (x.Bucket == nil || !x.Bucket.Writes) && !(r.Method == http.MethodPost && x.IsQuery()):
@@ -228,7 +231,7 @@ func (p *policy) parse(r *Request, e *Event) (s3api.Target, error) {
 		e.Path = t.Path
 	}
 	switch {
-	case !p.allows(r):
+	case !p.allows(r) && !p.endpoints.acceptsPost(r, t.Path):
 		return s3api.Target{}, s3api.ErrMethodNotAllowed
 	case err != nil:
 		return s3api.Target{}, err

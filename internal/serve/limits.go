@@ -58,7 +58,7 @@ func (l *Limits) countIdentity(who *auth.Identity) error {
 	if who.Anonymous() || who.Bearer() || l.ofNode == nil && l.ofBucket == nil || l.who != (limit.Who{}) {
 		return nil
 	}
-	l.who = limit.Who{Scheme: who.Scheme, Issuer: who.Issuer, Subject: who.Subject}
+	l.who = limit.Who{Scheme: who.SchemeOfRights(), Issuer: who.Issuer, Subject: who.Subject}
 	if err := l.tooMany("", l.ofNode.Identified(l.event.Started, l.who)); err != nil {
 		return err
 	}

@@ -54,6 +54,8 @@ type Policy struct {
 	TrustedProxies *auth.Networks
 	// Addresses checks the client's address of every request but probes; nil allows all.
 	Addresses *auth.Addresses
+	// Endpoints answer requests for paths of the node itself, in place of any bucket.
+	Endpoints Endpoints
 }
 
 // Route says how clients reach a bucket, which clients may, and what they may do. Besides its prefix
@@ -150,6 +152,7 @@ type policy struct {
 	limits      map[string]limited
 	trusted     *auth.Networks
 	addresses   *auth.Addresses
+	endpoints   Endpoints
 	noParents   bool
 	writes      bool // some bucket accepts them
 
@@ -206,6 +209,8 @@ func (c *Core) Prepare(p Policy) (Prepared, error) {
 		within: p.AnswerWithin, slowAfter: p.SlowAfter, streamParameters: streamParametersOf(p.Routes),
 		options: slices.ContainsFunc(p.Routes, func(r Route) bool { return r.CORSOfS3 != nil }),
 		writes:  c.options.Writes && slices.ContainsFunc(p.Routes, func(r Route) bool { return r.Writes }),
+
+		endpoints: p.Endpoints,
 	}
 	if made.reader == nil {
 		made.reader = c.options.Reader

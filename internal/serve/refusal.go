@@ -69,6 +69,7 @@ var refusals = map[auth.Told]*s3api.Error{
 	auth.WrongConnection: {
 		Status: 421, Code: "MisdirectedRequest", Message: "This host needs a connection of its own.",
 	},
+	auth.ExpiredSession: {Status: 400, Code: "ExpiredToken", Message: "The provided token has expired."},
 	auth.UnknownToken: {
 		Status: 400, Code: "InvalidToken", Message: "The provided token is malformed or otherwise invalid.",
 	},

@@ -4,7 +4,7 @@ import "rookery/internal/auth"
 
 // SignsParameters reports whether a signature covers the parameters of an image in the authorised client's request.
 func (a *Access) SignsParameters(requestedName string) bool {
-	if a.client().SignsQuery() {
+	if a.client().ApprovesQuery() {
 		return true
 	}
 	r := a.request.ForGuard(a.bucket(), a.grant.right)

@@ -17,6 +17,9 @@ const (
 	SchemeSignedURL = "signed_url"
 
 	SchemeCertificate = "certificate"
+	// SchemeSession is a signature with temporary credentials, which the client got for a token. The identity has that
+	// token's claims, and exactly its rights.
+	SchemeSession = "session"
 )
 
 // CertificateHash is the claim with the SHA-256 hash of a certificate, in hexadecimal.
@@ -30,7 +33,7 @@ type Identity struct {
 	Claims  map[string]any // as encoding/json decodes them; nil without a token or certificate
 	// ReadsOriginals says that the client's key gets objects that are withheld from others.
 	ReadsOriginals bool
-	// Expires is when the client's token or certificate expires; zero for never, and for other schemes.
+	// Expires is when the client's token, session or certificate expires; zero for never, and for other schemes.
 	Expires time.Time
 
 	results atomic.Value
@@ -43,8 +46,20 @@ func (i *Identity) Anonymous() bool { return i.Scheme == "" }
 // the URL, and many clients may share it.
 func (i *Identity) Bearer() bool { return i.Scheme == SchemeSignedURL }
 
+// SchemeOfRights returns the scheme by which rules and limits treat the client: a session counts as its token.
+func (i *Identity) SchemeOfRights() string {
+	if i.Scheme == SchemeSession {
+		return SchemeJWT
+	}
+	return i.Scheme
+}
+
 // SignsQuery reports whether a verified signature covers every parameter of the client's request.
-func (i *Identity) SignsQuery() bool {
+func (i *Identity) SignsQuery() bool { return i.ApprovesQuery() || i.Scheme == SchemeSession }
+
+// ApprovesQuery reports whether the signature also allows parameters that need one, such as any size of an image. That
+// of a session does not, because its token does not.
+func (i *Identity) ApprovesQuery() bool {
 	return i.Scheme == SchemeSignedURL || i.Scheme == SchemeSigV4 || i.Scheme == SchemeS3
 }
 

@@ -15,7 +15,7 @@ const (
 	BrokenQuery           // malformed parameters of a presigned URL; Err has the details
 	ExpiredURL            // an expired presigned or signed URL
 	ExpiredToken          // an expired token with a valid signature
-	UnknownToken          // a session token; these are not supported
+	UnknownToken          // a session token that is invalid, or that the bucket does not accept
 	HeadersNotSigned      // Err is an UnsignedHeaders
 	BrokenForm            // a form without a complete signature; Err has the details
 	BrokenPolicy          // a form's policy that cannot be read; Err has the details
@@ -25,4 +25,5 @@ const (
 	WrongHash             // Err is an InvalidHash
 	InvalidToken          // a JSON Web Token that is invalid for another reason than its expiry
 	WrongConnection       // the client must open a connection for the request's host
+	ExpiredSession        // a valid signature of a session that has ended
 )

@@ -190,10 +190,7 @@ func (j *Verifier) verify(ctx context.Context, token string) (*issuer, *verified
 	if err != nil {
 		return nil, nil, &authn.Denied{Reason: Malformed, Err: fmt.Errorf("its payload: %w", err)}
 	}
-	issuer := j.any
-	if name, ok := claims["iss"].(string); ok && issuer == nil {
-		issuer = j.issuers[name]
-	}
+	issuer := j.issuerOf(claims)
 	if issuer == nil {
 		return nil, nil, &authn.Denied{Reason: UnknownIssuer}
 	}

@@ -60,7 +60,7 @@ func (p *OPA) marshalInput(r *authn.Request, who *authn.Identity) ([]byte, error
 	}
 	in := input{
 		Claims: who.Claims, Bucket: r.Bucket, Path: p.prefix + "/" + r.Name, Method: r.Method,
-		Action: r.Action.String(), Scheme: who.Scheme, Subject: who.Subject, Issuer: who.Issuer,
+		Action: r.Action.String(), Scheme: who.SchemeOfRights(), Subject: who.Subject, Issuer: who.Issuer,
 	}
 	if in.Claims == nil {
 		in.Claims = map[string]any{}

@@ -36,7 +36,7 @@ func (p *Payload) TrailerValue() string {
 // OpenPayload returns the body of a request that was allowed, whatever its scheme. s verifies the signatures of chunks;
 // if it is nil, such a body is refused. The arguments and errors are those of auth.Guard.Payload.
 func OpenPayload(s *Verifier, r *authn.Request, body io.Reader, length int64) (*Payload, error) {
-	signed, err := readSigned(r)
+	signed, err := parseSigned(r, s.AcceptsSessions())
 	if err != nil {
 		return nil, err
 	}
@@ -63,9 +63,9 @@ func (s *Verifier) payload(r *authn.Request, signed *signedRequest, body io.Read
 	if signed.payload != signedChunks && signed.payload != signedChunksTrailer {
 		return decodePayload(r, signed.payload, nil, body, length)
 	}
-	key := s.keys[signed.accessKey]
-	if key == nil {
-		return nil, &authn.Denied{Reason: authn.UnknownKey, Told: authn.UnknownAccessKey}
+	key, err := s.keyOf(signed)
+	if err != nil {
+		return nil, err
 	}
 	scope := string(signed.appendScope(appendLines(nil, signed.timestamp)))
 	return decodePayload(r, signed.payload, &chunkSignatures{

@@ -13,13 +13,14 @@ import (
 // inherited are the parameters that say who has presigned a URL, for how long, and with which header.
 var inherited = []string{
 	"X-Amz-Algorithm", "X-Amz-Credential", "X-Amz-Date", "X-Amz-Expires", "X-Amz-SignedHeaders", "X-Amz-Content-Sha256",
+	"X-Amz-Security-Token",
 }
 
 // Presigner returns a function that presigns other queries in the same way as r: with its key, date, expiry, method,
 // host, path and signed header fields. It returns nil if r is not presigned, and an error unless r's signature is
 // valid. The function is not safe for concurrent use.
 func (s *Verifier) Presigner(r *authn.Request) (func(query string) (string, error), error) {
-	signed, err := readSigned(r)
+	signed, err := parseSigned(r, s.AcceptsSessions())
 	if err != nil || signed == nil || !signed.presigned {
 		return nil, err
 	}

@@ -39,6 +39,7 @@ type signedRequest struct {
 	presigned     bool
 	// sessions says that a session token is allowed.
 	sessions bool
+	tokens   []string // the session tokens in the header and the query
 }
 
 // proofsInQuery are the parameters of AWS signatures, in lower case.
@@ -80,7 +81,8 @@ func (q *signedRequest) parse(r *authn.Request) (isSigned bool, err error) {
 		return false, err
 	case inHeader != "" && q.presigned:
 		return false, &authn.Denied{Reason: authn.TwoCredentials}
-	case !q.sessions && len(r.Header.Values("X-Amz-Security-Token")) > 0:
+	}
+	if q.tokens = r.Header.Values("X-Amz-Security-Token"); !q.sessions && len(q.tokens) > 0 {
 		return false, sessionToken()
 	}
 	q.host = cmp.Or(authority, r.Host)
@@ -269,6 +271,7 @@ func (q *signedRequest) readQuery(r *authn.Request, parameters []authn.Parameter
 	case found["AWSAccessKeyId"] != nil:
 		return unsupportedAlgorithm("AWS")
 	}
+	q.tokens = slices.Concat(q.tokens, found["X-Amz-Security-Token"])
 	var values [6]string
 	for i, name := range []string{
 		"X-Amz-Algorithm", "X-Amz-Credential", "X-Amz-Date", "X-Amz-Expires", "X-Amz-SignedHeaders", paramSignature,

@@ -14,7 +14,7 @@ import (
 
 // The reasons for refusing signed requests, in addition to those in package authn.
 const (
-	Unsupported = "unsupported_signature" // SigV2, SigV4A, session tokens
+	Unsupported = "unsupported_signature" // SigV2, SigV4A, and sessions where they are off
 	Skewed      = "clock"                 // signed more than 15 minutes from now
 )
 
@@ -40,7 +40,8 @@ type Verifier struct {
 	keys map[string]*storedKey // by access key
 	now  func() time.Time
 
-	derived signingKeys
+	derived  signingKeys
+	sessions *Sessions // nil if they are refused
 }
 
 type storedKey struct {
@@ -48,6 +49,8 @@ type storedKey struct {
 	identity authn.Identity
 	actions  []s3api.Action
 	last     atomic.Pointer[signingKey] // the one that has verified a signature last
+	token    string                     // of a session; "" for a permanent key
+	bytes    int                        // the estimated memory of a session
 }
 
 // New returns an error for a key without an access key or a secret, and for two keys with
@@ -82,7 +85,7 @@ func (s *Verifier) Identify(_ context.Context, r *authn.Request) (*authn.Identit
 	if r.Form != nil {
 		return s.identifyForm(r)
 	}
-	var signed signedRequest
+	signed := signedRequest{sessions: s.AcceptsSessions()}
 	if isSigned, err := signed.parse(r); !isSigned || err != nil {
 		return nil, err
 	}
@@ -98,7 +101,7 @@ func (s *Verifier) Identify(_ context.Context, r *authn.Request) (*authn.Identit
 
 // Expiry returns when a presigned URL expires; the zero time for other requests.
 func Expiry(r *authn.Request) time.Time {
-	var signed signedRequest
+	signed := signedRequest{sessions: true}
 	if isSigned, err := signed.parse(r); !isSigned || err != nil || signed.expires == 0 {
 		return time.Time{}
 	}
@@ -108,15 +111,16 @@ func Expiry(r *authn.Request) time.Time {
 // verify returns the key that has signed the request.
 func (s *Verifier) verify(r *authn.Request, signed *signedRequest) (*storedKey, error) {
 	now := s.now()
+	arrival := now
 	if signed.expires == 0 && !r.Received.IsZero() {
-		now = r.Received
+		arrival = r.Received
 	}
-	if err := signed.checkTime(now); err != nil {
+	if err := signed.checkTime(arrival); err != nil {
 		return nil, err
 	}
-	key := s.keys[signed.accessKey]
-	if key == nil {
-		return nil, &authn.Denied{Reason: authn.UnknownKey, Told: authn.UnknownAccessKey}
+	key, err := s.keyOf(signed)
+	if err != nil {
+		return nil, err
 	}
 	if err := signed.checkSigned(r.Header); err != nil {
 		return nil, signed.malformed(err)
@@ -128,6 +132,21 @@ func (s *Verifier) verify(r *authn.Request, signed *signedRequest) (*storedKey, 
 	case !matches:
 		return nil, &authn.Denied{Reason: authn.BadSignature, Told: authn.WrongSignature}
 	}
+	if key.token != "" {
+		return key, s.sessions.admit(key, signing, now)
+	}
 	s.derived.keep(key, signing)
+	return key, nil
+}
+
+// keyOf returns the key that a request names: a permanent one, or that of its session, even if this has ended.
+func (s *Verifier) keyOf(signed *signedRequest) (*storedKey, error) {
+	if len(signed.tokens) > 0 {
+		return s.sessions.keyOf(signed)
+	}
+	key := s.keys[signed.accessKey]
+	if key == nil {
+		return nil, &authn.Denied{Reason: authn.UnknownKey, Told: authn.UnknownAccessKey}
+	}
 	return key, nil
 }

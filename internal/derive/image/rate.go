@@ -57,7 +57,7 @@ func (h *handler) countNew(x *serve.Exchange) error {
 	if who := serve.AccessOf(x).Identity(); who.Subject == "" || who.Bearer() {
 		refusal = h.NewVariants.Arrive(x.Event.Started, x.ClientAddress())
 	} else {
-		subject := limit.Who{Scheme: who.Scheme, Issuer: who.Issuer, Subject: who.Subject}
+		subject := limit.Who{Scheme: who.SchemeOfRights(), Issuer: who.Issuer, Subject: who.Subject}
 		refusal = h.NewVariants.Identified(x.Event.Started, subject)
 	}
 	if refusal == nil {

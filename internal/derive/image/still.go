@@ -58,7 +58,7 @@ func (s *Stills) Serve(ctx context.Context, x *serve.Exchange, still Still, next
 	if err != nil {
 		return err
 	}
-	isCounted = isCounted || still.IsChosen && !serve.AccessOf(x).Identity().SignsQuery()
+	isCounted = isCounted || still.IsChosen && !serve.AccessOf(x).Identity().ApprovesQuery()
 	if err := h.describe(ctx, x, r, isCounted, isMarked); err != nil {
 		return err
 	}

@@ -14,6 +14,8 @@ const (
 	Read   = "read"   // a successful read of a bucket with auditing enabled
 	Write  = "write"  // a successful request that changes a bucket
 	Admin  = "admin"  // a request of an operator, successful or refused
+
+	Session = "session" // a token was exchanged for a session
 )
 
 // Entry is one line of the log. Fields that do not apply are left out.
@@ -35,7 +37,7 @@ type Entry struct {
 	Subject string `json:"subject,omitempty"`
 	Reason  string `json:"reason,omitempty"` // why it was refused, as in rookery_denied_total
 
-	Path   string `json:"path,omitempty"`  // of an operator's request, without the query
+	Path   string `json:"path,omitempty"`  // of a request without a bucket, without the query
 	Token  string `json:"token,omitempty"` // fingerprint of a valid token; otherwise "refused" or "none"
 	Status int    `json:"status,omitempty"`
 	Bytes  int64  `json:"bytes,omitempty"`

@@ -11,6 +11,8 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"rookery/internal/auth"
+	"rookery/internal/auth/session"
+	"rookery/internal/auth/sigv4"
 	"rookery/internal/config"
 )
 
@@ -29,6 +31,7 @@ type Guards struct {
 	verifiers verifiers
 	buckets   map[string]Bucket
 	operators *Operators
+	sessions  *session.Issuer
 }
 
 // Bucket says who may use a bucket.
@@ -54,6 +57,13 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Guards, error) {
 		claims = append(claims, auth.Unbound()) // the admin listener does not see the certificates of clients
 	}
 	bl := &builder{cfg: cfg, verifiers: tokens, certificates: o.Certificates, log: o.Log, metrics: o.Metrics}
+	sessions, err := sessionsOf(&cfg.Sessions, tokens[""])
+	if err != nil {
+		return nil, fmt.Errorf("sessions: %w", err)
+	}
+	if sessions != nil {
+		bl.sessions = sigv4.NewSessions(sessions)
+	}
 	buckets := make(map[string]Bucket, len(cfg.Buckets))
 	for i := range cfg.Buckets {
 		b := &cfg.Buckets[i]
@@ -62,7 +72,7 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Guards, error) {
 		}
 	}
 	operators := newOperators(auth.NewOperators(tokens[""], claims), cfg, buckets)
-	return &Guards{verifiers: tokens, buckets: buckets, operators: operators}, nil
+	return &Guards{verifiers: tokens, buckets: buckets, operators: operators, sessions: sessions}, nil
 }
 
 // Bucket returns who may use a bucket. name must be that of a bucket in the configuration.
@@ -83,6 +93,7 @@ func Conditions(all []config.Condition) ([]auth.Condition, error) { return condi
 type builder struct {
 	cfg          *config.Config
 	verifiers    verifiers
+	sessions     *sigv4.Sessions // nil if they are off
 	certificates auth.CertificateVerifier
 	log          *slog.Logger
 	metrics      *metrics.Set
@@ -121,7 +132,7 @@ func (bl *builder) guardOf(ctx context.Context, b *config.Bucket) (*auth.Guard, 
 	if err != nil {
 		return nil, err
 	}
-	signatures, err := signatureSchemes(&b.Auth)
+	signatures, err := signatureSchemes(&b.Auth, bl.sessions)
 	if err != nil {
 		return nil, err
 	}

@@ -8,8 +8,8 @@ import (
 )
 
 // signatureSchemes returns a bucket's schemes for signed requests and signed URLs.
-func signatureSchemes(a *config.BucketAuth) (schemes []auth.Scheme, err error) {
-	if len(a.SigV4) > 0 {
+func signatureSchemes(a *config.BucketAuth, sessions *sigv4.Sessions) (schemes []auth.Scheme, err error) {
+	if len(a.SigV4) > 0 || a.Sessions {
 		keys := make([]sigv4.Key, len(a.SigV4))
 		for i, k := range a.SigV4 {
 			keys[i] = sigv4.Key{AccessKey: k.AccessKey, Secret: string(k.SecretKey), Subject: k.Subject}
@@ -24,6 +24,9 @@ func signatureSchemes(a *config.BucketAuth) (schemes []auth.Scheme, err error) {
 		s, err := sigv4.New(keys, nil)
 		if err != nil {
 			return nil, err
+		}
+		if a.Sessions {
+			s.Accept(sessions)
 		}
 		schemes = append(schemes, s)
 	}

@@ -7,6 +7,7 @@ import (
 	gql "github.com/graph-gophers/graphql-go"
 
 	"rookery/internal/auth"
+	"rookery/internal/auth/authn"
 	"rookery/internal/s3api"
 )
 
@@ -79,8 +80,11 @@ func (q *query) sign(name, parameters string, seconds *int32) (string, error) {
 	})
 }
 
-// endOfToken returns the claim exp, in seconds since 1970.
+// endOfToken returns the claim exp, or the end of a session, in seconds since 1970.
 func endOfToken(who *auth.Identity) (float64, bool) {
+	if who.Scheme == authn.SchemeSession {
+		return float64(who.Expires.Unix()), true
+	}
 	switch exp := who.Claims["exp"].(type) {
 	case json.Number:
 		seconds, err := exp.Float64()

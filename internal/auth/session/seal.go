@@ -1,0 +1,91 @@
+package session
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hkdf"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base32"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// MaxTokenBytes is the length of the longest session token. It must fit into a header field and into a URL.
+const MaxTokenBytes = 4 << 10
+
+// The purposes of the derived keys. Another format of tokens needs other purposes.
+const (
+	forSeals   = "rookery session 1 seal"
+	forSecrets = "rookery session 1 secret"
+)
+
+var encoding = base64.RawURLEncoding.Strict()
+
+// Key seals sessions. All nodes of a cluster need the same keys.
+type Key struct {
+	ID     string
+	Secret []byte
+}
+
+// sealer has the keys that are derived from one Key. Safe for concurrent use.
+type sealer struct {
+	id      string
+	aead    cipher.AEAD
+	secrets []byte // the key of the HMAC
+}
+
+func newSealer(k Key) (*sealer, error) {
+	seals, sealErr := hkdf.Key(sha256.New, k.Secret, nil, forSeals, 32)
+	secrets, secretErr := hkdf.Key(sha256.New, k.Secret, nil, forSecrets, 32)
+	if err := errors.Join(sealErr, secretErr); err != nil {
+		return nil, err
+	}
+	block, err := aes.NewCipher(seals)
+	if err != nil {
+		return nil, err
+	}
+	aead, err := cipher.NewGCMWithRandomNonce(block)
+	return &sealer{id: k.ID, aead: aead, secrets: secrets}, err
+}
+
+// seal returns a token with the content. Each call returns another one.
+func (s *sealer) seal(content []byte) string {
+	return s.id + "." + encoding.EncodeToString(s.aead.Seal(nil, nil, content, []byte(s.id)))
+}
+
+// secretOf returns the secret key of a token's session. It has 40 characters, like those of AWS.
+func (s *sealer) secretOf(token string) string {
+	mac := hmac.New(sha256.New, s.secrets)
+	mac.Write([]byte(token))
+	return encoding.EncodeToString(mac.Sum(nil)[:30])
+}
+
+// accessKeyOf returns the access key of a token's session. It has the form of AWS's temporary ones.
+func accessKeyOf(token string) string {
+	sum := sha256.Sum256([]byte(token))
+	return "ASIA" + base32.StdEncoding.EncodeToString(sum[:10])
+}
+
+// unseal returns a token's content, and the key that has sealed it. Errors have nothing of the token.
+func unseal(keys map[string]*sealer, token string) (*sealer, []byte, error) {
+	if len(token) > MaxTokenBytes {
+		return nil, nil, fmt.Errorf("the session token has more than %d bytes", MaxTokenBytes)
+	}
+	dot := strings.LastIndexByte(token, '.') // an id may have dots
+	if dot < 0 || keys[token[:dot]] == nil {
+		return nil, nil, errors.New("the session token names none of sessions.keys")
+	}
+	key, text := keys[token[:dot]], token[dot+1:]
+	sealed, err := encoding.DecodeString(text)
+	if err != nil || encoding.EncodedLen(len(sealed)) != len(text) { // the decoder skips line breaks
+		return nil, nil, errors.New("the session token is not base64url")
+	}
+	content, err := key.aead.Open(nil, nil, sealed, []byte(key.id))
+	if err != nil {
+		return nil, nil, errors.New("the session token was changed, or sealed with another secret")
+	}
+	return key, content, nil
+}

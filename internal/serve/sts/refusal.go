@@ -1,0 +1,55 @@
+package sts
+
+import (
+	"fmt"
+	"net/http"
+
+	"rookery/internal/auth"
+	"rookery/internal/auth/authn"
+	"rookery/internal/auth/jwt"
+	"rookery/internal/auth/session"
+)
+
+// badRequest is the reason in the audit log for a request whose token was not looked at.
+const badRequest = "bad_request"
+
+// refusal is an error response, with the codes of STS. Its texts have nothing of the request.
+type refusal struct {
+	status        int
+	code, message string
+	reason        string // for the audit log
+}
+
+func invalid(code, message string) *refusal {
+	return &refusal{http.StatusBadRequest, code, message, badRequest}
+}
+
+func noToken(message string) *refusal {
+	return &refusal{http.StatusBadRequest, "MissingParameter", message, authn.NoCredentials}
+}
+
+// refusalOf returns the response to a token that was refused for a reason.
+func refusalOf(reason string) *refusal {
+	r := &refusal{http.StatusBadRequest, "InvalidIdentityToken", "The token's signature is not valid.", reason}
+	switch reason {
+	case authn.Expired:
+		r.code, r.message = "ExpiredTokenException", "The token has expired."
+	case jwt.NoKeys, authn.Undecided:
+		r.status, r.code = http.StatusServiceUnavailable, "IDPCommunicationError"
+		r.message = "The keys of the token's issuer cannot be fetched."
+	case jwt.Malformed:
+		r.message = fmt.Sprintf("The token is not a JWT of at most %d bytes with valid claims.", jwt.MaxTokenBytes)
+	case jwt.UnknownIssuer:
+		r.message = "The token's issuer is not accepted."
+	case jwt.WrongAudience:
+		r.message = "The token is for another audience."
+	case jwt.NotYet:
+		r.message = "The token is not valid yet."
+	case auth.OtherCertificate:
+		r.message = "A token that is bound to a certificate cannot be exchanged."
+	case session.LargeClaims:
+		r.code = "PackedPolicyTooLarge"
+		r.message = fmt.Sprintf("The token's claims have more than %d bytes.", session.MaxClaimBytes)
+	}
+	return r
+}

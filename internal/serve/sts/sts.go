@@ -1,0 +1,111 @@
+// Package sts has the two endpoints at which AWS's SDKs exchange a JWT for a session: AssumeRoleWithWebIdentity of STS,
+// and the credentials of containers. Package session makes the sessions.
+//
+// Requests and responses contain secrets. So no response is stored by caches or repeats anything of a refused request,
+// and the audit log gets only the identity, the path and a reason.
+package sts
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"rookery/internal/auth/authn"
+	"rookery/internal/auth/session"
+	"rookery/internal/auth/sigv4"
+	"rookery/internal/object"
+	"rookery/internal/obs/audit"
+	"rookery/internal/serve"
+)
+
+// request is what a client asks for.
+type request struct {
+	token  string
+	atMost time.Duration // 0 for the configured lifetime
+}
+
+// protocol is the form of an endpoint's requests and responses.
+type protocol struct {
+	method, contentType string
+	read                func(x *serve.Exchange) (request, *refusal)
+	success             func(s *sigv4.Session, who *authn.Identity, requestID string) string
+	failure             func(r *refusal, requestID string) string
+}
+
+// New returns the endpoints; none if issuer is nil.
+func New(issuer *session.Issuer, set *metrics.Set) serve.Endpoints {
+	if issuer == nil {
+		return nil
+	}
+	all := serve.Endpoints{}
+	for name, p := range map[string]protocol{"sts": webIdentity(), "credentials": container()} {
+		counter := func(outcome string) *metrics.Counter {
+			const series = "rookery_session_exchanges_total{route=%q,outcome=%q}"
+			return set.GetOrCreateCounter(fmt.Sprintf(series, name, outcome))
+		}
+		all[name] = &endpoint{protocol: p, issuer: issuer, issued: counter("issued"), refused: counter("refused")}
+	}
+	return all
+}
+
+type endpoint struct {
+	protocol
+	issuer          *session.Issuer
+	issued, refused *metrics.Counter
+}
+
+// Serve implements serve.Handler. It makes its own error responses, because SDKs do not expect those of S3 here.
+func (e *endpoint) Serve(ctx context.Context, x *serve.Exchange) error {
+	made, who, refused := e.exchange(ctx, x)
+	if refused != nil {
+		e.refused.Inc()
+		entry := audit.Entry{Event: audit.Denied, Path: x.Event.Path, Status: refused.status, Reason: refused.reason}
+		serve.AccessOf(x).Record(entry, who)
+		x.Event.Failure = refused.code
+		e.respond(x, refused.status, e.failure(refused, x.Event.RequestID))
+		return nil
+	}
+	e.issued.Inc()
+	serve.AccessOf(x).Record(audit.Entry{Event: audit.Session, Path: x.Event.Path, Status: http.StatusOK}, who)
+	e.respond(x, http.StatusOK, e.success(made, who, x.Event.RequestID))
+	return nil
+}
+
+// exchange returns a session or a refusal. The identity is nil unless the token is valid.
+func (e *endpoint) exchange(ctx context.Context, x *serve.Exchange) (*sigv4.Session, *authn.Identity, *refusal) {
+	if x.Request.Method != e.method {
+		return nil, nil, &refusal{http.StatusMethodNotAllowed, "MethodNotAllowed", "Use " + e.method + ".", badRequest}
+	}
+	wanted, refused := e.read(x)
+	if refused != nil {
+		return nil, nil, refused
+	}
+	made, who, err := e.issuer.Exchange(ctx, wanted.token, wanted.atMost)
+	if err != nil {
+		denied := authn.AsDenied(err)
+		return nil, denied.Who, refusalOf(denied.Reason)
+	}
+	return made, who, nil
+}
+
+func (e *endpoint) respond(x *serve.Exchange, status int, text string) {
+	header := []object.Field{
+		{Name: "Content-Type", Value: e.contentType},
+		{Name: "Content-Length", Value: strconv.Itoa(len(text))},
+		{Name: "Cache-Control", Value: "no-store"},
+	}
+	if status == http.StatusMethodNotAllowed {
+		header = append(header, object.Field{Name: "Allow", Value: e.method})
+	}
+	if x.Request.Method == http.MethodHead {
+		text = ""
+	}
+	x.Respond(status, text, header...)
+}
+
+// expiration returns the end of a session as SDKs parse it.
+func expiration(s *sigv4.Session) string { return s.Expires.UTC().Format(time.RFC3339) }

@@ -1,0 +1,105 @@
+package sts
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"rookery/internal/auth/authn"
+	"rookery/internal/auth/sigv4"
+	"rookery/internal/s3api"
+	"rookery/internal/serve"
+)
+
+const (
+	action    = "AssumeRoleWithWebIdentity"
+	namespace = `xmlns="https://sts.amazonaws.com/doc/2011-06-15/"`
+	// maxFormBytes limits the body. It has room for the longest JWT.
+	maxFormBytes = 32 << 10
+	// The bounds of DurationSeconds are those of STS.
+	minSeconds, maxSeconds = 900, 43200
+)
+
+// webIdentity is the protocol of AWS_ENDPOINT_URL_STS.
+func webIdentity() protocol {
+	return protocol{
+		method: http.MethodPost, contentType: "text/xml", read: readForm, success: resultXML, failure: errorXML,
+	}
+}
+
+// readForm reads the parameters from the body and from the query, because SDKs differ in where they send them.
+func readForm(x *serve.Exchange) (request, *refusal) {
+	var body []byte
+	var err error
+	if r := &x.Request; r.BodyBytes != 0 && r.BodyBytes <= maxFormBytes {
+		body, err = io.ReadAll(io.LimitReader(r.Body, maxFormBytes+1))
+	}
+	switch {
+	case err != nil:
+		return request{}, invalid("IncompleteBody", "The body is incomplete.")
+	case x.Request.BodyBytes > maxFormBytes, len(body) > maxFormBytes:
+		message := fmt.Sprintf("The body has more than %d bytes.", maxFormBytes)
+		return request{}, &refusal{http.StatusRequestEntityTooLarge, "RequestEntityTooLarge", message, badRequest}
+	}
+	x.KeepAlive = true
+	return parseForm(x.Target.Query + "&" + string(body))
+}
+
+// parseForm ignores the role and the session's name: the token's claims decide about all rights.
+func parseForm(text string) (request, *refusal) {
+	form, err := url.ParseQuery(text)
+	if err != nil {
+		return request{}, invalid("MalformedQueryString", "The parameters are not a URL-encoded form.")
+	}
+	for name, values := range form {
+		switch {
+		case len(values) > 1:
+			return request{}, invalid("ValidationError", "A parameter occurs more than once.")
+		case strings.HasPrefix(name, "Policy") && values[0] != "": // the client would rely on its restrictions
+			return request{}, invalid("ValidationError", "Session policies are not supported.")
+		}
+	}
+	if form.Get("Action") != action {
+		return request{}, invalid("InvalidAction", "Action must be "+action+".")
+	}
+	wanted := request{token: trimToken(form.Get("WebIdentityToken"))}
+	if wanted.token == "" {
+		return request{}, noToken("WebIdentityToken must have the token.")
+	}
+	if form.Has("DurationSeconds") {
+		seconds, err := strconv.Atoi(form.Get("DurationSeconds"))
+		if err != nil || seconds < minSeconds || seconds > maxSeconds {
+			message := fmt.Sprintf("DurationSeconds must be between %d and %d.", minSeconds, maxSeconds)
+			return request{}, invalid("ValidationError", message)
+		}
+		wanted.atMost = time.Duration(seconds) * time.Second
+	}
+	return wanted, nil
+}
+
+func resultXML(s *sigv4.Session, who *authn.Identity, requestID string) string {
+	credentials := element("AccessKeyId", s.AccessKey) + element("SecretAccessKey", s.Secret) +
+		element("SessionToken", s.Token) + element("Expiration", expiration(s))
+	return "<" + action + "Response " + namespace + "><" + action + "Result>" +
+		"<Credentials>" + credentials + "</Credentials>" +
+		element("SubjectFromWebIdentityToken", who.Subject) + element("Provider", who.Issuer) +
+		"</" + action + "Result><ResponseMetadata>" + element("RequestId", requestID) + "</ResponseMetadata>" +
+		"</" + action + "Response>"
+}
+
+func errorXML(r *refusal, requestID string) string {
+	side := "Sender"
+	if r.status >= http.StatusInternalServerError {
+		side = "Receiver"
+	}
+	return "<ErrorResponse " + namespace + "><Error>" + element("Type", side) + element("Code", r.code) +
+		element("Message", r.message) + "</Error>" + element("RequestId", requestID) + "</ErrorResponse>"
+}
+
+func element(name, text string) string {
+	return "<" + name + ">" + s3api.EscapeXML(text) + "</" + name + ">"
+}
