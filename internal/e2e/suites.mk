@@ -42,6 +42,12 @@ test-data-tools: env = ROOKERY_DATA_TOOLS=$(PROGRAM) ROOKERY_DATA_TOOLS_DIR=$(TO
 test-data-tools: suite = ./internal/e2e/datatools
 test-data-tools: flags = -parallel 3
 
+SUITES += test-sessions
+test-sessions: ## Test that boto3, PyArrow and the Go SDK get and renew sessions
+test-sessions: setup = .ci/hub && .tools/hub/bin/ruff check --no-cache $(suite)/testdata && \
+	.tools/hub/bin/ruff format --no-cache --diff $(suite)/testdata
+test-sessions: env = ROOKERY_SESSIONS_PYTHON=$(TOOLS)/hub/bin/python
+
 SUITES += test-vips
 test-vips: ## Test the image engine with libvips (VIPS=PREFIX)
 test-vips: env = $(VIPS_ENV)

@@ -7,6 +7,7 @@
 //   - TestRealRights sends 3,000 seeded requests (-seed, -cases) to each store, with random methods, names, queries,
 //     headers and bodies. They come from a key for each set of rights, tokens for one prefix, and strangers under
 //     auth.s3.
+//   - TestRealSessions sends such requests once with a token and once with its session, and compares the results.
 //   - TestRealSubResources sends every sub-resource with every method, by keys with a single right.
 //   - TestRealLimits sends the largest accepted and the first refused body of each kind, eight at once, to a node whose
 //     memory the kernel limits to 768 MiB.

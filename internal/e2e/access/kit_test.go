@@ -69,6 +69,7 @@ type request struct {
 	host                      string // "" means the server's address
 	key                       string // signs the request; "" for no signature
 	presigned, chunked        bool
+	session                   *sigtest.Signer // signs the request in place of key; may be nil
 }
 
 type response struct {
@@ -118,7 +119,7 @@ func (r *request) send(address string) response {
 	if r.chunked && r.body != "" {
 		q.ContentLength = -1
 	}
-	if r.key != "" {
+	if r.key != "" || r.session != nil {
 		r.sign(q)
 	}
 	res, err := transport.RoundTrip(q)
@@ -136,6 +137,9 @@ func (r *request) send(address string) response {
 // sign signs the query as S3 would parse it, but leaves its text unchanged.
 func (r *request) sign(q *http.Request) {
 	signer := sigtest.Signer{AccessKey: r.key, Secret: secret, KeepHeaders: true}
+	if s := r.session; s != nil {
+		signer.AccessKey, signer.Secret, signer.Token = s.AccessKey, s.Secret, s.Token
+	}
 	q.URL.RawQuery = strings.ReplaceAll(r.query, ";", "%3B")
 	if !r.presigned {
 		signer.Sign(q)
@@ -148,6 +152,9 @@ func (r *request) sign(q *http.Request) {
 	q.URL.RawQuery = r.query
 	for _, name := range []string{"Algorithm", "Credential", "Date", "Expires", "SignedHeaders", "Signature"} {
 		q.URL.RawQuery += "&X-Amz-" + name + "=" + url.QueryEscape(values.Get("X-Amz-"+name))
+	}
+	if signer.Token != "" {
+		q.URL.RawQuery += "&X-Amz-Security-Token=" + url.QueryEscape(signer.Token)
 	}
 }
 

@@ -47,7 +47,7 @@ func (c client) key() string { return "AK" + strings.ToUpper(strings.Join(c.acti
 func (c client) token() string {
 	encode := base64.RawURLEncoding.EncodeToString
 	text := encode([]byte(`{"alg":"HS256"}`)) +
-		"." + encode(fmt.Appendf(nil, `{"sub":"mine","may":%q,"exp":4102444800}`, strings.Join(c.actions, " ")))
+		"." + encode(fmt.Appendf(nil, `{"sub":"mine","aud":"rookery","may":%q,"exp":4102444800}`, strings.Join(c.actions, " ")))
 	mac := hmac.New(sha256.New, []byte(secret))
 	mac.Write([]byte(text))
 	return text + "." + encode(mac.Sum(nil))

@@ -89,14 +89,20 @@ func TestRealSubResources(t *testing.T) {
 }
 
 func newWorld(t *testing.T, program string) *world {
+	return newWorldWith(t, program, authSection(), "")
+}
+
+// newWorldWith takes the buckets' auth section, and further sections of the file.
+func newWorldWith(t *testing.T, program, auth, sections string) *world {
 	w := &world{t: t, store: startStore(t, program, "bkt", "empty", "other"), counts: map[string]int{}}
 	asRoot("PUT", "/other/a").with(contentOf("other")).must(t, w.store)
 	buckets := fmt.Sprintf("  - {name: bkt, writes: true, %s, auth: {enabled: true, s3: {enabled: true, hosts: %s}}}\n",
 		s3Section(w.store, "bkt"), s3Name)
 	for _, b := range [][3]string{{"plain", "bkt", "none"}, {"lists", "bkt", "list"}, {"all", "bkt", "all"}, {"empty", "empty", "all"}} {
 		buckets += fmt.Sprintf("  - {name: %s, writes: true, %s, passthrough: %s, %s}\n",
-			b[0], s3Section(w.store, b[1]), b[2], authSection())
+			b[0], s3Section(w.store, b[1]), b[2], auth)
 	}
+	buckets += sections
 	w.nodes = startNodes(t, nodes.Options{
 		Program: os.Getenv("ROOKERY_ACCESS"), Nodes: 3, Buckets: buckets, Server: func(int) string { return ", refuse_parents: true" },
 	})
@@ -138,8 +144,8 @@ func (w *world) restore(now map[string]stored) {
 	}
 }
 
-// try sends one request and checks what it did.
-func (w *world) try(c client, r *request, name string, node *nodes.Process) {
+// try sends one request and checks what it did. It returns the response, and the state that the request has left.
+func (w *world) try(c client, r *request, name string, node *nodes.Process) (response, map[string]stored) {
 	defer w.beginUpload(r, name)()
 	if r.host != "" {
 		c = client{}
@@ -153,12 +159,13 @@ func (w *world) try(c client, r *request, name string, node *nodes.Process) {
 	w.checkOtherBuckets(what)
 	now := w.state()
 	if maps.Equal(now, w.start) {
-		return
+		return got, now
 	}
 	w.checkChanges(c, now, what)
 	w.checkFresh(now, what)
 	w.restore(now)
 	w.checkFresh(w.start, "restoring after "+what)
+	return got, now
 }
 
 // beginUpload begins an upload with one part if the request needs it. The caller calls abort.

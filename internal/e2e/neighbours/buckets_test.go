@@ -40,6 +40,7 @@ func newPair(t *testing.T, bucket string, features ...feature) *pair {
 		folders = append(folders, f.denies, f.withholds, f.hides)
 		p.entries[0] = merge(p.entries[0], parse(t, f.keys))
 	}
+	chooseIssuer(p.entries[0])
 	p.objects = objectsIn(folders...)
 	for _, f := range features {
 		for _, o := range p.objects {

@@ -43,6 +43,13 @@ var features = []feature{
 		excludes: []string{"credentials of S3"},
 	},
 	{
+		name: "sessions", denies: "open",
+		keys: `auth: {enabled: true, sessions: true, jwt: {enabled: true, token_sources: [{type: cookie, name: session}],
+			claims: [{or: [{claim: role, operator: equals, value: staff}, {path: "/dir-${sub}/**"}]}]}}`,
+		clients:  []client{inSession("staff"), inSession("ann"), presignedInSession("ann"), cookie("ann")},
+		excludes: []string{"credentials of S3"},
+	},
+	{
 		name: "keys", denies: "open",
 		keys: `auth: {enabled: true, sigv4: {keys: [{access_key: STAFF, secret_key: ` + secret + `, actions: [read, list, original]},
 			{access_key: GUEST, secret_key: ` + secret + `, actions: [read]}]}}`,

@@ -82,7 +82,7 @@ cache: {memory: 256MiB, disk: 2GiB}
 log: {access: false}
 buckets: %s
 `, filepath.Join(w.dir, "data"), filepath.Join(w.dir, "ca.pem"), secret, w.servers.Replace(bucketsOf(pairs)))
-	cfg, _, err := inproc.Parse(file, inproc.NoEnv)
+	cfg, _, err := inproc.Parse(file+sessionSections, inproc.NoEnv)
 	return cfg, err
 }
 
