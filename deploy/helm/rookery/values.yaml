@@ -22,6 +22,13 @@ existingSecret: ""
 config:
   buckets: []
 
+# Pods exchange their service account's token for S3 credentials: see docs/sessions.md. The chart fills in config.jwt
+# and config.sessions. The Secret needs the key session_key, and each bucket auth.sessions: true.
+sessions:
+  enabled: false
+  issuer: https://kubernetes.default.svc.cluster.local # kubectl get --raw /.well-known/openid-configuration
+  audience: rookery # of the tokens that pods mount
+
 replicas: 3 # in all zones together
 
 # Where a pod gets its zone:

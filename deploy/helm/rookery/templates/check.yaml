@@ -75,12 +75,18 @@ spec:
             {{- if eq (include "rookery.zoneSource" .) "machine" }}
             - {name: zone, mountPath: /zone, readOnly: true}
             {{- end }}
+            {{- with include "rookery.sessionsMount" . }}
+            - {{ . }}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - {name: config, configMap: {name: {{ $name }}}}
         - {name: secrets, secret: {secretName: {{ include "rookery.secret" . }}, defaultMode: 0440}}
         - {name: cache, emptyDir: {}}
         - {name: zone, downwardAPI: {items: [{path: name, fieldRef: {fieldPath: metadata.namespace}}]}} # any name will do
+        {{- with include "rookery.sessionsVolume" . }}
+        - {{ . }}
+        {{- end }}
         {{- with $volumes }}{{ toYaml . | nindent 8 }}{{ end }}
 {{- end }}
 {{- end }}

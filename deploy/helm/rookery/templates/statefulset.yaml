@@ -140,6 +140,9 @@ spec:
             {{- if eq $source "machine" }}
             - {name: zone, mountPath: /zone, readOnly: true}
             {{- end }}
+            {{- with include "rookery.sessionsMount" . }}
+            - {{ . }}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - {name: config, configMap: {name: {{ $name }}}}
@@ -151,6 +154,9 @@ spec:
             sources:
               - serviceAccountToken: {path: token, expirationSeconds: 600}
               - configMap: {name: kube-root-ca.crt}
+        {{- end }}
+        {{- with include "rookery.sessionsVolume" . }}
+        - {{ . }}
         {{- end }}
         {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
   {{- if .Values.volume.emptyDir }}
