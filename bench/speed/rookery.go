@@ -97,5 +97,5 @@ buckets:
        access_key: %[11]s, secret_key: %[12]s}
 `, filepath.Join(dir, "data"), port(address), shared.nodeTLS(), port(admin),
 		cmp.Or(shared.memoryMiB, memoryMiB), cmp.Or(shared.diskMiB, diskMiB), shared.logs, bucket,
-		shared.origin.Address, level, accessKey, secretKey, hooks)
+		shared.origin.Address, level, accessKey, secretKey, hooks) + shared.more
 }

@@ -34,6 +34,7 @@ type setup struct {
 	against string
 	// hooks is the value of the key hooks in the first bucket of a node; "" for none.
 	hooks string
+	more  string // further buckets and sections at the end of a node's configuration
 	// memoryMiB and diskMiB replace the usual cache.memory of a node and size of a disk cache, unless they are 0.
 	memoryMiB, diskMiB int
 }
