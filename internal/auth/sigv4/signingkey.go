@@ -50,8 +50,16 @@ func newSigningKey(secret string, q *signedRequest) *signingKey {
 
 // verify reports whether the request has this key's signature. The error says that a signed header is missing.
 func (k *signingKey) verify(r *authn.Request, q *signedRequest) (matches bool, err error) {
+	if len(q.tokens) > 0 {
+		return k.verifyShared(r, q)
+	}
 	s := k.signers.Get().(*signer)
 	defer k.signers.Put(s)
+	return s.verifyAnyOrder(r, q)
+}
+
+// verifyAnyOrder also tries the order in which MinIO's clients sign a repeated parameter.
+func (s *signer) verifyAnyOrder(r *authn.Request, q *signedRequest) (matches bool, err error) {
 	if matches, err = s.verify(r, q); matches || err != nil {
 		return matches, err
 	}
