@@ -49,6 +49,12 @@ test-hub: setup = .ci/hub && .tools/hub/bin/ruff check --no-cache $(suite)/testd
 test-hub: env = ROOKERY_HUB=$(PROGRAM) ROOKERY_HUB_PYTHON=$(TOOLS)/hub/bin/python
 test-hub: limit = 15m
 
+SUITES += test-sessions
+test-sessions: ## Test that boto3, PyArrow and the Go SDK get and renew sessions
+test-sessions: setup = .ci/hub && .tools/hub/bin/ruff check --no-cache $(suite)/testdata && \
+	.tools/hub/bin/ruff format --no-cache --diff $(suite)/testdata
+test-sessions: env = ROOKERY_SESSIONS_PYTHON=$(TOOLS)/hub/bin/python
+
 SUITES += test-vips
 test-vips: ## Test the image engine with libvips (VIPS=PREFIX)
 test-vips: env = $(VIPS_ENV)

@@ -14,7 +14,7 @@ from huggingface_hub import errors
 look_up = socket.getaddrinfo
 
 
-def only_loopback(host: str, *args: Any, **kwargs: Any) -> Any:
+def only_loopback(host: str, *args: object, **kwargs: object) -> list:
     """Refuses other hosts: datasets also asks "datasets-server." and the endpoint's host."""
     if host != "127.0.0.1":
         raise socket.gaierror(f"the test refuses {host}")
