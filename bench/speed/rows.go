@@ -46,8 +46,8 @@ func plain() []row {
 		{name: "4k", title: "4 KiB, memory", bar: 1.6, contenders: eachReads("4k", 64, newTarget)},
 		{name: "304", title: "304, 4 KiB object", bar: 1.7, contenders: eachReads("4k", 64, newUnchanged)},
 		{name: "64k", title: "64 KiB, memory", bar: 1.05, contenders: eachReads("64k", 64, newTarget)},
-		{name: "1m", title: "1 MiB, disk", bar: 0.9, contenders: eachReadsNew("1m", 32)},
-		{name: "1m-one", title: "1 MiB, disk, one object", bar: 0.9, contenders: eachReadsNew("1m/one", 1)},
+		{name: "1m", title: "1 MiB, disk", bar: 0.9, contenders: eachReadsNew("1m", 32, newTarget)},
+		{name: "1m-one", title: "1 MiB, disk, one object", bar: 0.9, contenders: eachReadsNew("1m/one", 1, newTarget)},
 		{name: "cold", title: "2 KiB, cold", bar: 0.6, contenders: eachCold(""), misses: true},
 		{name: "cold-signed", title: "2 KiB, cold, signed for S3", contenders: eachCold("keyed/"), misses: true},
 		{name: "open", title: "4 KiB, open loop", contenders: eachReads("4k", 64, newTarget), open: true},
@@ -112,7 +112,9 @@ func each(
 // eachReadsNew is like eachReads, but uses new objects in each round, and reads them once before the
 // measurement. The cost of sendfile differs between files of the same size, for nginx by a factor of up to 1.8,
 // so a single set of objects would give random results.
-func eachReadsNew(kind string, objects int) func(context.Context, []*server, int) ([]*contender, error) {
+func eachReadsNew(
+	kind string, objects int, request func(path string) *target,
+) func(context.Context, []*server, int) ([]*contender, error) {
 	return func(ctx context.Context, servers []*server, clients int) ([]*contender, error) {
 		sets := make([][]*target, len(servers))
 		n := -1
@@ -127,7 +129,7 @@ func eachReadsNew(kind string, objects int) func(context.Context, []*server, int
 				round++
 				sets[i] = nil
 				for k := range objects {
-					t := newTarget(fmt.Sprintf("/%s/%s/%d-%d", bucket, kind, round, k))
+					t := request(fmt.Sprintf("/%s/%s/%d-%d", bucket, kind, round, k))
 					sets[i] = append(sets[i], t)
 					if err := errors.Join(ctx.Err(), c.load.clients[0].get(t)); err != nil {
 						return err

@@ -31,7 +31,7 @@ func checkRows(only string) error {
 		names = append(names, s.name)
 	}
 	rows := slices.Concat(beyondMemory(), farBeyondMemory(), fullDisk(), new(smallHop).rows(), plain(), hooked(),
-		sessionRows(), encrypted(), new(cluster).rows(), (&cluster{clear: true}).rows())
+		sessionRows(), mirrorRows(nil), encrypted(), new(cluster).rows(), (&cluster{clear: true}).rows())
 	for _, r := range rows {
 		names = append(names, r.name)
 	}
@@ -55,7 +55,7 @@ func compare(ctx context.Context, o *options, shared *setup) ([]*result, error) 
 	if o.only == "" {
 		fmt.Fprint(os.Stderr, "The first table follows in about five minutes.\n\n")
 	}
-	plainResults, err := runStages(ctx, &quiet, shared, comparePlain, compareHooks, compareSessions)
+	plainResults, err := runStages(ctx, &quiet, shared, comparePlain, compareHooks, compareSessions, compareMirror)
 	var leading []*result
 	if err == nil {
 		leading, err = runStages(ctx, o, shared,
