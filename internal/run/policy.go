@@ -14,6 +14,7 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/derive/compress"
 	"rookery/internal/object"
+	"rookery/internal/obs/audit"
 	"rookery/internal/purge/events"
 	"rookery/internal/run/access"
 	"rookery/internal/serve"
@@ -30,13 +31,15 @@ type routes struct {
 	media     *media
 	streams   *serveevents.Streams
 	holdBody  func(ctx context.Context, bytes int64) (free func(), err error)
+	audit     *audit.Log
 	log       *slog.Logger
 	metrics   *metrics.Set
 }
 
 // liveParts are what handlers need from a running node.
 type liveParts struct {
-	feed *events.Feed // nil if no node runs
+	feed  *events.Feed // nil if no node runs
+	audit *audit.Log   // nil for none
 	// holdBody reserves memory for a response.
 	holdBody func(ctx context.Context, bytes int64) (free func(), err error)
 }
@@ -48,7 +51,7 @@ func newRoutes(e env, live *current, clientCAs *clientCAs, media *media, p liveP
 	})
 	return &routes{
 		live: live, clientCAs: clientCAs, media: media, streams: streams, holdBody: p.holdBody,
-		log: e.log, metrics: e.metrics,
+		audit: p.audit, log: e.log, metrics: e.metrics,
 	}
 }
 
@@ -90,7 +93,7 @@ func (rs *routes) prepare(ctx context.Context, d *draft) error {
 	for i := range p.Routes {
 		p.Routes[i].Protections = protectionsOf(cfg, &cfg.Buckets[i], compiled)
 	}
-	p.Endpoints = sts.New(guards.Sessions(), rs.metrics)
+	p.Endpoints = sts.New(guards.Sessions(), rs.audit, rs.metrics)
 	d.policy, d.next.guards = p, guards
 	return nil
 }

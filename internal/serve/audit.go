@@ -71,9 +71,6 @@ func (a *Access) recordNow() {
 	}
 }
 
-// Record writes a decision of an endpoint, which has no bucket, to the audit log. who may be nil.
-func (a *Access) Record(e audit.Entry, who *auth.Identity) { a.record(e, who) }
-
 // record writes an entry to the audit log at once, so that neither a slow client nor a long copy delays it. who may be
 // nil. The log counts entries that it has no room for.
 func (a *Access) record(e audit.Entry, who *auth.Identity) {

@@ -132,6 +132,13 @@ func TestStreamEndsWithTheRightOfItsSession(t *testing.T) {
 	}
 }
 
+func TestStreamEndsWithItsSession(t *testing.T) {
+	n := start(t, settings{keys: oldKey, bucket: ownFolder + ", events: true"})
+	testkit.Until(t, "a stream that begins before its session ends", func() bool {
+		return n.get("/ml?events&prefix=ann/", sessionUntil(t, time.Now().Add(2*time.Second)).Sign).status == http.StatusOK
+	})
+}
+
 func TestURLsOfGraphQLEndWithTheSession(t *testing.T) {
 	n := start(t, settings{keys: oldKey, bucket: `graphql: {enabled: true, sign_urls: true},
       auth: {enabled: true, sessions: true, signed_urls: {keys: [` + strings.Replace(newKey, "k2", "web", 1) + `]}}`})

@@ -36,8 +36,8 @@ type protocol struct {
 	failure             func(r *refusal, requestID string) string
 }
 
-// New returns the endpoints; none if issuer is nil.
-func New(issuer *session.Issuer, set *metrics.Set) serve.Endpoints {
+// New returns the endpoints; none if issuer is nil. log may be nil.
+func New(issuer *session.Issuer, log *audit.Log, set *metrics.Set) serve.Endpoints {
 	if issuer == nil {
 		return nil
 	}
@@ -47,7 +47,9 @@ func New(issuer *session.Issuer, set *metrics.Set) serve.Endpoints {
 			const series = "rookery_session_exchanges_total{route=%q,outcome=%q}"
 			return set.GetOrCreateCounter(fmt.Sprintf(series, name, outcome))
 		}
-		all[name] = &endpoint{protocol: p, issuer: issuer, issued: counter("issued"), refused: counter("refused")}
+		all[name] = &endpoint{
+			protocol: p, issuer: issuer, audit: log, issued: counter("issued"), refused: counter("refused"),
+		}
 	}
 	return all
 }
@@ -55,6 +57,7 @@ func New(issuer *session.Issuer, set *metrics.Set) serve.Endpoints {
 type endpoint struct {
 	protocol
 	issuer          *session.Issuer
+	audit           *audit.Log
 	issued, refused *metrics.Counter
 }
 
@@ -63,16 +66,27 @@ func (e *endpoint) Serve(ctx context.Context, x *serve.Exchange) error {
 	made, who, refused := e.exchange(ctx, x)
 	if refused != nil {
 		e.refused.Inc()
-		entry := audit.Entry{Event: audit.Denied, Path: x.Event.Path, Status: refused.status, Reason: refused.reason}
-		serve.AccessOf(x).Record(entry, who)
+		e.record(&x.Event, audit.Entry{Event: audit.Denied, Status: refused.status, Reason: refused.reason}, who)
 		x.Event.Failure = refused.code
 		e.respond(x, refused.status, e.failure(refused, x.Event.RequestID))
 		return nil
 	}
 	e.issued.Inc()
-	serve.AccessOf(x).Record(audit.Entry{Event: audit.Session, Path: x.Event.Path, Status: http.StatusOK}, who)
+	e.record(&x.Event, audit.Entry{Event: audit.Session, Status: http.StatusOK}, who)
 	e.respond(x, http.StatusOK, e.success(made, who, x.Event.RequestID))
 	return nil
+}
+
+// record writes a decision to the audit log. who may be nil.
+func (e *endpoint) record(of *serve.Event, entry audit.Entry, who *authn.Identity) {
+	if e.audit == nil {
+		return
+	}
+	entry.RequestID, entry.Remote, entry.Method, entry.Path = of.RequestID, of.Remote, of.Method, of.Path
+	if who != nil {
+		entry.Scheme, entry.Issuer, entry.Subject = who.Scheme, who.Issuer, who.Subject
+	}
+	_ = e.audit.Record(entry) // the log counts entries that it has no room for
 }
 
 // exchange returns a session or a refusal. The identity is nil unless the token is valid.
