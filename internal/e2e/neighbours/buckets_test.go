@@ -71,8 +71,10 @@ func merge(earlier, later any) any {
 	switch earlier := earlier.(type) {
 	case map[string]any:
 		for key, value := range later.(map[string]any) {
-			if earlier[key] = merge(earlier[key], value); value == nil {
+			if value == nil {
 				delete(earlier, key)
+			} else {
+				earlier[key] = merge(earlier[key], value)
 			}
 		}
 		return earlier
