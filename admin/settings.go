@@ -8,6 +8,7 @@ type Settings struct {
 	buckets map[string]bool
 	views   object.Views
 	paths   map[string]string
+	mirrors []string // the buckets that mirror Hugging Face
 
 	places          object.Places
 	webhookEndpoint string
@@ -33,6 +34,14 @@ func NewSettings(token string, buckets []string, views object.Views) *Settings {
 func (s *Settings) WithPaths(paths map[string]string) *Settings {
 	with := *s
 	with.paths = paths
+	return &with
+}
+
+// WithMirrors returns a copy that has the names of the buckets that mirror Hugging Face. With them, a warning can tell
+// the prefix of a repository.
+func (s *Settings) WithMirrors(buckets []string) *Settings {
+	with := *s
+	with.mirrors = buckets
 	return &with
 }
 

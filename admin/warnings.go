@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"rookery/internal/object"
+	"rookery/internal/object/hubname"
 	"rookery/internal/purge"
 )
 
@@ -26,9 +28,10 @@ var parameters = regexp.MustCompile(`^[\w-]+(=|&|$)`)
 
 // addressing has the other ways in which people write the names of one bucket's objects.
 type addressing struct {
-	bucket string
-	path   string      // the bucket's path_prefix; "" if it is unknown
-	view   object.View // zero if it is unknown
+	bucket   string
+	path     string      // the bucket's path_prefix; "" if it is unknown
+	view     object.View // zero if it is unknown
+	isMirror bool
 }
 
 // addressing leaves out the bucket's settings unless the sender of the request may list the bucket.
@@ -38,6 +41,7 @@ func (h *handler) addressing(ctx context.Context, bucket string) addressing {
 		s := h.Settings()
 		a.path = s.paths[bucket]
 		a.view, _ = s.views.Of(bucket)
+		a.isMirror = slices.Contains(s.mirrors, bucket)
 	}
 	return a
 }
@@ -121,6 +125,10 @@ func (g guess) String() string {
 func (a *addressing) guess(name string, isPrefix bool) guess {
 	g := guess{name: name, isPrefix: isPrefix}
 	a.removeLocation(&g)
+	if a.isMirror {
+		guessRepo(&g)
+		return g
+	}
 	if key, ok := strings.CutPrefix(g.name, a.view.Prefix); ok && a.view.Prefix != "" {
 		g.change(key, "has the bucket's s3.prefix")
 	}
@@ -139,6 +147,21 @@ func (a *addressing) guess(name string, isPrefix bool) guess {
 		g.isPrefix = true
 	}
 	return g
+}
+
+// guessRepo is the rest of guess for a mirror, whose names may have queries and escapes.
+func guessRepo(g *guess) {
+	if before, _, ok := strings.Cut(g.name, "*"); ok {
+		g.change(before, "has a wildcard")
+		g.isPrefix = true
+	}
+	kind, _, _ := strings.Cut(g.name, "/")
+	if g.name != "" && !hubname.IsKind(kind) {
+		g.change(hubname.Models+"/"+g.name, "does not begin with models/, datasets/ or spaces/")
+	}
+	if repo, ok := hubname.ParseRepo(strings.TrimSuffix(g.name, "/")); ok && !strings.Contains(repo.ID, "/") {
+		g.change(repo.Prefix(), "covers the repositories of an owner, and none that has no owner")
+	}
 }
 
 // removeLocation removes what comes before the name in a URL, a path or a row of a table.

@@ -47,7 +47,7 @@ func (serveCmd) Help() string {
 		"what to try next. " +
 		"Credentials and region are those of AWS's tools; without any, it reads the bucket as a public one.\n\n" +
 		"With hf:// it is a mirror of Hugging Face in the same way. " +
-		"hf://OWNER/ or hf://OWNER/NAME limits it to those\nrepositories, which it then reads with $HF_TOKEN.\n\n" +
+		"hf://OWNER or hf://OWNER/NAME limits it to those\nrepositories, which it then reads with $HF_TOKEN.\n\n" +
 		"With --config, SIGHUP makes it take its configuration anew, as does a change of the file: " +
 		"entirely, or not at all.\n" +
 		"SIGINT, SIGTERM and SIGQUIT end it: " +

@@ -20,26 +20,19 @@ const (
 	mostHubDiskBytes = 500 << 30
 )
 
-// parseHub parses what follows hf://: nothing for all repositories, or [KIND/]OWNER/NAME, or [KIND/]OWNER/ for all of
+// parseHub parses what follows hf://: nothing for all repositories, or [KIND/]OWNER/NAME, or [KIND/]OWNER for all of
 // an owner.
 func (u *bucketURL) parseHub(text string) error {
 	u.name, u.isHub = hubBucket, true
 	if text == "" {
 		return nil
 	}
-	owner, isOwner := strings.CutSuffix(text, "/")
-	if isOwner {
-		text += "all"
+	repo, ok := hubname.ParseRepo(strings.TrimSuffix(text, "/"))
+	if !ok {
+		return fmt.Errorf("want hf://, hf://OWNER, hf://OWNER/NAME or hf://datasets/OWNER/NAME, not %q", hubScheme+text)
 	}
-	repo, ok := hubname.ParseRepo(text)
-	switch {
-	case !ok || hubname.IsKind(owner):
-		return fmt.Errorf("want hf://, hf://OWNER/, hf://OWNER/NAME or hf://datasets/OWNER/NAME, not %q",
-			hubScheme+owner)
-	case isOwner:
-		u.repos = strings.TrimSuffix(repo.String(), "all") + "*"
-	default:
-		u.repos = repo.String()
+	if u.repos = repo.String(); !strings.Contains(repo.ID, "/") {
+		u.repos += "/*"
 	}
 	return nil
 }

@@ -68,3 +68,31 @@ func TestWrongArgumentsForAHub(t *testing.T) {
 		}
 	}
 }
+
+func TestTryShowsTheNamesOfAMirror(t *testing.T) {
+	const file = `buckets: [{name: hf, huggingface: {endpoint: "http://127.0.0.1:1"},
+		auth: {enabled: true, jwt: {algorithm: HS256, secret: "${JWT_SECRET}", claims: [{path: "/models/${sub}/**"}]}}}]`
+	for subject, want := range map[string][]string{
+		"acme":  {"307", "allowed", "models/acme/tiny/files/" + strings.Repeat("0", 40) + "/config.json"},
+		"rival": {"403", "denied", "models/acme/tiny/refs/main"},
+	} {
+		got := tryWith(t, strings.ReplaceAll(file, "\t", " "), "--claims", `{"sub": "`+subject+`"}`, "/hf/acme/tiny/resolve/main/config.json")
+		for _, text := range want {
+			if !strings.Contains(got.stdout, text) {
+				t.Errorf("%s: no %s in %+v", subject, text, got)
+			}
+		}
+	}
+}
+
+func TestRepositoriesOfAHubsURL(t *testing.T) {
+	for text, want := range map[string]string{
+		"hf://": "", "hf://acme": "models/acme/*", "hf://acme/": "models/acme/*", "hf://acme/tiny": "models/acme/tiny",
+		"hf://acme/tiny/": "models/acme/tiny", "hf://datasets/acme": "datasets/acme/*", "hf://datasets/acme/rows": "datasets/acme/rows",
+	} {
+		var u bucketURL
+		if err := u.UnmarshalText([]byte(text)); err != nil || u.repos != want {
+			t.Errorf("%s: %q, %v", text, u.repos, err)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"net/url"
 	"slices"
 	"strings"
@@ -121,7 +122,8 @@ func (b *Bucket) checkMirror(s *section) {
 	h := b.HuggingFace
 	b.Freshness = object.Freshness{} // each object has its lifetime in its Cache-Control
 	b.S3 = S3{MaxConns: h.MaxConns, Protection: h.Protection, Location: Location{
-		Bucket:   "huggingface:" + b.Name, // no other bucket shows its objects
+		// No other bucket shows its objects, and what a token has read is not served once the bucket has none.
+		Bucket:   fmt.Sprintf("huggingface:%s:%t", b.Name, h.Token != "" || h.TokenFile != ""),
 		Endpoint: h.Endpoint, Anonymous: true, PathStyle: true, CAFile: h.CAFile, Timeout: h.Timeout,
 	}}
 }

@@ -93,10 +93,14 @@ func (d *draft) drop() {
 
 func adminSettings(cfg *config.Config) *admin.Settings {
 	names, paths := make([]string, len(cfg.Buckets)), make(map[string]string, len(cfg.Buckets))
+	var mirrors []string
 	for i := range cfg.Buckets {
 		b := &cfg.Buckets[i]
 		names[i], paths[b.Name] = b.Name, b.PathPrefix
+		if b.HuggingFace != nil {
+			mirrors = append(mirrors, b.Name)
+		}
 	}
-	return admin.NewSettings(string(cfg.Admin.Token), names, cfg.Views()).WithPaths(paths).
+	return admin.NewSettings(string(cfg.Admin.Token), names, cfg.Views()).WithPaths(paths).WithMirrors(mirrors).
 		WithStores(cfg.Places(), cfg.Events.WebhookEndpoint)
 }

@@ -11,9 +11,14 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/object/hubname"
 )
 
-const etag = `"try"`
+const (
+	etag = `"try"`
+	// commit is that of every branch in a mirror of Hugging Face.
+	commit = "0000000000000000000000000000000000000000"
+)
 
 // store stands for the node and S3. It has every object, apart from the one that Request.Status is about.
 type store struct {
@@ -34,6 +39,9 @@ func (s *store) Open(_ context.Context, r *object.ReadRequest) (*object.Result, 
 		for _, value := range s.Object[name] {
 			found.Info.Header = append(found.Info.Header, object.Field{Name: name, Value: value})
 		}
+	}
+	if name, ok := hubname.Parse(r.Key.Name); ok && name.Subject == hubname.Ref {
+		found.Info.Header = append(found.Info.Header, object.Field{Name: hubname.CommitField, Value: commit})
 	}
 	if from, to, err := r.Range.Resolve(s.Size); err == nil && !r.HeadOnly && to > from {
 		found.Offset, found.Length = from, to-from

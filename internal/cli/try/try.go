@@ -127,7 +127,11 @@ func (t *trial) newGateway(ctx context.Context) (*gateway.Core, error) {
 	t.store, t.metrics = &store{Request: &t.Request}, metrics.NewSet()
 	for i := range policy.Routes {
 		r := &policy.Routes[i]
-		r.Middleware = append([]serve.Middleware{t.watchRequest}, r.Middleware...)
+		if t.cfg.Buckets[i].HuggingFace == nil {
+			r.Middleware = append([]serve.Middleware{t.watchRequest}, r.Middleware...)
+		} else { // the rules see only the names of the objects that a mirror reads, so the last of them is reported
+			r.Middleware = append(r.Middleware, t.watchRequest)
+		}
 		r.Variants = append([]serve.Middleware{t.watchRead}, r.Variants...)
 		if all, ok := r.Hooks.(*hooks.Hooks); ok {
 			all.Watch(t.watchHook)

@@ -60,7 +60,7 @@ func TestOnlyTheHubGetsATokenAndOnlyTheNodes(t *testing.T) {
 }
 
 func TestOtherRepositoriesAreRefusedEvenIfTheyAreCached(t *testing.T) {
-	w := start(t, open)
+	w := start(t, strings.Replace(withToken, "acme/", "", 1))
 	commit := w.hub.Commit("models/rival/tiny", "main", tiny)
 	w.hub.Commit("models/rival/other", "main", tiny)
 	w.mayRead("rival/tiny", commit)
@@ -73,6 +73,16 @@ func TestOtherRepositoriesAreRefusedEvenIfTheyAreCached(t *testing.T) {
 			t.Errorf("prewarming: %+v", task)
 		}
 	})
+}
+
+func TestWhatATokenHasReadIsNotServedWithoutIt(t *testing.T) {
+	w := start(t, withToken)
+	w.hub.SetAccess("models/acme/tiny", hubtest.Private)
+	w.mayRead("acme/tiny", w.commit)
+	w.reload(open)
+	for _, got := range w.readRepo("acme/tiny", w.commit) {
+		got.is(401, "X-Error-Code", "RepoNotFound")
+	}
 }
 
 func TestRequestsThatAreNeverPassedOn(t *testing.T) {

@@ -68,6 +68,9 @@ func TestPathsInfo(t *testing.T) {
 			}
 		}
 	})
+	if got := w.post(target, `{"paths": "empty"}`, "Content-Type", "application/json").is(200).paths(); len(got) != 1 {
+		t.Errorf("a single path gives %q", got)
+	}
 	for len(form["paths"]) < 100 {
 		form.Add("paths", fmt.Sprint("a/long/name/that/is/missing/", len(form["paths"])))
 	}

@@ -39,11 +39,16 @@ func TestTheLastCommitIsServedWhileTheHubFails(t *testing.T) {
 		"500":             func(w *world) { w.answerAll(500, "X-Error-Message", "Internal error") },
 		"a firewall":      func(w *world) { w.answerAll(403) },
 		"a proxy's 404":   func(w *world) { w.answerAll(404) },
+		"a proxy's login": func(w *world) { w.answerAll(401, "Content-Type", "text/html") },
 		"a captive page":  func(w *world) { w.answerAll(200) },
 		"a revoked token": func(w *world) { w.answerAll(401, "X-Error-Message", "Invalid credentials in Authorization header") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := start(t, `{name: hf, huggingface: {endpoint: HUB, refresh: 1s, token: TOKEN, repos: "*"}}`)
+			bucket := hasty
+			if strings.Contains(name, "token") {
+				bucket = strings.Replace(hasty, "HUB", `HUB, token: TOKEN, repos: "*"`, 1)
+			}
+			w := start(t, bucket)
 			w.get(api).is(200)
 			fail(w)
 			before := len(w.hub.Requests())
@@ -76,6 +81,8 @@ func TestAColdReadGetsTheHubs429(t *testing.T) {
 	w := start(t, open)
 	w.answerAll(429, "RateLimit", `"resolvers";r=0;t=55`)
 	w.asksHub(1, func() { w.get(weights).is(429, "Retry-After", "55", "X-Error-Code", "") })
+	w.answerAll(429, "Retry-After", "1")
+	w.asksHub(1, func() { w.get(api).is(429, "Retry-After", "10") })
 }
 
 func TestOneFailureOfTheHubReachesNoClient(t *testing.T) {
@@ -112,6 +119,7 @@ func TestARestartWithoutTheHub(t *testing.T) {
 
 func TestAWrongTokenIsTheNodesFault(t *testing.T) {
 	w := start(t, `{name: hf, huggingface: {endpoint: HUB, token: hf_wrong, repos: "models/*"}}`)
+	testkit.Until(t, "the check at the start", func() bool { return strings.Contains(w.log.String(), "the check of the bucket failed") })
 	w.get(api).is(502)
 	if log := w.log.String(); !strings.Contains(log, "correct huggingface.token") || strings.Contains(log, "hf_wrong") {
 		t.Errorf("the log: %s", log)

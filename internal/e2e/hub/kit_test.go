@@ -220,7 +220,7 @@ func (w *world) answer(applies func(hubtest.Request) bool, status int, body stri
 		header.Set(fields[i], fields[i+1])
 	}
 	w.hub.Intercept(func(to http.ResponseWriter, r hubtest.Request) bool {
-		if !applies(r) || r.Target == "/" {
+		if !applies(r) || r.IsProbe() {
 			return false
 		}
 		maps.Copy(to.Header(), header)

@@ -38,6 +38,10 @@ func TestPrewarmingARepository(t *testing.T) {
 			w.get(resolve+"COMMIT/"+escaped(path)).is(200).has(f, 0, f.Open().Size())
 		}
 	})
+	w.hub.Alias("models/former", "models/acme/tiny")
+	if task := w.warm(`"prefix": "models/-/former/"`); task.Failed != 0 || task.Listed.Objects != 11 {
+		t.Errorf("a former id: %+v", task)
+	}
 	commit := w.hub.Commit("models/acme/tiny", "refs/pr/1", hubtest.Files{"a": {Text: "a"}, "b": {Text: "b"}})
 	for prefix, want := range map[string]int64{"refs/refs/pr/1": 5, "refs/" + commit: 4, "files/" + commit + "/b": 3} {
 		if task := w.warm(`"prefix": "models/acme/tiny/` + prefix + `"`); task.Failed != 0 || int64(task.Listed.Objects) != want {
@@ -67,6 +71,21 @@ func TestAPurgeOfARepositoryEndsWhatTheHubHasWithdrawn(t *testing.T) {
 	w.admin("POST", "/admin/cache/purge", `{"bucket": "hf", "prefix": "models/acme/tiny/", "wait": "1m"}`).is(200)
 	for _, got := range w.readRepo("acme/tiny", w.commit) {
 		got.is(401, "X-Error-Code", "RepoNotFound")
+	}
+}
+
+func TestAPurgeWarnsOfPrefixesThatAreNoRepositorys(t *testing.T) {
+	w := start(t, open)
+	for prefix, meant := range map[string]string{
+		"acme/tiny/": "models/acme/tiny/", "models/gpt2/": "models/-/gpt2/", "gpt2": "models/-/gpt2/", "/hf/acme/tiny/*": "models/acme/tiny/",
+		"models/acme/tiny/": "", "datasets/": "", "models/acme/tiny/api/c/tree/a%2Fb?recursive=true": "",
+	} {
+		var result struct{ Warnings []string }
+		got := w.admin("POST", "/admin/cache/purge", `{"bucket": "hf", "prefix": "`+prefix+`", "wait": "1m"}`).is(200)
+		testkit.Must(t, json.Unmarshal([]byte(got.body), &result))
+		if all := strings.Join(result.Warnings, ""); (all == "") != (meant == "") || !strings.Contains(all, meant) {
+			t.Errorf("%s: %q", prefix, all)
+		}
 	}
 }
 

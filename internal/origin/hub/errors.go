@@ -20,20 +20,20 @@ const (
 )
 
 // errorOf returns the error for a response with an unexpected status. It is a *hubname.Refusal only if the Hub itself
-// has said what it refuses. A bare 403 or 404 may come from a proxy or a firewall, and must not replace the last commit
-// of a branch.
+// has said what it refuses. A bare 403 or 404, or a web page, may come from a proxy or a firewall, and must not
+// replace the last commit of a branch.
 func (h *Hub) errorOf(res *http.Response) error {
 	status, isOfHub := res.StatusCode, h.isHub(res.Request.URL)
 	code, message := printable(res.Header.Get("X-Error-Code")), printable(res.Header.Get("X-Error-Message"))
-	hasToken := res.Request.Header.Get("Authorization") != ""
+	isPage := strings.HasPrefix(res.Header.Get("Content-Type"), "text/html") && code+message == ""
 	switch {
 	case status == http.StatusTooManyRequests:
 		return &object.OriginError{
 			Status: status, Code: "SlowDown", Message: "The Hub limits the requests of this mirror.",
 			RetryAfter: retryAfter(res.Header),
 		}
-	case !isOfHub, status < http.StatusBadRequest, status >= http.StatusInternalServerError:
-	case status == http.StatusUnauthorized && hasToken && (code == "" || strings.HasPrefix(message, "Invalid cred")):
+	case !isOfHub, isPage, status < http.StatusBadRequest, status >= http.StatusInternalServerError:
+	case refusesToken(res):
 		h.warnOfToken(message)
 		return &object.OriginError{Status: http.StatusBadGateway, Message: "The Hub refuses huggingface.token."}
 	case status == http.StatusUnauthorized: // the Hub does not tell anonymous clients whether a repository exists
@@ -44,6 +44,12 @@ func (h *Hub) errorOf(res *http.Response) error {
 	return &object.OriginError{
 		Status: http.StatusBadGateway, Message: fmt.Sprintf("%s answers with %d.", res.Request.URL.Host, status),
 	}
+}
+
+// refusesToken reports whether a response says that the request's token is invalid.
+func refusesToken(res *http.Response) bool {
+	return res.StatusCode == http.StatusUnauthorized && res.Request.Header.Get("Authorization") != "" &&
+		(res.Header.Get("X-Error-Code") == "" || strings.HasPrefix(res.Header.Get("X-Error-Message"), "Invalid cred"))
 }
 
 // printable shortens a field's value, and drops the characters that are not printable ASCII.

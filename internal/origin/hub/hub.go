@@ -15,6 +15,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -66,13 +67,26 @@ func New(o Options) (*Hub, error) {
 // Section implements s3client.Dialect.
 func (*Hub) Section() string { return "huggingface" }
 
-// Probe implements s3client.Dialect. It has no token, and does not count against the Hub's limit for its API.
+// Probe implements s3client.Dialect. It does not count against the Hub's limit for its API. With a token it asks for a
+// missing file in one of Options.Repos, so that the Hub checks the token.
 func (h *Hub) Probe(ctx context.Context, via s3client.Transport) (*http.Response, error) {
-	r, err := newRequest(ctx, http.MethodHead, h.o.Endpoint+"/", "")
+	c, target := &call{hub: h, via: via}, h.o.Endpoint+"/"
+	if h.o.Token != "" && len(h.o.Repos) > 0 {
+		repo, _ := hubname.ParseRepo(strings.ReplaceAll(h.o.Repos[0], "*", s3client.ProbeKey))
+		c.name = hubname.Name{
+			Repo: repo, Subject: hubname.File, Revision: hubname.DefaultRevision, Path: s3client.ProbeKey,
+		}
+		target = c.route()
+	}
+	r, err := newRequest(ctx, http.MethodHead, target, "")
 	if err != nil {
 		return nil, err
 	}
-	return via.Do(r)
+	res, err := c.send(r)
+	if err == nil && res.StatusCode == http.StatusUnauthorized && !refusesToken(res) {
+		res.StatusCode = http.StatusNotFound
+	}
+	return res, err
 }
 
 // Send implements s3client.Dialect.
@@ -80,7 +94,8 @@ func (h *Hub) Send(ctx context.Context, via s3client.Transport, method string, f
 	name, ok := hubname.Parse(f.Key.Name)
 	if !ok || !name.Repo.IsIn(h.o.Repos) || f.Key.Version != "" || f.Key.Part != 0 {
 		return nil, &object.OriginError{
-			Status: http.StatusNotFound, Code: "NoSuchKey", Message: "The mirror has no object with such a name.",
+			Status: http.StatusNotFound, Code: "NoSuchKey",
+			Message: "That is no name in a mirror, or its repository is not among huggingface.repos.",
 		}
 	}
 	c := &call{hub: h, via: via, name: name, fetch: f}

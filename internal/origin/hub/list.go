@@ -3,6 +3,7 @@ package hub
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -27,9 +28,16 @@ func (w Warmer) Open(ctx context.Context, req *object.ReadRequest) (*object.Resu
 		return nil, err
 	}
 	if refusal := hubname.RefusalOf(&found.Info); refusal != nil { // it has no body
-		return nil, &object.OriginError{Status: refusal.Status, Code: refusal.Code, Message: refusal.Error()}
+		return nil, refused{refusal}
 	}
 	return found, nil
+}
+
+// refused is a refusal that is also a permanent *object.OriginError.
+type refused struct{ *hubname.Refusal }
+
+func (r refused) Unwrap() []error {
+	return []error{r.Refusal, &object.OriginError{Status: r.Status, Code: r.Code, Message: r.Error()}}
 }
 
 // List returns a page of the objects that a download of a repository needs, and the token for the next page; "" after
@@ -46,18 +54,17 @@ func (w Warmer) List(ctx context.Context, bucket, prefix, token string) ([]objec
 	l := &listing{warmer: w, bucket: bucket}
 	var err error
 	if token == "" {
-		page.Revision, err = l.addRevision(ctx, page)
+		page, err = l.begin(ctx, page)
 	} else {
-		page.Revision, page.Query, _ = strings.Cut(token, "?")
+		page, _ = hubname.Parse(token) // it is from an earlier call
 	}
 	if err != nil {
 		return nil, "", err
 	}
-	next, err := l.addPage(ctx, page, begin)
-	if err != nil || next == "" {
+	if page.Query, err = l.addPage(ctx, page, begin); err != nil || page.Query == "" {
 		return l.objects, "", err
 	}
-	return l.objects, page.Revision + "?" + next, nil
+	return l.objects, page.String(), nil
 }
 
 // parsePrefix returns the first page of the repository's tree, and the beginning of the wanted paths.
@@ -81,6 +88,17 @@ type listing struct {
 	warmer  Warmer
 	bucket  string
 	objects []object.Listed
+}
+
+// begin returns the first page at its commit. If the repository has moved, that is a page of the present one.
+func (l *listing) begin(ctx context.Context, page hubname.Name) (hubname.Name, error) {
+	commit, err := l.addRevision(ctx, page)
+	if refusal, ok := errors.AsType[*hubname.Refusal](err); ok && refusal.MovedTo != "" {
+		page.Repo.ID = refusal.MovedTo
+		commit, err = l.addRevision(ctx, page)
+	}
+	page.Revision = commit
+	return page, err
 }
 
 // addRevision adds the objects with which a download begins, and returns the commit.

@@ -37,6 +37,7 @@ func (c *call) ref(ctx context.Context) (*entity, error) {
 	found, err := c.readRef(limited)
 	switch refused, _ := errors.AsType[*object.OriginError](err); {
 	case refused != nil && refused.Status == http.StatusTooManyRequests:
+		refused.RetryAfter = max(refused.RetryAfter, int(maxRest/time.Second)) // too long for the node to wait
 		h.resting.Add(name, cache.Entry[int]{Value: refused.Status, Until: h.o.Now().Add(rest)})
 	case err != nil && limited.Err() != nil && ctx.Err() == nil:
 		h.resting.Add(name, cache.Entry[int]{Value: http.StatusServiceUnavailable, Until: h.o.Now().Add(rest)})

@@ -13,9 +13,9 @@ type Dialect interface {
 	// Send makes S3's response to a HEAD or GET, with as many requests through via as it needs. The caller closes the
 	// body. An *object.OriginError reaches the Client's caller as it is.
 	Send(ctx context.Context, via Transport, method string, f object.Fetch) (*http.Response, error)
-	// Probe sends a request that shows whether the origin responds.
+	// Probe sends a request that shows whether the origin responds. A 401 says that it refuses the node's token.
 	Probe(ctx context.Context, via Transport) (*http.Response, error)
-	// Section is the part of a bucket's configuration that has the keys endpoint and ca_file, for faults.
+	// Section is the part of a bucket's configuration that has the keys endpoint, ca_file and token, for faults.
 	Section() string
 }
 
@@ -38,12 +38,15 @@ func (b byDialect) probe(ctx context.Context) (*http.Response, error) {
 	return b.dialect.Probe(ctx, b.via)
 }
 
-// check only finds out whether the origin responds.
+// check finds out whether the origin responds, and accepts the token.
 func (b byDialect) check(ctx context.Context, c *Client) *Fault {
 	answer, fault := c.sendCheck(ctx, b.probe)
-	if a := c.standing.advisor; answer.refused != nil && answer.refused.Status >= http.StatusInternalServerError {
-		return a.fault(WrongEndpoint, symptomOf(answer.refused),
-			"check that the server at "+a.key("endpoint")+" works", answer.refused.Message)
+	switch a, e := c.standing.advisor, answer.refused; {
+	case e == nil:
+	case e.Status == http.StatusUnauthorized:
+		return a.fault(WrongCredentials, symptomOf(e), "correct "+a.key("token"), e.Message)
+	case e.Status >= http.StatusInternalServerError:
+		return a.fault(WrongEndpoint, symptomOf(e), "check that the server at "+a.key("endpoint")+" works", e.Message)
 	}
 	return fault
 }

@@ -9,6 +9,7 @@ import (
 	"mime"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -116,11 +117,22 @@ func readForm(x *serve.Exchange) (url.Values, error) {
 
 func formOfJSON(body []byte) (url.Values, error) {
 	var given struct {
-		Paths  []string
+		Paths  oneOrMore
 		Expand bool
 	}
 	err := json.Unmarshal(bytes.TrimPrefix(body, []byte("\ufeff")), &given)
 	return url.Values{"paths": given.Paths, "expand": {strconv.FormatBool(given.Expand)}}, err
+}
+
+// oneOrMore is a list of texts in JSON, or a single one.
+type oneOrMore []string
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (o *oneOrMore) UnmarshalJSON(text []byte) error {
+	if text[0] == '"' {
+		text = slices.Concat([]byte("["), text, []byte("]"))
+	}
+	return json.Unmarshal(text, (*[]string)(o))
 }
 
 // boundedBuffer fails once its room is below zero.

@@ -30,6 +30,11 @@ func (r Request) IsForAPI() bool {
 	return strings.HasPrefix(r.Target, "/api/") && !strings.HasPrefix(r.Target, "/api/resolve-cache/")
 }
 
+// IsProbe reports whether a node checks the Hub with the request.
+func (r Request) IsProbe() bool {
+	return r.Target == "/" || strings.HasSuffix(r.Target, "/rookery-health-probe")
+}
+
 // Hub is the Hub and its CDN. It is safe for concurrent use.
 type Hub struct {
 	URL, CDN string
@@ -138,11 +143,11 @@ func (h *Hub) ExpireURLs() { h.signature.Add(1) }
 // CDNBytes returns how many bytes of files the CDN has sent.
 func (h *Hub) CDNBytes() int64 { return h.cdnBytes.Load() }
 
-// Requests returns the requests so far, without those for the Hub's root, which nodes send as probes.
+// Requests returns the requests so far, without the probes of nodes.
 func (h *Hub) Requests() []Request {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(h.requests), func(r Request) bool { return r.Target == "/" })
+	return slices.DeleteFunc(slices.Clone(h.requests), Request.IsProbe)
 }
 
 // Count returns for how many of the Requests a condition holds.
