@@ -128,7 +128,8 @@ func (b *Bucket) keys(c *Config) keys {
 			"In a bucket without `auth`, clients may list objects without credentials too. "+
 				"Otherwise they can read its objects, and each list gets 403"),
 		nested("huggingface", optional(&b.HuggingFace, (*HuggingFace).keys, (*HuggingFace).check)),
-		nested("s3", part(b.S3.keys(), b.checkS3, func(s *section) { b.S3.checkRouting(s, &c.Node) }).shownIf(b.isOfS3)),
+		nested("s3",
+			part(b.S3.keys(), b.checkS3, func(s *section) { b.S3.checkRouting(s, &c.Node) }).shownIf(b.isOfS3)),
 		nested("auth", part(b.Auth.keys(c), b.Auth.check)),
 		nested("cache", part(b.cacheKeys(c), b.addProfileRules)),
 		nested("authorization", b.Authorization.section()),

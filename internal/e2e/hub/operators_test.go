@@ -44,7 +44,7 @@ func TestPrewarmingARepository(t *testing.T) {
 	}
 	commit := w.hub.Commit("models/acme/tiny", "refs/pr/1", hubtest.Files{"a": {Text: "a"}, "b": {Text: "b"}})
 	for prefix, want := range map[string]int64{"refs/refs/pr/1": 5, "refs/" + commit: 4, "files/" + commit + "/b": 3} {
-		if task := w.warm(`"prefix": "models/acme/tiny/` + prefix + `"`); task.Failed != 0 || int64(task.Listed.Objects) != want {
+		if task := w.warm(`"prefix": "models/acme/tiny/` + prefix + `"`); task.Failed != 0 || task.Listed.Objects != want {
 			t.Errorf("%s: %+v", prefix, task)
 		}
 	}
@@ -56,7 +56,9 @@ func TestPrewarmingReportsRefusals(t *testing.T) {
 	if task := w.warm(`"prefix": "models/acme/tiny"`); int(task.Failed) != len(tiny) {
 		t.Errorf("a gated repository: %+v", task)
 	}
-	for prefix, reason := range map[string]string{"models/acme/none/": "RepoNotFound", "models/acme/": "one repository", "m": "one repository"} {
+	for prefix, reason := range map[string]string{
+		"models/acme/none/": "RepoNotFound", "models/acme/": "one repository", "m": "one repository",
+	} {
 		if task := w.warm(`"prefix": "` + prefix + `"`); task.State != prewarm.Failed || !strings.Contains(task.Reason, reason) {
 			t.Errorf("%s: %+v", prefix, task)
 		}
