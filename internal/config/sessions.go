@@ -60,10 +60,19 @@ func (a *BucketAuth) sessionsKey() keySpec {
 		"Accept [sessions](sessions.md). Each has the rights of its token in this bucket. Needs `sessions.keys`")
 }
 
+// hasSecretOf reports whether a client's secret also seals sessions.
+func (c *Sessions) hasSecretOf(client SigV4Key) bool {
+	return slices.ContainsFunc(c.Keys, func(k SessionKey) bool { return k.Secret != "" && k.Secret == client.SecretKey })
+}
+
 // checkSessions refuses sessions in a bucket that would not accept their tokens.
 func checkSessions(buckets []*section, c *Config) {
 	for i := range c.Buckets {
 		a := &c.Buckets[i].Auth
+		if s := buckets[i].section("auth"); slices.ContainsFunc(a.SigV4, c.Sessions.hasSecretOf) {
+			s.doc.warn(s.where("sigv4"), "%s: a client has the secret of sessions.keys, and could make a session "+
+				"with any claims: give the sessions a secret of their own", s.key("sigv4"))
+		}
 		if !a.Sessions {
 			continue
 		}

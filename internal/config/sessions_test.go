@@ -83,3 +83,13 @@ func TestSessionsThatCannotWorkAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestAClientWithTheSecretOfSessionsIsAWarning(t *testing.T) {
+	for secret, want := range map[string]int{sessionSecret: 1, sessionSecret + "2": 0} {
+		text := sessionTokens + sessionKeys + withAuth("enabled: true, sigv4: {keys: [{access_key: ANN, secret_key: "+secret+"}]}")
+		_, warnings, err := parse("f", []byte(text), environment(), thisHost)
+		if err != nil || len(warnings) != want {
+			t.Errorf("%s: %v, %v", secret, warnings, err)
+		}
+	}
+}

@@ -47,6 +47,8 @@ func TestSDKsRenewTheirSessions(t *testing.T) {
 		{"boto3", "credentials", python("boto3"), 5 * time.Minute},
 		{"boto3", "profile", python("boto3"), 5 * time.Minute},
 		{"pyarrow", "credentials", python("pyarrow"), 30 * time.Second},
+		{"boto3", "process", python("boto3"), 5 * time.Minute},
+		{"pyarrow", "process", python("pyarrow"), time.Second},
 	} {
 		t.Run(c.name+"/"+c.route, func(t *testing.T) {
 			n := start(t, usual())
@@ -121,6 +123,11 @@ func environment(n *node, route, issuer, tokenFile string) []string {
 		testkit.Must(n.t, os.WriteFile(config, fmt.Appendf(nil, "[profile rookery]\nrole_arn = %s\nweb_identity_token_file = %s\n"+
 			"services = rookery\n[services rookery]\nsts =\n  endpoint_url = %s\n", role, tokenFile, issuer+sts), 0o600))
 		return append(env, "AWS_PROFILE=rookery")
+	case "process":
+		script := filepath.Join(n.dir, "rookery-credentials")
+		text := fmt.Appendf(nil, "#!/bin/sh\nsed 's/^/Authorization: /' %s | curl -fsS -H @- %s\n", tokenFile, issuer+credentials)
+		testkit.Must(n.t, os.WriteFile(script, text, 0o700), os.WriteFile(config, []byte("[default]\ncredential_process = "+script), 0o600))
+		return append(env, "PATH="+os.Getenv("PATH"))
 	}
 	return append(env, "AWS_CONTAINER_CREDENTIALS_FULL_URI="+issuer+credentials, "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE="+tokenFile)
 }

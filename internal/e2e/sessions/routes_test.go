@@ -75,7 +75,7 @@ func TestBadExchanges(t *testing.T) {
 	}
 	tokens := map[string]string{
 		"":                               "MissingParameter",
-		"text":                           "not a JWT",
+		"text":                           "must be a JWT",
 		jwt[:len(jwt)-8] + "AAAAAAAA":    "signature is not valid",
 		token(t, "ann", "exp", 1):        "ExpiredTokenException",
 		token(t, "ann", "aud", "other"):  "another audience",

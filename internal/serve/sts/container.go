@@ -10,17 +10,19 @@ import (
 	"rookery/internal/serve"
 )
 
-// container is the protocol of AWS_CONTAINER_CREDENTIALS_FULL_URI.
+// container is the protocol of AWS_CONTAINER_CREDENTIALS_FULL_URI. Version and SessionToken make its response the
+// output of a profile's credential_process too.
 func container() protocol {
 	return protocol{
 		method: http.MethodGet, contentType: "application/json", read: readAuthorization,
 		success: func(s *sigv4.Session, _ *authn.Identity, _ string) string {
-			return toJSON(map[string]string{
+			return toJSON(map[string]any{
 				"AccessKeyId": s.AccessKey, "SecretAccessKey": s.Secret, "Token": s.Token, "Expiration": expiration(s),
+				"Version": 1, "SessionToken": s.Token,
 			})
 		},
 		failure: func(r *refusal, _ string) string {
-			return toJSON(map[string]string{"code": r.code, "message": r.message})
+			return toJSON(map[string]any{"code": r.code, "message": r.message})
 		},
 	}
 }
@@ -44,7 +46,7 @@ func readAuthorization(x *serve.Exchange) (request, *refusal) {
 // trimToken removes what editors save around a token. SDKs send the text of its file as it is.
 func trimToken(text string) string { return strings.TrimSpace(strings.TrimPrefix(text, "\ufeff")) }
 
-func toJSON(fields map[string]string) string {
-	text, _ := json.Marshal(fields) // cannot fail for strings
+func toJSON(fields map[string]any) string {
+	text, _ := json.Marshal(fields) // cannot fail for strings and numbers
 	return string(text)
 }

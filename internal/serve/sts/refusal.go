@@ -38,7 +38,8 @@ func refusalOf(reason string) *refusal {
 		r.status, r.code = http.StatusServiceUnavailable, "IDPCommunicationError"
 		r.message = "The keys of the token's issuer cannot be fetched."
 	case jwt.Malformed:
-		r.message = fmt.Sprintf("The token is not a JWT of at most %d bytes with valid claims.", jwt.MaxTokenBytes)
+		r.message = fmt.Sprintf("The token must be a JWT of at most %d bytes, with the claims exp and aud, "+
+			"in which iss and sub are texts.", jwt.MaxTokenBytes)
 	case jwt.UnknownIssuer:
 		r.message = "The token's issuer is not accepted."
 	case jwt.WrongAudience:
