@@ -9,7 +9,7 @@ bench: build ## Compare with nginx, Varnish and Traffic Server, and cold reads w
 
 # Go optimises cmd/rookery and its packages for the functions that default.pgo shows as busy.
 .PHONY: profile
-profile: build ## Renew the CPU profile for which builds are optimised, in about three minutes
+profile: build ## Renew the CPU profile for which builds are optimised, in about ten minutes
 	rm -rf bin/profiles && mkdir -p bin/profiles
 	$(BENCH) speed -profiles bin/profiles -rounds 2 -for 3s $(ARGS)
 	go tool pprof -proto -output=cmd/rookery/default.pgo bin/profiles/*
