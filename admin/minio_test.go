@@ -16,6 +16,7 @@ import (
 	"rookery/admin"
 	"rookery/internal/object"
 	"rookery/internal/purge"
+	"rookery/internal/testkit"
 	"rookery/internal/purge/council"
 	"rookery/internal/testkit/stores"
 )
@@ -95,14 +96,15 @@ func TestRealMinioEvents(t *testing.T) {
 	if _, err := client.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: bucket}); err != nil {
 		t.Fatal(err)
 	}
-	_, err := client.PutBucketNotificationConfiguration(ctx, &s3.PutBucketNotificationConfigurationInput{
+	webhook := &s3.PutBucketNotificationConfigurationInput{
 		Bucket: bucket, NotificationConfiguration: &types.NotificationConfiguration{QueueConfigurations: []types.QueueConfiguration{{
 			QueueArn: aws.String("arn:minio:sqs::R:webhook"), Events: []types.Event{"s3:ObjectCreated:*", "s3:ObjectRemoved:*"},
 		}}},
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
+	testkit.Until(t, "MinIO accepts its webhook, which it loads after it is ready", func() bool {
+		_, err := client.PutBucketNotificationConfiguration(ctx, webhook)
+		return err == nil
+	})
 	c.refuses <- errors.New("no quorum, and no disk to keep it on")
 	missing := map[string]int{"plain": 2} // the tagging and the DELETE
 	for _, key := range []string{"plain", "a b+c%2Fd/ä?x=1&y.txt", "%41", "+", "dir/€ 100%"} {
