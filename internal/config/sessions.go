@@ -61,8 +61,8 @@ func (a *BucketAuth) sessionsKey() keySpec {
 }
 
 // hasSecretOf reports whether a client's secret also seals sessions.
-func (c *Sessions) hasSecretOf(client SigV4Key) bool {
-	return slices.ContainsFunc(c.Keys, func(k SessionKey) bool { return k.Secret != "" && k.Secret == client.SecretKey })
+func (c *Sessions) hasSecretOf(key SigV4Key) bool {
+	return slices.ContainsFunc(c.Keys, func(k SessionKey) bool { return k.Secret != "" && k.Secret == key.SecretKey })
 }
 
 // checkSessions refuses sessions in a bucket that would not accept their tokens.
