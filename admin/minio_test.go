@@ -16,8 +16,8 @@ import (
 	"rookery/admin"
 	"rookery/internal/object"
 	"rookery/internal/purge"
-	"rookery/internal/testkit"
 	"rookery/internal/purge/council"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/stores"
 )
 
