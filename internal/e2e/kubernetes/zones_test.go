@@ -20,9 +20,9 @@ func TestZonesRollOneByOne(t *testing.T) {
 	w := newWorld(ctx, t, "zones")
 	w.pods = []string{"rookery-a-0", "rookery-b-0", "rookery-c-0"}
 	w.copyOldChart(t)
-	for _, chart := range []string{oldChart, "deploy/helm/rookery"} { // no machine is in these zones
-		w.replace(t, chart+"/templates/statefulset.yaml", "operator: In,", "operator: NotIn,")
-	}
+	// No machine is in these zones.
+	w.replace(t, oldChart+"/templates/statefulset.yaml", "operator: In,", "operator: NotIn,")
+	w.replace(t, "deploy/helm/rookery/templates/_pods.tpl", `"operator" "In"`, `"operator" "NotIn"`)
 	configure := func(drain int, config string) {
 		writeValues(t, w, drain)
 		w.replace(t, "my-values.yaml", "config:\n", "zones: [a, b, c]\nconfig:\n"+config)
