@@ -53,7 +53,8 @@ func TestZonesRollOneByOne(t *testing.T) {
 	roll("no-change", 0, func() { w.do(ctx, t, upgrade) })
 	roll("restart", 3, func() { w.do(ctx, t, restartByHelm) })
 	roll("broken-upgrade", 2, func() { // the first pod is replaced, and then put back
-		if text, err := w.other(ctx, upgrade+" --set config.admin.token_file=/missing --timeout 40s"); err == nil {
+		const unchecked = " --set checkUpgrades=false,config.admin.token_file=/missing --timeout 40s"
+		if text, err := w.other(ctx, upgrade+unchecked); err == nil {
 			t.Errorf("an upgrade whose pods cannot start has succeeded:\n%s", text)
 		}
 		w.do(ctx, t, rollback)
