@@ -77,7 +77,7 @@ func (e *endpoint) Serve(ctx context.Context, x *serve.Exchange) error {
 	return nil
 }
 
-// record writes a decision to the audit log. who may be nil.
+// record writes a decision to the audit log. The identity is nil if the token is invalid.
 func (e *endpoint) record(of *serve.Event, entry audit.Entry, who *authn.Identity) {
 	if e.audit == nil {
 		return

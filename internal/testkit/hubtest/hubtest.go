@@ -116,7 +116,7 @@ func (h *Hub) Commit(name, branch string, files Files) string {
 // CommitID returns the id that a repository's commit gets, by its number from 0.
 func CommitID(name string, number int) string { return hash(name, number)[:40] }
 
-// SetAccess changes who may read a repository.
+// SetAccess makes a repository public, gated or private.
 func (h *Hub) SetAccess(name string, a Access) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

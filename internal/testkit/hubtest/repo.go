@@ -46,7 +46,7 @@ func hash(parts ...any) string { return fmt.Sprintf("%x", sha256.Sum256(fmt.Appe
 // Files are the files of a commit, by path.
 type Files map[string]File
 
-// Access says who may read a repository.
+// Access is the visibility of a repository.
 type Access int
 
 // The kinds of Access. The description and the tree of a gated repository are public.
