@@ -95,6 +95,16 @@ func inSource(t *testing.T, source string, args ...string) string {
 	return string(out)
 }
 
+// alone copies a program into an empty folder. So it finds no rookery-vips beside itself, like the releases.
+func alone(t *testing.T, program string) string {
+	t.Helper()
+	to := filepath.Join(t.TempDir(), filepath.Base(program))
+	if err := os.WriteFile(to, []byte(read(t, program)), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return to
+}
+
 // programFrom returns the path of the program that an environment variable names, or skips the test.
 func programFrom(t *testing.T, variable string) string {
 	t.Helper()
