@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/gatewaytest"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/sigtest"
 )
@@ -131,7 +132,7 @@ func TestAddressRulesAndRatesApplyToTheRoutes(t *testing.T) {
 }
 
 func TestTokensAndSecretsReachNoLog(t *testing.T) {
-	var traces syncBuffer
+	var traces gatewaytest.Log
 	collector := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(&traces, r.Body) }))
 	t.Cleanup(collector.Close)
 	s := usual()
