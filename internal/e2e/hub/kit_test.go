@@ -1,7 +1,6 @@
 package hub
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -10,7 +9,6 @@ import (
 	"net/http"
 	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -20,6 +18,7 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/run"
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/gatewaytest"
 	"rookery/internal/testkit/hubtest"
 	"rookery/internal/testkit/nodes/inproc"
 )
@@ -55,35 +54,26 @@ type world struct {
 	commit  string // of acme/tiny
 	node    *run.Node
 	dir     string
+	disk    int64        // replaces cache.disk, which a file cannot make small
 	buckets atomic.Value // the text that a reload reads
-	log     lockedBuffer
-}
-
-type lockedBuffer struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.Write(p)
-}
-
-func (b *lockedBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.String()
+	log     gatewaytest.Log
 }
 
 // start starts a node with some buckets, in which HUB, TOKEN and SECRET are replaced.
 func start(t *testing.T, buckets string) *world {
 	t.Helper()
+	w := prepare(t, buckets)
+	w.startNode()
+	return w
+}
+
+// prepare is start without startNode.
+func prepare(t *testing.T, buckets string) *world {
+	t.Helper()
 	t.Parallel()
 	w := &world{t: t, hub: hubtest.Start(t), dir: t.TempDir()}
 	w.commit = w.hub.Commit("models/acme/tiny", "main", tiny)
 	w.buckets.Store(buckets)
-	w.startNode()
 	return w
 }
 
@@ -96,12 +86,16 @@ func (w *world) startNode() {
 
 func (w *world) load() (*config.Config, []config.Warning, error) {
 	buckets := strings.NewReplacer("HUB", w.hub.URL, "TOKEN", hubtest.Token, "SECRET", secret).Replace(w.buckets.Load().(string))
-	return inproc.Parse(fmt.Sprintf(`
+	cfg, warnings, err := inproc.Parse(fmt.Sprintf(`
 node: {name: rook, data_dir: %q}
 server: {address: 127.0.0.1, trusted_proxies: [127.0.0.1], drain: 0s}
 admin: {address: 127.0.0.1, token: %s}
 cache: {memory: 128MiB, disk: 1GiB, freshness: {default: 1h, ignore_origin: true}}
 buckets: [%s]`, filepath.Join(w.dir, "data"), secret, buckets), inproc.NoEnv)
+	if err == nil && w.disk > 0 {
+		cfg.Cache.DiskBytes = w.disk
+	}
+	return cfg, warnings, err
 }
 
 func (w *world) reload(buckets string) {

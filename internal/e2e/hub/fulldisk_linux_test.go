@@ -1,0 +1,44 @@
+package hub
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"rookery/internal/testkit"
+)
+
+func TestAMirrorWithAFullDiskServesAndRecovers(t *testing.T) {
+	if os.Getenv("ROOKERY_HUB") == "" {
+		t.Skip("mounts a file system: make test-hub")
+	}
+	const size = 256 * mib
+	w := prepare(t, open)
+	if err := syscall.Mount("tmpfs", w.dir, "tmpfs", 0, "size=256m"); err != nil {
+		t.Skipf("a mount needs root: %v", err)
+	}
+	t.Cleanup(func() { testkit.Must(t, syscall.Unmount(w.dir, syscall.MNT_DETACH)) })
+	w.disk = size / 2
+	w.startNode()
+	w.loadModel("acme/tiny", tiny)
+
+	filler := filepath.Join(w.dir, "filler")
+	if err := os.WriteFile(filler, make([]byte, size), 0o600); !errors.Is(err, syscall.ENOSPC) {
+		t.Fatalf("the disk is not full: %v", err)
+	}
+	files := w.addModel("acme/new", 12)
+	for range 2 {
+		w.loadModel("acme/new", files)
+		w.loadModel("acme/tiny", tiny)
+	}
+	w.get("/hf/acme/new/resolve/main/none").is(404, "X-Error-Code", "EntryNotFound")
+
+	testkit.Must(t, os.Remove(filler))
+	testkit.Until(t, "the model is cached", func() bool {
+		before := len(w.hub.Requests())
+		w.loadModel("acme/new", files)
+		return len(w.hub.Requests()) == before
+	})
+}
