@@ -1,6 +1,7 @@
 package run
 
 import (
+	"slices"
 	"time"
 
 	"rookery/gateway"
@@ -33,4 +34,8 @@ func addMirror(r *gateway.Route, h *config.HuggingFace) {
 func isMirror(cfg *config.Config, bucket string) bool {
 	b := cfg.Bucket(bucket)
 	return b != nil && b.HuggingFace != nil
+}
+
+func hasMirror(cfg *config.Config) bool {
+	return slices.ContainsFunc(cfg.Buckets, func(b config.Bucket) bool { return b.HuggingFace != nil })
 }

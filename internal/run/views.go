@@ -67,6 +67,7 @@ func newViews(e env, s viewSources) *views {
 		Mesh: others, Forecast: t.forecast, Savings: v.savings, Store: s.disk,
 		DiskBytes: e.cfg.Cache.TotalDiskBytes(),
 		Spread:    c.Spread,
+		HasMirror: func() bool { return hasMirror(s.live.get().cfg) },
 	}
 	return v
 }

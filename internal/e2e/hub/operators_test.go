@@ -102,3 +102,17 @@ func TestAMirrorHasMetricsAndSavesNoMoney(t *testing.T) {
 		t.Errorf("the savings have the mirror: %s", got)
 	}
 }
+
+func TestThePredictionWarnsWhileThereIsAMirror(t *testing.T) {
+	w := start(t, open)
+	warns := func() bool {
+		return strings.Contains(w.admin("GET", "/admin/savings/what-if", "").is(200).body, "a mirror of Hugging Face")
+	}
+	if !warns() {
+		t.Error("no warning with a mirror")
+	}
+	w.reload(`{name: b, s3: {bucket: b, region: us-east-1, endpoint: HUB, access_key: a, secret_key: b}}`)
+	if warns() {
+		t.Error("a warning without a mirror")
+	}
+}

@@ -23,8 +23,9 @@ type Forecasts struct {
 	Forecast  *forecast.Forecast
 	Savings   *Savings
 	Store     *store.Store
-	DiskBytes int64  // of all disks
-	Spread    string // cluster.spread
+	DiskBytes int64       // of all disks
+	Spread    string      // cluster.spread
+	HasMirror func() bool // whether a bucket mirrors Hugging Face
 }
 
 // Register serves this node's simulation to other nodes.
@@ -73,6 +74,10 @@ func (f *Forecasts) Sum(ctx context.Context) (admin.Forecasts, error) {
 	if len(f.Store.Reserves()) > 0 {
 		ledgers.Warnings = append(ledgers.Warnings,
 			"The prediction leaves reserves out: it evicts their objects like all others.")
+	}
+	if f.HasMirror() {
+		ledgers.Warnings = append(ledgers.Warnings,
+			"For other sizes than today's, the prediction counts the misses of a mirror of Hugging Face as GETs to S3.")
 	}
 	return admin.Forecasts{
 		Ledgers: ledgers, From: sum.Began, Counts: sum.Counts, DiskBytes: sum.DiskBytes,
