@@ -22,6 +22,9 @@ func TestCompat(t *testing.T) {
 				t.Run("events", l.events)
 				t.Run("acme", l.acme)
 			}
+			if r.number == release030.number { // the last release without it
+				t.Run("mirror", l.mirror)
+			}
 			if r.format >= 3 {
 				t.Run("upgrade", l.upgrade)
 			}

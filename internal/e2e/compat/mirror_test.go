@@ -1,0 +1,63 @@
+package compat
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"rookery/internal/testkit"
+	"rookery/internal/testkit/hubtest"
+	"rookery/internal/testkit/s3test"
+)
+
+// mirror is the middle of an upgrade that also adds a mirror of Hugging Face. A node of the release owns some of its
+// objects, and does not know the bucket.
+func (l *lab) mirror(t *testing.T) {
+	hub, s3, files := hubtest.Start(t), s3test.Start(t), hubtest.Files{}
+	for i := range 30 {
+		files[fmt.Sprint("file", i)] = hubtest.File{Text: strings.Repeat(fmt.Sprint(i, ","), 1000)}
+	}
+	commit := hub.Commit("models/acme/tiny", "main", files)
+	var all []*node
+	for i := range members {
+		buckets, b := bucketAt(s3, "b"), l.release
+		if i > 0 {
+			buckets, b = buckets+fmt.Sprintf("  - {name: hf, huggingface: {endpoint: %q, refresh: 1h}}\n", hub.URL), l.today
+		}
+		all = append(all, newNode(t, i, clusterSections(i, gossipKey), buckets))
+		all[i].start(b)
+	}
+	for _, n := range all {
+		n.serves(members)
+	}
+	for _, n := range all[1:] {
+		for path, f := range files {
+			if status, body := n.text("/hf/acme/tiny/resolve/" + commit + "/" + path); status != http.StatusOK || body != f.Text {
+				t.Errorf("%s: %s: %d %.200s", n.name, path, status, body)
+			}
+		}
+	}
+
+	hub.SetAccess("models/acme/tiny", hubtest.Private)
+	all[1].purge(`{"bucket": "hf", "prefix": "models/acme/tiny/", "wait": "30s"}`)
+	for _, n := range all[1:] {
+		for path := range files {
+			if status, _ := n.text("/hf/acme/tiny/resolve/" + commit + "/" + path); status != http.StatusUnauthorized {
+				t.Errorf("%s: %s after the purge: %d", n.name, path, status)
+			}
+		}
+	}
+}
+
+// text returns the status and the body of a GET.
+func (n *node) text(path string) (int, string) {
+	n.t.Helper()
+	response, err := n.do(n.t.Context(), http.MethodGet, n.public(path), "")
+	testkit.Must(n.t, err)
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	testkit.Must(n.t, err)
+	return response.StatusCode, string(body)
+}
