@@ -6,9 +6,10 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/purge"
 )
 
-// lakeKeys returns keys that are only changed directly in S3. Only a purge of everything covers them.
+// lakeKeys returns keys that are only changed directly in S3. Random purges cover them only with everything.
 func lakeKeys() (all []object.Key) {
 	for _, name := range []string{"t/0", "t/1", "t/2", "t/8", "t/p/0", "t/p/1", "u/0", "u/1", "u/8", "u/weak", "u/weak-etag", "u/replica"} {
 		all = append(all, object.Key{Bucket: lakeBucket, Name: name})
@@ -41,6 +42,23 @@ func (w *world) changeUnseen(r *rand.Rand, key object.Key) {
 		w.get(r, hostNames[i], key)
 	}
 	w.left.Add(-8)
+}
+
+// listDuringMiss changes and lists an object while it is being fetched, and then reads it through each node. No stored
+// info can show the difference then.
+func (w *world) listDuringMiss(r *rand.Rand, key object.Key) {
+	w.purge(r, w.any(r), []purge.Scope{{Kind: purge.Object, Bucket: key.Bucket, Name: key.Name}}, false)
+	var racing sync.WaitGroup
+	defer racing.Wait()
+	own := rand.New(rand.NewPCG(r.Uint64(), 0))
+	racing.Go(func() { w.get(own, w.any(own), key) })
+	time.Sleep(originTakes / 2)
+	w.overwrite(r, key)
+	w.list(r, w.any(r), key)
+	for _, i := range r.Perm(len(hostNames)) {
+		w.get(r, hostNames[i], key)
+	}
+	w.left.Add(-6)
 }
 
 // showChange sends one of the requests by which the cluster can find a change.
