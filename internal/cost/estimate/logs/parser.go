@@ -24,6 +24,8 @@ type parser struct {
 func (p *parser) parse(line string, r *Request) error {
 	*r, p.fields = Request{Size: Unknown}, fields{}
 	switch {
+	case line == "": // in a collector's record
+		return errNoRequest
 	case strings.HasPrefix(line, "PAR1"):
 		return errParquet
 	case strings.IndexByte(line, 0) >= 0:

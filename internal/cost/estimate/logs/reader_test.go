@@ -158,6 +158,16 @@ func TestLinesAsCollectorsKeepThem(t *testing.T) {
 	}
 }
 
+func TestEmptyLinesInACollectorsRecordsAreNoRequests(t *testing.T) {
+	for _, record := range []string{
+		`{"log":"\n","stream":"stderr"}`, `{"log":" \t\r\n"}`, `{"log":"\u00a0"}`, `{"log":"{\"log\":\" \"}"}`, `pod {"log":"\n"}`,
+	} {
+		if got, s := readAll(t, record+"\n"+jsonLine); len(got) != 1 || s.OtherLines != 1 || s.Unreadable != 0 {
+			t.Errorf("%s: %d requests, %+v", record, len(got), s)
+		}
+	}
+}
+
 // A client chooses the names and its user agent, and must not be able to forge other fields with them.
 func TestNamesStayNames(t *testing.T) {
 	for _, key := range []string{
@@ -263,6 +273,7 @@ func FuzzParser(f *testing.F) {
 		f.Add(line)
 	}
 	f.Add(`{"log":"{\"a\":[1]}"}`)
+	f.Add("\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		var p parser
 		var r Request
