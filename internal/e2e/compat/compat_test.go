@@ -7,7 +7,7 @@ import (
 
 // TestCompat compares the program that ROOKERY_COMPAT names with the releases that ROOKERY_COMPAT_RELEASES selects.
 func TestCompat(t *testing.T) {
-	today := build{"today", alone(t, programFrom(t, "ROOKERY_COMPAT"))}
+	today := build{"today", copyToEmptyDir(t, programFrom(t, "ROOKERY_COMPAT"))}
 	for _, r := range selectReleases(t, os.Getenv("ROOKERY_COMPAT_RELEASES")) {
 		t.Run(r.number, func(t *testing.T) {
 			l := &lab{today: today, of: r, source: r.unpack(t)}

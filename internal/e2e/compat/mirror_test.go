@@ -12,8 +12,8 @@ import (
 	"rookery/internal/testkit/s3test"
 )
 
-// mirror is the middle of an upgrade that also adds a mirror of Hugging Face. A node of the release owns some of its
-// objects, and does not know the bucket.
+// mirror tests a half-finished upgrade that adds a mirror of Hugging Face. A node of the release owns some of the
+// mirror's objects, and does not know the bucket.
 func (l *lab) mirror(t *testing.T) {
 	hub, s3, files := hubtest.Start(t), s3test.Start(t), hubtest.Files{}
 	for i := range 30 {

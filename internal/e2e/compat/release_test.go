@@ -95,8 +95,8 @@ func inSource(t *testing.T, source string, args ...string) string {
 	return string(out)
 }
 
-// alone copies a program into an empty folder. So it finds no rookery-vips beside itself, like the releases.
-func alone(t *testing.T, program string) string {
+// copyToEmptyDir returns the path of a copy of a program. Like the releases, the copy has no rookery-vips beside it.
+func copyToEmptyDir(t *testing.T, program string) string {
 	t.Helper()
 	to := filepath.Join(t.TempDir(), filepath.Base(program))
 	if err := os.WriteFile(to, []byte(read(t, program)), 0o700); err != nil {

@@ -54,7 +54,7 @@ type world struct {
 	commit  string // of acme/tiny
 	node    *run.Node
 	dir     string
-	disk    int64        // replaces cache.disk, which a file cannot make small
+	disk    int64        // replaces cache.disk unless it is 0; may be below the configuration's minimum
 	buckets atomic.Value // the text that a reload reads
 	log     gatewaytest.Log
 }
@@ -67,7 +67,7 @@ func start(t *testing.T, buckets string) *world {
 	return w
 }
 
-// prepare is start without startNode.
+// prepare starts only the Hub. The caller changes the settings, and then calls startNode.
 func prepare(t *testing.T, buckets string) *world {
 	t.Helper()
 	t.Parallel()

@@ -20,7 +20,7 @@ func TestZonesRollOneByOne(t *testing.T) {
 	w := newWorld(ctx, t, "zones")
 	w.pods = []string{"rookery-a-0", "rookery-b-0", "rookery-c-0"}
 	w.copyOldChart(t)
-	// No machine is in these zones.
+	// No machine is in these zones, so the test inverts the pods' affinity.
 	w.replace(t, oldChart+"/templates/statefulset.yaml", "operator: In,", "operator: NotIn,")
 	w.replace(t, "deploy/helm/rookery/templates/_pods.tpl", `"operator" "In"`, `"operator" "NotIn"`)
 	configure := func(drain int, config string) {

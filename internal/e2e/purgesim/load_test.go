@@ -124,10 +124,10 @@ func (w *world) one(r *rand.Rand) {
 		w.changeUnseen(r, w.lake[r.IntN(len(w.lake))])
 	case 9:
 		w.changeUnseen(r, key)
-	case 13:
-		w.listDuringMiss(r, w.lake[r.IntN(len(w.lake))])
 	case 10:
 		w.get(r, w.any(r), w.lake[r.IntN(len(w.lake))])
+	case 13:
+		w.listDuringMiss(r, w.lake[r.IntN(len(w.lake))])
 	case 0:
 		w.overwrite(r, key)
 	case 1:

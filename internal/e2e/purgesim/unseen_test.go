@@ -9,7 +9,8 @@ import (
 	"rookery/internal/purge"
 )
 
-// lakeKeys returns keys that are only changed directly in S3. Random purges cover them only with everything.
+// lakeKeys returns keys that are only changed directly in S3. Of the random purges, only that of everything covers
+// them.
 func lakeKeys() (all []object.Key) {
 	for _, name := range []string{"t/0", "t/1", "t/2", "t/8", "t/p/0", "t/p/1", "u/0", "u/1", "u/8", "u/weak", "u/weak-etag", "u/replica"} {
 		all = append(all, object.Key{Bucket: lakeBucket, Name: name})
@@ -44,8 +45,8 @@ func (w *world) changeUnseen(r *rand.Rand, key object.Key) {
 	w.left.Add(-8)
 }
 
-// listDuringMiss changes and lists an object while it is being fetched, and then reads it through each node. No stored
-// info can show the difference then.
+// listDuringMiss changes and lists an object while it is being fetched, and then reads it through each node. The owner
+// has no stored info, so it must compare the list with the fetch.
 func (w *world) listDuringMiss(r *rand.Rand, key object.Key) {
 	w.purge(r, w.any(r), []purge.Scope{{Kind: purge.Object, Bucket: key.Bucket, Name: key.Name}}, false)
 	var racing sync.WaitGroup

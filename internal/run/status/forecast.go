@@ -77,7 +77,7 @@ func (f *Forecasts) Sum(ctx context.Context) (admin.Forecasts, error) {
 	}
 	if f.HasMirror() {
 		ledgers.Warnings = append(ledgers.Warnings,
-			"For other sizes than today's, the prediction counts the misses of a mirror of Hugging Face as GETs to S3.")
+			"For other disk sizes, the prediction counts the misses of a mirror of Hugging Face as GETs to S3.")
 	}
 	return admin.Forecasts{
 		Ledgers: ledgers, From: sum.Began, Counts: sum.Counts, DiskBytes: sum.DiskBytes,
