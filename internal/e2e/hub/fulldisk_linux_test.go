@@ -29,6 +29,10 @@ func TestAMirrorWithAFullDiskServesAndRecovers(t *testing.T) {
 		t.Fatalf("the disk is not full: %v", err)
 	}
 	files := w.addModel("acme/new", 12)
+	testkit.Until(t, "the node reports the full disk", func() bool {
+		w.loadModel("acme/new", files)
+		return w.stats().Disk.Full
+	})
 	for range 2 {
 		w.loadModel("acme/new", files)
 		w.loadModel("acme/tiny", tiny)
