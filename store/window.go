@@ -94,11 +94,8 @@ func (set *windows) isEmpty() bool {
 	return set.bytes == 0
 }
 
-// protects reports whether a record is in a window.
+// protects reports whether a record is a chunk in a window, or the info without which that chunk is no hit.
 func (set *windows) protects(h *header) bool {
-	if h.kind != kindChunk {
-		return false
-	}
 	set.mu.Lock()
 	defer set.mu.Unlock()
 	if set.bytes == 0 {
@@ -106,7 +103,7 @@ func (set *windows) protects(h *header) bool {
 	}
 	at := offsetOf(h.chunk)
 	for w := range set.byKey[windowKey{object.Hash(xxh3.Hash128(h.key).Bytes()), h.version}] {
-		if w.from <= at && at < w.end() {
+		if h.kind == kindInfo && w.from < w.end() || h.kind == kindChunk && w.from <= at && at < w.end() {
 			return true
 		}
 	}

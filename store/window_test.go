@@ -130,3 +130,28 @@ func TestWindowsProtectAtMostAQuarterOfTheDisk(t *testing.T) {
 		t.Errorf("a window of 8 chunks beside one of 4 ends at %d, want after 5 chunks", end)
 	}
 }
+
+// Without its info, the next request for an object goes to S3 although the chunks are stored.
+func TestAnInfoStaysAsLongAsAWindowIntoItsVersion(t *testing.T) {
+	for _, size := range []int64{10_000, HotMax + 1, 3 * object.ChunkBytes} {
+		s := openForWindows(t)
+		read, closed := newThing("read", "v", size), newThing("closed", "v", size)
+		empty, replaced := newThing("empty", "v", size), newThing("replaced", "old", size)
+		windows := make(map[thing]*Window)
+		for _, o := range []thing{read, closed, empty, newThing("replaced", "new", size)} {
+			windows[o] = s.OpenWindow(o.key(), o.version())
+			windows[o].Move(size-1, size)
+		}
+		for _, o := range []thing{read, closed, empty, replaced} {
+			o.put(t, s)
+		}
+		windows[closed].Close()
+		windows[empty].Move(0, 0)
+		flood(t, s)
+		for o, want := range map[thing]bool{read: true, closed: false, empty: false, replaced: false} {
+			if _, ok := s.Info(o.key()); ok != want {
+				t.Errorf("%s of %d bytes: the info is stored: %t", o.Key, size, ok)
+			}
+		}
+	}
+}
