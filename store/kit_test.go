@@ -13,6 +13,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
+	"rookery/internal/testkit"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -103,6 +104,19 @@ func (o thing) put(t *testing.T, s *Store) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// putCalmly is put for tests that count what a small store keeps. It first waits for Pebble's flushes, compactions and
+// deletions. On a busy machine these fall behind, and their files then take the room of several segments.
+func (o thing) putCalmly(t *testing.T, s *Store) {
+	t.Helper()
+	db := s.db.index.Load().db
+	testkit.Until(t, "the index is idle", func() bool {
+		m := db.Metrics()
+		return m.Flush.NumInProgress == 0 && m.Compact.NumInProgress == 0
+	})
+	db.TestOnlyWaitForCleaning()
+	o.put(t, s)
 }
 
 // checkChunk reads chunk n and checks every byte. It reports whether it was
