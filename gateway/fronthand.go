@@ -14,9 +14,8 @@ func (c *frontConn) handOver() {
 	var read []byte
 	if x := c.exchange; x != nil {
 		read = append(read, x.in[:x.held]...)
-		x.held = 0
-		c.exchange = nil
-		exchanges.Put(x)
+		x.held, x.scanned = 0, 0
+		c.putBack()
 	}
 	c.front.hand(c.front.replay(c.Conn, read))
 }
