@@ -44,7 +44,11 @@ func TestReadinessWaitsForTheCluster(t *testing.T) {
 	c.probe(0, "/health", http.StatusOK)
 	c.probe(0, "/ready", http.StatusServiceUnavailable)
 	var r admin.Ready
-	if c.operators(0, "/ready", &r); len(r.Reasons) != 1 || !strings.Contains(r.Reasons[0], "cluster.expect") {
+	testkit.Until(t, "the node has started", func() bool {
+		c.operators(0, "/ready", &r)
+		return !reports(r.Reasons, "the node is starting", "")
+	})
+	if len(r.Reasons) != 1 || !strings.Contains(r.Reasons[0], "cluster.expect") {
 		t.Errorf("reasons: %q", r.Reasons)
 	}
 	c.start(1, "127.0.0.1:0")

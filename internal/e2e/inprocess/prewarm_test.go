@@ -55,7 +55,7 @@ func (c *testCluster) warm(i int, body string) prewarm.Task {
 func TestPrewarmedObjectsCostNoRequests(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	c := newCluster(t, 3, nil)
+	c := newCluster(t, 3, longLeases)
 	objects := []pattern.Object{
 		c.put("img/large", 130*mib, s3test.Meta{}), c.put("img/empty", 0, s3test.Meta{}), c.put("img/a b+c%2F&<ü>\x01",
 			70_000, s3test.Meta{}),
