@@ -22,8 +22,9 @@ func TestCompat(t *testing.T) {
 				t.Run("events", l.events)
 				t.Run("acme", l.acme)
 			}
-			if r.number == release030.number { // the last release without it
+			if r.number == release030.number { // the last release without these
 				t.Run("mirror", l.mirror)
+				t.Run("sessions", l.sessions)
 			}
 			if r.format >= 3 {
 				t.Run("upgrade", l.upgrade)

@@ -21,6 +21,7 @@
 //   - events, for 0.2.0 only: one node has events, under a leader of each build. Writes and purges through every node
 //     give their events. After a rollback, that node still has its cache.
 //   - mirror, for 0.3.0 only: two nodes serve and purge a mirror of Hugging Face, which the third does not know.
+//   - sessions, for 0.3.0 only: two nodes accept a session and share their cache with the third, which refuses it.
 //   - upgrade, from 0.3.0 on: three nodes with images and events are upgraded and rolled back. After each restart,
 //     every node serves the stored variant and resumes the first cursor.
 //   - api, from 0.2.0 on: apidiff on the public packages. docs/dev/testing.md says which changes pass.

@@ -1,0 +1,83 @@
+package compat
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"testing"
+
+	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit"
+	"rookery/internal/testkit/authtest"
+	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/sigtest"
+)
+
+// sessions tests a half-finished upgrade that turns sessions on. A node of the release owns some of the objects, and
+// knows only tokens.
+func (l *lab) sessions(t *testing.T) {
+	s3 := s3test.Start(t)
+	all := l.startWithSessions(t, s3)
+	jwt := authtest.Sign(t, "HS256", "", authtest.Claims("iss", "cluster", "aud", "rookery", "sub", "ann", "exp", 4102444800))
+	session, err := sigtest.Session(t.Context(), all[1].address+":8080", jwt)
+	testkit.Must(t, err)
+	bearer := func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+jwt) }
+	for i := range 30 {
+		own := pattern.Object{Bucket: "b", Key: fmt.Sprint("ann/", i), Version: "1", Size: 5000}
+		other := pattern.Object{Bucket: "b", Key: fmt.Sprint("bob/", i), Version: "1", Size: 5000}
+		s3.Put(own, s3test.Meta{})
+		s3.Put(other, s3test.Meta{})
+		for _, n := range all[1:] {
+			n.answers(own, session.Sign, http.StatusOK)
+			n.answers(other, session.Sign, http.StatusForbidden)
+		}
+		all[0].answers(own, bearer, http.StatusOK)
+		all[0].answers(own, session.Sign, http.StatusForbidden)
+		if gets := s3.Count(http.MethodGet, "b", own.Key); gets != 1 {
+			t.Errorf("%s: S3 got %d GETs", own.Key, gets)
+		}
+	}
+}
+
+// startWithSessions starts a node of the release, and then today's nodes with sessions. On all of them, a client may
+// read the folder with the name of its subject.
+func (l *lab) startWithSessions(t *testing.T, s3 *s3test.Server) (all []*node) {
+	for i := range members {
+		b, accepts := l.release, ""
+		more := fmt.Sprintf("jwt: {enabled: true, issuer: cluster, audience: rookery, algorithm: HS256, secret: %q}\n", authtest.Secret)
+		if i > 0 {
+			b, accepts = l.today, "sessions: true, "
+			more += "sessions: {keys: [{id: k1, secret: a-secret-of-at-least-thirty-two-bytes}]}\n"
+		}
+		buckets := fmt.Sprintf(`  - name: b
+    s3: {bucket: b, region: us-east-1, endpoint: %q, anonymous: true}
+    cache: {freshness: {default: 24h}}
+    auth: {enabled: true, %sjwt: {claims: [{path: "/${sub}/**"}]}}
+`, s3.URL, accepts)
+		all = append(all, newNode(t, i, clusterSections(i, gossipKey)+more, buckets))
+		all[i].start(b)
+	}
+	for _, n := range all {
+		n.serves(members)
+	}
+	return all
+}
+
+// answers checks the status of a GET with credentials, and the bytes of a 200.
+func (n *node) answers(o pattern.Object, sign func(*http.Request), status int) {
+	n.t.Helper()
+	request, err := http.NewRequestWithContext(n.t.Context(), http.MethodGet, n.public("/b/"+o.Key), nil)
+	testkit.Must(n.t, err)
+	sign(request)
+	response, err := operatorsClient.Do(request)
+	testkit.Must(n.t, err)
+	defer response.Body.Close()
+	if response.StatusCode != status {
+		text, _ := io.ReadAll(response.Body)
+		n.t.Fatalf("%s: %s: %d %.300s, want %d", n.name, o.Key, response.StatusCode, text, status)
+	}
+	if status == http.StatusOK {
+		_, err = o.CheckReader(response.Body, 0, o.Size)
+		testkit.Must(n.t, err)
+	}
+}
