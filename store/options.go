@@ -59,8 +59,8 @@ type Options struct {
 	// 0.10; a negative value disables copying.
 	ReinsertShare float64
 	// Dead reports whether a purge has invalidated a record that was stored with the purge index. Dead
-	// records are not copied forward, and Records omits them. Any goroutine that stores something
-	// may call Dead, because it may have to reclaim a segment. Dead must not block or call the
+	// records are not copied forward, except chunks in a Window, and Records omits them. Any goroutine that
+	// stores something may call Dead, because it may have to reclaim a segment. Dead must not block or call the
 	// store. nil means that no record is dead.
 	Dead func(key object.Key, v object.Version, purgeIndex object.PurgeIndex) bool
 	// OnRead is called for each chunk that is read from the disk, and for each one that was missing

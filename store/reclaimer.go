@@ -157,7 +157,7 @@ func (r *reclaimer) copier(seg *segment) func(retired) bool {
 	room := seg.bytes / 2 // for windows, so that space is always freed
 	return func(one retired) bool {
 		bytes := one.h.recordBytes()
-		isAwaited := copying && room >= bytes && r.windows.protects(one.h)
+		isAwaited := copying && room >= bytes && r.isAwaited(one)
 		if isAwaited {
 			room -= bytes
 		} else if !copying || r.density(one.h, requests) < least || r.dead(one) || !r.budget.spend(bytes) {
@@ -170,6 +170,18 @@ func (r *reclaimer) copier(seg *segment) func(retired) bool {
 		copying = err == nil
 		return done
 	}
+}
+
+// isAwaited reports whether a window keeps a record. After a purge it keeps only chunks, which its reader still needs.
+func (r *reclaimer) isAwaited(one retired) bool {
+	if !r.windows.protects(one.h) {
+		return false
+	}
+	if one.h.kind == kindChunk {
+		return true
+	}
+	_, _, dead := r.liveness.check(one.ix, one.entryKey, one.at, one.h)
+	return !dead
 }
 
 // dead reports whether a purge has invalidated a record that the index points to. A copy would keep

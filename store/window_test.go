@@ -9,8 +9,10 @@ import (
 )
 
 // openForWindows returns a store whose windows protect at most eight chunks. It copies no record for its popularity.
+// Objects with the name "purged" are dead.
 func openForWindows(t *testing.T) *Store {
 	opt := small(t.TempDir(), newClock())
+	opt.Dead = func(key object.Key, _ object.Version, _ object.PurgeIndex) bool { return key.Name == "purged" }
 	opt.Capacity, opt.SegmentBytes, opt.ReinsertShare = 32*object.ChunkBytes, 4*object.ChunkBytes, -1
 	s := mustOpen(t, opt)
 	t.Cleanup(func() { mustClose(t, s) })
@@ -153,5 +155,19 @@ func TestAnInfoStaysAsLongAsAWindowIntoItsVersion(t *testing.T) {
 				t.Errorf("%s of %d bytes: the info is stored: %t", o.Key, size, ok)
 			}
 		}
+	}
+}
+
+// The reader began before the purge. It needs the chunks, but already has the info.
+func TestAWindowKeepsNoPurgedInfo(t *testing.T) {
+	s, o := openForWindows(t), newThing("purged", "v", object.ChunkBytes)
+	w := s.OpenWindow(o.key(), o.version())
+	defer w.Close()
+	w.Move(0, o.Size)
+	o.put(t, s)
+	flood(t, s)
+	o.expectChunks(t, s, 0)
+	if _, ok := s.Info(o.key()); ok {
+		t.Error("the info was copied forward")
 	}
 }
