@@ -15,8 +15,8 @@ import (
 	"rookery/internal/testkit/gatewaytest"
 )
 
-// A Front reuses the memory of requests for other connections. Whatever becomes of a head that arrived in pieces, the
-// next client must not notice it.
+// A Front reuses the memory of requests for other connections. A head that arrives in pieces must leave no state
+// there, whether it is answered, handed over or abandoned.
 func TestAHeadInPiecesDoesNotAffectOtherClients(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // so that the next connection gets the same memory
 	f := gatewaytest.Start(t, nil)

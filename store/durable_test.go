@@ -509,7 +509,7 @@ func TestDurableCountsAgainstTheCapacity(t *testing.T) {
 	var first, end uint32
 	var peak int64
 	for i := range 600 {
-		newThing(fmt.Sprint(i), "v", 20_000).putCalmly(t, s)
+		newThing(fmt.Sprint(i), "v", 20_000).putWhenIdle(t, s)
 		var set [][2][]byte
 		for range rng.IntN(4) {
 			value := make([]byte, rng.IntN(8000))

@@ -110,7 +110,7 @@ func (r *rack) pass(d time.Duration) {
 func (r *rack) fill(prefix string, count int) (all []thing) {
 	for i := range count {
 		all = append(all, newThing(fmt.Sprint(prefix, i), "v", 10_000))
-		all[i].putCalmly(r.t, r.Store)
+		all[i].putWhenIdle(r.t, r.Store)
 	}
 	return all
 }

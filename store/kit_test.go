@@ -106,9 +106,9 @@ func (o thing) put(t *testing.T, s *Store) {
 	}
 }
 
-// putCalmly is put for tests that count what a small store keeps. It first waits for Pebble's flushes, compactions and
-// deletions. On a busy machine these fall behind, and their files then take the room of several segments.
-func (o thing) putCalmly(t *testing.T, s *Store) {
+// putWhenIdle waits for Pebble's flushes, compactions and deletions, and then calls put. Tests that count what a small
+// store keeps need it: on a busy machine that work falls behind, and its files take the room of several segments.
+func (o thing) putWhenIdle(t *testing.T, s *Store) {
 	t.Helper()
 	db := s.db.index.Load().db
 	testkit.Until(t, "the index is idle", func() bool {

@@ -45,7 +45,7 @@ func readAll(t *testing.T, s *Store, all ...thing) (hits int) {
 		case held:
 			hits++
 		default:
-			o.putCalmly(t, s)
+			o.putWhenIdle(t, s)
 		}
 	}
 	return hits
@@ -96,7 +96,7 @@ func TestALoopKeepsPrewarmedBytesUntilTheyAreRead(t *testing.T) {
 			if isPrewarmed {
 				s.Prewarm(o.key())
 			}
-			o.putCalmly(t, s)
+			o.putWhenIdle(t, s)
 		}
 		readAll(t, s, set...)
 		if hits := readAll(t, s, model...); hits < want || !isPrewarmed && hits > 15 {
@@ -129,7 +129,7 @@ func TestALoopWithReadAhead(t *testing.T) {
 			if i < len(set) && stored(s, set[i:i+1]) == 0 {
 				windows[i], isFetched[i] = s.OpenWindow(set[i].key(), set[i].version()), true
 				windows[i].Move(0, shardBytes)
-				set[i].putCalmly(t, s)
+				set[i].putWhenIdle(t, s)
 			}
 			if n := i - ahead; n >= 0 {
 				if readAll(t, s, set[n]) == 0 && isFetched[n] {

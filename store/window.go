@@ -94,7 +94,7 @@ func (set *windows) isEmpty() bool {
 	return set.bytes == 0
 }
 
-// protects reports whether a record is a chunk in a window, or the info without which that chunk is no hit.
+// protects reports whether a record is a chunk in a window, or the info of such a chunk. A hit needs both.
 func (set *windows) protects(h *header) bool {
 	set.mu.Lock()
 	defer set.mu.Unlock()

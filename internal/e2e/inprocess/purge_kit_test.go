@@ -29,7 +29,7 @@ func shortLeases(cfg *config.Config, o *run.Options) {
 
 const shortLease = time.Second
 
-// longLeases keeps a busy machine from costing a node its lease, after which it would ask S3 about cached objects.
+// longLeases lets nodes keep their leases on a busy machine. A node without one asks S3 about cached objects.
 func longLeases(cfg *config.Config, _ *run.Options) { cfg.Cluster.Lease = time.Minute }
 
 // smallBytes is the size of objects that contain their version.
