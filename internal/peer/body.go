@@ -164,11 +164,15 @@ func (b *body) nextFrame(deadline time.Time) error {
 		return noEOF(err)
 	}
 	if t == frameData || t == frameClear || t == frameBlocks || t == frameSealed || t == frameUnchecked && b.unchecked {
-		return b.conn.beginData(&b.data, t, length, b.left)
+		sums, err := b.conn.beginData(&b.data, t, length, b.left)
+		if err != nil {
+			return err
+		}
+		return b.fill(sums, inTLS, deadline)
 	}
 	buf := b.client.buffers.get()
 	defer b.client.buffers.put(buf)
-	payload, err := b.conn.readPayload(frameEnd, t, length, buf[:])
+	payload, err := b.payload(frameEnd, t, length, buf[:], deadline)
 	if err != nil {
 		return err
 	}
@@ -183,7 +187,7 @@ func (b *body) nextFrame(deadline time.Time) error {
 
 // readData reads the next bytes of the data frame and verifies them.
 func (b *body) readData(p []byte, deadline time.Time) error {
-	if err := b.fill(p, deadline); err != nil {
+	if err := b.fill(p, b.data.kind.channel(), deadline); err != nil {
 		return err
 	}
 	if b.data.kind == frameSealed {

@@ -276,7 +276,7 @@ func (c *Client) roundTrip(ctx context.Context, b *body, req *object.ReadRequest
 	}
 	buf := c.buffers.get()
 	defer c.buffers.put(buf)
-	payload, err := b.conn.readPayload(frameHead, t, length, buf[:])
+	payload, err := b.payload(frameHead, t, length, buf[:], time.Time{})
 	if err != nil {
 		return head{}, err
 	}

@@ -40,7 +40,7 @@
 //
 //   - A client waits for an owner that sends keep-alives, because another owner would only ask S3 again.
 //   - A sign of life on any connection proves that a node is alive. A timeout on another connection then means that the
-//     nodes are busy, and the read waits (silence.go).
+//     nodes are busy, and the read waits, at any byte of a frame (wait.go, silence.go).
 //   - A node that is silent for ClientOptions.FirstByte, or accepts no connection, gets one request a second until it
 //     answers. The other requests fail at once, and go to its successor (liveness.go).
 //   - A request whose pooled connection is stuck is sent once more, on a new connection (silence.go).

@@ -127,3 +127,11 @@ func appendBlocks(dst, sums []byte, length int64) []byte {
 	dst = append(appendHeader(dst, frameBlocks, blockSums+length), sums...)
 	return append(dst, make([]byte, blockSums-len(sums))...)
 }
+
+// mustBe returns an error unless a frame has the type that the protocol wants next.
+func (t frameType) mustBe(want frameType) error {
+	if t != want {
+		return fmt.Errorf("%w: type %d instead of %d", errFrame, t, want)
+	}
+	return nil
+}

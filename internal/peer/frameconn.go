@@ -60,8 +60,8 @@ func (w *frameConn) readHeader() (frameType, int, error) {
 // readPayload reads a payload into buf. t is the type in the frame's header; it fails
 // unless that is want.
 func (w *frameConn) readPayload(want, t frameType, length int, buf []byte) ([]byte, error) {
-	if t != want {
-		return nil, fmt.Errorf("%w: type %d instead of %d", errFrame, t, want)
+	if err := t.mustBe(want); err != nil {
+		return nil, err
 	}
 	payload := buf[:length]
 	if _, err := io.ReadFull(w, payload); err != nil {
@@ -79,9 +79,9 @@ func (w *frameConn) readFrame(want frameType, buf []byte) ([]byte, error) {
 	return w.readPayload(want, t, length, buf)
 }
 
-// beginData reads the CRCs or tags of a data frame, which must have at most most bytes of data.
-func (w *frameConn) beginData(d *data, t frameType, length int, most int64) error {
-	var sums []byte
+// beginData begins a data frame, which must have at most most bytes of data. It returns the room for the frame's CRCs
+// or tags, which the caller reads next.
+func (w *frameConn) beginData(d *data, t frameType, length int, most int64) (sums []byte, err error) {
 	d.kind, d.each, d.piece = t, 0, 0
 	switch t {
 	case frameData, frameClear:
@@ -90,28 +90,48 @@ func (w *frameConn) beginData(d *data, t frameType, length int, most int64) erro
 		sums, d.each = d.sums[:], object.BlockBytes
 	case frameSealed:
 		if w.sealer == nil {
-			return fmt.Errorf("%w: a sealed frame that the hello did not allow", errFrame)
+			return nil, fmt.Errorf("%w: a sealed frame that the hello did not allow", errFrame)
 		}
 		sums, d.each, w.sealer.header = w.sealer.tags[:], pieceBytes, w.header
 	}
 	n := length - len(sums)
 	if n <= 0 || int64(n) > most || t.isClear() && w.clear == nil {
-		return fmt.Errorf("%w: type %d, %d bytes of data where %d are left", errFrame, t, n, most)
+		return nil, fmt.Errorf("%w: type %d, %d bytes of data where %d are left", errFrame, t, n, most)
 	}
 	d.left = n
-	_, err := io.ReadFull(w, sums)
-	return noEOF(err)
+	return sums, nil
 }
 
-// readBytes reads some bytes of a data frame.
-func (w *frameConn) readBytes(p []byte, t frameType) (int, error) {
+// channel is the way by which bytes of a frame travel.
+type channel int
+
+const (
+	inTLS channel = iota // all but the data of some frames
+	inClear
+	inSeals
+)
+
+// channel returns the way by which the data of a frame travels.
+func (t frameType) channel() channel {
 	switch {
 	case t.isClear():
-		return w.clear(p)
+		return inClear
 	case t == frameSealed:
-		return w.records.readClear(p)
+		return inSeals
 	}
-	return w.Read(p)
+	return inTLS
+}
+
+// readBytes reads some bytes of a frame.
+func (w *frameConn) readBytes(p []byte, from channel) (int, error) {
+	switch from {
+	case inClear:
+		return w.clear(p)
+	case inSeals:
+		return w.records.readClear(p)
+	default:
+		return w.Read(p)
+	}
 }
 
 // verify checks the CRCs of whole pieces.

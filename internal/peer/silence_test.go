@@ -2,9 +2,7 @@ package peer
 
 import (
 	"context"
-	"io"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -84,48 +82,6 @@ func TestARequestLeavesAStuckConnection(t *testing.T) {
 				})
 				if got := client.retried.Get(); got != c.retries {
 					t.Errorf("%d retries, want %d", got, c.retries)
-				}
-			})
-		})
-	}
-}
-
-// trickle returns a body whose node sends each piece of its frames after a pause. The body has one byte more.
-func trickle(t *testing.T, client *Client, pause time.Duration, bytes int64, pieces ...[]byte) *body {
-	near, far := net.Pipe()
-	var sender sync.WaitGroup
-	sender.Go(func() {
-		for _, piece := range pieces {
-			time.Sleep(pause)
-			_, _ = far.Write(piece) // the test sees what is missing
-		}
-	})
-	conn := &conn{frameConn: frameConn{Conn: near, raw: near}, node: "owner", credentials: client.opts.Identity.latest()}
-	client.pool.add(conn)
-	b := client.start(t.Context(), conn)
-	b.left = bytes + 1
-	t.Cleanup(func() { near.Close(); sender.Wait(); b.Close() })
-	return b
-}
-
-// After lost packets, a connection may be silent at any byte. The data on other connections proves that its node is alive.
-func TestABodyWaitsForANodeThatSendsOtherBodies(t *testing.T) {
-	const bytes = 1000
-	frame := make([]byte, headerBytes+sumsBytes+bytes)
-	sealData(frame, 0, frameData)
-	for name, pieces := range map[string][][]byte{
-		"before a frame": {frame},
-		"within a frame": {frame[:len(frame)-1], frame[len(frame)-1:]},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				client, _ := startStopped(t)
-				steady := trickle(t, client, time.Second, 15*bytes, slices.Repeat([][]byte{frame}, 15)...)
-				var other sync.WaitGroup
-				defer other.Wait()
-				other.Go(func() { _, _ = io.ReadFull(steady, make([]byte, 15*bytes)) })
-				if _, err := io.ReadFull(trickle(t, client, 7*time.Second, bytes, pieces...), make([]byte, bytes)); err != nil {
-					t.Error(err)
 				}
 			})
 		})

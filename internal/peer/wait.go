@@ -14,40 +14,52 @@ import (
 // alive. One that is read sooner may have been in the socket since before the node hung.
 const freshAfter = keepaliveInterval / 5
 
-// header reads the header of the next frame that is not a keep-alive. Without a deadline,
-// the node may be silent for FirstByte. If it shows a sign of life on another connection
-// in that time, it is busy or packets were lost, and header waits longer. If those end
-// too, header gives up the connection but does not mark the node as silent, because it
-// may simply have had no other request since. If the request may be sent again, header
-// returns errStuck instead of waiting on a stuck connection.
+// header reads the header of the next frame that is not a keep-alive.
 func (b *body) header(deadline time.Time) (frameType, int, error) {
+	for {
+		n, asked, err := b.awaitFrame(deadline)
+		if err != nil {
+			return 0, 0, err
+		}
+		if err := b.fill(b.conn.header[n:], inTLS, deadline); err != nil {
+			return 0, 0, fmt.Errorf("%w: %w", io.ErrUnexpectedEOF, err)
+		}
+		t, length, err := parseHeader(&b.conn.header)
+		if err != nil {
+			return t, length, err
+		}
+		if b.noteFrame(t, asked); t != frameWait {
+			b.mayResend = false
+			return t, length, nil
+		}
+	}
+}
+
+// awaitFrame reads the first bytes of the next header. It returns their number, and when the
+// read that got them began. Without a deadline, the node may be silent for FirstByte. If it
+// shows a sign of life on another connection in that time, it is busy or packets were lost,
+// and awaitFrame waits longer. If those end too, it gives up the connection but does not mark
+// the node as silent, because it may simply have had no other request since. If the request
+// may be sent again, it returns errStuck instead of waiting on a stuck connection.
+func (b *body) awaitFrame(deadline time.Time) (int, time.Time, error) {
 	c := b.client
 	began, left := c.opts.Now(), c.opts.FirstByte
 	for asked := began; ; asked = c.opts.Now() {
 		b.expect(left, deadline)
-		t, length, err := b.conn.readHeader()
-		if err == nil {
-			b.noteFrame(t, asked)
-		}
+		n, err := io.ReadAtLeast(b.conn, b.conn.header[:], 1)
 		switch {
-		case err == nil && t == frameWait:
-			began, left = c.opts.Now(), c.opts.FirstByte
-		case err == nil:
-			b.mayResend = false
-			return t, length, nil
 		case !deadline.IsZero() || !errors.Is(err, os.ErrDeadlineExceeded):
-			return t, length, err
-		case !errors.Is(err, io.ErrUnexpectedEOF) && b.conn.link.hasUnread(): // this node was late, not the other
+			return n, asked, err
+		case b.conn.link.hasUnread(): // this node was late, not the other
 			left = c.opts.FirstByte
 		case !c.liveness.alive(b.node, began):
 			c.lost(b.ctx, b.node, fmt.Errorf("answer: %w", err))
-			return t, length, err
+			return 0, asked, err
 		case b.shouldResend(began):
-			return t, length, errStuck
+			return 0, asked, errStuck
 		default:
-			left = c.silenceLeft(b.node, began)
-			if left <= 0 || errors.Is(err, io.ErrUnexpectedEOF) { // in the middle of a header
-				return t, length, err
+			if left = c.silenceLeft(b.node, began); left <= 0 {
+				return 0, asked, err
 			}
 		}
 	}
@@ -60,20 +72,37 @@ func (b *body) noteFrame(t frameType, asked time.Time) {
 	}
 }
 
-// fill reads bytes of a data frame. The node may be silent within a frame for as long as before one.
-func (b *body) fill(p []byte, deadline time.Time) error {
-	c := b.client
-	for last := c.opts.Now(); len(p) > 0; {
-		n, err := b.conn.readBytes(p, b.data.kind)
-		if n > 0 || err == nil { // the next read returns the error again
-			p, last = p[n:], c.opts.Now()
-			continue
-		}
-		if !deadline.IsZero() || !b.mayWaitLonger(err, last) {
+// payload reads the payload of a frame into buf. t is the type in the frame's header; it fails unless that is want.
+func (b *body) payload(want, t frameType, length int, buf []byte, deadline time.Time) ([]byte, error) {
+	if err := t.mustBe(want); err != nil {
+		return nil, err
+	}
+	return buf[:length], b.fill(buf[:length], inTLS, deadline)
+}
+
+// fill reads the next bytes of a frame. The node may be silent at any byte of a frame for as long as before one.
+func (b *body) fill(p []byte, from channel, deadline time.Time) error {
+	for len(p) > 0 {
+		n, err := b.readSome(p, from, deadline)
+		if err != nil {
 			return noEOF(err)
 		}
+		p = p[n:]
 	}
 	return nil
+}
+
+// readSome waits for at least one byte within a frame.
+func (b *body) readSome(p []byte, from channel, deadline time.Time) (int, error) {
+	for last := b.client.opts.Now(); ; {
+		n, err := b.conn.readBytes(p, from)
+		if n > 0 || err == nil { // the next read returns the error again
+			return n, nil
+		}
+		if !deadline.IsZero() || !b.mayWaitLonger(err, last) {
+			return 0, err
+		}
+	}
 }
 
 // mayWaitLonger reports whether a read within a frame is repeated after an error, and then sets its deadline. last is
