@@ -152,6 +152,25 @@ func TestQueuedRequestsGoFirst(t *testing.T) {
 	})
 }
 
+// The end of the longest wait is also the limit of all waits. The race detector varies the order of these two events.
+func TestARequestThatMayWaitForTheRateIsSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := protected(&fakeSource{}, Protection{RequestsPerSecond: 1})
+		for range 2000 {
+			var all sync.WaitGroup
+			for range 1 + maxWait/time.Second {
+				all.Go(func() {
+					if _, err := m.Head(t.Context(), object.Key{}, ""); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			all.Wait()
+			time.Sleep(time.Minute)
+		}
+	})
+}
+
 func TestRequestRateIsLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeSource{}

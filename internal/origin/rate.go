@@ -3,6 +3,7 @@ package origin
 import (
 	"context"
 	"errors"
+	"time"
 
 	"golang.org/x/time/rate"
 
@@ -42,9 +43,7 @@ func (l *rateLimit) wait(ctx context.Context) error {
 	defer span.End(nil)
 	object.Queued(ctx, true)
 	defer object.Queued(ctx, false)
-	bounded, cancel := context.WithTimeout(ctx, maxWait)
-	defer cancel()
-	err := l.limiter.Wait(bounded) // fails at once if it would take too long
+	err := l.limiter.Wait(boundedWait{ctx}) // fails at once if it would take too long
 	switch {
 	case err == nil:
 		l.count.waited.Inc()
@@ -54,4 +53,16 @@ func (l *rateLimit) wait(ctx context.Context) error {
 	}
 	l.count.rejected.Inc()
 	return refuse(errTooFast, "SlowDown", "Too many requests to the origin.", maxWait)
+}
+
+// boundedWait reports a deadline of at most maxWait from now, but does not end then. A timeout could end a wait that
+// the limiter has allowed, just before its turn.
+type boundedWait struct{ context.Context }
+
+func (w boundedWait) Deadline() (time.Time, bool) {
+	limit := time.Now().Add(maxWait)
+	if own, ok := w.Context.Deadline(); ok && own.Before(limit) {
+		return own, true
+	}
+	return limit, true
 }
