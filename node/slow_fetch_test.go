@@ -1,7 +1,9 @@
 package node_test
 
 import (
+	"context"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -41,6 +43,36 @@ func TestNewReaderReplacesABadConnection(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+func TestOneAttemptAllowsNoReplacement(t *testing.T) {
+	for name, bad := range badConnections {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n, s3 := startTimedNode(t, withoutRetries)
+				for _, key := range []string{"a", "b", "c", "d"} {
+					n.read(t, get(key), s3.put(key, "1", mib))
+				}
+				synctest.Wait()
+				s3.serve(connection{}, bad)
+				s3.put("k", "1", 2*mib)
+				ctx, leave := context.WithCancel(t.Context())
+				var readers sync.WaitGroup
+				for range 2 {
+					readers.Go(func() {
+						if res, err := n.Open(ctx, get("k")); err == nil {
+							<-ctx.Done()
+							res.Body.Close()
+						}
+					})
+					time.Sleep(5 * time.Second)
+				}
+				s3.expectRequests(t, 0, 1)
+				leave()
+				readers.Wait()
+			})
+		})
 	}
 }
 

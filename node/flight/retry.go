@@ -108,6 +108,15 @@ func (r *Retries) Retry(ctx context.Context, failures int, err error) error {
 	return nil
 }
 
+// replace reports whether a request that is behind by lag is sent again, and then counts that as a retry.
+func (r *Retries) replace(p phase, lag time.Duration) bool {
+	if r.policy.MaxAttempts == 1 || !r.budget.allows() || !r.speeds.mayReplace(p, lag) || !r.budget.spend() {
+		return false
+	}
+	r.count[outcomeReplaced].Inc()
+	return true
+}
+
 // Pause waits for d. It returns ctx's error if ctx ends first.
 //
 // Deprecated: it has nothing to do with fetches, and stays because it was released.

@@ -121,8 +121,7 @@ func (w *Watch) look(isArrival bool) {
 	if !w.isAsked && (!w.isKnown || lag < unaskedLag<<patience) {
 		return
 	}
-	if r := w.retries; r.budget.allows() && r.speeds.mayReplace(w.phase, lag) && r.budget.spend() {
-		r.count[outcomeReplaced].Inc()
+	if w.retries.replace(w.phase, lag) {
 		w.replaced, w.isAsked = w.replaced+1, false
 		w.replace()
 	}

@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	"rookery/admin"
+	"rookery/internal/config"
 	"rookery/internal/lib/pattern"
+	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 )
@@ -17,7 +19,9 @@ import (
 // TestEachChunkIsFetchedOnce counts the requests to S3. No chunk is fetched twice.
 func TestEachChunkIsFetchedOnce(t *testing.T) {
 	testkit.Slow(t)
-	c := newCluster(t, 3, nil)
+	c := newCluster(t, 3, func(cfg *config.Config, _ *run.Options) {
+		cfg.Buckets[0].S3.Protection.Retry.MaxAttempts = 1 // or a GET that the test holds for a second is replaced
+	})
 	t.Run("many clients of one cold object", func(t *testing.T) { manyClients(c.in(t)) })
 	t.Run("one byte of a large cold object", func(t *testing.T) { oneByte(c.in(t)) })
 	t.Run("bytes come through the owner", func(t *testing.T) { throughTheOwner(c.in(t)) })
