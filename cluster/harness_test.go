@@ -96,7 +96,7 @@ func (w *testCluster) start(name string, join []string, set func(*Options)) *tes
 	return r
 }
 
-// ready starts nodes that join the first one, and makes all of them ready.
+// ready starts nodes that join the first one, and waits until each sees all of them ready.
 func (w *testCluster) ready(set func(*Options), names ...string) []*testNode {
 	w.t.Helper()
 	var all []*testNode
@@ -110,7 +110,10 @@ func (w *testCluster) ready(set func(*Options), names ...string) []*testNode {
 		all = append(all, r)
 	}
 	for _, r := range all {
-		w.awaitRing(r, names...)
+		w.awaitRing(r, names...) // which has joining members too
+		w.await(r.Self().Name+" sees all nodes ready", func() bool {
+			return !slices.ContainsFunc(names, func(name string) bool { return r.sees(name).State != Ready })
+		})
 	}
 	return all
 }
