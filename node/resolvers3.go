@@ -118,6 +118,7 @@ func (r *resolver) useGet(f *infoFetch, key object.Key, get *flight.Get) (err er
 		r.storeInfo(f, key, info)
 		return nil
 	}
+	defer r.fetches.transfers.beginLocal(key.Hash())()
 	isStored := info.Strong() && r.storeInfo(f, key, info) // a weak one is stored after its last chunk
 	f.chunks, f.readsInline, err = r.flights.Adopt(flight.Whole{
 		Context: f.ctx, S3: f.bucket.s3, Key: key, Info: info, Get: get, Changes: f.changes,

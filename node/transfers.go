@@ -10,9 +10,9 @@ import (
 	"rookery/node/flight"
 )
 
-// transfers are the cold ranges that the key's owner has requested from S3, and has yet to give to the owner of their
-// extent. That node does not know of them, and would fetch their bytes again for a reader that begins before them. Safe
-// for concurrent use.
+// transfers are the GETs of info fetches whose bytes are not yet where readers look for them, so that a reader would
+// fetch them again. The key's owner has yet to make the body a chunk fetch, or to give a cold range to the owner of its
+// extent. Safe for concurrent use.
 type transfers struct {
 	count atomic.Int64 // it is usually 0, and there is nothing to look up
 
@@ -21,17 +21,28 @@ type transfers struct {
 }
 
 type transfer struct {
-	from int64
-	done chan struct{}
+	isLocal bool  // to a chunk fetch of this node
+	from    int64 // of one to another node
+	done    chan struct{}
 }
 
-// begin adds the transfer of the bytes [from, to). It leaves out a long range, whose fetch pauses with its reader. The
-// caller calls end when the extent's owner has the bytes, or will not get them.
+// beginLocal adds the transfer of a GET's body to a chunk fetch. The caller calls it before it stores the GET's info,
+// and end when readers can join that fetch.
+func (t *transfers) beginLocal(key object.Hash) (end func()) {
+	return t.add(key, &transfer{isLocal: true})
+}
+
+// begin adds the transfer of the bytes [from, to) to another node. It leaves out a long range, whose fetch pauses with
+// its reader. The caller calls end when the extent's owner has the bytes, or will not get them.
 func (t *transfers) begin(key object.Hash, from, to int64) (end func()) {
 	if to-from > flight.PartBytes+object.BlockBytes {
 		return func() {}
 	}
-	own := &transfer{from: from, done: make(chan struct{})}
+	return t.add(key, &transfer{from: from})
+}
+
+func (t *transfers) add(key object.Hash, own *transfer) (end func()) {
+	own.done = make(chan struct{})
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.byKey == nil {
@@ -51,8 +62,8 @@ func (t *transfers) begin(key object.Hash, from, to int64) (end func()) {
 	}
 }
 
-// await waits for the transfers that a reader would reach soon after its first byte, but at most for precautionWait.
-// The key's owner serves a reader that begins within a transfer itself.
+// await waits for the local transfers of a reader's key, and for the others that it would reach soon after its first
+// byte, but at most for precautionWait. The key's owner serves a reader that begins within a transfer itself.
 func (t *transfers) await(ctx context.Context, req *object.ReadRequest, size int64) {
 	if t.count.Load() == 0 || req.OnlyStored() || req.HeadOnly {
 		return
@@ -64,10 +75,13 @@ func (t *transfers) await(ctx context.Context, req *object.ReadRequest, size int
 	t.mu.Lock()
 	all := slices.Clone(t.byKey[req.Key.Hash()])
 	t.mu.Unlock()
+	if len(all) == 0 {
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, precautionWait)
 	defer cancel()
 	for _, one := range all {
-		if from < one.from && one.from < min(to, from+flight.PartBytes) {
+		if one.isLocal || from < one.from && one.from < min(to, from+flight.PartBytes) {
 			select {
 			case <-one.done:
 			case <-ctx.Done():
