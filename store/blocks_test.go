@@ -19,6 +19,7 @@ func TestBlocksAreCompleteAndHaveChecksums(t *testing.T) {
 	o := newThing("k", "v", 5*block+100)
 	o.put(t, s)
 	c := mustChunk(t, s, o, 0)
+	lockPages(t, c)
 	for _, x := range []struct{ off, most, want int64 }{
 		{0, o.Size, o.Size},
 		{0, o.Size + 1, o.Size},

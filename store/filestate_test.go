@@ -75,6 +75,7 @@ func TestSegmentChangedByAnotherProgram(t *testing.T) {
 					s.lanes.writer.seal()
 				}
 				c := mustChunk(t, s, o, 0)
+				lockPages(t, c)
 				settleFile(t, c, clock)
 				verify(t, c, 0, o.Size)
 				sent := c.Span(0, object.BlockBytes)
@@ -120,6 +121,7 @@ func TestNoSpanUntilAFileHasSettled(t *testing.T) {
 	o := newThing("k", "v", object.BlockBytes)
 	o.put(t, s)
 	c := mustChunk(t, s, o, 0)
+	lockPages(t, c)
 	expectAfter := func(settle time.Duration) {
 		t.Helper()
 		c.Span(0, 1)

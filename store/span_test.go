@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -24,6 +25,27 @@ func mustChunk(t *testing.T, s *Store, o thing, n int64) *Chunk {
 	}
 	t.Cleanup(func() { c.Close() })
 	return c
+}
+
+// lockPages keeps the bytes of a chunk in the page cache until unlock is called or the test ends. Some machines drop
+// pages although they have free memory, and the store then returns no span.
+func lockPages(t *testing.T, c *Chunk) (unlock func()) {
+	t.Helper()
+	from := c.start &^ int64(os.Getpagesize()-1)
+	pages, err := unix.Mmap(int(c.seg.file.Fd()), from, int(c.start-from)+int(c.at.payload), unix.PROT_READ, unix.MAP_SHARED)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := unix.Mlock(pages); err != nil {
+		t.Logf("the pages may be dropped: %v", err)
+	}
+	unlock = sync.OnceFunc(func() {
+		if err := unix.Munmap(pages); err != nil {
+			t.Error(err)
+		}
+	})
+	t.Cleanup(unlock)
+	return unlock
 }
 
 // verify reads [off, off+n) of a chunk.
@@ -53,6 +75,7 @@ func TestSpanReturnsVerifiedBlocks(t *testing.T) {
 	o := newThing("k", "v", 5*object.BlockBytes+100)
 	o.put(t, s)
 	c := mustChunk(t, s, o, 0)
+	lockPages(t, c)
 	settleFile(t, c, clock)
 	expect := func(what string, off, most, want int64) {
 		t.Helper()
@@ -151,12 +174,14 @@ func TestSpanOfEvictedPages(t *testing.T) {
 	o := newThing("k", "v", object.ChunkBytes)
 	o.put(t, s)
 	c := mustChunk(t, s, o, 0)
+	unlock := lockPages(t, c)
 	settleFile(t, c, clock)
 	verify(t, c, 0, o.Size)
 	fd, from, pages := c.seg.file.Fd(), c.start&^int64(os.Getpagesize()-1), o.Size/int64(os.Getpagesize())
 	if c.Span(0, o.Size).Length != o.Size || !inCore(int(fd), from, pages) {
 		t.Fatal("the pages are not there to begin with")
 	}
+	unlock()
 	if err := unix.Fsync(int(fd)); err != nil {
 		t.Fatal(err)
 	}
@@ -166,6 +191,7 @@ func TestSpanOfEvictedPages(t *testing.T) {
 	if at := c.Span(0, o.Size); at.Length != 0 || inCore(int(fd), from, pages) {
 		t.Errorf("%d bytes were given of pages that went", at.Length)
 	}
+	lockPages(t, c)
 	verify(t, c, 0, o.Size)
 	o.checkSpan(t, c.Span(0, o.Size), 0)
 }
@@ -224,11 +250,13 @@ func TestVerifiedBlockMarksAreBounded(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			unlock := lockPages(t, c)
 			settleFile(t, c, clock)
 			o.mustHave(t, s)
 			if c.Span(0, 1).Length == 1 {
 				n++
 			}
+			unlock()
 			c.Close()
 		}
 		return n

@@ -18,6 +18,7 @@ func TestRangesOfVerifiedBlocksAreReadAlone(t *testing.T) {
 	o := newThing("k", "v", 5*object.BlockBytes)
 	o.put(t, s)
 	c := mustChunk(t, s, o, 0)
+	lockPages(t, c)
 	settleFile(t, c, clock)
 	p := make([]byte, 1000)
 	expect := func(what string, off, want int64) {
