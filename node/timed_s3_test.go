@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rookery/internal/lib/pattern"
+	"rookery/internal/lib/pause"
 	"rookery/internal/object"
 	"rookery/node"
 	"rookery/ring"
@@ -114,21 +115,12 @@ func (s *timedS3) begin(ctx context.Context, r *timedRequest) (pattern.Object, c
 	s.mu.Unlock()
 	if c.queued > 0 {
 		object.Queued(ctx, true)
-		if err := sleepOrEnd(ctx, c.queued); err != nil {
+		if err := pause.For(ctx, c.queued); err != nil {
 			return o, c, err
 		}
 		object.Queued(ctx, false)
 	}
-	return o, c, sleepOrEnd(ctx, cmp.Or(c.delay, roundTrip))
-}
-
-func sleepOrEnd(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return o, c, pause.For(ctx, cmp.Or(c.delay, roundTrip))
 }
 
 func timedInfo(o pattern.Object) *object.Info { return infoOf(o, `"`+o.Version+`"`) }
@@ -174,12 +166,12 @@ func (b *timedBody) Read(p []byte) (int, error) {
 	}
 	if b.hangsAt > 0 {
 		if p = p[:min(int64(len(p)), b.hangsAt-b.request.sent)]; len(p) == 0 {
-			return 0, cmp.Or(sleepOrEnd(b.ctx, forever), io.ErrUnexpectedEOF)
+			return 0, cmp.Or(pause.For(b.ctx, forever), io.ErrUnexpectedEOF)
 		}
 	}
 	if b.rate > 0 {
 		p = p[:min(int64(len(p)), b.rate/10)]
-		if err := sleepOrEnd(b.ctx, time.Duration(int64(len(p))*int64(time.Second)/b.rate)); err != nil {
+		if err := pause.For(b.ctx, time.Duration(int64(len(p))*int64(time.Second)/b.rate)); err != nil {
 			return 0, err
 		}
 	}

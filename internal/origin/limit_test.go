@@ -11,6 +11,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"rookery/internal/lib/pause"
 	"rookery/internal/object"
 	"rookery/internal/origin/s3client"
 )
@@ -30,12 +31,7 @@ func (f *fakeSource) wait(ctx context.Context) error {
 		takes = f.takes(f.requests)
 	}
 	f.mu.Unlock()
-	select {
-	case <-time.After(takes):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return pause.For(ctx, takes)
 }
 
 func (f *fakeSource) Head(ctx context.Context, _ object.Key, _ string) (*object.Info, error) {

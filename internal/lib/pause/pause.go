@@ -8,6 +8,9 @@ import (
 
 // For waits for d. It returns ctx's error if ctx ends first.
 func For(ctx context.Context, d time.Duration) error {
+	if d <= 0 { // in a synctest bubble, timers that are due at once can crash the race detector (golang/go#78156)
+		return ctx.Err()
+	}
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {

@@ -1,6 +1,7 @@
 package refill
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"rookery/internal/lib/pause"
 	"rookery/internal/object"
 )
 
@@ -38,11 +40,7 @@ func (n *node) Open(ctx context.Context, req *object.ReadRequest) (*object.Resul
 	if req.HeadOnly {
 		request = "HEAD"
 	} else {
-		select {
-		case <-time.After(n.takes):
-		case <-ctx.Done():
-			err = ctx.Err()
-		}
+		err = cmp.Or(pause.For(ctx, n.takes), err)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
