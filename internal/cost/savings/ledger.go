@@ -221,14 +221,16 @@ func (l *Ledger) CountNotFound(bucket, key string, bytes int64) {
 }
 
 func (l *Ledger) count(bucket, key string, requests, bytes Figure, sent int64) {
-	c := l.live.cell(accountOf(bucket, key, l.live.depth))
+	c := l.live.hold(accountOf(bucket, key, l.live.depth))
+	defer l.live.release()
 	c[requests].Add(1)
 	c[bytes].Add(uint64(sent))
 }
 
 // Add adds to the figures of a key.
 func (l *Ledger) Add(bucket, key string, counts Counts) {
-	c := l.live.cell(accountOf(bucket, key, l.live.depth))
+	c := l.live.hold(accountOf(bucket, key, l.live.depth))
+	defer l.live.release()
 	for i, n := range counts {
 		if n != 0 {
 			c[i].Add(n)

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"log/slog"
 	"reflect"
+	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -347,14 +349,26 @@ func TestConcurrentCountsAreExact(t *testing.T) {
 	}
 }
 
-// TestALateCountIsNotLost counts in a cell that a flush has just removed, as a request does that
-// found it before.
+// TestALateCountIsNotLost counts like a request that has found its cell, and then does not run while flushes are due.
 func TestALateCountIsNotLost(t *testing.T) {
 	d := newDisk(t)
 	l := d.open()
-	c := l.live.cell(Account{Bucket: "b"})
-	d.flush(l)
+	c := l.live.hold(Account{Bucket: "b"})
+	var flushes sync.WaitGroup
+	var hasFlushed atomic.Bool
+	flushes.Go(func() {
+		for range 3 {
+			d.flush(l)
+		}
+		hasFlushed.Store(true)
+	})
+	for !hasFlushed.Load() && l.live.mu.TryRLock() { // until a flush waits
+		l.live.mu.RUnlock()
+		runtime.Gosched()
+	}
 	c[HotRequests].Add(1)
+	l.live.release()
+	flushes.Wait()
 	if got := sum(t, l, d.now.Add(-time.Hour), d.now.Add(time.Hour), ByBucket)[time.Time{}][Account{Bucket: "b"}]; got[HotRequests] != 1 {
 		t.Errorf("%d reads, want 1", got[HotRequests])
 	}

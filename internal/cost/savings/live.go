@@ -25,11 +25,8 @@ type Account struct {
 type live struct {
 	depth int // how many segments of a key belong to its prefix
 
-	mu    sync.RWMutex
+	mu    sync.RWMutex // read-locked while a request counts, so that no flush removes its cell
 	cells map[Account]*cell
-	// removed are cells that the last flush took out of the map. A request that had found its cell
-	// before that may still count in it.
-	removed map[Account]*cell
 }
 
 func newLive(depth int) *live { return &live{depth: depth, cells: map[Account]*cell{}} }
@@ -50,27 +47,34 @@ func accountOf(bucket, key string, depth int) Account {
 	return Account{Bucket: bucket, Prefix: key[:end]}
 }
 
-// cell returns the cell of an account. It allocates only for the first request since the last flush.
-func (l *live) cell(p Account) *cell {
-	l.mu.RLock()
-	c := l.cells[p]
-	l.mu.RUnlock()
-	if c != nil {
-		return c
+// hold returns the cell of an account. The caller counts in it, and then calls release. It allocates only for the first
+// request since the last flush.
+func (l *live) hold(p Account) *cell {
+	for {
+		l.mu.RLock()
+		if c := l.cells[p]; c != nil {
+			return c
+		}
+		l.mu.RUnlock()
+		p = l.open(p)
 	}
+}
+
+func (l *live) release() { l.mu.RUnlock() }
+
+// open makes a cell for an account, or for the rest of its bucket if there are too many. It returns that account.
+func (l *live) open(p Account) Account {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.cells) >= maxLive && l.cells[p] == nil {
 		p.Prefix, p.Rest = "", true
 	}
-	if c := l.cells[p]; c != nil {
-		return c
+	if l.cells[p] == nil {
+		// The names may be part of a request's buffer, which is reused.
+		p.Bucket, p.Prefix = strings.Clone(p.Bucket), strings.Clone(p.Prefix)
+		l.cells[p] = new(cell)
 	}
-	// The names may be part of a request's buffer, which is reused.
-	p.Bucket, p.Prefix = strings.Clone(p.Bucket), strings.Clone(p.Prefix)
-	c = new(cell)
-	l.cells[p] = c
-	return c
+	return p
 }
 
 // take returns the counts since the last call. It removes the accounts that had none.
@@ -78,15 +82,10 @@ func (l *live) take() period {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	all := make(period, len(l.cells))
-	for p, c := range l.removed {
-		all.add(p, c.take())
-	}
-	l.removed = map[Account]*cell{}
 	for p, c := range l.cells {
 		counts := c.take()
 		if counts == (Counts{}) {
 			delete(l.cells, p)
-			l.removed[p] = c
 		}
 		all.add(p, counts)
 	}
