@@ -10,9 +10,9 @@ import (
 	"rookery/node/flight"
 )
 
-// transfers are the GETs of info fetches whose bytes are not yet where readers look for them, so that a reader would
-// fetch them again. The key's owner has yet to make the body a chunk fetch, or to give a cold range to the owner of its
-// extent. Safe for concurrent use.
+// transfers are GETs that S3 has answered, but that readers cannot find yet. A reader waits for them, or it would fetch
+// their bytes again. A transfer ends when the body has become a chunk fetch of this node, or when the owner of a cold
+// range's extent has got the range. Safe for concurrent use.
 type transfers struct {
 	count atomic.Int64 // it is usually 0, and there is nothing to look up
 
@@ -21,8 +21,8 @@ type transfers struct {
 }
 
 type transfer struct {
-	isLocal bool  // to a chunk fetch of this node
-	from    int64 // of one to another node
+	isLocal bool  // the body goes to a chunk fetch of this node
+	from    int64 // the first byte, unless isLocal
 	done    chan struct{}
 }
 

@@ -55,8 +55,8 @@ func (l *rateLimit) wait(ctx context.Context) error {
 	return refuse(errTooFast, "SlowDown", "Too many requests to the origin.", maxWait)
 }
 
-// boundedWait reports a deadline of at most maxWait from now, but does not end then. A timeout could end a wait that
-// the limiter has allowed, just before its turn.
+// boundedWait gives the limiter a deadline of at most maxWait from now, so that it refuses longer waits. The context
+// does not expire then: that could cancel an allowed wait just before it ends.
 type boundedWait struct{ context.Context }
 
 func (w boundedWait) Deadline() (time.Time, bool) {

@@ -102,16 +102,16 @@ func (w *frameConn) beginData(d *data, t frameType, length int, most int64) (sum
 	return sums, nil
 }
 
-// channel is the way by which bytes of a frame travel.
+// channel says how bytes of a frame are sent. Only the data of a frame may be outside of TLS.
 type channel int
 
 const (
-	inTLS channel = iota // all but the data of some frames
-	inClear
-	inSeals
+	inTLS   channel = iota
+	inClear         // outside of TLS, unencrypted
+	inSeals         // outside of TLS, encrypted by a sealer
 )
 
-// channel returns the way by which the data of a frame travels.
+// channel returns how the data of a frame is sent.
 func (t frameType) channel() channel {
 	switch {
 	case t.isClear():
