@@ -121,7 +121,7 @@ func (r *resolver) useGet(f *infoFetch, key object.Key, get *flight.Get) (err er
 	defer r.fetches.transfers.beginLocal(key.Hash())()
 	isStored := info.Strong() && r.storeInfo(f, key, info) // a weak one is stored after its last chunk
 	f.chunks, f.readsInline, err = r.flights.Adopt(flight.Whole{
-		Context: f.ctx, S3: f.bucket.s3, Key: key, Info: info, Get: get, Changes: f.changes,
+		Context: f.ctx, Span: f.span, S3: f.bucket.s3, Key: key, Info: info, Get: get, Changes: f.changes,
 		Complete: func() { r.storeInfo(f, key, info) },
 	})
 	if err != nil {

@@ -4,12 +4,14 @@ import (
 	"context"
 
 	"rookery/internal/object"
+	"rookery/internal/obs/trace"
 )
 
 // Whole is a GET that S3 has begun to answer with an info: a GET of the whole object, or of
 // whole blocks if the object has a strong ETag.
 type Whole struct {
 	Context context.Context // of the request
+	Span    *trace.Fetch    // of the request, or nil
 	S3      *S3
 	Key     object.Key
 	Info    *object.Info
@@ -39,8 +41,8 @@ func (t *Table) Adopt(w Whole) (f *ChunkFetch, inline bool, err error) {
 	f = t.joinFetch(&missing{target: g, from: from})
 	switch {
 	case f != nil:
-	case inline: // the caller's span covers it
-		own.ctx = w.Context
+	case inline:
+		own.ctx, own.span = w.Context, w.Span
 		f, err = own, t.add(own)
 	default:
 		f, err = own, t.start(w.Context, own)

@@ -252,6 +252,44 @@ func TestSharedFetchesAreLinked(t *testing.T) {
 	}
 }
 
+// A read that waits for a body does so for another read's fetch only if it has not started the fetch itself. A small
+// body has no fetch apart from that of its info.
+func TestOnlyJoinedFetchesAreWaitedFor(t *testing.T) {
+	for _, size := range []int64{5000, 200 << 10, 3 * mib} {
+		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			r := startReceiver(t)
+			c := newCluster(t, 1, r.traced(1))
+			o := c.put("o", size, s3test.Meta{})
+			gate := c.s3.Hold(bucket, o.Key, 100)
+			defer gate.Open()
+			first, err := c.send(t.Context(), 0, http.MethodGet, c.target(0, o.Key),
+				http.Header{"Traceparent": {"00-" + clientsTrace + "-" + clientsSpan + "-01"}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer first.Body.Close()
+			second := c.mustBegin(t.Context(), 0, o)
+			defer second.Body.Close()
+			gate.Open()
+			for _, body := range []io.Reader{first.Body, second.Body} {
+				if n, err := io.Copy(io.Discard, body); err != nil || n != size {
+					t.Fatalf("%d bytes: %v", n, err)
+				}
+			}
+			c.closeAll()
+			waits := slices.DeleteFunc(r.spans, func(s span) bool { return s.name != "wait for another read's fetch" })
+			if len(waits) == 0 {
+				t.Error("the second read has not waited")
+			}
+			for _, s := range waits {
+				if s.trace == clientsTrace || len(s.links) != 1 {
+					t.Errorf("want a span of the second read with one link, got %+v", s)
+				}
+			}
+		})
+	}
+}
+
 func attributesOf(all []*common.KeyValue) map[string]string {
 	texts := make(map[string]string)
 	for _, a := range all {
