@@ -93,8 +93,9 @@ type Fetched struct {
 
 // Window limits what the origin sends ahead of a body's reader. Only the goroutine that reads may use it.
 type Window interface {
-	// Limit lets the origin send about so many bytes beyond those that have been read, until the next call.
-	Limit(bytes int64)
+	// Limit lets the origin send about so many bytes beyond those that have been read, until the next call. The
+	// reader will close the body after at most left further bytes, so the origin need not send more.
+	Limit(bytes, left int64)
 }
 
 // Slot is a body's place among the requests to the origin. Only the goroutine that reads may use it.

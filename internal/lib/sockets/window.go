@@ -21,8 +21,8 @@ type Window struct {
 	unlimited int64 // bytes that may be read before the next limit is set
 }
 
-// Limit allows so many bytes ahead of the reader, but at least Least and as many as before. left is the rest of the
-// body.
+// Limit allows so many bytes ahead of the reader, but at least Least and as many as before. left is how much of the
+// body will still be read.
 func (w *Window) Limit(ahead, left int64) {
 	w.unlimited, w.most = windowEvery, max(w.most, ahead, w.Least)
 	if buffer := min(w.most, left+w.Least, 1<<30); w.Socket != nil && (buffer != w.buffer || !canResize()) {

@@ -22,6 +22,7 @@ type body struct {
 	conn     *lenientConn // nil if it is not known
 	window   sockets.Window
 	stopAt   int64 // the value of left up to which S3 may send
+	closeAt  int64 // the value of left at which the reader will close the body
 	observer httptrace.ClientTrace
 }
 
@@ -40,9 +41,14 @@ func (b *body) openWindow() bool {
 }
 
 // Limit implements object.Window.
-func (b *body) Limit(bytes int64) {
-	if b.stopAt = b.left - bytes; b.left > 0 { // afterwards the connection belongs to another request
-		b.window.Limit(bytes, b.left)
+func (b *body) Limit(bytes, left int64) {
+	b.stopAt, b.closeAt = b.left-bytes, max(0, b.left-left)
+	b.limitSocket()
+}
+
+func (b *body) limitSocket() {
+	if b.left > 0 { // afterwards the connection belongs to another request
+		b.window.Limit(b.left-b.stopAt, max(0, b.left-b.closeAt))
 	}
 }
 
@@ -62,7 +68,7 @@ func (b *body) Read(p []byte) (int, error) {
 	x.silence.disarm()
 	x.receive(n)
 	if b.left -= int64(n); b.window.Received(n) {
-		b.Limit(b.left - b.stopAt)
+		b.limitSocket()
 	}
 	switch {
 	case b.left == 0:
