@@ -2,6 +2,8 @@ package node_test
 
 import (
 	"context"
+	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"testing"
@@ -158,6 +160,33 @@ func TestQueuedRequestIsNotReplaced(t *testing.T) {
 }
 
 // The replacement gets a 412. The client's next attempt must not join the same GET again.
+// The reader's arrival has the bad GET replaced. S3 refuses that request, so the old version would never be complete.
+func TestReaderThatJoinsABadGetOfAnOverwrittenObjectGetsTheNewVersion(t *testing.T) {
+	for _, name := range []string{"hung body", "crawling"} {
+		for _, size := range []int64{200_000, mib, 8 * mib} {
+			for _, through := range []string{"the owner", "another node"} {
+				t.Run(fmt.Sprintf("%s, %d bytes, through %s", name, size, through), func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) {
+						c, s3 := startTimed(t, []string{"a", "b"})
+						owner, others := c.owner("k")
+						n := owner
+						if through != "the owner" {
+							n = others[0]
+						}
+						s3.put("k", "1", size)
+						s3.serve(connection{}, badConnections[name])
+						owner.openTimed(t, get("k"))
+						time.Sleep(2 * time.Second)
+						if took := n.startRead(t, get("k"), s3.put("k", "2", size))(); took > time.Second {
+							t.Errorf("the read took %v", took)
+						}
+					})
+				})
+			}
+		}
+	}
+}
+
 func TestHungGetOfAnOverwrittenObjectGetsNoNewReaders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, s3 := startTimedNode(t)
@@ -167,7 +196,7 @@ func TestHungGetOfAnOverwrittenObjectGetsNoNewReaders(t *testing.T) {
 		consume(t, first, old, 0, 1000)
 		now := s3.put("k", "2", old.Size)
 		time.Sleep(2 * time.Second)
-		n.openTimed(t, get("k"))
+		n.openTimed(t, partial(getRange("k", 0, math.MaxInt64))) // begins without a check
 		time.Sleep(2 * time.Second)
 		if took := n.startRead(t, get("k"), now)(); took > time.Second {
 			t.Errorf("the third attempt took %v", took)

@@ -86,7 +86,7 @@ func (f *ChunkFetch) awaitEvidence(
 		f.wanted = offset + 1
 		f.changed()
 	}
-	for !f.done && f.next <= offset && f.openTo == 0 && !f.unstored {
+	for !f.isDecided(offset) {
 		wake := f.nextChange()
 		t.mu.Unlock()
 		select {
@@ -100,7 +100,7 @@ func (f *ChunkFetch) awaitEvidence(
 	switch {
 	case f.err != nil:
 		return 0, f.err
-	case f.isGoneFor(arrived):
+	case !f.goneAt.IsZero():
 		return 0, object.ErrGone
 	case f.isEvidence(to, arrived):
 		return 0, nil
@@ -135,4 +135,10 @@ func (f *ChunkFetch) endExpecting() {
 		f.expected = time.Time{}
 		f.readers--
 	}
+}
+
+// isDecided reports whether it is known if the fetch brings the byte at offset. For a GET that is far behind, that is
+// known when S3 has answered its rivals, because it may no longer have the version. The caller holds Table.mu.
+func (f *ChunkFetch) isDecided(offset int64) bool {
+	return f.done || f.next > offset || f.unstored || f.openTo > 0 && f.unanswered.Load() == 0
 }

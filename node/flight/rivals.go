@@ -10,7 +10,7 @@ import (
 )
 
 // rivals are the requests that may replace a slow one. That one goes on until a rival has its answer, so a replacement
-// never makes a read slower, or fail. Safe for concurrent use.
+// never makes a body slower, or fail. Safe for concurrent use.
 type rivals[T any] struct {
 	stopSlow func()
 	discard  func(T) // an answer that came too late
@@ -104,6 +104,7 @@ func (s *stream) watchBody() {
 	r, end := &rivals[*Get]{stopSlow: s.body.cancel, discard: (*Get).Close}, s.end
 	s.rivals = r
 	f.watch.begin(f.s3.Retries, bodyPhase, func() {
+		f.unanswered.Add(1)
 		r.start(f.ctx, f.table.work.Go, func(ctx context.Context) (*Get, error) {
 			return f.sendRival(ctx, min(s.reached.Load(), end-1), end)
 		}, func(error) bool { return false })
@@ -113,12 +114,17 @@ func (s *stream) watchBody() {
 // sendRival asks for the bytes [from, to) again. If the version is gone, the slow GET goes on for its present readers.
 func (f *ChunkFetch) sendRival(ctx context.Context, from, to int64) (*Get, error) {
 	g, err := f.s3.Part(ctx, object.Fetch{Key: f.key, From: from, To: to}, f.pin)
-	if t := f.table; errors.Is(err, object.ErrGone) {
+	t, isGone := f.table, errors.Is(err, object.ErrGone)
+	if isGone {
 		t.node.DropInfo(f.key, f.pin.Version)
-		t.mu.Lock()
-		defer t.mu.Unlock()
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if isGone {
 		f.outlive(t.now())
 	}
+	f.unanswered.Add(-1)
+	f.changed()
 	return g, err
 }
 
