@@ -285,12 +285,16 @@ func FuzzFrame(f *testing.F) {
 		f.Add(endFrame(append(beginFrame(nil, frameRequest), req...), 0))
 	}
 	f.Add([]byte{0xff, 0xff, 0xff, 0xff, byte(frameData)})
+	for kind := frameHello; maxPayload(kind) >= 0; kind++ {
+		f.Add(appendHeader(nil, kind, int64(maxPayload(kind))))
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if len(b) < headerBytes {
 			return
 		}
 		kind, length, err := parseHeader((*[headerBytes]byte)(b))
-		if err == nil && (length > maxPayload(kind) || length > bufferBytes && kind != frameBlocks) {
+		isReadInPieces := kind == frameBlocks || kind == frameSealed || kind == frameUnchecked
+		if err == nil && (length > maxPayload(kind) || length > bufferBytes && !isReadInPieces) {
 			t.Errorf("type %d with %d bytes", kind, length)
 		}
 		if err == nil && !bytes.Equal(endFrame(append(beginFrame(nil, kind), make([]byte, length)...), 0)[:headerBytes], b[:headerBytes]) {
