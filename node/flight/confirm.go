@@ -137,8 +137,8 @@ func (f *ChunkFetch) endExpecting() {
 	}
 }
 
-// isDecided reports whether it is known if the fetch brings the byte at offset. For a GET that is far behind, that is
-// known when S3 has answered its rivals, because it may no longer have the version. The caller holds Table.mu.
+// isDecided reports whether awaitEvidence can stop waiting for the byte at offset. An open GET is not enough while its
+// rivals are unanswered, because S3 may refuse them the version. The caller holds Table.mu.
 func (f *ChunkFetch) isDecided(offset int64) bool {
 	return f.done || f.next > offset || f.unstored || f.openTo > 0 && f.unanswered.Load() == 0
 }

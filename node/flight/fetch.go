@@ -34,7 +34,7 @@ type ChunkFetch struct {
 	readAhead bool
 	watch     Watch
 	isGivenUp atomic.Bool
-	// unanswered counts the rivals of the open GET that S3 has not answered yet. It falls only under Table.mu.
+	// unanswered counts the rivals of the open GET that S3 has not answered yet. Decrement it under Table.mu.
 	unanswered atomic.Int32
 
 	// Guarded by Table.mu:
