@@ -169,6 +169,8 @@ func (b *clusterBody) dropPart(err error) error {
 	from := b.partFrom
 	b.closePart()
 	switch {
+	case from != b.router.name && errors.Is(err, object.ErrInterrupted):
+		return nil
 	case from != b.router.name && shouldSkip(b.ctx, err) && b.router.now().Sub(b.partBegan) > longPart:
 		return nil
 	case from == b.router.name && errors.Is(err, object.ErrNotHeld): // the chunk was evicted

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"testing"
 
 	"rookery/internal/object"
@@ -36,6 +37,22 @@ func TestBrokenPartContinuesAtNextByte(t *testing.T) {
 		last.peers.breakOff(owners[0], mib+777)
 		last.read(t, get("k"), o)
 	}
+}
+
+func TestInterruptedPartContinuesAtItsOwner(t *testing.T) {
+	c := newCluster(t, three)
+	o := c.put("k", "1", 3*mib, s3test.Meta{})
+	owner, others := c.owner("k")
+	owner.read(t, get("k"), o)
+	others[0].peers.with = object.ErrInterrupted
+	others[0].peers.breakOff(owner.name(c), mib+777)
+	var senders []string
+	c.answered = func(_, name string, _ *object.ReadRequest, _ *object.Result) { senders = append(senders, name) }
+	others[0].read(t, get("k"), o)
+	if want := slices.Repeat([]string{owner.name(c)}, 3); !slices.Equal(senders, want) {
+		t.Errorf("the parts came from %v, want %v", senders, want)
+	}
+	c.expectRequests("k", 0, 1)
 }
 
 // A part from another node that ends too early with io.EOF is an error.

@@ -12,6 +12,8 @@ var (
 	// ErrUnreachable says that a node gave no usable response: no connection, a timeout, a broken frame, or
 	// it refuses to exchange data with this node. Try the next one.
 	ErrUnreachable = errors.New("node unreachable")
+	// ErrInterrupted is an ErrUnreachable that concerns only one body's connection. Ask the same node for the rest.
+	ErrInterrupted = fmt.Errorf("%w: the connection did not resume after a pause", ErrUnreachable)
 	// ErrGone says that S3 has replaced the pinned version. Ask the key's owner again with the version as
 	// Suspect.
 	ErrGone = errors.New("version is gone")

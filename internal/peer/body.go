@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"time"
 
 	"rookery/internal/lib/sockets"
@@ -36,6 +37,7 @@ type body struct {
 	blocks bool // counted in the client's blockReaders
 
 	window sockets.Window
+	pauses readerPauses
 	// unchecked: the body may have unchecked frames. splices: Span passes them on.
 	unchecked, splices bool
 	piped              piped
@@ -134,6 +136,9 @@ func (b *body) count(n int) {
 	if b.left -= int64(n); b.window.Received(n) {
 		b.limitWindow()
 	}
+	if b.left > 0 {
+		b.pauses.since = b.client.opts.Now()
+	}
 	b.client.counters.countBytes(int64(n), b.data.kind)
 }
 
@@ -155,8 +160,9 @@ func (b *body) limitWindow() {
 // returns nil after an end frame if the body is complete, and otherwise the owner's error. After
 // either the connection can be reused.
 func (b *body) nextFrame(deadline time.Time) error {
+	b.pauses.end(b.client.opts.Now)
 	if b.data.left > 0 {
-		b.expect(b.client.opts.FirstByte, deadline)
+		b.expect(b.patience(), deadline)
 		return nil
 	}
 	t, length, err := b.header(deadline)
@@ -212,12 +218,19 @@ func (b *body) open(p []byte) error {
 // fail makes every further Read return the same error, which it returns.
 func (b *body) fail(err error) error {
 	if b.conn != nil {
+		if !b.closed && b.pauses.shouldResume() && errors.Is(err, os.ErrDeadlineExceeded) {
+			err = object.ErrInterrupted
+		}
 		err = unreachable(b.ctx, err)
 		b.finish(false)
 	}
 	b.release()
 	b.err = fmt.Errorf("peer %s: %w", b.node, err)
-	b.client.counters.fail(err)
+	if errors.Is(err, object.ErrInterrupted) {
+		b.client.retried.Inc()
+	} else {
+		b.client.counters.fail(err)
+	}
 	return b.err
 }
 

@@ -14,6 +14,9 @@ import (
 // alive. One that is read sooner may have been in the socket since before the node hung.
 const freshAfter = keepaliveInterval / 5
 
+// patience returns how long the connection may be silent if its node shows no sign of life on others.
+func (b *body) patience() time.Duration { return b.pauses.patience(b.client.opts.FirstByte) }
+
 // header reads the header of the next frame that is not a keep-alive.
 func (b *body) header(deadline time.Time) (frameType, int, error) {
 	for {
@@ -36,14 +39,14 @@ func (b *body) header(deadline time.Time) (frameType, int, error) {
 }
 
 // awaitFrame reads the first bytes of the next header. It returns their number, and when the
-// read that got them began. Without a deadline, the node may be silent for FirstByte. If it
+// read that got them began. Without a deadline, the node may be silent for b.patience. If it
 // shows a sign of life on another connection in that time, it is busy or packets were lost,
 // and awaitFrame waits longer. If those end too, it gives up the connection but does not mark
 // the node as silent, because it may simply have had no other request since. If the request
 // may be sent again, it returns errStuck instead of waiting on a stuck connection.
 func (b *body) awaitFrame(deadline time.Time) (int, time.Time, error) {
 	c := b.client
-	began, left := c.opts.Now(), c.opts.FirstByte
+	began, left := c.opts.Now(), b.patience()
 	for asked := began; ; asked = c.opts.Now() {
 		b.expect(left, deadline)
 		n, err := io.ReadAtLeast(b.conn, b.conn.header[:], 1)
@@ -51,7 +54,9 @@ func (b *body) awaitFrame(deadline time.Time) (int, time.Time, error) {
 		case !deadline.IsZero() || !errors.Is(err, os.ErrDeadlineExceeded):
 			return n, asked, err
 		case b.conn.link.hasUnread(): // this node was late, not the other
-			left = c.opts.FirstByte
+			left = b.patience()
+		case b.pauses.shouldResume():
+			return 0, asked, err
 		case !c.liveness.alive(b.node, began):
 			c.lost(b.ctx, b.node, fmt.Errorf("answer: %w", err))
 			return 0, asked, err
@@ -109,9 +114,12 @@ func (b *body) readSome(p []byte, from channel, deadline time.Time) (int, error)
 // when the last bytes arrived.
 func (b *body) mayWaitLonger(err error, last time.Time) bool {
 	c := b.client
-	left := max(c.silenceLeft(b.node, last), last.Add(c.opts.FirstByte).Sub(c.opts.Now()))
+	left := last.Add(b.patience()).Sub(c.opts.Now())
+	if !b.pauses.shouldResume() {
+		left = max(left, c.silenceLeft(b.node, last))
+	}
 	if left <= 0 && b.conn.link.hasUnread() {
-		left = c.opts.FirstByte
+		left = b.patience()
 	}
 	if left <= 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
 		return false

@@ -71,6 +71,7 @@ func (b *body) result(h *head, req *object.ReadRequest) *object.Result {
 	if whole != nil {
 		a.SetBorrowedBytes(h.offset, whole, b)
 	} else {
+		b.pauses = readerPauses{isResumable: h.isResumable(req), since: b.client.opts.Now()}
 		b.watch()
 		b.openWindow(h, req)
 		b.beginSplicing(h)
