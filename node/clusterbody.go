@@ -164,7 +164,7 @@ func (b *clusterBody) Skip(n int64) {
 // connection of a reader that pauses for long.
 const longPart = time.Minute
 
-// dropPart drops a part that broke off. It returns nil if another node may continue.
+// dropPart drops a part that broke off. It returns nil if the same node or another one may continue.
 func (b *clusterBody) dropPart(err error) error {
 	from := b.partFrom
 	b.closePart()

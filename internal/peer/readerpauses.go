@@ -28,7 +28,7 @@ type readerPauses struct {
 	total       time.Duration
 }
 
-// end is called before a read.
+// end adds the time since the last read to the total, if that was a pause. It is called before each read.
 func (p *readerPauses) end(now func() time.Time) {
 	if p.since.IsZero() {
 		return
@@ -39,7 +39,7 @@ func (p *readerPauses) end(now func() time.Time) {
 	p.since = time.Time{}
 }
 
-// shouldResume reports whether a silent connection is left, to ask the same node for the rest.
+// shouldResume reports whether the body should continue on another connection if this one is silent.
 func (p *readerPauses) shouldResume() bool { return p.isResumable && p.total >= backoffFrom }
 
 // patience returns how long the connection may be silent. usual is the time without pauses.
@@ -53,7 +53,8 @@ func (p *readerPauses) patience(usual time.Duration) time.Duration {
 	return usual + p.total
 }
 
-// isResumable reports whether the node would send the same bytes again. A variant may have been made anew by then.
+// isResumable reports whether the rest of a body can be requested again. That of a variant cannot, because the node
+// may make it again with other bytes.
 func (h *head) isResumable(req *object.ReadRequest) bool {
 	if h.outcome == object.Bypass || req.Key.Variant != "" {
 		return false
