@@ -86,16 +86,17 @@ type Fetched struct {
 	// context, the error wraps io.ErrUnexpectedEOF. The bytes before that are valid, and the rest
 	// may be fetched with IfMatch. Never nil.
 	Body io.ReadCloser
-	// Window and Slot are for a reader of Body that may pause. Either may be nil.
-	Window Window
+	// Socket and Slot are for a reader that may pause, or close Body early. Either may be nil.
+	Socket Socket
 	Slot   Slot
+	// Deprecated: Window is always nil. It stays because flight.Get, which embeds it, was released.
+	Window Window
 }
 
-// Window limits what the origin sends ahead of a body's reader. Only the goroutine that reads may use it.
-type Window interface {
-	// Limit lets the origin send about so many bytes beyond those that have been read, until the next call. The
-	// reader will close the body after at most left further bytes, so the origin need not send more.
-	Limit(bytes, left int64)
+// Socket is the connection that a body arrives on. Safe for concurrent use.
+type Socket interface {
+	// Unread returns about how many bytes have arrived and were not read yet. They are lost if the body is closed.
+	Unread() int64
 }
 
 // Slot is a body's place among the requests to the origin. Only the goroutine that reads may use it.

@@ -12,3 +12,6 @@ type (
 	// Wish is CacheControl.
 	Wish = CacheControl
 )
+
+// Window is the type of Fetched.Window.
+type Window interface{ Limit(bytes, left int64) }

@@ -8,7 +8,6 @@ import (
 	"os"
 	"time"
 
-	"rookery/internal/lib/sockets"
 	"rookery/internal/object"
 )
 
@@ -36,13 +35,10 @@ type body struct {
 	data   data // the current data frame
 	blocks bool // counted in the client's blockReaders
 
-	window sockets.Window
 	pauses readerPauses
 	// unchecked: the body may have unchecked frames. splices: Span passes them on.
 	unchecked, splices bool
 	piped              piped
-	consumed           int64 // the reader's bytes before this body
-	isStored           bool  // the owner has stored all bytes
 	// mayResend is set until the head arrives, if the request is sent again when the connection is stuck.
 	mayResend bool
 
@@ -133,27 +129,11 @@ func (b *body) receive(p []byte, deadline time.Time) (int, error) {
 
 // count records that bytes of the current frame were received.
 func (b *body) count(n int) {
-	if b.left -= int64(n); b.window.Received(n) {
-		b.limitWindow()
-	}
+	b.left -= int64(n)
 	if b.left > 0 {
 		b.pauses.since = b.client.opts.Now()
 	}
 	b.client.counters.countBytes(int64(n), b.data.kind)
-}
-
-// leastWindow is how much an owner may always send ahead of a body's reader.
-const leastWindow = 512 << 10
-
-// limitWindow lets the window grow with what the reader has consumed. It grows slowly if the owner fetches ahead of
-// what it has sent. Even stored bytes get no whole window at once: thousands of such buffers would exhaust the kernel's
-// memory for TCP, which then drops packets on all connections.
-func (b *body) limitWindow() {
-	ahead := (b.consumed + b.length - b.left) / 2
-	if !b.isStored {
-		ahead /= 4
-	}
-	b.window.Limit(ahead, b.left)
 }
 
 // nextFrame waits for the next data frame, unless one is being read, or for the end frame. It

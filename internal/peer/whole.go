@@ -73,21 +73,10 @@ func (b *body) result(h *head, req *object.ReadRequest) *object.Result {
 	} else {
 		b.pauses = readerPauses{isResumable: h.isResumable(req), since: b.client.opts.Now()}
 		b.watch()
-		b.openWindow(h, req)
 		b.beginSplicing(h)
 		a.Body = b
 	}
 	return a
-}
-
-// openWindow begins to limit what the owner sends ahead of the reader of a long body.
-func (b *body) openWindow(h *head, req *object.ReadRequest) {
-	if b.conn == nil || b.length <= leastWindow {
-		return
-	}
-	b.window.Socket, b.window.Least, b.consumed = b.conn.link.socket, leastWindow, req.Consumed
-	b.isStored = h.outcome == object.Hit
-	b.limitWindow()
 }
 
 // receiveWhole returns the bytes of a body that has one frame, if there is memory for them. Otherwise it returns nil.

@@ -34,19 +34,20 @@ type ChunkFetch struct {
 	readAhead bool
 	watch     Watch
 	isGivenUp atomic.Bool
+	readTo    atomic.Int64 // the next byte that the fetch will read
 	// unanswered counts the rivals of the open GET that S3 has not answered yet. Decrement it under Table.mu.
 	unanswered atomic.Int32
 
 	// Guarded by Table.mu:
 
-	next, end  int64     // the bytes that are still to be stored
-	farthest   int64     // the farthest byte that a reader waits for
-	wanted     int64     // the end of the farthest window: see runsTo
-	offered    int64     // how far S3 may have sent the open GET
-	openTo     int64     // the end of the body that is open; 0 if there is none
-	sent       time.Time // when the last GET that S3 has answered was sent
-	expected   time.Time // since when a reader is expected; see expect
-	isReached  bool      // a reader has waited for its bytes
+	next, end  int64         // the bytes that are still to be stored
+	farthest   int64         // the farthest byte that a reader waits for
+	wanted     int64         // the end of the farthest window: see runsTo
+	openTo     int64         // the end of the body that is open; 0 if there is none
+	socket     object.Socket // of that body; may be nil
+	sent       time.Time     // when the last GET that S3 has answered was sent
+	expected   time.Time     // since when a reader is expected; see expect
+	isReached  bool          // a reader has waited for its bytes
 	paused     bool
 	isIdle     bool      // the pause has lasted for longPause
 	isSplit    bool      // parts were split off its open GET

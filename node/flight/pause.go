@@ -43,21 +43,3 @@ func (s *stream) pause() {
 		}
 	}
 }
-
-// maxInSocket is the most that S3 may send ahead of a fetch. It is enough for 100 MB/s at a round trip of 40 ms.
-const maxInSocket = 8 << 20
-
-// limit lets S3 send at most one window ahead of the fetch, and not beyond its end, which may come before that of the
-// GET. What waits in the socket is lost if the GET is closed. TCP cannot take back what it has offered.
-func (s *stream) limit() {
-	if s.body == nil || s.body.Window == nil {
-		return
-	}
-	f := s.fetch
-	f.table.mu.Lock()
-	s.ahead = max(s.ahead, min(f.runsTo()-s.offset, maxInSocket))
-	left := max(f.end, f.offered) - s.offset
-	f.offered = s.offset + min(s.ahead, left)
-	f.table.mu.Unlock()
-	s.body.Window.Limit(s.ahead, s.skip+left)
-}

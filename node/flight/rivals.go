@@ -106,7 +106,7 @@ func (s *stream) watchBody() {
 	f.watch.begin(f.s3.Retries, bodyPhase, func() {
 		f.unanswered.Add(1)
 		r.start(f.ctx, f.table.work.Go, func(ctx context.Context) (*Get, error) {
-			return f.sendRival(ctx, min(s.reached.Load(), end-1), end)
+			return f.sendRival(ctx, min(f.readTo.Load(), end-1), end)
 		}, func(error) bool { return false })
 	})
 }

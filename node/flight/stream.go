@@ -3,7 +3,6 @@ package flight
 import (
 	"cmp"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"rookery/internal/object"
@@ -32,14 +31,12 @@ type stream struct {
 	end      int64 // of body
 	source   source
 	received int64 // bytes since the last failure
-	ahead    int64 // bytes that S3 may send of body before they are read
 	failures int   // since a whole chunk was received without one
 	// hasPaused: the body was not read for a while, so it is no failure if the other side has closed it.
 	hasPaused bool
 
-	rivals  *rivals[*Get] // of body; nil if it cannot be replaced
-	reached atomic.Int64  // offset, for them
-	skip    int64         // bytes at the start of body that the GET it has replaced has brought
+	rivals *rivals[*Get] // of body; nil if it cannot be replaced
+	skip   int64         // bytes at the start of body that the GET it has replaced has brought
 }
 
 func (s *stream) close() {
@@ -55,10 +52,10 @@ func (s *stream) closeBody() (replacement *Get) {
 	}
 	replacement = s.endWatch()
 	s.body.Close()
-	s.body, s.hasPaused, s.skip, s.ahead = nil, false, 0, 0
+	s.body, s.hasPaused, s.skip = nil, false, 0
 	s.fetch.table.mu.Lock()
 	defer s.fetch.table.mu.Unlock()
-	s.fetch.openTo = 0
+	s.fetch.openTo, s.fetch.socket = 0, nil
 	return replacement
 }
 
@@ -66,13 +63,13 @@ func (s *stream) closeBody() (replacement *Get) {
 func (s *stream) use(g *Get, sent time.Time) {
 	f := s.fetch
 	s.body = g
-	s.reached.Store(s.offset)
+	f.readTo.Store(s.offset)
 	if s.source != former {
 		s.watchBody()
 	}
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
-	f.openTo, f.offered, f.sent = s.end, s.offset, sent
+	f.openTo, f.socket, f.sent = s.end, g.Socket, sent
 	f.changed()
 }
 
@@ -124,7 +121,7 @@ func (s *stream) readBody(p []byte) (int, error) {
 // count moves the stream past bytes that it has read.
 func (s *stream) count(n int) {
 	s.offset += int64(n)
-	s.reached.Store(s.offset)
+	s.fetch.readTo.Store(s.offset)
 	if s.source == former && !s.body.FromTier {
 		s.fetch.s3.FormerBytes.Add(n)
 	}

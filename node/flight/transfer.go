@@ -170,9 +170,6 @@ func (f *ChunkFetch) fetchChunk(s *stream) error {
 	t.mu.Unlock()
 	began := t.now()
 	for have := 0; have < len(fl.buf); {
-		if have%(2*wakeBytes) == 0 {
-			s.limit()
-		}
 		n, err := s.read(fl.buf[have:min(have-have%wakeBytes+wakeBytes, len(fl.buf))])
 		if err != nil {
 			t.abandon(fl)

@@ -3,8 +3,4 @@
 // bytes, the scheduler may also start another thread, which competes for the same processor.
 //
 // The caller must hold the socket's descriptor, as in a function that is passed to a syscall.RawConn.
-//
-// A Window limits how much the other side may send ahead of a reader. It sets the receive buffer's size with SO_RCVBUF,
-// because TCP_WINDOW_CLAMP does not limit the bytes that wait. If net.core.rmem_max is below 2 MiB, it only stops the
-// buffer's growth, and a connection keeps the size that an earlier body gave it.
 package sockets

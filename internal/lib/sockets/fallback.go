@@ -19,11 +19,6 @@ func WriteMore(fd uintptr, p []byte) (int, error) { return syscall.Write(int(fd)
 // WriteBoth writes only the first buffer here.
 func WriteBoth(fd uintptr, first, _ []byte) (int, error) { return syscall.Write(int(fd), first) }
 
-// setOption sets an option of the socket level. After an error it stays as it is.
-func setOption(fd uintptr, option, value int) {
-	_ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, option, value)
-}
-
 // SendFile sends part of the file from. It returns 0 at the end of the file.
 func SendFile(fd, from uintptr, offset int64, length int) (int, error) {
 	return syscall.Sendfile(int(fd), int(from), &offset, length)

@@ -46,13 +46,6 @@ func SendFile(fd, from uintptr, offset int64, length int) (int, error) {
 		fd, from, uintptr(unsafe.Pointer(&offset)), uintptr(length), 0, 0))
 }
 
-// setOption sets an option of the socket level. After an error it stays as it is.
-func setOption(fd uintptr, option, value int) {
-	v := int32(value)
-	_, _, _ = syscall.RawSyscall6(syscall.SYS_SETSOCKOPT,
-		fd, unix.SOL_SOCKET, uintptr(option), uintptr(unsafe.Pointer(&v)), unsafe.Sizeof(v), 0)
-}
-
 func result(n, _ uintptr, failed syscall.Errno) (int, error) {
 	if failed != 0 {
 		return 0, failed

@@ -3,15 +3,11 @@ package s3client
 import (
 	"fmt"
 	"io"
-	"math"
 	"net/http/httptrace"
 	"syscall"
 
 	"rookery/internal/lib/sockets"
 )
-
-// leastWindow is how much S3 may always send ahead of a body's reader.
-const leastWindow = 256 << 10
 
 // body returns exactly the promised bytes, or an error.
 type body struct {
@@ -20,36 +16,22 @@ type body struct {
 	left     int64
 	exchange *exchange
 	conn     *lenientConn // nil if it is not known
-	window   sockets.Window
-	stopAt   int64 // the value of left up to which S3 may send
-	closeAt  int64 // the value of left at which the reader will close the body
 	observer httptrace.ClientTrace
 }
 
 func (b *body) gotConn(info httptrace.GotConnInfo) { b.conn = lenientOf(info.Conn) }
 
-// openWindow makes Limit work for a long body. Until that is called, S3 may send all of it.
-func (b *body) openWindow() bool {
-	if b.conn == nil || b.left <= leastWindow {
-		return false
+// Unread implements object.Socket.
+func (b *body) Unread() (bytes int64) {
+	if b.conn == nil {
+		return 0
 	}
-	if socket, ok := b.conn.Conn.(syscall.Conn); ok {
-		b.window.Socket, _ = socket.SyscallConn() // nil after an error
+	if tcp, ok := b.conn.Conn.(syscall.Conn); ok {
+		if socket, err := tcp.SyscallConn(); err == nil {
+			_ = socket.Control(func(fd uintptr) { bytes = int64(sockets.Unread(fd)) }) // it fails only on a closed connection
+		}
 	}
-	b.window.Least, b.stopAt = leastWindow, -math.MaxInt32
-	return true
-}
-
-// Limit implements object.Window.
-func (b *body) Limit(bytes, left int64) {
-	b.stopAt, b.closeAt = b.left-bytes, max(0, b.left-left)
-	b.limitSocket()
-}
-
-func (b *body) limitSocket() {
-	if b.left > 0 { // afterwards the connection belongs to another request
-		b.window.Limit(b.left-b.stopAt, max(0, b.left-b.closeAt))
-	}
+	return bytes
 }
 
 func (b *body) Read(p []byte) (int, error) {
@@ -67,9 +49,7 @@ func (b *body) Read(p []byte) (int, error) {
 	n, err := b.from.Read(p[:min(int64(len(p)), b.left)])
 	x.silence.disarm()
 	x.receive(n)
-	if b.left -= int64(n); b.window.Received(n) {
-		b.limitSocket()
-	}
+	b.left -= int64(n)
 	switch {
 	case b.left == 0:
 		return n, io.EOF

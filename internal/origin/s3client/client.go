@@ -208,8 +208,6 @@ func (c *Client) Get(ctx context.Context, f object.Fetch) (*object.Fetched, erro
 	if res.StatusCode == http.StatusOK {
 		b.skip = fetched.Offset
 	}
-	if fetched.Body = b; b.openWindow() {
-		fetched.Window = b
-	}
+	fetched.Body, fetched.Socket = b, b
 	return fetched, nil
 }
