@@ -3,7 +3,6 @@ package roundtrip
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"net"
 	"net/http"
 	"net/url"
@@ -16,24 +15,7 @@ func dial(ctx context.Context, t *http.Transport, to endpoint) (net.Conn, error)
 	if to.scheme == "http" {
 		return t.DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80")))
 	}
-	address := net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443"))
-	if t.DialTLSContext != nil {
-		return t.DialTLSContext(ctx, "tcp", address)
-	}
-	raw, err := t.DialContext(ctx, "tcp", address)
-	if err != nil {
-		return nil, err
-	}
-	config := cmp.Or(t.TLSClientConfig.Clone(), new(tls.Config))
-	config.ServerName = cmp.Or(config.ServerName, u.Hostname())
-	ctx, cancel := context.WithTimeout(ctx, t.TLSHandshakeTimeout)
-	defer cancel()
-	secure := tls.Client(raw, config)
-	if err := secure.HandshakeContext(ctx); err != nil {
-		_ = raw.Close()
-		return nil, err
-	}
-	return secure, nil
+	return t.DialTLSContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443")))
 }
 
 // lowest returns the connection below all that wrap another one.

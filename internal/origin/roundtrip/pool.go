@@ -32,7 +32,7 @@ type Pool struct {
 // endpoint is the scheme and the host of a URL.
 type endpoint struct{ scheme, host string }
 
-// New returns a Pool that dials like t, and has the same limits on connections, on idle time and on headers. They
+// New returns a Pool that has t's two dial functions, and its limits on connections, on idle time and on headers. They
 // must all be set, except for MaxConnsPerHost, which the Pool applies to all hosts together.
 func New(t *http.Transport) *Pool {
 	p := &Pool{transport: t, idle: make(map[endpoint][]*conn)}

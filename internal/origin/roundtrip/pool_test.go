@@ -41,7 +41,7 @@ func inBothSchemes(t *testing.T, test func(t *testing.T, start func(first string
 func startServer(t *testing.T, scheme, first string) *server {
 	t.Helper()
 	transport := &http.Transport{
-		DialContext: new(net.Dialer).DialContext, TLSHandshakeTimeout: time.Minute, MaxConnsPerHost: 1,
+		DialContext: new(net.Dialer).DialContext, MaxConnsPerHost: 1,
 		MaxIdleConnsPerHost: 1, IdleConnTimeout: time.Hour, MaxResponseHeaderBytes: 8 << 10,
 	}
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -49,7 +49,8 @@ func startServer(t *testing.T, scheme, first string) *server {
 	if scheme == "https" {
 		certified := httptest.NewTLSServer(nil)
 		certified.Close()
-		transport.TLSClientConfig = certified.Client().Transport.(*http.Transport).TLSClientConfig
+		trusting := &tls.Dialer{Config: certified.Client().Transport.(*http.Transport).TLSClientConfig}
+		transport.DialTLSContext = trusting.DialContext
 		ln = tls.NewListener(ln, &tls.Config{Certificates: certified.TLS.Certificates, DynamicRecordSizingDisabled: true})
 	}
 	s := &server{url: scheme + "://" + ln.Addr().String(), pool: New(transport), first: make(chan net.Conn, 1)}
@@ -203,7 +204,7 @@ func TestIdleConnectionsAreClosed(t *testing.T) {
 
 func TestAnUnknownCertificateIsRefused(t *testing.T) {
 	s := startServer(t, "https", ok)
-	s.pool.transport.TLSClientConfig = nil
+	s.pool.transport.DialTLSContext = new(tls.Dialer).DialContext
 	_, err := s.read(t.Context(), "GET", "/")
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); !ok {
 		t.Error(err)

@@ -2,17 +2,13 @@ package s3client
 
 import (
 	"bytes"
-	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"sync"
-	"time"
 
 	"rookery/internal/lib/savedtext"
 	"rookery/internal/lib/wholefile"
@@ -61,34 +57,6 @@ func (a *authorities) latest() *x509.CertPool {
 		a.pool = pool
 	}
 	return a.pool
-}
-
-func (a *authorities) config(host string) *tls.Config {
-	return &tls.Config{RootCAs: a.latest(), ServerName: host, MinVersion: tls.VersionTLS12}
-}
-
-type dial func(ctx context.Context, network, address string) (net.Conn, error)
-
-// dialer returns a dial function for TLS connections to servers with a certificate from the authorities.
-func (a *authorities) dialer(plain dial, timeout time.Duration) dial {
-	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		host, _, err := net.SplitHostPort(address)
-		if err != nil {
-			return nil, err
-		}
-		raw, err := plain(ctx, network, address)
-		if err != nil {
-			return nil, err
-		}
-		ctx, cancel := context.WithTimeout(ctx, timeout)
-		defer cancel()
-		conn := tls.Client(raw, a.config(host))
-		if err := conn.HandshakeContext(ctx); err != nil {
-			raw.Close()
-			return nil, err
-		}
-		return conn, nil
-	}
 }
 
 // parseAuthorities parses all certificates in a file. An invalid certificate is an error; the

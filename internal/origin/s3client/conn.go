@@ -25,6 +25,8 @@ type lenientConn struct {
 	uploads int // may be 2, since Transport reuses a connection before the former request has returned
 }
 
+type dial func(ctx context.Context, network, address string) (net.Conn, error)
+
 // lenient returns a dial function for such connections.
 func lenient(plain dial) dial {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {

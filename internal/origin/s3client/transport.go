@@ -1,6 +1,8 @@
 package s3client
 
 import (
+	"context"
+	"crypto/tls"
 	"errors"
 	"net"
 	"net/http"
@@ -42,6 +44,7 @@ func newTransport(o *Options) (*http.Transport, error) {
 	t := &http.Transport{
 		Proxy:                  http.ProxyFromEnvironment,
 		DialContext:            lenient(o.dial),
+		TLSClientConfig:        &tls.Config{MinVersion: tls.VersionTLS12},
 		TLSHandshakeTimeout:    o.Timeout,
 		MaxConnsPerHost:        o.MaxConns,
 		MaxIdleConnsPerHost:    idle,
@@ -50,16 +53,43 @@ func newTransport(o *Options) (*http.Transport, error) {
 		ExpectContinueTimeout:  time.Second,
 		DisableCompression:     true, // Content-Encoding belongs to the object
 	}
-	if o.CAFile == "" {
-		return t, nil
+	var trusted *authorities
+	if o.CAFile != "" {
+		var err error
+		if trusted, err = readAuthorities(o.CAFile, o.Log); err != nil {
+			return nil, err
+		}
+		t.TLSClientConfig.RootCAs = trusted.latest() // for connections through a proxy
 	}
-	trusted, err := readAuthorities(o.CAFile, o.Log)
-	if err != nil {
-		return nil, err
-	}
-	t.DialTLSContext = trusted.dialer(lenient(o.dial), o.Timeout)
-	t.TLSClientConfig = trusted.config("") // for connections through a proxy
+	t.DialTLSContext = dialTLS(t, trusted)
 	return t, nil
+}
+
+// dialTLS returns a dial function for TLS connections with the settings of t. If trusted is not nil, it has the CAs.
+func dialTLS(t *http.Transport, trusted *authorities) dial {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		host, _, err := net.SplitHostPort(address)
+		if err != nil {
+			return nil, err
+		}
+		raw, err := t.DialContext(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		config := t.TLSClientConfig.Clone()
+		config.ServerName = host
+		if trusted != nil {
+			config.RootCAs = trusted.latest()
+		}
+		limited, cancel := context.WithTimeout(ctx, t.TLSHandshakeTimeout)
+		defer cancel()
+		conn := tls.Client(raw, config)
+		if err := conn.HandshakeContext(limited); err != nil {
+			raw.Close()
+			return nil, err
+		}
+		return conn, nil
+	}
 }
 
 // connections are those of a Client. Reads of objects have their own, and use the Transport's settings.
