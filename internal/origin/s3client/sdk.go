@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"os"
 	"runtime/debug"
@@ -21,6 +22,8 @@ import (
 	"github.com/aws/smithy-go/logging"
 	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"rookery/internal/origin/dialer"
 )
 
 // Complete checks the options and fills in the defaults.
@@ -83,7 +86,7 @@ func (o *Options) fillDefaults() {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	if o.dial == nil {
-		o.dial = o.dialer().DialContext
+		o.dial = dialer.New(o.dialer(), net.DefaultResolver.LookupIPAddr, o.Now).DialContext
 	}
 }
 

@@ -21,7 +21,7 @@ import (
 // limit: see lenientConn.beginUpload.
 const ackTimeout = 3 * time.Second
 
-// dialer returns the dialer of every connection to S3.
+// dialer returns the dialer that connects to each single address of S3.
 func (o *Options) dialer() *net.Dialer {
 	allowed := netguard.Control(o.AllowLinkLocal)
 	return &net.Dialer{

@@ -1,0 +1,103 @@
+package dialer
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// minLifetime is the least age at which a connection is retired. Each connection gets a random lifetime of up to
+	// twice as much, so that those that were opened together are not all renewed together.
+	minLifetime = time.Minute
+	// silentAfter is the wait after which a request that ends without a response counts against the address, even if
+	// its caller has cancelled it. A node replaces a slow request long before the request's timeout.
+	silentAfter = time.Second
+)
+
+// Conn is a connection of a Dialer. A nil *Conn stands for any other connection: it is never retired, and its failures
+// are not recorded. It is safe for concurrent use.
+type Conn struct {
+	*net.TCPConn
+	dialer    *Dialer
+	address   string
+	family    []string // the host's addresses in the same IP family, when the connection was opened
+	opened    time.Time
+	lifetime  time.Duration
+	hasFailed atomic.Bool
+}
+
+func (d *Dialer) newConn(conn net.Conn, address string, family []string) *Conn {
+	return &Conn{
+		TCPConn: conn.(*net.TCPConn), dialer: d, address: address, family: family, opened: d.now(),
+		lifetime: minLifetime + time.Duration(d.random.Int64N(int64(minLifetime))),
+	}
+}
+
+// ConnOf returns the Conn below all wrappers that have a NetConn method, such as TLS, or nil if there is none.
+func ConnOf(conn net.Conn) *Conn {
+	if wrapper, ok := conn.(interface{ NetConn() net.Conn }); ok {
+		return ConnOf(wrapper.NetConn())
+	}
+	c, _ := conn.(*Conn)
+	return c
+}
+
+// IsRetired reports whether the connection should get no further request: it is old, it has failed, or its address has
+// failed since it was opened and the host has a better one. The caller closes it between two requests.
+func (c *Conn) IsRetired() bool {
+	if c == nil {
+		return false
+	}
+	now, failures := c.dialer.now(), &c.dialer.failures
+	if c.hasFailed.Load() || now.Sub(c.opened) >= c.lifetime {
+		return true
+	}
+	return failures.last(c.address, now).After(c.opened) &&
+		slices.ContainsFunc(c.family, func(a string) bool { return failures.last(a, now).IsZero() })
+}
+
+func (c *Conn) fail() {
+	if c != nil {
+		c.hasFailed.Store(true)
+		c.dialer.failures.add(c.address, c.dialer.now())
+	}
+}
+
+// Exchange is a request or a TLS handshake on a Conn. Its result shows whether the address works. The zero value
+// records nothing.
+type Exchange struct {
+	conn     *Conn
+	start    time.Time
+	isReused bool
+}
+
+// Begin starts an Exchange. isReused says that the connection has been idle before.
+func (c *Conn) Begin(isReused bool) Exchange {
+	if c == nil {
+		return Exchange{}
+	}
+	return Exchange{c, c.dialer.now(), isReused}
+}
+
+// Responded records the status of the response, and reports whether the connection has failed. A 503 is no failure of
+// the connection: S3 throttles with it, and new connections would only add to the load.
+func (x Exchange) Responded(status int) (hasFailed bool) {
+	switch status {
+	case http.StatusInternalServerError, http.StatusBadGateway, http.StatusGatewayTimeout:
+		x.conn.fail()
+		return true
+	}
+	return false
+}
+
+// Aborted records that the exchange, which ran with ctx, has ended without a response. An early end is no failure if
+// the caller has cancelled ctx, or if the connection was reused, because servers close idle connections at any time.
+func (x Exchange) Aborted(ctx context.Context) {
+	if x.conn != nil && (!x.isReused && ctx.Err() == nil || x.conn.dialer.now().Sub(x.start) >= silentAfter) {
+		x.conn.fail()
+	}
+}

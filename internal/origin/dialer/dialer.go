@@ -1,0 +1,115 @@
+// Package dialer spreads TCP connections over all addresses of a host, and avoids those that have just failed.
+//
+// A net.Dialer tries addresses in the resolver's order, so all its connections go to one server. This package owns the
+// choice of the address, and decides when a connection is retired. It keeps no connections and no DNS results, and it
+// leaves the check of each address to the Control function of the net.Dialer.
+package dialer
+
+import (
+	"context"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"time"
+)
+
+// attemptDelay is how long an attempt to connect runs before the next one starts beside it (RFC 8305 §5).
+const attemptDelay = 250 * time.Millisecond
+
+// Lookup returns at least one address of a host, or an error, like net.Resolver.LookupIPAddr.
+type Lookup func(ctx context.Context, host string) ([]net.IPAddr, error)
+
+// Dialer opens connections. It is safe for concurrent use.
+type Dialer struct {
+	single   *net.Dialer
+	lookup   Lookup
+	now      func() time.Time
+	delay    time.Duration
+	random   *rand.Rand
+	failures failures
+}
+
+// New returns a Dialer that connects to each address with single. The Timeout of single must be set, and limits the
+// lookup and all attempts together.
+func New(single *net.Dialer, lookup Lookup, now func() time.Time) *Dialer {
+	return &Dialer{single: single, lookup: lookup, now: now, delay: attemptDelay, random: rand.New(sharedSource{})}
+}
+
+// sharedSource is a rand.Source that is safe for concurrent use.
+type sharedSource struct{}
+
+func (sharedSource) Uint64() uint64 { return rand.Uint64() }
+
+// DialContext returns a *Conn to one of the host's addresses. network must be "tcp". The errors are those of a
+// net.Dialer: if no address works, the error is that of the resolver's first address.
+func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, d.single.Timeout)
+	defer cancel()
+	preferred, other, err := d.resolve(ctx, address)
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
+	}
+	first := preferred[0]
+	r := &race{dialer: d, network: network, addresses: d.order(preferred, other)}
+	conn, winner := r.run(ctx)
+	if conn == nil {
+		return nil, r.errs[slices.Index(r.addresses, first)]
+	}
+	if slices.Contains(other, winner) {
+		return d.newConn(conn, winner, other), nil
+	}
+	return d.newConn(conn, winner, preferred), nil
+}
+
+// resolve returns the addresses with their port, by IP family. The resolver's first address is preferred[0].
+func (d *Dialer) resolve(ctx context.Context, address string) (preferred, other []string, err error) {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, nil, err
+	}
+	found, err := d.lookup(ctx, host)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, a := range found {
+		if (a.IP.To4() == nil) == (found[0].IP.To4() == nil) {
+			preferred = append(preferred, net.JoinHostPort(a.String(), port))
+		} else {
+			other = append(other, net.JoinHostPort(a.String(), port))
+		}
+	}
+	return preferred, other, nil
+}
+
+// order returns the addresses in the order of their attempts. The IP families alternate, so that a broken one costs a
+// single delay (RFC 8305 §4). Within a family the order is random, with the avoided addresses last.
+func (d *Dialer) order(preferred, other []string) []string {
+	avoided := d.failures.avoided(slices.Concat(preferred, other), d.now())
+	preferred, other = d.shuffled(preferred, avoided), d.shuffled(other, avoided)
+	if len(other) > 0 && slices.Contains(avoided, preferred[0]) && !slices.Contains(avoided, other[0]) {
+		preferred, other = other, preferred
+	}
+	var all []string
+	for i := range max(len(preferred), len(other)) {
+		if i < len(preferred) {
+			all = append(all, preferred[i])
+		}
+		if i < len(other) {
+			all = append(all, other[i])
+		}
+	}
+	return all
+}
+
+// shuffled returns the addresses in random order, with the avoided ones last.
+func (d *Dialer) shuffled(addresses, avoided []string) []string {
+	var good, bad []string
+	for _, i := range d.random.Perm(len(addresses)) {
+		if slices.Contains(avoided, addresses[i]) {
+			bad = append(bad, addresses[i])
+		} else {
+			good = append(good, addresses[i])
+		}
+	}
+	return append(good, bad...)
+}
