@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"rookery/internal/lib/sockets"
+	"rookery/internal/origin/dialer"
 )
 
 // errStale means that a kept connection has failed before the first byte of the response.
@@ -27,6 +28,7 @@ type conn struct {
 	to        endpoint
 	top, tcp  net.Conn        // with TLS if there is any, and below it
 	socket    syscall.RawConn // nil if tcp has none
+	dialed    *dialer.Conn    // nil if tcp is from another dialer
 	limited   io.LimitedReader
 	in        *bufio.Reader // reads limited, which reads top
 	out       *bufio.Writer
@@ -34,7 +36,7 @@ type conn struct {
 }
 
 func newConn(p *Pool, to endpoint, top net.Conn) *conn {
-	c := &conn{pool: p, to: to, top: top, tcp: lowest(top), out: bufio.NewWriter(top)}
+	c := &conn{pool: p, to: to, top: top, tcp: lowest(top), dialed: dialer.ConnOf(top), out: bufio.NewWriter(top)}
 	c.socket, c.limited.R = socketOf(c.tcp), top
 	c.in = bufio.NewReader(&c.limited)
 	return c
@@ -51,6 +53,7 @@ func (c *conn) roundTrip(r *http.Request) (*http.Response, error) {
 		trace.GotConn(httptrace.GotConnInfo{Conn: c.top, Reused: isReused})
 	}
 	b := &body{conn: c, ctx: ctx, unwatch: context.AfterFunc(ctx, c.close)}
+	exchange := c.dialed.Begin(isReused)
 	var res *http.Response
 	err := c.send(r)
 	if err == nil {
@@ -59,11 +62,13 @@ func (c *conn) roundTrip(r *http.Request) (*http.Response, error) {
 		err = fmt.Errorf("%w: %w", errStale, err)
 	}
 	if err != nil {
+		exchange.Aborted(ctx)
 		b.unwatch()
 		c.close()
 		return nil, err
 	}
-	b.from, b.isLast = res.Body, res.Close || res.StatusCode == http.StatusSwitchingProtocols
+	hasFailed := exchange.Responded(res.StatusCode)
+	b.from, b.isLast = res.Body, hasFailed || res.Close || res.StatusCode == http.StatusSwitchingProtocols
 	if res.Body == http.NoBody {
 		b.end(true)
 	} else {

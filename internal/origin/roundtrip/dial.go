@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"context"
 	"net"
-	"net/http"
 	"net/url"
 	"syscall"
 )
 
 // dial opens a connection as a Transport would.
-func dial(ctx context.Context, t *http.Transport, to endpoint) (net.Conn, error) {
+func dial(ctx context.Context, t *Transport, to endpoint) (net.Conn, error) {
 	u := url.URL{Host: to.host}
 	if to.scheme == "http" {
 		return t.DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80")))

@@ -3,6 +3,9 @@
 // An http.Transport has two goroutines for each connection, and passes each request and each response between them and
 // the caller. That is a fifth of the time of a small miss. A Pool lets net/http write requests and parse responses, and
 // only keeps the connections itself. It leaves requests through a proxy to the Transport.
+//
+// Package dialer decides when a connection is retired. The Pool, and this package's Transport for all other requests,
+// give it the result of each request, and close retired connections between requests.
 package roundtrip
 
 import (
@@ -19,7 +22,7 @@ import (
 
 // Pool is an http.RoundTripper for GET and HEAD. It is safe for concurrent use.
 type Pool struct {
-	transport *http.Transport
+	transport *Transport
 	slots     chan struct{} // has an element for each request under way; nil without a limit
 
 	mu      sync.Mutex
@@ -34,7 +37,7 @@ type endpoint struct{ scheme, host string }
 
 // New returns a Pool that has t's two dial functions, and its limits on connections, on idle time and on headers. They
 // must all be set, except for MaxConnsPerHost, which the Pool applies to all hosts together.
-func New(t *http.Transport) *Pool {
+func New(t *Transport) *Pool {
 	p := &Pool{transport: t, idle: make(map[endpoint][]*conn)}
 	if t.MaxConnsPerHost > 0 {
 		p.slots = make(chan struct{}, t.MaxConnsPerHost)
@@ -107,10 +110,10 @@ func (p *Pool) leave() {
 	}
 }
 
-// get returns an idle connection on which nothing has arrived, or a new one.
+// get returns an idle connection that is not retired and on which nothing has arrived, or a new one.
 func (p *Pool) get(ctx context.Context, to endpoint) (*conn, error) {
 	for c := p.takeIdle(to); c != nil; c = p.takeIdle(to) {
-		if c.isQuiet() {
+		if !c.dialed.IsRetired() && c.isQuiet() {
 			return c, nil
 		}
 		c.close()

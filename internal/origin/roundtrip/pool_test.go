@@ -53,7 +53,7 @@ func startServer(t *testing.T, scheme, first string) *server {
 		transport.DialTLSContext = trusting.DialContext
 		ln = tls.NewListener(ln, &tls.Config{Certificates: certified.TLS.Certificates, DynamicRecordSizingDisabled: true})
 	}
-	s := &server{url: scheme + "://" + ln.Addr().String(), pool: New(transport), first: make(chan net.Conn, 1)}
+	s := &server{url: scheme + "://" + ln.Addr().String(), pool: New(&Transport{transport}), first: make(chan net.Conn, 1)}
 	var once sync.Once
 	go func() {
 		for conn, err := ln.Accept(); err == nil; conn, err = ln.Accept() {

@@ -24,6 +24,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"rookery/internal/origin/dialer"
+	"rookery/internal/origin/roundtrip"
 )
 
 // Complete checks the options and fills in the defaults.
@@ -37,17 +38,17 @@ func (o *Options) Complete() error {
 
 // prepare completes the options, and returns what a client of S3 consists of. found is nil if the credentials are
 // configured.
-func (o *Options) prepare(ctx context.Context) (cfg aws.Config, found *keys, transport *http.Transport, err error) {
+func (o *Options) prepare(ctx context.Context) (cfg aws.Config, found *keys, t *roundtrip.Transport, err error) {
 	if err := o.Complete(); err != nil {
 		return cfg, nil, nil, err
 	}
-	if transport, err = newTransport(o); err != nil {
+	if t, err = newTransport(o); err != nil {
 		return cfg, nil, nil, err
 	}
 	if cfg, found, err = awsConfig(ctx, o); err != nil {
 		return cfg, nil, nil, fmt.Errorf("origin: default credential chain: %w", err)
 	}
-	return cfg, found, transport, nil
+	return cfg, found, t, nil
 }
 
 func (o *Options) check() error {
@@ -90,7 +91,7 @@ func (o *Options) fillDefaults() {
 	}
 }
 
-func newSDK(cfg aws.Config, o *Options, transport *http.Transport) *s3.Client {
+func newSDK(cfg aws.Config, o *Options, transport *roundtrip.Transport) *s3.Client {
 	return s3.NewFromConfig(cfg, func(so *s3.Options) {
 		so.HTTPClient = wire{transport}
 		so.UsePathStyle = o.PathStyle

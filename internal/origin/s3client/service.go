@@ -3,9 +3,10 @@ package s3client
 import (
 	"context"
 	"fmt"
-	"net/http"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+
+	"rookery/internal/origin/roundtrip"
 )
 
 // Access has the credentials and the guarded connections for another service of AWS. Safe for concurrent use.
@@ -15,7 +16,7 @@ type Access struct {
 	HTTP        aws.HTTPClient // follows no redirects
 
 	found     *keys // nil if the credentials are configured
-	transport *http.Transport
+	transport *roundtrip.Transport
 }
 
 // NewAccess uses the options for the region, the credentials and the connections. Like New, it sends nothing, but may

@@ -6,19 +6,20 @@ import (
 	"crypto/md5"
 	"encoding/base64"
 	"errors"
-	"net/http"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go"
+
+	"rookery/internal/origin/roundtrip"
 )
 
 // Store writes Rookery's own records as objects into a bucket. Safe for concurrent use.
 type Store struct {
 	client  *s3.Client
 	bucket  string
-	http    *http.Transport
+	http    *roundtrip.Transport
 	keys    *keys // nil if the credentials are configured
 	timeout time.Duration
 }

@@ -12,6 +12,7 @@ import (
 	"rookery/internal/lib/netguard"
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
+	"rookery/internal/origin/dialer"
 	"rookery/internal/origin/roundtrip"
 )
 
@@ -36,7 +37,7 @@ func (o *Options) dialer() *net.Dialer {
 }
 
 // newTransport uses HTTP/1.1, so that each body has its own connection and a slow one blocks no other.
-func newTransport(o *Options) (*http.Transport, error) {
+func newTransport(o *Options) (*roundtrip.Transport, error) {
 	idle := o.MaxConns
 	if idle == 0 {
 		idle = 256
@@ -62,7 +63,7 @@ func newTransport(o *Options) (*http.Transport, error) {
 		t.TLSClientConfig.RootCAs = trusted.latest() // for connections through a proxy
 	}
 	t.DialTLSContext = dialTLS(t, trusted)
-	return t, nil
+	return &roundtrip.Transport{Transport: t}, nil
 }
 
 // dialTLS returns a dial function for TLS connections with the settings of t. If trusted is not nil, it has the CAs.
@@ -83,8 +84,9 @@ func dialTLS(t *http.Transport, trusted *authorities) dial {
 		}
 		limited, cancel := context.WithTimeout(ctx, t.TLSHandshakeTimeout)
 		defer cancel()
-		conn := tls.Client(raw, config)
+		conn, handshake := tls.Client(raw, config), dialer.ConnOf(raw).Begin(false)
 		if err := conn.HandshakeContext(limited); err != nil {
+			handshake.Aborted(ctx)
 			raw.Close()
 			return nil, err
 		}
@@ -94,7 +96,7 @@ func dialTLS(t *http.Transport, trusted *authorities) dial {
 
 // connections are those of a Client. Reads of objects have their own, and use the Transport's settings.
 type connections struct {
-	*http.Transport
+	*roundtrip.Transport
 	reads *roundtrip.Pool
 }
 
