@@ -5,10 +5,13 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/binary"
 	"encoding/pem"
 	"fmt"
+	"io"
+	"log"
 	"math/big"
 	"net/http"
 	"net/http/httptest"
@@ -20,6 +23,7 @@ import (
 	"unicode/utf16"
 
 	"rookery/internal/object"
+	"rookery/internal/testkit"
 )
 
 // tlsOrigin is an S3 whose certificate the system does not trust, with that certificate.
@@ -130,4 +134,53 @@ func TestAChangedCAFile(t *testing.T) {
 			t.Errorf("%s: %v", phase.name, err)
 		}
 	}
+}
+
+// A session is resumed only by the client that has made it, and only while that client trusts its CA.
+func TestTLSSessionsAreResumed(t *testing.T) {
+	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
+		s3 := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Handshake", map[bool]string{false: "full", true: "resumed"}[r.TLS.DidResume])
+		}))
+		s3.TLS, s3.Config.ErrorLog = &tls.Config{MaxVersion: version}, log.New(io.Discard, "", 0)
+		s3.StartTLS()
+		defer s3.Close()
+		expect := func(step string, c *Client, via http.RoundTripper, want string) {
+			t.Helper()
+			c.Close()
+			if got := handshakeWith(t, via, s3.URL); got != want {
+				t.Errorf("%s, %s: got the handshake %s, want %s", tls.VersionName(version), step, got, want)
+			}
+		}
+		file := filepath.Join(t.TempDir(), "ca.pem")
+		good := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s3.Certificate().Raw})
+		testkit.Must(t, os.WriteFile(file, good, 0o600))
+		c := connect(t, s3.URL, func(o *Options) { o.CAFile = file })
+		expect("the first read", c, c.http.reads, "full")
+		expect("the second read", c, c.http.reads, "resumed")
+		expect("a list", c, c.http.Transport, "resumed")
+
+		other := connect(t, s3.URL, nil)
+		expect("a client without the CA", other, other.http.reads, "refused")
+		other.http.TLSClientConfig.RootCAs = s3.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs
+		expect("a client without a file", other, other.http.reads, "full")
+		expect("its second read", other, other.http.reads, "resumed")
+
+		testkit.Must(t, os.WriteFile(file, anotherCA(t), 0o600))
+		expect("the CA is removed", c, c.http.reads, "refused")
+	}
+}
+
+// handshakeWith sends a request, and returns the response's header Handshake, or "refused" for an unknown CA.
+func handshakeWith(t *testing.T, via http.RoundTripper, url string) string {
+	t.Helper()
+	r, err := http.NewRequestWithContext(within(t), http.MethodGet, url, nil)
+	testkit.Must(t, err)
+	res, err := via.RoundTrip(r)
+	if has[x509.UnknownAuthorityError](err) {
+		return "refused"
+	}
+	testkit.Must(t, err)
+	defer res.Body.Close()
+	return res.Header.Get("Handshake")
 }

@@ -45,7 +45,6 @@ func newTransport(o *Options) (*roundtrip.Transport, error) {
 	t := &http.Transport{
 		Proxy:                  http.ProxyFromEnvironment,
 		DialContext:            lenient(o.dial),
-		TLSClientConfig:        &tls.Config{MinVersion: tls.VersionTLS12},
 		TLSHandshakeTimeout:    o.Timeout,
 		MaxConnsPerHost:        o.MaxConns,
 		MaxIdleConnsPerHost:    idle,
@@ -54,6 +53,8 @@ func newTransport(o *Options) (*roundtrip.Transport, error) {
 		ExpectContinueTimeout:  time.Second,
 		DisableCompression:     true, // Content-Encoding belongs to the object
 	}
+	// Each client has its own sessions. crypto/tls resumes one only if the present RootCAs still have its CA.
+	t.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(0)}
 	var trusted *authorities
 	if o.CAFile != "" {
 		var err error
