@@ -279,7 +279,7 @@ func TestEveryKeyArrives(t *testing.T) {
 				},
 				S3: S3{
 					Location: Location{Bucket: "other", Region: "us-east-1", Anonymous: true, Timeout: 20 * time.Second},
-					Routing:  ByPriority, MaxConns: 50, Protection: defaultProtection(),
+					Routing:  ByPriority, Protection: defaultProtection(),
 				},
 			},
 		},

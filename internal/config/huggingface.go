@@ -46,7 +46,7 @@ func (h *HuggingFace) keys() keys {
 			"PEM file of the CAs for the certificates of `endpoint` and of its CDN"),
 		key("timeout", seconds(&h.Timeout, 20*time.Second, 100*time.Millisecond, 10*time.Minute), "1m",
 			"How long the Hub may take until a file begins or a document is complete, and for each wait within a file"),
-		key("connection_pool_size", integer(&h.MaxConns, 50, 10000), "200",
+		key("connection_pool_size", poolSize(&h.MaxConns), "200",
 			"Reads from the Hub and its CDN at once, as in `s3`. The keys `retry`, `circuit_breaker`, `rate_limit`, "+
 				"`hedge` and `parallel` of `s3` apply here too"),
 	}, h.Protection.keys().describedIn("buckets[].s3"))

@@ -50,13 +50,14 @@ func (r *Retry) keys() keys {
 	return keys{
 		key("max_attempts", integer(&r.MaxAttempts, 3, 10), "5",
 			"How often a request is sent in all if S3 answers with 5xx or not at all. "+
-				"Second attempts are at most a fifth of the bucket's requests, and ten"),
+				"Second attempts are at most a fifth of the bucket's requests, and ten. "+
+				"A [download that has begun](operations.md#downloads-that-have-begun) gets more, unless this is `1`"),
 		key("initial_backoff_ms", units(&r.InitialBackoff, time.Millisecond, 100, 1, 60_000), "50",
 			"The longest wait before the second attempt. "+
 				"The wait is random, and its limit doubles with each attempt. "+
 				"The node also waits for a `Retry-After` of up to 3 s; a longer one goes to the client at once"),
 		key("max_backoff_ms", units(&r.MaxBackoff, time.Millisecond, 1000, 1, 60_000), "500",
-			"No random wait is longer"),
+			"No random wait is longer. Only a download that has begun waits up to 2 s once it has spent `max_attempts`"),
 	}
 }
 

@@ -1,9 +1,11 @@
 package config
 
 import (
+	"cmp"
 	"math"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -17,8 +19,20 @@ type S3 struct {
 	WebServer  bool      // the origin takes keys for paths, and has no API of S3
 	Replicas   []Replica // the others, by priority
 	Routing    Routing
-	MaxConns   int // requests at once to each replica
+	MaxConns   int // 0 if the file does not set it: see PoolSize
 	Protection Protection
+}
+
+// defaultPoolSize applies if a file does not set connection_pool_size.
+const defaultPoolSize = 50
+
+// PoolSize returns how many requests each replica gets at once. Unless the file sets it, a GET counts only until its
+// headers have arrived.
+func (o *S3) PoolSize() int { return cmp.Or(o.MaxConns, defaultPoolSize) }
+
+// poolSize stays 0 without the key, and is then not printed: a file that names the default means something else.
+func poolSize(to *int) value {
+	return integer(to, 0, 10000).as("", strconv.Itoa(defaultPoolSize)+", without bodies")
 }
 
 // Location is a bucket at S3.
@@ -79,10 +93,10 @@ func (o *S3) keys() keys {
 		key("web_server", boolean(&o.WebServer, false), "true",
 			"The origin is [a plain web server](origins.md#a-web-server). Names with a segment `..` get 400, "+
 				"and checks accept its error pages"),
-		key("connection_pool_size", integer(&o.MaxConns, 50, 10000), "200",
-			"Reads from S3 at once, from their sending until their bodies are read, and as many writes. "+
-				"Twenty times as many may wait, 10 s at most; further ones get 503 with `Retry-After`. "+
-				"A read that waits gets the connection of the fetch whose readers have paused longest"),
+		key("connection_pool_size", poolSize(&o.MaxConns), "200",
+			"Reads from S3 at once, and as many writes. Twenty times as many may wait, 10 s at most; further ones get "+
+				"503 with `Retry-After`. Without this key a read counts only until its headers arrive. With it, a read "+
+				"counts until its body ends. See [requests at once](regions.md#requests-at-once)"),
 	}
 	replicas := keys{nested("replicas", list(&o.Replicas, (*Replica).keys, (*Replica).check))}
 	return slices.Concat(o.Location.keys(), own, o.Protection.keys(), keys{o.routingKey()}, replicas)

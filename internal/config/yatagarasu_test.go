@@ -254,7 +254,7 @@ func TestOldReplicas(t *testing.T) {
 		Replicas: []Replica{{
 			Name: "backup", Priority: 2, Location: Location{Bucket: "acme-backup", Region: "us-east-1", Timeout: 8 * time.Second},
 		}},
-		Routing: ByPriority, MaxConns: 50, Protection: defaultProtection(),
+		Routing: ByPriority, Protection: defaultProtection(),
 	}
 	for _, first := range []string{"", "\n      bucket: acme\n      region: us-west-2\n      access_key: A\n      secret_key: S"} {
 		c := mustParse(t, "buckets:\n  - name: b\n    s3:"+first+replicas, environment())

@@ -46,6 +46,7 @@ type ReadRequest struct {
 	// NoReadAhead says that the range is no sign of what the reader will need next.
 	NoReadAhead bool
 	// Consumed is how many bytes the reader has had before this range. The more, the more is fetched ahead of it.
+	// It is at least 1 if the client's response has begun.
 	Consumed int64
 	// Confirm asks the receiving node to send the GET for the first bytes that it owns and lacks of those that Pin and
 	// Range name. The error is ErrGone if S3 refuses. The result has no bytes, and is a Hit if S3 was not asked.

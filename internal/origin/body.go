@@ -4,49 +4,77 @@ import (
 	"errors"
 	"io"
 	"sync"
+
+	"rookery/internal/origin/s3client"
 )
 
 // trialBytes is how much of a body proves that an origin returns more than headers.
 const trialBytes = 64 << 10
 
-// watched is a body that reports its end once: nil if it was read to its end, closed early or paused, and
-// otherwise the error. Before that, when trialBytes have arrived, it calls proven; if that returns
-// true the end is not reported. Close calls leave.
+// watched is a body that tells the breaker its result once, and gives its slot back when it is closed.
 type watched struct {
 	io.ReadCloser
-	came   int64
-	proven func() bool
-	once   sync.Once
-	end    func(err error)
-	leave  func()
-	slots  *limit
-	paused bool // S3 may have closed the connection because it was idle
+	admission *admission
+	cancel    func() // ends the request
+	came      int64
+	paused    bool // S3 may have closed the connection because it was idle
+	settling  sync.Once
+	closing   sync.Once
 }
 
 // Pause implements object.Slot.
 func (w *watched) Pause() (needed <-chan struct{}, resume func()) {
 	w.paused = true
-	return w.slots.pause()
+	own := make(chan struct{})
+	return own, w.admission.slot.offer(nil, func() { close(own) })
 }
 
 func (w *watched) Read(p []byte) (int, error) {
+	a := w.admission
 	n, err := w.ReadCloser.Read(p)
 	before := w.came
 	w.came += int64(n)
 	switch {
-	case err == nil && before < trialBytes && w.came >= trialBytes && w.proven():
-		w.once.Do(func() {})
-	case errors.Is(err, io.EOF), err != nil && w.paused:
-		w.once.Do(func() { w.end(nil) })
-	case err != nil:
-		w.once.Do(func() { w.end(err) })
+	case err == nil && before < trialBytes && w.came >= trialBytes && a.breaker.proven(a.pass):
+		w.settling.Do(nothing)
+	case err == nil:
+	case w.isFailure(err):
+		w.settle(err)
+	default:
+		w.settle(nil)
 	}
-	return n, err
+	return n, a.explain(err)
 }
 
+// isFailure reports whether the end of the body counts against the origin. A connection that has worked and then
+// breaks does not, unless another replica could send the rest: a balancer that restarts breaks all of them at once, and
+// the GETs that resume the bodies show whether the origin works.
+func (w *watched) isFailure(err error) bool {
+	if w.paused || errors.Is(err, io.EOF) {
+		return false
+	}
+	return w.came < trialBytes || errors.Is(err, s3client.ErrSilent) || s3client.HasFailover(w.admission.ctx)
+}
+
+func (w *watched) settle(err error) { w.settling.Do(func() { w.admission.settle(err) }) }
+
 func (w *watched) Close() error {
-	defer w.leave()
 	err := w.ReadCloser.Close()
-	w.once.Do(func() { w.end(nil) })
+	w.settle(nil)
+	w.closing.Do(func() {
+		w.cancel()
+		w.admission.leave()
+	})
 	return err
+}
+
+// releasing is a body that releases something when it is closed.
+type releasing struct {
+	io.ReadCloser
+	leave func()
+}
+
+func (p *releasing) Close() error {
+	defer p.leave()
+	return p.ReadCloser.Close()
 }

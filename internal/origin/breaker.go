@@ -108,29 +108,44 @@ func nameOf(q *object.Query) string {
 
 // admit lets a request through or refuses it at once.
 func (b *breaker) admit(name string) (pass, error) {
+	p, wait := b.tryPass(name)
+	if wait == 0 {
+		return p, nil
+	}
+	b.count.refused.Inc()
+	return p, refuse(errOpen, "ServiceUnavailable", "The origin has failed too often in a row.", wait)
+}
+
+// admitAnyway lets a request through in any state. If admit would have refused it, its result is ignored.
+func (b *breaker) admitAnyway(name string) pass {
+	p, _ := b.tryPass(name)
+	return p
+}
+
+// tryPass returns a pass, or how long the caller should wait. The pass then belongs to no term.
+func (b *breaker) tryPass(name string) (p pass, wait time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now := b.now()
 	if b.state == open && !now.Before(b.until) {
 		b.become(halfOpen)
 	}
-	p, wait := pass{term: b.term, name: name}, time.Second
+	p, wait = pass{term: b.term, name: name}, time.Second
 	switch {
 	case b.state == closed:
-		return p, nil
+		return p, 0
 	case b.state == open:
 		wait = b.until.Sub(now)
 	case b.hasFailed(name):
 		if !b.retrying {
 			b.retrying, p.again = true, true
-			return p, nil
+			return p, 0
 		}
 	case b.trials < b.policy.HalfOpenRequests:
 		b.trials++
-		return p, nil
+		return p, 0
 	}
-	b.count.refused.Inc()
-	return p, refuse(errOpen, "ServiceUnavailable", "The origin has failed too often in a row.", wait)
+	return pass{term: -1}, wait
 }
 
 // hasFailed reports whether the key or its prefix is among the failures that opened the breaker.

@@ -1,6 +1,6 @@
 // Package origin is a bucket's S3 as a node uses it: one or more replicas, each protected from overload.
-// Origin.Get (read.go) chooses a replica (plan.go, route.go), which admits the request, sends it, and
-// observes the answer (replica.go).
+// Origin.Get (read.go) chooses a replica (plan.go, route.go), which admits the request (admission.go),
+// sends it, and observes the answer (replica.go).
 //
 // The package owns the choice between replicas, failover, and each replica's breaker, limits, rate,
 // hedging and probes. It neither builds requests nor parses answers: each replica has an
@@ -11,12 +11,17 @@
 // Each request passes these protections of its replica, in this order:
 //
 //   - The throttle limits the requests in progress for each prefix that S3 throttles (throttle.go, backoff.go).
-//   - The limit bounds the bucket's requests in progress, until their bodies are closed (limit.go, overload.go).
-//     Further requests wait in order, and take the slots of paused GETs (pause.go).
+//   - The limit bounds the bucket's requests in progress (limit.go, overload.go). Further requests wait (queue.go),
+//     and take the slots of parts and of paused GETs (offers.go). A GET keeps its slot until its body is closed, or
+//     until it gets one of the node's Bodies instead (bodies.go).
 //   - The breaker refuses requests after several keys have failed in a row (breaker.go). Canceled requests, 4xx and 501
 //     do not count, because clients can cause them.
 //   - If they are configured, the hedge sends a second request when the first is late (hedge.go), and the rate limit
 //     bounds the requests per second (rate.go).
+//
+// A request's context says what it is for (object.Priority). One table has the rules for each kind (kinds.go), and the
+// throttle, the limit and the rate limit all use the same queue. The rest of a body that has begun goes first and is
+// never refused; parts and read-ahead never wait.
 //
 // A refusal is a 503 with object.OriginError.Unsent, and is not retried. Hits never pass the protections, and
 // stale-if-error treats a refusal like a failure of S3. Package flight decides about retries, above this package, so

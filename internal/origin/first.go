@@ -11,27 +11,25 @@ import (
 // Write is s3client.Client.Write at the first replica. Writes have a limit of their own.
 func (o *Origin) Write(ctx context.Context, w *object.Write) (*object.Written, error) {
 	m := o.replicas[0]
-	if err := m.uploads.enter(ctx); err != nil {
+	s, err := m.uploads.enter(ctx)
+	if err != nil {
 		return nil, err
 	}
-	defer m.uploads.leave()
+	defer s.leave()
 	return m.client.Write(ctx, w)
 }
 
 // Permit is s3client.Client.Permit at the first replica, with the protection of a read.
 func (o *Origin) Permit(ctx context.Context, w *object.Write) (*object.Permission, error) {
 	m := o.replicas[0]
-	if m.rateLimit != nil {
-		if err := m.rateLimit.wait(ctx); err != nil {
-			return nil, err
-		}
+	if err := m.rateLimit.wait(ctx); err != nil {
+		return nil, err
 	}
-	if m.slots != nil {
-		if err := m.slots.enter(ctx); err != nil {
-			return nil, err
-		}
-		defer m.slots.leave()
+	s, err := m.slots.enter(ctx)
+	if err != nil {
+		return nil, err
 	}
+	defer s.leave()
 	pass, err := m.breaker.admit(w.Key.Name)
 	if err != nil {
 		return nil, err

@@ -80,16 +80,14 @@ func race[T any](
 		return l.answer, cancelFirst, l.err
 	case <-timer.C:
 	}
-	if !h.mayHedge() {
+	extra, ok := h.reserve()
+	if !ok {
 		l := <-laps
 		h.took(start, l.err)
 		return l.answer, cancelFirst, l.err
 	}
-	second, cancel := context.WithCancel(ctx)
-	cancelSecond := sync.OnceFunc(func() {
-		cancel()
-		h.slots.leave()
-	})
+	defer extra.leave() // the winner goes on in the slot of the first request
+	second, cancelSecond := context.WithCancel(ctx)
 	h.losers.Go(func() {
 		answer, err := send(second)
 		laps <- lap[T]{answer, err, true}
@@ -155,16 +153,19 @@ func (h *hedge) took(start time.Time, err error) {
 	h.oldest = (h.oldest + 1) % hedgeSamples
 }
 
-// mayHedge reserves credit and a slot for a second request.
-func (h *hedge) mayHedge() bool {
+// reserve reserves credit and a slot for a second request.
+func (h *hedge) reserve() (s slot, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.credit < 1 || !h.slots.try() {
-		h.count.withheld.Inc()
-		return false
+	if h.credit >= 1 {
+		s, ok = h.slots.try()
 	}
-	h.credit--
-	return true
+	if ok {
+		h.credit--
+	} else {
+		h.count.withheld.Inc()
+	}
+	return s, ok
 }
 
 // close waits for the requests that lost a race. Later requests are not hedged.

@@ -1,39 +1,35 @@
 package origin
 
 import (
-	"context"
-	"errors"
-	"io"
-	"slices"
 	"sync"
 	"time"
 
 	"rookery/internal/object"
-	"rookery/internal/obs/trace"
 )
 
 const (
-	// maxWait is how long a request may wait for a slot.
-	maxWait = 10 * time.Second
 	// waitersPerSlot limits the queue.
 	waitersPerSlot = 20
+	// reserveDivisor is the share of the slots that is kept for first requests: a fifth.
+	reserveDivisor = 5
 	// calmAfter is how long it takes until all closed slots are open again.
 	calmAfter = 30 * time.Second
 )
 
-// limit bounds the concurrent requests to an origin. A GET holds its slot until its body is
-// closed. Further requests wait in order of arrival, up to a maximum time and number. Slots close
-// for a while if the origin asks to slow down (see backoff) or is overloaded (see overload).
+// limit bounds the concurrent requests to an origin. Further requests wait by kind and then in order of arrival (see
+// enter). Slots close for a while if the origin asks to slow down (see backoff) or is overloaded (see overload).
 // A nil limit allows everything. Safe for concurrent use.
 type limit struct {
-	max   int
-	now   func() time.Time
-	count limitCounters
+	max        int
+	maxWaiting int
+	now        func() time.Time
+	count      limitCounters
 
-	mu      sync.Mutex
-	used    int
-	waiting []chan struct{} // in order; each is closed when its request gets a slot
-	paused  []chan struct{} // in order; each is closed when its GET should give up its slot
+	mu         sync.Mutex
+	used       int
+	unreserved int       // how many of the used slots have requests that may not use the reserve
+	waiting    []*waiter // in the order in which they get slots
+	offers     []*offer  // in the order in which they are reclaimed
 	// When S3 was overloaded: how many slots were left open, and when.
 	slowed   int
 	slowedAt time.Time
@@ -41,126 +37,46 @@ type limit struct {
 	backoff  backoff
 }
 
-var errNoSlot = errors.New("no place for another request to the origin")
-
 func newLimit(slots int, now func() time.Time, c limitCounters) *limit {
-	return &limit{max: slots, slowed: slots, now: now, count: c}
+	return &limit{max: slots, maxWaiting: waitersPerSlot * slots, slowed: slots, now: now, count: c}
 }
 
-// releasing is a body that releases something when it is closed.
-type releasing struct {
-	io.ReadCloser
-	leave func()
+// slot is one request's share of a limit. The zero slot is that of a nil limit.
+type slot struct {
+	limit        *limit
+	isUnreserved bool // it counts in limit.unreserved
 }
 
-func (p *releasing) Close() error {
-	defer p.leave()
-	return p.ReadCloser.Close()
+// leave gives the slot back. It must be called once.
+func (s slot) leave() {
+	if l := s.limit; l != nil {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.release(s)
+	}
 }
 
-// enter waits for a slot, and returns an error if it gets none.
-func (l *limit) enter(ctx context.Context) error {
+// try takes a slot if one is free, and no request waits.
+func (l *limit) try() (slot, bool) {
 	if l == nil {
-		return nil
+		return slot{}, true
 	}
-	l.mu.Lock()
-	l.admit() // slots reopen over time
-	switch {
-	case l.used < l.slots(): // then the queue is empty
-		l.used++
-		l.mu.Unlock()
-		return nil
-	case len(l.waiting) >= waitersPerSlot*l.max:
-		l.mu.Unlock()
-		return l.reject()
-	}
-	granted := make(chan struct{})
-	l.waiting = append(l.waiting, granted)
-	l.reclaim()
-	l.mu.Unlock()
-	_, span := trace.Begin(ctx, trace.Slot, "wait for a place")
-	defer span.End(nil)
-	object.Queued(ctx, true)
-	defer object.Queued(ctx, false)
-	timer := time.NewTimer(maxWait)
-	defer timer.Stop()
-	var err error
-	select {
-	case <-granted:
-		l.count.waited.Inc()
-		return nil
-	case <-timer.C:
-	case <-ctx.Done():
-		err = ctx.Err()
-	}
-	l.giveUp(granted)
-	if err == nil {
-		err = l.reject()
-	}
-	return err
-}
-
-func (l *limit) reject() error {
-	l.count.rejected.Inc()
-	return refuse(errNoSlot, "SlowDown", "Too many requests to the origin.", time.Second)
-}
-
-// giveUp removes a request from the queue. If it got a slot at the same moment, the next request
-// gets that slot.
-func (l *limit) giveUp(granted chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	i := slices.Index(l.waiting, granted)
-	if i < 0 {
-		l.used--
-		l.admit()
-		return
+	if len(l.waiting) > 0 || !l.fits(object.KindFirst) {
+		return slot{}, false
 	}
-	l.waiting = slices.Delete(l.waiting, i, i+1)
+	return l.take(object.KindFirst), true
 }
 
-// try takes a slot if one is free.
-func (l *limit) try() bool {
+// hasSpare reports whether a request that is ahead of its reader would get a slot.
+func (l *limit) hasSpare() bool {
 	if l == nil {
 		return true
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.waiting) > 0 || l.used >= l.slots() {
-		return false
-	}
-	l.used++
-	return true
-}
-
-func (l *limit) leave() {
-	if l == nil {
-		return
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.used--
-	l.admit()
-}
-
-// admit gives free slots to waiting requests. The caller holds mu.
-func (l *limit) admit() {
-	for len(l.waiting) > 0 && l.used < l.slots() {
-		l.used++
-		close(l.waiting[0])
-		l.waiting = l.waiting[1:]
-	}
-}
-
-// slots returns how many slots are open: the fewer of those that SlowDowns and an overload have left
-// open, plus those reopened since. The caller holds mu.
-func (l *limit) slots() int {
-	slots := int(l.unrefused())
-	if l.slowed == l.max {
-		return slots
-	}
-	back := float64(l.max) * float64(l.now().Sub(l.slowedAt)) / float64(calmAfter)
-	return min(slots, l.slowed+int(back))
+	return l.fits(object.KindAhead)
 }
 
 // reopen opens all slots.
@@ -186,4 +102,49 @@ func (l *limit) load() (slots, used, waiting int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.slots(), l.used, len(l.waiting)
+}
+
+// The callers of the functions below hold mu.
+
+// fits reports whether there is a slot for a kind of request.
+func (l *limit) fits(kind object.RequestKind) bool {
+	switch r := rulesOf(kind); {
+	case r.onlySpare:
+		return len(l.waiting) == 0 && l.used < l.slotsBesideReserve()
+	case !r.usesReserve && l.unreserved >= l.slotsBesideReserve():
+		return false
+	}
+	return l.used < l.slots()
+}
+
+func (l *limit) take(kind object.RequestKind) slot {
+	s := slot{limit: l, isUnreserved: !rulesOf(kind).usesReserve}
+	if l.used++; s.isUnreserved {
+		l.unreserved++
+	}
+	return s
+}
+
+func (l *limit) release(s slot) {
+	if l.used--; s.isUnreserved {
+		l.unreserved--
+	}
+	l.admit()
+}
+
+// slots returns how many slots are open: the fewer of those that SlowDowns and an overload have left
+// open, plus those reopened since.
+func (l *limit) slots() int {
+	slots := int(l.unrefused())
+	if l.slowed == l.max {
+		return slots
+	}
+	back := float64(l.max) * float64(l.now().Sub(l.slowedAt)) / float64(calmAfter)
+	return min(slots, l.slowed+int(back))
+}
+
+// slotsBesideReserve returns how many of the open slots are not kept for first requests.
+func (l *limit) slotsBesideReserve() int {
+	slots := l.slots()
+	return slots - slots/reserveDivisor
 }

@@ -20,6 +20,7 @@ import (
 type fakeSource struct {
 	mu       sync.Mutex
 	requests int
+	length   int64                     // that the answers to GETs announce
 	takes    func(n int) time.Duration // to the headers of the nth request
 }
 
@@ -42,8 +43,23 @@ func (f *fakeSource) Get(ctx context.Context, _ object.Fetch) (*object.Fetched, 
 	if err := f.wait(ctx); err != nil {
 		return nil, err
 	}
-	return &object.Fetched{Body: io.NopCloser(strings.NewReader("body"))}, nil
+	return &object.Fetched{Length: f.length, Body: &fakeBody{ctx, strings.NewReader("body")}}, nil
 }
+
+// fakeBody fails when its context has ended.
+type fakeBody struct {
+	ctx  context.Context
+	from io.Reader
+}
+
+func (b *fakeBody) Read(p []byte) (int, error) {
+	if err := b.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return b.from.Read(p)
+}
+
+func (*fakeBody) Close() error { return nil }
 
 func (f *fakeSource) Query(ctx context.Context, _ object.Query) (*object.Document, error) {
 	return &object.Document{Text: []byte("document")}, f.wait(ctx)
@@ -121,8 +137,10 @@ func TestQueuedRequestsGoFirst(t *testing.T) {
 		for range 8 { // they close half of the slots
 			l.refused()
 		}
+		var held slot
 		for range 4 {
-			if err := l.enter(t.Context()); err != nil {
+			var err error
+			if held, err = l.enter(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -130,7 +148,7 @@ func TestQueuedRequestsGoFirst(t *testing.T) {
 		var all sync.WaitGroup
 		come := func(n int) {
 			all.Go(func() {
-				if err := l.enter(t.Context()); err != nil {
+				if _, err := l.enter(t.Context()); err != nil {
 					t.Error(err)
 				}
 				admitted = append(admitted, n)
@@ -143,7 +161,7 @@ func TestQueuedRequestsGoFirst(t *testing.T) {
 		if len(admitted) != 1 || admitted[0] != 1 {
 			t.Errorf("%v have a slot, want the first", admitted)
 		}
-		l.leave()
+		held.leave()
 		all.Wait()
 	})
 }

@@ -14,8 +14,9 @@ import (
 // and hedge.
 type Protection struct {
 	Breaker           Breaker
-	MaxRequests       int // at once; 0 is no limit
-	RequestsPerSecond int // 0 is no limit
+	MaxRequests       int     // at once; 0 is no limit
+	Bodies            *Bodies // the node's; nil: long bodies count in MaxRequests
+	RequestsPerSecond int     // 0 is no limit
 	Hedge             Hedge
 	Routing           Routing
 

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"time"
 
+	"github.com/VictoriaMetrics/metrics"
 	"golang.org/x/time/rate"
 
+	"rookery/internal/lib/pause"
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
 )
@@ -15,14 +17,18 @@ import (
 // maxWait. A nil rateLimit allows everything. Safe for concurrent use.
 type rateLimit struct {
 	limiter *rate.Limiter
-	count   limitCounters
+	// turn has one slot, for the request that gets the next token. The others wait in its queue, so by their kind.
+	turn  *limit
+	count limitCounters
 }
 
 var errTooFast = errors.New("too many requests a second to the origin")
 
 // newRateLimit allows bursts of one second's requests.
 func newRateLimit(perSecond int, c limitCounters) *rateLimit {
-	return &rateLimit{limiter: rate.NewLimiter(rate.Limit(perSecond), perSecond), count: c}
+	turn := newLimit(1, time.Now, limitCounters{waited: new(metrics.Counter), rejected: c.rejected})
+	turn.maxWaiting = perSecond*int(maxWait/time.Second) - 1
+	return &rateLimit{limiter: rate.NewLimiter(rate.Limit(perSecond), perSecond), turn: turn, count: c}
 }
 
 // rateLimited returns send with a wait for the rate limit before it.
@@ -36,33 +42,31 @@ func rateLimited[T any](l *rateLimit, send func(context.Context) (T, error)) fun
 }
 
 func (l *rateLimit) wait(ctx context.Context) error {
-	if l == nil || l.limiter.Allow() {
+	if l == nil || l.turn.hasSpare() && l.limiter.Allow() {
 		return nil
 	}
+	if rulesOf(object.PriorityOf(ctx).Kind()).onlySpare {
+		return noSpare()
+	}
+	turn, err := l.turn.enter(ctx)
+	if errors.Is(err, errNoSlot) {
+		return refuse(errTooFast, "SlowDown", "Too many requests to the origin.", maxWait)
+	} else if err != nil {
+		return err
+	}
+	defer turn.leave()
 	_, span := trace.Begin(ctx, trace.Slot, "wait for a place")
 	defer span.End(nil)
 	object.Queued(ctx, true)
 	defer object.Queued(ctx, false)
-	err := l.limiter.Wait(boundedWait{ctx}) // fails at once if it would take too long
-	switch {
-	case err == nil:
-		l.count.waited.Inc()
-		return nil
-	case ctx.Err() != nil:
-		return ctx.Err()
+	token := l.limiter.Reserve()
+	if err := pause.For(ctx, token.Delay()); err != nil {
+		token.Cancel()
+		return err
 	}
-	l.count.rejected.Inc()
-	return refuse(errTooFast, "SlowDown", "Too many requests to the origin.", maxWait)
+	l.count.waited.Inc()
+	return nil
 }
 
-// boundedWait gives the limiter a deadline of at most maxWait from now, so that it refuses longer waits. The context
-// does not expire then: that could cancel an allowed wait just before it ends.
-type boundedWait struct{ context.Context }
-
-func (w boundedWait) Deadline() (time.Time, bool) {
-	limit := time.Now().Add(maxWait)
-	if own, ok := w.Context.Deadline(); ok && own.Before(limit) {
-		return own, true
-	}
-	return limit, true
-}
+// hasSpare reports whether a request could be sent without a wait.
+func (l *rateLimit) hasSpare() bool { return l == nil || l.turn.hasSpare() && l.limiter.Tokens() >= 1 }

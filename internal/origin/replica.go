@@ -2,7 +2,6 @@ package origin
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,8 +23,9 @@ type replica struct {
 	client    *s3client.Client
 	s3        source // client, except in tests
 	prefixes  *throttle
-	slots     *limit // for reads; nil: no limit
-	uploads   *limit // for writes, so that slow ones do not delay reads; nil: no limit
+	slots     *limit  // for reads; nil: no limit
+	bodies    *Bodies // nil: a GET keeps its slot until its body is closed
+	uploads   *limit  // for writes, so that slow ones do not delay reads; nil: no limit
 	breaker   *breaker
 	hedge     *hedge     // nil: off
 	rateLimit *rateLimit // nil: no limit
@@ -52,6 +52,9 @@ func newReplica(ctx context.Context, protection Protection, options Options) (*r
 		// which must not wait for a connection that is held by a request in the same situation. A
 		// probe needs one more. Writes have as many connections as there are requests.
 		options.MaxConns = 3*max(options.MaxConns, protection.MaxRequests) + 1
+		if protection.Bodies != nil {
+			options.MaxConns += protection.Bodies.limit.max
+		}
 	}
 	client, err := s3client.New(ctx, options)
 	if err != nil {
@@ -67,7 +70,7 @@ func protect(s3 source, protection Protection, now func() time.Time, label s3cli
 	// The counters exist even if limits or hedging are off, so that their metrics do.
 	limits, hedges := newLimitCounters(label), newHedgeCounters(label)
 	m := &replica{
-		s3: s3, now: now, isTimed: protection.Routing == ByLatency,
+		s3: s3, now: now, bodies: protection.Bodies, isTimed: protection.Routing == ByLatency,
 		breaker: newBreaker(protection.Breaker, now, newBreakerCounters(label)), count: newReplicaCounters(label),
 	}
 	if protection.MaxRequests > 0 {
@@ -111,12 +114,9 @@ func roundTrip[T any](
 	if err != nil {
 		return answer, err
 	}
-	answer, cancel, err := race(ctx, h, rateLimited(m.rateLimit, send), func(T) {})
+	answer, cancel, err := race(a.ctx, h, rateLimited(m.rateLimit, send), func(T) {})
 	cancel()
-	a.settle(err)
-	a.leave()
-	a.answered(err)
-	return answer, err
+	return answer, a.end(err)
 }
 
 // Get is s3client.Client.Get.
@@ -131,27 +131,19 @@ func (m *replica) Get(ctx context.Context, f object.Fetch) (*object.Fetched, err
 		m.timeHeader(ctx, start, err)
 		return fetched, err
 	}
-	fetched, cancel, err := race(ctx, m.hedge, rateLimited(m.rateLimit, send),
+	fetched, cancel, err := race(a.ctx, m.hedge, rateLimited(m.rateLimit, send),
 		func(late *object.Fetched) { late.Body.Close() })
 	if err != nil {
 		cancel()
-		a.settle(err)
-		a.leave()
-		a.answered(err)
-		return nil, err
+		return nil, a.end(err)
 	}
-	a.answered(nil)
+	if a.answered(nil); fetched.Length > trialBytes {
+		a.moveToBodies()
+	}
 	if m.isTimed {
 		fetched.Body = &timed{ReadCloser: fetched.Body, m: m}
 	}
-	body := &watched{
-		ReadCloser: fetched.Body, proven: func() bool { return m.breaker.proven(a.pass) }, end: a.settle,
-		slots: m.slots,
-		leave: sync.OnceFunc(func() {
-			cancel()
-			a.leave()
-		}),
-	}
+	body := &watched{ReadCloser: fetched.Body, admission: a, cancel: cancel}
 	fetched.Body, fetched.Slot = body, body
 	return fetched, nil
 }
@@ -173,46 +165,3 @@ func (m *replica) lacked() {
 	m.count.lacking.Inc()
 	m.lag.found(m.now())
 }
-
-// admission is a request that a replica has admitted.
-type admission struct {
-	*replica
-	ctx         context.Context
-	name        string // the request's key, or a list's prefix
-	pass        pass
-	leavePrefix func()
-}
-
-// admit waits until the request may be sent, or refuses it. The throttle limits the requests in
-// progress for prefixes that S3 throttles, the limit those for the bucket. The breaker refuses
-// requests to an S3 that fails.
-func (m *replica) admit(ctx context.Context, name string) (*admission, error) {
-	leavePrefix, err := m.prefixes.enter(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	if err = m.slots.enter(ctx); err != nil {
-		leavePrefix()
-		return nil, err
-	}
-	p, err := m.breaker.admit(name)
-	if err != nil {
-		m.slots.leave()
-		leavePrefix()
-		return nil, err
-	}
-	return &admission{m, ctx, name, p, leavePrefix}, nil
-}
-
-// answered ends the time for which S3 counts the request: it limits the rate of requests, so the
-// time of the body does not count.
-func (a *admission) answered(err error) {
-	a.prefixes.observe(a.name, err)
-	a.leavePrefix()
-}
-
-// settle tells the breaker the request's result.
-func (a *admission) settle(err error) { a.breaker.settle(a.ctx, a.pass, err) }
-
-// leave gives the request's slot back.
-func (a *admission) leave() { a.slots.leave() }

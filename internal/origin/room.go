@@ -12,6 +12,14 @@ func (o *Origin) HasRoom() bool {
 	return o.replicas[p.order[0]].hasRoom()
 }
 
+// HasSpare reports whether a request of object.KindAhead would be sent now.
+func (o *Origin) HasSpare() bool {
+	p := o.byPriority()
+	o.router.order(p.order[:p.healthy], false)
+	m := o.replicas[p.order[0]]
+	return p.healthy > 0 && m.slots.hasSpare() && m.rateLimit.hasSpare()
+}
+
 func (m *replica) hasRoom() bool {
 	if m.rateLimit != nil && m.rateLimit.limiter.Tokens() < float64(m.rateLimit.limiter.Burst())/2 {
 		return false
@@ -20,5 +28,5 @@ func (m *replica) hasRoom() bool {
 		return true
 	}
 	slots, used, waiting := m.slots.load()
-	return waiting == 0 && 2*(used-m.slots.reclaimable()) <= slots && m.slots.calm()
+	return waiting == 0 && 2*(used-m.slots.paused()) <= slots && m.slots.calm()
 }

@@ -1,7 +1,6 @@
 package origin
 
 import (
-	"context"
 	"errors"
 	"net/http"
 	"strings"
@@ -44,18 +43,6 @@ func newThrottle(slots *limit, now func() time.Time, c limitCounters) *throttle 
 func prefixOf(name string) string { return name[:strings.LastIndexByte(name, '/')+1] }
 
 func nothing() {}
-
-// enter waits for a slot if the key's prefix is slowed.
-func (t *throttle) enter(ctx context.Context, name string) (leave func(), err error) {
-	l := t.limitOf(name)
-	if l == nil {
-		return nothing, nil
-	}
-	if err := l.enter(ctx); err != nil {
-		return nil, err
-	}
-	return l.leave, nil
-}
 
 // limitOf returns the limit of a key's prefix; nil if the prefix is not slowed.
 func (t *throttle) limitOf(name string) *limit {

@@ -51,10 +51,10 @@ const (
 // many files. The store and S3 use some of them. In a cluster, half of the rest is left for
 // other nodes.
 func ConnectionsWithin(cfg *config.Config, files int) int {
-	files -= otherFiles + segmentFiles(cfg)
+	files -= otherFiles + segmentFiles(cfg) + maxRunningBodies(cfg.Cache.MemoryBytes)
 	for i := range cfg.Buckets {
 		s3 := &cfg.Buckets[i].S3
-		files -= s3.MaxConns * (1 + len(s3.Replicas))
+		files -= s3.PoolSize() * (1 + len(s3.Replicas))
 	}
 	if !cfg.Cluster.Alone() {
 		files /= 2

@@ -1,5 +1,10 @@
 package run
 
+import (
+	"rookery/internal/config"
+	"rookery/internal/object"
+)
+
 // memoryShares is the division of cache.memory, in bytes.
 type memoryShares struct {
 	index     int64 // Pebble's block cache and memtables
@@ -30,3 +35,17 @@ func divideMemory(memory int64) memoryShares {
 // maxWaitingReads returns how many reads may wait for S3 or another node, given the limit of
 // concurrent requests. The rest is reserved for hits.
 func maxWaitingReads(requests int) int { return max(1, requests-requests/8) }
+
+// maxRunningBodies returns how many long bodies a node reads from S3 beside the connection pools of its buckets. They
+// take turns at the memory for flights, so there are only three for each chunk of that.
+func maxRunningBodies(memory int64) int {
+	return int(min(3*divideMemory(memory).flights/object.ChunkBytes, 4096))
+}
+
+// s3Connections returns how many connections the reads of a bucket may have to one replica.
+func s3Connections(cfg *config.Config, s *config.S3) int {
+	if s.MaxConns > 0 {
+		return s.MaxConns
+	}
+	return s.PoolSize() + maxRunningBodies(cfg.Cache.MemoryBytes)
+}

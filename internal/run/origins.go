@@ -25,6 +25,7 @@ type origins struct {
 	metrics        *metrics.Set
 	meter          originMeter
 	reserve        reserveFunc
+	bodies         *origin.Bodies // shared by the buckets whose connection_pool_size is not set
 	// checks has an element for each running check of a bucket; nil without Options.CheckBuckets.
 	checks chan struct{}
 }
@@ -46,7 +47,7 @@ type originMeter interface {
 func newOrigins(e env, meter originMeter, reserve reserveFunc) *origins {
 	o := &origins{
 		zone: e.cfg.Node.Zone, allowLinkLocal: e.cfg.Network.AllowLinkLocal, log: e.log, metrics: e.metrics,
-		meter: meter, reserve: reserve,
+		meter: meter, reserve: reserve, bodies: origin.NewBodies(maxRunningBodies(e.cfg.Cache.MemoryBytes)),
 	}
 	if e.options.CheckBuckets {
 		o.checks = make(chan struct{}, maxChecks)
@@ -71,6 +72,7 @@ func (o *origins) start(ctx context.Context, life *lifecycle, live *current, fir
 	live.set(first.next)
 	o.show(first)
 	o.useRedis(first)
+	o.bodies.Show(o.metrics)
 	life.onStop("origins", func() {
 		for _, at := range live.get().origins {
 			at.Close()
@@ -126,7 +128,7 @@ func (o *origins) openBucket(ctx context.Context, b *config.Bucket) (*origin.Ori
 		r := &b.S3.Replicas[i]
 		all = append(all, o.replicaOptions(b, r.Name, &r.Location))
 	}
-	return origin.Open(ctx, originProtection(&b.S3), all...)
+	return origin.Open(ctx, o.protection(&b.S3), all...)
 }
 
 func (o *origins) replicaOptions(b *config.Bucket, replica string, p *config.Location) origin.Options {
@@ -137,7 +139,7 @@ func (o *origins) replicaOptions(b *config.Bucket, replica string, p *config.Loc
 		Anonymous:    p.Anonymous, KeysFromFile: p.Credentials.Path != "", WebServer: b.S3.WebServer,
 		Near: p.Zone != "" && p.Zone == o.zone, Weight: p.Weight, PathStyle: p.PathStyle, CAFile: p.CAFile,
 		AllowLinkLocal: o.allowLinkLocal, Timeout: p.Timeout,
-		MaxConns: b.S3.MaxConns, Log: o.log, Metrics: o.metrics,
+		MaxConns: b.S3.PoolSize(), Log: o.log, Metrics: o.metrics,
 		RequesterPays: p.RequesterPays, Used: o.meter.countS3(b.Name), Reserve: o.reserve,
 		Timed: o.meter.timeS3(b.Name, replica),
 	}
@@ -186,10 +188,13 @@ func renewCredentials(o *origin.Origin, s *config.S3) {
 
 var routings = map[config.Routing]origin.Routing{config.ByLatency: origin.ByLatency, config.ByWeight: origin.ByWeight}
 
-func originProtection(s *config.S3) origin.Protection {
+func (o *origins) protection(s *config.S3) origin.Protection {
 	c := origin.Protection{
 		Breaker:     origin.Breaker(s.Protection.Breaker),
-		MaxRequests: s.MaxConns, RequestsPerSecond: s.Protection.RequestsPerSecond, Routing: routings[s.Routing],
+		MaxRequests: s.PoolSize(), RequestsPerSecond: s.Protection.RequestsPerSecond, Routing: routings[s.Routing],
+	}
+	if s.MaxConns == 0 {
+		c.Bodies = o.bodies
 	}
 	if s.Protection.Hedge.Enabled {
 		c.Hedge = origin.Hedge{Quantile: s.Protection.Hedge.Quantile, MaxExtra: s.Protection.Hedge.MaxExtra}

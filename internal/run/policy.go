@@ -82,6 +82,7 @@ func (rs *routes) prepare(ctx context.Context, d *draft) error {
 	for i := range cfg.Buckets {
 		b := &cfg.Buckets[i]
 		r := rs.routeOf(b, guards.Bucket(b.Name), views, hidden)
+		r.S3Connections = s3Connections(cfg, &b.S3)
 		if compiled[b.Name], err = rs.addHooks(&r, b); err != nil {
 			return err
 		}
@@ -125,8 +126,8 @@ func (rs *routes) routeOf(b *config.Bucket, allowed access.Bucket, views object.
 		CORSOfS3:           rs.live.corsOfS3(b),
 		Buckets:            rs.live.bucketsOfS3(b),
 		Hidden:             hidden,
-		AuditReads:         b.AuditReads, S3Connections: b.S3.MaxConns,
-		MaxRequests: b.MaxConcurrentRequests, Rates: rates(&b.RateLimits), CORS: corsOf(b.CORS),
+		AuditReads:         b.AuditReads,
+		MaxRequests:        b.MaxConcurrentRequests, Rates: rates(&b.RateLimits), CORS: corsOf(b.CORS),
 		PrefixOnly: !b.NameInPath, Writes: b.Writes, NoDisk: b.Tiers.NoDisk,
 		Passthrough: gateway.Passthrough(b.Passthrough), Uploads: gateway.UploadLimits(b.Uploads),
 		IndexDocument: b.IndexDocument, ErrorDocument: b.ErrorDocument, PlusIsSpace: b.PlusIsSpace,

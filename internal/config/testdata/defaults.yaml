@@ -110,7 +110,6 @@ buckets:
       requester_pays: false
       timeout: 20s
       web_server: false
-      connection_pool_size: 50
       retry:
         max_attempts: 3
         initial_backoff_ms: 100

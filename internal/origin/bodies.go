@@ -1,0 +1,37 @@
+package origin
+
+import (
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"rookery/internal/object"
+)
+
+// Bodies limits the long bodies that a node reads from all its origins. A GET moves here when its headers have arrived,
+// so that downloads do not use up the slots of their bucket. If there is no room, it keeps the bucket's slot. Safe for
+// concurrent use.
+type Bodies struct{ limit *limit }
+
+// NewBodies returns a limit of so many bodies.
+func NewBodies(most int) *Bodies { return &Bodies{newLimit(most, time.Now, limitCounters{})} }
+
+// Show adds the gauges of the limit to a set of metrics. Call it at most once.
+func (b *Bodies) Show(set *metrics.Set) {
+	set.NewGauge("rookery_origin_body_places", func() float64 { return float64(b.limit.max) })
+	set.NewGauge("rookery_origin_body_places_used", func() float64 { _, n, _ := b.limit.load(); return float64(n) })
+}
+
+// take returns a slot that is free, or that the body which has paused longest is giving up. b may be nil.
+func (b *Bodies) take(kind object.RequestKind) (slot, bool) {
+	if b == nil {
+		return slot{}, false
+	}
+	l := b.limit
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.used >= l.max && !l.reclaim(kind) {
+		return slot{}, false
+	}
+	return l.take(object.KindFirst), true
+}

@@ -1,0 +1,76 @@
+package origin
+
+import (
+	"slices"
+
+	"rookery/internal/object"
+)
+
+// This file takes slots back from GETs that can do without them, for requests that wait.
+
+// offer is a GET that gives up its slot if another request needs it.
+type offer struct {
+	slot slot
+	// spare is the priority of a GET that has got a spare slot. Its offer ends when a reader waits for it. nil for a
+	// GET whose reader has paused.
+	spare *object.Priority
+	// giveUp makes the GET end soon. It is called with the limit's mutex held.
+	giveUp func()
+}
+
+// offer lists a GET until withdraw is called. Spare slots are reclaimed first, the latest first because its bytes are
+// needed last. Then follows the GET that has paused longest.
+func (s slot) offer(spare *object.Priority, giveUp func()) (withdraw func()) {
+	l := s.limit
+	if l == nil {
+		return nothing
+	}
+	own := &offer{slot: s, spare: spare, giveUp: giveUp}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if spare != nil {
+		l.offers = slices.Insert(l.offers, 0, own)
+	} else {
+		l.offers = append(l.offers, own)
+	}
+	if i := slices.IndexFunc(l.waiting, func(w *waiter) bool { return l.helps(own, w.kind) }); i >= 0 {
+		l.reclaim(l.waiting[i].kind)
+	}
+	return func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.offers = slices.DeleteFunc(l.offers, func(o *offer) bool { return o == own })
+	}
+}
+
+// helps reports whether a kind of request may take an offered slot, and could use it. The caller holds mu.
+func (l *limit) helps(o *offer, kind object.RequestKind) bool {
+	r := rulesOf(kind)
+	if r.onlySpare || o.spare != nil && (!r.displacesSpare || !rulesOf(o.spare.Kind()).onlySpare) {
+		return false
+	}
+	return r.usesReserve || o.slot.isUnreserved || l.unreserved < l.slotsBesideReserve()
+}
+
+// reclaim asks a GET to give up its slot for a kind of request, and reports whether there was one. The caller holds mu.
+func (l *limit) reclaim(kind object.RequestKind) bool {
+	i := slices.IndexFunc(l.offers, func(o *offer) bool { return l.helps(o, kind) })
+	if i < 0 {
+		return false
+	}
+	l.offers[i].giveUp()
+	l.offers = slices.Delete(l.offers, i, i+1)
+	return true
+}
+
+// paused returns how many slots have GETs whose readers have paused.
+func (l *limit) paused() (n int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, o := range l.offers {
+		if o.spare == nil {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,146 @@
+package origin
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/obs/trace"
+)
+
+// This file has the queue of a limit.
+
+const (
+	// maxWait is how long a request may wait for a slot.
+	maxWait = 10 * time.Second
+	// recheckEvery is how often a waiting request looks for slots that have reopened with time.
+	recheckEvery = time.Second
+)
+
+var errNoSlot = errors.New("no place for another request to the origin")
+
+// waiter is a request in the queue.
+type waiter struct {
+	kind    object.RequestKind
+	granted chan struct{} // closed when slot is set
+	slot    slot
+}
+
+// enter waits for a slot, and returns an error if it gets none. The context's object.Priority gives the request's kind.
+func (l *limit) enter(ctx context.Context) (slot, error) {
+	if l == nil {
+		return slot{}, nil
+	}
+	priority := object.PriorityOf(ctx)
+	s, w, err := l.join(priority.Kind())
+	if w == nil {
+		return s, err
+	}
+	_, span := trace.Begin(ctx, trace.Slot, "wait for a place")
+	defer span.End(nil)
+	object.Queued(ctx, true)
+	defer object.Queued(ctx, false)
+	if s, err = l.await(ctx, w, priority); err == nil {
+		l.count.waited.Inc()
+	}
+	return s, err
+}
+
+// join returns a slot, or the request's place in the queue, or an error.
+func (l *limit) join(kind object.RequestKind) (slot, *waiter, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.admit() // slots reopen over time. Afterwards no waiting request fits, so a new one overtakes none that does
+	switch r := rulesOf(kind); {
+	case l.fits(kind):
+		return l.take(kind), nil, nil
+	case r.onlySpare:
+		return slot{}, nil, noSpare()
+	case len(l.waiting) >= l.maxWaiting && !r.isNeverRefused:
+		return slot{}, nil, l.reject()
+	}
+	w, at := &waiter{kind: kind, granted: make(chan struct{})}, len(l.waiting)
+	for at > 0 && l.waiting[at-1].kind < kind {
+		at--
+	}
+	l.waiting = slices.Insert(l.waiting, at, w)
+	l.reclaim(kind)
+	return slot{}, w, nil
+}
+
+// await waits in the queue. A request whose kind changes joins it again.
+func (l *limit) await(ctx context.Context, w *waiter, priority *object.Priority) (s slot, err error) {
+	began, tick := time.Now(), time.NewTicker(recheckEvery)
+	defer tick.Stop()
+	for w != nil {
+		kind, changed := priority.Watch()
+		if kind != w.kind {
+			l.giveUp(w)
+			s, w, err = l.join(kind)
+			continue
+		}
+		select {
+		case <-w.granted:
+			return w.slot, nil
+		case <-changed:
+		case <-ctx.Done():
+			l.giveUp(w)
+			return slot{}, ctx.Err()
+		case <-tick.C:
+			if l.recheck(w) && time.Since(began) >= maxWait && !rulesOf(kind).isNeverRefused {
+				l.giveUp(w)
+				return slot{}, l.reject()
+			}
+		}
+	}
+	return s, err
+}
+
+// recheck looks for a slot for a request in the queue, and reports whether it still waits.
+func (l *limit) recheck(w *waiter) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.admit(); w.slot.limit != nil {
+		return false
+	}
+	l.reclaim(w.kind)
+	return true
+}
+
+// giveUp removes a request from the queue. If it got a slot at the same moment, the next request
+// gets that slot.
+func (l *limit) giveUp(w *waiter) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if i := slices.Index(l.waiting, w); i >= 0 {
+		l.waiting = slices.Delete(l.waiting, i, i+1)
+	} else {
+		l.release(w.slot)
+	}
+}
+
+// admit gives free slots to waiting requests. The caller holds mu.
+func (l *limit) admit() {
+	for i := 0; i < len(l.waiting) && l.used < l.slots(); {
+		w := l.waiting[i]
+		if !l.fits(w.kind) { // only the reserve is free
+			i++
+			continue
+		}
+		w.slot = l.take(w.kind)
+		close(w.granted)
+		l.waiting = slices.Delete(l.waiting, i, i+1)
+	}
+}
+
+func (l *limit) reject() error {
+	l.count.rejected.Inc()
+	return refuse(errNoSlot, "SlowDown", "Too many requests to the origin.", time.Second)
+}
+
+// noSpare returns the error for a request that may only use a spare slot, and has none.
+func noSpare() error {
+	return refuse(object.ErrNoSpare, "SlowDown", "Too many requests to the origin.", time.Second)
+}
