@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 
@@ -91,6 +92,18 @@ func setBypassBody(get *flight.Get, res *object.Result, r object.Range) error {
 	return nil
 }
 
+// resumeBypass makes this node continue a client's unstored body at S3 if it breaks, whichever node began it. Without a
+// strong ETag the rest could be of another version, and S3 has no variants.
+func (r *router) resumeBypass(ctx context.Context, req *object.ReadRequest, res *object.Result) {
+	if res.Body == nil || res.InMemory() || !res.Info.Strong() || req.Key.Variant != "" {
+		return
+	}
+	res.Body = r.validity.bucketOfRead(ctx, req.Key).s3.Resuming(ctx, flight.Unstored{
+		Key: req.Key, Pin: res.Info.Pin(), VersionID: versionIDOf(req.Key, &res.Info),
+		Body: res.Body, From: res.Offset, To: res.Offset + res.Length,
+	})
+}
+
 // bypassBody reads directly from S3.
 type bypassBody struct {
 	*flight.Get
@@ -104,8 +117,10 @@ func (b *bypassBody) Read(p []byte) (int, error) {
 		return 0, io.EOF
 	}
 	n, err := b.Body.Read(p[:min(int64(len(p)), b.left)])
-	b.left -= int64(n)
-	return n, err
+	if b.left -= int64(n); b.left == 0 || errors.Is(err, context.Canceled) {
+		return n, err
+	}
+	return n, flight.AsOrigin(err) // another node must learn that S3 has failed, not this node
 }
 
 // Close implements io.Closer. It reads the rest of the reader's last block, so that the connection to S3

@@ -9,6 +9,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
+	"rookery/node/flight"
 )
 
 // clusterBody reads one version of an object from the owners of its extents, one after the other.
@@ -28,6 +29,7 @@ type clusterBody struct {
 	requestID   string
 	noReadAhead bool
 	relayed     bool
+	hasBegun    bool // the client gets its status, or has it
 
 	start     int64 // the reader's first byte
 	pos, end  int64
@@ -72,7 +74,7 @@ func (r *router) extend(
 			isOpenEnded: req.Range.Kind == object.FromTo && to == b.pin.Size,
 		}
 	}
-	res.Offset, res.Length, res.Body = from, to-from, b
+	res.Offset, res.Length, res.Body, b.hasBegun = from, to-from, b, true
 	return nil
 }
 
@@ -201,13 +203,19 @@ func (b *clusterBody) openNext() (*object.Result, error) {
 	if res, err := b.openStored(req); err == nil {
 		return b.use(res, b.router.name), nil
 	}
+	patience := shortBusyWait
+	if b.hasBegun {
+		patience = flight.DefaultStallLimit
+	}
 	var room [maxCandidates]candidate
 	for _, c := range b.router.spread.candidates(room[:0], b.key, object.ExtentOf(b.pos), b.pin.Size) {
 		name := c.node
 		if b.failed[name] {
 			continue
 		}
-		res, err := retryBusy(b.ctx, func() (*object.Result, error) { return b.router.askNode(b.ctx, name, req) })
+		res, err := retryBusy(b.ctx, patience, func() (*object.Result, error) {
+			return b.router.askNode(b.ctx, name, req)
+		})
 		if err == nil && (res.Offset != b.pos || res.Length <= 0 || res.Length > req.Range.Last+1-b.pos) {
 			closeBody(res)
 			err = object.ErrUnreachable
@@ -232,9 +240,13 @@ func (b *clusterBody) openNext() (*object.Result, error) {
 
 // requestFor returns the request for the bytes [from, to) of one extent.
 func (b *clusterBody) requestFor(from, to int64) *object.ReadRequest {
+	consumed := b.pos - b.start
+	if b.hasBegun {
+		consumed = max(consumed, 1) // so the owner treats the request as the rest of a body
+	}
 	return &object.ReadRequest{
 		Key: b.key, Pin: &b.pin, Floor: b.mark, RequestID: b.requestID, NoReadAhead: b.noReadAhead,
-		Range: object.Range{Kind: object.FromTo, First: from, Last: to - 1}, Consumed: b.pos - b.start,
+		Range: object.Range{Kind: object.FromTo, First: from, Last: to - 1}, Consumed: consumed,
 		Relayed: b.relayed,
 	}
 }

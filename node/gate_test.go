@@ -3,8 +3,10 @@ package node_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"rookery/internal/object"
 	"rookery/internal/testkit/s3test"
@@ -91,29 +93,44 @@ func TestBusyOwnerIsNotPassedOver(t *testing.T) {
 	c.expectRequests("key", 0, 1)
 }
 
-// A body that has begun waits a moment for a busy owner of the next extent. It is cut if the owner
-// stays busy.
+// A read waits a moment for a busy owner of its first bytes. A body that has begun waits for 30 s.
 func TestBusyOwnerOfFurtherExtentIsRetried(t *testing.T) {
-	c := newCluster(t, []string{"a", "b", "c"})
-	o := c.put("large", "1", 2*object.ExtentBytes, s3test.Meta{})
-	for _, sender := range c.nodes {
-		if owners := c.ring.Load().Owners(object.Key{Bucket: bucket, Name: "large"}, 1); owners[0] == sender.name(c) {
-			continue
+	for name, row := range map[string]struct {
+		from int64
+		busy int
+		want error
+	}{
+		"before the first byte":           {object.ExtentBytes, 4, nil},
+		"too often before the first byte": {object.ExtentBytes, 5, object.ErrBusy},
+		"in the body":                     {object.ExtentBytes - 100, 30, nil},
+		"too often in the body":           {object.ExtentBytes - 100, 40, object.ErrBusy},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c, s3 := startTimed(t, []string{"a", "b", "c"})
+				key, sender := keyWithTwoOwners(c)
+				o := s3.put(key, "1", 2*object.ExtentBytes)
+				sender.read(t, head(key), o)
+				sender.peers.busyParts = row.busy
+				res, err := sender.Open(t.Context(), getRange(key, row.from, row.from+199))
+				if err == nil {
+					err = check(res, o)
+				}
+				if !errors.Is(err, row.want) {
+					t.Errorf("got %v, want %v", err, row.want)
+				}
+			})
+		})
+	}
+}
+
+// keyWithTwoOwners returns a key whose second extent has another owner than its first, and the owner of the first.
+func keyWithTwoOwners(c *testCluster) (key string, first *testNode) {
+	for i := 0; ; i++ {
+		k, owners := object.Key{Bucket: bucket, Name: fmt.Sprint("large-", i)}, c.ring.Load().Owners
+		if owners(k, 0)[0] != owners(k, 1)[0] {
+			return k.Name, c.nodes[owners(k, 0)[0]]
 		}
-		from := object.ExtentBytes - 100
-		for busy, want := range map[int]error{4: nil, 5: object.ErrBusy} {
-			sender.peers.mu.Lock()
-			sender.peers.busyParts = busy
-			sender.peers.mu.Unlock()
-			a, err := sender.Open(t.Context(), getRange("large", int64(from), int64(from)+199))
-			if err == nil {
-				err = check(a, o)
-			}
-			if !errors.Is(err, want) {
-				t.Errorf("%d times busy: %v, want %v", busy, err, want)
-			}
-		}
-		return
 	}
 }
 

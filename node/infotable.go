@@ -135,14 +135,17 @@ func (t *infoFetches) entryTo(f *infoFetch, key object.Key, need *infoNeed) fetc
 
 // enter makes a reader join the key's info fetch, or start one. The reader releases it.
 func (t *infoFetches) enter(ctx context.Context, key object.Key, need infoNeed) (share, error) {
+	kind := object.PriorityOf(ctx).Kind()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if aside := t.asides.find(key.Hash(), need.part); aside != nil {
 		aside.refs++
+		aside.watch.Priority.Raise(kind)
 		return share{infoFetch: aside, joined: true}, nil
 	}
 	f := t.byKey[key.Hash()]
 	for awaited := f; awaited != nil; awaited = awaited.prev {
+		awaited.watch.Priority.Raise(kind)
 		awaited.watch.Arrive()
 	}
 	switch entry := t.entryTo(f, key, &need); {
@@ -173,6 +176,7 @@ func (t *infoFetches) start(ctx context.Context, key object.Key, f *infoFetch) (
 		return share{}, flight.ErrClosed
 	}
 	f.done, f.isGet, f.refs = make(chan struct{}), f.request != headRequest, 2
+	f.watch.Priority.Set(object.PriorityOf(ctx).Kind())
 	f.ctx, f.span = trace.Share(t.tasks.ctx, ctx, "fetch")
 	if !t.tasks.start(func() { growStack(); t.resolve(f, key) }) { // resolve first waits for mu
 		f.span.End(flight.ErrClosed)
@@ -194,6 +198,7 @@ func (t *infoFetches) startInBackground(ctx context.Context, key object.Key, nee
 	if f := t.byKey[key.Hash()]; f != nil && !t.isOver(f, key) {
 		return
 	}
+	ctx = object.WithPriority(ctx, object.NewPriority(object.KindBackground))
 	if f, err := t.start(ctx, key, &infoFetch{infoNeed: need}); err == nil {
 		f.inBackground = true
 		f.refs-- // no reader waits for it

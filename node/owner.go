@@ -65,6 +65,7 @@ func (o *owner) dispatch(ctx context.Context, req *object.ReadRequest) (*object.
 	}
 	if req.Prewarm {
 		o.store.Prewarm(req.Key)
+		ctx = object.WithPriority(ctx, object.NewPriority(object.KindBackground))
 	}
 	if req.Offer {
 		return o.offers.accept(ctx, req)

@@ -184,16 +184,16 @@ func shouldSkip(ctx context.Context, err error) bool {
 		(errors.Is(err, object.ErrUnreachable) || errors.Is(err, object.ErrUnknownBucket))
 }
 
-// maxBusy is how often a busy node is asked.
-const maxBusy = 5
+// shortBusyWait is how long a busy node is asked again for a read that may still be refused.
+const shortBusyWait = 750 * time.Millisecond
 
-// retryBusy repeats a request to a node that is busy, for 0.75 s in all. It is for bodies that have begun,
-// which would otherwise be cut.
-func retryBusy(ctx context.Context, send func() (*object.Result, error)) (*object.Result, error) {
-	for failures := 1; ; failures++ {
+// retryBusy repeats a request to a node that is busy, until the pauses add up to patience.
+func retryBusy(
+	ctx context.Context, patience time.Duration, send func() (*object.Result, error),
+) (*object.Result, error) {
+	for wait := 50 * time.Millisecond; ; wait = min(2*wait, time.Second) {
 		res, err := send()
-		if !errors.Is(err, object.ErrBusy) || failures == maxBusy ||
-			pause.For(ctx, 25*time.Millisecond<<failures) != nil {
+		if patience -= wait; !errors.Is(err, object.ErrBusy) || patience < 0 || pause.For(ctx, wait) != nil {
 			return res, err
 		}
 	}

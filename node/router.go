@@ -202,7 +202,11 @@ type responder struct {
 // complete extends a node's result to the whole range, and keeps a copy of a popular small object in the hot
 // set. On an error the result's body is closed.
 func (r *router) complete(ctx context.Context, req *object.ReadRequest, res *object.Result, by responder) error {
-	if req.HeadOnly || res.Outcome == object.Bypass || res.Info.Unchanged {
+	switch {
+	case req.HeadOnly, res.Info.Unchanged:
+		return nil
+	case res.Outcome == object.Bypass:
+		r.resumeBypass(ctx, req, res)
 		return nil
 	}
 	from, to, err := req.Range.Resolve(res.Info.Size)

@@ -212,13 +212,12 @@ func scripts(s3 string) []script {
 			name: "silent three times", timeout: true, stubs: times(3, s3test.Stub{Silent: true}),
 			req: whole, want: refused(504), costs: cost{0, 3, 0}, again: cost{0, 1, size},
 		},
+
+		// A body that has begun gets further attempts.
+		{name: "cut three times", stubs: times(3, ends(s3test.Cut, 1000)), req: whole, costs: cost{0, 4, 4*size - 6000}},
 		{
-			name: "cut three times", stubs: times(3, ends(s3test.Cut, 1000)), req: whole, want: cut(refused(502)),
-			costs: cost{0, 3, 3*size - 3000}, again: cost{0, 1, size},
-		},
-		{
-			name: "stalled three times", timeout: true, stubs: times(3, ends(s3test.Stall, 1000)), req: whole, want: cut(refused(502)),
-			costs: cost{0, 3, 3*size - 3000}, again: cost{0, 1, size},
+			name: "stalled three times", timeout: true, stubs: times(3, ends(s3test.Stall, 1000)), req: whole,
+			costs: cost{0, 4, 4*size - 6000},
 		},
 
 		// Answers that are unusual but correct.

@@ -35,18 +35,22 @@ type timedS3 struct {
 
 // connection says how a timedS3 serves one request. The zero value sends the whole body at once, after a roundTrip.
 type connection struct {
-	queued  time.Duration // the wait for the node's own limits, before the request is sent
-	delay   time.Duration // until the header
-	rate    int64         // bytes per second
-	hangsAt int64         // the body sends nothing after so many bytes
-	maxIdle time.Duration // S3 closes the connection if the body is not read for so long
-	slot    object.Slot
+	queued   time.Duration // the wait for the node's own limits, before the request is sent
+	delay    time.Duration // until the header
+	rate     int64         // bytes per second
+	hangsAt  int64         // the body sends nothing after so many bytes
+	maxIdle  time.Duration // S3 closes the connection if the body is not read for so long
+	slot     object.Slot
+	socket   object.Socket
+	err      error // replaces the response
+	breaksAt int64 // the body fails after so many bytes
 }
 
 // timedRequest is an entry in the log of a timedS3.
 type timedRequest struct {
 	object.Fetch
 	isHead bool
+	kind   object.RequestKind
 	at     time.Time
 	sent   int64 // bytes
 	isOpen bool
@@ -111,7 +115,7 @@ func (s *timedS3) begin(ctx context.Context, r *timedRequest) (pattern.Object, c
 	if len(s.next) > 0 {
 		c, s.next = s.next[0], s.next[1:]
 	}
-	r.at, s.log = time.Now(), append(s.log, r)
+	r.at, r.kind, s.log = time.Now(), object.PriorityOf(ctx).Kind(), append(s.log, r)
 	s.mu.Unlock()
 	if c.queued > 0 {
 		object.Queued(ctx, true)
@@ -120,7 +124,7 @@ func (s *timedS3) begin(ctx context.Context, r *timedRequest) (pattern.Object, c
 		}
 		object.Queued(ctx, false)
 	}
-	return o, c, pause.For(ctx, cmp.Or(c.delay, roundTrip))
+	return o, c, cmp.Or(pause.For(ctx, cmp.Or(c.delay, roundTrip)), c.err)
 }
 
 func timedInfo(o pattern.Object) *object.Info { return infoOf(o, `"`+o.Version+`"`) }
@@ -147,7 +151,7 @@ func (s *timedS3) get(ctx context.Context, f object.Fetch) (*object.Fetched, err
 	defer s.mu.Unlock()
 	res := fetched(o, info, f)
 	res.Body = &timedBody{from: res.Body, ctx: ctx, s3: s, connection: c, request: r, lastRead: time.Now()}
-	res.Slot, r.isOpen = c.slot, true
+	res.Slot, res.Socket, r.isOpen = c.slot, c.socket, true
 	return res, nil
 }
 
@@ -167,6 +171,11 @@ func (b *timedBody) Read(p []byte) (int, error) {
 	if b.hangsAt > 0 {
 		if p = p[:min(int64(len(p)), b.hangsAt-b.request.sent)]; len(p) == 0 {
 			return 0, cmp.Or(pause.For(b.ctx, forever), io.ErrUnexpectedEOF)
+		}
+	}
+	if b.breaksAt > 0 {
+		if p = p[:min(int64(len(p)), b.breaksAt-b.request.sent)]; len(p) == 0 {
+			return 0, io.ErrUnexpectedEOF
 		}
 	}
 	if b.rate > 0 {

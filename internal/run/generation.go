@@ -10,6 +10,7 @@ import (
 	"rookery/internal/run/access"
 	"rookery/internal/tier/redis"
 	"rookery/node"
+	"rookery/node/flight"
 )
 
 // generation contains everything that belongs to one configuration and that a reload may
@@ -54,12 +55,25 @@ func (g *generation) nodeBuckets() map[string]node.Bucket {
 		b := &g.cfg.Buckets[i]
 		all[b.Name] = node.Bucket{
 			Origin: g.origins[b.Name], Place: b.OriginID(), Freshness: b.Freshness,
-			Rules: b.Rules, Retry: node.Retry(b.S3.Protection.Retry), Tier: g.tierOf(b),
+			Rules: b.Rules, Retry: retryOf(&b.S3), Tier: g.tierOf(b),
 			TagHeaders: b.TagHeaders, StaleWithoutLease: b.StaleWithoutLease,
 			Lists: b.Lists, Parallel: b.S3.Protection.Parallel, Tiers: b.Tiers,
 		}
 	}
 	return all
+}
+
+// retryOf returns the policy for retries. A body may stall for longer than the timeout of a request, so that a silent
+// GET is always retried.
+func retryOf(s *config.S3) node.Retry {
+	r, timeout := s.Protection.Retry, s.Timeout
+	for i := range s.Replicas {
+		timeout = max(timeout, s.Replicas[i].Timeout)
+	}
+	return node.Retry{
+		MaxAttempts: r.MaxAttempts, InitialBackoff: r.InitialBackoff, MaxBackoff: r.MaxBackoff,
+		StallLimit: max(flight.DefaultStallLimit, timeout+timeout/2),
+	}
 }
 
 // draft is a generation that is being prepared. origins.open and routes.prepare fill it in.

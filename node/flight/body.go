@@ -19,7 +19,7 @@ type Part struct {
 	Pin      object.Pin
 	Floor    object.PurgeIndex // the purge mark: bytes with a lower purge index are dead
 	From, To int64             // bytes
-	// Consumed is how many bytes the reader has had before From.
+	// Consumed is how many bytes the reader has had before From. Above 0, its response has begun.
 	Consumed int64
 	// OnlyStored: do not ask S3.
 	OnlyStored bool
@@ -42,6 +42,7 @@ type Body struct {
 	version versionKey
 	pos     int64
 	arrived time.Time
+	kind    object.RequestKind // of the requests that the reader waits for
 
 	chunk      *store.Chunk  // the chunk or block run at pos if it is stored
 	fill       *fill         // the bytes at pos if they are being fetched
@@ -70,6 +71,10 @@ func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
 	b := &Body{
 		table: t, ctx: ctx, part: p, target: target{p.Key, p.Pin, p.Floor},
 		version: versionKey{p.Key.Hash(), p.Pin.Version}, pos: p.From, arrived: t.now(),
+		kind: object.PriorityOf(ctx).Kind(),
+	}
+	if p.Consumed > 0 {
+		b.begin()
 	}
 	if !p.OnlyStored && !p.NoReadAhead && !p.Exact {
 		b.sequential = t.readAhead(b)
@@ -78,7 +83,7 @@ func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
 		b.Close()
 		return nil, err
 	}
-	b.admitted, b.part.CallRun = true, nil // for later chunks the reader makes its own attempts
+	b.begin()
 	switch {
 	case b.fetch != nil:
 		b.source = b.fetch.source()
@@ -96,6 +101,25 @@ func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
 	}
 	b.moveWindow()
 	return b, nil
+}
+
+// begin records that the reader's response has begun. From now on the gate does not refuse it, and a client's fetches
+// go first and are retried until they stall.
+func (b *Body) begin() {
+	b.admitted, b.part.CallRun = true, nil // for later chunks the reader makes its own attempts
+	if b.kind == object.KindFirst {
+		b.kind = object.KindRest
+	}
+	if b.fetch != nil {
+		b.fetch.watch.Priority.Raise(b.kind)
+	}
+}
+
+// isFinal reports whether the error of a fetch ends the reader's body too. It does not if the fetch gave up before the
+// reader had raised its kind. The reader then starts another one.
+func (b *Body) isFinal(err error) bool {
+	low, ok := errors.AsType[*kindError](err)
+	return err != nil && (!ok || low.kind >= b.kind)
 }
 
 // Source returns where the first bytes came from: SourceDisk, SourceOrigin, SourceRedis for a tier, or
@@ -136,7 +160,7 @@ func (b *Body) Read(p []byte) (n int, err error) {
 				return 0, fmt.Errorf("read stored chunk: %w", err)
 			}
 			b.unreadable = n == 0
-		} else if n, _, err = b.fill.read(b.ctx, room, int(off)); err != nil {
+		} else if n, _, err = b.fill.read(b.ctx, room, int(off)); b.isFinal(err) {
 			return 0, err
 		}
 		if n > 0 {
@@ -174,7 +198,7 @@ func (b *Body) locate() error {
 		}
 		if b.fill = b.table.unstoredChunk(b.version, b.pos, b.part.Floor); b.fill == nil {
 			var err error
-			if b.fill, err = b.awaitFetch(); err != nil {
+			if b.fill, err = b.awaitFetch(); b.isFinal(err) {
 				return err
 			}
 		}
@@ -220,18 +244,17 @@ func (b *Body) awaitFetch() (*fill, error) {
 	if fl == nil {
 		return nil, err
 	}
-	_, freed, err := fl.read(b.ctx, nil, int(b.pos-fl.from))
-	if freed {
-		return nil, nil
+	if _, freed, err := fl.read(b.ctx, nil, int(b.pos-fl.from)); freed || err != nil {
+		return nil, err
 	}
-	return fl, err
+	return fl, nil
 }
 
 func (b *Body) missingFrom(offset int64) missing {
 	p := &b.part
 	return missing{
 		target: b.target, ctx: b.ctx, s3: p.S3, info: p.Info, from: offset, to: p.To, sequential: b.sequential,
-		exact: p.Exact,
+		exact: p.Exact, kind: b.kind,
 	}
 }
 

@@ -29,12 +29,13 @@ type Budget struct {
 
 type account struct {
 	held    int64
-	waiting []*request // first come, first served
+	waiting []*request // urgent ones first, and otherwise in order of arrival
 }
 
 type request struct {
-	bytes   int64
-	granted chan struct{} // closed when the bytes are granted
+	bytes    int64
+	isUrgent bool
+	granted  chan struct{} // closed when the bytes are granted
 }
 
 // NewBudget returns a budget of max bytes. largest is the size of the largest request. The
@@ -46,10 +47,19 @@ func NewBudget(max, largest int64) *Budget {
 
 // Acquire waits until the bucket gets the bytes. It returns ctx's error if ctx ends first.
 func (b *Budget) Acquire(ctx context.Context, bucket string, bytes int64) error {
-	r := &request{bytes, make(chan struct{})}
+	return b.acquire(ctx, bucket, bytes, false)
+}
+
+// acquire is Acquire. An urgent request overtakes the others of its bucket.
+func (b *Budget) acquire(ctx context.Context, bucket string, bytes int64, isUrgent bool) error {
+	r := &request{bytes, isUrgent, make(chan struct{})}
 	b.mu.Lock()
 	a := b.account(bucket)
-	a.waiting = append(a.waiting, r)
+	at := len(a.waiting)
+	for isUrgent && at > 0 && !a.waiting[at-1].isUrgent {
+		at--
+	}
+	a.waiting = slices.Insert(a.waiting, at, r)
 	b.grant()
 	b.mu.Unlock()
 	select {

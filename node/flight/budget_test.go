@@ -125,3 +125,26 @@ func TestBudgetUnderLoad(t *testing.T) {
 		t.Errorf("%d bytes are held at the end, by %d buckets", got, len(b.byBucket))
 	}
 }
+
+func TestUrgentRequestsOvertakeOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := NewBudget(1, 1)
+		if err := b.Acquire(t.Context(), "b", 1); err != nil {
+			t.Fatal(err)
+		}
+		order := make(chan int, 4)
+		for i, isUrgent := range []bool{false, true, false, true} {
+			go func() {
+				if b.acquire(t.Context(), "b", 1, isUrgent) == nil {
+					order <- i
+					b.Release("b", 1)
+				}
+			}()
+			synctest.Wait()
+		}
+		b.Release("b", 1)
+		if got, want := [...]int{<-order, <-order, <-order, <-order}, [...]int{1, 3, 0, 2}; got != want {
+			t.Errorf("got the order %v, want %v", got, want)
+		}
+	})
+}

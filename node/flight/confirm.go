@@ -26,7 +26,9 @@ func (b *Body) Confirm(ctx context.Context) (asked bool, err error) {
 	if b.end >= b.part.To && b.fetch == nil || b.startedAtS3 {
 		return b.startedAtS3, nil
 	}
-	return b.table.confirm(ctx, b.missingFrom(b.pos), b.arrived, func(f *ChunkFetch, how entry) {
+	m := b.missingFrom(b.pos)
+	m.kind = object.PriorityOf(ctx).Kind() // the response waits for this GET, so it has not begun
+	return b.table.confirm(ctx, m, b.arrived, func(f *ChunkFetch, how entry) {
 		b.window.add(f)
 		b.window.isOpen, b.joined = true, b.joined || how == joinedFetch && f != b.fetch
 		b.confirmedAlone = how == startedFetch

@@ -13,6 +13,10 @@
 // breaker nor for the retry budget. A request that is far behind the bucket's usual speed gets a rival (watch.go),
 // which costs one retry of that budget.
 //
+// A fetch has the kind (object.RequestKind) of the most urgent reader that has waited for it, and is ahead of its
+// readers while it has none. For a body that has begun it is retried until it stalls (stall.go), and otherwise within
+// the attempts and the retry budget (retry.go). Bodies that are not stored are resumed without a fetch (resuming.go).
+//
 // A fetch stores one more chunk after its last reader has left. Without that margin, a tool that repeats its open
 // ranges reaches a gap in about one read of ten.
 package flight

@@ -140,6 +140,7 @@ func (f *ChunkFetch) Leave() {
 	defer f.table.mu.Unlock()
 	f.readers--
 	if f.readers == 0 {
+		f.watch.Priority.Set(object.KindAhead)
 		f.changed()
 	}
 }

@@ -27,10 +27,11 @@ type fill struct {
 // has reports whether the byte at offset in the object belongs to the fill.
 func (fl *fill) has(offset int64) bool { return fl.from <= offset && offset < fl.to }
 
-// newFill waits for all memory of a fill, so that no fetch waits for memory while it holds some.
-func (t *Table) newFill(ctx context.Context, bucket string, from, to int64) (*fill, error) {
+// newFill waits for all memory of a fill, so that no fetch waits for memory while it holds some. A fill is urgent
+// if a response waits for it to begin: hundreds of running bodies may wait for memory too.
+func (t *Table) newFill(ctx context.Context, bucket string, from, to int64, isUrgent bool) (*fill, error) {
 	length := to - from
-	if err := t.budget.Acquire(ctx, bucket, length); err != nil {
+	if err := t.budget.acquire(ctx, bucket, length, isUrgent); err != nil {
 		return nil, ErrClosed
 	}
 	if length < object.ChunkBytes/2 {
@@ -46,7 +47,7 @@ func (t *Table) newFill(ctx context.Context, bucket string, from, to int64) (*fi
 // Buffer waits for the memory of a chunk that another node sends. The caller calls free when
 // it no longer uses the buffer.
 func (t *Table) Buffer(ctx context.Context, bucket string, length int) (buf []byte, free func(), err error) {
-	fl, err := t.newFill(ctx, bucket, 0, int64(length))
+	fl, err := t.newFill(ctx, bucket, 0, int64(length), false)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -11,7 +11,8 @@ type missing struct {
 	target
 	ctx      context.Context // the reader's
 	s3       *S3
-	info     *object.Info // nil except on the key's owner
+	info     *object.Info       // nil except on the key's owner
+	kind     object.RequestKind // of the requests for the bytes
 	from, to int64
 	// refetch: the byte at from is stored but cannot be read.
 	refetch bool
@@ -85,9 +86,9 @@ func (t *Table) join(m missing) (f *ChunkFetch, how entry, err error) {
 // The caller holds mu.
 func (t *Table) newFetch(m *missing, from, to int64) *ChunkFetch {
 	from, to = t.fitBetweenFetches(m, from, to)
-	return &ChunkFetch{
-		target: m.target, version: m.version(), s3: m.s3, first: from, next: from, end: to, needed: m.from,
-	}
+	f := &ChunkFetch{target: m.target, version: m.version(), s3: m.s3, first: from, next: from, end: to, needed: m.from}
+	f.watch.Priority.Set(m.kind)
+	return f
 }
 
 // Await waits until no fetch of a version is in progress.
@@ -121,6 +122,7 @@ func (t *Table) joinFetch(m *missing) *ChunkFetch {
 		}
 		f.readers++
 		f.endExpecting()
+		f.watch.Priority.Raise(m.kind)
 		return f
 	}
 	return nil

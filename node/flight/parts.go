@@ -26,13 +26,13 @@ func (t *Table) FetchParts(ctx context.Context, p Part) {
 	if !p.Pin.Strong() || p.From >= p.To {
 		return
 	}
-	m := missing{target: target{p.Key, p.Pin, p.Floor}, ctx: ctx, s3: p.S3}
+	m := missing{target: target{p.Key, p.Pin, p.Floor}, ctx: ctx, s3: p.S3, kind: object.KindAhead}
 	end := object.BlockEnd(object.ExtentEnd(p.From, p.To)-1, p.Pin.Size)
 	isStorable := t.store.Accepts(p.Key, p.Pin.Size)
 	for from := object.BlockStart(p.From); from < end && t.HalfFree() && isStorable; from = m.to {
 		m.to = min(from-from%PartBytes+PartBytes, end)
 		if m.from = t.storedEnd(&m.target, from, m.to); m.from < m.to {
-			t.startAhead(&m, true)
+			t.startAhead(&m, p.S3.hasSpare())
 		}
 	}
 }

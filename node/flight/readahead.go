@@ -65,7 +65,7 @@ func (t *Table) readAhead(b *Body) bool {
 	if ahead > 0 {
 		start := object.ChunkEnd(to-1, pin.Size)
 		end := object.ChunkEnd(to+ahead-1, object.ExtentEnd(to-1, pin.Size))
-		t.fetchAhead(missing{target: b.target, ctx: b.ctx, s3: b.part.S3, from: start, to: end})
+		t.fetchAhead(missing{target: b.target, ctx: b.ctx, s3: b.part.S3, kind: object.KindAhead, from: start, to: end})
 	}
 	return ahead > 0
 }

@@ -1,6 +1,7 @@
 package flight
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,9 @@ type Retry struct {
 	MaxAttempts    int           // including the first; 0 means 3
 	InitialBackoff time.Duration // longest wait before the second attempt, doubled for each further one; 0 means 100 ms
 	MaxBackoff     time.Duration // longest wait; 0 means 1 s
+	// StallLimit is how long a body that has begun is retried while less than 64 KiB arrive. It should exceed the
+	// timeout of a request. 0 means DefaultStallLimit.
+	StallLimit time.Duration
 }
 
 const (
@@ -51,22 +55,16 @@ const (
 	outcomeBudgetSpent   = "budget_spent"
 	outcomeRetryAfter    = "told_to_wait"
 	outcomeReplaced      = "replaced" // see Watch
+	outcomeStalled       = "stalled"  // see resume
 )
 
 // NewRetries returns the retries of one bucket, with metrics under its name.
 func NewRetries(p Retry, bucket string, now func() time.Time, set *metrics.Set) *Retries {
-	if p.MaxAttempts == 0 {
-		p.MaxAttempts = 3
-	}
-	if p.InitialBackoff == 0 {
-		p.InitialBackoff = 100 * time.Millisecond
-	}
-	if p.MaxBackoff == 0 {
-		p.MaxBackoff = time.Second
-	}
+	p.MaxAttempts, p.StallLimit = cmp.Or(p.MaxAttempts, 3), cmp.Or(p.StallLimit, DefaultStallLimit)
+	p.InitialBackoff, p.MaxBackoff = cmp.Or(p.InitialBackoff, 100*time.Millisecond), cmp.Or(p.MaxBackoff, time.Second)
 	r := &Retries{policy: p, jitter: fullJitter, budget: retryBudget{now: now}, count: map[string]*metrics.Counter{}}
 	for _, outcome := range [...]string{
-		outcomeRetried, outcomeAttemptsSpent, outcomeBudgetSpent, outcomeRetryAfter, outcomeReplaced,
+		outcomeRetried, outcomeAttemptsSpent, outcomeBudgetSpent, outcomeRetryAfter, outcomeReplaced, outcomeStalled,
 	} {
 		name := fmt.Sprintf("rookery_origin_retries_total{bucket=%q,outcome=%q}", bucket, outcome)
 		r.count[outcome] = set.GetOrCreateCounter(name)
@@ -125,16 +123,25 @@ func Pause(ctx context.Context, d time.Duration) error { return pause.For(ctx, d
 // wait returns how long to wait before the next attempt, and S3's Retry-After, which is a
 // part of it.
 func (r *Retries) wait(failures int, err error) (wait, retryAfter time.Duration) {
-	ceiling := r.policy.MaxBackoff
-	if doubled := r.policy.InitialBackoff << (failures - 1); doubled > 0 {
-		ceiling = min(ceiling, doubled)
+	retryAfter = retryAfterOf(err)
+	return retryAfter + r.jitter(r.backoff(failures, r.policy.MaxBackoff)), retryAfter
+}
+
+// backoff returns the longest wait after so many failures. It doubles with each, up to most.
+func (r *Retries) backoff(failures int, most time.Duration) time.Duration {
+	ceiling := r.policy.InitialBackoff
+	for ; failures > 1 && ceiling < most; failures-- {
+		ceiling *= 2
 	}
-	wait = r.jitter(ceiling)
-	var refused *object.OriginError
-	if errors.As(err, &refused) {
-		retryAfter = time.Duration(refused.RetryAfter) * time.Second
+	return min(ceiling, most)
+}
+
+// retryAfterOf returns the Retry-After of an error, or 0.
+func retryAfterOf(err error) time.Duration {
+	if refused, ok := errors.AsType[*object.OriginError](err); ok {
+		return time.Duration(refused.RetryAfter) * time.Second
 	}
-	return retryAfter + wait, retryAfter
+	return 0
 }
 
 // isRetryable reports whether the same read may send the request again. Requests that this
@@ -160,6 +167,14 @@ func (b *retryBudget) countRequest() {
 	defer b.mu.Unlock()
 	b.startPeriod()
 	b.requests[0]++
+}
+
+// exempt leaves the next request out of the budget: it is no retry, and allows none.
+func (b *retryBudget) exempt() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.startPeriod()
+	b.requests[0]--
 }
 
 // spend counts a retry, or returns false if the budget is spent.

@@ -68,11 +68,12 @@ func (r *rivals[T]) end() *answer[T] {
 
 // ask sends a request under the S3's watch, and returns its answer or that of a rival. ctx must end with the node.
 func ask[T any](ctx context.Context, s *S3, send func(context.Context) (T, error), discard func(T)) answer[T] {
+	ctx = object.WithPriority(ctx, &s.watch.Priority)
 	own, cancel := context.WithCancel(ctx)
 	r := &rivals[T]{stopSlow: cancel, discard: discard}
 	var running sync.WaitGroup
 	defer running.Wait()
-	s.watch.begin(s.Retries, headerPhase, func() {
+	s.watch.begin(s.Retries, headerPhase, cancel, func() {
 		s.CountRequest()
 		r.start(ctx, running.Go, send, isAnswer)
 	})
@@ -94,16 +95,16 @@ func ask[T any](ctx context.Context, s *S3, send func(context.Context) (T, error
 func isAnswer(err error) bool { return errors.Is(err, object.ErrNotModified) || !IsTemporary(err) }
 
 // watchBody has the open GET replaced if it is far behind. Without a strong ETag it cannot be, so new readers get
-// another fetch instead.
+// another fetch instead. Such a body cannot be retried either, so it goes on even if it has stalled.
 func (s *stream) watchBody() {
 	f := s.fetch
 	if f.singleGet {
-		f.watch.begin(f.s3.Retries, bodyPhase, func() { f.isGivenUp.Store(true) })
+		f.watch.begin(f.s3.Retries, bodyPhase, func() {}, func() { f.isGivenUp.Store(true) })
 		return
 	}
 	r, end := &rivals[*Get]{stopSlow: s.body.cancel, discard: (*Get).Close}, s.end
 	s.rivals = r
-	f.watch.begin(f.s3.Retries, bodyPhase, func() {
+	f.watch.begin(f.s3.Retries, bodyPhase, s.body.cancel, func() {
 		f.unanswered.Add(1)
 		r.start(f.ctx, f.table.work.Go, func(ctx context.Context) (*Get, error) {
 			return f.sendRival(ctx, min(f.readTo.Load(), end-1), end)
@@ -113,6 +114,7 @@ func (s *stream) watchBody() {
 
 // sendRival asks for the bytes [from, to) again. If the version is gone, the slow GET goes on for its present readers.
 func (f *ChunkFetch) sendRival(ctx context.Context, from, to int64) (*Get, error) {
+	ctx = object.WithPriority(ctx, &f.watch.Priority)
 	g, err := f.s3.Part(ctx, object.Fetch{Key: f.key, From: from, To: to}, f.pin)
 	t, isGone := f.table, errors.Is(err, object.ErrGone)
 	if isGone {

@@ -41,6 +41,12 @@ func (s *S3) Under(w *Watch) *S3 {
 	return &own
 }
 
+// hasSpare reports whether S3 has a connection for a request that is ahead of its reader.
+func (s *S3) hasSpare() bool {
+	limited, ok := s.Getter.(interface{ HasSpare() bool })
+	return !ok || limited.HasSpare()
+}
+
 // Head calls send for a HEAD, and again if that is far behind. The S3 must be a result of Under.
 func (s *S3) Head(ctx context.Context, send func(context.Context) (*object.Info, error)) (*object.Info, error) {
 	a := ask(ctx, s, send, func(*object.Info) {})
@@ -97,7 +103,7 @@ func (s *S3) get(ctx context.Context, fetch object.Fetch) (*Get, error) {
 	if s.watch != nil {
 		return s.getShared(ctx, fetch)
 	}
-	own, cancel := context.WithCancel(trace.Detach(s.Context, ctx))
+	own, cancel := context.WithCancel(object.WithPriority(trace.Detach(s.Context, ctx), object.PriorityOf(ctx)))
 	g := &Get{cancel: cancel}
 	if ctx != s.Context {
 		g.EndWith(ctx)

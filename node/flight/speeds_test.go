@@ -56,7 +56,7 @@ func TestReplacementsStayWithinTheRetryBudget(t *testing.T) {
 		r, replaced := NewRetries(Retry{}, "b", time.Now, metrics.NewSet()), 0
 		var watches [3 * minRetries]Watch
 		for i := range watches {
-			watches[i].begin(r, headerPhase, func() {
+			watches[i].begin(r, headerPhase, func() {}, func() {
 				r.CountRequest()
 				replaced++
 			})

@@ -2,6 +2,7 @@ package flight
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"time"
 
@@ -171,12 +172,32 @@ func (s *stream) setSource(now source) {
 	}
 }
 
-// retry waits before the next attempt. It returns an error if there is none.
+// retry waits before the next attempt, by the rules for the fetch's kind. It returns an error if there is none.
 func (s *stream) retry(err error) error {
 	s.close()
-	s.failures, s.received = s.failures+1, 0
-	if !s.fetch.singleGet {
-		err = s.fetch.s3.Retry(s.fetch.ctx, s.failures, err)
+	f := s.fetch
+	kind, isNoSpare := f.watch.Priority.Kind(), errors.Is(err, object.ErrNoSpare)
+	switch {
+	case f.singleGet:
+		return AsOrigin(err)
+	case isNoSpare && kind > object.KindAhead: // a reader has arrived meanwhile
+		return nil
 	}
-	return AsOrigin(err)
+	if s.failures, s.received = s.failures+1, 0; kind == object.KindRest {
+		return AsOrigin(f.s3.resume(f.ctx, &f.watch, s.failures, err))
+	}
+	f.watch.fail(0) // the response may begin meanwhile
+	err = AsOrigin(f.s3.Retry(f.ctx, s.failures, err))
+	if isNoSpare || err != nil && IsTemporary(err) && f.s3.policy.MaxAttempts > 1 {
+		return &kindError{err, kind}
+	}
+	return err
 }
+
+// kindError ends a fetch that the rules for a higher kind of request might have continued.
+type kindError struct {
+	error
+	kind object.RequestKind
+}
+
+func (e *kindError) Unwrap() error { return e.error }

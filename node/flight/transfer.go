@@ -160,7 +160,7 @@ func (f *ChunkFetch) fetchChunk(s *stream) error {
 	t.mu.Lock()
 	from, to := f.next, object.ChunkEnd(f.next, f.end)
 	t.mu.Unlock()
-	fl, err := t.newFill(f.ctx, f.key.Bucket, from, to)
+	fl, err := t.newFill(f.ctx, f.key.Bucket, from, to, f.watch.Priority.Kind() == object.KindFirst)
 	if err != nil {
 		return err
 	}

@@ -17,16 +17,23 @@ const (
 
 // Watch times the requests of a fetch that readers share, and has one replaced that is far behind the usual speed.
 // Otherwise every attempt of a client would join the same bad connection. Only waits for S3 count: neither pauses, nor
-// waits for this node's own limits. The zero value is ready. Safe for concurrent use.
+// waits for this node's own limits. It also ends the request of a body that has stalled. The zero value is ready. Safe
+// for concurrent use.
 type Watch struct {
+	// Priority is that of the requests.
+	Priority object.Priority
+
 	mu       sync.Mutex
 	retries  *Retries
 	timer    *time.Timer
-	replaced int // how many replacements were started
+	isArmed  bool // the timer will call look
+	replaced int  // how many replacements were started
+	stall    stall
 
 	// The phase in progress:
 
-	replace func() // starts a replacement, and does not wait; nil between phases
+	stop    func() // ends the request; nil between phases
+	replace func() // starts a replacement, and does not wait; nil if the request is neither replaced nor a sample
 	phase   phase
 	allowed time.Duration // see speeds.allowed
 	isKnown bool
@@ -37,17 +44,17 @@ type Watch struct {
 	bytes   int64         // of the next sample
 }
 
-// begin starts a phase. replace is called with the watch's lock held.
-func (w *Watch) begin(r *Retries, p phase, replace func()) {
+// begin starts a phase. stop and replace are called with the watch's lock held.
+func (w *Watch) begin(r *Retries, p phase, stop, replace func()) {
 	allowed, isKnown := r.speeds.allowed(p)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.retries, w.replace, w.phase, w.allowed, w.isKnown = r, replace, p, allowed, isKnown
+	w.retries, w.stop, w.replace, w.phase, w.allowed, w.isKnown = r, stop, replace, p, allowed, isKnown
 	w.since, w.lag, w.isAsked, w.waited, w.bytes = time.Time{}, 0, false, 0, 0
 	if p == headerPhase {
 		w.since = time.Now()
 	}
-	if w.timer == nil {
+	if w.isArmed = true; w.timer == nil {
 		w.timer = time.AfterFunc(askedLag, func() { w.look(false) })
 	} else {
 		w.timer.Reset(askedLag)
@@ -58,11 +65,15 @@ func (w *Watch) begin(r *Retries, p phase, replace func()) {
 func (w *Watch) end(isAnswered bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.replace == nil {
+	if w.stop == nil {
 		return
 	}
 	w.timer.Stop()
-	switch w.replace = nil; {
+	if !w.since.IsZero() {
+		w.stall.waited += time.Since(w.since)
+	}
+	isAnswered = isAnswered && w.replace != nil
+	switch w.stop, w.replace = nil, nil; {
 	case isAnswered && w.phase == headerPhase && !w.since.IsZero():
 		w.retries.speeds.add(headerPhase, time.Since(w.since), w.replaced > 0)
 	case isAnswered && w.bytes >= object.BlockBytes:
@@ -74,10 +85,19 @@ func (w *Watch) end(isAnswered bool) {
 func (w *Watch) queued(waits bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.replace != nil && w.phase == headerPhase {
+	if w.stop != nil && w.phase == headerPhase {
 		if w.since = time.Now(); waits {
 			w.since = time.Time{}
 		}
+		w.arm()
+	}
+}
+
+// arm starts the timer again if it has stopped during a pause. The caller holds mu.
+func (w *Watch) arm() {
+	if w.stop != nil && !w.isArmed {
+		w.isArmed = true
+		w.timer.Reset(watchEvery)
 	}
 }
 
@@ -86,13 +106,17 @@ func (w *Watch) reading() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.since = time.Now()
+	w.arm()
 }
 
 func (w *Watch) received(n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	took := time.Since(w.since)
-	if w.since = (time.Time{}); w.replace == nil {
+	if w.since = (time.Time{}); w.stop == nil {
+		return
+	}
+	if w.stall.add(n, took, w.retries.policy.StallLimit); w.replace == nil {
 		return
 	}
 	w.lag = max(0, w.lag+took-w.allowed*time.Duration(n)/object.ChunkBytes)
@@ -106,15 +130,24 @@ func (w *Watch) received(n int) {
 // Arrive tells the watch of a new reader.
 func (w *Watch) Arrive() { w.look(true) }
 
-// look starts a replacement if one is due and allowed.
+// look stops a request whose body has stalled, and starts a replacement if one is due and allowed.
 func (w *Watch) look(isArrival bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.replace == nil {
+	if w.stop == nil {
 		return
 	}
 	if !isArrival {
-		w.timer.Reset(watchEvery)
+		if w.isArmed = false; !w.since.IsZero() { // a request that has paused or is queued needs no timer
+			w.arm()
+		}
+	}
+	if w.hasStalled() {
+		w.stop()
+		return
+	}
+	if w.replace == nil {
+		return
 	}
 	lag, patience := w.lagNow(), min(w.replaced, 8)
 	w.isAsked = (w.isAsked || isArrival) && lag >= askedLag<<patience

@@ -171,7 +171,9 @@ func (b *Body) joinGap(at int64) *ChunkFetch {
 	if w.hasParts || len(w.fetches()) >= maxGaps || !t.HalfFree() || !t.store.Accepts(b.part.Key, b.part.Pin.Size) {
 		return nil
 	}
-	f, _, _ := t.join(b.missingFrom(at))
+	m := b.missingFrom(at)
+	m.kind = object.KindAhead
+	f, _, _ := t.join(m)
 	if f != nil {
 		w.add(f)
 	}

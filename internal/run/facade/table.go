@@ -113,7 +113,7 @@ var s3Metrics = []metric{
 	{"s3_retry_success_total", counter, "0: not counted, as in Yatagarasu", sum("", nil, bucket)},
 	{
 		"s3_retry_exhausted_total", counter, "requests to S3 that failed for good", sum("rookery_origin_retries_total",
-			where("outcome", "attempts_spent", "budget_spent", "told_to_wait"), bucket),
+			where("outcome", "attempts_spent", "budget_spent", "told_to_wait", "stalled"), bucket),
 	},
 	{"backend_health", gauge, "1 while S3 answers", (*page).backends},
 	{

@@ -1,0 +1,143 @@
+package flight
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"sync/atomic"
+
+	"rookery/internal/object"
+	"rookery/internal/obs/trace"
+)
+
+// Unstored is a body that has begun, and whose bytes no node stores.
+type Unstored struct {
+	Key object.Key
+	Pin object.Pin // it has a strong ETag
+	// VersionID is the id under which S3 keeps the version after an overwrite; "" if there is none.
+	VersionID string
+	Body      io.ReadCloser // from S3 or from another node
+	From, To  int64         // the bytes of Body
+}
+
+// Resuming returns a body that reads u.Body. If that breaks, it gets the rest from S3 with If-Match, and retries as a
+// fetch does for a body that has begun. It ends with ctx. Closing it closes u.Body.
+func (s *S3) Resuming(ctx context.Context, u Unstored) io.ReadCloser {
+	own, cancel := context.WithCancel(trace.Detach(s.Context, ctx))
+	r := &resuming{Unstored: u, reader: ctx, cancel: cancel, unwatch: context.AfterFunc(ctx, cancel)}
+	r.s3 = s.Under(&r.watch)
+	r.s3.Context = own
+	if r.watch.Priority.Set(object.PriorityOf(ctx).Kind()); r.watch.Priority.Kind() == object.KindFirst {
+		r.watch.Priority.Set(object.KindRest)
+	}
+	r.watch.begin(s.Retries, bodyPhase, func() { r.isStopped.Store(true) }, nil)
+	return r
+}
+
+// resuming is the result of Resuming. From is its next byte, and Body is nil between two GETs.
+type resuming struct {
+	Unstored
+	reader  context.Context
+	s3      *S3 // its Context also ends with the reader's
+	cancel  func()
+	unwatch func() bool
+	watch   Watch
+	// isStopped: the watch has given up the first body, whose request it cannot cancel.
+	isStopped atomic.Bool
+	failures  int   // since a whole chunk was received without one
+	failedAt  int64 // the byte of the last failure
+	err       error
+}
+
+// Read implements io.Reader.
+func (r *resuming) Read(p []byte) (n int, err error) {
+	for n == 0 && len(p) > 0 && r.err == nil {
+		if r.Body == nil {
+			err = r.open()
+		} else {
+			n, err = r.readBody(p)
+		}
+		if r.From == r.To {
+			r.err = io.EOF
+		} else if err != nil {
+			r.err = r.retry(err)
+		}
+	}
+	if n > 0 {
+		return n, nil
+	}
+	return 0, r.err
+}
+
+func (r *resuming) open() error {
+	g, err := r.s3.Part(r.s3.Context, object.Fetch{Key: r.Key, From: r.From, To: r.To}, r.Pin)
+	if err == nil {
+		r.Body = getBody{g}
+		r.watch.begin(r.s3.Retries, bodyPhase, g.cancel, nil)
+	}
+	return err
+}
+
+// readBody reads the open body once. It returns bytes or an error, so that a retry never delays bytes that have arrived.
+func (r *resuming) readBody(p []byte) (int, error) {
+	if r.isStopped.Swap(false) {
+		return 0, context.Canceled
+	}
+	r.watch.reading()
+	n, err := r.Body.Read(p[:min(int64(len(p)), r.To-r.From)])
+	r.watch.received(n)
+	if r.From += int64(n); n > 0 {
+		return n, nil
+	}
+	return 0, err
+}
+
+// retry waits until the rest may be requested. It returns an error if the body ends instead.
+func (r *resuming) retry(err error) error {
+	r.closeBody()
+	refused, isAnswer := errors.AsType[*object.OriginError](err)
+	switch {
+	case r.reader.Err() != nil:
+		return r.reader.Err()
+	case errors.Is(err, object.ErrUnreachable): // the other node has failed, not S3
+		return nil
+	case errors.Is(err, object.ErrGone) && r.VersionID != "" && (!isAnswer || refused.Status != http.StatusNotFound):
+		r.Key.Version, r.VersionID = r.VersionID, ""
+		return nil
+	}
+	if r.From-r.failedAt >= object.ChunkBytes {
+		r.failures = 0
+	}
+	r.failures, r.failedAt = r.failures+1, r.From
+	if err = r.s3.resume(r.s3.Context, &r.watch, r.failures, err); r.reader.Err() != nil {
+		return r.reader.Err()
+	}
+	return AsOrigin(err)
+}
+
+func (r *resuming) closeBody() {
+	if r.Body != nil {
+		r.watch.end(false)
+		r.Body.Close()
+		r.Body = nil
+	}
+}
+
+// Close implements io.Closer. It may be called more than once.
+func (r *resuming) Close() error {
+	r.closeBody()
+	r.unwatch()
+	r.cancel()
+	return nil
+}
+
+// getBody reads the body of a Get, and closes the Get.
+type getBody struct{ get *Get }
+
+func (b getBody) Read(p []byte) (int, error) { return b.get.Body.Read(p) }
+
+func (b getBody) Close() error {
+	b.get.Close()
+	return nil
+}

@@ -1,0 +1,106 @@
+package flight
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"rookery/internal/lib/pause"
+	"rookery/internal/object"
+)
+
+// This file keeps a body that has begun alive while S3 fails. Its client has the status already, so an error would cut
+// the body. Its GET is therefore retried until it has stalled, whatever the attempts and the retry budget allow.
+
+const (
+	// DefaultStallLimit is the default of Retry.StallLimit.
+	DefaultStallLimit = 30 * time.Second
+	// progressBytes is how much of a body must arrive within the stall limit.
+	progressBytes = 64 << 10
+	// longBackoff is the longest pause of a body that has spent its attempts, unless Retry.MaxBackoff is longer.
+	longBackoff = 2 * time.Second
+)
+
+// stall is what has happened to a body since its last progress, which is the arrival of progressBytes. Watch.mu guards
+// it.
+type stall struct {
+	waited    time.Duration // for S3 and for retries; not for the reader, nor for this node's own limits
+	bytes     int
+	hasFailed bool
+}
+
+// add counts a read of n bytes. If a read succeeds after more than limit, S3 has been sending all that time, or the
+// request would have timed out: an S3 that ignores ranges first sends the bytes before them.
+func (s *stall) add(n int, took, limit time.Duration) {
+	if s.waited, s.bytes = s.waited+took, s.bytes+n; s.bytes >= progressBytes || n > 0 && took > limit {
+		*s = stall{}
+	}
+}
+
+// hasStalled reports whether a body that has begun is to be given up during its present wait. Until a request has
+// failed, that wait is left to S3's timeout. The caller holds mu.
+func (w *Watch) hasStalled() bool {
+	if w.since.IsZero() || w.Priority.Kind() != object.KindRest {
+		return false
+	}
+	waited := w.stall.waited
+	if w.stall.hasFailed {
+		waited += time.Since(w.since)
+	}
+	return waited >= w.retries.policy.StallLimit
+}
+
+// fail records a failed request and the pause after it. It returns how long the body had waited before that pause.
+func (w *Watch) fail(pause time.Duration) (waited time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	waited = w.stall.waited
+	w.stall.waited, w.stall.hasFailed = waited+pause, true
+	return waited
+}
+
+// resume is Retry for a body that has begun. w is the watch of its requests.
+func (r *Retries) resume(ctx context.Context, w *Watch, failures int, err error) error {
+	switch {
+	case ctx.Err() != nil:
+		return ErrClosed
+	case errors.Is(err, context.Canceled): // by the watch
+		err = &object.OriginError{
+			Status:  http.StatusGatewayTimeout,
+			Message: fmt.Sprintf("less than %d bytes have arrived in %v", progressBytes, r.policy.StallLimit),
+		}
+	case !IsTemporary(err):
+		return err
+	}
+	wait, retryAfter := r.resumeWait(failures, err)
+	left, outcome := r.policy.StallLimit-w.fail(wait), outcomeRetried
+	switch {
+	case r.policy.MaxAttempts == 1:
+		outcome = outcomeAttemptsSpent
+	case left <= 0:
+		outcome = outcomeStalled
+	case retryAfter > left:
+		outcome = outcomeRetryAfter
+	}
+	if r.count[outcome].Inc(); outcome != outcomeRetried {
+		return err
+	}
+	if pause.For(ctx, min(wait, left)) != nil {
+		return ErrClosed
+	}
+	r.budget.exempt()
+	return nil
+}
+
+// resumeWait is like wait. A body may be retried many times, so at least half of each pause is certain, and the pauses
+// grow beyond a short MaxBackoff once the attempts are spent.
+func (r *Retries) resumeWait(failures int, err error) (wait, retryAfter time.Duration) {
+	most := r.policy.MaxBackoff
+	if failures >= r.policy.MaxAttempts {
+		most = max(most, longBackoff)
+	}
+	ceiling, retryAfter := r.backoff(failures, most), retryAfterOf(err)
+	return retryAfter + ceiling/2 + r.jitter(ceiling)/2, retryAfter
+}

@@ -1,0 +1,118 @@
+package node_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/node"
+)
+
+// kinds returns the kind that each request had when it was sent, without repetitions.
+func (s *timedS3) kinds() (all []object.RequestKind) {
+	for _, r := range s.requests() {
+		all = append(all, r.kind)
+	}
+	return slices.Compact(all)
+}
+
+func TestRequestsSayWhatTheyAreFor(t *testing.T) {
+	const first, rest, ahead, background = object.KindFirst, object.KindRest, object.KindAhead, object.KindBackground
+	prewarm := get("k")
+	prewarm.Prewarm = true
+	for name, row := range map[string]struct {
+		size, breaksAt int64
+		parallel       int
+		req            *object.ReadRequest
+		want           []object.RequestKind
+	}{
+		"a broken body":   {size: 2 * mib, breaksAt: mib + 1, req: get("k"), want: []object.RequestKind{first, rest}},
+		"the next extent": {size: object.ExtentBytes + mib, req: get("k"), want: []object.RequestKind{first, ahead}},
+		"parallel parts":  {size: 32 * mib, parallel: 8, req: get("k"), want: []object.RequestKind{first, ahead}},
+		"prewarming":      {size: mib, req: prewarm, want: []object.RequestKind{background}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n, s3 := startTimedNode(t, withBucket(func(b *node.Bucket) { b.Parallel = row.parallel }))
+				o := s3.put("k", "1", row.size)
+				s3.serve(connection{rate: 10 * mib}, connection{rate: 10 * mib, breaksAt: row.breaksAt})
+				n.read(t, row.req, o)
+				if got := s3.kinds(); !slices.Equal(got, row.want) {
+					t.Errorf("got the kinds %v, want %v", got, row.want)
+				}
+			})
+		})
+	}
+}
+
+// crowdedOrigin has no spare connection. If isAnnounced is false, it says so only by refusing the request.
+type crowdedOrigin struct {
+	node.Origin
+	isAnnounced bool
+	after       time.Duration // the refusal takes so long, as for a connection that has to be given back
+}
+
+func (o crowdedOrigin) HasSpare() bool { return !o.isAnnounced }
+
+func (o crowdedOrigin) Get(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
+	if object.PriorityOf(ctx).Kind() != object.KindAhead {
+		return o.Origin.Get(ctx, f)
+	}
+	<-time.After(o.after)
+	return nil, fmt.Errorf("%w: %w", &object.OriginError{Status: 503, Unsent: true}, object.ErrNoSpare)
+}
+
+// The parts are refused at once, or only when the reader already waits for them.
+func TestBodyEndsWholeWithoutSpareConnections(t *testing.T) {
+	for name, row := range map[string]struct {
+		crowdedOrigin
+		mostGets int
+	}{
+		"announced":       {crowdedOrigin{isAnnounced: true}, 1},
+		"refused at once": {crowdedOrigin{}, 4},
+		"refused late":    {crowdedOrigin{after: 800 * time.Millisecond}, 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n, s3 := startTimedNode(t, withBucket(func(b *node.Bucket) {
+					row.Origin = b.Origin
+					b.Origin, b.Parallel, b.Retry.MaxAttempts = row.crowdedOrigin, 8, 1
+				}))
+				o := s3.put("k", "1", 32*mib)
+				s3.serve(connection{rate: 20 * mib})
+				n.read(t, get("k"), o)
+				if got := s3.requests(); len(got) > row.mostGets || s3.sent() != o.Size {
+					t.Errorf("S3 got %v and sent %d bytes, want at most %d GETs and %d", got, s3.sent(), row.mostGets, o.Size)
+				}
+			})
+		})
+	}
+}
+
+// unread is a socket that always holds so many bytes.
+type unread int64
+
+func (u unread) Unread() int64 { return int64(u) }
+
+// The reader asks for parts at 6 MiB. The first GET then ends at the first border of a part that it has not received.
+func TestGetIsSplitOnlyBeyondItsSocket(t *testing.T) {
+	for socket, want := range map[unread]int64{0: 16 * mib, 12 * mib: 24 * mib} {
+		synctest.Test(t, func(t *testing.T) {
+			n, s3 := startTimedNode(t, withBucket(func(b *node.Bucket) { b.Parallel = 8 }))
+			o := s3.put("k", "1", 40*mib)
+			s3.serve(connection{rate: 10 * mib}, connection{rate: 10 * mib, socket: socket})
+			n.read(t, get("k"), o)
+			got := o.Size
+			for _, r := range s3.requests()[1:] {
+				got = min(got, r.From)
+			}
+			if got != want {
+				t.Errorf("with %d bytes in the socket the first part begins at %d, want %d", socket, got, want)
+			}
+		})
+	}
+}
