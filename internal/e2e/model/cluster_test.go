@@ -3,6 +3,7 @@ package model
 import (
 	"fmt"
 	"os"
+	"slices"
 	"testing"
 
 	"rookery/internal/testkit/nodes"
@@ -18,11 +19,13 @@ type bucket struct {
 	name      string
 	versioned bool
 	strict    bool // has the profile strict
+	unstored  bool // no node stores its objects
 }
 
 var (
 	unversioned = bucket{name: "unversioned"}
 	buckets     = []bucket{unversioned, {name: "versioned", versioned: true}, {name: "strict", strict: true}}
+	unstored    = bucket{name: "unstored", unstored: true}
 )
 
 // startNodes starts nodes with the smallest disk that is allowed, and returns their URLs. It skips the test unless
@@ -33,10 +36,12 @@ func startNodes(t *testing.T, s3 *origin, count int) []string {
 	if options.Program == "" {
 		t.Skip("ROOKERY_MODEL names no program: make test-model does")
 	}
-	for _, b := range buckets {
+	for _, b := range append(slices.Clone(buckets), unstored) {
 		cache := ""
 		if b.strict {
 			cache = ", cache: {profile: strict}"
+		} else if b.unstored {
+			cache = ", cache: {freshness: {max_size: 1MiB}}"
 		}
 		options.Buckets += fmt.Sprintf("  - {name: %s, s3: {bucket: %[1]s, endpoint: %q, access_key: a, secret_key: b}%s}\n",
 			b.name, s3.URL, cache)

@@ -1,5 +1,5 @@
 // Package model compares reads through nodes with reads straight at an S3 that has rare faults and unseen overwrites.
-// It also tests readers that are slow or pause.
+// It also tests outages that hit all downloads at once, and readers that are slow or pause.
 //
 // The package has only tests, which `make test-model` runs.
 //
@@ -8,7 +8,7 @@
 // The same 2,400 reads go straight to S3, and then through three nodes with 128 MiB of memory and 512 MiB of disk each.
 //
 //   - S3 answers after 10 ms, at 100 MiB/s. 1 % of the requests get SlowDown. 0.5 % each hang before the headers, hang
-//     in the body, crawl at 4 KiB/s, are cut, or are reset.
+//     in the body, crawl at 4 KiB/s, are cut, or are reset. After every 300 requests S3 ends all its connections at once.
 //   - Objects have 1 byte to 140 MiB. They are in an unversioned bucket, a versioned one, and an unversioned one with
 //     the profile strict. They are overwritten at S3 before and during reads, and no node is told.
 //   - 16 readers at once send HEADs, and read whole objects and closed, open and suffix ranges. They pause, seek and
@@ -29,6 +29,12 @@
 //   - The response began as a HIT, so the bytes of its first extent were stored at the check. It is cut after its first
 //     MiB, at a byte that was evicted since: one of that extent, or one that S3 had sent to a node.
 //   - S3 hung or crawled, the reader gave up, and the rest of the body got 412. The same happens straight.
+//
+// # Outages
+//
+// Thirty downloads are under way, a third of them of objects that are not stored, through one node and through three.
+// Then S3 ends all connections, and may refuse or drop every request for five seconds, or 120 further downloads begin.
+// Or all open connections fall silent. The clients do not retry, and each download must end whole.
 //
 // # Slow readers
 //

@@ -92,7 +92,11 @@ func (w *way) report(t *testing.T, s3 *origin) {
 		received += x.received
 	}
 	for _, o := range w.objects {
-		faults += len(o.faultsBetween(time.Time{}, time.Now()))
+		for _, f := range o.faultsBetween(time.Time{}, time.Now()) {
+			if f.name != allCut {
+				faults++
+			}
+		}
 	}
 	requests, sent := s3.cost(w.name + "/")
 	t.Logf("%-8s %6d %6d %7d %8d %11d %9d %11d %7.1f",

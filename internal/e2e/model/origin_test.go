@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,7 +23,8 @@ const (
 // origin is the S3 of a test.
 type origin struct {
 	*s3test.Server
-	objects sync.Map // *object by path
+	objects  sync.Map // *object by path
+	requests atomic.Int64
 }
 
 // fault is a request that S3 did not answer well.
@@ -49,14 +51,15 @@ func ending(how s3test.How) func(int64) s3test.Stub {
 	return func(offset int64) s3test.Stub { return s3test.Stub{End: &s3test.End{After: offset, How: how}} }
 }
 
-// startOrigin starts an S3. If faulty is true, it has the faults of faultKinds.
+// startOrigin starts an S3. If faulty is true, it has the faults of faultKinds, and ends all connections now and
+// then.
 func startOrigin(t *testing.T, faulty bool) *origin {
 	s := &origin{Server: s3test.Start(t)}
 	s.Limit(bandwidth)
 	s.Choose(func(r s3test.Request) s3test.Stub {
 		_ = nodes.Pause(t.Context(), latency) // fails only at the end of the test
 		if o, ok := s.objects.Load("/" + r.Bucket + "/" + r.Key); ok && faulty {
-			return o.(*object).nextStub(r)
+			return s.nextStub(o.(*object), r)
 		}
 		return s3test.Stub{}
 	})
@@ -69,6 +72,30 @@ func (s *origin) add(b bucket, key string, size int64) *object {
 	o.write()
 	s.objects.Store(o.path(), o)
 	return o
+}
+
+const (
+	// cutAllEvery is after how many requests S3 ends all its connections at once.
+	cutAllEvery = 300
+	// allCut is the name of that fault in each object's history.
+	allCut = "all connections ended"
+)
+
+// nextStub returns the fault of a request, and ends all connections if that is due.
+func (s *origin) nextStub(o *object, r s3test.Request) s3test.Stub {
+	if s.requests.Add(1)%cutAllEvery == 0 {
+		for _, other := range s.objects.Range {
+			other.(*object).addFault(allCut)
+		}
+		s.CutConnections()
+	}
+	return o.nextStub(r)
+}
+
+func (o *object) addFault(name string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.faults = append(o.faults, fault{name, time.Now()})
 }
 
 // nextStub draws the fault of a request. It depends on the seed, the request's number, and the key without its

@@ -84,6 +84,9 @@ func (s *Server) Close() {
 	})
 }
 
+// CutConnections ends all open connections, as a balancer does that restarts. New ones are accepted.
+func (s *Server) CutConnections() { s.http.CloseClientConnections() }
+
 // Limit limits each later answer to bytesPerSecond; 0 is no limit.
 func (s *Server) Limit(bytesPerSecond int64) {
 	s.mu.Lock()
