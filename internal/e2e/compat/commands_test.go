@@ -145,6 +145,16 @@ var exitsSince030 = []exit{
 	{0, "reload NODE"},
 }
 
+var exitsSince040 = []exit{
+	{0, "help"},
+	{0, "help purge"},
+	{0, "init --bucket acme --dir DIR/one"},
+	{1, "init --bucket acme --dir DIR/one"}, // it replaces no file
+	{0, "init --bucket acme --nodes 192.0.2.1,192.0.2.2,192.0.2.3 --public --disk 20GiB --dir DIR/three"},
+	{2, "init acme"},
+	{2, "sign --key-id web --secret-file DIR/good.yaml --url https://cdn.example.com --bucket kept --key a --size --ip 192.0.2.1"},
+}
+
 // exitCodes runs the commands of each build against nodes of each.
 func (l *lab) exitCodes(t *testing.T) {
 	s3 := s3test.Start(t)

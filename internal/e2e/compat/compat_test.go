@@ -29,6 +29,13 @@ func TestCompat(t *testing.T) {
 			if r.format >= 3 {
 				t.Run("upgrade", l.upgrade)
 			}
+			if r.format >= 4 {
+				t.Run("further disks", l.furtherDisks)
+				t.Run("ballots", l.ballots)
+				t.Run("hops", l.hops)
+				t.Run("shared sessions", l.sharedSessions)
+				t.Run("shared mirror", l.sharedMirror)
+			}
 			if r.number != release010.number { // 0.2.0 has moved its packages
 				t.Run("api", l.api)
 			}
@@ -62,3 +69,11 @@ type build struct{ name, program string }
 
 // both returns the two builds, the release first.
 func (l *lab) both() []build { return []build{l.release, l.today} }
+
+// mixedBuild returns the build of a node in a half-finished upgrade: only the first node still runs the release.
+func (l *lab) mixedBuild(index int) build {
+	if index == 0 {
+		return l.release
+	}
+	return l.today
+}

@@ -170,7 +170,8 @@ func (l *lab) files(t *testing.T, dir string) (keys, files []string) {
 		t.Fatalf("%d files, %v", len(files), err)
 	}
 	here := strings.NewReplacer("/tls/admin.", dir+"/tls.", "/tls/", dir+"/", "/keys/", dir+"/", "DIR", dir,
-		"/secrets/s3/", dir+"/", "/secrets/", dir+"/", "/etc/rookery/minio-", dir+"/", "/etc/rookery/opa-", dir+"/",
+		"/secrets/s3/", dir+"/", "/secrets/hf/", dir+"/", "/secrets/", dir+"/", "/etc/rookery/minio-", dir+"/", "/etc/rookery/opa-", dir+"/",
+		"/etc/rookery/hub-", dir+"/", "/mnt/", dir+"/", "/var/run/secrets/kubernetes.io/serviceaccount/", dir+"/",
 		"/etc/rookery/ca.pem", dir+"/ca.pem", `"c"`, `"`+dir+`/tls.crt"`, `"key":"k"`, `"key":"`+dir+`/tls.key"`,
 		`"client_ca":"ca"`, `"client_ca":"`+dir+`/clients.crt"`,
 		`"/c"`, `"`+dir+`/tls.crt"`, `"/k"`, `"`+dir+`/tls.key"`, `"/a"`, `"`+dir+`/ca.crt"`)
@@ -209,7 +210,9 @@ func (l *lab) writeKeys(t *testing.T, dir string) {
 	clients := certtest.NewCA(t, "clients")
 	files["clients.crt"], files["clients.crl"] = string(certtest.PEM(clients)), string(clients.List(t, time.Now().Add(24*time.Hour)))
 	files["credentials"] = "[default]\naws_access_key_id = AKIA\naws_secret_access_key = s3cret\n"
-	for _, name := range []string{"admin-token", "jwt-secret", "opa-token", "shop-key", "url-key", "redis-password", "redis-secret"} {
+	for _, name := range []string{
+		"admin-token", "jwt-secret", "opa-token", "shop-key", "url-key", "redis-password", "redis-secret", "session-key", "token",
+	} {
 		files[name] = longSecret + "\n"
 	}
 	for name, key := range map[string]any{"rsa.pem": rsaKey.Public(), "ecdsa.pem": ecdsaKey.Public(), "ed25519.pem": ed25519Key} {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"rookery/admin"
 	"rookery/internal/lib/pattern"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
@@ -22,10 +23,20 @@ const (
 // disks passes one disk from build to build, in both directions. Each build must find everything that the earlier
 // ones wrote, without asking S3, and must serve nothing that was purged. Then it adds more.
 func (l *lab) disks(t *testing.T) {
-	s3 := s3test.Start(t)
-	n := newNode(t, 0, "server: {address: "+address(0)+", drain: 0s}\n",
-		bucketAt(s3, "kept")+bucketAt(s3, "purged")+bucketAt(s3, "emptied"))
-	d := &disk{node: n, s3: s3}
+	l.passOn(t, newDisk(t), func() {})
+}
+
+// furtherDisks is like disks for a node with a second disk, and with a reserve for the bucket "kept".
+func (l *lab) furtherDisks(t *testing.T) {
+	d := newDisk(t)
+	d.configure("disk: 1GiB", fmt.Sprintf("disk: 1GiB, disks: [{path: %q, size: 1GiB}]", t.TempDir()))
+	d.configure("cache: {freshness", `cache: {reserves: [{match: "*", size: 512MiB}], freshness`)
+	l.passOn(t, d, d.countsReserve)
+}
+
+// passOn runs the builds in turn on one disk. It calls check when a build has added its objects.
+func (l *lab) passOn(t *testing.T, d *disk, check func()) {
+	n := d.node
 	for round, b := range []build{l.release, l.today, l.release, l.today} {
 		name := fmt.Sprintf("%s begins", b.name)
 		if round > 0 {
@@ -37,6 +48,7 @@ func (l *lab) disks(t *testing.T) {
 			n.serves(1)
 			d.holds()
 			d.fill(round)
+			check()
 			d.rangedHit = b == l.release || l.of.format >= 3
 			n.stop()
 		})
@@ -58,6 +70,30 @@ type disk struct {
 	rangedHit bool
 	// purged are the objects of which the disk has an older version than S3.
 	purged []pattern.Object
+}
+
+func newDisk(t *testing.T) *disk {
+	s3 := s3test.Start(t)
+	n := newNode(t, 0, "server: {address: "+address(0)+", drain: 0s}\n",
+		bucketAt(s3, "kept")+bucketAt(s3, "purged")+bucketAt(s3, "emptied"))
+	return &disk{node: n, s3: s3}
+}
+
+// countsReserve waits until the reserve counts the objects of all builds, and checks that both disks have objects.
+func (d *disk) countsReserve() {
+	d.t.Helper()
+	var want int64
+	for _, o := range d.kept {
+		want += o.Size
+	}
+	var stats admin.Stats
+	testkit.Until(d.t, fmt.Sprintf("the reserve of %s has %d bytes", d.running.name, want), func() bool {
+		d.callAdmin(http.MethodGet, "/admin/cache/stats", "", &stats)
+		return len(stats.Reserves) == 1 && stats.Reserves[0].UsedBytes >= want
+	})
+	if len(stats.Disks) != 2 || stats.Disks[0].UsedBytes == 0 || stats.Disks[1].UsedBytes == 0 {
+		d.t.Errorf("%s has the disks %+v, want two with objects", d.running.name, stats.Disks)
+	}
 }
 
 // fill reads and purges objects, and records what later builds must find.

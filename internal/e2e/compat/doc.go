@@ -1,4 +1,4 @@
-// Package compat compares today's build with the releases 0.1.0 to 0.3.0. Their commands,
+// Package compat compares today's build with the releases 0.1.0 to 0.4.0. Their commands,
 // configuration keys, routes, headers and metrics must still exist, each build must open the
 // other's disks, and nodes of both must form one cluster during an upgrade and a rollback. Go
 // programs that import the public packages of 0.2.0 or later must still compile.
@@ -24,5 +24,10 @@
 //   - sessions, for 0.3.0 only: two nodes accept a session and share their cache with the third, which refuses it.
 //   - upgrade, from 0.3.0 on: three nodes with images and events are upgraded and rolled back. After each restart,
 //     every node serves the stored variant and resumes the first cursor.
+//   - further disks, from 0.4.0 on: as disk, with cache.disks and a reserve. Each build counts the reserve's bytes.
+//   - ballots, from 0.4.0 on: nodes of both builds choose a founder, and keep their council when they swap builds.
+//   - hops, from 0.4.0 on: nodes of both builds read large objects from each other, sealed, in clear and unchecked.
+//   - shared sessions and shared mirror, from 0.4.0 on: each build accepts the sessions of the other, and both serve
+//     and purge one mirror.
 //   - api, from 0.2.0 on: apidiff on the public packages. docs/dev/testing.md says which changes pass.
 package compat

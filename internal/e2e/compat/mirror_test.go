@@ -14,7 +14,13 @@ import (
 
 // mirror tests a half-finished upgrade that adds a mirror of Hugging Face. A node of the release owns some of the
 // mirror's objects, and does not know the bucket.
-func (l *lab) mirror(t *testing.T) {
+func (l *lab) mirror(t *testing.T) { l.mirrorFrom(t, 1) }
+
+// sharedMirror tests a mirror that nodes of both builds serve.
+func (l *lab) sharedMirror(t *testing.T) { l.mirrorFrom(t, 0) }
+
+// mirrorFrom reads and purges a mirror that the nodes from the index first on have.
+func (l *lab) mirrorFrom(t *testing.T, first int) {
 	hub, s3, files := hubtest.Start(t), s3test.Start(t), hubtest.Files{}
 	for i := range 30 {
 		files[fmt.Sprint("file", i)] = hubtest.File{Text: strings.Repeat(fmt.Sprint(i, ","), 1000)}
@@ -22,17 +28,17 @@ func (l *lab) mirror(t *testing.T) {
 	commit := hub.Commit("models/acme/tiny", "main", files)
 	var all []*node
 	for i := range members {
-		buckets, b := bucketAt(s3, "b"), l.release
-		if i > 0 {
-			buckets, b = buckets+fmt.Sprintf("  - {name: hf, huggingface: {endpoint: %q, refresh: 1h}}\n", hub.URL), l.today
+		buckets := bucketAt(s3, "b")
+		if i >= first {
+			buckets += fmt.Sprintf("  - {name: hf, huggingface: {endpoint: %q, refresh: 1h}}\n", hub.URL)
 		}
 		all = append(all, newNode(t, i, clusterSections(i, gossipKey), buckets))
-		all[i].start(b)
+		all[i].start(l.mixedBuild(i))
 	}
 	for _, n := range all {
 		n.serves(members)
 	}
-	for _, n := range all[1:] {
+	for _, n := range all[first:] {
 		for path, f := range files {
 			if status, body := n.text("/hf/acme/tiny/resolve/" + commit + "/" + path); status != http.StatusOK || body != f.Text {
 				t.Errorf("%s: %s: %d %.200s", n.name, path, status, body)
@@ -42,7 +48,7 @@ func (l *lab) mirror(t *testing.T) {
 
 	hub.SetAccess("models/acme/tiny", hubtest.Private)
 	all[1].purge(`{"bucket": "hf", "prefix": "models/acme/tiny/", "wait": "30s"}`)
-	for _, n := range all[1:] {
+	for _, n := range all[first:] {
 		for path := range files {
 			if status, _ := n.text("/hf/acme/tiny/resolve/" + commit + "/" + path); status != http.StatusUnauthorized {
 				t.Errorf("%s: %s after the purge: %d", n.name, path, status)

@@ -62,6 +62,16 @@ cache: {memory: 128MiB, disk: 1GiB}
 	return n
 }
 
+// configure replaces the first occurrence of a text in the node's configuration.
+func (n *node) configure(old, with string) {
+	n.t.Helper()
+	text := read(n.t, n.file)
+	if !strings.Contains(text, old) {
+		n.t.Fatalf("the configuration of %s lacks %q", n.name, old)
+	}
+	testkit.Must(n.t, os.WriteFile(n.file, []byte(strings.Replace(text, old, with, 1)), 0o600))
+}
+
 // start runs the node on its disk. The node dies with the test process, however that ends.
 func (n *node) start(b build) {
 	n.t.Helper()

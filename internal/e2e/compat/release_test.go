@@ -48,7 +48,14 @@ var (
 		exits:         slices.Concat(exitsSince030, exitsSince020),
 		adminRequests: slices.Concat(adminRequestsSince030, adminRequestsSince020),
 	}
-	releases = []release{release010, release020, release030}
+	release040 = release{
+		number: "0.4.0", commit: "b729ab997661725827c1899ad6cbdcf15020bf9c",
+		format: 4, configPackage: "internal/config", filesKit: "files-0.2.0.go.txt",
+		routesPage: "docs/admin.md", metricsPage: "docs/metrics.md",
+		exits:         slices.Concat(exitsSince040, exitsSince030, exitsSince020),
+		adminRequests: slices.Concat(adminRequestsSince030, adminRequestsSince020),
+	}
+	releases = []release{release010, release020, release030, release040}
 )
 
 // unpack takes the release's source out of the repository's history and returns its folder.

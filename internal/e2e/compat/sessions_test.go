@@ -17,7 +17,7 @@ import (
 // knows only tokens.
 func (l *lab) sessions(t *testing.T) {
 	s3 := s3test.Start(t)
-	all := l.startWithSessions(t, s3)
+	all := l.startWithSessions(t, s3, 1)
 	jwt := authtest.Sign(t, "HS256", "", authtest.Claims("iss", "cluster", "aud", "rookery", "sub", "ann", "exp", 4102444800))
 	session, err := sigtest.Session(t.Context(), all[1].address+":8080", jwt)
 	testkit.Must(t, err)
@@ -39,14 +39,33 @@ func (l *lab) sessions(t *testing.T) {
 	}
 }
 
-// startWithSessions starts a node of the release, and then today's nodes with sessions. On all of them, a client may
-// read the folder with the name of its subject.
-func (l *lab) startWithSessions(t *testing.T, s3 *s3test.Server) (all []*node) {
+// sharedSessions checks that nodes of each build accept a session from the other, with the same rights.
+func (l *lab) sharedSessions(t *testing.T) {
+	s3 := s3test.Start(t)
+	all := l.startWithSessions(t, s3, 0)
+	own := pattern.Object{Bucket: "b", Key: "ann/a", Version: "1", Size: 5000}
+	other := pattern.Object{Bucket: "b", Key: "bob/a", Version: "1", Size: 5000}
+	s3.Put(own, s3test.Meta{})
+	s3.Put(other, s3test.Meta{})
+	jwt := authtest.Sign(t, "HS256", "", authtest.Claims("iss", "cluster", "aud", "rookery", "sub", "ann", "exp", 4102444800))
+	for _, issuer := range all {
+		session, err := sigtest.Session(t.Context(), issuer.address+":8080", jwt)
+		testkit.Must(t, err)
+		for _, n := range all {
+			n.answers(own, session.Sign, http.StatusOK)
+			n.answers(other, session.Sign, http.StatusForbidden)
+		}
+	}
+}
+
+// startWithSessions starts a node of the release, and then today's nodes. The nodes from the index first on have
+// sessions. On all of them, a client may read the folder with the name of its subject.
+func (l *lab) startWithSessions(t *testing.T, s3 *s3test.Server, first int) (all []*node) {
 	for i := range members {
-		b, accepts := l.release, ""
+		accepts := ""
 		more := fmt.Sprintf("jwt: {enabled: true, issuer: cluster, audience: rookery, algorithm: HS256, secret: %q}\n", authtest.Secret)
-		if i > 0 {
-			b, accepts = l.today, "sessions: true, "
+		if i >= first {
+			accepts = "sessions: true, "
 			more += "sessions: {keys: [{id: k1, secret: a-secret-of-at-least-thirty-two-bytes}]}\n"
 		}
 		buckets := fmt.Sprintf(`  - name: b
@@ -55,7 +74,7 @@ func (l *lab) startWithSessions(t *testing.T, s3 *s3test.Server) (all []*node) {
     auth: {enabled: true, %sjwt: {claims: [{path: "/${sub}/**"}]}}
 `, s3.URL, accepts)
 		all = append(all, newNode(t, i, clusterSections(i, gossipKey)+more, buckets))
-		all[i].start(b)
+		all[i].start(l.mixedBuild(i))
 	}
 	for _, n := range all {
 		n.serves(members)
