@@ -9,7 +9,7 @@ import (
 func TestCompat(t *testing.T) {
 	today := build{"today", copyToEmptyDir(t, programFrom(t, "ROOKERY_COMPAT"))}
 	for _, r := range selectReleases(t, os.Getenv("ROOKERY_COMPAT_RELEASES")) {
-		t.Run(r.number, func(t *testing.T) {
+		t.Run(r.Number, func(t *testing.T) {
 			l := &lab{today: today, of: r, source: r.unpack(t)}
 			l.release = r.build(t, l.source)
 			t.Run("commands", l.commands)
@@ -17,12 +17,12 @@ func TestCompat(t *testing.T) {
 			t.Run("surface", l.surface)
 			t.Run("disk", l.disks)
 			t.Run("cluster", l.cluster)
-			if r.number == release020.number { // the last release without these features
+			if r.Number == release020.Number { // the last release without these features
 				t.Run("variants", l.variants)
 				t.Run("events", l.events)
 				t.Run("acme", l.acme)
 			}
-			if r.number == release030.number { // the last release without these
+			if r.Number == release030.Number { // the last release without these
 				t.Run("mirror", l.mirror)
 				t.Run("sessions", l.sessions)
 			}
@@ -36,7 +36,7 @@ func TestCompat(t *testing.T) {
 				t.Run("shared sessions", l.sharedSessions)
 				t.Run("shared mirror", l.sharedMirror)
 			}
-			if r.number != release010.number { // 0.2.0 has moved its packages
+			if r.Number != release010.Number { // 0.2.0 has moved its packages
 				t.Run("api", l.api)
 			}
 		})
@@ -45,13 +45,13 @@ func TestCompat(t *testing.T) {
 
 func selectReleases(t *testing.T, which string) []release {
 	t.Helper()
-	switch last := len(releases) - 1; which {
+	switch last := len(allReleases) - 1; which {
 	case "", "all":
-		return releases
+		return allReleases
 	case "newest":
-		return releases[last:]
+		return allReleases[last:]
 	case "older":
-		return releases[:last]
+		return allReleases[:last]
 	}
 	t.Fatalf("RELEASES is %q: want all, newest or older", which)
 	return nil
