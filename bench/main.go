@@ -22,6 +22,7 @@ import (
 	"rookery/bench/slow"
 	"rookery/bench/traces"
 	"rookery/bench/uploads"
+	"rookery/bench/wire"
 )
 
 func main() {
@@ -44,5 +45,6 @@ func commands() []harness.Command {
 		slow.Command(),
 		traces.Command(),
 		uploads.Command(),
+		wire.Command(),
 	)
 }

@@ -81,6 +81,10 @@ bench-purge: ## Measure the duration of a purge on three nodes with real disks, 
 bench-parts: build ## Compare a cold object read in parts with the same reads from the origin
 	$(BENCH) parts $(ARGS)
 
+.PHONY: bench-wire
+bench-wire: build ## Compare reads over links with delay and loss with plain downloads and 0.3.0; needs root (ARGS='-only hop')
+	$(BENCH) wire $(ARGS)
+
 .PHONY: bench-scale
 bench-scale: ## Simulate the ring and the gossip of 10, 100 and 1,000 nodes
 	CGO_ENABLED=0 $(GOTEST) -count=1 -v -timeout 60m ./internal/e2e/scale -args -keys 4000000 -sizes $(SIZES)
