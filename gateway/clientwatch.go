@@ -4,50 +4,89 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"rookery/internal/lib/sockets"
 )
 
 const (
-	// watchEvery is the interval at which a Front checks whether a waiting client is still connected.
-	watchEvery = 50 * time.Millisecond
-	// watchFirst is when it first checks. Many clients leave after the first bytes of an open range, and the fetch of
-	// the next ones waits only briefly for that.
+	// watchFirst is when a Front first checks whether a waiting client is still connected. Many clients leave after the
+	// first bytes of an open range, and the fetch of the next ones waits only briefly for that.
 	watchFirst = 10 * time.Millisecond
+	// watchEvery is the time until the next check.
+	watchEvery = 50 * time.Millisecond
 )
 
-// clientWatch calls gone when the client has closed its end of the connection.
+// clientWatch calls gone when the client has closed its end of the connection. Most requests end before the second
+// check. From then on the kernel reports the close, so a long wait costs nothing. If the kernel cannot do that, the
+// checks go on.
 type clientWatch struct {
-	socket syscall.RawConn
-	gone   func()
+	socket  syscall.RawConn
+	hangups *sockets.Hangups
+	gone    func()
 
 	mu      sync.Mutex
 	timer   *time.Timer
-	stopped bool
+	unwatch func() // ends the kernel's watch; set for watchInKernel
+	state   watchState
 }
+
+type watchState uint8
+
+const (
+	watchNew      watchState = iota // the first check is due
+	watchChecked                    // another check is due
+	watchInKernel                   // the kernel reports the close
+	watchStopped
+)
 
 // watchClient is Request.Watch.
 func (c *frontConn) watchClient(gone func()) (stop func()) {
-	w := &clientWatch{socket: c.socket, gone: gone}
+	w := &clientWatch{socket: c.socket, hangups: &c.front.hangups, gone: gone}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.timer = time.AfterFunc(watchFirst, w.look)
-	return w.stop
+	c.lastWatch.Store(w)
+	w.timer = time.AfterFunc(watchFirst, w.check)
+	return func() { w.stop() }
 }
 
-func (w *clientWatch) look() {
+func (w *clientWatch) check() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
-	case w.stopped:
+	case w.state == watchStopped:
+	case w.state == watchChecked && w.moveToKernel():
+		w.state = watchInKernel
 	case closedByClient(w.socket):
-		go w.gone() // it may wait for the caller of stop
+		go w.leave()
 	default:
+		w.state = watchChecked
 		w.timer.Reset(watchEvery)
 	}
 }
 
-func (w *clientWatch) stop() {
+// moveToKernel reports whether the kernel has begun to watch the socket. The caller holds mu.
+func (w *clientWatch) moveToKernel() bool {
+	var err error
+	w.unwatch, err = w.hangups.Watch(w.socket, w.leave)
+	return err == nil
+}
+
+// leave stops the watch and calls gone, unless the watch is stopped already.
+func (w *clientWatch) leave() {
+	if w.stop() {
+		w.gone()
+	}
+}
+
+// stop reports whether this call has stopped the watch.
+func (w *clientWatch) stop() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.stopped = true
+	was := w.state
+	w.state = watchStopped
 	w.timer.Stop()
+	if was == watchInKernel {
+		w.unwatch()
+	}
+	return was != watchStopped
 }

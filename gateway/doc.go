@@ -19,6 +19,7 @@
 //   - A hit costs one read and one write, and an idle connection has no buffer (frontread.go).
 //   - Nothing is started in advance. The request's timer and the watch of the client begin with the first call of Done
 //     on the request's context. A write gets a deadline only when the kernel accepts no more bytes.
+//   - A client that waits or pauses costs no processor time: the kernel reports when it leaves (clientwatch.go).
 //   - Header lines that are the same in each response are built once, and kept with the object in memory.
 //   - The kernel sends recently verified bytes from their files. The socket refers to the file's pages, so the files
 //     are checked again before the last piece of a body. If sent bytes were damaged, the body breaks off.

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"rookery/internal/lib/sockets"
 )
 
 // Front is the lean HTTP engine. It answers plain reads over HTTP/1.1 (see http1) at less cost than
@@ -27,6 +29,7 @@ type Front struct {
 	began    time.Time
 	bundles  bundleBuffers // for connections that were handed over
 	leaves   func(target string) bool
+	hangups  sockets.Hangups // watches the clients of long requests
 
 	closing atomic.Bool
 	mu      sync.Mutex

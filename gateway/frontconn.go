@@ -36,6 +36,8 @@ type frontConn struct {
 	address  netip.Addr
 	watch    func(gone func()) (stop func()) // c.watchClient
 
+	lastWatch atomic.Pointer[clientWatch] // nil until a request waits
+
 	exchange *exchange  // nil while the connection is idle
 	next     connAction // the result of onReadable
 	used     bool       // onReadable has read bytes before
@@ -71,6 +73,9 @@ func (c *frontConn) serve() {
 		if failure := recover(); failure != nil {
 			c.front.log.Error("request failed", "remote", c.remote, "panic", failure, "stack", string(debug.Stack()))
 			_ = c.Conn.Close()
+			if w := c.lastWatch.Load(); w != nil {
+				w.leave() // the kernel does not report a socket that this side has closed
+			}
 		}
 	}()
 	next := c.open()

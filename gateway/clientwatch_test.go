@@ -1,0 +1,57 @@
+package gateway
+
+import (
+	"net"
+	"runtime"
+	"sync/atomic"
+	"testing"
+
+	"rookery/internal/testkit"
+)
+
+// watchedConn returns a connection of a Front, and the client's end of it.
+func watchedConn(t *testing.T) (*frontConn, *net.TCPConn) {
+	t.Helper()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	testkit.Must(t, err)
+	defer ln.Close()
+	client, err := net.Dial("tcp", ln.Addr().String())
+	testkit.Must(t, err)
+	accepted, err := ln.Accept()
+	testkit.Must(t, err)
+	t.Cleanup(func() { _, _ = client.Close(), accepted.Close() })
+	socket, err := accepted.(*net.TCPConn).SyscallConn()
+	testkit.Must(t, err)
+	return &frontConn{Conn: accepted, front: new(Front), socket: socket}, client.(*net.TCPConn)
+}
+
+// Each of two requests on a connection waits long. The client closes its sending side during the second.
+func TestLongWaitForAClientNeedsNoTimer(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux reports the close")
+	}
+	c, client := watchedConn(t)
+	var gone [2]atomic.Bool
+	var stop func()
+	for request := range gone {
+		if stop != nil {
+			stop()
+		}
+		stop = c.watchClient(func() { gone[request].Store(true) })
+		w := c.lastWatch.Load()
+		testkit.Until(t, "the kernel watches the client", func() bool {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			return w.state == watchInKernel
+		})
+		if w.timer.Stop() {
+			t.Fatalf("request %d: the timer is running, want it stopped", request)
+		}
+	}
+	defer stop()
+	testkit.Must(t, client.CloseWrite())
+	testkit.Until(t, "the second request learns that its client has left", gone[1].Load)
+	if gone[0].Load() {
+		t.Error("the first request got a call after its watch was stopped, want none")
+	}
+}
