@@ -39,6 +39,8 @@ func (s *session) sendKeepalive() {
 	select {
 	case s.writing <- struct{}{}:
 	default:
+		s.writing <- struct{}{} // a write lasts as long as its reader pauses, and needs no timer meanwhile
+		s.written()
 		k.timer.Reset(interval)
 		return
 	}
