@@ -3,8 +3,9 @@
 // Writing a large body to a fast socket uses a processor for milliseconds. Thousands of such
 // writes at once would delay everything else in the process by seconds: heartbeats of the
 // council, leases, keep-alives to other nodes, health checks. So when many goroutines wait for a
-// processor, large bodies wait at a gate, which admits a few at a time. A body that waits for a slow client does not
-// use a processor and so does not count.
+// processor, large bodies wait at a gate, which admits a few each time that the scheduler has run the waiting
+// goroutines. Bodies for fast clients make such a round long, and so delay the next ones. Small requests and bodies
+// for slow clients keep it short, however many there are.
 //
 // Yielding the processor between the pieces of a body is no alternative: it made 5,000 parallel bodies three times
 // slower.
@@ -22,19 +23,17 @@ import (
 
 const (
 	// perProcessor is how many goroutines per processor must be waiting before large bodies
-	// are delayed.
+	// are delayed, and how many bodies per processor are admitted in a round.
 	perProcessor = 8
-	// every is the time between two checks of the load.
+	// every is the least time between two admissions.
 	every = time.Millisecond
-	// anyway is the number of checks after which one body is sent even under load, because an
-	// endless stream of small requests would otherwise block it forever.
-	anyway = 8
 )
 
 // Gate delays the large bodies of one node. It is safe for concurrent use. A nil Gate
 // delays nothing.
 type Gate struct {
 	runnable func() int // goroutines that wait for a processor
+	yield    func()     // runtime.Gosched
 	most     int
 
 	waited *vm.Counter
@@ -46,7 +45,7 @@ type Gate struct {
 // New returns the Gate of a node. Each metrics set can have only one.
 func New(set *vm.Set) *Gate {
 	g := &Gate{
-		runnable: runnable, most: perProcessor * runtime.GOMAXPROCS(0),
+		runnable: runnable, yield: runtime.Gosched, most: perProcessor * runtime.GOMAXPROCS(0),
 		waited: set.NewCounter("rookery_large_bodies_waited_total"),
 	}
 	set.NewGauge("rookery_large_bodies_waiting", func() float64 { return float64(g.size()) })
@@ -83,19 +82,14 @@ func (g *Gate) Wait(ctx context.Context) {
 	}
 }
 
-// admitAll admits bodies as the load allows, until none waits.
+// admitAll admits some bodies in each round of the scheduler, until none waits. It does not wait for a short run queue,
+// which a steady stream of small requests would prevent.
 func (g *Gate) admitAll() {
 	ticker := time.NewTicker(every)
 	defer ticker.Stop()
-	for looks := 1; ; looks++ {
+	for more := true; more; more = g.admit(g.most) {
 		<-ticker.C
-		n := g.most - g.runnable()
-		if looks%anyway == 0 {
-			n = max(n, 1)
-		}
-		if !g.admit(n) {
-			return
-		}
+		g.yield() // a timer puts its goroutine at the head of the run queue
 	}
 }
 

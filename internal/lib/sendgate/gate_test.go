@@ -35,51 +35,30 @@ func TestNoDelayWhileProcessorsAreFree(t *testing.T) {
 	})
 }
 
-func TestGateIsFirstComeFirstServed(t *testing.T) {
+// However long the run queue stays, each round of the scheduler admits the next bodies, and no others.
+func TestEachRoundAdmitsTheOldestBodies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		gate, now := crowded(4)
-		now.Store(4)
-		const clients = 10
-		order := make(chan int, clients)
+		const most, clients = 4, 10
+		gate, now := crowded(most)
+		now.Store(1_000_000)
+		round := make(chan struct{})
+		gate.yield = func() { <-round }
+		var admitted atomic.Int64 // a bit for each body
 		for n := range clients {
 			go func() {
 				gate.Wait(t.Context())
-				order <- n
+				admitted.Or(1 << n)
 			}()
 			synctest.Wait() // keeps the order
 		}
-		time.Sleep(every)
-		if synctest.Wait(); len(order) != 0 {
-			t.Fatalf("%d bodies were admitted while no processor was free", len(order))
-		}
-		now.Store(3) // room for one per check
-		for want := range clients - 3 {
-			time.Sleep(every)
-			if synctest.Wait(); len(order) != 1 {
-				t.Fatalf("%d bodies were admitted after one check, want 1", len(order))
+		for _, count := range []int{0, most, 2 * most, clients} {
+			if count > 0 {
+				round <- struct{}{}
 			}
-			if got := <-order; got != want {
-				t.Fatalf("body %d was admitted, want body %d", got, want)
+			time.Sleep(time.Second)
+			if got, want := admitted.Load(), int64(1)<<count-1; got != want {
+				t.Fatalf("the bodies %010b are admitted, want %010b", got, want)
 			}
-		}
-		now.Store(0) // room for four
-		gate.Wait(t.Context())
-		if synctest.Wait(); len(order) != 3 {
-			t.Fatalf("%d of 3 bodies were admitted when the last one was", len(order))
-		}
-	})
-}
-
-func TestBodiesPassUnderLoad(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		gate, now := crowded(4)
-		now.Store(1_000_000)
-		began := time.Now()
-		for range 3 {
-			gate.Wait(t.Context())
-		}
-		if waited, want := time.Since(began), 3*anyway*every; waited != want {
-			t.Fatalf("three took %s, want %s", waited, want)
 		}
 	})
 }
@@ -97,7 +76,7 @@ func TestACanceledWaiterDoesNotDelayOthers(t *testing.T) {
 		synctest.Wait()
 		leave()
 		<-gone
-		now.Store(3) // room for one per check
+		now.Store(3)
 		began := time.Now()
 		gate.Wait(t.Context())
 		if waited := time.Since(began); waited > 2*every {
