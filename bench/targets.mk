@@ -70,7 +70,7 @@ bench-ledger: ## Measure what the savings ledger needs to count a read (a Go ben
 	CGO_ENABLED=0 $(GOTEST) -run '^$$' -bench '^BenchmarkCountRead$$' ./internal/cost/savings
 
 .PHONY: bench-slow
-bench-slow: build ## Show that 2,000 slow connections do not slow down other clients
+bench-slow: build ## Show that 5,000 slow readers are all answered, and that slow connections do not slow down others
 	$(BENCH) slow $(ARGS)
 
 .PHONY: bench-purge

@@ -134,12 +134,20 @@ func run(ctx context.Context, o options) (err error) {
 func measure(ctx context.Context, o options, objects []pattern.Object, origin *origin, all []*nodes.Process) error {
 	var r results
 	for run, object := range objects {
-		found, err := newHerd(o, object, run%2*o.slow, all).run(ctx)
+		var found found
+		sockets, err := nodes.WatchSocketMemory(func() (err error) {
+			found, err = newHerd(o, object, run%2*o.slow, all).run(ctx)
+			return err
+		})
 		if err != nil {
 			return fmt.Errorf("run %d: %w", run+1, err)
 		}
 		found.origin = origin.counts(object)
 		r.runs = append(r.runs, found)
+		if run == 0 {
+			r.sockets.Before = sockets.Before
+		}
+		r.sockets.Peak = max(r.sockets.Peak, sockets.Peak)
 	}
 	for _, n := range all {
 		state, err := inspect(ctx, n)

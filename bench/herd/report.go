@@ -11,8 +11,9 @@ import (
 
 // results has the results of all runs.
 type results struct {
-	runs  []found
-	nodes []state
+	runs    []found
+	nodes   []state
+	sockets nodes.SocketMemory
 }
 
 // best returns the shortest time of the runs with or without slow readers; 0 if there were none. The
@@ -54,7 +55,7 @@ func report(w io.Writer, o options, r *results) bool {
 			n.figures[0], n.figures[1], n.figures[2], n.figures[3])
 	}
 	_ = table.Flush()
-	fmt.Fprintln(w)
+	fmt.Fprintf(w, "\nmemory of sockets: %s\n\n", r.sockets)
 	faults := missedBars(o, r)
 	for _, fault := range faults {
 		fmt.Fprintln(w, "FAILED:", fault)

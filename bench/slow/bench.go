@@ -3,6 +3,7 @@ package slow
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"time"
 
@@ -21,10 +22,42 @@ type bench struct {
 	held          []float64 // open connections of the node, in each round with slow clients
 	closed        map[string]int64
 	before, most  int64 // resident memory
+	sockets       nodes.SocketMemory
 }
 
 // figures are the latencies of the rounds with or without slow clients, in seconds.
 type figures struct{ p50, p99 []float64 }
+
+// measure runs both parts of the benchmark, and prints their results.
+func (b *bench) measure(ctx context.Context) (err error) {
+	if b.before, err = nodes.ResidentBytes(b.node.Pid()); err != nil {
+		return err
+	}
+	var readers arrivals
+	ofReaders, err := nodes.WatchSocketMemory(func() (err error) {
+		readers, err = b.arrive(ctx)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	late := readers.report(b.options)
+	fmt.Printf("memory of sockets    %s\n\n", ofReaders)
+	if err := b.settle(ctx, isCalm); err != nil {
+		return errors.Join(late, err)
+	}
+	b.sockets, err = nodes.WatchSocketMemory(func() error {
+		_, err := rounds.Compare(ctx, b.options.rounds, b.with, b.without)
+		return err
+	})
+	if err == nil {
+		err = b.report()
+	}
+	return errors.Join(late, err)
+}
+
+// isCalm reports whether only the normal client is connected.
+func isCalm(open float64) bool { return open <= 1 }
 
 // round runs the requests of the normal client and returns their p99.
 func (b *bench) round(ctx context.Context, f *figures) (float64, error) {
@@ -38,15 +71,8 @@ func (b *bench) round(ctx context.Context, f *figures) (float64, error) {
 }
 
 func (b *bench) without(ctx context.Context) (float64, error) {
-	if err := b.settle(ctx, func(open float64) bool { return open <= 1 }); err != nil {
+	if err := b.settle(ctx, isCalm); err != nil {
 		return 0, err
-	}
-	resident, err := nodes.ResidentBytes(b.node.Pid())
-	if err != nil {
-		return 0, err
-	}
-	if b.before == 0 {
-		b.before = resident
 	}
 	return b.round(ctx, &b.calm)
 }
@@ -120,6 +146,7 @@ func (b *bench) report() error {
 	fmt.Printf("open connections     %.0f\n", rounds.Median(b.held))
 	fmt.Printf("closed by the node   %v\n", b.closed)
 	fmt.Printf("resident memory      %d MiB before, %d MiB at the most\n", b.before>>20, b.most>>20)
+	fmt.Printf("memory of sockets    %s\n", b.sockets)
 	if ratio := rounds.Median(ratios); ratio >= b.options.bar {
 		return fmt.Errorf("the p99 with slow clients is %.2f times the p99 without them, above %.1f",
 			ratio, b.options.bar)

@@ -5,6 +5,8 @@
 // a second, or sends one request and then stays idle. With -tls, slow handshakes replace the bodies. The
 // slow clients have other loopback addresses, and reconnect about a second after their connection is
 // closed. The rounds of the normal client alternate between with and without them.
+//
+// Before these rounds, thousands of slow readers ask for one cold object at once. Each must soon have its first byte.
 package slow
 
 import (
@@ -12,15 +14,16 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"time"
 
 	"rookery/bench/harness"
-	"rookery/bench/rounds"
 	"rookery/internal/testkit/nodes"
 )
 
 type options struct {
 	binary           string
-	slow             int
+	slow, readers    int
+	firstByte        time.Duration
 	rounds, requests int
 	fresh, tls, logs bool
 	connections      int
@@ -31,6 +34,8 @@ func defineFlags(set *flag.FlagSet, o *options) {
 	harness.BinaryFlag(set, &o.binary)
 	set.IntVar(&o.slow, "slow", 2500,
 		"number of slow clients; fewer connections are open, because the node closes those that announce a body")
+	set.IntVar(&o.readers, "readers", 5000, "number of slow readers that arrive at once before the rounds")
+	set.DurationVar(&o.firstByte, "first-byte", 5*time.Second, "longest time to pass until such a reader's first byte")
 	set.IntVar(&o.rounds, "rounds", 30, "pairs of rounds")
 	set.IntVar(&o.requests, "requests", 2000, "requests of the normal client in a round")
 	set.BoolVar(&o.fresh, "fresh", false, "use a new connection for each request of the normal client")
@@ -42,8 +47,8 @@ func defineFlags(set *flag.FlagSet, o *options) {
 
 // Check refuses values that cannot be measured.
 func (o *options) Check() error {
-	if o.slow < 1 || o.rounds < 1 || o.requests < 100 {
-		return errors.New("-slow and -rounds must be at least 1, and -requests at least 100")
+	if o.slow < 1 || o.rounds < 1 || o.requests < 100 || o.readers < 0 {
+		return errors.New("-slow and -rounds must be at least 1, -requests at least 100, and -readers at least 0")
 	}
 	return nil
 }
@@ -83,9 +88,6 @@ func runIn(ctx context.Context, o options, dir string) (err error) {
 			return err
 		}
 		b := &bench{options: o, node: all[0], trusted: trusted, good: good, closed: map[string]int64{}}
-		if _, err := rounds.Compare(ctx, o.rounds, b.with, b.without); err != nil {
-			return err
-		}
-		return b.report()
+		return b.measure(ctx)
 	})
 }

@@ -18,8 +18,9 @@ type kind struct {
 	name  string
 	first string // sent at once
 	then  string // sent about each second
-	reads int    // bytes to read each second; 0 for no limit
 	bare  bool   // send no TLS handshake, because first begins one
+
+	isReader bool // read the response slowly
 }
 
 const request = " HTTP/1.1\r\nHost: bench\r\n"
@@ -29,7 +30,7 @@ func kinds(secure bool) []kind {
 	all := []kind{
 		{name: "headers", first: "GET /" + bucket + "/small-0" + request + "X: ", then: "x"},
 		{name: "bodies", first: "GET /" + bucket + "/small-0" + request + "Content-Length: 1000000\r\n\r\n", then: "x"},
-		{name: "readers", first: "GET /" + bucket + "/large-0" + request + "\r\n", reads: 1 << 10},
+		{name: "readers", first: "GET /" + bucket + "/large-0" + request + "\r\n", isReader: true},
 		{name: "idle", first: "GET /" + bucket + "/small-0" + request + "\r\n"},
 	}
 	if secure {
@@ -77,27 +78,49 @@ func (c *crowd) disperse() {
 // receiveBytes is the size of a slow reader's receive buffer, so that the kernel does not read ahead.
 const receiveBytes = 4 << 10
 
-// connect runs one slow connection until it is closed. Any error just ends it.
-func (c *crowd) connect(ctx context.Context, n int, k *kind) {
+// open opens the connection of client n and sends its first bytes. The connection fails at the deadline, unless that is
+// zero. It is closed by hangUp, or when ctx ends.
+func (c *crowd) open(
+	ctx context.Context, n int, k *kind, deadline time.Time,
+) (conn net.Conn, hangUp func(), err error) {
 	from := net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(1+n%200))}
-	raw, err := (&net.Dialer{LocalAddr: &from}).DialContext(ctx, "tcp", c.address)
+	raw, err := (&net.Dialer{LocalAddr: &from, Deadline: deadline}).DialContext(ctx, "tcp", c.address)
 	if err != nil {
-		return
+		return nil, nil, err
 	}
-	defer raw.Close()
-	defer context.AfterFunc(ctx, func() { raw.Close() })()
-	conn := raw
+	detach := context.AfterFunc(ctx, func() { raw.Close() })
+	conn, hangUp = raw, func() { detach(); raw.Close() }
+	_ = raw.SetDeadline(deadline) // fails only on a closed connection, and then so does the write
 	if c.trusted != nil && !k.bare {
 		conn = tls.Client(raw, c.trusted)
 	}
 	if _, err = io.WriteString(conn, k.first); err != nil {
+		hangUp()
+		return nil, nil, err
+	}
+	if k.isReader {
+		_ = raw.(*net.TCPConn).SetReadBuffer(receiveBytes) // the client is slow even if this fails
+	}
+	return conn, hangUp, nil
+}
+
+// readSlowly reads about 1 KiB a second, until an error or the end of ctx.
+func readSlowly(ctx context.Context, body io.Reader) {
+	piece := make([]byte, 1<<10)
+	for err := error(nil); err == nil && pause(ctx); {
+		_, err = body.Read(piece)
+	}
+}
+
+// connect runs one slow connection until it is closed. Any error just ends it.
+func (c *crowd) connect(ctx context.Context, n int, k *kind) {
+	conn, hangUp, err := c.open(ctx, n, k, time.Time{})
+	if err != nil {
 		return
 	}
-	if k.reads > 0 {
-		_ = raw.(*net.TCPConn).SetReadBuffer(receiveBytes) // the client is slow even if this fails
-		for piece := make([]byte, k.reads); err == nil && pause(ctx); {
-			_, err = conn.Read(piece)
-		}
+	defer hangUp()
+	if k.isReader {
+		readSlowly(ctx, conn)
 		return
 	}
 	open, leave := context.WithCancel(ctx)
@@ -108,7 +131,7 @@ func (c *crowd) connect(ctx context.Context, n int, k *kind) {
 			_, err = io.WriteString(conn, k.then)
 		}
 	}()
-	defer func() { leave(); raw.Close(); <-dribbling }()
+	defer func() { leave(); hangUp(); <-dribbling }()
 	_, _ = io.Copy(io.Discard, conn) // until it is closed
 }
 
