@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"rookery/internal/lib/cache"
 	"rookery/internal/object"
 	"rookery/internal/purge"
 )
@@ -20,6 +21,8 @@ const (
 	replacedWait = 250 * time.Millisecond
 	// keepWait limits the wait for the HEAD that confirms the new bytes after that purge.
 	keepWait = time.Second
+	// maxEnded limits the keys in replacements.ended. Only requests to S3 that are in progress need them.
+	maxEnded = 1000
 )
 
 // replacements orders the purge of a version that S3 has replaced, and tracks the purges that reads still wait for.
@@ -34,6 +37,8 @@ type replacements struct {
 
 	mu      sync.Mutex
 	pending map[object.Hash]*replacement // by key
+	// ended has each key's purge mark from when the wait for its last purge ended.
+	ended cache.LRU[object.Hash, object.PurgeIndex]
 }
 
 type replacement struct {
@@ -47,13 +52,14 @@ type purgeFunc = func(ctx context.Context, o purge.Order, wait time.Duration) er
 func newReplacements(c common, v *validity, e *entries, copied *copies, order purgeFunc) *replacements {
 	return &replacements{
 		common: c, validity: v, entries: e, copies: copied, purge: order, wait: replacedWait,
-		pending: make(map[object.Hash]*replacement),
+		pending: make(map[object.Hash]*replacement), ended: cache.LRU[object.Hash, object.PurgeIndex]{Max: maxEnded},
 	}
 }
 
 // begin records the purge of a version, and returns the function that ends it. end is nil if the
 // version is being purged already.
-func (r *replacements) begin(key object.Hash, v object.Version) (end func()) {
+func (r *replacements) begin(k object.Key, v object.Version) (end func()) {
+	key := k.Hash()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if other := r.pending[key]; other != nil && other.version == v {
@@ -62,8 +68,10 @@ func (r *replacements) begin(key object.Hash, v object.Version) (end func()) {
 	own := &replacement{version: v, done: make(chan struct{})}
 	r.pending[key] = own
 	return sync.OnceFunc(func() {
+		mark := r.validity.purgeMark(k, nil)
 		r.mu.Lock()
 		defer r.mu.Unlock()
+		r.ended.Add(key, mark)
 		if r.pending[key] == own {
 			delete(r.pending, key)
 		}
@@ -71,19 +79,30 @@ func (r *replacements) begin(key object.Hash, v object.Version) (end func()) {
 	})
 }
 
-// await waits for the key's purge, and reports whether there was one.
-func (r *replacements) await(ctx context.Context, key object.Hash) bool {
+// isLastToCover reports whether an info is dead, and the newest purge that covers it is that of a replaced version.
+func (r *replacements) isLastToCover(key object.Key, info *object.Info) bool {
+	mark := r.validity.purgeMark(key, info)
+	if !purge.DeadUnder(info.Note, mark) {
+		return false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	own, _ := r.ended.Get(key.Hash())
+	return own == mark
+}
+
+// await waits for the key's purge, if there is one.
+func (r *replacements) await(ctx context.Context, key object.Hash) {
 	r.mu.Lock()
 	p := r.pending[key]
 	r.mu.Unlock()
 	if p == nil {
-		return false
+		return
 	}
 	select {
 	case <-p.done:
 	case <-ctx.Done():
 	}
-	return true
 }
 
 // endCopy purges the version that this node has copied, if a result from the key's owner shows that it is replaced.
@@ -117,7 +136,7 @@ func (r *replacements) purgeIfReplaced(key object.Key, old, now *object.Info, er
 	if !r.needsPurge(key, old, now, err) {
 		return
 	}
-	end := r.begin(key.Hash(), old.Version)
+	end := r.begin(key, old.Version)
 	if end == nil {
 		return
 	}

@@ -56,6 +56,7 @@ func (r *resolver) headObject(f *infoFetch, key object.Key) (*object.Info, error
 	}
 	info.Note = purgeIndex
 	r.endReplaced(f, key, info, nil)
+	info = r.keepAfterPurge(f, key, info)
 	r.storeInfo(f, key, info)
 	return info, nil
 }
@@ -103,9 +104,8 @@ func (r *resolver) getRange(f *infoFetch, key object.Key) (err error) {
 // useGet resolves an info fetch with the info in a GET's response. The body becomes a chunk fetch, which
 // stops at the end of its first extent, because another node may own the next one.
 func (r *resolver) useGet(f *infoFetch, key object.Key, get *flight.Get) (err error) {
-	if r.endReplaced(f, key, get.Info, nil) {
-		r.keepAfterPurge(f, key, get)
-	}
+	r.endReplaced(f, key, get.Info, nil)
+	get.Info = r.keepAfterPurge(f, key, get.Info)
 	info := get.Info
 	f.info, f.status = info, http.StatusOK
 	switch {

@@ -8,7 +8,6 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
-	"rookery/node/flight"
 )
 
 // This file applies S3's response to what this node has cached: it ends a replaced version, and stores the new info.
@@ -68,9 +67,9 @@ func (r *resolver) cacheError(f *infoFetch, key object.Key) {
 }
 
 // endReplaced purges the version that is cached here if S3's answer (now or err) shows that it is replaced.
-// It waits for that purge, or for one that another read has begun, and reports whether there was one. It must
-// be called before S3's answer is stored or returned.
-func (r *resolver) endReplaced(f *infoFetch, key object.Key, now *object.Info, err error) (purged bool) {
+// It waits for that purge, or for one that another read has begun. It must be called before S3's answer is stored or
+// returned.
+func (r *resolver) endReplaced(f *infoFetch, key object.Key, now *object.Info, err error) {
 	hasWaited := r.awaitMain(f, key, now)
 	old, purgeIndex := r.cachedInfo(f, key), f.purgeIndex
 	// The cached version may be the newer one if its request was sent later, or at the same time as an aside.
@@ -88,11 +87,10 @@ func (r *resolver) endReplaced(f *infoFetch, key object.Key, now *object.Info, e
 		}
 		now, err = again, failure
 	}
-	purged = old != nil && r.replaced.needsPurge(key, old, now, err)
-	if purged {
+	if old != nil {
 		r.replaced.purgeIfReplaced(key, old, now, err)
 	}
-	return r.replaced.await(r.tasks.ctx, key.Hash()) || purged // a quick purge may have ended already
+	r.replaced.await(r.tasks.ctx, key.Hash())
 }
 
 // awaitMain makes an aside wait for the key's info fetch, and reports whether it did. That fetch could otherwise store
@@ -129,20 +127,22 @@ func (r *resolver) headAgain(f *infoFetch, key object.Key) (*object.Info, error)
 	return f.bucket.Origin.Head(ctx, key, "")
 }
 
-// keepAfterPurge rescues the bytes of a GET, which the purge of the replaced version covers too. It sends a
-// HEAD after the purge. If that returns the same version, the bytes get the HEAD's info and purge index.
-func (r *resolver) keepAfterPurge(f *infoFetch, key object.Key, get *flight.Get) {
-	if !get.Info.Strong() || !r.validity.lifetime(key, get.Info).Keep ||
-		r.validity.checkPurges(key, get.Info) != purge.Dead {
-		return
+// keepAfterPurge rescues a response of S3 that the purge of a replaced version covers too, whichever read has begun
+// that purge. It sends a HEAD after the purge. If that returns the same version, keepAfterPurge returns the HEAD's info
+// and purge index, with which the info and the bytes of a GET can be stored. Otherwise it returns got.
+func (r *resolver) keepAfterPurge(f *infoFetch, key object.Key, got *object.Info) *object.Info {
+	if !got.Strong() || !r.replaced.isLastToCover(key, got) || !r.validity.lifetime(key, got).Keep {
+		return got
 	}
 	purgeIndex := r.fetches.renewPurgeIndex(f)
 	info, err := r.headAgain(f, key)
-	if err == nil && !info.Replica && isSameVersion(get.Info, info) {
-		info.Note, get.Info = purgeIndex, info
-	}
 	// Another read may have cached a version since the purge, which S3 has replaced too.
 	if old := r.cachedInfo(f, key); old != nil && !r.validity.isLater(old.Note, purgeIndex) {
 		r.replaced.purgeIfReplaced(key, old, info, err)
 	}
+	if err != nil || info.Replica || !isSameVersion(got, info) {
+		return got
+	}
+	info.Note = purgeIndex
+	return info
 }
