@@ -23,8 +23,11 @@ import (
 
 const (
 	// perProcessor is how many goroutines per processor must be waiting before large bodies
-	// are delayed, and how many bodies per processor are admitted in a round.
+	// are delayed.
 	perProcessor = 8
+	// leastDivisor gives the share of that number that is admitted in a round under load. With more, the sockets of a
+	// herd hold more memory.
+	leastDivisor = 4
 	// every is the least time between two admissions.
 	every = time.Millisecond
 )
@@ -82,14 +85,20 @@ func (g *Gate) Wait(ctx context.Context) {
 	}
 }
 
-// admitAll admits some bodies in each round of the scheduler, until none waits. It does not wait for a short run queue,
-// which a steady stream of small requests would prevent.
+// admitAll admits bodies until none waits: as many as fill the run queue, and at least a few in each round of the
+// scheduler, because a steady stream of small requests keeps the queue full.
 func (g *Gate) admitAll() {
 	ticker := time.NewTicker(every)
 	defer ticker.Stop()
-	for more := true; more; more = g.admit(g.most) {
+	for least := max(1, g.most/leastDivisor); ; {
 		<-ticker.C
-		g.yield() // a timer puts its goroutine at the head of the run queue
+		n := g.most - g.runnable()
+		if n < least {
+			g.yield() // a timer puts its goroutine at the head of the run queue
+		}
+		if !g.admit(max(n, least)) {
+			return
+		}
 	}
 }
 

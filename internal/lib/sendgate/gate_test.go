@@ -38,8 +38,8 @@ func TestNoDelayWhileProcessorsAreFree(t *testing.T) {
 // However long the run queue stays, each round of the scheduler admits the next bodies, and no others.
 func TestEachRoundAdmitsTheOldestBodies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const most, clients = 4, 10
-		gate, now := crowded(most)
+		const least, clients = 4, 10
+		gate, now := crowded(least * leastDivisor)
 		now.Store(1_000_000)
 		round := make(chan struct{})
 		gate.yield = func() { <-round }
@@ -51,7 +51,7 @@ func TestEachRoundAdmitsTheOldestBodies(t *testing.T) {
 			}()
 			synctest.Wait() // keeps the order
 		}
-		for _, count := range []int{0, most, 2 * most, clients} {
+		for _, count := range []int{0, least, 2 * least, clients} {
 			if count > 0 {
 				round <- struct{}{}
 			}
@@ -59,6 +59,25 @@ func TestEachRoundAdmitsTheOldestBodies(t *testing.T) {
 			if got, want := admitted.Load(), int64(1)<<count-1; got != want {
 				t.Fatalf("the bodies %010b are admitted, want %010b", got, want)
 			}
+		}
+	})
+}
+
+// A run queue that has become short lets many more bodies pass, so the gate does not limit the throughput.
+func TestAShortRunQueueAdmitsMore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const most = 16
+		gate, now := crowded(most)
+		now.Store(most)
+		var all sync.WaitGroup
+		for range 3 * most {
+			all.Go(func() { gate.Wait(t.Context()) })
+		}
+		synctest.Wait()
+		now.Store(0)
+		began := time.Now()
+		if all.Wait(); time.Since(began) != 3*every {
+			t.Errorf("the bodies waited for %v, want %v", time.Since(began), 3*every)
 		}
 	})
 }
