@@ -129,6 +129,20 @@ func TestPausesOfTheReaderAreNoStall(t *testing.T) {
 	})
 }
 
+// S3 fails for 50 s, and the reader pauses for the first of them. Only the others count as a stall.
+func TestOnlyTheReadersWaitCountsAsAStall(t *testing.T) {
+	for pause, isWhole := range map[time.Duration]bool{10 * time.Second: false, 25 * time.Second: true, time.Hour: true} {
+		inEachWay(t, node.Retry{}, slowDown, nil, func(t *testing.T, r troubled) {
+			defer time.AfterFunc(50*time.Second, func() { r.s3.serve(connection{}) }).Stop()
+			<-time.After(pause)
+			err, waited := check(r.res, r.object), time.Since(r.began)-pause
+			if isWhole != (err == nil) || !isWhole && (waited < 30*time.Second || waited > 31*time.Second) {
+				t.Errorf("after a pause of %v: got %v after %v, want whole: %t, or a cut after 30 s", pause, err, waited, isWhole)
+			}
+		})
+	}
+}
+
 // All bodies break at once, and S3 then fails until the breaker is open and the retry budget would be spent. Its probes
 // never succeed again.
 func TestNeitherBreakerNorBudgetEndsABody(t *testing.T) {

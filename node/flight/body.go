@@ -52,6 +52,7 @@ type Body struct {
 	source     object.Source // of the first bytes
 	tries      int           // to find the chunk at pos
 	window     window
+	stall      stall // counts the waits for fetches
 	// admitted: the read has passed the gate, or its first bytes were stored.
 	admitted bool
 	// unreadable: the store can open the chunk at pos, but not read it.
@@ -116,10 +117,17 @@ func (b *Body) begin() {
 }
 
 // isFinal reports whether the error of a fetch ends the reader's body too. It does not if the fetch gave up before the
-// reader had raised its kind. The reader then starts another one.
+// reader had raised its kind, or stalled while the reader paused. The reader then starts another one.
 func (b *Body) isFinal(err error) bool {
+	if err == nil {
+		return false
+	}
+	if _, ok := errors.AsType[*stallError](err); ok && b.kind == object.KindRest {
+		b.stall.hasFailed = true
+		return b.stall.waited >= b.part.S3.policy.StallLimit
+	}
 	low, ok := errors.AsType[*kindError](err)
-	return err != nil && (!ok || low.kind >= b.kind)
+	return !ok || low.kind >= b.kind
 }
 
 // Source returns where the first bytes came from: SourceDisk, SourceOrigin, SourceRedis for a tier, or
@@ -160,7 +168,7 @@ func (b *Body) Read(p []byte) (n int, err error) {
 				return 0, fmt.Errorf("read stored chunk: %w", err)
 			}
 			b.unreadable = n == 0
-		} else if n, _, err = b.fill.read(b.ctx, room, int(off)); b.isFinal(err) {
+		} else if n, err = b.readFill(room, off); b.isFinal(err) {
 			return 0, err
 		}
 		if n > 0 {
@@ -170,6 +178,13 @@ func (b *Body) Read(p []byte) (n int, err error) {
 		}
 	}
 	return n, nil
+}
+
+// readFill waits for bytes of the chunk that is being fetched. It returns none if the chunk must be located again.
+func (b *Body) readFill(p []byte, off int64) (int, error) {
+	defer b.stall.waitedSince(time.Now())
+	n, _, err := b.fill.read(b.ctx, p, int(off))
+	return n, err
 }
 
 // maxTries is how often a reader looks for a chunk that is evicted again before the reader
@@ -226,8 +241,9 @@ func (b *Body) openStored() bool {
 // awaitFetch waits until the byte at pos has arrived. It starts a fetch if there is none. If the fill is nil,
 // the reader must look into the store again.
 func (b *Body) awaitFetch() (*fill, error) {
+	defer b.stall.waitedSince(time.Now())
 	p, m := &b.part, b.missingFrom(b.pos)
-	m.refetch, m.awaited = b.unreadable, p.CallRun
+	m.refetch, m.awaited, m.stall = b.unreadable, p.CallRun, b.stall
 	f, how, err := b.table.join(m)
 	if err != nil || how == lookAgain {
 		return nil, err
@@ -293,6 +309,7 @@ func (b *Body) Skip(n int64) {
 func (b *Body) advance(n int64) {
 	b.pos += n
 	b.tries = 0
+	b.stall.count(n)
 	if b.pos == b.part.To || b.pos == b.end {
 		b.release()
 	}

@@ -20,6 +20,8 @@ type missing struct {
 	sequential bool
 	// exact is Part.Exact.
 	exact bool
+	// stall is the reader's. A new fetch continues it if the reader's last one has stalled.
+	stall stall
 	// awaited is Part.CallRun.
 	awaited *ChunkFetch
 }
@@ -88,6 +90,9 @@ func (t *Table) newFetch(m *missing, from, to int64) *ChunkFetch {
 	from, to = t.fitBetweenFetches(m, from, to)
 	f := &ChunkFetch{target: m.target, version: m.version(), s3: m.s3, first: from, next: from, end: to, needed: m.from}
 	f.watch.Priority.Set(m.kind)
+	if m.stall.hasFailed {
+		f.watch.stall = m.stall
+	}
 	return f
 }
 

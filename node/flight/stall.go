@@ -23,19 +23,36 @@ const (
 	longBackoff = 2 * time.Second
 )
 
-// stall is what has happened to a body since its last progress, which is the arrival of progressBytes. Watch.mu guards
-// it.
+// stall is what has happened to a body since its last progress, which is the arrival of progressBytes. A fetch and each
+// of its readers have their own, because a reader that pauses does not wait.
 type stall struct {
-	waited    time.Duration // for S3 and for retries; not for the reader, nor for this node's own limits
-	bytes     int
+	waited    time.Duration
+	bytes     int64
 	hasFailed bool
 }
 
-// add counts a read of n bytes. If a read succeeds after more than limit, S3 has been sending all that time, or the
-// request would have timed out: an S3 that ignores ranges first sends the bytes before them.
-func (s *stall) add(n int, took, limit time.Duration) {
-	if s.waited, s.bytes = s.waited+took, s.bytes+n; s.bytes >= progressBytes || n > 0 && took > limit {
+// count adds bytes that have arrived.
+func (s *stall) count(n int64) {
+	if s.bytes += n; s.bytes >= progressBytes {
 		*s = stall{}
+	}
+}
+
+// waitedSince adds a wait that has just ended.
+func (s *stall) waitedSince(began time.Time) { s.waited += time.Since(began) }
+
+// stallError is the last error of a body that has stalled.
+type stallError struct{ error }
+
+func (e *stallError) Unwrap() error { return e.error }
+
+// countRead adds a read of n bytes to the watch's stall. If a read succeeds after more than the limit, S3 has been
+// sending all that time, or the request would have timed out: an S3 that ignores ranges first sends the bytes before
+// them. The caller holds mu.
+func (w *Watch) countRead(n int, took time.Duration) {
+	w.stall.waited += took
+	if w.stall.count(int64(n)); n > 0 && took > w.retries.policy.StallLimit {
+		w.stall = stall{}
 	}
 }
 
@@ -84,10 +101,12 @@ func (r *Retries) resume(ctx context.Context, w *Watch, failures int, err error)
 	case retryAfter > left:
 		outcome = outcomeRetryAfter
 	}
-	if r.count[outcome].Inc(); outcome != outcomeRetried {
+	switch r.count[outcome].Inc(); {
+	case outcome == outcomeStalled:
+		return &stallError{AsOrigin(err)}
+	case outcome != outcomeRetried:
 		return err
-	}
-	if pause.For(ctx, min(wait, left)) != nil {
+	case pause.For(ctx, min(wait, left)) != nil:
 		return ErrClosed
 	}
 	r.budget.exempt()

@@ -26,9 +26,9 @@ type Watch struct {
 	mu       sync.Mutex
 	retries  *Retries
 	timer    *time.Timer
-	isArmed  bool // the timer will call look
-	replaced int  // how many replacements were started
-	stall    stall
+	isArmed  bool  // the timer will call look
+	replaced int   // how many replacements were started
+	stall    stall // counts the waits for S3 and for retries
 
 	// The phase in progress:
 
@@ -70,7 +70,7 @@ func (w *Watch) end(isAnswered bool) {
 	}
 	w.timer.Stop()
 	if !w.since.IsZero() {
-		w.stall.waited += time.Since(w.since)
+		w.stall.waitedSince(w.since)
 	}
 	isAnswered = isAnswered && w.replace != nil
 	switch w.stop, w.replace = nil, nil; {
@@ -116,7 +116,7 @@ func (w *Watch) received(n int) {
 	if w.since = (time.Time{}); w.stop == nil {
 		return
 	}
-	if w.stall.add(n, took, w.retries.policy.StallLimit); w.replace == nil {
+	if w.countRead(n, took); w.replace == nil {
 		return
 	}
 	w.lag = max(0, w.lag+took-w.allowed*time.Duration(n)/object.ChunkBytes)
@@ -144,7 +144,6 @@ func (w *Watch) look(isArrival bool) {
 	}
 	if w.hasStalled() {
 		w.stop()
-		return
 	}
 	if w.replace == nil {
 		return
