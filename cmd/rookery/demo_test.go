@@ -34,8 +34,11 @@ func TestDemoUntilCtrlC(t *testing.T) {
 	if left, err := os.ReadDir(tmp); err != nil || len(left) != 0 {
 		t.Errorf("files in TMPDIR at the end: %v, %v", left, err)
 	}
-	if c.stderr.String() != "" {
-		t.Errorf("stderr: %s", c.stderr)
+	_, err := exec.LookPath("ffmpeg") // it is optional, and the nodes say so if it is missing
+	for line := range strings.Lines(c.stderr.String()) {
+		if err == nil || !strings.Contains(line, "cannot use ffmpeg") {
+			t.Errorf("got %q on stderr, want nothing", line)
+		}
 	}
 }
 
