@@ -40,7 +40,7 @@ func inEachWay(t *testing.T, retry node.Retry, others connection, next []connect
 						n = rest[0]
 					}
 					o := s3.put("k", "1", 900<<10)
-					s3.serve(others, append([]connection{{breaksAt: 100 << 10, rate: 10 * mib}}, next...)...)
+					s3.serve(others, append([]connection{{breaksAt: 100 << 10, rate: 512 << 10}}, next...)...)
 					res, _ := n.openTimed(t, get("k"))
 					test(t, troubled{s3, o, res, time.Now()})
 				})

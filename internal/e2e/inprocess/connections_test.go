@@ -83,12 +83,12 @@ func TestConnectionsAreLimitedByOpenFiles(t *testing.T) {
 	if said := len(c.logged(0, warning, map[string]any{"instead": float64(most)})) == 1; said != (most < configured) {
 		t.Errorf("warned: %v, of %d", said, most)
 	}
-	cfg = c.config(0) // with 1 GiB on disk and one bucket
+	cfg = c.config(0) // with 1 GiB on disk, one bucket, and memory for 96 bodies from S3
 	if got := int(newCluster(t, 1, nil).metrics(0)["rookery_connections_max"]); got != min(2048+512,
 		run.ConnectionsWithin(cfg, run.OpenFiles())) {
 		t.Errorf("%d connections where none are configured", got)
 	}
-	for files, want := range map[int]int{65536: (65536 - 1024 - 32 - 50) / 2, 1024: 64} {
+	for files, want := range map[int]int{65536: (65536 - 1024 - 32 - 50 - 96) / 2, 1024: 64} {
 		if got := run.ConnectionsWithin(cfg, files); got != want {
 			t.Errorf("with %d files: %d, want %d", files, got, want)
 		}
