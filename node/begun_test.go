@@ -93,6 +93,7 @@ func TestBegunBodyEnds(t *testing.T) {
 		"bodies are slow":          {others: connection{rate: 3 << 10}, least: 200 * second, most: 300 * second},
 		"bodies break after 64KiB": {others: connection{breaksAt: 64 << 10, delay: 10 * second}, least: 100 * second, most: 200 * second},
 		"a definite answer":        {next: []connection{forbidden}, status: 403, most: second},
+		"a request timeout":        {next: []connection{{err: &object.OriginError{Status: 400, Code: "RequestTimeout"}}, {err: &object.OriginError{Status: 408}}}, most: 2 * second},
 		"a single attempt":         {retry: node.Retry{MaxAttempts: 1}, status: 502, most: second},
 		"Retry-After":              {next: []connection{retryAfter(9)}, least: 9 * second, most: 10 * second},
 		"a very long Retry-After":  {next: []connection{retryAfter(60)}, status: 503, most: second},

@@ -21,7 +21,7 @@ func (s *timedS3) kinds() (all []object.RequestKind) {
 }
 
 func TestRequestsSayWhatTheyAreFor(t *testing.T) {
-	const first, rest, ahead, background = object.KindFirst, object.KindRest, object.KindAhead, object.KindBackground
+	const first, resume, ahead, background = object.KindFirst, object.KindResume, object.KindAhead, object.KindBackground
 	prewarm := get("k")
 	prewarm.Prewarm = true
 	for name, row := range map[string]struct {
@@ -30,7 +30,7 @@ func TestRequestsSayWhatTheyAreFor(t *testing.T) {
 		req            *object.ReadRequest
 		want           []object.RequestKind
 	}{
-		"a broken body":   {size: 2 * mib, breaksAt: mib + 1, req: get("k"), want: []object.RequestKind{first, rest}},
+		"a broken body":   {size: 2 * mib, breaksAt: mib + 1, req: get("k"), want: []object.RequestKind{first, resume}},
 		"the next extent": {size: object.ExtentBytes + mib, req: get("k"), want: []object.RequestKind{first, ahead}},
 		"parallel parts":  {size: 32 * mib, parallel: 8, req: get("k"), want: []object.RequestKind{first, ahead}},
 		"prewarming":      {size: mib, req: prewarm, want: []object.RequestKind{background}},

@@ -20,6 +20,8 @@ const (
 	KindFirst
 	// KindRest is a request for the rest of a body. Its client has the status already, so a failure cuts the body.
 	KindRest
+	// KindResume is KindRest after a GET of the body has failed.
+	KindResume
 )
 
 // ErrNoSpare is wrapped in the error of a request of KindAhead that got no spare connection, or had to give it back.
@@ -74,6 +76,15 @@ func (p *Priority) Raise(k RequestKind) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.set(max(k, p.Kind()))
+}
+
+// Replace changes the kind if it is old.
+func (p *Priority) Replace(old, k RequestKind) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.Kind() == old {
+		p.set(k)
+	}
 }
 
 func (p *Priority) set(k RequestKind) {

@@ -34,7 +34,7 @@ func (m *replica) admit(ctx context.Context, name string) (a *admission, err err
 	}
 	priority := object.PriorityOf(ctx)
 	r := rulesOf(priority.Kind())
-	if r.isNeverRefused {
+	if r.isNeverRefused && !m.anyIsHealthy() {
 		a.pass = m.breaker.admitAnyway(name)
 	} else if a.pass, err = m.breaker.admit(name); err != nil {
 		a.slot.leave()

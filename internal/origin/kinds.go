@@ -10,13 +10,15 @@ type rules struct {
 	usesReserve bool
 	// displacesSpare: the request takes the slot of one with onlySpare, instead of waiting for its end.
 	displacesSpare bool
-	// isNeverRefused: the request waits however long the queue is, and passes an open breaker. Package flight
-	// keeps such requests few: each belongs to a body that has begun, and is retried after growing pauses.
+	// isNeverRefused: the request waits however long the queue is, and passes an open breaker unless another replica is
+	// healthy. Such requests are few: each belongs to a body that has begun, and is retried after growing pauses.
 	isNeverRefused bool
 }
 
 func rulesOf(kind object.RequestKind) rules {
 	switch kind {
+	case object.KindResume: // the slot that it has lost may have been one of the reserve
+		return rules{displacesSpare: true, isNeverRefused: true, usesReserve: true}
 	case object.KindRest:
 		return rules{displacesSpare: true, isNeverRefused: true}
 	case object.KindFirst:

@@ -119,6 +119,17 @@ func TestAFifthOfTheSlotsIsKeptForFirstRequests(t *testing.T) {
 	}
 }
 
+// Downloads fill the pool, and all break at once.
+func TestBrokenBodiesGetTheirSlotsBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := protected(&fakeSource{length: 1 << 20}, Protection{MaxRequests: 10})
+		for _, g := range startGets(t, m, first, 10) {
+			g.close()
+		}
+		expectAdmitted(t, "GETs of broken bodies", startGets(t, m, object.KindResume, 11), 10)
+	})
+}
+
 func TestRestOfABodyIsNeverRefusedASlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := protected(&fakeSource{}, Protection{MaxRequests: 1})
@@ -207,6 +218,19 @@ func TestRestOfABodyPassesAnOpenBreaker(t *testing.T) {
 		}
 	}
 	o.expectRequests(1)
+}
+
+// The failure of the first replica must not hide the answer of the healthy one.
+func TestRestOfABodyAvoidsAnOpenBreakerBesideAHealthyReplica(t *testing.T) {
+	o := openProtected(t, 2, Protection{Breaker: Breaker{FailureThreshold: 1}, probeEvery: time.Hour},
+		func(o *Options) { o.Timeout = time.Minute })
+	o.s3[0].Everything(&s3test.Stub{Status: 500})
+	o.mustRead()
+	ctx := object.WithPriority(testkit.Context(t), object.NewPriority(rest))
+	if _, err := o.Get(ctx, object.Fetch{Key: o.key, From: 1, To: 9, IfMatch: `"older"`}); !errors.Is(err, object.ErrGone) {
+		t.Errorf("got %v, want that the version is gone", err)
+	}
+	o.expectRequests(1, 2)
 }
 
 // A balancer that restarts breaks many bodies at once, although S3 works.

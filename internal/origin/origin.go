@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -48,7 +49,7 @@ func Open(ctx context.Context, protection Protection, by ...Options) (*Origin, e
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", cmp.Or(options.Replica, s3client.Primary), err)
 		}
-		o.replicas = append(o.replicas, m)
+		o.replicas, m.anyIsHealthy = append(o.replicas, m), o.Healthy
 	}
 	o.router = newRouter(protection.Routing, o.replicas, o.replicas[0].now)
 	o.probing, o.cancel = context.WithCancel(context.Background())
@@ -69,9 +70,7 @@ func (o *Origin) Counts() (requests, bytes uint64) {
 }
 
 // Healthy reports whether at least one replica has a closed breaker.
-func (o *Origin) Healthy() bool {
-	return o.byPriority().healthy > 0
-}
+func (o *Origin) Healthy() bool { return slices.ContainsFunc(o.replicas, (*replica).isHealthy) }
 
 // ChoosesReplicas reports whether another replica than the first may send bytes although the first one works.
 func (o *Origin) ChoosesReplicas() bool { return o.router.chooses }

@@ -30,6 +30,8 @@ type replica struct {
 	hedge     *hedge     // nil: off
 	rateLimit *rateLimit // nil: no limit
 	now       func() time.Time
+	// anyIsHealthy reports whether one of the bucket's replicas has a closed breaker.
+	anyIsHealthy func() bool
 
 	// The choice between replicas (see router):
 
@@ -73,6 +75,7 @@ func protect(s3 source, protection Protection, now func() time.Time, label s3cli
 		s3: s3, now: now, bodies: protection.Bodies, isTimed: protection.Routing == ByLatency,
 		breaker: newBreaker(protection.Breaker, now, newBreakerCounters(label)), count: newReplicaCounters(label),
 	}
+	m.anyIsHealthy = m.isHealthy
 	if protection.MaxRequests > 0 {
 		m.slots = newLimit(protection.MaxRequests, now, limits)
 		m.uploads = newLimit(protection.MaxRequests, now, limits)
@@ -87,6 +90,8 @@ func protect(s3 source, protection Protection, now func() time.Time, label s3cli
 	m.gauges = newGauges(label, m)
 	return m
 }
+
+func (m *replica) isHealthy() bool { return m.breaker.current() == closed }
 
 // Head is s3client.Client.Head.
 func (m *replica) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {

@@ -28,9 +28,8 @@ func (s *S3) Resuming(ctx context.Context, u Unstored) io.ReadCloser {
 	r := &resuming{Unstored: u, reader: ctx, cancel: cancel, unwatch: context.AfterFunc(ctx, cancel)}
 	r.s3 = s.Under(&r.watch)
 	r.s3.Context = own
-	if r.watch.Priority.Set(object.PriorityOf(ctx).Kind()); r.watch.Priority.Kind() == object.KindFirst {
-		r.watch.Priority.Set(object.KindRest)
-	}
+	r.watch.Priority.Set(object.PriorityOf(ctx).Kind())
+	r.watch.Priority.Replace(object.KindFirst, object.KindRest)
 	r.watch.begin(s.Retries, bodyPhase, func() { r.isStopped.Store(true) }, nil)
 	return r
 }

@@ -59,7 +59,7 @@ func (w *Watch) countRead(n int, took time.Duration) {
 // hasStalled reports whether a body that has begun is to be given up during its present wait. Until a request has
 // failed, that wait is left to S3's timeout. The caller holds mu.
 func (w *Watch) hasStalled() bool {
-	if w.since.IsZero() || w.Priority.Kind() != object.KindRest {
+	if w.since.IsZero() || w.Priority.Kind() < object.KindRest {
 		return false
 	}
 	waited := w.stall.waited
@@ -88,9 +88,10 @@ func (r *Retries) resume(ctx context.Context, w *Watch, failures int, err error)
 			Status:  http.StatusGatewayTimeout,
 			Message: fmt.Sprintf("less than %d bytes have arrived in %v", progressBytes, r.policy.StallLimit),
 		}
-	case !IsTemporary(err):
+	case !IsTemporary(err) && !isRequestTimeout(err):
 		return err
 	}
+	w.Priority.Replace(object.KindRest, object.KindResume)
 	wait, retryAfter := r.resumeWait(failures, err)
 	left, outcome := r.policy.StallLimit-w.fail(wait), outcomeRetried
 	switch {
@@ -111,6 +112,13 @@ func (r *Retries) resume(ctx context.Context, w *Watch, failures int, err error)
 	}
 	r.budget.exempt()
 	return nil
+}
+
+// isRequestTimeout reports whether S3, or a balancer before it, has given up waiting for the request. Clients retry that
+// themselves, but cannot once the body has begun.
+func isRequestTimeout(err error) bool {
+	refused, ok := errors.AsType[*object.OriginError](err)
+	return ok && (refused.Status == http.StatusRequestTimeout || refused.Code == "RequestTimeout")
 }
 
 // resumeWait is like wait. A body may be retried many times, so at least half of each pause is certain, and the pauses

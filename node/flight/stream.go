@@ -183,7 +183,7 @@ func (s *stream) retry(err error) error {
 	case isNoSpare && kind > object.KindAhead: // a reader has arrived meanwhile
 		return nil
 	}
-	if s.failures, s.received = s.failures+1, 0; kind == object.KindRest {
+	if s.failures, s.received = s.failures+1, 0; kind >= object.KindRest {
 		return AsOrigin(f.s3.resume(f.ctx, &f.watch, s.failures, err))
 	}
 	f.watch.fail(0) // the response may begin meanwhile
