@@ -77,6 +77,7 @@ func TestBegunBodyOutlastsAnOutage(t *testing.T) {
 
 func TestBegunBodyEnds(t *testing.T) {
 	const second = time.Second
+	timedOut := connection{err: &object.OriginError{Status: 400, Code: "RequestTimeout"}}
 	forbidden := connection{err: &object.OriginError{Status: 403, Code: "AccessDenied"}}
 	for name, row := range map[string]struct {
 		retry       node.Retry
@@ -93,7 +94,7 @@ func TestBegunBodyEnds(t *testing.T) {
 		"bodies are slow":          {others: connection{rate: 3 << 10}, least: 200 * second, most: 300 * second},
 		"bodies break after 64KiB": {others: connection{breaksAt: 64 << 10, delay: 10 * second}, least: 100 * second, most: 200 * second},
 		"a definite answer":        {next: []connection{forbidden}, status: 403, most: second},
-		"a request timeout":        {next: []connection{{err: &object.OriginError{Status: 400, Code: "RequestTimeout"}}, {err: &object.OriginError{Status: 408}}}, most: 2 * second},
+		"a request timeout":        {next: []connection{timedOut, {err: &object.OriginError{Status: 408}}}, most: 2 * second},
 		"a single attempt":         {retry: node.Retry{MaxAttempts: 1}, status: 502, most: second},
 		"Retry-After":              {next: []connection{retryAfter(9)}, least: 9 * second, most: 10 * second},
 		"a very long Retry-After":  {next: []connection{retryAfter(60)}, status: 503, most: second},

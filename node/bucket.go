@@ -36,6 +36,9 @@ type Bucket struct {
 // Retry is a bucket's policy for requests to S3 that failed temporarily.
 type Retry = flight.Retry
 
+// DefaultStallLimit is the default of Retry.StallLimit.
+const DefaultStallLimit = flight.DefaultStallLimit
+
 // bucket is a Bucket in use. Immutable except for its counters.
 type bucket struct {
 	Bucket

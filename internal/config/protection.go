@@ -57,7 +57,8 @@ func (r *Retry) keys() keys {
 				"The wait is random, and its limit doubles with each attempt. "+
 				"The node also waits for a `Retry-After` of up to 3 s; a longer one goes to the client at once"),
 		key("max_backoff_ms", units(&r.MaxBackoff, time.Millisecond, 1000, 1, 60_000), "500",
-			"No random wait is longer. Only a download that has begun waits up to 2 s once it has spent `max_attempts`"),
+			"No random wait is longer. "+
+				"Only a download that has begun waits up to 2 s once it has spent `max_attempts`"),
 	}
 }
 

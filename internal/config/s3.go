@@ -95,8 +95,8 @@ func (o *S3) keys() keys {
 				"and checks accept its error pages"),
 		key("connection_pool_size", poolSize(&o.MaxConns), "200",
 			"Reads from S3 at once, and as many writes. Twenty times as many may wait, 10 s at most; further ones get "+
-				"503 with `Retry-After`. Without this key a read counts only until its headers arrive. With it, a read "+
-				"counts until its body ends. See [requests at once](regions.md#requests-at-once)"),
+				"503 with `Retry-After`. Without this key a read counts only until its headers arrive. "+
+				"With it, a read counts until its body ends. See [requests at once](regions.md#requests-at-once)"),
 	}
 	replicas := keys{nested("replicas", list(&o.Replicas, (*Replica).keys, (*Replica).check))}
 	return slices.Concat(o.Location.keys(), own, o.Protection.keys(), keys{o.routingKey()}, replicas)

@@ -10,7 +10,6 @@ import (
 	"rookery/internal/run/access"
 	"rookery/internal/tier/redis"
 	"rookery/node"
-	"rookery/node/flight"
 )
 
 // generation contains everything that belongs to one configuration and that a reload may
@@ -72,7 +71,7 @@ func retryOf(s *config.S3) node.Retry {
 	}
 	return node.Retry{
 		MaxAttempts: r.MaxAttempts, InitialBackoff: r.InitialBackoff, MaxBackoff: r.MaxBackoff,
-		StallLimit: max(flight.DefaultStallLimit, timeout+timeout/2),
+		StallLimit: max(node.DefaultStallLimit, timeout+timeout/2),
 	}
 }
 

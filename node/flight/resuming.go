@@ -78,7 +78,7 @@ func (r *resuming) open() error {
 	return err
 }
 
-// readBody reads the open body once. It returns bytes or an error, so that a retry never delays bytes that have arrived.
+// readBody reads the open body once. It returns bytes or an error, so that a retry delays no bytes that have arrived.
 func (r *resuming) readBody(p []byte) (int, error) {
 	if r.isStopped.Swap(false) {
 		return 0, context.Canceled

@@ -114,8 +114,8 @@ func (r *Retries) resume(ctx context.Context, w *Watch, failures int, err error)
 	return nil
 }
 
-// isRequestTimeout reports whether S3, or a balancer before it, has given up waiting for the request. Clients retry that
-// themselves, but cannot once the body has begun.
+// isRequestTimeout reports whether S3, or a balancer before it, has given up waiting for the request. Clients retry
+// that themselves, but cannot once the body has begun.
 func isRequestTimeout(err error) bool {
 	refused, ok := errors.AsType[*object.OriginError](err)
 	return ok && (refused.Status == http.StatusRequestTimeout || refused.Code == "RequestTimeout")

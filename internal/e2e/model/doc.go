@@ -8,7 +8,7 @@
 // The same 2,400 reads go straight to S3, and then through three nodes with 128 MiB of memory and 512 MiB of disk each.
 //
 //   - S3 answers after 10 ms, at 100 MiB/s. 1 % of the requests get SlowDown. 0.5 % each hang before the headers, hang
-//     in the body, crawl at 4 KiB/s, are cut, or are reset. After every 300 requests S3 ends all its connections at once.
+//     in the body, crawl at 4 KiB/s, are cut, or are reset. After every 300 requests S3 ends all its connections.
 //   - Objects have 1 byte to 140 MiB. They are in an unversioned bucket, a versioned one, and an unversioned one with
 //     the profile strict. They are overwritten at S3 before and during reads, and no node is told.
 //   - 16 readers at once send HEADs, and read whole objects and closed, open and suffix ranges. They pause, seek and

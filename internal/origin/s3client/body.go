@@ -28,7 +28,7 @@ func (b *body) Unread() (bytes int64) {
 	}
 	if tcp, ok := b.conn.Conn.(syscall.Conn); ok {
 		if socket, err := tcp.SyscallConn(); err == nil {
-			_ = socket.Control(func(fd uintptr) { bytes = int64(sockets.Unread(fd)) }) // it fails only on a closed connection
+			_ = socket.Control(func(fd uintptr) { bytes = int64(sockets.Unread(fd)) }) // 0 if it is closed
 		}
 	}
 	return bytes
