@@ -231,3 +231,19 @@ func TestBadBucketsAreRefused(t *testing.T) {
 		},
 	})
 }
+
+func TestAPoolSizeThatIsSetCountsBodies(t *testing.T) {
+	for keys, want := range map[string]bool{
+		"":                                      false,
+		", connection_pool_size: 50":            true,
+		", connection_pool_counts_bodies: true": true,
+		", connection_pool_size: 200, connection_pool_counts_bodies: false": false,
+	} {
+		for _, origin := range []string{"s3: {bucket: o", "huggingface: {refresh: 1m"} {
+			text := "buckets: [{name: b, " + origin + keys + "}}]"
+			if got := mustParse(t, text, nil).Buckets[0].S3.CountsBodies; got != want {
+				t.Errorf("%s: got %t, want %t", text, got, want)
+			}
+		}
+	}
+}

@@ -121,6 +121,7 @@ buckets:
       timeout: 5s
       prefix: team-a/
       connection_pool_size: 200
+      connection_pool_counts_bodies: true
       routing: weighted
       weight: 3
       retry: {max_attempts: 5, initial_backoff_ms: 50, max_backoff_ms: 2000}
@@ -248,7 +249,7 @@ func TestEveryKeyArrives(t *testing.T) {
 					},
 					Prefix:   "team-a/",
 					Routing:  ByWeight,
-					MaxConns: 200,
+					MaxConns: 200, CountsBodies: true,
 					Protection: Protection{
 						Retry: Retry{MaxAttempts: 5, InitialBackoff: 50 * time.Millisecond, MaxBackoff: 2 * time.Second},
 						Breaker: Breaker{
@@ -279,7 +280,7 @@ func TestEveryKeyArrives(t *testing.T) {
 				},
 				S3: S3{
 					Location: Location{Bucket: "other", Region: "us-east-1", Anonymous: true, Timeout: 20 * time.Second},
-					Routing:  ByPriority, Protection: defaultProtection(),
+					Routing:  ByPriority, MaxConns: 50, Protection: defaultProtection(),
 				},
 			},
 		},

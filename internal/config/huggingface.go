@@ -23,10 +23,11 @@ type HuggingFace struct {
 	Refresh   time.Duration // whole seconds
 
 	// The following are as in S3.
-	CAFile     string
-	Timeout    time.Duration
-	MaxConns   int
-	Protection Protection
+	CAFile       string
+	Timeout      time.Duration
+	MaxConns     int
+	CountsBodies bool
+	Protection   Protection
 }
 
 func (h *HuggingFace) keys() keys {
@@ -46,13 +47,15 @@ func (h *HuggingFace) keys() keys {
 			"PEM file of the CAs for the certificates of `endpoint` and of its CDN"),
 		key("timeout", seconds(&h.Timeout, 20*time.Second, 100*time.Millisecond, 10*time.Minute), "1m",
 			"How long the Hub may take until a file begins or a document is complete, and for each wait within a file"),
-		key("connection_pool_size", poolSize(&h.MaxConns), "200",
+		key("connection_pool_size", integer(&h.MaxConns, 50, 10000), "200",
 			"Reads from the Hub and its CDN at once, as in `s3`. The keys `retry`, `circuit_breaker`, `rate_limit`, "+
 				"`hedge` and `parallel` of `s3` apply here too"),
+		countsBodiesKey(&h.CountsBodies),
 	}, h.Protection.keys().describedIn("buckets[].s3"))
 }
 
 func (h *HuggingFace) check(s *section) {
+	defaultCountsBodies(s, &h.CountsBodies)
 	switch hasToken := s.has("token") || s.has("token_file"); {
 	case len(h.Repos) > 0:
 	case hasToken:
@@ -121,7 +124,7 @@ func (b *Bucket) checkMirror(s *section) {
 	}
 	h := b.HuggingFace
 	b.Freshness = object.Freshness{} // each object has its lifetime in its Cache-Control
-	b.S3 = S3{MaxConns: h.MaxConns, Protection: h.Protection, Location: Location{
+	b.S3 = S3{MaxConns: h.MaxConns, CountsBodies: h.CountsBodies, Protection: h.Protection, Location: Location{
 		// No other bucket shows its objects, and what a token has read is not served once the bucket has none.
 		Bucket:   fmt.Sprintf("huggingface:%s:%t", b.Name, h.Token != "" || h.TokenFile != ""),
 		Endpoint: h.Endpoint, Anonymous: true, PathStyle: true, CAFile: h.CAFile, Timeout: h.Timeout,

@@ -35,7 +35,8 @@ func TestCompare(t *testing.T) {
 					"path_prefix: /x, cache: {tag_header: [], identity: i, freshness: {default: 1m, negative_404: 1s}}}",
 			},
 			[]string{
-				"buckets.b.path_prefix", "buckets.b.s3.bucket", "buckets.b.s3.connection_pool_size", "buckets.b.s3.retry.max_attempts",
+				"buckets.b.path_prefix", "buckets.b.s3.bucket", "buckets.b.s3.connection_pool_size",
+				"buckets.b.s3.connection_pool_counts_bodies", "buckets.b.s3.retry.max_attempts",
 				"buckets.b.s3.hedge.enabled", "buckets.b.cache.freshness.default", "buckets.b.cache.freshness.negative_404",
 				"buckets.b.cache.tag_header", "buckets.b.cache.identity",
 			},

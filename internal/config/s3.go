@@ -1,11 +1,9 @@
 package config
 
 import (
-	"cmp"
 	"math"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -14,25 +12,14 @@ import (
 
 // S3 is a bucket's origin.
 type S3 struct {
-	Location             // the first replica; others may be behind it
-	Prefix     string    // of the keys at each replica, which clients do not see
-	WebServer  bool      // the origin takes keys for paths, and has no API of S3
-	Replicas   []Replica // the others, by priority
-	Routing    Routing
-	MaxConns   int // 0 if the file does not set it: see PoolSize
-	Protection Protection
-}
-
-// defaultPoolSize applies if a file does not set connection_pool_size.
-const defaultPoolSize = 50
-
-// PoolSize returns how many requests each replica gets at once. Unless the file sets it, a GET counts only until its
-// headers have arrived.
-func (o *S3) PoolSize() int { return cmp.Or(o.MaxConns, defaultPoolSize) }
-
-// poolSize stays 0 without the key, and is then not printed: a file that names the default means something else.
-func poolSize(to *int) value {
-	return integer(to, 0, 10000).as("", strconv.Itoa(defaultPoolSize)+", without bodies")
+	Location               // the first replica; others may be behind it
+	Prefix       string    // of the keys at each replica, which clients do not see
+	WebServer    bool      // the origin takes keys for paths, and has no API of S3
+	Replicas     []Replica // the others, by priority
+	Routing      Routing
+	MaxConns     int  // requests at once to each replica
+	CountsBodies bool // a GET counts in MaxConns until its body ends, and not only until its headers arrive
+	Protection   Protection
 }
 
 // Location is a bucket at S3.
@@ -93,13 +80,30 @@ func (o *S3) keys() keys {
 		key("web_server", boolean(&o.WebServer, false), "true",
 			"The origin is [a plain web server](origins.md#a-web-server). Names with a segment `..` get 400, "+
 				"and checks accept its error pages"),
-		key("connection_pool_size", poolSize(&o.MaxConns), "200",
-			"Reads from S3 at once, and as many writes. Twenty times as many may wait, 10 s at most; further ones get "+
-				"503 with `Retry-After`. Without this key a read counts only until its headers arrive. "+
-				"With it, a read counts until its body ends. See [requests at once](regions.md#requests-at-once)"),
+		key("connection_pool_size", integer(&o.MaxConns, 50, 10000), "200",
+			"Reads from S3 at once, and as many writes. "+
+				"Twenty times as many may wait, 10 s at most; further ones get 503 with `Retry-After`. "+
+				"See [requests at once](regions.md#requests-at-once)"),
+		countsBodiesKey(&o.CountsBodies),
 	}
 	replicas := keys{nested("replicas", list(&o.Replicas, (*Replica).keys, (*Replica).check))}
 	return slices.Concat(o.Location.keys(), own, o.Protection.keys(), keys{o.routingKey()}, replicas)
+}
+
+// countsBodies is the name of the key for S3.CountsBodies.
+const countsBodies = "connection_pool_counts_bodies"
+
+func countsBodiesKey(to *bool) keySpec {
+	return key(countsBodies, boolean(to, false).as("", "true if `connection_pool_size` is set"), "false",
+		"A read counts against `connection_pool_size` until its body ends. Otherwise a long read counts only until its "+
+			"headers arrive")
+}
+
+// defaultCountsBodies sets the default of S3.CountsBodies: a pool size that a file gives is a limit for all reads.
+func defaultCountsBodies(s *section, to *bool) {
+	if !s.has(countsBodies) {
+		*to = s.has("connection_pool_size")
+	}
 }
 
 func (r *Replica) keys() keys {
@@ -206,6 +210,7 @@ const primary = "primary"
 // replicas, beside s3 or instead of it.
 func (o *S3) check(s *section) {
 	o.Location.check(s)
+	defaultCountsBodies(s, &o.CountsBodies)
 	sections := s.list("replicas")
 	lines := map[string]position{}
 	for i := range o.Replicas {

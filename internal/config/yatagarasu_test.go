@@ -73,7 +73,7 @@ func TestOldFileStarts(t *testing.T) {
 			Bucket: "acme", Region: "eu-west-1", Endpoint: "http://127.0.0.1:9000", AccessKey: "AKIA", SecretKey: "secret",
 			PathStyle: true, Timeout: 7 * time.Second,
 		},
-		Routing: ByPriority, MaxConns: 20, Protection: defaultProtection(),
+		Routing: ByPriority, MaxConns: 20, CountsBodies: true, Protection: defaultProtection(),
 	}
 	if b := c.Buckets[0]; !reflect.DeepEqual(b.S3, want) || b.Freshness.Default != 90*time.Second || b.PathPrefix != "/products" {
 		t.Errorf("%+v", b)
@@ -254,7 +254,7 @@ func TestOldReplicas(t *testing.T) {
 		Replicas: []Replica{{
 			Name: "backup", Priority: 2, Location: Location{Bucket: "acme-backup", Region: "us-east-1", Timeout: 8 * time.Second},
 		}},
-		Routing: ByPriority, Protection: defaultProtection(),
+		Routing: ByPriority, MaxConns: 50, Protection: defaultProtection(),
 	}
 	for _, first := range []string{"", "\n      bucket: acme\n      region: us-west-2\n      access_key: A\n      secret_key: S"} {
 		c := mustParse(t, "buckets:\n  - name: b\n    s3:"+first+replicas, environment())

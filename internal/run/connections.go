@@ -54,7 +54,7 @@ func ConnectionsWithin(cfg *config.Config, files int) int {
 	files -= otherFiles + segmentFiles(cfg) + maxRunningBodies(cfg.Cache.MemoryBytes)
 	for i := range cfg.Buckets {
 		s3 := &cfg.Buckets[i].S3
-		files -= s3.PoolSize() * (1 + len(s3.Replicas))
+		files -= s3.MaxConns * (1 + len(s3.Replicas))
 	}
 	if !cfg.Cluster.Alone() {
 		files /= 2

@@ -44,8 +44,8 @@ func maxRunningBodies(memory int64) int {
 
 // s3Connections returns how many connections the reads of a bucket may have to one replica.
 func s3Connections(cfg *config.Config, s *config.S3) int {
-	if s.MaxConns > 0 {
+	if s.CountsBodies {
 		return s.MaxConns
 	}
-	return s.PoolSize() + maxRunningBodies(cfg.Cache.MemoryBytes)
+	return s.MaxConns + maxRunningBodies(cfg.Cache.MemoryBytes)
 }

@@ -25,7 +25,7 @@ type origins struct {
 	metrics        *metrics.Set
 	meter          originMeter
 	reserve        reserveFunc
-	bodies         *origin.Bodies // shared by the buckets whose connection_pool_size is not set
+	bodies         *origin.Bodies // shared by the buckets whose pools do not count bodies
 	// checks has an element for each running check of a bucket; nil without Options.CheckBuckets.
 	checks chan struct{}
 }
@@ -139,7 +139,7 @@ func (o *origins) replicaOptions(b *config.Bucket, replica string, p *config.Loc
 		Anonymous:    p.Anonymous, KeysFromFile: p.Credentials.Path != "", WebServer: b.S3.WebServer,
 		Near: p.Zone != "" && p.Zone == o.zone, Weight: p.Weight, PathStyle: p.PathStyle, CAFile: p.CAFile,
 		AllowLinkLocal: o.allowLinkLocal, Timeout: p.Timeout,
-		MaxConns: b.S3.PoolSize(), Log: o.log, Metrics: o.metrics,
+		MaxConns: b.S3.MaxConns, Log: o.log, Metrics: o.metrics,
 		RequesterPays: p.RequesterPays, Used: o.meter.countS3(b.Name), Reserve: o.reserve,
 		Timed: o.meter.timeS3(b.Name, replica),
 	}
@@ -191,9 +191,9 @@ var routings = map[config.Routing]origin.Routing{config.ByLatency: origin.ByLate
 func (o *origins) protection(s *config.S3) origin.Protection {
 	c := origin.Protection{
 		Breaker:     origin.Breaker(s.Protection.Breaker),
-		MaxRequests: s.PoolSize(), RequestsPerSecond: s.Protection.RequestsPerSecond, Routing: routings[s.Routing],
+		MaxRequests: s.MaxConns, RequestsPerSecond: s.Protection.RequestsPerSecond, Routing: routings[s.Routing],
 	}
-	if s.MaxConns == 0 {
+	if !s.CountsBodies {
 		c.Bodies = o.bodies
 	}
 	if s.Protection.Hedge.Enabled {

@@ -110,6 +110,8 @@ buckets:
       requester_pays: false
       timeout: 20s
       web_server: false
+      connection_pool_size: 50
+      connection_pool_counts_bodies: false
       retry:
         max_attempts: 3
         initial_backoff_ms: 100
