@@ -109,6 +109,8 @@ func (o *owner) openBody(
 		if err = confirmBody(ctx, b, res); err != nil {
 			b.Close()
 		}
+	} else if req.Asker != "" && res.Source == object.SourceDisk && res.Outcome == object.Miss && pin.Strong() {
+		res.Length = b.EndBeforeGap() - res.Offset
 	}
 	return err
 }

@@ -144,8 +144,8 @@ type Result struct {
 	// one goroutine at a time may read it.
 	//
 	// A node may answer another node with fewer bytes than the Range, namely those of the extents
-	// that it owns, from the range's first byte on. The caller then reads the rest elsewhere. A
-	// gateway always gets all of them.
+	// that it owns, from the range's first byte on, or only the stored ones among them. The caller then
+	// requests the rest. A gateway always gets all of them.
 	Body   io.ReadCloser
 	Offset int64
 	Length int64

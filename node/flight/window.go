@@ -95,6 +95,21 @@ func (b *Body) hesitate() error {
 	}
 }
 
+// EndBeforeGap shortens a new body that begins with stored bytes to these, if the reader has asked for all further
+// bytes. It returns the body's end. It is for a reader on another node, whose sockets take several MiB that its client
+// may never read. That node asks for the rest when it gets there.
+func (b *Body) EndBeforeGap() int64 {
+	p := &b.part
+	if b.window.isOpen || p.Consumed > 0 {
+		return p.To
+	}
+	gap := b.table.storedEnd(&b.target, b.pos, p.To)
+	if gap > b.pos && p.To >= object.ExtentEnd(gap, p.Pin.Size) && p.To-gap > minWindow {
+		p.To = gap
+	}
+	return p.To
+}
+
 // moveWindow lets the fetches of the reader's next missing bytes run. It does so once for each half of the window, so
 // that they pause seldom and long.
 func (b *Body) moveWindow() {
