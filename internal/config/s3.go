@@ -95,8 +95,8 @@ const countsBodies = "connection_pool_counts_bodies"
 
 func countsBodiesKey(to *bool) keySpec {
 	return key(countsBodies, boolean(to, false).as("", "true if `connection_pool_size` is set"), "false",
-		"A read counts against `connection_pool_size` until its body ends. Otherwise a long read counts only until its "+
-			"headers arrive")
+		"A read counts against `connection_pool_size` until its body ends. "+
+			"Otherwise a long read counts only until its headers arrive")
 }
 
 // defaultCountsBodies sets the default of S3.CountsBodies: a pool size that a file gives is a limit for all reads.
