@@ -21,12 +21,12 @@ import (
 // the gateway: two requests must have the same cache key exactly if S3 would see the same bucket,
 // key, version and part.
 
-// identityRoutes: path style for all, prefixes for two, virtual hosts below s3.test.
+// identityRoutes: path style for all, prefixes for two, virtual hosts below s3.test. All are buckets at AWS.
 var identityRoutes = []gateway.Route{
-	{Bucket: "public", PathPrefix: "/public"},
-	{Bucket: "deep", PathPrefix: "/public/deep"},
-	{Bucket: "rest", PathPrefix: "/"},
-	{Bucket: "bare"},
+	{Bucket: "public", PathPrefix: "/public", LiteralNames: true},
+	{Bucket: "deep", PathPrefix: "/public/deep", LiteralNames: true},
+	{Bucket: "rest", PathPrefix: "/", LiteralNames: true},
+	{Bucket: "bare", LiteralNames: true},
 }
 
 const identityDomain = "s3.test"

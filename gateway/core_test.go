@@ -83,7 +83,7 @@ func TestPathsWithParentsAreRefusedIfAsked(t *testing.T) {
 
 func TestOddTargets(t *testing.T) {
 	f := gatewaytest.Start(t, func(o *gateway.Options) {
-		o.Policy.Domain = "s3.test"
+		o.Policy.Domain, o.Policy.Routes[0].LiteralNames = "s3.test", true
 		o.Policy.Routes = append(o.Policy.Routes, gateway.Route{Bucket: "rest", PathPrefix: "/"})
 	})
 	for _, name := range []string{

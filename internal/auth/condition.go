@@ -47,12 +47,17 @@ func (all All) evaluate(r *Request, who *Identity) truth {
 	return worst
 }
 
-// allows reports whether all conditions are met. If the names follow, it reports whether they can be.
+// allows reports whether all conditions are met, in both readings of the name. If the names follow, it reports whether
+// they can be.
 func (all All) allows(r *Request, who *Identity) bool {
 	if r.NamesFollow {
 		return withNames(met, all, r, who) == met
 	}
-	return all.evaluate(r, who) == met
+	if all.evaluate(r, who) != met {
+		return false
+	}
+	second := r.SecondReading()
+	return second == nil || all.evaluate(second, who) == met
 }
 
 // withNames evaluates a condition as if each condition on names had the given result.

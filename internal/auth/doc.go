@@ -17,4 +17,7 @@
 // A path pattern may have only one claim between two slashes: with the claims "a" and "bc", a client could otherwise
 // read the objects of "ab" and "c". A claim that is a list, "." or ".." matches nothing. Nor does a name with a "." or
 // ".." segment, because the storage behind S3 may interpret it.
+//
+// Unless a request has LiteralNames, conditions, policy servers and the policies of forms must allow its name both as it
+// is spelled and as a store that takes keys for paths reads it. Signatures are verified only for the first.
 package auth

@@ -79,16 +79,28 @@ func (g *Guard) Authorize(ctx context.Context, r *Request) (*Identity, error) {
 		return nil, refusal
 	}
 	for _, rule := range g.rules {
-		if _, ofClaims := rule.(Claims); r.NamesFollow && !ofClaims {
-			continue // a policy server decides about each name
-		}
-		if err := rule.Allow(ctx, r, who); err != nil {
+		if err := apply(ctx, rule, r, who); err != nil {
 			d := *authn.AsDenied(err) // a copy: the rule may return the same *Denied to other requests
 			d.Who = who
 			return nil, &d
 		}
 	}
 	return who, nil
+}
+
+// apply lets a rule decide about a request. A policy server is asked about each name, and about both of its readings.
+func apply(ctx context.Context, rule Rule, r *Request, who *Identity) error {
+	switch _, ofClaims := rule.(Claims); {
+	case ofClaims:
+		return rule.Allow(ctx, r, who)
+	case r.NamesFollow:
+		return nil
+	}
+	err := rule.Allow(ctx, r, who)
+	if second := r.SecondReading(); err == nil && second != nil {
+		return rule.Allow(ctx, second, who)
+	}
+	return err
 }
 
 // identify returns the identity of the request's only credential. A certificate counts only if there is no other.

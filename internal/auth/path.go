@@ -29,15 +29,25 @@ type PathSegment struct {
 //
 // A name with a "." or ".." segment is always unknown: S3 uses such names unchanged, but
 // servers behind S3 may resolve them. A name with an empty segment is never unmet, because some
-// servers drop empty segments.
+// servers drop empty segments. Nor is a name that matches without its final slash, which some servers drop too.
 func (p *PathPattern) evaluate(r *Request, who *Identity) truth {
 	is := p.compare(r, who)
 	switch {
 	case r.Action == Buckets:
-	case hasDots(r.Name), is == unmet && (strings.HasPrefix(r.Name, "/") || strings.Contains(r.Name, "//")):
+	case hasDots(r.Name), is == unmet && (hasEmptySegment(r.Name) || p.matchesAsFile(r, who)):
 		return unknown
 	}
 	return is
+}
+
+func hasEmptySegment(name string) bool {
+	return strings.HasPrefix(name, "/") || strings.Contains(name, "//")
+}
+
+// matchesAsFile reports whether the name of an object matches if the store drops its final slash.
+func (p *PathPattern) matchesAsFile(r *Request, who *Identity) bool {
+	file, isFolder := strings.CutSuffix(r.Name, "/")
+	return isFolder && !r.LiteralNames && r.Action != List && p.compare(&Request{Action: Read, Name: file}, who) == met
 }
 
 func (p *PathPattern) compare(r *Request, who *Identity) truth {

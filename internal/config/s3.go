@@ -15,6 +15,7 @@ type S3 struct {
 	Location               // the first replica; others may be behind it
 	Prefix       string    // of the keys at each replica, which clients do not see
 	WebServer    bool      // the origin takes keys for paths, and has no API of S3
+	LiteralNames bool      // the stores use each key as it is spelled, even if they are not AWS
 	Replicas     []Replica // the others, by priority
 	Routing      Routing
 	MaxConns     int  // requests at once to each replica
@@ -80,6 +81,9 @@ func (o *S3) keys() keys {
 		key("web_server", boolean(&o.WebServer, false), "true",
 			"The origin is [a plain web server](origins.md#a-web-server). Names with a segment `..` get 400, "+
 				"and checks accept its error pages"),
+		key("literal_names", boolean(&o.LiteralNames, false), "true",
+			"The store and its replicas use each key exactly as it is spelled, as AWS does. Otherwise a node assumes "+
+				"that a store other than AWS may [read keys as paths](origins.md#stores-that-read-keys-as-paths)"),
 		key("connection_pool_size", integer(&o.MaxConns, 50, 10000), "200",
 			"Reads from S3 at once, and as many writes. "+
 				"Twenty times as many may wait, 10 s at most; further ones get 503 with `Retry-After`. "+
@@ -211,6 +215,9 @@ const primary = "primary"
 func (o *S3) check(s *section) {
 	o.Location.check(s)
 	defaultCountsBodies(s, &o.CountsBodies)
+	if o.WebServer && o.LiteralNames {
+		s.fail("literal_names", "a web server reads names as paths: remove this key or web_server")
+	}
 	sections := s.list("replicas")
 	lines := map[string]position{}
 	for i := range o.Replicas {

@@ -31,16 +31,6 @@ func (v *View) ShownAs(key string) (name string, ok bool) {
 	return name, ok && name != ""
 }
 
-// HasParent reports whether a segment of a name is "..". A backslash ends a segment too, since some servers take it
-// for a slash.
-func HasParent(name string) bool {
-	if !strings.Contains(name, "..") {
-		return false
-	}
-	segments := strings.FieldsFunc(name, func(r rune) bool { return r == '/' || r == '\\' })
-	return slices.Contains(segments, "..")
-}
-
 // Every is the name of the configured bucket that shows every bucket of an endpoint, each under its own
 // name. Configured buckets with such a name come first.
 const Every = "*"

@@ -69,6 +69,11 @@ func (o *Origin) Counts() (requests, bytes uint64) {
 	return requests, bytes
 }
 
+// HasLiteralNames reports whether all replicas are known to use each key as it is spelled.
+func (o *Origin) HasLiteralNames() bool {
+	return !slices.ContainsFunc(o.replicas, func(r *replica) bool { return !r.client.HasLiteralNames() })
+}
+
 // Healthy reports whether at least one replica has a closed breaker.
 func (o *Origin) Healthy() bool { return slices.ContainsFunc(o.replicas, (*replica).isHealthy) }
 

@@ -33,7 +33,7 @@ func (rs *routes) addGraphQL(r *gateway.Route, b *config.Bucket) {
 
 // addHooks gives a route its bucket's hooks, and returns them; nil if it has none.
 func (rs *routes) addHooks(r *gateway.Route, b *config.Bucket) (*hooks.Hooks, error) {
-	o := hooks.Options{Bucket: b.Name, Index: b.IndexDocument, Metrics: rs.metrics}
+	o := hooks.Options{Bucket: b.Name, Index: b.IndexDocument, Metrics: rs.metrics, LiteralNames: r.LiteralNames}
 	for _, hook := range b.Hooks.Request {
 		o.Request = append(o.Request, hooks.Request(hook))
 	}

@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"log/slog"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
 	"rookery/internal/config"
+	"rookery/internal/object"
 	"rookery/internal/origin"
 	"rookery/internal/origin/s3client"
 )
@@ -137,12 +139,24 @@ func (o *origins) replicaOptions(b *config.Bucket, replica string, p *config.Loc
 		AccessKey: string(p.AccessKey), SecretKey: string(p.SecretKey),
 		SessionToken: string(p.Credentials.SessionToken),
 		Anonymous:    p.Anonymous, KeysFromFile: p.Credentials.Path != "", WebServer: b.S3.WebServer,
-		Near: p.Zone != "" && p.Zone == o.zone, Weight: p.Weight, PathStyle: p.PathStyle, CAFile: p.CAFile,
+		LiteralNames: b.S3.LiteralNames,
+		Near:         p.Zone != "" && p.Zone == o.zone, Weight: p.Weight, PathStyle: p.PathStyle, CAFile: p.CAFile,
 		AllowLinkLocal: o.allowLinkLocal, Timeout: p.Timeout,
 		MaxConns: b.S3.MaxConns, Log: o.log, Metrics: o.metrics,
 		RequesterPays: p.RequesterPays, Used: o.meter.countS3(b.Name), Reserve: o.reserve,
 		Timed: o.meter.timeS3(b.Name, replica),
 	}
+}
+
+// hasLiteralNames reports whether a bucket's stores use each key as it is spelled. Only its origin can tell for sure,
+// because an endpoint may come from the environment. at is nil for commands that open no origin.
+func hasLiteralNames(b *config.Bucket, at *origin.Origin) bool {
+	if at != nil {
+		return at.HasLiteralNames()
+	}
+	isOther := func(r config.Replica) bool { return object.StoreOf(r.Endpoint) != object.AWS }
+	isAWS := object.StoreOf(b.S3.Endpoint) == object.AWS && !slices.ContainsFunc(b.S3.Replicas, isOther)
+	return b.S3.LiteralNames || isAWS && !b.S3.WebServer
 }
 
 // useS3 is called when a reload puts a draft into use. It replaces the metrics of the origins that have changed, and

@@ -83,6 +83,7 @@ func (rs *routes) prepare(ctx context.Context, d *draft) error {
 		b := &cfg.Buckets[i]
 		r := rs.routeOf(b, guards.Bucket(b.Name), views, hidden)
 		r.S3Connections = s3Connections(cfg, &b.S3)
+		r.LiteralNames = hasLiteralNames(b, d.next.origins[b.Name])
 		if compiled[b.Name], err = rs.addHooks(&r, b); err != nil {
 			return err
 		}
@@ -131,6 +132,7 @@ func (rs *routes) routeOf(b *config.Bucket, allowed access.Bucket, views object.
 		PrefixOnly: !b.NameInPath, Writes: b.Writes, NoDisk: b.Tiers.NoDisk,
 		Passthrough: gateway.Passthrough(b.Passthrough), Uploads: gateway.UploadLimits(b.Uploads),
 		IndexDocument: b.IndexDocument, ErrorDocument: b.ErrorDocument, PlusIsSpace: b.PlusIsSpace,
+		WebServer: b.S3.WebServer,
 	}
 	rs.addGraphQL(&r, b)
 	addMirror(&r, b.HuggingFace)

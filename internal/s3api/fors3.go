@@ -37,6 +37,7 @@ func (o *Operation) readForS3(r *Request, rule *rule, listed bool) {
 	}
 	o.Query, o.Version = EncodeQuery(kept), values["versionId"]
 	o.require(rule, values)
+	o.checkIDs(values)
 	if _, isPart := values["partNumber"]; isPart && r.Method == put && o.Name != "" {
 		o.readPart(values)
 	}
@@ -50,6 +51,15 @@ func (o *Operation) require(rule *rule, values map[string]string) {
 	for name := range strings.FieldsSeq(rule.required) {
 		if values[name] == "" {
 			o.fail(missing(name))
+		}
+	}
+}
+
+// checkIDs refuses ids with a ".." segment. Stores that keep versions and uploads in folders would follow it.
+func (o *Operation) checkIDs(values map[string]string) {
+	for _, name := range [...]string{"versionId", "uploadId"} {
+		if object.HasParent(values[name]) {
+			o.fail(InvalidArgument("The id must not have a segment \"..\".", name, values[name]))
 		}
 	}
 }

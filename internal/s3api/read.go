@@ -115,9 +115,9 @@ func hasControl(value string) bool {
 
 // isVersionID accepts printable ASCII. S3's version ids are opaque, URL-ready and at most 1,024
 // bytes long (S3 User Guide, "Retaining multiple versions of objects with S3 Versioning"); other S3
-// servers use base64 and UUIDs.
+// servers use base64 and UUIDs. None has a ".." segment, which SeaweedFS would follow to another object.
 func isVersionID(s string) bool {
-	if s == "" || len(s) > object.MaxNameBytes {
+	if s == "" || len(s) > object.MaxNameBytes || object.HasParent(s) {
 		return false
 	}
 	for i := range len(s) {

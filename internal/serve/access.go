@@ -111,6 +111,9 @@ func (a *Access) Authorize(ctx context.Context, form auth.Form) (*auth.Identity,
 		return nil, err
 	}
 	a.keepPrivateFor(a.bucket(), &a.authRequest, who)
+	if err := a.CheckNames(); err != nil {
+		return nil, err
+	}
 	if err := a.limits.countIdentity(who); err != nil {
 		return nil, err
 	}
@@ -170,6 +173,16 @@ func (a *Access) Permit(p Permission) error {
 	}
 	a.grant = grant{bucket: a.bucket(), right: a.op.Right, Permission: p}
 	return nil
+}
+
+// checkResult returns an error if the authorised client must not get this result of the node.
+func (a *Access) checkResult(ctx context.Context, found *object.Result) error {
+	if a.grant.Check != nil {
+		if err := a.grant.Check(found); err != nil {
+			return err
+		}
+	}
+	return a.refuseFileAsFolder(ctx, &found.Info)
 }
 
 // Identity returns the client that has been authorised; nil before that.

@@ -104,7 +104,7 @@ func (x *Exchange) IsRenamed() bool { return x.Key() != x.facts.requested }
 // RefusesParents reports Policy.RefuseParents.
 func (x *Exchange) RefusesParents() bool { return x.facts.policy.noParents }
 
-// RefusesName reports whether a name must not reach S3, wherever the request has it.
+// RefusesName reports whether Policy.RefuseParents refuses a name, wherever the request has it.
 func (x *Exchange) RefusesName(name string) bool { return x.facts.policy.refusesName(name) }
 
 // ClientAddress returns the client's address, which only trusted proxies may name; the zero Addr if it is unknown.

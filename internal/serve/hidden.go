@@ -18,19 +18,6 @@ func HiddenNamesOf(r *Route) HiddenNames {
 	return nil
 }
 
-// ShortestPrefix is ShortestName, but keeps the slash that ends a folder's name or a list's prefix. A name is denied if
-// either spelling is, so a hook that allows only "img/" would otherwise deny that prefix as "img".
-func ShortestPrefix(name string) string {
-	short := ShortestName(name)
-	switch folder, isFolder := strings.CutSuffix(name, "/"); {
-	case !isFolder || short == "":
-		return short
-	case short == folder:
-		return name // without an allocation
-	}
-	return short + "/"
-}
-
 func fits(pattern, name string) bool {
 	rule := [...]object.FreshnessRule{{Match: pattern}}
 	return object.FreshnessRules(rule[:]).For(name, nil) != nil
@@ -41,7 +28,7 @@ func (h HiddenNames) anyFits(name string, test func(pattern, name string) bool) 
 	if len(h) == 0 {
 		return false
 	}
-	short := ShortestPrefix(name)
+	short := object.Resolve(name)
 	return slices.ContainsFunc(h, func(p string) bool { return test(p, name) || short != name && test(p, short) })
 }
 

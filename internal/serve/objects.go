@@ -74,8 +74,8 @@ func (o *Objects) readObject(ctx context.Context) error {
 		found, v, err = q.open(ctx)
 	}
 	o.setAnswered(found)
-	if err == nil && granted.Check != nil {
-		if err = granted.Check(found); err != nil {
+	if err == nil {
+		if err = o.access.checkResult(ctx, found); err != nil {
 			drop(found)
 		}
 	}

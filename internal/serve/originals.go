@@ -1,11 +1,11 @@
 package serve
 
 import (
-	"path"
 	"slices"
 	"strings"
 
 	"rookery/internal/auth"
+	"rookery/internal/object"
 	"rookery/internal/s3api"
 )
 
@@ -24,18 +24,9 @@ type OriginalsByClaims interface {
 	ReadsClaims(name string) bool
 }
 
-// ShortestName returns the shortest spelling of a name. Some stores take names for paths, and give the same object for
-// "a//b", "./a/b" and "a/b". So Originals and Hooks apply their rules to both spellings.
-func ShortestName(name string) string {
-	name = path.Clean(strings.ReplaceAll(name, `\`, "/"))
-	for strings.HasPrefix(name, "../") {
-		name = name[len("../"):]
-	}
-	if name == "." {
-		return ""
-	}
-	return strings.TrimPrefix(name, "/")
-}
+// ShortestName returns the second reading of a name (see object.Resolve), without a final slash. Originals apply their
+// rules to it too, because some stores give the same object for "a//b/", "./a/b" and "a/b".
+func ShortestName(name string) string { return strings.TrimSuffix(object.Resolve(name), "/") }
 
 // withheldOriginal is the reason in the audit log and in the metrics.
 const withheldOriginal = "original"

@@ -2,12 +2,8 @@ package serve
 
 import (
 	"context"
-	"errors"
-	"slices"
 
 	"rookery/internal/auth"
-	"rookery/internal/object"
-	"rookery/internal/obs/audit"
 	"rookery/internal/s3api"
 )
 
@@ -50,6 +46,11 @@ func (a *Access) mayRead(ctx context.Context, c readCheck) (who *auth.Identity, 
 			return nil, err
 		}
 	}
+	if c.request.Action == auth.Read {
+		if err := c.bucket.checkObject(c.request.Name); err != nil {
+			return nil, err
+		}
+	}
 	if !c.skipsHooks {
 		if err := a.hooks.checkRead(c.bucket, c.request, who); err != nil {
 			return nil, err
@@ -89,107 +90,4 @@ func (a *Access) allowsOther(ctx context.Context, name string) bool {
 func AllowsSignedRead(ctx context.Context, b *Bucket, r *auth.Request) bool {
 	_, err := AccessOf(&Exchange{Bucket: b}).mayRead(ctx, readCheck{bucket: b, request: r, originals: originalsIgnored})
 	return err == nil
-}
-
-// CopySource returns the object that a request copies, which its client must be allowed to read. values are those of
-// x-amz-copy-source.
-func (a *Access) CopySource(ctx context.Context, values []string) (*object.Key, error) {
-	p := a.policy
-	key, err := s3api.ParseCopySource(values, func(bucket string) bool {
-		b := p.routes.named(bucket)
-		return b != nil && b.PlusIsSpace
-	})
-	if err != nil {
-		return nil, err
-	}
-	from := p.routes.named(key.Bucket)
-	switch {
-	case from == nil && !object.IsBucketName(key.Bucket):
-		return nil, s3api.InvalidArgument("Invalid copy source bucket name", "x-amz-copy-source", values[0])
-	case from == nil:
-		return nil, s3api.ErrNoSuchBucket
-	case p.refusesName(key.Name):
-		return nil, s3api.InvalidArgument("Invalid copy source object key", "x-amz-copy-source", values[0])
-	}
-	entry := audit.Entry{Bucket: key.Bucket, Action: auth.Read.String(), Key: key.Name, Version: key.Version}
-	who, err := a.mayRead(ctx, a.checkOf(from, key.Name))
-	if denied, ok := errors.AsType[*auth.Denied](err); ok {
-		return nil, a.deny(denied, entry)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if from.AuditReads {
-		entry.Event = audit.Read
-		a.record(entry, who)
-	}
-	return &key, nil
-}
-
-// RefuseDeniedSource is for a copy that S3 verifies. It returns an error if the Hooks of any bucket refuse a read of
-// the source, which the values of x-amz-copy-source name as S3 does.
-func (a *Access) RefuseDeniedSource(ctx context.Context, values []string) error {
-	routes := a.policy.routes
-	if !slices.ContainsFunc(routes.all, func(b *Bucket) bool { return b.Hooks != nil }) {
-		return nil
-	}
-	for _, plusIsSpace := range [...]bool{false, true} { // stores differ
-		source, err := s3api.ParseCopySource(values, func(string) bool { return plusIsSpace })
-		if err != nil {
-			return err
-		}
-		if object.HasParent(source.Bucket + "/" + source.Name) {
-			return s3api.ErrInvalidURI
-		}
-		for _, key := range append(a.bucket().S3Access.Views.Shown(source.Bucket, source.Name), source) {
-			if err := a.refuseDenied(ctx, routes.named(key.Bucket), key.Name); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// refuseDenied applies the hooks to a read by a client that the node cannot identify. b may be nil.
-func (a *Access) refuseDenied(ctx context.Context, b *Bucket, name string) error {
-	if b == nil {
-		return nil
-	}
-	c := a.checkOf(b, name)
-	c.skipsGuard, c.originals = true, originalsIgnored // RefuseWithheldSource follows
-	_, err := a.mayRead(ctx, c)
-	if denied, ok := errors.AsType[*auth.Denied](err); ok {
-		return a.deny(denied, entryOf(b, new(s3api.ReadOf(name))))
-	}
-	return err
-}
-
-// RefuseWithheldSource is for a copy that S3 verifies. It returns an error if any bucket withholds the source, which
-// the values of x-amz-copy-source name as S3 does.
-func (a *Access) RefuseWithheldSource(ctx context.Context, values []string) error {
-	routes := a.policy.routes
-	if !slices.ContainsFunc(routes.all, func(b *Bucket) bool { return b.Originals != nil }) {
-		return nil
-	}
-	isWithheld := func(key object.Key) bool {
-		b := routes.named(key.Bucket)
-		if b == nil {
-			return false
-		}
-		c := a.checkOf(b, key.Name)
-		c.skipsGuard, c.skipsHooks, c.originals = true, true, originalsRefused
-		_, err := a.mayRead(ctx, c)
-		return err != nil
-	}
-	for _, plusIsSpace := range [...]bool{false, true} { // stores differ
-		source, err := s3api.ParseCopySource(values, func(string) bool { return plusIsSpace })
-		if err != nil {
-			return err
-		}
-		shown := append(a.bucket().S3Access.Views.Shown(source.Bucket, source.Name), source)
-		if object.HasParent(source.Bucket+"/"+source.Name) || slices.ContainsFunc(shown, isWithheld) {
-			return a.DenyOriginal()
-		}
-	}
-	return nil
 }

@@ -97,6 +97,6 @@ func (r *Request) ForGuard(b *Bucket, right s3api.Right) auth.Request {
 	return auth.Request{
 		Method: r.Method, Target: r.Target, Host: r.Host, Header: r.Header, Remote: r.client, Secure: r.Secure,
 		Bucket: b.Bucket, Action: right.Action, Name: right.Name, PlusIsSpace: r.plusIsSpace, Received: r.received,
-		Handshake: r.Handshake, FromProxy: r.fromProxy,
+		Handshake: r.Handshake, FromProxy: r.fromProxy, LiteralNames: b.LiteralNames,
 	}
 }

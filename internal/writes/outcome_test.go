@@ -55,6 +55,8 @@ func TestNamesThatStoresCleanArePurgedToo(t *testing.T) {
 	for name, want := range map[string]string{
 		"/k":    " purge b:/k twin:/k b:k twin:k",
 		"a/./k": " purge b:a/./k twin:a/./k b:a/k twin:a/k",
+		`a\k`:   ` purge b:a\k twin:a\k b:a/k twin:a/k`,
+		`a\//k`: ` purge b:a\//k twin:a\//k b:a\/k twin:a\/k b:a/k twin:a/k`,
 		"a/":    " purge b:a/ twin:a/",
 	} {
 		bubble(t, func(t *testing.T, w *world) {

@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -166,12 +167,20 @@ func (w *Writer) ordersOf(bucket string, names []string, details map[string]purg
 	}
 	for _, name := range names {
 		add(name, details[name])
-		// Stores that keep objects in files take "a//b" and "/a/./b" for "a/b".
-		if cleaned := path.Clean("/" + name)[1:]; cleaned != strings.TrimSuffix(name, "/") && cleaned != "" {
-			add(cleaned, purge.Details{})
+		for _, other := range otherReadings(name) {
+			add(other, purge.Details{})
 		}
 	}
 	return orders
+}
+
+// otherReadings returns the objects that a write of the name changes at stores that take keys for paths. Some of these
+// take a backslash for a slash, and some do not.
+func otherReadings(name string) []string {
+	readings := []string{path.Clean("/" + name)[1:], strings.TrimSuffix(object.Resolve(name), "/")}
+	return slices.DeleteFunc(slices.Compact(readings), func(other string) bool {
+		return other == "" || other == strings.TrimSuffix(name, "/")
+	})
 }
 
 // appendScope adds a scope to the last order, or to a new one if that is full.

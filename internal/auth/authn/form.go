@@ -19,12 +19,12 @@ func (f Form) policy() (*formPolicy, error) {
 }
 
 // CheckPolicy refuses a form that its policy does not allow. The caller has verified the policy's signature.
-func (f Form) CheckPolicy(bucket string, now time.Time) error {
+func (f Form) CheckPolicy(r *Request, now time.Time) error {
 	p, err := f.policy()
 	if err != nil {
 		return err
 	}
-	return p.check(f, bucket, now)
+	return p.check(f, r, now)
 }
 
 // CheckSize refuses a file whose size the form's policy does not allow. The guard must have allowed the form.

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"time"
 
+	"rookery/internal/object"
 	"rookery/internal/s3api"
 )
 
@@ -32,6 +33,9 @@ type Request struct {
 	// Name is the object's name, exactly as S3 stores it. For a List it is the prefix, "" for
 	// the whole bucket. An action that changes the bucket itself has the name "" too.
 	Name string
+	// LiteralNames says that the bucket's store uses each key as it is spelled. Otherwise the rules must also allow the
+	// name's SecondReading.
+	LiteralNames bool
 	// Form has the fields of a form that uploads a file; nil for other requests. Its signature is the client's only
 	// credential.
 	Form Form
@@ -43,6 +47,21 @@ type Request struct {
 	// Received is set when the request of a stream is checked again. The date of a signature in the header is compared
 	// with it, because that date limits when a request may arrive, and not how long it may last.
 	Received time.Time
+}
+
+// SecondReading returns the request with the name that a store reads if it takes keys for paths (see object.Resolve).
+// It returns nil if the store reads no other name than Name.
+func (r *Request) SecondReading() *Request {
+	if r.LiteralNames {
+		return nil
+	}
+	resolved := object.Resolve(r.Name)
+	if resolved == r.Name {
+		return nil
+	}
+	second := *r
+	second.Name = resolved
+	return &second
 }
 
 // OnlyValue returns the value of a header field or parameter that must occur once and not be empty.

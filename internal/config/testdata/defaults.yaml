@@ -110,6 +110,7 @@ buckets:
       requester_pays: false
       timeout: 20s
       web_server: false
+      literal_names: false
       connection_pool_size: 50
       connection_pool_counts_bodies: false
       retry:

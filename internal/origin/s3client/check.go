@@ -37,7 +37,7 @@ func (c *Client) Check(ctx context.Context) (found Checked) {
 		found.Fault = other.check(ctx, c)
 	case c.every != nil:
 		found = c.checkEvery(ctx)
-	case c.view.isPath:
+	case c.view.isWebServer:
 		found = c.checkWebServer(ctx)
 	default:
 		found = c.checkBucket(ctx)

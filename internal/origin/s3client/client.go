@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"rookery/internal/object"
@@ -32,6 +33,8 @@ type Options struct {
 
 	PathStyle bool // bucket in the path instead of the host
 	WebServer bool // the server takes keys for paths, and has no API of S3
+	// LiteralNames says that the store uses each key as it is spelled. The endpoints of AWS need not say so.
+	LiteralNames bool
 	// Dialect reads the objects from an origin that has another API; nil for S3. It needs Anonymous.
 	Dialect Dialect
 	// RequesterPays adds x-amz-request-payer to the node's own requests to the bucket.
@@ -103,7 +106,7 @@ func New(ctx context.Context, o Options) (*Client, error) {
 	standing := newStanding(o, cfg.Region, found)
 	via := connections{transport, roundtrip.New(transport)}
 	c := &Client{
-		view:       view{object.View{Name: o.Name, Bucket: o.Bucket, Prefix: o.Prefix}, o.WebServer},
+		view:       newView(&o, aws.ToString(sdk.Options().BaseEndpoint)),
 		sdk:        sdk,
 		objects:    newSender(ctx, sdk, &o, via),
 		standing:   standing,
@@ -123,6 +126,9 @@ func New(ctx context.Context, o Options) (*Client, error) {
 	}
 	return c, nil
 }
+
+// HasLiteralNames reports whether the store is known to use each key as it is spelled.
+func (c *Client) HasLiteralNames() bool { return c.view.isLiteral }
 
 // Close closes the idle connections. Open bodies stay readable.
 func (c *Client) Close() { c.http.close() }

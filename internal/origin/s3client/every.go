@@ -79,7 +79,7 @@ func (c *Client) named(ctx context.Context, bucket string) *Client {
 	o := e.options
 	o.Name, o.Bucket = bucket, bucket
 	one := *c
-	one.every, one.view = nil, view{object.View{Name: bucket, Bucket: bucket, Prefix: o.Prefix}, o.WebServer}
+	one.every, one.view.Name, one.view.Bucket = nil, bucket, bucket
 	one.objects, one.owners, one.pages = newSender(ctx, c.sdk, &o, c.http), newOwners(), newPages()
 	if d, ok := one.objects.(*direct); ok {
 		d.anyRegion = true

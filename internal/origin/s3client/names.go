@@ -19,7 +19,17 @@ func outside() error {
 // changes.
 type view struct {
 	object.View
-	isPath bool // the server resolves ".." in keys
+	isWebServer bool
+	isLiteral   bool // the store does not take keys for paths
+}
+
+// newView returns the view of a client. endpoint is the one in use, which may come from the environment.
+func newView(o *Options, endpoint string) view {
+	isLiteral := o.LiteralNames || o.Dialect != nil || object.StoreOf(endpoint) == object.AWS
+	return view{
+		View:        object.View{Name: o.Name, Bucket: o.Bucket, Prefix: o.Prefix},
+		isWebServer: o.WebServer, isLiteral: isLiteral && !o.WebServer,
+	}
 }
 
 // keyOf replaces the name of an object by its key at S3.
@@ -28,7 +38,7 @@ func (v *view) keyOf(key object.Key) (object.Key, error) {
 		return key, noName()
 	}
 	name, ok := v.Key(key.Name)
-	if !ok || v.isPath && object.HasParent(name) {
+	if !ok || v.isWebServer && object.HasParent(name) || !v.isLiteral && !object.IsOfObject(key.Name) {
 		return key, outside()
 	}
 	key.Name = name
@@ -48,6 +58,9 @@ func (v *view) toS3(q *object.Query) (err error) {
 // listAtS3 returns the prefix of a list at S3, and the key after which it begins. Many tools create an empty object
 // with the key "team-a/" for a folder. It has no name for clients, so a list of the whole view begins after it.
 func (v *view) listAtS3(prefix, after string) (prefixAtS3, afterAtS3 string, err error) {
+	if !v.isLiteral && !object.StaysInside(prefix) {
+		return "", "", outside()
+	}
 	if v.Prefix == "" {
 		return prefix, after, nil
 	}

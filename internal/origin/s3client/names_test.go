@@ -128,7 +128,12 @@ func TestNamesAreSentExactly(t *testing.T) {
 	}
 	for _, style := range styles {
 		t.Run(style.name, func(t *testing.T) {
-			c := connect(t, server.URL, style.change)
+			c := connect(t, server.URL, func(o *Options) {
+				if style.change != nil {
+					style.change(o)
+				}
+				o.LiteralNames = !strings.Contains(o.Endpoint, "amazonaws")
+			})
 			for name, escaped := range names {
 				for _, version := range []string{"", "a+b/c=="} {
 					key := object.Key{Name: name, Version: version}

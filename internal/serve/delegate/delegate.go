@@ -63,6 +63,9 @@ func (h *handler) Serve(ctx context.Context, x *serve.Exchange) error {
 		x.Op.Right = upload.ReadRight(&x.Op)
 	}
 	q, err := h.parse(x)
+	if err == nil {
+		err = serve.AccessOf(x).CheckNames()
+	}
 	if err != nil {
 		return err
 	}

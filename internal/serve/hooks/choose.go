@@ -72,20 +72,49 @@ func (h *Hooks) first(in *expr.Input, effects effect) (*requestHook, error) {
 // deniedReason is the reason in the audit log and in the metrics.
 const deniedReason = "hook"
 
-// markDeny is mark for check.
-func (h *Hooks) markDeny(x *serve.Exchange, name string) bool {
-	found := h.mark(x, name, deny)
-	return h.mark(x, serve.ShortestPrefix(name), deny) || found
+// spellings yields a name, and each other one by which a store may read the same object.
+//
+// Some stores also drop a final slash. That spelling counts only if a hook's pattern matches it and not the folder, as
+// with "*.bak". Otherwise a hook that allows only the names below "img/" would deny that folder as "img".
+func (h *Hooks) spellings(name string, action s3api.Action) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		resolved := object.Resolve(name)
+		if !yield(name) || resolved != name && !yield(resolved) {
+			return
+		}
+		file, isFolder := strings.CutSuffix(resolved, "/")
+		if isFolder && !h.literalNames && action != s3api.List && h.deniesOnly(file, resolved) {
+			yield(file)
+		}
+	}
 }
 
-// denier returns the first hook that denies either spelling of in.Key; nil if none does.
-func (h *Hooks) denier(in *expr.Input) (*requestHook, error) {
-	hook, err := h.first(in, deny)
-	if short := serve.ShortestPrefix(in.Key); hook == nil && err == nil && short != in.Key {
-		in.Key = short
-		return h.first(in, deny)
+// deniesOnly reports whether the pattern of a hook that denies matches the name of a file, and not that of a folder.
+func (h *Hooks) deniesOnly(file, folder string) bool {
+	for i := range h.request {
+		if hook := &h.request[i]; hook.effect == deny && hook.matches(file) && !hook.matches(folder) {
+			return true
+		}
 	}
-	return hook, err
+	return false
+}
+
+// markDeny is mark for check.
+func (h *Hooks) markDeny(x *serve.Exchange, name string) (found bool) {
+	for spelling := range h.spellings(name, s3api.Read) {
+		found = h.mark(x, spelling, deny) || found
+	}
+	return found
+}
+
+// denier returns the first hook that denies any spelling of in.Key; nil if none does.
+func (h *Hooks) denier(in *expr.Input) (*requestHook, error) {
+	for in.Key = range h.spellings(in.Key, in.Action) {
+		if hook, err := h.first(in, deny); hook != nil || err != nil {
+			return hook, err
+		}
+	}
+	return nil, nil
 }
 
 // check returns an *auth.Denied if a hook denies the input.

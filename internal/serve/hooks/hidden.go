@@ -39,10 +39,10 @@ func (h *Hooks) hider(name string, e effect) *requestHook {
 
 // checkRewritten returns an *auth.Denied if a hook denies and hides the result of a rewrite.
 func (h *Hooks) checkRewritten(name string, who *auth.Identity) error {
-	if !h.hidden.Has(name) {
+	if len(h.hidden) == 0 {
 		return nil
 	}
-	for _, spelling := range [...]string{name, serve.ShortestPrefix(name)} {
+	for spelling := range h.spellings(name, s3api.Read) {
 		if hook := h.hider(spelling, deny); hook != nil {
 			hook.applied.Inc()
 			return hook.denial(s3api.Read, who)

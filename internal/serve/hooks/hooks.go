@@ -45,6 +45,8 @@ type Options struct {
 	Request  []Request
 	Response []Response
 	Metrics  *metrics.Set // nil: none
+
+	LiteralNames bool // as in serve.Route
 }
 
 // Hooks are the compiled hooks of a bucket. They are safe for concurrent use.
@@ -56,6 +58,8 @@ type Hooks struct {
 	index    string
 	failures *metrics.Counter
 	watcher  func(Match) // nil in a node
+
+	literalNames bool
 }
 
 // Match is a hook that has applied to a request, or failed.
@@ -139,7 +143,7 @@ func New(o Options) (*Hooks, error) {
 	if o.Metrics == nil {
 		o.Metrics = metrics.NewSet()
 	}
-	h := &Hooks{index: o.Index}
+	h := &Hooks{index: o.Index, literalNames: o.LiteralNames}
 	h.failures = o.Metrics.GetOrCreateCounter(fmt.Sprintf("rookery_hook_errors_total{bucket=%q}", o.Bucket))
 	for i := range o.Request {
 		hook, err := newRequestHook(&o.Request[i])

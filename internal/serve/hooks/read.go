@@ -94,7 +94,7 @@ func (h *Hooks) checkPage(in *expr.Input, d *decision, page string, who *auth.Id
 }
 
 // isOther reports whether a store may read another object for a page than the one with the name as sent.
-func isOther(page, sent string) bool { return page != sent || serve.ShortestPrefix(page) != page }
+func isOther(page, sent string) bool { return page != sent || serve.ShortestName(page) != page }
 
 // refusal records an *auth.Denied and returns the client's error for it. Other errors stay as they are.
 func refusal(x *serve.Exchange, err error, right s3api.Right) error {

@@ -47,8 +47,11 @@ func (s *Sender) ReadDeletes(ctx context.Context, x *serve.Exchange, w *object.W
 		return free, fmt.Errorf("%w: %w", object.ErrUpload, err)
 	}
 	for _, o := range list.Objects {
-		if x.RefusesName(o.Key) {
+		if serve.AccessOf(x).RefusesObject(o.Key) {
 			return free, s3api.ErrInvalidURI
+		}
+		if object.HasParent(o.VersionID) {
+			return free, s3api.InvalidArgument("Invalid version id specified", "VersionId", o.VersionID)
 		}
 		w.Changes = append(w.Changes, o.Key)
 	}

@@ -31,6 +31,9 @@ func (s *Sender) serveForm(ctx context.Context, x *serve.Exchange) error {
 		return BodyError(x, err)
 	}
 	name := f.fields["key"]
+	if x.RefusesName(name) {
+		return s3api.ErrInvalidURI
+	}
 	x.Op.Name, x.Op.Right.Name = name, name
 	if err := authorize(ctx, x, f.fields); err != nil {
 		return err
@@ -79,7 +82,7 @@ func checkFormKey(x *serve.Exchange, name string) error {
 		return keyNeeded
 	case len(name) > object.MaxNameBytes:
 		return s3api.ErrKeyTooLong
-	case !utf8.ValidString(name), x.RefusesName(name):
+	case !utf8.ValidString(name):
 		return s3api.ErrInvalidURI
 	}
 	return nil

@@ -56,7 +56,7 @@ func New(rules []Rule, web *Web) *Rules {
 func (all *Rules) Withholds(name string) bool { return all.find(name) != nil }
 
 // Allows reports whether a client gets the object r.Name without marks. For the name "", which stands for all objects,
-// only a key does.
+// only a key does. If the name and its shortest form have different rules, both must give the right.
 func (all *Rules) Allows(r auth.Request, who *auth.Identity) bool {
 	if who.ReadsOriginals {
 		return true
@@ -64,8 +64,9 @@ func (all *Rules) Allows(r auth.Request, who *auth.Identity) bool {
 	if who.Claims == nil || r.Name == "" {
 		return false
 	}
-	found := all.find(r.Name)
-	return found != nil && auth.Meets(found.OriginalClaims, r, who)
+	allows := func(found *rule) bool { return found != nil && auth.Meets(found.OriginalClaims, r, who) }
+	asSpelled := all.first(r.Name)
+	return allows(all.find(r.Name)) && (asSpelled == nil || allows(asSpelled))
 }
 
 // ReadsClaims implements serve.OriginalsByClaims.

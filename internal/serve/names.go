@@ -1,0 +1,100 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"rookery/internal/auth"
+	"rookery/internal/object"
+	"rookery/internal/s3api"
+)
+
+// This file has the rules for stores that take keys for paths. The node sends a name as the client has spelled it, and
+// with its own credentials, so it must refuse every name that such a store could read as a forbidden one.
+
+// The reasons in the audit log and in the metrics.
+const (
+	folderPage   = "folder_page"
+	fileAsFolder = "file_as_folder"
+)
+
+// checkObject returns an error if the store could take a name for something else than an object of the bucket. The
+// error is an *auth.Denied if that could be a web server's page with hidden names.
+func (r *Route) checkObject(name string) error {
+	switch {
+	case r.LiteralNames:
+	case r.hidesFolders() && isFolder(name):
+		return &auth.Denied{Reason: folderPage}
+	case !object.IsOfObject(name):
+		return s3api.ErrInvalidURI
+	}
+	return nil
+}
+
+// checkPrefix is checkObject for the prefix of a list, which a web server takes for a request for its top folder.
+func (r *Route) checkPrefix(prefix string) error {
+	switch {
+	case r.LiteralNames:
+	case r.hidesFolders():
+		return &auth.Denied{Reason: folderPage}
+	case !object.StaysInside(prefix):
+		return s3api.ErrInvalidURI
+	}
+	return nil
+}
+
+func (r *Route) hidesFolders() bool { return r.WebServer && len(HiddenNamesOf(r)) > 0 }
+
+// isFolder reports whether a name is that of a folder for a web server.
+func isFolder(name string) bool {
+	last := name[strings.LastIndexAny(name, `/\`)+1:]
+	return last == "" || last == "." || last == ".."
+}
+
+// CheckNames returns an error if the operation's name or prefix must not reach the store, and records a refusal.
+// Authorize calls it, so only a handler that authorises in another way has to.
+func (a *Access) CheckNames() (err error) {
+	switch op := a.op; {
+	case op.Name != "":
+		err = a.bucket().checkObject(op.Name)
+	case op.Kind == s3api.ListObjects, op.Kind.IsForS3():
+		err = a.bucket().checkPrefix(op.List.Prefix)
+	}
+	if denied, ok := errors.AsType[*auth.Denied](err); ok {
+		return a.Deny(denied)
+	}
+	return err
+}
+
+// RefusesObject reports whether the name of an object in the request's body must not reach the store.
+func (a *Access) RefusesObject(name string) bool {
+	return a.policy.refusesName(name) || a.bucket().checkObject(name) != nil
+}
+
+// asFile returns the name that a store reads if it drops a final slash, as rclone does, and SeaweedFS for the source of
+// a copy. ok is false if the name has none, or if the store keeps it.
+func (r *Route) asFile(name string) (file string, ok bool) {
+	if r.LiteralNames || r.WebServer {
+		return "", false
+	}
+	return strings.CutSuffix(object.Resolve(name), "/")
+}
+
+// refuseFileAsFolder returns an error if the object of a read may be a file that the client must not read by its own
+// name. The object of a real folder is empty, so a client with the right to "team/" needs none to "team".
+func (a *Access) refuseFileAsFolder(ctx context.Context, found *object.Info) error {
+	if found.Size == 0 || !strings.HasSuffix(a.op.Name, "/") && !strings.HasSuffix(a.op.Name, `\`) {
+		return nil
+	}
+	file, ok := a.bucket().asFile(a.op.Name)
+	if !ok || a.client().Bearer() { // the signer has chosen the name
+		return nil
+	}
+	c := a.checkOf(a.bucket(), file)
+	c.skipsGuard, c.client, c.originals = a.bucket().S3Access != nil, a.client(), originalsIgnored
+	if _, err := a.mayRead(ctx, c); err != nil {
+		return a.Deny(&auth.Denied{Reason: fileAsFolder, Who: a.client()})
+	}
+	return nil
+}
