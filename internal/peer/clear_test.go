@@ -3,6 +3,7 @@ package peer
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"net"
@@ -14,6 +15,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
+	"rookery/internal/testkit"
 )
 
 // tap records all bytes on the connections that a client dials, and can change received
@@ -136,6 +138,35 @@ func TestOnlyObjectBytesAreUnencrypted(t *testing.T) {
 					}
 				}
 			})
+		}
+	}
+}
+
+// TestNoRequestMakesAnOwnerSendInClear asks for unencrypted frames in sessions that have not agreed on them.
+func TestNoRequestMakesAnOwnerSendInClear(t *testing.T) {
+	o := testObject(object.ChunkBytes)
+	for _, c := range []struct{ requester, owner bool }{{false, false}, {true, false}, {false, true}} {
+		for _, r := range []request{{blocks: true}, {uncheckedAbove: 1}, {blocks: true, uncheckedAbove: 1}} {
+			withBodies(t, c.owner)
+			s := startServer(t, ServerOptions{Handler: holder(o)})
+			raw, err := dialTCP(t.Context(), s.Addr().String(), time.Minute)
+			testkit.Must(t, err)
+			defer raw.Close()
+			id := identity(t, "asker")
+			conn := frameConn{Conn: tls.Client(raw, id.readTLS(id.latest(), "owner")), raw: raw}
+			self := hello{protocol: Protocol, minProtocol: MinProtocol, name: "asker", want: "owner"}
+			self.clear, self.unchecked, r.read = c.requester, true, &object.ReadRequest{Key: keyOf(o)}
+			asked, err := appendRequest(beginFrame(nil, frameRequest), r)
+			frames := append(endFrame(self.append(beginFrame(nil, frameHello)), 0), endFrame(asked, 0)...)
+			testkit.Must(t, err, conn.send(frames, time.Minute))
+			for kind := frameHello; kind != frameEnd; {
+				var length int
+				if kind, length, err = conn.readHeader(); err != nil || kind.isClear() {
+					t.Fatalf("%+v, %+v: got a frame of type %d and the error %v, want frames within TLS", c, r, kind, err)
+				}
+				_, err = io.CopyN(io.Discard, conn, int64(length))
+				testkit.Must(t, err)
+			}
 		}
 	}
 }

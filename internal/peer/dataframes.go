@@ -18,12 +18,13 @@ type fileBody interface {
 	object.SpanReader
 }
 
-// chooseFrames decides how the bytes of a result are sent.
+// chooseFrames decides how the bytes of a result are sent. The kernel sends a file unencrypted, so it does so only in a
+// session that is in clear, whatever the request asks for.
 func (w *reply) chooseFrames(a *object.Result, r *request) {
 	s := w.session
 	w.pos = a.Offset
 	w.unchecked = s.unchecked && r.uncheckedAbove > 0 && sizeOf(&a.Info, r.read) > r.uncheckedAbove
-	if (r.blocks || w.unchecked) && s.link.socket != nil {
+	if s.clear && (r.blocks || w.unchecked) && s.link.socket != nil {
 		w.file, _ = a.Body.(fileBody)
 	}
 }
