@@ -1,11 +1,16 @@
 package auth
 
 import (
-	"strings"
-
 	"rookery/internal/auth/authn"
 	"rookery/internal/auth/jwt"
+	"rookery/internal/auth/sigv4"
 )
+
+// IsLink reports whether the credential that was verified for a request is a signed or a presigned URL. Its holder has
+// no key, and may have only what the URL names. Header fields prove nothing here, because the holder can add any.
+func IsLink(target string, who *Identity) bool {
+	return who.Bearer() || who.SignsQuery() && sigv4.IsPresigned(target)
+}
 
 // OnAuthorizationAlone reports whether the guard allowed a request by its Authorization header
 // alone, or without credentials. Shared caches in front of Rookery recognize no other
@@ -29,11 +34,8 @@ func (g *Guard) OnAuthorizationAlone(r *Request, who *Identity) bool {
 // byAuthorization reports whether the client's credentials were in the Authorization header.
 func (g *Guard) byAuthorization(r *Request, who *Identity) bool {
 	switch who.Scheme {
-	case authn.SchemeSignedURL:
-		return false
-	case authn.SchemeSigV4, authn.SchemeSession:
-		values := r.Header.Values("Authorization")
-		return len(values) == 1 && strings.HasPrefix(values[0], "AWS")
+	case authn.SchemeSignedURL, authn.SchemeSigV4, authn.SchemeSession:
+		return !IsLink(r.Target, who)
 	}
 	for _, s := range g.schemes {
 		if tokens, ok := s.(*jwt.Verifier); ok {

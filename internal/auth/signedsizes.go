@@ -83,7 +83,7 @@ func (g *Guard) HasSignedSize(r *Request) bool {
 // image: the guard would let any client read the object, from any address. g may be nil.
 func (g *Guard) SignsOnlyASize(r *Request, who *Identity) bool {
 	if g == nil || g.sizes == nil || !g.open || who == nil || !who.ApprovesQuery() || r.Action != Read ||
-		len(r.Header.Values("Authorization")) > 0 || !g.OnAuthorizationAlone(r, anonymous) {
+		!IsLink(r.Target, who) || !g.OnAuthorizationAlone(r, anonymous) {
 		return false
 	}
 	_, _, query := authn.SplitTarget(r.Target)

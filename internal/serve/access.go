@@ -188,6 +188,9 @@ func (a *Access) checkResult(ctx context.Context, found *object.Result) error {
 // Identity returns the client that has been authorised; nil before that.
 func (a *Access) Identity() *auth.Identity { return a.grant.Who }
 
+// HoldsLink reports whether the authorised client's credential is a signed or presigned URL.
+func (a *Access) HoldsLink() bool { return auth.IsLink(a.request.Target, a.client()) }
+
 // client is Identity, but anonymous for a request that S3 has yet to verify.
 func (a *Access) client() *auth.Identity {
 	if a.grant.Who == nil {

@@ -58,7 +58,7 @@ func mayReadPlain(ctx context.Context, plain, x *Exchange) bool {
 	c, who := plain.access.checkOf(plain.Bucket, x.Op.Name), x.access.client()
 	c.skipsHooks = true // they may rename the object, so hooksLeadTo runs them all
 	// A client with a key could sign the other query too.
-	switch hasKey := who.SignsQuery() && plain.IsSignedForAWS(); {
+	switch hasKey := who.SignsQuery() && !x.access.HoldsLink(); {
 	case hasKey && x.Bucket.S3Access != nil:
 		c.skipsGuard, c.client = true, who
 	case hasKey:

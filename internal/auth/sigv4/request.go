@@ -54,6 +54,12 @@ func SignedForAWS(target string, h authn.Header) bool {
 			return true
 		}
 	}
+	return IsPresigned(target)
+}
+
+// IsPresigned reports whether a request's query has an AWS signature, valid or not. A request that also has one in its
+// header is refused, so the signature of an accepted request is in the header exactly if this is false.
+func IsPresigned(target string) bool {
 	_, query, ok := strings.Cut(target, "?")
 	return ok && authn.HasParameter(query, proofsInQuery...)
 }

@@ -77,11 +77,17 @@ func (h *infoHandler) Serve(ctx context.Context, x *serve.Exchange) error {
 		return nil
 	}
 	x.Variant = chosen
-	// An object that is no image passes unchanged, but not to GraphQL, nor to the holder of a link to its info.
 	refusal, ok := errors.AsType[*object.DeriveError](err)
-	if !ok || refusal.Code != codeNoImage || x.IsInner || subject == "" && !serve.MayReadSource(ctx, x) {
+	if !ok || refusal.Code != codeNoImage || !mayPassUnchanged(ctx, x, subject) {
 		return err
 	}
 	serve.ObjectsOf(x).Discard()
 	return h.next.Serve(ctx, x)
+}
+
+// mayPassUnchanged reports whether a request for the info of an object that is no image gets the subject itself.
+// GraphQL does not, and the holder of a link gets no more than it would without the link.
+func mayPassUnchanged(ctx context.Context, x *serve.Exchange, subject string) bool {
+	isAllowed := subject != "" && !serve.AccessOf(x).HoldsLink() // the other handlers have permitted that variant
+	return !x.IsInner && (isAllowed || serve.MayReadSource(ctx, x))
 }

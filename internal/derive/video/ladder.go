@@ -39,7 +39,7 @@ func (h *handler) findRungs(ctx context.Context, x *serve.Exchange) (rungs []run
 		return nil, nil
 	}
 	who, hidden := serve.AccessOf(x).Identity(), serve.HiddenNamesOf(&x.Bucket.Route)
-	isSignedForOne := who.SignsQuery() && x.Request.First("Authorization") == ""
+	isSignedForOne := serve.AccessOf(x).HoldsLink()
 	for _, suffix := range h.Ladder {
 		p := serve.TrialsOf(x).TryOther(ctx, withSuffix(name, suffix))
 		switch {

@@ -26,7 +26,7 @@ type links struct {
 
 // linksOf returns the links for an authorised request.
 func (d *Delivery) linksOf(x *serve.Exchange) (l links, err error) {
-	if serve.AccessOf(x).Identity().Scheme == authn.SchemeS3 && x.Request.First("Authorization") == "" {
+	if access := serve.AccessOf(x); access.Identity().Scheme == authn.SchemeS3 && access.HoldsLink() {
 		return l, errSignedForS3
 	}
 	if l.credentials, err = serve.AccessOf(x).Delegate(); err != nil {

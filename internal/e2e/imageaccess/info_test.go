@@ -121,7 +121,16 @@ func TestALinkToAnInfoGivesNoObject(t *testing.T) {
 		w.get("/private/"+name+"?info", signedURL).is(415).hasNoPlace()
 		w.get("/private/"+name+"?info", header("Accept-Encoding", "gzip"), signedURL).is(415)
 	}
-	w.get("/private/heic?info&preset=thumb", signedURL).is(415)
+	w.put("private/film", "video/mp4", page)
+	for _, name := range []string{"heic", "page.html", "film"} {
+		for _, query := range []string{"info", "info&preset=thumb", "preset=thumb&info=1"} {
+			for _, link := range []option{signedURL, presignedBy("DEFAULT")} {
+				w.get("/private/"+name+"?"+query, link).is(415).hasNoPlace()
+				w.get("/private/"+name+"?"+query, link, header("Authorization", "Basic eDp5")).is(415).hasNoPlace()
+			}
+		}
+	}
+	w.get("/private/film?info&preset=thumb", signedBy("DEFAULT")).equals(page)
 	w.get("/private/page.html?info", token("sub", "ann")).equals(page)
 	w.get("/private/page.html?info", header("Accept-Encoding", "gzip"), token("sub", "ann")).is(200).has("Content-Encoding", "gzip")
 }

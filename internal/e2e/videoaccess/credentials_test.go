@@ -166,6 +166,7 @@ func TestS3ClientsGetTheObject(t *testing.T) {
 	host := func(_ *testing.T, r *http.Request) { r.Host = "s3.test" }
 	w.play(w.get("/judged/a.mp4?hls", host, signedBy("ANN")), host, signedBy("ANN"))
 	w.get("/judged/a.mp4?hls", host, presigned).is(400, "auth.s3")
+	w.get("/judged/a.mp4?hls", host, presigned, header("Authorization", "x")).is(400, "auth.s3")
 	w.get("/judged/a.mp4?hls", host).is(403)
 }
 

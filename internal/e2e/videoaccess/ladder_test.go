@@ -72,6 +72,9 @@ func TestLadderNeedsTheRightToEachFile(t *testing.T) {
 	w.put("closed/alone.mp4", film)
 	for _, sign := range []option{signedURL, presigned} {
 		w.get("/closed/a.mp4?hls", sign).is(403)
+		for _, other := range []string{"x", "Basic eDp5", "aws4-hmac-sha256 x"} {
+			w.get("/closed/a.mp4?hls", sign, header("Authorization", other)).is(403)
+		}
 		w.play(w.get("/closed/alone.mp4?hls", sign))
 	}
 }

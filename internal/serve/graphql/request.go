@@ -52,7 +52,7 @@ func badRequest(message string) *s3api.Error {
 // A signature must cover the operation. A presigned URL is refused even then: it is made to be passed on, and its
 // holder would get lists, and URLs that outlast it.
 func readRequest(x *serve.Exchange, who *auth.Identity) (*request, error) {
-	if who.SignsQuery() && !strings.HasPrefix(x.Request.First("Authorization"), "AWS4-") {
+	if auth.IsLink(x.Request.Target, who) {
 		return nil, serve.AccessOf(x).Deny(&auth.Denied{Reason: unsignedOperation, Who: who})
 	}
 	if x.Request.Method == http.MethodGet {
