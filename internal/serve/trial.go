@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"rookery/internal/object"
+	"rookery/internal/s3api"
 )
 
 // Outcome is how a read would end.
@@ -49,7 +50,19 @@ func TrialsOf(x *Exchange) Trials { return Trials{&x.facts, &x.Response, &x.obje
 //
 // A presigned URL passes the guard, because its signature is verified for the path that the client has sent.
 func (s Trials) TryOther(ctx context.Context, name string) Prospect {
-	t := s.newTrial(s.request.Target, name)
+	return s.tryOther(ctx, s.newTrial(s.request.Target, name))
+}
+
+// TryFolder is TryOther for the page that a browser would get if it added a slash to its request. index is the name of
+// the website's index document.
+func (s Trials) TryFolder(ctx context.Context, index string) Prospect {
+	folder := s.requested.Name + "/"
+	t := s.newTrial(s.request.Target, folder)
+	t.IsPage, t.Op = true, s3api.ReadOf(folder+index)
+	return s.tryOther(ctx, t)
+}
+
+func (s Trials) tryOther(ctx context.Context, t *Exchange) Prospect {
 	p := try(ctx, t, originalsByRight)
 	s.markLike(&t.Response)
 	s.response.Private = s.response.Private || t.Private

@@ -240,6 +240,22 @@ func TestHooksOnAWebsite(t *testing.T) {
 	f.gives("draft/index.html", "403").HasFields(t, "Content-Type", "text/plain", "X-Amz-Error-Code", "AccessDenied")
 }
 
+func TestAWebsiteLooksForFoldersOnlyThroughTheHooks(t *testing.T) {
+	withIndex := func(r *gateway.Route) { r.IndexDocument = "index.html" }
+	objects := []string{"other/index.html", "site/docs/index.html", "site/about.html"}
+	f := newHooked(t, hooks.Options{Request: onRequest{{Rewrite: "'site/' + key"}}}, withIndex, objects...)
+	for target, want := range map[string]string{"other": "404", "other/": "404", "none": "404", "docs": "302 /public/docs/"} {
+		f.gives(target, want)
+	}
+	f = newHooked(t, hooks.Options{Request: onRequest{
+		{When: "!key.contains('.') && !key.endsWith('/')", Rewrite: "'site/' + key + '.html'"},
+		{Rewrite: "'site/' + key"},
+	}}, withIndex, objects...)
+	for target, want := range map[string]string{"other": "404", "about": "200 site/about.html", "docs": "302 /public/docs/"} {
+		f.gives(target, want)
+	}
+}
+
 func TestHooksKeepTheCORSFields(t *testing.T) {
 	f := newHooked(t, hooks.Options{Request: onRequest{
 		{Match: "moved", Redirect: "'/'", Status: 302}, {Match: "denied", Deny: true}, {IfMissing: "'a'"},

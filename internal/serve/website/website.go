@@ -82,7 +82,7 @@ func (s *site) servePage(ctx context.Context, x *serve.Exchange) error {
 		return nil
 	}
 	refused, isOfS3 := errors.AsType[*object.OriginError](err)
-	if isOfS3 && isAbsent(refused.Status) && !isFolder && s.isFolderWithIndex(ctx, x, name) {
+	if isOfS3 && isAbsent(refused.Status) && !isFolder && s.isFolderWithIndex(ctx, x) {
 		redirectToFolder(x)
 		return nil
 	}
@@ -105,17 +105,16 @@ func (s *site) readAsPage(x *serve.Exchange, isFolder bool) {
 	}
 }
 
-// isFolderWithIndex is hasIndex for the name that a hook has chosen, and for the requested one.
-func (s *site) isFolderWithIndex(ctx context.Context, x *serve.Exchange, requested string) bool {
-	final := x.Op.Name
-	return final != requested && s.hasIndex(ctx, x, final) || s.hasIndex(ctx, x, requested)
+// isFolderWithIndex reports whether the missing object is a folder with an index document that the client may read.
+// After a rewrite, the requested name is looked up only through the hooks: they may keep the client from the top of
+// the bucket.
+func (s *site) isFolderWithIndex(ctx context.Context, x *serve.Exchange) bool {
+	return s.index != "" && (s.hasIndex(ctx, x, x.Op.Name) ||
+		x.IsRenamed() && serve.TrialsOf(x).TryFolder(ctx, s.index).Outcome == serve.Found)
 }
 
 // hasIndex reports whether a folder has an index document that the client may read.
 func (s *site) hasIndex(ctx context.Context, x *serve.Exchange, folder string) bool {
-	if s.index == "" {
-		return false
-	}
 	key := object.Key{Name: folder + "/" + s.index}
 	index := serve.ObjectsOf(x).OpenOther(ctx, &object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true})
 	if index != nil && index.Body != nil {
