@@ -182,7 +182,7 @@ func (a *Access) checkResult(ctx context.Context, found *object.Result) error {
 			return err
 		}
 	}
-	return a.refuseFileAsFolder(ctx, &found.Info)
+	return a.checkReadOfFile(ctx, &found.Info)
 }
 
 // Identity returns the client that has been authorised; nil before that.

@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"context"
 	"errors"
 	"strings"
 
@@ -13,11 +12,8 @@ import (
 // This file has the rules for stores that take keys for paths. The node sends a name as the client has spelled it, and
 // with its own credentials, so it must refuse every name that such a store could read as a forbidden one.
 
-// The reasons in the audit log and in the metrics.
-const (
-	folderPage   = "folder_page"
-	fileAsFolder = "file_as_folder"
-)
+// folderPage is the reason in the audit log and in the metrics.
+const folderPage = "folder_page"
 
 // checkObject returns an error if the store could take a name for something else than an object of the bucket. The
 // error is an *auth.Denied if that could be a web server's page with hidden names.
@@ -70,31 +66,4 @@ func (a *Access) CheckNames() (err error) {
 // RefusesObject reports whether the name of an object in the request's body must not reach the store.
 func (a *Access) RefusesObject(name string) bool {
 	return a.policy.refusesName(name) || a.bucket().checkObject(name) != nil
-}
-
-// asFile returns the name that a store reads if it drops a final slash, as rclone does, and SeaweedFS for the source of
-// a copy. ok is false if the name has none, or if the store keeps it.
-func (r *Route) asFile(name string) (file string, ok bool) {
-	if r.LiteralNames || r.WebServer {
-		return "", false
-	}
-	return strings.CutSuffix(object.Resolve(name), "/")
-}
-
-// refuseFileAsFolder returns an error if the object of a read may be a file that the client must not read by its own
-// name. The object of a real folder is empty, so a client with the right to "team/" needs none to "team".
-func (a *Access) refuseFileAsFolder(ctx context.Context, found *object.Info) error {
-	if found.Size == 0 || !strings.HasSuffix(a.op.Name, "/") && !strings.HasSuffix(a.op.Name, `\`) {
-		return nil
-	}
-	file, ok := a.bucket().asFile(a.op.Name)
-	if !ok || a.client().Bearer() { // the signer has chosen the name
-		return nil
-	}
-	c := a.checkOf(a.bucket(), file)
-	c.skipsGuard, c.client, c.originals = a.bucket().S3Access != nil, a.client(), originalsIgnored
-	if _, err := a.mayRead(ctx, c); err != nil {
-		return a.Deny(&auth.Denied{Reason: fileAsFolder, Who: a.client()})
-	}
-	return nil
 }

@@ -230,3 +230,33 @@ func TestSessionTokenIsSent(t *testing.T) {
 		t.Errorf("%v, token %q", err, token)
 	}
 }
+
+func TestOnlyAWSAndDeclaredStoresHaveLiteralNames(t *testing.T) {
+	t.Setenv("AWS_ACCESS_KEY_ID", "key")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	for _, c := range []struct {
+		options       Options
+		inEnvironment string
+		want          bool
+	}{
+		{Options{}, "", true},
+		{Options{Endpoint: "https://s3.eu-central-1.amazonaws.com"}, "", true},
+		{Options{Endpoint: "http://127.0.0.1:1", LiteralNames: true}, "", true},
+		{Options{Endpoint: "http://127.0.0.1:1"}, "", false},
+		{Options{Endpoint: "https://s3-store.eu-central-1.elb.amazonaws.com"}, "", false},
+		{Options{Endpoint: "https://s3.eu-central-1.amazonaws.com", WebServer: true}, "", false},
+		{Options{}, "http://127.0.0.1:1", false},
+	} {
+		t.Setenv("AWS_ENDPOINT_URL", c.inEnvironment)
+		c.options.Name, c.options.Bucket, c.options.Region = "b", "bucket", "us-east-1"
+		client, err := New(t.Context(), c.options)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, refusal := client.view.keyOf(object.Key{Name: "../other/a"})
+		if got := client.HasLiteralNames(); got != c.want || (refusal == nil) != c.want {
+			t.Errorf("%q, %q: got %t and the error %v, want %t", c.options.Endpoint, c.inEnvironment, got, refusal, c.want)
+		}
+		client.Close()
+	}
+}

@@ -191,8 +191,11 @@ func (h *Hooks) CheckRead(x *serve.Exchange, r *auth.Request, who *auth.Identity
 	h.markDeny(x, r.Name)
 	h.mark(x, r.Name, transform)
 	in := inputOfRead(r, who)
-	if r.Action == s3api.List {
-		in.Action = s3api.List
+	if r.Action == s3api.List || r.Action.Changes() {
+		in.Action = r.Action
+	}
+	if r.Action.Changes() {
+		in.Method = r.Method
 	}
 	defer release(in)
 	return h.check(in, who)
