@@ -9,6 +9,8 @@
 //     auth.s3.
 //   - TestRealSessions sends such requests once with a token and once with its session, and compares the results.
 //   - TestRealSubResources sends every sub-resource with every method, by keys with a single right.
+//   - TestRealOddNames sends 2,000 seeded requests with names that are spelled as paths, against each kind of rule that
+//     protects names. Its stores take keys for paths: SeaweedFS, rclone and versitygw.
 //   - TestRealLimits sends the largest accepted and the first refused body of each kind, eight at once, to a node whose
 //     memory the kernel limits to 768 MiB.
 package access

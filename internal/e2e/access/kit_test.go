@@ -25,7 +25,7 @@ const (
 	s3Name  = "s3.test"                              // the host name that clients sign for with auth.s3
 )
 
-// startStore starts versitygw or MinIO with some buckets, and returns its address.
+// startStore starts a store with some buckets, and returns its address.
 func startStore(t *testing.T, program string, buckets ...string) string {
 	t.Helper()
 	if os.Getenv("ROOKERY_ACCESS") == "" {

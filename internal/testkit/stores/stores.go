@@ -1,9 +1,11 @@
-// Package stores starts real S3 servers for tests: MinIO and versitygw, each as a process on loopback with empty
-// storage. .ci/tools installs both. Package s3test has the S3 that runs in the test's process and fails by script.
+// Package stores starts real S3 servers for tests, each as a process on loopback with empty storage. .ci/tools installs
+// MinIO and versitygw, and .ci/stores the others. Package s3test has the S3 that runs in the test's process and fails by
+// script.
 package stores
 
 import (
 	"cmp"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,11 +19,14 @@ import (
 const (
 	MinIO     = "minio"
 	Versitygw = "versitygw"
+	// These two take keys for paths, also beyond a bucket.
+	SeaweedFS = "stores/bin/weed"
+	Rclone    = "stores/bin/rclone"
 )
 
 // Options configure a store.
 type Options struct {
-	Program string // MinIO or Versitygw
+	Program string // one of the constants
 	// Tools is the folder that has the program. "" means the folder that ROOKERY_REAL_ORIGINS names.
 	Tools                string
 	AccessKey, SecretKey string // of the root account
@@ -43,10 +48,9 @@ func Start(t testing.TB, o Options) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := o.versitygw
-	if o.Program == MinIO {
-		server = o.minio
-	}
+	server := map[string]func(testing.TB, string) *exec.Cmd{
+		MinIO: o.minio, Versitygw: o.versitygw, SeaweedFS: o.seaweedFS, Rclone: o.rclone,
+	}[o.Program]
 	nodes.Background(t, server(t, address)).AwaitListener(t, address)
 	for access, secret := range o.Users {
 		add := o.command(t, "admin", "--access", o.AccessKey, "--secret", o.SecretKey, "--region", o.region(),
@@ -75,6 +79,33 @@ func (o Options) versitygw(t testing.TB, address string) *exec.Cmd {
 		args = append(args, "--iam-dir", t.TempDir())
 	}
 	return o.command(t, append(args, "--quiet", "posix", "--sidecar", t.TempDir(), t.TempDir())...)
+}
+
+func (o Options) rclone(t testing.TB, address string) *exec.Cmd {
+	return o.command(t, "serve", "s3", "--addr", address, "--auth-key", o.AccessKey+","+o.SecretKey, t.TempDir())
+}
+
+// seaweedFS runs a master, a volume server, a filer and the S3 gateway in one process. Each has a second port for gRPC.
+func (o Options) seaweedFS(t testing.TB, address string) *exec.Cmd {
+	host, port, _ := net.SplitHostPort(address)
+	args := []string{
+		"server", "-dir=" + t.TempDir(), "-ip=" + host, "-ip.bind=" + host, "-filer", "-s3", "-s3.port=" + port,
+		"-s3.port.iceberg=0", "-master.telemetry=false", "-master.volumeSizeLimitMB=16", "-volume.max=200",
+	}
+	for _, flag := range []string{
+		"master.port", "master.port.grpc", "volume.port", "volume.port.grpc", "filer.port", "filer.port.grpc",
+		"s3.port.grpc",
+	} {
+		free, err := ports.TakeAddress()
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, port, _ := net.SplitHostPort(free)
+		args = append(args, "-"+flag+"="+port)
+	}
+	cmd := o.command(t, args...)
+	cmd.Env = append(cmd.Env, "AWS_ACCESS_KEY_ID="+o.AccessKey, "AWS_SECRET_ACCESS_KEY="+o.SecretKey)
+	return cmd
 }
 
 // region returns the region for versitygw's flags.
