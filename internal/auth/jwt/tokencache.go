@@ -4,15 +4,15 @@ import (
 	"hash/maphash"
 	"strings"
 	"sync"
+
+	"rookery/internal/auth/authn"
 )
 
-// The memory limits for cached tokens. The sizes are estimates: decoded claims take several
-// times the length of their token.
+// The memory limits for cached tokens.
 const (
 	tokenCacheBytes = 8 << 20
 	shards          = 16
 	valueBytes      = 768 // of an entry with its results, without its token and claims
-	claimsFactor    = 5   // the size of the token and its claims, as a multiple of the token's length
 )
 
 // TokenCache is the memory for tokens that were verified recently. It evicts those that
@@ -42,10 +42,9 @@ type cachedToken struct {
 	token    string
 	issuer   *issuer
 	verified *verified
+	bytes    int
 	used     bool // since it was last at the front of the queue
 }
-
-func (m *cachedToken) bytes() int { return valueBytes + claimsFactor*len(m.token) }
 
 // NewTokenCache returns an empty cache.
 func NewTokenCache() *TokenCache {
@@ -83,16 +82,20 @@ func (r *tokenCache) get(token string) (*issuer, *verified) {
 func (r *tokenCache) put(token string, i *issuer, v *verified) {
 	// Without Clone, the token would keep the whole request header in memory.
 	m := &cachedToken{of: r, token: strings.Clone(token), issuer: i, verified: v}
+	m.bytes = valueBytes + authn.MemoryOf(token) + authn.MemoryOf(v.identity.Claims)
+	if m.bytes > tokenCacheBytes/shards { // no eviction could make room for it
+		return
+	}
 	s, hash := r.find(token)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if former := s.tokens[hash]; former != nil {
-		s.bytes -= former.bytes()
+		s.bytes -= former.bytes
 	} else {
 		s.queue = append(s.queue, hash)
 	}
 	s.tokens[hash] = m
-	for s.bytes += m.bytes(); s.bytes > tokenCacheBytes/shards; {
+	for s.bytes += m.bytes; s.bytes > tokenCacheBytes/shards; {
 		s.evictOldest(m)
 	}
 }
@@ -108,5 +111,5 @@ func (s *shard) evictOldest(added *cachedToken) {
 		return
 	}
 	delete(s.tokens, hash)
-	s.bytes -= m.bytes()
+	s.bytes -= m.bytes
 }

@@ -2,6 +2,7 @@ package jwt
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -112,7 +113,7 @@ func TestTokensInUseStayCached(t *testing.T) {
 		return who
 	}
 	used, unused := verify("used"), verify("unused")
-	for i := range 2000 {
+	for i := range 3000 {
 		verify(fmt.Sprint(i, strings.Repeat("x", 2000)))
 		if verify("used") != used {
 			t.Fatalf("the token in use was evicted after %d others", i+1)
@@ -129,8 +130,20 @@ func TestAReplacedTokenCountsOnce(t *testing.T) {
 	for range 3 {
 		cache.put("token", nil, new(verified))
 	}
-	if entries, bytes := cache.size(); entries != 1 || bytes != valueBytes+claimsFactor*len("token") {
+	if entries, bytes := cache.size(); entries != 1 || bytes >= 2*valueBytes {
 		t.Errorf("%d entries of %d bytes", entries, bytes)
+	}
+}
+
+func TestTokenWhoseClaimsExceedAShardIsNotCached(t *testing.T) {
+	now := time.Unix(2_000_000_000, 0)
+	j := aJWT(t, func() time.Time { return now })
+	objects := slices.Repeat([]any{map[string]int{"": 0}}, 1600)
+	if _, err := j.Verify(t.Context(), aToken(t, objects, now.Add(time.Hour))); err != nil {
+		t.Fatal(err)
+	}
+	if entries, bytes := j.cache.size(); entries != 0 {
+		t.Errorf("got %d entries of %d bytes, want none", entries, bytes)
 	}
 }
 

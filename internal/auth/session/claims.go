@@ -9,10 +9,12 @@ import (
 	"sync"
 
 	"rookery/internal/auth/authn"
+	"rookery/internal/auth/jwt"
 )
 
-// MaxClaimBytes limits a session's claims as JSON. Even claims that do not compress then fit into MaxTokenBytes.
-const MaxClaimBytes = 2900
+// maxClaimBytes limits a session's claims as JSON, and so their decompression. The claims of every JWT fit: encoding
+// them again at most doubles their length.
+const maxClaimBytes = 2 * jwt.MaxTokenBytes
 
 // dictionary has the usual texts in the claims of Kubernetes. It is part of the tokens' format.
 //
@@ -38,7 +40,7 @@ func appendClaims(b []byte, claims map[string]any) ([]byte, error) {
 	if err := encoder.Encode(claims); err != nil {
 		return nil, err
 	}
-	if text.Truncate(text.Len() - len("\n")); text.Len() > MaxClaimBytes {
+	if text.Truncate(text.Len() - len("\n")); text.Len() > maxClaimBytes {
 		return nil, errLargeClaims
 	}
 	packed, w := bytes.NewBuffer(b), compressors.Get().(*flate.Writer)
@@ -49,13 +51,12 @@ func appendClaims(b []byte, claims map[string]any) ([]byte, error) {
 	return packed.Bytes(), err
 }
 
-// parseClaims returns the claims that appendClaims has written, and the length of their JSON.
-func parseClaims(packed []byte) (claims map[string]any, length int, err error) {
+// parseClaims returns the claims that appendClaims has written. Longer ones are cut, and so are no valid JSON.
+func parseClaims(packed []byte) (map[string]any, error) {
 	unpacked := flate.NewReaderDict(bytes.NewReader(packed), []byte(dictionary))
-	text, err := io.ReadAll(io.LimitReader(unpacked, MaxClaimBytes))
+	text, err := io.ReadAll(io.LimitReader(unpacked, maxClaimBytes))
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-	claims, err = authn.ParseObject(text)
-	return claims, len(text), err
+	return authn.ParseObject(text)
 }

@@ -13,7 +13,7 @@ import (
 	"rookery/internal/auth/sigv4"
 )
 
-// LargeClaims is the reason for refusing a JWT whose claims exceed MaxClaimBytes.
+// LargeClaims is the reason for refusing a JWT whose compressed claims do not fit into MaxTokenBytes.
 const LargeClaims = "claims_too_large"
 
 // expiryBytes is the length of the session's end, which precedes the claims in a token.
@@ -75,7 +75,11 @@ func (i *Issuer) Exchange(
 	if err != nil { // claims that were decoded from JSON can only be too large
 		return nil, nil, &authn.Denied{Reason: LargeClaims, Err: err, Who: who}
 	}
-	return sessionOf(i.first, i.first.seal(content), who.Claims, expires), who, nil
+	sealed := i.first.seal(content)
+	if len(sealed) > MaxTokenBytes {
+		return nil, nil, &authn.Denied{Reason: LargeClaims, Err: errLargeClaims, Who: who}
+	}
+	return sessionOf(i.first, sealed, who.Claims, expires), who, nil
 }
 
 // Open implements sigv4.SessionOpener.
@@ -87,16 +91,14 @@ func (i *Issuer) Open(token string) (*sigv4.Session, error) {
 	if len(content) < expiryBytes {
 		return nil, errors.New("the session token has no expiry")
 	}
-	claims, length, err := parseClaims(content[expiryBytes:])
+	claims, err := parseClaims(content[expiryBytes:])
 	if err != nil {
 		return nil, fmt.Errorf("the session's claims: %w", err)
 	}
 	if !i.tokens.AcceptsIssuerOf(claims) {
 		return nil, errors.New("the session's issuer or audience is no longer accepted")
 	}
-	opened := sessionOf(key, token, claims, int64(binary.BigEndian.Uint64(content)))
-	opened.ClaimBytes = length
-	return opened, nil
+	return sessionOf(key, token, claims, int64(binary.BigEndian.Uint64(content))), nil
 }
 
 // sessionOf returns the credentials that belong to a token. expires is in seconds since 1970.

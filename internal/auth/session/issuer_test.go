@@ -1,7 +1,6 @@
 package session_test
 
 import (
-	"math/rand/v2"
 	"reflect"
 	"regexp"
 	"strings"
@@ -55,7 +54,7 @@ func TestAnotherNodeOpensTheSession(t *testing.T) {
 	made := exchange(t, newIssuer(t, oldKey), claims...)
 	opened, err := newIssuer(t, oldKey).Open(made.Token)
 	testkit.Must(t, err)
-	if opened.ClaimBytes = 0; !reflect.DeepEqual(opened, made) {
+	if !reflect.DeepEqual(opened, made) {
 		t.Errorf("%+v, want %+v", opened, made)
 	}
 	if !regexp.MustCompile(`^ASIA[A-Z2-7]{16}$`).MatchString(made.AccessKey) || len(made.Secret) != 40 {
@@ -112,7 +111,7 @@ func TestTokensThatAreNotExchanged(t *testing.T) {
 		jwt.WrongAudience:     token(t, "aud", "other"),
 		jwt.Malformed:         "text",
 		auth.OtherCertificate: token(t, "cnf", map[string]any{"x5t#S256": "hash"}),
-		session.LargeClaims:   token(t, "groups", strings.Repeat("g", 3000)),
+		session.LargeClaims:   token(t, "groups", authtest.Noise(8000)),
 	} {
 		if s, _, err := newIssuer(t, oldKey).Exchange(t.Context(), jwt, 0); s != nil || authn.AsDenied(err).Reason != reason {
 			t.Errorf("%v, want %s", err, reason)
@@ -120,20 +119,40 @@ func TestTokensThatAreNotExchanged(t *testing.T) {
 	}
 }
 
-func TestLargestClaimsFitIntoAToken(t *testing.T) {
-	i, random := newIssuer(t, session.Key{ID: strings.Repeat("k", 64), Secret: oldKey.Secret}), rand.New(rand.NewPCG(1, 0))
-	empty, err := i.Open(exchange(t, i, "text", "").Token)
+// The claims are those of an access token of Entra ID, which has up to 200 groups.
+func TestMemberOfManyGroupsKeepsAllClaims(t *testing.T) {
+	i, ids := newIssuer(t, session.Key{ID: strings.Repeat("k", 64), Secret: oldKey.Secret}), authtest.Groups(204)
+	made := exchange(t, i, "groups", ids[:200], "oid", ids[200], "tid", ids[201], "azp", ids[202], "sid", ids[203],
+		"aio", authtest.Noise(200), "rh", authtest.Noise(60), "sub", authtest.Noise(43), "uti", authtest.Noise(22),
+		"name", "Ann Example", "preferred_username", "ann@example.com", "scp", "lake.read", "ver", "2.0",
+		"idp", "https://login.microsoftonline.com/"+ids[201]+"/v2.0")
+	opened, err := i.Open(made.Token)
 	testkit.Must(t, err)
-	text := make([]byte, session.MaxClaimBytes-empty.ClaimBytes)
-	for at := range text {
-		text[at] = byte(']' + random.IntN('~'-']'))
+	if !reflect.DeepEqual(opened.Claims, made.Claims) {
+		t.Errorf("got %v, want %v", opened.Claims, made.Claims)
 	}
-	if s, err := i.Open(exchange(t, i, "text", string(text)).Token); err != nil || s.ClaimBytes != session.MaxClaimBytes {
-		t.Errorf("%+v, %v", s, err)
+}
+
+func TestEveryIssuedTokenOpensAndHasAtMost7KiB(t *testing.T) {
+	i, longest := newIssuer(t, oldKey), 0
+	for length := 6700; length < 7200; length += 4 {
+		made, _, err := i.Exchange(t.Context(), token(t, "text", authtest.Noise(length)), 0)
+		if err != nil {
+			continue
+		}
+		_, err = i.Open(made.Token)
+		testkit.Must(t, err)
+		longest = max(longest, len(made.Token))
 	}
-	if _, _, err := i.Exchange(t.Context(), token(t, "text", string(text)+"a"), 0); err == nil {
-		t.Error("one more byte is accepted")
+	if longest > 7<<10 || longest < 7<<10-16 {
+		t.Errorf("the longest token has %d bytes, want nearly 7 KiB", longest)
 	}
+}
+
+func TestLongestJWTIsExchangedIfItsClaimsCompress(t *testing.T) {
+	i := newIssuer(t, oldKey)
+	_, err := i.Open(exchange(t, i, "text", strings.Repeat("a", jwt.MaxTokenBytes*3/4-200)).Token)
+	testkit.Must(t, err)
 }
 
 func TestEveryChangeOfATokenIsRefused(t *testing.T) {

@@ -13,8 +13,9 @@ import (
 	"strings"
 )
 
-// MaxTokenBytes is the length of the longest session token. It must fit into a header field and into a URL.
-const MaxTokenBytes = 4 << 10
+// MaxTokenBytes is the length of the longest session token. It leaves room for the rest of a presigned URL in the
+// 8 KiB that nodes and most proxies accept.
+const MaxTokenBytes = 7 << 10
 
 // The purposes of the derived keys. Another format of tokens needs other purposes.
 const (

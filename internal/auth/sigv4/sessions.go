@@ -13,12 +13,10 @@ import (
 // BadSession is the reason for refusing a session token that the cluster has not issued, or no longer accepts.
 const BadSession = "session_token"
 
-// The memory limit for cached sessions. The sizes are estimates: decoded claims take several times the length of their
-// JSON. The limit allows about 6,000 sessions of Kubernetes pods.
+// The memory limit for cached sessions. It allows about 5,000 sessions of Kubernetes pods.
 const (
 	sessionCacheBytes = 32 << 20
 	sessionBytes      = 2 << 10 // of an entry with its signing key, without its token and claims
-	claimsFactor      = 5       // the size of the token and its claims, as a multiple of the claims' JSON
 	evictionSample    = 8       // of this many sessions, the one that ends first is evicted
 )
 
@@ -30,8 +28,6 @@ type Session struct {
 	AccessKey, Secret, Token string
 	Claims                   map[string]any
 	Expires                  time.Time
-	// ClaimBytes is the length of Claims as JSON. SessionOpener sets it.
-	ClaimBytes int
 }
 
 // SessionOpener reads session tokens. It must be safe for concurrent use.
@@ -82,7 +78,7 @@ func (c *Sessions) keyOf(q *signedRequest) (*storedKey, error) {
 		return nil, badSession(errors.New("the session has another access key"))
 	}
 	key = &storedKey{secret: session.Secret, token: session.Token, actions: everyAction}
-	key.bytes = sessionBytes + claimsFactor*session.ClaimBytes
+	key.bytes = sessionBytes + authn.MemoryOf(session.Token) + authn.MemoryOf(session.Claims)
 	who := &key.identity
 	who.Scheme, who.Claims, who.Expires = authn.SchemeSession, session.Claims, session.Expires
 	who.Subject, _ = session.Claims["sub"].(string)

@@ -50,7 +50,7 @@ type storedKey struct {
 	actions  []s3api.Action
 	last     atomic.Pointer[signingKey] // the one that has verified a signature last
 	token    string                     // of a session; "" for a permanent key
-	bytes    int                        // the estimated memory of a session
+	bytes    int                        // the memory of a session
 }
 
 // New returns an error for a key without an access key or a secret, and for two keys with

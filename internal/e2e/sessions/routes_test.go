@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/authtest"
 	"rookery/internal/testkit/gatewaytest"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/sigtest"
@@ -84,7 +85,7 @@ func TestBadExchanges(t *testing.T) {
 		token(t, "ann", "nbf", int(4e9)): "not valid yet",
 
 		token(t, "ann", "cnf", map[string]any{"x5t#S256": "h"}): "bound to a certificate",
-		token(t, "ann", "groups", strings.Repeat("g", 3000)):    "2900 bytes",
+		token(t, "ann", "groups", authtest.Noise(8000)):         "7168 bytes",
 	}
 	for text, want := range tokens {
 		n.send(http.MethodPost, sts, assume+text).is(t, 400, want)

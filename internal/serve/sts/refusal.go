@@ -50,7 +50,8 @@ func refusalOf(reason string) *refusal {
 		r.message = "A token that is bound to a certificate cannot be exchanged."
 	case session.LargeClaims:
 		r.code = "PackedPolicyTooLarge"
-		r.message = fmt.Sprintf("The token's claims have more than %d bytes.", session.MaxClaimBytes)
+		r.message = fmt.Sprintf("The token's claims do not fit into a session token of %d bytes.",
+			session.MaxTokenBytes)
 	}
 	return r
 }
