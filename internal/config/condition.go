@@ -59,14 +59,14 @@ func (c *Condition) keys(depth int) keys {
 	return keys{
 		key("claim", c.claim(), "realm_access.roles",
 			"The claim to compare. Dots go into nested claims, but a name with `/` or `:` in it is one name, "+
-				"dots and all. A list gives the names one by one, as they are"),
+				"dots and all. A list gives the names one by one, as they are: `[kubernetes.io, namespace]`"),
 		key("operator", choice(&c.Operator, "", oneOf(operators...)...), "contains",
 			"Needed with `claim`. `contains`: the value is in the array, or the text in the text. "+
 				"`regex` must match the whole text (RE2)"),
 		key("value", c.value(), "admin", "What the claim is compared with"),
 		key("path", c.path(), `"/users/${sub}/**"`,
-			"The object's name matches the pattern, or one of the list. `${…}` is a claim (nothing comes from the "+
-				"environment here), `*` one whole segment, `/**` at the end everything below. "+
+			"The object's name matches the pattern, or one of the list. `${…}` is a claim, written as in `claim` "+
+				"(nothing comes from the environment here), `*` one whole segment, `/**` at the end everything below. "+
 				"See [JWT](access.md#jwt)"),
 		key("and", conditions(&c.And, depth+1), "[{claim: n, operator: gt, value: 5}]", "All of them are met"),
 		key("or", conditions(&c.Or, depth+1), "[{claim: n, operator: lte, value: 5}]", "One of them is met"),
@@ -115,15 +115,6 @@ func (c *Condition) claim() value {
 			}
 		},
 	}
-}
-
-// claimPath splits the path of a nested claim at its dots. A name that is a URL, as RFC 7519
-// recommends for private claims, is one name.
-func claimPath(text string) []string {
-	if strings.ContainsAny(text, "/:") {
-		return []string{text}
-	}
-	return strings.Split(text, ".")
 }
 
 func (c *Condition) not(depth int) value {

@@ -121,5 +121,5 @@ func (s PathSegment) String() string {
 	case s.Claim == nil:
 		return s.Before
 	}
-	return s.Before + "${" + strings.Join(s.Claim, ".") + "}" + s.After
+	return s.Before + claimReference(s.Claim) + s.After
 }

@@ -74,7 +74,7 @@ func (t Template) String() string {
 	for _, part := range t {
 		b.WriteString(part.Text)
 		if part.Value != nil {
-			b.WriteString("${" + strings.Join(part.Value, ".") + "}")
+			b.WriteString(claimReference(part.Value))
 		}
 	}
 	return b.String()
