@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -128,8 +129,10 @@ func (c *Core) begin(ctx context.Context, x *Exchange) {
 func (c *Core) route(ctx context.Context, x *Exchange, inFlight int64) (err error) {
 	p, r, t := x.facts.policy, &x.Request, &x.Target
 	if *t, err = p.parse(r, &x.Event); err != nil {
+		x.facts.endpoint = p.endpointOfRefused(r)
 		return err
 	}
+	x.facts.endpoint = p.endpointOf(r, t)
 	bucket, virtual := p.routes.virtual(t.Host)
 	name := t.Path[1:]
 	if !virtual {
@@ -146,8 +149,13 @@ func (c *Core) route(ctx context.Context, x *Exchange, inFlight int64) (err erro
 	if err := x.limits.admitToNode(); err != nil {
 		return err
 	}
+	if x.facts.endpoint != nil {
+		if err := c.serveEndpoint(ctx, x, inFlight); !errors.Is(err, ErrDeclined) {
+			return err
+		}
+		inFlight = 0 // shed must not end a second request for this one
+	}
 	switch {
-	case p.endpoints.answers(t.Path, virtual):
 	case bucket != nil:
 		x.Bucket, x.facts.route, x.Event.Bucket = bucket, bucket.routeState, bucket.Bucket
 	case virtual || t.Path != "/":
@@ -170,8 +178,6 @@ func (c *Core) route(ctx context.Context, x *Exchange, inFlight int64) (err erro
 func (c *Core) dispatch(ctx context.Context, x *Exchange, name string) error {
 	r, every := &x.Request, x.facts.policy.routes.every
 	switch {
-	case x.Bucket == nil && x.Target.Path != "/":
-		return x.facts.policy.endpoints.at(x.Target.Path).Serve(ctx, x)
 	case r.Method == http.MethodOptions:
 		return c.serveOptions(ctx, x)
 	case IsWrite(r.Method) && (x.Bucket == nil || !x.Bucket.Writes) && !(r.Method == http.MethodPost && x.IsQuery()):
@@ -231,7 +237,7 @@ func (p *policy) parse(r *Request, e *Event) (s3api.Target, error) {
 		e.Path = t.Path
 	}
 	switch {
-	case !p.allows(r) && !p.endpoints.acceptsPost(r, t.Path):
+	case !p.allows(r) && (r.Method != http.MethodPost || p.endpointOf(r, &t) == nil):
 		return s3api.Target{}, s3api.ErrMethodNotAllowed
 	case err != nil:
 		return s3api.Target{}, err

@@ -24,6 +24,7 @@ type facts struct {
 	policy    *policy     // in force when the request arrived
 	route     *routeState // whose limits and observers count the request
 	requested object.Key  // the key that the client named
+	endpoint  Handler     // of the node itself; nil for other requests
 }
 
 // bucket returns the request's bucket; nil if it has none.

@@ -99,17 +99,22 @@ func (fm *formatter) setError(p *s3api.Error, err error) {
 		r.drop()
 		return
 	}
-	r.text = p.Document(fm.event.Path, fm.event.RequestID)
-	r.Header = fm.errorFields(p, err)
+	contentType := "application/xml"
+	if own, ok := fm.endpoint.(ErrorFormat); ok {
+		contentType, r.text = own.ErrorDocument(p, fm.event.RequestID)
+	} else {
+		r.text = p.Document(fm.event.Path, fm.event.RequestID)
+	}
+	r.Header = fm.errorFields(p, err, contentType)
 	fm.trimForHead()
 	fm.usePage(p.Code)
 }
 
 // errorFields is the header of an error response. Only if the node was called does it have the cache's
 // status; a request that was refused earlier gets none.
-func (fm *formatter) errorFields(p *s3api.Error, err error) []object.Field {
+func (fm *formatter) errorFields(p *s3api.Error, err error, contentType string) []object.Field {
 	fields := append(make([]object.Field, 0, 8),
-		object.Field{Name: "Content-Type", Value: "application/xml"},
+		object.Field{Name: "Content-Type", Value: contentType},
 		object.Field{Name: "Content-Length", Value: strconv.Itoa(len(fm.response.text))})
 	if p.RetryAfter > 0 {
 		fields = append(fields, object.Field{Name: "Retry-After", Value: strconv.Itoa(p.RetryAfter)})

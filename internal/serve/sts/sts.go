@@ -1,5 +1,6 @@
 // Package sts has the two endpoints at which AWS's SDKs exchange a JWT for a session: AssumeRoleWithWebIdentity of STS,
-// and the credentials of containers. Package session makes the sessions.
+// and the credentials of containers. The first also answers POST /, for clients with one URL for S3 and STS. Package
+// session makes the sessions.
 //
 // Requests and responses contain secrets. So no response is stored by caches or repeats anything of a refused request,
 // and the audit log gets only the identity, the path and a reason.
@@ -19,6 +20,7 @@ import (
 	"rookery/internal/auth/sigv4"
 	"rookery/internal/object"
 	"rookery/internal/obs/audit"
+	"rookery/internal/s3api"
 	"rookery/internal/serve"
 )
 
@@ -51,6 +53,7 @@ func New(issuer *session.Issuer, log *audit.Log, set *metrics.Set) serve.Endpoin
 			protocol: p, issuer: issuer, audit: log, issued: counter("issued"), refused: counter("refused"),
 		}
 	}
+	all[serve.AtRoot] = root{all["sts"].(*endpoint)}
 	return all
 }
 
@@ -75,6 +78,11 @@ func (e *endpoint) Serve(ctx context.Context, x *serve.Exchange) error {
 	e.record(&x.Event, audit.Entry{Event: audit.Session, Status: http.StatusOK}, who)
 	e.respond(x, http.StatusOK, e.success(made, who, x.Event.RequestID))
 	return nil
+}
+
+// ErrorDocument implements serve.ErrorFormat.
+func (e *endpoint) ErrorDocument(p *s3api.Error, requestID string) (contentType, text string) {
+	return e.contentType, e.failure(&refusal{status: p.Status, code: p.Code, message: p.Message}, requestID)
 }
 
 // record writes a decision to the audit log. The identity is nil if the token is invalid.
