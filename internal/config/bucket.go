@@ -34,6 +34,7 @@ type Bucket struct {
 	StaleWithoutLease     bool
 	TagHeaders            []string // in canonical form
 	AnonymousLists        bool
+	AnonymousVersions     bool
 	Lists                 time.Duration // 0: lists are not cached
 	ClientCacheControl    bool
 	MaxConcurrentRequests int        // 0: as many as the server's
@@ -127,6 +128,10 @@ func (b *Bucket) keys(c *Config) keys {
 		key("anonymous_lists", boolean(&b.AnonymousLists, false), "true",
 			"In a bucket without `auth`, clients may list objects without credentials too. "+
 				"Otherwise they can read its objects, and each list gets 403"),
+		key("anonymous_versions",
+			boolean(&b.AnonymousVersions, true).shownIf(func() bool { return !b.AnonymousVersions }), "false",
+			"Clients without credentials may name a `versionId`, and so read objects that were replaced or deleted. "+
+				"`false`: such requests and lists of versions get 403. See [old versions](access.md#old-versions)"),
 		nested("huggingface", optional(&b.HuggingFace, (*HuggingFace).keys, (*HuggingFace).check)),
 		nested("s3",
 			part(b.S3.keys(), b.checkS3, func(s *section) { b.S3.checkRouting(s, &c.Node) }).shownIf(b.isOfS3)),

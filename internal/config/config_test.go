@@ -108,6 +108,7 @@ buckets:
     path_prefix: /shop/products/
     plus_is_space: true
     anonymous_lists: true
+    anonymous_versions: false
     uploads: {max_size: 1MB, max_concurrent: 6}
     s3:
       bucket: acme-products
@@ -262,7 +263,7 @@ func TestEveryKeyArrives(t *testing.T) {
 				},
 			},
 			{
-				Name: "rest", PathPrefix: "/", IndexDocument: "index.html", ErrorDocument: "errors/404.html",
+				Name: "rest", PathPrefix: "/", IndexDocument: "index.html", ErrorDocument: "errors/404.html", AnonymousVersions: true,
 				Reserves: []Reserve{{"m/*", 1 << 30, 2 * time.Hour}},
 				S3CORS:   true, Freshness: freshness, TagHeaders: []string{},
 				Events: true, GraphQL: GraphQL{Enabled: true, MaxCost: 50, MaxAnswer: 1 << 20},

@@ -103,6 +103,7 @@ func (b *Bucket) otherRules(other *Bucket) (names []string) {
 		{"authorization", !reflect.DeepEqual(b.Authorization, other.Authorization)},
 		{"ip_filter", !reflect.DeepEqual(b.IPFilter, other.IPFilter)},
 		{"anonymous_lists", b.AnonymousLists != other.AnonymousLists},
+		{"anonymous_versions", b.AnonymousVersions != other.AnonymousVersions},
 		{"writes", b.Writes != other.Writes},
 		{"passthrough", b.Passthrough != other.Passthrough},
 		{"images.watermarks", !b.hasMarksOf(other) && (b.showsMarked(other) || other.showsMarked(b))},

@@ -134,7 +134,7 @@ func (a *Access) callGuard(ctx context.Context, op *s3api.Operation, form auth.F
 	a.authRequest = a.request.ForGuard(b, op.Right)
 	a.authRequest.NamesFollow, a.authRequest.Form = op.Kind == s3api.DeleteObjects, form
 	who, err := b.Guard.Authorize(ctx, &a.authRequest)
-	if err == nil && op.Right.Action == auth.List && !b.AnonymousLists && who.Anonymous() {
+	if err == nil && who.Anonymous() && b.needsCredentials(op) {
 		err = &auth.Denied{Reason: auth.NoCredentials}
 	}
 	if denied, ok := errors.AsType[*auth.Denied](err); ok {

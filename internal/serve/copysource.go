@@ -37,6 +37,9 @@ func (a *Access) CopySource(ctx context.Context, values []string) (*object.Key, 
 	if file, ok := from.asFile(key.Name); ok && err == nil {
 		_, err = a.mayRead(ctx, a.checkOf(from, file))
 	}
+	if err == nil && from.refusesVersion(key.Version, who) {
+		err = &auth.Denied{Reason: auth.NoCredentials}
+	}
 	if denied, ok := errors.AsType[*auth.Denied](err); ok {
 		return nil, a.deny(denied, entry)
 	}

@@ -97,6 +97,8 @@ type Route struct {
 	Passthrough Passthrough
 	// AnonymousLists allows lists without credentials if Guard does. Otherwise they need credentials.
 	AnonymousLists bool
+	// NoAnonymousVersions refuses clients without credentials if they name or list versions of objects.
+	NoAnonymousVersions bool
 	// ClientCacheControl honours the Cache-Control directives of requests.
 	ClientCacheControl bool
 	// AuditReads records every read in the audit log, not only refused ones.

@@ -16,5 +16,5 @@ func (a *Access) SignsParameters(requestedName string) bool {
 // as it is. Shared caches may then store the response under its URL.
 func (a *Access) hasOpenSource(b *Bucket, r *auth.Request, who *auth.Identity) bool {
 	return b.Guard.SignsOnlyASize(r, who) && (b.Originals == nil || !b.Originals.Withholds(r.Name)) &&
-		!a.isProtected(b, r.Name, new(auth.Identity))
+		!a.isProtected(b, r.Name, new(auth.Identity)) && !b.needsCredentials(a.op)
 }

@@ -68,7 +68,7 @@ func mayReadPlain(ctx context.Context, plain, x *Exchange) bool {
 	}
 	who, err := plain.access.mayRead(ctx, c)
 	plain.access.grant.Who = who
-	return err == nil
+	return err == nil && !plain.Bucket.refusesVersion(plain.Op.Version, who)
 }
 
 // hooksLeadTo reports whether the bucket's hooks let the request read the object with that name. A hook

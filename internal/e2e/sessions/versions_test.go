@@ -1,0 +1,68 @@
+package sessions
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit/s3test"
+)
+
+// versioned is a bucket that anybody may read, with each feature that passes a version on.
+const versioned = `auth: {enabled: true, public: true, sessions: true, jwt: {write_claims: [{claim: sub, operator: exists}]}},
+      anonymous_lists: true, passthrough: list, writes: true, index_document: index.html, video: {enabled: true},
+      images: {enabled: true, allow: any}, compress: {enabled: true},
+      hooks: {request: [{match: alias, rewrite: "'doc'"}]}`
+
+func startVersioned(t *testing.T, bucket string) *node {
+	n := start(t, settings{keys: oldKey, bucket: bucket})
+	n.s3.Accept(func(*s3test.Request, []byte) string { return `"etag"` })
+	for _, version := range []string{"null", "v2"} {
+		text := "version " + version
+		n.s3.Put(pattern.Object{Bucket: "ml", Key: "doc", Version: version, Size: int64(len(text))}, s3test.Meta{VersionID: version, Text: text})
+	}
+	return n
+}
+
+func TestAnonymousClientsGetNoVersions(t *testing.T) {
+	const hides = `anonymous_lists: true, passthrough: list, hooks: {request: [{match: "secret/*", deny: true, hide: true}]}`
+	n := startVersioned(t, versioned)
+	n.get("/ml/doc?versionId=null").is(t, 200, "version null") // it is cached now
+	for _, bucket := range []string{versioned, hides} {
+		n.reload(settings{keys: oldKey, bucket: bucket + ", anonymous_versions: false"})
+		n.get("/ml/doc").is(t, 200, "version v2")
+		n.get("/ml?list-type=2").is(t, 200, "doc")
+		n.s3.Forget()
+		for _, request := range []string{
+			"GET /doc?versionId=null", "HEAD /doc?versionId=null", "GET /doc?version%49d=v2", "GET /doc?partNumber=1&versionId=null",
+			"GET /doc?tagging&versionId=null", "GET /doc?attributes&versionId=null", "GET /doc?acl&versionId=null",
+			"GET /doc?w=10&versionId=null", "GET /doc?info&versionId=null", "GET /doc?hls&versionId=null",
+			"GET /doc?location=berlin&versionId=null", "GET /alias?versionId=null", "GET ?versions", "GET ?versions&prefix=doc",
+		} {
+			method, target, _ := strings.Cut(request, " ")
+			unverified := with("Authorization", "Basic YTpi")
+			if got, other := n.send(method, "/ml"+target, ""), n.send(method, "/ml"+target, "", unverified); got.status != 403 || other.status != 403 {
+				t.Errorf("%s: got %d, and %d with an Authorization, want 403", request, got.status, other.status)
+			}
+		}
+		if got := n.s3.Requests(); len(got) > 0 {
+			t.Errorf("S3 got %s, want no request", got[0].Target)
+		}
+	}
+}
+
+func TestVersionsNeedCredentialsOfTheirOwnBucket(t *testing.T) {
+	n := startVersioned(t, versioned)
+	open := "  - {name: open, anonymous_versions: false, s3: {bucket: ml, region: us-east-1, anonymous: true, endpoint: " + n.s3.URL + "}}"
+	n.reload(settings{keys: oldKey, bucket: versioned + ", anonymous_versions: false", more: open})
+	ann := n.session("ann")
+	n.get("/ml/doc?versionId=null", ann.Sign).is(t, 200, "version null")
+	n.get("/ml/doc?versionId=null", with("Authorization", "Bearer "+token(t, "ann"))).is(t, 200, "version null")
+	n.get("/open/doc?versionId=null", ann.Sign).is(t, 403, "AccessDenied")
+	for source, want := range map[string]int{"/ml/doc?versionId=null": 200, "/open/doc": 200, "/open/doc?versionId=null": 403} {
+		if got := n.send(http.MethodPut, "/ml/copy", "", with("X-Amz-Copy-Source", source), ann.Sign); got.status != want {
+			t.Errorf("a copy of %s: got %d %s, want %d", source, got.status, got.body, want)
+		}
+	}
+}
