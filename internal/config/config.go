@@ -111,6 +111,7 @@ func readConfig(root *section) *Config {
 	warnRedis(root.section("cache"), c)
 	if len(root.doc.errors) == 0 { // otherwise buckets may be incomplete
 		warnOverlaps(buckets, c)
+		warnInheritedIssuers(buckets, c)
 		warnNotifications(root.section("events"), buckets, c)
 	}
 	for i, b := range c.Buckets {

@@ -23,7 +23,7 @@ func docsEnvironment() Getenv {
 	return environment("ADMIN_TOKEN", "t0ken", "ACCESS_KEY", "AKIA", "SECRET_KEY", "s3cret",
 		"GOSSIP_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=", "JWT_SECRET", longSecret, "SIGN_SECRET", longSecret,
 		"REDIS_SECRET", longSecret, "REPORTS_SECRET", longSecret, "CLIENT_SECRET", longSecret,
-		"REDIS_PASSWORD", "p", "HF_TOKEN", "hf_token")
+		"REDIS_PASSWORD", "p", "HF_TOKEN", "hf_token", "SESSION_SECRET", sessionSecret)
 }
 
 // Every example in the manual's tables is accepted. It gives a warning only if the manual says
@@ -171,7 +171,7 @@ func complete(file, bucket map[string]any) {
 			auth["enabled"] = true
 		}
 		if auth["enabled"] == true {
-			inner(file, "jwt")
+			orElse(inner(file, "jwt"), map[string]any{"claims": []any{map[string]any{"claim": "sub", "operator": "exists"}}})
 		}
 		if auth["s3"] != nil {
 			inner(bucket, "s3")["bucket"] = bucket["name"]

@@ -15,7 +15,7 @@ import (
 
 const imagesFile = `
 node: {name: n}
-jwt: {enabled: true, algorithm: HS256, secret: 0123456789abcdef0123456789abcdef}
+jwt: {enabled: true, algorithm: HS256, secret: 0123456789abcdef0123456789abcdef, claims: [{claim: sub, operator: exists}]}
 buckets:
   - name: photos
     s3: {bucket: o}
@@ -157,8 +157,7 @@ func TestWatermarksAreAnAccessRule(t *testing.T) {
 	const marked = `{name: b, s3: {bucket: photos},
   images: {enabled: true, watermarks: [{match: "*", marks: [{type: text, text: x, position: center}]}]}}`
 	file := func(first, second string) string {
-		return "jwt: {enabled: true, algorithm: HS256, secret: 0123456789abcdef0123456789abcdef}\n" +
-			"buckets: [" + first + ", " + second + "]"
+		return tokensWithCondition + "buckets: [" + first + ", " + second + "]"
 	}
 	for other, want := range map[string]string{
 		`{name: c, s3: {bucket: photos}}`:                                      "without the other's watermarks",

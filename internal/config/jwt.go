@@ -38,3 +38,18 @@ func (j *JWT) section() value {
 	}
 	return v
 }
+
+// warnInheritedIssuers gives a warning for each bucket that accepts every token of the jwt section. Such a bucket may
+// be older than that section, which then has opened it. A policy server counts as a condition.
+func warnInheritedIssuers(sections []*section, c *Config) {
+	for i := range c.Buckets {
+		b := &c.Buckets[i]
+		own := &b.Auth.JWT
+		if !own.Enabled || len(own.Issuers)+len(own.Claims)+len(c.JWT.Claims) > 0 || b.OPA != nil || b.OpenFGA != nil {
+			continue
+		}
+		s := sections[i].section("auth")
+		s.doc.warn(s.where("enabled"), "%s: every token of the jwt section may read and list the bucket %q: "+
+			"give conditions in auth.jwt.claims, or say auth.jwt.enabled: false", s.name(), b.Name)
+	}
+}

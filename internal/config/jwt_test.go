@@ -342,10 +342,43 @@ func TestBadConditionsAreRefused(t *testing.T) {
 	})
 }
 
+const (
+	anySubject          = "claims: [{claim: sub, operator: exists}]"
+	tokensWithCondition = "jwt: {enabled: true, algorithm: HS256, secret: " + longSecret + ", " + anySubject + "}\n"
+)
+
+func TestInheritedIssuerWithoutAConditionIsAWarning(t *testing.T) {
+	const key = "sigv4: {keys: [{access_key: ANN, secret_key: " + longSecret + "}]}"
+	for _, c := range []struct {
+		top, bucket string
+		want        int
+	}{
+		{sessionTokens, "auth: {enabled: true}", 2},
+		{sessionTokens, "auth: {enabled: true, " + key + "}", 2},
+		{sessionTokens, "auth: {enabled: true, public: true, " + key + "}", 2},
+		{sessionTokens, "auth: {enabled: true, jwt: {enabled: true, write_" + anySubject + "}}", 2},
+		{sessionTokens + sessionKeys, "auth: {enabled: true, sessions: true}", 2},
+		{sessionTokens, "auth: {enabled: false}", 0},
+		{sessionTokens, "auth: {enabled: true, jwt: {enabled: false}, " + key + "}", 0},
+		{sessionTokens, "auth: {enabled: true, jwt: {" + anySubject + "}}", 0},
+		{sessionTokens, "auth: {enabled: true, jwt: {algorithm: HS256, secret: " + longSecret + "}}", 0},
+		{sessionTokens, "auth: {enabled: true, s3: {enabled: true}}", 0},
+		{sessionTokens, `auth: {enabled: true}, authorization: {type: opa, opa_url: "http://h", opa_policy_path: a}`, 0},
+		{tokensWithCondition, "auth: {enabled: true}", 0},
+		{"", "auth: {enabled: true, " + key + "}", 0},
+	} {
+		text := c.top + "buckets: [{name: pay, s3: {bucket: pay}, " + c.bucket + "}, {name: roll, s3: {bucket: roll}, " + c.bucket + "}]"
+		_, got, err := parse("f", []byte(text), environment(), thisHost)
+		if err != nil || len(got) != c.want || c.want > 0 && !strings.Contains(got[1].Message, `the bucket "roll"`) {
+			t.Errorf("%s: got %v and %v, want %d warnings with their buckets' names", text, got, err, c.want)
+		}
+	}
+}
+
 // A file is refused if a bucket has an auth section that would not protect it.
 func TestBucketIsNeverOpenByMistake(t *testing.T) {
 	const at = "buckets:\n- name: b\n  s3: {bucket: o}\n  "
-	const tokens = "\njwt: {enabled: true, algorithm: HS256, secret: " + longSecret + "}"
+	const tokens = "\n" + tokensWithCondition
 	const nobody = `buckets[0].auth.enabled: nobody could come in: ` +
 		`give the jwt section, with enabled: true, or sigv4.keys, signed_urls.keys, certificates or s3 here`
 	checkRefusals(t, "", []refusal{

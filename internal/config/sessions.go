@@ -32,7 +32,8 @@ func (k *SessionKey) keys() keys {
 		key("id", text(&k.ID, keyID, "").must(), "k1",
 			"Name of a key that seals [sessions](sessions.md): S3 credentials that clients get for a token of `jwt`. "+
 				"The first key issues sessions, and all are accepted. Every node needs the same keys"),
-	}, orFile(key("secret", secret(&k.Secret, longEnough(32)).must(), "${SIGN_SECRET}", "32 characters or more"),
+	}, orFile(key("secret", secret(&k.Secret, longEnough(32)).must(), "${SESSION_SECRET}",
+		"32 characters or more, and used for nothing else: whoever has it can make a session with any claims"),
 		&k.SecretFile, "/secrets/session-key")...)
 }
 
@@ -60,19 +61,28 @@ func (a *BucketAuth) sessionsKey() keySpec {
 		"Accept [sessions](sessions.md). Each has the rights of its token in this bucket. Needs `sessions.keys`")
 }
 
-// hasSecretOf reports whether a client's secret also seals sessions.
-func (c *Sessions) hasSecretOf(key SigV4Key) bool {
-	return slices.ContainsFunc(c.Keys, func(k SessionKey) bool { return k.Secret != "" && k.Secret == key.SecretKey })
+// warnSharedSecrets gives a warning if a secret that a bucket's clients hold also seals sessions.
+func (c *Sessions) warnSharedSecrets(s *section, a *BucketAuth) {
+	seals := func(secret Secret) bool {
+		return secret != "" && slices.ContainsFunc(c.Keys, func(k SessionKey) bool { return k.Secret == secret })
+	}
+	warn := func(key string) {
+		s.doc.warn(s.where(key), "%s: a client has the secret of sessions.keys, and could make a session "+
+			"with any claims: give the sessions a secret of their own", s.key(key))
+	}
+	if slices.ContainsFunc(a.SigV4, func(k SigV4Key) bool { return seals(k.SecretKey) }) {
+		warn("sigv4")
+	}
+	if slices.ContainsFunc(a.SignedURLs.Keys, func(k SignedURLKey) bool { return seals(k.Secret) }) {
+		warn("signed_urls")
+	}
 }
 
 // checkSessions refuses sessions in a bucket that would not accept their tokens.
 func checkSessions(buckets []*section, c *Config) {
 	for i := range c.Buckets {
 		a := &c.Buckets[i].Auth
-		if s := buckets[i].section("auth"); slices.ContainsFunc(a.SigV4, c.Sessions.hasSecretOf) {
-			s.doc.warn(s.where("sigv4"), "%s: a client has the secret of sessions.keys, and could make a session "+
-				"with any claims: give the sessions a secret of their own", s.key("sigv4"))
-		}
+		c.Sessions.warnSharedSecrets(buckets[i].section("auth"), a)
 		if !a.Sessions {
 			continue
 		}

@@ -85,11 +85,13 @@ func TestSessionsThatCannotWorkAreRefused(t *testing.T) {
 }
 
 func TestAClientWithTheSecretOfSessionsIsAWarning(t *testing.T) {
-	for secret, want := range map[string]int{sessionSecret: 1, sessionSecret + "2": 0} {
-		text := sessionTokens + sessionKeys + withAuth("enabled: true, sigv4: {keys: [{access_key: ANN, secret_key: "+secret+"}]}")
-		_, warnings, err := parse("f", []byte(text), environment(), thisHost)
-		if err != nil || len(warnings) != want {
-			t.Errorf("%s: %v, %v", secret, warnings, err)
+	for _, keys := range []string{"sigv4: {keys: [{access_key: ANN, secret_key: ", "signed_urls: {keys: [{id: web, secret: "} {
+		for secret, want := range map[string]int{sessionSecret: 1, sessionSecret + "2": 0} {
+			text := sessionTokens + sessionKeys + withAuth("enabled: true, jwt: {enabled: false}, "+keys+secret+"}]}")
+			_, warnings, err := parse("f", []byte(text), environment(), thisHost)
+			if err != nil || len(warnings) != want {
+				t.Errorf("%s%s: got %v and %v, want %d warnings", keys, secret, warnings, err, want)
+			}
 		}
 	}
 }

@@ -54,8 +54,7 @@ func TestHooksThatTransformOrDenyAreAccessRules(t *testing.T) {
 	}
 	const denies = "hooks: {request: [{match: a, deny: true}]}"
 	file := func(first, second string) string {
-		return "jwt: {enabled: true, algorithm: HS256, secret: " + longSecret + "}\n" +
-			"buckets: [{name: b, s3: {bucket: data}, " + first + "}, {" + second + "}]"
+		return tokensWithCondition + "buckets: [{name: b, s3: {bucket: data}, " + first + "}, {" + second + "}]"
 	}
 	const same = "name: c, s3: {bucket: data}"
 	for text, want := range map[string]string{
