@@ -1,6 +1,7 @@
 package helm
 
 import (
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -10,7 +11,8 @@ import (
 
 const (
 	sessionsOn    = "sessions.enabled=true"
-	sessionBucket = `config.buckets=[{"name": "ml", "s3": {"bucket": "ml"}, "auth": {"enabled": true, "sessions": true}}]`
+	trainers      = `"jwt": {"claims": [{"claim": "sub", "operator": "equals", "value": "trainer"}]}`
+	sessionBucket = `config.buckets=[{"name": "ml", "s3": {"bucket": "ml"}, "auth": {"enabled": true, "sessions": true, ` + trainers + `}}]`
 )
 
 // One value makes the cluster the issuer, and gives the nodes the files with which they fetch its keys.
@@ -47,5 +49,34 @@ func TestChartKeepsOwnIssuersAndSessionKeys(t *testing.T) {
 	text, err := render(t, secret, bucket, sessionsOn, `config.jwt={"enabled": true, "algorithm": "HS256", "secret_file": "/secrets/jwt"}`)
 	if err == nil || !strings.Contains(text, "list both in config.jwt.issuers") {
 		t.Errorf("another issuer beside sessions: %v\n%s", err, text)
+	}
+}
+
+func TestChartGivesTokensOnlyToBucketsThatOptIn(t *testing.T) {
+	const key = `"enabled": true, "sigv4": {"keys": [{"access_key": "ACCOUNTS", "secret_key": "a-secret-of-16-bytes"}]}`
+	cases := []struct {
+		auth          string
+		usual, optsIn bool // whether it accepts tokens
+	}{
+		{key, true, false},
+		{key + `, "sessions": false`, true, false},
+		{key + `, "jwt": {}`, true, false},
+		{key + `, "jwt": {"enabled": false}`, false, false},
+		{key + `, "sessions": true`, true, true},
+		{key + ", " + trainers, true, true},
+		{`"enabled": true, "s3": {"enabled": true}`, false, false},
+		{`"enabled": false`, false, false},
+	}
+	buckets := `config.buckets=[{"name": "open", "s3": {"bucket": "open"}}`
+	for i, c := range cases {
+		buckets += fmt.Sprintf(`, {"name": "b-%d", "s3": {"bucket": "b-%[1]d"}, "auth": {%s}}`, i, c.auth)
+	}
+	values := []string{sessionsOn, buckets + "]", `config.jwt.claims=[{"claim": "sub", "operator": "exists"}]`}
+	usual, _ := configured(t, values...)
+	optIn, _ := configured(t, append(values, "sessions.optIn=true")...)
+	for i, c := range cases {
+		if got, gotOptIn := usual.Buckets[i+1].Auth.JWT.Enabled, optIn.Buckets[i+1].Auth.JWT.Enabled; got != c.usual || gotOptIn != c.optsIn {
+			t.Errorf("%s: got tokens %t, and %t with optIn, want %t and %t", c.auth, got, gotOptIn, c.usual, c.optsIn)
+		}
 	}
 }

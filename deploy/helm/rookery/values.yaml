@@ -28,6 +28,8 @@ sessions:
   enabled: false
   issuer: https://kubernetes.default.svc.cluster.local # kubectl get --raw /.well-known/openid-configuration
   audience: rookery # of the tokens that pods mount
+  # true: only buckets with auth.sessions or auth.jwt accept the pods' tokens. false: every bucket with auth.enabled does.
+  optIn: false
 
 replicas: 3 # in all zones together
 

@@ -24,8 +24,12 @@
 {{- if or .Values.zones (not (.Values.config.node).name) }}{{ $_ := set $own.cluster "founder" (include "rookery.firstPod" .) }}{{ end }}
 {{- if (.Values.config.admin).token }}{{ $_ := unset $own.admin "token_file" }}{{ end }}
 {{- if (.Values.config.cluster).gossip_key }}{{ $_ := unset $own.cluster "gossip_key_file" }}{{ end }}
-{{- if (.Values.sessions).enabled }}{{ $own = merge $own (include "rookery.sessions" . | fromYaml) }}{{ end }}
-{{- mergeOverwrite $own (deepCopy .Values.config) | toYaml }}
+{{- $given := deepCopy .Values.config }}
+{{- if (.Values.sessions).enabled }}
+{{- $own = merge $own (include "rookery.sessions" . | fromYaml) }}
+{{- if .Values.sessions.optIn }}{{ include "rookery.refuseTokens" $given.buckets }}{{ end }}
+{{- end }}
+{{- mergeOverwrite $own $given | toYaml }}
 {{- end }}
 
 {{- define "rookery.gossipPort" -}}

@@ -23,6 +23,15 @@ jwt:
   {{- end }}
 {{- end }}
 
+{{- /* Turns tokens off in each bucket of the list that asks neither for sessions nor for tokens. It prints nothing. */}}
+{{- define "rookery.refuseTokens" -}}
+{{- range $bucket := . }}
+{{- with $bucket.auth }}
+{{- if and .enabled (not .jwt) (ne (toString .sessions) "true") }}{{ $_ := set . "jwt" (dict "enabled" false) }}{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- /* The node's own token and the cluster's CA, with which it fetches the API server's keys. "" without sessions. */}}
 {{- define "rookery.sessionsVolume" -}}
 {{- if (.Values.sessions).enabled -}}
