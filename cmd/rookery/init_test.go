@@ -88,3 +88,22 @@ func TestInitNamesTheWrongFlag(t *testing.T) {
 		}
 	}
 }
+
+func TestInitKeepsItsBucketClosed(t *testing.T) {
+	const tokens = "jwt: {enabled: true, algorithm: HS256, secret: a-secret-of-at-least-thirty-two-bytes}\n"
+	for flag, wantDetails := range map[string]bool{"--public": false, "--region=eu-central-1": true} {
+		dir := t.TempDir()
+		rookery(t, nil, "init", "--bucket", "b", "--dir", dir, flag)
+		text, textErr := os.ReadFile(filepath.Join(dir, "rookery.yaml"))
+		policy, policyErr := os.ReadFile(filepath.Join(dir, "iam-policy.json"))
+		testkit.Must(t, textErr, policyErr, os.WriteFile(filepath.Join(dir, "later.yaml"), append(text, tokens...), 0o600))
+		if b := written(t, dir, "later.yaml").Buckets[0]; b.Auth.JWT.Enabled || b.AnonymousVersions {
+			t.Errorf("%s: got tokens %t and anonymous versions %t, want neither", flag, b.Auth.JWT.Enabled, b.AnonymousVersions)
+		}
+		for _, action := range []string{"Tagging", "VersionTagging", "Attributes", "VersionAttributes"} {
+			if got := bytes.Contains(policy, []byte(`"s3:GetObject`+action+`"`)); got != wantDetails || !json.Valid(policy) {
+				t.Errorf("%s: got %s, want JSON that allows s3:GetObject%s: %t", flag, policy, action, wantDetails)
+			}
+		}
+	}
+}

@@ -126,11 +126,21 @@ func (n *node) text() (string, error) {
 const policyText = `{
   "Version": "2012-10-17",
   "Statement": [
-    {"Effect": "Allow", "Action": ["s3:GetObject", "s3:GetObjectVersion"], "Resource": "%[1]s/*"},
+    {"Effect": "Allow", "Action": ["s3:GetObject", "s3:GetObjectVersion"], "Resource": "%[1]s/*"},%[2]s
     {"Effect": "Allow", "Action": "s3:ListBucket", "Resource": "%[1]s"}
   ]
 }
 `
+
+// detailsText is the statement for tags and attributes, which a public bucket must not show to everybody.
+const detailsText = `
+    {
+      "Effect": "Allow",
+      "Action": [
+        "s3:GetObjectTagging", "s3:GetObjectVersionTagging", "s3:GetObjectAttributes", "s3:GetObjectVersionAttributes"
+      ],
+      "Resource": "%s/*"
+    },`
 
 func (s *Settings) policy() string {
 	partition := "aws"
@@ -139,7 +149,11 @@ func (s *Settings) policy() string {
 	} else if strings.HasPrefix(s.Region, "us-gov-") {
 		partition = "aws-us-gov"
 	}
-	return fmt.Sprintf(policyText, "arn:"+partition+":s3:::"+s.Bucket)
+	bucket := "arn:" + partition + ":s3:::" + s.Bucket
+	if s.Public {
+		return fmt.Sprintf(policyText, bucket, "")
+	}
+	return fmt.Sprintf(policyText, bucket, fmt.Sprintf(detailsText, bucket))
 }
 
 // Write creates the files, which only their owner may read. After an error none of them is left.
