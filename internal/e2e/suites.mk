@@ -51,10 +51,10 @@ test-hub: env = ROOKERY_HUB=$(PROGRAM) ROOKERY_HUB_PYTHON=$(TOOLS)/hub/bin/pytho
 test-hub: limit = 15m
 
 SUITES += test-sessions
-test-sessions: ## Test that boto3, PyArrow and the Go SDK get and renew sessions
-test-sessions: setup = .ci/hub && .tools/hub/bin/ruff check --no-cache $(suite)/testdata && \
-	.tools/hub/bin/ruff format --no-cache --diff $(suite)/testdata
-test-sessions: env = ROOKERY_SESSIONS_PYTHON=$(TOOLS)/hub/bin/python
+test-sessions: ## Test that boto3, PyArrow and the Go SDK get and renew sessions, and that deltalake and mc get one
+test-sessions: setup = .ci/sessions && .tools/sessions/bin/ruff check --no-cache $(suite)/testdata && \
+	.tools/sessions/bin/ruff format --no-cache --diff $(suite)/testdata
+test-sessions: env = ROOKERY_SESSIONS_PYTHON=$(TOOLS)/sessions/bin/python ROOKERY_SESSIONS_MC=$(TOOLS)/sessions/bin/mc
 
 SUITES += test-vips
 test-vips: ## Test the image engine with libvips (VIPS=PREFIX)

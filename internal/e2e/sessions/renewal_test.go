@@ -43,6 +43,8 @@ func TestSDKsRenewTheirSessions(t *testing.T) {
 	}{
 		{"go", "sts", goSDK, 0},
 		{"go", "credentials", goSDK, 0},
+		{"go", "root", goSDK, 0},
+		{"boto3", "root", python("boto3"), 5 * time.Minute},
 		{"boto3", "sts", python("boto3"), 5 * time.Minute},
 		{"boto3", "credentials", python("boto3"), 5 * time.Minute},
 		{"boto3", "profile", python("boto3"), 5 * time.Minute},
@@ -119,6 +121,8 @@ func environment(n *node, route, issuer, tokenFile string) []string {
 	switch route {
 	case "sts":
 		return append(env, "AWS_ENDPOINT_URL_STS="+issuer+sts, "AWS_WEB_IDENTITY_TOKEN_FILE="+tokenFile, "AWS_ROLE_ARN="+role)
+	case "root":
+		return append(env, "AWS_ENDPOINT_URL_STS="+issuer, "AWS_WEB_IDENTITY_TOKEN_FILE="+tokenFile, "AWS_ROLE_ARN="+role)
 	case "profile":
 		testkit.Must(n.t, os.WriteFile(config, fmt.Appendf(nil, "[profile rookery]\nrole_arn = %s\nweb_identity_token_file = %s\n"+
 			"services = rookery\n[services rookery]\nsts =\n  endpoint_url = %s\n", role, tokenFile, issuer+sts), 0o600))

@@ -24,8 +24,16 @@ def with_pyarrow() -> Callable[[str], bytes]:
     return lambda name: files.open_input_stream("ml/" + name).read()
 
 
+def with_deltalake() -> Callable[[str], bytes]:
+    from deltalake.fs import DeltaStorageHandler
+
+    options = {"aws_endpoint": ENDPOINT, "allow_http": "true", "AWS_FORCE_CREDENTIAL_LOAD": "true"}
+    files = DeltaStorageHandler("s3://ml/", options)
+    return lambda name: files.open_input_file(name).read()
+
+
 def main() -> None:
-    read = {"boto3": with_boto3, "pyarrow": with_pyarrow}[sys.argv[1]]()
+    read = {"boto3": with_boto3, "pyarrow": with_pyarrow, "deltalake": with_deltalake}[sys.argv[1]]()
     for line in sys.stdin:
         try:
             print(read(line.strip()).decode(), flush=True)

@@ -1,0 +1,54 @@
+package sessions
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"rookery/internal/testkit"
+	"rookery/internal/testkit/authtest"
+)
+
+// mc has the variables of docs/sessions.md. It refuses the name "ml" as too short, so it reads the bucket "lake".
+func mc(t *testing.T, n *node, tokenFile string) reader {
+	program := os.Getenv("ROOKERY_SESSIONS_MC")
+	if program == "" {
+		t.Skip("ROOKERY_SESSIONS_MC names no mc: make test-sessions does")
+	}
+	s := usual()
+	s.more = "  - {name: lake, s3: {bucket: ml, region: us-east-1, anonymous: true, endpoint: " + n.s3.URL + "}, " + ownFolder + "}"
+	n.reload(s)
+	return func(name string) string {
+		cmd := exec.CommandContext(t.Context(), program, "cat", "rookery/lake/"+name)
+		cmd.Env = []string{
+			"HOME=" + n.dir, "PATH=" + os.Getenv("PATH"), "MC_HOST_rookery=http://" + n.address,
+			"MC_STS_ENDPOINT_rookery=http://" + n.address, "MC_WEB_IDENTITY_TOKEN_FILE_rookery=" + tokenFile,
+		}
+		text, _ := cmd.CombinedOutput() // the text has the error
+		return strings.TrimSpace(string(text))
+	}
+}
+
+func TestClientsReadWithTheSessionOfAMemberOf200Groups(t *testing.T) {
+	withVariables := func(start sdk, route string) func(*testing.T, *node, string) reader {
+		return func(t *testing.T, n *node, tokenFile string) reader {
+			return start(t, environment(n, route, "http://"+n.address, tokenFile))
+		}
+	}
+	for name, client := range map[string]func(t *testing.T, n *node, tokenFile string) reader{
+		"go": withVariables(goSDK, "root"), "boto3": withVariables(python("boto3"), "root"),
+		"pyarrow": withVariables(python("pyarrow"), "credentials"), "deltalake": withVariables(python("deltalake"), "sts"), "mc": mc,
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := start(t, usual())
+			file := filepath.Join(n.dir, "token")
+			testkit.Must(t, os.WriteFile(file, []byte(token(t, "ann", "groups", authtest.Groups(200))), 0o600))
+			read := client(t, n, file)
+			if own, other := read("ann/a"), read("bob/a"); own != "ann/a" || other == "bob/a" {
+				t.Errorf("got %q and %q, want ann/a and an error", own, other)
+			}
+		})
+	}
+}
