@@ -75,7 +75,8 @@ func TestChartGivesTokensOnlyToBucketsThatOptIn(t *testing.T) {
 	usual, _ := configured(t, values...)
 	optIn, _ := configured(t, append(values, "sessions.optIn=true")...)
 	for i, c := range cases {
-		if got, gotOptIn := usual.Buckets[i+1].Auth.JWT.Enabled, optIn.Buckets[i+1].Auth.JWT.Enabled; got != c.usual || gotOptIn != c.optsIn {
+		got, gotOptIn := usual.Buckets[i+1].Auth.JWT.Enabled, optIn.Buckets[i+1].Auth.JWT.Enabled
+		if got != c.usual || gotOptIn != c.optsIn {
 			t.Errorf("%s: got tokens %t, and %t with optIn, want %t and %t", c.auth, got, gotOptIn, c.usual, c.optsIn)
 		}
 	}
