@@ -20,7 +20,8 @@ func startVersioned(t *testing.T, bucket string) *node {
 	n.s3.Accept(func(*s3test.Request, []byte) string { return `"etag"` })
 	for _, version := range []string{"null", "v2"} {
 		text := "version " + version
-		n.s3.Put(pattern.Object{Bucket: "ml", Key: "doc", Version: version, Size: int64(len(text))}, s3test.Meta{VersionID: version, Text: text})
+		doc := pattern.Object{Bucket: "ml", Key: "doc", Version: version, Size: int64(len(text))}
+		n.s3.Put(doc, s3test.Meta{VersionID: version, Text: text})
 	}
 	return n
 }
@@ -42,7 +43,8 @@ func TestAnonymousClientsGetNoVersions(t *testing.T) {
 		} {
 			method, target, _ := strings.Cut(request, " ")
 			unverified := with("Authorization", "Basic YTpi")
-			if got, other := n.send(method, "/ml"+target, ""), n.send(method, "/ml"+target, "", unverified); got.status != 403 || other.status != 403 {
+			got, other := n.send(method, "/ml"+target, ""), n.send(method, "/ml"+target, "", unverified)
+			if got.status != 403 || other.status != 403 {
 				t.Errorf("%s: got %d, and %d with an Authorization, want 403", request, got.status, other.status)
 			}
 		}
