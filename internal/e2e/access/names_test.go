@@ -155,7 +155,7 @@ func (w *nameWorld) fill(bucket string) {
 		}
 	}
 	for _, key := range files {
-		asRoot("PUT", "/"+bucket+"/"+key).with(contentOf(bucket+"/"+key)).send(w.store)
+		asRoot("PUT", "/"+bucket+"/"+key).with(contentOf(bucket + "/" + key)).send(w.store)
 	}
 }
 
