@@ -104,6 +104,7 @@ func New(o Options) (*Core, error) {
 	}
 	c := &Core{log: o.Log, ready: o.Ready, timeouts: o.Patience.orDefault()}
 	c.streams.ctx, c.streams.end = context.WithCancel(context.Background())
+	c.streams.open = serve.NewSlowReaders(o.Now)
 	c.inner = serve.New(serve.Options{
 		Reader: o.Reader, Writes: o.Writer != nil, Observers: outputs.Observers,
 		Chain: func(r *Route) serve.Chain { return chainOf(r, sender) },
@@ -150,5 +151,8 @@ func (c *Core) Use(p Prepared) { c.inner.Use(p) }
 // RecheckStreams has the rights of all streams checked again, as after a reload.
 func (c *Core) RecheckStreams() { c.inner.RecheckStreams() }
 
-// EndSlowest aborts the response that has waited longest for its client, to make room for a connection or a request.
-func (c *Core) EndSlowest() bool { return c.inner.SlowReaders().EndSlowest() }
+// EndSlowest makes room for a connection. It aborts the request that has waited longest for its client, or else the
+// oldest stream, whose client can resume it.
+func (c *Core) EndSlowest() bool {
+	return c.inner.SlowReaders().EndSlowest() || c.streams.open.EndSlowest()
+}

@@ -28,6 +28,7 @@ type earlyAnswer struct {
 	w    http.ResponseWriter
 	r    *http.Request
 
+	reader  serve.SlowReader
 	cancel  context.CancelFunc // nil until the answer has begun
 	sending sync.WaitGroup
 	sent    int64 // bytes of the body; read it after Stop
@@ -42,6 +43,9 @@ func (e *earlyAnswer) Begin(x *serve.Exchange) {
 	e.w.WriteHeader(http.StatusOK)
 	ctx, cancel := context.WithCancel(e.r.Context())
 	e.cancel = cancel
+	control := http.NewResponseController(e.w)
+	e.reader.Reset(x, func() { _ = control.SetWriteDeadline(time.Unix(1, 0)) }) // fails only on a dead connection
+	e.reader.Conn = connOf(e.r)
 	limit := e.core.timeouts.slack()
 	e.sending.Go(func() { e.sendBlanks(ctx, limit) })
 }
@@ -64,6 +68,9 @@ func (e *earlyAnswer) write(text string, limit time.Duration) error {
 	control := http.NewResponseController(e.w)
 	_ = control.SetWriteDeadline(time.Now().Add(limit)) // fails only on a dead connection
 	defer func() { _ = control.SetWriteDeadline(time.Time{}) }()
+	slow := e.core.inner.SlowReaders()
+	slow.Enter(&e.reader)
+	defer slow.Leave(&e.reader)
 	n, err := io.WriteString(e.w, text)
 	e.sent += int64(n)
 	if err != nil {

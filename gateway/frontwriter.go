@@ -43,6 +43,7 @@ func (w *writer) end() error {
 	if len(w.head) > 0 {
 		_, err = w.send(nil, object.Span{})
 	}
+	w.conn.out.reader.Detach() // TLS also writes between answers
 	w.conn.front.bundles.pool.Put(w.buffer)
 	w.conn, w.buffer, w.head = nil, nil, nil
 	return err

@@ -10,10 +10,14 @@ import (
 	"rookery/internal/auth"
 )
 
-type handshakeKey struct{}
+type (
+	handshakeKey struct{}
+	connKey      struct{}
+)
 
 // withConnection is an http.Server's ConnContext.
 func withConnection(ctx context.Context, c net.Conn) context.Context {
+	ctx = context.WithValue(ctx, connKey{}, underneath(c))
 	secure, ok := c.(interface{ ConnectionState() tls.ConnectionState })
 	if !ok {
 		return withBundle(ctx, c)
@@ -22,6 +26,12 @@ func withConnection(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, handshakeKey{}, sync.OnceValue(func() *auth.Handshake {
 		return auth.NewHandshake(new(secure.ConnectionState()))
 	}))
+}
+
+// connOf returns a request's connection, below TLS; nil if the server is not one of NewServer.
+func connOf(r *http.Request) net.Conn {
+	conn, _ := r.Context().Value(connKey{}).(net.Conn)
+	return conn
 }
 
 // handshakeOf returns the handshake of a request's connection; nil without TLS.

@@ -121,7 +121,7 @@ func (c *Core) Handler() http.Handler {
 		}
 		var early *earlyAnswer
 		if serve.IsWrite(r.Method) {
-			body := c.uploadOf(w, r)
+			body := c.uploadOf(w, r, x)
 			defer body.end()
 			early = &earlyAnswer{core: c, w: w, r: r}
 			x.Request.Body, x.Early = body, early
@@ -139,12 +139,7 @@ func (c *Core) Handler() http.Handler {
 		if endsConnection(r, x) {
 			defer leaveBody(w)
 		}
-		out := &timedWriter{w: w, bundle: bundleOf(r, x), cuts: r.ProtoMajor == 2, left: x.Length()}
-		out.timeouts, out.now = c.timeouts, time.Now
-		out.start(c, x, out.cut)
-		if x.Length() == 0 && out.slow == nil {
-			out.begin() // otherwise the first piece of the body does
-		}
+		out := c.writerOf(w, r, x)
 		out.bundle.hold()
 		if !early.HasBegun() {
 			w.WriteHeader(x.Status)
@@ -152,7 +147,7 @@ func (c *Core) Handler() http.Handler {
 		if err := x.Send(r.Context(), out); err != nil {
 			panic(http.ErrAbortHandler) // aborts the connection; Send has logged the error
 		}
-		if out.bundle != nil || out.slow != nil && x.Length() > 0 {
+		if x.Length() > 0 || r.ProtoMajor == 1 { // net/http's own last write could not be ended for others
 			out.Flush()
 		}
 		if !serve.IsWrite(r.Method) && x.IsReusable() { // a write's body may still be read
@@ -160,6 +155,20 @@ func (c *Core) Handler() http.Handler {
 			httpExchanges.Put(x)
 		}
 	})
+}
+
+// writerOf returns the writer for the body of a response.
+func (c *Core) writerOf(w http.ResponseWriter, r *http.Request, x *serve.Exchange) *timedWriter {
+	out := &timedWriter{w: w, bundle: bundleOf(r, x), cuts: r.ProtoMajor == 2, left: x.Length()}
+	out.timeouts, out.now = c.timeouts, time.Now
+	out.start(c, x, out.cut)
+	if out.cuts {
+		out.reader.Conn = connOf(r)
+	}
+	if x.Length() == 0 && !out.isPatient() {
+		out.deadline(out.deadlineFrom(time.Now())) // otherwise the first piece of the body sets it
+	}
+	return out
 }
 
 // httpExchanges pools the zero exchanges of the net/http engine.

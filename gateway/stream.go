@@ -24,6 +24,7 @@ type streams struct {
 	end     context.CancelFunc
 	mu      sync.Mutex // orders running.Add before running.Wait
 	running sync.WaitGroup
+	open    *serve.SlowReaders // they hold connections, but none of the resources of requests
 }
 
 // enter returns false after EndStreams. Otherwise the caller must call running.Done.
@@ -86,6 +87,10 @@ func (c *Core) serveStream(w http.ResponseWriter, r *http.Request, x *serve.Exch
 // run calls send, and then ends the stream.
 func (s *stream) run(send func() error) {
 	defer s.core.streams.running.Done()
+	var client serve.SlowReader
+	client.Reset(s.x, s.cancel)
+	s.core.streams.open.Enter(&client)
+	defer s.core.streams.open.Leave(&client)
 	var err error
 	defer func() {
 		if failure := recover(); failure != nil {

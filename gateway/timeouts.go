@@ -67,7 +67,7 @@ const pieceBytes = serve.BufferBytes
 type writeTimer struct {
 	timeouts Timeouts
 	now      func() time.Time
-	slow     *serve.SlowReaders // set if the client may be slow; else nil
+	slow     *serve.SlowReaders // nil before the first answer
 	reader   serve.SlowReader
 
 	// behind is how much longer the writes have taken than MinRate allows for their bytes.
@@ -76,11 +76,7 @@ type writeTimer struct {
 
 // start resets the timer for an answer. end must abort a blocked write.
 func (p *writeTimer) start(c *Core, x *serve.Exchange, end func()) {
-	p.behind = 0
-	if !p.timeouts.toleratesSlow() {
-		return
-	}
-	p.slow = c.inner.SlowReaders()
+	p.behind, p.slow = 0, c.inner.SlowReaders()
 	p.reader.Reset(x, end)
 }
 
@@ -89,9 +85,18 @@ func (p *writeTimer) begin() (now, until time.Time) {
 	now = p.now()
 	if p.slow != nil {
 		p.slow.Enter(&p.reader)
-		return now, time.Time{}
 	}
-	return now, now.Add(p.timeouts.slack() - p.behind)
+	return now, p.deadlineFrom(now)
+}
+
+// isPatient reports whether the writes have no deadline.
+func (p *writeTimer) isPatient() bool { return p.slow != nil && p.timeouts.toleratesSlow() }
+
+func (p *writeTimer) deadlineFrom(now time.Time) time.Time {
+	if p.isPatient() {
+		return time.Time{}
+	}
+	return now.Add(p.timeouts.slack() - p.behind)
 }
 
 // end ends a wait in which the client accepted n bytes.
@@ -103,6 +108,8 @@ func (p *writeTimer) end(started, until time.Time, n int64, err error) error {
 		if p.reader.WasEnded() { // its resources are promised to others, even if the last bytes were accepted
 			return errors.Join(fmt.Errorf("%w: ended after %s to free resources", serve.ErrTooSlow, took), err)
 		}
+	}
+	if p.isPatient() {
 		return err
 	}
 	err = p.took(took, n, err)
@@ -156,7 +163,7 @@ func (p *timedWriter) deadline(t time.Time) {
 func (p *timedWriter) end(started, until time.Time, n int64, err error) error {
 	p.left -= n
 	err = p.writeTimer.end(started, until, n, err)
-	if err == nil && p.cuts && p.left > 0 && p.slow == nil {
+	if err == nil && p.cuts && p.left > 0 && !p.isPatient() {
 		p.deadline(time.Time{})
 	}
 	return err

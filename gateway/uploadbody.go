@@ -3,14 +3,18 @@ package gateway
 import (
 	"io"
 	"net/http"
+	"os"
 	"strings"
 	"sync"
 	"time"
+
+	"rookery/internal/serve"
 )
 
 // uploadBody is the body of a request that net/http reads. A client that sends nothing for the time of
 // Timeouts.Stall, or falls behind Timeouts.MinRate, is cut off. While S3 accepts nothing, nothing is read, so that
-// time does not count.
+// time does not count. When a resource runs short, the time that a client is behind counts as its wait, so that single
+// bytes do not keep its place.
 type uploadBody struct {
 	io.Reader
 	timeouts Timeouts
@@ -18,13 +22,15 @@ type uploadBody struct {
 	// behind is how much longer the reads have taken than MinRate allows for their bytes.
 	behind time.Duration
 	late   *time.Timer // calls cut; runs while a read waits for the client
+	slow   *serve.SlowReaders
+	sender serve.SlowReader
 
 	mu      sync.Mutex
 	control *http.ResponseController // nil after end, since net/http uses the connection for the next request
 }
 
 // uploadOf returns the body of a write. The caller calls end before the handler returns.
-func (c *Core) uploadOf(w http.ResponseWriter, r *http.Request) *uploadBody {
+func (c *Core) uploadOf(w http.ResponseWriter, r *http.Request, x *serve.Exchange) *uploadBody {
 	if len(r.TransferEncoding) > 0 {
 		r.Header["Transfer-Encoding"] = r.TransferEncoding // net/http has removed it, and clients may sign it
 	}
@@ -36,6 +42,8 @@ func (c *Core) uploadOf(w http.ResponseWriter, r *http.Request) *uploadBody {
 	b := &uploadBody{Reader: r.Body, timeouts: c.timeouts, now: time.Now, control: http.NewResponseController(w)}
 	b.late = time.AfterFunc(time.Hour, b.cut)
 	b.late.Stop()
+	b.slow, b.sender.Conn = c.inner.SlowReaders(), connOf(r)
+	b.sender.SetSender(x, b.cut)
 	return b
 }
 
@@ -43,8 +51,13 @@ func (c *Core) uploadOf(w http.ResponseWriter, r *http.Request) *uploadBody {
 func (b *uploadBody) Read(p []byte) (int, error) {
 	started := b.now()
 	b.late.Reset(min(b.timeouts.Stall, b.timeouts.slack()-b.behind))
+	b.slow.EnterBehind(&b.sender, b.behind)
 	n, err := b.Reader.Read(p)
+	b.slow.Leave(&b.sender)
 	b.late.Stop()
+	if b.sender.WasEnded() { // its resources are promised to others, even if bytes have arrived
+		return 0, os.ErrDeadlineExceeded
+	}
 	b.behind = max(0, b.behind+b.now().Sub(started)-b.timeouts.worth(int64(n)))
 	if b.timeouts.MinRate == 0 {
 		b.behind = 0

@@ -82,7 +82,7 @@ func (rs *routes) prepare(ctx context.Context, d *draft) error {
 	for i := range cfg.Buckets {
 		b := &cfg.Buckets[i]
 		r := rs.routeOf(b, guards.Bucket(b.Name), views, hidden)
-		r.S3Connections = s3Connections(cfg, &b.S3)
+		r.S3Connections, r.S3Uploads = s3Connections(cfg, &b.S3), b.S3.MaxConns
 		r.LiteralNames = hasLiteralNames(b, d.next.origins[b.Name])
 		if compiled[b.Name], err = rs.addHooks(&r, b); err != nil {
 			return err

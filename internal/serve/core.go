@@ -72,7 +72,7 @@ type Core struct {
 
 // New returns a Core without a policy. The caller must call Use before Serve.
 func New(o Options) *Core {
-	c := &Core{options: o, buffers: newBuffers(o.BufferBytes, o.Metrics), slow: newSlowReaders(o.Now)}
+	c := &Core{options: o, buffers: newBuffers(o.BufferBytes, o.Metrics), slow: NewSlowReaders(o.Now)}
 	c.overLimit = o.Metrics.GetOrCreateCounter(`rookery_limits_hit_total{limit="client_requests"}`)
 	o.Metrics.NewGauge("rookery_requests_in_flight", func() float64 { return float64(c.inFlight.Load()) })
 	return c

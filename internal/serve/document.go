@@ -3,6 +3,7 @@ package serve
 import (
 	"context"
 	"encoding/xml"
+	"errors"
 	"io"
 	"net/http"
 	"strconv"
@@ -21,13 +22,27 @@ func (o *Objects) readDocument(ctx context.Context) error {
 		return err
 	}
 	o.event.Key = q.Key
-	found, err := o.policy.reader.Query(ctx, q, o.CacheControl())
+	found, err := o.fetchDocument(ctx, q, o.CacheControl())
 	o.setAnswered(found)
 	if err != nil {
 		return err
 	}
 	o.sendDocument(found)
 	return nil
+}
+
+// fetchDocument gets a document from the node. If the node has no room for it, the stalled readers of documents are
+// ended. That must be all of them, because readers share a document.
+func (o *Objects) fetchDocument(ctx context.Context, q object.Query, c *object.CacheControl) (*object.Result, error) {
+	found, err := o.policy.reader.Query(ctx, q, c)
+	hasRoom := false
+	for errors.Is(err, object.ErrBusy) && o.core.slow.makeRoom(readsDocument) {
+		hasRoom = true
+	}
+	if hasRoom {
+		return o.policy.reader.Query(ctx, q, c)
+	}
+	return found, err
 }
 
 // describeBucket answers HeadBucket and GetBucketLocation from the configuration.
@@ -141,7 +156,7 @@ func (o *Objects) FurtherPage(ctx context.Context, page object.List) (string, er
 	page.RestoreStatus = q.List.RestoreStatus
 	q.List = page
 	o.unchecked.sharesContext = true
-	found, err := o.policy.reader.Query(ctx, q, o.CacheControl())
+	found, err := o.fetchDocument(ctx, q, o.CacheControl())
 	if err != nil {
 		return "", err
 	}

@@ -162,7 +162,7 @@ func (x *Exchange) refuse(ctx context.Context, err error) {
 	p, core := s3api.ErrorOf(ctx, err), x.facts.core
 	x.Event.Failure = p.Code
 	if errors.Is(err, object.ErrBusy) { // the memory limit or a queue is full
-		core.slow.endSlowest(readsFromS3)
+		core.slow.makeRoom(readsFromS3)
 	}
 	if p.Status >= 500 && p.Status != http.StatusNotImplemented {
 		message := "read failed"

@@ -22,6 +22,7 @@ type Limits struct {
 	who              limit.Who
 	charged          int64        // bytes of the response that were charged
 	upload           *chargedBody // nil for none
+	isUpload         bool         // BeginUpload was called
 }
 
 // admitToNode counts a request against the node's request rate, before the target matters.
@@ -45,8 +46,8 @@ func (l *Limits) admitToBucket() error {
 		return nil
 	}
 	l.underWay = b.underWay
-	isOfBucket := func(r *SlowReader) bool { return r.route == b.routeState }
-	if b.underWay.Add(1) > int64(b.MaxRequests) && !l.core.slow.endSlowest(isOfBucket) {
+	isOfBucket := func(r *SlowReader) bool { return r.isOf(b) }
+	if b.underWay.Add(1) > int64(b.MaxRequests) && !l.core.slow.makeRoom(isOfBucket) {
 		l.CountLimitHit("bucket_concurrent_requests")
 		return fmt.Errorf("%d requests of bucket %s are under way: %w", b.MaxRequests, b.Bucket, object.ErrBusy)
 	}

@@ -115,6 +115,8 @@ type Route struct {
 	Hidden []string
 	// S3Connections is the bucket's limit of connections to S3; 0: unknown.
 	S3Connections int
+	// S3Uploads is the number of the bucket's uploads that S3 gets at once; 0: unknown.
+	S3Uploads int
 	// MaxRequests limits the bucket's requests under way, as Policy.MaxRequests does for the node.
 	MaxRequests int
 	// Rates limits how much clients may request from the bucket, in addition to the node's Rates.
@@ -205,8 +207,8 @@ func (c *Core) Prepare(p Policy) (Prepared, error) {
 	for _, b := range routes.all {
 		b.limited = limits[b.Bucket]
 		b.uploads = []uploadLimit{
-			{p.Uploads, "uploads", limits[""].uploading},
-			{b.Uploads, "bucket_uploads", b.uploading},
+			{p.Uploads, "uploads", limits[""].uploading, 0},
+			{b.Uploads, "bucket_uploads", b.uploading, b.S3Uploads},
 		}
 		chain := c.options.Chain(&b.Route)
 		b.handler, b.options, b.observers = chain.handler(), chain.Options, c.options.Observers(&p, &b.Route)

@@ -3,6 +3,7 @@ package serve
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"sync/atomic"
 
@@ -21,6 +22,13 @@ type uploadLimit struct {
 	UploadLimits
 	name     string // in the metrics
 	underWay *atomic.Int64
+	atS3     int // Route.S3Uploads; 0 for the node
+}
+
+// counts reports whether a request that waits is one of the limit's uploads.
+func (u uploadLimit) counts(r *SlowReader) bool {
+	isSame := func(other uploadLimit) bool { return other.underWay == u.underWay }
+	return r.isSender && r.limits.isUpload && slices.ContainsFunc(r.limits.bucket().uploads, isSame)
 }
 
 var (
@@ -34,13 +42,18 @@ var (
 	}
 )
 
-// BeginUpload counts an upload. The caller calls end when the request is over.
+// BeginUpload counts an upload. At a limit it takes the place of one that has stalled. The caller calls end when the
+// request is over.
 func (l *Limits) BeginUpload() (end func(), err error) {
 	b := l.bucket()
 	for _, u := range b.uploads {
-		if n := u.underWay.Add(1); u.MaxConcurrent > 0 && n > int64(u.MaxConcurrent) && err == nil {
+		switch n := u.underWay.Add(1); {
+		case err != nil:
+		case u.MaxConcurrent > 0 && n > int64(u.MaxConcurrent) && !l.core.slow.makeRoom(u.counts):
 			l.CountLimitHit(u.name)
 			err = fmt.Errorf("%d uploads are under way: %w", u.MaxConcurrent, tooManyUploads)
+		case u.atS3 > 0 && n > int64(u.atS3): // it would wait for a connection to S3
+			l.core.slow.makeRoom(u.counts)
 		}
 	}
 	end = func() {
@@ -51,6 +64,7 @@ func (l *Limits) BeginUpload() (end func(), err error) {
 	if err != nil {
 		end()
 	}
+	l.isUpload = err == nil
 	return end, err
 }
 
