@@ -29,8 +29,10 @@ type Options struct {
 	Metrics   *metrics.Set
 	// Writer sends writes; nil refuses them.
 	Writer Writer
-	// HoldBody reserves memory for a body that is read before S3 gets it, and waits for it until ctx ends. nil: no
-	// limit.
+	// MemoryBytes limits the memory for the bodies that are read whole and the responses that are built. 0: no limit.
+	MemoryBytes int64
+	// HoldBody reserves memory for a body that is read before S3 gets it, in addition to MemoryBytes. It waits until
+	// ctx ends.
 	HoldBody func(ctx context.Context, bytes int64) (free func(), err error)
 	// SpoolDir is the folder for the files of forms that find no memory; "" is the system's temporary folder.
 	SpoolDir string
@@ -109,7 +111,7 @@ func New(o Options) (*Core, error) {
 		Reader: o.Reader, Writes: o.Writer != nil, Observers: outputs.Observers,
 		Chain: func(r *Route) serve.Chain { return chainOf(r, sender) },
 		Log:   o.Log, Metrics: o.Metrics, Audit: o.Audit, Tracer: o.Tracer,
-		BufferBytes: o.BufferBytes, SendGate: o.Turns,
+		BufferBytes: o.BufferBytes, MemoryBytes: o.MemoryBytes, SendGate: o.Turns,
 		Ready: o.Ready, Health: o.Health, Now: o.Now, NewRequestID: o.NewRequestID,
 	})
 	if err := c.SetPolicy(o.Policy); err != nil {

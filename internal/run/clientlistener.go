@@ -25,10 +25,10 @@ type gatewayParts struct {
 
 // newGateway returns the part that answers the clients' requests.
 func newGateway(e env, policy gateway.Policy, p gatewayParts) (*gateway.Core, error) {
-	t := p.telemetry
+	t, share := p.telemetry, divideMemory(e.cfg.Cache.MemoryBytes)
 	o := gateway.Options{
-		Reader: p.cache, Writer: p.writer, Policy: policy, HoldBody: p.cache.HoldBody, SpoolDir: e.cfg.Node.DataDir,
-		BufferBytes: divideMemory(e.cfg.Cache.MemoryBytes).buffers, Turns: p.gate, Patience: clientTimeouts(e.cfg),
+		Reader: p.cache, Writer: p.writer, Policy: policy, SpoolDir: e.cfg.Node.DataDir,
+		BufferBytes: share.buffers, MemoryBytes: share.requests, Turns: p.gate, Patience: clientTimeouts(e.cfg),
 		Log: e.log, AccessLog: e.options.AccessLog, Metrics: e.metrics, Ready: e.life.isReady,
 		Audit: t.outputs.audit, Tracer: t.outputs.tracer, Ledger: readCounter{t.ledger, t.hottest},
 		Exemplar: t.exemplars.Add, Timed: t.durations.addRequest,

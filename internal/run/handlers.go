@@ -21,7 +21,7 @@ func (rs *routes) addGraphQL(r *gateway.Route, b *config.Bucket) {
 	o := graphql.Options{
 		MaxCost: b.GraphQL.MaxCost, MaxAnswer: b.GraphQL.MaxAnswer,
 		HasImages: b.Images.Enabled, Presets: b.Images.Presets,
-		Hold: rs.holdBody, Log: rs.log, Metrics: rs.metrics, Streams: rs.streams,
+		Log: rs.log, Metrics: rs.metrics, Streams: rs.streams,
 	}
 	if b.GraphQL.SignURLs {
 		key := b.Auth.SignedURLs.Keys[0]

@@ -13,13 +13,18 @@ type memoryShares struct {
 	hot       int64 // whole small objects
 	lists     int64 // S3's documents, such as lists; cached ones use half of it
 	buffers   int64 // large buffers for bodies sent to clients, and as much again for other nodes
+	requests  int64 // bodies that are read whole, and responses that are built
 }
 
 const mib = 1 << 20
 
+// leastForRequests is the part of the memory for requests that is beside cache.memory, like the process itself.
+const leastForRequests = 48 * mib
+
 // divideMemory divides cache.memory: a sixteenth for the index (8 to 64 MiB), a thirty-second for
 // the locations of small objects, a quarter for flights, a thirty-second for lists (at least 8 MiB), and a
 // sixteenth for the buffers of connections, which get smaller ones beyond that. The hot set uses the rest.
+// Requests get a sixteenth too. What is above leastForRequests comes from the flights.
 func divideMemory(memory int64) memoryShares {
 	s := memoryShares{
 		index:     min(max(memory/16, 8*mib), 64*mib),
@@ -28,7 +33,8 @@ func divideMemory(memory int64) memoryShares {
 		lists:     max(memory/32, 8*mib),
 	}
 	s.hot = memory - s.index - s.locations - s.flights - s.lists - memory/16
-	s.buffers = memory / 32
+	s.buffers, s.requests = memory/32, max(memory/16, leastForRequests)
+	s.flights -= s.requests - leastForRequests
 	return s
 }
 

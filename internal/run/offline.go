@@ -71,10 +71,9 @@ func offlineEnv(cfg *config.Config) env {
 	return newEnv(cfg, Options{Log: slog.New(slog.DiscardHandler)})
 }
 
-// offlineRoutes returns routes whose handlers have no origins, no programs, no events and no limit of memory.
+// offlineRoutes returns routes whose handlers have no origins, no programs and no events.
 func offlineRoutes(e env, d *draft, clientCAs *clientCAs) *routes {
-	unlimited := func(context.Context, int64) (free func(), err error) { return func() {}, nil }
-	return newRoutes(e, newCurrent(d.next), clientCAs, newMedia(e, noPrograms{}), liveParts{holdBody: unlimited})
+	return newRoutes(e, newCurrent(d.next), clientCAs, newMedia(e, noPrograms{}), liveParts{})
 }
 
 // noMeter is the originMeter of commands that start no node.

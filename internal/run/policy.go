@@ -30,7 +30,6 @@ type routes struct {
 	clientCAs *clientCAs
 	media     *media
 	streams   *serveevents.Streams
-	holdBody  func(ctx context.Context, bytes int64) (free func(), err error)
 	audit     *audit.Log
 	log       *slog.Logger
 	metrics   *metrics.Set
@@ -40,8 +39,6 @@ type routes struct {
 type liveParts struct {
 	feed  *events.Feed // nil if no node runs
 	audit *audit.Log   // nil for none
-	// holdBody reserves memory for a response.
-	holdBody func(ctx context.Context, bytes int64) (free func(), err error)
 }
 
 func newRoutes(e env, live *current, clientCAs *clientCAs, media *media, p liveParts) *routes {
@@ -50,7 +47,7 @@ func newRoutes(e env, live *current, clientCAs *clientCAs, media *media, p liveP
 		MaxStreams: func() int { return live.config().Events.MaxStreams },
 	})
 	return &routes{
-		live: live, clientCAs: clientCAs, media: media, streams: streams, holdBody: p.holdBody,
+		live: live, clientCAs: clientCAs, media: media, streams: streams,
 		audit: p.audit, log: e.log, metrics: e.metrics,
 	}
 }

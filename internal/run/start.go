@@ -182,7 +182,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	// Clients. The ledger is handed over after the last response, and streams end before their server waits for them.
 	e.life.onClose("hand-over of the savings ledger", withoutError(ledger.HandOver))
 	routes := newRoutes(e, live, clientCAs, media,
-		liveParts{feed: feed, audit: telemetry.outputs.audit, holdBody: cache.HoldBody})
+		liveParts{feed: feed, audit: telemetry.outputs.audit})
 	if err := routes.start(e.life, first); err != nil {
 		return nil, err
 	}

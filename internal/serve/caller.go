@@ -113,6 +113,7 @@ func (c *Caller) exchange(ctx context.Context, in *Inner) *Exchange {
 	o := c.outer
 	x := &Exchange{Request: *o.request, Bucket: c.reads, CORS: noCORSHooks{}, IsInner: true}
 	x.connect(o.core, o.policy, o.route)
+	x.limits.isInner = true
 	if in.OnlyAsk {
 		x.Bucket = c.onlyAsks
 	}
@@ -151,22 +152,44 @@ func (h innerHeader) Values(name string) []string {
 	return h.outer.Values(name)
 }
 
-// Post serves a message of a WebSocket as a POST to the target of its handshake, with the present policy and all its
-// limits. It discards the response's body, so the handler must pass its result on through ctx. The error is an
-// *s3api.Error. It is safe for concurrent use.
-func (x *Exchange) Post(ctx context.Context, header Header, body []byte) error {
-	r := &x.Request
+// Message is a message of a WebSocket.
+type Message struct {
+	Header Header
+	Body   []byte
+	// Reply sends the result to the client, if the POST has succeeded. Until it returns, the POST is under way and
+	// holds the bytes of Limits.Keep.
+	Reply func() error
+	// End aborts a Reply whose client has stalled. It must not block.
+	End func()
+}
+
+// Post serves the message as a POST to the target of x, which is the socket's handshake. The POST gets the present
+// policy and all its limits. Its response's body is discarded, so the handler must pass its result on through ctx. The
+// error is an *s3api.Error, or that of Reply.
+func (m *Message) Post(ctx context.Context, x *Exchange) error {
+	r, core := &x.Request, x.facts.core
 	post := &Exchange{Request: Request{
-		Method: http.MethodPost, Target: r.Target, Host: r.Host, Header: header, Remote: r.Remote, Secure: r.Secure,
-		Body: bytes.NewReader(body), BodyBytes: int64(len(body)), Handshake: r.Handshake,
+		Method: http.MethodPost, Target: r.Target, Host: r.Host, Header: m.Header, Remote: r.Remote, Secure: r.Secure,
+		Body: bytes.NewReader(m.Body), BodyBytes: int64(len(m.Body)), Handshake: r.Handshake,
 	}}
-	x.facts.core.Serve(ctx, post)
-	var err error
+	core.Serve(ctx, post)
+	defer func() { _ = post.Send(ctx, io.Discard) }() // for the observers
 	if status := post.Status; status >= http.StatusMultipleChoices {
-		err = &s3api.Error{Status: status, Code: post.Event.Failure, Message: http.StatusText(status)}
-	} else if post.Bucket != nil {
-		err = post.access.checkOrigin() // a reload may have changed the rules since the handshake
+		return &s3api.Error{Status: status, Code: post.Event.Failure, Message: http.StatusText(status)}
 	}
-	_ = post.Send(ctx, io.Discard) // for the observers
-	return err
+	if post.Bucket != nil {
+		if err := post.access.checkOrigin(); err != nil { // a reload may have changed the rules since the handshake
+			return err
+		}
+	}
+	client := &SlowReader{limits: &post.limits, end: m.End}
+	core.slow.Enter(client)
+	defer core.slow.Leave(client)
+	return m.Reply()
+}
+
+// Post is Message.Post for a message without a reply. It is safe for concurrent use.
+func (x *Exchange) Post(ctx context.Context, header Header, body []byte) error {
+	m := Message{Header: header, Body: body, Reply: func() error { return nil }, End: func() {}}
+	return m.Post(ctx, x)
 }

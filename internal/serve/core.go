@@ -38,6 +38,8 @@ type Options struct {
 	Audit *audit.Log
 	// BufferBytes limits the memory for large copy buffers; beyond it small ones are used. 0: no limit.
 	BufferBytes int64
+	// MemoryBytes limits the memory for the bodies and responses that requests keep in memory. 0: no limit.
+	MemoryBytes int64
 	// SendGate schedules large bodies; nil: they are sent at once.
 	SendGate *sendgate.Gate
 	// Tracer traces a share of the requests; nil traces none.
@@ -68,11 +70,13 @@ type Core struct {
 	overLimit *metrics.Counter
 	buffers   *buffers
 	slow      *SlowReaders
+	memory    *memory
 }
 
 // New returns a Core without a policy. The caller must call Use before Serve.
 func New(o Options) *Core {
 	c := &Core{options: o, buffers: newBuffers(o.BufferBytes, o.Metrics), slow: NewSlowReaders(o.Now)}
+	c.memory = newMemory(o.MemoryBytes, c.slow, o.Metrics)
 	c.overLimit = o.Metrics.GetOrCreateCounter(`rookery_limits_hit_total{limit="client_requests"}`)
 	o.Metrics.NewGauge("rookery_requests_in_flight", func() float64 { return float64(c.inFlight.Load()) })
 	return c
@@ -85,7 +89,9 @@ func (c *Core) now() time.Time { return c.options.Now() }
 func (c *Core) Serve(ctx context.Context, x *Exchange) {
 	inFlight := c.inFlight.Add(1)
 	c.begin(ctx, x)
+	x.limits.countBody(&x.context)
 	err := c.route(&x.context, x, inFlight)
+	err = x.limits.finishMemory(len(x.text), err)
 	if !x.context.begin() { // the time limit is over. The node goes on with a fetch that other clients wait for
 		x.drop() // its context has ended, so its body would break off
 		err = fmt.Errorf("no answer within %s: %w", x.facts.policy.within, context.DeadlineExceeded)

@@ -13,7 +13,8 @@ import (
 )
 
 // Limits counts one request against the limits of the node and of its bucket: rates of requests and of bytes, requests
-// under way, and uploads. It records what it has taken, and settle returns that when the response has been sent.
+// under way, uploads, and memory. It records what it has taken, and settle returns that when the response has been
+// sent.
 type Limits struct {
 	*facts
 	ofNode, ofBucket *limit.Limiter // nil for no limit
@@ -22,7 +23,12 @@ type Limits struct {
 	who              limit.Who
 	charged          int64        // bytes of the response that were charged
 	upload           *chargedBody // nil for none
-	isUpload         bool         // BeginUpload was called
+	isUpload         bool         // BeginUpload has succeeded
+
+	held    atomic.Int64 // bytes of the budget for requests
+	kept    int64        // see Keep
+	body    *heldBody    // nil for none
+	isInner bool         // the outer request holds memory while this one waits
 }
 
 // admitToNode counts a request against the node's request rate, before the target matters.
@@ -111,10 +117,10 @@ func (l *Limits) freeSlot() {
 	}
 }
 
-// settle frees the request's slot among the concurrent ones, and refunds the bytes that were not
-// sent.
+// settle frees the request's slot among the concurrent ones and its memory, and refunds the bytes that were not sent.
 func (l *Limits) settle(sent int64) {
 	l.freeSlot()
+	l.releaseMemory()
 	if l.charged > 0 {
 		l.charge(l.event.Started, sent-l.charged)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"rookery/internal/object"
@@ -53,6 +54,10 @@ type bodySender struct {
 }
 
 func (s *bodySender) send(w io.Writer) (sent int64, err error) {
+	if s.body == nil && len(s.text) > SmallBufferBytes { // a write of the whole text would copy it
+		s.body = io.NopCloser(strings.NewReader(s.text))
+		return s.copyPieces(w, 0, nil)
+	}
 	if s.body == nil {
 		if s.text == "" {
 			return 0, nil

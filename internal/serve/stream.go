@@ -76,6 +76,7 @@ func (x *Exchange) BeginStream() {
 	x.SetAnswered()
 	x.facts.core.inFlight.Add(-1)
 	x.limits.freeSlot()
+	x.limits.body = nil
 	x.access.recordNow()
 }
 

@@ -34,21 +34,21 @@ func (u *UncheckedReader) LookUp(ctx context.Context, read *object.ReadRequest) 
 // ReadWhole returns the bytes of a small object or variant.
 func (u *UncheckedReader) ReadWhole(ctx context.Context, read *object.ReadRequest) ([]byte, error) {
 	read.RequestID, u.sharesContext = u.event.RequestID, true
-	_, body, err := readWhole(ctx, u.policy.reader, read)
-	return body, err
+	found, err := u.policy.reader.Open(ctx, read)
+	if err != nil {
+		return nil, err
+	}
+	return bytesOf(found, read)
 }
 
-func readWhole(ctx context.Context, r Reader, read *object.ReadRequest) (*object.Result, []byte, error) {
-	found, err := r.Open(ctx, read)
-	if err != nil {
-		return nil, nil, err
-	}
+// bytesOf reads and closes the body of a result.
+func bytesOf(found *object.Result, read *object.ReadRequest) ([]byte, error) {
 	defer drop(found)
 	body := make([]byte, found.Length)
 	if found.Body != nil {
 		if _, err := io.ReadFull(found.Body, body); err != nil {
-			return nil, nil, fmt.Errorf("read %s: %w", read.Key, err)
+			return nil, fmt.Errorf("read %s: %w", read.Key, err)
 		}
 	}
-	return found, body, nil
+	return body, nil
 }

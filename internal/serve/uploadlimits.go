@@ -36,7 +36,8 @@ var (
 		Status: 413, Code: "EntityTooLarge",
 		Message: "Your proposed upload exceeds the maximum allowed size",
 	}
-	tooManyUploads = &s3api.Error{
+	// errNoRoom is not object.ErrBusy, at which the node would end a read from S3.
+	errNoRoom = &s3api.Error{
 		Status: 503, Code: "SlowDown", RetryAfter: s3api.RetrySeconds,
 		Message: "Please reduce your request rate.",
 	}
@@ -51,7 +52,7 @@ func (l *Limits) BeginUpload() (end func(), err error) {
 		case err != nil:
 		case u.MaxConcurrent > 0 && n > int64(u.MaxConcurrent) && !l.core.slow.makeRoom(u.counts):
 			l.CountLimitHit(u.name)
-			err = fmt.Errorf("%d uploads are under way: %w", u.MaxConcurrent, tooManyUploads)
+			err = fmt.Errorf("%d uploads are under way: %w", u.MaxConcurrent, errNoRoom)
 		case u.atS3 > 0 && n > int64(u.atS3): // it would wait for a connection to S3
 			l.core.slow.makeRoom(u.counts)
 		}
@@ -63,9 +64,13 @@ func (l *Limits) BeginUpload() (end func(), err error) {
 	}
 	if err != nil {
 		end()
+		return end, err
 	}
-	l.isUpload = err == nil
-	return end, err
+	l.isUpload = true
+	if l.body != nil {
+		l.body.hold = nil // the handler passes the rest on, or holds memory for it
+	}
+	return end, nil
 }
 
 // CheckSize refuses an object or a part that is too large.

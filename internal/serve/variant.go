@@ -67,14 +67,15 @@ func (o *Objects) WithEdit(edit func([]byte) ([]byte, error), serve func() error
 	return o.WithSharedEdit(func(_ *[]object.Field, body []byte) ([]byte, error) { return edit(body) }, serve)
 }
 
-// Edit returns a changed copy of a body. It may change the header, which is its own copy.
+// Edit returns a changed copy of a body. It may change the header, which is its own copy. The request holds memory for
+// the body and for a copy of twice its size, so an Edit that needs more calls Limits.Hold.
 type Edit func(header *[]object.Field, body []byte) ([]byte, error)
 
 // WithSharedEdit is WithEdit for a copy that shared caches may store, unless the caller marks the response.
 func (o *Objects) WithSharedEdit(edit Edit, serve func() error) error {
 	shared := o.policy
 	own := *shared
-	own.reader = &editor{Reader: shared.reader, variant: o.variant.Description, edit: edit}
+	own.reader = &editor{Reader: shared.reader, variant: o.variant.Description, edit: edit, limits: o.access.limits}
 	o.policy, o.unchecked.sharesContext = &own, true
 	defer func() { o.policy = shared }()
 	return serve()
@@ -85,6 +86,7 @@ type editor struct {
 	Reader
 	variant string
 	edit    Edit
+	limits  *Limits
 
 	found *object.Result // without a body; nil until the first read
 	body  []byte
@@ -114,7 +116,11 @@ func (e *editor) Open(ctx context.Context, read *object.ReadRequest) (*object.Re
 
 func (e *editor) load(ctx context.Context, whole object.ReadRequest) error {
 	whole.HeadOnly, whole.Range, whole.Lent = false, object.Range{}, nil
-	found, body, err := readWhole(ctx, e.Reader, &whole)
+	found, err := e.open(ctx, &whole)
+	if err != nil {
+		return err
+	}
+	body, err := bytesOf(found, &whole)
 	if err != nil {
 		return err
 	}
@@ -122,9 +128,24 @@ func (e *editor) load(ctx context.Context, whole object.ReadRequest) error {
 	if e.body, err = e.edit(&found.Info.Header, body); err != nil {
 		return err
 	}
+	e.limits.Keep(int64(cap(e.body)))
 	sum := sha256.Sum256(e.body)
 	found.Info.ETag = `"` + hex.EncodeToString(sum[:20]) + `"` // S3's clients would take 16 bytes for an MD5
 	found.Info.Size, found.Prepared = int64(len(e.body)), nil
 	e.found = found
 	return nil
+}
+
+// open returns the variant when the request holds the memory to edit it. The variant is not open during a wait,
+// because its bytes may be in memory too.
+func (e *editor) open(ctx context.Context, whole *object.ReadRequest) (*object.Result, error) {
+	found, err := e.Reader.Open(ctx, whole)
+	if err != nil || e.limits.HoldIfPlenty(3*found.Length) {
+		return found, err
+	}
+	drop(found)
+	if err := e.limits.Hold(ctx, 3*found.Length); err != nil {
+		return nil, err
+	}
+	return e.Reader.Open(ctx, whole)
 }

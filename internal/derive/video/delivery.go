@@ -36,7 +36,12 @@ func (h *handler) servePlaylist(ctx context.Context, x *serve.Exchange, d *descr
 	x.Variant = serve.Variant{Description: d.String()}
 	mayCompress := h.negotiate(x)
 	edit := func(header *[]object.Field, stored []byte) ([]byte, error) {
-		text, err := l.complete(withTarget(stored, x.Target.Query))
+		stored = withTarget(stored, x.Target.Query)
+		size := l.sizeOf(stored)
+		if err := serve.LimitsOf(x).Hold(ctx, int64(2*len(stored)+size)); err != nil {
+			return nil, err
+		}
+		text, err := l.complete(make([]byte, 0, size), stored)
 		if err != nil {
 			return nil, err
 		}

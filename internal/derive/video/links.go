@@ -79,10 +79,17 @@ func (l *links) to(query string) (address string, err error) {
 	return l.path + "?" + query, nil
 }
 
-// complete returns a playlist with the request's addresses. In a stored one only addresses contain a question mark.
-// They begin with it, and end with their line or their quoted string.
-func (l *links) complete(stored []byte) ([]byte, error) {
-	text := make([]byte, 0, 2*len(stored))
+// sizeOf returns the size of a playlist with the request's addresses, each of which grows by the same length.
+func (l *links) sizeOf(stored []byte) int {
+	const query = "q"
+	sample, _ := l.to(query) // complete gets the same error
+	added := max(0, len(sample)-len(query))
+	return min(len(stored)+added*bytes.Count(stored, []byte("?")), maxPlaylistBytes)
+}
+
+// complete appends a playlist with the request's addresses to text. In a stored one only addresses contain a question
+// mark. They begin with it, and end with their line or their quoted string.
+func (l *links) complete(text, stored []byte) ([]byte, error) {
 	for {
 		before, rest, found := bytes.Cut(stored, []byte("?"))
 		text = append(text, before...)

@@ -94,12 +94,12 @@ func TestMediaPlaylist(t *testing.T) {
 #EXT-X-ENDLIST
 `
 	l := links{path: "./a", credentials: func(query string) (string, error) { return "t&" + query, nil }}
-	got, err := l.complete(p.media(trackVideo))
+	got, err := l.complete(nil, p.media(trackVideo))
 	if err != nil || string(got) != want {
 		t.Errorf("got %v and\n%s", err, got)
 	}
 	l.kept = strings.Repeat("t", maxPlaylistBytes/4)
-	if _, err = l.complete(p.media(trackVideo)); !errors.Is(err, errLongPlaylist) {
+	if _, err = l.complete(nil, p.media(trackVideo)); !errors.Is(err, errLongPlaylist) {
 		t.Errorf("a long token gives %v", err)
 	}
 }

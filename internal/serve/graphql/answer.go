@@ -1,7 +1,6 @@
 package graphql
 
 import (
-	"bytes"
 	"encoding/json"
 	"mime"
 	"net/http"
@@ -23,19 +22,18 @@ const (
 	streamType   = "text/event-stream"
 )
 
-// answer is the encoded response to an operation. Its sender calls free afterwards.
+// answer is the encoded response to an operation.
 type answer struct {
 	json    []byte
 	hasData bool
 	errors  queryErrors
 	// refusal is set if the operation has failed for a reason that HTTP has a status for, such as a rate limit.
 	refusal *s3api.Error
-	free    func()
 }
 
 func newAnswer(r *gql.Response) *answer {
 	text, _ := json.Marshal(r) // the library has encoded the data, and errors are plain values
-	return &answer{json: text, hasData: r.Data != nil, errors: r.Errors, free: func() {}}
+	return &answer{json: text, hasData: r.Data != nil, errors: r.Errors}
 }
 
 // failure is an error of a field or of an operation, with the code and the status that the S3 API has for it.
@@ -120,7 +118,7 @@ func respond(x *serve.Exchange, a *answer) {
 		x.Respond(status, "", header...)
 		return
 	}
-	x.RespondFrom(status, heldBody{bytes.NewReader(text), a.free}, int64(len(text)), header...)
+	x.Respond(status, string(text), header...)
 }
 
 func headerFor(mediaType string) []object.Field {
@@ -137,17 +135,4 @@ const completeEvent = "event: complete\ndata:\n\n"
 // nextEvent returns the event of graphql-sse for one result.
 func nextEvent(result []byte) []byte {
 	return append(append([]byte("event: next\ndata: "), result...), "\n\n"...)
-}
-
-// heldBody is an answer whose memory stays reserved until it is closed.
-type heldBody struct {
-	reader *bytes.Reader
-	free   func()
-}
-
-func (b heldBody) Read(p []byte) (int, error) { return b.reader.Read(p) }
-
-func (b heldBody) Close() error {
-	b.free()
-	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/s3api"
+	"rookery/internal/serve"
 )
 
 // The points of inner requests. At AWS a list costs 12.5 times as much as a HEAD.
@@ -20,27 +21,26 @@ const (
 	leastFieldBytes = 48
 	// errorBytes is the size of a field's error, apart from its message and the names in its path.
 	errorBytes = 100
-	// holdWithin is how long a query waits for memory. The wait must end, because the query holds memory itself.
+	// firstHold is the memory with which a query begins. Most need no more.
+	firstHold = 32 << 10
+	// holdWithin is how long a query waits for memory while it holds more than that. Queries may wait for each other.
 	holdWithin = time.Second
 )
-
-// holdSteps are the amounts in which a query reserves memory. The last one repeats.
-var holdSteps = [...]int64{64 << 10, 256 << 10, 2 << 20}
 
 // budget counts what one query uses. The first limit that is exceeded ends the query. Safe for concurrent use.
 type budget struct {
 	limits *Options
 	plan   *plan
 	count  func(requests int) error // in the caller's rate limits
+	memory *serve.Limits
 	ctx    context.Context
 	stop   context.CancelCauseFunc
 
 	answerBytes atomic.Int64
 
-	mu     sync.Mutex
-	points int
-	spare  int64 // bytes that are reserved and not in use
-	held   []func()
+	mu         sync.Mutex
+	points     int
+	used, held int64 // bytes of memory
 }
 
 // limitError returns the error for a query that is beyond a limit.
@@ -128,27 +128,52 @@ func (b *budget) fail(err error) error {
 	return failure{p}
 }
 
-// hold reserves memory until free is called.
+// hold reserves more memory, until the response is complete.
 func (b *budget) hold(bytes int64) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for b.spare -= bytes; b.spare < 0 && b.ctx.Err() == nil; {
-		step := holdSteps[min(len(b.held), len(holdSteps)-1)]
-		ctx, cancel := context.WithTimeout(b.ctx, holdWithin)
-		free, err := b.limits.Hold(ctx, step)
-		cancel()
-		if err != nil {
-			return b.end(object.ErrBusy)
-		}
-		b.spare, b.held = b.spare+step, append(b.held, free)
-	}
-	return b.ctx.Err()
+	b.used += max(0, bytes)
+	return b.holdAtLeast(b.used)
 }
 
-// free releases the memory of a query that has ended. It may be called again.
-func (b *budget) free() {
-	for _, free := range b.held {
-		free()
+// holdAhead reserves memory that later calls of hold use.
+func (b *budget) holdAhead(bytes int64) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.holdAtLeast(b.used + bytes)
+}
+
+// holdAtLeast is for callers that hold mu.
+func (b *budget) holdAtLeast(total int64) error {
+	if total <= b.held || b.ctx.Err() != nil {
+		return b.ctx.Err()
 	}
-	b.held = nil
+	ctx := b.ctx
+	if b.held > firstHold {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, holdWithin)
+		defer cancel()
+	}
+	b.held = firstHold
+	if total > firstHold {
+		b.held = total + min(total, serve.ListBytes) // so that a query waits seldom
+	}
+	if b.memory.Hold(ctx, b.held) != nil {
+		return b.end(object.ErrBusy)
+	}
+	return nil
+}
+
+// heldBuffer is a buffer that holds memory before it grows.
+type heldBuffer struct {
+	budget *budget
+	text   []byte
+}
+
+func (h *heldBuffer) Write(p []byte) (int, error) {
+	if err := h.budget.hold(int64(len(p))); err != nil {
+		return 0, err
+	}
+	h.text = append(h.text, p...)
+	return len(p), nil
 }

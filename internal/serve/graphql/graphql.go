@@ -45,11 +45,9 @@ type Options struct {
 	MaxExpiry time.Duration
 	HasImages bool
 	Presets   map[string]string // of the bucket's images; only the names are used
-	// Hold reserves memory, and waits for it until ctx ends.
-	Hold    func(ctx context.Context, bytes int64) (free func(), err error)
-	Streams *events.Streams
-	Log     *slog.Logger
-	Metrics *metrics.Set
+	Streams   *events.Streams
+	Log       *slog.Logger
+	Metrics   *metrics.Set
 }
 
 // endpoint is the GraphQL endpoint of one bucket. Immutable.
@@ -142,6 +140,9 @@ func (e *endpoint) serve(ctx context.Context, x *serve.Exchange, next serve.Hand
 	}
 	if relay != nil {
 		relay.who, relay.request, relay.answer = caller.Who, r, a
+		if a != nil {
+			serve.LimitsOf(x).Keep(2 * int64(len(a.json))) // the socket's message is a copy
+		}
 		x.Respond(http.StatusNoContent, "")
 		return nil
 	}

@@ -1,7 +1,6 @@
 package graphql
 
 import (
-	"bytes"
 	"encoding/xml"
 	"fmt"
 	"net/http"
@@ -108,14 +107,11 @@ func (q *query) head(key string) (*head, error) {
 
 // document gets one of S3's documents, and decodes it.
 func (q *query) document(key, rawQuery string, into any) error {
-	var text bytes.Buffer
-	if _, err := q.do(serve.Inner{Method: http.MethodGet, Name: key, Query: rawQuery, Body: &text}); err != nil {
+	document := heldBuffer{budget: &q.budget}
+	if _, err := q.do(serve.Inner{Method: http.MethodGet, Name: key, Query: rawQuery, Body: &document}); err != nil {
 		return err
 	}
-	if err := q.hold(int64(text.Len())); err != nil {
-		return err
-	}
-	if err := xml.Unmarshal(text.Bytes(), into); err != nil {
+	if err := xml.Unmarshal(document.text, into); err != nil {
 		return fmt.Errorf("%w: %w", errDocument, err)
 	}
 	return nil

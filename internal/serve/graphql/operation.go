@@ -66,16 +66,14 @@ func (o *operation) run(ctx context.Context, payload json.RawMessage) error {
 		}
 		return s.send(message{Type: "next", ID: o.id, Payload: result})
 	}
-	relayed, err := s.post(ctx, s.header, payload)
-	if err != nil {
-		return err
-	}
-	if a := relayed.answer; a != nil {
-		defer a.free()
+	relayed, err := s.post(ctx, s.header, payload, func(a *answer) error {
 		if !a.hasData {
 			return a.errors
 		}
 		return next(a.json)
+	})
+	if err != nil || relayed.answer != nil {
+		return err
 	}
 	sub, err := s.endpoint.subscribe(ctx, s.exchange, s.header, relayed.request)
 	if err != nil {

@@ -48,16 +48,25 @@ type listArguments struct {
 	First                    gql.NullInt
 }
 
+func (a *listArguments) first() int {
+	if a.First.Value == nil {
+		return 100
+	}
+	return int(*a.First.Value)
+}
+
+// expectedBytes returns the usual size of the list. A query waits for that memory before it has the list.
+func (a *listArguments) expectedBytes() int64 {
+	const entryBytes = 512
+	return int64(min(max(a.first(), 100), object.MaxListKeys)) * entryBytes
+}
+
 // query returns the query of the S3 request, which checks the values.
 func (a *listArguments) query() string {
-	first := 100
-	if a.First.Value != nil {
-		first = int(*a.First.Value)
-	}
 	parameters := []object.Field{
 		{Name: "list-type", Value: "2"},
 		{Name: "encoding-type", Value: "url"},
-		{Name: "max-keys", Value: strconv.Itoa(first)},
+		{Name: "max-keys", Value: strconv.Itoa(a.first())},
 	}
 	for name, value := range map[string]*string{
 		"prefix": a.Prefix, "delimiter": a.Delimiter, "continuation-token": a.After,
@@ -76,6 +85,9 @@ func (*root) Objects(ctx context.Context, args listArguments) (*page, error) {
 		return p, nil
 	}
 	if err := p.q.pay(listPoints); err != nil {
+		return nil, err
+	}
+	if err := p.q.holdAhead(args.expectedBytes()); err != nil {
 		return nil, err
 	}
 	err := p.q.document("", args.query(), &p.listing)

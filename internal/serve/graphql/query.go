@@ -49,7 +49,7 @@ func (e *endpoint) execute(ctx context.Context, x *serve.Exchange, caller *serve
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	q := &query{exchange: x, caller: caller, lookups: map[string]*lookup{}}
-	q.budget = budget{limits: &e.Options, plan: p, count: caller.Count, ctx: ctx, stop: stop}
+	q.budget = budget{limits: &e.Options, plan: p, count: caller.Count, memory: serve.LimitsOf(x), ctx: ctx, stop: stop}
 	response := e.schema.Exec(context.WithValue(ctx, queryKey{}, q), r.Query, r.OperationName, r.Variables)
 	e.points.Add(q.points)
 	response.Extensions = map[string]any{"cost": q.points}
@@ -59,11 +59,9 @@ func (e *endpoint) execute(ctx context.Context, x *serve.Exchange, caller *serve
 			stop(tooLarge(e.MaxAnswer))
 		} else if q.hold(int64(len(a.json))-2*q.answerBytes.Load()) == nil {
 			e.results[resultOf(response)].Inc()
-			a.free = q.free
 			return a
 		}
 	}
-	q.free()
 	e.results[limited].Inc()
 	refusal := s3api.ErrorOf(ctx, context.Cause(ctx))
 	a := newAnswer(&gql.Response{Errors: errorsOf(refusal), Extensions: response.Extensions})

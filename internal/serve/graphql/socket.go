@@ -153,14 +153,13 @@ func (s *session) accept(ctx context.Context, payload json.RawMessage) error {
 		return closing{closeSecondInit, "Too many initialisation requests"}
 	}
 	header := headerWith(s.exchange, payload)
-	r, err := s.post(ctx, header, []byte(`{"query":"{__typename}"}`))
+	r, err := s.post(ctx, header, []byte(`{"query":"{__typename}"}`), func(*answer) error { return nil })
 	if err != nil {
 		if status := s3api.ErrorOf(ctx, err).Status; status >= 500 || status == http.StatusTooManyRequests {
 			return closing{closeTryAgain, "Try again"}
 		}
 		return closing{closeForbidden, "Forbidden"}
 	}
-	r.answer.free()
 	s.header = header
 	s.deadline.Stop()
 	if !r.who.Expires.IsZero() {
@@ -178,17 +177,23 @@ type relay struct {
 
 type relayKey struct{}
 
-// post sends an operation through the bucket's present rules and limits.
-func (s *session) post(ctx context.Context, header serve.Header, body []byte) (*relay, error) {
+// post sends an operation through the bucket's present rules and limits. If it has an answer, send gets that.
+func (s *session) post(ctx context.Context, header serve.Header, body []byte, send func(*answer) error) (*relay, error) {
 	r := new(relay)
-	err := s.exchange.Post(context.WithValue(ctx, relayKey{}, r), header, body)
-	if err == nil && r.who == nil { // a reload has removed the endpoint
-		err = s3api.ErrNotImplemented
+	stalled, end := context.WithCancel(context.Background())
+	defer end()
+	defer context.AfterFunc(stalled, func() { s.socket.Close(closeTryAgain, "Try again") })()
+	m := serve.Message{Header: header, Body: body, End: end}
+	m.Reply = func() error {
+		switch {
+		case r.who == nil: // a reload has removed the endpoint
+			return s3api.ErrNotImplemented
+		case r.answer != nil:
+			return send(r.answer)
+		}
+		return nil
 	}
-	if err != nil && r.answer != nil {
-		r.answer.free()
-	}
-	return r, err
+	return r, m.Post(context.WithValue(ctx, relayKey{}, r), s.exchange)
 }
 
 // socketHeader is the header of a socket's operations.

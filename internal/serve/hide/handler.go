@@ -48,6 +48,11 @@ func (h *handler) Serve(ctx context.Context, x *serve.Exchange) error {
 	if x.Request.Method != http.MethodGet || !isList && kind != s3api.Other && kind != s3api.Refused {
 		return h.next.Serve(ctx, x)
 	}
+	if isList { // before the node has the page, which would otherwise take the memory for documents during a wait
+		if err := serve.LimitsOf(x).Hold(ctx, serve.ListBytes); err != nil {
+			return err
+		}
+	}
 	if err := h.next.Serve(ctx, x); err != nil {
 		return err
 	}
@@ -68,6 +73,9 @@ func (h *handler) Serve(ctx context.Context, x *serve.Exchange) error {
 
 // respondWithout replaces the response by its list without the hidden names.
 func (h *handler) respondWithout(ctx context.Context, x *serve.Exchange, text string) error {
+	if err := serve.LimitsOf(x).Hold(ctx, 3*int64(len(text))); err != nil { // a further page, and the result
+		return err
+	}
 	s := newSource(x, h.writer)
 	first, err := s.parse(text)
 	if err != nil {

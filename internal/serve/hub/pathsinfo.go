@@ -2,6 +2,7 @@ package hub
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -25,6 +26,8 @@ const (
 	maxPaths = 100
 	// maxAnswerBytes bounds the memory of a request. An entry has less than 2 KiB.
 	maxAnswerBytes = 1 << 20
+	// smallAnswerBytes is the size up to which an answer holds only its own memory, and not that of the largest one.
+	smallAnswerBytes = 16 << 10
 )
 
 // pathsInfo answers a POST with the entries of some paths.
@@ -44,15 +47,12 @@ func (q *request) pathsInfo(ctx context.Context, in *inner) error {
 		return err
 	}
 	var lists []string
-	room := maxAnswerBytes
+	list := boundedBuffer{ctx: ctx, limits: serve.LimitsOf(q.x)}
 	for _, name := range names {
-		list := boundedBuffer{room: room}
-		if _, err := in.read(ctx, name, &list); list.room < 0 {
-			return badRequest(http.StatusBadRequest, "the answer would be larger than 1 MiB: ask for fewer paths")
-		} else if err != nil {
-			return err
+		list.text = list.text[:0]
+		if _, err := in.read(ctx, name, &list); err != nil {
+			return cmp.Or(list.err, err)
 		}
-		room = list.room
 		if entries := elementsOf(list.text); entries != "" {
 			lists = append(lists, entries)
 		}
@@ -135,15 +135,26 @@ func (o *oneOrMore) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, (*[]string)(o))
 }
 
-// boundedBuffer fails once its room is below zero.
+// boundedBuffer gets the parts of an answer, and holds memory for them and for two copies.
 type boundedBuffer struct {
-	text []byte
-	room int
+	ctx    context.Context
+	limits *serve.Limits
+	text   []byte // of the last part
+	total  int64  // bytes of all parts
+	err    error  // for the client
 }
 
 func (b *boundedBuffer) Write(p []byte) (int, error) {
-	if b.room -= len(p); b.room < 0 {
-		return 0, io.ErrShortWrite
+	switch b.total += int64(len(p)); {
+	case b.total > maxAnswerBytes:
+		b.err = badRequest(http.StatusBadRequest, "the answer would be larger than 1 MiB: ask for fewer paths")
+	case b.total > smallAnswerBytes: // requests that grow in many steps could all wait for each other
+		b.err = b.limits.Hold(b.ctx, 3*maxAnswerBytes)
+	default:
+		b.err = b.limits.Hold(b.ctx, 3*b.total)
+	}
+	if b.err != nil {
+		return 0, b.err
 	}
 	b.text = append(b.text, p...)
 	return len(p), nil

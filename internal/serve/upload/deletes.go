@@ -13,11 +13,19 @@ import (
 	"rookery/internal/serve"
 )
 
-// waitForMemory is how long DeleteObjects waits for the memory for its body.
+// waitForMemory is how long a body waits for Sender.HoldBody.
 const waitForMemory = 10 * time.Second
 
-// hold reserves memory for a body. The caller calls free, also after an error.
-func (s *Sender) hold(ctx context.Context, size int64, wait time.Duration) (free func(), err error) {
+// hold waits for the memory for a body. The caller calls free, also after an error.
+func (s *Sender) hold(ctx context.Context, x *serve.Exchange, size int64) (free func(), err error) {
+	if err := serve.LimitsOf(x).Hold(ctx, size); err != nil {
+		return func() {}, err
+	}
+	return s.holdBody(ctx, size, waitForMemory)
+}
+
+// holdBody calls HoldBody. The caller calls free, also after an error.
+func (s *Sender) holdBody(ctx context.Context, size int64, wait time.Duration) (free func(), err error) {
 	if s.HoldBody == nil {
 		return func() {}, nil
 	}
@@ -39,9 +47,10 @@ func (s *Sender) ReadDeletes(ctx context.Context, x *serve.Exchange, w *object.W
 	if w.Signed != nil {
 		size, read = size+w.Length, readSignedDeletes
 	}
-	if free, err = s.hold(ctx, size, waitForMemory); err != nil {
+	if free, err = s.hold(ctx, x, size); err != nil {
 		return free, err
 	}
+	serve.LimitsOf(x).Keep(min(w.Length, s3api.MaxDeletesMemory)) // the audit log gets the names after the response
 	list, err := read(w)
 	if err != nil {
 		return free, fmt.Errorf("%w: %w", object.ErrUpload, err)

@@ -25,6 +25,8 @@ const (
 	maxFormFields = 20 << 10
 	// maxHeldForm is the size of a form whose file is read to its end before S3 gets it.
 	maxHeldForm = 8 << 20
+	// fileBuffer is the size of the reads of a file. A form gets that buffer only when it counts as an upload.
+	fileBuffer = 32 << 10
 )
 
 var (
@@ -52,6 +54,7 @@ func hasForm(r *serve.Request) bool {
 // form is a body with fields and, after them, a file. Everything after the file is ignored, as in S3.
 type form struct {
 	fields auth.Form
+	source *formSource
 	parts  *multipart.Reader
 	file   *multipart.Part
 	rest   int64 // bytes after the beginning of the file
@@ -89,8 +92,8 @@ func readForm(r *serve.Request) (*form, error) {
 	if err != nil || boundary == "" || len(boundary) > 70 { // RFC 2046 §5.1.1
 		return nil, malformedForm
 	}
-	source := &formSource{from: bufio.NewReaderSize(r.Body, 32<<10)}
-	f := &form{fields: auth.Form{}, parts: multipart.NewReader(source, boundary)}
+	source := &formSource{from: bufio.NewReader(r.Body)}
+	f := &form{fields: auth.Form{}, source: source, parts: multipart.NewReader(source, boundary)}
 	f.end = int64(len("\r\n--" + boundary + "--\r\n"))
 	for f.file == nil {
 		part, err := f.parts.NextRawPart()

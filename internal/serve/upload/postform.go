@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"encoding/xml"
@@ -88,27 +89,29 @@ func checkFormKey(x *serve.Exchange, name string) error {
 	return nil
 }
 
-// formWait is how long a form waits for memory before its file goes to the disk.
+// formWait is how long a form waits for Sender.HoldBody before its file goes to the disk.
 const formWait = 50 * time.Millisecond
 
 // roomFor returns the way to read a form's file. The size of a file is only certain at its end, so small files are
-// read first: into memory, or into a file without a name if slow forms hold all of it. With noDisk the form waits for
-// memory instead. The caller calls release when S3 has answered.
-func (s *Sender) roomFor(ctx context.Context, f *form, noDisk bool) (
+// read first: into memory, or into a file without a name if memory is not plentiful. In a bucket without the disk the
+// form waits for memory instead. The caller calls release when S3 has answered.
+func (s *Sender) roomFor(ctx context.Context, x *serve.Exchange, f *form) (
 	open func() (io.Reader, int64, error), release func(),
 ) {
 	if f.rest > maxHeldForm {
 		return f.stream, func() {}
 	}
-	wait := formWait
-	if noDisk {
-		wait = waitForMemory
-	}
-	switch free, err := s.hold(ctx, f.rest, wait); {
-	case err == nil:
+	if x.Bucket.NoDisk {
+		free, err := s.hold(ctx, x, f.rest)
+		if err != nil {
+			return func() (io.Reader, int64, error) { return nil, 0, err }, free
+		}
 		return f.hold, free
-	case noDisk:
-		return func() (io.Reader, int64, error) { return nil, 0, err }, free
+	}
+	if serve.LimitsOf(x).HoldIfPlenty(f.rest) {
+		if free, err := s.holdBody(ctx, f.rest, formWait); err == nil {
+			return f.hold, free
+		}
 	}
 	file, err := os.CreateTemp(s.SpoolDir, "form-")
 	if err != nil {
@@ -123,7 +126,8 @@ func (s *Sender) roomFor(ctx context.Context, f *form, noDisk bool) (
 func (s *Sender) openFile(ctx context.Context, x *serve.Exchange, f *form, w *object.Write) (
 	release func(), err error,
 ) {
-	open, release := s.roomFor(ctx, f, x.Bucket.NoDisk)
+	f.source.from = bufio.NewReaderSize(f.source.from, fileBuffer)
+	open, release := s.roomFor(ctx, x, f)
 	var body io.Reader
 	if body, w.Length, err = open(); err == nil {
 		err = f.fields.CheckSize(w.Length)

@@ -21,6 +21,11 @@ const PurgeField = "X-Rookery-Purge"
 // Send sends a request to S3, and responds with S3's response. A client that leaves after its whole body was sent does
 // not end the request, since S3 may have done what it says.
 func (s *Sender) Send(ctx context.Context, x *serve.Exchange, w *object.Write) error {
+	if w.Method == http.MethodGet && (x.Op.Name == "" || x.Op.Kind == s3api.ListParts) {
+		if err := serve.LimitsOf(x).Hold(ctx, serve.ListBytes); err != nil {
+			return err
+		}
+	}
 	x.CORS.BeforeWrite(x, w)
 	if x.Early != nil && mayTakeMinutes(&x.Request, w) {
 		w.Working = func(header []object.Field) {

@@ -25,8 +25,8 @@ type Writer interface {
 // Sender sends the requests of all buckets to S3. It is safe for concurrent use.
 type Sender struct {
 	Writer Writer
-	// HoldBody reserves memory for a body that is read before S3 gets it, and waits for it until ctx ends. nil: no
-	// limit.
+	// HoldBody reserves memory for a body that is read before S3 gets it, in addition to the budget for requests. It
+	// waits until ctx ends, and may be nil.
 	HoldBody func(ctx context.Context, bytes int64) (free func(), err error)
 	// SpoolDir is the folder for the files of forms that find no memory; "" is the system's temporary folder.
 	SpoolDir string
