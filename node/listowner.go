@@ -15,9 +15,10 @@ type ListOwners interface {
 	OpenList(ctx context.Context, node string, q object.Query, onlyIfCached bool) (*object.Result, error)
 }
 
-// owner returns the node that fetches a list for the cluster, or for this zone.
+// owner returns the node that fetches a list for the cluster, or for this zone. The protocol between nodes has no
+// variants of lists, so each node fetches its own.
 func (l *lists) owner(b *bucket, q *object.Query) string {
-	if l.owners == nil || b.Lists == 0 || !q.IsList() {
+	if l.owners == nil || b.Lists == 0 || !q.IsList() || q.Key.Variant != "" {
 		return l.name
 	}
 	page := q.Key

@@ -20,7 +20,8 @@ const (
 // queries are the same request.
 type Query struct {
 	Operation Operation
-	// Key is the configured bucket and, except for lists, the object.
+	// Key is the configured bucket and, except for lists, the object. The Variant of a list only separates it in the
+	// cache.
 	Key        Key
 	List       List       // for ListObjectsV2 and ListObjects
 	Attributes Attributes // for GetObjectAttributes

@@ -141,6 +141,9 @@ func (o *Objects) TakeBody() (string, error) {
 	return readText(o.response.body, o.response.length)
 }
 
+// furtherPages keeps further pages apart in the cache. Otherwise a client's hit would tell which ones a handler needed.
+const furtherPages = "further"
+
 // FurtherPage returns another page of the list of objects that the request has been answered with, for a handler that
 // edits the list. The node's credentials or its cache supply it, so the prefix must be the request's own or a longer
 // one.
@@ -154,9 +157,13 @@ func (o *Objects) FurtherPage(ctx context.Context, page object.List) (string, er
 		return "", err
 	}
 	page.RestoreStatus = q.List.RestoreStatus
-	q.List = page
+	q.List, q.Key.Variant = page, furtherPages
+	control := o.CacheControl()
+	if control != nil { // a refusal would tell that a further page is needed
+		control.OnlyIfCached = false
+	}
 	o.unchecked.sharesContext = true
-	found, err := o.fetchDocument(ctx, q, o.CacheControl())
+	found, err := o.fetchDocument(ctx, q, control)
 	if err != nil {
 		return "", err
 	}

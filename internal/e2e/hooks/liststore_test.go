@@ -2,6 +2,7 @@ package hooks
 
 import (
 	"cmp"
+	"encoding/base64"
 	"fmt"
 	"html"
 	"net/http"
@@ -60,6 +61,8 @@ type listStore struct {
 	url      string
 	names    []string
 	requests atomic.Int64
+	// likeMinIO makes each token tell whether its request had one.
+	likeMinIO atomic.Bool
 }
 
 func startListStore(t *testing.T, names []string) *listStore {
@@ -75,6 +78,9 @@ func (s *listStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	k := listKinds[slices.IndexFunc(listKinds, func(k listKind) bool { return k.query == "" || q.Has(strings.TrimSuffix(k.query, "=2")) })]
 	after, id := cmp.Or(strings.TrimPrefix(q.Get(k.marker), "token:"), q.Get("start-after")), cmp.Or(q.Get(k.idMarker), "last")
+	if plain, err := base64.StdEncoding.DecodeString(q.Get("continuation-token")); err == nil && len(plain) > 0 {
+		after, _, _ = strings.Cut(string(plain), "[minio_cache:")
+	}
 	all := slices.DeleteFunc(k.entries(s.names, q.Get("prefix"), q.Get("delimiter")), func(e listed) bool {
 		return e.name < after || e.name == after && e.id <= id
 	})
@@ -84,7 +90,11 @@ func (s *listStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintf(w, `<?xml version="1.0"?><%s xmlns="s3"><Prefix/><IsTruncated>%t</IsTruncated>`, k.root, len(page) < len(all))
 	fmt.Fprintf(w, "<KeyCount>%d</KeyCount><MaxKeys>%d</MaxKeys>", len(page), most)
 	if len(page) > 0 && k.marker == "continuation-token" {
-		fmt.Fprintf(w, "<%s>token:%s</%[1]s>", k.next, encode(page[len(page)-1].name))
+		token := "token:" + encode(page[len(page)-1].name)
+		if s.likeMinIO.Load() {
+			token = base64.StdEncoding.EncodeToString(fmt.Appendf(nil, "%s[minio_cache:v2,%t]", page[len(page)-1].name, q.Has(k.marker)))
+		}
+		fmt.Fprintf(w, "<%s>%s</%[1]s>", k.next, token)
 	}
 	if q.Get("encoding-type") == "url" {
 		encode = url.QueryEscape

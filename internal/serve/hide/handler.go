@@ -81,20 +81,21 @@ func (h *handler) respondWithout(ctx context.Context, x *serve.Exchange, text st
 	if err != nil {
 		return err
 	}
-	w := &walk{hidden: h.hidden, fetch: s.fetch}
+	w := &walk{hidden: h.hidden, fetch: s.fetch, pageSize: s.pageSize, probed: map[string]bool{}}
+	if !x.Op.ListV2 {
+		w.marker = s.first.from.after
+	}
 	if x.Bucket.S3Access == nil { // otherwise the client should get little that S3 has not listed for itself
 		w.pagesToFill = pagesToFill
 	}
-	entries, last, err := w.fill(ctx, s.first, first)
+	entries, last, err := w.replace(ctx, s.first, first)
 	if _, isOfS3 := errors.AsType[*object.OriginError](err); isOfS3 { // its message may repeat a marker
 		return fmt.Errorf("%w (%w)", errFurtherPage, err)
 	}
 	if err != nil {
 		return err
 	}
-	if last != first || len(entries) != len(first.entries) || last.namesAny(h.hidden) {
-		text = first.rewritten(entries, last, h.hidden)
-	}
+	text = first.rewritten(entries, last, x.Op.ListV2)
 	header := slices.DeleteFunc(x.Header, func(f object.Field) bool { return f.Name == "Content-Length" })
 	x.Respond(x.Status, text, append(header, object.Field{Name: "Content-Length", Value: strconv.Itoa(len(text))})...)
 	return nil

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"rookery/internal/s3api"
@@ -104,11 +103,12 @@ func (p *page) entryOf(xml, text string, isPrefix bool) entry {
 	return e
 }
 
-// at returns the entries with these indexes.
+// at returns the XML and the kind of the entries with these indexes. They are copies, so that a few entries do not keep
+// a whole page in memory.
 func (p *page) at(indexes []int) []entry {
 	entries := make([]entry, len(indexes))
 	for i, index := range indexes {
-		entries[i] = p.entries[index]
+		entries[i] = entry{xml: strings.Clone(p.entries[index].xml), isPrefix: p.entries[index].isPrefix}
 	}
 	return entries
 }
@@ -120,7 +120,7 @@ func (p *page) marker() entry {
 
 // next returns the position of the next page.
 func (p *page) next() position {
-	if token := textOf(p.fields, "NextContinuationToken"); token != "" {
+	if token := p.token(); token != "" {
 		return position{token: unescape(token)}
 	}
 	id := cmp.Or(textOf(p.fields, "NextVersionIdMarker"), textOf(p.fields, "NextUploadIdMarker"))
@@ -135,47 +135,4 @@ func (p *page) next() position {
 func (p *page) namesAny(hidden serve.HiddenNames) bool {
 	marker := p.marker()
 	return marker.name != "" && marker.isAny(hidden.Has)
-}
-
-// rewritten returns the page with other entries. It repeats the client's parameters, and continues where last does.
-func (p *page) rewritten(entries []entry, last *page, hidden serve.HiddenNames) string {
-	var b strings.Builder
-	b.WriteString(p.start)
-	for _, f := range p.fields {
-		switch {
-		case f.name == "KeyCount":
-			b.WriteString(tagged(f.name, strconv.Itoa(len(entries))))
-		case f.name != "IsTruncated" && !strings.HasPrefix(f.name, "Next"):
-			b.WriteString(f.xml)
-		}
-	}
-	b.WriteString(tagged("IsTruncated", strconv.FormatBool(last.isTruncated)))
-	if last.isTruncated { // otherwise a marker may be the last name, hidden or not
-		b.WriteString(last.continuation(hidden))
-	}
-	for _, prefixes := range [...]bool{false, true} {
-		for i := range entries {
-			if entries[i].isPrefix == prefixes {
-				b.WriteString(entries[i].xml)
-			}
-		}
-	}
-	b.WriteString(p.end)
-	return b.String()
-}
-
-// continuation returns the markers and the token of a page that ends with a visible entry. Some stores name the last
-// key within a common prefix; if that is hidden, the prefix takes its place.
-func (p *page) continuation(hidden serve.HiddenNames) (xml string) {
-	replaces := p.namesAny(hidden) && len(p.entries) > 0
-	for _, f := range p.fields {
-		switch {
-		case !strings.HasPrefix(f.name, "Next"):
-		case !replaces || f.name == "NextContinuationToken":
-			xml += f.xml
-		case f.name == "NextMarker" || f.name == "NextKeyMarker":
-			xml += tagged(f.name, p.entries[len(p.entries)-1].text)
-		}
-	}
-	return xml
 }

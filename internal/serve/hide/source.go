@@ -39,6 +39,7 @@ type source struct {
 	x          *serve.Exchange
 	writer     upload.Writer
 	first      request // the client's, without its size
+	pageSize   int
 	urlEncoded bool
 	// The names of two parameters of versions and uploads.
 	idParameter, mostParameter string
@@ -46,9 +47,13 @@ type source struct {
 
 func newSource(x *serve.Exchange, writer upload.Writer) *source {
 	s := &source{x: x, writer: writer, idParameter: "version-id-marker", mostParameter: "max-keys"}
+	s.pageSize = object.MaxListKeys
 	if l := &x.Op.List; x.Op.Kind == s3api.ListObjects {
 		s.first = request{prefix: l.Prefix, delimiter: l.Delimiter, from: position{after: l.After, token: l.Token}}
 		s.urlEncoded = l.URLEncoded
+		if l.MaxKeys >= 0 {
+			s.pageSize = l.MaxKeys
+		}
 		return s
 	}
 	if x.Op.Kind == s3api.ListUploads {
@@ -61,6 +66,9 @@ func newSource(x *serve.Exchange, writer upload.Writer) *source {
 	from := position{after: values["key-marker"], id: values[s.idParameter]}
 	s.first = request{prefix: values["prefix"], delimiter: values["delimiter"], from: from}
 	s.urlEncoded = values["encoding-type"] == "url"
+	if most, err := strconv.Atoi(values[s.mostParameter]); err == nil {
+		s.pageSize = min(most, object.MaxListKeys)
+	}
 	return s
 }
 

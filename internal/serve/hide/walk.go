@@ -2,6 +2,7 @@ package hide
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -27,27 +28,52 @@ var errTooManyFetches = &s3api.Error{
 type walk struct {
 	hidden serve.HiddenNames
 	fetch  func(context.Context, request) (*page, error)
-	// pagesToFill is the number of fetches after which any visible entry is enough. Until then the walk replaces the
-	// hidden entries, because the length of a page would tell where in the order they are.
+	// pagesToFill is the number of further pages after which any visible entry is enough. Until then the walk replaces
+	// the hidden entries, because the length of a page would tell where in the order they are.
 	pagesToFill int
+	pageSize    int // entries that the client has asked for
+	// marker is the client's marker, or the last common prefix of an earlier page. Some stores repeat such a prefix.
+	marker string
 
 	fetches int
 	probed  map[string]bool // whether a common prefix has a visible name
 }
 
-// fill returns the entries that replace those of the page p, which answers r, and the page that they end with.
+// replace returns the entries that replace those of the page p, which answers r, and the page that they end with. That
+// is truncated only if a visible entry follows.
+func (w *walk) replace(ctx context.Context, r request, p *page) (kept []entry, last *page, err error) {
+	kept, last, err = w.fill(ctx, r, p)
+	if err != nil || !last.isTruncated || w.pagesToFill == 0 {
+		return kept, last, err
+	}
+	if len(last.entries) > 0 {
+		r.from = w.after(last, r.prefix)
+	}
+	switch follows, err := w.findsVisible(ctx, r); {
+	case err == nil:
+		last.isTruncated = follows
+	case !errors.Is(err, errTooManyFetches): // this page is complete, even if the next one will be refused
+		return nil, nil, err
+	}
+	return kept, last, nil
+}
+
+// fill is replace, but the last page is truncated even if only hidden entries follow.
 func (w *walk) fill(ctx context.Context, r request, p *page) (kept []entry, last *page, err error) {
 	want := len(p.entries)
-	if want == 0 && p.namesAny(w.hidden) { // S3 has passed only deleted names
+	if p.isTruncated { // some stores count the names within a common prefix, so their pages may be short
+		want = max(want, w.pageSize)
+	}
+	if want == 0 && p.namesAny(w.hidden) { // the page must end with a visible name
 		want = 1
 	}
-	for {
+	for further := 0; ; further++ {
 		visible, err := w.visibleIn(ctx, p, want-len(kept)+1)
 		if err != nil {
 			return nil, nil, err
 		}
 		need := want - len(kept)
-		if w.fetches >= w.pagesToFill && p.isTruncated {
+		if further >= w.pagesToFill && p.isTruncated {
 			need = min(need, max(1, len(visible)))
 		}
 		if w.hidden.HasAllBelow(r.prefix) {
@@ -90,9 +116,12 @@ func (w *walk) get(ctx context.Context, r request) (*page, error) {
 	return w.fetch(ctx, r)
 }
 
-// after returns the position after a page. If a sorted page ends below a prefix that is hidden as a whole, the position
-// is after that prefix, so a hidden folder costs the same however large it is.
+// after moves the walk past a page, and returns the next position. If a sorted page ends below a prefix that is hidden
+// as a whole, the position is after that prefix, so a hidden folder costs the same however large it is.
 func (w *walk) after(p *page, prefix string) position {
+	if len(p.entries) > 0 && p.lastEntry().isPrefix {
+		w.marker = p.lastEntry().name
+	}
 	if n := len(p.entries); n == object.MaxListKeys && p.isSorted {
 		name := p.entries[n-1].name
 		for end := range name {
@@ -115,7 +144,7 @@ func (w *walk) visibleIn(ctx context.Context, p *page, limit int) (visible []int
 		switch e := &p.entries[i]; {
 		case !e.isPrefix:
 			shown = !e.isAny(w.hidden.Has)
-		case e.isAny(w.hidden.HasAllBelow):
+		case e.isAny(w.hidden.HasAllBelow), e.name == w.marker:
 		case !e.isAny(w.hidden.MayReveal):
 			shown = true
 		default:
@@ -136,22 +165,28 @@ func (w *walk) hasVisible(ctx context.Context, prefix string) (bool, error) {
 	if found, ok := w.probed[prefix]; ok {
 		return found, nil
 	}
+	found, err := w.findsVisible(ctx, request{prefix: prefix})
+	if err == nil {
+		w.probed[strings.Clone(prefix)] = found
+	}
+	return found, err
+}
+
+// findsVisible reports whether a list has a visible entry from the position of r on.
+func (w *walk) findsVisible(ctx context.Context, r request) (bool, error) {
 	const firstPage = 16 // one of the first names is usually visible
-	for r := (request{prefix: prefix, most: firstPage}); ; r.most = object.MaxListKeys {
+	for r.most = firstPage; ; r.most = object.MaxListKeys {
 		p, err := w.get(ctx, r)
 		if err != nil {
 			return false, err
 		}
-		found := slices.ContainsFunc(p.entries, func(e entry) bool {
-			return strings.HasPrefix(e.name, prefix) && !e.isAny(w.hidden.Has)
-		})
-		if found || !p.isTruncated {
-			if w.probed == nil {
-				w.probed = map[string]bool{}
-			}
-			w.probed[prefix] = found
-			return found, nil
+		below := &page{entries: slices.DeleteFunc(slices.Clone(p.entries), func(e entry) bool {
+			return !strings.HasPrefix(e.name, r.prefix) && !strings.HasPrefix(e.other, r.prefix)
+		})}
+		visible, err := w.visibleIn(ctx, below, 1)
+		if err != nil || len(visible) > 0 || !p.isTruncated {
+			return len(visible) > 0, err
 		}
-		r.from = w.after(p, prefix)
+		r.from = w.after(p, r.prefix)
 	}
 }
