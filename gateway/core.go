@@ -94,6 +94,7 @@ type Core struct {
 	ready    func() bool
 	timeouts Timeouts
 	streams  streams
+	records  recordLimit
 }
 
 // New returns an error if SetPolicy does.
@@ -106,6 +107,7 @@ func New(o Options) (*Core, error) {
 	}
 	c := &Core{log: o.Log, ready: o.Ready, timeouts: o.Patience.orDefault()}
 	c.streams.ctx, c.streams.end = context.WithCancel(context.Background())
+	c.records.maxBytes = o.BufferBytes
 	c.streams.open = serve.NewSlowReaders(o.Now)
 	c.inner = serve.New(serve.Options{
 		Reader: o.Reader, Writes: o.Writer != nil, Observers: outputs.Observers,

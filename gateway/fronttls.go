@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rookery/internal/auth"
@@ -26,6 +27,22 @@ type secureConn struct {
 }
 
 var recordBuffers = sync.Pool{New: func() any { return new([recordBytes]byte) }}
+
+// recordLimit bounds the memory of the large record buffers. Each stays in use while its client stalls.
+type recordLimit struct {
+	maxBytes int64 // 0: no limit
+	writers  atomic.Int64
+}
+
+// enter returns the size of the pieces for one more writer, who calls leave afterwards.
+func (l *recordLimit) enter() int {
+	if l.writers.Add(1)*pieceBytes > l.maxBytes && l.maxBytes > 0 {
+		return serve.SmallBufferBytes
+	}
+	return pieceBytes
+}
+
+func (l *recordLimit) leave() { l.writers.Add(-1) }
 
 // write sends head and b, and returns how many bytes of b were sent.
 func (s *secureConn) write(head, b []byte) (int64, error) {

@@ -54,13 +54,15 @@ func (w *writer) Write(b []byte) (int, error) {
 		w.head = append(w.head, b...)
 		return len(b), nil
 	}
+	most := len(b) // without TLS, the socket shortens a piece only if it has to wait
+	if w.conn.secure != nil && len(b) > serve.SmallBufferBytes {
+		records := &w.conn.front.core.records
+		most = records.enter()
+		defer records.leave()
+	}
 	written := 0
 	for written < len(b) {
-		piece := b[written:]
-		if w.conn.secure != nil { // without TLS, the socket shortens a piece only if it has to wait
-			piece = piece[:min(len(piece), pieceBytes)]
-		}
-		n, err := w.send(piece, object.Span{})
+		n, err := w.send(b[written:min(len(b), written+most)], object.Span{})
 		written += int(n)
 		if err != nil {
 			return written, err
