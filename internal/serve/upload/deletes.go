@@ -13,16 +13,12 @@ import (
 	"rookery/internal/serve"
 )
 
-// waitForMemory is how long a body waits for Sender.HoldBody.
-const waitForMemory = 10 * time.Second
-
-// hold waits for the memory for a body. The caller calls free, also after an error.
-func (s *Sender) hold(ctx context.Context, x *serve.Exchange, size int64) (free func(), err error) {
-	if err := serve.LimitsOf(x).Hold(ctx, size); err != nil {
-		return func() {}, err
-	}
-	return s.holdBody(ctx, size, waitForMemory)
-}
+const (
+	// waitForMemory is how long a body waits for Sender.HoldBody.
+	waitForMemory = 10 * time.Second
+	// S3's result repeats each name with a version or an error. These estimate what that adds.
+	resultPerByte, maxResultBytes = 8, 256 << 10
+)
 
 // holdBody calls HoldBody. The caller calls free, also after an error.
 func (s *Sender) holdBody(ctx context.Context, size int64, wait time.Duration) (free func(), err error) {
@@ -47,7 +43,10 @@ func (s *Sender) ReadDeletes(ctx context.Context, x *serve.Exchange, w *object.W
 	if w.Signed != nil {
 		size, read = size+w.Length, readSignedDeletes
 	}
-	if free, err = s.hold(ctx, x, size); err != nil {
+	if err := serve.LimitsOf(x).Hold(ctx, size+min(resultPerByte*w.Length, maxResultBytes)); err != nil {
+		return func() {}, err
+	}
+	if free, err = s.holdBody(ctx, size, waitForMemory); err != nil {
 		return free, err
 	}
 	serve.LimitsOf(x).Keep(min(w.Length, s3api.MaxDeletesMemory)) // the audit log gets the names after the response
