@@ -22,6 +22,8 @@ var (
 	ErrNotHeld = errors.New("not held")
 	// ErrBusy says that a limit on bytes or requests is reached. Clients get a 503 with Retry-After.
 	ErrBusy = errors.New("too busy")
+	// ErrNoSlot is the cause of an OriginError whose request found all connections to the origin in use.
+	ErrNoSlot = errors.New("no place for another request to the origin")
 	// ErrBroken says that a response of S3 is inconsistent: too short or long, a wrong Content-Range, a
 	// changed ETag. Nothing of it is stored. Clients get a 502 unless the response has begun.
 	ErrBroken = errors.New("inconsistent answer from the origin")

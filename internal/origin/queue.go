@@ -2,7 +2,6 @@ package origin
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -18,8 +17,6 @@ const (
 	// recheckEvery is how often a waiting request looks for slots that have reopened with time.
 	recheckEvery = time.Second
 )
-
-var errNoSlot = errors.New("no place for another request to the origin")
 
 // waiter is a request in the queue.
 type waiter struct {
@@ -137,7 +134,7 @@ func (l *limit) admit() {
 
 func (l *limit) reject() error {
 	l.count.rejected.Inc()
-	return refuse(errNoSlot, "SlowDown", "Too many requests to the origin.", time.Second)
+	return refuse(object.ErrNoSlot, "SlowDown", "Too many requests to the origin.", time.Second)
 }
 
 // noSpare returns the error for a request that may only use a spare slot, and has none.

@@ -49,7 +49,7 @@ func (l *rateLimit) wait(ctx context.Context) error {
 		return noSpare()
 	}
 	turn, err := l.turn.enter(ctx)
-	if errors.Is(err, errNoSlot) {
+	if errors.Is(err, object.ErrNoSlot) {
 		return refuse(errTooFast, "SlowDown", "Too many requests to the origin.", maxWait)
 	} else if err != nil {
 		return err

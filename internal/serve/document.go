@@ -35,11 +35,7 @@ func (o *Objects) readDocument(ctx context.Context) error {
 // ended. That must be all of them, because readers share a document.
 func (o *Objects) fetchDocument(ctx context.Context, q object.Query, c *object.CacheControl) (*object.Result, error) {
 	found, err := o.policy.reader.Query(ctx, q, c)
-	hasRoom := false
-	for errors.Is(err, object.ErrBusy) && o.core.slow.makeRoom(readsDocument) {
-		hasRoom = true
-	}
-	if hasRoom {
+	if errors.Is(err, object.ErrBusy) && o.core.slow.endAll(readsDocument) {
 		return o.policy.reader.Query(ctx, q, c)
 	}
 	return found, err

@@ -2,7 +2,6 @@ package serve
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"net/http"
 	"net/netip"
@@ -161,9 +160,7 @@ func (x *Exchange) BeginEarly(header []object.Field) {
 func (x *Exchange) refuse(ctx context.Context, err error) {
 	p, core := s3api.ErrorOf(ctx, err), x.facts.core
 	x.Event.Failure = p.Code
-	if errors.Is(err, object.ErrBusy) { // the memory limit or a queue is full
-		core.slow.makeRoom(readsFromS3)
-	}
+	core.slow.relieve(err, x.Bucket)
 	if p.Status >= 500 && p.Status != http.StatusNotImplemented {
 		message := "read failed"
 		if IsWrite(x.Event.Method) {

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"errors"
 	"io"
 	"sync"
 	"sync/atomic"
@@ -136,6 +137,24 @@ func (s *SlowReaders) endSlowest(fits func(*SlowReader) bool) (of *Limits, found
 func (s *SlowReaders) makeRoom(fits func(*SlowReader) bool) bool {
 	_, found := s.endSlowest(fits)
 	return found
+}
+
+// endAll aborts all requests that fit and have waited long enough, and reports whether there was one.
+func (s *SlowReaders) endAll(fits func(*SlowReader) bool) (found bool) {
+	for s.makeRoom(fits) {
+		found = true
+	}
+	return found
+}
+
+// relieve ends the stalled responses that may have caused the error of another request. b may be nil.
+func (s *SlowReaders) relieve(err error, b *Bucket) {
+	switch {
+	case errors.Is(err, object.ErrBusy): // the memory limit or a queue is full
+		s.makeRoom(readsFromS3)
+	case errors.Is(err, object.ErrNoSlot) && b != nil: // the oldest bodies need not be those that hold the slots
+		s.endAll(func(r *SlowReader) bool { return r.holdsS3 && r.isOf(b) })
+	}
 }
 
 func anyReader(*SlowReader) bool { return true }
