@@ -62,13 +62,17 @@ func (p *pausing) whole() bool {
 
 // newManualClockFront returns a front whose clock only advances with later.
 func newManualClockFront(t *testing.T, change func(*gateway.Options)) (f *gatewaytest.Gateway, later func(time.Duration)) {
-	var passed atomic.Int64
 	f = gatewaytest.Start(t, func(o *gateway.Options) {
-		o.Now = func() time.Time { return gatewaytest.Clock.Add(time.Duration(passed.Load())) }
+		o.Now, later = manualClock(gatewaytest.Clock)
 		change(o)
 	})
 	f.Node.Hold(gatewaytest.Key("o"), "v", 10)
-	return f, func(by time.Duration) { passed.Add(int64(by)) }
+	return f, later
+}
+
+func manualClock(start time.Time) (now func() time.Time, later func(time.Duration)) {
+	var passed atomic.Int64
+	return func() time.Time { return start.Add(time.Duration(passed.Load())) }, func(by time.Duration) { passed.Add(int64(by)) }
 }
 
 // A client may pause for as long as it likes while no resource runs short.
