@@ -157,20 +157,6 @@ func (c *Core) Handler() http.Handler {
 	})
 }
 
-// writerOf returns the writer for the body of a response.
-func (c *Core) writerOf(w http.ResponseWriter, r *http.Request, x *serve.Exchange) *timedWriter {
-	out := &timedWriter{w: w, bundle: bundleOf(r, x), cuts: r.ProtoMajor == 2, left: x.Length()}
-	out.timeouts, out.now = c.timeouts, time.Now
-	out.start(c, x, out.cut)
-	if out.cuts {
-		out.reader.Conn = connOf(r)
-	}
-	if x.Length() == 0 && !out.isPatient() {
-		out.deadline(out.deadlineFrom(time.Now())) // otherwise the first piece of the body sets it
-	}
-	return out
-}
-
 // httpExchanges pools the zero exchanges of the net/http engine.
 var httpExchanges = sync.Pool{New: func() any { return new(serve.Exchange) }}
 

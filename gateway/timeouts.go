@@ -142,6 +142,20 @@ type timedWriter struct {
 	left int64 // bytes of the body that have not been written
 }
 
+// writerOf returns the writer for the body of a response.
+func (c *Core) writerOf(w http.ResponseWriter, r *http.Request, x *serve.Exchange) *timedWriter {
+	out := &timedWriter{w: w, bundle: bundleOf(r, x), cuts: r.ProtoMajor == 2, left: x.Length()}
+	out.timeouts, out.now = c.timeouts, time.Now
+	out.start(c, x, out.cut)
+	if out.cuts {
+		out.reader.Conn = connOf(r)
+	}
+	if x.Length() == 0 && !out.isPatient() {
+		out.deadline(out.deadlineFrom(time.Now())) // otherwise the first piece of the body sets it
+	}
+	return out
+}
+
 // begin also sets the deadline for a write, if w supports deadlines.
 func (p *timedWriter) begin() (now, until time.Time) {
 	now, until = p.writeTimer.begin()
