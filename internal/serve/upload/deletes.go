@@ -16,6 +16,8 @@ import (
 const (
 	// waitForMemory is how long a body waits for Sender.HoldBody.
 	waitForMemory = 10 * time.Second
+	// nameCopies is how often a name is in memory: in the list, for S3, and in the records of write and purge.
+	nameCopies = 4
 	// S3's result repeats each name with a version or an error. These estimate what that adds.
 	resultPerByte, maxResultBytes = 8, 256 << 10
 )
@@ -43,7 +45,7 @@ func (s *Sender) ReadDeletes(ctx context.Context, x *serve.Exchange, w *object.W
 	if w.Signed != nil {
 		size, read = size+w.Length, readSignedDeletes
 	}
-	if err := serve.LimitsOf(x).Hold(ctx, size+min(resultPerByte*w.Length, maxResultBytes)); err != nil {
+	if err := serve.LimitsOf(x).Hold(ctx, nameCopies*size+min(resultPerByte*w.Length, maxResultBytes)); err != nil {
 		return func() {}, err
 	}
 	if free, err = s.holdBody(ctx, size, waitForMemory); err != nil {
