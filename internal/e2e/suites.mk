@@ -119,6 +119,11 @@ test-neighbours: ## Test each pair of a bucket's features behind Debian's nginx 
 test-neighbours: env = ROOKERY_NEIGHBOURS=1
 test-neighbours: limit = 20m
 
+SUITES += test-crowds
+test-crowds: build ## Stall more clients than a node accepts on each route, and check its memory and its hits
+test-crowds: env = ROOKERY_CROWDS=$(PROGRAM)
+test-crowds: flags = -parallel 6
+
 SUITES += test-model
 test-model: build ## Compare reads through three nodes with reads straight at an S3 that has faults (TESTARGS='-seed 2')
 test-model: env = ROOKERY_MODEL=$(PROGRAM)
