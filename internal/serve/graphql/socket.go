@@ -178,7 +178,9 @@ type relay struct {
 type relayKey struct{}
 
 // post sends an operation through the bucket's present rules and limits. If it has an answer, send gets that.
-func (s *session) post(ctx context.Context, header serve.Header, body []byte, send func(*answer) error) (*relay, error) {
+func (s *session) post(
+	ctx context.Context, header serve.Header, body []byte, send func(*answer) error,
+) (*relay, error) {
 	r := new(relay)
 	stalled, end := context.WithCancel(context.Background())
 	defer end()

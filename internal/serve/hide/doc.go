@@ -10,8 +10,8 @@
 // and in requests that clients sign for S3. With auth.s3 one visible entry is enough, because further pages come with
 // the node's credentials.
 //
-// Nor may the form of a page tell. So the package writes every page itself (rewrite.go), and a page is truncated only if
-// a visible entry follows, which costs a short further list. The node caches further pages apart from those of clients.
+// Nor may the form of a page tell. So the package writes every page itself (rewrite.go), and a page is truncated only
+// if a visible entry follows, which costs a short further list. The node caches further pages apart from clients' ones.
 //
 // A common prefix that may begin a hidden name is shown only if a list of it has a visible name. Folders are exempt,
 // because "*.bak" would otherwise cost a list for each folder.
