@@ -18,6 +18,6 @@
 // read the objects of "ab" and "c". A claim that is a list, "." or ".." matches nothing. Nor does a name with a "." or
 // ".." segment, because the storage behind S3 may interpret it.
 //
-// Unless a request has LiteralNames, conditions, policy servers and the policies of forms must allow its name both as it
-// is spelled and as a store that takes keys for paths reads it. Signatures are verified only for the first.
+// Unless a request has LiteralNames, conditions, policy servers and the policies of forms must allow its name both as
+// it is spelled and as a store that takes keys for paths reads it. Signatures are verified only for the first.
 package auth

@@ -23,10 +23,20 @@ func StaysInside(prefix string) bool {
 }
 
 // IsOfObject reports whether every store reads a name as that of an object within its bucket. A name such as "." is
-// not: a request for it could list or delete the bucket.
+// not: a request for it could list or delete the bucket. Nor are the files in which SeaweedFS keeps versions and the
+// parts of uploads, because they have the bytes of other names.
 func IsOfObject(name string) bool {
 	resolved, isInside := resolve(name)
-	return isInside && resolved != ""
+	resolved = strings.TrimSuffix(resolved, "/")
+	isPart := strings.HasPrefix(resolved, ".uploads/") && strings.HasSuffix(resolved, ".part")
+	return isInside && resolved != "" && !isPart && WithoutVersionFile(resolved) == resolved
+}
+
+// WithoutVersionFile returns the object's name if name is that of a file in which SeaweedFS keeps one of its versions.
+// It returns other names as they are.
+func WithoutVersionFile(name string) string {
+	own, _, _ := strings.Cut(name, ".versions/v_")
+	return own
 }
 
 func resolve(name string) (resolved string, isInside bool) {

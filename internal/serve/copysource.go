@@ -34,9 +34,6 @@ func (a *Access) CopySource(ctx context.Context, values []string) (*object.Key, 
 	}
 	entry := audit.Entry{Bucket: key.Bucket, Action: auth.Read.String(), Key: key.Name, Version: key.Version}
 	who, err := a.mayRead(ctx, a.checkOf(from, key.Name))
-	if file, ok := from.asFile(key.Name); ok && err == nil {
-		_, err = a.mayRead(ctx, a.checkOf(from, file))
-	}
 	if err == nil && from.refusesVersion(key.Version, who) {
 		err = &auth.Denied{Reason: auth.NoCredentials}
 	}

@@ -167,11 +167,16 @@ func (c *Core) route(ctx context.Context, x *Exchange, inFlight int64) (err erro
 	case virtual || t.Path != "/":
 		return s3api.ErrNoSuchBucket
 	}
-	if r.plusIsSpace = bucket != nil && bucket.PlusIsSpace; r.plusIsSpace {
-		name = t.WithSpaces(name)
+	return c.admit(ctx, x, name, inFlight)
+}
+
+// admit applies the limits on requests under way to a request whose bucket is set, and passes it on.
+func (c *Core) admit(ctx context.Context, x *Exchange, name string, inFlight int64) error {
+	if x.Request.plusIsSpace = x.Bucket != nil && x.Bucket.PlusIsSpace; x.Request.plusIsSpace {
+		name = x.Target.WithSpaces(name)
 	}
 	x.facts.requested.Name = name // for the hooks of a response that no handler makes
-	if err := c.shed(p, inFlight); err != nil {
+	if err := c.shed(x.facts.policy, inFlight); err != nil {
 		return err
 	}
 	if err := x.limits.admitToBucket(); err != nil {

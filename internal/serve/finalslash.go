@@ -22,19 +22,19 @@ func (r *Route) asFile(name string) (file string, ok bool) {
 	if r.LiteralNames || r.WebServer || !strings.HasSuffix(name, "/") && !strings.HasSuffix(name, `\`) {
 		return "", false
 	}
-	return ShortestName(name), true
+	file = ShortestName(name)
+	return file, file != ""
 }
 
 // refusedFile returns the file that a store may take an allowed name for, if the rules refuse the action on it.
-func (a *Access) refusedFile(ctx context.Context, action auth.Action, name string) (file string, isRefused bool) {
-	b, who := a.bucket(), a.client()
-	file, ok := b.asFile(name)
-	if !ok || who.Bearer() { // a signed URL is valid only for the name that its signer has chosen
+func (a *Access) refusedFile(ctx context.Context, b *Bucket, right s3api.Right) (file string, isRefused bool) {
+	file, ok := b.asFile(right.Name)
+	if !ok || a.client().Bearer() { // a signed URL is valid only for the name that its signer has chosen
 		return "", false
 	}
-	request := a.request.ForGuard(b, s3api.Right{Action: action, Name: file})
+	request := a.request.ForGuard(b, s3api.Right{Action: right.Action, Name: file})
 	_, err := a.mayRead(ctx, readCheck{
-		bucket: b, request: &request, skipsGuard: b.S3Access != nil, client: who, originals: originalsIgnored,
+		bucket: b, request: &request, skipsGuard: b.S3Access != nil, client: a.client(), originals: originalsIgnored,
 	})
 	return file, err != nil
 }
@@ -44,36 +44,49 @@ func (a *Access) checkReadOfFile(ctx context.Context, found *object.Info) error 
 	if found.Size == 0 {
 		return nil
 	}
-	if _, isRefused := a.refusedFile(ctx, auth.Read, a.op.Name); isRefused {
+	if _, isRefused := a.refusedFile(ctx, a.bucket(), s3api.Right{Action: auth.Read, Name: a.op.Name}); isRefused {
 		return a.Deny(&auth.Denied{Reason: fileAsFolder, Who: a.client()})
 	}
 	return nil
 }
 
-// checkChangeOfFiles returns an error if a write may change a file that the client must not change. It leaves out the
+// checkFilesOfWrite returns an error if a write may copy or change a file that the rules refuse. It leaves out the
 // writes that S3 verifies, because the node looks nothing up for their clients.
-func checkChangeOfFiles(ctx context.Context, x *Exchange, w *object.Write) error {
-	names, right := w.Changes, x.Op.Right
+func checkFilesOfWrite(ctx context.Context, x *Exchange, w *object.Write) error {
+	action, names := x.Op.Right.Action, w.Changes
+	if w.Signed != nil || !action.Changes() {
+		return nil
+	}
 	if x.Op.Name != "" {
 		names = []string{x.Op.Name}
 	}
-	if w.Signed != nil || !right.Action.Changes() {
+	for _, name := range names {
+		if err := checkFile(ctx, x, x.Bucket, s3api.Right{Action: action, Name: name}); err != nil {
+			return err
+		}
+	}
+	if w.Source == nil {
 		return nil
 	}
-	for _, right.Name = range names {
-		file, isRefused := x.access.refusedFile(ctx, right.Action, right.Name)
-		if !isRefused {
-			continue
-		}
-		read := &object.ReadRequest{Key: object.Key{Bucket: x.Bucket.Bucket, Name: file}, HeadOnly: true}
-		read.Wish = &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
-		switch info, err := x.unchecked.LookUp(ctx, read); {
-		case isAbsence(err):
-		case err != nil:
-			return err
-		case info.Size > 0:
-			return x.access.DenyRight(&auth.Denied{Reason: fileAsFolder, Who: x.access.client()}, right)
-		}
+	from := x.facts.policy.routes.named(w.Source.Bucket)
+	return checkFile(ctx, x, from, s3api.Right{Action: auth.Read, Name: w.Source.Name})
+}
+
+// checkFile returns an error if S3 has bytes in a file that the rules refuse, and may take the right's name for it.
+func checkFile(ctx context.Context, x *Exchange, b *Bucket, right s3api.Right) error {
+	file, isRefused := x.access.refusedFile(ctx, b, right)
+	if !isRefused {
+		return nil
+	}
+	read := &object.ReadRequest{Key: object.Key{Bucket: b.Bucket, Name: file}, HeadOnly: true}
+	read.Wish = &object.CacheControl{NoCache: true, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
+	switch info, err := x.unchecked.LookUp(ctx, read); {
+	case isAbsence(err):
+	case err != nil:
+		return err
+	case info.Size > 0:
+		denied := &auth.Denied{Reason: fileAsFolder, Who: x.access.client()}
+		return x.access.deny(denied, entryOf(b, &s3api.Operation{Right: right}))
 	}
 	return nil
 }

@@ -23,12 +23,12 @@ func fits(pattern, name string) bool {
 	return object.FreshnessRules(rule[:]).For(name, nil) != nil
 }
 
-// anyFits reports whether a test holds for any pattern, with either spelling of the name.
+// anyFits reports whether a test holds for any pattern, with the name or with the object that a store takes it for.
 func (h HiddenNames) anyFits(name string, test func(pattern, name string) bool) bool {
 	if len(h) == 0 {
 		return false
 	}
-	short := object.Resolve(name)
+	short := object.WithoutVersionFile(object.Resolve(name))
 	return slices.ContainsFunc(h, func(p string) bool { return test(p, name) || short != name && test(p, short) })
 }
 

@@ -41,7 +41,7 @@ func (x *Exchange) CheckWrite(ctx context.Context, w *object.Write, length int64
 			return err
 		}
 	}
-	return checkChangeOfFiles(ctx, x, w)
+	return checkFilesOfWrite(ctx, x, w)
 }
 
 // hookResponse lets the bucket's Hooks edit the response's header.

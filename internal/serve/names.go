@@ -2,6 +2,7 @@ package serve
 
 import (
 	"errors"
+	"net/http"
 	"strings"
 
 	"rookery/internal/auth"
@@ -52,6 +53,7 @@ func isFolder(name string) bool {
 // Authorize calls it, so only a handler that authorises in another way has to.
 func (a *Access) CheckNames() (err error) {
 	switch op := a.op; {
+	case a.isOfMountPoint():
 	case op.Name != "":
 		err = a.bucket().checkObject(op.Name)
 	case op.Kind == s3api.ListObjects, op.Kind.IsForS3():
@@ -61,6 +63,14 @@ func (a *Access) CheckNames() (err error) {
 		return a.Deny(denied)
 	}
 	return err
+}
+
+// isOfMountPoint reports whether the request is a plain HEAD or PUT of the key "/", in which s3fs keeps the mode of its
+// mount point. A store may take it for a request for the bucket, but it neither lists nor deletes that.
+func (a *Access) isOfMountPoint() bool {
+	method := a.request.Method
+	return a.op.Name == "/" && a.target.Query == "" && (method == http.MethodHead || method == http.MethodPut) &&
+		!a.bucket().WebServer
 }
 
 // RefusesObject reports whether the name of an object in the request's body must not reach the store.

@@ -10,6 +10,7 @@ import (
 	"rookery/internal/auth"
 	"rookery/internal/object"
 	"rookery/internal/s3api"
+	"rookery/internal/serve"
 	"rookery/internal/serve/hooks"
 	"rookery/internal/testkit/gatewaytest"
 	"rookery/internal/testkit/sigtest"
@@ -76,7 +77,8 @@ func TestNamesStayInTheirBucket(t *testing.T) {
 	for name, want := range map[string]int{
 		"up/../and/./down.bin": 200, `a\b`: 200, "/a//b": 200, "..a/b..": 200,
 		"../priv/a": 400, "a/../../priv/a": 400, "a/../../b/a": 400, `..\priv\a`: 400, `a\b\c/../../priv/a`: 400,
-		`a\b/../c`: 400, ".": 400, "/": 400, "a/..": 400, `\`: 400,
+		`a\b/../c`: 400, ".": 400, "//": 400, "a/..": 400, `\`: 400,
+		"a.versions/v_1": 400, ".uploads/7/0001_x.part": 400, "a.versions/b": 200, ".uploads/a": 200,
 	} {
 		other, aws := startNamed(t, gateway.Route{}, nil), startNamed(t, gateway.Route{LiteralNames: true}, nil)
 		other.hold(7, name)
@@ -84,6 +86,26 @@ func TestNamesStayInTheirBucket(t *testing.T) {
 		for _, kind := range objectKinds {
 			other.use(kind, name, want)
 			aws.use(kind, name, 200)
+		}
+	}
+}
+
+func TestTheKeyOfAMountPointNeitherListsNorDeletes(t *testing.T) {
+	n := startNamed(t, gateway.Route{}, nil)
+	n.hold(0, "/")
+	for kind, want := range map[string]int{"HEAD": 200, "PUT": 200, "GET": 400, "DELETE": 400, "deletes": 400, "copy": 400} {
+		n.use(kind, "/", want)
+	}
+	if got := n.As("ann", "PUT", "/b//?tagging", ""); got.Status != 400 {
+		t.Errorf("a sub-resource: got %d, want 400", got.Status)
+	}
+}
+
+func TestTheFileOfAVersionIsHiddenWithItsObject(t *testing.T) {
+	hidden := serve.HiddenNames{"*.bak"}
+	for name, want := range map[string]bool{"a.bak.versions/v_1": true, "a.txt.versions/v_1": false} {
+		if got := hidden.Has(name); got != want {
+			t.Errorf("%q: got %t, want %t", name, got, want)
 		}
 	}
 }
@@ -205,7 +227,7 @@ func TestAClientKeepsTheObjectOfItsOwnFolder(t *testing.T) {
 		startNamed(t, gateway.Route{}, nil, hooks.Request{When: "!key.startsWith('team/')", Deny: true}),
 	} {
 		n.hold(0, "team/")
-		for _, kind := range []string{"GET", "HEAD", "PUT", "DELETE", "deletes", "versions"} {
+		for _, kind := range append(objectKinds, "versions") {
 			n.use(kind, "team/", 200)
 		}
 	}

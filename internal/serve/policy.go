@@ -74,8 +74,8 @@ type Route struct {
 	IndexDocument, ErrorDocument string
 	// PlusIsSpace reads a plus in paths and copy sources as a space, as AWS does.
 	PlusIsSpace bool
-	// LiteralNames says that the store uses each key as it is spelled, as AWS does. Otherwise it may take keys for paths,
-	// so the rules must allow that reading of a name too, and it must stay in the bucket.
+	// LiteralNames says that the store uses each key as it is spelled, as AWS does. Otherwise it may take keys for
+	// paths, so the rules must allow that reading of a name too, and it must stay in the bucket.
 	LiteralNames bool
 	// WebServer says that the origin may answer the request for a folder with a page that lists its names. It excludes
 	// LiteralNames.

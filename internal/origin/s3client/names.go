@@ -38,7 +38,7 @@ func (v *view) keyOf(key object.Key) (object.Key, error) {
 		return key, noName()
 	}
 	name, ok := v.Key(key.Name)
-	if !ok || v.isWebServer && object.HasParent(name) || !v.isLiteral && !object.IsOfObject(key.Name) {
+	if !ok || v.isWebServer && object.HasParent(name) || !v.isLiteral && !object.StaysInside(key.Name) {
 		return key, outside()
 	}
 	key.Name = name

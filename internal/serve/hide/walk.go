@@ -58,15 +58,21 @@ func (w *walk) replace(ctx context.Context, r request, p *page) (kept []entry, l
 	return kept, last, nil
 }
 
-// fill is replace, but the last page is truncated even if only hidden entries follow.
-func (w *walk) fill(ctx context.Context, r request, p *page) (kept []entry, last *page, err error) {
-	want := len(p.entries)
-	if p.isTruncated { // some stores count the names within a common prefix, so their pages may be short
+// entriesFor returns how many entries the client gets in place of the first page, if there are so many.
+func (w *walk) entriesFor(first *page) int {
+	want := len(first.entries)
+	if first.isTruncated { // some stores count the names within a common prefix, so their pages may be short
 		want = max(want, w.pageSize)
 	}
-	if want == 0 && p.namesAny(w.hidden) { // the page must end with a visible name
-		want = 1
+	if want == 0 && first.namesAny(w.hidden) { // the page must end with a visible name
+		return 1
 	}
+	return want
+}
+
+// fill is replace, but the last page is truncated even if only hidden entries follow.
+func (w *walk) fill(ctx context.Context, r request, p *page) (kept []entry, last *page, err error) {
+	want := w.entriesFor(p)
 	for further := 0; ; further++ {
 		visible, err := w.visibleIn(ctx, p, want-len(kept)+1)
 		if err != nil {

@@ -39,7 +39,7 @@ func (s *Sender) serveForm(ctx context.Context, x *serve.Exchange) error {
 	if err == nil {
 		err = addConditions(x, header)
 	}
-	if err = cmp.Or(checkFormKey(x, name), err, serve.RefuseInWrite(header)); err != nil {
+	if err = cmp.Or(checkFormKey(name), err, serve.RefuseInWrite(header)); err != nil {
 		return err
 	}
 	end, err := serve.LimitsOf(x).BeginUpload()
@@ -73,7 +73,7 @@ var keyNeeded = &s3api.Error{
 }
 
 // checkFormKey refuses a name that a path could not have.
-func checkFormKey(x *serve.Exchange, name string) error {
+func checkFormKey(name string) error {
 	switch {
 	case name == "":
 		return keyNeeded

@@ -1,6 +1,6 @@
 // Package stores starts real S3 servers for tests, each as a process on loopback with empty storage. .ci/tools installs
-// MinIO and versitygw, and .ci/stores the others. Package s3test has the S3 that runs in the test's process and fails by
-// script.
+// MinIO and versitygw, and .ci/stores the others. Package s3test has the S3 that runs in the test's process and fails
+// by script.
 package stores
 
 import (
