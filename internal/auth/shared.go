@@ -1,6 +1,8 @@
 package auth
 
 import (
+	"strings"
+
 	"rookery/internal/auth/authn"
 	"rookery/internal/auth/jwt"
 	"rookery/internal/auth/sigv4"
@@ -34,8 +36,11 @@ func (g *Guard) OnAuthorizationAlone(r *Request, who *Identity) bool {
 // byAuthorization reports whether the client's credentials were in the Authorization header.
 func (g *Guard) byAuthorization(r *Request, who *Identity) bool {
 	switch who.Scheme {
-	case authn.SchemeSignedURL, authn.SchemeSigV4, authn.SchemeSession:
-		return !IsLink(r.Target, who)
+	case authn.SchemeSignedURL:
+		return false
+	case authn.SchemeSigV4, authn.SchemeSession:
+		values := r.Header.Values("Authorization")
+		return len(values) == 1 && strings.HasPrefix(values[0], "AWS") // no presigned URL is accepted with it
 	}
 	for _, s := range g.schemes {
 		if tokens, ok := s.(*jwt.Verifier); ok {
