@@ -2,7 +2,11 @@ package authn
 
 import (
 	"encoding/base64"
+	"fmt"
+	"strings"
 	"time"
+
+	"rookery/internal/object"
 )
 
 // Form has the fields of a browser's upload that come before the file, by their names in lower case (S3 API
@@ -19,12 +23,27 @@ func (f Form) policy() (*formPolicy, error) {
 }
 
 // CheckPolicy refuses a form that its policy does not allow. The caller has verified the policy's signature.
-func (f Form) CheckPolicy(r *Request, now time.Time) error {
+func (f Form) CheckPolicy(bucket string, now time.Time) error {
 	p, err := f.policy()
 	if err != nil {
 		return err
 	}
-	return p.check(f, r, now)
+	return p.check(f, bucket, now)
+}
+
+// CheckSecondReading refuses a form if the policy fixes the beginning of its key, and a store that takes keys for paths
+// would read a key that begins otherwise. CheckPolicy must have allowed the form.
+func (f Form) CheckSecondReading() error {
+	p, err := f.policy()
+	if err != nil || !object.HasParent(f["key"]) { // only a ".." segment can leave the beginning
+		return err
+	}
+	for _, c := range p.conditions {
+		if c.field == "key" && c.starts && !strings.HasPrefix(object.Resolve(f["key"]), object.Resolve(c.value)) {
+			return &Denied{Reason: BadForm, Told: FailedPolicy, Err: fmt.Errorf("%s: %q", failedCondition, c.field)}
+		}
+	}
+	return nil
 }
 
 // CheckSize refuses a file whose size the form's policy does not allow. The guard must have allowed the form.

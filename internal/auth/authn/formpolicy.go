@@ -10,12 +10,13 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"rookery/internal/object"
 )
 
 // BadForm is the reason if a form does not meet its policy, or the policy has expired.
 const BadForm = "form_policy"
+
+// failedCondition begins S3's message for a form that does not meet a condition.
+const failedCondition = "Policy Condition failed"
 
 // formPolicy says what a signed form may contain (S3 API reference, "POST Policy").
 type formPolicy struct {
@@ -112,21 +113,21 @@ func sizeOf(value any) (int64, error) {
 }
 
 // check refuses a form unless it meets every condition, and each of its fields is in one.
-func (p *formPolicy) check(f Form, r *Request, now time.Time) error {
+func (p *formPolicy) check(f Form, bucket string, now time.Time) error {
 	refuse := func(format string, args ...any) error {
 		return &Denied{Reason: BadForm, Told: FailedPolicy, Err: fmt.Errorf(format, args...)}
 	}
 	if !now.Before(p.until) {
 		return refuse("Policy expired.")
 	}
-	fields, bucket := maps.Clone(f), r.Bucket
+	fields := maps.Clone(f)
 	if given, ok := f["bucket"]; ok && given != bucket {
 		return refuse("The bucket is %q.", bucket)
 	}
 	fields["bucket"] = bucket
 	for _, c := range p.conditions {
-		if !c.holds(fields[c.field]) || !r.LiteralNames && c.isLeftBy(f["key"]) {
-			return refuse("Policy Condition failed: %q", c.field)
+		if !c.holds(fields[c.field]) {
+			return refuse("%s: %q", failedCondition, c.field)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
@@ -136,13 +137,6 @@ func (p *formPolicy) check(f Form, r *Request, now time.Time) error {
 		}
 	}
 	return nil
-}
-
-// isLeftBy reports whether the condition fixes the beginning of the key, and the key's second reading begins otherwise.
-// Without a ".." segment it cannot.
-func (c *formCondition) isLeftBy(key string) bool {
-	return c.field == "key" && c.starts && object.HasParent(key) &&
-		!strings.HasPrefix(object.Resolve(key), object.Resolve(c.value))
 }
 
 // holds compares a field. The content type may be a list, whose elements all have to begin with the value.

@@ -45,7 +45,10 @@ func (s *Verifier) identifyForm(r *authn.Request) (*authn.Identity, error) {
 	if !slices.Contains(key.actions, r.Action) {
 		return nil, &authn.Denied{Reason: authn.NoRight, Who: &key.identity}
 	}
-	if err := r.Form.CheckPolicy(r, now); err != nil {
+	if err = r.Form.CheckPolicy(r.Bucket, now); err == nil && !r.LiteralNames {
+		err = r.Form.CheckSecondReading()
+	}
+	if err != nil {
 		return nil, err
 	}
 	return &key.identity, nil
