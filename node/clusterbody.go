@@ -10,6 +10,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/timing"
 )
 
 // clusterBody reads one version of an object from the owners of its extents, one after the other.
@@ -162,10 +163,6 @@ func (b *clusterBody) Skip(n int64) {
 	b.fetchAhead()
 }
 
-// longPart is the age from which a part that breaks off is requested from the same node again. A node closes the
-// connection of a reader that pauses for long.
-const longPart = time.Minute
-
 // dropPart drops a part that broke off. It returns nil if the same node or another one may continue.
 func (b *clusterBody) dropPart(err error) error {
 	from := b.partFrom
@@ -173,7 +170,7 @@ func (b *clusterBody) dropPart(err error) error {
 	switch {
 	case from != b.router.name && errors.Is(err, object.ErrInterrupted):
 		return nil
-	case from != b.router.name && shouldSkip(b.ctx, err) && b.router.now().Sub(b.partBegan) > longPart:
+	case from != b.router.name && shouldSkip(b.ctx, err) && b.router.now().Sub(b.partBegan) > timing.LongPart:
 		return nil
 	case from == b.router.name && errors.Is(err, object.ErrNotHeld): // the chunk was evicted
 	case from != b.router.name && shouldSkip(b.ctx, err):
@@ -203,7 +200,7 @@ func (b *clusterBody) openNext() (*object.Result, error) {
 	if res, err := b.openStored(req); err == nil {
 		return b.use(res, b.router.name), nil
 	}
-	patience := shortBusyWait
+	patience := timing.ShortBusyWait
 	if b.hasBegun {
 		patience = flight.DefaultStallLimit
 	}

@@ -3,17 +3,14 @@ package node
 import (
 	"context"
 	"errors"
-	"time"
 
 	"rookery/internal/object"
+	"rookery/node/internal/timing"
 )
 
 // This file protects a clusterBody against an overwrite of its object. A result must not begin with the stored bytes of
 // a version whose other bytes S3 no longer has: the body would be cut, and a client that resumes it would join two
 // versions. So the first gap is confirmed before the first byte. clusterBody.fail handles a later overwrite.
-
-// precautionWait limits the wait for a confirmation that may fail without harm. Its request goes on in the background.
-const precautionWait = 3 * time.Second
 
 // isUnconfirmed reports whether S3 has had no chance to say anything about the info of a result.
 func isUnconfirmed(outcome object.Outcome, forwardStatus int) bool {
@@ -23,7 +20,8 @@ func isUnconfirmed(outcome object.Outcome, forwardStatus int) bool {
 // firstUnconfirmed returns the first byte of a new body that may be missing although nobody has just asked S3, or
 // its end. owners is the result of the key's owner, and first that of the first part; they may be the same.
 func (b *clusterBody) firstUnconfirmed(owners, first *object.Result) int64 {
-	isJoined := owners.Outcome == object.Miss && owners.Collapsed && b.asked.Sub(owners.Info.Validated) >= justConfirmed
+	isJoined := owners.Outcome == object.Miss && owners.Collapsed &&
+		b.asked.Sub(owners.Info.Validated) >= timing.JustConfirmed
 	switch {
 	case !isUnconfirmed(owners.Outcome, owners.ForwardStatus) && !isJoined:
 		return b.end
@@ -38,7 +36,7 @@ func (b *clusterBody) firstUnconfirmed(owners, first *object.Result) int64 {
 // confirmFrom asks the owners of the body's bytes from that one on, each once, until one has asked S3 or fails. The
 // only error is object.ErrGone.
 func (b *clusterBody) confirmFrom(from int64) error {
-	ctx, cancel := context.WithTimeout(b.ctx, precautionWait)
+	ctx, cancel := context.WithTimeout(b.ctx, timing.PrecautionWait)
 	defer cancel()
 	asked := map[string]bool{}
 	for ; from < b.end && ctx.Err() == nil; from = object.ExtentEnd(from, b.end) {

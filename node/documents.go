@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -13,6 +12,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/timing"
 )
 
 const (
@@ -20,8 +20,6 @@ const (
 	// Few documents are larger. For those, more memory is reserved when they have arrived.
 	listBytes  = 1 << 20
 	otherBytes = 256 << 10
-	// reserveWait is how long a query may wait for memory.
-	reserveWait = 2 * time.Second
 	// documentOverhead is the memory that a cached document needs besides its text.
 	documentOverhead = 512
 )
@@ -89,7 +87,7 @@ func (s *documents) reserve(ctx context.Context, q *object.Query) (int64, error)
 		bytes = listBytes
 	}
 	if s.budget != nil {
-		bounded, cancel := context.WithTimeout(ctx, reserveWait)
+		bounded, cancel := context.WithTimeout(ctx, timing.DocumentMemoryWait)
 		defer cancel()
 		if s.budget.Acquire(bounded, q.Key.Bucket, bytes) != nil {
 			if ctx.Err() != nil {

@@ -6,6 +6,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/timing"
 )
 
 // finder finds the current info of an object for one reader, on the node that acts as the key's owner. It uses the
@@ -135,7 +136,7 @@ func (fd *finder) useInfo(
 	waiting := ctx
 	if isPrecaution {
 		var cancel context.CancelFunc
-		waiting, cancel = context.WithTimeout(ctx, precautionWait)
+		waiting, cancel = context.WithTimeout(ctx, timing.PrecautionWait)
 		defer cancel()
 	}
 	shared, err := fd.revalidate(waiting, req, info, infoNeed{

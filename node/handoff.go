@@ -4,27 +4,16 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/timing"
 	"rookery/ring"
 )
 
-const (
-	// handOffFor is how long after a change of the ring this node asks the former owners of its
-	// keys before it asks S3. Most objects that are read again are read within a day.
-	handOffFor = 24 * time.Hour
-	// handOffWait is how long a former owner may take to begin its answer. It only looks into its
-	// own store, so a slower one is overloaded.
-	handOffWait = time.Second
-	// ownerWait replaces handOffWait for the current owner, if this node stands in for it. It is short
-	// because the reader, or another node, has already waited for this owner in vain.
-	ownerWait = 250 * time.Millisecond
-	// maxFormerOwners is how many nodes are asked at most.
-	maxFormerOwners = 2
-)
+// maxFormerOwners is how many nodes are asked at most.
+const maxFormerOwners = 2
 
 // handOff reads what former owners have stored of this node's keys. They are asked before S3, and
 // only for what they have stored. It has no state of its own. Safe for concurrent use.
@@ -70,7 +59,7 @@ func (h *handOff) formerOwners(r *ring.Ring, key object.Key, extent int64) []str
 
 // isRecent reports whether a ring has changed recently.
 func (h *handOff) isRecent(r *ring.Ring) bool {
-	return h.now().Sub(h.remote.watchRing(r).since) < handOffFor
+	return h.now().Sub(h.remote.watchRing(r).since) < timing.HandOffFor
 }
 
 // info returns a former owner's info of a key, or that of the node that offers it if offeredBy is not empty. The info

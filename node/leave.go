@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rookery/internal/object"
+	"rookery/node/internal/timing"
 	"rookery/ring"
 	"rookery/store"
 )
@@ -109,7 +110,9 @@ func (r *remote) offer(ctx context.Context, record *store.Record) error {
 		if name == r.name { // this node stands in for the owner
 			break
 		}
-		_, err = retryBusy(ctx, shortBusyWait, func() (*object.Result, error) { return r.peers.Open(ctx, name, req) })
+		_, err = retryBusy(ctx, timing.ShortBusyWait, func() (*object.Result, error) {
+			return r.peers.Open(ctx, name, req)
+		})
 		if !shouldSkip(ctx, err) && !errors.Is(err, object.ErrCannotDerive) {
 			break
 		}

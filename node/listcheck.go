@@ -4,15 +4,11 @@ import (
 	"net/http"
 	"strings"
 	"sync"
-	"time"
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
+	"rookery/node/internal/timing"
 )
-
-// minRenewal is by how much a list must be newer than an info to renew it. Each renewal is a write to
-// the index, and some clients list many times a second.
-const minRenewal = 100 * time.Millisecond
 
 // listCheck compares the lists that S3 returns with what this node has cached or is fetching, so that no later read
 // returns an older version than a list has shown. Safe for concurrent use.
@@ -70,7 +66,7 @@ func (c *listCheck) compareStored(key object.Key, e *object.ListEntry, l *object
 	case differs(&info, e):
 		c.entries.markSuspect(key, info.Version)
 		c.validity.bucket(key).count.listedSuspect.Inc()
-	case !l.Replica && l.Sent.Sub(info.Validated) >= minRenewal && isRenewable(&info, e) &&
+	case !l.Replica && l.Sent.Sub(info.Validated) >= timing.MinRenewal && isRenewable(&info, e) &&
 		c.validity.checkPurges(key, &info) == purge.Alive:
 		if c.store.Extend(key, info.Version, l.Sent) == nil {
 			c.validity.bucket(key).count.listedRenewed.Inc()

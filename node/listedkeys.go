@@ -7,11 +7,8 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/node/internal/timing"
 )
-
-// listSpread is the longest time by which another node may apply a list later than this one, before a client
-// gets the list. It is twice the time that Announce waits for the nodes.
-const listSpread = 500 * time.Millisecond
 
 // listedSlots is the number of slots. Each has 24 bytes.
 const listedSlots = 1 << 14
@@ -31,8 +28,8 @@ type listedKeys struct {
 // listedSlot has times since listedKeys.began. Zero is never.
 type listedSlot struct {
 	entry      uint64        // a hash of the newest entry
-	until      time.Duration // listSpread after the newest entry
-	otherUntil time.Duration // listSpread after the newest entry with another hash
+	until      time.Duration // timing.ListSpread after the newest entry
+	otherUntil time.Duration // timing.ListSpread after the newest entry with another hash
 }
 
 func newListedKeys(now func() time.Time) *listedKeys {
@@ -58,7 +55,7 @@ func (l *listedKeys) add(list *object.Listing) {
 	if l.slots == nil {
 		l.slots = make([]listedSlot, listedSlots)
 	}
-	until := l.now().Sub(l.began) + listSpread
+	until := l.now().Sub(l.began) + timing.ListSpread
 	for i := range list.Entries {
 		e := &list.Entries[i]
 		slot, entry := l.slot(list.Key(e), e)

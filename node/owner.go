@@ -3,12 +3,12 @@ package node
 import (
 	"context"
 	"errors"
-	"time"
 
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
 	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/timing"
 )
 
 // owner answers reads with what this node has stored or fetches from S3, for its own clients and for other nodes. It
@@ -143,7 +143,7 @@ func (o *owner) findAndRead(ctx context.Context, req *object.ReadRequest) (*obje
 		ForwardStatus: f.status,
 	}
 	if f.outcome == object.Stale { // it may be stale because of a soft purge, although its age is low
-		res.TTL = min(res.TTL, -time.Second)
+		res.TTL = min(res.TTL, timing.Expired)
 	}
 	if !f.life.Keep {
 		return o.readBypass(ctx, req, f, res)

@@ -9,16 +9,13 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/timing"
 )
 
 // This file answers the requests that want no bytes, but make the owner ask S3: ToRecheck, Confirm and Ahead.
 
-const (
-	// recheckEvery is how often clients' failed conditions may make S3 confirm one key.
-	recheckEvery = time.Second
-	// maxRechecks limits the keys whose last recheck is remembered. Each needs about 250 bytes.
-	maxRechecks = 10_000
-)
+// maxRechecks limits the keys whose last recheck is remembered. Each needs about 250 bytes.
+const maxRechecks = 10_000
 
 // rechecks limits the requests with object.ToRecheck that reach S3. Safe for concurrent use.
 type rechecks struct {
@@ -39,7 +36,7 @@ func newRechecks() *rechecks {
 func (r *rechecks) begin(key object.Hash, now time.Time) (done chan struct{}, isNew bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if found, ok := r.last.Get(key); ok && now.Sub(found.began) < recheckEvery {
+	if found, ok := r.last.Get(key); ok && now.Sub(found.began) < timing.RecheckEvery {
 		return found.done, false
 	}
 	done = make(chan struct{})

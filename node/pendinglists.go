@@ -6,19 +6,14 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"rookery/internal/lib/pause"
 	"rookery/internal/object"
+	"rookery/node/internal/timing"
 )
 
-const (
-	// compareAfter is how long a list waits before it is compared in the background, so that its client
-	// gets it first.
-	compareAfter = 10 * time.Millisecond
-	// maxPendingLists limits the lists that wait. A further one is compared before its client gets it.
-	maxPendingLists = 16
-)
+// maxPendingLists limits the lists that wait. A further one is compared before its client gets it.
+const maxPendingLists = 16
 
 // pendingLists are the lists whose entries this node has not all compared with its cache. A thousand
 // comparisons take longer than a list may wait. So they are done in the background, and each read first
@@ -77,7 +72,7 @@ func (c *listCheck) compareLater(p *pendingList) {
 		return
 	}
 	c.tasks.start(func() {
-		_ = pause.For(c.tasks.ctx, compareAfter)
+		_ = pause.For(c.tasks.ctx, timing.CompareAfter)
 		c.compareAll(p)
 		c.pending.remove(p)
 	})

@@ -7,12 +7,9 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
+	"rookery/node/internal/timing"
 	"rookery/store"
 )
-
-// purgeWait is how long this node waits for a purge that another node has already applied. The council
-// commits a purge in milliseconds.
-const purgeWait = 500 * time.Millisecond
 
 // isLeased reports whether stored objects of the bucket may be served without asking S3. It must be called
 // after the read has arrived and before the purge marks are read. Then the read misses no purge that was
@@ -106,7 +103,7 @@ func (v *validity) awaitPurge(ctx context.Context, mark object.PurgeIndex) error
 	if now := v.purgeIndex(); now.Council == mark.Council && now.Applied >= mark.Applied {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, purgeWait)
+	ctx, cancel := context.WithTimeout(ctx, timing.PurgeWait)
 	defer cancel()
 	if err := v.purges.Await(ctx, mark); err != nil {
 		return fmt.Errorf("wait for purge %d: %w: %w", mark.Applied, err, object.ErrUnreachable)

@@ -13,6 +13,7 @@ import (
 	"rookery/internal/obs/trace"
 	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/timing"
 	"rookery/ring"
 )
 
@@ -113,10 +114,10 @@ func (r *remote) askStored(
 	ctx context.Context, name string, req *object.ReadRequest,
 ) (res *object.Result, cancel func(), err error) {
 	ctx, cancel = context.WithCancel(trace.Detach(r.tasks.ctx, ctx))
-	wait := handOffWait
+	wait := timing.HandOffWait
 	owners := r.spread.owners(req.Key, object.ExtentOf(req.Range.First), 0)
 	if len(owners) > 0 && owners[0] == name {
-		wait = ownerWait
+		wait = timing.OwnerWait
 	}
 	timer := time.AfterFunc(wait, cancel)
 	res, err = r.send(ctx, name, req)
@@ -160,7 +161,7 @@ func (r *remote) copyBlocks(ctx context.Context, c *blockCopy) error {
 		return object.ErrNotHeld
 	}
 	// Limit the wait: memory may stay short for a long time if the bucket's S3 hangs.
-	bounded, stop := context.WithTimeout(ctx, ownerWait)
+	bounded, stop := context.WithTimeout(ctx, timing.OwnerWait)
 	defer stop()
 	buf, free, err := r.flights.Buffer(bounded, c.key.Bucket, int(length))
 	if err != nil {
@@ -184,14 +185,11 @@ func shouldSkip(ctx context.Context, err error) bool {
 		(errors.Is(err, object.ErrUnreachable) || errors.Is(err, object.ErrUnknownBucket))
 }
 
-// shortBusyWait is how long a busy node is asked again for a read that may still be refused.
-const shortBusyWait = 750 * time.Millisecond
-
 // retryBusy repeats a request to a node that is busy, until the pauses add up to patience.
 func retryBusy(
 	ctx context.Context, patience time.Duration, send func() (*object.Result, error),
 ) (*object.Result, error) {
-	for wait := 50 * time.Millisecond; ; wait = min(2*wait, time.Second) {
+	for wait := timing.FirstBusyPause; ; wait = min(2*wait, timing.LastBusyPause) {
 		res, err := send()
 		if patience -= wait; !errors.Is(err, object.ErrBusy) || patience < 0 || pause.For(ctx, wait) != nil {
 			return res, err

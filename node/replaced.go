@@ -11,19 +11,14 @@ import (
 	"rookery/internal/lib/cache"
 	"rookery/internal/object"
 	"rookery/internal/purge"
+	"rookery/node/internal/timing"
 )
 
 // This file ends a version on all nodes when one node learns that S3 has replaced or deleted it. Other nodes
 // may have copies, and would contradict a result with the new version.
 
-const (
-	// replacedWait is how long a result with the new version waits for the purge of the old one.
-	replacedWait = 250 * time.Millisecond
-	// keepWait limits the wait for the HEAD that confirms the new bytes after that purge.
-	keepWait = time.Second
-	// maxEnded limits the keys in replacements.ended. Only requests to S3 that are in progress need them.
-	maxEnded = 1000
-)
+// maxEnded limits the keys in replacements.ended. Only requests to S3 that are in progress need them.
+const maxEnded = 1000
 
 // replacements orders the purge of a version that S3 has replaced, and tracks the purges that reads still wait for.
 // Safe for concurrent use.
@@ -33,7 +28,7 @@ type replacements struct {
 	entries  *entries
 	copies   *copies
 	purge    purgeFunc     // nil: a replaced version is only dropped
-	wait     time.Duration // replacedWait
+	wait     time.Duration // timing.ReplacedWait
 
 	mu      sync.Mutex
 	pending map[object.Hash]*replacement // by key
@@ -43,7 +38,7 @@ type replacements struct {
 
 type replacement struct {
 	version object.Version
-	done    chan struct{} // closed when the purge is complete, or after replacedWait
+	done    chan struct{} // closed when the purge is complete, or after timing.ReplacedWait
 }
 
 // purgeFunc is the type of Options.Purge.
@@ -51,7 +46,7 @@ type purgeFunc = func(ctx context.Context, o purge.Order, wait time.Duration) er
 
 func newReplacements(c common, v *validity, e *entries, copied *copies, order purgeFunc) *replacements {
 	return &replacements{
-		common: c, validity: v, entries: e, copies: copied, purge: order, wait: replacedWait,
+		common: c, validity: v, entries: e, copies: copied, purge: order, wait: timing.ReplacedWait,
 		pending: make(map[object.Hash]*replacement), ended: cache.LRU[object.Hash, object.PurgeIndex]{Max: maxEnded},
 	}
 }

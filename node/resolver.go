@@ -8,6 +8,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/timing"
 	"rookery/store"
 )
 
@@ -71,12 +72,8 @@ func (r *resolver) resolve(f *infoFetch, key object.Key) {
 	}
 }
 
-// smallBodyWait is how long the readers of a small object wait for all of its bytes. After that
-// they get the info, and read the bytes as they arrive.
-const smallBodyWait = 5 * time.Millisecond
-
 // publish wakes the readers of an info fetch. For a small object it first reads the body, and wakes them when
-// that has arrived, or after smallBodyWait.
+// that has arrived, or after timing.SmallBodyWait.
 func (r *resolver) publish(f *infoFetch) {
 	if !f.readsInline {
 		close(f.done)
@@ -84,7 +81,7 @@ func (r *resolver) publish(f *infoFetch) {
 	}
 	var once sync.Once
 	wake := func() { once.Do(func() { close(f.done) }) }
-	timer := time.AfterFunc(smallBodyWait, wake)
+	timer := time.AfterFunc(timing.SmallBodyWait, wake)
 	f.chunks.Fetch()
 	timer.Stop()
 	wake()

@@ -8,6 +8,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
+	"rookery/node/internal/timing"
 )
 
 // This file applies S3's response to what this node has cached: it ends a replaced version, and stores the new info.
@@ -121,7 +122,7 @@ func (r *resolver) cachedInfo(f *infoFetch, key object.Key) *object.Info {
 
 // headAgain sends a HEAD for an info fetch that S3 has answered already.
 func (r *resolver) headAgain(f *infoFetch, key object.Key) (*object.Info, error) {
-	ctx, cancel := context.WithTimeout(f.ctx, keepWait)
+	ctx, cancel := context.WithTimeout(f.ctx, timing.KeepWait)
 	defer cancel()
 	f.bucket.s3.CountRequest()
 	return f.bucket.Origin.Head(ctx, key, "")

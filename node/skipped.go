@@ -7,15 +7,11 @@ import (
 
 	"rookery/internal/lib/cache"
 	"rookery/internal/object"
+	"rookery/node/internal/timing"
 )
 
-const (
-	// skippedFor is how long other nodes tell a node that it was skipped, and how long
-	// after that the node asks its successors before S3.
-	skippedFor = time.Hour
-	// maxSkipped limits how many nodes are remembered. Each needs about 100 bytes.
-	maxSkipped = 1024
-)
+// maxSkipped limits how many nodes are remembered. Each needs about 100 bytes.
+const maxSkipped = 1024
 
 // skippedNodes remembers which nodes did not answer lately, so that their successors served their keys. The
 // successors have stored these objects, but a node does not learn from the ring that it was skipped. So
@@ -56,7 +52,7 @@ func (s *skippedNodes) flag(node string, req *object.ReadRequest) *object.ReadRe
 	s.mu.Lock()
 	at, ok := s.nodes.Get(node)
 	s.mu.Unlock()
-	if !ok || s.now().Sub(at) >= skippedFor {
+	if !ok || s.now().Sub(at) >= timing.SkippedFor {
 		return req
 	}
 	marked := *req
@@ -70,12 +66,8 @@ func (s *skippedNodes) addSelf() { s.self.Store(s.now().UnixNano()) }
 // hasSelf reports whether other nodes may have served this node's keys lately.
 func (s *skippedNodes) hasSelf() bool {
 	self := s.self.Load()
-	return self != 0 && s.now().Sub(time.Unix(0, self)) < skippedFor
+	return self != 0 && s.now().Sub(time.Unix(0, self)) < timing.SkippedFor
 }
-
-// laggingFor is how long a node that failed to apply a purge in time gets no requests that name this purge.
-// So only one read per second waits for it.
-const laggingFor = time.Second
 
 // lagging remembers which nodes have not applied which purge. Safe for concurrent use.
 type lagging struct {
@@ -98,7 +90,7 @@ func newLagging(now func() time.Time) *lagging {
 func (l *lagging) add(node string, mark object.PurgeIndex) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.nodes[node] = lag{mark, l.now().Add(laggingFor)}
+	l.nodes[node] = lag{mark, l.now().Add(timing.LaggingFor)}
 }
 
 // has reports whether a node failed to apply this purge, or an earlier one, a moment ago.

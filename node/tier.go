@@ -10,6 +10,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/timing"
 )
 
 // Tier is a store outside the cluster that outlives its nodes, such as Redis. It has one opaque record for each key.
@@ -27,12 +28,8 @@ type Tier interface {
 // RecordOverhead is the most that a record in a Tier has beside the object's bytes.
 const RecordOverhead = object.MaxInfoBytes + 64
 
-const (
-	// maxTierKeys limits the keys in tiering.answers and tiering.stored. Each needs about 200 bytes.
-	maxTierKeys = 10_000
-	// recordMemoryWait is how long a record waits for its part of the memory for fetches.
-	recordMemoryWait = time.Second
-)
+// maxTierKeys limits the keys in tiering.answers and tiering.stored. Each needs about 200 bytes.
+const maxTierKeys = 10_000
 
 // tiering reads the records in the buckets' tiers, and holds them for the reads that use them. It also tracks which
 // record each tier has or is getting; tierWriter sends them. Safe for concurrent use.
@@ -42,7 +39,7 @@ type tiering struct {
 	entries    *entries
 	flights    *flight.Table
 	readMemory *flight.RecordMemory
-	memoryWait time.Duration // recordMemoryWait
+	memoryWait time.Duration // timing.RecordMemoryWait
 
 	mu sync.Mutex
 	// held has the newest record of each key that reads are using, so that one read asks the tier once.
@@ -58,7 +55,7 @@ type tiering struct {
 func newTiering(c common, v *validity, e *entries, flights *flight.Table) *tiering {
 	return &tiering{
 		common: c, validity: v, entries: e, flights: flights,
-		readMemory: flights.NewRecordMemory(), memoryWait: recordMemoryWait,
+		readMemory: flights.NewRecordMemory(), memoryWait: timing.RecordMemoryWait,
 		held: make(map[object.Hash]*record), writing: make(map[object.Hash]int),
 		answers: cache.LRU[object.Hash, stamp]{Max: maxTierKeys},
 		stored:  cache.LRU[object.Hash, stamp]{Max: maxTierKeys},
@@ -152,7 +149,7 @@ func (t *tiering) beginWrite(b *bucket, key object.Key, info *object.Info, life 
 	if stored, ok := t.stored.Get(hash); ok && t.isAsGood(&stored, key, info, life) {
 		return false
 	}
-	if len(t.writing) >= maxTierWrites || needsS3 && now.Sub(t.failed) < tierPause {
+	if len(t.writing) >= maxTierWrites || needsS3 && now.Sub(t.failed) < timing.TierPause {
 		b.tierCount.dropped.Inc()
 		return false
 	}
@@ -166,7 +163,7 @@ func (t *tiering) beginWrite(b *bucket, key object.Key, info *object.Info, life 
 func (t *tiering) isAsGood(stored *stamp, key object.Key, info *object.Info, life object.Lifetime) bool {
 	renewAfter := life.Fresh / 2
 	if life.Fresh == 0 {
-		renewAfter = rewriteUnfresh
+		renewAfter = timing.RewriteUnfresh
 	}
 	return stored.matches(info) && (!stored.isPartial || info.Partial) &&
 		info.Validated.Sub(stored.validated) < renewAfter &&

@@ -3,22 +3,14 @@ package node
 import (
 	"context"
 	"io"
-	"time"
 
 	"rookery/internal/object"
 	"rookery/node/flight"
 	"rookery/store"
 )
 
-const (
-	// maxTierWrites limits the keys whose records are being written or wait for memory.
-	maxTierWrites = 1024
-	// tierPause is how long after an error of a tier S3 is not asked for the rest of an object to write its record.
-	tierPause = time.Second
-	// rewriteUnfresh is how often the record of an object that is never fresh is written again. That keeps it from
-	// expiring in the tier.
-	rewriteUnfresh = time.Minute
-)
+// maxTierWrites limits the keys whose records are being written or wait for memory.
+const maxTierWrites = 1024
 
 // tierWriter writes the objects that S3 sends to their bucket's tier, in the background. Safe for concurrent use.
 type tierWriter struct {

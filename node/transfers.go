@@ -8,6 +8,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/node/flight"
+	"rookery/node/internal/timing"
 )
 
 // transfers are GETs that S3 has answered, but that readers cannot find yet. A reader waits for them, or it would fetch
@@ -63,7 +64,7 @@ func (t *transfers) add(key object.Hash, own *transfer) (end func()) {
 }
 
 // await waits for the local transfers of a reader's key, and for the others that it would reach soon after its first
-// byte, but at most for precautionWait. The key's owner serves a reader that begins within a transfer itself.
+// byte, but at most for timing.PrecautionWait. The key's owner serves a reader that begins within a transfer itself.
 func (t *transfers) await(ctx context.Context, req *object.ReadRequest, size int64) {
 	if t.count.Load() == 0 || req.OnlyStored() || req.HeadOnly {
 		return
@@ -78,7 +79,7 @@ func (t *transfers) await(ctx context.Context, req *object.ReadRequest, size int
 	if len(all) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, precautionWait)
+	ctx, cancel := context.WithTimeout(ctx, timing.PrecautionWait)
 	defer cancel()
 	for _, one := range all {
 		if one.isLocal || from < one.from && one.from < min(to, from+flight.PartBytes) {

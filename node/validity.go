@@ -8,6 +8,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
+	"rookery/node/internal/timing"
 )
 
 // validity decides whether something that is cached may be used: by the purges that this node has applied, by its
@@ -66,7 +67,7 @@ func (v *validity) lifetime(key object.Key, info *object.Info) object.Lifetime {
 func (v *validity) ttl(now time.Time, info *object.Info, life object.Lifetime) time.Duration {
 	left := info.Validated.Add(life.Fresh).Sub(now)
 	if v.store.Doubted(info.Validated) {
-		left = min(left, -time.Second)
+		left = min(left, timing.Expired)
 	}
 	return left
 }
@@ -94,14 +95,6 @@ func (v *validity) freshFor(req *object.ReadRequest, info *object.Info, now time
 	return max(ttl, 0)
 }
 
-const (
-	// justConfirmed is the age below which no HEAD is confirmed again.
-	justConfirmed = time.Second
-	// maxExpiring limits the period in which an info counts as expiring soon, which is the last tenth of its
-	// lifetime.
-	maxExpiring = time.Minute
-)
-
 // confirmsHead reports whether S3 must confirm an info of this age before a client's HEAD gets it. It must if later
 // ranges could come from S3: some bytes are missing, or the info expires soon. Tools open a file with a HEAD or a
 // list, and then read ranges without naming the version, so they could mix two versions. isWhole is only called if it
@@ -109,14 +102,14 @@ const (
 func (v *validity) confirmsHead(
 	req *object.ReadRequest, life object.Lifetime, age time.Duration, isWhole func() bool,
 ) bool {
-	if req.Purpose != object.ToOpen || isImmutable(req.Key, life) || age < justConfirmed || req.OnlyStored() {
+	if req.Purpose != object.ToOpen || isImmutable(req.Key, life) || age < timing.JustConfirmed || req.OnlyStored() {
 		return false
 	}
 	switch v.freshness(req.Key).OnHead {
 	case object.ConfirmAlways:
 		return true
 	case object.ConfirmPartial:
-		return life.Fresh-age <= min(life.Fresh/10, maxExpiring) || !isWhole()
+		return life.Fresh-age <= min(life.Fresh/10, timing.MaxExpiring) || !isWhole()
 	}
 	return false
 }

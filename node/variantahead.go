@@ -6,20 +6,16 @@ import (
 	"math"
 	"runtime"
 	"sync"
-	"time"
 
 	"rookery/internal/object"
+	"rookery/node/internal/timing"
 )
 
 // This file makes variants ahead of their readers. All of it may be dropped at any step: the reader then starts the
 // job itself.
 
-const (
-	// maxAhead bounds the requests that a node is sending to owners, and again the variants that wait at an owner.
-	maxAhead = 64
-	// aheadTimeout limits the sending of a request. The owner answers at once.
-	aheadTimeout = 5 * time.Second
-)
+// maxAhead bounds the requests that a node is sending to owners, and again the variants that wait at an owner.
+const maxAhead = 64
 
 // errNotAhead says that a job for a variant without a reader would be useless.
 var errNotAhead = errors.New("the variant is being made, or cannot be stored")
@@ -79,7 +75,7 @@ func (v *variants) askAhead(b *bucket, req *object.ReadRequest) *object.Result {
 
 // sendAhead sends a request with Ahead to the node that a reader would get the variant from.
 func (v *variants) sendAhead(ctx context.Context, req *object.ReadRequest) {
-	ctx, cancel := context.WithTimeout(ctx, aheadTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.AheadTimeout)
 	defer cancel()
 	var room [maxCandidates]candidate
 	for _, c := range v.spread.candidates(room[:0], req.Key, 0, 0) {

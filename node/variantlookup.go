@@ -3,10 +3,10 @@ package node
 import (
 	"context"
 	"errors"
-	"time"
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
+	"rookery/node/internal/timing"
 )
 
 // errOutdated says that the stored variant is made from another version than the source's present one.
@@ -164,7 +164,7 @@ func (v *variants) result(req *object.ReadRequest, f *found) (*object.Result, er
 		TTL: v.validity.ttl(v.now(), f.info, f.life), Requested: f.requested, ForwardStatus: f.status,
 	}
 	if f.outcome == object.Stale {
-		res.TTL = min(res.TTL, -time.Second)
+		res.TTL = min(res.TTL, timing.Expired)
 	}
 	if req.HeadOnly || f.info.Unchanged {
 		return res, nil

@@ -6,14 +6,11 @@ import (
 	"io"
 	"strings"
 	"sync"
-	"time"
 
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
+	"rookery/node/internal/timing"
 )
-
-// anyAge is a limit in a request's cache directives that every object meets.
-const anyAge = 50 * 365 * 24 * time.Hour
 
 // sourceRequest returns the request for the whole source of a reader's variant, with the reader's cache directives.
 // For a variant with a spread number it is only for the info.
@@ -36,7 +33,7 @@ func confirmationRequest(req *object.ReadRequest, variant *object.Info) *object.
 		source.Purpose = object.ToOpen
 	}
 	if source.Wish == nil && mayMixVersions(req, variant.Size) { // any max-age rules out stale-while-revalidate
-		source.Wish = &object.CacheControl{MaxAge: anyAge, MaxStale: object.NoLimit}
+		source.Wish = &object.CacheControl{MaxAge: timing.AnyAge, MaxStale: object.NoLimit}
 	}
 	return source
 }
@@ -119,7 +116,7 @@ func (s *source) open(ctx context.Context, r object.Range) (io.ReadCloser, error
 func (s *source) openAgain(ctx context.Context, r object.Range) (io.ReadCloser, error) {
 	req := *s.req
 	req.Range, req.HeadOnly = r, false
-	req.Wish = &object.CacheControl{NoStore: !allowsStoring(s.req), MaxAge: object.NoLimit, MaxStale: anyAge}
+	req.Wish = &object.CacheControl{NoStore: !allowsStoring(s.req), MaxAge: object.NoLimit, MaxStale: timing.AnyAge}
 	res, err := s.router.read(ctx, s.bucket, &req)
 	switch {
 	case err != nil:

@@ -5,20 +5,14 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/node/internal/timing"
 )
 
 // This file learns whether S3 still has a version of which some bytes are missing, before an answer begins. The
 // evidence is the GET of the first gap, which the reader needs anyway.
 
-const (
-	// recentGet is how long a GET from before the reader's arrival counts as evidence, if it has all the bytes that the
-	// reader needs of the extent. Otherwise each reader of a herd would open the GET of a further extent.
-	recentGet = time.Second
-	// maxConfirmed is how many gaps are tried. Only older GETs and former owners lead to a further one.
-	maxConfirmed = 16
-	// expectFor is how long the GET of a gap stays open for a reader that is still at another node.
-	expectFor = 30 * time.Second
-)
+// maxConfirmed is how many gaps are tried. Only older GETs and former owners lead to a further one.
+const maxConfirmed = 16
 
 // Confirm waits until S3 has answered a GET for bytes that the body lacks, and reports whether it has asked S3. The
 // error is object.ErrGone if S3 refuses the version. Other errors leave the body as it was.
@@ -118,11 +112,11 @@ func (f *ChunkFetch) awaitEvidence(
 // isEvidence reports whether the fetch's last GET confirms the version for a reader of the bytes up to to. The caller
 // holds Table.mu.
 func (f *ChunkFetch) isEvidence(to int64, arrived time.Time) bool {
-	return !f.fromFormer && (!f.sent.Before(arrived) || f.end >= to && arrived.Sub(f.sent) < recentGet)
+	return !f.fromFormer && (!f.sent.Before(arrived) || f.end >= to && arrived.Sub(f.sent) < timing.RecentGet)
 }
 
 // expect turns the caller's place among the readers into that of a reader who will come later. It ends when a reader
-// joins, or after expectFor on the node's clock.
+// joins, or after timing.ExpectFor on the node's clock.
 func (f *ChunkFetch) expect() {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()

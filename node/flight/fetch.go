@@ -49,7 +49,7 @@ type ChunkFetch struct {
 	expected   time.Time     // since when a reader is expected; see expect
 	isReached  bool          // a reader has waited for its bytes
 	paused     bool
-	isIdle     bool      // the pause has lasted for longPause
+	isIdle     bool      // the pause has lasted for timing.LongPause
 	isSplit    bool      // parts were split off its open GET
 	goneAt     time.Time // when another request showed that S3 no longer has the version; see outlive
 	waits      waits

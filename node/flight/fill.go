@@ -142,10 +142,6 @@ func (fl *fill) read(ctx context.Context, p []byte, off int) (n int, freed bool,
 	}
 }
 
-// unstoredFor is the longest time that a chunk stays in memory because it could not be
-// stored. A slow reader may need minutes for one chunk.
-const unstoredFor = 10 * time.Minute
-
 // unstored keeps the latest chunks that could not be stored, so that readers that are a
 // little behind do not have to fetch them again. Not safe for concurrent use.
 type unstored struct {

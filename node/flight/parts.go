@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/node/internal/timing"
 )
 
 const (
@@ -14,7 +15,7 @@ const (
 	PartBytes = 8 << 20
 	// SlowChunk is how long S3 takes for a chunk at 400 MB/s. With a faster connection, a part arrives
 	// before a new request has its first byte.
-	SlowChunk = 2500 * time.Microsecond
+	SlowChunk = timing.SlowChunk
 	// minSplit is how many bytes a fetch must have left before a part is split off it. They take about as
 	// long as the wait for the new GET.
 	minSplit = 4 << 20

@@ -1,16 +1,16 @@
 package flight
 
-import "time"
+import (
+	"time"
 
-// longPause is how long a fetch pauses before other requests may have its connection. A reader that keeps up with S3
-// causes shorter pauses.
-const longPause = 100 * time.Millisecond
+	"rookery/node/internal/timing"
+)
 
 // pause waits until a reader needs more bytes, or nobody does. The GET stays open, so a pause costs no request, unless
 // other requests wait for its connection.
 func (s *stream) pause() {
 	f, t := s.fetch, s.fetch.table
-	long := time.NewTimer(longPause)
+	long := time.NewTimer(timing.LongPause)
 	defer long.Stop()
 	var needed <-chan struct{}
 	for isLong := false; t.ctx.Err() == nil; {
@@ -20,7 +20,7 @@ func (s *stream) pause() {
 		f.isIdle = f.paused && isLong
 		var lookAtClock <-chan time.Time
 		if !f.expected.IsZero() {
-			lookAtClock = time.After(time.Second)
+			lookAtClock = time.After(timing.ExpectCheck)
 		}
 		t.mu.Unlock()
 		if next != awaitReader {

@@ -13,6 +13,7 @@ import (
 
 	"rookery/internal/lib/pause"
 	"rookery/internal/object"
+	"rookery/node/internal/timing"
 )
 
 // Retry is a bucket's policy for requests to S3 that failed temporarily. The zero value
@@ -27,13 +28,9 @@ type Retry struct {
 }
 
 const (
-	// maxRetryAfter is the longest Retry-After that is waited for. With a longer one the
-	// client gets the error and decides itself.
-	maxRetryAfter = 3 * time.Second
 	// retryShare is the largest share of retries in a bucket's other requests, counted over
 	// one to two periods. If S3 fails for all requests, retries only add load.
-	retryShare  = 0.2
-	retryPeriod = 10 * time.Second
+	retryShare = 0.2
 	// minRetries is how many retries a bucket may always send in that time.
 	minRetries = 10
 )
@@ -61,7 +58,8 @@ const (
 // NewRetries returns the retries of one bucket, with metrics under its name.
 func NewRetries(p Retry, bucket string, now func() time.Time, set *metrics.Set) *Retries {
 	p.MaxAttempts, p.StallLimit = cmp.Or(p.MaxAttempts, 3), cmp.Or(p.StallLimit, DefaultStallLimit)
-	p.InitialBackoff, p.MaxBackoff = cmp.Or(p.InitialBackoff, 100*time.Millisecond), cmp.Or(p.MaxBackoff, time.Second)
+	p.InitialBackoff = cmp.Or(p.InitialBackoff, timing.InitialBackoff)
+	p.MaxBackoff = cmp.Or(p.MaxBackoff, timing.MaxBackoff)
 	r := &Retries{policy: p, jitter: fullJitter, budget: retryBudget{now: now}, count: map[string]*metrics.Counter{}}
 	for _, outcome := range [...]string{
 		outcomeRetried, outcomeAttemptsSpent, outcomeBudgetSpent, outcomeRetryAfter, outcomeReplaced, outcomeStalled,
@@ -91,7 +89,7 @@ func (r *Retries) Retry(ctx context.Context, failures int, err error) error {
 	switch {
 	case failures >= r.policy.MaxAttempts:
 		outcome = outcomeAttemptsSpent
-	case retryAfter > maxRetryAfter:
+	case retryAfter > timing.MaxRetryAfter:
 		outcome = outcomeRetryAfter
 	case !r.budget.spend():
 		outcome = outcomeBudgetSpent
@@ -207,10 +205,10 @@ func (b *retryBudget) isSpent() bool {
 func (b *retryBudget) startPeriod() {
 	now := b.now()
 	switch passed := now.Sub(b.start); {
-	case passed >= 2*retryPeriod:
+	case passed >= 2*timing.RetryPeriod:
 		b.start, b.requests, b.retries = now, [2]int{}, [2]int{}
-	case passed >= retryPeriod:
-		b.start = b.start.Add(retryPeriod)
+	case passed >= timing.RetryPeriod:
+		b.start = b.start.Add(timing.RetryPeriod)
 		b.requests, b.retries = [2]int{0, b.requests[0]}, [2]int{0, b.retries[0]}
 	}
 }

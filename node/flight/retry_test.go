@@ -11,6 +11,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"rookery/internal/object"
+	"rookery/node/internal/timing"
 )
 
 func slowDown(retryAfter int) error {
@@ -102,13 +103,13 @@ func TestRetryBudget(t *testing.T) {
 		pass              time.Duration
 		requests, retried int
 	}{
-		{0, 10, 10},                        // minRetries
-		{0, 990, 200},                      // 10 + a fifth of 1000 in all
-		{retryPeriod - 1, 100, 20},         // the same period
-		{1, 100, 20},                       // the last one still counts
-		{retryPeriod, 100, 30},             // 10 + a fifth of 200, less 20
-		{2 * retryPeriod, 1, 1},            // all earlier requests are forgotten
-		{2*retryPeriod + 1, 10_000, 2_010}, // with many requests
+		{0, 10, 10},                               // minRetries
+		{0, 990, 200},                             // 10 + a fifth of 1000 in all
+		{timing.RetryPeriod - 1, 100, 20},         // the same period
+		{1, 100, 20},                              // the last one still counts
+		{timing.RetryPeriod, 100, 30},             // 10 + a fifth of 200, less 20
+		{2 * timing.RetryPeriod, 1, 1},            // all earlier requests are forgotten
+		{2*timing.RetryPeriod + 1, 10_000, 2_010}, // with many requests
 	} {
 		now = now.Add(action.pass)
 		if got := fail(action.requests); got != action.retried {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/node/internal/timing"
 )
 
 // phase is a part of a request that is timed by itself.
@@ -20,14 +21,8 @@ const (
 const (
 	// farBehind is how many times the usual time a request may take.
 	farBehind = 8
-	// assumedTime is the usual time of both phases until there are enough samples.
-	assumedTime = 125 * time.Millisecond
-	// leastTime is the lowest usual time. Shorter samples are of bytes that were waiting in the socket.
-	leastTime = 20 * time.Millisecond
 	// The usual time is the median of the last keptSamples, from knownSamples on.
 	keptSamples, knownSamples = 31, 4
-	// The pause after a trial doubles from the first value to the last.
-	firstTrialPause, lastTrialPause = 2 * time.Second, 2 * time.Minute
 )
 
 // speeds knows how long a bucket's S3 usually takes, and decides whether a request that is far behind is replaced. The
@@ -49,9 +44,9 @@ func (s *speeds) allowed(p phase) (d time.Duration, isKnown bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if own := &s.byPhase[p]; own.count >= knownSamples {
-		return farBehind * max(own.median, leastTime), true
+		return farBehind * max(own.median, timing.LeastTime), true
 	}
-	return farBehind * assumedTime, false
+	return farBehind * timing.AssumedTime, false
 }
 
 // add records how long a phase took. A slow sample does not count while the usual time is unknown, or one bad
@@ -89,7 +84,7 @@ func (s *speeds) mayReplace(p phase, lag time.Duration) bool {
 	if now.Before(s.nextTrial) {
 		return false
 	}
-	s.trialPause = min(max(2*s.trialPause, firstTrialPause), lastTrialPause)
+	s.trialPause = min(max(2*s.trialPause, timing.FirstTrialPause), timing.LastTrialPause)
 	s.nextTrial = now.Add(s.trialPause)
 	return true
 }

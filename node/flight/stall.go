@@ -9,6 +9,7 @@ import (
 
 	"rookery/internal/lib/pause"
 	"rookery/internal/object"
+	"rookery/node/internal/timing"
 )
 
 // This file keeps a body that has begun alive while S3 fails. Its client has the status already, so an error would cut
@@ -16,11 +17,9 @@ import (
 
 const (
 	// DefaultStallLimit is the default of Retry.StallLimit.
-	DefaultStallLimit = 30 * time.Second
+	DefaultStallLimit = timing.StallLimit
 	// progressBytes is how much of a body must arrive within the stall limit.
 	progressBytes = 64 << 10
-	// longBackoff is the longest pause of a body that has spent its attempts, unless Retry.MaxBackoff is longer.
-	longBackoff = 2 * time.Second
 )
 
 // stall is what has happened to a body since its last progress, which is the arrival of progressBytes. A fetch and each
@@ -126,7 +125,7 @@ func isRequestTimeout(err error) bool {
 func (r *Retries) resumeWait(failures int, err error) (wait, retryAfter time.Duration) {
 	most := r.policy.MaxBackoff
 	if failures >= r.policy.MaxAttempts {
-		most = max(most, longBackoff)
+		most = max(most, timing.LongBackoff)
 	}
 	ceiling, retryAfter := r.backoff(failures, most), retryAfterOf(err)
 	return retryAfter + ceiling/2 + r.jitter(ceiling)/2, retryAfter

@@ -7,6 +7,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
+	"rookery/node/internal/timing"
 	"rookery/store"
 )
 
@@ -115,7 +116,7 @@ const (
 
 // nextAction decides what the fetch does after a chunk. The caller holds Table.mu.
 func (f *ChunkFetch) nextAction() action {
-	if !f.expected.IsZero() && f.table.now().Sub(f.expected) >= expectFor {
+	if !f.expected.IsZero() && f.table.now().Sub(f.expected) >= timing.ExpectFor {
 		f.endExpecting()
 	}
 	if f.readers == 0 && !f.continuesAlone() {
@@ -217,7 +218,7 @@ func (f *ChunkFetch) keep(fl *fill, took time.Duration) {
 		t.unstored.add(f.version, fl, t.now())
 		unused = nil
 	}
-	unused = append(unused, t.unstored.trim(t.now().Add(-unstoredFor))...)
+	unused = append(unused, t.unstored.trim(t.now().Add(-timing.UnstoredFor))...)
 	f.changed()
 	t.mu.Unlock()
 	for _, fl := range unused {

@@ -5,14 +5,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
-)
-
-const (
-	// askedLag is how far a request must be behind to be replaced when a new reader arrives, which may be a client's
-	// retry. unaskedLag applies without one, if the usual speed is known. Both double with each replacement.
-	askedLag, unaskedLag = time.Second, 3 * time.Second
-	// watchEvery is how often a request that takes long is looked at.
-	watchEvery = 250 * time.Millisecond
+	"rookery/node/internal/timing"
 )
 
 // Watch times the requests of a fetch that readers share, and has one replaced that is far behind the usual speed.
@@ -55,9 +48,9 @@ func (w *Watch) begin(r *Retries, p phase, stop, replace func()) {
 		w.since = time.Now()
 	}
 	if w.isArmed = true; w.timer == nil {
-		w.timer = time.AfterFunc(askedLag, func() { w.look(false) })
+		w.timer = time.AfterFunc(timing.AskedLag, func() { w.look(false) })
 	} else {
-		w.timer.Reset(askedLag)
+		w.timer.Reset(timing.AskedLag)
 	}
 }
 
@@ -97,7 +90,7 @@ func (w *Watch) queued(waits bool) {
 func (w *Watch) arm() {
 	if w.stop != nil && !w.isArmed {
 		w.isArmed = true
-		w.timer.Reset(watchEvery)
+		w.timer.Reset(timing.WatchEvery)
 	}
 }
 
@@ -149,8 +142,8 @@ func (w *Watch) look(isArrival bool) {
 		return
 	}
 	lag, patience := w.lagNow(), min(w.replaced, 8)
-	w.isAsked = (w.isAsked || isArrival) && lag >= askedLag<<patience
-	if !w.isAsked && (!w.isKnown || lag < unaskedLag<<patience) {
+	w.isAsked = (w.isAsked || isArrival) && lag >= timing.AskedLag<<patience
+	if !w.isAsked && (!w.isKnown || lag < timing.UnaskedLag<<patience) {
 		return
 	}
 	if w.retries.replace(w.phase, lag) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/node/internal/timing"
 	"rookery/store"
 )
 
@@ -19,8 +20,6 @@ const (
 	windowSpan = 8
 	// maxGaps is how many gaps are fetched side by side for one reader.
 	maxGaps = 8
-	// hesitation is how long hesitate waits. It is about as long as S3 needs for a first byte.
-	hesitation = 25 * time.Millisecond
 )
 
 // window is the fetches that a Body has joined, and what it wants of them.
@@ -85,7 +84,7 @@ func (b *Body) hesitate() error {
 		p.To != object.ExtentEnd(b.pos, p.Pin.Size) || p.To-b.pos <= minWindow {
 		return nil
 	}
-	wait := time.NewTimer(hesitation)
+	wait := time.NewTimer(timing.Hesitation)
 	defer wait.Stop()
 	select {
 	case <-wait.C:
