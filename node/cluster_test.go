@@ -127,6 +127,7 @@ func (c *testCluster) start(name string) {
 		Name: name, Store: s, Ring: c.ring, Purges: node.Leased(), Peers: peers, FlightBytes: 64 << 20, FinishBytes: 0, Now: now,
 		Buckets: map[string]node.Bucket{bucket: {Origin: client, Freshness: c.fresh, Rules: c.rules, Retry: c.retry}},
 	}
+	options.Transitions = checkedTransitions(c.t)
 	if c.adjustNode != nil {
 		c.adjustNode(&options)
 	}

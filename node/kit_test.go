@@ -14,6 +14,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"rookery/internal/lib/machine"
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
 	"rookery/internal/testkit/s3test"
@@ -80,6 +81,9 @@ func newSingleNode(t testing.TB, o node.Origin, adjust ...func(*node.Options)) *
 		Name: "alone", Store: s, Ring: new(ring.Ring), Purges: node.Leased(), FlightBytes: 64 << 20,
 		Buckets: map[string]node.Bucket{bucket: {Origin: o, Freshness: object.Freshness{Default: time.Hour}}},
 	}
+	if t, isTest := t.(*testing.T); isTest {
+		options.Transitions = checkedTransitions(t)
+	}
 	for _, f := range adjust {
 		f(&options)
 	}
@@ -93,6 +97,17 @@ func newSingleNode(t testing.TB, o node.Origin, adjust ...func(*node.Options)) *
 		}
 	})
 	return &testNode{Node: n, store: s}
+}
+
+// checkedTransitions fails the test if a fetch takes a step that its diagram does not have.
+func checkedTransitions(t *testing.T) *machine.Counts {
+	counts := machine.NewCounts()
+	t.Cleanup(func() {
+		if got := counts.Unlisted(); len(got) > 0 {
+			t.Errorf("got the transitions %q, want only those of the diagrams", got)
+		}
+	})
+	return counts
 }
 
 // withDeadline fails the test if f hangs. f must end when ctx does.

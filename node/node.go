@@ -10,6 +10,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"rookery/internal/lib/machine"
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/flight"
@@ -78,6 +79,8 @@ type Options struct {
 	Now        func() time.Time
 	Log        *slog.Logger
 	Metrics    *metrics.Set
+	// Transitions counts the steps of fetches from state to state, for tests. It may be nil.
+	Transitions *machine.Counts
 }
 
 // Node answers reads. Safe for concurrent use.

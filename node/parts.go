@@ -19,7 +19,7 @@ func assemble(o *Options) *Node {
 	forFlights := new(flightNode)
 	flights := flight.New(flight.Options{
 		Node: forFlights, Context: c.tasks.ctx, Store: o.Store, Purges: o.Purges, Gate: c.gate, Now: o.Now,
-		Bytes: o.FlightBytes, FinishBytes: o.FinishBytes,
+		Bytes: o.FlightBytes, FinishBytes: o.FinishBytes, Transitions: o.Transitions,
 	})
 	addFlightGauges(o.Metrics, flights)
 	entries := newEntries(c, validity, flights)

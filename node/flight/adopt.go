@@ -27,33 +27,38 @@ type Whole struct {
 // true, the object is small and the caller must call Fetch. Other fetches have their own goroutine.
 func (t *Table) Adopt(w Whole) (f *ChunkFetch, inline bool, err error) {
 	g := target{w.Key, w.Info.Pin(), t.node.Floor(w.Key, w.Info)}
-	from, to := w.Get.Offset, w.Get.Offset+w.Get.Length
-	if w.Info.Strong() {
-		to = object.ExtentEnd(from, to)
-	}
-	own := &ChunkFetch{
-		target: g, version: versionKey{w.Key.Hash(), w.Info.Version}, s3: w.S3, info: w.Info, changes: w.Changes,
-		purgeIndex: w.Info.Note, singleGet: !w.Info.Strong(), complete: w.Complete, opened: w.Get,
-		first: from, next: from, end: to, needed: from, readers: 1, openTo: to, sent: t.now(),
-	}
-	inline = w.Info.Size <= smallBody
 	t.mu.Lock()
-	f = t.joinFetch(&missing{target: g, from: from})
-	switch {
-	case f != nil:
-	case inline:
-		own.ctx, own.span = w.Context, w.Span
-		f, err = own, t.add(own)
-	default:
-		f, err = own, t.start(w.Context, own)
+	f = t.joinFetch(&missing{target: g, from: w.Get.Offset})
+	isJoined := f != nil
+	if !isJoined {
+		f, inline, err = t.startWith(&w, g)
 	}
 	t.mu.Unlock()
-	if f != own || err != nil {
-		own.opened.Close()
-		inline = false
+	if isJoined || err != nil {
+		w.Get.Close()
 	}
 	if err != nil {
 		return nil, false, err
 	}
 	return f, inline, nil
+}
+
+// startWith is the part of Adopt that makes the GET a new fetch. The caller holds mu.
+func (t *Table) startWith(w *Whole, g target) (f *ChunkFetch, inline bool, err error) {
+	from, to := w.Get.Offset, w.Get.Offset+w.Get.Length
+	if w.Info.Strong() {
+		to = object.ExtentEnd(from, to)
+	}
+	o := order{
+		target: g, version: versionKey{w.Key.Hash(), w.Info.Version}, s3: w.S3, info: w.Info, changes: w.Changes,
+		first: from, needed: from, opened: w.Get, singleGet: !w.Info.Strong(), complete: w.Complete,
+	}
+	if w.Info.Size <= smallBody {
+		o.ctx, o.span = w.Context, w.Span
+		f = newChunkFetch(t, o, to)
+		return f, true, t.add(f)
+	}
+	o.ctx, o.span = trace.Share(t.ctx, w.Context, "fetch chunks")
+	f = newChunkFetch(t, o, to)
+	return f, false, t.start(f)
 }

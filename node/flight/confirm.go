@@ -78,10 +78,7 @@ func (f *ChunkFetch) awaitEvidence(
 	t := f.table
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if f.wanted <= offset {
-		f.wanted = offset + 1
-		f.changed()
-	}
+	f.raiseWanted(offset + 1)
 	for !f.isDecided(offset) {
 		wake := f.nextChange()
 		t.mu.Unlock()
@@ -100,11 +97,10 @@ func (f *ChunkFetch) awaitEvidence(
 		return 0, object.ErrGone
 	case f.isEvidence(to, arrived):
 		return 0, nil
-	case f.done || f.openTo == 0:
+	case f.state.isOver() || f.get.to == 0:
 		return max(f.next, offset+1), nil
-	case f.openTo < f.end: // the rest gets a fetch of its own, which asks S3 now
-		f.end = max(f.openTo-f.openTo%object.ChunkBytes, object.ChunkEnd(f.next, f.end))
-		f.changed()
+	case f.get.to < f.end:
+		f.endAtBody()
 	}
 	return f.end, nil
 }
@@ -112,29 +108,12 @@ func (f *ChunkFetch) awaitEvidence(
 // isEvidence reports whether the fetch's last GET confirms the version for a reader of the bytes up to to. The caller
 // holds Table.mu.
 func (f *ChunkFetch) isEvidence(to int64, arrived time.Time) bool {
-	return !f.fromFormer && (!f.sent.Before(arrived) || f.end >= to && arrived.Sub(f.sent) < timing.RecentGet)
-}
-
-// expect turns the caller's place among the readers into that of a reader who will come later. It ends when a reader
-// joins, or after timing.ExpectFor on the node's clock.
-func (f *ChunkFetch) expect() {
-	f.table.mu.Lock()
-	defer f.table.mu.Unlock()
-	f.endExpecting()
-	f.expected = f.table.now()
-	f.changed()
-}
-
-// endExpecting gives up the place that expect has kept. The caller holds Table.mu, and is a reader.
-func (f *ChunkFetch) endExpecting() {
-	if !f.expected.IsZero() {
-		f.expected = time.Time{}
-		f.readers--
-	}
+	isRecent := f.end >= to && arrived.Sub(f.get.sent) < timing.RecentGet
+	return f.supplier == object.SourceOrigin && (!f.get.sent.Before(arrived) || isRecent)
 }
 
 // isDecided reports whether awaitEvidence can stop waiting for the byte at offset. An open GET is not enough while its
 // rivals are unanswered, because S3 may refuse them the version. The caller holds Table.mu.
 func (f *ChunkFetch) isDecided(offset int64) bool {
-	return f.done || f.next > offset || f.unstored || f.openTo > 0 && f.unanswered.Load() == 0
+	return f.state.isOver() || f.next > offset || f.unstored || f.get.to > 0 && f.get.unanswered.Load() == 0
 }

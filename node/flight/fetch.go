@@ -13,8 +13,34 @@ import (
 // ChunkFetch reads consecutive blocks of one version for several readers, with one GET unless that breaks. It
 // belongs to the node, so it continues when the reader that started it leaves.
 type ChunkFetch struct {
-	target  // with the purge mark of the first reader
-	table   *Table
+	// Only the methods of ChunkFetch assign its fields. Its states are in state.go.
+	order
+	table *Table
+	watch Watch
+	get   openGet
+	// isGivenUp: the fetch's only GET is far behind. The watch sets it, which cannot take Table.mu.
+	isGivenUp atomic.Bool
+
+	// Guarded by Table.mu:
+
+	state      state
+	err        error         // why it has failed
+	wake       chan struct{} // closed when one of these fields changes; nil if nobody waits
+	demand     demand
+	supplier   object.Source     // where the bytes come from at present; see setSupplier
+	purgeIndex object.PurgeIndex // of the chunks, read before S3 was asked
+	next, end  int64             // the bytes that are still to be stored; end.go moves end
+	isSplit    bool              // parts were split off its open GET
+	goneAt     time.Time         // when another request showed that S3 no longer has the version; see outlive
+	filling    *fill             // the bytes from next on, while they arrive
+	unstored   bool              // the last fill could not be stored
+	waits      waits
+	small      []byte // all bytes of a small object when they have arrived; read-only
+}
+
+// order is what a fetch was started for. It does not change.
+type order struct {
+	target                  // with the purge mark of the first reader
 	ctx     context.Context // the table's, with span as the parent of new spans
 	span    *trace.Fetch    // of the reader that started the fetch
 	version versionKey
@@ -30,67 +56,50 @@ type ChunkFetch struct {
 	complete  func()
 	// refetch: the needed byte is fetched although it is stored.
 	refetch bool
-	// readAhead: the fetch continues without readers, because they are expected.
+	// readAhead: the fetch begins and continues without readers, because they are expected.
 	readAhead bool
-	watch     Watch
-	isGivenUp atomic.Bool
-	readTo    atomic.Int64 // the next byte that the fetch will read
-	// unanswered counts the rivals of the open GET that S3 has not answered yet. Decrement it under Table.mu.
+}
+
+// openGet is what readers may know about the body that a fetch reads.
+type openGet struct {
+	readTo atomic.Int64 // the next byte that the fetch will read
+	// unanswered counts the body's rivals that S3 has not answered yet. Decrement it under Table.mu.
 	unanswered atomic.Int32
 
 	// Guarded by Table.mu:
 
-	next, end  int64         // the bytes that are still to be stored
-	farthest   int64         // the farthest byte that a reader waits for
-	wanted     int64         // the end of the farthest window: see runsTo
-	openTo     int64         // the end of the body that is open; 0 if there is none
-	socket     object.Socket // of that body; may be nil
-	sent       time.Time     // when the last GET that S3 has answered was sent
-	expected   time.Time     // since when a reader is expected; see expect
-	isReached  bool          // a reader has waited for its bytes
-	paused     bool
-	isIdle     bool      // the pause has lasted for timing.LongPause
-	isSplit    bool      // parts were split off its open GET
-	goneAt     time.Time // when another request showed that S3 no longer has the version; see outlive
-	waits      waits
-	readers    int               // how many have joined and not left
-	filling    *fill             // the bytes from next on, while they arrive
-	unstored   bool              // the last fill could not be stored
-	fromFormer bool              // the bytes come from a former owner at present, not from S3
-	fromTier   bool              // a tier is that former owner
-	small      []byte            // all bytes of a small object when they have arrived; read-only
-	purgeIndex object.PurgeIndex // of the chunks, read before S3 was asked
-	done       bool
-	err        error         // why it ended before end
-	wake       chan struct{} // closed when one of these fields changes; nil if nobody waits
+	to     int64         // the end of the body; 0 if none is open
+	socket object.Socket // of the body; may be nil
+	sent   time.Time     // when the last GET that S3 has answered was sent
+}
+
+// receivedTo returns the end of the bytes that the fetch has read, or that wait in its socket. The caller holds
+// Table.mu.
+func (g *openGet) receivedTo() int64 {
+	if g.socket == nil {
+		return g.readTo.Load()
+	}
+	return g.readTo.Load() + g.socket.Unread()
 }
 
 // Run is the name that ChunkFetch had in release 0.2.0.
 type Run = ChunkFetch
 
-// add puts a fetch into the table. The caller holds mu.
-func (t *Table) add(f *ChunkFetch) error {
-	if t.closed || t.ctx.Err() != nil {
-		return ErrClosed
+// newChunkFetch returns a fetch of the bytes from o.first to end. Unless it reads ahead, the caller is its first
+// reader.
+func newChunkFetch(t *Table, o order, end int64) *ChunkFetch {
+	f := &ChunkFetch{
+		order: o, table: t, demand: demand{farthest: o.first}, supplier: object.SourceOrigin, next: o.first, end: end,
 	}
-	if f.opened == nil {
+	if !o.readAhead {
+		f.demand.readers = 1
+	}
+	if o.opened == nil {
 		f.purgeIndex = t.purges.Note()
+	} else {
+		f.purgeIndex, f.get.to, f.get.sent = o.info.Note, end, t.now()
 	}
-	f.table, f.farthest = t, f.next
-	t.fetches[f.version] = append(t.fetches[f.version], f)
-	t.inProgress++
-	return nil
-}
-
-// start puts a fetch for the reader of ctx into the table, and reads its chunks in the background. The caller
-// holds mu.
-func (t *Table) start(ctx context.Context, f *ChunkFetch) error {
-	f.ctx, f.span = trace.Share(t.ctx, ctx, "fetch chunks")
-	if err := t.add(f); err != nil {
-		return err
-	}
-	t.work.Go(f.Fetch)
-	return nil
+	return f
 }
 
 // changed wakes everything that waits for the fetch. The caller holds Table.mu.
@@ -116,7 +125,7 @@ func (f *ChunkFetch) isDead(mark object.PurgeIndex) bool { return purge.DeadUnde
 // isComing reports whether the fetch will bring more bytes, which are not dead under the purge mark. The
 // caller holds Table.mu.
 func (f *ChunkFetch) isComing(mark object.PurgeIndex) bool {
-	return !f.done && f.next < f.end && !f.isDead(mark)
+	return !f.state.isOver() && f.next < f.end && !f.isDead(mark)
 }
 
 // covers reports whether the fetch will bring the byte at offset, and it is not dead under the purge mark.
@@ -128,33 +137,10 @@ func (f *ChunkFetch) covers(offset int64, mark object.PurgeIndex) bool {
 // failure returns why a fetch for the byte at offset ended before it stored anything. It returns nil for
 // other fetches, and for a nil fetch. The caller holds Table.mu.
 func (f *ChunkFetch) failure(offset int64) error {
-	if f != nil && f.done && f.next == f.first && f.first <= offset && offset < f.end {
+	if f != nil && f.state == failed && f.next == f.first && f.first <= offset && offset < f.end {
 		return f.err
 	}
 	return nil
-}
-
-// Leave removes a reader from the fetch.
-func (f *ChunkFetch) Leave() {
-	f.table.mu.Lock()
-	defer f.table.mu.Unlock()
-	f.readers--
-	if f.readers == 0 {
-		f.watch.Priority.Set(object.KindAhead)
-		f.changed()
-	}
-}
-
-// outlive records that only the fetch's open GET still has the version. If parts were split off it, it takes their
-// bytes back. The caller holds Table.mu.
-func (f *ChunkFetch) outlive(now time.Time) {
-	if f.goneAt.IsZero() {
-		f.goneAt = now
-	}
-	if f.isSplit && f.next < f.end {
-		f.end = max(f.end, f.openTo)
-	}
-	f.changed()
 }
 
 // isGoneFor reports whether a reader has arrived after the version was known to be gone. Such a reader does not wait
@@ -171,11 +157,9 @@ func (f *ChunkFetch) await(
 	t := f.table
 	for {
 		t.mu.Lock()
-		if f.isReached = true; offset > f.farthest {
-			f.farthest = offset
-			f.changed()
-		}
-		filling, passed, ended, err := f.filling, offset < f.next || f.isDead(mark), offset >= f.end || f.done, f.err
+		f.reach(offset)
+		passed, ended := offset < f.next || f.isDead(mark), offset >= f.end || f.state.isOver()
+		filling, err := f.filling, f.err
 		if f.isGoneFor(arrived) {
 			err = object.ErrGone
 		}
@@ -203,9 +187,9 @@ func (f *ChunkFetch) await(
 func (f *ChunkFetch) Wait() {
 	for {
 		f.table.mu.Lock()
-		done, wake := f.done, f.nextChange()
+		isOver, wake := f.state.isOver(), f.nextChange()
 		f.table.mu.Unlock()
-		if done {
+		if isOver {
 			return
 		}
 		<-wake
@@ -229,7 +213,7 @@ func (f *ChunkFetch) Overlaps(from, to int64) bool { return f.first < to && from
 func (f *ChunkFetch) HasEnded() bool {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
-	return f.done || f.next >= f.end
+	return f.state.isOver() || f.next >= f.end
 }
 
 // SmallBody returns all bytes of a small object when they have arrived, unless they are dead under the purge
@@ -247,11 +231,15 @@ func (f *ChunkFetch) SmallBody(mark object.PurgeIndex) []byte {
 func (f *ChunkFetch) source() object.Source {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
-	switch {
-	case f.fromTier:
-		return object.SourceRedis
-	case f.fromFormer:
-		return object.SourcePeer
+	return f.supplier
+}
+
+// lastEnd returns the end of the bytes that the fetch has brought or will bring.
+func (f *ChunkFetch) lastEnd() int64 {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	if f.state.isOver() {
+		return f.next
 	}
-	return object.SourceOrigin
+	return f.end
 }

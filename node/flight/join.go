@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"rookery/internal/object"
+	"rookery/internal/obs/trace"
 )
 
 // missing is the bytes [from, to) that a reader lacks of one version.
@@ -20,6 +21,8 @@ type missing struct {
 	sequential bool
 	// exact is Part.Exact.
 	exact bool
+	// readAhead: no reader has asked for the bytes yet.
+	readAhead bool
 	// stall is the reader's. A new fetch continues it if the reader's last one has stalled.
 	stall stall
 	// awaited is Part.CallRun.
@@ -47,7 +50,7 @@ func (t *Table) join(m missing) (f *ChunkFetch, how entry, err error) {
 	v := m.version()
 	t.mu.Lock()
 	f, fetched := t.joinFetch(&m), t.isFetched(v, m.mark, m.from)
-	least, most := t.fitBetweenFetches(&m, 0, m.pin.Size) // these fetches may end before the store is read
+	least, most := t.underWay(&m).fit(m.from, 0, m.pin.Size) // these fetches may end before the store is read
 	inMemory, failure := t.unstored.get(v, m.from, m.mark) != nil, m.awaited.failure(m.from)
 	t.mu.Unlock()
 	switch {
@@ -76,24 +79,56 @@ func (t *Table) join(m missing) (f *ChunkFetch, how entry, err error) {
 	if err := m.awaited.failure(m.from); err != nil {
 		return nil, lookAgain, err
 	}
-	f = t.newFetch(&m, max(from, least), min(to, most))
-	f.info, f.refetch, f.readers = m.info, m.refetch, 1
-	if err := t.start(m.ctx, f); err != nil {
+	if f, err = t.startFor(&m, max(from, least), min(to, most)); err != nil {
 		return nil, lookAgain, err
 	}
 	return f, startedFetch, nil
 }
 
-// newFetch returns a fetch for the byte at m.from. It covers as much of [from, to) as no other fetch does.
-// The caller holds mu.
-func (t *Table) newFetch(m *missing, from, to int64) *ChunkFetch {
-	from, to = t.fitBetweenFetches(m, from, to)
-	f := &ChunkFetch{target: m.target, version: m.version(), s3: m.s3, first: from, next: from, end: to, needed: m.from}
-	f.watch.Priority.Set(m.kind)
-	if m.stall.hasFailed {
-		f.watch.stall = m.stall
+// plan calls missing.plan with what this node has stored and is fetching. The caller must not hold mu.
+func (t *Table) plan(m *missing) (from, to int64) {
+	return m.plan(t.blocksOf(&m.target), func() spans {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		return t.underWay(m)
+	})
+}
+
+// Plan returns the bytes [from, to) that a new fetch would get for a part whose first byte is missing. They are empty
+// if a fetch will bring that byte.
+func (t *Table) Plan(p Part) (from, to int64) {
+	m := missing{target: target{p.Key, p.Pin, p.Floor}, from: p.From, to: p.To}
+	from, to = t.plan(&m)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.findFetch(m.version(), m.mark, m.from) != nil {
+		return 0, 0
 	}
-	return f
+	return t.underWay(&m).fit(m.from, from, to)
+}
+
+// startFor starts a fetch for the byte at m.from. It covers as much of [from, to) as no other fetch does.
+// The caller holds mu.
+func (t *Table) startFor(m *missing, from, to int64) (*ChunkFetch, error) {
+	from, to = t.underWay(m).fit(m.from, from, to)
+	ctx, span := trace.Share(t.ctx, m.ctx, "fetch chunks")
+	f := newChunkFetch(t, order{
+		target: m.target, ctx: ctx, span: span, version: m.version(), s3: m.s3, info: m.info,
+		first: from, needed: m.from, refetch: m.refetch, readAhead: m.readAhead,
+	}, to)
+	f.watch.Priority.Set(m.kind)
+	f.watch.inherit(m.stall)
+	return f, t.start(f)
+}
+
+// underWay returns the bytes that the fetches in progress have yet to bring for a reader. The caller holds mu.
+func (t *Table) underWay(m *missing) (all spans) {
+	for _, f := range t.fetches[m.version()] {
+		if f.isComing(m.mark) {
+			all = append(all, span{f.next, f.end})
+		}
+	}
+	return all
 }
 
 // Await waits until no fetch of a version is in progress.
@@ -109,35 +144,17 @@ func (t *Table) Await(key object.Key, v object.Version) {
 	}
 }
 
-// maxLead is how many chunks a reader may be ahead of a fetch and still wait for it. Beyond that, another GET
-// is faster. A paused fetch would read the bytes between only for this reader.
-const maxLead, maxPausedLead = 8, 1
-
 // joinFetch adds a reader to the fetch that will reach the byte at m.from soon, or returns nil. A fetch that
 // is still far from this byte is cut short there, because the reader starts its own. The caller holds mu.
 func (t *Table) joinFetch(m *missing) *ChunkFetch {
 	for _, f := range t.fetches[m.version()] {
-		if !f.covers(m.from, m.mark) {
-			continue
+		if f.covers(m.from, m.mark) && !f.cutBefore(m.from) {
+			f.addReader()
+			f.watch.Priority.Raise(m.kind)
+			return f
 		}
-		if f.isFarFrom(m.from) {
-			f.end = object.BlockStart(m.from)
-			f.changed()
-			continue
-		}
-		f.readers++
-		f.endExpecting()
-		f.watch.Priority.Raise(m.kind)
-		return f
 	}
 	return nil
-}
-
-// isFarFrom reports whether a reader of the byte at offset should not wait for the fetch. The caller holds Table.mu.
-func (f *ChunkFetch) isFarFrom(offset int64) bool {
-	lead := object.ChunkOf(offset) - object.ChunkOf(f.next)
-	mayStop := f.isIdle && offset >= f.runsTo() && f.end-f.next > f.table.finishBytes
-	return !f.singleGet && (lead > maxLead || mayStop && lead > maxPausedLead)
 }
 
 // joinAny adds a reader of the bytes [from, to) to a fetch that will reach some of them, so that the fetch
@@ -147,8 +164,7 @@ func (t *Table) joinAny(v versionKey, mark object.PurgeIndex, from, to int64) *C
 	defer t.mu.Unlock()
 	for _, f := range t.fetches[v] {
 		if f.isComing(mark) && f.next < to && f.end > from {
-			f.readers++
-			f.endExpecting()
+			f.addReader()
 			return f
 		}
 	}

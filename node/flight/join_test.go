@@ -144,7 +144,7 @@ func TestRunLooksIntoStoreFirst(t *testing.T) {
 	table, origin, m := newTestTable(t)
 	origin.refuses = true
 	m.store(t, table)
-	f := &ChunkFetch{table: table, target: m.target, end: testSize, readers: 1, wake: make(chan struct{})}
+	f := newChunkFetch(table, order{target: m.target}, testSize)
 	if err := f.fetchChunks(); err != nil {
 		t.Error(err)
 	}
@@ -159,10 +159,10 @@ func TestRunEndsBeforeStoredChunk(t *testing.T) {
 	origin.answers = true
 	m.from = 2 * object.ChunkBytes
 	m.store(t, table)
-	f := &ChunkFetch{version: versionKey{m.key.Hash(), m.pin.Version}, s3: m.s3, target: m.target, end: 4 * object.ChunkBytes, readers: 1}
-	f.wanted = f.end
+	f := newChunkFetch(table, order{target: m.target, ctx: m.ctx, version: m.version(), s3: m.s3}, 4*object.ChunkBytes)
+	f.want(f.end, 0)
 	table.mu.Lock()
-	err := table.start(t.Context(), f)
+	err := table.start(f)
 	table.mu.Unlock()
 	if err != nil {
 		t.Fatal(err)

@@ -38,29 +38,6 @@ func (t *Table) FetchParts(ctx context.Context, p Part) {
 	}
 }
 
-// split ends a fetch at the byte at offset, so that another GET can read the rest at the same time. It
-// reports whether it did. The fetch's GET is then closed early, and what S3 has sent beyond offset is lost.
-// So a fetch is split only beyond what has been received, and while it waits for S3 or for its first reader. The
-// caller holds Table.mu.
-func (f *ChunkFetch) split(offset int64) bool {
-	isWaiting := f.goneAt.IsZero() && (f.waits.isStarved() || f.paused && !f.isReached)
-	if offset-f.next < minSplit || f.end-f.first <= PartBytes || !isWaiting || offset < f.receivedTo() {
-		return false
-	}
-	f.end, f.isSplit = offset, true
-	f.changed()
-	return true
-}
-
-// receivedTo returns the end of the bytes that the fetch has read, or that wait in its socket. The caller holds
-// Table.mu.
-func (f *ChunkFetch) receivedTo() int64 {
-	if f.socket == nil {
-		return f.readTo.Load()
-	}
-	return f.readTo.Load() + f.socket.Unread()
-}
-
 // waits records for which of its last four chunks a fetch has waited for S3. A busy processor delays some
 // reads too, but not most: their bytes are in the socket already.
 type waits uint8

@@ -14,17 +14,13 @@ func (s *stream) pause() {
 	defer long.Stop()
 	var needed <-chan struct{}
 	for isLong := false; t.ctx.Err() == nil; {
-		t.mu.Lock()
-		next, wake := f.nextAction(), f.nextChange()
-		f.paused = next == awaitReader
-		f.isIdle = f.paused && isLong
-		var lookAtClock <-chan time.Time
-		if !f.expected.IsZero() {
-			lookAtClock = time.After(timing.ExpectCheck)
-		}
-		t.mu.Unlock()
-		if next != awaitReader {
+		wake, isExpecting := f.pauseIfAhead(isLong)
+		if wake == nil {
 			return
+		}
+		var lookAtClock <-chan time.Time
+		if isExpecting {
+			lookAtClock = time.After(timing.ExpectCheck)
 		}
 		select {
 		case <-wake:

@@ -3,7 +3,8 @@ package flight
 import "rookery/internal/object"
 
 // This file decides which bytes a new fetch covers. S3 bills requests, and a reader waits for bytes. So a
-// fetch covers only the reader's blocks, until the reads of a chunk prove dense or sequential.
+// fetch covers only the reader's blocks, until the reads of a chunk prove dense or sequential. The decision is a pure
+// function of what is wanted, what is stored and what is under way.
 
 const (
 	// denseMisses is the number of misses in one chunk after which the rest of the chunk is fetched. With 2,
@@ -14,9 +15,18 @@ const (
 	maxRefetch = 4 * object.BlockBytes
 )
 
+// span is the bytes [from, to) of a version.
+type span struct{ from, to int64 }
+
+// spans are the bytes that are under way: one span for each fetch.
+type spans []span
+
+// blocks returns the stored blocks of a version's chunk.
+type blocks func(chunk int64) blockSet
+
 // plan returns the bytes [from, to) that a new fetch covers for a reader. They are whole blocks of one
-// extent, and include m.from. Other fetches are not considered: see fitBetweenFetches.
-func (t *Table) plan(m *missing) (from, to int64) {
+// extent, and include m.from. They may overlap bytes that are under way: see spans.fit.
+func (m *missing) plan(stored blocks, underWay func() spans) (from, to int64) {
 	size := m.pin.Size
 	if size <= smallBody { // the hot set and the fastest reads from the disk need it in one piece
 		return 0, size
@@ -28,26 +38,13 @@ func (t *Table) plan(m *missing) (from, to int64) {
 	chunk := object.ChunkOf(from)
 	if m.refetch { // only a whole chunk replaces the unreadable one
 		chunkEnd := object.ChunkEnd(from, size)
-		return chunk * object.ChunkBytes, t.endBeforeStored(&m.target, chunkEnd-1, max(to, chunkEnd))
+		return chunk * object.ChunkBytes, stored.endBeforeStored(chunkEnd-1, max(to, chunkEnd))
 	}
-	stored := t.storedBlocks(&m.target, chunk)
-	if !m.exact && stored.blockRuns+t.fetchesIn(m, chunk)+1 >= denseMisses {
-		from, to = firstMissing(stored, from), max(to, object.ChunkEnd(from, size))
+	own := stored(chunk)
+	if !m.exact && own.blockRuns+underWay().countIn(chunk)+1 >= denseMisses {
+		from, to = firstMissing(own, from), max(to, object.ChunkEnd(from, size))
 	}
-	return from, t.endBeforeStored(&m.target, m.from, to)
-}
-
-// Plan returns the bytes [from, to) that a new fetch would get for a part whose first byte is missing. They are empty
-// if a fetch will bring that byte.
-func (t *Table) Plan(p Part) (from, to int64) {
-	m := missing{target: target{p.Key, p.Pin, p.Floor}, from: p.From, to: p.To}
-	from, to = t.plan(&m)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.findFetch(m.version(), m.mark, m.from) != nil {
-		return 0, 0
-	}
-	return t.fitBetweenFetches(&m, from, to)
+	return from, stored.endBeforeStored(m.from, to)
 }
 
 // firstMissing returns the first missing block of a chunk that one GET reaches together with the block
@@ -65,13 +62,13 @@ func firstMissing(stored blockSet, from int64) int64 {
 
 // endBeforeStored returns the end of a fetch that includes the byte at from. It extends the fetch over the
 // missing blocks in [from, to), and stops at stored bytes that are not worth another read.
-func (t *Table) endBeforeStored(g *target, from, to int64) int64 {
+func (b blocks) endBeforeStored(from, to int64) int64 {
 	end := object.BlockEnd(from, to)
 	var stored blockSet
 	var again, gained int64 // the stored and the missing bytes in [end, at)
 	for at, chunk := end, int64(-1); at < to && again < object.ChunkBytes; at += object.BlockBytes {
 		if c := object.ChunkOf(at); c != chunk {
-			chunk, stored = c, t.storedBlocks(g, c)
+			chunk, stored = c, b(c)
 		}
 		if stored.has(at) {
 			again += object.BlockBytes
@@ -82,28 +79,25 @@ func (t *Table) endBeforeStored(g *target, from, to int64) int64 {
 	return end
 }
 
-// fetchesIn returns how many fetches in progress have yet to store a part of a chunk.
-func (t *Table) fetchesIn(m *missing, chunk int64) (n int) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, f := range t.fetches[m.version()] {
-		if f.isComing(m.mark) && object.ChunkOf(f.next) <= chunk && chunk <= object.ChunkOf(f.end-1) {
+// countIn returns how many spans have a part of a chunk.
+func (all spans) countIn(chunk int64) (n int) {
+	for _, s := range all {
+		if object.ChunkOf(s.from) <= chunk && chunk <= object.ChunkOf(s.to-1) {
 			n++
 		}
 	}
 	return n
 }
 
-// fitBetweenFetches shortens the bytes [from, to) of a new fetch at both ends, so that it overlaps no other
-// fetch. No other fetch may cover the byte at m.from. The caller holds mu.
-func (t *Table) fitBetweenFetches(m *missing, from, to int64) (int64, int64) {
-	for _, f := range t.fetches[m.version()] {
+// fit shortens the bytes [from, to) at both ends, so that they overlap no span. No span may have the byte at needed,
+// which stays.
+func (all spans) fit(needed, from, to int64) (int64, int64) {
+	for _, s := range all {
 		switch {
-		case !f.isComing(m.mark):
-		case f.next > m.from:
-			to = min(to, f.next)
-		case f.end <= m.from:
-			from = max(from, f.end)
+		case s.from > needed:
+			to = min(to, s.from)
+		case s.to <= needed:
+			from = max(from, s.to)
 		}
 	}
 	return from, to

@@ -96,7 +96,7 @@ func (t *Table) fetchAhead(m missing) {
 // startAhead starts a fetch without a reader for the first missing bytes of [m.from, m.to). If another fetch
 // covers the first byte, it starts none, unless maySplit is set and that fetch can be split.
 func (t *Table) startAhead(m *missing, maySplit bool) {
-	v, end := m.version(), t.endBeforeStored(&m.target, m.from, m.to)
+	v, end := m.version(), t.blocksOf(&m.target).endBeforeStored(m.from, m.to)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.readAheads == maxReadAheads || t.isFetched(v, m.mark, m.from) {
@@ -105,11 +105,8 @@ func (t *Table) startAhead(m *missing, maySplit bool) {
 	if other := t.findFetch(v, m.mark, m.from); other != nil && (!maySplit || !other.split(m.from)) {
 		return
 	}
-	f := t.newFetch(m, m.from, end)
-	f.readAhead = true
-	if t.start(m.ctx, f) == nil {
-		t.readAheads++
-	}
+	m.readAhead = true
+	_, _ = t.startFor(m, m.from, end) // it fails only if the node is closed
 }
 
 // endOfFetch returns the end of the fetch that will reach the byte at offset, and whether the fetch has
@@ -118,7 +115,7 @@ func (t *Table) endOfFetch(v versionKey, mark object.PurgeIndex, offset int64) (
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if f := t.findFetch(v, mark, offset); f != nil {
-		return f.end, f.readers > 0
+		return f.end, f.demand.readers > 0
 	}
 	return offset, false
 }

@@ -105,9 +105,9 @@ func (s *stream) watchBody() {
 	r, end := &rivals[*Get]{stopSlow: s.body.cancel, discard: (*Get).Close}, s.end
 	s.rivals = r
 	f.watch.begin(f.s3.Retries, bodyPhase, s.body.cancel, func() {
-		f.unanswered.Add(1)
+		f.get.unanswered.Add(1)
 		r.start(f.ctx, f.table.work.Go, func(ctx context.Context) (*Get, error) {
-			return f.sendRival(ctx, min(f.readTo.Load(), end-1), end)
+			return f.sendRival(ctx, min(f.get.readTo.Load(), end-1), end)
 		}, func(error) bool { return false })
 	})
 }
@@ -125,7 +125,7 @@ func (f *ChunkFetch) sendRival(ctx context.Context, from, to int64) (*Get, error
 	if isGone {
 		f.outlive(t.now())
 	}
-	f.unanswered.Add(-1)
+	f.get.unanswered.Add(-1)
 	f.changed()
 	return g, err
 }

@@ -65,6 +65,14 @@ type Get struct {
 // NewGet returns a Get that calls cancel when it is closed.
 func NewGet(f *object.Fetched, cancel func()) *Get { return &Get{Fetched: f, cancel: cancel} }
 
+// supplier returns where a result of Node.FormerOwner comes from.
+func (g *Get) supplier() object.Source {
+	if g.FromTier {
+		return object.SourceRedis
+	}
+	return object.SourcePeer
+}
+
 // Close closes the body and ends the request.
 func (g *Get) Close() {
 	g.Body.Close()

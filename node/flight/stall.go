@@ -68,6 +68,13 @@ func (w *Watch) hasStalled() bool {
 	return waited >= w.retries.policy.StallLimit
 }
 
+// inherit makes a new watch continue the stall of a reader whose last fetch has stalled.
+func (w *Watch) inherit(s stall) {
+	if s.hasFailed {
+		w.stall = s
+	}
+}
+
 // fail records a failed request and the pause after it. It returns how long the body had waited before that pause.
 func (w *Watch) fail(pause time.Duration) (waited time.Duration) {
 	w.mu.Lock()

@@ -67,6 +67,11 @@ func (s blockSet) has(offset int64) bool { return s.bits&blockBit(offset) != 0 }
 
 func blockBit(offset int64) uint16 { return 1 << (offset % object.ChunkBytes / object.BlockBytes) }
 
+// blocksOf returns storedBlocks for one version.
+func (t *Table) blocksOf(g *target) blocks {
+	return func(chunk int64) blockSet { return t.storedBlocks(g, chunk) }
+}
+
 // storedBlocks returns the blocks of a chunk that are stored and not dead.
 func (t *Table) storedBlocks(g *target, chunk int64) (s blockSet) {
 	if t.Has(g.key, g.pin.Version, chunk, g.mark) {

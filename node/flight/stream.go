@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"rookery/internal/object"
-	"rookery/internal/purge"
 )
 
 // source is where a stream's current bytes come from. A stream goes from unasked to former
@@ -54,24 +53,18 @@ func (s *stream) closeBody() (replacement *Get) {
 	replacement = s.endWatch()
 	s.body.Close()
 	s.body, s.hasPaused, s.skip = nil, false, 0
-	s.fetch.table.mu.Lock()
-	defer s.fetch.table.mu.Unlock()
-	s.fetch.openTo, s.fetch.socket = 0, nil
+	s.fetch.endBody()
 	return replacement
 }
 
 // use makes a GET the open body, and wakes the readers that wait for that.
 func (s *stream) use(g *Get, sent time.Time) {
-	f := s.fetch
 	s.body = g
-	f.readTo.Store(s.offset)
+	s.fetch.get.readTo.Store(s.offset)
 	if s.source != former {
 		s.watchBody()
 	}
-	f.table.mu.Lock()
-	defer f.table.mu.Unlock()
-	f.openTo, f.socket, f.sent = s.end, g.Socket, sent
-	f.changed()
+	s.fetch.beginBody(s.end, g.Socket, sent)
 }
 
 // read reads at least one byte, or returns an error. It retries failed requests.
@@ -122,7 +115,7 @@ func (s *stream) readBody(p []byte) (int, error) {
 // count moves the stream past bytes that it has read.
 func (s *stream) count(n int) {
 	s.offset += int64(n)
-	s.fetch.readTo.Store(s.offset)
+	s.fetch.get.readTo.Store(s.offset)
 	if s.source == former && !s.body.FromTier {
 		s.fetch.s3.FormerBytes.Add(n)
 	}
@@ -139,18 +132,17 @@ func (s *stream) open() error {
 	}
 	f, t := s.fetch, s.fetch.table
 	for s.body == nil {
-		t.mu.Lock()
-		s.end = f.end
-		t.mu.Unlock()
+		s.end = f.ask()
 		if s.source == unasked {
 			if body, end := t.node.FormerOwner(f.ctx, f.key, f.pin, f.mark, s.offset, s.end); body != nil {
-				s.body, s.end = body, end
-				s.setSource(former)
+				s.source, s.end = former, end
+				f.setSupplier(body.supplier())
 				s.use(body, time.Time{})
 				return nil
 			}
 		}
-		s.setSource(fromS3)
+		s.source = fromS3
+		f.setSupplier(object.SourceOrigin)
 		sent := t.now()
 		body, err := f.s3.Under(&f.watch).Part(f.ctx, object.Fetch{Key: f.key, From: s.offset, To: s.end}, f.pin)
 		if err == nil {
@@ -162,20 +154,11 @@ func (s *stream) open() error {
 	return nil
 }
 
-func (s *stream) setSource(now source) {
-	s.source = now
-	s.fetch.table.mu.Lock()
-	defer s.fetch.table.mu.Unlock()
-	s.fetch.fromFormer, s.fetch.fromTier = now == former, now == former && s.body.FromTier
-	if now == former { // its bytes may be older than the fetch, but not than the purge mark
-		s.fetch.purgeIndex = purge.Lower(s.fetch.mark, s.fetch.purgeIndex)
-	}
-}
-
 // retry waits before the next attempt, by the rules for the fetch's kind. It returns an error if there is none.
 func (s *stream) retry(err error) error {
 	s.close()
 	f := s.fetch
+	f.failRequest()
 	kind, isNoSpare := f.watch.Priority.Kind(), errors.Is(err, object.ErrNoSpare)
 	switch {
 	case f.singleGet:

@@ -2,9 +2,12 @@ package flight
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"sync"
 	"time"
 
+	"rookery/internal/lib/machine"
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/store"
@@ -33,7 +36,7 @@ type Node interface {
 	) (get *Get, end int64)
 }
 
-// Options are the arguments of New. Only FinishBytes is optional.
+// Options are the arguments of New. Only FinishBytes and Transitions are optional.
 type Options struct {
 	Node    Node
 	Context context.Context // its end stops all fetches
@@ -46,6 +49,8 @@ type Options struct {
 	Bytes int64
 	// FinishBytes is how much a fetch may still read after its last reader has left.
 	FinishBytes int64
+	// Transitions counts the steps of fetches from state to state, for tests.
+	Transitions *machine.Counts
 }
 
 // Table holds the fetches in progress, by version. A reader that needs bytes joins the fetch that covers
@@ -62,7 +67,8 @@ type Table struct {
 	bodies      heldBodies
 	buffers     sync.Pool // of *[object.ChunkBytes]byte
 	sequences   *sequences
-	work        sync.WaitGroup // the goroutines of fetches
+	transitions *machine.Counts // may be nil
+	work        sync.WaitGroup  // the goroutines of fetches
 
 	mu         sync.Mutex // guards the fields below, and the fields of ChunkFetch that say so
 	closed     bool
@@ -74,10 +80,11 @@ type Table struct {
 
 // New returns an empty table. Close it before its store.
 func New(o Options) *Table {
+	fetchStates.List(o.Transitions)
 	return &Table{
 		node: o.Node, ctx: o.Context, store: o.Store, purges: o.Purges, gate: o.Gate, now: o.Now,
 		budget: NewBudget(o.Bytes, object.ChunkBytes), unstored: newUnstored(o.Bytes), sequences: newSequences(),
-		bodies: newHeldBodies(o.Bytes), finishBytes: o.FinishBytes,
+		bodies: newHeldBodies(o.Bytes), finishBytes: o.FinishBytes, transitions: o.Transitions,
 		fetches: make(map[versionKey][]*ChunkFetch),
 	}
 }
@@ -88,6 +95,48 @@ func (t *Table) Close() {
 	t.closed = true
 	t.mu.Unlock()
 	t.work.Wait()
+}
+
+// add puts a fetch into the table. The caller holds mu.
+func (t *Table) add(f *ChunkFetch) error {
+	if t.closed || t.ctx.Err() != nil {
+		return ErrClosed
+	}
+	t.fetches[f.version] = append(t.fetches[f.version], f)
+	t.inProgress++
+	if f.readAhead {
+		t.readAheads++
+	}
+	return nil
+}
+
+// start puts a fetch into the table, and reads its chunks in the background. The caller holds mu.
+func (t *Table) start(f *ChunkFetch) error {
+	if err := t.add(f); err != nil {
+		return err
+	}
+	t.work.Go(f.Fetch)
+	return nil
+}
+
+// remove takes a fetch that has ended out of the table. If S3 has refused its version, the fetches that were split take
+// their bytes back. The caller holds mu.
+func (t *Table) remove(f *ChunkFetch) {
+	i := slices.Index(t.fetches[f.version], f)
+	if others := slices.Delete(t.fetches[f.version], i, i+1); len(others) > 0 {
+		t.fetches[f.version] = others
+	} else {
+		delete(t.fetches, f.version)
+	}
+	for _, other := range t.fetches[f.version] {
+		if errors.Is(f.err, object.ErrGone) && other.isSplit {
+			other.outlive(t.now())
+		}
+	}
+	t.inProgress--
+	if f.readAhead {
+		t.readAheads--
+	}
 }
 
 // Load is a table's use of resources at one time.
@@ -107,7 +156,7 @@ func (t *Table) Load() Load {
 	l := Load{Runs: t.inProgress, Bytes: t.budget.Held()}
 	for _, fetches := range t.fetches {
 		for _, f := range fetches {
-			l.Readers += f.readers
+			l.Readers += f.demand.readers
 		}
 	}
 	return l

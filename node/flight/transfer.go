@@ -2,7 +2,6 @@ package flight
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"rookery/internal/object"
@@ -18,33 +17,10 @@ var ErrPurged = errors.New("the object was purged during the fetch")
 func (f *ChunkFetch) Fetch() {
 	err := f.fetchChunks()
 	f.span.End(err)
-	t := f.table
 	if errors.Is(err, object.ErrGone) {
-		t.node.DropInfo(f.key, f.pin.Version)
+		f.table.node.DropInfo(f.key, f.pin.Version)
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	f.done, f.err = true, err
-	if f.filling != nil {
-		f.filling.fail(err)
-		f.filling = nil
-	}
-	i := slices.Index(t.fetches[f.version], f)
-	if others := slices.Delete(t.fetches[f.version], i, i+1); len(others) > 0 {
-		t.fetches[f.version] = others
-	} else {
-		delete(t.fetches, f.version)
-	}
-	for _, other := range t.fetches[f.version] {
-		if errors.Is(err, object.ErrGone) && other.isSplit {
-			other.outlive(t.now())
-		}
-	}
-	t.inProgress--
-	if f.readAhead {
-		t.readAheads--
-	}
-	f.changed()
+	f.finish(err)
 }
 
 // fetchChunks reads the chunks one after the other, for the store and for waiting readers.
@@ -53,7 +29,7 @@ func (f *ChunkFetch) fetchChunks() error {
 	defer s.close()
 	if f.opened != nil {
 		s.end = f.opened.Offset + f.opened.Length
-		s.use(f.opened, f.sent)
+		s.use(f.opened, f.get.sent)
 	} else if !f.refetch && f.table.canOpen(&f.target, f.needed) {
 		return nil // it was stored after the reader looked and before the fetch began
 	}
@@ -76,75 +52,6 @@ func (f *ChunkFetch) fetchChunks() error {
 			return nil
 		}
 	}
-}
-
-// shorten ends the fetch before bytes that were stored after the reader looked. The fetch that stored them
-// may have left the table before this one was added.
-func (f *ChunkFetch) shorten() {
-	if f.opened != nil || f.pin.Size <= smallBody {
-		return
-	}
-	t := f.table
-	t.mu.Lock()
-	end := f.end
-	t.mu.Unlock()
-	last := f.needed // bytes up to here are fetched even if they are stored
-	if f.refetch {
-		last = object.ChunkEnd(last, end) - 1
-	}
-	end = t.endBeforeStored(&f.target, last, end)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if end < f.end {
-		f.end = end
-		f.changed()
-	}
-}
-
-// action is what a fetch does next.
-type action uint8
-
-const (
-	// fetchNext: the fetch reads its next chunk.
-	fetchNext action = iota
-	// awaitReader: the next chunk is in no reader's window. Or the last one could not be stored and no reader waits
-	// for the next, which would be lost.
-	awaitReader
-	// endFetch: the fetch has all its chunks, or nobody needs the others.
-	endFetch
-)
-
-// nextAction decides what the fetch does after a chunk. The caller holds Table.mu.
-func (f *ChunkFetch) nextAction() action {
-	if !f.expected.IsZero() && f.table.now().Sub(f.expected) >= timing.ExpectFor {
-		f.endExpecting()
-	}
-	if f.readers == 0 && !f.continuesAlone() {
-		f.end = min(f.end, f.abandonedEnd())
-	}
-	switch {
-	case f.next >= f.end:
-		return endFetch
-	case f.unstored && f.farthest < f.next, f.next >= f.runsTo():
-		return awaitReader
-	}
-	return fetchNext
-}
-
-// continuesAlone reports whether the fetch continues without readers: if little is left, or if it reads ahead
-// and there is enough memory. The caller holds Table.mu.
-func (f *ChunkFetch) continuesAlone() bool {
-	return !f.unstored && (f.end-f.next <= f.table.finishBytes || f.readAhead && f.table.budget.HalfFree())
-}
-
-// abandonedEnd returns where a fetch ends that nobody needs. An open GET brings one more chunk, of which S3 has
-// usually sent much. So a reader that comes again, with fuller sockets, does not reach a gap. The caller holds
-// Table.mu.
-func (f *ChunkFetch) abandonedEnd() int64 {
-	if f.unstored || f.readAhead || f.openTo <= f.next || f.table.finishBytes < object.ChunkBytes {
-		return f.next
-	}
-	return object.ChunkEnd(f.next, f.openTo)
 }
 
 // wakeBytes is how much of a chunk is read before its readers are woken.

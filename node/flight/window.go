@@ -193,35 +193,3 @@ func (b *Body) joinGap(at int64) *ChunkFetch {
 	}
 	return f
 }
-
-// want lets the fetch run up to the byte at to, or to its end if at most rest bytes follow. It returns how far that is.
-func (f *ChunkFetch) want(to, rest int64) int64 {
-	f.table.mu.Lock()
-	defer f.table.mu.Unlock()
-	if f.end-to <= rest {
-		to = f.end
-	}
-	if to > f.wanted {
-		f.wanted = to
-		f.changed()
-	}
-	return to
-}
-
-// lastEnd returns the end of the bytes that the fetch has brought or will bring.
-func (f *ChunkFetch) lastEnd() int64 {
-	f.table.mu.Lock()
-	defer f.table.mu.Unlock()
-	if f.done {
-		return f.next
-	}
-	return f.end
-}
-
-// runsTo returns how far the fetch reads before it pauses. The caller holds Table.mu.
-func (f *ChunkFetch) runsTo() int64 {
-	if f.readers == 0 || f.readAhead || f.singleGet || f.fromTier {
-		return f.end
-	}
-	return min(f.end, max(f.wanted, f.needed+1, f.farthest+1))
-}

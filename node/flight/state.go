@@ -1,0 +1,128 @@
+package flight
+
+import (
+	"time"
+
+	"rookery/internal/lib/machine"
+	"rookery/internal/object"
+	"rookery/internal/purge"
+)
+
+// This file has the states of a chunk fetch, and every step between them. Only the fetch's goroutine takes these steps.
+
+// state is what a chunk fetch is doing.
+type state uint8
+
+const (
+	// starting: the fetch is in the table, so readers can join it. It has not asked any source.
+	starting state = iota
+	// asking: the fetch waits for a former owner, a tier or S3 to begin a response.
+	asking
+	// streaming: the fetch reads chunks and stores them.
+	streaming
+	// retrying: a request has failed. The fetch waits for its next attempt, if the rules allow one.
+	retrying
+	// paused: no reader needs the next chunk yet. The GET stays open.
+	paused
+	// idle: the pause has lasted for timing.LongPause, so other requests may take the GET's connection.
+	idle
+	// done: the fetch has all its chunks, or nobody needs the others.
+	done
+	// failed: the fetch has ended with an error.
+	failed
+)
+
+var fetchStates = machine.Diagram[state]{Name: "chunk fetch", States: []machine.State[state]{
+	starting:  {Name: "starting", Next: []state{asking, streaming, done}},
+	asking:    {Name: "asking", Next: []state{streaming, retrying}},
+	streaming: {Name: "streaming", Next: []state{asking, retrying, paused, done, failed}},
+	retrying:  {Name: "retrying", Next: []state{asking, failed}},
+	paused:    {Name: "paused", Next: []state{streaming, idle, done, failed}},
+	idle:      {Name: "idle", Next: []state{streaming, done, failed}},
+	done:      {Name: "done"},
+	failed:    {Name: "failed"},
+}}
+
+func (s state) isPaused() bool { return s == paused || s == idle }
+func (s state) isOver() bool   { return s == done || s == failed }
+
+// enter changes the state. The caller holds Table.mu.
+func (f *ChunkFetch) enter(next state) { fetchStates.Move(&f.state, next, f.table.transitions) }
+
+// ask begins a request, and returns the end of the bytes that it should get.
+func (f *ChunkFetch) ask() (end int64) {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	f.enter(asking)
+	return f.end
+}
+
+// setSupplier records where the next bytes will come from: SourceOrigin, SourcePeer for a former owner, or SourceRedis
+// for a tier.
+func (f *ChunkFetch) setSupplier(s object.Source) {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	f.supplier = s
+	if s != object.SourceOrigin { // its bytes may be older than the fetch, but not than the purge mark
+		f.purgeIndex = purge.Lower(f.mark, f.purgeIndex)
+	}
+}
+
+// beginBody records the response to a request, and wakes the readers that wait for it. The body has the bytes up to to.
+func (f *ChunkFetch) beginBody(to int64, socket object.Socket, sent time.Time) {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	f.enter(streaming)
+	f.get.to, f.get.socket, f.get.sent = to, socket, sent
+	f.changed()
+}
+
+// endBody records that no body is open. The state changes with what the fetch does next.
+func (f *ChunkFetch) endBody() {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	f.get.to, f.get.socket = 0, nil
+}
+
+// failRequest records that a request has failed.
+func (f *ChunkFetch) failRequest() {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	f.enter(retrying)
+}
+
+// pauseIfAhead pauses a fetch that is ahead of its readers, and lets it go on otherwise. While the pause lasts, it
+// returns a channel that the next change closes, and whether a reader is expected. Otherwise wake is nil.
+func (f *ChunkFetch) pauseIfAhead(isLong bool) (wake <-chan struct{}, isExpecting bool) {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	switch next := f.nextAction(); {
+	case next == endFetch:
+		return nil, false
+	case next == fetchNext:
+		f.enter(streaming)
+		return nil, false
+	case isLong:
+		f.enter(idle)
+	default:
+		f.enter(paused)
+	}
+	return f.nextChange(), !f.demand.expected.IsZero()
+}
+
+// finish ends the fetch, removes it from the table, and wakes its readers.
+func (f *ChunkFetch) finish(err error) {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	if f.err = err; err == nil {
+		f.enter(done)
+	} else {
+		f.enter(failed)
+	}
+	if f.filling != nil {
+		f.filling.fail(err)
+		f.filling = nil
+	}
+	f.table.remove(f)
+	f.changed()
+}
