@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"slices"
-	"sync/atomic"
 
 	"rookery/internal/object"
 )
@@ -16,15 +15,9 @@ import (
 // maxAsides limits the asides of one key. Further readers wait for the key's info fetch.
 const maxAsides = 256
 
-// asides are those without an answer. infoFetches.mu guards byKey.
-type asides struct {
-	count atomic.Int64 // it is usually 0, and there is nothing to look up
-	byKey map[object.Hash][]*infoFetch
-}
-
-// find returns the aside that gets some of a range's blocks, or nil. The caller holds infoFetches.mu.
-func (a *asides) find(key object.Hash, part object.Range) *infoFetch {
-	for _, f := range a.byKey[key] {
+// findAside returns the aside that gets some of a range's blocks, or nil. The caller holds infoFetches.mu.
+func (r keyRequests) findAside(part object.Range) *infoFetch {
+	for _, f := range r.asides {
 		if !f.isExact && f.gets(part) {
 			return f
 		}
@@ -32,46 +25,23 @@ func (a *asides) find(key object.Hash, part object.Range) *infoFetch {
 	return nil
 }
 
-// add adds an aside. The caller holds infoFetches.mu.
-func (a *asides) add(key object.Hash, f *infoFetch) {
-	if a.byKey == nil {
-		a.byKey = make(map[object.Hash][]*infoFetch)
-	}
-	a.byKey[key] = append(a.byKey[key], f)
-	a.count.Add(1)
-}
-
-// remove removes an aside. The caller holds infoFetches.mu.
-func (a *asides) remove(key object.Hash, f *infoFetch) {
-	a.byKey[key] = slices.DeleteFunc(a.byKey[key], func(o *infoFetch) bool { return o == f })
-	if len(a.byKey[key]) == 0 {
-		delete(a.byKey, key)
-	}
-	a.count.Add(-1)
-}
-
 // hasAsides reports whether a key has asides. Its client then reads many ranges at once, and a wider fetch would get
 // their bytes again.
 func (t *infoFetches) hasAsides(key object.Key) bool {
-	if t.asides.count.Load() == 0 {
+	if t.asideCount.Load() == 0 {
 		return false
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return len(t.asides.byKey[key.Hash()]) > 0
+	return len(t.byKey[key.Hash()].asides) > 0
 }
 
 // goesAside reports whether a reader starts an aside instead of waiting for the key's info fetch. Bytes that will not
 // be stored need a GET for each reader anyway, and a tier's record has all bytes. The caller holds infoFetches.mu.
 func (t *infoFetches) goesAside(f *infoFetch, key object.Key, need *infoNeed) bool {
-	select {
-	case <-f.done:
-		return false
-	default:
-	}
-	return need.part.Kind != object.Whole && need.request == headRequest && !need.complete &&
+	return !f.isPublished() && need.part.Kind != object.Whole && need.request == headRequest && !need.complete &&
 		(need.isExact || !f.gets(need.part) && !t.isLongAndForeign(key, need.part)) &&
-		!need.bucket.hasTier(key) && len(t.asides.byKey[key.Hash()]) < maxAsides
+		!need.bucket.hasTier(key) && len(t.byKey[key.Hash()].asides) < maxAsides
 }
 
 // isLongAndForeign reports whether a range has more than a chunk, and another node owns its extent. That node should
@@ -86,13 +56,17 @@ func (t *infoFetches) isLongAndForeign(key object.Key, r object.Range) bool {
 func (t *infoFetches) removeAside(f *infoFetch, key object.Key) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.asides.remove(key.Hash(), f)
+	hash := key.Hash()
+	r := t.byKey[hash]
+	r.asides = slices.DeleteFunc(r.asides, func(o *infoFetch) bool { return o == f })
+	t.put(hash, r)
+	t.asideCount.Add(-1)
 }
 
 // awaitAsides waits for the asides that get some of a reader's bytes, or until ctx ends. Their GETs are no chunk
 // fetches yet, which the reader could join.
 func (t *infoFetches) awaitAsides(ctx context.Context, req *object.ReadRequest, size int64) {
-	if t.asides.count.Load() == 0 || req.OnlyStored() || req.HeadOnly {
+	if t.asideCount.Load() == 0 || req.OnlyStored() || req.HeadOnly {
 		return
 	}
 	r := req.Range
@@ -101,7 +75,7 @@ func (t *infoFetches) awaitAsides(ctx context.Context, req *object.ReadRequest, 
 	}
 	for range maxAsides {
 		t.mu.Lock()
-		f := t.asides.find(req.Key.Hash(), r)
+		f := t.byKey[req.Key.Hash()].findAside(r)
 		t.mu.Unlock()
 		if f == nil {
 			return

@@ -55,7 +55,7 @@ func (o *owner) getBypass(
 	fits := func(g *flight.Get) bool {
 		return g.Offset <= from && to <= g.Offset+g.Length && (!isPart || from-g.Offset <= object.BlockBytes)
 	}
-	if get = o.fetches.takeBypass(f.fetch, fits); get != nil {
+	if get = f.fetch.takeBypass(fits); get != nil {
 		get.EndWith(ctx)
 		return get, nil
 	}

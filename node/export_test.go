@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"runtime"
 	"time"
@@ -23,7 +24,7 @@ func Leased() *purge.State {
 func (n *Node) InfoFetchReaders(key object.Key) int {
 	n.owner.fetches.mu.Lock()
 	defer n.owner.fetches.mu.Unlock()
-	f := n.owner.fetches.byKey[key.Hash()]
+	f := n.owner.fetches.byKey[key.Hash()].latest
 	if f == nil {
 		return 0
 	}
@@ -34,7 +35,7 @@ func (n *Node) InfoFetchReaders(key object.Key) int {
 func (n *Node) AllInfoFetchReaders(key object.Key) (readers int) {
 	n.owner.fetches.mu.Lock()
 	defer n.owner.fetches.mu.Unlock()
-	for f := n.owner.fetches.byKey[key.Hash()]; f != nil; f = f.prev {
+	for f := n.owner.fetches.byKey[key.Hash()].latest; f != nil; f = f.prev {
 		readers += f.refs - 1
 	}
 	return readers
@@ -45,8 +46,8 @@ func (n *Node) AwaitInfoFetches() {
 	for {
 		n.owner.fetches.mu.Lock()
 		var open *infoFetch
-		for _, f := range n.owner.fetches.byKey {
-			open = f
+		for _, r := range n.owner.fetches.byKey {
+			open = cmp.Or(r.latest, open)
 		}
 		n.owner.fetches.mu.Unlock()
 		if open == nil {

@@ -28,7 +28,7 @@ func (fd *finder) find(ctx context.Context, req *object.ReadRequest) (found, err
 	f, err := fd.findShared(ctx, req)
 	if err == nil && f.life.Keep {
 		fd.fetches.awaitAsides(ctx, req, f.info.Size)
-		fd.fetches.transfers.await(ctx, req, f.info.Size)
+		fd.fetches.awaitTransfers(ctx, req, f.info.Size)
 	}
 	if refusesOnlyBytes(req, err) { // the reader joined another reader's GET, and a retry might join one too
 		fd.entries.negative.remove(req.Key) // the HEAD may say that the object is restored
@@ -92,7 +92,7 @@ func (fd *finder) findSmall(ctx context.Context, req *object.ReadRequest) (found
 	f, err := fd.find(ctx, req)
 	if err == nil && f.info.Size > req.MaxSize { // S3 has another version by now
 		if f.fetch != nil {
-			fd.fetches.release(f.fetch)
+			f.fetch.release()
 		}
 		return found{}, object.ErrNotHeld
 	}
@@ -164,7 +164,7 @@ func handOver(req *object.ReadRequest, f found) (found, error) {
 func (fd *finder) useRecord(ctx context.Context, req *object.ReadRequest, f share, need infoNeed) (found, error) {
 	used, err := fd.useInfo(ctx, req, f.info, need)
 	if err != nil || used.fetch != nil { // a revalidation holds the record itself
-		fd.fetches.release(f.infoFetch)
+		f.release()
 		return used, err
 	}
 	used.fetch = f.infoFetch

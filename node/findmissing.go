@@ -44,7 +44,7 @@ func (fd *finder) findAtS3(ctx context.Context, req *object.ReadRequest, need in
 		if err != nil {
 			return found{}, err
 		}
-		if f.fromTier {
+		if f.from == fromTier {
 			return fd.useRecord(ctx, req, f, first)
 		}
 		life := fd.validity.lifetime(req.Key, f.info)
@@ -55,21 +55,21 @@ func (fd *finder) findAtS3(ctx context.Context, req *object.ReadRequest, need in
 				outcome: object.Miss, source: object.SourceOrigin, collapsed: f.joined, fetch: f.infoFetch,
 			}, nil
 		case useAsStored:
-			fd.fetches.release(f.infoFetch)
+			f.release()
 			return fd.useInfo(ctx, req, f.info, first)
 		case needsGet:
 			need.request = getOnly
 		case needsNewFetch:
 			need.afterArrival = true
 		}
-		fd.fetches.release(f.infoFetch)
+		f.release()
 	}
 }
 
 // useOf decides what a reader that found nothing in the store does with an answered info fetch.
 func (fd *finder) useOf(f share, req *object.ReadRequest, life object.Lifetime) infoUse {
 	switch {
-	case f.fromFormer:
+	case f.from == fromFormer:
 		return useAsStored
 	case life.Keep && !req.HeadOnly && f.isWeakHead():
 		return needsGet
@@ -109,21 +109,23 @@ func (fd *finder) findNoStore(ctx context.Context, req *object.ReadRequest) (fou
 		return found{}, err
 	}
 	defer fd.gate.Leave()
-	need := infoNeed{bucket: fd.validity.bucketOfRead(ctx, req.Key)}
-	f := &infoFetch{ctx: ctx, refs: 1, infoNeed: need, purgeIndex: fd.validity.purgeIndex()}
-	var err error
-	f.info, f.bypass, err = f.bucket.requestAlone(ctx, req)
+	b, purgeIndex := fd.validity.bucketOfRead(ctx, req.Key), fd.validity.purgeIndex()
+	info, get, err := b.requestAlone(ctx, req)
+	f := &infoFetch{ // it is in no table, so nobody else can join it
+		table: fd.fetches, ctx: ctx, state: published, answer: answer{info: info, bypass: get},
+		infoNeed: infoNeed{bucket: b}, purgeIndex: purgeIndex, refs: 1,
+	}
 	switch {
 	case ctx.Err() != nil:
-		fd.fetches.release(f)
+		f.release()
 		return found{}, ctx.Err()
 	case err != nil:
 		fd.resolver.endReplaced(f, req.Key, nil, err)
 		return found{}, flight.AsOrigin(err)
 	}
-	fd.resolver.endReplaced(f, req.Key, f.info, nil)
-	f.info.Note = f.purgeIndex
-	return found{info: f.info, source: object.SourceOrigin, fetch: f}, nil
+	fd.resolver.endReplaced(f, req.Key, info, nil)
+	info.Note = purgeIndex
+	return found{info: info, source: object.SourceOrigin, fetch: f}, nil
 }
 
 // requestAlone sends the request that one reader needs. get is nil if that is a HEAD.

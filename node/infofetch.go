@@ -63,64 +63,103 @@ func (c *requestClock) now() uint64  { return c.sent.Load() + 1 }
 func (c *requestClock) tick() uint64 { return c.sent.Add(1) + 1 }
 
 // infoFetch is one request to S3 for a key's info, shared by several readers. It is a HEAD, or a GET whose
-// body becomes a chunk fetch. Its states are:
-//
-//	waiting   Not sent yet, perhaps because of the previous fetch. All readers join. The fetch is
-//	          changed to meet their needs too.
-//	sent      Readers join unless they need a later answer. Those start the next fetch, which
-//	          waits for this one.
-//	answered  done is closed. Readers join only while the chunk fetch lasts.
-//	removed   The answer is in the store. The next reader that needs S3 starts a new fetch.
-//
-// fetchEntry lists how a reader enters an info fetch in each state.
+// body becomes a chunk fetch. Only its own methods assign its fields. Its states are in infostate.go.
 type infoFetch struct {
+	table  *infoFetches
 	ctx    context.Context // the node's, with span as the parent of new spans
 	span   *trace.Fetch
-	done   chan struct{} // closed when info, chunks, bypass, status and err are set
-	prev   *infoFetch    // the fetch to wait for; nil if there is none
+	done   chan struct{} // closed when the fetch is published
 	beside *infoFetch    // for an aside, the key's info fetch; see asides.go
-	isGet  bool          // guarded by infoFetches.mu until the fetch is sent
-
-	watch flight.Watch
-
-	info   *object.Info
-	err    error
-	status int                // S3's answer to a revalidation, 304 or 200; 0 otherwise
-	chunks *flight.ChunkFetch // reads the body of a GET; the info fetch counts as one of its readers
-	bypass *flight.Get        // a GET whose bytes must not be stored; guarded by infoFetches.mu
-
-	// readsInline: the object is small, so the goroutine of the info fetch also executes the chunk fetch.
-	readsInline bool
-	changes     uint64 // the key's change count when the info was stored; 0 if it was not
-
-	// isUnstored: the info is stored only when the chunk fetch has ended, so the info fetch stays in
-	// infoFetches.byKey until then. Set before done is closed.
-	isUnstored bool
-	// fromFormer: the info came from a former owner and may be stale. S3 was not asked.
-	fromFormer bool
-	// record is held for the readers; nil if there is none. fromTier: the info is the record's, and may be stale or
-	// suspect. S3 was not asked.
-	record   *record
-	fromTier bool
 	// inBackground: no reader waits for the info fetch. A small object is fetched to its end nevertheless.
-	// Guarded by infoFetches.mu until the info fetch is sent.
 	inBackground bool
-
+	watch        flight.Watch
+	record       *record // of a tier, held for the readers; nil if there is none
 	// storing is held while the answer is compared with listed and stored.
 	storing sync.Mutex
 
-	// Guarded by infoFetches.mu:
+	// Guarded by infoFetches.mu. Readers of a published fetch need no lock for the answer, except for its bypass.
 
+	state infoState
+	answer
+	prev     *infoFetch   // the fetch to wait for; nil if there is none
 	listed   *listedEntry // nil if no list has named the key since the last request was sent
-	infoNeed              // of all readers that joined before the fetch was sent
+	infoNeed              // of all readers that joined while the fetch was waiting
+	isGet    bool
 	// sent is the requestClock's value when S3 or a former owner was asked. It is 0 while the fetch is
 	// waiting, and 1 if it was resolved without S3.
 	sent       uint64
 	purgeIndex object.PurgeIndex // read before the last request to S3
 	refs       int               // readers, and the fetch's goroutine
 	hasAside   bool
-	released   bool // refs has reached 0, and the chunk fetch was left
 }
+
+// answer is the outcome of an info fetch: an info or an error.
+type answer struct {
+	info   *object.Info
+	err    error
+	from   infoSource
+	status int                // S3's answer to a revalidation, 304 or 200; 0 otherwise
+	chunks *flight.ChunkFetch // reads the body of a GET; the info fetch counts as one of its readers
+	bypass *flight.Get        // a GET whose bytes must not be stored
+	// readsInline: the object is small, so the goroutine of the info fetch also executes the chunk fetch.
+	readsInline bool
+	// isUnstored: the info is stored only when the chunk fetch has ended, so the info fetch stays in the table until
+	// then.
+	isUnstored bool
+}
+
+func (a *answer) isEmpty() bool { return a.info == nil && a.err == nil }
+
+// infoSource is where the info of an answer came from.
+type infoSource uint8
+
+const (
+	// fromS3: S3 has sent the info for this fetch, or for another one just before.
+	fromS3 infoSource = iota
+	// fromFormer: a former owner has sent the info, which may be stale. S3 was not asked.
+	fromFormer
+	// fromTier: the info is that of the fetch's record, and may be stale or suspect. S3 was not asked.
+	fromTier
+)
+
+// begin prepares a new fetch for the reader of ctx.
+func (f *infoFetch) begin(ctx context.Context, t *infoFetches) {
+	f.table, f.done, f.isGet, f.refs = t, make(chan struct{}), f.request != headRequest, 1
+	if !f.inBackground {
+		f.refs++
+	}
+	f.watch.Priority.Set(object.PriorityOf(ctx).Kind())
+	f.ctx, f.span = trace.Share(t.tasks.ctx, ctx, "fetch")
+}
+
+// join adds a reader. A waiting fetch is changed to meet the reader's needs. The caller holds infoFetches.mu.
+func (f *infoFetch) join(need *infoNeed) share {
+	f.refs++
+	f.takesRecord = f.takesRecord && need.takesRecord
+	if f.state != waiting {
+		return share{infoFetch: f, joined: true, predates: f.sent <= need.arrived}
+	}
+	// A GET that a HEAD can replace would get the bytes of the asides again.
+	f.isGet = f.isGet || need.request == getOnly || need.request == getRequest && !f.hasAside
+	f.afterArrival, f.complete = f.afterArrival || need.afterArrival, f.complete || need.complete
+	if need.offeredBy == "" {
+		f.offeredBy = ""
+	}
+	if need.seen.After(f.seen) {
+		f.seen = need.seen
+	}
+	return share{infoFetch: f, joined: true}
+}
+
+// joinAside adds a reader that only waits for an aside, and then looks again. The caller holds infoFetches.mu.
+func (f *infoFetch) joinAside(kind object.RequestKind) share {
+	f.refs++
+	f.watch.Priority.Raise(kind)
+	return share{infoFetch: f, joined: true}
+}
+
+// noteAside records that an aside runs beside the fetch. The caller holds infoFetches.mu.
+func (f *infoFetch) noteAside() { f.hasAside = true }
 
 // gets reports whether the GET of an info fetch, or of one that it waits for, may bring bytes of a range. A suffix is
 // taken to share none with other ranges, because the size is not known. The caller holds infoFetches.mu.
@@ -138,56 +177,12 @@ func (f *infoFetch) gets(r object.Range) bool {
 // s3 returns the S3 for the fetch's requests.
 func (f *infoFetch) s3() *flight.S3 { return f.bucket.s3.Under(&f.watch) }
 
-// add makes a waiting info fetch meet another reader's needs. The caller holds infoFetches.mu.
-func (f *infoFetch) add(need *infoNeed) {
-	f.isGet = f.isGet || need.request != headRequest
-	f.afterArrival, f.complete = f.afterArrival || need.afterArrival, f.complete || need.complete
-	if need.offeredBy == "" {
-		f.offeredBy = ""
-	}
-	if need.seen.After(f.seen) {
-		f.seen = need.seen
-	}
-}
-
-// isPartial reports whether an info fetch is answered, with a partial info.
-func (f *infoFetch) isPartial() bool {
-	select {
-	case <-f.done:
-		return f.info != nil && f.info.Partial
-	default:
-		return false
-	}
-}
-
-// contradictsList reports whether the fetch's answer may be older than a list that this node got before the
-// reader arrived. arrived is a value of requestClock, and info is nil for a 404. The caller holds infoFetches.mu.
-func (f *infoFetch) contradictsList(info *object.Info, arrived uint64) bool {
-	l := f.listed
-	return l != nil && l.at <= arrived && (l.varies || info == nil || differs(info, &l.ListEntry))
-}
-
-// isOlderThanList reports whether the fetch is answered, and its answer contradicts a list (see
-// contradictsList). The caller holds infoFetches.mu.
-func (f *infoFetch) isOlderThanList(arrived uint64) bool {
-	select {
-	case <-f.done:
-		return (f.err == nil || isAbsent(f.err)) && f.contradictsList(f.info, arrived)
-	default:
-		return false
-	}
-}
+// isPartial reports whether an info fetch is published, with a partial info. The caller holds infoFetches.mu.
+func (f *infoFetch) isPartial() bool { return f.isPublished() && f.info != nil && f.info.Partial }
 
 // isWeakHead reports whether the info fetch has brought only the info of a version without a strong ETag.
 func (f *infoFetch) isWeakHead() bool {
 	return !f.isGet && f.chunks == nil && !f.info.Strong() && f.info.Size > 0
-}
-
-// listedEntry is a key's entry in the lists that arrived while an info fetch was in progress.
-type listedEntry struct {
-	object.ListEntry
-	at     uint64 // requestClock of the first list
-	varies bool   // the lists differ from each other
 }
 
 // share is one reader's reference to an info fetch.
@@ -197,7 +192,7 @@ type share struct {
 	predates bool // the info fetch was sent before the reader arrived
 }
 
-// await waits until the info fetch is answered.
+// await waits until the info fetch is published.
 func (f share) await(ctx context.Context) error {
 	wait := f.span.Await(ctx, f.joined)
 	defer wait.End()

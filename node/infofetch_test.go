@@ -59,14 +59,14 @@ func TestJoinOrStartInfoFetch(t *testing.T) {
 		"waiting":                                    {&infoFetch{}, false, true},
 		"waiting, reader needs a later answer":       {&infoFetch{}, true, true},
 		"waiting, other reader needs a later answer": {&infoFetch{infoNeed: infoNeed{afterArrival: true}}, false, true},
-		"sent":                                 {&infoFetch{sent: sent, purgeIndex: n.validity.purgeIndex()}, false, true},
-		"sent, reader needs a later answer":    {&infoFetch{sent: sent, purgeIndex: n.validity.purgeIndex()}, true, false},
-		"sent when another council was in use": {&infoFetch{sent: sent, purgeIndex: object.PurgeIndex{Council: [16]byte{9}}}, false, false},
+		"sent":                                 {&infoFetch{state: asking, sent: sent, purgeIndex: n.validity.purgeIndex()}, false, true},
+		"sent, reader needs a later answer":    {&infoFetch{state: asking, sent: sent, purgeIndex: n.validity.purgeIndex()}, true, false},
+		"sent when another council was in use": {&infoFetch{state: asking, sent: sent, purgeIndex: object.PurgeIndex{Council: [16]byte{9}}}, false, false},
 	} {
 		before := c.infoFetch
-		before.done = make(chan struct{})
+		before.table, before.done = n.owner.fetches, make(chan struct{})
 		n.owner.fetches.mu.Lock()
-		n.owner.fetches.byKey[key.Hash()] = before
+		n.owner.fetches.byKey[key.Hash()] = keyRequests{latest: before}
 		n.owner.fetches.mu.Unlock()
 		got, err := n.owner.fetches.enter(t.Context(), key, infoNeed{
 			bucket: n.Buckets().set.configured("b"), afterArrival: c.afterArrival, arrived: n.owner.fetches.requests.now(),
@@ -81,7 +81,7 @@ func TestJoinOrStartInfoFetch(t *testing.T) {
 		if !got.joined {
 			<-got.done
 		}
-		n.owner.fetches.release(got.infoFetch)
+		got.release()
 	}
 }
 
@@ -98,7 +98,7 @@ func TestInfoFetchLooksIntoStoreFirst(t *testing.T) {
 		if err != nil || c.info.ETag != info.ETag {
 			t.Fatalf("got %v", err)
 		}
-		n.owner.fetches.release(c.infoFetch)
+		c.release()
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

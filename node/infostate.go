@@ -1,47 +1,120 @@
 package node
 
 import (
+	"rookery/internal/lib/machine"
 	"rookery/internal/object"
 	"rookery/node/flight"
 )
 
-// This file has the operations on an info fetch that has been entered. Each takes infoFetches.mu, so that no other part
-// needs that lock.
+// This file has the states of an info fetch, and every step between them. Each method takes infoFetches.mu.
 
-// isLatest reports whether no later info fetch has replaced this one, except one that waits for its answer.
-// Only the latest info fetch may change what is stored.
-func (t *infoFetches) isLatest(f *infoFetch, key object.Key) bool {
+// infoState is how far an info fetch has got. fetchEntry lists how a reader enters it.
+type infoState uint8
+
+const (
+	// waiting: nothing is sent yet, perhaps because of the previous fetch. All readers join, and the fetch is changed
+	// to meet their needs too.
+	waiting infoState = iota
+	// askingFormer: former owners are asked. From here on, readers join unless they need a later answer. Those start
+	// the next fetch, which waits for this one.
+	askingFormer
+	// asking: a tier or S3 is asked, with retries.
+	asking
+	// resolved: the answer is set, but the readers still wait. The body of a small object is read now.
+	resolved
+	// published: done is closed. Further readers join only while the info is not stored and the chunk fetch lasts.
+	published
+	// released: all references were dropped once, so the fetch has left its chunk fetch.
+	released
+)
+
+var infoStates = machine.Diagram[infoState]{Name: "info fetch", States: []machine.State[infoState]{
+	waiting:      {Name: "waiting", Next: []infoState{askingFormer, asking, resolved}},
+	askingFormer: {Name: "asking a former owner", Next: []infoState{asking, resolved}},
+	asking:       {Name: "asking", Next: []infoState{resolved}},
+	resolved:     {Name: "resolved", Next: []infoState{published}},
+	published:    {Name: "published", Next: []infoState{released}},
+	released:     {Name: "released"},
+}}
+
+// enter changes the state. The caller holds infoFetches.mu.
+func (f *infoFetch) enter(next infoState) { infoStates.Move(&f.state, next, f.table.transitions) }
+
+// isPublished reports whether readers may use the answer. The caller holds infoFetches.mu.
+func (f *infoFetch) isPublished() bool { return f.state >= published }
+
+// markSent must be called before each request, with askingFormer or asking. It returns the purge index to store with
+// the response.
+func (f *infoFetch) markSent(next infoState) object.PurgeIndex {
+	t := f.table
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	now := t.byKey[key.Hash()]
-	return now == f || now != nil && now.prev == f
+	f.enter(next)
+	f.sent, f.purgeIndex, f.listed = t.requests.tick(), t.validity.purgeIndex(), nil
+	return f.purgeIndex
 }
 
-// remove removes an info fetch, so that the next reader starts a new one.
-func (t *infoFetches) remove(f *infoFetch, key object.Key) {
+// resolveEarly resolves the fetch with an answer that was found without S3, if there is one and it suits all readers.
+// Otherwise the fetch goes on to ask, and resolveEarly returns false. wasGet is the result of needs from before that
+// answer.
+func (f *infoFetch) resolveEarly(a answer, wasGet bool) bool {
+	t := f.table
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if h := key.Hash(); t.byKey[h] == f {
-		delete(t.byKey, h)
+	f.prev = nil
+	// Other readers may have joined meanwhile, with other needs.
+	if !a.isEmpty() && !f.afterArrival &&
+		(a.err != nil || a.from == fromFormer || wasGet == f.isGet && a.info.Validated.After(f.seen)) {
+		f.enter(resolved)
+		f.answer, f.sent = a, 1
+		return true
+	}
+	f.enter(asking)
+	f.sent, f.purgeIndex = t.requests.tick(), t.validity.purgeIndex()
+	return false
+}
+
+// resolve sets the answer of a fetch that has asked.
+func (f *infoFetch) resolve(a answer) {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	f.enter(resolved)
+	f.answer = a
+}
+
+// publish wakes the readers. It may be called more than once.
+func (f *infoFetch) publish() {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	if f.state == resolved {
+		f.enter(published)
+		close(f.done)
 	}
 }
 
-// release drops one reference to an info fetch. After the last one it leaves its chunk fetch, which later
-// readers join by themselves, and closes a bypass body that no reader took.
-func (t *infoFetches) release(f *infoFetch) {
-	t.mu.Lock()
+// retain adds a reference. The caller has one already, and releases both.
+func (f *infoFetch) retain() {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	f.refs++
+}
+
+// release drops one reference. After the last one the fetch leaves its chunk fetch, which later readers join by
+// themselves, and closes a bypass body that no reader took.
+func (f *infoFetch) release() {
+	var bypass *flight.Get
+	f.table.mu.Lock()
 	f.refs--
-	isLast := f.refs == 0 && !f.released
-	f.released = f.released || isLast
-	bypass := f.bypass
+	isLast := f.refs == 0 && f.state != released
 	if isLast {
-		f.bypass = nil
+		f.enter(released)
+		bypass, f.bypass = f.bypass, nil
 	}
-	t.mu.Unlock()
+	f.table.mu.Unlock()
 	if !isLast {
 		return
 	}
-	t.tiering.release(f.record)
+	f.table.tiering.release(f.record)
 	if f.chunks != nil {
 		f.chunks.Leave()
 	}
@@ -52,12 +125,12 @@ func (t *infoFetches) release(f *infoFetch) {
 
 // takeBypass hands an uncacheable body to the first reader that it fits. It returns nil to other readers, and
 // if f is nil.
-func (t *infoFetches) takeBypass(f *infoFetch, fits func(*flight.Get) bool) *flight.Get {
+func (f *infoFetch) takeBypass(fits func(*flight.Get) bool) *flight.Get {
 	if f == nil { // the info came from the store, but a reload has made the object uncacheable
 		return nil
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
 	body := f.bypass
 	if body == nil || !fits(body) {
 		return nil
@@ -66,90 +139,28 @@ func (t *infoFetches) takeBypass(f *infoFetch, fits func(*flight.Get) bool) *fli
 	return body
 }
 
-// markListed records an entry in the info fetches for its key, whose answers may be older than the list.
-// It waits for info fetches that are storing their answer.
-func (t *infoFetches) markListed(key object.Key, e *object.ListEntry) {
-	var marked []*infoFetch
-	t.mu.Lock()
-	for f := t.byKey[key.Hash()]; f != nil; f = f.prev {
-		if f.listed == nil {
-			f.listed = &listedEntry{ListEntry: *e, at: t.requests.tick()}
-		}
-		f.listed.varies = f.listed.varies || f.listed.ListEntry != *e
-		marked = append(marked, f)
-	}
-	t.mu.Unlock()
-	for _, f := range marked {
-		f.storing.Lock()
-		f.storing.Unlock() //nolint:staticcheck // the lock is only waited for
-	}
-}
-
-// isListedOtherwise reports whether info contradicts any list that has arrived during the fetch. The caller
-// holds f.storing.
-func (t *infoFetches) isListedOtherwise(f *infoFetch, info *object.Info) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return f.contradictsList(info, t.requests.now())
-}
-
-// needOf returns what the readers of an info fetch need so far, and whether that is a GET of the whole object.
-func (t *infoFetches) needOf(f *infoFetch) (need infoNeed, isGet bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+// needs returns what the readers need so far, and whether that is a GET of the whole object.
+func (f *infoFetch) needs() (need infoNeed, isGet bool) {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
 	return f.infoNeed, f.isGet
 }
 
-// endWaiting ends the state "waiting" of an info fetch. It returns true if the fetch was answered without S3, and that
-// answer suits all readers. Otherwise it drops the answer. wasGet is the result of needOf from before that answer.
-func (t *infoFetches) endWaiting(f *infoFetch, answered, wasGet bool) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	f.prev = nil
-	// Other readers may have joined meanwhile, with other needs.
-	if answered && !f.afterArrival &&
-		(f.err != nil || f.fromFormer || wasGet == f.isGet && f.info.Validated.After(f.seen)) {
-		f.sent = 1
-		return true
-	}
-	f.sent, f.purgeIndex = t.requests.tick(), t.validity.purgeIndex()
-	f.info, f.err, f.fromFormer = nil, nil, false
-	return false
-}
-
-// markSent must be called before each request. It returns the purge index to store with S3's response.
-func (t *infoFetches) markSent(f *infoFetch) object.PurgeIndex {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	f.sent, f.purgeIndex, f.listed = t.requests.tick(), t.validity.purgeIndex(), nil
+// renewPurgeIndex gives the fetch this node's current purge index, so that readers may join it again.
+func (f *infoFetch) renewPurgeIndex() object.PurgeIndex {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	f.purgeIndex = f.table.validity.purgeIndex()
 	return f.purgeIndex
 }
 
-// renewPurgeIndex gives an info fetch this node's current purge index, so that readers may join it again.
-func (t *infoFetches) renewPurgeIndex(f *infoFetch) object.PurgeIndex {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	f.purgeIndex = t.validity.purgeIndex()
-	return f.purgeIndex
-}
-
-// dropRange makes further attempts of an info fetch send a HEAD instead of the GET of a range.
-func (t *infoFetches) dropRange(f *infoFetch) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+// dropRange makes further attempts send a HEAD instead of the GET of a range.
+func (f *infoFetch) dropRange() {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
 	f.part = object.Range{}
 }
 
-// retain adds a reference to an info fetch. The caller has one already, and releases both.
-func (t *infoFetches) retain(f *infoFetch) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	f.refs++
-}
-
-// takesRecord reports whether all readers of an info fetch accept the info of a tier's record.
-func (t *infoFetches) takesRecord(f *infoFetch) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return f.takesRecord
-}
+// hold gives the fetch a tier's record, which may be nil. The fetch releases it. Only its goroutine calls hold, before
+// the fetch is resolved.
+func (f *infoFetch) hold(r *record) { f.record = r }

@@ -1,231 +1,74 @@
 package node
 
 import (
-	"context"
-	"errors"
 	"sync"
+	"sync/atomic"
 
+	"rookery/internal/lib/machine"
 	"rookery/internal/object"
-	"rookery/internal/obs/trace"
-	"rookery/internal/purge"
-	"rookery/node/flight"
 )
 
-// infoFetches has the info fetches in progress. It decides whether a reader joins one or starts one, and counts the
-// references to each. It does not send their requests: the callback resolve does. Safe for concurrent use.
+// infoFetches has the requests to S3 that are under way and are no chunk fetches yet. It decides whether a reader joins
+// one or starts one. It does not send them: the callback resolve does. Safe for concurrent use.
 type infoFetches struct {
 	common
-	validity *validity
-	entries  *entries
-	tiering  *tiering
-	// resolve is the goroutine of each fetch. It closes done, removes the fetch, and releases one reference.
+	validity    *validity
+	entries     *entries
+	tiering     *tiering
+	transitions *machine.Counts // may be nil
+	// resolve is the goroutine of each fetch. It publishes the fetch, removes it, and releases one reference.
 	resolve func(f *infoFetch, key object.Key)
 
-	requests  requestClock
-	transfers transfers
+	requests requestClock
+	// These count the asides and transfers of all keys. They are usually 0, and then there is nothing to look up.
+	asideCount, transferCount atomic.Int64
 
 	// mu also guards the fields of infoFetch that say so.
-	mu     sync.Mutex
-	byKey  map[object.Hash]*infoFetch // the latest fetch of each key
-	asides asides
+	mu    sync.Mutex
+	byKey map[object.Hash]keyRequests
+}
+
+// keyRequests are the requests that are under way for one key.
+type keyRequests struct {
+	latest    *infoFetch   // the others are reached by its prev; may be nil
+	asides    []*infoFetch // those without an answer; see asides.go
+	transfers []*transfer  // see transfers.go
 }
 
 // newInfoFetches returns a table whose resolve is not set yet.
-func newInfoFetches(c common, v *validity, e *entries, tiers *tiering) *infoFetches {
-	return &infoFetches{common: c, validity: v, entries: e, tiering: tiers, byKey: make(map[object.Hash]*infoFetch)}
-}
-
-// fetch returns an info fetch that S3, or a former owner, has answered. It joins the one in progress if
-// possible. The reader releases it when it no longer needs its chunk fetch.
-func (t *infoFetches) fetch(ctx context.Context, key object.Key, need infoNeed) (share, error) {
-	if err := t.gate.Enter(); err != nil {
-		return share{}, err
-	}
-	defer t.gate.Leave()
-	need.bucket = t.validity.bucketOfRead(ctx, key)
-	arrival := t.validity.purgeIndex()
-	for {
-		f, err := t.enter(ctx, key, need)
-		if err != nil {
-			return share{}, err
-		}
-		if err := f.await(ctx); err != nil {
-			t.release(f.infoFetch)
-			return share{}, err
-		}
-		switch {
-		case errors.Is(f.err, errNoOffer):
-		case f.joined && f.beside != nil: // its bytes are on their way by now
-			need.part = object.Range{}
-		case t.isOldAbsence(key, f), f.joined && t.isOlderThanList(f.infoFetch, need.arrived):
-			need.afterArrival = true
-		case f.err != nil:
-			t.release(f.infoFetch)
-			return share{}, f.err
-		case t.fits(f, key, &need, arrival):
-			return f, nil
-		}
-		t.release(f.infoFetch)
+func newInfoFetches(c common, v *validity, e *entries, tiers *tiering, transitions *machine.Counts) *infoFetches {
+	infoStates.List(transitions)
+	return &infoFetches{
+		common: c, validity: v, entries: e, tiering: tiers, transitions: transitions,
+		byKey: make(map[object.Hash]keyRequests),
 	}
 }
 
-// fits reports whether a reader can use the info of an answered fetch. arrival is this node's purge index from when the
-// reader arrived.
-func (t *infoFetches) fits(f share, key object.Key, need *infoNeed, arrival object.PurgeIndex) bool {
-	switch {
-	case f.fromTier:
-		return need.takesRecord && t.validity.checkPurges(key, f.info) != purge.Dead
-	case need.complete && f.info.Partial:
-	case f.fromFormer && need.isNewer(): // the reader has seen this info already
-	case f.joined && t.validity.checkPurgesSince(key, f.info, arrival) >= purge.Suspect:
-		// A purged tag is seen only now.
-	default:
-		return true
-	}
-	return false
-}
-
-// isOldAbsence reports whether the fetch got a 404 or 403 for a request from before the reader arrived, and
-// that error is not cached.
-func (t *infoFetches) isOldAbsence(key object.Key, f share) bool {
-	if !f.predates || !isAbsent(f.err) {
-		return false
-	}
-	cached, _ := t.entries.negative.get(key)
-	return cached == nil
-}
-
-// isOlderThanList calls infoFetch.isOlderThanList under the lock.
-func (t *infoFetches) isOlderThanList(f *infoFetch, arrived uint64) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return f.isOlderThanList(arrived)
-}
-
-// fetchEntry is how a reader enters an info fetch.
-type fetchEntry uint8
-
-const (
-	// startNew: there is no info fetch that can serve the reader. It starts one.
-	startNew fetchEntry = iota
-	// startNext: the info fetch was sent before the reader arrived, and the reader needs a later answer. It
-	// starts the next fetch, which waits for this one.
-	startNext
-	// joinWaiting: the info fetch is not sent. The reader joins, and adds its needs.
-	joinWaiting
-	// joinSent: the fetch is sent, and the reader can use its answer.
-	joinSent
-)
-
-// entryTo decides how a reader enters the key's info fetch. The caller holds infoFetches.mu.
-func (t *infoFetches) entryTo(f *infoFetch, key object.Key, need *infoNeed) fetchEntry {
-	switch {
-	case f == nil, t.isOver(f, key), need.request == getOnly && !f.isGet, need.complete && f.isPartial(),
-		f.isOlderThanList(need.arrived):
-		return startNew
-	case f.sent == 0:
-		return joinWaiting
-	case t.isPurgedSince(f, key):
-		return startNew
-	case need.isNewer() && f.sent <= need.arrived:
-		return startNext
-	}
-	return joinSent
-}
-
-// enter makes a reader join the key's info fetch, or start one. The reader releases it.
-func (t *infoFetches) enter(ctx context.Context, key object.Key, need infoNeed) (share, error) {
-	kind := object.PriorityOf(ctx).Kind()
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if aside := t.asides.find(key.Hash(), need.part); aside != nil {
-		aside.refs++
-		aside.watch.Priority.Raise(kind)
-		return share{infoFetch: aside, joined: true}, nil
-	}
-	f := t.byKey[key.Hash()]
-	for awaited := f; awaited != nil; awaited = awaited.prev {
-		awaited.watch.Priority.Raise(kind)
-		awaited.watch.Arrive()
-	}
-	switch entry := t.entryTo(f, key, &need); {
-	case entry == startNew:
-		return t.start(ctx, key, &infoFetch{infoNeed: need})
-	case t.goesAside(f, key, &need):
-		return t.start(ctx, key, &infoFetch{infoNeed: need, beside: f})
-	case entry == startNext:
-		if !need.isExact && f.gets(need.part) {
-			need.part = object.Range{}
-		}
-		return t.start(ctx, key, &infoFetch{infoNeed: need, prev: f})
-	case entry == joinWaiting:
-		if need.request == getRequest && f.hasAside { // it would get their bytes again
-			need.request = headRequest
-		}
-		f.add(&need)
-	}
-	f.refs++
-	f.takesRecord = f.takesRecord && need.takesRecord
-	return share{infoFetch: f, joined: true, predates: f.sent != 0 && f.sent <= need.arrived}, nil
-}
-
-// start starts an info fetch for the reader of ctx. f has the reader's need, and may have prev or beside. The
-// caller holds infoFetches.mu.
-func (t *infoFetches) start(ctx context.Context, key object.Key, f *infoFetch) (share, error) {
-	if t.tasks.ctx.Err() != nil {
-		return share{}, flight.ErrClosed
-	}
-	f.done, f.isGet, f.refs = make(chan struct{}), f.request != headRequest, 2
-	f.watch.Priority.Set(object.PriorityOf(ctx).Kind())
-	f.ctx, f.span = trace.Share(t.tasks.ctx, ctx, "fetch")
-	if !t.tasks.start(func() { growStack(); t.resolve(f, key) }) { // resolve first waits for mu
-		f.span.End(flight.ErrClosed)
-		return share{}, flight.ErrClosed
-	}
-	if f.beside != nil {
-		t.asides.add(key.Hash(), f)
-		f.beside.hasAside = true
+// put replaces the requests of a key. The caller holds mu.
+func (t *infoFetches) put(key object.Hash, r keyRequests) {
+	if r.latest == nil && len(r.asides) == 0 && len(r.transfers) == 0 {
+		delete(t.byKey, key)
 	} else {
-		t.byKey[key.Hash()] = f
+		t.byKey[key] = r
 	}
-	return share{infoFetch: f}, nil
 }
 
-// startInBackground starts an info fetch without a reader, unless the key has one in progress.
-func (t *infoFetches) startInBackground(ctx context.Context, key object.Key, need infoNeed) {
+// isLatest reports whether no later info fetch has replaced this one, except one that waits for its answer.
+// Only the latest info fetch may change what is stored.
+func (t *infoFetches) isLatest(f *infoFetch, key object.Key) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if f := t.byKey[key.Hash()]; f != nil && !t.isOver(f, key) {
-		return
-	}
-	ctx = object.WithPriority(ctx, object.NewPriority(object.KindBackground))
-	if f, err := t.start(ctx, key, &infoFetch{infoNeed: need}); err == nil {
-		f.inBackground = true
-		f.refs-- // no reader waits for it
-	}
+	now := t.byKey[key.Hash()].latest
+	return now == f || now != nil && now.prev == f
 }
 
-// isOver reports whether an info fetch can serve no more readers: its chunk fetch has ended, is given up,
-// or has taken so long that the info is stale.
-func (t *infoFetches) isOver(f *infoFetch, key object.Key) bool {
-	select {
-	case <-f.done:
-		return f.chunks != nil &&
-			(f.chunks.HasEnded() || f.chunks.IsGivenUp() || !t.validity.isFresh(key, f.info))
-	default:
-		return false
+// remove removes an info fetch, so that the next reader starts a new one.
+func (t *infoFetches) remove(f *infoFetch, key object.Key) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	hash := key.Hash()
+	if r := t.byKey[hash]; r.latest == f {
+		r.latest = nil
+		t.put(hash, r)
 	}
-}
-
-// isPurgedSince reports whether a purge that covers the key has been applied since the info fetch was sent,
-// or may have been. The caller holds infoFetches.mu.
-func (t *infoFetches) isPurgedSince(f *infoFetch, key object.Key) bool {
-	select {
-	case <-f.done:
-		if f.info != nil { // the info has the tags
-			return t.validity.checkPurges(key, f.info) >= purge.Suspect
-		}
-	default:
-	}
-	return t.validity.checkKey(key, f.purgeIndex) >= purge.Suspect
 }

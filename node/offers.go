@@ -58,7 +58,7 @@ func (o *offers) acceptInfo(ctx context.Context, req *object.ReadRequest) error 
 	if err != nil {
 		return err
 	}
-	defer o.fetches.release(f.infoFetch)
+	defer f.release()
 	select {
 	case <-f.done:
 		return f.err

@@ -135,7 +135,7 @@ func (o *owner) findAndRead(ctx context.Context, req *object.ReadRequest) (*obje
 		return nil, err
 	}
 	if f.fetch != nil {
-		defer o.fetches.release(f.fetch)
+		defer f.fetch.release()
 	}
 	res := &object.Result{
 		Info: *f.info, Source: f.source, Outcome: f.outcome, Collapsed: f.collapsed,

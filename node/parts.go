@@ -29,7 +29,7 @@ func assemble(o *Options) *Node {
 	replaced := newReplacements(c, validity, entries, copies, o.Purge)
 	tiering := newTiering(c, validity, entries, flights)
 
-	fetches := newInfoFetches(c, validity, entries, tiering)
+	fetches := newInfoFetches(c, validity, entries, tiering, o.Transitions)
 	tierWriter := &tierWriter{c, validity, entries, flights, tiering, fetches, flights.NewRecordMemory()}
 	resolver := &resolver{
 		c, validity, entries, flights, remote, handOff, copies, replaced, tiering, fetches, tierWriter,

@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"sync"
 	"time"
 
 	"rookery/internal/object"
@@ -41,16 +40,16 @@ func (r *resolver) resolve(f *infoFetch, key object.Key) {
 	switch {
 	case r.withoutS3(f, key):
 	case f.offeredBy != "":
-		f.err = errNoOffer
-	case r.fromTier(f, key):
+		f.resolve(answer{err: errNoOffer})
+	case r.askTier(f, key):
 	default:
-		r.requestS3(f, key)
+		f.resolve(r.requestS3(f, key))
 		r.tierWriter.answered(f, key)
 	}
 	isForeign := r.isInForeignExtent(f, key)
 	if isForeign {
 		from, to := f.chunks.Covered()
-		defer r.fetches.transfers.begin(key.Hash(), from, to)()
+		defer r.fetches.beginTransfer(key.Hash(), from, to)()
 	}
 	if f.beside != nil {
 		r.fetches.removeAside(f, key)
@@ -62,7 +61,7 @@ func (r *resolver) resolve(f *infoFetch, key object.Key) {
 	if f.inBackground && f.chunks != nil && f.info.Size <= object.ChunkBytes {
 		f.chunks.Wait()
 	}
-	r.fetches.release(f)
+	f.release()
 	if f.isUnstored {
 		f.chunks.Wait()
 		r.fetches.remove(f, key)
@@ -75,104 +74,110 @@ func (r *resolver) resolve(f *infoFetch, key object.Key) {
 // publish wakes the readers of an info fetch. For a small object it first reads the body, and wakes them when
 // that has arrived, or after timing.SmallBodyWait.
 func (r *resolver) publish(f *infoFetch) {
-	if !f.readsInline {
-		close(f.done)
-		return
+	if f.readsInline {
+		timer := time.AfterFunc(timing.SmallBodyWait, f.publish)
+		f.chunks.Fetch()
+		timer.Stop()
 	}
-	var once sync.Once
-	wake := func() { once.Do(func() { close(f.done) }) }
-	timer := time.AfterFunc(timing.SmallBodyWait, wake)
-	f.chunks.Fetch()
-	timer.Stop()
-	wake()
+	f.publish()
 }
 
 // withoutS3 tries to resolve an info fetch from the previous one, from the store, or from a former
 // owner. If none of them helps, it marks the fetch as sent and returns false.
 func (r *resolver) withoutS3(f *infoFetch, key object.Key) bool {
-	need, isGet := r.fetches.needOf(f)
-	answered := f.prev != nil && r.fromPrevious(f, key) ||
-		need.offeredBy == "" && r.fromStore(f, key, &need, isGet) ||
-		!need.isNewer() && r.fromFormerOwner(f, key, need.complete)
-	return r.fetches.endWaiting(f, answered, isGet)
+	need, isGet := f.needs()
+	var a answer
+	if f.prev != nil {
+		a.err = r.previousError(f, key)
+	}
+	if a.isEmpty() && need.offeredBy == "" {
+		a.info = r.storedSince(key, &need, isGet)
+	}
+	if a.isEmpty() && !need.isNewer() {
+		a = answer{info: r.askFormerOwner(f, key, need.complete), from: fromFormer}
+	}
+	return f.resolveEarly(a, isGet)
 }
 
-// fromPrevious reuses the error of the previous info fetch if that is temporary, or is a 404 or 403
+// previousError returns the error of the previous info fetch if that is temporary, or is a 404 or 403
 // that is still cached.
-func (r *resolver) fromPrevious(f *infoFetch, key object.Key) bool {
+func (r *resolver) previousError(f *infoFetch, key object.Key) error {
 	cached, purgeIndex := r.entries.negative.get(key)
 	if cached != nil && r.validity.checkKey(key, purgeIndex) == purge.Alive {
-		f.err = cached
-	} else if err := f.prev.err; err != nil && flight.IsTemporary(err) {
-		f.err = err
+		return cached
 	}
-	return f.err != nil
+	if err := f.prev.err; err != nil && flight.IsTemporary(err) {
+		return err
+	}
+	return nil
 }
 
-// fromStore resolves an info fetch with an info that was stored after its first reader looked. The
+// storedSince returns an info that was stored after the first reader of an info fetch looked, or nil. The
 // info must be fresh, newer than need.seen, and complete if need.complete is set.
-func (r *resolver) fromStore(f *infoFetch, key object.Key, need *infoNeed, needsBytes bool) bool {
-	info, ok := r.entries.currentInfo(key, f.absentAt)
+func (r *resolver) storedSince(key object.Key, need *infoNeed, needsBytes bool) *object.Info {
+	info, ok := r.entries.currentInfo(key, need.absentAt)
 	if !ok || !info.Validated.After(need.seen) || need.complete && info.Partial {
-		return false
+		return nil
 	}
 	if !r.validity.isFresh(key, &info) || !r.entries.isUsable(key, &info, needsBytes) ||
 		r.validity.checkPurges(key, &info) != purge.Alive {
-		return false
+		return nil
 	}
-	f.info = &info
-	return true
+	return &info
 }
 
-// fromFormerOwner resolves an info fetch with a former owner's info, if this node has none. An info
-// that a leaving node offers also replaces an older stored one.
-func (r *resolver) fromFormerOwner(f *infoFetch, key object.Key, complete bool) bool {
-	need, _ := r.fetches.needOf(f)
+// askFormerOwner stores and returns a former owner's info, if this node has none. An info that a leaving node offers
+// also replaces an older stored one. The result is nil otherwise.
+func (r *resolver) askFormerOwner(f *infoFetch, key object.Key, complete bool) *object.Info {
+	need, _ := f.needs()
 	stored, ok := r.entries.currentInfo(key, f.absentAt)
 	if ok && need.offeredBy == "" {
-		return false
+		return nil
 	}
-	r.fetches.markSent(f)
+	f.markSent(askingFormer)
 	asked := r.now()
-	f.info = r.handOff.info(f.ctx, key, need.offeredBy, complete)
-	if f.info != nil {
-		r.replaced.await(r.tasks.ctx, key.Hash())
+	info := r.handOff.info(f.ctx, key, need.offeredBy, complete)
+	if info == nil {
+		return nil
 	}
-	f.fromFormer = f.info != nil && r.validity.lifetime(key, f.info).Keep && f.info.Validated.After(stored.Validated) &&
-		!r.entries.listed.mayContradict(key, f.info, asked)
-	if f.fromFormer && r.fetches.isLatest(f, key) {
-		r.putInfo(f, key, f.info)
+	r.replaced.await(r.tasks.ctx, key.Hash())
+	if !r.validity.lifetime(key, info).Keep || !info.Validated.After(stored.Validated) ||
+		r.entries.listed.mayContradict(key, info, asked) {
+		return nil
 	}
-	return f.fromFormer
+	if r.fetches.isLatest(f, key) {
+		r.putInfo(f, key, info)
+	}
+	return info
 }
 
-// fromTier gives an info fetch the key's record, if the store lacks something that it has. The record's info
+// askTier gives an info fetch the key's record, if the store lacks something that it has. The record's info
 // resolves the fetch if all readers take it. Otherwise S3 is asked, and need not send the record's bytes.
-func (r *resolver) fromTier(f *infoFetch, key object.Key) bool {
+func (r *resolver) askTier(f *infoFetch, key object.Key) bool {
 	if _, isUpload := f.bucket.Origin.(*upload); isUpload || !f.bucket.hasTier(key) {
 		return false
 	}
 	r.replaced.await(r.tasks.ctx, key.Hash())
 	stored, isStored := r.entries.currentInfo(key, f.absentAt)
 	isAlive := isStored && r.validity.checkPurges(key, &stored) != purge.Dead
-	if isAlive || !r.fetches.takesRecord(f) {
-		if f.record = r.tiering.retain(key); f.record == nil && (!isAlive || r.lacksBytes(f, key, &stored)) {
-			f.record = r.tiering.read(f.ctx, f.bucket, key, nil)
+	if need, _ := f.needs(); isAlive || !need.takesRecord {
+		if f.hold(r.tiering.retain(key)); f.record == nil && (!isAlive || r.lacksBytes(f, key, &stored)) {
+			f.hold(r.tiering.read(f.ctx, f.bucket, key, nil))
 		}
 		return false
 	}
-	f.record = r.tiering.read(f.ctx, f.bucket, key, nil)
-	if f.record == nil || !r.fetches.takesRecord(f) {
+	f.hold(r.tiering.read(f.ctx, f.bucket, key, nil))
+	if need, _ := f.needs(); f.record == nil || !need.takesRecord {
 		return false
 	}
 	info := f.record.info
 	if isStored { // a purge by tag may have covered the stored version and not an older one
 		info.Validated = time.Time{}
 	}
-	f.info, f.fromTier = &info, true
 	if r.validity.isTrusted(key, &info) && r.fetches.isLatest(f, key) {
 		r.putInfo(f, key, &info)
 	}
+	f.resolve(answer{info: &info, from: fromTier})
 	return true
 }
 

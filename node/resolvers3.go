@@ -13,44 +13,44 @@ import (
 // This file has the resolver's requests to S3.
 
 // requestS3 sends the request of an info fetch to S3, and retries it.
-func (r *resolver) requestS3(f *infoFetch, key object.Key) {
-	var err error
+func (r *resolver) requestS3(f *infoFetch, key object.Key) answer {
 	for failures := 1; ; failures++ {
-		switch {
-		case f.isGet:
-			err = r.getObject(f, key)
-		case f.part.Kind != object.Whole && !f.complete:
-			err = r.getRange(f, key)
-		default:
-			f.info, err = r.headObject(f, key)
+		send := r.headObject
+		if f.isGet {
+			send = r.getObject
+		} else if f.part.Kind != object.Whole && !f.complete {
+			send = r.getRange
 		}
-		if err == nil || f.bucket.s3.Retry(f.ctx, failures, err) != nil {
-			break
+		a, err := send(f, key)
+		if err == nil {
+			return a
 		}
-	}
-	if err == nil {
-		return
-	}
-	f.err = flight.AsOrigin(err)
-	f.info = nil
-	if isAbsent(f.err) {
-		r.endReplaced(f, key, nil, f.err)
-	}
-	if r.fetches.isLatest(f, key) && f.bucket.Origin == r.validity.bucket(key).Origin {
-		r.cacheError(f, key)
+		if f.bucket.s3.Retry(f.ctx, failures, err) != nil {
+			return r.giveUp(f, key, flight.AsOrigin(err))
+		}
 	}
 }
 
+// giveUp applies the last error of an info fetch to what is cached, and returns it as the answer.
+func (r *resolver) giveUp(f *infoFetch, key object.Key, err error) answer {
+	if isAbsent(err) {
+		r.endReplaced(f, key, nil, err)
+	}
+	if r.fetches.isLatest(f, key) && f.bucket.Origin == r.validity.bucket(key).Origin {
+		r.cacheError(f, key, err)
+	}
+	return answer{err: err}
+}
+
 // headObject sends a HEAD and stores the info.
-func (r *resolver) headObject(f *infoFetch, key object.Key) (*object.Info, error) {
-	purgeIndex := r.fetches.markSent(f)
+func (r *resolver) headObject(f *infoFetch, key object.Key) (answer, error) {
+	purgeIndex := f.markSent(asking)
 	info, err := f.s3().Head(f.ctx, func(ctx context.Context) (*object.Info, error) {
 		return f.bucket.Origin.Head(ctx, key, "")
 	})
 	if err != nil {
-		return nil, err
+		return answer{}, err
 	}
-	f.status = http.StatusOK
 	if !info.Strong() {
 		info.Version = object.OnlyVersion()
 	}
@@ -58,20 +58,20 @@ func (r *resolver) headObject(f *infoFetch, key object.Key) (*object.Info, error
 	r.endReplaced(f, key, info, nil)
 	info = r.keepAfterPurge(f, key, info)
 	r.storeInfo(f, key, info)
-	return info, nil
+	return answer{info: info, status: http.StatusOK}, nil
 }
 
 // getObject sends a GET for the whole object, and stores the info. The GET is conditional if the
 // object is stored.
-func (r *resolver) getObject(f *infoFetch, key object.Key) error {
+func (r *resolver) getObject(f *infoFetch, key object.Key) (answer, error) {
 	stored := r.infoToConfirm(f, key)
-	purgeIndex := r.fetches.markSent(f)
+	purgeIndex := f.markSent(asking)
 	get, err := f.s3().Whole(f.ctx, key, stored)
 	if same, ok := errors.AsType[*object.NotModified](err); ok {
 		return r.renewInfo(f, key, stored, same, purgeIndex)
 	}
 	if err != nil {
-		return err
+		return answer{}, err
 	}
 	get.Info.Note = purgeIndex
 	return r.useGet(f, key, get)
@@ -79,21 +79,20 @@ func (r *resolver) getObject(f *infoFetch, key object.Key) error {
 
 // getRange sends a GET for the info fetch's range, and stores the info. The body becomes a chunk fetch. If
 // S3's answer does not describe the object, as for an empty one, a HEAD follows.
-func (r *resolver) getRange(f *infoFetch, key object.Key) (err error) {
-	purgeIndex := r.fetches.markSent(f)
+func (r *resolver) getRange(f *infoFetch, key object.Key) (answer, error) {
+	purgeIndex := f.markSent(asking)
 	get, err := f.s3().Range(f.ctx, key, f.part)
 	if flight.LacksInfo(err) {
-		r.fetches.dropRange(f)
-		f.info, err = r.headObject(f, key)
-		return err
+		f.dropRange()
+		return r.headObject(f, key)
 	}
 	if err != nil {
-		return err
+		return answer{}, err
 	}
 	if get.Info.Strong() && r.validity.lifetime(key, get.Info).Keep {
 		if err := get.SkipToBlock(); err != nil {
 			get.Close()
-			return err
+			return answer{}, err
 		}
 		get.EndAtBlock()
 	}
@@ -101,34 +100,35 @@ func (r *resolver) getRange(f *infoFetch, key object.Key) (err error) {
 	return r.useGet(f, key, get)
 }
 
-// useGet resolves an info fetch with the info in a GET's response. The body becomes a chunk fetch, which
+// useGet returns the answer with the info in a GET's response. The body becomes a chunk fetch, which
 // stops at the end of its first extent, because another node may own the next one.
-func (r *resolver) useGet(f *infoFetch, key object.Key, get *flight.Get) (err error) {
+func (r *resolver) useGet(f *infoFetch, key object.Key, get *flight.Get) (a answer, err error) {
 	r.endReplaced(f, key, get.Info, nil)
 	get.Info = r.keepAfterPurge(f, key, get.Info)
 	info := get.Info
-	f.info, f.status = info, http.StatusOK
+	a = answer{info: info, status: http.StatusOK}
 	switch {
 	case !r.validity.lifetime(key, info).Keep:
 		r.storeInfo(f, key, info)
-		f.bypass = get
-		return nil
+		a.bypass = get
+		return a, nil
 	case !r.isWorthStoring(key, get):
 		get.Close()
 		r.storeInfo(f, key, info)
-		return nil
+		return a, nil
 	}
-	defer r.fetches.transfers.beginLocal(key.Hash())()
-	isStored := info.Strong() && r.storeInfo(f, key, info) // a weak one is stored after its last chunk
-	f.chunks, f.readsInline, err = r.flights.Adopt(flight.Whole{
-		Context: f.ctx, Span: f.span, S3: f.bucket.s3, Key: key, Info: info, Get: get, Changes: f.changes,
+	defer r.fetches.beginLocalTransfer(key.Hash())()
+	whole := flight.Whole{
+		Context: f.ctx, Span: f.span, S3: f.bucket.s3, Key: key, Info: info, Get: get,
 		Complete: func() { r.storeInfo(f, key, info) },
-	})
-	if err != nil {
-		return err
 	}
-	f.isUnstored = !isStored
-	return nil
+	var isStored bool
+	if info.Strong() { // a weak one is stored after its last chunk
+		whole.Changes, isStored = r.storeInfo(f, key, info)
+	}
+	a.isUnstored = !isStored
+	a.chunks, a.readsInline, err = r.flights.Adopt(whole)
+	return a, err
 }
 
 // isWorthStoring reports whether the body of a GET should be stored. Without a strong ETag, only a whole
@@ -180,15 +180,13 @@ func (r *resolver) mayHaveBytes(ctx context.Context, key object.Key, info *objec
 // changes headers and date, but not the ETag.
 func (r *resolver) renewInfo(
 	f *infoFetch, key object.Key, stored *object.Info, same *object.NotModified, purgeIndex object.PurgeIndex,
-) (err error) {
+) (answer, error) {
 	info, ok := same.Renew(stored)
 	if !ok {
-		f.info, err = r.headObject(f, key)
-		return err
+		return r.headObject(f, key)
 	}
 	info.Note = purgeIndex
-	f.info, f.status = &info, http.StatusNotModified
 	r.replaced.await(r.tasks.ctx, key.Hash())
 	r.storeInfo(f, key, &info)
-	return nil
+	return answer{info: &info, status: http.StatusNotModified}, nil
 }

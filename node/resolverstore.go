@@ -13,37 +13,36 @@ import (
 
 // This file applies S3's response to what this node has cached: it ends a replaced version, and stores the new info.
 
-// storeInfo stores the info that an info fetch got from S3, and reports whether it did. It does not store it if a
-// later info fetch has replaced this one, or if a purge has covered the object since the request was sent.
-func (r *resolver) storeInfo(f *infoFetch, key object.Key, info *object.Info) bool {
+// storeInfo calls putInfo for the info that an info fetch got from S3. It does not store it if a later info fetch has
+// replaced this one, or if a purge has covered the object since the request was sent.
+func (r *resolver) storeInfo(f *infoFetch, key object.Key, info *object.Info) (changes uint64, isStored bool) {
 	r.entries.setNewer(key)
 	r.entries.unstorable.set(key.Hash(), !r.validity.lifetime(key, info).Keep)
-	return r.fetches.isLatest(f, key) && r.validity.checkPurges(key, info) != purge.Dead && r.putInfo(f, key, info)
+	if !r.fetches.isLatest(f, key) || r.validity.checkPurges(key, info) == purge.Dead {
+		return 0, false
+	}
+	return r.putInfo(f, key, info)
 }
 
-// putInfo replaces the key's stored info by that of an info fetch, and reports whether it did. The info is
-// stored as suspect if it contradicts a list that arrived during the fetch.
-func (r *resolver) putInfo(f *infoFetch, key object.Key, info *object.Info) bool {
+// putInfo replaces the key's stored info by that of an info fetch. The info is stored as suspect if it contradicts a
+// list that arrived during the fetch. The results are those of entries.replaceInfo.
+func (r *resolver) putInfo(f *infoFetch, key object.Key, info *object.Info) (changes uint64, isStored bool) {
 	if !r.entries.admitInfo(key, info) {
-		return false
+		return 0, false
 	}
 	f.storing.Lock()
 	defer f.storing.Unlock()
-	if r.fetches.isListedOtherwise(f, info) {
+	if f.isListedOtherwise(info) {
 		suspect := *info
 		suspect.Validated, info = time.Time{}, &suspect
 	}
-	known, isStored := r.entries.replaceInfo(key, info, f.absentAt)
-	if known != 0 {
-		f.changes = known
-	}
-	return isStored
+	return r.entries.replaceInfo(key, info, f.absentAt)
 }
 
 // cacheError puts an info fetch's error into the negative cache if it is a 404 or 403.
-func (r *resolver) cacheError(f *infoFetch, key object.Key) {
+func (r *resolver) cacheError(f *infoFetch, key object.Key, err error) {
 	var origin *object.OriginError
-	if !errors.As(f.err, &origin) {
+	if !errors.As(err, &origin) {
 		return
 	}
 	policy := r.validity.freshness(key)
@@ -62,7 +61,7 @@ func (r *resolver) cacheError(f *infoFetch, key object.Key) {
 	r.entries.dropInfo(key, object.Version{})
 	f.storing.Lock()
 	defer f.storing.Unlock()
-	if origin.Status != http.StatusNotFound || !r.fetches.isListedOtherwise(f, nil) {
+	if origin.Status != http.StatusNotFound || !f.isListedOtherwise(nil) {
 		r.entries.negative.put(key, origin, f.purgeIndex, ttl)
 	}
 }
@@ -135,7 +134,7 @@ func (r *resolver) keepAfterPurge(f *infoFetch, key object.Key, got *object.Info
 	if !got.Strong() || !r.replaced.isLastToCover(key, got) || !r.validity.lifetime(key, got).Keep {
 		return got
 	}
-	purgeIndex := r.fetches.renewPurgeIndex(f)
+	purgeIndex := f.renewPurgeIndex()
 	info, err := r.headAgain(f, key)
 	// Another read may have cached a version since the purge, which S3 has replaced too.
 	if old := r.cachedInfo(f, key); old != nil && !r.validity.isLater(old.Note, purgeIndex) {

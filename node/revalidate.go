@@ -53,7 +53,7 @@ func (fd *finder) revalidate(
 	need.afterArrival = need.afterArrival || req.Wish != nil && req.Wish.NoCache
 	f, err := fd.fetches.fetch(ctx, req.Key, need)
 	if err == nil && f.isWeakHead() && !req.HeadOnly { // the stored version had a strong ETag, the new one has none
-		fd.fetches.release(f.infoFetch)
+		f.release()
 		need.request, need.seen = getOnly, f.info.Validated
 		f, err = fd.fetches.fetch(ctx, req.Key, need)
 	}

@@ -97,7 +97,7 @@ func (w *tierWrite) start() {
 		return
 	}
 	if w.fetch != nil {
-		t.fetches.retain(w.fetch)
+		w.fetch.retain()
 	}
 	if !t.tasks.start(w.run) {
 		w.leaveFetch()
@@ -136,7 +136,7 @@ func (w *tierWrite) holdMemory() (free func()) {
 
 func (w *tierWrite) leaveFetch() {
 	if w.fetch != nil {
-		w.writer.fetches.release(w.fetch)
+		w.fetch.release()
 	}
 }
 

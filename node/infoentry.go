@@ -1,0 +1,182 @@
+package node
+
+import (
+	"context"
+	"errors"
+
+	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/node/flight"
+)
+
+// This file decides which info fetch a reader joins or starts, and whether it can use the answer.
+
+// fetch returns an info fetch that S3, or a former owner, has answered. It joins the one in progress if
+// possible. The reader releases it when it no longer needs its chunk fetch.
+func (t *infoFetches) fetch(ctx context.Context, key object.Key, need infoNeed) (share, error) {
+	if err := t.gate.Enter(); err != nil {
+		return share{}, err
+	}
+	defer t.gate.Leave()
+	need.bucket = t.validity.bucketOfRead(ctx, key)
+	arrival := t.validity.purgeIndex()
+	for {
+		f, err := t.enter(ctx, key, need)
+		if err != nil {
+			return share{}, err
+		}
+		if err := f.await(ctx); err != nil {
+			f.release()
+			return share{}, err
+		}
+		switch {
+		case errors.Is(f.err, errNoOffer):
+		case f.joined && f.beside != nil: // its bytes are on their way by now
+			need.part = object.Range{}
+		case t.isOldAbsence(key, f), f.joined && t.isOlderThanList(f.infoFetch, need.arrived):
+			need.afterArrival = true
+		case f.err != nil:
+			f.release()
+			return share{}, f.err
+		case t.fits(f, key, &need, arrival):
+			return f, nil
+		}
+		f.release()
+	}
+}
+
+// fits reports whether a reader can use the info of an answered fetch. arrival is this node's purge index from when the
+// reader arrived.
+func (t *infoFetches) fits(f share, key object.Key, need *infoNeed, arrival object.PurgeIndex) bool {
+	switch {
+	case f.from == fromTier:
+		return need.takesRecord && t.validity.checkPurges(key, f.info) != purge.Dead
+	case need.complete && f.info.Partial:
+	case f.from == fromFormer && need.isNewer(): // the reader has seen this info already
+	case f.joined && t.validity.checkPurgesSince(key, f.info, arrival) >= purge.Suspect:
+		// A purged tag is seen only now.
+	default:
+		return true
+	}
+	return false
+}
+
+// isOldAbsence reports whether the fetch got a 404 or 403 for a request from before the reader arrived, and
+// that error is not cached.
+func (t *infoFetches) isOldAbsence(key object.Key, f share) bool {
+	if !f.predates || !isAbsent(f.err) {
+		return false
+	}
+	cached, _ := t.entries.negative.get(key)
+	return cached == nil
+}
+
+// fetchEntry is how a reader enters an info fetch.
+type fetchEntry uint8
+
+const (
+	// startNew: there is no info fetch that can serve the reader. It starts one.
+	startNew fetchEntry = iota
+	// startNext: the info fetch was sent before the reader arrived, and the reader needs a later answer. It
+	// starts the next fetch, which waits for this one.
+	startNext
+	// joinWaiting: the info fetch is not sent. The reader joins, and adds its needs.
+	joinWaiting
+	// joinSent: the fetch is sent, and the reader can use its answer.
+	joinSent
+)
+
+// entryTo decides how a reader enters the key's info fetch. The caller holds infoFetches.mu.
+func (t *infoFetches) entryTo(f *infoFetch, key object.Key, need *infoNeed) fetchEntry {
+	switch {
+	case f == nil, t.isOver(f, key), need.request == getOnly && !f.isGet, need.complete && f.isPartial(),
+		f.isOlderThanList(need.arrived):
+		return startNew
+	case f.state == waiting:
+		return joinWaiting
+	case t.isPurgedSince(f, key):
+		return startNew
+	case need.isNewer() && f.sent <= need.arrived:
+		return startNext
+	}
+	return joinSent
+}
+
+// enter makes a reader join the key's info fetch, or start one. The reader releases it.
+func (t *infoFetches) enter(ctx context.Context, key object.Key, need infoNeed) (share, error) {
+	kind := object.PriorityOf(ctx).Kind()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	underWay := t.byKey[key.Hash()]
+	if aside := underWay.findAside(need.part); aside != nil {
+		return aside.joinAside(kind), nil
+	}
+	f := underWay.latest
+	for awaited := f; awaited != nil; awaited = awaited.prev {
+		awaited.watch.Priority.Raise(kind)
+		awaited.watch.Arrive()
+	}
+	switch entry := t.entryTo(f, key, &need); {
+	case entry == startNew:
+		return t.start(ctx, key, &infoFetch{infoNeed: need})
+	case t.goesAside(f, key, &need):
+		return t.start(ctx, key, &infoFetch{infoNeed: need, beside: f})
+	case entry == startNext:
+		if !need.isExact && f.gets(need.part) {
+			need.part = object.Range{}
+		}
+		return t.start(ctx, key, &infoFetch{infoNeed: need, prev: f})
+	}
+	return f.join(&need), nil
+}
+
+// start starts an info fetch for the reader of ctx. f has the reader's need, and may have prev, beside or
+// inBackground. The caller holds infoFetches.mu.
+func (t *infoFetches) start(ctx context.Context, key object.Key, f *infoFetch) (share, error) {
+	if t.tasks.ctx.Err() != nil {
+		return share{}, flight.ErrClosed
+	}
+	f.begin(ctx, t)
+	if !t.tasks.start(func() { growStack(); t.resolve(f, key) }) { // resolve first waits for mu
+		f.span.End(flight.ErrClosed)
+		return share{}, flight.ErrClosed
+	}
+	hash := key.Hash()
+	r := t.byKey[hash]
+	if f.beside != nil {
+		r.asides = append(r.asides, f)
+		t.asideCount.Add(1)
+		f.beside.noteAside()
+	} else {
+		r.latest = f
+	}
+	t.put(hash, r)
+	return share{infoFetch: f}, nil
+}
+
+// startInBackground starts an info fetch without a reader, unless the key has one in progress.
+func (t *infoFetches) startInBackground(ctx context.Context, key object.Key, need infoNeed) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if f := t.byKey[key.Hash()].latest; f != nil && !t.isOver(f, key) {
+		return
+	}
+	ctx = object.WithPriority(ctx, object.NewPriority(object.KindBackground))
+	_, _ = t.start(ctx, key, &infoFetch{infoNeed: need, inBackground: true}) // it fails only if the node is closed
+}
+
+// isOver reports whether an info fetch can serve no more readers: its chunk fetch has ended, is given up,
+// or has taken so long that the info is stale. The caller holds infoFetches.mu.
+func (t *infoFetches) isOver(f *infoFetch, key object.Key) bool {
+	return f.isPublished() && f.chunks != nil &&
+		(f.chunks.HasEnded() || f.chunks.IsGivenUp() || !t.validity.isFresh(key, f.info))
+}
+
+// isPurgedSince reports whether a purge that covers the key has been applied since the info fetch was sent,
+// or may have been. The caller holds infoFetches.mu.
+func (t *infoFetches) isPurgedSince(f *infoFetch, key object.Key) bool {
+	if f.isPublished() && f.info != nil { // the info has the tags
+		return t.validity.checkPurges(key, f.info) >= purge.Suspect
+	}
+	return t.validity.checkKey(key, f.purgeIndex) >= purge.Suspect
+}
