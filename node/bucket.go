@@ -7,6 +7,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/node/flight"
+	"rookery/node/internal/lists"
 )
 
 // Bucket is the part of a bucket's configuration that a node needs.
@@ -42,10 +43,11 @@ const DefaultStallLimit = flight.DefaultStallLimit
 // bucket is a Bucket in use. Immutable except for its counters.
 type bucket struct {
 	Bucket
-	home  nodeID
-	name  string
-	s3    *flight.S3
-	count *bucketCounters
+	home    nodeID
+	name    string
+	s3      *flight.S3
+	queries lists.Bucket
+	count   *bucketCounters
 	// tierCount is nil without a Tier.
 	tierCount *tierCounters
 	// isRemoved: the bucket is no longer configured. Reads that began before may continue.

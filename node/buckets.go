@@ -6,6 +6,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/node/flight"
+	"rookery/node/internal/lists"
 )
 
 // Buckets is the configuration of all buckets at one time. A read uses the same Buckets from
@@ -14,7 +15,7 @@ type Buckets struct {
 	set      bucketSet
 	router   *router
 	variants *variants
-	lists    *lists
+	lists    *lists.Cache
 }
 
 // Prepare returns Buckets for Use. It does not change the node. If it is called twice, only the
@@ -52,6 +53,7 @@ func (n *Node) newBucket(name string, b Bucket, before *bucket) *bucket {
 	} else {
 		own.s3.Retries = before.s3.Retries
 	}
+	own.queries = lists.Bucket{Origin: b.Origin, Retries: own.s3.Retries, TTL: b.Lists}
 	return own
 }
 

@@ -111,7 +111,7 @@ func (c *copies) setInfo(key object.Key, info *object.Info, asked time.Time) {
 	defer c.mu.Unlock()
 	c.infos.Add(key.Hash(), &copiedInfo{key, *info})
 	c.infoCount.Store(int64(c.infos.Len())) // first: ApplyListing records a list before it reads infoCount
-	if c.entries.listed.mayContradict(key, info, asked) {
+	if c.entries.listed.MayContradict(key, info, asked) {
 		c.infos.Remove(key.Hash())
 		c.infoCount.Store(int64(c.infos.Len()))
 	}

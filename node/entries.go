@@ -10,6 +10,7 @@ import (
 	"rookery/internal/lib/cache"
 	"rookery/internal/object"
 	"rookery/node/flight"
+	"rookery/node/internal/lists"
 )
 
 // maxNewer limits the keys in entries.newer. Each needs about 100 bytes.
@@ -25,7 +26,7 @@ type entries struct {
 
 	// These tables need no lock of entries.
 	negative      *negativeCache
-	listed        *listedKeys
+	listed        *lists.Recent
 	changes       changes
 	unstorable    unstorable
 	readingForHot sync.Map // has the object.Hash of each large object that is being read into the hot set
@@ -37,7 +38,7 @@ type entries struct {
 
 func newEntries(c common, v *validity, flights *flight.Table) *entries {
 	return &entries{
-		common: c, validity: v, flights: flights, negative: newNegativeCache(c.now), listed: newListedKeys(c.now),
+		common: c, validity: v, flights: flights, negative: newNegativeCache(c.now), listed: lists.NewRecent(c.now),
 		newer: cache.LRU[object.Hash, time.Time]{Max: maxNewer},
 	}
 }

@@ -75,24 +75,18 @@ func (n *Node) AwaitCopies() {
 
 // QueryClients returns how many clients share the latest fetch of a query.
 func (n *Node) QueryClients(q object.Query) int {
-	n.lists.mu.Lock()
-	defer n.lists.mu.Unlock()
-	if f := n.lists.fetches[q]; f != nil {
-		return f.clients
-	}
-	return 0
+	clients, _ := n.lists.Waiting(q)
+	return clients
 }
 
 // IsQueryQueued reports whether the latest fetch of a query has not been sent yet.
 func (n *Node) IsQueryQueued(q object.Query) bool {
-	n.lists.mu.Lock()
-	defer n.lists.mu.Unlock()
-	f := n.lists.fetches[q]
-	return f != nil && f.sent.IsZero()
+	_, isQueued := n.lists.Waiting(q)
+	return isQueued
 }
 
 // DocumentBytes returns the memory that documents use.
-func (n *Node) DocumentBytes() int64 { return n.lists.documents.bytes.Load() }
+func (n *Node) DocumentBytes() int64 { return n.lists.Bytes() }
 
 // Fetch fetches a whole object of several chunks from S3, without a reader.
 func (n *Node) Fetch(key object.Key) error {
@@ -125,7 +119,7 @@ func (n *Node) AwaitSharing() {
 func (n *Node) WaitForPurges(d time.Duration) { n.router.replaced.wait = d }
 
 // PendingLists returns how many lists are not compared completely.
-func (n *Node) PendingLists() int { return len(n.listCheck.pending.get()) }
+func (n *Node) PendingLists() int { return n.listCheck.pending.Len() }
 
 // JobReaders returns how many readers wait for shared jobs.
 func (n *Node) JobReaders() (readers int) {

@@ -1,6 +1,9 @@
 package node
 
-import "rookery/internal/object"
+import (
+	"rookery/internal/object"
+	"rookery/node/internal/lists"
+)
 
 // This file compares the answer of an info fetch with the lists that arrived while it was in progress.
 
@@ -39,7 +42,7 @@ func (f *infoFetch) addListed(e *object.ListEntry) {
 // reader arrived. arrived is a value of requestClock, and info is nil for a 404. The caller holds infoFetches.mu.
 func (f *infoFetch) contradictsList(info *object.Info, arrived uint64) bool {
 	l := f.listed
-	return l != nil && l.at <= arrived && (l.varies || info == nil || differs(info, &l.ListEntry))
+	return l != nil && l.at <= arrived && (l.varies || info == nil || lists.Differs(info, &l.ListEntry))
 }
 
 // isOlderThanList reports whether the fetch is published, and its answer contradicts a list (see

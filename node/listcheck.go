@@ -1,17 +1,18 @@
 package node
 
 import (
+	"context"
 	"net/http"
-	"strings"
 	"sync"
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
+	"rookery/node/internal/lists"
 	"rookery/node/internal/timing"
 )
 
 // listCheck compares the lists that S3 returns with what this node has cached or is fetching, so that no later read
-// returns an older version than a list has shown. Safe for concurrent use.
+// returns an older version than a list has shown. It implements lists.Node. Safe for concurrent use.
 type listCheck struct {
 	common
 	validity  *validity
@@ -20,11 +21,25 @@ type listCheck struct {
 	fetches   *infoFetches
 	announcer Announcer // nil for a single node
 
-	pending pendingLists
+	pending lists.Pending
 }
 
-// announce implements Node.Announce.
-func (c *listCheck) announce(l *object.Listing) {
+// IsLeased implements lists.Node.
+func (c *listCheck) IsLeased(key object.Key) bool { return c.validity.isLeased(key) }
+
+// OwnerOf implements lists.Node.
+func (c *listCheck) OwnerOf(key object.Key) string {
+	if owners := c.spread.owners(key, 0, 0); len(owners) > 0 && owners[0] != c.name {
+		return owners[0]
+	}
+	return ""
+}
+
+// FailedOwner implements lists.Node.
+func (c *listCheck) FailedOwner(ctx context.Context, err error) { c.count.failedOwner(ctx, err) }
+
+// Announce implements lists.Node and Node.Announce.
+func (c *listCheck) Announce(l *object.Listing) {
 	if len(l.Entries) == 0 {
 		return
 	}
@@ -41,8 +56,8 @@ func (c *listCheck) apply(l *object.Listing) {
 	if c.validity.buckets.Load().configured(l.Bucket) == nil {
 		return
 	}
-	c.entries.listed.add(l)
-	c.compareLater(newPendingList(l))
+	c.entries.listed.Add(l)
+	c.pending.CompareLater(c.tasks.ctx, l, c.tasks.start)
 }
 
 // compare compares one entry of a list.
@@ -63,7 +78,7 @@ func (c *listCheck) compareStored(key object.Key, e *object.ListEntry, l *object
 			c.validity.bucket(key).count.listedSuspect.Inc()
 		}
 	case isSuspect(&info):
-	case differs(&info, e):
+	case lists.Differs(&info, e):
 		c.entries.markSuspect(key, info.Version)
 		c.validity.bucket(key).count.listedSuspect.Inc()
 	case !l.Replica && l.Sent.Sub(info.Validated) >= timing.MinRenewal && isRenewable(&info, e) &&
@@ -76,23 +91,13 @@ func (c *listCheck) compareStored(key object.Key, e *object.ListEntry, l *object
 
 // compareCopies drops copies that differ from an entry.
 func (c *listCheck) compareCopies(key object.Key, e *object.ListEntry) {
-	if hot, ok := c.store.Hot(key); ok && differs(&hot.Info, e) {
+	if hot, ok := c.store.Hot(key); ok && lists.Differs(&hot.Info, e) {
 		c.store.DropHot(key)
 	}
-	if info := c.copies.info(key); info != nil && differs(info, e) {
+	if info := c.copies.info(key); info != nil && lists.Differs(info, e) {
 		c.copies.drop(key)
 	}
 }
-
-// differs reports whether an entry and an info are of different versions. It compares only the fields that
-// both have, and times in whole seconds, as headers have them.
-func differs(info *object.Info, e *object.ListEntry) bool {
-	return e.ETag != "" && info.ETag != "" && bareETag(e.ETag) != bareETag(info.ETag) ||
-		e.Size >= 0 && e.Size != info.Size ||
-		!e.LastModified.IsZero() && !info.LastModified.IsZero() && e.LastModified.Unix() != info.LastModified.Unix()
-}
-
-func bareETag(etag string) string { return strings.Trim(etag, `"`) }
 
 // isRenewable reports whether an entry that does not differ confirms all of an info. A list cannot confirm
 // changingHeaders. Expires and Age count from the time of their own answer.

@@ -14,6 +14,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/lists"
 	"rookery/ring"
 	"rookery/store"
 )
@@ -41,6 +42,13 @@ type Announcer interface {
 	// Announce makes every other node call ApplyListing, with Sent converted to that node's clock. It
 	// returns when all have done so, or after a short wait. It does not modify the listing.
 	Announce(ctx context.Context, l *object.Listing)
+}
+
+// ListOwners reads cached lists from other nodes. Safe for concurrent use.
+type ListOwners interface {
+	// OpenList calls OpenOwnList on a node, and limits the wait for it. The result has a Body, which the
+	// caller closes, and its Info.Validated is by this node's clock.
+	OpenList(ctx context.Context, node string, q object.Query, onlyIfCached bool) (*object.Result, error)
 }
 
 // Options are the arguments of New. Store, Ring, Purges and Buckets are required. Peers may be
@@ -93,7 +101,7 @@ type Node struct {
 	remote    *remote
 	copies    *copies
 	listCheck *listCheck
-	lists     *lists
+	lists     *lists.Cache
 	owner     *owner
 	router    *router
 	variants  *variants
@@ -131,7 +139,7 @@ func New(o Options) (*Node, error) {
 func (n *Node) Close() error {
 	n.tasks.stop()
 	n.flights.Close()
-	n.lists.close()
+	n.lists.Close()
 	n.tasks.wait()
 	return nil
 }

@@ -84,7 +84,7 @@ func (o *owner) dispatch(ctx context.Context, req *object.ReadRequest) (*object.
 
 // readCurrent answers a request without a Pin.
 func (o *owner) readCurrent(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	o.listCheck.comparePending(&req.Key)
+	o.listCheck.pending.CompareKey(&req.Key)
 	if req.Purpose == object.ToRecheck {
 		return o.recheck(ctx, req)
 	}

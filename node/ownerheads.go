@@ -51,7 +51,7 @@ func (o *owner) recheck(ctx context.Context, req *object.ReadRequest) (*object.R
 	own.Purpose = object.ToRead
 	if done, isNew := o.rechecks.begin(req.Key.Hash(), o.now()); isNew {
 		defer close(done)
-		own.Wish = withNoCache(req.Wish)
+		own.Wish = req.Wish.WithNoCache()
 	} else {
 		select {
 		case <-done:

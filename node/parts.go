@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rookery/node/flight"
+	"rookery/node/internal/lists"
 	"rookery/store"
 )
 
@@ -37,6 +38,11 @@ func assemble(o *Options) *Node {
 	listCheck := &listCheck{
 		common: c, validity: validity, entries: entries, copies: copies, fetches: fetches, announcer: o.Announcer,
 	}
+	listCheck.pending.Compare = listCheck.compare
+	queries := lists.New(lists.Options{
+		Node: listCheck, Context: c.tasks.ctx, Purges: o.Purges, Gate: c.gate, Owners: o.ListOwners,
+		Bytes: o.DocumentBytes, Now: o.Now, Log: o.Log, Metrics: o.Metrics,
+	})
 	offers := &offers{c, validity, entries, remote, fetches}
 	sharing := &sharing{common: c, validity: validity, entries: entries, flights: flights, remote: remote}
 	finder := &finder{c, validity, entries, flights, handOff, fetches, resolver, offers}
@@ -61,7 +67,7 @@ func assemble(o *Options) *Node {
 	owner.variants = variants
 	return &Node{
 		common: c, validity: validity, flights: flights, entries: entries, remote: remote, copies: copies,
-		listCheck: listCheck, lists: newLists(c, validity, listCheck, o), owner: owner, router: router,
+		listCheck: listCheck, lists: queries, owner: owner, router: router,
 		variants: variants, metrics: o.Metrics,
 	}
 }

@@ -82,10 +82,10 @@ func (c *copies) keepHot(req *object.ReadRequest, res *object.Result, asked time
 		return nil
 	}
 	return c.entries.readForHot(req.Key, res, func(body []byte) {
-		if !c.entries.listed.mayContradict(req.Key, &res.Info, asked) {
+		if !c.entries.listed.MayContradict(req.Key, &res.Info, asked) {
 			c.store.PutHot(req.Key, &res.Info, body)
 		}
-		if c.entries.listed.mayContradict(req.Key, &res.Info, asked) { // a list may have arrived meanwhile
+		if c.entries.listed.MayContradict(req.Key, &res.Info, asked) { // a list may have arrived meanwhile
 			c.store.DropHot(req.Key)
 		}
 	})

@@ -37,18 +37,6 @@ func (v *validity) checkPurgesFrom(key object.Key, info *object.Info, since obje
 	return v.purges.Judge(key, v.tags(key, info), since)
 }
 
-// withNoCache returns a client's directives, which may be nil, with no-cache added. It is for
-// objects that were written through this node and are not purged everywhere yet. Their owner may
-// hold a lease, so it must be told to ask S3.
-func withNoCache(control *object.CacheControl) *object.CacheControl {
-	strict := object.CacheControl{MaxAge: object.NoLimit, MaxStale: object.NoLimit}
-	if control != nil {
-		strict = *control
-	}
-	strict.NoCache = true
-	return &strict
-}
-
 // checkPurges checks an info against the purges that this node has applied.
 func (v *validity) checkPurges(key object.Key, info *object.Info) purge.Validity {
 	return v.purges.Judge(key, v.tags(key, info), info.Note)

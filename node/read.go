@@ -66,7 +66,7 @@ func (s *Buckets) ownQuery(ctx context.Context, q object.Query, control *object.
 		return nil, object.ErrUnknownBucket
 	}
 	q.Key.Place = b.Place
-	return s.lists.query(ctx, b, &q, control, s.lists.owner(b, &q))
+	return s.lists.Query(ctx, &b.queries, &q, control)
 }
 
 // Query is Buckets.Query for the buckets in use.
@@ -86,13 +86,12 @@ func (n *Node) OpenOwnList(ctx context.Context, q object.Query, onlyIfCached boo
 	if b == nil || b.Place != q.Key.Place || b.Lists == 0 || !q.IsList() {
 		return nil, object.ErrUnknownBucket
 	}
-	control := &object.CacheControl{OnlyIfCached: onlyIfCached, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
-	return n.lists.query(ctx, b, &q, control, n.name)
+	return n.lists.QueryAsOwner(ctx, &b.queries, &q, onlyIfCached)
 }
 
 // Announce applies a list on all nodes, right after S3 has returned it. No client may get the list before
 // Announce returns. Query calls it itself.
-func (n *Node) Announce(l *object.Listing) { n.listCheck.announce(l) }
+func (n *Node) Announce(l *object.Listing) { n.listCheck.Announce(l) }
 
 // ApplyListing compares a list with what this node has cached or is fetching, partly in the background. Reads
 // that arrive after it returns get nothing from this node that is older than the list: an object that differs

@@ -142,7 +142,7 @@ func (r *resolver) askFormerOwner(f *infoFetch, key object.Key, complete bool) *
 	}
 	r.replaced.await(r.tasks.ctx, key.Hash())
 	if !r.validity.lifetime(key, info).Keep || !info.Validated.After(stored.Validated) ||
-		r.entries.listed.mayContradict(key, info, asked) {
+		r.entries.listed.MayContradict(key, info, asked) {
 		return nil
 	}
 	if r.fetches.isLatest(f, key) {

@@ -29,10 +29,10 @@ const maxRestarts = 2
 
 // read implements Buckets.Open for a key that has the origin ID of b. It treats a variant like any object.
 func (r *router) read(ctx context.Context, b *bucket, req *object.ReadRequest) (*object.Result, error) {
-	r.listCheck.comparePending(&req.Key)
+	r.listCheck.pending.CompareKey(&req.Key)
 	if r.validity.isPurgePending(req.Key) {
 		revalidating := *req
-		revalidating.Wish = withNoCache(req.Wish)
+		revalidating.Wish = req.Wish.WithNoCache()
 		req = &revalidating
 	}
 	if res, err := r.entries.readHot(req); res != nil || err != nil {

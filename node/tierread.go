@@ -75,11 +75,11 @@ func (t *tiering) mayBeOutdated(key object.Key, info *object.Info) bool {
 	t.mu.Lock()
 	answer, isAnswered := t.answers.Get(key.Hash())
 	t.mu.Unlock()
-	confirmed := t.entries.listed.began
+	confirmed := t.entries.listed.Began()
 	if isAnswered {
 		confirmed = answer.validated
 	}
-	return isAnswered && !answer.matches(info) || t.entries.listed.mayContradict(key, info, confirmed) ||
+	return isAnswered && !answer.matches(info) || t.entries.listed.MayContradict(key, info, confirmed) ||
 		info.Validated.After(t.now())
 }
 

@@ -20,7 +20,7 @@ func sourceRequest(req *object.ReadRequest) *object.ReadRequest {
 		source.HeadOnly, source.NoReadAhead = true, true
 	}
 	if req.Suspect != (object.Version{}) {
-		source.Wish = withNoCache(req.Wish)
+		source.Wish = req.Wish.WithNoCache()
 	}
 	return source
 }

@@ -59,3 +59,14 @@ func (l *Lifetime) For(age time.Duration, c *CacheControl) Use {
 	}
 	return UseNot
 }
+
+// WithNoCache returns a copy of the directives, which may be nil, with no-cache added. A node needs it for objects that
+// were written through it and are not purged everywhere yet: their owner may hold a lease, and must be told to ask S3.
+func (c *CacheControl) WithNoCache() *CacheControl {
+	strict := CacheControl{MaxAge: NoLimit, MaxStale: NoLimit}
+	if c != nil {
+		strict = *c
+	}
+	strict.NoCache = true
+	return &strict
+}

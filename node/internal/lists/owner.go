@@ -1,4 +1,4 @@
-package node
+package lists
 
 import (
 	"context"
@@ -8,25 +8,20 @@ import (
 	"rookery/internal/object"
 )
 
-// ListOwners reads cached lists from other nodes. Safe for concurrent use.
-type ListOwners interface {
-	// OpenList calls OpenOwnList on a node, and limits the wait for it. The result has a Body, which the
-	// caller closes, and its Info.Validated is by this node's clock.
+// Owners reads cached lists from other nodes, as node.ListOwners describes.
+type Owners interface {
 	OpenList(ctx context.Context, node string, q object.Query, onlyIfCached bool) (*object.Result, error)
 }
 
-// owner returns the node that fetches a list for the cluster, or for this zone. The protocol between nodes has no
-// variants of lists, so each node fetches its own.
-func (l *lists) owner(b *bucket, q *object.Query) string {
-	if l.owners == nil || b.Lists == 0 || !q.IsList() || q.Key.Variant != "" {
-		return l.name
+// owner returns the node that fetches a list for the cluster, or for this zone, or "" for this node. The protocol
+// between nodes has no variants of lists, so each node fetches its own.
+func (l *Cache) owner(b *Bucket, q *object.Query) string {
+	if l.owners == nil || b.TTL == 0 || !q.IsList() || q.Key.Variant != "" {
+		return ""
 	}
 	page := q.Key
 	page.Name = strings.Join([]string{q.List.Prefix, q.List.After, q.List.Token}, "\x00")
-	if owners := l.spread.owners(page, 0, 0); len(owners) > 0 {
-		return owners[0]
-	}
-	return l.name
+	return l.node.OwnerOf(page)
 }
 
 // ownerFetch is a request to a list's owner. Later clients of this node wait for it, and then use the copy
@@ -39,8 +34,8 @@ type ownerFetch struct {
 
 // readFromOwner returns the owner's list, or nil if there is none that the client may use. The client
 // arrived under a lease. The caller then asks S3.
-func (l *lists) readFromOwner(
-	ctx context.Context, b *bucket, q *object.Query, control *object.CacheControl, owner string,
+func (l *Cache) readFromOwner(
+	ctx context.Context, b *Bucket, q *object.Query, control *object.CacheControl, owner string,
 ) *object.Result {
 	if control != nil && control.NoCache || l.gate.Enter() != nil {
 		return nil
@@ -64,7 +59,7 @@ func (l *lists) readFromOwner(
 }
 
 // shareOwnerFetch calls fetchFromOwner once for all concurrent clients with the same query.
-func (l *lists) shareOwnerFetch(
+func (l *Cache) shareOwnerFetch(
 	ctx context.Context, q *object.Query, control *object.CacheControl, owner string,
 ) (*document, object.Result) {
 	if control != nil && (control.OnlyIfCached || control.NoStore) {
@@ -84,7 +79,7 @@ func (l *lists) shareOwnerFetch(
 	return d, res
 }
 
-func (l *lists) awaitOwnerFetch(ctx context.Context, q *object.Query, f *ownerFetch) (*document, object.Result) {
+func (l *Cache) awaitOwnerFetch(ctx context.Context, q *object.Query, f *ownerFetch) (*document, object.Result) {
 	select {
 	case <-f.done:
 	case <-ctx.Done():
@@ -99,12 +94,12 @@ func (l *lists) awaitOwnerFetch(ctx context.Context, q *object.Query, f *ownerFe
 
 // fetchFromOwner returns the owner's list, which the caller releases, and where it came from. It returns
 // nil after any failure.
-func (l *lists) fetchFromOwner(
+func (l *Cache) fetchFromOwner(
 	ctx context.Context, q *object.Query, owner string, onlyIfCached bool,
 ) (*document, object.Result) {
 	res, err := l.owners.OpenList(ctx, owner, *q, onlyIfCached)
 	if err != nil {
-		l.count.failedOwner(ctx, err)
+		l.node.FailedOwner(ctx, err)
 		return nil, object.Result{}
 	}
 	defer res.Body.Close()
@@ -125,7 +120,7 @@ func (l *lists) fetchFromOwner(
 
 // readList reads the body of an owner's result. Memory is reserved only now, or two nodes could each hold all
 // of theirs while they wait for the other.
-func (l *lists) readList(ctx context.Context, q *object.Query, res *object.Result) (*document, error) {
+func (l *Cache) readList(ctx context.Context, q *object.Query, res *object.Result) (*document, error) {
 	reserved, err := l.documents.reserve(ctx, q)
 	if err != nil {
 		return nil, err

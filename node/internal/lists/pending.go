@@ -1,6 +1,7 @@
-package node
+package lists
 
 import (
+	"context"
 	"slices"
 	"sort"
 	"strings"
@@ -15,10 +16,13 @@ import (
 // maxPendingLists limits the lists that wait. A further one is compared before its client gets it.
 const maxPendingLists = 16
 
-// pendingLists are the lists whose entries this node has not all compared with its cache. A thousand
+// Pending are the lists whose entries this node has not all compared with its cache. A thousand
 // comparisons take longer than a list may wait. So they are done in the background, and each read first
 // compares its own key. Safe for concurrent use.
-type pendingLists struct {
+type Pending struct {
+	// Compare compares one entry with the cache. It is called once for each.
+	Compare func(l *object.Listing, e *object.ListEntry)
+
 	mu  sync.Mutex                     // held while all is replaced
 	all atomic.Pointer[[]*pendingList] // nil if there are none
 }
@@ -39,7 +43,7 @@ func newPendingList(l *object.Listing) *pendingList {
 }
 
 // add adds a list. It returns false if too many wait.
-func (s *pendingLists) add(p *pendingList) bool {
+func (s *Pending) add(p *pendingList) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all := s.get()
@@ -50,53 +54,57 @@ func (s *pendingLists) add(p *pendingList) bool {
 	return true
 }
 
-func (s *pendingLists) remove(p *pendingList) {
+func (s *Pending) remove(p *pendingList) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.all.Store(new(slices.DeleteFunc(slices.Clone(s.get()), func(other *pendingList) bool { return other == p })))
 }
 
 // get returns the lists that wait. The caller must not change the slice.
-func (s *pendingLists) get() []*pendingList {
+func (s *Pending) get() []*pendingList {
 	if all := s.all.Load(); all != nil {
 		return *all
 	}
 	return nil
 }
 
-// compareLater compares a list in the background. A node that closes does so at once, so that a
-// restart loses no mark.
-func (c *listCheck) compareLater(p *pendingList) {
-	if !c.pending.add(p) {
-		c.compareAll(p)
+// Len returns how many lists wait.
+func (s *Pending) Len() int { return len(s.get()) }
+
+// CompareLater compares a list in a goroutine of start. When ctx ends it does so at once, so that a restart loses no
+// mark.
+func (s *Pending) CompareLater(ctx context.Context, l *object.Listing, start func(func()) bool) {
+	p := newPendingList(l)
+	if !s.add(p) {
+		s.compareAll(p)
 		return
 	}
-	c.tasks.start(func() {
-		_ = pause.For(c.tasks.ctx, timing.CompareAfter)
-		c.compareAll(p)
-		c.pending.remove(p)
+	start(func() {
+		_ = pause.For(ctx, timing.CompareAfter)
+		s.compareAll(p)
+		s.remove(p)
 	})
 }
 
-func (c *listCheck) compareAll(p *pendingList) {
+func (s *Pending) compareAll(p *pendingList) {
 	for i := range p.Entries {
-		c.compareOnce(p, i)
+		s.compareOnce(p, i)
 	}
 }
 
-// comparePending compares a key with the lists that wait. Every read calls it before it looks at the cache.
-func (c *listCheck) comparePending(key *object.Key) {
-	for _, p := range c.pending.get() {
+// CompareKey compares a key with the lists that wait. Every read calls it before it looks at the cache.
+func (s *Pending) CompareKey(key *object.Key) {
+	for _, p := range s.get() {
 		if p.Bucket != key.Bucket || p.Place != key.Place {
 			continue
 		}
 		i := sort.Search(len(p.Entries), func(i int) bool { return p.Entries[i].Name >= key.Name })
 		for ; i < len(p.Entries) && p.Entries[i].Name == key.Name; i++ {
-			c.compareOnce(p, i)
+			s.compareOnce(p, i)
 		}
 	}
 }
 
-func (c *listCheck) compareOnce(p *pendingList, i int) {
-	p.compared[i].Do(func() { c.compare(&p.Listing, &p.Entries[i]) })
+func (s *Pending) compareOnce(p *pendingList, i int) {
+	p.compared[i].Do(func() { s.Compare(&p.Listing, &p.Entries[i]) })
 }

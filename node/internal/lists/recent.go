@@ -1,8 +1,9 @@
-package node
+package lists
 
 import (
 	"encoding/binary"
 	"hash/maphash"
+	"strings"
 	"sync"
 	"time"
 
@@ -13,10 +14,10 @@ import (
 // listedSlots is the number of slots. Each has 24 bytes.
 const listedSlots = 1 << 14
 
-// listedKeys remembers the entries of recent lists. Another node may answer with an older version until it has
+// Recent remembers the entries of recent lists. Another node may answer with an older version until it has
 // applied the list too, and this node must not keep that result. Unlike a cache, the table must never forget an entry
 // early, so keys share slots instead. A collision only prevents some copies for a moment. Safe for concurrent use.
-type listedKeys struct {
+type Recent struct {
 	now   func() time.Time
 	began time.Time
 	seed  maphash.Seed
@@ -25,19 +26,23 @@ type listedKeys struct {
 	slots []listedSlot // nil until the first list
 }
 
-// listedSlot has times since listedKeys.began. Zero is never.
+// listedSlot has times since Recent.began. Zero is never.
 type listedSlot struct {
 	entry      uint64        // a hash of the newest entry
 	until      time.Duration // timing.ListSpread after the newest entry
 	otherUntil time.Duration // timing.ListSpread after the newest entry with another hash
 }
 
-func newListedKeys(now func() time.Time) *listedKeys {
-	return &listedKeys{now: now, began: now(), seed: maphash.MakeSeed()}
+// NewRecent returns a table without entries.
+func NewRecent(now func() time.Time) *Recent {
+	return &Recent{now: now, began: now(), seed: maphash.MakeSeed()}
 }
 
+// Began returns since when the table has recorded all lists.
+func (l *Recent) Began() time.Time { return l.began }
+
 // slot returns a key's slot, and the hash of an entry for the key. The caller holds mu.
-func (l *listedKeys) slot(key object.Key, e *object.ListEntry) (slot *listedSlot, entry uint64) {
+func (l *Recent) slot(key object.Key, e *object.ListEntry) (slot *listedSlot, entry uint64) {
 	type version struct {
 		key           object.Hash
 		etag          string
@@ -48,8 +53,8 @@ func (l *listedKeys) slot(key object.Key, e *object.ListEntry) (slot *listedSlot
 		maphash.Comparable(l.seed, version{h, bareETag(e.ETag), e.Size, e.LastModified.Unix()})
 }
 
-// add records the entries of a list.
-func (l *listedKeys) add(list *object.Listing) {
+// Add records the entries of a list.
+func (l *Recent) Add(list *object.Listing) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.slots == nil {
@@ -66,9 +71,9 @@ func (l *listedKeys) add(list *object.Listing) {
 	}
 }
 
-// mayContradict reports whether an info from another node may be older than a list. asked is when that node
+// MayContradict reports whether an info from another node may be older than a list. asked is when that node
 // was asked.
-func (l *listedKeys) mayContradict(key object.Key, info *object.Info, asked time.Time) bool {
+func (l *Recent) MayContradict(key object.Key, info *object.Info, asked time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.slots == nil {
@@ -81,3 +86,13 @@ func (l *listedKeys) mayContradict(key object.Key, info *object.Info, asked time
 	}
 	return until != 0 && asked.Sub(l.began) < until
 }
+
+// Differs reports whether an entry and an info are of different versions. It compares only the fields that
+// both have, and times in whole seconds, as headers have them.
+func Differs(info *object.Info, e *object.ListEntry) bool {
+	return e.ETag != "" && info.ETag != "" && bareETag(e.ETag) != bareETag(info.ETag) ||
+		e.Size >= 0 && e.Size != info.Size ||
+		!e.LastModified.IsZero() && !info.LastModified.IsZero() && e.LastModified.Unix() != info.LastModified.Unix()
+}
+
+func bareETag(etag string) string { return strings.Trim(etag, `"`) }

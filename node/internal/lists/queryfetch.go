@@ -1,0 +1,208 @@
+package lists
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/obs/trace"
+	"rookery/node/flight"
+)
+
+// queryFetch is one query to S3 that several clients share. Until it is sent, all clients with the same query
+// join it. Afterwards only clients join that accept an older response. The others share the next queryFetch,
+// which waits for this one. Only its own methods assign its fields.
+type queryFetch struct {
+	cache    *Cache
+	query    object.Query
+	bucket   *Bucket       // of the first client
+	fetched  chan struct{} // closed when err is set
+	done     chan struct{} // closed when document is set too, and all nodes have its entries
+	prev     *queryFetch   // to wait for; nil if there is none
+	document *document     // held until the last client has left
+	err      error
+
+	span   *trace.Fetch
+	ctx    context.Context // ends with the node, or when all clients have left
+	cancel context.CancelFunc
+
+	// Guarded by Cache.mu:
+
+	clients    int
+	answered   bool
+	mayCache   bool
+	sent       time.Time // zero until then
+	purgeIndex object.PurgeIndex
+}
+
+// fetchDocument returns the answer to a query that is in progress, or to a new one. The caller
+// releases the document.
+func (l *Cache) fetchDocument(
+	ctx context.Context, b *Bucket, q *object.Query, need queryNeed,
+) (d *document, joined bool, err error) {
+	if err := l.gate.Enter(); err != nil {
+		return nil, false, err
+	}
+	defer l.gate.Leave()
+	f, joined, err := l.enterQuery(ctx, b, q, need)
+	if err != nil {
+		return nil, false, err
+	}
+	defer f.leave()
+	wait := f.span.Await(ctx, joined)
+	defer wait.End()
+	select {
+	case <-f.done:
+	case <-ctx.Done():
+		return nil, false, ctx.Err()
+	}
+	if f.err != nil {
+		return nil, joined, f.err
+	}
+	return f.document.hold(), joined, nil
+}
+
+// enterQuery joins the query in progress, or starts a new one.
+func (l *Cache) enterQuery(
+	ctx context.Context, b *Bucket, q *object.Query, need queryNeed,
+) (f *queryFetch, joined bool, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f = l.fetches[*q]
+	if f != nil && f.join(need) {
+		return f, true, nil
+	}
+	if l.ctx.Err() != nil {
+		return nil, false, flight.ErrClosed
+	}
+	ctx, span := trace.Share(l.ctx, ctx, "fetch")
+	ctx, cancel := context.WithCancel(ctx)
+	next := &queryFetch{
+		cache: l, query: *q, bucket: b, fetched: make(chan struct{}), done: make(chan struct{}), prev: f,
+		span: span, ctx: ctx, cancel: cancel, clients: 1, mayCache: need.cache,
+	}
+	l.fetches[*q] = next
+	l.work.Go(next.resolve)
+	return next, false, nil
+}
+
+// Waiting returns how many clients share the latest fetch of a query, and whether that is not sent yet.
+func (l *Cache) Waiting(q object.Query) (clients int, isQueued bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if f := l.fetches[q]; f != nil {
+		return f.clients, f.sent.IsZero()
+	}
+	return 0, false
+}
+
+// join adds a client, and reports whether it did. A query that has been sent must not be too old for the client, and
+// nothing with its prefix may have been purged since. The caller holds Cache.mu.
+func (f *queryFetch) join(need queryNeed) bool {
+	if l, q := f.cache, &f.query; !f.sent.IsZero() {
+		isYoung := need.maxAge > 0 && l.now().Sub(f.sent) < need.maxAge
+		if !isYoung || !l.purges.UntouchedUnder(q.Key.Bucket, q.List.Prefix, f.purgeIndex) {
+			return false
+		}
+	}
+	f.clients++
+	f.mayCache = f.mayCache || need.cache
+	return true
+}
+
+// leave removes a client. A query without clients ends.
+func (f *queryFetch) leave() {
+	f.cache.mu.Lock()
+	defer f.cache.mu.Unlock()
+	if f.clients--; f.clients > 0 {
+		return
+	}
+	if !f.answered {
+		f.cancel()
+		f.remove()
+	} else if f.document != nil {
+		f.document.release()
+	}
+}
+
+// remove makes the next client start a new query. The caller holds Cache.mu.
+func (f *queryFetch) remove() {
+	if f.cache.fetches[f.query] == f {
+		delete(f.cache.fetches, f.query)
+	}
+}
+
+// resolve asks S3 and wakes all clients.
+func (f *queryFetch) resolve() {
+	defer f.cancel()
+	l := f.cache
+	d, err := f.askS3()
+	f.err = err
+	close(f.fetched)
+	if d != nil {
+		l.announceDocument(d, f.query.Key, f.sent)
+	}
+	f.span.End(err)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f.document, f.answered = d, true
+	f.remove()
+	if d != nil {
+		if f.mayCache {
+			l.documents.cache(f.query, d)
+		}
+		if f.clients == 0 {
+			d.release()
+		}
+	}
+	close(f.done)
+}
+
+// askS3 sends the query, and retries it. If the previous query failed temporarily, it returns that error, to avoid
+// more load on S3.
+func (f *queryFetch) askS3() (*document, error) {
+	if f.prev != nil {
+		<-f.prev.fetched
+		if failed, ok := errors.AsType[*object.OriginError](f.prev.err); ok && failed.Temporary() {
+			return nil, f.prev.err
+		}
+		f.prev = nil
+	}
+	documents, q := f.cache.documents, &f.query
+	reserved, err := documents.reserve(f.ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	for failures := 1; ; failures++ {
+		f.bucket.Retries.CountRequest()
+		purgeIndex := f.markSent()
+		fetched, err := f.bucket.Origin.Query(f.ctx, *q)
+		if err == nil {
+			return documents.add(q.Key.Bucket, fetched, purgeIndex, reserved)
+		}
+		if f.bucket.Retries.Retry(f.ctx, failures, err) != nil {
+			documents.free(q.Key.Bucket, reserved)
+			return nil, flight.AsOrigin(err)
+		}
+	}
+}
+
+// markSent must be called before each request. It returns the purge index for the answer.
+func (f *queryFetch) markSent() object.PurgeIndex {
+	f.cache.mu.Lock()
+	defer f.cache.mu.Unlock()
+	f.sent, f.purgeIndex = f.cache.now(), f.cache.purges.Note()
+	return f.purgeIndex
+}
+
+// announceDocument announces the entries of a document that no client has yet. Then it drops them,
+// because only the text counts as a document's memory.
+func (l *Cache) announceDocument(d *document, bucket object.Key, sent time.Time) {
+	l.node.Announce(&object.Listing{
+		Bucket: bucket.Bucket, Place: bucket.Place, Sent: sent, Replica: d.Replica, Entries: d.Entries,
+	})
+	text := *d.Document
+	text.Entries = nil
+	d.Document = &text
+}
