@@ -8,6 +8,7 @@ import (
 	"rookery/internal/object"
 	"rookery/node/flight"
 	"rookery/node/internal/lists"
+	"rookery/node/internal/tiers"
 )
 
 // Bucket is the part of a bucket's configuration that a node needs.
@@ -48,8 +49,7 @@ type bucket struct {
 	s3      *flight.S3
 	queries lists.Bucket
 	count   *bucketCounters
-	// tierCount is nil without a Tier.
-	tierCount *tierCounters
+	tier    *tiers.Bucket // nil without a Tier
 	// isRemoved: the bucket is no longer configured. Reads that began before may continue.
 	isRemoved bool
 	// warnOriginID logs once that another node is configured with another origin ID.
@@ -59,11 +59,8 @@ type bucket struct {
 // nodeID tells apart the nodes of one process, which may pass contexts to each other.
 type nodeID *byte
 
-// hasTier reports whether the bucket's tier may have the key. b may be nil. Variants are made again from their
-// source, because S3 could not confirm them for another council. The keys of parts have no bytes.
-func (b *bucket) hasTier(key object.Key) bool {
-	return b != nil && b.Tier != nil && key.Variant == "" && key.Part == 0
-}
+// hasTier reports whether the bucket's tier may have the key. b may be nil.
+func (b *bucket) hasTier(key object.Key) bool { return b != nil && b.tier.MayHave(key) }
 
 // fromKey is the context key for the bucket that a read began with.
 type fromKey struct{}

@@ -7,6 +7,7 @@ import (
 	"rookery/internal/object"
 	"rookery/node/flight"
 	"rookery/node/internal/lists"
+	"rookery/node/internal/tiers"
 )
 
 // Buckets is the configuration of all buckets at one time. A read uses the same Buckets from
@@ -44,14 +45,14 @@ func (n *Node) newBucket(name string, b Bucket, before *bucket) *bucket {
 	} else {
 		own.count = before.count
 	}
-	if b.Tier != nil {
-		own.tierCount = newTierCounters(n.metrics, name)
-	}
 	own.s3 = &flight.S3{Getter: b.Origin, Context: n.tasks.ctx, FormerBytes: own.count.formerBytes}
 	if before == nil || before.Retry != b.Retry {
 		own.s3.Retries = flight.NewRetries(b.Retry, name, n.now, n.metrics)
 	} else {
 		own.s3.Retries = before.s3.Retries
+	}
+	if b.Tier != nil {
+		own.tier = tiers.NewBucket(own.Tier, own.s3, n.metrics, name)
 	}
 	own.queries = lists.Bucket{Origin: b.Origin, Retries: own.s3.Retries, TTL: b.Lists}
 	return own

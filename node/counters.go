@@ -61,25 +61,6 @@ func newBucketCounters(set *metrics.Set, name string) *bucketCounters {
 	}
 }
 
-// tierCounters count the requests to one bucket's tier, by their outcomes.
-type tierCounters struct {
-	found, missing, purged, invalid, readsFailed *metrics.Counter
-	written, dropped, writesFailed               *metrics.Counter
-}
-
-func newTierCounters(set *metrics.Set, name string) *tierCounters {
-	counter := func(kind, outcome string) *metrics.Counter {
-		return set.GetOrCreateCounter(fmt.Sprintf(kind+`{bucket=%q,outcome=%q}`, name, outcome))
-	}
-	const reads, writes = "rookery_tier_reads_total", "rookery_tier_writes_total"
-	return &tierCounters{
-		found: counter(reads, "found"), missing: counter(reads, "missing"), purged: counter(reads, "purged"),
-		invalid: counter(reads, "invalid"), readsFailed: counter(reads, "failed"),
-		written: counter(writes, "written"), dropped: counter(writes, "dropped"),
-		writesFailed: counter(writes, "failed"),
-	}
-}
-
 // result counts a result from this node's memory or disk, or from S3.
 func (b *bucketCounters) result(res *object.Result) {
 	switch {

@@ -150,10 +150,7 @@ func (n *Node) AheadSlots() int { return cap(n.variants.ahead.slots) }
 // AwaitTierWrites waits until no record is being written.
 func (n *Node) AwaitTierWrites() {
 	for {
-		n.owner.tierWriter.tiering.mu.Lock()
-		writing := len(n.owner.tierWriter.tiering.writing)
-		n.owner.tierWriter.tiering.mu.Unlock()
-		if writing == 0 {
+		if _, writing := n.owner.tiering.Load(); writing == 0 {
 			return
 		}
 		runtime.Gosched()
@@ -162,13 +159,12 @@ func (n *Node) AwaitTierWrites() {
 
 // HeldRecords returns how many records reads are using.
 func (n *Node) HeldRecords() int {
-	n.owner.tierWriter.tiering.mu.Lock()
-	defer n.owner.tierWriter.tiering.mu.Unlock()
-	return len(n.owner.tierWriter.tiering.held)
+	held, _ := n.owner.tiering.Load()
+	return held
 }
 
 // WaitForRecordMemory changes how long a record waits for its memory.
-func (n *Node) WaitForRecordMemory(d time.Duration) { n.owner.tierWriter.tiering.memoryWait = d }
+func (n *Node) WaitForRecordMemory(d time.Duration) { n.owner.tiering.MemoryWait = d }
 
 // BucketSettings returns the settings of a bucket in use.
 func (n *Node) BucketSettings(name string) Bucket {

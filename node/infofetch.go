@@ -9,6 +9,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
 	"rookery/node/flight"
+	"rookery/node/internal/tiers"
 )
 
 // requestKind is the kind of request to S3 that a reader needs.
@@ -73,7 +74,7 @@ type infoFetch struct {
 	// inBackground: no reader waits for the info fetch. A small object is fetched to its end nevertheless.
 	inBackground bool
 	watch        flight.Watch
-	record       *record // of a tier, held for the readers; nil if there is none
+	record       *tiers.Record // of a tier, held for the readers; nil if there is none
 	// storing is held while the answer is compared with listed and stored.
 	storing sync.Mutex
 

@@ -4,6 +4,7 @@ import (
 	"rookery/internal/lib/machine"
 	"rookery/internal/object"
 	"rookery/node/flight"
+	"rookery/node/internal/tiers"
 )
 
 // This file has the states of an info fetch, and every step between them. Each method takes infoFetches.mu.
@@ -114,7 +115,7 @@ func (f *infoFetch) release() {
 	if !isLast {
 		return
 	}
-	f.table.tiering.release(f.record)
+	f.table.tiering.Release(f.record)
 	if f.chunks != nil {
 		f.chunks.Leave()
 	}
@@ -163,4 +164,4 @@ func (f *infoFetch) dropRange() {
 
 // hold gives the fetch a tier's record, which may be nil. The fetch releases it. Only its goroutine calls hold, before
 // the fetch is resolved.
-func (f *infoFetch) hold(r *record) { f.record = r }
+func (f *infoFetch) hold(r *tiers.Record) { f.record = r }

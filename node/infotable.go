@@ -36,10 +36,10 @@ type keyRequests struct {
 }
 
 // newInfoFetches returns a table whose resolve is not set yet.
-func newInfoFetches(c common, v *validity, e *entries, tiers *tiering, transitions *machine.Counts) *infoFetches {
+func newInfoFetches(c common, v *validity, e *entries, tiering *tiering, transitions *machine.Counts) *infoFetches {
 	infoStates.List(transitions)
 	return &infoFetches{
-		common: c, validity: v, entries: e, tiering: tiers, transitions: transitions,
+		common: c, validity: v, entries: e, tiering: tiering, transitions: transitions,
 		byKey: make(map[object.Hash]keyRequests),
 	}
 }

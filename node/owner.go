@@ -15,18 +15,18 @@ import (
 // never passes a read on to another node. Safe for concurrent use.
 type owner struct {
 	common
-	validity   *validity
-	entries    *entries
-	flights    *flight.Table
-	remote     *remote
-	fetches    *infoFetches
-	tierWriter *tierWriter
-	listCheck  *listCheck
-	offers     *offers
-	sharing    *sharing
-	finder     *finder
-	rechecks   *rechecks
-	variants   variantOwner
+	validity  *validity
+	entries   *entries
+	flights   *flight.Table
+	remote    *remote
+	fetches   *infoFetches
+	tiering   *tiering
+	listCheck *listCheck
+	offers    *offers
+	sharing   *sharing
+	finder    *finder
+	rechecks  *rechecks
+	variants  variantOwner
 }
 
 // variantOwner answers the reads of variants that owner cannot answer with a plain hit. It stands above owner, because
@@ -162,7 +162,7 @@ func (o *owner) findAndRead(ctx context.Context, req *object.ReadRequest) (*obje
 		o.entries.putHotInfo(req.Key, f.info)
 	}
 	o.entries.nameSource(req.Key, res)
-	o.tierWriter.finish(ctx, req, &f, res)
+	o.tiering.finish(ctx, req, &f, res)
 	o.validity.bucket(req.Key).count.result(res)
 	return res, nil
 }

@@ -31,10 +31,7 @@ func assemble(o *Options) *Node {
 	tiering := newTiering(c, validity, entries, flights)
 
 	fetches := newInfoFetches(c, validity, entries, tiering, o.Transitions)
-	tierWriter := &tierWriter{c, validity, entries, flights, tiering, fetches, flights.NewRecordMemory()}
-	resolver := &resolver{
-		c, validity, entries, flights, remote, handOff, copies, replaced, tiering, fetches, tierWriter,
-	}
+	resolver := &resolver{c, validity, entries, flights, remote, handOff, copies, replaced, tiering, fetches}
 	listCheck := &listCheck{
 		common: c, validity: validity, entries: entries, copies: copies, fetches: fetches, announcer: o.Announcer,
 	}
@@ -48,7 +45,7 @@ func assemble(o *Options) *Node {
 	finder := &finder{c, validity, entries, flights, handOff, fetches, resolver, offers}
 
 	owner := &owner{
-		c, validity, entries, flights, remote, fetches, tierWriter, listCheck, offers, sharing, finder,
+		c, validity, entries, flights, remote, fetches, tiering, listCheck, offers, sharing, finder,
 		newRechecks(), nil,
 	}
 	router := &router{c, validity, entries, remote, copies, replaced, listCheck, owner}

@@ -16,16 +16,15 @@ import (
 // goroutine. Safe for concurrent use.
 type resolver struct {
 	common
-	validity   *validity
-	entries    *entries
-	flights    *flight.Table
-	remote     *remote
-	handOff    *handOff
-	copies     *copies
-	replaced   *replacements
-	tiering    *tiering
-	fetches    *infoFetches
-	tierWriter *tierWriter
+	validity *validity
+	entries  *entries
+	flights  *flight.Table
+	remote   *remote
+	handOff  *handOff
+	copies   *copies
+	replaced *replacements
+	tiering  *tiering
+	fetches  *infoFetches
 }
 
 // errNoOffer ends an info fetch for an offered info if the offering node did not send it.
@@ -44,7 +43,7 @@ func (r *resolver) resolve(f *infoFetch, key object.Key) {
 	case r.askTier(f, key):
 	default:
 		f.resolve(r.requestS3(f, key))
-		r.tierWriter.answered(f, key)
+		r.tiering.answered(f, key)
 	}
 	isForeign := r.isInForeignExtent(f, key)
 	if isForeign {
@@ -161,16 +160,16 @@ func (r *resolver) askTier(f *infoFetch, key object.Key) bool {
 	stored, isStored := r.entries.currentInfo(key, f.absentAt)
 	isAlive := isStored && r.validity.checkPurges(key, &stored) != purge.Dead
 	if need, _ := f.needs(); isAlive || !need.takesRecord {
-		if f.hold(r.tiering.retain(key)); f.record == nil && (!isAlive || r.lacksBytes(f, key, &stored)) {
-			f.hold(r.tiering.read(f.ctx, f.bucket, key, nil))
+		if f.hold(r.tiering.Retain(key)); f.record == nil && (!isAlive || r.lacksBytes(f, key, &stored)) {
+			f.hold(r.tiering.Read(f.ctx, f.bucket.tier, key))
 		}
 		return false
 	}
-	f.hold(r.tiering.read(f.ctx, f.bucket, key, nil))
+	f.hold(r.tiering.Read(f.ctx, f.bucket.tier, key))
 	if need, _ := f.needs(); f.record == nil || !need.takesRecord {
 		return false
 	}
-	info := f.record.info
+	info := f.record.Info
 	if isStored { // a purge by tag may have covered the stored version and not an older one
 		info.Validated = time.Time{}
 	}
@@ -183,7 +182,7 @@ func (r *resolver) askTier(f *infoFetch, key object.Key) bool {
 
 // lacksBytes reports whether an info fetch's GET would bring bytes of a stored version that the tier may have.
 func (r *resolver) lacksBytes(f *infoFetch, key object.Key, stored *object.Info) bool {
-	return f.isGet && r.tiering.takes(f.bucket, key, stored.Size) && stored.Strong() &&
+	return f.isGet && r.tiering.Takes(f.bucket.tier, key, stored.Size) && stored.Strong() &&
 		!r.entries.isWhollyStored(key, stored)
 }
 

@@ -153,7 +153,7 @@ func (r *resolver) infoToConfirm(f *infoFetch, key object.Key) *object.Info {
 	if !ok || !info.Strong() || info.Partial && f.complete || r.validity.checkPurges(key, &info) == purge.Dead {
 		return nil
 	}
-	isRecorded := f.record != nil && f.record.info.Version == info.Version
+	isRecorded := f.record != nil && f.record.Info.Version == info.Version
 	if !isRecorded && !r.mayHaveBytes(f.ctx, key, &info) {
 		return nil
 	}
@@ -164,7 +164,7 @@ func (r *resolver) infoToConfirm(f *infoFetch, key object.Key) *object.Info {
 func (r *resolver) knownInfo(f *infoFetch, key object.Key) (object.Info, bool) {
 	info, ok := r.store.Info(key)
 	if f.record != nil && (!ok || r.validity.checkPurges(key, &info) == purge.Dead) {
-		return f.record.info, true
+		return f.record.Info, true
 	}
 	return info, ok
 }

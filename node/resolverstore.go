@@ -113,8 +113,8 @@ func (r *resolver) cachedInfo(f *infoFetch, key object.Key) *object.Info {
 		stored := info // only a hit moves to the heap
 		return &stored
 	}
-	if f.record != nil && r.validity.isTrusted(key, &f.record.info) {
-		return &f.record.info
+	if f.record != nil && r.validity.isTrusted(key, &f.record.Info) {
+		return &f.record.Info
 	}
 	return r.copies.anyInfo(key)
 }

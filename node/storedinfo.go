@@ -29,7 +29,7 @@ type found struct {
 // isFromRecord reports whether the info is that of a record, which S3 may have confirmed, and S3 sends no bytes.
 func (f *found) isFromRecord() bool {
 	return f.fetch != nil && f.fetch.record != nil && f.fetch.chunks == nil && !f.changed && f.life.Keep &&
-		isSameVersion(&f.fetch.record.info, f.info)
+		isSameVersion(&f.fetch.record.Info, f.info)
 }
 
 // storedInfo is an info that S3 has confirmed earlier, and how far it can be trusted.

@@ -2,15 +2,10 @@ package node
 
 import (
 	"context"
-	"sync"
-	"sync/atomic"
-	"time"
 
-	"rookery/internal/lib/cache"
 	"rookery/internal/object"
-	"rookery/internal/purge"
 	"rookery/node/flight"
-	"rookery/node/internal/timing"
+	"rookery/node/internal/tiers"
 )
 
 // Tier is a store outside the cluster that outlives its nodes, such as Redis. It has one opaque record for each key.
@@ -26,159 +21,89 @@ type Tier interface {
 }
 
 // RecordOverhead is the most that a record in a Tier has beside the object's bytes.
-const RecordOverhead = object.MaxInfoBytes + 64
+const RecordOverhead = tiers.Overhead
 
-// maxTierKeys limits the keys in tiering.answers and tiering.stored. Each needs about 200 bytes.
-const maxTierKeys = 10_000
-
-// tiering reads the records in the buckets' tiers, and holds them for the reads that use them. It also tracks which
-// record each tier has or is getting; tierWriter sends them. Safe for concurrent use.
+// tiering connects the read path to package tiers: it is a source of bytes, and says which objects are written. It has
+// no state of its own. Safe for concurrent use.
 type tiering struct {
-	common
-	validity   *validity
-	entries    *entries
-	flights    *flight.Table
-	readMemory *flight.RecordMemory
-	memoryWait time.Duration // timing.RecordMemoryWait
-
-	mu sync.Mutex
-	// held has the newest record of each key that reads are using, so that one read asks the tier once.
-	held map[object.Hash]*record
-	// answers has S3's last answer about each key. It is the zero stamp for a 404 or 403.
-	answers cache.LRU[object.Hash, stamp]
-	// stored has the record that this node has last read, written or begun to write.
-	stored  cache.LRU[object.Hash, stamp]
-	writing map[object.Hash]int // the number of writes in progress
-	failed  time.Time           // when a tier last returned an error
+	*tiers.Records
+	validity *validity
+	entries  *entries
 }
 
 func newTiering(c common, v *validity, e *entries, flights *flight.Table) *tiering {
-	return &tiering{
-		common: c, validity: v, entries: e, flights: flights,
-		readMemory: flights.NewRecordMemory(), memoryWait: timing.RecordMemoryWait,
-		held: make(map[object.Hash]*record), writing: make(map[object.Hash]int),
-		answers: cache.LRU[object.Hash, stamp]{Max: maxTierKeys},
-		stored:  cache.LRU[object.Hash, stamp]{Max: maxTierKeys},
+	return &tiering{validity: v, entries: e, Records: tiers.New(tiers.Options{
+		Node: rules{v}, Context: c.tasks.ctx, Start: c.tasks.start, Store: c.store, Flights: flights,
+		Listed: e.listed, Now: c.now,
+	})}
+}
+
+// tierOf returns the tier of the bucket that a read began with, or nil.
+func (t *tiering) tierOf(ctx context.Context, key object.Key) *tiers.Bucket {
+	if b := t.validity.bucketOfRead(ctx, key); b != nil {
+		return b.tier
 	}
+	return nil
 }
 
-// stamp is the part of an info that says which state of the object it has, and how new it is.
-type stamp struct {
-	version             object.Version
-	modified, validated time.Time
-	purgeIndex          object.PurgeIndex
-	isPartial           bool
+// openBytes implements byteSource. It asks the bucket's tier for the record.
+func (t *tiering) openBytes(ctx context.Context, want wantedBytes) (get *flight.Get, end int64) {
+	return t.Open(ctx, t.tierOf(ctx, want.key), want.inRecord()), want.part.to
 }
 
-func stampOf(info *object.Info) stamp {
-	return stamp{info.Version, info.LastModified, info.Validated, info.Note, info.Partial}
+// heldRecords is the source of bytes that needs no request: the records that reads are using.
+type heldRecords struct{ tiering *tiering }
+
+// openBytes implements byteSource.
+func (h heldRecords) openBytes(ctx context.Context, want wantedBytes) (get *flight.Get, end int64) {
+	return h.tiering.OpenHeld(h.tiering.tierOf(ctx, want.key), want.inRecord()), want.part.to
 }
 
-// matches is isSameVersion for a stamp.
-func (s *stamp) matches(info *object.Info) bool {
-	return s.version == info.Version && s.modified.Equal(info.LastModified)
+func (w *wantedBytes) inRecord() tiers.Part {
+	return tiers.Part{Key: w.key, Pin: w.pin, Mark: w.mark, From: w.part.from, To: w.part.to}
 }
 
-// takes reports whether the bucket's tier may have an object of this size. b may be nil.
-func (t *tiering) takes(b *bucket, key object.Key, size int64) bool {
-	return b.hasTier(key) && size <= min(b.Tier.MaxSize(), t.readMemory.Max())
-}
-
-// record is a record that was read from a tier, and that no hard purge covered then.
-type record struct {
-	key object.Hash
-	// info has a purge index that this node has applied, or that of another council. It is suspect (see isSuspect) if
-	// S3 must confirm it for another reason than a purge.
-	info object.Info
-	body []byte // nil if the memory was short, or the object is empty
-	free func() // frees the memory of body; nil without it
-	refs int    // guarded by tiering.mu
-	// isOffered: the chunks have been offered to the store.
-	isOffered atomic.Bool
-}
-
-// retain returns the record of the key that other reads are using, or nil. The caller releases it.
-func (t *tiering) retain(key object.Key) *record {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	r := t.held[key.Hash()]
-	if r != nil {
-		r.refs++
-	}
-	return r
-}
-
-// release drops a reference to a record, which may be nil.
-func (t *tiering) release(r *record) {
-	if r == nil {
+// answered is called when S3 has answered an info fetch, before its readers wake. It writes the record if S3 sends
+// bytes, and renews it if S3 has confirmed bytes that are here.
+func (t *tiering) answered(f *infoFetch, key object.Key) {
+	if !f.bucket.hasTier(key) || f.err != nil && !isAbsent(f.err) {
 		return
 	}
-	t.mu.Lock()
-	r.refs--
-	isLast := r.refs == 0
-	if isLast && t.held[r.key] == r {
-		delete(t.held, r.key)
+	t.SetAnswer(key, f.info)
+	if f.err != nil || !t.Takes(f.bucket.tier, key, f.info.Size) {
+		return
 	}
-	t.mu.Unlock()
-	if isLast && r.free != nil {
-		r.free()
+	isFetched := f.chunks != nil
+	if isFetched || f.record.Has(f.info.Pin(), t.validity.purgeMark(key, f.info)) ||
+		t.entries.isWhollyStored(key, f.info) {
+		t.Write(tiers.Write{
+			Bucket: f.bucket.tier, Key: key, Info: f.info,
+			Chunks: f.chunks, Record: f.record, Retain: f.retain, Release: f.release,
+			IsFetched: isFetched, IsWhole: f.isGet || f.info.Size <= object.BlockBytes,
+		})
 	}
 }
 
-// setFailed records that a tier has returned an error.
-func (t *tiering) setFailed() {
-	now := t.now()
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.failed = now
+// finish names the tier in the owner's result if that comes from a record. If S3 sends bytes that did not come with
+// the info, it writes the record.
+func (t *tiering) finish(ctx context.Context, req *object.ReadRequest, f *found, res *object.Result) {
+	if !f.isFromRecord() {
+		isFetched := res.Length > 0 && (res.Source == object.SourceOrigin || res.Outcome == object.Miss)
+		if isFetched && res.Source != object.SourceRedis && (f.fetch == nil || f.fetch.chunks == nil) {
+			t.fetched(ctx, req.Key, res)
+		}
+		return
+	}
+	res.Source, res.Outcome, res.Stored, res.Collapsed = object.SourceRedis, f.outcome, false, f.collapsed
+	if f.outcome == object.Miss { // the reader has joined another reader's revalidation
+		res.Outcome, res.ForwardStatus = object.Revalidated, f.fetch.status
+	}
 }
 
-// setAnswer records S3's last answer about a key.
-func (t *tiering) setAnswer(key object.Key, answer stamp) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.answers.Add(key.Hash(), answer)
-}
-
-// beginWrite counts a write as in progress, and reports whether it is needed and may start. needsS3 says that the
-// write would cause a further GET. After true the caller calls endWrite.
-func (t *tiering) beginWrite(b *bucket, key object.Key, info *object.Info, life object.Lifetime, needsS3 bool) bool {
-	hash, now := key.Hash(), t.now()
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if stored, ok := t.stored.Get(hash); ok && t.isAsGood(&stored, key, info, life) {
-		return false
-	}
-	if len(t.writing) >= maxTierWrites || needsS3 && now.Sub(t.failed) < timing.TierPause {
-		b.tierCount.dropped.Inc()
-		return false
-	}
-	t.stored.Add(hash, stampOf(info))
-	t.writing[hash]++
-	return true
-}
-
-// isAsGood reports whether a record in the tier makes a write needless. A write sends all bytes again, so one that
-// only renews the record waits until half of its lifetime has passed.
-func (t *tiering) isAsGood(stored *stamp, key object.Key, info *object.Info, life object.Lifetime) bool {
-	renewAfter := life.Fresh / 2
-	if life.Fresh == 0 {
-		renewAfter = timing.RewriteUnfresh
-	}
-	return stored.matches(info) && (!stored.isPartial || info.Partial) &&
-		info.Validated.Sub(stored.validated) < renewAfter &&
-		t.validity.checkPurgesFrom(key, info, stored.purgeIndex) == purge.Alive
-}
-
-// endWrite ends a write that beginWrite has allowed.
-func (t *tiering) endWrite(key object.Key, isWritten bool) {
-	hash := key.Hash()
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if !isWritten {
-		t.stored.Remove(hash)
-	}
-	if t.writing[hash]--; t.writing[hash] == 0 {
-		delete(t.writing, hash)
+// fetched is called when a read has started a fetch of bytes that did not come with the info.
+func (t *tiering) fetched(ctx context.Context, key object.Key, res *object.Result) {
+	if b := t.tierOf(ctx, key); t.Takes(b, key, res.Info.Size) {
+		info := res.Info
+		t.Write(tiers.Write{Bucket: b, Key: key, Info: &info, IsFetched: true, IsWhole: res.Length == info.Size})
 	}
 }

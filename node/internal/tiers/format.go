@@ -1,4 +1,4 @@
-package node
+package tiers
 
 import (
 	"encoding/binary"
@@ -12,6 +12,9 @@ import (
 	"rookery/internal/lib/wire"
 	"rookery/internal/object"
 )
+
+// Overhead is the most that a record has beside the object's bytes.
+const Overhead = object.MaxInfoBytes + 64
 
 // A record in a Tier has these fields. Nodes of several releases may share it, so another layout needs another format.
 //

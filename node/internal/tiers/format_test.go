@@ -1,4 +1,4 @@
-package node
+package tiers
 
 import (
 	"bytes"
@@ -77,7 +77,7 @@ func FuzzDecodeRecord(f *testing.F) {
 			return
 		}
 		again, err := encodeRecord(recordKey, &info, func(b []byte) error { copy(b, body); return nil })
-		if err != nil || len(again) > len(body)+RecordOverhead {
+		if err != nil || len(again) > len(body)+Overhead {
 			t.Fatalf("%d bytes for a body of %d: %v", len(again), len(body), err)
 		}
 		same, sameBody, err := decodeRecord(recordKey, again)

@@ -1,0 +1,208 @@
+package tiers
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rookery/internal/lib/cache"
+	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/node/flight"
+	"rookery/node/internal/lists"
+	"rookery/node/internal/timing"
+	"rookery/store"
+)
+
+// maxKeys limits the keys in Records.answers and Records.stored. Each needs about 200 bytes.
+const maxKeys = 10_000
+
+// Node decides for a Records what may be cached and used. Safe for concurrent use.
+type Node interface {
+	// PurgeIndex returns the node's position in the purge log.
+	PurgeIndex() object.PurgeIndex
+	// PurgeMark returns the mark of the newest purge that covers an object.
+	PurgeMark(key object.Key, info *object.Info) object.PurgeIndex
+	// CheckPurges checks an object with this purge index against the purges that the node has applied.
+	CheckPurges(key object.Key, info *object.Info, purgeIndex object.PurgeIndex) purge.Validity
+	// IsTrusted reports whether an info counts as cached by this cluster, so that a purge could cover it.
+	IsTrusted(key object.Key, info *object.Info) bool
+	// Lifetime returns whether an object may be stored, and for how long it is fresh.
+	Lifetime(key object.Key, info *object.Info) object.Lifetime
+	// HasTier reports whether the key's bucket has a tier in the newest configuration.
+	HasTier(key object.Key) bool
+}
+
+// Options are the arguments of New.
+type Options struct {
+	Node    Node
+	Context context.Context   // its end stops all requests
+	Start   func(func()) bool // calls a function in a goroutine, unless the node is closed
+	Store   *store.Store
+	Flights *flight.Table
+	Listed  *lists.Recent
+	Now     func() time.Time
+}
+
+// Records reads and writes the records in the buckets' tiers. It holds them for the reads that use them, and tracks
+// which record each tier has or is getting. Safe for concurrent use.
+type Records struct {
+	o                       Options
+	readMemory, writeMemory *flight.RecordMemory
+	// MemoryWait is how long a record waits for its memory. Tests may change it before the first read.
+	MemoryWait time.Duration
+
+	mu sync.Mutex
+	// held has the newest record of each key that reads are using, so that one read asks the tier once.
+	held map[object.Hash]*Record
+	// answers has S3's last answer about each key. It is the zero stamp for a 404 or 403.
+	answers cache.LRU[object.Hash, stamp]
+	// stored has the record that this node has last read, written or begun to write.
+	stored  cache.LRU[object.Hash, stamp]
+	writing map[object.Hash]int // the number of writes in progress
+	failed  time.Time           // when a tier last returned an error
+}
+
+// New returns a Records that holds none.
+func New(o Options) *Records {
+	return &Records{
+		o: o, readMemory: o.Flights.NewRecordMemory(), writeMemory: o.Flights.NewRecordMemory(),
+		MemoryWait: timing.RecordMemoryWait,
+		held:       make(map[object.Hash]*Record), writing: make(map[object.Hash]int),
+		answers: cache.LRU[object.Hash, stamp]{Max: maxKeys},
+		stored:  cache.LRU[object.Hash, stamp]{Max: maxKeys},
+	}
+}
+
+// Load returns how many records reads are using, and how many keys are being written.
+func (t *Records) Load() (held, writing int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.held), len(t.writing)
+}
+
+// stamp is the part of an info that says which state of the object it has, and how new it is.
+type stamp struct {
+	version             object.Version
+	modified, validated time.Time
+	purgeIndex          object.PurgeIndex
+	isPartial           bool
+}
+
+func stampOf(info *object.Info) stamp {
+	return stamp{info.Version, info.LastModified, info.Validated, info.Note, info.Partial}
+}
+
+// matches reports whether an info has the same version and Last-Modified.
+func (s *stamp) matches(info *object.Info) bool {
+	return s.version == info.Version && s.modified.Equal(info.LastModified)
+}
+
+// Takes reports whether the bucket's tier may have an object of this size. b may be nil.
+func (t *Records) Takes(b *Bucket, key object.Key, size int64) bool {
+	return b.MayHave(key) && size <= min(b.tier.MaxSize(), t.readMemory.Max())
+}
+
+// Record is a record that was read from a tier, and that no hard purge covered then.
+type Record struct {
+	key object.Hash
+	// Info has a purge index that this node has applied, or that of another council. Its time of validation is zero if
+	// S3 must confirm it for another reason than a purge.
+	Info object.Info
+	body []byte // nil if the memory was short, or the object is empty
+	free func() // frees the memory of body; nil without it
+	refs int    // guarded by Records.mu
+	// isOffered: the chunks have been offered to the store.
+	isOffered atomic.Bool
+}
+
+// Retain returns the record of the key that other reads are using, or nil. The caller releases it.
+func (t *Records) Retain(key object.Key) *Record {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	r := t.held[key.Hash()]
+	if r != nil {
+		r.refs++
+	}
+	return r
+}
+
+// Release drops a reference to a record, which may be nil.
+func (t *Records) Release(r *Record) {
+	if r == nil {
+		return
+	}
+	t.mu.Lock()
+	r.refs--
+	isLast := r.refs == 0
+	if isLast && t.held[r.key] == r {
+		delete(t.held, r.key)
+	}
+	t.mu.Unlock()
+	if isLast && r.free != nil {
+		r.free()
+	}
+}
+
+// setFailed records that a tier has returned an error.
+func (t *Records) setFailed() {
+	now := t.o.Now()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.failed = now
+}
+
+// SetAnswer records S3's last answer about a key. info is nil for a 404 or 403.
+func (t *Records) SetAnswer(key object.Key, info *object.Info) {
+	var answer stamp
+	if info != nil {
+		answer = stampOf(info)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.answers.Add(key.Hash(), answer)
+}
+
+// beginWrite counts a write as in progress, and reports whether it is needed and may start. needsS3 says that the
+// write would cause a further GET. After true the caller calls endWrite.
+func (t *Records) beginWrite(b *Bucket, key object.Key, info *object.Info, life object.Lifetime, needsS3 bool) bool {
+	hash, now := key.Hash(), t.o.Now()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if stored, ok := t.stored.Get(hash); ok && t.isAsGood(&stored, key, info, life) {
+		return false
+	}
+	if len(t.writing) >= maxWrites || needsS3 && now.Sub(t.failed) < timing.TierPause {
+		b.dropped.Inc()
+		return false
+	}
+	t.stored.Add(hash, stampOf(info))
+	t.writing[hash]++
+	return true
+}
+
+// isAsGood reports whether a record in the tier makes a write needless. A write sends all bytes again, so one that
+// only renews the record waits until half of its lifetime has passed.
+func (t *Records) isAsGood(stored *stamp, key object.Key, info *object.Info, life object.Lifetime) bool {
+	renewAfter := life.Fresh / 2
+	if life.Fresh == 0 {
+		renewAfter = timing.RewriteUnfresh
+	}
+	return stored.matches(info) && (!stored.isPartial || info.Partial) &&
+		info.Validated.Sub(stored.validated) < renewAfter &&
+		t.o.Node.CheckPurges(key, info, stored.purgeIndex) == purge.Alive
+}
+
+// endWrite ends a write that beginWrite has allowed.
+func (t *Records) endWrite(key object.Key, isWritten bool) {
+	hash := key.Hash()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !isWritten {
+		t.stored.Remove(hash)
+	}
+	if t.writing[hash]--; t.writing[hash] == 0 {
+		delete(t.writing, hash)
+	}
+}

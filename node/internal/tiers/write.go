@@ -1,0 +1,119 @@
+package tiers
+
+import (
+	"io"
+
+	"rookery/internal/object"
+	"rookery/node/flight"
+	"rookery/store"
+)
+
+// maxWrites limits the keys whose records are being written or wait for memory.
+const maxWrites = 1024
+
+// Write is an object to write. The write reads it like a client, so it shares the client's chunk fetch.
+type Write struct {
+	Bucket *Bucket
+	Key    object.Key
+	Info   *object.Info
+	// Chunks and Record came with the info, and may be nil. The write calls Retain to keep them, and Release later.
+	Chunks          *flight.ChunkFetch
+	Record          *Record
+	Retain, Release func() // nil if the info came with no request
+	// IsFetched: S3 has sent some of the bytes just now. Only then may it be asked for the others.
+	IsFetched bool
+	// IsWhole: S3 is sending all bytes anyway.
+	IsWhole bool
+}
+
+// recordWrite is a Write in progress.
+type recordWrite struct {
+	Write
+	records *Records
+	mark    object.PurgeIndex
+}
+
+// Write writes a record in the background, unless it must not be stored or the tier has one that is as good.
+func (t *Records) Write(w Write) {
+	life := t.o.Node.Lifetime(w.Key, w.Info)
+	mark := t.o.Node.PurgeMark(w.Key, w.Info) // before the check, so it is not above the info's purge index
+	if !isRecordable(w.Info) || !life.Keep || !t.o.Node.IsTrusted(w.Key, w.Info) {
+		return
+	}
+	if !t.beginWrite(w.Bucket, w.Key, w.Info, life, w.IsFetched && !w.IsWhole) {
+		return
+	}
+	if w.Retain != nil {
+		w.Retain()
+	}
+	if own := (&recordWrite{w, t, mark}); !t.o.Start(own.run) {
+		own.leaveFetch()
+	}
+}
+
+func (w *recordWrite) run() {
+	t, count := w.records, w.Bucket
+	outcome := count.dropped
+	var encoded []byte
+	if free := w.holdMemory(); free != nil {
+		defer free()
+		encoded, _ = encodeRecord(w.Key, w.Info, w.fill) // a client gets the same error, if there is one
+	}
+	w.leaveFetch()
+	// A reload may have taken the tier from the bucket, for example because it is no longer open to all.
+	if encoded != nil && t.o.Node.HasTier(w.Key) {
+		outcome = count.written
+		if err := w.Bucket.tier.Put(t.o.Context, w.Key, encoded); err != nil {
+			outcome = count.writesFailed
+			t.setFailed()
+		}
+	}
+	outcome.Inc()
+	t.endWrite(w.Key, outcome == count.written)
+}
+
+// holdMemory reserves the memory for the record, or returns nil. A renewal does not wait for it, because it may hold
+// a record in the memory of reads.
+func (w *recordWrite) holdMemory() (free func()) {
+	if w.IsFetched {
+		return w.records.awaitMemory(w.records.writeMemory, w.Info.Size)
+	}
+	return w.records.writeMemory.TryHold(w.Info.Size)
+}
+
+func (w *recordWrite) leaveFetch() {
+	if w.Release != nil {
+		w.Release()
+	}
+}
+
+// fill reads all bytes of the object. None of them is dead under the purge mark, so they may have the info's purge
+// index.
+func (w *recordWrite) fill(body []byte) error {
+	if known := w.inMemory(); known != nil || len(body) == 0 {
+		copy(body, known)
+		return nil
+	}
+	r, err := w.records.o.Flights.Open(w.records.o.Context, flight.Part{
+		S3: w.Bucket.s3, Key: w.Key, Info: w.Info, Pin: w.Info.Pin(), Floor: w.mark, To: w.Info.Size,
+		OnlyStored: !w.IsFetched, NoReadAhead: true,
+	})
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	_, err = io.ReadFull(r, body)
+	return err
+}
+
+// inMemory returns the object's bytes if the info fetch has them, or nil.
+func (w *recordWrite) inMemory() []byte {
+	switch {
+	case w.Chunks != nil && w.Info.Size <= store.HotMax:
+		w.Chunks.Wait()
+		return w.Chunks.SmallBody(w.mark)
+	case w.Chunks == nil && w.Record.Has(w.Info.Pin(), w.mark):
+		return w.Record.body
+	}
+	return nil
+}
