@@ -15,7 +15,7 @@ import (
 type Buckets struct {
 	set      bucketSet
 	router   *router
-	variants *variants
+	variants *variantReader
 	lists    *lists.Cache
 }
 

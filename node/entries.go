@@ -106,11 +106,6 @@ func isSameObject(a, b *object.Info) bool {
 		a.Partial == b.Partial && slices.Equal(a.Header, b.Header)
 }
 
-// isSameVersion reports whether b confirms a: both have the same strong ETag and Last-Modified.
-func isSameVersion(a, b *object.Info) bool {
-	return a.Strong() && a.Version == b.Version && a.LastModified.Equal(b.LastModified)
-}
-
 // dropInfo drops the info of a version that S3 has replaced or deleted. The zero version stands
 // for whichever is stored.
 func (e *entries) dropInfo(key object.Key, v object.Version) {

@@ -122,14 +122,7 @@ func (n *Node) WaitForPurges(d time.Duration) { n.router.replaced.wait = d }
 func (n *Node) PendingLists() int { return n.listCheck.pending.Len() }
 
 // JobReaders returns how many readers wait for shared jobs.
-func (n *Node) JobReaders() (readers int) {
-	n.variants.mu.Lock()
-	defer n.variants.mu.Unlock()
-	for _, j := range n.variants.jobs {
-		readers += j.refs - 1 // without the job's goroutine
-	}
-	return readers
-}
+func (n *Node) JobReaders() int { return n.variants.jobs.Readers() }
 
 // AheadBacklog returns how many requests for variants without a reader are being sent, wait or run.
 func (n *Node) AheadBacklog() (count int) {

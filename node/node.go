@@ -104,7 +104,7 @@ type Node struct {
 	lists     *lists.Cache
 	owner     *owner
 	router    *router
-	variants  *variants
+	variants  *variantReader
 
 	metrics *metrics.Set // for the counters of new buckets
 	using   sync.Mutex   // held while inUse and validity.buckets are replaced

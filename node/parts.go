@@ -9,6 +9,7 @@ import (
 
 	"rookery/node/flight"
 	"rookery/node/internal/lists"
+	"rookery/node/internal/variants"
 	"rookery/store"
 )
 
@@ -49,11 +50,14 @@ func assemble(o *Options) *Node {
 		newRechecks(), nil,
 	}
 	router := &router{c, validity, entries, remote, copies, replaced, listCheck, owner}
-	variants := &variants{
+	derived := &variantReader{
 		common: c, validity: validity, entries: entries, flights: flights, remote: remote, handOff: handOff,
-		owner: owner, router: router, ahead: newAhead(), jobs: make(map[jobID]*variantJob),
+		owner: owner, router: router, ahead: newAhead(),
 	}
-	variants.useDeriver(o.Deriver)
+	derived.jobs = variants.New(variants.Options{
+		Node: derived, Context: c.tasks.ctx, Start: c.tasks.start, Gate: c.gate, Log: o.Log,
+	})
+	derived.useDeriver(o.Deriver)
 
 	// The calls that go upward: from package flight, from an info fetch, and from the owner of a variant.
 	*forFlights = flightNode{
@@ -61,11 +65,11 @@ func assemble(o *Options) *Node {
 		sources: []byteSource{heldRecords{tiering}, handOff, tiering},
 	}
 	fetches.resolve = resolver.resolve
-	owner.variants = variants
+	owner.variants = derived
 	return &Node{
 		common: c, validity: validity, flights: flights, entries: entries, remote: remote, copies: copies,
 		listCheck: listCheck, lists: queries, owner: owner, router: router,
-		variants: variants, metrics: o.Metrics,
+		variants: derived, metrics: o.Metrics,
 	}
 }
 

@@ -140,7 +140,7 @@ func (r *resolver) keepAfterPurge(f *infoFetch, key object.Key, got *object.Info
 	if old := r.cachedInfo(f, key); old != nil && !r.validity.isLater(old.Note, purgeIndex) {
 		r.replaced.purgeIfReplaced(key, old, info, err)
 	}
-	if err != nil || info.Replica || !isSameVersion(got, info) {
+	if err != nil || info.Replica || !got.IsConfirmedBy(info) {
 		return got
 	}
 	info.Note = purgeIndex

@@ -29,7 +29,7 @@ type found struct {
 // isFromRecord reports whether the info is that of a record, which S3 may have confirmed, and S3 sends no bytes.
 func (f *found) isFromRecord() bool {
 	return f.fetch != nil && f.fetch.record != nil && f.fetch.chunks == nil && !f.changed && f.life.Keep &&
-		isSameVersion(&f.fetch.record.Info, f.info)
+		f.fetch.record.Info.IsConfirmedBy(f.info)
 }
 
 // storedInfo is an info that S3 has confirmed earlier, and how far it can be trusted.
@@ -106,7 +106,7 @@ func (s *storedInfo) allowsStaleIfError(req *object.ReadRequest) bool {
 func (s *storedInfo) revalidated(shared share, life object.Lifetime) found {
 	f := s.found
 	f.info, f.life, f.fetch, f.collapsed, f.status = shared.info, life, shared.infoFetch, shared.joined, shared.status
-	if isSameVersion(s.info, shared.info) {
+	if s.info.IsConfirmedBy(shared.info) {
 		f.outcome = object.Revalidated
 		return f
 	}

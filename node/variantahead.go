@@ -9,6 +9,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/node/internal/timing"
+	"rookery/node/internal/variants"
 )
 
 // This file makes variants ahead of their readers. All of it may be dropped at any step: the reader then starts the
@@ -16,9 +17,6 @@ import (
 
 // maxAhead bounds the requests that a node is sending to owners, and again the variants that wait at an owner.
 const maxAhead = 64
-
-// errNotAhead says that a job for a variant without a reader would be useless.
-var errNotAhead = errors.New("the variant is being made, or cannot be stored")
 
 // ahead is the work for variants that have no reader yet.
 type ahead struct {
@@ -65,8 +63,8 @@ func (l *backlog) remove(hash object.Hash) {
 }
 
 // askAhead answers a client's request with Ahead at once, and passes it to the variant's owner in the background.
-func (v *variants) askAhead(b *bucket, req *object.ReadRequest) *object.Result {
-	if allowsStoring(req) && !req.OnlyStored() {
+func (v *variantReader) askAhead(b *bucket, req *object.ReadRequest) *object.Result {
+	if variants.AllowsStoring(req) && !req.OnlyStored() {
 		own := &object.ReadRequest{Key: req.Key.Clone(), HeadOnly: true, Ahead: true}
 		v.ahead.asking.start(v.tasks, own.Key, func() { v.sendAhead(b.within(v.tasks.ctx), own) })
 	}
@@ -74,7 +72,7 @@ func (v *variants) askAhead(b *bucket, req *object.ReadRequest) *object.Result {
 }
 
 // sendAhead sends a request with Ahead to the node that a reader would get the variant from.
-func (v *variants) sendAhead(ctx context.Context, req *object.ReadRequest) {
+func (v *variantReader) sendAhead(ctx context.Context, req *object.ReadRequest) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AheadTimeout)
 	defer cancel()
 	var room [maxCandidates]candidate
@@ -91,7 +89,7 @@ func (v *variants) sendAhead(ctx context.Context, req *object.ReadRequest) {
 }
 
 // makeAhead answers a request with Ahead as the variant's owner. It does not wait for the job.
-func (v *variants) makeAhead(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+func (v *variantReader) makeAhead(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	if *v.deriver.Load() == nil {
 		return nil, object.ErrCannotDerive
 	}
@@ -108,28 +106,7 @@ func (v *variants) makeAhead(ctx context.Context, req *object.ReadRequest) (*obj
 		case <-ctx.Done():
 			return
 		}
-		_, _ = v.make(ctx, &object.ReadRequest{Key: req.Key, HeadOnly: true, Ahead: true}, ifMissing)
+		_, _ = v.make(ctx, &object.ReadRequest{Key: req.Key, HeadOnly: true, Ahead: true}, variants.IfMissing)
 	})
 	return new(object.Result), nil
-}
-
-// noteQueued records whether the job waits for the Deriver's workers or memory.
-func (j *variantJob) noteQueued(waits bool) {
-	j.variants.mu.Lock()
-	defer j.variants.mu.Unlock()
-	j.isQueued = waits
-	j.makeRoom()
-}
-
-// makeRoom cancels all jobs that never had a reader, if this one has and must wait. The caller holds variants.mu.
-func (j *variantJob) makeRoom() {
-	if !j.isQueued || j.isAhead {
-		return
-	}
-	for _, other := range j.variants.jobs {
-		if other.isAhead {
-			other.remove()
-			other.cancel()
-		}
-	}
 }

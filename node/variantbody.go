@@ -9,11 +9,12 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/variants"
 )
 
 // readPinned answers with bytes of the version of a variant that req.Pin names. It makes the variant again if they
 // are missing.
-func (v *variants) readPinned(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+func (v *variantReader) readPinned(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	pin := *req.Pin
 	from, to, err := req.Range.Resolve(pin.Size)
 	if err != nil {
@@ -33,11 +34,11 @@ func (v *variants) readPinned(ctx context.Context, req *object.ReadRequest) (*ob
 
 // remake makes a variant again for a reader that has begun with one version of it. The error is object.ErrGone if the
 // job gives other bytes.
-func (v *variants) remake(
+func (v *variantReader) remake(
 	ctx context.Context, key object.Key, version object.Version, bytes interval,
 ) (*object.Result, error) {
 	rest := object.Range{Kind: object.FromTo, First: bytes.from, Last: bytes.to - 1}
-	res, err := v.make(ctx, &object.ReadRequest{Key: key, Range: rest}, evenIfStored)
+	res, err := v.make(ctx, &object.ReadRequest{Key: key, Range: rest}, variants.EvenIfStored)
 	switch {
 	case err == nil && res.Info.Version == version:
 		return res, nil
@@ -51,7 +52,7 @@ func (v *variants) remake(
 
 // openStored opens a body for the result's Offset and Length. It never starts a fetch. Bytes with a purge index below
 // mark are dead.
-func (v *variants) openStored(
+func (v *variantReader) openStored(
 	ctx context.Context, req *object.ReadRequest, mark object.PurgeIndex, res *object.Result,
 ) error {
 	bytes := interval{res.Offset, res.Offset + res.Length}
@@ -74,7 +75,7 @@ func (v *variants) openStored(
 // variantBody reads a variant from the disk. If a chunk is evicted or damaged meanwhile, it continues with the bytes
 // of a new job. Only one goroutine at a time may use it.
 type variantBody struct {
-	variants *variants
+	variants *variantReader
 	ctx      context.Context
 	key      object.Key
 	version  object.Version

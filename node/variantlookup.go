@@ -7,18 +7,19 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/internal/timing"
+	"rookery/node/internal/variants"
 )
 
 // errOutdated says that the stored variant is made from another version than the source's present one.
 var errOutdated = errors.New("the variant is outdated")
 
 // readCurrent answers a request without a Pin as the variant's owner. It uses the stored variant, or makes it.
-func (v *variants) readCurrent(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+func (v *variantReader) readCurrent(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	unleased := !v.validity.isLeased(req.Key) // before the purge marks are read
 	f, ok := v.lookup(ctx, req)
 	switch {
 	case !ok:
-		return v.make(ctx, req, ifMissing)
+		return v.make(ctx, req, variants.IfMissing)
 	case req.OnlyIfHave: // the other node checks its age and purges itself
 		return v.serveCounted(ctx, req, f)
 	}
@@ -26,9 +27,9 @@ func (v *variants) readCurrent(ctx context.Context, req *object.ReadRequest) (*o
 	res, err := v.useStored(ctx, req, &s)
 	switch {
 	case errors.Is(err, object.ErrNotHeld): // the bytes are lost, or the client allows no request to S3
-		return v.make(ctx, req, evenIfStored)
+		return v.make(ctx, req, variants.EvenIfStored)
 	case errors.Is(err, errOutdated):
-		if res, err = v.make(ctx, req, ifMissing); err == nil {
+		if res, err = v.make(ctx, req, variants.IfMissing); err == nil {
 			res.Changed = res.Outcome == object.Miss
 		}
 	}
@@ -36,10 +37,10 @@ func (v *variants) readCurrent(ctx context.Context, req *object.ReadRequest) (*o
 }
 
 // lookup finds a stored variant that no hard purge covers, with the bytes that the reader needs.
-func (v *variants) lookup(ctx context.Context, req *object.ReadRequest) (f found, ok bool) {
+func (v *variantReader) lookup(ctx context.Context, req *object.ReadRequest) (f found, ok bool) {
 	f = found{outcome: object.Hit, source: object.SourceDisk, changes: v.entries.changes.now(req.Key)}
 	info, ok := v.store.Info(req.Key)
-	if !ok && !req.OnlyIfHave && allowsStoring(req) && v.copyFromFormerOwner(ctx, req.Key) {
+	if !ok && !req.OnlyIfHave && variants.AllowsStoring(req) && v.copyFromFormerOwner(ctx, req.Key) {
 		f.source, f.changes = object.SourcePeer, 0
 		info, ok = v.store.Info(req.Key)
 	}
@@ -51,20 +52,20 @@ func (v *variants) lookup(ctx context.Context, req *object.ReadRequest) (f found
 }
 
 // hasBytes reports whether the bytes that a reader needs of a variant are stored, and not dead.
-func (v *variants) hasBytes(req *object.ReadRequest, info *object.Info) bool {
+func (v *variantReader) hasBytes(req *object.ReadRequest, info *object.Info) bool {
 	from, to, err := req.Range.Resolve(info.Size)
-	return req.HeadOnly || err != nil || v.entries.isStored(req.Key, info.Pin(), from, to, v.mark(req.Key, info))
+	return req.HeadOnly || err != nil || v.entries.isStored(req.Key, info.Pin(), from, to, v.Mark(req.Key, info))
 }
 
-// mark returns the purge mark for a reader's bytes. Purges after the info's purge index are left out: the info would
-// be dead too.
-func (v *variants) mark(key object.Key, info *object.Info) object.PurgeIndex {
+// Mark returns the purge mark for a reader's bytes, and implements variants.Node. Purges after the info's purge index
+// are left out: the info would be dead too.
+func (v *variantReader) Mark(key object.Key, info *object.Info) object.PurgeIndex {
 	return purge.Lower(v.validity.purgeMark(key, info), info.Note)
 }
 
 // useStored answers with a stored variant if it is fresh, if the source's info confirms it, or if it may be served
 // stale. The source's read decides whether S3 is asked, and whether in the background.
-func (v *variants) useStored(ctx context.Context, req *object.ReadRequest, s *storedInfo) (*object.Result, error) {
+func (v *variantReader) useStored(ctx context.Context, req *object.ReadRequest, s *storedInfo) (*object.Result, error) {
 	use := s.use(req)
 	if (use == object.UseFresh || use == object.UseStale) &&
 		!v.validity.confirmsHead(req, s.life, s.age, func() bool { return true }) {
@@ -74,18 +75,18 @@ func (v *variants) useStored(ctx context.Context, req *object.ReadRequest, s *st
 	if err != nil {
 		return v.withoutSource(ctx, req, s, err)
 	}
-	info := renewedBy(&source.Info, s.info)
+	info := variants.RenewedBy(&source.Info, s.info)
 	if info == nil || !v.validity.lifetime(req.Key, info).Keep || !v.hasBytes(req, info) {
 		return nil, errOutdated
 	}
-	if allowsStoring(req) {
+	if variants.AllowsStoring(req) {
 		v.putInfo(req.Key, info)
 	}
 	return v.serve(ctx, req, v.confirmed(req.Key, info, source))
 }
 
 // withoutSource answers a reader after the source's info could not be read.
-func (v *variants) withoutSource(
+func (v *variantReader) withoutSource(
 	ctx context.Context, req *object.ReadRequest, s *storedInfo, err error,
 ) (*object.Result, error) {
 	switch use := s.use(req); {
@@ -106,8 +107,8 @@ func (v *variants) withoutSource(
 
 // notHeld returns the error for a reader that accepts only a stored variant, if there is none: S3's cached 404 or 403
 // for the source, or object.ErrNotHeld.
-func (v *variants) notHeld(ctx context.Context, req *object.ReadRequest) error {
-	source := sourceRequest(req)
+func (v *variantReader) notHeld(ctx context.Context, req *object.ReadRequest) error {
+	source := variants.SourceRequest(req)
 	if cached, _ := v.entries.negative.get(source.Key); cached != nil && !req.OnlyIfHave {
 		source.HeadOnly = true
 		if _, err := v.owner.read(ctx, source); isAbsent(err) {
@@ -118,7 +119,7 @@ func (v *variants) notHeld(ctx context.Context, req *object.ReadRequest) error {
 }
 
 // confirmed returns the lookup's result for a stored variant that a read of its source has confirmed.
-func (v *variants) confirmed(key object.Key, info *object.Info, source *object.Result) found {
+func (v *variantReader) confirmed(key object.Key, info *object.Info, source *object.Result) found {
 	f := found{
 		info: info, life: v.validity.lifetime(key, info), outcome: source.Outcome, source: object.SourceDisk,
 		status: source.ForwardStatus, requested: source.Requested, collapsed: source.Collapsed,
@@ -130,7 +131,7 @@ func (v *variants) confirmed(key object.Key, info *object.Info, source *object.R
 }
 
 // serveCounted is serve for a read that did not need the source. Other reads are counted as the source's.
-func (v *variants) serveCounted(ctx context.Context, req *object.ReadRequest, f found) (*object.Result, error) {
+func (v *variantReader) serveCounted(ctx context.Context, req *object.ReadRequest, f found) (*object.Result, error) {
 	res, err := v.serve(ctx, req, f)
 	if err == nil {
 		v.validity.bucket(req.Key).count.result(res)
@@ -139,7 +140,7 @@ func (v *variants) serveCounted(ctx context.Context, req *object.ReadRequest, f 
 }
 
 // serve answers with a stored variant. The error is object.ErrNotHeld if its first byte is missing.
-func (v *variants) serve(ctx context.Context, req *object.ReadRequest, f found) (*object.Result, error) {
+func (v *variantReader) serve(ctx context.Context, req *object.ReadRequest, f found) (*object.Result, error) {
 	res, err := v.result(req, &f)
 	switch {
 	case err != nil:
@@ -149,7 +150,7 @@ func (v *variants) serve(ctx context.Context, req *object.ReadRequest, f found) 
 	case req.HeadOnly:
 		v.entries.putHotInfo(req.Key, f.info)
 	case res.Length > 0 && !v.entries.setSmallBody(req.Key, &f, res):
-		if err := v.openStored(ctx, req, v.mark(req.Key, f.info), res); err != nil {
+		if err := v.openStored(ctx, req, v.Mark(req.Key, f.info), res); err != nil {
 			return nil, err
 		}
 	}
@@ -158,7 +159,7 @@ func (v *variants) serve(ctx context.Context, req *object.ReadRequest, f found) 
 }
 
 // result returns a reader's result without its body.
-func (v *variants) result(req *object.ReadRequest, f *found) (*object.Result, error) {
+func (v *variantReader) result(req *object.ReadRequest, f *found) (*object.Result, error) {
 	res := &object.Result{
 		Info: *f.info, Source: f.source, Outcome: f.outcome, Collapsed: f.collapsed,
 		TTL: v.validity.ttl(v.now(), f.info, f.life), Requested: f.requested, ForwardStatus: f.status,
@@ -172,9 +173,4 @@ func (v *variants) result(req *object.ReadRequest, f *found) (*object.Result, er
 	from, to, err := req.Range.Resolve(f.info.Size)
 	res.Offset, res.Length = from, to-from
 	return res, err
-}
-
-// allowsStoring reports whether a reader's variant may be stored.
-func allowsStoring(req *object.ReadRequest) bool {
-	return !req.Transient && (req.Wish == nil || !req.Wish.NoStore)
 }

@@ -11,6 +11,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/node/flight"
+	"rookery/node/internal/variants"
 )
 
 // Deriver makes variants. Safe for concurrent use.
@@ -21,10 +22,10 @@ type Deriver interface {
 	Derive(ctx context.Context, key object.Key, source object.Original) (*object.Derived, error)
 }
 
-// variants answers the reads of variants that are not plain hits. A variant is stored, copied and purged like any
+// variantReader answers the reads of variants that are not plain hits. A variant is stored, copied and purged like any
 // object, but S3 is never asked for it: its owner reads the source as a client would, and a job makes the bytes.
 // See docs/dev/derive.md. Safe for concurrent use.
-type variants struct {
+type variantReader struct {
 	common
 	validity *validity
 	entries  *entries
@@ -36,16 +37,14 @@ type variants struct {
 
 	deriver atomic.Pointer[Deriver]
 
+	jobs  *variants.Jobs
 	ahead *ahead
 
 	copying singleflight.Group // from former owners, by key
 	storing [64]sync.Mutex     // by key; held while an info is compared with the stored one and replaces it
-
-	mu   sync.Mutex
-	jobs map[jobID]*variantJob
 }
 
-func (v *variants) useDeriver(d Deriver) { v.deriver.Store(&d) }
+func (v *variantReader) useDeriver(d Deriver) { v.deriver.Store(&d) }
 
 var errVariantKey = &object.DeriveError{
 	Status: http.StatusBadRequest, Code: "InvalidRequest",
@@ -53,7 +52,7 @@ var errVariantKey = &object.DeriveError{
 }
 
 // readForClient reads a variant for a client of this node. If the variant is unchanged, the result is the source's.
-func (v *variants) readForClient(ctx context.Context, b *bucket, req *object.ReadRequest) (*object.Result, error) {
+func (v *variantReader) readForClient(ctx context.Context, b *bucket, req *object.ReadRequest) (*object.Result, error) {
 	if req.Key.Part != 0 || len(req.Key.Variant) > object.MaxVariantBytes {
 		return nil, errVariantKey
 	}
@@ -70,7 +69,7 @@ func (v *variants) readForClient(ctx context.Context, b *bucket, req *object.Rea
 		if res, err = v.readUnchanged(ctx, b, req, marker, suspect); err != nil {
 			return nil, err
 		}
-		if marker.version == markerVersion(&res.Info) {
+		if marker.version == variants.MarkerVersion(&res.Info) {
 			return res, nil
 		}
 		// Either the marker or this node's copy of the source is outdated. Another version may have to be changed.
@@ -85,7 +84,9 @@ func (v *variants) readForClient(ctx context.Context, b *bucket, req *object.Rea
 }
 
 // readOnce reads a variant, or the marker that stands for an unchanged one.
-func (v *variants) readOnce(ctx context.Context, b *bucket, req *object.ReadRequest) (res *object.Result, err error) {
+func (v *variantReader) readOnce(
+	ctx context.Context, b *bucket, req *object.ReadRequest,
+) (res *object.Result, err error) {
 	if req.Transient {
 		res, err = v.readTransient(ctx, b, req)
 	} else {
@@ -99,10 +100,10 @@ func (v *variants) readOnce(ctx context.Context, b *bucket, req *object.ReadRequ
 }
 
 // readTransient makes a variant for one client.
-func (v *variants) readTransient(ctx context.Context, b *bucket, req *object.ReadRequest) (*object.Result, error) {
+func (v *variantReader) readTransient(ctx context.Context, b *bucket, req *object.ReadRequest) (*object.Result, error) {
 	req.Key = req.Key.Clone() // the job may outlive the request
 	for restarts := 0; ; restarts++ {
-		res, err := v.make(b.within(ctx), req, ifMissing)
+		res, err := v.make(b.within(ctx), req, variants.IfMissing)
 		if !errors.Is(err, object.ErrGone) || restarts == maxRestarts {
 			return res, err
 		}
@@ -117,7 +118,7 @@ type marker struct {
 }
 
 // keepMarker keeps a copy of another node's marker in the hot set, so that the next read needs only the source.
-func (v *variants) keepMarker(key object.Key, res *object.Result) marker {
+func (v *variantReader) keepMarker(key object.Key, res *object.Result) marker {
 	if res.Source == object.SourcePeer && res.Outcome == object.Hit && res.TTL > 0 {
 		v.store.PutHotInfo(key.Clone(), &res.Info)
 	}
@@ -125,7 +126,7 @@ func (v *variants) keepMarker(key object.Key, res *object.Result) marker {
 }
 
 // readUnchanged reads the source in place of an unchanged variant.
-func (v *variants) readUnchanged(
+func (v *variantReader) readUnchanged(
 	ctx context.Context, b *bucket, req *object.ReadRequest, m marker, suspect object.Version,
 ) (*object.Result, error) {
 	source := *req

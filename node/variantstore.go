@@ -8,11 +8,31 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
+	"rookery/node/internal/variants"
 	"rookery/store"
 )
 
-// put stores a variant that a job has made, and reports whether all of it is stored.
-func (v *variants) put(key object.Key, info *object.Info, body []byte) bool {
+// Lifetime implements variants.Node.
+func (v *variantReader) Lifetime(key object.Key, info *object.Info) object.Lifetime {
+	return v.validity.lifetime(key, info)
+}
+
+// Renew implements variants.Node.
+func (v *variantReader) Renew(key object.Key, source *object.Info) *object.Info {
+	stored, ok := v.store.Info(key)
+	if !ok || v.validity.checkPurges(key, &stored) == purge.Dead {
+		return nil
+	}
+	info := variants.RenewedBy(source, &stored)
+	if info == nil || !v.hasBytes(&object.ReadRequest{Key: key}, info) || !v.validity.lifetime(key, info).Keep {
+		return nil
+	}
+	v.putInfo(key, info)
+	return info
+}
+
+// Put implements variants.Node.
+func (v *variantReader) Put(key object.Key, info *object.Info, body []byte) bool {
 	isStored := v.putInfo(key, info)
 	if isStored {
 		if err := v.putChunks(key, info, info.Note, bytes.NewReader(body)); err != nil {
@@ -29,7 +49,7 @@ func (v *variants) put(key object.Key, info *object.Info, body []byte) bool {
 
 // putInfo stores or renews a variant's info, and reports whether its version is the stored one now. Jobs end in any
 // order, so the info does not replace one whose source was validated later.
-func (v *variants) putInfo(key object.Key, info *object.Info) bool {
+func (v *variantReader) putInfo(key object.Key, info *object.Info) bool {
 	mu := &v.storing[int(key.Hash()[0])%len(v.storing)]
 	mu.Lock()
 	defer mu.Unlock()
@@ -44,7 +64,9 @@ func (v *variants) putInfo(key object.Key, info *object.Info) bool {
 }
 
 // putChunks stores all bytes of a variant.
-func (v *variants) putChunks(key object.Key, info *object.Info, purgeIndex object.PurgeIndex, body io.Reader) error {
+func (v *variantReader) putChunks(
+	key object.Key, info *object.Info, purgeIndex object.PurgeIndex, body io.Reader,
+) error {
 	buf := make([]byte, object.ChunkLen(info.Size, 0))
 	for chunk := range object.Chunks(info.Size) {
 		data := buf[:object.ChunkLen(info.Size, chunk)]
@@ -60,7 +82,7 @@ func (v *variants) putChunks(key object.Key, info *object.Info, purgeIndex objec
 
 // copyFromFormerOwner copies a variant from a node that owned it before, and reports whether its info is stored now.
 // Concurrent readers share one copy.
-func (v *variants) copyFromFormerOwner(ctx context.Context, key object.Key) bool {
+func (v *variantReader) copyFromFormerOwner(ctx context.Context, key object.Key) bool {
 	hash := key.Hash()
 	if v.remote.isAlone() || !v.store.Accepts(key, 0) {
 		return false
@@ -77,9 +99,9 @@ func (v *variants) copyFromFormerOwner(ctx context.Context, key object.Key) bool
 
 // copyVersion stores a former owner's variant, if that node has all of its bytes. They are stored with the purge
 // mark that the request names, as in copyJob.copyBlocks.
-func (v *variants) copyVersion(ctx context.Context, key object.Key, info *object.Info) bool {
+func (v *variantReader) copyVersion(ctx context.Context, key object.Key, info *object.Info) bool {
 	if info.Size > 0 {
-		mark := v.mark(key, info)
+		mark := v.Mark(key, info)
 		get, end := v.handOff.openBytes(ctx, wantedBytes{key, info.Pin(), mark, interval{0, info.Size}})
 		if get == nil {
 			return false

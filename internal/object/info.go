@@ -90,6 +90,11 @@ func (i *Info) Made() time.Time {
 	return i.Validated
 }
 
+// IsConfirmedBy reports whether both infos have the same strong ETag and Last-Modified.
+func (i *Info) IsConfirmedBy(other *Info) bool {
+	return i.Strong() && i.Version == other.Version && i.LastModified.Equal(other.LastModified)
+}
+
 // Pin returns the part of an Info that another node needs to read exactly this version from S3 or
 // its store.
 func (i *Info) Pin() Pin { return Pin{Version: i.Version, Size: i.Size, ETag: i.ETag, Note: i.Note} }

@@ -1,4 +1,4 @@
-package node
+package variants
 
 import (
 	"context"
@@ -12,9 +12,9 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// sourceRequest returns the request for the whole source of a reader's variant, with the reader's cache directives.
+// SourceRequest returns the request for the whole source of a reader's variant, with the reader's cache directives.
 // For a variant with a spread number it is only for the info.
-func sourceRequest(req *object.ReadRequest) *object.ReadRequest {
+func SourceRequest(req *object.ReadRequest) *object.ReadRequest {
 	source := &object.ReadRequest{Key: req.Key.Source(), AcceptsPartial: true, Wish: req.Wish, RequestID: req.RequestID}
 	if _, _, isSpread := req.Key.Spread(); isSpread {
 		source.HeadOnly, source.NoReadAhead = true, true
@@ -25,36 +25,15 @@ func sourceRequest(req *object.ReadRequest) *object.ReadRequest {
 	return source
 }
 
-// confirmationRequest returns the request for the source's info, to confirm a stored variant.
-func confirmationRequest(req *object.ReadRequest, variant *object.Info) *object.ReadRequest {
-	source := sourceRequest(req)
-	source.HeadOnly = true
-	if req.Purpose == object.ToOpen {
-		source.Purpose = object.ToOpen
-	}
-	if source.Wish == nil && mayMixVersions(req, variant.Size) { // any max-age rules out stale-while-revalidate
-		source.Wish = &object.CacheControl{MaxAge: timing.AnyAge, MaxStale: object.NoLimit}
-	}
-	return source
-}
-
-// readSource reads a source as a client of this node would. The result's time of validation is by this node's clock.
-func (v *variants) readSource(ctx context.Context, b *bucket, req *object.ReadRequest) (*object.Result, error) {
-	asked := v.now()
-	res, err := v.router.read(ctx, b, req)
-	if err == nil && res.Source == object.SourcePeer && (res.Outcome == object.Stale || res.Outcome == object.Bypass) {
-		res.Info.Validated = asked.Add(res.TTL - v.validity.lifetime(req.Key, &res.Info).Fresh) // see setValidated
-	}
-	return res, err
-}
+// Read reads a source as a client of the node would. The result's time of validation is by the node's clock.
+type Read func(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
 
 // source is one reader's read of a whole source. One GET brings the info and the bytes, unless the variant has a
 // spread number. If the reader starts a job, the job takes the source over.
 type source struct {
-	router *router
-	bucket *bucket
-	req    *object.ReadRequest
-	res    *object.Result // its Body is only used through first
+	read Read
+	req  *object.ReadRequest
+	res  *object.Result // its Body is only used through first
 	// detach stops the reader's context from ending the read. It returns false if that has happened.
 	detach func() bool
 	cancel context.CancelFunc
@@ -64,13 +43,14 @@ type source struct {
 	lent  bool       // the Deriver has got first
 }
 
-// openSource reads the source of a reader's variant. The caller closes it.
-func (v *variants) openSource(ctx context.Context, req *object.ReadRequest) (*source, error) {
-	s := &source{router: v.router, bucket: v.validity.bucketOfRead(ctx, req.Key), req: sourceRequest(req)}
-	own, cancel := context.WithCancel(trace.Detach(v.tasks.ctx, ctx))
+// openSource reads the source of a reader's variant. After detach the read ends with node instead of ctx. The caller
+// closes the source.
+func openSource(ctx, node context.Context, read Read, req *object.ReadRequest) (*source, error) {
+	s := &source{read: read, req: SourceRequest(req)}
+	own, cancel := context.WithCancel(trace.Detach(node, ctx))
 	s.cancel, s.detach = cancel, context.AfterFunc(ctx, cancel)
 	var err error
-	if s.res, err = v.readSource(own, s.bucket, s.req); err != nil {
+	if s.res, err = read(own, s.req); err != nil {
 		s.close()
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
@@ -116,13 +96,15 @@ func (s *source) open(ctx context.Context, r object.Range) (io.ReadCloser, error
 func (s *source) openAgain(ctx context.Context, r object.Range) (io.ReadCloser, error) {
 	req := *s.req
 	req.Range, req.HeadOnly = r, false
-	req.Wish = &object.CacheControl{NoStore: !allowsStoring(s.req), MaxAge: object.NoLimit, MaxStale: timing.AnyAge}
-	res, err := s.router.read(ctx, s.bucket, &req)
+	req.Wish = &object.CacheControl{NoStore: !AllowsStoring(s.req), MaxAge: object.NoLimit, MaxStale: timing.AnyAge}
+	res, err := s.read(ctx, &req)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("read the source: %w", err)
 	case stableVersion(&res.Info) != stableVersion(&s.res.Info):
-		closeBody(res)
+		if res.Body != nil {
+			res.Body.Close()
+		}
 		return nil, fmt.Errorf("read the source: %w", object.ErrGone)
 	case res.Body == nil:
 		return io.NopCloser(strings.NewReader("")), nil

@@ -1,4 +1,4 @@
-package node
+package variants
 
 import (
 	"crypto/sha256"
@@ -53,7 +53,7 @@ func (c content) info(source *object.Info) *object.Info {
 		Header: make([]object.Field, 0, len(source.Header)+2),
 	}
 	if c.unchanged {
-		info.Version = markerVersion(source)
+		info.Version = MarkerVersion(source)
 	}
 	if c.encoding != "" {
 		info.Header = append(info.Header, object.Field{Name: "Content-Encoding", Value: c.encoding})
@@ -89,8 +89,8 @@ func variantVersion(source object.Version, etag string, size int64) object.Versi
 	return object.VersionOf(etag+string(source[:]), size)
 }
 
-// markerVersion is the version of the marker for a source.
-func markerVersion(source *object.Info) object.Version {
+// MarkerVersion is the version of the marker for a source.
+func MarkerVersion(source *object.Info) object.Version {
 	return variantVersion(stableVersion(source), markerETag, 0)
 }
 
@@ -103,10 +103,10 @@ func stableVersion(info *object.Info) object.Version {
 	return object.VersionOf(info.ETag+strconv.FormatInt(info.LastModified.Unix(), 10), info.Size)
 }
 
-// renewedBy returns a stored variant's info as source has confirmed it, or nil if the variant is made from another
+// RenewedBy returns a stored variant's info as source has confirmed it, or nil if the variant is made from another
 // version.
-func renewedBy(source, variant *object.Info) *object.Info {
-	if info := contentOf(variant).info(source); isSameVersion(variant, info) {
+func RenewedBy(source, variant *object.Info) *object.Info {
+	if info := contentOf(variant).info(source); variant.IsConfirmedBy(info) {
 		return info
 	}
 	return nil
