@@ -235,17 +235,19 @@ func (b *clusterBody) openNext() (*object.Result, error) {
 	return b.use(res, b.router.name), nil
 }
 
+// rangeOf returns the bytes [from, to) of the body's version.
+func (b *clusterBody) rangeOf(from, to int64) *versionRange {
+	return &versionRange{key: b.key, pin: b.pin, mark: b.mark, bytes: interval{from, to}, requestID: b.requestID}
+}
+
 // requestFor returns the request for the bytes [from, to) of one extent.
 func (b *clusterBody) requestFor(from, to int64) *object.ReadRequest {
-	consumed := b.pos - b.start
+	req := b.rangeOf(from, to).request()
+	req.NoReadAhead, req.Relayed, req.Consumed = b.noReadAhead, b.relayed, b.pos-b.start
 	if b.hasBegun {
-		consumed = max(consumed, 1) // so the owner treats the request as the rest of a body
+		req.Consumed = max(req.Consumed, 1) // so the owner treats the request as the rest of a body
 	}
-	return &object.ReadRequest{
-		Key: b.key, Pin: &b.pin, Floor: b.mark, RequestID: b.requestID, NoReadAhead: b.noReadAhead,
-		Range: object.Range{Kind: object.FromTo, First: from, Last: to - 1}, Consumed: consumed,
-		Relayed: b.relayed,
-	}
+	return req
 }
 
 // openStored opens what this node has stored of another node's extent. It does not ask S3 for the

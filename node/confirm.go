@@ -45,13 +45,10 @@ func (b *clusterBody) confirmFrom(from int64) error {
 			continue
 		}
 		asked[owner] = true
-		req := b.requestFor(from, b.end)
-		req.HeadOnly, req.Confirm = true, true
-		switch res, err := b.router.requestAhead(ctx, aheadRequest{owner, req}); {
+		switch hasAskedS3, err := b.router.confirm(ctx, owner, b.rangeOf(from, b.end)); {
 		case errors.Is(err, object.ErrGone):
 			return err
-		case errors.Is(err, object.ErrNotHeld): // a node of release 0.3.0
-		case err != nil, res.Outcome != object.Hit:
+		case err != nil, hasAskedS3:
 			return nil
 		}
 	}

@@ -102,7 +102,7 @@ func (fd *finder) findSmall(ctx context.Context, req *object.ReadRequest) (found
 // copyFormerInfo copies an object's info from a former owner for all zones, if one has it. S3 is not asked.
 func (fd *finder) copyFormerInfo(ctx context.Context, key object.Key) bool {
 	for _, name := range fd.handOff.formerOwners(fd.spread.far, key, 0) {
-		if fd.offers.acceptInfo(ctx, &object.ReadRequest{Key: key, Pin: &object.Pin{}, Asker: name}) == nil {
+		if fd.offers.acceptInfo(ctx, &offer{from: name, key: key}) == nil {
 			return true
 		}
 	}

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"rookery/internal/object"
@@ -75,31 +74,24 @@ func (h *handOff) info(ctx context.Context, key object.Key, offeredBy string, co
 	}
 	for _, name := range names {
 		before := h.validity.purgeIndex()
-		req := &object.ReadRequest{Key: key, HeadOnly: true, OnlyIfHave: true, AcceptsPartial: !complete}
-		res, cancel, err := h.remote.askStored(ctx, name, req)
+		info, err := h.remote.storedInfo(ctx, name, key, complete)
 		if err != nil {
 			continue
 		}
-		cancel()
-		res.Info.Note = purge.Lower(res.Info.Note, before)
-		if res.Info.Strong() && res.Info.Validated.After(newer) &&
-			h.validity.checkPurges(key, &res.Info) != purge.Dead {
-			return &res.Info
+		info.Note = purge.Lower(info.Note, before)
+		if info.Strong() && info.Validated.After(newer) && h.validity.checkPurges(key, info) != purge.Dead {
+			return info
 		}
 	}
 	return nil
 }
 
 // openBytes implements byteSource. It asks the former owners for the bytes that they have stored.
-func (h *handOff) openBytes(ctx context.Context, want wantedBytes) (get *flight.Get, end int64) {
-	key, pin, from, to := want.key, want.pin, want.part.from, want.part.to
-	req := &object.ReadRequest{
-		Key: key, Pin: &pin, Floor: want.mark, OnlyIfHave: true,
-		Range: object.Range{Kind: object.FromTo, First: from, Last: to - 1},
-	}
+func (h *handOff) openBytes(ctx context.Context, want versionRange) (get *flight.Get, end int64) {
+	key, pin, from, to := want.key, want.pin, want.bytes.from, want.bytes.to
 	extent := object.ExtentOf(from)
 	for _, name := range h.formerOwners(h.spread.actingRing(key, extent, pin.Size), key, extent) {
-		res, cancel, err := h.remote.askStored(ctx, name, req)
+		res, cancel, err := h.remote.storedBytes(ctx, name, &want)
 		if err != nil {
 			continue
 		}
@@ -115,25 +107,16 @@ func (h *handOff) openBytes(ctx context.Context, want wantedBytes) (get *flight.
 
 // isElsewhere reports whether the owner of a byte's extent, or a former one, may have that byte.
 func (h *handOff) isElsewhere(ctx context.Context, key object.Key, info *object.Info, offset int64) bool {
-	extent, pin := object.ExtentOf(offset), info.Pin()
+	extent := object.ExtentOf(offset)
 	var names []string
 	if extent == 0 || h.spread.owns(key, extent, info.Size) {
 		names = h.formerOwners(h.spread.actingRing(key, extent, info.Size), key, extent)
 	} else if !h.remote.isAlone() {
 		names = h.spread.owners(key, extent, info.Size)[:1]
 	}
-	for _, name := range names {
-		res, cancel, err := h.remote.askStored(ctx, name, &object.ReadRequest{
-			Key: key, Pin: &pin, Floor: h.validity.purgeMark(key, info),
-			HeadOnly: true, Confirm: true, OnlyIfHave: true,
-			Range: object.Range{Kind: object.FromTo, First: offset, Last: offset},
+	return slices.ContainsFunc(names, func(name string) bool {
+		return h.remote.mayHold(ctx, name, &versionRange{
+			key: key, pin: info.Pin(), mark: h.validity.purgeMark(key, info), bytes: interval{offset, offset + 1},
 		})
-		if err == nil {
-			cancel()
-		}
-		if err == nil && res.Outcome == object.Hit || errors.Is(err, object.ErrNotHeld) { // release 0.3.0 cannot tell
-			return true
-		}
-	}
-	return false
+	})
 }

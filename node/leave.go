@@ -11,7 +11,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rookery/internal/object"
-	"rookery/node/internal/timing"
 	"rookery/ring"
 	"rookery/store"
 )
@@ -96,23 +95,20 @@ func (l *leaving) offer(ctx context.Context, r *store.Record) {
 
 // offer offers a record to its owner, or to a successor if the owner does not answer.
 func (r *remote) offer(ctx context.Context, record *store.Record) error {
-	req := &object.ReadRequest{
-		Key: record.Key, Pin: &object.Pin{Version: record.Version, Size: record.Size, Note: record.Note},
-		Offer: true, Spare: !record.Read && !record.Reserved,
-		HeadOnly: true, OnlyIfHave: true, Asker: r.name,
+	offered := &offer{
+		from: r.name, key: record.Key, pin: object.Pin{Version: record.Version, Size: record.Size, Note: record.Note},
+		isSpare: !record.Read && !record.Reserved,
 	}
 	if record.Chunk != store.InfoRecord {
 		bytes := bytesOf(record)
-		req.Range = object.Range{Kind: object.FromTo, First: bytes.from, Last: bytes.to - 1}
+		offered.bytes = object.Range{Kind: object.FromTo, First: bytes.from, Last: bytes.to - 1}
 	}
 	err := object.ErrUnreachable
 	for _, name := range r.spread.owners(record.Key, extentOf(record), record.Size) {
 		if name == r.name { // this node stands in for the owner
 			break
 		}
-		_, err = retryBusy(ctx, timing.ShortBusyWait, func() (*object.Result, error) {
-			return r.peers.Open(ctx, name, req)
-		})
+		err = r.sendOffer(ctx, name, offered)
 		if !shouldSkip(ctx, err) && !errors.Is(err, object.ErrCannotDerive) {
 			break
 		}

@@ -6,7 +6,6 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
-	"rookery/internal/purge"
 	"rookery/node/flight"
 	"rookery/node/internal/timing"
 )
@@ -33,8 +32,8 @@ type owner struct {
 // it reads each variant's source like a client.
 type variantOwner interface {
 	readCurrent(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
-	readPinned(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
-	makeAhead(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
+	readPinned(ctx context.Context, req *object.ReadRequest, v *versionRange) (*object.Result, error)
+	makeAhead(ctx context.Context, key object.Key) (*object.Result, error)
 }
 
 // read implements Node.OpenLocal, and records a span.
@@ -51,35 +50,6 @@ func (o *owner) read(ctx context.Context, req *object.ReadRequest) (*object.Resu
 		span.End(err)
 	}
 	return res, err
-}
-
-// dispatch chooses what to do by the kind of the request.
-func (o *owner) dispatch(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	b := o.validity.bucketOfRead(ctx, req.Key)
-	if b == nil {
-		return nil, object.ErrUnknownBucket
-	}
-	ctx = b.within(ctx)
-	if req.PassedOver {
-		o.remote.skipped.addSelf()
-	}
-	if req.Prewarm {
-		o.store.Prewarm(req.Key)
-		ctx = object.WithPriority(ctx, object.NewPriority(object.KindBackground))
-	}
-	if req.Offer {
-		return o.offers.accept(ctx, req)
-	}
-	if err := o.validity.awaitPurge(ctx, req.Floor); err != nil {
-		return nil, err
-	}
-	if req.Pin != nil {
-		return o.readVersion(ctx, req)
-	}
-	if req.Ahead && req.Key.Variant != "" {
-		return o.variants.makeAhead(ctx, req)
-	}
-	return o.readCurrent(ctx, req)
 }
 
 // readCurrent answers a request without a Pin.
@@ -105,20 +75,6 @@ func (o *owner) readCurrent(ctx context.Context, req *object.ReadRequest) (*obje
 			return res, err
 		}
 	}
-}
-
-// readVersion answers a request with a Pin.
-func (o *owner) readVersion(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	switch {
-	case req.Key.Variant != "" && req.OnlyIfHave: // stored bytes of a variant are read like any others
-	case req.Key.Variant != "":
-		return o.variants.readPinned(ctx, req)
-	case req.Confirm:
-		return o.confirmExtents(ctx, req)
-	case req.Ahead:
-		return o.fetchParts(ctx, req)
-	}
-	return o.readPinned(ctx, req)
 }
 
 // findAndRead looks up the object's info, on this node's disk or at S3, and opens the bytes.
@@ -167,28 +123,19 @@ func (o *owner) findAndRead(ctx context.Context, req *object.ReadRequest) (*obje
 	return res, nil
 }
 
-// readPinned answers with bytes of the version that req.Pin names.
-func (o *owner) readPinned(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	pin := *req.Pin
-	from, to, err := req.Range.Resolve(pin.Size)
-	if err != nil {
-		return nil, err
-	}
-	res := &object.Result{
-		Info:   object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Note: pin.Note},
-		Offset: from, Length: to - from, Source: object.SourceDisk, Outcome: object.Hit,
-	}
-	if from == to {
+// readPinned answers with the bytes that a request with a Pin names.
+func (o *owner) readPinned(ctx context.Context, req *object.ReadRequest, v *versionRange) (*object.Result, error) {
+	res := v.storedResult()
+	if res.Length == 0 {
 		return res, nil
 	}
-	mark := purge.Higher(o.validity.purgeMark(req.Key, nil), req.Floor)
 	if req.OnlyIfHave {
-		res.Length = o.flights.StoredEnd(req.Key, pin, mark, from, to) - from
+		res.Length = o.flights.StoredEnd(v.key, v.pin, v.mark, v.bytes.from, v.bytes.to) - v.bytes.from
 		if res.Length == 0 {
 			return nil, object.ErrNotHeld
 		}
 	}
-	if err := o.openBody(ctx, req, found{}, pin, mark, res); err != nil {
+	if err := o.openBody(ctx, req, found{}, v.pin, v.mark, res); err != nil {
 		return nil, err
 	}
 	o.entries.nameSource(req.Key, res)

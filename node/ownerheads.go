@@ -7,12 +7,11 @@ import (
 
 	"rookery/internal/lib/cache"
 	"rookery/internal/object"
-	"rookery/internal/purge"
 	"rookery/node/flight"
 	"rookery/node/internal/timing"
 )
 
-// This file answers the requests that want no bytes, but make the owner ask S3: ToRecheck, Confirm and Ahead.
+// This file answers the requests that want no bytes, but may make the owner ask S3.
 
 // maxRechecks limits the keys whose last recheck is remembered. Each needs about 250 bytes.
 const maxRechecks = 10_000
@@ -62,48 +61,26 @@ func (o *owner) recheck(ctx context.Context, req *object.ReadRequest) (*object.R
 	return o.dispatch(ctx, &own)
 }
 
-// confirmExtents answers a request with Confirm.
-func (o *owner) confirmExtents(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	pin := *req.Pin
-	first, end, err := req.Range.Resolve(pin.Size)
-	part := flight.Part{
-		S3: o.validity.bucketOfRead(ctx, req.Key).s3, Key: req.Key, Pin: pin,
-		Floor: purge.Higher(o.validity.purgeMark(req.Key, nil), req.Floor),
-	}
-	res := &object.Result{Info: object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Note: pin.Note}}
-	if req.OnlyIfHave && err == nil {
-		if o.flights.HeldEnd(req.Key, pin, part.Floor, first, end) == end {
-			res.Outcome = object.Hit
-		}
-		return res, nil
-	}
-	for part.From = first; err == nil && part.From < end; part.From = part.To {
-		part.To = object.ExtentEnd(part.From, end)
-		if part.From != first && !o.spread.owns(req.Key, object.ExtentOf(part.From), pin.Size) {
-			continue
-		}
-		var asked bool
-		if asked, err = o.flights.Confirm(ctx, part); asked && err == nil {
-			return res, nil
-		}
-	}
-	if err != nil {
-		return nil, err
-	}
-	res.Outcome = object.Hit
-	return res, nil
+// holds answers remote.mayHold.
+func (o *owner) holds(v *versionRange) bool {
+	return o.flights.HeldEnd(v.key, v.pin, v.mark, v.bytes.from, v.bytes.to) == v.bytes.to
 }
 
-// fetchParts answers a request with Ahead.
-func (o *owner) fetchParts(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	pin := *req.Pin
-	from, to, err := req.Range.Resolve(pin.Size)
-	if err != nil {
-		return nil, err
+// confirmExtents answers router.confirm.
+func (o *owner) confirmExtents(ctx context.Context, v *versionRange) (asked bool, err error) {
+	for part := o.partOf(ctx, v); part.From < v.bytes.to && !asked && err == nil; part.From = part.To {
+		part.To = object.ExtentEnd(part.From, v.bytes.to)
+		if part.From == v.bytes.from || o.spread.owns(v.key, object.ExtentOf(part.From), v.pin.Size) {
+			asked, err = o.flights.Confirm(ctx, part)
+		}
 	}
-	o.flights.FetchParts(ctx, flight.Part{
-		S3: o.validity.bucketOfRead(ctx, req.Key).s3, Key: req.Key, Pin: pin, From: from, To: to,
-		Floor: purge.Higher(o.validity.purgeMark(req.Key, nil), req.Floor),
-	})
-	return &object.Result{Info: object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Note: pin.Note}}, nil
+	return asked, err
+}
+
+// partOf returns a range as package flight takes it.
+func (o *owner) partOf(ctx context.Context, v *versionRange) flight.Part {
+	return flight.Part{
+		S3: o.validity.bucketOfRead(ctx, v.key).s3, Key: v.key, Pin: v.pin, Floor: v.mark,
+		From: v.bytes.from, To: v.bytes.to,
+	}
 }

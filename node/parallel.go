@@ -73,31 +73,21 @@ func (b *clusterBody) fetchAhead() {
 		to -= to % flight.PartBytes
 	}
 	for from := start + flight.PartBytes; from < to; from = object.ExtentEnd(from, to) {
-		req := b.requestFor(from, object.ExtentEnd(from, to))
-		req.HeadOnly, req.Ahead = true, true
-		requests = append(requests, aheadRequest{b.fetcherOf(from), req})
+		requests = append(requests, aheadRequest{b.fetcherOf(from), b.rangeOf(from, object.ExtentEnd(from, to))})
 	}
 	ctx := b.router.validity.bucketOfRead(b.ctx, b.key).within(b.router.tasks.ctx)
 	b.router.tasks.start(func() {
 		defer p.inProgress.Store(false)
 		for _, ahead := range requests {
-			_, _ = b.router.requestAhead(ctx, ahead) // after an error the reader fetches the bytes itself
+			_ = b.router.fetchAhead(ctx, ahead.node, ahead.bytes) // after an error the reader fetches the bytes itself
 		}
 	})
 }
 
-// aheadRequest is a request with Ahead, and the node that gets it.
+// aheadRequest is bytes to fetch ahead, and the node that should do so.
 type aheadRequest struct {
-	node string
-	req  *object.ReadRequest
-}
-
-// requestAhead sends a request with Ahead or Confirm. The result has no body.
-func (r *router) requestAhead(ctx context.Context, ahead aheadRequest) (*object.Result, error) {
-	if ahead.node == r.name {
-		return r.owner.read(ctx, ahead.req)
-	}
-	return r.remote.send(ctx, ahead.node, ahead.req)
+	node  string
+	bytes *versionRange
 }
 
 // fetcherOf returns the node from which the reader will get the byte at offset.

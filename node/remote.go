@@ -147,10 +147,8 @@ type blockCopy struct {
 // object.ErrNotHeld if that node lacks some of them.
 func (r *remote) copyBlocks(ctx context.Context, c *blockCopy) error {
 	from, length := c.bytes.from, c.bytes.to-c.bytes.from
-	res, cancel, err := r.askStored(ctx, c.from, &object.ReadRequest{
-		Key: c.key, Pin: c.pin, Floor: c.mark, OnlyIfHave: true,
-		Range: object.Range{Kind: object.FromTo, First: from, Last: from + length - 1},
-	})
+	wanted := &versionRange{key: c.key, pin: *c.pin, mark: c.mark, bytes: c.bytes}
+	res, cancel, err := r.storedBytes(ctx, c.from, wanted)
 	if err != nil {
 		return err
 	}

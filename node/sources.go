@@ -9,18 +9,10 @@ import (
 
 // byteSource is a place that may have bytes of an object, and is asked before S3. Safe for concurrent use.
 type byteSource interface {
-	// openBytes opens the wanted bytes, or only the first of them: the range [want.part.from, end). get is nil if the
-	// source lacks the first byte, or fails; the next source is asked then. The source limits its own wait. Several
-	// readers may wait for the bytes, so its request ends with the node, and ctx is only for traces.
-	openBytes(ctx context.Context, want wantedBytes) (get *flight.Get, end int64)
-}
-
-// wantedBytes are the bytes that a chunk fetch needs next.
-type wantedBytes struct {
-	key  object.Key
-	pin  object.Pin        // the version; it has a strong ETag
-	mark object.PurgeIndex // bytes with a lower purge index are dead, and a source must not return them
-	part interval
+	// openBytes opens the wanted bytes of a version with a strong ETag, or only the first of them, up to end. get is
+	// nil if the source lacks the first byte, or fails; the next source is asked then. The source limits its own wait.
+	// Several readers may wait for the bytes, so its request ends with the node, and ctx is only for traces.
+	openBytes(ctx context.Context, want versionRange) (get *flight.Get, end int64)
 }
 
 // interval is the bytes [from, to) of an object.
@@ -57,8 +49,9 @@ func (f *flightNode) FormerOwner(
 	if !pin.Strong() {
 		return nil, 0
 	}
+	want := versionRange{key: key, pin: pin, mark: mark, bytes: interval{from, to}}
 	for _, source := range f.sources {
-		if get, end := source.openBytes(ctx, wantedBytes{key, pin, mark, interval{from, to}}); get != nil {
+		if get, end := source.openBytes(ctx, want); get != nil {
 			return get, end
 		}
 	}

@@ -47,20 +47,20 @@ func (t *tiering) tierOf(ctx context.Context, key object.Key) *tiers.Bucket {
 }
 
 // openBytes implements byteSource. It asks the bucket's tier for the record.
-func (t *tiering) openBytes(ctx context.Context, want wantedBytes) (get *flight.Get, end int64) {
-	return t.Open(ctx, t.tierOf(ctx, want.key), want.inRecord()), want.part.to
+func (t *tiering) openBytes(ctx context.Context, want versionRange) (get *flight.Get, end int64) {
+	return t.Open(ctx, t.tierOf(ctx, want.key), want.inRecord()), want.bytes.to
 }
 
 // heldRecords is the source of bytes that needs no request: the records that reads are using.
 type heldRecords struct{ tiering *tiering }
 
 // openBytes implements byteSource.
-func (h heldRecords) openBytes(ctx context.Context, want wantedBytes) (get *flight.Get, end int64) {
-	return h.tiering.OpenHeld(h.tiering.tierOf(ctx, want.key), want.inRecord()), want.part.to
+func (h heldRecords) openBytes(ctx context.Context, want versionRange) (get *flight.Get, end int64) {
+	return h.tiering.OpenHeld(h.tiering.tierOf(ctx, want.key), want.inRecord()), want.bytes.to
 }
 
-func (w *wantedBytes) inRecord() tiers.Part {
-	return tiers.Part{Key: w.key, Pin: w.pin, Mark: w.mark, From: w.part.from, To: w.part.to}
+func (v *versionRange) inRecord() tiers.Part {
+	return tiers.Part{Key: v.key, Pin: v.pin, Mark: v.mark, From: v.bytes.from, To: v.bytes.to}
 }
 
 // answered is called when S3 has answered an info fetch, before its readers wake. It writes the record if S3 sends

@@ -65,39 +65,39 @@ func (l *backlog) remove(hash object.Hash) {
 // askAhead answers a client's request with Ahead at once, and passes it to the variant's owner in the background.
 func (v *variantReader) askAhead(b *bucket, req *object.ReadRequest) *object.Result {
 	if variants.AllowsStoring(req) && !req.OnlyStored() {
-		own := &object.ReadRequest{Key: req.Key.Clone(), HeadOnly: true, Ahead: true}
-		v.ahead.asking.start(v.tasks, own.Key, func() { v.sendAhead(b.within(v.tasks.ctx), own) })
+		key := req.Key.Clone()
+		v.ahead.asking.start(v.tasks, key, func() { v.sendAhead(b.within(v.tasks.ctx), key) })
 	}
 	return new(object.Result)
 }
 
-// sendAhead sends a request with Ahead to the node that a reader would get the variant from.
-func (v *variantReader) sendAhead(ctx context.Context, req *object.ReadRequest) {
+// sendAhead calls makeAhead on the node that a reader would get the variant from.
+func (v *variantReader) sendAhead(ctx context.Context, key object.Key) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AheadTimeout)
 	defer cancel()
 	var room [maxCandidates]candidate
-	for _, c := range v.spread.candidates(room[:0], req.Key, 0, 0) {
+	for _, c := range v.spread.candidates(room[:0], key, 0, 0) {
 		if v.remote.isAlone() {
 			break
 		}
-		_, err := v.router.requestAhead(ctx, aheadRequest{c.node, req})
+		err := v.router.makeAhead(ctx, c.node, key)
 		if !errors.Is(err, object.ErrCannotDerive) && !shouldSkip(ctx, err) {
 			return
 		}
 	}
-	_, _ = v.owner.read(ctx, req) // the reader will get the error
+	_ = v.router.makeAhead(ctx, v.name, key) // the reader will get the error
 }
 
-// makeAhead answers a request with Ahead as the variant's owner. It does not wait for the job.
-func (v *variantReader) makeAhead(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+// makeAhead answers router.makeAhead as the variant's owner. It does not wait for the job.
+func (v *variantReader) makeAhead(ctx context.Context, key object.Key) (*object.Result, error) {
 	if *v.deriver.Load() == nil {
 		return nil, object.ErrCannotDerive
 	}
-	ctx = v.validity.bucketOfRead(ctx, req.Key).within(v.tasks.ctx)
-	whole := &object.ReadRequest{Key: req.Key, Ahead: true}
-	v.ahead.making.start(v.tasks, req.Key, func() {
+	ctx = v.validity.bucketOfRead(ctx, key).within(v.tasks.ctx)
+	whole := &object.ReadRequest{Key: key, Ahead: true}
+	v.ahead.making.start(v.tasks, key, func() {
 		// The variant's size is not known yet, so only the disk is certain to take it.
-		if _, isStored := v.lookup(ctx, whole); isStored || !v.store.Accepts(req.Key, math.MaxInt64) {
+		if _, isStored := v.lookup(ctx, whole); isStored || !v.store.Accepts(key, math.MaxInt64) {
 			return
 		}
 		select {
@@ -106,7 +106,7 @@ func (v *variantReader) makeAhead(ctx context.Context, req *object.ReadRequest) 
 		case <-ctx.Done():
 			return
 		}
-		_, _ = v.make(ctx, &object.ReadRequest{Key: req.Key, HeadOnly: true, Ahead: true}, variants.IfMissing)
+		_, _ = v.make(ctx, &object.ReadRequest{Key: key, HeadOnly: true, Ahead: true}, variants.IfMissing)
 	})
 	return new(object.Result), nil
 }

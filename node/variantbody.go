@@ -7,25 +7,18 @@ import (
 	"io"
 
 	"rookery/internal/object"
-	"rookery/internal/purge"
 	"rookery/node/flight"
 	"rookery/node/internal/variants"
 )
 
-// readPinned answers with bytes of the version of a variant that req.Pin names. It makes the variant again if they
+// readPinned answers with the bytes of a variant that a request with a Pin names. It makes the variant again if they
 // are missing.
-func (v *variantReader) readPinned(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	pin := *req.Pin
-	from, to, err := req.Range.Resolve(pin.Size)
-	if err != nil {
-		return nil, err
-	}
-	res := &object.Result{
-		Info:   object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Note: pin.Note},
-		Offset: from, Length: to - from, Source: object.SourceDisk, Outcome: object.Hit,
-	}
-	if v.openStored(ctx, req, purge.Higher(v.validity.purgeMark(req.Key, nil), req.Floor), res) != nil {
-		return v.remake(ctx, req.Key, pin.Version, interval{from, to})
+func (v *variantReader) readPinned(
+	ctx context.Context, req *object.ReadRequest, wanted *versionRange,
+) (*object.Result, error) {
+	res := wanted.storedResult()
+	if v.openStored(ctx, req, wanted.mark, res) != nil {
+		return v.remake(ctx, req.Key, wanted.pin.Version, wanted.bytes)
 	}
 	v.entries.nameSource(req.Key, res)
 	v.validity.bucket(req.Key).count.result(res)

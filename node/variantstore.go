@@ -102,7 +102,8 @@ func (v *variantReader) copyFromFormerOwner(ctx context.Context, key object.Key)
 func (v *variantReader) copyVersion(ctx context.Context, key object.Key, info *object.Info) bool {
 	if info.Size > 0 {
 		mark := v.Mark(key, info)
-		get, end := v.handOff.openBytes(ctx, wantedBytes{key, info.Pin(), mark, interval{0, info.Size}})
+		whole := versionRange{key: key, pin: info.Pin(), mark: mark, bytes: interval{0, info.Size}}
+		get, end := v.handOff.openBytes(ctx, whole)
 		if get == nil {
 			return false
 		}
