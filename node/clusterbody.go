@@ -17,20 +17,17 @@ import (
 // If a part breaks off, the next successor continues at the next byte, and this node last. Only
 // one goroutine at a time may use it.
 type clusterBody struct {
-	router      *router
-	ctx         context.Context
-	key         object.Key
-	pin         object.Pin
-	versionID   string            // S3's id of the pinned version; "" if the body cannot continue with one
-	isByVersion bool              // key has that id
-	mark        object.PurgeIndex // the newest purge over the object when the read began
-	leased      bool              // the node had a lease when the read began, so it may use its own copies
-	info        *object.Info      // from the key's owner; nil if the bytes must not be copied
-	asked       time.Time         // when the key's owner was asked
-	requestID   string
-	noReadAhead bool
-	relayed     bool
-	hasBegun    bool // the client gets its status, or has it
+	router    *router
+	ctx       context.Context
+	key       object.Key
+	pin       object.Pin
+	versionID string            // S3's id of the pinned version; "" if the body cannot continue with one
+	mark      object.PurgeIndex // the newest purge over the object when the read began
+	leased    bool              // the node had a lease when the read began, so it may use its own copies
+	info      *object.Info      // from the key's owner; nil if the bytes must not be copied
+	asked     time.Time         // when the key's owner was asked
+	passedOn
+	hasBegun bool // the client gets its status, or has it
 
 	start     int64 // the reader's first byte
 	pos, end  int64
@@ -42,6 +39,12 @@ type clusterBody struct {
 	isFetching bool
 	failed     map[string]bool // nodes that have failed during this read
 	parallel   *parallel       // nil if the body is never fetched in parallel
+}
+
+// passedOn is what the requests for all parts repeat of the client's.
+type passedOn struct {
+	requestID            string
+	noReadAhead, relayed bool
 }
 
 // extend wraps the body of a node's result in a clusterBody, which continues it to the end of bytes.
@@ -58,7 +61,7 @@ func (r *router) extend(
 		router: r, ctx: ctx, key: req.Key, pin: res.Info.Pin(), leased: leased,
 		versionID: versionIDOf(req.Key, &res.Info),
 		mark:      purge.Lower(r.validity.purgeMark(req.Key, &res.Info), res.Info.Note),
-		asked:     by.asked, requestID: req.RequestID, noReadAhead: req.NoReadAhead, relayed: req.Relayed,
+		asked:     by.asked, passedOn: passedOn{req.RequestID, req.NoReadAhead, req.Relayed},
 		start: from, pos: from, end: to,
 	}
 	if isCopyable(res) && (req.Wish == nil || !req.Wish.NoStore) {

@@ -69,7 +69,8 @@ func versionIDOf(key object.Key, info *object.Info) string {
 // until the owner's info is stale. Unless the object is deleted or forbidden, the rest is then read by the version's
 // id, and with the same pin.
 func (b *clusterBody) fail(err error) error {
-	if !errors.Is(err, object.ErrGone) || b.isByVersion {
+	isByVersion := b.versionID != "" && b.key.Version == b.versionID
+	if !errors.Is(err, object.ErrGone) || isByVersion {
 		return err
 	}
 	req := &object.ReadRequest{
@@ -78,7 +79,7 @@ func (b *clusterBody) fail(err error) error {
 	if _, _, refusal := b.router.askOwner(b.ctx, req); b.versionID == "" || isAbsent(refusal) { // there is no body
 		return err
 	}
-	b.key.Version, b.isByVersion, b.info = b.versionID, true, nil
+	b.key.Version, b.info = b.versionID, nil
 	if b.parallel != nil {
 		b.parallel.kept.Close()
 		b.parallel.kept = nil

@@ -59,11 +59,8 @@ type Body struct {
 	unreadable bool
 	// sequential: the reader has read the ranges before this one in order.
 	sequential bool
-	wasKept    bool
-	// startedAtS3: the first bytes came with a GET that was sent for this reader.
-	startedAtS3 bool
-	// confirmedAlone: Confirm has started a GET for this reader.
-	confirmedAlone bool
+	// openedBy is how the reader entered the fetch of its first bytes, and confirmedBy the last one that Confirm used.
+	openedBy, confirmedBy entry
 }
 
 // Open returns a body when its first bytes are available. If the reader has read earlier
@@ -87,10 +84,12 @@ func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
 	b.begin()
 	switch {
 	case b.fetch != nil:
-		b.source = b.fetch.source()
-		b.startedAtS3 = !b.joined && b.source == object.SourceOrigin
+		b.source, b.openedBy = b.fetch.source(), startedFetch
+		if b.joined {
+			b.openedBy = joinedFetch
+		}
 	case b.fill != nil:
-		b.source, b.wasKept = object.SourceOrigin, true
+		b.source = object.SourceOrigin
 	default:
 		b.source = object.SourceDisk
 	}
@@ -135,11 +134,16 @@ func (b *Body) isFinal(err error) bool {
 func (b *Body) Source() object.Source { return b.source }
 
 // WasKept reports whether the first bytes were still in memory from an earlier fetch that could not store them.
-func (b *Body) WasKept() bool { return b.wasKept }
+func (b *Body) WasKept() bool { return b.source == object.SourceOrigin && b.openedBy == noFetch }
+
+// startedAtS3 reports whether the first bytes came with a GET that was sent for this reader.
+func (b *Body) startedAtS3() bool {
+	return b.source == object.SourceOrigin && b.openedBy == startedFetch
+}
 
 // IsShared reports whether another reader's fetch covers some of the bytes, and Confirm has needed no GET of its own.
 func (b *Body) IsShared() bool {
-	return !b.confirmedAlone && (b.joined || b.source == object.SourceDisk && b.fetch != nil)
+	return b.confirmedBy != startedFetch && (b.joined || b.source == object.SourceDisk && b.fetch != nil)
 }
 
 // RestIsStored reports whether the index has all bytes after the open chunk. It reads no records, so
@@ -245,7 +249,7 @@ func (b *Body) awaitFetch() (*fill, error) {
 	p, m := &b.part, b.missingFrom(b.pos)
 	m.refetch, m.awaited, m.stall = b.unreadable, p.CallRun, b.stall
 	f, how, err := b.table.join(m)
-	if err != nil || how == lookAgain {
+	if err != nil || how == noFetch {
 		return nil, err
 	}
 	b.window.leaveBefore(b.pos)

@@ -17,15 +17,15 @@ const maxConfirmed = 16
 // Confirm waits until S3 has answered a GET for bytes that the body lacks, and reports whether it has asked S3. The
 // error is object.ErrGone if S3 refuses the version. Other errors leave the body as it was.
 func (b *Body) Confirm(ctx context.Context) (asked bool, err error) {
-	if b.end >= b.part.To && b.fetch == nil || b.startedAtS3 {
-		return b.startedAtS3, nil
+	if b.end >= b.part.To && b.fetch == nil || b.startedAtS3() {
+		return b.startedAtS3(), nil
 	}
 	m := b.missingFrom(b.pos)
 	m.kind = object.PriorityOf(ctx).Kind() // the response waits for this GET, so it has not begun
 	return b.table.confirm(ctx, m, b.arrived, func(f *ChunkFetch, how entry) {
 		b.window.add(f)
 		b.window.isOpen, b.joined = true, b.joined || how == joinedFetch && f != b.fetch
-		b.confirmedAlone = how == startedFetch
+		b.confirmedBy = how
 	})
 }
 
@@ -47,7 +47,7 @@ func (t *Table) confirm(
 		if err != nil {
 			return true, err
 		}
-		if how == lookAgain {
+		if how == noFetch {
 			m.from = object.ChunkEnd(m.from, m.to)
 			continue
 		}

@@ -88,18 +88,19 @@ type Run = ChunkFetch
 // newChunkFetch returns a fetch of the bytes from o.first to end. Unless it reads ahead, the caller is its first
 // reader.
 func newChunkFetch(t *Table, o order, end int64) *ChunkFetch {
-	f := &ChunkFetch{
-		order: o, table: t, demand: demand{farthest: o.first}, supplier: object.SourceOrigin, next: o.first, end: end,
+	wanted, purgeIndex := demand{readers: 1, farthest: o.first}, t.purges.Note()
+	if o.readAhead {
+		wanted.readers = 0
 	}
-	if !o.readAhead {
-		f.demand.readers = 1
+	var openTo int64
+	var sent time.Time
+	if o.opened != nil {
+		purgeIndex, openTo, sent = o.info.Note, end, t.now()
 	}
-	if o.opened == nil {
-		f.purgeIndex = t.purges.Note()
-	} else {
-		f.purgeIndex, f.get.to, f.get.sent = o.info.Note, end, t.now()
+	return &ChunkFetch{
+		order: o, table: t, get: openGet{to: openTo, sent: sent}, demand: wanted,
+		supplier: object.SourceOrigin, purgeIndex: purgeIndex, next: o.first, end: end,
 	}
-	return f
 }
 
 // changed wakes everything that waits for the fetch. The caller holds Table.mu.

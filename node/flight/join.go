@@ -35,9 +35,9 @@ func (m *missing) version() versionKey { return versionKey{m.key.Hash(), m.pin.V
 type entry uint8
 
 const (
-	// lookAgain: the reader entered no fetch. The bytes have arrived since the reader looked, and are now in
-	// the store or in memory.
-	lookAgain entry = iota
+	// noFetch: the reader entered no fetch. As a result of join, the bytes have arrived since the reader looked, and
+	// are now in the store or in memory.
+	noFetch entry = iota
 	// startedFetch: the fetch was started for this reader.
 	startedFetch
 	// joinedFetch: another reader started the fetch.
@@ -45,7 +45,7 @@ const (
 )
 
 // join adds the reader to the fetch that covers the byte at m.from. If there is none, it starts one (see
-// plan). The reader calls Leave when it needs nothing more from the fetch. The fetch is nil with lookAgain.
+// plan). The reader calls Leave when it needs nothing more from the fetch. The fetch is nil with noFetch.
 func (t *Table) join(m missing) (f *ChunkFetch, how entry, err error) {
 	v := m.version()
 	t.mu.Lock()
@@ -57,14 +57,14 @@ func (t *Table) join(m missing) (f *ChunkFetch, how entry, err error) {
 	case f != nil:
 		return f, joinedFetch, nil
 	case inMemory:
-		return nil, lookAgain, nil
+		return nil, noFetch, nil
 	case !m.refetch && t.canOpen(&m.target, m.from):
-		return nil, lookAgain, nil
+		return nil, noFetch, nil
 	case failure != nil:
-		return nil, lookAgain, failure
+		return nil, noFetch, failure
 	case !m.pin.Strong(): // its only GET has ended, or is past these bytes
 		t.node.DropInfo(m.key, m.pin.Version)
-		return nil, lookAgain, object.ErrGone
+		return nil, noFetch, object.ErrGone
 	}
 	from, to := t.plan(&m)
 
@@ -74,13 +74,13 @@ func (t *Table) join(m missing) (f *ChunkFetch, how entry, err error) {
 		return f, joinedFetch, nil
 	}
 	if !fetched && t.isFetched(v, m.mark, m.from) { // it has arrived meanwhile
-		return nil, lookAgain, nil
+		return nil, noFetch, nil
 	}
 	if err := m.awaited.failure(m.from); err != nil {
-		return nil, lookAgain, err
+		return nil, noFetch, err
 	}
 	if f, err = t.startFor(&m, max(from, least), min(to, most)); err != nil {
-		return nil, lookAgain, err
+		return nil, noFetch, err
 	}
 	return f, startedFetch, nil
 }

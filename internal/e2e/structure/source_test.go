@@ -26,7 +26,16 @@ type source map[string]*namedType
 func readSource(t *testing.T, module fs.FS) source {
 	t.Helper()
 	s := source{}
-	err := fs.WalkDir(module, ".", func(name string, entry fs.DirEntry, err error) error {
+	for _, f := range parseFiles(t, module, ".", token.NewFileSet()) {
+		s.add(f)
+	}
+	return s
+}
+
+// parseFiles returns the Go files in and below a folder, without tests.
+func parseFiles(t *testing.T, module fs.FS, folder string, positions *token.FileSet) (files []file) {
+	t.Helper()
+	err := fs.WalkDir(module, folder, func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
@@ -39,16 +48,14 @@ func readSource(t *testing.T, module fs.FS) source {
 		if err != nil {
 			return err
 		}
-		syntax, err := parser.ParseFile(token.NewFileSet(), name, text, parser.ParseComments|parser.SkipObjectResolution)
-		if err == nil {
-			s.add(file{name, syntax})
-		}
+		syntax, err := parser.ParseFile(positions, name, text, parser.ParseComments|parser.SkipObjectResolution)
+		files = append(files, file{name, syntax})
 		return err
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return s
+	return files
 }
 
 func (s source) of(name string) *namedType {
