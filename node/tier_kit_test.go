@@ -25,6 +25,8 @@ type memoryTier struct {
 	isDown     bool
 	// onGet and onPut, if set, are called at the beginning of a request.
 	onGet, onPut func()
+	// afterGet, if set, is called when a record has been read, before the node gets it.
+	afterGet func()
 }
 
 var errTierDown = errors.New("the tier is down")
@@ -34,6 +36,9 @@ func (m *memoryTier) MaxSize() int64 { return 16 * mib }
 func (m *memoryTier) Get(_ context.Context, key object.Key) ([]byte, error) {
 	if m.onGet != nil {
 		m.onGet()
+	}
+	if m.afterGet != nil {
+		defer m.afterGet()
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

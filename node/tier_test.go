@@ -140,6 +140,33 @@ func TestRecordsWithoutALeaseOrS3(t *testing.T) {
 	})
 }
 
+// A read may get what the tier had before a write, although the write ends first.
+func TestReadThatAWriteOvertakesCausesNoSecondWrite(t *testing.T) {
+	for name, isRenewal := range map[string]bool{"first write": false, "renewal": true} {
+		t.Run(name, func(t *testing.T) {
+			c := newTiered(t, alone, object.Tiers{NoDisk: true, NoMemory: true})
+			o := c.put("k", "1", 1000, s3test.Meta{})
+			if isRenewal {
+				c.expect(get("k"), o, object.Miss, object.SourceOrigin)
+				c.replaceNodes()
+				c.clock.pass(2 * time.Hour)
+				c.revokeLeases("alone")
+			}
+			n, began, end := c.nodes["alone"], make(chan struct{}, 2), make(chan struct{})
+			c.tier.onPut = func() { began <- struct{}{}; <-end }
+			n.read(t, get("k"), o)
+			<-began
+			n.AwaitInfoFetches()
+			testkit.Until(t, "no record is held", func() bool { return n.HeldRecords() == 0 })
+			c.tier.afterGet = sync.OnceFunc(func() { close(end); n.AwaitTierWrites() })
+			n.read(t, get("k"), o)
+			if c.rest(); c.tier.puts != 1 {
+				t.Errorf("the record was written %d times, want once", c.tier.puts)
+			}
+		})
+	}
+}
+
 func TestReadersShareOneRecord(t *testing.T) {
 	c := newTiered(t, alone, object.Tiers{})
 	o := c.put("k", "1", 2*mib, s3test.Meta{})

@@ -21,7 +21,7 @@ func (t *Records) Read(ctx context.Context, b *Bucket, key object.Key) *Record {
 // read implements Read. free is not nil if the caller has reserved the memory, and read takes it over if it returns a
 // record.
 func (t *Records) read(ctx context.Context, b *Bucket, key object.Key, free func()) *Record {
-	before := t.o.Node.PurgeIndex()
+	before, wasWriting := t.o.Node.PurgeIndex(), t.isWriting(key)
 	ctx, span := trace.Begin(trace.Detach(t.o.Context, ctx), trace.Unmeasured, "read from redis")
 	encoded, err := b.tier.Get(ctx, key)
 	span.End(err)
@@ -41,14 +41,33 @@ func (t *Records) read(ctx context.Context, b *Bucket, key object.Key, free func
 		b.purged.Inc()
 	default:
 		b.found.Inc()
-		return t.hold(key, &Record{key: key.Hash(), Info: info, body: body, free: free, refs: 1})
+		r := t.hold(key, &Record{key: key.Hash(), Info: info, body: body, free: free, refs: 1})
+		t.noteStored(key, &r.Info, wasWriting)
+		return r
 	}
+	t.noteStored(key, nil, wasWriting)
+	return nil
+}
+
+// isWriting reports whether the key's record is being written.
+func (t *Records) isWriting(key object.Key) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.writing[key.Hash()] == 0 {
-		t.stored.Remove(key.Hash())
+	return t.writing[key.Hash()] > 0
+}
+
+// noteStored records what a read has found in the tier. info is nil if that is no usable record. The read's result does
+// not count if a write was in progress when it began (wasWriting), or is now: the tier may have the newer record.
+func (t *Records) noteStored(key object.Key, info *object.Info, wasWriting bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch hash := key.Hash(); {
+	case wasWriting || t.writing[hash] > 0:
+	case info == nil:
+		t.stored.Remove(hash)
+	default:
+		t.stored.Add(hash, stampOf(info))
 	}
-	return nil
 }
 
 // hold offers a record to other reads, and returns it.
@@ -65,9 +84,6 @@ func (t *Records) hold(key object.Key, r *Record) *Record {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.held[r.key] = r
-	if t.writing[r.key] == 0 {
-		t.stored.Add(r.key, stampOf(&r.Info))
-	}
 	return r
 }
 
@@ -134,10 +150,7 @@ func (r *Record) Has(pin object.Pin, mark object.PurgeIndex) bool {
 // readBytes is like read, but first waits for the memory, because the object's size is known. It returns nil while the
 // record is being written: the write itself may need the bytes.
 func (t *Records) readBytes(ctx context.Context, b *Bucket, key object.Key, size int64) *Record {
-	t.mu.Lock()
-	isWriting := t.writing[key.Hash()] > 0
-	t.mu.Unlock()
-	if isWriting {
+	if t.isWriting(key) {
 		return nil
 	}
 	free := t.awaitMemory(t.readMemory, size)
