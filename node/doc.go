@@ -1,28 +1,29 @@
 // Package node answers reads of objects on one node. It decides where the bytes come from: the hot set, this
 // node's disk, the node that owns the object, a Tier, or S3. It is independent of HTTP and of the protocol between
 // nodes; S3 and the other nodes are the interfaces Origin and Peers. Package flight fetches and shares the bytes.
+// Packages lists, tiers and variants, in the folder internal, have the features of those names, and package timing has
+// all durations.
 //
 // # Parts
 //
 // A Node passes each call to a part. Each part guards its own fields, and calls only parts that are lower in this
-// list. The function assemble in parts.go builds them, and connects the three calls that go upward.
+// list. The function assemble in parts.go builds them, and connects the calls that go upward.
 //
-//	variants      the jobs that make variants with a Deriver
-//	router        a client's read: chooses the node for each extent, and continues a body that breaks off
-//	owner         a read on the node that owns the key, for a client or for another node
-//	finder        one reader's search for the current info
-//	lists         queries, and the cached lists
-//	listCheck     the lists that wait to be compared with the cache
-//	offers        takes what other nodes offer; sharing offers small objects to the owner for all zones
-//	resolver      executes an info fetch; tierWriter writes the object to the Tier
-//	infoFetches   the info fetches in progress, and their readers
-//	tiering       the records that were read from a Tier
-//	replacements  the purges of versions that S3 has replaced
-//	copies        popular objects of other nodes
-//	handOff       reads from the former owners of this node's keys
-//	remote        requests to other nodes, and which nodes failed
-//	entries       stored infos and bytes, the hot set, and the negative cache
-//	validity      purges, the lease, and the buckets' rules on freshness
+//	variantReader  a read of a variant: uses the stored one, or has a job make it
+//	router         a client's read: chooses the node for each extent, and continues a body that breaks off
+//	owner          a read on the node that owns the key, for a client or for another node
+//	finder         one reader's search for the current info
+//	listCheck      compares lists with the cache
+//	offers         takes what other nodes offer; sharing offers small objects to the owner for all zones
+//	resolver       executes an info fetch
+//	infoFetches    the info fetches in progress, and their readers
+//	tiering        reads bytes from a Tier, and says which objects are written to it
+//	replacements   the purges of versions that S3 has replaced
+//	copies         popular objects of other nodes
+//	handOff        reads from the former owners of this node's keys
+//	remote         requests to other nodes, and which nodes failed
+//	entries        stored infos and bytes, the hot set, and the negative cache
+//	validity       purges, the lease, and the buckets' rules on freshness
 //
 // # The path of a read
 //
@@ -30,7 +31,7 @@
 // router.askOwner. On the owner, Node.OpenLocal calls owner.read. There finder.find returns the stored info, or waits
 // in infoFetches.fetch while resolver.resolve asks a former owner, the Tier or S3. owner.addBody opens the bytes. On
 // the client's node, a clusterBody reads further extents from their owners. Every read checks the lease before it
-// reads the purge marks.
+// reads the purge marks. The other operations between nodes are in calls.go.
 //
 // # A new source of bytes
 //
