@@ -26,7 +26,7 @@ func TestOnlyUploadsSuspendTheAckTimeout(t *testing.T) {
 		defer s3.Close()
 		c := connect(t, s3.URL, func(o *Options) {
 			o.MaxConns = 1
-			o.dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			o.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 				opened, err := o.dialer().DialContext(ctx, network, address)
 				if err == nil {
 					conn.Store(opened.(*net.TCPConn))

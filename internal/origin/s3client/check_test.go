@@ -204,7 +204,7 @@ func TestCheckNamesTheCAFile(t *testing.T) {
 func TestCheckNamesThePathStyle(t *testing.T) {
 	c := connect(t, "http://s3.test", func(o *Options) {
 		o.PathStyle = false
-		o.dial = func(_ context.Context, _, address string) (net.Conn, error) {
+		o.Dial = func(_ context.Context, _, address string) (net.Conn, error) {
 			return nil, &net.DNSError{Name: address, IsNotFound: true}
 		}
 	})

@@ -66,8 +66,8 @@ type Options struct {
 	Reserve func(bucket string, size int64) (free func(), ok bool)
 	Now     func() time.Time // nil is time.Now
 
-	// dial replaces the network in tests of virtual-host names.
-	dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Dial replaces the network in tests. nil is package dialer, with its guard of addresses.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // DefaultTimeout is the default of Options.Timeout.

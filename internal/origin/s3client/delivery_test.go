@@ -178,7 +178,7 @@ func TestAKeptConnectionEnds(t *testing.T) {
 				if c.room {
 					withRoom(t)(o)
 				}
-				o.dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+				o.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 					conn, err := new(net.Dialer).DialContext(ctx, network, address)
 					return closeSignal{conn, onClose}, err
 				}

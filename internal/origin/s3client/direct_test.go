@@ -82,7 +82,7 @@ func (e *everywhere) connect(t *testing.T, change func(*Options)) *Client {
 	c := connect(t, "", func(o *Options) {
 		o.Bucket, o.PathStyle = "bucket", false
 		change(o)
-		o.dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+		o.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 			to := e.tls
 			if strings.HasSuffix(address, ":80") {
 				to = e.plain

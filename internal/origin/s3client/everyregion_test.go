@@ -23,7 +23,7 @@ func connectToEvery(t *testing.T, s3 http.HandlerFunc) *Client {
 	c := connect(t, "", func(o *Options) {
 		withRoom(t)(o)
 		o.Name, o.Bucket, o.Region, o.PathStyle = object.Every, object.Every, "us-east-2", false
-		o.dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
+		o.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, network, server.Listener.Addr().String())
 		}
 	})

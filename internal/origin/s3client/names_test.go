@@ -120,10 +120,10 @@ func TestNamesAreSentExactly(t *testing.T) {
 		{"path style", "/b/", address, nil},
 		{"path style below a path", "/deep/er/b/", address, func(o *Options) { o.Endpoint += "/deep/er" }},
 		{"virtual host", "/", "bucket.s3.test:" + port, func(o *Options) {
-			o.Endpoint, o.Bucket, o.PathStyle, o.dial = "http://s3.test:"+port, "bucket", false, here
+			o.Endpoint, o.Bucket, o.PathStyle, o.Dial = "http://s3.test:"+port, "bucket", false, here
 		}},
 		{"virtual host at AWS", "/", "bucket.s3.eu-central-1.amazonaws.com", func(o *Options) {
-			o.Endpoint, o.Bucket, o.PathStyle, o.dial = "http://s3.eu-central-1.amazonaws.com", "bucket", false, here
+			o.Endpoint, o.Bucket, o.PathStyle, o.Dial = "http://s3.eu-central-1.amazonaws.com", "bucket", false, here
 		}},
 	}
 	for _, style := range styles {

@@ -95,7 +95,7 @@ func TestRealOrigins(t *testing.T) {
 				"path style": func(*Options) {},
 				"virtual host": func(o *Options) {
 					o.Endpoint, o.PathStyle = "http://"+net.JoinHostPort(realDomain, port), false
-					o.dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
+					o.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
 						return (&net.Dialer{}).DialContext(ctx, network, address)
 					}
 				},

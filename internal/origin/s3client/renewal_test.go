@@ -68,7 +68,7 @@ func startFrontEnds(t *testing.T, w way) *frontEnds {
 	f.client = connect(t, w.scheme+"://example.com", func(o *Options) {
 		o.Timeout = testkit.Patience
 		spread := dialer.New(o.dialer(), f.lookup, now)
-		o.dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
+		o.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
 			return spread.DialContext(ctx, network, "s3.test:"+port)
 		}
 	})

@@ -86,8 +86,8 @@ func (o *Options) fillDefaults() {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	if o.dial == nil {
-		o.dial = dialer.New(o.dialer(), net.DefaultResolver.LookupIPAddr, o.Now).DialContext
+	if o.Dial == nil {
+		o.Dial = dialer.New(o.dialer(), net.DefaultResolver.LookupIPAddr, o.Now).DialContext
 	}
 }
 

@@ -54,7 +54,7 @@ func TestRedirectsAreNotFollowed(t *testing.T) {
 // the configuration.
 func TestLinkLocalOriginsAreRefused(t *testing.T) {
 	o := Options{Name: "route", Bucket: "b", Endpoint: "http://169.254.169.254", AccessKey: "A", SecretKey: "S"}
-	o.dial = func(_ context.Context, _, address string) (net.Conn, error) {
+	o.Dial = func(_ context.Context, _, address string) (net.Conn, error) {
 		t.Errorf("a connection to %s", address)
 		return nil, errors.New("no test connects there")
 	}
@@ -109,7 +109,7 @@ func TestTheCredentialChainIsNotGuarded(t *testing.T) {
 	closed := errors.New("origins are not to be reached")
 	c := connect(t, "http://s3.test", func(o *Options) {
 		o.AccessKey, o.SecretKey = "", ""
-		o.dial = func(context.Context, string, string) (net.Conn, error) { return nil, closed }
+		o.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, closed }
 	})
 	if _, err := c.Head(within(t), object.Key{Bucket: "route", Name: "o"}, ""); asOriginError(err) == nil {
 		t.Errorf("%v", err)

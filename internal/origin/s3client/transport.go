@@ -44,7 +44,7 @@ func newTransport(o *Options) (*roundtrip.Transport, error) {
 	}
 	t := &http.Transport{
 		Proxy:                  http.ProxyFromEnvironment,
-		DialContext:            lenient(o.dial),
+		DialContext:            lenient(o.Dial),
 		TLSHandshakeTimeout:    o.Timeout,
 		MaxConnsPerHost:        o.MaxConns,
 		MaxIdleConnsPerHost:    idle,

@@ -29,7 +29,7 @@ func (c lossy) Read([]byte) (int, error) {
 func TestUnacknowledgedRequestsAreSentAgain(t *testing.T) {
 	var dials atomic.Int32
 	s := script(t, 1000, s3test.Meta{}, func(o *Options) {
-		o.dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+		o.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 			attempt := dials.Add(1)
 			if attempt == 1 {
 				return nil, &net.OpError{Op: "dial", Net: network, Err: os.NewSyscallError("connect", syscall.ETIMEDOUT)}
@@ -60,7 +60,7 @@ func TestRequestsEndWhileTheNetworkLosesThem(t *testing.T) {
 	defer cancel()
 	var dials atomic.Int32
 	s := script(t, 1000, s3test.Meta{}, func(o *Options) {
-		o.dial = func(context.Context, string, string) (net.Conn, error) {
+		o.Dial = func(context.Context, string, string) (net.Conn, error) {
 			if dials.Add(1) == 3 {
 				cancel()
 			}

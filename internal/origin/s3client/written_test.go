@@ -56,7 +56,7 @@ func TestSlowResults(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				client := connect(t, "http://s3.test", func(o *Options) { o.Timeout, o.dial = 20*time.Second, slowS3(t, c.pieces) })
+				client := connect(t, "http://s3.test", func(o *Options) { o.Timeout, o.Dial = 20*time.Second, slowS3(t, c.pieces) })
 				client.http.Proxy = nil
 				w, working := putOf(nil), 0
 				w.Working = func(header []object.Field) {
