@@ -58,6 +58,11 @@ func Listen(address string) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	return Serve(ln), nil
+}
+
+// Serve returns a server on a listener, which may be in memory. The caller closes the server.
+func Serve(ln net.Listener) *Server {
 	s := &Server{
 		closing: make(chan struct{}),
 		objects: map[name][]*version{},
@@ -66,12 +71,10 @@ func Listen(address string) (*Server, error) {
 		fetches: map[name][]int{},
 		changed: make(chan struct{}),
 	}
-	s.http = httptest.NewUnstartedServer(http.HandlerFunc(s.serve))
-	s.http.Listener.Close() // httptest's own, on loopback
-	s.http.Listener = ln
+	s.http = &httptest.Server{Listener: ln, Config: &http.Server{Handler: http.HandlerFunc(s.serve)}}
 	s.http.Start()
 	s.URL = s.http.URL
-	return s, nil
+	return s
 }
 
 // Close ends waiting at gates, cuts every connection and waits for the handlers. A second call
