@@ -54,13 +54,13 @@ func (p *peers) deliver(other *host, l object.Listing, page *history.Page) {
 	if rand.IntN(4) == 0 { // reads overtake a large message
 		_ = pause.For(ctx, rand.N(originTakes))
 	}
-	err := p.world.network.travel(ctx, p.own, other)
+	err := p.world.network.Travel(ctx, p.own.Machine, other.Machine)
 	if i := other.running(); err == nil && i != nil {
-		l.Sent = other.now().Add(l.Sent.Sub(p.own.now()))
+		l.Sent = other.Now().Add(l.Sent.Sub(p.own.Now()))
 		if i.apply(&l) {
 			p.world.record.Receive(page, i.cache)
 		}
-		err = p.world.network.travel(ctx, other, p.own)
+		err = p.world.network.Travel(ctx, other.Machine, p.own.Machine)
 	}
 	if err != nil {
 		<-ctx.Done()

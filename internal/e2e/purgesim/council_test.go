@@ -12,6 +12,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/internal/purge/council"
+	"rookery/internal/testkit/simkit"
 )
 
 // assembly is the council of a world, real or modelled. It orders purges and grants leases.
@@ -20,8 +21,6 @@ type assembly interface {
 	sit(h *host, state *purge.State) (seat, error)
 	// found founds a new council if the old one is lost, and reports whether it did.
 	found(ctx context.Context) (bool, error)
-	// lost reports to the council that a host's disk has been wiped.
-	lost(h *host)
 	// trim merges the old purge marks of a bucket.
 	trim(bucket string)
 	// leader returns the host that leads, or nil.
@@ -46,7 +45,7 @@ type seat interface {
 // separate host that never fails. It implements the nodes' side of the protocol literally.
 type model struct {
 	world   *world
-	logHost *host // the host that stores the log
+	logHost *simkit.Machine // the machine that stores the log
 
 	mu      sync.Mutex
 	id      [16]byte
@@ -66,7 +65,7 @@ type entry struct {
 var errNewCouncil = errors.New("another council")
 
 func newModel(w *world) *model {
-	m := &model{world: w, logHost: &host{name: "council"}, applied: make(map[string]uint64), moved: make(chan struct{})}
+	m := &model{world: w, logHost: simkit.NewMachine("council", 1), applied: make(map[string]uint64), moved: make(chan struct{})}
 	rand.Read(m.id[:])
 	return m
 }
@@ -109,9 +108,6 @@ func (m *model) found(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// lost does nothing, because the model stores nothing on the hosts' disks.
-func (m *model) lost(*host) {}
-
 // leader returns nil, because none of the nodes stores the log.
 func (m *model) leader() *host { return nil }
 
@@ -150,8 +146,8 @@ func (s *modelSeat) follow(ctx context.Context) {
 	m, net := s.model, s.model.world.network
 	for ctx.Err() == nil {
 		index, entries := s.next(ctx)
-		if net.travel(ctx, m.logHost, s.host) != nil {
-			_ = pause.For(ctx, unanswered)
+		if net.Travel(ctx, m.logHost, s.host.Machine) != nil {
+			_ = pause.For(ctx, simkit.Unanswered)
 			continue
 		}
 		s.state.Join(index.Council)
@@ -159,12 +155,12 @@ func (s *modelSeat) follow(ctx context.Context) {
 			apply(s.state, index.Applied+uint64(i)+1, e)
 		}
 		reached := index.Applied + uint64(len(entries))
-		if net.travel(ctx, s.host, m.logHost) != nil {
+		if net.Travel(ctx, s.host.Machine, m.logHost) != nil {
 			continue // the next round repeats the report
 		}
 		m.mu.Lock()
 		if m.id == index.Council {
-			m.applied[s.host.name] = max(m.applied[s.host.name], reached)
+			m.applied[s.host.Name] = max(m.applied[s.host.Name], reached)
 			m.changed()
 		}
 		m.mu.Unlock()
@@ -193,7 +189,7 @@ func (s *modelSeat) next(ctx context.Context) (from object.PurgeIndex, entries [
 			own = object.PurgeIndex{Council: m.id}
 		}
 		entries, moved := m.log[own.Applied:len(m.log):len(m.log)], m.moved
-		unreported := m.applied[s.host.name] < own.Applied
+		unreported := m.applied[s.host.Name] < own.Applied
 		m.mu.Unlock()
 		if len(entries) > 0 || unreported || s.state.Note().Council != own.Council {
 			return own, entries
@@ -218,8 +214,8 @@ func (s *modelSeat) renew(ctx context.Context) {
 
 func (s *modelSeat) grant(ctx context.Context) error {
 	m, net := s.model, s.model.world.network
-	sent := s.host.now()
-	if err := net.travel(ctx, s.host, m.logHost); err != nil {
+	sent := s.host.Now()
+	if err := net.Travel(ctx, s.host.Machine, m.logHost); err != nil {
 		return err
 	}
 	m.mu.Lock()
@@ -229,11 +225,11 @@ func (s *modelSeat) grant(ctx context.Context) error {
 		return errNewCouncil
 	}
 	tick := m.add(entry{})
-	if err := net.travel(ctx, m.logHost, s.host); err != nil {
+	if err := net.Travel(ctx, m.logHost, s.host.Machine); err != nil {
 		return err
 	}
 	for s.state.Note().Council != tick.Council { // the node has not switched to this council yet
-		if err := pause.For(ctx, latency); err != nil {
+		if err := pause.For(ctx, simkit.Latency); err != nil {
 			return err
 		}
 	}
@@ -246,7 +242,7 @@ func (s *modelSeat) grant(ctx context.Context) error {
 
 func (s *modelSeat) purge(ctx context.Context, order *purge.Order) (object.PurgeIndex, error) {
 	m, net := s.model, s.model.world.network
-	if err := net.travel(ctx, s.host, m.logHost); err != nil {
+	if err := net.Travel(ctx, s.host.Machine, m.logHost); err != nil {
 		return object.PurgeIndex{}, err
 	}
 	m.mu.Lock()
@@ -256,7 +252,7 @@ func (s *modelSeat) purge(ctx context.Context, order *purge.Order) (object.Purge
 		return object.PurgeIndex{}, errNewCouncil
 	}
 	number := m.add(entry{order: order})
-	return number, net.travel(ctx, m.logHost, s.host)
+	return number, net.Travel(ctx, m.logHost, s.host.Machine)
 }
 
 func (s *modelSeat) PurgeMany(ctx context.Context, orders []purge.Order, wait time.Duration) (all []*council.Report, err error) {
@@ -288,12 +284,12 @@ func (s *modelSeat) complete(ctx context.Context, _ *purge.Order, number object.
 		case !same:
 			return errNewCouncil
 		case all:
-			return s.host.gate.pass(ctx)
+			return s.host.Gate.Pass(ctx)
 		}
 		select {
 		case <-moved:
 		case <-excused.C:
-			return s.host.gate.pass(ctx)
+			return s.host.Gate.Pass(ctx)
 		case <-ctx.Done():
 			return ctx.Err()
 		}

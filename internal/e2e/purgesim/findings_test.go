@@ -124,7 +124,7 @@ func (f *findings) begin(key object.Key) *history.Order {
 	k := f.of(key)
 	k.order = &history.Order{
 		Key: key, Node: f.self.name, Invoked: f.host.world.record.Now(),
-		Informed: f.self.state.Leased(f.host.now()) && !k.isUnsure, Unprompted: !k.answered.Equal(time.Now()),
+		Informed: f.self.state.Leased(f.host.Now()) && !k.isUnsure, Unprompted: !k.answered.Equal(time.Now()),
 		Via: k.answer,
 	}
 	if !k.order.Unprompted {

@@ -9,9 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"rookery/internal/purge"
+	"rookery/internal/testkit/simkit"
 	"rookery/internal/writes"
 	"rookery/node"
 	"rookery/ring"
@@ -28,19 +27,13 @@ const (
 
 var hostNames = []string{"rook-0", "rook-1", "rook-2", "rook-3"}
 
-// host is a simulated machine. It has a disk, a clock, a network address and at most one running process.
+// host is a machine of the world. The rates of two hosts' clocks differ by at most 8 %.
 type host struct {
-	name  string
+	*simkit.Machine
 	world *world
-	gate  gate
-	lag   atomic.Int64 // extra delay of messages from or to the host, in nanoseconds
-	ring  ring.Ring    // as this host sees it
-	// began and rate define the host's clock. The rates of two hosts differ by at most 8 %.
-	began time.Time
-	rate  float64
+	ring  ring.Ring // as this host sees it
 
 	struck  sync.Mutex // held while a fault is applied to the host
-	disk    *vfs.MemFS // guarded by struck
 	lives   int        // guarded by struck
 	crashes int        // guarded by struck
 	variant int        // guarded by struck: the number of its current configuration
@@ -68,26 +61,22 @@ type instance struct {
 	kill     context.CancelFunc
 }
 
-func (h *host) now() time.Time {
-	return h.began.Add(time.Duration(float64(time.Since(h.began)) * h.rate))
-}
-
 // running returns the host's process, or nil.
 func (h *host) running() *instance { return h.process.Load() }
 
 // start runs a process on the host's disk. The caller holds struck.
 func (h *host) start() error {
 	s, err := store.Open(store.Options{
-		Dir: "/cache", FS: carefulFS{h.disk}, Capacity: 64 << 20,
-		SegmentBytes: 4 << 20, IndexMemory: 4 << 20, HotBytes: 8 << 20, Now: h.now,
+		Dir: "/cache", FS: h.Disk.FS(), Capacity: 64 << 20,
+		SegmentBytes: 4 << 20, IndexMemory: 4 << 20, HotBytes: 8 << 20, Now: h.Now,
 	})
 	if err != nil {
-		return fmt.Errorf("%s: %w", h.name, err)
+		return fmt.Errorf("%s: %w", h.Name, err)
 	}
 	state := purge.NewState()
 	h.lives++
 	i := &instance{
-		name: fmt.Sprintf("%s life %d", h.name, h.lives), cache: fmt.Sprintf("%s cache %d", h.name, h.crashes), store: s, state: state,
+		name: fmt.Sprintf("%s life %d", h.Name, h.lives), cache: fmt.Sprintf("%s cache %d", h.Name, h.crashes), store: s, state: state,
 	}
 	if h.world.tier != nil { // a list binds records only until the process ends
 		i.cache = i.name
@@ -95,8 +84,8 @@ func (h *host) start() error {
 	i.found = newFindings(h, i)
 	others := &peers{h.world, h, i}
 	i.node, err = node.New(node.Options{
-		Name: h.name, Store: s, Ring: &h.ring, Purges: state, Peers: others, Announcer: others, ListOwners: others, Purge: i.found.purge,
-		FlightBytes: 32 << 20, DocumentBytes: 4 << 20, Now: h.now, Buckets: h.buckets(), Deriver: deriver{h},
+		Name: h.Name, Store: s, Ring: &h.ring, Purges: state, Peers: others, Announcer: others, ListOwners: others, Purge: i.found.purge,
+		FlightBytes: 32 << 20, DocumentBytes: 4 << 20, Now: h.Now, Buckets: h.buckets(), Deriver: deriver{h},
 	})
 	if err != nil {
 		return errors.Join(err, s.Close())
@@ -108,6 +97,7 @@ func (h *host) start() error {
 	i.life, i.kill = context.WithCancel(context.Background())
 	i.writer = h.newWriter(i)
 	h.process.Store(i)
+	h.Boot()
 	return nil
 }
 
@@ -117,6 +107,7 @@ func (h *host) end() error {
 	if i == nil {
 		return nil
 	}
+	h.Halt()
 	i.kill()
 	i.writer.Close()
 	i.seat.leave()
@@ -131,26 +122,23 @@ func (h *host) end() error {
 func (h *host) shutDown() error {
 	if i := h.running(); i != nil && i.seat.Release(i.life) == nil {
 		h.world.countTrouble("lease released")
-		h.lag.Store(int64(lease / 4))
+		h.Lag.Store(int64(lease / 4))
 		time.Sleep(rand.N(lease / 4))
-		h.lag.Store(0)
+		h.Lag.Store(0)
 	}
 	return h.end()
 }
 
 // kill ends the process at once. The disk keeps only some of the unsynced data. The caller holds struck.
 func (h *host) kill() error {
-	left := h.disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rand.IntN(101), RNG: rand.New(rand.NewPCG(rand.Uint64(), 0))})
-	err := h.end()
-	h.disk = left
+	h.Disk.Crash(rand.New(rand.NewPCG(rand.Uint64(), 0)))
 	h.crashes++
-	return err
+	return h.end()
 }
 
-// lose wipes a host's disk. The caller holds struck.
-func (w *world) lose(h *host) error {
-	h.disk = vfs.NewCrashableMem()
+// lose wipes the host's disk. The caller holds struck.
+func (h *host) lose() error {
+	h.Disk.Wipe()
 	h.written.loseDisk()
-	w.council.lost(h)
 	return nil
 }

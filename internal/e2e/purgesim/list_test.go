@@ -12,6 +12,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/testkit/history"
+	"rookery/internal/testkit/simkit"
 )
 
 // list asks a host for the names that share a prefix with a key, and records the key's version in the result.
@@ -34,12 +35,12 @@ func (w *world) list(r *rand.Rand, name string, key object.Key) {
 
 // requestList is like request, but for a page of names.
 func (w *world) requestList(ctx context.Context, h *host, prefix string, g *history.Get) error {
-	if err := h.gate.pass(ctx); err != nil {
+	if err := h.Gate.Pass(ctx); err != nil {
 		return err
 	}
 	i := h.running()
 	if i == nil {
-		return errLost
+		return simkit.ErrLost
 	}
 	g.Node = i.name
 	q := object.Query{Operation: object.ListObjectsV2, Key: object.Key{Bucket: g.Key.Bucket}}
@@ -54,7 +55,7 @@ func (w *world) requestList(ctx context.Context, h *host, prefix string, g *hist
 	if err != nil {
 		return err
 	}
-	if err := h.gate.pass(ctx); err != nil {
+	if err := h.Gate.Pass(ctx); err != nil {
 		return err
 	}
 	page := w.memoryS3.page(string(text))
@@ -73,7 +74,7 @@ func (w *world) requestList(ctx context.Context, h *host, prefix string, g *hist
 
 // Query answers a list. Its text is the number of its page.
 func (o *origin) Query(ctx context.Context, q object.Query) (*object.Document, error) {
-	sent := o.host.now()
+	sent := o.host.Now()
 	if err := o.takes(ctx); err != nil {
 		return nil, err
 	}

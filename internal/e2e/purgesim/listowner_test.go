@@ -11,7 +11,7 @@ func (p *peers) OpenList(ctx context.Context, name string, q object.Query, onlyI
 	other := p.world.hosts[name]
 	a, _, err := p.exchange(ctx, other, func(i *instance) (*object.Result, error) { return i.node.OpenOwnList(ctx, q, onlyIfCached) })
 	if err == nil {
-		a.Info.Validated = p.own.now().Add(a.Info.Validated.Sub(other.now()))
+		a.Info.Validated = p.own.Now().Add(a.Info.Validated.Sub(other.Now()))
 	}
 	return a, err
 }

@@ -166,12 +166,12 @@ func (w *world) purge(r *rand.Rand, name string, scopes []purge.Scope, soft bool
 	ctx, cancel := context.WithTimeout(context.Background(), 4*lease+time.Duration(r.Int64N(int64(lease))))
 	defer cancel()
 	i := h.running()
-	if i == nil || h.gate.pass(ctx) != nil {
+	if i == nil || h.Gate.Pass(ctx) != nil {
 		return
 	}
 	number, err := i.seat.purge(ctx, order)
 	p.Via = fmt.Sprintf("%s, council %x, number %d", i.name, number.Council[:4], number.Applied)
-	if err != nil || h.gate.pass(ctx) != nil {
+	if err != nil || h.Gate.Pass(ctx) != nil {
 		return
 	}
 	if r.IntN(4) == 0 { // the purge may be incomplete, but binds the nodes that have applied it
@@ -184,7 +184,7 @@ func (w *world) purge(r *rand.Rand, name string, scopes []purge.Scope, soft bool
 		return
 	}
 	w.checkLeases(number)
-	if h.gate.pass(ctx) != nil {
+	if h.Gate.Pass(ctx) != nil {
 		return
 	}
 	p.Completed = w.record.Now()
@@ -198,7 +198,7 @@ func (w *world) purge(r *rand.Rand, name string, scopes []purge.Scope, soft bool
 func (w *world) checkLeases(number object.PurgeIndex) {
 	for _, h := range w.hosts {
 		i := h.running()
-		if i == nil || !i.state.Leased(h.now()) {
+		if i == nil || !i.state.Leased(h.Now()) {
 			continue
 		}
 		if n := i.state.Note(); n.Council == number.Council && n.Applied < number.Applied {

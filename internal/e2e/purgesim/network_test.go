@@ -4,126 +4,16 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"sync"
 	"time"
 
-	"rookery/internal/lib/pause"
 	"rookery/internal/object"
 	"rookery/internal/testkit/history"
+	"rookery/internal/testkit/simkit"
 )
 
-const (
-	// latency is the longest time that a message between nodes takes.
-	latency = 2 * time.Millisecond
-	// unanswered is how long a node waits for an unreachable peer. answerTimeout is how long it waits for a peer
-	// that it has reached.
-	unanswered    = 150 * time.Millisecond
-	answerTimeout = time.Second
-)
-
-// gate simulates a paused process. No message gets in or out until the process resumes, and then the waiting
-// messages are delivered. The process's clock keeps running.
-type gate struct {
-	mu   sync.Mutex
-	open chan struct{} // nil while the gate is open; otherwise closed when the gate opens
-}
-
-// stop and goOn never fail. They return an error because other actions on a host can.
-func (g *gate) stop() error {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.open == nil {
-		g.open = make(chan struct{})
-	}
-	return nil
-}
-
-func (g *gate) goOn() error {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.open != nil {
-		close(g.open)
-		g.open = nil
-	}
-	return nil
-}
-
-func (g *gate) stopped() bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.open != nil
-}
-
-// pass waits while the process is stopped.
-func (g *gate) pass(ctx context.Context) error {
-	g.mu.Lock()
-	open := g.open
-	g.mu.Unlock()
-	if open == nil {
-		return ctx.Err()
-	}
-	select {
-	case <-open:
-		return ctx.Err()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-// network says which hosts reach each other.
-type network struct {
-	mu  sync.Mutex
-	cut map[[2]string]bool
-}
-
-func pair(a, b string) [2]string {
-	if a > b {
-		a, b = b, a
-	}
-	return [2]string{a, b}
-}
-
-func (n *network) reaches(a, b string) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return !n.cut[pair(a, b)]
-}
-
-// split cuts every link between the two sides.
-func (n *network) split(side, other []string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, a := range side {
-		for _, b := range other {
-			n.cut[pair(a, b)] = true
-		}
-	}
-}
-
-func (n *network) heal() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	clear(n.cut)
-}
-
-// travel simulates the delivery of a message from one host to another. The message waits while its sender or its
-// receiver is paused.
-func (n *network) travel(ctx context.Context, from, to *host) error {
-	if err := from.gate.pass(ctx); err != nil {
-		return err
-	}
-	slow := time.Duration(max(from.lag.Load(), to.lag.Load()))
-	if err := pause.For(ctx, rand.N(latency+slow)); err != nil {
-		return err
-	}
-	if !n.reaches(from.name, to.name) {
-		return errLost
-	}
-	return to.gate.pass(ctx)
-}
-
-var errLost = fmt.Errorf("the network is cut: %w", object.ErrUnreachable)
+// answerTimeout is how long a node waits for a peer that it has reached.
+const answerTimeout = time.Second
 
 // peers is one node's client for the other nodes.
 type peers struct {
@@ -160,15 +50,15 @@ func (p *peers) Open(ctx context.Context, name string, req *object.ReadRequest) 
 func (p *peers) exchange(
 	ctx context.Context, other *host, answer func(*instance) (*object.Result, error),
 ) (*object.Result, *instance, error) {
-	waiting, cancel := context.WithTimeout(ctx, unanswered)
+	waiting, cancel := context.WithTimeout(ctx, simkit.Unanswered)
 	defer cancel()
-	if err := p.world.network.travel(waiting, p.own, other); err != nil {
+	if err := p.world.network.Travel(waiting, p.own.Machine, other.Machine); err != nil {
 		<-waiting.Done()
-		return nil, nil, lost(ctx)
+		return nil, nil, simkit.Lost(ctx)
 	}
 	running := other.running()
 	if running == nil {
-		return nil, nil, lost(ctx) // the connection is refused
+		return nil, nil, simkit.Lost(ctx) // the connection is refused
 	}
 	a, err := answer(running) // it may take as long as S3 does
 	if err == nil {
@@ -179,11 +69,11 @@ func (p *peers) exchange(
 	}
 	back, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	if way := p.world.network.travel(back, other, p.own); way != nil || other.running() != running {
+	if way := p.world.network.Travel(back, other.Machine, p.own.Machine); way != nil || other.running() != running {
 		if err == nil && a.Body != nil {
 			a.Body.Close()
 		}
-		return nil, nil, lost(ctx)
+		return nil, nil, simkit.Lost(ctx)
 	}
 	return a, running, err
 }
@@ -199,14 +89,6 @@ func (p *peers) recordAnswer(ctx context.Context, from *instance, t history.Tran
 	}
 }
 
-// lost returns the error that a caller gets from a node that does not answer.
-func lost(ctx context.Context) error {
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	return object.ErrUnreachable
-}
-
 // peerBody is the body of a peer's answer. It arrives after the header, and fails if the connection breaks.
 type peerBody struct {
 	io.ReadCloser
@@ -220,14 +102,14 @@ type peerBody struct {
 func (b *peerBody) Read(p []byte) (int, error) {
 	if !b.came {
 		b.came = true
-		if err := b.peers.world.network.travel(b.ctx, b.other, b.peers.own); err != nil {
-			return 0, lost(b.ctx)
+		if err := b.peers.world.network.Travel(b.ctx, b.other.Machine, b.peers.own.Machine); err != nil {
+			return 0, simkit.Lost(b.ctx)
 		}
 	}
 	n, err := b.ReadCloser.Read(p)
-	reaches := b.peers.world.network.reaches(b.peers.own.name, b.other.name)
-	if !reaches || b.other.running() != b.running || b.other.gate.pass(b.ctx) != nil || b.peers.own.gate.pass(b.ctx) != nil {
-		return 0, lost(b.ctx)
+	reaches := b.peers.world.network.Reaches(b.peers.own.Name, b.other.Name)
+	if !reaches || b.other.running() != b.running || b.other.Gate.Pass(b.ctx) != nil || b.peers.own.Gate.Pass(b.ctx) != nil {
+		return 0, simkit.Lost(b.ctx)
 	}
 	return n, err
 }

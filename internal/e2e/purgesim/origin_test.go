@@ -157,14 +157,14 @@ func (o *origin) takes(ctx context.Context) error {
 	if err := pause.For(ctx, rand.N(long)); err != nil {
 		return err
 	}
-	return o.host.gate.pass(ctx)
+	return o.host.Gate.Pass(ctx)
 }
 
 // find answers a request about a key, and records the answer. isPinned says that the request is for the
 // bytes of one version.
 func (o *origin) find(ctx context.Context, key object.Key, isPinned bool) (*version, error) {
 	if key.Variant != "" {
-		o.host.world.fail(fmt.Errorf("%s asks S3 for %s", o.host.name, key))
+		o.host.world.fail(fmt.Errorf("%s asks S3 for %s", o.host.Name, key))
 	}
 	i, sent := o.host.running(), object.PurgeIndex{}
 	if i != nil {
@@ -205,7 +205,7 @@ func (o *origin) lookUp(ctx context.Context, key object.Key) (*version, error) {
 }
 
 func (o *origin) Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error) {
-	sent := o.host.now()
+	sent := o.host.Now()
 	v, err := o.find(ctx, key, false)
 	if err != nil {
 		return nil, err
@@ -223,7 +223,7 @@ func (o *origin) Head(ctx context.Context, key object.Key, ifNoneMatch string) (
 }
 
 func (o *origin) Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, error) {
-	sent := o.host.now()
+	sent := o.host.Now()
 	v, err := o.find(ctx, fetch.Key, fetch.IfMatch != "")
 	if err != nil {
 		return nil, err

@@ -77,7 +77,7 @@ func (p *partReader) Open(ctx context.Context, req *object.ReadRequest) (*object
 func (w *world) requestPart(ctx context.Context, h *host, i *instance, req *object.ReadRequest, g *history.Get) error {
 	reader := &partReader{Reader: i.node, route: &route{nodes: []*instance{i}}, get: g}
 	core, err := gateway.New(gateway.Options{
-		Reader: reader, Now: h.now,
+		Reader: reader, Now: h.Now,
 		Policy: gateway.Policy{Routes: []gateway.Route{{Bucket: g.Key.Bucket, PathPrefix: "/b"}}},
 	})
 	if err != nil {
@@ -104,7 +104,7 @@ func (w *world) requestPart(ctx context.Context, h *host, i *instance, req *obje
 	default:
 		g.Wrong = w.checkPart(req, got, g)
 	}
-	return h.gate.pass(ctx)
+	return h.Gate.Pass(ctx)
 }
 
 // respond returns a handler's response, or an error if the handler has cut the body.

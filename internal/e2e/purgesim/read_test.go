@@ -10,6 +10,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/testkit/history"
+	"rookery/internal/testkit/simkit"
 )
 
 // longestMaxAge is maxAge by the slowest clock.
@@ -71,12 +72,12 @@ func (w *world) readWithin(wait time.Duration, name string, req *object.ReadRequ
 // request sends a read and checks the answer. It returns an error if there is no answer or the answer is an error.
 // It records a defect of the answer in the Get.
 func (w *world) request(ctx context.Context, h *host, req *object.ReadRequest, g *history.Get) error {
-	if err := h.gate.pass(ctx); err != nil {
+	if err := h.Gate.Pass(ctx); err != nil {
 		return err
 	}
 	i := h.running()
 	if i == nil {
-		return errLost
+		return simkit.ErrLost
 	}
 	g.Node = i.name
 	if req.Key.Part != 0 {
@@ -87,7 +88,7 @@ func (w *world) request(ctx context.Context, h *host, req *object.ReadRequest, g
 	switch {
 	case isNotFound(err):
 		g.Via = "absent"
-		return h.gate.pass(ctx)
+		return h.Gate.Pass(ctx)
 	case err != nil:
 		return err
 	}
@@ -110,7 +111,7 @@ func (w *world) request(ctx context.Context, h *host, req *object.ReadRequest, g
 	if v = expected(v, req, a, g); a.Info.Size != v.object.Size || a.Info.ETag != v.etag {
 		g.Wrong = fmt.Sprintf("%d bytes of %s in place of version %d", a.Info.Size, a.Info.ETag, v.number)
 	}
-	if err := h.gate.pass(ctx); err != nil || req.HeadOnly || g.Wrong != "" {
+	if err := h.Gate.Pass(ctx); err != nil || req.HeadOnly || g.Wrong != "" {
 		return err
 	}
 	from, to, err := req.Range.Resolve(v.object.Size)

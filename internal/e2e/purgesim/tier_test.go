@@ -99,7 +99,7 @@ func (h *host) chosenTiers() object.Tiers {
 	if h.world.tier == nil {
 		return object.Tiers{}
 	}
-	return object.Tiers{NoDisk: h.name >= hostNames[2], NoMemory: h.name == hostNames[3]}
+	return object.Tiers{NoDisk: h.Name >= hostNames[2], NoMemory: h.Name == hostNames[3]}
 }
 
 // skew returns by how much two hosts' clocks may differ by now. A record's age is counted from its writer's clock.
@@ -107,5 +107,5 @@ func (w *world) skew() time.Duration {
 	if w.tier == nil {
 		return 0
 	}
-	return time.Since(w.hosts[hostNames[0]].began) * 9 / 100
+	return time.Since(w.hosts[hostNames[0]].Began) * 9 / 100
 }

@@ -49,12 +49,12 @@ func restart(w *world, ctx context.Context, r *rand.Rand) {
 
 func loseDisk(w *world, ctx context.Context, r *rand.Rand) {
 	h := w.hosts[w.any(r)]
-	w.strike(ctx, "disk lost", h, long(r), func() error { return errors.Join(h.kill(), w.lose(h)) }, h.start)
+	w.strike(ctx, "disk lost", h, long(r), func() error { return errors.Join(h.kill(), h.lose()) }, h.start)
 }
 
 func stop(w *world, ctx context.Context, r *rand.Rand) {
 	h := w.hosts[w.any(r)]
-	w.strike(ctx, "stop", h, long(r), h.gate.stop, h.gate.goOn)
+	w.strike(ctx, "stop", h, long(r), h.Gate.Stop, h.Gate.Resume)
 }
 
 // stopLeader makes the leader hang, or any host if none leads.
@@ -63,7 +63,7 @@ func stopLeader(w *world, ctx context.Context, r *rand.Rand) {
 	if leader := w.council.leader(); leader != nil {
 		h, what = leader, "hung leader"
 	}
-	w.strike(ctx, what, h, lasts, h.gate.stop, h.gate.goOn)
+	w.strike(ctx, what, h, lasts, h.Gate.Stop, h.Gate.Resume)
 }
 
 // lag delays each message independently, so messages may be reordered.
@@ -71,7 +71,7 @@ func lag(w *world, ctx context.Context, r *rand.Rand) {
 	h, by := w.hosts[w.any(r)], long(r)/2
 	set := func(d time.Duration) func() error {
 		return func() error {
-			h.lag.Store(int64(d))
+			h.Lag.Store(int64(d))
 			return nil
 		}
 	}
@@ -85,9 +85,9 @@ func split(w *world, ctx context.Context, r *rand.Rand) {
 	r.Shuffle(len(all), func(i, k int) { all[i], all[k] = all[k], all[i] })
 	at := 1 + r.IntN(len(all)-1)
 	w.logEvent(fmt.Sprintf("%v from %v", all[:at], all[at:]))
-	w.network.split(all[:at], all[at:])
+	w.network.Split(all[:at], all[at:])
 	_ = pause.For(ctx, long(r))
-	w.network.heal()
+	w.network.Heal()
 	w.logEvent("the network is whole")
 }
 
@@ -150,12 +150,12 @@ func (w *world) strike(ctx context.Context, what string, h *host, long time.Dura
 		}
 		defer h.struck.Unlock()
 		w.countTrouble(what)
-		w.logEvent(fmt.Sprintf("%s of %s for %v", what, h.name, long))
+		w.logEvent(fmt.Sprintf("%s of %s for %v", what, h.Name, long))
 		err := strike()
 		_ = pause.For(ctx, long)
-		w.logEvent(fmt.Sprintf("%s of %s ends", what, h.name))
+		w.logEvent(fmt.Sprintf("%s of %s ends", what, h.Name))
 		if err = errors.Join(err, heal()); err != nil {
-			w.fail(fmt.Errorf("%s of %s: %w", what, h.name, err))
+			w.fail(fmt.Errorf("%s of %s: %w", what, h.Name, err))
 		}
 	})
 }

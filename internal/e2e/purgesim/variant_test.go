@@ -64,7 +64,7 @@ func (h *host) reload(to int) {
 	defer h.struck.Unlock()
 	h.variant = to
 	if i := h.running(); i != nil {
-		h.world.logEvent(fmt.Sprintf("%s has its configuration %d", h.name, to))
+		h.world.logEvent(fmt.Sprintf("%s has its configuration %d", h.Name, to))
 		i.node.Use(i.node.Prepare(h.buckets()))
 	}
 }

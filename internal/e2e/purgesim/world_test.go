@@ -10,10 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"rookery/internal/object"
 	"rookery/internal/testkit/history"
+	"rookery/internal/testkit/simkit"
 	"rookery/ring"
 )
 
@@ -22,7 +21,7 @@ type world struct {
 	record   history.Recorder
 	memoryS3 *memoryS3
 	tier     *memoryTier // nil for none
-	network  *network
+	network  *simkit.Network
 	hosts    map[string]*host
 	council  assembly
 	keys     []object.Key
@@ -57,7 +56,7 @@ type event struct {
 }
 
 func newWorld(seed uint64, s setting) (*world, error) {
-	w := &world{network: &network{cut: make(map[[2]string]bool)}, hosts: make(map[string]*host)}
+	w := &world{network: simkit.NewNetwork(seed), hosts: make(map[string]*host)}
 	w.memoryS3 = &memoryS3{record: &w.record, versions: make(map[object.Key][]*version), unsent: make(map[*object.ListEntry]*history.Page)}
 	w.counts.answered, w.counts.troubles = make(map[string]int), make(map[string]int)
 	w.council = s.council(w)
@@ -81,7 +80,7 @@ func newWorld(seed uint64, s setting) (*world, error) {
 	}
 	var errs []error
 	for _, name := range hostNames {
-		h := &host{name: name, world: w, began: time.Now(), rate: 0.96 + 0.08*r.Float64(), disk: vfs.NewCrashableMem(), written: newOwed()}
+		h := &host{Machine: simkit.NewMachine(name, 0.96+0.08*r.Float64()), world: w, written: newOwed()}
 		h.ring.Store(w.rings[len(w.rings)-1])
 		w.hosts[name] = h
 	}
@@ -94,11 +93,11 @@ func newWorld(seed uint64, s setting) (*world, error) {
 
 // close ends all processes.
 func (w *world) close() error {
-	w.network.heal()
+	w.network.Heal()
 	var errs []error
 	for _, h := range w.hosts {
 		h.struck.Lock()
-		errs = append(errs, h.gate.goOn(), h.end())
+		errs = append(errs, h.Gate.Resume(), h.end())
 		h.struck.Unlock()
 	}
 	return errors.Join(errs...)
@@ -140,7 +139,7 @@ func (w *world) run(seed uint64, operations, clients int, isHealthy bool) error 
 // calm runs after the last fault. It checks that each node has purged what it wrote. Then it purges everything,
 // and reads it through every node.
 func (w *world) calm(r *rand.Rand) error {
-	w.network.heal()
+	w.network.Heal()
 	w.memoryS3.prompt.Store(true)
 	time.Sleep(settled)
 	for _, name := range hostNames {

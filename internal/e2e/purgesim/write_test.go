@@ -41,7 +41,7 @@ type upload struct {
 // newWriter returns the Writer of a process.
 func (h *host) newWriter(i *instance) *writes.Writer {
 	return writes.New(writes.Options{
-		State: i.state, Now: h.now, Log: slog.New(slog.DiscardHandler),
+		State: i.state, Now: h.Now, Log: slog.New(slog.DiscardHandler),
 		Send:  h.send,
 		Disk:  func(ctx context.Context) (writes.Disk, error) { return i.store.Durable(ctx, "writes") },
 		Twins: func(of object.Key) []object.Key { return []object.Key{of} },
@@ -95,7 +95,7 @@ func (h *host) send(ctx context.Context, req *object.Write) (*object.Written, er
 func (w *world) write(r *rand.Rand, name string, key object.Key) {
 	h := w.hosts[name]
 	i := h.running()
-	if i == nil || h.gate.pass(context.Background()) != nil {
+	if i == nil || h.Gate.Pass(context.Background()) != nil {
 		return
 	}
 	own := rand.New(rand.NewPCG(r.Uint64(), 0)) // S3 may store the object after this call
@@ -109,7 +109,7 @@ func (w *world) write(r *rand.Rand, name string, key object.Key) {
 	switch {
 	case up.arrived > 1, err == nil && up.stored == 0:
 		w.fail(fmt.Errorf("a write of %v reached S3 %d times", key, up.arrived))
-	case err != nil, h.running() != i, h.gate.pass(context.Background()) != nil:
+	case err != nil, h.running() != i, h.Gate.Pass(context.Background()) != nil:
 		w.countTrouble("write without an answer")
 		return
 	}
