@@ -23,15 +23,18 @@ var ErrLost = fmt.Errorf("the network is cut: %w", object.ErrUnreachable)
 
 // Network connects machines. It is safe for concurrent use.
 type Network struct {
-	mu     sync.Mutex
-	random *rand.Rand
-	cut    map[[2]string]bool
+	mu        sync.Mutex
+	random    *rand.Rand
+	cut       map[[2]string]bool
+	listeners map[string]*listener // by address
+	conns     map[*conn]bool       // the ends that are not closed
 }
 
 // NewNetwork returns a network on which all machines reach each other. The seed decides the delays.
 func NewNetwork(seed uint64) *Network {
 	return &Network{
 		random: rand.New(rand.NewPCG(seed, 0)), cut: make(map[[2]string]bool),
+		listeners: make(map[string]*listener), conns: make(map[*conn]bool),
 	}
 }
 
