@@ -1,0 +1,37 @@
+// Package sim checks the promises of the read path on whole nodes in a simulation. The gateway's core, node, peer,
+// origin with s3client, store, writes and the council are real. The network and the disks are in memory (package
+// simkit), S3 is package s3test on that network, and the clock is fake (testing/synctest). A loop stands in for gossip.
+// The HTTP engines, system calls, TCP's windows, tiers and variants stay outside.
+//
+// The package has only tests. TestFixedSeeds is part of every test run, and `make sim` runs further seeds.
+//
+// # Schedules
+//
+// A seed fixes one schedule: the cluster's sizes, the objects, each client's steps, the faults with their times, and
+// what S3 does with the nth request about each object. It does not fix the order of goroutines, so a failure may not
+// repeat. Each failure therefore prints its seed and the last events of its object.
+//
+// Objects have 1 byte to 130 MiB, in a bucket with versioning and one without. Clients send HEADs, and read whole
+// objects and ranges near a few offsets, among them the borders of extents. They come in herds, scan, pause and leave.
+// The seed's remainder by four is the schedule's weather, and each has all that the one before has:
+//
+//   - Still: clients only read.
+//   - Changing: objects are overwritten at S3, written through nodes, purged and listed, and may expire.
+//   - Bad S3: single requests are refused, dropped, late or cut, or they hang or crawl. All connections are reset or
+//     fall silent, or S3 refuses all requests or connections. Disks and the memory for fetches may be small.
+//   - Stormy: nodes crash, drain and restart, stop, join and are cut off. Their connections are late, reset or silent.
+//     Several faults overlap, but a node has one at a time.
+//
+// # Checks
+//
+//   - The status, length, range and every byte of a response are those of the version that its ETag names.
+//   - No response is older than a purge or a write before it (package history). Unless the weather is stormy, none is
+//     older than a list either.
+//   - Without faults, no request fails, and no client waits 2 s for the headers or the next bytes. With faults, a read
+//     may get a 5xx, and waits less than two minutes. After the faults, each node has a lease and serves each object.
+//   - A body is cut only if its node ends, or for a reason of the manual (rules_test.go).
+//   - In still weather, no block is fetched twice, except for the reasons in fetches_test.go.
+//   - The gauges of memory and slots return to zero. Chunks that could not be stored may stay for ten minutes, and until
+//     the node's next fetch, which is a known fault (expireUnstoredChunks).
+//   - No goroutine is left after the nodes have closed.
+package sim

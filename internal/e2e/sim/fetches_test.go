@@ -1,0 +1,91 @@
+package sim
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/origin"
+	"rookery/store"
+)
+
+// watchedOrigin records which bytes a node takes from S3. S3's own counts include what was lost in full sockets.
+type watchedOrigin struct {
+	*origin.Origin
+	process *process
+}
+
+// get is the body of one GET. The file's mu guards at and ended.
+type get struct {
+	io.ReadCloser
+	file         *file
+	from, at, to int64 // the node has read [from, at) of [from, to)
+	sent, ended  time.Time
+	isCold       bool // the node sent the GET before it had the object's info
+}
+
+func (o watchedOrigin) Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, error) {
+	sent := time.Now()
+	fetched, err := o.Origin.Get(ctx, fetch)
+	if err != nil {
+		return nil, err
+	}
+	g := &get{
+		ReadCloser: fetched.Body, file: o.process.world.fileOf(fetch.Key.Name), sent: sent, isCold: fetch.IfMatch == "",
+		from: fetched.Offset, at: fetched.Offset, to: fetched.Offset + fetched.Length,
+	}
+	fetched.Body = g
+	g.file.mu.Lock()
+	defer g.file.mu.Unlock()
+	g.file.gets = append(g.file.gets, g)
+	return fetched, nil
+}
+
+func (g *get) Read(p []byte) (int, error) {
+	n, err := g.ReadCloser.Read(p)
+	g.file.mu.Lock()
+	defer g.file.mu.Unlock()
+	g.at, g.ended = g.at+int64(n), time.Now()
+	return n, err
+}
+
+// firstBlock returns where the GET's whole blocks begin. The suffix of an object of unknown size begins within a block.
+func (g *get) firstBlock() int64 { return object.BlockStart(g.from + object.BlockBytes - 1) }
+
+// kept returns the end of the bytes that the node must store. It may drop a chunk that its readers have abandoned.
+func (g *get) kept() int64 {
+	if g.at == g.to {
+		return g.to
+	}
+	return max(g.from, g.at/object.ChunkBytes*object.ChunkBytes)
+}
+
+func (g *get) isColdPart() bool { return g.isCold && g.to-g.from < g.file.size }
+
+// checkFetches checks that the cluster has fetched no block twice without a reason.
+func (w *world) checkFetches() {
+	for _, f := range w.files {
+		for i, a := range f.gets {
+			w.log.count("checked: GETs for blocks that were fetched before")
+			for _, b := range f.gets[:i] {
+				w.checkPair(a, b)
+			}
+		}
+	}
+}
+
+// checkPair checks two GETs of one object. a was answered after b.
+func (w *world) checkPair(a, b *get) {
+	from, to := max(a.firstBlock(), b.firstBlock()), min(a.kept(), b.kept())
+	switch {
+	case from >= to:
+	case a.file.size <= store.HotMax && (a.isColdPart() || b.isColdPart()):
+		w.log.count("fetched twice: a part of a small object, which was then fetched in one piece")
+	case a.from < from && to < a.to && to-from < object.ChunkBytes:
+		w.log.count("fetched twice: stored blocks between two gaps, to save a request")
+	default:
+		w.failAt(a.ended, a.file, "the bytes %d-%d were fetched twice, want once: by the GETs of %d-%d at %v and of %d-%d at %v",
+			from, to-1, b.from, b.to-1, b.sent.Sub(w.log.began), a.from, a.to-1, a.sent.Sub(w.log.began))
+	}
+}

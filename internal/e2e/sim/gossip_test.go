@@ -1,0 +1,63 @@
+package sim
+
+import (
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"rookery/cluster"
+	"rookery/internal/lib/pause"
+	"rookery/internal/peer/listings"
+	"rookery/ring"
+)
+
+// gossipEvery is the longest time for which a node does not notice that another one has come or gone.
+const gossipEvery = 4 * time.Second
+
+// rings has the snapshots of all schedules by their members, because building one takes milliseconds.
+var rings sync.Map
+
+// gossip stands in for package cluster. Nodes look at different times, so their rings differ for a while.
+func (p *process) gossip() {
+	every := gossipEvery / time.Duration(1+slices.Index(p.world.hosts, p.host))
+	for pause.For(p.life, every) == nil && p.Gate.Pass(p.life) == nil {
+		p.updateMembers()
+	}
+}
+
+// updateMembers gives the node the members and the ring that it can see now.
+func (p *process) updateMembers() {
+	var all []cluster.Member
+	var ready []string
+	for _, h := range p.world.hosts {
+		m, other := cluster.Member{Name: h.Name, PeerAddress: h.Name + ":" + peerPort}, h.process.Load()
+		if h == p.host {
+			other = p
+		}
+		switch {
+		case other == nil || other != p && !p.world.network.Sees(p.Machine, h.Machine):
+			m.State = cluster.Failed
+		case other.isDraining.Load():
+			m.State = cluster.Draining
+		default:
+			m.State, ready = cluster.Ready, append(ready, h.Name)
+		}
+		all = append(all, m)
+	}
+	p.members.Set(all)
+	if !slices.Equal(ready, p.ring.Load().Members()) {
+		build, _ := rings.LoadOrStore(strings.Join(ready, " "), sync.OnceValue(func() *ring.Snapshot { return ring.Build(ready) }))
+		p.ring.Store(build.(func() *ring.Snapshot)())
+	}
+}
+
+func (p *process) otherLiveMembers() (others []listings.Member) {
+	all, _ := p.members.All()
+	for _, m := range all {
+		if m.State != cluster.Failed && m.Name != p.Name {
+			others = append(others, listings.Member{Name: m.Name})
+		}
+	}
+	return others
+}

@@ -1,0 +1,72 @@
+package sim
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"time"
+)
+
+const kib, mib = 1 << 10, 1 << 20
+
+// weather says what may happen in a schedule, and so which checks are exact. Each has all that the one before has.
+type weather int
+
+const (
+	still    weather = iota // clients only read, so each block is fetched once
+	changing                // objects are overwritten, written, purged and listed, and they expire
+	badS3                   // S3 has faults, and disks may be full
+	stormy                  // nodes, their disks and the network have faults
+	weathers
+)
+
+func (w weather) String() string { return [...]string{"still", "changing", "bad S3", "stormy"}[w] }
+
+// plan is the shape of one schedule.
+type plan struct {
+	seed                             uint64
+	weather                          weather
+	nodes, clients, steps            int
+	diskBytes, hotBytes, flightBytes int64
+	lifetime                         time.Duration // of cached objects
+	think                            time.Duration // a client's longest pause between two steps
+	s3Takes                          time.Duration // S3's longest time to the headers
+	s3Rate                           int64         // of one body, in bytes a second
+	isClear                          bool          // bodies travel between nodes outside of TLS
+}
+
+func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
+
+// upTo returns a duration below most.
+func upTo(r *rand.Rand, most time.Duration) time.Duration {
+	return time.Duration(r.Int64N(int64(most)))
+}
+
+// newPlan returns the plan of a seed. Consecutive seeds take the weathers in turn.
+func newPlan(seed uint64) plan {
+	p := plan{seed: seed, weather: weather(seed % uint64(weathers)), diskBytes: 1024 * mib, lifetime: time.Hour}
+	r := p.random(0)
+	p.nodes, p.clients = pick(r, 1, 3, 3, 3), pick(r, 1, 4, 8, 12)
+	p.steps = 96 / p.clients
+	p.hotBytes, p.flightBytes = pick[int64](r, 0, 8*mib, 8*mib), pick[int64](r, 32*mib, 128*mib)
+	p.think, p.s3Takes = pick(r, 20*time.Millisecond, time.Second), pick(r, 5*time.Millisecond, 100*time.Millisecond)
+	p.s3Rate, p.isClear = pick[int64](r, 10*mib, 100*mib), r.IntN(3) == 0
+	if p.weather >= changing {
+		p.lifetime = pick(r, 2*time.Second, time.Hour, time.Hour)
+	}
+	if p.weather >= badS3 {
+		p.diskBytes, p.flightBytes = pick(r, 48*mib, p.diskBytes), pick(r, 8*mib, p.flightBytes)
+		p.think *= 3
+	}
+	if p.weather == stormy {
+		p.nodes = 3
+	}
+	return p
+}
+
+// random returns one of the schedule's independent sources of decisions.
+func (p plan) random(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(p.seed, stream)) }
+
+func (p plan) String() string {
+	return fmt.Sprintf("seed %d (%v): %d nodes, %d clients, disks of %d MiB, %d MiB for fetches, %d MiB for the hot set, lifetime %v",
+		p.seed, p.weather, p.nodes, p.clients, p.diskBytes/mib, p.flightBytes/mib, p.hotBytes/mib, p.lifetime)
+}

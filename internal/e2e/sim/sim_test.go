@@ -1,0 +1,66 @@
+package sim
+
+import (
+	"flag"
+	"fmt"
+	"runtime/debug"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+var (
+	durationFlag = flag.Duration("duration", 0, "how long TestLongRun lasts; 0 skips it")
+	seedFlag     = flag.Uint64("seed", 0, "the first seed of TestLongRun; 0 takes the time")
+	historyFlag  = flag.Int("history", 40, "how many events a failure prints")
+)
+
+const (
+	// fixedSeeds is the number of schedules in each test run.
+	fixedSeeds = 40
+	// stuckAfter is several hundred times the real time that a schedule takes.
+	stuckAfter = 5 * time.Minute
+)
+
+// TestFixedSeeds runs the same schedules in each test run.
+func TestFixedSeeds(t *testing.T) {
+	total := tally{}
+	for seed := range uint64(fixedSeeds) {
+		runSchedule(t, seed+1, total)
+	}
+	t.Logf("what happened:\n%v", total)
+}
+
+// TestLongRun runs the schedules of consecutive seeds, until the time is over or five have failed.
+func TestLongRun(t *testing.T) {
+	if *durationFlag == 0 {
+		t.Skip("make sim runs this test")
+	}
+	first, began, total := *seedFlag, time.Now(), tally{}
+	if first == 0 {
+		first = uint64(began.Unix()) * 1000
+	}
+	var count uint64
+	for failed := 0; failed < 5 && (count == 0 || time.Since(began) < *durationFlag); count++ {
+		if !runSchedule(t, first+count, total) {
+			failed++
+		}
+	}
+	t.Logf("%d schedules from seed %d on, %.0f a minute:\n%v", count, first, float64(count)/time.Since(began).Minutes(), total)
+}
+
+// runSchedule runs the schedule of a seed in a subtest, adds its counts to total, and reports whether it has passed.
+func runSchedule(t *testing.T, seed uint64, total tally) bool {
+	p := newPlan(seed)
+	defer time.AfterFunc(stuckAfter, func() {
+		debug.SetTraceback("all")
+		panic(fmt.Sprintf("%v does not end. Look for a goroutine that spins, or waits for a mutex", p))
+	}).Stop()
+	return t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			for what, n := range simulate(t, p) {
+				total[what] += n
+			}
+		})
+	})
+}
