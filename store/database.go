@@ -23,7 +23,7 @@ type database struct {
 	outage atomic.Int64
 	disk   disk
 	// stripes are held while an index entry is compared and changed.
-	stripes [64]sync.Mutex
+	stripes [64]ioLock
 }
 
 // adopt makes an index the open one. It must be consistent with the segments.
@@ -68,7 +68,7 @@ func (d *database) bytes() int64 {
 }
 
 // stripe returns the lock that must be held to change the index entry.
-func (d *database) stripe(entryKey []byte) *sync.Mutex {
+func (d *database) stripe(entryKey []byte) *ioLock {
 	return &d.stripes[int(entryKey[1])%len(d.stripes)]
 }
 

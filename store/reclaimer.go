@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
-	"sync"
 )
 
 // reclaimer is the part of the store that frees space. It evicts the segment with the fewest recent reads (see
@@ -29,10 +28,10 @@ type reclaimer struct {
 
 	budget reinsertBudget
 
-	mu      sync.Mutex // held while a segment is reclaimed, and by whilePaused
-	copies  *segment   // the open segment for copies, or nil
-	kept    *segment   // the same for the copies of reserves
-	inLoop  bool       // the last victim was chosen by the rules of loop.go
+	mu      ioLock   // held while a segment is reclaimed, and by whilePaused
+	copies  *segment // the open segment for copies, or nil
+	kept    *segment // the same for the copies of reserves
+	inLoop  bool     // the last victim was chosen by the rules of loop.go
 	passing passingRoom
 	only    *volume // the disk that must lose a segment, or nil
 }

@@ -61,6 +61,10 @@ func Open(opt Options) (*Store, error) {
 		return nil, err
 	}
 	s, recovery := assemble(opt, sizes, dir)
+	if fs, ok := opt.FS.(simulatedFS); ok {
+		simulateLocks(s.db, s.lanes.writer, s.reclaimer)
+		opt.ticks = fs.MaintenanceTicks()
+	}
 	s.extra.open(opt)
 	err = recovery.openIndex()
 	if foreign := new(IndexFormatError); errors.As(err, &foreign) {

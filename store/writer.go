@@ -2,7 +2,6 @@ package store
 
 import (
 	"errors"
-	"sync"
 
 	"rookery/internal/object"
 )
@@ -25,7 +24,7 @@ type writer struct {
 	popularity *popularity // its clock starts the read rate of a full segment
 	counts     *counters
 
-	mu       sync.Mutex
+	mu       ioLock
 	active   *segment // nil if the next append must create one
 	last     uint64   // the highest segment id ever used
 	reserved uint64   // the id of the next segment for copies, or 0

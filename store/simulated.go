@@ -1,0 +1,55 @@
+package store
+
+import (
+	"sync"
+	"time"
+)
+
+// simulatedFS is a file system whose operations take time on the clock of a testing/synctest bubble.
+type simulatedFS interface {
+	// MaintenanceTicks triggers the maintenance loop, whose scrub is costly on a clock that runs fast.
+	MaintenanceTicks() <-chan time.Time
+}
+
+// ioLock is a mutex that is held while files are read or written. A goroutine that waits for a sync.Mutex stops the
+// clock of a bubble, so on a simulatedFS it is a channel.
+type ioLock struct {
+	mu   sync.Mutex
+	held chan struct{} // nil on a real file system
+}
+
+// simulateLocks turns the store's ioLocks into channels. It must be called before their first use.
+func simulateLocks(db *database, w *writer, r *reclaimer) {
+	w.mu.held, r.mu.held = make(chan struct{}, 1), make(chan struct{}, 1)
+	for i := range db.stripes {
+		db.stripes[i].held = make(chan struct{}, 1)
+	}
+}
+
+func (l *ioLock) Lock() {
+	if l.held == nil {
+		l.mu.Lock()
+		return
+	}
+	l.held <- struct{}{}
+}
+
+func (l *ioLock) TryLock() bool {
+	if l.held == nil {
+		return l.mu.TryLock()
+	}
+	select {
+	case l.held <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
+func (l *ioLock) Unlock() {
+	if l.held == nil {
+		l.mu.Unlock()
+		return
+	}
+	<-l.held
+}
