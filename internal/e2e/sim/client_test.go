@@ -22,7 +22,10 @@ import (
 func (w *world) runClient(own *rand.Rand) {
 	steps := []func(*rand.Rand, *file){w.readOnce, w.readOnce, w.readOnce, w.readOnce, w.readOnce, w.readOnce, w.herd, w.scan}
 	if w.plan.weather >= changing {
-		steps = append(steps, w.overwrite, w.overwrite, w.write, w.purge, w.list)
+		steps = append(steps, w.overwrite, w.overwrite, w.write, w.purge)
+	}
+	if w.plan.hasLists {
+		steps = append(steps, w.list)
 	}
 	for range w.plan.steps {
 		r := w.plan.random(own.Uint64())
@@ -71,17 +74,21 @@ func (w *world) scan(r *rand.Rand, f *file) {
 func (w *world) overwrite(r *rand.Rand, f *file) {
 	w.log.count("client: overwrite")
 	w.put(f, f.content(fmt.Sprint(r.Uint64()), f.size+r.Int64N(2)))
-	if r.IntN(2) == 0 {
-		pick(r, w.purge, w.list)(r, f)
+	switch dice := r.IntN(4); {
+	case dice == 0 && w.plan.hasLists:
+		w.list(r, f)
+	case dice < 2:
+		w.purge(r, f)
 	}
 	w.readOnce(r, f)
 }
 
 func (w *world) purge(r *rand.Rand, f *file) {
 	p := w.anyProcess(r)
-	if p == nil || p.Gate.Pass(p.life) != nil {
+	if !p.enter() {
 		return
 	}
+	defer p.working.Done()
 	defer f.beginUse().end()
 	scopes := []purge.Scope{{Kind: purge.Object, Bucket: f.key.Bucket, Name: f.key.Name}}
 	record := history.Purge{Scopes: scopes, Invoked: w.record.Now(), Via: p.Name}
@@ -101,7 +108,7 @@ func (w *world) purge(r *rand.Rand, f *file) {
 // write uploads a small object through a node, and reads it.
 func (w *world) write(r *rand.Rand, f *file) {
 	p := w.anyProcess(r)
-	if p == nil || f.size > mib {
+	if f.size > mib {
 		return
 	}
 	o := f.content(fmt.Sprint(r.Uint64()), f.size)
@@ -135,9 +142,6 @@ var listEntry = regexp.MustCompile(`<Key>(.*?)</Key>.*?<ETag>.*?([0-9a-f]{32})`)
 // list lists a bucket. The list binds later reads unless nodes can miss its message.
 func (w *world) list(r *rand.Rand, f *file) {
 	p := w.anyProcess(r)
-	if p == nil {
-		return
-	}
 	_, text, ok := w.call(p, f, httptest.NewRequest(http.MethodGet, "/"+f.key.Bucket+"?list-type=2", nil))
 	if !ok || w.plan.weather == stormy {
 		return
@@ -157,9 +161,10 @@ func (w *world) list(r *rand.Rand, f *file) {
 
 // call signs and sends a write or a list, and reports whether it has succeeded.
 func (w *world) call(p *process, f *file, r *http.Request) (_ http.Header, body string, ok bool) {
-	if p.Gate.Pass(p.life) != nil {
+	if !p.enter() {
 		return nil, "", false
 	}
+	defer p.working.Done()
 	signer.Sign(r)
 	w.log.add(f.key.Name, "%s %s begins at %s", r.Method, r.RequestURI, p.Name)
 	answer, header := p.serve(p.life, r)

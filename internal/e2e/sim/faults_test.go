@@ -47,13 +47,17 @@ var (
 func (w *world) injectFaults(ctx context.Context, own *rand.Rand) {
 	var striking sync.WaitGroup
 	defer striking.Wait()
+	ofHosts := hostFaults
+	if !w.plan.hasLists {
+		ofHosts = append(slices.Clip(ofHosts), fault{"a disk is slow", strike.slowDisk})
+	}
 	for every := pick(own, 2*time.Second, 8*time.Second); pause.For(ctx, upTo(own, every)) == nil; {
 		r := w.plan.random(own.Uint64())
 		s := strike{world: w, random: r, lasts: upTo(r, pick(r, time.Second, 3*lease))}
 		s.wait = func() { _ = pause.For(ctx, s.lasts) }
 		f := pick(r, s3Faults...)
 		if w.plan.weather == stormy && r.IntN(5) > 0 {
-			s.host, f = pick(r, w.hosts...), pick(r, hostFaults...)
+			s.host, f = pick(r, w.hosts...), pick(r, ofHosts...)
 		} else if r.IntN(2) == 0 {
 			continue
 		}
@@ -172,5 +176,12 @@ func (s strike) silence() error {
 	s.noteOutage()
 	s.network.Silence(s.host.Machine, s.lasts)
 	s.wait()
+	return nil
+}
+
+func (s strike) slowDisk() error {
+	usual := s.host.Disk.Delay.Swap(int64(pick(s.random, 20*time.Millisecond, 500*time.Millisecond)))
+	s.wait()
+	s.host.Disk.Delay.Store(usual)
 	return nil
 }

@@ -30,8 +30,12 @@ type plan struct {
 	lifetime                         time.Duration // of cached objects
 	think                            time.Duration // a client's longest pause between two steps
 	s3Takes                          time.Duration // S3's longest time to the headers
+	diskTakes                        time.Duration // for each read and write of a segment
 	s3Rate                           int64         // of one body, in bytes a second
 	isClear                          bool          // bodies travel between nodes outside of TLS
+	// hasLists excludes slow disks. A node compares a listed object with its disk in a sync.Once, and a goroutine that
+	// waits for that stops the clock.
+	hasLists bool
 }
 
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
@@ -50,6 +54,9 @@ func newPlan(seed uint64) plan {
 	p.hotBytes, p.flightBytes = pick[int64](r, 0, 8*mib, 8*mib), pick[int64](r, 32*mib, 128*mib)
 	p.think, p.s3Takes = pick(r, 20*time.Millisecond, time.Second), pick(r, 5*time.Millisecond, 100*time.Millisecond)
 	p.s3Rate, p.isClear = pick[int64](r, 10*mib, 100*mib), r.IntN(3) == 0
+	if p.hasLists = p.weather >= changing && r.IntN(3) == 0; !p.hasLists {
+		p.diskTakes = pick(r, 0, 100*time.Microsecond, 2*time.Millisecond)
+	}
 	if p.weather >= changing {
 		p.lifetime = pick(r, 2*time.Second, time.Hour, time.Hour)
 	}

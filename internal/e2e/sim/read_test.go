@@ -113,9 +113,10 @@ func (w *world) patience() time.Duration {
 
 // read sends a read to a node, which may be nil, and checks the response.
 func (w *world) read(p *process, plan read) {
-	if p == nil || p.Gate.Pass(p.life) != nil {
+	if !p.enter() {
 		return
 	}
+	defer p.working.Done()
 	ctx, cancel := context.WithCancelCause(p.life)
 	defer cancel(nil)
 	x := &transfer{read: plan, process: p, ctx: ctx, use: plan.file.beginUse()}

@@ -83,6 +83,7 @@ func (w *world) startNodes() (err error) {
 		w.hosts = append(w.hosts, &host{Machine: simkit.NewMachine(fmt.Sprint("rook-", i), 1), world: w})
 	}
 	for _, h := range w.hosts[:w.plan.nodes] {
+		h.Disk.Delay.Store(int64(w.plan.diskTakes))
 		if err := h.start(); err != nil {
 			return err
 		}
@@ -126,6 +127,9 @@ func (w *world) load() {
 	cancel()
 	faults.Wait()
 	w.areFaultsOn.Store(false)
+	for _, p := range w.processes() {
+		p.maintenance.Reset(time.Hour) // its scrub would take half of the real time
+	}
 }
 
 // close ends all processes. The bubble then fails if a goroutine is left.
