@@ -202,6 +202,12 @@ purge-sim: suite = ./internal/e2e/purgesim
 purge-sim: flags = -operations=$(OPS) -seed=$(SEED)
 purge-sim: limit = 0
 
+SUITES += sim
+sim: ## Simulate reads on whole nodes with faults (DURATION=4m; SEED=0 uses the time)
+sim: suite = ./internal/e2e/sim
+sim: flags = -run TestLongRun -duration=$(DURATION) -seed=$(SEED)
+sim: limit = 0
+
 .PHONY: $(SUITES)
 $(SUITES):
 	$(if $(tools),@.ci/tools $(tools))
