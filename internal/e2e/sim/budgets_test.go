@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -30,6 +31,11 @@ func (w *world) checkBudgets() {
 	}
 	time.Sleep(settled)
 	if used := w.used(budgets...); used != nil {
+		for _, q := range w.s3.Requests() {
+			if !q.Done {
+				used = append(used, fmt.Sprintf("S3 is still answering %v, after %d bytes", q, q.Sent))
+			}
+		}
 		w.fail(nil, "%v after the last request, got %v, want 0", settled, used)
 	}
 	if w.used(fetchMemory) == nil {

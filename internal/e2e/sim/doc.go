@@ -31,7 +31,8 @@
 //   - Without faults, no request fails, and no client waits 2 s for the headers or the next bytes. With faults, a read
 //     may get a 5xx, and waits less than two minutes. After the faults, each node has a lease and serves each object.
 //   - A body is cut only if its node ends, or for a reason of the manual (rules_test.go).
-//   - In still weather, no block is fetched twice, except for the reasons in fetches_test.go.
+//   - In still weather, no block is fetched twice, except by a rule of the plan of fetches, or by one of two known
+//     faults (fetches_test.go).
 //   - The gauges of memory and slots return to zero. Chunks that could not be stored may stay for ten minutes, and until
 //     the node's next fetch, which is a known fault (expireUnstoredChunks).
 //   - No goroutine is left after the nodes have closed.

@@ -33,10 +33,12 @@ func (l *eventLog) add(subject, format string, args ...any) {
 	l.events = append(l.events, event{time.Now(), subject, fmt.Sprintf(format, args...)})
 }
 
-func (l *eventLog) count(what string) {
+func (l *eventLog) count(what string) { l.countMany(what, 1) }
+
+func (l *eventLog) countMany(what string, n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.counts[what]++
+	l.counts[what] += n
 }
 
 // history returns the last events that concern an object, up to a time.

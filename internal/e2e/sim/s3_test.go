@@ -149,7 +149,7 @@ func (w *world) chooseFault(r *rand.Rand) (name string, stub s3test.Stub, delay 
 	case dice == 4:
 		return "hangs in the body", s3test.Stub{End: &s3test.End{After: after, How: s3test.Stall}}, 0
 	case dice == 5:
-		return "crawls", s3test.Stub{Rate: 4 * kib}, 0
+		return "crawls for a minute", s3test.Stub{Rate: 4 * kib, End: &s3test.End{After: 240 * kib, How: s3test.Cut}}, 0
 	case dice == 6:
 		return "is late", stub, upTo(r, 5*time.Second)
 	}

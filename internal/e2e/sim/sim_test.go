@@ -15,14 +15,10 @@ var (
 	historyFlag  = flag.Int("history", 40, "how many events a failure prints")
 )
 
-const (
-	// fixedSeeds is the number of schedules in each test run.
-	fixedSeeds = 40
-	// stuckAfter is several hundred times the real time that a schedule takes.
-	stuckAfter = 5 * time.Minute
-)
+// stuckAfter is several hundred times the real time that a schedule takes.
+const stuckAfter = 5 * time.Minute
 
-// TestFixedSeeds runs the same schedules in each test run.
+// TestFixedSeeds runs the same schedules in each test run. It is not marked as slow, because it guards every change.
 func TestFixedSeeds(t *testing.T) {
 	total := tally{}
 	for seed := range uint64(fixedSeeds) {

@@ -170,6 +170,6 @@ func (w *world) checkHistory() {
 		at, _ := time.Parse(time.RFC3339Nano, v.Get.Via)
 		w.failAt(at, w.fileOf(v.Get.Key.Name), "%v", v)
 	}
-	w.log.counts["checked: reads after a purge or write of a new version"] += summary.Newer
-	w.log.counts["checked: reads after a list"] += summary.Lists.Checked
+	w.log.countMany("checked: reads after a purge or write of a new version", summary.Newer)
+	w.log.countMany("checked: reads after a list", summary.Lists.Checked)
 }

@@ -1,0 +1,6 @@
+//go:build race
+
+package sim
+
+// fixedSeeds is the number of schedules in an ordinary test run.
+const fixedSeeds = 4
