@@ -18,6 +18,9 @@ var (
 // stuckAfter is several hundred times the real time that a schedule takes.
 const stuckAfter = 5 * time.Minute
 
+// enoughSchedules is the length of a run from which it must reach every state and transition of the fetches.
+const enoughSchedules = 200
+
 // TestFixedSeeds runs the same schedules in each test run. It is not marked as slow, because it guards every change.
 func TestFixedSeeds(t *testing.T) {
 	total := tally{}
@@ -43,6 +46,9 @@ func TestLongRun(t *testing.T) {
 		}
 	}
 	t.Logf("%d schedules from seed %d on, %.0f a minute:\n%v", count, first, float64(count)/time.Since(began).Minutes(), total)
+	if never := total.unreached(); count >= enoughSchedules && len(never) > 0 {
+		t.Errorf("%d schedules never reached %q, want each state and transition", count, never)
+	}
 }
 
 // runSchedule runs the schedule of a seed in a subtest, adds its counts to total, and reports whether it has passed.

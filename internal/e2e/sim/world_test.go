@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rookery/internal/config"
+	"rookery/internal/lib/machine"
 	"rookery/internal/testkit/history"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/simkit"
@@ -25,6 +26,8 @@ type world struct {
 	config *config.Config
 	log    *eventLog
 	record history.Recorder
+	// transitions are those of the fetches on all nodes.
+	transitions *machine.Counts
 
 	network   *simkit.Network
 	council   *simkit.Council
@@ -42,8 +45,9 @@ type world struct {
 // simulate runs one schedule in the bubble of t, and returns what happened how often.
 func simulate(t *testing.T, p plan) tally {
 	w := &world{t: t, plan: p, log: &eventLog{began: time.Now(), counts: tally{}}, network: simkit.NewNetwork(p.seed)}
-	w.council = simkit.NewCouncil(w.network)
+	w.council, w.transitions = simkit.NewCouncil(w.network), machine.NewCounts()
 	w.openS3()
+	defer w.countTransitions() // closing ends fetches too
 	defer w.close()
 	if err := w.startNodes(); err != nil {
 		t.Fatalf("%v: %v", p, err)
