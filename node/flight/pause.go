@@ -13,7 +13,7 @@ func (s *stream) pause() {
 	long := time.NewTimer(timing.LongPause)
 	defer long.Stop()
 	var needed <-chan struct{}
-	for isLong := false; t.ctx.Err() == nil; {
+	for isLong := false; ; {
 		wake, isExpecting := f.pauseIfAhead(isLong)
 		if wake == nil {
 			return

@@ -18,7 +18,7 @@ const (
 	starting state = iota
 	// asking: the fetch waits for a former owner, a tier or S3 to begin a response.
 	asking
-	// streaming: the fetch reads chunks and stores them.
+	// streaming: the fetch reads chunks and stores them, and decides after each one what to do next.
 	streaming
 	// retrying: a request has failed. The fetch waits for its next attempt, if the rules allow one.
 	retrying
@@ -37,8 +37,8 @@ var fetchStates = machine.Diagram[state]{Name: "chunk fetch", States: []machine.
 	asking:    {Name: "asking", Next: []state{streaming, retrying}},
 	streaming: {Name: "streaming", Next: []state{asking, retrying, paused, done, failed}},
 	retrying:  {Name: "retrying", Next: []state{asking, failed}},
-	paused:    {Name: "paused", Next: []state{streaming, idle, done, failed}},
-	idle:      {Name: "idle", Next: []state{streaming, done, failed}},
+	paused:    {Name: "paused", Next: []state{streaming, idle}},
+	idle:      {Name: "idle", Next: []state{streaming}},
 	done:      {Name: "done"},
 	failed:    {Name: "failed"},
 }}
@@ -91,15 +91,13 @@ func (f *ChunkFetch) failRequest() {
 	f.enter(retrying)
 }
 
-// pauseIfAhead pauses a fetch that is ahead of its readers, and lets it go on otherwise. While the pause lasts, it
-// returns a channel that the next change closes, and whether a reader is expected. Otherwise wake is nil.
+// pauseIfAhead pauses a fetch that is ahead of its readers. It returns a channel that the next change closes, and
+// whether a reader is expected. If the fetch is not ahead or the node closes, it ends the pause, and wake is nil.
 func (f *ChunkFetch) pauseIfAhead(isLong bool) (wake <-chan struct{}, isExpecting bool) {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
-	switch next := f.nextAction(); {
-	case next == endFetch:
-		return nil, false
-	case next == fetchNext:
+	switch {
+	case f.nextAction() != awaitReader || f.table.ctx.Err() != nil:
 		f.enter(streaming)
 		return nil, false
 	case isLong:
