@@ -3,10 +3,8 @@ package flight
 import (
 	"context"
 	"sync"
-	"time"
 
 	"rookery/internal/object"
-	"rookery/internal/purge"
 )
 
 // fill is a chunk, or some blocks of one, that is being fetched: a buffer that grows while
@@ -140,56 +138,4 @@ func (fl *fill) read(ctx context.Context, p []byte, off int) (n int, freed bool,
 			return 0, false, ctx.Err()
 		}
 	}
-}
-
-// unstored keeps the latest chunks that could not be stored, so that readers that are a
-// little behind do not have to fetch them again. Not safe for concurrent use.
-type unstored struct {
-	max, bytes int64
-	chunks     []unstoredChunk // the oldest first
-}
-
-// newUnstored takes a quarter of the memory for fetches, or up to half of it if that is less than a chunk. A chunk that
-// does not fit is freed as it completes, and its readers would start one fetch after the other.
-func newUnstored(fetchBytes int64) unstored {
-	return unstored{max: max(fetchBytes/4, min(fetchBytes/2, object.ChunkBytes))}
-}
-
-type unstoredChunk struct {
-	version versionKey
-	fill    *fill
-	added   time.Time
-}
-
-func (u *unstored) add(v versionKey, fl *fill, now time.Time) {
-	u.chunks = append(u.chunks, unstoredChunk{v, fl, now})
-	u.bytes += int64(fl.n)
-}
-
-// trim removes and returns the oldest chunks: those above the limit, and those added before
-// a time.
-func (u *unstored) trim(before time.Time) (removed []*fill) {
-	for len(u.chunks) > 0 && (u.bytes > u.max || u.chunks[0].added.Before(before)) {
-		removed = append(removed, u.chunks[0].fill)
-		u.bytes -= int64(u.chunks[0].fill.n)
-		u.chunks = u.chunks[1:]
-	}
-	return removed
-}
-
-// get returns a fill that has the byte at offset and is not dead under the purge mark, or nil.
-func (u *unstored) get(v versionKey, offset int64, mark object.PurgeIndex) *fill {
-	for _, e := range u.chunks {
-		if e.version == v && e.fill.has(offset) && !purge.DeadUnder(e.fill.purgeIndex, mark) {
-			return e.fill
-		}
-	}
-	return nil
-}
-
-// unstoredChunk locks mu and calls unstored.get.
-func (t *Table) unstoredChunk(v versionKey, offset int64, mark object.PurgeIndex) *fill {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.unstored.get(v, offset, mark)
 }

@@ -93,6 +93,7 @@ func New(o Options) *Table {
 func (t *Table) Close() {
 	t.mu.Lock()
 	t.closed = true
+	t.unstored.stopExpiry()
 	t.mu.Unlock()
 	t.work.Wait()
 }

@@ -6,7 +6,6 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
-	"rookery/node/internal/timing"
 	"rookery/store"
 )
 
@@ -125,7 +124,7 @@ func (f *ChunkFetch) keep(fl *fill, took time.Duration) {
 		t.unstored.add(f.version, fl, t.now())
 		unused = nil
 	}
-	unused = append(unused, t.unstored.trim(t.now().Add(-timing.UnstoredFor))...)
+	unused = append(unused, t.trimUnstored()...)
 	f.changed()
 	t.mu.Unlock()
 	for _, fl := range unused {

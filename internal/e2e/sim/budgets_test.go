@@ -2,12 +2,9 @@ package sim
 
 import (
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
-
-	"rookery/internal/object"
 )
 
 const (
@@ -43,27 +40,9 @@ func (w *world) checkBudgets() {
 	}
 	w.log.count("idle: chunks that could not be stored were still in memory")
 	time.Sleep(unstoredFor)
-	w.expireUnstoredChunks()
 	if used := w.used(fetchMemory); used != nil {
 		w.fail(nil, "%v after the last request, got %v, want 0", settled+unstoredFor, used)
 	}
-}
-
-// expireUnstoredChunks is an exception for a known fault: a node frees such chunks only when it fetches another one.
-func (w *world) expireUnstoredChunks() {
-	for _, p := range w.processes() {
-		f := newFile(w.plan.random(4), len(w.files), 1)
-		w.files = append(w.files, f)
-		w.put(f, f.content("first", f.size))
-		result, err := p.node.OpenLocal(p.life, &object.ReadRequest{Key: p.node.Placed(f.key)})
-		if err != nil {
-			w.fail(f, "%s got %v for a new object, want the object", p.Name, err)
-			continue
-		}
-		_, _ = io.Copy(io.Discard, result.Body)
-		result.Body.Close()
-	}
-	time.Sleep(time.Second)
 }
 
 // used returns the lines of all nodes' gauges that are not 0, and the names of missing gauges.

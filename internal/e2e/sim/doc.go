@@ -33,7 +33,6 @@
 //   - A body is cut only if its node ends, or for a reason of the manual (rules_test.go).
 //   - In still weather, no block is fetched twice, except by a rule of the plan of fetches, or by one of two known
 //     faults (fetches_test.go).
-//   - The gauges of memory and slots return to zero. Chunks that could not be stored may stay for ten minutes, and until
-//     the node's next fetch, which is a known fault (expireUnstoredChunks).
+//   - The gauges of memory and slots return to zero. Chunks that could not be stored may stay for ten minutes.
 //   - No goroutine is left after the nodes have closed.
 package sim
