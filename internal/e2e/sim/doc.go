@@ -34,5 +34,6 @@
 //   - In still weather, no block is fetched twice, except by a rule of the plan of fetches, or by one of two known
 //     faults (fetches_test.go).
 //   - The gauges of memory and slots return to zero. Chunks that could not be stored may stay for ten minutes.
-//   - No goroutine is left after the nodes have closed.
+//   - No goroutine is left after the nodes have closed. In still weather, one closes while a reader pauses.
+//   - Fetches take only the steps of their diagrams. A long run must reach every state and transition (states_test.go).
 package sim

@@ -58,6 +58,7 @@ func simulate(t *testing.T, p plan) tally {
 	w.checkHistory()
 	if p.weather == still {
 		w.checkFetches()
+		w.closeDuringARead()
 	}
 	w.log.count("schedule: " + p.weather.String())
 	return w.log.counts
