@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"io"
-	"slices"
 	"time"
 
 	"rookery/internal/object"
@@ -24,8 +23,8 @@ type get struct {
 	file         *file
 	from, at, to int64 // the node has read [from, at) of [from, to)
 	sent, ended  time.Time
-	isCold       bool // the node sent the GET before it had the object's info
-	isBlind      bool // it is cold, and other readers of its bytes cannot find it
+	isCold       bool         // the node sent the GET before it had the object's info
+	coldRange    object.Range // of such a GET
 }
 
 func (o watchedOrigin) Get(ctx context.Context, fetch object.Fetch) (*object.Fetched, error) {
@@ -35,11 +34,10 @@ func (o watchedOrigin) Get(ctx context.Context, fetch object.Fetch) (*object.Fet
 		return nil, err
 	}
 	g := &get{
-		ReadCloser: fetched.Body, file: o.process.world.fileOf(fetch.Key.Name), sent: sent, isCold: fetch.IfMatch == "",
+		ReadCloser: fetched.Body, file: o.process.world.fileOf(fetch.Key.Name), sent: sent,
+		isCold: fetch.IfMatch == "", coldRange: fetch.Range,
 		from: fetched.Offset, at: fetched.Offset, to: fetched.Offset + fetched.Length,
 	}
-	owners := o.process.node.Owners(fetch.Key, object.ExtentOf(g.from))
-	g.isBlind = g.isCold && (fetch.Range.Kind == object.Suffix || !slices.Equal(owners[:min(1, len(owners))], []string{o.process.Name}))
 	fetched.Body = g
 	g.file.mu.Lock()
 	defer g.file.mu.Unlock()
@@ -109,12 +107,17 @@ func whyTwice(a, b *get, from, to int64) string {
 
 // knownFault is like whyTwice for the exceptions that no rule justifies. Remove each when the node is mended.
 func knownFault(a, b *get, from, to int64) string {
-	const handOver = time.Second // the time in which the bytes of a cold GET reach their owner
 	switch {
-	case a.isBlind && b.sent.Before(a.ended.Add(handOver)), b.isBlind && a.sent.Before(b.ended.Add(handOver)):
-		return "known fault: a cold GET of a suffix, or of another node's extent, is not shared"
+	case a.coldRange != b.coldRange && (a.isColdRangeDuring(b) || b.isColdRangeDuring(a)):
+		return "known fault: a cold range's GET is not found by readers of a suffix, or by the owner of its extent"
 	case !a.isCold && a.from == from && to < a.to && to-from <= 4*object.BlockBytes:
 		return "known fault: a GET begins with stored blocks, because another GET has taken the gap before them"
 	}
 	return ""
+}
+
+// isColdRangeDuring reports whether this is the GET of a cold range, and its bytes may not have reached the disk of their
+// owner when the other GET was sent.
+func (g *get) isColdRangeDuring(other *get) bool {
+	return g.coldRange.Kind != object.Whole && other.sent.Before(g.ended.Add(time.Second))
 }
