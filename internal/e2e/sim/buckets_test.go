@@ -49,7 +49,9 @@ func (p *process) openOrigins() (map[string]node.Bucket, error) {
 	for i := range p.world.config.Buckets {
 		b := &p.world.config.Buckets[i]
 		s, retry := &b.S3, b.S3.Protection.Retry
-		protection := origin.Protection{Breaker: origin.Breaker(s.Protection.Breaker), MaxRequests: s.MaxConns, Bodies: bodies}
+		protection := origin.Protection{
+			Breaker: origin.Breaker(s.Protection.Breaker), MaxRequests: s.MaxConns, Bodies: bodies,
+		}
 		at, err := origin.Open(p.life, protection, origin.Options{
 			Name: b.Name, Bucket: s.Bucket, Region: s.Region, Endpoint: s.Endpoint, PathStyle: true,
 			AccessKey: string(s.AccessKey), SecretKey: string(s.SecretKey), Timeout: s.Timeout, MaxConns: s.MaxConns,
@@ -88,7 +90,9 @@ func (p *process) Views() object.Views { return p.world.config.Views() }
 func (p *process) openWriter() writethrough.Writer {
 	sender := writes.Sender{Buckets: func() writes.Buckets { return p }, Announce: p.node.Announce}
 	twins := func(of object.Key) []object.Key { return []object.Key{of} }
-	versions := writethrough.Versions{Node: p.node, Twins: twins, Origin: func(name string) *origin.Origin { return p.origins[name] }}
+	versions := writethrough.Versions{
+		Node: p.node, Twins: twins, Origin: func(name string) *origin.Origin { return p.origins[name] },
+	}
 	w := writes.New(writes.Options{
 		Send: sender.Send, State: p.state, Purge: p.council.PurgeMany, Twins: twins, Now: p.Now, Log: discard,
 		Watch: versions.Watch, Recheck: versions.Recheck,

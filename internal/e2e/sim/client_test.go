@@ -20,7 +20,9 @@ import (
 
 // runClient takes one client's steps. Each has a source of its own, so its outcome does not change the later ones.
 func (w *world) runClient(own *rand.Rand) {
-	steps := []func(*rand.Rand, *file){w.readOnce, w.readOnce, w.readOnce, w.readOnce, w.readOnce, w.readOnce, w.herd, w.scan}
+	steps := []func(*rand.Rand, *file){
+		w.readOnce, w.readOnce, w.readOnce, w.readOnce, w.readOnce, w.readOnce, w.herd, w.scan,
+	}
 	if w.plan.weather >= changing {
 		steps = append(steps, w.overwrite, w.overwrite, w.write, w.purge)
 	}
@@ -131,7 +133,8 @@ func (w *world) write(r *rand.Rand, f *file) {
 		Invoked: v.stored, Completed: w.record.Now(), Write: history.Acknowledged,
 	}
 	if header.Get("X-Rookery-Purge") == "pending" {
-		record.Write, record.Completed, record.Seen = history.Pending, 0, []history.Observation{{Node: p.Name, At: record.Completed}}
+		record.Seen = []history.Observation{{Node: p.Name, At: record.Completed}}
+		record.Write, record.Completed = history.Pending, 0
 	}
 	w.record.Purge(record)
 	w.readOnce(r, f)
@@ -170,7 +173,8 @@ func (w *world) call(p *process, f *file, r *http.Request) (_ http.Header, body 
 	answer, header := p.serve(p.life, r)
 	var text strings.Builder
 	ok = answer.Send(p.life, &text) == nil && answer.Status == http.StatusOK && p.Gate.Pass(p.life) == nil
-	w.log.add(f.key.Name, "%s %s at %s gets %d %s", r.Method, r.RequestURI, p.Name, answer.Status, header.Get("X-Rookery-Purge"))
+	w.log.add(f.key.Name, "%s %s at %s gets %d %s",
+		r.Method, r.RequestURI, p.Name, answer.Status, header.Get("X-Rookery-Purge"))
 	w.log.count(fmt.Sprintf("client: %s, succeeded: %t", map[string]string{"PUT": "write", "GET": "list"}[r.Method], ok))
 	if !ok && w.plan.weather < badS3 {
 		w.fail(f, "%s %s got %d %s, want 200", r.Method, r.RequestURI, answer.Status, &text)

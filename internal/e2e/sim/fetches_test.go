@@ -90,7 +90,8 @@ func (w *world) checkPair(a, b *get) {
 		w.log.count("fetched twice: " + reason)
 		return
 	}
-	w.failAt(a.ended, a.file, "the bytes %d-%d were fetched twice, want once: by the GETs of %d-%d at %v and of %d-%d at %v",
+	w.failAt(a.ended, a.file,
+		"the bytes %d-%d were fetched twice, want once: by the GETs of %d-%d at %v and of %d-%d at %v",
 		from, to-1, b.from, b.to-1, b.sent.Sub(w.log.began), a.from, a.to-1, a.sent.Sub(w.log.began))
 }
 
@@ -116,8 +117,8 @@ func knownFault(a, b *get, from, to int64) string {
 	return ""
 }
 
-// isColdRangeDuring reports whether this is the GET of a cold range, and its bytes may not have reached the disk of their
-// owner when the other GET was sent.
+// isColdRangeDuring reports whether this is the GET of a cold range, and its bytes may not have reached the disk of
+// their owner when the other GET was sent.
 func (g *get) isColdRangeDuring(other *get) bool {
 	return g.coldRange.Kind != object.Whole && other.sent.Before(g.ended.Add(time.Second))
 }

@@ -47,7 +47,8 @@ func (p *process) updateMembers() {
 	}
 	p.members.Set(all)
 	if !slices.Equal(ready, p.ring.Load().Members()) {
-		build, _ := rings.LoadOrStore(strings.Join(ready, " "), sync.OnceValue(func() *ring.Snapshot { return ring.Build(ready) }))
+		first := sync.OnceValue(func() *ring.Snapshot { return ring.Build(ready) })
+		build, _ := rings.LoadOrStore(strings.Join(ready, " "), first)
 		p.ring.Store(build.(func() *ring.Snapshot)())
 	}
 }

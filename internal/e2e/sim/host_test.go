@@ -66,7 +66,9 @@ type process struct {
 
 // start runs a node on the host's disk.
 func (h *host) start() error {
-	p := &process{host: h, metrics: metrics.NewSet(), state: purge.NewState(), maintenance: time.NewTicker(3 * time.Second)}
+	p := &process{
+		host: h, metrics: metrics.NewSet(), state: purge.NewState(), maintenance: time.NewTicker(3 * time.Second),
+	}
 	p.life, p.kill = context.WithCancel(context.Background())
 	for _, open := range []func() error{p.openStore, p.openCouncil, p.openNode, p.openGateway} {
 		if err := open(); err != nil {

@@ -74,6 +74,6 @@ func newPlan(seed uint64) plan {
 func (p plan) random(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(p.seed, stream)) }
 
 func (p plan) String() string {
-	return fmt.Sprintf("seed %d (%v): %d nodes, %d clients, disks of %d MiB, %d MiB for fetches, %d MiB for the hot set, lifetime %v",
+	return fmt.Sprintf("seed %d (%v): %d nodes, %d clients, disks of %d MiB, fetches %d MiB, hot set %d MiB, lifetime %v",
 		p.seed, p.weather, p.nodes, p.clients, p.diskBytes/mib, p.flightBytes/mib, p.hotBytes/mib, p.lifetime)
 }

@@ -81,7 +81,8 @@ func (x read) interval(size int64) (from, to int64) {
 
 func (x read) rangeField() string {
 	return [...]string{
-		closed: fmt.Sprintf("bytes=%d-%d", x.from, x.to-1), open: fmt.Sprintf("bytes=%d-", x.from), suffix: fmt.Sprint("bytes=-", x.to),
+		closed: fmt.Sprintf("bytes=%d-%d", x.from, x.to-1), open: fmt.Sprintf("bytes=%d-", x.from),
+		suffix: fmt.Sprint("bytes=-", x.to),
 	}[x.form]
 }
 

@@ -139,7 +139,8 @@ func (w *world) chooseFault(r *rand.Rand) (name string, stub s3test.Stub, delay 
 	after, dice := r.Int64N(pick[int64](r, 64*kib, 2*mib)), r.IntN(60)
 	switch {
 	case w.isRefusing.Load() > 0 || w.areFaultsOn.Load() && dice < 2:
-		return "refuses", s3test.Stub{Status: pick(r, http.StatusServiceUnavailable, http.StatusInternalServerError), Code: "SlowDown"}, 0
+		status := pick(r, http.StatusServiceUnavailable, http.StatusInternalServerError)
+		return "refuses", s3test.Stub{Status: status, Code: "SlowDown"}, 0
 	case !w.areFaultsOn.Load() || dice > 8:
 		return "responds", stub, 0
 	case dice == 2:

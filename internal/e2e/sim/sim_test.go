@@ -45,7 +45,8 @@ func TestLongRun(t *testing.T) {
 			failed++
 		}
 	}
-	t.Logf("%d schedules from seed %d on, %.0f a minute:\n%v", count, first, float64(count)/time.Since(began).Minutes(), total)
+	t.Logf("%d schedules from seed %d on, %.0f a minute:\n%v",
+		count, first, float64(count)/time.Since(began).Minutes(), total)
 	if never := total.unreached(); count >= enoughSchedules && len(never) > 0 {
 		t.Errorf("%d schedules never reached %q, want each state and transition", count, never)
 	}
