@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"strconv"
+	"strings"
 	"time"
 
 	"rookery/internal/lib/pause"
@@ -146,8 +146,9 @@ func (x *transfer) exchange() (outcome string) {
 	answer, header := x.serve(x.ctx, request)
 	x.watchdog.Reset(w.patience())
 	if answer.Status >= http.StatusMultipleChoices {
-		_ = answer.Send(x.ctx, io.Discard)
-		return x.checkRefusal(answer.Status)
+		var text strings.Builder
+		_ = answer.Send(x.ctx, &text)
+		return x.checkRefusal(answer.Status, text.String())
 	}
 	length := x.checkHeader(answer.Status, header)
 	w.log.add(x.file.key.Name, "%v gets version %d, %s", x, x.version.number, header.Get("X-Cache"))

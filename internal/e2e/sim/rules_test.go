@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -40,16 +41,27 @@ func (u *use) isShared() bool {
 }
 
 // checkRefusal checks a response with an error status, and returns the read's outcome.
-func (x *transfer) checkRefusal(status int) (outcome string) {
+func (x *transfer) checkRefusal(status int, text string) (outcome string) {
 	switch {
 	case x.life.Err() != nil:
 		return "its node has ended"
 	case x.ctx.Err() != nil:
 		return "the client has left"
+	case strings.Contains(text, "The object is changing") && x.mayHaveSpentRestarts():
+		return "status 503, because three versions in a row were replaced"
 	case status < http.StatusInternalServerError || !x.world.areFaultsOn.Load():
-		x.world.fail(x.file, "%v got the status %d, want the object", x, status)
+		x.world.fail(x.file, "%v got the status %d, want the object: %s", x, status, text)
 	}
 	return fmt.Sprint("status ", status)
+}
+
+// mayHaveSpentRestarts reports whether S3 can have replaced the version of each attempt. A read starts again at most
+// twice, and its first version may have been replaced before it began.
+func (x *transfer) mayHaveSpentRestarts() bool {
+	x.file.mu.Lock()
+	defer x.file.mu.Unlock()
+	n := len(x.file.versions)
+	return n > 3 && !x.file.versions[n-2].created.Before(x.use.began)
 }
 
 // checkCut checks that the manual has a reason for a body that has ended early, and returns the read's outcome.
