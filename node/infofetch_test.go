@@ -59,9 +59,11 @@ func TestJoinOrStartInfoFetch(t *testing.T) {
 		"waiting":                                    {&infoFetch{}, false, true},
 		"waiting, reader needs a later answer":       {&infoFetch{}, true, true},
 		"waiting, other reader needs a later answer": {&infoFetch{infoNeed: infoNeed{afterArrival: true}}, false, true},
-		"sent":                                 {&infoFetch{state: asking, sent: sent, purgeIndex: n.validity.purgeIndex()}, false, true},
-		"sent, reader needs a later answer":    {&infoFetch{state: asking, sent: sent, purgeIndex: n.validity.purgeIndex()}, true, false},
-		"sent when another council was in use": {&infoFetch{state: asking, sent: sent, purgeIndex: object.PurgeIndex{Council: [16]byte{9}}}, false, false},
+		"sent":                              {&infoFetch{state: asking, sent: sent, purgeIndex: n.validity.purgeIndex()}, false, true},
+		"sent, reader needs a later answer": {&infoFetch{state: asking, sent: sent, purgeIndex: n.validity.purgeIndex()}, true, false},
+		"sent when another council was in use": {
+			&infoFetch{state: asking, sent: sent, purgeIndex: object.PurgeIndex{Council: [16]byte{9}}}, false, false,
+		},
 	} {
 		before := c.infoFetch
 		before.table, before.done = n.owner.fetches, make(chan struct{})

@@ -58,7 +58,7 @@ func (r *resolver) headObject(f *infoFetch, key object.Key) (answer, error) {
 	r.endReplaced(f, key, info, nil)
 	info = r.keepAfterPurge(f, key, info)
 	r.storeInfo(f, key, info)
-	return answer{info: info, status: http.StatusOK}, nil
+	return answer{info: info, from: fromS3, status: http.StatusOK}, nil
 }
 
 // getObject sends a GET for the whole object, and stores the info. The GET is conditional if the
@@ -106,7 +106,7 @@ func (r *resolver) useGet(f *infoFetch, key object.Key, get *flight.Get) (a answ
 	r.endReplaced(f, key, get.Info, nil)
 	get.Info = r.keepAfterPurge(f, key, get.Info)
 	info := get.Info
-	a = answer{info: info, status: http.StatusOK}
+	a = answer{info: info, from: fromS3, status: http.StatusOK}
 	switch {
 	case !r.validity.lifetime(key, info).Keep:
 		r.storeInfo(f, key, info)
@@ -188,5 +188,5 @@ func (r *resolver) renewInfo(
 	info.Note = purgeIndex
 	r.replaced.await(r.tasks.ctx, key.Hash())
 	r.storeInfo(f, key, &info)
-	return answer{info: &info, status: http.StatusNotModified}, nil
+	return answer{info: &info, from: fromS3, status: http.StatusNotModified}, nil
 }

@@ -86,9 +86,10 @@ const (
 	// ShortBusyWait is how long a busy node is asked again for a read that may still be refused. That allows four
 	// further attempts.
 	ShortBusyWait = 750 * time.Millisecond
-	// The pause before a busy node is asked again doubles from FirstBusyPause to LastBusyPause, so that waiting readers
-	// add little to its load.
-	FirstBusyPause, LastBusyPause = 50 * time.Millisecond, time.Second
+	// FirstBusyPause is the first pause before a busy node is asked again.
+	FirstBusyPause = 50 * time.Millisecond
+	// LastBusyPause is the limit up to which that pause doubles, so that waiting readers add little to the node's load.
+	LastBusyPause = time.Second
 	// AheadTimeout limits the sending of a request for a variant that has no reader. The owner answers at once.
 	AheadTimeout = 5 * time.Second
 )
@@ -108,9 +109,11 @@ const (
 
 // Retries of failed requests to S3.
 const (
-	// InitialBackoff and MaxBackoff are the defaults of a bucket's retry policy. With the default of three attempts, a
-	// client waits less than a second for its error.
-	InitialBackoff, MaxBackoff = 100 * time.Millisecond, time.Second
+	// InitialBackoff is the default of the longest pause before a second attempt. With the default of three attempts,
+	// the pauses delay a client's error by less than a second.
+	InitialBackoff = 100 * time.Millisecond
+	// MaxBackoff is the default of the limit up to which that pause doubles.
+	MaxBackoff = time.Second
 	// MaxRetryAfter is the longest Retry-After that is waited for. With a longer one the client gets the error and
 	// decides itself.
 	MaxRetryAfter = 3 * time.Second
@@ -128,8 +131,10 @@ const (
 // Replacing requests to S3 that are far behind.
 const (
 	// AskedLag is how far a request must be behind to be replaced when a new reader arrives, which may be a client's
-	// retry. UnaskedLag applies without one, if the usual speed is known. Both double with each replacement.
-	AskedLag, UnaskedLag = time.Second, 3 * time.Second
+	// retry. It doubles with each replacement.
+	AskedLag = time.Second
+	// UnaskedLag replaces AskedLag while no reader arrives. It applies only if the usual speed is known.
+	UnaskedLag = 3 * time.Second
 	// WatchEvery is how often a request that takes long is checked. It is a fraction of AskedLag.
 	WatchEvery = 250 * time.Millisecond
 	// AssumedTime is the usual time for a header and for a chunk until there are enough samples. A request may take
@@ -137,9 +142,10 @@ const (
 	AssumedTime = 125 * time.Millisecond
 	// LeastTime is the lowest usual time. Shorter samples are of bytes that were waiting in the socket.
 	LeastTime = 20 * time.Millisecond
-	// While all requests are slow, one is replaced only as a trial. The pause after a trial doubles from
-	// FirstTrialPause to LastTrialPause, so that a slow S3 gets few further requests.
-	FirstTrialPause, LastTrialPause = 2 * time.Second, 2 * time.Minute
+	// FirstTrialPause is the pause after the first trial. While all requests are slow, one is replaced only as a trial.
+	FirstTrialPause = 2 * time.Second
+	// LastTrialPause is the limit up to which that pause doubles, so that a slow S3 gets few further requests.
+	LastTrialPause = 2 * time.Minute
 )
 
 // Tiers.
