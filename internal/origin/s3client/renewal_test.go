@@ -255,6 +255,7 @@ func TestReadsLeaveAFrontEndThatIsSilent(t *testing.T) {
 				f.elapsed.Add(int64(time.Second))
 				cancel()
 				<-r.Context().Done()
+				panic(http.ErrAbortHandler) // a return would send a 200, which a client that is closing may still read
 			}
 		})
 		if _, err := f.try(ctx); !errors.Is(err, context.Canceled) {
