@@ -33,7 +33,7 @@ const (
 
 // memory is the budget for the bytes that requests keep in memory: bodies that are read whole, and responses that are
 // built. If it is short, stalled clients lose their bytes. Then requests wait, and the newest is served first, so that
-// a crowd in the queue does not delay those who come after it. Safe for concurrent use.
+// a long queue does not delay the requests that arrive later. Safe for concurrent use.
 type memory struct {
 	max     int64 // 0: no limit
 	slow    *SlowReaders
