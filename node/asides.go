@@ -41,7 +41,7 @@ func (t *infoFetches) hasAsides(key object.Key) bool {
 func (t *infoFetches) goesAside(f *infoFetch, key object.Key, need *infoNeed) bool {
 	return !f.isPublished() && need.part.Kind != object.Whole && need.request == headRequest && !need.complete &&
 		(need.isExact || !f.gets(need.part) && !t.isLongAndForeign(key, need.part)) &&
-		!need.bucket.hasTier(key) && len(t.byKey[key.Hash()].asides) < maxAsides
+		!need.bucket.HasTier(key) && len(t.byKey[key.Hash()].asides) < maxAsides
 }
 
 // isLongAndForeign reports whether a range has more than a chunk, and another node owns its extent. That node should
@@ -49,7 +49,7 @@ func (t *infoFetches) goesAside(f *infoFetch, key object.Key, need *infoNeed) bo
 // over.
 func (t *infoFetches) isLongAndForeign(key object.Key, r object.Range) bool {
 	isLong := r.Kind == object.FromTo && r.Last-r.First >= object.ChunkBytes+object.BlockBytes
-	return isLong && r.First >= object.ExtentBytes && !t.spread.owns(key, object.ExtentOf(r.First), r.First+1)
+	return isLong && r.First >= object.ExtentBytes && !t.Rings.Owns(key, object.ExtentOf(r.First), r.First+1)
 }
 
 // removeAside removes an aside that has its answer.

@@ -1,60 +1,108 @@
 package node
 
 import (
+	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"rookery/internal/object"
 	"rookery/node/flight"
+	"rookery/node/internal/buckets"
 	"rookery/node/internal/lists"
 	"rookery/node/internal/tiers"
+	"rookery/node/internal/variants"
 )
+
+// Bucket is the part of a bucket's configuration that a node needs.
+type Bucket struct {
+	Origin Origin
+	// Place is the origin ID, which identifies the S3 bucket as in object.Key. Nothing that was stored or
+	// requested for one origin ID is used for another.
+	Place     uint64
+	Freshness object.Freshness
+	Rules     object.FreshnessRules // instead of Freshness, for the names that match
+	Retry     Retry
+	// Parallel is how many parts of a large object are fetched at once for one reader; 0 means 1.
+	Parallel int
+	// TagHeaders are the response headers that contain an object's cache tags, in canonical form.
+	TagHeaders []string
+	// StaleWithoutLease allows stored objects to be served without a lease, even if they were
+	// purged.
+	StaleWithoutLease bool
+	// Lists is how long a list of names is cached; 0 means not at all.
+	Lists time.Duration
+	// Tier is asked before S3, and gets the objects that S3 sends; nil for none.
+	Tier Tier
+	// Tiers says where objects may be cached. Without the disk, larger ones than the other tiers take are not.
+	Tiers object.Tiers
+}
+
+// Retry is a bucket's policy for requests to S3 that failed temporarily.
+type Retry = flight.Retry
+
+// DefaultStallLimit is the default of Retry.StallLimit.
+const DefaultStallLimit = flight.DefaultStallLimit
+
+// Tier is a store outside the cluster that outlives its nodes, such as Redis. It has one opaque record for each key.
+// It may lose records, and return older ones than the last: the node checks each against its purges. Both methods
+// limit their own time, and fail at once while the store is known to be down. Safe for concurrent use.
+type Tier interface {
+	// Get returns the key's record, which the caller then owns. The record is empty if there is none.
+	Get(ctx context.Context, key object.Key) (record []byte, err error)
+	// Put replaces the key's record. It does not keep record.
+	Put(ctx context.Context, key object.Key, record []byte) error
+	// MaxSize returns the size of the largest object. Its record is up to RecordOverhead bytes longer.
+	MaxSize() int64
+}
+
+// RecordOverhead is the most that a record in a Tier has beside the object's bytes.
+const RecordOverhead = tiers.Overhead
 
 // Buckets is the configuration of all buckets at one time. A read uses the same Buckets from
 // beginning to end, even if they are replaced meanwhile. Immutable, and safe for concurrent use.
 type Buckets struct {
-	set      bucketSet
+	set      buckets.Set
 	router   *router
-	variants *variantReader
+	variants *variants.Reader
 	lists    *lists.Cache
 }
 
 // Prepare returns Buckets for Use. It does not change the node. If it is called twice, only the
 // second result may be used afterwards.
 func (n *Node) Prepare(configured map[string]Bucket) *Buckets {
-	next := bucketSet{byName: make(map[string]*bucket, len(configured))}
-	before := n.validity.buckets.Load()
+	next, before := make(buckets.Set, len(configured)), n.Buckets().set
 	for name, b := range configured {
-		next.byName[name] = n.newBucket(name, b, before.byName[name])
+		next[name] = n.newBucket(name, b, before[name])
 	}
-	for name, b := range before.byName {
-		if _, isConfigured := configured[name]; !isConfigured {
+	for name, b := range before {
+		if next[name] == nil {
 			removed := *b
-			removed.isRemoved = true
-			next.byName[name] = &removed
+			removed.IsRemoved = true
+			next[name] = &removed
 		}
 	}
 	return &Buckets{set: next, router: n.router, variants: n.variants, lists: n.lists}
 }
 
-// newBucket returns a bucket that takes over the counters and retries of before, which may be nil.
-func (n *Node) newBucket(name string, b Bucket, before *bucket) *bucket {
-	own := &bucket{Bucket: n.limitedToTiers(b), home: n.validity.id, name: name, warnOriginID: new(sync.Once)}
-	if before == nil {
-		own.count = newBucketCounters(n.metrics, name)
-	} else {
-		own.count = before.count
+// newBucket returns a bucket that takes over the retries of before, which may be nil.
+func (n *Node) newBucket(name string, configured Bucket, before *buckets.Bucket) *buckets.Bucket {
+	b, h := n.limitedToTiers(configured), n.parts.Host
+	own := &buckets.Bucket{
+		Name: name, Origin: b.Origin, Place: b.Place, Freshness: b.Freshness, Rules: b.Rules, Retry: b.Retry,
+		Parallel: b.Parallel, TagHeaders: b.TagHeaders, StaleWithoutLease: b.StaleWithoutLease, Lists: b.Lists,
+		Tier: b.Tier, Tiers: b.Tiers,
+		Home: h.Tasks, Count: buckets.NewCounters(h.Metrics, name), WarnOriginID: new(sync.Once),
 	}
-	own.s3 = &flight.S3{Getter: b.Origin, Context: n.tasks.ctx, FormerBytes: own.count.formerBytes}
+	own.S3 = &flight.S3{Getter: b.Origin, Context: h.Tasks.Context, FormerBytes: own.Count.FormerBytes}
 	if before == nil || before.Retry != b.Retry {
-		own.s3.Retries = flight.NewRetries(b.Retry, name, n.now, n.metrics)
+		own.S3.Retries = flight.NewRetries(b.Retry, name, h.Now, h.Metrics)
 	} else {
-		own.s3.Retries = before.s3.Retries
+		own.S3.Retries = before.S3.Retries
 	}
-	if b.Tier != nil {
-		own.tier = tiers.NewBucket(own.Tier, own.s3, n.metrics, name)
+	if configured.Tier != nil {
+		own.TierCount = buckets.NewTierCounters(h.Metrics, name)
 	}
-	own.queries = lists.Bucket{Origin: b.Origin, Retries: own.s3.Retries, TTL: b.Lists}
 	return own
 }
 
@@ -71,7 +119,7 @@ func (n *Node) limitedToTiers(b Bucket) Bucket {
 	}
 	var largest int64
 	if !b.Tiers.NoMemory {
-		largest = n.store.Stats().HotObjectBytes
+		largest = n.parts.Store.Stats().HotObjectBytes
 	}
 	if b.Tier != nil {
 		largest = max(largest, b.Tier.MaxSize())
@@ -96,15 +144,15 @@ func (n *Node) limitedToTiers(b Bucket) Bucket {
 func (n *Node) Use(b *Buckets) {
 	n.using.Lock()
 	defer n.using.Unlock()
-	n.store.UseTiers(b.set.tiersForStore()) // first, so that no read of a new bucket finds the store without its tiers
-	before := n.validity.buckets.Swap(&b.set)
+	n.parts.Store.UseTiers(b.set.TiersForStore()) // first: no read of a new bucket may find the store without its tiers
+	before := n.parts.validity.Buckets.Swap(&b.set)
 	n.inUse.Store(b)
 	if before == nil {
 		return
 	}
-	for name, old := range before.byName {
-		if old.Origin != b.set.byName[name].Origin {
-			n.entries.negative.clear()
+	for name, old := range *before {
+		if old.Origin != b.set[name].Origin {
+			n.parts.entries.Negative.Clear()
 			return
 		}
 	}
@@ -116,8 +164,37 @@ func (n *Node) Buckets() *Buckets { return n.inUse.Load() }
 // Placed returns the key with the origin ID (Place) of its configured bucket.
 func (n *Node) Placed(key object.Key) object.Key {
 	key.Place = 0
-	if b := n.validity.buckets.Load().configured(key.Bucket); b != nil {
+	if b := n.Buckets().set.Configured(key.Bucket); b != nil {
 		key.Place = b.Place
 	}
 	return key
+}
+
+// Reads counts the reads of one bucket since the node started.
+type Reads struct {
+	Hot, Disk, Misses, Bypassed, Collapsed uint64 // answered by this node, for clients and other nodes
+	PeerHits, PeerMisses                   uint64 // answered by other nodes, for this node's clients
+	// Redis is like Disk. RedisMisses is Misses for a bucket with a Tier, and 0 for others.
+	Redis, RedisMisses uint64
+}
+
+// Reads returns the counts of all configured buckets.
+func (n *Node) Reads() map[string]Reads {
+	all := make(map[string]Reads)
+	for name, known := range n.Buckets().set {
+		if known.IsRemoved {
+			continue
+		}
+		b := known.Count
+		reads := Reads{
+			Hot: b.Hot.Get(), Disk: b.Disk.Get(), Misses: b.Misses.Get(), Bypassed: b.Bypassed.Get(),
+			Collapsed: b.Collapsed.Get(), PeerHits: b.PeerHits.Get(), PeerMisses: b.PeerMisses.Get(),
+			Redis: b.Redis.Get(),
+		}
+		if known.Tier != nil {
+			reads.RedisMisses = reads.Misses
+		}
+		all[name] = reads
+	}
+	return all
 }

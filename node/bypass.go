@@ -8,6 +8,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/node/flight"
+	"rookery/node/internal/buckets"
 )
 
 // readBypass answers with bytes that a shared cache must not store. One reader gets the body of the GET that
@@ -16,17 +17,17 @@ func (o *owner) readBypass(
 	ctx context.Context, req *object.ReadRequest, f found, res *object.Result,
 ) (*object.Result, error) {
 	res.Source, res.Outcome = object.SourceOrigin, object.Bypass
-	o.validity.bucket(req.Key).count.result(res)
+	o.validity.Bucket(req.Key).Count.Result(res)
 	if req.HeadOnly {
 		return res, nil
 	}
-	from, to, err := req.Range.Resolve(f.info.Size)
+	from, to, err := req.Range.Resolve(f.Info.Size)
 	if err != nil || from == to {
 		return res, err
 	}
-	b := o.validity.bucketOfRead(ctx, req.Key)
+	b := o.validity.BucketOfRead(ctx, req.Key)
 	get, err := o.getBypass(ctx, b, req, f)
-	for failures := 1; err != nil && ctx.Err() == nil && b.s3.Retry(ctx, failures, err) == nil; failures++ {
+	for failures := 1; err != nil && ctx.Err() == nil && b.S3.Retry(ctx, failures, err) == nil; failures++ {
 		get, err = o.getBypass(ctx, b, req, f)
 	}
 	if err == nil {
@@ -34,7 +35,7 @@ func (o *owner) readBypass(
 	}
 	switch {
 	case ctx.Err() != nil:
-		closeBody(res)
+		res.CloseBody()
 		return nil, ctx.Err()
 	case err != nil:
 		return nil, err
@@ -45,13 +46,13 @@ func (o *owner) readBypass(
 // getBypass takes the GET of the reader's info fetch, or starts one. Without a strong ETag it starts one for
 // the whole object, because a part could be of another version.
 func (o *owner) getBypass(
-	ctx context.Context, b *bucket, req *object.ReadRequest, f found,
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, f found,
 ) (get *flight.Get, err error) {
-	from, to, err := req.Range.Resolve(f.info.Size)
+	from, to, err := req.Range.Resolve(f.Info.Size)
 	if err != nil {
 		return nil, err
 	}
-	isPart := f.info.Strong() && req.Range.Kind != object.Whole
+	isPart := f.Info.Strong() && req.Range.Kind != object.Whole
 	fits := func(g *flight.Get) bool {
 		return g.Offset <= from && to <= g.Offset+g.Length && (!isPart || from-g.Offset <= object.BlockBytes)
 	}
@@ -60,9 +61,9 @@ func (o *owner) getBypass(
 		return get, nil
 	}
 	if isPart {
-		get, err = b.s3.Part(ctx, object.Fetch{Key: req.Key, From: from, To: to}, f.info.Pin())
+		get, err = b.S3.Part(ctx, object.Fetch{Key: req.Key, From: from, To: to}, f.Info.Pin())
 	} else {
-		get, err = b.s3.Whole(ctx, req.Key, nil)
+		get, err = b.S3.Whole(ctx, req.Key, nil)
 	}
 	return get, flight.AsOrigin(err)
 }
@@ -98,7 +99,7 @@ func (r *router) resumeBypass(ctx context.Context, req *object.ReadRequest, res 
 	if res.Body == nil || res.InMemory() || !res.Info.Strong() || req.Key.Variant != "" {
 		return
 	}
-	res.Body = r.validity.bucketOfRead(ctx, req.Key).s3.Resuming(ctx, flight.Unstored{
+	res.Body = r.validity.BucketOfRead(ctx, req.Key).S3.Resuming(ctx, flight.Unstored{
 		Key: req.Key, Pin: res.Info.Pin(), VersionID: versionIDOf(req.Key, &res.Info),
 		Body: res.Body, From: res.Offset, To: res.Offset + res.Length,
 	})

@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"rookery/internal/object"
-	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/copies"
+	"rookery/node/internal/host"
+	"rookery/node/internal/remote"
 	"rookery/node/internal/timing"
 )
 
@@ -47,24 +49,24 @@ type passedOn struct {
 	noReadAhead, relayed bool
 }
 
-// extend wraps the body of a node's result in a clusterBody, which continues it to the end of bytes.
+// extend wraps the body of a node's result in a clusterBody, which continues it up to the byte at to.
 func (r *router) extend(
-	ctx context.Context, req *object.ReadRequest, res *object.Result, by responder, bytes interval,
+	ctx context.Context, req *object.ReadRequest, res *object.Result, by responder, from, to int64,
 ) error {
-	node, from, to := by.node, bytes.from, bytes.to
+	node := by.node
 	if res.Length > 0 && res.Offset != from || res.Length < 0 || res.Length > to-from {
-		closeBody(res)
+		res.CloseBody()
 		return fmt.Errorf("%s answered from byte %d instead of %d: %w", node, res.Offset, from, object.ErrUnreachable)
 	}
-	leased := r.validity.isLeased(req.Key) // before the purge marks are read
+	leased := r.validity.IsLeased(req.Key) // before the purge marks are read
 	b := &clusterBody{
 		router: r, ctx: ctx, key: req.Key, pin: res.Info.Pin(), leased: leased,
 		versionID: versionIDOf(req.Key, &res.Info),
-		mark:      purge.Lower(r.validity.purgeMark(req.Key, &res.Info), res.Info.Note),
+		mark:      r.validity.ReaderMark(req.Key, &res.Info),
 		asked:     by.asked, passedOn: passedOn{req.RequestID, req.NoReadAhead, req.Relayed},
 		start: from, pos: from, end: to,
 	}
-	if isCopyable(res) && (req.Wish == nil || !req.Wish.NoStore) {
+	if copies.IsCopyable(res) && (req.Wish == nil || !req.Wish.NoStore) {
 		info := res.Info
 		b.info = &info
 	}
@@ -74,7 +76,7 @@ func (r *router) extend(
 	}
 	if r.mayFetchInParallel(ctx, req, res, to-from) {
 		b.parallel = &parallel{
-			parts: r.validity.bucketOfRead(ctx, req.Key).Parallel, from: from, began: r.now(),
+			parts: r.validity.BucketOfRead(ctx, req.Key).Parallel, from: from, began: r.Now(),
 			isOpenEnded: req.Range.Kind == object.FromTo && to == b.pin.Size,
 		}
 	}
@@ -90,7 +92,7 @@ func (b *clusterBody) begin(req *object.ReadRequest, res *object.Result, node st
 	} else if first, err = b.openNext(); err != nil {
 		return err
 	}
-	if from := b.firstUnconfirmed(res, first); from < b.end && b.router.validity.needsConfirmedGap(req, &res.Info) {
+	if from := b.firstUnconfirmed(res, first); from < b.end && b.router.validity.NeedsConfirmedGap(req, &res.Info) {
 		if err := b.confirmFrom(from); err != nil {
 			return err
 		}
@@ -108,10 +110,10 @@ func (b *clusterBody) Read(p []byte) (int, error) {
 	if b.parallel == nil {
 		return b.read(p)
 	}
-	began := b.router.now()
+	began := b.router.Now()
 	n, err := b.read(p)
 	if b.isFetching {
-		b.parallel.waited += b.router.now().Sub(began)
+		b.parallel.waited += b.router.Now().Sub(began)
 	}
 	b.fetchAhead()
 	return n, err
@@ -171,12 +173,12 @@ func (b *clusterBody) dropPart(err error) error {
 	from := b.partFrom
 	b.closePart()
 	switch {
-	case from != b.router.name && errors.Is(err, object.ErrInterrupted):
+	case from != b.router.Name && errors.Is(err, object.ErrInterrupted):
 		return nil
-	case from != b.router.name && shouldSkip(b.ctx, err) && b.router.now().Sub(b.partBegan) > timing.LongPart:
+	case from != b.router.Name && remote.ShouldSkip(b.ctx, err) && b.router.Now().Sub(b.partBegan) > timing.LongPart:
 		return nil
-	case from == b.router.name && errors.Is(err, object.ErrNotHeld): // the chunk was evicted
-	case from != b.router.name && shouldSkip(b.ctx, err):
+	case from == b.router.Name && errors.Is(err, object.ErrNotHeld): // the chunk was evicted
+	case from != b.router.Name && remote.ShouldSkip(b.ctx, err):
 	case errors.Is(err, io.EOF): // the part is shorter than promised
 		return io.ErrUnexpectedEOF
 	default:
@@ -191,8 +193,8 @@ func (b *clusterBody) setFailed(node string) {
 		b.failed = make(map[string]bool)
 	}
 	b.failed[node] = true
-	if node != b.router.name {
-		b.router.remote.skipped.unreachable(node)
+	if node != b.router.Name {
+		b.router.remote.Skip(node)
 	}
 }
 
@@ -201,23 +203,23 @@ func (b *clusterBody) setFailed(node string) {
 func (b *clusterBody) openNext() (*object.Result, error) {
 	req := b.requestFor(b.pos, object.ExtentEnd(b.pos, b.end))
 	if res, err := b.openStored(req); err == nil {
-		return b.use(res, b.router.name), nil
+		return b.use(res, b.router.Name), nil
 	}
 	patience := timing.ShortBusyWait
 	if b.hasBegun {
 		patience = flight.DefaultStallLimit
 	}
-	var room [maxCandidates]candidate
-	for _, c := range b.router.spread.candidates(room[:0], b.key, object.ExtentOf(b.pos), b.pin.Size) {
-		name := c.node
+	var room [host.MaxCandidates]host.Candidate
+	for _, c := range b.router.Rings.Candidates(room[:0], b.key, object.ExtentOf(b.pos), b.pin.Size) {
+		name := c.Node
 		if b.failed[name] {
 			continue
 		}
-		res, err := retryBusy(b.ctx, patience, func() (*object.Result, error) {
+		res, err := remote.RetryBusy(b.ctx, patience, func() (*object.Result, error) {
 			return b.router.askNode(b.ctx, name, req)
 		})
 		if err == nil && (res.Offset != b.pos || res.Length <= 0 || res.Length > req.Range.Last+1-b.pos) {
-			closeBody(res)
+			res.CloseBody()
 			err = object.ErrUnreachable
 		}
 		if err == nil {
@@ -226,7 +228,7 @@ func (b *clusterBody) openNext() (*object.Result, error) {
 		if errors.Is(err, object.ErrCannotDerive) {
 			continue
 		}
-		if !shouldSkip(b.ctx, err) {
+		if !remote.ShouldSkip(b.ctx, err) {
 			return nil, err
 		}
 		b.setFailed(name)
@@ -235,17 +237,17 @@ func (b *clusterBody) openNext() (*object.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return b.use(res, b.router.name), nil
+	return b.use(res, b.router.Name), nil
 }
 
 // rangeOf returns the bytes [from, to) of the body's version.
-func (b *clusterBody) rangeOf(from, to int64) *versionRange {
-	return &versionRange{key: b.key, pin: b.pin, mark: b.mark, bytes: interval{from, to}, requestID: b.requestID}
+func (b *clusterBody) rangeOf(from, to int64) *flight.Part {
+	return &flight.Part{Key: b.key, Info: b.info, Pin: b.pin, Floor: b.mark, From: from, To: to}
 }
 
 // requestFor returns the request for the bytes [from, to) of one extent.
 func (b *clusterBody) requestFor(from, to int64) *object.ReadRequest {
-	req := b.rangeOf(from, to).request()
+	req := remote.RequestFor(b.rangeOf(from, to), b.requestID)
 	req.NoReadAhead, req.Relayed, req.Consumed = b.noReadAhead, b.relayed, b.pos-b.start
 	if b.hasBegun {
 		req.Consumed = max(req.Consumed, 1) // so the owner treats the request as the rest of a body
@@ -256,7 +258,7 @@ func (b *clusterBody) requestFor(from, to int64) *object.ReadRequest {
 // openStored opens what this node has stored of another node's extent. It does not ask S3 for the
 // rest, because that is the owner's task.
 func (b *clusterBody) openStored(req *object.ReadRequest) (*object.Result, error) {
-	if !b.leased || b.failed[b.router.name] || b.router.spread.owns(b.key, object.ExtentOf(b.pos), b.pin.Size) {
+	if !b.leased || b.failed[b.router.Name] || b.router.Rings.Owns(b.key, object.ExtentOf(b.pos), b.pin.Size) {
 		return nil, object.ErrNotHeld
 	}
 	only := *req
@@ -267,10 +269,9 @@ func (b *clusterBody) openStored(req *object.ReadRequest) (*object.Result, error
 // use makes a result the part to read next.
 func (b *clusterBody) use(res *object.Result, from string) *object.Result {
 	b.part, b.partEnd, b.partFrom = res.Body, b.pos+res.Length, from
-	b.isFetching, b.partBegan = res.Stored, b.router.now()
-	if b.info != nil && from != b.router.name {
-		job := &copyJob{key: b.key, pin: b.pin, info: b.info, from: from, asked: b.asked}
-		b.router.copies.countRead(job, b.pos, b.partEnd)
+	b.isFetching, b.partBegan = res.Stored, b.router.Now()
+	if b.info != nil && from != b.router.Name {
+		b.router.copies.CountRead(from, *b.rangeOf(b.pos, b.partEnd), b.asked)
 	}
 	return res
 }

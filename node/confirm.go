@@ -6,6 +6,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/node/internal/timing"
+	"rookery/node/internal/validity"
 )
 
 // This file protects a clusterBody against an overwrite of its object. A result must not begin with the stored bytes of
@@ -41,11 +42,11 @@ func (b *clusterBody) confirmFrom(from int64) error {
 	asked := map[string]bool{}
 	for ; from < b.end && ctx.Err() == nil; from = object.ExtentEnd(from, b.end) {
 		owner, to := b.fetcherOf(from), object.ExtentEnd(from, b.end)
-		if asked[owner] || b.leased && b.router.entries.isStored(b.key, b.pin, from, to, object.PurgeIndex{}) {
+		if asked[owner] || b.leased && b.router.entries.IsStored(b.key, b.pin, from, to, object.PurgeIndex{}) {
 			continue
 		}
 		asked[owner] = true
-		switch hasAskedS3, err := b.router.confirm(ctx, owner, b.rangeOf(from, b.end)); {
+		switch hasAskedS3, err := b.router.remote.Confirm(ctx, owner, b.rangeOf(from, b.end), b.requestID); {
 		case errors.Is(err, object.ErrGone):
 			return err
 		case err != nil, hasAskedS3:
@@ -57,7 +58,8 @@ func (b *clusterBody) confirmFrom(from int64) error {
 
 // versionIDOf returns the id under which S3 keeps the current version of an object after an overwrite, or "".
 func versionIDOf(key object.Key, info *object.Info) string {
-	if id := info.Get("X-Amz-Version-Id"); isVersionID(id) && key.Version == "" && key.Variant == "" && info.Strong() {
+	id := info.Get("X-Amz-Version-Id")
+	if validity.IsVersionID(id) && key.Version == "" && key.Variant == "" && info.Strong() {
 		return id
 	}
 	return ""
@@ -76,7 +78,7 @@ func (b *clusterBody) fail(err error) error {
 	req := &object.ReadRequest{
 		Key: b.key, HeadOnly: true, AcceptsPartial: true, Suspect: b.pin.Version, RequestID: b.requestID,
 	}
-	if _, _, refusal := b.router.askOwner(b.ctx, req); b.versionID == "" || isAbsent(refusal) { // there is no body
+	if _, _, refusal := b.router.askOwner(b.ctx, req); b.versionID == "" || validity.IsAbsent(refusal) {
 		return err
 	}
 	b.key.Version, b.info = b.versionID, nil

@@ -2,37 +2,41 @@ package node
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
+	"rookery/node/flight"
+	"rookery/node/internal/remote"
 )
 
-// This file translates the flags of a request into the operation that they name. calls.go sets them.
+// This file translates the flags of a request into the operation that they name. Package remote sets them.
 
 // dispatch passes a request to the method for its operation.
 func (o *owner) dispatch(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	b := o.validity.bucketOfRead(ctx, req.Key)
+	b := o.validity.BucketOfRead(ctx, req.Key)
 	if b == nil {
 		return nil, object.ErrUnknownBucket
 	}
-	ctx = b.within(ctx)
+	ctx = b.Within(ctx)
 	if req.PassedOver {
-		o.remote.skipped.addSelf()
+		o.remote.NoteSelfSkipped()
 	}
 	if req.Prewarm {
-		o.store.Prewarm(req.Key)
+		o.Store.Prewarm(req.Key)
 		ctx = object.WithPriority(ctx, object.NewPriority(object.KindBackground))
 	}
 	if req.Offer {
 		return o.dispatchOffer(ctx, req)
 	}
-	switch err := o.validity.awaitPurge(ctx, req.Floor); {
+	switch err := o.validity.AwaitPurge(ctx, req.Floor); {
 	case err != nil:
 		return nil, err
 	case req.Pin != nil:
-		return o.dispatchPinned(ctx, req)
+		return o.dispatchPinned(ctx, b.S3, req)
 	case req.Ahead && req.Key.Variant != "":
-		return o.variants.makeAhead(ctx, req.Key)
+		return o.variants.MakeAhead(ctx, req.Key)
 	}
 	return o.readCurrent(ctx, req)
 }
@@ -41,34 +45,34 @@ func (o *owner) dispatchOffer(ctx context.Context, req *object.ReadRequest) (*ob
 	if req.Pin == nil || req.Asker == "" {
 		return nil, object.ErrNotHeld
 	}
-	offered := &offer{from: req.Asker, key: req.Key, pin: *req.Pin, bytes: req.Range, isSpare: req.Spare}
-	if err := o.offers.accept(ctx, offered); err != nil {
+	offered := &remote.Offer{From: req.Asker, Key: req.Key, Pin: *req.Pin, Bytes: req.Range, IsSpare: req.Spare}
+	if err := o.accept(ctx, offered); err != nil {
 		return nil, err
 	}
 	return pinnedResult(req.Pin), nil
 }
 
-func (o *owner) dispatchPinned(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+func (o *owner) dispatchPinned(ctx context.Context, s3 *flight.S3, req *object.ReadRequest) (*object.Result, error) {
 	from, to, err := req.Range.Resolve(req.Pin.Size)
 	if err != nil {
 		return nil, err
 	}
-	v := &versionRange{
-		key: req.Key, pin: *req.Pin, bytes: interval{from, to},
-		mark: purge.Higher(o.validity.purgeMark(req.Key, nil), req.Floor),
+	p := &flight.Part{
+		S3: s3, Key: req.Key, Pin: *req.Pin, From: from, To: to,
+		Floor: purge.Higher(o.validity.PurgeMark(req.Key, nil), req.Floor),
 	}
 	var lacksBytes bool
 	switch isVariant := req.Key.Variant != ""; {
 	case isVariant && !req.OnlyIfHave: // stored bytes of a variant are read like any others
-		return o.variants.readPinned(ctx, req, v)
+		return o.variants.ReadPinned(ctx, req, p.Floor, storedResult(p))
 	case isVariant, !req.Confirm && !req.Ahead:
-		return o.readPinned(ctx, req, v)
+		return o.readPinned(ctx, req, p)
 	case req.Confirm && req.OnlyIfHave:
-		lacksBytes = !o.holds(v)
+		lacksBytes = o.flights.HeldEnd(p.Key, p.Pin, p.Floor, from, to) < to
 	case req.Confirm:
-		lacksBytes, err = o.confirmExtents(ctx, v)
+		lacksBytes, err = o.confirmExtents(ctx, p)
 	default:
-		o.flights.FetchParts(ctx, o.partOf(ctx, v))
+		o.flights.FetchParts(ctx, *p)
 		lacksBytes = true
 	}
 	if err != nil {
@@ -87,9 +91,29 @@ func pinnedResult(pin *object.Pin) *object.Result {
 }
 
 // storedResult returns the result of a hit on the disk, without its body.
-func (v *versionRange) storedResult() *object.Result {
-	res := pinnedResult(&v.pin)
-	res.Offset, res.Length = v.bytes.from, v.bytes.to-v.bytes.from
+func storedResult(p *flight.Part) *object.Result {
+	res := pinnedResult(&p.Pin)
+	res.Offset, res.Length = p.From, p.To-p.From
 	res.Source, res.Outcome = object.SourceDisk, object.Hit
 	return res
+}
+
+// accept copies an info or a chunk that a leaving node offers, unless this node has it already. S3 is
+// not asked. The copy keeps its purge index, so the same purges cover it on both nodes.
+func (o *owner) accept(ctx context.Context, offered *remote.Offer) error {
+	if !o.Rings.Near.Load().Has(o.Name) {
+		return fmt.Errorf("%s is leaving too: %w", o.Name, object.ErrUnreachable)
+	}
+	if o.remote.IsAlone() || !o.Store.Accepts(offered.Key, offered.Pin.Size) || offered.IsSpare && !o.Store.Filling() {
+		return object.ErrNotHeld
+	}
+	accept := o.remote.AcceptChunk
+	if offered.Bytes.Kind == object.Whole {
+		accept = o.fetches.acceptInfo
+	}
+	err := accept(ctx, offered)
+	if err == nil || errors.Is(err, object.ErrBusy) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", object.ErrNotHeld, err) // ErrNotHeld stops the leaving node from trying the successors
 }

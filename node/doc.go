@@ -1,53 +1,36 @@
 // Package node answers reads of objects on one node. It decides where the bytes come from: the hot set, this
 // node's disk, the node that owns the object, a Tier, or S3. It is independent of HTTP and of the protocol between
-// nodes; S3 and the other nodes are the interfaces Origin and Peers. Package flight fetches and shares the bytes.
-// Packages lists, tiers and variants, in the folder internal, have the features of those names, and package timing has
-// all durations.
+// nodes; S3 and the other nodes are the interfaces Origin and Peers.
 //
 // # Parts
 //
 // A Node passes each call to a part. Each part guards its own fields, and calls only parts that are lower in this
 // list. The function assemble in parts.go builds them, and connects the calls that go upward.
 //
-//	variantReader  a read of a variant: uses the stored one, or has a job make it
-//	router         a client's read: chooses the node for each extent, and continues a body that breaks off
-//	owner          a read on the node that owns the key, for a client or for another node
-//	finder         one reader's search for the current info
-//	listCheck      compares lists with the cache
-//	offers         takes what other nodes offer; sharing offers small objects to the owner for all zones
-//	resolver       executes an info fetch
-//	infoFetches    the info fetches in progress, and their readers
-//	tiering        reads bytes from a Tier, and says which objects are written to it
-//	replacements   the purges of versions that S3 has replaced
-//	copies         popular objects of other nodes
-//	handOff        reads from the former owners of this node's keys
-//	remote         requests to other nodes, and which nodes failed
-//	entries        stored infos and bytes, the hot set, and the negative cache
-//	validity       purges, the lease, and the buckets' rules on freshness
+//	router        a client's read: chooses the node for each extent, and continues a body that breaks off
+//	owner         a read on the node that owns the key, for a client or for another node
+//	finder        one reader's search for the current info
+//	resolver      executes an info fetch
+//	infoFetches   decides which info fetch a reader joins or starts
+//	replacements  the purges of versions that S3 has replaced
+//
+// Package flight fetches and shares the bytes. The other parts are packages in the folder internal, from the lowest
+// up: timing, host, buckets, validity, entries, remote, copies, and the features lists, tiers and variants.
 //
 // # The path of a read
 //
-// Buckets.Open calls router.read. That tries entries.readHot, entries.readDiskHit and this node's copies, and then
+// Buckets.Open calls router.read. That tries the hot set, a plain hit on the disk and this node's copies, and then
 // router.askOwner. On the owner, Node.OpenLocal calls owner.read. There finder.find returns the stored info, or waits
 // in infoFetches.fetch while resolver.resolve asks a former owner, the Tier or S3. owner.addBody opens the bytes. On
 // the client's node, a clusterBody reads further extents from their owners. Every read checks the lease before it
-// reads the purge marks. The other operations between nodes are in calls.go.
+// reads the purge marks. The other operations between nodes are in dispatch.go.
 //
 // # A new source of bytes
 //
-// For bytes that are not stored, a chunk fetch asks each byteSource (sources.go) before S3. Former owners and tiers
-// are such sources. To add one, give a new type the method openBytes, and add it to the list in assemble. It is asked
+// For bytes that are not stored, a chunk fetch asks each byteSource (parts.go) before S3. Former owners and tiers
+// are such sources. To add one, write such a function, and add it to the list in assemble. It is asked
 // only for a version whose info is known, so not for the bytes that come with the GET of an info fetch. A store that
 // keeps whole objects with their infos implements Tier instead, and needs no change here.
-//
-// # Copies and former owners
-//
-// A read through another node costs two to three times the CPU of a hit in memory, and one popular key would overload
-// its owner. So a node copies popular small objects to its hot set, and popular chunks of large ones to its disk.
-//
-// An owner asks other nodes before S3 only for a day after its ring has changed or it has started, and for an hour
-// after it was skipped. It then asks the owners in the last four rings, and its own successors, because the first of
-// them owned the key before this node joined. A node that stands in for an owner asks that owner first.
 //
 // # Partial infos
 //

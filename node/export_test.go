@@ -6,9 +6,12 @@ import (
 	"runtime"
 	"time"
 
+	"rookery/internal/lib/pause"
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/host"
+	"rookery/node/internal/variants"
 )
 
 // Leased returns the purge state of a node that always holds a lease, for tests that are not about
@@ -58,18 +61,11 @@ func (n *Node) AwaitInfoFetches() {
 }
 
 // AwaitCopies waits until no chunks of other nodes' objects are being copied.
-func (n *Node) AwaitCopies() {
-	for {
-		n.copies.mu.Lock()
-		var busy chan struct{}
-		for _, ended := range n.copies.busy {
-			busy = ended
-		}
-		n.copies.mu.Unlock()
-		if busy == nil {
-			return
-		}
-		<-busy
+func (n *Node) AwaitCopies() { awaitEmpty(&n.parts.copies.Copying) }
+
+func awaitEmpty(l *host.Backlog) {
+	for l.Len() > 0 {
+		_ = pause.For(context.Background(), 100*time.Microsecond)
 	}
 }
 
@@ -90,60 +86,43 @@ func (n *Node) DocumentBytes() int64 { return n.lists.Bytes() }
 
 // Fetch fetches a whole object of several chunks from S3, without a reader.
 func (n *Node) Fetch(key object.Key) error {
-	b := n.validity.bucketOfRead(context.Background(), key)
-	info, err := b.Origin.Head(n.tasks.ctx, key, "")
+	b := n.parts.validity.BucketOfRead(context.Background(), key)
+	info, err := b.Origin.Head(n.parts.Tasks.Context, key, "")
 	if err == nil {
-		n.flights.FetchParts(n.tasks.ctx, flight.Part{S3: b.s3, Key: key, Pin: info.Pin(), To: info.Size})
-		n.flights.Await(key, info.Version)
+		n.parts.flights.FetchParts(n.parts.Tasks.Context, flight.Part{S3: b.S3, Key: key, Pin: info.Pin(), To: info.Size})
+		n.parts.flights.Await(key, info.Version)
 	}
 	return err
 }
 
 // ChunkFetchReaders returns the number of readers, summed over all chunk fetches.
-func (n *Node) ChunkFetchReaders() int { return n.flights.Load().Readers }
+func (n *Node) ChunkFetchReaders() int { return n.parts.flights.Load().Readers }
 
 // AwaitSharing waits until no object is being given to the owner for all zones.
-func (n *Node) AwaitSharing() {
-	for {
-		n.owner.sharing.mu.Lock()
-		sharing := n.owner.sharing.active
-		n.owner.sharing.mu.Unlock()
-		if sharing == 0 {
-			return
-		}
-		runtime.Gosched()
-	}
-}
+func (n *Node) AwaitSharing() { awaitEmpty(&n.parts.remote.Sharing) }
 
 // WaitForPurges changes how long answers wait for the purge of a replaced version.
 func (n *Node) WaitForPurges(d time.Duration) { n.router.replaced.wait = d }
 
 // PendingLists returns how many lists are not compared completely.
-func (n *Node) PendingLists() int { return n.listCheck.pending.Len() }
+func (n *Node) PendingLists() int { return n.lists.Pending() }
 
 // JobReaders returns how many readers wait for shared jobs.
-func (n *Node) JobReaders() int { return n.variants.jobs.Readers() }
+func (n *Node) JobReaders() int { return n.variants.Readers() }
 
 // AheadBacklog returns how many requests for variants without a reader are being sent, wait or run.
-func (n *Node) AheadBacklog() (count int) {
-	for _, l := range []*backlog{&n.variants.ahead.asking, &n.variants.ahead.making} {
-		l.mu.Lock()
-		count += len(l.keys)
-		l.mu.Unlock()
-	}
-	return count
-}
+func (n *Node) AheadBacklog() int { return n.variants.Asking.Len() + n.variants.Making.Len() }
 
 // MaxAhead is the size of each backlog.
-const MaxAhead = maxAhead
+const MaxAhead = variants.MaxAhead
 
 // AheadSlots returns how many jobs without a reader may run at once.
-func (n *Node) AheadSlots() int { return cap(n.variants.ahead.slots) }
+func (n *Node) AheadSlots() int { return cap(n.variants.AheadSlots) }
 
 // AwaitTierWrites waits until no record is being written.
 func (n *Node) AwaitTierWrites() {
 	for {
-		if _, writing := n.owner.tiering.Load(); writing == 0 {
+		if _, writing := n.parts.tiers.Load(); writing == 0 {
 			return
 		}
 		runtime.Gosched()
@@ -152,14 +131,15 @@ func (n *Node) AwaitTierWrites() {
 
 // HeldRecords returns how many records reads are using.
 func (n *Node) HeldRecords() int {
-	held, _ := n.owner.tiering.Load()
+	held, _ := n.parts.tiers.Load()
 	return held
 }
 
 // WaitForRecordMemory changes how long a record waits for its memory.
-func (n *Node) WaitForRecordMemory(d time.Duration) { n.owner.tiering.MemoryWait = d }
+func (n *Node) WaitForRecordMemory(d time.Duration) { n.parts.tiers.MemoryWait = d }
 
-// BucketSettings returns the settings of a bucket in use.
+// BucketSettings returns the origin, the freshness and the tier of a bucket in use.
 func (n *Node) BucketSettings(name string) Bucket {
-	return n.validity.buckets.Load().configured(name).Bucket
+	b := n.Buckets().set.Configured(name)
+	return Bucket{Origin: b.Origin, Place: b.Place, Freshness: b.Freshness, Tier: b.Tier, Tiers: b.Tiers}
 }

@@ -2,36 +2,48 @@ package node
 
 import (
 	"context"
+	"errors"
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/remote"
 	"rookery/node/internal/timing"
+	"rookery/node/internal/validity"
 )
 
 // finder finds the current info of an object for one reader, on the node that acts as the key's owner. It uses the
 // stored info if it may, and otherwise enters an info fetch. It has no state of its own. Safe for concurrent use.
 type finder struct {
-	common
-	validity *validity
-	entries  *entries
-	flights  *flight.Table
-	handOff  *handOff
+	base
 	fetches  *infoFetches
 	resolver *resolver
-	offers   *offers
+}
+
+// found is the result of a lookup.
+type found struct {
+	validity.Found
+	fetch *infoFetch // got the info, and the reader releases it; nil if there was none
+}
+
+// chunks returns the chunk fetch that came with the info, or nil.
+func (f *found) chunks() *flight.ChunkFetch {
+	if f.fetch == nil {
+		return nil
+	}
+	return f.fetch.chunks
 }
 
 // find finds the object's current info: in the store if it is fresh, or at S3. Only the key's
 // owner, or the node that acts as the owner, does this.
 func (fd *finder) find(ctx context.Context, req *object.ReadRequest) (found, error) {
 	f, err := fd.findShared(ctx, req)
-	if err == nil && f.life.Keep {
-		fd.fetches.awaitAsides(ctx, req, f.info.Size)
-		fd.fetches.awaitTransfers(ctx, req, f.info.Size)
+	if err == nil && f.Life.Keep {
+		fd.fetches.awaitAsides(ctx, req, f.Info.Size)
+		fd.fetches.awaitTransfers(ctx, req, f.Info.Size)
 	}
 	if refusesOnlyBytes(req, err) { // the reader joined another reader's GET, and a retry might join one too
-		fd.entries.negative.remove(req.Key) // the HEAD may say that the object is restored
+		fd.entries.Negative.Remove(req.Key) // the HEAD may say that the object is restored
 		return fd.findNoStore(ctx, req)
 	}
 	return f, err
@@ -41,22 +53,22 @@ func (fd *finder) find(ctx context.Context, req *object.ReadRequest) (found, err
 func (fd *finder) findShared(ctx context.Context, req *object.ReadRequest) (found, error) {
 	// The lease is checked after the read has arrived, and before the purge marks are read.
 	need := infoNeed{
-		arrived: fd.fetches.requests.now(), afterArrival: !fd.validity.isLeased(req.Key), complete: !req.AcceptsPartial,
+		arrived: fd.fetches.requests.now(), afterArrival: !fd.validity.IsLeased(req.Key), complete: !req.AcceptsPartial,
 	}
-	changes := fd.entries.changes.now(req.Key)
-	if info, ok := fd.store.Info(req.Key); !ok {
+	changes := fd.entries.Changes(req.Key)
+	if info, ok := fd.Store.Info(req.Key); !ok {
 		need.absentAt = changes
-	} else if fd.validity.checkPurges(req.Key, &info) != purge.Dead &&
-		fd.entries.isUsable(req.Key, &info, !req.HeadOnly) {
+	} else if fd.validity.CheckPurges(req.Key, &info) != purge.Dead &&
+		fd.entries.IsUsable(req.Key, &info, !req.HeadOnly) {
 		f, err := fd.useInfo(ctx, req, &info, need)
-		if f.info == &info {
-			f.changes = changes
+		if f.Info == &info {
+			f.Changes = changes
 		}
 		return f, err
 	}
-	absent, purgeIndex := fd.entries.negative.get(req.Key)
+	absent, purgeIndex := fd.entries.Negative.Get(req.Key)
 	if absent != nil && !refusesOnlyBytes(req, absent) && !need.afterArrival &&
-		fd.validity.checkKey(req.Key, purgeIndex) == purge.Alive && !req.Wish.Strict() {
+		fd.validity.CheckKey(req.Key, purgeIndex) == purge.Alive && !req.Wish.Strict() {
 		return found{}, absent
 	}
 	if f, done, err := fd.findUnshared(ctx, req); done {
@@ -80,17 +92,17 @@ func (fd *finder) findUnshared(ctx context.Context, req *object.ReadRequest) (f 
 
 // findSmall replaces find on the owner for all zones, for a sender that does not have the object's size.
 // It serves only small objects whose info is stored, and returns ErrNotHeld for the others. The sender's zone
-// then fetches the object, and gives it to this node if it is small (shareLater).
+// then fetches the object, and gives it to this node if it is small (ShareLater).
 func (fd *finder) findSmall(ctx context.Context, req *object.ReadRequest) (found, error) {
-	info, ok := fd.store.Info(req.Key)
+	info, ok := fd.Store.Info(req.Key)
 	if !ok && fd.copyFormerInfo(ctx, req.Key) {
-		info, ok = fd.store.Info(req.Key)
+		info, ok = fd.Store.Info(req.Key)
 	}
 	if !ok || info.Size > req.MaxSize {
 		return found{}, object.ErrNotHeld
 	}
 	f, err := fd.find(ctx, req)
-	if err == nil && f.info.Size > req.MaxSize { // S3 has another version by now
+	if err == nil && f.Info.Size > req.MaxSize { // S3 has another version by now
 		if f.fetch != nil {
 			f.fetch.release()
 		}
@@ -101,8 +113,8 @@ func (fd *finder) findSmall(ctx context.Context, req *object.ReadRequest) (found
 
 // copyFormerInfo copies an object's info from a former owner for all zones, if one has it. S3 is not asked.
 func (fd *finder) copyFormerInfo(ctx context.Context, key object.Key) bool {
-	for _, name := range fd.handOff.formerOwners(fd.spread.far, key, 0) {
-		if fd.offers.acceptInfo(ctx, &offer{from: name, key: key}) == nil {
+	for _, name := range fd.remote.FormerOwners(fd.Rings.Far, key, 0) {
+		if fd.fetches.acceptInfo(ctx, &remote.Offer{From: name, Key: key}) == nil {
 			return true
 		}
 	}
@@ -114,25 +126,29 @@ func (fd *finder) copyFormerInfo(ctx context.Context, key object.Key) bool {
 func (fd *finder) useInfo(
 	ctx context.Context, req *object.ReadRequest, info *object.Info, need infoNeed,
 ) (found, error) {
-	f := found{info: info, life: fd.validity.lifetime(req.Key, info), outcome: object.Hit, source: object.SourceDisk}
-	if req.OnlyIfHave {
-		return handOver(req, f)
+	life := fd.validity.Lifetime(req.Key, info)
+	f := validity.Found{Info: info, Life: life, Outcome: object.Hit, Source: object.SourceDisk}
+	if req.OnlyIfHave { // the other node checks the age and the purges, but a result cannot say that it is suspect
+		if !req.Accepts(info) || validity.IsSuspect(info) {
+			return found{}, object.ErrNotHeld
+		}
+		return found{Found: f}, nil
 	}
-	s := fd.validity.checkInfo(req.Key, f, need.afterArrival)
-	use := s.use(req)
+	s := fd.validity.CheckInfo(req.Key, f, need.afterArrival)
+	use := s.Use(req)
 	// The info is usable, and S3 is asked only so that a download does not mix versions.
 	isPrecaution := use != object.UseNot &&
-		fd.validity.confirmsHead(req, s.life, s.age, func() bool { return fd.entries.isWhollyStored(req.Key, info) })
+		fd.validity.ConfirmsHead(req, s.Life, s.Age, func() bool { return fd.entries.IsWhollyStored(req.Key, info) })
 	if use != object.UseNot && !isPrecaution {
 		if use == object.UseWhileRevalidating && !req.OnlyStored() {
 			fd.revalidateLater(ctx, req.Key, info)
 		}
-		return s.usedAs(use), nil
+		return found{Found: s.UsedAs(use)}, nil
 	}
 	if other, done, err := fd.findUnshared(ctx, req); done {
 		return other, err
 	}
-	s.requested = s.age < s.life.Fresh && req.Wish.Strict()
+	s.Requested = s.Age < s.Life.Fresh && req.Wish.Strict()
 	waiting := ctx
 	if isPrecaution {
 		var cancel context.CancelFunc
@@ -140,24 +156,26 @@ func (fd *finder) useInfo(
 		defer cancel()
 	}
 	shared, err := fd.revalidate(waiting, req, info, infoNeed{
-		arrived: need.arrived, afterArrival: s.isSuspect || s.requested, complete: need.complete,
+		arrived: need.arrived, afterArrival: s.IsSuspect || s.Requested, complete: need.complete,
 	})
 	switch {
-	case isPrecaution && isServerError(err) && ctx.Err() == nil:
-		return s.usedAs(use), nil
+	case isPrecaution && validity.IsServerError(err) && ctx.Err() == nil:
+		return found{Found: s.UsedAs(use)}, nil
 	case err != nil:
-		return s.withoutS3(ctx, req, err)
+		f, err = s.WithoutS3(ctx, req, err)
+		return found{Found: f}, err
 	}
-	return s.revalidated(shared, fd.validity.lifetime(req.Key, shared.info)), nil
+	return fd.revalidated(req.Key, s.Found, shared), nil
 }
 
-// handOver returns a stored info to another node, which checks its age and purges itself. A suspect info is
-// withheld, because a result cannot carry that state.
-func handOver(req *object.ReadRequest, f found) (found, error) {
-	if !req.Accepts(f.info) || isSuspect(f.info) {
-		return found{}, object.ErrNotHeld
+// revalidated returns the result after S3 has answered about a stored info, with the same version or another.
+func (fd *finder) revalidated(key object.Key, f validity.Found, shared share) found {
+	if f.Outcome = object.Revalidated; !f.Info.IsConfirmedBy(shared.info) {
+		f.Outcome, f.Source, f.Changed = object.Miss, object.SourceOrigin, true
 	}
-	return f, nil
+	f.Info, f.Life = shared.info, fd.validity.Lifetime(key, shared.info)
+	f.Collapsed, f.Status = shared.joined, shared.status
+	return found{f, shared.infoFetch}
 }
 
 // useRecord checks the freshness of an info that came from a tier's record. The caller must not release f.
@@ -169,4 +187,15 @@ func (fd *finder) useRecord(ctx context.Context, req *object.ReadRequest, f shar
 	}
 	used.fetch = f.infoFetch
 	return used, nil
+}
+
+// refusesOnlyBytes reports whether the reader needs only the info, and err is S3's refusal to GET an archived
+// object. S3 answers a HEAD of such an object with 200: that is how clients wait for a restore (S3 API
+// reference, RestoreObject).
+func refusesOnlyBytes(req *object.ReadRequest, err error) bool {
+	if !req.HeadOnly {
+		return false
+	}
+	refused, ok := errors.AsType[*object.OriginError](err)
+	return ok && refused.Code == "InvalidObjectState"
 }

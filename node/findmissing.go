@@ -6,6 +6,8 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
 	"rookery/node/flight"
+	"rookery/node/internal/buckets"
+	"rookery/node/internal/validity"
 )
 
 // This file finds an info that is not stored, or must not be.
@@ -32,7 +34,7 @@ func (fd *finder) findAtS3(ctx context.Context, req *object.ReadRequest, need in
 	first := need
 	need.part, need.takesRecord = coldRange(req), true
 	if need.part.Kind != object.Whole &&
-		(fd.validity.freshness(req.Key).Unstored || fd.entries.unstorable.has(req.Key.Hash())) {
+		(fd.validity.Freshness(req.Key).Unstored || fd.entries.Unstorable.Has(req.Key)) {
 		need.part, need.isExact = req.Range, true
 	}
 	need.afterArrival = need.afterArrival || req.Wish.Strict()
@@ -47,13 +49,12 @@ func (fd *finder) findAtS3(ctx context.Context, req *object.ReadRequest, need in
 		if f.from == fromTier {
 			return fd.useRecord(ctx, req, f, first)
 		}
-		life := fd.validity.lifetime(req.Key, f.info)
+		life := fd.validity.Lifetime(req.Key, f.info)
 		switch fd.useOf(f, req, life) {
 		case useFetched:
-			return found{
-				info: f.info, life: life,
-				outcome: object.Miss, source: object.SourceOrigin, collapsed: f.joined, fetch: f.infoFetch,
-			}, nil
+			return found{validity.Found{
+				Info: f.info, Life: life, Outcome: object.Miss, Source: object.SourceOrigin, Collapsed: f.joined,
+			}, f.infoFetch}, nil
 		case useAsStored:
 			f.release()
 			return fd.useInfo(ctx, req, f.info, first)
@@ -77,7 +78,7 @@ func (fd *finder) useOf(f share, req *object.ReadRequest, life object.Lifetime) 
 		return useFetched
 	case !life.Keep:
 		return needsNewFetch
-	case fd.now().Sub(f.info.Validated) >= life.Fresh+life.StaleWhileRevalidate: // each read must ask S3
+	case fd.Now().Sub(f.info.Validated) >= life.Fresh+life.StaleWhileRevalidate: // each read must ask S3
 		return useAsStored
 	}
 	return useFetched
@@ -105,12 +106,12 @@ func coldRange(req *object.ReadRequest) object.Range {
 // findNoStore asks S3 for a client that sent no-store. The result is for this client alone, and nothing of
 // it is stored.
 func (fd *finder) findNoStore(ctx context.Context, req *object.ReadRequest) (found, error) {
-	if err := fd.gate.Enter(); err != nil {
+	if err := fd.Gate.Enter(); err != nil {
 		return found{}, err
 	}
-	defer fd.gate.Leave()
-	b, purgeIndex := fd.validity.bucketOfRead(ctx, req.Key), fd.validity.purgeIndex()
-	info, get, err := b.requestAlone(ctx, req)
+	defer fd.Gate.Leave()
+	b, purgeIndex := fd.validity.BucketOfRead(ctx, req.Key), fd.validity.PurgeIndex()
+	info, get, err := requestAlone(ctx, b, req)
 	f := &infoFetch{ // it is in no table, so nobody else can join it
 		table: fd.fetches, ctx: ctx, state: published, answer: answer{info: info, bypass: get},
 		infoNeed: infoNeed{bucket: b}, purgeIndex: purgeIndex, refs: 1,
@@ -125,27 +126,27 @@ func (fd *finder) findNoStore(ctx context.Context, req *object.ReadRequest) (fou
 	}
 	fd.resolver.endReplaced(f, req.Key, info, nil)
 	info.Note = purgeIndex
-	return found{info: info, source: object.SourceOrigin, fetch: f}, nil
+	return found{validity.Found{Info: info, Source: object.SourceOrigin}, f}, nil
 }
 
 // requestAlone sends the request that one reader needs. get is nil if that is a HEAD.
-func (b *bucket) requestAlone(
-	ctx context.Context, req *object.ReadRequest,
+func requestAlone(
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest,
 ) (info *object.Info, get *flight.Get, err error) {
 	switch {
 	case !req.HeadOnly && req.Range.Kind == object.Whole:
-		if get, err = b.s3.Whole(ctx, req.Key, nil); err != nil {
+		if get, err = b.S3.Whole(ctx, req.Key, nil); err != nil {
 			return nil, nil, err
 		}
 	case coldRange(req).Kind != object.Whole:
-		if get, err = b.s3.Range(ctx, req.Key, req.Range); err != nil && !flight.LacksInfo(err) {
+		if get, err = b.S3.Range(ctx, req.Key, req.Range); err != nil && !flight.LacksInfo(err) {
 			return nil, nil, err
 		}
 	}
 	if get != nil {
 		return get.Info, get, nil
 	}
-	b.s3.CountRequest()
+	b.S3.CountRequest()
 	_, wait := trace.Begin(ctx, trace.S3, "")
 	defer wait.End(nil)
 	info, err = b.Origin.Head(ctx, req.Key, "")

@@ -7,6 +7,8 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/remote"
+	"rookery/node/internal/validity"
 )
 
 // This file decides which info fetch a reader joins or starts, and whether it can use the answer.
@@ -14,12 +16,12 @@ import (
 // fetch returns an info fetch that S3, or a former owner, has answered. It joins the one in progress if
 // possible. The reader releases it when it no longer needs its chunk fetch.
 func (t *infoFetches) fetch(ctx context.Context, key object.Key, need infoNeed) (share, error) {
-	if err := t.gate.Enter(); err != nil {
+	if err := t.Gate.Enter(); err != nil {
 		return share{}, err
 	}
-	defer t.gate.Leave()
-	need.bucket = t.validity.bucketOfRead(ctx, key)
-	arrival := t.validity.purgeIndex()
+	defer t.Gate.Leave()
+	need.bucket = t.validity.BucketOfRead(ctx, key)
+	arrival := t.validity.PurgeIndex()
 	for {
 		f, err := t.enter(ctx, key, need)
 		if err != nil {
@@ -50,10 +52,10 @@ func (t *infoFetches) fetch(ctx context.Context, key object.Key, need infoNeed) 
 func (t *infoFetches) fits(f share, key object.Key, need *infoNeed, arrival object.PurgeIndex) bool {
 	switch {
 	case f.from == fromTier:
-		return need.takesRecord && t.validity.checkPurges(key, f.info) != purge.Dead
+		return need.takesRecord && t.validity.CheckPurges(key, f.info) != purge.Dead
 	case need.complete && f.info.Partial:
 	case f.from == fromFormer && need.isNewer(): // the reader has seen this info already
-	case f.joined && t.validity.checkPurgesSince(key, f.info, arrival) >= purge.Suspect:
+	case f.joined && t.validity.CheckPurgesSince(key, f.info, arrival) >= purge.Suspect:
 		// A purged tag is seen only now.
 	default:
 		return true
@@ -64,10 +66,10 @@ func (t *infoFetches) fits(f share, key object.Key, need *infoNeed, arrival obje
 // isOldAbsence reports whether the fetch got a 404 or 403 for a request from before the reader arrived, and
 // that error is not cached.
 func (t *infoFetches) isOldAbsence(key object.Key, f share) bool {
-	if !f.predates || !isAbsent(f.err) {
+	if !f.predates || !validity.IsAbsent(f.err) {
 		return false
 	}
-	cached, _ := t.entries.negative.get(key)
+	cached, _ := t.entries.Negative.Get(key)
 	return cached == nil
 }
 
@@ -133,11 +135,11 @@ func (t *infoFetches) enter(ctx context.Context, key object.Key, need infoNeed) 
 // start starts an info fetch for the reader of ctx. f has the reader's need, and may have prev, beside or
 // inBackground. The caller holds infoFetches.mu.
 func (t *infoFetches) start(ctx context.Context, key object.Key, f *infoFetch) (share, error) {
-	if t.tasks.ctx.Err() != nil {
+	if t.Tasks.Context.Err() != nil {
 		return share{}, flight.ErrClosed
 	}
 	f.begin(ctx, t)
-	if !t.tasks.start(func() { growStack(); t.resolve(f, key) }) { // resolve first waits for mu
+	if !t.Tasks.Start(func() { growStack(); t.resolve(f, key) }) { // resolve first waits for mu
 		f.span.End(flight.ErrClosed)
 		return share{}, flight.ErrClosed
 	}
@@ -169,14 +171,36 @@ func (t *infoFetches) startInBackground(ctx context.Context, key object.Key, nee
 // or has taken so long that the info is stale. The caller holds infoFetches.mu.
 func (t *infoFetches) isOver(f *infoFetch, key object.Key) bool {
 	return f.isPublished() && f.chunks != nil &&
-		(f.chunks.HasEnded() || f.chunks.IsGivenUp() || !t.validity.isFresh(key, f.info))
+		(f.chunks.HasEnded() || f.chunks.IsGivenUp() || !t.validity.IsFresh(key, f.info))
 }
 
 // isPurgedSince reports whether a purge that covers the key has been applied since the info fetch was sent,
 // or may have been. The caller holds infoFetches.mu.
 func (t *infoFetches) isPurgedSince(f *infoFetch, key object.Key) bool {
 	if f.isPublished() && f.info != nil { // the info has the tags
-		return t.validity.checkPurges(key, f.info) >= purge.Suspect
+		return t.validity.CheckPurges(key, f.info) >= purge.Suspect
 	}
-	return t.validity.checkKey(key, f.purgeIndex) >= purge.Suspect
+	return t.validity.CheckKey(key, f.purgeIndex) >= purge.Suspect
+}
+
+// acceptInfo copies an offered info in an info fetch, unless this node has that version. Another version may
+// be left from a time when this node owned the key.
+func (t *infoFetches) acceptInfo(ctx context.Context, offered *remote.Offer) error {
+	info, ok := t.Store.Info(offered.Key)
+	if ok && info.Version == offered.Pin.Version && t.validity.CheckPurges(offered.Key, &info) == purge.Alive {
+		return nil
+	}
+	need := infoNeed{
+		bucket: t.validity.BucketOfRead(ctx, offered.Key), arrived: t.requests.now(),
+		offeredBy: offered.From,
+	}
+	f, err := t.enter(ctx, offered.Key, need)
+	if err != nil {
+		return err
+	}
+	defer f.release()
+	if err := f.await(ctx); err != nil {
+		return err
+	}
+	return f.err
 }

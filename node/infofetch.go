@@ -9,6 +9,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
 	"rookery/node/flight"
+	"rookery/node/internal/buckets"
 	"rookery/node/internal/tiers"
 )
 
@@ -28,7 +29,7 @@ const (
 
 // infoNeed is what a reader needs from an info fetch.
 type infoNeed struct {
-	bucket  *bucket // an info fetch uses the bucket of its first reader
+	bucket  *buckets.Bucket // an info fetch uses the bucket of its first reader
 	request requestKind
 	// part is the range that a GET may fetch instead of the HEAD; zero for none. See coldRange.
 	part object.Range
@@ -130,7 +131,7 @@ func (f *infoFetch) begin(ctx context.Context, t *infoFetches) {
 		f.refs++
 	}
 	f.watch.Priority.Set(object.PriorityOf(ctx).Kind())
-	f.ctx, f.span = trace.Share(t.tasks.ctx, ctx, "fetch")
+	f.ctx, f.span = trace.Share(t.Tasks.Context, ctx, "fetch")
 }
 
 // join adds a reader. A waiting fetch is changed to meet the reader's needs. The caller holds infoFetches.mu.
@@ -176,7 +177,7 @@ func (f *infoFetch) gets(r object.Range) bool {
 }
 
 // s3 returns the S3 for the fetch's requests.
-func (f *infoFetch) s3() *flight.S3 { return f.bucket.s3.Under(&f.watch) }
+func (f *infoFetch) s3() *flight.S3 { return f.bucket.S3.Under(&f.watch) }
 
 // isPartial reports whether an info fetch is published, with a partial info. The caller holds infoFetches.mu.
 func (f *infoFetch) isPartial() bool { return f.isPublished() && f.info != nil && f.info.Partial }

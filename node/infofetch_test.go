@@ -59,8 +59,8 @@ func TestJoinOrStartInfoFetch(t *testing.T) {
 		"waiting":                                    {&infoFetch{}, false, true},
 		"waiting, reader needs a later answer":       {&infoFetch{}, true, true},
 		"waiting, other reader needs a later answer": {&infoFetch{infoNeed: infoNeed{afterArrival: true}}, false, true},
-		"sent":                              {&infoFetch{state: asking, sent: sent, purgeIndex: n.validity.purgeIndex()}, false, true},
-		"sent, reader needs a later answer": {&infoFetch{state: asking, sent: sent, purgeIndex: n.validity.purgeIndex()}, true, false},
+		"sent":                              {&infoFetch{state: asking, sent: sent, purgeIndex: n.parts.validity.PurgeIndex()}, false, true},
+		"sent, reader needs a later answer": {&infoFetch{state: asking, sent: sent, purgeIndex: n.parts.validity.PurgeIndex()}, true, false},
 		"sent when another council was in use": {
 			&infoFetch{state: asking, sent: sent, purgeIndex: object.PurgeIndex{Council: [16]byte{9}}}, false, false,
 		},
@@ -71,7 +71,7 @@ func TestJoinOrStartInfoFetch(t *testing.T) {
 		n.owner.fetches.byKey[key.Hash()] = keyRequests{latest: before}
 		n.owner.fetches.mu.Unlock()
 		got, err := n.owner.fetches.enter(t.Context(), key, infoNeed{
-			bucket: n.Buckets().set.configured("b"), afterArrival: c.afterArrival, arrived: n.owner.fetches.requests.now(),
+			bucket: n.Buckets().set.Configured("b"), afterArrival: c.afterArrival, arrived: n.owner.fetches.requests.now(),
 		})
 		if err != nil || got.joined != c.joined {
 			t.Errorf("%s: joined %v, want %v (%v)", name, got.joined, c.joined, err)
@@ -91,8 +91,8 @@ func TestJoinOrStartInfoFetch(t *testing.T) {
 func TestInfoFetchLooksIntoStoreFirst(t *testing.T) {
 	n, key, pin := newInfoFetchNode(t)
 	n.Use(n.Prepare(map[string]Bucket{"b": {Origin: hangingOrigin{}, Freshness: object.Freshness{Default: 1 << 40}}}))
-	info := object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Validated: n.now(), Note: n.validity.purgeIndex()}
-	if err := n.store.PutInfo(key, &info); err != nil {
+	info := object.Info{Version: pin.Version, Size: pin.Size, ETag: pin.ETag, Validated: n.parts.Now(), Note: n.parts.validity.PurgeIndex()}
+	if err := n.parts.Store.PutInfo(key, &info); err != nil {
 		t.Fatal(err)
 	}
 	for _, r := range []requestKind{headRequest, getRequest} {

@@ -2,7 +2,8 @@ package node
 
 import (
 	"rookery/internal/object"
-	"rookery/node/internal/lists"
+	"rookery/node/internal/entries"
+	"rookery/node/internal/validity"
 )
 
 // This file compares the answer of an info fetch with the lists that arrived while it was in progress.
@@ -42,13 +43,13 @@ func (f *infoFetch) addListed(e *object.ListEntry) {
 // reader arrived. arrived is a value of requestClock, and info is nil for a 404. The caller holds infoFetches.mu.
 func (f *infoFetch) contradictsList(info *object.Info, arrived uint64) bool {
 	l := f.listed
-	return l != nil && l.at <= arrived && (l.varies || info == nil || lists.Differs(info, &l.ListEntry))
+	return l != nil && l.at <= arrived && (l.varies || info == nil || entries.Differs(info, &l.ListEntry))
 }
 
 // isOlderThanList reports whether the fetch is published, and its answer contradicts a list (see
 // contradictsList). The caller holds infoFetches.mu.
 func (f *infoFetch) isOlderThanList(arrived uint64) bool {
-	return f.isPublished() && (f.err == nil || isAbsent(f.err)) && f.contradictsList(f.info, arrived)
+	return f.isPublished() && (f.err == nil || validity.IsAbsent(f.err)) && f.contradictsList(f.info, arrived)
 }
 
 // isOlderThanList calls infoFetch.isOlderThanList under the lock.

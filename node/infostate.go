@@ -51,7 +51,7 @@ func (f *infoFetch) markSent(next infoState) object.PurgeIndex {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	f.enter(next)
-	f.sent, f.purgeIndex, f.listed = t.requests.tick(), t.validity.purgeIndex(), nil
+	f.sent, f.purgeIndex, f.listed = t.requests.tick(), t.validity.PurgeIndex(), nil
 	return f.purgeIndex
 }
 
@@ -71,7 +71,7 @@ func (f *infoFetch) resolveEarly(a answer, wasGet bool) bool {
 		return true
 	}
 	f.enter(asking)
-	f.sent, f.purgeIndex = t.requests.tick(), t.validity.purgeIndex()
+	f.sent, f.purgeIndex = t.requests.tick(), t.validity.PurgeIndex()
 	return false
 }
 
@@ -115,7 +115,7 @@ func (f *infoFetch) release() {
 	if !isLast {
 		return
 	}
-	f.table.tiering.Release(f.record)
+	f.table.tiers.Release(f.record)
 	if f.chunks != nil {
 		f.chunks.Leave()
 	}
@@ -151,7 +151,7 @@ func (f *infoFetch) needs() (need infoNeed, isGet bool) {
 func (f *infoFetch) renewPurgeIndex() object.PurgeIndex {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
-	f.purgeIndex = f.table.validity.purgeIndex()
+	f.purgeIndex = f.table.validity.PurgeIndex()
 	return f.purgeIndex
 }
 

@@ -11,10 +11,7 @@ import (
 // infoFetches has the requests to S3 that are under way and are no chunk fetches yet. It decides whether a reader joins
 // one or starts one. It does not send them: the callback resolve does. Safe for concurrent use.
 type infoFetches struct {
-	common
-	validity    *validity
-	entries     *entries
-	tiering     *tiering
+	base
 	transitions *machine.Counts // may be nil
 	// resolve is the goroutine of each fetch. It publishes the fetch, removes it, and releases one reference.
 	resolve func(f *infoFetch, key object.Key)
@@ -36,10 +33,10 @@ type keyRequests struct {
 }
 
 // newInfoFetches returns a table whose resolve is not set yet.
-func newInfoFetches(c common, v *validity, e *entries, tiering *tiering, transitions *machine.Counts) *infoFetches {
+func newInfoFetches(b base, transitions *machine.Counts) *infoFetches {
 	infoStates.List(transitions)
 	return &infoFetches{
-		common: c, validity: v, entries: e, tiering: tiering, transitions: transitions,
+		base: b, transitions: transitions,
 		byKey: make(map[object.Hash]keyRequests),
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"rookery/internal/lib/machine"
 	"rookery/internal/object"
 	"rookery/internal/purge"
-	"rookery/node/flight"
 	"rookery/node/internal/lists"
+	"rookery/node/internal/variants"
 	"rookery/ring"
 	"rookery/store"
 )
@@ -49,6 +49,14 @@ type ListOwners interface {
 	// OpenList calls OpenOwnList on a node, and limits the wait for it. The result has a Body, which the
 	// caller closes, and its Info.Validated is by this node's clock.
 	OpenList(ctx context.Context, node string, q object.Query, onlyIfCached bool) (*object.Result, error)
+}
+
+// Deriver makes variants. Safe for concurrent use.
+type Deriver interface {
+	// Derive makes the variant that key.Variant describes. Several readers may wait for it, so ctx is none of theirs:
+	// Derive limits its own time, memory and concurrency. Errors are *object.DeriveError, object.ErrCannotDerive,
+	// object.ErrBusy, or those of source.Open and its bodies. Clients get any other as a 500.
+	Derive(ctx context.Context, key object.Key, source object.Original) (*object.Derived, error)
 }
 
 // Options are the arguments of New. Store, Ring, Purges and Buckets are required. Peers may be
@@ -94,21 +102,14 @@ type Options struct {
 // Node answers reads. Safe for concurrent use.
 type Node struct {
 	// Node passes each call to one of its parts, which doc.go lists. It owns only the configuration of the buckets.
-	common
-	validity  *validity
-	flights   *flight.Table
-	entries   *entries
-	remote    *remote
-	copies    *copies
-	listCheck *listCheck
-	lists     *lists.Cache
-	owner     *owner
-	router    *router
-	variants  *variantReader
+	parts    base
+	lists    *lists.Cache
+	owner    *owner
+	router   *router
+	variants *variants.Reader
 
-	metrics *metrics.Set // for the counters of new buckets
-	using   sync.Mutex   // held while inUse and validity.buckets are replaced
-	inUse   atomic.Pointer[Buckets]
+	using sync.Mutex // held while inUse and the buckets of validity are replaced
+	inUse atomic.Pointer[Buckets]
 }
 
 // New returns a node that can answer reads. Close it before its Store.
@@ -137,37 +138,33 @@ func New(o Options) (*Node, error) {
 // Close stops all fetches and waits until they have ended. Bodies that are still being read
 // fail.
 func (n *Node) Close() error {
-	n.tasks.stop()
-	n.flights.Close()
-	n.lists.Close()
-	n.tasks.wait()
+	n.parts.Tasks.Stop()
+	n.parts.flights.Close()
+	n.parts.Tasks.Wait()
 	return nil
 }
 
 // Bound changes Options.MaxWaiting.
-func (n *Node) Bound(maxWaiting int) { n.gate.SetLimit(maxWaiting) }
+func (n *Node) Bound(maxWaiting int) { n.parts.Gate.SetLimit(maxWaiting) }
 
 // KeepCopies limits the disk space for copies of other nodes' large objects, in bytes. This node makes no
 // copies until KeepCopies is called.
-func (n *Node) KeepCopies(bytes int64) { n.copies.disk.max.Store(bytes) }
+func (n *Node) KeepCopies(bytes int64) { n.parts.copies.MaxBytes.Store(bytes) }
 
 // UseDeriver replaces Options.Deriver for new jobs. d may be nil.
-func (n *Node) UseDeriver(d Deriver) { n.variants.useDeriver(d) }
+func (n *Node) UseDeriver(d Deriver) { n.variants.UseDeriver(d) }
 
 // Flights returns how many fetches from S3 are in progress, and the memory that they use.
 func (n *Node) Flights() (count int, bytes int64) {
-	l := n.flights.Load()
+	l := n.parts.flights.Load()
 	return l.Runs, l.Bytes
 }
 
 // HalfFree reports whether at least half of the memory for fetches is free, and half of the slots for waiting
 // reads. Background work should pause while it returns false.
-func (n *Node) HalfFree() bool { return n.flights.HalfFree() && n.gate.HalfFree() }
+func (n *Node) HalfFree() bool { return n.parts.flights.HalfFree() && n.parts.Gate.HalfFree() }
 
 // HandOver offers the objects that this node owned, before it left the ring, to their new owners.
 // It offers the most useful ones first, in the order of store.Records. It returns when it has
 // offered all of them, or soon after ctx has ended.
-func (n *Node) HandOver(ctx context.Context) {
-	l := leaving{common: n.common, remote: n.remote, former: make(map[*ring.Ring][]*ring.Snapshot)}
-	l.offerAll(ctx)
-}
+func (n *Node) HandOver(ctx context.Context) { n.parts.remote.HandOver(ctx) }

@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"rookery/internal/object"
-	"rookery/internal/purge"
 	"rookery/node/flight"
 	"rookery/node/internal/timing"
 )
@@ -13,31 +12,31 @@ import (
 // addBody adds the requested bytes to the result, as far as this node owns them. The bytes are newer than all
 // purges up to the info's purge index. A later purge may cover them.
 func (o *owner) addBody(ctx context.Context, req *object.ReadRequest, f found, res *object.Result) error {
-	from, to, err := req.Range.Resolve(f.info.Size)
+	from, to, err := req.Range.Resolve(f.Info.Size)
 	if err != nil {
 		return err
 	}
 	res.Offset, res.Length = from, o.servedEnd(req.Key, &f, from, to)-from
-	mark := purge.Lower(o.validity.purgeMark(req.Key, f.info), f.info.Note)
+	mark := o.validity.ReaderMark(req.Key, f.Info)
 	if req.OnlyStored() && !req.OnlyIfHave &&
-		(res.Length != to-from || !o.entries.isStored(req.Key, f.info.Pin(), from, to, mark)) {
+		(res.Length != to-from || !o.entries.IsStored(req.Key, f.Info.Pin(), from, to, mark)) {
 		return object.ErrNotHeld // the client allows no request to S3, and another node would send one
 	}
 	if res.Length == 0 {
 		return nil
 	}
-	if !setFetchedBody(f.fetch, mark, res) && !o.entries.setSmallBody(req.Key, &f, res) {
-		if err := o.openBody(ctx, req, f, f.info.Pin(), mark, res); err != nil {
+	if !setFetchedBody(f.chunks(), mark, res) && !o.entries.SetSmallBody(req.Key, &f.Found, res) {
+		if err := o.openBody(ctx, req, f, f.Info.Pin(), mark, res); err != nil {
 			return err
 		}
 	}
-	if f.fetch != nil && f.fetch.chunks != nil && f.fetch.chunks.Overlaps(from, to) {
+	if f.chunks() != nil && f.chunks().Overlaps(from, to) {
 		// The bytes may be stored by now, but they were fetched for this read.
 		if res.Outcome == object.Revalidated {
 			res.Outcome = object.Miss
 		}
-		res.Source, res.Stored = object.SourceOrigin, o.store.Accepts(req.Key, f.info.Size)
-		res.Collapsed = f.collapsed // the chunk fetch is that of the reader's own info fetch
+		res.Source, res.Stored = object.SourceOrigin, o.Store.Accepts(req.Key, f.Info.Size)
+		res.Collapsed = f.Collapsed // the chunk fetch is that of the reader's own info fetch
 	}
 	return nil
 }
@@ -46,27 +45,26 @@ func (o *owner) addBody(ctx context.Context, req *object.ReadRequest, f found, r
 // owner sends the GET of a cold range even for another node's extent, so it also serves the bytes that it has
 // of such an extent.
 func (o *owner) servedEnd(key object.Key, f *found, from, to int64) int64 {
-	if end := o.ownedEnd(key, f.info, from, to); end > from {
+	if end := o.ownedEnd(key, f.Info, from, to); end > from {
 		return end
 	}
-	isFetching := f.fetch != nil && f.fetch.chunks != nil
-	if !isFetching && !o.validity.isLeased(key) { // as for other copies
+	if f.chunks() == nil && !o.validity.IsLeased(key) { // as for other copies
 		return from
 	}
-	return o.flights.HeldEnd(key, f.info.Pin(), o.validity.purgeMark(key, f.info), from, object.ExtentEnd(from, to))
+	return o.flights.HeldEnd(key, f.Info.Pin(), o.validity.PurgeMark(key, f.Info), from, object.ExtentEnd(from, to))
 }
 
 // ownedEnd returns how far this node owns the bytes [from, to) as the key's owner: through
 // extent 0 and each further extent that it owns. A version without a strong ETag is never split
 // over nodes.
 func (o *owner) ownedEnd(key object.Key, info *object.Info, from, to int64) int64 {
-	isAlone := len(o.spread.ringOf(info.Size).Load().Members()) < 2 && o.spread.owns(key, 0, info.Size)
+	isAlone := len(o.Rings.RingOf(info.Size).Load().Members()) < 2 && o.Rings.Owns(key, 0, info.Size)
 	if !info.Strong() || isAlone {
 		return to
 	}
 	end := from
 	for end < to {
-		if extent := object.ExtentOf(end); extent != 0 && !o.spread.owns(key, extent, info.Size) {
+		if extent := object.ExtentOf(end); extent != 0 && !o.Rings.Owns(key, extent, info.Size) {
 			break
 		}
 		end = object.ExtentEnd(end, to)
@@ -76,11 +74,11 @@ func (o *owner) ownedEnd(key object.Key, info *object.Info, from, to int64) int6
 
 // setFetchedBody answers with the bytes of a small object that came with the reader's info fetch. It returns
 // false if there are none.
-func setFetchedBody(f *infoFetch, mark object.PurgeIndex, res *object.Result) bool {
-	if f == nil || f.chunks == nil {
+func setFetchedBody(f *flight.ChunkFetch, mark object.PurgeIndex, res *object.Result) bool {
+	if f == nil {
 		return false
 	}
-	body := f.chunks.SmallBody(mark)
+	body := f.SmallBody(mark)
 	if body == nil {
 		return false
 	}
@@ -93,20 +91,16 @@ func setFetchedBody(f *infoFetch, mark object.PurgeIndex, res *object.Result) bo
 func (o *owner) openBody(
 	ctx context.Context, req *object.ReadRequest, f found, pin object.Pin, mark object.PurgeIndex, res *object.Result,
 ) error {
-	part := flight.Part{
-		S3: o.validity.bucketOfRead(ctx, req.Key).s3, Key: req.Key, Info: f.info, Pin: pin, Floor: mark,
+	b, err := o.flights.Open(ctx, flight.Part{
+		S3: o.validity.BucketOfRead(ctx, req.Key).S3, Key: req.Key, Info: f.Info, Pin: pin, Floor: mark,
 		From: res.Offset, To: res.Offset + res.Length, OnlyStored: req.OnlyStored(), Consumed: req.Consumed,
-		NoReadAhead: req.NoReadAhead, Exact: o.fetches.hasAsides(req.Key),
-	}
-	if f.fetch != nil {
-		part.CallRun = f.fetch.chunks
-	}
-	b, err := o.flights.Open(ctx, part)
+		NoReadAhead: req.NoReadAhead, Exact: o.fetches.hasAsides(req.Key), CallRun: f.chunks(),
+	})
 	if err != nil {
 		return err
 	}
 	o.attachBody(req.Key, pin, b, res)
-	if f.info != nil && isUnconfirmed(f.outcome, f.status) && o.validity.needsConfirmedGap(req, f.info) {
+	if f.Info != nil && isUnconfirmed(f.Outcome, f.Status) && o.validity.NeedsConfirmedGap(req, f.Info) {
 		if err = confirmBody(ctx, b, res); err != nil {
 			b.Close()
 		}
@@ -119,18 +113,18 @@ func (o *owner) openBody(
 // attachBody gives a result its body, and the source and outcome that follow from that.
 func (o *owner) attachBody(key object.Key, pin object.Pin, b *flight.Body, res *object.Result) {
 	res.Body, res.Source, res.Stored = b, b.Source(), false
-	if b.WasKept() && o.validity.bucket(key).hasTier(key) { // the tier has what the store has refused
+	if b.WasKept() && o.validity.Bucket(key).HasTier(key) { // the tier has what the store has refused
 		res.Source = object.SourceHot
 	}
 	switch {
 	case res.Source == object.SourceOrigin:
-		res.Stored, res.Collapsed = o.store.Accepts(key, pin.Size), res.Collapsed || b.IsShared()
+		res.Stored, res.Collapsed = o.Store.Accepts(key, pin.Size), res.Collapsed || b.IsShared()
 		if res.Outcome != object.Stale {
 			res.Outcome = object.Miss
 		}
 	case res.Source == object.SourceDisk && res.Outcome != object.Stale && !b.RestIsStored():
 		res.Outcome, res.Collapsed = object.Miss, res.Collapsed || b.IsShared()
-		res.Stored = o.store.Accepts(key, pin.Size)
+		res.Stored = o.Store.Accepts(key, pin.Size)
 	}
 }
 

@@ -27,10 +27,6 @@ type recheck struct {
 	done  chan struct{}
 }
 
-func newRechecks() *rechecks {
-	return &rechecks{last: cache.LRU[object.Hash, recheck]{Max: maxRechecks}}
-}
-
 // begin returns the key's last recheck if that is recent. Otherwise it returns a new one, and the caller closes done.
 func (r *rechecks) begin(key object.Hash, now time.Time) (done chan struct{}, isNew bool) {
 	r.mu.Lock()
@@ -48,7 +44,7 @@ func (r *rechecks) begin(key object.Hash, now time.Time) (done chan struct{}, is
 func (o *owner) recheck(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
 	own := *req
 	own.Purpose = object.ToRead
-	if done, isNew := o.rechecks.begin(req.Key.Hash(), o.now()); isNew {
+	if done, isNew := o.rechecks.begin(req.Key.Hash(), o.Now()); isNew {
 		defer close(done)
 		own.Wish = req.Wish.WithNoCache()
 	} else {
@@ -61,26 +57,13 @@ func (o *owner) recheck(ctx context.Context, req *object.ReadRequest) (*object.R
 	return o.dispatch(ctx, &own)
 }
 
-// holds answers remote.mayHold.
-func (o *owner) holds(v *versionRange) bool {
-	return o.flights.HeldEnd(v.key, v.pin, v.mark, v.bytes.from, v.bytes.to) == v.bytes.to
-}
-
-// confirmExtents answers router.confirm.
-func (o *owner) confirmExtents(ctx context.Context, v *versionRange) (asked bool, err error) {
-	for part := o.partOf(ctx, v); part.From < v.bytes.to && !asked && err == nil; part.From = part.To {
-		part.To = object.ExtentEnd(part.From, v.bytes.to)
-		if part.From == v.bytes.from || o.spread.owns(v.key, object.ExtentOf(part.From), v.pin.Size) {
-			asked, err = o.flights.Confirm(ctx, part)
+// confirmExtents answers remote.Nodes.Confirm.
+func (o *owner) confirmExtents(ctx context.Context, p *flight.Part) (asked bool, err error) {
+	for extent := *p; extent.From < p.To && !asked && err == nil; extent.From = extent.To {
+		extent.To = object.ExtentEnd(extent.From, p.To)
+		if extent.From == p.From || o.Rings.Owns(p.Key, object.ExtentOf(extent.From), p.Pin.Size) {
+			asked, err = o.flights.Confirm(ctx, extent)
 		}
 	}
 	return asked, err
-}
-
-// partOf returns a range as package flight takes it.
-func (o *owner) partOf(ctx context.Context, v *versionRange) flight.Part {
-	return flight.Part{
-		S3: o.validity.bucketOfRead(ctx, v.key).s3, Key: v.key, Pin: v.pin, Floor: v.mark,
-		From: v.bytes.from, To: v.bytes.to,
-	}
 }

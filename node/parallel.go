@@ -7,6 +7,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/node/flight"
+	"rookery/node/internal/host"
 	"rookery/store"
 )
 
@@ -51,13 +52,13 @@ func (r *router) mayFetchInParallel(
 	ctx context.Context, req *object.ReadRequest, res *object.Result, length int64,
 ) bool {
 	return length > 2*flight.PartBytes && res.Info.Strong() && !req.OnlyStored() && req.Key.Variant == "" &&
-		r.validity.bucketOfRead(ctx, req.Key).Parallel > 1
+		r.validity.BucketOfRead(ctx, req.Key).Parallel > 1
 }
 
 // fetchAhead asks for the next parts after each lap in which the reader was faster than S3.
 func (b *clusterBody) fetchAhead() {
 	p := b.parallel
-	if p == nil || b.pos-p.from < lapBytes || !p.isReaderFaster(b.pos, b.router.now()) || p.inProgress.Swap(true) {
+	if p == nil || b.pos-p.from < lapBytes || !p.isReaderFaster(b.pos, b.router.Now()) || p.inProgress.Swap(true) {
 		return
 	}
 	var requests []aheadRequest
@@ -67,7 +68,7 @@ func (b *clusterBody) fetchAhead() {
 		to = min(to, b.pos+(b.pos-b.start))
 	}
 	if p.kept == nil {
-		p.kept = b.router.store.OpenWindow(b.key, b.pin.Version)
+		p.kept = b.router.Store.OpenWindow(b.key, b.pin.Version)
 	}
 	if to = p.kept.Move(b.pos, to); to < b.end {
 		to -= to % flight.PartBytes
@@ -75,11 +76,11 @@ func (b *clusterBody) fetchAhead() {
 	for from := start + flight.PartBytes; from < to; from = object.ExtentEnd(from, to) {
 		requests = append(requests, aheadRequest{b.fetcherOf(from), b.rangeOf(from, object.ExtentEnd(from, to))})
 	}
-	ctx := b.router.validity.bucketOfRead(b.ctx, b.key).within(b.router.tasks.ctx)
-	b.router.tasks.start(func() {
+	ctx := b.router.validity.BucketOfRead(b.ctx, b.key).Within(b.router.Tasks.Context)
+	b.router.Tasks.Start(func() {
 		defer p.inProgress.Store(false)
 		for _, ahead := range requests {
-			_ = b.router.fetchAhead(ctx, ahead.node, ahead.bytes) // after an error the reader fetches the bytes itself
+			_ = b.router.remote.FetchAhead(ctx, ahead.node, ahead.bytes, b.requestID) // else the reader fetches them
 		}
 	})
 }
@@ -87,7 +88,7 @@ func (b *clusterBody) fetchAhead() {
 // aheadRequest is bytes to fetch ahead, and the node that should do so.
 type aheadRequest struct {
 	node  string
-	bytes *versionRange
+	bytes *flight.Part
 }
 
 // fetcherOf returns the node from which the reader will get the byte at offset.
@@ -95,11 +96,11 @@ func (b *clusterBody) fetcherOf(offset int64) string {
 	if b.part != nil && offset < b.partEnd && b.isFetching {
 		return b.partFrom
 	}
-	var room [maxCandidates]candidate
-	for _, c := range b.router.spread.candidates(room[:0], b.key, object.ExtentOf(offset), b.pin.Size) {
-		if !b.failed[c.node] {
-			return c.node
+	var room [host.MaxCandidates]host.Candidate
+	for _, c := range b.router.Rings.Candidates(room[:0], b.key, object.ExtentOf(offset), b.pin.Size) {
+		if !b.failed[c.Node] {
+			return c.Node
 		}
 	}
-	return b.router.name
+	return b.router.Name
 }

@@ -2,133 +2,118 @@ package node
 
 import (
 	"context"
-	"log/slog"
 	"runtime"
-	"sync"
-	"time"
 
+	"rookery/internal/object"
 	"rookery/node/flight"
+	"rookery/node/internal/copies"
+	"rookery/node/internal/entries"
+	"rookery/node/internal/host"
 	"rookery/node/internal/lists"
+	"rookery/node/internal/remote"
+	"rookery/node/internal/tiers"
+	"rookery/node/internal/validity"
 	"rookery/node/internal/variants"
-	"rookery/store"
 )
+
+// base has the parts that stand below the read path, each in a package of its own.
+type base struct {
+	host.Host
+	validity *validity.Rules
+	flights  *flight.Table
+	entries  *entries.Cache
+	remote   *remote.Nodes
+	copies   *copies.Set
+	tiers    *tiers.Records
+}
+
+func newBase(o *Options, forFlights flight.Node) base {
+	h := host.Host{
+		Name: o.Name, Store: o.Store, Rings: host.NewRings(o.Name, o.Ring, o.AllZones, o.SharedSize),
+		Gate: flight.NewGate(o.MaxWaiting, o.Metrics), Tasks: host.NewTasks(),
+		Now: o.Now, Log: o.Log, Metrics: o.Metrics,
+	}
+	b := base{Host: h, validity: &validity.Rules{Host: h, Purges: o.Purges}}
+	b.flights = flight.New(flight.Options{
+		Node: forFlights, Context: h.Tasks.Context, Store: o.Store, Purges: o.Purges, Gate: h.Gate, Now: o.Now,
+		Bytes: o.FlightBytes, FinishBytes: o.FinishBytes, Transitions: o.Transitions,
+	})
+	o.Metrics.NewGauge("rookery_flights", func() float64 { return float64(b.flights.Load().Runs) })
+	o.Metrics.NewGauge("rookery_flight_bytes", func() float64 { return float64(b.flights.Load().Bytes) })
+	b.entries = entries.New(h, b.validity, b.flights)
+	b.remote = remote.New(h, b.validity, b.entries, b.flights, o.Peers)
+	b.copies = copies.New(h, b.validity, b.entries, b.remote)
+	b.tiers = tiers.New(h, b.validity, b.entries, b.flights)
+	return b
+}
 
 // assemble builds the parts of a node, from the lowest up. Each gets only parts that exist already. The calls that
 // go upward are connected last.
 func assemble(o *Options) *Node {
-	c := newCommon(o)
-	validity := newValidity(c, o.Purges)
 	forFlights := new(flightNode)
-	flights := flight.New(flight.Options{
-		Node: forFlights, Context: c.tasks.ctx, Store: o.Store, Purges: o.Purges, Gate: c.gate, Now: o.Now,
-		Bytes: o.FlightBytes, FinishBytes: o.FinishBytes, Transitions: o.Transitions,
+	b := newBase(o, forFlights)
+	replaced := newReplacements(b, o.Purge)
+	fetches := newInfoFetches(b, o.Transitions)
+	resolver := &resolver{b, replaced, fetches}
+	queries := lists.New(b.Host, lists.Options{
+		Validity: b.validity, Entries: b.entries, Remote: b.remote, Copies: b.copies, MarkFetches: fetches.markListed,
+		Announcer: o.Announcer, Owners: o.ListOwners, Bytes: o.DocumentBytes,
 	})
-	addFlightGauges(o.Metrics, flights)
-	entries := newEntries(c, validity, flights)
-	remote := newRemote(c, validity, flights, o.Peers)
-	handOff := &handOff{c, validity, entries, remote}
-	copies := newCopies(c, validity, entries, remote)
-	replaced := newReplacements(c, validity, entries, copies, o.Purge)
-	tiering := newTiering(c, validity, entries, flights)
+	owner := &owner{base: b, fetches: fetches, finder: &finder{b, fetches, resolver}, lists: queries}
+	owner.rechecks.last.Max = maxRechecks
+	router := &router{b, replaced, queries, owner}
+	derived := variants.New(b.Host, b.validity, b.entries, b.flights, b.remote, router.read)
+	derived.UseDeriver(o.Deriver)
 
-	fetches := newInfoFetches(c, validity, entries, tiering, o.Transitions)
-	resolver := &resolver{c, validity, entries, flights, remote, handOff, copies, replaced, tiering, fetches}
-	listCheck := &listCheck{
-		common: c, validity: validity, entries: entries, copies: copies, fetches: fetches, announcer: o.Announcer,
-	}
-	listCheck.pending.Compare = listCheck.compare
-	queries := lists.New(lists.Options{
-		Node: listCheck, Context: c.tasks.ctx, Purges: o.Purges, Gate: c.gate, Owners: o.ListOwners,
-		Bytes: o.DocumentBytes, Now: o.Now, Log: o.Log, Metrics: o.Metrics,
-	})
-	offers := &offers{c, validity, entries, remote, fetches}
-	sharing := &sharing{common: c, validity: validity, entries: entries, flights: flights, remote: remote}
-	finder := &finder{c, validity, entries, flights, handOff, fetches, resolver, offers}
+	*forFlights = flightNode{b, replaced, []byteSource{b.tiers.OpenHeld, b.remote.OpenBytes, b.tiers.Open}}
+	fetches.resolve, b.remote.Local, owner.variants = resolver.resolve, owner.read, derived
+	return &Node{parts: b, lists: queries, owner: owner, router: router, variants: derived}
+}
 
-	owner := &owner{
-		c, validity, entries, flights, remote, fetches, tiering, listCheck, offers, sharing, finder,
-		newRechecks(), nil,
-	}
-	router := &router{c, validity, entries, remote, copies, replaced, listCheck, owner}
-	derived := &variantReader{
-		common: c, validity: validity, entries: entries, flights: flights, remote: remote, handOff: handOff,
-		owner: owner, router: router, ahead: newAhead(),
-	}
-	derived.jobs = variants.New(variants.Options{
-		Node: derived, Context: c.tasks.ctx, Start: c.tasks.start, Gate: c.gate, Log: o.Log,
-	})
-	derived.useDeriver(o.Deriver)
+// byteSource is a place that may have bytes of an object, and is asked before S3. It opens a part of a version with a
+// strong ETag, or only its first bytes. The result is nil if the source lacks the first byte, or fails; the next source
+// is asked then. The source limits its own wait. Several readers may wait for the bytes, so its request ends with the
+// node, and ctx is only for traces.
+type byteSource func(ctx context.Context, p *flight.Part) *flight.Get
 
-	// The calls that go upward: from package flight, from an info fetch, and from the owner of a variant.
-	*forFlights = flightNode{
-		validity: validity, entries: entries, replaced: replaced,
-		sources: []byteSource{heldRecords{tiering}, handOff, tiering},
-	}
-	fetches.resolve = resolver.resolve
-	owner.variants = derived
-	return &Node{
-		common: c, validity: validity, flights: flights, entries: entries, remote: remote, copies: copies,
-		listCheck: listCheck, lists: queries, owner: owner, router: router,
-		variants: derived, metrics: o.Metrics,
+// flightNode implements flight.Node: it passes each call of package flight to the part that owns the subject.
+type flightNode struct {
+	base
+	replaced *replacements
+	sources  []byteSource // in the order in which they are asked
+}
+
+// Floor implements flight.Node.
+func (f *flightNode) Floor(key object.Key, info *object.Info) object.PurgeIndex {
+	return f.validity.PurgeMark(key, info)
+}
+
+// DropInfo implements flight.Node.
+func (f *flightNode) DropInfo(key object.Key, v object.Version) { f.replaced.handleGone(key, v) }
+
+// KeepHot implements flight.Node.
+func (f *flightNode) KeepHot(key object.Key, info *object.Info, body []byte, changes uint64) {
+	if f.Rings.Owns(key, 0, info.Size) {
+		f.entries.PutHot(key, info, body, changes)
 	}
 }
 
-// common has what all parts of a node may use. Each part embeds a copy. It must get no methods, and no field that
-// leads to a part.
-type common struct {
-	name   string // this node's name in the ring
-	store  *store.Store
-	spread *spread
-	gate   *flight.Gate // limits the reads that wait for S3 or another node
-	count  *counters
-	now    func() time.Time
-	log    *slog.Logger
-	tasks  *tasks
-}
-
-func newCommon(o *Options) common {
-	return common{
-		name: o.Name, store: o.Store, spread: newSpread(o), gate: flight.NewGate(o.MaxWaiting, o.Metrics),
-		count: newCounters(o.Metrics), now: o.Now, log: o.Log, tasks: newTasks(),
+// FormerOwner implements flight.Node. It returns the bytes of the first source that has some. Without a strong ETag
+// no source could prove that its bytes are of this version.
+func (f *flightNode) FormerOwner(
+	ctx context.Context, key object.Key, pin object.Pin, mark object.PurgeIndex, from, to int64,
+) (*flight.Get, int64) {
+	if !pin.Strong() {
+		return nil, 0
 	}
-}
-
-// tasks owns the node's goroutines, except those of package flight and of lists. Safe for concurrent use.
-type tasks struct {
-	ctx    context.Context // ends with stop
-	cancel context.CancelFunc
-
-	// mu orders start and stop, so that no goroutine starts after stop. Callers of start may hold their own lock.
-	mu      sync.Mutex
-	running sync.WaitGroup
-}
-
-func newTasks() *tasks {
-	t := new(tasks)
-	t.ctx, t.cancel = context.WithCancel(context.Background())
-	return t
-}
-
-// start calls f in a goroutine, unless the node is closed. It reports whether it did.
-func (t *tasks) start(f func()) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.ctx.Err() != nil {
-		return false
+	p := &flight.Part{Key: key, Pin: pin, Floor: mark, From: from, To: to}
+	for _, source := range f.sources {
+		if get := source(ctx, p); get != nil {
+			return get, from + get.Length
+		}
 	}
-	t.running.Go(f)
-	return true
+	return nil, 0
 }
-
-// stop ends ctx.
-func (t *tasks) stop() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.cancel()
-}
-
-// wait waits until all goroutines have ended. The caller has called stop.
-func (t *tasks) wait() { t.running.Wait() }
 
 // growStack gives a new goroutine the stack of 16 KiB that a request to S3 needs. Go would otherwise grow the stack in
 // the middle of the request, when it has many frames to move. That takes 2 % of the time of a small miss.

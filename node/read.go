@@ -8,8 +8,8 @@ import (
 
 // Open reads an object for a client of this node. It tries, in this order:
 //
-//  1. the hot set of this node (hot.go), and a plain hit on its disk if it is the key's owner (stored.go)
-//  2. copies of other nodes' objects on this node's disk (copies.go)
+//  1. the hot set of this node, and a plain hit on its disk if it is the key's owner
+//  2. copies of other nodes' objects on this node's disk
 //  3. the key's owner, or a successor if the owner does not answer (router.go)
 //  4. this node, if it is the owner or no other node answers (owner.go); it fetches from S3
 //     what is not stored
@@ -23,13 +23,13 @@ import (
 //
 // Open changes the request's Key: it sets the origin ID (Place), and may replace the strings by copies.
 func (s *Buckets) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	b := s.set.configured(req.Key.Bucket)
+	b := s.set.Configured(req.Key.Bucket)
 	if b == nil {
 		return nil, object.ErrUnknownBucket
 	}
 	req.Key.Place = b.Place
 	if req.Key.Variant != "" {
-		return s.variants.readForClient(ctx, b, req)
+		return s.variants.Open(ctx, b, req)
 	}
 	return s.router.read(ctx, b, req)
 }
@@ -55,18 +55,18 @@ func (n *Node) OpenLocal(ctx context.Context, req *object.ReadRequest) (*object.
 func (s *Buckets) Query(ctx context.Context, q object.Query, control *object.CacheControl) (*object.Result, error) {
 	res, err := s.ownQuery(ctx, q, control)
 	if err == nil {
-		s.set.configured(q.Key.Bucket).count.document(res)
+		s.set.Configured(q.Key.Bucket).Count.Document(res)
 	}
 	return res, err
 }
 
 func (s *Buckets) ownQuery(ctx context.Context, q object.Query, control *object.CacheControl) (*object.Result, error) {
-	b := s.set.configured(q.Key.Bucket)
+	b := s.set.Configured(q.Key.Bucket)
 	if b == nil {
 		return nil, object.ErrUnknownBucket
 	}
 	q.Key.Place = b.Place
-	return s.lists.Query(ctx, &b.queries, &q, control)
+	return s.lists.Query(ctx, b, &q, control)
 }
 
 // Query is Buckets.Query for the buckets in use.
@@ -82,27 +82,27 @@ func (n *Node) OwnQuery(ctx context.Context, q object.Query, control *object.Cac
 // OpenOwnList answers another node with a cached list, or with one from S3, which it caches. It never
 // asks a third node. The errors are those of Query.
 func (n *Node) OpenOwnList(ctx context.Context, q object.Query, onlyIfCached bool) (*object.Result, error) {
-	b := n.validity.buckets.Load().configured(q.Key.Bucket)
+	b := n.Buckets().set.Configured(q.Key.Bucket)
 	if b == nil || b.Place != q.Key.Place || b.Lists == 0 || !q.IsList() {
 		return nil, object.ErrUnknownBucket
 	}
-	return n.lists.QueryAsOwner(ctx, &b.queries, &q, onlyIfCached)
+	return n.lists.QueryAsOwner(ctx, b, &q, onlyIfCached)
 }
 
 // Announce applies a list on all nodes, right after S3 has returned it. No client may get the list before
 // Announce returns. Query calls it itself.
-func (n *Node) Announce(l *object.Listing) { n.listCheck.Announce(l) }
+func (n *Node) Announce(l *object.Listing) { n.lists.Announce(l) }
 
 // ApplyListing compares a list with what this node has cached or is fetching, partly in the background. Reads
 // that arrive after it returns get nothing from this node that is older than the list: an object that differs
 // is revalidated first. Infos that the list confirms are renewed. The caller must not change the entries
 // afterwards. Safe for concurrent use.
-func (n *Node) ApplyListing(l *object.Listing) { n.listCheck.apply(l) }
+func (n *Node) ApplyListing(l *object.Listing) { n.lists.Apply(l) }
 
 // Keeps reports whether this node is the one to store a chunk of an object of size bytes: it is the owner, or it has
 // left the ring and is handing its objects over.
 func (n *Node) Keeps(key object.Key, chunk, size int64) bool {
-	return !n.spread.near.Load().Has(n.name) || n.spread.owns(key, chunk/object.ExtentChunks, size)
+	return !n.parts.Rings.Near.Load().Has(n.parts.Name) || n.parts.Rings.Owns(key, chunk/object.ExtentChunks, size)
 }
 
 // IsStored reports whether this node has stored an extent of an object, and no purge covers its bytes.
@@ -110,12 +110,12 @@ func (n *Node) IsStored(key object.Key, info *object.Info, extent int64) bool {
 	from := extent * object.ExtentBytes
 	key = n.Placed(key)
 	to := min(from+object.ExtentBytes, info.Size)
-	return n.entries.isStored(key, info.Pin(), from, to, n.validity.purgeMark(key, info))
+	return n.parts.entries.HasBytes(key, info, from, to)
 }
 
 // Owners returns the owner and its successors of an extent. If this node has not stored the object's info,
 // they are those of large objects.
 func (n *Node) Owners(key object.Key, extent int64) []string {
-	info, _ := n.store.Info(n.Placed(key))
-	return n.spread.owners(key, extent, info.Size)
+	info, _ := n.parts.Store.Info(n.Placed(key))
+	return n.parts.Rings.Owners(key, extent, info.Size)
 }

@@ -23,12 +23,9 @@ const maxEnded = 1000
 // replacements orders the purge of a version that S3 has replaced, and tracks the purges that reads still wait for.
 // Safe for concurrent use.
 type replacements struct {
-	common
-	validity *validity
-	entries  *entries
-	copies   *copies
-	purge    purgeFunc     // nil: a replaced version is only dropped
-	wait     time.Duration // timing.ReplacedWait
+	base
+	purge purgeFunc     // nil: a replaced version is only dropped
+	wait  time.Duration // timing.ReplacedWait
 
 	mu      sync.Mutex
 	pending map[object.Hash]*replacement // by key
@@ -44,9 +41,9 @@ type replacement struct {
 // purgeFunc is the type of Options.Purge.
 type purgeFunc = func(ctx context.Context, o purge.Order, wait time.Duration) error
 
-func newReplacements(c common, v *validity, e *entries, copied *copies, order purgeFunc) *replacements {
+func newReplacements(b base, order purgeFunc) *replacements {
 	return &replacements{
-		common: c, validity: v, entries: e, copies: copied, purge: order, wait: timing.ReplacedWait,
+		base: b, purge: order, wait: timing.ReplacedWait,
 		pending: make(map[object.Hash]*replacement), ended: cache.LRU[object.Hash, object.PurgeIndex]{Max: maxEnded},
 	}
 }
@@ -63,7 +60,7 @@ func (r *replacements) begin(k object.Key, v object.Version) (end func()) {
 	own := &replacement{version: v, done: make(chan struct{})}
 	r.pending[key] = own
 	return sync.OnceFunc(func() {
-		mark := r.validity.purgeMark(k, nil)
+		mark := r.validity.PurgeMark(k, nil)
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.ended.Add(key, mark)
@@ -76,7 +73,7 @@ func (r *replacements) begin(k object.Key, v object.Version) (end func()) {
 
 // isLastToCover reports whether an info is dead, and the newest purge that covers it is that of a replaced version.
 func (r *replacements) isLastToCover(key object.Key, info *object.Info) bool {
-	mark := r.validity.purgeMark(key, info)
+	mark := r.validity.PurgeMark(key, info)
 	if !purge.DeadUnder(info.Note, mark) {
 		return false
 	}
@@ -104,7 +101,7 @@ func (r *replacements) await(ctx context.Context, key object.Hash) {
 // The owner has not noticed the change if it had evicted the old version. A copy from after the owner was asked may
 // be newer than the result.
 func (r *replacements) endCopy(ctx context.Context, key object.Key, res *object.Result, err error, asked time.Time) {
-	old := r.copies.anyInfo(key)
+	old := r.copies.AnyInfo(key)
 	if old == nil || old.Validated.After(asked) ||
 		err == nil && (res.Changed || res.Info.Validated.Before(old.Validated)) {
 		return
@@ -113,7 +110,7 @@ func (r *replacements) endCopy(ctx context.Context, key object.Key, res *object.
 	if err == nil {
 		now = &res.Info
 	}
-	if isReplaced(old, now, err) && r.validity.isFresh(key, old) { // stale copies are not served
+	if isReplaced(old, now, err) && r.validity.IsFresh(key, old) { // stale copies are not served
 		r.purgeIfReplaced(key, old, now, err)
 		r.await(ctx, key.Hash())
 	}
@@ -123,7 +120,7 @@ func (r *replacements) endCopy(ctx context.Context, key object.Key, res *object.
 // variant does not show that the source has changed: a second job may give other bytes.
 func (r *replacements) needsPurge(key object.Key, old, now *object.Info, err error) bool {
 	return r.purge != nil && key.Variant == "" && isReplaced(old, now, err) &&
-		r.validity.checkPurges(key, old) != purge.Dead
+		r.validity.CheckPurges(key, old) != purge.Dead
 }
 
 // purgeIfReplaced starts the purge of a version that needs one.
@@ -136,15 +133,15 @@ func (r *replacements) purgeIfReplaced(key object.Key, old, now *object.Info, er
 		return
 	}
 	timer := time.AfterFunc(r.wait, end)
-	r.validity.bucket(key).count.replaced.Inc()
-	r.entries.dropInfo(key, old.Version)
+	r.validity.Bucket(key).Count.Replaced.Inc()
+	r.entries.DropInfo(key, old.Version)
 	scope := purge.Scope{Kind: purge.Object, Bucket: key.Bucket, Name: key.Name}
 	order := purge.Order{ID: "change-" + rand.Text(), Scopes: []purge.Scope{scope}}
-	r.tasks.start(func() {
+	r.Tasks.Start(func() {
 		defer timer.Stop()
 		defer end()
-		if err := r.purge(r.tasks.ctx, order, r.wait); err != nil && r.tasks.ctx.Err() == nil {
-			r.log.Warn("cannot purge a version that S3 has replaced; other nodes may serve it until it expires",
+		if err := r.purge(r.Tasks.Context, order, r.wait); err != nil && r.Tasks.Context.Err() == nil {
+			r.Log.Warn("cannot purge a version that S3 has replaced; other nodes may serve it until it expires",
 				"key", key.String(), "err", err)
 		}
 	})
@@ -154,12 +151,12 @@ func (r *replacements) purgeIfReplaced(key object.Key, old, now *object.Info, er
 // so the info only becomes suspect: the next read revalidates it at the first replica, and purges it if it is
 // replaced. An info without a strong ETag cannot be confirmed, and is dropped.
 func (r *replacements) handleGone(key object.Key, v object.Version) {
-	info, ok := r.store.Info(key)
+	info, ok := r.Store.Info(key)
 	if !ok || info.Version != v || !info.Strong() || r.purge == nil {
-		r.entries.dropInfo(key, v)
+		r.entries.DropInfo(key, v)
 		return
 	}
-	r.entries.markSuspect(key, v)
+	r.entries.MarkSuspect(key, v)
 }
 
 // isReplaced reports whether an answer proves that S3 no longer has a version: the first replica names

@@ -15,15 +15,8 @@ import (
 // the body of a GET to package flight. It has no state of its own: each call works on one infoFetch, in that fetch's
 // goroutine. Safe for concurrent use.
 type resolver struct {
-	common
-	validity *validity
-	entries  *entries
-	flights  *flight.Table
-	remote   *remote
-	handOff  *handOff
-	copies   *copies
+	base
 	replaced *replacements
-	tiering  *tiering
 	fetches  *infoFetches
 }
 
@@ -43,7 +36,7 @@ func (r *resolver) resolve(f *infoFetch, key object.Key) {
 	case r.askTier(f, key):
 	default:
 		f.resolve(r.requestS3(f, key))
-		r.tiering.answered(f, key)
+		r.recordAnswer(f, key)
 	}
 	isForeign := r.isInForeignExtent(f, key)
 	if isForeign {
@@ -101,8 +94,8 @@ func (r *resolver) withoutS3(f *infoFetch, key object.Key) bool {
 // previousError returns the error of the previous info fetch if that is temporary, or is a 404 or 403
 // that is still cached.
 func (r *resolver) previousError(f *infoFetch, key object.Key) error {
-	cached, purgeIndex := r.entries.negative.get(key)
-	if cached != nil && r.validity.checkKey(key, purgeIndex) == purge.Alive {
+	cached, purgeIndex := r.entries.Negative.Get(key)
+	if cached != nil && r.validity.CheckKey(key, purgeIndex) == purge.Alive {
 		return cached
 	}
 	if err := f.prev.err; err != nil && flight.IsTemporary(err) {
@@ -114,12 +107,12 @@ func (r *resolver) previousError(f *infoFetch, key object.Key) error {
 // storedSince returns an info that was stored after the first reader of an info fetch looked, or nil. The
 // info must be fresh, newer than need.seen, and complete if need.complete is set.
 func (r *resolver) storedSince(key object.Key, need *infoNeed, needsBytes bool) *object.Info {
-	info, ok := r.entries.currentInfo(key, need.absentAt)
+	info, ok := r.entries.CurrentInfo(key, need.absentAt)
 	if !ok || !info.Validated.After(need.seen) || need.complete && info.Partial {
 		return nil
 	}
-	if !r.validity.isFresh(key, &info) || !r.entries.isUsable(key, &info, needsBytes) ||
-		r.validity.checkPurges(key, &info) != purge.Alive {
+	if !r.validity.IsFresh(key, &info) || !r.entries.IsUsable(key, &info, needsBytes) ||
+		r.validity.CheckPurges(key, &info) != purge.Alive {
 		return nil
 	}
 	return &info
@@ -129,19 +122,19 @@ func (r *resolver) storedSince(key object.Key, need *infoNeed, needsBytes bool) 
 // also replaces an older stored one. The result is nil otherwise.
 func (r *resolver) askFormerOwner(f *infoFetch, key object.Key, complete bool) *object.Info {
 	need, _ := f.needs()
-	stored, ok := r.entries.currentInfo(key, f.absentAt)
+	stored, ok := r.entries.CurrentInfo(key, f.absentAt)
 	if ok && need.offeredBy == "" {
 		return nil
 	}
 	f.markSent(askingFormer)
-	asked := r.now()
-	info := r.handOff.info(f.ctx, key, need.offeredBy, complete)
+	asked := r.Now()
+	info := r.remote.FormerInfo(f.ctx, key, need.offeredBy, complete)
 	if info == nil {
 		return nil
 	}
-	r.replaced.await(r.tasks.ctx, key.Hash())
-	if !r.validity.lifetime(key, info).Keep || !info.Validated.After(stored.Validated) ||
-		r.entries.listed.MayContradict(key, info, asked) {
+	r.replaced.await(r.Tasks.Context, key.Hash())
+	if !r.validity.Lifetime(key, info).Keep || !info.Validated.After(stored.Validated) ||
+		r.entries.Listed.MayContradict(key, info, asked) {
 		return nil
 	}
 	if r.fetches.isLatest(f, key) {
@@ -150,49 +143,13 @@ func (r *resolver) askFormerOwner(f *infoFetch, key object.Key, complete bool) *
 	return info
 }
 
-// askTier gives an info fetch the key's record, if the store lacks something that it has. The record's info
-// resolves the fetch if all readers take it. Otherwise S3 is asked, and need not send the record's bytes.
-func (r *resolver) askTier(f *infoFetch, key object.Key) bool {
-	if _, isUpload := f.bucket.Origin.(*upload); isUpload || !f.bucket.hasTier(key) {
-		return false
-	}
-	r.replaced.await(r.tasks.ctx, key.Hash())
-	stored, isStored := r.entries.currentInfo(key, f.absentAt)
-	isAlive := isStored && r.validity.checkPurges(key, &stored) != purge.Dead
-	if need, _ := f.needs(); isAlive || !need.takesRecord {
-		if f.hold(r.tiering.Retain(key)); f.record == nil && (!isAlive || r.lacksBytes(f, key, &stored)) {
-			f.hold(r.tiering.Read(f.ctx, f.bucket.tier, key))
-		}
-		return false
-	}
-	f.hold(r.tiering.Read(f.ctx, f.bucket.tier, key))
-	if need, _ := f.needs(); f.record == nil || !need.takesRecord {
-		return false
-	}
-	info := f.record.Info
-	if isStored { // a purge by tag may have covered the stored version and not an older one
-		info.Validated = time.Time{}
-	}
-	if r.validity.isTrusted(key, &info) && r.fetches.isLatest(f, key) {
-		r.putInfo(f, key, &info)
-	}
-	f.resolve(answer{info: &info, from: fromTier})
-	return true
-}
-
-// lacksBytes reports whether an info fetch's GET would bring bytes of a stored version that the tier may have.
-func (r *resolver) lacksBytes(f *infoFetch, key object.Key, stored *object.Info) bool {
-	return f.isGet && r.tiering.Takes(f.bucket.tier, key, stored.Size) && stored.Strong() &&
-		!r.entries.isWhollyStored(key, stored)
-}
-
 // isInForeignExtent reports whether the GET of an info fetch brings bytes of an extent that another node owns.
 func (r *resolver) isInForeignExtent(f *infoFetch, key object.Key) bool {
-	if f.chunks == nil || r.remote.isAlone() {
+	if f.chunks == nil || r.remote.IsAlone() {
 		return false
 	}
 	from, _ := f.chunks.Fetched()
-	return object.ExtentOf(from) != 0 && !r.spread.owns(key, object.ExtentOf(from), f.info.Size)
+	return object.ExtentOf(from) != 0 && !r.Rings.Owns(key, object.ExtentOf(from), f.info.Size)
 }
 
 // offerToExtentOwner offers the bytes of a cold range to the node that owns their extent. Otherwise that node would
@@ -204,8 +161,8 @@ func (r *resolver) offerToExtentOwner(f *infoFetch, key object.Key) {
 			Key: key, Version: f.info.Version, Size: f.info.Size, Note: f.info.Note, Read: true,
 			Chunk: object.ChunkOf(from), From: from, To: object.ChunkEnd(from, to),
 		}
-		if err := r.remote.offer(r.tasks.ctx, &record); err != nil {
-			r.log.Debug("cannot give bytes to the owner of their extent", "key", key.String(), "err", err)
+		if err := r.remote.Offer(r.Tasks.Context, &record); err != nil {
+			r.Log.Debug("cannot give bytes to the owner of their extent", "key", key.String(), "err", err)
 			return
 		}
 	}

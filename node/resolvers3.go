@@ -8,6 +8,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/validity"
 )
 
 // This file has the resolver's requests to S3.
@@ -25,7 +26,7 @@ func (r *resolver) requestS3(f *infoFetch, key object.Key) answer {
 		if err == nil {
 			return a
 		}
-		if f.bucket.s3.Retry(f.ctx, failures, err) != nil {
+		if f.bucket.S3.Retry(f.ctx, failures, err) != nil {
 			return r.giveUp(f, key, flight.AsOrigin(err))
 		}
 	}
@@ -33,10 +34,10 @@ func (r *resolver) requestS3(f *infoFetch, key object.Key) answer {
 
 // giveUp applies the last error of an info fetch to what is cached, and returns it as the answer.
 func (r *resolver) giveUp(f *infoFetch, key object.Key, err error) answer {
-	if isAbsent(err) {
+	if validity.IsAbsent(err) {
 		r.endReplaced(f, key, nil, err)
 	}
-	if r.fetches.isLatest(f, key) && f.bucket.Origin == r.validity.bucket(key).Origin {
+	if r.fetches.isLatest(f, key) && f.bucket.Origin == r.validity.Bucket(key).Origin {
 		r.cacheError(f, key, err)
 	}
 	return answer{err: err}
@@ -89,7 +90,7 @@ func (r *resolver) getRange(f *infoFetch, key object.Key) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	if get.Info.Strong() && r.validity.lifetime(key, get.Info).Keep {
+	if get.Info.Strong() && r.validity.Lifetime(key, get.Info).Keep {
 		if err := get.SkipToBlock(); err != nil {
 			get.Close()
 			return answer{}, err
@@ -108,7 +109,7 @@ func (r *resolver) useGet(f *infoFetch, key object.Key, get *flight.Get) (a answ
 	info := get.Info
 	a = answer{info: info, from: fromS3, status: http.StatusOK}
 	switch {
-	case !r.validity.lifetime(key, info).Keep:
+	case !r.validity.Lifetime(key, info).Keep:
 		r.storeInfo(f, key, info)
 		a.bypass = get
 		return a, nil
@@ -119,7 +120,7 @@ func (r *resolver) useGet(f *infoFetch, key object.Key, get *flight.Get) (a answ
 	}
 	defer r.fetches.beginLocalTransfer(key.Hash())()
 	whole := flight.Whole{
-		Context: f.ctx, Span: f.span, S3: f.bucket.s3, Key: key, Info: info, Get: get,
+		Context: f.ctx, Span: f.span, S3: f.bucket.S3, Key: key, Info: info, Get: get,
 		Complete: func() { r.storeInfo(f, key, info) },
 	}
 	var isStored bool
@@ -139,7 +140,7 @@ func (r *resolver) isWorthStoring(key object.Key, get *flight.Get) bool {
 		return get.Length == info.Size && info.Size > 0
 	}
 	to := object.ChunkEnd(from, from+get.Length)
-	return !r.entries.isStored(key, info.Pin(), from, to, r.validity.purgeMark(key, info))
+	return !r.entries.HasBytes(key, info, from, to)
 }
 
 // infoToConfirm returns the stored info for a conditional GET, or nil if the GET must not be
@@ -150,7 +151,7 @@ func (r *resolver) infoToConfirm(f *infoFetch, key object.Key) *object.Info {
 		return nil
 	}
 	info, ok := r.knownInfo(f, key)
-	if !ok || !info.Strong() || info.Partial && f.complete || r.validity.checkPurges(key, &info) == purge.Dead {
+	if !ok || !info.Strong() || info.Partial && f.complete || r.validity.CheckPurges(key, &info) == purge.Dead {
 		return nil
 	}
 	isRecorded := f.record != nil && f.record.Info.Version == info.Version
@@ -162,8 +163,8 @@ func (r *resolver) infoToConfirm(f *infoFetch, key object.Key) *object.Info {
 
 // knownInfo returns the key's stored info. If that is missing or dead, it returns that of the info fetch's record.
 func (r *resolver) knownInfo(f *infoFetch, key object.Key) (object.Info, bool) {
-	info, ok := r.store.Info(key)
-	if f.record != nil && (!ok || r.validity.checkPurges(key, &info) == purge.Dead) {
+	info, ok := r.Store.Info(key)
+	if f.record != nil && (!ok || r.validity.CheckPurges(key, &info) == purge.Dead) {
 		return f.record.Info, true
 	}
 	return info, ok
@@ -171,8 +172,8 @@ func (r *resolver) knownInfo(f *infoFetch, key object.Key) (object.Info, bool) {
 
 // mayHaveBytes reports whether this node or a former owner may have some bytes of a version.
 func (r *resolver) mayHaveBytes(ctx context.Context, key object.Key, info *object.Info) bool {
-	return info.Size == 0 || r.entries.hasSomeChunk(key, info) || r.flights.HasBegun(key, info.Version) ||
-		r.handOff.isElsewhere(ctx, key, info, 0)
+	return info.Size == 0 || r.entries.HasSomeChunk(key, info) || r.flights.HasBegun(key, info.Version) ||
+		r.remote.IsElsewhere(ctx, key, info, 0)
 }
 
 // renewInfo renews the stored info after a 304 with the same ETag and Last-Modified. Otherwise it
@@ -186,7 +187,7 @@ func (r *resolver) renewInfo(
 		return r.headObject(f, key)
 	}
 	info.Note = purgeIndex
-	r.replaced.await(r.tasks.ctx, key.Hash())
+	r.replaced.await(r.Tasks.Context, key.Hash())
 	r.storeInfo(f, key, &info)
 	return answer{info: &info, from: fromS3, status: http.StatusNotModified}, nil
 }

@@ -9,6 +9,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/internal/timing"
+	"rookery/node/internal/validity"
 )
 
 // This file applies S3's response to what this node has cached: it ends a replaced version, and stores the new info.
@@ -16,18 +17,18 @@ import (
 // storeInfo calls putInfo for the info that an info fetch got from S3. It does not store it if a later info fetch has
 // replaced this one, or if a purge has covered the object since the request was sent.
 func (r *resolver) storeInfo(f *infoFetch, key object.Key, info *object.Info) (changes uint64, isStored bool) {
-	r.entries.setNewer(key)
-	r.entries.unstorable.set(key.Hash(), !r.validity.lifetime(key, info).Keep)
-	if !r.fetches.isLatest(f, key) || r.validity.checkPurges(key, info) == purge.Dead {
+	r.entries.SetNewer(key)
+	r.entries.Unstorable.Set(key, !r.validity.Lifetime(key, info).Keep)
+	if !r.fetches.isLatest(f, key) || r.validity.CheckPurges(key, info) == purge.Dead {
 		return 0, false
 	}
 	return r.putInfo(f, key, info)
 }
 
 // putInfo replaces the key's stored info by that of an info fetch. The info is stored as suspect if it contradicts a
-// list that arrived during the fetch. The results are those of entries.replaceInfo.
+// list that arrived during the fetch. The results are those of entries.ReplaceInfo.
 func (r *resolver) putInfo(f *infoFetch, key object.Key, info *object.Info) (changes uint64, isStored bool) {
-	if !r.entries.admitInfo(key, info) {
+	if !r.entries.AdmitInfo(key, info) {
 		return 0, false
 	}
 	f.storing.Lock()
@@ -36,7 +37,7 @@ func (r *resolver) putInfo(f *infoFetch, key object.Key, info *object.Info) (cha
 		suspect := *info
 		suspect.Validated, info = time.Time{}, &suspect
 	}
-	return r.entries.replaceInfo(key, info, f.absentAt)
+	return r.entries.ReplaceInfo(key, info, f.absentAt)
 }
 
 // cacheError puts an info fetch's error into the negative cache if it is a 404 or 403.
@@ -45,7 +46,7 @@ func (r *resolver) cacheError(f *infoFetch, key object.Key, err error) {
 	if !errors.As(err, &origin) {
 		return
 	}
-	policy := r.validity.freshness(key)
+	policy := r.validity.Freshness(key)
 	var ttl time.Duration
 	switch origin.Status {
 	case http.StatusNotFound:
@@ -58,11 +59,11 @@ func (r *resolver) cacheError(f *infoFetch, key object.Key, err error) {
 	if origin.Replica {
 		ttl = min(ttl, object.ReplicaLifetime)
 	}
-	r.entries.dropInfo(key, object.Version{})
+	r.entries.DropInfo(key, object.Version{})
 	f.storing.Lock()
 	defer f.storing.Unlock()
 	if origin.Status != http.StatusNotFound || !f.isListedOtherwise(nil) {
-		r.entries.negative.put(key, origin, f.purgeIndex, ttl)
+		r.entries.Negative.Put(key, origin, f.purgeIndex, ttl)
 	}
 }
 
@@ -74,15 +75,15 @@ func (r *resolver) endReplaced(f *infoFetch, key object.Key, now *object.Info, e
 	old, purgeIndex := r.cachedInfo(f, key), f.purgeIndex
 	// The cached version may be the newer one if its request was sent later, or at the same time as an aside.
 	// S3 is then asked again.
-	for old != nil && (hasWaited || r.validity.isLater(old.Note, purgeIndex)) &&
+	for old != nil && (hasWaited || r.validity.IsLater(old.Note, purgeIndex)) &&
 		r.replaced.needsPurge(key, old, now, err) {
 		hasWaited = false
 		purgeIndex = old.Note // the HEAD is later than that, even if this node has applied fewer purges
-		if own := r.validity.purgeIndex(); r.validity.isLater(own, purgeIndex) {
+		if own := r.validity.PurgeIndex(); r.validity.IsLater(own, purgeIndex) {
 			purgeIndex = own
 		}
 		again, failure := r.headAgain(f, key)
-		if old = r.cachedInfo(f, key); failure != nil && !isAbsent(failure) {
+		if old = r.cachedInfo(f, key); failure != nil && !validity.IsAbsent(failure) {
 			break
 		}
 		now, err = again, failure
@@ -90,17 +91,17 @@ func (r *resolver) endReplaced(f *infoFetch, key object.Key, now *object.Info, e
 	if old != nil {
 		r.replaced.purgeIfReplaced(key, old, now, err)
 	}
-	r.replaced.await(r.tasks.ctx, key.Hash())
+	r.replaced.await(r.Tasks.Context, key.Hash())
 }
 
 // awaitMain makes an aside wait for the key's info fetch, and reports whether it did. That fetch could otherwise store
 // an older version after the aside's reader has seen a newer one. The aside does not wait if its response is about the
 // stored version, or must not be stored. now is nil for a 404.
 func (r *resolver) awaitMain(f *infoFetch, key object.Key, now *object.Info) bool {
-	if f.beside == nil || now != nil && !r.validity.lifetime(key, now).Keep {
+	if f.beside == nil || now != nil && !r.validity.Lifetime(key, now).Keep {
 		return false
 	}
-	if stored, ok := r.store.Info(key); ok && now != nil && stored.Version == now.Version {
+	if stored, ok := r.Store.Info(key); ok && now != nil && stored.Version == now.Version {
 		return false
 	}
 	<-f.beside.done
@@ -109,21 +110,21 @@ func (r *resolver) awaitMain(f *infoFetch, key object.Key, now *object.Info) boo
 
 // cachedInfo returns the key's stored info, or else that of the info fetch's record or of a copy, or nil.
 func (r *resolver) cachedInfo(f *infoFetch, key object.Key) *object.Info {
-	if info, ok := r.entries.currentInfo(key, f.absentAt); ok {
+	if info, ok := r.entries.CurrentInfo(key, f.absentAt); ok {
 		stored := info // only a hit moves to the heap
 		return &stored
 	}
-	if f.record != nil && r.validity.isTrusted(key, &f.record.Info) {
+	if f.record != nil && r.validity.IsTrusted(key, &f.record.Info) {
 		return &f.record.Info
 	}
-	return r.copies.anyInfo(key)
+	return r.copies.AnyInfo(key)
 }
 
 // headAgain sends a HEAD for an info fetch that S3 has answered already.
 func (r *resolver) headAgain(f *infoFetch, key object.Key) (*object.Info, error) {
 	ctx, cancel := context.WithTimeout(f.ctx, timing.KeepWait)
 	defer cancel()
-	f.bucket.s3.CountRequest()
+	f.bucket.S3.CountRequest()
 	return f.bucket.Origin.Head(ctx, key, "")
 }
 
@@ -131,13 +132,13 @@ func (r *resolver) headAgain(f *infoFetch, key object.Key) (*object.Info, error)
 // that purge. It sends a HEAD after the purge. If that returns the same version, keepAfterPurge returns the HEAD's info
 // and purge index, with which the info and the bytes of a GET can be stored. Otherwise it returns got.
 func (r *resolver) keepAfterPurge(f *infoFetch, key object.Key, got *object.Info) *object.Info {
-	if !got.Strong() || !r.replaced.isLastToCover(key, got) || !r.validity.lifetime(key, got).Keep {
+	if !got.Strong() || !r.replaced.isLastToCover(key, got) || !r.validity.Lifetime(key, got).Keep {
 		return got
 	}
 	purgeIndex := f.renewPurgeIndex()
 	info, err := r.headAgain(f, key)
 	// Another read may have cached a version since the purge, which S3 has replaced too.
-	if old := r.cachedInfo(f, key); old != nil && !r.validity.isLater(old.Note, purgeIndex) {
+	if old := r.cachedInfo(f, key); old != nil && !r.validity.IsLater(old.Note, purgeIndex) {
 		r.replaced.purgeIfReplaced(key, old, info, err)
 	}
 	if err != nil || info.Replica || !got.IsConfirmedBy(info) {

@@ -3,10 +3,11 @@ package node
 import (
 	"context"
 	"math"
-	"slices"
 
 	"rookery/internal/object"
 	"rookery/node/flight"
+	"rookery/node/internal/buckets"
+	"rookery/node/internal/validity"
 )
 
 // This file asks S3 whether it still has a stored version. A HEAD returns all headers. A conditional GET
@@ -15,18 +16,6 @@ import (
 // of a new body would be lost. If the object has headers that can change without a new Last-Modified, the
 // request is a HEAD. It is also a HEAD if the info is partial and the reader needs a complete one. If the reader lacks
 // bytes, their GET takes the place of either (confirmWithGet).
-
-// changingHeaders are the headers for tags, replication, locks, restores and lifecycle rules. S3
-// changes them without a new ETag or Last-Modified.
-var changingHeaders = map[string]bool{
-	"X-Amz-Tagging-Count": true, "X-Amz-Replication-Status": true, "X-Amz-Object-Lock-Mode": true,
-	"X-Amz-Object-Lock-Retain-Until-Date": true, "X-Amz-Object-Lock-Legal-Hold": true,
-	"X-Amz-Restore": true, "X-Amz-Expiration": true, "X-Amz-Storage-Class": true,
-}
-
-func hasChangingHeaders(info *object.Info) bool {
-	return slices.ContainsFunc(info.Header, func(f object.Field) bool { return changingHeaders[f.Name] })
-}
 
 // revalidationRequest returns the request with which a reader revalidates an info. Without a
 // strong ETag the bytes cannot be confirmed, so a reader that needs them fetches them again.
@@ -37,7 +26,7 @@ func revalidationRequest(req *object.ReadRequest, info *object.Info) requestKind
 	case !info.Strong() && info.Size > 0:
 		return getOnly
 	case req.Range.Kind == object.Whole && info.Size <= object.ExtentBytes &&
-		!hasChangingHeaders(info) && req.Accepts(info):
+		!validity.HasChangingHeaders(info) && req.Accepts(info):
 		return getRequest
 	}
 	return headRequest
@@ -64,8 +53,8 @@ func (fd *finder) revalidate(
 // fetch, however many readers there are. If the new version has a single chunk, that is fetched too. A part has
 // only an info, and a GET would describe the whole object.
 func (fd *finder) revalidateLater(ctx context.Context, key object.Key, info *object.Info) {
-	need := infoNeed{bucket: fd.validity.bucketOfRead(ctx, key), seen: info.Validated}
-	if key.Part == 0 && info.Strong() && info.Size <= object.ChunkBytes && !hasChangingHeaders(info) {
+	need := infoNeed{bucket: fd.validity.BucketOfRead(ctx, key), seen: info.Validated}
+	if key.Part == 0 && info.Strong() && info.Size <= object.ChunkBytes && !validity.HasChangingHeaders(info) {
 		need.request = getRequest
 	}
 	fd.fetches.startInBackground(ctx, key, need)
@@ -76,20 +65,20 @@ func (fd *finder) revalidateLater(ctx context.Context, key object.Key, info *obj
 // the current version.
 func (fd *finder) confirmWithGet(ctx context.Context, req *object.ReadRequest, info *object.Info, need *infoNeed) {
 	from, to, err := req.Range.Resolve(info.Size)
-	if err != nil || from == to || !fd.validity.bucketOfRead(ctx, req.Key).canConfirmWithGet(req, info) {
+	if err != nil || from == to || !canConfirmWithGet(fd.validity.BucketOfRead(ctx, req.Key), req, info) {
 		return
 	}
 	part := flight.Part{
-		Key: req.Key, Pin: info.Pin(), Floor: fd.validity.purgeMark(req.Key, info),
+		Key: req.Key, Pin: info.Pin(), Floor: fd.validity.PurgeMark(req.Key, info),
 		From: from, To: object.ExtentEnd(from, to),
 	}
 	gap := fd.flights.HeldEnd(req.Key, part.Pin, part.Floor, from, part.To)
 	isOpen := req.Range.Last == math.MaxInt64
-	isWholeGet := req.Range.Kind == object.Whole && gap == 0 && !fd.entries.hasSomeChunk(req.Key, info)
+	isWholeGet := req.Range.Kind == object.Whole && gap == 0 && !fd.entries.HasSomeChunk(req.Key, info)
 	switch {
 	case gap == part.To, isOpen && gap > from, !isWholeGet && !req.AcceptsPartial:
 	case isWholeGet && need.request == getRequest: // infoToConfirm looks for the bytes
-	case fd.handOff.isElsewhere(ctx, req.Key, info, gap):
+	case fd.remote.IsElsewhere(ctx, req.Key, info, gap):
 	case isWholeGet:
 		need.request = getRequest
 	default:
@@ -101,7 +90,7 @@ func (fd *finder) confirmWithGet(ctx context.Context, req *object.ReadRequest, i
 }
 
 // canConfirmWithGet reports whether missing bytes of a read would come from the first replica of S3, in a pinned GET.
-func (b *bucket) canConfirmWithGet(req *object.ReadRequest, info *object.Info) bool {
+func canConfirmWithGet(b *buckets.Bucket, req *object.ReadRequest, info *object.Info) bool {
 	routed, ok := b.Origin.(interface{ ChoosesReplicas() bool })
-	return !req.HeadOnly && info.Strong() && !b.hasTier(req.Key) && (!ok || !routed.ChoosesReplicas())
+	return !req.HeadOnly && info.Strong() && !b.HasTier(req.Key) && (!ok || !routed.ChoosesReplicas())
 }

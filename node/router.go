@@ -8,43 +8,41 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
 	"rookery/internal/purge"
+	"rookery/node/internal/buckets"
+	"rookery/node/internal/host"
+	"rookery/node/internal/lists"
+	"rookery/node/internal/remote"
+	"rookery/node/internal/validity"
 	"rookery/store"
 )
 
 // router answers reads for this node's clients. It chooses between this node's cache, its copies, and the owner of
 // each extent, and asks the successors of owners that fail. It has no state of its own. Safe for concurrent use.
 type router struct {
-	common
-	validity  *validity
-	entries   *entries
-	remote    *remote
-	copies    *copies
-	replaced  *replacements
-	listCheck *listCheck
-	owner     *owner
+	base
+	replaced *replacements
+	lists    *lists.Cache
+	owner    *owner
 }
 
-// maxRestarts is how often a read starts again because S3 has another version by now.
-const maxRestarts = 2
-
 // read implements Buckets.Open for a key that has the origin ID of b. It treats a variant like any object.
-func (r *router) read(ctx context.Context, b *bucket, req *object.ReadRequest) (*object.Result, error) {
-	r.listCheck.pending.CompareKey(&req.Key)
-	if r.validity.isPurgePending(req.Key) {
+func (r *router) read(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
+	r.lists.CompareKey(&req.Key)
+	if r.validity.Purges.IsPending(req.Key) {
 		revalidating := *req
 		revalidating.Wish = req.Wish.WithNoCache()
 		req = &revalidating
 	}
-	if res, err := r.entries.readHot(req); res != nil || err != nil {
+	if res, err := r.entries.ReadHot(req); res != nil || err != nil {
 		return res, err
 	}
 	if res := r.readOwnDiskHit(ctx, req); res != nil {
 		return res, nil
 	}
 	req.Key = req.Key.Clone() // the caches keep it
-	ctx = b.within(ctx)
+	ctx = b.Within(ctx)
 	for restarts := 0; ; restarts++ {
-		asked := r.now()
+		asked := r.Now()
 		res, from, err := r.readCopy(ctx, req)
 		if res == nil && err == nil {
 			res, from, err = r.askOwner(ctx, req)
@@ -56,7 +54,7 @@ func (r *router) read(ctx context.Context, b *bucket, req *object.ReadRequest) (
 		if err == nil {
 			return res, nil
 		}
-		if !errors.Is(err, object.ErrGone) || restarts == maxRestarts {
+		if !errors.Is(err, object.ErrGone) || restarts == validity.MaxRestarts {
 			return nil, err
 		}
 		again := *req
@@ -65,29 +63,29 @@ func (r *router) read(ctx context.Context, b *bucket, req *object.ReadRequest) (
 	}
 }
 
-// readOwnDiskHit calls readDiskHit for a client of this node, if this node is the key's first candidate. A
+// readOwnDiskHit calls ReadDiskHit for a client of this node, if this node is the key's first candidate. A
 // traced read is left to owner.read, which records a span.
 func (r *router) readOwnDiskHit(ctx context.Context, req *object.ReadRequest) *object.Result {
-	var room [maxCandidates]candidate
-	if len(r.spread.candidates(room[:0], req.Key, 0, 0)) > 0 || trace.IsTraced(ctx) {
+	var room [host.MaxCandidates]host.Candidate
+	if len(r.Rings.Candidates(room[:0], req.Key, 0, 0)) > 0 || trace.IsTraced(ctx) {
 		return nil
 	}
-	res := r.entries.readDiskHit(req)
-	r.spread.learn(req.Key, res)
+	res := r.entries.ReadDiskHit(req)
+	r.Rings.Learn(req.Key, res)
 	return res
 }
 
 // readCopy returns the object's info if this node has a copy of the first requested byte. The result may have
 // no body; extend then reads the copy. res is nil if the key's owner must be asked for both info and bytes.
 func (r *router) readCopy(ctx context.Context, req *object.ReadRequest) (res *object.Result, node string, err error) {
-	info := r.copies.info(req.Key)
+	info := r.copies.Info(req.Key)
 	// The lease is checked before the purge marks.
-	if info == nil || r.spread.owns(req.Key, 0, info.Size) || !r.validity.isLeased(req.Key) ||
-		!r.copies.hasFirstByte(req, info) {
+	if info == nil || r.Rings.Owns(req.Key, 0, info.Size) || !r.validity.IsLeased(req.Key) ||
+		!r.copies.HasFirstByte(req, info) {
 		return nil, "", nil
 	}
-	if res := r.copies.result(req, info); res != nil {
-		return res, r.name, nil
+	if res := r.copies.Result(req, info); res != nil {
+		return res, r.Name, nil
 	}
 	headOnly := *req
 	headOnly.HeadOnly = true
@@ -101,57 +99,57 @@ func (r *router) readCopy(ctx context.Context, req *object.ReadRequest) (res *ob
 // askOwner asks the key's owner. It asks the successors of owners that do not answer, and
 // this node last. node is the name of the node that answered.
 func (r *router) askOwner(ctx context.Context, req *object.ReadRequest) (res *object.Result, node string, err error) {
-	var room [maxCandidates]candidate
+	var room [host.MaxCandidates]host.Candidate
 	notShared := false // an owner for all zones has no small object under this key
-	for _, c := range r.spread.candidates(room[:0], req.Key, 0, 0) {
+	for _, c := range r.Rings.Candidates(room[:0], req.Key, 0, 0) {
 		own := req
-		if c.ifShared {
+		if c.IfShared {
 			if notShared {
 				continue
 			}
 			small := *req
-			small.MaxSize = r.spread.sharedSize()
+			small.MaxSize = r.Rings.SharedSize()
 			own = &small
 		}
-		res, err := r.askNode(ctx, c.node, own)
+		res, err := r.askNode(ctx, c.Node, own)
 		switch {
-		case c.ifShared && errors.Is(err, object.ErrNotHeld):
+		case c.IfShared && errors.Is(err, object.ErrNotHeld):
 			notShared = true
 		case refusesOnlyBytes(req, err): // a node of release 0.2.0 returns its cached refusal of a GET
 		case errors.Is(err, object.ErrCannotDerive):
-		case shouldSkip(ctx, err):
-			r.remote.skipped.unreachable(c.node)
+		case remote.ShouldSkip(ctx, err):
+			r.remote.Skip(c.Node)
 		default:
-			r.spread.learn(req.Key, res)
-			return res, c.node, err
+			r.Rings.Learn(req.Key, res)
+			return res, c.Node, err
 		}
 	}
 	res, err = r.owner.read(ctx, req)
-	r.spread.learn(req.Key, res)
-	return res, r.name, err
+	r.Rings.Learn(req.Key, res)
+	return res, r.Name, err
 }
 
 // askNode sends a request to one node, which may be this one, and counts the result. If a purge that this node
 // has applied covers another node's result, it repeats the request once, with the purge mark.
 func (r *router) askNode(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
 	switch {
-	case node == r.name:
+	case node == r.Name:
 		return r.owner.read(ctx, req)
-	case r.remote.isAlone():
+	case r.remote.IsAlone():
 		return nil, object.ErrUnreachable
 	case req.Pin == nil: // a read with a pin has begun, and must not be refused
-		if err := r.gate.Enter(); err != nil {
+		if err := r.Gate.Enter(); err != nil {
 			return nil, err
 		}
-		defer r.gate.Leave()
+		defer r.Gate.Leave()
 	}
-	before, asked := r.validity.purgeIndex(), r.now()
-	res, err := r.remote.send(ctx, node, req)
+	before, asked := r.validity.PurgeIndex(), r.Now()
+	res, err := r.remote.Send(ctx, node, req)
 	if again := r.repeatRequest(req, res, before); again != nil {
-		closeBody(res)
-		if res, err = r.remote.send(ctx, node, again); r.repeatRequest(again, res, before) != nil {
-			closeBody(res)
-			res, err = nil, notApplied(node, again.Floor)
+		res.CloseBody()
+		if res, err = r.remote.Send(ctx, node, again); r.repeatRequest(again, res, before) != nil {
+			res.CloseBody()
+			res, err = nil, remote.NotApplied(node, again.Floor)
 		}
 	}
 	if err == nil {
@@ -159,14 +157,14 @@ func (r *router) askNode(ctx context.Context, node string, req *object.ReadReque
 	}
 	if req.Pin == nil {
 		r.replaced.endCopy(ctx, req.Key, res, err, asked)
-		r.copies.update(req.Key, res, err, asked)
+		r.copies.Update(req.Key, res, err, asked)
 	}
 	if err != nil {
-		r.count.failedOwner(ctx, err)
+		r.remote.CountFailure(ctx, err)
 		return nil, err
 	}
 	res.Source = object.SourcePeer
-	r.validity.bucket(req.Key).count.peerResult(res)
+	r.validity.Bucket(req.Key).Count.PeerResult(res)
 	return res, nil
 }
 
@@ -181,12 +179,12 @@ func (r *router) repeatRequest(
 		return nil
 	}
 	isCached := res.Outcome == object.Hit || res.Outcome == object.Stale
-	status := r.validity.checkPurgesSince(req.Key, &res.Info, before)
+	status := r.validity.CheckPurgesSince(req.Key, &res.Info, before)
 	if status != purge.Dead && (status != purge.Suspect || !isCached) {
 		return nil
 	}
 	next := *req
-	next.Floor = r.validity.purgeMark(req.Key, &res.Info)
+	next.Floor = r.validity.PurgeMark(req.Key, &res.Info)
 	if status == purge.Suspect {
 		next.Suspect = res.Info.Version
 	}
@@ -211,30 +209,24 @@ func (r *router) complete(ctx context.Context, req *object.ReadRequest, res *obj
 	}
 	from, to, err := req.Range.Resolve(res.Info.Size)
 	if err != nil {
-		closeBody(res)
+		res.CloseBody()
 		return err
 	}
 	hasAll := res.Offset == from && res.Length == to-from
-	if from == to || hasAll && by.node == r.name && !r.mayNeedHelp(ctx, req, res) {
+	if from == to || hasAll && by.node == r.Name && !r.mayNeedHelp(ctx, req, res) {
 		return nil
 	}
 	if hasAll && res.InMemory() && res.Info.Size <= store.HotMax { // no node has to continue it
-		return r.copies.keepHot(req, res, by.asked)
+		return r.copies.KeepHot(req, res, by.asked)
 	}
-	if err := r.extend(ctx, req, res, by, interval{from, to}); err != nil {
+	if err := r.extend(ctx, req, res, by, from, to); err != nil {
 		return err
 	}
-	return r.copies.keepHot(req, res, by.asked)
+	return r.copies.KeepHot(req, res, by.asked)
 }
 
 // mayNeedHelp reports whether a body of this node may be fetched in parallel, or continued after an overwrite.
 func (r *router) mayNeedHelp(ctx context.Context, req *object.ReadRequest, res *object.Result) bool {
 	return res.Stored && r.mayFetchInParallel(ctx, req, res, res.Length) ||
 		!res.InMemory() && !req.OnlyStored() && versionIDOf(req.Key, &res.Info) != ""
-}
-
-func closeBody(res *object.Result) {
-	if res.Body != nil {
-		res.Body.Close()
-	}
 }

@@ -2,108 +2,88 @@ package node
 
 import (
 	"context"
+	"time"
 
 	"rookery/internal/object"
-	"rookery/node/flight"
+	"rookery/internal/purge"
 	"rookery/node/internal/tiers"
+	"rookery/node/internal/validity"
 )
 
-// Tier is a store outside the cluster that outlives its nodes, such as Redis. It has one opaque record for each key.
-// It may lose records, and return older ones than the last: the node checks each against its purges. Both methods
-// limit their own time, and fail at once while the store is known to be down. Safe for concurrent use.
-type Tier interface {
-	// Get returns the key's record, which the caller then owns. The record is empty if there is none.
-	Get(ctx context.Context, key object.Key) (record []byte, err error)
-	// Put replaces the key's record. It does not keep record.
-	Put(ctx context.Context, key object.Key, record []byte) error
-	// MaxSize returns the size of the largest object. Its record is up to RecordOverhead bytes longer.
-	MaxSize() int64
-}
+// This file says which objects are written to a bucket's Tier, and which results come from there.
 
-// RecordOverhead is the most that a record in a Tier has beside the object's bytes.
-const RecordOverhead = tiers.Overhead
-
-// tiering connects the read path to package tiers: it is a source of bytes, and says which objects are written. It has
-// no state of its own. Safe for concurrent use.
-type tiering struct {
-	*tiers.Records
-	validity *validity
-	entries  *entries
-}
-
-func newTiering(c common, v *validity, e *entries, flights *flight.Table) *tiering {
-	return &tiering{validity: v, entries: e, Records: tiers.New(tiers.Options{
-		Node: rules{v}, Context: c.tasks.ctx, Start: c.tasks.start, Store: c.store, Flights: flights,
-		Listed: e.listed, Now: c.now,
-	})}
-}
-
-// tierOf returns the tier of the bucket that a read began with, or nil.
-func (t *tiering) tierOf(ctx context.Context, key object.Key) *tiers.Bucket {
-	if b := t.validity.bucketOfRead(ctx, key); b != nil {
-		return b.tier
-	}
-	return nil
-}
-
-// openBytes implements byteSource. It asks the bucket's tier for the record.
-func (t *tiering) openBytes(ctx context.Context, want versionRange) (get *flight.Get, end int64) {
-	return t.Open(ctx, t.tierOf(ctx, want.key), want.inRecord()), want.bytes.to
-}
-
-// heldRecords is the source of bytes that needs no request: the records that reads are using.
-type heldRecords struct{ tiering *tiering }
-
-// openBytes implements byteSource.
-func (h heldRecords) openBytes(ctx context.Context, want versionRange) (get *flight.Get, end int64) {
-	return h.tiering.OpenHeld(h.tiering.tierOf(ctx, want.key), want.inRecord()), want.bytes.to
-}
-
-func (v *versionRange) inRecord() tiers.Part {
-	return tiers.Part{Key: v.key, Pin: v.pin, Mark: v.mark, From: v.bytes.from, To: v.bytes.to}
-}
-
-// answered is called when S3 has answered an info fetch, before its readers wake. It writes the record if S3 sends
-// bytes, and renews it if S3 has confirmed bytes that are here.
-func (t *tiering) answered(f *infoFetch, key object.Key) {
-	if !f.bucket.hasTier(key) || f.err != nil && !isAbsent(f.err) {
+// recordAnswer is called when S3 has answered an info fetch, before its readers wake. It writes the tier's record if
+// S3 sends bytes, and renews it if S3 has confirmed bytes that are here.
+func (r *resolver) recordAnswer(f *infoFetch, key object.Key) {
+	if !f.bucket.HasTier(key) || f.err != nil && !validity.IsAbsent(f.err) {
 		return
 	}
-	t.SetAnswer(key, f.info)
-	if f.err != nil || !t.Takes(f.bucket.tier, key, f.info.Size) {
+	r.tiers.SetAnswer(key, f.info)
+	if f.err != nil || !r.tiers.Takes(f.bucket, key, f.info.Size) {
 		return
 	}
 	isFetched := f.chunks != nil
-	if isFetched || f.record.Has(f.info.Pin(), t.validity.purgeMark(key, f.info)) ||
-		t.entries.isWhollyStored(key, f.info) {
-		t.Write(tiers.Write{
-			Bucket: f.bucket.tier, Key: key, Info: f.info,
+	if isFetched || f.record.Has(f.info.Pin(), r.validity.PurgeMark(key, f.info)) ||
+		r.entries.IsWhollyStored(key, f.info) {
+		r.tiers.Write(tiers.Write{
+			Bucket: f.bucket, Key: key, Info: f.info,
 			Chunks: f.chunks, Record: f.record, Retain: f.retain, Release: f.release,
 			IsFetched: isFetched, IsWhole: f.isGet || f.info.Size <= object.BlockBytes,
 		})
 	}
 }
 
-// finish names the tier in the owner's result if that comes from a record. If S3 sends bytes that did not come with
-// the info, it writes the record.
-func (t *tiering) finish(ctx context.Context, req *object.ReadRequest, f *found, res *object.Result) {
-	if !f.isFromRecord() {
-		isFetched := res.Length > 0 && (res.Source == object.SourceOrigin || res.Outcome == object.Miss)
-		if isFetched && res.Source != object.SourceRedis && (f.fetch == nil || f.fetch.chunks == nil) {
-			t.fetched(ctx, req.Key, res)
+// applyTier names the tier in the owner's result if that comes from a record, which S3 may have confirmed. If S3 sends
+// bytes that did not come with the info, it writes the record.
+func (o *owner) applyTier(ctx context.Context, key object.Key, f *found, res *object.Result) {
+	switch {
+	case f.chunks() != nil:
+	case f.fetch != nil && f.fetch.record != nil && !f.Changed && f.fetch.record.Info.IsConfirmedBy(f.Info):
+		res.Source, res.Outcome, res.Stored, res.Collapsed = object.SourceRedis, f.Outcome, false, f.Collapsed
+		if f.Outcome == object.Miss { // the reader has joined another reader's revalidation
+			res.Outcome, res.ForwardStatus = object.Revalidated, f.fetch.status
 		}
-		return
-	}
-	res.Source, res.Outcome, res.Stored, res.Collapsed = object.SourceRedis, f.outcome, false, f.collapsed
-	if f.outcome == object.Miss { // the reader has joined another reader's revalidation
-		res.Outcome, res.ForwardStatus = object.Revalidated, f.fetch.status
+	case res.Length == 0 || res.Source == object.SourceRedis:
+	case res.Source == object.SourceOrigin || res.Outcome == object.Miss:
+		if b := o.validity.BucketOfRead(ctx, key); o.tiers.Takes(b, key, res.Info.Size) {
+			info, isWhole := res.Info, res.Length == res.Info.Size
+			o.tiers.Write(tiers.Write{Bucket: b, Key: key, Info: &info, IsFetched: true, IsWhole: isWhole})
+		}
 	}
 }
 
-// fetched is called when a read has started a fetch of bytes that did not come with the info.
-func (t *tiering) fetched(ctx context.Context, key object.Key, res *object.Result) {
-	if b := t.tierOf(ctx, key); t.Takes(b, key, res.Info.Size) {
-		info := res.Info
-		t.Write(tiers.Write{Bucket: b, Key: key, Info: &info, IsFetched: true, IsWhole: res.Length == info.Size})
+// askTier gives an info fetch the key's record, if the store lacks something that it has. The record's info
+// resolves the fetch if all readers take it. Otherwise S3 is asked, and need not send the record's bytes.
+func (r *resolver) askTier(f *infoFetch, key object.Key) bool {
+	if f.bucket.IsUpload || !f.bucket.HasTier(key) {
+		return false
 	}
+	r.replaced.await(r.Tasks.Context, key.Hash())
+	stored, isStored := r.entries.CurrentInfo(key, f.absentAt)
+	isAlive := isStored && r.validity.CheckPurges(key, &stored) != purge.Dead
+	if need, _ := f.needs(); isAlive || !need.takesRecord {
+		if f.hold(r.tiers.Retain(key)); f.record == nil && (!isAlive || r.lacksBytes(f, key, &stored)) {
+			f.hold(r.tiers.Read(f.ctx, f.bucket, key))
+		}
+		return false
+	}
+	f.hold(r.tiers.Read(f.ctx, f.bucket, key))
+	if need, _ := f.needs(); f.record == nil || !need.takesRecord {
+		return false
+	}
+	info := f.record.Info
+	if isStored { // a purge by tag may have covered the stored version and not an older one
+		info.Validated = time.Time{}
+	}
+	if r.validity.IsTrusted(key, &info) && r.fetches.isLatest(f, key) {
+		r.putInfo(f, key, &info)
+	}
+	f.resolve(answer{info: &info, from: fromTier})
+	return true
+}
+
+// lacksBytes reports whether an info fetch's GET would bring bytes of a stored version that the tier may have.
+func (r *resolver) lacksBytes(f *infoFetch, key object.Key, stored *object.Info) bool {
+	return f.isGet && r.tiers.Takes(f.bucket, key, stored.Size) && stored.Strong() &&
+		!r.entries.IsWhollyStored(key, stored)
 }

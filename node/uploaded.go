@@ -7,7 +7,6 @@ import (
 	"io"
 
 	"rookery/internal/object"
-	"rookery/node/flight"
 )
 
 // MaxUpload is the size of the largest object that StoreUpload accepts. It is in memory meanwhile.
@@ -16,13 +15,13 @@ const MaxUpload = 16 << 20
 // ReserveUpload reserves the memory for the copy of an upload. It returns false while clients need
 // the memory for reads. The caller calls free when it has stored or dropped the copy.
 func (n *Node) ReserveUpload(bucket string, size int64) (free func(), ok bool) {
-	return n.flights.Reserve(bucket, size)
+	return n.parts.flights.Reserve(bucket, size)
 }
 
 // HoldBody reserves memory for the body of a request that is read before S3 gets it. It waits for the memory, and
 // returns ctx's error if ctx ends first. The caller calls free when it has dropped the body.
 func (n *Node) HoldBody(ctx context.Context, size int64) (free func(), err error) {
-	return n.flights.HoldBody(ctx, size)
+	return n.parts.flights.HoldBody(ctx, size)
 }
 
 // StoreUpload caches an object that a client has written, on the key's owner. etag is S3's answer to
@@ -32,13 +31,15 @@ func (n *Node) HoldBody(ctx context.Context, size int64) (free func(), err error
 // ETag, the bytes are those of the upload. So they get the purge index from before that HEAD, and every later
 // purge covers them.
 func (n *Node) StoreUpload(ctx context.Context, key object.Key, etag string, body []byte) error {
-	b := n.validity.buckets.Load().configured(key.Bucket)
+	b := n.Buckets().set.Configured(key.Bucket)
 	if b == nil {
 		return object.ErrUnknownBucket
 	}
 	key.Place = b.Place
-	uploaded := b.uploaded(&upload{Origin: b.Origin, key: key, etag: etag, body: body})
-	res, err := n.owner.read(uploaded.within(ctx), &object.ReadRequest{Key: key})
+	uploaded, s3 := *b, *b.S3
+	uploaded.Origin, uploaded.S3, uploaded.IsUpload = &upload{b.Origin, key, etag, body}, &s3, true
+	s3.Getter = uploaded.Origin
+	res, err := n.owner.read(uploaded.Within(ctx), &object.ReadRequest{Key: key})
 	if err != nil {
 		return fmt.Errorf("cache an upload: %w", err)
 	}
@@ -46,22 +47,13 @@ func (n *Node) StoreUpload(ctx context.Context, key object.Key, etag string, bod
 	if isUpload && res.Body != nil {
 		_, err = io.Copy(io.Discard, res.Body)
 	}
-	closeBody(res) // before Await: a fetch that the disk refuses waits for its readers
-	if err != nil || !isUpload || n.spread.owns(key, 0, res.Info.Size) {
+	res.CloseBody() // before GiveToOwner: a fetch that the disk refuses waits for its readers
+	if err != nil || !isUpload || n.parts.Rings.Owns(key, 0, res.Info.Size) {
 		return err
 	}
-	n.flights.Await(key, res.Info.Version)
-	err = n.remote.giveToOwner(ctx, key, &res.Info)
-	n.entries.dropInfo(key, res.Info.Version) // only the owner learns of newer versions
+	err = n.parts.remote.GiveToOwner(ctx, key, &res.Info)
+	n.parts.entries.DropInfo(key, res.Info.Version) // only the owner learns of newer versions
 	return err
-}
-
-// uploaded returns a copy of the bucket that has u as its origin.
-func (b *bucket) uploaded(u *upload) *bucket {
-	own := *b
-	own.Origin = u
-	own.s3 = &flight.S3{Getter: u, Retries: b.s3.Retries, Context: b.s3.Context, FormerBytes: b.s3.FormerBytes}
-	return &own
 }
 
 // upload is a bucket's S3 for the readers of an object that was just written. As long as S3 has that

@@ -192,6 +192,13 @@ func (r *Result) ShownSource() Source {
 // InMemory reports whether the body is in memory, so that reading it cannot fail or wait.
 func (r *Result) InMemory() bool { return r.Body == &r.inMemory }
 
+// CloseBody closes the result's body, if it has one.
+func (r *Result) CloseBody() {
+	if r.Body != nil {
+		r.Body.Close()
+	}
+}
+
 // Prepared caches the header lines that a gateway sends with each response for an object, for as long
 // as the object is in memory. Safe for concurrent use.
 type Prepared struct {

@@ -1,96 +1,70 @@
+// Package lists answers queries to S3: lists of names, and documents about one object. Clients with the same query
+// share one request (queryfetch.go). A list may be cached (documents.go), and then its owner fetches it for all nodes
+// (owner.go). No read may return an older version than a list has shown (compare.go).
 package lists
 
 import (
 	"bytes"
 	"context"
-	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
-
-	"github.com/VictoriaMetrics/metrics"
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
-	"rookery/node/flight"
+	"rookery/node/internal/buckets"
+	"rookery/node/internal/copies"
+	"rookery/node/internal/entries"
+	"rookery/node/internal/host"
+	"rookery/node/internal/remote"
+	"rookery/node/internal/validity"
 )
 
-// Node is what a Cache needs from its node. Safe for concurrent use.
-type Node interface {
-	// IsLeased reports whether the node may use what it has cached of the key's bucket without asking S3.
-	IsLeased(key object.Key) bool
-	// Announce applies a list on all nodes. It returns when a client may get the list.
-	Announce(l *object.Listing)
-	// OwnerOf returns the name of a key's owner, or "" if that is this node.
-	OwnerOf(key object.Key) string
-	// FailedOwner counts the error of a request to an owner.
-	FailedOwner(ctx context.Context, err error)
-}
-
-// Origin sends one query to S3.
-type Origin interface {
-	Query(ctx context.Context, q object.Query) (*object.Document, error)
-}
-
-// Bucket is what a query needs of the bucket that its read began with.
-type Bucket struct {
-	Origin  Origin
-	Retries *flight.Retries
-	TTL     time.Duration // of a list of names; 0 means that lists are not cached
+// Announcer passes lists to the other nodes, as node.Announcer describes.
+type Announcer interface {
+	Announce(ctx context.Context, l *object.Listing)
 }
 
 // Options are the arguments of New.
 type Options struct {
-	Node    Node
-	Context context.Context // its end stops all queries
-	Purges  *purge.State
-	Gate    *flight.Gate
-	Owners  Owners // nil: this node fetches all its lists itself
+	Validity *validity.Rules
+	Entries  *entries.Cache
+	Remote   *remote.Nodes
+	Copies   *copies.Set
+	// MarkFetches records an entry in the requests to S3 for its key, whose responses may be older than the list.
+	MarkFetches func(key object.Key, e *object.ListEntry)
+	Announcer   Announcer // nil for a single node
+	Owners      Owners    // nil: this node fetches all its lists itself
 	// Bytes limits the memory of documents. Half of it is for cached lists. 0 means no limit, and no cached lists.
-	Bytes   int64
-	Now     func() time.Time
-	Log     *slog.Logger
-	Metrics *metrics.Set
+	Bytes int64
 }
 
 // Cache answers queries. It may cache a list of names, or read it from its owner. Other documents are only
 // shared between concurrent clients. Safe for concurrent use.
 type Cache struct {
-	node      Node
+	host.Host
+	o         Options
 	purges    *purge.State
-	gate      *flight.Gate
-	owners    Owners
 	documents *documents
-	now       func() time.Time
-	log       *slog.Logger
-
-	ctx    context.Context // ends with Close; fetches use it
-	cancel context.CancelFunc
-	work   sync.WaitGroup
 
 	// ownerFetches are the requests to the owners of lists: object.Query → *ownerFetch.
 	ownerFetches sync.Map
+	// pending are the lists that wait for their comparison. mu is held while they are replaced.
+	pending atomic.Pointer[[]*pendingList]
 
 	mu sync.Mutex // also guards the fields of queryFetch that say so
 	// fetches are the queries to S3 that a client may join or must wait for.
 	fetches map[object.Query]*queryFetch
 }
 
-// New returns an empty cache. The caller closes it.
-func New(o Options) *Cache {
+// New returns an empty cache.
+func New(h host.Host, o Options) *Cache {
 	l := &Cache{
-		node: o.Node, purges: o.Purges, gate: o.Gate, owners: o.Owners, documents: newDocuments(o.Bytes, o.Metrics),
-		now: o.Now, log: o.Log, fetches: make(map[object.Query]*queryFetch),
+		Host: h, o: o, purges: o.Validity.Purges, documents: newDocuments(o.Bytes, h.Metrics),
+		fetches: make(map[object.Query]*queryFetch),
 	}
-	l.ctx, l.cancel = context.WithCancel(o.Context)
+	l.pending.Store(new([]*pendingList))
 	return l
-}
-
-// Close stops all fetches from S3 and waits until they have ended.
-func (l *Cache) Close() {
-	l.mu.Lock() // goroutines start under mu, and only while ctx has not ended
-	l.cancel()
-	l.mu.Unlock()
-	l.work.Wait()
 }
 
 // Bytes returns the memory that documents use.
@@ -98,14 +72,14 @@ func (l *Cache) Bytes() int64 { return l.documents.bytes.Load() }
 
 // Query returns a document from this node's cache, from the list's owner, or from S3. control may be nil.
 func (l *Cache) Query(
-	ctx context.Context, b *Bucket, q *object.Query, control *object.CacheControl,
+	ctx context.Context, b *buckets.Bucket, q *object.Query, control *object.CacheControl,
 ) (*object.Result, error) {
 	return l.query(ctx, b, q, control, l.owner(b, q))
 }
 
 // QueryAsOwner is Query for another node. It never asks a third node.
 func (l *Cache) QueryAsOwner(
-	ctx context.Context, b *Bucket, q *object.Query, onlyIfCached bool,
+	ctx context.Context, b *buckets.Bucket, q *object.Query, onlyIfCached bool,
 ) (*object.Result, error) {
 	control := &object.CacheControl{OnlyIfCached: onlyIfCached, MaxAge: object.NoLimit, MaxStale: object.NoLimit}
 	return l.query(ctx, b, q, control, "")
@@ -113,14 +87,14 @@ func (l *Cache) QueryAsOwner(
 
 // query tries this node's cache, then the owner unless that is "", and then S3.
 func (l *Cache) query(
-	ctx context.Context, b *Bucket, q *object.Query, control *object.CacheControl, owner string,
+	ctx context.Context, b *buckets.Bucket, q *object.Query, control *object.CacheControl, owner string,
 ) (*object.Result, error) {
 	if l.isPending(q) {
 		control = control.WithNoCache()
 	}
-	isCacheable := q.IsList() && b.TTL > 0
+	isCacheable := q.IsList() && b.Lists > 0
 	need := queryNeed{cache: isCacheable && (control == nil || !control.NoStore)}
-	if isCacheable && l.node.IsLeased(q.Key) {
+	if isCacheable && l.o.Validity.IsLeased(q.Key) {
 		res := l.cachedList(b, q, control)
 		if res == nil && owner != "" {
 			res = l.readFromOwner(ctx, b, q, control, owner)
@@ -129,7 +103,7 @@ func (l *Cache) query(
 			return res, nil
 		}
 		if !control.Strict() {
-			need.maxAge = b.TTL
+			need.maxAge = b.Lists
 		}
 	}
 	if control != nil && control.OnlyIfCached {
@@ -141,18 +115,18 @@ func (l *Cache) query(
 	}
 	res := object.Result{Source: object.SourceOrigin, Outcome: object.Bypass, Collapsed: joined}
 	if isCacheable {
-		res.Outcome, res.Stored, res.TTL = object.Miss, need.cache, listLifetime(b, d).Fresh-l.now().Sub(d.Validated)
+		res.Outcome, res.Stored, res.TTL = object.Miss, need.cache, listLifetime(b, d).Fresh-l.Now().Sub(d.Validated)
 	}
 	return documentResult(d, res), nil
 }
 
 // cachedList returns a list from this node's memory, or nil. The caller has checked the lease.
-func (l *Cache) cachedList(b *Bucket, q *object.Query, control *object.CacheControl) *object.Result {
+func (l *Cache) cachedList(b *buckets.Bucket, q *object.Query, control *object.CacheControl) *object.Result {
 	d := l.documents.get(*q, l.purges)
 	if d == nil {
 		return nil
 	}
-	life, age := listLifetime(b, d), l.now().Sub(d.Validated)
+	life, age := listLifetime(b, d), l.Now().Sub(d.Validated)
 	if life.For(age, control) != object.UseFresh {
 		d.release()
 		return nil
@@ -169,8 +143,8 @@ func (l *Cache) isPending(q *object.Query) bool {
 }
 
 // listLifetime returns how long a list may be used. A replica's data may be outdated.
-func listLifetime(b *Bucket, d *document) *object.Lifetime {
-	life := object.Lifetime{Strict: true, Fresh: b.TTL}
+func listLifetime(b *buckets.Bucket, d *document) *object.Lifetime {
+	life := object.Lifetime{Strict: true, Fresh: b.Lists}
 	if d.Replica {
 		life.Fresh = min(life.Fresh, object.ReplicaLifetime)
 	}

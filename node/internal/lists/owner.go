@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"rookery/internal/object"
+	"rookery/node/internal/buckets"
 )
 
 // Owners reads cached lists from other nodes, as node.ListOwners describes.
@@ -15,13 +16,16 @@ type Owners interface {
 
 // owner returns the node that fetches a list for the cluster, or for this zone, or "" for this node. The protocol
 // between nodes has no variants of lists, so each node fetches its own.
-func (l *Cache) owner(b *Bucket, q *object.Query) string {
-	if l.owners == nil || b.TTL == 0 || !q.IsList() || q.Key.Variant != "" {
+func (l *Cache) owner(b *buckets.Bucket, q *object.Query) string {
+	if l.o.Owners == nil || b.Lists == 0 || !q.IsList() || q.Key.Variant != "" {
 		return ""
 	}
 	page := q.Key
 	page.Name = strings.Join([]string{q.List.Prefix, q.List.After, q.List.Token}, "\x00")
-	return l.node.OwnerOf(page)
+	if owners := l.Rings.Owners(page, 0, 0); len(owners) > 0 && owners[0] != l.Name {
+		return owners[0]
+	}
+	return ""
 }
 
 // ownerFetch is a request to a list's owner. Later clients of this node wait for it, and then use the copy
@@ -35,13 +39,13 @@ type ownerFetch struct {
 // readFromOwner returns the owner's list, or nil if there is none that the client may use. The client
 // arrived under a lease. The caller then asks S3.
 func (l *Cache) readFromOwner(
-	ctx context.Context, b *Bucket, q *object.Query, control *object.CacheControl, owner string,
+	ctx context.Context, b *buckets.Bucket, q *object.Query, control *object.CacheControl, owner string,
 ) *object.Result {
-	if control != nil && control.NoCache || l.gate.Enter() != nil {
+	if control != nil && control.NoCache || l.Gate.Enter() != nil {
 		return nil
 	}
-	defer l.gate.Leave()
-	arrival, arrived := l.purges.Note(), l.now()
+	defer l.Gate.Leave()
+	arrival, arrived := l.purges.Note(), l.Now()
 	d, res := l.shareOwnerFetch(ctx, q, control, owner)
 	if d == nil {
 		return nil
@@ -54,7 +58,7 @@ func (l *Cache) readFromOwner(
 		d.release()
 		return nil
 	}
-	res.TTL = life.Fresh - l.now().Sub(d.Validated)
+	res.TTL = life.Fresh - l.Now().Sub(d.Validated)
 	return documentResult(d, res)
 }
 
@@ -97,15 +101,15 @@ func (l *Cache) awaitOwnerFetch(ctx context.Context, q *object.Query, f *ownerFe
 func (l *Cache) fetchFromOwner(
 	ctx context.Context, q *object.Query, owner string, onlyIfCached bool,
 ) (*document, object.Result) {
-	res, err := l.owners.OpenList(ctx, owner, *q, onlyIfCached)
+	res, err := l.o.Owners.OpenList(ctx, owner, *q, onlyIfCached)
 	if err != nil {
-		l.node.FailedOwner(ctx, err)
+		l.o.Remote.CountFailure(ctx, err)
 		return nil, object.Result{}
 	}
 	defer res.Body.Close()
 	d, err := l.readList(ctx, q, res)
 	if err != nil {
-		l.log.Debug("reading a list from its owner failed", "owner", owner, "err", err)
+		l.Log.Debug("reading a list from its owner failed", "owner", owner, "err", err)
 		return nil, object.Result{}
 	}
 	from := object.Result{

@@ -8,6 +8,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
 	"rookery/node/flight"
+	"rookery/node/internal/buckets"
 )
 
 // queryFetch is one query to S3 that several clients share. Until it is sent, all clients with the same query
@@ -16,11 +17,11 @@ import (
 type queryFetch struct {
 	cache    *Cache
 	query    object.Query
-	bucket   *Bucket       // of the first client
-	fetched  chan struct{} // closed when err is set
-	done     chan struct{} // closed when document is set too, and all nodes have its entries
-	prev     *queryFetch   // to wait for; nil if there is none
-	document *document     // held until the last client has left
+	bucket   *buckets.Bucket // of the first client
+	fetched  chan struct{}   // closed when err is set
+	done     chan struct{}   // closed when document is set too, and all nodes have its entries
+	prev     *queryFetch     // to wait for; nil if there is none
+	document *document       // held until the last client has left
 	err      error
 
 	span   *trace.Fetch
@@ -39,12 +40,12 @@ type queryFetch struct {
 // fetchDocument returns the answer to a query that is in progress, or to a new one. The caller
 // releases the document.
 func (l *Cache) fetchDocument(
-	ctx context.Context, b *Bucket, q *object.Query, need queryNeed,
+	ctx context.Context, b *buckets.Bucket, q *object.Query, need queryNeed,
 ) (d *document, joined bool, err error) {
-	if err := l.gate.Enter(); err != nil {
+	if err := l.Gate.Enter(); err != nil {
 		return nil, false, err
 	}
-	defer l.gate.Leave()
+	defer l.Gate.Leave()
 	f, joined, err := l.enterQuery(ctx, b, q, need)
 	if err != nil {
 		return nil, false, err
@@ -65,7 +66,7 @@ func (l *Cache) fetchDocument(
 
 // enterQuery joins the query in progress, or starts a new one.
 func (l *Cache) enterQuery(
-	ctx context.Context, b *Bucket, q *object.Query, need queryNeed,
+	ctx context.Context, b *buckets.Bucket, q *object.Query, need queryNeed,
 ) (f *queryFetch, joined bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -73,17 +74,17 @@ func (l *Cache) enterQuery(
 	if f != nil && f.join(need) {
 		return f, true, nil
 	}
-	if l.ctx.Err() != nil {
-		return nil, false, flight.ErrClosed
-	}
-	ctx, span := trace.Share(l.ctx, ctx, "fetch")
+	ctx, span := trace.Share(l.Tasks.Context, ctx, "fetch")
 	ctx, cancel := context.WithCancel(ctx)
 	next := &queryFetch{
 		cache: l, query: *q, bucket: b, fetched: make(chan struct{}), done: make(chan struct{}), prev: f,
 		span: span, ctx: ctx, cancel: cancel, clients: 1, mayCache: need.cache,
 	}
+	if !l.Tasks.Start(next.resolve) { // resolve needs mu before it sends the query
+		span.End(flight.ErrClosed)
+		return nil, false, flight.ErrClosed
+	}
 	l.fetches[*q] = next
-	l.work.Go(next.resolve)
 	return next, false, nil
 }
 
@@ -101,7 +102,7 @@ func (l *Cache) Waiting(q object.Query) (clients int, isQueued bool) {
 // nothing with its prefix may have been purged since. The caller holds Cache.mu.
 func (f *queryFetch) join(need queryNeed) bool {
 	if l, q := f.cache, &f.query; !f.sent.IsZero() {
-		isYoung := need.maxAge > 0 && l.now().Sub(f.sent) < need.maxAge
+		isYoung := need.maxAge > 0 && l.Now().Sub(f.sent) < need.maxAge
 		if !isYoung || !l.purges.UntouchedUnder(q.Key.Bucket, q.List.Prefix, f.purgeIndex) {
 			return false
 		}
@@ -175,13 +176,13 @@ func (f *queryFetch) askS3() (*document, error) {
 		return nil, err
 	}
 	for failures := 1; ; failures++ {
-		f.bucket.Retries.CountRequest()
+		f.bucket.S3.CountRequest()
 		purgeIndex := f.markSent()
 		fetched, err := f.bucket.Origin.Query(f.ctx, *q)
 		if err == nil {
 			return documents.add(q.Key.Bucket, fetched, purgeIndex, reserved)
 		}
-		if f.bucket.Retries.Retry(f.ctx, failures, err) != nil {
+		if f.bucket.S3.Retry(f.ctx, failures, err) != nil {
 			documents.free(q.Key.Bucket, reserved)
 			return nil, flight.AsOrigin(err)
 		}
@@ -192,14 +193,14 @@ func (f *queryFetch) askS3() (*document, error) {
 func (f *queryFetch) markSent() object.PurgeIndex {
 	f.cache.mu.Lock()
 	defer f.cache.mu.Unlock()
-	f.sent, f.purgeIndex = f.cache.now(), f.cache.purges.Note()
+	f.sent, f.purgeIndex = f.cache.Now(), f.cache.purges.Note()
 	return f.purgeIndex
 }
 
 // announceDocument announces the entries of a document that no client has yet. Then it drops them,
 // because only the text counts as a document's memory.
 func (l *Cache) announceDocument(d *document, bucket object.Key, sent time.Time) {
-	l.node.Announce(&object.Listing{
+	l.Announce(&object.Listing{
 		Bucket: bucket.Bucket, Place: bucket.Place, Sent: sent, Replica: d.Replica, Entries: d.Entries,
 	})
 	text := *d.Document

@@ -10,37 +10,38 @@ import (
 	"rookery/internal/obs/trace"
 	"rookery/internal/purge"
 	"rookery/node/flight"
+	"rookery/node/internal/buckets"
 )
 
 // Read asks the bucket's tier for the key's record. It returns nil if there is none that may be used, and otherwise
 // the caller releases it. Several readers may wait, so the request ends with the node, and ctx is only for traces.
-func (t *Records) Read(ctx context.Context, b *Bucket, key object.Key) *Record {
+func (t *Records) Read(ctx context.Context, b *buckets.Bucket, key object.Key) *Record {
 	return t.read(ctx, b, key, nil)
 }
 
 // read implements Read. free is not nil if the caller has reserved the memory, and read takes it over if it returns a
 // record.
-func (t *Records) read(ctx context.Context, b *Bucket, key object.Key, free func()) *Record {
-	before, wasWriting := t.o.Node.PurgeIndex(), t.isWriting(key)
-	ctx, span := trace.Begin(trace.Detach(t.o.Context, ctx), trace.Unmeasured, "read from redis")
-	encoded, err := b.tier.Get(ctx, key)
+func (t *Records) read(ctx context.Context, b *buckets.Bucket, key object.Key, free func()) *Record {
+	before, wasWriting := t.validity.PurgeIndex(), t.isWriting(key)
+	ctx, span := trace.Begin(trace.Detach(t.Tasks.Context, ctx), trace.Unmeasured, "read from redis")
+	encoded, err := b.Tier.Get(ctx, key)
 	span.End(err)
 	if err != nil {
-		b.readsFailed.Inc()
+		b.TierCount.ReadsFailed.Inc()
 		t.setFailed()
 		return nil
 	}
 	info, body, err := decodeRecord(key, encoded)
 	info.Note = purge.Lower(info.Note, before)
 	switch {
-	case len(encoded) == 0, err == nil && !(t.Takes(b, key, info.Size) && t.o.Node.Lifetime(key, &info).Keep):
-		b.missing.Inc()
+	case len(encoded) == 0, err == nil && !(t.Takes(b, key, info.Size) && t.validity.Lifetime(key, &info).Keep):
+		b.TierCount.Missing.Inc()
 	case err != nil:
-		b.invalid.Inc()
-	case t.o.Node.CheckPurges(key, &info, info.Note) == purge.Dead:
-		b.purged.Inc()
+		b.TierCount.Invalid.Inc()
+	case t.validity.CheckPurges(key, &info) == purge.Dead:
+		b.TierCount.Purged.Inc()
 	default:
-		b.found.Inc()
+		b.TierCount.Found.Inc()
 		r := t.hold(key, &Record{key: key.Hash(), Info: info, body: body, free: free, refs: 1})
 		t.noteStored(key, &r.Info, wasWriting)
 		return r
@@ -93,42 +94,45 @@ func (t *Records) mayBeOutdated(key object.Key, info *object.Info) bool {
 	t.mu.Lock()
 	answer, isAnswered := t.answers.Get(key.Hash())
 	t.mu.Unlock()
-	confirmed := t.o.Listed.Began()
+	confirmed := t.entries.Listed.Began
 	if isAnswered {
 		confirmed = answer.validated
 	}
-	return isAnswered && !answer.matches(info) || t.o.Listed.MayContradict(key, info, confirmed) ||
-		info.Validated.After(t.o.Now())
-}
-
-// Part is the bytes [From, To) of one version that a chunk fetch needs.
-type Part struct {
-	Key      object.Key
-	Pin      object.Pin
-	Mark     object.PurgeIndex // bytes with a lower purge index are dead
-	From, To int64
+	return isAnswered && !answer.matches(info) || t.entries.Listed.MayContradict(key, info, confirmed) ||
+		info.Validated.After(t.Now())
 }
 
 // OpenHeld opens a part in a record that reads are using, which needs no request. It returns nil if there is none.
-func (t *Records) OpenHeld(b *Bucket, p Part) *flight.Get {
-	if !t.Takes(b, p.Key, p.Pin.Size) {
+func (t *Records) OpenHeld(ctx context.Context, p *flight.Part) *flight.Get {
+	if !t.Takes(t.validity.BucketOfRead(ctx, p.Key), p.Key, p.Pin.Size) {
 		return nil
 	}
 	return t.body(t.Retain(p.Key), p)
 }
 
-// Open asks the bucket's tier for the record, and opens a part in it. It returns nil if that fails.
-func (t *Records) Open(ctx context.Context, b *Bucket, p Part) *flight.Get {
-	if !t.Takes(b, p.Key, p.Pin.Size) {
+// Open asks the bucket's tier for the record, and opens a part in it. It first waits for the memory, because the
+// object's size is known. It returns nil if that fails, and while the record is being written: the write itself may
+// need the bytes.
+func (t *Records) Open(ctx context.Context, p *flight.Part) *flight.Get {
+	b := t.validity.BucketOfRead(ctx, p.Key)
+	if !t.Takes(b, p.Key, p.Pin.Size) || t.isWriting(p.Key) {
 		return nil
 	}
-	return t.body(t.readBytes(ctx, b, p.Key, p.Pin.Size), p)
+	free := t.awaitMemory(t.readMemory, p.Pin.Size)
+	if free == nil {
+		return nil
+	}
+	r := t.read(ctx, b, p.Key, free)
+	if r == nil {
+		free()
+	}
+	return t.body(r, p)
 }
 
 // body opens a part of one version in a record, which may be nil, and takes over the caller's reference. It returns
 // nil if the record has another version, or is dead under the purge mark.
-func (t *Records) body(r *Record, p Part) *flight.Get {
-	if !r.Has(p.Pin, p.Mark) {
+func (t *Records) body(r *Record, p *flight.Part) *flight.Get {
+	if !r.Has(p.Pin, p.Floor) {
 		t.Release(r)
 		return nil
 	}
@@ -147,44 +151,27 @@ func (r *Record) Has(pin object.Pin, mark object.PurgeIndex) bool {
 		!purge.DeadUnder(r.Info.Note, mark)
 }
 
-// readBytes is like read, but first waits for the memory, because the object's size is known. It returns nil while the
-// record is being written: the write itself may need the bytes.
-func (t *Records) readBytes(ctx context.Context, b *Bucket, key object.Key, size int64) *Record {
-	if t.isWriting(key) {
-		return nil
-	}
-	free := t.awaitMemory(t.readMemory, size)
-	if free == nil {
-		return nil
-	}
-	r := t.read(ctx, b, key, free)
-	if r == nil {
-		free()
-	}
-	return r
-}
-
 // awaitMemory reserves the memory for the record of an object. It returns nil if that takes too long.
 func (t *Records) awaitMemory(m *flight.RecordMemory, size int64) (free func()) {
-	ctx, cancel := context.WithTimeout(t.o.Context, t.MemoryWait)
+	ctx, cancel := context.WithTimeout(t.Tasks.Context, t.MemoryWait)
 	defer cancel()
 	return m.Hold(ctx, size)
 }
 
 // storeChunks stores the chunks of a record that a fetch of a part does not store whole. Otherwise each further
 // range would read the whole record again. As with a former owner, the bytes get the purge mark as their purge index.
-func (t *Records) storeChunks(r *Record, p Part) {
-	key, info, mark := p.Key, &r.Info, p.Mark
-	if r.isOffered.Swap(true) || !t.o.Store.Accepts(key, info.Size) {
+func (t *Records) storeChunks(r *Record, p *flight.Part) {
+	key, info, mark := p.Key, &r.Info, p.Floor
+	if r.isOffered.Swap(true) || !t.Store.Accepts(key, info.Size) {
 		return
 	}
 	for from := int64(0); from < info.Size; from += object.ChunkBytes {
 		to := object.ChunkEnd(from, info.Size)
-		if p.From <= from && to <= p.To || t.o.Flights.Has(key, info.Version, object.ChunkOf(from), mark) {
+		if p.From <= from && to <= p.To || t.flights.Has(key, info.Version, object.ChunkOf(from), mark) {
 			continue
 		}
-		if purge.DeadUnder(mark, t.o.Node.PurgeMark(key, info)) || // a dead chunk must not replace a newer one
-			t.o.Store.PutBlocks(key, info.Version, info.Size, from, mark, r.body[from:to]) != nil {
+		if purge.DeadUnder(mark, t.validity.PurgeMark(key, info)) || // a dead chunk must not replace a newer one
+			t.Store.PutBlocks(key, info.Version, info.Size, from, mark, r.body[from:to]) != nil {
 			return
 		}
 	}

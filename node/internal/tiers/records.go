@@ -1,7 +1,12 @@
+// Package tiers reads and writes the records of objects in a store outside the cluster, such as Redis. A record has an
+// object's info and all its bytes (format.go).
+//
+// An info fetch reads a record and holds it for its readers (read.go). They check its info like a stored one, and their
+// chunk fetch takes the bytes like those of a former owner. Objects that S3 sends are written in the background
+// (write.go). The package does not decide when a tier is asked: package node does.
 package tiers
 
 import (
-	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,45 +15,24 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/flight"
-	"rookery/node/internal/lists"
+	"rookery/node/internal/buckets"
+	"rookery/node/internal/entries"
+	"rookery/node/internal/host"
 	"rookery/node/internal/timing"
-	"rookery/store"
+	"rookery/node/internal/validity"
 )
 
 // maxKeys limits the keys in Records.answers and Records.stored. Each needs about 200 bytes.
 const maxKeys = 10_000
 
-// Node decides for a Records what may be cached and used. Safe for concurrent use.
-type Node interface {
-	// PurgeIndex returns the node's position in the purge log.
-	PurgeIndex() object.PurgeIndex
-	// PurgeMark returns the mark of the newest purge that covers an object.
-	PurgeMark(key object.Key, info *object.Info) object.PurgeIndex
-	// CheckPurges checks an object with this purge index against the purges that the node has applied.
-	CheckPurges(key object.Key, info *object.Info, purgeIndex object.PurgeIndex) purge.Validity
-	// IsTrusted reports whether an info counts as cached by this cluster, so that a purge could cover it.
-	IsTrusted(key object.Key, info *object.Info) bool
-	// Lifetime returns whether an object may be stored, and for how long it is fresh.
-	Lifetime(key object.Key, info *object.Info) object.Lifetime
-	// HasTier reports whether the key's bucket has a tier in the newest configuration.
-	HasTier(key object.Key) bool
-}
-
-// Options are the arguments of New.
-type Options struct {
-	Node    Node
-	Context context.Context   // its end stops all requests
-	Start   func(func()) bool // calls a function in a goroutine, unless the node is closed
-	Store   *store.Store
-	Flights *flight.Table
-	Listed  *lists.Recent
-	Now     func() time.Time
-}
-
 // Records reads and writes the records in the buckets' tiers. It holds them for the reads that use them, and tracks
 // which record each tier has or is getting. Safe for concurrent use.
 type Records struct {
-	o                       Options
+	host.Host
+	validity *validity.Rules
+	entries  *entries.Cache
+	flights  *flight.Table
+
 	readMemory, writeMemory *flight.RecordMemory
 	// MemoryWait is how long a record waits for its memory. Tests may change it before the first read.
 	MemoryWait time.Duration
@@ -65,9 +49,10 @@ type Records struct {
 }
 
 // New returns a Records that holds none.
-func New(o Options) *Records {
+func New(h host.Host, v *validity.Rules, e *entries.Cache, flights *flight.Table) *Records {
 	return &Records{
-		o: o, readMemory: o.Flights.NewRecordMemory(), writeMemory: o.Flights.NewRecordMemory(),
+		Host: h, validity: v, entries: e, flights: flights,
+		readMemory: flights.NewRecordMemory(), writeMemory: flights.NewRecordMemory(),
 		MemoryWait: timing.RecordMemoryWait,
 		held:       make(map[object.Hash]*Record), writing: make(map[object.Hash]int),
 		answers: cache.LRU[object.Hash, stamp]{Max: maxKeys},
@@ -100,8 +85,8 @@ func (s *stamp) matches(info *object.Info) bool {
 }
 
 // Takes reports whether the bucket's tier may have an object of this size. b may be nil.
-func (t *Records) Takes(b *Bucket, key object.Key, size int64) bool {
-	return b.MayHave(key) && size <= min(b.tier.MaxSize(), t.readMemory.Max())
+func (t *Records) Takes(b *buckets.Bucket, key object.Key, size int64) bool {
+	return b.HasTier(key) && size <= min(b.Tier.MaxSize(), t.readMemory.Max())
 }
 
 // Record is a record that was read from a tier, and that no hard purge covered then.
@@ -147,7 +132,7 @@ func (t *Records) Release(r *Record) {
 
 // setFailed records that a tier has returned an error.
 func (t *Records) setFailed() {
-	now := t.o.Now()
+	now := t.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.failed = now
@@ -164,17 +149,18 @@ func (t *Records) SetAnswer(key object.Key, info *object.Info) {
 	t.answers.Add(key.Hash(), answer)
 }
 
-// beginWrite counts a write as in progress, and reports whether it is needed and may start. needsS3 says that the
-// write would cause a further GET. After true the caller calls endWrite.
-func (t *Records) beginWrite(b *Bucket, key object.Key, info *object.Info, life object.Lifetime, needsS3 bool) bool {
-	hash, now := key.Hash(), t.o.Now()
+// beginWrite counts a write as in progress, and reports whether it is needed and may start. After true the caller calls
+// endWrite.
+func (t *Records) beginWrite(w *Write, life object.Lifetime) bool {
+	key, info, needsS3 := w.Key, w.Info, w.IsFetched && !w.IsWhole
+	hash, now := key.Hash(), t.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if stored, ok := t.stored.Get(hash); ok && t.isAsGood(&stored, key, info, life) {
 		return false
 	}
 	if len(t.writing) >= maxWrites || needsS3 && now.Sub(t.failed) < timing.TierPause {
-		b.dropped.Inc()
+		w.Bucket.TierCount.Dropped.Inc()
 		return false
 	}
 	t.stored.Add(hash, stampOf(info))
@@ -191,7 +177,7 @@ func (t *Records) isAsGood(stored *stamp, key object.Key, info *object.Info, lif
 	}
 	return stored.matches(info) && (!stored.isPartial || info.Partial) &&
 		info.Validated.Sub(stored.validated) < renewAfter &&
-		t.o.Node.CheckPurges(key, info, stored.purgeIndex) == purge.Alive
+		t.validity.CheckPurgesFrom(key, info, stored.purgeIndex) == purge.Alive
 }
 
 // endWrite ends a write that beginWrite has allowed.

@@ -5,6 +5,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/node/flight"
+	"rookery/node/internal/buckets"
 	"rookery/store"
 )
 
@@ -13,7 +14,7 @@ const maxWrites = 1024
 
 // Write is an object to write. The write reads it like a client, so it shares the client's chunk fetch.
 type Write struct {
-	Bucket *Bucket
+	Bucket *buckets.Bucket
 	Key    object.Key
 	Info   *object.Info
 	// Chunks and Record came with the info, and may be nil. The write calls Retain to keep them, and Release later.
@@ -35,25 +36,25 @@ type recordWrite struct {
 
 // Write writes a record in the background, unless it must not be stored or the tier has one that is as good.
 func (t *Records) Write(w Write) {
-	life := t.o.Node.Lifetime(w.Key, w.Info)
-	mark := t.o.Node.PurgeMark(w.Key, w.Info) // before the check, so it is not above the info's purge index
-	if !isRecordable(w.Info) || !life.Keep || !t.o.Node.IsTrusted(w.Key, w.Info) {
+	life := t.validity.Lifetime(w.Key, w.Info)
+	mark := t.validity.PurgeMark(w.Key, w.Info) // before the check, so it is not above the info's purge index
+	if !isRecordable(w.Info) || !life.Keep || !t.validity.IsTrusted(w.Key, w.Info) {
 		return
 	}
-	if !t.beginWrite(w.Bucket, w.Key, w.Info, life, w.IsFetched && !w.IsWhole) {
+	if !t.beginWrite(&w, life) {
 		return
 	}
 	if w.Retain != nil {
 		w.Retain()
 	}
-	if own := (&recordWrite{w, t, mark}); !t.o.Start(own.run) {
+	if own := (&recordWrite{w, t, mark}); !t.Tasks.Start(own.run) {
 		own.leaveFetch()
 	}
 }
 
 func (w *recordWrite) run() {
-	t, count := w.records, w.Bucket
-	outcome := count.dropped
+	t, count := w.records, w.Bucket.TierCount
+	outcome := count.Dropped
 	var encoded []byte
 	if free := w.holdMemory(); free != nil {
 		defer free()
@@ -61,15 +62,15 @@ func (w *recordWrite) run() {
 	}
 	w.leaveFetch()
 	// A reload may have taken the tier from the bucket, for example because it is no longer open to all.
-	if encoded != nil && t.o.Node.HasTier(w.Key) {
-		outcome = count.written
-		if err := w.Bucket.tier.Put(t.o.Context, w.Key, encoded); err != nil {
-			outcome = count.writesFailed
+	if encoded != nil && t.validity.Bucket(w.Key).Tier != nil {
+		outcome = count.Written
+		if err := w.Bucket.Tier.Put(t.Tasks.Context, w.Key, encoded); err != nil {
+			outcome = count.WritesFailed
 			t.setFailed()
 		}
 	}
 	outcome.Inc()
-	t.endWrite(w.Key, outcome == count.written)
+	t.endWrite(w.Key, outcome == count.Written)
 }
 
 // holdMemory reserves the memory for the record, or returns nil. A renewal does not wait for it, because it may hold
@@ -94,8 +95,8 @@ func (w *recordWrite) fill(body []byte) error {
 		copy(body, known)
 		return nil
 	}
-	r, err := w.records.o.Flights.Open(w.records.o.Context, flight.Part{
-		S3: w.Bucket.s3, Key: w.Key, Info: w.Info, Pin: w.Info.Pin(), Floor: w.mark, To: w.Info.Size,
+	r, err := w.records.flights.Open(w.records.Tasks.Context, flight.Part{
+		S3: w.Bucket.S3, Key: w.Key, Info: w.Info, Pin: w.Info.Pin(), Floor: w.mark, To: w.Info.Size,
 		OnlyStored: !w.IsFetched, NoReadAhead: true,
 	})
 	if err != nil {

@@ -53,7 +53,7 @@ func (c content) info(source *object.Info) *object.Info {
 		Header: make([]object.Field, 0, len(source.Header)+2),
 	}
 	if c.unchanged {
-		info.Version = MarkerVersion(source)
+		info.Version = markerVersion(source)
 	}
 	if c.encoding != "" {
 		info.Header = append(info.Header, object.Field{Name: "Content-Encoding", Value: c.encoding})
@@ -89,8 +89,8 @@ func variantVersion(source object.Version, etag string, size int64) object.Versi
 	return object.VersionOf(etag+string(source[:]), size)
 }
 
-// MarkerVersion is the version of the marker for a source.
-func MarkerVersion(source *object.Info) object.Version {
+// markerVersion is the version of the marker for a source.
+func markerVersion(source *object.Info) object.Version {
 	return variantVersion(stableVersion(source), markerETag, 0)
 }
 
@@ -103,9 +103,9 @@ func stableVersion(info *object.Info) object.Version {
 	return object.VersionOf(info.ETag+strconv.FormatInt(info.LastModified.Unix(), 10), info.Size)
 }
 
-// RenewedBy returns a stored variant's info as source has confirmed it, or nil if the variant is made from another
+// renewedBy returns a stored variant's info as source has confirmed it, or nil if the variant is made from another
 // version.
-func RenewedBy(source, variant *object.Info) *object.Info {
+func renewedBy(source, variant *object.Info) *object.Info {
 	if info := contentOf(variant).info(source); variant.IsConfirmedBy(info) {
 		return info
 	}

@@ -9,15 +9,15 @@ import (
 	"rookery/node/flight"
 )
 
-// Job makes one variant from one version of its source, for all readers that have read this version. Each
+// job makes one variant from one version of its source, for all readers that have read this version. Each
 // reader has read the source itself, so leases, purges and cache directives need no rules of their own here.
-type Job struct {
-	jobs     *Jobs
+type job struct {
+	reader   *Reader
 	id       jobID
 	key      object.Key
 	source   *source
 	cancel   context.CancelFunc
-	refs     int  // readers, bodies and the job's goroutine; guarded by Jobs.mu, as are the next two
+	refs     int  // readers, bodies and the job's goroutine; guarded by Reader.mu, as are the next two
 	isAhead  bool // the job has never had a reader
 	isQueued bool // see object.Queued
 
@@ -28,32 +28,31 @@ type Job struct {
 	err      error
 }
 
-// IsDerived reports whether the job has the bytes. Otherwise it found the variant in the store.
-func (j *Job) IsDerived() bool { return j.derived != nil }
+// jobID is equal for readers that can share a job.
+type jobID struct {
+	key      object.Hash
+	source   object.Version
+	modified int64 // the source's Last-Modified, which changes with its headers
+	stores   bool
+}
 
-// MayStore reports whether the variant was meant to be stored.
-func (j *Job) MayStore() bool { return j.id.stores }
-
-// IsStored reports whether all of the variant is stored.
-func (j *Job) IsStored() bool { return j.isStored }
-
-// Lend gives a result the bytes for its Offset and Length from the job's memory, until its body is closed.
-func (j *Job) Lend(res *object.Result) {
-	j.jobs.mu.Lock()
-	defer j.jobs.mu.Unlock()
+// lend gives a result the bytes for its Offset and Length from the job's memory, until its body is closed.
+func (j *job) lend(res *object.Result) {
+	j.reader.mu.Lock()
+	defer j.reader.mu.Unlock()
 	j.refs++
 	res.SetBorrowedBytes(res.Offset, j.derived.Body[res.Offset:res.Offset+res.Length], j)
 }
 
-// join adds a reader. The caller holds Jobs.mu.
-func (j *Job) join() {
+// join adds a reader. The caller holds Reader.mu.
+func (j *job) join() {
 	j.refs++
 	j.isAhead = false
 	j.makeRoom()
 }
 
 // await waits until the job is done, and returns its error.
-func (j *Job) await(ctx context.Context) error {
+func (j *job) await(ctx context.Context) error {
 	select {
 	case <-j.done:
 		return j.err
@@ -63,32 +62,32 @@ func (j *Job) await(ctx context.Context) error {
 }
 
 // run is the job's goroutine. It removes the job when later readers can find the variant in the store.
-func (j *Job) run(ctx context.Context, d Deriver, when Remake) {
+func (j *job) run(ctx context.Context, d Deriver, when trust) {
 	defer j.Release()
-	if when == EvenIfStored || !j.findStored() {
+	if when == evenIfStored || !j.findStored() {
 		j.derive(ctx, d)
 	}
 	j.source.close()
 	j.cancel()
-	j.jobs.mu.Lock()
-	defer j.jobs.mu.Unlock()
+	j.reader.mu.Lock()
+	defer j.reader.mu.Unlock()
 	j.remove()
 	close(j.done)
 }
 
 // findStored reports whether the whole variant is stored, and renews it.
-func (j *Job) findStored() bool {
+func (j *job) findStored() bool {
 	if !j.id.stores {
 		return false
 	}
-	if info := j.jobs.o.Node.Renew(j.key, &j.source.res.Info); info != nil {
+	if info := j.reader.renew(j.key, &j.source.res.Info); info != nil {
 		j.content, j.isStored = contentOf(info), true
 	}
 	return j.isStored
 }
 
 // derive makes the variant and stores it.
-func (j *Job) derive(ctx context.Context, d Deriver) {
+func (j *job) derive(ctx context.Context, d Deriver) {
 	info := &j.source.res.Info
 	ctx = object.OnQueued(ctx, j.noteQueued)
 	derived, err := d.Derive(ctx, j.key, object.Original{Key: j.key.Source(), Info: info, Open: j.source.open})
@@ -98,13 +97,13 @@ func (j *Job) derive(ctx context.Context, d Deriver) {
 	}
 	j.derived, j.content = derived, newContent(derived)
 	if j.id.stores {
-		j.isStored = j.jobs.o.Node.Put(j.key, j.content.info(info), derived.Body[:j.content.size])
+		j.isStored = j.reader.put(j.key, j.content.info(info), derived.Body[:j.content.size])
 	}
 }
 
 // failure returns the readers' error for that of Derive. It must not be one that makes them ask another node, which
 // would fail in the same way.
-func (j *Job) failure(ctx context.Context, err error) error {
+func (j *job) failure(ctx context.Context, err error) error {
 	_, isRefusal := errors.AsType[*object.DeriveError](err)
 	_, isS3s := errors.AsType[*object.OriginError](err)
 	switch {
@@ -114,7 +113,7 @@ func (j *Job) failure(ctx context.Context, err error) error {
 		errors.Is(err, object.ErrGone), errors.Is(err, object.ErrBroken):
 		return err
 	}
-	j.jobs.o.Log.Warn("making a variant failed", "key", j.key.String(), "err", err)
+	j.reader.Log.Warn("making a variant failed", "key", j.key.String(), "err", err)
 	return &object.DeriveError{
 		Status: http.StatusInternalServerError, Code: "InternalError", Message: "The variant could not be made.",
 	}
@@ -122,41 +121,41 @@ func (j *Job) failure(ctx context.Context, err error) error {
 
 // Release drops one reference, and implements object.Lender. A job without readers goes on only if it stores its
 // result.
-func (j *Job) Release() {
-	j.jobs.mu.Lock()
+func (j *job) Release() {
+	j.reader.mu.Lock()
 	j.refs--
 	refs := j.refs
 	if refs == 1 && !j.id.stores {
 		j.remove()
 		j.cancel()
 	}
-	j.jobs.mu.Unlock()
+	j.reader.mu.Unlock()
 	if refs == 0 && j.derived != nil && j.derived.Release != nil {
 		j.derived.Release()
 	}
 }
 
-// remove makes the next reader start a new job. The caller holds Jobs.mu.
-func (j *Job) remove() {
-	if j.jobs.byID[j.id] == j {
-		delete(j.jobs.byID, j.id)
+// remove makes the next reader start a new job. The caller holds Reader.mu.
+func (j *job) remove() {
+	if j.reader.jobs[j.id] == j {
+		delete(j.reader.jobs, j.id)
 	}
 }
 
 // noteQueued records whether the job waits for the Deriver's workers or memory.
-func (j *Job) noteQueued(waits bool) {
-	j.jobs.mu.Lock()
-	defer j.jobs.mu.Unlock()
+func (j *job) noteQueued(waits bool) {
+	j.reader.mu.Lock()
+	defer j.reader.mu.Unlock()
 	j.isQueued = waits
 	j.makeRoom()
 }
 
-// makeRoom cancels all jobs that never had a reader, if this one has and must wait. The caller holds Jobs.mu.
-func (j *Job) makeRoom() {
+// makeRoom cancels all jobs that never had a reader, if this one has and must wait. The caller holds Reader.mu.
+func (j *job) makeRoom() {
 	if !j.isQueued || j.isAhead {
 		return
 	}
-	for _, other := range j.jobs.byID {
+	for _, other := range j.reader.jobs {
 		if other.isAhead {
 			other.remove()
 			other.cancel()

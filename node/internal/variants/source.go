@@ -9,12 +9,14 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
+	"rookery/node/internal/buckets"
 	"rookery/node/internal/timing"
+	"rookery/node/internal/validity"
 )
 
-// SourceRequest returns the request for the whole source of a reader's variant, with the reader's cache directives.
+// sourceRequest returns the request for the whole source of a reader's variant, with the reader's cache directives.
 // For a variant with a spread number it is only for the info.
-func SourceRequest(req *object.ReadRequest) *object.ReadRequest {
+func sourceRequest(req *object.ReadRequest) *object.ReadRequest {
 	source := &object.ReadRequest{Key: req.Key.Source(), AcceptsPartial: true, Wish: req.Wish, RequestID: req.RequestID}
 	if _, _, isSpread := req.Key.Spread(); isSpread {
 		source.HeadOnly, source.NoReadAhead = true, true
@@ -25,15 +27,13 @@ func SourceRequest(req *object.ReadRequest) *object.ReadRequest {
 	return source
 }
 
-// Read reads a source as a client of the node would. The result's time of validation is by the node's clock.
-type Read func(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
-
 // source is one reader's read of a whole source. One GET brings the info and the bytes, unless the variant has a
 // spread number. If the reader starts a job, the job takes the source over.
 type source struct {
-	read Read
-	req  *object.ReadRequest
-	res  *object.Result // its Body is only used through first
+	reader *Reader
+	bucket *buckets.Bucket
+	req    *object.ReadRequest
+	res    *object.Result // its Body is only used through first
 	// detach stops the reader's context from ending the read. It returns false if that has happened.
 	detach func() bool
 	cancel context.CancelFunc
@@ -43,14 +43,14 @@ type source struct {
 	lent  bool       // the Deriver has got first
 }
 
-// openSource reads the source of a reader's variant. After detach the read ends with node instead of ctx. The caller
-// closes the source.
-func openSource(ctx, node context.Context, read Read, req *object.ReadRequest) (*source, error) {
-	s := &source{read: read, req: SourceRequest(req)}
-	own, cancel := context.WithCancel(trace.Detach(node, ctx))
+// openSource reads the source of a reader's variant. After detach the read ends with the node instead of ctx. The
+// caller closes the source.
+func (v *Reader) openSource(ctx context.Context, req *object.ReadRequest) (*source, error) {
+	s := &source{reader: v, bucket: v.validity.BucketOfRead(ctx, req.Key), req: sourceRequest(req)}
+	own, cancel := context.WithCancel(trace.Detach(v.Tasks.Context, ctx))
 	s.cancel, s.detach = cancel, context.AfterFunc(ctx, cancel)
 	var err error
-	if s.res, err = read(own, s.req); err != nil {
+	if s.res, err = v.readSource(own, s.bucket, s.req); err != nil {
 		s.close()
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
@@ -96,15 +96,13 @@ func (s *source) open(ctx context.Context, r object.Range) (io.ReadCloser, error
 func (s *source) openAgain(ctx context.Context, r object.Range) (io.ReadCloser, error) {
 	req := *s.req
 	req.Range, req.HeadOnly = r, false
-	req.Wish = &object.CacheControl{NoStore: !AllowsStoring(s.req), MaxAge: object.NoLimit, MaxStale: timing.AnyAge}
-	res, err := s.read(ctx, &req)
+	req.Wish = &object.CacheControl{NoStore: !allowsStoring(s.req), MaxAge: object.NoLimit, MaxStale: timing.AnyAge}
+	res, err := s.reader.readSource(ctx, s.bucket, &req)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("read the source: %w", err)
 	case stableVersion(&res.Info) != stableVersion(&s.res.Info):
-		if res.Body != nil {
-			res.Body.Close()
-		}
+		res.CloseBody()
 		return nil, fmt.Errorf("read the source: %w", object.ErrGone)
 	case res.Body == nil:
 		return io.NopCloser(strings.NewReader("")), nil
@@ -162,4 +160,28 @@ func (b *lentBody) Close() error {
 		b.close()
 	}
 	return nil
+}
+
+// confirmationRequest returns the request for the source's info, to confirm a stored variant.
+func confirmationRequest(req *object.ReadRequest, variant *object.Info) *object.ReadRequest {
+	source := sourceRequest(req)
+	source.HeadOnly = true
+	if req.Purpose == object.ToOpen {
+		source.Purpose = object.ToOpen
+	}
+	if source.Wish == nil && validity.MayMixVersions(req, variant.Size) {
+		// Any max-age rules out stale-while-revalidate.
+		source.Wish = &object.CacheControl{MaxAge: timing.AnyAge, MaxStale: object.NoLimit}
+	}
+	return source
+}
+
+// readSource reads a source as a client of this node would. The result's time of validation is by this node's clock.
+func (v *Reader) readSource(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
+	asked := v.Now()
+	res, err := v.read(ctx, b, req)
+	if err == nil && res.Source == object.SourcePeer && (res.Outcome == object.Stale || res.Outcome == object.Bypass) {
+		res.Info.Validated = asked.Add(res.TTL - v.validity.Lifetime(req.Key, &res.Info).Fresh) // see setValidated
+	}
+	return res, err
 }

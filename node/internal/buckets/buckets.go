@@ -1,0 +1,124 @@
+// Package buckets has the buckets of a node's configuration, with their counters.
+package buckets
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/node/flight"
+	"rookery/node/internal/host"
+)
+
+// Origin is a bucket's S3, as node.Origin describes.
+type Origin interface {
+	flight.Getter
+	Head(ctx context.Context, key object.Key, ifNoneMatch string) (*object.Info, error)
+	Query(ctx context.Context, q object.Query) (*object.Document, error)
+}
+
+// Tier is the store of a bucket's records, as node.Tier describes.
+type Tier interface {
+	Get(ctx context.Context, key object.Key) (record []byte, err error)
+	Put(ctx context.Context, key object.Key, record []byte) error
+	MaxSize() int64
+}
+
+// Bucket is a node.Bucket in use, which describes the settings. Immutable except for its counters.
+type Bucket struct {
+	Name              string
+	Origin            Origin
+	Place             uint64
+	Freshness         object.Freshness
+	Rules             object.FreshnessRules
+	Retry             flight.Retry
+	Parallel          int
+	TagHeaders        []string
+	StaleWithoutLease bool
+	Lists             time.Duration
+	Tier              Tier
+	Tiers             object.Tiers
+
+	Home      *host.Tasks // tells apart the nodes of one process, which may pass contexts to each other
+	S3        *flight.S3
+	Count     *Counters
+	TierCount *TierCounters // nil without a Tier
+	// IsRemoved: the bucket is no longer configured. Reads that began before may continue.
+	IsRemoved bool
+	// IsUpload: Origin has the bytes of an object that a client has just written.
+	IsUpload bool
+	// WarnOriginID logs once that another node is configured with another origin ID.
+	WarnOriginID *sync.Once
+}
+
+// HasTier reports whether the bucket's tier may have the key. Variants are made again from their source, because S3
+// could not confirm them for another council. The keys of parts have no bytes. b may be nil.
+func (b *Bucket) HasTier(key object.Key) bool {
+	return b != nil && b.Tier != nil && key.Variant == "" && key.Part == 0
+}
+
+// fromKey is the context key for the bucket that a read began with.
+type fromKey struct{}
+
+// Within returns a context for reads that begin with the bucket.
+func (b *Bucket) Within(ctx context.Context) context.Context {
+	if Of(ctx) == b {
+		return ctx
+	}
+	return context.WithValue(ctx, fromKey{}, b)
+}
+
+// Of returns the bucket that a read began with, or nil.
+func Of(ctx context.Context) *Bucket {
+	b, _ := ctx.Value(fromKey{}).(*Bucket)
+	return b
+}
+
+// Set has the buckets of one configuration by name, including removed ones. Immutable.
+type Set map[string]*Bucket
+
+// Configured returns the bucket of that name, or else the wildcard bucket (object.Every), or nil.
+func (s Set) Configured(name string) *Bucket {
+	if b := s[name]; b != nil && !b.IsRemoved {
+		return b
+	}
+	if b := s[object.Every]; b != nil && !b.IsRemoved {
+		return b
+	}
+	return nil
+}
+
+// Find is like Configured, but also returns removed buckets, for reads that began before the removal.
+func (s Set) Find(name string) *Bucket {
+	if b := s.Configured(name); b != nil {
+		return b
+	}
+	if b := s[name]; b != nil {
+		return b
+	}
+	return s[object.Every]
+}
+
+// TiersForStore returns the argument of store.UseTiers. It is nil if all buckets have memory and disk.
+func (s Set) TiersForStore() func(object.Key) object.Tiers {
+	for _, b := range s {
+		if b.Tiers.NoMemory || b.Tiers.NoDisk {
+			return s.tiers
+		}
+	}
+	return nil
+}
+
+// tiers returns the tiers of a key. A read that began before its bucket was removed keeps that bucket's tiers, even if
+// the wildcard bucket has the name now.
+func (s Set) tiers(key object.Key) object.Tiers {
+	b := s[key.Bucket]
+	if b == nil || b.Place != key.Place {
+		b = s.Find(key.Bucket)
+	}
+	if b == nil {
+		return object.Tiers{}
+	}
+	return b.Tiers
+}

@@ -1,0 +1,163 @@
+// Package copies keeps popular objects that other nodes own: small ones in the hot set, and chunks of large ones on the
+// disk. A read through another node costs two to three times the CPU of a hit in memory, and one popular key would
+// overload its owner.
+package copies
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rookery/internal/lib/cache"
+	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/node/internal/entries"
+	"rookery/node/internal/host"
+	"rookery/node/internal/remote"
+	"rookery/node/internal/validity"
+	"rookery/store"
+)
+
+const (
+	// maxCopiedInfos limits the objects whose owner's info is kept, and maxHeaderBytes the size
+	// of an info's header. Together they need 16 MiB at most, and usually a few.
+	maxCopiedInfos = 8192
+	maxHeaderBytes = 2 << 10
+)
+
+// Set has a node's copies. The store keeps their chunks like all others, under their version. Set keeps the owner's
+// last info of each large object. While that is fresh, this node answers alone. Afterwards it asks the owner, but only
+// for the info. Safe for concurrent use.
+type Set struct {
+	host.Host
+	// Copying has the versions whose chunks are being copied.
+	Copying host.Backlog
+	// MaxBytes limits the disk space for copies.
+	MaxBytes atomic.Int64
+
+	validity *validity.Rules
+	entries  *entries.Cache
+	remote   *remote.Nodes
+
+	hotBytes, diskBytes int64 // the store's capacities
+
+	popularKeys   popular // for the hot set
+	popularBlocks popular // for the disk, by block of a version
+	disk          diskShare
+
+	infoCount atomic.Int64 // on most nodes it is 0, and there is nothing to look up
+	mu        sync.Mutex
+	infos     cache.LRU[object.Hash, *copiedInfo]
+}
+
+// copiedInfo is the owner's last info of an object. Immutable.
+type copiedInfo struct {
+	key  object.Key
+	info object.Info
+}
+
+// New returns a set without copies.
+func New(h host.Host, v *validity.Rules, e *entries.Cache, r *remote.Nodes) *Set {
+	stats := h.Store.Stats()
+	return &Set{
+		Host: h, validity: v, entries: e, remote: r, hotBytes: stats.HotCapacity, diskBytes: stats.Capacity,
+		infos: cache.LRU[object.Hash, *copiedInfo]{Max: maxCopiedInfos}, Copying: host.Backlog{Max: maxCopying},
+	}
+}
+
+// HasFirstByte reports whether the first requested byte is stored here and not purged.
+func (c *Set) HasFirstByte(req *object.ReadRequest, info *object.Info) bool {
+	if req.HeadOnly {
+		return true
+	}
+	from, to, err := req.Range.Resolve(info.Size)
+	return err == nil && from < to && c.entries.HasBytes(req.Key, info, from, from+1)
+}
+
+// Result answers with the owner's last info. It returns nil if that is not fresh or may have been
+// purged. The caller has checked the lease.
+func (c *Set) Result(req *object.ReadRequest, info *object.Info) *object.Result {
+	ttl := c.validity.FreshFor(req, info, c.Now(), false)
+	if ttl <= 0 || c.validity.CheckPurges(req.Key, info) != purge.Alive {
+		return nil
+	}
+	res := &object.Result{Info: *info, Source: object.SourceDisk, Outcome: object.Hit, TTL: ttl}
+	if req.HeadOnly { // other results are counted with their bytes
+		c.validity.Bucket(req.Key).Count.Result(res)
+	}
+	return res
+}
+
+// Info returns the owner's last info of an object that is copied here, or nil.
+func (c *Set) Info(key object.Key) *object.Info {
+	if c.infoCount.Load() == 0 {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if found, ok := c.infos.Get(key.Hash()); ok && found.key == key {
+		return &found.info
+	}
+	return nil
+}
+
+// setInfo keeps the owner's info of an object that is copied here, unless it may be older than a list.
+// asked is when the owner was asked.
+func (c *Set) setInfo(key object.Key, info *object.Info, asked time.Time) {
+	size := 0
+	for _, f := range info.Header {
+		size += len(f.Name) + len(f.Value)
+	}
+	if size > maxHeaderBytes {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.infos.Add(key.Hash(), &copiedInfo{key, *info})
+	c.infoCount.Store(int64(c.infos.Len())) // first: ApplyListing records a list before it reads infoCount
+	if c.entries.Listed.MayContradict(key, info, asked) {
+		c.infos.Remove(key.Hash())
+		c.infoCount.Store(int64(c.infos.Len()))
+	}
+}
+
+// Update updates or drops this node's copies of an object, in the hot set and on the disk, after its owner has
+// answered.
+func (c *Set) Update(key object.Key, res *object.Result, err error, asked time.Time) {
+	if err != nil && !validity.IsAbsent(err) {
+		return
+	}
+	switch info := c.Info(key); {
+	case info == nil:
+	case err == nil && IsCopyable(res):
+		c.setInfo(key, &res.Info, asked)
+	case err != nil || res.Outcome != object.Stale || res.Info.Version != info.Version: // else both are stale
+		c.Drop(key)
+	}
+	if hot, ok := c.Store.Hot(key); ok && (err != nil || !entries.IsSameObject(&hot.Info, &res.Info)) {
+		c.Store.DropHot(key)
+	}
+}
+
+// Drop drops the kept info of a key.
+func (c *Set) Drop(key object.Key) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.infos.Remove(key.Hash())
+	c.infoCount.Store(int64(c.infos.Len()))
+}
+
+// IsCopyable reports whether later readers of copies may use an owner's result. The age of a stale result is
+// not known.
+func IsCopyable(res *object.Result) bool {
+	return res.Outcome != object.Stale && res.Outcome != object.Bypass && res.TTL > 0 &&
+		res.Info.Strong() && res.Info.Size > store.HotMax
+}
+
+// AnyInfo returns the info of the key in the hot set or of a copy on the disk, or nil.
+func (c *Set) AnyInfo(key object.Key) *object.Info {
+	if hot, ok := c.Store.Hot(key); ok {
+		return &hot.Info
+	}
+	return c.Info(key)
+}

@@ -1,0 +1,134 @@
+package copies
+
+import (
+	"encoding/binary"
+	"errors"
+	"sync"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/node/flight"
+	"rookery/store"
+)
+
+// maxCopying limits how many objects are copied at the same time. Others are copied when they
+// are read again.
+const maxCopying = 4
+
+var errNoRoom = errors.New("the disk has no room for more copies")
+
+// CountRead counts a part that another node sends to a reader here, and starts to copy the chunks that have become
+// popular. The part has the info from the key's owner, and asked is when that node was asked.
+func (c *Set) CountRead(node string, p flight.Part, asked time.Time) {
+	if c.MaxBytes.Load() == 0 || c.validity.Bucket(p.Key).Tiers.NoDisk {
+		return
+	}
+	p.Floor = c.validity.PurgeMark(p.Key, p.Info)
+	var wanted []flight.Part // each within one chunk
+	hash, hasCopy := p.Key.Hash(), false
+	for at, read := p.From, p; at < p.To; at = object.ChunkEnd(at, p.To) {
+		read.From, read.To = object.BlockStart(at), object.BlockEnd(object.ChunkEnd(at, p.To)-1, p.Pin.Size)
+		switch block := blockHash(hash, p.Pin.Version, at); {
+		case c.popularBlocks.countLarge(block, read.To-read.From, c.diskBytes) < popularFrom:
+		case c.entries.IsStored(p.Key, p.Pin, read.From, read.To, p.Floor):
+			hasCopy = true
+		default:
+			wanted = append(wanted, read)
+		}
+	}
+	if hasCopy && c.Info(p.Key) == nil { // the info was evicted
+		c.setInfo(p.Key, p.Info, asked)
+	}
+	if all := wanted; len(all) > 0 {
+		c.Copying.Start(c.Tasks, p.Key, p.Pin.Version, func() { c.copyAll(node, all, asked) })
+	}
+}
+
+// blockHash identifies the block of a version where a read of a chunk begins. Reads are counted
+// by block, not by chunk, so that one client that reads a chunk in pieces does not make it
+// popular.
+func blockHash(key object.Hash, v object.Version, at int64) (h object.Hash) {
+	block := uint32(at / object.BlockBytes)
+	for i := 0; i < len(h); i += 4 {
+		lane := binary.LittleEndian.Uint32(key[i:]) ^ binary.LittleEndian.Uint32(v[i:])
+		binary.LittleEndian.PutUint32(h[i:], lane+block*uint32(2*i+1))
+	}
+	return h
+}
+
+// copyAll stores the chunk of each popular read or, if the node has only a part of it, the read's blocks. It stops at
+// the first error.
+func (c *Set) copyAll(node string, reads []flight.Part, asked time.Time) {
+	for _, read := range reads {
+		chunk := read
+		chunk.From, chunk.To = read.From-read.From%object.ChunkBytes, object.ChunkEnd(read.From, read.Pin.Size)
+		err := c.copyBlocks(node, &chunk)
+		if errors.Is(err, object.ErrNotHeld) && read != chunk {
+			err = c.copyBlocks(node, &read)
+		}
+		if err != nil {
+			c.Log.Debug("cannot copy a chunk from its owner",
+				"key", read.Key.String(), "chunk", object.ChunkOf(read.From), "from", node, "err", err)
+			return
+		}
+		c.setInfo(read.Key, read.Info, asked)
+	}
+}
+
+// copyBlocks stores blocks of one chunk. The request to the owner names a purge mark, which becomes their
+// purge index, so every later purge covers the copy.
+func (c *Set) copyBlocks(node string, p *flight.Part) error {
+	if !c.Store.Accepts(p.Key, p.Pin.Size) || c.disk.used(c.Store.Stats())+p.To-p.From > c.MaxBytes.Load() {
+		return errNoRoom
+	}
+	err := c.remote.CopyBlocks(c.Tasks.Context, node, p, p.Floor)
+	if err == nil {
+		c.disk.add(c.Store.Stats(), p.To-p.From)
+	}
+	return err
+}
+
+// diskParts is the number of parts that the disk's capacity is divided into, to tell old bytes
+// from new ones.
+const diskParts = 64
+
+// diskShare counts how much of the disk copies use. The store evicts the oldest bytes first,
+// so the copies on the disk are those among the last bytes that were written, up to the
+// capacity. Copies from before the node's start are not counted. Safe for concurrent use.
+type diskShare struct {
+	mu    sync.Mutex
+	parts [diskParts]diskPart
+}
+
+// diskPart counts the copied bytes in one stretch of writes, which is 1/diskParts of the capacity long.
+type diskPart struct{ number, bytes int64 }
+
+// currentPart returns the number of the part that is being written.
+func currentPart(s store.Stats) int64 {
+	return int64(s.WrittenBytes+s.ReinsertedBytes) / max(1, s.Capacity/diskParts)
+}
+
+// used returns how many bytes of copies are on the disk.
+func (d *diskShare) used(s store.Stats) (bytes int64) {
+	now := currentPart(s)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, p := range d.parts {
+		if p.number > now-diskParts {
+			bytes += p.bytes
+		}
+	}
+	return bytes
+}
+
+// add counts bytes that were copied.
+func (d *diskShare) add(s store.Stats, bytes int64) {
+	now := currentPart(s)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	p := &d.parts[now%diskParts]
+	if p.number != now {
+		*p = diskPart{number: now}
+	}
+	p.bytes += bytes
+}

@@ -1,0 +1,106 @@
+package copies
+
+import (
+	"encoding/binary"
+	"sync/atomic"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/store"
+)
+
+const (
+	// popularFrom is the number of recent reads from which another node's object is copied,
+	// even if the copy replaces something else.
+	popularFrom = 3
+
+	popularRows    = 4
+	popularColumns = 1 << 14
+	// popularAge is the number of reads after which all counts are halved, so that they
+	// describe recent reads (aging as in TinyLFU, Einziger et al. 2017 §3.3).
+	popularAge = 8 * popularColumns
+	// popularHotSets is how many times the hot set's size is read before the counts of small objects are halved. The
+	// hot set would drop most objects that are read more rarely before their next read.
+	popularHotSets = 4
+	// maxPopularWeight limits how much one read ages the counts, because halving them takes time.
+	maxPopularWeight = 32
+	// leastReadsPerAge is the same limit for the reads of chunks, which take longer themselves.
+	leastReadsPerAge = 16
+)
+
+// popular counts recent reads by key in a count-min sketch of 256 KiB. A count may be too high,
+// but never too low. Safe for concurrent use.
+type popular struct {
+	reads  atomic.Uint64
+	counts [popularRows][popularColumns]atomic.Uint32
+}
+
+// countLarge adds one read of length bytes that may be copied to a disk of diskBytes, and returns the new count. The
+// counts are halved at the latest when half of the disk's size was read. So the reads of a loop that is larger than the
+// disk make nothing popular.
+func (p *popular) countLarge(h object.Hash, length, diskBytes int64) uint32 {
+	return p.add(h, uint64(min(max(1, popularAge*length/max(1, diskBytes/2)), popularAge/leastReadsPerAge)))
+}
+
+// countSmall is like countLarge, for an object of length bytes that may be copied to a hot set of hotBytes. The
+// smaller the hot set is, the sooner reads are no longer recent.
+func (p *popular) countSmall(h object.Hash, length, hotBytes int64) uint32 {
+	weight := popularAge * length / max(1, popularHotSets*hotBytes)
+	return p.add(h, uint64(min(max(1, weight), maxPopularWeight)))
+}
+
+// add adds one read of a key. It brings the next aging closer by weight reads.
+func (p *popular) add(h object.Hash, weight uint64) uint32 {
+	if p.reads.Add(weight)%popularAge < weight {
+		p.age()
+	}
+	least := ^uint32(0)
+	for row := range p.counts {
+		column := binary.LittleEndian.Uint32(h[4*row:]) % popularColumns
+		least = min(least, p.counts[row][column].Add(1))
+	}
+	return least
+}
+
+// age halves all counts. A read that is counted at the same time may be lost.
+func (p *popular) age() {
+	for row := range p.counts {
+		for column := range p.counts[row] {
+			if count := &p.counts[row][column]; count.Load() > 0 {
+				count.Store(count.Load() / 2)
+			}
+		}
+	}
+}
+
+// KeepHot keeps an object of another node in the hot set if it is popular, or if there is room. So a
+// popular key does not overload its owner. The copy is fresh for the TTL in the owner's result. KeepHot
+// reads the whole body before the client gets any of it, so an error can still be answered. asked is when the
+// owner was asked: its result may be older than a list.
+func (c *Set) KeepHot(req *object.ReadRequest, res *object.Result, asked time.Time) error {
+	if !c.isWorthHot(req, res) {
+		return nil
+	}
+	return c.entries.ReadForHot(req.Key, res, func(body []byte) {
+		if !c.entries.Listed.MayContradict(req.Key, &res.Info, asked) {
+			c.Store.PutHot(req.Key, &res.Info, body)
+		}
+		if c.entries.Listed.MayContradict(req.Key, &res.Info, asked) { // a list may have arrived meanwhile
+			c.Store.DropHot(req.Key)
+		}
+	})
+}
+
+// isWorthHot reports whether the result is a whole object that its owner has stored, and worth its
+// memory here. An object that S3 is still sending is passed on as it comes. A large one may come from a copy on
+// this node's disk.
+func (c *Set) isWorthHot(req *object.ReadRequest, res *object.Result) bool {
+	whole := res.Length == res.Info.Size && res.Length > 0 && c.Store.FitsHot(req.Key, res.Length)
+	stored := res.Outcome == object.Hit || res.Outcome == object.Revalidated
+	isOthers := res.Source == object.SourcePeer || res.Source == object.SourceDisk && res.Length > store.HotMax
+	if !whole || !stored || !isOthers || res.TTL <= 0 || !res.Info.Strong() {
+		return false
+	}
+	return c.popularKeys.countSmall(req.Key.Hash(), res.Length, c.hotBytes) >= popularFrom ||
+		c.Store.HotHasRoom(res.Length)
+}

@@ -1,0 +1,170 @@
+// Package entries reads and changes what a node has cached: the infos and bytes in the store, the hot set, and S3's
+// 404s and 403s. It asks neither S3 nor another node.
+package entries
+
+import (
+	"hash/maphash"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rookery/internal/lib/cache"
+	"rookery/internal/object"
+	"rookery/node/flight"
+	"rookery/node/internal/host"
+	"rookery/node/internal/validity"
+)
+
+// maxNewer limits the keys in Cache.newer. Each needs about 100 bytes.
+const maxNewer = 10_000
+
+// Cache keeps the hot set consistent with the stored infos. Safe for concurrent use.
+type Cache struct {
+	host.Host
+	validity *validity.Rules
+	flights  *flight.Table
+
+	// These tables need no lock of the Cache.
+	Negative *Negative
+	Listed   *Listed
+	// Unstorable has the keys whose last info must not be stored, so that their ranges are not widened to blocks.
+	Unstorable    host.KeySet
+	changes       [4096]atomic.Uint64 // keys share these counters; see Changes
+	readingForHot sync.Map            // has the object.Hash of each large object that is being read into the hot set
+
+	mu sync.Mutex
+	// newer has the time of S3's last response about each key. A former owner's info from before that is outdated.
+	newer cache.LRU[object.Hash, time.Time]
+}
+
+// New returns the cache of a node.
+func New(h host.Host, v *validity.Rules, flights *flight.Table) *Cache {
+	return &Cache{
+		Host: h, validity: v, flights: flights, Unstorable: make(host.KeySet, 1024),
+		Negative: &Negative{now: h.Now, byKey: cache.LRU[object.Hash, cachedError]{Max: maxNegative}},
+		Listed:   &Listed{now: h.Now, Began: h.Now(), seed: maphash.MakeSeed()},
+		newer:    cache.LRU[object.Hash, time.Time]{Max: maxNewer},
+	}
+}
+
+// CurrentInfo returns the key's stored info. absentAt is the key's change count from just before a reader found no
+// info, or 0. While the count stays the same, CurrentInfo does not look into the store.
+func (e *Cache) CurrentInfo(key object.Key, absentAt uint64) (object.Info, bool) {
+	if absentAt != 0 && absentAt == e.Changes(key) {
+		return object.Info{}, false
+	}
+	return e.Store.Info(key)
+}
+
+// PutInfo replaces the key's stored info, and reports whether it did. If the new info must not or cannot be stored,
+// the old one is dropped nevertheless.
+func (e *Cache) PutInfo(key object.Key, info *object.Info) (isStored bool) {
+	if e.AdmitInfo(key, info) {
+		_, isStored = e.ReplaceInfo(key, info, 0)
+	}
+	return isStored
+}
+
+// AdmitInfo is the first step of PutInfo. It drops a cached 404 or 403, and reports whether the info may be stored.
+// If not, it drops the stored info.
+func (e *Cache) AdmitInfo(key object.Key, info *object.Info) bool {
+	e.Negative.Remove(key)
+	if !e.validity.Lifetime(key, info).Keep {
+		e.DropInfo(key, object.Version{})
+		return false
+	}
+	return true
+}
+
+// ReplaceInfo is the second step of PutInfo. If the object is unchanged, it updates only the time of validation and
+// the purge index. See CurrentInfo for absentAt. known is the change count to pass to PutHot, or 0.
+func (e *Cache) ReplaceInfo(key object.Key, info *object.Info, absentAt uint64) (known uint64, isStored bool) {
+	old, ok := e.CurrentInfo(key, absentAt)
+	changes := e.Changes(key)
+	var err error
+	// Two weak ETags may be equal for different bytes (RFC 9110 §8.8.1).
+	if ok && old.Strong() && IsSameObject(&old, info) {
+		err = e.Store.Renew(key, info.Version, info.Validated, info.Note)
+	} else {
+		err = e.Store.PutInfo(key, info)
+	}
+	// If the count rose by more than 1, another info may have been stored after this one.
+	if e.countChange(key) == changes+1 && err == nil && !validity.IsSuspect(info) {
+		known = changes + 1
+	}
+	if err != nil {
+		e.Log.Debug("cannot store an object's info", "key", key.String(), "err", err)
+		if ok && old.Version != info.Version {
+			e.DropInfo(key, old.Version)
+		}
+	}
+	if hot, ok := e.Store.Hot(key); ok && !IsSameObject(&hot.Info, info) {
+		e.Store.DropHot(key) // after the change of the stored info; see PutHot
+	}
+	return known, err == nil
+}
+
+// IsSameObject reports whether two infos have the same bytes and headers.
+func IsSameObject(a, b *object.Info) bool {
+	return a.Version == b.Version && a.LastModified.Equal(b.LastModified) && a.Replica == b.Replica &&
+		a.Partial == b.Partial && slices.Equal(a.Header, b.Header)
+}
+
+// DropInfo drops the info of a version that S3 has replaced or deleted. The zero version stands
+// for whichever is stored.
+func (e *Cache) DropInfo(key object.Key, v object.Version) {
+	e.SetNewer(key)
+	drop, isAny := v, v == object.Version{}
+	if isAny {
+		info, _ := e.Store.Info(key)
+		drop = info.Version
+	}
+	if err := e.Store.DropInfo(key, drop); err != nil {
+		e.Log.Warn("cannot drop an object's info", "key", key.String(), "err", err)
+	}
+	e.countChange(key)
+	if hot, ok := e.Store.Hot(key); ok && (isAny || hot.Info.Version == v) {
+		e.Store.DropHot(key) // after the change of the stored info; see PutHot
+	}
+}
+
+// MarkSuspect makes the next read of a stored version revalidate it. It erases the time of validation, so
+// the mark survives a restart, and older releases take the info for stale.
+func (e *Cache) MarkSuspect(key object.Key, v object.Version) {
+	if err := e.Store.Suspect(key, v); err != nil {
+		e.DropInfo(key, v)
+	}
+	e.countChange(key)
+	if hot, ok := e.Store.Hot(key); ok && hot.Info.Version == v {
+		e.Store.DropHot(key) // after the change of the stored info; see PutHot
+	}
+}
+
+// SetNewer records that S3 has just responded about a key.
+func (e *Cache) SetNewer(key object.Key) {
+	now := e.Now()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.newer.Add(key.Hash(), now)
+}
+
+// NewerSince returns when S3 last responded about a key; zero for never.
+func (e *Cache) NewerSince(key object.Key) time.Time {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	last, _ := e.newer.Get(key.Hash())
+	return last
+}
+
+// Changes returns a count above 0 that rises when the key's info is stored or dropped. A caller that found no info in
+// the store need not look again while the count stays the same.
+func (e *Cache) Changes(key object.Key) uint64 { return e.changesOf(key).Load() + 1 }
+
+// countChange counts a change that is already in the store, and returns the key's new count.
+func (e *Cache) countChange(key object.Key) uint64 { return e.changesOf(key).Add(1) + 1 }
+
+func (e *Cache) changesOf(key object.Key) *atomic.Uint64 {
+	h := key.Hash()
+	return &e.changes[(int(h[0])<<8|int(h[1]))%len(e.changes)]
+}

@@ -1,0 +1,150 @@
+package entries
+
+import (
+	"fmt"
+	"io"
+
+	"rookery/internal/object"
+	"rookery/node/internal/validity"
+	"rookery/store"
+)
+
+// ReadHot answers from the hot set, with this node's own object or a copy of another node's. It
+// returns (nil, nil) if the object is not there, is not fresh, or may have been purged.
+func (e *Cache) ReadHot(req *object.ReadRequest) (*object.Result, error) {
+	hot, ok := e.Store.Hot(req.Key)
+	if !ok || !req.HeadOnly && int64(len(hot.Body)) != hot.Info.Size { // the set may have the info alone
+		return nil, nil
+	}
+	now := e.Now()
+	ttl := e.validity.FreshFor(req, &hot.Info, now, int64(len(hot.Body)) == hot.Info.Size)
+	if ttl <= 0 {
+		return nil, nil
+	}
+	if !e.validity.IsLeasedAt(now, req.Key) || !e.validity.IsAlive(req.Key, hot) {
+		return nil, nil
+	}
+	res := req.NewAnswer()
+	res.Info, res.Source, res.Outcome = hot.Info, object.SourceHot, object.Hit
+	res.TTL, res.At, res.Prepared = ttl, now, &hot.Prepared
+	e.validity.Bucket(req.Key).Count.Result(res)
+	if req.HeadOnly || hot.Info.Unchanged {
+		return res, nil
+	}
+	from, to, err := req.Range.Resolve(hot.Info.Size)
+	if err != nil {
+		return nil, err
+	}
+	if from < to && len(hot.Body) > store.HotMax {
+		res.SetBorrowedBytes(from, hot.Body[from:to], hot.Lend())
+	} else {
+		res.SetBytes(from, hot.Body[from:to])
+	}
+	return res, nil
+}
+
+// PutHot offers a complete object to the hot set, which then owns body. known is the key's change count
+// from when the info was read or stored; 0 if the caller does not have it.
+//
+// If another version is stored meanwhile, the object must not stay in the hot set. A writer of another
+// version changes the stored info first and the hot set second. PutHot changes the hot set first and checks
+// the stored info second, so one of the two notices the other.
+func (e *Cache) PutHot(key object.Key, info *object.Info, body []byte, known uint64) {
+	isKnown := func() bool { return known != 0 && known == e.Changes(key) }
+	if !isKnown() && e.hasChanged(key, info) {
+		return
+	}
+	e.Store.PutHot(key, info, body)
+	if !isKnown() {
+		e.recheckHot(key, info)
+	}
+}
+
+// PutHotInfo offers the info alone to the hot set, for clients that need no more: they have the
+// object already, or send a HEAD.
+func (e *Cache) PutHotInfo(key object.Key, info *object.Info) {
+	if _, ok := e.Store.Hot(key); ok || !e.Rings.Owns(key, 0, info.Size) {
+		return
+	}
+	e.Store.PutHotInfo(key, info)
+	e.recheckHot(key, info)
+}
+
+// recheckHot drops the object from the hot set if the stored info has changed.
+func (e *Cache) recheckHot(key object.Key, info *object.Info) {
+	if e.hasChanged(key, info) {
+		e.Store.DropHot(key)
+	}
+}
+
+// hasChanged reports whether the stored info is another one by now, or is suspect.
+func (e *Cache) hasChanged(key object.Key, info *object.Info) bool {
+	now, ok := e.Store.Info(key)
+	return ok && (!IsSameObject(&now, info) || validity.IsSuspect(&now)) || !ok && e.Store.Accepts(key, 0)
+}
+
+// KeepLargeHot offers this node's own object of more than store.HotMax bytes to the hot set, if the result is a hit
+// with all of its bytes. Such an object is stored in several pieces, so this hit reads it into one. On an error the
+// result's body is closed.
+func (e *Cache) KeepLargeHot(req *object.ReadRequest, res *object.Result) error {
+	key, size := req.Key, res.Info.Size
+	if size <= store.HotMax || res.Length != size || !e.Store.FitsHot(key, size) {
+		return nil
+	}
+	isHit := res.Outcome == object.Hit && res.TTL > 0 && !req.OnlyIfHave
+	if !isHit || !e.Rings.Owns(key, 0, size) || !e.Store.IsWorthHot(key, &res.Info) {
+		return nil
+	}
+	return e.ReadForHot(key, res, func(body []byte) { e.PutHot(key, &res.Info, body, 0) })
+}
+
+// ReadForHot reads a result's body into memory, passes it to put, and answers from there. It does nothing if the body
+// is large and another reader is reading it, or the memory for fetches is short. On an error the body is closed.
+func (e *Cache) ReadForHot(key object.Key, res *object.Result, put func(body []byte)) error {
+	var reserved reservation
+	if res.Length > store.HotMax {
+		if _, isBusy := e.readingForHot.LoadOrStore(key.Hash(), nil); isBusy {
+			return nil
+		}
+		defer e.readingForHot.Delete(key.Hash())
+		var ok bool
+		if reserved, ok = e.flights.Reserve(key.Bucket, res.Length); !ok {
+			return nil
+		}
+	}
+	body := make([]byte, res.Length)
+	_, err := io.ReadFull(res.Body, body)
+	res.Body.Close()
+	if err != nil {
+		reserved.Release()
+		return fmt.Errorf("read %s for the hot set: %w", key, err)
+	}
+	put(body)
+	res.SetBorrowedBytes(0, body, e.lenderOf(key, body, reserved))
+	return nil
+}
+
+// lenderOf returns what accounts for a body while a client reads it: the hot set if that has taken it, or else the
+// reservation. It is nil for a small body.
+func (e *Cache) lenderOf(key object.Key, body []byte, reserved reservation) object.Lender {
+	if reserved == nil {
+		return nil
+	}
+	if hot, ok := e.Store.Hot(key); ok && len(hot.Body) > 0 && &hot.Body[0] == &body[0] {
+		if lender := hot.Lend(); lender != nil {
+			reserved.Release()
+			return lender
+		}
+	}
+	return reserved
+}
+
+// reservation frees a part of the memory for fetches. It may be nil.
+type reservation func()
+
+// Release implements object.Lender.
+func (r reservation) Release() {
+	if r != nil {
+		r()
+	}
+}

@@ -1,0 +1,90 @@
+package entries
+
+import (
+	"encoding/binary"
+	"hash/maphash"
+	"strings"
+	"sync"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/node/internal/timing"
+)
+
+// listedSlots is the number of slots. Each has 24 bytes.
+const listedSlots = 1 << 14
+
+// Listed remembers the entries of recent lists. Another node may answer with an older version until it has
+// applied the list too, and this node must not keep that result. Unlike a cache, the table must never forget an entry
+// early, so keys share slots instead. A collision only prevents some copies for a moment. Safe for concurrent use.
+type Listed struct {
+	Began time.Time // since then the table has recorded all lists
+	now   func() time.Time
+	seed  maphash.Seed
+
+	mu    sync.Mutex
+	slots []listedSlot // nil until the first list
+}
+
+// listedSlot has times since Listed.Began. Zero is never.
+type listedSlot struct {
+	entry      uint64        // a hash of the newest entry
+	until      time.Duration // timing.ListSpread after the newest entry
+	otherUntil time.Duration // timing.ListSpread after the newest entry with another hash
+}
+
+// slot returns a key's slot, and the hash of an entry for the key. The caller holds mu.
+func (l *Listed) slot(key object.Key, e *object.ListEntry) (slot *listedSlot, entry uint64) {
+	type version struct {
+		key           object.Hash
+		etag          string
+		size, seconds int64
+	}
+	h := key.Hash()
+	return &l.slots[int(binary.LittleEndian.Uint16(h[:]))%len(l.slots)],
+		maphash.Comparable(l.seed, version{h, bareETag(e.ETag), e.Size, e.LastModified.Unix()})
+}
+
+// Add records the entries of a list.
+func (l *Listed) Add(list *object.Listing) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.slots == nil {
+		l.slots = make([]listedSlot, listedSlots)
+	}
+	until := l.now().Sub(l.Began) + timing.ListSpread
+	for i := range list.Entries {
+		e := &list.Entries[i]
+		slot, entry := l.slot(list.Key(e), e)
+		if slot.entry != entry {
+			slot.entry, slot.otherUntil = entry, slot.until
+		}
+		slot.until = until
+	}
+}
+
+// MayContradict reports whether an info from another node may be older than a list. asked is when that node
+// was asked.
+func (l *Listed) MayContradict(key object.Key, info *object.Info, asked time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.slots == nil {
+		return false
+	}
+	slot, entry := l.slot(key, &object.ListEntry{ETag: info.ETag, Size: info.Size, LastModified: info.LastModified})
+	until := slot.until
+	if slot.entry == entry {
+		until = slot.otherUntil
+	}
+	return until != 0 && asked.Sub(l.Began) < until
+}
+
+// Differs reports whether an entry and an info are of different versions. It compares only the fields that
+// both have, and times in whole seconds, as headers have them.
+func Differs(info *object.Info, e *object.ListEntry) bool {
+	return e.ETag != "" && info.ETag != "" && bareETag(e.ETag) != bareETag(info.ETag) ||
+		e.Size >= 0 && e.Size != info.Size ||
+		!e.LastModified.IsZero() && !info.LastModified.IsZero() && e.LastModified.Unix() != info.LastModified.Unix()
+}
+
+func bareETag(etag string) string { return strings.Trim(etag, `"`) }

@@ -1,0 +1,131 @@
+package entries
+
+import (
+	"bytes"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/node/internal/validity"
+	"rookery/store"
+)
+
+// ReadDiskHit answers a read of a small object, or of a short range, with one read from the disk. It returns
+// nil unless the result is a plain hit: the bytes are stored, the info is fresh, and no purge may cover
+// either. All other cases are left to owner.findAndRead.
+func (e *Cache) ReadDiskHit(req *object.ReadRequest) *object.Result {
+	if req.HeadOnly || !e.validity.IsLeased(req.Key) { // the lease is checked before the purge marks
+		return nil
+	}
+	var ttl time.Duration
+	var from, to int64
+	accept := func(o *store.Hit) bool {
+		var err error
+		from, to, err = req.Range.Resolve(o.Info.Size)
+		ttl = e.validity.FreshFor(req, &o.Info, e.Now(), false)
+		return err == nil && from < to && ttl > 0 && e.validity.IsUnpurged(req.Key, o)
+	}
+	var o *store.Hit
+	if req.Range.Kind != object.Whole {
+		o = e.Store.ReadShortRange(req.Key, req.Range, accept)
+	}
+	if o == nil {
+		o = e.readSmall(req.Key, accept)
+	}
+	if o == nil {
+		return nil
+	}
+	res := req.NewAnswer()
+	res.Info, res.Source, res.Outcome, res.TTL = o.Info, object.SourceDisk, object.Hit, ttl
+	res.SetBorrowedBytes(from, o.Body[from-o.Offset:to-o.Offset], o)
+	e.validity.Bucket(req.Key).Count.Result(res)
+	return res
+}
+
+// readSmall reads a small object if accept returns true for it, and offers a copy to the hot set if that is worth it.
+func (e *Cache) readSmall(key object.Key, accept func(*store.Hit) bool) *store.Hit {
+	changes := e.Changes(key)
+	o := e.Store.ReadSmall(key, accept)
+	if o != nil && e.Store.IsWorthHot(key, &o.Info) && e.Rings.Owns(key, 0, o.Info.Size) {
+		e.PutHot(key.Clone(), &o.Info, bytes.Clone(o.Body), changes)
+	}
+	return o
+}
+
+// SetSmallBody reads a small object from disk, answers with it, and offers it to the hot set. It
+// returns false if the object is not small or not stored.
+func (e *Cache) SetSmallBody(key object.Key, f *validity.Found, res *object.Result) bool {
+	info := f.Info
+	if info.Size > store.HotMax {
+		return false
+	}
+	body, err := e.SmallBody(key, info)
+	if err != nil {
+		return false
+	}
+	if e.Store.IsWorthHot(key, info) && e.Rings.Owns(key, 0, info.Size) {
+		e.PutHot(key, info, body, f.Changes)
+	}
+	res.Source, res.Stored = object.SourceDisk, false
+	res.SetBytes(res.Offset, body[res.Offset:res.Offset+res.Length])
+	return true
+}
+
+// SmallBody reads an object of one chunk from disk. It returns an error if the object is not stored, or was
+// purged.
+func (e *Cache) SmallBody(key object.Key, info *object.Info) ([]byte, error) {
+	chunk, err := e.Store.Chunk(key, info.Version, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer chunk.Close()
+	if purge.DeadUnder(chunk.Note(), e.validity.PurgeMark(key, info)) {
+		return nil, object.ErrNotHeld
+	}
+	body := make([]byte, info.Size)
+	_, err = chunk.ReadAt(body, 0)
+	return body, err
+}
+
+// NameSource corrects the source of a result from the store, if the store has the key's records in memory.
+func (e *Cache) NameSource(key object.Key, res *object.Result) {
+	if res.Source == object.SourceDisk && e.validity.Bucket(key).Tiers.NoDisk {
+		res.Source = object.SourceHot
+	}
+}
+
+// IsStored reports whether all bytes of [from, to) are stored and not dead under the purge mark.
+func (e *Cache) IsStored(key object.Key, pin object.Pin, from, to int64, mark object.PurgeIndex) bool {
+	return e.flights.StoredEnd(key, pin, mark, from, to) == to
+}
+
+// HasBytes is IsStored for an info, and the newest purge that covers it.
+func (e *Cache) HasBytes(key object.Key, info *object.Info, from, to int64) bool {
+	return e.IsStored(key, info.Pin(), from, to, e.validity.PurgeMark(key, info))
+}
+
+// IsWhollyStored reports whether this node has all bytes of an object. It cannot tell for several extents.
+func (e *Cache) IsWhollyStored(key object.Key, info *object.Info) bool {
+	return info.Size <= object.ExtentBytes && e.HasBytes(key, info, 0, info.Size)
+}
+
+// HasSomeChunk reports whether a whole chunk of the object's first extent is stored.
+func (e *Cache) HasSomeChunk(key object.Key, info *object.Info) bool {
+	mark := e.validity.PurgeMark(key, info)
+	for c := range min(object.Chunks(info.Size), object.ExtentChunks) {
+		if e.flights.Has(key, info.Version, c, mark) {
+			return true
+		}
+	}
+	return false
+}
+
+// IsUsable reports whether a stored info serves a reader. needsBytes says that the reader needs the body too.
+// The configuration may have changed so that the object must not be stored any more. Without a
+// strong ETag, the missing bytes of an object cannot be fetched.
+func (e *Cache) IsUsable(key object.Key, info *object.Info, needsBytes bool) bool {
+	if !e.validity.Lifetime(key, info).Keep {
+		return false
+	}
+	return info.Strong() || !needsBytes || e.HasBytes(key, info, 0, info.Size)
+}

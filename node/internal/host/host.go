@@ -1,0 +1,107 @@
+// Package host has what all parts of a node share: its name, its store, its rings and its goroutines.
+package host
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"rookery/internal/object"
+	"rookery/node/flight"
+	"rookery/store"
+)
+
+// Host is embedded in each part of a node. It must get no methods, and no field that leads to a part.
+type Host struct {
+	Name    string // in the ring
+	Store   *store.Store
+	Rings   *Rings
+	Gate    *flight.Gate // limits the reads that wait for S3 or another node
+	Tasks   *Tasks
+	Now     func() time.Time
+	Log     *slog.Logger
+	Metrics *metrics.Set
+}
+
+// Tasks owns the node's goroutines, except those of package flight. Safe for concurrent use.
+type Tasks struct {
+	Context context.Context // ends with Stop
+	cancel  context.CancelFunc
+
+	// mu orders Start and Stop, so that no goroutine starts after Stop. Callers of Start may hold their own lock.
+	mu      sync.Mutex
+	running sync.WaitGroup
+}
+
+// NewTasks returns an owner without goroutines.
+func NewTasks() *Tasks {
+	t := new(Tasks)
+	t.Context, t.cancel = context.WithCancel(context.Background())
+	return t
+}
+
+// Start calls f in a goroutine, unless the node is closed. It reports whether it did.
+func (t *Tasks) Start(f func()) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.Context.Err() != nil {
+		return false
+	}
+	t.running.Go(f)
+	return true
+}
+
+// Stop ends Context.
+func (t *Tasks) Stop() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.cancel()
+}
+
+// Wait waits until all goroutines have ended. The caller has called Stop.
+func (t *Tasks) Wait() { t.running.Wait() }
+
+// Backlog limits one kind of background work that may be left undone. Safe for concurrent use.
+type Backlog struct {
+	Max int
+
+	mu   sync.Mutex
+	busy map[work]bool
+}
+
+type work struct {
+	key     object.Hash
+	version object.Version
+}
+
+// Start calls f as a task, unless the backlog is full or has work for that version already. The version may be zero.
+func (l *Backlog) Start(t *Tasks, key object.Key, v object.Version, f func()) {
+	own := work{key.Hash(), v}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.busy == nil {
+		l.busy = make(map[work]bool)
+	}
+	if l.busy[own] || len(l.busy) == l.Max {
+		return
+	}
+	isStarted := t.Start(func() {
+		f()
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		delete(l.busy, own)
+	})
+	if isStarted {
+		l.busy[own] = true
+	}
+}
+
+// Len returns how much work is in progress.
+func (l *Backlog) Len() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.busy)
+}

@@ -1,0 +1,163 @@
+package host
+
+import (
+	"cmp"
+	"encoding/binary"
+	"math"
+	"slices"
+	"sync/atomic"
+
+	"rookery/internal/object"
+	"rookery/ring"
+)
+
+// Rings says which nodes own an object. In a cluster without zones one ring has all owners. With
+// zones, each zone has a ring of its own, and small objects may belong to the ring of all zones.
+// Safe for concurrent use.
+type Rings struct {
+	Near  *ring.Ring // the nodes of this node's zone
+	Far   *ring.Ring // the nodes of all zones. Without zones it is the same ring
+	InUse []*ring.Ring
+	// SharedSize returns the size of the largest objects that have one owner for all zones. 0 stands for
+	// none, and math.MaxInt64 for all.
+	SharedSize func() int64
+
+	self  string
+	large KeySet // the readers of these objects need not ask the owner for all zones first; nil if none are shared
+}
+
+// NewRings returns the rings of the node self. far and sharedSize may be nil.
+func NewRings(self string, near, far *ring.Ring, sharedSize func() int64) *Rings {
+	s := &Rings{self: self, Near: near, Far: cmp.Or(far, near), SharedSize: sharedSize, InUse: []*ring.Ring{near}}
+	if s.Far == near || sharedSize == nil {
+		s.SharedSize = func() int64 { return 0 }
+	} else {
+		s.large, s.InUse = make(KeySet, 1<<16), append(s.InUse, far)
+	}
+	return s
+}
+
+// RingOf returns the ring that owns objects of a size. A size of 0 means unknown, and selects the ring of
+// this node's zone unless all objects are shared.
+func (s *Rings) RingOf(size int64) *ring.Ring {
+	if shared := s.SharedSize(); shared == math.MaxInt64 || size > 0 && size <= shared {
+		return s.Far
+	}
+	return s.Near
+}
+
+// RingFor is RingOf for a key. The owner of a variant is needed before its size is known, so the size does not count.
+func (s *Rings) RingFor(key object.Key, size int64) *ring.Ring {
+	if key.Variant != "" {
+		size = 0
+	}
+	return s.RingOf(size)
+}
+
+// ActingRing returns the ring under which this node reads an object from S3. A node that does so for its
+// zone does not stand in for the owner of all zones.
+func (s *Rings) ActingRing(key object.Key, extent, size int64) *ring.Ring {
+	r := s.RingFor(key, size)
+	if r == s.Near || isFirst(r.Load().Owners(key, extent), s.self) ||
+		!isFirst(s.Near.Load().Owners(key, extent), s.self) {
+		return r
+	}
+	return s.Near
+}
+
+// Owners returns an extent's owner and its successors.
+func (s *Rings) Owners(key object.Key, extent, size int64) []string {
+	return s.RingFor(key, size).Load().Owners(key, extent)
+}
+
+// Owns reports whether this node is the extent's owner.
+func (s *Rings) Owns(key object.Key, extent, size int64) bool {
+	return isFirst(s.Owners(key, extent, size), s.self)
+}
+
+// isFirst reports whether a node is the first owner. Without owners, each node is.
+func isFirst(owners []string, node string) bool { return len(owners) == 0 || owners[0] == node }
+
+// Candidate is a node to ask for an object.
+type Candidate struct {
+	Node string
+	// IfShared: the node owns the object only if that is small. Otherwise a later candidate is the owner.
+	IfShared bool
+}
+
+// MaxCandidates is how many candidates a read has at most.
+const MaxCandidates = 3 * ring.Candidates
+
+// Candidates appends the nodes to ask for an extent, in this order:
+//
+//  1. the owner for all zones and its successors, if the object may be small
+//  2. the owner in this node's zone and its successors
+//  3. owners in other zones, if this zone has none that answers
+//
+// The list ends before this node, which then reads from S3. size is 0 if it is not known.
+func (s *Rings) Candidates(dst []Candidate, key object.Key, extent, size int64) []Candidate {
+	r := s.RingFor(key, size)
+	owners := r.Load().Owners(key, extent)
+	if size == 0 && r == s.Near && s.mayBeShared(key) {
+		for _, name := range s.Far.Load().Owners(key, extent) {
+			ifShared := !isFirst(owners, name)
+			if name == s.self && !ifShared {
+				return dst
+			}
+			dst = append(dst, Candidate{name, ifShared})
+		}
+	}
+	for _, name := range owners {
+		if name == s.self {
+			return dst
+		}
+		if !slices.Contains(dst, Candidate{Node: name}) {
+			dst = append(dst, Candidate{Node: name})
+		}
+	}
+	if r == s.Far {
+		return dst
+	}
+	for _, name := range s.Far.Load().Owners(key, extent) {
+		if name != s.self && !r.Load().Has(name) {
+			dst = append(dst, Candidate{Node: name})
+		}
+	}
+	return dst
+}
+
+// mayBeShared reports whether an object of unknown size may belong to the owner for all zones.
+func (s *Rings) mayBeShared(key object.Key) bool {
+	return s.SharedSize() > 0 && key.Variant == "" && !s.large.Has(key)
+}
+
+// Learn remembers whether an object is large, after its owner has answered.
+func (s *Rings) Learn(key object.Key, res *object.Result) {
+	if s.large != nil && res != nil {
+		s.large.Set(key, res.Info.Size > s.SharedSize())
+	}
+}
+
+// KeySet remembers keys, and forgets one when another takes its slot. Each miss uses such a set, so it has no lock,
+// unlike a cache.LRU. Safe for concurrent use.
+type KeySet []atomic.Uint64
+
+func (s KeySet) slot(key object.Key) (at *atomic.Uint64, fingerprint uint64) {
+	h := key.Hash()
+	return &s[binary.LittleEndian.Uint64(h[8:])%uint64(len(s))], binary.LittleEndian.Uint64(h[:]) | 1
+}
+
+// Has reports whether the set has the key.
+func (s KeySet) Has(key object.Key) bool {
+	at, fingerprint := s.slot(key)
+	return at.Load() == fingerprint
+}
+
+// Set adds or removes a key.
+func (s KeySet) Set(key object.Key, has bool) {
+	if at, fingerprint := s.slot(key); has {
+		at.Store(fingerprint)
+	} else {
+		at.CompareAndSwap(fingerprint, 0)
+	}
+}

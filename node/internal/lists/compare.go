@@ -1,0 +1,148 @@
+package lists
+
+import (
+	"net/http"
+	"slices"
+	"sort"
+	"strings"
+	"sync"
+
+	"rookery/internal/lib/pause"
+	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/node/internal/entries"
+	"rookery/node/internal/timing"
+	"rookery/node/internal/validity"
+)
+
+// This file compares the lists that S3 returns with what this node has cached or is fetching. A thousand comparisons
+// take longer than a list may wait. So they are done in the background, and each read first compares its own key.
+
+// maxPending limits the lists that wait. A further one is compared before its client gets it.
+const maxPending = 16
+
+// pendingList is a listing whose entries are sorted by name.
+type pendingList struct {
+	object.Listing
+	compared []sync.Once // one for each entry
+}
+
+// Announce implements node.Node.Announce.
+func (l *Cache) Announce(list *object.Listing) {
+	if len(list.Entries) == 0 {
+		return
+	}
+	var others sync.WaitGroup
+	if l.o.Announcer != nil {
+		others.Go(func() { l.o.Announcer.Announce(l.Tasks.Context, list) })
+	}
+	l.Apply(list)
+	others.Wait()
+}
+
+// Apply implements node.Node.ApplyListing. A node that closes compares at once, so that a restart loses no mark.
+func (l *Cache) Apply(list *object.Listing) {
+	if l.o.Validity.Buckets.Load().Configured(list.Bucket) == nil {
+		return
+	}
+	l.o.Entries.Listed.Add(list)
+	p := &pendingList{Listing: *list, compared: make([]sync.Once, len(list.Entries))}
+	byName := func(a, b object.ListEntry) int { return strings.Compare(a.Name, b.Name) }
+	if !slices.IsSortedFunc(p.Entries, byName) { // as in a directory bucket
+		p.Entries = slices.SortedFunc(slices.Values(p.Entries), byName)
+	}
+	if !l.addPending(p) {
+		l.compareAll(p)
+		return
+	}
+	l.Tasks.Start(func() {
+		_ = pause.For(l.Tasks.Context, timing.CompareAfter)
+		l.compareAll(p)
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		others := slices.DeleteFunc(slices.Clone(*l.pending.Load()), func(o *pendingList) bool { return o == p })
+		l.pending.Store(&others)
+	})
+}
+
+// addPending adds a list. It returns false if too many wait.
+func (l *Cache) addPending(p *pendingList) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.Pending() == maxPending {
+		return false
+	}
+	l.pending.Store(new(append(slices.Clone(*l.pending.Load()), p)))
+	return true
+}
+
+// Pending returns how many lists wait.
+func (l *Cache) Pending() int { return len(*l.pending.Load()) }
+
+func (l *Cache) compareAll(p *pendingList) {
+	for i := range p.Entries {
+		l.compareOnce(p, i)
+	}
+}
+
+// CompareKey compares a key with the lists that wait. Every read calls it before it looks at the cache.
+func (l *Cache) CompareKey(key *object.Key) {
+	for _, p := range *l.pending.Load() {
+		if p.Bucket != key.Bucket || p.Place != key.Place {
+			continue
+		}
+		i := sort.Search(len(p.Entries), func(i int) bool { return p.Entries[i].Name >= key.Name })
+		for ; i < len(p.Entries) && p.Entries[i].Name == key.Name; i++ {
+			l.compareOnce(p, i)
+		}
+	}
+}
+
+func (l *Cache) compareOnce(p *pendingList, i int) {
+	p.compared[i].Do(func() {
+		e := &p.Entries[i]
+		key := p.Key(e)
+		l.o.MarkFetches(key, e) // first, so that a fetch either has stored its info or will compare it itself
+		l.compareStored(key, e, &p.Listing)
+		l.compareCopies(key, e)
+	})
+}
+
+// compareStored marks a stored info that differs from an entry as suspect, and renews an equal one.
+func (l *Cache) compareStored(key object.Key, e *object.ListEntry, list *object.Listing) {
+	info, ok := l.Store.Info(key)
+	switch {
+	case !ok:
+		if err, _ := l.o.Entries.Negative.Get(key); err != nil && err.Status == http.StatusNotFound {
+			l.o.Entries.Negative.Remove(key)
+			l.o.Validity.Bucket(key).Count.ListedSuspect.Inc()
+		}
+	case validity.IsSuspect(&info):
+	case entries.Differs(&info, e):
+		l.o.Entries.MarkSuspect(key, info.Version)
+		l.o.Validity.Bucket(key).Count.ListedSuspect.Inc()
+	case !list.Replica && list.Sent.Sub(info.Validated) >= timing.MinRenewal && isRenewable(&info, e) &&
+		l.o.Validity.CheckPurges(key, &info) == purge.Alive:
+		if l.Store.Extend(key, info.Version, list.Sent) == nil {
+			l.o.Validity.Bucket(key).Count.ListedRenewed.Inc()
+		}
+	}
+}
+
+// compareCopies drops copies that differ from an entry.
+func (l *Cache) compareCopies(key object.Key, e *object.ListEntry) {
+	if hot, ok := l.Store.Hot(key); ok && entries.Differs(&hot.Info, e) {
+		l.Store.DropHot(key)
+	}
+	if info := l.o.Copies.Info(key); info != nil && entries.Differs(info, e) {
+		l.o.Copies.Drop(key)
+	}
+}
+
+// isRenewable reports whether an entry that does not differ confirms all of an info. A list cannot confirm
+// changing headers. Expires and Age count from the time of their own answer.
+func isRenewable(info *object.Info, e *object.ListEntry) bool {
+	isFull := e.ETag != "" && e.Size >= 0 && !e.LastModified.IsZero() && info.Strong() && !info.LastModified.IsZero()
+	return isFull && !info.Replica && !validity.HasChangingHeaders(info) &&
+		info.Get("Expires") == "" && info.Get("Age") == ""
+}

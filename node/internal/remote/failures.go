@@ -1,0 +1,94 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"rookery/internal/lib/pause"
+	"rookery/internal/object"
+	"rookery/node/internal/timing"
+)
+
+// maxFailed limits how many nodes are remembered. Each needs about 200 bytes.
+const maxFailed = 1024
+
+// failures are the latest failures of one node.
+type failures struct {
+	// skipped is when its successors last served its keys. They have stored these objects, but a node does not learn
+	// from the ring that it was skipped. So each node that skipped it tells it with the next requests, and the node
+	// then asks its successors before S3.
+	skipped time.Time
+	// lacked is a purge that the node had not applied at lackedAt.
+	lacked   object.PurgeIndex
+	lackedAt time.Time
+}
+
+// lacks reports whether the node failed to apply this purge, or an earlier one, a moment ago.
+func (f *failures) lacks(mark object.PurgeIndex, now time.Time) bool {
+	return f.lacked.Council == mark.Council && f.lacked.Applied <= mark.Applied &&
+		now.Sub(f.lackedAt) < timing.LaggingFor
+}
+
+func (r *Nodes) failuresOf(node string) failures {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f, _ := r.failed.Get(node)
+	return f
+}
+
+func (r *Nodes) noteFailure(node string, change func(*failures)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f, _ := r.failed.Get(node)
+	change(&f)
+	r.failed.Add(node, f)
+}
+
+// noteSkipped records that a successor serves a node's keys.
+func (r *Nodes) noteSkipped(node string) {
+	r.noteFailure(node, func(f *failures) { f.skipped = r.Now() })
+}
+
+// Skip records that this node could not reach another. This node may be the one that others cannot reach, so it counts
+// as skipped too.
+func (r *Nodes) Skip(node string) {
+	r.NoteSelfSkipped()
+	r.noteSkipped(node)
+}
+
+// NoteSelfSkipped records that other nodes may have served this node's keys.
+func (r *Nodes) NoteSelfSkipped() { r.skipped.Store(new(r.Now())) }
+
+// wasSkipped reports whether other nodes may have served this node's keys lately.
+func (r *Nodes) wasSkipped() bool {
+	at := r.skipped.Load()
+	return at != nil && r.Now().Sub(*at) < timing.SkippedFor
+}
+
+// CountFailure counts an owner that did not answer.
+func (r *Nodes) CountFailure(ctx context.Context, err error) {
+	if ctx.Err() == nil && errors.Is(err, object.ErrUnreachable) {
+		r.failedOwners.Inc()
+	}
+}
+
+// ShouldSkip reports whether an error of one node is a reason to ask the next: the node did not answer, or
+// does not have the bucket yet. A busy node is not skipped, because the next node would have to fetch
+// from S3 what the busy one has.
+func ShouldSkip(ctx context.Context, err error) bool {
+	return err != nil && ctx.Err() == nil &&
+		(errors.Is(err, object.ErrUnreachable) || errors.Is(err, object.ErrUnknownBucket))
+}
+
+// RetryBusy repeats a request to a node that is busy, until the pauses add up to patience.
+func RetryBusy(
+	ctx context.Context, patience time.Duration, send func() (*object.Result, error),
+) (*object.Result, error) {
+	for wait := timing.FirstBusyPause; ; wait = min(2*wait, timing.LastBusyPause) {
+		res, err := send()
+		if patience -= wait; !errors.Is(err, object.ErrBusy) || patience < 0 || pause.For(ctx, wait) != nil {
+			return res, err
+		}
+	}
+}

@@ -1,0 +1,113 @@
+package remote
+
+import (
+	"context"
+	"slices"
+
+	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/node/flight"
+	"rookery/node/internal/timing"
+	"rookery/ring"
+)
+
+// This file reads what former owners have stored of this node's keys. They are asked before S3, and only for what they
+// have stored. That happens only for a day after this node's ring has changed or it has started, and for an hour after
+// it was skipped.
+
+// maxFormerOwners is how many nodes are asked at most.
+const maxFormerOwners = 2
+
+// FormerOwners returns the nodes that may have stored an extent instead of this node:
+//
+//   - its owner, if this node stands in for it. Another node could not reach the owner, but this
+//     one may.
+//   - its owners in earlier rings, for a while after a change of the ring
+//   - its successors, for a while after a change of the ring, or after this node was skipped. The first
+//     of them owned the key before this node joined.
+func (r *Nodes) FormerOwners(in *ring.Ring, key object.Key, extent int64) []string {
+	if r.IsAlone() {
+		return nil
+	}
+	owners, recent := in.Load().Owners(key, extent), r.Now().Sub(r.watchRing(in).since) < timing.HandOffFor
+	var candidates []string
+	if len(owners) > 0 && owners[0] != r.Name {
+		r.noteSkipped(owners[0])
+		candidates = append(candidates, owners[0])
+	}
+	if recent {
+		for _, former := range in.Former() {
+			candidates = append(candidates, former.Owners(key, extent)[0])
+		}
+	}
+	if recent || r.wasSkipped() {
+		candidates = append(candidates, owners[min(1, len(owners)):]...)
+	}
+	var names []string
+	for _, name := range candidates {
+		if name != r.Name && len(names) < maxFormerOwners && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// FormerInfo returns a former owner's info of a key, or that of the node that offers it if offeredBy is not empty. The
+// info may be stale. It is nil if no node has one, or if this node has a later response from S3. Infos without a strong
+// ETag are not used, because the bytes could not be completed. If complete is set, partial infos are not used either.
+func (r *Nodes) FormerInfo(ctx context.Context, key object.Key, offeredBy string, complete bool) *object.Info {
+	newer, names := r.entries.NewerSince(key), []string{offeredBy}
+	switch {
+	case offeredBy == "" && !newer.IsZero():
+		return nil
+	case offeredBy == "":
+		names = r.FormerOwners(r.Rings.RingOf(0), key, 0)
+	}
+	for _, name := range names {
+		before := r.validity.PurgeIndex()
+		info, err := r.storedInfo(ctx, name, key, complete)
+		if err != nil {
+			continue
+		}
+		info.Note = purge.Lower(info.Note, before)
+		if info.Strong() && info.Validated.After(newer) && r.validity.CheckPurges(key, info) != purge.Dead {
+			return info
+		}
+	}
+	return nil
+}
+
+// OpenBytes opens the first bytes of a part that a former owner has stored, or returns nil.
+func (r *Nodes) OpenBytes(ctx context.Context, p *flight.Part) *flight.Get {
+	key, pin, from, to := p.Key, p.Pin, p.From, p.To
+	extent := object.ExtentOf(from)
+	for _, name := range r.FormerOwners(r.Rings.ActingRing(key, extent, pin.Size), key, extent) {
+		res, cancel, err := r.storedBytes(ctx, name, p)
+		if err != nil {
+			continue
+		}
+		if res.Offset == from && res.Length > 0 && res.Length <= to-from {
+			fetched := &object.Fetched{Offset: from, Length: res.Length, Size: pin.Size, Body: res.Body}
+			return flight.NewGet(fetched, cancel)
+		}
+		res.CloseBody()
+		cancel()
+	}
+	return nil
+}
+
+// IsElsewhere reports whether the owner of a byte's extent, or a former one, may have that byte.
+func (r *Nodes) IsElsewhere(ctx context.Context, key object.Key, info *object.Info, offset int64) bool {
+	extent := object.ExtentOf(offset)
+	var names []string
+	if extent == 0 || r.Rings.Owns(key, extent, info.Size) {
+		names = r.FormerOwners(r.Rings.ActingRing(key, extent, info.Size), key, extent)
+	} else if !r.IsAlone() {
+		names = r.Rings.Owners(key, extent, info.Size)[:1]
+	}
+	return slices.ContainsFunc(names, func(name string) bool {
+		return r.mayHold(ctx, name, &flight.Part{
+			Key: key, Pin: info.Pin(), Floor: r.validity.PurgeMark(key, info), From: offset, To: offset + 1,
+		})
+	})
+}

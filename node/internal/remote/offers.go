@@ -1,0 +1,188 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/node/flight"
+	"rookery/ring"
+	"rookery/store"
+)
+
+const (
+	// maxOffers limits how many offers are in progress.
+	maxOffers = 16
+	// maxSharing limits how many small objects are given to the owner for all zones at the same time. The
+	// others stay in their zone until S3 is asked for them again.
+	maxSharing = 64
+)
+
+// HandOver implements node.Node.HandOver.
+func (r *Nodes) HandOver(ctx context.Context) {
+	former := r.leftRings()
+	if r.IsAlone() || len(former) == 0 {
+		return
+	}
+	var records, bytes int64 // bytes counts only chunks
+	var refused atomic.Int64
+	var offers errgroup.Group
+	offers.SetLimit(maxOffers)
+	began := r.Now()
+	for record := range r.Store.Records(ctx) {
+		if !r.hasOwned(&record, former[r.Rings.RingFor(record.Key, record.Size)]) {
+			continue
+		}
+		from, to := bytesOf(&record)
+		records, bytes = records+1, bytes+to-from
+		offers.Go(func() error {
+			if r.Offer(ctx, &record) != nil {
+				refused.Add(1)
+			}
+			return nil
+		})
+	}
+	_ = offers.Wait() // they return no errors
+	r.Log.Info("offered this node's objects to their new owners",
+		"records", records, "bytes", bytes, "refused", refused.Load(),
+		"all", ctx.Err() == nil, "after", r.Now().Sub(began).Round(time.Millisecond).String())
+}
+
+// leftRings returns the former states of the rings that this node has left, as far as they had this node.
+func (r *Nodes) leftRings() map[*ring.Ring][]*ring.Snapshot {
+	left := make(map[*ring.Ring][]*ring.Snapshot)
+	for _, in := range r.Rings.InUse {
+		now := in.Load()
+		for _, former := range in.Former() {
+			if former.Has(r.Name) && !now.Has(r.Name) && len(now.Members()) > 0 {
+				left[in] = append(left[in], former)
+			}
+		}
+	}
+	return left
+}
+
+// hasOwned reports whether this node owned a record in a former ring, and readers may still ask for its version.
+func (r *Nodes) hasOwned(record *store.Record, former []*ring.Snapshot) bool {
+	extent := extentOf(record)
+	if !slices.ContainsFunc(former, func(s *ring.Snapshot) bool { return s.Owners(record.Key, extent)[0] == r.Name }) {
+		return false
+	}
+	info, ok := r.Store.Info(record.Key)
+	return !ok && extent > 0 || ok && info.Strong() && info.Version == record.Version
+}
+
+func extentOf(r *store.Record) int64 { return max(0, r.Chunk) / object.ExtentChunks }
+
+// bytesOf returns the bytes of a chunk or block run. An info has none.
+func bytesOf(r *store.Record) (from, to int64) {
+	if r.To != 0 || r.Chunk == store.InfoRecord {
+		return r.From, r.To
+	}
+	from = r.Chunk * object.ChunkBytes
+	return from, object.ChunkEnd(from, r.Size)
+}
+
+// Offer offers a record to its owner, or to a successor if the owner does not answer.
+func (r *Nodes) Offer(ctx context.Context, record *store.Record) error {
+	offered := &Offer{
+		From: r.Name, Key: record.Key, Pin: object.Pin{Version: record.Version, Size: record.Size, Note: record.Note},
+		IsSpare: !record.Read && !record.Reserved,
+	}
+	if record.Chunk != store.InfoRecord {
+		from, to := bytesOf(record)
+		offered.Bytes = object.Range{Kind: object.FromTo, First: from, Last: to - 1}
+	}
+	err := object.ErrUnreachable
+	for _, name := range r.Rings.Owners(record.Key, extentOf(record), record.Size) {
+		if name == r.Name { // this node stands in for the owner
+			break
+		}
+		err = r.sendOffer(ctx, name, offered)
+		if !ShouldSkip(ctx, err) && !errors.Is(err, object.ErrCannotDerive) {
+			break
+		}
+	}
+	return err
+}
+
+// GiveToOwner waits for the fetches of an object, and offers it to its owner, as a leaving node does.
+func (r *Nodes) GiveToOwner(ctx context.Context, key object.Key, info *object.Info) error {
+	r.flights.Await(key, info.Version)
+	offer := func(chunk int64) error {
+		return r.Offer(ctx, &store.Record{
+			Key: key, Version: info.Version, Size: info.Size, Chunk: chunk, Note: info.Note, Read: true,
+		})
+	}
+	var offers errgroup.Group
+	offers.SetLimit(maxOffers)
+	for chunk := range object.Chunks(info.Size) {
+		offers.Go(func() error { return offer(chunk) })
+	}
+	if err := offers.Wait(); err != nil {
+		return fmt.Errorf("offer an object to its owner: %w", err)
+	}
+	return offer(store.InfoRecord)
+}
+
+// ShareLater gives an object to the owner for all zones, if S3 has just sent it to this node and it is small.
+// Afterwards this node keeps at most a copy in its hot set.
+func (r *Nodes) ShareLater(ctx context.Context, key object.Key, res *object.Result) {
+	isNew := res.Stored && res.Source == object.SourceOrigin || res.Outcome == object.Revalidated
+	if len(r.Rings.InUse) < 2 || !isNew || res.Collapsed || !res.Info.Strong() ||
+		r.Rings.RingOf(res.Info.Size) != r.Rings.Far {
+		return
+	}
+	if r.validity.BucketOfRead(ctx, key).IsUpload || r.Rings.Owns(key, 0, res.Info.Size) {
+		return // StoreUpload gives an upload away itself
+	}
+	info := res.Info
+	r.Sharing.Start(r.Tasks, key, info.Version, func() { r.share(key, &info) })
+}
+
+func (r *Nodes) share(key object.Key, info *object.Info) {
+	if err := r.GiveToOwner(r.Tasks.Context, key, info); err != nil { // this zone keeps it until S3 is asked again
+		r.Log.Debug("cannot give an object to the owner for all zones", "key", key.String(), "err", err)
+		return
+	}
+	r.entries.DropInfo(key, info.Version)
+	if info.Size > store.HotMax || !r.Store.HotHasRoom(info.Size) {
+		return
+	}
+	if body, err := r.entries.SmallBody(key, info); err == nil {
+		r.Store.PutHot(key, info, body)
+	}
+}
+
+// AcceptChunk copies the offered blocks of one chunk, unless this node has them or they are dead.
+func (r *Nodes) AcceptChunk(ctx context.Context, o *Offer) error {
+	mark := r.validity.PurgeMark(o.Key, nil)
+	if o.Bytes.Kind != object.FromTo || o.Bytes.First >= o.Pin.Size || purge.DeadUnder(o.Pin.Note, mark) {
+		return nil
+	}
+	last := min(o.Bytes.Last, object.ChunkEnd(o.Bytes.First, o.Pin.Size)-1)
+	p := &flight.Part{Key: o.Key, Pin: o.Pin}
+	p.From, p.To = object.BlockStart(o.Bytes.First), object.BlockEnd(last, o.Pin.Size)
+	if r.entries.IsStored(o.Key, o.Pin, p.From, p.To, mark) {
+		return nil
+	}
+	owners := r.Rings.Owners(o.Key, object.ExtentOf(p.From), o.Pin.Size)
+	if len(owners) > 0 && owners[0] != r.Name && owners[0] != o.From {
+		r.noteSkipped(owners[0]) // the chunk was offered to the owner first, and it did not answer
+	}
+	err := r.CopyBlocks(ctx, o.From, p, o.Pin.Note)
+	if errors.Is(err, flight.ErrPurged) {
+		return nil
+	}
+	if err == nil {
+		r.validity.Bucket(o.Key).Count.FormerBytes.Add(int(p.To - p.From))
+	}
+	return err
+}

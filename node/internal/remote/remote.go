@@ -1,0 +1,193 @@
+// Package remote sends a node's requests to other nodes. calls.go has one call for each operation. former.go reads
+// from the former owners of this node's keys, and offers.go gives objects to their owners.
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"rookery/internal/lib/cache"
+	"rookery/internal/object"
+	"rookery/internal/obs/trace"
+	"rookery/internal/purge"
+	"rookery/node/flight"
+	"rookery/node/internal/entries"
+	"rookery/node/internal/host"
+	"rookery/node/internal/timing"
+	"rookery/node/internal/validity"
+	"rookery/ring"
+)
+
+// Peers reads from other nodes, as node.Peers describes.
+type Peers interface {
+	Open(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error)
+}
+
+// Nodes sends requests to other nodes. It remembers which of them have failed, and when each ring changed. Safe for
+// concurrent use.
+type Nodes struct {
+	host.Host
+	// Local answers a request as this node does for another one. Set it before the first request.
+	Local func(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
+	// Sharing has the objects that are being given to the owner for all zones.
+	Sharing host.Backlog
+
+	validity *validity.Rules
+	entries  *entries.Cache
+	flights  *flight.Table
+	peers    Peers // nil for a single node
+
+	failedOwners *metrics.Counter
+	near, far    atomic.Pointer[ringChange] // of host.Rings
+	// skipped is when this node last learned that it may have been skipped; nil for never.
+	skipped atomic.Pointer[time.Time]
+
+	mu     sync.Mutex
+	failed cache.LRU[string, failures] // by name
+}
+
+// New returns the other nodes of a cluster. peers is nil for a single node.
+func New(h host.Host, v *validity.Rules, e *entries.Cache, flights *flight.Table, peers Peers) *Nodes {
+	return &Nodes{
+		Host: h, validity: v, entries: e, flights: flights, peers: peers, Sharing: host.Backlog{Max: maxSharing},
+		failedOwners: h.Metrics.NewCounter("rookery_owners_passed_over_total"),
+		failed:       cache.LRU[string, failures]{Max: maxFailed},
+	}
+}
+
+// IsAlone reports whether this node cannot send requests to other nodes.
+func (r *Nodes) IsAlone() bool { return r.peers == nil }
+
+// Send sends a request to another node. It fails at once if the request names a purge that the node failed to
+// apply a moment ago.
+func (r *Nodes) Send(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
+	for _, watched := range r.Rings.InUse {
+		r.watchRing(watched)
+	}
+	sent, failed := r.Now(), r.failuresOf(node)
+	if failed.lacks(req.Floor, sent) {
+		return nil, NotApplied(node, req.Floor)
+	}
+	if sent.Sub(failed.skipped) < timing.SkippedFor { // each request says so: one may be lost, or the node may restart
+		marked := *req
+		marked.PassedOver = true
+		req = &marked
+	}
+	res, err := r.peers.Open(ctx, node, req)
+	if req.Floor.Applied > 0 && ctx.Err() == nil && errors.Is(err, object.ErrUnreachable) {
+		r.noteFailure(node, func(f *failures) { f.lacked, f.lackedAt = req.Floor, r.Now() })
+	}
+	if err != nil {
+		return nil, err
+	}
+	if req.Pin == nil {
+		r.setValidated(req.Key, res, sent)
+	}
+	return res, nil
+}
+
+// setValidated computes by this node's clock when another node's result was validated, because the clocks may
+// differ. The time that the request took counts as its age (RFC 9111 §4.2.3). The age of a stale result is
+// not known: it may be stale because of a soft purge.
+func (r *Nodes) setValidated(key object.Key, res *object.Result, sent time.Time) {
+	if res.Outcome != object.Stale && res.Outcome != object.Bypass {
+		res.Info.Validated = sent.Add(res.TTL - r.validity.Lifetime(key, &res.Info).Fresh)
+	}
+}
+
+// NotApplied is the error for a node that has not applied a purge.
+func NotApplied(node string, mark object.PurgeIndex) error {
+	return fmt.Errorf("%s has not applied purge %d: %w", node, mark.Applied, object.ErrUnreachable)
+}
+
+// ringChange is when this node first used a ring.
+type ringChange struct {
+	ring  *ring.Snapshot
+	since time.Time
+}
+
+// watchRing notices a change of a ring. Nodes that have left the ring are skipped from now on. They may
+// not have noticed, so they are told.
+func (r *Nodes) watchRing(watched *ring.Ring) *ringChange {
+	now, window := watched.Load(), &r.near
+	if watched == r.Rings.Far {
+		window = &r.far
+	}
+	w := window.Load()
+	if w != nil && w.ring == now {
+		return w
+	}
+	w = &ringChange{ring: now, since: r.Now()}
+	window.Store(w)
+	for _, former := range watched.Former() {
+		for _, name := range former.Members() {
+			if !now.Has(name) {
+				r.noteSkipped(name)
+			}
+		}
+	}
+	return w
+}
+
+// askStored asks another node for something that it has stored, and waits only briefly.
+// Several readers may wait for the result, so the request ends with the
+// node, and ctx is only for traces. The caller calls cancel when it no longer needs the result.
+func (r *Nodes) askStored(
+	ctx context.Context, name string, req *object.ReadRequest,
+) (res *object.Result, cancel func(), err error) {
+	ctx, cancel = context.WithCancel(trace.Detach(r.Tasks.Context, ctx))
+	wait := timing.HandOffWait
+	owners := r.Rings.Owners(req.Key, object.ExtentOf(req.Range.First), 0)
+	if len(owners) > 0 && owners[0] == name {
+		wait = timing.OwnerWait
+	}
+	timer := time.AfterFunc(wait, cancel)
+	res, err = r.Send(ctx, name, req)
+	if !timer.Stop() && err == nil {
+		res.CloseBody()
+		err = object.ErrUnreachable
+	}
+	if err != nil {
+		cancel()
+		return nil, nil, err
+	}
+	return res, cancel, nil
+}
+
+// CopyBlocks stores a chunk, or whole blocks of one, that another node has stored. S3 is not asked. The copy gets
+// purgeIndex. The error is object.ErrNotHeld if that node lacks some of the blocks.
+func (r *Nodes) CopyBlocks(ctx context.Context, node string, p *flight.Part, purgeIndex object.PurgeIndex) error {
+	from, length := p.From, p.To-p.From
+	res, cancel, err := r.storedBytes(ctx, node, p)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	defer context.AfterFunc(ctx, cancel)()
+	defer res.CloseBody()
+	if res.Offset != from || res.Length != length {
+		return object.ErrNotHeld
+	}
+	// Limit the wait: memory may stay short for a long time if the bucket's S3 hangs.
+	bounded, stop := context.WithTimeout(ctx, timing.OwnerWait)
+	defer stop()
+	buf, free, err := r.flights.Buffer(bounded, p.Key.Bucket, int(length))
+	if err != nil {
+		return err
+	}
+	defer free()
+	if _, err := io.ReadFull(res.Body, buf); err != nil {
+		return err
+	}
+	if purge.DeadUnder(purgeIndex, r.validity.PurgeMark(p.Key, p.Info)) {
+		return flight.ErrPurged // dead bytes must not replace newer ones
+	}
+	return r.Store.PutBlocks(p.Key, p.Pin.Version, p.Pin.Size, from, purgeIndex, buf)
+}

@@ -1,0 +1,145 @@
+package validity
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/node/flight"
+	"rookery/node/internal/timing"
+)
+
+// Found is the result of a lookup. Most of its fields become those of an object.Result.
+type Found struct {
+	Info    *object.Info
+	Life    object.Lifetime
+	Outcome object.Outcome
+	Source  object.Source // of the info
+	Status  int           // Result.ForwardStatus
+	// Changes is the key's change count from before the info was read from the store; 0 if it came from elsewhere.
+	Changes uint64
+
+	Changed, Requested, Collapsed bool
+}
+
+// Result returns the result for a lookup, without bytes.
+func (v *Rules) Result(f *Found) *object.Result {
+	res := &object.Result{
+		Info: *f.Info, Source: f.Source, Outcome: f.Outcome, Collapsed: f.Collapsed,
+		TTL: v.TTL(v.Now(), f.Info, f.Life), Changed: f.Changed, Requested: f.Requested, ForwardStatus: f.Status,
+	}
+	if f.Outcome == object.Stale { // it may be stale because of a soft purge, although its age is low
+		res.TTL = min(res.TTL, timing.Expired)
+	}
+	return res
+}
+
+// Stored is an info that S3 has confirmed earlier, and how far it can be trusted.
+type Stored struct {
+	Found
+	// Age is the time since S3 confirmed the info. It is higher if a soft purge or a failure of
+	// the index has made the info stale.
+	Age time.Duration
+	// IsSuspect: a purge that this node has not applied may cover the info, or a list has contradicted
+	// it. It must be revalidated before it is used.
+	IsSuspect bool
+}
+
+// CheckInfo returns how far a stored info can be trusted.
+func (v *Rules) CheckInfo(key object.Key, f Found, unleased bool) Stored {
+	s := Stored{Found: f, Age: v.Now().Sub(f.Info.Validated)}
+	if v.Store.Doubted(f.Info.Validated) {
+		s.Age = max(s.Age, f.Life.Fresh+f.Life.StaleWhileRevalidate)
+	}
+	status := v.CheckPurges(key, f.Info)
+	if status == purge.Stale {
+		s.Age = max(s.Age, f.Life.Fresh)
+	}
+	s.IsSuspect = unleased || status == purge.Suspect || IsSuspect(f.Info)
+	return s
+}
+
+// Use returns how the info may be used before it is revalidated. The revalidation of a partial info
+// completes it.
+func (s *Stored) Use(req *object.ReadRequest) object.Use {
+	if s.IsSuspect || req.Suspect == s.Info.Version || !req.Accepts(s.Info) && !req.OnlyStored() {
+		return object.UseNot
+	}
+	use := s.Life.For(s.Age, req.Wish)
+	if use == object.UseWhileRevalidating && MayMixVersions(req, s.Info.Size) {
+		return object.UseNot // the next range would be of the new version
+	}
+	return use
+}
+
+// UsedAs returns the result if the info is used without a revalidation.
+func (s *Stored) UsedAs(use object.Use) Found {
+	f := s.Found
+	if use != object.UseFresh {
+		f.Outcome = object.Stale
+	}
+	return f
+}
+
+// WithoutS3 returns the stale info if S3 could not revalidate it and stale-if-error allows that.
+// Otherwise it returns an error.
+func (s *Stored) WithoutS3(ctx context.Context, req *object.ReadRequest, err error) (Found, error) {
+	switch {
+	case !IsServerError(err):
+		return Found{}, err
+	case s.IsSuspect:
+		return Found{}, notRevalidated(err)
+	case ctx.Err() == nil && s.allowsStaleIfError(req):
+		f := s.Found
+		f.Outcome, f.Status = object.Stale, forwardStatus(err)
+		return f, nil
+	}
+	return Found{}, err
+}
+
+// allowsStaleIfError reports whether the info may be used although S3 failed. A client that sent
+// no-cache does not get it.
+func (s *Stored) allowsStaleIfError(req *object.ReadRequest) bool {
+	refused := req.Suspect == s.Info.Version || req.Wish != nil && req.Wish.NoCache
+	return !refused && s.Age < s.Life.Fresh+s.Life.StaleIfError
+}
+
+// notRevalidated returns the error for an object that may have been purged and that S3 could not
+// revalidate. It is always a 503.
+func notRevalidated(err error) error {
+	var origin *object.OriginError
+	if !errors.As(err, &origin) || origin.Status == http.StatusServiceUnavailable {
+		return err
+	}
+	refused := *origin
+	refused.Status, refused.Code = http.StatusServiceUnavailable, "ServiceUnavailable"
+	refused.Message = "The cached object may have been purged, and S3 does not answer: " + origin.Message
+	return &refused
+}
+
+// IsServerError reports whether the client would get a 5xx for an error (RFC 5861 §4): S3 did not
+// answer, or answered with a 5xx, or its answer was inconsistent.
+func IsServerError(err error) bool {
+	return err != nil && (flight.IsTemporary(err) || errors.Is(err, object.ErrBroken))
+}
+
+// forwardStatus returns the status of S3's error; 0 if no request was sent.
+func forwardStatus(err error) int {
+	if origin, ok := errors.AsType[*object.OriginError](err); ok && !origin.Unsent {
+		return origin.Status
+	}
+	return 0
+}
+
+// IsSuspect reports whether a stored info must be revalidated before any use: see entries.Cache.MarkSuspect.
+func IsSuspect(info *object.Info) bool { return info.Validated.IsZero() }
+
+// IsAbsent reports whether S3 has answered that there is no such object, or that it is
+// forbidden.
+func IsAbsent(err error) bool {
+	refused, ok := errors.AsType[*object.OriginError](err)
+	return ok && (refused.Status == http.StatusNotFound || refused.Status == http.StatusForbidden)
+}

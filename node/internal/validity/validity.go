@@ -1,0 +1,155 @@
+// Package validity decides whether something that is cached may be used: by the purges that this node has applied, by
+// its lease, and by the buckets' rules on freshness. It changes nothing that is cached.
+package validity
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/node/internal/buckets"
+	"rookery/node/internal/host"
+	"rookery/node/internal/timing"
+)
+
+// Rules has the purges, the lease and the buckets of a node. It has no lock. Safe for concurrent use.
+type Rules struct {
+	host.Host
+	Purges  *purge.State
+	Buckets atomic.Pointer[buckets.Set] // those in use
+}
+
+// Bucket returns the key's bucket in use, for its rules on freshness and purges. Requests to S3 use the
+// bucket that BucketOfRead returns.
+func (v *Rules) Bucket(key object.Key) *buckets.Bucket { return v.Buckets.Load().Find(key.Bucket) }
+
+// BucketOfRead returns the bucket that the read began with. For a read of another node it returns the bucket in use.
+// It returns nil if no bucket has the key's origin ID.
+func (v *Rules) BucketOfRead(ctx context.Context, key object.Key) *buckets.Bucket {
+	b := buckets.Of(ctx)
+	if b != nil && b.Home == v.Tasks && (b.Name == key.Bucket || b.Name == object.Every) && b.Place == key.Place {
+		return b
+	}
+	b = v.Buckets.Load().Configured(key.Bucket)
+	switch {
+	case b == nil:
+		return nil
+	case b.Place == key.Place:
+		return b
+	}
+	b.WarnOriginID.Do(func() {
+		v.Log.Warn("another node is configured with another S3 bucket for this bucket, "+
+			"so the two do not share cached objects; "+
+			"configure the same s3.endpoint and s3.bucket, or the same cache.identity",
+			"bucket", b.Name)
+	})
+	return nil
+}
+
+// Freshness returns the rule on freshness that applies to a key.
+func (v *Rules) Freshness(key object.Key) *object.Freshness {
+	b := v.Bucket(key)
+	return b.Rules.For(key.Name, &b.Freshness)
+}
+
+// Lifetime returns whether an object may be stored, and for how long it is fresh.
+func (v *Rules) Lifetime(key object.Key, info *object.Info) object.Lifetime {
+	return v.Freshness(key).Lifetime(info)
+}
+
+// TTL returns how long the info stays fresh after now. It is negative for a stale info.
+func (v *Rules) TTL(now time.Time, info *object.Info, life object.Lifetime) time.Duration {
+	left := info.Validated.Add(life.Fresh).Sub(now)
+	if v.Store.Doubted(info.Validated) {
+		left = min(left, timing.Expired)
+	}
+	return left
+}
+
+// IsFresh reports whether the info is fresh at this moment. It does not check purges.
+func (v *Rules) IsFresh(key object.Key, info *object.Info) bool {
+	return v.TTL(v.Now(), info, v.Lifetime(key, info)) > 0
+}
+
+// FreshFor returns how much longer a stored info is fresh. It returns 0 if the info is stale, or if the request does
+// not accept it as it is. It does not check purges. isWhole says that the caller has all bytes of the object.
+func (v *Rules) FreshFor(req *object.ReadRequest, info *object.Info, now time.Time, isWhole bool) time.Duration {
+	if req.MaxSize > 0 && info.Size > req.MaxSize || !req.Accepts(info) || req.Purpose == object.ToRecheck {
+		return 0
+	}
+	life := v.Lifetime(req.Key, info)
+	ttl := v.TTL(now, info, life)
+	if !life.Keep || req.Suspect == info.Version ||
+		req.Wish.Strict() && life.For(life.Fresh-ttl, req.Wish) != object.UseFresh {
+		return 0
+	}
+	if req.HeadOnly && v.ConfirmsHead(req, life, life.Fresh-ttl, func() bool { return isWhole }) {
+		return 0
+	}
+	return max(ttl, 0)
+}
+
+// ConfirmsHead reports whether S3 must confirm an info of this age before a client's HEAD gets it. It must if later
+// ranges could come from S3: some bytes are missing, or the info expires soon. Tools open a file with a HEAD or a
+// list, and then read ranges without naming the version, so they could mix two versions. isWhole is only called if it
+// matters.
+func (v *Rules) ConfirmsHead(
+	req *object.ReadRequest, life object.Lifetime, age time.Duration, isWhole func() bool,
+) bool {
+	if req.Purpose != object.ToOpen || isImmutable(req.Key, life) || age < timing.JustConfirmed || req.OnlyStored() {
+		return false
+	}
+	switch v.Freshness(req.Key).OnHead {
+	case object.ConfirmAlways:
+		return true
+	case object.ConfirmPartial:
+		return life.Fresh-age <= min(life.Fresh/10, timing.MaxExpiring) || !isWhole()
+	}
+	return false
+}
+
+// NeedsConfirmedGap reports whether a read with a cached info must learn that S3 still has the bytes that are missing.
+// Clients with an open range seldom want them, and some objects never change.
+func (v *Rules) NeedsConfirmedGap(req *object.ReadRequest, info *object.Info) bool {
+	isOpen := req.Range.Kind == object.FromTo && req.Range.Last == math.MaxInt64
+	return !isOpen && !req.OnlyStored() && req.Key.Variant == "" && info.Strong() &&
+		!isImmutable(req.Key, v.Lifetime(req.Key, info))
+}
+
+// isImmutable reports whether a key always has the same bytes.
+func isImmutable(key object.Key, life object.Lifetime) bool {
+	return life.Immutable || IsVersionID(key.Version)
+}
+
+// IsVersionID reports whether an id names one version for ever. A bucket without versions replaces that of "null".
+func IsVersionID(id string) bool { return id != "" && id != "null" }
+
+// MayMixVersions reports whether a request is for a part of an object, by a client that would not notice if
+// the next part were of another version.
+func MayMixVersions(req *object.ReadRequest, size int64) bool {
+	if req.HeadOnly || req.Purpose == object.ToReadPinned {
+		return false
+	}
+	from, to, err := req.Range.Resolve(size)
+	return err != nil || to-from != size
+}
+
+// changingHeaders are the headers for tags, replication, locks, restores and lifecycle rules. S3
+// changes them without a new ETag or Last-Modified.
+var changingHeaders = map[string]bool{
+	"X-Amz-Tagging-Count": true, "X-Amz-Replication-Status": true, "X-Amz-Object-Lock-Mode": true,
+	"X-Amz-Object-Lock-Retain-Until-Date": true, "X-Amz-Object-Lock-Legal-Hold": true,
+	"X-Amz-Restore": true, "X-Amz-Expiration": true, "X-Amz-Storage-Class": true,
+}
+
+// HasChangingHeaders reports whether an info has one of the changingHeaders.
+func HasChangingHeaders(info *object.Info) bool {
+	return slices.ContainsFunc(info.Header, func(f object.Field) bool { return changingHeaders[f.Name] })
+}
+
+// MaxRestarts is how often a read starts again because S3 has another version by now.
+const MaxRestarts = 2

@@ -1,0 +1,122 @@
+package variants
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"rookery/internal/object"
+	"rookery/node/flight"
+)
+
+// ReadPinned gives the result of a request with a Pin its bytes. It makes the variant again if they are missing, or
+// dead under the purge mark.
+func (v *Reader) ReadPinned(
+	ctx context.Context, req *object.ReadRequest, mark object.PurgeIndex, res *object.Result,
+) (*object.Result, error) {
+	if v.openStored(ctx, req, mark, res) != nil {
+		return v.remake(ctx, req.Key, res.Info.Version, res.Offset, res.Offset+res.Length)
+	}
+	v.entries.NameSource(req.Key, res)
+	v.validity.Bucket(req.Key).Count.Result(res)
+	return res, nil
+}
+
+// remake makes a variant again for a reader that has begun with one version of it. The error is object.ErrGone if the
+// job gives other bytes.
+func (v *Reader) remake(
+	ctx context.Context, key object.Key, version object.Version, from, to int64,
+) (*object.Result, error) {
+	rest := object.Range{Kind: object.FromTo, First: from, Last: to - 1}
+	res, err := v.make(ctx, &object.ReadRequest{Key: key, Range: rest}, evenIfStored)
+	switch {
+	case err == nil && res.Info.Version == version:
+		return res, nil
+	case err == nil:
+		res.CloseBody()
+	case !errors.Is(err, object.ErrUnsatisfiableRange):
+		return nil, err
+	}
+	return nil, fmt.Errorf("%s has other bytes now: %w", key, object.ErrGone)
+}
+
+// openStored opens a body for the result's Offset and Length. It never starts a fetch. Bytes with a purge index below
+// mark are dead.
+func (v *Reader) openStored(
+	ctx context.Context, req *object.ReadRequest, mark object.PurgeIndex, res *object.Result,
+) error {
+	key, from, to := req.Key, res.Offset, res.Offset+res.Length
+	stored, err := v.flights.Open(ctx, flight.Part{
+		Key: key, Pin: res.Info.Pin(), Floor: mark, From: from, To: to, OnlyStored: true,
+	})
+	switch {
+	case err != nil:
+		return err
+	case req.OnlyStored():
+		res.Body = stored
+	default:
+		res.Body = &body{reader: v, ctx: ctx, key: key, version: res.Info.Version, pos: from, end: to, stored: stored}
+	}
+	return nil
+}
+
+// body reads a variant from the disk. If a chunk is evicted or damaged meanwhile, it continues with the bytes
+// of a new job. Only one goroutine at a time may use it.
+type body struct {
+	reader   *Reader
+	ctx      context.Context
+	key      object.Key
+	version  object.Version
+	pos, end int64
+	stored   *flight.Body
+	remade   io.ReadCloser // replaces stored; nil until then
+}
+
+// Read implements io.Reader.
+func (b *body) Read(p []byte) (int, error) {
+	if b.remade != nil {
+		return b.remade.Read(p)
+	}
+	n, err := b.stored.Read(p)
+	b.pos += int64(n)
+	if !errors.Is(err, object.ErrNotHeld) {
+		return n, err
+	}
+	res, err := b.reader.remake(b.ctx, b.key, b.version, b.pos, b.end)
+	if err != nil {
+		return 0, err
+	}
+	b.remade = res.Body
+	return b.remade.Read(p)
+}
+
+// Span implements object.SpanReader.
+func (b *body) Span(most int64) object.Span {
+	if b.remade != nil {
+		return object.Span{}
+	}
+	return b.stored.Span(most)
+}
+
+// Blocks is flight.Body.Blocks.
+func (b *body) Blocks(most int64) (object.Span, []byte) {
+	if b.remade != nil {
+		return object.Span{}, nil
+	}
+	return b.stored.Blocks(most)
+}
+
+// Skip implements object.SpanReader.
+func (b *body) Skip(n int64) {
+	b.stored.Skip(n)
+	b.pos += max(0, n)
+}
+
+// Close implements io.Closer.
+func (b *body) Close() error {
+	if b.remade != nil {
+		b.remade.Close()
+	}
+	return b.stored.Close()
+}

@@ -1,0 +1,164 @@
+package variants
+
+import (
+	"context"
+	"errors"
+
+	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/node/internal/validity"
+)
+
+// errOutdated says that the stored variant is made from another version than the source's present one.
+var errOutdated = errors.New("the variant is outdated")
+
+// ReadCurrent answers a request without a Pin as the variant's owner. It uses the stored variant, or makes it.
+func (v *Reader) ReadCurrent(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	unleased := !v.validity.IsLeased(req.Key) // before the purge marks are read
+	f, ok := v.lookup(ctx, req)
+	switch {
+	case !ok:
+		return v.make(ctx, req, ifMissing)
+	case req.OnlyIfHave: // the other node checks its age and purges itself
+		return v.serveCounted(ctx, req, f)
+	}
+	s := v.validity.CheckInfo(req.Key, f, unleased)
+	res, err := v.useStored(ctx, req, &s)
+	switch {
+	case errors.Is(err, object.ErrNotHeld): // the bytes are lost, or the client allows no request to S3
+		return v.make(ctx, req, evenIfStored)
+	case errors.Is(err, errOutdated):
+		if res, err = v.make(ctx, req, ifMissing); err == nil {
+			res.Changed = res.Outcome == object.Miss
+		}
+	}
+	return res, err
+}
+
+// lookup finds a stored variant that no hard purge covers, with the bytes that the reader needs.
+func (v *Reader) lookup(ctx context.Context, req *object.ReadRequest) (f validity.Found, ok bool) {
+	f = validity.Found{Outcome: object.Hit, Source: object.SourceDisk, Changes: v.entries.Changes(req.Key)}
+	info, ok := v.Store.Info(req.Key)
+	if !ok && !req.OnlyIfHave && allowsStoring(req) && v.copyFromFormerOwner(ctx, req.Key) {
+		f.Source, f.Changes = object.SourcePeer, 0
+		info, ok = v.Store.Info(req.Key)
+	}
+	if !ok || v.validity.CheckPurges(req.Key, &info) == purge.Dead {
+		return validity.Found{}, false
+	}
+	f.Info, f.Life = &info, v.validity.Lifetime(req.Key, &info)
+	return f, f.Life.Keep && v.hasBytes(req, &info)
+}
+
+// hasBytes reports whether the bytes that a reader needs of a variant are stored, and not dead.
+func (v *Reader) hasBytes(req *object.ReadRequest, info *object.Info) bool {
+	from, to, err := req.Range.Resolve(info.Size)
+	return req.HeadOnly || err != nil ||
+		v.entries.IsStored(req.Key, info.Pin(), from, to, v.validity.ReaderMark(req.Key, info))
+}
+
+// useStored answers with a stored variant if it is fresh, if the source's info confirms it, or if it may be served
+// stale. The source's read decides whether S3 is asked, and whether in the background.
+func (v *Reader) useStored(ctx context.Context, req *object.ReadRequest, s *validity.Stored) (*object.Result, error) {
+	use := s.Use(req)
+	if (use == object.UseFresh || use == object.UseStale) &&
+		!v.validity.ConfirmsHead(req, s.Life, s.Age, func() bool { return true }) {
+		return v.serveCounted(ctx, req, s.UsedAs(use))
+	}
+	source, err := v.readSource(ctx, v.validity.BucketOfRead(ctx, req.Key), confirmationRequest(req, s.Info))
+	if err != nil {
+		return v.withoutSource(ctx, req, s, err)
+	}
+	info := renewedBy(&source.Info, s.Info)
+	if info == nil || !v.validity.Lifetime(req.Key, info).Keep || !v.hasBytes(req, info) {
+		return nil, errOutdated
+	}
+	if allowsStoring(req) {
+		v.putInfo(req.Key, info)
+	}
+	return v.serve(ctx, req, v.confirmed(req.Key, info, source))
+}
+
+// withoutSource answers a reader after the source's info could not be read.
+func (v *Reader) withoutSource(
+	ctx context.Context, req *object.ReadRequest, s *validity.Stored, err error,
+) (*object.Result, error) {
+	switch use := s.Use(req); {
+	case validity.IsAbsent(err):
+		v.entries.DropInfo(req.Key, s.Info.Version)
+		return nil, err
+	case use != object.UseNot && validity.IsServerError(err) && ctx.Err() == nil:
+		return v.serve(ctx, req, s.UsedAs(use))
+	case errors.Is(err, object.ErrNotHeld):
+		return nil, err
+	}
+	f, err := s.WithoutS3(ctx, req, err)
+	if err != nil {
+		return nil, err
+	}
+	return v.serve(ctx, req, f)
+}
+
+// notHeld returns the error for a reader that accepts only a stored variant, if there is none: S3's cached 404 or 403
+// for the source, or object.ErrNotHeld.
+func (v *Reader) notHeld(ctx context.Context, req *object.ReadRequest) error {
+	source := sourceRequest(req)
+	if cached, _ := v.entries.Negative.Get(source.Key); cached != nil && !req.OnlyIfHave {
+		source.HeadOnly = true
+		if _, err := v.remote.Local(ctx, source); validity.IsAbsent(err) {
+			return err
+		}
+	}
+	return object.ErrNotHeld
+}
+
+// confirmed returns the lookup's result for a stored variant that a read of its source has confirmed.
+func (v *Reader) confirmed(key object.Key, info *object.Info, source *object.Result) validity.Found {
+	f := validity.Found{
+		Info: info, Life: v.validity.Lifetime(key, info), Outcome: source.Outcome, Source: object.SourceDisk,
+		Status: source.ForwardStatus, Requested: source.Requested, Collapsed: source.Collapsed,
+	}
+	if f.Outcome == object.Miss || f.Outcome == object.Bypass { // for a variant these say that a job has made it
+		f.Outcome = object.Revalidated
+	}
+	return f
+}
+
+// serveCounted is serve for a read that did not need the source. Other reads are counted as the source's.
+func (v *Reader) serveCounted(ctx context.Context, req *object.ReadRequest, f validity.Found) (*object.Result, error) {
+	res, err := v.serve(ctx, req, f)
+	if err == nil {
+		v.validity.Bucket(req.Key).Count.Result(res)
+	}
+	return res, err
+}
+
+// serve answers with a stored variant. The error is object.ErrNotHeld if its first byte is missing.
+func (v *Reader) serve(ctx context.Context, req *object.ReadRequest, f validity.Found) (*object.Result, error) {
+	res, err := v.result(req, &f)
+	switch {
+	case err != nil:
+		return nil, err
+	case f.Info.Size == 0 && v.Rings.Owns(req.Key, 0, 0):
+		v.entries.PutHot(req.Key, f.Info, nil, f.Changes)
+	case req.HeadOnly:
+		v.entries.PutHotInfo(req.Key, f.Info)
+	case res.Length > 0 && !v.entries.SetSmallBody(req.Key, &f, res):
+		if err := v.openStored(ctx, req, v.validity.ReaderMark(req.Key, f.Info), res); err != nil {
+			return nil, err
+		}
+	}
+	v.entries.NameSource(req.Key, res)
+	return res, nil
+}
+
+// result returns a reader's result without its body.
+func (v *Reader) result(req *object.ReadRequest, f *validity.Found) (*object.Result, error) {
+	res := v.validity.Result(f)
+	if req.HeadOnly || f.Info.Unchanged {
+		return res, nil
+	}
+	from, to, err := req.Range.Resolve(f.Info.Size)
+	res.Offset, res.Length = from, to-from
+	return res, err
+}

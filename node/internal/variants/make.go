@@ -1,0 +1,154 @@
+package variants
+
+import (
+	"context"
+	"errors"
+
+	"rookery/internal/object"
+	"rookery/internal/obs/trace"
+	"rookery/internal/purge"
+	"rookery/node/internal/validity"
+)
+
+// trust says whether a job trusts the store.
+type trust bool
+
+const (
+	// ifMissing means that a job uses a variant that another job has stored since the reader looked.
+	ifMissing trust = false
+	// evenIfStored means that the reader could not read the stored bytes. It gets the job's from memory.
+	evenIfStored trust = true
+)
+
+// make reads the source, and answers with the result of a job for that version.
+func (v *Reader) make(
+	ctx context.Context, req *object.ReadRequest, when trust,
+) (*object.Result, error) {
+	deriver := *v.deriver.Load()
+	switch {
+	case req.OnlyStored():
+		return nil, v.notHeld(ctx, req)
+	case deriver == nil:
+		return nil, object.ErrCannotDerive
+	}
+	s, err := v.openSource(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	j, joined, err := v.share(ctx, req, s, func(ctx context.Context, j *job) { j.run(ctx, deriver, when) })
+	if err != nil {
+		return nil, err
+	}
+	defer j.Release()
+	f := v.confirmed(req.Key, j.content.info(&s.res.Info), s.res)
+	if j.derived != nil {
+		f.Outcome, f.Source, f.Collapsed = object.Miss, s.res.Source, joined
+		return v.serveDerived(ctx, req, j, f, when)
+	}
+	res, err := v.serve(ctx, req, f)
+	if errors.Is(err, object.ErrNotHeld) {
+		return v.make(ctx, req, evenIfStored)
+	}
+	return res, err
+}
+
+// serveDerived answers with the bytes that a job has made. Many bytes come from the disk if possible, so that a slow
+// client does not hold the Deriver's memory.
+func (v *Reader) serveDerived(
+	ctx context.Context, req *object.ReadRequest, j *job, f validity.Found, when trust,
+) (*object.Result, error) {
+	if !j.id.stores || !f.Life.Keep {
+		f.Outcome = object.Bypass
+	}
+	res, err := v.result(req, &f)
+	if err != nil {
+		return nil, err
+	}
+	res.Stored = j.isStored
+	prefersDisk := res.Stored && res.Length > object.BlockBytes && when == ifMissing
+	mark := v.validity.ReaderMark(req.Key, f.Info)
+	if res.Length > 0 && (!prefersDisk || v.openStored(ctx, req, mark, res) != nil) {
+		j.lend(res)
+	}
+	return res, nil
+}
+
+// errNotAhead says that a job for a variant without a reader would be useless.
+var errNotAhead = errors.New("the variant is being made, or cannot be stored")
+
+// share waits for a job for the reader's version of the source, and takes the source over. If the job is a new one,
+// run is its goroutine. The caller releases the job.
+func (v *Reader) share(
+	ctx context.Context, req *object.ReadRequest, s *source, run func(context.Context, *job),
+) (j *job, joined bool, err error) {
+	if err := v.Gate.Enter(); err != nil {
+		s.close()
+		return nil, false, err
+	}
+	defer v.Gate.Leave()
+	if !s.detach() {
+		s.close()
+		return nil, false, ctx.Err()
+	}
+	jobCtx, cancel := context.WithCancel(trace.Detach(v.Tasks.Context, ctx))
+	if j, joined = v.enter(req, s, cancel); j == nil || joined {
+		cancel()
+		s.close()
+	} else if own := j; !v.Tasks.Start(func() { run(jobCtx, own) }) {
+		run(jobCtx, j) // ends at once, since the node is closed
+	}
+	if j == nil {
+		return nil, false, errNotAhead
+	}
+	if err := j.await(ctx); err != nil {
+		j.Release()
+		return nil, false, err
+	}
+	return j, joined, nil
+}
+
+// enter joins the job for the reader's version of the source, or returns a new one that the caller runs. A job is
+// not joined if a purge that the reader's source has passed covers the job's: S3 may have other bytes under that ETag.
+// A request with Ahead gets nil unless it starts a job that stores its result.
+func (v *Reader) enter(req *object.ReadRequest, s *source, cancel func()) (j *job, joined bool) {
+	info := &s.res.Info
+	id := jobID{
+		key: req.Key.Hash(), source: info.Version, modified: info.LastModified.Unix(),
+		stores: allowsStoring(req) && v.validity.Lifetime(req.Key, &object.Info{Header: info.Header}).Keep,
+	}
+	mark := v.validity.ReaderMark(req.Key, info)
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	j = v.jobs[id]
+	joined = j != nil && !req.Transient && !purge.DeadUnder(j.source.res.Info.Note, mark)
+	if req.Ahead && (joined || !id.stores) {
+		return nil, false
+	}
+	if joined {
+		j.join()
+		return j, true
+	}
+	j = &job{
+		reader: v, id: id, key: req.Key, source: s, cancel: cancel,
+		refs: 2, isAhead: req.Ahead, done: make(chan struct{}),
+	}
+	if !req.Transient {
+		v.jobs[id] = j
+	}
+	return j, false
+}
+
+// Readers returns how many readers wait for shared jobs.
+func (v *Reader) Readers() (readers int) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, j := range v.jobs {
+		readers += j.refs - 1 // without the job's goroutine
+	}
+	return readers
+}
+
+// allowsStoring reports whether a reader's variant may be stored.
+func allowsStoring(req *object.ReadRequest) bool {
+	return !req.Transient && (req.Wish == nil || !req.Wish.NoStore)
+}

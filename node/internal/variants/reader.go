@@ -1,0 +1,162 @@
+// Package variants reads and makes variants: objects that are derived from another one, such as a resized picture. A
+// variant is stored, copied and purged like any object, but S3 is never asked for it. Its owner reads the source as a
+// client would (source.go), and readers that have read the same version share one job (job.go). The variant's info
+// follows from the source's (info.go). See docs/dev/derive.md.
+package variants
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"runtime"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sync/singleflight"
+
+	"rookery/internal/object"
+	"rookery/node/flight"
+	"rookery/node/internal/buckets"
+	"rookery/node/internal/entries"
+	"rookery/node/internal/host"
+	"rookery/node/internal/remote"
+	"rookery/node/internal/validity"
+)
+
+// Deriver makes the bytes of a variant, as node.Deriver describes.
+type Deriver interface {
+	Derive(ctx context.Context, key object.Key, source object.Original) (*object.Derived, error)
+}
+
+// Read reads an object as a client of the node would. It treats a variant like any object.
+type Read func(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error)
+
+// Reader answers the reads of variants that are not plain hits. Safe for concurrent use.
+type Reader struct {
+	host.Host
+	validity *validity.Rules
+	entries  *entries.Cache
+	flights  *flight.Table
+	remote   *remote.Nodes
+	read     Read
+	deriver  atomic.Pointer[Deriver]
+
+	// Asking has the requests for variants without a reader that this node sends to owners, and Making those that wait
+	// here. AheadSlots has one slot for each of their jobs that may run.
+	Asking, Making host.Backlog
+	AheadSlots     chan struct{}
+
+	copying singleflight.Group // from former owners, by key
+	storing [64]sync.Mutex     // by key; held while an info is compared with the stored one and replaces it
+
+	mu   sync.Mutex // also guards the fields of job that say so
+	jobs map[jobID]*job
+}
+
+// New returns a reader. Call UseDeriver before the first read.
+func New(h host.Host, v *validity.Rules, e *entries.Cache, flights *flight.Table, r *remote.Nodes, read Read) *Reader {
+	return &Reader{
+		Host: h, validity: v, entries: e, flights: flights, remote: r, read: read, jobs: make(map[jobID]*job),
+		Asking: host.Backlog{Max: MaxAhead}, Making: host.Backlog{Max: MaxAhead},
+		AheadSlots: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
+	}
+}
+
+// UseDeriver sets the Deriver of new jobs. If d is nil, other nodes make the variants.
+func (v *Reader) UseDeriver(d Deriver) { v.deriver.Store(&d) }
+
+var errVariantKey = &object.DeriveError{
+	Status: http.StatusBadRequest, Code: "InvalidRequest",
+	Message: "The description of the variant is too long, or the request is for a part.",
+}
+
+// Open reads a variant for a client of this node. If the variant is unchanged, the result is the source's.
+func (v *Reader) Open(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
+	if req.Key.Part != 0 || len(req.Key.Variant) > object.MaxVariantBytes {
+		return nil, errVariantKey
+	}
+	if req.Ahead {
+		return v.askAhead(b, req), nil
+	}
+	var suspect object.Version // of the source
+	for restarts := 0; ; restarts++ {
+		res, err := v.readOnce(ctx, b, req)
+		if err != nil || !res.Info.Unchanged {
+			return res, err
+		}
+		marker := v.keepMarker(req.Key, res)
+		if res, err = v.readUnchanged(ctx, b, req, marker, suspect); err != nil {
+			return nil, err
+		}
+		if marker.version == markerVersion(&res.Info) {
+			return res, nil
+		}
+		// Either the marker or this node's copy of the source is outdated. Another version may have to be changed.
+		res.CloseBody()
+		if restarts == validity.MaxRestarts {
+			return nil, object.ErrGone
+		}
+		again := *req
+		again.Suspect, suspect = marker.version, res.Info.Version
+		req = &again
+	}
+}
+
+// readOnce reads a variant, or the marker that stands for an unchanged one.
+func (v *Reader) readOnce(
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest,
+) (res *object.Result, err error) {
+	if req.Transient {
+		res, err = v.makeAlone(ctx, b, req)
+	} else {
+		res, err = v.read(ctx, b, req)
+	}
+	if err != nil {
+		return nil, err
+	}
+	res.Made = !res.Collapsed && (res.Outcome == object.Miss || res.Outcome == object.Bypass)
+	return res, nil
+}
+
+// makeAlone makes a variant for one client.
+func (v *Reader) makeAlone(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
+	req.Key = req.Key.Clone() // the job may outlive the request
+	for restarts := 0; ; restarts++ {
+		res, err := v.make(b.Within(ctx), req, ifMissing)
+		if !errors.Is(err, object.ErrGone) || restarts == validity.MaxRestarts {
+			return res, err
+		}
+	}
+}
+
+// marker is what a client's read needs of a result that says "unchanged". The result's memory is used again for the
+// source.
+type marker struct {
+	version object.Version
+	made    bool
+}
+
+// keepMarker keeps a copy of another node's marker in the hot set, so that the next read needs only the source.
+func (v *Reader) keepMarker(key object.Key, res *object.Result) marker {
+	if res.Source == object.SourcePeer && res.Outcome == object.Hit && res.TTL > 0 {
+		v.Store.PutHotInfo(key.Clone(), &res.Info)
+	}
+	return marker{res.Info.Version, res.Made}
+}
+
+// readUnchanged reads the source in place of an unchanged variant.
+func (v *Reader) readUnchanged(
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, m marker, suspect object.Version,
+) (*object.Result, error) {
+	source := *req
+	source.Key, source.Suspect, source.Transient = req.Key.Source(), suspect, false
+	res, err := v.read(ctx, b, &source)
+	if err != nil {
+		return nil, err
+	}
+	res.Unchanged, res.Made = true, m.made
+	if m.made && res.Outcome != object.Bypass {
+		res.Outcome, res.Collapsed = object.Miss, false
+	}
+	return res, nil
+}
