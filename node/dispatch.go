@@ -117,3 +117,14 @@ func (o *owner) accept(ctx context.Context, offered *remote.Offer) error {
 	}
 	return fmt.Errorf("%w: %w", object.ErrNotHeld, err) // ErrNotHeld stops the leaving node from trying the successors
 }
+
+// confirmExtents answers remote.Nodes.Confirm.
+func (o *owner) confirmExtents(ctx context.Context, p *flight.Part) (asked bool, err error) {
+	for extent := *p; extent.From < p.To && !asked && err == nil; extent.From = extent.To {
+		extent.To = object.ExtentEnd(extent.From, p.To)
+		if extent.From == p.From || o.Rings.Owns(p.Key, object.ExtentOf(extent.From), p.Pin.Size) {
+			asked, err = o.flights.Confirm(ctx, extent)
+		}
+	}
+	return asked, err
+}

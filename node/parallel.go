@@ -61,7 +61,6 @@ func (b *clusterBody) fetchAhead() {
 	if p == nil || b.pos-p.from < lapBytes || !p.isReaderFaster(b.pos, b.router.Now()) || p.inProgress.Swap(true) {
 		return
 	}
-	var requests []aheadRequest
 	start := b.pos - b.pos%flight.PartBytes
 	to := min(start+int64(p.parts)*flight.PartBytes, b.end)
 	if p.isOpenEnded {
@@ -73,22 +72,18 @@ func (b *clusterBody) fetchAhead() {
 	if to = p.kept.Move(b.pos, to); to < b.end {
 		to -= to % flight.PartBytes
 	}
+	var nodes []string
+	var parts []*flight.Part
 	for from := start + flight.PartBytes; from < to; from = object.ExtentEnd(from, to) {
-		requests = append(requests, aheadRequest{b.fetcherOf(from), b.rangeOf(from, object.ExtentEnd(from, to))})
+		nodes, parts = append(nodes, b.fetcherOf(from)), append(parts, b.rangeOf(from, object.ExtentEnd(from, to)))
 	}
 	ctx := b.router.validity.BucketOfRead(b.ctx, b.key).Within(b.router.Tasks.Context)
 	b.router.Tasks.Start(func() {
 		defer p.inProgress.Store(false)
-		for _, ahead := range requests {
-			_ = b.router.remote.FetchAhead(ctx, ahead.node, ahead.bytes, b.requestID) // else the reader fetches them
+		for i, node := range nodes {
+			_ = b.router.remote.FetchAhead(ctx, node, parts[i], b.requestID) // else the reader fetches them
 		}
 	})
-}
-
-// aheadRequest is bytes to fetch ahead, and the node that should do so.
-type aheadRequest struct {
-	node  string
-	bytes *flight.Part
 }
 
 // fetcherOf returns the node from which the reader will get the byte at offset.

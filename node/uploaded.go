@@ -18,12 +18,6 @@ func (n *Node) ReserveUpload(bucket string, size int64) (free func(), ok bool) {
 	return n.parts.flights.Reserve(bucket, size)
 }
 
-// HoldBody reserves memory for the body of a request that is read before S3 gets it. It waits for the memory, and
-// returns ctx's error if ctx ends first. The caller calls free when it has dropped the body.
-func (n *Node) HoldBody(ctx context.Context, size int64) (free func(), err error) {
-	return n.parts.flights.HoldBody(ctx, size)
-}
-
 // StoreUpload caches an object that a client has written, on the key's owner. etag is S3's answer to
 // the write. All nodes must have purged the object before.
 //

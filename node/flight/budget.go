@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 
+	"golang.org/x/sync/semaphore"
+
 	"rookery/internal/obs/trace"
 )
 
@@ -155,4 +157,60 @@ func (b *Budget) grant() {
 			delete(b.byBucket, bucket)
 		}
 	}
+}
+
+// share is a part of the budget for one kind of data that does not belong to a fetch.
+type share struct {
+	budget  *Budget
+	account string // begins with a slash, unlike the name of a bucket
+	max     int64
+	free    *semaphore.Weighted
+}
+
+func (b *Budget) newShare(account string, divisor int64) share {
+	return share{budget: b, account: account, max: b.max / divisor, free: semaphore.NewWeighted(b.max / divisor)}
+}
+
+// hold waits for memory. It returns nil if ctx ends first.
+func (s *share) hold(ctx context.Context, size int64) (free func()) {
+	if s.free.Acquire(ctx, size) != nil {
+		return nil
+	}
+	return s.settle(size, s.budget.Acquire(ctx, s.account, size) == nil)
+}
+
+// settle ends a request that has got its bytes of the share.
+func (s *share) settle(size int64, hasBudget bool) (free func()) {
+	if !hasBudget {
+		s.free.Release(size)
+		return nil
+	}
+	return func() {
+		s.budget.Release(s.account, size)
+		s.free.Release(size)
+	}
+}
+
+// RecordMemory is a quarter of the budget, for records of a tier. Reads and writes have one each, so that a slow tier
+// delays no read. The rest stays for fetches, which both of them need to go on. Safe for concurrent use.
+type RecordMemory struct{ share }
+
+// NewRecordMemory returns a new share of the table's memory.
+func (t *Table) NewRecordMemory() *RecordMemory {
+	return &RecordMemory{t.budget.newShare("/records", 4)}
+}
+
+// Max returns the size of the largest object that fits.
+func (m *RecordMemory) Max() int64 { return m.max }
+
+// Hold reserves memory for a record with an object of that size. It waits for it, and returns nil if ctx ends first.
+// The caller calls free when it has dropped the record.
+func (m *RecordMemory) Hold(ctx context.Context, size int64) (free func()) { return m.hold(ctx, size) }
+
+// TryHold is like Hold, but does not wait.
+func (m *RecordMemory) TryHold(size int64) (free func()) {
+	if !m.free.TryAcquire(size) {
+		return nil
+	}
+	return m.settle(size, m.budget.Extend(m.account, size))
 }

@@ -80,14 +80,8 @@ func (f *ChunkFetch) awaitEvidence(
 	defer t.mu.Unlock()
 	f.raiseWanted(offset + 1)
 	for !f.isDecided(offset) {
-		wake := f.nextChange()
-		t.mu.Unlock()
-		select {
-		case <-wake:
-		case <-ctx.Done():
-		}
-		if t.mu.Lock(); ctx.Err() != nil {
-			return 0, ctx.Err()
+		if err := f.changed.await(ctx, &t.mu); err != nil {
+			return 0, err
 		}
 	}
 	switch {

@@ -31,7 +31,7 @@ func (f *ChunkFetch) Leave() {
 	f.demand.readers--
 	if f.demand.readers == 0 {
 		f.watch.Priority.Set(object.KindAhead)
-		f.changed()
+		f.changed.raise()
 	}
 }
 
@@ -42,7 +42,7 @@ func (f *ChunkFetch) expect() {
 	defer f.table.mu.Unlock()
 	f.endExpecting()
 	f.demand.expected = f.table.now()
-	f.changed()
+	f.changed.raise()
 }
 
 // endExpecting gives up the place that expect has kept. The caller holds Table.mu, and is a reader.
@@ -58,7 +58,7 @@ func (f *ChunkFetch) reach(offset int64) {
 	f.demand.isReached = true
 	if offset > f.demand.farthest {
 		f.demand.farthest = offset
-		f.changed()
+		f.changed.raise()
 	}
 }
 
@@ -77,7 +77,7 @@ func (f *ChunkFetch) want(to, rest int64) int64 {
 func (f *ChunkFetch) raiseWanted(to int64) {
 	if to > f.demand.wanted {
 		f.demand.wanted = to
-		f.changed()
+		f.changed.raise()
 	}
 }
 

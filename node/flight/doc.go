@@ -7,7 +7,7 @@
 // Table.Open returns a Body (body.go). For bytes that are not stored (stored.go), the body joins a fetch or
 // starts one (join.go), whose length plan.go decides. The fetch (fetch.go) reads chunk after chunk
 // (transfer.go) from a stream of GETs (stream.go, s3.go). Its first and last chunk may be incomplete. It runs only as
-// far as its readers' windows reach (window.go, demand.go), and then pauses (pause.go). state.go has its states, and
+// far as its readers' windows reach (window.go, demand.go), and then pauses. state.go has its states, and
 // end.go the reasons for which its end moves.
 //
 // A paused fetch keeps its GET open. S3 closes idle connections, so a break after a pause counts neither for the

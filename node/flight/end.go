@@ -19,7 +19,7 @@ import (
 func (f *ChunkFetch) endBy(offset int64) {
 	if offset < f.end {
 		f.end = offset
-		f.changed()
+		f.changed.raise()
 	}
 }
 
@@ -99,5 +99,5 @@ func (f *ChunkFetch) outlive(now time.Time) {
 	if f.isSplit && f.next < f.end {
 		f.end = max(f.end, f.get.to)
 	}
-	f.changed()
+	f.changed.raise()
 }

@@ -24,10 +24,10 @@ type ChunkFetch struct {
 	// Guarded by Table.mu:
 
 	state      state
-	err        error         // why it has failed
-	wake       chan struct{} // closed when one of these fields changes; nil if nobody waits
+	err        error  // why it has failed
+	changed    signal // raised when one of these fields changes
 	demand     demand
-	supplier   object.Source     // where the bytes come from at present; see setSupplier
+	supplier   object.Source     // where the bytes come from at present
 	purgeIndex object.PurgeIndex // of the chunks, read before S3 was asked
 	next, end  int64             // the bytes that are still to be stored; end.go moves end
 	isSplit    bool              // parts were split off its open GET
@@ -82,9 +82,6 @@ func (g *openGet) receivedTo() int64 {
 	return g.readTo.Load() + g.socket.Unread()
 }
 
-// Run is the name that ChunkFetch had in release 0.2.0.
-type Run = ChunkFetch
-
 // newChunkFetch returns a fetch of the bytes from o.first to end. Unless it reads ahead, the caller is its first
 // reader.
 func newChunkFetch(t *Table, o order, end int64) *ChunkFetch {
@@ -101,22 +98,6 @@ func newChunkFetch(t *Table, o order, end int64) *ChunkFetch {
 		order: o, table: t, get: openGet{to: openTo, sent: sent}, demand: wanted,
 		supplier: object.SourceOrigin, purgeIndex: purgeIndex, next: o.first, end: end,
 	}
-}
-
-// changed wakes everything that waits for the fetch. The caller holds Table.mu.
-func (f *ChunkFetch) changed() {
-	if f.wake != nil {
-		close(f.wake)
-		f.wake = nil
-	}
-}
-
-// nextChange returns a channel that the next change of the fetch closes. The caller holds Table.mu.
-func (f *ChunkFetch) nextChange() <-chan struct{} {
-	if f.wake == nil {
-		f.wake = make(chan struct{})
-	}
-	return f.wake
 }
 
 // isDead reports whether the fetch's chunks are dead under a purge mark. A reader with this mark does not
@@ -155,45 +136,30 @@ func (f *ChunkFetch) isGoneFor(arrived time.Time) bool {
 func (f *ChunkFetch) await(
 	ctx context.Context, offset int64, mark object.PurgeIndex, arrived time.Time,
 ) (*fill, error) {
-	t := f.table
-	for {
-		t.mu.Lock()
-		f.reach(offset)
-		passed, ended := offset < f.next || f.isDead(mark), offset >= f.end || f.state.isOver()
-		filling, err := f.filling, f.err
-		if f.isGoneFor(arrived) {
-			err = object.ErrGone
-		}
-		wake := f.nextChange()
-		t.mu.Unlock()
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	for f.reach(offset); offset >= f.next && !f.isDead(mark); {
 		switch {
-		case passed:
-			return nil, nil
-		case err != nil:
-			return nil, err
-		case ended:
-			return nil, nil
-		case filling != nil && filling.has(offset):
-			return filling, nil
+		case f.isGoneFor(arrived):
+			return nil, object.ErrGone
+		case offset >= f.end || f.state.isOver():
+			return nil, f.err
+		case f.filling != nil && f.filling.has(offset):
+			return f.filling, nil
 		}
-		select {
-		case <-wake:
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		if err := f.changed.await(ctx, &f.table.mu); err != nil {
+			return nil, err
 		}
 	}
+	return nil, nil
 }
 
 // Wait waits until the fetch has ended.
 func (f *ChunkFetch) Wait() {
-	for {
-		f.table.mu.Lock()
-		isOver, wake := f.state.isOver(), f.nextChange()
-		f.table.mu.Unlock()
-		if isOver {
-			return
-		}
-		<-wake
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	for !f.state.isOver() {
+		_ = f.changed.await(context.Background(), &f.table.mu)
 	}
 }
 

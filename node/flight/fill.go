@@ -15,11 +15,11 @@ type fill struct {
 	from, to   int64             // bytes of the object
 	purgeIndex object.PurgeIndex // set when the chunk is complete
 
-	mu   sync.Mutex
-	buf  []byte // of to-from bytes; nil when it is freed
-	n    int    // bytes that have arrived
-	err  error
-	wake chan struct{} // made by readers that wait, closed by the next event
+	mu      sync.Mutex
+	buf     []byte // of to-from bytes; nil when it is freed
+	n       int    // bytes that have arrived
+	err     error
+	changed signal
 }
 
 // has reports whether the byte at offset in the object belongs to the fill.
@@ -74,20 +74,12 @@ func (t *Table) free(fl *fill) {
 // have arrived, so its buffer is not used again.
 func (t *Table) abandon(fl *fill) { t.budget.Release(fl.bucket, int64(len(fl.buf))) }
 
-// signal wakes the readers. The caller holds mu.
-func (fl *fill) signal() {
-	if fl.wake != nil {
-		close(fl.wake)
-		fl.wake = nil
-	}
-}
-
 // grow adds n bytes that have arrived.
 func (fl *fill) grow(n int) {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
 	fl.n += n
-	fl.signal()
+	fl.changed.raise()
 }
 
 // fail ends the fill before it is complete.
@@ -97,7 +89,7 @@ func (fl *fill) fail(err error) {
 	if fl.err == nil {
 		fl.err = err
 	}
-	fl.signal()
+	fl.changed.raise()
 }
 
 // release returns the buffer and takes it away from the readers.
@@ -106,7 +98,7 @@ func (fl *fill) release() []byte {
 	defer fl.mu.Unlock()
 	buf := fl.buf
 	fl.buf = nil
-	fl.signal()
+	fl.changed.raise()
 	return buf
 }
 
@@ -114,28 +106,50 @@ func (fl *fill) release() []byte {
 // on to p, which may be empty. freed means that the buffer is gone, and the reader must look
 // for the chunk again.
 func (fl *fill) read(ctx context.Context, p []byte, off int) (n int, freed bool, err error) {
+	fl.mu.Lock()
+	defer fl.mu.Unlock()
 	for {
-		fl.mu.Lock()
 		switch {
 		case fl.buf == nil:
-			fl.mu.Unlock()
 			return 0, true, nil
 		case off < fl.n:
-			defer fl.mu.Unlock()
 			return copy(p, fl.buf[off:fl.n]), false, nil
 		case fl.err != nil:
-			defer fl.mu.Unlock()
 			return 0, false, fl.err
 		}
-		if fl.wake == nil {
-			fl.wake = make(chan struct{})
+		if err := fl.changed.await(ctx, &fl.mu); err != nil {
+			return 0, false, err
 		}
-		wake := fl.wake
-		fl.mu.Unlock()
-		select {
-		case <-wake:
-		case <-ctx.Done():
-			return 0, false, ctx.Err()
-		}
+	}
+}
+
+// signal wakes the goroutines that wait for a change. The mutex that guards what changes also guards the signal.
+type signal struct{ wake chan struct{} } // nil if nobody waits
+
+func (s *signal) raise() {
+	if s.wake != nil {
+		close(s.wake)
+		s.wake = nil
+	}
+}
+
+// next returns a channel that the next change closes.
+func (s *signal) next() <-chan struct{} {
+	if s.wake == nil {
+		s.wake = make(chan struct{})
+	}
+	return s.wake
+}
+
+// await unlocks mu until the next change, or until ctx ends.
+func (s *signal) await(ctx context.Context, mu *sync.Mutex) error {
+	wake := s.next()
+	mu.Unlock()
+	defer mu.Lock()
+	select {
+	case <-wake:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }

@@ -133,28 +133,26 @@ func (t *Table) underWay(m *missing) (all spans) {
 
 // Await waits until no fetch of a version is in progress.
 func (t *Table) Await(key object.Key, v object.Version) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	for {
-		t.mu.Lock()
-		fetches := t.fetches[versionKey{key.Hash(), v}]
-		t.mu.Unlock()
-		if len(fetches) == 0 {
+		f := t.find(versionKey{key.Hash(), v}, func(*ChunkFetch) bool { return true })
+		if f == nil {
 			return
 		}
-		fetches[0].Wait()
+		_ = f.changed.await(context.Background(), &t.mu)
 	}
 }
 
 // joinFetch adds a reader to the fetch that will reach the byte at m.from soon, or returns nil. A fetch that
 // is still far from this byte is cut short there, because the reader starts its own. The caller holds mu.
 func (t *Table) joinFetch(m *missing) *ChunkFetch {
-	for _, f := range t.fetches[m.version()] {
-		if f.covers(m.from, m.mark) && !f.cutBefore(m.from) {
-			f.addReader()
-			f.watch.Priority.Raise(m.kind)
-			return f
-		}
+	f := t.find(m.version(), func(f *ChunkFetch) bool { return f.covers(m.from, m.mark) && !f.cutBefore(m.from) })
+	if f != nil {
+		f.addReader()
+		f.watch.Priority.Raise(m.kind)
 	}
-	return nil
+	return f
 }
 
 // joinAny adds a reader of the bytes [from, to) to a fetch that will reach some of them, so that the fetch
@@ -162,43 +160,26 @@ func (t *Table) joinFetch(m *missing) *ChunkFetch {
 func (t *Table) joinAny(v versionKey, mark object.PurgeIndex, from, to int64) *ChunkFetch {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, f := range t.fetches[v] {
-		if f.isComing(mark) && f.next < to && f.end > from {
-			f.addReader()
-			return f
-		}
+	f := t.find(v, func(f *ChunkFetch) bool { return f.isComing(mark) && f.next < to && f.end > from })
+	if f != nil {
+		f.addReader()
 	}
-	return nil
+	return f
 }
 
 // findFetch returns the fetch that will reach the byte at offset, however late, or nil. The caller holds mu.
 func (t *Table) findFetch(v versionKey, mark object.PurgeIndex, offset int64) *ChunkFetch {
-	for _, f := range t.fetches[v] {
-		if f.covers(offset, mark) {
-			return f
-		}
-	}
-	return nil
+	return t.find(v, func(f *ChunkFetch) bool { return f.covers(offset, mark) })
 }
 
 // isFetched reports whether a fetch in progress has already passed the byte at offset. The caller holds mu.
 func (t *Table) isFetched(v versionKey, mark object.PurgeIndex, offset int64) bool {
-	for _, f := range t.fetches[v] {
-		if f.first <= offset && offset < f.next && !f.isDead(mark) {
-			return true
-		}
-	}
-	return false
+	return t.find(v, func(f *ChunkFetch) bool { return f.first <= offset && offset < f.next && !f.isDead(mark) }) != nil
 }
 
 // HasBegun reports whether a fetch in progress began with the first byte of a version.
 func (t *Table) HasBegun(key object.Key, v object.Version) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, f := range t.fetches[versionKey{key.Hash(), v}] {
-		if f.first == 0 {
-			return true
-		}
-	}
-	return false
+	return t.find(versionKey{key.Hash(), v}, func(f *ChunkFetch) bool { return f.first == 0 }) != nil
 }

@@ -72,7 +72,7 @@ func NewRetries(p Retry, bucket string, now func() time.Time, set *metrics.Set) 
 
 // CountRequest counts a request to S3. It must be called for each one, including retries,
 // because their number limits the retries.
-func (r *Retries) CountRequest() { r.budget.countRequest() }
+func (r *Retries) CountRequest() { r.budget.countRequests(1) }
 
 // fullJitter spreads requests that failed together over the whole wait.
 func fullJitter(ceiling time.Duration) time.Duration { return rand.N(ceiling) }
@@ -91,7 +91,7 @@ func (r *Retries) Retry(ctx context.Context, failures int, err error) error {
 		outcome = outcomeAttemptsSpent
 	case retryAfter > timing.MaxRetryAfter:
 		outcome = outcomeRetryAfter
-	case !r.budget.spend():
+	case !r.budget.spend(1):
 		outcome = outcomeBudgetSpent
 	}
 	r.count[outcome].Inc()
@@ -106,17 +106,12 @@ func (r *Retries) Retry(ctx context.Context, failures int, err error) error {
 
 // replace reports whether a request that is behind by lag is sent again, and then counts that as a retry.
 func (r *Retries) replace(p phase, lag time.Duration) bool {
-	if r.policy.MaxAttempts == 1 || !r.budget.allows() || !r.speeds.mayReplace(p, lag) || !r.budget.spend() {
+	if r.policy.MaxAttempts == 1 || !r.budget.spend(0) || !r.speeds.mayReplace(p, lag) || !r.budget.spend(1) {
 		return false
 	}
 	r.count[outcomeReplaced].Inc()
 	return true
 }
-
-// Pause waits for d. It returns ctx's error if ctx ends first.
-//
-// Deprecated: it has nothing to do with fetches, and stays because it was released.
-func Pause(ctx context.Context, d time.Duration) error { return pause.For(ctx, d) }
 
 // wait returns how long to wait before the next attempt, and S3's Retry-After, which is a
 // part of it.
@@ -160,45 +155,26 @@ type retryBudget struct {
 	retries  [2]int
 }
 
-func (b *retryBudget) countRequest() {
+// countRequests adds to the requests. With -1 the next request is left out: it is no retry, and allows none.
+func (b *retryBudget) countRequests(n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.startPeriod()
-	b.requests[0]++
+	b.requests[0] += n
 }
 
-// exempt leaves the next request out of the budget: it is no retry, and allows none.
-func (b *retryBudget) exempt() {
+// spend reports whether a retry is left, and then counts n of them.
+func (b *retryBudget) spend(n int) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.startPeriod()
-	b.requests[0]--
-}
-
-// spend counts a retry, or returns false if the budget is spent.
-func (b *retryBudget) spend() bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.isSpent() {
-		return false
-	}
-	b.retries[0]++
-	return true
-}
-
-// allows reports whether spend would succeed.
-func (b *retryBudget) allows() bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return !b.isSpent()
-}
-
-// isSpent reports whether no retry is left. The caller holds mu.
-func (b *retryBudget) isSpent() bool {
 	b.startPeriod()
 	retries := b.retries[0] + b.retries[1]
 	others := b.requests[0] + b.requests[1] - retries
-	return float64(retries) >= minRetries+retryShare*float64(others)
+	if float64(retries) >= minRetries+retryShare*float64(others) {
+		return false
+	}
+	b.retries[0] += n
+	return true
 }
 
 // startPeriod starts a new period if the current one is over. The caller holds mu.

@@ -126,7 +126,7 @@ func (f *ChunkFetch) sendRival(ctx context.Context, from, to int64) (*Get, error
 		f.outlive(t.now())
 	}
 	f.get.unanswered.Add(-1)
-	f.changed()
+	f.changed.raise()
 	return g, err
 }
 

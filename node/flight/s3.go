@@ -149,29 +149,22 @@ func (s *S3) Whole(ctx context.Context, key object.Key, stored *object.Info) (*G
 	if stored != nil {
 		fetch.IfNoneMatch = stored.ETag
 	}
-	g, err := s.get(ctx, fetch)
-	if err != nil {
-		return nil, err
-	}
-	info := g.Info
-	if info == nil || g.Offset != 0 || g.Length != info.Size || g.Size != info.Size {
-		g.Close()
-		return nil, object.ErrBroken
-	}
-	if !info.Strong() {
-		info.Version = object.OnlyVersion()
-	}
-	return g, nil
+	return s.getCurrent(ctx, fetch)
 }
 
 // Range sends a GET for a range of the current version, whose partial info is in the answer. See
 // LacksInfo for its errors.
 func (s *S3) Range(ctx context.Context, key object.Key, r object.Range) (*Get, error) {
-	g, err := s.get(ctx, object.Fetch{Key: key, Range: r})
+	return s.getCurrent(ctx, object.Fetch{Key: key, Range: r})
+}
+
+// getCurrent sends a GET that names no version, and checks that the response describes the object.
+func (s *S3) getCurrent(ctx context.Context, fetch object.Fetch) (*Get, error) {
+	g, err := s.get(ctx, fetch)
 	if err != nil {
 		return nil, err
 	}
-	if g.Info == nil || g.Size != g.Info.Size {
+	if g.Info == nil || g.Size != g.Info.Size || fetch.IsWhole() && (g.Offset != 0 || g.Length != g.Size) {
 		g.Close()
 		return nil, object.ErrBroken
 	}

@@ -116,7 +116,7 @@ func (r *Retries) resume(ctx context.Context, w *Watch, failures int, err error)
 	case pause.For(ctx, min(wait, left)) != nil:
 		return ErrClosed
 	}
-	r.budget.exempt()
+	r.budget.countRequests(-1)
 	return nil
 }
 

@@ -57,24 +57,17 @@ func (f *ChunkFetch) ask() (end int64) {
 	return f.end
 }
 
-// setSupplier records where the next bytes will come from: SourceOrigin, SourcePeer for a former owner, or SourceRedis
-// for a tier.
-func (f *ChunkFetch) setSupplier(s object.Source) {
-	f.table.mu.Lock()
-	defer f.table.mu.Unlock()
-	f.supplier = s
-	if s != object.SourceOrigin { // its bytes may be older than the fetch, but not than the purge mark
-		f.purgeIndex = purge.Lower(f.mark, f.purgeIndex)
-	}
-}
-
 // beginBody records the response to a request, and wakes the readers that wait for it. The body has the bytes up to to.
-func (f *ChunkFetch) beginBody(to int64, socket object.Socket, sent time.Time) {
+// supplier is SourceOrigin, SourcePeer for a former owner, or SourceRedis for a tier.
+func (f *ChunkFetch) beginBody(supplier object.Source, to int64, socket object.Socket, sent time.Time) {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
 	f.enter(streaming)
-	f.get.to, f.get.socket, f.get.sent = to, socket, sent
-	f.changed()
+	f.supplier, f.get.to, f.get.socket, f.get.sent = supplier, to, socket, sent
+	if supplier != object.SourceOrigin { // its bytes may be older than the fetch, but not than the purge mark
+		f.purgeIndex = purge.Lower(f.mark, f.purgeIndex)
+	}
+	f.changed.raise()
 }
 
 // endBody records that no body is open. The state changes with what the fetch does next.
@@ -105,7 +98,7 @@ func (f *ChunkFetch) pauseIfAhead(isLong bool) (wake <-chan struct{}, isExpectin
 	default:
 		f.enter(paused)
 	}
-	return f.nextChange(), !f.demand.expected.IsZero()
+	return f.changed.next(), !f.demand.expected.IsZero()
 }
 
 // finish ends the fetch, removes it from the table, and wakes its readers.
@@ -122,5 +115,5 @@ func (f *ChunkFetch) finish(err error) {
 		f.filling = nil
 	}
 	f.table.remove(f)
-	f.changed()
+	f.changed.raise()
 }

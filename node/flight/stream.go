@@ -7,19 +7,7 @@ import (
 	"time"
 
 	"rookery/internal/object"
-)
-
-// source is where a stream's current bytes come from. A stream goes from unasked to former
-// or to fromS3, and from former to fromS3.
-type source uint8
-
-const (
-	// unasked: no former owner has been asked. If the fetch began with an open GET, the bytes come from that.
-	unasked source = iota
-	// former: a former owner sends the bytes that it has stored.
-	former
-	// fromS3: each further GET goes to S3.
-	fromS3
+	"rookery/node/internal/timing"
 )
 
 // stream is a fetch's bytes in order. A body that breaks is resumed at the next byte with Range and If-Match,
@@ -28,10 +16,12 @@ type stream struct {
 	fetch    *ChunkFetch
 	offset   int64 // of the next byte
 	body     *Get
-	end      int64 // of body
-	source   source
-	received int64 // bytes since the last failure
-	failures int   // since a whole chunk was received without one
+	end      int64         // of body
+	supplier object.Source // of body
+	received int64         // bytes since the last failure
+	failures int           // since a whole chunk was received without one
+	// hasAskedS3: each further GET goes to S3. The GET that the fetch began with does not count.
+	hasAskedS3 bool
 	// hasPaused: the body was not read for a while, so it is no failure if the other side has closed it.
 	hasPaused bool
 
@@ -58,13 +48,13 @@ func (s *stream) closeBody() (replacement *Get) {
 }
 
 // use makes a GET the open body, and wakes the readers that wait for that.
-func (s *stream) use(g *Get, sent time.Time) {
-	s.body = g
+func (s *stream) use(g *Get, supplier object.Source, sent time.Time) {
+	s.body, s.supplier = g, supplier
 	s.fetch.get.readTo.Store(s.offset)
-	if s.source != former {
+	if supplier == object.SourceOrigin {
 		s.watchBody()
 	}
-	s.fetch.beginBody(s.end, g.Socket, sent)
+	s.fetch.beginBody(supplier, s.end, g.Socket, sent)
 }
 
 // read reads at least one byte, or returns an error. It retries failed requests.
@@ -89,10 +79,10 @@ func (s *stream) read(p []byte) (int, error) {
 
 // dropBody drops a body that has ended early. It returns nil if the stream can continue.
 func (s *stream) dropBody(cause error) error {
-	isExpected := s.source == former || s.hasPaused // a former owner has no more bytes
+	isExpected := s.supplier != object.SourceOrigin || s.hasPaused // a former owner has no more bytes
 	switch replacement := s.closeBody(); {
 	case replacement != nil:
-		s.use(replacement, time.Time{})
+		s.use(replacement, object.SourceOrigin, time.Time{})
 		s.skip = s.offset - replacement.Offset
 	case !isExpected:
 		return s.retry(fmt.Errorf("body of %s ended early, at byte %d: %w", s.fetch.key, s.offset, cause))
@@ -116,7 +106,7 @@ func (s *stream) readBody(p []byte) (int, error) {
 func (s *stream) count(n int) {
 	s.offset += int64(n)
 	s.fetch.get.readTo.Store(s.offset)
-	if s.source == former && !s.body.FromTier {
+	if s.supplier == object.SourcePeer {
 		s.fetch.s3.FormerBytes.Add(n)
 	}
 	if s.received += int64(n); s.received >= object.ChunkBytes {
@@ -133,20 +123,18 @@ func (s *stream) open() error {
 	f, t := s.fetch, s.fetch.table
 	for s.body == nil {
 		s.end = f.ask()
-		if s.source == unasked {
+		if !s.hasAskedS3 {
 			if body, end := t.node.FormerOwner(f.ctx, f.key, f.pin, f.mark, s.offset, s.end); body != nil {
-				s.source, s.end = former, end
-				f.setSupplier(body.supplier())
-				s.use(body, time.Time{})
+				s.end = end
+				s.use(body, body.supplier(), time.Time{})
 				return nil
 			}
 		}
-		s.source = fromS3
-		f.setSupplier(object.SourceOrigin)
+		s.hasAskedS3 = true
 		sent := t.now()
 		body, err := f.s3.Under(&f.watch).Part(f.ctx, object.Fetch{Key: f.key, From: s.offset, To: s.end}, f.pin)
 		if err == nil {
-			s.use(body, sent)
+			s.use(body, object.SourceOrigin, sent)
 		} else if err := s.retry(err); err != nil {
 			return err
 		}
@@ -184,3 +172,37 @@ type kindError struct {
 }
 
 func (e *kindError) Unwrap() error { return e.error }
+
+// pause waits until a reader needs more bytes, or nobody does. The GET stays open, so a pause costs no request, unless
+// other requests wait for its connection.
+func (s *stream) pause() {
+	f, t := s.fetch, s.fetch.table
+	long := time.NewTimer(timing.LongPause)
+	defer long.Stop()
+	var needed <-chan struct{}
+	for isLong := false; ; {
+		wake, isExpecting := f.pauseIfAhead(isLong)
+		if wake == nil {
+			return
+		}
+		var lookAtClock <-chan time.Time
+		if isExpecting {
+			lookAtClock = time.After(timing.ExpectCheck)
+		}
+		select {
+		case <-wake:
+		case <-lookAtClock:
+		case <-t.ctx.Done():
+		case <-needed:
+			needed = nil
+			s.close()
+		case <-long.C:
+			isLong = true
+			if s.hasPaused = s.body != nil && !f.singleGet; s.hasPaused && s.body.Slot != nil {
+				var resume func()
+				needed, resume = s.body.Slot.Pause()
+				defer resume()
+			}
+		}
+	}
+}

@@ -63,12 +63,13 @@ type Table struct {
 	gate        *Gate
 	now         func() time.Time
 	finishBytes int64
-	budget      *Budget // of the memory of all fills
-	bodies      heldBodies
+	budget      *Budget   // of the memory of all fills
 	buffers     sync.Pool // of *[object.ChunkBytes]byte
 	sequences   *sequences
 	transitions *machine.Counts // may be nil
 	work        sync.WaitGroup  // the goroutines of fetches
+
+	smallBodies, largeBodies share // for HoldBody
 
 	mu         sync.Mutex // guards the fields below, and the fields of ChunkFetch that say so
 	closed     bool
@@ -81,11 +82,12 @@ type Table struct {
 // New returns an empty table. Close it before its store.
 func New(o Options) *Table {
 	fetchStates.List(o.Transitions)
+	budget := NewBudget(o.Bytes, object.ChunkBytes)
 	return &Table{
 		node: o.Node, ctx: o.Context, store: o.Store, purges: o.Purges, gate: o.Gate, now: o.Now,
-		budget: NewBudget(o.Bytes, object.ChunkBytes), unstored: newUnstored(o.Bytes), sequences: newSequences(),
-		bodies: newHeldBodies(o.Bytes), finishBytes: o.FinishBytes, transitions: o.Transitions,
-		fetches: make(map[versionKey][]*ChunkFetch),
+		budget: budget, smallBodies: budget.newShare("/bodies", 8), largeBodies: budget.newShare("/bodies", 2),
+		unstored: newUnstored(o.Bytes), sequences: newSequences(), finishBytes: o.FinishBytes,
+		transitions: o.Transitions, fetches: make(map[versionKey][]*ChunkFetch),
 	}
 }
 
@@ -138,6 +140,16 @@ func (t *Table) remove(f *ChunkFetch) {
 	if f.readAhead {
 		t.readAheads--
 	}
+}
+
+// find returns the first fetch of a version that matches, or nil. The caller holds mu.
+func (t *Table) find(v versionKey, matches func(*ChunkFetch) bool) *ChunkFetch {
+	for _, f := range t.fetches[v] {
+		if matches(f) {
+			return f
+		}
+	}
+	return nil
 }
 
 // Load is a table's use of resources at one time.

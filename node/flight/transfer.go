@@ -28,7 +28,7 @@ func (f *ChunkFetch) fetchChunks() error {
 	defer s.close()
 	if f.opened != nil {
 		s.end = f.opened.Offset + f.opened.Length
-		s.use(f.opened, f.get.sent)
+		s.use(f.opened, object.SourceOrigin, f.get.sent)
 	} else if !f.refetch && f.table.canOpen(&f.target, f.needed) {
 		return nil // it was stored after the reader looked and before the fetch began
 	}
@@ -73,7 +73,7 @@ func (f *ChunkFetch) fetchChunk(s *stream) error {
 	}
 	t.mu.Lock()
 	f.filling = fl
-	f.changed()
+	f.changed.raise()
 	t.mu.Unlock()
 	began := t.now()
 	for have := 0; have < len(fl.buf); {
@@ -125,7 +125,7 @@ func (f *ChunkFetch) keep(fl *fill, took time.Duration) {
 		unused = nil
 	}
 	unused = append(unused, t.trimUnstored()...)
-	f.changed()
+	f.changed.raise()
 	t.mu.Unlock()
 	for _, fl := range unused {
 		t.free(fl)

@@ -1,6 +1,7 @@
 package lists
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -27,8 +28,7 @@ const (
 // documents limits the memory of all documents, including those that are being sent to clients. Up
 // to half of it is for cached lists. Safe for concurrent use.
 type documents struct {
-	budget   *flight.Budget // nil: no limit
-	bytes    atomic.Int64
+	budget   *flight.Budget
 	maxCache int64 // bytes
 
 	mu         sync.Mutex
@@ -38,15 +38,14 @@ type documents struct {
 
 // newDocuments returns documents without a limit, and without cached lists, if maxBytes is 0.
 func newDocuments(maxBytes int64, set *metrics.Set) *documents {
-	s := &documents{maxCache: maxBytes / 2}
-	if maxBytes > 0 {
-		s.budget = flight.NewBudget(max(maxBytes, listBytes), listBytes)
-	}
+	const noLimit = 1 << 60
+	limit := max(cmp.Or(maxBytes, noLimit), listBytes)
+	s := &documents{maxCache: maxBytes / 2, budget: flight.NewBudget(limit, listBytes)}
 	s.cached.Removed = func(_ object.Query, d *document) {
 		s.cacheBytes -= d.size()
 		d.release()
 	}
-	set.NewGauge("rookery_document_bytes", func() float64 { return float64(s.bytes.Load()) })
+	set.NewGauge("rookery_document_bytes", func() float64 { return float64(s.budget.Held()) })
 	return s
 }
 
@@ -56,7 +55,7 @@ type document struct {
 	*object.Document
 	purgeIndex object.PurgeIndex // read before the request to S3
 	refs       atomic.Int32
-	home       *documents
+	budget     *flight.Budget
 	bucket     string // charged for the memory; "" if the document is cached
 }
 
@@ -69,14 +68,7 @@ func (d *document) hold() *document {
 
 func (d *document) release() {
 	if d.refs.Add(-1) == 0 {
-		d.home.free(d.bucket, d.size())
-	}
-}
-
-func (s *documents) free(bucket string, bytes int64) {
-	s.bytes.Add(-bytes)
-	if s.budget != nil {
-		s.budget.Release(bucket, bytes)
+		d.budget.Release(d.bucket, d.size())
 	}
 }
 
@@ -86,17 +78,14 @@ func (s *documents) reserve(ctx context.Context, q *object.Query) (int64, error)
 	if q.IsList() {
 		bytes = listBytes
 	}
-	if s.budget != nil {
-		bounded, cancel := context.WithTimeout(ctx, timing.DocumentMemoryWait)
-		defer cancel()
-		if s.budget.Acquire(bounded, q.Key.Bucket, bytes) != nil {
-			if ctx.Err() != nil {
-				return 0, flight.ErrClosed
-			}
-			return 0, fmt.Errorf("no memory for another document: %w", object.ErrBusy)
+	bounded, cancel := context.WithTimeout(ctx, timing.DocumentMemoryWait)
+	defer cancel()
+	if s.budget.Acquire(bounded, q.Key.Bucket, bytes) != nil {
+		if ctx.Err() != nil {
+			return 0, flight.ErrClosed
 		}
+		return 0, fmt.Errorf("no memory for another document: %w", object.ErrBusy)
 	}
-	s.bytes.Add(bytes)
 	return bytes, nil
 }
 
@@ -105,16 +94,12 @@ func (s *documents) reserve(ctx context.Context, q *object.Query) (int64, error)
 func (s *documents) add(
 	bucket string, from *object.Document, purgeIndex object.PurgeIndex, reserved int64,
 ) (*document, error) {
-	d := &document{Document: from, purgeIndex: purgeIndex, home: s, bucket: bucket}
-	more := d.size() - reserved
-	if more > 0 && s.budget != nil && !s.budget.Extend(bucket, more) {
-		s.free(bucket, reserved)
+	d := &document{Document: from, purgeIndex: purgeIndex, budget: s.budget, bucket: bucket}
+	if more := d.size() - reserved; more <= 0 {
+		s.budget.Release(bucket, -more)
+	} else if !s.budget.Extend(bucket, more) {
+		s.budget.Release(bucket, reserved)
 		return nil, fmt.Errorf("no memory for a document of %d bytes: %w", len(from.Text), object.ErrBusy)
-	}
-	if more > 0 {
-		s.bytes.Add(more)
-	} else {
-		s.free(bucket, -more)
 	}
 	return d.hold(), nil
 }
@@ -152,9 +137,7 @@ func (s *documents) cache(q object.Query, d *document) {
 		s.cached.RemoveOldest()
 	}
 	s.cacheBytes += d.size()
-	if s.budget != nil {
-		s.budget.Move(d.bucket, "", d.size())
-		d.bucket = ""
-	}
+	s.budget.Move(d.bucket, "", d.size())
+	d.bucket = ""
 	s.cached.Add(q.Clone(), d.hold())
 }

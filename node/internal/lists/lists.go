@@ -68,7 +68,7 @@ func New(h host.Host, o Options) *Cache {
 }
 
 // Bytes returns the memory that documents use.
-func (l *Cache) Bytes() int64 { return l.documents.bytes.Load() }
+func (l *Cache) Bytes() int64 { return l.documents.budget.Held() }
 
 // Query returns a document from this node's cache, from the list's owner, or from S3. control may be nil.
 func (l *Cache) Query(

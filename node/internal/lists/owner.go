@@ -134,7 +134,7 @@ func (l *Cache) readList(ctx context.Context, q *object.Query, res *object.Resul
 		Validated: res.Info.Validated, Replica: res.Info.Replica,
 	}
 	if _, err := io.ReadFull(res.Body, list.Text); err != nil {
-		l.documents.free(q.Key.Bucket, reserved)
+		l.documents.budget.Release(q.Key.Bucket, reserved)
 		return nil, err
 	}
 	return l.documents.add(q.Key.Bucket, list, res.Info.Note, reserved)

@@ -183,7 +183,7 @@ func (f *queryFetch) askS3() (*document, error) {
 			return documents.add(q.Key.Bucket, fetched, purgeIndex, reserved)
 		}
 		if f.bucket.S3.Retry(f.ctx, failures, err) != nil {
-			documents.free(q.Key.Bucket, reserved)
+			documents.budget.Release(q.Key.Bucket, reserved)
 			return nil, flight.AsOrigin(err)
 		}
 	}

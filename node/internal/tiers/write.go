@@ -25,11 +25,7 @@ type Write struct {
 	IsFetched bool
 	// IsWhole: S3 is sending all bytes anyway.
 	IsWhole bool
-}
 
-// recordWrite is a Write in progress.
-type recordWrite struct {
-	Write
 	records *Records
 	mark    object.PurgeIndex
 }
@@ -44,15 +40,17 @@ func (t *Records) Write(w Write) {
 	if !t.beginWrite(&w, life) {
 		return
 	}
-	if w.Retain != nil {
-		w.Retain()
+	w.records, w.mark = t, mark
+	if w.Retain == nil {
+		w.Retain, w.Release = func() {}, func() {}
 	}
-	if own := (&recordWrite{w, t, mark}); !t.Tasks.Start(own.run) {
-		own.leaveFetch()
+	w.Retain()
+	if !t.Tasks.Start(w.run) {
+		w.Release()
 	}
 }
 
-func (w *recordWrite) run() {
+func (w *Write) run() {
 	t, count := w.records, w.Bucket.TierCount
 	outcome := count.Dropped
 	var encoded []byte
@@ -60,7 +58,7 @@ func (w *recordWrite) run() {
 		defer free()
 		encoded, _ = encodeRecord(w.Key, w.Info, w.fill) // a client gets the same error, if there is one
 	}
-	w.leaveFetch()
+	w.Release()
 	// A reload may have taken the tier from the bucket, for example because it is no longer open to all.
 	if encoded != nil && t.validity.Bucket(w.Key).Tier != nil {
 		outcome = count.Written
@@ -75,22 +73,16 @@ func (w *recordWrite) run() {
 
 // holdMemory reserves the memory for the record, or returns nil. A renewal does not wait for it, because it may hold
 // a record in the memory of reads.
-func (w *recordWrite) holdMemory() (free func()) {
+func (w *Write) holdMemory() (free func()) {
 	if w.IsFetched {
 		return w.records.awaitMemory(w.records.writeMemory, w.Info.Size)
 	}
 	return w.records.writeMemory.TryHold(w.Info.Size)
 }
 
-func (w *recordWrite) leaveFetch() {
-	if w.Release != nil {
-		w.Release()
-	}
-}
-
 // fill reads all bytes of the object. None of them is dead under the purge mark, so they may have the info's purge
 // index.
-func (w *recordWrite) fill(body []byte) error {
+func (w *Write) fill(body []byte) error {
 	if known := w.inMemory(); known != nil || len(body) == 0 {
 		copy(body, known)
 		return nil
@@ -108,7 +100,7 @@ func (w *recordWrite) fill(body []byte) error {
 }
 
 // inMemory returns the object's bytes if the info fetch has them, or nil.
-func (w *recordWrite) inMemory() []byte {
+func (w *Write) inMemory() []byte {
 	switch {
 	case w.Chunks != nil && w.Info.Size <= store.HotMax:
 		w.Chunks.Wait()
