@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"runtime"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/flight"
-	"rookery/node/internal/host"
 	"rookery/node/internal/variants"
 )
 
@@ -27,7 +25,7 @@ func Leased() *purge.State {
 func (n *Node) InfoFetchReaders(key object.Key) int {
 	n.owner.fetches.mu.Lock()
 	defer n.owner.fetches.mu.Unlock()
-	f := n.owner.fetches.byKey[key.Hash()].latest
+	f, _ := n.owner.fetches.underWay(key)
 	if f == nil {
 		return 0
 	}
@@ -38,7 +36,7 @@ func (n *Node) InfoFetchReaders(key object.Key) int {
 func (n *Node) AllInfoFetchReaders(key object.Key) (readers int) {
 	n.owner.fetches.mu.Lock()
 	defer n.owner.fetches.mu.Unlock()
-	for f := n.owner.fetches.byKey[key.Hash()].latest; f != nil; f = f.prev {
+	for f, _ := n.owner.fetches.underWay(key); f != nil; f = f.prev {
 		readers += f.refs - 1
 	}
 	return readers
@@ -46,25 +44,14 @@ func (n *Node) AllInfoFetchReaders(key object.Key) (readers int) {
 
 // AwaitInfoFetches waits until no info fetch is in progress.
 func (n *Node) AwaitInfoFetches() {
-	for {
-		n.owner.fetches.mu.Lock()
-		var open *infoFetch
-		for _, r := range n.owner.fetches.byKey {
-			open = cmp.Or(r.latest, open)
-		}
-		n.owner.fetches.mu.Unlock()
-		if open == nil {
-			return
-		}
-		<-open.done
-	}
+	awaitZero(func() int { return n.parts.flights.Load().InfoFetches })
 }
 
 // AwaitCopies waits until no chunks of other nodes' objects are being copied.
-func (n *Node) AwaitCopies() { awaitEmpty(&n.parts.copies.Copying) }
+func (n *Node) AwaitCopies() { awaitZero(n.parts.copies.Copying.Len) }
 
-func awaitEmpty(l *host.Backlog) {
-	for l.Len() > 0 {
+func awaitZero(count func() int) {
+	for count() > 0 {
 		_ = pause.For(context.Background(), 100*time.Microsecond)
 	}
 }
@@ -99,7 +86,7 @@ func (n *Node) Fetch(key object.Key) error {
 func (n *Node) ChunkFetchReaders() int { return n.parts.flights.Load().Readers }
 
 // AwaitSharing waits until no object is being given to the owner for all zones.
-func (n *Node) AwaitSharing() { awaitEmpty(&n.parts.remote.Sharing) }
+func (n *Node) AwaitSharing() { awaitZero(n.parts.remote.Sharing.Len) }
 
 // WaitForPurges changes how long answers wait for the purge of a replaced version.
 func (n *Node) WaitForPurges(d time.Duration) { n.router.replaced.wait = d }

@@ -38,10 +38,6 @@ func (f *found) chunks() *flight.ChunkFetch {
 // owner, or the node that acts as the owner, does this.
 func (fd *finder) find(ctx context.Context, req *object.ReadRequest) (found, error) {
 	f, err := fd.findShared(ctx, req)
-	if err == nil && f.Life.Keep {
-		fd.fetches.awaitAsides(ctx, req, f.Info.Size)
-		fd.fetches.awaitTransfers(ctx, req, f.Info.Size)
-	}
 	if refusesOnlyBytes(req, err) { // the reader joined another reader's GET, and a retry might join one too
 		fd.entries.Negative.Remove(req.Key) // the HEAD may say that the object is restored
 		return fd.findNoStore(ctx, req)

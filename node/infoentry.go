@@ -3,15 +3,68 @@ package node
 import (
 	"context"
 	"errors"
+	"sync/atomic"
+	"time"
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
-	"rookery/node/flight"
+	"rookery/node/internal/buckets"
 	"rookery/node/internal/remote"
 	"rookery/node/internal/validity"
 )
 
 // This file decides which info fetch a reader joins or starts, and whether it can use the answer.
+
+// requestKind is the kind of request to S3 that a reader needs.
+type requestKind uint8
+
+const (
+	// headRequest: the reader needs only the info.
+	headRequest requestKind = iota
+	// getRequest: the reader needs the whole object. If a HEAD is in progress, it joins that, and
+	// fetches the bytes afterwards.
+	getRequest
+	// getOnly: the reader needs a GET, even if a HEAD is in progress. The answer to a HEAD does
+	// not identify the bytes of a version without a strong ETag.
+	getOnly
+)
+
+// infoNeed is what a reader needs from an info fetch.
+type infoNeed struct {
+	bucket  *buckets.Bucket // an info fetch uses the bucket of its first reader
+	request requestKind
+	// part is the range that a GET may fetch instead of the HEAD; zero for none. See coldRange.
+	part object.Range
+	// isExact: part is the reader's own range, because the object will probably not be stored.
+	isExact bool
+	// complete: the reader does not accept a partial info.
+	complete bool
+	arrived  uint64 // requestClock when the reader arrived
+	// seen is when S3 confirmed the stored info that the reader could not use; zero if none was
+	// stored.
+	seen time.Time
+	// absentAt is the key's change count from just before the reader found no info in the store. It is 0 if
+	// the reader found one or did not look.
+	absentAt uint64
+	// offeredBy is a leaving node that offers its info. There is no reader then, and S3 is not
+	// asked.
+	offeredBy string
+	// afterArrival: the reader needs an answer that S3 gives after the reader arrived. This node
+	// may have missed a purge, or the client demands it.
+	afterArrival bool
+	// takesRecord: the reader has no info, and checks that of a record in the tier itself (see useRecord).
+	takesRecord bool
+}
+
+// isNewer reports whether the reader can only use a request that is sent after it arrived.
+func (need *infoNeed) isNewer() bool { return need.afterArrival || !need.seen.IsZero() }
+
+// requestClock is a logical clock that counts requests to S3. It tells whether a reader arrived
+// before a request was sent, which a real clock cannot tell exactly. It begins with 1.
+type requestClock struct{ sent atomic.Uint64 }
+
+func (c *requestClock) now() uint64  { return c.sent.Load() + 1 }
+func (c *requestClock) tick() uint64 { return c.sent.Add(1) + 1 }
 
 // fetch returns an info fetch that S3, or a former owner, has answered. It joins the one in progress if
 // possible. The reader releases it when it no longer needs its chunk fetch.
@@ -109,62 +162,28 @@ func (t *infoFetches) enter(ctx context.Context, key object.Key, need infoNeed) 
 	kind := object.PriorityOf(ctx).Kind()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	underWay := t.byKey[key.Hash()]
-	if aside := underWay.findAside(need.part); aside != nil {
-		return aside.joinAside(kind), nil
+	f, asides := t.underWay(key)
+	for _, aside := range asides {
+		if !aside.isExact && aside.gets(need.part) {
+			return aside.joinAside(kind), nil
+		}
 	}
-	f := underWay.latest
 	for awaited := f; awaited != nil; awaited = awaited.prev {
 		awaited.watch.Priority.Raise(kind)
 		awaited.watch.Arrive()
 	}
 	switch entry := t.entryTo(f, key, &need); {
 	case entry == startNew:
-		return t.start(ctx, key, &infoFetch{infoNeed: need})
-	case t.goesAside(f, key, &need):
-		return t.start(ctx, key, &infoFetch{infoNeed: need, beside: f})
+		return t.start(ctx, key, &infoFetch{infoNeed: need}, f)
+	case len(asides) < maxAsides && t.goesAside(f, key, &need):
+		return t.start(ctx, key, &infoFetch{infoNeed: need, beside: f}, f)
 	case entry == startNext:
 		if !need.isExact && f.gets(need.part) {
 			need.part = object.Range{}
 		}
-		return t.start(ctx, key, &infoFetch{infoNeed: need, prev: f})
+		return t.start(ctx, key, &infoFetch{infoNeed: need, prev: f}, f)
 	}
 	return f.join(&need), nil
-}
-
-// start starts an info fetch for the reader of ctx. f has the reader's need, and may have prev, beside or
-// inBackground. The caller holds infoFetches.mu.
-func (t *infoFetches) start(ctx context.Context, key object.Key, f *infoFetch) (share, error) {
-	if t.Tasks.Context.Err() != nil {
-		return share{}, flight.ErrClosed
-	}
-	f.begin(ctx, t)
-	if !t.Tasks.Start(func() { growStack(); t.resolve(f, key) }) { // resolve first waits for mu
-		f.span.End(flight.ErrClosed)
-		return share{}, flight.ErrClosed
-	}
-	hash := key.Hash()
-	r := t.byKey[hash]
-	if f.beside != nil {
-		r.asides = append(r.asides, f)
-		t.asideCount.Add(1)
-		f.beside.noteAside()
-	} else {
-		r.latest = f
-	}
-	t.put(hash, r)
-	return share{infoFetch: f}, nil
-}
-
-// startInBackground starts an info fetch without a reader, unless the key has one in progress.
-func (t *infoFetches) startInBackground(ctx context.Context, key object.Key, need infoNeed) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if f := t.byKey[key.Hash()].latest; f != nil && !t.isOver(f, key) {
-		return
-	}
-	ctx = object.WithPriority(ctx, object.NewPriority(object.KindBackground))
-	_, _ = t.start(ctx, key, &infoFetch{infoNeed: need, inBackground: true}) // it fails only if the node is closed
 }
 
 // isOver reports whether an info fetch can serve no more readers: its chunk fetch has ended, is given up,

@@ -3,66 +3,12 @@ package node
 import (
 	"context"
 	"sync"
-	"sync/atomic"
-	"time"
 
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
 	"rookery/node/flight"
-	"rookery/node/internal/buckets"
 	"rookery/node/internal/tiers"
 )
-
-// requestKind is the kind of request to S3 that a reader needs.
-type requestKind uint8
-
-const (
-	// headRequest: the reader needs only the info.
-	headRequest requestKind = iota
-	// getRequest: the reader needs the whole object. If a HEAD is in progress, it joins that, and
-	// fetches the bytes afterwards.
-	getRequest
-	// getOnly: the reader needs a GET, even if a HEAD is in progress. The answer to a HEAD does
-	// not identify the bytes of a version without a strong ETag.
-	getOnly
-)
-
-// infoNeed is what a reader needs from an info fetch.
-type infoNeed struct {
-	bucket  *buckets.Bucket // an info fetch uses the bucket of its first reader
-	request requestKind
-	// part is the range that a GET may fetch instead of the HEAD; zero for none. See coldRange.
-	part object.Range
-	// isExact: part is the reader's own range, because the object will probably not be stored.
-	isExact bool
-	// complete: the reader does not accept a partial info.
-	complete bool
-	arrived  uint64 // requestClock when the reader arrived
-	// seen is when S3 confirmed the stored info that the reader could not use; zero if none was
-	// stored.
-	seen time.Time
-	// absentAt is the key's change count from just before the reader found no info in the store. It is 0 if
-	// the reader found one or did not look.
-	absentAt uint64
-	// offeredBy is a leaving node that offers its info. There is no reader then, and S3 is not
-	// asked.
-	offeredBy string
-	// afterArrival: the reader needs an answer that S3 gives after the reader arrived. This node
-	// may have missed a purge, or the client demands it.
-	afterArrival bool
-	// takesRecord: the reader has no info, and checks that of a record in the tier itself (see useRecord).
-	takesRecord bool
-}
-
-// isNewer reports whether the reader can only use a request that is sent after it arrived.
-func (need *infoNeed) isNewer() bool { return need.afterArrival || !need.seen.IsZero() }
-
-// requestClock is a logical clock that counts requests to S3. It tells whether a reader arrived
-// before a request was sent, which a real clock cannot tell exactly. It begins with 1.
-type requestClock struct{ sent atomic.Uint64 }
-
-func (c *requestClock) now() uint64  { return c.sent.Load() + 1 }
-func (c *requestClock) tick() uint64 { return c.sent.Add(1) + 1 }
 
 // infoFetch is one request to S3 for a key's info, shared by several readers. It is a HEAD, or a GET whose
 // body becomes a chunk fetch. Only its own methods assign its fields. Its states are in infostate.go.
@@ -71,7 +17,7 @@ type infoFetch struct {
 	ctx    context.Context // the node's, with span as the parent of new spans
 	span   *trace.Fetch
 	done   chan struct{} // closed when the fetch is published
-	beside *infoFetch    // for an aside, the key's info fetch; see asides.go
+	beside *infoFetch    // for an aside, the key's info fetch; see maxAsides
 	// inBackground: no reader waits for the info fetch. A small object is fetched to its end nevertheless.
 	inBackground bool
 	watch        flight.Watch
@@ -93,6 +39,9 @@ type infoFetch struct {
 	purgeIndex object.PurgeIndex // read before the last request to S3
 	refs       int               // readers, and the fetch's goroutine
 	hasAside   bool
+	isLatest   bool // new readers enter this fetch, or follow it with the next one
+	// handOver is open while the GET's bytes go to the node that owns their extent, and nil otherwise.
+	handOver chan struct{}
 }
 
 // answer is the outcome of an info fetch: an info or an error.
@@ -105,7 +54,7 @@ type answer struct {
 	bypass *flight.Get        // a GET whose bytes must not be stored
 	// readsInline: the object is small, so the goroutine of the info fetch also executes the chunk fetch.
 	readsInline bool
-	// isUnstored: the info is stored only when the chunk fetch has ended, so the info fetch stays in the table until
+	// isUnstored: the info is stored only when the chunk fetch has ended, so the info fetch stays the latest until
 	// then.
 	isUnstored bool
 }
@@ -134,6 +83,13 @@ func (f *infoFetch) begin(ctx context.Context, t *infoFetches) {
 	f.ctx, f.span = trace.Share(t.Tasks.Context, ctx, "fetch")
 }
 
+// follow makes a new fetch the key's latest, unless it is an aside. latest may be nil. The caller holds infoFetches.mu.
+func (f *infoFetch) follow(latest *infoFetch) {
+	if f.isLatest = f.beside == nil; latest != nil {
+		latest.isLatest, latest.hasAside = !f.isLatest, latest.hasAside || !f.isLatest
+	}
+}
+
 // join adds a reader. A waiting fetch is changed to meet the reader's needs. The caller holds infoFetches.mu.
 func (f *infoFetch) join(need *infoNeed) share {
 	f.refs++
@@ -160,8 +116,26 @@ func (f *infoFetch) joinAside(kind object.RequestKind) share {
 	return share{infoFetch: f, joined: true}
 }
 
-// noteAside records that an aside runs beside the fetch. The caller holds infoFetches.mu.
-func (f *infoFetch) noteAside() { f.hasAside = true }
+// isOpenAside reports whether the fetch is an aside that is not published. The caller holds infoFetches.mu.
+func (f *infoFetch) isOpenAside() bool { return f.beside != nil && !f.isPublished() }
+
+// Hides implements flight.InfoFetch. A reader also waits for a hand-over that it would reach soon after its first byte.
+// This node serves a reader that begins within the handed bytes itself.
+func (f *infoFetch) Hides(size, from, to int64) (until <-chan struct{}, isAside bool) {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	first, end, err := f.part.Resolve(size)
+	switch isAside = f.isOpenAside(); {
+	case f.state == adopting, f.state == resolved, isAside && !f.isExact && err == nil && first < to && from < end:
+		f.watch.Arrive()
+		return f.done, isAside
+	case f.handOver != nil:
+		if first, _ := f.chunks.Covered(); from < first && first < min(to, from+flight.PartBytes) {
+			return f.handOver, isAside
+		}
+	}
+	return nil, isAside
+}
 
 // gets reports whether the GET of an info fetch, or of one that it waits for, may bring bytes of a range. A suffix is
 // taken to share none with other ranges, because the size is not known. The caller holds infoFetches.mu.

@@ -67,9 +67,8 @@ func TestJoinOrStartInfoFetch(t *testing.T) {
 	} {
 		before := c.infoFetch
 		before.table, before.done = n.owner.fetches, make(chan struct{})
-		n.owner.fetches.mu.Lock()
-		n.owner.fetches.byKey[key.Hash()] = keyRequests{latest: before}
-		n.owner.fetches.mu.Unlock()
+		before.isLatest = true
+		n.parts.flights.AddInfoFetch(key, before)
 		got, err := n.owner.fetches.enter(t.Context(), key, infoNeed{
 			bucket: n.Buckets().set.Configured("b"), afterArrival: c.afterArrival, arrived: n.owner.fetches.requests.now(),
 		})
@@ -84,6 +83,7 @@ func TestJoinOrStartInfoFetch(t *testing.T) {
 			<-got.done
 		}
 		got.release()
+		n.parts.flights.RemoveInfoFetch(key, before)
 	}
 }
 

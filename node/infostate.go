@@ -21,6 +21,9 @@ const (
 	askingFormer
 	// asking: a tier or S3 is asked, with retries.
 	asking
+	// adopting: S3 has answered a GET. Its info is stored, and then its body becomes a chunk fetch. Readers that find
+	// the info wait for that.
+	adopting
 	// resolved: the answer is set, but the readers still wait. The body of a small object is read now.
 	resolved
 	// published: done is closed. Further readers join only while the info is not stored and the chunk fetch lasts.
@@ -32,7 +35,8 @@ const (
 var infoStates = machine.Diagram[infoState]{Name: "info fetch", States: []machine.State[infoState]{
 	waiting:      {Name: "waiting", Next: []infoState{askingFormer, asking, resolved}},
 	askingFormer: {Name: "asking a former owner", Next: []infoState{asking, resolved}},
-	asking:       {Name: "asking", Next: []infoState{resolved}},
+	asking:       {Name: "asking", Next: []infoState{adopting, resolved}},
+	adopting:     {Name: "adopting", Next: []infoState{resolved}},
 	resolved:     {Name: "resolved", Next: []infoState{published}},
 	published:    {Name: "published", Next: []infoState{released}},
 	released:     {Name: "released"},
@@ -75,6 +79,13 @@ func (f *infoFetch) resolveEarly(a answer, wasGet bool) bool {
 	return false
 }
 
+// adopt must be called before the info of a GET is stored whose body will become a chunk fetch.
+func (f *infoFetch) adopt() {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	f.enter(adopting)
+}
+
 // resolve sets the answer of a fetch that has asked.
 func (f *infoFetch) resolve(a answer) {
 	f.table.mu.Lock()
@@ -90,6 +101,25 @@ func (f *infoFetch) publish() {
 	if f.state == resolved {
 		f.enter(published)
 		close(f.done)
+	}
+}
+
+// retire makes the next reader start a new info fetch.
+func (f *infoFetch) retire() {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	f.isLatest = false
+}
+
+// setHandOver says whether readers of earlier bytes should wait until the owner of the GET's extent has its bytes.
+func (f *infoFetch) setHandOver(isAwaited bool) {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	if isAwaited {
+		f.handOver = make(chan struct{})
+	} else if f.handOver != nil {
+		close(f.handOver)
+		f.handOver = nil
 	}
 }
 

@@ -99,7 +99,7 @@ func (o *owner) findAndRead(ctx context.Context, req *object.ReadRequest) (*obje
 	if !req.HeadOnly {
 		err := o.addBody(ctx, req, f, res)
 		if errors.Is(err, object.ErrGone) && f.fetch != nil {
-			o.fetches.remove(f.fetch, req.Key) // S3 has another version by now: the next reader must ask it again
+			f.fetch.retire() // S3 has another version by now: the next reader must ask it again
 		}
 		if err != nil {
 			return nil, err

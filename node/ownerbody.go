@@ -16,7 +16,7 @@ func (o *owner) addBody(ctx context.Context, req *object.ReadRequest, f found, r
 	if err != nil {
 		return err
 	}
-	res.Offset, res.Length = from, o.servedEnd(req.Key, &f, from, to)-from
+	res.Offset, res.Length = from, o.servedEnd(ctx, req, &f, from, to)-from
 	mark := o.validity.ReaderMark(req.Key, f.Info)
 	if req.OnlyStored() && !req.OnlyIfHave &&
 		(res.Length != to-from || !o.entries.IsStored(req.Key, f.Info.Pin(), from, to, mark)) {
@@ -44,8 +44,12 @@ func (o *owner) addBody(ctx context.Context, req *object.ReadRequest, f found, r
 // servedEnd returns up to which byte this node, as the key's owner, serves a read of [from, to). The key's
 // owner sends the GET of a cold range even for another node's extent, so it also serves the bytes that it has
 // of such an extent.
-func (o *owner) servedEnd(key object.Key, f *found, from, to int64) int64 {
-	if end := o.ownedEnd(key, f.Info, from, to); end > from {
+func (o *owner) servedEnd(ctx context.Context, req *object.ReadRequest, f *found, from, to int64) int64 {
+	key, end := req.Key, o.ownedEnd(req.Key, f.Info, from, to)
+	if end < to && !req.OnlyStored() { // the other owners do not find this node's GETs
+		o.flights.AwaitInfoFetches(ctx, key, f.Info.Size, from, to)
+	}
+	if end > from {
 		return end
 	}
 	if f.chunks() == nil && !o.validity.IsLeased(key) { // as for other copies
@@ -94,7 +98,7 @@ func (o *owner) openBody(
 	b, err := o.flights.Open(ctx, flight.Part{
 		S3: o.validity.BucketOfRead(ctx, req.Key).S3, Key: req.Key, Info: f.Info, Pin: pin, Floor: mark,
 		From: res.Offset, To: res.Offset + res.Length, OnlyStored: req.OnlyStored(), Consumed: req.Consumed,
-		NoReadAhead: req.NoReadAhead, Exact: o.fetches.hasAsides(req.Key), CallRun: f.chunks(),
+		NoReadAhead: req.NoReadAhead, CallRun: f.chunks(),
 	})
 	if err != nil {
 		return err

@@ -53,7 +53,8 @@ func assemble(o *Options) *Node {
 	forFlights := new(flightNode)
 	b := newBase(o, forFlights)
 	replaced := newReplacements(b, o.Purge)
-	fetches := newInfoFetches(b, o.Transitions)
+	infoStates.List(o.Transitions)
+	fetches := &infoFetches{base: b, transitions: o.Transitions}
 	resolver := &resolver{b, replaced, fetches}
 	queries := lists.New(b.Host, lists.Options{
 		Validity: b.validity, Entries: b.entries, Remote: b.remote, Copies: b.copies, MarkFetches: fetches.markListed,

@@ -23,9 +23,10 @@ type resolver struct {
 // errNoOffer ends an info fetch for an offered info if the offering node did not send it.
 var errNoOffer = fmt.Errorf("%w by the node that offered it", object.ErrNotHeld)
 
-// resolve is the goroutine of an info fetch. It gets the info or an error, and wakes the readers. It removes
+// resolve is the goroutine of an info fetch. It gets the info or an error, and wakes the readers. It retires
 // the fetch as soon as later readers can find the outcome in the store.
 func (r *resolver) resolve(f *infoFetch, key object.Key) {
+	defer r.flights.RemoveInfoFetch(key, f)
 	if f.prev != nil {
 		<-f.prev.done
 	}
@@ -41,12 +42,11 @@ func (r *resolver) resolve(f *infoFetch, key object.Key) {
 	isForeign := r.isInForeignExtent(f, key)
 	if isForeign {
 		from, to := f.chunks.Covered()
-		defer r.fetches.beginTransfer(key.Hash(), from, to)()
+		f.setHandOver(to-from <= flight.PartBytes+object.BlockBytes) // a longer range takes as long as its reader
+		defer f.setHandOver(false)
 	}
-	if f.beside != nil {
-		r.fetches.removeAside(f, key)
-	} else if !f.isUnstored {
-		r.fetches.remove(f, key)
+	if !f.isUnstored {
+		f.retire()
 	}
 	r.publish(f)
 	f.span.End(f.err)
@@ -56,7 +56,7 @@ func (r *resolver) resolve(f *infoFetch, key object.Key) {
 	f.release()
 	if f.isUnstored {
 		f.chunks.Wait()
-		r.fetches.remove(f, key)
+		f.retire()
 	}
 	if isForeign {
 		r.offerToExtentOwner(f, key)
@@ -137,7 +137,7 @@ func (r *resolver) askFormerOwner(f *infoFetch, key object.Key, complete bool) *
 		r.entries.Listed.MayContradict(key, info, asked) {
 		return nil
 	}
-	if r.fetches.isLatest(f, key) {
+	if r.fetches.mayStore(f, key) {
 		r.putInfo(f, key, info)
 	}
 	return info

@@ -37,7 +37,7 @@ func (r *resolver) giveUp(f *infoFetch, key object.Key, err error) answer {
 	if validity.IsAbsent(err) {
 		r.endReplaced(f, key, nil, err)
 	}
-	if r.fetches.isLatest(f, key) && f.bucket.Origin == r.validity.Bucket(key).Origin {
+	if r.fetches.mayStore(f, key) && f.bucket.Origin == r.validity.Bucket(key).Origin {
 		r.cacheError(f, key, err)
 	}
 	return answer{err: err}
@@ -118,7 +118,7 @@ func (r *resolver) useGet(f *infoFetch, key object.Key, get *flight.Get) (a answ
 		r.storeInfo(f, key, info)
 		return a, nil
 	}
-	defer r.fetches.beginLocalTransfer(key.Hash())()
+	f.adopt()
 	whole := flight.Whole{
 		Context: f.ctx, Span: f.span, S3: f.bucket.S3, Key: key, Info: info, Get: get,
 		Complete: func() { r.storeInfo(f, key, info) },

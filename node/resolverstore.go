@@ -19,7 +19,7 @@ import (
 func (r *resolver) storeInfo(f *infoFetch, key object.Key, info *object.Info) (changes uint64, isStored bool) {
 	r.entries.SetNewer(key)
 	r.entries.Unstorable.Set(key, !r.validity.Lifetime(key, info).Keep)
-	if !r.fetches.isLatest(f, key) || r.validity.CheckPurges(key, info) == purge.Dead {
+	if !r.fetches.mayStore(f, key) || r.validity.CheckPurges(key, info) == purge.Dead {
 		return 0, false
 	}
 	return r.putInfo(f, key, info)

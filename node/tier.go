@@ -75,7 +75,7 @@ func (r *resolver) askTier(f *infoFetch, key object.Key) bool {
 	if isStored { // a purge by tag may have covered the stored version and not an older one
 		info.Validated = time.Time{}
 	}
-	if r.validity.IsTrusted(key, &info) && r.fetches.isLatest(f, key) {
+	if r.validity.IsTrusted(key, &info) && r.fetches.mayStore(f, key) {
 		r.putInfo(f, key, &info)
 	}
 	f.resolve(answer{info: &info, from: fromTier})

@@ -25,7 +25,7 @@ type Part struct {
 	OnlyStored bool
 	// NoReadAhead: the part does not count as one of a sequence.
 	NoReadAhead bool
-	// Exact: GETs that the table does not know of are under way, so fetches cover only the part's blocks.
+	// Exact: fetches cover only the part's blocks. Open sets it while the key has asides.
 	Exact bool
 	// CallRun is the fetch that began with the reader's info fetch; nil if there was none. If it covered the reader's
 	// first byte and failed before it stored anything, the reader fails too, because all attempts are spent.
@@ -66,6 +66,9 @@ type Body struct {
 // Open returns a body when its first bytes are available. If the reader has read earlier
 // parts of the version in order, Open also starts to fetch what follows this part.
 func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
+	if !p.OnlyStored && t.AwaitInfoFetches(ctx, p.Key, p.Pin.Size, p.From, p.To) {
+		p.Exact = true
+	}
 	b := &Body{
 		table: t, ctx: ctx, part: p, target: target{p.Key, p.Pin, p.Floor},
 		version: versionKey{p.Key.Hash(), p.Pin.Version}, pos: p.From, arrived: t.now(),

@@ -123,8 +123,8 @@ func (t *Table) startFor(m *missing, from, to int64) (*ChunkFetch, error) {
 
 // underWay returns the bytes that the fetches in progress have yet to bring for a reader. The caller holds mu.
 func (t *Table) underWay(m *missing) (all spans) {
-	for _, f := range t.fetches[m.version()] {
-		if f.isComing(m.mark) {
+	for _, f := range t.byKey[m.key.Hash()].chunks {
+		if f.pin.Version == m.pin.Version && f.isComing(m.mark) {
 			all = append(all, span{f.next, f.end})
 		}
 	}

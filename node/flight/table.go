@@ -53,7 +53,13 @@ type Options struct {
 	Transitions *machine.Counts
 }
 
-// Table holds the fetches in progress, by version. A reader that needs bytes joins the fetch that covers
+// requests are the requests to S3 that are under way for one key, the oldest first.
+type requests struct {
+	infos  []InfoFetch // its elements never change, so readers need no lock
+	chunks []*ChunkFetch
+}
+
+// Table holds all requests to S3 that are under way, by key. A reader that needs bytes joins the fetch that covers
 // them, or starts one. Safe for concurrent use.
 type Table struct {
 	node        Node
@@ -73,7 +79,7 @@ type Table struct {
 
 	mu         sync.Mutex // guards the fields below, and the fields of ChunkFetch that say so
 	closed     bool
-	fetches    map[versionKey][]*ChunkFetch
+	byKey      map[object.Hash]requests
 	unstored   unstored
 	inProgress int
 	readAheads int // fetches that read ahead
@@ -87,7 +93,7 @@ func New(o Options) *Table {
 		node: o.Node, ctx: o.Context, store: o.Store, purges: o.Purges, gate: o.Gate, now: o.Now,
 		budget: budget, smallBodies: budget.newShare("/bodies", 8), largeBodies: budget.newShare("/bodies", 2),
 		unstored: newUnstored(o.Bytes), sequences: newSequences(), finishBytes: o.FinishBytes,
-		transitions: o.Transitions, fetches: make(map[versionKey][]*ChunkFetch),
+		transitions: o.Transitions, byKey: make(map[object.Hash]requests),
 	}
 }
 
@@ -100,12 +106,22 @@ func (t *Table) Close() {
 	t.work.Wait()
 }
 
+// put replaces the requests of a key. The caller holds mu.
+func (t *Table) put(key object.Hash, r requests) {
+	if len(r.infos)+len(r.chunks) == 0 {
+		delete(t.byKey, key)
+	} else {
+		t.byKey[key] = r
+	}
+}
+
 // add puts a fetch into the table. The caller holds mu.
 func (t *Table) add(f *ChunkFetch) error {
 	if t.closed || t.ctx.Err() != nil {
 		return ErrClosed
 	}
-	t.fetches[f.version] = append(t.fetches[f.version], f)
+	r := t.byKey[f.version.key]
+	t.put(f.version.key, requests{r.infos, append(r.chunks, f)})
 	t.inProgress++
 	if f.readAhead {
 		t.readAheads++
@@ -125,14 +141,11 @@ func (t *Table) start(f *ChunkFetch) error {
 // remove takes a fetch that has ended out of the table. If S3 has refused its version, the fetches that were split take
 // their bytes back. The caller holds mu.
 func (t *Table) remove(f *ChunkFetch) {
-	i := slices.Index(t.fetches[f.version], f)
-	if others := slices.Delete(t.fetches[f.version], i, i+1); len(others) > 0 {
-		t.fetches[f.version] = others
-	} else {
-		delete(t.fetches, f.version)
-	}
-	for _, other := range t.fetches[f.version] {
-		if errors.Is(f.err, object.ErrGone) && other.isSplit {
+	r := t.byKey[f.version.key]
+	r.chunks = slices.DeleteFunc(r.chunks, func(o *ChunkFetch) bool { return o == f })
+	t.put(f.version.key, r)
+	for _, other := range r.chunks {
+		if other.version == f.version && other.isSplit && errors.Is(f.err, object.ErrGone) {
 			other.outlive(t.now())
 		}
 	}
@@ -144,8 +157,8 @@ func (t *Table) remove(f *ChunkFetch) {
 
 // find returns the first fetch of a version that matches, or nil. The caller holds mu.
 func (t *Table) find(v versionKey, matches func(*ChunkFetch) bool) *ChunkFetch {
-	for _, f := range t.fetches[v] {
-		if matches(f) {
+	for _, f := range t.byKey[v.key].chunks {
+		if f.version == v && matches(f) {
 			return f
 		}
 	}
@@ -154,9 +167,10 @@ func (t *Table) find(v versionKey, matches func(*ChunkFetch) bool) *ChunkFetch {
 
 // Load is a table's use of resources at one time.
 type Load struct {
-	Runs    int   // chunk fetches in progress
-	Readers int   // summed over all fetches
-	Bytes   int64 // memory of chunks that are being fetched, or could not be stored
+	Runs        int   // chunk fetches in progress
+	InfoFetches int   // in progress
+	Readers     int   // summed over all fetches
+	Bytes       int64 // memory of chunks that are being fetched, or could not be stored
 }
 
 // HalfFree reports whether at least half of the memory for chunks is free.
@@ -167,8 +181,9 @@ func (t *Table) Load() Load {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	l := Load{Runs: t.inProgress, Bytes: t.budget.Held()}
-	for _, fetches := range t.fetches {
-		for _, f := range fetches {
+	for _, r := range t.byKey {
+		l.InfoFetches += len(r.infos)
+		for _, f := range r.chunks {
 			l.Readers += f.demand.readers
 		}
 	}

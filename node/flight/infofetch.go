@@ -1,0 +1,129 @@
+package flight
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"rookery/internal/object"
+	"rookery/internal/obs/trace"
+	"rookery/node/internal/timing"
+)
+
+// This file has the info fetches in the table, and makes their GETs chunk fetches.
+
+// InfoFetch is a request whose version is not known yet: a HEAD, or a first GET. Package node executes it.
+type InfoFetch interface {
+	// Hides returns a channel if the request brings some of the bytes [from, to) of an object of that size, and readers
+	// cannot find them in a chunk fetch or a store yet. The channel is closed when that may have changed. isAside says
+	// that the request is one of several GETs that have no response yet.
+	Hides(size, from, to int64) (until <-chan struct{}, isAside bool)
+}
+
+// InfoFetches returns the info fetches of a key, the oldest first. The caller must not change the slice.
+func (t *Table) InfoFetches(key object.Key) []InfoFetch {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.byKey[key.Hash()].infos
+}
+
+// AddInfoFetch puts an info fetch into the table, until RemoveInfoFetch is called.
+func (t *Table) AddInfoFetch(key object.Key, f InfoFetch) {
+	hash := key.Hash()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	r := t.byKey[hash]
+	t.put(hash, requests{append(r.infos, f), r.chunks})
+}
+
+// RemoveInfoFetch takes an info fetch out of the table.
+func (t *Table) RemoveInfoFetch(key object.Key, f InfoFetch) {
+	hash := key.Hash()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	r := t.byKey[hash]
+	i := slices.Index(r.infos, f)
+	t.put(hash, requests{slices.Concat(r.infos[:i], r.infos[i+1:]), r.chunks})
+}
+
+// AwaitInfoFetches waits while an info fetch hides some of the bytes [from, to), which the reader would fetch again. It
+// waits at most for timing.PrecautionWait. It reports whether asides remain: their client reads many ranges at once,
+// and a wider fetch would get their bytes again.
+func (t *Table) AwaitInfoFetches(ctx context.Context, key object.Key, size, from, to int64) (hasAsides bool) {
+	var limit <-chan time.Time
+	for _, f := range t.InfoFetches(key) {
+		until, isAside := f.Hides(size, from, to)
+		if until != nil && limit == nil {
+			_, wait := trace.Begin(ctx, trace.S3, "")
+			defer wait.End(nil)
+			limit = time.After(timing.PrecautionWait)
+		}
+		for ; until != nil; until, isAside = f.Hides(size, from, to) {
+			select {
+			case <-until:
+			case <-limit:
+				return true
+			case <-ctx.Done():
+				return true
+			}
+		}
+		hasAsides = hasAsides || isAside
+	}
+	return hasAsides
+}
+
+// Whole is a GET that S3 has begun to answer with an info: a GET of the whole object, or of
+// whole blocks if the object has a strong ETag.
+type Whole struct {
+	Context context.Context // of the request
+	Span    *trace.Fetch    // of the request, or nil
+	S3      *S3
+	Key     object.Key
+	Info    *object.Info
+	Get     *Get
+	// Changes is the key's change count when the info was stored; 0 if it is not known.
+	Changes uint64
+	// Complete is called when all chunks of a version without a strong ETag are stored.
+	Complete func()
+}
+
+// Adopt makes the caller a reader of a fetch of the GET's bytes. The GET becomes a new fetch, or is closed if another
+// fetch covers its first byte. With a strong ETag, the new fetch stops at the end of its first extent. If inline is
+// true, the object is small and the caller must call Fetch. Other fetches have their own goroutine.
+func (t *Table) Adopt(w Whole) (f *ChunkFetch, inline bool, err error) {
+	g := target{w.Key, w.Info.Pin(), t.node.Floor(w.Key, w.Info)}
+	t.mu.Lock()
+	f = t.joinFetch(&missing{target: g, from: w.Get.Offset})
+	isJoined := f != nil
+	if !isJoined {
+		f, inline, err = t.startWith(&w, g)
+	}
+	t.mu.Unlock()
+	if isJoined || err != nil {
+		w.Get.Close()
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	return f, inline, nil
+}
+
+// startWith is the part of Adopt that makes the GET a new fetch. The caller holds mu.
+func (t *Table) startWith(w *Whole, g target) (f *ChunkFetch, inline bool, err error) {
+	from, to := w.Get.Offset, w.Get.Offset+w.Get.Length
+	if w.Info.Strong() {
+		to = object.ExtentEnd(from, to)
+	}
+	o := order{
+		target: g, version: versionKey{w.Key.Hash(), w.Info.Version}, s3: w.S3, info: w.Info, changes: w.Changes,
+		first: from, needed: from, opened: w.Get, singleGet: !w.Info.Strong(), complete: w.Complete,
+	}
+	if w.Info.Size <= smallBody {
+		o.ctx, o.span = w.Context, w.Span
+		f = newChunkFetch(t, o, to)
+		return f, true, t.add(f)
+	}
+	o.ctx, o.span = trace.Share(t.ctx, w.Context, "fetch chunks")
+	f = newChunkFetch(t, o, to)
+	return f, false, t.start(f)
+}
