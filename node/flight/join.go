@@ -23,6 +23,8 @@ type missing struct {
 	exact bool
 	// readAhead: no reader has asked for the bytes yet.
 	readAhead bool
+	// stored is the blocks of the chunk of from, as far as plan has looked them up.
+	stored blockSet
 	// stall is the reader's. A new fetch continues it if the reader's last one has stalled.
 	stall stall
 	// awaited is Part.CallRun.
@@ -50,7 +52,7 @@ func (t *Table) join(m missing) (f *ChunkFetch, how entry, err error) {
 	v := m.version()
 	t.mu.Lock()
 	f, fetched := t.joinFetch(&m), t.isFetched(v, m.mark, m.from)
-	least, most := t.underWay(&m).fit(m.from, 0, m.pin.Size) // these fetches may end before the store is read
+	least, most := m.fit(t.underWay(&m), 0, m.pin.Size) // these fetches may end before the store is read
 	inMemory, failure := t.unstored.get(v, m.from, m.mark) != nil, m.awaited.failure(m.from)
 	t.mu.Unlock()
 	switch {
@@ -104,13 +106,13 @@ func (t *Table) Plan(p Part) (from, to int64) {
 	if t.findFetch(m.version(), m.mark, m.from) != nil {
 		return 0, 0
 	}
-	return t.underWay(&m).fit(m.from, from, to)
+	return m.fit(t.underWay(&m), from, to)
 }
 
 // startFor starts a fetch for the byte at m.from. It covers as much of [from, to) as no other fetch does.
 // The caller holds mu.
 func (t *Table) startFor(m *missing, from, to int64) (*ChunkFetch, error) {
-	from, to = t.underWay(m).fit(m.from, from, to)
+	from, to = m.fit(t.underWay(m), from, to)
 	ctx, span := trace.Share(t.ctx, m.ctx, "fetch chunks")
 	f := newChunkFetch(t, order{
 		target: m.target, ctx: ctx, span: span, version: m.version(), s3: m.s3, info: m.info,

@@ -25,7 +25,7 @@ type spans []span
 type blocks func(chunk int64) blockSet
 
 // plan returns the bytes [from, to) that a new fetch covers for a reader. They are whole blocks of one
-// extent, and include m.from. They may overlap bytes that are under way: see spans.fit.
+// extent, and include m.from. They may overlap bytes that are under way: see fit.
 func (m *missing) plan(stored blocks, underWay func() spans) (from, to int64) {
 	size := m.pin.Size
 	if size <= smallBody { // the hot set and the fastest reads from the disk need it in one piece
@@ -40,9 +40,9 @@ func (m *missing) plan(stored blocks, underWay func() spans) (from, to int64) {
 		chunkEnd := object.ChunkEnd(from, size)
 		return chunk * object.ChunkBytes, stored.endBeforeStored(chunkEnd-1, max(to, chunkEnd))
 	}
-	own := stored(chunk)
-	if !m.exact && own.blockRuns+underWay().countIn(chunk)+1 >= denseMisses {
-		from, to = firstMissing(own, from), max(to, object.ChunkEnd(from, size))
+	m.stored = stored(chunk)
+	if !m.exact && m.stored.blockRuns+underWay().countIn(chunk)+1 >= denseMisses {
+		from, to = firstMissing(m.stored, from), max(to, object.ChunkEnd(from, size))
 	}
 	return from, stored.endBeforeStored(m.from, to)
 }
@@ -89,16 +89,19 @@ func (all spans) countIn(chunk int64) (n int) {
 	return n
 }
 
-// fit shortens the bytes [from, to) at both ends, so that they overlap no span. No span may have the byte at needed,
-// which stays.
-func (all spans) fit(needed, from, to int64) (int64, int64) {
+// fit shortens the bytes [from, to) at both ends, so that they overlap no span and begin with no stored block. No span
+// may have the byte at m.from, which stays.
+func (m *missing) fit(all spans, from, to int64) (int64, int64) {
 	for _, s := range all {
 		switch {
-		case s.from > needed:
+		case s.from > m.from:
 			to = min(to, s.from)
-		case s.to <= needed:
+		case s.to <= m.from:
 			from = max(from, s.to)
 		}
+	}
+	for from < object.BlockStart(m.from) && m.stored.has(from) {
+		from += object.BlockBytes
 	}
 	return from, to
 }

@@ -55,6 +55,10 @@ func TestPlan(t *testing.T) {
 			wanted: missing{from: 8 * block, to: 9 * block},
 			stored: spans{{0, block}}, underWay: spans{{2 * block, 3 * block}}, want: span{3 * block, chunk},
 		},
+		"a fetch does not begin with stored blocks when another has taken the gap before them": {
+			wanted: missing{from: 4 * block, to: 5 * block},
+			stored: spans{{2 * block, 4 * block}}, underWay: spans{{block, 2 * block}}, want: span{4 * block, chunk},
+		},
 		"an exact read is never widened": {
 			wanted: missing{from: 8 * block, to: 9 * block, exact: true},
 			stored: spans{{0, block}, {2 * block, 3 * block}}, want: span{8 * block, 9 * block},
@@ -82,7 +86,7 @@ func TestPlan(t *testing.T) {
 		}
 		var got span
 		got.from, got.to = m.plan(storedAs(c.stored), func() spans { return c.underWay })
-		if got.from, got.to = c.underWay.fit(m.from, got.from, got.to); got != c.want {
+		if got.from, got.to = m.fit(c.underWay, got.from, got.to); got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}

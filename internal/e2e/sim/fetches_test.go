@@ -111,8 +111,6 @@ func knownFault(a, b *get, from, to int64) string {
 	switch {
 	case a.coldRange != b.coldRange && (a.isColdRangeDuring(b) || b.isColdRangeDuring(a)):
 		return "known fault: a cold range's GET is not found by readers of a suffix, or by the owner of its extent"
-	case !a.isCold && a.from == from && to < a.to && to-from <= 4*object.BlockBytes:
-		return "known fault: a GET begins with stored blocks, because another GET has taken the gap before them"
 	}
 	return ""
 }
