@@ -117,6 +117,53 @@ func TestExtentOwnerDoesNotFetchColdRangesAgain(t *testing.T) {
 	}
 }
 
+// The first reader of a cold range in another node's extent pauses, and so does its fetch.
+func TestPausedColdRangeDelaysNoOtherReader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, s3 := startTimed(t, three)
+		key, owner, _ := c.splitKey(t)
+		o := s3.put(key, "1", 80*mib)
+		paused, err := owner.Open(t.Context(), readOf(key, 67*mib, 75*mib))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer paused.Body.Close()
+		if took := owner.startRead(t, readOf(key, 66*mib, 68*mib), o)(); took >= time.Second {
+			t.Errorf("got the bytes after %v, want them within a second", took)
+		}
+	})
+}
+
+// The size is known when the second range's GET has no header yet. Each later reader of its bytes shares that GET.
+func TestEachKindOfReaderSharesTheGetOfAColdRange(t *testing.T) {
+	const size = 32 * mib
+	for _, kind := range []string{"range", "suffix", "pin"} {
+		synctest.Test(t, func(t *testing.T) {
+			n, s3 := startTimedNode(t)
+			o := s3.put("k", "1", size)
+			s3.serve(connection{}, connection{}, connection{delay: 10 * roundTrip})
+			first := n.startRead(t, readOf("k", 0, 1000), o)
+			synctest.Wait()
+			second := n.startRead(t, readOf("k", size-1000, size), o)
+			first()
+			open, req := n.Open, readOf("k", size-1000, size)
+			switch kind {
+			case "suffix":
+				req = suffixOf("k", 1000)
+			case "pin":
+				open, req.Pin = n.OpenLocal, new(n.read(t, partial(head("k")), o).Info.Pin())
+			}
+			res, err := open(t.Context(), req)
+			if err == nil {
+				err = check(res, o)
+			}
+			if second(); err != nil || len(s3.requests()) != 2 {
+				t.Errorf("%s: got %v and the requests %v, want the bytes and two GETs", kind, err, s3.requests())
+			}
+		})
+	}
+}
+
 func TestOnlyLongRangesOfOtherNodesWaitForTheInfo(t *testing.T) {
 	for _, c := range []struct {
 		from, length int64

@@ -54,6 +54,9 @@ func (r *resolver) resolve(f *infoFetch, key object.Key) {
 		f.chunks.Wait()
 	}
 	f.release()
+	if isForeign && f.chunks.AwaitIdle() {
+		f.setHandOver(false)
+	}
 	if f.isUnstored {
 		f.chunks.Wait()
 		f.retire()

@@ -163,6 +163,16 @@ func (f *ChunkFetch) Wait() {
 	}
 }
 
+// AwaitIdle waits until the fetch has ended or has paused for long, and reports whether it has paused.
+func (f *ChunkFetch) AwaitIdle() bool {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	for !f.state.isOver() && f.state != idle {
+		_ = f.changed.await(context.Background(), &f.table.mu)
+	}
+	return f.state == idle
+}
+
 // Fetched returns the bytes [from, to) that have arrived so far.
 func (f *ChunkFetch) Fetched() (from, to int64) {
 	f.table.mu.Lock()

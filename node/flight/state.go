@@ -93,10 +93,11 @@ func (f *ChunkFetch) pauseIfAhead(isLong bool) (wake <-chan struct{}, isExpectin
 	case f.nextAction() != awaitReader || f.table.ctx.Err() != nil:
 		f.enter(streaming)
 		return nil, false
-	case isLong:
-		f.enter(idle)
-	default:
+	case !isLong:
 		f.enter(paused)
+	case f.state != idle:
+		f.enter(idle)
+		f.changed.raise()
 	}
 	return f.changed.next(), !f.demand.expected.IsZero()
 }

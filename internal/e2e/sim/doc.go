@@ -30,8 +30,7 @@
 //     older than a list either.
 //   - Without faults, no request fails, and no client waits 2 s for the headers or the next bytes. With faults, a read
 //     may get a 5xx, and waits less than two minutes. After the faults, each node has a lease and serves each object.
-//     A read may always get a 503 if three versions in a row are replaced before its first byte. In changing weather
-//     it may wait 7 s, because of a known fault (knownSlowStart).
+//     A read may always get a 503 if three versions in a row are replaced before its first byte.
 //   - A body is cut only if its node ends, or for a reason of the manual (rules_test.go).
 //   - In still weather, no block is fetched twice, except by a rule of the plan of fetches, or by one of two known
 //     faults (fetches_test.go).

@@ -104,17 +104,10 @@ func (x *transfer) String() string {
 	return fmt.Sprintf("%s %s %s at %s", x.method, x.file.key.Name, x.rangeField(), x.Name)
 }
 
-// knownSlowStart is an exception for a known fault. Seldom, a read that meets overwrites and purges waits more than 2 s
-// for its headers although S3 is healthy, as with seed 1069. The manual allows 6 s only if S3 or a node is slow.
-const knownSlowStart = 7 * time.Second
-
 // patience returns how long a client may have to wait for the headers, or for the next bytes.
 func (w *world) patience() time.Duration {
-	switch w.plan.weather {
-	case still:
+	if w.plan.weather < badS3 {
 		return 2 * time.Second // less than any timeout that could hide a lost wake-up
-	case changing:
-		return knownSlowStart
 	}
 	return 2 * time.Minute
 }
