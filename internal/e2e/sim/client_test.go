@@ -24,7 +24,7 @@ func (w *world) runClient(own *rand.Rand) {
 		w.readOnce, w.readOnce, w.readOnce, w.readOnce, w.readOnce, w.readOnce, w.herd, w.scan,
 	}
 	if w.plan.weather >= changing {
-		steps = append(steps, w.overwrite, w.overwrite, w.write, w.purge)
+		steps = append(steps, w.overwrite, w.overwrite, w.write, w.purgeBetweenReads)
 	}
 	if w.plan.hasLists {
 		steps = append(steps, w.list)
@@ -85,13 +85,26 @@ func (w *world) overwrite(r *rand.Rand, f *file) {
 	w.readOnce(r, f)
 }
 
+// purgeBetweenReads purges an object that has not changed, while it is being read or afterwards. Then it repeats the read.
+func (w *world) purgeBetweenReads(r *rand.Rand, f *file) {
+	var first sync.WaitGroup
+	defer first.Wait()
+	p, x := w.anyProcess(r), newRead(r, f)
+	first.Go(func() { w.read(p, x) })
+	time.Sleep(upTo(r, 2*w.plan.s3Takes))
+	w.purge(r, f)
+	w.read(w.anyProcess(r), pick(r, x, newRead(r, f)))
+	w.read(w.anyProcess(r), x)
+}
+
 func (w *world) purge(r *rand.Rand, f *file) {
 	p := w.anyProcess(r)
 	if !p.enter() {
 		return
 	}
 	defer p.working.Done()
-	defer f.beginUse().end()
+	use := f.beginUse()
+	defer use.end()
 	scopes := []purge.Scope{{Kind: purge.Object, Bucket: f.key.Bucket, Name: f.key.Name}}
 	record := history.Purge{Scopes: scopes, Invoked: w.record.Now(), Via: p.Name}
 	w.log.add(f.key.Name, "a purge of %s begins at %s", f.key.Name, p.Name)
@@ -99,6 +112,9 @@ func (w *world) purge(r *rand.Rand, f *file) {
 	isComplete := err == nil && report.Complete
 	if isComplete {
 		record.Completed = w.record.Now()
+		f.mu.Lock()
+		f.purges = append(f.purges, period{use.began, time.Now()})
+		f.mu.Unlock()
 	} else if w.plan.weather < stormy {
 		w.fail(f, "a purge got %+v and error %v, want it complete", report, err)
 	}
@@ -120,6 +136,7 @@ func (w *world) write(r *rand.Rand, f *file) {
 	use := f.beginUse()
 	header, _, ok := w.call(p, f, request)
 	use.end()
+	f.noteConfirmation()
 	v, _, isStored := f.find(s3test.ETag(o))
 	switch {
 	case !ok:

@@ -156,7 +156,9 @@ func (x *transfer) exchange() (outcome string) {
 		get.Version, get.Completed, get.Via = x.version.number, w.record.Now(), time.Now().Format(time.RFC3339Nano)
 		w.record.Get(get)
 	}
+	x.checkAge(header.Get("X-Cache"))
 	err := answer.Send(x.ctx, x)
+	x.noteDelivery(header.Get("X-Cache"))
 	switch {
 	case x.wrong != nil:
 		w.fail(x.file, "%v: %v", x, x.wrong)

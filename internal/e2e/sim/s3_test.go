@@ -35,6 +35,10 @@ type file struct {
 	hung     time.Time // when S3 last decided to hang or crawl
 	gets     []*get
 	uses     []*use
+
+	deliveries []delivery
+	purges     []period    // those of clients that were complete
+	confirmed  []time.Time // see noteConfirmation
 }
 
 type version struct {

@@ -21,11 +21,14 @@ const stuckAfter = 5 * time.Minute
 // enoughSchedules is the length of a run from which it must reach every state and transition of the fetches.
 const enoughSchedules = 200
 
-// TestFixedSeeds runs the same schedules in each test run. It is not marked as slow, because it guards every change.
+// TestFixedSeeds runs the same schedules in each test run, until one fails. It is not marked as slow, because it guards
+// every change.
 func TestFixedSeeds(t *testing.T) {
 	total := tally{}
 	for seed := range uint64(fixedSeeds) {
-		runSchedule(t, seed+1, total)
+		if !runSchedule(t, seed+1, total) {
+			return
+		}
 	}
 	t.Logf("what happened:\n%v", total)
 }

@@ -56,6 +56,9 @@ func simulate(t *testing.T, p plan) tally {
 	w.readAfterFaults()
 	w.checkBudgets()
 	w.checkHistory()
+	if p.weather < stormy {
+		w.checkSources()
+	}
 	if p.weather == still {
 		w.checkFetches()
 		w.closeDuringARead()
