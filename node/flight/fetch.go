@@ -40,16 +40,17 @@ type ChunkFetch struct {
 
 // order is what a fetch was started for. It does not change.
 type order struct {
-	target                  // with the purge mark of the first reader
-	ctx     context.Context // the table's, with span as the parent of new spans
-	span    *trace.Fetch    // of the reader that started the fetch
-	version versionKey
-	s3      *S3
-	info    *object.Info // nil except on the key's owner
-	changes uint64       // Whole.Changes
-	first   int64        // the first byte
-	needed  int64        // the byte that the fetch was started for
-	opened  *Get         // the open GET that the fetch began with; nil if there was none
+	target                   // with the purge mark of the first reader
+	ctx      context.Context // the table's, with span as the parent of new spans
+	span     *trace.Fetch    // of the reader that started the fetch
+	version  versionKey
+	s3       *S3
+	info     *object.Info // nil except on the key's owner
+	changes  uint64       // Whole.Changes
+	first    int64        // the first byte
+	needed   int64        // the byte that the fetch was started for
+	opened   *Get         // the open GET that the fetch began with; nil if there was none
+	answered time.Time    // when that GET got its response
 	// singleGet: the version has no strong ETag, so its GET cannot be resumed. complete is
 	// called when the last chunk is stored.
 	singleGet bool
@@ -90,12 +91,11 @@ func newChunkFetch(t *Table, o order, end int64) *ChunkFetch {
 		wanted.readers = 0
 	}
 	var openTo int64
-	var sent time.Time
 	if o.opened != nil {
-		purgeIndex, openTo, sent = o.info.Note, end, t.now()
+		purgeIndex, openTo = o.info.Note, end
 	}
 	return &ChunkFetch{
-		order: o, table: t, get: openGet{to: openTo, sent: sent}, demand: wanted,
+		order: o, table: t, get: openGet{to: openTo, sent: o.answered}, demand: wanted,
 		supplier: object.SourceOrigin, purgeIndex: purgeIndex, next: o.first, end: end,
 	}
 }

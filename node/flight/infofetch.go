@@ -91,12 +91,28 @@ type Whole struct {
 // fetch covers its first byte. With a strong ETag, the new fetch stops at the end of its first extent. If inline is
 // true, the object is small and the caller must call Fetch. Other fetches have their own goroutine.
 func (t *Table) Adopt(w Whole) (f *ChunkFetch, inline bool, err error) {
-	g := target{w.Key, w.Info.Pin(), t.node.Floor(w.Key, w.Info)}
+	from, to := w.Get.Offset, w.Get.Offset+w.Get.Length
+	if w.Info.Strong() {
+		to = object.ExtentEnd(from, to)
+	}
+	o := order{
+		target:  target{w.Key, w.Info.Pin(), t.node.Floor(w.Key, w.Info)},
+		version: versionKey{w.Key.Hash(), w.Info.Version}, s3: w.S3, info: w.Info, changes: w.Changes,
+		first: from, needed: from, opened: w.Get, answered: t.now(), singleGet: !w.Info.Strong(), complete: w.Complete,
+	}
 	t.mu.Lock()
-	f = t.joinFetch(&missing{target: g, from: w.Get.Offset})
+	f = t.joinFetch(&missing{target: o.target, from: from})
 	isJoined := f != nil
-	if !isJoined {
-		f, inline, err = t.startWith(&w, g)
+	switch {
+	case isJoined:
+	case w.Info.Size <= smallBody:
+		o.ctx, o.span = w.Context, w.Span
+		f, inline = newChunkFetch(t, o, to), true
+		err = t.add(f)
+	default:
+		o.ctx, o.span = trace.Share(t.ctx, w.Context, "fetch chunks")
+		f = newChunkFetch(t, o, to)
+		err = t.start(f)
 	}
 	t.mu.Unlock()
 	if isJoined || err != nil {
@@ -106,24 +122,4 @@ func (t *Table) Adopt(w Whole) (f *ChunkFetch, inline bool, err error) {
 		return nil, false, err
 	}
 	return f, inline, nil
-}
-
-// startWith is the part of Adopt that makes the GET a new fetch. The caller holds mu.
-func (t *Table) startWith(w *Whole, g target) (f *ChunkFetch, inline bool, err error) {
-	from, to := w.Get.Offset, w.Get.Offset+w.Get.Length
-	if w.Info.Strong() {
-		to = object.ExtentEnd(from, to)
-	}
-	o := order{
-		target: g, version: versionKey{w.Key.Hash(), w.Info.Version}, s3: w.S3, info: w.Info, changes: w.Changes,
-		first: from, needed: from, opened: w.Get, singleGet: !w.Info.Strong(), complete: w.Complete,
-	}
-	if w.Info.Size <= smallBody {
-		o.ctx, o.span = w.Context, w.Span
-		f = newChunkFetch(t, o, to)
-		return f, true, t.add(f)
-	}
-	o.ctx, o.span = trace.Share(t.ctx, w.Context, "fetch chunks")
-	f = newChunkFetch(t, o, to)
-	return f, false, t.start(f)
 }
