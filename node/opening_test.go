@@ -89,3 +89,16 @@ func TestWhichReadsAreServedStale(t *testing.T) {
 		c.settle(t)
 	}
 }
+
+// A node with a copy asks the owner only for the info, which may be stale. That must not decide for a part.
+func TestPartOfACopyIsNotServedStale(t *testing.T) {
+	for name, req := range map[string]*object.ReadRequest{"a range": readOf("k", 0, 10), "a suffix": suffixOf("k", 10)} {
+		t.Run(name, func(t *testing.T) {
+			header := http.Header{"Cache-Control": {"max-age=3600, stale-while-revalidate=60"}}
+			c, n, o := newCopyCluster(t, 2*mib, 1<<30, s3test.Meta{Header: header})
+			c.readUntilCopied(t, n, get("k"), o)
+			c.clock.pass(time.Hour + time.Second)
+			n.read(t, req, c.put("k", "2", 2*mib, s3test.Meta{}))
+		})
+	}
+}

@@ -90,10 +90,13 @@ func (r *router) readCopy(ctx context.Context, req *object.ReadRequest) (res *ob
 	headOnly := *req
 	headOnly.HeadOnly = true
 	res, node, err = r.askOwner(ctx, &headOnly)
-	if req.HeadOnly || err != nil || res.Outcome != object.Bypass && res.Info.Version == info.Version {
-		return res, node, err
+	switch {
+	case req.HeadOnly || err != nil:
+	case res.Outcome == object.Bypass || res.Info.Version != info.Version,
+		res.Outcome == object.Stale && res.ForwardStatus == 0 && validity.MayMixVersions(req, info.Size):
+		return nil, "", nil
 	}
-	return nil, "", nil
+	return res, node, err
 }
 
 // askOwner asks the key's owner. It asks the successors of owners that do not answer, and
