@@ -27,8 +27,12 @@ func (o *owner) dispatch(ctx context.Context, req *object.ReadRequest) (*object.
 		o.Store.Prewarm(req.Key)
 		ctx = object.WithPriority(ctx, object.NewPriority(object.KindBackground))
 	}
-	if req.Offer {
-		return o.dispatchOffer(ctx, req)
+	switch {
+	case req.Offer && (req.Pin == nil || req.Asker == ""):
+		return nil, object.ErrNotHeld
+	case req.Offer:
+		offered := &remote.Offer{From: req.Asker, Key: req.Key, Pin: *req.Pin, Bytes: req.Range, IsSpare: req.Spare}
+		return o.accept(ctx, offered)
 	}
 	switch err := o.validity.AwaitPurge(ctx, req.Floor); {
 	case err != nil:
@@ -41,15 +45,26 @@ func (o *owner) dispatch(ctx context.Context, req *object.ReadRequest) (*object.
 	return o.readCurrent(ctx, req)
 }
 
-func (o *owner) dispatchOffer(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	if req.Pin == nil || req.Asker == "" {
+// accept copies an info or a chunk that another node offers, unless this node has it already. S3 is not asked. The copy
+// keeps its purge index, so the same purges cover it on both nodes.
+func (o *owner) accept(ctx context.Context, offered *remote.Offer) (*object.Result, error) {
+	if !o.Rings.Near.Load().Has(o.Name) {
+		return nil, fmt.Errorf("%s is leaving too: %w", o.Name, object.ErrUnreachable)
+	}
+	if o.remote.IsAlone() || !o.Store.Accepts(offered.Key, offered.Pin.Size) || offered.IsSpare && !o.Store.Filling() {
 		return nil, object.ErrNotHeld
 	}
-	offered := &remote.Offer{From: req.Asker, Key: req.Key, Pin: *req.Pin, Bytes: req.Range, IsSpare: req.Spare}
-	if err := o.accept(ctx, offered); err != nil {
-		return nil, err
+	accept := o.remote.AcceptChunk
+	if offered.Bytes.Kind == object.Whole {
+		accept = o.fetches.acceptInfo
 	}
-	return pinnedResult(req.Pin), nil
+	switch err := accept(ctx, offered); {
+	case errors.Is(err, object.ErrBusy):
+		return nil, err
+	case err != nil: // ErrNotHeld stops the other node from trying the successors
+		return nil, fmt.Errorf("%w: %w", object.ErrNotHeld, err)
+	}
+	return pinnedResult(&offered.Pin), nil
 }
 
 func (o *owner) dispatchPinned(ctx context.Context, s3 *flight.S3, req *object.ReadRequest) (*object.Result, error) {
@@ -96,26 +111,6 @@ func storedResult(p *flight.Part) *object.Result {
 	res.Offset, res.Length = p.From, p.To-p.From
 	res.Source, res.Outcome = object.SourceDisk, object.Hit
 	return res
-}
-
-// accept copies an info or a chunk that a leaving node offers, unless this node has it already. S3 is
-// not asked. The copy keeps its purge index, so the same purges cover it on both nodes.
-func (o *owner) accept(ctx context.Context, offered *remote.Offer) error {
-	if !o.Rings.Near.Load().Has(o.Name) {
-		return fmt.Errorf("%s is leaving too: %w", o.Name, object.ErrUnreachable)
-	}
-	if o.remote.IsAlone() || !o.Store.Accepts(offered.Key, offered.Pin.Size) || offered.IsSpare && !o.Store.Filling() {
-		return object.ErrNotHeld
-	}
-	accept := o.remote.AcceptChunk
-	if offered.Bytes.Kind == object.Whole {
-		accept = o.fetches.acceptInfo
-	}
-	err := accept(ctx, offered)
-	if err == nil || errors.Is(err, object.ErrBusy) {
-		return err
-	}
-	return fmt.Errorf("%w: %w", object.ErrNotHeld, err) // ErrNotHeld stops the leaving node from trying the successors
 }
 
 // confirmExtents answers remote.Nodes.Confirm.

@@ -83,11 +83,10 @@ func setFetchedBody(f *flight.ChunkFetch, mark object.PurgeIndex, res *object.Re
 		return false
 	}
 	body := f.SmallBody(mark)
-	if body == nil {
-		return false
+	if body != nil {
+		res.SetBytes(res.Offset, body[res.Offset:res.Offset+res.Length])
 	}
-	res.SetBytes(res.Offset, body[res.Offset:res.Offset+res.Length])
-	return true
+	return body != nil
 }
 
 // openBody opens a body for the result's Offset and Length, from the store or from S3, and waits for its

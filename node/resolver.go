@@ -151,7 +151,7 @@ func (r *resolver) isInForeignExtent(f *infoFetch, key object.Key) bool {
 	if f.chunks == nil || r.remote.IsAlone() {
 		return false
 	}
-	from, _ := f.chunks.Fetched()
+	from, _ := f.chunks.Covered()
 	return object.ExtentOf(from) != 0 && !r.Rings.Owns(key, object.ExtentOf(from), f.info.Size)
 }
 
@@ -159,7 +159,7 @@ func (r *resolver) isInForeignExtent(f *infoFetch, key object.Key) bool {
 // fetch them again for a reader that begins before them.
 func (r *resolver) offerToExtentOwner(f *infoFetch, key object.Key) {
 	f.chunks.Wait()
-	for from, to := f.chunks.Fetched(); from < to; from = object.ChunkEnd(from, to) {
+	for from, to := f.chunks.Covered(); from < to; from = object.ChunkEnd(from, to) {
 		record := store.Record{
 			Key: key, Version: f.info.Version, Size: f.info.Size, Note: f.info.Note, Read: true,
 			Chunk: object.ChunkOf(from), From: from, To: object.ChunkEnd(from, to),

@@ -36,9 +36,9 @@ func (r *resolver) requestS3(f *infoFetch, key object.Key) answer {
 func (r *resolver) giveUp(f *infoFetch, key object.Key, err error) answer {
 	if validity.IsAbsent(err) {
 		r.endReplaced(f, key, nil, err)
-	}
-	if r.fetches.mayStore(f, key) && f.bucket.Origin == r.validity.Bucket(key).Origin {
-		r.cacheError(f, key, err)
+		if r.fetches.mayStore(f, key) && f.bucket.Origin == r.validity.Bucket(key).Origin {
+			r.cacheError(f, key, err)
+		}
 	}
 	return answer{err: err}
 }

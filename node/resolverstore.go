@@ -40,21 +40,12 @@ func (r *resolver) putInfo(f *infoFetch, key object.Key, info *object.Info) (cha
 	return r.entries.ReplaceInfo(key, info, f.absentAt)
 }
 
-// cacheError puts an info fetch's error into the negative cache if it is a 404 or 403.
+// cacheError puts an info fetch's 404 or 403 into the negative cache.
 func (r *resolver) cacheError(f *infoFetch, key object.Key, err error) {
-	var origin *object.OriginError
-	if !errors.As(err, &origin) {
-		return
-	}
-	policy := r.validity.Freshness(key)
-	var ttl time.Duration
-	switch origin.Status {
-	case http.StatusNotFound:
-		ttl = policy.NotFound
-	case http.StatusForbidden:
-		ttl = policy.Forbidden
-	default:
-		return
+	origin, _ := errors.AsType[*object.OriginError](err)
+	ttl := r.validity.Freshness(key).NotFound
+	if origin.Status == http.StatusForbidden {
+		ttl = r.validity.Freshness(key).Forbidden
 	}
 	if origin.Replica {
 		ttl = min(ttl, object.ReplicaLifetime)

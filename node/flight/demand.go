@@ -7,7 +7,7 @@ import (
 	"rookery/node/internal/timing"
 )
 
-// This file has what readers want of a chunk fetch, and what the fetch therefore does next.
+// This file has what readers want of a chunk fetch, what the fetch therefore does next, and where it ends.
 
 // demand is what the readers of a fetch have published. Table.mu guards it.
 type demand struct {
@@ -117,4 +117,100 @@ func (f *ChunkFetch) nextAction() action {
 		return awaitReader
 	}
 	return fetchNext
+}
+
+// These are all reasons for which the end of a chunk fetch moves. The end only comes nearer, except in outlive.
+//
+//	shorten    the following bytes were stored before the fetch began
+//	cutBefore  a reader is far ahead, and starts a fetch of its own
+//	split      S3 is slow, and another GET reads the rest at the same time
+//	endAtBody  a reader needs evidence from S3, which the open body cannot give
+//	abandon    the last reader has left
+//	outlive    the fetch takes back what was split off, because S3 no longer has the version
+
+// endBy ends the fetch at the byte at offset, unless it ends earlier. The caller holds Table.mu.
+func (f *ChunkFetch) endBy(offset int64) {
+	if offset < f.end {
+		f.end = offset
+		f.changed.raise()
+	}
+}
+
+// shorten ends the fetch before bytes that were stored after the reader looked. The fetch that stored them
+// may have left the table before this one was added.
+func (f *ChunkFetch) shorten() {
+	if f.opened != nil || f.pin.Size <= smallBody {
+		return
+	}
+	t, end := f.table, f.lastEnd()
+	last := f.needed // bytes up to here are fetched even if they are stored
+	if f.refetch {
+		last = object.ChunkEnd(last, end) - 1
+	}
+	end = t.blocksOf(&f.target).endBeforeStored(last, end)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	f.endBy(end)
+}
+
+// maxLead is how many chunks a reader may be ahead of a fetch and still wait for it. Beyond that, another GET
+// is faster. A paused fetch would read the bytes between only for this reader.
+const maxLead, maxPausedLead = 8, 1
+
+// cutBefore ends the fetch before the block of a reader that should not wait for it, and reports whether it did. The
+// caller holds Table.mu.
+func (f *ChunkFetch) cutBefore(offset int64) bool {
+	lead := object.ChunkOf(offset) - object.ChunkOf(f.next)
+	mayStop := f.state == idle && offset >= f.runsTo() && f.end-f.next > f.table.finishBytes
+	isFar := !f.singleGet && (lead > maxLead || mayStop && lead > maxPausedLead)
+	if isFar {
+		f.endBy(object.BlockStart(offset))
+	}
+	return isFar
+}
+
+// split ends a fetch at the byte at offset, so that another GET can read the rest at the same time. It
+// reports whether it did. The fetch's GET is then closed early, and what S3 has sent beyond offset is lost.
+// So a fetch is split only beyond what has been received, and while it waits for S3 or for its first reader. The
+// caller holds Table.mu.
+func (f *ChunkFetch) split(offset int64) bool {
+	isWaiting := f.goneAt.IsZero() && (f.waits.isStarved() || f.state.isPaused() && !f.demand.isReached)
+	if offset-f.next < minSplit || f.end-f.first <= PartBytes || !isWaiting || offset < f.get.receivedTo() {
+		return false
+	}
+	f.isSplit = true
+	f.endBy(offset)
+	return true
+}
+
+// endAtBody ends the fetch with the last whole chunk of its open body, or with its present chunk. The rest gets a fetch
+// of its own, which asks S3 at once. The caller holds Table.mu.
+func (f *ChunkFetch) endAtBody() {
+	f.endBy(max(f.get.to-f.get.to%object.ChunkBytes, object.ChunkEnd(f.next, f.end)))
+}
+
+// abandon ends a fetch that has no readers. The fetch continues if little is left, or if it reads ahead and there is
+// enough memory. Otherwise an open GET brings one more chunk, of which S3 has usually sent much. So a reader that comes
+// again, with fuller sockets, does not reach a gap. The caller holds Table.mu.
+func (f *ChunkFetch) abandon() {
+	t := f.table
+	switch {
+	case !f.unstored && (f.end-f.next <= t.finishBytes || f.readAhead && t.budget.HalfFree()):
+	case f.unstored || f.readAhead || f.get.to <= f.next || t.finishBytes < object.ChunkBytes:
+		f.endBy(f.next)
+	default:
+		f.endBy(object.ChunkEnd(f.next, f.get.to))
+	}
+}
+
+// outlive records that only the fetch's open GET still has the version. If parts were split off it, it takes their
+// bytes back. The caller holds Table.mu.
+func (f *ChunkFetch) outlive(now time.Time) {
+	if f.goneAt.IsZero() {
+		f.goneAt = now
+	}
+	if f.isSplit && f.next < f.end {
+		f.end = max(f.end, f.get.to)
+	}
+	f.changed.raise()
 }

@@ -2,13 +2,13 @@
 // S3. Readers that need the same bytes share one GET. The package owns these chunk fetches (ChunkFetch),
 // their retries, the bound on their memory, read-ahead, and the bound on how many reads wait.
 //
-// It does not decide which version is current or which node fetches it. Package node does.
+// It does not decide which version is current or which node fetches it. Package node does, with info fetches. These
+// stand in the Table too (infofetch.go), so that readers find the bytes that they bring.
 //
 // Table.Open returns a Body (body.go). For bytes that are not stored (stored.go), the body joins a fetch or
 // starts one (join.go), whose length plan.go decides. The fetch (fetch.go) reads chunk after chunk
 // (transfer.go) from a stream of GETs (stream.go, s3.go). Its first and last chunk may be incomplete. It runs only as
-// far as its readers' windows reach (window.go, demand.go), and then pauses. state.go has its states, and
-// end.go the reasons for which its end moves.
+// far as its readers' windows reach (window.go, demand.go), and then pauses. state.go has its states.
 //
 // A paused fetch keeps its GET open. S3 closes idle connections, so a break after a pause counts neither for the
 // breaker nor for the retry budget. A request that is far behind the bucket's usual speed gets a rival (watch.go),

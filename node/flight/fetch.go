@@ -29,7 +29,7 @@ type ChunkFetch struct {
 	demand     demand
 	supplier   object.Source     // where the bytes come from at present
 	purgeIndex object.PurgeIndex // of the chunks, read before S3 was asked
-	next, end  int64             // the bytes that are still to be stored; end.go moves end
+	next, end  int64             // the bytes that are still to be stored; demand.go moves end
 	isSplit    bool              // parts were split off its open GET
 	goneAt     time.Time         // when another request showed that S3 no longer has the version; see outlive
 	filling    *fill             // the bytes from next on, while they arrive
@@ -155,29 +155,19 @@ func (f *ChunkFetch) await(
 }
 
 // Wait waits until the fetch has ended.
-func (f *ChunkFetch) Wait() {
-	f.table.mu.Lock()
-	defer f.table.mu.Unlock()
-	for !f.state.isOver() {
-		_ = f.changed.await(context.Background(), &f.table.mu)
-	}
-}
+func (f *ChunkFetch) Wait() { f.awaitState(done) }
 
 // AwaitIdle waits until the fetch has ended or has paused for long, and reports whether it has paused.
-func (f *ChunkFetch) AwaitIdle() bool {
+func (f *ChunkFetch) AwaitIdle() bool { return f.awaitState(idle) }
+
+// awaitState waits until the fetch has a state or has ended, and reports whether it has that state.
+func (f *ChunkFetch) awaitState(s state) bool {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
-	for !f.state.isOver() && f.state != idle {
+	for !f.state.isOver() && f.state != s {
 		_ = f.changed.await(context.Background(), &f.table.mu)
 	}
-	return f.state == idle
-}
-
-// Fetched returns the bytes [from, to) that have arrived so far.
-func (f *ChunkFetch) Fetched() (from, to int64) {
-	f.table.mu.Lock()
-	defer f.table.mu.Unlock()
-	return f.first, f.next
+	return f.state == s
 }
 
 // Covered returns the bytes [from, to) that the fetch has brought, or will.

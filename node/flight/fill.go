@@ -3,8 +3,11 @@ package flight
 import (
 	"context"
 	"sync"
+	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/node/internal/timing"
 )
 
 // fill is a chunk, or some blocks of one, that is being fetched: a buffer that grows while
@@ -14,6 +17,8 @@ type fill struct {
 	bucket     string            // charged for the memory; "" if the chunk could not be stored
 	from, to   int64             // bytes of the object
 	purgeIndex object.PurgeIndex // set when the chunk is complete
+	version    versionKey        // set with added, if the chunk could not be stored
+	added      time.Time
 
 	mu      sync.Mutex
 	buf     []byte // of to-from bytes; nil when it is freed
@@ -152,4 +157,62 @@ func (s *signal) await(ctx context.Context, mu *sync.Mutex) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// unstored keeps the latest fills that could not be stored, so that readers that are a little behind do not have to
+// fetch them again. Table.mu guards it.
+type unstored struct {
+	max, bytes int64
+	fills      []*fill     // the oldest first
+	expiry     *time.Timer // of the oldest fill, so that an idle node frees it too; nil until there was one
+}
+
+// newUnstored takes a quarter of the memory for fetches, or up to half of it if that is less than a chunk. A chunk that
+// does not fit is freed as it completes, and its readers would start one fetch after the other.
+func newUnstored(fetchBytes int64) unstored {
+	return unstored{max: max(fetchBytes/4, min(fetchBytes/2, object.ChunkBytes))}
+}
+
+func (u *unstored) add(v versionKey, fl *fill, now time.Time) {
+	fl.version, fl.added = v, now
+	u.fills, u.bytes = append(u.fills, fl), u.bytes+int64(fl.n)
+}
+
+// get returns a fill that has the byte at offset and is not dead under the purge mark, or nil.
+func (u *unstored) get(v versionKey, offset int64, mark object.PurgeIndex) *fill {
+	for _, fl := range u.fills {
+		if fl.version == v && fl.has(offset) && !purge.DeadUnder(fl.purgeIndex, mark) {
+			return fl
+		}
+	}
+	return nil
+}
+
+// unstoredChunk locks mu and calls unstored.get.
+func (t *Table) unstoredChunk(v versionKey, offset int64, mark object.PurgeIndex) *fill {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.unstored.get(v, offset, mark)
+}
+
+// trimUnstored frees the fills that are too many or too old, and all once the table is closed. The caller holds mu.
+func (t *Table) trimUnstored() {
+	u := &t.unstored
+	if u.expiry != nil {
+		u.expiry.Stop()
+	}
+	for ; len(u.fills) > 0; u.fills = u.fills[1:] {
+		if left := timing.UnstoredFor - t.now().Sub(u.fills[0].added); left > 0 && u.bytes <= u.max && !t.closed {
+			u.expiry = time.AfterFunc(left, t.expireUnstored)
+			return
+		}
+		u.bytes -= int64(u.fills[0].n)
+		t.free(u.fills[0])
+	}
+}
+
+func (t *Table) expireUnstored() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.trimUnstored()
 }

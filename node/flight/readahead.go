@@ -37,8 +37,6 @@ type position struct {
 	offset  int64
 }
 
-func newSequences() *sequences { return &sequences{reads: cache.LRU[position, int]{Max: maxSequences}} }
-
 // add records a read of [from, to) and returns how many bytes the reader will probably read
 // next. That is 0 for the first reads, and doubles with each further read of the sequence.
 func (s *sequences) add(v versionKey, from, to int64) int64 {

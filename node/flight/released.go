@@ -36,3 +36,12 @@ func (t *Table) HoldBody(ctx context.Context, bytes int64) (free func(), err err
 	}
 	return free, nil
 }
+
+// Fetched returns the bytes [from, to) that have arrived so far.
+//
+// Deprecated: use Covered after Wait.
+func (f *ChunkFetch) Fetched() (from, to int64) {
+	f.table.mu.Lock()
+	defer f.table.mu.Unlock()
+	return f.first, f.next
+}

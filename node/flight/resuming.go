@@ -25,7 +25,7 @@ type Unstored struct {
 // fetch does for a body that has begun. It ends with ctx. Closing it closes u.Body.
 func (s *S3) Resuming(ctx context.Context, u Unstored) io.ReadCloser {
 	own, cancel := context.WithCancel(trace.Detach(s.Context, ctx))
-	r := &resuming{Unstored: u, reader: ctx, cancel: cancel, unwatch: context.AfterFunc(ctx, cancel)}
+	r := &resuming{Unstored: u, reader: ctx, cancel: cancel, unwatch: context.AfterFunc(ctx, cancel), endGet: func() {}}
 	r.s3 = s.Under(&r.watch)
 	r.s3.Context = own
 	r.watch.Priority.Set(object.PriorityOf(ctx).Kind())
@@ -41,6 +41,7 @@ type resuming struct {
 	s3      *S3 // its Context also ends with the reader's
 	cancel  func()
 	unwatch func() bool
+	endGet  func() // ends the request of Body
 	watch   Watch
 	// isStopped: the watch has given up the first body, whose request it cannot cancel.
 	isStopped atomic.Bool
@@ -72,7 +73,7 @@ func (r *resuming) Read(p []byte) (n int, err error) {
 func (r *resuming) open() error {
 	g, err := r.s3.Part(r.s3.Context, object.Fetch{Key: r.Key, From: r.From, To: r.To}, r.Pin)
 	if err == nil {
-		r.Body = getBody{g}
+		r.Body, r.endGet = g.Body, g.cancel
 		r.watch.begin(r.s3.Retries, bodyPhase, g.cancel, nil)
 	}
 	return err
@@ -119,6 +120,7 @@ func (r *resuming) closeBody() {
 	if r.Body != nil {
 		r.watch.end(false)
 		r.Body.Close()
+		r.endGet()
 		r.Body = nil
 	}
 }
@@ -128,15 +130,5 @@ func (r *resuming) Close() error {
 	r.closeBody()
 	r.unwatch()
 	r.cancel()
-	return nil
-}
-
-// getBody reads the body of a Get, and closes the Get.
-type getBody struct{ get *Get }
-
-func (b getBody) Read(p []byte) (int, error) { return b.get.Body.Read(p) }
-
-func (b getBody) Close() error {
-	b.get.Close()
 	return nil
 }

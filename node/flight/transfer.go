@@ -115,19 +115,17 @@ func (f *ChunkFetch) keep(fl *fill, took time.Duration) {
 		small = fl.buf
 		t.node.KeepHot(f.key, f.info, small, f.changes)
 	}
-	unused := []*fill{fl}
+	if err == nil {
+		defer t.free(fl) // after mu is unlocked, because it waits for readers that are copying
+	}
 	t.mu.Lock()
+	defer t.mu.Unlock()
 	f.next, f.filling, f.small, f.unstored = fl.to, nil, small, err != nil
 	if f.unstored {
 		t.budget.Move(fl.bucket, "", int64(len(fl.buf)))
 		fl.bucket = ""
 		t.unstored.add(f.version, fl, t.now())
-		unused = nil
 	}
-	unused = append(unused, t.trimUnstored()...)
+	t.trimUnstored()
 	f.changed.raise()
-	t.mu.Unlock()
-	for _, fl := range unused {
-		t.free(fl)
-	}
 }

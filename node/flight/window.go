@@ -2,8 +2,8 @@ package flight
 
 import (
 	"slices"
-	"time"
 
+	"rookery/internal/lib/pause"
 	"rookery/internal/object"
 	"rookery/node/internal/timing"
 	"rookery/store"
@@ -84,14 +84,7 @@ func (b *Body) hesitate() error {
 		p.To != object.ExtentEnd(b.pos, p.Pin.Size) || p.To-b.pos <= minWindow {
 		return nil
 	}
-	wait := time.NewTimer(timing.Hesitation)
-	defer wait.Stop()
-	select {
-	case <-wait.C:
-		return nil
-	case <-b.ctx.Done():
-		return b.ctx.Err()
-	}
+	return pause.For(b.ctx, timing.Hesitation)
 }
 
 // EndBeforeGap shortens a new body that begins with stored bytes to these, if the reader has asked for all further

@@ -2,6 +2,7 @@
 package buckets
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -94,10 +95,7 @@ func (s Set) Find(name string) *Bucket {
 	if b := s.Configured(name); b != nil {
 		return b
 	}
-	if b := s[name]; b != nil {
-		return b
-	}
-	return s[object.Every]
+	return cmp.Or(s[name], s[object.Every])
 }
 
 // TiersForStore returns the argument of store.UseTiers. It is nil if all buckets have memory and disk.

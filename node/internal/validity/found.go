@@ -84,27 +84,22 @@ func (s *Stored) UsedAs(use object.Use) Found {
 	return f
 }
 
-// WithoutS3 returns the stale info if S3 could not revalidate it and stale-if-error allows that.
-// Otherwise it returns an error.
+// WithoutS3 returns the stale info if S3 could not revalidate it and stale-if-error allows that. Otherwise it returns
+// an error, as it does for a client that sent no-cache.
 func (s *Stored) WithoutS3(ctx context.Context, req *object.ReadRequest, err error) (Found, error) {
+	isRefused := req.Suspect == s.Info.Version || req.Wish != nil && req.Wish.NoCache
 	switch {
-	case !IsServerError(err):
-		return Found{}, err
-	case s.IsSuspect:
+	case IsServerError(err) && s.IsSuspect:
 		return Found{}, notRevalidated(err)
-	case ctx.Err() == nil && s.allowsStaleIfError(req):
-		f := s.Found
-		f.Outcome, f.Status = object.Stale, forwardStatus(err)
-		return f, nil
+	case !IsServerError(err) || ctx.Err() != nil || isRefused || s.Age >= s.Life.Fresh+s.Life.StaleIfError:
+		return Found{}, err
 	}
-	return Found{}, err
-}
-
-// allowsStaleIfError reports whether the info may be used although S3 failed. A client that sent
-// no-cache does not get it.
-func (s *Stored) allowsStaleIfError(req *object.ReadRequest) bool {
-	refused := req.Suspect == s.Info.Version || req.Wish != nil && req.Wish.NoCache
-	return !refused && s.Age < s.Life.Fresh+s.Life.StaleIfError
+	f := s.Found
+	f.Outcome = object.Stale
+	if origin, ok := errors.AsType[*object.OriginError](err); ok && !origin.Unsent {
+		f.Status = origin.Status
+	}
+	return f, nil
 }
 
 // notRevalidated returns the error for an object that may have been purged and that S3 could not
@@ -124,14 +119,6 @@ func notRevalidated(err error) error {
 // answer, or answered with a 5xx, or its answer was inconsistent.
 func IsServerError(err error) bool {
 	return err != nil && (flight.IsTemporary(err) || errors.Is(err, object.ErrBroken))
-}
-
-// forwardStatus returns the status of S3's error; 0 if no request was sent.
-func forwardStatus(err error) int {
-	if origin, ok := errors.AsType[*object.OriginError](err); ok && !origin.Unsent {
-		return origin.Status
-	}
-	return 0
 }
 
 // IsSuspect reports whether a stored info must be revalidated before any use: see entries.Cache.MarkSuspect.

@@ -86,11 +86,11 @@ func (v *Reader) Open(ctx context.Context, b *buckets.Bucket, req *object.ReadRe
 		if err != nil || !res.Info.Unchanged {
 			return res, err
 		}
-		marker := v.keepMarker(req.Key, res)
-		if res, err = v.readUnchanged(ctx, b, req, marker, suspect); err != nil {
+		marker := res.Info.Version
+		if res, err = v.readUnchanged(ctx, b, req, res, suspect); err != nil {
 			return nil, err
 		}
-		if marker.version == markerVersion(&res.Info) {
+		if marker == markerVersion(&res.Info) {
 			return res, nil
 		}
 		// Either the marker or this node's copy of the source is outdated. Another version may have to be changed.
@@ -99,7 +99,7 @@ func (v *Reader) Open(ctx context.Context, b *buckets.Bucket, req *object.ReadRe
 			return nil, object.ErrGone
 		}
 		again := *req
-		again.Suspect, suspect = marker.version, res.Info.Version
+		again.Suspect, suspect = marker, res.Info.Version
 		req = &again
 	}
 }
@@ -131,33 +131,22 @@ func (v *Reader) makeAlone(ctx context.Context, b *buckets.Bucket, req *object.R
 	}
 }
 
-// marker is what a client's read needs of a result that says "unchanged". The result's memory is used again for the
-// source.
-type marker struct {
-	version object.Version
-	made    bool
-}
-
-// keepMarker keeps a copy of another node's marker in the hot set, so that the next read needs only the source.
-func (v *Reader) keepMarker(key object.Key, res *object.Result) marker {
-	if res.Source == object.SourcePeer && res.Outcome == object.Hit && res.TTL > 0 {
-		v.Store.PutHotInfo(key.Clone(), &res.Info)
-	}
-	return marker{res.Info.Version, res.Made}
-}
-
-// readUnchanged reads the source in place of an unchanged variant.
+// readUnchanged reads the source in place of a variant whose result is a marker. It keeps a copy of another node's
+// marker in the hot set, so that the next read needs only the source.
 func (v *Reader) readUnchanged(
-	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, m marker, suspect object.Version,
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, marker *object.Result, suspect object.Version,
 ) (*object.Result, error) {
-	source := *req
+	if marker.Source == object.SourcePeer && marker.Outcome == object.Hit && marker.TTL > 0 {
+		v.Store.PutHotInfo(req.Key.Clone(), &marker.Info)
+	}
+	source, isMade := *req, marker.Made // the source's result may use the marker's memory
 	source.Key, source.Suspect, source.Transient = req.Key.Source(), suspect, false
 	res, err := v.read(ctx, b, &source)
 	if err != nil {
 		return nil, err
 	}
-	res.Unchanged, res.Made = true, m.made
-	if m.made && res.Outcome != object.Bypass {
+	res.Unchanged, res.Made = true, isMade
+	if isMade && res.Outcome != object.Bypass {
 		res.Outcome, res.Collapsed = object.Miss, false
 	}
 	return res, nil

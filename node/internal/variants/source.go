@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
@@ -37,10 +38,8 @@ type source struct {
 	// detach stops the reader's context from ending the read. It returns false if that has happened.
 	detach func() bool
 	cancel context.CancelFunc
-
-	mu    sync.Mutex
-	first *firstBody // nil if res has no body
-	lent  bool       // the Deriver has got first
+	first  *firstBody  // nil if res has no body
+	isLent atomic.Bool // the Deriver has got first
 }
 
 // openSource reads the source of a reader's variant. After detach the read ends with the node instead of ctx. The
@@ -69,12 +68,9 @@ func (v *Reader) openSource(ctx context.Context, req *object.ReadRequest) (*sour
 
 // takeFirst returns the first body to the first caller, and nil to all others.
 func (s *source) takeFirst() *firstBody {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.lent {
+	if s.isLent.Swap(true) {
 		return nil
 	}
-	s.lent = true
 	return s.first
 }
 
