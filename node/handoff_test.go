@@ -240,7 +240,10 @@ func TestFailingFormerOwner(t *testing.T) {
 		for _, old := range four[:3] {
 			c.nodes[four[3]].peers.breakOff(old, after)
 		}
-		c.nodes[four[3]].read(t, get(o.Key), o)
+		// At most two former owners are asked for the info, and for the bytes.
+		if _, asked := c.nodes[four[3]].readCountingRequests(t, get(o.Key), o); asked > 4 {
+			t.Errorf("broken off after %d bytes: got %d requests to former owners, want at most 4", after, asked)
+		}
 	}
 }
 

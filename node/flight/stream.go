@@ -20,8 +20,8 @@ type stream struct {
 	supplier object.Source // of body
 	received int64         // bytes since the last failure
 	failures int           // since a whole chunk was received without one
-	// hasAskedS3: each further GET goes to S3. The GET that the fetch began with does not count.
-	hasAskedS3 bool
+	// hasAskedFormer: former owners and the tier have had their one chance, so each further GET goes to S3.
+	hasAskedFormer bool
 	// hasPaused: the body was not read for a while, so it is no failure if the other side has closed it.
 	hasPaused bool
 
@@ -123,14 +123,14 @@ func (s *stream) open() error {
 	f, t := s.fetch, s.fetch.table
 	for s.body == nil {
 		s.end = f.ask()
-		if !s.hasAskedS3 {
+		if !s.hasAskedFormer {
+			s.hasAskedFormer = true
 			if body, end := t.node.FormerOwner(f.ctx, f.key, f.pin, f.mark, s.offset, s.end); body != nil {
 				s.end = end
 				s.use(body, body.supplier(), time.Time{})
 				return nil
 			}
 		}
-		s.hasAskedS3 = true
 		sent := t.now()
 		body, err := f.s3.Under(&f.watch).Part(f.ctx, object.Fetch{Key: f.key, From: s.offset, To: s.end}, f.pin)
 		if err == nil {
