@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -48,8 +49,9 @@ type testCluster struct {
 
 	retry      node.Retry
 	protection origin.Protection
-	timeout    time.Duration  // of S3
-	replica    *s3test.Server // a second S3, or nil
+	timeout    time.Duration                                                        // of S3
+	replica    *s3test.Server                                                       // a second S3, or nil
+	dial       func(ctx context.Context, network, address string) (net.Conn, error) // nil for loopback
 }
 
 type testNode struct {
@@ -75,7 +77,7 @@ type option func(*testCluster)
 func newCluster(t *testing.T, names []string, options ...option) *testCluster {
 	t.Helper()
 	c := &testCluster{
-		t: t, s3: s3test.Start(t), clock: new(testClock), ring: new(ring.Ring), names: names,
+		t: t, clock: new(testClock), ring: new(ring.Ring), names: names,
 		dirs: make(map[string]string), nodes: make(map[string]*testNode),
 		fresh: object.Freshness{
 			Default: time.Hour, StaleWhileRevalidate: time.Minute, StaleIfError: 24 * time.Hour,
@@ -84,6 +86,7 @@ func newCluster(t *testing.T, names []string, options ...option) *testCluster {
 		// The breaker is effectively off; TestHitsWhileBreakerIsOpen changes it.
 		protection: origin.Protection{Breaker: origin.Breaker{FailureThreshold: 1000}},
 	}
+	c.startS3()
 	c.clock.ns.Store(time.Now().UnixNano())
 	c.ring.Store(ring.Build(names))
 	for _, o := range options {
@@ -113,6 +116,7 @@ func (c *testCluster) start(name string) {
 	originID := origin.Options{
 		Name: bucket, Bucket: bucket, Region: "eu-1", Endpoint: c.s3.URL, Anonymous: true, PathStyle: true, Now: now, Timeout: c.timeout,
 	}
+	originID.Dial = c.dial
 	origins := []origin.Options{originID}
 	if c.replica != nil {
 		originID.Replica, originID.Endpoint = "second", c.replica.URL

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"rookery/node"
 )
 
 // badConnections would each take minutes or more for a MiB.
@@ -43,6 +45,28 @@ func TestNewReaderReplacesABadConnection(t *testing.T) {
 						t.Error("a GET is still open")
 					}
 				})
+			})
+		}
+	}
+}
+
+// Such a body cannot be replaced. The GET of a new reader is no retry, so one attempt allows it too.
+func TestNewReaderLeavesABadBodyThatCannotBeResumed(t *testing.T) {
+	for _, attempts := range []int{1, 3} {
+		for _, bad := range []string{"hung body", "crawling"} {
+			runInBubble(t, fmt.Sprint(bad, ", attempts: ", attempts), func(t *testing.T) {
+				n, s3 := startTimedNode(t, withBucket(func(b *node.Bucket) { b.Retry.MaxAttempts = attempts }))
+				o := s3.put("k", "weak", 2*mib)
+				s3.serve(connection{}, badConnections[bad])
+				first, err := n.Open(t.Context(), get("k"))
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer first.Body.Close()
+				time.Sleep(10 * time.Second)
+				if took := n.startRead(t, get("k"), o)(); took != roundTrip {
+					t.Errorf("the new reader took %v, want %v", took, roundTrip)
+				}
 			})
 		}
 	}

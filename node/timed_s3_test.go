@@ -127,7 +127,13 @@ func (s *timedS3) begin(ctx context.Context, r *timedRequest) (pattern.Object, c
 	return o, c, cmp.Or(pause.For(ctx, cmp.Or(c.delay, roundTrip)), c.err)
 }
 
-func timedInfo(o pattern.Object) *object.Info { return infoOf(o, `"`+o.Version+`"`) }
+// timedInfo returns the info of an object. Only the version "weak" has no strong ETag.
+func timedInfo(o pattern.Object) *object.Info {
+	if o.Version == "weak" {
+		return infoOf(o, `W/"weak"`)
+	}
+	return infoOf(o, `"`+o.Version+`"`)
+}
 
 func (s *timedS3) head(ctx context.Context, _ object.Key) (*object.Info, error) {
 	o, _, err := s.begin(ctx, &timedRequest{isHead: true})

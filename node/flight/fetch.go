@@ -95,7 +95,8 @@ func newChunkFetch(t *Table, o order, end int64) *ChunkFetch {
 		purgeIndex, openTo = o.info.Note, end
 	}
 	return &ChunkFetch{
-		order: o, table: t, get: openGet{to: openTo, sent: o.answered}, demand: wanted,
+		order: o, table: t, watch: Watch{isOnlyGet: o.singleGet},
+		get: openGet{to: openTo, sent: o.answered}, demand: wanted,
 		supplier: object.SourceOrigin, purgeIndex: purgeIndex, next: o.first, end: end,
 	}
 }

@@ -106,7 +106,7 @@ func (r *Retries) Retry(ctx context.Context, failures int, err error) error {
 
 // replace reports whether a request that is behind by lag is sent again, and then counts that as a retry.
 func (r *Retries) replace(p phase, lag time.Duration) bool {
-	if r.policy.MaxAttempts == 1 || !r.budget.spend(0) || !r.speeds.mayReplace(p, lag) || !r.budget.spend(1) {
+	if !r.budget.spend(0) || !r.speeds.mayReplace(p, lag) || !r.budget.spend(1) {
 		return false
 	}
 	r.count[outcomeReplaced].Inc()

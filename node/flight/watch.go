@@ -16,6 +16,8 @@ import (
 type Watch struct {
 	// Priority is that of the requests.
 	Priority object.Priority
+	// isOnlyGet: the body cannot be resumed. Its replacement is the first attempt of new readers, and no retry.
+	isOnlyGet bool
 
 	mu       sync.Mutex
 	retries  *Retries
@@ -147,7 +149,7 @@ func (w *Watch) look(isArrival bool) {
 	if !w.isAsked && (!w.isKnown || lag < timing.UnaskedLag<<patience) {
 		return
 	}
-	if w.retries.replace(w.phase, lag) {
+	if (w.isOnlyGet || w.retries.policy.MaxAttempts > 1) && w.retries.replace(w.phase, lag) {
 		w.replaced, w.isAsked = w.replaced+1, false
 		w.replace()
 	}
