@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rookery/internal/lib/pattern"
@@ -142,25 +143,27 @@ func (*silentBody) Close() error { return nil }
 
 // If S3 fails once, the request is repeated. The reader does not notice it.
 func TestBypassIsRetried(t *testing.T) {
-	o := pattern.Object{Bucket: bucket, Key: "k", Version: "1", Size: 1000}
-	for name, failure := range map[string]error{
-		"refused": &object.OriginError{Status: 503},
-		"broken":  io.ErrUnexpectedEOF,
-	} {
-		for what, req := range map[string]*object.ReadRequest{"part": getRange("k", 100, 200), "whole": get("k")} {
-			gets := 0
-			n := newSingleNode(t, &fakeOrigin{
-				head: func(context.Context, object.Key) (*object.Info, error) { return infoOf(o, `"x"`, noStore), nil },
-				get: func(_ context.Context, f object.Fetch) (*object.Fetched, error) {
-					if gets++; gets == 1 {
-						return nil, failure
-					}
-					return fetched(o, infoOf(o, `"x"`, noStore), f), nil
-				},
-			})
-			if res := n.read(t, req, o); res.Outcome != object.Bypass || gets != 2 {
-				t.Errorf("%s of %s: %v after %d GETs, want 2", what, name, res.Outcome, gets)
+	synctest.Test(t, func(t *testing.T) {
+		o := pattern.Object{Bucket: bucket, Key: "k", Version: "1", Size: 1000}
+		for name, failure := range map[string]error{
+			"refused": &object.OriginError{Status: 503},
+			"broken":  io.ErrUnexpectedEOF,
+		} {
+			for what, req := range map[string]*object.ReadRequest{"part": getRange("k", 100, 200), "whole": get("k")} {
+				gets := 0
+				n := newSingleNode(t, &fakeOrigin{
+					head: func(context.Context, object.Key) (*object.Info, error) { return infoOf(o, `"x"`, noStore), nil },
+					get: func(_ context.Context, f object.Fetch) (*object.Fetched, error) {
+						if gets++; gets == 1 {
+							return nil, failure
+						}
+						return fetched(o, infoOf(o, `"x"`, noStore), f), nil
+					},
+				})
+				if res := n.read(t, req, o); res.Outcome != object.Bypass || gets != 2 {
+					t.Errorf("%s of %s: %v after %d GETs, want 2", what, name, res.Outcome, gets)
+				}
 			}
 		}
-	}
+	})
 }

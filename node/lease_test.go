@@ -63,7 +63,7 @@ func TestNoLeaseAndNoAnswerFromS3(t *testing.T) {
 	}
 	for name, stub := range away {
 		for _, waived := range []bool{false, true} {
-			t.Run(name, func(t *testing.T) {
+			runInBubble(t, name, func(t *testing.T) {
 				c := newPurged(t, []string{"alone"}, func(c *testCluster) {
 					c.adjustNode = func(o *node.Options) {
 						b := o.Buckets[bucket]

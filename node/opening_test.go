@@ -3,6 +3,7 @@ package node_test
 import (
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rookery/internal/object"
@@ -58,14 +59,16 @@ func TestWhichHeadsAreConfirmed(t *testing.T) {
 }
 
 func TestHeadIsServedIfS3CannotConfirmIt(t *testing.T) {
-	c := newWatching(t, func(c *testCluster) { c.fresh.StaleIfError = 0 })
-	n, o := c.nodes[three[0]], c.put("k", "1", 2*mib, s3test.Meta{})
-	n.read(t, readOf("k", 0, 5), o)
-	c.clock.pass(time.Minute)
-	c.s3.Everything(&s3test.Stub{Status: http.StatusInternalServerError})
-	if res := n.read(t, withPurpose(head("k"), object.ToOpen), o); res.Outcome != object.Hit || c.s3.Count("HEAD", bucket, "k") == 0 {
-		t.Errorf("%v after %v", res.Outcome, c.s3.Requests())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := newWatching(t, func(c *testCluster) { c.fresh.StaleIfError = 0 })
+		n, o := c.nodes[three[0]], c.put("k", "1", 2*mib, s3test.Meta{})
+		n.read(t, readOf("k", 0, 5), o)
+		c.clock.pass(time.Minute)
+		c.s3.Everything(&s3test.Stub{Status: http.StatusInternalServerError})
+		if res := n.read(t, withPurpose(head("k"), object.ToOpen), o); res.Outcome != object.Hit || c.s3.Count("HEAD", bucket, "k") == 0 {
+			t.Errorf("%v after %v", res.Outcome, c.s3.Requests())
+		}
+	})
 }
 
 // Only a read that cannot become part of a mixed download is served while it is revalidated.

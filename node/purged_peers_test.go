@@ -32,7 +32,7 @@ func (c *purgedCluster) readEverywhere(t *testing.T, key, version string, size i
 // with the purge's number, and then passes the owner over. Its client never gets the purged object.
 func TestOwnerThatMissedPurge(t *testing.T) {
 	for scope, size := range map[string]int64{"object": 1000, "tag": 2 * mib, "all": 1000} {
-		t.Run(scope, func(t *testing.T) {
+		runInBubble(t, scope, func(t *testing.T) {
 			s := coveringScopes[scope]
 			c := newPurged(t, three)
 			c.readEverywhere(t, "k", "1", size, withTags("red"))
@@ -67,7 +67,7 @@ func (p *watchedPeers) Open(ctx context.Context, name string, req *object.ReadRe
 // and S3 once.
 func TestOwnerAppliesPurgeInTime(t *testing.T) {
 	for scope, s := range coveringScopes {
-		t.Run(scope, func(t *testing.T) {
+		runInBubble(t, scope, func(t *testing.T) {
 			var mu sync.Mutex
 			var marks []uint64
 			var c *purgedCluster

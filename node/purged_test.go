@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rookery/internal/lib/pattern"
@@ -334,14 +335,16 @@ func TestPurgedObjectIsNotRevalidated(t *testing.T) {
 
 // A purged object is not served if S3 fails, whatever stale-if-error allows.
 func TestPurgedObjectIsNotServedStale(t *testing.T) {
-	c := newPurged(t, three)
-	c.readEverywhere(t, "small", "1", 1000, withTags("red"))
-	c.readEverywhere(t, "large", "1", 2*mib, withTags("red"))
-	c.s3.Everything(&s3test.Stub{Status: 500, Code: "InternalError"})
-	c.purge(tagScope("red"))
-	for _, n := range c.nodes {
-		for _, req := range []*object.ReadRequest{get("small"), head("small"), get("large"), getRange("large", 5, 9)} {
-			n.expectStatus(t, req, 500)
+	synctest.Test(t, func(t *testing.T) {
+		c := newPurged(t, three)
+		c.readEverywhere(t, "small", "1", 1000, withTags("red"))
+		c.readEverywhere(t, "large", "1", 2*mib, withTags("red"))
+		c.s3.Everything(&s3test.Stub{Status: 500, Code: "InternalError"})
+		c.purge(tagScope("red"))
+		for _, n := range c.nodes {
+			for _, req := range []*object.ReadRequest{get("small"), head("small"), get("large"), getRange("large", 5, 9)} {
+				n.expectStatus(t, req, 500)
+			}
 		}
-	}
+	})
 }

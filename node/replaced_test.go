@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rookery/internal/lib/pattern"
@@ -156,23 +157,25 @@ func TestNewBytesAreKeptAfterThePurge(t *testing.T) {
 
 // No reader gets the new version while other nodes may serve the old one, unless the purge takes too long.
 func TestAnswersWaitForThePurge(t *testing.T) {
-	c := newWatching(t)
-	owner, _ := c.owner("k")
-	owner.WaitForPurges(250 * time.Millisecond)
-	owner.read(t, get("k"), c.put("k", "1", 1000, s3test.Meta{}))
-	now := c.put("k", "2", 1000, s3test.Meta{Header: http.Header{versionHeader: {"2"}}})
-	second := make(chan *backgroundRead, 1)
-	c.applied = func(ctx context.Context) {
-		second <- owner.background(get("k"), now)
-		<-ctx.Done()
-	}
-	began := time.Now()
-	first := owner.background(withCacheControl(get("k"), wantsNoCache), now)
-	for _, reader := range []*backgroundRead{<-second, first} {
-		if reader.end(t, "a reader of the new version"); time.Since(began) < 250*time.Millisecond {
-			t.Error("a reader did not wait")
+	synctest.Test(t, func(t *testing.T) {
+		c := newWatching(t)
+		owner, _ := c.owner("k")
+		owner.WaitForPurges(250 * time.Millisecond)
+		owner.read(t, get("k"), c.put("k", "1", 1000, s3test.Meta{}))
+		now := c.put("k", "2", 1000, s3test.Meta{Header: http.Header{versionHeader: {"2"}}})
+		second := make(chan *backgroundRead, 1)
+		c.applied = func(ctx context.Context) {
+			second <- owner.background(get("k"), now)
+			<-ctx.Done()
 		}
-	}
+		began := time.Now()
+		first := owner.background(withCacheControl(get("k"), wantsNoCache), now)
+		for _, reader := range []*backgroundRead{<-second, first} {
+			if reader.end(t, "a reader of the new version"); time.Since(began) < 250*time.Millisecond {
+				t.Error("a reader did not wait")
+			}
+		}
+	})
 }
 
 func TestWhatCausesNoPurge(t *testing.T) {

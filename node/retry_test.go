@@ -57,7 +57,7 @@ func TestRequestsAreRetried(t *testing.T) {
 		"cut, no retry":  {once, []s3test.Stub{cut(10, s3test.Cut)}, object.OriginError{Status: 502}, 1},
 	}
 	for name, c := range cases {
-		t.Run(name, func(t *testing.T) {
+		runInBubble(t, name, func(t *testing.T) {
 			cl := newCluster(t, []string{"alone"}, func(tc *testCluster) {
 				tc.retry, tc.timeout = c.policy, 500*time.Millisecond
 			})

@@ -297,7 +297,7 @@ func TestStaleIfErrorForEachError(t *testing.T) {
 		"503":     {s3test.Stub{Status: 503, Code: "SlowDown"}, 503, 3},
 		"silence": {s3test.Stub{Silent: true}, 504, 3},
 	} {
-		t.Run(name, func(t *testing.T) {
+		runInBubble(t, name, func(t *testing.T) {
 			c := newCluster(t, []string{"alone"}, func(c *testCluster) { c.timeout = 100 * time.Millisecond })
 			n := c.nodes["alone"]
 			o := c.put("k", "1", 1000, cacheControl("max-age=60, stale-if-error=600"))

@@ -334,8 +334,7 @@ func scripts(s3 string) []script {
 func TestS3Faults(t *testing.T) {
 	for _, names := range [][]string{{"alone"}, three} {
 		for i, row := range scripts("") {
-			t.Run(fmt.Sprint(len(names), " nodes/", row.name), func(t *testing.T) {
-				t.Parallel()
+			runInBubble(t, fmt.Sprint(len(names), " nodes/", row.name), func(t *testing.T) {
 				c := newCluster(t, names, func(c *testCluster) {
 					if row.timeout {
 						c.timeout = 500 * time.Millisecond

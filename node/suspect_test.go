@@ -74,7 +74,7 @@ func TestSuspectObjectIsRevalidated(t *testing.T) {
 // If S3 fails, an object that may have been purged is not served.
 func TestSuspectObjectIsNotServedWithoutS3(t *testing.T) {
 	for cause, makeSuspect := range suspectCauses {
-		t.Run(cause, func(t *testing.T) {
+		runInBubble(t, cause, func(t *testing.T) {
 			c := newPurged(t, three)
 			for key, size := range map[string]int64{"small": 1000, "large": 2 * mib} {
 				c.readEverywhere(t, key, "1", size, s3test.Meta{})
