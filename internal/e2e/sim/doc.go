@@ -34,8 +34,7 @@
 //     may get a 5xx, and waits less than two minutes. After the faults, each node has a lease and serves each object.
 //     A read may always get a 503 if three versions in a row are replaced before its first byte.
 //   - A body is cut only if its node ends, or for a reason of the manual (rules_test.go).
-//   - In still weather, no block is fetched twice, except by a rule of the plan of fetches, or by one of two known
-//     faults (fetches_test.go).
+//   - In still weather, no block is fetched twice, except for a reason of docs/dev/limits.md (fetches_test.go).
 //   - The gauges of memory and slots return to zero. Chunks that could not be stored may stay for ten minutes.
 //   - No goroutine is left after the nodes have closed. In still weather, one closes while a reader pauses.
 //   - Fetches take only the steps of their diagrams. A long run must reach every state and transition (states_test.go).

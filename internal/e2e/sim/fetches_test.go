@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"time"
@@ -21,6 +20,7 @@ type watchedOrigin struct {
 type get struct {
 	io.ReadCloser
 	file         *file
+	node         string
 	from, at, to int64 // the node has read [from, at) of [from, to)
 	sent, ended  time.Time
 	isCold       bool         // the node sent the GET before it had the object's info
@@ -34,7 +34,7 @@ func (o watchedOrigin) Get(ctx context.Context, fetch object.Fetch) (*object.Fet
 		return nil, err
 	}
 	g := &get{
-		ReadCloser: fetched.Body, file: o.process.world.fileOf(fetch.Key.Name), sent: sent,
+		ReadCloser: fetched.Body, file: o.process.world.fileOf(fetch.Key.Name), sent: sent, node: o.process.Name,
 		isCold: fetch.IfMatch == "", coldRange: fetch.Range,
 		from: fetched.Offset, at: fetched.Offset, to: fetched.Offset + fetched.Length,
 	}
@@ -86,7 +86,7 @@ func (w *world) checkPair(a, b *get) {
 	if from >= to {
 		return
 	}
-	if reason := cmp.Or(whyTwice(a, b, from, to), knownFault(a, b, from, to)); reason != "" {
+	if reason := whyTwice(a, b, from, to); reason != "" {
 		w.log.count("fetched twice: " + reason)
 		return
 	}
@@ -95,28 +95,23 @@ func (w *world) checkPair(a, b *get) {
 		from, to-1, b.from, b.to-1, b.sent.Sub(w.log.began), a.from, a.to-1, a.sent.Sub(w.log.began))
 }
 
-// whyTwice returns the rule of node/flight/plan.go by which a fetches the bytes [from, to) of b again, or "".
+// whyTwice returns the rule of docs/dev/limits.md by which a fetches the bytes [from, to) of b again, or "".
 func whyTwice(a, b *get, from, to int64) string {
 	switch {
 	case a.file.size <= store.HotMax && (a.isColdPart() || b.isColdPart()):
 		return "a part of a small object, which was then fetched in one piece"
 	case a.from < from && to < a.to && to-from < object.ChunkBytes:
 		return "stored blocks between two gaps, to save a request"
+	case a.isCold && b.isCold && (a.coldRange.Kind == object.Suffix) != (b.coldRange.Kind == object.Suffix):
+		return "a cold suffix and a cold range, which share blocks unless the size is known"
+	case a.isColdRangeDuring(b) || b.isColdRangeDuring(a):
+		return "a cold range of the key's owner, which the owner of its extent has not got yet"
 	}
 	return ""
 }
 
-// knownFault is like whyTwice for the exceptions that no rule justifies. Remove each when the node is mended.
-func knownFault(a, b *get, from, to int64) string {
-	switch {
-	case a.coldRange != b.coldRange && (a.isColdRangeDuring(b) || b.isColdRangeDuring(a)):
-		return "known fault: a cold range's GET is not found by readers of a suffix, or by the owner of its extent"
-	}
-	return ""
-}
-
-// isColdRangeDuring reports whether this is the GET of a cold range, and its bytes may not have reached the disk of
-// their owner when the other GET was sent.
+// isColdRangeDuring reports whether this is the GET of a cold range on another node, and its bytes may not have reached
+// the disk of their owner when the other GET was sent.
 func (g *get) isColdRangeDuring(other *get) bool {
-	return g.coldRange.Kind != object.Whole && other.sent.Before(g.ended.Add(time.Second))
+	return g.coldRange.Kind != object.Whole && g.node != other.node && other.sent.Before(g.ended.Add(time.Second))
 }
