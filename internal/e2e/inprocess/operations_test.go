@@ -241,6 +241,7 @@ func TestEveryDocumentedMetricIsThere(t *testing.T) {
 	}
 	for range 2 {
 		c.read(owner, o)
+		testkit.Until(t, "the object is stored", func() bool { return c.metrics(owner)["rookery_flights"] == 0 })
 		c.read(others[0], o)
 	}
 	c.checkForbidden(owner, "/guarded/o")
