@@ -108,9 +108,12 @@ endef
 # Many tests wait more than they compute, so a small machine tests more packages at once than it has cores.
 OVERLAP = $(if $(filter 1 2 3,$(shell getconf _NPROCESSORS_ONLN)),-p 4 -parallel 4)
 
+# These packages take longest, so they start first.
+LONGEST = $(call selected,./internal/e2e/inprocess ./node ./cmd/rookery ./store)
+
 .PHONY: test
 test: ## Run all tests except the slow ones (PACKAGES='./node ./store')
-	$(call run-tests,CGO_ENABLED=0 $(GOTEST) $(OVERLAP) -short,$(PACKAGES),$(GATEWAY_PACKAGES))
+	$(call run-tests,CGO_ENABLED=0 $(GOTEST) $(OVERLAP) -short,$(LONGEST) $(PACKAGES),$(GATEWAY_PACKAGES))
 
 # .ci/slow prints pairs of a package and a test.
 SLOW = $(shell .ci/slow)

@@ -18,6 +18,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/origin"
 	"rookery/internal/origin/s3client"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 	"rookery/node"
 	"rookery/ring"
@@ -271,6 +272,7 @@ func (s *stress) stub(r *rand.Rand) s3test.Stub {
 // TestRandomReadsWithRandomFaults looks for wrong bytes, short bodies without an error, answers that are too
 // old, reads that hang, and leaks of slots, memory and goroutines.
 func TestRandomReadsWithRandomFaults(t *testing.T) {
+	testkit.Slow(t)
 	s := newStress(t, 4*time.Second)
 	keys := []string{"a", "b", "c", "d", "e"}
 	seeds := rand.New(rand.NewPCG(1, 2))

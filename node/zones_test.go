@@ -11,6 +11,7 @@ import (
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
+	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
 	"rookery/node"
 	"rookery/ring"
@@ -138,6 +139,7 @@ func TestZoneWithoutAnOwner(t *testing.T) {
 // nodes. A read that begins after a purge returns the new version or a later one, also while objects move
 // between zones.
 func TestPurgesReachAllZones(t *testing.T) {
+	testkit.Slow(t)
 	const keys, writes = 4, 150
 	names := []string{"a0", "a1", "b0", "b1", "c0"}
 	c := newPurged(t, names, inZones(true, new(atomic.Int64)))

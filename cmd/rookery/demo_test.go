@@ -15,6 +15,7 @@ import (
 
 // The commands that the demo prints work. Ctrl-C stops the demo, and no files remain.
 func TestDemoUntilCtrlC(t *testing.T) {
+	testkit.Slow(t)
 	tmp := t.TempDir()
 	t.Setenv("TMPDIR", tmp)
 	first := demoPort(t)

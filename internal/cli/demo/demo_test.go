@@ -111,6 +111,7 @@ func emptyTemp(t *testing.T) {
 
 // The second run in the same --dir fetches no object again.
 func TestCheckTwiceInOneDirectory(t *testing.T) {
+	testkit.Slow(t)
 	emptyTemp(t)
 	o := Options{Nodes: checkedNodes, Dir: t.TempDir()}
 	cold := runCheck(t, o)

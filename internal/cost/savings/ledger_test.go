@@ -16,6 +16,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rookery/internal/object"
+	"rookery/internal/testkit"
 	"rookery/store"
 )
 
@@ -266,6 +267,7 @@ func TestDaysCountEachHourOnce(t *testing.T) {
 }
 
 func TestOldHoursAndDaysAreDropped(t *testing.T) {
+	testkit.Slow(t)
 	d := newDisk(t)
 	l := d.open()
 	begin := d.now
