@@ -124,11 +124,8 @@ func (fd *finder) useInfo(
 ) (found, error) {
 	life := fd.validity.Lifetime(req.Key, info)
 	f := validity.Found{Info: info, Life: life, Outcome: object.Hit, Source: object.SourceDisk}
-	if req.OnlyIfHave { // the other node checks the age and the purges, but a result cannot say that it is suspect
-		if !req.Accepts(info) || validity.IsSuspect(info) {
-			return found{}, object.ErrNotHeld
-		}
-		return found{Found: f}, nil
+	if req.OnlyIfHave {
+		return handOver(req, f)
 	}
 	s := fd.validity.CheckInfo(req.Key, f, need.afterArrival)
 	use := s.Use(req)
@@ -162,6 +159,15 @@ func (fd *finder) useInfo(
 		return found{Found: f}, err
 	}
 	return fd.revalidated(req.Key, s.Found, shared), nil
+}
+
+// handOver returns a stored info to another node, which checks its age and purges itself. A suspect info is
+// withheld, because a result cannot carry that state.
+func handOver(req *object.ReadRequest, f validity.Found) (found, error) {
+	if !req.Accepts(f.Info) || validity.IsSuspect(f.Info) {
+		return found{}, object.ErrNotHeld
+	}
+	return found{Found: f}, nil
 }
 
 // revalidated returns the result after S3 has answered about a stored info, with the same version or another.

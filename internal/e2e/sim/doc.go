@@ -28,8 +28,8 @@
 //   - The status, length, range and every byte of a response are those of the version that its ETag names.
 //   - No response is older than a purge or a write before it (package history). Unless the weather is stormy, none is
 //     older than a list either.
-//   - No response is older than the lifetime of objects, unless it is marked as stale, which a part never is. Bytes from
-//     before a purge are not served after it, even under the same ETag. A hit needs no GET (sources_test.go).
+//   - No response is older than the lifetime of objects, unless it is marked as stale, which a part never is. Bytes
+//     from before a purge are not served after it, even under the same ETag. A hit needs no GET (sources_test.go).
 //   - Without faults, no request fails, and no client waits 2 s for the headers or the next bytes. With faults, a read
 //     may get a 5xx, and waits less than two minutes. After the faults, each node has a lease and serves each object.
 //     A read may always get a 503 if three versions in a row are replaced before its first byte.
