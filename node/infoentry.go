@@ -117,13 +117,13 @@ func (t *infoFetches) fits(f share, key object.Key, need *infoNeed, arrival obje
 }
 
 // isOldAbsence reports whether the fetch got a 404 or 403 for a request from before the reader arrived, and
-// that error is not cached.
+// that error is not cached, or is for a part. Lists do not mark the fetches of parts.
 func (t *infoFetches) isOldAbsence(key object.Key, f share) bool {
 	if !f.predates || !validity.IsAbsent(f.err) {
 		return false
 	}
 	cached, _ := t.entries.Negative.Get(key)
-	return cached == nil
+	return cached == nil || key.Part != 0
 }
 
 // fetchEntry is how a reader enters an info fetch.

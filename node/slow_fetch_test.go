@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rookery/internal/object"
 	"rookery/node"
 )
 
@@ -226,4 +227,24 @@ func TestHungGetOfAnOverwrittenObjectGetsNoNewReaders(t *testing.T) {
 			t.Errorf("the third attempt took %v", took)
 		}
 	})
+}
+
+// A list may have shown the object since S3 was asked for its part, and lists do not reach the keys of parts.
+func TestLateReaderOfAPartTakesNoEarlierAbsence(t *testing.T) {
+	for _, status := range []int{404, 403} {
+		runInBubble(t, fmt.Sprint(status), func(t *testing.T) {
+			n, s3 := startTimedNode(t, withBucket(func(b *node.Bucket) {
+				b.Freshness.NotFound, b.Freshness.Forbidden = time.Minute, time.Minute
+			}))
+			s3.put("k", "1", 1000)
+			s3.serve(connection{}, connection{err: &object.OriginError{Status: status}})
+			part := head("k")
+			part.Key.Part = 1
+			go func() { _, _ = n.Open(t.Context(), part) }()
+			synctest.Wait()
+			if _, err := n.Open(t.Context(), part); err != nil {
+				t.Errorf("got %v from a request before the reader arrived, want the part's info", err)
+			}
+		})
+	}
 }
