@@ -126,7 +126,9 @@ func (d *Detector) Patience(now int64) int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	ages, earliest := d.lastReturns()
-	if len(ages) < leastReturns || ages[len(ages)/2] < d.filling.Load()*2/3 { // any policy keeps them so long
+	// Any policy keeps chunks that return soon. The very last returns show at once that data which fits has taken over.
+	soon, last := d.filling.Load()*2/3, slices.Clone(ages[:min(len(ages), leastReturns)])
+	if slices.Sort(ages); len(ages) < leastReturns || ages[len(ages)/2] < soon || slices.Max(last) < soon {
 		d.inLoop = false
 		return 0
 	}
@@ -141,14 +143,13 @@ func (d *Detector) Patience(now int64) int64 {
 	return max(most+most/4, 3*half) // at least one and a half epochs
 }
 
-// lastReturns returns the sorted ages of the chunks that returned last, and the time of the first of these returns.
+// lastReturns returns the ages of the chunks that returned last, the latest first, and the time of the earliest return.
 func (d *Detector) lastReturns() (ages []int64, earliest int64) {
 	for i := 1; i <= slots && len(ages) < recentReturns; i++ {
 		if w := &d.ended[(d.next+slots-i)%slots]; w.returned {
 			ages, earliest = append(ages, w.to-w.from), w.to
 		}
 	}
-	slices.Sort(ages)
 	return ages, earliest
 }
 
