@@ -1,0 +1,161 @@
+// Package eviction decides which segment of a full disk is evicted next. The store follows it, and so do the models
+// behind "rookery estimate" and "rookery savings --what-if". It holds no chunks and does no I/O.
+//
+// The policy is S3-FIFO (Yang et al., SOSP 2023) on whole segments. New chunks go to segments on probation. When the
+// oldest of these is evicted, the cache copies its chunks that were read to the main segments, and the others leave a
+// ghost. A miss that has a ghost skips probation. The oldest main segment is treated alike. Three rules are added:
+//
+//   - A segment of which more than half was read is renewed instead: it becomes the newest main one, without a copy.
+//   - The share of the disk for probation follows the misses of chunks that were evicted just before, as in ARC
+//     (Megiddo and Modha, FAST 2003). With a fixed tenth, a working set that shifts lost up to 10 points, and new
+//     objects that are read again up to 20.
+//   - While the misses belong to a loop (package loops), the cache keeps what it has, and evicts the newest segment.
+//
+// Time is a count of requests, so a quiet night evicts nothing. docs/dev/eviction.md has the figures, and the designs
+// that did worse.
+package eviction
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"rookery/internal/lib/loops"
+)
+
+const (
+	// WrittenShare is how many bytes the cache may copy for each new byte.
+	WrittenShare = 0.38
+	// At most 1/copiedShare of a victim's bytes are copied, the smallest chunks first.
+	copiedShare = 2
+
+	// While probation is far above its target, as it is on a disk that has just filled up, a segment is renewed if more
+	// than 1/surplusShare of it was read. Otherwise a scan would replace everything that is read only now and then.
+	surplusShare = 10
+	// An older main segment of which at most 1/unusedShare was read goes first while probation has less
+	// than 1/spareShare of the disk. So new objects replace those that nobody reads any more, and a scan takes no more
+	// than that.
+	unusedShare, spareShare = 32, 3
+
+	// firstTarget and mostTarget are shares of the disk for probation.
+	firstTarget, mostTarget = 0.1, 0.95
+	// targetStep is by how many times its size a miss of a chunk that was just evicted moves the target.
+	targetStep = 8
+	// A chunk of more than largeFactor times the average size needs a read on probation, even if it has a ghost. It
+	// would take the place of several others.
+	largeFactor = 1.25
+	// averageOver is the number of chunks that the average size covers.
+	averageOver = 1 << 16
+)
+
+// Chunk is a chunk that is stored or evicted.
+type Chunk struct {
+	Hash  uint64
+	Bytes int64
+	// Weight is for how many such chunks it stands. It is 1, except in a sample.
+	Weight int64
+}
+
+// Request says why a chunk is stored.
+type Request uint8
+
+const (
+	// ByReader means that a reader has got the chunk.
+	ByReader Request = iota
+	// AheadOfReader means that its reader has yet to read it from the cache.
+	AheadOfReader
+	// ForLater means that it is prewarmed. It skips probation.
+	ForLater
+)
+
+// Policy is the state of one cache. It is safe for concurrent use, but only one goroutine at a time may choose victims.
+type Policy struct {
+	capacity int64
+	loops    loops.Detector
+	fill     atomic.Int64 // how many chunks the capacity has room for
+	passing  passingRoom
+
+	mu            sync.Mutex
+	chunks, bytes int64 // of recent misses
+	ghosts        ghosts
+	target        float64 // the share of the disk for probation
+	inLoop        bool
+}
+
+// New returns the policy for a cache of capacity bytes. Its ghosts take at most memory bytes.
+func New(capacity, memory int64) *Policy {
+	capacity = max(capacity, 1)
+	return &Policy{capacity: capacity, ghosts: newGhosts(capacity, memory), target: firstTarget}
+}
+
+// Hit counts a request for a stored chunk. It seldom takes a lock.
+func (p *Policy) Hit(hash uint64, now int64) { p.loops.Hit(hash, now) }
+
+// IsNew reports whether a segment was written so shortly before that a read says nothing: it comes from a herd, or
+// from a reader of small ranges.
+func (p *Policy) IsNew(s *Segment, now int64) bool {
+	return !s.isMain.Load() && now-s.wrote.Load() <= p.fill.Load()/loops.NewShare
+}
+
+// Miss counts the request for a chunk that is stored now, and reports whether it goes to a main segment.
+func (p *Policy) Miss(c Chunk, request Request, now int64) (isMain bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.chunks, p.bytes = p.chunks+c.Weight, p.bytes+c.Weight*c.Bytes; p.chunks >= averageOver*c.Weight {
+		p.chunks, p.bytes = p.chunks/2, p.bytes/2
+	}
+	fill := int64(float64(p.capacity) * float64(p.chunks) / float64(max(p.bytes, 1)))
+	if fill != p.fill.Load() { // hits read it
+		p.fill.Store(fill)
+	}
+	switch size := (loops.Size{Chunks: fill / c.Weight, Time: fill}); request {
+	case ForLater:
+		return true
+	case AheadOfReader:
+		p.loops.MissAhead(c.Hash, now, size)
+	case ByReader:
+		p.loops.Miss(c.Hash, now, size)
+	}
+	if g, ok := p.ghosts.find(c.Hash); ok && g.isRecent && !p.inLoop {
+		step := targetStep * float64(c.Weight*c.Bytes) / float64(p.capacity)
+		if g.wasMain {
+			step = -step
+		}
+		p.target = min(max(p.target+step, 0), mostTarget)
+	}
+	return p.skipsProbation(c)
+}
+
+// SkipsProbation reports whether a reader's miss of a chunk would go to a main segment. It counts nothing.
+func (p *Policy) SkipsProbation(c Chunk) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.skipsProbation(c)
+}
+
+func (p *Policy) skipsProbation(c Chunk) bool {
+	_, ok := p.ghosts.find(c.Hash)
+	return ok && !p.inLoop && float64(c.Bytes*p.chunks) <= largeFactor*float64(p.bytes)
+}
+
+// HasGhost reports whether a chunk was evicted lately.
+func (p *Policy) HasGhost(hash uint64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	_, ok := p.ghosts.find(hash)
+	return ok
+}
+
+// Evicted records that a chunk of a victim was not copied.
+func (p *Policy) Evicted(from *Segment, c Chunk) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.ghosts.add(c, from.isMain.Load())
+}
+
+// InLoop reports whether the last victim was chosen for a loop. The cache should then leave no main segment open,
+// because little would fill it.
+func (p *Policy) InLoop() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.inLoop
+}
