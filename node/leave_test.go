@@ -227,7 +227,7 @@ func TestUnreadObjectsAreNotAcceptedOnFullDisk(t *testing.T) {
 		c.adjust = func(o *store.Options) { o.Capacity, o.SegmentBytes, o.HotBytes = 48*mib, 4*mib, 0 }
 	})
 	never, read := c.put(movedKey(t, "never"), "1", 3*mib, s3test.Meta{}), c.put(movedKey(t, "read"), "1", 3*mib, s3test.Meta{})
-	for range 2 {
+	for range 3 { // a read at once counts as part of the first
 		c.nodes[four[3]].read(t, get(read.Key), read)
 		c.settle(t)
 	}

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"fmt"
 	"iter"
 
 	"rookery/internal/object"
@@ -42,18 +41,16 @@ func (h *header) hasValidLength() bool {
 func (s *Store) PutBlocks(
 	key object.Key, v object.Version, size, offset int64, purgeIndex object.PurgeIndex, data []byte,
 ) error {
-	if offset%object.ChunkBytes == 0 && offset+int64(len(data)) == object.ChunkEnd(offset, size) {
-		return s.PutChunk(key, v, size, object.ChunkOf(offset), purgeIndex, data)
+	r, err := (&Blocks{Key: key, Version: v, Size: size, Offset: offset, PurgeIndex: purgeIndex, Data: data}).record()
+	switch {
+	case err != nil:
+		return err
+	case s.tiers.isOffDisk(key):
+		return s.hot.putBytes(key, &r.h, data)
+	case s.chunks != nil:
+		return s.chunks.addCopy(r)
 	}
-	number, ok := blockRunNumber(offset)
-	h := header{
-		kind: kindChunk, version: v, chunk: number, size: size, purgeIndex: purgeIndex, payload: uint32(len(data)),
-	}
-	if !ok || len(data) > object.ChunkBytes || !h.hasValidLength() {
-		return fmt.Errorf("store: %d bytes at %d are not whole blocks of one chunk of an object of %d bytes",
-			len(data), offset, size)
-	}
-	return s.putBytes(key, &h, data)
+	return s.inserter.put(r)
 }
 
 // BlockRuns returns the bytes [from, to) of each block run in a chunk, ordered by from. They may overlap.

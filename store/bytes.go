@@ -19,6 +19,9 @@ func (s *Store) Has(key object.Key, v object.Version, chunk int64) bool {
 // storedLength returns the length of a chunk or block run, without reading it. hash is the key's.
 func (s *Store) storedLength(key object.Key, hash object.Hash, v object.Version, number uint32) (int64, bool) {
 	if !s.tiers.isOffDisk(key) {
+		if w := s.chunks.find(hash, v, number); w != nil {
+			return int64(w.h.payload), true
+		}
 		at, ok := s.reader.indexed(hash, v, number)
 		return int64(at.payload), ok
 	}
@@ -36,23 +39,49 @@ func (s *Store) PutChunk(
 	if chunk < 0 || chunk >= min(object.Chunks(size), maxChunksStored) || len(data) != object.ChunkLen(size, chunk) {
 		return fmt.Errorf("store: %d bytes cannot be chunk %d of an object of %d bytes", len(data), chunk, size)
 	}
-	h := header{
-		kind: kindChunk, version: v, chunk: uint32(chunk), size: size,
-		purgeIndex: purgeIndex, payload: uint32(len(data)),
-	}
-	return s.putBytes(key, &h, data)
+	return s.PutBlocks(key, v, size, chunk*object.ChunkBytes, purgeIndex, data)
 }
 
-// putBytes stores a chunk or block run, in memory or on the disk.
-func (s *Store) putBytes(key object.Key, described *header, data []byte) error {
-	if s.tiers.isOffDisk(key) {
-		return s.hot.putBytes(key, described, data)
+// Blocks are whole blocks of one chunk, which begin at Offset in an object of Size bytes.
+type Blocks struct {
+	Key          object.Key
+	Version      object.Version
+	Size, Offset int64
+	PurgeIndex   object.PurgeIndex
+	Data         []byte
+}
+
+// record returns the record of the blocks: a chunk if they are the whole of it, and otherwise a block run.
+func (b *Blocks) record() (*newRecord, error) {
+	number, ok := blockRunNumber(b.Offset)
+	if b.Offset%object.ChunkBytes == 0 && b.Offset+int64(len(b.Data)) == object.ChunkEnd(b.Offset, b.Size) {
+		number, ok = uint32(object.ChunkOf(b.Offset)), b.Offset >= 0 && object.ChunkOf(b.Offset) < maxChunksStored
 	}
-	return s.inserter.putBytes(key, described, data)
+	if r := newBytesRecord(b, number); ok && len(b.Data) <= object.ChunkBytes && r.h.hasValidLength() {
+		return r, nil
+	}
+	return nil, fmt.Errorf("store: %d bytes at %d are not whole blocks of one chunk of an object of %d bytes",
+		len(b.Data), b.Offset, b.Size)
+}
+
+// QueueBlocks is PutBlocks without a copy of the data, and without a wait for the disk. It calls done once with the
+// result, when it no longer needs the data. done must not call the store. The Write is nil if done was called already,
+// as it always is without Options.Background.
+func (s *Store) QueueBlocks(b *Blocks, done func(error)) *Write {
+	if s.chunks == nil || s.tiers.isOffDisk(b.Key) {
+		done(s.PutBlocks(b.Key, b.Version, b.Size, b.Offset, b.PurgeIndex, b.Data))
+		return nil
+	}
+	r, err := b.record()
+	if err != nil {
+		done(err)
+		return nil
+	}
+	return s.chunks.add(r, done)
 }
 
 // Chunk opens a stored chunk. The caller must close it. Until then its bytes can be read, even if
-// its segment is evicted. Every error is ErrMiss.
+// its segment is evicted; Options.Background limits that. Every error is ErrMiss.
 func (s *Store) Chunk(key object.Key, v object.Version, chunk int64) (*Chunk, error) {
 	if chunk < 0 || chunk >= maxChunksStored {
 		return nil, ErrMiss
@@ -64,6 +93,9 @@ func (s *Store) Chunk(key object.Key, v object.Version, chunk int64) (*Chunk, er
 func (s *Store) openBytes(key object.Key, v object.Version, number uint32) (*Chunk, error) {
 	if s.tiers.isOffDisk(key) {
 		return s.hot.open(key, v, number)
+	}
+	if c := s.chunks.open(s.reader, key, v, number); c != nil {
+		return c, nil
 	}
 	return s.reader.open(key, v, number)
 }

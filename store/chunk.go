@@ -16,7 +16,9 @@ type Chunk struct {
 	ix     *index
 	seg    *segment
 
-	// A chunk of a key without the disk has these fields instead of the three above.
+	// A chunk that waits for the disk has this field instead of ix and seg.
+	queued *Write
+	// A chunk of a key without the disk has these fields instead of all but head.
 	memory *memoryRun
 	lender object.Lender // may be nil
 }
@@ -32,7 +34,7 @@ func (c *Chunk) Note() object.PurgeIndex { return c.purgeIndex }
 
 // Close releases the chunk's segment. Call it exactly once.
 func (c *Chunk) Close() error {
-	if c.memory == nil {
+	if c.seg != nil {
 		return c.seg.release()
 	}
 	if c.lender != nil {
@@ -64,13 +66,42 @@ func (c *Chunk) ReadAt(p []byte, off int64) (int, error) {
 	return done, nil
 }
 
-// readSome reads the next bytes into p. If off is the start of a block that fits into p, it reads
+// readSome reads the next bytes into p, from wherever they are by now.
+func (c *Chunk) readSome(p []byte, off int64) (int, error) {
+	switch {
+	case c.memory != nil:
+		return copy(p, c.memory.data[off:]), nil
+	case c.queued != nil:
+		if n, ok := c.queued.readAt(p, off); ok {
+			return n, nil
+		}
+	default:
+		if n, err := c.readFromFile(p, off); err == nil || !c.seg.isEmptied.Load() {
+			return n, err
+		}
+	}
+	return c.readMoved(p, off)
+}
+
+// readMoved reads from a record that was written or copied since the chunk was opened. A record from another fetch
+// is a miss, because the caller has not checked its purge index.
+func (c *Chunk) readMoved(p []byte, off int64) (int, error) {
+	v, number := parseChunkKey(c.entry[:])
+	moved, err := c.reader.reopen(c.key, v, number)
+	if err != nil {
+		return 0, err
+	}
+	defer c.reader.segments.release(moved.seg)
+	if moved.purgeIndex != c.purgeIndex || moved.Len() != c.Len() {
+		return 0, ErrMiss
+	}
+	return moved.readFromFile(p, off)
+}
+
+// readFromFile reads the next bytes into p. If off is the start of a block that fits into p, it reads
 // as many whole blocks as fit, directly into p. Otherwise it reads only the requested bytes if they are
 // trusted, or reads one block into a buffer and copies the requested part.
-func (c *Chunk) readSome(p []byte, off int64) (int, error) {
-	if c.memory != nil {
-		return copy(p, c.memory.data[off:]), nil
-	}
+func (c *Chunk) readFromFile(p []byte, off int64) (int, error) {
 	length := int64(c.at.payload)
 	first := off / object.BlockBytes
 	from := first * object.BlockBytes

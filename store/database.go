@@ -3,13 +3,10 @@ package store
 import (
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"sync"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
-
-	"rookery/internal/object"
 )
 
 // database is the part of the store that holds the open index, and serialises the changes of its entries. The index is
@@ -19,7 +16,7 @@ type database struct {
 	counts *counters
 
 	index atomic.Pointer[index] // nil while no index is open
-	// outage is when the index was last reopened after a failure, in Unix nanoseconds, or 0 if it never was.
+	// outage is when the index last failed or was reopened, in Unix nanoseconds, or 0 if it never was.
 	outage atomic.Int64
 	disk   disk
 	// stripes are held while an index entry is compared and changed.
@@ -45,6 +42,15 @@ func (d *database) close() *index {
 func (d *database) usable() *index {
 	ix := d.index.Load()
 	if ix == nil || ix.failed() != nil {
+		return nil
+	}
+	return ix
+}
+
+// readable returns the index, or nil if it is closed or corrupt. One that has failed may lack the last changes.
+func (d *database) readable() *index {
+	ix := d.index.Load()
+	if ix == nil || ix.isCorrupt() {
 		return nil
 	}
 	return ix
@@ -89,56 +95,6 @@ func (d *database) dropIf(ix *index, entryKey []byte, loc location) (bool, error
 		return false, nil
 	}
 	return true, ix.delete(entryKey)
-}
-
-// changeInfo calls change with the key's index entry, under its stripe lock, if the entry is of
-// version v. Otherwise it returns ErrMiss. It returns ErrFull if there is no usable index or if
-// change fails.
-func (d *database) changeInfo(key object.Key, v object.Version, change func(*index, []byte, infoEntry) error) error {
-	ix := d.usable()
-	if ix == nil {
-		return fmt.Errorf("%w: %w", ErrFull, errIndexClosed)
-	}
-	var scratch [maxEntryKey]byte
-	entryKey := infoKey(scratch[:0], key.Hash())
-	mu := d.stripe(entryKey)
-	mu.Lock()
-	defer mu.Unlock()
-	var values [maxEntryBytes]byte
-	value, err := ix.get(values[:0], entryKey)
-	if errors.Is(err, errAbsent) {
-		return ErrMiss
-	}
-	if err != nil {
-		d.counts.readErrors.Inc()
-		return fmt.Errorf("%w: %w", ErrFull, err)
-	}
-	e, err := parseInfoEntry(value)
-	if err != nil || e.version != v {
-		return ErrMiss
-	}
-	if err := change(ix, entryKey, e); err != nil {
-		return fmt.Errorf("%w: %w", ErrFull, err)
-	}
-	return nil
-}
-
-// unindex deletes the index entry of an info that the key has on the disk from an earlier time. The node is about to
-// learn more about the object, and must not return to that info if the bucket gets the disk again.
-func (d *database) unindex(key object.Key) {
-	ix := d.usable()
-	if ix == nil {
-		return
-	}
-	var scratch [maxEntryKey]byte
-	entryKey := infoKey(scratch[:0], key.Hash())
-	mu := d.stripe(entryKey)
-	mu.Lock()
-	defer mu.Unlock()
-	var values [maxEntryBytes]byte
-	if _, err := ix.get(values[:0], entryKey); err == nil && ix.delete(entryKey) != nil {
-		d.counts.writeErrors.Inc()
-	}
 }
 
 // disk identifies the database that was opened last.

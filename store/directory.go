@@ -102,6 +102,7 @@ func (d *directory) sync(path string) error {
 
 func (d *directory) segmentDir() string { return d.fs.PathJoin(d.path, "segments") }
 func (d *directory) indexDir() string   { return d.fs.PathJoin(d.path, "index") }
+func (d *directory) probePath() string  { return d.fs.PathJoin(d.path, "PROBE") }
 func (d *directory) lostDir() string    { return d.fs.PathJoin(d.path, "index.lost") }
 
 // putIndexAside renames the index's directory, so that it is never opened again.

@@ -28,7 +28,8 @@
 //
 //	tiers        which keys may use the disk, and which the memory
 //	hotSet       the objects in memory, and the records of keys without the disk
-//	popularity   the counts of requests, and their clock
+//	windows      the bytes that were fetched ahead of a reader
+//	popularity   the clock of requests, and the policy of eviction
 //	directory    the names of the files, and LOCK
 //	database     the open index, its id, and the locks of its entries
 //	verifier     which blocks were verified in a file that has not changed since
@@ -36,25 +37,34 @@
 //	space        compares the files' size with the capacities, and chooses the disk for a segment
 //	fullness     whether the home disk fails, and when to try it again
 //	reader       finds, reads and verifies records
-//	writer       the active segment, and the ids of new ones
-//	lanes        further open segments, for large chunks on several disks
-//	windows      the bytes that were fetched ahead of a reader
+//	writer       the open segments (streams), and the ids of new ones
 //	liveness     decides whether a record is current and not purged
 //	reserves     counts which bytes of each segment a reserve keeps
-//	reclaimer    evicts segments; owns the segments and the budget for copies
+//	sweeper      deletes the index entries of evicted records
+//	reclaimer    evicts segments; owns the budget for copies
 //	inserter     adds records: calls the writer and, without room, the reclaimer
+//	backlog      runs the writes of queuedInfos and queuedChunks in its goroutines
 //	extraDisks   opens, probes and gives up the extra disks
 //	recovery     opens the index, and makes it consistent with the segments
 //	scrubber     verifies all records in turn
 //	recounter    counts all segments for the reserves in turn
-//	maintenance  the only lasting goroutine; does the work that no request triggers
+//	maintenance  does the work that no request triggers
+//
+// # Writes in the background
+//
+// A node sets Options.Background, so that no read waits for a disk. A change is then queued, and lookups find it in
+// memory until it is written. A write is never abandoned: a disk that hangs only makes the store refuse new records
+// until it resumes. Reads of the home disk pass a runner, which makes them misses after 3 s. Without the option each
+// caller does its own writes and evictions, which makes tests and the benchmark of hit ratios repeatable.
+//
+// After a failed write the index is opened again. If the disk still refuses, it is opened for reading only, and the
+// changes of infos stay queued.
 //
 // # Locks, in the order in which they are taken
 //
 //	reclaimer.mu      held while a segment is reclaimed or the index is reopened
-//	lane.mu           guards the end of a lane's segment
+//	stream.mu         guards the end of an open segment; that of the active stream is the last
 //	database.stripes  held while an index entry is compared and changed
-//	writer.mu         guards the end of the segment that is open for writing
 //
 // A hit takes none of these locks. It looks up a segment in the table, and holds a reference to it while it reads.
 //
@@ -65,14 +75,9 @@
 //
 // # Eviction
 //
-// The store evicts the segment with the lowest read rate. A new segment counts as if it had the reads that a sample of
-// new chunks predicts. Two simpler rules do worse in simulations. Evicting the segments that were unread for long loses
-// the objects that return after the whole capacity was written once. Evicting the segment whose chunks were requested
-// least keeps new large objects from replacing small ones. Popular records that were copied among new ones gave fewer
-// hits than in segments of their own, and a larger budget for copying gave no more.
-//
-// While the misses belong to a loop, the store keeps what it has instead (loop.go). Reserves record nothing on the
-// disk: a victim is counted before it is evicted, so they hold from the first write after a start.
+// Package eviction chooses the victim, and docs/dev/eviction.md has the figures. An eviction reads the victim twice in
+// large pieces, and uses the index only for the records that it copies. Reserves record nothing on the disk: a victim
+// is counted before it is evicted, so they hold from the first write after a start.
 //
 // The hot set's admission favours the number of hits over their bytes, because large objects are cheap to send from the
 // disk.

@@ -97,6 +97,9 @@ func (d *Durable) Get(key []byte) ([]byte, error) {
 		return nil, err
 	}
 	value, err := ix.get([]byte{}, d.key(key))
+	if failed := ix.failed(); failed != nil { // the value may be one that the disk does not have
+		err = failed
+	}
 	if errors.Is(err, errAbsent) {
 		return nil, nil
 	}

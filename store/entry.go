@@ -79,6 +79,11 @@ func chunkKey(dst []byte, hash object.Hash, v object.Version, chunk uint32) []by
 	return binary.BigEndian.AppendUint32(append(dst, v[:]...), chunk)
 }
 
+// parseChunkKey returns the version and the chunk number in the index key of a chunk.
+func parseChunkKey(key []byte) (object.Version, uint32) {
+	return object.Version(key[infoKeyBytes:][:16]), binary.BigEndian.Uint32(key[chunkKeyBytes-4:])
+}
+
 // entryKey appends the index key of the header's record to dst.
 func (h *header) entryKey(dst []byte, hash object.Hash) []byte {
 	if h.kind == kindInfo {
@@ -133,15 +138,6 @@ func parseInfoEntry(b []byte) (infoEntry, error) {
 		e.purgeIndex = object.DecodePurgeIndex(b[oldInfoEntryBytes:])
 	}
 	return e, nil
-}
-
-// relocate appends a copy of the entry b to dst, with a new location. The entry may be of an info
-// or a chunk.
-func relocate(dst, b []byte, to location) []byte {
-	start := len(dst)
-	dst = append(to.append(dst), b[locationBytes:]...)
-	dst[start] = b[0]
-	return dst
 }
 
 // tail is the position in the segments up to which all records have been indexed. It is written

@@ -11,6 +11,7 @@ import (
 func (r *reclaimer) evictable() []*segment {
 	only := cmp.Or(r.only, r.space.overfull())
 	return slices.DeleteFunc(r.segments.idle(), func(seg *segment) bool {
-		return !seg.volume.isWritable() || only != nil && seg.volume != only
+		v := seg.volume
+		return !v.isWritable() || seg.isOpen.Load() || only != nil && v != only || only == nil && r.space.avoids(v)
 	})
 }

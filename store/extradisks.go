@@ -30,7 +30,6 @@ type extraDisks struct {
 	segments  *segments
 	space     *space
 	writer    *writer
-	lanes     *lanes
 	reclaimer *reclaimer
 	now       func() time.Time
 	log       *slog.Logger
@@ -134,7 +133,7 @@ func (e *extraDisks) giveUp(d *extraDisk, reason error) {
 		"dir", d.path, "err", reason)
 	d.guard.enter(givenUp, reason)
 	d.id = extraID{}
-	e.lanes.seal() // also waits for a segment that is being created
+	e.writer.seal() // also waits for a segment that is being created
 	e.segments.removeAllOf(d.volume)
 }
 
@@ -186,7 +185,7 @@ func (e *extraDisks) probe(d *extraDisk) error {
 		return err
 	}
 	return d.guard.do(func() error {
-		err := tryFile(e.fs, e.fs.PathJoin(d.dir.path, "PROBE"))
+		err := tryFile(e.fs, d.dir.probePath(), 1)
 		if err != nil && !isOutOfSpace(err) {
 			return fmt.Errorf("probe: %w", err)
 		}
@@ -195,13 +194,13 @@ func (e *extraDisks) probe(d *extraDisk) error {
 	})
 }
 
-// tryFile writes, syncs, reads and deletes a file.
-func tryFile(fs vfs.FS, path string) error {
+// tryFile writes, syncs, reads and deletes a file of so many bytes.
+func tryFile(fs vfs.FS, path string, bytes int) error {
 	file, err := fs.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
-	if _, err = file.Write([]byte{0}); err == nil {
+	if _, err = file.Write(make([]byte, bytes)); err == nil {
 		err = errors.Join(file.Sync(), readFull(file, []byte{0}, 0))
 	}
 	return errors.Join(err, file.Close(), fs.Remove(path))

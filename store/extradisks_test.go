@@ -345,13 +345,13 @@ func TestNewIndexEmptiesTheExtraDisks(t *testing.T) {
 func TestTailCoversSegmentsOfExtraDisks(t *testing.T) {
 	r := newRack(t, 10)
 	for range 4 {
-		r.lanes.writer.seal()
-		if err := r.lanes.writer.prepare(); err != nil {
+		r.writer.seal()
+		if err := r.writer.prepare(r.db.usable()); err != nil {
 			t.Fatal(err)
 		}
 		value, _ := r.db.usable().get(nil, []byte(tailKey))
-		if at, err := parseTail(value); r.lanes.writer.active.volume.isExtra() && at.segment != r.lanes.writer.active.id {
-			t.Errorf("the tail is %+v (%v), and segment %d exists", at, err, r.lanes.writer.active.id)
+		if at, err := parseTail(value); r.writer.active().seg.volume.isExtra() && at.segment != r.writer.active().seg.id {
+			t.Errorf("the tail is %+v (%v), and segment %d exists", at, err, r.writer.active().seg.id)
 		}
 	}
 }

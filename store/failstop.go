@@ -239,7 +239,11 @@ func (f *failStopFS) Stat(name string) (vfs.FileInfo, error) {
 	return info, f.countFault(err)
 }
 
+// Lock does nothing once the file system has stopped, because it would create a file. The store has its own lock.
 func (f *failStopFS) Lock(name string) (io.Closer, error) {
+	if f.stopped.Load() {
+		return io.NopCloser(nil), nil
+	}
 	lock, err := f.FS.Lock(name)
 	return lock, f.countFault(err)
 }

@@ -72,7 +72,7 @@ func TestSegmentChangedByAnotherProgram(t *testing.T) {
 				o := newThing("k", "v", 4*object.BlockBytes)
 				o.put(t, s)
 				if segment == "sealed" {
-					s.lanes.writer.seal()
+					s.writer.seal()
 				}
 				c := mustChunk(t, s, o, 0)
 				lockPages(t, c)

@@ -3,7 +3,6 @@ package store
 import (
 	"errors"
 	"fmt"
-	"io"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -11,8 +10,6 @@ import (
 )
 
 const (
-	// slowAfter is how long a caller waits for an operation of an extra disk.
-	slowAfter = 3 * time.Second
 	// giveUpAfter is how long an extra disk may fail or hang before the store gives it up.
 	giveUpAfter = time.Minute
 	// spinUpTime replaces slowAfter at the start.
@@ -21,11 +18,8 @@ const (
 	guardSlots = 32
 )
 
-var (
-	// errExtraDisk wraps each error of an extra disk. Such an error must not stop the other disks.
-	errExtraDisk = errors.New("extra disk")
-	errSlow      = errors.New("an operation has not ended in time")
-)
+// errExtraDisk wraps each error of an extra disk. Such an error must not stop the other disks.
+var errExtraDisk = errors.New("extra disk")
 
 // diskState is the state of an extra disk.
 //
@@ -43,26 +37,20 @@ const (
 	givenUp
 )
 
-// guard runs the operations of an extra disk, and records its faults. A system call cannot be cancelled, so each
-// operation has its own goroutine, which the caller abandons if the disk hangs. Nothing waits for such a goroutine.
-// A guard is safe for concurrent use.
+// guard runs the operations of an extra disk, and records its faults. It is safe for concurrent use.
 type guard struct {
-	now   func() time.Time
-	after func(time.Duration) <-chan time.Time
-	slots chan struct{}
+	runner
+	state atomic.Int32 // a diskState
 
-	state   atomic.Int32 // a diskState
-	overdue atomic.Int64 // the abandoned operations that have not ended
-
-	mu           sync.Mutex // guards the fields below, and changes of those above
+	mu           sync.Mutex // guards the fields below, and changes of state
 	fault        error      // the last one, or why the disk was given up
 	faultAt      time.Time
 	failingSince time.Time // the first error since the last successful probe; zero if there is none
-	hangingSince time.Time // valid while overdue is positive
 }
 
 func newGuard(opt *Options, d Disk) *guard {
-	g := &guard{now: opt.Now, after: d.after, slots: make(chan struct{}, guardSlots)}
+	g := &guard{runner: runner{now: opt.Now, after: d.after, slots: make(chan struct{}, guardSlots)}}
+	g.late = func(err error) { _ = g.record(err) } // the caller has left
 	if g.after == nil {
 		g.after = time.After
 	}
@@ -88,39 +76,17 @@ func (g *guard) lastFault() (time.Time, error) {
 	return g.faultAt, g.fault
 }
 
-// isUnresponsive reports whether a new operation should not be waited for.
-func (g *guard) isUnresponsive() bool { return g.overdue.Load() > 0 || g.is(givenUp) }
-
-// guarded runs op and returns its result. It returns an error instead if op is slow, or if an earlier operation still
-// hangs. op may then still run, so it must not use memory that the caller reuses.
-func guarded[T any](g *guard, op func() (T, error)) (T, error) {
-	var result, none T
-	if g.isUnresponsive() {
-		return none, g.record(errSlow)
-	}
+// guarded is within for an extra disk. It records the error.
+func guarded[T any](g *guard, op func() (T, error)) (none T, _ error) {
 	patience := slowAfter
-	if g.is(starting) { // no client waits yet, and a sleeping disk may have to spin up
+	switch {
+	case g.is(givenUp):
+		return none, g.record(errSlow)
+	case g.is(starting): // no client waits yet, and a sleeping disk may have to spin up
 		patience = spinUpTime
 	}
-	done := g.start(func() (err error) {
-		result, err = op()
-		return err
-	})
-	select {
-	case err := <-done:
-		return result, g.record(err)
-	case <-g.after(patience):
-	}
-	g.countOverdue(1)
-	go func() {
-		err := <-done
-		if file, ok := any(result).(io.Closer); ok && err == nil {
-			err = file.Close()
-		}
-		_ = g.record(err) // the caller has left
-		g.countOverdue(-1)
-	}()
-	return none, g.record(errSlow)
+	result, err := within(&g.runner, patience, op)
+	return result, g.record(err)
 }
 
 // do is guarded for an operation without a result.
@@ -134,25 +100,6 @@ func (g *guard) close(op func() error) {
 	once := sync.OnceValue(op)
 	if errors.Is(g.do(once), errSlow) {
 		g.start(once)
-	}
-}
-
-// start runs op in a new goroutine when a slot is free.
-func (g *guard) start(op func() error) <-chan error {
-	done := make(chan error, 1)
-	go func() {
-		g.slots <- struct{}{}
-		defer func() { <-g.slots }()
-		done <- op()
-	}()
-	return done
-}
-
-func (g *guard) countOverdue(change int64) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.overdue.Add(change) == 1 && change > 0 {
-		g.hangingSince = g.now()
 	}
 }
 
@@ -197,6 +144,6 @@ func (g *guard) recordProbe() {
 func (g *guard) isBroken() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.overdue.Load() > 0 && g.now().Sub(g.hangingSince) >= giveUpAfter ||
+	return g.hasHungFor(giveUpAfter) ||
 		!g.failingSince.IsZero() && isDefect(g.fault) && g.faultAt.Sub(g.failingSince) >= giveUpAfter
 }

@@ -25,6 +25,12 @@ func (f guardedFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	return f.file(func() (vfs.File, error) { return f.FS.Open(name, opts...) })
 }
 
+func (f guardedFS) OpenReadWrite(
+	name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption,
+) (vfs.File, error) {
+	return f.file(func() (vfs.File, error) { return f.FS.OpenReadWrite(name, category, opts...) })
+}
+
 func (f guardedFS) OpenDir(name string) (vfs.File, error) {
 	return f.file(func() (vfs.File, error) { return f.FS.OpenDir(name) })
 }
@@ -78,13 +84,6 @@ func (f guardedFS) Stat(name string) (vfs.FileInfo, error) {
 	return guarded(f.guard, func() (vfs.FileInfo, error) { return f.FS.Stat(name) })
 }
 
-// pieceBytes is the most that one operation of a guardedFile reads or writes.
-const pieceBytes = 256 << 10
-
-// pieces has the buffers of these operations. An abandoned operation must not use its caller's buffer, which may by
-// then hold the bytes of another object. For the same reason a piece does not return to the pool after an error.
-var pieces = sync.Pool{New: func() any { return new([pieceBytes]byte) }}
-
 // guardedFile is a file of a guardedFS.
 type guardedFile struct {
 	vfs.File
@@ -107,29 +106,11 @@ func onFile[T any](f *guardedFile, op func() (T, error)) (T, error) {
 }
 
 // ReadAt reads bytes that are in the page cache directly, so most hits need no goroutine and no copy.
-func (f *guardedFile) ReadAt(p []byte, off int64) (done int, _ error) {
+func (f *guardedFile) ReadAt(p []byte, off int64) (int, error) {
 	if fd := f.Fd(); fd != vfs.InvalidFd && readIfCached(fd, p, off) {
 		return len(p), nil
 	}
-	for done < len(p) {
-		piece, want, at := pieces.Get().(*[pieceBytes]byte), min(len(p)-done, pieceBytes), off+int64(done)
-		n, err := onFile(f, func() (int, error) {
-			n, err := f.File.ReadAt(piece[:want], at)
-			if errors.Is(err, io.EOF) {
-				return n, nil
-			}
-			return n, err
-		})
-		if err != nil {
-			return done, err
-		}
-		done += copy(p[done:], piece[:n])
-		pieces.Put(piece)
-		if n < want {
-			return done, io.EOF
-		}
-	}
-	return done, nil
+	return readInPieces(f.File, p, off, func(read func() (int, error)) (int, error) { return onFile(f, read) })
 }
 
 func (f *guardedFile) Write(p []byte) (done int, _ error) {

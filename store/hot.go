@@ -21,8 +21,9 @@ type HotObject struct {
 	// Prepared belongs to the gateway, which caches the object's header lines in it.
 	Prepared object.Prepared
 
-	key    object.Key
-	weight int64
+	key     object.Key
+	weight  int64
+	wasRead atomic.Bool // Hot has returned it
 	// counted is the entry's own part of hotSet.used. It is guarded by otter's lock of the key.
 	counted int64
 	large   *largeBody // accounts for the rest of the weight; nil if there is none

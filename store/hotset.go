@@ -73,6 +73,9 @@ func (h *hotSet) get(key object.Key) (*HotObject, bool) {
 	if !ok || o.key != key || o.isHidden {
 		return nil, false
 	}
+	if !o.wasRead.Load() {
+		o.wasRead.Store(true)
+	}
 	return o, true
 }
 
@@ -203,6 +206,15 @@ func (h *hotSet) hasRecord(hash object.Hash, of kind) bool {
 	}
 	held, ok := h.cache.GetEntryQuietly(hash)
 	return ok && (of == kindInfo || held.Value.Body != nil)
+}
+
+// wasRead is hasRecord for objects that were read from memory. The disk does not see these reads.
+func (h *hotSet) wasRead(hash object.Hash, of kind) bool {
+	if h.cache == nil {
+		return false
+	}
+	held, ok := h.cache.GetEntryQuietly(hash)
+	return ok && held.Value.wasRead.Load() && (of == kindInfo || held.Value.Body != nil)
 }
 
 // hottest returns all entries, the most popular ones first.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"sync"
 	"sync/atomic"
 
@@ -22,13 +23,15 @@ var (
 // An index without compactions would grow without limit.
 const maxBackgroundErrors = 64
 
-// index is one opening of the Pebble database. After a failure it stays unusable, and the store
+// index is one opening of the Pebble database. After a failure it accepts no writes, and the store
 // opens the database again as a new index.
 type index struct {
 	db   *pebble.DB
 	fs   *failStopFS
 	log  *slog.Logger
 	disk [16]byte // the database's random id, see Store.DiskID
+	// isReadOnly says that the database was opened by openToRead.
+	isReadOnly bool
 
 	heads     *heads
 	locations *locations
@@ -38,8 +41,10 @@ type index struct {
 	mu     sync.RWMutex // held for reading by each use of db, for writing by close
 	closed bool
 
+	isDirty    atomic.Bool // entries have changed since the last call of sync
 	failure    atomic.Pointer[indexFailure]
-	background atomic.Int64 // failed flushes and compactions
+	onFail     atomic.Pointer[func()] // nil until the index is in use
+	background atomic.Int64           // failed flushes and compactions
 }
 
 // indexFailure is the reason why an index is no longer usable. If corrupt is set, its files are
@@ -53,15 +58,15 @@ func (e *indexFailure) Error() string { return "index: " + e.err.Error() }
 func (e *indexFailure) Unwrap() error { return e.err }
 
 // indexSizes is the division of Options.IndexMemory and LocationMemory between their uses, in bytes.
-type indexSizes struct{ memtable, cache, locations, heads, filter, verified, requests int64 }
+type indexSizes struct{ memtable, cache, locations, heads, filter, verified, eviction int64 }
 
 func sizesFor(memory, locations int64) indexSizes {
 	sizes := indexSizes{
 		memtable: min(max(memory/8, 64<<10), 4<<20), heads: memory / 4,
-		filter: memory / 8, verified: memory / 16, requests: memory / 16,
+		filter: memory / 8, verified: memory / 16, eviction: memory / 16,
 		locations: locations,
 	}
-	rest := max(memory-memtables*sizes.memtable-sizes.heads-sizes.filter-sizes.verified-sizes.requests, 0)
+	rest := max(memory-memtables*sizes.memtable-sizes.heads-sizes.filter-sizes.verified-sizes.eviction, 0)
 	sizes.cache = memtables*sizes.memtable + rest // Pebble takes its memtables out of the cache
 	return sizes
 }
@@ -75,6 +80,40 @@ const memtables = 3
 // openIndex opens the database in dir. Every error is an *indexFailure. It is marked as corrupt if
 // Pebble could not open the database although no disk operation failed.
 func openIndex(inner vfs.FS, dir string, sizes indexSizes, log *slog.Logger) (*index, error) {
+	ix, err := newIndex(inner, dir, sizes, log)
+	if err != nil {
+		return nil, err
+	}
+	ix.db, err = pebble.Open(dir, ix.options(sizes))
+	if err != nil {
+		return nil, &indexFailure{err: err, corrupt: ix.fs.faults.Load() == 0}
+	}
+	if failed := ix.failed(); failed != nil {
+		ix.close()
+		return nil, failed
+	}
+	return ix, nil
+}
+
+// openToRead opens the database in dir without a write to the disk: its changes stay in memory. The caller marks it as
+// failed before others use it.
+func openToRead(inner vfs.FS, dir string, sizes indexSizes, log *slog.Logger) (*index, error) {
+	ix, err := newIndex(inner, dir, sizes, log)
+	if err != nil {
+		return nil, err
+	}
+	ix.fs.stopped.Store(true)
+	opts := ix.options(sizes)
+	opts.ErrorIfNotExists, opts.DisableAutomaticCompactions, ix.isReadOnly = true, true, true
+	opts.L0StopWritesThreshold = math.MaxInt32 // no compaction would end the wait
+	if ix.db, err = pebble.Open(dir, opts); err != nil {
+		return nil, err
+	}
+	return ix, nil
+}
+
+// newIndex returns an index whose database is not open yet.
+func newIndex(inner vfs.FS, dir string, sizes indexSizes, log *slog.Logger) (*index, error) {
 	ix := &index{
 		log: log, heads: newHeads(sizes.heads), locations: newLocations(sizes.locations),
 		filter: filter{max: sizes.filter},
@@ -86,14 +125,6 @@ func openIndex(inner vfs.FS, dir string, sizes indexSizes, log *slog.Logger) (*i
 	ix.fs = guard
 	if err := checkFormat(guard, dir); err != nil {
 		return nil, &indexFailure{err: err}
-	}
-	ix.db, err = pebble.Open(dir, ix.options(sizes))
-	if err != nil {
-		return nil, &indexFailure{err: err, corrupt: guard.faults.Load() == 0}
-	}
-	if failed := ix.failed(); failed != nil {
-		ix.close()
-		return nil, failed
 	}
 	return ix, nil
 }
@@ -149,6 +180,9 @@ func (ix *index) failIfCorrupt(err error) {
 func (ix *index) fail(err error, corrupt bool) {
 	if ix.failure.CompareAndSwap(nil, &indexFailure{err: err, corrupt: corrupt}) {
 		ix.log.Error("index failed", "error", err, "corrupt", corrupt)
+		if onFail := ix.onFail.Load(); onFail != nil {
+			(*onFail)()
+		}
 	}
 	ix.fs.stopped.Store(true)
 }
@@ -161,11 +195,24 @@ func (ix *index) failed() error {
 	return nil
 }
 
+func (ix *index) isCorrupt() bool {
+	f := ix.failure.Load()
+	return f != nil && f.corrupt
+}
+
 // use calls do with the database, which stays open during the call.
 func (ix *index) use(do func(*pebble.DB) error) error {
+	if ix.failure.Load() != nil {
+		return errIndexClosed
+	}
+	return ix.read(do)
+}
+
+// read is use for callers that only read records' entries, which they may also do after a failure.
+func (ix *index) read(do func(*pebble.DB) error) error {
 	ix.mu.RLock()
 	defer ix.mu.RUnlock()
-	if ix.closed || ix.failure.Load() != nil {
+	if ix.closed || ix.isCorrupt() {
 		return errIndexClosed
 	}
 	return do(ix.db)
@@ -174,10 +221,10 @@ func (ix *index) use(do func(*pebble.DB) error) error {
 // get appends the value of key to dst. The error is errAbsent, errIndexClosed, or an error of
 // Pebble or the disk.
 func (ix *index) get(dst, key []byte) ([]byte, error) {
-	err := ix.use(func(db *pebble.DB) error {
-		if isRecord(key) && !ix.filter.mayHave(key) {
-			return errAbsent
-		}
+	if isRecord(key) && !ix.filter.mayHave(key) {
+		return dst, errAbsent
+	}
+	err := ix.read(func(db *pebble.DB) error {
 		value, closer, err := db.Get(key)
 		if errors.Is(err, pebble.ErrNotFound) {
 			return errAbsent
@@ -215,7 +262,14 @@ func (ix *index) writeEntry(key []byte, fill func(*pebble.Batch) error) error {
 	ix.filter.add(key)
 	defer ix.filter.added()
 	defer ix.forget(key)
+	defer ix.isDirty.Store(true)
 	return ix.write(fill, pebble.NoSync)
+}
+
+// sync makes all entries that were written before durable.
+func (ix *index) sync() error {
+	ix.isDirty.Store(false)
+	return ix.write(func(b *pebble.Batch) error { return b.LogData(nil, nil) }, pebble.Sync)
 }
 
 // setTail writes the position up to which the segments are indexed, and syncs it to the disk.
@@ -225,9 +279,18 @@ func (ix *index) setTail(t tail) error {
 	}, pebble.Sync)
 }
 
-func (ix *index) delete(key []byte) error {
-	defer ix.forget(key)
-	return ix.write(func(b *pebble.Batch) error { return b.Delete(key, nil) }, pebble.NoSync)
+func (ix *index) delete(keys ...[]byte) error {
+	err := ix.write(func(b *pebble.Batch) (err error) {
+		for _, key := range keys {
+			err = errors.Join(err, b.Delete(key, nil))
+		}
+		return err
+	}, pebble.NoSync)
+	ix.isDirty.Store(true)
+	for _, key := range keys {
+		ix.forget(key)
+	}
+	return err
 }
 
 // forget removes an entry from the caches in front of Pebble.

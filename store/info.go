@@ -14,11 +14,20 @@ func (s *Store) Info(key object.Key) (object.Info, bool) {
 	if s.tiers.isOffDisk(key) {
 		info, ok := s.hot.info(key)
 		if !ok {
-			s.db.unindex(key)
+			s.unindex(key)
 		}
 		return info, ok
 	}
-	return s.reader.info(key)
+	return s.infos.get(key)
+}
+
+// HasInfo reports whether the index may have an info of the key, even if Info cannot read it at present.
+func (s *Store) HasInfo(key object.Key) bool {
+	if c, ok := s.reader.queued.find(key.Hash()); ok || s.tiers.isOffDisk(key) {
+		return ok && !c.isDropped
+	}
+	e, err := s.reader.infoEntry(key.Hash())
+	return errors.Is(err, ErrFull) || err == nil && s.segments.has(e.segment)
 }
 
 // Doubted reports whether an info that was last confirmed at the time validated may be outdated:
@@ -31,17 +40,15 @@ func (s *Store) Doubted(validated time.Time) bool {
 // PutInfo stores the key's info and replaces the previous one. The error is ErrFull or
 // object.ErrInfoTooLarge.
 func (s *Store) PutInfo(key object.Key, info *object.Info) error {
-	buf := getBuffer()
-	defer buffers.Put(buf)
-	payload, err := info.Append(buf[:0])
+	r, err := newInfoRecord(key, info)
 	if err != nil {
 		return fmt.Errorf("store: info of %v: %w", key, err)
 	}
 	if s.tiers.isOffDisk(key) {
-		s.db.unindex(key)
+		s.unindex(key)
 		return s.hot.putInfo(key, *info)
 	}
-	return s.inserter.putInfo(key, info, payload)
+	return s.infos.put(r)
 }
 
 // Renew records that S3 confirmed the info of version v at the time validated. purgeIndex is from before
@@ -76,30 +83,29 @@ func (s *Store) Extend(key object.Key, v object.Version, validated time.Time) er
 }
 
 // renewInfo calls change with the entry of the key's info, and stores the entry if change returns true. The errors are
-// those of database.changeInfo.
+// those of Renew.
 func (s *Store) renewInfo(key object.Key, v object.Version, change func(*infoEntry) bool) error {
 	if s.tiers.isOffDisk(key) {
 		return s.hot.changeInfo(key, v, change)
 	}
-	return s.db.changeInfo(key, v, func(ix *index, entryKey []byte, e infoEntry) error {
-		if !change(&e) {
-			return nil
-		}
-		return ix.renew(entryKey, &e)
-	})
+	return s.infos.renew(key.Hash(), v, change)
 }
 
-// DropInfo deletes the key's info if it is of version v, and does nothing otherwise. The version's
-// chunks are then no longer requested, and are evicted with their segments.
+// DropInfo deletes the key's info if it is of version v, and does nothing otherwise. The zero version stands for
+// any. The version's chunks are then no longer requested, and are evicted with their segments.
 func (s *Store) DropInfo(key object.Key, v object.Version) error {
 	if s.tiers.isOffDisk(key) {
-		s.db.unindex(key)
+		s.unindex(key)
 		s.hot.dropInfo(key, v)
 		return nil
 	}
-	err := s.db.changeInfo(key, v, func(ix *index, entryKey []byte, _ infoEntry) error { return ix.delete(entryKey) })
-	if errors.Is(err, ErrMiss) {
-		return nil
+	return s.infos.drop(key.Hash(), v)
+}
+
+// unindex drops an info that the key has on the disk from an earlier time. The node is about to learn more about the
+// object, and must not return to that info if the bucket gets the disk again.
+func (s *Store) unindex(key object.Key) {
+	if s.db.usable() != nil && s.infos.drop(key.Hash(), object.Version{}) != nil {
+		s.counts.writeErrors.Inc()
 	}
-	return err
 }

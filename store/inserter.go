@@ -7,14 +7,14 @@ import (
 	"syscall"
 	"time"
 
-	"rookery/internal/object"
+	"rookery/internal/lib/eviction"
 )
 
 // inserter is the part of the store that adds new records to the disk. It has the reclaimer make room when the writer
 // has none, and pauses all writes while the disk is full or failing.
 type inserter struct {
 	segmentBytes int64
-	lanes        *lanes
+	writer       *writer
 	reclaimer    *reclaimer
 	popularity   *popularity
 	full         *fullness
@@ -25,55 +25,28 @@ type inserter struct {
 	prewarmed prewarmedKeys
 }
 
-// putInfo stores the key's info. payload is the encoded info.
-func (n *inserter) putInfo(key object.Key, info *object.Info, payload []byte) error {
-	var keys [512]byte
-	canonical, hash := appendKey(keys[:0], key)
-	var sums [4 * 2]byte // enough for a payload of MaxInfoBytes
-	h := header{
-		kind: kindInfo, version: info.Version, size: info.Size, purgeIndex: info.Note,
-		payload: uint32(len(payload)), written: n.now(), key: canonical, sums: appendSums(sums[:0], payload),
-	}
-	e := infoEntry{version: info.Version, validated: info.Validated, purgeIndex: info.Note, partial: info.Partial}
-	var entry [maxEntryKey]byte
-	return n.put(infoKey(entry[:0], hash), &h, payload, func(dst []byte, at location) []byte {
-		e.location = at
-		return e.append(dst)
-	})
-}
-
-// putBytes stores a chunk or block run. It adds the key, the time and the checksums to its header.
-func (n *inserter) putBytes(key object.Key, described *header, data []byte) error {
-	var keys [512]byte
-	canonical, hash := appendKey(keys[:0], key)
-	var sums [4 * object.ChunkBytes / object.BlockBytes]byte
-	h := *described
-	h.written, h.key, h.sums = n.now(), canonical, appendSums(sums[:0], data)
-	h.isPrewarmed, h.isAhead = n.prewarmed.has(hash, h.written), n.reclaimer.windows.protects(&h)
-	var entry [maxEntryKey]byte
-	return n.put(chunkKey(entry[:0], hash, h.version, h.chunk), &h, data,
-		func(dst []byte, at location) []byte { return at.append(dst) })
-}
-
 // put appends a record and updates the index entry to point to it. It reclaims old segments if
 // there is no room. The error is ErrFull, or says that the record is too large.
-func (n *inserter) put(entryKey []byte, h *header, payload []byte, entry entryOf) error {
+func (n *inserter) put(r *newRecord) error {
+	h := &r.h
 	if len(h.key) > maxKeyBytes || h.recordBytes() > n.segmentBytes {
 		return fmt.Errorf("store: a record of %d bytes with a key of %d bytes does not fit into a segment of %d bytes",
 			h.recordBytes(), len(h.key), n.segmentBytes)
 	}
-	if n.full.is(n.now()) {
+	now := n.now()
+	if n.full.is(now) {
 		return ErrFull
 	}
-	if h.kind == kindChunk {
-		n.popularity.countMiss(entryKey, h)
-	}
-	err := n.lanes.append(entryKey, h, payload, entry)
+	r.complete(now)
+	to := n.lanesFor(r, now)
+	err := n.writer.append(to, r)
 	for n.mayRetry(err) {
-		err = n.lanes.append(entryKey, h, payload, entry)
+		err = n.writer.append(to, r)
 	}
-	if errors.Is(err, syscall.ENOSPC) && n.full.mayGiveUpSegment() && n.reclaimer.reclaimAny() {
-		err = n.lanes.append(entryKey, h, payload, entry)
+	if errors.Is(err, syscall.ENOSPC) && n.full.mayGiveUpSegment(now) && n.reclaimer.reclaimAny() {
+		if err = n.writer.append(to, r); err == nil {
+			n.full.keptRoom()
+		}
 	}
 	if err != nil {
 		return n.refuse(err)
@@ -81,8 +54,22 @@ func (n *inserter) put(entryKey []byte, h *header, payload []byte, entry entryOf
 	n.full.clear()
 	n.counts.written.Add(int(h.recordBytes()))
 	n.reclaimer.budget.earn(h.recordBytes())
-	n.reclaimer.makeRoomIfIdle()
+	n.reclaimer.makeRoomAhead()
 	return nil
+}
+
+// lanesFor counts the request for a new record, and returns where it goes.
+func (n *inserter) lanesFor(r *newRecord, now time.Time) *lanes {
+	request := eviction.ByReader
+	if n.prewarmed.has(r.hash, now) {
+		request = eviction.ForLater
+	} else if r.h.kind == kindChunk && n.reclaimer.windows.protects(r.hash, &r.h) {
+		request = eviction.AheadOfReader
+	}
+	if n.popularity.countMiss(r, request) {
+		return n.writer.main
+	}
+	return n.writer.probation
 }
 
 // mayRetry reports whether an append should be repeated, and makes room for it. After an error of an extra disk, the

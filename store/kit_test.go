@@ -163,3 +163,14 @@ func (o thing) mustHave(t *testing.T, s *Store) {
 		}
 	}
 }
+
+// age lets so many requests pass that the next read of a stored record is not part of the request that stored it.
+func age(s *Store) { s.reader.popularity.clock.Add(s.opt.Capacity / 1000) }
+
+// evictFirst evicts the segment with the lowest id, whatever the policy would choose.
+func evictFirst(t *testing.T, s *Store) {
+	t.Helper()
+	v := s.reclaimer.survey(s.segments.sorted()[0])
+	s.reclaimer.retireAll(s.db.usable(), v)
+	testkit.Must(t, s.segments.evict(v.segment))
+}

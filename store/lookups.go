@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 
 	"rookery/internal/object"
@@ -8,7 +9,7 @@ import (
 
 // info reads and verifies the key's info.
 func (r *reader) info(key object.Key) (object.Info, bool) {
-	ix := r.db.usable()
+	ix := r.db.readable()
 	if ix == nil {
 		return object.Info{}, false
 	}
@@ -17,6 +18,7 @@ func (r *reader) info(key object.Key) (object.Info, bool) {
 	var scratch [maxEntryKey]byte
 	entryKey := infoKey(scratch[:0], hash)
 	if h, seg := r.recall(ix, entryKey, key); h != nil {
+		r.popularity.countRead(seg, h.at, entryKey)
 		r.segments.release(seg)
 		return *h.info, true
 	}
@@ -28,6 +30,7 @@ func (r *reader) info(key object.Key) (object.Info, bool) {
 		return object.Info{}, false
 	}
 	defer r.segments.release(f.seg)
+	r.popularity.countRead(f.seg, f.at, entryKey)
 	info, err := f.info(buf[maxHeaderBytes:])
 	if err != nil {
 		_ = r.badRecord(&f, entryKey, err) // counts the error
@@ -49,8 +52,11 @@ func (f *found) info(buf []byte) (object.Info, error) {
 		return object.Info{}, errNoRecord
 	}
 	payload := buf[:f.h.payload]
-	if err := f.seg.readPayload(f.at, &f.h, payload); err != nil {
+	if err := f.seg.readCached(payload, int64(f.at.offset)+int64(f.h.bytes())); err != nil {
 		return object.Info{}, err
+	}
+	if !f.h.matches(payload) {
+		return object.Info{}, errBadBlock
 	}
 	info, err := object.DecodeInfo(payload)
 	if err != nil || info.Version != entry.version {
@@ -60,9 +66,27 @@ func (f *found) info(buf []byte) (object.Info, error) {
 	return info, nil
 }
 
+// infoEntry returns the index entry of an info. The error is ErrMiss if there is none, and ErrFull if the index cannot
+// be read.
+func (r *reader) infoEntry(hash object.Hash) (infoEntry, error) {
+	ix := r.db.readable()
+	if ix == nil {
+		return infoEntry{}, fmt.Errorf("%w: %w", ErrFull, errIndexClosed)
+	}
+	value, err := r.entry(ix, make([]byte, 0, maxEntryBytes), infoKey(make([]byte, 0, maxEntryKey), hash))
+	if err != nil && !errors.Is(err, errAbsent) {
+		return infoEntry{}, fmt.Errorf("%w: %w", ErrFull, err)
+	}
+	e, err := parseInfoEntry(value)
+	if err != nil {
+		return infoEntry{}, ErrMiss
+	}
+	return e, nil
+}
+
 // indexed returns the location of a chunk or block run, if the index has it and its segment exists.
 func (r *reader) indexed(hash object.Hash, v object.Version, number uint32) (location, bool) {
-	ix := r.db.usable()
+	ix := r.db.readable()
 	if ix == nil {
 		return location{}, false
 	}
@@ -72,7 +96,7 @@ func (r *reader) indexed(hash object.Hash, v object.Version, number uint32) (loc
 		return h.at, r.segments.has(h.at.segment)
 	}
 	var values [maxEntryBytes]byte
-	value, err := ix.get(values[:0], entryKey)
+	value, err := r.entry(ix, values[:0], entryKey)
 	if err != nil {
 		return location{}, false
 	}
@@ -80,9 +104,18 @@ func (r *reader) indexed(hash object.Hash, v object.Version, number uint32) (loc
 	return at, err == nil && r.segments.has(at.segment)
 }
 
-// open opens a chunk or block run. Every error is an ErrMiss.
+// open opens a chunk or block run, and counts the request. Every error is an ErrMiss.
 func (r *reader) open(key object.Key, v object.Version, number uint32) (*Chunk, error) {
-	ix := r.db.usable()
+	c, err := r.reopen(key, v, number)
+	if err == nil {
+		r.popularity.countRead(c.seg, c.at, c.entry[:])
+	}
+	return c, err
+}
+
+// reopen is open for a request that was counted before.
+func (r *reader) reopen(key object.Key, v object.Version, number uint32) (*Chunk, error) {
+	ix := r.db.readable()
 	if ix == nil {
 		return nil, fmt.Errorf("%w: %w", ErrMiss, errIndexClosed)
 	}

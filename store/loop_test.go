@@ -149,3 +149,30 @@ func TestALoopWithReadAhead(t *testing.T) {
 		t.Errorf("%d hits, want about %d; the stored objects form %d runs", hits, shardsHeld, runs)
 	}
 }
+
+func TestDataThatFitsTakesOverFromALoop(t *testing.T) {
+	for _, percent := range []int{20, 45, 75} {
+		s, _ := openLooping(t)
+		next := shards("next/", shardsHeld*percent/100)
+		for range 3 {
+			readAll(t, s, next...)
+		}
+		if hits := readAll(t, s, next...); hits < len(next)*9/10 {
+			t.Errorf("%d %% of the disk: got %d hits of %d in the fourth epoch, want nine tenths", percent, hits, len(next))
+		}
+	}
+}
+
+func TestBytesThatArePrewarmedBesideALoopStay(t *testing.T) {
+	s, set := openLooping(t)
+	model := shards("model/", 60)
+	for i, o := range set {
+		if readAll(t, s, o); i%10 == 0 && i/10 < len(model) {
+			s.Prewarm(model[i/10].key())
+			model[i/10].putWhenIdle(t, s)
+		}
+	}
+	if got := stored(s, model); got != len(model) {
+		t.Errorf("got %d of %d prewarmed objects, want all", got, len(model))
+	}
+}

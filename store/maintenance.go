@@ -22,6 +22,7 @@ type maintenance struct {
 	recovery  *recovery
 	scrubber  *scrubber
 	recounter *recounter
+	queued    *queuedInfos // nil without Options.Background
 	counts    *counters
 	now       func() time.Time
 	log       *slog.Logger
@@ -56,19 +57,25 @@ func (m *maintenance) run(ticks <-chan time.Time) {
 	}
 }
 
-// tick does the background work that is due: it checks the extra disks, reopens a failed index, retries a full disk,
-// counts the bytes of reserves, reclaims segments if Pebble's files have grown into their space, removes old marks of
-// verified blocks, builds the index's filter, loads the locations of a newly opened index, and scrubs some records.
+// tick does the background work that is due: it checks the disks, reopens a failed index, syncs the index, counts the
+// bytes of reserves, reclaims segments if Pebble's files have grown into their space, removes old marks of verified
+// blocks, builds the index's filter, loads the locations of a newly opened index, and scrubs some records.
 func (m *maintenance) tick() {
 	m.verifier.expire(m.segments.sorted(), m.now())
 	m.extra.check()
+	m.probeLimping()
 	ix := m.db.usable()
 	if ix == nil {
 		m.reopen()
+		m.updateFilter()
 		return
 	}
-	if m.full.err() != nil && !m.full.is(m.now()) {
-		m.probe()
+	m.queued.retry()
+	if m.full.isProbeDue(m.now()) {
+		m.probe(ix)
+	}
+	if ix.isDirty.Load() {
+		_ = ix.sync() // an error ends the index, which reports it
 	}
 	m.recounter.tick(ix)
 	if !m.space.hasRoom() {
@@ -86,7 +93,7 @@ func (m *maintenance) tick() {
 
 // updateFilter builds the index's filter if that is due.
 func (m *maintenance) updateFilter() {
-	ix := m.db.usable()
+	ix := m.db.readable()
 	if ix == nil || !ix.filter.isDue() {
 		return
 	}
@@ -95,16 +102,21 @@ func (m *maintenance) updateFilter() {
 	}
 }
 
-// reopen opens a failed index again, unless it is too early to retry the disk.
+// reopen opens a failed index again, unless it is too early to retry the disk. An index that is open for reading stays
+// so until the disk takes a write.
 func (m *maintenance) reopen() {
 	if m.full.is(m.now()) {
 		return
 	}
-	m.counts.indexReopens.Inc()
-	m.db.outage.Store(m.now().UnixNano())
-	err := m.recovery.openIndex()
-	if errors.Is(err, syscall.ENOSPC) && m.full.mayGiveUpSegment() && m.reclaimer.reclaimAny() {
-		err = m.recovery.openIndex()
+	var err error
+	if ix := m.db.readable(); ix != nil && ix.isReadOnly {
+		err = m.tryHome()
+	}
+	if err == nil {
+		err = m.openIndex()
+	}
+	if errors.Is(err, syscall.ENOSPC) && m.full.mayGiveUpSegment(m.now()) && m.reclaimer.reclaimAny() {
+		err = m.openIndex()
 	}
 	if err != nil {
 		m.full.record(m.now(), err)
@@ -112,19 +124,60 @@ func (m *maintenance) reopen() {
 		return
 	}
 	m.full.clear()
+	m.queued.retry()
 	m.log.Info("index reopened")
 }
 
+func (m *maintenance) openIndex() error {
+	m.counts.indexReopens.Inc()
+	m.db.outage.Store(m.now().UnixNano())
+	return m.recovery.openIndex()
+}
+
+// probeBytes is the room that a full disk must have again.
+const probeBytes = 256 << 10
+
+// tryHome tests whether the home disk takes a write.
+func (m *maintenance) tryHome() error {
+	dir := m.space.home().dir
+	return tryFile(dir.fs, dir.probePath(), probeBytes)
+}
+
 // probe checks whether a full disk has free space again, by creating the next segment. Without it,
-// only the next write would detect that.
-func (m *maintenance) probe() {
-	err := m.writer.prepare()
+// only the next write would detect that. If the disk still has some room, no other program is taking all of it, so
+// another segment may be given up.
+func (m *maintenance) probe(ix *index) {
+	var err error
+	isPaused := m.full.err() != nil
+	if isPaused {
+		err = m.writer.prepare(ix)
+	}
+	if (!isPaused || errors.Is(err, syscall.ENOSPC)) && m.tryHome() == nil {
+		m.full.keptRoom()
+	}
+	if !isPaused {
+		return
+	}
 	if err == nil {
-		m.full.tryAgain()
+		m.full.clear()
 		m.log.Info("disk has free space again; the store resumes writing")
 		return
 	}
 	if !errors.Is(err, errNoRoom) && !errors.Is(err, errExtraDisk) {
 		m.full.record(m.now(), err)
+	}
+}
+
+// probeLimping lets the disks that are avoided take records again, if they are fast by now.
+func (m *maintenance) probeLimping() {
+	for _, v := range m.space.volumes {
+		if !v.isWritable() || !m.space.avoids(v) || m.now().Sub(v.probed) < retryAfter {
+			continue
+		}
+		began := time.Now()
+		if tryFile(v.dir.fs, v.dir.probePath(), 1) == nil && time.Since(began) < limpsAfter {
+			v.limps.Store(false)
+		}
+		v.probed = m.now()
 	}
 }

@@ -40,7 +40,7 @@ func (h *hotSet) changeInfo(key object.Key, v object.Version, change func(*infoE
 // readers.
 func (h *hotSet) dropInfo(key object.Key, v object.Version) {
 	_ = h.change(key, func(o *HotObject) error { // after any error the version has no info either
-		if o.records.info == nil || o.records.info.Version != v {
+		if o.records.info == nil || !isVersion(o.records.info.Version, v) {
 			return ErrMiss
 		}
 		o.records.info = nil

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"rookery/internal/lib/disksize"
+	"rookery/internal/lib/eviction"
 	"rookery/internal/object"
 )
 
@@ -25,7 +26,7 @@ const (
 	minSegments = 4
 
 	defaultIndexMemory   = 32 << 20
-	defaultReinsertShare = 0.10
+	defaultReinsertShare = eviction.WrittenShare
 )
 
 // Options configures a store. Dir and Capacity are required.
@@ -44,7 +45,7 @@ type Options struct {
 	SegmentBytes int64
 	// IndexMemory limits the memory for data about the records on the disk, in bytes: Pebble's
 	// block cache and memtables, the filter of stored keys, the headers of recently read records,
-	// the request counts, and the marks of verified blocks. 0 means 32 MiB.
+	// the history of requests, and the marks of verified blocks. 0 means 32 MiB.
 	IndexMemory int64
 	// LocationMemory limits the memory for the locations of small objects, in bytes. Each takes 32 bytes.
 	// 0 means a quarter of IndexMemory, in addition to it.
@@ -56,8 +57,12 @@ type Options struct {
 	// it may be at most two fifths of HotBytes.
 	HotObjectBytes int64
 	// ReinsertShare is how many bytes may be copied forward for each byte that is written. 0 means
-	// 0.10; a negative value disables copying.
+	// 0.38; a negative value disables copying.
 	ReinsertShare float64
+	// Background moves all writes of records, and evictions, to goroutines of the store. A change then returns once it
+	// is queued, and lookups see it at once. No caller waits longer than 3 s for a disk that hangs, except those of a
+	// Durable. An open chunk of an evicted segment may become a miss, so that paused readers hold no space.
+	Background bool
 	// Dead reports whether a purge has invalidated a record that was stored with the purge index. Dead
 	// records are not copied forward, except chunks in a Window, and Records omits them. Any goroutine that
 	// stores something may call Dead, because it may have to reclaim a segment. Dead must not block or call the

@@ -1,85 +1,101 @@
 package store
 
 import (
+	"cmp"
+	"slices"
 	"sync/atomic"
 
 	"github.com/zeebo/xxh3"
 
-	"rookery/internal/lib/loops"
+	"rookery/internal/lib/eviction"
 	"rookery/internal/object"
 )
 
-// popularity is the part of the store that counts the requests for records, so that the reclaimer can choose what to
-// evict and what to copy forward. It is safe for concurrent use, and a read takes no lock.
+// popularity is the part of the store that tells the policy of eviction about the requests for records. It is safe for
+// concurrent use, and a read seldom takes a lock.
 type popularity struct {
-	onRead    func(hash uint64, bytes int, stored bool) // Options.OnRead
-	requests  *requestCounts
-	newChunks newChunkSample
-	loops     loops.Detector
+	onRead  func(hash uint64, bytes int, stored bool) // Options.OnRead
+	policy  *eviction.Policy
+	windows *windows
+	_       [64]byte // every hit writes the clock, so it is not in the cache line of the pointers
 
-	// clock is the number of chunks that were read, or were missing and then stored. Popularity is measured in this
-	// time, so a quiet night makes nothing less popular. Every hit writes it, so it is not in the cache line of the
-	// pointers above.
+	// clock is the number of chunks that were read, or were missing and then stored.
 	clock atomic.Int64
 }
 
-// newPopularity returns the counts for a disk of capacity bytes. The counters of requests use at most memory bytes.
-func newPopularity(capacity, memory int64, onRead func(hash uint64, bytes int, stored bool)) *popularity {
-	p := &popularity{
-		onRead: onRead, requests: newRequestCounts(capacity, memory), newChunks: newChunkSample{capacity: capacity},
-	}
+// newPopularity returns the counts for a disk of capacity bytes. The policy's ghosts use at most memory bytes.
+func newPopularity(capacity, memory int64, w *windows, onRead func(hash uint64, bytes int, stored bool)) *popularity {
+	p := &popularity{onRead: onRead, policy: eviction.New(capacity, memory), windows: w}
 	p.clock.Store(1)
+	w.now = p.now
 	return p
 }
 
 // now returns the time on the clock of requests. It is never 0.
 func (p *popularity) now() int64 { return p.clock.Load() }
 
-// countRead counts a request for the record at a location.
+// inherit tells the policy about the segments of an earlier process. All are on probation, in the order of their last
+// writes.
+func (p *popularity) inherit(all []*segment) {
+	slices.SortFunc(all, func(a, b *segment) int {
+		return cmp.Or(a.modified.Compare(b.modified), cmp.Compare(a.id, b.id))
+	})
+	for i, seg := range all {
+		seg.use.Begin(seg.bytes, p.now()-int64(len(all)-i), false)
+	}
+}
+
+// countRead counts a request for the record at a location. It marks the record as read, unless the request may be
+// part of the one that stored it.
 func (p *popularity) countRead(seg *segment, at location, entryKey []byte) {
-	seg.mark(at.offset)
-	p.requests.add(entryKey)
+	if !seg.isRead.Load() {
+		seg.isRead.Store(true)
+	}
+	of, now := kindInfo, p.now()
 	if entryKey[0] == chunkPrefix {
-		now := p.clock.Add(1)
-		seg.reads.record(now)
-		hash := xxh3.Hash(entryKey)
-		p.newChunks.read(hash, now)
-		p.loops.Hit(hash, now)
-		p.onRead(hash, int(at.payload), true)
+		of, now = kindChunk, p.countChunk(entryKey, int(at.payload))
+	}
+	if seg.isMarked(at.offset, of) || p.policy.IsNew(&seg.use, now) ||
+		of == kindChunk && p.windows.hasFetched(entryKey, seg.use.LastWrite()) {
+		return
+	}
+	p.markRead(seg, at, of)
+}
+
+// markRead marks a record as read. A mark stands for all records that share it.
+func (p *popularity) markRead(seg *segment, at location, of kind) {
+	if seg.mark(at.offset, of) && of == kindChunk {
+		seg.use.Read(max(int64(at.payload), 1<<seg.markShift), p.now())
 	}
 }
 
-// countMiss counts the request for a chunk that was missing and is about to be stored.
-func (p *popularity) countMiss(entryKey []byte, h *header) {
-	p.requests.add(entryKey)
+// countChunk counts a request for a chunk that the store has, also if it waits for the disk. It returns the time.
+func (p *popularity) countChunk(entryKey []byte, bytes int) (now int64) {
 	hash, now := xxh3.Hash(entryKey), p.clock.Add(1)
-	p.newChunks.store(hash, now, h.recordBytes())
-	chunks := p.newChunks.window.Load()
-	switch size := (loops.Size{Chunks: chunks, Time: chunks}); {
-	case h.isPrewarmed:
-	case h.isAhead:
-		p.loops.MissAhead(hash, now, size)
-	default:
-		p.loops.Miss(hash, now, size)
-	}
-	p.onRead(hash, int(h.payload), false)
+	p.policy.Hit(hash, now)
+	p.onRead(hash, bytes, true)
+	return now
 }
 
-// requestsFor returns how often a record was requested recently, at most maxCount. hash is that of the record's key.
-// An info has at least the requests of its object's first chunk.
-func (p *popularity) requestsFor(hash object.Hash, h *header) uint64 {
-	requests := p.requests.get(chunkKey(make([]byte, 0, maxEntryKey), hash, h.version, h.chunk))
+// countMiss counts the request for a record that is about to be stored, and reports whether it skips probation. An
+// info goes where its object's first chunk would.
+func (p *popularity) countMiss(r *newRecord, request eviction.Request) (isMain bool) {
+	c := chunkOf(r.hash, &r.h)
+	if r.h.kind == kindInfo {
+		return request == eviction.ForLater || p.policy.SkipsProbation(c)
+	}
+	p.onRead(c.Hash, int(r.h.payload), false)
+	return p.policy.Miss(c, request, p.clock.Add(1))
+}
+
+// chunkOf describes a chunk to the policy. For an info it describes the object's first chunk. hash is the key's.
+func chunkOf(hash object.Hash, h *header) eviction.Chunk {
+	payload := h.payload
 	if h.kind == kindInfo {
-		requests = max(requests, p.requests.get(infoKey(make([]byte, 0, maxEntryKey), hash)))
+		payload = uint32(min(h.size, object.ChunkBytes))
 	}
-	return requests
+	return eviction.Chunk{
+		Hash:  xxh3.Hash(chunkKey(make([]byte, 0, maxEntryKey), hash, h.version, h.chunk)),
+		Bytes: int64(headerBytes(len(h.key), payload)) + int64(payload), Weight: 1,
+	}
 }
-
-// rates returns a function that gives a segment's read rate at the time now.
-func (p *popularity) rates(now int64) func(*segment) float64 {
-	expected, during := p.newChunks.expect(now)
-	return func(seg *segment) float64 { return seg.reads.rate(now, seg.chunks.Load(), expected, during) }
-}
-
-// fade halves the counts of requests if that is due. It must not be called concurrently with itself.
-func (p *popularity) fade() { p.requests.fade(p.now(), p.newChunks.window.Load()) }

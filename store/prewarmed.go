@@ -11,8 +11,8 @@ import (
 // maxPrewarmed is how many objects can be prewarmed at the same time.
 const maxPrewarmed = 1024
 
-// Prewarm says that the bytes of a key are about to be stored for readers that come later. While the store keeps the
-// data of a loop, other new bytes are the first to be evicted.
+// Prewarm says that the bytes of a key are about to be stored for readers that come later. They skip probation, and
+// are not skipped for a slow disk.
 func (s *Store) Prewarm(key object.Key) { s.inserter.prewarmed.add(key.Hash(), s.opt.Now()) }
 
 // prewarmedFor is how long after a call of Prewarm its key's bytes count as prewarmed.

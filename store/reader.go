@@ -20,13 +20,15 @@ var (
 )
 
 // reader is the part of the store that reads records from the disk. It finds them through the index or its caches,
-// verifies them, and counts the requests. It has no state of its own. It takes a stripe lock only to delete the index
-// entry of a record that is damaged or gone.
+// verifies them, and counts the requests. It has no state of its own. With Options.Background it never waits for
+// a write, and for a read only until slowAfter.
 type reader struct {
 	db         *database
 	segments   *segments
 	verifier   *verifier
 	popularity *popularity
+	home       *volume
+	queued     *queuedInfos // nil without Options.Background
 	counts     *counters
 	log        *slog.Logger
 }
@@ -47,7 +49,6 @@ func (r *reader) lookup(ix *index, entryKey, key, buf []byte) (found, error) {
 	f := found{ix: ix}
 	slot, since, ok := ix.locations.get(entryKey)
 	if cached, has := slot.entry(entryKey); ok && has && r.segments.readCached(&f, &cached, entryKey, key, buf) {
-		r.popularity.countRead(f.seg, f.at, entryKey)
 		return f, nil
 	}
 	if err := r.locate(&f, entryKey); err != nil {
@@ -66,7 +67,6 @@ func (r *reader) lookup(ix *index, entryKey, key, buf []byte) (found, error) {
 		if e, ok := slotEntry(&f.h, f.value[:]); ok {
 			ix.locations.put(entryKey, &e, since)
 		}
-		r.popularity.countRead(f.seg, f.at, entryKey)
 		return f, nil
 	}
 	err = r.badRecord(&f, entryKey, err)
@@ -104,7 +104,7 @@ func (t *segments) readCached(f *found, e *infoEntry, entryKey, key, buf []byte)
 // meantime, the record may have been copied to another one, so locate reads the entry once more.
 func (r *reader) locate(f *found, entryKey []byte) error {
 	for range 2 {
-		value, err := f.ix.get(f.value[:0], entryKey)
+		value, err := r.entry(f.ix, f.value[:0], entryKey)
 		if errors.Is(err, errAbsent) {
 			return ErrMiss
 		}
@@ -119,10 +119,17 @@ func (r *reader) locate(f *found, entryKey []byte) error {
 			return nil
 		}
 	}
-	if _, err := r.db.dropIf(f.ix, entryKey, f.at); err != nil {
-		return fmt.Errorf("%w: %w", ErrMiss, err)
+	return ErrMiss // the sweep deletes the entry
+}
+
+// entry is index.get for callers that must not hang with the disk.
+func (r *reader) entry(ix *index, dst, entryKey []byte) ([]byte, error) {
+	if r.home.reads == nil || !ix.filter.mayHave(entryKey) {
+		return ix.get(dst, entryKey)
 	}
-	return ErrMiss
+	key := bytes.Clone(entryKey)
+	value, err := within(r.home.reads, slowAfter, func() ([]byte, error) { return ix.get(nil, key) })
+	return append(dst, value...), err
 }
 
 // matchHeader parses the header that lookup has read, and checks that it matches the key and the
@@ -152,23 +159,35 @@ func matchHeader(b []byte, f *found, key []byte) (header, error) {
 }
 
 // badRecord handles a record that could not be read or does not match its index entry, and returns
-// an ErrMiss. It counts a corrupt record and removes it from the index. After a read error the
+// an ErrMiss. It counts a corrupt or lost record and removes it from the index. After a read error the
 // entry remains, because the record may be readable later. A valid record of another key remains
 // too.
 func (r *reader) badRecord(f *found, entryKey []byte, err error) error {
+	isDamaged := errors.Is(err, errNoRecord) || errors.Is(err, errShortRecord) || errors.Is(err, errBadBlock) ||
+		errors.Is(err, io.ErrUnexpectedEOF)
 	switch {
-	case errors.Is(err, errOtherKey):
-	case errors.Is(err, errNoRecord), errors.Is(err, errShortRecord), errors.Is(err, errBadBlock),
-		errors.Is(err, io.ErrUnexpectedEOF):
+	case errors.Is(err, errOtherKey), f.seg.isEmptied.Load():
+	case !isDamaged:
+		r.counts.readErrors.Inc()
+	case f.seg.wasLost(f.at):
+		r.counts.lost.Inc()
+		r.unindex(f.ix, bytes.Clone(entryKey), f.at)
+	default:
 		r.counts.corrupt.Inc()
 		r.log.Warn("record is corrupt", "segment", f.seg.path, "offset", f.at.offset, "error", err)
-		if _, derr := r.db.dropIf(f.ix, entryKey, f.at); derr != nil {
-			err = errors.Join(err, derr)
-		}
-	default:
-		r.counts.readErrors.Inc()
+		r.unindex(f.ix, bytes.Clone(entryKey), f.at)
 	}
 	return fmt.Errorf("%w: %w", ErrMiss, err)
+}
+
+// unindex deletes the entry of a damaged record. If the disk refuses that, the next read finds the damage again.
+func (r *reader) unindex(ix *index, entryKey []byte, at location) {
+	drop := func() { _, _ = r.db.dropIf(ix, entryKey, at) }
+	if r.queued == nil {
+		drop()
+	} else if !r.queued.backlog.isHung() {
+		r.queued.backlog.add(drop)
+	}
 }
 
 // appendKey appends the canonical key to dst. It also returns the key's hash.
@@ -188,6 +207,5 @@ func (r *reader) recall(ix *index, entryKey []byte, key object.Key) (*head, *seg
 	if seg == nil {
 		return nil, nil
 	}
-	r.popularity.countRead(seg, h.at, entryKey)
 	return h, seg
 }

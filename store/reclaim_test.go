@@ -73,7 +73,7 @@ func TestCapacityIsNeverExceeded(t *testing.T) {
 					t.Fatalf("after %d objects: %d bytes on the disk, %d counted, capacity %d", i, peak, st.Used, st.Capacity)
 				}
 			}
-			mayBeCopied := size < opt.SegmentBytes/copiedShare
+			mayBeCopied := size < opt.SegmentBytes/2
 			if st := s.Stats(); st.EvictedRecords == 0 || mayBeCopied && st.ReinsertedBytes == 0 {
 				t.Errorf("nothing was evicted or copied: %+v", st)
 			}
@@ -127,6 +127,7 @@ func TestReadRecordsAreReinsertedWithinTheBudget(t *testing.T) {
 	loved.put(t, s)
 	other := newThing("other", "v", 10_000)
 	other.put(t, s)
+	age(s)
 	for round := range 5 {
 		loved.mustHave(t, s)
 		fill(t, s, fmt.Sprintf("round%d-", round), 1)
@@ -143,11 +144,13 @@ func TestReadRecordsAreReinsertedWithinTheBudget(t *testing.T) {
 	if st.ReinsertedBytes == 0 {
 		t.Error("nothing was copied")
 	}
-	// Everything is read now: the budget must bound what is copied.
-	for i := range 400 {
+	// A third of everything is read now: the budget must bound what is copied.
+	for i := range 600 {
 		o := newThing(fmt.Sprintf("all%d", i), "v", 10_000)
-		o.put(t, s)
-		o.mustHave(t, s)
+		if o.put(t, s); i%3 == 0 {
+			age(s)
+			o.mustHave(t, s)
+		}
 	}
 	st = s.Stats()
 	if share := float64(st.ReinsertedBytes) / float64(st.WrittenBytes); share > opt.ReinsertShare || share < opt.ReinsertShare/4 {
@@ -174,6 +177,7 @@ func TestReinsertionKeepsRenewedInfo(t *testing.T) {
 	defer mustClose(t, s)
 	o := newThing("loved", "v", 10_000)
 	o.put(t, s)
+	age(s)
 	later := o.info().Validated.AddDate(1, 0, 0)
 	purgeIndex := o.purgeIndex()
 	purgeIndex.Applied++
@@ -215,6 +219,7 @@ func TestDeadRecordsAreNotReinserted(t *testing.T) {
 	for _, o := range all {
 		o.put(t, s)
 	}
+	age(s)
 	for _, o := range all {
 		o.mustHave(t, s)
 	}
@@ -225,7 +230,8 @@ func TestDeadRecordsAreNotReinserted(t *testing.T) {
 	if err := s.Renew(renewed.key(), renewed.version(), renewed.info().Validated, purgeIndex); err != nil {
 		t.Fatal(err)
 	}
-	fill(t, s, "k", 1)
+	newThing("filler", "v", 100_000).put(t, s)
+	evictFirst(t, s)
 	alive.mustHave(t, s)
 	for o, want := range map[thing][2]bool{dead: {false, false}, renewed: {true, false}, replaced: {false, false}} {
 		_, info := s.Info(o.key())
@@ -248,7 +254,7 @@ func TestOpenChunkOfARemovedSegment(t *testing.T) {
 	defer mustClose(t, s)
 	o := newThing("old", "v", 100_000)
 	o.put(t, s)
-	c, err := s.Chunk(o.key(), o.version(), 0)
+	c, err := s.reader.reopen(o.key(), o.version(), 0) // a counted read would keep the segment
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -68,9 +68,6 @@ type header struct {
 	written    time.Time
 	key        []byte // canonical
 	sums       []byte // 4 bytes for each block of the payload
-
-	// These describe a chunk that is being stored, and are not written. isAhead says that it is in a window.
-	isPrewarmed, isAhead bool
 }
 
 // blocks returns how many blocks a payload of n bytes has.

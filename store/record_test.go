@@ -100,11 +100,6 @@ func TestEntriesRoundTrip(t *testing.T) {
 	if got, err := parseInfoEntry(e.append(nil)); err != nil || got != e {
 		t.Errorf("%v %+v", err, got)
 	}
-	moved := location{segment: 7, offset: 8, payload: 12345}
-	if got, err := parseInfoEntry(relocate(nil, e.append(nil), moved)); err != nil ||
-		got.location != moved || got.purgeIndex != e.purgeIndex {
-		t.Errorf("relocated: %v %+v", err, got)
-	}
 	old := e.append(nil)[:oldInfoEntryBytes]
 	old[0] = entryFormat
 	want := e

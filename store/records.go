@@ -25,7 +25,7 @@ type Record struct {
 	From, To int64
 	// Note is the purge index that a chunk was stored with. For an info it may be a newer one.
 	Note object.PurgeIndex
-	// Read is true if the record was read since it was written, or is in memory.
+	// Read is true if the record was read again since it was written, has passed probation, or is in memory.
 	Read bool
 	// Reserved is true if a reserve keeps the record.
 	Reserved bool
@@ -47,6 +47,7 @@ func (r *Record) setBytes(number uint32, length int) {
 // twice. The iteration blocks no other caller.
 func (s *Store) Records(ctx context.Context) iter.Seq[Record] {
 	return func(yield func(Record) bool) {
+		s.backlog.flush(func() bool { return ctx.Err() != nil || s.backlog.isHung() })
 		w := recordWalk{
 			hot: s.hot, db: s.db, segments: s.segments, liveness: s.liveness, openChunk: s.Chunk, log: s.opt.Log,
 			reserves: s.reclaimer.reserves.plan.Load(), ctx: ctx, yield: yield,
@@ -87,7 +88,8 @@ func (w *recordWalk) all() {
 	}
 	for _, group := range []recordGroup{readRecords, unreadRecords} {
 		for i, seg := range segments {
-			if group == readRecords && !slices.ContainsFunc(marks[i], func(word uint64) bool { return word != 0 }) {
+			isUnread := !seg.use.IsMain() && !slices.ContainsFunc(marks[i], func(word uint64) bool { return word != 0 })
+			if group == readRecords && isUnread {
 				continue
 			}
 			if !w.segment(seg.id, marks[i], group) {
@@ -142,7 +144,7 @@ func (w *recordWalk) inMemory() bool {
 
 // segment yields one group of a segment's records. It returns false if the iteration must end.
 func (w *recordWalk) segment(id uint64, marks []uint64, group recordGroup) bool {
-	ix, seg := w.db.usable(), w.segments.acquire(id)
+	ix, seg := w.db.readable(), w.segments.acquire(id)
 	if seg == nil {
 		return true
 	}
@@ -155,8 +157,9 @@ func (w *recordWalk) segment(id uint64, marks []uint64, group recordGroup) bool 
 			return errStopWalk
 		}
 		at := location{segment: seg.id, offset: uint32(offset), payload: h.payload}
-		word, bit := seg.markOf(at.offset)
-		read, reserved := marks[word]&bit != 0, seg.isReserved.Load() && w.reserves.reserveOf(h) >= 0
+		word, bit := seg.markOf(at.offset, h.kind)
+		read := marks[word]&bit != 0 || seg.use.IsMain()
+		reserved := seg.isReserved.Load() && w.reserves.reserveOf(h) >= 0
 		if reserved != (group == reservedRecords) || !reserved && read != (group == readRecords) {
 			return nil
 		}

@@ -18,11 +18,10 @@ type recovery struct {
 	db         *database
 	segments   *segments
 	writer     *writer
-	lanes      *lanes
 	reclaimer  *reclaimer
 	home       *volume
 	extra      *extraDisks
-	popularity *popularity // its clock starts the read rate of an opened segment
+	popularity *popularity
 	counts     *counters
 	now        func() time.Time
 	log        *slog.Logger
@@ -38,9 +37,31 @@ type recovery struct {
 // openIndex opens the index and makes it consistent with the segments. If the index is corrupt, it
 // deletes the index and all segments. Otherwise it restores the entries that were lost with the end
 // of the index's log. Open calls it, and so does the maintenance loop after a failure, while the store is in
-// use. After an error the store has no index, and openIndex may be called again.
+// use. After an error the index is at most open for reading, and openIndex may be called again.
 func (r *recovery) openIndex() error {
-	return r.reclaimer.whilePaused(r.replaceIndex)
+	return r.reclaimer.whilePaused(func() error {
+		err := r.replaceIndex()
+		if err != nil && !r.corrupt {
+			r.openToRead(err)
+		}
+		return err
+	})
+}
+
+// openToRead keeps the stored records usable while the disk refuses writes. The index may lack its last changes, so S3
+// must confirm each info.
+func (r *recovery) openToRead(reason error) {
+	ix, err := openToRead(r.dir.fs, r.dir.indexDir(), r.sizes, r.log)
+	if err != nil {
+		r.log.Warn("opening the index for reading failed", "err", err)
+		return
+	}
+	if value, err := ix.get(nil, []byte(tailKey)); err == nil {
+		_ = r.replayFrom(ix, value) // the records that it misses stay misses
+	}
+	ix.failure.Store(&indexFailure{err: reason})
+	r.db.outage.Store(r.now().UnixNano())
+	r.db.index.Store(ix)
 }
 
 // replaceIndex closes the index if one is open, and opens it again. No segment may be reclaimed meanwhile.
@@ -48,7 +69,7 @@ func (r *recovery) replaceIndex() error {
 	if old := r.db.close(); old != nil {
 		r.corrupt = isCorrupt(old.failed()) || r.wornOut(old)
 	}
-	r.lanes.seal()
+	r.writer.seal()
 	if err := r.openSegments(r.home); err != nil {
 		return err
 	}
@@ -71,6 +92,8 @@ func (r *recovery) replaceIndex() error {
 	if err != nil {
 		return err
 	}
+	// A failed index is still read, but no longer changed.
+	ix.onFail.Store(new(func() { r.db.outage.Store(r.now().UnixNano() + 1) }))
 	r.db.adopt(ix)
 	return nil
 }
@@ -117,6 +140,8 @@ func (r *recovery) openSegments(v *volume) error {
 	if err != nil {
 		return fmt.Errorf("list segments: %w", err)
 	}
+	var opened []*segment
+	defer func() { r.popularity.inherit(opened) }()
 	for _, id := range ids {
 		if r.segments.has(id) {
 			continue
@@ -125,7 +150,7 @@ func (r *recovery) openSegments(v *volume) error {
 		if err != nil {
 			return fmt.Errorf("open segment %s: %w", segmentName(id), err)
 		}
-		seg.reads.begin(r.popularity.now())
+		opened = append(opened, seg)
 		r.segments.add(seg)
 		r.writer.continueAfter(id)
 	}
@@ -173,6 +198,14 @@ func (r *recovery) catchUp(ix *index) error {
 	if err != nil {
 		return err
 	}
+	if err := r.replayFrom(ix, value); err != nil {
+		return err
+	}
+	return ix.sync()
+}
+
+// replayFrom indexes the records that come after a tail.
+func (r *recovery) replayFrom(ix *index, value []byte) error {
 	t, err := parseTail(value)
 	if err != nil {
 		return &indexFailure{err: err, corrupt: true}

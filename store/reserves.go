@@ -36,8 +36,7 @@ type tally struct {
 	shares []share
 	end    int64  // up to which the segment was counted
 	pass   uint64 // reserves.passes at the last count from its start
-	// reads is the number of the segment's reads that were noticed at lastRead.
-	reads    uint64
+	// lastRead is when a read of the segment was last noticed.
 	lastRead time.Time
 }
 
@@ -211,8 +210,8 @@ func (r *reserves) first(reserve int, rank func(*segment) int64) (first *segment
 // lastRead returns when a counted segment was last seen to have been read.
 func (r *reserves) lastRead(seg *segment) time.Time {
 	t := r.tallies[seg]
-	if reads := seg.reads.reads.Load(); reads != t.reads {
-		t.reads, t.lastRead = reads, r.now()
+	if seg.isRead.Swap(false) {
+		t.lastRead = r.now()
 	}
 	return t.lastRead
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"rookery/internal/object"
+	"rookery/internal/testkit"
 )
 
 // reserve gives each prefix a reserve for so many objects of shardBytes.
@@ -210,6 +211,7 @@ func TestAReserveSurvivesARestartAndACrash(t *testing.T) {
 	scan(t, s, "a", 1)
 	model[0].Object.Version = "2"
 	model[0].put(t, s)
+	testkit.Must(t, s.dir.sync(s.dir.segmentDir())) // or the clone would have the evicted segments too
 
 	after := openFull(t, newClock(), func(o *Options) {
 		o.FS = disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(1, 2))})

@@ -116,7 +116,7 @@ func (s *scrubber) verifyEntry(ix *index, e indexEntry) int64 {
 func (s *scrubber) verifyRecord(seg *segment, at location, entryKey []byte) error {
 	buf := getBuffer()
 	defer buffers.Put(buf)
-	h, err := seg.readHeader(buf[:maxHeaderBytes], int64(at.offset), seg.size.Load())
+	_, h, err := seg.readHeader(buf[:], walkBytes, int64(at.offset), seg.size.Load())
 	if err != nil {
 		return err
 	}

@@ -4,11 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"rookery/internal/lib/eviction"
 )
 
 const segmentSuffix = ".seg"
@@ -21,26 +25,43 @@ type segment struct {
 	file   vfs.File
 	volume *volume
 	bytes  int64 // how much it counts against the capacity
+	// isInherited says that an earlier process wrote it, at the time modified.
+	isInherited bool
+	modified    time.Time
 
 	size atomic.Int64 // end of the last whole record
-	// chunks is the number of chunks that this process wrote to the segment.
-	chunks    atomic.Int64
-	prewarmed atomic.Int64 // how many of them were stored for later readers
-	refs      atomic.Int64
-	reads     readRate
-	// marks has one bit for each 1<<markShift bytes. It is set when a record that begins there is read.
+	refs atomic.Int64
+	use  eviction.Segment
+	// marks has two bits for each 1<<markShift bytes. One is set when an info that begins there is read, and the
+	// other when a chunk is.
 	marks     []atomic.Uint64
 	markShift uint8
+	// isRead is set by each read. The count of reserves clears it.
+	isRead atomic.Bool
 	// isReserved says that a reserve has admitted some of its records.
 	isReserved atomic.Bool
-	// isInLane says that a lane still appends to it.
-	isInLane atomic.Bool
+	// isOpen says that a stream still appends to it.
+	isOpen atomic.Bool
+	// isDeleted says that it was evicted while it had readers, and isEmptied that they have lost its bytes.
+	isDeleted, isEmptied atomic.Bool
 	// state is nil until the first append or Span.
 	state atomic.Pointer[fileState]
 	// verified is nil until a block of the segment is verified.
 	verified atomic.Pointer[verified]
-	// closed is called after the file was closed and its space is free.
-	closed func(*segment)
+	// closed is called when the last reference is released.
+	closed func(*segment) error
+	// untrack frees the segment's space. Only its first call counts.
+	untrack func()
+}
+
+// retain adds a reference, unless the last one was released.
+func (g *segment) retain() bool {
+	for n := g.refs.Load(); n > 0; n = g.refs.Load() {
+		if g.refs.CompareAndSwap(n, n+1) {
+			return true
+		}
+	}
+	return false
 }
 
 // release releases one reference. If it was the last one, release closes the file and returns the
@@ -49,35 +70,34 @@ func (g *segment) release() error {
 	if g.refs.Add(-1) > 0 {
 		return nil
 	}
-	err := g.file.Close()
-	g.closed(g)
-	return err
+	return g.closed(g)
 }
 
 // markOf returns the position of the read mark of the record at offset.
-func (g *segment) markOf(offset uint32) (word int, bit uint64) {
-	n := offset >> g.markShift
+func (g *segment) markOf(offset uint32, of kind) (word int, bit uint64) {
+	n := 2*(offset>>g.markShift) + uint32(of-kindInfo)
 	return int(n / 64), 1 << (n % 64)
 }
 
-// mark sets the read mark of the record at offset.
-func (g *segment) mark(offset uint32) {
-	at, bit := g.markOf(offset)
-	if word := &g.marks[at]; word.Load()&bit == 0 {
-		word.Or(bit)
-	}
+// isMarked reports whether the record at offset has its read mark.
+func (g *segment) isMarked(offset uint32, of kind) bool {
+	at, bit := g.markOf(offset, of)
+	return g.marks[at].Load()&bit != 0
 }
 
-// count counts a chunk that was written.
-func (g *segment) count(h *header) {
-	if h.kind == kindChunk {
-		g.chunks.Add(1)
-	}
-	if h.isAhead {
-		g.reads.hasAhead.Store(true)
-	}
-	if h.isPrewarmed {
-		g.prewarmed.Add(1)
+// mark sets the read mark of the record at offset, and reports whether it is new.
+func (g *segment) mark(offset uint32, of kind) bool {
+	at, bit := g.markOf(offset, of)
+	return g.marks[at].Or(bit)&bit == 0
+}
+
+// Use implements eviction.Candidate.
+func (g *segment) Use() *eviction.Segment { return &g.use }
+
+// ForgetReads implements eviction.Candidate.
+func (g *segment) ForgetReads() {
+	for i := range g.marks {
+		g.marks[i].Store(0)
 	}
 }
 
@@ -99,55 +119,6 @@ func parseSegmentName(name string) (uint64, bool) {
 	}
 	id, err := strconv.ParseUint(hex, 16, 64)
 	return id, err == nil
-}
-
-// walkBytes is the size of the first read for a header. Only a longer header needs a second read.
-const walkBytes = 4096
-
-// walk calls fn for each record of a segment from offset on. It stops when fn returns an error, or
-// at the first bytes that are not a record of this segment: there the written data ends, or a crash
-// interrupted a write. The header is only valid during the call of fn.
-func (g *segment) walk(offset int64, fn func(offset int64, h *header) error) error {
-	buf := getBuffer()
-	defer buffers.Put(buf)
-	for end := g.size.Load(); offset < end; {
-		h, err := g.readHeader(buf[:maxHeaderBytes], offset, end)
-		if errors.Is(err, errNoRecord) || errors.Is(err, errShortRecord) {
-			return nil
-		}
-		if err != nil {
-			return fmt.Errorf("walk %s: %w", g.path, err)
-		}
-		if h.segment != g.id || offset+h.recordBytes() > end {
-			return nil
-		}
-		if err := fn(offset, &h); err != nil {
-			return err
-		}
-		offset += h.recordBytes()
-	}
-	return nil
-}
-
-// readHeader reads the header at offset into buf, whatever the header's length. end is the end of
-// the segment's data.
-func (g *segment) readHeader(buf []byte, offset, end int64) (header, error) {
-	if offset > end {
-		return header{}, errShortRecord // the file was truncated after the index was written
-	}
-	for _, n := range [...]int64{walkBytes, int64(len(buf))} {
-		b := buf[:min(n, int64(len(buf)), end-offset)]
-		if err := g.readCached(b, offset); errors.Is(err, io.ErrUnexpectedEOF) {
-			return header{}, errShortRecord
-		} else if err != nil {
-			return header{}, err
-		}
-		h, err := parseHeader(b)
-		if !errors.Is(err, errShortRecord) {
-			return h, err
-		}
-	}
-	return header{}, errShortRecord
 }
 
 // write writes the record at the end of the segment. It does not increase the segment's size, so a
@@ -172,6 +143,12 @@ func (g *segment) write(h *header, payload []byte) error {
 	return nil
 }
 
+// sync makes the segment's records and its name durable.
+func (g *segment) sync() error {
+	dir := g.volume.dir
+	return errors.Join(g.file.Sync(), dir.sync(dir.segmentDir()))
+}
+
 // readPayload reads and verifies the whole payload of a record.
 func (g *segment) readPayload(at location, h *header, p []byte) error {
 	if err := readFull(g.file, p, int64(at.offset)+int64(h.bytes())); err != nil {
@@ -183,13 +160,30 @@ func (g *segment) readPayload(at location, h *header, p []byte) error {
 	return nil
 }
 
-// readCached is readFull for a chunk's bytes at most, which are usually in the page cache.
+// readCached is readFull for a chunk's bytes at most, which are usually in the page cache. It is for readers that must
+// not hang with the disk.
 func (g *segment) readCached(p []byte, off int64) error {
 	// Any other file system gets all reads: the guard of an extra disk, and that of Options.FS.
-	if g.volume.dir.fs == vfs.Default && readFromPageCache(g.file.Fd(), p, off) {
+	v := g.volume
+	switch {
+	case v.dir.fs == vfs.Default && readFromPageCache(g.file.Fd(), p, off):
 		return nil
+	case v.reads == nil:
+		return readFull(g.file, p, off)
 	}
-	return readFull(g.file, p, off)
+	_, err := readInPieces(g.file, p, off, func(read func() (int, error)) (int, error) {
+		return within(v.reads, slowAfter, func() (int, error) {
+			if !g.retain() {
+				return 0, fs.ErrClosed // the caller has left
+			}
+			defer g.release() //nolint:errcheck // a file that was only read has nothing to report
+			return read()
+		})
+	})
+	if errors.Is(err, io.EOF) {
+		return io.ErrUnexpectedEOF
+	}
+	return err
 }
 
 // readFull reads len(p) bytes at off. It returns io.ErrUnexpectedEOF if the file ends before that.

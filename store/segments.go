@@ -26,13 +26,19 @@ type segments struct {
 	byID map[uint64]*segment
 	// held is the space that all segments use, including deleted ones that readers still have open.
 	held atomic.Int64
+	// closing has the goroutines that close the files of deleted segments; nil without Options.Background.
+	closing *sync.WaitGroup
 }
 
 func newSegments(opt *Options, verifier *verifier) *segments {
-	return &segments{
+	t := &segments{
 		segmentBytes: opt.SegmentBytes, markShift: markShiftFor(opt.totalCapacity()), verifier: verifier,
 		log: opt.Log, byID: make(map[uint64]*segment),
 	}
+	if opt.Background {
+		t.closing = new(sync.WaitGroup)
+	}
+	return t
 }
 
 // acquire returns the segment with a new reference for the caller, or nil if it was removed.
@@ -170,6 +176,7 @@ func (t *segments) open(v *volume, id uint64) (*segment, error) {
 		bytes = max(bytes, on.Blocks*512)
 	}
 	seg := t.track(v, id, file, bytes)
+	seg.isInherited, seg.modified = true, info.ModTime()
 	seg.size.Store(min(info.Size(), 1<<32-1))
 	return seg, nil
 }
@@ -179,18 +186,34 @@ func (t *segments) track(v *volume, id uint64, file vfs.File, bytes int64) *segm
 	t.held.Add(bytes)
 	v.held.Add(bytes)
 	seg := &segment{
-		id: id, path: v.segmentPath(id), file: file, volume: v, bytes: bytes, closed: t.untrack,
-		marks: make([]atomic.Uint64, bytes>>t.markShift/64+1), markShift: t.markShift,
+		id: id, path: v.segmentPath(id), file: file, volume: v, bytes: bytes, closed: t.closeFile,
+		marks: make([]atomic.Uint64, bytes>>t.markShift/32+1), markShift: t.markShift,
 	}
+	seg.untrack = sync.OnceFunc(func() {
+		t.held.Add(-bytes)
+		v.held.Add(-bytes)
+	})
 	seg.refs.Store(1)
 	return seg
 }
 
-// untrack frees the space and the memory of a segment whose file was closed.
-func (t *segments) untrack(seg *segment) {
-	t.held.Add(-seg.bytes)
-	seg.volume.held.Add(-seg.bytes)
-	t.verifier.drop(seg, seg.verified.Load())
+// closeFile closes the file of a segment without references, and frees its space and memory. To close a deleted file is
+// a write, which a reader must not wait for.
+func (t *segments) closeFile(seg *segment) error {
+	closeNow := func() error {
+		defer seg.untrack()
+		t.verifier.drop(seg, seg.verified.Load())
+		return seg.file.Close()
+	}
+	if !seg.isDeleted.Load() || t.closing == nil {
+		return closeNow()
+	}
+	t.closing.Go(func() {
+		if err := closeNow(); err != nil {
+			t.log.Warn("closing a segment failed", "segment", seg.path, "error", err)
+		}
+	})
+	return nil
 }
 
 // unlink deletes a segment's file. The segment stays in the table, and readable. An extra disk returns no error:
@@ -230,6 +253,9 @@ func (t *segments) close() error {
 	var errs []error
 	for _, seg := range t.sorted() {
 		errs = append(errs, t.remove(seg))
+	}
+	if t.closing != nil {
+		t.closing.Wait()
 	}
 	return errors.Join(errs...)
 }

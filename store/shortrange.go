@@ -20,12 +20,15 @@ func (s *Store) ReadShortRange(key object.Key, r object.Range, accept func(*Hit)
 
 // readShortRange returns a short range whose heads are cached, if accept returns true for it; otherwise nil.
 func (r *reader) readShortRange(key object.Key, want object.Range, accept func(*Hit) bool) *Hit {
-	ix := r.db.usable()
+	ix := r.db.readable()
 	if ix == nil {
 		return nil
 	}
 	var scratch [maxEntryKey]byte
 	hash := key.Hash()
+	if r.queued.has(hash) {
+		return nil
+	}
 	known := ix.heads.get(infoKey(scratch[:0], hash), key)
 	if known == nil || !known.info.Strong() {
 		return nil

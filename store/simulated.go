@@ -20,7 +20,10 @@ type ioLock struct {
 
 // simulateLocks turns the store's ioLocks into channels. It must be called before their first use.
 func simulateLocks(db *database, w *writer, r *reclaimer) {
-	w.mu.held, r.mu.held = make(chan struct{}, 1), make(chan struct{}, 1)
+	r.mu.held = make(chan struct{}, 1)
+	for _, one := range w.streams() {
+		one.mu.held = make(chan struct{}, 1)
+	}
 	for i := range db.stripes {
 		db.stripes[i].held = make(chan struct{}, 1)
 	}

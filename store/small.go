@@ -23,12 +23,15 @@ func (s *Store) ReadSmall(key object.Key, accept func(*Hit) bool) *Hit {
 
 // readSmall returns a small object whose location is in memory, if accept returns true for it; otherwise nil.
 func (r *reader) readSmall(key object.Key, accept func(*Hit) bool) *Hit {
-	ix := r.db.usable()
+	ix := r.db.readable()
 	if ix == nil {
 		return nil
 	}
 	var keys [512]byte
 	canonical, hash := appendKey(keys[:0], key)
+	if r.queued.has(hash) {
+		return nil
+	}
 	var scratch [maxEntryKey]byte
 	at, _, ok := ix.locations.get(infoKey(scratch[:0], hash))
 	gap := int64(at.chunk.offset) - int64(at.info.offset)
@@ -49,7 +52,7 @@ func (r *reader) readSmall(key object.Key, accept func(*Hit) bool) *Hit {
 		return nil
 	}
 	at.chunk.payload = uint32(len(o.Body))
-	seg.mark(at.info.offset)
+	r.popularity.countRead(seg, at.info.location, infoKey(scratch[:0], hash))
 	r.popularity.countRead(seg, at.chunk, chunkKey(scratch[:0], hash, o.Info.Version, 0))
 	return o
 }

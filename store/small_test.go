@@ -157,7 +157,7 @@ func TestReadSmallChecksEveryByte(t *testing.T) {
 	defer mustClose(t, s)
 	o := newThing("k", "v", 100)
 	o.put(t, s)
-	seg := s.lanes.writer.active
+	seg := s.writer.active().seg
 	for off := range seg.size.Load() {
 		flip(t, seg.path, off)
 		if s.ReadSmall(o.key(), acceptAll) != nil {
@@ -220,7 +220,7 @@ func TestCopiedSmallObjectsTakeOneRead(t *testing.T) {
 		popular.mustReadSmall(t, s)
 		newThing(fmt.Sprint(i), "v", 20_000).put(t, s)
 	}
-	s.reclaimer.retireAll(s.db.usable(), s.segments.sorted()[0])
+	s.reclaimer.retireAll(s.db.usable(), s.reclaimer.survey(s.segments.sorted()[0]))
 	if now, _, _ := positionOf(t, s, infoKey(nil, popular.key().Hash()), popular.key()); now == first {
 		t.Fatal("the object was not copied")
 	}

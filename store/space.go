@@ -1,9 +1,8 @@
 package store
 
 import (
-	"sync"
+	"slices"
 	"sync/atomic"
-	"time"
 )
 
 // space is the part of the store that compares the size of its files with the capacities of the disks.
@@ -41,9 +40,17 @@ func (s *space) free(v *volume) int64 {
 // fits reports whether the home disk has room for n more bytes.
 func (s *space) fits(n int64) bool { return s.free(s.home()) >= n }
 
+// avoids reports whether a disk gets no records because it limps, and another one can take them.
+func (s *space) avoids(v *volume) bool {
+	return v.limps.Load() && slices.ContainsFunc(s.volumes, func(other *volume) bool {
+		room := s.free(other) + other.held.Load()
+		return other.isWritable() && !other.limps.Load() && room >= minSegments*s.segmentBytes
+	})
+}
+
 // roomOn returns how many new segments a disk can take now.
 func (s *space) roomOn(v *volume) int64 {
-	if !v.isWritable() {
+	if !v.isWritable() || s.avoids(v) {
 		return 0
 	}
 	free := s.free(v)
@@ -85,62 +92,4 @@ func (s *space) emptiest() (best *volume) {
 		}
 	}
 	return best
-}
-
-// fullness records that the home disk is full or failing, and when to try it again. It is safe for concurrent use.
-type fullness struct {
-	mu     sync.Mutex
-	reason error
-	until  time.Time // when to try the disk again
-	gaveUp bool      // a segment was evicted, and no write has succeeded since
-}
-
-// record stores the time and the reason of a failed write. It reports whether the failure is new.
-func (f *fullness) record(now time.Time, reason error) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	news := f.reason == nil
-	f.reason, f.until = reason, now.Add(retryAfter)
-	return news
-}
-
-// is reports whether the disk is full or failing and it is too early to try it again.
-func (f *fullness) is(now time.Time) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.reason != nil && now.Before(f.until)
-}
-
-// err returns why the disk accepted no data at the last attempt, or nil.
-func (f *fullness) err() error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.reason
-}
-
-// mayGiveUpSegment reports whether the store may evict a segment to free space on a full disk.
-// After it has returned true, it returns false until clear is called. So a capacity that is larger
-// than the disk still gives a working cache, but if other programs fill the disk, the store does
-// not evict everything.
-func (f *fullness) mayGiveUpSegment() bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	may := !f.gaveUp
-	f.gaveUp = true
-	return may
-}
-
-// clear records that the disk works again.
-func (f *fullness) clear() {
-	f.mu.Lock()
-	f.reason, f.gaveUp = nil, false
-	f.mu.Unlock()
-}
-
-// tryAgain ends the pause, so that the next write tries the disk. Unlike clear, it does not allow
-// the eviction of another segment, because no write has succeeded yet.
-func (f *fullness) tryAgain() {
-	f.mu.Lock()
-	f.reason = nil
-	f.mu.Unlock()
 }

@@ -87,7 +87,7 @@ func (c *Chunk) IsIntact(span object.Span) bool {
 // hasSpans reports whether the kernel may send the chunk. Copying a chunk that is smaller than a block
 // costs no more than sending it from its file.
 func (c *Chunk) hasSpans() bool {
-	return c.memory == nil && c.at.payload >= object.BlockBytes && c.seg.file.Fd() != vfs.InvalidFd
+	return c.seg != nil && c.at.payload >= object.BlockBytes && c.seg.file.Fd() != vfs.InvalidFd
 }
 
 // Blocks returns the position, in the segment's file, of the chunk's whole blocks from off on, at
@@ -96,7 +96,7 @@ func (c *Chunk) hasSpans() bool {
 // the start of a block, if max is less than a block, or if the blocks are not in the kernel's page
 // cache. The file stays open until Close.
 func (c *Chunk) Blocks(off, max int64) (object.Span, []byte) {
-	if c.memory != nil {
+	if c.seg == nil {
 		return object.Span{}, nil
 	}
 	fd, left := c.seg.file.Fd(), int64(c.at.payload)-off

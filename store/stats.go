@@ -41,7 +41,7 @@ type counters struct {
 	corrupt                         *metrics.Counter
 	readErrors, writeErrors         *metrics.Counter
 	indexReopens, indexResets       *metrics.Counter
-	dead                            *metrics.Counter
+	dead, lost, skipped             *metrics.Counter
 	durable                         *metrics.PrometheusHistogram
 }
 
@@ -59,6 +59,8 @@ func newCounters(set *metrics.Set) *counters {
 		indexReopens: set.GetOrCreateCounter(`rookery_index_reopens_total`),
 		indexResets:  set.GetOrCreateCounter(`rookery_index_resets_total`),
 		dead:         set.GetOrCreateCounter(`rookery_dead_records_left_total`),
+		lost:         set.GetOrCreateCounter(`rookery_lost_records_total`),
+		skipped:      set.GetOrCreateCounter(`rookery_disk_skipped_bytes_total`),
 		durable:      set.GetOrCreatePrometheusHistogram(`rookery_durable_write_duration_seconds`),
 	}
 }
@@ -84,8 +86,19 @@ func (s *Store) Healthy() error {
 	if reason := s.full.err(); reason != nil {
 		return fmt.Errorf("%w: %w", ErrFull, reason)
 	}
+	return s.refusal()
+}
+
+// refusal is Healthy, but returns nil when a full disk may be tried again.
+func (s *Store) refusal() error {
+	if s.full.is(s.opt.Now()) {
+		return ErrFull
+	}
 	if err := s.db.failed(); err != nil {
 		return fmt.Errorf("%w: %w", ErrFull, err)
+	}
+	if s.backlog.isHung() {
+		return fmt.Errorf("%w: %w", ErrFull, ErrHung)
 	}
 	return nil
 }

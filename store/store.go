@@ -3,6 +3,8 @@ package store
 import (
 	"errors"
 	"fmt"
+
+	"rookery/internal/object"
 )
 
 var (
@@ -29,13 +31,17 @@ type Store struct {
 	space       *space
 	full        *fullness
 	reader      *reader
-	lanes       *lanes
+	writer      *writer
 	windows     *windows
 	liveness    liveness
 	reclaimer   *reclaimer
 	inserter    *inserter
 	extra       *extraDisks
 	maintenance *maintenance
+	infos       infoTable
+	// These are nil without Options.Background.
+	backlog *backlog
+	chunks  *queuedChunks
 
 	opt    Options
 	counts *counters
@@ -62,7 +68,7 @@ func Open(opt Options) (*Store, error) {
 	}
 	s, recovery := assemble(opt, sizes, dir)
 	if fs, ok := opt.FS.(simulatedFS); ok {
-		simulateLocks(s.db, s.lanes.writer, s.reclaimer)
+		simulateLocks(s.db, s.writer, s.reclaimer)
 		opt.ticks = fs.MaintenanceTicks()
 	}
 	s.extra.open(opt)
@@ -74,6 +80,9 @@ func Open(opt Options) (*Store, error) {
 		s.full.record(opt.Now(), err)
 		opt.Log.Error("opening the index failed; the store starts without its disk", "dir", opt.Dir, "error", err)
 	}
+	if opt.Background {
+		s.startBackground()
+	}
 	s.registerGauges()
 	s.maintenance.start(opt.ticks)
 	return s, nil
@@ -84,7 +93,8 @@ func assemble(opt Options, sizes indexSizes, dir *directory) (*Store, *recovery)
 	counts, tiers, full := newCounters(opt.Metrics), new(tiers), new(fullness)
 	hot := newHotSet(opt.HotBytes, opt.HotObjectBytes, tiers, counts)
 	capacity := opt.totalCapacity()
-	popularity := newPopularity(capacity, sizes.requests, opt.OnRead)
+	windows := newWindows(capacity)
+	popularity := newPopularity(capacity, sizes.eviction, windows, opt.OnRead)
 	db := &database{counts: counts}
 	verifier := &verifier{now: opt.Now, max: sizes.verified}
 	segments := newSegments(&opt, verifier)
@@ -93,29 +103,31 @@ func assemble(opt Options, sizes indexSizes, dir *directory) (*Store, *recovery)
 		db: db, segments: segments,
 	}
 	reader := &reader{
-		db: db, segments: segments, verifier: verifier, popularity: popularity, counts: counts, log: opt.Log,
+		db: db, segments: segments, verifier: verifier, popularity: popularity, home: space.home(), counts: counts,
+		log: opt.Log,
 	}
 	writer := &writer{
 		db: db, segments: segments, verifier: verifier, space: space, popularity: popularity, counts: counts,
+		probation: newLanes(space, false), main: newLanes(space, true), kept: stream{isMain: true},
 	}
-	lanes := &lanes{writer: writer, all: make([]lane, laneCount(space))}
-	windows, liveness := newWindows(capacity), liveness{tiers: tiers, isPurged: opt.Dead}
+	liveness := liveness{tiers: tiers, isPurged: opt.Dead}
 	reserves := &reserves{segments: segments, space: space, hot: hot, liveness: liveness, now: opt.Now}
 	reclaimer := &reclaimer{
 		db: db, segments: segments, space: space, writer: writer, popularity: popularity, hot: hot,
 		windows: windows, reserves: reserves, liveness: liveness, counts: counts, log: opt.Log,
-		budget: reinsertBudget{share: opt.ReinsertShare, max: opt.SegmentBytes},
+		budget:  reinsertBudget{share: opt.ReinsertShare, max: 2 * opt.SegmentBytes},
+		sweeper: &sweeper{db: db, segments: segments},
 	}
 	inserter := &inserter{
-		segmentBytes: opt.SegmentBytes, lanes: lanes, reclaimer: reclaimer, popularity: popularity, full: full,
+		segmentBytes: opt.SegmentBytes, writer: writer, reclaimer: reclaimer, popularity: popularity, full: full,
 		counts: counts, now: opt.Now, log: opt.Log,
 	}
 	extra := &extraDisks{
-		fs: opt.FS, db: db, segments: segments, space: space, writer: writer, lanes: lanes, reclaimer: reclaimer,
+		fs: opt.FS, db: db, segments: segments, space: space, writer: writer, reclaimer: reclaimer,
 		now: opt.Now, log: opt.Log,
 	}
 	recovery := &recovery{
-		dir: dir, sizes: sizes, db: db, segments: segments, writer: writer, lanes: lanes, reclaimer: reclaimer,
+		dir: dir, sizes: sizes, db: db, segments: segments, writer: writer, reclaimer: reclaimer,
 		home: space.home(), extra: extra, popularity: popularity, counts: counts, now: opt.Now, log: opt.Log,
 	}
 	scrubber := &scrubber{db: db, segments: segments, reader: reader, popularity: popularity, log: opt.Log}
@@ -126,17 +138,37 @@ func assemble(opt Options, sizes indexSizes, dir *directory) (*Store, *recovery)
 	}
 	return &Store{
 		tiers: tiers, hot: hot, dir: dir, db: db, segments: segments, space: space, full: full, reader: reader,
-		lanes: lanes, windows: windows, liveness: liveness, reclaimer: reclaimer, inserter: inserter,
-		extra: extra, maintenance: maintenance, opt: opt, counts: counts,
+		writer: writer, windows: windows, liveness: liveness, reclaimer: reclaimer, inserter: inserter,
+		extra: extra, maintenance: maintenance, infos: storedInfos{db, reader, inserter}, opt: opt, counts: counts,
 	}, recovery
 }
 
-// Close waits for the maintenance loop and closes the files. A chunk that is still open keeps its file open
-// until the chunk is closed. No other method may be running.
+// startBackground puts the backlog in front of the inserter, and gives the reclaimer a goroutine.
+func (s *Store) startBackground() {
+	s.writer.pace = newPace()
+	s.backlog = newBacklog(s.writer.pace, laneCount(s.space))
+	infos := &queuedInfos{
+		stored: storedInfos{s.db, s.reader, s.inserter}, backlog: s.backlog, refusal: s.refusal, now: s.opt.Now,
+		byKey: make(map[object.Hash]*queuedInfo),
+	}
+	s.infos, s.reader.queued, s.maintenance.queued = infos, infos, infos
+	s.chunks = &queuedChunks{
+		inserter: s.inserter, backlog: s.backlog, refusal: s.refusal, byEntry: make(map[[maxEntryKey]byte]*Write),
+	}
+	s.reclaimer.wanted = make(chan struct{}, 1)
+	s.maintenance.done.Go(func() { s.reclaimer.run(s.maintenance.stop) })
+}
+
+// Flush waits until the disk has got the changes that were queued before (Options.Background). It syncs nothing.
+func (s *Store) Flush() { s.backlog.flush(func() bool { return false }) }
+
+// Close waits for queued changes and the maintenance loop, and closes the files. A chunk that is still open keeps its
+// file open until the chunk is closed. No other method may be running.
 func (s *Store) Close() error {
 	s.maintenance.close()
+	s.backlog.close()
 	s.unregisterGauges()
-	s.lanes.seal()
+	s.writer.seal()
 	s.db.close()
 	s.hot.clear()
 	if err := s.closeFiles(); err != nil {

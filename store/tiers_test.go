@@ -184,13 +184,14 @@ func TestRecordsOfAKeyWithoutTheDiskAreNotCopiedForward(t *testing.T) {
 		s := mustOpen(t, opt)
 		o := newThing("popular", "v", 1000)
 		o.put(t, s)
+		age(s)
 		for range 10 {
 			o.mustHave(t, s)
 		}
 		newThing("filler", "v", 3*object.ChunkBytes).put(t, s)
 		s.UseTiers(everyKey(object.Tiers{NoDisk: noDisk}))
 		s.reclaimer.mu.Lock()
-		s.reclaimer.retireAll(s.db.usable(), s.segments.sorted()[0])
+		s.reclaimer.retireAll(s.db.usable(), s.reclaimer.survey(s.segments.sorted()[0]))
 		s.reclaimer.mu.Unlock()
 		if copied := s.Stats().ReinsertedBytes; (copied == 0) != noDisk {
 			t.Errorf("without the disk %v: %d bytes were copied", noDisk, copied)

@@ -1,173 +1,119 @@
 package store
 
 import (
-	"cmp"
-	"math"
-	"slices"
+	"math/bits"
 
-	"github.com/zeebo/xxh3"
-
+	"rookery/internal/lib/eviction"
 	"rookery/internal/object"
 )
 
-const (
-	// The newest 1/youngShare of the segments, and at least one, are not compared with the others,
-	// because there was no time to read them.
-	youngShare = 100
-	// copiedFrom is the number of requests from which a record is copied forward. The request that
-	// stored it counts.
-	copiedFrom = 2
-	// At most 1/copiedShare of a segment's bytes are copied forward. More would free too little.
-	copiedShare = 3
-)
+// This file chooses the segment to evict, and which of its records are copied.
+
+// victim is a segment that is about to be evicted.
+type victim struct {
+	*segment
+	inWindows int64 // bytes of the records that windows protect
+	// wanted has the bytes of the other records that were read, by their sizeClass.
+	wanted [sizeClasses]int64
+}
+
+// sizeClasses has four classes for each power of two, up to the largest record.
+const sizeClasses = 4 * 22
+
+// sizeClass returns the class of a record's size. The smallest are copied first, because each saves one request. The
+// info of a small object counts with its chunk, since neither is useful without the other.
+func sizeClass(h *header) int {
+	bytes := uint64(h.payload)
+	if h.kind == kindInfo && h.size <= HotMax {
+		bytes = uint64(h.size)
+	}
+	bytes += 4
+	n := bits.Len64(bytes)
+	return 4*n + int(bytes>>(n-3)&3)
+}
 
 // victim returns the segment to reclaim, or nil if there is none. It takes no reference to the segment,
 // because only the caller removes segments.
-func (r *reclaimer) victim() *segment {
-	now := r.popularity.now()
-	patience := r.popularity.loops.Patience(now)
-	if r.inLoop = patience > 0; r.inLoop {
-		r.copies = nil // the few copies go to the active segment, so that no space is left empty
+func (r *reclaimer) victim() *victim {
+	all := r.evictable()
+	if len(all) == 0 { // the store is tiny, or a disk has only open segments
+		r.writer.main.seal()
+		r.writer.kept.seal()
+		if all = r.evictable(); len(all) == 0 {
+			return nil
+		}
 	}
-	active := r.writer.activeID()
-	all := slices.DeleteFunc(r.evictable(), func(seg *segment) bool {
-		return seg.id == active || seg == r.copies || seg == r.kept || seg.isInLane.Load()
+	var chosen *victim
+	seg := r.unreservedVictim(all, func(all []*segment) *segment {
+		chosen = r.firstToGo(all)
+		return chosen.segment
 	})
-	if len(all) == 0 {
-		r.kept = nil
-		return r.giveUpCopies()
-	}
-	for _, seg := range all {
-		seg.reads.begin(now) // if its end was never written to
-	}
-	return r.unreservedVictim(all, func(all []*segment) *segment { return r.firstToGo(all, now, patience) })
-}
-
-// firstToGo returns the one to evict among some segments, which are given oldest first. It changes their order.
-func (r *reclaimer) firstToGo(all []*segment, now, patience int64) *segment {
-	if r.inLoop {
-		inLoopOrder(all, now, patience, r.passing.segments)
-	} else {
-		all = coldestFirst(all, now, r.popularity.rates(now))
-	}
-	n := 0
-	for n < len(all)-1 && r.isMostlyProtected(all[n]) {
-		n++
-	}
-	r.passing.update(n > 0, len(all), now, patience)
-	return all[n]
-}
-
-// coldestFirst sorts segments, which are given oldest first, by their read rates. It leaves out the newest ones.
-//
-// The rates of a scan's segments only say how far its readers were behind. So if one of these is the coldest, the
-// oldest goes first. A random order would leave parts of many objects, and a loop would then keep these.
-func coldestFirst(all []*segment, now int64, rate func(*segment) float64) []*segment {
-	old := all[:max(len(all)-max(len(all)/youngShare, 1), 1)]
-	isOfScan := func(seg *segment) bool { return seg.reads.isOfScan(now, seg.chunks.Load()) }
-	oldest := slices.IndexFunc(old, isOfScan)
-	ofScan := old[max(oldest, 0)]
-	sortBy(old, func(_ int, seg *segment) place { return place{rank: rate(seg)} })
-	if i := slices.Index(old, ofScan); oldest >= 0 && isOfScan(old[0]) {
-		old[0], old[i] = old[i], old[0]
-	}
-	return old
-}
-
-// place is a segment's place in the order of eviction. The lowest class goes first, and within it the lowest rank.
-type place struct {
-	class int
-	rank  float64
-}
-
-// sortBy sorts segments by their places, and equal ones by age. It calls placeOf once for each, with its index.
-func sortBy(all []*segment, placeOf func(int, *segment) place) {
-	type placed struct {
-		place
-		seg *segment
-	}
-	places := make([]placed, len(all))
-	for i, seg := range all {
-		places[i] = placed{placeOf(i, seg), seg}
-	}
-	slices.SortFunc(places, func(a, b placed) int {
-		return cmp.Or(cmp.Compare(a.class, b.class), cmp.Compare(a.rank, b.rank), cmp.Compare(a.seg.id, b.seg.id))
-	})
-	for i := range places {
-		all[i] = places[i].seg
-	}
-}
-
-// giveUpCopies closes the segment for copies and returns it, or nil if it is being read.
-func (r *reclaimer) giveUpCopies() *segment {
-	seg := r.copies
-	r.copies = nil
-	if seg == nil || !slices.Contains(r.evictable(), seg) {
+	switch {
+	case seg == nil:
 		return nil
+	case chosen == nil || chosen.segment != seg:
+		return r.survey(seg)
 	}
-	return seg
+	return chosen
 }
 
-// density returns a record's requests per byte, or 0 if it has had fewer than least requests. Objects in memory count
-// as popular, because their reads do not reach the disk. An info has about the density of its object's
-// first chunk, since neither is useful without the other.
-func (r *reclaimer) density(h *header, least uint64) float64 {
-	hash := object.Hash(xxh3.Hash128(h.key).Bytes())
-	requests := r.popularity.requestsFor(hash, h)
-	isHot := r.hot.hasRecord(hash, h.kind)
-	if isHot {
-		requests = maxCount
+// firstToGo returns the one to evict among some segments. It passes over those of which windows protect more than half,
+// because to copy these records would free too little.
+func (r *reclaimer) firstToGo(all []*segment) (v *victim) {
+	policy := r.popularity.policy
+	wasInLoop := policy.InLoop()
+	for seg := range eviction.Victims(policy, all, r.popularity.now()) {
+		if v = r.survey(seg); v.inWindows <= seg.bytes/2 {
+			break
+		}
 	}
-	if requests < least && !isHot {
-		return 0
+	if policy.InLoop() && !wasInLoop {
+		r.writer.main.seal()
 	}
-	bytes := h.recordBytes()
-	if h.kind == kindInfo {
-		bytes += int64(object.ChunkLen(h.size, 0))
-	}
-	return float64(requests) / float64(bytes)
+	return v
 }
 
-// leastCopied returns the lowest density of a segment's records that are copied forward, so that the
-// budget is spent on the densest ones.
-func (r *reclaimer) leastCopied(seg *segment, requests uint64) float64 {
-	type record struct {
-		density float64
-		bytes   int64
-	}
-	var all []record
-	err := seg.walk(0, func(_ int64, h *header) error {
-		if d := r.density(h, requests); d > 0 {
-			all = append(all, record{d, h.recordBytes()})
+// survey reads a segment's headers.
+func (r *reclaimer) survey(seg *segment) *victim {
+	v := &victim{segment: seg}
+	_ = seg.walk(0, func(offset int64, h *header) error { // retireAll reports the error
+		switch hash := hashOfKey(h); {
+		case r.windows.protects(hash, h):
+			v.inWindows += h.recordBytes()
+		case r.wasRead(seg, uint32(offset), hash, h):
+			v.wanted[sizeClass(h)] += h.recordBytes()
 		}
 		return nil
 	})
-	if err != nil {
-		return math.Inf(1) // the segment cannot be read
-	}
-	r.popularity.fade()
-	slices.SortFunc(all, func(a, b record) int { return cmp.Compare(b.density, a.density) })
-	left := min(r.budget.bytes.Load(), seg.bytes/copiedShare)
-	for _, one := range all {
-		if left -= one.bytes; left < 0 {
-			return math.Nextafter(one.density, math.Inf(1))
-		}
-	}
-	return math.SmallestNonzeroFloat64
+	return v
 }
 
-// isMostlyProtected reports whether windows protect more than half of a segment. To copy these records would free too
-// little.
-func (r *reclaimer) isMostlyProtected(seg *segment) bool {
-	if r.windows.isEmpty() {
+// wasRead reports whether a record was read from the disk or from memory.
+func (r *reclaimer) wasRead(seg *segment, offset uint32, hash object.Hash, h *header) bool {
+	return seg.isMarked(offset, h.kind) || r.hot.wasRead(hash, h.kind)
+}
+
+// quota is how many bytes of each size class may be copied.
+type quota [sizeClasses]int64
+
+// quota shares out the bytes that may be copied, to the smallest records first. With those in windows, at most three
+// quarters of a segment are copied, so that space is always freed.
+func (v *victim) quota(most int64) (q quota) {
+	left := min(most, v.bytes/4*3-min(v.inWindows, v.bytes/2))
+	for class, bytes := range v.wanted {
+		q[class] = min(bytes, left)
+		left -= q[class]
+	}
+	return q
+}
+
+// take takes a record's bytes from the quota, and reports whether it had them.
+func (q *quota) take(h *header) bool {
+	left := &q[sizeClass(h)]
+	if *left < h.recordBytes() {
+		*left = 0 // or the class would keep infos without their chunks
 		return false
 	}
-	var protected int64
-	err := seg.walk(0, func(_ int64, h *header) error {
-		if r.windows.protects(h) {
-			protected += h.recordBytes()
-		}
-		return nil
-	})
-	return err == nil && protected > seg.bytes/2
+	*left -= h.recordBytes()
+	return true
 }

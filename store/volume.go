@@ -3,6 +3,7 @@ package store
 import (
 	"math"
 	"sync/atomic"
+	"time"
 )
 
 // volume is one disk with segments: the home disk, which also has the index, or an extra disk. It is safe for
@@ -12,12 +13,20 @@ type volume struct {
 	dir      *directory // nil if an extra disk could not be opened
 	capacity int64
 	guard    *guard // nil for the home disk
+	// reads runs the home disk's reads for callers that must not hang with it; nil without Options.Background.
+	reads *runner
 
 	held     atomic.Int64 // its part of segments.held
 	segments atomic.Int64 // how many are in the table
 	// limit keeps an extra disk below its capacity for a while: see extraDisks.limit.
 	limit atomic.Int64
+	// limps says that a write was very slow, and that no probe was fast since.
+	limps  atomic.Bool
+	probed time.Time // only the maintenance loop uses it
 }
+
+// homeReadSlots limits the concurrent reads that reach the home disk. It is the queue depth of a fast SSD.
+const homeReadSlots = 256
 
 // noLimit is the usual value of volume.limit.
 const noLimit = math.MaxInt64
@@ -25,6 +34,9 @@ const noLimit = math.MaxInt64
 // newVolumes returns the home disk, followed by the extra disks. It does not use them.
 func newVolumes(opt *Options, home *directory) []*volume {
 	all := []*volume{{path: opt.Dir, dir: home, capacity: opt.Capacity}}
+	if opt.Background {
+		all[0].reads = &runner{now: opt.Now, after: opt.after, slots: make(chan struct{}, homeReadSlots)}
+	}
 	for _, d := range opt.Disks {
 		v := &volume{path: d.Dir, capacity: d.Capacity, guard: newGuard(opt, d)}
 		v.limit.Store(noLimit)

@@ -3,8 +3,6 @@ package store
 import (
 	"sync"
 
-	"github.com/zeebo/xxh3"
-
 	"rookery/internal/object"
 )
 
@@ -17,6 +15,7 @@ const windowShare = 4
 type Window struct {
 	set         *windows
 	of          windowKey
+	opened      int64 // on the clock of requests
 	from, bytes int64 // whole chunks; guarded by set.mu
 }
 
@@ -27,7 +26,8 @@ type windowKey struct {
 
 // windows are the open windows of a store. Safe for concurrent use.
 type windows struct {
-	max int64 // bytes
+	max int64        // bytes
+	now func() int64 // the clock of requests
 
 	mu    sync.Mutex
 	bytes int64 // before they shrink
@@ -45,7 +45,7 @@ func (s *Store) OpenWindow(key object.Key, v object.Version) *Window {
 }
 
 func (set *windows) open(key object.Key, v object.Version) *Window {
-	w := &Window{set: set, of: windowKey{key.Hash(), v}}
+	w := &Window{set: set, of: windowKey{key.Hash(), v}, opened: set.now()}
 	set.mu.Lock()
 	defer set.mu.Unlock()
 	if set.byKey[w.of] == nil {
@@ -88,22 +88,33 @@ func (w *Window) Close() {
 	}
 }
 
-func (set *windows) isEmpty() bool {
-	set.mu.Lock()
-	defer set.mu.Unlock()
-	return set.bytes == 0
+// protects reports whether a record is a chunk in a window, or the info of such a chunk. A hit needs both. hash is the
+// key's.
+func (set *windows) protects(hash object.Hash, h *header) bool {
+	at := offsetOf(h.chunk)
+	return set.any(windowKey{hash, h.version}, func(w *Window) bool {
+		return h.kind == kindInfo && w.from < w.end() || h.kind == kindChunk && w.has(at)
+	})
 }
 
-// protects reports whether a record is a chunk in a window, or the info of such a chunk. A hit needs both.
-func (set *windows) protects(h *header) bool {
+// hasFetched reports whether a chunk is in a window that was open when the chunk's segment was last written. A read of
+// it is then the one that it was fetched for.
+func (set *windows) hasFetched(entryKey []byte, written int64) bool {
+	v, number := parseChunkKey(entryKey)
+	return set.any(windowKey{hashOf(entryKey), v}, func(w *Window) bool {
+		return w.opened <= written && w.has(offsetOf(number))
+	})
+}
+
+// has reports whether the window protects the byte at offset. The caller holds set.mu.
+func (w *Window) has(offset int64) bool { return w.from <= offset && offset < w.end() }
+
+// any reports whether one of the windows into a version matches.
+func (set *windows) any(of windowKey, matches func(*Window) bool) bool {
 	set.mu.Lock()
 	defer set.mu.Unlock()
-	if set.bytes == 0 {
-		return false
-	}
-	at := offsetOf(h.chunk)
-	for w := range set.byKey[windowKey{object.Hash(xxh3.Hash128(h.key).Bytes()), h.version}] {
-		if h.kind == kindInfo && w.from < w.end() || h.kind == kindChunk && w.from <= at && at < w.end() {
+	for w := range set.byKey[of] {
+		if matches(w) {
 			return true
 		}
 	}

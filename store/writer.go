@@ -6,201 +6,178 @@ import (
 	"rookery/internal/object"
 )
 
-// errNoRoom means that the active segment is full, and that the capacity has no room for a new one
-// until an old one is reclaimed.
+// errNoRoom means that a stream's segment is full, and that the capacity has no room for a new one until an old one is
+// reclaimed.
 var errNoRoom = errors.New("no room for another segment")
 
-// writer is the part of the store that appends records to the active segment, and gives new segments their ids. It
-// never evicts: without room it returns errNoRoom.
+// writer is the part of the store that appends records to its streams, and indexes them. It never evicts: without room
+// it returns errNoRoom.
 //
-// Appends are serialised, and each record is indexed before the next one is written. So a segment has no gaps, except
-// for a failed write at its end, and the index is never ahead of its tail. For this reason mu is held while bytes are
-// written. Readers never lock it.
+// A stream's appends are serialised, and each record is indexed before the next one is written. So a segment has no
+// gaps, except for a failed write at its end. Readers never lock a stream.
+//
+// The index's tail follows one stream, the active one. After a crash, the records behind the tail are indexed again in
+// the order of their segments' ids. A copy must not follow a newer version of its record there, so the segments of all
+// other streams have lower ids than the tail (segmentids.go). Their records are misses if a crash has lost the entries.
 type writer struct {
 	db         *database
 	segments   *segments
 	verifier   *verifier
 	space      *space
-	popularity *popularity // its clock starts the read rate of a full segment
+	popularity *popularity
 	counts     *counters
+	pace       *pace
 
-	mu       ioLock
-	active   *segment // nil if the next append must create one
-	last     uint64   // the highest segment id ever used
-	reserved uint64   // the id of the next segment for copies, or 0
-	aside    idRange  // for the copies of reserves
-	skipped  uint64   // how many ids just before the active segment's are still free for lanes
+	probation *lanes // for new records; its first stream is the active one
+	main      *lanes // for records that skip probation, and for copies
+	kept      stream // for the copies of reserves
+	ids       segmentIDs
 }
 
-// seal ends the active segment. The next append creates a new one.
+func (w *writer) active() *stream { return &w.probation.first }
+
+func (w *writer) streams() []*stream {
+	return append(append(w.probation.all(), w.main.all()...), &w.kept)
+}
+
+// seal ends all streams, and waits for their writes.
 func (w *writer) seal() {
-	w.mu.Lock()
-	w.active = nil
-	w.mu.Unlock()
-}
-
-// activeID returns the id of the active segment, or 0.
-func (w *writer) activeID() uint64 {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.active == nil {
-		return 0
+	for _, one := range w.streams() {
+		one.seal()
 	}
-	return w.active.id
 }
 
-// lastID returns the highest segment id that was ever used.
-func (w *writer) lastID() uint64 {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.last
+// append writes a new record to one of some lanes. It uses a free one instead of waiting behind a large chunk.
+func (w *writer) append(to *lanes, r *newRecord) error {
+	switch {
+	case len(to.further) == 0 || r.h.kind != kindChunk || r.h.payload <= HotMax:
+	case to.isBusy.CompareAndSwap(false, true):
+		defer to.isBusy.Store(false)
+	default:
+		if lane := to.lockFree(); lane != nil {
+			err := w.appendNew(lane, r)
+			if lane.mu.Unlock(); !errors.Is(err, errNoRoom) {
+				return err
+			}
+		}
+	}
+	to.first.mu.Lock()
+	defer to.first.mu.Unlock()
+	return w.appendNew(&to.first, r)
 }
 
-// continueAfter records that a segment id was used, so that new segments get higher ones.
-func (w *writer) continueAfter(id uint64) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.last = max(w.last, id)
-}
-
-// prepare creates a new segment unless the active one has room for another byte.
-func (w *writer) prepare() error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.fit(1)
-}
-
-// entryOf appends the index entry of a record at a location to dst.
-type entryOf func(dst []byte, at location) []byte
-
-// lockAndAppend appends a record and updates the index entry to point to it, under the entry's stripe lock.
-func (w *writer) lockAndAppend(entryKey []byte, h *header, payload []byte, entry entryOf) error {
+// appendNew writes and indexes a new record. The caller holds the stream's lock.
+func (w *writer) appendNew(to *stream, r *newRecord) error {
 	ix := w.db.usable()
 	if ix == nil {
 		return errIndexClosed
 	}
+	entryKey, room := r.entryKey(make([]byte, 0, maxEntryKey)), r.h.recordBytes()
+	isSmall := r.h.kind == kindChunk && r.h.size <= HotMax && isInSlots(entryKey) &&
+		room+nearBytes <= w.space.segmentBytes
+	if isSmall {
+		room += nearBytes
+	}
+	err := w.fit(ix, to, room)
+	if err == nil && isSmall {
+		err = w.bringInfoNear(ix, to, entryKey, &r.h)
+	}
+	if err != nil {
+		return err
+	}
+	at, err := w.write(to, r)
+	if err != nil {
+		return err
+	}
 	mu := w.db.stripe(entryKey)
 	mu.Lock()
 	defer mu.Unlock()
-	return w.append(ix, entryKey, h, payload, entry)
+	return w.index(ix, to, r, at)
 }
 
-// append is lockAndAppend for callers that already hold the stripe lock.
-func (w *writer) append(ix *index, entryKey []byte, h *header, payload []byte, entry entryOf) error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.db.index.Load() != ix {
-		return errIndexClosed // it is being reopened, which reads the segments
+// appendCopy writes a record again if the index still points to its original, and returns where the copy is. The
+// segment is nil if the index does not.
+func (w *writer) appendCopy(ix *index, to *stream, r *newRecord, original location) (*segment, location, error) {
+	to.mu.Lock()
+	defer to.mu.Unlock()
+	if w.db.usable() != ix {
+		return nil, location{}, errIndexClosed
 	}
-	if err := w.fit(h.recordBytes()); err != nil {
-		return err
+	if err := w.fit(ix, to, r.h.recordBytes()); err != nil {
+		return nil, location{}, err
 	}
-	if err := w.bringInfoNear(ix, entryKey, h); err != nil {
-		return err
+	entryKey := r.entryKey(make([]byte, 0, maxEntryKey))
+	mu := w.db.stripe(entryKey)
+	mu.Lock()
+	defer mu.Unlock()
+	value, err := ix.get(make([]byte, 0, maxEntryBytes), entryKey)
+	if err != nil && !errors.Is(err, errAbsent) {
+		return nil, location{}, err
 	}
-	return w.appendActive(ix, entryKey, h, payload, entry)
+	if now, err := parseLocation(value); err != nil || !now.same(original) {
+		return nil, location{}, nil
+	}
+	r.info, _ = parseInfoEntry(value) // a chunk has no such entry, and needs none
+	at, err := w.writeAndIndex(ix, to, r)
+	if err != nil {
+		return nil, at, err
+	}
+	return to.seg, at, nil
 }
 
-// appendActive writes a record to the active segment, which has room for it, and indexes it. The caller holds the
-// entry's stripe lock and mu.
-func (w *writer) appendActive(ix *index, entryKey []byte, h *header, payload []byte, entry entryOf) error {
-	seg := w.active
+// writeAndIndex is for callers that hold the stream's lock and the entry's stripe lock.
+func (w *writer) writeAndIndex(ix *index, to *stream, r *newRecord) (location, error) {
+	at, err := w.write(to, r)
+	if err != nil {
+		return at, err
+	}
+	return at, w.index(ix, to, r, at)
+}
+
+// write writes a record to the stream's segment, which has room for it. A failure ends the segment. The caller holds
+// the stream's lock.
+func (w *writer) write(to *stream, r *newRecord) (location, error) {
+	seg, h := to.seg, &r.h
 	at := location{segment: seg.id, offset: uint32(seg.size.Load()), payload: h.payload}
-	if err := seg.write(h, payload); err != nil {
-		w.active = nil
-		return errors.Join(err, w.segments.discardEmpty(seg))
+	began := w.pace.begin()
+	err := seg.write(h, r.payload)
+	w.pace.end(seg.volume, began, h.recordBytes())
+	if err != nil {
+		defer to.end()
+		return at, errors.Join(err, w.segments.discardEmpty(seg))
 	}
 	// Smaller records are never sent from their file, but they change it for the larger ones before them.
 	if h.payload >= object.BlockBytes || seg.state.Load() != nil {
 		w.verifier.observeAppend(seg)
 	}
-	seg.count(h)
-	end := seg.size.Add(h.recordBytes())
-	var scratch [maxEntryBytes]byte
-	value := entry(scratch[:0], at)
-	if err := ix.set(entryKey, value, tail{segment: seg.id, end: uint32(end)}); err != nil {
-		return err
-	}
-	ix.cacheLocation(entryKey, h, value)
-	return nil
+	seg.use.Wrote(w.popularity.now())
+	seg.size.Add(h.recordBytes())
+	return at, nil
 }
 
-// fit makes sure that the active segment has room for n bytes. If it has not, fit creates a new
-// segment, or returns errNoRoom. The caller holds mu.
-func (w *writer) fit(n int64) error {
-	if w.active != nil && w.active.size.Load()+n <= w.space.segmentBytes {
-		return nil
+// index makes the index point to a record that was just written. The caller holds the stream's lock and the entry's
+// stripe lock.
+func (w *writer) index(ix *index, to *stream, r *newRecord, at location) (err error) {
+	entryKey, value := r.entryKey(make([]byte, 0, maxEntryKey)), r.entry(make([]byte, 0, maxEntryBytes), at)
+	if to == w.active() {
+		err = ix.set(entryKey, value, tail{segment: at.segment, end: uint32(to.seg.size.Load())})
+	} else {
+		err = ix.update(entryKey, value)
 	}
-	if w.active != nil {
-		w.active.reads.begin(w.popularity.now())
+	if err == nil {
+		ix.cacheLocation(entryKey, &r.h, value)
 	}
-	w.active = nil
-	skipped := 2 * uint64(laneCount(w.space)) // a lane fills segments about as fast as the writer
-	v, id := w.space.emptiest(), w.last+skipped+1
-	if v == nil || w.space.room() == 0 {
-		return errNoRoom
-	}
-	if v.isExtra() {
-		if err := w.claim(id); err != nil {
-			return err
-		}
-	}
-	seg, err := w.segments.create(v, id)
-	if err != nil {
-		return err
-	}
-	w.last, w.active, w.skipped = id, seg, skipped
-	w.segments.add(seg)
-	return nil
+	return err
 }
 
-// claim moves the tail to the start of a segment that an extra disk is about to get, and syncs it. So the id is never
-// used again, even by a process that does not see that disk. The caller holds mu.
-func (w *writer) claim(id uint64) error {
-	ix := w.db.usable()
-	if ix == nil {
-		return errIndexClosed
-	}
-	w.last = id
-	return ix.setTail(tail{segment: id})
-}
-
-// createBeforeTail creates a segment whose id is lower than that of the active segment. It reserves the id first, and
-// returns nil until a later segment has its first record. copies.go says why.
-func (w *writer) createBeforeTail() (*segment, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.reserved == 0 {
-		w.last++
-		w.reserved = w.last
-	}
-	if w.active == nil || w.active.id < w.reserved || w.active.size.Load() == 0 {
-		return nil, nil
-	}
-	v := w.space.emptiest()
-	if v == nil {
-		return nil, nil
-	}
-	seg, err := w.segments.create(v, w.reserved)
-	w.reserved = 0
-	if err != nil {
-		return nil, err
-	}
-	seg.reads.begin(w.popularity.now())
-	w.segments.add(seg)
-	return seg, nil
-}
-
-// bringInfoNear prepares the append of a record to the active segment. If it is the chunk of a small
-// object, and other records were written after the object's info, bringInfoNear writes the info again. The
-// caller holds the entry's stripe lock, which also covers the info, and mu.
-func (w *writer) bringInfoNear(ix *index, entryKey []byte, chunk *header) error {
-	if chunk.kind != kindChunk || chunk.size > HotMax || !isInSlots(entryKey) {
-		return nil
-	}
+// bringInfoNear prepares the append of a small object's chunk. If other records were written after the object's info,
+// it writes the info again. The caller holds the lock of the stream, which has room for both.
+func (w *writer) bringInfoNear(ix *index, to *stream, entryKey []byte, chunk *header) error {
+	mu := w.db.stripe(entryKey) // it also covers the info
+	mu.Lock()
+	defer mu.Unlock()
 	at, _, ok := ix.locations.get(entryKey)
-	active := w.active
-	if !ok || at.info.segment == active.id && active.size.Load()-int64(at.info.offset) <= nearBytes {
+	if !ok || at.info.segment == to.seg.id && to.seg.size.Load()-int64(at.info.offset) <= nearBytes {
 		return nil
 	}
 	buf := getBuffer()
@@ -211,16 +188,12 @@ func (w *writer) bringInfoNear(ix *index, entryKey []byte, chunk *header) error 
 		return nil
 	}
 	defer w.segments.release(f.seg)
-	payload, both := buf[maxHeaderBytes:][:f.h.payload], f.h.recordBytes()+chunk.recordBytes()
-	if f.h.version != chunk.version || f.h.recordBytes() > nearBytes || both > w.space.segmentBytes ||
-		f.seg.readPayload(f.at, &f.h, payload) != nil {
+	info := &newRecord{h: f.h, hash: hashOf(entryKey), payload: buf[maxHeaderBytes:][:f.h.payload], info: at.info}
+	if f.h.version != chunk.version || f.h.recordBytes() > nearBytes ||
+		f.seg.readPayload(f.at, &f.h, info.payload) != nil {
 		return nil
 	}
-	if err := w.fit(both); err != nil {
-		return err
-	}
 	w.counts.written.Add(int(f.h.recordBytes()))
-	return w.appendActive(ix, key, &f.h, payload, func(dst []byte, to location) []byte {
-		return relocate(dst, f.value[:], to)
-	})
+	_, err := w.writeAndIndex(ix, to, info)
+	return err
 }

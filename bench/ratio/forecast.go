@@ -5,8 +5,12 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"strconv"
+
+	"github.com/zeebo/xxh3"
 
 	"rookery/internal/cost/forecast"
+	"rookery/internal/lib/eviction"
 )
 
 // maxWrong is by how many percentage points a prediction may differ from the full simulation.
@@ -32,7 +36,8 @@ func compareForecasts(ctx context.Context, w io.Writer, l *load, dir string) (bo
 		fmt.Fprintf(w, "%-20s", fmt.Sprintf("%d %% = %.1f MB", share, float64(capacity)/1e6))
 		for i, factor := range forecast.Factors {
 			predicted := 100 * (1 - counts.Misses[i]/counts.Reads)
-			full := simulate(l, newS3FIFO(int64(factor*float64(capacity)))).objectRatio()
+			bytes := int64(factor * float64(capacity))
+			full := simulate(l, modelled{eviction.NewModel[struct{}](bytes, bytes/diskSegments)}).objectRatio()
 			outcome := ""
 			if math.Abs(predicted-full) > maxWrong {
 				outcome, ok = "!", false
@@ -42,4 +47,16 @@ func compareForecasts(ctx context.Context, w io.Writer, l *load, dir string) (bo
 		fmt.Fprintf(w, "%12.1f\n", measured.objectRatio())
 	}
 	return ok, nil
+}
+
+// modelled is the policy of the store, without a sample.
+type modelled struct{ *eviction.Model[struct{}] }
+
+func (m modelled) read(id int, size int64) bool {
+	hash := xxh3.HashString(strconv.Itoa(id))
+	if m.Read(hash) {
+		return true
+	}
+	m.Put(eviction.Chunk{Hash: hash, Bytes: size, Weight: 1}, struct{}{}, true)
+	return false
 }

@@ -110,9 +110,9 @@ func (c *cluster) countMiss(q *read, p pick, f *fetched) {
 func (c *cluster) load(q *read, p pick, isCold bool) (f fetched) {
 	hash, start := chunkID(q.key, p.number)+c.salt, p.number*object.ChunkBytes
 	e, needed := entry{version: q.version}, blocksOf(q.from-start, q.to-start)
-	if stored := c.disks.find(hash); stored != nil && stored.version == q.version {
+	if stored := c.disks.Find(hash); stored != nil && stored.version == q.version {
 		if e = stored.entry; e.blocks&needed != 0 {
-			c.disks.read(stored)
+			c.disks.Read(hash)
 		}
 		if p.number > 0 && start <= q.from {
 			f.isComing, stored.validated, e.validated = q.time-e.validated < aheadMillis, 0, 0
@@ -150,7 +150,7 @@ func (c *cluster) readAhead(q *read) {
 	share := 0.0 // of the GET, for each chunk
 	for _, p := range q.aheadChunks {
 		hash, length := chunkID(q.key, p.number)+c.salt, int64(object.ChunkLen(q.aheadTo, p.number))
-		if e := c.disks.find(hash); e != nil && e.version == q.version && e.blocks == blocksOf(0, length) {
+		if e := c.disks.Find(hash); e != nil && e.version == q.version && e.blocks == blocksOf(0, length) {
 			continue
 		}
 		if share == 0 && 2*(p.number-first) >= end-first {
@@ -206,6 +206,6 @@ func (c *cluster) useCopy(q *read, p pick) (copied int64, hasCopy bool) {
 		c.copied += float64(p.weight*copied) * float64(c.Nodes) / float64(c.watched)
 	}
 	c.copies.Put(hash, p.weight*(infoBytes+e.blocks.bytes(length)), e)
-	c.disks.capacity = c.capacity - c.copies.Used()/int64(c.watched)*int64(c.Nodes)
+	c.disks.Capacity = c.capacity - c.copies.Used()/int64(c.watched)*int64(c.Nodes)
 	return copied, false
 }

@@ -74,7 +74,7 @@ func newCluster(o *Options, l Layout, diskBytes int64, g *grid, isExact bool) *c
 	return &cluster{
 		result:     result{l, diskBytes, newSums[usage](g)},
 		sharedSize: o.Prices.SharedSize(), isExact: isExact, copyShare: o.Copies,
-		capacity: disks.capacity, watched: watched, disks: disks, memory: memory,
+		capacity: disks.Capacity, watched: watched, disks: disks, memory: memory,
 		copies:  forecast.NewCache[entry](int64(o.Copies * float64(int64(watched)*diskBytes))),
 		answers: forecast.NewCache[entry](int64(l.Nodes) * maxAnswers),
 	}
@@ -175,7 +175,7 @@ func (c *cluster) keepOnOwner(q *read) {
 	if c.owner >= c.watched || !isSmall(q.size) || q.kind != logs.Get {
 		return
 	}
-	if stored := c.disks.find(q.key + c.salt); stored != nil && stored.blocks == blocksOf(0, q.size) {
+	if stored := c.disks.Find(q.key + c.salt); stored != nil && stored.blocks == blocksOf(0, q.size) {
 		stored.inMemory = q.key + saltOf(c.owner)
 		c.memory.Put(stored.inMemory, q.infoWeight*(infoBytes+q.size), stored.entry)
 	}
@@ -200,7 +200,7 @@ func (c *cluster) isWhole(q *read) bool {
 		return false
 	}
 	for _, p := range q.probes {
-		e := c.disks.find(chunkID(q.key, p.number) + c.salt)
+		e := c.disks.Find(chunkID(q.key, p.number) + c.salt)
 		if e == nil || e.version != q.version || e.blocks != blocksOf(0, q.size-p.number*object.ChunkBytes) {
 			return false
 		}
@@ -211,7 +211,7 @@ func (c *cluster) isWhole(q *read) bool {
 // lookUp gets the object's info on its owner, and asks S3 if it is missing (isCold) or stale.
 func (c *cluster) lookUp(q *read) (info entry, isCold bool) {
 	w := float64(q.infoWeight)
-	e := c.disks.find(q.key + c.salt)
+	e := c.disks.Find(q.key + c.salt)
 	if e == nil || e.version != q.version {
 		if q.from == q.to { // otherwise the info comes with the bytes
 			c.used.heads += w
@@ -222,7 +222,7 @@ func (c *cluster) lookUp(q *read) (info entry, isCold bool) {
 		return info, true
 	}
 	if e.blocks == 0 {
-		e.count()
+		c.disks.Read(q.key + c.salt)
 	}
 	age := q.time - e.validated
 	if age >= q.policy.fresh || q.isConfirmed(age, false) && q.isConfirmed(age, c.isWhole(q)) {

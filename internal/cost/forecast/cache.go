@@ -25,7 +25,6 @@ type chunk[T any] struct {
 	next  uint32 // the one that entered the queue after it
 	reads uint8
 	in    queueID
-	read  uint16 // when it was read last; only a diskCache sets it
 }
 
 // queueID says which queue a chunk is in.
@@ -55,9 +54,6 @@ func NewCache[T any](capacity int64) *Cache[T] {
 	return &Cache[T]{capacity: capacity, index: map[uint64]uint32{}, chunks: make([]chunk[T], 1)}
 }
 
-// len returns the number of chunks whose hashes the cache has, evicted ones included.
-func (s *Cache[T]) len() int { return len(s.index) }
-
 // Used returns the bytes of the stored chunks.
 func (s *Cache[T]) Used() int64 { return s.small.bytes + s.main.bytes }
 
@@ -70,6 +66,12 @@ func (s *Cache[T]) Peek(hash uint64) *T {
 		return &c.value
 	}
 	return nil
+}
+
+// WasRead reports whether a chunk is stored, and was read since it entered the cache.
+func (s *Cache[T]) WasRead(hash uint64) bool {
+	c := s.stored(hash)
+	return c != nil && (c.reads > 0 || c.in == inMain)
 }
 
 // Get is Peek, and counts a read.
@@ -220,18 +222,4 @@ func (s *Cache[T]) evictMain() {
 		c.reads--
 		s.add(c)
 	}
-}
-
-// sample returns a cache with the given capacity and those chunks whose hashes are at most most.
-func (s *Cache[T]) sample(capacity int64, most uint64) *Cache[T] {
-	smaller := NewCache[T](capacity)
-	for _, q := range []*queue{&s.evicted, &s.small, &s.main} {
-		for q.oldest != 0 {
-			if c := s.pop(q); c.in != removed && c.hash <= most {
-				smaller.add(c)
-			}
-		}
-	}
-	smaller.shrink(capacity)
-	return smaller
 }

@@ -8,9 +8,11 @@ import (
 // If the objects are a little more than the cache holds, each evicted one returns before its hash is forgotten.
 func TestMemoryDoesNotGrowWithTheReads(t *testing.T) {
 	for _, objects := range []uint64{110, 150, 180, 400} {
-		c, rng := newDiskCache(100), rand.New(rand.NewPCG(1, objects))
+		c, rng := NewCache[struct{}](100), rand.New(rand.NewPCG(1, objects))
 		for range 100_000 {
-			c.read(rng.Uint64N(objects), 1)
+			if hash := rng.Uint64N(objects); c.Get(hash) == nil {
+				c.Put(hash, 1, struct{}{})
+			}
 		}
 		if len(c.chunks) > 2*int(objects) {
 			t.Errorf("%d entries for %d objects", len(c.chunks), objects)

@@ -1,8 +1,7 @@
 // Package forecast predicts how many reads a cache would miss if it were smaller or larger.
 //
 // A Forecast simulates one cache for each of Factors, with the reads of the real one. The simulated
-// caches contain only hashes and sizes, and evict by S3-FIFO (cache.go), whose hit ratio is close to
-// that of the store. In a loop they keep what they have, as the store does (disk.go).
+// caches contain only hashes and sizes, and evict by the store's own policy (disk.go).
 // If they take too much memory, they simulate a sample: half of all keys, then a
 // quarter, and so on, with capacities that are smaller by the same factor. This is the method of
 // SHARDS (Waldspurger et al., FAST 2015).

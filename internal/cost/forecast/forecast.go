@@ -14,11 +14,11 @@ var Factors = [...]float64{0.25, 0.5, 1, 2, 4, 8}
 const Today = 2
 
 const (
-	// maxChunks is how many chunks all simulated caches have together. Each takes about 50 bytes.
-	maxChunks = 300_000
+	// maxChunks is how many chunks all simulated caches have together. Each takes about 70 bytes.
+	maxChunks = 170_000
 	// busyChunks replaces maxChunks above a twenty-fifth of MaxRate. A simulated read costs a tenth of a small hit, and
-	// a quarter of this sample still predicts within two points.
-	busyChunks = 25_000
+	// half of this sample still predicts within two points.
+	busyChunks = 50_000
 	// keptHours is how many hours count.
 	keptHours = 7 * 24
 )
@@ -159,7 +159,7 @@ func (f *Forecast) isTooFast(second int64) bool {
 func (f *Forecast) isTooLarge() bool {
 	chunks := 0
 	for _, g := range f.ghosts {
-		chunks += g.len()
+		chunks += g.Len()
 	}
 	return chunks > f.limit || chunks > busyChunks && f.MaxRate > 0 && f.rate > f.MaxRate/25
 }
@@ -170,8 +170,8 @@ func (f *Forecast) halve() {
 	most := f.most.Load() / 2
 	f.most.Store(most)
 	f.weight *= 2
-	for i, g := range f.ghosts {
-		f.ghosts[i] = &diskCache{Cache: g.sample(g.capacity/2, most), ticks: g.ticks}
+	for _, g := range f.ghosts {
+		g.Halve(most)
 	}
 }
 

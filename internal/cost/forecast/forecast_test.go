@@ -58,7 +58,7 @@ func predict(l *load, f *Forecast) (ratios [len(Factors)]float64) {
 	return ratios
 }
 
-// TestASampleIsEnough compares predictions from a small sample with a simulation of all keys.
+// TestASampleIsEnough compares predictions from the smallest sample with a simulation of all keys.
 func TestASampleIsEnough(t *testing.T) {
 	for _, l := range []*load{
 		zipf(0.7, 30_000, 100_000, false), zipf(0.9, 30_000, 100_000, false),
@@ -66,9 +66,9 @@ func TestASampleIsEnough(t *testing.T) {
 	} {
 		t.Run(l.name, func(t *testing.T) {
 			t.Parallel()
-			for _, share := range []int64{100, 10} {
+			for _, share := range []int64{10, 5} {
 				all, sampled := New(l.bytes()/share, nil), New(l.bytes()/share, nil)
-				all.limit, sampled.limit = math.MaxInt, 6_000
+				all.limit, sampled.limit = math.MaxInt, busyChunks/2
 				want, got := predict(l, all), predict(l, sampled)
 				if sampled.weight == 1 {
 					t.Error("all keys are in the sample")
@@ -103,7 +103,7 @@ func TestTheSampleFollowsTheRateOfReads(t *testing.T) {
 }
 
 func TestABusyForecastKeepsASmallerSample(t *testing.T) {
-	for _, c := range []struct{ perSecond, keys, weight int }{{1000, 12_000, 1}, {12_000, 12_000, 4}, {12_000, 4_000, 1}} {
+	for _, c := range []struct{ perSecond, keys, weight int }{{1000, 24_000, 1}, {12_000, 24_000, 4}, {12_000, 8_000, 1}} {
 		now, random := time.Unix(0, 0), rand.New(rand.NewPCG(1, 2))
 		f := New(1<<30, func() time.Time { return now })
 		f.MaxRate = 50_000

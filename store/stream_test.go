@@ -36,8 +36,8 @@ func (o thing) putOnlyChunk(s *Store) error {
 
 // putBesideWriter stores large chunks while the writer counts as busy with another one.
 func (r *rack) putBesideWriter(prefix string, count int) (all []thing) {
-	r.lanes.isBusy.Store(true)
-	defer r.lanes.isBusy.Store(false)
+	r.writer.probation.isBusy.Store(true)
+	defer r.writer.probation.isBusy.Store(false)
 	for i := range count {
 		all = append(all, newThing(fmt.Sprint(prefix, i), "v", laneObject))
 		testkit.Must(r.t, all[i].putOnlyChunk(r.Store))
@@ -59,13 +59,13 @@ func (r *rack) chunksOf(all []thing) (stored int) {
 func TestALaneWritesWhileTheWriterIsBusy(t *testing.T) {
 	r := newLaneRack(t)
 	all := r.putBesideWriter("opens", 1)
-	r.lanes.writer.mu.Lock()
+	r.writer.active().mu.Lock()
 	stored := make(chan error)
 	beside := newThing("beside", "v", laneObject)
-	r.lanes.isBusy.Store(true)
+	r.writer.probation.isBusy.Store(true)
 	go func() { stored <- beside.putOnlyChunk(r.Store) }()
 	testkit.Must(t, <-stored)
-	r.lanes.writer.mu.Unlock()
+	r.writer.active().mu.Unlock()
 	all = append(append(all, beside), r.putBesideWriter("more", 100)...) // more segments than ids were skipped
 	if n := r.chunksOf(all); n != len(all) {
 		t.Errorf("%d of %d chunks are stored", n, len(all))

@@ -1,0 +1,150 @@
+package store
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// ErrHung is the reason of an ErrFull while a write does not end. The store resumes when it does.
+var ErrHung = fmt.Errorf("a write has not ended for %v", slowAfter)
+
+// errBehind is why a store refuses an info while its disks are too slow.
+var errBehind = errors.New("too many writes wait for the disk")
+
+// lookEvery is how often a caller that waits for a write checks whether the disk is still worth waiting for.
+const lookEvery = 100 * time.Millisecond
+
+// backlog is the part of the store that runs writes in goroutines of its own, so that no caller is ever inside a system
+// call that hangs. It never abandons a write. Its users bound how much they add. It is safe for concurrent use.
+type backlog struct {
+	pace *pace
+	// queues has one queue for infos and small objects, and one for each lane. Each keeps its order.
+	queues  []writeQueue
+	workers sync.WaitGroup
+}
+
+// writeQueue is the writes of one goroutine.
+type writeQueue struct {
+	wake  chan struct{} // has a value if jobs or isClosed may have changed
+	began atomic.Int64  // when the running job began, on pace's clock; 0 if there is none
+
+	mu       sync.Mutex
+	jobs     []func()
+	isClosed bool
+}
+
+func newBacklog(p *pace, lanes int) *backlog {
+	b := &backlog{pace: p, queues: make([]writeQueue, 1+lanes)}
+	for i := range b.queues {
+		q := &b.queues[i]
+		q.wake = make(chan struct{}, 1)
+		b.workers.Go(func() { b.run(q) })
+	}
+	return b
+}
+
+// add adds a job to the first queue.
+func (b *backlog) add(job func()) { b.queues[0].add(job) }
+
+// queueOf returns the queue for a chunk. All writes of one index entry get the same one.
+func (b *backlog) queueOf(r *newRecord) *writeQueue {
+	if r.h.size <= HotMax {
+		return &b.queues[0]
+	}
+	n := binary.LittleEndian.Uint64(r.hash[8:]) + uint64(object.ChunkOf(offsetOf(r.h.chunk)))
+	return &b.queues[n%uint64(len(b.queues))]
+}
+
+func (q *writeQueue) add(job func()) {
+	q.mu.Lock()
+	q.jobs = append(q.jobs, job)
+	q.mu.Unlock()
+	q.signal()
+}
+
+func (q *writeQueue) signal() {
+	select {
+	case q.wake <- struct{}{}:
+	default:
+	}
+}
+
+// run runs a queue's jobs until it is closed and empty.
+func (b *backlog) run(q *writeQueue) {
+	var jobs []func()
+	for {
+		q.mu.Lock()
+		jobs, q.jobs = q.jobs, jobs[:0]
+		isClosed := q.isClosed
+		q.mu.Unlock()
+		for i, job := range jobs {
+			q.began.Store(int64(b.pace.now()))
+			job()
+			jobs[i] = nil
+		}
+		q.began.Store(0)
+		switch {
+		case len(jobs) > 0:
+		case isClosed:
+			return
+		default:
+			<-q.wake
+		}
+	}
+}
+
+// isHung reports whether a job has run for slowAfter, during which no record was written. A job that waits for an
+// eviction on a slow disk does not hang, because the eviction writes copies. A nil backlog never hangs.
+func (b *backlog) isHung() bool {
+	for i := 0; b != nil && i < len(b.queues); i++ {
+		began := b.queues[i].began.Load()
+		if began != 0 && b.pace.now()-time.Duration(max(began, b.pace.progress.Load())) >= slowAfter {
+			return true
+		}
+	}
+	return false
+}
+
+// await waits until done is closed, and reports whether it was. It returns false as soon as giveUp returns true.
+func await(done <-chan struct{}, giveUp func() bool) bool {
+	ticker := time.NewTicker(lookEvery)
+	defer ticker.Stop()
+	for !giveUp() {
+		select {
+		case <-done:
+			return true
+		case <-ticker.C:
+		}
+	}
+	return false
+}
+
+// flush waits until the jobs that were added before have run, or until giveUp returns true.
+func (b *backlog) flush(giveUp func() bool) {
+	for i := 0; b != nil && i < len(b.queues); i++ {
+		done := make(chan struct{})
+		b.queues[i].add(func() { close(done) })
+		await(done, giveUp)
+	}
+}
+
+// close waits for all jobs, and ends the goroutines.
+func (b *backlog) close() {
+	if b == nil {
+		return
+	}
+	for i := range b.queues {
+		q := &b.queues[i]
+		q.mu.Lock()
+		q.isClosed = true
+		q.mu.Unlock()
+		q.signal()
+	}
+	b.workers.Wait()
+}

@@ -1,0 +1,58 @@
+package store
+
+import (
+	"errors"
+	"io/fs"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"golang.org/x/sys/unix"
+)
+
+// readersFor is how long the readers of an evicted segment may keep its space. One that is not paused needs less for
+// its chunk.
+const readersFor = 250 * time.Millisecond
+
+// evict deletes a segment's file and removes it from the table. With Options.Background it also frees the space: if
+// readers still have the file open after readersFor, it truncates the file. They continue with a copy of their chunk,
+// or get a miss. Bytes that the kernel is still sending stay intact, because it drops whole pages and does not change
+// them.
+func (t *segments) evict(seg *segment) error {
+	var writable vfs.File // the segment's own descriptor may be read-only
+	if t.closing != nil && seg.file.Fd() != vfs.InvalidFd && seg.volume.isWritable() {
+		// After an error, readers keep the space.
+		writable, _ = seg.volume.dir.fs.OpenReadWrite(seg.path, vfs.WriteCategoryUnspecified)
+	}
+	seg.refs.Add(1) // so that the space counts until both descriptors are closed
+	defer t.release(seg)
+	if writable != nil {
+		defer writable.Close()
+	}
+	if err := t.unlink(seg); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	t.removeDeleted(seg)
+	isRead := func() bool { return seg.refs.Load() > 1 }
+	for began := time.Now(); writable != nil && isRead() && time.Since(began) < readersFor; {
+		time.Sleep(readersFor / 100)
+	}
+	if seg.isDeleted.Store(isRead()); writable != nil && isRead() {
+		seg.isEmptied.Store(true)
+		if truncate(writable) == nil {
+			seg.untrack()
+		}
+	}
+	return nil
+}
+
+// truncate frees all space of a file.
+func truncate(file vfs.File) error {
+	do := func() (struct{}, error) { return struct{}{}, unix.Ftruncate(int(file.Fd()), 0) }
+	var err error
+	if guarded, ok := file.(*guardedFile); ok {
+		_, err = onFile(guarded, do)
+	} else {
+		_, err = do()
+	}
+	return err
+}

@@ -1,0 +1,176 @@
+package store
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// queuedCopyBytes is how many bytes PutBlocks and PutChunk may have queued before their callers wait.
+const queuedCopyBytes = 2 << 20
+
+// errCanceled is the result of a Write that was canceled.
+var errCanceled = errors.New("the write was canceled")
+
+// Write is a chunk or block run that waits for the disk. Until it is written, reads get its bytes from memory. It is
+// safe for concurrent use.
+type Write struct {
+	of    *queuedChunks
+	entry [maxEntryKey]byte
+	h     header // without checksums
+	done  func(error)
+
+	record atomic.Pointer[newRecord] // nil once the write has begun or was canceled
+
+	mu   sync.RWMutex
+	data []byte // nil after the write
+}
+
+// Cancel ends a write that has not begun with an error, and reports whether it did. w may be nil.
+func (w *Write) Cancel() bool {
+	if w == nil || w.record.Swap(nil) == nil {
+		return false
+	}
+	w.end(errCanceled)
+	return true
+}
+
+// Skip is Cancel for bytes that need not be stored. It cancels the write only while the disks stay behind, and never if
+// the bytes are prewarmed or in a reserve. The store counts skipped bytes.
+func (w *Write) Skip() bool {
+	q, n := w.of, w.of.inserter
+	if !q.backlog.pace.isBehind() || n.prewarmed.has(hashOf(w.entry[:]), n.now()) ||
+		n.reclaimer.reserves.plan.Load().reserveOf(&w.h) >= 0 || !w.Cancel() {
+		return false
+	}
+	n.counts.skipped.Add(int(w.h.payload))
+	q.skippedAt.Store(n.now().UnixNano())
+	return true
+}
+
+// skipsFor is for how long after a skipped write Store.Skips says so.
+const skipsFor = time.Minute
+
+// Skips reports whether the store has lately skipped bytes because its disks were too slow.
+func (s *Store) Skips() bool {
+	return s.chunks != nil && s.opt.Now().Sub(time.Unix(0, s.chunks.skippedAt.Load())) < skipsFor
+}
+
+func (w *Write) run() {
+	if r := w.record.Swap(nil); r != nil {
+		w.end(w.of.inserter.put(r))
+	}
+}
+
+// end gives the bytes back to their owner. That comes first, so that readers find them there after a failure.
+func (w *Write) end(err error) {
+	w.mu.Lock()
+	w.data = nil
+	w.done(err)
+	w.mu.Unlock()
+	w.of.remove(w)
+}
+
+// readAt copies bytes to p. It returns false after the write.
+func (w *Write) readAt(p []byte, off int64) (int, bool) {
+	w.mu.RLock()
+	defer w.mu.RUnlock()
+	if w.data == nil {
+		return 0, false
+	}
+	return copy(p, w.data[off:]), true
+}
+
+// queuedChunks is the part of the store that has the chunks and block runs in the backlog. It is safe for concurrent
+// use.
+type queuedChunks struct {
+	inserter *inserter
+	backlog  *backlog
+	refusal  func() error // Store.refusal
+
+	queued    [256]atomic.Int64 // how many writes the keys with this first byte of their hash have
+	copied    atomic.Int64      // bytes of the queued copies
+	skippedAt atomic.Int64      // the last Skip, in Unix nanoseconds
+
+	mu      sync.Mutex
+	byEntry map[[maxEntryKey]byte]*Write // the last write of each
+}
+
+// add queues a record. If the disk accepts no data, it calls done at once and returns nil.
+func (q *queuedChunks) add(r *newRecord, done func(error)) *Write {
+	if err := q.refusal(); err != nil {
+		done(err)
+		return nil
+	}
+	w := &Write{of: q, h: r.h, done: done, data: r.payload}
+	r.entryKey(w.entry[:0])
+	w.record.Store(r)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.byEntry[w.entry] = w
+	q.queued[r.hash[0]].Add(1)
+	q.backlog.queueOf(r).add(w.run)
+	return w
+}
+
+// addCopy queues a copy of a record. While many copies are queued, it waits for the write unless the disk hangs.
+func (q *queuedChunks) addCopy(r *newRecord) error {
+	r.payload = slices.Clone(r.payload)
+	bytes, done := int64(len(r.payload))+changeBytes, make(chan struct{})
+	isOver := q.copied.Add(bytes) > queuedCopyBytes
+	var result error
+	w := q.add(r, func(err error) {
+		q.copied.Add(-bytes)
+		result = err
+		close(done)
+	})
+	switch {
+	case w == nil, isOver && await(done, q.backlog.isHung):
+		return result
+	case isOver && w.Cancel():
+		return fmt.Errorf("%w: %w", ErrFull, ErrHung)
+	}
+	return nil
+}
+
+func (q *queuedChunks) remove(w *Write) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.byEntry[w.entry] == w {
+		delete(q.byEntry, w.entry)
+	}
+	q.queued[w.entry[1]].Add(-1)
+}
+
+// find returns the last write of a chunk or block run, or nil. q may be nil.
+func (q *queuedChunks) find(hash object.Hash, v object.Version, number uint32) *Write {
+	if q == nil || q.queued[hash[0]].Load() == 0 {
+		return nil
+	}
+	var entry [maxEntryKey]byte
+	chunkKey(entry[:0], hash, v, number)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.byEntry[entry]
+}
+
+// open opens a chunk or block run in the backlog, or returns nil.
+func (q *queuedChunks) open(r *reader, key object.Key, v object.Version, number uint32) *Chunk {
+	if q == nil {
+		return nil
+	}
+	canonical, hash := appendKey(make([]byte, 0, 512), key)
+	w := q.find(hash, v, number)
+	if w == nil || !bytes.Equal(w.h.key, canonical) {
+		return nil
+	}
+	r.popularity.countChunk(w.entry[:], int(w.h.payload))
+	h := &head{key: key, entry: w.entry, at: location{payload: w.h.payload}, purgeIndex: w.h.purgeIndex, size: w.h.size}
+	return &Chunk{head: h, reader: r, queued: w}
+}

@@ -1,0 +1,158 @@
+package store
+
+import (
+	"errors"
+	"slices"
+	"sync/atomic"
+)
+
+// retirement copies the records of one victim that are to stay. It leaves the index entries of the others to the sweep.
+type retirement struct {
+	*reclaimer
+	ix     *index
+	victim *victim
+	to     *stream // for copies
+	quota  quota
+	room   int64 // for records in windows
+
+	payload   []byte     // reused for each copy
+	targets   []*segment // that have got copies
+	hasFailed bool       // a copy has failed, so no further ones are tried except for reserves
+}
+
+// retired is a record of a victim.
+type retired struct {
+	newRecord
+	at location
+}
+
+// retireAll copies the records of a victim that were read, or that a window or a reserve keeps. The copies and their
+// index entries are durable when it returns, so a crash cannot lose them together with their originals.
+func (r *reclaimer) retireAll(ix *index, v *victim) {
+	most := min(r.budget.bytes.Load(), v.use.MostCopied())
+	t := &retirement{reclaimer: r, ix: ix, victim: v, quota: v.quota(most), room: v.bytes / 2}
+	if t.to = &r.writer.main.first; r.popularity.policy.InLoop() {
+		t.to = r.writer.active() // the few copies would leave a main segment nearly empty
+	}
+	var evicted int
+	err := v.walk(0, func(offset int64, h *header) error {
+		one := &retired{newRecord{h: *h, hash: hashOfKey(h)}, location{v.id, uint32(offset), h.payload}}
+		if t.keep(one) || t.copyIfWanted(one) {
+			return nil
+		}
+		if evicted++; h.kind == kindChunk {
+			r.popularity.policy.Evicted(&v.use, chunkOf(one.hash, h))
+		}
+		return nil
+	})
+	if err = errors.Join(err, t.sync()); err != nil {
+		r.log.Warn("copying the records of a segment failed", "segment", v.path, "error", err)
+	}
+	r.counts.evicted.Add(evicted)
+	r.sweeper.owe(evicted)
+	r.settleReserves(ix, v.segment, t.targets)
+}
+
+// copyIfWanted copies a record that was read or is in a window. It reports whether nothing is left to do for it.
+func (t *retirement) copyIfWanted(one *retired) bool {
+	bytes := one.h.recordBytes()
+	switch {
+	case t.hasFailed:
+		return false
+	case t.room >= bytes && t.isAwaited(one):
+		t.room -= bytes
+	case !t.wasRead(t.victim.segment, one.at.offset, one.hash, &one.h) || !t.quota.take(&one.h) || t.isDead(one) ||
+		!t.budget.spend(bytes):
+		return false
+	}
+	_, err := t.copy(one, t.to)
+	t.hasFailed = err != nil && !errors.Is(err, errBadBlock)
+	return err == nil
+}
+
+// isAwaited reports whether a window keeps a record. After a purge it keeps only chunks, which its reader still needs.
+func (t *retirement) isAwaited(one *retired) bool {
+	if !t.windows.protects(one.hash, &one.h) {
+		return false
+	}
+	if one.h.kind == kindChunk {
+		return true
+	}
+	_, _, dead := t.liveness.check(t.ix, one.entryKey(nil), one.at, &one.h)
+	return !dead
+}
+
+// isDead reports whether a purge has invalidated a record that the index points to. A copy would keep
+// data that no client may receive.
+func (t *retirement) isDead(one *retired) bool {
+	_, _, dead := t.liveness.check(t.ix, one.entryKey(nil), one.at, &one.h)
+	if dead {
+		t.counts.dead.Inc()
+	}
+	return dead
+}
+
+// copy writes a record again, if its bytes are valid and the index still points to it. It returns the segment with the
+// copy, or nil if the index does not. If the stream has no room, the copy goes to the active one, which then has: one
+// of the two has just taken the last free segment.
+func (t *retirement) copy(one *retired, to *stream) (*segment, error) {
+	t.payload = slices.Grow(t.payload[:0], int(one.h.payload))[:one.h.payload]
+	if one.payload = t.payload; t.victim.readPayload(one.at, &one.h, one.payload) != nil {
+		return nil, errBadBlock
+	}
+	seg, at, err := t.writer.appendCopy(t.ix, to, &one.newRecord, one.at)
+	if errors.Is(err, errNoRoom) && to != t.writer.active() {
+		seg, at, err = t.writer.appendCopy(t.ix, t.writer.active(), &one.newRecord, one.at)
+		if seg != nil && t.victim.isMarked(one.at.offset, one.h.kind) {
+			t.popularity.markRead(seg, at, one.h.kind) // so that it survives its probation
+		}
+	}
+	if seg != nil {
+		t.counts.reinserted.Add(int(one.h.recordBytes()))
+		if !slices.Contains(t.targets, seg) {
+			t.targets = append(t.targets, seg)
+		}
+	}
+	return seg, err
+}
+
+// sync makes the copies durable, and then their index entries.
+func (t *retirement) sync() (err error) {
+	if len(t.targets) == 0 {
+		return nil
+	}
+	for _, target := range t.targets {
+		if seg := t.segments.acquire(target.id); seg != nil {
+			err = errors.Join(err, seg.sync())
+			t.segments.release(seg)
+		}
+	}
+	return errors.Join(err, t.ix.sync())
+}
+
+// reinsertBudget limits how many bytes are copied forward. Each stored byte adds share bytes to the
+// budget, and each copy uses as many bytes as it writes.
+type reinsertBudget struct {
+	share float64
+	max   int64 // upper limit of bytes
+	bytes atomic.Int64
+}
+
+func (b *reinsertBudget) earn(written int64) {
+	if b.bytes.Add(int64(b.share*float64(written))) > b.max {
+		b.bytes.Store(b.max)
+	}
+}
+
+// spend takes n bytes from the budget. It returns false if the budget has fewer.
+func (b *reinsertBudget) spend(n int64) bool {
+	for {
+		now := b.bytes.Load()
+		if now < n {
+			return false
+		}
+		if b.bytes.CompareAndSwap(now, now-n) {
+			return true
+		}
+	}
+}

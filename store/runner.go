@@ -1,0 +1,116 @@
+package store
+
+import (
+	"errors"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// slowAfter is how long a caller waits for an operation of a disk.
+const slowAfter = 3 * time.Second
+
+var errSlow = errors.New("an operation has not ended in time")
+
+// runner runs the operations of a disk that may hang. A system call cannot be cancelled, so each operation has its own
+// goroutine, which the caller abandons. Nothing waits for such a goroutine. A runner is safe for concurrent use.
+type runner struct {
+	now   func() time.Time
+	after func(time.Duration) <-chan time.Time
+	slots chan struct{} // limits the concurrent operations, and so the threads that the disk can block
+	late  func(error)   // gets the result of each abandoned operation; may be nil
+
+	overdue atomic.Int64 // the abandoned operations that have not ended
+
+	mu           sync.Mutex // guards changes of overdue, and hangingSince
+	hangingSince time.Time  // valid while overdue is positive
+}
+
+// within runs op and returns its result. The error is errSlow if op takes longer than patience, or if an earlier
+// operation still hangs. op may then still run, so it must not use memory that the caller reuses.
+func within[T any](r *runner, patience time.Duration, op func() (T, error)) (T, error) {
+	var result, none T
+	if r.overdue.Load() > 0 {
+		return none, errSlow
+	}
+	done := r.start(func() (err error) {
+		result, err = op()
+		return err
+	})
+	select {
+	case err := <-done:
+		return result, err
+	case <-r.after(patience):
+	}
+	r.countOverdue(1)
+	go func() {
+		err := <-done
+		if file, ok := any(result).(io.Closer); ok && err == nil {
+			err = file.Close()
+		}
+		if r.late != nil {
+			r.late(err)
+		}
+		r.countOverdue(-1)
+	}()
+	return none, errSlow
+}
+
+// start runs op in a new goroutine when a slot is free.
+func (r *runner) start(op func() error) <-chan error {
+	done := make(chan error, 1)
+	go func() {
+		r.slots <- struct{}{}
+		defer func() { <-r.slots }()
+		done <- op()
+	}()
+	return done
+}
+
+func (r *runner) countOverdue(change int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.overdue.Add(change) == 1 && change > 0 {
+		r.hangingSince = r.now()
+	}
+}
+
+// hasHungFor reports whether operations have been overdue for so long without a break.
+func (r *runner) hasHungFor(d time.Duration) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.overdue.Load() > 0 && r.now().Sub(r.hangingSince) >= d
+}
+
+// pieceBytes is the most that one operation of a runner reads or writes.
+const pieceBytes = 256 << 10
+
+// pieces has the buffers of these operations. An abandoned operation must not use its caller's buffer, which may by
+// then hold the bytes of another object. For the same reason a piece does not return to the pool after an error.
+var pieces = sync.Pool{New: func() any { return new([pieceBytes]byte) }}
+
+// readInPieces is io.ReaderAt for a file whose reads may be abandoned. run runs each of them.
+func readInPieces(
+	file io.ReaderAt, p []byte, off int64, run func(func() (int, error)) (int, error),
+) (done int, _ error) {
+	for done < len(p) {
+		piece, want, at := pieces.Get().(*[pieceBytes]byte), min(len(p)-done, pieceBytes), off+int64(done)
+		n, err := run(func() (int, error) {
+			n, err := file.ReadAt(piece[:want], at)
+			if errors.Is(err, io.EOF) {
+				return n, nil
+			}
+			return n, err
+		})
+		if err != nil {
+			return done, err
+		}
+		done += copy(p[done:], piece[:n])
+		pieces.Put(piece)
+		if n < want {
+			return done, io.EOF
+		}
+	}
+	return done, nil
+}

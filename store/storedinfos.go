@@ -1,0 +1,83 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+
+	"rookery/internal/object"
+)
+
+// infoTable has the infos of the keys that may use the disk. The errors are those of the Store's methods.
+type infoTable interface {
+	get(key object.Key) (object.Info, bool)
+	put(r *newRecord) error
+	// renew calls change with the entry of an info of version v, and stores the entry if change returns true.
+	renew(hash object.Hash, v object.Version, change func(*infoEntry) bool) error
+	// drop deletes an info if it is of version v. The zero version stands for any.
+	drop(hash object.Hash, v object.Version) error
+}
+
+// storedInfos is the infoTable that makes each change on the disk before it returns.
+type storedInfos struct {
+	db       *database
+	reader   *reader
+	inserter *inserter
+}
+
+func (s storedInfos) get(key object.Key) (object.Info, bool) { return s.reader.info(key) }
+
+func (s storedInfos) put(r *newRecord) error { return s.inserter.put(r) }
+
+func (s storedInfos) renew(hash object.Hash, v object.Version, change func(*infoEntry) bool) error {
+	return s.change(hash, func(ix *index, entryKey []byte, e infoEntry) error {
+		switch {
+		case e.version != v || !s.reader.segments.has(e.segment):
+			return ErrMiss
+		case !change(&e):
+			return nil
+		}
+		return ix.renew(entryKey, &e)
+	})
+}
+
+func (s storedInfos) drop(hash object.Hash, v object.Version) error {
+	err := s.change(hash, func(ix *index, entryKey []byte, e infoEntry) error {
+		if !isVersion(e.version, v) {
+			return nil
+		}
+		return ix.delete(entryKey)
+	})
+	if errors.Is(err, ErrMiss) {
+		return nil
+	}
+	return err
+}
+
+// isVersion reports whether a version is the wanted one. The zero version stands for any.
+func isVersion(v, wanted object.Version) bool { return v == wanted || wanted == object.Version{} }
+
+// change calls do with the index entry of an info, under its stripe lock. The error is ErrMiss if there is no entry or
+// do returns that, and otherwise ErrFull.
+func (s storedInfos) change(hash object.Hash, do func(*index, []byte, infoEntry) error) error {
+	ix := s.db.usable()
+	if ix == nil {
+		return fmt.Errorf("%w: %w", ErrFull, errIndexClosed)
+	}
+	entryKey := infoKey(make([]byte, 0, maxEntryKey), hash)
+	mu := s.db.stripe(entryKey)
+	mu.Lock()
+	defer mu.Unlock()
+	value, err := ix.get(make([]byte, 0, maxEntryBytes), entryKey)
+	if err != nil && !errors.Is(err, errAbsent) {
+		s.db.counts.readErrors.Inc()
+		return fmt.Errorf("%w: %w", ErrFull, err)
+	}
+	e, err := parseInfoEntry(value)
+	if err != nil {
+		return ErrMiss
+	}
+	if err = do(ix, entryKey, e); err != nil && !errors.Is(err, ErrMiss) {
+		return fmt.Errorf("%w: %w", ErrFull, err)
+	}
+	return err
+}

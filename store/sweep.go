@@ -1,0 +1,118 @@
+package store
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+const (
+	// sweptPerEvicted is how many index entries are looked at for each evicted record. A quarter of them are then dead,
+	// and an eighth of the whole index.
+	sweptPerEvicted = 4
+	// sweepPage is the most entries that are looked at under one lock.
+	sweepPage = 256
+	// sweepPause follows each page in the background, so that requests get the processor. It leaves the sweep enough
+	// time for 50,000 evicted records a second. It ends if more than sweepsOwed entries are due.
+	sweepPause, sweepsOwed = time.Millisecond, 4 << 20
+)
+
+// sweeper is the part of the store that deletes the index entries of evicted records. Until then they are misses. It
+// reads the index in order and deletes in batches, which costs a tenth of a lookup and a commit for each record. Only
+// the reclaimer uses it, under its lock.
+type sweeper struct {
+	db       *database
+	segments *segments
+
+	owed int    // entries that are still to be looked at
+	next []byte // the next index key; nil means the first one
+	// passes counts how often the sweep has reached the end since the last eviction. After two, no dead entry is left.
+	passes int
+}
+
+// owe records the eviction of some records.
+func (s *sweeper) owe(records int) { s.owed, s.passes = s.owed+sweptPerEvicted*records, 0 }
+
+// pause returns how long to wait before the next page.
+func (s *sweeper) pause() time.Duration {
+	if s.owed > sweepsOwed {
+		return 0
+	}
+	return sweepPause
+}
+
+// sweepSome sweeps one page if one is due, and reports whether it did.
+func (s *sweeper) sweepSome() bool {
+	ix := s.db.usable()
+	if s.owed <= 0 || s.passes == 2 || ix == nil {
+		s.owed = min(s.owed, 0)
+		return false
+	}
+	dead, err := s.findDead(ix)
+	for len(dead) > 0 && err == nil {
+		n := 1
+		for n < len(dead) && s.db.stripe(dead[n]) == s.db.stripe(dead[0]) {
+			n++
+		}
+		dead, err = dead[n:], s.delete(ix, dead[:n])
+	}
+	if err != nil { // the index reports its failure, and the scrub deletes such entries too
+		s.owed = 0
+	}
+	return true
+}
+
+// findDead returns the keys of the next page whose segments are gone.
+func (s *sweeper) findDead(ix *index) (dead [][]byte, err error) {
+	from := s.next
+	if from == nil {
+		from = []byte{chunkPrefix}
+	}
+	err = ix.use(func(db *pebble.DB) error {
+		it, err := db.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: []byte{infoPrefix + 1}})
+		if err != nil {
+			return err
+		}
+		more := it.First()
+		for n := 0; more && n < sweepPage; n, more = n+1, it.Next() {
+			if s.owed--; s.isDead(it.Value()) {
+				dead = append(dead, bytes.Clone(it.Key()))
+			}
+		}
+		if s.next = nil; more {
+			s.next = bytes.Clone(it.Key())
+		} else {
+			s.passes++
+		}
+		return it.Close()
+	})
+	return dead, err
+}
+
+func (s *sweeper) isDead(value []byte) bool {
+	at, err := parseLocation(value)
+	return err != nil || !s.segments.has(at.segment)
+}
+
+// delete deletes the entries of one stripe that are still dead. They are in order.
+func (s *sweeper) delete(ix *index, keys [][]byte) error {
+	mu := s.db.stripe(keys[0])
+	mu.Lock()
+	defer mu.Unlock()
+	err := ix.use(func(db *pebble.DB) error {
+		it, err := db.NewIter(nil)
+		if err != nil {
+			return err
+		}
+		keys = slices.DeleteFunc(keys, func(key []byte) bool {
+			return !it.SeekGE(key) || !bytes.Equal(it.Key(), key) || !s.isDead(it.Value())
+		})
+		return it.Close()
+	})
+	if err != nil || len(keys) == 0 {
+		return err
+	}
+	return ix.delete(keys...)
+}

@@ -1,0 +1,62 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"io"
+)
+
+const (
+	// walkBytes is the size of the first read for a header. Only a longer header needs a second read.
+	walkBytes = 4096
+	// denseBytes is the size of a record below which it is cheaper to read its neighbours' payloads too.
+	denseBytes = 32 << 10
+)
+
+// walk calls fn for each record of a segment from offset on. It stops when fn returns an error, or
+// at the first bytes that are not a record of this segment: there the written data ends, or a crash
+// interrupted a write. The header is only valid during the call of fn.
+func (g *segment) walk(offset int64, fn func(offset int64, h *header) error) error {
+	buf := pieces.Get().(*[pieceBytes]byte)
+	defer pieces.Put(buf)
+	var ahead []byte // the bytes from offset on that were read already
+	for end, want := g.size.Load(), walkBytes; offset < end; {
+		h, err := parseHeader(ahead)
+		if errors.Is(err, errShortRecord) {
+			ahead, h, err = g.readHeader(buf[:], want, offset, end)
+		}
+		if errors.Is(err, errNoRecord) || errors.Is(err, errShortRecord) {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("walk %s: %w", g.path, err)
+		}
+		n := h.recordBytes()
+		if h.segment != g.id || offset+n > end {
+			return nil
+		}
+		if err := fn(offset, &h); err != nil {
+			return err
+		}
+		offset, ahead = offset+n, ahead[min(n, int64(len(ahead))):]
+		if want = min(2*want, len(buf)); n > denseBytes {
+			want = walkBytes
+		}
+	}
+	return nil
+}
+
+// readHeader reads the header at offset into buf, whatever the header's length. It begins with a read of want bytes,
+// and returns all that it has read. end is the end of the segment's data.
+func (g *segment) readHeader(buf []byte, want int, offset, end int64) ([]byte, header, error) {
+	for _, n := range [...]int{want, maxHeaderBytes} {
+		n, err := g.file.ReadAt(buf[:max(min(int64(n), end-offset), 0)], offset)
+		if err != nil && !errors.Is(err, io.EOF) { // the file may have been truncated
+			return nil, header{}, err
+		}
+		if h, err := parseHeader(buf[:n]); !errors.Is(err, errShortRecord) {
+			return buf[:n], h, err
+		}
+	}
+	return nil, header{}, errShortRecord
+}
