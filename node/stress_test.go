@@ -82,7 +82,8 @@ func newStress(t *testing.T, lasts time.Duration) *stress {
 func (s *stress) node(t *testing.T, name string, flightBytes int64) *testNode {
 	t.Helper()
 	st, err := store.Open(store.Options{
-		Dir: t.TempDir(), Capacity: stressCapacity, SegmentBytes: 4 << 20, IndexMemory: 4 << 20, HotBytes: 2 << 20,
+		Background: true,
+		Dir:        t.TempDir(), Capacity: stressCapacity, SegmentBytes: 4 << 20, IndexMemory: 4 << 20, HotBytes: 2 << 20,
 		FS: s.disk, Now: s.clock.now,
 	})
 	if err != nil {

@@ -30,6 +30,7 @@ func (n *Node) StoreUpload(ctx context.Context, key object.Key, etag string, bod
 		return object.ErrUnknownBucket
 	}
 	key.Place = b.Place
+	n.parts.Store.Prewarm(key)
 	uploaded, s3 := *b, *b.S3
 	uploaded.Origin, uploaded.S3, uploaded.IsUpload = &upload{b.Origin, key, etag, body}, &s3, true
 	s3.Getter = uploaded.Origin

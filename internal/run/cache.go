@@ -22,8 +22,8 @@ func openStore(ctx context.Context, e env, purges *purges, f *forecast.Forecast)
 	s, err := store.Open(store.Options{
 		Dir: disks.Dir, Capacity: disks.Capacity, Disks: disks.Disks,
 		IndexMemory: share.index, LocationMemory: share.locations, HotBytes: share.hot,
-		HotObjectBytes: e.cfg.Cache.MemoryObjectBytes,
-		Dead:           purges.isPurged, OnRead: f.Read, Log: e.log, Metrics: e.metrics, Stop: ctx.Done(),
+		HotObjectBytes: e.cfg.Cache.MemoryObjectBytes, Background: true,
+		Dead: purges.isPurged, OnRead: f.Read, Log: e.log, Metrics: e.metrics, Stop: ctx.Done(),
 	})
 	if _, isOfFile := errors.AsType[*fs.PathError](err); isOfFile {
 		return nil, fmt.Errorf("open store: %w. To do: %s", err, dataDirCure)

@@ -98,7 +98,7 @@ func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
 	}
 	if b.fetch == nil && !p.OnlyStored {
 		if b.fetch = t.joinAny(b.version, p.Floor, b.pos, p.To); b.fetch != nil {
-			b.window.add(b.fetch)
+			b.addFetch(b.fetch)
 			b.window.isOpen = true
 		}
 	}
@@ -256,7 +256,7 @@ func (b *Body) awaitFetch() (*fill, error) {
 		return nil, err
 	}
 	b.window.leaveBefore(b.pos)
-	if b.window.add(f) {
+	if b.addFetch(f) {
 		b.joined = how == joinedFetch
 	}
 	b.fetch, b.window.isOpen = f, true

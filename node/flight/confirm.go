@@ -23,7 +23,7 @@ func (b *Body) Confirm(ctx context.Context) (asked bool, err error) {
 	m := b.missingFrom(b.pos)
 	m.kind = object.PriorityOf(ctx).Kind() // the response waits for this GET, so it has not begun
 	return b.table.confirm(ctx, m, b.arrived, func(f *ChunkFetch, how entry) {
-		b.window.add(f)
+		b.addFetch(f)
 		b.window.isOpen, b.joined = true, b.joined || how == joinedFetch && f != b.fetch
 		b.confirmedBy = how
 	})

@@ -16,6 +16,8 @@ type demand struct {
 	wanted    int64     // the end of the farthest window: see runsTo
 	expected  time.Time // since when a reader is expected; see expect
 	isReached bool      // a reader has waited for the fetch's bytes
+	from, to  int64     // span the bytes of all readers so far
+	isHerd    bool      // some of them have wanted the same bytes
 }
 
 // addReader adds a reader, who calls Leave later. The caller holds Table.mu.

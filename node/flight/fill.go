@@ -14,11 +14,12 @@ import (
 // readers copy from it. The buffer is freed as soon as it is stored. A slower reader then
 // continues from the store, so it holds no memory.
 type fill struct {
-	bucket     string            // charged for the memory; "" if the chunk could not be stored
+	bucket     string            // charged for the memory; "" once the fetch has moved on
 	from, to   int64             // bytes of the object
 	purgeIndex object.PurgeIndex // set when the chunk is complete
 	version    versionKey        // set with added, if the chunk could not be stored
 	added      time.Time
+	write      writeState
 
 	mu      sync.Mutex
 	buf     []byte // of to-from bytes; nil when it is freed

@@ -86,6 +86,8 @@ type Table struct {
 	closed     bool
 	byKey      map[object.Hash]requests
 	unstored   unstored
+	behind     int64                            // the weight of the fills that are written behind their fetches
+	herds      cache.LRU[versionKey, time.Time] // when each was last seen
 	inProgress int
 	readAheads int // fetches that read ahead
 }
@@ -98,6 +100,7 @@ func New(o Options) *Table {
 		node: o.Node, ctx: o.Context, store: o.Store, purges: o.Purges, gate: o.Gate, now: o.Now,
 		budget: budget, smallBodies: budget.newShare("/bodies", 8), largeBodies: budget.newShare("/bodies", 2),
 		unstored: newUnstored(o.Bytes), finishBytes: o.FinishBytes,
+		herds:       cache.LRU[versionKey, time.Time]{Max: maxHerds},
 		sequences:   sequences{reads: cache.LRU[position, int]{Max: maxSequences}},
 		transitions: o.Transitions, byKey: make(map[object.Hash]requests),
 	}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"rookery/internal/object"
-	"rookery/internal/purge"
 	"rookery/store"
 )
 
@@ -93,39 +92,26 @@ func (f *ChunkFetch) fetchChunk(s *stream) error {
 // readers that wait for it and for the hot set.
 const smallBody = store.HotMax
 
-// keep stores a complete fill and frees its buffer. If the fill cannot be stored, it stays
-// in memory for a while. took is how long its bytes took to arrive.
+// keep gives a complete fill to the store, and moves the fetch past it. took is how long its bytes took to arrive.
 func (f *ChunkFetch) keep(fl *fill, took time.Duration) {
 	t := f.table
 	t.mu.Lock()
 	fl.purgeIndex = f.purgeIndex
 	f.waits.add(took)
 	t.mu.Unlock()
-	// A dead chunk must not replace a newer one. Without a strong ETag no other chunk can have this
-	// version, so a dead one is stored too, for the readers that came before the purge.
-	err := ErrPurged
-	if f.singleGet || !purge.DeadUnder(fl.purgeIndex, t.node.Floor(f.key, f.info)) {
-		err = t.store.PutBlocks(f.key, f.pin.Version, f.pin.Size, fl.from, fl.purgeIndex, fl.buf)
-	}
-	if f.singleGet && err == nil && fl.to == f.pin.Size {
-		f.complete()
-	}
 	var small []byte
 	if f.info != nil && f.pin.Size <= smallBody && fl.to-fl.from == f.pin.Size {
 		small = fl.buf
-		t.node.KeepHot(f.key, f.info, small, f.changes)
 	}
-	if err == nil {
-		defer t.free(fl) // after mu is unlocked, because it waits for readers that are copying
+	isStored := f.store(fl)
+	if f.singleGet && isStored && fl.to == f.pin.Size {
+		f.complete()
+	}
+	if small != nil {
+		t.node.KeepHot(f.key, f.info, small, f.changes)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	f.next, f.filling, f.small, f.unstored = fl.to, nil, small, err != nil
-	if f.unstored {
-		t.budget.Move(fl.bucket, "", int64(len(fl.buf)))
-		fl.bucket = ""
-		t.unstored.add(f.version, fl, t.now())
-	}
-	t.trimUnstored()
+	f.next, f.filling, f.small, f.unstored = fl.to, nil, small, !isStored
 	f.changed.raise()
 }

@@ -43,13 +43,14 @@ func (w *window) fetches() []*ChunkFetch {
 	return *w.joined
 }
 
-// add records a fetch that the reader has joined, and reports whether it is a new one.
-func (w *window) add(f *ChunkFetch) bool {
+// addFetch records a fetch that the reader has joined, and reports whether it is a new one.
+func (b *Body) addFetch(f *ChunkFetch) bool {
+	w := &b.window
 	if slices.Contains(w.fetches(), f) {
 		f.Leave()
 		return false
 	}
-	f.watch.Arrive()
+	f.arrive(b.pos, b.part.To)
 	w.joined, w.hasParts, w.moveAt = new(append(w.fetches(), f)), w.hasParts || f.readAhead, 0
 	return true
 }
@@ -182,7 +183,7 @@ func (b *Body) joinGap(at int64) *ChunkFetch {
 	m.kind = object.KindAhead
 	f, _, _ := t.join(m)
 	if f != nil {
-		w.add(f)
+		b.addFetch(f)
 	}
 	return f
 }

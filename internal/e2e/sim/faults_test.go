@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rookery/internal/lib/pause"
@@ -40,6 +41,7 @@ var (
 		{"a node's messages are late", strike.lag},
 		{"a node's connections are reset", strike.reset},
 		{"a node's connections fall silent", strike.silence},
+		{"a disk is full", strike.fillDisk},
 	}
 )
 
@@ -49,7 +51,7 @@ func (w *world) injectFaults(ctx context.Context, own *rand.Rand) {
 	defer striking.Wait()
 	ofHosts := hostFaults
 	if !w.plan.hasLists {
-		ofHosts = append(slices.Clip(ofHosts), fault{"a disk is slow", strike.slowDisk})
+		ofHosts = append(slices.Clip(ofHosts), fault{"a disk is slow", strike.slowDisk}, fault{"a disk hangs", strike.hangDisk})
 	}
 	for every := pick(own, 2*time.Second, 8*time.Second); pause.For(ctx, upTo(own, every)) == nil; {
 		r := w.plan.random(own.Uint64())
@@ -183,5 +185,17 @@ func (s strike) slowDisk() error {
 	usual := s.host.Disk.Delay.Swap(int64(pick(s.random, 20*time.Millisecond, 500*time.Millisecond)))
 	s.wait()
 	s.host.Disk.Delay.Store(usual)
+	return nil
+}
+
+func (s strike) hangDisk() error { return s.during(&s.host.Disk.IsHung) }
+
+func (s strike) fillDisk() error { return s.during(&s.host.Disk.IsFull) }
+
+// during sets a flag for as long as the fault lasts.
+func (s strike) during(flag *atomic.Bool) error {
+	flag.Store(true)
+	s.wait()
+	flag.Store(false)
 	return nil
 }

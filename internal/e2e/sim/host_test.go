@@ -131,7 +131,7 @@ func (p *process) onStop(stop func()) {
 func (p *process) openStore() (err error) {
 	p.store, err = store.Open(store.Options{
 		Dir: "/cache", FS: p.Disk.SlowFS(p.maintenance.C), Capacity: p.world.plan.diskBytes, SegmentBytes: 4 * mib,
-		IndexMemory: 4 * mib, HotBytes: p.world.plan.hotBytes, Now: p.Now, Metrics: p.metrics,
+		IndexMemory: 4 * mib, HotBytes: p.world.plan.hotBytes, Now: p.Now, Metrics: p.metrics, Background: true,
 		Dead: func(key object.Key, _ object.Version, index object.PurgeIndex) bool {
 			return p.state.Judge(key, nil, index) == purge.Dead
 		},

@@ -96,6 +96,8 @@ func (h *Health) Ready() admin.Ready {
 func (h *Health) outages() (all []string) {
 	if err := h.Store.Healthy(); err != nil {
 		all = append(all, diskFails.text(err.Error(), diskCure(err)))
+	} else if h.Store.Skips() {
+		all = append(all, diskSlow.text())
 	}
 	for _, d := range h.Store.Disks() {
 		if d.GivenUp {
@@ -116,6 +118,9 @@ func (h *Health) outages() (all []string) {
 func diskCure(err error) string {
 	if errors.Is(err, fs.ErrNotExist) {
 		return "restart the node: files in node.data_dir were deleted. To empty the cache, use `rookery purge --all`"
+	}
+	if errors.Is(err, store.ErrHung) {
+		return "check the volume of node.data_dir; the node resumes by itself when the volume responds"
 	}
 	return "make room on the disk of node.data_dir, or lower cache.disk; replace the disk if it fails"
 }

@@ -7,6 +7,7 @@ type reason int
 
 const (
 	diskFails reason = iota
+	diskSlow
 	diskGivenUp
 	s3Fails
 	s3Unreachable
@@ -47,6 +48,10 @@ var reasons = [reasonCount]struct{ state, cure string }{
 	diskFails: {
 		"nothing can be stored, answers are not cached: %s",
 		"%s", // see diskCure
+	},
+	diskSlow: {
+		"the disk is slower than S3, some bytes are not cached",
+		"give the volume more throughput, or add nodes or cache.disks; reads are not delayed",
 	},
 	diskGivenUp: {
 		"one of the disks is not used: %s: %s",

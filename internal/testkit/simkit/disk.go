@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -19,6 +20,8 @@ type Disk struct {
 	council *councilDisk
 	// Delay is how long each read and write of a segment takes on a SlowFS, in nanoseconds.
 	Delay atomic.Int64
+	// IsHung makes them wait, and IsFull makes the writes fail.
+	IsHung, IsFull atomic.Bool
 }
 
 func newDisk() *Disk { return &Disk{files: vfs.NewCrashableMem(), council: newCouncilDisk()} }
@@ -26,7 +29,7 @@ func newDisk() *Disk { return &Disk{files: vfs.NewCrashableMem(), council: newCo
 // FS returns the file system for the store of the next process.
 func (d *Disk) FS() vfs.FS { return carefulFS{d.files} }
 
-// SlowFS is like FS, but applies Delay. The store runs its maintenance at each of the ticks.
+// SlowFS is like FS, but applies Delay, IsHung and IsFull. The store runs its maintenance at each of the ticks.
 func (d *Disk) SlowFS(ticks <-chan time.Time) vfs.FS { return slowFS{d.FS(), d, ticks} }
 
 // Crash keeps a random share of the unsynced data. What the running process writes later is lost.
@@ -85,10 +88,16 @@ type slowFile struct {
 	disk *Disk
 }
 
-func (f slowFile) wait() { _ = pause.For(context.Background(), time.Duration(f.disk.Delay.Load())) }
+func (f slowFile) wait() {
+	for _ = pause.For(context.Background(), time.Duration(f.disk.Delay.Load())); f.disk.IsHung.Load(); {
+		_ = pause.For(context.Background(), 100*time.Millisecond)
+	}
+}
 
 func (f slowFile) Write(p []byte) (int, error) {
-	f.wait()
+	if f.wait(); f.disk.IsFull.Load() {
+		return 0, syscall.ENOSPC
+	}
 	return f.File.Write(p)
 }
 

@@ -115,12 +115,8 @@ func IsSameObject(a, b *object.Info) bool {
 // for whichever is stored.
 func (e *Cache) DropInfo(key object.Key, v object.Version) {
 	e.SetNewer(key)
-	drop, isAny := v, v == object.Version{}
-	if isAny {
-		info, _ := e.Store.Info(key)
-		drop = info.Version
-	}
-	if err := e.Store.DropInfo(key, drop); err != nil {
+	isAny := v == object.Version{}
+	if err := e.Store.DropInfo(key, v); err != nil {
 		e.Log.Warn("cannot drop an object's info", "key", key.String(), "err", err)
 	}
 	e.countChange(key)

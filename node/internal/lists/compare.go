@@ -112,6 +112,8 @@ func (l *Cache) compareOnce(p *pendingList, i int) {
 func (l *Cache) compareStored(key object.Key, e *object.ListEntry, list *object.Listing) {
 	info, ok := l.Store.Info(key)
 	switch {
+	case !ok && l.Store.HasInfo(key): // it cannot be read now, but may be later
+		l.o.Entries.DropInfo(key, object.Version{})
 	case !ok:
 		if err, _ := l.o.Entries.Negative.Get(key); err != nil && err.Status == http.StatusNotFound {
 			l.o.Entries.Negative.Remove(key)

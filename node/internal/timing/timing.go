@@ -102,6 +102,11 @@ const (
 	// SlowChunk is how long S3 takes for a chunk at 400 MB/s. With a faster connection, a part arrives before a new
 	// request has its first byte, so the fetch is not split.
 	SlowChunk = 2500 * time.Microsecond
+	// DiskCheck is how often a fetch that waits for a write checks whether the disk hangs or stays behind.
+	DiskCheck = 100 * time.Millisecond
+	// HerdFor is for how long after two readers have wanted the same bytes the fetches of that version wait for a slow
+	// disk. The readers of a herd are seldom further apart.
+	HerdFor = time.Minute
 	// UnstoredFor is the longest time that a chunk stays in memory because it could not be stored. A slow reader may
 	// need minutes for one chunk.
 	UnstoredFor = 10 * time.Minute
