@@ -23,7 +23,7 @@ func chosen(only string, rows []row) []row {
 
 // checkRows returns an error if -only has an unknown name.
 func checkRows(only string) error {
-	names := []string{diskRow}
+	names := []string{diskRow, evictionRow}
 	for _, r := range coldReads() {
 		names = append(names, r.name)
 	}
@@ -60,7 +60,7 @@ func compare(ctx context.Context, o *options, shared *setup) ([]*result, error) 
 	if err == nil {
 		leading, err = runStages(ctx, o, shared,
 			compareWork, compareLarge, compareFull, new(smallHop).compare, compareShards, compareColdReads,
-			compareDiskReads)
+			compareDiskReads, compareEvictions)
 	}
 	fmt.Fprint(o.out, &held)
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
 	"runtime"
 	"time"
 
@@ -62,7 +61,7 @@ func run(ctx context.Context, o options) error {
 	}
 	b, other := &bench{options: o}, "other"
 	if o.release == "" { // before isolate, because the build may download modules
-		if b.release, err = buildBaseline(ctx); err != nil {
+		if b.release, err = baseline.Program(ctx); err != nil {
 			return err
 		}
 		other = baseline.Number
@@ -85,23 +84,6 @@ func run(ctx context.Context, o options) error {
 		}
 	}
 	return missed
-}
-
-// buildBaseline returns the path of the baseline's program. It builds the program if bin/ does not have it yet.
-func buildBaseline(ctx context.Context) (string, error) {
-	program, err := filepath.Abs(filepath.Join("bin", "rookery-"+baseline.Number))
-	if err != nil {
-		return "", err
-	}
-	if _, err := os.Stat(program); err == nil {
-		return program, nil
-	}
-	return program, harness.InTempDir(func(source string) error {
-		if err := baseline.Unpack(ctx, ".", source); err != nil {
-			return err
-		}
-		return baseline.Build(ctx, source, program)
-	})
 }
 
 // measure runs the trials of a row.

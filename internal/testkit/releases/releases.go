@@ -7,7 +7,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 )
 
@@ -48,6 +50,27 @@ func (r Release) Build(ctx context.Context, source, program string) error {
 	_, err := Output(ctx, source, "go", "build", "-pgo=off", "-buildvcs=false", "-ldflags",
 		"-s -w -X main.version="+r.Number, "-o", program, "./cmd/rookery")
 	return err
+}
+
+// Program returns the path of the release's program in bin/ of the current folder, which is the top of a checkout. It
+// builds the program if it is not there yet.
+func (r Release) Program(ctx context.Context) (_ string, err error) {
+	program, err := filepath.Abs(filepath.Join("bin", "rookery-"+r.Number))
+	if err != nil {
+		return "", err
+	}
+	if _, err := os.Stat(program); err == nil {
+		return program, nil
+	}
+	source, err := os.MkdirTemp("", "rookery-release-")
+	if err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(source)) }()
+	if err := r.Unpack(ctx, ".", source); err != nil {
+		return "", err
+	}
+	return program, r.Build(ctx, source, program)
 }
 
 // Output runs a command in a module's folder, without cgo and workspaces, and returns its standard output.

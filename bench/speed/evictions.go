@@ -1,0 +1,71 @@
+package speed
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"rookery/bench/rounds"
+	"rookery/internal/testkit/releases"
+)
+
+const (
+	evictionRow = "2k-evict"
+	evictionBar = 0.125 // times the p99 of 0.4.0
+	// evictionRate is the misses a second. Both builds keep up with it on one processor.
+	evictionRate = 1500
+	// evictionDisk, in MiB, has segments of 16 MiB. evictionFill objects of 2 KiB fill it.
+	evictionDisk, evictionFill = 512, 200_000
+	// evictionRound is long enough for an eviction, because a segment has about 6,500 objects.
+	evictionRound = 5 * time.Second
+)
+
+// compareEvictions compares the p99 of small misses on a full disk with that of 0.4.0, whose readers did the evictions.
+// Requests arrive at a fixed rate, so a pause counts for all that it delays.
+func compareEvictions(ctx context.Context, o *options, shared *setup) ([]*result, error) {
+	if !isChosen(o.only, evictionRow) || o.profiles != "" {
+		return nil, nil
+	}
+	own := *shared
+	own.memoryMiB, own.diskMiB = 128, evictionDisk
+	var err error
+	if own.against, err = releases.V040.Program(ctx); err != nil {
+		return nil, err
+	}
+	found := &result{Row: evictionRow, Title: "2 KiB, cold, while segments are evicted", Cost: &cost{Bar: evictionBar}}
+	err = withServers(ctx, &own, []start{startRookery, startOtherBuild}, func(servers []*server) error {
+		return measureEvictions(ctx, o, servers, found.Cost)
+	})
+	if err != nil {
+		return nil, err
+	}
+	printCostHead(o.out, "p99, as a multiple of that of 0.4.0")
+	printCost(o.out, found)
+	fmt.Fprintln(o.out)
+	return []*result{found}, nil
+}
+
+// measureEvictions sets the figure to the ratio of the two servers' median p99.
+func measureEvictions(ctx context.Context, o *options, servers []*server, found *cost) error {
+	all, err := eachCold("")(ctx, servers, o.clients)
+	defer closeAll(all)
+	if err == nil {
+		err = passInterleaved(ctx, all, evictionFill, nil)
+	}
+	p99 := make([][]float64, len(all)) // in milliseconds
+	for n := 0; n < o.rounds*len(all) && err == nil; n++ {
+		l := all[n%len(all)].load
+		l.latencies.Reset()
+		_, err = l.runAt(ctx, evictionRate, evictionRound)
+		p99[n%len(all)] = append(p99[n%len(all)], float64(l.latencies.ValueAtPercentile(99))/1000)
+	}
+	if err != nil {
+		return err
+	}
+	own, other := rounds.Median(p99[0]), rounds.Median(p99[1])
+	found.Figure = own / other
+	found.Details = fmt.Sprintf("%.1f ms (%.1f–%.1f), 0.4.0 %.1f ms (%.1f–%.1f)",
+		own, slices.Min(p99[0]), slices.Max(p99[0]), other, slices.Min(p99[1]), slices.Max(p99[1]))
+	return nil
+}
