@@ -34,6 +34,7 @@ var soakFaults = []soakFault{
 	{"stop", [2]int{survivor, 1}, (*soaking).stopNode},
 	{"partition", [2]int{2, survivor}, (*soaking).splitNode},
 	{"full disk", [2]int{survivor, 1}, (*soaking).fillDisk},
+	{"frozen disk", [2]int{2, survivor}, (*soaking).freezeDisk},
 	{"outage", [2]int{-1, -1}, (*soaking).failS3},
 }
 
@@ -96,6 +97,15 @@ func (s *soaking) fillDisk(ctx context.Context, target, _ int) error {
 		s.violate(&s.results.Problems, "no write of "+m.name+" failed on its full disk")
 	}
 	return err
+}
+
+// freezeDisk makes each write to a node's data disk wait, as a stalled volume does.
+func (s *soaking) freezeDisk(ctx context.Context, target, _ int) error {
+	dir := s.machines[target].volumes[0].dir
+	if err := command(ctx, "fsfreeze", "--freeze", dir); err != nil {
+		return err
+	}
+	return errors.Join(nodes.Pause(ctx, faultLasts), command(context.WithoutCancel(ctx), "fsfreeze", "--unfreeze", dir))
 }
 
 // diskErrors counts the failed writes of the cache and of the council.
