@@ -308,6 +308,29 @@ func TestALimpingDiskDelaysOnlyItsOwnWrites(t *testing.T) {
 	}
 }
 
+func TestCloseDoesNotWaitForAllRecordsOfASlowDisk(t *testing.T) {
+	onSlowDisks(t, nil, func(t *testing.T, d *slowDisks) {
+		all := sized("old", 100, 1)
+		for _, o := range all {
+			o.put(t, d.Store)
+		}
+		d.Flush()
+		d.delay("/home", errorfs.OpFileWrite, func() time.Duration { return 800 * time.Millisecond })
+		for _, o := range all {
+			newThing(o.Key, "new", 1).put(t, d.Store)
+		}
+		began := time.Now()
+		if d.restart(); time.Since(began) > 2*slowAfter {
+			t.Errorf("the restart took %v, want at most %v", time.Since(began), 2*slowAfter)
+		}
+		for _, o := range all {
+			if info, _ := d.Info(o.key()); info.Version == o.version() {
+				t.Fatalf("got the replaced info of %s, want the new one or none", o.Key)
+			}
+		}
+	})
+}
+
 // Paused readers have a chunk of every segment open.
 func TestPausedReadersHoldNoSpace(t *testing.T) {
 	opt := roomy(t)

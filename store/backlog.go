@@ -27,6 +27,7 @@ type backlog struct {
 	// queues has one queue for infos and small objects, and one for each lane. Each keeps its order.
 	queues  []writeQueue
 	workers sync.WaitGroup
+	closed  atomic.Int64 // when close was called, on pace's clock; 0 before
 }
 
 // writeQueue is the writes of one goroutine.
@@ -134,11 +135,18 @@ func (b *backlog) flush(giveUp func() bool) {
 	}
 }
 
+// isLate reports whether the store has been closing for too long to write further records.
+func (b *backlog) isLate() bool {
+	closed := b.closed.Load()
+	return closed != 0 && b.pace.now()-time.Duration(closed) >= slowAfter
+}
+
 // close waits for all jobs, and ends the goroutines.
 func (b *backlog) close() {
 	if b == nil {
 		return
 	}
+	b.closed.Store(int64(b.pace.now()))
 	for i := range b.queues {
 		q := &b.queues[i]
 		q.mu.Lock()

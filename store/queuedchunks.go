@@ -63,7 +63,9 @@ func (s *Store) Skips() bool {
 }
 
 func (w *Write) run() {
-	if r := w.record.Swap(nil); r != nil {
+	if w.of.backlog.isLate() {
+		w.Cancel()
+	} else if r := w.record.Swap(nil); r != nil {
 		w.end(w.of.inserter.put(r))
 	}
 }

@@ -248,12 +248,12 @@ func (q *queuedInfos) write(hash object.Hash) {
 	}
 }
 
-// apply makes a change. If the disk refuses a record, the previous info is dropped.
+// apply makes a change. If a record is not written, the previous info is dropped.
 func (q *queuedInfos) apply(hash object.Hash, c *infoChange) error {
 	switch {
 	case c.record != nil:
 		r := *c.record
-		if r.info = c.entry; q.stored.put(&r) == nil {
+		if r.info = c.entry; !q.backlog.isLate() && q.stored.put(&r) == nil {
 			return nil
 		}
 	case !c.isDropped:

@@ -162,8 +162,8 @@ func (s *Store) startBackground() {
 // Flush waits until the disk has got the changes that were queued before (Options.Background). It syncs nothing.
 func (s *Store) Flush() { s.backlog.flush(func() bool { return false }) }
 
-// Close waits for queued changes and the maintenance loop, and closes the files. A chunk that is still open keeps its
-// file open until the chunk is closed. No other method may be running.
+// Close waits for queued changes and the maintenance loop, and closes the files. After 3 s it drops queued records. A
+// chunk that is still open keeps its file open until the chunk is closed. No other method may be running.
 func (s *Store) Close() error {
 	s.maintenance.close()
 	s.backlog.close()
