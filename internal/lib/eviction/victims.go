@@ -106,19 +106,21 @@ func inQueueOrder[C Candidate](all []C, target float64, now int64) iter.Seq[C] {
 // first readers may still come. So a loop keeps whole objects too.
 func inLoopOrder[C Candidate](passing *passingRoom, all []C, now, patience int64) iter.Seq[C] {
 	sortBy(all, func(s *Segment) int64 { return -s.wrote.Load() })
-	var overdue, inLoop, prewarmed, justStored []C
+	var overdue, inLoop, awaited, justStored []C
 	for _, c := range all {
 		s := c.Use()
 		if s.wasRead(copiedShare) {
 			renew(c, s.readAt.Load())
-		} else if s.read.Load() > 0 && now-s.readAt.Load() > patience/4 {
-			forgetReads(c) // they were those of an epoch, and must not keep the chunks when the loop ends
 		}
 		switch {
+		case s.read.Load() > 0 && now-s.readAt.Load() > patience/4:
+			// Reads of an epoch must not keep the chunks when the loop ends. Popular ones are soon read again.
+			forgetReads(c)
+			awaited = append(awaited, c)
 		case now-max(s.wrote.Load(), s.usedAt) > patience:
 			overdue = append(overdue, c)
 		case s.isMain.Load() && s.renewed == 0:
-			prewarmed = append(prewarmed, c)
+			awaited = append(awaited, c)
 		case len(justStored) < newSegments(len(all))+passing.segments:
 			justStored = append(justStored, c)
 		default:
@@ -127,7 +129,7 @@ func inLoopOrder[C Candidate](passing *passingRoom, all []C, now, patience int64
 	}
 	sortBy(overdue, (*Segment).since)
 	return func(yield func(C) bool) {
-		for i, c := range slices.Concat(overdue, inLoop, prewarmed, justStored) {
+		for i, c := range slices.Concat(overdue, inLoop, awaited, justStored) {
 			if !yield(c) {
 				passing.update(i > 0, len(all), now, patience)
 				return
