@@ -30,7 +30,7 @@ const (
 
 	// While probation is far above its target, as it is on a disk that has just filled up, a segment is renewed if more
 	// than 1/surplusShare of it was read. Otherwise a scan would replace everything that is read only now and then.
-	surplusShare = 10
+	surplusShare = 8
 	// An older main segment of which at most 1/unusedShare was read goes first while probation has less
 	// than 1/spareShare of the disk. So new objects replace those that nobody reads any more, and a scan takes no more
 	// than that.

@@ -13,6 +13,7 @@ import (
 func Victims[C Candidate](p *Policy, all []C, now int64) iter.Seq[C] {
 	patience := p.loops.Patience(now)
 	p.mu.Lock()
+	wasInLoop := p.inLoop
 	p.inLoop = patience > 0
 	target := p.target * float64(len(all))
 	p.mu.Unlock()
@@ -20,6 +21,9 @@ func Victims[C Candidate](p *Policy, all []C, now int64) iter.Seq[C] {
 		return inLoopOrder(&p.passing, all, now, patience)
 	}
 	p.passing = passingRoom{}
+	for i := 0; wasInLoop && i < len(all); i++ {
+		forgetReadsBefore(all[i], now-p.fill.Load())
+	}
 	return inQueueOrder(all, target, now)
 }
 
@@ -30,6 +34,16 @@ func sortBy[C Candidate](all []C, key func(*Segment) int64) {
 		keys[c.Use()] = key(c.Use())
 	}
 	slices.SortStableFunc(all, func(a, b C) int { return cmp.Compare(keys[a.Use()], keys[b.Use()]) })
+}
+
+// forgetReadsBefore forgets a segment's reads if the last one was before a time, and reports whether it did. The reads
+// of a loop's epoch must not keep chunks that have left the loop.
+func forgetReadsBefore(c Candidate, at int64) bool {
+	isOld := c.Use().read.Load() > 0 && c.Use().readAt.Load() < at
+	if isOld {
+		forgetReads(c)
+	}
+	return isOld
 }
 
 // newSegments returns how many of the newest segments are spared, because their first readers may still come.
@@ -112,12 +126,10 @@ func inLoopOrder[C Candidate](passing *passingRoom, all []C, now, patience int64
 		if s.wasRead(copiedShare) {
 			renew(c, s.readAt.Load())
 		}
-		switch {
-		case s.read.Load() > 0 && now-s.readAt.Load() > patience/4:
-			// Reads of an epoch must not keep the chunks when the loop ends. Popular ones are soon read again.
-			forgetReads(c)
+		switch isOverdue := now-max(s.wrote.Load(), s.usedAt) > patience; {
+		case isOverdue && forgetReadsBefore(c, now-patience/2): // popular chunks are soon read again
 			awaited = append(awaited, c)
-		case now-max(s.wrote.Load(), s.usedAt) > patience:
+		case isOverdue:
 			overdue = append(overdue, c)
 		case s.isMain.Load() && s.renewed == 0:
 			awaited = append(awaited, c)
