@@ -78,23 +78,23 @@ func (d *database) stripe(entryKey []byte) *ioLock {
 	return &d.stripes[int(entryKey[1])%len(d.stripes)]
 }
 
-// dropIf deletes an index entry if it still points to the record at loc. It reports whether it did.
-func (d *database) dropIf(ix *index, entryKey []byte, loc location) (bool, error) {
+// dropIf deletes an index entry if it still points to the record at loc.
+func (d *database) dropIf(ix *index, entryKey []byte, loc location) error {
 	mu := d.stripe(entryKey)
 	mu.Lock()
 	defer mu.Unlock()
 	var scratch [maxEntryBytes]byte
 	value, err := ix.get(scratch[:0], entryKey)
 	if errors.Is(err, errAbsent) {
-		return false, nil
+		return nil
 	}
 	if err != nil {
-		return false, err
+		return err
 	}
 	if now, err := parseLocation(value); err == nil && !now.same(loc) {
-		return false, nil
+		return nil
 	}
-	return true, ix.delete(entryKey)
+	return ix.delete(entryKey)
 }
 
 // disk identifies the database that was opened last.

@@ -182,7 +182,7 @@ func (r *reader) badRecord(f *found, entryKey []byte, err error) error {
 
 // unindex deletes the entry of a damaged record. If the disk refuses that, the next read finds the damage again.
 func (r *reader) unindex(ix *index, entryKey []byte, at location) {
-	drop := func() { _, _ = r.db.dropIf(ix, entryKey, at) }
+	drop := func() { _ = r.db.dropIf(ix, entryKey, at) }
 	if r.queued == nil {
 		drop()
 	} else if !r.queued.backlog.isHung() {

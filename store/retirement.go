@@ -100,8 +100,9 @@ func (t *retirement) copy(one *retired, to *stream) (*segment, error) {
 	if one.payload = t.payload; t.victim.readPayload(one.at, &one.h, one.payload) != nil {
 		return nil, errBadBlock
 	}
-	seg, at, err := t.writer.appendCopy(t.ix, to, &one.newRecord, one.at)
+	seg, _, err := t.writer.appendCopy(t.ix, to, &one.newRecord, one.at)
 	if errors.Is(err, errNoRoom) && to != t.writer.active() {
+		var at location
 		seg, at, err = t.writer.appendCopy(t.ix, t.writer.active(), &one.newRecord, one.at)
 		if seg != nil && t.victim.isMarked(one.at.offset, one.h.kind) {
 			t.popularity.markRead(seg, at, one.h.kind) // so that it survives its probation

@@ -133,7 +133,7 @@ func (s *scrubber) verifyRecord(seg *segment, at location, entryKey []byte) erro
 
 // dropDangling deletes an index entry whose record does not exist.
 func (s *scrubber) dropDangling(ix *index, key []byte, at location) {
-	if _, err := s.db.dropIf(ix, key, at); err != nil && !errors.Is(err, errIndexClosed) {
+	if err := s.db.dropIf(ix, key, at); err != nil && !errors.Is(err, errIndexClosed) {
 		s.log.Warn("deleting a dangling index entry failed", "error", err)
 	}
 }

@@ -26,11 +26,8 @@ func (r *reader) readShortRange(key object.Key, want object.Range, accept func(*
 	}
 	var scratch [maxEntryKey]byte
 	hash := key.Hash()
-	if r.queued.has(hash) {
-		return nil
-	}
-	known := ix.heads.get(infoKey(scratch[:0], hash), key)
-	if known == nil || !known.info.Strong() {
+	known := r.strongInfo(ix, key, hash)
+	if known == nil {
 		return nil
 	}
 	info := known.info
@@ -54,6 +51,18 @@ func (r *reader) readShortRange(key object.Key, want object.Range, accept func(*
 		return nil
 	}
 	return o
+}
+
+// strongInfo returns the cached head of a key's info, if that has a strong ETag and no queued change; otherwise nil.
+func (r *reader) strongInfo(ix *index, key object.Key, hash object.Hash) *head {
+	if r.queued.has(hash) {
+		return nil
+	}
+	var scratch [infoKeyBytes]byte
+	if known := ix.heads.get(infoKey(scratch[:0], hash), key); known != nil && known.info.Strong() {
+		return known
+	}
+	return nil
 }
 
 // countInfo counts a request for the info of a head. It returns false if the info was evicted.
