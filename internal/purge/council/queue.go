@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"rookery/internal/purge"
 )
@@ -11,6 +12,9 @@ import (
 // queue holds the purges that wait for a quorum, on the disk and in memory.
 type queue struct {
 	disk Disk
+	// waiting is the number of ids, for /health and the metrics. They must not wait for mu, which is held during
+	// writes.
+	waiting atomic.Int64
 
 	mu     sync.Mutex
 	orders map[string]purge.Order
@@ -44,6 +48,7 @@ func openQueue(d Disk) (*queue, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read queued purges: %w", err)
 	}
+	k.waiting.Store(int64(len(k.ids)))
 	return k, nil
 }
 
@@ -89,6 +94,7 @@ func (k *queue) add(orders []purge.Order) error {
 			k.ids = append(k.ids, o.ID)
 		}
 	}
+	k.waiting.Store(int64(len(k.ids)))
 	return nil
 }
 
@@ -124,6 +130,7 @@ func (k *queue) remove(orders, again []purge.Order) error {
 		k.ids = append(k.ids, o.ID)
 	}
 	k.ids = slices.DeleteFunc(k.ids, func(id string) bool { _, ok := k.orders[id]; return !ok })
+	k.waiting.Store(int64(len(k.ids)))
 	return nil
 }
 
@@ -148,8 +155,4 @@ func (k *queue) next() []purge.Order {
 	return batches(all)[0]
 }
 
-func (k *queue) count() int {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return len(k.ids)
-}
+func (k *queue) count() int { return int(k.waiting.Load()) }
