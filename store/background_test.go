@@ -288,12 +288,12 @@ func TestALimpingDiskDelaysOnlyItsOwnWrites(t *testing.T) {
 	for _, dir := range []string{"/home", "/a"} {
 		onSlowDisks(t, []string{"/a"}, func(t *testing.T, d *slowDisks) {
 			d.delay(dir, errorfs.OpFileWrite, func() time.Duration { return 800 * time.Millisecond })
-			all, began := sized("new", 20<<20, 100_000), time.Now()
+			all, began := sized("new", 20<<20, 1<<20), time.Now()
 			for _, o := range all {
 				o.put(t, d.Store)
 			}
-			if d.Flush(); time.Since(began) > 3*time.Second {
-				t.Errorf("%s limps: the writes took %v, want the time of one object", dir, time.Since(began))
+			if d.Flush(); time.Since(began) > 2*time.Second {
+				t.Errorf("%s limps: the writes took %v, want the time of a write or two", dir, time.Since(began))
 			}
 			mustKeep(t, d.Store, all)
 			d.takes.Store(nil)

@@ -27,7 +27,7 @@ type Disk struct {
 type DiskStats struct {
 	Dir            string
 	Capacity, Used int64
-	// Fault is why an extra disk gets no new segments, or nil.
+	// Fault is why a disk gets no new segments, or nil.
 	Fault   error
 	GivenUp bool
 }
@@ -42,6 +42,9 @@ func (s *Store) Disks() []DiskStats {
 			_, st.Fault = v.guard.lastFault()
 		} else {
 			st.Used += s.db.bytes()
+		}
+		if st.Fault == nil && s.space.avoids(v) {
+			st.Fault = errLimps
 		}
 		all = append(all, st)
 	}

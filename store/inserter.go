@@ -72,14 +72,14 @@ func (n *inserter) lanesFor(r *newRecord, now time.Time) *lanes {
 	return n.writer.probation
 }
 
-// mayRetry reports whether an append should be repeated, and makes room for it. After an error of an extra disk, the
-// writer continues on another one.
+// mayRetry reports whether an append should be repeated, and makes room for it. After an error of an extra disk, or
+// on one that limps, the writer continues on another one.
 func (n *inserter) mayRetry(err error) bool {
 	if errors.Is(err, errExtraDisk) {
 		n.counts.writeErrors.Inc()
 		return true
 	}
-	return errors.Is(err, errNoRoom) && n.reclaimer.makeRoom()
+	return errors.Is(err, errLimps) || errors.Is(err, errNoRoom) && n.reclaimer.makeRoom()
 }
 
 // refuse records why the disk accepts no data, and returns an ErrFull. Two errors are not recorded,

@@ -50,15 +50,20 @@ func (p *pace) begin() time.Duration {
 	return now
 }
 
+// look records that a disk limps if a write to it has taken too long by now.
+func (p *pace) look(v *volume, began time.Duration) {
+	if p != nil && p.now()-began > limpsAfter {
+		v.limps.Store(true)
+	}
+}
+
 // end records the end of a write of so many bytes to a disk.
 func (p *pace) end(v *volume, began time.Duration, bytes int64) {
 	if p == nil {
 		return
 	}
+	p.look(v, began)
 	now := p.now()
-	if now-began > limpsAfter {
-		v.limps.Store(true)
-	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	excess := min(now-began, mostLag) - timePerMiB*time.Duration(bytes)>>20

@@ -101,6 +101,9 @@ func (t *retirement) copy(one *retired, to *stream) (*segment, error) {
 		return nil, errBadBlock
 	}
 	seg, _, err := t.writer.appendCopy(t.ix, to, &one.newRecord, one.at)
+	if errors.Is(err, errLimps) {
+		seg, _, err = t.writer.appendCopy(t.ix, to, &one.newRecord, one.at)
+	}
 	if errors.Is(err, errNoRoom) && to != t.writer.active() {
 		var at location
 		seg, at, err = t.writer.appendCopy(t.ix, t.writer.active(), &one.newRecord, one.at)

@@ -122,8 +122,8 @@ func parseSegmentName(name string) (uint64, bool) {
 }
 
 // write writes the record at the end of the segment. It does not increase the segment's size, so a
-// partly written record is ignored.
-func (g *segment) write(h *header, payload []byte) error {
+// partly written record is ignored. Before a second write for the record it calls giveUp, and ends with its error.
+func (g *segment) write(h *header, payload []byte, giveUp func() error) error {
 	buf := getBuffer()
 	defer buffers.Put(buf)
 	h.segment = g.id
@@ -132,13 +132,14 @@ func (g *segment) write(h *header, payload []byte) error {
 		head = append(head, payload...)
 		payload = nil
 	}
-	for _, b := range [][]byte{head, payload} {
-		if len(b) == 0 {
-			continue
+	_, err := g.file.Write(head)
+	if err == nil && len(payload) > 0 {
+		if err = giveUp(); err == nil {
+			_, err = g.file.Write(payload)
 		}
-		if _, err := g.file.Write(b); err != nil {
-			return fmt.Errorf("write to %s: %w", g.path, err)
-		}
+	}
+	if err != nil {
+		return fmt.Errorf("write to %s: %w", g.path, err)
 	}
 	return nil
 }

@@ -10,6 +10,9 @@ import (
 // reclaimed.
 var errNoRoom = errors.New("no room for another segment")
 
+// errLimps means that a disk gets no records because it is far slower than the others.
+var errLimps = errors.New("its writes take more than " + limpsAfter.String())
+
 // writer is the part of the store that appends records to its streams, and indexes them. It never evicts: without room
 // it returns errNoRoom.
 //
@@ -140,7 +143,12 @@ func (w *writer) write(to *stream, r *newRecord) (location, error) {
 	seg, h := to.seg, &r.h
 	at := location{segment: seg.id, offset: uint32(seg.size.Load()), payload: h.payload}
 	began := w.pace.begin()
-	err := seg.write(h, r.payload)
+	err := seg.write(h, r.payload, func() error {
+		if w.pace.look(seg.volume, began); w.space.avoids(seg.volume) {
+			return errLimps
+		}
+		return nil
+	})
 	w.pace.end(seg.volume, began, h.recordBytes())
 	if err != nil {
 		defer to.end()
