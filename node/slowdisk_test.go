@@ -112,6 +112,9 @@ func TestMissesOnASlowDisk(t *testing.T) {
 		if got := d.sent.Load() >> 20; got != 80 {
 			t.Errorf("S3 has sent %d MiB, want 80", got)
 		}
+		if d.readAsHerd("third-40", 5); d.sent.Load()>>20 > 160 {
+			t.Errorf("S3 has sent %d MiB to a herd whose first reader was alone, want at most twice 40", d.sent.Load()>>20-80)
+		}
 	})
 	for name, read := range map[string]func(*diskNode){
 		"a herd waits":     func(d *diskNode) { d.readAsHerd("model-80", 4) },

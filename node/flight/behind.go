@@ -3,6 +3,7 @@ package flight
 import (
 	"time"
 
+	"rookery/internal/object"
 	"rookery/internal/purge"
 	"rookery/node/internal/timing"
 	"rookery/store"
@@ -17,6 +18,8 @@ const (
 	leastWeight = 4 << 10
 	// maxHerds is for how many versions the table remembers a herd.
 	maxHerds = 1024
+	// maxSkipped is for how many chunks it remembers a skipped write.
+	maxSkipped = 4096
 )
 
 // writeState is how far the write of a complete fill has come. Table.mu guards it.
@@ -32,6 +35,8 @@ const (
 	// refused: the store does not have the bytes. The fill is among the unstored ones.
 	refused
 )
+
+func (fl *fill) chunkStart() int64 { return fl.from - fl.from%object.ChunkBytes }
 
 func (fl *fill) weight() int64 { return max(fl.to-fl.from, leastWeight) }
 
@@ -56,6 +61,9 @@ func (f *ChunkFetch) store(fl *fill) bool {
 		case !t.store.Accepts(f.key, f.pin.Size), t.ctx.Err() != nil:
 			isForced = !w.Cancel() // a write that has begun cannot be taken back
 		case maySkip && w.Skip():
+			t.mu.Lock()
+			t.skipped.Add(position{f.version, fl.chunkStart()}, skip{fl.from, fl.to, t.now()})
+			t.mu.Unlock()
 		default:
 			select {
 			case <-wake:
@@ -80,7 +88,7 @@ func (f *ChunkFetch) leaveBehind(fl *fill, isForced bool) (state writeState, may
 	if fl.write != awaited {
 		return fl.write, false, nil
 	}
-	return awaited, f.pin.Strong() && f.isReceived(fl) && !f.hasHerd(), f.changed.next()
+	return awaited, f.pin.Strong() && f.isReceived(fl) && !f.hasHerd(fl), f.changed.next()
 }
 
 // endWrite frees the buffer of a fill that was written. Any other fill stays in memory for a while.
@@ -132,9 +140,22 @@ func (f *ChunkFetch) arrive(from, to int64) {
 	d.from, d.to = min(d.from, from), max(d.to, to)
 }
 
+// skip is a write of the bytes [from, to) that was skipped.
+type skip struct {
+	from, to int64
+	at       time.Time
+}
+
 // hasHerd reports whether several readers want the same bytes of the fetch, or lately did of its version. The first of
-// them is alone in each new fetch. The caller holds Table.mu.
-func (f *ChunkFetch) hasHerd() bool {
-	seen, ok := f.table.herds.Get(f.version)
-	return f.demand.isHerd || ok && f.table.now().Sub(seen) < timing.HerdFor
+// them is alone in each new fetch. If it has left before the second has come, the fill was just skipped. The caller
+// holds Table.mu.
+func (f *ChunkFetch) hasHerd(fl *fill) bool {
+	t, now := f.table, f.table.now()
+	s, ok := t.skipped.Get(position{f.version, fl.chunkStart()})
+	if ok && s.from < fl.to && fl.from < s.to && now.Sub(s.at) < timing.SkipFor {
+		f.demand.isHerd = true
+		t.herds.Add(f.version, now)
+	}
+	seen, ok := t.herds.Get(f.version)
+	return f.demand.isHerd || ok && now.Sub(seen) < timing.HerdFor
 }

@@ -88,6 +88,7 @@ type Table struct {
 	unstored   unstored
 	behind     int64                            // the weight of the fills that are written behind their fetches
 	herds      cache.LRU[versionKey, time.Time] // when each was last seen
+	skipped    cache.LRU[position, skip]        // by the start of its chunk
 	inProgress int
 	readAheads int // fetches that read ahead
 }
@@ -101,6 +102,7 @@ func New(o Options) *Table {
 		budget: budget, smallBodies: budget.newShare("/bodies", 8), largeBodies: budget.newShare("/bodies", 2),
 		unstored: newUnstored(o.Bytes), finishBytes: o.FinishBytes,
 		herds:       cache.LRU[versionKey, time.Time]{Max: maxHerds},
+		skipped:     cache.LRU[position, skip]{Max: maxSkipped},
 		sequences:   sequences{reads: cache.LRU[position, int]{Max: maxSequences}},
 		transitions: o.Transitions, byKey: make(map[object.Hash]requests),
 	}

@@ -107,6 +107,9 @@ const (
 	// HerdFor is for how long after two readers have wanted the same bytes the fetches of that version wait for a slow
 	// disk. The readers of a herd are seldom further apart.
 	HerdFor = time.Minute
+	// SkipFor is for how long after a skipped write a second reader of its bytes makes a herd. A job that reads its
+	// data in epochs returns later, and must not be held to the speed of the disk.
+	SkipFor = 10 * time.Second
 	// UnstoredFor is the longest time that a chunk stays in memory because it could not be stored. A slow reader may
 	// need minutes for one chunk.
 	UnstoredFor = 10 * time.Minute
