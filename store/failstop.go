@@ -5,8 +5,10 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -24,6 +26,8 @@ type failStopFS struct {
 	mu      sync.Mutex
 	files   map[string]*fileSize // by path
 	stopped atomic.Bool
+	// takesTurns says that the writers of tables pause often.
+	takesTurns bool
 	// onStop is called with the error of each failed write until the file system has stopped. It is called
 	// before the write is reported as successful.
 	onStop func(error)
@@ -145,7 +149,8 @@ func (f *failStopFS) Create(name string, category vfs.DiskWriteCategory) (vfs.Fi
 		return f.createInMemory(name)
 	}
 	f.removed(name)
-	return &failStopFile{File: file, created: name, fs: f, size: f.sizeOf(name)}, nil
+	own := turns{isOn: f.takesTurns && strings.HasSuffix(name, ".sst"), began: time.Now()}
+	return &failStopFile{File: file, created: name, fs: f, size: f.sizeOf(name), turns: own}, nil
 }
 
 // ReuseForWrite creates a new file instead of reusing one. A new file costs a little more to sync,

@@ -13,12 +13,14 @@ type failStopFile struct {
 	fs      *failStopFS
 	size    *fileSize
 	end     int64 // offset of the next write
+	turns   turns // of the flush or compaction that writes it
 }
 
 func (f *failStopFile) Write(p []byte) (int, error) {
 	if f.fs.stopped.Load() {
 		return len(p), nil
 	}
+	f.turns.step()
 	n, err := f.File.Write(p)
 	f.end += int64(n)
 	f.size.grow(f.fs, f.end)

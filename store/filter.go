@@ -131,7 +131,7 @@ const entryBytes = 64
 
 // pageKeys is the number of keys that addPage reads at once. The database cannot be closed
 // meanwhile.
-const pageKeys = 16 << 10
+const pageKeys = 2 << 10
 
 // buildFilter builds the filter from the index keys of all records. It stops early if stop is
 // closed. Reads and writes continue meanwhile.
@@ -155,7 +155,8 @@ func (ix *index) buildFilterFor(expected int64, stop <-chan struct{}) (keys int6
 	if next == nil {
 		return 0, nil
 	}
-	for from := []byte{chunkPrefix}; from != nil; {
+	own := turns{isOn: ix.fs.takesTurns}
+	for from := []byte{chunkPrefix}; from != nil; own.step() {
 		select {
 		case <-stop:
 			ix.filter.end(nil)

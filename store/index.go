@@ -58,7 +58,11 @@ func (e *indexFailure) Error() string { return "index: " + e.err.Error() }
 func (e *indexFailure) Unwrap() error { return e.err }
 
 // indexSizes is the division of Options.IndexMemory and LocationMemory between their uses, in bytes.
-type indexSizes struct{ memtable, cache, locations, heads, filter, verified, eviction int64 }
+type indexSizes struct {
+	memtable, cache, locations, heads, filter, verified, eviction int64
+	// takesTurns says that its work in the background must not hold a processor for long.
+	takesTurns bool
+}
 
 func sizesFor(memory, locations int64) indexSizes {
 	sizes := indexSizes{
@@ -122,7 +126,7 @@ func newIndex(inner vfs.FS, dir string, sizes indexSizes, log *slog.Logger) (*in
 	if err != nil {
 		return nil, &indexFailure{err: err}
 	}
-	ix.fs = guard
+	ix.fs, guard.takesTurns = guard, sizes.takesTurns
 	if err := checkFormat(guard, dir); err != nil {
 		return nil, &indexFailure{err: err}
 	}

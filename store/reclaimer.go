@@ -29,6 +29,7 @@ type reclaimer struct {
 
 	mu      ioLock // held while a segment is reclaimed, and by whilePaused
 	sweeper *sweeper
+	turns   turns
 	only    *volume // the disk that must lose a segment, or nil
 }
 

@@ -36,6 +36,7 @@ func (r *reclaimer) retireAll(ix *index, v *victim) {
 	}
 	var evicted int
 	err := v.walk(0, func(offset int64, h *header) error {
+		r.turns.step()
 		one := &retired{newRecord{h: *h, hash: hashOfKey(h)}, location{v.id, uint32(offset), h.payload}}
 		if t.keep(one) || t.copyIfWanted(one) {
 			return nil

@@ -57,6 +57,7 @@ func Open(opt Options) (*Store, error) {
 		return nil, err
 	}
 	sizes := sizesFor(opt.IndexMemory, opt.LocationMemory)
+	sizes.takesTurns = needsTurns(&opt)
 	if least := minSegments*opt.SegmentBytes + sizes.reserve(); opt.totalCapacity() < least {
 		return nil, fmt.Errorf(
 			"store: capacity of %d bytes is too small: with segments of %d bytes it must be at least %d",
@@ -116,7 +117,7 @@ func assemble(opt Options, sizes indexSizes, dir *directory) (*Store, *recovery)
 		db: db, segments: segments, space: space, writer: writer, popularity: popularity, hot: hot,
 		windows: windows, reserves: reserves, liveness: liveness, counts: counts, log: opt.Log,
 		budget:  reinsertBudget{share: opt.ReinsertShare, max: 2 * opt.SegmentBytes},
-		sweeper: &sweeper{db: db, segments: segments},
+		sweeper: &sweeper{db: db, segments: segments}, turns: turns{isOn: sizes.takesTurns},
 	}
 	inserter := &inserter{
 		segmentBytes: opt.SegmentBytes, writer: writer, reclaimer: reclaimer, popularity: popularity, full: full,

@@ -77,6 +77,7 @@ func (r *reclaimer) firstToGo(all []*segment) (v *victim) {
 func (r *reclaimer) survey(seg *segment) *victim {
 	v := &victim{segment: seg}
 	_ = seg.walk(0, func(offset int64, h *header) error { // retireAll reports the error
+		r.turns.step()
 		switch hash := hashOfKey(h); {
 		case r.windows.protects(hash, h):
 			v.inWindows += h.recordBytes()

@@ -1,0 +1,28 @@
+package store
+
+import (
+	"runtime"
+	"time"
+)
+
+// turnLength is how long work in the background runs before it lets requests have the processor.
+const turnLength = 500 * time.Microsecond
+
+// turns divides one goroutine's work in the background into short turns. Go looks at the sockets only every 10 ms while
+// all processors are busy, and a miss needs that several times. So a compaction on a single processor delayed misses by
+// 50 to 300 ms. The zero value never pauses.
+type turns struct {
+	isOn  bool
+	began time.Time
+}
+
+// needsTurns reports whether the work in the background can occupy all processors: a compaction and an eviction.
+func needsTurns(opt *Options) bool { return opt.Background && runtime.GOMAXPROCS(0) <= 2 }
+
+// step pauses for a moment if the turn is over. runtime.Gosched would not do, because it does not poll the sockets.
+func (t *turns) step() {
+	if t.isOn && time.Since(t.began) > turnLength {
+		time.Sleep(turnLength / 2)
+		t.began = time.Now()
+	}
+}
