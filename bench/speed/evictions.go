@@ -15,8 +15,8 @@ const (
 	evictionBar = 0.125 // times the p99 of 0.4.0
 	// evictionRate is the misses a second. Both builds keep up with it on one processor.
 	evictionRate = 1500
-	// evictionDisk, in MiB, has segments of 16 MiB. evictionFill objects of 2 KiB fill it.
-	evictionDisk, evictionFill = 512, 200_000
+	// evictionDisk, in MiB, has segments of 16 MiB. It holds evictionHolds MiB, and a small object takes smallBytes.
+	evictionDisk, evictionHolds, smallBytes = 512, 432, 2700
 	// evictionRound is long enough for an eviction, because a segment has about 6,500 objects.
 	evictionRound = 5 * time.Second
 )
@@ -51,7 +51,7 @@ func measureEvictions(ctx context.Context, o *options, servers []*server, found 
 	all, err := eachCold("")(ctx, servers, o.clients)
 	defer closeAll(all)
 	if err == nil {
-		err = passInterleaved(ctx, all, evictionFill, nil)
+		err = fillForEvictions(ctx, all, o.rounds)
 	}
 	p99 := make([][]float64, len(all)) // in milliseconds
 	for n := 0; n < o.rounds*len(all) && err == nil; n++ {
@@ -68,4 +68,16 @@ func measureEvictions(ctx context.Context, o *options, servers []*server, found 
 	found.Details = fmt.Sprintf("%.1f ms (%.1f–%.1f), 0.4.0 %.1f ms (%.1f–%.1f)",
 		own, slices.Min(p99[0]), slices.Max(p99[0]), other, slices.Min(p99[1]), slices.Max(p99[1]))
 	return nil
+}
+
+// fillForEvictions fills the disks. The oldest segments, which the rounds evict, get small objects. Large ones fill the
+// rest, because that is faster.
+func fillForEvictions(ctx context.Context, all []*contender, rounds int) error {
+	small := (rounds + 3) * evictionRate * int(evictionRound/time.Second)
+	if err := passInterleaved(ctx, all, small, nil); err != nil {
+		return err
+	}
+	return passInterleaved(ctx, all, evictionHolds-small*smallBytes>>20, func(_, n int) *target {
+		return newWhole(fmt.Sprintf("/%s/1m/filler-%d", bucket, n), nil)
+	})
 }
