@@ -47,6 +47,7 @@ type clusterBody struct {
 type passedOn struct {
 	requestID            string
 	noReadAhead, relayed bool
+	prewarm              bool
 }
 
 // extend wraps the body of a node's result in a clusterBody, which continues it up to the byte at to.
@@ -63,7 +64,7 @@ func (r *router) extend(
 		router: r, ctx: ctx, key: req.Key, pin: res.Info.Pin(), leased: leased,
 		versionID: versionIDOf(req.Key, &res.Info),
 		mark:      r.validity.ReaderMark(req.Key, &res.Info),
-		asked:     by.asked, passedOn: passedOn{req.RequestID, req.NoReadAhead, req.Relayed},
+		asked:     by.asked, passedOn: passedOn{req.RequestID, req.NoReadAhead, req.Relayed, req.Prewarm},
 		start: from, pos: from, end: to,
 	}
 	if copies.IsCopyable(res) && (req.Wish == nil || !req.Wish.NoStore) {
@@ -249,6 +250,7 @@ func (b *clusterBody) rangeOf(from, to int64) *flight.Part {
 func (b *clusterBody) requestFor(from, to int64) *object.ReadRequest {
 	req := remote.RequestFor(b.rangeOf(from, to), b.requestID)
 	req.NoReadAhead, req.Relayed, req.Consumed = b.noReadAhead, b.relayed, b.pos-b.start
+	req.Prewarm = b.prewarm
 	if b.hasBegun {
 		req.Consumed = max(req.Consumed, 1) // so the owner treats the request as the rest of a body
 	}

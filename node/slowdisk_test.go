@@ -14,6 +14,7 @@ import (
 	"rookery/internal/lib/pattern"
 	"rookery/internal/object"
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/simkit"
 	"rookery/node"
 	"rookery/store"
@@ -156,4 +157,22 @@ func TestReadsGoOnWhileTheDiskHangs(t *testing.T) {
 			t.Errorf("S3 has sent %d bytes after the disk has resumed, want only the new object", got)
 		}
 	})
+}
+
+// The owners of all extents learn that a read prewarms.
+func TestPrewarmingThroughAnotherNodeSkipsProbation(t *testing.T) {
+	c := newCluster(t, three)
+	for i, size := range []int64{1000, 3 * mib, object.ExtentBytes + mib} {
+		o, req := c.put(fmt.Sprint("k", i), "1", size, s3test.Meta{}), get(fmt.Sprint("k", i))
+		req.Prewarm = true
+		c.nodes[three[i]].read(t, req, o)
+	}
+	c.settle(t)
+	for name, n := range c.nodes {
+		for r := range n.store.Records(t.Context()) {
+			if !r.Read {
+				t.Fatalf("%s: got chunk %d of %v on probation, want it in a main segment", name, r.Chunk, r.Key)
+			}
+		}
+	}
 }

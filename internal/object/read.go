@@ -65,7 +65,7 @@ type ReadRequest struct {
 	// Relayed says that the reader passes the body on as spans, and keeps nothing. Another node may then send it
 	// without checksums, if both nodes are configured so.
 	Relayed bool
-	// Prewarm says that the read is for readers that come later. It is not sent to other nodes.
+	// Prewarm says that the read is for readers that come later. Its bytes are stored even on a slow disk.
 	Prewarm bool
 	// RequestID is only for logs.
 	RequestID string

@@ -25,7 +25,7 @@ const (
 	requestPassedOver   = 1 << 3
 	requestCacheControl = 1 << 4 // nodes of releases without this flag reject the request
 	requestOffer        = 1 << 5
-	requestSpare        = 1 << 6
+	requestSpare        = 1 << 6 // without requestOffer it means Prewarm, which releases up to 0.4.0 ignore
 	requestBlocks       = 1 << 7
 
 	// These flags are beside the kind of the range. They are only sent to nodes whose hello says that
@@ -75,7 +75,7 @@ func appendRequest(dst []byte, r request) ([]byte, error) {
 	if req.Offer {
 		flags |= requestOffer
 	}
-	if req.Spare {
+	if req.Spare || req.Prewarm && !req.Offer {
 		flags |= requestSpare
 	}
 	if r.blocks {
@@ -192,7 +192,8 @@ func decodeRequest(b []byte) (request, error) {
 		OnlyIfHave: flags&requestOnlyIfHave != 0,
 		PassedOver: flags&requestPassedOver != 0,
 		Offer:      flags&requestOffer != 0,
-		Spare:      flags&requestSpare != 0,
+		Spare:      flags&requestSpare != 0 && flags&requestOffer != 0,
+		Prewarm:    flags&requestSpare != 0 && flags&requestOffer == 0,
 		Range:      object.Range{Kind: kind, First: f.size(), Last: f.size()},
 		Suspect:    f.id(),
 		Floor:      f.purgeIndex(),

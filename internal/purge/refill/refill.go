@@ -168,7 +168,7 @@ func (q *Queue) prepare(ctx context.Context, job *Job) error {
 
 // read reads an object or its tail, unless it has grown too large or may not be cached.
 func (q *Queue) read(ctx context.Context, job Job) (wasRead bool, err error) {
-	req, bytes := &object.ReadRequest{Key: job.Key, RequestID: q.o.RequestID}, job.Size
+	req, bytes := &object.ReadRequest{Key: job.Key, RequestID: q.o.RequestID, Prewarm: true}, job.Size
 	if job.Tail > 0 && job.Tail < job.Size {
 		req.Range, bytes = object.Range{Kind: object.Suffix, Last: job.Tail}, job.Tail
 	}
