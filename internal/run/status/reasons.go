@@ -51,7 +51,7 @@ var reasons = [reasonCount]struct{ state, cure string }{
 	},
 	diskSlow: {
 		"the disk is slower than S3, some bytes are not cached",
-		"give the volume more throughput, or add nodes or cache.disks; reads are not delayed",
+		"give the volume more throughput, or add nodes or cache.disks",
 	},
 	diskGivenUp: {
 		"one of the disks is not used: %s: %s",
