@@ -75,7 +75,7 @@ func appendRequest(dst []byte, r request) ([]byte, error) {
 	if req.Offer {
 		flags |= requestOffer
 	}
-	if req.Spare || req.Prewarm && !req.Offer {
+	if hasSpareFlag(req) {
 		flags |= requestSpare
 	}
 	if r.blocks {
@@ -158,6 +158,9 @@ func (f *fields) uncheckedAbove() int64 {
 	}
 	return size
 }
+
+// hasSpareFlag reports whether a request is sent with requestSpare.
+func hasSpareFlag(req *object.ReadRequest) bool { return req.Spare || req.Prewarm && !req.Offer }
 
 // kindByte returns the kind of the range with the flags beside it.
 func (r *request) kindByte() byte {
