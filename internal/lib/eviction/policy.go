@@ -40,6 +40,8 @@ const (
 	firstTarget, mostTarget = 0.1, 0.95
 	// targetStep is by how many times its size a miss of a chunk that was just evicted moves the target.
 	targetStep = 8
+	// mostStep keeps the target of a cache with few chunks from jumping about.
+	mostStep = 0.01
 	// A chunk of more than largeFactor times the average size needs a read on probation, even if it has a ghost. It
 	// would take the place of several others.
 	largeFactor = 1.25
@@ -116,7 +118,7 @@ func (p *Policy) Miss(c Chunk, request Request, now int64) (isMain bool) {
 		p.loops.Miss(c.Hash, now, size)
 	}
 	if g, ok := p.ghosts.find(c.Hash); ok && g.isRecent && !p.inLoop {
-		step := targetStep * float64(c.Weight*c.Bytes) / float64(p.capacity)
+		step := min(targetStep*float64(c.Weight*c.Bytes)/float64(p.capacity), mostStep)
 		if g.wasMain {
 			step = -step
 		}
