@@ -161,15 +161,13 @@ func TestNodeWithAFailedDiskIsDegraded(t *testing.T) {
 	for range 2 {
 		c.read(0, o)
 	}
+	testkit.Until(t, "a write has failed", func() bool { return c.metrics(0)["rookery_disk_full"] == 1 })
 	var h admin.Health
 	if status, _ := c.operators(0, "/health", &h); status != http.StatusOK || h.State != admin.HealthDegraded || len(h.Reasons) != 1 ||
 		!reports(h.Reasons, "nothing can be stored", "node.data_dir") {
 		t.Errorf("/health: %d, %+v", status, h)
 	}
 	c.probe(0, "/ready", http.StatusOK)
-	if page := c.metrics(0); page["rookery_disk_full"] != 1 {
-		t.Error("rookery_disk_full is not 1")
-	}
 }
 
 // sample matches a line of the Prometheus text format without a time.

@@ -63,33 +63,35 @@ func TestCorruptChunkOnTheOwner(t *testing.T) {
 	}
 }
 
-// damage changes one byte of an object in a node's files.
+// damage changes one byte of an object in a node's files, once the node has written all of it.
 func damage(t *testing.T, dir string, o pattern.Object, at int64) {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(dir, "cache", "segments", "*.seg"))
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no segments below %s: %v", dir, err)
-	}
-	for _, name := range files {
-		text, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
+	findInSegments(t, dir, o.Bytes(o.Size-64, o.Size))
+	right := o.Bytes(at, at+64)
+	name, offset := findInSegments(t, dir, right)
+	file, err := os.OpenFile(name, os.O_RDWR, 0)
+	testkit.Must(t, err)
+	defer file.Close()
+	_, err = file.WriteAt([]byte{^right[0]}, int64(offset))
+	testkit.Must(t, err)
+}
+
+// findInSegments waits until a node's files have some bytes, and returns where.
+func findInSegments(t *testing.T, dir string, wanted []byte) (name string, offset int) {
+	t.Helper()
+	testkit.Until(t, "the bytes are in a segment", func() bool {
+		files, err := filepath.Glob(filepath.Join(dir, "cache", "segments", "*.seg"))
+		testkit.Must(t, err)
+		for _, name = range files {
+			text, err := os.ReadFile(name)
+			testkit.Must(t, err)
+			if offset = bytes.Index(text, wanted); offset >= 0 {
+				return true
+			}
 		}
-		i := bytes.Index(text, o.Bytes(at, at+64))
-		if i < 0 {
-			continue
-		}
-		file, err := os.OpenFile(name, os.O_RDWR, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer file.Close()
-		if _, err := file.WriteAt([]byte{^text[i]}, int64(i)); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
-	t.Fatalf("%s is not below %s", o.Key, dir)
+		return false
+	})
+	return name, offset
 }
 
 const uncheckedBytes = `rookery_peer_unchecked_bytes_total{role="client"}`
