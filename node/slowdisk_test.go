@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rookery/internal/lib/pattern"
@@ -134,7 +135,7 @@ func TestMissesOnASlowDisk(t *testing.T) {
 }
 
 func TestReadsGoOnWhileTheDiskHangs(t *testing.T) {
-	runInBubble(t, "two minutes", func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		d := startDiskNode(t)
 		d.readWhole("old-3", false)
 		d.disk.IsHung.Store(true)

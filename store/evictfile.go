@@ -1,12 +1,15 @@
 package store
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sys/unix"
+
+	"rookery/internal/lib/pause"
 )
 
 // readersFor is how long the readers of an evicted segment may keep its space. One that is not paused needs less for
@@ -34,7 +37,7 @@ func (t *segments) evict(seg *segment) error {
 	t.removeDeleted(seg)
 	isRead := func() bool { return seg.refs.Load() > 1 }
 	for began := time.Now(); writable != nil && isRead() && time.Since(began) < readersFor; {
-		time.Sleep(readersFor / 100)
+		_ = pause.For(context.Background(), readersFor/100)
 	}
 	if seg.isDeleted.Store(isRead()); writable != nil && isRead() {
 		seg.isEmptied.Store(true)

@@ -1,8 +1,11 @@
 package store
 
 import (
+	"context"
 	"runtime"
 	"time"
+
+	"rookery/internal/lib/pause"
 )
 
 // turnLength is how long work in the background runs before it lets requests have the processor.
@@ -22,7 +25,7 @@ func needsTurns(opt *Options) bool { return opt.Background && runtime.GOMAXPROCS
 // step pauses for a moment if the turn is over. runtime.Gosched would not do, because it does not poll the sockets.
 func (t *turns) step() {
 	if t.isOn && time.Since(t.began) > turnLength {
-		time.Sleep(turnLength / 2)
+		_ = pause.For(context.Background(), turnLength/2)
 		t.began = time.Now()
 	}
 }
