@@ -19,7 +19,7 @@ const (
 	changeBytes = 256
 )
 
-// infoChange is what a key's info is about to become. It is dropped if isDropped is set. Otherwise it gets the
+// infoChange is the next state of a key's info. The info is dropped if isDropped is set. Otherwise it gets the
 // entry, and the record if there is one.
 type infoChange struct {
 	isDropped bool

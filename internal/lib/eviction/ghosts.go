@@ -23,7 +23,7 @@ type ghosts struct {
 	evicted   [2]int64 // bytes, from segments on probation and from main ones
 }
 
-// ghost is what is known of an evicted chunk.
+// ghost says whether an evicted chunk was in a main segment, and whether it was evicted recently.
 type ghost struct{ wasMain, isRecent bool }
 
 func newGhosts(capacity, memory int64) ghosts {

@@ -2,7 +2,7 @@ package eviction
 
 import "sync/atomic"
 
-// Segment is what the policy keeps about one segment. It is safe for concurrent use after Begin.
+// Segment holds the policy's state for one segment. It is safe for concurrent use after Begin.
 type Segment struct {
 	bytes  int64
 	isMain atomic.Bool
