@@ -153,7 +153,8 @@ func estimated(t *testing.T, args ...string) (report estimate.Report) {
 	return report
 }
 
-// The estimate gets the logs of a real run, in which the disks are too small for the objects.
+// The estimate gets the logs of a real run, in which the disks are too small for the objects. It draws the node of each
+// request anew, so several zones need more requests until the bytes between them agree.
 func TestEstimateAgreesWithTheLedger(t *testing.T) {
 	testkit.Slow(t)
 	for _, c := range []struct {
@@ -163,7 +164,7 @@ func TestEstimateAgreesWithTheLedger(t *testing.T) {
 		objects, requests int
 	}{
 		{"one node", "same_region", []string{"a"}, 160, 900, 4500},
-		{"three zones", "internet", []string{"a", "b", "c"}, 64, 1000, 4000},
+		{"three zones", "internet", []string{"a", "b", "c"}, 64, 1000, 12000},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			more := "cache: {memory: 64MiB, freshness: {negative: 1h, on_head: never}}\nprices: {preset: " + c.preset + "}"

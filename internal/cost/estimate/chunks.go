@@ -14,7 +14,6 @@ const (
 	// These rules are those of node/flight and node.
 	denseMisses = 3 // the miss of a chunk that fetches its rest
 	maxRefetch  = 4 // stored blocks that are fetched again to save a request
-	popularFrom = 3 // the read from which a node copies a chunk of another node
 
 	// aheadMillis is about how long S3 takes to send the chunks that are read ahead.
 	aheadMillis = 100
@@ -164,48 +163,4 @@ func (c *cluster) readAhead(q *read) {
 		c.disks.put(hash, infoBytes+length, p.weight,
 			entry{validated: q.time, version: q.version, blocks: blocksOf(0, length), fetches: 1})
 	}
-}
-
-// readCopy reports whether the client's node has a copy of another node's chunk. If not, it counts the bytes that come
-// from another zone, and copies the chunk if it is popular.
-func (c *cluster) readCopy(q *read, p pick) bool {
-	if c.node == c.owner || c.node >= c.watched {
-		return false
-	}
-	start := p.number * object.ChunkBytes
-	moved := min(q.to, start+object.ChunkBytes) - max(q.from, start)
-	if !isSmall(q.size) {
-		copied, hasCopy := c.useCopy(q, p)
-		if hasCopy {
-			return true
-		}
-		moved += copied
-	}
-	c.countTransfer(p.weight * moved)
-	return false
-}
-
-// mayCopy reports whether copies have less than their share of the disks, or of all that was written to full disks.
-func (c *cluster) mayCopy() bool {
-	return c.copied < c.copyShare*max(float64(c.Nodes)*float64(c.diskBytes), c.disks.written+c.copied)
-}
-
-// useCopy counts a read of a large object's chunk on a node that does not own it. copied are the bytes of a new copy.
-func (c *cluster) useCopy(q *read, p pick) (copied int64, hasCopy bool) {
-	hash, start := chunkID(q.key, p.number)+saltOf(c.node), p.number*object.ChunkBytes
-	needed, e := blocksOf(q.from-start, q.to-start), entry{version: q.version}
-	if stored := c.copies.Get(hash); stored != nil && stored.version == q.version {
-		e = *stored
-	}
-	if needed&^e.blocks == 0 {
-		return 0, true
-	}
-	length := int64(object.ChunkLen(q.end, p.number))
-	if e.fetches = min(e.fetches+1, popularFrom); e.fetches == popularFrom && c.mayCopy() {
-		copied, e.blocks = needed.bytes(length), e.blocks|needed
-		c.copied += float64(p.weight*copied) * float64(c.Nodes) / float64(c.watched)
-	}
-	c.copies.Put(hash, p.weight*(infoBytes+e.blocks.bytes(length)), e)
-	c.disks.Capacity = c.capacity - c.copies.Used()/int64(c.watched)*int64(c.Nodes)
-	return copied, false
 }

@@ -40,7 +40,7 @@ type entry struct {
 	validated int64
 	version   uint32
 	blocks    blockSet
-	fetches   uint8 // how many fetches have stored the blocks; for a copy, how many reads there were
+	fetches   uint8 // how many fetches have stored the blocks
 }
 
 // cluster is a model of the nodes with one layout and one size of disk. It applies their rules for freshness, ranges
@@ -50,15 +50,15 @@ type cluster struct {
 
 	sharedSize int64   // see savings.Prices.SharedSize
 	isExact    bool    // the sample has all chunks
-	capacity   int64   // of all disks
 	copyShare  float64 // cluster.copies
 	copied     float64 // bytes of all copies so far
 	watched    int     // the first nodes
 
 	// Each cache stands for those of several nodes. Its hashes include the zone or the node.
-	disks          *disk
-	memory, copies *forecast.Cache[entry]
-	answers        *forecast.Cache[entry] // 404s and lists; each has the size 1
+	disks       *disk
+	memory      *forecast.Cache[entry]
+	remoteReads remoteReads
+	answers     *forecast.Cache[entry] // 404s and lists; each has the size 1
 
 	// These describe the current read.
 	node  int    // that gets the client's request
@@ -70,13 +70,12 @@ type cluster struct {
 func newCluster(o *Options, l Layout, diskBytes int64, g *grid, isExact bool) *cluster {
 	watched := min(l.Nodes, maxWatched)
 	memory := forecast.NewCache[entry](int64(watched) * o.HotBytes)
-	disks := newDisk(l.Nodes, diskBytes, memory)
 	return &cluster{
 		result:     result{l, diskBytes, newSums[usage](g)},
 		sharedSize: o.Prices.SharedSize(), isExact: isExact, copyShare: o.Copies,
-		capacity: disks.Capacity, watched: watched, disks: disks, memory: memory,
-		copies:  forecast.NewCache[entry](int64(o.Copies * float64(int64(watched)*diskBytes))),
-		answers: forecast.NewCache[entry](int64(l.Nodes) * maxAnswers),
+		watched: watched, disks: newDisk(l.Nodes, diskBytes, memory), memory: memory,
+		remoteReads: newRemoteReads(int64(watched) * diskBytes),
+		answers:     forecast.NewCache[entry](int64(l.Nodes) * maxAnswers),
 	}
 }
 
