@@ -169,6 +169,7 @@ func TestLoweredCapacityEvictsOnlyFromThatDisk(t *testing.T) {
 	before := r.Disks()
 	r.opt.Disks[1].Capacity = 3 * rackSegment
 	r.restart(r.opt.Disks...)
+	r.maintenance.tick()
 	if d := r.Disks(); d[2].Used != 3*rackSegment || d[1].Used != before[1].Used || d[3].Used != before[3].Used {
 		t.Errorf("before %+v\nafter %+v", before, d)
 	}

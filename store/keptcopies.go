@@ -9,6 +9,8 @@ const (
 	// countedInOrder is how many victims in a row may turn out to be protected. Then further ones are tried at random,
 	// because after a start the oldest segments are often thousands of a reserve.
 	countedInOrder = 8
+	// maxUncopyable is how many victims are passed over because there is no room to copy their reserved records.
+	maxUncopyable = 64
 )
 
 // unreservedVictim returns the first of the segments in the order of choose that is not protected. If all are, a disk
@@ -18,8 +20,14 @@ func (r *reclaimer) unreservedVictim(all []*segment, choose func([]*segment) *se
 	if !r.reserves.adopt() || ix == nil {
 		return choose(all)
 	}
+	var uncopyable []*segment
 	for n := uint64(0); ; n++ {
-		free := slices.DeleteFunc(slices.Clone(all), r.reserves.isProtected)
+		free := slices.DeleteFunc(slices.Clone(all), func(seg *segment) bool {
+			return r.reserves.isProtected(seg) || slices.Contains(uncopyable, seg)
+		})
+		if len(uncopyable) > 0 && (len(free) == 0 || len(uncopyable) == maxUncopyable) {
+			return uncopyable[0]
+		}
 		if len(free) == 0 {
 			seg := choose(all)
 			r.reserves.forget(seg)
@@ -31,10 +39,12 @@ func (r *reclaimer) unreservedVictim(all []*segment, choose func([]*segment) *se
 		}
 		switch r.reserves.countVictim(ix, seg); {
 		case r.reserves.isProtected(seg):
-		case seg.isReserved.Load() && r.space.emptiest() == nil && r.segments.hasUnlinked():
-			return nil
-		default:
+		case !seg.isReserved.Load() || r.space.emptiest() != nil:
 			return seg
+		case r.segments.hasUnlinked():
+			return nil
+		default: // a crash during an eviction has left no room for copies, and another victim must make it
+			uncopyable = append(uncopyable, seg)
 		}
 	}
 }

@@ -82,15 +82,11 @@ func (r *reclaimer) makeRoomAhead() {
 }
 
 // whilePaused calls change while no segment is being reclaimed, so that change may read and delete
-// any segment. If change succeeds, whilePaused makes room.
+// any segment. It makes no room: Open calls it before the reserves are known. The next write or tick does that.
 func (r *reclaimer) whilePaused(change func() error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err := change(); err != nil {
-		return err
-	}
-	r.reclaimUntilRoom()
-	return nil
+	return change()
 }
 
 // reclaimUntilRoom is makeRoom for callers that already hold mu.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"rookery/internal/object"
 	"rookery/internal/testkit"
@@ -221,6 +222,42 @@ func TestAReserveSurvivesARestartAndACrash(t *testing.T) {
 	scan(t, after, "b", 2)
 	if mustKeep(t, after, model); len(model) < 200 || model[0].Object.Version != "2" {
 		t.Errorf("%d objects are left, and the first is %v", len(model), model[0])
+	}
+}
+
+// A crash soon after a segment was created leaves no room, also none for the copies of reserved records.
+func TestAReserveSurvivesACrashAtEachNewSegment(t *testing.T) {
+	disk, model := vfs.NewCrashableMem(), shards("model/", 60)
+	var s *Store
+	var crashes []*vfs.MemFS
+	writes := map[string]int{}
+	atEachSegment := errorfs.InjectorFunc(func(op errorfs.Op) error {
+		isWrite := op.Kind == errorfs.OpFileWrite || op.Kind == errorfs.OpFileWriteAt
+		if !isWrite || !strings.Contains(op.Path, "segments") {
+			return nil
+		}
+		if writes[op.Path]++; writes[op.Path] == 5 && s.Stats().ReclaimedBytes > 0 {
+			testkit.Must(t, s.dir.sync(s.dir.segmentDir())) // or the clone would have the evicted segments too
+			crashes = append(crashes, disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(1, 2))}))
+		}
+		return nil
+	})
+	s = openFull(t, newClock(), func(o *Options) { o.FS = errorfs.Wrap(disk, atEachSegment) })
+	reserve(s, 70, "model/")
+	for _, o := range model {
+		readAll(t, s, o, newThing("other/"+o.Key, "1", shardBytes))
+	}
+	scan(t, s, "a", 1)
+	if len(crashes) < 4 {
+		t.Fatalf("got %d crashes, want at least 4", len(crashes))
+	}
+	for i, crashed := range crashes {
+		after := openFull(t, newClock(), func(o *Options) { o.FS = crashed })
+		reserve(after, 70, "model/")
+		readAll(t, after, shards("b", shardsHeld/4)...)
+		if n := stored(after, model); n != len(model) {
+			t.Errorf("crash %d: %d reserved objects are left, want %d", i, n, len(model))
+		}
 	}
 }
 

@@ -117,6 +117,8 @@ func start(ctx context.Context, e env) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	reserved := &reserves.Reserves{Store: disk, Metrics: e.metrics}
+	reserved.Follow(e.cfg) // before the store's first eviction
 	identity, err := openIdentity(e.cfg, clientCAs)
 	if err != nil {
 		return nil, err
@@ -136,8 +138,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	if cache, err = openCache(e, live, disk, purges, membership.connect(e, telemetry)); err != nil {
 		return nil, err
 	}
-	reserved := &reserves.Reserves{Store: disk, Owns: cache.Keeps, Metrics: e.metrics}
-	reserved.Follow(e.cfg)
+	reserved.UseOwners(cache.Keeps)
 	workers := openWorkers(e)
 	media := newMedia(e, workers)
 	cache.UseDeriver(media.deriver(e, live, workers, cache, &telemetry.durations))

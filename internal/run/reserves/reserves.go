@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -15,13 +16,18 @@ import (
 
 // Reserves connects a store with the configuration. It is not safe for concurrent use.
 type Reserves struct {
-	Store *store.Store
-	// Owns reports whether this node is the one to keep a chunk. Copies of other nodes' chunks use no reserve.
-	Owns    func(key object.Key, chunk, size int64) bool
+	Store   *store.Store
 	Metrics *metrics.Set
 
+	owns   atomic.Pointer[Owns]
 	gauges []string
 }
+
+// Owns reports whether this node is the one to keep a chunk. Copies of other nodes' chunks use no reserve.
+type Owns func(key object.Key, chunk, size int64) bool
+
+// UseOwners limits the reserves to this node's own chunks. Until it is called, all chunks count.
+func (r *Reserves) UseOwners(owns Owns) { r.owns.Store(&owns) }
 
 // bucket has the reserves of one bucket.
 type bucket struct {
@@ -47,7 +53,7 @@ func (r *Reserves) Follow(cfg *config.Config) {
 			b = buckets[object.Every]
 		}
 		i := slices.IndexFunc(b.reserves, func(one config.Reserve) bool { return object.Matches(one.Match, key.Name) })
-		if i < 0 || key.Place != b.originID || !r.Owns(key, chunk, size) {
+		if owns := r.owns.Load(); i < 0 || key.Place != b.originID || owns != nil && !(*owns)(key, chunk, size) {
 			return -1
 		}
 		return b.first + i
