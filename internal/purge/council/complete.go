@@ -22,7 +22,7 @@ func (c *Council) AwaitComplete(ctx context.Context, upTo object.PurgeIndex) err
 	defer cancel()
 	stop := context.AfterFunc(s.ctx, cancel)
 	defer stop()
-	// The leader asks the members once for all nodes. Otherwise each node would ask each other one.
+	// The leader waits once for all nodes.
 	_, err = s.callLeader(ctx, &request{Op: opComplete, Number: upTo.Applied})
 	if errors.Is(err, errEntry) { // a leader of 0.2.0 does not have the operation
 		return s.awaitComplete(ctx, upTo.Applied)
@@ -32,7 +32,7 @@ func (c *Council) AwaitComplete(ctx context.Context, upTo object.PurgeIndex) err
 
 var errLeaderBehind = errors.New("the leader has not applied the entry yet")
 
-// awaitComplete asks the members until an index is complete.
+// awaitComplete waits until an index is complete.
 func (s *replica) awaitComplete(ctx context.Context, number uint64) error {
 	if err := s.o.State.Await(ctx, object.PurgeIndex{Council: s.own.council, Applied: number}); err != nil {
 		return err

@@ -102,6 +102,7 @@ func (c *Council) Status() Status {
 	}
 	_, leader := s.raft.LeaderWithID()
 	status.Leader, status.Term, status.Commit = nameOf(string(leader)), s.raft.CurrentTerm(), s.raft.CommitIndex()
+	status.Lagging = s.isRefused.Load() && leader != ""
 	status.Lease, _ = s.machine.leases()
 	voters, members := map[string]bool{}, map[string]bool{}
 	for _, m := range s.members() {

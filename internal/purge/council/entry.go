@@ -14,7 +14,7 @@ import (
 // sent between nodes, so a new kind needs a new number. A node skips unknown kinds.
 const (
 	entryPurges = 1 // orders under one number, all hard or all soft
-	entryTick   = 2 // the length of a lease
+	entryTick   = 2 // the length of a lease, and optionally a term and the members without one
 	entryMerge  = 3 // merges a bucket's purge marks up to a number
 )
 

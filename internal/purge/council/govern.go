@@ -15,7 +15,7 @@ func (s *replica) govern() {
 		changed := s.o.Changed()
 		again := s.o.Heartbeat
 		if f := s.leadership.Load(); f != nil && s.governOnce(f) {
-			again = s.o.Heartbeat / 20
+			again = s.o.Heartbeat / 100
 		}
 		timer := time.NewTimer(again)
 		select {
@@ -34,7 +34,7 @@ func (s *replica) govern() {
 // look for another one soon.
 func (s *replica) governOnce(f *leadership) (again bool) {
 	if !f.open.Load() {
-		if got := s.ticks.propose(s.ctx); got.err != nil {
+		if got := s.proposeTick(s.ctx, f, encodeTick(s.o.Lease)); got.err != nil {
 			return false
 		}
 		f.open.Store(true)
@@ -63,6 +63,7 @@ func (s *replica) governOnce(f *leadership) (again bool) {
 
 var verbNames = [...]string{
 	add: "added", promote: "promoted to voter", demote: "demoted to non-voter", remove: "removed",
+	relieve: "made the leader, because this node's disk is slow",
 }
 
 // view collects what the leader needs to plan the next change of members.
@@ -77,6 +78,8 @@ func (s *replica) view(f *leadership) *view {
 	for _, n := range s.host.directory() {
 		v.nodes[n.Name] = n
 	}
+	v.silent, v.lagging = f.contacts.silences(v.members, s.id), f.lagging(s.o)
+	v.faster = f.contacts.fasterVoters(v.voters(), s.o)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for id, at := range f.late {
@@ -116,16 +119,18 @@ func (s *replica) execute(next memberChange) error {
 	case remove:
 		return s.raft.RemoveServer(id, prev, limit).Error()
 	case transfer:
-		return s.transferLeadership()
+		return s.transferLeadership(s.raft.LeadershipTransfer)
+	case relieve:
+		return s.transferLeadership(func() raft.Future { return s.raft.LeadershipTransferToServer(id, raft.ServerAddress(id)) })
 	}
 	return nil
 }
 
 // transferLeadership makes another voter the leader. raft may never answer if it shuts
 // down meanwhile, so the wait also ends with s.ctx.
-func (s *replica) transferLeadership() error {
+func (s *replica) transferLeadership(begin func() raft.Future) error {
 	done := make(chan error, 1)
-	go func() { done <- s.raft.LeadershipTransfer().Error() }()
+	go func() { done <- begin().Error() }()
 	select {
 	case err := <-done:
 		return err

@@ -26,28 +26,32 @@ type grants struct {
 
 type memberGrants struct {
 	processes map[string]*holding
-	// released is set once a process has released its lease in this leadership. Leases from
-	// earlier leaders belong to that process or to ones that ended before it.
-	released bool
+	// hasNoInherited is set once the member is known to hold no lease from an earlier leader.
+	hasNoInherited bool
+}
+
+// member returns the record of a member, and creates it if there is none.
+func (g *grants) member(id string) *memberGrants {
+	if g.members[id] == nil {
+		g.members[id] = &memberGrants{processes: make(map[string]*holding)}
+	}
+	return g.members[id]
 }
 
 // of returns the record of a process, and creates it if there is none.
 func (g *grants) of(h holder) *holding {
-	m := g.members[h.member]
-	if m == nil {
-		m = &memberGrants{processes: make(map[string]*holding)}
-		g.members[h.member] = m
-	}
+	m := g.member(h.member)
 	if m.processes[h.process] == nil {
 		m.processes[h.process] = new(holding)
 	}
 	return m.processes[h.process]
 }
 
-// release records that a process holds no lease, whatever it was or will be granted.
+// release records that a process holds no lease, whatever it was or will be granted. Leases from earlier leaders
+// belong to that process or to ones that ended before it.
 func (g *grants) release(h holder) {
 	g.of(h).released = true
-	g.members[h.member].released = true
+	g.member(h.member).hasNoInherited = true
 }
 
 // dropEnded drops the records of a member's other processes whose leases have ended, so that
@@ -66,7 +70,7 @@ func (g *grants) dropEnded(h holder, now time.Time, largest time.Duration) {
 func (g *grants) remaining(id string, now time.Time, largest time.Duration) time.Duration {
 	m := g.members[id]
 	var left time.Duration
-	if m == nil || !m.released {
+	if m == nil || !m.hasNoInherited {
 		left = leaseLeft(g.inherited, now, largest)
 	}
 	if m == nil {

@@ -128,6 +128,7 @@ type node struct {
 	state   *purge.State
 	address string
 	set     *metrics.Set
+	noVote  bool // set before it is first opened
 	lives   bool // keep the purge.State and metrics when it is reopened, as in one process
 
 	// The world's mu guards the fields below.
@@ -258,7 +259,7 @@ func (w *world) open(n *node, tune ...func(*Options)) {
 		state, set = n.state, n.set
 	}
 	o := Options{
-		Name: n.name, Disk: n.disk, State: state, Lease: testLease, Heartbeat: testHeartbeat,
+		Name: n.name, Disk: n.disk, State: state, Lease: testLease, Heartbeat: testHeartbeat, NoVote: n.noVote,
 		Directory: func() []Member { return w.directory(n.name) },
 		Changed: func() <-chan struct{} {
 			w.mu.Lock()
@@ -319,7 +320,7 @@ func (w *world) directory(of string) []Member {
 	for _, n := range w.nodes {
 		if n.known {
 			all = append(all, Member{
-				Name: n.name, RaftID: n.id, PeerAddress: n.address, Council: n.council,
+				Name: n.name, RaftID: n.id, PeerAddress: n.address, Council: n.council, NoVote: n.noVote,
 				Draining: n.draining, Failed: !n.up && w.staleAlive != n.name || w.cut[[2]string{of, n.name}],
 			})
 		}
@@ -495,4 +496,27 @@ func (w *world) waitFor(leader, member *node) time.Duration {
 // others returns all nodes but one.
 func (w *world) others(but *node) []*node {
 	return slices.DeleteFunc(w.all(), func(n *node) bool { return n == but })
+}
+
+// running returns the nodes that run.
+func (w *world) running() []*node {
+	all := w.all()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.DeleteFunc(all, func(n *node) bool { return !n.up })
+}
+
+// join starts a new node with an empty disk.
+func (w *world) join(name string, tune ...func(*Options)) *node {
+	n := w.add(name)
+	w.open(n, tune...)
+	return n
+}
+
+// timePurge returns how long a purge through a node takes until it is complete.
+func (w *world) timePurge(n *node) time.Duration {
+	w.t.Helper()
+	began := time.Now()
+	w.purge(n, fmt.Sprint(n.name, " at ", began), time.Minute)
+	return time.Since(began)
 }

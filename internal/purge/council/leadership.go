@@ -1,6 +1,7 @@
 package council
 
 import (
+	"context"
 	"crypto/rand"
 	"sync"
 	"sync/atomic"
@@ -18,6 +19,14 @@ type leadership struct {
 	// may have granted certain.
 	open atomic.Bool
 
+	term  uint64
+	began time.Time
+	ctx   context.Context // ends with the leadership
+	end   context.CancelFunc
+
+	contacts  contacts
+	lastPurge atomic.Pointer[time.Time] // nil before the first
+
 	mu       sync.Mutex // guards all below
 	grants   grants
 	removing map[string]bool
@@ -33,12 +42,11 @@ func (s *replica) watchLeadership(notify <-chan bool) {
 		case leads := <-notify:
 			var now *leadership
 			if leads {
-				now = &leadership{
-					id: rand.Text(), grants: grants{inherited: *s.lastTick.Load(), members: map[string]*memberGrants{}},
-					removing: map[string]bool{}, gone: map[string]time.Time{}, late: map[string]time.Time{},
-				}
+				now = s.newLeadership()
 			}
-			s.leadership.Store(now)
+			if before := s.leadership.Swap(now); before != nil {
+				before.end()
+			}
 			select {
 			case s.elected <- struct{}{}:
 			default:
@@ -47,6 +55,26 @@ func (s *replica) watchLeadership(notify <-chan bool) {
 			return
 		}
 	}
+}
+
+// newLeadership returns the record of a leadership that has just begun. Its term may be a later one, but then not one
+// in which this node leads: raft first waits until the end of this leadership is received.
+func (s *replica) newLeadership() *leadership {
+	f := &leadership{
+		id: rand.Text(), term: s.raft.CurrentTerm(), began: s.o.Now(),
+		contacts: contacts{now: s.o.Now, byID: map[string]*contact{}},
+		grants:   grants{inherited: *s.lastTick.Load(), members: map[string]*memberGrants{}},
+		removing: map[string]bool{}, gone: map[string]time.Time{}, late: map[string]time.Time{},
+	}
+	f.ctx, f.end = context.WithCancel(s.ctx)
+	return f
+}
+
+// leaseLeft returns how long a member may still hold a lease whose tick is already in the log.
+func (f *leadership) leaseLeft(id string, now time.Time, largest time.Duration) time.Duration {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.grants.remaining(id, now, largest)
 }
 
 // beginRequest records a member's lease request, and returns a function that ends it.

@@ -1,8 +1,10 @@
 package council
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"rookery/internal/lib/pause"
 	"rookery/internal/object"
@@ -19,32 +21,44 @@ func (s *replica) grant(ctx context.Context, h holder) (tick, error) {
 	if f == nil {
 		return tick{}, errNotLeader
 	}
+	if f.contacts.recordRequest(h, s.o); f.lagging(s.o)[h.member] {
+		return tick{}, cmp.Or(s.measuredTick(ctx, f, h).err, errLagging)
+	}
 	answered, err := f.beginRequest(h, s)
 	if err != nil {
 		return tick{}, err
 	}
 	defer answered()
-	got := s.ticks.next(ctx)
+	got := s.measuredTick(ctx, f, h)
 	switch {
 	case got.err != nil:
 		return tick{}, got.err
 	case !f.grant(h, s):
 		return tick{}, errNotLeader
 	}
+	// All members ask at the same moment, so that one tick serves them.
+	got.next = s.o.renewEvery() - s.o.Now().Sub(f.began)%s.o.renewEvery()
 	return got, nil
+}
+
+// measuredTick waits for the next tick, and measures how long another member takes to apply it.
+func (s *replica) measuredTick(ctx context.Context, f *leadership, h holder) tick {
+	got := s.ticks.next(ctx)
+	if got.err == nil && h.member != s.id {
+		f.contacts.measure(h.member, got.number, s.o)
+	}
+	return got
 }
 
 // keepLease renews this node's lease until the replica closes or the lease is released.
 func (s *replica) keepLease() {
 	for !s.lease.isReleased() {
-		wait := s.o.renewEvery()
-		if err := s.renewLease(); err != nil {
+		wait, err := s.renewLease()
+		s.isRefused.Store(errors.Is(err, errLagging))
+		if err != nil {
 			s.counts.leaseErrors.Inc()
 			s.o.Log.Debug("cannot renew the lease", "error", err)
-			wait /= 4
-			if !s.lease.isReady() {
-				wait = min(wait, s.o.Heartbeat/20) // a starting node is not ready without a lease
-			}
+			wait = s.retryAfter(err)
 		}
 		if pause.For(s.ctx, wait) != nil {
 			return
@@ -52,21 +66,34 @@ func (s *replica) keepLease() {
 	}
 }
 
+// retryAfter returns the time between a failed lease request and the next one.
+func (s *replica) retryAfter(err error) time.Duration {
+	switch {
+	case errors.Is(err, errLagging):
+		return s.o.renewEvery()
+	case !s.lease.isReady(): // a starting node is not ready without a lease
+		return min(s.o.renewEvery()/4, s.o.Heartbeat/20)
+	}
+	return s.o.renewEvery() / 4
+}
+
 // renewLease requests a lease from the leader. The lease runs from before the request
 // was sent, and starts once this node has applied the log up to the leader's tick.
-func (s *replica) renewLease() error {
+// It returns the time until the next request.
+func (s *replica) renewLease() (wait time.Duration, err error) {
 	// Give up on an unresponsive leader while the current lease still runs.
 	ctx, cancel := context.WithTimeout(s.ctx, s.o.Lease/2)
 	defer cancel()
 	sent := s.o.Now()
 	got, err := s.callLeader(ctx, &request{Op: opLease, Process: s.process})
 	if err != nil {
-		return err
+		return 0, err
 	}
+	next := s.o.Now().Add(min(cmp.Or(got.Next, s.o.renewEvery()), s.o.renewEvery()))
 	if err := s.o.State.Await(ctx, object.PurgeIndex{Council: s.own.council, Applied: got.Number}); err != nil {
-		return err
+		return 0, err
 	}
 	s.lease.extend(s.own.council, sent, got.Lease)
 	s.lease.setReady()
-	return nil
+	return next.Sub(s.o.Now()), nil
 }

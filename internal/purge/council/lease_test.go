@@ -62,7 +62,7 @@ func TestALeaseRunsFromItsRequest(t *testing.T) {
 		s, _ := nodes[1].present()
 		leader.disk.slow(3 * time.Second)
 		sent := time.Now()
-		if err := s.renewLease(); err != nil {
+		if _, err := s.renewLease(); err != nil {
 			t.Fatal(err)
 		}
 		if took := time.Since(sent); took < 3*time.Second {

@@ -44,7 +44,7 @@ func (s *replica) votes() bool {
 // isLastMember reports whether no other live member could take the vote.
 func (c *Council) isLastMember(s *replica) bool {
 	for _, n := range c.directory() {
-		if n.RaftID != c.id && !n.Failed && !n.Draining && memberOf(s.members(), n.RaftID) {
+		if n.RaftID != c.id && n.isPresent() && !n.NoVote && memberOf(s.members(), n.RaftID) {
 			return false
 		}
 	}

@@ -16,9 +16,10 @@ import (
 // these operations fail, so they are retried until the disk works again.
 type logs struct {
 	disk      Disk
-	failing   func(error) // called with every disk error
-	silence   func(bool)  // called with true when raft starts to wait for the disk, and with false after it
-	ticked    func()      // called before a tick is stored
+	failing   func(error)              // called with every disk error
+	silence   func(bool)               // called with true when raft starts to wait for the disk, and with false after it
+	ticked    func()                   // called before a tick is stored
+	stored    func(took time.Duration) // called after entries were stored
 	closing   <-chan struct{}
 	slowAfter time.Duration // a disk operation that takes longer counts as failing; 0: never
 	aborted   chan struct{} // closed when raft's goroutine was ended while it waited for the disk
@@ -41,8 +42,8 @@ const diskPause = 200 * time.Millisecond
 // openLogs opens the log on a disk. closing ends the retries on a failing disk.
 func openLogs(d Disk, failing func(error), closing <-chan struct{}) (*logs, error) {
 	l := &logs{
-		disk: d, failing: failing, silence: func(bool) {}, ticked: func() {}, closing: closing,
-		aborted: make(chan struct{}), long: make(chan struct{}, 1),
+		disk: d, failing: failing, silence: func(bool) {}, ticked: func() {}, stored: func(time.Duration) {},
+		closing: closing, aborted: make(chan struct{}), long: make(chan struct{}, 1),
 	}
 	keys := span(logKeys)
 	err := d.Scan(keys[0], keys[1], func(key, value []byte) bool {
@@ -137,10 +138,12 @@ func (l *logs) StoreLogs(entries []*raft.Log) error {
 	}
 	l.edge = max(l.edge, to)
 	l.mu.Unlock()
+	began := time.Now()
 	if err := l.watchSlow(func() error { return l.disk.Write(drop, set) }); err != nil {
 		l.failing(err)
 		return fmt.Errorf("write the council's log: %w", err)
 	}
+	l.stored(time.Since(began))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.first == 0 || from < l.first {

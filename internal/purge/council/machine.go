@@ -25,6 +25,14 @@ type machine struct {
 	recent  recentPurges
 	lease   time.Duration // of the newest tick
 	largest time.Duration // of all ticks
+	// leaseless is the list of the newest tick. A snapshot does not have it.
+	leaseless []memberSum
+}
+
+// appliedTick is the result of a tick.
+type appliedTick struct {
+	lease           time.Duration
+	leaselessBefore []memberSum // of the previous tick
 }
 
 // outcome is the result of one order in an entry.
@@ -33,8 +41,8 @@ type outcome struct {
 	Conflict bool   `json:",omitempty"` // the first order had other content
 }
 
-// Apply implements raft.FSM. It returns []outcome for an entry of orders, and the
-// length of a lease for a tick.
+// Apply implements raft.FSM. It returns []outcome for an entry of orders, and an
+// appliedTick for a tick.
 func (m *machine) Apply(l *raft.Log) any {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -52,7 +60,9 @@ func (m *machine) Apply(l *raft.Log) any {
 		m.lease = time.Duration(r.Uint64())
 		m.largest = max(m.largest, m.lease)
 		m.state.Pass(l.Index)
-		return m.lease
+		result := appliedTick{m.lease, m.leaseless}
+		m.leaseless = readLeaseless(&r, l.Term)
+		return result
 	case entryMerge:
 		upTo := r.Uint64()
 		m.state.Trim(l.Index, r.Text(), upTo)

@@ -11,7 +11,7 @@ import (
 )
 
 // TestLostVoterIsReplacedThenRemoved stops one of five voters among seven nodes. Another
-// member replaces it after a minute, and it is removed later.
+// member replaces it after ten seconds, and it is removed later.
 func TestLostVoterIsReplacedThenRemoved(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		w.tune = func(o *Options) { o.ForgetAfter = 3 * time.Minute }
@@ -22,15 +22,15 @@ func TestLostVoterIsReplacedThenRemoved(t *testing.T) {
 		}
 		gone := nodes[(slices.Index(nodes, leader)+1)%5]
 		w.stop(gone)
-		time.Sleep(50 * time.Second)
+		time.Sleep(9 * time.Second)
 		if voters := leader.Status().Voters; !slices.Contains(voters, gone.name) {
-			t.Errorf("after 50 s the voters are %v", voters)
+			t.Errorf("after 9 s the voters are %v", voters)
 		}
-		w.until("another voter", time.Minute, func() bool {
+		w.until("another voter", 3*time.Second, func() bool {
 			voters := leader.Status().Voters
 			return !slices.Contains(voters, gone.name) && len(voters) == 5
 		})
-		time.Sleep(time.Minute)
+		time.Sleep(110 * time.Second)
 		if s := leader.Status(); !slices.Contains(s.Members, gone.name) {
 			t.Errorf("after 2 min the members are %v", s.Members)
 		}
@@ -306,9 +306,10 @@ func TestPlan(t *testing.T) {
 			memberChange{demote, id("d")},
 		},
 	} {
-		o := Options{ReplaceAfter: time.Minute, ForgetAfter: 2 * time.Hour}
+		o := Options{Heartbeat: time.Second, ReplaceAfter: time.Minute, ForgetAfter: 2 * time.Hour}
 		v := &view{
 			self: id("a"), council: ours, members: test.members, nodes: map[string]Member{}, gone: long,
+			silent:     map[string]silence{id("c"): {lasts: time.Hour}, id("d"): {lasts: 3 * time.Hour}},
 			stopLeases: func(string) bool { return true }, o: &o,
 		}
 		for _, n := range test.nodes {

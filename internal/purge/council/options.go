@@ -21,6 +21,7 @@ type Member struct {
 	Council     [16]byte // zero if it belongs to none
 	Draining    bool     // it is leaving or has left
 	Failed      bool     // gossip gets no response from it
+	NoVote      bool     // it must not become a voter
 }
 
 // isPresent reports whether the node runs, and stays.
@@ -45,6 +46,9 @@ type Options struct {
 	Elect          bool
 	DefaultFounder string
 
+	// NoVote keeps this node from founding a council. The Directory must say the same, which keeps the vote from it.
+	NoVote bool
+
 	// Alone is set on a node without peers. It opens and accepts no connections.
 	Alone bool
 
@@ -53,8 +57,8 @@ type Options struct {
 	Lease time.Duration
 	// ForgetAfter is how long a member must be gone before it is removed. Default 1 h.
 	ForgetAfter time.Duration
-	// ReplaceAfter is how long a voter must be gone before another member replaces it.
-	// Default 1 min.
+	// ReplaceAfter is how long a voter must not have responded to the leader before another member replaces it.
+	// Default 10 s.
 	ReplaceAfter time.Duration
 	// Heartbeat is how long voters go without a heartbeat before they elect another
 	// leader. Default 1 s.
@@ -116,7 +120,7 @@ func (o *Options) complete() error {
 	o.Expect = max(o.Expect, 1)
 	o.Lease = fallback(o.Lease, 5*time.Second)
 	o.ForgetAfter = fallback(o.ForgetAfter, time.Hour)
-	o.ReplaceAfter = fallback(o.ReplaceAfter, time.Minute)
+	o.ReplaceAfter = fallback(o.ReplaceAfter, 10*time.Second)
 	o.Heartbeat = fallback(o.Heartbeat, time.Second)
 	o.SnapshotEvery, o.KeepEntries = fallback(o.SnapshotEvery, 4096), fallback(o.KeepEntries, 2048)
 	o.SnapshotBytes = fallback(o.SnapshotBytes, 16<<20)

@@ -16,7 +16,10 @@ type view struct {
 	council    [16]byte
 	members    []raft.Server
 	nodes      map[string]Member        // the Directory, by name
-	gone       map[string]time.Duration // how long a member has been missing
+	gone       map[string]time.Duration // how long gossip has missed a member
+	silent     map[string]silence
+	lagging    map[string]bool          // the members that get no lease
+	faster     []string                 // the voters that should take over from a slow leader
 	late       map[string]time.Duration // how long ago a member failed to become a voter
 	stopLeases func(id string) bool     // stops leases for a member; false if it may hold one
 	o          *Options
@@ -33,6 +36,7 @@ const (
 	demote
 	remove
 	transfer // transfer leadership to another voter
+	relieve  // transfer leadership to the named voter
 )
 
 type memberChange struct {
@@ -44,7 +48,9 @@ type memberChange struct {
 // accepts only one change at a time.
 func (v *view) plan() memberChange {
 	v.votersIn = v.countVoters()
-	for _, next := range []func() memberChange{v.newcomers, v.lostDisks, v.more, v.fewer, v.apart, v.forgotten} {
+	for _, next := range []func() memberChange{
+		v.slowLeader, v.firstVoters, v.newcomers, v.lostDisks, v.more, v.fewer, v.apart, v.forgotten,
+	} {
 		if s := next(); s.verb != nothing {
 			return s
 		}
@@ -52,15 +58,32 @@ func (v *view) plan() memberChange {
 	return memberChange{}
 }
 
+// slowLeader relieves a leader whose disk delays every commit.
+func (v *view) slowLeader() memberChange {
+	if i := slices.IndexFunc(v.faster, func(id string) bool { return !v.spent(id) }); i >= 0 {
+		return memberChange{relieve, v.faster[i]}
+	}
+	return memberChange{}
+}
+
 // newcomers adds a node of this council that is not a member yet. That includes a
-// known name with a new disk.
+// known name with a new disk. Nodes that may vote come first.
 func (v *view) newcomers() memberChange {
-	for _, name := range sortedKeys(v.nodes) {
-		n := v.nodes[name]
-		if n.Council == v.council && n.RaftID != "" && nameOf(n.RaftID) == name && !n.Failed && !n.Draining &&
-			!memberOf(v.members, n.RaftID) {
-			return memberChange{add, n.RaftID}
+	var voting, others []string
+	for name, n := range v.nodes {
+		switch {
+		case n.Council != v.council || !n.isPresent() || nameOf(n.RaftID) != name || memberOf(v.members, n.RaftID):
+		case n.NoVote:
+			others = append(others, n.RaftID)
+		default:
+			voting = append(voting, n.RaftID)
 		}
+	}
+	switch {
+	case len(voting) > 0:
+		return memberChange{add, slices.MinFunc(voting, v.byCrowd)}
+	case len(others) > 0:
+		return memberChange{add, slices.MinFunc(others, byOrdinal)}
 	}
 	return memberChange{}
 }
@@ -93,104 +116,6 @@ func (v *view) superseded(id string) bool {
 func (v *view) here(id string) bool {
 	n, ok := v.nodes[nameOf(id)]
 	return ok && n.RaftID == id && n.Council == v.council && !n.Failed && !n.Draining
-}
-
-func (v *view) draining(id string) bool {
-	n, ok := v.nodes[nameOf(id)]
-	return ok && n.RaftID == id && n.Draining
-}
-
-// lags reports whether a non-voter recently failed to become a voter, because its log
-// is behind or its disk fails. Other members are then preferred.
-func (v *view) lags(id string) bool {
-	ago, late := v.late[id]
-	return late && ago < 10*v.o.Heartbeat
-}
-
-func (v *view) voters() (ids []string) {
-	for _, m := range v.members {
-		if m.Suffrage == raft.Voter {
-			ids = append(ids, string(m.ID))
-		}
-	}
-	return ids
-}
-
-// targetVoters returns how many voters there should be: one, three or five, and no more than
-// there are members that stay. A failed member counts until it is removed, so a
-// failure alone does not reduce the number of voters.
-func (v *view) targetVoters() int {
-	stay := 0
-	for _, m := range v.members {
-		id := string(m.ID)
-		if !v.draining(id) && !v.superseded(id) && v.gone[id] <= v.o.ForgetAfter &&
-			(m.Suffrage == raft.Voter || !v.lags(id)) {
-			stay++
-		}
-	}
-	switch {
-	case stay >= 5:
-		return 5
-	case stay >= 3:
-		return 3
-	}
-	return 1
-}
-
-// more promotes a member if there are too few voters. Voters that are leaving or have
-// been gone for long do not count.
-func (v *view) more() memberChange {
-	good := 0
-	var next []string
-	for _, m := range v.members {
-		id := string(m.ID)
-		switch {
-		case m.Suffrage != raft.Voter && v.here(id) && !v.lags(id):
-			next = append(next, id)
-		case m.Suffrage == raft.Voter && !v.spent(id):
-			good++
-		}
-	}
-	if good >= v.targetVoters() || len(next) == 0 {
-		return memberChange{}
-	}
-	// Retry lagging members first, so that the number of voters does not stay even.
-	slices.SortFunc(next, func(a, b string) int {
-		return cmp.Or(cmp.Compare(v.late[b], v.late[a]), v.byCrowd(a, b))
-	})
-	return memberChange{promote, next[0]}
-}
-
-// spent reports whether a voter should be replaced.
-func (v *view) spent(id string) bool {
-	return v.draining(id) || v.superseded(id) || v.gone[id] > v.o.ReplaceAfter
-}
-
-// fewer demotes a voter if there are too many: first those that should be replaced,
-// then one of the zone with the most voters, then the highest ordinal.
-func (v *view) fewer() memberChange {
-	voters := v.voters()
-	draining := slices.ContainsFunc(voters, v.draining)
-	if len(voters) == 1 || len(voters) <= v.targetVoters() && !draining {
-		return memberChange{}
-	}
-	slices.SortFunc(voters, func(a, b string) int {
-		if spent := v.spent(a); spent != v.spent(b) {
-			if spent {
-				return -1
-			}
-			return 1
-		}
-		return -v.byCrowd(a, b)
-	})
-	last := voters[0]
-	if draining && !v.draining(last) && len(voters) <= v.targetVoters() {
-		return memberChange{}
-	}
-	if last == v.self {
-		return memberChange{transfer, last}
-	}
-	return memberChange{demote, last}
 }
 
 // forgotten removes a member that has been gone for longer than ForgetAfter.

@@ -2,7 +2,6 @@ package council
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net"
 	"sync"
@@ -145,16 +144,9 @@ func (s *replica) call(ctx context.Context, id string, q *request) (*response, e
 // roundTrip sends one request over a connection and reads the response.
 func roundTrip(ctx context.Context, conn net.Conn, q *request) (*response, error) {
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
-	b, err := json.Marshal(q)
+	a, err := new(response), writeMessage(conn, q)
 	if err == nil {
-		err = writeFrame(conn, b)
-	}
-	if err == nil {
-		b, err = readFrame(conn, maxResponseBytes)
-	}
-	a := new(response)
-	if err == nil {
-		err = json.Unmarshal(b, a)
+		a, err = readResponse(conn)
 	}
 	if !stop() && err == nil { // ctx ended, and the connection is being closed
 		err = ctx.Err()

@@ -90,15 +90,15 @@ func (s *replica) reportRelease(ctx context.Context) error {
 	return err
 }
 
-// recordRelease records that a process holds no lease. It returns errNotLeader if the message was
-// meant for another leadership.
-func (s *replica) recordRelease(h holder, leadership string) error {
+// recordRelease records that a process holds no lease, and waits for a tick that says so to later leaders. It returns
+// errNotLeader if the message was meant for another leadership.
+func (s *replica) recordRelease(ctx context.Context, h holder, leadership string) error {
 	f := s.leadership.Load()
 	if f == nil || f.id != leadership {
 		return errNotLeader
 	}
 	f.mu.Lock()
-	defer f.mu.Unlock()
 	f.grants.release(h)
-	return nil
+	f.mu.Unlock()
+	return s.ticks.next(ctx).err
 }

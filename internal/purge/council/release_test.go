@@ -72,7 +72,10 @@ func TestLateGrantDoesNotRestoreAReleasedLease(t *testing.T) {
 		leader := w.settle(1)
 		s, _ := nodes[1].present()
 		renewed := make(chan error)
-		go func() { renewed <- s.renewLease() }()
+		go func() {
+			_, err := s.renewLease()
+			renewed <- err
+		}()
 		time.Sleep(time.Millisecond)
 		if err := nodes[1].Release(t.Context()); err != nil {
 			t.Fatal(err)

@@ -36,6 +36,7 @@ type replica struct {
 	notices    *notices
 	lastTick   atomic.Pointer[time.Time]  // see recordTick
 	leadership atomic.Pointer[leadership] // nil unless this node is the leader
+	isRefused  atomic.Bool                // the leader has refused the last lease request, because this node lags
 	elected    chan struct{}              // receives a value when leadership changes; room for one
 
 	ctx     context.Context
@@ -69,7 +70,7 @@ func (c *Council) newReplica(a membership) (*replica, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.logs, log.ticked = log, s.recordTick
+	s.logs, log.ticked, log.stored = log, s.recordTick, s.recordOwnWrite
 	snaps := &snapshots{disk: c.o.Disk, failing: c.diskFails}
 	s.stream = newStream(c.id, func(ctx context.Context, id string) (net.Conn, error) {
 		return c.connect(ctx, id, hello{purpose: forRaft, council: a.council})
@@ -94,7 +95,7 @@ func (c *Council) newReplica(a membership) (*replica, error) {
 	if s.soleVoter() {
 		s.campaignNow()
 	}
-	s.ticks = newTicks(s.o.tickDelay(), s.proposeTick)
+	s.ticks = newTicks(s.o.tickDelay(), s.proposeForLeases)
 	s.watch.Go(func() { s.watchLeadership(notify) })
 	s.running.Go(s.govern)
 	s.running.Go(func() { s.ticks.run(s.ctx) })

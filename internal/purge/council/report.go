@@ -54,6 +54,8 @@ type Status struct {
 	Replaced []string
 	// QuorumLost is set if there is no leader, and too few voters are left to elect one. Only Found helps then.
 	QuorumLost bool
+	// Lagging is set while the leader grants this node no lease, because it applies the log too slowly.
+	Lagging bool
 	// Waiting is how many purges this node stores until there is a quorum.
 	Waiting int
 }

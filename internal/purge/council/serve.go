@@ -33,17 +33,27 @@ func (c *Council) ServeConn(conn net.Conn, peer string) {
 	defer conn.Close()
 	for {
 		b, err := readFrame(conn, maxRequestBytes)
-		if err != nil {
+		if err != nil || c.respond(conn, h, b) != nil {
 			return
 		}
-		a, err := c.handle(h, b)
+	}
+}
+
+// respond sends the response to a request, or its responses until the connection fails.
+func (c *Council) respond(conn net.Conn, h hello, b []byte) error {
+	q := new(request)
+	if err := json.Unmarshal(b, q); err != nil {
+		return writeMessage(conn, failed(fmt.Errorf("%w: %w", errEntry, err)))
+	}
+	for {
+		a, err := c.handle(h, q)
 		if err != nil {
 			a = failed(err)
 		}
-		b, err = json.Marshal(a)
-		if err != nil || writeFrame(conn, b) != nil {
-			return
+		if err := writeMessage(conn, a); err != nil || !a.Repeats {
+			return err
 		}
+		q.Number = a.Number + 1
 	}
 }
 
@@ -85,11 +95,7 @@ func (c *Council) checkHello(h *hello, peer string) (byte, error) {
 }
 
 // handle answers one request.
-func (c *Council) handle(h hello, b []byte) (*response, error) {
-	q := new(request)
-	if err := json.Unmarshal(b, q); err != nil {
-		return nil, fmt.Errorf("%w: %w", errEntry, err)
-	}
+func (c *Council) handle(h hello, q *request) (*response, error) {
 	if h.purpose == forInvite {
 		switch q.Op {
 		case opInvite:
@@ -119,7 +125,7 @@ func (s *replica) handle(ctx context.Context, from string, q *request) (*respons
 	switch q.Op {
 	case opLease:
 		got, err := s.grant(ctx, holder{from, q.Process})
-		return &response{Number: got.number, Lease: got.lease}, err
+		return &response{Number: got.number, Lease: got.lease, Next: got.next}, err
 	case opPurge:
 		return s.propose(ctx, q)
 	case opStanding:
@@ -130,9 +136,11 @@ func (s *replica) handle(ctx context.Context, from string, q *request) (*respons
 		st, err := s.standing(f)
 		return &response{Standing: st}, err
 	case opRelease:
-		return &response{}, s.recordRelease(holder{from, q.Process}, q.Leadership)
+		return &response{}, s.recordRelease(ctx, holder{from, q.Process}, q.Leadership)
 	case opApplied:
 		return s.applied(ctx, q)
+	case opCollect:
+		return s.collect(ctx, q)
 	case opComplete:
 		return &response{}, s.awaitComplete(ctx, q.Number)
 	case opForget:
@@ -144,12 +152,12 @@ func (s *replica) handle(ctx context.Context, from string, q *request) (*respons
 // applied answers once this node has applied an index. After q.Wait it answers with the
 // index that it has reached.
 func (s *replica) applied(ctx context.Context, q *request) (*response, error) {
-	ctx, cancel := context.WithTimeout(ctx, q.Wait)
+	waiting, cancel := context.WithTimeout(ctx, q.Wait)
 	defer cancel()
-	err := s.o.State.Await(ctx, object.PurgeIndex{Council: s.own.council, Applied: q.Number})
+	err := s.o.State.Await(waiting, object.PurgeIndex{Council: s.own.council, Applied: q.Number})
 	index := s.o.State.Note()
-	if err != nil && ctx.Err() == nil || index.Council != s.own.council {
+	if err != nil && waiting.Err() == nil || index.Council != s.own.council {
 		return &response{}, errors.Join(err, errOtherCouncil)
 	}
-	return &response{Number: index.Applied}, nil
+	return &response{Number: index.Applied, Repeats: q.Repeat && ctx.Err() == nil}, nil
 }

@@ -60,7 +60,7 @@ func (m *machine) decode(b []byte) error {
 	if err := m.state.Restore(r.Rest()); err != nil {
 		return fmt.Errorf("restore the floors: %w", err)
 	}
-	m.recent, m.lease, m.largest = all, lease, largest
+	m.recent, m.lease, m.largest, m.leaseless = all, lease, largest, nil
 	return nil
 }
 

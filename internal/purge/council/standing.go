@@ -21,6 +21,14 @@ type standing struct {
 	Applied   uint64        // by the leader
 	// Leader is a raft id, and Leadership the id of its leadership. A leader of 0.2.0 sends neither.
 	Leader, Leadership string `json:",omitempty"`
+	// Confirmed has each member's highest confirmation, in the order of Members. A leader of 0.4.0 collects none.
+	Confirmed []confirmed `json:",omitempty"`
+}
+
+// confirmed is a confirmation in a standing.
+type confirmed struct {
+	Number uint64 `json:"n,omitempty"`
+	Ago    int64  `json:"ms,omitempty"` // milliseconds
 }
 
 // wait returns how long a purge waits for a member that does not report it.
@@ -44,14 +52,17 @@ func (s *replica) standing(f *leadership) (*standing, error) {
 	}
 	_, st.Largest = s.machine.leases()
 	now := s.o.Now()
-	f.mu.Lock()
-	defer f.mu.Unlock()
 	for _, m := range s.members() {
 		id := string(m.ID)
 		st.Members = append(st.Members, id)
-		if st.Waits[id] = f.grants.remaining(id, now, st.Largest); st.Waits[id] == 0 {
+		if st.Waits[id] = f.leaseLeft(id, now, st.Largest); st.Waits[id] == 0 {
 			st.Leaseless = append(st.Leaseless, id)
 		}
+		var told confirmed
+		if last := f.contacts.confirmation(id); last.number > 0 {
+			told = confirmed{last.number, max(0, now.Sub(last.at).Milliseconds())}
+		}
+		st.Confirmed = append(st.Confirmed, told)
 	}
 	return st, nil
 }

@@ -142,7 +142,7 @@ func (a address) String() string  { return string(a) }
 
 // caller is raft's transport with a shorter retry delay. raft doubles its delay after
 // every failed call, up to ten seconds, and a returning member gets no lease until the
-// leader calls it. caller also passes acknowledgements on to the notices.
+// leader calls it. caller also passes responses on to the notices and the contacts.
 type caller struct {
 	*raft.NetworkTransport
 	s *replica
@@ -155,7 +155,11 @@ func (c caller) AppendEntries(
 ) error {
 	longest := c.s.o.Heartbeat / 2 // the interval of raft's heartbeats
 	for wait := 10 * time.Millisecond; ; wait = min(2*wait, longest) {
+		sent := c.s.o.Now()
 		err := c.NetworkTransport.AppendEntries(id, to, q, a)
+		if err == nil {
+			c.s.responded(string(id), c.s.o.Now().Sub(sent), len(q.Entries) > 0)
+		}
 		if err == nil && a.Success {
 			c.s.notices.acknowledged(id, q)
 		}

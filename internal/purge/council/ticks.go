@@ -24,6 +24,7 @@ type ticks struct {
 type tick struct {
 	number uint64
 	lease  time.Duration
+	next   time.Duration // until the member should ask again
 	err    error
 }
 
@@ -64,6 +65,9 @@ func (t *ticks) run(ctx context.Context) {
 		waiting := t.waiting
 		t.waiting = nil
 		t.mu.Unlock()
+		if len(waiting) == 0 { // the last tick has served the request that kicked
+			continue
+		}
 		got := t.propose(ctx)
 		for _, done := range waiting {
 			done <- got
@@ -71,14 +75,25 @@ func (t *ticks) run(ctx context.Context) {
 	}
 }
 
+// proposeForLeases proposes the tick for the waiting lease requests.
+func (s *replica) proposeForLeases(ctx context.Context) tick {
+	f := s.leadership.Load()
+	if f == nil {
+		return tick{err: errNotLeader}
+	}
+	return s.proposeTick(ctx, f, s.appendLeaseless(encodeTick(s.o.Lease), f))
+}
+
 // proposeTick proposes a tick and waits until it is applied on this node.
-func (s *replica) proposeTick(ctx context.Context) tick {
-	number, response, err := s.apply(ctx, raft.Log{Data: encodeTick(s.o.Lease)})
+func (s *replica) proposeTick(ctx context.Context, f *leadership, entry []byte) tick {
+	number, response, err := s.apply(ctx, raft.Log{Data: entry})
 	if err != nil {
 		return tick{err: err}
 	}
 	s.counts.ticks.Inc()
-	return tick{number: number, lease: response.(time.Duration)}
+	applied := response.(appliedTick)
+	s.inheritLeaseless(f, applied.leaselessBefore)
+	return tick{number: number, lease: applied.lease}
 }
 
 // recordTick records that a tick has reached this node's log, or may have: in a snapshot, or

@@ -8,8 +8,8 @@ import (
 	"rookery/internal/purge"
 )
 
-// tracker tracks purges until no node can serve the purged objects any more. It
-// asks every member to answer when it has applied the purge.
+// tracker tracks purges until no node can serve the purged objects any more. It asks the leader, which collects
+// the members' confirmations. If that fails, or under a leader of 0.4.0, it polls each member itself.
 type tracker struct {
 	o       *Options
 	id      string // this node's raft id
@@ -17,12 +17,13 @@ type tracker struct {
 	closing context.Context // ends the polls
 	counts  counts
 
-	mu      sync.Mutex // guards all below
-	byID    map[string]*trackedOrder
-	ids     []string // oldest first
-	bytes   int      // size of the orders in byID
-	pending map[logPosition]*trackedIndex
-	polled  map[string]bool // raft ids with a running poll
+	mu           sync.Mutex // guards all below
+	byID         map[string]*trackedOrder
+	ids          []string // oldest first
+	bytes        int      // size of the orders in byID
+	pending      map[logPosition]*trackedIndex
+	polled       map[string]bool // raft ids with a running poll
+	isCollecting bool            // a goroutine asks the leader
 }
 
 // trackerHost is what a tracker needs of the Council.
@@ -111,7 +112,7 @@ func (f *tracker) watch(council [16]byte, number uint64, st *standing) *trackedI
 	return f.startIndex(at, &committed{number, st, f.o.Now()})
 }
 
-// startIndex starts to track a log entry and polls the members. The caller holds mu.
+// startIndex starts to track a log entry. The caller holds mu.
 func (f *tracker) startIndex(at logPosition, got *committed) *trackedIndex {
 	now := f.o.Now()
 	p := &trackedIndex{
@@ -122,14 +123,16 @@ func (f *tracker) startIndex(at logPosition, got *committed) *trackedIndex {
 		p.shares[id] = &share{Progress{Name: nameOf(id)}, now.Add(got.standing.wait(id))}
 	}
 	f.pending[at] = p
-	f.recordApplied(p, got.standing.Leader, got.standing.Applied)
+	f.recordApplied(p, got.standing.Leader, got.standing.Applied, now)
 	if here := f.o.State.Note(); here.Council == at.council {
-		f.recordApplied(p, f.id, here.Applied)
+		f.recordApplied(p, f.id, here.Applied, now)
 	}
-	for id, share := range p.shares {
-		if !share.Applied && !f.polled[id] {
-			f.polled[id] = f.host.spawn(func() { f.poll(id) })
-		}
+	f.recordConfirmed(p, got.standing)
+	switch {
+	case got.standing.Confirmed == nil:
+		f.startPolls(p)
+	case !f.isCollecting:
+		f.isCollecting = f.host.spawn(f.collect)
 	}
 	return p
 }
@@ -151,14 +154,18 @@ func (f *tracker) remember(o *trackedOrder) {
 	}
 }
 
-// recordApplied records the highest index that a member has applied. The caller holds
-// mu.
-func (f *tracker) recordApplied(p *trackedIndex, id string, applied uint64) {
+// recordApplied records the highest index that a member has applied, and when it did. The caller holds mu.
+func (f *tracker) recordApplied(p *trackedIndex, id string, applied uint64, at time.Time) {
 	share := p.shares[id]
 	if share == nil || share.Applied || applied < p.at.number {
 		return
 	}
-	share.Applied, share.Took = true, f.o.Now().Sub(p.asked)
+	share.Applied, share.Took = true, max(0, at.Sub(p.asked))
+	share.Excused = false
+}
+
+// settle completes an entry if it can, and stops tracking it once all members have applied it. The caller holds mu.
+func (f *tracker) settle(p *trackedIndex) {
 	f.updateComplete(p)
 	for _, share := range p.shares {
 		if !share.Applied {

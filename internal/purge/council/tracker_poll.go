@@ -7,6 +7,15 @@ import (
 	"rookery/internal/lib/pause"
 )
 
+// startPolls polls the members that have not applied an entry. The caller holds mu.
+func (f *tracker) startPolls(p *trackedIndex) {
+	for id, share := range p.shares {
+		if !share.Applied && !f.polled[id] {
+			f.polled[id] = f.host.spawn(func() { f.poll(id) })
+		}
+	}
+}
+
 // poll asks one member for its applied index until no tracked purge waits for it.
 func (f *tracker) poll(id string) {
 	for {
@@ -17,7 +26,7 @@ func (f *tracker) poll(id string) {
 		}
 		if err == nil {
 			if err = f.pollOnce(s, id, p); err != nil && f.awaits(id) {
-				f.shortenWaits(s, id)
+				f.shortenWaits(s)
 			}
 		}
 		rest := p.end.Sub(f.o.Now())
@@ -68,7 +77,8 @@ func (f *tracker) pollOnce(s *replica, id string, p *trackedIndex) error {
 	defer f.mu.Unlock()
 	for at, p := range f.pending {
 		if at.council == s.own.council {
-			f.recordApplied(p, id, a.Number)
+			f.recordApplied(p, id, a.Number, f.o.Now())
+			f.settle(p)
 		}
 	}
 	return nil
@@ -88,21 +98,10 @@ func (f *tracker) awaits(id string) bool {
 
 // shortenWaits asks the leader again how long to wait for a member that does not answer. The
 // member may have released its lease and stopped after the purges were committed.
-func (f *tracker) shortenWaits(s *replica, id string) {
+func (f *tracker) shortenWaits(s *replica) {
 	ctx, cancel := context.WithTimeout(s.ctx, f.o.Heartbeat)
 	defer cancel()
-	st, err := s.fetchStanding(ctx)
-	if err != nil || st.Leadership == "" {
-		return // the waits stay as they are
-	}
-	end := f.o.Now().Add(st.wait(id))
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for at, p := range f.pending {
-		share := p.shares[id]
-		if share != nil && at.council == s.own.council && at.number <= st.Applied && end.Before(share.end) {
-			share.end = end
-			f.updateComplete(p)
-		}
+	if st, err := s.fetchStanding(ctx); err == nil && st.Leadership != "" {
+		f.recordStanding(s, st)
 	}
 }

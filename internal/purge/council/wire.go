@@ -1,7 +1,9 @@
 package council
 
 import (
+	"encoding/json"
 	"errors"
+	"net"
 	"time"
 )
 
@@ -12,6 +14,7 @@ const (
 	opPurge    = "purge"    // to the leader: commit orders
 	opStanding = "standing" // to the leader: return the standing
 	opApplied  = "applied"  // to any member: answer when an index is applied
+	opCollect  = "collect"  // to the leader: return the standing when the members have confirmed an index
 	opComplete = "complete" // to the leader: answer when an index is complete
 	opForget   = "forget"   // to the leader: remove a member that is gone for good
 	opInvite   = "invite"   // to a node of no council or an earlier one: join this council
@@ -24,8 +27,9 @@ type request struct {
 	Op      string
 	Entries [][]byte      `json:",omitempty"` // of orders, for opPurge
 	Details [][]byte      `json:",omitempty"` // of each of the Entries; a leader of 0.2.0 drops them
-	Number  uint64        `json:",omitempty"` // for opApplied and opComplete
+	Number  uint64        `json:",omitempty"` // for opApplied, opCollect and opComplete
 	Wait    time.Duration `json:",omitempty"`
+	Repeat  bool          `json:",omitempty"` // for opApplied: keep responding whenever the index rises, or after Wait
 	Name    string        `json:",omitempty"` // for opForget
 	Before  []byte        `json:",omitempty"` // for opInvite: the council and the ones it succeeds
 
@@ -42,6 +46,8 @@ type response struct {
 	Vote     *vote         `json:",omitempty"` // for opPropose
 	Number   uint64        `json:",omitempty"`
 	Lease    time.Duration `json:",omitempty"`
+	Next     time.Duration `json:",omitempty"` // for opLease: when to ask again; a leader of 0.4.0 sends none
+	Repeats  bool          `json:",omitempty"` // for opApplied: further responses follow
 	Outcomes []outcome     `json:",omitempty"`
 	Standing *standing     `json:",omitempty"`
 }
@@ -56,6 +62,7 @@ const (
 	faultNoMember  fault = "no_such_member"
 	faultAlive     fault = "alive"
 	faultMalformed fault = "malformed"
+	faultLagging   fault = "lagging"
 )
 
 var faultErrors = map[fault]error{
@@ -64,6 +71,7 @@ var faultErrors = map[fault]error{
 	faultNoMember:  ErrNoMember,
 	faultAlive:     ErrAlive,
 	faultMalformed: errEntry,
+	faultLagging:   errLagging,
 }
 
 // failed returns the response for an error.
@@ -85,6 +93,24 @@ func (a *response) err() error {
 		return e
 	}
 	return errors.New(a.Text)
+}
+
+// writeMessage sends a request or a response.
+func writeMessage(conn net.Conn, message any) error {
+	b, err := json.Marshal(message)
+	if err != nil {
+		return err
+	}
+	return writeFrame(conn, b)
+}
+
+func readResponse(conn net.Conn) (*response, error) {
+	a := new(response)
+	b, err := readFrame(conn, maxResponseBytes)
+	if err == nil {
+		err = json.Unmarshal(b, a)
+	}
+	return a, err
 }
 
 // Bounds of messages from other members.

@@ -3,8 +3,6 @@ package council
 import (
 	"cmp"
 	"slices"
-
-	"github.com/hashicorp/raft"
 )
 
 // Voters are spread over the zones, so that the loss of one zone leaves a quorum. Nodes without a zone count
@@ -30,13 +28,7 @@ func (v *view) apart() memberChange {
 	for _, voters := range v.votersIn {
 		most = max(most, voters)
 	}
-	var next []string
-	for _, m := range v.members {
-		id := string(m.ID)
-		if m.Suffrage != raft.Voter && v.here(id) && !v.lags(id) && v.votersIn[v.zone(id)]+1 < most {
-			next = append(next, id)
-		}
-	}
+	next := slices.DeleteFunc(v.candidates(), func(id string) bool { return v.votersIn[v.zone(id)]+1 >= most })
 	if len(next) == 0 {
 		return memberChange{}
 	}

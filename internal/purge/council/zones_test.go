@@ -27,7 +27,7 @@ func TestVotersAreSpreadOverZones(t *testing.T) {
 	} {
 		v := &view{
 			council: [16]byte{7}, nodes: map[string]Member{}, stopLeases: func(string) bool { return true },
-			o: &Options{ReplaceAfter: time.Minute, ForgetAfter: time.Hour},
+			o: &Options{Heartbeat: time.Second, ReplaceAfter: time.Minute, ForgetAfter: time.Hour},
 		}
 		for zone, count := range c.nodes {
 			for range count {
@@ -65,6 +65,8 @@ func TestVotersAreSpreadOverZones(t *testing.T) {
 func (v *view) make(next memberChange) {
 	at := slices.IndexFunc(v.members, func(m raft.Server) bool { return string(m.ID) == next.id })
 	switch next.verb {
+	case add:
+		v.members = append(v.members, raft.Server{ID: raft.ServerID(next.id), Suffrage: raft.Nonvoter})
 	case promote:
 		v.members[at].Suffrage = raft.Voter
 	case demote:

@@ -1,0 +1,154 @@
+package council
+
+import (
+	"context"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// This file is the leader's side of completion. Each member sends the leader the index that it has applied whenever
+// that rises, and a node that tracks a purge asks only the leader. So concurrent purges share their messages, and a
+// broken link between two other nodes delays none.
+
+// confirmation says that a member has applied an index, so that its purge marks are in place. Raft's own responses say
+// only what the member has stored.
+type confirmation struct {
+	number uint64
+	at     time.Time
+}
+
+// confirmEvery is the longest time between two confirmations of a member.
+func (o *Options) confirmEvery() time.Duration { return 2 * o.Heartbeat }
+
+// responded records a member's response to raft, and starts to receive its confirmations if nothing does. So the
+// leader does not call members that are gone.
+func (s *replica) responded(id string, took time.Duration, hadEntries bool) {
+	f := s.leadership.Load()
+	if f == nil {
+		return
+	}
+	if f.contacts.recordResponse(id, took, hadEntries); f.contacts.setFollowed(id, true) {
+		return
+	}
+	s.spawn(func() {
+		defer f.contacts.setFollowed(id, false)
+		err := s.follow(f, id)
+		s.o.Log.Debug("receiving a member's confirmations failed", "member", id, "err", err)
+	})
+}
+
+// follow receives a member's confirmations until its connection fails or the leadership ends.
+func (s *replica) follow(f *leadership, id string) error {
+	dialing, cancel := context.WithTimeout(f.ctx, s.o.confirmEvery())
+	defer cancel()
+	conn, err := s.host.connect(dialing, id, hello{purpose: forRequests, council: s.own.council})
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(f.ctx, func() { conn.Close() })()
+	for a := new(response); ; {
+		err = conn.SetDeadline(time.Now().Add(2 * s.o.confirmEvery()))
+		if err == nil && !a.Repeats { // a node of 0.4.0 responds once to each request
+			err = writeMessage(conn, &request{Op: opApplied, Number: a.Number + 1, Wait: s.o.confirmEvery(), Repeat: true})
+		}
+		if err == nil {
+			a, err = readResponse(conn)
+		}
+		if err == nil {
+			err = a.err()
+		}
+		if err != nil {
+			return err
+		}
+		f.contacts.confirm(id, a.Number, s.o)
+	}
+}
+
+// collect returns the standing once each member has confirmed an index or can hold no lease, or after q.Wait. Only
+// the leader can.
+func (s *replica) collect(ctx context.Context, q *request) (*response, error) {
+	f, err := s.leads()
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, q.Wait)
+	defer cancel()
+	if err := s.o.State.Await(ctx, object.PurgeIndex{Council: s.own.council, Applied: q.Number}); err != nil {
+		return nil, err
+	}
+	_, largest := s.machine.leases()
+	for _, m := range s.members() {
+		if id := string(m.ID); id != s.id {
+			f.contacts.await(ctx, id, q.Number, f.leaseLeft(id, s.o.Now(), largest))
+		}
+	}
+	st, err := s.standing(f)
+	return &response{Standing: st}, err
+}
+
+// setFollowed records whether a goroutine receives a member's confirmations, and returns whether one did.
+func (c *contacts) setFollowed(id string, is bool) (was bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	m := c.of(id)
+	was, m.isFollowed = m.isFollowed, is
+	return was
+}
+
+// confirm records that a member has applied an index.
+func (c *contacts) confirm(id string, number uint64, o *Options) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	m := c.of(id)
+	if number <= m.confirmed.number {
+		return
+	}
+	m.confirmed = confirmation{number, c.now()}
+	if number >= m.lag.tick.number {
+		m.endMeasurement(c.now(), o)
+	}
+	if m.advanced != nil {
+		close(m.advanced)
+		m.advanced = nil
+	}
+}
+
+// confirmation returns a member's highest confirmation.
+func (c *contacts) confirmation(id string) confirmation {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.of(id).confirmed
+}
+
+// await waits until a member has confirmed an index, but no longer than longest.
+func (c *contacts) await(ctx context.Context, id string, number uint64, longest time.Duration) {
+	advanced := c.behind(id, number)
+	if advanced == nil || longest <= 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, longest)
+	defer cancel()
+	for ; advanced != nil; advanced = c.behind(id, number) {
+		select {
+		case <-advanced:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// behind returns a channel that is closed at a member's next confirmation, or nil if it has confirmed the index.
+func (c *contacts) behind(id string, number uint64) <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	m := c.of(id)
+	if m.confirmed.number >= number {
+		return nil
+	}
+	if m.advanced == nil {
+		m.advanced = make(chan struct{})
+	}
+	return m.advanced
+}

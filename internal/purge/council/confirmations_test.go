@@ -1,0 +1,108 @@
+package council
+
+import (
+	"bytes"
+	"fmt"
+	"net"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// tappedConn passes what a caller writes through a function, which must keep its length.
+type tappedConn struct {
+	net.Conn
+	tap func([]byte) []byte
+}
+
+func (c tappedConn) Write(b []byte) (int, error) { return c.Conn.Write(c.tap(b)) }
+
+// tap passes the requests between nodes through a function. Call it before the nodes start.
+func (w *world) tap(tap func(from, to string, b []byte) []byte) {
+	w.wire = func(from, to string) (ours, theirs net.Conn, err error) {
+		ours, theirs, err = w.pipe(from, to)
+		return &tappedConn{ours, func(b []byte) []byte { return tap(from, to, b) }}, theirs, err
+	}
+}
+
+func TestABrokenLinkBetweenFollowersDelaysNoPurge(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world) {
+		w.start(5)
+		others := w.others(w.settle(5))
+		w.split(others[0].name, others[1].name)
+		for _, n := range others {
+			if took := w.timePurge(n); took != 0 {
+				t.Errorf("a purge through %s took %v, want no wait", n.name, took)
+			}
+		}
+	})
+}
+
+func TestAPurgeCostsTwoRequestsBesideThoseOfRaft(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world) {
+		var requests atomic.Int64
+		w.tap(func(_, _ string, b []byte) []byte {
+			if bytes.Contains(b, []byte(`{"Op":`)) && !bytes.Contains(b, []byte(opLease)) {
+				requests.Add(1)
+			}
+			return b
+		})
+		w.start(9)
+		writer := w.others(w.settle(5))[0]
+		time.Sleep(testLease)
+		requests.Store(0)
+		r := w.purge(writer, "a", time.Minute)
+		for _, n := range r.Nodes {
+			if !n.Applied {
+				t.Errorf("the report has %+v, want it applied", n)
+			}
+		}
+		if got := requests.Load(); got > 2 || len(r.Nodes) != 9 {
+			t.Errorf("got %d requests and %d nodes, want at most 2 and 9", got, len(r.Nodes))
+		}
+	})
+}
+
+func TestAnIdleCouncilCommitsOneTickForEachRenewal(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world) {
+		w.start(1)
+		for i := range 8 { // their first requests are spread over a second
+			time.Sleep(1130 * time.Millisecond)
+			w.join(fmt.Sprint("late-", i))
+		}
+		leader := w.settle(5)
+		time.Sleep(testLease)
+		before := leader.Status().Applied
+		time.Sleep(2 * testLease)
+		if ticks := leader.Status().Applied - before; ticks != 10 {
+			t.Errorf("got %d entries in two leases, want 10", ticks)
+		}
+	})
+}
+
+// A node of 0.4.0 ignores the request to repeat its response, and as the leader it does not collect.
+func TestConfirmationsBesideOlderNodes(t *testing.T) {
+	for _, old := range []string{"n-0", "n-1", "n-3"} {
+		t.Run(old, func(t *testing.T) {
+			bubble(t, func(t *testing.T, w *world) {
+				w.tap(func(_, to string, b []byte) []byte {
+					if to != old {
+						return b
+					}
+					b = bytes.ReplaceAll(b, []byte(`"Repeat"`), []byte(`"Xepeat"`))
+					return bytes.ReplaceAll(b, []byte(`"collect"`), []byte(`"unknown"`))
+				})
+				nodes := w.start(4)
+				w.settle(3)
+				time.Sleep(testLease)
+				for _, n := range nodes {
+					if took := w.timePurge(n); took != 0 {
+						t.Errorf("a purge through %s took %v, want no wait", n.name, took)
+					}
+				}
+				w.freeze(nodes[3])
+				w.timePurge(nodes[2])
+			})
+		})
+	}
+}

@@ -1,0 +1,77 @@
+package council
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// contacts records what a leader has received from each other member during one leadership. It is safe for concurrent
+// use.
+type contacts struct {
+	now func() time.Time
+
+	mu     sync.Mutex
+	byID   map[string]*contact
+	ownLag lag // of the leader's own disk
+}
+
+// contact is the leader's record of one member.
+type contact struct {
+	responded time.Time     // to raft, or when the record was created
+	roundTrip time.Duration // the shortest response to raft; 0 before the first
+	stored    time.Duration // how long the member took for its last entries; 0 before the first
+
+	isFollowed bool // a goroutine receives its confirmations
+	confirmed  confirmation
+	advanced   chan struct{} // closed at the next confirmation; nil if nobody waits
+
+	lag lag
+}
+
+// of returns the record of a member, and creates it if there is none. The caller holds mu.
+func (c *contacts) of(id string) *contact {
+	if c.byID[id] == nil {
+		c.byID[id] = &contact{responded: c.now()}
+	}
+	return c.byID[id]
+}
+
+// recordResponse records a member's response to raft.
+func (c *contacts) recordResponse(id string, took time.Duration, hadEntries bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	m, took := c.of(id), max(took, 1)
+	if m.responded = c.now(); m.roundTrip == 0 || took < m.roundTrip {
+		m.roundTrip = took
+	}
+	if hadEntries {
+		m.stored = took
+	}
+}
+
+// silence is the time in which a member has not responded to raft.
+type silence struct {
+	lasts       time.Duration
+	isFromStart bool // it has not responded to this leader yet
+}
+
+// silences returns the silence of each member but this node. It drops the records of former members.
+func (c *contacts) silences(members []raft.Server, self string) map[string]silence {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	silent, now := make(map[string]silence, len(members)), c.now()
+	for _, m := range members {
+		if id := string(m.ID); id != self {
+			record := c.of(id)
+			silent[id] = silence{lasts: now.Sub(record.responded), isFromStart: record.roundTrip == 0}
+		}
+	}
+	maps.DeleteFunc(c.byID, func(id string, m *contact) bool {
+		_, isMember := silent[id]
+		return !isMember && !m.isFollowed
+	})
+	return silent
+}

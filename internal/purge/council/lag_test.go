@@ -1,0 +1,115 @@
+package council
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+)
+
+// purgeFor purges through a node twice a second, and returns when the last purge ended that took longer than usual.
+func (w *world) purgeFor(n *node, lasts, usual time.Duration) (slowUntil time.Duration) {
+	w.t.Helper()
+	for began := time.Now(); time.Since(began) < lasts; time.Sleep(500 * time.Millisecond) {
+		if w.timePurge(n) > usual {
+			slowUntil = time.Since(began)
+		}
+	}
+	return slowUntil
+}
+
+func TestASlowMemberDelaysPurgesOnce(t *testing.T) {
+	for _, c := range []struct {
+		nodes, voters, slow int
+		write               time.Duration
+	}{
+		{7, 5, 6, 1500 * time.Millisecond},
+		{7, 5, 6, 700 * time.Millisecond},
+		{7, 5, 6, 3500 * time.Millisecond},
+		{7, 5, 1, 1500 * time.Millisecond},
+		{3, 3, 1, 1500 * time.Millisecond},
+		{2, 1, 1, 1500 * time.Millisecond},
+		{3, 3, 0, 1500 * time.Millisecond}, // the leader
+		{7, 5, 0, 700 * time.Millisecond},
+	} {
+		t.Run(fmt.Sprintf("%v", c), func(t *testing.T) {
+			bubble(t, func(t *testing.T, w *world) {
+				slow := w.start(c.nodes)[c.slow]
+				want := 2 * testLease
+				if w.settle(c.voters) == slow {
+					want = 4 * testLease // another voter must take over first
+				}
+				slow.disk.slow(c.write)
+				if until := w.purgeFor(w.others(slow)[0], time.Minute, 0); until == 0 || until > want {
+					t.Errorf("purges were slow for %v, want %v at most", until, want)
+				}
+				if s := slow.Status(); slow.leased() || !s.Lagging {
+					t.Errorf("the slow node has the status %+v, want it lagging and without a lease", s)
+				}
+				if voters := w.leader(w.all()).Status().Voters; c.nodes > c.voters && slices.Contains(voters, slow.name) {
+					t.Errorf("the voters are %v, want them without %s", voters, slow.name)
+				}
+				slow.disk.slow(0)
+				w.until("the lease returns", 3*testLease, func() bool { return slow.leased() && !slow.Status().Lagging })
+			})
+		})
+	}
+}
+
+func TestMembersThatDelayNoPurgeOrAreMostKeepTheirLeases(t *testing.T) {
+	for name, fault := range map[string]func(w *world, nodes []*node){
+		"no purges": func(_ *world, nodes []*node) { nodes[6].disk.slow(time.Second) },
+		"all disks are slow": func(w *world, nodes []*node) {
+			w.timePurge(nodes[0])
+			for _, n := range nodes {
+				n.disk.slow(600 * time.Millisecond)
+			}
+		},
+		"most members lag": func(w *world, nodes []*node) {
+			for _, n := range nodes[3:] {
+				n.disk.slow(700 * time.Millisecond)
+			}
+			time.Sleep(2 * testLease)
+			w.timePurge(nodes[0])
+		},
+		"one pause": func(w *world, nodes []*node) {
+			w.timePurge(nodes[0])
+			thaw := w.freeze(nodes[6])
+			time.Sleep(2 * time.Second)
+			thaw()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T, w *world) {
+				nodes := w.start(7)
+				term := w.settle(5).Status().Term
+				fault(w, nodes)
+				for range 60 {
+					time.Sleep(500 * time.Millisecond)
+					for _, n := range nodes {
+						if s := n.Status(); !n.leased() || s.Lagging || s.Term != term {
+							t.Fatalf("%s has the status %+v, want a lease in term %d", n.name, s, term)
+						}
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestDistanceIsNoLag(t *testing.T) {
+	now, o := time.Unix(0, 0), &Options{Heartbeat: time.Second}
+	c := contacts{now: func() time.Time { return now }, byID: map[string]*contact{}}
+	c.recordResponse("far", 300*time.Millisecond, false)
+	c.recordResponse("near", time.Millisecond, false)
+	for tick := range uint64(10) {
+		for id := range c.byID {
+			c.measure(id, tick+1, o)
+			now = now.Add(900 * time.Millisecond)
+			c.confirm(id, tick+1, o)
+		}
+	}
+	if far, near := c.byID["far"].lag.isLagging, c.byID["near"].lag.isLagging; far || !near {
+		t.Errorf("lagging: the far member %v and the near one %v, want false and true", far, near)
+	}
+}

@@ -1,0 +1,130 @@
+package council
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/hashicorp/raft"
+)
+
+// This file plans which members vote.
+
+func (v *view) voters() (ids []string) {
+	for _, m := range v.members {
+		if m.Suffrage == raft.Voter {
+			ids = append(ids, string(m.ID))
+		}
+	}
+	return ids
+}
+
+// candidates returns the members that could become voters now. A member that has just failed to become one, because
+// its log is behind or its disk fails, has to wait.
+func (v *view) candidates() (ids []string) {
+	for _, m := range v.members {
+		id := string(m.ID)
+		ago, hasFailed := v.late[id]
+		if m.Suffrage != raft.Voter && v.here(id) && !v.isInDoubt(id) &&
+			(!hasFailed || ago >= 10*v.o.Heartbeat) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// resigns reports whether a member gives up its vote even if no other one can take it.
+func (v *view) resigns(id string) bool {
+	n := v.nodes[nameOf(id)]
+	return n.RaftID == id && (n.Draining || n.NoVote)
+}
+
+// leaves reports whether a voter no longer counts for the number of voters.
+func (v *view) leaves(id string) bool {
+	return v.resigns(id) || v.superseded(id) || v.gone[id] > v.o.ForgetAfter
+}
+
+// isSilent reports whether a member has not responded to raft for too long.
+func (v *view) isSilent(id string) bool { return v.silent[id].lasts > v.o.ReplaceAfter }
+
+// spent reports whether a voter should be replaced.
+func (v *view) spent(id string) bool { return v.leaves(id) || v.isSilent(id) || v.lagging[id] }
+
+// isInDoubt reports whether a member should be replaced, or may have just failed.
+func (v *view) isInDoubt(id string) bool {
+	return v.spent(id) || v.silent[id].isFromStart || v.silent[id].lasts > v.o.Heartbeat
+}
+
+// votersWithout counts the voters, except those for which a function is true.
+func (v *view) votersWithout(except func(id string) bool) int {
+	return len(slices.DeleteFunc(v.voters(), except))
+}
+
+// targetVoters returns how many voters there should be: one, three or five. A failed voter keeps the number from
+// falling, but only healthy members raise it. Otherwise failed members would be part of the quorum's basis, and one
+// more failure could end it.
+func (v *view) targetVoters() int {
+	candidates := len(v.candidates())
+	healthy, staying := v.votersWithout(v.isInDoubt)+candidates, v.votersWithout(v.leaves)+candidates
+	switch count := min(staying, max(healthy, len(v.voters()))); {
+	case count >= 5:
+		return 5
+	case count >= 3:
+		return 3
+	}
+	return 1
+}
+
+// firstVoters is more while fewer than three voters are healthy. That comes before adding further members, which takes
+// long in a large cluster.
+func (v *view) firstVoters() memberChange {
+	if v.votersWithout(v.spent) >= 3 {
+		return memberChange{}
+	}
+	return v.more()
+}
+
+// more promotes a member if too few voters are healthy. The voter that it replaces is demoted before the next one is
+// promoted.
+func (v *view) more() memberChange {
+	next, target := v.candidates(), v.targetVoters()
+	if len(next) == 0 || v.votersWithout(v.spent) >= target || len(v.voters()) > target {
+		return memberChange{}
+	}
+	// Retry lagging members first, so that the number of voters does not stay even.
+	return memberChange{promote, slices.MinFunc(next, func(a, b string) int {
+		return cmp.Or(cmp.Compare(v.late[b], v.late[a]), v.byCrowd(a, b))
+	})}
+}
+
+// fewer demotes a voter if there are too many, or if one resigns.
+func (v *view) fewer() memberChange {
+	voters := v.voters()
+	isSole := len(voters) == 1
+	if len(voters) <= v.targetVoters() {
+		voters = slices.DeleteFunc(voters, func(id string) bool { return !v.resigns(id) })
+	}
+	if isSole || len(voters) == 0 {
+		return memberChange{}
+	}
+	last := slices.MaxFunc(voters, func(a, b string) int {
+		return cmp.Or(cmp.Compare(v.unfitness(a), v.unfitness(b)), v.byCrowd(a, b))
+	})
+	if last == v.self {
+		return memberChange{transfer, last}
+	}
+	return memberChange{demote, last}
+}
+
+// unfitness ranks the reasons to demote a voter. Among equal ones, that of the zone with the most voters goes first,
+// and then the highest ordinal.
+func (v *view) unfitness(id string) int {
+	switch {
+	case v.leaves(id) && v.isSilent(id), v.superseded(id):
+		return 3
+	case v.isSilent(id):
+		return 2
+	case v.spent(id):
+		return 1
+	}
+	return 0
+}

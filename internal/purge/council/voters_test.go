@@ -1,0 +1,117 @@
+package council
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+)
+
+// Each machine that is lost is a voter, and a new one with another name replaces it.
+func TestLosingOneVoterAtATimeKeepsTheQuorum(t *testing.T) {
+	for _, c := range []struct {
+		nodes, voters int
+		drainsFirst   bool
+	}{{3, 3, false}, {3, 3, true}, {4, 3, false}, {5, 5, false}, {7, 5, true}} {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			bubble(t, func(t *testing.T, w *world) {
+				nodes := w.start(c.nodes)
+				leader := w.settle(c.voters)
+				if c.drainsFirst {
+					w.leave(nodes[1])
+					w.stop(nodes[1])
+					w.join("first")
+					leader = w.settle(c.voters)
+				}
+				for i := range 6 {
+					lost := leader
+					if i%2 == 1 {
+						lost = w.nodes[leader.Status().Voters[0]]
+					}
+					w.stop(lost)
+					time.Sleep(2 * time.Second)
+					w.join(fmt.Sprint("new-", i))
+					time.Sleep(18 * time.Second)
+					leader = w.leader(w.running())
+					if voters := leader.Status().Voters; len(voters) != c.voters || slices.Contains(voters, lost.name) {
+						t.Fatalf("20 s after %s was lost the voters are %v, want %d others", lost.name, voters, c.voters)
+					}
+					w.timePurge(leader)
+				}
+			})
+		})
+	}
+}
+
+func TestAFailedVoterDoesNotRaiseTheNumberOfVoters(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world) {
+		w.start(3)
+		leader := w.settle(3)
+		lost := w.others(leader)[0]
+		w.stop(lost)
+		time.Sleep(time.Minute)
+		w.join("n-3")
+		w.join("n-4")
+		time.Sleep(time.Minute)
+		if voters := leader.Status().Voters; len(voters) != 3 || slices.Contains(voters, lost.name) {
+			t.Errorf("the voters are %v, want three without %s", voters, lost.name)
+		}
+	})
+}
+
+// Gossip lists a node whose port for the council is blocked as healthy.
+func TestAVoterThatOnlyGossipsIsReplaced(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world) {
+		w.start(4)
+		leader := w.settle(3)
+		blocked := w.others(leader)[0]
+		w.freeze(blocked)
+		time.Sleep(20 * time.Second)
+		if voters := leader.Status().Voters; len(voters) != 3 || slices.Contains(voters, blocked.name) {
+			t.Errorf("the voters are %v, want three without %s", voters, blocked.name)
+		}
+	})
+}
+
+func TestNodesWithoutAVoteNeverGetOne(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world) {
+		nodes := w.start(3)
+		w.settle(3)
+		for _, name := range []string{"gpu-0", "gpu-1", "gpu-2"} {
+			n := w.add(name)
+			n.noVote = true
+			w.open(n)
+		}
+		want := func(when string, voters ...string) {
+			t.Helper()
+			time.Sleep(30 * time.Second)
+			if got := w.settle(len(voters)).Status().Voters; !slices.Equal(got, voters) {
+				t.Fatalf("%s the voters are %v, want %v", when, got, voters)
+			}
+		}
+		want("with six nodes", "n-0", "n-1", "n-2")
+		w.stop(nodes[2])
+		want("after a failure", "n-0", "n-1", "n-2")
+		w.change(func() { nodes[2].noVote = true })
+		w.open(nodes[2])
+		w.join("n-3")
+		want("after a voter has returned without a vote", "n-0", "n-1", "n-3")
+	})
+}
+
+func TestALargeClusterGetsThreeVotersFirst(t *testing.T) {
+	v := &view{council: [16]byte{7}, nodes: map[string]Member{}, o: &Options{Heartbeat: time.Second, ForgetAfter: time.Hour}}
+	for i := range 48 {
+		name := fmt.Sprint("n-", i)
+		v.nodes[name] = Member{Name: name, RaftID: RaftID(name, [16]byte{1}), Council: v.council, NoVote: i%2 == 1}
+	}
+	v.self = v.nodes["n-0"].RaftID
+	v.make(memberChange{add, v.self})
+	v.make(memberChange{promote, v.self})
+	for range 4 {
+		v.make(v.plan())
+	}
+	if voters := v.voters(); len(voters) != 3 {
+		t.Errorf("after four changes the voters are %v, want three", voters)
+	}
+}
