@@ -21,6 +21,7 @@ func (o *Options) introduction(gossip netip.Addr) (*meta, error) {
 	m := &meta{
 		protocol: o.PeerProtocol, protocolMin: o.PeerProtocolMin,
 		zone: o.Zone, version: o.Version, peerAddress: peer, fingerprint: o.Fingerprint,
+		flags: flags(0).with(noVote, o.NoVote),
 	}
 	if n := len(m.encode()); n > memberlist.MetaMaxSize {
 		return nil, fmt.Errorf("zone, version, peer address and fingerprint need %d bytes of metadata, at most %d fit",
@@ -73,6 +74,14 @@ func (c *Cluster) SetState(s State) error {
 func (c *Cluster) SetCouncil(id, disk [16]byte) error {
 	return c.update(func(m *meta) error {
 		m.council, m.disk = id, disk
+		return nil
+	})
+}
+
+// SetRefusesWrites announces whether this node refuses writes. The only error is ErrClosed.
+func (c *Cluster) SetRefusesWrites(refuses bool) error {
+	return c.update(func(m *meta) error {
+		m.flags = m.flags.with(refusesWrites, refuses)
 		return nil
 	})
 }

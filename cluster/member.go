@@ -41,6 +41,8 @@ type Member struct {
 	ProtocolMin   uint16    // oldest read protocol that it supports
 	Council       [16]byte  // the council it belongs to; zero if none
 	Disk          [16]byte  // id of its disk; with a new disk it is another member of the council
+	NoVote        bool      // it never becomes a voter of the council
+	RefusesWrites bool      // it cannot take writes, or could not a short while ago
 	// Unfit is the reason why this node does not read from the member, or "".
 	Unfit string
 }

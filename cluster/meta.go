@@ -26,6 +26,23 @@ type meta struct {
 	peerAddress string
 	fingerprint string
 	disk        [16]byte // zero if the node does not send it
+	flags       flags
+}
+
+// flags are the bits of the metadata's last byte, which nodes of 0.4.0 neither send nor read.
+type flags uint8
+
+const (
+	noVote flags = 1 << iota
+	refusesWrites
+)
+
+// with returns the flags with one of them set or cleared.
+func (f flags) with(flag flags, isSet bool) flags {
+	if isSet {
+		return f | flag
+	}
+	return f &^ flag
 }
 
 var errMeta = errors.New("malformed metadata")
@@ -44,7 +61,7 @@ func (m *meta) encode() []byte {
 	for _, s := range [...]string{m.zone, m.version, m.peerAddress, m.fingerprint} {
 		b = wire.AppendText(b, s)
 	}
-	return append(b, m.disk[:]...)
+	return append(append(b, m.disk[:]...), byte(m.flags))
 }
 
 // decodeMeta decodes metadata from another node. It accepts any input.
@@ -71,5 +88,8 @@ func decodeMeta(b []byte) (meta, error) {
 		return meta{}, errMeta
 	}
 	copy(m.disk[:], rest) // missing from nodes of early releases
+	if len(rest) > len(m.disk) {
+		m.flags = flags(rest[len(m.disk)])
+	}
 	return m, nil
 }

@@ -14,6 +14,7 @@ func sampleMeta() meta {
 	return meta{
 		state: Ready, protocol: 300, protocolMin: 2, council: [16]byte{1, 15: 9},
 		zone: "eu-1a", version: "v0.1.0", peerAddress: "[fd00::1]:7947", fingerprint: ring.Fingerprint(), disk: [16]byte{3, 15: 7},
+		flags: noVote,
 	}
 }
 
@@ -29,6 +30,10 @@ func TestMetaRoundTrip(t *testing.T) {
 		t.Errorf("with an appended field: %+v, %v", got, err)
 	}
 	older := m.encode()
+	older, m.flags = older[:len(older)-1], 0
+	if got, err := decodeMeta(older); err != nil || got != m {
+		t.Errorf("without flags: %+v, %v", got, err)
+	}
 	older, m.disk = older[:len(older)-len(m.disk)], [16]byte{}
 	if got, err := decodeMeta(older); err != nil || got != m {
 		t.Errorf("without a disk id: %+v, %v", got, err)
@@ -40,9 +45,10 @@ func TestMetaGolden(t *testing.T) {
 	m := meta{
 		state: Draining, protocol: 0x0102, protocolMin: 1, council: [16]byte{0xc0, 15: 0x0c},
 		zone: "z", version: "v1", peerAddress: "a:1", fingerprint: "ring", disk: [16]byte{0xd1, 15: 0x1d},
+		flags: refusesWrites,
 	}
 	want := "\x01\x02\x02\x01\x01\x00\xc0" + strings.Repeat("\x00", 14) +
-		"\x0c\x01z\x02v1\x03a:1\x04ring" + "\xd1" + strings.Repeat("\x00", 14) + "\x1d"
+		"\x0c\x01z\x02v1\x03a:1\x04ring" + "\xd1" + strings.Repeat("\x00", 14) + "\x1d\x02"
 	if got := m.encode(); string(got) != want {
 		t.Errorf("encoded as %q, want %q", got, want)
 	}
@@ -66,8 +72,8 @@ func TestMalformedMeta(t *testing.T) {
 		"huge length":      append(bytes.Clone(encoded[:metaFixedBytes]), 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01),
 	}
 	for n := range encoded {
-		if n == len(encoded)-len(good.disk) {
-			continue // valid without a disk id
+		if n == len(encoded)-1 || n == len(encoded)-1-len(good.disk) {
+			continue // valid without flags, or without a disk id
 		}
 		if _, err := decodeMeta(encoded[:n]); err == nil {
 			t.Errorf("the first %d of %d bytes were accepted", n, len(encoded))

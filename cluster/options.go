@@ -17,6 +17,7 @@ type Options struct {
 	Name    string // unique in the cluster, at most 128 bytes
 	Zone    string // optional
 	Version string // of the program; optional
+	NoVote  bool   // announces that this node never becomes a voter of the council; optional
 
 	// GossipKey encrypts the gossip: 16, 24 or 32 bytes. Without it the node opens no socket
 	// and is a cluster of its own. Bind and Advertise are then ignored, and Join is an error

@@ -85,6 +85,7 @@ func readMember(own *meta, name string, s sighting) Member {
 		m.Zone, m.Version, m.PeerAddress = said.zone, said.version, said.peerAddress
 		m.State, m.Fingerprint, m.Council, m.Disk = said.state, said.fingerprint, said.council, said.disk
 		m.Protocol, m.ProtocolMin = said.protocol, said.protocolMin
+		m.NoVote, m.RefusesWrites = said.flags&noVote != 0, said.flags&refusesWrites != 0
 		m.Unfit = unfit(own, &said)
 	}
 	if s.gone {

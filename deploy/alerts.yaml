@@ -73,10 +73,20 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "The council has no leader: purges wait, and each hit is confirmed by S3. Bring back its voters; if they or their disks are gone for good, run `rookery council new`.", runbook: docs/metrics.md#rookerynoleader}
       - alert: RookeryQuorumLost
-        expr: max by (job) (rookery_council_quorum_lost) == 1
+        expr: max by (job) (rookery_council_quorum_lost) == 1 unless max by (job) (rookery_council_leader) == 1
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: "Most voters of the council have returned with empty disks, so it can never elect a leader. Run `rookery council new` on one node.", runbook: docs/metrics.md#rookeryquorumlost}
+        annotations: {summary: "Most voters of the council are gone, or have returned with empty disks. If they will not return with their disks, run `rookery council new` on one node.", runbook: docs/metrics.md#rookeryquorumlost}
+      - alert: RookeryTwoCouncils
+        expr: max by (job) (rookery_council_other_nodes) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "The nodes belong to different councils, so no purge or write reaches all of them.", runbook: docs/metrics.md#rookerytwocouncils}
+      - alert: RookeryWritesRefused
+        expr: rookery_writes_refused == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} refuses writes with 503, because it has no lease.", runbook: docs/metrics.md#rookerywritesrefused}
       - alert: RookeryNoLease
         expr: rookery_council_lease_seconds <= 0
         for: 2m

@@ -109,6 +109,18 @@ func TestChartWithZones(t *testing.T) {
 	}
 }
 
+func TestRecoveryExpectsMoreThanHalfOfThePods(t *testing.T) {
+	for replicas, want := range map[string]string{"3": "expect: 3\n", "6": "expect: 4\n", "9": "expect: 5\n"} {
+		text, err := render(t, secret, bucket, "replicas="+replicas, `config.cluster={"recover_after": "5m"}`)
+		if err != nil {
+			t.Fatalf("%v\n%s", err, text)
+		}
+		if got := templates(text)["configmap"][0]; !strings.Contains(got, want) {
+			t.Errorf("with %s replicas the configuration is\n%s\nwant %q in it", replicas, got, want)
+		}
+	}
+}
+
 // Pods restart for a change that a running node may not apply, and for no other.
 func TestChartRestartsPodsOnlyIfNeeded(t *testing.T) {
 	pods := func(values ...string) string {

@@ -2,7 +2,6 @@ package config
 
 import (
 	"net"
-	"regexp"
 	"strings"
 	"time"
 )
@@ -25,7 +24,9 @@ type Cluster struct {
 	// the nodes choose another one if this one is not among them.
 	Founder        string
 	ElectsFounder  bool
-	Expect         int // nodes in the cluster
+	Expect         int           // nodes in the cluster
+	Voter          bool          // the node may vote in the council
+	RecoverAfter   time.Duration // 0: a lost council is never replaced without an operator
 	Lease          time.Duration
 	ForgetAfter    time.Duration
 	PeerTimeout    time.Duration
@@ -85,6 +86,13 @@ func (c *Cluster) keys() keys {
 				"A starting node waits for them, 10 s at most, before it takes its place in the ring; "+
 				"the council starts only when they are there. Without `founder` it must be above half of the nodes. "+
 				"More than 1 needs `gossip_key` or `gossip_key_file`"),
+		key("voter", boolean(&c.Voter, true), "false",
+			"`false` keeps the node from voting in the council, and from founding it. It is for spot and GPU machines. "+
+				"At least three other nodes should be able to vote. See [fleets](fleets.md)"),
+		key("recover_after", duration(&c.RecoverAfter, 0, 10*time.Second, longest), "5m",
+			"If `expect` nodes that may vote have had no leader for this long, and most voters are gone, "+
+				"they found a new council. **Purges are then not guaranteed during a longer partition.** "+
+				"The same on every node. See [fleets](fleets.md#recover-from-a-lost-quorum)"),
 		key("lease", duration(&c.Lease, 5*time.Second, time.Second, time.Minute), "6s",
 			"How long a node without contact to the council serves cached objects without asking S3. "+
 				"A purge may wait as long for such a node. The same on every node: the council's leader decides"),
@@ -159,37 +167,6 @@ func (c *Cluster) check(s *section, node *Node) {
 	}
 	checkEncrypted(s, c)
 	checkFounder(s, node.Name, c)
+	c.checkVotes(s, node.Name)
 	c.checkSpread(s, node)
-}
-
-var ordinal = regexp.MustCompile(`-[0-9]+$`)
-
-// founderOf returns the default founder: the node itself if it is alone, else the node whose name
-// ends in -0. It returns "" if names have no number.
-func founderOf(name string, k *Cluster) string {
-	switch {
-	case k.Alone():
-		return name
-	case ordinal.MatchString(name):
-		return ordinal.ReplaceAllString(name, "-0")
-	}
-	return ""
-}
-
-// checkFounder reports settings with which no council, or more than one, would start.
-func checkFounder(s *section, name string, k *Cluster) {
-	switch {
-	case k.Alone() && k.Founder != name && s.has("founder") && name != "":
-		s.fail("founder",
-			"%s is another node, but this one is alone (no join, no gossip_key): nobody would start its council",
-			k.Founder)
-	case k.Founder == "" && !k.ElectsFounder && !s.has("founder") && name != "":
-		s.doc.warn(s.at,
-			"%s: no node is to start the council, without which nothing can be purged: "+
-				"node.name does not end in a number, so name the founder, or set expect", s.key("founder"))
-	case len(k.Join) > 0 && k.Founder == name && k.Expect == 1:
-		s.doc.warn(s.keyAt("join"),
-			"%s: is 1, so this node begins a council of its own if its disk is lost and nobody answers when it "+
-				"starts; purges then reach some of the nodes only. Set it to how many nodes there are", s.key("expect"))
-	}
 }

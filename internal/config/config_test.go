@@ -75,6 +75,8 @@ cluster:
   expect: 3
   lease: 6s
   forget_after: 2h
+  voter: false
+  recover_after: 3m
   peer_timeout: 2500ms
   copies: 0.1
   peer_encryption: none
@@ -204,7 +206,7 @@ func TestEveryKeyArrives(t *testing.T) {
 			Label:     "prod.eu",
 			PeerTLS:   &PeerTLS{Cert: "c.pem", Key: "k.pem", CA: "ca.pem"},
 			Founder:   "rook-3", Expect: 3,
-			Lease: 6 * time.Second, ForgetAfter: 2 * time.Hour, PeerTimeout: 2500 * time.Millisecond,
+			Lease: 6 * time.Second, ForgetAfter: 2 * time.Hour, RecoverAfter: 3 * time.Minute, PeerTimeout: 2500 * time.Millisecond,
 			Copies: 0.1, PeerEncryption: "none", Spread: "zone",
 		},
 		Cache: Cache{

@@ -63,12 +63,14 @@ func openAdminTLS(cfg *config.Config) (*certs.Followed[*certs.Material], error) 
 
 // newAdminHandler returns the admin API. If the configuration is one of Yatagarasu, it also returns a facade, and
 // the metrics page has Yatagarasu's metrics too. Otherwise the facade is nil.
-func newAdminHandler(e env, o admin.Options, live *current, t *telemetry) (http.Handler, *facade.Facade) {
+func newAdminHandler(
+	e env, o admin.Options, live *current, t *telemetry, isReady func() bool,
+) (http.Handler, *facade.Facade) {
 	if !e.cfg.IsOld() {
 		return admin.New(o), nil
 	}
 	f := facade.New(facade.Options{
-		Metrics: o.WriteMetrics, Ready: e.life.isReady, Stats: o.Stats, Prewarm: o.Prewarm, Version: e.options.Version,
+		Metrics: o.WriteMetrics, Ready: isReady, Stats: o.Stats, Prewarm: o.Prewarm, Version: e.options.Version,
 		Buckets: func() []facade.Bucket { return facadeBuckets(live.get()) },
 		Readout: &t.readout, Durations: t.durations.facade,
 	})

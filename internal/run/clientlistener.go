@@ -21,6 +21,7 @@ type gatewayParts struct {
 	gate      *sendgate.Gate
 	telemetry *telemetry
 	facade    *facade.Facade // nil unless the configuration is one of Yatagarasu
+	isReady   func() bool    // for the probes of load balancers
 }
 
 // newGateway returns the part that answers the clients' requests.
@@ -29,7 +30,7 @@ func newGateway(e env, policy gateway.Policy, p gatewayParts) (*gateway.Core, er
 	o := gateway.Options{
 		Reader: p.cache, Writer: p.writer, Policy: policy, SpoolDir: e.cfg.Node.DataDir,
 		BufferBytes: share.buffers, MemoryBytes: share.requests, Turns: p.gate, Patience: clientTimeouts(e.cfg),
-		Log: e.log, AccessLog: e.options.AccessLog, Metrics: e.metrics, Ready: e.life.isReady,
+		Log: e.log, AccessLog: e.options.AccessLog, Metrics: e.metrics, Ready: p.isReady,
 		Audit: t.outputs.audit, Tracer: t.outputs.tracer, Ledger: readCounter{t.ledger, t.hottest},
 		Exemplar: t.exemplars.Add, Timed: t.durations.addRequest,
 	}

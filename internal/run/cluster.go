@@ -63,7 +63,7 @@ func (m *membership) join(
 ) error {
 	c := m.settings
 	o := cluster.Options{
-		Name: m.name, Zone: e.cfg.Node.Zone, Version: e.options.Version,
+		Name: m.name, Zone: e.cfg.Node.Zone, Version: e.options.Version, NoVote: !c.Voter,
 		Label: c.Label, Bind: c.Bind, Advertise: c.Advertise, PeerAddress: c.PeerAdvertise(), Join: c.Join,
 		PeerProtocol: peer.Protocol, PeerProtocolMin: peer.MinProtocol, Fingerprint: e.options.Fingerprint,
 		Ring: m.ring, AllZones: m.allZones, OnChange: m.members.Set, Log: m.log, Metrics: e.metrics,

@@ -55,7 +55,7 @@ func (p *purges) join(ctx context.Context, e env, with councilParts) error {
 		Store: with.disk, Gossip: with.gossip,
 		Council: council.Options{
 			Name: p.name, State: p.state, Founder: c.Founder == p.name, Expect: c.Expect,
-			Elect: c.ElectsFounder, DefaultFounder: c.Founder,
+			Elect: c.ElectsFounder, DefaultFounder: c.Founder, NoVote: !c.Voter, RecoverAfter: c.RecoverAfter,
 			Alone: c.Alone(), Lease: c.Lease, ForgetAfter: c.ForgetAfter, Dial: with.identity.dialCouncil,
 			Observe: with.feed.Record, HasEvents: with.live.hasEvents, Log: p.log, Metrics: e.metrics,
 		},

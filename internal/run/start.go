@@ -148,9 +148,10 @@ func start(ctx context.Context, e env) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	withdrawal := newWithdrawal(e, live, purges, membership)
 	views := newViews(e, viewSources{
 		live: live, disk: disk, cache: cache, purges: purges, membership: membership, telemetry: telemetry,
-		reloader: reloader, ordered: certificate.ordered,
+		reloader: reloader, ordered: certificate.ordered, withdrawal: withdrawal,
 	})
 	var tasks atomic.Pointer[prewarm.Tasks] // nil until the node is in its cluster
 	views.register()
@@ -172,9 +173,10 @@ func start(ctx context.Context, e env) (*Node, error) {
 	tasks.Store(openPrewarm(e, warmer, membership.mesh))
 
 	// Operators.
+	isReady := func() bool { return e.life.isReady() && !withdrawal.IsWithdrawn() }
 	views.keepHistories(e.life)
 	api := views.adminOptions(e, adminSources{live, cache, purges, telemetry, reloader, tasks.Load()})
-	adminHandler, facade := newAdminHandler(e, api, live, telemetry)
+	adminHandler, facade := newAdminHandler(e, api, live, telemetry, isReady)
 	adminServer, err := serveAdmin(e, ports.operators, adminHandler)
 	if err != nil {
 		return nil, err
@@ -188,7 +190,9 @@ func start(ctx context.Context, e env) (*Node, error) {
 		return nil, err
 	}
 	first.policy.Reader = readerOf(cache.Buckets(), e.options.WrapReader)
-	core, err := newGateway(e, first.policy, gatewayParts{cache, writer, gate, telemetry, facade})
+	core, err := newGateway(e, first.policy, gatewayParts{
+		cache: cache, writer: writer, gate: gate, telemetry: telemetry, facade: facade, isReady: isReady,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -201,6 +205,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	e.life.onStop("readers of events", feed.Drain)
 
 	// Work in the background.
+	e.life.goUntilClose("watch of refused writes", withdrawal.Run)
 	becomeReady(e, ports, readiness{membership, purges, certificate, views.council.NoLeaseReason})
 	queues := openQueues(e, live, purges, warmer)
 	certificate.renew(e.life)

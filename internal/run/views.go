@@ -10,6 +10,7 @@ import (
 	"rookery/internal/origin/s3client"
 	"rookery/internal/prewarm"
 	"rookery/internal/run/status"
+	"rookery/internal/run/withdrawal"
 	"rookery/node"
 	"rookery/store"
 )
@@ -38,6 +39,7 @@ type viewSources struct {
 	telemetry  *telemetry
 	reloader   *reloader
 	ordered    func() status.OrderedCertificate
+	withdrawal *withdrawal.Watcher
 }
 
 // newViews creates the views. They must not be read before the membership has joined.
@@ -46,12 +48,14 @@ func newViews(e env, s viewSources) *views {
 	others, state, current := s.membership.mesh, s.purges.state, s.live.withOrigins
 	v.council = &status.Council{
 		Mesh: others, Status: s.purges.council.Status, Founder: founderText(c), Expect: max(c.Expect, 1),
+		Recovers: c.RecoverAfter > 0,
 	}
 	v.health = &status.Health{
 		Node: e.cfg.Node.Name, Version: e.options.Version, Store: s.disk, Purges: state,
 		Council: v.council, Current: current, Progress: e.life.progress, Ordered: s.ordered,
 		PeerCertificate: s.membership.identity.certs, Isolated: s.membership.isIsolated,
 		RefusedConfig: s.reloader.refused.Load, RefusedSecrets: s.reloader.secrets.Refused,
+		RefusesWrites: s.withdrawal.Refuses, IsWithdrawn: s.withdrawal.IsWithdrawn,
 	}
 	v.cache = &status.Cache{Node: s.cache, Store: s.disk, Purges: state, Current: current}
 	v.copies = &status.Copies{Mesh: others, Cache: v.cache}

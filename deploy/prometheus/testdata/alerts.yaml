@@ -55,6 +55,8 @@ tests:
       - {series: 'rookery_council_leader{job="rookery",instance="a"}', values: '0x400'}
       - {series: 'rookery_council_lease_seconds{job="rookery",instance="a"}', values: '0x400'}
       - {series: 'rookery_council_quorum_lost{job="rookery",instance="a"}', values: '1x400'}
+      - {series: 'rookery_council_other_nodes{job="rookery",instance="a"}', values: '1x400'}
+      - {series: 'rookery_writes_refused{job="rookery",instance="a"}', values: '1x400'}
       - {series: 'rookery_bodies_aborted_total{job="rookery",instance="a",reason="source"}', values: '0+1x400'}
       - {series: 'rookery_jwks_fetched_timestamp_seconds{job="rookery",instance="a",issuer="i"}', values: '0x400'}
       - {series: 'rookery_origin_healthy{job="rookery",instance="a",bucket="b",replica="primary"}', values: '0x400'}
@@ -95,6 +97,15 @@ tests:
           - {labels: '{alertname="RookerySlowHits"}', value: 1}
           - {labels: '{alertname="RookerySlowHitsFast"}', value: 1}
           - {labels: '{alertname="RookeryTokenKeysOld"}', value: 1}
+          - {labels: '{alertname="RookeryTwoCouncils"}', value: 1}
+          - {labels: '{alertname="RookeryWritesRefused"}', value: 1}
+  - name: a node on the small side of a partition misses the quorum
+    interval: 1m
+    input_series:
+      - {series: 'rookery_council_quorum_lost{job="rookery",instance="a"}', values: '1x5'}
+      - {series: 'rookery_council_leader{job="rookery",instance="b"}', values: '1x5'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RookeryQuorumLost, exp_alerts: []}
   - name: all certificates of a node expire together
     interval: 1m
     input_series:

@@ -30,6 +30,7 @@ cluster:
   peer_bind: 0.0.0.0:7947
   founder: rook-0
   expect: 1
+  voter: true
   lease: 5s
   forget_after: 1h
   peer_timeout: 3s

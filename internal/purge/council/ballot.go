@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// This file has single-decree Paxos (Lamport, "Paxos Made Simple", 2001), by which nodes without a council choose its
-// founder. docs/dev/purge.md has the proof.
+// This file has single-decree Paxos (Lamport, "Paxos Made Simple", 2001), by which nodes choose the founder of
+// a council. docs/dev/purge.md has the proof.
 
 // ballot numbers one attempt of one node.
 type ballot struct {
@@ -36,6 +36,7 @@ type vote struct {
 // acceptor keeps a node's vote on its disk. It is safe for concurrent use.
 type acceptor struct {
 	disk Disk
+	key  string
 	mu   sync.Mutex // held from reading the vote until the next one is synced
 }
 
@@ -43,7 +44,7 @@ type acceptor struct {
 func (a *acceptor) receive(p proposal) (v vote, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	stored, err := a.disk.Get([]byte(voteKey))
+	stored, err := a.disk.Get([]byte(a.key))
 	if err == nil && stored != nil {
 		err = json.Unmarshal(stored, &v)
 	}
@@ -57,7 +58,7 @@ func (a *acceptor) receive(p proposal) (v vote, err error) {
 		v.Accepted = p
 	}
 	if stored, err = json.Marshal(v); err == nil {
-		err = a.disk.Write(nil, [][2][]byte{pair(voteKey, stored)})
+		err = a.disk.Write(nil, [][2][]byte{pair(a.key, stored)})
 	}
 	if err != nil {
 		return vote{}, fmt.Errorf("store the vote for a founder: %w", err)
@@ -72,6 +73,9 @@ type proposer struct {
 	own    *acceptor
 	// sendToOthers returns the votes of the other nodes that respond, one for each at most.
 	sendToOthers func(proposal) []vote
+
+	// failedFounder is a chosen node that has founded no council. Another one may be chosen in its place.
+	failedFounder string
 
 	highest uint64 // the highest round that another node has promised
 }
@@ -94,7 +98,9 @@ func (p *proposer) attempt() (founder string, err error) {
 			latest = v.Accepted
 		}
 	}
-	next.Founder = latest.Founder
+	if next.Founder = latest.Founder; next.Founder == p.failedFounder {
+		next.Founder = p.id
+	}
 	if accepted, err := p.collect(next); len(accepted) < p.quorum {
 		return "", err
 	}

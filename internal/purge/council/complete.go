@@ -25,7 +25,10 @@ func (c *Council) AwaitComplete(ctx context.Context, upTo object.PurgeIndex) err
 	// The leader waits once for all nodes.
 	_, err = s.callLeader(ctx, &request{Op: opComplete, Number: upTo.Applied})
 	if errors.Is(err, errEntry) { // a leader of 0.2.0 does not have the operation
-		return s.awaitComplete(ctx, upTo.Applied)
+		err = s.awaitComplete(ctx, upTo.Applied)
+	}
+	if err == nil && len(c.inOtherCouncils(s.own.council)) > 0 {
+		return errTwoCouncils
 	}
 	return err
 }

@@ -27,11 +27,14 @@ type Council struct {
 	pool       *pool
 	queue      *queue
 	tracker    *tracker
-	acceptor   acceptor
+	acceptor   acceptor // for the first council
+	recoverer  acceptor // for the one after a lost council
 	counts     counts
 	diskLogged atomic.Int64 // when a disk failure was last logged, in Unix nanoseconds
 
-	moving sync.Mutex // held while the node moves to another council
+	moving     sync.Mutex                // held while the node moves to another council
+	isYielding atomic.Bool               // the node is about to leave a working council
+	ledAt      atomic.Pointer[time.Time] // when the node last had a leader, started, or moved
 
 	mu      sync.Mutex // guards all below
 	own     membership
@@ -60,10 +63,12 @@ func Open(o Options) (*Council, error) {
 	}
 	o.State.Join([16]byte{}) // discards purge marks of an earlier disk: the state must not be ahead of the log
 	c := &Council{
-		o: o, id: id, process: rand.Text(), own: own, acceptor: acceptor{disk: o.Disk},
+		o: o, id: id, process: rand.Text(), own: own,
+		acceptor: acceptor{disk: o.Disk, key: voteKey}, recoverer: acceptor{disk: o.Disk, key: recoveryKey},
 		lease: ownLease{state: o.State, ready: make(chan struct{})},
 	}
 	c.closing, c.close = context.WithCancel(context.Background())
+	c.ledAt.Store(new(o.Now()))
 	c.pool = newPool(c.connect, o.Now)
 	if c.queue, err = openQueue(o.Disk); err != nil {
 		return nil, fmt.Errorf("open the council: %w", err)
@@ -78,8 +83,11 @@ func Open(o Options) (*Council, error) {
 		}
 	}
 	o.Announce(own.council, id)
-	if own.council == ([16]byte{}) && (o.Founder || o.Elect || o.Alone) {
+	if own.council == ([16]byte{}) && !o.NoVote && (o.Founder || o.Elect || o.Alone) {
 		c.running.Go(c.foundWhenReady)
+	}
+	if !o.Alone {
+		c.running.Go(c.watchForLoss)
 	}
 	return c, nil
 }
@@ -149,52 +157,6 @@ func (c *Council) present() (*replica, error) {
 		return nil, ErrNoCouncil
 	}
 	return c.replica, nil
-}
-
-// move takes the node from the council from to another one. It fails if the node
-// has left from since the caller decided. It is the only way to change councils,
-// and a node never returns to an earlier one.
-func (c *Council) move(from [16]byte, to membership, found bool) error {
-	c.moving.Lock()
-	defer c.moving.Unlock()
-	c.mu.Lock()
-	old, own := c.replica, c.own
-	if c.shut || own.council != from {
-		defer c.mu.Unlock()
-		if c.shut {
-			return errClosed
-		}
-		return errOtherCouncil
-	}
-	c.replica = nil
-	c.mu.Unlock()
-	if old != nil {
-		old.close()
-	}
-	c.pool.drop()
-	if to.council != own.council { // otherwise only the replica has to start
-		if err := saveMembership(c.o.Disk, to, found); err != nil {
-			return errors.Join(err, c.startReplica(own))
-		}
-	}
-	return c.startReplica(to)
-}
-
-// startReplica starts this node's replica of a council that is saved on the disk.
-// The caller holds moving.
-func (c *Council) startReplica(a membership) error {
-	if a.council == ([16]byte{}) {
-		return nil
-	}
-	s, err := c.newReplica(a)
-	c.mu.Lock()
-	c.own, c.replica = a, s
-	c.mu.Unlock()
-	if err != nil {
-		return err
-	}
-	c.o.Announce(a.council, c.id)
-	return nil
 }
 
 // current returns the council that the node belongs to, and its replica if it has

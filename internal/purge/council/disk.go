@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
+	"slices"
 )
 
 // Disk is the council's durable storage: in production a key space of the node's
@@ -33,6 +34,8 @@ const (
 	metaKeys   = raftKeys + "meta/"
 	dataKeys   = raftKeys + "data/"
 	foundKey   = raftKeys + "found" // this node founded the council
+	// recoveryKey is the vote for the founder of the next council. So each lost council has a fresh ballot.
+	recoveryKey = raftKeys + "vote"
 )
 
 // span returns the range of the keys that begin with prefix, whose last byte must
@@ -86,6 +89,17 @@ func (a *membership) succeeds(other [16]byte) bool {
 		}
 	}
 	return false
+}
+
+// after returns the membership of a node that comes from another one. It lists the councils that the node has left.
+func (a *membership) after(old membership) membership {
+	to := membership{council: a.council}
+	for _, id := range slices.Concat([][16]byte{old.council}, a.before, old.before) {
+		if id != ([16]byte{}) && id != to.council && !to.succeeds(id) && len(to.before) < maxBefore {
+			to.before = append(to.before, id)
+		}
+	}
+	return to
 }
 
 func (a *membership) encode() []byte {

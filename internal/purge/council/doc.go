@@ -19,7 +19,8 @@
 // which the node logs.
 //
 // A report names the members that have not applied the purge. A member that has left the cluster is no longer named
-// once its wait has passed; a failed member still is.
+// once its wait has passed; a failed member still is. No purge is complete while a running node belongs to another
+// council.
 //
 // # Members
 //
@@ -33,10 +34,11 @@
 //     fingerprints do share one council.
 //   - A member is identified by its name and the random id of its disk. A name that returns with another disk replaces
 //     the old member at once. A node at a reused address does not answer for its predecessor.
-//   - A voter that has been down for a minute is replaced as a voter. A member is removed after cluster.forget_after,
-//     or by "rookery forget".
+//   - A voter that has not responded to the leader for 10 s, or that lags, is replaced as a voter if another member
+//     can be one. A member is removed after cluster.forget_after, or by "rookery forget".
 //   - A draining voter passes its vote on. If no other node can take it, the number of voters falls to an odd number
 //     until the node returns.
+//   - With cluster.recover_after, the remaining nodes replace a council that has lost its quorum, and two councils merge.
 //   - If a node's disk fails, or takes more than 4 s for a write, the node takes no part in the council and has no
 //     lease until the disk has recovered.
 package council

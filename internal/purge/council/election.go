@@ -19,7 +19,7 @@ type election struct {
 
 func newElection(c *Council) *election {
 	e := &election{c: c}
-	e.proposer = proposer{id: c.id, quorum: c.o.Expect, own: &c.acceptor, sendToOthers: e.sendToOthers}
+	e.proposer = proposer{id: c.id, quorum: c.o.Expect, own: &c.acceptor, sendToOthers: func(p proposal) []vote { return c.propose(opPropose, p) }}
 	return e
 }
 
@@ -51,6 +51,9 @@ func (e *election) isDue(now time.Time) bool {
 	}
 	var wait time.Duration
 	for _, m := range e.c.directory() {
+		if m.NoVote {
+			continue
+		}
 		if m.Name == o.DefaultFounder {
 			return false
 		}
@@ -64,15 +67,16 @@ func (e *election) isDue(now time.Time) bool {
 	return now.Sub(e.since) >= wait
 }
 
-func (e *election) sendToOthers(p proposal) (votes []vote) {
+// propose sends a proposal to all other nodes, and returns their votes.
+func (c *Council) propose(op string, p proposal) (votes []vote) {
 	var mu sync.Mutex
 	var sent sync.WaitGroup
-	for _, m := range e.c.directory() {
-		if !m.isPresent() || m.Name == e.c.o.Name {
+	for _, m := range c.directory() {
+		if !m.isPresent() || m.Name == c.o.Name {
 			continue
 		}
 		sent.Go(func() {
-			if v := e.send(m.RaftID, p); v != nil {
+			if v := c.requestVote(m.RaftID, &request{Op: op, Proposal: &p}); v != nil {
 				mu.Lock()
 				defer mu.Unlock()
 				votes = append(votes, *v)
@@ -83,22 +87,22 @@ func (e *election) sendToOthers(p proposal) (votes []vote) {
 	return votes
 }
 
-// send returns another node's vote, or nil.
-func (e *election) send(id string, p proposal) *vote {
-	ctx, cancel := context.WithTimeout(e.c.closing, helloTimeout)
+// requestVote returns another node's vote, or nil.
+func (c *Council) requestVote(id string, q *request) *vote {
+	ctx, cancel := context.WithTimeout(c.closing, helloTimeout)
 	defer cancel()
-	conn, err := e.c.connect(ctx, id, hello{purpose: forInvite})
+	conn, err := c.connect(ctx, id, hello{purpose: forInvite})
 	if err != nil {
 		return nil
 	}
 	defer conn.Close()
-	a, err := roundTrip(ctx, conn, &request{Op: opPropose, Proposal: &p})
+	a, err := roundTrip(ctx, conn, q)
 	switch {
 	case err != nil:
 		return nil
-	case a.err() != nil && e.c.o.Founder:
+	case a.err() != nil && c.o.Founder && q.Op == opPropose:
 		// The node takes no part, as those of 0.3.0. So it counts for no other proposer.
-		return &vote{Promised: p.Ballot}
+		return &vote{Promised: q.Proposal.Ballot}
 	}
 	return a.Vote
 }
@@ -112,10 +116,14 @@ func (c *Council) vote(p *proposal) (*response, error) {
 	if own, _, err := c.current(); err != nil || own.council != ([16]byte{}) {
 		return &response{}, nil //nolint:nilerr // see above
 	}
-	v, err := c.acceptor.receive(*p)
+	return c.voteWith(&c.acceptor, p), nil
+}
+
+func (c *Council) voteWith(a *acceptor, p *proposal) *response {
+	v, err := a.receive(*p)
 	if err != nil {
 		c.diskFails(err)
-		return &response{}, nil
+		return &response{}
 	}
-	return &response{Vote: &v}, nil
+	return &response{Vote: &v}
 }

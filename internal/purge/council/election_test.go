@@ -26,7 +26,7 @@ type ballotWorld struct {
 func simulateBallots(seed uint64, nodes, quorum int) []string {
 	w := &ballotWorld{random: rand.New(rand.NewPCG(seed, 1)), quorum: quorum, busy: map[int]bool{}}
 	for i := range nodes {
-		w.acceptors = append(w.acceptors, &acceptor{disk: newDisk()})
+		w.acceptors = append(w.acceptors, &acceptor{key: voteKey, disk: newDisk()})
 		w.proposers = append(w.proposers, w.newProposer(i))
 	}
 	for range 12 {

@@ -308,7 +308,7 @@ func TestMembersStayWhileTheCouncilHasALeader(t *testing.T) {
 			}
 		}
 		r, err := nodes[0].Purge(t.Context(), order("x", "x"), 10*time.Second)
-		if err != nil || !r.Complete {
+		if err != nil || r.Complete || !slices.Equal(r.Pending(), []string{"n-3"}) {
 			t.Errorf("a purge in the old council: %+v, %v", r, err)
 		}
 		if nodes[3].purgeMark("x") != 0 {

@@ -85,18 +85,7 @@ func (c *Council) Found(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	a := membership{}
-	rand.Read(a.council[:]) // never fails
-	if own.council != ([16]byte{}) {
-		a.before = append([][16]byte{own.council}, own.before...)
-	} else { // this node may have lost its disk: take the earlier councils from gossip
-		for _, m := range c.directory() {
-			if m.Council != ([16]byte{}) && !a.succeeds(m.Council) {
-				a.before = append(a.before, m.Council)
-			}
-		}
-	}
-	a.before = a.before[:min(len(a.before), maxBefore)]
+	a := c.successorOf(own)
 	// A leader would invite this node during the pause.
 	if s == nil && len(a.before) > 0 && pause.For(ctx, margin(c.o.Lease)) != nil {
 		return ctx.Err()
@@ -120,6 +109,19 @@ func (c *Council) Found(ctx context.Context) error {
 	return nil
 }
 
+// successorOf returns a new council that succeeds this node's. A node without one may have lost its disk, so it takes
+// the earlier councils from gossip.
+func (c *Council) successorOf(own membership) membership {
+	a := membership{}
+	rand.Read(a.council[:]) // never fails
+	if own.council == ([16]byte{}) {
+		for _, m := range c.directory() {
+			own.before = append(own.before, m.Council)
+		}
+	}
+	return a.after(own)
+}
+
 // replacedVoters returns the names of the voters that gossip lists with another disk. isLost reports
 // whether the council is without a leader for good because of them. Voters that have only failed may
 // return.
@@ -138,69 +140,4 @@ func (s *replica) replacedVoters() (names []string, isLost bool) {
 	}
 	slices.Sort(names)
 	return names, len(names) > 0 && voters-len(names) <= voters/2 && s.leader() == ""
-}
-
-// inviteOthers invites nodes that belong to no council, or to one that this council
-// succeeds.
-func (s *replica) inviteOthers(v *view) {
-	for _, name := range sortedKeys(v.nodes) {
-		n := v.nodes[name]
-		if n.RaftID == "" || n.RaftID == s.id || n.Failed || n.Draining || n.Council == s.own.council {
-			continue
-		}
-		if n.Council != ([16]byte{}) && !s.own.succeeds(n.Council) {
-			continue
-		}
-		if err := s.invite(n.RaftID); err != nil {
-			s.o.Log.Debug("cannot invite a node to the council", "node", name, "error", err)
-		}
-	}
-}
-
-// invite asks one node to join this council.
-func (s *replica) invite(id string) error {
-	ctx, cancel := context.WithTimeout(s.ctx, s.o.Heartbeat)
-	defer cancel()
-	conn, err := s.host.connect(ctx, id, hello{purpose: forInvite, council: s.own.council})
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	a, err := roundTrip(ctx, conn, &request{Op: opInvite, Before: s.own.encode()})
-	if err != nil {
-		return err
-	}
-	return a.err()
-}
-
-// invited handles an invitation. The node joins if it has no council, or if the new
-// council succeeds its own and it has had no leader there for longer than a lease.
-func (c *Council) invited(before []byte) error {
-	a, err := decodeMembership(before)
-	if err != nil || a.council == ([16]byte{}) {
-		return fmt.Errorf("%w: invitation", errEntry)
-	}
-	own, s, err := c.current()
-	switch {
-	case err != nil:
-		return err
-	case own.council == a.council && s != nil:
-		return nil
-	case own.council != ([16]byte{}) && own.council != a.council && !a.succeeds(own.council):
-		return errOtherCouncil
-	case s != nil && s.heard():
-		return ErrLeader
-	}
-	c.o.Log.Info("joining a council", "council", fmt.Sprintf("%x", a.council))
-	return c.move(own.council, a, false)
-}
-
-// heard reports whether a leader that this node had contact with may still have
-// leases running.
-func (s *replica) heard() bool {
-	if s.leader() != "" {
-		return true
-	}
-	_, largest := s.machine.leases()
-	return s.o.Now().Sub(s.raft.LastContact()) < margin(largest)
 }

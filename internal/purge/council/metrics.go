@@ -45,10 +45,13 @@ func (c *Council) register(set *metrics.Set) counts {
 		return 0
 	})
 	replicaGauge("rookery_council_quorum_lost", func(s *replica) float64 {
-		if _, isLost := s.replacedVoters(); isLost {
+		if _, isLost := s.replacedVoters(); isLost || c.hasMissedQuorumFor(lostAfter) {
 			return 1
 		}
 		return 0
+	})
+	replicaGauge("rookery_council_other_nodes", func(s *replica) float64 {
+		return float64(len(c.inOtherCouncils(s.own.council)))
 	})
 	replicaGauge("rookery_council_members", func(s *replica) float64 { return float64(len(s.members())) })
 	replicaGauge("rookery_council_term", func(s *replica) float64 { return float64(s.raft.CurrentTerm()) })

@@ -60,6 +60,9 @@ type Options struct {
 	// ReplaceAfter is how long a voter must not have responded to the leader before another member replaces it.
 	// Default 10 s.
 	ReplaceAfter time.Duration
+	// RecoverAfter is how long Expect nodes that may vote must have had no leader, and have missed most voters, before
+	// they found a new council. It also makes two councils merge. Default: never.
+	RecoverAfter time.Duration
 	// Heartbeat is how long voters go without a heartbeat before they elect another
 	// leader. Default 1 s.
 	Heartbeat time.Duration

@@ -61,6 +61,7 @@ func (c *Council) PurgeMany(ctx context.Context, orders []purge.Order, wait time
 			reports[i] = c.tracker.wait(ctx, r, wait-c.o.Now().Sub(asked))
 		}
 	}
+	c.withOtherCouncils(reports...)
 	return reports, conflict
 }
 
@@ -133,6 +134,12 @@ func (s *replica) trackCommitted(batch []purge.Order, a *response) (again []purg
 
 // Progress returns the progress of a purge that was sent to any node.
 func (c *Council) Progress(ctx context.Context, id string) (*Report, error) {
+	r, err := c.progressInCouncil(ctx, id)
+	c.withOtherCouncils(r)
+	return r, err
+}
+
+func (c *Council) progressInCouncil(ctx context.Context, id string) (*Report, error) {
 	if r := c.tracker.report(id); r != nil {
 		return r, nil
 	}

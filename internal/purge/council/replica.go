@@ -36,6 +36,7 @@ type replica struct {
 	notices    *notices
 	lastTick   atomic.Pointer[time.Time]  // see recordTick
 	leadership atomic.Pointer[leadership] // nil unless this node is the leader
+	inviting   sync.Map                   // the raft ids of the nodes that are being invited
 	isRefused  atomic.Bool                // the leader has refused the last lease request, because this node lags
 	elected    chan struct{}              // receives a value when leadership changes; room for one
 

@@ -102,6 +102,8 @@ func (c *Council) handle(h hello, q *request) (*response, error) {
 			return &response{}, c.invited(q.Before)
 		case opPropose:
 			return c.vote(q.Proposal)
+		case opRecover:
+			return c.voteForRecovery(q.Proposal)
 		}
 		return nil, errEntry
 	}

@@ -19,6 +19,7 @@ const (
 	opForget   = "forget"   // to the leader: remove a member that is gone for good
 	opInvite   = "invite"   // to a node of no council or an earlier one: join this council
 	opPropose  = "propose"  // to a node of no council: vote for a founder
+	opRecover  = "recover"  // to a node whose council is lost: vote for the founder of the next one
 )
 
 // request is sent as JSON. Node names and purge ids are UTF-8; bucket and object names
@@ -36,14 +37,14 @@ type request struct {
 	Process    string `json:",omitempty"` // for opLease and opRelease: the sender's process
 	Leadership string `json:",omitempty"` // for opRelease: the leadership that it is meant for
 
-	Proposal *proposal `json:",omitempty"` // for opPropose
+	Proposal *proposal `json:",omitempty"` // for opPropose and opRecover
 }
 
 // response is the reply to a request.
 type response struct {
 	Fault    fault         `json:",omitempty"`
 	Text     string        `json:",omitempty"` // error text if Fault is set
-	Vote     *vote         `json:",omitempty"` // for opPropose
+	Vote     *vote         `json:",omitempty"` // for opPropose and opRecover
 	Number   uint64        `json:",omitempty"`
 	Lease    time.Duration `json:",omitempty"`
 	Next     time.Duration `json:",omitempty"` // for opLease: when to ask again; a leader of 0.4.0 sends none

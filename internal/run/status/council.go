@@ -12,9 +12,10 @@ import (
 type Council struct {
 	Mesh *mesh.Mesh
 	// Status returns the state of this node's member of the council; the zero value while it has none.
-	Status  func() council.Status
-	Founder string // names the node that founds the council
-	Expect  int    // cluster.expect, but at least 1
+	Status   func() council.Status
+	Founder  string // names the node that founds the council
+	Expect   int    // cluster.expect, but at least 1
+	Recovers bool   // cluster.recover_after is set
 }
 
 // otherCouncils returns the live nodes that belong to a different council.
@@ -42,8 +43,33 @@ func (c *Council) NoLeaseReason() string {
 		return quorumLost.text(strings.Join(s.Replaced, ", "))
 	case s.Leader == "":
 		return noLeader.text(strings.Join(s.Voters, ", "))
+	case s.Lagging:
+		return lagging.text(s.Leader)
 	}
 	return notGranted.text(s.Leader)
+}
+
+// votingFaults says if cluster.voter leaves the council, or its recovery, fewer nodes than it needs and would have.
+func (c *Council) votingFaults() []string {
+	const safeVoters = 3
+	all, _ := c.Mesh.Members().All()
+	live, mayVote := 0, 0
+	for _, m := range all {
+		if m.State == cluster.Failed {
+			continue
+		}
+		if live++; !m.NoVote {
+			mayVote++
+		}
+	}
+	needed := safeVoters
+	if c.Recovers {
+		needed = max(needed, c.Expect)
+	}
+	if mayVote < min(needed, live) {
+		return []string{tooFewVoters.text(mayVote, live, needed)}
+	}
+	return nil
 }
 
 // nodesInCouncils returns the other nodes that belong to a council, also failed ones.

@@ -38,6 +38,9 @@ type Health struct {
 	Progress func() (stage Stage, draining bool)
 	// Isolated reports whether the node expects other nodes, and none has answered yet.
 	Isolated func() bool
+	// RefusesWrites reports whether a bucket has writes that this node cannot take, and IsWithdrawn whether the node is
+	// not ready for that reason.
+	RefusesWrites, IsWithdrawn func() bool
 	// RefusedConfig and RefusedSecrets return why the latest configuration, or a changed file with secrets, is not
 	// in use; nil if it is.
 	RefusedConfig, RefusedSecrets func() *string
@@ -71,6 +74,8 @@ func (h *Health) Ready() admin.Ready {
 	switch stage, draining := h.Progress(); {
 	case draining:
 		r.Reasons = append(r.Reasons, isDraining.text())
+	case stage == Joined && h.IsWithdrawn():
+		r.Reasons = append(r.Reasons, withdrawn.text())
 	case stage == Joined:
 		r.Ready = true
 	case stage == AwaitsLease:
@@ -162,14 +167,29 @@ func (h *Health) clusterFaults() (all []string) {
 	if h.Isolated() {
 		all = append(all, notJoined.text())
 	}
-	if stage, _ := h.Progress(); stage == Joined && !h.Purges.Leased(time.Now()) {
-		all = append(all, noLease+h.Council.NoLeaseReason())
+	if stage, _ := h.Progress(); stage == Joined {
+		all = append(all, h.leaseFaults()...)
+		all = append(all, h.Council.votingFaults()...)
 	}
 	if others := h.Council.otherCouncils(); len(others) > 0 {
 		all = append(all, otherCouncil.text(strings.Join(others, ", ")))
 	}
 	if waiting := h.Council.Status().Waiting; waiting > 0 {
 		all = append(all, purgesWait.text(waiting))
+	}
+	return all
+}
+
+// leaseFaults lists the consequences of a missing lease.
+func (h *Health) leaseFaults() (all []string) {
+	if !h.Purges.Leased(time.Now()) {
+		all = append(all, noLease+h.Council.NoLeaseReason())
+	}
+	if h.RefusesWrites() {
+		all = append(all, writesRefused.text())
+	}
+	if h.IsWithdrawn() {
+		all = append(all, withdrawn.text())
 	}
 	return all
 }

@@ -24,12 +24,16 @@ const (
 	notJoined
 	otherCouncil
 	purgesWait
+	tooFewVoters
+	writesRefused
+	withdrawn
 	// The reasons for having no lease follow noLease or firstLease.
 	notFounded
 	notInvited
 	noLeader
 	quorumLost
 	notGranted
+	lagging
 	isStarting
 	waitsForOthers
 	waitsForCertificate
@@ -100,6 +104,23 @@ var reasons = [reasonCount]struct{ state, cure string }{
 	purgesWait: {
 		"purges waiting on this node for a quorum: %d",
 		"bring back the voters that `rookery status` names; the purges then complete",
+	},
+	tooFewVoters: {
+		"too few nodes may vote in the council: %d of %d",
+		"run at least %d nodes without `cluster.voter: false`, so that the council survives a failure",
+	},
+	writesRefused: {
+		"writes are refused with 503, because this node has no lease",
+		"see the reason for the missing lease; uploads and deletions through this node work again when it has one",
+	},
+	withdrawn: {
+		"the node is not ready, because it has refused writes that most others take",
+		"see why it has no lease in /health; it returns by itself when it has had one for a while",
+	},
+	lagging: {
+		"%s, the leader of the council, grants none, because this node applies purges too slowly and would delay all writes",
+		"check how long the disk of node.data_dir takes to sync, and the node's processors and link; " +
+			"the lease returns when the node keeps up",
 	},
 	notFounded: {
 		"it is in no council yet; %s founds one when %d nodes are there (cluster.founder, cluster.expect)",

@@ -17,6 +17,9 @@
     "expect" (min 3 (include "rookery.replicas" .)))
   "cache" (include "rookery.cache" . | fromYaml)
 }}
+{{- if (.Values.config.cluster).recover_after }}
+{{- $_ := set $own.cluster "expect" (max $own.cluster.expect (add1 (div (include "rookery.replicas" .) 2))) }}
+{{- end }}
 {{- $source := include "rookery.zoneSource" . }}
 {{- if has $source (list "zones" "pod") }}{{ $_ := set $own.node "zone" "${ZONE}" }}{{ end }}
 {{- if eq $source "machine" }}{{ $_ := set $own.node "zone_file" "/zone/name" }}{{ end }}

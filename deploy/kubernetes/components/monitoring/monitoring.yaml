@@ -135,9 +135,29 @@ spec:
       - alert: RookeryQuorumLost
         annotations:
           runbook: docs/metrics.md#rookeryquorumlost
-          summary: Most voters of the council have returned with empty disks, so it can
-            never elect a leader. Run `rookery council new` on one node.
-        expr: max by (job) (rookery_council_quorum_lost) == 1
+          summary: Most voters of the council are gone, or have returned with empty disks.
+            If they will not return with their disks, run `rookery council new` on one
+            node.
+        expr: max by (job) (rookery_council_quorum_lost) == 1 unless max by (job) (rookery_council_leader)
+          == 1
+        for: 1m
+        labels:
+          severity: critical
+      - alert: RookeryTwoCouncils
+        annotations:
+          runbook: docs/metrics.md#rookerytwocouncils
+          summary: The nodes belong to different councils, so no purge or write reaches
+            all of them.
+        expr: max by (job) (rookery_council_other_nodes) > 0
+        for: 2m
+        labels:
+          severity: critical
+      - alert: RookeryWritesRefused
+        annotations:
+          runbook: docs/metrics.md#rookerywritesrefused
+          summary: '{{ $labels.instance }} refuses writes with 503, because it has no
+            lease.'
+        expr: rookery_writes_refused == 1
         for: 1m
         labels:
           severity: critical

@@ -1,0 +1,61 @@
+package config
+
+import "regexp"
+
+// This file has the rules for the keys of the section cluster that concern the council.
+
+var ordinal = regexp.MustCompile(`-[0-9]+$`)
+
+// founderOf returns the default founder: the node itself if it is alone, else the node whose name
+// ends in -0. It returns "" if names have no number.
+func founderOf(name string, k *Cluster) string {
+	switch {
+	case k.Alone():
+		return name
+	case ordinal.MatchString(name):
+		return ordinal.ReplaceAllString(name, "-0")
+	}
+	return ""
+}
+
+// checkFounder reports settings with which no council, or more than one, would start.
+func checkFounder(s *section, name string, k *Cluster) {
+	switch {
+	case k.Alone() && k.Founder != name && s.has("founder") && name != "":
+		s.fail("founder",
+			"%s is another node, but this one is alone (no join, no gossip_key): nobody would start its council",
+			k.Founder)
+	case k.Founder == "" && !k.ElectsFounder && !s.has("founder") && name != "":
+		s.doc.warn(s.at,
+			"%s: no node is to start the council, without which nothing can be purged: "+
+				"node.name does not end in a number, so name the founder, or set expect", s.key("founder"))
+	case len(k.Join) > 0 && k.Founder == name && k.Expect == 1:
+		s.doc.warn(s.keyAt("join"),
+			"%s: is 1, so this node begins a council of its own if its disk is lost and nobody answers when it "+
+				"starts; purges then reach some of the nodes only. Set it to how many nodes there are", s.key("expect"))
+	}
+}
+
+// checkVotes reports settings with which too few nodes may vote, or with which a recovery would be unsafe.
+func (c *Cluster) checkVotes(s *section, name string) {
+	const safeVoters = 3
+	switch {
+	case c.Voter:
+	case c.Alone():
+		s.fail("voter", "false leaves no node that may vote, because this one is alone (no join, no gossip_key)")
+	case c.Founder == name && !c.ElectsFounder:
+		s.fail("voter", "false keeps this node from voting, but it is the founder: name another node in %s", s.key("founder"))
+	case c.Expect < safeVoters:
+		s.doc.warn(s.keyAt("voter"),
+			"%s: too few nodes may vote if the cluster has only the %d of expect: "+
+				"the council survives a failure only with three", s.key("voter"), c.Expect)
+	}
+	switch {
+	case c.RecoverAfter == 0:
+	case c.Expect == 1:
+		s.fail("recover_after",
+			"needs an expect above half of the nodes that may vote: with 1, each node that is cut off would found a council")
+	case c.RecoverAfter < 2*c.Lease:
+		s.fail("recover_after", "want at least twice the lease, so that all leases of the lost council have ended")
+	}
+}

@@ -1,0 +1,125 @@
+package council
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"fmt"
+
+	"rookery/internal/lib/pause"
+	"rookery/internal/purge"
+)
+
+// inviteOthers invites the nodes that belong to no council or to one that this council succeeds, side by side. With
+// RecoverAfter it invites those of all other councils, and they decide.
+func (s *replica) inviteOthers(v *view) {
+	for name, n := range v.nodes {
+		isFree := n.Council == [16]byte{} || s.own.succeeds(n.Council) || s.o.RecoverAfter > 0
+		if !n.isPresent() || n.RaftID == s.id || n.Council == s.own.council || !isFree {
+			continue
+		}
+		if _, isInvited := s.inviting.LoadOrStore(n.RaftID, true); isInvited {
+			continue
+		}
+		s.spawn(func() {
+			defer s.inviting.Delete(n.RaftID)
+			if err := s.invite(n.RaftID); err != nil {
+				s.o.Log.Debug("cannot invite a node to the council", "node", name, "error", err)
+			}
+			_ = pause.For(s.ctx, s.o.Heartbeat/2) // gossip takes a while to list the node's new council
+		})
+	}
+}
+
+// invite asks one node to join this council.
+func (s *replica) invite(id string) error {
+	ctx, cancel := context.WithTimeout(s.ctx, s.o.Heartbeat)
+	defer cancel()
+	conn, err := s.host.connect(ctx, id, hello{purpose: forInvite, council: s.own.council})
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	a, err := roundTrip(ctx, conn, &request{Op: opInvite, Before: s.own.encode()})
+	if err != nil {
+		return err
+	}
+	return a.err()
+}
+
+// invited handles an invitation. A node whose council has had a leader within the last lease leaves it only with
+// RecoverAfter.
+func (c *Council) invited(before []byte) error {
+	a, err := decodeMembership(before)
+	if err != nil || a.council == ([16]byte{}) {
+		return fmt.Errorf("%w: invitation", errEntry)
+	}
+	own, s, err := c.current()
+	switch {
+	case err != nil:
+		return err
+	case c.isYielding.Load():
+		return ErrLeader
+	case own.council == a.council && s != nil:
+		return nil
+	case own.council != ([16]byte{}) && own.council != a.council && !c.prefers(a, own):
+		return errOtherCouncil
+	case s != nil && s.heard():
+		if c.o.RecoverAfter > 0 && c.isYielding.CompareAndSwap(false, true) {
+			c.spawn(func() { c.yield(s, a) })
+		}
+		return ErrLeader
+	}
+	c.o.Log.Info("joining a council", "council", fmt.Sprintf("%x", a.council))
+	return c.move(own.council, a.after(own), false)
+}
+
+// prefers reports whether this node should leave its council for another one that has a leader. A successor wins. With
+// RecoverAfter, the lower id wins among unrelated councils, and any council wins against one that is lost. A node never
+// returns to a council that it has left, because it has deleted its votes there.
+func (c *Council) prefers(other, own membership) bool {
+	switch {
+	case own.succeeds(other.council):
+		return false
+	case other.succeeds(own.council):
+		return true
+	}
+	return c.o.RecoverAfter > 0 && (bytes.Compare(other.council[:], own.council[:]) < 0 || c.isStranded())
+}
+
+// yield leaves a working council for another one. It waits until the leases that this node may have helped to grant
+// have ended. Until then it announces the old council, so that no purge of the new one is complete.
+func (c *Council) yield(s *replica, to membership) {
+	defer c.isYielding.Store(false)
+	c.o.Log.Warn("two councils have met: this node leaves its own", "council", fmt.Sprintf("%x", to.council))
+	_, largest := s.machine.leases()
+	c.moving.Lock()
+	_, err := c.stopReplica(s.own.council)
+	c.moving.Unlock()
+	if err != nil {
+		return
+	}
+	c.o.State.Revoke()
+	if pause.For(c.closing, margin(largest)) != nil {
+		return
+	}
+	// The new council has missed the purges of the old one. A soft purge has S3 confirm each object, and keeps its bytes.
+	missed := purge.Order{ID: rand.Text(), Soft: true, Scopes: []purge.Scope{{Kind: purge.All}}}
+	if err := c.queue.add([]purge.Order{missed}); err != nil {
+		c.diskFails(err)
+		to = s.own // the next invitation tries again
+	}
+	if err := c.move(s.own.council, to.after(s.own), false); err != nil {
+		c.o.Log.Error("joining the other council failed", "err", err)
+	}
+}
+
+// heard reports whether a leader that this node had contact with may still have
+// leases running.
+func (s *replica) heard() bool {
+	if s.leader() != "" {
+		return true
+	}
+	_, largest := s.machine.leases()
+	return s.o.Now().Sub(s.raft.LastContact()) < margin(largest)
+}

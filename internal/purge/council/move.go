@@ -1,0 +1,59 @@
+package council
+
+import "errors"
+
+// move takes the node from the council from to another one. It fails if the node
+// has left from since the caller decided. It is the only way to change councils,
+// and a node never returns to an earlier one.
+func (c *Council) move(from [16]byte, to membership, found bool) error {
+	c.moving.Lock()
+	defer c.moving.Unlock()
+	own, err := c.stopReplica(from)
+	if err != nil {
+		return err
+	}
+	if to.council != own.council { // otherwise only the replica has to start
+		if err := saveMembership(c.o.Disk, to, found); err != nil {
+			return errors.Join(err, c.startReplica(own))
+		}
+	}
+	return c.startReplica(to)
+}
+
+// stopReplica stops this node's replica, if it still belongs to the council from. The caller holds moving.
+func (c *Council) stopReplica(from [16]byte) (own membership, err error) {
+	c.mu.Lock()
+	old, own := c.replica, c.own
+	if c.shut || own.council != from {
+		defer c.mu.Unlock()
+		if c.shut {
+			return own, errClosed
+		}
+		return own, errOtherCouncil
+	}
+	c.replica = nil
+	c.mu.Unlock()
+	if old != nil {
+		old.close()
+	}
+	c.pool.drop()
+	return own, nil
+}
+
+// startReplica starts this node's replica of a council that is saved on the disk.
+// The caller holds moving.
+func (c *Council) startReplica(a membership) error {
+	if a.council == ([16]byte{}) {
+		return nil
+	}
+	s, err := c.newReplica(a)
+	c.mu.Lock()
+	c.own, c.replica = a, s
+	c.mu.Unlock()
+	c.ledAt.Store(new(c.o.Now()))
+	if err != nil {
+		return err
+	}
+	c.o.Announce(a.council, c.id)
+	return nil
+}

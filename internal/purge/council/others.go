@@ -1,0 +1,38 @@
+package council
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+)
+
+var errTwoCouncils = errors.New("nodes of another council are running")
+
+// inOtherCouncils returns the sorted names of the nodes that have not failed and announce another council than own. No
+// purge reaches them, so none is complete while there are any.
+func (c *Council) inOtherCouncils(own [16]byte) (names []string) {
+	for _, m := range c.directory() {
+		if own != [16]byte{} && m.Council != [16]byte{} && m.Council != own && !m.Failed && m.Name != c.o.Name {
+			names = append(names, m.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// withOtherCouncils makes reports wait for the nodes of other councils. Reports may be nil.
+func (c *Council) withOtherCouncils(reports ...*Report) {
+	own, _, _ := c.current()
+	others := c.inOtherCouncils(own.council)
+	for _, r := range reports {
+		if r == nil || r.Number == 0 || len(others) == 0 {
+			continue
+		}
+		r.Complete = false
+		r.Nodes = slices.DeleteFunc(r.Nodes, func(n Progress) bool { return slices.Contains(others, n.Name) })
+		for _, name := range others {
+			r.Nodes = append(r.Nodes, Progress{Name: name})
+		}
+		slices.SortFunc(r.Nodes, func(a, b Progress) int { return cmp.Compare(a.Name, b.Name) })
+	}
+}

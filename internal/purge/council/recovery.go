@@ -1,0 +1,122 @@
+package council
+
+import (
+	"fmt"
+	"time"
+
+	"rookery/internal/lib/pause"
+)
+
+// This file replaces a council whose voters are gone, if RecoverAfter is set. No node can tell them from voters behind
+// a partition, so there may be two councils afterwards. invitation.go merges these.
+
+// lostAfter is how long a node must have had no leader, while most voters are missing, until it reports the quorum as
+// lost.
+const lostAfter = time.Minute
+
+// recovery chooses the founder of the next council together with the other nodes. Only watchForLoss uses it.
+type recovery struct {
+	c        *Council
+	proposer proposer
+	next     time.Time // of the next attempt; zero until this node is stranded
+
+	chosen   string // the raft id of another node that the last attempt has chosen
+	chosenAt time.Time
+}
+
+// watchForLoss records when this node last had a leader, and takes part in a recovery, until the Council closes.
+func (c *Council) watchForLoss() {
+	var r *recovery
+	for pause.For(c.closing, c.o.Heartbeat) == nil {
+		if s, err := c.present(); err == nil && s.leader() != "" {
+			c.ledAt.Store(new(c.o.Now()))
+		}
+		if c.o.NoVote || !c.isStranded() {
+			r = nil
+			continue
+		}
+		if r == nil {
+			r = &recovery{c: c, proposer: proposer{
+				id: c.id, quorum: c.o.Expect, own: &c.recoverer,
+				sendToOthers: func(p proposal) []vote { return c.propose(opRecover, p) },
+			}}
+		}
+		r.step()
+	}
+}
+
+// hasMissedQuorumFor reports whether this node has had no leader for so long, and gossip lists too few of its voters.
+func (c *Council) hasMissedQuorumFor(d time.Duration) bool {
+	own, s, err := c.current()
+	switch {
+	case err != nil || c.o.Now().Sub(*c.ledAt.Load()) < d:
+		return false
+	case s == nil:
+		return own.council == [16]byte{}
+	}
+	return !s.heard() && !s.quorumIsUp()
+}
+
+// isStranded reports whether this node gives its council up.
+func (c *Council) isStranded() bool {
+	return c.o.RecoverAfter > 0 && c.hasMissedQuorumFor(c.o.RecoverAfter)
+}
+
+// step makes an attempt if it is this node's turn, and founds the council if this node is chosen.
+func (r *recovery) step() {
+	c := r.c
+	own, _, err := c.current()
+	if err != nil || !r.isDue(own) {
+		return
+	}
+	if c.o.Now().Sub(r.chosenAt) > c.o.RecoverAfter {
+		r.proposer.failedFounder = r.chosen
+	}
+	founder, err := r.proposer.attempt()
+	r.next = time.Time{}
+	switch {
+	case err != nil:
+		c.diskFails(err)
+	case founder == c.id && c.isStranded():
+		a := c.successorOf(own)
+		if err := c.move(own.council, a, true); err != nil {
+			c.o.Log.Error("founding a council in place of the lost one failed", "err", err)
+			return
+		}
+		c.o.Log.Warn("founded a council in place of the lost one (cluster.recover_after)", "council", fmt.Sprintf("%x", a.council))
+	case founder != "" && founder != r.chosen:
+		r.chosen, r.chosenAt = founder, c.o.Now()
+	}
+}
+
+// isDue lets the nodes try in the order of their names, so that they rarely compete. A node without a council cannot
+// tell whether the voters are there, so it leaves the attempts to running nodes that have one.
+func (r *recovery) isDue(own membership) bool {
+	const mostTurns = 8
+	c, turns := r.c, 0
+	for _, m := range c.directory() {
+		hasCouncil := m.Council != [16]byte{}
+		switch {
+		case !m.isPresent() || m.NoVote:
+		case hasCouncil && own.council == [16]byte{}:
+			return false
+		case m.Name < c.o.Name && m.Council == own.council:
+			turns++
+		}
+	}
+	if r.next.IsZero() {
+		r.next = c.o.Now().Add(time.Duration(2*min(turns, mostTurns)) * c.o.Heartbeat)
+	}
+	return !c.o.Now().Before(r.next)
+}
+
+// voteForRecovery responds to a proposal. Only a node that may vote, and has given its council up, gives a vote.
+func (c *Council) voteForRecovery(p *proposal) (*response, error) {
+	switch {
+	case p == nil:
+		return nil, errEntry
+	case c.o.NoVote || !c.isStranded():
+		return &response{}, nil
+	}
+	return c.voteWith(&c.recoverer, p), nil
+}
