@@ -13,7 +13,6 @@ import (
 	"rookery/gateway"
 	"rookery/internal/config"
 	"rookery/internal/lib/sendgate"
-	"rookery/internal/peer/listings"
 	"rookery/internal/peer/mesh"
 	"rookery/internal/prewarm"
 	"rookery/internal/run/reserves"
@@ -135,7 +134,8 @@ func start(ctx context.Context, e env) (*Node, error) {
 	if err := origins.start(ctx, e.life, live, first); err != nil {
 		return nil, err
 	}
-	if cache, err = openCache(e, live, disk, purges, membership.connect(e, telemetry)); err != nil {
+	others := membership.connect(e, telemetry)
+	if cache, err = openCache(e, live, disk, purges, others); err != nil {
 		return nil, err
 	}
 	reserved.UseOwners(cache.Keeps)
@@ -157,7 +157,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	views.register()
 	ledger.Register()
 	prewarm.Handle(membership.mesh.Mux(), tasks.Load)
-	listings.Handle(membership.mesh.Mux(), cache)
+	others.lists.Handle(membership.mesh.Mux(), cache)
 	if err := membership.join(ctx, e, cache, gate, outputs.tracer); err != nil {
 		return nil, err
 	}

@@ -44,7 +44,7 @@ func (p *process) openNode() error {
 		Fingerprint: ring.Fingerprint(), CouncilID: p.councilID, Member: func(string) bool { return true },
 		StallTimeout: 90 * time.Second, BufferBytes: 4 * mib, ClearBodies: p.world.plan.isClear, Metrics: p.metrics,
 	}).Close)
-	listings.Handle(between.Mux(), p.node)
+	lists.Handle(between.Mux(), p.node)
 	p.serveMesh(between)
 	return nil
 }

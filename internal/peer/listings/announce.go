@@ -23,8 +23,11 @@ const (
 	messageOverhead = 8 << 10
 )
 
-// messageCounters count each message to each node once.
-type messageCounters struct{ delivered, late, failed, dropped *metrics.Counter }
+// messageCounters count the messages to other nodes.
+type messageCounters struct {
+	delivered, late, failed, dropped *metrics.Counter // each message to each node once
+	matched, missed                  *metrics.Counter // digests, by whether the node had their page
+}
 
 func newMessageCounters(set *metrics.Set) messageCounters {
 	return messageCounters{
@@ -32,6 +35,8 @@ func newMessageCounters(set *metrics.Set) messageCounters {
 		late:      set.NewCounter(`rookery_list_messages_total{outcome="late"}`),
 		failed:    set.NewCounter(`rookery_list_messages_total{outcome="failed"}`),
 		dropped:   set.NewCounter(`rookery_list_messages_total{outcome="dropped"}`),
+		matched:   set.NewCounter(`rookery_list_digests_total{outcome="matched"}`),
+		missed:    set.NewCounter(`rookery_list_digests_total{outcome="missed"}`),
 	}
 }
 
@@ -39,6 +44,8 @@ func newMessageCounters(set *metrics.Set) messageCounters {
 type message struct {
 	bucket   string
 	body     []byte
+	digest   digest        // of body
+	isRepeat bool          // this node has sent or received the same body recently
 	sent     time.Time     // of the list
 	deadline time.Time     // when the list stops waiting
 	ended    chan struct{} // gets one value for each delivery that ends
@@ -48,6 +55,7 @@ type message struct {
 // by then may still arrive later.
 func (c *Client) Announce(ctx context.Context, l *object.Listing) {
 	m := &message{bucket: l.Bucket, body: appendListing(nil, l), sent: l.Sent, deadline: time.Now().Add(maxWait)}
+	m.digest, m.isRepeat = c.recent.keep(m.body)
 	ctx, cancel := context.WithDeadline(ctx, m.deadline)
 	defer cancel()
 	for range c.startDeliveries(m) {
@@ -86,7 +94,8 @@ func (c *Client) startDeliveries(m *message) (started int) {
 	return started
 }
 
-// deliver returns when a node has applied a message.
+// deliver returns when a node has applied a message. It sends a new page without trying its digest, which would
+// only add a round trip.
 func (c *Client) deliver(p *peer, m *message) error {
 	ctx, cancel := context.WithTimeout(c.ctx, maxDelivery)
 	defer cancel()
@@ -96,11 +105,36 @@ func (c *Client) deliver(p *peer, m *message) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	response, err := c.post(ctx, p, entriesPath, appendTime(nil, m.sent, time.Now()), m.body)
+	if m.isRepeat && !p.lacksDigests.Load() {
+		if isApplied, err := c.sendDigest(ctx, p, m); isApplied || err != nil {
+			return err
+		}
+	}
+	return c.send(ctx, p, entriesPath, m, m.body)
+}
+
+// sendDigest returns false and no error if the node needs the entries.
+func (c *Client) sendDigest(ctx context.Context, p *peer, m *message) (isApplied bool, err error) {
+	switch err = c.send(ctx, p, digestPath, m, m.digest[:]); {
+	case err == nil:
+		c.count.matched.Inc()
+		return true, nil
+	case errors.Is(err, errUnknownDigest):
+		c.count.missed.Inc()
+		return false, nil
+	case errors.Is(err, errOldRelease):
+		return false, nil
+	}
+	return false, err
+}
+
+// send posts the time of a message's list, followed by its body or its digest.
+func (c *Client) send(ctx context.Context, p *peer, path string, m *message, content []byte) error {
+	response, err := c.post(ctx, p, path, appendTime(nil, m.sent, time.Now()), content)
 	if err != nil {
 		return err
 	}
-	c.transferred(p.name, m.bucket, int64(len(m.body)))
+	c.transferred(p.name, m.bucket, int64(len(content)))
 	return response.Body.Close()
 }
 

@@ -1,6 +1,7 @@
 // Package listings carries lists of names between nodes, over their HTTP connections. It announces
 // the entries of a list to all nodes before a client gets the list, and reads cached pages from their
-// owners. Package node decides what the entries mean for the cache, and which pages clients may get.
+// owners. Nodes keep the entries of recent pages, so an unchanged page is announced by its digest.
+// Package node decides what the entries mean for the cache, and which pages clients may get.
 package listings
 
 import (
@@ -39,7 +40,7 @@ type Options struct {
 	Metrics     *metrics.Set
 }
 
-// Client sends requests about lists to other nodes. Safe for concurrent use.
+// Client sends requests about lists to other nodes, and serves theirs after Handle. Safe for concurrent use.
 type Client struct {
 	members     func() []Member
 	transport   *http.Transport
@@ -47,6 +48,7 @@ type Client struct {
 	transferred func(node, bucket string, bytes int64)
 	log         *slog.Logger
 	count       messageCounters
+	recent      recentPages
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -61,7 +63,9 @@ type peer struct {
 	name   string
 	slots  chan struct{} // one for each message that is being sent
 	queued atomic.Int64  // bytes of the messages that are being sent or wait for a slot
-	isOld  atomic.Bool   // its release does not have this package's paths
+
+	isOld        atomic.Bool // its release has none of this package's paths
+	lacksDigests atomic.Bool // its release does not have digestPath
 
 	silentUntil atomic.Pointer[time.Time] // it is not asked for pages until then
 }
@@ -76,6 +80,7 @@ func NewClient(o Options) *Client {
 			MaxIdleConnsPerHost: maxSending, DisableCompression: true,
 		},
 	}
+	o.Metrics.NewGauge("rookery_list_recent_bytes", func() float64 { return float64(c.recent.memory()) })
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
 }
@@ -114,7 +119,7 @@ func (c *Client) peer(name string) *peer {
 	return nil
 }
 
-var errOldRelease = errors.New("the node's release does not exchange lists")
+var errOldRelease = errors.New("the node's release does not have this request about lists")
 
 // post sends the parts as one body. It returns a 200, whose body the caller closes, or an error.
 func (c *Client) post(ctx context.Context, p *peer, path string, parts ...[]byte) (*http.Response, error) {
@@ -139,10 +144,23 @@ func (c *Client) post(ctx context.Context, p *peer, path string, parts ...[]byte
 		return response, err
 	}
 	defer response.Body.Close()
-	if response.StatusCode == http.StatusNotFound {
-		p.isOld.Store(true)
+	// The status says enough without the reason. Reading it also lets net/http reuse the connection.
+	reason, _ := io.ReadAll(io.LimitReader(response.Body, 200))
+	switch response.StatusCode {
+	case http.StatusNotFound:
+		p.markMissing(path)
 		return nil, errOldRelease
+	case statusUnknownDigest:
+		return nil, errUnknownDigest
 	}
-	reason, _ := io.ReadAll(io.LimitReader(response.Body, 200)) // the status says enough without it
 	return nil, fmt.Errorf("%s: %s", response.Status, reason)
+}
+
+// markMissing records that the node's release does not have a path. A release without digestPath may have the others.
+func (p *peer) markMissing(path string) {
+	if path == digestPath {
+		p.lacksDigests.Store(true)
+	} else {
+		p.isOld.Store(true)
+	}
 }

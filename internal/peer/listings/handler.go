@@ -2,6 +2,7 @@ package listings
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"time"
@@ -12,8 +13,14 @@ import (
 // Another format needs another path, so that older nodes answer with a 404.
 const (
 	entriesPath = "/lists/entries" // receives a time and a listing
+	digestPath  = "/lists/digest"  // receives a time and the digest of a listing
 	pagePath    = "/lists/page"    // receives a query, and answers with a head and a text
 )
+
+// statusUnknownDigest requests the entries of a page. A 404 would mean that the node does not have the path.
+const statusUnknownDigest = http.StatusPreconditionFailed
+
+var errUnknownDigest = errors.New("the node has no page with this digest")
 
 // Node is the node that receives the requests of the others. Safe for concurrent use.
 type Node interface {
@@ -22,26 +29,64 @@ type Node interface {
 }
 
 // Handle registers this package's paths. Only other nodes may be able to reach mux.
-func Handle(mux *http.ServeMux, n Node) {
+func (c *Client) Handle(mux *http.ServeMux, n Node) {
 	mux.HandleFunc("POST "+entriesPath, func(w http.ResponseWriter, r *http.Request) {
-		if err := applyEntries(n, r); err != nil {
-			http.Error(w, err.Error(), http.StatusBadRequest)
-		}
+		reportError(w, c.applyEntries(n, r))
+	})
+	mux.HandleFunc("POST "+digestPath, func(w http.ResponseWriter, r *http.Request) {
+		reportError(w, c.applyDigest(n, r))
 	})
 	mux.HandleFunc("POST "+pagePath, func(w http.ResponseWriter, r *http.Request) {
-		if err := servePage(n, w, r); err != nil {
-			http.Error(w, err.Error(), http.StatusBadRequest)
-		}
+		reportError(w, servePage(n, w, r))
 	})
 }
 
-func applyEntries(n Node, r *http.Request) error {
+// reportError responds with the status of an error. It does nothing for nil.
+func reportError(w http.ResponseWriter, err error) {
+	switch {
+	case errors.Is(err, errUnknownDigest):
+		http.Error(w, err.Error(), statusUnknownDigest)
+	case err != nil:
+		http.Error(w, err.Error(), http.StatusBadRequest)
+	}
+}
+
+func (c *Client) applyEntries(n Node, r *http.Request) error {
 	arrived := time.Now()
 	body, err := readBody(r.Body, r.ContentLength)
 	if err != nil {
 		return err
 	}
-	l, err := decodeListing(body, arrived)
+	sent, listing, err := cutTime(body, arrived)
+	if err != nil {
+		return err
+	}
+	l, err := decodeListing(listing, sent)
+	if err != nil {
+		return err
+	}
+	c.recent.keep(listing)
+	n.ApplyListing(l)
+	return nil
+}
+
+// applyDigest applies a kept page with the time of the new list. The node has compared the page before, but it may
+// have cached an older version of an object since then.
+func (c *Client) applyDigest(n Node, r *http.Request) error {
+	arrived := time.Now()
+	body, err := readBody(r.Body, r.ContentLength)
+	if err != nil {
+		return err
+	}
+	sent, d, err := cutTime(body, arrived)
+	if err != nil || len(d) != len(digest{}) {
+		return errMalformed
+	}
+	listing, ok := c.recent.get(digest(d))
+	if !ok {
+		return errUnknownDigest
+	}
+	l, err := decodeListing(listing, sent)
 	if err != nil {
 		return err
 	}

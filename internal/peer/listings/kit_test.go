@@ -8,8 +8,10 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,11 +24,14 @@ import (
 type testNode struct {
 	delay    time.Duration // before it reads a request
 	s3Delay  time.Duration
-	isOld    bool
+	isOld    bool // it has none of the paths
+	is040    bool // it has all but digestPath
 	isBusy   bool
 	mu       sync.Mutex
 	requests int
+	paths    []string // of the requests
 	applied  []*object.Listing
+	client   *Client // serves its requests
 }
 
 func (n *testNode) ApplyListing(l *object.Listing) {
@@ -48,11 +53,13 @@ func (n *testNode) OpenOwnList(_ context.Context, q object.Query, _ bool) (*obje
 func (n *testNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	n.mu.Lock()
 	n.requests++
+	n.paths = append(n.paths, r.URL.Path)
+	client := n.client
 	n.mu.Unlock()
 	time.Sleep(n.delay)
 	mux := http.NewServeMux()
-	if !n.isOld {
-		Handle(mux, n)
+	if !n.isOld && (!n.is040 || r.URL.Path != digestPath) {
+		client.Handle(mux, n)
 	}
 	mux.ServeHTTP(w, r)
 }
@@ -78,32 +85,67 @@ func (l pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
 
 const ownerTimeout = 3 * time.Second
 
-// connect returns a client of nodes that are named "0", "1" and so on, and its members.
-func connect(t *testing.T, nodes ...*testNode) (*Client, []Member) {
+// network connects nodes that are named "0", "1" and so on.
+type network struct {
+	members   []Member
+	listeners map[string]pipeListener
+	bytes     atomic.Int64 // of all requests and responses
+}
+
+func newNetwork(t *testing.T, nodes ...*testNode) *network {
 	t.Helper()
-	var members []Member
-	listeners := make(map[string]pipeListener)
+	w := &network{listeners: make(map[string]pipeListener)}
 	for i, n := range nodes {
 		l := make(pipeListener)
-		members, listeners[fmt.Sprintf("%d:80", i)] = append(members, Member{Name: fmt.Sprint(i)}), l
+		w.members, w.listeners[fmt.Sprintf("%d:80", i)] = append(w.members, Member{Name: fmt.Sprint(i)}), l
+		n.client = w.newClient(t, fmt.Sprint(i))
 		s := &http.Server{Handler: n, ReadHeaderTimeout: time.Hour}
 		go func() { _ = s.Serve(l) }()                         // until Close
 		t.Cleanup(func() { time.Sleep(time.Hour); s.Close() }) // the handlers end first
 	}
+	return w
+}
+
+// newClient returns a client of all nodes but self.
+func (w *network) newClient(t *testing.T, self string) *Client {
+	t.Helper()
 	c := NewClient(Options{
-		Members: func() []Member { return members }, Timeout: ownerTimeout, Transferred: func(string, string, int64) {},
-		Log: slog.New(slog.DiscardHandler), Metrics: metrics.NewSet(),
-		Dial: func(_ context.Context, _, address string) (net.Conn, error) {
-			if listeners[address] == nil {
-				return nil, errors.New("no such node")
-			}
-			near, far := net.Pipe()
-			listeners[address] <- far
-			return near, nil
+		Members: func() []Member {
+			return slices.DeleteFunc(slices.Clone(w.members), func(m Member) bool { return m.Name == self })
 		},
+		Dial: w.dial, Timeout: ownerTimeout, Transferred: func(string, string, int64) {},
+		Log: slog.New(slog.DiscardHandler), Metrics: metrics.NewSet(),
 	})
 	t.Cleanup(c.Close)
-	return c, members
+	return c
+}
+
+func (w *network) dial(_ context.Context, _, address string) (net.Conn, error) {
+	if w.listeners[address] == nil {
+		return nil, errors.New("no such node")
+	}
+	near, far := net.Pipe()
+	w.listeners[address] <- countingConn{far, &w.bytes}
+	return countingConn{near, &w.bytes}, nil
+}
+
+// countingConn counts the bytes that it reads.
+type countingConn struct {
+	net.Conn
+	bytes *atomic.Int64
+}
+
+func (c countingConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	c.bytes.Add(int64(n))
+	return n, err
+}
+
+// connect returns a client of nodes that are named "0", "1" and so on, and its members.
+func connect(t *testing.T, nodes ...*testNode) (*Client, []Member) {
+	t.Helper()
+	w := newNetwork(t, nodes...)
+	return w.newClient(t, ""), w.members
 }
 
 func listingOf(names int) *object.Listing {

@@ -23,12 +23,16 @@ func appendTime(dst []byte, sent, now time.Time) []byte {
 	return binary.AppendVarint(binary.AppendVarint(dst, int64(max(0, now.Sub(sent)))), now.UnixNano())
 }
 
-// sent returns when a list was sent, by this node's clock. The age alone omits the time that the
-// message took, and the wall clocks may differ, so the earlier of the two results counts.
-func (r *reader) sent(now time.Time) time.Time {
+// cutTime decodes what appendTime wrote, and returns when the list was sent by this node's clock. The age alone omits
+// the time that the message took, and the wall clocks may differ, so the earlier of the two results counts.
+func cutTime(message []byte, now time.Time) (sent time.Time, rest []byte, err error) {
+	r := newReader(message)
 	age := r.duration()
 	transit := max(0, now.Sub(time.Unix(0, r.Varint())))
-	return now.Add(-age).Add(-transit)
+	if r.Failed() {
+		return time.Time{}, nil, errMalformed
+	}
+	return now.Add(-age).Add(-transit), r.Rest(), nil
 }
 
 // appendListing appends all fields but Sent. Times of objects are in milliseconds, as in S3's lists.
@@ -44,11 +48,11 @@ func appendListing(dst []byte, l *object.Listing) []byte {
 	return dst
 }
 
-// decodeListing decodes what appendTime and appendListing wrote. It allocates in proportion to the
+// decodeListing decodes what appendListing wrote. It allocates in proportion to the
 // message, whatever the count says.
-func decodeListing(message []byte, now time.Time) (*object.Listing, error) {
+func decodeListing(message []byte, sent time.Time) (*object.Listing, error) {
 	r := newReader(message)
-	l := &object.Listing{Sent: r.sent(now), Bucket: r.Text(), Place: r.Uvarint(), Replica: r.flag()}
+	l := &object.Listing{Sent: sent, Bucket: r.Text(), Place: r.Uvarint(), Replica: r.flag()}
 	l.Entries = make([]object.ListEntry, r.UpTo(uint64(min(maxEntries, len(r.Rest())/minEntryBytes))))
 	for i := range l.Entries {
 		e := object.ListEntry{

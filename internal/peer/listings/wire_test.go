@@ -14,12 +14,20 @@ var now = time.Unix(1_800_000_000, 0)
 
 func encode(l *object.Listing) []byte { return appendListing(appendTime(nil, now, now), l) }
 
+func decode(message []byte, now time.Time) (*object.Listing, error) {
+	sent, listing, err := cutTime(message, now)
+	if err != nil {
+		return nil, err
+	}
+	return decodeListing(listing, sent)
+}
+
 func TestEarlierTimeCounts(t *testing.T) {
 	for ahead, age := range map[time.Duration]time.Duration{
 		0: time.Second, time.Hour: time.Second, -time.Minute: time.Minute + time.Second,
 	} {
 		clock := now.Add(ahead) // the sender's
-		l, err := decodeListing(appendListing(appendTime(nil, clock.Add(-time.Second), clock), listingOf(0)), now)
+		l, err := decode(appendListing(appendTime(nil, clock.Add(-time.Second), clock), listingOf(0)), now)
 		if err != nil || now.Sub(l.Sent) != age {
 			t.Errorf("a clock that is %v ahead: %+v, %v", ahead, l, err)
 		}
@@ -39,7 +47,7 @@ func TestMalformedListingsAreRefused(t *testing.T) {
 		bad = append(bad, whole[:n])
 	}
 	for _, message := range bad {
-		if _, err := decodeListing(message, now); err == nil {
+		if _, err := decode(message, now); err == nil {
 			t.Errorf("%.100q is accepted", message)
 		}
 	}
@@ -86,8 +94,8 @@ func FuzzDecode(f *testing.F) {
 	f.Add(encodeQuery(&fullQuery, true))
 	f.Add(encodeHead(fullHead, now))
 	f.Fuzz(func(t *testing.T, message []byte) {
-		if l, err := decodeListing(message, now); err == nil {
-			again, err := decodeListing(encode(l), now)
+		if l, err := decode(message, now); err == nil {
+			again, err := decode(encode(l), now)
 			if err != nil || !reflect.DeepEqual(again.Entries, l.Entries) ||
 				l.Sent.After(now) || len(l.Entries) > len(message)/minEntryBytes {
 				t.Errorf("%+v became %+v, %v", l, again, err)
