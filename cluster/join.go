@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"slices"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,12 +25,16 @@ import (
 // has replaced the only one in it (hashicorp/memberlist pull requests 263 and 322, open
 // in v0.7.0). That happens when a node becomes ready while it joins, and the others would
 // see the change only at the next full exchange, 30 s later.
+//
+// A round only starts attempts (missing.go, inform.go) and does not wait for them, so an
+// address that drops packets delays neither other addresses nor the next round.
 type joiner struct {
-	entries  []endpoint
-	lookup   lookupFunc
-	isOwn    func(netip.AddrPort) bool
-	members  func() []Member
-	contact  func(address string) error // exchanges the full state with a node
+	entries []endpoint
+	lookup  lookupFunc
+	isOwn   func(netip.AddrPort) bool
+	members func() []Member
+	// contact exchanges the full state with a node. When it returns, members includes that node's members.
+	contact  func(address string) error
 	self     string
 	interval interval
 	news     chan struct{} // receives a value when this node's metadata has changed, and from Exchange
@@ -41,21 +47,26 @@ type joiner struct {
 	replace func(context.Context, *former) bool
 	// alone is set when the entries name only this node.
 	alone *atomic.Bool
-	// after is called after each round.
+	// after is called after the start of each round.
 	after func()
 
-	// before and now are the outcomes by address or name in the last and in the current round.
-	// A repeated outcome is logged at debug level.
-	before, now map[string]outcome
+	pace      pacers
+	attempts  attempts
+	audience  atomic.Pointer[audience] // of this node's latest metadata
+	exchanged chan struct{}            // receives a value when an exchange has succeeded; room for one
+	work      sync.WaitGroup
 
-	moved    int             // rounds in a row in which others listed this node elsewhere
-	informed map[string]bool // the addresses that got this node's latest metadata directly
-	isTold   bool            // whether there are enough of them
+	moved int // rounds in a row in which others listed this node elsewhere; used only by run
 }
 
-// tellDirectly is how many nodes get a change of this node's metadata directly. They pass
-// it on. In a cluster of up to four nodes these are all others.
-const tellDirectly = 3
+// pacers has a pacer for each kind of attempt, so that no kind waits for another.
+type pacers struct {
+	lookups pacer
+	named   pacer // addresses of the join entries
+	lost    pacer // members that have just failed
+	retries pacer // failed members that were unreachable before
+	inform  pacer
+}
 
 // interval is how long the joiner waits between rounds, before jitter.
 type interval struct {
@@ -68,72 +79,110 @@ type interval struct {
 // list this one at another address. After that, another node has its name.
 const maxMovedRounds = 20
 
-// run repeats round until ctx ends.
+// prepare completes a joiner whose dependencies are set.
+func (j *joiner) prepare() {
+	// A name is looked up only once at a time, so a repeated entry would never get its own result.
+	slices.SortFunc(j.entries, func(a, b endpoint) int { return strings.Compare(a.String(), b.String()) })
+	j.entries = slices.Compact(j.entries)
+	j.pace = pacers{lookups: newPacer(), named: newPacer(), lost: newPacer(), retries: newPacer(), inform: newPacer()}
+	j.audience.Store(new(audience))
+	j.exchanged = make(chan struct{}, 1)
+}
+
+// run repeats rounds until ctx ends, and then waits for their attempts.
 func (j *joiner) run(ctx context.Context) {
-	for {
-		wait := j.interval.company
-		if !j.round(ctx) {
-			wait = j.interval.alone
-		}
+	defer j.work.Wait()
+	for ctx.Err() == nil {
+		j.startRound(ctx)
 		j.after()
-		if j.isListedElsewhere(ctx) || !j.isTold {
-			wait = j.interval.soon
-		}
-		// The jitter of a quarter keeps nodes that started together from contacting each
-		// other at the same moment in every round.
-		timer := time.NewTimer(wait*3/4 + rand.N(wait/2))
-		select {
-		case <-timer.C:
-		case <-j.news:
-			timer.Stop()
-			clear(j.informed)
-		case <-j.lost:
-			timer.Stop()
-		case <-ctx.Done():
-			timer.Stop()
-			return
+		if result := j.awaitNextRound(ctx); result.isListedElsewhere {
+			j.moved = min(j.moved+1, maxMovedRounds)
+		} else {
+			j.moved = 0
 		}
 	}
 }
 
-// isListedElsewhere reports whether other nodes have just listed this one at another address. The
-// next round then contacts them again.
-func (j *joiner) isListedElsewhere(ctx context.Context) bool {
+// startRound starts to contact the missing nodes, and to send this node's metadata to some others.
+func (j *joiner) startRound(ctx context.Context) {
+	present, silent := j.addresses()
+	j.attempts.prune(present)
+	j.inform(ctx, present)
+	j.contactNamed(ctx, slices.Concat(present, silent))
+	j.contactFailed(ctx, silent)
+}
+
+// roundResult is what has happened since a round began.
+type roundResult struct {
+	hasExchanged      bool
+	isListedElsewhere bool // other nodes have listed this one at another address
+}
+
+// awaitNextRound returns when the next round is due or ctx ends. Each exchange can change when that is.
+func (j *joiner) awaitNextRound(ctx context.Context) (result roundResult) {
+	// The jitter of a quarter keeps nodes that started together from contacting each
+	// other at the same moment in every round.
+	began, jitter := time.Now(), 0.75+rand.Float64()/2
+	for {
+		// The correction is sent to the live members, so it has to wait for the first exchange.
+		if present, _ := j.addresses(); len(present) > 0 || result.hasExchanged {
+			result.isListedElsewhere = j.correctAddress(ctx) || result.isListedElsewhere
+		}
+		wait := time.Duration(float64(j.wait(result)) * jitter)
+		select {
+		case <-j.exchanged:
+			result.hasExchanged = true
+			continue
+		case <-j.news:
+			j.audience.Store(new(audience))
+		case <-j.lost:
+		case <-time.After(wait - time.Since(began)):
+		case <-ctx.Done():
+		}
+		return result
+	}
+}
+
+// wait returns the time from the start of a round to the next one, before jitter.
+func (j *joiner) wait(result roundResult) time.Duration {
+	present, _ := j.addresses()
+	isTold := j.audience.Load().size() >= min(tellDirectly, len(present))
+	switch {
+	case !isTold || result.isListedElsewhere && j.moved < maxMovedRounds:
+		return j.interval.soon
+	case len(present) > 0 || result.hasExchanged:
+		return j.interval.company
+	}
+	return j.interval.alone
+}
+
+// correctAddress reports whether other nodes have just listed this one at another address. If so, it tries to
+// announce the new address, and the next round contacts them again.
+func (j *joiner) correctAddress(ctx context.Context) (isListedElsewhere bool) {
 	old := j.former()
-	if old == nil {
-		j.moved = 0
-		return false
+	if old == nil || j.moved == maxMovedRounds {
+		return old != nil
 	}
-	if j.moved == maxMovedRounds {
-		return false
-	}
-	j.moved++
-	clear(j.informed)
-	if j.replace(ctx, old) {
+	isReplaced := j.replace(ctx, old)
+	j.audience.Store(new(audience))
+	if isReplaced {
 		present, _ := j.addresses()
 		j.inform(ctx, present)
 	}
 	return true
 }
 
-// round contacts all missing nodes and sends this node's metadata to some others. It
-// reports whether there is another node.
-func (j *joiner) round(ctx context.Context) (company bool) {
-	j.now = map[string]outcome{}
-	present, silent := j.addresses()
-	tried := map[string]bool{}
-	for _, address := range append(j.named(ctx), silent...) {
-		if tried[address] || slices.Contains(present, address) || ctx.Err() != nil {
-			continue
-		}
-		tried[address] = true
-		if j.tryAddress(ctx, address) {
-			company = true
-		}
+// exchange contacts a node, and adds it to an audience if that succeeds.
+func (j *joiner) exchange(a *audience, address string) error {
+	if err := j.contact(address); err != nil {
+		return err
 	}
-	j.inform(ctx, present)
-	j.before = j.now
-	return company || len(present) > 0
+	a.add(address)
+	select {
+	case j.exchanged <- struct{}{}:
+	default:
+	}
+	return nil
 }
 
 // addresses returns the addresses of the live and of the failed members.
@@ -148,86 +197,4 @@ func (j *joiner) addresses() (present, silent []string) {
 		}
 	}
 	return present, silent
-}
-
-// inform exchanges the state with random live nodes, until tellDirectly nodes have this
-// node's latest metadata.
-func (j *joiner) inform(ctx context.Context, present []string) {
-	defer func() { j.isTold = len(j.informed) >= min(tellDirectly, len(present)) }()
-	for _, i := range rand.Perm(len(present)) {
-		address := present[i]
-		if len(j.informed) >= tellDirectly || ctx.Err() != nil {
-			return
-		}
-		if j.informed[address] {
-			continue
-		}
-		if err := j.contact(address); err != nil {
-			j.log.DebugContext(ctx, "cannot send this node's state to a node", "address", address, "error", err)
-			continue
-		}
-		j.informed[address] = true
-	}
-}
-
-// named looks up the join entries and returns their addresses without this node's own.
-func (j *joiner) named(ctx context.Context) []string {
-	var out []string
-	unknown := false
-	for _, e := range j.entries {
-		addresses, err := e.resolve(ctx, j.lookup)
-		if err != nil {
-			j.logFailure(ctx, e.host, "cannot look up a node to join, will retry", err)
-			unknown = true
-			continue
-		}
-		for _, a := range addresses {
-			if !j.isOwn(a) {
-				out = append(out, a.String())
-			}
-		}
-	}
-	if len(out) == 0 && !unknown {
-		j.alone.Store(true)
-	}
-	return out
-}
-
-func (j *joiner) tryAddress(ctx context.Context, address string) bool {
-	if err := j.contact(address); err != nil {
-		j.logFailure(ctx, address, "cannot reach a node to join, will retry", err)
-		return false
-	}
-	j.informed[address] = true
-	j.log.Log(ctx, j.level(address, reached), "exchanged members with a node", "address", address)
-	return true
-}
-
-func (j *joiner) logFailure(ctx context.Context, what, message string, err error) {
-	if ctx.Err() != nil {
-		return
-	}
-	j.failures.Inc()
-	j.log.Log(ctx, j.level(what, failed), message, "address", what, "error", err)
-}
-
-// outcome is the result of an attempt to contact a node or look up a name.
-type outcome uint8
-
-const (
-	untried outcome = iota
-	reached
-	failed
-)
-
-// level records an outcome and returns the level at which to log it.
-func (j *joiner) level(what string, o outcome) slog.Level {
-	j.now[what] = o
-	switch {
-	case j.before[what] == o:
-		return slog.LevelDebug
-	case o == failed:
-		return slog.LevelWarn
-	}
-	return slog.LevelInfo
 }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -19,9 +20,11 @@ import (
 type joinerTest struct {
 	joiner
 	lines   lines
-	down    map[string]bool
+	down    map[string]bool // addresses that refuse connections
+	gone    map[string]bool // addresses that drop packets
 	dns     map[string][]netip.Addr
 	known   []Member
+	mu      sync.Mutex // guards called, and known while attempts run
 	called  []string
 	rounds  atomic.Int64
 	nothing atomic.Bool
@@ -29,15 +32,17 @@ type joinerTest struct {
 
 var errDown = errors.New("connection refused")
 
+const dialTimeout = 5 * time.Second
+
 func newJoinerTest(t *testing.T, entries ...string) *joinerTest {
 	t.Helper()
-	n := &joinerTest{down: map[string]bool{}, dns: map[string][]netip.Addr{}}
+	n := &joinerTest{down: map[string]bool{}, gone: map[string]bool{}, dns: map[string][]netip.Addr{}}
 	parsed, err := parseJoin(entries)
 	if err != nil {
 		t.Fatal(err)
 	}
 	n.joiner = joiner{
-		news: make(chan struct{}, 1), lost: make(chan struct{}, 1), informed: map[string]bool{},
+		news: make(chan struct{}, 1), lost: make(chan struct{}, 1),
 		entries: parsed, self: "self",
 		lookup: func(_ context.Context, host string) ([]netip.Addr, error) {
 			if ips, ok := n.dns[host]; ok {
@@ -46,10 +51,18 @@ func newJoinerTest(t *testing.T, entries ...string) *joinerTest {
 			return nil, errors.New("no such host")
 		},
 		isOwn:   func(a netip.AddrPort) bool { return a == mustAddrPort("10.0.0.1:7946") },
-		members: func() []Member { return n.known },
+		members: func() []Member {
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			return n.known
+		},
 		contact: func(address string) error {
-			n.called = append(n.called, address)
-			if n.down[address] {
+			n.record(address)
+			switch {
+			case n.gone[address]:
+				time.Sleep(dialTimeout)
+				return errDown
+			case n.down[address]:
 				return errDown
 			}
 			return nil
@@ -59,14 +72,58 @@ func newJoinerTest(t *testing.T, entries ...string) *joinerTest {
 		former: func() *former { return nil },
 		alone:  &n.nothing, after: func() { n.rounds.Add(1) },
 	}
+	n.prepare()
 	return n
+}
+
+func (n *joinerTest) record(address string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.called = append(n.called, address)
+}
+
+// takeCalls returns and removes the addresses that were contacted, sorted.
+func (n *joinerTest) takeCalls() []string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	called := n.called
+	n.called = nil
+	slices.Sort(called)
+	return called
+}
+
+func (n *joinerTest) setMembers(members []Member) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.known = members
+}
+
+// round starts a round and waits for its attempts. It reports whether there is another node.
+func (n *joinerTest) round(ctx context.Context) (company bool) {
+	n.startRound(ctx)
+	n.work.Wait()
+	select {
+	case <-n.exchanged:
+		return true
+	default:
+		present, _ := n.addresses()
+		return len(present) > 0
+	}
+}
+
+// start runs the joiner in a bubble until the test ends. It returns when all goroutines are blocked.
+func (n *joinerTest) start(t *testing.T) {
+	t.Helper()
+	var running sync.WaitGroup
+	running.Go(func() { n.run(t.Context()) })
+	t.Cleanup(running.Wait)
+	synctest.Wait()
 }
 
 func (n *joinerTest) expect(t *testing.T, company bool, called ...string) {
 	t.Helper()
-	n.called = nil
-	if got := n.round(context.Background()); got != company || !slices.Equal(n.called, called) {
-		t.Errorf("round: company %v, called %q; want %v, %q", got, n.called, company, called)
+	if gotCompany, got := n.round(t.Context()), n.takeCalls(); gotCompany != company || !slices.Equal(got, called) {
+		t.Errorf("round: company %v, called %q; want %v, %q", gotCompany, got, company, called)
 	}
 }
 
@@ -77,7 +134,12 @@ func TestJoinerContactsMissingNodes(t *testing.T) {
 		netip.MustParseAddr("10.0.0.3"), netip.MustParseAddr("fd00::4"),
 	}
 	n.down["10.0.0.3:7946"] = true
-	n.expect(t, true, "10.0.0.2:7946", "10.0.0.3:7946", "[fd00::4]:7946")
+	n.round(t.Context())
+	// An address that two entries name is contacted again if its first attempt has ended before the lookup.
+	got, want := slices.Compact(n.takeCalls()), []string{"10.0.0.2:7946", "10.0.0.3:7946", "[fd00::4]:7946"}
+	if !slices.Equal(got, want) {
+		t.Errorf("called %q, want %q", got, want)
+	}
 
 	n.known = []Member{
 		{Name: "self", GossipAddress: "10.0.0.1:7946"},
@@ -112,11 +174,11 @@ func TestJoinerSendsChangesDirectly(t *testing.T) {
 	}
 	expectSent(tellDirectly)
 	expectSent(0)
-	clear(n.informed)
+	n.audience.Store(new(audience))
 	expectSent(tellDirectly)
 	expectSent(0)
 
-	clear(n.informed)
+	n.audience.Store(new(audience))
 	for _, m := range n.known[:4] {
 		n.down[m.GossipAddress] = true
 	}
@@ -160,7 +222,7 @@ func TestJoinerWarnsOnlyOnce(t *testing.T) {
 }
 
 func TestJoinEntriesNameOnlyThisNode(t *testing.T) {
-	n := newJoinerTest(t, "dns+rook:7946")
+	n := newJoinerTest(t, "dns+rook:7946", "10.0.0.1:7946", "rook:7946")
 	n.expect(t, false)
 	if n.nothing.Load() {
 		t.Error("alone is set although a name could not be looked up")
@@ -257,5 +319,37 @@ func TestJoinerRepeatsAFailedAnnouncement(t *testing.T) {
 		}
 		cancel()
 		<-done
+	})
+}
+
+// TestJoinerCorrectsItsAddressAtOnce checks that a node which has returned at another address does not wait for a dead
+// join entry, and that quick rounds end if another node has its name.
+func TestJoinerCorrectsItsAddressAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newJoinerTest(t, "10.0.0.2:7946", "10.0.0.3:7946")
+		n.gone["10.0.0.3:7946"] = true
+		var isListed atomic.Bool
+		var replaced atomic.Int64
+		contact := n.contact
+		n.contact = func(address string) error {
+			err := contact(address)
+			isListed.CompareAndSwap(false, err == nil)
+			return err
+		}
+		n.former = func() *former {
+			if isListed.Swap(false) {
+				return &former{}
+			}
+			return nil
+		}
+		n.replace = func(context.Context, *former) bool { replaced.Add(1); return false }
+		n.start(t)
+		if got := replaced.Load(); got != 1 {
+			t.Errorf("%d corrections at the start, want 1", got)
+		}
+		time.Sleep(10 * time.Minute)
+		if got := replaced.Load(); got != maxMovedRounds {
+			t.Errorf("%d corrections in all, want %d", got, maxMovedRounds)
+		}
 	})
 }

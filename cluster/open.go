@@ -112,10 +112,12 @@ func (w location) withPort(port uint16) location {
 func (c *Cluster) joiner(entries []endpoint, at location) *joiner {
 	j := &joiner{
 		entries: entries, lookup: c.opts.lookup, isOwn: at.isOwn, self: c.opts.Name,
-		members: func() []Member { return *c.contacts.Load() }, news: c.news, lost: c.lost, informed: map[string]bool{},
+		members: func() []Member { return *c.contacts.Load() }, news: c.news, lost: c.lost,
 		contact: func(address string) error {
-			_, err := c.gossip.Join([]string{address})
-			return err
+			if _, err := c.gossip.Join([]string{address}); err != nil {
+				return err
+			}
+			return c.settle()
 		},
 		former: c.inbox.takeFormer, replace: c.replaceFormer,
 		interval: interval{alone: time.Second, company: 15 * time.Second, soon: 2 * time.Second},
@@ -125,5 +127,6 @@ func (c *Cluster) joiner(entries []endpoint, at location) *joiner {
 	if c.opts.Profile == Loopback {
 		j.interval = interval{alone: 200 * time.Millisecond, company: 2 * time.Second, soon: 500 * time.Millisecond}
 	}
+	j.prepare()
 	return j
 }
