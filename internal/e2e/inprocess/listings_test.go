@@ -52,6 +52,29 @@ func TestListsReachAllNodes(t *testing.T) {
 	}
 }
 
+// TestUnchangedListIsComparedAgain lets the nodes cache an older version between two equal lists, as they can if a store
+// still serves that version. The second list arrives at another node, and its digest must end the older version.
+func TestUnchangedListIsComparedAgain(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, fastGossip)
+	const key = "k"
+	list := func(i int) {
+		c.list(i, "list-type=2")
+		testkit.Until(t, "both nodes have compared the page", func() bool { return c.listMessages(i) == 2 })
+	}
+	_, others := c.owner(key, 0)
+	c.write(key, 2)
+	list(others[0])
+	c.write(key, 1)
+	c.checkVersion(key, 1)
+	c.write(key, 2)
+	list(others[1])
+	if got := c.metrics(others[1])[`rookery_list_digests_total{outcome="matched"}`]; got != 2 {
+		t.Errorf("%v digests matched, want 2", got)
+	}
+	c.checkVersion(key, 2)
+}
+
 func TestSignedListsAreAnnouncedButNotCached(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, func(cfg *config.Config, o *run.Options) {
