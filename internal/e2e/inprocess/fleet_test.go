@@ -74,7 +74,7 @@ func TestANodeThatRefusesWritesIsNotReady(t *testing.T) {
 		fastGossip(cfg, o)
 		cfg.Cluster.Expect, cfg.Buckets[0].Writes = 3, true
 		if cfg.Node.Name == nodeName(3) {
-			cfg.Cluster.Advertise = "127.0.0.2"
+			cfg.Cluster.Advertise = "127.0.0.2:0"
 		}
 	})
 	for i, host := range []string{"127.0.0.1", "127.0.0.1", "127.0.0.1", "127.0.0.2"} {
