@@ -102,7 +102,6 @@ func (s *replica) propose(ctx context.Context, q *request) (*response, error) {
 	if f == nil {
 		return nil, errNotLeader
 	}
-	f.lastPurge.Store(new(s.o.Now()))
 	a := new(response)
 	for i, e := range q.Entries {
 		if _, err := decodeAny(e); err != nil {

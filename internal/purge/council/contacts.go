@@ -13,9 +13,8 @@ import (
 type contacts struct {
 	now func() time.Time
 
-	mu     sync.Mutex
-	byID   map[string]*contact
-	ownLag lag // of the leader's own disk
+	mu   sync.Mutex
+	byID map[string]*contact
 }
 
 // contact is the leader's record of one member.

@@ -110,7 +110,8 @@ func (c *Council) Status() Status {
 	}
 	_, leader := s.raft.LeaderWithID()
 	status.Leader, status.Term, status.Commit = nameOf(string(leader)), s.raft.CurrentTerm(), s.raft.CommitIndex()
-	status.Lagging = s.isRefused.Load() && leader != ""
+	_, refusedBy := s.ownLag.state()
+	status.Lagging = refusedBy != "" && leader != ""
 	status.Lease, _ = s.machine.leases()
 	voters, members := map[string]bool{}, map[string]bool{}
 	for _, m := range s.members() {

@@ -75,7 +75,7 @@ func FuzzSnapshot(f *testing.F) {
 func newMachine() *machine {
 	s := purge.NewState()
 	s.Join([16]byte{1})
-	return &machine{state: s, log: slog.New(slog.DiscardHandler), restored: func() {}}
+	return &machine{now: time.Now, state: s, log: slog.New(slog.DiscardHandler), restored: func() {}}
 }
 
 // TestMachine applies entries with repeated ids: each id counts once, and all orders of

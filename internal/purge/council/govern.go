@@ -78,8 +78,10 @@ func (s *replica) view(f *leadership) *view {
 	for _, n := range s.host.directory() {
 		v.nodes[n.Name] = n
 	}
-	v.silent, v.lagging = f.contacts.silences(v.members, s.id), f.lagging(s.o)
-	v.faster = f.contacts.fasterVoters(v.voters(), s.o)
+	v.silent, v.lagging = f.contacts.silences(v.members, s.id), s.lagging(f)
+	if hasSlowDisk, _ := s.ownLag.state(); hasSlowDisk {
+		v.faster = f.contacts.fasterVoters(v.voters(), s.o)
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for id, at := range f.late {

@@ -2,6 +2,7 @@ package council
 
 import (
 	"errors"
+	"sync"
 	"time"
 )
 
@@ -64,8 +65,9 @@ func (c *contacts) measure(id string, tick uint64, o *Options) {
 	}
 }
 
-// recordRequest counts an earlier tick as late if a process asks for a lease again without having confirmed it.
-func (c *contacts) recordRequest(h holder, o *Options) {
+// recordRequest counts an earlier tick as late if a process asks for a lease again without having confirmed it. It also
+// takes the process's own word that it lags.
+func (c *contacts) recordRequest(h holder, saysItLags bool, o *Options) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	m := c.of(h.member)
@@ -75,13 +77,16 @@ func (c *contacts) recordRequest(h holder, o *Options) {
 	if now := c.now(); m.measured(now) > o.lagAfter() {
 		m.endMeasurement(now, o)
 	}
+	if saysItLags {
+		m.lag.isLagging, m.lag.debt = true, max(m.lag.debt, 2*o.lagAfter())
+	}
 }
 
-// lagging returns the members that get no lease. There are none if most of the responding members lag, because the
-// fault is then elsewhere.
-func (f *leadership) lagging(o *Options) map[string]bool {
-	c := &f.contacts
-	if last := f.lastPurge.Load(); last == nil || c.now().Sub(*last) > purgesMatterFor {
+// lagging returns the members that get no lease. There are none if the leader or most of the responding members lag,
+// because the fault is then elsewhere.
+func (s *replica) lagging(f *leadership) map[string]bool {
+	c, o := &f.contacts, s.o
+	if hasSlowDisk, _ := s.ownLag.state(); hasSlowDisk || c.now().Sub(s.machine.lastPurge()) > purgesMatterFor {
 		return nil
 	}
 	c.mu.Lock()
@@ -101,27 +106,43 @@ func (f *leadership) lagging(o *Options) map[string]bool {
 	return lagging
 }
 
-// recordOwnWrite counts the time that a leader's own disk took for some entries.
-func (s *replica) recordOwnWrite(took time.Duration) {
-	if f := s.leadership.Load(); f != nil {
-		f.contacts.mu.Lock()
-		defer f.contacts.mu.Unlock()
-		f.contacts.ownLag.record(took, s.o)
-	}
-}
-
-// fasterVoters returns the voters whose disks are much faster than that of a lagging leader, or nil.
+// fasterVoters returns the voters whose disks are much faster than a lagging one.
 func (c *contacts) fasterVoters(voters []string, o *Options) (faster []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.ownLag.isLagging {
-		return nil
-	}
 	for _, id := range voters {
 		m := c.byID[id]
-		if m != nil && m.stored > 0 && m.stored < o.lagAfter()/2 && c.now().Sub(m.responded) < o.Heartbeat {
+		if m != nil && !m.lag.isLagging && m.stored > 0 && m.stored < o.lagAfter()/2 && c.now().Sub(m.responded) < o.Heartbeat {
 			faster = append(faster, id)
 		}
 	}
 	return faster
+}
+
+// ownLag is what a node knows of its own lag. It tells each new leader, which would otherwise grant it leases until it
+// has measured the same. It is safe for concurrent use.
+type ownLag struct {
+	mu        sync.Mutex
+	disk      lag
+	refusedBy string // the leader that has refused the last answered request, or ""
+}
+
+// recordWrite counts the time that the node's disk took for some entries.
+func (l *ownLag) recordWrite(took time.Duration, o *Options) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.disk.record(took, o)
+}
+
+// setRefusedBy records which leader has refused a lease; "" after a grant.
+func (l *ownLag) setRefusedBy(leader string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.refusedBy = leader
+}
+
+func (l *ownLag) state() (hasSlowDisk bool, refusedBy string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.disk.isLagging, l.refusedBy
 }

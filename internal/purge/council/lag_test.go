@@ -37,7 +37,7 @@ func TestASlowMemberDelaysPurgesOnce(t *testing.T) {
 				slow := w.start(c.nodes)[c.slow]
 				want := 2 * testLease
 				if w.settle(c.voters) == slow {
-					want = 4 * testLease // another voter must take over first
+					want = 3 * testLease // another voter must take over first
 				}
 				slow.disk.slow(c.write)
 				if until := w.purgeFor(w.others(slow)[0], time.Minute, 0); until == 0 || until > want {
@@ -111,5 +111,38 @@ func TestDistanceIsNoLag(t *testing.T) {
 	}
 	if far, near := c.byID["far"].lag.isLagging, c.byID["near"].lag.isLagging; far || !near {
 		t.Errorf("lagging: the far member %v and the near one %v, want false and true", far, near)
+	}
+}
+
+func TestALaggingMemberCostsTheNextLeaderNothing(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world) {
+		nodes := w.start(7)
+		leader := w.settle(5)
+		nodes[6].disk.slow(1500 * time.Millisecond)
+		w.purgeFor(nodes[5], 4*testLease, 0)
+		w.leave(leader)
+		if until := w.purgeFor(nodes[5], 4*testLease, testHeartbeat/2); until != 0 {
+			t.Errorf("under the next leader purges were slow for %v, want none", until)
+		}
+	})
+}
+
+func TestAnElectionWaitsForASlowVoter(t *testing.T) {
+	for _, write := range []time.Duration{700 * time.Millisecond, 1500 * time.Millisecond, 2500 * time.Millisecond} {
+		t.Run(write.String(), func(t *testing.T) {
+			bubble(t, func(t *testing.T, w *world) {
+				w.start(3)
+				leader := w.settle(3)
+				left := w.others(leader)
+				left[0].disk.slow(write)
+				w.stop(leader)
+				w.leader(left)
+				w.join("new")
+				time.Sleep(time.Minute)
+				if took := w.timePurge(left[1]); took > testLease {
+					t.Errorf("a purge took %v, want %v at most", took, testLease)
+				}
+			})
+		})
 	}
 }

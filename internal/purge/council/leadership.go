@@ -24,8 +24,7 @@ type leadership struct {
 	ctx   context.Context // ends with the leadership
 	end   context.CancelFunc
 
-	contacts  contacts
-	lastPurge atomic.Pointer[time.Time] // nil before the first
+	contacts contacts
 
 	mu       sync.Mutex // guards all below
 	grants   grants

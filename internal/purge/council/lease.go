@@ -15,14 +15,27 @@ var (
 	errNotMember = errors.New("not a member")
 )
 
+// handleLease responds to a lease request.
+func (s *replica) handleLease(ctx context.Context, from string, q *request) (*response, error) {
+	h := holder{from, q.Process}
+	if f := s.leadership.Load(); f != nil && from != s.id {
+		f.contacts.recordRequest(h, q.Lags, s.o)
+	}
+	got, err := s.grant(ctx, h)
+	return &response{Number: got.number, Lease: got.lease, Next: got.next}, err
+}
+
 // grant gives a process of a member a lease. Only the leader can.
 func (s *replica) grant(ctx context.Context, h holder) (tick, error) {
 	f := s.leadership.Load()
 	if f == nil {
 		return tick{}, errNotLeader
 	}
-	if f.contacts.recordRequest(h, s.o); f.lagging(s.o)[h.member] {
-		return tick{}, cmp.Or(s.measuredTick(ctx, f, h).err, errLagging)
+	if s.lagging(f)[h.member] {
+		// By the time of the tick, most other members may have turned out to lag too.
+		if got := s.measuredTick(ctx, f, h); got.err != nil || s.lagging(f)[h.member] {
+			return tick{}, cmp.Or(got.err, errLagging)
+		}
 	}
 	answered, err := f.beginRequest(h, s)
 	if err != nil {
@@ -54,7 +67,6 @@ func (s *replica) measuredTick(ctx context.Context, f *leadership, h holder) tic
 func (s *replica) keepLease() {
 	for !s.lease.isReleased() {
 		wait, err := s.renewLease()
-		s.isRefused.Store(errors.Is(err, errLagging))
 		if err != nil {
 			s.counts.leaseErrors.Inc()
 			s.o.Log.Debug("cannot renew the lease", "error", err)
@@ -85,10 +97,11 @@ func (s *replica) renewLease() (wait time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(s.ctx, s.o.Lease/2)
 	defer cancel()
 	sent := s.o.Now()
-	got, err := s.callLeader(ctx, &request{Op: opLease, Process: s.process})
+	got, err := s.requestLease(ctx)
 	if err != nil {
 		return 0, err
 	}
+	s.endCampaigns()
 	next := s.o.Now().Add(min(cmp.Or(got.Next, s.o.renewEvery()), s.o.renewEvery()))
 	if err := s.o.State.Await(ctx, object.PurgeIndex{Council: s.own.council, Applied: got.Number}); err != nil {
 		return 0, err
@@ -96,4 +109,19 @@ func (s *replica) renewLease() (wait time.Duration, err error) {
 	s.lease.extend(s.own.council, sent, got.Lease)
 	s.lease.setReady()
 	return next.Sub(s.o.Now()), nil
+}
+
+// requestLease sends a lease request, and records whether the leader has refused it.
+func (s *replica) requestLease(ctx context.Context) (*response, error) {
+	leader := s.leader()
+	hasSlowDisk, refusedBy := s.ownLag.state()
+	lags := hasSlowDisk || refusedBy != "" && refusedBy != leader
+	got, err := s.callLeader(ctx, &request{Op: opLease, Process: s.process, Lags: lags})
+	switch {
+	case err == nil:
+		s.ownLag.setRefusedBy("")
+	case errors.Is(err, errLagging):
+		s.ownLag.setRefusedBy(leader)
+	}
+	return got, err
 }

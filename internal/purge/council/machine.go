@@ -17,14 +17,16 @@ import (
 // purge.State and records the newest purge ids.
 type machine struct {
 	log      *slog.Logger
+	now      func() time.Time
 	restored func() // called when a snapshot has arrived
 
-	mu      sync.Mutex // guards all below
-	state   *purge.State
-	observe func(*purge.Step) // nil for none
-	recent  recentPurges
-	lease   time.Duration // of the newest tick
-	largest time.Duration // of all ticks
+	mu       sync.Mutex // guards all below
+	state    *purge.State
+	observe  func(*purge.Step) // nil for none
+	recent   recentPurges
+	lease    time.Duration // of the newest tick
+	largest  time.Duration // of all ticks
+	purgedAt time.Time     // when the newest purge was applied
 	// leaseless is the list of the newest tick. A snapshot does not have it.
 	leaseless []memberSum
 }
@@ -55,6 +57,7 @@ func (m *machine) Apply(l *raft.Log) any {
 	r := wire.NewReader(l.Data[1:])
 	switch l.Data[0] {
 	case entryPurges:
+		m.purgedAt = m.now()
 		return m.purges(l, step)
 	case entryTick:
 		m.lease = time.Duration(r.Uint64())
@@ -141,6 +144,13 @@ func (m *machine) leases() (now, largest time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.lease, m.largest
+}
+
+// lastPurge returns when this process last applied a purge, or the zero time.
+func (m *machine) lastPurge() time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.purgedAt
 }
 
 // find returns the recent purge with an id.

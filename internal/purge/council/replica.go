@@ -37,8 +37,9 @@ type replica struct {
 	lastTick   atomic.Pointer[time.Time]  // see recordTick
 	leadership atomic.Pointer[leadership] // nil unless this node is the leader
 	inviting   sync.Map                   // the raft ids of the nodes that are being invited
-	isRefused  atomic.Bool                // the leader has refused the last lease request, because this node lags
-	elected    chan struct{}              // receives a value when leadership changes; room for one
+	campaigns  campaigns
+	ownLag     ownLag
+	elected    chan struct{} // receives a value when leadership changes; room for one
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -65,13 +66,13 @@ func (c *Council) newReplica(a membership) (*replica, error) {
 		own: a, elected: make(chan struct{}, 1), down: make(chan struct{}),
 	}
 	s.ctx, s.cancel = context.WithCancel(c.closing)
-	s.machine = &machine{state: c.o.State, log: c.o.Log, restored: s.recordTick, observe: c.o.Observe}
+	s.machine = &machine{state: c.o.State, log: c.o.Log, restored: s.recordTick, observe: c.o.Observe, now: c.o.Now}
 	s.recordTick()
 	log, err := openLogs(c.o.Disk, c.diskFails, s.ctx.Done())
 	if err != nil {
 		return nil, err
 	}
-	s.logs, log.ticked, log.stored = log, s.recordTick, s.recordOwnWrite
+	s.logs, log.ticked, log.stored = log, s.recordTick, func(took time.Duration) { s.ownLag.recordWrite(took, s.o) }
 	snaps := &snapshots{disk: c.o.Disk, failing: c.diskFails}
 	s.stream = newStream(c.id, func(ctx context.Context, id string) (net.Conn, error) {
 		return c.connect(ctx, id, hello{purpose: forRaft, council: a.council})

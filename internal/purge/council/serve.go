@@ -126,8 +126,7 @@ const longestWait = time.Minute
 func (s *replica) handle(ctx context.Context, from string, q *request) (*response, error) {
 	switch q.Op {
 	case opLease:
-		got, err := s.grant(ctx, holder{from, q.Process})
-		return &response{Number: got.number, Lease: got.lease, Next: got.next}, err
+		return s.handleLease(ctx, from, q)
 	case opPurge:
 		return s.propose(ctx, q)
 	case opStanding:

@@ -35,6 +35,7 @@ type request struct {
 	Before  []byte        `json:",omitempty"` // for opInvite: the council and the ones it succeeds
 
 	Process    string `json:",omitempty"` // for opLease and opRelease: the sender's process
+	Lags       bool   `json:",omitempty"` // for opLease: the sender's disk is slow, or an earlier leader has refused it
 	Leadership string `json:",omitempty"` // for opRelease: the leadership that it is meant for
 
 	Proposal *proposal `json:",omitempty"` // for opPropose and opRecover
