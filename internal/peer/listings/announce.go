@@ -130,7 +130,7 @@ func (c *Client) sendDigest(ctx context.Context, p *peer, m *message) (isApplied
 
 // send posts the time of a message's list, followed by its body or its digest.
 func (c *Client) send(ctx context.Context, p *peer, path string, m *message, content []byte) error {
-	response, err := c.post(ctx, p, path, appendTime(nil, m.sent, time.Now()), content)
+	response, err := c.post(ctx, p, path, encodeTime(m.sent, time.Now()), content)
 	if err != nil {
 		return err
 	}

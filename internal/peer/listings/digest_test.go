@@ -137,7 +137,7 @@ func TestMalformedMessagesAreNeitherAppliedNorKept(t *testing.T) {
 	n, mux := &testNode{}, http.NewServeMux()
 	c.Handle(mux, n)
 	d, _ := c.recent.keep(appendListing(nil, listingOf(3)))
-	whole, entries := append(appendTime(nil, now, now), d[:]...), encode(listingOf(4))
+	whole, entries := append(encodeTime(now, now), d[:]...), encode(listingOf(4))
 	bad := map[string][][]byte{
 		digestPath:  {append(slices.Clone(whole), 0), append([]byte{1}, whole[1:]...)},
 		entriesPath: {entries[:len(entries)-1]},

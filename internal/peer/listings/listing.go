@@ -18,12 +18,12 @@ const (
 	usualEntryBytes = 128
 )
 
-// appendTime appends the age of a list and the sender's wall clock, in nanoseconds.
-func appendTime(dst []byte, sent, now time.Time) []byte {
-	return binary.AppendVarint(binary.AppendVarint(dst, int64(max(0, now.Sub(sent)))), now.UnixNano())
+// encodeTime encodes the age of a list and the sender's wall clock, in nanoseconds.
+func encodeTime(sent, now time.Time) []byte {
+	return binary.AppendVarint(binary.AppendVarint(nil, int64(max(0, now.Sub(sent)))), now.UnixNano())
 }
 
-// cutTime decodes what appendTime wrote, and returns when the list was sent by this node's clock. The age alone omits
+// cutTime decodes what encodeTime wrote, and returns when the list was sent by this node's clock. The age alone omits
 // the time that the message took, and the wall clocks may differ, so the earlier of the two results counts.
 func cutTime(message []byte, now time.Time) (sent time.Time, rest []byte, err error) {
 	r := newReader(message)

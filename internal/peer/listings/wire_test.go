@@ -12,7 +12,7 @@ import (
 
 var now = time.Unix(1_800_000_000, 0)
 
-func encode(l *object.Listing) []byte { return appendListing(appendTime(nil, now, now), l) }
+func encode(l *object.Listing) []byte { return appendListing(encodeTime(now, now), l) }
 
 func decode(message []byte, now time.Time) (*object.Listing, error) {
 	sent, listing, err := cutTime(message, now)
@@ -27,7 +27,7 @@ func TestEarlierTimeCounts(t *testing.T) {
 		0: time.Second, time.Hour: time.Second, -time.Minute: time.Minute + time.Second,
 	} {
 		clock := now.Add(ahead) // the sender's
-		l, err := decode(appendListing(appendTime(nil, clock.Add(-time.Second), clock), listingOf(0)), now)
+		l, err := decode(appendListing(encodeTime(clock.Add(-time.Second), clock), listingOf(0)), now)
 		if err != nil || now.Sub(l.Sent) != age {
 			t.Errorf("a clock that is %v ahead: %+v, %v", ahead, l, err)
 		}
