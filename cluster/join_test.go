@@ -50,7 +50,7 @@ func newJoinerTest(t *testing.T, entries ...string) *joinerTest {
 			}
 			return nil, errors.New("no such host")
 		},
-		isOwn:   func(a netip.AddrPort) bool { return a == mustAddrPort("10.0.0.1:7946") },
+		isOwn: func(a netip.AddrPort) bool { return a == mustAddrPort("10.0.0.1:7946") },
 		members: func() []Member {
 			n.mu.Lock()
 			defer n.mu.Unlock()
