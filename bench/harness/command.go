@@ -1,5 +1,5 @@
-// Package harness has what all benchmarks share: the command line, exit codes, temporary directories
-// and tables. Package nodes starts their clusters and origins.
+// Package harness has what all benchmarks share: the command line, exit codes, temporary directories,
+// namespaces and tables. Package nodes starts their clusters and origins.
 package harness
 
 import (

@@ -60,13 +60,13 @@ func run(ctx context.Context, o options) error {
 		return err
 	}
 	b, other := &bench{options: o}, "other"
-	if o.release == "" { // before isolate, because the build may download modules
+	if o.release == "" { // before Isolate, because the build may download modules
 		if b.release, err = baseline.Program(ctx); err != nil {
 			return err
 		}
 		other = baseline.Number
 	}
-	if err := isolate(ctx); err != nil {
+	if err := harness.Isolate(ctx); err != nil {
 		return err
 	}
 	// A link must not wait for Go's scheduler while the client and S3 are busy.

@@ -10,8 +10,6 @@ import (
 
 var errNotLinux = errors.New("links with delay need Linux")
 
-func isolate(context.Context) error { return errNotLinux }
-
 type device int
 
 func openDevice(context.Context, string, string, int) (device, error) { return 0, errNotLinux }

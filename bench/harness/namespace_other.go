@@ -1,0 +1,16 @@
+//go:build !linux
+
+package harness
+
+import (
+	"context"
+	"errors"
+)
+
+var errNotLinux = errors.New("this benchmark needs Linux")
+
+// Isolate fails, because only Linux has namespaces.
+func Isolate(context.Context) error { return errNotLinux }
+
+// InMemoryDir fails, because it needs Isolate.
+func InMemoryDir(func(dir string) error) error { return errNotLinux }
