@@ -13,6 +13,7 @@ import (
 
 	"rookery/bench/cost"
 	"rookery/bench/events"
+	"rookery/bench/fleet"
 	"rookery/bench/harness"
 	"rookery/bench/herd"
 	"rookery/bench/images"
@@ -37,6 +38,7 @@ func commands() []harness.Command {
 	return append(linuxCommands(),
 		cost.Command(),
 		events.Command(),
+		fleet.Command(),
 		herd.Command(),
 		images.Command(),
 		memory.Command(),

@@ -85,6 +85,10 @@ bench-parts: build ## Compare a cold object read in parts with the same reads fr
 bench-wire: build ## Compare reads over links with delay and loss with plain downloads and 0.3.0; needs root (ARGS='-only hop')
 	$(BENCH) wire $(ARGS)
 
+.PHONY: bench-fleet
+bench-fleet: build ## Compare idle CPU time and the traffic between 3, 12 and 48 nodes with 0.4.0; needs root and nft (ARGS='-sizes 3,12')
+	$(BENCH) fleet $(ARGS)
+
 .PHONY: bench-scale
 bench-scale: ## Simulate the ring and the gossip of 10, 100 and 1,000 nodes
 	CGO_ENABLED=0 $(GOTEST) -count=1 -v -timeout 60m ./internal/e2e/scale -args -keys 4000000 -sizes $(SIZES)

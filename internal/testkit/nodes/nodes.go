@@ -60,6 +60,9 @@ type Process struct {
 // Pid returns the process ID.
 func (n *Process) Pid() int { return n.child.Cmd.Process.Pid }
 
+// ClusterPorts returns the ports on which the node listens for other nodes.
+func (n *Process) ClusterPorts() (gossip, peer string) { return port(n.gossip), port(n.peer) }
+
 // Start starts the cluster and waits until each node is ready. The caller stops the returned nodes,
 // also after an error.
 func Start(ctx context.Context, o Options) ([]*Process, error) {
@@ -132,8 +135,9 @@ func newNode(i int) (*Process, error) {
 	return n, nil
 }
 
+func port(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }
+
 func (n *Process) config(o Options) string {
-	port := func(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }
 	server := ""
 	if o.Server != nil {
 		server = o.Server(n.index)

@@ -1,0 +1,39 @@
+package fleet
+
+import (
+	"fmt"
+
+	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit/s3test"
+)
+
+const (
+	bucket = "bench"
+	// The listed folder has listedNames objects, which no PUT changes.
+	listedFolder, listedNames = "table/", 1000
+	// secret signs the client's token.
+	secret = "0123456789abcdef0123456789abcdef"
+)
+
+// startS3 starts an S3 with the listed folder. It accepts PUTs and discards their bodies. The caller closes it.
+func startS3() *s3test.Server {
+	s3 := s3test.New()
+	s3.Accept(func(*s3test.Request, []byte) string { return `"0123456789abcdef0123456789abcdef"` })
+	for i := range listedNames {
+		// The bytes of a list depend on the length of its names. These are as long as those that Spark writes.
+		key := fmt.Sprintf("%spart-%05d-6b1d42e8-95c3-4f7a-8d20-c41e7a93b5f6.snappy.parquet", listedFolder, i)
+		s3.Put(pattern.Object{Bucket: bucket, Key: key, Version: "1", Size: 1 << 20}, s3test.Meta{})
+	}
+	return s3
+}
+
+// buckets returns the nodes' bucket, which allows writes with a token.
+func buckets(endpoint string) string {
+	return fmt.Sprintf(`
+  - name: %[1]s
+    writes: true
+    s3: {bucket: %[1]s, region: us-east-1, endpoint: %[2]q, anonymous: true, path_style: true}
+    cache: {freshness: {default: 1h}}
+    auth: {enabled: true, jwt: {algorithm: HS256, secret: %[3]s, require_expiry: false, write_claims: [{path: "/**"}]}}
+`, bucket, endpoint, secret)
+}
