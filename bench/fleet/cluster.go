@@ -32,7 +32,7 @@ func newCluster(name string) *cluster {
 }
 
 // use starts the nodes, and calls measure when they have formed a council. It kills the nodes afterwards, because their
-// data is not needed again and a large council takes long to stop.
+// data is not needed again.
 func (c *cluster) use(ctx context.Context, o nodes.Options, measure func() error) (err error) {
 	if err := os.Mkdir(o.Dir, 0o700); err != nil {
 		return err
@@ -80,7 +80,8 @@ func (c *cluster) checkJoined(ctx context.Context, n *nodes.Process) error {
 	ready := len(slices.DeleteFunc(view.Members, func(m admin.Member) bool { return m.State != "ready" }))
 	members, voters := len(view.Council.Members), len(view.Council.Voters)
 	if !view.Lease.Held || ready < len(c.nodes) || members < len(c.nodes) || voters < minVoters {
-		return fmt.Errorf("lease held: %t; %d ready nodes, %d members, %d voters", view.Lease.Held, ready, members, voters)
+		return fmt.Errorf("lease held: %t; %d ready nodes, %d members, %d voters",
+			view.Lease.Held, ready, members, voters)
 	}
 	return nil
 }

@@ -26,6 +26,7 @@ type options struct {
 	binary, release string
 	sizes           []int
 	rounds          int
+	apart           bool
 }
 
 func defineFlags(set *flag.FlagSet, o *options) {
@@ -35,6 +36,7 @@ func defineFlags(set *flag.FlagSet, o *options) {
 	o.sizes = []int{3, 12, barNodes}
 	set.Func("sizes", "the `numbers` of nodes (default 3,12,48); only 48 has bars", o.setSizes)
 	set.IntVar(&o.rounds, "rounds", 5, "rounds of each measurement")
+	set.BoolVar(&o.apart, "apart", false, "run one cluster at a time, for a small machine; times then vary more")
 }
 
 func (o *options) setSizes(list string) error {

@@ -26,6 +26,15 @@ func compare(ctx context.Context, o options, size int) (result, error) {
 				MemoryMiB: 64, DiskMiB: 512, Buckets: buckets(s3.URL),
 			}
 		}
+		if o.apart {
+			alone := func(c *cluster, program string) error {
+				return c.use(ctx, config(c, program), func() error { return measure(ctx, o.rounds, c) })
+			}
+			if err := alone(own, o.binary); err != nil {
+				return err
+			}
+			return alone(other, o.release)
+		}
 		return own.use(ctx, config(own, o.binary), func() error {
 			return other.use(ctx, config(other, o.release), func() error { return measure(ctx, o.rounds, own, other) })
 		})
@@ -59,7 +68,7 @@ func takeTurns(ctx context.Context, count int, load loadFunc, clusters []*cluste
 	for round := range count + 1 {
 		for i := range clusters {
 			c := clusters[(round+i)%len(clusters)]
-			measured, err := load(c, ctx)
+			measured, err := c.runRound(ctx, load)
 			if err != nil {
 				return fmt.Errorf("%s build: %w", c.name, err)
 			}

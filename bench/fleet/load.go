@@ -2,6 +2,8 @@ package fleet
 
 import (
 	"context"
+	"fmt"
+	"os"
 	"time"
 
 	"rookery/bench/rounds"
@@ -11,6 +13,8 @@ import (
 const (
 	// The requests of one round. The PUTs divide evenly among 3, 12 and 48 nodes.
 	singlePutCount, concurrentPutCount, listCount = 96, 384, 10
+	// roundAttempts is how often a round may fail before the benchmark does.
+	roundAttempts = 3
 	// writers is the number of concurrent PUTs.
 	writers = 32
 	// trailTime is how long the counting goes on after the last response, for the messages that follow it.
@@ -19,6 +23,20 @@ const (
 
 // loadFunc runs one round of requests on a cluster.
 type loadFunc func(*cluster, context.Context) (sample, error)
+
+// runRound runs a load. It repeats a round that fails, because nodes can lose their leases on a busy machine.
+func (c *cluster) runRound(ctx context.Context, load loadFunc) (sample, error) {
+	for attempt := 1; ; attempt++ {
+		measured, err := load(c, ctx)
+		if err == nil || attempt == roundAttempts || ctx.Err() != nil {
+			return measured, err
+		}
+		fmt.Fprintf(os.Stderr, "repeating a round of the %s build: %v\n", c.name, err)
+		if err := c.awaitCouncil(ctx); err != nil {
+			return nil, err
+		}
+	}
+}
 
 func (c *cluster) singlePuts(ctx context.Context) (sample, error) {
 	cost, err := c.send(ctx, 1, singlePutCount, c.putInTurn)
@@ -38,7 +56,8 @@ func (c *cluster) putInTurn(ctx context.Context, n int) error {
 }
 
 func (c *cluster) lists(ctx context.Context) (sample, error) {
-	cost, err := c.send(ctx, 1, listCount, func(ctx context.Context, _ int) error { return c.client.list(ctx, c.nodes[0]) })
+	list := func(ctx context.Context, _ int) error { return c.client.list(ctx, c.nodes[0]) }
+	cost, err := c.send(ctx, 1, listCount, list)
 	return sample{listMB: cost.bytes / 1e6}, err
 }
 

@@ -12,7 +12,8 @@ import (
 
 // printHead explains the table and prints its titles. other names the program that this build is compared with.
 func printHead(out io.Writer, other string) harness.Table {
-	fmt.Fprint(out, "A message is a TCP packet with PSH to a peer port. The idle traffic is subtracted from PUTs and lists.\n"+
+	fmt.Fprint(out, "A message is a TCP packet with PSH to a peer port. "+
+		"The idle traffic is subtracted from PUTs and lists.\n"+
 		"Each cell has the median of the rounds, with the lowest and the highest.\n\n")
 	table := harness.Table{Out: out, Widths: []int{5, 39, 21, 21, 5, 10, 10}}
 	table.Head("nodes", "measured", "rookery", other, "ratio", "bar", "")
