@@ -2,6 +2,7 @@ package config
 
 import (
 	"net"
+	"slices"
 	"strings"
 	"time"
 )
@@ -58,7 +59,7 @@ func (c *Cluster) PeerAdvertise() string {
 }
 
 func (c *Cluster) keys() keys {
-	return keys{
+	return slices.Concat(keys{
 		key("bind", text(&c.Bind, hostPort, "0.0.0.0:7946"), "10.0.0.1:7946", "Where gossip listens, TCP and UDP"),
 		key("advertise", text(&c.Advertise, hostPort, "").as("", "the address of the route to `join`"), "10.0.0.1:7946",
 			"Where other nodes reach `bind`. They reach `peer_bind` at the same host"),
@@ -77,27 +78,7 @@ func (c *Cluster) keys() keys {
 		key("label", text(&c.Label, named, ""), "prod",
 			"Name of the cluster, the same on every node. "+
 				"Nodes with another label, or none, never join, whatever keys they have"),
-		key("founder", text(&c.Founder, named,
-			"").as("", "the node itself if alone, else its name with its number replaced by 0"), "rook-5",
-			"The node that starts the council, which keeps the order of purges. The same on every node. "+
-				"If it is not set and the default is not there, the nodes [choose one](purge.md#the-first-council)"),
-		key("expect", integer(&c.Expect, 1, 10000), "3",
-			"How many nodes the cluster has. A founder that would not wait for others gets a warning. "+
-				"A starting node waits for them, 10 s at most, before it takes its place in the ring; "+
-				"the council starts only when they are there. Without `founder` it must be above half of the nodes. "+
-				"More than 1 needs `gossip_key` or `gossip_key_file`"),
-		key("voter", boolean(&c.Voter, true), "false",
-			"`false` keeps the node from voting in the council, and from founding it. It is for spot and GPU machines. "+
-				"At least three other nodes should be able to vote. See [fleets](fleets.md)"),
-		key("recover_after", duration(&c.RecoverAfter, 0, 10*time.Second, longest), "5m",
-			"If `expect` nodes that may vote have had no leader for this long, and most voters are gone, "+
-				"they found a new council. **Purges are then not guaranteed during a longer partition.** "+
-				"The same on every node. See [fleets](fleets.md#recover-from-a-lost-quorum)"),
-		key("lease", duration(&c.Lease, 5*time.Second, time.Second, time.Minute), "6s",
-			"How long a node without contact to the council serves cached objects without asking S3. "+
-				"A purge may wait as long for such a node. The same on every node: the council's leader decides"),
-		key("forget_after", duration(&c.ForgetAfter, time.Hour, time.Minute, longest), "2h",
-			"A member that is gone for so long is removed from the council. It is a new member when it comes back"),
+	}, c.councilKeys(), keys{
 		key("peer_timeout", duration(&c.PeerTimeout, 3*time.Second, time.Second, time.Minute), "2s",
 			"How long an owner may be silent, before its answer and within it; then the next owner is asked. "+
 				"An owner that waits for S3 says so every 250 ms"),
@@ -118,7 +99,7 @@ func (c *Cluster) keys() keys {
 				"Bytes that a node keeps always have checksums. "+
 				"See [large objects](capacity.md#large-objects-between-nodes)"),
 		nested("peer_tls", optional(&c.PeerTLS, (*PeerTLS).keys, c.checkPeerTLS)),
-	}
+	})
 }
 
 func (t *PeerTLS) keys() keys {

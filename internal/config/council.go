@@ -1,8 +1,37 @@
 package config
 
-import "regexp"
+import (
+	"regexp"
+	"time"
+)
 
-// This file has the rules for the keys of the section cluster that concern the council.
+// councilKeys are the keys of the section cluster that concern the council.
+func (c *Cluster) councilKeys() keys {
+	return keys{
+		key("founder", text(&c.Founder, named,
+			"").as("", "the node itself if alone, else its name with its number replaced by 0"), "rook-5",
+			"The node that starts the council, which keeps the order of purges. The same on every node. "+
+				"If it is not set and the default is not there, the nodes [choose one](purge.md#the-first-council)"),
+		key("expect", integer(&c.Expect, 1, 10000), "3",
+			"How many nodes the cluster has. A founder that would not wait for others gets a warning. "+
+				"A starting node waits for them, 10 s at most, before it takes its place in the ring; "+
+				"the council starts only when they are there. Without `founder` it must be above half of the nodes. "+
+				"More than 1 needs `gossip_key` or `gossip_key_file`"),
+		key("voter", boolean(&c.Voter, true), "false",
+			"`false` keeps the node from voting in the council, and from founding it. "+
+				"It is for spot and GPU machines. At least three other nodes should be able to vote. "+
+				"See [fleets](fleets.md)"),
+		key("recover_after", duration(&c.RecoverAfter, 0, 10*time.Second, longest), "5m",
+			"If `expect` nodes that may vote have had no leader for this long, and most voters are gone, "+
+				"they found a new council. **Purges are then not guaranteed during a longer partition.** "+
+				"The same on every node. See [fleets](fleets.md#recover-from-a-lost-quorum)"),
+		key("lease", duration(&c.Lease, 5*time.Second, time.Second, time.Minute), "6s",
+			"How long a node without contact to the council serves cached objects without asking S3. "+
+				"A purge may wait as long for such a node. The same on every node: the council's leader decides"),
+		key("forget_after", duration(&c.ForgetAfter, time.Hour, time.Minute, longest), "2h",
+			"A member that is gone for so long is removed from the council. It is a new member when it comes back"),
+	}
+}
 
 var ordinal = regexp.MustCompile(`-[0-9]+$`)
 
@@ -44,7 +73,8 @@ func (c *Cluster) checkVotes(s *section, name string) {
 	case c.Alone():
 		s.fail("voter", "false leaves no node that may vote, because this one is alone (no join, no gossip_key)")
 	case c.Founder == name && !c.ElectsFounder:
-		s.fail("voter", "false keeps this node from voting, but it is the founder: name another node in %s", s.key("founder"))
+		s.fail("voter", "false keeps this node from voting, but it is the founder: name another node in %s",
+			s.key("founder"))
 	case c.Expect < safeVoters:
 		s.doc.warn(s.keyAt("voter"),
 			"%s: too few nodes may vote if the cluster has only the %d of expect: "+
@@ -53,8 +83,8 @@ func (c *Cluster) checkVotes(s *section, name string) {
 	switch {
 	case c.RecoverAfter == 0:
 	case c.Expect == 1:
-		s.fail("recover_after",
-			"needs an expect above half of the nodes that may vote: with 1, each node that is cut off would found a council")
+		s.fail("recover_after", "needs an expect above half of the nodes that may vote: "+
+			"with 1, each node that is cut off would found a council")
 	case c.RecoverAfter < 2*c.Lease:
 		s.fail("recover_after", "want at least twice the lease, so that all leases of the lost council have ended")
 	}

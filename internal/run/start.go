@@ -173,7 +173,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	tasks.Store(openPrewarm(e, warmer, membership.mesh))
 
 	// Operators.
-	isReady := func() bool { return e.life.isReady() && !withdrawal.IsWithdrawn() }
+	isReady := readyForProbes(e.life, withdrawal)
 	views.keepHistories(e.life)
 	api := views.adminOptions(e, adminSources{live, cache, purges, telemetry, reloader, tasks.Load()})
 	adminHandler, facade := newAdminHandler(e, api, live, telemetry, isReady)

@@ -18,6 +18,11 @@ func newWithdrawal(e env, live *current, purges *purges, m *membership) *withdra
 	})
 }
 
+// readyForProbes returns what the probes of load balancers get.
+func readyForProbes(life *lifecycle, w *withdrawal.Watcher) func() bool {
+	return func() bool { return life.isReady() && !w.IsWithdrawn() }
+}
+
 func hasWrites(cfg *config.Config) bool {
 	return slices.ContainsFunc(cfg.Buckets, func(b config.Bucket) bool { return b.Writes })
 }

@@ -51,7 +51,8 @@ func (s *replica) follow(f *leadership, id string) error {
 	for a := new(response); ; {
 		err = conn.SetDeadline(time.Now().Add(2 * s.o.confirmEvery()))
 		if err == nil && !a.Repeats { // a node of 0.4.0 responds once to each request
-			err = writeMessage(conn, &request{Op: opApplied, Number: a.Number + 1, Wait: s.o.confirmEvery(), Repeat: true})
+			q := &request{Op: opApplied, Number: a.Number + 1, Wait: s.o.confirmEvery(), Repeat: true}
+			err = writeMessage(conn, q)
 		}
 		if err == nil {
 			a, err = readResponse(conn)

@@ -38,7 +38,7 @@
 //     can be one. A member is removed after cluster.forget_after, or by "rookery forget".
 //   - A draining voter passes its vote on. If no other node can take it, the number of voters falls to an odd number
 //     until the node returns.
-//   - With cluster.recover_after, the remaining nodes replace a council that has lost its quorum, and two councils merge.
+//   - With cluster.recover_after, the nodes replace a council that has lost its quorum, and two councils merge.
 //   - If a node's disk fails, or takes more than 4 s for a write, the node takes no part in the council and has no
 //     lease until the disk has recovered.
 package council

@@ -19,7 +19,7 @@ type election struct {
 
 func newElection(c *Council) *election {
 	e := &election{c: c}
-	e.proposer = proposer{id: c.id, quorum: c.o.Expect, own: &c.acceptor, sendToOthers: func(p proposal) []vote { return c.propose(opPropose, p) }}
+	e.proposer = c.newProposer(&c.acceptor, opPropose)
 	return e
 }
 
@@ -65,6 +65,12 @@ func (e *election) isDue(now time.Time) bool {
 		e.since = now
 	}
 	return now.Sub(e.since) >= wait
+}
+
+// newProposer returns this node's proposer for the ballots of one operation.
+func (c *Council) newProposer(own *acceptor, op string) proposer {
+	send := func(p proposal) []vote { return c.propose(op, p) }
+	return proposer{id: c.id, quorum: c.o.Expect, own: own, sendToOthers: send}
 }
 
 // propose sends a proposal to all other nodes, and returns their votes.

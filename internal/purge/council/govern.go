@@ -123,7 +123,9 @@ func (s *replica) execute(next memberChange) error {
 	case transfer:
 		return s.transferLeadership(s.raft.LeadershipTransfer)
 	case relieve:
-		return s.transferLeadership(func() raft.Future { return s.raft.LeadershipTransferToServer(id, raft.ServerAddress(id)) })
+		return s.transferLeadership(func() raft.Future {
+			return s.raft.LeadershipTransferToServer(id, raft.ServerAddress(id))
+		})
 	}
 	return nil
 }

@@ -103,7 +103,8 @@ func (c *Council) yield(s *replica, to membership) {
 	if pause.For(c.closing, margin(largest)) != nil {
 		return
 	}
-	// The new council has missed the purges of the old one. A soft purge has S3 confirm each object, and keeps its bytes.
+	// The new council has missed the purges of the old one. A soft purge has S3 confirm each object, and keeps
+	// its bytes.
 	missed := purge.Order{ID: rand.Text(), Soft: true, Scopes: []purge.Scope{{Kind: purge.All}}}
 	if err := c.queue.add([]purge.Order{missed}); err != nil {
 		c.diskFails(err)

@@ -112,7 +112,8 @@ func (c *contacts) fasterVoters(voters []string, o *Options) (faster []string) {
 	defer c.mu.Unlock()
 	for _, id := range voters {
 		m := c.byID[id]
-		if m != nil && !m.lag.isLagging && m.stored > 0 && m.stored < o.lagAfter()/2 && c.now().Sub(m.responded) < o.Heartbeat {
+		if m != nil && !m.lag.isLagging && m.stored > 0 && m.stored < o.lagAfter()/2 &&
+			c.now().Sub(m.responded) < o.Heartbeat {
 			faster = append(faster, id)
 		}
 	}

@@ -16,10 +16,10 @@ import (
 // these operations fail, so they are retried until the disk works again.
 type logs struct {
 	disk      Disk
-	failing   func(error)              // called with every disk error
-	silence   func(bool)               // called with true when raft starts to wait for the disk, and with false after it
-	ticked    func()                   // called before a tick is stored
-	stored    func(took time.Duration) // called after entries were stored
+	failing   func(error)         // called with every disk error
+	silence   func(bool)          // called with true when raft starts to wait for the disk, and with false after it
+	ticked    func()              // called before a tick is stored
+	stored    func(time.Duration) // called with the time that a write of entries took
 	closing   <-chan struct{}
 	slowAfter time.Duration // a disk operation that takes longer counts as failing; 0: never
 	aborted   chan struct{} // closed when raft's goroutine was ended while it waited for the disk

@@ -36,10 +36,7 @@ func (c *Council) watchForLoss() {
 			continue
 		}
 		if r == nil {
-			r = &recovery{c: c, proposer: proposer{
-				id: c.id, quorum: c.o.Expect, own: &c.recoverer,
-				sendToOthers: func(p proposal) []vote { return c.propose(opRecover, p) },
-			}}
+			r = &recovery{c: c, proposer: c.newProposer(&c.recoverer, opRecover)}
 		}
 		r.step()
 	}
@@ -83,7 +80,8 @@ func (r *recovery) step() {
 			c.o.Log.Error("founding a council in place of the lost one failed", "err", err)
 			return
 		}
-		c.o.Log.Warn("founded a council in place of the lost one (cluster.recover_after)", "council", fmt.Sprintf("%x", a.council))
+		c.o.Log.Warn("founded a council in place of the lost one (cluster.recover_after)",
+			"council", fmt.Sprintf("%x", a.council))
 	case founder != "" && founder != r.chosen:
 		r.chosen, r.chosenAt = founder, c.o.Now()
 	}

@@ -118,7 +118,8 @@ var reasons = [reasonCount]struct{ state, cure string }{
 		"see why it has no lease in /health; it returns by itself when it has had one for a while",
 	},
 	lagging: {
-		"%s, the leader of the council, grants none, because this node applies purges too slowly and would delay all writes",
+		"%s, the leader of the council, grants none, because this node applies purges too slowly " +
+			"and would delay all writes",
 		"check how long the disk of node.data_dir takes to sync, and the node's processors and link; " +
 			"the lease returns when the node keeps up",
 	},

@@ -57,7 +57,8 @@ type Watcher struct {
 func New(o Options) *Watcher {
 	now := time.Now()
 	w := &Watcher{o: o, tookAt: now, usualAt: now}
-	for name, is := range map[string]func() bool{"rookery_writes_refused": o.Refuses, "rookery_withdrawn": w.IsWithdrawn} {
+	gauges := map[string]func() bool{"rookery_writes_refused": o.Refuses, "rookery_withdrawn": w.IsWithdrawn}
+	for name, is := range gauges {
 		o.Metrics.NewGauge(name, func() float64 {
 			if is() {
 				return 1
