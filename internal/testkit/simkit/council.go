@@ -4,10 +4,10 @@ import (
 	"context"
 	"io"
 	"log/slog"
-	"maps"
 	"net"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -21,6 +21,7 @@ type Council struct {
 
 	mu      sync.Mutex
 	seats   map[string]seat // by name
+	names   []string        // the keys of seats, sorted
 	changed chan struct{}
 }
 
@@ -29,6 +30,9 @@ type seat struct {
 	machine *Machine
 	member  council.Member   // as gossip would report it
 	open    *council.Council // of the machine's newest process
+	arrived time.Time        // when its first process started
+	// goneAt is when gossip reports that the machine is gone for good. It is zero while the machine stays.
+	goneAt time.Time
 }
 
 // NewCouncil returns a council without members.
@@ -52,8 +56,7 @@ func (c *Council) Open(m *Machine, o council.Options) (*council.Council, error) 
 	o.Announce = func(id [16]byte, raftID string) {
 		c.update(m, func(s *seat) {
 			s.member.Council, s.member.RaftID = id, raftID
-			close(c.changed)
-			c.changed = make(chan struct{})
+			c.notify()
 		})
 	}
 	own, err := council.Open(o)
@@ -61,11 +64,36 @@ func (c *Council) Open(m *Machine, o council.Options) (*council.Council, error) 
 	return own, err
 }
 
+// Drain makes gossip report that a machine leaves for good.
+func (c *Council) Drain(m *Machine) {
+	c.update(m, func(s *seat) {
+		s.member.Draining, s.goneAt = true, time.Now()
+		c.notify()
+	})
+}
+
+// FailAfter announces that a machine is about to fail for good. Gossip reports it as running until the delay has passed.
+func (c *Council) FailAfter(m *Machine, delay time.Duration) {
+	c.update(m, func(s *seat) { s.goneAt = time.Now().Add(delay) })
+	time.AfterFunc(delay, func() { c.update(m, func(*seat) { c.notify() }) })
+}
+
+// notify tells the members that the directory has changed. The caller holds mu.
+func (c *Council) notify() {
+	close(c.changed)
+	c.changed = make(chan struct{})
+}
+
 // update changes a machine's seat while it holds mu.
 func (c *Council) update(m *Machine, change func(*seat)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := c.seats[m.Name]
+	s, isKnown := c.seats[m.Name]
+	if !isKnown {
+		s.arrived = time.Now()
+		c.names = append(c.names, m.Name)
+		slices.Sort(c.names)
+	}
 	s.machine = m
 	change(&s)
 	c.seats[m.Name] = s
@@ -77,16 +105,25 @@ func (c *Council) seatOf(name string) seat {
 	return c.seats[name]
 }
 
-// directory returns the members that gossip would report to a machine. It reflects crashes and partitions at once.
+// directory returns the members that gossip would report to a machine. It reflects crashes and partitions at once,
+// except after FailAfter. It omits the machines that were gone for good before this one arrived.
 func (c *Council) directory(own *Machine) []council.Member {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var all []council.Member
-	for _, name := range slices.Sorted(maps.Keys(c.seats)) {
-		if s := c.seats[name]; s.member.RaftID != "" {
-			s.member.Failed = s.machine != own && !c.network.Sees(own, s.machine)
-			all = append(all, s.member)
+	all := make([]council.Member, 0, len(c.names))
+	now, arrived := time.Now(), c.seats[own.Name].arrived
+	for _, name := range c.names {
+		s := c.seats[name]
+		switch {
+		case s.member.RaftID == "", !s.goneAt.IsZero() && s.goneAt.Before(arrived):
+			continue
+		case s.machine == own, s.member.Draining:
+		case s.goneAt.IsZero():
+			s.member.Failed = !c.network.Sees(own, s.machine)
+		default:
+			s.member.Failed = !now.Before(s.goneAt)
 		}
+		all = append(all, s.member)
 	}
 	return all
 }

@@ -1,13 +1,21 @@
 package simkit
 
 import (
+	"bytes"
+	"context"
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
+
+	"rookery/internal/lib/pause"
 )
 
 // councilDisk stores the council's data. Every write counts as synced.
 type councilDisk struct {
+	delay atomic.Int64 // see Disk.DelaySyncs
+
 	mu   sync.Mutex
 	data map[string][]byte
 	keys []string // sorted; nil when they have changed
@@ -42,6 +50,9 @@ func (d *councilDisk) Scan(from, to []byte, each func(key, value []byte) bool) e
 }
 
 func (d *councilDisk) Write(drop, set [][2][]byte) error {
+	if delay := d.delay.Load(); delay > 0 && len(set) > 0 && bytes.HasPrefix(set[0][0], []byte("raft/")) {
+		_ = pause.For(context.Background(), time.Duration(delay))
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, r := range drop {

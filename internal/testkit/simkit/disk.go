@@ -32,6 +32,11 @@ func (d *Disk) FS() vfs.FS { return carefulFS{d.files} }
 // SlowFS is like FS, but applies Delay, IsHung and IsFull. The store runs its maintenance at each of the ticks.
 func (d *Disk) SlowFS(ticks <-chan time.Time) vfs.FS { return slowFS{d.FS(), d, ticks} }
 
+// DelaySyncs sets how long each write of Raft's log, votes and snapshots takes. Other syncs take no time, because
+// Pebble and the council hold mutexes during them, and a goroutine that waits for a mutex stops the fake clock. For the
+// same reason, the machine must have joined its council.
+func (d *Disk) DelaySyncs(by time.Duration) { d.council.delay.Store(int64(by)) }
+
 // Crash keeps a random share of the unsynced data. What the running process writes later is lost.
 func (d *Disk) Crash(r *rand.Rand) {
 	d.files = d.files.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: r.IntN(101), RNG: r})
