@@ -197,9 +197,9 @@ test-yatagarasu: build ## Start nodes on configuration files of Yatagarasu (ROOK
 test-yatagarasu: env = ROOKERY_YATAGARASU=$(PROGRAM)
 
 SUITES += purge-sim
-purge-sim: ## Simulate purges, overwrites and reads with failures (OPS=1000000; SEED=0 uses the time)
+purge-sim: ## Simulate purges, overwrites and reads with failures, and an hour of churn (OPS=1000000; SEED=0 uses the time)
 purge-sim: suite = ./internal/e2e/purgesim
-purge-sim: flags = -operations=$(OPS) -seed=$(SEED)
+purge-sim: flags = -operations=$(OPS) -churn=1h -seed=$(SEED)
 purge-sim: limit = 0
 
 SUITES += sim

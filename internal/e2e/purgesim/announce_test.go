@@ -27,18 +27,19 @@ func (p *peers) Announce(ctx context.Context, l *object.Listing) {
 		return
 	}
 	w.record.Receive(page, p.self.cache)
-	ended := make(chan struct{}, len(hostNames))
-	for _, other := range w.hosts {
-		if other != p.own {
-			go func() {
-				p.deliver(other, *l, page)
-				ended <- struct{}{}
-			}()
-		}
+	members := w.members()
+	ended := make(chan struct{}, len(members))
+	for _, name := range members {
+		go func() {
+			if name != p.own.Name {
+				p.deliver(w.hosts[name], *l, page)
+			}
+			ended <- struct{}{}
+		}()
 	}
 	ctx, cancel := context.WithTimeout(ctx, announceWait)
 	defer cancel()
-	for range len(hostNames) - 1 {
+	for range members {
 		select {
 		case <-ended:
 		case <-ctx.Done():

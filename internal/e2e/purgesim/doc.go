@@ -8,8 +8,8 @@
 // the nodes share a tier, whose writes arrive late and whose backups are restored. Package history checks every answer.
 //
 // The package has only tests. A short simulation is part of every test run; `make purge-sim` runs a given number
-// of operations. A seed, which the test prints, determines everything except the order of goroutines that are
-// runnable at the same instant.
+// of operations, and an hour of churn. A seed, which the test prints, determines everything except the order of
+// goroutines that are runnable at the same instant.
 //
 // # Runs and faults
 //
@@ -26,6 +26,19 @@
 //   - Tier: writes that are up to three leases late, restored backups, outages, and nodes without disk or memory.
 //   - Configuration: buckets that point to other S3 buckets in turn, and cached lists of several prefixes.
 //   - Purge marks that are merged and dropped.
+//
+// # Churn
+//
+// TestChurnNeedsNoOperator runs 5 and 30 nodes with the real council and its default timeouts, under a light load. Each
+// minute one machine in ten leaves for good, and within 30 s a machine with a new name and an empty disk arrives. In
+// turn, machines vanish with their connections open, are killed, and drain. Gossip reports a failure after 14 s. On one
+// node each sync of Raft's data takes 1.5 s, and about every three minutes another node takes its place. At least every
+// second fault aims at the leader or a voter.
+//
+// The history is checked as in the other runs. In addition, nobody founds a council, its id never changes, and in the
+// end every node but the slow one has a lease. Two probes a second purge an object, and each must be complete within
+// 30 s unless its node leaves. The share of the probes through healthy nodes that take more than a second has a limit:
+// each failure and each new slow disk may delay purges for 1.1 leases, or for twice as long if it strikes the leader.
 //
 // # Changes that nobody reports
 //

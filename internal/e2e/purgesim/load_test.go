@@ -155,7 +155,10 @@ func (w *world) one(r *rand.Rand) {
 	}
 }
 
-func (w *world) any(r *rand.Rand) string { return hostNames[r.IntN(len(hostNames))] }
+func (w *world) any(r *rand.Rand) string {
+	members := w.members()
+	return members[r.IntN(len(members))]
+}
 
 // purge asks a host to purge, and waits until the purge is complete or the client times out.
 func (w *world) purge(r *rand.Rand, name string, scopes []purge.Scope, soft bool) {

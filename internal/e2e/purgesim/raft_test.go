@@ -21,16 +21,21 @@ const heartbeat = lease / 5
 type raftCouncil struct {
 	world *world
 	*simkit.Council
+	options council.Options // common to all hosts
 }
 
-func newRaftCouncil(w *world) *raftCouncil { return &raftCouncil{w, simkit.NewCouncil(w.network)} }
+// newRaftCouncil returns a council for hostNames, with short timeouts and a short log.
+func newRaftCouncil(w *world) *raftCouncil {
+	return &raftCouncil{w, simkit.NewCouncil(w.network), council.Options{
+		Expect: len(hostNames), Lease: lease, Heartbeat: heartbeat, ReplaceAfter: 10 * lease,
+		ForgetAfter: time.Hour, SnapshotEvery: 500, KeepEntries: 100, MaxMarks: 12,
+	}}
+}
 
 func (c *raftCouncil) sit(h *host, state *purge.State) (seat, error) {
-	own, err := c.Open(h.Machine, council.Options{
-		State: state, Founder: h.Name == hostNames[0], Expect: len(hostNames),
-		Lease: lease, Heartbeat: heartbeat, ReplaceAfter: 10 * lease,
-		ForgetAfter: time.Hour, SnapshotEvery: 500, KeepEntries: 100, MaxMarks: 12,
-	})
+	o := c.options
+	o.State, o.Founder = state, h.Name == hostNames[0]
+	own, err := c.Open(h.Machine, o)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +107,7 @@ func (c *raftCouncil) led() bool {
 }
 
 func (c *raftCouncil) leader() *host {
-	for _, name := range hostNames {
+	for _, name := range c.world.members() {
 		h := c.world.hosts[name]
 		if i := h.running(); i != nil && i.seat.(*raftSeat).Status().Leader == name {
 			return h

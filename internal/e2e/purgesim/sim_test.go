@@ -26,6 +26,8 @@ const clients = 24
 type setting struct {
 	name       string
 	council    func(*world) assembly
+	hosts      []string // run from the start
+	spares     []string // may arrive later
 	operations int
 	isHealthy  bool // no faults are injected, so no answer is excused
 	hasTier    bool
@@ -34,10 +36,7 @@ type setting struct {
 // TestPurgeIsAPromise runs the simulation and checks its history.
 func TestPurgeIsAPromise(t *testing.T) {
 	testkit.Slow(t)
-	seed := *seedFlag
-	if seed == 0 {
-		seed = uint64(time.Now().UnixNano())
-	}
+	seed := chooseSeed()
 	model := func(w *world) assembly { return newModel(w) }
 	raft := func(w *world) assembly { return newRaftCouncil(w) }
 	for _, s := range []setting{
@@ -46,19 +45,40 @@ func TestPurgeIsAPromise(t *testing.T) {
 		{name: "raft", council: raft, operations: *operationsFlag},
 		{name: "tier", council: model, operations: *operationsFlag, hasTier: true},
 	} {
-		t.Run(s.name, func(t *testing.T) {
-			t.Logf("seed %d", seed)
-			began := time.Now()
-			synctest.Test(t, func(t *testing.T) { simulate(t, seed, s) })
-			t.Logf("simulated in %v", time.Since(began).Round(time.Millisecond))
+		s.hosts = hostNames
+		inBubble(t, s.name, seed, func(t *testing.T) {
+			w, v := simulate(t, seed, s, func(w *world) error { return w.run(seed, s.operations, clients, s.isHealthy) })
+			if fromTier := w.counts.answersFrom("redis"); s.hasTier && 50*fromTier < v.Gets {
+				t.Errorf("%d of %d answers came from the tier: too few to mean anything", fromTier, v.Gets)
+			}
+			checkPurgeCoverage(t, v)
+			checkUnseenCoverage(t, v, s)
 		})
 	}
+}
+
+func chooseSeed() uint64 {
+	if *seedFlag == 0 {
+		return uint64(time.Now().UnixNano())
+	}
+	return *seedFlag
+}
+
+// inBubble runs a subtest on the fake clock, and prints its seed and the real time that it took.
+func inBubble(t *testing.T, name string, seed uint64, test func(*testing.T)) {
+	t.Run(name, func(t *testing.T) {
+		t.Logf("seed %d", seed)
+		began := time.Now()
+		synctest.Test(t, test)
+		t.Logf("simulated in %v", time.Since(began).Round(time.Millisecond))
+	})
 }
 
 // keepViolations is the number of violations that are printed.
 const keepViolations = 10
 
-func simulate(t *testing.T, seed uint64, s setting) {
+// simulate calls run on a new world, checks the history, and ends all processes.
+func simulate(t *testing.T, seed uint64, s setting, run func(*world) error) (*world, *history.Summary) {
 	began := time.Now()
 	w, err := newWorld(seed, s)
 	defer func() {
@@ -68,7 +88,7 @@ func simulate(t *testing.T, seed uint64, s setting) {
 		time.Sleep(time.Minute) // lets the remaining timers expire
 	}()
 	if err == nil {
-		err = w.run(seed, s.operations, clients, s.isHealthy)
+		err = run(w)
 	}
 	if err != nil {
 		t.Error(err)
@@ -84,11 +104,7 @@ func simulate(t *testing.T, seed uint64, s setting) {
 		}
 	}
 	w.counts.report(t, v.Gets)
-	if fromTier := w.counts.answersFrom("redis"); s.hasTier && 50*fromTier < v.Gets {
-		t.Errorf("%d of %d answers came from the tier: too few to mean anything", fromTier, v.Gets)
-	}
-	checkPurgeCoverage(t, v)
-	checkUnseenCoverage(t, v, s)
+	return w, v
 }
 
 // checkPurgeCoverage fails a run in which purges bound too few answers.

@@ -39,9 +39,7 @@ func (w *world) changeUnseen(r *rand.Rand, key object.Key) {
 		racing.Go(func() { w.readOften(own, key) })
 	}
 	w.showChange(r, key)
-	for _, i := range r.Perm(len(hostNames)) {
-		w.get(r, hostNames[i], key)
-	}
+	w.getThroughEach(r, key)
 	w.left.Add(-8)
 }
 
@@ -56,10 +54,16 @@ func (w *world) listDuringMiss(r *rand.Rand, key object.Key) {
 	time.Sleep(originTakes / 2)
 	w.overwrite(r, key)
 	w.list(r, w.any(r), key)
-	for _, i := range r.Perm(len(hostNames)) {
-		w.get(r, hostNames[i], key)
-	}
+	w.getThroughEach(r, key)
 	w.left.Add(-6)
+}
+
+// getThroughEach reads an object through each member, in random order.
+func (w *world) getThroughEach(r *rand.Rand, key object.Key) {
+	members := w.members()
+	for _, i := range r.Perm(len(members)) {
+		w.get(r, members[i], key)
+	}
 }
 
 // showChange sends one of the requests by which the cluster can find a change.

@@ -22,11 +22,12 @@ type world struct {
 	memoryS3 *memoryS3
 	tier     *memoryTier // nil for none
 	network  *simkit.Network
-	hosts    map[string]*host
+	hosts    map[string]*host         // also those that have not arrived yet, or are gone
+	listed   atomic.Pointer[[]string] // see members
 	council  assembly
 	keys     []object.Key
 	lake     []object.Key
-	rings    []*ring.Snapshot // one for each set of members; the last has all hosts
+	rings    []*ring.Snapshot // one for each set of members; the last has all of hostNames
 
 	left      atomic.Int64 // the number of remaining operations
 	serial    atomic.Int64 // numbers the purges
@@ -79,16 +80,29 @@ func newWorld(seed uint64, s setting) (*world, error) {
 		w.overwrite(r, key)
 	}
 	var errs []error
-	for _, name := range hostNames {
+	for _, name := range slices.Concat(s.hosts, s.spares) {
 		h := &host{Machine: simkit.NewMachine(name, 0.96+0.08*r.Float64()), world: w, written: newOwed()}
-		h.ring.Store(w.rings[len(w.rings)-1])
 		w.hosts[name] = h
 	}
-	for _, name := range hostNames {
+	w.setMembers(s.hosts)
+	for _, name := range s.hosts {
 		errs = append(errs, w.hosts[name].start())
 	}
 	time.Sleep(5 * lease) // waits until the council is founded
 	return w, errors.Join(errs...)
+}
+
+// members returns the hosts that get the requests of clients and the announcements of lists. The caller must not
+// change the slice.
+func (w *world) members() []string { return *w.listed.Load() }
+
+// setMembers changes the members, and the ring of each host.
+func (w *world) setMembers(names []string) {
+	to := ring.Build(names)
+	for _, h := range w.hosts {
+		h.ring.Store(to)
+	}
+	w.listed.Store(&names)
 }
 
 // close ends all processes.
@@ -142,14 +156,14 @@ func (w *world) calm(r *rand.Rand) error {
 	w.network.Heal()
 	w.memoryS3.prompt.Store(true)
 	time.Sleep(settled)
-	for _, name := range hostNames {
+	for _, name := range w.members() {
 		if err := w.hosts[name].written.check(name); err != nil {
 			return err
 		}
 	}
-	w.purge(r, hostNames[0], everything, false)
+	w.purge(r, w.members()[0], everything, false)
 	for _, key := range w.memoryS3.keys {
-		for _, name := range hostNames {
+		for _, name := range w.members() {
 			// The quorum may be lost. A read then waits half a second for an owner that lacks a purge, and asks another node.
 			if err := w.readWithin(lease, name, randomRequest(r, key)); err != nil {
 				return fmt.Errorf("%s gives no answer about %s after all trouble: %w", name, key, err)
