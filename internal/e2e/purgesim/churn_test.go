@@ -30,7 +30,9 @@ const (
 type churnSetting struct {
 	name  string
 	nodes int
-	lasts time.Duration
+	lasts time.Duration // without the flag; 0 skips the run
+	// isMixed makes every second machine look like a node of 0.4.0 on the wire.
+	isMixed bool
 }
 
 // interval is the time between two replacements: one machine in ten is replaced each minute.
@@ -42,9 +44,12 @@ func TestChurnNeedsNoOperator(t *testing.T) {
 	seed := chooseSeed()
 	for _, s := range []churnSetting{
 		{name: "5", nodes: 5, lasts: 6 * time.Minute},
-		{name: "30", nodes: 30, lasts: time.Minute},
+		{name: "30", nodes: 30},
+		{name: "mixed", nodes: 10, lasts: 3 * time.Minute, isMixed: true},
 	} {
-		s.lasts = max(s.lasts, *churnFlag)
+		if s.lasts = max(s.lasts, *churnFlag); s.lasts == 0 {
+			continue
+		}
 		inBubble(t, s.name, seed, func(t *testing.T) { simulateChurn(t, seed, s) })
 	}
 }
@@ -55,9 +60,16 @@ func simulateChurn(t *testing.T, seed uint64, s churnSetting) {
 		names[i] = fmt.Sprintf("rook-%d", i)
 	}
 	f := &fleet{random: rand.New(rand.NewPCG(seed, 1)), staying: slices.Clone(names[:s.nodes]), spares: names[s.nodes:]}
+	old := &oldNodes{names: make(map[string]bool)}
+	for i, name := range names {
+		old.names[name] = (uint64(i)+seed)%2 == 0
+	}
 	newCouncil := func(w *world) assembly {
 		o := council.Options{Lease: churnLease, Expect: s.nodes, Elect: true, DefaultFounder: names[0]}
 		f.world, f.council = w, &raftCouncil{w, simkit.NewCouncil(w.network), o}
+		if s.isMixed {
+			f.council.Wrap = old.wrap
+		}
 		return f.council
 	}
 	p := &probes{fleet: f}
@@ -75,6 +87,9 @@ func simulateChurn(t *testing.T, seed uint64, s churnSetting) {
 		t.Errorf("only %d answers could have been older than a purge allows, want at least %d", v.Newer, least)
 	}
 	checkPurgeCoverage(t, v)
+	if s.isMixed {
+		old.check(t)
+	}
 	if t.Failed() {
 		t.Logf("the last events:\n%s", w.counts.last(keepEvents))
 	}

@@ -17,6 +17,8 @@ import (
 
 // Council connects the members of the real council, and stands in for gossip. It is safe for concurrent use.
 type Council struct {
+	// Wrap, if set, replaces the caller's end of each new connection. It must be set before the first Open.
+	Wrap    func(conn net.Conn, from, to *Machine) net.Conn
 	network *Network
 
 	mu      sync.Mutex
@@ -143,7 +145,11 @@ func (c *Council) dial(ctx context.Context, from *Machine, name string) (net.Con
 	}
 	here, there := net.Pipe()
 	go c.seatOf(name).open.ServeConn(&wireEnd{Conn: there, wire: w, own: to}, from.Name)
-	return &wireEnd{Conn: here, wire: w, own: from}, nil
+	end := &wireEnd{Conn: here, wire: w, own: from}
+	if c.Wrap != nil {
+		return c.Wrap(end, from, to), nil
+	}
+	return end, nil
 }
 
 // wire is a connection of the council. It breaks when the network is cut or either process ends.
