@@ -1,6 +1,7 @@
 package simkit
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -22,8 +23,7 @@ type Council struct {
 	network *Network
 
 	mu      sync.Mutex
-	seats   map[string]seat // by name
-	names   []string        // the keys of seats, sorted
+	seats   []seat // sorted by name
 	changed chan struct{}
 }
 
@@ -39,7 +39,7 @@ type seat struct {
 
 // NewCouncil returns a council without members.
 func NewCouncil(n *Network) *Council {
-	return &Council{network: n, seats: make(map[string]seat), changed: make(chan struct{})}
+	return &Council{network: n, changed: make(chan struct{})}
 }
 
 // Open starts the member of a machine's next process. It sets the options for the name, the disk, the clock, gossip
@@ -74,7 +74,7 @@ func (c *Council) Drain(m *Machine) {
 	})
 }
 
-// FailAfter announces that a machine is about to fail for good. Gossip reports it as running until the delay has passed.
+// FailAfter makes gossip report a machine as running until the delay has passed, and as failed from then on.
 func (c *Council) FailAfter(m *Machine, delay time.Duration) {
 	c.update(m, func(s *seat) { s.goneAt = time.Now().Add(delay) })
 	time.AfterFunc(delay, func() { c.update(m, func(*seat) { c.notify() }) })
@@ -90,21 +90,25 @@ func (c *Council) notify() {
 func (c *Council) update(m *Machine, change func(*seat)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s, isKnown := c.seats[m.Name]
+	at, isKnown := c.find(m.Name)
 	if !isKnown {
-		s.arrived = time.Now()
-		c.names = append(c.names, m.Name)
-		slices.Sort(c.names)
+		c.seats = slices.Insert(c.seats, at, seat{machine: m, arrived: time.Now()})
 	}
-	s.machine = m
-	change(&s)
-	c.seats[m.Name] = s
+	change(&c.seats[at])
+}
+
+// find returns the position of a machine's seat, and whether it has one. The caller holds mu.
+func (c *Council) find(name string) (int, bool) {
+	return slices.BinarySearchFunc(c.seats, name, func(s seat, name string) int {
+		return cmp.Compare(s.machine.Name, name)
+	})
 }
 
 func (c *Council) seatOf(name string) seat {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.seats[name]
+	at, _ := c.find(name) // members learn only the names of seats
+	return c.seats[at]
 }
 
 // directory returns the members that gossip would report to a machine. It reflects crashes and partitions at once,
@@ -112,10 +116,10 @@ func (c *Council) seatOf(name string) seat {
 func (c *Council) directory(own *Machine) []council.Member {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	all := make([]council.Member, 0, len(c.names))
-	now, arrived := time.Now(), c.seats[own.Name].arrived
-	for _, name := range c.names {
-		s := c.seats[name]
+	all := make([]council.Member, 0, len(c.seats))
+	at, _ := c.find(own.Name)
+	now, arrived := time.Now(), c.seats[at].arrived
+	for _, s := range c.seats {
 		switch {
 		case s.member.RaftID == "", !s.goneAt.IsZero() && s.goneAt.Before(arrived):
 			continue
