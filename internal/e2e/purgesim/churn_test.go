@@ -91,7 +91,7 @@ func simulateChurn(t *testing.T, seed uint64, s churnSetting) {
 		old.check(t)
 	}
 	if t.Failed() {
-		t.Logf("the last events:\n%s", w.counts.last(keepEvents))
+		t.Logf("the last events:\n%s", describeLast(slices.Concat(w.counts.events, p.slowPeriods())))
 	}
 }
 
@@ -137,10 +137,11 @@ func (w *world) repeat(ctx context.Context, interval time.Duration, r *rand.Rand
 // keepEvents is the number of events that a failed run prints.
 const keepEvents = 200
 
-// last describes the newest events.
-func (c *counts) last(n int) string {
+// describeLast sorts events by their time, and describes the newest ones.
+func describeLast(events []event) string {
+	slices.SortStableFunc(events, func(a, b event) int { return a.time.Compare(b.time) })
 	var lines []string
-	for _, e := range c.events[max(0, len(c.events)-n):] {
+	for _, e := range events[max(0, len(events)-keepEvents):] {
 		lines = append(lines, fmt.Sprintf("%s: %s", e.time.UTC().Format("15:04:05.000"), e.what))
 	}
 	return strings.Join(lines, "\n")

@@ -34,6 +34,8 @@ type probes struct {
 	took []time.Duration // through nodes with a healthy disk
 	// tookOnSlow has the purges through the slow node, whose clients must expect to wait for its disk.
 	tookOnSlow []time.Duration
+	// slowAt has the start of each slow purge through a node with a healthy disk.
+	slowAt []time.Time
 }
 
 // send purges an object through a ready host. It ends the run unless the first council completes the purge in time.
@@ -72,10 +74,11 @@ func (p *probes) send(r *rand.Rand) {
 	}
 	w.checkLeases(object.PurgeIndex{Council: p.council, Applied: report.Number})
 	record.Completed = w.record.Now()
-	p.add(h, time.Since(began), wasSlow || isSlow)
+	p.add(began, wasSlow || isSlow)
 }
 
-func (p *probes) add(h *host, took time.Duration, isOnSlow bool) {
+func (p *probes) add(began time.Time, isOnSlow bool) {
+	took := time.Since(began)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if isOnSlow {
@@ -84,8 +87,23 @@ func (p *probes) add(h *host, took time.Duration, isOnSlow bool) {
 	}
 	p.took = append(p.took, took)
 	if took > slowPurge {
-		p.fleet.world.logEvent(fmt.Sprintf("a purge through %s took %v", h.Name, took.Round(time.Millisecond)))
+		p.slowAt = append(p.slowAt, began)
 	}
+}
+
+// slowPeriods returns an event for each period in which purges were slow.
+func (p *probes) slowPeriods() (all []event) {
+	const longestGap = 4 * probeInterval // some probes go through the slow node
+	slices.SortFunc(p.slowAt, time.Time.Compare)
+	first := 0
+	for i, at := range p.slowAt {
+		if i+1 == len(p.slowAt) || p.slowAt[i+1].Sub(at) > longestGap {
+			lasts := at.Sub(p.slowAt[first]) + probeInterval
+			all = append(all, event{time: p.slowAt[first], what: fmt.Sprintf("purges are slow for %v", lasts)})
+			first = i + 1
+		}
+	}
+	return all
 }
 
 // check fails if there were too few purges, or if they were slow for longer than the faults explain.
