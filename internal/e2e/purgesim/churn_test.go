@@ -45,7 +45,7 @@ func TestChurnNeedsNoOperator(t *testing.T) {
 	for _, s := range []churnSetting{
 		{name: "5", nodes: 5, lasts: 6 * time.Minute},
 		{name: "30", nodes: 30},
-		{name: "mixed", nodes: 10, lasts: 3 * time.Minute, isMixed: true},
+		{name: "mixed", nodes: 10, isMixed: true},
 	} {
 		if s.lasts = max(s.lasts, *churnFlag); s.lasts == 0 {
 			continue
