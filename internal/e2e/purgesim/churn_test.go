@@ -76,6 +76,9 @@ func simulateChurn(t *testing.T, seed uint64, s churnSetting) {
 	w, v := simulate(t, seed, setting{council: newCouncil, hosts: names[:s.nodes], spares: f.spares}, func(*world) error {
 		return runChurn(seed, s, p)
 	})
+	if s.isMixed {
+		f.leaseWaits += f.leaderFaults
+	}
 	p.check(t, s.lasts)
 	if least := max(len(departures), len(f.spares)-1); f.replaced < least {
 		t.Errorf("only %d machines were replaced, want at least %d", f.replaced, least)
