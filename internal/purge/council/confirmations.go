@@ -28,7 +28,7 @@ func (s *replica) responded(id string, took time.Duration, hadEntries bool) {
 	if f == nil {
 		return
 	}
-	if f.contacts.recordResponse(id, took, hadEntries); f.contacts.setFollowed(id, true) {
+	if f.contacts.recordResponse(id, took, hadEntries, s.o); f.contacts.setFollowed(id, true) {
 		return
 	}
 	s.spawn(func() {

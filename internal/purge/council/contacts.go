@@ -13,13 +13,15 @@ import (
 type contacts struct {
 	now func() time.Time
 
-	mu   sync.Mutex
-	byID map[string]*contact
+	mu    sync.Mutex
+	byID  map[string]*contact
+	added time.Time // when the leader last began to add a member
 }
 
 // contact is the leader's record of one member.
 type contact struct {
 	responded time.Time     // to raft, or when the record was created
+	asked     time.Time     // for a lease, or when the record was created
 	roundTrip time.Duration // the shortest response to raft; 0 before the first
 	stored    time.Duration // how long the member took for its last entries; 0 before the first
 
@@ -33,16 +35,19 @@ type contact struct {
 // of returns the record of a member, and creates it if there is none. The caller holds mu.
 func (c *contacts) of(id string) *contact {
 	if c.byID[id] == nil {
-		c.byID[id] = &contact{responded: c.now()}
+		c.byID[id] = &contact{responded: c.now(), asked: c.now()}
 	}
 	return c.byID[id]
 }
 
 // recordResponse records a member's response to raft.
-func (c *contacts) recordResponse(id string, took time.Duration, hadEntries bool) {
+func (c *contacts) recordResponse(id string, took time.Duration, hadEntries bool, o *Options) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	m, took := c.of(id), max(took, 1)
+	if c.now().Sub(m.responded) > o.Heartbeat { // it could not ask meanwhile
+		m.asked = c.now()
+	}
 	if m.responded = c.now(); m.roundTrip == 0 || took < m.roundTrip {
 		m.roundTrip = took
 	}
@@ -51,10 +56,20 @@ func (c *contacts) recordResponse(id string, took time.Duration, hadEntries bool
 	}
 }
 
+// recordAddition records that the leader is about to add a member.
+func (c *contacts) recordAddition() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.added = c.now()
+}
+
 // silence is the time in which a member has not responded to raft.
 type silence struct {
-	lasts       time.Duration
-	isFromStart bool // it has not responded to this leader yet
+	lasts time.Duration
+	// isUnproven is set if it has not responded to this leader, or not since the last member was added. A new machine
+	// often replaces one that has just failed.
+	isUnproven bool
+	unasked    time.Duration // since its last lease request
 }
 
 // silences returns the silence of each member but this node. It drops the records of former members.
@@ -65,7 +80,10 @@ func (c *contacts) silences(members []raft.Server, self string) map[string]silen
 	for _, m := range members {
 		if id := string(m.ID); id != self {
 			record := c.of(id)
-			silent[id] = silence{lasts: now.Sub(record.responded), isFromStart: record.roundTrip == 0}
+			silent[id] = silence{
+				lasts: now.Sub(record.responded), unasked: now.Sub(record.asked),
+				isUnproven: record.roundTrip == 0 || record.responded.Before(c.added),
+			}
 		}
 	}
 	maps.DeleteFunc(c.byID, func(id string, m *contact) bool {

@@ -46,6 +46,9 @@ func (s *replica) governOnce(f *leadership) (again bool) {
 	if next.verb == nothing {
 		return false
 	}
+	if next.verb == add {
+		f.contacts.recordAddition()
+	}
 	err := s.execute(next)
 	if next.verb == promote {
 		f.recordVoteAttempt(next.id, err, s.o.Now())
@@ -63,7 +66,7 @@ func (s *replica) governOnce(f *leadership) (again bool) {
 
 var verbNames = [...]string{
 	add: "added", promote: "promoted to voter", demote: "demoted to non-voter", remove: "removed",
-	relieve: "made the leader, because this node's disk is slow",
+	relieve: "made the leader, because this node is slow or cannot be reached",
 }
 
 // view collects what the leader needs to plan the next change of members.
@@ -71,7 +74,7 @@ func (s *replica) view(f *leadership) *view {
 	now := s.o.Now()
 	_, largest := s.machine.leases()
 	v := &view{
-		self: s.id, council: s.own.council, members: s.members(), o: s.o,
+		largest: largest, self: s.id, council: s.own.council, members: s.members(), o: s.o,
 		nodes: make(map[string]Member), gone: make(map[string]time.Duration), late: make(map[string]time.Duration),
 		stopLeases: func(id string) bool { return f.beginRemoval(id, now, largest) },
 	}
@@ -79,9 +82,7 @@ func (s *replica) view(f *leadership) *view {
 		v.nodes[n.Name] = n
 	}
 	v.silent, v.lagging = f.contacts.silences(v.members, s.id), s.lagging(f)
-	if hasSlowDisk, _ := s.ownLag.state(); hasSlowDisk {
-		v.faster = f.contacts.fasterVoters(v.voters(), s.o)
-	}
+	v.faster = f.contacts.fasterVoters(v.voters(), s.ownLag.slowWrite(), s.o)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for id, at := range f.late {

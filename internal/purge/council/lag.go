@@ -2,7 +2,6 @@ package council
 
 import (
 	"errors"
-	"sync"
 	"time"
 )
 
@@ -71,7 +70,7 @@ func (c *contacts) recordRequest(h holder, saysItLags bool, o *Options) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	m := c.of(h.member)
-	if m.lag.process != h.process {
+	if m.asked = c.now(); m.lag.process != h.process {
 		m.lag = lag{process: h.process}
 	}
 	if now := c.now(); m.measured(now) > o.lagAfter() {
@@ -93,7 +92,8 @@ func (s *replica) lagging(f *leadership) map[string]bool {
 	defer c.mu.Unlock()
 	lagging, responding, now := map[string]bool{}, 1, c.now() // the leader
 	for id, m := range c.byID {
-		if m.roundTrip == 0 || now.Sub(m.responded) > o.ReplaceAfter {
+		// A member whose disk fails no longer responds to raft, but still asks for leases.
+		if id == s.id || min(now.Sub(m.responded), now.Sub(m.asked)) > o.ReplaceAfter {
 			continue
 		}
 		if responding++; m.lag.isLagging {
@@ -106,44 +106,16 @@ func (s *replica) lagging(f *leadership) map[string]bool {
 	return lagging
 }
 
-// fasterVoters returns the voters whose disks are much faster than a lagging one.
-func (c *contacts) fasterVoters(voters []string, o *Options) (faster []string) {
+// fasterVoters returns the voters that store entries four times as fast as a write of the leader.
+func (c *contacts) fasterVoters(voters []string, write time.Duration, o *Options) (faster []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, id := range voters {
 		m := c.byID[id]
-		if m != nil && !m.lag.isLagging && m.stored > 0 && m.stored < o.lagAfter()/2 &&
+		if m != nil && !m.lag.isLagging && m.stored > 0 && m.stored < write/4 &&
 			c.now().Sub(m.responded) < o.Heartbeat {
 			faster = append(faster, id)
 		}
 	}
 	return faster
-}
-
-// ownLag is what a node knows of its own lag. It tells each new leader, which would otherwise grant it leases until it
-// has measured the same. It is safe for concurrent use.
-type ownLag struct {
-	mu        sync.Mutex
-	disk      lag
-	refusedBy string // the leader that has refused the last answered request, or ""
-}
-
-// recordWrite counts the time that the node's disk took for some entries.
-func (l *ownLag) recordWrite(took time.Duration, o *Options) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.disk.record(took, o)
-}
-
-// setRefusedBy records which leader has refused a lease; "" after a grant.
-func (l *ownLag) setRefusedBy(leader string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.refusedBy = leader
-}
-
-func (l *ownLag) state() (hasSlowDisk bool, refusedBy string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.disk.isLagging, l.refusedBy
 }

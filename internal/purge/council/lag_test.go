@@ -1,6 +1,7 @@
 package council
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -100,8 +101,8 @@ func TestMembersThatDelayNoPurgeOrAreMostKeepTheirLeases(t *testing.T) {
 func TestDistanceIsNoLag(t *testing.T) {
 	now, o := time.Unix(0, 0), &Options{Heartbeat: time.Second}
 	c := contacts{now: func() time.Time { return now }, byID: map[string]*contact{}}
-	c.recordResponse("far", 300*time.Millisecond, false)
-	c.recordResponse("near", time.Millisecond, false)
+	c.recordResponse("far", 300*time.Millisecond, false, o)
+	c.recordResponse("near", time.Millisecond, false, o)
 	for tick := range uint64(10) {
 		for id := range c.byID {
 			c.measure(id, tick+1, o)
@@ -142,6 +143,38 @@ func TestAnElectionWaitsForASlowVoter(t *testing.T) {
 				if took := w.timePurge(left[1]); took > testLease {
 					t.Errorf("a purge took %v, want %v at most", took, testLease)
 				}
+			})
+		})
+	}
+}
+
+func TestASlightlySlowLeaderHandsOver(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world) {
+		w.start(3)
+		slow := w.settle(3)
+		slow.disk.slow(200 * time.Millisecond)
+		time.Sleep(3 * testLease)
+		if w.settle(3) == slow {
+			t.Errorf("%s still leads, want a node with a faster disk", slow.name)
+		}
+	})
+}
+
+// A member that cannot use its disk may stop responding to raft, and still ask for leases.
+func TestAMemberWithAFailingDiskDelaysPurgesOnce(t *testing.T) {
+	for name, fault := range map[string]func(*node){
+		"full": func(n *node) { n.disk.fail(errors.New("the disk is full")) },
+		"hung": func(n *node) { n.disk.slow(45 * time.Second) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T, w *world) {
+				w.start(5)
+				others := w.others(w.settle(5))
+				fault(others[0])
+				if until := w.purgeFor(others[1], 40*time.Second, 0); until == 0 || until > 2*testLease {
+					t.Errorf("purges were slow for %v, want %v at most", until, 2*testLease)
+				}
+				others[0].disk.slow(0)
 			})
 		})
 	}

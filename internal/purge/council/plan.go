@@ -22,6 +22,7 @@ type view struct {
 	faster     []string                 // the voters that should take over from a slow leader
 	late       map[string]time.Duration // how long ago a member failed to become a voter
 	stopLeases func(id string) bool     // stops leases for a member; false if it may hold one
+	largest    time.Duration            // the longest lease
 	o          *Options
 	votersIn   map[string]int // by zone; set by plan
 }
@@ -49,7 +50,7 @@ type memberChange struct {
 func (v *view) plan() memberChange {
 	v.votersIn = v.countVoters()
 	for _, next := range []func() memberChange{
-		v.slowLeader, v.firstVoters, v.newcomers, v.lostDisks, v.more, v.fewer, v.apart, v.forgotten,
+		v.slowLeader, v.unreachableLeader, v.firstVoters, v.newcomers, v.lostDisks, v.more, v.fewer, v.apart, v.forgotten,
 	} {
 		if s := next(); s.verb != nothing {
 			return s
@@ -64,6 +65,25 @@ func (v *view) slowLeader() memberChange {
 		return memberChange{relieve, v.faster[i]}
 	}
 	return memberChange{}
+}
+
+// unreachableLeader relieves a leader that most members respond to, but send no lease requests. Raft does not notice
+// if only the leader's own port is blocked, because the leader opens all of raft's connections.
+func (v *view) unreachableLeader() memberChange {
+	var responding, cutOff []string
+	for id, silence := range v.silent {
+		if !v.here(id) || silence.lasts > v.o.Heartbeat {
+			continue
+		}
+		if responding = append(responding, id); silence.unasked > v.largest {
+			cutOff = append(cutOff, id)
+		}
+	}
+	voters := slices.DeleteFunc(v.voters(), func(id string) bool { return !slices.Contains(cutOff, id) || v.spent(id) })
+	if len(voters) == 0 || len(cutOff) < 2 || 2*len(cutOff) <= len(responding) {
+		return memberChange{}
+	}
+	return memberChange{relieve, slices.MinFunc(voters, byOrdinal)}
 }
 
 // newcomers adds a node of this council that is not a member yet. That includes a

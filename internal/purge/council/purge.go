@@ -100,7 +100,7 @@ func (c *Council) purge(
 
 // commitQueued commits the queued purges when there is a leader again.
 func (s *replica) commitQueued() {
-	for pause.For(s.ctx, s.o.Heartbeat) == nil {
+	for wait := time.Duration(0); pause.For(s.ctx, wait) == nil; wait = s.o.Heartbeat {
 		for batch := s.queue.next(); batch != nil && s.ctx.Err() == nil; batch = s.queue.next() {
 			a, err := s.commit(s.ctx, batch, 0)
 			if err != nil {

@@ -2,7 +2,6 @@ package council
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -69,7 +68,7 @@ func (c *Council) Release(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, c.o.Heartbeat)
 	defer cancel()
 	err = s.reportRelease(ctx)
-	for errors.Is(err, errNotLeader) && pause.For(ctx, c.o.Heartbeat/20) == nil {
+	for err != nil && pause.For(ctx, c.o.Heartbeat/20) == nil {
 		err = s.reportRelease(ctx)
 	}
 	if err != nil {

@@ -51,7 +51,7 @@ func (v *view) spent(id string) bool { return v.leaves(id) || v.isSilent(id) || 
 
 // isInDoubt reports whether a member should be replaced, or may have just failed.
 func (v *view) isInDoubt(id string) bool {
-	return v.spent(id) || v.silent[id].isFromStart || v.silent[id].lasts > v.o.Heartbeat
+	return v.spent(id) || v.silent[id].isUnproven || v.silent[id].lasts > v.o.Heartbeat
 }
 
 // votersWithout counts the voters, except those for which a function is true.

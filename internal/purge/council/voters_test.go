@@ -1,8 +1,11 @@
 package council
 
 import (
+	"errors"
 	"fmt"
+	"net"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 )
@@ -29,9 +32,9 @@ func TestLosingOneVoterAtATimeKeepsTheQuorum(t *testing.T) {
 						lost = w.nodes[leader.Status().Voters[0]]
 					}
 					w.stop(lost)
-					time.Sleep(2 * time.Second)
+					time.Sleep(time.Millisecond)
 					w.join(fmt.Sprint("new-", i))
-					time.Sleep(18 * time.Second)
+					time.Sleep(20 * time.Second)
 					leader = w.leader(w.running())
 					if voters := leader.Status().Voters; len(voters) != c.voters || slices.Contains(voters, lost.name) {
 						t.Fatalf("20 s after %s was lost the voters are %v, want %d others", lost.name, voters, c.voters)
@@ -114,4 +117,50 @@ func TestALargeClusterGetsThreeVotersFirst(t *testing.T) {
 	if voters := v.voters(); len(voters) != 3 {
 		t.Errorf("after four changes the voters are %v, want three", voters)
 	}
+}
+
+// The leader's own connections work, so raft sees no fault.
+func TestALeaderWhosePortIsBlockedHandsOver(t *testing.T) {
+	for nodes, voters := range map[int]int{3: 3, 4: 3, 7: 5} {
+		bubble(t, func(t *testing.T, w *world) {
+			w.start(nodes)
+			blocked := w.settle(voters)
+			w.change(func() {
+				w.wire = func(from, to string) (ours, theirs net.Conn, err error) {
+					if to == blocked.name {
+						return nil, nil, errors.New("the port is blocked")
+					}
+					return w.pipe(from, to)
+				}
+			})
+			w.hangUp(func(pair [2]string) bool { return pair[1] == blocked.name })
+			time.Sleep(2 * testLease)
+			for _, n := range w.others(blocked) {
+				if !n.leased() {
+					t.Errorf("of %d nodes, %s has no lease: %+v", nodes, n.name, n.Status())
+				}
+			}
+		})
+	}
+}
+
+func TestVotersThatStopTogetherDelayNoPurge(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world) {
+		nodes := w.start(5)
+		w.settle(5)
+		var stopping sync.WaitGroup
+		for _, n := range nodes[:3] {
+			w.change(func() { n.draining = true })
+			stopping.Go(func() {
+				if err := errors.Join(n.Leave(t.Context()), n.Release(t.Context())); err != nil {
+					t.Errorf("%s stops: %v", n.name, err)
+				}
+				w.stop(n)
+			})
+		}
+		stopping.Wait()
+		if took := w.timePurge(nodes[4]); took > testHeartbeat {
+			t.Errorf("a purge took %v, want %v at most", took, testHeartbeat)
+		}
+	})
 }
