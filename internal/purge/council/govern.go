@@ -50,6 +50,7 @@ func (s *replica) governOnce(f *leadership) (again bool) {
 		f.contacts.recordAddition()
 	}
 	err := s.execute(next)
+	s.notices.committed()
 	if next.verb == promote {
 		f.recordVoteAttempt(next.id, err, s.o.Now())
 	}

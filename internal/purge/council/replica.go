@@ -115,7 +115,7 @@ func (o *Options) raft(id string, notify chan<- bool) *raft.Config {
 	config.LeaderLeaseTimeout = o.Heartbeat // tolerates late responses from a busy machine
 	// After this time an idle leader sends a request to each member, which costs CPU time on both. Notices
 	// tell the members of commits, so the request matters only if one was lost.
-	config.CommitTimeout = o.Heartbeat / 10
+	config.CommitTimeout = o.Heartbeat / 2
 	config.ShutdownOnRemove = false // a node that was removed in error is added again
 	config.SnapshotThreshold, config.TrailingLogs = o.SnapshotEvery, o.KeepEntries
 	config.SnapshotInterval = 30 * o.Heartbeat
