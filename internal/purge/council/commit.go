@@ -23,6 +23,9 @@ func (s *replica) commit(ctx context.Context, batch []purge.Order, wait time.Dur
 	stop := context.AfterFunc(s.ctx, cancel)
 	defer stop()
 	q := &request{Op: opPurge, Entries: [][]byte{encodeOrders(batch)}}
+	if hold := s.o.Heartbeat / 20; wait > 2*hold { // the response then usually has all confirmations
+		q.Wait = hold
+	}
 	if details := encodeDetails(batch, s.o.HasEvents); details != nil {
 		q.Details = [][]byte{details}
 	}
@@ -102,7 +105,7 @@ func (s *replica) propose(ctx context.Context, q *request) (*response, error) {
 	if f == nil {
 		return nil, errNotLeader
 	}
-	a := new(response)
+	a, last := new(response), uint64(0)
 	for i, e := range q.Entries {
 		if _, err := decodeAny(e); err != nil {
 			return nil, err
@@ -111,7 +114,7 @@ func (s *replica) propose(ctx context.Context, q *request) (*response, error) {
 		if i < len(q.Details) {
 			entry.Extensions = q.Details[i]
 		}
-		_, result, err := s.apply(ctx, entry)
+		number, result, err := s.apply(ctx, entry)
 		if err != nil {
 			return nil, err
 		}
@@ -119,7 +122,12 @@ func (s *replica) propose(ctx context.Context, q *request) (*response, error) {
 		if !ok {
 			return nil, errEntry
 		}
-		a.Outcomes = append(a.Outcomes, outcomes...)
+		a.Outcomes, last = append(a.Outcomes, outcomes...), number
+	}
+	if q.Wait > 0 {
+		holding, cancel := context.WithTimeout(ctx, q.Wait)
+		defer cancel()
+		s.awaitConfirmations(holding, f, last)
 	}
 	// Read the members after the commit: a node that joins later applies these
 	// orders before it can get a lease.

@@ -79,14 +79,19 @@ func (s *replica) collect(ctx context.Context, q *request) (*response, error) {
 	if err := s.o.State.Await(ctx, object.PurgeIndex{Council: s.own.council, Applied: q.Number}); err != nil {
 		return nil, err
 	}
+	s.awaitConfirmations(ctx, f, q.Number)
+	st, err := s.standing(f)
+	return &response{Standing: st}, err
+}
+
+// awaitConfirmations waits until each member has confirmed an index or can hold no lease, or until ctx ends.
+func (s *replica) awaitConfirmations(ctx context.Context, f *leadership, number uint64) {
 	_, largest := s.machine.leases()
 	for _, m := range s.members() {
 		if id := string(m.ID); id != s.id {
-			f.contacts.await(ctx, id, q.Number, f.leaseLeft(id, s.o.Now(), largest))
+			f.contacts.await(ctx, id, number, f.leaseLeft(id, s.o.Now(), largest))
 		}
 	}
-	st, err := s.standing(f)
-	return &response{Standing: st}, err
 }
 
 // setFollowed records whether a goroutine receives a member's confirmations, and returns whether one did.

@@ -38,7 +38,7 @@ func TestABrokenLinkBetweenFollowersDelaysNoPurge(t *testing.T) {
 	})
 }
 
-func TestAPurgeCostsTwoRequestsBesideThoseOfRaft(t *testing.T) {
+func TestAPurgeCostsOneRequestBesideThoseOfRaft(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		var requests atomic.Int64
 		w.tap(func(_, _ string, b []byte) []byte {
@@ -57,8 +57,8 @@ func TestAPurgeCostsTwoRequestsBesideThoseOfRaft(t *testing.T) {
 				t.Errorf("the report has %+v, want it applied", n)
 			}
 		}
-		if got := requests.Load(); got > 2 || len(r.Nodes) != 9 {
-			t.Errorf("got %d requests and %d nodes, want at most 2 and 9", got, len(r.Nodes))
+		if got := requests.Load(); got != 1 || len(r.Nodes) != 9 {
+			t.Errorf("got %d requests and %d nodes, want 1 and 9", got, len(r.Nodes))
 		}
 	})
 }
@@ -80,7 +80,7 @@ func TestAnIdleCouncilCommitsOneTickForEachRenewal(t *testing.T) {
 	})
 }
 
-// A node of 0.4.0 ignores the request to repeat its response, and as the leader it does not collect.
+// A node of 0.4.0 ignores the request to repeat its response, and as the leader it neither waits nor collects.
 func TestConfirmationsBesideOlderNodes(t *testing.T) {
 	for _, old := range []string{"n-0", "n-1", "n-3"} {
 		t.Run(old, func(t *testing.T) {
@@ -90,6 +90,9 @@ func TestConfirmationsBesideOlderNodes(t *testing.T) {
 						return b
 					}
 					b = bytes.ReplaceAll(b, []byte(`"Repeat"`), []byte(`"Xepeat"`))
+					if bytes.Contains(b, []byte(`{"Op":"purge"`)) {
+						b = bytes.ReplaceAll(b, []byte(`"Wait"`), []byte(`"Xait"`))
+					}
 					return bytes.ReplaceAll(b, []byte(`"collect"`), []byte(`"unknown"`))
 				})
 				nodes := w.start(4)

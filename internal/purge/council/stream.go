@@ -3,6 +3,7 @@ package council
 import (
 	"context"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -153,6 +154,9 @@ type caller struct {
 func (c caller) AppendEntries(
 	id raft.ServerID, to raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse,
 ) error {
+	if q.PrevLogEntry == 0 && len(q.Entries) == 0 {
+		c.s.delayHeartbeat(string(id))
+	}
 	longest := c.s.o.Heartbeat / 2 // the interval of raft's heartbeats
 	for wait := 10 * time.Millisecond; ; wait = min(2*wait, longest) {
 		sent := c.s.o.Now()
@@ -167,6 +171,18 @@ func (c caller) AppendEntries(
 			return err
 		}
 	}
+}
+
+// delayHeartbeat spaces out the heartbeats of a member without a vote, which starts no election if one is late. raft
+// sends up to ten a second, and they are most of the work of an idle leader with many members.
+func (s *replica) delayHeartbeat(id string) {
+	f := s.leadership.Load()
+	if f == nil || !slices.Contains(s.members(), raft.Server{
+		Suffrage: raft.Nonvoter, ID: raft.ServerID(id), Address: raft.ServerAddress(id),
+	}) {
+		return
+	}
+	_ = pause.For(f.ctx, s.o.Heartbeat/4) // raft notices the end of the leadership itself
 }
 
 // leadsIn reports whether this node is still the leader in a term, and id a member.
