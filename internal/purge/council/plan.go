@@ -75,7 +75,7 @@ func (v *view) unreachableLeader() memberChange {
 		if !v.here(id) || silence.lasts > v.o.Heartbeat {
 			continue
 		}
-		if responding = append(responding, id); silence.unasked > v.largest {
+		if responding = append(responding, id); silence.unasked > max(v.largest, 3*v.o.Heartbeat) {
 			cutOff = append(cutOff, id)
 		}
 	}
