@@ -20,7 +20,7 @@ type contacts struct {
 
 // contact is the leader's record of one member.
 type contact struct {
-	responded time.Time     // to raft, or when the record was created
+	responded time.Time     // to raft; before that, the last tick of an earlier leader
 	asked     time.Time     // for a lease, or when the record was created
 	roundTrip time.Duration // the shortest response to raft; 0 before the first
 	stored    time.Duration // how long the member took for its last entries; 0 before the first

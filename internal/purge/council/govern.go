@@ -114,10 +114,7 @@ func (s *replica) execute(next memberChange) error {
 	case add:
 		return s.raft.AddNonvoter(id, raft.ServerAddress(id), prev, limit).Error()
 	case promote:
-		if err := s.caughtUp(next.id); err != nil {
-			return err
-		}
-		return s.raft.AddVoter(id, raft.ServerAddress(id), prev, limit).Error()
+		return s.promote(id, prev)
 	case demote:
 		return s.raft.DemoteVoter(id, prev, limit).Error()
 	case remove:
@@ -130,6 +127,20 @@ func (s *replica) execute(next memberChange) error {
 		})
 	}
 	return nil
+}
+
+// promote makes a member a voter, once it has caught up.
+func (s *replica) promote(id raft.ServerID, prev uint64) error {
+	if err := s.caughtUp(string(id)); err != nil {
+		return err
+	}
+	// raft (v1.7) does not count the new voter's acknowledgement if it arrives before raft has noted the vote. If the
+	// quorum needs it, nothing is committed until there is a further entry, and the ticks for leases wait too.
+	nudge := time.AfterFunc(s.o.Heartbeat, func() {
+		s.spawn(func() { s.raft.Apply(encodeTick(s.o.Lease), s.o.Heartbeat) })
+	})
+	defer nudge.Stop()
+	return s.raft.AddVoter(id, raft.ServerAddress(id), prev, s.o.Heartbeat).Error()
 }
 
 // transferLeadership makes another voter the leader. raft may never answer if it shuts

@@ -137,8 +137,11 @@ func TestAnElectionWaitsForASlowVoter(t *testing.T) {
 				left := w.others(leader)
 				left[0].disk.slow(write)
 				w.stop(leader)
-				w.leader(left)
 				w.join("new")
+				w.until("the lost voter is replaced", time.Minute, func() bool {
+					voters := left[1].Status().Voters
+					return len(voters) == 3 && !slices.Contains(voters, leader.name)
+				})
 				time.Sleep(time.Minute)
 				if took := w.timePurge(left[1]); took > testLease {
 					t.Errorf("a purge took %v, want %v at most", took, testLease)

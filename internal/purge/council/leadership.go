@@ -65,6 +65,9 @@ func (s *replica) newLeadership() *leadership {
 		grants:   grants{inherited: *s.lastTick.Load(), members: map[string]*memberGrants{}},
 		removing: map[string]bool{}, gone: map[string]time.Time{}, late: map[string]time.Time{},
 	}
+	for _, m := range s.members() { // so that a series of elections does not put off the replacement of a voter
+		f.contacts.of(string(m.ID)).responded = f.grants.inherited
+	}
 	f.ctx, f.end = context.WithCancel(s.ctx)
 	return f
 }

@@ -59,9 +59,11 @@ func (v *view) plan() memberChange {
 	return memberChange{}
 }
 
-// slowLeader relieves a leader whose disk delays every commit.
+// slowLeader relieves a leader whose disk delays every commit, if the faster voters are a quorum without it. Otherwise
+// the election would take long, and gain nothing.
 func (v *view) slowLeader() memberChange {
-	if i := slices.IndexFunc(v.faster, func(id string) bool { return !v.spent(id) }); i >= 0 {
+	if i := slices.IndexFunc(v.faster, func(id string) bool { return !v.spent(id) }); i >= 0 &&
+		2*len(v.faster) > len(v.voters()) {
 		return memberChange{relieve, v.faster[i]}
 	}
 	return memberChange{}
