@@ -41,7 +41,9 @@ func (s *replica) governOnce(f *leadership) (again bool) {
 	}
 	s.mergeMarks()
 	v := s.view(f)
-	s.inviteOthers(v)
+	if s.inviteOthers(f, v) {
+		v = s.view(f)
+	}
 	next := v.plan()
 	if next.verb == nothing {
 		return false
@@ -134,7 +136,7 @@ func (s *replica) promote(id raft.ServerID, prev uint64) error {
 	if err := s.caughtUp(string(id)); err != nil {
 		return err
 	}
-	// raft (v1.7) does not count the new voter's acknowledgement if it arrives before raft has noted the vote. If the
+	// raft (v1.8) does not count the new voter's acknowledgement if it arrives before raft has noted the vote. If the
 	// quorum needs it, nothing is committed until there is a further entry, and the ticks for leases wait too.
 	nudge := time.AfterFunc(s.o.Heartbeat, func() {
 		s.spawn(func() { s.raft.Apply(encodeTick(s.o.Lease), s.o.Heartbeat) })

@@ -5,6 +5,8 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"sync"
+	"time"
 
 	"rookery/internal/lib/pause"
 	"rookery/internal/purge"
@@ -12,23 +14,37 @@ import (
 
 // inviteOthers invites the nodes that belong to no council or to one that this council succeeds, side by side. With
 // RecoverAfter it invites those of all other councils, and they decide.
-func (s *replica) inviteOthers(v *view) {
-	for name, n := range v.nodes {
+//
+// It waits for each node's first invitation, so that nodes that start together are added in the order of their
+// ordinals, and reports whether there was one. Later invitations run in the background, so that a node that cannot be
+// reached delays nothing.
+func (s *replica) inviteOthers(f *leadership, v *view) (hasWaited bool) {
+	var first sync.WaitGroup
+	defer first.Wait()
+	now, invited := s.o.Now(), make(map[string]time.Time)
+	for _, n := range v.nodes {
 		isFree := n.Council == [16]byte{} || s.own.succeeds(n.Council) || s.o.RecoverAfter > 0
 		if !n.isPresent() || n.RaftID == s.id || n.Council == s.own.council || !isFree {
 			continue
 		}
-		if _, isInvited := s.inviting.LoadOrStore(n.RaftID, true); isInvited {
-			continue
-		}
-		s.spawn(func() {
-			defer s.inviting.Delete(n.RaftID)
+		send := func() {
 			if err := s.invite(n.RaftID); err != nil {
-				s.o.Log.Debug("cannot invite a node to the council", "node", name, "error", err)
+				s.o.Log.Debug("cannot invite a node to the council", "node", n.Name, "error", err)
 			}
-			_ = pause.For(s.ctx, s.o.Heartbeat/2) // gossip takes a while to list the node's new council
-		})
+		}
+		last, isKnown := f.invited[n.RaftID]
+		switch {
+		case !isKnown:
+			first.Go(send)
+			last, hasWaited = now, true
+		case now.Sub(last) >= s.o.Heartbeat/2:
+			s.spawn(send)
+			last = now
+		}
+		invited[n.RaftID] = last
 	}
+	f.invited = invited
+	return hasWaited
 }
 
 // invite asks one node to join this council.

@@ -25,6 +25,7 @@ type leadership struct {
 	end   context.CancelFunc
 
 	contacts contacts
+	invited  map[string]time.Time // when each node of no or another council was last invited; only govern uses it
 
 	mu       sync.Mutex // guards all below
 	grants   grants

@@ -36,7 +36,6 @@ type replica struct {
 	notices    *notices
 	lastTick   atomic.Pointer[time.Time]  // see recordTick
 	leadership atomic.Pointer[leadership] // nil unless this node is the leader
-	inviting   sync.Map                   // the raft ids of the nodes that are being invited
 	campaigns  campaigns
 	ownLag     ownLag
 	elected    chan struct{} // receives a value when leadership changes; room for one
