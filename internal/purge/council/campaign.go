@@ -12,9 +12,13 @@ import (
 // This file lets an election succeed that needs the vote of a node with a slow disk. That node syncs its term and its
 // vote first. If this takes longer than raft's election timeout, each vote arrives after the next election has begun.
 
-// campaigns counts this node's elections since it last had a lease.
+// campaigns counts this node's elections since it last had a lease, and sets raft's election timeout. It is safe for
+// concurrent use.
 type campaigns struct {
+	o *Options
+
 	mu    sync.Mutex
+	raft  *raft.Raft
 	term  uint64 // of the last one
 	count int
 }
@@ -25,7 +29,7 @@ func (c caller) RequestVote(
 	id raft.ServerID, to raft.ServerAddress, q *raft.RequestVoteRequest, a *raft.RequestVoteResponse,
 ) error {
 	s := c.s
-	s.recordCampaign(q.Term)
+	s.campaigns.record(q.Term)
 	for {
 		err := c.NetworkTransport.RequestVote(id, to, q, a)
 		if err == nil || pause.For(s.ctx, s.o.Heartbeat/10) != nil ||
@@ -35,32 +39,38 @@ func (c caller) RequestVote(
 	}
 }
 
-// recordCampaign gives the next election more time if this one should fail: four heartbeats, and then eight.
-func (s *replica) recordCampaign(term uint64) {
-	c := &s.campaigns
+// attach must be called before raft's first election.
+func (c *campaigns) attach(r *raft.Raft) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if term != c.term {
+	c.raft = r
+}
+
+// record gives the next election more time if this one should fail: four heartbeats, and then eight.
+func (c *campaigns) record(term uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if term != c.term && c.raft != nil {
 		c.term, c.count = term, c.count+1
-		s.setElectionTimeout(4 * min(c.count, 2))
+		c.setTimeout(4 * min(c.count, 2))
 	}
 }
 
-// endCampaigns restores the usual election timeout.
-func (s *replica) endCampaigns() {
-	c := &s.campaigns
+// end restores the usual election timeout.
+func (c *campaigns) end() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.count > 0 {
 		c.count = 0
-		s.setElectionTimeout(1)
+		c.setTimeout(1)
 	}
 }
 
-func (s *replica) setElectionTimeout(heartbeats int) {
-	config := s.raft.ReloadableConfig()
-	config.ElectionTimeout = time.Duration(heartbeats)*s.o.Heartbeat + electionSlack
-	if err := s.raft.ReloadConfig(config); err != nil {
-		s.o.Log.Warn("changing the election timeout failed", "err", err)
+// setTimeout is for callers that hold mu.
+func (c *campaigns) setTimeout(heartbeats int) {
+	config := c.raft.ReloadableConfig()
+	config.ElectionTimeout = time.Duration(heartbeats)*c.o.Heartbeat + electionSlack
+	if err := c.raft.ReloadConfig(config); err != nil {
+		c.o.Log.Warn("changing the election timeout failed", "err", err)
 	}
 }

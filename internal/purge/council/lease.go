@@ -101,7 +101,7 @@ func (s *replica) renewLease() (wait time.Duration, err error) {
 	if err != nil {
 		return 0, err
 	}
-	s.endCampaigns()
+	s.campaigns.end()
 	next := s.o.Now().Add(min(cmp.Or(got.Next, s.o.renewEvery()), s.o.renewEvery()))
 	if err := s.o.State.Await(ctx, object.PurgeIndex{Council: s.own.council, Applied: got.Number}); err != nil {
 		return 0, err

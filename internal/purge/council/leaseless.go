@@ -4,6 +4,9 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
 
 	"rookery/internal/lib/wire"
 )
@@ -22,14 +25,10 @@ func sumOfMember(id string) memberSum {
 // appendLeaseless appends to a tick the members that hold no lease with that tick or an earlier one, and never will.
 // Older releases ignore these bytes. Only the goroutine that proposes the ticks for leases may call it, after it has
 // taken their requests: no tick with a lower index can then be granted later.
-func (s *replica) appendLeaseless(tick []byte, f *leadership) []byte {
-	if !f.open.Load() {
-		return tick
-	}
+func (f *leadership) appendLeaseless(tick []byte, members []raft.Server, largest time.Duration) []byte {
 	tick = binary.LittleEndian.AppendUint64(tick, f.term)
-	_, largest := s.machine.leases()
-	for _, m := range s.members() {
-		if id := string(m.ID); f.leaseLeft(id, s.o.Now(), largest) == 0 {
+	for _, m := range members {
+		if id := string(m.ID); f.leaseLeft(id, f.contacts.now(), largest) == 0 {
 			tick = binary.LittleEndian.AppendUint64(tick, uint64(sumOfMember(id)))
 		}
 	}
@@ -49,13 +48,13 @@ func readLeaseless(r *wire.Reader, term uint64) (all []memberSum) {
 }
 
 // inheritLeaseless takes the list of the tick before one of this leadership. It covers all ticks of earlier leaders.
-func (s *replica) inheritLeaseless(f *leadership, leaseless []memberSum) {
+func (f *leadership) inheritLeaseless(leaseless []memberSum, members []raft.Server) {
 	if len(leaseless) == 0 {
 		return
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for _, m := range s.members() {
+	for _, m := range members {
 		if id := string(m.ID); slices.Contains(leaseless, sumOfMember(id)) {
 			f.grants.member(id).hasNoInherited = true
 		}

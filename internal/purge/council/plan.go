@@ -50,7 +50,8 @@ type memberChange struct {
 func (v *view) plan() memberChange {
 	v.votersIn = v.countVoters()
 	for _, next := range []func() memberChange{
-		v.slowLeader, v.unreachableLeader, v.firstVoters, v.newcomers, v.lostDisks, v.more, v.fewer, v.apart, v.forgotten,
+		v.slowLeader, v.unreachableLeader, v.firstVoters, v.newcomers, v.lostDisks,
+		v.more, v.fewer, v.apart, v.forgotten,
 	} {
 		if s := next(); s.verb != nothing {
 			return s

@@ -62,7 +62,8 @@ func (c *Council) newReplica(a membership) (*replica, error) {
 	s := &replica{
 		o: &c.o, id: c.id, process: c.process, host: c,
 		lease: &c.lease, pool: c.pool, queue: c.queue, tracker: c.tracker, counts: c.counts,
-		own: a, elected: make(chan struct{}, 1), down: make(chan struct{}),
+		campaigns: campaigns{o: &c.o},
+		own:       a, elected: make(chan struct{}, 1), down: make(chan struct{}),
 	}
 	s.ctx, s.cancel = context.WithCancel(c.closing)
 	s.machine = &machine{state: c.o.State, log: c.o.Log, restored: s.recordTick, observe: c.o.Observe, now: c.o.Now}
@@ -93,6 +94,7 @@ func (c *Council) newReplica(a membership) (*replica, error) {
 		return nil, errors.Join(fmt.Errorf("start raft: %w", err), s.network.Close())
 	}
 	s.notices = &notices{raft: s.raft, network: s.network} // raft calls no follower until watchLeadership runs
+	s.campaigns.attach(s.raft)
 	if s.soleVoter() {
 		s.campaignNow()
 	}

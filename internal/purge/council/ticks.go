@@ -81,7 +81,12 @@ func (s *replica) proposeForLeases(ctx context.Context) tick {
 	if f == nil {
 		return tick{err: errNotLeader}
 	}
-	return s.proposeTick(ctx, f, s.appendLeaseless(encodeTick(s.o.Lease), f))
+	isOpen := f.open.Load() // first: the longest lease is certain only then
+	entry := encodeTick(s.o.Lease)
+	if _, largest := s.machine.leases(); isOpen {
+		entry = f.appendLeaseless(entry, s.members(), largest)
+	}
+	return s.proposeTick(ctx, f, entry)
 }
 
 // proposeTick proposes a tick and waits until it is applied on this node.
@@ -92,7 +97,7 @@ func (s *replica) proposeTick(ctx context.Context, f *leadership, entry []byte) 
 	}
 	s.counts.ticks.Inc()
 	applied := response.(appliedTick)
-	s.inheritLeaseless(f, applied.leaselessBefore)
+	f.inheritLeaseless(applied.leaselessBefore, s.members())
 	return tick{number: number, lease: applied.lease}
 }
 
