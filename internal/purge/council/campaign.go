@@ -39,6 +39,20 @@ func (c caller) RequestVote(
 	}
 }
 
+// RequestPreVote implements raft.WithPreVote. After a failed election, a node that has just voted for another one gives
+// that one as much time as itself. Otherwise two candidates would keep ending each other's elections.
+func (c caller) RequestPreVote(
+	id raft.ServerID, to raft.ServerAddress, q *raft.RequestPreVoteRequest, a *raft.RequestPreVoteResponse,
+) error {
+	if patience := c.s.campaigns.patience(); patience > 0 {
+		// raft counts a granted vote as a contact.
+		if err := pause.For(c.s.ctx, patience-time.Since(c.s.raft.LastContact())); err != nil {
+			return err
+		}
+	}
+	return c.NetworkTransport.RequestPreVote(id, to, q, a)
+}
+
 // attach must be called before raft's first election.
 func (c *campaigns) attach(r *raft.Raft) {
 	c.mu.Lock()
@@ -46,13 +60,24 @@ func (c *campaigns) attach(r *raft.Raft) {
 	c.raft = r
 }
 
-// record gives the next election more time if this one should fail: four heartbeats, and then eight.
+// patience returns how long an election gets after this node's failed ones: four heartbeats, and then eight.
+func (c *campaigns) patience() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.patienceLocked()
+}
+
+func (c *campaigns) patienceLocked() time.Duration {
+	return time.Duration(4*min(c.count, 2)) * c.o.Heartbeat
+}
+
+// record gives the next election more time if this one should fail.
 func (c *campaigns) record(term uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if term != c.term && c.raft != nil {
 		c.term, c.count = term, c.count+1
-		c.setTimeout(4 * min(c.count, 2))
+		c.setTimeout(c.patienceLocked())
 	}
 }
 
@@ -62,14 +87,14 @@ func (c *campaigns) end() {
 	defer c.mu.Unlock()
 	if c.count > 0 {
 		c.count = 0
-		c.setTimeout(1)
+		c.setTimeout(c.o.Heartbeat)
 	}
 }
 
 // setTimeout is for callers that hold mu.
-func (c *campaigns) setTimeout(heartbeats int) {
+func (c *campaigns) setTimeout(d time.Duration) {
 	config := c.raft.ReloadableConfig()
-	config.ElectionTimeout = time.Duration(heartbeats)*c.o.Heartbeat + electionSlack
+	config.ElectionTimeout = d + electionSlack
 	if err := c.raft.ReloadConfig(config); err != nil {
 		c.o.Log.Warn("changing the election timeout failed", "err", err)
 	}

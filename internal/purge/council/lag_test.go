@@ -182,3 +182,17 @@ func TestAMemberWithAFailingDiskDelaysPurgesOnce(t *testing.T) {
 		})
 	}
 }
+
+// Each of the two healthy voters needs the votes of both others, and must not start an election during the other's.
+func TestHealthyVotersWaitForEachOthersElection(t *testing.T) {
+	for range 5 {
+		bubble(t, func(t *testing.T, w *world) {
+			nodes := w.start(5)
+			w.settle(5)
+			nodes[2].disk.slow(1500 * time.Millisecond)
+			w.stop(nodes[1])
+			w.stop(nodes[0])
+			w.leader(nodes[2:])
+		})
+	}
+}
