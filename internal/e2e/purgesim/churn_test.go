@@ -13,11 +13,10 @@ import (
 
 	"rookery/internal/lib/pause"
 	"rookery/internal/purge/council"
-	"rookery/internal/testkit"
 	"rookery/internal/testkit/simkit"
 )
 
-var churnFlag = flag.Duration("churn", 0, "for how long machines are replaced, in simulated time; 0 for a few minutes")
+var churnFlag = flag.Duration("churn", 0, "for how long machines are replaced, in simulated time; 0 skips the test")
 
 const (
 	// churnLease is the product's default. The council's other timeouts have their defaults too.
@@ -30,7 +29,7 @@ const (
 type churnSetting struct {
 	name  string
 	nodes int
-	lasts time.Duration // without the flag; 0 skips the run
+	lasts time.Duration
 	// isMixed makes every second machine look like a node of 0.4.0 on the wire.
 	isMixed bool
 }
@@ -39,17 +38,18 @@ type churnSetting struct {
 func (s churnSetting) interval() time.Duration { return 10 * time.Minute / time.Duration(s.nodes) }
 
 // TestChurnNeedsNoOperator replaces machines while one disk is slow. The first council must keep completing purges.
+// The seed does not fix raft's election timeouts, so only a long run gives a share of slow purges that can be judged.
 func TestChurnNeedsNoOperator(t *testing.T) {
-	testkit.Slow(t)
+	if *churnFlag == 0 {
+		t.Skip("-churn is not set: make purge-sim sets it")
+	}
 	seed := chooseSeed()
 	for _, s := range []churnSetting{
-		{name: "5", nodes: 5, lasts: 6 * time.Minute},
+		{name: "5", nodes: 5},
 		{name: "30", nodes: 30},
 		{name: "mixed", nodes: 10, isMixed: true},
 	} {
-		if s.lasts = max(s.lasts, *churnFlag); s.lasts == 0 {
-			continue
-		}
+		s.lasts = *churnFlag
 		inBubble(t, s.name, seed, func(t *testing.T) { simulateChurn(t, seed, s) })
 	}
 }
