@@ -3,16 +3,22 @@ package council
 import (
 	"context"
 	"time"
+
+	"rookery/internal/lib/pause"
 )
 
 // collect asks the leader for the members' confirmations until all tracked entries are complete.
 func (f *tracker) collect() {
-	for {
+	for last := uint64(0); ; {
 		s, err := f.host.present()
 		number := f.nextToCollect(s)
 		if number == 0 {
 			return
 		}
+		if err == nil && number == last { // the leader does not wait for a member that it has removed meanwhile
+			err = pause.For(f.closing, f.o.Heartbeat/100)
+		}
+		last = number
 		if err == nil {
 			err = f.collectOnce(s, number)
 		}
