@@ -32,7 +32,9 @@ type Council struct {
 	counts     counts
 	diskLogged atomic.Int64 // when a disk failure was last logged, in Unix nanoseconds
 
-	moving     sync.Mutex                // held while the node moves to another council
+	// moving is held while the node moves to another council. It is a channel, because a simulated clock stops while a
+	// goroutine waits for a mutex.
+	moving     chan struct{}
 	isYielding atomic.Bool               // the node is about to leave a working council
 	ledAt      atomic.Pointer[time.Time] // when the node last had a leader, started, or moved
 
@@ -65,7 +67,8 @@ func Open(o Options) (*Council, error) {
 	c := &Council{
 		o: o, id: id, process: rand.Text(), own: own,
 		acceptor: acceptor{disk: o.Disk, key: voteKey}, recoverer: acceptor{disk: o.Disk, key: recoveryKey},
-		lease: ownLease{state: o.State, ready: make(chan struct{})},
+		moving: make(chan struct{}, 1),
+		lease:  ownLease{state: o.State, ready: make(chan struct{})},
 	}
 	c.closing, c.close = context.WithCancel(context.Background())
 	c.ledAt.Store(new(o.Now()))
@@ -129,12 +132,12 @@ func (c *Council) Status() Status {
 // Council started. The node stays a member. Close may be called again.
 func (c *Council) Close() error {
 	c.close()
-	c.moving.Lock()
+	c.moving <- struct{}{}
 	c.mu.Lock()
 	s, again := c.replica, c.shut
 	c.replica, c.shut = nil, true
 	c.mu.Unlock()
-	c.moving.Unlock()
+	<-c.moving
 	c.pool.close()
 	if s != nil {
 		s.close()

@@ -109,9 +109,9 @@ func (c *Council) yield(s *replica, to membership) {
 	defer c.isYielding.Store(false)
 	c.o.Log.Warn("two councils have met: this node leaves its own", "council", fmt.Sprintf("%x", to.council))
 	_, largest := s.machine.leases()
-	c.moving.Lock()
+	c.moving <- struct{}{}
 	_, err := c.stopReplica(s.own.council)
-	c.moving.Unlock()
+	<-c.moving
 	if err != nil {
 		return
 	}

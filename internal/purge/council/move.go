@@ -6,8 +6,8 @@ import "errors"
 // has left from since the caller decided. It is the only way to change councils,
 // and a node never returns to an earlier one.
 func (c *Council) move(from [16]byte, to membership, found bool) error {
-	c.moving.Lock()
-	defer c.moving.Unlock()
+	c.moving <- struct{}{}
+	defer func() { <-c.moving }()
 	own, err := c.stopReplica(from)
 	if err != nil {
 		return err
