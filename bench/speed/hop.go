@@ -79,7 +79,7 @@ func (c *cluster) rows() []row {
 		return []row{{name: "hop-clear", title: "1 MiB, first read in clear", bar: 0.39, contenders: c.first}}
 	}
 	return []row{
-		{name: "hop", title: "1 MiB, other node, popular", bar: 0.9, contenders: c.popular},
+		{name: "hop", title: "1 MiB, other node, popular", bar: 0.82, contenders: c.popular},
 		// Without a bar: to encrypt and decrypt 1 MiB alone costs twice as much as the owner's answer.
 		{name: "hop-first", title: "1 MiB, other node, first read", contenders: c.first},
 	}

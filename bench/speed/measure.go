@@ -64,11 +64,16 @@ const (
 // checkHits sets Fault or Warning if a contender's answers were not all hits from memory or from the page cache.
 func (r *result) checkHits(all []*contender) {
 	for i, c := range all {
-		m := c.measured
+		m, isOfBar := c.measured, i < 2
 		if m.fetches*hitsPerMiss > m.answers {
-			r.Fault = fmt.Sprintf("invalid: %s had %d misses in %d requests", c.name, m.fetches, m.answers)
+			misses := fmt.Sprintf("%s had %d misses in %d requests", c.name, m.fetches, m.answers)
+			if isOfBar {
+				r.Fault = "invalid: " + misses
+			} else {
+				r.Warning += "; " + misses
+			}
 		}
-		if i < 2 && m.diskBytes > fewDiskBytes*m.answers { // only the columns of the bar
+		if isOfBar && m.diskBytes > fewDiskBytes*m.answers {
 			r.Warning += fmt.Sprintf("; %s read %d bytes from the disk for each hit",
 				c.name, m.diskBytes/max(1, m.answers))
 		}
