@@ -8,6 +8,7 @@ import (
 	"rookery/node/flight"
 	"rookery/node/internal/copies"
 	"rookery/node/internal/entries"
+	"rookery/node/internal/fills"
 	"rookery/node/internal/host"
 	"rookery/node/internal/lists"
 	"rookery/node/internal/remote"
@@ -29,6 +30,7 @@ type base struct {
 	trees    *trees.Trees
 	tiers    *tiers.Records
 	uploads  *uploads.Bytes
+	fills    *fills.Cache
 }
 
 func newBase(o *Options, forFlights flight.Node) base {
@@ -51,6 +53,7 @@ func newBase(o *Options, forFlights flight.Node) base {
 	b.trees = trees.New(h, b.validity, b.flights, b.remote, trees.Options{Zone: o.Zone, Outsiders: o.Outsiders})
 	b.tiers = tiers.New(h, b.validity, b.entries, b.flights)
 	b.uploads = uploads.New(h, b.validity, b.entries, b.remote)
+	b.fills = fills.New(h, b.validity, b.entries, b.remote)
 	return b
 }
 

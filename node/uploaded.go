@@ -69,7 +69,7 @@ func (s *Buckets) BeginFill(key object.Key) object.Fill {
 		return nil
 	}
 	key.Place = b.Place
-	return s.router.uploads.BeginFill(key.Clone())
+	return s.router.fills.BeginFill(key.Clone())
 }
 
 // MayHaveByte reports whether this node has a byte beyond an object's first extent, or the extent's owner may have it.

@@ -122,7 +122,7 @@ func (r *Nodes) GiveToOwner(ctx context.Context, key object.Key, info *object.In
 	if err := r.GiveChunksToOwner(ctx, key, info); err != nil {
 		return err
 	}
-	return r.Offer(ctx, recordOf(key, info, store.InfoRecord))
+	return r.Offer(ctx, RecordOf(key, info, store.InfoRecord))
 }
 
 // GiveChunksToOwner offers the stored chunks of an object to its owner, without the info.
@@ -130,7 +130,7 @@ func (r *Nodes) GiveChunksToOwner(ctx context.Context, key object.Key, info *obj
 	var offers errgroup.Group
 	offers.SetLimit(maxOffers)
 	for chunk := range object.Chunks(info.Size) {
-		offers.Go(func() error { return r.Offer(ctx, recordOf(key, info, chunk)) })
+		offers.Go(func() error { return r.Offer(ctx, RecordOf(key, info, chunk)) })
 	}
 	if err := offers.Wait(); err != nil {
 		return fmt.Errorf("offer an object to its owner: %w", err)
@@ -138,7 +138,8 @@ func (r *Nodes) GiveChunksToOwner(ctx context.Context, key object.Key, info *obj
 	return nil
 }
 
-func recordOf(key object.Key, info *object.Info, chunk int64) *store.Record {
+// RecordOf describes a chunk of a version, or its info, for Offer.
+func RecordOf(key object.Key, info *object.Info, chunk int64) *store.Record {
 	return &store.Record{Key: key, Version: info.Version, Size: info.Size, Chunk: chunk, Note: info.Note, Read: true}
 }
 

@@ -1,8 +1,6 @@
 // Package uploads keeps the bytes that clients upload to a bucket with cache.on_write: lazy. It sends no request to S3,
 // and stores no info, because only S3 knows an object's headers. The first read gets them with a HEAD. If that names
 // the ETag and the size of the upload, the stored bytes are those of its version.
-//
-// It also keeps what S3 sends to clients that have signed their requests for S3 (responses.go).
 package uploads
 
 import (

@@ -1,0 +1,93 @@
+// Package fills caches what S3 sends to clients that have signed their requests for S3. It sends no request itself.
+package fills
+
+import (
+	"context"
+	"slices"
+
+	"rookery/internal/object"
+	"rookery/internal/purge"
+	"rookery/node/internal/entries"
+	"rookery/node/internal/host"
+	"rookery/node/internal/remote"
+	"rookery/node/internal/timing"
+	"rookery/node/internal/validity"
+	"rookery/store"
+)
+
+// Cache stores such responses on their owners. It has no state of its own. Safe for concurrent use.
+type Cache struct {
+	host.Host
+	validity *validity.Rules
+	entries  *entries.Cache
+	remote   *remote.Nodes
+}
+
+// New returns the fills of a node.
+func New(h host.Host, v *validity.Rules, e *entries.Cache, r *remote.Nodes) *Cache {
+	return &Cache{h, v, e, r}
+}
+
+// BeginFill implements node.Buckets.BeginFill for a key with its origin ID.
+func (c *Cache) BeginFill(key object.Key) object.Fill {
+	purgeIndex := c.validity.PurgeIndex()
+	return func(ctx context.Context, info *object.Info, offset int64, body []byte) object.Filled {
+		info.Note = purgeIndex
+		info.Header = append(slices.Clip(info.Header), object.Field{Name: object.FromClientField, Value: "1"})
+		life := c.validity.Lifetime(key, info)
+		isNeverFresh := life.Strict && life.Fresh <= 0 // each hit would cost a second request
+		filled := object.Filled{IsCacheable: life.Keep && !isNeverFresh, TTL: life.Fresh}
+		if !filled.IsCacheable || !info.Strong() || c.validity.CheckPurges(key, info) == purge.Dead {
+			return filled
+		}
+		ctx, cancel := context.WithTimeout(ctx, timing.HandOffWait)
+		defer cancel()
+		stored, err := c.fillBlocks(ctx, key, info, offset, body)
+		if err == nil {
+			err = c.fillInfo(ctx, key, info)
+		}
+		if err != nil {
+			c.Log.Debug("caching a client's response failed", "key", key.String(), "err", err)
+		}
+		filled.IsComplete = err == nil && stored == int64(len(body))
+		return filled
+	}
+}
+
+// fillBlocks stores the whole blocks of a body on their owners, and returns their bytes.
+func (c *Cache) fillBlocks(
+	ctx context.Context, key object.Key, info *object.Info, offset int64, body []byte,
+) (stored int64, err error) {
+	from, end := object.BlockStart(offset+object.BlockBytes-1), offset+int64(len(body))
+	if end < info.Size {
+		end = object.BlockStart(end)
+	}
+	for from < end && err == nil {
+		r := remote.RecordOf(key, info, object.ChunkOf(from))
+		r.From, r.To = from, object.ChunkEnd(from, end)
+		err = c.Store.PutBlocks(key, info.Version, info.Size, from, info.Note, body[from-offset:r.To-offset])
+		if err == nil && !c.Rings.Owns(key, object.ExtentOf(from), info.Size) {
+			err = c.remote.Offer(ctx, r)
+		}
+		from, stored = r.To, stored+r.To-from
+	}
+	return stored, err
+}
+
+// fillInfo stores an info on the key's owner, unless that has one that is as good. An info of another version is left
+// to a revalidation, which also ends its copies.
+func (c *Cache) fillInfo(ctx context.Context, key object.Key, info *object.Info) error {
+	if old, ok := c.Store.Info(key); ok && c.validity.CheckPurges(key, &old) != purge.Dead {
+		if completesOld := old.Version == info.Version && old.Partial && !info.Partial; !completesOld {
+			return nil
+		}
+	}
+	if c.entries.NewerSince(key).After(info.Validated) || !c.entries.PutInfo(key, info) {
+		return object.ErrNotHeld
+	}
+	if c.Rings.Owns(key, 0, info.Size) {
+		return nil
+	}
+	defer c.entries.DropInfo(key, info.Version) // only the owner learns of newer versions
+	return c.remote.Offer(ctx, remote.RecordOf(key, info, store.InfoRecord))
+}
