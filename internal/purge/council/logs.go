@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -15,11 +16,13 @@ import (
 // logs stores raft's log, term and vote on the node's disk. raft panics when some of
 // these operations fail, so they are retried until the disk works again.
 type logs struct {
-	disk      Disk
-	failing   func(error)         // called with every disk error
-	silence   func(bool)          // called with true when raft starts to wait for the disk, and with false after it
-	ticked    func()              // called before a tick is stored
-	stored    func(time.Duration) // called with the time that a write of entries took
+	disk    Disk
+	failing func(error)         // called with every disk error
+	silence func(bool)          // called with true when raft starts to wait for the disk, and with false after it
+	ticked  func()              // called before a tick is stored
+	stored  func(time.Duration) // called with the time that a write of entries took
+	// deferred may take new entries and their keys and values, to write them in the background; nil for never.
+	deferred  atomic.Pointer[func(entries []*raft.Log, set [][2][]byte) bool]
 	closing   <-chan struct{}
 	slowAfter time.Duration // a disk operation that takes longer counts as failing; 0: never
 	aborted   chan struct{} // closed when raft's goroutine was ended while it waited for the disk
@@ -139,7 +142,7 @@ func (l *logs) StoreLogs(entries []*raft.Log) error {
 	l.edge = max(l.edge, to)
 	l.mu.Unlock()
 	began := time.Now()
-	if err := l.watchSlow(func() error { return l.disk.Write(drop, set) }); err != nil {
+	if err := l.writeEntries(entries, drop, set); err != nil {
 		l.failing(err)
 		return fmt.Errorf("write the council's log: %w", err)
 	}
@@ -157,6 +160,14 @@ func (l *logs) StoreLogs(entries []*raft.Log) error {
 		}
 	}
 	return nil
+}
+
+// writeEntries does the write of StoreLogs. Entries that replace others are never deferred.
+func (l *logs) writeEntries(entries []*raft.Log, drop, set [][2][]byte) error {
+	if tryDefer := l.deferred.Load(); tryDefer != nil && len(drop) == 0 && (*tryDefer)(entries, set) {
+		return nil
+	}
+	return l.watchSlow(func() error { return l.disk.Write(drop, set) })
 }
 
 // DeleteRange implements raft.LogStore. It keeps a tail until StoreLogs replaces it:

@@ -68,12 +68,13 @@ func (c *Council) newReplica(a membership) (*replica, error) {
 	s.ctx, s.cancel = context.WithCancel(c.closing)
 	s.machine = &machine{state: c.o.State, log: c.o.Log, restored: s.recordTick, observe: c.o.Observe, now: c.o.Now}
 	s.recordTick()
-	log, err := openLogs(c.o.Disk, c.diskFails, s.ctx.Done())
+	disk := newDeferringDisk(c.o.Disk)
+	log, err := openLogs(disk, c.diskFails, s.ctx.Done())
 	if err != nil {
 		return nil, err
 	}
 	s.logs, log.ticked, log.stored = log, s.recordTick, func(took time.Duration) { s.ownLag.recordWrite(took, s.o) }
-	snaps := &snapshots{disk: c.o.Disk, failing: c.diskFails}
+	snaps := &snapshots{disk: disk, failing: c.diskFails}
 	s.stream = newStream(c.id, func(ctx context.Context, id string) (net.Conn, error) {
 		return c.connect(ctx, id, hello{purpose: forRaft, council: a.council})
 	})
@@ -95,6 +96,9 @@ func (c *Council) newReplica(a membership) (*replica, error) {
 	}
 	s.notices = &notices{raft: s.raft, network: s.network} // raft calls no follower until watchLeadership runs
 	s.campaigns.attach(s.raft)
+	if c.o.NoVote {
+		disk.takeEntriesOf(s)
+	}
 	if s.soleVoter() {
 		s.campaignNow()
 	}

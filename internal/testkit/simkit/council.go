@@ -45,7 +45,7 @@ func NewCouncil(n *Network) *Council {
 // Open starts the member of a machine's next process. It sets the options for the name, the disk, the clock, gossip
 // and the network. The caller then boots the machine, and closes the member in the end.
 func (c *Council) Open(m *Machine, o council.Options) (*council.Council, error) {
-	c.update(m, func(s *seat) { s.member.Name, s.member.PeerAddress = m.Name, m.Name })
+	c.update(m, func(s *seat) { s.member.Name, s.member.PeerAddress, s.member.NoVote = m.Name, m.Name, o.NoVote })
 	o.Name, o.Disk, o.Now = m.Name, m.Disk.council, m.Now
 	o.Log, o.Metrics = slog.New(slog.DiscardHandler), metrics.NewSet()
 	o.Directory = func() []council.Member { return c.directory(m) }
