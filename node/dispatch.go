@@ -84,6 +84,10 @@ func (o *owner) accept(ctx context.Context, offered *remote.Offer) (*object.Resu
 	if offered.IsSpare && !o.Store.Filling() { // a spare copy must not displace other objects
 		return nil, object.ErrNotHeld
 	}
+	chunk := object.ChunkOf(offered.Bytes.First)
+	if o.remote.IsHandOver(offered) && !o.Store.AdmitsHandOver(offered.Key, chunk, offered.Pin.Size) {
+		return nil, object.ErrNotHeld
+	}
 	accept := o.remote.AcceptChunk
 	if offered.Bytes.Kind == object.Whole {
 		accept = o.fetches.acceptInfo

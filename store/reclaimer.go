@@ -19,6 +19,7 @@ type reclaimer struct {
 	hot        *hotSet
 	windows    *windows
 	reserves   *reserves
+	handOver   *handOver
 	liveness   liveness
 	counts     *counters
 	log        *slog.Logger

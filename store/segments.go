@@ -138,6 +138,21 @@ func (t *segments) hasUnlinked() bool {
 	return unlinked > 0
 }
 
+// hasAtLeast reports whether so many segments pass a test.
+func (t *segments) hasAtLeast(count int, passes func(*segment) bool) bool {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for _, seg := range t.byID {
+		if passes(seg) {
+			count--
+		}
+		if count == 0 {
+			return true
+		}
+	}
+	return false
+}
+
 func (t *segments) count() int {
 	t.mu.RLock()
 	defer t.mu.RUnlock()

@@ -118,6 +118,7 @@ func assemble(opt Options, sizes indexSizes, dir *directory) (*Store, *recovery)
 		windows: windows, reserves: reserves, liveness: liveness, counts: counts, log: opt.Log,
 		budget:  reinsertBudget{share: opt.ReinsertShare, max: 2 * opt.SegmentBytes},
 		sweeper: &sweeper{db: db, segments: segments}, turns: turns{isOn: sizes.takesTurns},
+		handOver: &handOver{popularity: popularity, now: opt.Now, opened: opt.Now()},
 	}
 	inserter := &inserter{
 		segmentBytes: opt.SegmentBytes, writer: writer, reclaimer: reclaimer, popularity: popularity, full: full,

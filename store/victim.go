@@ -60,6 +60,11 @@ func (r *reclaimer) victim() *victim {
 // firstToGo returns the one to evict among some segments. It passes over those of which windows protect more than half,
 // because to copy these records would free too little.
 func (r *reclaimer) firstToGo(all []*segment) (v *victim) {
+	if seg := r.handOver.victim(all); seg != nil {
+		if unread := r.survey(seg); unread.inWindows <= seg.bytes/2 {
+			return unread
+		}
+	}
 	policy := r.popularity.policy
 	wasInLoop := policy.InLoop()
 	for seg := range eviction.Victims(policy, all, r.popularity.now()) {

@@ -36,6 +36,9 @@ const (
 	// than that.
 	unusedShare, spareShare = 32, 3
 
+	// A segment on probation counts as unread if at most 1/unreadShare of it was read, because that much can be copied.
+	// Any segment does after latelyFills times as many requests as the disk has chunks.
+	unreadShare, latelyFills = 4, 2
 	// firstTarget and mostTarget are shares of the disk for probation.
 	firstTarget, mostTarget = 0.1, 0.95
 	// targetStep is by how many times its size a miss of a chunk that was just evicted moves the target.
@@ -96,6 +99,18 @@ func (p *Policy) Hit(hash uint64, now int64) { p.loops.Hit(hash, now) }
 // from a reader of small ranges.
 func (p *Policy) IsNew(s *Segment, now int64) bool {
 	return !s.isMain.Load() && now-s.wrote.Load() <= p.fill.Load()/loops.NewShare
+}
+
+// IsUnread reports whether a segment was written before a time, and nothing that was read shortly before that or since
+// would be lost with it.
+func (p *Policy) IsUnread(s *Segment, at int64) bool {
+	if s.wrote.Load() > at || p.IsNew(s, at) {
+		return false
+	}
+	fill := p.fill.Load()
+	isOld := fill > 0 && at-max(s.wrote.Load(), s.readAt.Load()) > latelyFills*fill
+	isHardlyRead := !s.isMain.Load() && !s.wasRead(unreadShare)
+	return isOld || isHardlyRead
 }
 
 // Miss counts the request for a chunk that is stored now, and reports whether it goes to a main segment.
