@@ -11,19 +11,15 @@ import (
 // This file finds the former owners of an extent after the cluster has grown. It needs no history of rings, which a new
 // node would not have: a partition's owner at any time was the nearest of the members that were there by then.
 
-const (
-	// sameStart is the time within which members count as having entered together.
-	sameStart = 2 * time.Second
-	// lineageSpan is how long before the newest member the order of members still counts.
-	lineageSpan = 48 * time.Hour
-)
+// lineageSpan is how long before the newest member the order of members still counts.
+const lineageSpan = 48 * time.Hour
 
 // lineages returns the lineage of each partition: its nearest member, then the nearest one that is older, and so on.
-// It returns nil if the members have entered together.
+// It returns nil if the members have entered in the same second.
 func (c *circle) lineages() [][]int32 {
 	bySince := func(a, b Member) int { return cmp.Compare(a.Since, b.Since) }
 	oldest, newest := slices.MinFunc(c.members, bySince).Since, slices.MaxFunc(c.members, bySince).Since
-	enough := max(oldest+int64(sameStart.Seconds())-1, newest-int64(lineageSpan.Seconds()))
+	enough := max(oldest, newest-int64(lineageSpan.Seconds()))
 	if newest <= enough {
 		return nil
 	}
@@ -56,7 +52,7 @@ func (s *Snapshot) Predecessors(key object.Key, extent int64, after time.Time) [
 	lineage := s.lineages[partitionOf(key, extent)]
 	for i := 1; i < len(lineage); i++ {
 		m, successor := &s.members[lineage[i]], &s.members[lineage[i-1]]
-		if seconds := successor.Since - max(m.Since, after.Unix()); seconds >= int64(sameStart.Seconds()) {
+		if seconds := successor.Since - max(m.Since, after.Unix()); seconds > 0 {
 			tenures = append(tenures, tenure{m.Name, seconds})
 		}
 	}

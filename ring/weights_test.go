@@ -80,7 +80,11 @@ func TestPredecessorsHaveTheOwnerFromBeforeTheGrowth(t *testing.T) {
 		from, to     int
 		old, between time.Duration // the age of the first members, and the time between two new ones
 	}{
-		{3, 9, time.Hour, 0}, {3, 9, time.Minute, 5 * time.Second}, {3, 30, 1000 * time.Hour, time.Minute},
+		{3, 9, time.Hour, 0},
+		{3, 9, time.Minute, 5 * time.Second},
+		{3, 30, 1000 * time.Hour, time.Minute},
+		{3, 9, 3 * time.Second, 0},
+		{1, 9, time.Second, 0},
 	} {
 		members := weighted(slices.Repeat([]float64{1}, c.to)...)
 		for i := range members {
