@@ -222,7 +222,7 @@ func (b *clusterBody) openNext() (*object.Result, error) {
 		return b.use(res, b.router.Name), nil
 	}
 	for {
-		req.Tree = b.branch.Ask(b.pos)
+		req.Tree = b.branch.Ask(b.key, b.pos)
 		switch res, node, err := b.askOwners(req); {
 		case err != nil:
 			return nil, err

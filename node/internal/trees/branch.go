@@ -40,12 +40,12 @@ type Order struct {
 }
 
 // Ask returns the Tree of the body's next request, which is for the byte at offset.
-func (b *Branch) Ask(offset int64) object.TreeRequest {
+func (b *Branch) Ask(key object.Key, offset int64) object.TreeRequest {
 	b.Enter(offset)
 	if b.trees == nil || b.failures >= plainAfter {
 		return object.TreeRequest{}
 	}
-	ask := b.trees.ask()
+	ask := b.trees.ask(key)
 	if ask.Left, ask.LeftLacked = b.left, b.lacked; b.failures >= insistAfter {
 		ask.Role = object.TreeInsist
 	}

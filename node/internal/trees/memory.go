@@ -45,9 +45,10 @@ type relays struct {
 	// byExtent also has relays that have ended, so that a late child is refused at once.
 	byExtent cache.LRU[extent, []*relay]
 	added    signal
-	holding  []*relay // those that may have pieces, the oldest first
-	running  int64    // those that are receiving bytes
-	received int64    // by all relays
+	asked    cache.LRU[object.Hash, time.Time] // when a node that owns nothing last asked for a key
+	holding  []*relay                          // those that may have pieces, the oldest first
+	running  int64                             // those that are receiving bytes
+	received int64                             // by all relays
 }
 
 func newRelays(h host.Host, flights *flight.Table) *relays {
@@ -55,6 +56,7 @@ func newRelays(h host.Host, flights *flight.Table) *relays {
 		Host: h, flights: flights, memory: flights.NewRelayMemory(),
 		sentBytes: h.Metrics.NewCounter("rookery_tree_sent_bytes_total"),
 		byExtent:  cache.LRU[extent, []*relay]{Max: maxExtents},
+		asked:     cache.LRU[object.Hash, time.Time]{Max: maxExtents},
 	}
 	fitting := uint64(min(max(s.memory.Max()/leastPieces, object.BlockBytes), object.ChunkBytes))
 	s.pieceBytes = 1 << (bits.Len64(fitting) - 1)
@@ -68,6 +70,25 @@ func (s *relays) hasRelayed(e extent) bool {
 	defer s.mu.Unlock()
 	known, _ := s.byExtent.Get(e)
 	return len(known) > 0 && time.Since(known[len(known)-1].began) < timing.HerdFor
+}
+
+// noteAsked records that this node asks an owner for bytes of an object.
+func (s *relays) noteAsked(key object.Key) {
+	if !s.Rings.OwnsNothing {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.asked.Add(key.Hash(), time.Now())
+}
+
+// mayBeReferred reports whether a referral for an object may be on its way to this node. Only a node that owns nothing
+// gets children without one, as a holder. It must refuse them at once if it has evicted the bytes.
+func (s *relays) mayBeReferred(key object.Key) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	at, _ := s.asked.Get(key.Hash())
+	return !s.Rings.OwnsNothing || time.Since(at) < timing.TreeFor
 }
 
 // The callers of the methods below hold mu.

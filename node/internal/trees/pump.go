@@ -97,8 +97,10 @@ func (r *relay) awaitRoom(ctx context.Context) (*piece, error) {
 // awaitFastest waits until a reader has got further. It returns false if all have paused for so long that the relay
 // should free its parent and its memory.
 func (r *relay) awaitFastest(ctx context.Context, idleSince *time.Time) bool {
-	before, deadline := r.lead(), idleSince.Add(timing.LagCredit)
-	if r.all.await(&r.consumed, ctx.Done(), deadline); r.lead() < before {
+	before, began, deadline := r.lead(), time.Now(), idleSince.Add(timing.LagCredit)
+	r.all.await(&r.consumed, ctx.Done(), deadline)
+	r.countIdle(time.Since(began))
+	if r.lead() < before {
 		*idleSince = time.Now()
 		return true
 	}

@@ -29,13 +29,14 @@ type reader struct {
 }
 
 // OpenForChild adds the bytes of a part to the result for a child, or the first of them. It asks no other node for
-// them.
+// them. The result's Stored says that they are on the disk, so the child waits for this node alone.
 func (t *Trees) OpenForChild(ctx context.Context, p *flight.Part, res *object.Result) (*object.Result, error) {
 	body, end, err := t.relays.open(ctx, p, true)
 	if err != nil {
 		return nil, err
 	}
-	res.Body, res.Length = body, end-p.From
+	_, isRelayed := body.(*reader)
+	res.Body, res.Length, res.Stored = body, end-p.From, !isRelayed
 	return res, nil
 }
 
@@ -43,7 +44,7 @@ func (t *Trees) OpenForChild(ctx context.Context, p *flight.Part, res *object.Re
 func (s *relays) open(ctx context.Context, p *flight.Part, isChild bool) (body io.ReadCloser, end int64, err error) {
 	stored := *p
 	stored.To, stored.OnlyStored = s.flights.StoredEnd(p.Key, p.Pin, p.Floor, p.From, p.To), true
-	r := s.attach(ctx, p, isChild, stored.To == p.From)
+	r := s.attach(ctx, p, isChild, stored.To == p.From && s.mayBeReferred(p.Key))
 	switch {
 	case r != nil && !isChild && r.isFarAhead():
 		r.leave()

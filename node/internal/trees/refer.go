@@ -99,7 +99,7 @@ func (t *Trees) ownsNext(req *object.ReadRequest, res *object.Result) bool {
 	return false
 }
 
-// treeOf returns the tree of an extent. Its members are gone if the owner has had nothing to do with it for a while.
+// treeOf returns the tree of an extent. It has ended if the owner has had nothing to do with it for a while.
 func (t *Trees) treeOf(e extent) *tree {
 	now := t.Now()
 	t.mu.Lock()
@@ -109,7 +109,7 @@ func (t *Trees) treeOf(e extent) *tree {
 		in = &tree{ownerZone: t.o.Zone}
 		t.trees.Add(e, in)
 	} else if in.sending == 0 && now.Sub(in.used) > timing.TreeFor {
-		in.members = nil
+		in.end()
 	}
 	in.used = now
 	return in

@@ -1,6 +1,7 @@
 package trees
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,8 +15,8 @@ import (
 const (
 	// leadPieces is how far a relay reads ahead of its fastest reader.
 	leadPieces = 2
-	// slowFactor is how many times slower than the relay's own speed a reader may be. In a healthy tree a node shares
-	// its link between two children, and at times with two readers of its own extents.
+	// slowFactor is how many times slower than both the relay and its fastest reader another one may be. In a healthy
+	// tree a node shares its link between two children, and at times with two readers of its own extents.
 	slowFactor = 6
 )
 
@@ -28,11 +29,20 @@ var (
 
 // cursor is how far a reader has come in a relay. relays.mu guards it.
 type cursor struct {
-	pos, to int64
+	from, pos, to int64
+	// idle is how long the relay has waited for this reader and all others. perByte is that time for each byte
+	// that it had read by the last such wait, in nanoseconds.
+	idle    time.Duration
+	perByte float64
 	// due is when the reader counts as too slow. Each byte that it reads moves that time on.
 	due       time.Time
 	isChild   bool
 	isDropped bool
+}
+
+// earn moves the reader's due time on, to at most LagCredit from now.
+func (c *cursor) earn(credit time.Duration) {
+	c.due = c.due.Add(min(credit, timing.LagCredit-time.Until(c.due)))
 }
 
 // relay has the bytes that a node is receiving from its parent. It waits for its slowest reader, so that the readers of
@@ -57,8 +67,9 @@ type relay struct {
 	began          time.Time
 	receivedBefore int64 // relays.received at that time
 	// perByte is the nanoseconds that the node has needed for a byte of any relay, from the start of this one until it
-	// first waited for its slowest reader. It is 0 until then.
+	// first waited for its slowest reader, or had waited mostly for its fastest one. It is 0 until then.
 	perByte float64
+	idle    time.Duration // how long it has waited for its fastest reader
 	// shared is the most relays that have run beside this one, itself included. They share the node's link.
 	shared int64
 
@@ -105,6 +116,11 @@ func (r *relay) lead() int64 {
 	return lead
 }
 
+// fastest returns the reader that has come furthest. The relay must have one.
+func (r *relay) fastest() *cursor {
+	return slices.MaxFunc(r.readers, func(a, b *cursor) int { return cmp.Compare(a.pos, b.pos) })
+}
+
 // hasSparePiece reports whether the first piece is complete, and no reader needs it.
 func (r *relay) hasSparePiece() bool {
 	_, needed := r.slowest()
@@ -133,18 +149,34 @@ func (r *relay) pace() float64 {
 // measure sets perByte, unless it is set.
 func (r *relay) measure() { r.perByte = r.pace() }
 
+// countIdle counts a wait for the fastest reader. No reader has held up another in that time. Once such waits are most
+// of the relay's life, its speed is that of a slow client, so the speed without them is kept.
+func (r *relay) countIdle(waited time.Duration) {
+	for _, reader := range r.readers {
+		reader.idle += waited
+		reader.perByte = float64(reader.idle) / float64(max(reader.pos-reader.from, r.all.pieceBytes))
+		reader.earn(waited)
+	}
+	r.idle += waited
+	age := time.Since(r.began)
+	if r.perByte == 0 && r.idle > max(timing.LongPause, age/2) {
+		r.perByte = r.pace() * float64(max(age-r.idle, 1)) / float64(age)
+	}
+}
+
 func (r *relay) newCursor(bytes span) *cursor {
 	r.shared = max(r.shared, r.all.running, 1)
-	return &cursor{pos: bytes.from, to: bytes.to, due: time.Now().Add(timing.LagCredit)}
+	return &cursor{from: bytes.from, pos: bytes.from, to: bytes.to, due: time.Now().Add(timing.LagCredit)}
 }
 
 // advance moves a reader past n bytes.
 func (r *relay) advance(c *cursor, n int64) {
 	r.shared = max(r.shared, r.all.running)
-	earned, most := time.Duration(float64(n*slowFactor*r.shared)*r.pace()), time.Now().Add(timing.LagCredit)
-	if c.due = c.due.Add(earned); c.due.After(most) {
-		c.due = most
+	pace := r.pace() * float64(r.shared)
+	if len(r.readers) > 0 {
+		pace = max(pace, r.fastest().perByte)
 	}
+	c.earn(time.Duration(float64(n*slowFactor) * pace))
 	if c.pos += n; c.isChild {
 		r.all.sentBytes.AddInt64(n)
 	}

@@ -11,6 +11,9 @@ import (
 // fanOut is how many nodes read a byte from one node. With more, each would get a smaller part of its parent's link.
 const fanOut = 2
 
+// maxHolders limits the members that a tree remembers after its end. A client may read an extent in eight ranges.
+const maxHolders = 32
+
 // span is the bytes [from, to) of an extent.
 type span struct{ from, to int64 }
 
@@ -23,6 +26,9 @@ type member struct {
 	parent     *member // nil if the node reads from the owner
 	depth      int     // the number of members above it
 	isLoaded   bool
+	keeps      bool // the node stores all that it reads
+	// isHolder: the node has read and stored the bytes in an earlier tree. It has no parent.
+	isHolder bool
 	// isPlain: the node has got the bytes without a referral, and keeps none for others.
 	isPlain bool
 	// isClosed: the node has failed or has dropped bytes, so neither it nor the members below it get new children.
@@ -49,7 +55,7 @@ func (m *member) root() *member {
 // nor when it ends, only that a referral has failed. It does no I/O, and is not safe for concurrent use.
 type tree struct {
 	ownerZone string
-	members   []*member // the oldest first; at most one for each node and byte, other than plain ones
+	members   []*member // holders, then the oldest first; at most one for each node and byte, other than plain ones
 	sending   int       // the bodies that the owner has open
 	used      time.Time // of the last request, or the end of the last body
 }
@@ -63,16 +69,34 @@ type applicant struct {
 	staysPlain bool
 }
 
+// end removes the members of a tree that nobody reads any more. Those that have stored the bytes stay as holders, the
+// newest first.
+func (t *tree) end() {
+	var holders []*member
+	for _, m := range t.members {
+		if !m.keeps || !m.isOpen() {
+			continue
+		}
+		if m.isHolder {
+			holders = append(holders, m)
+		} else {
+			holder := &member{span: m.span, node: m.node, zone: m.zone, keeps: true, isHolder: true}
+			holders = slices.Insert(holders, 0, holder)
+		}
+	}
+	t.members = slices.Clone(holders[:min(len(holders), maxHolders)])
+}
+
 // place decides where a node reads its bytes. If it returns a new member, the node reads from that one's parent.
 // Otherwise the node is that member already.
 func (t *tree) place(a *applicant) (m *member, isNew bool) {
 	if own := t.find(func(m *member) bool { return m.node == a.node && !m.isPlain && m.has(a.from) }); own != nil {
-		if a.Left == "" && a.Role != object.TreeInsist && own.isOpen() {
+		if a.Left == "" && a.Role != object.TreeInsist && own.isOpen() && !own.isHolder {
 			return own, false
 		}
 		t.leave(own, a)
 	}
-	m = &member{span: a.span, node: a.node, zone: a.Zone, isLoaded: a.IsLoaded, isPlain: t.isAlone(a)}
+	m = &member{span: a.span, node: a.node, zone: a.Zone, isLoaded: a.IsLoaded, keeps: a.Keeps, isPlain: t.isAlone(a)}
 	if !m.isPlain && a.Role != object.TreeInsist {
 		m.parent = t.parentFor(a)
 	}
@@ -97,6 +121,9 @@ func (t *tree) remove(m *member) {
 // leave removes the member of a node that asks again, and closes the parent that the node reports. All members below
 // one root move together, so if one has dropped the bytes, the others have too.
 func (t *tree) leave(own *member, a *applicant) {
+	if a.LeftLacked && own.parent != nil && own.parent.isHolder { // a purge or an eviction has probably hit all
+		t.members = slices.DeleteFunc(t.members, func(m *member) bool { return m.isHolder && m.has(a.from) })
+	}
 	if own.isOpen() { // otherwise another report has explained it
 		switch {
 		case a.LeftLacked:
@@ -115,7 +142,8 @@ func (t *tree) isAlone(a *applicant) bool {
 		return !a.Keeps
 	}
 	isOfHerd := a.Left != "" && a.Left != a.node
-	return !isOfHerd && t.find(func(m *member) bool { return m.has(a.from) && (m.isPlain || m.isOpen()) }) == nil
+	isReading := func(m *member) bool { return m.has(a.from) && !m.isHolder && (m.isPlain || m.isOpen()) }
+	return !isOfHerd && t.find(isReading) == nil
 }
 
 // parentFor returns the best member that has room for a child, or nil for the owner. The owner also takes the nodes for
@@ -123,7 +151,7 @@ func (t *tree) isAlone(a *applicant) bool {
 func (t *tree) parentFor(a *applicant) *member {
 	children := make(map[*member]int) // nil is the owner
 	for _, m := range t.members {
-		if m.has(a.from) {
+		if m.has(a.from) && !m.isHolder {
 			children[m.parent]++
 		}
 	}
@@ -143,11 +171,11 @@ func (t *tree) parentFor(a *applicant) *member {
 	return best
 }
 
-// compare orders two parents for a node, the better one first. Traffic between zones costs money. A member that began
-// at the node's first byte is the least likely to have dropped it.
+// compare orders two parents for a node, the better one first. Traffic between zones costs money. A holder spares the
+// owner. A member that began at the node's first byte is the least likely to have dropped it.
 func (a *applicant) compare(x, y *member) int {
 	rank := func(m *member) (rank int) {
-		for _, isWorse := range [...]bool{m.zone != a.Zone, m.isLoaded, m.from != a.from} {
+		for _, isWorse := range [...]bool{m.zone != a.Zone, m.isLoaded, !m.isHolder, m.from != a.from} {
 			if rank *= 2; isWorse {
 				rank++
 			}

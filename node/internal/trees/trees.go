@@ -82,10 +82,11 @@ func (t *Trees) Ask(req *object.ReadRequest) object.TreeRequest {
 		!t.validity.IsLeased(req.Key) {
 		return object.TreeRequest{}
 	}
-	return t.ask()
+	return t.ask(req.Key)
 }
 
-func (t *Trees) ask() object.TreeRequest {
+func (t *Trees) ask(key object.Key) object.TreeRequest {
+	t.relays.noteAsked(key)
 	return object.TreeRequest{Role: object.TreeAsk, Zone: t.o.Zone, Keeps: t.Rings.OwnsNothing, IsLoaded: t.isLoaded()}
 }
 
