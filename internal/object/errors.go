@@ -14,6 +14,8 @@ var (
 	ErrUnreachable = errors.New("node unreachable")
 	// ErrInterrupted is an ErrUnreachable that concerns only one body's connection. Ask the same node for the rest.
 	ErrInterrupted = fmt.Errorf("%w: the connection did not resume after a pause", ErrUnreachable)
+	// ErrSlow is an ErrUnreachable of a node that is passed over because it is far slower than the others.
+	ErrSlow = fmt.Errorf("%w: it is far slower than the others", ErrUnreachable)
 	// ErrGone says that S3 has replaced the pinned version. Ask the key's owner again with the version as
 	// Suspect.
 	ErrGone = errors.New("version is gone")

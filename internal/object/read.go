@@ -24,6 +24,8 @@ type ReadRequest struct {
 	Suspect Version
 	// OnlyIfHave asks only for stored bytes, without a request to S3 (hand-off).
 	OnlyIfHave bool
+	// IsOnlySource says that S3 cannot replace the receiving node, so that is asked even if it is slow. It is not sent.
+	IsOnlySource bool
 	// MaxSize asks for an object of at most this size, if the receiving node knows its info. Otherwise the error
 	// is ErrNotHeld, and the sender asks the owner in its own zone. 0: no limit.
 	MaxSize int64

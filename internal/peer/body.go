@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,6 +37,7 @@ type body struct {
 	blocks bool // counted in the client's blockReaders
 
 	pauses readerPauses
+	meter  *meter // nil unless the body is measured
 	// unchecked: the body may have unchecked frames. splices: Span passes them on.
 	unchecked, splices bool
 	piped              piped
@@ -145,7 +147,9 @@ func (b *body) nextFrame(deadline time.Time) error {
 		b.expect(b.patience(), deadline)
 		return nil
 	}
+	b.meter.beginGap()
 	t, length, err := b.header(deadline)
+	_ = b.meter.endWait(0) // only a wait that brings bytes ends the body
 	if err != nil {
 		return noEOF(err)
 	}
@@ -176,8 +180,13 @@ func (b *body) nextFrame(deadline time.Time) error {
 
 // readData reads the next bytes of the data frame and verifies them.
 func (b *body) readData(p []byte, deadline time.Time) error {
-	if err := b.fill(p, b.data.kind.channel(), deadline); err != nil {
-		return err
+	for rest := p; len(rest) > 0; {
+		b.meter.beginWait()
+		n, err := b.readSome(rest, b.data.kind.channel(), deadline)
+		if err := cmp.Or(err, b.meter.endWait(n)); err != nil {
+			return noEOF(err)
+		}
+		rest = rest[n:]
 	}
 	if b.data.kind == frameSealed {
 		return b.open(p)
@@ -225,6 +234,7 @@ func (b *body) finish(whole bool) {
 	}
 	conn, isOpen := b.conn, b.unwatch()
 	b.conn = nil
+	b.meter.record()
 	if b.splices {
 		conn.records.sparing = false
 	}

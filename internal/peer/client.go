@@ -19,6 +19,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
+	"rookery/internal/peer/slowpeers"
 )
 
 // ClientOptions configure a Client. Self, Identity and Resolve must be set.
@@ -50,6 +51,12 @@ type ClientOptions struct {
 	// Received is called after each response with a body, with the number of bytes that arrived. It must be safe for
 	// concurrent use and not block. nil: none.
 	Received func(node string, key object.Key, bytes int64)
+	// Speeds gets measurements of the other nodes. nil: none, and PassesOver is not used.
+	Speeds *slowpeers.Detector
+	// PassesOver reports whether a node is too slow for a read. The read then fails with ErrSlow, also in the middle of
+	// a body that another node can continue. isForCopy says that the node is asked only for bytes that it has, as a
+	// former owner or as a parent in a tree. It must be safe for concurrent use and not block.
+	PassesOver func(node, bucket string, isForCopy bool) bool
 
 	Now     func() time.Time // nil: time.Now
 	Log     *slog.Logger     // nil: none
@@ -159,7 +166,7 @@ func (c *Client) Open(ctx context.Context, node string, req *object.ReadRequest)
 	c.counters.requests.Inc()
 	ctx, traced := trace.Begin(ctx, trace.Peer, "ask a node")
 	traced.Text(trace.Node, node)
-	result, err := c.open(ctx, node, req)
+	result, err := c.openMeasured(ctx, node, req)
 	if _, isS3s := errors.AsType[*object.OriginError](err); isS3s {
 		traced.CountAs(trace.S3)
 	}

@@ -22,10 +22,14 @@ func (c *Client) connect(ctx context.Context, node string, dials int) (*conn, er
 		return nil, fmt.Errorf("%w: no known address", object.ErrUnreachable)
 	}
 	c.dials.Inc()
+	began := c.opts.Now()
 	raw, err := c.dial(ctx, node, addr, dials)
 	if err != nil {
 		c.lost(ctx, node, fmt.Errorf("connect: %w", err))
 		return nil, err
+	}
+	if c.opts.Speeds != nil {
+		c.opts.Speeds.Peer(node).Connected(addr, c.opts.Now().Sub(began))
 	}
 	conn, err := c.greet(ctx, node, raw)
 	if err != nil {

@@ -48,6 +48,7 @@
 //     nodes are busy, and the read waits, at any byte of a frame (wait.go, silence.go).
 //   - A node that is silent for ClientOptions.FirstByte, or accepts no connection, gets one request a second until it
 //     answers. The other requests fail at once, and go to its successor (liveness.go).
+//   - A node that is far slower than its peers gets no requests for a while, and its bodies end (speed.go).
 //   - A request whose pooled connection is stuck is sent once more, on a new connection (silence.go).
 //   - At most eight connections to a node are opened at the same time (pool.go).
 package peer

@@ -62,12 +62,14 @@ func (b *body) receivePiped() error {
 	}
 	most := int(min(int64(b.data.left), b.left-1, pipeBytes))
 	for last := b.client.opts.Now(); ; {
+		b.meter.beginWait()
 		n, err := b.conn.link.splice(b.piped.pipe, most)
+		tooSlow := b.meter.endWait(max(n, 0))
 		if err == nil {
 			b.piped.length = n
 			b.data.left -= n
 			b.count(n)
-			return nil
+			return tooSlow
 		}
 		if !b.mayWaitLonger(err, last) {
 			b.releasePipe()

@@ -1,0 +1,138 @@
+// Package slowpeers finds the nodes that send far more slowly than their peers. It does no I/O: package peer reports
+// its transfers.
+//
+// Every doubt counts in a node's favour, because its objects are fetched from S3 again if it is passed over:
+//
+//   - A node is judged by the waits that only it can have caused, and by all of its concurrent transfers together.
+//   - Its peers are measured by the whole time of single transfers, including their waits for S3 and for clients.
+//   - A node that is at least as fast as S3 is never slow.
+//   - At most a third of the nodes are slow.
+package slowpeers
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// slowFactor is how many times faster than a node most of its peers must be. In a larger cluster it is twice the
+	// number of nodes, because all of them may share the link of a healthy owner.
+	slowFactor = 10
+	// s3Response and s3BytesPerSecond are what a slow request to S3 achieves.
+	s3Response, s3BytesPerSecond = 150 * time.Millisecond, 16 << 20
+	// recentFor is how long a transfer counts.
+	recentFor = 30 * time.Second
+	// nearby is a difference between round trips that does not matter.
+	nearby = 2 * time.Millisecond
+)
+
+// Kind is a kind of measurement. Only those of one kind are compared.
+type Kind int
+
+// The kinds.
+const (
+	Response Kind = iota // a hit until its head, or until its last byte if it is small
+	Stream               // some bytes of a longer body
+	kinds
+)
+
+// Sample is one measurement of a node.
+type Sample struct {
+	Kind Kind
+	// Units is 1 for a Response, and the number of bytes for a Stream.
+	Units int64
+	// Waited is the time that only the node or the link to it can have caused. Share is the same time, with each wait
+	// divided by the number of concurrent ones.
+	Waited, Share time.Duration
+	// Elapsed is the time that the units took, whatever the cause.
+	Elapsed time.Duration
+}
+
+func (s *Sample) isSlowerThanS3() bool {
+	if s.Kind == Response {
+		return s.Waited > s3Response
+	}
+	return s.Share.Seconds()*s3BytesPerSecond > float64(s.Units)
+}
+
+// Detector has the speeds of all other nodes. The zero value is ready. Safe for concurrent use.
+type Detector struct {
+	peers sync.Map     // of *Peer, by name
+	nodes atomic.Int64 // in the cluster
+	// judging is held while a node becomes slow, so that two do not both take the last place.
+	judging sync.Mutex
+}
+
+// Peer returns the record of a node.
+func (d *Detector) Peer(name string) *Peer {
+	p, ok := d.peers.Load(name)
+	if !ok {
+		p, _ = d.peers.LoadOrStore(name, &Peer{name: name})
+	}
+	return p.(*Peer)
+}
+
+func (d *Detector) all(yield func(*Peer) bool) {
+	d.peers.Range(func(_, p any) bool { return yield(p.(*Peer)) })
+}
+
+// SetMembers sets the number of nodes in the cluster, and forgets those that have left it.
+func (d *Detector) SetMembers(count int, isMember func(name string) bool) {
+	d.nodes.Store(int64(count))
+	for p := range d.all {
+		if !isMember(p.name) {
+			d.peers.Delete(p.name)
+		}
+	}
+}
+
+// Record counts a measurement of a node.
+func (d *Detector) Record(p *Peer, s Sample, now time.Time) {
+	isLate := s.isSlowerThanS3() && d.isOutpaced(p, &s, now)
+	if isDue := p.record(&s, isLate, now); !isDue {
+		return
+	}
+	d.judging.Lock()
+	defer d.judging.Unlock()
+	nodes, slow := 1, 0 // the first node is this one
+	for other := range d.all {
+		nodes++
+		if other == p || other.IsPassedOver(now) {
+			slow++
+		}
+	}
+	if 3*slow <= nodes {
+		p.passOver(s.Kind, now)
+	}
+}
+
+// isOutpaced reports whether most peers with recent transfers were far faster than a sample. Much nearer peers are
+// left out.
+func (d *Detector) isOutpaced(p *Peer, s *Sample, now time.Time) bool {
+	own, distance := float64(s.Share)/float64(s.Units), p.distance()
+	compared, faster, factor := 0, 0, float64(max(slowFactor, 2*d.nodes.Load()))
+	for other := range d.all {
+		pace, isRecent := other.pace(s.Kind, now)
+		if other == p || !isRecent || 2*other.distance()+nearby < distance {
+			continue
+		}
+		compared++
+		if factor*pace < own {
+			faster++
+		}
+	}
+	return 2*faster > compared
+}
+
+// Slow returns the sorted names of the nodes that are passed over, or are being tried again.
+func (d *Detector) Slow(now time.Time) (names []string) {
+	for p := range d.all {
+		if p.isSlow(now) {
+			names = append(names, p.name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
