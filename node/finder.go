@@ -117,12 +117,8 @@ func (fd *finder) findSmall(ctx context.Context, req *object.ReadRequest) (found
 
 // copyFormerInfo copies an object's info from a former owner for all zones, if one has it. S3 is not asked.
 func (fd *finder) copyFormerInfo(ctx context.Context, key object.Key) bool {
-	for _, name := range fd.remote.FormerOwners(fd.Rings.Far, key, 0) {
-		if fd.fetches.acceptInfo(ctx, &remote.Offer{From: name, Key: key}) == nil {
-			return true
-		}
-	}
-	return false
+	name := fd.remote.HolderOf(ctx, fd.Rings.Far, key)
+	return name != "" && fd.fetches.acceptInfo(ctx, &remote.Offer{From: name, Key: key}) == nil
 }
 
 // useInfo uses a stored info if it is fresh, or stale within the limits of RFC 5861. Otherwise it revalidates the

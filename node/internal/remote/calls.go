@@ -21,25 +21,17 @@ func RequestFor(p *flight.Part, requestID string) *object.ReadRequest {
 	}
 }
 
-// storedInfo returns the info that another node has stored. If complete is set, it must not be a partial one.
-func (r *Nodes) storedInfo(ctx context.Context, node string, key object.Key, complete bool) (*object.Info, error) {
-	req := &object.ReadRequest{Key: key, HeadOnly: true, OnlyIfHave: true, AcceptsPartial: !complete}
-	res, cancel, err := r.askStored(ctx, node, req)
-	if err != nil {
-		return nil, err
-	}
-	cancel()
-	return &res.Info, nil
+// storedInfoRequest returns the request for the info that another node has stored. If complete is set, that must not be
+// a partial one.
+func storedInfoRequest(key object.Key, complete bool) *object.ReadRequest {
+	return &object.ReadRequest{Key: key, HeadOnly: true, OnlyIfHave: true, AcceptsPartial: !complete}
 }
 
-// storedBytes opens the bytes that another node has stored: all of the range, or its beginning. The caller calls cancel
-// when it no longer needs the result.
-func (r *Nodes) storedBytes(
-	ctx context.Context, node string, p *flight.Part,
-) (res *object.Result, cancel func(), err error) {
+// storedBytesRequest returns the request for the bytes that another node has stored: all of a part, or its beginning.
+func storedBytesRequest(p *flight.Part) *object.ReadRequest {
 	req := RequestFor(p, "")
 	req.OnlyIfHave = true
-	return r.askStored(ctx, node, req)
+	return req
 }
 
 // mayHold reports whether another node has stored a range, or is fetching it, or cannot tell.

@@ -15,8 +15,8 @@ import (
 // have stored. That happens only for a day after this node's ring has changed or it has started, and for an hour after
 // it was skipped.
 
-// For each miss, usualFormerOwners nodes are asked. After growth they are up to maxPredecessors, and one more.
-const usualFormerOwners, maxPredecessors = 2, 3
+// For each miss, usualFormerOwners nodes are asked at once. After growth they are up to maxPredecessors, and one more.
+const usualFormerOwners, maxPredecessors = 2, 5
 
 // FormerOwners returns the nodes that may have stored an extent instead of this node:
 //
@@ -60,35 +60,56 @@ func (r *Nodes) FormerOwners(in *ring.Ring, key object.Key, extent int64) []stri
 // info may be stale. It is nil if no node has one, or if this node has a later response from S3. Infos without a strong
 // ETag are not used, because the bytes could not be completed. If complete is set, partial infos are not used either.
 func (r *Nodes) FormerInfo(ctx context.Context, key object.Key, offeredBy string, complete bool) *object.Info {
-	newer, names := r.entries.NewerSince(key), []string{offeredBy}
-	switch {
-	case offeredBy == "" && !newer.IsZero():
+	if r.IsAlone() {
 		return nil
-	case offeredBy == "":
-		names = r.FormerOwners(r.Rings.RingOf(0), key, 0)
 	}
-	for _, name := range names {
-		before := r.validity.PurgeIndex()
-		info, err := r.storedInfo(ctx, name, key, complete)
-		if err != nil {
-			continue
-		}
-		info.Note = purge.Lower(info.Note, before)
-		if info.Strong() && info.Validated.After(newer) && r.validity.CheckPurges(key, info) != purge.Dead {
-			return info
-		}
+	req := storedInfoRequest(key, complete)
+	if offeredBy != "" {
+		req.IsOnlySource = true
+		return r.infoAt(ctx, offeredBy, req)
 	}
-	return nil
+	if !r.entries.NewerSince(key).IsZero() {
+		return nil
+	}
+	ask := func(ctx context.Context, name string) *object.Info { return r.infoAt(ctx, name, req) }
+	return askAll(ctx, r.Tasks, r.FormerOwners(r.Rings.RingOf(0), key, 0), ask, nil)
+}
+
+// infoAt returns the info that another node has stored, or nil unless this node can use it.
+func (r *Nodes) infoAt(ctx context.Context, node string, req *object.ReadRequest) *object.Info {
+	newer, before := r.entries.NewerSince(req.Key), r.validity.PurgeIndex()
+	res, cancel, err := r.askStored(ctx, node, req)
+	if err != nil {
+		return nil
+	}
+	cancel()
+	info := &res.Info
+	info.Note = purge.Lower(info.Note, before)
+	if !info.Strong() || !info.Validated.After(newer) || r.validity.CheckPurges(req.Key, info) == purge.Dead {
+		return nil
+	}
+	return info
+}
+
+// HolderOf returns the first former owner in a ring that has stored a key's info, or "".
+func (r *Nodes) HolderOf(ctx context.Context, in *ring.Ring, key object.Key) string {
+	return askAll(ctx, r.Tasks, r.FormerOwners(in, key, 0), func(ctx context.Context, name string) string {
+		if r.infoAt(ctx, name, storedInfoRequest(key, false)) == nil {
+			return ""
+		}
+		return name
+	}, nil)
 }
 
 // OpenBytes opens the first bytes of a part that a former owner has stored, or returns nil.
 func (r *Nodes) OpenBytes(ctx context.Context, p *flight.Part) *flight.Get {
 	key, pin, from, to := p.Key, p.Pin, p.From, p.To
 	extent := object.ExtentOf(from)
-	for _, name := range r.FormerOwners(r.Rings.ActingRing(key, extent, pin.Size), key, extent) {
-		res, cancel, err := r.storedBytes(ctx, name, p)
+	names := r.FormerOwners(r.Rings.ActingRing(key, extent, pin.Size), key, extent)
+	return askAll(ctx, r.Tasks, names, func(ctx context.Context, name string) *flight.Get {
+		res, cancel, err := r.askStored(ctx, name, storedBytesRequest(p))
 		if err != nil {
-			continue
+			return nil
 		}
 		if res.Offset == from && res.Length > 0 && res.Length <= to-from {
 			fetched := &object.Fetched{Offset: from, Length: res.Length, Size: pin.Size, Body: res.Body}
@@ -96,8 +117,8 @@ func (r *Nodes) OpenBytes(ctx context.Context, p *flight.Part) *flight.Get {
 		}
 		res.CloseBody()
 		cancel()
-	}
-	return nil
+		return nil
+	}, func(unused *flight.Get) { unused.Close() })
 }
 
 // IsElsewhere reports whether the owner of a byte's extent, or a former one, may have that byte.
@@ -109,9 +130,7 @@ func (r *Nodes) IsElsewhere(ctx context.Context, key object.Key, info *object.In
 	} else if owners := r.Rings.Owners(key, extent, info.Size); !r.IsAlone() {
 		names = owners[:min(1, len(owners))]
 	}
-	return slices.ContainsFunc(names, func(name string) bool {
-		return r.mayHold(ctx, name, &flight.Part{
-			Key: key, Pin: info.Pin(), Floor: r.validity.PurgeMark(key, info), From: offset, To: offset + 1,
-		})
-	})
+	p := &flight.Part{Key: key, Pin: info.Pin(), Floor: r.validity.PurgeMark(key, info), From: offset, To: offset + 1}
+	mayHold := func(ctx context.Context, name string) bool { return r.mayHold(ctx, name, p) }
+	return askAll(ctx, r.Tasks, names, mayHold, nil)
 }

@@ -76,7 +76,7 @@ func (v Inventory) infoAt(ctx context.Context, node string, key object.Key) *obj
 func (v Inventory) lookUp(ctx context.Context, node string, req *object.ReadRequest) (*object.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.InventoryWait)
 	defer cancel()
-	req.HeadOnly, req.OnlyIfHave = true, true
+	req.HeadOnly, req.OnlyIfHave, req.IsOnlySource = true, true, true
 	return v.nodes.call(ctx, node, req)
 }
 
@@ -150,7 +150,7 @@ func (v Inventory) Open(ctx context.Context, key object.Key, info *object.Info, 
 func (v Inventory) openFirst(ctx context.Context, p *flight.Part) io.ReadCloser {
 	for _, node := range v.holders(p.Key, object.ExtentOf(p.From), p.Pin.Size) {
 		req := RequestFor(p, "")
-		req.OnlyIfHave = true
+		req.OnlyIfHave, req.IsOnlySource = true, true
 		res, err := v.nodes.call(ctx, node, req)
 		if err != nil {
 			continue

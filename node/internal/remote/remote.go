@@ -81,7 +81,8 @@ func (r *Nodes) Send(ctx context.Context, node string, req *object.ReadRequest) 
 		req = &marked
 	}
 	res, err := r.peers.Open(ctx, node, req)
-	if req.Floor.Applied > 0 && ctx.Err() == nil && errors.Is(err, object.ErrUnreachable) {
+	hasFailed := ctx.Err() == nil && errors.Is(err, object.ErrUnreachable) && !errors.Is(err, object.ErrSlow)
+	if req.Floor.Applied > 0 && hasFailed {
 		r.noteFailure(node, func(f *failures) { f.lacked, f.lackedAt = req.Floor, r.Now() })
 	}
 	if err != nil {
@@ -165,7 +166,9 @@ func (r *Nodes) askStored(
 // purgeIndex. The error is object.ErrNotHeld if that node lacks some of the blocks.
 func (r *Nodes) CopyBlocks(ctx context.Context, node string, p *flight.Part, purgeIndex object.PurgeIndex) error {
 	from, length := p.From, p.To-p.From
-	res, cancel, err := r.storedBytes(ctx, node, p)
+	req := storedBytesRequest(p)
+	req.IsOnlySource = true
+	res, cancel, err := r.askStored(ctx, node, req)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,44 @@
+package remote
+
+import (
+	"context"
+
+	"rookery/node/internal/host"
+)
+
+// askAll calls ask for all nodes at the same time, so that the caller waits for one round trip. It returns the first
+// result in the order of the names that is not zero. Later ones go to discard, which may be nil. Their requests are not
+// cancelled, because that would close their connections. They may outlast the caller, so only the first gets ctx.
+func askAll[T comparable](
+	ctx context.Context, tasks *host.Tasks, names []string, ask func(context.Context, string) T, discard func(T),
+) (none T) {
+	if len(names) == 0 {
+		return none
+	}
+	decided := make(chan struct{})
+	defer close(decided)
+	var others []chan T
+	for _, name := range names[1:] {
+		result := make(chan T)
+		if tasks.Start(func() { deliver(ask(tasks.Context, name), result, decided, discard) }) {
+			others = append(others, result)
+		}
+	}
+	found := ask(ctx, names[0])
+	for i := 0; found == none && i < len(others); i++ {
+		found = <-others[i]
+	}
+	return found
+}
+
+// deliver sends a result, or discards it once decided is closed.
+func deliver[T comparable](result T, to chan<- T, decided <-chan struct{}, discard func(T)) {
+	var none T
+	select {
+	case to <- result:
+	case <-decided:
+		if result != none && discard != nil {
+			discard(result)
+		}
+	}
+}
