@@ -71,7 +71,7 @@ func TestChartDerivesTheConfiguration(t *testing.T) {
 	if c.Cache.MemoryBytes != 4*gib || c.Cache.DiskBytes != 200*gib || c.Cluster.Expect != 3 || c.Log.Level.String() != "DEBUG" {
 		t.Errorf("%+v, %+v, %v", c.Cache, c.Cluster, c.Log.Level)
 	}
-	for _, want := range []string{"value: 5529MiB", "terminationGracePeriodSeconds: 100", "replicas: 5"} {
+	for _, want := range []string{"terminationGracePeriodSeconds: 100", "replicas: 5"} {
 		if !strings.Contains(pods, want) {
 			t.Errorf("no %q in\n%s", want, pods)
 		}

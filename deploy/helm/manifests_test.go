@@ -92,7 +92,7 @@ func TestManifestsAreThoseOfTheChart(t *testing.T) {
 // nodes derive their memory limit from cache.memory.
 func withoutDerived(text string) string {
 	lines := slices.DeleteFunc(strings.SplitAfter(text, "\n"), func(line string) bool {
-		return strings.Contains(line, "GOMEMLIMIT") || strings.Contains(line, "rookery/restart") ||
+		return strings.Contains(line, "rookery/restart") ||
 			strings.Contains(line, "# Changes with the parts")
 	})
 	return strings.Join(lines, "")

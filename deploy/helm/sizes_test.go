@@ -64,18 +64,18 @@ func TestChartMakesRoomForWorkers(t *testing.T) {
 	with := func(keys string) string { return `config.buckets=[{"name":"b","s3":{"bucket":"b"},` + keys + `}]` }
 	images, vips := with(`"images":{"enabled":true,"allow":"any"}`), with(`"images":{"enabled":true,"allow":"any","engine":"vips"}`)
 	for values, want := range map[string]struct {
-		cache        int64
-		limit, image string
+		cache int64
+		image string
 	}{
-		with(`"images":{"enabled":false,"engine":"vips"}`):                    {1024, "1382MiB", "rookery:"},
-		with(`"compress":{"enabled":true}`) + `,config.derive.memory="96MiB"`: {960, "1296MiB", "rookery:"},
-		with(`"video":{"enabled":true}`):                                      {682, "921MiB", "rookery-media:"},
-		images:                                                                {682, "921MiB", "rookery:"},
-		vips:                                                                  {682, "921MiB", "rookery-media:"},
-		vips + `,image.mediaRepository="own/full"`:                            {682, "921MiB", "own/full:"},
+		with(`"images":{"enabled":false,"engine":"vips"}`):                    {1024, "rookery:"},
+		with(`"compress":{"enabled":true}`) + `,config.derive.memory="96MiB"`: {960, "rookery:"},
+		with(`"video":{"enabled":true}`):                                      {682, "rookery-media:"},
+		images:                                                                {682, "rookery:"},
+		vips:                                                                  {682, "rookery-media:"},
+		vips + `,image.mediaRepository="own/full"`:                            {682, "own/full:"},
 	} {
 		c, pods := configured(t, values)
-		if c.Cache.MemoryBytes != want.cache<<20 || !strings.Contains(pods, "value: "+want.limit) ||
+		if c.Cache.MemoryBytes != want.cache<<20 || strings.Contains(pods, "GOMEMLIMIT") ||
 			!strings.Contains(pods, `image: "`+want.image) {
 			t.Errorf("%s: cache.memory is %d MiB, want %+v in\n%s", values, c.Cache.MemoryBytes>>20, want, pods)
 		}

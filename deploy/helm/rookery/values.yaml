@@ -46,7 +46,8 @@ zoneLabel: "" # the pods' label in place of topology.kubernetes.io/zone. It impl
 # zoneSource. Most clusters are better off without. Read "One StatefulSet for each zone" in docs/kubernetes.md first.
 zones: []
 
-# cache.memory is two thirds of the memory limit, and GOMEMLIMIT nine tenths. If a bucket has images, compress,
+# cache.memory is two thirds of the memory limit. The rest is for the process, and for sockets: see "Socket buffers"
+# in docs/capacity.md. If a bucket has images, compress,
 # transforms or video, derive.memory (512MiB by default) is subtracted from the limit first.
 resources:
   requests: {cpu: 250m, memory: 1536Mi}

@@ -86,7 +86,6 @@ the volume cache. The dict has the root as "root", and the zone of a zone's Stat
             {{- if eq $source "pod" }}
             - {name: ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ default "topology.kubernetes.io/zone" .Values.zoneLabel }}']"}}}
             {{- end }}
-            - {name: GOMEMLIMIT, value: {{ div (mul (include "rookery.nodeMemory" .) 9) 10 }}MiB} # nine tenths of the limit
             {{- with $config.admin.token_file }}
             - {name: ROOKERY_TOKEN_FILE, value: {{ toYaml . }}} # for commands such as rookery status
             {{- end }}
