@@ -45,6 +45,7 @@ type Member struct {
 	RefusesWrites bool      // it cannot take writes, or could not a short while ago
 	Weight        float64   // its size in the ring; with 0 it owns nothing
 	OwnsSince     int64     // as ring.Member.Since
+	Complaints    Complaints
 	// Unfit is the reason why this node does not read from the member, or "".
 	Unfit string
 }

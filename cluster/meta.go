@@ -31,6 +31,8 @@ type meta struct {
 	flags  flags
 	weight float64
 	since  int64 // as ring.Member.Since
+	// Nodes of 0.5.0 neither send nor read complaints.
+	complaints Complaints
 }
 
 // flags are the bits of one byte of the metadata.
@@ -60,8 +62,11 @@ const metaFixedBytes = 1 + 1 + 2 + 2 + 16
 // weightBytes is the length of the fields weight and since.
 const weightBytes = 8 + 8
 
-// encode encodes the metadata. Its length depends only on the strings, which never
-// change, so it stays within the limit that Start has checked.
+// complaintsBytes is the length of the field complaints.
+const complaintsBytes = 8 + 8
+
+// encode encodes the metadata. It stays within the limit that Start has checked: the strings never change, and
+// complaints are left out if they are empty or do not fit. A later field needs them in any case.
 func (m *meta) encode() []byte {
 	b := make([]byte, 0, 256)
 	state, flags := m.state, m.flags
@@ -77,7 +82,12 @@ func (m *meta) encode() []byte {
 	}
 	b = append(append(b, m.disk[:]...), byte(flags))
 	b = binary.LittleEndian.AppendUint64(b, math.Float64bits(m.weight))
-	return binary.LittleEndian.AppendUint64(b, uint64(m.since))
+	b = binary.LittleEndian.AppendUint64(b, uint64(m.since))
+	if m.complaints == (Complaints{}) || len(b)+complaintsBytes > memberlist.MetaMaxSize {
+		return b
+	}
+	b = binary.LittleEndian.AppendUint64(b, uint64(m.complaints.Buckets))
+	return binary.LittleEndian.AppendUint64(b, uint64(m.complaints.Nodes))
 }
 
 // decodeMeta decodes metadata from another node. It accepts any input.
@@ -128,6 +138,10 @@ func (m *meta) decodeAdditions(b []byte) error {
 	}
 	if flags(b[0])&readyOutside != 0 && m.state == Joining && m.weight == 0 {
 		m.state = Ready
+	}
+	if rest := b[1+weightBytes:]; len(rest) >= complaintsBytes {
+		m.complaints.Buckets = NameSet(binary.LittleEndian.Uint64(rest))
+		m.complaints.Nodes = NameSet(binary.LittleEndian.Uint64(rest[8:]))
 	}
 	return nil
 }

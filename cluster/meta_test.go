@@ -26,7 +26,9 @@ func TestMetaRoundTrip(t *testing.T) {
 		}
 	}
 	m := sampleMeta()
-	if got, err := decodeMeta(append(m.encode(), "a field of the future"...)); err != nil || got != m {
+	full := m
+	full.complaints.Nodes = 1
+	if got, err := decodeMeta(append(full.encode(), "a field of the future"...)); err != nil || got != full {
 		t.Errorf("with an appended field: %+v, %v", got, err)
 	}
 	older := m.encode()

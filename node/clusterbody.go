@@ -183,17 +183,13 @@ func (b *clusterBody) Skip(n int64) {
 func (b *clusterBody) dropPart(err error) error {
 	from := b.partFrom
 	b.closePart()
-	switch {
-	case b.ctx.Err() == nil && b.branch.Continues(err):
-		return nil
-	case from != b.router.Name && errors.Is(err, object.ErrInterrupted):
-		return nil
-	case from != b.router.Name && remote.ShouldSkip(b.ctx, err) && b.router.Now().Sub(b.partBegan) > timing.LongPart:
+	if b.mayAskAgain(from, err) {
 		return nil
 	}
 	isEvicted := from == b.router.Name && errors.Is(err, object.ErrNotHeld)
 	hasPeerFailed := from != b.router.Name && remote.ShouldSkip(b.ctx, err)
-	if isEvicted || hasPeerFailed {
+	hasStandIn := isOfS3(err) && !b.failed[from] && len(b.router.standIns(from, b.requestFor(b.pos, b.end))) > 0
+	if isEvicted || hasPeerFailed || hasStandIn {
 		b.setFailed(from)
 		return nil
 	}
@@ -201,6 +197,15 @@ func (b *clusterBody) dropPart(err error) error {
 		return io.ErrUnexpectedEOF
 	}
 	return err
+}
+
+// mayAskAgain reports whether the error of a part says nothing against the node that has sent it.
+func (b *clusterBody) mayAskAgain(from string, err error) bool {
+	if b.ctx.Err() == nil && b.branch.Continues(err) {
+		return true
+	}
+	isLongAndCut := remote.ShouldSkip(b.ctx, err) && b.router.Now().Sub(b.partBegan) > timing.LongPart
+	return from != b.router.Name && (isLongAndCut || errors.Is(err, object.ErrInterrupted))
 }
 
 func (b *clusterBody) setFailed(node string) {
@@ -266,15 +271,16 @@ func (b *clusterBody) askOwners(req *object.ReadRequest) (res *object.Result, no
 		if b.failed[name] {
 			continue
 		}
-		res, err := remote.RetryBusy(b.ctx, patience, func() (*object.Result, error) {
-			return b.router.askNode(b.ctx, name, req)
+		res, err := remote.RetryBusy(b.ctx, patience, func() (res *object.Result, err error) {
+			res, node, err = b.router.askOrStandIn(b.ctx, name, req, b.failed)
+			return res, err
 		})
 		if err == nil && !beginsRange(res, req.Range) {
 			res.CloseBody()
 			err = object.ErrUnreachable
 		}
 		if err == nil {
-			return res, name, nil
+			return res, node, nil
 		}
 		if errors.Is(err, object.ErrCannotDerive) {
 			continue
@@ -284,8 +290,7 @@ func (b *clusterBody) askOwners(req *object.ReadRequest) (res *object.Result, no
 		}
 		b.setFailed(name)
 	}
-	res, err = b.router.owner.read(b.ctx, req)
-	return res, b.router.Name, err
+	return b.router.askOrStandIn(b.ctx, b.router.Name, req, b.failed)
 }
 
 // beginsRange reports whether a result has the first bytes of a range, or refers to them.

@@ -23,6 +23,7 @@ type router struct {
 	replaced *replacements
 	lists    *lists.Cache
 	owner    *owner
+	lacksS3  func(node, bucket string) bool // see Options.LacksS3
 }
 
 // read implements Buckets.Open for a key that has the origin ID of b. It treats a variant like any object.
@@ -124,7 +125,7 @@ func (r *router) askOwner(ctx context.Context, req *object.ReadRequest) (res *ob
 			small.MaxSize = r.Rings.SharedSize()
 			own = &small
 		}
-		res, err := r.askNode(ctx, c.Node, own)
+		res, node, err := r.askOrStandIn(ctx, c.Node, own, nil)
 		switch {
 		case c.IfShared && errors.Is(err, object.ErrNotHeld):
 			notShared = true
@@ -136,12 +137,12 @@ func (r *router) askOwner(ctx context.Context, req *object.ReadRequest) (res *ob
 			r.remote.Skip(c.Node)
 		default:
 			r.Rings.Learn(req.Key, res)
-			return res, c.Node, err
+			return res, node, err
 		}
 	}
-	res, err = r.owner.read(ctx, req)
+	res, node, err = r.askOrStandIn(ctx, r.Name, req, nil)
 	r.Rings.Learn(req.Key, res)
-	return res, r.Name, err
+	return res, node, err
 }
 
 // askNode sends a request to one node, which may be this one, and counts the result. If a purge that this node

@@ -87,6 +87,13 @@ func (o *Origin) HasLiteralNames() bool {
 // Healthy reports whether at least one replica has a closed breaker.
 func (o *Origin) Healthy() bool { return slices.ContainsFunc(o.replicas, (*replica).isHealthy) }
 
+// IsUsable reports whether at least one replica has a closed breaker and no fault, and accepts connections.
+func (o *Origin) IsUsable() bool {
+	return slices.ContainsFunc(o.replicas, func(r *replica) bool {
+		return r.isHealthy() && r.client.Fault() == nil && !r.cutOff.is()
+	})
+}
+
 // ChoosesReplicas reports whether another replica than the first may send bytes although the first one works.
 func (o *Origin) ChoosesReplicas() bool { return o.router.chooses }
 

@@ -30,6 +30,7 @@ type replica struct {
 	lists     *limit  // lists pass it before their other limit; nil: no limit
 	copies    *limit  // copies pass it before bodiless; nil: no limit
 	breaker   *breaker
+	cutOff    *cutOff
 	hedge     *hedge     // nil: off
 	rateLimit *rateLimit // nil: no limit
 	now       func() time.Time
@@ -65,12 +66,15 @@ func newReplica(ctx context.Context, protection Protection, options Options) (*r
 		}
 	}
 	options.BoundsOnlyIdle = protection.Growth != nil
+	cut := &cutOff{now: options.Now}
+	options.Dial = cut.watch(options.Dial)
 	client, err := s3client.New(ctx, options)
 	if err != nil {
 		return nil, err
 	}
 	m := protect(client, protection, options.Now, s3client.NewLabels(options))
 	m.name, m.client, m.near, m.weight = options.Replica, client, options.Near, max(1, options.Weight)
+	m.cutOff = cut
 	return m, nil
 }
 

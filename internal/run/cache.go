@@ -49,7 +49,8 @@ func openCache(
 		MaxWaiting: maxWaitingReads(e.cfg.Server.MaxConcurrentRequests), Log: e.log, Metrics: e.metrics,
 	}
 	if others.objects != nil {
-		o.Peers, o.Announcer, o.ListOwners = others.objects, others.lists, others.lists
+		o.Peers, o.Announcer, o.ListOwners = others.objects, others.lists, fastListOwners{others.lists, others.sick}
+		o.LacksS3 = others.sick.LacksS3
 	}
 	if e.cfg.Cluster.Spread == "auto" {
 		o.SharedSize = live.sharedSize

@@ -38,7 +38,7 @@ var closingOrder = []string{
 	"renewal of the certificate", // only with ACME
 	"queues",
 	"membership in the ring",
-	"watch of refused writes",
+	"watch of sick nodes", "watch of refused writes",
 	"readers of events",
 	"streams",
 	"listener for clients",

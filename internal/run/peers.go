@@ -13,6 +13,7 @@ import (
 	"rookery/internal/obs/trace"
 	"rookery/internal/peer"
 	"rookery/internal/peer/listings"
+	"rookery/internal/run/sicknodes"
 	"rookery/node"
 	"rookery/ring"
 	"rookery/store"
@@ -28,6 +29,7 @@ type otherNodes struct {
 	objects        *peer.Client // nil for a node alone
 	lists          *listings.Client
 	outsiders      func() int
+	sick           *sicknodes.Watcher
 }
 
 // zoneMeter counts the bytes that come from other zones.
@@ -37,8 +39,8 @@ type zoneMeter interface {
 }
 
 // connect creates the clients for requests to other nodes. They find no address until join.
-func (m *membership) connect(e env, meter zoneMeter) otherNodes {
-	others := otherNodes{ring: m.ring, allZones: m.allZones, outsiders: m.outsiders}
+func (m *membership) connect(e env, meter zoneMeter, sick *sicknodes.Watcher) otherNodes {
+	others := otherNodes{ring: m.ring, allZones: m.allZones, outsiders: m.outsiders, sick: sick}
 	others.lists = listings.NewClient(listings.Options{
 		Members: m.otherLiveMembers, Dial: m.mesh.DialContext, Timeout: m.settings.PeerTimeout,
 		Log: m.log, Metrics: e.metrics, Transferred: meter.countZoneList,
@@ -52,7 +54,7 @@ func (m *membership) connect(e env, meter zoneMeter) otherNodes {
 		CouncilID: m.purges.councilID, Resolve: m.members.Address,
 		FirstByte: m.settings.PeerTimeout, Log: m.log, Metrics: e.metrics, ClearBodies: m.clearBodies(),
 		BufferBytes: divideMemory(e.cfg.Cache.MemoryBytes).buffers, Received: meter.countZoneBytes,
-		UncheckedAbove: m.uncheckedAbove(&e.cfg.Cache),
+		UncheckedAbove: m.uncheckedAbove(&e.cfg.Cache), Speeds: &sick.Speeds, PassesOver: sick.PassesOver,
 	})
 	e.life.onClose("connections to other nodes", func(context.Context) error { return others.objects.Close() })
 	return others

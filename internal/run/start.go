@@ -137,7 +137,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	if err := origins.start(ctx, e.life, live, first); err != nil {
 		return nil, err
 	}
-	others := membership.connect(e, telemetry)
+	others := membership.connect(e, telemetry, newSickNodes(e, live, membership))
 	unseen := newUnseenWriters(e, live, purges, telemetry.ledger)
 	if cache, err = openCache(e, live, disk, purges, others, unseen); err != nil {
 		return nil, err
@@ -157,6 +157,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	views := newViews(e, viewSources{
 		live: live, disk: disk, cache: cache, purges: purges, membership: membership, telemetry: telemetry,
 		reloader: reloader, ordered: certificate.ordered, withdrawal: withdrawal, unseen: unseen,
+		slow: others.sick.Slow,
 	})
 	var tasks atomic.Pointer[prewarm.Tasks] // nil until the node is in its cluster
 	views.register()
@@ -212,6 +213,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 
 	// Work in the background.
 	e.life.goUntilClose("watch of refused writes", withdrawal.Run)
+	e.life.goUntilClose("watch of sick nodes", others.sick.Run)
 	becomeReady(e, ports, readiness{membership, purges, certificate, views.council.NoLeaseReason})
 	queues := openQueues(e, live, purges, warmer)
 	certificate.renew(e.life)

@@ -42,6 +42,7 @@ type viewSources struct {
 	ordered    func() status.OrderedCertificate
 	withdrawal *withdrawal.Watcher
 	unseen     *unseenWriters
+	slow       func() []string
 }
 
 // newViews creates the views. They must not be read before the membership has joined.
@@ -58,6 +59,7 @@ func newViews(e env, s viewSources) *views {
 		PeerCertificate: s.membership.identity.certs, Isolated: s.membership.isIsolated,
 		RefusedConfig: s.reloader.refused.Load, RefusedSecrets: s.reloader.secrets.Refused,
 		RefusesWrites: s.withdrawal.Refuses, IsWithdrawn: s.withdrawal.IsWithdrawn, Unseen: s.unseen.last.Load,
+		SlowNodes: s.slow,
 	}
 	v.cache = &status.Cache{Node: s.cache, Store: s.disk, Purges: state, Current: current}
 	v.copies = &status.Copies{Mesh: others, Cache: v.cache}

@@ -68,6 +68,7 @@ tests:
       - {series: 'rookery_ring_digest{job="rookery",instance="b"}', values: '2x400'}
       - {series: 'rookery_council_leader{job="rookery",instance="a"}', values: '0x400'}
       - {series: 'rookery_council_lease_seconds{job="rookery",instance="a"}', values: '0x400'}
+      - {series: 'rookery_peer_slow{job="rookery",instance="a",peer="b"}', values: '1x400'}
       - {series: 'rookery_council_quorum_lost{job="rookery",instance="a"}', values: '1x400'}
       - {series: 'rookery_council_other_nodes{job="rookery",instance="a"}', values: '1x400'}
       - {series: 'rookery_writes_refused{job="rookery",instance="a"}', values: '1x400'}
@@ -108,6 +109,7 @@ tests:
           - {labels: '{alertname="RookerySQSBehind"}', value: 1}
           - {labels: '{alertname="RookerySQSNotPolled"}', value: 1}
           - {labels: '{alertname="RookerySQSUnreadable"}', value: 1}
+          - {labels: '{alertname="RookerySlowNode"}', value: 1}
           - {labels: '{alertname="RookerySlowHits"}', value: 1}
           - {labels: '{alertname="RookerySlowHitsFast"}', value: 1}
           - {labels: '{alertname="RookeryTokenKeysOld"}', value: 1}

@@ -201,7 +201,7 @@ var documented = regexp.MustCompile("`(rookery_[a-z0-9_]+)`")
 // otherMetrics need files, servers, features or a log that this test's nodes do not
 // have.
 var otherMetrics = map[string]bool{
-	"rookery_hub_fallbacks_total": true, "rookery_hub_hash_checks_total": true,
+	"rookery_hub_fallbacks_total": true, "rookery_hub_hash_checks_total": true, "rookery_peer_slow": true,
 	"rookery_peer_certificate_expiry_seconds": true, "rookery_admin_certificate_expiry_seconds": true,
 	"rookery_file_reloads_total": true, "rookery_file_reload_errors_total": true,
 	"rookery_server_certificate_expiry_seconds": true, "rookery_permitted_hits_total": true,

@@ -4,13 +4,14 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"os"
+	"syscall"
 	"time"
 
 	"rookery/gateway"
 	"rookery/internal/config"
 	"rookery/internal/object"
 	"rookery/internal/origin"
-	"rookery/internal/origin/s3client"
 	"rookery/internal/run/access"
 	"rookery/internal/testkit/sigtest"
 	"rookery/internal/writes"
@@ -57,7 +58,11 @@ func (p *process) openOrigins() (map[string]node.Bucket, error) {
 			AccessKey: string(s.AccessKey), SecretKey: string(s.SecretKey), Timeout: s.Timeout, MaxConns: s.MaxConns,
 			Now: p.Now, Log: discard, Metrics: p.metrics,
 			Dial: func(ctx context.Context, _, address string) (net.Conn, error) {
-				return p.world.network.Dial(ctx, p.Machine, address, s3client.DefaultTimeout)
+				conn, err := p.world.network.Dial(ctx, p.Machine, address, 3*time.Second)
+				if os.IsTimeout(err) && ctx.Err() == nil {
+					err = syscall.ETIMEDOUT // as TCP does after that time without an acknowledgement
+				}
+				return conn, err
 			},
 			Reserve: func(bucket string, size int64) (func(), bool) { return p.node.ReserveUpload(bucket, size) },
 		})

@@ -20,6 +20,7 @@
 //   - Bad S3: single requests are refused, dropped, late or cut, or they hang or crawl. All connections are reset or
 //     fall silent, or S3 refuses all requests or connections. Disks and the memory for fetches may be small.
 //   - Stormy: nodes crash, drain and restart, stop, join and are cut off. Their connections are late, reset or silent.
+//     They send slowly, have a wrong secret, or have no route to S3.
 //     Disks are full. They are also slow or hang, unless the schedule has lists.
 //     Several faults overlap, but a node has one at a time.
 //

@@ -42,6 +42,9 @@ var (
 		{"a node's connections are reset", strike.reset},
 		{"a node's connections fall silent", strike.silence},
 		{"a disk is full", strike.fillDisk},
+		{"a node limps", strike.limp},
+		{"a node has a wrong secret", strike.wrongSecret},
+		{"a node has no route to S3", strike.loseRoute},
 	}
 )
 
@@ -166,6 +169,26 @@ func (s strike) lag() error {
 	s.host.Lag.Store(int64(pick(s.random, 50*time.Millisecond, 2*time.Second)))
 	s.wait()
 	s.host.Lag.Store(0)
+	return nil
+}
+
+func (s strike) limp() error {
+	s.host.link.rate.Store(pick[int64](s.random, 50*kib, 500*kib))
+	s.wait()
+	s.host.link.rate.Store(0)
+	return nil
+}
+
+func (s strike) wrongSecret() error {
+	s.noteOutage()
+	return s.during(&s.host.hasWrongSecret)
+}
+
+func (s strike) loseRoute() error {
+	s.noteOutage()
+	s.network.Split([]string{s.host.Name}, []string{s.s3Machine.Name})
+	s.wait()
+	s.network.Heal()
 	return nil
 }
 

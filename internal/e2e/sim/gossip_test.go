@@ -9,6 +9,7 @@ import (
 	"rookery/cluster"
 	"rookery/internal/lib/pause"
 	"rookery/internal/peer/listings"
+	"rookery/internal/run/sicknodes"
 	"rookery/ring"
 )
 
@@ -45,6 +46,9 @@ func (p *process) updateMembers() {
 		default:
 			m.State, ready = cluster.Ready, append(ready, ring.Member{Name: h.Name, Weight: h.weight})
 		}
+		if other != nil {
+			m.Complaints, _ = other.complaints.Load().(cluster.Complaints)
+		}
 		all = append(all, m)
 	}
 	p.members.Set(all)
@@ -53,6 +57,20 @@ func (p *process) updateMembers() {
 		build, _ := rings.LoadOrStore(fmt.Sprint(ready), first)
 		p.ring.Store(build.(func() *ring.Snapshot)())
 	}
+}
+
+func (p *process) newSickNodes() *sicknodes.Watcher {
+	return sicknodes.New(sicknodes.Options{
+		Name: p.Name, Members: &p.members, Now: p.Now, Log: discard, Metrics: p.metrics,
+		Configured: func(bucket string) string { return bucket },
+		Unusable: func() []string {
+			return slices.DeleteFunc([]string{plain, versioned}, func(name string) bool { return p.origins[name].IsUsable() })
+		},
+		Announce: func(own cluster.Complaints) error {
+			p.complaints.Store(own)
+			return nil
+		},
+	})
 }
 
 func (p *process) otherLiveMembers() (others []listings.Member) {

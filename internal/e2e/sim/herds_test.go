@@ -36,10 +36,11 @@ type herd struct {
 	readers []*host
 }
 
-func inHerd(t *testing.T, weights []float64, test func(h *herd)) {
+// inFixedWorld runs a test on nodes with these weights, without random clients and faults.
+func inFixedWorld(t *testing.T, weights []float64, test func(w *world)) {
 	synctest.Test(t, func(t *testing.T) {
 		p := plan{
-			seed: 1, weather: stormy, nodes: herdNodes, weights: append(slices.Clone(weights), 1),
+			seed: 1, weather: stormy, nodes: len(weights), weights: append(slices.Clone(weights), 1),
 			diskBytes: 256 * mib, flightBytes: 16 * mib, lifetime: time.Hour, s3Takes: 20 * time.Millisecond, s3Rate: 100 * mib,
 		}
 		w := &world{t: t, plan: p, log: &eventLog{began: time.Now(), counts: tally{}}, network: simkit.NewNetwork(p.seed)}
@@ -49,11 +50,20 @@ func inHerd(t *testing.T, weights []float64, test func(h *herd)) {
 		if err := w.startNodes(); err != nil {
 			t.Fatal(err)
 		}
-		h := &herd{world: w, file: newFile(p.random(3), len(w.files), herdBytes)}
+		for _, n := range w.processes() {
+			n.node.KeepCopies(0)
+		}
+		test(w)
+		w.checkBudgets()
+	})
+}
+
+func inHerd(t *testing.T, weights []float64, test func(h *herd)) {
+	inFixedWorld(t, weights, func(w *world) {
+		h := &herd{world: w, file: newFile(w.plan.random(3), len(w.files), herdBytes)}
 		w.files = append(w.files, h.file)
 		w.put(h.file, h.file.content("first", herdBytes))
 		for _, n := range w.processes() {
-			n.node.KeepCopies(0)
 			if n.link.rate.Store(linkRate); n.Name == n.ring.Load().Owners(h.file.key, 0)[0] {
 				h.owner = n.host
 			} else {
@@ -61,7 +71,6 @@ func inHerd(t *testing.T, weights []float64, test func(h *herd)) {
 			}
 		}
 		test(h)
-		w.checkBudgets()
 	})
 }
 
@@ -277,4 +286,56 @@ func TestARangeDoesNotWaitForADownloadOnItsNode(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestASlowClientDoesNotSetThePaceOfOthers(t *testing.T) {
+	testkit.Slow(t)
+	for _, slow := range []int{2, 3, 4} {
+		inHerd(t, equalWeights(), func(h *herd) {
+			var crawlers sync.WaitGroup
+			defer crawlers.Wait()
+			for _, reader := range h.readers[:slow] {
+				x := read{file: h.file, method: http.MethodGet, form: whole, rate: linkRate / 30, leaveAfter: time.Minute}
+				crawlers.Go(func() { h.read(reader.process.Load(), x) })
+				time.Sleep(time.Second)
+			}
+			if took, most := h.readAll(h.readers[slow].process.Load(), h.file), 2*oneTransfer; took > most {
+				h.t.Errorf("beside %d slow clients a fast one took %v, want at most %v", slow, took, most)
+			}
+		})
+	}
+}
+
+func TestAHealthyHerdDropsNobody(t *testing.T) {
+	testkit.Slow(t)
+	for _, rate := range []int64{0, linkRate / 3, linkRate / 10} {
+		inHerd(t, equalWeights(), func(h *herd) {
+			h.load(1, func(reader int, x *read) { x.rate = rate + rate*int64(reader)/8 })
+			h.countTrees()
+			if got := h.log.counts[treeLine+"parents left"]; got != 0 {
+				h.t.Errorf("with clients of %d bytes a second, %d referrals failed, want none", rate, got)
+			}
+		})
+	}
+}
+
+func TestMachinesThatComeApartReadFromEachOther(t *testing.T) {
+	inHerd(t, oneOwner, func(h *herd) {
+		comeApart := func(readers []*host, wantCopies int64) {
+			for _, reader := range readers {
+				if took := h.readAll(reader.process.Load(), h.file); took > oneTransfer+400*time.Millisecond {
+					h.t.Errorf("%s took %v, want about %v", reader.Name, took, oneTransfer)
+				}
+				time.Sleep(12 * time.Second)
+			}
+			if got := h.owner.link.sent.Load(); got != wantCopies*herdBytes {
+				h.t.Errorf("the owner has sent %d bytes, want the file %d times", got, wantCopies)
+			}
+		}
+		comeApart(h.readers[:4], 1)
+		h.purge(h.plan.random(5), h.file)
+		comeApart(h.readers[4:6], 2)
+		testkit.Must(h.t, h.readers[5].end())
+		comeApart(h.readers[6:], 2)
+	})
 }

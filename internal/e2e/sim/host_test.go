@@ -17,6 +17,7 @@ import (
 	"rookery/internal/peer/mesh"
 	"rookery/internal/purge"
 	"rookery/internal/purge/council"
+	"rookery/internal/run/sicknodes"
 	"rookery/internal/testkit/simkit"
 	"rookery/node"
 	"rookery/ring"
@@ -39,6 +40,8 @@ type host struct {
 	weight   float64
 	isStruck atomic.Bool // a fault is being applied; only that fault starts and ends processes
 	process  atomic.Pointer[process]
+
+	hasWrongSecret atomic.Bool // S3 refuses its signatures
 }
 
 // process is one run of a node, from its start to its exit. It is wired as package run wires a real one.
@@ -47,6 +50,7 @@ type process struct {
 	life        context.Context // ends with the process, and so do its clients' requests
 	kill        context.CancelFunc
 	isDraining  atomic.Bool
+	complaints  atomic.Value // of cluster.Complaints
 	maintenance *time.Ticker // of the store
 	closers     []func() error
 	// closeCouncil may be called before the process ends.
@@ -58,6 +62,7 @@ type process struct {
 	metrics *metrics.Set
 	ring    ring.Ring
 	members mesh.Members
+	sick    *sicknodes.Watcher
 	state   *purge.State
 	council *council.Council
 	store   *store.Store
@@ -80,6 +85,7 @@ func (h *host) start() error {
 	h.Boot()
 	p.updateMembers()
 	p.working.Go(p.gossip)
+	p.working.Go(func() { p.sick.Run(p.life) })
 	h.process.Store(p)
 	return nil
 }
@@ -147,6 +153,7 @@ func (p *process) openStore() (err error) {
 func (p *process) openCouncil() (err error) {
 	p.council, err = p.world.council.Open(p.Machine, council.Options{
 		State: p.state, Founder: p.host == p.world.hosts[0], Expect: p.world.plan.nodes, Lease: lease, ForgetAfter: time.Hour,
+		NoVote: p.weight == 0,
 	})
 	if err == nil {
 		p.closeCouncil = sync.OnceValue(p.council.Close)

@@ -23,9 +23,13 @@ type link struct {
 
 // carry waits until the link has sent so many bytes, after those that came before.
 func (l *link) carry(ctx context.Context, bytes int) error {
+	rate := l.rate.Load()
+	if rate == 0 { // the limit has ended
+		return nil
+	}
 	l.sent.Add(int64(bytes))
 	l.mu.Lock()
-	wait := max(time.Until(l.busyUntil), 0) + time.Duration(int64(bytes)*int64(time.Second)/l.rate.Load())
+	wait := max(time.Until(l.busyUntil), 0) + time.Duration(int64(bytes)*int64(time.Second)/rate)
 	l.busyUntil = time.Now().Add(wait)
 	l.mu.Unlock()
 	return pause.For(ctx, wait)

@@ -28,9 +28,10 @@ func (p *process) openNode() error {
 		return err
 	}
 	between := mesh.New(mesh.Options{Self: p.Name, Members: &p.members, Log: discard, Dial: p.dialMesh})
+	p.sick = p.newSickNodes()
 	objects, lists := p.openClients(identity, between)
 	p.node, err = node.New(node.Options{
-		OwnsNothing: p.weight == 0, Outsiders: p.world.plan.outsiders,
+		OwnsNothing: p.weight == 0, Outsiders: p.world.plan.outsiders, LacksS3: p.sick.LacksS3,
 		Name: p.Name, Store: p.store, Ring: &p.ring, Purges: p.state, Buckets: buckets, Now: p.Now, Metrics: p.metrics,
 		Peers: objects, Announcer: lists, ListOwners: lists, Purge: p.purgeReplaced, Transitions: p.world.transitions,
 		FlightBytes: p.world.plan.flightBytes, FinishBytes: p.world.config.Cache.FinishAbandonedBytes, DocumentBytes: 4 * mib,
@@ -54,6 +55,7 @@ func (p *process) openClients(identity *peer.Identity, between *mesh.Mesh) (*pee
 	objects := peer.NewClient(peer.ClientOptions{
 		Self: p.Name, Identity: identity, Fingerprint: ring.Fingerprint(), CouncilID: p.councilID, Resolve: p.members.Address,
 		FirstByte: peerTimeout, BufferBytes: 4 * mib, ClearBodies: p.world.plan.isClear, Now: p.Now, Metrics: p.metrics,
+		Speeds: &p.sick.Speeds, PassesOver: p.sick.PassesOver,
 		Dial: func(ctx context.Context, address string, timeout time.Duration) (net.Conn, error) {
 			return p.world.network.Dial(ctx, p.Machine, address, timeout)
 		},

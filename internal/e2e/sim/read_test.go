@@ -31,9 +31,11 @@ type read struct {
 	method   string
 	form     form
 	from, to int64
+	mayFail  bool // with a 5xx, even without random faults
 
 	pauseAt, leaveAt int64         // the bytes after which the client pauses and leaves; 0 for never
 	pause            time.Duration // how long it pauses
+	rate             int64         // the bytes that it reads in a second; 0 for no limit
 	leaveAfter       time.Duration // when it leaves, with or without a response; 0 for never
 }
 
@@ -198,6 +200,9 @@ func (x *transfer) checkHeader(status int, header http.Header) (length int64) {
 
 // Write checks the next bytes of the body. Then the client may pause or leave.
 func (x *transfer) Write(p []byte) (int, error) {
+	if x.rate > 0 {
+		_ = pause.For(x.ctx, time.Duration(int64(len(p))*int64(time.Second)/x.rate))
+	}
 	if x.wrong == nil {
 		x.wrong = x.version.Check(p, x.first+x.received)
 	}

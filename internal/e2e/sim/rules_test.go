@@ -49,6 +49,8 @@ func (x *transfer) checkRefusal(status int, text string) (outcome string) {
 		return "the client has left"
 	case strings.Contains(text, "The object is changing") && x.mayHaveSpentRestarts():
 		return "status 503, because three versions in a row were replaced"
+	case x.mayFail && status >= http.StatusInternalServerError:
+		return "an expected failure"
 	case status < http.StatusInternalServerError || !x.world.areFaultsOn.Load():
 		x.world.fail(x.file, "%v got the status %d, want the object: %s", x, status, text)
 	}

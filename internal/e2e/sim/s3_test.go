@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -119,14 +120,21 @@ func (w *world) accept(q *s3test.Request, body []byte) (etag string) {
 // respond decides how S3 treats a request. The seed fixes that for the nth request about each object.
 func (w *world) respond(q s3test.Request) s3test.Stub {
 	f := w.fileOf(q.Key)
+	var refusal s3test.Stub
+	if slices.ContainsFunc(w.hosts, func(h *host) bool { return h.hasWrongSecret.Load() && strings.HasPrefix(q.Remote, h.Name) }) {
+		refusal = s3test.Stub{Status: http.StatusForbidden, Code: "SignatureDoesNotMatch"}
+	}
 	if f == nil {
 		_ = pause.For(context.Background(), w.plan.s3Takes)
-		return s3test.Stub{}
+		return refusal
 	}
 	f.mu.Lock()
 	f.requests++
 	r := w.plan.random(uint64(crc32.ChecksumIEEE([]byte(q.Key)))<<32 | f.requests)
 	name, stub, delay := w.chooseFault(r)
+	if refusal.Status != 0 {
+		name, stub = "refuses the signature", refusal
+	}
 	if stub.Silent || stub.Rate > 0 || stub.End != nil && stub.End.How == s3test.Stall {
 		f.hung = time.Now()
 	}

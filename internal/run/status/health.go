@@ -38,6 +38,8 @@ type Health struct {
 	Progress func() (stage Stage, draining bool)
 	// Isolated reports whether the node expects other nodes, and none has answered yet.
 	Isolated func() bool
+	// SlowNodes returns the nodes that this one passes over.
+	SlowNodes func() []string
 	// RefusesWrites reports whether a bucket has writes that this node cannot take, and IsWithdrawn whether the node is
 	// not ready for that reason.
 	RefusesWrites, IsWithdrawn func() bool
@@ -187,7 +189,7 @@ func (h *Health) refusals() (all []string) {
 	return all
 }
 
-// clusterFaults lists the problems with gossip, the lease and the council.
+// clusterFaults lists the problems with gossip, other nodes, the lease and the council.
 func (h *Health) clusterFaults() (all []string) {
 	if h.Isolated() {
 		all = append(all, notJoined.text())
@@ -195,6 +197,9 @@ func (h *Health) clusterFaults() (all []string) {
 	if stage, _ := h.Progress(); stage == Joined {
 		all = append(all, h.leaseFaults()...)
 		all = append(all, h.Council.votingFaults()...)
+	}
+	if slow := h.SlowNodes(); len(slow) > 0 {
+		all = append(all, slowNodes.text(strings.Join(slow, ", ")))
 	}
 	if others := h.Council.otherCouncils(); len(others) > 0 {
 		all = append(all, otherCouncil.text(strings.Join(others, ", ")))

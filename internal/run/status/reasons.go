@@ -26,6 +26,7 @@ const (
 	notRenewed
 	notStored
 	notJoined
+	slowNodes
 	otherCouncil
 	purgesWait
 	tooFewVoters
@@ -105,6 +106,10 @@ var reasons = [reasonCount]struct{ state, cure string }{
 	notJoined: {
 		"no other node has answered yet: see cluster.join and cluster.gossip_key",
 		"start the other nodes, give all the same key, and open the port of cluster.bind between them, for TCP and UDP",
+	},
+	slowNodes: {
+		"other nodes are far slower than the rest, and are passed over: %s",
+		"check their network, disks and processors; they are used again when they are fast",
 	},
 	otherCouncil: {
 		"nodes of another council, whose purges do not reach this node, nor this node's purges them: %s",

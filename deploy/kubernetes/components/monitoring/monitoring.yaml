@@ -186,6 +186,15 @@ spec:
         for: 2m
         labels:
           severity: warning
+      - alert: RookerySlowNode
+        annotations:
+          runbook: docs/metrics.md#rookeryslownode
+          summary: The node {{ $labels.peer }} is far slower than the others, which pass
+            it over.
+        expr: max by (job, peer) (max_over_time(rookery_peer_slow[2m])) == 1
+        for: 5m
+        labels:
+          severity: warning
       - alert: RookeryBodiesAborted
         annotations:
           runbook: docs/metrics.md#rookerybodiesaborted

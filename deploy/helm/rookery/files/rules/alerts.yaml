@@ -101,6 +101,11 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has no lease, so each of its hits is confirmed by S3.", runbook: docs/metrics.md#rookerynolease}
+      - alert: RookerySlowNode
+        expr: max by (job, peer) (max_over_time(rookery_peer_slow[2m])) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The node {{ $labels.peer }} is far slower than the others, which pass it over.", runbook: docs/metrics.md#rookeryslownode}
       - alert: RookeryBodiesAborted
         expr: rate(rookery_bodies_aborted_total{reason="source"}[5m]) > 0
         labels: {severity: warning}

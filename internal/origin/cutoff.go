@@ -1,0 +1,39 @@
+package origin
+
+import (
+	"context"
+	"net"
+	"os"
+	"sync/atomic"
+	"time"
+)
+
+// cutOffFor is how long a connection that has timed out counts. Requests and probes try again sooner.
+const cutOffFor = 10 * time.Second
+
+type dial = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// cutOff notices that packets do not reach a replica. The breaker learns that much later, because each request keeps
+// trying to connect until its timeout. Safe for concurrent use.
+type cutOff struct {
+	now      func() time.Time
+	timedOut atomic.Pointer[time.Time] // nil if a connection has opened since
+}
+
+// watch returns a dial function whose results count.
+func (c *cutOff) watch(plain dial) dial {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := plain(ctx, network, address)
+		if err == nil {
+			c.timedOut.Store(nil)
+		} else if os.IsTimeout(err) && ctx.Err() == nil {
+			c.timedOut.Store(new(c.now()))
+		}
+		return conn, err
+	}
+}
+
+func (c *cutOff) is() bool {
+	at := c.timedOut.Load()
+	return at != nil && c.now().Sub(*at) < cutOffFor
+}

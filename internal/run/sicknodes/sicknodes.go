@@ -1,0 +1,134 @@
+// Package sicknodes decides which running nodes are no help for a read: those that are far slower than their peers,
+// and those that cannot use a bucket's S3. It joins this node's own findings with those that the others gossip.
+package sicknodes
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"rookery/cluster"
+	"rookery/internal/lib/pause"
+	"rookery/internal/peer/mesh"
+	"rookery/internal/peer/slowpeers"
+)
+
+const checkEvery = 500 * time.Millisecond
+
+// Options are the arguments of New. All are required.
+type Options struct {
+	Name    string // of this node
+	Members *mesh.Members
+	// Unusable returns the configured names of the buckets whose S3 this node cannot use.
+	Unusable func() []string
+	// Configured returns the configured name of the bucket that clients know by a name.
+	Configured func(bucket string) string
+	// Announce tells the other nodes.
+	Announce func(cluster.Complaints) error
+	Now      func() time.Time
+	Log      *slog.Logger
+	Metrics  *metrics.Set
+}
+
+// Watcher follows the health of all nodes. Safe for concurrent use.
+type Watcher struct {
+	// Speeds gets the measurements of the client for other nodes.
+	Speeds slowpeers.Detector
+
+	o    Options
+	view atomic.Pointer[view]
+}
+
+// view is the result of one check. It never changes.
+type view struct {
+	slow     []string                   // by this node's measurements
+	reported []cluster.NameSet          // by each other node's, without repetitions
+	unusable map[string]cluster.NameSet // buckets, by node
+}
+
+// New returns a Watcher that knows of no sick node.
+func New(o Options) *Watcher {
+	w := &Watcher{o: o}
+	w.view.Store(new(view))
+	o.Metrics.NewGauge("rookery_peer_slow_nodes", func() float64 { return float64(len(w.Slow())) })
+	return w
+}
+
+// Slow returns the names of the nodes that this node finds slow. The caller must not change them.
+func (w *Watcher) Slow() []string { return w.view.Load().slow }
+
+// LacksS3 reports whether a node, which may be this one, cannot use the S3 of a bucket.
+func (w *Watcher) LacksS3(node, bucket string) bool {
+	buckets := w.view.Load().unusable[node]
+	return buckets != 0 && buckets.Has(w.o.Configured(bucket))
+}
+
+// PassesOver implements peer.ClientOptions.PassesOver. For a copy, another node's word is enough: a successor that
+// stands in for a slow owner may have no measurements. While S3 fails, a slow node is better than none.
+func (w *Watcher) PassesOver(node, bucket string, isForCopy bool) bool {
+	names := func(set cluster.NameSet) bool { return set.Has(node) }
+	isReported := isForCopy && slices.ContainsFunc(w.view.Load().reported, names)
+	isSlow := isReported || w.Speeds.Peer(node).IsPassedOver(w.o.Now())
+	return isSlow && !w.LacksS3(w.o.Name, bucket)
+}
+
+// Run watches the nodes until ctx ends. Call it once.
+func (w *Watcher) Run(ctx context.Context) {
+	var announced cluster.Complaints
+	for pause.For(ctx, checkEvery) == nil {
+		if own := w.check(); own != announced {
+			announced = own
+			_ = w.o.Announce(own) // fails only if the node is closing
+		}
+	}
+}
+
+// check replaces the view, and returns this node's complaints.
+func (w *Watcher) check() cluster.Complaints {
+	members, _ := w.o.Members.All()
+	w.Speeds.SetMembers(len(members), func(name string) bool {
+		isListed, _ := w.o.Members.Known(name)
+		return isListed
+	})
+	v := &view{slow: w.Speeds.Slow(w.o.Now()), unusable: map[string]cluster.NameSet{}}
+	for i := range members {
+		if m := &members[i]; m.Name != w.o.Name && m.State != cluster.Failed {
+			v.add(m.Name, m.Complaints)
+		}
+	}
+	buckets := cluster.NameSetOf(w.o.Unusable()...)
+	v.add(w.o.Name, cluster.Complaints{Buckets: buckets})
+	w.report(w.view.Swap(v).slow, v.slow)
+	return cluster.Complaints{Buckets: buckets, Nodes: cluster.NameSetOf(v.slow...)}
+}
+
+func (v *view) add(node string, said cluster.Complaints) {
+	if said.Buckets != 0 {
+		v.unusable[node] = said.Buckets
+	}
+	if said.Nodes != 0 && !slices.Contains(v.reported, said.Nodes) {
+		v.reported = append(v.reported, said.Nodes)
+	}
+}
+
+// report shows a change of the slow nodes in the log and the metrics.
+func (w *Watcher) report(before, now []string) {
+	series := func(node string) string { return fmt.Sprintf("rookery_peer_slow{peer=%q}", node) }
+	for _, node := range now {
+		if !slices.Contains(before, node) {
+			w.o.Metrics.GetOrCreateGauge(series(node), nil).Set(1)
+			w.o.Log.Warn("a node is far slower than the others, using other nodes instead", "peer", node)
+		}
+	}
+	for _, node := range before {
+		if !slices.Contains(now, node) {
+			w.o.Metrics.UnregisterMetric(series(node))
+			w.o.Log.Info("a slow node is used again", "peer", node)
+		}
+	}
+}
