@@ -13,6 +13,8 @@ const (
 	recentTicks = 2
 	// There is one slot for each bytesPerGhost of the capacity, if the memory allows it.
 	bytesPerGhost, leastGhosts = 512, 1 << 10
+	// expiredTogether is how many slots expire visits at a time.
+	expiredTogether = 64
 )
 
 // ghosts remembers evicted chunks by their hashes. A ghost replaces the one in its slot, so a disk with more chunks
@@ -21,6 +23,8 @@ type ghosts struct {
 	slots     []uint16 // 0 if free
 	tickBytes int64
 	evicted   [2]int64 // bytes, from segments on probation and from main ones
+	next      int      // the slot that expire visits next
+	due       float64  // how many it has yet to visit
 }
 
 // ghost says whether an evicted chunk was in a main segment, and whether it was evicted recently.
@@ -57,17 +61,22 @@ func (g *ghosts) add(c Chunk, wasMain bool) {
 	}
 	before := *evicted / g.tickBytes
 	*slot = value | uint16(before&tickMask)
-	*evicted += min(c.Weight*c.Bytes, recentTicks*g.tickBytes)
-	if now := *evicted / g.tickBytes; now/(ghostTicks/2) != before/(ghostTicks/2) {
-		g.expire()
-	}
+	bytes := min(c.Weight*c.Bytes, recentTicks*g.tickBytes)
+	*evicted += bytes
+	g.expire(bytes)
 }
 
-// expire frees the slots of old ghosts, before their ticks come round again.
-func (g *ghosts) expire() {
-	for i, value := range g.slots {
-		if value != 0 && g.age(value) >= ghostTicks {
-			g.slots[i] = 0
+// expire frees the slots of old ghosts, before their ticks come round again. It visits a few for each evicted byte, and
+// all within half of a ghost's life.
+func (g *ghosts) expire(evicted int64) {
+	g.due += float64(evicted) * float64(len(g.slots)) / float64(ghostTicks/2*g.tickBytes)
+	for g.due >= expiredTogether {
+		some := g.slots[g.next:min(g.next+expiredTogether, len(g.slots))]
+		for i, value := range some {
+			if value != 0 && g.age(value) >= ghostTicks {
+				some[i] = 0
+			}
 		}
+		g.next, g.due = (g.next+len(some))%len(g.slots), g.due-float64(len(some))
 	}
 }

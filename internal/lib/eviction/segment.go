@@ -13,6 +13,7 @@ type Segment struct {
 	// Only the choice of victims uses these.
 	renewed int64 // 0 if it never was
 	usedAt  int64 // its last read before that
+	sorted  place
 }
 
 // Candidate is a cache's segment.

@@ -1,7 +1,6 @@
 package eviction
 
 import (
-	"cmp"
 	"iter"
 	"slices"
 
@@ -25,15 +24,6 @@ func Victims[C Candidate](p *Policy, all []C, now int64) iter.Seq[C] {
 		forgetReadsBefore(all[i], now-p.fill.Load())
 	}
 	return inQueueOrder(all, target, now)
-}
-
-// sortBy sorts segments by a key that may change meanwhile. Equal ones keep their order.
-func sortBy[C Candidate](all []C, key func(*Segment) int64) {
-	keys := make(map[*Segment]int64, len(all))
-	for _, c := range all {
-		keys[c.Use()] = key(c.Use())
-	}
-	slices.SortStableFunc(all, func(a, b C) int { return cmp.Compare(keys[a.Use()], keys[b.Use()]) })
 }
 
 // forgetReadsBefore forgets a segment's reads if the last one was before a time, and reports whether it did. The reads
