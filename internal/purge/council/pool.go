@@ -26,10 +26,13 @@ type idle struct {
 	since time.Time
 }
 
-// maxIdle bounds the idle connections to one member. idleFor is how long one may
-// stay idle, so that connections to removed members are closed.
 const (
-	maxIdle = 4
+	// maxIdle bounds the idle connections to one member. Each concurrent write needs one. A handshake costs more than
+	// all the rest of a write.
+	maxIdle = 128
+	// maxDoubtful is how many of them stay after a failed request. If they are stuck, each costs a request its timeout.
+	maxDoubtful = 4
+	// idleFor is how long one may stay idle, so that connections to removed members are closed.
 	idleFor = time.Minute
 )
 
@@ -73,6 +76,10 @@ func (p *pool) put(id string, conn net.Conn, healthy bool) {
 	defer p.mu.Unlock()
 	_, ours := p.busy[conn]
 	delete(p.busy, conn)
+	for !healthy && len(p.idle[id]) > maxDoubtful {
+		p.idle[id][0].Close()
+		p.idle[id] = p.idle[id][1:]
+	}
 	if !healthy || !ours || p.idle == nil || len(p.idle[id]) >= maxIdle {
 		conn.Close()
 		return

@@ -44,3 +44,27 @@ func TestIdleConnections(t *testing.T) {
 		t.Errorf("get from a closed pool: %v", err)
 	}
 }
+
+func TestBurstsReuseTheirConnectionsUntilOneFails(t *testing.T) {
+	const burst = 96
+	dials := 0
+	p := newPool(func(context.Context, string, hello) (net.Conn, error) {
+		dials++
+		conn, _ := net.Pipe()
+		return conn, nil
+	}, time.Now)
+	defer p.close()
+	for round, want := range []int{burst, 0, burst - maxDoubtful} {
+		dials = 0
+		conns := make([]net.Conn, burst)
+		for i := range conns {
+			conns[i], _, _ = p.get(t.Context(), "leader", hello{})
+		}
+		for i, conn := range conns {
+			p.put("leader", conn, round == 0 || i < burst-1)
+		}
+		if dials != want {
+			t.Errorf("burst %d opened %d connections, want %d", round, dials, want)
+		}
+	}
+}
