@@ -168,10 +168,7 @@ func (d *Durable) Write(drop, set [][2][]byte) error {
 	began := d.now()
 	err = ix.write(func(b batch) error {
 		for _, r := range drop {
-			if bytes.Compare(r[0], r[1]) >= 0 {
-				continue
-			}
-			if err := b.DeleteRange(d.key(r[0]), d.key(r[1]), nil); err != nil {
+			if err := d.delete(b, r[0], r[1]); err != nil {
 				return err
 			}
 		}
@@ -187,6 +184,18 @@ func (d *Durable) Write(drop, set [][2][]byte) error {
 	}
 	d.durations.Update(d.now().Sub(began).Seconds())
 	return nil
+}
+
+// delete deletes the keys from <= key < to. It deletes a single key as such, because every read of the database has to
+// look at the ranges that were deleted recently.
+func (d *Durable) delete(b batch, from, to []byte) error {
+	if rest, ok := bytes.CutPrefix(to, from); ok && string(rest) == "\x00" {
+		return b.Delete(d.key(from), nil)
+	}
+	if bytes.Compare(from, to) >= 0 {
+		return nil
+	}
+	return b.DeleteRange(d.key(from), d.key(to), nil)
 }
 
 // makeRoom evicts segments until the new data fits into the capacity. The data counts twice,

@@ -18,10 +18,6 @@ type Disk interface {
 	Write(drop, set [][2][]byte) error
 }
 
-// deleteTogether is how many finished entries a write deletes at least. After each deletion of ranges, the database's
-// next read sorts all ranges that were deleted recently, and the council reads its log for every write.
-const deleteTogether = 64
-
 // journal records on the disk what is being written. Finished entries are deleted together with a later write, so
 // that each write syncs the disk once.
 type journal struct {
@@ -59,17 +55,15 @@ func (j *journal) flush(ctx context.Context) {
 	}
 }
 
-// write sets entries, and deletes the finished ones if there are enough of them or nothing to set.
+// write sets entries, and deletes the finished ones.
 func (j *journal) write(ctx context.Context, set [][2][]byte) error {
 	disk, err := j.disk(ctx)
 	if err != nil {
 		return err
 	}
 	j.mu.Lock()
-	var finished [][]byte
-	if set == nil || len(j.finished) >= deleteTogether {
-		finished, j.finished = j.finished, nil
-	}
+	finished := j.finished
+	j.finished = nil
 	j.mu.Unlock()
 	drop := make([][2][]byte, len(finished))
 	for i, key := range finished {

@@ -6,20 +6,18 @@ import (
 	"testing"
 )
 
-// countingDisk records how many ranges each write deletes, if any.
+// countingDisk records how many entries each write deletes.
 type countingDisk struct {
 	Disk
 	deleted []int
 }
 
 func (d *countingDisk) Write(drop, set [][2][]byte) error {
-	if len(drop) > 0 {
-		d.deleted = append(d.deleted, len(drop))
-	}
+	d.deleted = append(d.deleted, len(drop))
 	return d.Disk.Write(drop, set)
 }
 
-func TestFinishedEntriesAreDeletedTogether(t *testing.T) {
+func TestFinishedEntriesAreDeletedWithTheNextWrite(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		durable, err := w.store.Durable(t.Context(), "writes")
 		if err != nil {
@@ -28,13 +26,13 @@ func TestFinishedEntriesAreDeletedTogether(t *testing.T) {
 		disk := &countingDisk{Disk: durable}
 		writer := w.startWith(func(context.Context) (Disk, error) { return disk, nil })
 		w.pass(0)
-		for range deleteTogether + 3 {
+		for range 3 {
 			if _, err := writer.Write(t.Context(), req); err != nil {
 				t.Fatal(err)
 			}
 		}
 		w.pass(retryEvery)
-		if want := []int{deleteTogether, 3}; !slices.Equal(disk.deleted, want) {
+		if want := []int{0, 1, 1, 1}; !slices.Equal(disk.deleted, want) {
 			t.Errorf("deleted %v, want %v", disk.deleted, want)
 		}
 	})
