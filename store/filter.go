@@ -15,7 +15,8 @@ import (
 // is rebuilt without the deleted keys when more keys were added than it was sized for. Until it is
 // first built, mayHave always returns true.
 type filter struct {
-	max int64 // bytes
+	max     int64        // bytes
+	counted atomic.Int64 // the keys at the last build
 
 	// writing is held for reading from before a key is added to the filter until the index contains
 	// it. So once another goroutine has held writing exclusively, the index contains every key that
@@ -42,6 +43,19 @@ func (f *filter) add(key []byte) {
 }
 
 func (f *filter) added() { f.writing.RUnlock() }
+
+// room returns for how many keys the filter has memory.
+func (f *filter) room() int64 { return 8 * f.max / bitsPerKey }
+
+// IndexLoad returns the number of records as a share of those that the index's memory is enough for. Above 1, more and
+// more misses have to read the index. The records are counted at the start, and then whenever many were added.
+func (s *Store) IndexLoad() float64 {
+	ix := s.db.readable()
+	if ix == nil {
+		return 0
+	}
+	return float64(ix.filter.counted.Load()) / float64(max(ix.filter.room(), 1))
+}
 
 // isDue reports whether the filter must be built or rebuilt.
 func (f *filter) isDue() bool {
@@ -168,7 +182,11 @@ func (ix *index) buildFilterFor(expected int64, stop <-chan struct{}) (keys int6
 		}
 	}
 	keys = next.keys.Load()
+	ix.filter.counted.Store(keys)
 	next.sizedFor = max(2*keys, minKeys)
+	if room := ix.filter.room(); keys <= room { // so that a full filter is noticed early
+		next.sizedFor = min(next.sizedFor, max(room+room/2, minKeys))
+	}
 	ix.filter.end(next)
 	return keys, nil
 }

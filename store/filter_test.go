@@ -224,3 +224,18 @@ func BenchmarkOpenMillion(b *testing.B) {
 		b.Fatal(err)
 	}
 }
+
+func TestIndexLoadPassesOneWhenTheFilterIsFull(t *testing.T) {
+	opt := small(t.TempDir(), newClock())
+	opt.IndexMemory = 10_000 // for 1,000 keys
+	s := mustOpen(t, opt)
+	defer mustClose(t, s)
+	for round, want := range []float64{0.6, 1.2} {
+		for i := range 300 {
+			newThing(fmt.Sprint(round, "/", i), "v", 1).put(t, s)
+		}
+		testkit.Until(t, fmt.Sprint("the load is ", want), func() bool {
+			return s.db.usable().buildFilter(nil) == nil && s.IndexLoad() == want
+		})
+	}
+}

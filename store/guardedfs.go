@@ -137,6 +137,15 @@ func (f *guardedFile) Preallocate(offset, length int64) error {
 	return err
 }
 
+// Prefetch is only advice, so its own error does not count against the disk.
+func (f *guardedFile) Prefetch(offset, length int64) error {
+	_, err := onFile(f, func() (none struct{}, _ error) {
+		_ = f.File.Prefetch(offset, length)
+		return none, nil
+	})
+	return err
+}
+
 func isUnsupported(err error) bool {
 	return errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.EOPNOTSUPP)
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -10,6 +11,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"rookery/internal/lib/disksize"
 )
 
 var (
@@ -59,20 +62,19 @@ func (e *indexFailure) Unwrap() error { return e.err }
 
 // indexSizes is the division of Options.IndexMemory and LocationMemory between their uses, in bytes.
 type indexSizes struct {
-	memtable, cache, locations, heads, filter, verified, eviction int64
+	memtable, cache, locations, heads, filter, verified, eviction, marks int64
+	files                                                                int
 	// takesTurns says that its work in the background must not hold a processor for long.
 	takesTurns bool
 }
 
-func sizesFor(memory, locations int64) indexSizes {
-	sizes := indexSizes{
-		memtable: min(max(memory/8, 64<<10), 4<<20), heads: memory / 4,
-		filter: memory / 8, verified: memory / 16, eviction: memory / 16,
-		locations: locations,
+func sizesFor(opt *Options) indexSizes {
+	s := disksize.DivideIndex(opt.IndexMemory, opt.Capacity)
+	return indexSizes{
+		memtable: s.Memtable, cache: max(s.Cache, memtables*s.Memtable), locations: opt.LocationMemory, heads: s.Heads,
+		filter: s.Filter, verified: s.Verified, eviction: cmp.Or(opt.GhostMemory, s.Ghosts),
+		marks: cmp.Or(opt.MarkMemory, s.Marks), files: cmp.Or(opt.IndexFiles, s.Files), takesTurns: needsTurns(opt),
 	}
-	rest := max(memory-memtables*sizes.memtable-sizes.heads-sizes.filter-sizes.verified-sizes.eviction, 0)
-	sizes.cache = memtables*sizes.memtable + rest // Pebble takes its memtables out of the cache
-	return sizes
 }
 
 // reserve returns how many bytes of the capacity are reserved for Pebble's flushes and manifests.
@@ -143,7 +145,7 @@ func pebbleOptions(ix *index, sizes indexSizes) *pebble.Options {
 		MemTableStopWritesThreshold: memtables,
 		FormatMajorVersion:          indexFormat,
 		MaxManifestFileSize:         1 << 20,
-		MaxOpenFiles:                256,
+		MaxOpenFiles:                sizes.files,
 		EventListener: &pebble.EventListener{
 			BackgroundError: ix.backgroundError,
 			DataCorruption:  func(info pebble.DataCorruptionInfo) { ix.failIfCorrupt(info.Details) },

@@ -82,7 +82,12 @@ func (n *inserter) mayRetry(err error) bool {
 	if errors.Is(err, errLimps) {
 		return true
 	}
-	return errors.Is(err, errNoRoom) && n.reclaimer.makeRoom()
+	if !errors.Is(err, errNoRoom) {
+		return false
+	}
+	n.reclaimer.turns.waiting.Add(1)
+	defer n.reclaimer.turns.waiting.Add(-1)
+	return n.reclaimer.makeRoom()
 }
 
 // refuse records why the disk accepts no data, and returns an ErrFull. Two errors are not recorded,

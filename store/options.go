@@ -47,6 +47,11 @@ type Options struct {
 	// block cache and memtables, the filter of stored keys, the headers of recently read records,
 	// the history of requests, and the marks of verified blocks. 0 means 32 MiB.
 	IndexMemory int64
+	// MarkMemory and GhostMemory replace the shares of IndexMemory for the marks of read records and for the hashes of
+	// evicted ones, unless they are 0. A small store can so evict like a large one.
+	MarkMemory, GhostMemory int64
+	// IndexFiles is how many of the index's files may be open. 0 means a number that suits IndexMemory.
+	IndexFiles int
 	// LocationMemory limits the memory for the locations of small objects, in bytes. Each takes 32 bytes.
 	// 0 means a quarter of IndexMemory, in addition to it.
 	LocationMemory int64

@@ -22,17 +22,17 @@ const (
 // pace measures how well the disks keep up with the writes of records. It uses the real clock. A nil pace measures
 // nothing. It is safe for concurrent use.
 type pace struct {
-	progress atomic.Int64 // when a write last ended, in nanoseconds since start
-	start    time.Time
+	progress    atomic.Int64 // when a write last ended, in nanoseconds since start
+	start       time.Time
+	isSimulated bool // the clock has nothing to do with the processor
 
 	mu sync.Mutex
-	// lag grows by the time that writes take beyond timePerMiB, and shrinks by the time between them. So it stays at
-	// 0 if the processor is the limit.
+	// lag grows by the time that writes take beyond timePerMiB, and shrinks by the time between them.
 	lag     time.Duration
 	writing int // the number of writes in progress
 }
 
-func newPace() *pace { return &pace{start: time.Now()} }
+func newPace(isSimulated bool) *pace { return &pace{start: time.Now(), isSimulated: isSimulated} }
 
 // now returns the time since the start. It is never 0.
 func (p *pace) now() time.Duration { return time.Since(p.start) + 1 }
@@ -50,6 +50,16 @@ func (p *pace) begin() time.Duration {
 	return now
 }
 
+// run calls write, and returns how much of its time is not due to the disk. That is measured only once there is some
+// lag, and is 0 until then.
+func (p *pace) run(write func()) time.Duration {
+	if p != nil && !p.isSimulated && p.hasLag(mostLag) {
+		return timeOffDisk(write)
+	}
+	write()
+	return 0
+}
+
 // look records that a disk limps if a write to it has taken too long by now.
 func (p *pace) look(v *volume, began time.Duration) {
 	if p != nil && p.now()-began > limpsAfter {
@@ -57,17 +67,17 @@ func (p *pace) look(v *volume, began time.Duration) {
 	}
 }
 
-// end records the end of a write of so many bytes to a disk.
-func (p *pace) end(v *volume, began time.Duration, bytes int64) {
+// end records the end of a write of so many bytes to a disk. offDisk is the result of run.
+func (p *pace) end(v *volume, began, offDisk time.Duration, bytes int64) {
 	if p == nil {
 		return
 	}
-	p.look(v, began)
+	p.look(v, began+offDisk)
 	now := p.now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	excess := min(now-began, mostLag) - timePerMiB*time.Duration(bytes)>>20
-	p.lag = min(max(p.lag+excess/time.Duration(p.writing), 0), 2*behindAfter)
+	excess := min(now-began-offDisk, mostLag)/time.Duration(p.writing) - timePerMiB*time.Duration(bytes)>>20
+	p.lag = min(max(p.lag+excess, 0), 2*behindAfter)
 	p.writing--
 	p.progress.Store(int64(now))
 }
@@ -81,12 +91,11 @@ func (p *pace) lagAt(now time.Duration) time.Duration {
 }
 
 // isBehind reports whether the disks have been too slow for a while.
-func (p *pace) isBehind() bool {
-	if p == nil {
-		return false
-	}
+func (p *pace) isBehind() bool { return p != nil && p.hasLag(behindAfter) }
+
+func (p *pace) hasLag(least time.Duration) bool {
 	now := p.now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.lagAt(now) >= behindAfter
+	return p.lagAt(now) >= least
 }

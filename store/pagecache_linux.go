@@ -2,11 +2,16 @@ package store
 
 import (
 	"bytes"
+	"fmt"
 	"os"
+	"time"
 	"unsafe"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sys/unix"
 )
+
+const seesPageCache = true
 
 // inPageCache reports whether all pages of [off, off+n) of a file are in the kernel's page cache.
 // It uses cachestat, which is ten times as fast as mincore, but which kernels before 6.5 do not
@@ -48,6 +53,27 @@ func readIfCached(fd uintptr, p []byte, off int64) bool {
 	}
 	n, err := unix.Preadv2(int(fd), [][]byte{p}, off, unix.RWF_NOWAIT)
 	return err == nil && n == len(p)
+}
+
+// deviceReadAhead returns how many bytes the kernel reads ahead on a file's device, or 0 if that is not known.
+func deviceReadAhead(file vfs.File) int64 {
+	info, err := file.Stat()
+	if err != nil {
+		return 0
+	}
+	var kib int64
+	for _, queue := range []string{"queue", "../queue"} { // the second is for a partition
+		path := fmt.Sprintf("/sys/dev/block/%s/%s/read_ahead_kb", info.DeviceID().String(), queue)
+		if text, err := os.ReadFile(path); err == nil {
+			_, _ = fmt.Sscan(string(text), &kib) // after an error it stays 0
+		}
+	}
+	return kib << 10
+}
+
+// sleepThread sleeps in a system call. time.Sleep takes at least a millisecond in a process that is otherwise idle.
+func sleepThread(d time.Duration) {
+	_ = unix.Nanosleep(new(unix.NsecToTimespec(int64(d))), nil) // a signal only shortens it
 }
 
 // inCore does the work of inPageCache with mincore. from is the start of a page.

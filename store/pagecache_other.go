@@ -2,6 +2,18 @@
 
 package store
 
+import (
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+const seesPageCache = false
+
+func sleepThread(time.Duration) {}
+
+func deviceReadAhead(vfs.File) int64 { return 0 }
+
 // inPageCache returns false, because the page cache can only be checked on Linux. So every read is
 // verified.
 func inPageCache(uintptr, int64, int64) bool { return false }

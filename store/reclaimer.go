@@ -46,6 +46,9 @@ func (r *reclaimer) run(stop <-chan struct{}) {
 		}
 		r.mu.Lock()
 		r.reclaimUntilRoom()
+		if r.space.room() <= r.space.ahead() {
+			r.reclaimOne() // it wakes this loop again
+		}
 		if again = nil; r.sweeper.sweepSome() {
 			again = time.After(r.sweeper.pause())
 		}
@@ -72,7 +75,7 @@ func (r *reclaimer) makeRoom() bool {
 
 // makeRoomAhead is makeRoom for callers that do not need the room yet. It does not wait for another reclaim.
 func (r *reclaimer) makeRoomAhead() {
-	if r.space.hasRoom() {
+	if r.space.hasRoom() && r.space.room() > r.space.ahead() {
 		return
 	}
 	switch {

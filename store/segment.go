@@ -171,20 +171,28 @@ func (g *segment) readCached(p []byte, off int64) error {
 		return nil
 	case v.reads == nil:
 		return readFull(g.file, p, off)
+	case v.dir.fs == vfs.Default && v.polls.read(g.file.Fd(), p, off):
+		return nil
 	}
-	_, err := readInPieces(g.file, p, off, func(read func() (int, error)) (int, error) {
-		return within(v.reads, slowAfter, func() (int, error) {
-			if !g.retain() {
-				return 0, fs.ErrClosed // the caller has left
-			}
-			defer g.release() //nolint:errcheck // a file that was only read has nothing to report
-			return read()
-		})
-	})
+	_, err := readInPieces(g.file, p, off, g.unlessHung)
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF
 	}
 	return err
+}
+
+// unlessHung runs a read of the file, and abandons it if the home disk hangs. An extra disk's file does that itself.
+func (g *segment) unlessHung(read func() (int, error)) (int, error) {
+	if g.volume.reads == nil {
+		return read()
+	}
+	return within(g.volume.reads, slowAfter, func() (int, error) {
+		if !g.retain() {
+			return 0, fs.ErrClosed // the caller has left
+		}
+		defer g.release() //nolint:errcheck // a file that was only read has nothing to report
+		return read()
+	})
 }
 
 // readFull reads len(p) bytes at off. It returns io.ErrUnexpectedEOF if the file ends before that.

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -22,17 +23,18 @@ type segments struct {
 	verifier     *verifier
 	log          *slog.Logger
 
-	mu   sync.RWMutex
-	byID map[uint64]*segment
+	mu      sync.RWMutex
+	byID    map[uint64]*segment
+	inOrder []*segment // by id
 	// held is the space that all segments use, including deleted ones that readers still have open.
 	held atomic.Int64
 	// closing has the goroutines that close the files of deleted segments; nil without Options.Background.
 	closing *sync.WaitGroup
 }
 
-func newSegments(opt *Options, verifier *verifier) *segments {
+func newSegments(opt *Options, verifier *verifier, markShift uint8) *segments {
 	t := &segments{
-		segmentBytes: opt.SegmentBytes, markShift: markShiftFor(opt.totalCapacity()), verifier: verifier,
+		segmentBytes: opt.SegmentBytes, markShift: markShift, verifier: verifier,
 		log: opt.Log, byID: make(map[uint64]*segment),
 	}
 	if opt.Background {
@@ -69,6 +71,11 @@ func (t *segments) has(id uint64) bool {
 func (t *segments) add(seg *segment) {
 	t.mu.Lock()
 	t.byID[seg.id] = seg
+	if at, isThere := t.position(seg.id); isThere {
+		t.inOrder[at] = seg
+	} else {
+		t.inOrder = slices.Insert(t.inOrder, at, seg)
+	}
 	seg.volume.segments.Add(1)
 	t.mu.Unlock()
 }
@@ -77,6 +84,9 @@ func (t *segments) add(seg *segment) {
 func (t *segments) remove(seg *segment) error {
 	t.mu.Lock()
 	delete(t.byID, seg.id)
+	if at, isThere := t.position(seg.id); isThere {
+		t.inOrder = slices.Delete(t.inOrder, at, at+1)
+	}
 	seg.volume.segments.Add(-1)
 	t.mu.Unlock()
 	return seg.release()
@@ -101,18 +111,13 @@ func (t *segments) removeAllOf(v *volume) {
 // sorted returns the segments, oldest first, without new references.
 func (t *segments) sorted() []*segment {
 	t.mu.RLock()
-	all := make([]*segment, 0, len(t.byID))
-	for _, seg := range t.byID {
-		all = append(all, seg)
-	}
-	t.mu.RUnlock()
-	slices.SortFunc(all, func(a, b *segment) int {
-		if a.id < b.id {
-			return -1
-		}
-		return 1
-	})
-	return all
+	defer t.mu.RUnlock()
+	return slices.Clone(t.inOrder)
+}
+
+// position returns where an id belongs in inOrder. The caller holds mu.
+func (t *segments) position(id uint64) (at int, isThere bool) {
+	return slices.BinarySearchFunc(t.inOrder, id, func(seg *segment, id uint64) int { return cmp.Compare(seg.id, id) })
 }
 
 // idle returns the segments that may be reclaimed, oldest first. They need no new references, since
@@ -132,7 +137,7 @@ func (t *segments) hasUnlinked() bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	unlinked := t.held.Load()
-	for _, seg := range t.byID {
+	for _, seg := range t.inOrder {
 		unlinked -= seg.bytes
 	}
 	return unlinked > 0
@@ -142,7 +147,7 @@ func (t *segments) hasUnlinked() bool {
 func (t *segments) hasAtLeast(count int, passes func(*segment) bool) bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	for _, seg := range t.byID {
+	for _, seg := range t.inOrder {
 		if passes(seg) {
 			count--
 		}

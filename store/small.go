@@ -53,7 +53,7 @@ func (r *reader) readSmall(key object.Key, mayOpen bool, accept func(*Hit) bool)
 	}
 	defer r.segments.release(seg)
 	f := found{ix: ix, seg: seg, at: at.chunk}
-	opens := mayOpen && at.chunk.payload >= object.BlockBytes
+	opens := mayOpen && seg.maySend(at.chunk)
 	o, record := readSlot(&f, canonical, &at, opens)
 	if o == nil {
 		return nil
@@ -70,6 +70,12 @@ func (r *reader) readSmall(key object.Key, mayOpen bool, accept func(*Hit) bool)
 	r.popularity.countRead(seg, at.info.location, infoKey(scratch[:0], hash))
 	r.popularity.countRead(seg, f.at, chunkKey(scratch[:0], hash, o.Info.Version, 0))
 	return o
+}
+
+// maySend reports whether the kernel might send a small object's chunk from the file. Any other is read together with
+// its headers, which takes one request to the disk.
+func (g *segment) maySend(chunk location) bool {
+	return chunk.payload >= object.BlockBytes && !g.lacksPage(int64(chunk.offset)+object.BlockBytes/2)
 }
 
 // readSlot reads the two records of a slot at once, the chunk's without its payload if isHeaderOnly is set. It

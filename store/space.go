@@ -13,6 +13,7 @@ type space struct {
 	volumes      []*volume // the home disk is the first
 	db           *database
 	segments     *segments
+	mostAhead    int64 // limits ahead; 0 without Options.Background
 	// spare is how many segments' room only the copies of reserves may use.
 	spare atomic.Int64
 }
@@ -66,6 +67,17 @@ func (s *space) room() (segments int64) {
 		segments += s.roomOn(v)
 	}
 	return max(0, segments-s.spare.Load())
+}
+
+// ahead returns for how many further segments the reclaimer's goroutine makes room, so that no lane waits for it.
+func (s *space) ahead() int64 {
+	var usable int64
+	for _, v := range s.volumes {
+		if v.isWritable() && !s.avoids(v) {
+			usable += v.segments.Load()
+		}
+	}
+	return min(usable/segmentsPerSpare, s.mostAhead)
 }
 
 // hasRoom reports whether no segment needs to be evicted: there is room for a new one, and no disk has too many.

@@ -107,7 +107,8 @@ func (c *Chunk) Blocks(off, max int64) (object.Span, []byte) {
 	if n < left {
 		n -= n % object.BlockBytes
 	}
-	if n <= 0 || !inPageCache(fd, c.start+off, n) {
+	var last [1]byte // pages count as cached while the disk is still reading them
+	if n <= 0 || !inPageCache(fd, c.start+off, n) || !readFromPageCache(fd, last[:], c.start+off+n-1) {
 		return object.Span{}, nil
 	}
 	first, blocks := off/object.BlockBytes, (n+object.BlockBytes-1)/object.BlockBytes

@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"rookery/internal/object"
 )
@@ -56,8 +57,7 @@ func Open(opt Options) (*Store, error) {
 	if err := opt.complete(); err != nil {
 		return nil, err
 	}
-	sizes := sizesFor(opt.IndexMemory, opt.LocationMemory)
-	sizes.takesTurns = needsTurns(&opt)
+	sizes := sizesFor(&opt)
 	if least := minSegments*opt.SegmentBytes + sizes.reserve(); opt.totalCapacity() < least {
 		return nil, fmt.Errorf(
 			"store: capacity of %d bytes is too small: with segments of %d bytes it must be at least %d",
@@ -98,7 +98,7 @@ func assemble(opt Options, sizes indexSizes, dir *directory) (*Store, *recovery)
 	popularity := newPopularity(capacity, sizes.eviction, windows, opt.OnRead)
 	db := &database{counts: counts}
 	verifier := &verifier{now: opt.Now, max: sizes.verified}
-	segments := newSegments(&opt, verifier)
+	segments := newSegments(&opt, verifier, markShiftFor(capacity, sizes.marks))
 	space := &space{
 		capacity: capacity, reserve: sizes.reserve(), segmentBytes: opt.SegmentBytes, volumes: newVolumes(&opt, dir),
 		db: db, segments: segments,
@@ -117,7 +117,7 @@ func assemble(opt Options, sizes indexSizes, dir *directory) (*Store, *recovery)
 		db: db, segments: segments, space: space, writer: writer, popularity: popularity, hot: hot,
 		windows: windows, reserves: reserves, liveness: liveness, counts: counts, log: opt.Log,
 		budget:  reinsertBudget{share: opt.ReinsertShare, max: 2 * opt.SegmentBytes},
-		sweeper: &sweeper{db: db, segments: segments}, turns: turns{isOn: sizes.takesTurns},
+		sweeper: &sweeper{db: db, segments: segments}, turns: turns{isOn: sizes.takesTurns, waiting: new(atomic.Int32)},
 		handOver: &handOver{popularity: popularity, now: opt.Now, opened: opt.Now()},
 	}
 	inserter := &inserter{
@@ -147,8 +147,10 @@ func assemble(opt Options, sizes indexSizes, dir *directory) (*Store, *recovery)
 
 // startBackground puts the backlog in front of the inserter, and gives the reclaimer a goroutine.
 func (s *Store) startBackground() {
-	s.writer.pace = newPace()
-	s.backlog = newBacklog(s.writer.pace, laneCount(s.space))
+	_, isSimulated := s.opt.FS.(simulatedFS)
+	s.writer.pace = newPace(isSimulated)
+	s.space.mostAhead = maxLanes
+	s.backlog = newBacklog(s.writer.pace, len(s.writer.main.further))
 	infos := &queuedInfos{
 		stored: storedInfos{s.db, s.reader, s.inserter}, backlog: s.backlog, refusal: s.refusal, now: s.opt.Now,
 		byKey: make(map[object.Hash]*queuedInfo),
@@ -186,6 +188,6 @@ func (s *Store) closeFiles() error {
 	return errors.Join(err, s.dir.close())
 }
 
-// Filling reports whether the store can still grow without evictions. It checks for room for two
-// segments, because a full store keeps room for one.
-func (s *Store) Filling() bool { return s.space.room() >= 2 }
+// Filling reports whether the store can still grow without evictions. A full store keeps room for one
+// segment, or for some more.
+func (s *Store) Filling() bool { return s.space.room() >= 2+s.space.ahead() }

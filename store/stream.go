@@ -1,6 +1,9 @@
 package store
 
-import "sync/atomic"
+import (
+	"runtime"
+	"sync/atomic"
+)
 
 // stream is the open end of a sequence of segments. The writer has several, so that records of one kind stay together.
 type stream struct {
@@ -26,15 +29,19 @@ func (s *stream) seal() {
 }
 
 const (
-	// maxLanes and the first stream together copy 5 to 10 GB/s (docs/dev/scale.md).
-	maxLanes = 7
-	// segmentsPerLane keeps the lanes' unfinished segments a small part of the capacity.
+	// maxLanes and the first stream together copy about 10 GB/s. maxDiskLanes is the most that several disks get on a
+	// machine with few processors.
+	maxLanes, maxDiskLanes = 15, 7
+	// segmentsPerLane keeps the unfinished segments of those lanes a small part of the capacity.
 	segmentsPerLane = 32
+	// segmentsPerSpare is the same for the lanes of one disk, and for the room that is made ahead of them. Each takes
+	// less than a hundredth of the capacity.
+	segmentsPerSpare = 128
 )
 
 // lanes is a stream, and further ones that take chunks of large objects while the first is busy with one. The kernel
-// copies into a file with one processor at a time, which is too slow for several disks. So a store with several disks
-// writes two segments for each.
+// copies into a file with one processor at a time, which is too slow for fast disks. So a store writes a segment for
+// every second processor, and two for each of several disks.
 type lanes struct {
 	first   stream
 	further []stream
@@ -42,15 +49,17 @@ type lanes struct {
 }
 
 // laneCount returns the number of further streams for a store.
-func laneCount(s *space) int {
-	if len(s.volumes) == 1 {
-		return 0
+func laneCount(s *space, processors int) int {
+	segments := int(s.capacity / s.segmentBytes)
+	count := min(max(processors/2-1, 0), maxLanes, segments/segmentsPerSpare)
+	if len(s.volumes) > 1 {
+		return max(count, min(2*len(s.volumes)-1, maxDiskLanes, segments/segmentsPerLane))
 	}
-	return min(2*len(s.volumes)-1, maxLanes, int(s.capacity/s.segmentBytes/segmentsPerLane))
+	return count
 }
 
 func newLanes(s *space, isMain bool) *lanes {
-	l := &lanes{further: make([]stream, laneCount(s))}
+	l := &lanes{further: make([]stream, laneCount(s, runtime.GOMAXPROCS(0)))}
 	for _, one := range l.all() {
 		one.isMain = isMain
 	}

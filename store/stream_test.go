@@ -155,3 +155,14 @@ func BenchmarkFill(b *testing.B) {
 		}
 	})
 }
+
+func TestLanesFollowTheProcessorsAndTheDisks(t *testing.T) {
+	for _, c := range []struct{ processors, disks, segments, want int }{
+		{2, 1, 16384, 0}, {8, 1, 16384, 3}, {64, 1, 16384, 15}, {64, 1, 100, 0}, {64, 1, 800, 6}, {2, 3, 16384, 5}, {32, 3, 16384, 15},
+	} {
+		s := &space{capacity: int64(c.segments), segmentBytes: 1, volumes: make([]*volume, c.disks)}
+		if got := laneCount(s, c.processors); got != c.want {
+			t.Errorf("%+v: got %d lanes", c, got)
+		}
+	}
+}

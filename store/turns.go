@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"runtime"
+	"sync/atomic"
 	"time"
 
 	"rookery/internal/lib/pause"
@@ -22,6 +23,8 @@ const (
 type turns struct {
 	isOn  bool
 	began time.Time
+	// waiting counts those who wait for the work, which makes no pauses meanwhile. It may be nil.
+	waiting *atomic.Int32
 }
 
 // needsTurns reports whether the work in the background can occupy all processors: a compaction and an eviction.
@@ -29,7 +32,8 @@ func needsTurns(opt *Options) bool { return opt.Background && runtime.GOMAXPROCS
 
 // step pauses for a moment if the turn is over. runtime.Gosched would not do, because it does not poll the sockets.
 func (t *turns) step() {
-	if t.isOn && time.Since(t.began) > turnLength {
+	isAwaited := t.waiting != nil && t.waiting.Load() > 0
+	if t.isOn && !isAwaited && time.Since(t.began) > turnLength {
 		_ = pause.For(context.Background(), pauseLength)
 		t.began = time.Now()
 	}

@@ -37,6 +37,13 @@ func (v *verified) mark(offset, now int64) {
 	v.last.Store(now)
 }
 
+// clear removes the marks of the blocks that have bytes in [from, to).
+func (v *verified) clear(from, to int64) {
+	for n := max(from/object.BlockBytes-1, 0); n <= min(to/object.BlockBytes, int64(len(v.cells))-1); n++ {
+		v.cells[n].Store(0)
+	}
+}
+
 // holds reports whether the block at offset was verified within verifiedFor of now.
 func (v *verified) holds(offset, now int64) bool {
 	cell := v.cells[offset/object.BlockBytes].Load()

@@ -15,11 +15,14 @@ type volume struct {
 	guard    *guard // nil for the home disk
 	// reads runs the home disk's reads for callers that must not hang with it; nil without Options.Background.
 	reads *runner
+	polls poller
 
 	held     atomic.Int64 // its part of segments.held
 	segments atomic.Int64 // how many are in the table
 	// limit keeps an extra disk below its capacity for a while: see extraDisks.limit.
 	limit atomic.Int64
+	// readAhead is that of its device in bytes; 0 until it is first needed.
+	readAhead atomic.Int64
 	// limps says that a write was very slow, and that no probe was fast since.
 	limps  atomic.Bool
 	probed time.Time // only the maintenance loop uses it

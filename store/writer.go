@@ -147,13 +147,15 @@ func (w *writer) write(to *stream, r *newRecord) (location, error) {
 	seg, h := to.seg, &r.h
 	at := location{segment: seg.id, offset: uint32(seg.size.Load()), payload: h.payload}
 	began := w.pace.begin()
-	err := seg.write(h, r.payload, func() error {
+	giveUp := func() error {
 		if w.pace.look(seg.volume, began); w.space.avoids(seg.volume) {
 			return errLimps
 		}
 		return nil
-	})
-	w.pace.end(seg.volume, began, h.recordBytes())
+	}
+	var err error
+	offDisk := w.pace.run(func() { err = seg.write(h, r.payload, giveUp) })
+	w.pace.end(seg.volume, began, offDisk, h.recordBytes())
 	if err != nil {
 		defer to.end()
 		return at, errors.Join(err, w.segments.discardEmpty(seg))

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 
 	"rookery/internal/cost/forecast"
+	"rookery/internal/lib/disksize"
 	"rookery/internal/object"
 	"rookery/node"
 	"rookery/store"
@@ -23,7 +24,8 @@ func openStore(ctx context.Context, e env, purges *purges, f *forecast.Forecast)
 		Dir: disks.Dir, Capacity: disks.Capacity, Disks: disks.Disks,
 		IndexMemory: share.index, LocationMemory: share.locations, HotBytes: share.hot,
 		HotObjectBytes: e.cfg.Cache.MemoryObjectBytes, Background: true,
-		Dead: purges.isPurged, OnRead: f.Read, Log: e.log, Metrics: e.metrics, Stop: ctx.Done(),
+		IndexFiles: disksize.LeastIndexFiles + moreIndexFiles(e.cfg, OpenFiles()),
+		Dead:       purges.isPurged, OnRead: f.Read, Log: e.log, Metrics: e.metrics, Stop: ctx.Done(),
 	})
 	if _, isOfFile := errors.AsType[*fs.PathError](err); isOfFile {
 		return nil, fmt.Errorf("open store: %w. To do: %s", err, dataDirCure)

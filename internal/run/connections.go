@@ -57,7 +57,7 @@ type fileShares struct {
 // for other nodes.
 func divideFiles(cfg *config.Config, files int) (s fileShares) {
 	grows, writesGrow := false, false
-	files -= otherFiles + segmentFiles(cfg) + maxRunningBodies(cfg.Cache.MemoryBytes)
+	files -= otherFiles + moreIndexFiles(cfg, files) + segmentFiles(cfg) + maxRunningBodies(cfg.Cache.MemoryBytes)
 	for i := range cfg.Buckets {
 		s3 := &cfg.Buckets[i].S3
 		files -= s3.MaxConns * (1 + len(s3.Replicas))
@@ -93,6 +93,13 @@ func s3Uploads(cfg *config.Config, s *config.S3) int {
 func segmentFiles(cfg *config.Config) int {
 	capacity := cfg.Cache.TotalDiskBytes()
 	return int(capacity / disksize.Segment(capacity))
+}
+
+// moreIndexFiles returns how many files a large index keeps open beyond those in otherFiles. They are at most a quarter
+// of what the segments leave.
+func moreIndexFiles(cfg *config.Config, files int) int {
+	wanted := disksize.DivideIndex(disksize.IndexMemory(cfg.Cache.MemoryBytes), cfg.Cache.DiskBytes).Files
+	return max(0, min(wanted-disksize.LeastIndexFiles, (files-otherFiles-segmentFiles(cfg))/4))
 }
 
 // OpenFiles returns how many files this process may open. The Go runtime has already raised the

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"rookery/internal/config"
+	"rookery/internal/lib/disksize"
 	"rookery/internal/object"
 )
 
@@ -23,13 +24,13 @@ const mib = 1 << 20
 // leastForRequests is the part of the memory for requests that is beside cache.memory, like the process itself.
 const leastForRequests = 48 * mib
 
-// divideMemory divides cache.memory: a sixteenth for the index (8 to 64 MiB), a thirty-second for
+// divideMemory divides cache.memory: a sixteenth for the index (at least 8 MiB), a thirty-second for
 // the locations of small objects, a quarter for flights, a thirty-second for lists (at least 8 MiB), and a
 // sixteenth for the buffers of connections, which get smaller ones beyond that. The hot set uses the rest.
 // Requests get a sixteenth too. What is above leastForRequests comes from the flights.
 func divideMemory(memory int64) memoryShares {
 	s := memoryShares{
-		index:     min(max(memory/16, 8*mib), 64*mib),
+		index:     disksize.IndexMemory(memory),
 		locations: memory / 32,
 		flights:   memory / 4,
 		lists:     max(memory/32, 8*mib),

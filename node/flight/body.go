@@ -11,6 +11,9 @@ import (
 	"rookery/store"
 )
 
+// maxDiskAhead limits the stored bytes that a body requests from the disk at once.
+const maxDiskAhead = 8 << 20
+
 // Part is the bytes that a reader needs of one version of an object.
 type Part struct {
 	S3       *S3
@@ -252,6 +255,9 @@ func (b *Body) openStored() bool {
 	if b.unreadable {
 		return false
 	}
+	// The client may leave, so the disk reads about as many bytes ahead as it has taken.
+	ahead := min(b.part.Consumed+b.pos-b.part.From, maxDiskAhead-1)
+	b.table.store.ReadAhead(b.part.Key, b.part.Pin.Version, b.pos, object.ChunkEnd(b.pos+ahead, b.part.To))
 	if b.chunk, b.start = b.table.open(&b.target, b.pos); b.chunk != nil {
 		b.end = b.start + int64(b.chunk.Len())
 	}

@@ -1,5 +1,5 @@
-// Package disksize has the sizes that follow from the capacity of a node's disks. The store, the configuration and the
-// estimate share them.
+// Package disksize has the sizes that follow from the capacity of a node's disks and from its memory. The store, the
+// configuration and the estimate share them.
 package disksize
 
 const (

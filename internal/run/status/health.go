@@ -2,7 +2,9 @@ package status
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -114,6 +116,9 @@ func (h *Health) outages() (all []string) {
 		all = append(all, diskFails.text(err.Error(), diskCure(err)))
 	} else if h.Store.Skips() {
 		all = append(all, diskSlow.text())
+	}
+	if load := h.Store.IndexLoad(); load > 1 {
+		all = append(all, indexFull.text(fmt.Sprintf("%.1f", math.Ceil(10*load)/10)))
 	}
 	for _, d := range h.Store.Disks() {
 		if d.GivenUp {

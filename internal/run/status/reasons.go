@@ -12,6 +12,7 @@ const (
 	diskFails reason = iota
 	diskSlow
 	diskGivenUp
+	indexFull
 	s3Fails
 	s3Unreachable
 	bucketMissing
@@ -65,6 +66,10 @@ var reasons = [reasonCount]struct{ state, cure string }{
 	diskGivenUp: {
 		"one of the disks is not used: %s: %s",
 		"mount, repair or replace it, and restart the node; `rookery check --connect` tries it",
+	},
+	indexFull: {
+		"the index needs more memory, misses cost more CPU time: it has %s times the objects that fit",
+		"raise cache.memory by that factor, or add nodes",
 	},
 	s3Fails: {
 		"S3 fails, only cached objects are served of bucket %s",

@@ -1,0 +1,105 @@
+package store
+
+import (
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"rookery/internal/object"
+)
+
+// leastReadAhead is the length from which bytes are requested in advance. It is the kernel's usual read-ahead, and so
+// the least that one request for pages covers.
+const leastReadAhead = 128 << 10
+
+// ReadAhead starts to read the stored bytes [from, to) of a version from the disk, unless those of the first chunk are
+// in the page cache. The kernel's own read-ahead follows the file, whose next records often belong to other objects. It
+// stays idle for pages that were requested in this way. Beyond the first chunk, the disk's read-ahead limits the bytes.
+func (s *Store) ReadAhead(key object.Key, v object.Version, from, to int64) {
+	if to-from < leastReadAhead || s.tiers.isOffDisk(key) {
+		return
+	}
+	var scratch [512]byte
+	canonical, hash := appendKey(scratch[:0], key)
+	var run fileRange
+	for ; from < to; from = object.ChunkEnd(from, to) {
+		at, ok := s.reader.indexed(hash, v, uint32(object.ChunkOf(from)))
+		if !ok {
+			break
+		}
+		next := rangeIn(at, len(canonical), from, object.ChunkEnd(from, to))
+		switch {
+		case run.segment == 0:
+			most := s.segments.readAheadFor(next)
+			if most == 0 {
+				return
+			}
+			run, to = next, object.ChunkEnd(from+most-1, to)
+		case next.segment == run.segment && next.from == run.to:
+			run.to = next.to
+		default:
+			s.segments.request(run)
+			run = next
+		}
+	}
+	s.segments.request(run)
+}
+
+// fileRange is the bytes [from, to) of a segment's file.
+type fileRange struct {
+	segment  uint64
+	from, to int64
+}
+
+// rangeIn returns where a chunk's record has the blocks for the bytes [from, to) of its object. The first block comes
+// with the header.
+func rangeIn(at location, keyBytes int, from, to int64) fileRange {
+	start, payload := from-from%object.ChunkBytes, int64(at.offset)+int64(headerBytes(keyBytes, at.payload))
+	r := fileRange{at.segment, int64(at.offset), payload + object.BlockEnd(to-1-start, int64(at.payload))}
+	if skipped := object.BlockStart(from - start); skipped > 0 {
+		r.from = payload + skipped
+	}
+	return r
+}
+
+// readAheadFor returns the read-ahead of the disk from which a range must be read, or 0 if it is in the page cache. It
+// looks only at the middle, because the pages at the ends are shared with other records.
+func (t *segments) readAheadFor(r fileRange) int64 {
+	seg := t.acquire(r.segment)
+	if seg == nil {
+		return 0
+	}
+	defer t.release(seg)
+	if !seg.lacksPage((r.from + r.to) / 2) {
+		return 0
+	}
+	return max(seg.volume.readAhead.Load(), leastReadAhead)
+}
+
+// lacksPage reports whether the page cache is known to lack a byte.
+func (g *segment) lacksPage(offset int64) bool {
+	fd := g.file.Fd()
+	return seesPageCache && fd != vfs.InvalidFd && !inPageCache(fd, offset, 1)
+}
+
+// request makes the kernel read a range, and does not wait for the bytes. An error is left to their read.
+func (t *segments) request(r fileRange) {
+	seg := t.acquire(r.segment)
+	if seg == nil {
+		return
+	}
+	defer t.release(seg)
+	if marks := seg.verified.Load(); marks != nil {
+		marks.clear(r.from, r.to) // or Span would take the new pages for those that were verified
+	}
+	_, _ = seg.unlessHung(func() (int, error) {
+		if seg.volume.readAhead.Load() == 0 {
+			seg.volume.readAhead.Store(max(deviceReadAhead(seg.file), leastReadAhead))
+		}
+		// The kernel cuts each call to the size of the device's requests or read-ahead.
+		for at := r.from; at < r.to; at += leastReadAhead {
+			if !inPageCache(seg.file.Fd(), at, min(leastReadAhead, r.to-at)) {
+				_ = seg.file.Prefetch(at, r.to-at) // Pebble v2.1.7 returns an error even after a success
+			}
+		}
+		return 0, nil
+	})
+}
