@@ -2,8 +2,10 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 
 	"rookery/internal/cli/setup"
@@ -18,7 +20,8 @@ type initCmd struct {
 	Public    bool     `help:"Let anybody read who reaches a node. Otherwise clients sign with a new key."`
 	Writes    bool     `help:"Accept uploads and deletions from clients with the new key, and allow them in the IAM policy."`
 	Exclusive bool     `help:"Every change of the buckets goes through Rookery, so objects, lists and 404s stay cached until one ends them. Implies --writes."`
-	Disk      string   `help:"The size of each node's cache on the disk." default:"10GiB" placeholder:"SIZE"`
+	Disk      string   `help:"The size of each node's cache on the disk (default: 10GiB)." placeholder:"SIZE"`
+	Memory    string   `help:"The size of each node's cache in memory (default: 512MiB)." placeholder:"SIZE"`
 	DataDir   string   `help:"Where each node keeps its cache." default:"/var/lib/rookery" placeholder:"DIR"`
 	Dir       string   `help:"Where to write the files." default:"." placeholder:"DIR"`
 }
@@ -68,7 +71,8 @@ func (c *initCmd) Run(p *process) error {
 func (c *initCmd) settings() setup.Settings {
 	s := setup.Settings{
 		Region: c.Region, Endpoint: c.Endpoint, Hosts: c.Nodes, Public: c.Public,
-		Writes: c.Writes || c.Exclusive, Exclusive: c.Exclusive, Disk: c.Disk, DataDir: c.DataDir,
+		Writes: c.Writes || c.Exclusive, Exclusive: c.Exclusive, DataDir: c.DataDir,
+		Disk: cmp.Or(c.Disk, setup.DefaultDisk), Memory: cmp.Or(c.Memory, setup.DefaultMemory),
 	}
 	for _, bucket := range c.Bucket {
 		s.Buckets = append(s.Buckets, strings.TrimSuffix(strings.TrimPrefix(bucket, "s3://"), "/"))
@@ -76,8 +80,9 @@ func (c *initCmd) settings() setup.Settings {
 	return s
 }
 
-// askAll asks for the settings. An empty line keeps that of the flags.
+// askAll asks for the settings. An empty line keeps that of the flags, or the size that suits this machine.
 func (c *initCmd) askAll(in *bufio.Scanner, out io.Writer) error {
+	c.Disk = cmp.Or(c.Disk, setup.ProposeDisk(c.DataDir))
 	buckets, nodes, public := "", strings.Join(c.Nodes, ","), yesOrNo(c.Public)
 	for _, q := range []struct {
 		text string
@@ -96,16 +101,25 @@ func (c *initCmd) askAll(in *bufio.Scanner, out io.Writer) error {
 	}
 	c.Bucket, c.Nodes, c.Public = commaFields(buckets), commaFields(nodes), isYes(public)
 	c.askAboutWrites(in, out)
+	c.askAboutMemory(in, out)
 	return nil
 }
 
-// askAboutWrites asks the last questions. The input may end before them, as that of a script for 0.2.0 does.
+// askAboutWrites asks two further questions. The input may end before them, as that of a script for 0.2.0 does.
 func (c *initCmd) askAboutWrites(in *bufio.Scanner, out io.Writer) {
 	writes, exclusive := yesOrNo(c.Writes || c.Exclusive), yesOrNo(c.Exclusive)
 	if askFor(in, out, "May clients with the key upload and delete?", &writes) && isYes(writes) {
 		askFor(in, out, "Will every upload and deletion go through Rookery?", &exclusive)
 	}
 	c.Writes, c.Exclusive = isYes(writes), isYes(writes) && isYes(exclusive)
+}
+
+// askAboutMemory asks the last question. A script for 0.5.0 ends before it, or has a spare yes or no.
+func (c *initCmd) askAboutMemory(in *bufio.Scanner, out io.Writer) {
+	memory := cmp.Or(c.Memory, setup.ProposeMemory(os.DirFS("/")))
+	if askFor(in, out, "The memory of each node's cache", &memory) && strings.ContainsAny(memory, "0123456789") {
+		c.Memory = memory
+	}
 }
 
 // askFor prints a question, and replaces the value by the reply unless that is empty. It returns false at the end of

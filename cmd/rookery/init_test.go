@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"rookery/internal/cli/setup"
 	"rookery/internal/config"
 	"rookery/internal/testkit"
 )
@@ -195,6 +196,25 @@ func TestInitWarnsThatACLsHideNothing(t *testing.T) {
 		r := rookery(t, nil, append([]string{"init", "--bucket", "b", "--dir", t.TempDir()}, strings.Fields(flags)...)...)
 		if r.code != 0 || strings.Contains(r.stderr, "private ACL") != want {
 			t.Errorf("%s: got %+v, want a warning: %t", flags, r, want)
+		}
+	}
+}
+
+func TestInitTakesTheMemoryFromItsFlagOrItsDialogue(t *testing.T) {
+	const before = "shop\n\n\n\n1GiB\n\n\n"
+	for _, c := range []struct{ flags, replies, want string }{
+		{"--bucket shop", "", "512MiB"},
+		{"--bucket shop --memory 16GiB", "", "16GiB"},
+		{"", before, "512MiB"},
+		{"", before + "3GiB\r\n", "3GiB"},
+		{"--memory 1GiB", before + "\n", "1GiB"},
+		{"", before + "\n", setup.ProposeMemory(os.DirFS("/"))},
+	} {
+		var out bytes.Buffer
+		dir, p := t.TempDir(), &process{stdin: strings.NewReader(c.replies), stdout: &out, stderr: &out, getenv: noVariables}
+		runCommand(t.Context(), append([]string{"init", "--dir", dir}, strings.Fields(c.flags)...), p)
+		if text, _ := os.ReadFile(filepath.Join(dir, "rookery.yaml")); !strings.Contains(string(text), `memory: "`+c.want) {
+			t.Errorf("%+v: got\n%s\n%s", c, text, &out)
 		}
 	}
 }

@@ -43,6 +43,7 @@ func TestChartAcceptsSizesThatFit(t *testing.T) {
 	for values, want := range map[string]struct{ memory, disk int64 }{
 		`config.cache={"memory":"1456MiB","disk":"55GiB"}`:                                                    {1456 * mib, 55 << 30},
 		`config.cache={"memory":1073741824,"disk":"50000000KiB"}`:                                             {1 << 30, 50000000 << 10},
+		`--values=rookery/examples/large-node.yaml`:                                                           {16 << 30, 3165090 * mib},
 		`resources.limits.memory="1.5Gi",volume.size="11e9"`:                                                  {1024 * mib, 9536 * mib},
 		`resources.limits.memory=3221225472,volume.size=11811160064`:                                          {2048 * mib, 10 << 30},
 		`resources={"requests":null,"limits":{"memory":"144Mi"}},volume.size="564Mi"`:                         {64 * mib, 512 * mib},

@@ -24,13 +24,13 @@ import (
 
 // Settings are what a user decides.
 type Settings struct {
-	Buckets          []string // at least one; they share all other settings
-	Region, Endpoint string
-	Hosts            []string // of the machines; fewer than two for a single node
-	Public           bool
-	Writes           bool // the clients' key may upload and delete
-	Exclusive        bool // every write goes through the cluster; needs Writes
-	Disk, DataDir    string
+	Buckets               []string // at least one; they share all other settings
+	Region, Endpoint      string
+	Hosts                 []string // of the machines; fewer than two for a single node
+	Public                bool
+	Writes                bool // the clients' key may upload and delete
+	Exclusive             bool // every write goes through the cluster; needs Writes
+	Memory, Disk, DataDir string
 }
 
 // File is a file to write.
@@ -64,7 +64,8 @@ var (
 // flagOfKey translates the keys in errors of the configuration, in which every bucket must have the index 0.
 var flagOfKey = strings.NewReplacer(
 	"buckets[0].name", "--bucket", "buckets[0].s3.bucket", "--bucket", "buckets[0].s3.endpoint", "--endpoint",
-	"buckets[0].s3.region", "--region", "cache.disk", "--disk", "node.data_dir", "--data-dir")
+	"buckets[0].s3.region", "--region", "cache.memory", "--memory", "cache.disk", "--disk",
+	"node.data_dir", "--data-dir")
 
 func (s *Settings) check() error {
 	for i, bucket := range s.Buckets {
@@ -84,7 +85,7 @@ func (s *Settings) check() error {
 		return errors.New("--bucket: want the name of a bucket")
 	case len(s.Hosts) > maxHosts:
 		return fmt.Errorf("--nodes: want at most %d machines", maxHosts)
-	case strings.Contains(s.Region+s.Endpoint+s.Disk+s.DataDir, "$"):
+	case strings.Contains(s.Region+s.Endpoint+s.Memory+s.Disk+s.DataDir, "$"):
 		return errors.New("a value has a $, which the file would take for a variable")
 	}
 	for i, host := range s.Hosts {
