@@ -15,6 +15,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 
@@ -31,7 +32,7 @@ type options struct {
 func defineFlags(set *flag.FlagSet, o *options) {
 	set.StringVar(&o.trace, "trace", "", "file of an additional trace: gzipped CSV with the columns size and lbn")
 	set.Uint64Var(&o.seed, "seed", 1, "seed of the synthetic loads")
-	set.StringVar(&o.only, "only", "", "run only this load: zipf, zipf+scans, moving, trace or epochs")
+	set.StringVar(&o.only, "only", "", "run only this load: zipf, zipf+scans, moving, trace, epochs or large")
 	set.Int64Var(&o.share, "share", 0,
 		"measure only this capacity, in percent of the total size of all requested objects")
 	set.BoolVar(&o.whatIf, "what-if", false,
@@ -62,10 +63,16 @@ func run(ctx context.Context, o options) error {
 		}
 		all = ok && all
 	}
-	if !o.whatIf && (o.only == epochsName || o.only == "" && o.share == 0) {
-		ok, err := compareEpochs(ctx, os.Stdout, o.dir, o.seed)
+	for _, table := range []struct {
+		name    string
+		compare func(ctx context.Context, out io.Writer, dir string, seed uint64) (bool, error)
+	}{{epochsName, compareEpochs}, {largeName, compareLargeNode}} {
+		if !o.hasTable(table.name) {
+			continue
+		}
+		ok, err := table.compare(ctx, os.Stdout, o.dir, o.seed)
 		if err != nil {
-			return fmt.Errorf("%s: %w", epochsName, err)
+			return fmt.Errorf("%s: %w", table.name, err)
 		}
 		all = ok && all
 	}
@@ -73,6 +80,12 @@ func run(ctx context.Context, o options) error {
 		return harness.ErrMissed
 	}
 	return nil
+}
+
+// hasTable reports whether the flags choose a table that has loads of its own.
+func (o *options) hasTable(name string) bool {
+	wantsAll := o.only == "" && o.share == 0
+	return !o.whatIf && (wantsAll || o.only == name)
 }
 
 // measure prints the table of one load, and reports whether every bar is met.
@@ -100,7 +113,7 @@ func chooseLoads(trace, only string, seed uint64) ([]*load, error) {
 	if only != "" {
 		loads = slices.DeleteFunc(loads, func(l *load) bool { return l.name != only })
 	}
-	if len(loads) == 0 && only != epochsName {
+	if len(loads) == 0 && only != epochsName && only != largeName {
 		return nil, fmt.Errorf("no load is named %q", only)
 	}
 	return loads, nil

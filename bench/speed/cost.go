@@ -23,6 +23,18 @@ func costTable(w io.Writer) harness.Table { return harness.Table{Out: w, Widths:
 
 func printCostHead(w io.Writer, what string) { costTable(w).Head(what, "measured", "at most", "", "") }
 
+// printCosts prints a table, unless it has no rows.
+func printCosts(w io.Writer, what string, all ...*result) {
+	if len(all) == 0 {
+		return
+	}
+	printCostHead(w, what)
+	for _, r := range all {
+		printCost(w, r)
+	}
+	fmt.Fprintln(w)
+}
+
 func printCost(w io.Writer, r *result) {
 	c := r.Cost
 	details := c.Details

@@ -48,9 +48,7 @@ func compareDiskReads(ctx context.Context, o *options, shared *setup) ([]*result
 	if err != nil {
 		return nil, err
 	}
-	printCostHead(o.out, "reads from the disk for each hit")
-	printCost(o.out, found)
-	fmt.Fprintln(o.out)
+	printCosts(o.out, "reads from the disk for each hit", found)
 	return []*result{found}, nil
 }
 

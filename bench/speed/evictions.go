@@ -42,9 +42,7 @@ func compareEvictions(ctx context.Context, o *options, shared *setup) ([]*result
 	if err != nil {
 		return nil, err
 	}
-	printCostHead(o.out, "p99, as a multiple of that of 0.4.0")
-	printCost(o.out, found)
-	fmt.Fprintln(o.out)
+	printCosts(o.out, "p99, as a multiple of that of 0.4.0", found)
 	return []*result{found}, nil
 }
 

@@ -16,7 +16,7 @@ const bucket = s3sim.Bucket
 
 // sizes are the objects' sizes by the first segment of their names.
 var sizes = map[string]int64{
-	"2k": 2 << 10, "4k": 4 << 10, "signed": 4 << 10, "8k": 8 << 10,
+	"2k": 2 << 10, "4k": 4 << 10, "signed": 4 << 10, "8k": 8 << 10, "110k": 110_000,
 	"64k": 64 << 10, "1m": 1 << 20, "32m": 32 << 20, "64m": 64 << 20, "1g": 1 << 30,
 }
 

@@ -54,6 +54,13 @@ func plain() []row {
 	}
 }
 
+// loggedRows returns the rows for servers that write access logs.
+func loggedRows() []row {
+	return []row{
+		{name: "4k-log", title: "4 KiB, memory, access log", bar: 1.3, contenders: eachReads("4k", 64, newTarget)},
+	}
+}
+
 // fromFiles returns the rows whose bar is for an nginx that limits its unsent bytes as a node does.
 func fromFiles() []row {
 	return []row{

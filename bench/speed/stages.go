@@ -25,7 +25,10 @@ func chosen(only string, rows []row) []row {
 
 // checkRows returns an error if -only has an unknown name.
 func checkRows(only string) error {
-	names := []string{diskRow, evictionRow}
+	names := []string{diskRow, evictionRow, fillRow, victimRow, smallPutRow}
+	for _, r := range uncachedRows() {
+		names = append(names, r.name)
+	}
 	for _, r := range coldReads() {
 		names = append(names, r.name)
 	}
@@ -34,7 +37,7 @@ func checkRows(only string) error {
 	}
 	rows := slices.Concat(beyondMemory(), farBeyondMemory(), fullDisk(), new(smallHop).rows(), plain(), hooked(),
 		sessionRows(), mirrorRows(nil), encrypted(), new(cluster).rows(), (&cluster{clear: true}).rows(),
-		fromFiles(), overHTTP2(), writerRows(), releaseRows(), lightRows())
+		fromFiles(), overHTTP2(), writerRows(), releaseRows(), lightRows(), largeIndexRows(), loggedRows())
 	for _, r := range rows {
 		names = append(names, r.name)
 	}
@@ -59,12 +62,12 @@ func compare(ctx context.Context, o *options, shared *setup) ([]*result, error) 
 		fmt.Fprint(os.Stderr, "The first table follows in about five minutes.\n\n")
 	}
 	plainResults, err := runStages(ctx, &quiet, shared, comparePlain, compareHooks, compareSessions, compareLight,
-		compareWithRelease, compareWriters, compareFromFiles, compareMirror)
+		compareLogged, compareWithRelease, compareWriters, compareSmallPuts, compareFromFiles, compareMirror)
 	var leading []*result
 	if err == nil {
 		leading, err = runStages(ctx, o, shared,
 			compareWork, compareLarge, compareFull, new(smallHop).compare, compareShards, compareColdReads,
-			compareDiskReads, compareEvictions)
+			compareDiskReads, compareEvictions, compareUncached, compareLargeIndex, compareLargeStore)
 	}
 	fmt.Fprint(o.out, &held)
 	if err != nil {
@@ -95,6 +98,12 @@ func runStages(ctx context.Context, o *options, shared *setup, stages ...stage) 
 func comparePlain(ctx context.Context, o *options, shared *setup) ([]*result, error) {
 	return compareServers(ctx, o, shared, chosen(o.only, plain()),
 		startRookery, startNginx, startVarnish, startTrafficServer)
+}
+
+func compareLogged(ctx context.Context, o *options, shared *setup) ([]*result, error) {
+	own := *shared
+	own.logs = true
+	return compareServers(ctx, o, &own, chosen(o.only, loggedRows()), startRookery, startNginx, startRelease)
 }
 
 func compareFromFiles(ctx context.Context, o *options, shared *setup) ([]*result, error) {
