@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -146,5 +147,22 @@ func TestBodyHoldsMemoryAsItArrives(t *testing.T) {
 		if text, err := io.ReadAll(l.request.Body); err != nil || int64(len(text)) != c.sent || l.held.Load() != c.want {
 			t.Errorf("%+v: got %d bytes and %v, and %d are held", c, len(text), err, l.held.Load())
 		}
+	}
+}
+
+func TestASlowWaitLeavesItsMemoryToOthers(t *testing.T) {
+	for took, want := range map[time.Duration]int64{briefHold / 2: 2 * megabyte, 2 * briefHold: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			var meanwhile int64
+			l := newBudgeted().request()
+			err := l.HoldAround(t.Context(), 2*megabyte, func() error {
+				time.Sleep(took)
+				meanwhile = l.held.Load()
+				return nil
+			})
+			if after := l.held.Load(); err != nil || meanwhile != want || after != 2*megabyte {
+				t.Errorf("a wait of %v held %d bytes, and %d afterwards (error %v), want %d and 2 MiB", took, meanwhile, after, err, want)
+			}
+		})
 	}
 }
