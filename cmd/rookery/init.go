@@ -92,7 +92,7 @@ func (c *initCmd) askAll(in *bufio.Scanner, out io.Writer) error {
 		{"Its region", &c.Region},
 		{"The URL of the S3, if it is not AWS", &c.Endpoint},
 		{"For a cluster, the machines' addresses with commas", &nodes},
-		{"The size of each node's cache", &c.Disk},
+		{"The size of each node's cache on the disk", &c.Disk},
 		{"May anybody read who reaches a node?", &public},
 	} {
 		if !askFor(in, out, q.text, q.to) {
