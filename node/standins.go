@@ -24,6 +24,10 @@ func (r *router) askOrStandIn(
 	}
 	res, err = r.askNode(ctx, node, sent)
 	isMiss := sent != req && errors.Is(err, object.ErrNotHeld)
+	if sent != req && err == nil && res.Outcome == object.Stale { // that node would never refresh it
+		res.CloseBody()
+		isMiss = true
+	}
 	if !isMiss && !isOfS3(err) {
 		return res, node, err
 	}

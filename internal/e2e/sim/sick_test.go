@@ -7,6 +7,9 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"rookery/internal/purge"
+	"rookery/internal/testkit"
 )
 
 // This file has fixed schedules with a node that limps or cannot use S3, and with nodes that are only busy.
@@ -169,6 +172,28 @@ func TestSuccessorsFetchForAnOwnerWithoutS3(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSuccessorsRefreshForAnOwnerWithoutS3(t *testing.T) {
+	inTrio(t, func(w *world, nodes []*process) {
+		sick := nodes[2]
+		files := w.filesOf(sick, 4, 70*kib)
+		w.readAll(sick, files[1:]...)
+		sick.hasWrongSecret.Store(true)
+		w.read(sick, read{file: files[0], method: http.MethodGet, form: whole, mayFail: true})
+		time.Sleep(noticed)
+		_, err := nodes[0].council.Purge(w.t.Context(), purge.Order{ID: "soft", Soft: true, Scopes: []purge.Scope{{Kind: purge.All}}}, lease)
+		testkit.Must(w.t, err)
+		for i, f := range files[1:] {
+			w.readAll(nodes[i], f)
+			time.Sleep(time.Second)
+			before := w.served()
+			w.readAll(nodes[i], f)
+			if w.served() == before {
+				w.t.Errorf("the second read at %s is no hit, want the object revalidated: %v", nodes[i].Name, w.log.counts)
+			}
+		}
+	})
 }
 
 func TestARefusalForAllNodesIsNotRepeated(t *testing.T) {
