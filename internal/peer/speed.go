@@ -31,19 +31,20 @@ func (c *Client) openMeasured(ctx context.Context, node string, req *object.Read
 	if err != nil || res.Length == 0 {
 		return res, err
 	}
-	isStored := isStoredHit(req, res)
-	if isStored {
-		now := c.opts.Now()
-		took := now.Sub(began)
-		c.opts.Speeds.Record(peer, slowpeers.Sample{
-			Kind: slowpeers.Response, Units: 1, Waited: took, Share: took / time.Duration(concurrent), Elapsed: took,
-		}, now)
-	}
+	isStored, now := isStoredHit(req, res), c.opts.Now()
+	took := now.Sub(began)
 	if b, isStream := res.Body.(*body); isStream {
 		b.meter = &meter{
 			opts: &c.opts, pauses: &b.pauses, peer: peer, node: node, bucket: req.Key.Bucket, began: began,
 			isStored: isStored, isForCopy: isForCopy, mayEnd: hasOtherSource && b.pauses.isResumable,
 		}
+		if late := took - slowpeers.S3Response; isStored && late > 0 {
+			b.meter.sample.Share = late / time.Duration(concurrent)
+		}
+	} else if isStored {
+		c.opts.Speeds.Record(peer, slowpeers.Sample{
+			Kind: slowpeers.Response, Units: 1, Waited: took, Share: took / time.Duration(concurrent), Elapsed: took,
+		}, now)
 	}
 	return res, nil
 }

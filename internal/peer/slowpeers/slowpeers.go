@@ -20,8 +20,11 @@ const (
 	// slowFactor is how many times faster than a node most of its peers must be. In a larger cluster it is twice the
 	// number of nodes, because all of them may share the link of a healthy owner.
 	slowFactor = 10
-	// s3Response and s3BytesPerSecond are what a slow request to S3 achieves.
-	s3Response, s3BytesPerSecond = 150 * time.Millisecond, 16 << 20
+	// S3Response is how long a slow request to S3 takes for its first byte.
+	S3Response = 150 * time.Millisecond
+	// s3BytesPerSecond is the rate of such a request. A node is as fast if it has that rate for all other nodes
+	// together, or for mostReaders of them.
+	s3BytesPerSecond, mostReaders = 16 << 20, 16
 	// recentFor is how long a transfer counts.
 	recentFor = 30 * time.Second
 	// nearby is a difference between round trips that does not matter.
@@ -33,7 +36,7 @@ type Kind int
 
 // The kinds.
 const (
-	Response Kind = iota // a hit until its head, or until its last byte if it is small
+	Response Kind = iota // a small hit, until its last byte
 	Stream               // some bytes of a longer body
 	kinds
 )
@@ -50,11 +53,12 @@ type Sample struct {
 	Elapsed time.Duration
 }
 
-func (s *Sample) isSlowerThanS3() bool {
+func (s *Sample) isSlowerThanS3(nodes int64) bool {
 	if s.Kind == Response {
-		return s.Waited > s3Response
+		return s.Waited > S3Response
 	}
-	return s.Share.Seconds()*s3BytesPerSecond > float64(s.Units)
+	readers := min(max(nodes-1, 1), mostReaders)
+	return s.Share.Seconds()*s3BytesPerSecond > float64(readers*s.Units)
 }
 
 // Detector has the speeds of all other nodes. The zero value is ready. Safe for concurrent use.
@@ -90,7 +94,7 @@ func (d *Detector) SetMembers(count int, isMember func(name string) bool) {
 
 // Record counts a measurement of a node.
 func (d *Detector) Record(p *Peer, s Sample, now time.Time) {
-	isLate := s.isSlowerThanS3() && d.isOutpaced(p, &s, now)
+	isLate := s.isSlowerThanS3(d.nodes.Load()) && d.isOutpaced(p, &s, now)
 	if isDue := p.record(&s, isLate, now); !isDue {
 		return
 	}

@@ -66,6 +66,8 @@ func TestWhichNodesAreSlow(t *testing.T) {
 		"most are slow":             {[]sender{slow, slow, slow, fast}, nil},
 		"as fast as S3":             {[]sender{{rate: 20}, {rate: 2000}}, nil},
 		"read by twelve nodes":      {append([]sender{{rate: 9}}, slices.Repeat([]sender{{rate: 110}}, 11)...), nil},
+		"a tree beside idle links":  {append([]sender{{rate: 5}}, slices.Repeat([]sender{{rate: 900}}, 11)...), nil},
+		"one of twelve":             {append([]sender{slow}, slices.Repeat([]sender{fast}, 11)...), []string{"a"}},
 		"busy":                      {[]sender{{rate: 1, concurrent: 100}, fast}, nil},
 		"far away":                  {[]sender{{rate: 0.5, roundTrip: far}, fast}, nil},
 		"waiting for S3 or clients": {[]sender{{rate: 0.5, isBlameless: true}, fast}, nil},
