@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	// slowFactor is how many times faster than a node most of its peers must be. In a larger cluster it is twice the
-	// number of nodes, because all of them may share the link of a healthy owner.
-	slowFactor = 10
+	// slowFactor is how many times faster than a node most of its peers must be, for each further node that may read
+	// from it, and up to mostFactor. Clients read ten ranges at once, and TCP shares a full link unevenly.
+	slowFactor, mostFactor = 10, 100
 	// S3Response is how long a slow request to S3 takes for its first byte.
 	S3Response = 150 * time.Millisecond
 	// s3BytesPerSecond is the rate of such a request. A node is as fast if it has that rate for all other nodes
@@ -116,7 +116,7 @@ func (d *Detector) Record(p *Peer, s Sample, now time.Time) {
 // left out.
 func (d *Detector) isOutpaced(p *Peer, s *Sample, now time.Time) bool {
 	own, distance := float64(s.Share)/float64(s.Units), p.distance()
-	compared, faster, factor := 0, 0, float64(max(slowFactor, 2*d.nodes.Load()))
+	compared, faster, factor := 0, 0, float64(min(slowFactor*max(d.nodes.Load()-2, 1), mostFactor))
 	for other := range d.all {
 		pace, isRecent := other.pace(s.Kind, now)
 		if other == p || !isRecent || 2*other.distance()+nearby < distance {

@@ -68,6 +68,7 @@ func TestWhichNodesAreSlow(t *testing.T) {
 		"read by twelve nodes":      {append([]sender{{rate: 9}}, slices.Repeat([]sender{{rate: 110}}, 11)...), nil},
 		"a tree beside idle links":  {append([]sender{{rate: 5}}, slices.Repeat([]sender{{rate: 900}}, 11)...), nil},
 		"one of twelve":             {append([]sender{slow}, slices.Repeat([]sender{fast}, 11)...), []string{"a"}},
+		"an unlucky transfer":       {append([]sender{{rate: 0.2}}, slices.Repeat([]sender{{rate: 10}}, 11)...), nil},
 		"busy":                      {[]sender{{rate: 1, concurrent: 100}, fast}, nil},
 		"far away":                  {[]sender{{rate: 0.5, roundTrip: far}, fast}, nil},
 		"waiting for S3 or clients": {[]sender{{rate: 0.5, isBlameless: true}, fast}, nil},
