@@ -102,9 +102,21 @@ func (t *tree) place(a *applicant) (m *member, isNew bool) {
 	}
 	if m.parent != nil {
 		m.to, m.depth = min(m.to, m.parent.to), m.parent.depth+1
+	} else if a.Left != "" && !m.isPlain {
+		m.to = t.rejoinAt(a.span)
 	}
 	t.members = append(t.members, m)
 	return m, true
+}
+
+// rejoinAt returns up to which byte a node that has lost its parent reads from the owner. Its siblings have stopped at
+// slightly different bytes. If one that was further has asked first, the node joins that one's tree there.
+func (t *tree) rejoinAt(wanted span) int64 {
+	near := span{wanted.from + 1, min(wanted.from+object.ChunkBytes, wanted.to)}
+	if next := t.find(func(m *member) bool { return near.has(m.from) && m.isOpen() }); next != nil {
+		return next.from
+	}
+	return wanted.to
 }
 
 func (t *tree) find(matches func(*member) bool) *member {

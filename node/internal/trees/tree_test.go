@@ -114,3 +114,13 @@ func TestReportsCloseParents(t *testing.T) {
 	wantParents(t, in, object.TreeRequest{}, "late", "a11")
 	wantParents(t, grown(), object.TreeRequest{Role: object.TreeInsist, Left: "a1"}, "a11", "owner")
 }
+
+func TestOrphansFormOneTreeInAnyOrder(t *testing.T) {
+	for ahead, want := range map[int64]int64{object.BlockBytes: mib + object.BlockBytes, mib / 2: mib + mib/2, 8 * mib: whole.to} {
+		in, orphan := new(tree), object.TreeRequest{Left: "failed"}
+		ask(in, "further", span{mib + ahead, whole.to}, orphan)
+		if m := ask(in, "behind", span{mib, whole.to}, orphan); parentOf(m) != "owner" || m.to != want {
+			t.Errorf("%d bytes behind: got the parent %s up to byte %d, want the owner up to %d", ahead, parentOf(m), m.to, want)
+		}
+	}
+}
