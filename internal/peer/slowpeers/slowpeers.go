@@ -25,6 +25,9 @@ const (
 	// s3BytesPerSecond is the rate of such a request. A node is as fast if it has that rate for all other nodes
 	// together, or for mostReaders of them.
 	s3BytesPerSecond, mostReaders = 16 << 20, 16
+	// crowdedPace, in nanoseconds for a byte, is 8 MB/s. Peers that are slower prove nothing: on full links, a single
+	// connection may stall for seconds after it has lost packets.
+	crowdedPace = 125
 	// recentFor is how long a transfer counts.
 	recentFor = 30 * time.Second
 	// nearby is a difference between round trips that does not matter.
@@ -123,7 +126,8 @@ func (d *Detector) isOutpaced(p *Peer, s *Sample, now time.Time) bool {
 			continue
 		}
 		compared++
-		if factor*pace < own {
+		isCrowded := s.Kind == Stream && pace > crowdedPace
+		if factor*pace < own && !isCrowded {
 			faster++
 		}
 	}

@@ -69,6 +69,7 @@ func TestWhichNodesAreSlow(t *testing.T) {
 		"a tree beside idle links":  {append([]sender{{rate: 5}}, slices.Repeat([]sender{{rate: 900}}, 11)...), nil},
 		"one of twelve":             {append([]sender{slow}, slices.Repeat([]sender{fast}, 11)...), []string{"a"}},
 		"an unlucky transfer":       {append([]sender{{rate: 0.2}}, slices.Repeat([]sender{{rate: 10}}, 11)...), nil},
+		"a stall among full links":  {[]sender{{rate: 0.005}, {rate: 2}, {rate: 5}}, nil},
 		"busy":                      {[]sender{{rate: 1, concurrent: 100}, fast}, nil},
 		"far away":                  {[]sender{{rate: 0.5, roundTrip: far}, fast}, nil},
 		"waiting for S3 or clients": {[]sender{{rate: 0.5, isBlameless: true}, fast}, nil},
