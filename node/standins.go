@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net/http"
 	"slices"
 
 	"rookery/internal/object"
@@ -80,7 +79,7 @@ func withoutS3(req *object.ReadRequest) *object.ReadRequest {
 // isOfS3 reports whether an error may come from a node's own access to S3, and not from the object.
 func isOfS3(err error) bool {
 	if failure, ok := errors.AsType[*object.OriginError](err); ok {
-		return failure.Temporary() || failure.Code == "NoSuchBucket" || failure.Status < http.StatusBadRequest
+		return failure.Temporary()
 	}
 	return errors.Is(err, object.ErrBroken)
 }
