@@ -23,7 +23,7 @@ const (
 type turns struct {
 	isOn  bool
 	began time.Time
-	// waiting counts those who wait for the work, which makes no pauses meanwhile. It may be nil.
+	// waiting counts the writers that wait for an eviction. step does not pause while there are any. It may be nil.
 	waiting *atomic.Int32
 }
 

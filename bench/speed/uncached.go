@@ -25,7 +25,7 @@ type uncachedRow struct {
 	cpuBar, requestsBar, bytesBar float64
 }
 
-// latencyBar keeps the other costs from being lowered by waiting. It is a multiple of the release's latency.
+// latencyBar fails a change that saves CPU time by waiting longer. It is a multiple of the release's latency.
 const latencyBar = 1.5
 
 func uncachedRows() []uncachedRow {

@@ -1,7 +1,7 @@
 // Package slowpeers finds the nodes that send far more slowly than their peers. It does no I/O: package peer reports
 // its transfers.
 //
-// Every doubt counts in a node's favour, because its objects are fetched from S3 again if it is passed over:
+// The rules are cautious, because a node's objects are fetched from S3 again if it is passed over:
 //
 //   - A node is judged by the waits that only it can have caused, and by all of its concurrent transfers together.
 //   - Its peers are measured by the whole time of single transfers, including their waits for S3 and for clients.

@@ -68,7 +68,7 @@ func (w *Watcher) LacksS3(node, bucket string) bool {
 	return buckets != 0 && buckets.Has(w.o.Configured(bucket))
 }
 
-// PassesOver implements peer.ClientOptions.PassesOver. For a copy, another node's word is enough: a successor that
+// PassesOver implements peer.ClientOptions.PassesOver. For a copy, another node's report is enough: a successor that
 // stands in for a slow owner may have no measurements. While S3 fails, a slow node is better than none.
 func (w *Watcher) PassesOver(node, bucket string, isForCopy bool) bool {
 	names := func(set cluster.NameSet) bool { return set.Has(node) }
