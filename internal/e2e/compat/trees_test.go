@@ -26,7 +26,11 @@ func (l *lab) trees(t *testing.T) {
 		n.start(b)
 		all = append(all, n)
 	}
-	all[0].serves(members)
+	if l.of.format < 5 { // such a release lists nodes with the weight 0 as unfit
+		all[0].serves(members)
+	} else {
+		all[0].serves(members + local)
+	}
 	for _, n := range all[1:] {
 		n.serves(members + local)
 	}
