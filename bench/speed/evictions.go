@@ -14,7 +14,9 @@ import (
 
 const (
 	evictionRow = "2k-evict"
-	evictionBar = 0.125 // times the p99 of 0.4.0
+	// evictionBar is a multiple of the p99 of 0.4.0. The same build has 0.06 while requests need half of the processor,
+	// and 0.3 on a slower one, where they queue behind compactions.
+	evictionBar = 0.4
 	// evictionRate is the misses a second. Both builds keep up with it on one processor.
 	evictionRate = 1500
 	// evictionDisk, in MiB, has segments of 16 MiB. It holds evictionHolds MiB, and a small object takes smallBytes.
