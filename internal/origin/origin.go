@@ -87,11 +87,12 @@ func (o *Origin) HasLiteralNames() bool {
 // Healthy reports whether at least one replica has a closed breaker.
 func (o *Origin) Healthy() bool { return slices.ContainsFunc(o.replicas, (*replica).isHealthy) }
 
-// IsUsable reports whether at least one replica has a closed breaker, and accepts the node's connections and
-// credentials. The findings of Watch do not count, because they may be out of date.
-func (o *Origin) IsUsable() bool {
+// IsReachable reports whether at least one replica responds to the node, and accepts its credentials. The findings of
+// Watch do not count, because they may be out of date.
+func (o *Origin) IsReachable() bool {
 	return slices.ContainsFunc(o.replicas, func(r *replica) bool {
-		return r.isHealthy() && r.client.Refused() == "" && !r.cutOff.is()
+		responds := r.isHealthy() || r.client.ReportsOutage()
+		return responds && r.client.Refused() == "" && !r.cutOff.is()
 	})
 }
 

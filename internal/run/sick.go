@@ -6,6 +6,7 @@ import (
 
 	"rookery/cluster"
 	"rookery/internal/object"
+	"rookery/internal/origin"
 	"rookery/internal/run/sicknodes"
 	"rookery/node"
 )
@@ -16,14 +17,7 @@ func newSickNodes(e env, live *current, m *membership) *sicknodes.Watcher {
 	return sicknodes.New(sicknodes.Options{
 		Name: m.name, Members: m.members, Now: time.Now, Log: e.log, Metrics: e.metrics,
 		Announce: func(own cluster.Complaints) error { return m.cluster.SetComplaints(own) },
-		Unusable: func() (buckets []string) {
-			for name, at := range live.get().origins {
-				if !at.IsUsable() {
-					buckets = append(buckets, name)
-				}
-			}
-			return buckets
-		},
+		Origins:  func() map[string]*origin.Origin { return live.get().origins },
 		Configured: func(bucket string) string {
 			if b := live.config().Bucket(bucket); b != nil {
 				return b.Name

@@ -8,6 +8,7 @@ import (
 
 	"rookery/cluster"
 	"rookery/internal/lib/pause"
+	"rookery/internal/origin"
 	"rookery/internal/peer/listings"
 	"rookery/internal/run/sicknodes"
 	"rookery/ring"
@@ -63,9 +64,7 @@ func (p *process) newSickNodes() *sicknodes.Watcher {
 	return sicknodes.New(sicknodes.Options{
 		Name: p.Name, Members: &p.members, Now: p.Now, Log: discard, Metrics: p.metrics,
 		Configured: func(bucket string) string { return bucket },
-		Unusable: func() []string {
-			return slices.DeleteFunc([]string{plain, versioned}, func(name string) bool { return p.origins[name].IsUsable() })
-		},
+		Origins:    func() map[string]*origin.Origin { return p.origins },
 		Announce: func(own cluster.Complaints) error {
 			p.complaints.Store(own)
 			return nil

@@ -2,6 +2,7 @@ package s3client
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -23,6 +24,7 @@ type standing struct {
 	told    atomic.Int64          // when a refusal was last logged
 	open    atomic.Bool           // a refusal was logged, and its end not yet
 	denied  deniedRights
+	outage  atomic.Bool // see Client.ReportsOutage
 
 	found  atomic.Pointer[Fault] // by the last check; nil if there was none, or a request has succeeded since
 	warned atomic.Bool           // the warning of a check was logged
@@ -127,4 +129,22 @@ func (c *Client) Refused() string {
 		return f.Symptom
 	}
 	return ""
+}
+
+// ReportsOutage reports whether S3 itself has said last that it fails or is overloaded. Another node would get the same
+// response, which is not so for a failure of the network or of a proxy.
+func (c *Client) ReportsOutage() bool { return c.standing.outage.Load() }
+
+// noteOutage keeps ReportsOutage up to date. An error without a code changes nothing, because that of a HEAD has none.
+func (s *standing) noteOutage(err error) {
+	failure, isFailure := errors.AsType[*object.OriginError](err)
+	if err != nil && !isFailure {
+		return
+	}
+	switch {
+	case err == nil, failure.Status == http.StatusBadGateway, failure.Status == http.StatusGatewayTimeout:
+		s.outage.CompareAndSwap(true, false)
+	case failure.Code != "":
+		s.outage.Store(failure.Temporary())
+	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"rookery/cluster"
 	"rookery/internal/lib/pause"
+	"rookery/internal/origin"
 	"rookery/internal/peer/mesh"
 	"rookery/internal/peer/slowpeers"
 )
@@ -24,8 +25,8 @@ const checkEvery = 500 * time.Millisecond
 type Options struct {
 	Name    string // of this node
 	Members *mesh.Members
-	// Unusable returns the configured names of the buckets whose S3 this node cannot use.
-	Unusable func() []string
+	// Origins returns the origins of the buckets, by their configured names.
+	Origins func() map[string]*origin.Origin
 	// Configured returns the configured name of the bucket that clients know by a name.
 	Configured func(bucket string) string
 	// Announce tells the other nodes.
@@ -74,7 +75,23 @@ func (w *Watcher) PassesOver(node, bucket string, isForCopy bool) bool {
 	names := func(set cluster.NameSet) bool { return set.Has(node) }
 	isReported := isForCopy && slices.ContainsFunc(w.view.Load().reported, names)
 	isSlow := isReported || w.Speeds.Peer(node).IsPassedOver(w.o.Now())
-	return isSlow && !w.LacksS3(w.o.Name, bucket)
+	return isSlow && w.canFetch(bucket)
+}
+
+func (w *Watcher) canFetch(bucket string) bool {
+	at := w.o.Origins()[w.o.Configured(bucket)]
+	return at != nil && at.Healthy() && at.IsReachable()
+}
+
+// unreachable returns the buckets whose S3 this node cannot reach.
+func (w *Watcher) unreachable() cluster.NameSet {
+	var names []string
+	for name, at := range w.o.Origins() {
+		if !at.IsReachable() {
+			names = append(names, name)
+		}
+	}
+	return cluster.NameSetOf(names...)
 }
 
 // Run watches the nodes until ctx ends. Call it once.
@@ -101,7 +118,7 @@ func (w *Watcher) check() cluster.Complaints {
 			v.add(m.Name, m.Complaints)
 		}
 	}
-	buckets := cluster.NameSetOf(w.o.Unusable()...)
+	buckets := w.unreachable()
 	v.add(w.o.Name, cluster.Complaints{Buckets: buckets})
 	w.report(w.view.Swap(v).slow, v.slow)
 	return cluster.Complaints{Buckets: buckets, Nodes: cluster.NameSetOf(v.slow...)}
