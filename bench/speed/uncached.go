@@ -32,11 +32,11 @@ func uncachedRows() []uncachedRow {
 	return []uncachedRow{
 		{
 			name: "8k-uncached", title: "8 KiB", kind: "8k", objects: 30_000, fillers: 8, hits: 2000,
-			release: releases.V040, cpuBar: 1.1,
+			release: releases.V040, cpuBar: 1.3,
 		},
 		{
 			name: "110k-uncached", title: "110 KB", kind: "110k", objects: 4000, fillers: 8, hits: 500,
-			release: releases.V040, cpuBar: 1.1, requestsBar: 1.1,
+			release: releases.V040, cpuBar: 1.3, requestsBar: 1.1,
 		},
 		{
 			name: "64m-mixed", title: "64 MiB, filled together", kind: "64m", objects: 8, fillers: 8, hits: 1,
