@@ -73,6 +73,8 @@ type Traffic struct {
 	Origin uint64 `json:"origin"` // with bytes that S3 sent
 	Other  uint64 `json:"other"`  // writes, errors and other responses without the cache
 	Redis  uint64 `json:"redis,omitempty"`
+	// SentBytes are those of the bodies. It is 0 for a node of 0.5.0 or before.
+	SentBytes uint64 `json:"sent_bytes"`
 	// Seconds are the upper bounds of the durations that Counts counts. Counts has one element more,
 	// for longer ones.
 	Seconds []float64 `json:"seconds"`
