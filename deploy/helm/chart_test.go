@@ -2,6 +2,7 @@ package helm
 
 import (
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -36,6 +37,12 @@ func TestChartRefuses(t *testing.T) {
 		{[]string{secret, bucket, `config.node.data_dir="/data"`}, "no volume is mounted at /data"},
 		{[]string{secret, bucket, `config.audit_log={"enabled": true, "file": {"path": "/var/log/a"}}`}, "no volume is mounted"},
 		{[]string{secret, bucket, `volume.emptyDir=true`, `disks=[{"size": "1Ti"}]`}, "volume.emptyDir"},
+		{[]string{secret, bucket, `image.digest="0.6.0"`}, "digest"},
+		{[]string{secret, videoBucket, `image.digest="` + digestA + `"`}, "set image.mediaDigest"},
+		{[]string{secret, bucket, `commonLabels={"cost-centre": 7}`}, "commonLabels"},
+		{[]string{secret, bucket, `monitoring={"rules": true, "disabledAlerts": ["NodeGone"]}`}, `no alert "NodeGone"`},
+		{[]string{secret, bucket, daemonSet, `daemonSet.volume={"request": true, "hostPath": "/a"}`}, "only one of"},
+		{[]string{secret, bucket, daemonSet, diskRequest, `daemonSet.resources.limits.ephemeral-storage="1Gi"`}, "is above"},
 	} {
 		if text, err := render(t, c.values...); err == nil || !strings.Contains(text, c.want) {
 			t.Errorf("%v: %v, want an error with %q\n%s", c.values, err, c.want, text)
@@ -156,7 +163,7 @@ func TestChartIsClean(t *testing.T) {
 	}
 }
 
-// The example and all components of Kustomize render.
+// The example and all components of Kustomize render, and none has a Service that is open to the outside.
 func TestKustomizeRenders(t *testing.T) {
 	kubectl, err := exec.LookPath("kubectl")
 	if err != nil {
@@ -164,8 +171,8 @@ func TestKustomizeRenders(t *testing.T) {
 	}
 	for folder, want := range map[string][]string{
 		"overlays/example": {
-			"kind: StatefulSet", "kind: NetworkPolicy", "type: LoadBalancer", "storage: 220Gi",
-			"kind: ClusterRoleBinding", "name: zone-token", "image: registry.example.com/rookery:1",
+			"kind: StatefulSet", "kind: NetworkPolicy", "storage: 220Gi",
+			"kind: ClusterRoleBinding", "name: zone-token", "image: registry.example.com/rookery:" + chartVersion(t),
 		},
 		"overlays/demo": {"kind: Secret", "image: rookery:latest", "- demo"},
 		"../helm/testdata/all": {
@@ -176,6 +183,9 @@ func TestKustomizeRenders(t *testing.T) {
 		text, err := exec.CommandContext(t.Context(), kubectl, "kustomize", "../kubernetes/"+folder).CombinedOutput()
 		if err != nil {
 			t.Errorf("%s: %v\n%s", folder, err, text)
+		}
+		if got := regexp.MustCompile("type: (LoadBalancer|NodePort)").Find(text); got != nil {
+			t.Errorf("%s has a Service with %s, want only ClusterIP", folder, got)
 		}
 		for _, part := range want {
 			if !strings.Contains(string(text), part) {

@@ -21,7 +21,8 @@ var manifests = []struct {
 		[]string{"ingress"},
 		[]string{"ingress.enabled=true", "ingress.host=s3.example.com", "ingress.tlsSecret=rookery-tls"},
 	},
-	{"components/autoscaling", []string{"autoscaling"}, []string{"autoscaling.enabled=true"}},
+	// With a whole core the target is a percentage, which follows an overlay's own request.
+	{"components/autoscaling", []string{"autoscaling"}, []string{"autoscaling.enabled=true", "resources.requests.cpu=1"}},
 }
 
 // bucket is the least that the chart needs beside a Secret.

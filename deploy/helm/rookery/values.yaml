@@ -4,7 +4,9 @@
 image:
   repository: rookery # make image builds it
   mediaRepository: "" # in its place if a bucket has video or images.engine: vips. Default: repository with -media; make image-media builds it
-  tag: "" # default: the chart's appVersion
+  tag: "" # give each release its own, such as its number. Default: the chart's appVersion, which is always "1"
+  digest: "" # sha256:…, which pins the image regardless of its tag
+  mediaDigest: "" # the digest of the image in mediaRepository
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
@@ -77,6 +79,7 @@ daemonSet:
     limits: {memory: 1536Mi}
   volume:
     size: 55Gi # cache.disk is ten elevenths of it
+    request: false # true: request the size as ephemeral-storage, unless resources has such a request. Not with hostPath
     # A directory of the machine, which keeps the cache when the pod is replaced. It must exist and belong to the
     # pods' user, unless that is root. Default: an emptyDir.
     hostPath: ""
@@ -92,7 +95,7 @@ shutdown:
 
 # For clients: ports 80 and 8080, and 443 with config.server.tls.
 service:
-  type: ClusterIP # or LoadBalancer, NodePort
+  type: ClusterIP # or LoadBalancer, NodePort, with which clients outside Kubernetes can read every bucket without access rules
   annotations: {}
   loadBalancerSourceRanges: []
   loadBalancerClass: ""
@@ -124,6 +127,7 @@ serviceAccount:
 monitoring:
   podMonitor: false
   rules: false
+  disabledAlerts: [] # alerts to leave out of the rules, for example [RookeryNodeGone]
   dashboards: false
   labels: {} # with which the operator selects monitors and rules, for example release: prometheus
   # The PodMonitor's, with config.admin.tls. Default: the certificate is not verified. admin.tls.client_ca needs cert and keySecret.
@@ -137,10 +141,13 @@ autoscaling:
   enabled: false
   minReplicas: 3
   maxReplicas: 6
-  cpuUtilization: 70 # percent of resources.requests.cpu
+  # The target, in percent of resources.requests.cpu. Default: 70 % of the request or of one core, whichever is more,
+  # but at most 70 % of the CPU limit.
+  cpuUtilization: null
 
 fullnameOverride: "" # the name of all objects. Default: the release's, with "rookery" in it
 
+commonLabels: {} # for all objects and pods, but not for selectors and claims
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}

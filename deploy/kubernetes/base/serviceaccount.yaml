@@ -5,6 +5,6 @@ metadata:
   name: rookery
   labels:
     app: rookery
-    app.kubernetes.io/name: rookery
     app.kubernetes.io/instance: rookery
+    app.kubernetes.io/name: rookery
 automountServiceAccountToken: false

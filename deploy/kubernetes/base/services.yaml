@@ -6,8 +6,8 @@ metadata:
   name: rookery
   labels:
     app: rookery
-    app.kubernetes.io/name: rookery
     app.kubernetes.io/instance: rookery
+    app.kubernetes.io/name: rookery
 spec:
   type: ClusterIP
   selector: {app: rookery}
@@ -23,8 +23,8 @@ metadata:
   name: rookery-admin
   labels:
     app: rookery
-    app.kubernetes.io/name: rookery
     app.kubernetes.io/instance: rookery
+    app.kubernetes.io/name: rookery
 spec:
   selector: {app: rookery}
   ports:
@@ -37,8 +37,8 @@ metadata:
   name: rookery-nodes
   labels:
     app: rookery
-    app.kubernetes.io/name: rookery
     app.kubernetes.io/instance: rookery
+    app.kubernetes.io/name: rookery
 spec:
   clusterIP: None
   publishNotReadyAddresses: true

@@ -5,8 +5,8 @@ metadata:
   name: rookery
   labels:
     app: rookery
-    app.kubernetes.io/name: rookery
     app.kubernetes.io/instance: rookery
+    app.kubernetes.io/name: rookery
 spec:
   serviceName: rookery-nodes
   replicas: 3
@@ -16,11 +16,12 @@ spec:
     metadata:
       labels:
         app: rookery
-        app.kubernetes.io/name: rookery
         app.kubernetes.io/instance: rookery
+        app.kubernetes.io/name: rookery
       annotations:
         prometheus.io/scrape: "true"
         prometheus.io/port: "9080"
+        rookery/chart-version: "0.6.0" # a new release restarts the pods
     spec:
       serviceAccountName: rookery
       automountServiceAccountToken: false # nodes do not use Kubernetes' API

@@ -22,7 +22,7 @@ const (
 daemonSet:
   enabled: true
   resources: {requests: {cpu: 50m, memory: 400Mi}, limits: {memory: 400Mi}}
-  volume: {size: 1Gi}
+  volume: {size: 1Gi, request: true}
 `
 	// The image has no other HTTP client, so the client pod is a cluster of one node whose S3 is the local Service.
 	// It stores nothing, and so passes on each request of the test.
@@ -219,7 +219,7 @@ func (m machine) reloads(ctx context.Context, t *testing.T) {
 func (m machine) useTheHost(ctx context.Context, t *testing.T) {
 	t.Helper()
 	m.must(ctx, t, "kubectl label namespace "+m.namespace+" --overwrite pod-security.kubernetes.io/enforce=privileged")
-	m.replace(t, "my-values.yaml", "volume: {size: 1Gi}", fmt.Sprintf(`volume: {size: 1Gi, hostPath: /var/lib/%s}
+	m.replace(t, "my-values.yaml", "volume: {size: 1Gi, request: true}", fmt.Sprintf(`volume: {size: 1Gi, hostPath: /var/lib/%s}
   podSecurityContext: {runAsUser: 0, runAsNonRoot: false}
   hostPort: %d`, m.namespace, hostPort))
 	m.do(ctx, t, upgrade, localRollout)

@@ -35,9 +35,9 @@ func writeOverlay(t *testing.T, w *world, drain int) {
 	if _, err := os.Stat(filepath.Join(w.dir, mine)); err != nil {
 		w.do(t.Context(), t, copyExample)
 	}
-	w.replace(t, mine+"/kustomization.yaml", `newName: registry.example.com/rookery, newTag: "1"`, `newTag: test`,
+	w.replace(t, mine+"/kustomization.yaml", "newName: registry.example.com/rookery, ", "", `"`+chartVersion(t)+`"`, "test",
 		"namespace: default", "namespace: "+w.namespace)
-	w.replace(t, mine+"/service.yaml", "LoadBalancer", "NodePort")
+	w.replace(t, mine+"/service.yaml", "ClusterIP", "NodePort")
 	w.replace(t, mine+"/nodes.yaml", `cpu: "2", memory: 6Gi`, "cpu: 50m, memory: 600Mi", "memory: 6Gi", "memory: 600Mi", "220Gi", "2Gi")
 	w.write(t, mine+"/rookery.yaml", fmt.Sprintf(`
 node: {name: "${POD_NAME}", zone_file: /zone/name}
@@ -46,6 +46,16 @@ admin: {address: 0.0.0.0, token_file: /secrets/admin_token}
 cluster: {join: ["dns+rookery-nodes:7946"], gossip_key_file: /secrets/gossip_key, expect: 3, spread: auto}
 cache: {memory: 400MiB, disk: 1800MiB}
 %s`, drain, w.bucketsYAML()))
+}
+
+func chartVersion(t *testing.T) string {
+	t.Helper()
+	text, err := os.ReadFile("../../../deploy/helm/rookery/Chart.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, rest, _ := strings.Cut(string(text), "\nversion: ")
+	return strings.Fields(rest)[0]
 }
 
 // oldChart is the folder with the chart of 0.2.0, after copyOldChart.

@@ -10,7 +10,7 @@ Its pod lacks the nodes' labels, so that Services and the PodDisruptionBudget do
 */}}
 {{- define "rookery.job" -}}
 {{- $name := printf "%s-%s" (include "rookery.name" .root) .name }}
-{{- $labels := dict "app" $name "app.kubernetes.io/name" (print "rookery-" .name) "app.kubernetes.io/instance" .root.Release.Name }}
+{{- $labels := include "rookery.labelsWith" (list .root (dict "app" $name "app.kubernetes.io/name" (print "rookery-" .name))) | fromYaml }}
 {{- $hook := dict "helm.sh/hook" .hook "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
 {{- $rights := dict "name" $name "labels" $labels }}
 {{- if .temporary }}{{ $_ := set $rights "annotations" (merge (dict "helm.sh/hook-weight" "-1") $hook) }}{{ end -}}

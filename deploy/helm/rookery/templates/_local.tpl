@@ -10,6 +10,12 @@ daemonSet in their place, and hostPort. The values of an upgrade with --reuse-va
 {{- end }}
 {{- $_ := set $values "zones" list }}
 {{- $_ := set $values "volume" (dict "size" (default .Values.volume.size ($own.volume).size)) }}
+{{- if ($own.volume).request }}
+{{- if $own.volume.hostPath }}
+{{- fail "set only one of daemonSet.volume.request and daemonSet.volume.hostPath: a hostPath is not the pod's ephemeral storage" }}
+{{- end }}
+{{- $_ := set $values "resources" (merge (deepCopy $values.resources) (dict "requests" (dict "ephemeral-storage" $values.volume.size))) }}
+{{- end }}
 {{- $_ := set $values "podSecurityContext" (mergeOverwrite (include "rookery.podSecurity" . | fromJson) (default dict $own.podSecurityContext)) }}
 {{- if and .Values.zones (not .Values.zoneSource) (semverCompare "<1.35.0-0" .Capabilities.KubeVersion.Version) }}
 {{- fail "zones does not tell the pods of daemonSet their zone: set zoneSource to machine, which adds a ClusterRole, or to none" }}

@@ -25,12 +25,20 @@
 {{- /* The image with rookery-vips and ffmpeg if a bucket needs one of them, and otherwise the small one. */}}
 {{- define "rookery.image" -}}
 {{- $repository := .Values.image.repository }}
+{{- $digest := .Values.image.digest }}
 {{- range .Values.config.buckets }}
 {{- if or (.video).enabled (and (.images).enabled (eq (toString (.images).engine) "vips")) }}
 {{- $repository = default (print $.Values.image.repository "-media") $.Values.image.mediaRepository }}
+{{- $digest = $.Values.image.mediaDigest }}
 {{- end }}
-{{- end -}}
-{{ printf "%s:%s" $repository (default .Chart.AppVersion .Values.image.tag) | quote }}
+{{- end }}
+{{- if $digest }}
+{{- printf "%s@%s" (list $repository .Values.image.tag | compact | join ":") $digest | quote }}
+{{- else if .Values.image.digest }}
+{{- fail (printf "a bucket needs the image %s, which image.digest does not pin: set image.mediaDigest" $repository) }}
+{{- else }}
+{{- printf "%s:%s" $repository (default .Chart.AppVersion .Values.image.tag) | quote }}
+{{- end }}
 {{- end }}
 
 {{- /* The pods' label app. The DaemonSet has its own, so that no selector of the StatefulSets' pods matches its pods. */}}
@@ -49,9 +57,18 @@
 {{- end }}
 
 {{- define "rookery.labels" -}}
-app: {{ include "rookery.app" . }}
-app.kubernetes.io/name: rookery
-app.kubernetes.io/instance: {{ toYaml .Release.Name }}
+{{ include "rookery.labelsWith" (list .) }}
+{{- end }}
+
+{{- /* An object's labels: commonLabels, the chart's own, and the dicts that follow the root in the list. Later ones win. */}}
+{{- define "rookery.labelsWith" -}}
+{{- $root := first . }}
+{{- $own := dict "app" (include "rookery.app" $root) "app.kubernetes.io/name" "rookery" "app.kubernetes.io/instance" $root.Release.Name }}
+{{- $labels := dict }}
+{{- range concat (list $root.Values.commonLabels $own) (rest .) | compact }}
+{{- range $name, $value := . }}{{ $_ := set $labels $name $value }}{{ end }}
+{{- end }}
+{{- toYaml $labels }}
 {{- end }}
 
 {{- /* The Secret's name, or how to make one. */}}

@@ -14,11 +14,7 @@ the volume cache. The dict has the root as "root", and the zone of a zone's Stat
   template:
     metadata:
       labels:
-        {{- include "rookery.labels" . | nindent 8 }}
-        {{- with $zone }}
-        rookery/zone: {{ toYaml . }}
-        {{- end }}
-        {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- include "rookery.labelsWith" (list . (and $zone (dict "rookery/zone" $zone)) .Values.podLabels) | nindent 8 }}
       annotations:
         prometheus.io/scrape: "true"
         prometheus.io/port: {{ $config.admin.port | quote }}
@@ -28,6 +24,7 @@ the volume cache. The dict has the root as "root", and the zone of a zone's Stat
         {{- if eq $source "machine" }}
         kubectl.kubernetes.io/default-container: rookery
         {{- end }}
+        rookery/chart-version: {{ quote .Chart.Version }} # a new release restarts the pods
         # Changes with the parts of the configuration that need a restart. Nodes reload the others.
         rookery/restart: {{ include "rookery.restart" . | sha256sum | trunc 16 | quote }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}

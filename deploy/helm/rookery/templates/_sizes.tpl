@@ -58,6 +58,21 @@ The dict has it as "size". If that is a section of Yatagarasu, "old" is its key 
 {{- end }}
 {{- end }}
 
+{{- /*
+The autoscaler's target. A pod that uses 70 % of a small request is almost idle, so the default is 70 % of at least
+one core, or of a lower limit. Kubernetes uses the limit as the request if there is none.
+*/}}
+{{- define "rookery.cpuTarget" -}}
+{{- $limit := .Values.resources.limits.cpu }}
+{{- $request := include "rookery.quantity" (list "resources.requests.cpu" (or (.Values.resources.requests).cpu $limit 0)) | float64 }}
+{{- $least := include "rookery.quantity" (list "resources.limits.cpu" (default 1 $limit)) | float64 | default 1000 | minf 1000 }}
+{{- if or .Values.autoscaling.cpuUtilization (ge $request $least) -}}
+{type: Utilization, averageUtilization: {{ default 70 .Values.autoscaling.cpuUtilization }}}
+{{- else -}}
+{type: AverageValue, averageValue: {{ mulf $least 0.7 | ceil }}m}
+{{- end }}
+{{- end }}
+
 {{- define "rookery.replicas" -}}
 {{- if .Values.autoscaling.enabled }}{{ .Values.autoscaling.minReplicas }}{{ else }}{{ .Values.replicas }}{{ end }}
 {{- end }}

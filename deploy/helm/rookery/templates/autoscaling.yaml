@@ -16,7 +16,7 @@ spec:
   maxReplicas: {{ include "rookery.part" (dict "root" . "pods" .Values.autoscaling.maxReplicas "index" $index) }}
   metrics:
     - type: Resource
-      resource: {name: cpu, target: {type: Utilization, averageUtilization: {{ .Values.autoscaling.cpuUtilization }}}}
+      resource: {name: cpu, target: {{ include "rookery.cpuTarget" . }}}
   behavior:
     scaleUp:
       policies: [{type: Pods, value: 1, periodSeconds: 120}] # a new node first takes over its objects

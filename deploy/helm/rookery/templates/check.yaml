@@ -21,7 +21,7 @@ There is none if a Secret or ConfigMap that it needs is missing: the same upgrad
 {{- range $needs }}{{ $hasAll = and $hasAll (lookup "v1" (first .) $.Release.Namespace (last .)) }}{{ end }}
 {{- if $hasAll }}
 {{- $name := print (include "rookery.name" .) "-check" }}
-{{- $labels := dict "app" $name "app.kubernetes.io/name" "rookery-check" "app.kubernetes.io/instance" .Release.Name }}
+{{- $labels := include "rookery.labelsWith" (list . (dict "app" $name "app.kubernetes.io/name" "rookery-check")) | fromYaml }}
 {{- $hook := dict "helm.sh/hook" "pre-upgrade" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
 apiVersion: v1
 kind: ConfigMap

@@ -4,9 +4,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "rookery.name" . }}-dashboards
-  labels:
-    {{- include "rookery.labels" . | nindent 4 }}
-    grafana_dashboard: "1"
+  labels: {{- include "rookery.labelsWith" (list . (dict "grafana_dashboard" "1")) | nindent 4 }}
 data:
   {{- (.Files.Glob "files/grafana/*.json").AsConfig | nindent 2 }}
 {{- end }}

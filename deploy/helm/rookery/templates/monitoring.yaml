@@ -4,9 +4,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ $name }}
-  labels:
-    {{- include "rookery.labels" . | nindent 4 }}
-    {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  labels: {{- include "rookery.labelsWith" (list . .Values.monitoring.labels) | nindent 4 }}
 spec:
   selector: {{ include "rookery.allNodes" . }}
   podMetricsEndpoints:
@@ -26,12 +24,19 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ $name }}
-  labels:
-    {{- include "rookery.labels" . | nindent 4 }}
-    {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  labels: {{- include "rookery.labelsWith" (list . .Values.monitoring.labels) | nindent 4 }}
 spec:
   groups:
+    {{- $disabled := default list .Values.monitoring.disabledAlerts }}
+    {{- $unknown := $disabled }}
     {{- range $path, $_ := .Files.Glob "files/rules/*.yaml" }}
-    {{- ($.Files.Get $path | fromYaml).groups | toYaml | nindent 4 }}
+    {{- range $group := ($.Files.Get $path | fromYaml).groups }}
+    {{- $kept := list }}
+    {{- range $group.rules }}
+    {{- if has .alert $disabled }}{{ $unknown = without $unknown .alert }}{{ else }}{{ $kept = append $kept . }}{{ end }}
     {{- end }}
+    {{- if $kept }}{{ list (set $group "rules" $kept) | toYaml | nindent 4 }}{{ end }}
+    {{- end }}
+    {{- end }}
+    {{- range $unknown }}{{ fail (printf "monitoring.disabledAlerts: the chart has no alert %q" .) }}{{ end }}
 {{- end }}

@@ -5,8 +5,8 @@ metadata:
   name: rookery
   labels:
     app: rookery
-    app.kubernetes.io/name: rookery
     app.kubernetes.io/instance: rookery
+    app.kubernetes.io/name: rookery
 spec:
   scaleTargetRef: {apiVersion: apps/v1, kind: StatefulSet, name: rookery}
   minReplicas: 3

@@ -5,8 +5,8 @@ metadata:
   name: rookery
   labels:
     app: rookery
-    app.kubernetes.io/name: rookery
     app.kubernetes.io/instance: rookery
+    app.kubernetes.io/name: rookery
 spec:
   tls:
     - hosts: ["s3.example.com"]

@@ -5,8 +5,8 @@ metadata:
   name: rookery
   labels:
     app: rookery
-    app.kubernetes.io/name: rookery
     app.kubernetes.io/instance: rookery
+    app.kubernetes.io/name: rookery
 spec:
   selector: {matchLabels: {app: rookery}}
   podMetricsEndpoints:
@@ -18,8 +18,8 @@ metadata:
   name: rookery
   labels:
     app: rookery
-    app.kubernetes.io/name: rookery
     app.kubernetes.io/instance: rookery
+    app.kubernetes.io/name: rookery
 spec:
   groups:
     - name: rookery

@@ -1,0 +1,63 @@
+package helm
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// notes returns the text that Helm prints after an installation. helm template omits it, so a copy of the chart
+// renders it as a manifest.
+func notes(t *testing.T, values ...string) string {
+	t.Helper()
+	chart := t.TempDir()
+	if err := os.CopyFS(chart, os.DirFS("rookery")); err != nil {
+		t.Fatal(err)
+	}
+	const manifest = `notes: {{ include "rookery/templates/NOTES.txt" . | quote }}`
+	if err := os.WriteFile(filepath.Join(chart, "templates/printed.yaml"), []byte(manifest), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	text, err := renderChart(t, chart, append([]string{secret, bucket}, values...)...)
+	if err != nil {
+		t.Fatalf("%v: %v\n%s", values, err, text)
+	}
+	return templates(text)["printed"][0]
+}
+
+func TestChartWarnsOfExposedBuckets(t *testing.T) {
+	const (
+		balancer = `service.type="LoadBalancer"`
+		limited  = `service.loadBalancerSourceRanges=["10.0.0.0/8"]`
+		private  = `{"name": "private", "s3": {"bucket": "private"}, "auth": {"enabled": true}}`
+		public   = `{"name": "public", "s3": {"bucket": "public"}, "auth": {"enabled": false}}`
+	)
+	for _, c := range []struct {
+		values []string
+		want   string
+	}{
+		{nil, ""},
+		{[]string{balancer, limited}, ""},
+		{[]string{balancer, "config.buckets=[" + private + "]"}, ""},
+		{[]string{balancer}, "LoadBalancer and have no auth: products"},
+		{[]string{balancer, "config.buckets=[" + private + "," + public + "]"}, "LoadBalancer and have no auth: public"},
+		{[]string{balancer, `service.loadBalancerSourceRanges=["0.0.0.0/0"]`}, "LoadBalancer and have no auth: products"},
+		{[]string{balancer, limited, "ingress.enabled=true"}, "Ingress and have no auth: products"},
+		{[]string{`service.type="NodePort"`}, "NodePort and have no auth: products"},
+	} {
+		if got := strings.Join(matches(`WARNING: .*? behind the (.*?)\.`, notes(t, c.values...)), ""); got != c.want {
+			t.Errorf("%v: the warning is %q, want %q", c.values, got, c.want)
+		}
+	}
+}
+
+func TestChartWarnsOfTheDefaultTag(t *testing.T) {
+	for value, want := range map[string]bool{
+		`image.tag=""`: true, `image.tag="1"`: true, `image.tag="0.6.1"`: false, `image.digest="` + digestA + `"`: false,
+	} {
+		if got := strings.Contains(notes(t, value), "its own image.tag"); got != want {
+			t.Errorf("%s: warns %v, want %v", value, got, want)
+		}
+	}
+}
