@@ -119,6 +119,7 @@ func (a *Access) Authorize(ctx context.Context, form auth.Form) (*auth.Identity,
 	if err != nil {
 		return nil, err
 	}
+	a.event.Who = who
 	a.keepPrivateFor(a.bucket(), &a.authRequest, who)
 	if err := a.CheckNames(); err != nil {
 		return nil, err
@@ -165,6 +166,7 @@ func (a *Access) Identify(ctx context.Context) (*auth.Identity, error) {
 		return nil, a.denyOrChallenge(denied, a.op)
 	}
 	if err == nil {
+		a.event.Who = who
 		a.keepPrivateFor(b, &a.authRequest, who)
 	}
 	return who, err
@@ -176,6 +178,7 @@ func (a *Access) Permit(p Permission) error {
 		return errNotAuthorised
 	}
 	a.setAuthorised()
+	a.event.Who = p.Who
 	a.auditRead(a.op.Right, p.Who)
 	if err := a.limits.countIdentity(p.Who); err != nil {
 		return err

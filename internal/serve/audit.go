@@ -52,6 +52,7 @@ func (a *Access) deny(denied *auth.Denied, e audit.Entry) error {
 	a.core.options.Metrics.GetOrCreateCounter(series).Inc()
 	a.response.Private = true // other clients may be allowed
 	a.event.Audited = nil     // e is the request's entry
+	a.event.Denied, a.event.Who = denied.Reason, cmp.Or(denied.Who, a.event.Who)
 	e.Event, e.Status, e.Reason = audit.Denied, cmp.Or(denied.Status, http.StatusForbidden), denied.Reason
 	a.record(e, denied.Who)
 	return refusalOf(denied, a.event.Started)

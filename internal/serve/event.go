@@ -30,6 +30,13 @@ type Event struct {
 	Key               object.Key
 	Variant           uint64 // the hash of the description of the variant that was read; 0 for the object itself
 
+	// Who is the client whose credentials were verified, even if it was then refused. It is nil or anonymous otherwise.
+	Who *auth.Identity
+	// Denied is the reason for which an access rule has refused the request.
+	Denied string
+	// Refusal is the error behind an error response. Its text may quote the request.
+	Refusal error
+
 	Status  int
 	Failure string // the S3 code of an error response, or the reason why the body broke off
 	Err     error  // with which the body broke off
@@ -41,7 +48,7 @@ type Event struct {
 	Answered time.Time
 	Took     time.Duration
 	Streamed time.Duration // how long a Stream lasted, which is not part of Took
-	Timing   *Timing       // nil unless the request is traced, or slow requests are logged
+	Timing   *Timing       // nil unless the request is traced or watched, or slow requests are logged
 
 	NotCached       bool // the client sent only-if-cached, and the cache lacks the object
 	AskedPermission bool // S3 got the client's own request, to decide whether it may read the object
@@ -52,6 +59,7 @@ type Event struct {
 	Cached              bool
 	IsDocument          bool  // it is a document from S3, such as a list
 	Made                bool  // this request has had a variant made
+	Changed, Requested  bool  // as in object.Result
 	Size                int64 // of the whole object
 	Source, OwnerSource object.Source
 	Owner               string // the node that gave the bytes, if it is another one

@@ -160,7 +160,7 @@ func (x *Exchange) BeginEarly(header []object.Field) {
 // refuse turns an error into a response, and logs failures of the node and of the origin.
 func (x *Exchange) refuse(ctx context.Context, err error) {
 	p, core := s3api.ErrorOf(ctx, err), x.facts.core
-	x.Event.Failure, x.Event.NotCached = p.Code, errors.Is(err, object.ErrNotHeld)
+	x.Event.Refusal, x.Event.Failure, x.Event.NotCached = err, p.Code, errors.Is(err, object.ErrNotHeld)
 	core.slow.relieve(err, x.Bucket)
 	if p.Status >= 500 && p.Status != http.StatusNotImplemented {
 		message := "read failed"

@@ -109,6 +109,7 @@ func (o *Objects) setResult(found *object.Result) {
 	o.response.found = found
 	e := o.event
 	e.Cached, e.Made, e.Size = true, found.Made, found.Info.Size
+	e.Changed, e.Requested = found.Changed, found.Requested
 	e.Source, e.OwnerSource, e.Owner, e.Outcome = found.ShownSource(), found.OwnerSource, found.Owner, found.Outcome
 }
 

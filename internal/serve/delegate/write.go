@@ -131,8 +131,9 @@ func (h *handler) passOn(ctx context.Context, x *serve.Exchange, q *signedReques
 	if err := h.sender.Send(ctx, x, &q.write); err != nil {
 		return refusedClient(x, err)
 	}
-	if x.Event.Audited != nil { // S3 has verified the signature
-		x.Event.Audited.Who = q.Identity()
+	x.Event.Who = q.Identity() // S3 has verified the signature
+	if x.Event.Audited != nil {
+		x.Event.Audited.Who = x.Event.Who
 	}
 	return nil
 }

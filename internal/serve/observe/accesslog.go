@@ -14,7 +14,7 @@ import (
 const maxAgentBytes = 200
 
 // maxAttrs is the largest number of attributes of a log line.
-const maxAttrs = 21
+const maxAttrs = 25
 
 // lines pools the arrays that hold a log line's attributes while it is written.
 var lines = sync.Pool{New: func() any { return new([maxAttrs]slog.Attr) }}
@@ -85,6 +85,20 @@ func appendLine(attrs []slog.Attr, e *serve.Event) []slog.Attr {
 	if e.Timing != nil && e.Timing.Span != nil {
 		attrs = append(attrs, slog.String("trace_id", e.Timing.Span.TraceID()))
 	}
+	return appendWhoAndWhy(attrs, e)
+}
+
+func appendWhoAndWhy(attrs []slog.Attr, e *serve.Event) []slog.Attr {
+	add := func(key, value string) {
+		if value != "" {
+			attrs = append(attrs, slog.String(key, value))
+		}
+	}
+	client, issuer := clientOf(e)
+	add("client", client)
+	add("issuer", issuer)
+	add("reason", reasonOf(e))
+	add("s3_error", errorOfS3(e))
 	return attrs
 }
 
