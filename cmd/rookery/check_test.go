@@ -2,6 +2,8 @@ package main
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -51,6 +53,24 @@ func TestCheckConnects(t *testing.T) {
 	if r := check(dir, "copy", "--connect"); r.code != exitDone || r.stdout != allRight ||
 		!strings.Contains(r.stderr, "bucket a: warning: S3 answers 403") {
 		t.Errorf("without the right to list: %+v", r)
+	}
+}
+
+func TestCheckWarnsOfADeniedRead(t *testing.T) {
+	s3 := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/copy/k" {
+			s3test.Refusing(http.StatusForbidden, "AccessDenied", "Access Denied")(w, r)
+			return
+		}
+		fmt.Fprintf(w, "<ListBucketResult><Name>%s</Name><IsTruncated>false</IsTruncated>"+
+			"<Contents><Key>k</Key><Size>1</Size></Contents></ListBucketResult>", strings.Trim(r.URL.Path, "/"))
+	}))
+	defer s3.Close()
+	r := rookery(t, nil, "check", "--connect", "--config", writeConfig(t, fmt.Sprintf(connected, t.TempDir(), s3.URL, "copy")))
+	for _, want := range []string{"bucket a, replica far: warning: S3 lists an object, but", "s3://copy/k: Access Denied"} {
+		if r.code != exitDone || r.stdout != "node.data_dir: ok\nbucket a: ok\n" || !strings.Contains(r.stderr, want) {
+			t.Errorf("got %+v, want success, no ok for the replica, and %q", r, want)
+		}
 	}
 }
 

@@ -16,6 +16,14 @@ func (o *Origin) Check(ctx context.Context) []s3client.Checked {
 	return all
 }
 
+// CheckReads checks each replica as Check does, and also reads one byte of a listed object there.
+func (o *Origin) CheckReads(ctx context.Context) (all []s3client.Checked) {
+	for _, m := range o.replicas {
+		all = append(all, m.client.CheckReads(ctx))
+	}
+	return all
+}
+
 // Watch checks each replica in the background, for Faults and the log: at once, whenever an answer suggests a
 // fault, and again while there is a fault. Call it at most once, before Close. A check holds
 // an element of slots, so that a node with many buckets does not send all checks at the same time.

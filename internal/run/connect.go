@@ -54,7 +54,7 @@ func Connect(ctx context.Context, cfg *config.Config) ([]Finding, error) {
 			if k > 0 {
 				subject += ", replica " + checked.Replica
 			}
-			all = append(all, findingOf(subject, checked))
+			all = append(all, findingsOf(subject, checked)...)
 		}
 	}
 	all = append(all, checkCA(ctx, cfg)...)
@@ -68,7 +68,18 @@ func (o *origins) checkBucket(ctx context.Context, b *config.Bucket) ([]s3client
 		return nil, err
 	}
 	defer at.Close()
-	return at.Check(ctx), nil
+	return at.CheckReads(ctx), nil
+}
+
+// findingsOf returns the findings of a replica. If an object was unreadable, none of them says that the replica works.
+func findingsOf(subject string, c s3client.Checked) []Finding {
+	settings, f := findingOf(subject, c), c.Unreadable
+	if f == nil {
+		return []Finding{settings}
+	}
+	settings.IsRemark = true
+	read := Finding{Subject: subject, IsRemark: true, Text: status.WithCure(f.Symptom, f.Cure), Detail: f.Detail}
+	return []Finding{settings, read}
 }
 
 func findingOf(subject string, c s3client.Checked) Finding {
@@ -111,9 +122,10 @@ func checkWritable(dir string) error {
 
 // BucketFault asks S3 about the first replica of the first bucket, and returns its fault or nil.
 func BucketFault(ctx context.Context, cfg *config.Config) *s3client.Fault {
-	checked, err := newOrigins(offlineEnv(cfg), noMeter{}, nil).checkBucket(ctx, &cfg.Buckets[0])
+	at, err := newOrigins(offlineEnv(cfg), noMeter{}, nil).openBucket(ctx, &cfg.Buckets[0])
 	if err != nil { // Start reports it
 		return nil
 	}
-	return checked[0].Fault
+	defer at.Close()
+	return at.Check(ctx)[0].Fault
 }

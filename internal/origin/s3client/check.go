@@ -28,6 +28,8 @@ type Checked struct {
 	// Denied says that S3 has answered only with 403. It also does so for credentials that may read objects but not
 	// list them, so this is no fault.
 	Denied bool
+	// Unreadable says why CheckReads could not read a listed object, or is nil. Other objects may be readable.
+	Unreadable *Fault
 }
 
 // Check asks S3 about the bucket. The requests count as probes. Once ctx has ended, the result means nothing.
@@ -58,7 +60,7 @@ func (c *Client) checkBucket(ctx context.Context) Checked {
 	case head.refused == nil && !head.isPage():
 		return Checked{Warning: c.warning(head.header)}
 	}
-	get, fault := c.getProbeKey(ctx)
+	get, fault := c.getFirstByte(ctx, c.view.Prefix+ProbeKey)
 	if fault != nil {
 		return Checked{Fault: fault}
 	}
@@ -78,18 +80,17 @@ func (c *Client) checkBucket(ctx context.Context) Checked {
 
 // checkWebServer only finds out whether the server responds: it has no way to say that a folder exists.
 func (c *Client) checkWebServer(ctx context.Context) Checked {
-	get, fault := c.getProbeKey(ctx)
+	get, fault := c.getFirstByte(ctx, c.view.Prefix+ProbeKey)
 	if fault == nil && get.refused != nil && get.refused.Status != http.StatusNotFound {
 		fault = c.standing.advisor.ofAnswer(get.refused, get.header)
 	}
 	return Checked{Fault: fault}
 }
 
-func (c *Client) getProbeKey(ctx context.Context) (checkAnswer, *Fault) {
+// getFirstByte requests one byte of the object with a key at S3.
+func (c *Client) getFirstByte(ctx context.Context, key string) (checkAnswer, *Fault) {
 	return c.sendCheck(ctx, func(ctx context.Context) (*http.Response, error) {
-		return c.objects.send(ctx, &request{
-			http.MethodGet, object.Fetch{Key: object.Key{Name: c.view.Prefix + ProbeKey}, To: 1},
-		})
+		return c.objects.send(ctx, &request{http.MethodGet, object.Fetch{Key: object.Key{Name: key}, To: 1}})
 	})
 }
 
@@ -119,8 +120,11 @@ func (c *Client) sendCheck(
 	defer res.Body.Close()
 	answer := checkAnswer{header: res.Header}
 	if res.StatusCode >= http.StatusMultipleChoices {
-		answer.refused, _ = c.responses.readRefusal(res)
-		err = answer.refused
+		refused, document := c.responses.readRefusal(res)
+		answer.refused, err = refused, refused
+		if isWrongScope(refused) { // older versions of Garage name their region only in the document
+			answer.header.Set(bucketRegion, document.region())
+		}
 	}
 	x.answered(err)
 	return answer, nil
@@ -188,7 +192,7 @@ func (c *Client) listOneBucket(ctx context.Context) (names []string, fault *Faul
 		refused.Code, refused.Message = said.ErrorCode(), said.ErrorMessage()
 	}
 	x.answered(refused)
-	if refused.Status == http.StatusForbidden && !ownFaults[refused.Code] {
+	if refused.Status == http.StatusForbidden && !refusesSignature(refused) {
 		return nil, a.fault(WrongCredentials, symptomOf(refused),
 			`allow the credentials s3:ListAllMyBuckets, which name: "*" needs`, refused.Message)
 	}

@@ -48,6 +48,8 @@ func summary(c Checked) string {
 	switch {
 	case c.Fault != nil:
 		return causes[c.Fault.Cause] + ": " + c.Fault.Symptom + ": " + c.Fault.Cure
+	case c.Unreadable != nil:
+		return "unreadable: " + c.Unreadable.Symptom + ": " + c.Unreadable.Cure
 	case c.Warning != nil:
 		return "warning: " + c.Warning.Cure
 	case c.Denied:
@@ -164,6 +166,37 @@ func TestCheckNamesTheWrongKey(t *testing.T) {
 				t.Errorf("S3 received %d requests; %d are counted and %d billed", received.Load(), requests, billed.Load())
 			}
 		})
+	}
+}
+
+func TestCheckUnderstandsGarage(t *testing.T) {
+	const (
+		malformed, scope  = "Authorization header malformed, ", "20260101/eu-central-1/s3/aws4_request"
+		region, anyRegion = "set s3.region to home", "set s3.region to the s3_region"
+		secret            = "correct the credentials"
+	)
+	for message, wants := range map[string][2]string{ // for one bucket, and for every bucket
+		malformed + "expected scope: " + scope:                                                     {region, anyRegion},
+		malformed + "unexpected scope: " + scope:                                                   {region, anyRegion},
+		malformed + "unexpected scope: '" + scope + "', expected: '20260101/home/s3/aws4_request'": {region, region},
+
+		"Forbidden: Invalid signature":                      {secret, secret},
+		"Forbidden: No such key: GK1":                       {secret, secret},
+		"Forbidden: Access key GK1 has expired":             {secret, secret},
+		"Forbidden: Operation is not allowed for this key.": {"denied", "s3:ListAllMyBuckets"},
+	} {
+		status, code := 403, "AccessDenied"
+		if strings.HasPrefix(message, malformed) {
+			status, code = 400, "AuthorizationHeaderMalformed"
+		}
+		url := serving(t, answering(status, "application/xml",
+			"<Error><Code>"+code+"</Code><Message>"+message+"</Message><Region>home</Region></Error>"))
+		for i, bucket := range []string{"b", object.Every} {
+			client := connect(t, url, func(o *Options) { o.Bucket = bucket })
+			if got := summary(client.Check(within(t))); !strings.Contains(got, wants[i]) {
+				t.Errorf("%q for the bucket %s: got %q, want %q", message, bucket, got, wants[i])
+			}
+		}
 	}
 }
 

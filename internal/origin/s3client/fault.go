@@ -97,7 +97,7 @@ func has[E error](err error) bool {
 func (a advisor) ofAnswer(e *object.OriginError, h http.Header) *Fault {
 	symptom := symptomOf(e)
 	switch {
-	case ownFaults[e.Code]:
+	case refusesSignature(e):
 		return a.ofRefusal(e, h)
 	case e.Code == "NoSuchBucket", e.Code == "InvalidBucketName":
 		return a.fault(WrongBucket, symptom, "correct "+a.key("bucket")+", or create the bucket", e.Message)
@@ -118,7 +118,7 @@ func (a advisor) ofAnswer(e *object.OriginError, h http.Header) *Fault {
 	return a.notS3(symptom, e.Message)
 }
 
-// ofRefusal returns the fault of an answer with one of ownFaults, or of a search for credentials that found none.
+// ofRefusal returns the fault of a refused signature, or of a search for credentials that found none.
 func (a advisor) ofRefusal(e *object.OriginError, h http.Header) *Fault {
 	code, region := cmp.Or(e.Code, noCredentials), expectedRegion(e, h)
 	isMalformed := code == "AuthorizationHeaderMalformed"
@@ -127,6 +127,8 @@ func (a advisor) ofRefusal(e *object.OriginError, h http.Header) *Fault {
 		return a.ofClock(code, a.skew(h), e.Message)
 	case isMalformed && region != "" && region != a.o.Region:
 		return a.inRegion(region, code, e.Message)
+	case isWrongScope(e) && region == "":
+		return a.inRegion("the s3_region of Garage's configuration", code, e.Message)
 	case isMalformed && region == "" && strings.Contains(e.Message, "region"):
 		return a.inRegion("the bucket's region", code, e.Message)
 	}
@@ -184,11 +186,38 @@ var (
 	plainWord = regexp.MustCompile(`^[\w.-]{1,64}$`)
 	// expecting matches the messages of AWS, MinIO and versitygw about a signature for another region.
 	expecting = regexp.MustCompile(`expecting ['"]([\w.-]{1,64})['"]`)
+	// expectedScope matches the same message of newer versions of Garage.
+	expectedScope = regexp.MustCompile(`, expected: '\d{8}/([\w.-]{1,64})/`)
+	// garageRefusal matches Garage's messages about wrong credentials. Their code is a plain AccessDenied.
+	garageRefusal = regexp.MustCompile(
+		`^Forbidden: (Invalid signature|No such key|Access key \S+ has expired|Garage does not support anonymous)`)
 )
+
+// refusesSignature reports whether an error answer is about the node's signature, and not about its rights.
+func refusesSignature(e *object.OriginError) bool {
+	return ownFaults[e.Code] || garageRefusal.MatchString(e.Message)
+}
+
+// isWrongScope reports whether Garage has refused a signature for another region. Its message says "unexpected scope",
+// or "expected scope" in version 0.8.0, and both quote the request's scope.
+func isWrongScope(e *object.OriginError) bool { return strings.Contains(e.Message, "expected scope: ") }
+
+// region returns the document's element Region; "" if it has none.
+func (d *errorDocument) region() string {
+	for _, e := range d.Others {
+		if e.XMLName.Local == "Region" {
+			return e.Text
+		}
+	}
+	return ""
+}
 
 // expectedRegion returns the region that an answer names; "" for none.
 func expectedRegion(e *object.OriginError, h http.Header) string {
 	if found := expecting.FindStringSubmatch(e.Message); found != nil && strings.Contains(e.Message, "region") {
+		return found[1]
+	}
+	if found := expectedScope.FindStringSubmatch(e.Message); found != nil {
 		return found[1]
 	}
 	return plainWord.FindString(h.Get(bucketRegion))

@@ -1,0 +1,102 @@
+package s3client
+
+import (
+	"fmt"
+	"net/http"
+	"path"
+	"strings"
+	"testing"
+
+	"rookery/internal/object"
+	"rookery/internal/testkit/s3test"
+)
+
+// sampleResponses are S3's responses to reads, by the last segment of the key. Other objects can be read.
+var sampleResponses = map[string]http.HandlerFunc{
+	ProbeKey:       s3test.Refusing(403, "AccessDenied", ""),
+	"closed":       s3test.Refusing(403, "AccessDenied", ""),
+	"empty-closed": s3test.Refusing(403, "AccessDenied", ""),
+	"kms":          s3test.Refusing(403, "AccessDenied", "not authorized to perform: kms:Decrypt"),
+	"tiered":       s3test.Refusing(403, "InvalidObjectState", ""),
+	"gone":         s3test.Refusing(404, "NoSuchKey", ""),
+	"empty":        s3test.Refusing(416, "InvalidRange", ""),
+	"sse-c":        s3test.Refusing(400, "InvalidRequest", ""),
+}
+
+// listingSamples is an S3 with the empty bucket a, and the keys in the bucket b. Each key is also its storage class. It
+// denies HeadBucket, as AWS does for rights below a prefix, and sends the keys of reads of one byte to reads.
+func listingSamples(keys string, reads chan<- string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		switch name := path.Base(r.URL.Path); {
+		case r.Method == http.MethodHead:
+			w.WriteHeader(http.StatusForbidden)
+		case name == "/":
+			fmt.Fprint(w, bucketPage("a</Name></Bucket><Bucket><Name>b", ""))
+		case r.URL.Query().Has("list-type"):
+			fmt.Fprint(w, samplePage(name, r.URL.Query().Get("prefix"), keys))
+		default:
+			if name != ProbeKey && r.Header.Get("Range") == "bytes=0-0" {
+				reads <- strings.TrimPrefix(r.URL.Path, "/b/")
+			}
+			if respond := sampleResponses[name]; respond != nil {
+				respond(w, r)
+			}
+		}
+	}
+}
+
+func samplePage(bucket, prefix, keys string) string {
+	var entries strings.Builder
+	for key := range strings.FieldsSeq(keys) {
+		size := 5
+		if strings.HasPrefix(key, "empty") {
+			size = 0
+		}
+		if bucket == "b" && strings.HasPrefix(key, prefix) {
+			fmt.Fprintf(&entries, "<Contents><Key>%s</Key><Size>%d</Size><StorageClass>%[1]s</StorageClass></Contents>", key, size)
+		}
+	}
+	return fmt.Sprintf("<ListBucketResult><Name>%s</Name><Prefix>%s</Prefix><IsTruncated>false</IsTruncated>%s</ListBucketResult>",
+		bucket, prefix, &entries)
+}
+
+func TestCheckReadsAListedObject(t *testing.T) {
+	for name, c := range map[string]struct {
+		keys, wantReads, want string
+		change                func(*Options)
+	}{
+		"readable":            {"x y", "x", "ok", nil},
+		"an escaped name":     {"x&amp;+%20", "x&+%20", "ok", nil},
+		"a policy without /*": {"closed x", "closed", "s3:GetObject", nil},
+		"a KMS key":           {"kms", "kms", "kms:Decrypt", nil},
+		"no objects":          {"", "", "denied", nil},
+		"unsuitable objects":  {"dir/ GLACIER DEEP_ARCHIVE empty GLACIER_IR", "GLACIER_IR", "ok", nil},
+		"only an empty one":   {"empty", "empty", "ok", nil},
+		"a closed empty one":  {"empty-closed", "empty-closed", "s3:GetObject", nil},
+		"archived or deleted": {"tiered gone closed", "tiered gone closed", "s3:GetObject", nil},
+		"many archived":       {"1/tiered 2/tiered 3/tiered 4/tiered", "1/tiered 2/tiered 3/tiered", "denied", nil},
+		"one other error":     {"sse-c x", "sse-c x", "ok", nil},
+		"only other errors":   {"sse-c", "sse-c", "InvalidRequest", nil},
+		"a prefix":            {"closed team/x", "team/x", "ok", func(o *Options) { o.Prefix = "team/" }},
+		"anonymous":           {"closed", "closed", "s3.anonymous", func(o *Options) { o.Anonymous, o.AccessKey = true, "" }},
+		"every bucket":        {"closed", "closed", "s3:GetObject", func(o *Options) { o.Name, o.Bucket = object.Every, object.Every }},
+		"a web server":        {"closed", "", "ok", webServer},
+	} {
+		t.Run(name, func(t *testing.T) {
+			reads := make(chan string, 100)
+			client := connect(t, serving(t, listingSamples(c.keys, reads)), c.change)
+			client.Check(within(t))
+			if len(reads) > 0 {
+				t.Errorf("got a read of %s from a node's own check, want none", <-reads)
+			}
+			got := summary(client.CheckReads(within(t)))
+			var keys []string
+			for len(reads) > 0 {
+				keys = append(keys, <-reads)
+			}
+			if !strings.Contains(got, c.want) || strings.Join(keys, " ") != c.wantReads {
+				t.Errorf("got %q after reads of %q, want %q after %q", got, keys, c.want, c.wantReads)
+			}
+		})
+	}
+}
