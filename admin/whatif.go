@@ -48,6 +48,8 @@ type Capacity struct {
 	// SavedPerMonth is what the cluster saves in 730 hours, without the cost of its nodes. It is 0 while
 	// the nodes have run for less than a second.
 	SavedPerMonth float64 `json:"saved_per_month"`
+	// SavedAfterNodesPerMonth is SavedPerMonth minus the price of the nodes. It may be negative.
+	SavedAfterNodesPerMonth float64 `json:"saved_after_nodes_per_month"`
 }
 
 func (h *handler) whatIf(w http.ResponseWriter, r *http.Request) {
@@ -80,7 +82,7 @@ func whatIfView(f *Forecasts, now time.Time) *WhatIf {
 			HitRatio: math.Round(1e4*(1-float64(missed)/float64(v.Reads))) / 1e4,
 		}
 		p.ConfirmedRatio = math.Round(1e4*p.HitRatio*confirmedShare) / 1e4
-		p.SavedPerMonth = f.perMonth(&total, bill)
+		p.SavedPerMonth, p.SavedAfterNodesPerMonth = f.perMonth(&total, bill)
 		v.Capacities = append(v.Capacities, p)
 	}
 	if f.Zones > 1 {
@@ -90,12 +92,13 @@ func whatIfView(f *Forecasts, now time.Time) *WhatIf {
 }
 
 // perMonth returns what the cluster saves in a month if it has a bill for the time that it has counted.
-func (f *Forecasts) perMonth(counted *savings.Counts, bill savings.Bill) float64 {
+func (f *Forecasts) perMonth(counted *savings.Counts, bill savings.Bill) (saved, afterNodes float64) {
 	hours := float64(counted[savings.NodeSeconds]) / 3600
 	if hours == 0 {
-		return 0
+		return 0, 0
 	}
-	return rounded((bill.S3Alone - bill.Paid) / hours * advice.HoursPerMonth * float64(len(f.Nodes)))
+	scale := advice.HoursPerMonth * float64(len(f.Nodes)) / hours
+	return rounded((bill.S3Alone - bill.Paid) * scale), rounded(bill.Saved() * scale)
 }
 
 // predicted returns what the ledger would have counted with disks of another size, and how many reads would

@@ -12,6 +12,8 @@ type SpreadCost struct {
 	S3Gets        uint64  `json:"s3_gets"`
 	ZoneBytes     uint64  `json:"zone_bytes"` // between zones
 	SavedPerMonth float64 `json:"saved_per_month"`
+	// SavedAfterNodesPerMonth is SavedPerMonth minus the price of the nodes. It may be negative.
+	SavedAfterNodesPerMonth float64 `json:"saved_after_nodes_per_month"`
 }
 
 // spreads lists the settings of cluster.spread, and for which objects zones have owners of their own.
@@ -40,8 +42,10 @@ func (f *Forecasts) spreads(counted *savings.Counts) (all []SpreadCost) {
 			c[savings.S3Bytes] = shifted(counted[savings.S3Bytes], then.Bytes, now.Bytes)
 			c[savings.ZoneBytes] = uint64(then.Between)
 		}
+		saved, afterNodes := f.perMonth(counted, f.Prices.Bill(&c))
 		all = append(all, SpreadCost{
-			s.name, s.name == f.Spread, c[savings.S3Gets], c[savings.ZoneBytes], f.perMonth(counted, f.Prices.Bill(&c)),
+			Spread: s.name, Today: s.name == f.Spread, S3Gets: c[savings.S3Gets], ZoneBytes: c[savings.ZoneBytes],
+			SavedPerMonth: saved, SavedAfterNodesPerMonth: afterNodes,
 		})
 	}
 	return all

@@ -24,7 +24,7 @@ func TestWhatIf(t *testing.T) {
 					savings.ConfirmedRequests: 450,
 				}}},
 				Nodes: []string{"rook-1", "rook-0"}, Missing: map[string]string{"rook-2": "the node has failed"},
-				Prices: savings.Prices{Get: 1}, Currency: "USD",
+				Prices: savings.Prices{Get: 1, Node: 0.25}, Currency: "USD",
 			},
 			From: noon.Add(-2 * time.Hour),
 			Counts: forecast.Counts{
@@ -55,6 +55,8 @@ func TestWhatIf(t *testing.T) {
 	}
 	for i, c := range got.Capacities {
 		want[i].ConfirmedRatio = want[i].HitRatio / 2 // S3 has confirmed half of the reads from the cache
+		// Two nodes cost 365 a month.
+		want[i].SavedAfterNodesPerMonth = []float64{-73, -45.625, -36.5, -18.25, -3.65, 0}[i]
 		if c != want[i] {
 			t.Errorf("%+v, want %+v", c, want[i])
 		}
@@ -88,6 +90,9 @@ func TestWhatIfOfZones(t *testing.T) {
 			{Spread: "auto", S3Gets: 40 + 40, ZoneBytes: 101 * gb, SavedPerMonth: 365 * (1000 - 80 - 101)},
 		}},
 	} {
+		for i := range c.want {
+			c.want[i].SavedAfterNodesPerMonth = c.want[i].SavedPerMonth - 730
+		}
 		o := fixture()
 		o.Forecasts = func(context.Context) (admin.Forecasts, error) {
 			return admin.Forecasts{
@@ -95,7 +100,7 @@ func TestWhatIfOfZones(t *testing.T) {
 					Sum: savings.Sum{0: {{}: {savings.NodeSeconds: 7200}, {Bucket: "b"}: {
 						savings.HotRequests: 900, savings.OriginRequests: 100, savings.S3Gets: 100, savings.ZoneBytes: 101 * gb,
 					}}},
-					Nodes: []string{"rook-0"}, Prices: savings.Prices{Get: 1000, Zone: 1}, Currency: "USD",
+					Nodes: []string{"rook-0"}, Prices: savings.Prices{Get: 1000, Zone: 1, Node: 1}, Currency: "USD",
 				},
 				From: noon.Add(-2 * time.Hour), Counts: forecast.Counts{Reads: 300, Part: all, Small: small},
 				Zones: c.zones, Spread: c.spread,

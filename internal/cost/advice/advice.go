@@ -64,7 +64,7 @@ type Piece struct {
 	Cause  string `json:"cause"`
 	// Folders are the prefixes with the largest parts of the saving, the largest first.
 	Folders []string `json:"folders"`
-	// Setting is the key of the configuration that saves the requests.
+	// Setting is the key of the configuration that saves the requests. A bucket's key lacks "buckets[].".
 	Setting  string  `json:"setting"`
 	Requests uint64  `json:"requests"` // all with this cause
 	Cost     float64 `json:"cost"`     // of these

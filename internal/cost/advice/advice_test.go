@@ -1,9 +1,11 @@
 package advice
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"rookery/internal/cost/forecast"
 	"rookery/internal/cost/savings"
@@ -31,7 +33,7 @@ func input(lists map[string]uint64, otherLists uint64, s Settings) *Input {
 func TestAdviceNamesFoldersAndAmounts(t *testing.T) {
 	in := input(map[string]uint64{"docker/": 2000, "a\"\n/": 1000, "rare/": 100}, 0, Settings{HasWrites: true})
 	const want = `Lists that repeated an unchanged page in b, above all under "docker/" and "a\"\n/", cost 310.00 USD a month. ` +
-		`If all writers use the cluster, set cache.profile: exclusive. That saves 96 % of this, or 297.60 USD a month.`
+		`If all writers use the cluster, set buckets[].cache.profile: exclusive. That saves 96 % of this, or 297.60 USD a month.`
 	if got, _ := Give(in); len(got) != 1 || got[0].Text != want || !slices.Equal(got[0].Folders, []string{"docker/", "a\"\n/"}) {
 		t.Errorf("got %+v, want %s", got, want)
 	}
@@ -82,5 +84,22 @@ func TestAdviceNamesTheMemoryForLists(t *testing.T) {
 	_, notes := Give(input(map[string]uint64{"dir/": 1000}, 0, s))
 	if len(notes) != 1 || !strings.Contains(notes[0], "cache.memory: 2048MiB") {
 		t.Errorf("got %q, want the memory", notes)
+	}
+}
+
+// Only cache.disk belongs to the node. At the top of the file, a bucket's key is an error or affects all buckets.
+func TestAdviceGivesWholePaths(t *testing.T) {
+	keys := regexp.MustCompile(`[\w\[\]]+(\.\w+)+`)
+	own := []string{"lists", "freshness.default", "freshness.on_head", "freshness.negative_404"}
+	var capped Settings
+	capped.Freshness.Max.Fresh = new(time.Second)
+	for _, s := range []Settings{{}, capped, {HasWrites: true, OwnKeys: own}, {HasWrites: true, IsExclusive: true, OwnKeys: own}} {
+		for cause := range subjects {
+			r, _ := remedyFor(cause, &s, &forecast.Counts{})
+			isPartial := func(key string) bool { return key != "cache.disk" && !strings.HasPrefix(key, "buckets[].") }
+			if !strings.Contains(r.action, r.setting) || slices.ContainsFunc(keys.FindAllString(r.action, -1), isPartial) {
+				t.Errorf("got %q, want %s and all other keys with their whole paths", r.action, r.setting)
+			}
+		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 type remedy struct {
 	subject string // the requests, as the subject of a sentence
 	setting string
-	action  string // a sentence without its full stop
+	action  string // a sentence without its full stop, and with the whole path of each key
 	givesUp string
 	// saving returns how much of the cost of some requests it saves.
 	saving func(r *savings.Rates, cause object.Cause, c savings.Caused) float64
@@ -79,7 +79,7 @@ const shorterRule = ". A rule that sets a shorter lifetime for these objects has
 
 // withHigherCap adds a higher max.fresh to a remedy. isNeeded is false if the bucket has that remedy already.
 func withHigherCap(r remedy, isNeeded bool, s *Settings) remedy {
-	const change = "cache.freshness.max.fresh to 24h wherever it limits these objects"
+	const change = "buckets[].cache.freshness.max.fresh to 24h wherever it limits these objects"
 	if isNeeded {
 		r.action += ". Also raise " + change
 		return r
@@ -97,17 +97,17 @@ const profileKey = "cache.profile"
 func exclusiveProfile(cause object.Cause, s *Settings) (remedy, bool) {
 	r := remedy{
 		setting: profileKey,
-		action:  "If all writers use the cluster, set cache.profile: exclusive",
+		action:  "If all writers use the cluster, set buckets[].cache.profile: exclusive",
 		givesUp: "If anything writes straight to S3, readers may get its objects a day late, and lists an hour late. " +
 			"That can cause loss of data, for example if a backup tool deletes by an old list.",
 	}
 	key, isShort := s.overridingKey(cause)
 	switch {
 	case !s.IsExclusive && isShort:
-		r.action += fmt.Sprintf(", and remove the bucket's own cache.%s, which would override it", key)
+		r.action += fmt.Sprintf(", and remove buckets[].cache.%s, which would override it", key)
 	case isShort:
 		r.setting = "cache." + key
-		r.action = fmt.Sprintf("Remove the bucket's own cache.%s, which overrides its profile", key)
+		r.action = fmt.Sprintf("Remove buckets[].cache.%s, which overrides the bucket's profile", key)
 	}
 	if len(s.Rules) > 0 && cause != object.CauseRepeatedList {
 		r.action += shorterRule
@@ -140,27 +140,27 @@ func longerLifetime(cause object.Cause, s *Settings) (remedy, bool) {
 	switch cause {
 	case object.CauseHead:
 		return remedy{
-			setting: "cache.freshness.on_head", action: "Set cache.freshness.on_head: never",
+			setting: "cache.freshness.on_head", action: "Set buckets[].cache.freshness.on_head: never",
 			givesUp: "A tool that opens a file with a HEAD may mix two versions of it, if it is overwritten at S3.",
 		}, s.hasRule(func(f *object.Freshness) bool { return f.OnHead != object.ConfirmNever })
 	case object.CauseMissing:
 		return remedy{
-			setting: "cache.freshness.negative_404", action: "Set cache.freshness.negative_404: 5m",
+			setting: "cache.freshness.negative_404", action: "Set buckets[].cache.freshness.negative_404: 5m",
 			givesUp: "Unless a purge or an event of S3 reports it, a new object may seem missing for five minutes.",
 		}, f.NotFound < savings.AdvisedShared
 	case object.CauseRepeatedList:
 		return remedy{
-			setting: "cache.lists", action: "Set cache.lists: 5m",
+			setting: "cache.lists", action: "Set buckets[].cache.lists: 5m",
 			givesUp: "Unless a purge or an event of S3 reports a change, lists may be five minutes old. " +
 				"Do not set it if a tool commits or deletes by what it lists.",
 		}, s.Lists < savings.AdvisedShared && !s.AsksForPermissions
 	case object.CauseMaxAge, object.CauseNoCache:
 		return remedy{
 			setting: "cache.freshness.override.fresh", givesUp: dayLate,
-			action: "Give them a max-age of a day, or set cache.freshness.override.fresh: 24h",
+			action: "Give them a max-age of a day, or set buckets[].cache.freshness.override.fresh: 24h",
 		}, f.Override.Fresh == nil
 	}
-	action := "Set cache.freshness.default: 24h"
+	action := "Set buckets[].cache.freshness.default: 24h"
 	switch {
 	case s.HasProfile && f.Default == 0:
 		action += ", which overrides the profile"
@@ -182,7 +182,8 @@ func otherRemedy(cause object.Cause, s *Settings) (remedy, bool) {
 	switch cause {
 	case object.CauseWritten:
 		return remedy{
-			setting: "cache.on_write", action: "Set cache.on_write: lazy, so that S3 need not send their bytes back",
+			setting: "cache.on_write",
+			action:  "Set buckets[].cache.on_write: lazy, so that S3 need not send their bytes back",
 			givesUp: "Uploads that nobody reads take room on the disks, and each upload waits until it is stored.",
 			saving: func(r *savings.Rates, _ object.Cause, c savings.Caused) float64 {
 				return float64(c.Bytes) * r.Fetch
@@ -190,24 +191,28 @@ func otherRemedy(cause object.Cause, s *Settings) (remedy, bool) {
 		}, s.HasWrites && !s.CachesUploads && !s.AsksForPermissions
 	case object.CauseRequested:
 		return remedy{
-			setting: "cache.client_cache_control", action: "Set cache.client_cache_control: false",
+			setting: "cache.client_cache_control", action: "Set buckets[].cache.client_cache_control: false",
 			givesUp: "Clients can no longer demand the version that S3 has at that moment.",
 		}, s.FollowsClients
 	case object.CausePermission:
 		return remedy{
-			setting: "auth.sessions", action: "Give the clients sessions or keys of the cluster, in place of auth.s3",
+			setting: "auth.sessions",
+			action: "Give the clients sessions (buckets[].auth.sessions) or keys of the cluster " +
+				"(buckets[].auth.sigv4.keys), in place of buckets[].auth.s3",
 			givesUp: "The cluster's access rules then decide who may read, and S3's policies no longer do.",
 		}, s.AsksForPermissions
 	case object.CauseNoStore:
 		return remedy{
 			setting: "cache.freshness.ignore_origin",
-			action:  "Remove no-store and private from their Cache-Control, or set cache.freshness.ignore_origin: true",
+			action: "Remove no-store and private from their Cache-Control, " +
+				"or set buckets[].cache.freshness.ignore_origin: true",
 			givesUp: "The nodes then keep these objects on their disks, and serve them until their lifetime ends.",
 		}, !s.Freshness.IgnoreOrigin
 	case object.CauseExcluded:
 		return remedy{
 			setting: "cache.freshness.max_size",
-			action:  "Remove the no_store or raise the max_size of cache.freshness or its rule, or add the tier disk",
+			action: "Remove buckets[].cache.freshness.no_store or raise buckets[].cache.freshness.max_size, " +
+				"also in buckets[].cache.rules, or add disk to buckets[].cache.tiers",
 			givesUp: "These objects then take room from others, and are served until their lifetime ends.",
 		}, true
 	}
@@ -229,7 +234,8 @@ func largerDisks(f *forecast.Counts) remedy {
 	}
 	return remedy{
 		setting: "cache.disk",
-		action: fmt.Sprintf("Make cache.disk %g times as large, or give these objects a reserve",
+		action: fmt.Sprintf(
+			"Make cache.disk %g times as large, or give these objects a reserve in buckets[].cache.reserves",
 			forecast.Factors[factor]),
 		givesUp: "The saving leaves out the price of the disks. A reserve takes its room from other objects.",
 		saving: func(r *savings.Rates, cause object.Cause, c savings.Caused) float64 {

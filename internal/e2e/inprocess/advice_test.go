@@ -68,7 +68,7 @@ func readsOfUploads(a application) {
 const (
 	atOnce    = "freshness: {default: 1ms, stale_while_revalidate: 0s, negative_404: 0s}"
 	capped    = "freshness: {max: {fresh: 0s, stale_while_revalidate: 0s}}"
-	maxFresh  = "cache.freshness.max.fresh to 24h"
+	maxFresh  = "buckets[].cache.freshness.max.fresh to 24h"
 	aMoment   = 2 * time.Millisecond
 	readOnly  = "read-only "
 	noSetting = ""
@@ -86,13 +86,13 @@ var adviceCases = []struct {
 	{"lakehouse", "no_lifetime", "profile: lakehouse", "profile: exclusive", "", reads(nil, 0)},
 	{"HEADs", "head", noSetting, "profile: exclusive", "", inRounds(http.MethodHead, "b/dir/%d", nil, pastMaxAge)},
 	{"404s", "missing", atOnce, "profile: exclusive", "", inRounds(http.MethodGet, "b/dir/no%d", nil, 0)},
-	{"404s beside writes", "missing", atOnce, "profile: exclusive", "own cache.freshness.negative_404, which would", locks},
+	{"404s beside writes", "missing", atOnce, "profile: exclusive", "buckets[].cache.freshness.negative_404, which would", locks},
 	{
-		"an overridden profile", "expired", "profile: exclusive, " + atOnce, "profile: exclusive", "own cache.freshness.default, which overrides",
-		reads(nil, aMoment),
+		"an overridden profile", "expired", "profile: exclusive, " + atOnce, "profile: exclusive",
+		"buckets[].cache.freshness.default, which overrides", reads(nil, aMoment),
 	},
 	{
-		"overridden lists", "repeated_list", "profile: exclusive, lists: 0s", "profile: exclusive", "own cache.lists",
+		"overridden lists", "repeated_list", "profile: exclusive, lists: 0s", "profile: exclusive", "buckets[].cache.lists",
 		listsBesideWrites,
 	},
 	{"lists", "repeated_list", noSetting, "profile: exclusive", "", listsBesideWrites},
@@ -120,7 +120,7 @@ var adviceCases = []struct {
 		"no-store", "no_store", noSetting, "freshness: {ignore_origin: true}", "ignore_origin: true",
 		reads(cacheControl("no-store"), 0),
 	},
-	{"max_size", "excluded", "freshness: {max_size: 10B}", noSetting, "raise the max_size", reads(nil, 0)},
+	{"max_size", "excluded", "freshness: {max_size: 10B}", noSetting, "raise buckets[].cache.freshness.max_size", reads(nil, 0)},
 	{readOnly + "expired", "expired", atOnce, "freshness: {default: 24h}", "default: 24h", reads(nil, aMoment)},
 	{
 		readOnly + "strict", "no_lifetime", "profile: strict", "profile: strict, freshness: {default: 24h}", "default: 24h",
