@@ -22,7 +22,8 @@ func namesIn(file, text string) (names []string, err error) {
 func savedForms(text string) []string {
 	windows := "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n")
 	wide, _ := binary.Append(nil, binary.LittleEndian, utf16.Encode([]rune(windows)))
-	return []string{text, windows, string(wide), gzipped(windows), "\n \n" + text + "\n\n"}
+	mac := strings.ReplaceAll(text, "\n", "\r")
+	return []string{text, windows, string(wide), gzipped(windows), "\n \n" + text + "\n\n", mac, gzipped(mac + "\r"), mac + "\n"}
 }
 
 func TestTablesWithHeadersAndOtherSeparators(t *testing.T) {
@@ -94,9 +95,29 @@ func TestInvalidTables(t *testing.T) {
 	}
 }
 
+func TestLongListsWithBareCRs(t *testing.T) {
+	const rows = 20_000
+	for _, c := range []struct{ file, first, row string }{
+		{"l.txt", "", "a/b"},
+		{"l.csv", "", "acme,a,V1"},
+		{"l.csv", "", `"acme","a"`},
+		{"l.csv", "key", "a"},
+		{"l.tsv", "key\tsize", "a\t1"},
+	} {
+		rest := strings.Repeat(c.row+"\r", rows)
+		if got, err := namesIn(c.file, c.first+"\r"+rest); err != nil || len(got) != rows {
+			t.Errorf("%q: got %d keys and %v, want %d", c, len(got), err, rows)
+		}
+		const want = "line 3 has a carriage return"
+		if _, err := namesIn(c.file, c.first+"\n"+c.row+"\n"+rest); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q with mixed line ends: got %v, want %q", c, err, want)
+		}
+	}
+}
+
 // Any key that a program writes into a table is read exactly, and no text makes the reader panic.
 func FuzzTables(f *testing.F) {
-	for _, seed := range []string{"a", "key", `a,"b";c`, "\ta", "sep=;\nkey;size\n", "bucket,key\nacme,%"} {
+	for _, seed := range []string{"a", "key", `a,"b";c`, "\ta", "a\rb", "sep=;\nkey;size\n", "bucket,key\nacme,%"} {
 		f.Add(seed, uint8(len(seed)))
 	}
 	f.Fuzz(func(t *testing.T, key string, choice uint8) {

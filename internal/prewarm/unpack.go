@@ -73,7 +73,7 @@ type measuredReader struct {
 func (r *measuredReader) Read(p []byte) (int, error) {
 	n, err := r.from.Read(p)
 	r.size.bytes += int64(n)
-	r.size.lines += int64(bytes.Count(p[:n], []byte{'\n'}))
+	r.size.lines += int64(max(bytes.Count(p[:n], []byte{'\n'}), bytes.Count(p[:n], []byte{'\r'})))
 	if tooLarge := r.size.check(); tooLarge != nil {
 		return 0, tooLarge
 	}

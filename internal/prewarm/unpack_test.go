@@ -51,6 +51,7 @@ func TestEndlessListsAreRefused(t *testing.T) {
 		{"keys.gz", "", "x", "line 1 has"},
 		{"keys.gz", "", " ", "line 1 is too long"},
 		{"keys.gz", "", "\n", "more than 50000000 lines"},
+		{"keys.gz", "", "\r", "more than 50000000 lines"},
 		{"keys.gz", "\xff\xfe", "x\x00", "line 1 has"},
 		{"keys.csv.gz", "", ",", "line 1 is too long"},
 		{"keys.csv.gz", `acme,"`, "\n", "line 1 is too long"},

@@ -13,8 +13,13 @@ import (
 )
 
 // Reader returns the text in UTF-8 and without a byte order mark, as UTF8 does, but piece by piece.
-// Half of a surrogate pair becomes a byte that is not valid UTF-8.
+// Half of a surrogate pair becomes a byte that is not valid UTF-8. If the first line ends in a bare CR, as some
+// spreadsheets for the Mac save it, each bare CR becomes LF.
 func Reader(text io.Reader) io.Reader {
+	return &lineFeedReader{from: bufio.NewReader(utf8Reader(text))}
+}
+
+func utf8Reader(text io.Reader) io.Reader {
 	from := bufio.NewReader(text)
 	start, _ := from.Peek(3) // an error comes again with the next read
 	switch {
@@ -91,6 +96,9 @@ func (u *utf16Reader) decode(r rune) {
 	}
 }
 
+// BareCR is the text of a LineError for a bare CR in a file whose first line has another end.
+const BareCR = "has a carriage return in it: save the file with Unix or Windows line ends"
+
 // LineError is an invalid line.
 type LineError struct {
 	Line int // the first is 1
@@ -127,14 +135,14 @@ func Lines(text io.Reader, longest int) iter.Seq2[string, error] {
 
 func problemOf(line []byte, longest int) string {
 	switch {
+	case bytes.IndexByte(line, '\r') >= 0 && bytes.IndexByte(line, 0) < 0: // not UTF-16 without a mark
+		return BareCR
 	case len(line) > longest:
 		return fmt.Sprintf("has %d bytes or more, and at most %d are possible", len(line), longest)
 	case bytes.IndexByte(line, 0) >= 0:
 		return "has a zero byte: save the file as UTF-8"
 	case !utf8.Valid(line):
 		return "is not UTF-8: save the file as UTF-8"
-	case bytes.IndexByte(line, '\r') >= 0:
-		return "has a carriage return in it: save the file with Unix or Windows line ends"
 	}
 	return ""
 }

@@ -103,7 +103,7 @@ func (r *Reader) Read(ctx context.Context, name string, content io.Reader) error
 	for end == nil {
 		at.Line++
 		if at.Text, end = next(); errors.Is(end, errLong) {
-			r.count(at, errLong)
+			r.count(at, end)
 			end = nil
 			continue
 		}
@@ -162,11 +162,14 @@ func (r *Reader) countIfRepeated(firstLine string) {
 func (r *Reader) line() (string, error) {
 	line, err := r.text.ReadSlice('\n')
 	if errors.Is(err, bufio.ErrBufferFull) {
-		start := string(line[:maxExampleBytes])
+		start, cause := string(line[:maxExampleBytes]), errLong
+		if bytes.IndexByte(line, '\r') >= 0 {
+			cause = fmt.Errorf("%w, and %w", errLong, errReturn)
+		}
 		for errors.Is(err, bufio.ErrBufferFull) {
 			_, err = r.text.ReadSlice('\n') // another error comes again with the next read
 		}
-		return start, errLong
+		return start, cause
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		return "", err
