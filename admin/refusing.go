@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
@@ -21,6 +22,14 @@ type BucketResponses struct {
 	Bucket    string         `json:"bucket"`
 	Responses uint64         `json:"responses"`
 	Errors    map[int]uint64 `json:"errors"` // by status, as TrafficDetails.Errors counts them
+	// DeniedByS3 is nil for a node of 0.5.0.
+	DeniedByS3 *S3Denials `json:"denied_by_s3,omitempty"`
+}
+
+// S3Denials counts the responses with 401 or 403 that S3 has decided on. The node itself has refused the others.
+type S3Denials struct {
+	Node    uint64 `json:"node"`    // S3 has denied the node's request
+	Clients uint64 `json:"clients"` // S3 has denied a request that the client has signed
 }
 
 // Refusing is a bucket that has answered more than half of its recent requests with errors.
@@ -56,6 +65,7 @@ func refusingBuckets(nodes []NodeView) (refusing []Refusing) {
 	for _, bucket := range slices.Sorted(maps.Keys(errors)) {
 		r := newRefusing(bucket, responses[bucket], errors[bucket])
 		if r.Errors >= leastErrors && 2*r.Errors > r.Responses {
+			r.Text = r.describe(nodes)
 			refusing = append(refusing, r)
 		}
 	}
@@ -71,13 +81,70 @@ func newRefusing(bucket string, responses uint64, errors map[int]uint64) Refusin
 		}
 	}
 	r.Responses = max(responses, r.Errors) // a node reads its counters one after the other
-	subject, hint := "Bucket "+bucket+" refuses most requests", hintFor(r.Status)
-	if bucket == "" {
-		subject, hint = "The nodes refuse most requests before they reach a bucket", unroutedHintFor(r.Status)
-	}
-	r.Text = fmt.Sprintf("%s: %d of %d in the last %.0f minutes, most often with status %d. To do: %s.",
-		subject, r.Errors, r.Responses, history.RecentSpan.Minutes(), r.Status, hint)
 	return r
+}
+
+// describe returns the text for people.
+func (r *Refusing) describe(nodes []NodeView) string {
+	subject, hint := "Bucket "+r.Bucket+" refuses most requests", hintFor(r.Status)
+	switch {
+	case r.Bucket == "":
+		subject, hint = "The nodes refuse most requests before they reach a bucket", unroutedHintFor(r.Status)
+	case r.Status == http.StatusUnauthorized, r.Status == http.StatusForbidden:
+		hint = cmp.Or(r.denialHint(nodes), hint)
+	case r.Status == http.StatusBadGateway, r.Status == http.StatusServiceUnavailable:
+		hint = cmp.Or(r.credentialsHint(nodes), hint)
+	}
+	return fmt.Sprintf("%s: %d of %d in the last %.0f minutes, most often with status %d. To do: %s.",
+		subject, r.Errors, r.Responses, history.RecentSpan.Minutes(), r.Status, hint)
+}
+
+// denialHint says whether S3 or the nodes have decided on most responses with 401 and 403. It returns "" if only nodes
+// of 0.5.0 have sent such responses.
+func (r *Refusing) denialHint(nodes []NodeView) string {
+	var all, ofNode, ofClients uint64
+	for _, n := range nodes {
+		if n.Status == nil {
+			continue
+		}
+		for _, b := range n.Status.RecentResponses {
+			if b.Bucket == r.Bucket && b.DeniedByS3 != nil {
+				all += b.Errors[http.StatusUnauthorized] + b.Errors[http.StatusForbidden]
+				ofNode += b.DeniedByS3.Node
+				ofClients += b.DeniedByS3.Clients
+			}
+		}
+	}
+	byNodes := all - min(all, ofNode+ofClients)
+	tail := fmt.Sprintf("`rookery tail --status %d`", r.Status)
+	switch max(byNodes, ofNode, ofClients) {
+	case 0:
+		return ""
+	case ofNode:
+		return "S3 denies the nodes' own requests, so check their rights with `rookery check --connect`, and read " +
+			"S3's message in " + tail + ". Without s3:ListBucket, S3 also denies reads of missing objects"
+	case ofClients:
+		return "S3 refuses the clients' own credentials, so check their keys and their rights at S3. " +
+			tail + " shows the requests"
+	}
+	return "the nodes refuse these clients, not S3, so check the clients' credentials and the bucket's access rules. " +
+		tail + " shows the clients and the reasons"
+}
+
+// credentialsHint returns "" unless S3 refuses a node's credentials for the bucket.
+func (r *Refusing) credentialsHint(nodes []NodeView) string {
+	for _, n := range nodes {
+		if n.Status == nil {
+			continue
+		}
+		for _, b := range n.Status.S3 {
+			if b.Bucket == r.Bucket && b.Refused != "" {
+				return fmt.Sprintf("S3 refuses the credentials of %s (%s), so run `rookery check --connect` there",
+					n.Name, b.Refused)
+			}
+		}
+	}
+	return ""
 }
 
 // hintFor says what an operator looks at if a bucket answers with a status.

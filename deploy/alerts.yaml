@@ -120,6 +120,27 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations: {summary: "S3 fails for bucket {{ $labels.bucket }}, replica {{ $labels.replica }}; cached objects are still served.", runbook: docs/metrics.md#rookeryoriginunhealthy}
+      - alert: RookeryOriginRefusesCredentials
+        # "for" is as long as the window, so that a token that expires and is renewed raises nothing.
+        expr: >-
+          sum without (outcome) (rate(rookery_origin_access_total{outcome="bad_credentials"}[3m]))
+          / sum without (outcome) (rate(rookery_origin_access_total[3m])) > 0.5
+        for: 3m
+        labels: {severity: critical}
+        annotations: {summary: "S3 refuses the credentials of {{ $labels.instance }} for bucket {{ $labels.bucket }}, replica {{ $labels.replica }}. /health has the reason.", runbook: docs/metrics.md#rookeryoriginrefusescredentials}
+      - alert: RookeryOriginDeniesAccess
+        # The first half finds denied reads among many hits, the second denied writes and cached denials.
+        # It is a warning, because S3 also denies reads of missing objects to a node without s3:ListBucket.
+        expr: >-
+          max by (job, instance, bucket) (
+            (sum without (outcome) (increase(rookery_origin_access_total{outcome="denied"}[5m])) >= 10)
+            / sum without (outcome) (increase(rookery_origin_access_total[5m]))
+          ) > 0.5
+          or (sum by (job, instance, bucket) (increase(rookery_origin_denied_responses_total[5m])) >= 10)
+          / sum by (job, instance, bucket) (increase(rookery_requests_total[5m])) > 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "S3 denies most requests of {{ $labels.instance }} for bucket {{ $labels.bucket }}. The node lacks a right, or the objects are missing.", runbook: docs/metrics.md#rookeryorigindeniesaccess}
       - alert: RookerySQSNotPolled
         expr: min by (job, queue) (rookery_sqs_poll_age_seconds) > 120
         for: 1m

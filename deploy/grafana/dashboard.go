@@ -174,7 +174,7 @@ func (p *panel) targets() []object {
 	for i, q := range p.queries {
 		all[i] = object{
 			"refId": string(rune('A' + i)), "datasource": source, "legendFormat": q.legend,
-			"expr":  strings.ReplaceAll(q.expr, "{node", `{job=~"$job",instance=~"$node"`),
+			"expr":  strings.ReplaceAll(withFirstBursts(q.expr), "{node", `{job=~"$job",instance=~"$node"`),
 			"range": p.kind == graph, "instant": p.kind != graph, "exemplar": p.exemplars,
 		}
 	}

@@ -5,10 +5,19 @@ import (
 	"slices"
 )
 
-// hits returns the share of reads that needed nothing from S3.
+// shareOf returns the share of a counter's growth in the series that also match part; 0 if there are no such series.
+// series lacks its closing brace.
+func shareOf(series, part, by, over string) string {
+	return fmt.Sprintf(`(sum%[3]s (rate(%[1]s,%[2]s}[%[4]s])) or 0 * sum%[3]s (last_over_time(%[1]s}[%[4]s]))) / `+
+		`sum%[3]s (rate(%[1]s}[%[4]s]))`, series, part, by, over)
+}
+
+// hits returns the share of the reads of objects that did not wait for S3. Its second half is for clusters of 0.5.0
+// and before, which have neither first bytes nor rookery_origin_access_total.
 func hits(by, over string) string {
-	return fmt.Sprintf(`sum%[1]s (rate(rookery_requests_total{node,outcome=~"hit|stale"}[%[2]s])) / `+
-		`sum%[1]s (rate(rookery_requests_total{node,outcome!="none"}[%[2]s]))`, by, over)
+	return shareOf(`rookery_first_byte_seconds_count{node`, `source!="origin"`, by, over) + "\nor (" +
+		shareOf(`rookery_requests_total{node,outcome!="none"`, `outcome=~"hit|stale"`, by, over) +
+		" unless on () rookery_origin_access_total{node})"
 }
 
 // slowest returns the time within which a share of the answers of a histogram have ended.
@@ -24,18 +33,16 @@ func reads() dashboard {
 }
 
 func readStats() []panel {
-	const errors = `1 - sum(rate(rookery_requests_total{node,bucket!="",code!="5xx"}[%[1]s])) / ` +
-		`sum(rate(rookery_requests_total{node,bucket!=""}[%[1]s]))`
 	return []panel{
 		{
 			kind: stat, title: "Hit ratio", width: 8, unit: percent,
-			about:   "The share of reads that needed nothing from S3.",
+			about:   "The share of the reads of objects that did not wait for S3, as in rookery savings.",
 			queries: []query{{hits("", "$__range"), ""}},
 		},
 		{
 			kind: stat, title: "Errors", width: 8, unit: percent, limits: []limit{{0.001, "orange"}, {0.01, "red"}},
 			about:   "The share of answers with a 5xx status. The objective of the alerts is 0.1 %.",
-			queries: []query{{fmt.Sprintf(errors, "$__range"), ""}},
+			queries: []query{{shareOf(`rookery_requests_total{node,bucket!=""`, `code="5xx"`, "", "$__range"), ""}},
 		},
 		{
 			kind: stat, title: "Incomplete answers", width: 8, unit: plain, limits: []limit{{1, "red"}},
@@ -48,6 +55,12 @@ func readStats() []panel {
 func readGraphs() []panel {
 	const duration = `rookery_request_duration_seconds_bucket{node,bucket!=""}`
 	return []panel{
+		{
+			kind: graph, title: "Time to the first byte, 99 %", width: fullWidth, unit: seconds,
+			about: "The objective of the alerts is half a second for memory (hot) and disk. " +
+				"origin has all reads that waited for S3.",
+			queries: []query{{slowest(0.99, `rookery_first_byte_seconds_bucket{node}`, ", source"), "{{source}}"}},
+		},
 		{
 			kind: graph, title: "Duration of an answer, 99 %", width: 12, unit: seconds, exemplars: true,
 			about: "From the request to the last byte, so large objects and slow clients take long. " +

@@ -51,6 +51,16 @@ func s3Graphs() []panel {
 			}},
 		},
 		{
+			kind: graph, title: "Refused requests of the nodes", width: fullWidth, unit: perSecond,
+			about: "bad_credentials: a node's key, token, region or clock is wrong. " +
+				"denied: it lacks a right, or the object is missing and the node may not list the bucket.",
+			queries: []query{{
+				`topk(10, sum by (bucket, outcome) ` +
+					`(rate(rookery_origin_access_total{node,outcome!="allowed"}[$__rate_interval])))`,
+				"{{bucket}}, {{outcome}}",
+			}},
+		},
+		{
 			kind: graph, title: "Failed requests by bucket", width: 12, unit: perSecond,
 			about: "The ten buckets with the most failures.",
 			queries: []query{{

@@ -82,8 +82,8 @@ tests:
       - {series: 'rookery_sqs_messages_total{job="rookery",instance="a",queue="q",outcome="unreadable"}', values: '0+1x400'}
       - {series: 'rookery_requests_total{job="rookery",instance="a",bucket="b",code="2xx"}', values: '0+90x400'}
       - {series: 'rookery_requests_total{job="rookery",instance="a",bucket="b",code="5xx"}', values: '0+10x400'}
-      - {series: 'rookery_request_duration_seconds_bucket{job="rookery",instance="a",bucket="b",source="hot",le="0.5"}', values: '0+50x400'}
-      - {series: 'rookery_request_duration_seconds_count{job="rookery",instance="a",bucket="b",source="hot"}', values: '0+100x400'}
+      - {series: 'rookery_first_byte_seconds_bucket{job="rookery",instance="a",bucket="b",source="hot",le="0.5"}', values: '0+50x400'}
+      - {series: 'rookery_first_byte_seconds_count{job="rookery",instance="a",bucket="b",source="hot"}', values: '0+100x400'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 6h
@@ -192,6 +192,30 @@ tests:
           - {labels: '{alertname="RookeryNodeGone",job="empty"}', value: 1}
           - {labels: '{alertname="RookeryNodeGone",job="pending"}', value: 1}
           - {labels: '{alertname="RookeryNodeGone",job="short"}', value: 1}
+  - name: refusals and errors
+    interval: 1m
+    input_series:
+      - {series: 'rookery_origin_access_total{job="wrong key",instance="a",bucket="b",outcome="bad_credentials"}', values: '0+9x30'}
+      - {series: 'rookery_origin_access_total{job="wrong key",instance="a",bucket="b",outcome="allowed"}', values: '0+1x30'}
+      - {series: 'rookery_origin_access_total{job="renewed token",instance="a",bucket="b",outcome="bad_credentials"}', values: '0x10 50x20'}
+      - {series: 'rookery_origin_access_total{job="lost policy",instance="a",bucket="b",outcome="denied"}', values: '0+9x30'}
+      - {series: 'rookery_requests_total{job="lost policy",instance="a",bucket="b",code="2xx"}', values: '0+1000x30'}
+      - {series: 'rookery_origin_access_total{job="rare denials",instance="a",bucket="b",outcome="denied"}', values: '0+1x30'}
+      - {series: 'rookery_origin_access_total{job="some denials",instance="a",bucket="b",outcome="denied"}', values: '0+40x30'}
+      - {series: 'rookery_origin_access_total{job="some denials",instance="a",bucket="b",outcome="allowed"}', values: '0+60x30'}
+      - {series: 'rookery_origin_denied_responses_total{job="denied writes",instance="a",bucket="b"}', values: '0+9x30'}
+      - {series: 'rookery_requests_total{job="denied writes",instance="a",bucket="b",code="4xx"}', values: '0+9x30'}
+      - {series: 'rookery_requests_total{job="bad clients",instance="a",bucket="b",code="4xx"}', values: '0+99x30'}
+      - {series: 'rookery_requests_total{job="only errors",instance="a",bucket="b",code="5xx"}', values: '0+9x30'}
+    promql_expr_test:
+      - expr: count by (alertname, job) (max_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="RookeryOriginRefusesCredentials",job="wrong key"}', value: 1}
+          - {labels: '{alertname="RookeryOriginDeniesAccess",job="lost policy"}', value: 1}
+          - {labels: '{alertname="RookeryOriginDeniesAccess",job="denied writes"}', value: 1}
+          - {labels: '{alertname="RookeryErrors",job="only errors"}', value: 1}
+          - {labels: '{alertname="RookeryErrorsFast",job="only errors"}', value: 1}
   - name: normal operation
     interval: 1m
     input_series:
@@ -227,8 +251,8 @@ tests:
       - {series: 'rookery_sqs_messages_total{job="rookery",instance="a",queue="q",outcome="deleted"}', values: '0+1000x400'}
       - {series: 'rookery_requests_total{job="rookery",instance="a",bucket="b",code="2xx"}', values: '0+100000x400'}
       - {series: 'rookery_requests_total{job="rookery",instance="a",bucket="b",code="5xx"}', values: '0+10x400'}
-      - {series: 'rookery_request_duration_seconds_bucket{job="rookery",instance="a",bucket="b",source="hot",le="0.5"}', values: '0+999x400'}
-      - {series: 'rookery_request_duration_seconds_count{job="rookery",instance="a",bucket="b",source="hot"}', values: '0+1000x400'}
+      - {series: 'rookery_first_byte_seconds_bucket{job="rookery",instance="a",bucket="b",source="hot",le="0.5"}', values: '0+999x400'}
+      - {series: 'rookery_first_byte_seconds_count{job="rookery",instance="a",bucket="b",source="hot"}', values: '0+1000x400'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 6h

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"rookery/admin"
+	"rookery/internal/testkit/nodes"
 )
 
 // dashboard has the parts of a dashboard's JSON that the test needs.
@@ -51,14 +52,14 @@ func dashboards(t *testing.T) (all []dashboard) {
 
 // variables are what Grafana replaces in a query.
 func variables(node string) *strings.Replacer {
-	return strings.NewReplacer("$job", ".+", "$node", node, "$__range", "10s",
+	return strings.NewReplacer("$job", ".+", "$node", node, "$__range_s", "3600", "$__range", "1h",
 		"$__rate_interval", "5s", "$__interval_ms", "1000", "$__interval", "1s")
 }
 
 func TestDashboardsAndRules(t *testing.T) {
 	all := startNodes(t)
 	stop := startLoad(t, all)
-	p := startPrometheus(t, all)
+	p := startPrometheus(t, map[string][]*nodes.Process{"rookery": all}, time.Minute)
 	for _, d := range dashboards(t) {
 		node := ".+"
 		if strings.Contains(d.Title, "one node") {
@@ -73,7 +74,7 @@ func TestDashboardsAndRules(t *testing.T) {
 	}
 	p.checkRules()
 	stop()
-	p.checkMoney(dashboards(t), func() admin.Cost { return cost(t, all[0]) })
+	p.checkSavings(dashboards(t), func() admin.SavingsRow { return savings(t, all[0]) })
 }
 
 // problem says why a query returns no number.
@@ -127,12 +128,12 @@ func (p *prometheus) checkRules() {
 	})
 }
 
-// growth matches the growth of a counter in a dashboard's query or in a rule.
-var growth = regexp.MustCompile(`(?:increase|rate)\((.+?)\[(?:10s|5m)\]\)`)
+// growth matches the growth of a counter in a rule.
+var growth = regexp.MustCompile(`rate\((.+?)\[5m\]\)`)
 
-// checkMoney compares the savings dashboard and the recording rules with the nodes' ledgers. It replaces the
-// growth of each counter by its value, which covers everything since the start.
-func (p *prometheus) checkMoney(all []dashboard, ledger func() admin.Cost) {
+// checkSavings compares the dashboards and the recording rules with the nodes' ledgers. The load began before the
+// first scrape, so the panels must count first bursts. In the rules, each counter's value replaces its growth.
+func (p *prometheus) checkSavings(all []dashboard, ledger func() admin.SavingsRow) {
 	queries := map[string]string{}
 	for _, d := range all {
 		for _, panel := range d.Panels {
@@ -150,11 +151,19 @@ func (p *prometheus) checkMoney(all []dashboard, ledger func() admin.Cost) {
 			queries[r.Name] = r.Query
 		}
 	}
+	p.until("the hit ratio is that of rookery savings", func() string {
+		total := ledger()
+		want := 1 - float64(total.Requests.Origin+total.Confirmed)/float64(total.Requests.Objects())
+		if got := p.query(queries["Hit ratio"]); len(got) != 1 || !(math.Abs(got[0].last()-want) < 1e-9) {
+			return fmt.Sprintf("got %+v, want %g", got, want)
+		}
+		return ""
+	})
 	for name, isPaid := range map[string]bool{
 		"S3 alone": false, "rookery:s3_alone_cost:rate5m": false, "Paid for S3 and transfers": true, "rookery:paid_cost:rate5m": true,
 	} {
 		p.until(name+" is what the ledgers say", func() string {
-			cost := ledger()
+			cost := ledger().Cost
 			want := cost.S3Alone
 			if isPaid {
 				want = cost.Paid

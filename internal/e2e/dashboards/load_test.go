@@ -24,17 +24,32 @@ const (
 	size    = 50_000
 )
 
-// startNodes starts three nodes in front of an S3 with objects. ROOKERY_DASHBOARDS names the program.
-func startNodes(t *testing.T) []*nodes.Process {
+// nodeProgram returns the path of rookery, or skips the test.
+func nodeProgram(t *testing.T) string {
 	t.Helper()
 	program := os.Getenv("ROOKERY_DASHBOARDS")
 	if program == "" {
 		t.Skip("ROOKERY_DASHBOARDS names no program: see make test-dashboards")
 	}
+	return program
+}
+
+// startS3 starts an S3 with objects.
+func startS3(t *testing.T) *s3test.Server {
+	t.Helper()
 	s3 := s3test.Start(t)
 	for i := range objects {
 		s3.Put(pattern.Object{Bucket: bucket, Key: key(i), Version: "1", Size: size}, s3test.Meta{})
 	}
+	return s3
+}
+
+// startNodes starts three nodes in front of an S3 with objects.
+func startNodes(t *testing.T) []*nodes.Process {
+	t.Helper()
+	program, s3 := nodeProgram(t), startS3(t)
+	confirmed := s3test.Meta{Header: http.Header{"Cache-Control": {"no-cache"}}}
+	s3.Put(pattern.Object{Bucket: bucket, Key: key(2), Version: "2", Size: size}, confirmed)
 	s3.Script(bucket, key(1), s3test.Stub{Status: http.StatusInternalServerError}) // the node repeats the request
 	return nodes.Run(t, nodes.Options{
 		Program: program, Nodes: 3, MemoryMiB: 128, DiskMiB: 1024,
@@ -109,9 +124,9 @@ func request(t *testing.T, method, address, body string, v any) {
 	}
 }
 
-// cost returns the cost of the reads as the nodes report it.
-func cost(t *testing.T, n *nodes.Process) admin.Cost {
+// savings returns the reads and their cost as the nodes report them.
+func savings(t *testing.T, n *nodes.Process) admin.SavingsRow {
 	var v admin.Savings
 	request(t, http.MethodGet, "http://"+n.Admin+"/admin/savings", "", &v)
-	return v.Total.Cost
+	return v.Total
 }

@@ -8,7 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
+	"regexp"
 	"testing"
 	"time"
 
@@ -25,32 +25,30 @@ type prometheus struct {
 	late   time.Time // the deadline of all waits
 }
 
-// startPrometheus runs a Prometheus that scrapes the nodes each second, with the rules in deploy/. It
-// ends with the test.
-func startPrometheus(t *testing.T, all []*nodes.Process) *prometheus {
+// startPrometheus runs a Prometheus that scrapes the nodes of each job each second, with the rules in deploy/. minute
+// is how long a minute of the rules lasts. It ends with the test.
+func startPrometheus(t *testing.T, jobs map[string][]*nodes.Process, minute time.Duration) *prometheus {
 	t.Helper()
 	program, err := exec.LookPath("prometheus")
 	if err != nil {
 		t.Skip("Debian's package prometheus is not installed")
 	}
-	deploy, err := filepath.Abs("../../../deploy")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var targets []string
-	for _, n := range all {
-		targets = append(targets, n.Admin)
-	}
 	dir := t.TempDir()
-	file := filepath.Join(dir, "prometheus.yml")
-	text := fmt.Sprintf(`
+	copyRules(t, dir, minute)
+	file, targets := filepath.Join(dir, "prometheus.yml"), 0
+	text := []byte(`
 global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 1s}
-rule_files: [%q, %q]
+rule_files: ["*.yaml"]
 scrape_configs:
-  - job_name: rookery
-    static_configs: [{targets: [%s]}]
-`, filepath.Join(deploy, "alerts.yaml"), filepath.Join(deploy, "prometheus", "*.yaml"), strings.Join(targets, ", "))
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+`)
+	for job, all := range jobs {
+		text = fmt.Appendf(text, "  - job_name: %q\n    static_configs:\n", job)
+		for _, n := range all {
+			text = fmt.Appendf(text, "      - targets: [%q]\n", n.Admin)
+			targets++
+		}
+	}
+	if err := os.WriteFile(file, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	address, err := ports.TakeAddress()
@@ -62,7 +60,7 @@ scrape_configs:
 	p := &prometheus{t: t, url: "http://" + address, client: &http.Client{Timeout: 10 * time.Second}, late: time.Now().Add(limit)}
 	p.until("Prometheus has scraped all nodes", func() string {
 		up := p.query(`count(rookery_build_info)`)
-		if len(up) != 1 || up[0].last() != float64(len(all)) {
+		if len(up) != 1 || up[0].last() != float64(targets) {
 			return fmt.Sprint(up)
 		}
 		return ""
@@ -73,8 +71,28 @@ scrape_configs:
 	return p
 }
 
+// ruleDuration matches a window or a "for" in minutes or hours.
+var ruleDuration = regexp.MustCompile(`\b\d+[mh]\b`)
+
+// copyRules writes the rules into dir, with another length of a minute.
+func copyRules(t *testing.T, dir string, minute time.Duration) {
+	t.Helper()
+	files, err := filepath.Glob("../../../deploy/prometheus/*.yaml")
+	testkit.Must(t, err)
+	for _, file := range append(files, "../../../deploy/alerts.yaml") {
+		text, err := os.ReadFile(file)
+		testkit.Must(t, err)
+		text = ruleDuration.ReplaceAllFunc(text, func(found []byte) []byte {
+			d, err := time.ParseDuration(string(found))
+			testkit.Must(t, err)
+			return fmt.Appendf(nil, "%.0fs", d.Minutes()*minute.Seconds())
+		})
+		testkit.Must(t, os.WriteFile(filepath.Join(dir, filepath.Base(file)), text, 0o600))
+	}
+}
+
 // limit is the total time allowed for everything that waits for scrapes.
-const limit = 50 * time.Second
+const limit = 3 * time.Minute
 
 // until waits until problem returns "". After the deadline of the whole test, it tries only once.
 func (p *prometheus) until(what string, problem func() string) {

@@ -13,6 +13,8 @@ const RecentSpan = 5 * time.Minute
 type Responses struct {
 	All    uint64
 	Errors map[int]uint64 // by status
+	// NodeDenied and ClientsDenied are the errors for which S3 has denied the node's request, or the client's own.
+	NodeDenied, ClientsDenied uint64
 }
 
 // Buckets has the responses by the name of the bucket.
@@ -43,7 +45,11 @@ func (r *Recent) Since(total Buckets) Buckets {
 	before, recent := r.oldest(), Buckets{}
 	for name, now := range total {
 		then := before[name]
-		added := Responses{All: minus(now.All, then.All), Errors: map[int]uint64{}}
+		added := Responses{
+			All: minus(now.All, then.All), Errors: map[int]uint64{},
+			NodeDenied:    minus(now.NodeDenied, then.NodeDenied),
+			ClientsDenied: minus(now.ClientsDenied, then.ClientsDenied),
+		}
 		for status, n := range now.Errors {
 			if n > then.Errors[status] {
 				added.Errors[status] = n - then.Errors[status]

@@ -8,7 +8,10 @@ import (
 func TestRecentForgetsOldResponses(t *testing.T) {
 	var recent Recent
 	recent.Sample(at(0), nil)
-	early := Buckets{"a": {All: 30, Errors: map[int]uint64{403: 30}}, "idle": {All: 1, Errors: map[int]uint64{}}}
+	early := Buckets{
+		"a":    {All: 30, Errors: map[int]uint64{403: 30}, NodeDenied: 9, ClientsDenied: 4},
+		"idle": {All: 1, Errors: map[int]uint64{}},
+	}
 	for seconds := 15; seconds <= 300; seconds += 15 {
 		recent.Sample(at(seconds), early)
 	}
@@ -16,7 +19,9 @@ func TestRecentForgetsOldResponses(t *testing.T) {
 		t.Errorf("after five minutes: got %v, want %v", got, early)
 	}
 	recent.Sample(at(315), early)
-	got := recent.Since(Buckets{"a": {All: 35, Errors: map[int]uint64{403: 30, 500: 2}}, "idle": {All: 1}})
+	got := recent.Since(Buckets{
+		"a": {All: 35, Errors: map[int]uint64{403: 30, 500: 2}, NodeDenied: 9, ClientsDenied: 4}, "idle": {All: 1},
+	})
 	if want := (Buckets{"a": {All: 5, Errors: map[int]uint64{500: 2}}}); !reflect.DeepEqual(got, want) {
 		t.Errorf("a step later: got %v, want %v", got, want)
 	}

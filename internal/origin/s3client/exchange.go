@@ -67,6 +67,7 @@ func (x *exchange) answered(err error) {
 		return
 	}
 	x.client.count.request(x.kind, err, x.client.now().Sub(x.start))
+	x.countAccess(err)
 	x.client.standing.noteOutage(err)
 	name := x.name
 	if x.kind == permissionKind && err != nil { // anybody may have chosen the name

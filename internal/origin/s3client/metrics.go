@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"sync"
 	"time"
 
@@ -41,14 +42,22 @@ type counters struct {
 	seconds  map[kind]func() *metrics.PrometheusHistogram
 	bytes    *metrics.Counter
 	timed    func(time.Duration) // may be nil
+
+	// These count S3's decisions on the node's own requests.
+	allowed, denied, badCredentials *metrics.Counter
 }
 
 func newCounters(l Labels, timed func(time.Duration)) counters {
+	access := func(outcome string) *metrics.Counter {
+		return l.Counter("rookery_origin_access_total", fmt.Sprintf(`,outcome=%q`, outcome))
+	}
 	c := counters{
 		requests: map[kind]map[string]*metrics.Counter{},
 		seconds:  map[kind]func() *metrics.PrometheusHistogram{},
 		bytes:    l.Counter("rookery_origin_bytes_total", ""),
 		timed:    timed,
+
+		allowed: access("allowed"), denied: access("denied"), badCredentials: access("bad_credentials"),
 	}
 	for _, k := range kinds {
 		c.requests[k] = map[string]*metrics.Counter{}
@@ -69,6 +78,29 @@ func (c *counters) request(k kind, err error, took time.Duration) {
 	c.seconds[k]().Update(took.Seconds())
 	if c.timed != nil {
 		c.timed(took)
+	}
+}
+
+// countAccess counts S3's decision on the node's own request. Only reads and lists count as allowed or denied: a
+// minimal policy denies probes and checks, and a client may have signed a write.
+func (x *exchange) countAccess(err error) {
+	var refused object.OriginError
+	if e, ok := errors.AsType[*object.OriginError](err); ok {
+		refused = *e
+	}
+	isRead := x.reply != nil && x.kind != probeKind
+	failsCheck := x.kind == probeKind && ownFaults[refused.Code]
+	// The refusal of a HEAD has no code. Client.explain repeats it as a GET, which counts as bad credentials.
+	isRepeated := refused.Status != 0 && refused.Code == "" && x.client.Refused() != ""
+	switch c := &x.client.count; {
+	case errors.Is(err, ErrCredentials), failsCheck:
+		c.badCredentials.Inc()
+	case !isRead, isRepeated:
+		return
+	case refused.Status == http.StatusUnauthorized, refused.Status == http.StatusForbidden:
+		c.denied.Inc()
+	case outcome(err) != "error" && outcome(err) != "canceled":
+		c.allowed.Inc()
 	}
 }
 

@@ -62,11 +62,15 @@ func (t *Traffic) status() (admin.Traffic, []admin.BucketResponses) {
 	var buckets []admin.BucketResponses
 	for _, name := range slices.Sorted(maps.Keys(recent)) {
 		r := recent[name]
-		buckets = append(buckets, admin.BucketResponses{Bucket: name, Responses: r.All, Errors: r.Errors})
+		buckets = append(buckets, admin.BucketResponses{
+			Bucket: name, Responses: r.All, Errors: r.Errors,
+			DeniedByS3: &admin.S3Denials{Node: r.NodeDenied, Clients: r.ClientsDenied},
+		})
 	}
 	return admin.Traffic{
 		Hot: total.Hot, Disk: total.Disk, Peer: total.Peer, Redis: total.Redis, Origin: total.Origin,
 		Other: total.Other, Seconds: total.bounds, Counts: total.Durations, Details: &details,
+		SentBytes: total.sentBytes,
 	}, buckets
 }
 

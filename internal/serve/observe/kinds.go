@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"sync/atomic"
@@ -16,14 +17,14 @@ import (
 const errorStatuses = 200
 
 // kindCounters count the responses of one route that rookery_requests_total does not tell apart: lists, writes, errors
-// by their status, and hits that needed S3's permission.
+// by their status, S3's denials, and hits that needed S3's permission.
 type kindCounters struct {
 	set    *metrics.Set
 	bucket string
-	// lists and writes are nil for requests without a bucket.
-	lists, writes *metrics.Counter
-	errors        *[errorStatuses]atomic.Pointer[metrics.Counter]
-	permitted     [sources]*metrics.Counter // nil without S3Access, and for sources that are no cache
+	// lists, writes and denied are nil for requests without a bucket.
+	lists, writes, denied *metrics.Counter
+	errors                *[errorStatuses]atomic.Pointer[metrics.Counter]
+	permitted             [sources]*metrics.Counter // nil without S3Access, and for sources that are no cache
 }
 
 func newKindCounters(set *metrics.Set, r *serve.Route) kindCounters {
@@ -34,6 +35,7 @@ func newKindCounters(set *metrics.Set, r *serve.Route) kindCounters {
 	if r.Bucket != "" {
 		c.lists = set.GetOrCreateCounter(fmt.Sprintf("rookery_client_lists_total{bucket=%q}", r.Bucket))
 		c.writes = set.GetOrCreateCounter(fmt.Sprintf("rookery_client_writes_total{bucket=%q}", r.Bucket))
+		c.denied = set.GetOrCreateCounter(fmt.Sprintf("rookery_origin_denied_responses_total{bucket=%q}", r.Bucket))
 	}
 	if r.S3Access != nil {
 		for _, s := range []object.Source{object.SourceHot, object.SourceDisk, object.SourcePeer, object.SourceRedis} {
@@ -57,6 +59,9 @@ func (c *kindCounters) count(e *serve.Event) {
 	switch {
 	case isError(e):
 		c.ofStatus(e.Status).Inc()
+		if c.denied != nil && isDeniedToNode(e) {
+			c.denied.Inc()
+		}
 	case e.Status >= http.StatusBadRequest || c.bucket == "":
 	case isList(e.Kind):
 		c.lists.Inc()
@@ -74,6 +79,14 @@ func (c *kindCounters) ofStatus(status int) *metrics.Counter {
 		counter.Store(c.set.GetOrCreateCounter(series))
 	}
 	return counter.Load()
+}
+
+// isDeniedToNode reports whether the response passes on S3's denial of the node's own request. If S3 refuses a request
+// that the client has signed, the event has a reason in Denied.
+func isDeniedToNode(e *serve.Event) bool {
+	refused, isOfS3 := errors.AsType[*object.OriginError](e.Refusal)
+	isDenial := e.Status == http.StatusUnauthorized || e.Status == http.StatusForbidden
+	return isDenial && isOfS3 && refused.Status == e.Status && e.Denied == ""
 }
 
 func isList(k s3api.Kind) bool {

@@ -2,6 +2,7 @@ package observe
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 	"sync/atomic"
 
@@ -20,13 +21,14 @@ const (
 // meter counts the requests of one route. Each series is created on first use and then found
 // by index, so that counting a request formats no labels.
 type meter struct {
-	set      *metrics.Set
-	bucket   string
-	requests [sources][outcomes][classes]atomic.Pointer[metrics.Counter]
-	sent     [sources]atomic.Pointer[metrics.Counter]
-	duration [sources]atomic.Pointer[metrics.PrometheusHistogram]
-	notFound *metrics.Counter // nil for requests without a bucket
-	kinds    kindCounters
+	set       *metrics.Set
+	bucket    string
+	requests  [sources][outcomes][classes]atomic.Pointer[metrics.Counter]
+	sent      [sources]atomic.Pointer[metrics.Counter]
+	duration  [sources]atomic.Pointer[metrics.PrometheusHistogram]
+	firstByte [sources]atomic.Pointer[metrics.PrometheusHistogram]
+	notFound  *metrics.Counter // nil for requests without a bucket
+	kinds     kindCounters
 }
 
 func newMeter(set *metrics.Set, r *serve.Route) *meter {
@@ -36,6 +38,7 @@ func newMeter(set *metrics.Set, r *serve.Route) *meter {
 		m.aborted(reason)
 	}
 	if r.Bucket != "" {
+		m.requestsOf(int(object.SourceNone), outcomes-1, http.StatusInternalServerError/100)
 		m.notFound = set.GetOrCreateCounter(fmt.Sprintf("rookery_not_found_total{bucket=%q}", r.Bucket))
 	}
 	if r.Writes {
@@ -60,6 +63,9 @@ var DurationBounds = []float64{
 	1e-4, 2.5e-4, 5e-4, 1e-3, 2.5e-3, 5e-3, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300,
 }
 
+// firstByteBounds are the upper bounds of rookery_first_byte_seconds. The alerts on slow hits need 0.5.
+var firstByteBounds = []float64{2.5e-4, 1e-3, 5e-3, 0.025, 0.1, 0.25, 0.5, 1, 5}
+
 func (m *meter) Done(e *serve.Event) {
 	source, outcome, class := int(e.Source), outcomes-1, e.Status/100
 	if source >= sources {
@@ -78,6 +84,9 @@ func (m *meter) Done(e *serve.Event) {
 	requests.Load().Inc()
 	m.sent[source].Load().AddInt64(e.Sent)
 	m.duration[source].Load().Update(e.Took.Seconds())
+	if isObject := e.Cached && !e.IsDocument; isObject || e.IsRelayed {
+		m.timeFirstByte(e, source)
+	}
 	if !isPlainRead(e) {
 		m.kinds.count(e)
 	}
@@ -92,6 +101,21 @@ func (m *meter) Done(e *serve.Event) {
 	}
 }
 
+// timeFirstByte counts the read of an object. The dashboards take the hit ratio from this histogram, so it must tell
+// hits from other reads as the ledger does.
+func (m *meter) timeFirstByte(e *serve.Event, source int) {
+	ownerMissed := e.Source == object.SourcePeer && e.OwnerSource == object.SourceOrigin
+	if ownerMissed || e.Outcome == object.Revalidated || e.AskedPermission {
+		source = int(object.SourceOrigin)
+	}
+	histogram := &m.firstByte[source]
+	if histogram.Load() == nil {
+		series := fmt.Sprintf("rookery_first_byte_seconds{bucket=%q,source=%q}", m.bucket, object.Source(source))
+		histogram.Store(m.set.GetOrCreatePrometheusHistogramExt(series, firstByteBounds))
+	}
+	histogram.Load().Update(max(0, e.Answered.Sub(e.Started)).Seconds())
+}
+
 // register creates the series for such a response. The Set returns an existing series for the same
 // name, so races are harmless.
 func (m *meter) register(source, outcome, class int) {
@@ -99,8 +123,12 @@ func (m *meter) register(source, outcome, class int) {
 	m.sent[source].Store(m.set.GetOrCreateCounter("rookery_sent_bytes_total{" + labels + "}"))
 	m.duration[source].Store(m.set.GetOrCreatePrometheusHistogramExt(
 		"rookery_request_duration_seconds{"+labels+"}", DurationBounds))
-	m.requests[source][outcome][class].Store(m.set.GetOrCreateCounter(
-		fmt.Sprintf("rookery_requests_total{%s,outcome=%q,code=\"%dxx\"}", labels, outcomeLabel(outcome), class)))
+	m.requests[source][outcome][class].Store(m.requestsOf(source, outcome, class))
+}
+
+func (m *meter) requestsOf(source, outcome, class int) *metrics.Counter {
+	return m.set.GetOrCreateCounter(fmt.Sprintf(`rookery_requests_total{bucket=%q,source=%q,outcome=%q,code="%dxx"}`,
+		m.bucket, object.Source(source), outcomeLabel(outcome), class))
 }
 
 func outcomeLabel(outcome int) string {

@@ -1,0 +1,166 @@
+package dashboards
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"rookery/internal/testkit/nodes"
+	"rookery/internal/testkit/s3test"
+)
+
+const (
+	deniesAccess       = "RookeryOriginDeniesAccess"
+	refusesCredentials = "RookeryOriginRefusesCredentials"
+	slowHits           = "RookerySlowHitsFast"
+
+	withClientKey = `writes: true, auth: {enabled: true, sigv4: {keys: [{access_key: CLIENT, secret_key: ` + clientSecret +
+		`, actions: [read, write]}]}}`
+
+	// ruleMinute is how long a minute of the rules lasts.
+	ruleMinute = 4 * time.Second
+	// leastScrapes cover twelve such minutes.
+	leastScrapes = 48
+)
+
+func outages(slowPolicyURL string) map[string]*scene {
+	return map[string]*scene{
+		"the node loses its policy": {
+			load: readNew("GET"), fault: s3Refuses(403, "AccessDenied"),
+			status: 403, alerts: []string{deniesAccess}, page: "S3 denies the nodes' own requests",
+		},
+		"the node may not write": {
+			keys: withClientKey, load: sendSigned(clientSecret, "PUT"), fault: s3Refuses(403, "AccessDenied"),
+			status: 403, alerts: []string{deniesAccess}, page: "S3 denies the nodes' own requests",
+		},
+		"the node's key is deleted": {
+			load: readNew("HEAD"), fault: s3Refuses(403, "InvalidAccessKeyId"),
+			status: 502, alerts: []string{refusesCredentials}, page: "S3 refuses the credentials of rook-0",
+		},
+		"the node starts with an expired token": {
+			load: readNew("GET"), fromStart: &s3test.Stub{Status: 400, Code: "ExpiredToken"},
+			status: 502, alerts: []string{refusesCredentials, "RookeryErrorsFast"}, page: "(ExpiredToken)",
+		},
+		"S3 fails from the start": {
+			load: readNew("GET"), fromStart: &s3test.Stub{Status: 500, Code: "InternalError"},
+			status: 503, alerts: []string{"RookeryOriginUnhealthy", "RookeryErrorsFast"},
+		},
+		"the connections to S3 break": {
+			load: readNew("GET"), fault: func(s *scene) { s.s3.Everything(&s3test.Stub{Drop: true}) },
+			status: 503, alerts: []string{"RookeryOriginUnhealthy"},
+		},
+		"hits wait for a slow policy server": {
+			keys: fmt.Sprintf(`authorization: {type: opa, opa_url: %q, opa_policy_path: a/allow, opa_timeout_ms: 60000, `+
+				`opa_cache_ttl_seconds: 0}`, slowPolicyURL),
+			load: readCached, status: 200, alerts: []string{slowHits},
+		},
+		"the new configuration is wrong": {
+			load: readCached, fault: func(s *scene) { _ = s.nodes[0].ReloadBuckets(s.t.Context(), "  - {nmae: typo}\n") },
+			status: 200, alerts: []string{"RookeryReloadFailed"},
+		},
+		"the node crashes": {load: readCached, fault: kill(1), status: 200, alerts: []string{"RookeryNodeDown"}},
+		"most voters crash": {
+			size: 3, load: readCached, fault: kill(2), status: 200, alerts: []string{"RookeryNoLeader", "RookeryNoLease"},
+		},
+	}
+}
+
+func healthyLoads() map[string]*scene {
+	return map[string]*scene{
+		"reads and writes": {keys: withClientKey, load: sendSigned(clientSecret, "GET", "HEAD", "PUT"), status: 200},
+		"slow downloads":   {load: readSlowly, status: 200},
+		"missing objects":  {load: readMissing, status: 404},
+		"clients with a wrong key for the node": {
+			keys: withClientKey, load: sendSigned("wrong", "GET", "HEAD", "PUT"),
+			status: 403, page: "the nodes refuse these clients",
+		},
+		"clients with a wrong key for S3": {
+			keys: `writes: true, auth: {enabled: true, s3: {enabled: true, hosts: ` + s3Host + `}}`,
+			load: sendSigned("wrong", "GET", "HEAD", "PUT"), fault: refuseClients,
+			status: 403, page: "S3 refuses the clients' own credentials",
+		},
+	}
+}
+
+// refuseClients makes S3 accept only the node's signature.
+func refuseClients(s *scene) {
+	s.s3.Choose(func(r s3test.Request) s3test.Stub {
+		if strings.Contains(r.Header.Get("Authorization"), "=CLIENT/") {
+			return s3test.Stub{Status: 403, Code: "SignatureDoesNotMatch"}
+		}
+		return s3test.Stub{}
+	})
+}
+
+// All scenes run at the same time, each as a scrape job of one Prometheus.
+func TestOutagesRaiseAlertsAndHealthyLoadsDoNot(t *testing.T) {
+	program := nodeProgram(t)
+	slowPolicy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_ = nodes.Pause(r.Context(), slowTime)
+		fmt.Fprint(w, `{"result": true}`)
+	}))
+	t.Cleanup(slowPolicy.Close)
+	scenes, jobs := outages(slowPolicy.URL), map[string][]*nodes.Process{}
+	maps.Copy(scenes, healthyLoads())
+	for name, s := range scenes {
+		s.start(t, program)
+		jobs[name] = s.nodes
+	}
+	p := startPrometheus(t, jobs, ruleMinute)
+	for _, s := range scenes {
+		if s.fault != nil {
+			s.fault(s)
+		}
+	}
+	for name, s := range scenes {
+		p.until(name, func() string { return p.lacking(name, s) })
+	}
+	for name, s := range scenes {
+		fired := p.fired(name)
+		t.Logf("%s: %v", name, fired)
+		for _, alert := range fired {
+			// An outage may have further effects, but must not be blamed on another cause.
+			isWrong := slices.Contains([]string{deniesAccess, refusesCredentials, slowHits}, alert) && !slices.Contains(s.alerts, alert)
+			if len(s.alerts) == 0 || isWrong {
+				t.Errorf("%s: got %s, want %v", name, alert, s.alerts)
+			}
+		}
+	}
+}
+
+// fired returns the alerts that have ever fired for a job.
+func (p *prometheus) fired(job string) (names []string) {
+	for _, s := range p.query(fmt.Sprintf(`count by (alertname) (last_over_time(ALERTS{job=%q,alertstate="firing"}[1h]))`, job)) {
+		names = append(names, s.Metric["alertname"])
+	}
+	return names
+}
+
+// lacking says what a scene has not shown yet; "" if it is complete.
+func (p *prometheus) lacking(job string, s *scene) string {
+	if got := p.query(fmt.Sprintf(`count_over_time(up{job=%q}[1h])`, job)); len(got) == 0 || got[0].last() < leastScrapes {
+		return fmt.Sprintf("got %v scrapes, want %d", got, leastScrapes)
+	}
+	if s.expected.Load() == 0 {
+		return fmt.Sprintf("got no response with %d, want some", s.status)
+	}
+	fired := p.fired(job)
+	if slices.ContainsFunc(s.alerts, func(alert string) bool { return !slices.Contains(fired, alert) }) {
+		return fmt.Sprintf("got the alerts %v, want %v", fired, s.alerts)
+	}
+	if s.page == "" {
+		return ""
+	}
+	var page struct{ Refusing json.RawMessage }
+	request(p.t, http.MethodGet, "http://"+s.nodes[0].Admin+"/admin/nodes", "", &page)
+	if !strings.Contains(string(page.Refusing), s.page) {
+		return fmt.Sprintf("got %s on the page, want %q", page.Refusing, s.page)
+	}
+	return ""
+}

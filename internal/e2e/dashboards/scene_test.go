@@ -1,0 +1,132 @@
+package dashboards
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"rookery/internal/lib/pattern"
+	"rookery/internal/testkit"
+	"rookery/internal/testkit/nodes"
+	"rookery/internal/testkit/s3test"
+	"rookery/internal/testkit/sigtest"
+)
+
+const (
+	clientSecret = "the-secret-of-the-client"
+	s3Host       = "s3.test" // clients sign for it, and send their requests to the node
+	largeKey     = "large.mp4"
+	slowTime     = 700 * time.Millisecond // more than the objective for hits
+)
+
+// scene is a cluster with its own S3, load and scrape job.
+type scene struct {
+	size      int                   // nodes; 0 for one
+	keys      string                // more keys of the bucket, as YAML
+	fromStart *s3test.Stub          // S3's response from before the nodes' start
+	fault     func(*scene)          // called once Prometheus has scraped the nodes
+	load      func(s *scene, i int) // sends the i-th request
+
+	status int      // clients must get it, or else the scene does not stage what it should
+	alerts []string // they must fire; none for a healthy load
+	page   string   // /admin/nodes must have this text
+
+	t        *testing.T
+	s3       *s3test.Server
+	nodes    []*nodes.Process
+	expected atomic.Int64 // responses with that status
+}
+
+// start starts the cluster and its load. Both end with the test.
+func (s *scene) start(t *testing.T, program string) {
+	t.Helper()
+	s.t, s.s3 = t, startS3(t)
+	s.s3.Put(pattern.Object{Bucket: bucket, Key: largeKey, Version: "1", Size: 24 << 20}, s3test.Meta{})
+	s.s3.Accept(func(*s3test.Request, []byte) string { return `"written"` })
+	s.s3.Everything(s.fromStart)
+	var err error
+	s.nodes, err = nodes.Start(t.Context(), nodes.Options{
+		Program: program, Dir: t.TempDir(), Nodes: cmp.Or(s.size, 1), MemoryMiB: 128, DiskMiB: 1024,
+		Buckets: fmt.Sprintf(`
+  - {name: %[1]s, path_prefix: /%[1]s,
+    s3: {bucket: %[1]s, region: us-east-1, endpoint: %[2]q, access_key: NODE, secret_key: secret, path_style: true}, %[3]s}
+`, bucket, s.s3.URL, s.keys),
+	})
+	var running sync.WaitGroup
+	t.Cleanup(func() {
+		running.Wait()
+		for _, n := range s.nodes {
+			_ = n.Kill() // the fault may have killed it
+		}
+	})
+	testkit.Must(t, err)
+	running.Go(func() {
+		for i := 0; nodes.Pause(t.Context(), 200*time.Millisecond) == nil; i++ {
+			s.load(s, i)
+		}
+	})
+}
+
+// request returns a request to the first node.
+func (s *scene) request(method, key string) *http.Request {
+	r, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.nodes[0].Client+"/"+bucket+"/"+key, nil)
+	if err != nil {
+		panic(err)
+	}
+	return r
+}
+
+// send reads the response's body after a pause. It ignores errors, because outages cause them.
+func (s *scene) send(r *http.Request, pause time.Duration) {
+	response, err := client.Do(r)
+	if err != nil {
+		return
+	}
+	defer response.Body.Close()
+	_ = nodes.Pause(r.Context(), pause)
+	_, _ = io.Copy(io.Discard, response.Body)
+	if response.StatusCode == s.status {
+		s.expected.Add(1)
+	}
+}
+
+func readCached(s *scene, _ int)  { s.send(s.request(http.MethodGet, key(0)), 0) }
+func readMissing(s *scene, i int) { s.send(s.request(http.MethodGet, key(objects+i)), 0) }
+func readSlowly(s *scene, _ int)  { s.send(s.request(http.MethodGet, largeKey), slowTime) }
+
+// readNew returns a load of misses.
+func readNew(method string) func(*scene, int) {
+	return func(s *scene, i int) {
+		s.s3.Put(pattern.Object{Bucket: bucket, Key: key(objects + i), Version: "1", Size: size}, s3test.Meta{})
+		s.send(s.request(method, key(objects+i)), 0)
+	}
+}
+
+// sendSigned returns a load that uses the methods in turn.
+func sendSigned(secret string, methods ...string) func(*scene, int) {
+	return func(s *scene, i int) {
+		r := s.request(methods[i%len(methods)], key(i%objects))
+		r.Host = s3Host
+		sigtest.Signer{AccessKey: "CLIENT", Secret: secret}.Sign(r)
+		s.send(r, 0)
+	}
+}
+
+// s3Refuses returns the fault of an S3 that responds with an error.
+func s3Refuses(status int, code string) func(*scene) {
+	return func(s *scene) { s.s3.Everything(&s3test.Stub{Status: status, Code: code}) }
+}
+
+// kill returns the fault of so many crashed nodes.
+func kill(count int) func(*scene) {
+	return func(s *scene) {
+		for _, n := range s.nodes[len(s.nodes)-count:] {
+			testkit.Must(s.t, n.Kill())
+		}
+	}
+}
