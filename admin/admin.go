@@ -3,7 +3,7 @@
 // a listener of its own. Only the facade for Yatagarasu's clients calls it from the port that clients use.
 //
 // The package owns the paths and the JSON. Everything but health, readiness and metrics
-// requires the admin token. Its figures come from the functions in Options. Its only
+// requires a token. Its figures come from the functions in Options. Its only
 // state is the S3 events that are recent or in progress. An invalid request is refused:
 // it never purges more than its sender meant.
 package admin
@@ -116,27 +116,27 @@ func New(opts Options) http.Handler {
 		{path: "/health", open: true, serve: h.health},
 		{path: "/ready", open: true, serve: h.ready},
 		{path: "/metrics", open: true, serve: h.WriteMetrics},
-		{path: "/admin/cluster", serve: h.cluster},
-		{path: "/admin/nodes", serve: h.nodes},
-		{path: "/admin/traffic", serve: h.traffic},
-		{path: "/admin/objects", serve: h.folder},
-		{path: "/admin/ring", serve: h.ring},
-		{path: "/admin/cache/stats", serve: h.stats},
-		{path: "/admin/cache/stats/", serve: h.bucketStats},
-		{path: "/admin/cache/info", serve: h.info},
-		{path: "/admin/cache/copies", serve: h.copies},
-		{path: "/admin/cache/explain", serve: h.explain},
-		{path: "/admin/cache/hottest", serve: h.hottest},
-		{path: prewarmPath, post: true, serve: h.prewarm},
-		{path: prewarmPath + "/tasks", serve: h.prewarmTasks},
-		{path: prewarmPath + "/", remove: true, serve: h.prewarmTask},
-		{path: "/admin/savings", serve: h.savings},
-		{path: "/admin/savings/why", serve: h.why},
-		{path: "/admin/savings/what-if", serve: h.whatIf},
-		{path: purgePath, post: true, serve: h.purge},
-		{path: purgePath + "/", deep: true, post: true, serve: h.purgeShort},
-		{path: "/admin/cache/purges", serve: h.purgeHistory},
-		{path: purgesPath, deep: true, serve: h.progress},
+		{path: "/admin/cluster", view: true, serve: h.cluster},
+		{path: "/admin/nodes", view: true, serve: h.nodes},
+		{path: "/admin/traffic", view: true, serve: h.traffic},
+		{path: "/admin/objects", view: true, serve: h.folder},
+		{path: "/admin/ring", view: true, serve: h.ring},
+		{path: "/admin/cache/stats", view: true, serve: h.stats},
+		{path: "/admin/cache/stats/", view: true, serve: h.bucketStats},
+		{path: "/admin/cache/info", view: true, serve: h.info},
+		{path: "/admin/cache/copies", view: true, serve: h.copies},
+		{path: "/admin/cache/explain", view: true, serve: h.explain},
+		{path: "/admin/cache/hottest", view: true, serve: h.hottest},
+		{path: prewarmPath, post: true, action: actionWarm, serve: h.prewarm},
+		{path: prewarmPath + "/tasks", view: true, action: actionWarm, serve: h.prewarmTasks},
+		{path: prewarmPath + "/", remove: true, view: true, action: actionWarm, serve: h.prewarmTask},
+		{path: "/admin/savings", view: true, serve: h.savings},
+		{path: "/admin/savings/why", view: true, serve: h.why},
+		{path: "/admin/savings/what-if", view: true, serve: h.whatIf},
+		{path: purgePath, post: true, action: actionPurge, serve: h.purge},
+		{path: purgePath + "/", deep: true, post: true, action: actionPurge, serve: h.purgeShort},
+		{path: "/admin/cache/purges", view: true, serve: h.purgeHistory},
+		{path: purgesPath, deep: true, view: true, action: actionPurge, serve: h.progress},
 		{path: eventsPath, post: true, basic: true, serve: h.events},
 		{path: "/admin/forget", post: true, serve: h.forget},
 		{path: "/admin/council/new", post: true, serve: h.found},
@@ -165,6 +165,10 @@ type endpoint struct {
 	post  bool // answers POST; otherwise GET and HEAD
 	// remove: it answers DELETE too.
 	remove bool
+	// view opens GET and HEAD to named tokens with that action, and action opens all methods to those that have it.
+	// Without both, no named token is accepted.
+	view   bool
+	action string
 	serve  func(http.ResponseWriter, *http.Request)
 }
 

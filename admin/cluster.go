@@ -42,8 +42,11 @@ type Ring struct {
 	Successors []string `json:"successors"`
 }
 
-func (h *handler) cluster(w http.ResponseWriter, _ *http.Request) {
+func (h *handler) cluster(w http.ResponseWriter, r *http.Request) {
 	v := h.Cluster()
+	if v.Reload != nil && v.Reload.Refused != "" && isForeign(r.Context(), "") { // the error quotes the file
+		v.Reload = &LastReload{At: v.Reload.At, Refused: "the node's log has the reason"}
+	}
 	v.Members = listed(v.Members)
 	v.Council, v.Lease = h.councilView(), h.lease()
 	writeJSON(w, http.StatusOK, v)

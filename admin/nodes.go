@@ -97,6 +97,7 @@ func (h *handler) nodes(w http.ResponseWriter, r *http.Request) {
 	for _, n := range all {
 		if s := n.Status; s != nil {
 			s.Health.Reasons, s.Ready.Reasons, s.S3 = listed(s.Health.Reasons), listed(s.Ready.Reasons), listed(s.S3)
+			s.Reserves = ownReserves(r.Context(), s.Reserves)
 		}
 	}
 	writeJSON(w, http.StatusOK, Nodes{Nodes: listed(all), Refusing: refusingBuckets(all)})

@@ -68,7 +68,7 @@ func (h *handler) prewarm(w http.ResponseWriter, r *http.Request) {
 
 // refuseRequest answers a request that starts no task or purge.
 func refuseRequest(w http.ResponseWriter, err error) {
-	if errors.Is(err, errMayNotList) {
+	if errors.Is(err, errMayNotList) || errors.Is(err, errForeign) {
 		writeError(w, http.StatusForbidden, codeForbidden, err.Error())
 		return
 	}

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -79,7 +80,7 @@ func (h *handler) purgeShort(w http.ResponseWriter, r *http.Request) {
 // request.
 func (h *handler) order(w http.ResponseWriter, r *http.Request, request *purgeRequest, err error) {
 	if err == nil {
-		err = request.order.Check()
+		err = cmp.Or(request.order.Check(), checkOwn(r.Context(), &request.order))
 	}
 	if err != nil {
 		refuseRequest(w, err)

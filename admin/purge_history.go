@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"net/http"
+	"slices"
 
 	"rookery/internal/obs/history"
 	"rookery/internal/purge"
@@ -37,11 +38,16 @@ func (h *handler) recordPurge(r *http.Request, o *purge.Order) {
 	if h.PurgeLog == nil {
 		return
 	}
-	var operator *string
-	if v, _ := r.Context().Value(viewerKey{}).(*viewer); v != nil {
-		operator = &v.subject
+	v := viewerOf(r.Context())
+	if v == nil {
+		h.PurgeLog.Record(history.NewPurge(o, h.Now(), nil))
+		return
 	}
-	h.PurgeLog.Record(history.NewPurge(o, h.Now(), operator))
+	p := history.NewPurge(o, h.Now(), &v.subject)
+	if v.named != nil {
+		p.Token = v.named.Name
+	}
+	h.PurgeLog.Record(p)
 }
 
 func (h *handler) purgeHistory(w http.ResponseWriter, r *http.Request) {
@@ -54,7 +60,7 @@ func (h *handler) purgeHistory(w http.ResponseWriter, r *http.Request) {
 	var purges []history.Purge
 	var missing []NodeFault
 	if h.PurgeLog != nil {
-		purges, missing = h.PurgeLog.Newest(r.Context(), limit+1)
+		purges, missing = h.newestPurges(r.Context(), limit+1)
 	}
 	v := PurgeHistory{Purges: []PastPurge{}, More: len(purges) > limit, Missing: listed(missing)}
 	sees := sight(r.Context())
@@ -66,4 +72,14 @@ func (h *handler) purgeHistory(w http.ResponseWriter, r *http.Request) {
 		v.Purges = append(v.Purges, PastPurge{Purge: p, Hidden: hidden})
 	}
 	writeJSON(w, http.StatusOK, v)
+}
+
+// newestPurges returns at least limit purges, if there are so many. A named token gets those that affect its buckets.
+func (h *handler) newestPurges(ctx context.Context, limit int) ([]history.Purge, []NodeFault) {
+	if isForeign(ctx, "") {
+		limit = history.MaxPurges
+	}
+	purges, missing := h.PurgeLog.Newest(ctx, limit)
+	isOfOthers := func(p history.Purge) bool { return p.Bucket != "" && isForeign(ctx, p.Bucket) }
+	return slices.DeleteFunc(purges, isOfOthers), missing
 }

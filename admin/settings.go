@@ -5,6 +5,7 @@ import "rookery/internal/object"
 // Settings are the values that a reload replaces, all at once. They are immutable.
 type Settings struct {
 	guard   guard
+	tokens  []namedGuard
 	buckets map[string]bool
 	views   object.Views
 	paths   map[string]string

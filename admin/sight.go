@@ -12,10 +12,11 @@ import (
 
 // An operator with a token of their own sees the names of a bucket's objects only if this token may
 // list the whole bucket, and the details of an object only if it may read the object. The admin
-// token sees everything.
+// token sees everything, and a named token everything in its buckets.
 
-// viewer is an operator with a token of their own.
+// viewer is an operator with a token of their own, or the holder of a named token.
 type viewer struct {
+	named     *NamedToken // if it is set, only subject is set too
 	operators Operators
 	token     string
 	subject   string // of the token
@@ -29,6 +30,12 @@ func seenBy(r *http.Request, v *viewer) *http.Request {
 	return r.WithContext(context.WithValue(r.Context(), viewerKey{}, v))
 }
 
+// viewerOf returns the sender of an admitted request; nil for the admin token.
+func viewerOf(ctx context.Context) *viewer {
+	v, _ := ctx.Value(viewerKey{}).(*viewer)
+	return v
+}
+
 // remote returns the address of the sender; the zero Addr if it is unknown.
 func remote(r *http.Request) netip.Addr {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
@@ -39,6 +46,9 @@ func allowed(ctx context.Context, action auth.Action, bucket, name string) bool 
 	v, admitted := ctx.Value(viewerKey{}).(*viewer)
 	if v == nil {
 		return admitted
+	}
+	if v.named != nil {
+		return v.named.covers(bucket)
 	}
 	return v.operators.Allowed(ctx, v.token, auth.Request{Remote: v.remote, Bucket: bucket, Action: action, Name: name})
 }

@@ -88,8 +88,9 @@ type BucketStats struct {
 	Reads  Reads  `json:"reads"`
 }
 
-func (h *handler) stats(w http.ResponseWriter, _ *http.Request) {
+func (h *handler) stats(w http.ResponseWriter, r *http.Request) {
 	v := h.Stats()
+	v.Reserves = ownReserves(r.Context(), v.Reserves)
 	if v.Buckets == nil {
 		v.Buckets = map[string]Reads{}
 	}

@@ -26,11 +26,11 @@ func (g *guard) allows(token string) bool {
 	return g.configured && subtle.ConstantTimeCompare(got[:], g.want[:]) == 1
 }
 
-// admit authenticates a request by the admin token or an operator's own token. If it has
-// neither, admit answers with an error and returns false.
+// admit authenticates a request by the admin token, a named token or an operator's own token. If it has
+// none that opens the endpoint, admit answers with an error and returns false.
 func (h *handler) admit(e *endpoint, w http.ResponseWriter, r *http.Request) (c caller, ok bool) {
-	guard, operators := h.Settings().guard, h.operators()
-	if !guard.configured && operators == nil {
+	settings, operators := h.Settings(), h.operators()
+	if !settings.guard.configured && len(settings.tokens) == 0 && operators == nil {
 		writeError(w, http.StatusForbidden, codeNotConfigured,
 			"the admin API is closed: no token is configured; set admin.token (or jwt.admin_claims) in the node's "+
 				"configuration and send it as \"Authorization: Bearer <token>\"")
@@ -46,8 +46,11 @@ func (h *handler) admit(e *endpoint, w http.ResponseWriter, r *http.Request) (c 
 			"send the admin token as \"Authorization: Bearer <token>\"")
 		return caller{token: tokenNone}, false
 	}
-	if guard.allows(token) {
+	if settings.guard.allows(token) {
 		return caller{token: fingerprint(token)}, true
+	}
+	if named := settings.named(token); named != nil {
+		return named.admit(e, w, r)
 	}
 	err := errNotTheToken
 	if operators != nil {

@@ -90,7 +90,13 @@ func (h *handler) why(w http.ResponseWriter, r *http.Request) {
 	v, hours := whyView(q, &ledgers)
 	v.Advice, v.TooFew = advice.Give(&advice.Input{
 		Sum: ledgers.Sum, Prices: ledgers.Prices, Currency: ledgers.Currency, Hours: hours,
-		Forecast: forecasts.Counts, Settings: h.AdviceSettings,
+		Forecast: forecasts.Counts,
+		Settings: func(bucket string) (advice.Settings, bool) {
+			if isForeign(r.Context(), bucket) { // advice may quote the patterns of its rules
+				return advice.Settings{}, false
+			}
+			return h.AdviceSettings(bucket)
+		},
 	})
 	writeJSON(w, http.StatusOK, v)
 }

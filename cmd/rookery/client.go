@@ -245,7 +245,7 @@ func (c *client) answerError(path string, res *http.Response, body []byte) error
 		return fmt.Errorf("%s requires the node's admin token: set --token-file, ROOKERY_TOKEN_FILE or ROOKERY_TOKEN; "+
 			"on the node's machine, use sudo or --config", c.base)
 	}
-	return fmt.Errorf("%s refused the token: it must be the node's admin.token", c.base)
+	return fmt.Errorf("%s refused the token: it must be the node's admin.token, or one of admin.tokens", c.base)
 }
 
 // notAdminError returns the error for an answer that is not from an admin listener.

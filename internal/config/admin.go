@@ -14,6 +14,7 @@ type Admin struct {
 	Token   Secret // "" closes all endpoints that need a token
 	// TokenFile is the file that Token is from; "" for none.
 	TokenFile string
+	Tokens    []AdminToken
 	TLS       *AdminTLS // nil: none
 }
 
@@ -34,12 +35,13 @@ func (a *Admin) Exposed() bool {
 
 func (a *Admin) keys() keys {
 	token := key("token", secret(&a.Token, inHeader).live(), "${ADMIN_TOKEN}",
-		"Opens `/admin/`, which is closed without one. Visible ASCII without spaces")
+		"Opens all of `/admin/`. Visible ASCII without spaces")
 	return slices.Concat(keys{
 		key("address", text(&a.Address, host, "127.0.0.1"), "10.0.0.1",
 			"Address of the listener for health, metrics and the admin API. It is not for clients"),
 		key("port", integer(&a.Port, 9080, maxPort), "9081", "Port of that listener"),
 	}, orFile(token, &a.TokenFile, "/secrets/admin-token"), keys{
+		nested("tokens", list(&a.Tokens, (*AdminToken).keys, a.checkToken).live()),
 		nested("tls", optional(&a.TLS, (*AdminTLS).keys, a.checkTLS)),
 	})
 }

@@ -62,7 +62,8 @@ server: {address: 10.0.0.1, port: 80, domain: S3.Example.test, allowed_hosts: [C
   tls: {cert: /c, key: /k, min_version: "1.3"}, security_limits: {max_header_size: 32KiB, max_uri_length: 4KB,
   max_body_size: 20MB}, timeouts: {header: 3s, idle: 4s, stall: 5s}, min_rate: 0, request_timeout: 2m,
   uploads: {max_size: 2GiB, max_concurrent: 66}}
-admin: {address: 127.0.0.1, port: 9000, token: "${ADMIN_TOKEN}", tls: {cert: a.pem, key: a.key, client_ca: ops.pem}}
+admin: {address: 127.0.0.1, port: 9000, token: "${ADMIN_TOKEN}", tls: {cert: a.pem, key: a.key, client_ca: ops.pem},
+  tokens: [{name: ci, token: c1-t0k3n, actions: [purge], buckets: [products]}]}
 cluster:
   bind: 0.0.0.0:1001
   advertise: 10.0.0.1:1001
@@ -199,7 +200,10 @@ func TestEveryKeyArrives(t *testing.T) {
 			RequestTimeout: 2 * time.Minute,
 			Timeouts:       Timeouts{Header: 3 * time.Second, Idle: 4 * time.Second, Stall: 5 * time.Second}, Uploads: Uploads{2 << 30, 66},
 		},
-		Admin: Admin{Address: "127.0.0.1", Port: 9000, Token: "t0ken", TLS: &AdminTLS{Cert: "a.pem", Key: "a.key", ClientCA: "ops.pem"}},
+		Admin: Admin{
+			Address: "127.0.0.1", Port: 9000, Token: "t0ken", TLS: &AdminTLS{Cert: "a.pem", Key: "a.key", ClientCA: "ops.pem"},
+			Tokens: []AdminToken{{Name: "ci", Token: "c1-t0k3n", Actions: []string{"purge"}, Buckets: []string{"products"}}},
+		},
 		Cluster: Cluster{
 			Bind: "0.0.0.0:1001", Advertise: "10.0.0.1:1001", PeerBind: "0.0.0.0:1002",
 			Join:      []string{"dns+rook-headless:7946", "10.0.0.2:1001"},

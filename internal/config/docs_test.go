@@ -20,7 +20,7 @@ const longSecret = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789ab
 
 // docsEnvironment has all variables of the examples in the docs.
 func docsEnvironment() Getenv {
-	return environment("ADMIN_TOKEN", "t0ken", "ACCESS_KEY", "AKIA", "SECRET_KEY", "s3cret",
+	return environment("ADMIN_TOKEN", "t0ken", "CI_TOKEN", "c1-t0k3n", "ACCESS_KEY", "AKIA", "SECRET_KEY", "s3cret",
 		"GOSSIP_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=", "JWT_SECRET", longSecret, "SIGN_SECRET", longSecret,
 		"REDIS_SECRET", longSecret, "REPORTS_SECRET", longSecret, "CLIENT_SECRET", longSecret,
 		"REDIS_PASSWORD", "p", "HF_TOKEN", "hf_token", "SESSION_SECRET", sessionSecret)

@@ -67,7 +67,7 @@ buckets: [{name: &name b, s3: {bucket: *name, endpoint: http://${HOST}:9000, sec
 `
 	c := mustParse(t, text, getenv)
 	if c.Node != (Node{Name: "n-4", Zone: "n-1", DataDir: "x}, admin: {token: known"}) ||
-		c.Admin != (Admin{Address: "127.0.0.1", Port: 9081}) {
+		c.Admin.Listen() != "127.0.0.1:9081" || c.Admin.Token != "" {
 		t.Errorf("%+v %+v", c.Node, c.Admin)
 	}
 	if !reflect.DeepEqual(c.Server, serverAt("127.0.0.1", 8081)) || c.Log.Access || c.Log.Level.String() != "WARN" {

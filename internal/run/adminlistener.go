@@ -29,7 +29,7 @@ func serveAdmin(e env, ln net.Listener, h http.Handler) (*http.Server, error) {
 
 // secureAdmin adds TLS to the admin listener if it is configured.
 func secureAdmin(e env, ln net.Listener) (net.Listener, error) {
-	if e.cfg.Admin.Token == "" && len(e.cfg.JWT.AdminClaims) == 0 && e.cfg.Admin.Exposed() {
+	if e.cfg.Admin.Token == "" && len(e.cfg.Admin.Tokens)+len(e.cfg.JWT.AdminClaims) == 0 && e.cfg.Admin.Exposed() {
 		e.log.Warn("the admin listener is reachable from other machines, which can read its metrics; "+
 			"without admin.token and jwt.admin_claims everything else is refused",
 			"address", ln.Addr().String())

@@ -133,6 +133,11 @@ func adminSettings(cfg *config.Config) *admin.Settings {
 			mirrors = append(mirrors, b.Name)
 		}
 	}
+	var tokens []admin.NamedToken
+	for _, t := range cfg.Admin.Tokens {
+		tokens = append(tokens,
+			admin.NamedToken{Name: t.Name, Token: string(t.Token), Actions: t.Actions, Buckets: t.Buckets})
+	}
 	return admin.NewSettings(string(cfg.Admin.Token), names, cfg.Views()).WithPaths(paths).WithMirrors(mirrors).
-		WithStores(cfg.Places(), cfg.Events.WebhookEndpoint)
+		WithStores(cfg.Places(), cfg.Events.WebhookEndpoint).WithTokens(tokens)
 }

@@ -23,9 +23,10 @@ type Purge struct {
 	ID   string    `json:"id"`
 	Time time.Time `json:"time"`
 	Node string    `json:"node"` // which received the request
-	// Operator is the subject of the operator's own token; nil for the admin token.
+	// Operator is the subject of the operator's own token, or Token; nil for the admin token.
 	Operator *string `json:"operator"`
-	Kind     string  `json:"kind"` // key, prefix, tag, bucket or all
+	Token    string  `json:"token,omitempty"` // the name of a token from admin.tokens
+	Kind     string  `json:"kind"`            // key, prefix, tag, bucket or all
 	Bucket   string  `json:"bucket,omitempty"`
 	// Names are the first keys or tags, or the prefix. Count is the number of all of them.
 	Names []string `json:"names"`

@@ -1,0 +1,48 @@
+package config
+
+import (
+	"regexp"
+	"slices"
+)
+
+// AdminToken is a named token that opens a part of the admin API.
+type AdminToken struct {
+	Name      string
+	Token     Secret
+	TokenFile string // the file that Token is from; "" for none
+	Actions   []string
+	Buckets   []string // nil for all
+}
+
+var adminAction = matching("action", regexp.MustCompile(`^(view|purge|warm)$`).MatchString,
+	"%q: want view, purge or warm")
+
+func (t *AdminToken) keys() keys {
+	token := key("token", secret(&t.Token, inHeader).must(), "${CI_TOKEN}", "The token. Visible ASCII without spaces")
+	return slices.Concat(keys{
+		key("name", text(&t.Name, keyID, "").must(), "ci",
+			"Name of a [token with limited rights](security.md#tokens-with-limited-rights), "+
+				"for the audit log and the history of purges"),
+	}, orFile(token, &t.TokenFile, "/secrets/ci-token"), keys{
+		key("actions", texts(&t.Actions, adminAction).must(), "[purge, warm]",
+			"What the token allows: `view`, `purge` and `warm`"),
+		key("buckets", texts(&t.Buckets, plainText).as("", "all"), "[products]",
+			"The buckets in which it allows that, by the names that clients use"),
+	})
+}
+
+func (a *Admin) checkToken(t *AdminToken, s *section) {
+	hasName := func(other AdminToken) bool { return other.Name == t.Name }
+	hasToken := func(other AdminToken) bool { return other.Token == t.Token }
+	isRepeated := t.Token == a.Token || slices.ContainsFunc(a.Tokens, hasToken)
+	switch {
+	case t.Name != "" && slices.ContainsFunc(a.Tokens, hasName):
+		s.fail("name", "%s is given twice", t.Name)
+	case t.Token != "" && isRepeated:
+		s.fail("name", "%s needs a token of its own", t.Name)
+	case s.has("actions") && s.isEmpty("actions"):
+		s.fail("actions", "want at least one of view, purge and warm")
+	case s.has("buckets") && s.isEmpty("buckets"):
+		s.fail("buckets", "want at least one; without this key the token is for all buckets")
+	}
+}
