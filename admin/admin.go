@@ -22,6 +22,7 @@ import (
 	"rookery/internal/cost/savings"
 	"rookery/internal/object"
 	"rookery/internal/obs/audit"
+	"rookery/internal/obs/tail"
 	"rookery/internal/purge/s3event"
 )
 
@@ -56,6 +57,8 @@ type Options struct {
 	Council Council
 	// Savings adds up the ledgers of all nodes. It may wait for them.
 	Savings func(ctx context.Context, q savings.Query) (Ledgers, error)
+	// Clients does the same with their ledgers of clients; nil for none.
+	Clients func(ctx context.Context, q savings.Query) (Ledgers, error)
 	// Forecasts adds up the simulations of all nodes.
 	Forecasts func(context.Context) (Forecasts, error)
 	// AdviceSettings returns the settings of a configured bucket; nil for no advice.
@@ -71,6 +74,8 @@ type Options struct {
 	Explain func(context.Context, object.Key) Explanation
 	// RecentTraffic asks every node for its answers of the last hour, and may wait for them; nil for none.
 	RecentTraffic func(context.Context) RecentTraffic
+	// Tail asks every node for its requests since the viewer's last call, and may wait for them; nil for none.
+	Tail func(ctx context.Context, viewer string, f tail.Filter) Tail
 	// PurgeLog keeps the history of purges; nil for none.
 	PurgeLog PurgeLog
 	// Folder lists a page of a folder, and may wait for S3; nil where that is not possible.
@@ -119,6 +124,7 @@ func New(opts Options) http.Handler {
 		{path: "/admin/cluster", view: true, serve: h.cluster},
 		{path: "/admin/nodes", view: true, serve: h.nodes},
 		{path: "/admin/traffic", view: true, serve: h.traffic},
+		{path: "/admin/tail", view: true, serve: h.tail},
 		{path: "/admin/objects", view: true, serve: h.folder},
 		{path: "/admin/ring", view: true, serve: h.ring},
 		{path: "/admin/cache/stats", view: true, serve: h.stats},

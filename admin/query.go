@@ -41,6 +41,15 @@ func (q *query) one(name string) string {
 	return q.values.Get(name)
 }
 
+// flag reads true or false; false if the parameter is not given.
+func (q *query) flag(name string) bool {
+	value := q.one(name)
+	if value != "" && value != "true" && value != "false" {
+		q.fail(fmt.Errorf("%s must be true or false, not %q", name, value))
+	}
+	return value == "true"
+}
+
 // key reads key=bucket:name, and versionId= if it is given.
 func (q *query) key(s *Settings) object.Key {
 	k, err := ParseKey(q.one("key"))

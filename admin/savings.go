@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"math"
@@ -51,11 +52,16 @@ type NodeFault struct {
 	Reason string `json:"reason"`
 }
 
-// SavingsRow has the counts and the cost of a bucket, a prefix, a day or an hour.
+// SavingsRow has the counts and the cost of a bucket, a prefix, a client, a day or an hour.
 type SavingsRow struct {
 	Time   *time.Time `json:"time,omitempty"` // when the day or hour begins
 	Bucket string     `json:"bucket,omitempty"`
 	Prefix string     `json:"prefix,omitempty"`
+	// Kind is only set by client: "client", which has Client and may have Issuer, "anonymous", "nodes", "others" or
+	// "unknown".
+	Kind   string `json:"kind,omitempty"`
+	Client string `json:"client,omitempty"`
+	Issuer string `json:"issuer,omitempty"`
 	// Rest says that the row has everything that is too small for a row of its own.
 	Rest bool `json:"rest,omitempty"`
 
@@ -127,19 +133,26 @@ func (h *handler) savings(w http.ResponseWriter, r *http.Request) {
 		writeError(w, http.StatusBadRequest, codeBadRequest, p.err.Error())
 		return
 	}
-	ledgers, err := h.Savings(r.Context(), q)
+	v, err := h.savingsBy(r.Context(), q, now)
 	if err != nil {
 		writeError(w, http.StatusServiceUnavailable, codeUnavailable, "cannot read the ledger: "+err.Error())
 		return
 	}
-	q.From = q.Start(now)
-	v := savingsView(q, &ledgers)
 	if format == "csv" || format == "" && strings.Contains(r.Header.Get("Accept"), "text/csv") {
 		w.Header().Set("Content-Type", "text/csv; charset=utf-8")
 		_ = v.WriteCSV(w) // fails only if the client has disconnected
 		return
 	}
 	writeJSON(w, http.StatusOK, v)
+}
+
+func (h *handler) savingsBy(ctx context.Context, q savings.Query, now time.Time) (*Savings, error) {
+	if q.By == savings.ByClient {
+		return h.savingsByClient(ctx, q, now)
+	}
+	ledgers, err := h.Savings(ctx, q)
+	q.From = q.Start(now)
+	return savingsView(q, &ledgers), err
 }
 
 // savingsQuery reads from and to.

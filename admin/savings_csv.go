@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"rookery/internal/cost/savings"
 )
 
 // Notes returns what a reader of the figures must know: the warnings, whether they are synthetic, and whose counts are
@@ -26,7 +28,13 @@ func (v *Savings) Notes() []string {
 // WriteCSV writes the rows, and the total with the notes as the last one.
 func (v *Savings) WriteCSV(w io.Writer) error {
 	out := csv.NewWriter(w)
-	err := out.Write([]string{
+	notes := v.Notes()
+	write := func(cells []string, _ ...string) error { return out.Write(cells) }
+	if v.By == string(savings.ByClient) { // only this table has the columns for clients
+		notes = append(notes, howApportioned)
+		write = func(cells []string, client ...string) error { return out.Write(append(cells, client...)) }
+	}
+	err := write([]string{
 		"time", "bucket", "prefix", "rest", "requests_hot", "requests_disk",
 		"requests_peer", "requests_origin", "requests_lists", "requests_other",
 		"bytes_hot", "bytes_disk", "bytes_peer", "bytes_origin", "bytes_lists",
@@ -34,15 +42,16 @@ func (v *Savings) WriteCSV(w io.Writer) error {
 		"zone_bytes", "node_hours", "s3_alone", "paid", "saved",
 		"nodes", "saved_after_nodes", "currency", "not_found", "notes", "requests_redis", "bytes_redis",
 		"requests_confirmed",
-	})
+	}, "kind", "client", "issuer")
 	for _, row := range v.Rows {
 		at := ""
 		if row.Time != nil {
 			at = row.Time.Format(time.RFC3339)
 		}
-		err = errors.Join(err, out.Write(row.cells(at, v.Currency, "")))
+		err = errors.Join(err,
+			write(row.cells(at, v.Currency, ""), row.Kind, cellText(row.Client), cellText(row.Issuer)))
 	}
-	err = errors.Join(err, out.Write(v.Total.cells("total", v.Currency, strings.Join(v.Notes(), " "))))
+	err = errors.Join(err, write(v.Total.cells("total", v.Currency, strings.Join(notes, " ")), "", "", ""))
 	out.Flush()
 	return errors.Join(err, out.Error())
 }

@@ -145,7 +145,7 @@ func TestInvalidSavingsQueries(t *testing.T) {
 	var q savings.Query
 	srv := listen(t, withSavings(&q))
 	for query, want := range map[string]string{
-		"by=object":                     "want bucket, prefix, day or hour",
+		"by=object":                     "want bucket, prefix, client, day or hour",
 		"from=yesterday":                "must be a date",
 		"from=2026-02-02&to=2026-02-01": "is not before",
 		"format=xml":                    "json or csv",

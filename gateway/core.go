@@ -63,6 +63,10 @@ type Options struct {
 	// Timed is called after each request with its duration. bucket is "" for requests that match none. It must be
 	// safe for concurrent use and not block. nil: none.
 	Timed func(bucket string, took time.Duration)
+	// Observers returns further observers of a route's requests, at each reload. nil: none.
+	Observers func(*Route) []serve.Observer
+	// IsWatched reports whether one of them needs to know where the time of each request goes. nil: never.
+	IsWatched func() bool
 }
 
 func (o *Options) setDefaults() {
@@ -103,7 +107,7 @@ func New(o Options) (*Core, error) {
 	sender := &upload.Sender{Writer: o.Writer, HoldBody: o.HoldBody, SpoolDir: o.SpoolDir, Log: o.Log}
 	outputs := &observe.Options{
 		Log: o.Log, Metrics: o.Metrics, AccessLog: o.AccessLog, Audit: o.Audit, Ledger: o.Ledger,
-		Exemplar: o.Exemplar, Answered: o.Answered, Timed: o.Timed,
+		Exemplar: o.Exemplar, Answered: o.Answered, Timed: o.Timed, Further: o.Observers,
 	}
 	c := &Core{log: o.Log, ready: o.Ready, timeouts: o.Patience.orDefault()}
 	c.streams.ctx, c.streams.end = context.WithCancel(context.Background())
@@ -112,7 +116,7 @@ func New(o Options) (*Core, error) {
 	c.inner = serve.New(serve.Options{
 		Reader: o.Reader, Writes: o.Writer != nil, Observers: outputs.Observers,
 		Chain: func(r *Route) serve.Chain { return chainOf(r, sender) },
-		Log:   o.Log, Metrics: o.Metrics, Audit: o.Audit, Tracer: o.Tracer,
+		Log:   o.Log, Metrics: o.Metrics, Audit: o.Audit, Tracer: o.Tracer, IsWatched: o.IsWatched,
 		BufferBytes: o.BufferBytes, MemoryBytes: o.MemoryBytes, SendGate: o.Turns,
 		Ready: o.Ready, Health: o.Health, Now: o.Now, NewRequestID: o.NewRequestID,
 	})

@@ -52,7 +52,8 @@ type cli struct {
 	Purge    purgeCmd    `cmd:"" help:"Purge objects on every node, and wait until no node serves them any more."`
 	Warm     warmCmd     `cmd:"" help:"Fill the cache before clients ask for the objects."`
 	Watch    watchCmd    `cmd:"" help:"Print the changes of a bucket as they happen."`
-	Savings  savingsCmd  `cmd:"" help:"Show what the cluster has saved, by bucket, prefix, day or hour."`
+	Tail     tailCmd     `cmd:"" help:"Print the requests of all nodes as they happen."`
+	Savings  savingsCmd  `cmd:"" help:"Show what the cluster has saved, by bucket, prefix, client, day or hour."`
 	Ring     ringCmd     `cmd:"" help:"Show which node owns an object."`
 	Reload   reloadCmd   `cmd:"" help:"Make a node read its configuration file again."`
 	Drain    drainCmd    `cmd:"" help:"Take a node out of the ring and stop it."`

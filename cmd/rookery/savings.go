@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,7 +21,7 @@ type savingsCmd struct {
 	nodeFlags
 	From string `help:"Where to begin: a date such as 2026-12-01, a time such as 2026-12-01T08:00:00Z, or a duration before now such as 7d. If not given, thirty days before the end, or one day with --by hour." placeholder:"TIME"`
 	To   string `help:"Where to end; a date is included. Now if not given." placeholder:"TIME"`
-	By   string `help:"What each line is for: ${enum}." enum:"bucket,prefix,day,hour" default:"bucket"`
+	By   string `help:"What each line is for: ${enum}." enum:"bucket,prefix,client,day,hour" default:"bucket"`
 
 	CSV    bool `name:"csv" help:"Print CSV with all counts, for a spreadsheet."`
 	Why    bool `help:"Show why the nodes have sent requests to S3, by bucket, and which settings would save them, instead."`
@@ -30,7 +31,7 @@ type savingsCmd struct {
 // Help returns the last part of the --help text.
 func (savingsCmd) Help() string {
 	return "The prices are those of the configuration (prices).\n\nExamples:\n\n" +
-		"\trookery savings --by prefix --from 2026-12-01\n" +
+		"\trookery savings --by prefix --from 2026-12-01\n\trookery savings --by client\n" +
 		"\trookery savings --by day --from 7d --csv > week.csv\n\trookery savings --why\n\trookery savings --what-if\n"
 }
 
@@ -98,11 +99,15 @@ func savingsText(s *admin.Savings) string {
 	var out strings.Builder
 	out.WriteString(periodText(s.From, s.To, len(s.Nodes), s.Currency))
 	table := tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(table, "%s\tREADS\tHITS\tSENT\tS3 REQUESTS\tFROM S3\tS3 ALONE\tPAID\tSAVED\n", strings.ToUpper(s.By))
-	for i := range s.Rows {
-		savingsLine(table, savingsName(&s.Rows[i], s.By), &s.Rows[i])
+	columns, line := "READS\tHITS\tSENT\tS3 REQUESTS\tFROM S3", savingsLine
+	if s.By == "client" {
+		columns, line = "REQUESTS\tMISSES\tSENT\tS3 REQUESTS", clientLine
 	}
-	savingsLine(table, "total", &s.Total)
+	fmt.Fprintf(table, "%s\t%s\tS3 ALONE\tPAID\tSAVED\n", strings.ToUpper(s.By), columns)
+	for i := range s.Rows {
+		line(table, savingsName(&s.Rows[i], s.By), &s.Rows[i])
+	}
+	line(table, "total", &s.Total)
 	_ = table.Flush() // a strings.Builder returns no errors
 	if s.Total.Cost.Nodes != 0 {
 		fmt.Fprintf(&out, "\n%.1f node hours cost %s. After that the cluster has saved %s.\n",
@@ -139,9 +144,20 @@ func savingsLine(w io.Writer, name string, r *admin.SavingsRow) {
 		money(r.Cost.S3Alone), money(r.Cost.Paid), money(r.Cost.Saved))
 }
 
+func clientLine(w io.Writer, name string, r *admin.SavingsRow) {
+	all := func(s *admin.BySource) uint64 { return s.Objects() + s.Lists + s.Other }
+	fmt.Fprintf(w, "%s\t%d\t%d\t%s\t%d\t%s\t%s\t%s\n", name, all(&r.Requests), r.Requests.Origin+r.Confirmed,
+		size(int64(all(&r.Bytes))), r.S3.Gets+r.S3.Heads+r.S3.Lists,
+		money(r.Cost.S3Alone), money(r.Cost.Paid), money(r.Cost.Saved))
+}
+
 // savingsName returns the first cell of a line.
 func savingsName(r *admin.SavingsRow, by string) string {
 	switch {
+	case r.Issuer != "":
+		return quoted(r.Client) + " (" + quoted(r.Issuer) + ")"
+	case by == "client":
+		return cmp.Or(quoted(r.Client), "("+r.Kind+")")
 	case r.Time != nil && by == "hour":
 		return r.Time.Format("2006-01-02 15:04")
 	case r.Time != nil:

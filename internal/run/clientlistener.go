@@ -33,6 +33,7 @@ func newGateway(e env, policy gateway.Policy, p gatewayParts) (*gateway.Core, er
 		Log: e.log, AccessLog: e.options.AccessLog, Metrics: e.metrics, Ready: p.isReady,
 		Audit: t.outputs.audit, Tracer: t.outputs.tracer, Ledger: readCounter{t.ledger, t.hottest},
 		Exemplar: t.exemplars.Add, Timed: t.durations.addRequest,
+		IsWatched: t.watches.IsWatched, Observers: t.observers,
 	}
 	if p.facade != nil {
 		o.Answered = p.facade.Answered

@@ -44,7 +44,7 @@ var closingOrder = []string{
 	"listener for clients",
 	"watch of files: server_tls", // only without ACME
 	"policy",
-	"hand-over of the savings ledger",
+	"hand-over of the savings ledger", "hand-over of the clients ledger",
 	"listener for operators",
 	"watch of files: admin_tls",
 	"histories",
@@ -67,7 +67,7 @@ var closingOrder = []string{
 	"lists for other nodes",
 	"Redis",
 	"origins",
-	"savings ledger",
+	"clients ledger", "savings ledger",
 	"store (exclusive)",
 	"operators (admin.address, admin.port)",
 	"clients (server.address, server.port)",

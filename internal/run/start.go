@@ -16,6 +16,7 @@ import (
 	"rookery/internal/peer/mesh"
 	"rookery/internal/prewarm"
 	"rookery/internal/run/reserves"
+	"rookery/internal/run/status"
 	"rookery/node"
 	"rookery/ring"
 )
@@ -126,7 +127,8 @@ func start(ctx context.Context, e env) (*Node, error) {
 	}
 	membership := newMembership(e, members, identity, purges)
 	telemetry := newTelemetry(e, live, membership, outputs, forecast, purges)
-	ledger := keepLedger(e, telemetry.ledger, disk, membership.mesh)
+	ledger := keepLedger(e, status.SavingsLedger, telemetry.ledger, disk, membership.mesh)
+	clientLedger := keepLedger(e, status.ClientLedger, telemetry.clients, disk, membership.mesh)
 
 	// The cache, and its sources of bytes. Origins call the cache only for writes, which begin after it exists.
 	var cache *node.Node
@@ -162,6 +164,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	var tasks atomic.Pointer[prewarm.Tasks] // nil until the node is in its cluster
 	views.register()
 	ledger.Register()
+	clientLedger.Register()
 	prewarm.Handle(membership.mesh.Mux(), tasks.Load)
 	others.lists.Handle(membership.mesh.Mux(), listReceiver{cache, telemetry.causes})
 	if err := membership.join(ctx, e, cache, gate, outputs.tracer); err != nil {
@@ -189,6 +192,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	}
 
 	// Clients. The ledger is handed over after the last response, and streams end before their server waits for them.
+	e.life.onClose("hand-over of the clients ledger", withoutError(clientLedger.HandOver))
 	e.life.onClose("hand-over of the savings ledger", withoutError(ledger.HandOver))
 	routes := newRoutes(e, live, clientCAs, media,
 		liveParts{feed: feed, audit: telemetry.outputs.audit})

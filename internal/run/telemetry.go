@@ -15,10 +15,13 @@ import (
 	"rookery/internal/obs/hottest"
 	"rookery/internal/obs/metricspage"
 	"rookery/internal/obs/readout"
+	"rookery/internal/obs/tail"
 	"rookery/internal/obs/trace"
 	"rookery/internal/origin/s3client"
 	"rookery/internal/peer/mesh"
 	"rookery/internal/run/status"
+	"rookery/internal/serve"
+	"rookery/internal/serve/observe"
 	"rookery/store"
 )
 
@@ -79,9 +82,11 @@ type telemetry struct {
 	readout   readout.Reader        // of metrics
 	durations durations
 	ledger    *savings.Ledger
+	clients   *savings.Ledger
 	hottest   *hottest.Counter
 	forecast  *forecast.Forecast
 	causes    *causes.Explainer
+	watches   tail.Watches
 }
 
 // newTelemetry begins to count. The ledger counts the node's hours from this call.
@@ -94,17 +99,27 @@ func newTelemetry(
 		causes:  newExplainer(live, p, f, m.ring),
 		readout: readout.Reader{Set: e.metrics}, durations: newDurations(e.cfg),
 		ledger: savings.New(savings.Options{Depth: depth, Log: e.log}), hottest: hottest.New(depth, time.Now),
+		clients: savings.New(savings.Options{Depth: savings.OfClients, Log: e.log}),
 	}
 }
 
 // keepLedger stores the ledger's counts until the node closes.
-func keepLedger(e env, ledger *savings.Ledger, disk *store.Store, others *mesh.Mesh) *status.LedgerKeeper {
+func keepLedger(e env, name string, ledger *savings.Ledger, disk *store.Store, others *mesh.Mesh) *status.LedgerKeeper {
 	keeper := &status.LedgerKeeper{
-		Ledger: ledger, Store: disk, Mesh: others, Log: e.log,
+		Name: name, Ledger: ledger, Store: disk, Mesh: others, Log: e.log,
 		InCluster: func() bool { return !e.cfg.Cluster.Alone() && e.life.isReady() },
 	}
-	e.life.onStop("savings ledger", keeper.Start())
+	e.life.onStop(name+" ledger", keeper.Start())
 	return keeper
+}
+
+// observers implements gateway.Options.Observers.
+func (t *telemetry) observers(r *serve.Route) []serve.Observer {
+	all := []serve.Observer{observe.Tail(&t.watches)}
+	if r.Bucket != "" && !r.Unbilled {
+		all = append(all, observe.Clients(t.clients, r))
+	}
+	return all
 }
 
 // countS3 returns the function that counts a bucket's requests to S3.

@@ -27,7 +27,9 @@ type views struct {
 	explainer *status.Explainer
 	purges    *status.PurgeHistory
 	savings   *status.Savings
+	clients   *status.Savings
 	forecasts *status.Forecasts
+	tail      *status.Tail
 }
 
 // viewSources are the parts that the views read.
@@ -64,6 +66,7 @@ func newViews(e env, s viewSources) *views {
 	v.cache = &status.Cache{Node: s.cache, Store: s.disk, Purges: state, Current: current}
 	v.copies = &status.Copies{Mesh: others, Cache: v.cache}
 	v.hottest = &status.Hottest{Mesh: others, Counter: t.hottest}
+	v.tail = &status.Tail{Mesh: others, Watches: &t.watches}
 	v.traffic = &status.Traffic{Mesh: others, Readout: &t.readout, Durations: t.durations.toBuckets}
 	v.nodes = &status.Nodes{
 		Mesh: others, Health: v.health, Cache: v.cache, Traffic: v.traffic, Purges: state, Current: current,
@@ -71,7 +74,8 @@ func newViews(e env, s viewSources) *views {
 	}
 	v.explainer = &status.Explainer{Copies: v.copies, Nodes: v.nodes, Store: s.disk, Current: current}
 	v.purges = &status.PurgeHistory{Mesh: others, Store: s.disk, Log: e.log}
-	v.savings = &status.Savings{Mesh: others, Ledger: t.ledger, Prices: s.live.prices}
+	v.savings = &status.Savings{Name: status.SavingsLedger, Mesh: others, Ledger: t.ledger, Prices: s.live.prices}
+	v.clients = &status.Savings{Name: status.ClientLedger, Mesh: others, Ledger: t.clients, Prices: s.live.prices}
 	v.forecasts = &status.Forecasts{
 		Mesh: others, Forecast: t.forecast, Savings: v.savings, Store: s.disk,
 		DiskBytes: e.cfg.Cache.TotalDiskBytes(),
@@ -89,7 +93,9 @@ func (v *views) register() {
 	v.nodes.Register()
 	v.purges.Register()
 	v.savings.Register()
+	v.clients.Register()
 	v.forecasts.Register()
+	v.tail.Register()
 }
 
 // keepHistories samples the traffic and stores the history of purges until the node closes.
@@ -125,7 +131,7 @@ func (v *views) adminOptions(e env, s adminSources) admin.Options {
 		Health: v.health.Report, Ready: v.health.Ready, WriteMetrics: s.telemetry.metricsPage(e.cfg).ServeHTTP,
 		Cluster: clusterView, Nodes: v.nodes.All, Owners: s.cache.Owners, LeaseEnd: s.purges.state.LeaseEnd,
 		Stats: v.cache.Stats, Held: v.cache.Held, Copies: v.copies.Of, Hottest: v.hottest.Lists,
-		Explain: v.explainer.Explain,
+		Explain: v.explainer.Explain, Tail: v.tail.Poll, Clients: v.clients.Sum,
 		Folder: func(ctx context.Context, q admin.FolderQuery) (admin.Folder, error) {
 			return folder(ctx, s.cache, q)
 		},

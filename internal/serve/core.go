@@ -45,6 +45,8 @@ type Options struct {
 	SendGate *sendgate.Gate
 	// Tracer traces a share of the requests; nil traces none.
 	Tracer *trace.Tracer
+	// IsWatched reports whether an observer needs the Timing of all requests at the moment; nil for never.
+	IsWatched func() bool
 
 	// The following are required.
 
@@ -127,7 +129,7 @@ func (c *Core) begin(ctx context.Context, x *Exchange) {
 	}
 	x.context.client, x.context.watch = ctx, r.Watch
 	x.context.now, x.context.started, x.context.within = c.options.Now, e.Started, p.within
-	if c.options.Tracer != nil || p.slowAfter > 0 {
+	if c.options.Tracer != nil || c.timesAll(p) {
 		x.context.scope = x.facts.beginTiming()
 	}
 }

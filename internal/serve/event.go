@@ -27,6 +27,7 @@ type Event struct {
 	IsProbe           bool       // a load balancer's request for /health or /ready
 	Bucket            string     // "" for none
 	Kind              s3api.Kind // GetObject too if the request ended before its operation was parsed
+	Name              string     // the object or prefix that the client has named, even if it was refused
 	Key               object.Key
 	Variant           uint64 // the hash of the description of the variant that was read; 0 for the object itself
 

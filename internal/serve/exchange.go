@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -191,6 +192,7 @@ func (x *Exchange) finish(ctx context.Context, sent int64, err error) {
 		ended = x.Now()
 	}
 	e.Context, e.Took, e.Kind = ctx, ended.Sub(e.Started), x.Op.Kind
+	e.Name = cmp.Or(x.facts.requested.Name, x.Op.List.Prefix)
 	e.Status, e.Length, e.Sent, e.Err = x.Status, x.length, sent, err
 	x.facts.core.inFlight.Add(-1)
 	x.limits.settle(sent)

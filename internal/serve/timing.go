@@ -19,7 +19,12 @@ type Timing struct {
 	times trace.Times
 }
 
-// beginTiming sets the event's Timing if the request is traced or may be logged as slow. It returns the scope for
+// timesAll reports whether requests need a Timing even if they are not traced.
+func (c *Core) timesAll(p *policy) bool {
+	return p.slowAfter > 0 || (c.options.IsWatched != nil && c.options.IsWatched())
+}
+
+// beginTiming sets the event's Timing if the request is traced, or if all are timed. It returns the scope for
 // the request's context; nil otherwise.
 func (f *facts) beginTiming() *trace.Scope {
 	p, r := f.policy, f.request
@@ -30,7 +35,7 @@ func (f *facts) beginTiming() *trace.Scope {
 		name = "HTTP" // the client chooses it
 	}
 	span := f.core.options.Tracer.Request(r.Header, p.trusted.Contains(r.peer()), name)
-	if span == nil && p.slowAfter == 0 {
+	if span == nil && !f.core.timesAll(p) {
 		return nil
 	}
 	t := new(Timing)

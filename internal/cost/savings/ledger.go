@@ -32,7 +32,7 @@ type Disk interface {
 
 // Options are the arguments of New.
 type Options struct {
-	Depth int              // how many segments of a key belong to its prefix
+	Depth int              // how many segments of a key belong to its prefix, or OfClients
 	Now   func() time.Time // nil is time.Now
 	Log   *slog.Logger
 }
@@ -130,6 +130,7 @@ func (l *Ledger) dayOf(hour int64, p period) (day period, err error) {
 	err = l.scan(nil, hourKey, number*hoursPerDay, (number+1)*hoursPerDay, func(other int64, stored period) {
 		if other != hour {
 			day.addAll(stored)
+			day = day.trimmed()
 		}
 	})
 	day.addAll(p)
@@ -181,9 +182,7 @@ func (l *Ledger) collect() {
 		seconds := uint64(up / time.Second)
 		l.current.add(Account{}, Counts{NodeSeconds: seconds, CauseSeconds: seconds})
 	}
-	if len(l.current) > maxLive {
-		l.current = l.current.largest(2 * maxAccounts)
-	}
+	l.current = l.current.trimmed()
 }
 
 // figures are the figures for the requests and the bytes of each source.

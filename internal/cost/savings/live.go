@@ -34,6 +34,9 @@ func newLive(depth int) *live { return &live{depth: depth, cells: map[Account]*c
 // accountOf returns where a key is counted.
 func accountOf(bucket, key string, depth int) Account {
 	end := 0
+	if depth == OfClients {
+		end = len(key)
+	}
 	for range depth {
 		n := strings.IndexByte(key[end:], '/')
 		if n < 0 {

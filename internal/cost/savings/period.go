@@ -25,6 +25,14 @@ func (p period) addAll(other period) {
 	}
 }
 
+// trimmed bounds the memory of a period that is still being added up.
+func (p period) trimmed() period {
+	if len(p) > maxLive {
+		return p.largest(2 * maxAccounts)
+	}
+	return p
+}
+
 // largest returns the period with at most most prefixes, those with the highest weight. The others
 // are counted in the rest of their bucket. If there are too many buckets as well, the smallest are
 // counted together.

@@ -3,6 +3,7 @@ package savings
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"time"
 
 	"rookery/internal/lib/wire"
@@ -17,6 +18,8 @@ const (
 	ByPrefix Group = "prefix"
 	ByDay    Group = "day"
 	ByHour   Group = "hour"
+	// ByClient is no sum of one ledger: see Apportion.
+	ByClient Group = "client"
 )
 
 // Query selects what Sum adds up.
@@ -28,8 +31,8 @@ type Query struct {
 // Check returns an error if the ledger cannot answer the query at a time.
 func (q Query) Check(now time.Time) error {
 	switch {
-	case q.By != ByBucket && q.By != ByPrefix && q.By != ByDay && q.By != ByHour:
-		return fmt.Errorf("by: want bucket, prefix, day or hour, got %q", q.By)
+	case !slices.Contains([]Group{ByBucket, ByPrefix, ByClient, ByDay, ByHour}, q.By):
+		return fmt.Errorf("by: want bucket, prefix, client, day or hour, got %q", q.By)
 	case !q.From.Before(q.To):
 		return fmt.Errorf("from (%s) is not before to (%s)", q.From.Format(time.RFC3339), q.To.Format(time.RFC3339))
 	case q.By == ByHour && !q.hasHours(now):
@@ -79,6 +82,7 @@ func (s Sum) addPeriod(by Group, hour int64, p period) {
 		}
 		sum.add(account, counts)
 	}
+	s[at] = sum.trimmed()
 }
 
 // span is the hours or days from <= n < to that answer a query.

@@ -12,6 +12,7 @@ import (
 
 // LedgerKeeper keeps this node's savings ledger on the disk, and on another node while this one is away.
 type LedgerKeeper struct {
+	Name   string // SavingsLedger or ClientLedger
 	Ledger *savings.Ledger
 	Store  *store.Store
 	Mesh   *mesh.Mesh
@@ -20,8 +21,11 @@ type LedgerKeeper struct {
 	Log       *slog.Logger
 }
 
-// ledgerDisk is the name of the ledger's part of the store.
-const ledgerDisk = "savings"
+// The names of a node's ledgers. Each names a part of the store, and begins the paths for other nodes.
+const (
+	SavingsLedger = "savings"
+	ClientLedger  = "clients" // releases up to 0.5.0 ignore it
+)
 
 // Start gives the ledger its disk and stores it regularly until stop is called. It works in the background, because a
 // disk that fails does not keep a node from serving.
@@ -29,7 +33,7 @@ func (k *LedgerKeeper) Start() (stop func()) { return start(k.keepLedger) }
 
 // Backfill puts past hours into a new ledger. If the ledger has a past of its own, the error is savings.ErrNotEmpty.
 func (k *LedgerKeeper) Backfill(ctx context.Context, hours []savings.PastHour) error {
-	disk, err := k.Store.Durable(ctx, ledgerDisk)
+	disk, err := k.Store.Durable(ctx, k.Name)
 	if err != nil {
 		return err
 	}
@@ -40,7 +44,7 @@ func (k *LedgerKeeper) Backfill(ctx context.Context, hours []savings.PastHour) e
 // the ledger, a new one begins.
 func (k *LedgerKeeper) keepLedger(ctx context.Context) {
 	for {
-		disk, err := k.Store.Durable(ctx, ledgerDisk)
+		disk, err := k.Store.Durable(ctx, k.Name)
 		if err != nil {
 			return // ctx has ended
 		}

@@ -11,16 +11,16 @@ import (
 	"rookery/internal/peer/mesh"
 )
 
-// ledgerPath is the path at which nodes keep copies of each other's savings ledgers.
-const ledgerPath = "/savings/ledger"
+// path returns the path at which nodes keep copies of each other's ledgers.
+func (k *LedgerKeeper) path() string { return "/" + k.Name + "/ledger" }
 
 // ledgerTimeout limits the time for a copy of the ledger.
 const ledgerTimeout = 10 * time.Second
 
 // Register lets other nodes keep copies of their ledgers on this node.
 func (k *LedgerKeeper) Register() {
-	k.Mesh.Mux().HandleFunc("POST "+ledgerPath, k.keepCopy)
-	k.Mesh.Mux().HandleFunc("DELETE "+ledgerPath, k.dropCopy)
+	k.Mesh.Mux().HandleFunc("POST "+k.path(), k.keepCopy)
+	k.Mesh.Mux().HandleFunc("DELETE "+k.path(), k.dropCopy)
 }
 
 // HandOver sends a copy of the ledger to another node, so the counts remain if this node does not return. Call it
@@ -31,7 +31,7 @@ func (k *LedgerKeeper) HandOver(ctx context.Context) {
 		if err == nil {
 			return
 		}
-		k.Log.Warn("handing the savings ledger over failed", "to", to, "err", err)
+		k.Log.Warn("handing the savings ledger over failed", "ledger", k.Name, "to", to, "err", err)
 	}
 }
 
@@ -44,7 +44,7 @@ func (k *LedgerKeeper) sendCopy(ctx context.Context, to string) error {
 	read, write := io.Pipe()
 	defer read.Close() // ends Export if the request fails
 	go func() { write.CloseWithError(k.Ledger.Export(write)) }()
-	_, err := k.Mesh.Do(ctx, mesh.Request{Method: http.MethodPost, Node: to, Path: ledgerPath, Body: read})
+	_, err := k.Mesh.Do(ctx, mesh.Request{Method: http.MethodPost, Node: to, Path: k.path(), Body: read})
 	return err
 }
 
@@ -68,7 +68,7 @@ func (k *LedgerKeeper) dropOwnCopy(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, ledgerTimeout)
 	defer cancel()
 	query := url.Values{"disk": {hex.EncodeToString(disk[:])}}
-	_, err := k.Mesh.Do(ctx, mesh.Request{Method: http.MethodDelete, Node: holder, Path: ledgerPath, Query: query})
+	_, err := k.Mesh.Do(ctx, mesh.Request{Method: http.MethodDelete, Node: holder, Path: k.path(), Query: query})
 	if err == nil {
 		err = k.Ledger.SetHolder("")
 	}

@@ -15,6 +15,7 @@ import (
 
 // Savings is the view of the savings ledgers of all nodes.
 type Savings struct {
+	Name   string // SavingsLedger or ClientLedger
 	Mesh   *mesh.Mesh
 	Ledger *savings.Ledger
 	// Prices returns the prices in use and their currency.
@@ -24,7 +25,7 @@ type Savings struct {
 }
 
 // Register serves the sums of this node's ledger to other nodes.
-func (s *Savings) Register() { s.Mesh.Mux().HandleFunc("GET "+savingsPath, s.serveSums) }
+func (s *Savings) Register() { s.Mesh.Mux().HandleFunc("GET /"+s.Name, s.serveSums) }
 
 // MarkSynthetic makes all later reports say that the ledger has counts that no client has caused.
 func (s *Savings) MarkSynthetic() { s.synthetic.Store(true) }
@@ -42,7 +43,7 @@ func (s *Savings) Sum(ctx context.Context, q savings.Query) (admin.Ledgers, erro
 		"to":   {strconv.FormatInt(q.To.Unix(), 10)},
 		"by":   {string(q.By)},
 	}
-	all.Nodes, all.Missing = s.Mesh.GetFromOthers(ctx, savingsPath, query, func(_ string, body []byte) error {
+	all.Nodes, all.Missing = s.Mesh.GetFromOthers(ctx, "/"+s.Name, query, func(_ string, body []byte) error {
 		more, err := savings.DecodeSums(body)
 		sums = append(sums, more...)
 		return err
@@ -50,9 +51,6 @@ func (s *Savings) Sum(ctx context.Context, q savings.Query) (admin.Ledgers, erro
 	all.Nodes, all.Sum = append(all.Nodes, s.Mesh.Self()), savings.Merge(sums)
 	return all, nil
 }
-
-// savingsPath is the path at which nodes give each other their sums.
-const savingsPath = "/savings"
 
 // serveSums gives another node the sum of this node's ledger.
 func (s *Savings) serveSums(w http.ResponseWriter, r *http.Request) {

@@ -48,46 +48,49 @@ type ledgerCounter struct {
 	isEvery bool // the route is that of object.Every
 }
 
-func (c *ledgerCounter) Done(e *serve.Event) {
+func (c *ledgerCounter) Done(e *serve.Event) { c.count(e, e.Key.Name, "") }
+
+// count counts a request under a name, or under unverified if its bucket may not exist.
+func (c *ledgerCounter) count(e *serve.Event, name, unverified string) {
 	bucket := e.Bucket
 	switch {
 	case e.IsRelayed:
-		c.ledger.CountRead(object.Every, "", object.SourceOrigin, e.Sent)
+		c.ledger.CountRead(object.Every, unverified, object.SourceOrigin, e.Sent)
 	case e.IsDocument:
-		c.ledger.CountList(bucket, e.Key.Name, e.Sent)
+		c.ledger.CountList(bucket, name, e.Sent)
 	case !e.Cached:
-		c.countOther(e)
+		c.countOther(e, name, unverified)
 	case e.Source == object.SourcePeer && e.OwnerSource == object.SourceOrigin:
-		c.ledger.CountRead(bucket, e.Key.Name, object.SourceOrigin, e.Sent)
+		c.ledger.CountRead(bucket, name, object.SourceOrigin, e.Sent)
 	default:
-		c.ledger.CountRead(bucket, e.Key.Name, e.Source, e.Sent)
+		c.ledger.CountRead(bucket, name, e.Source, e.Sent)
 		if e.Outcome == object.Revalidated || e.AskedPermission {
-			c.countConfirmed(e)
+			c.countConfirmed(e, name)
 		}
 	}
 }
 
-func (c *ledgerCounter) countConfirmed(e *serve.Event) {
+func (c *ledgerCounter) countConfirmed(e *serve.Event, name string) {
 	isCached := e.Source != object.SourceOrigin && e.Source != object.SourceNone
 	if separate, ok := c.ledger.(confirmedLedger); ok && isCached {
-		separate.CountConfirmed(e.Bucket, e.Key.Name)
+		separate.CountConfirmed(e.Bucket, name)
 	}
 }
 
 // countOther counts a response without an object or a list. The ledger has a limited number of rows, so
 // clients must not be able to fill it with refused requests, or with names of buckets that do not exist.
-func (c *ledgerCounter) countOther(e *serve.Event) {
+func (c *ledgerCounter) countOther(e *serve.Event, name, unverified string) {
 	separate, isSeparate := c.ledger.(notFoundLedger)
 	switch {
 	case isSeparate && isNotFound(e) && c.isEvery && e.Answered.IsZero(): // the bucket may not exist
-		separate.CountNotFound(object.Every, "", e.Sent)
+		separate.CountNotFound(object.Every, unverified, e.Sent)
 	case isSeparate && isNotFound(e):
-		separate.CountNotFound(e.Bucket, e.Key.Name, e.Sent)
+		separate.CountNotFound(e.Bucket, name, e.Sent)
 	case isRefusal(e), e.Failure == s3api.ErrNoSuchBucket.Code:
 	case c.isEvery && e.Status != http.StatusNotFound: // the bucket may not exist
-		c.ledger.CountOther(object.Every, "", e.Sent)
+		c.ledger.CountOther(object.Every, unverified, e.Sent)
 	default:
-		c.ledger.CountOther(e.Bucket, e.Key.Name, e.Sent)
+		c.ledger.CountOther(e.Bucket, name, e.Sent)
 	}
 }
 

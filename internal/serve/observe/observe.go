@@ -27,6 +27,8 @@ type Options struct {
 	Answered func(bucket, method string, status int, failure string)
 	// Timed is called after each request with its duration.
 	Timed func(bucket string, took time.Duration)
+	// Further returns the observers that features have for a route.
+	Further func(*serve.Route) []serve.Observer
 }
 
 // Observers returns the observers for the requests of a route. It is a serve.Options.Observers.
@@ -44,6 +46,9 @@ func (o *Options) Observers(p *serve.Policy, r *serve.Route) []serve.Observer {
 	}
 	if o.Answered != nil {
 		all = append(all, observerFunc(func(e *serve.Event) { o.Answered(route, e.Method, e.Status, e.Failure) }))
+	}
+	if o.Further != nil {
+		all = append(all, o.Further(r)...)
 	}
 	if o.Audit != nil {
 		all = append(all, auditor{o.Audit})

@@ -24,38 +24,12 @@ func (w *warner) Done(e *serve.Event) {
 	}
 }
 
-// phases returns the attributes of a slow request that tell where its time went. Their sum is the time
-// that the request took.
-func phases(e *serve.Event) []slog.Attr {
-	t := e.Timing
-	if t == nil { // a reload has turned the log on
+// phases returns the attributes of a slow request that tell where its time went.
+func phases(e *serve.Event) (attrs []slog.Attr) {
+	if e.Timing == nil { // a reload has turned the log on
 		return nil
 	}
-	end := e.Started.Add(e.Took)
-	authorised := t.Authorised
-	if authorised.IsZero() {
-		authorised = end
-	}
-	answered := e.Answered
-	if answered.IsZero() {
-		answered = authorised
-	}
-	lookup := answered.Sub(authorised) - t.Slot - t.S3 - t.Peer
-	send := end.Sub(answered) - t.Body
-	attrs := make([]slog.Attr, 0, 7)
-	for _, phase := range [...]struct {
-		name string
-		took time.Duration
-	}{
-		{"auth_ms", authorised.Sub(e.Started)},
-		{"lookup_ms", lookup},
-		{"place_ms", t.Slot},
-		{"peer_ms", t.Peer},
-		{"s3_ms", t.S3},
-		{"body_ms", t.Body},
-		{"send_ms", send},
-	} {
-		attrs = append(attrs, slog.Float64(phase.name, milliseconds(max(0, phase.took))))
-	}
+	all := phasesOf(e)
+	all.Each(func(name string, took float64) { attrs = append(attrs, slog.Float64(name+"_ms", took)) })
 	return attrs
 }

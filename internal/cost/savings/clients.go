@@ -1,0 +1,170 @@
+package savings
+
+import (
+	"cmp"
+	"math/bits"
+	"slices"
+	"strings"
+
+	"rookery/internal/object"
+)
+
+// A node has a second ledger, whose accounts have a client in place of the prefix. It counts where requests arrive.
+// The requests to S3 are sent by owners and shared by clients, so its figures for S3 only say how much each client
+// needed it. Apportion divides the first ledger's figures by these.
+
+// OfClients is the Options.Depth of a ledger of clients. Its keys are "" for anonymous clients, and otherwise a name,
+// with a zero byte and the issuer if there is one.
+const OfClients = -1
+
+// MaxClients is how many pairs of a client and a bucket have counts of their own.
+const MaxClients = maxAccounts
+
+// CountMiss counts a client's request that needed S3, and the bytes that it got from there.
+func (l *Ledger) CountMiss(bucket, client string, isList bool, bytes int64) {
+	requests := S3Gets
+	if isList {
+		requests = S3Lists
+	}
+	l.count(bucket, client, requests, S3Bytes, bytes)
+}
+
+// Payer is a client, or a group of requests that belongs to no single one.
+type Payer struct {
+	Kind         PayerKind
+	Name, Issuer string // only for Named
+}
+
+// PayerKind tells clients from groups.
+type PayerKind string
+
+// The kinds of payers.
+const (
+	Named     PayerKind = "client"
+	Anonymous PayerKind = "anonymous"
+	Nodes     PayerKind = "nodes"   // their own requests to S3, and their hours
+	Others    PayerKind = "others"  // clients beyond MaxClients, and those of hidden buckets
+	Unknown   PayerKind = "unknown" // requests that no ledger of clients has
+)
+
+func payerOf(a Account, isVisible bool) Payer {
+	switch {
+	case a.Rest || !isVisible:
+		return Payer{Kind: Others}
+	case a.Prefix == "":
+		return Payer{Kind: Anonymous}
+	}
+	name, issuer, _ := strings.Cut(a.Prefix, "\x00")
+	return Payer{Kind: Named, Name: name, Issuer: issuer}
+}
+
+// demand is what one payer has read in a bucket.
+type demand struct {
+	payer  Payer
+	counts Counts
+}
+
+// Shares has each payer's part of the figures.
+type Shares map[Payer]*Counts
+
+func (s Shares) add(p Payer, f Figure, n uint64) {
+	if n == 0 {
+		return
+	}
+	if s[p] == nil {
+		s[p] = new(Counts)
+	}
+	s[p][f] += n
+}
+
+// Apportion divides a sum ByBucket among the clients, whose sum is ByPrefix. The shares add up exactly in all figures
+// of a bill. sees reports whether a bucket's clients may be named. The clients should be added up later than the
+// buckets, because requests that only the buckets have count as Unknown.
+func Apportion(buckets, clients Sum, sees func(bucket string) bool) Shares {
+	demands := map[string][]demand{}
+	for a, counts := range clients[0].largest(MaxClients) {
+		if a != (Account{}) {
+			demands[a.Bucket] = append(demands[a.Bucket], demand{payerOf(a, sees(a.Bucket)), counts})
+		}
+	}
+	shares := Shares{}
+	for a, total := range buckets[0] {
+		all := demands[a.Bucket]
+		slices.SortFunc(all, func(a, b demand) int { // so that rounding gives the same result each time
+			return cmp.Or(cmp.Compare(a.payer.Name, b.payer.Name), slices.Compare(a.counts[:], b.counts[:]))
+		})
+		shares.divideBucket(&total, append(all, unknownDemand(&total, all)))
+	}
+	return shares
+}
+
+// servedFigures count responses to clients.
+var servedFigures = []Figure{
+	HotRequests, DiskRequests, PeerRequests, OriginRequests, OtherRequests, ListRequests, NotFoundRequests,
+	RedisRequests, ConfirmedRequests, HotBytes, DiskBytes, PeerBytes, OriginBytes, OtherBytes, ListBytes, RedisBytes,
+}
+
+func unknownDemand(total *Counts, known []demand) demand {
+	var c Counts
+	for _, f := range servedFigures {
+		c[f] = total[f] - min(total[f], sumOf(known, f))
+	}
+	c[S3Gets] = c[OriginRequests] + c[ConfirmedRequests] + c[NotFoundRequests]
+	c[S3Lists], c[S3Bytes] = c[ListRequests], c[OriginBytes]+c[ListBytes]
+	return demand{Payer{Kind: Unknown}, c}
+}
+
+func sumOf(all []demand, figures ...Figure) (sum uint64) {
+	for i := range all {
+		for _, f := range figures {
+			sum += all[i].counts[f]
+		}
+	}
+	return sum
+}
+
+func (s Shares) divideBucket(total *Counts, all []demand) {
+	for _, f := range servedFigures {
+		s.divide(f, total[f], all, f)
+	}
+	own := ownWork(total, sumOf(all, S3Lists))
+	for f, by := range map[Figure][]Figure{
+		S3Gets: {S3Gets}, S3Heads: {S3Gets}, S3Lists: {S3Lists}, S3Bytes: {S3Bytes},
+		ZoneBytes: {PeerBytes, OriginBytes}, S3Errors: nil, S3FailedReads: nil, S3FailedLists: nil, NodeSeconds: nil,
+	} {
+		s.add(Payer{Kind: Nodes}, f, own[f])
+		s.divide(f, total[f]-own[f], all, by...)
+	}
+}
+
+// ownCauses are the causes of requests that no client has asked for.
+var ownCauses = []object.Cause{object.CausePrewarm}
+
+// ownWork returns the part of a bucket's requests to S3 that stays with the nodes. It includes the failed ones, which
+// are free. A client's list causes at most one that succeeds.
+func ownWork(total *Counts, clientLists uint64) (own Counts) {
+	checks := total.Caused(object.CauseCheck)
+	gets, bytes := total[S3FailedReads], checks.Bytes
+	for _, cause := range ownCauses {
+		gets, bytes = gets+total.Caused(cause).Requests, bytes+total.Caused(cause).Bytes
+	}
+	own[S3Gets] = min(gets, total[S3Gets])
+	own[S3Heads] = min(checks.Requests+gets-own[S3Gets], total[S3Heads])
+	own[S3Bytes] = min(bytes, total[S3Bytes])
+	succeeded := total[S3Lists] - min(total[S3FailedLists], total[S3Lists])
+	own[S3Lists] = total[S3Lists] - min(clientLists, succeeded)
+	return own
+}
+
+// divide shares an amount out in proportion to some figures of the demands. If these are all 0, the nodes get it.
+func (s Shares) divide(f Figure, amount uint64, all []demand, by ...Figure) {
+	left := sumOf(all, by...)
+	for i := 0; left > 0; i++ {
+		weight := sumOf(all[i:i+1], by...)
+		high, low := bits.Mul64(amount, weight)
+		part, _ := bits.Div64(high, low, left)
+		s.add(all[i].payer, f, part)
+		amount, left = amount-part, left-weight
+	}
+	s.add(Payer{Kind: Nodes}, f, amount)
+}

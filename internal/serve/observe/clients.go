@@ -1,0 +1,38 @@
+package observe
+
+import (
+	"rookery/internal/object"
+	"rookery/internal/serve"
+)
+
+// ClientLedger is a Ledger whose names are those of clients: "" for anonymous ones, and otherwise the name, with a
+// zero byte and the issuer if there is one.
+type ClientLedger interface {
+	Ledger
+	// CountMiss also counts a request that needed S3, and the bytes that it got from there.
+	CountMiss(bucket, client string, isList bool, bytes int64)
+}
+
+// Clients returns the observer that counts the requests to a bucket by client, as Options.Ledger counts them by name.
+func Clients(ledger ClientLedger, r *serve.Route) serve.Observer {
+	counter := &ledgerCounter{ledger: ledger, isEvery: r.Bucket == object.Every}
+	return observerFunc(func(e *serve.Event) {
+		client, issuer := clientOf(e)
+		if issuer != "" {
+			client += "\x00" + issuer
+		}
+		counter.count(e, client, client)
+		bucketExists := e.Cached || !counter.isEvery || isNotFound(e)
+		if !neededS3(e) || !bucketExists || e.Denied != "" {
+			return
+		}
+		bucket, fetched := e.Bucket, int64(0)
+		if e.IsRelayed {
+			bucket = object.Every
+		}
+		if e.Cached && (e.Outcome == object.Miss || e.Outcome == object.Bypass) {
+			fetched = e.Sent
+		}
+		ledger.CountMiss(bucket, client, e.IsDocument, fetched)
+	})
+}
