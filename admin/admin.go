@@ -23,6 +23,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/obs/audit"
 	"rookery/internal/obs/tail"
+	"rookery/internal/prewarm"
 	"rookery/internal/purge/s3event"
 )
 
@@ -80,6 +81,8 @@ type Options struct {
 	PurgeLog PurgeLog
 	// Folder lists a page of a folder, and may wait for S3; nil where that is not possible.
 	Folder func(context.Context, FolderQuery) (Folder, error)
+	// Find asks the nodes what they have cached of an object; nil where that is not possible.
+	Find prewarm.Finder
 	// Prewarm has the tasks that fill the cache; nil where that is not possible.
 	Prewarm Prewarm
 	// LeaseEnd returns when the node's lease ends or ended, and zero if it never had

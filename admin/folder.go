@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
+	"sync"
 	"time"
 	"unicode/utf8"
 
@@ -16,6 +18,7 @@ type FolderQuery struct {
 	Bucket, Prefix string
 	Page           string // Folder.Next of the page before; "" for the first
 	Limit          int    // of folders and objects together
+	Cached         bool   // the objects need CachedBytes
 }
 
 // Folder is the answer of GET /admin/objects: one page of a folder at S3. Names include the prefix.
@@ -29,6 +32,8 @@ type Folder struct {
 type FolderObject struct {
 	Name      string `json:"name"`
 	SizeBytes int64  `json:"size_bytes"`
+	// CachedBytes is only set if the request asks for it.
+	CachedBytes *int64 `json:"cached_bytes,omitempty"`
 }
 
 const (
@@ -36,6 +41,8 @@ const (
 	// maxPageBytes is the length of the longest token for a page. Some stores encode a whole name in it.
 	maxPageBytes  = 4 * object.MaxNameBytes
 	folderTimeout = 30 * time.Second
+	// findersOfFolder is how many objects of a folder are looked up at once.
+	findersOfFolder = 16
 )
 
 func (h *handler) folder(w http.ResponseWriter, r *http.Request) {
@@ -59,15 +66,36 @@ func (h *handler) folder(w http.ResponseWriter, r *http.Request) {
 		writeError(w, http.StatusBadGateway, codeUnavailable, "cannot list bucket "+q.Bucket+" at S3: "+err.Error())
 		return
 	}
+	if q.Cached && h.Find != nil {
+		h.addCached(ctx, q.Bucket, v.Objects)
+	}
 	v.Folders, v.Objects = listed(v.Folders), listed(v.Objects)
 	writeJSON(w, http.StatusOK, v)
+}
+
+// addCached sets CachedBytes of the objects that the sender of the request may read, until ctx ends.
+func (h *handler) addCached(ctx context.Context, bucket string, objects []FolderObject) {
+	var all sync.WaitGroup
+	for some := range slices.Chunk(objects, len(objects)/findersOfFolder+1) {
+		all.Go(func() {
+			for i, o := range some {
+				if !mayRead(ctx, object.Key{Bucket: bucket, Name: o.Name}) {
+					continue
+				}
+				if f := h.Find(ctx, bucket, object.Listed{Name: o.Name, Size: o.SizeBytes}); ctx.Err() == nil {
+					some[i].CachedBytes = &f.Bytes
+				}
+			}
+		})
+	}
+	all.Wait()
 }
 
 func readFolderQuery(r *http.Request, s *Settings) (FolderQuery, error) {
 	p := parseQuery(r.URL.RawQuery)
 	q := FolderQuery{
 		Bucket: p.one("bucket"), Prefix: p.one("prefix"), Page: p.one("page"),
-		Limit: p.limit(defaultFolderLimit, object.MaxListKeys),
+		Limit: p.limit(defaultFolderLimit, object.MaxListKeys), Cached: p.flag("cached"),
 	}
 	switch {
 	case !s.has(q.Bucket):

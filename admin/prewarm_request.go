@@ -65,6 +65,7 @@ func (h *handler) parsePrewarm(ctx context.Context, f fields, q *prewarmRequest)
 	err := errors.Join(
 		f.read("bucket", &o.Bucket), f.read("prefix", &prefix),
 		f.read("manifest", &manifest), f.read("s3_bucket", &source),
+		f.read("check", &o.OnlyCheck), f.read("all_zones", &o.AllZones),
 	)
 	err = errors.Join(err,
 		f.read("requests_per_second", &o.Requests), f.read("bytes_per_second", &o.Limits.Bytes),

@@ -28,6 +28,8 @@ type warmCmd struct {
 	Exclude     []string       `help:"Leave out the files or objects that match this pattern, such as 'onnx/*'. May be repeated." placeholder:"PATTERN" sep:"none"`
 	Keys        *string        `help:"Read the objects that this file names: a text with a key in each line, a .csv of S3 Batch Operations, a table with a column named key, or the manifest.json of an S3 Inventory. - is a text from standard input." placeholder:"FILE"`
 	Manifest    *string        `help:"The same with a file in S3: its name in the bucket, or s3://bucket/name." placeholder:"KEY"`
+	Check       bool           `help:"Fetch no object, but say how much is cached. Exit with 1 unless all is."`
+	AllZones    bool           `help:"If each zone caches objects separately, do this in every zone, not only in that of the node."`
 	Rate        byteRate       `help:"The most that each node reads per second, such as 50MiB; 100MiB if not given." placeholder:"SIZE"`
 	Requests    *int           `help:"The most requests that each node sends per second; 200 if not given." placeholder:"N"`
 	Concurrency *int           `help:"How many objects each node reads at once; 8 if not given." placeholder:"N"`
@@ -45,6 +47,7 @@ func (warmCmd) Help() string {
 		"\trookery warm --bucket products --keys popular.txt\n" +
 		"\trookery warm --bucket products --manifest s3://lists/products/daily/2024-03-01T01-00Z/manifest.json\n" +
 		"\trookery warm --bucket hf --repo acme/tiny@main --exclude '*.bin'\n" +
+		"\trookery warm --bucket products --prefix img/2024/ --check --all-zones\n" +
 		"\trookery warm --cancel 5KXQ2M7V4JZ3T6YB\n"
 }
 
@@ -64,7 +67,7 @@ func (r *byteRate) UnmarshalText(text []byte) error {
 // Validate refuses flags that contradict each other, as a usage error. An empty value is invalid too: it
 // is often a shell variable that is not set.
 func (c *warmCmd) Validate() error {
-	if err := cmp.Or(c.repoToPrefix(), c.checkFilter()); err != nil {
+	if err := cmp.Or(c.repoToPrefix(), c.checkFilter(), c.checkModes()); err != nil {
 		return err
 	}
 	sources := given(c.Prefix, c.Keys, c.Manifest)
@@ -85,6 +88,16 @@ func (c *warmCmd) Validate() error {
 	limits := prewarm.DefaultLimits
 	c.setLimits(&limits)
 	return limits.Check()
+}
+
+func (c *warmCmd) checkModes() error {
+	switch {
+	case c.Bucket == nil && (c.Check || c.AllZones):
+		return errors.New("--check and --all-zones are for a new task: give --bucket")
+	case c.Check && c.Wait != nil && *c.Wait == 0:
+		return errors.New("--check has no result with --wait 0")
+	}
+	return nil
 }
 
 func (c *warmCmd) checkFilter() error {
@@ -187,6 +200,11 @@ func (c *warmCmd) begin(ctx context.Context, node *client, stdin io.Reader) (*ad
 			body[name] = patterns
 		}
 	}
+	for name, isSet := range map[string]bool{"check": c.Check, "all_zones": c.AllZones} {
+		if isSet { // as above
+			body[name] = true
+		}
+	}
 	switch {
 	case c.Prefix != nil:
 		body["prefix"] = *c.Prefix
@@ -243,6 +261,10 @@ func (c *warmCmd) outcome(t *prewarm.Task) error {
 		return fmt.Errorf("task %s was cancelled", t.ID)
 	case !t.State.Ended() && *c.Wait > 0:
 		return fmt.Errorf("task %s has not ended after %v and goes on: wait for it with --task %s", t.ID, *c.Wait, t.ID)
+	case t.Uncached > 0:
+		return fmt.Errorf("%d of %d objects are not cached", t.Uncached, t.Listed.Objects)
+	case t.OnlyCheck && t.Listed.Objects == 0:
+		return errors.New("there are no such objects, so none are cached")
 	case t.Failed > 0:
 		return fmt.Errorf("%d of %d objects could not be read", t.Failed, t.Listed.Objects)
 	}

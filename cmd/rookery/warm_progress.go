@@ -35,6 +35,7 @@ func (o *warmProgress) show(t *prewarm.Task) error {
 		for _, f := range t.Errors {
 			terminal.Fprintf(&text, "%q: %s\n", f.Key, f.Error)
 		}
+		writeZones(&text, t)
 	}
 	o.state, o.last, o.at = t.State, line, time.Now()
 	_, err := io.WriteString(o.w, text.String())
@@ -45,6 +46,9 @@ func (o *warmProgress) show(t *prewarm.Task) error {
 func warmLine(t *prewarm.Task) string {
 	if t.State == prewarm.Listing {
 		return fmt.Sprintf("listing: %d objects, %s", t.Listed.Objects, size(t.Listed.Bytes))
+	}
+	if t.OnlyCheck {
+		return checkLine(t)
 	}
 	line := fmt.Sprintf("%s: %d of %d objects, %s read, %d were cached",
 		t.State, t.Objects, t.Listed.Objects, size(t.Bytes), t.Cached)
@@ -63,4 +67,34 @@ func warmLine(t *prewarm.Task) string {
 		}
 	}
 	return line
+}
+
+func checkLine(t *prewarm.Task) string {
+	if !t.State.Ended() {
+		return fmt.Sprintf("checking: %d of %d objects", t.Objects, t.Listed.Objects)
+	}
+	line := fmt.Sprintf("cached: %d of %d objects, %s", t.Cached, t.Listed.Objects, size(t.CachedBytes))
+	if t.Listed.Unsized == 0 {
+		line += " of " + size(t.Listed.Bytes)
+	}
+	if t.Expired > 0 {
+		line += fmt.Sprintf("; %d have expired, so their next read revalidates them", t.Expired)
+	}
+	return line
+}
+
+// writeZones says what each zone has done, or which zones were left out.
+func writeZones(w io.Writer, t *prewarm.Task) {
+	for _, z := range t.Zones {
+		terminal.Fprintf(w, "zone %s: %d of %d objects are cached\n", orNone(z.Zone), z.Cached+z.Fetched, z.Objects)
+	}
+	if len(t.OtherZones) == 0 || t.AllZones {
+		return
+	}
+	done := "warmed"
+	if t.OnlyCheck {
+		done = "checked"
+	}
+	terminal.Fprintf(w, "These zones cache objects separately, and were not %s: %s. Add --all-zones for them.\n",
+		done, strings.Join(t.OtherZones, ", "))
 }

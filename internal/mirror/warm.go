@@ -41,6 +41,16 @@ func (w Warmer) IsElsewhere(key object.Key, extent int64) bool {
 		f.Has(f.jobs.ctx, f.key(c.home), c.info, from, object.ExtentEnd(from, c.info.Size))
 }
 
+// Home returns the name under which an object's bytes are stored.
+func (w Warmer) Home(ctx context.Context, key object.Key) string {
+	if n, ok := nameOf(key); ok && n.Subject == hubname.File {
+		if c, err := w.Reader.choose(ctx, n, nil); err == nil {
+			return c.home
+		}
+	}
+	return key.Name
+}
+
 // refused is a refusal that is also a permanent *object.OriginError.
 type refused struct{ *hubname.Refusal }
 

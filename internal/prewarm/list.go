@@ -28,6 +28,13 @@ type list struct {
 	Listed
 }
 
+// remove deletes the file of a list, which may be nil.
+func (l *list) remove() {
+	if l != nil {
+		_ = os.Remove(l.path) // also removed at the next start
+	}
+}
+
 // listWriter creates a list.
 type listWriter struct {
 	list

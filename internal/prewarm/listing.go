@@ -71,17 +71,26 @@ func (t *task) copyList(from string) (*list, error) {
 		return nil, err
 	}
 	defer body.Close()
-	to, err := os.OpenFile(t.path(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	l, err := receiveList(t.path(), body, listed)
+	if err == nil {
+		t.setListed(listed)
+	}
+	return l, err
+}
+
+// receiveList stores the list of another node.
+func receiveList(path string, body io.Reader, listed Listed) (*list, error) {
+	to, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, err
 	}
+	l := &list{path: path, Listed: listed}
 	_, err = io.Copy(to, body)
 	if err = errors.Join(err, to.Close()); err != nil {
-		_ = os.Remove(t.path()) // also removed at the next start
+		l.remove()
 		return nil, err
 	}
-	t.setListed(listed)
-	return &list{path: t.path(), Listed: listed}, nil
+	return l, nil
 }
 
 // OpenList returns the list of a task for another node.
@@ -136,7 +145,7 @@ func (t *task) add(w *listWriter, o object.Listed) error {
 	if err := w.add(o); err != nil {
 		return err
 	}
-	if most := t.node.DiskBytes(); w.Bytes > most {
+	if most := t.node.DiskBytes(); w.Bytes > most && !t.order.OnlyCheck {
 		return fmt.Errorf("the objects do not fit into the cache: the first %d have %d bytes, "+
 			"and the disks of all nodes have %d (cache.disk); choose a longer prefix or fewer keys",
 			w.Objects, w.Bytes, most)

@@ -80,6 +80,17 @@ func Handle(mux *http.ServeMux, current func() *Tasks) {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		}
 	})
+	handle("GET "+zonePath, func(tasks *Tasks, w http.ResponseWriter, r *http.Request) {
+		_ = json.NewEncoder(w).Encode(tasks.byID(r.URL.Query()["id"])) // as above
+	})
+	handle("POST "+zonePath, func(tasks *Tasks, w http.ResponseWriter, r *http.Request) {
+		if err := tasks.receive(r.Body); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		}
+	})
+	handle("DELETE "+zonePath, func(tasks *Tasks, _ http.ResponseWriter, r *http.Request) {
+		tasks.Cancel(r.FormValue("id"))
+	})
 	handle("GET "+listPath, func(tasks *Tasks, w http.ResponseWriter, r *http.Request) {
 		file, err := tasks.OpenList(r.FormValue("id"))
 		if err != nil {

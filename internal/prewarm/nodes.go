@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"maps"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -61,10 +60,13 @@ const (
 func (t *Tasks) Records() []Record {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	all := make([]Record, len(t.all))
-	for i, one := range t.all {
-		all[i] = one.record()
-		all[i].Absent = slices.Collect(maps.Keys(t.absent))
+	all := []Record{}
+	for _, one := range t.all {
+		if !one.order.OnlyCheck { // other nodes take no part, and those of 0.5.0 would fetch its objects
+			r := one.record()
+			r.Absent = slices.Collect(maps.Keys(t.absent))
+			all = append(all, r)
+		}
 	}
 	return all
 }
@@ -170,7 +172,7 @@ func (t *Tasks) lacks(records []Record) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, one := range t.all {
-		if !one.isEnded() && !has[one.order.ID] {
+		if !one.isEnded() && !one.order.OnlyCheck && !has[one.order.ID] {
 			return true
 		}
 	}
@@ -193,8 +195,7 @@ func (t *Tasks) merge(node string, records []Record) {
 
 // adopt starts a task that another node has told of; nil if that is not possible.
 func (t *Tasks) adopt(o Order) *task {
-	isFileName := filepath.Base(filepath.Join("/", o.ID)) == o.ID // the list's file has the ID as its name
-	if !isFileName || o.Check() != nil {
+	if !o.isValid() {
 		return nil
 	}
 	one, err := t.begin(o, nil)

@@ -3,6 +3,7 @@ package prewarm
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"time"
 )
 
@@ -27,6 +28,12 @@ type Order struct {
 	ManifestPrefix string `json:"manifest_prefix,omitempty"`
 	// Keys says that the list came with the request.
 	Keys bool `json:"keys,omitempty"`
+	// OnlyCheck says that the task fetches nothing, and counts what is cached.
+	OnlyCheck bool `json:"check,omitempty"`
+	// AllZones says that each zone with owners of its own has a task with this ID. OtherZones names these zones
+	// without that of Node, whether or not they take part. Zones.Start sets it.
+	AllZones   bool     `json:"all_zones,omitempty"`
+	OtherZones []string `json:"other_zones,omitempty"`
 	// Node is the node that got the request. New sets it.
 	Node string `json:"node"`
 	Limits
@@ -60,4 +67,10 @@ func (l *Limits) Check() error {
 		return fmt.Errorf("concurrency must be 1 to %d", maxConcurrency)
 	}
 	return nil
+}
+
+// isValid checks an order from another node.
+func (o *Order) isValid() bool {
+	isFileName := filepath.Base(filepath.Join("/", o.ID)) == o.ID // the list's file has the ID as its name
+	return isFileName && o.Check() == nil
 }

@@ -33,6 +33,8 @@ type Task struct {
 	SecondsLeft *int64    `json:"seconds_left,omitempty"`
 	Errors      []Failure `json:"errors"`
 	Nodes       []Share   `json:"nodes"`
+	// Zones has each zone's part of a task with AllZones. Listed and Counts are then the sums of all zones.
+	Zones []ZoneShare `json:"zones,omitempty"`
 }
 
 // Listed is the size of a task's list, so far while State is Listing.
@@ -53,6 +55,11 @@ type Counts struct {
 	Refused int64 `json:"not_cacheable"`
 	Failed  int64 `json:"failed"`
 	Bytes   int64 `json:"bytes"` // read
+	// Only a check has these: the objects that are not wholly cached, those of Cached whose next read revalidates them,
+	// and the cached bytes.
+	Uncached    int64 `json:"not_cached,omitempty"`
+	Expired     int64 `json:"expired,omitempty"`
+	CachedBytes int64 `json:"cached_bytes,omitempty"`
 }
 
 func (c *Counts) add(o *Counts) {
@@ -62,6 +69,9 @@ func (c *Counts) add(o *Counts) {
 	c.Refused += o.Refused
 	c.Failed += o.Failed
 	c.Bytes += o.Bytes
+	c.Uncached += o.Uncached
+	c.Expired += o.Expired
+	c.CachedBytes += o.CachedBytes
 }
 
 // Share is what one node does for a task.

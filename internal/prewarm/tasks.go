@@ -32,12 +32,13 @@ type Node interface {
 	DiskBytes() int64
 }
 
-// Options are the arguments of New. All but Peers are required.
+// Options are the arguments of New. All but Peers and Find are required.
 type Options struct {
 	Name    string // the node's
 	Dir     string // for lists. New deletes its contents
 	Node    Node
-	Peers   Peers // nil for a node alone
+	Peers   Peers  // nil for a node alone
+	Find    Finder // nil if no task is a check
 	Log     *slog.Logger
 	Metrics *metrics.Set
 }
@@ -48,6 +49,7 @@ type Tasks struct {
 	dir     string
 	node    Node
 	peers   Peers
+	finder  Finder
 	log     *slog.Logger
 	met     meter
 	walking chan struct{} // full while a task reads objects
@@ -75,7 +77,7 @@ var ErrTooMany = fmt.Errorf("%d tasks are in progress: wait until one has ended,
 // New returns the tasks of a node. Close them before the node.
 func New(o Options) *Tasks {
 	t := &Tasks{
-		name: o.Name, dir: o.Dir, node: o.Node, peers: o.Peers, log: o.Log,
+		name: o.Name, dir: o.Dir, node: o.Node, peers: o.Peers, finder: o.Find, log: o.Log,
 		absent: map[string]bool{}, silent: map[string]int{}, walking: make(chan struct{}, 1),
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
@@ -100,20 +102,26 @@ func (t *Tasks) Close() {
 
 // Start begins a task on all nodes. keys is nil unless the keys came with the request. Start closes it.
 func (t *Tasks) Start(order Order, keys *KeyList) (Task, error) {
-	order.Node, order.Keys = t.name, keys != nil
-	err := order.Check()
-	var l *list
-	if keys != nil {
-		l, err = keys.w.close(err)
-	}
+	l, err := order.complete(keys)
 	if err != nil {
 		return Task{}, err
 	}
+	return t.start(order, l)
+}
+
+// complete checks the order, and closes the keys, which may be nil.
+func (o *Order) complete(keys *KeyList) (*list, error) {
+	if o.Keys = keys != nil; o.Keys {
+		return keys.w.close(o.Check())
+	}
+	return nil, o.Check()
+}
+
+func (t *Tasks) start(order Order, l *list) (Task, error) {
+	order.Node = t.name
 	one, err := t.begin(order, l)
 	if err != nil {
-		if l != nil {
-			_ = os.Remove(l.path) // also removed at the next start
-		}
+		l.remove()
 		return Task{}, err
 	}
 	t.spread()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"os"
 	"slices"
 	"sync"
 	"time"
@@ -87,8 +86,11 @@ func (t *task) warm(l *list) (err error) {
 			return fmt.Errorf("list the objects: %w", err)
 		}
 	}
-	defer func() { _ = os.Remove(l.path) }() // also removed at the next start
+	defer l.remove()
 	t.setReady()
+	if t.order.OnlyCheck {
+		return t.check(l)
+	}
 	var former []*division
 	for {
 		d := t.division()

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"path/filepath"
@@ -22,7 +23,7 @@ import (
 func openPrewarm(e env, w *warmer, others *mesh.Mesh) *prewarm.Tasks {
 	o := prewarm.Options{
 		Name: e.cfg.Node.Name, Dir: filepath.Join(e.cfg.Node.DataDir, "prewarm"),
-		Node: w, Log: e.log, Metrics: e.metrics,
+		Node: w, Find: w.find, Log: e.log, Metrics: e.metrics,
 	}
 	if !e.cfg.Cluster.Alone() {
 		o.Peers = prewarm.MeshPeers{Mesh: others}
@@ -30,6 +31,19 @@ func openPrewarm(e env, w *warmer, others *mesh.Mesh) *prewarm.Tasks {
 	tasks := prewarm.New(o)
 	e.life.onStop("prewarming", tasks.Close)
 	return tasks
+}
+
+// inAllZones lets tasks reach the other zones.
+func inAllZones(tasks *prewarm.Tasks, m *membership) *prewarm.Zones {
+	return &prewarm.Zones{Tasks: tasks, Mesh: m.mesh, Others: func() map[string][]string {
+		others, near := map[string][]string{}, m.ring.Load()
+		for _, node := range cmp.Or(m.allZones, m.ring).Load().Members() {
+			if zone := m.members.Zone(node); !near.Has(node) {
+				others[zone] = append(others[zone], node)
+			}
+		}
+		return others
+	}}
 }
 
 // warmer reads objects that no client waits for. It implements prewarm.Node, and is immutable.
@@ -108,6 +122,26 @@ func (w *warmer) IsStored(key object.Key, info *object.Info, extent int64) bool 
 		info = &held.Info
 	}
 	return w.cache.IsStored(key, info, extent)
+}
+
+// find implements prewarm.Finder.
+func (w *warmer) find(ctx context.Context, bucket string, o object.Listed) (f prewarm.Found) {
+	key, settings := object.Key{Bucket: bucket, Name: o.Name}, w.live.config().Bucket(bucket)
+	if settings == nil || w.isHidden(bucket) {
+		return f
+	}
+	if m := w.live.get().mirrors[bucket]; m != nil {
+		key.Name = mirror.Warmer{Reader: m.Reader}.Home(ctx, key)
+	}
+	key = w.cache.Placed(key)
+	info := w.cache.Inventory().Info(ctx, key)
+	if info == nil || (o.Size >= 0 && o.Size != info.Size) {
+		return f
+	}
+	f.Bytes = w.cache.Inventory().OwnedBytes(ctx, key, info)
+	f.IsWhole = f.Bytes == info.Size
+	f.IsExpired = time.Since(info.Validated) >= settings.Rules.For(key.Name, &settings.Freshness).Lifetime(info).Fresh
+	return f
 }
 
 // DiskBytes assumes that the capacities of the nodes are in proportion to their weights. A node that is not in the ring

@@ -184,7 +184,10 @@ func start(ctx context.Context, e env) (*Node, error) {
 	// Operators.
 	isReady := readyForProbes(e.life, withdrawal)
 	views.keepHistories(e.life)
-	api := views.adminOptions(e, adminSources{live, cache, purges, telemetry, reloader, tasks.Load()})
+	api := views.adminOptions(e, adminSources{
+		live: live, cache: cache, purges: purges, telemetry: telemetry, reloader: reloader,
+		prewarm: inAllZones(tasks.Load(), membership), find: warmer.find,
+	})
 	adminHandler, facade := newAdminHandler(e, api, live, telemetry, isReady)
 	adminServer, err := serveAdmin(e, ports.operators, adminHandler)
 	if err != nil {

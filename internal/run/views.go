@@ -115,7 +115,8 @@ type adminSources struct {
 	purges    *purges
 	telemetry *telemetry
 	reloader  *reloader
-	prewarm   *prewarm.Tasks
+	prewarm   *prewarm.Zones
+	find      prewarm.Finder
 }
 
 // adminOptions returns the functions through which the admin listener reads and changes this node's state.
@@ -131,7 +132,7 @@ func (v *views) adminOptions(e env, s adminSources) admin.Options {
 		Health: v.health.Report, Ready: v.health.Ready, WriteMetrics: s.telemetry.metricsPage(e.cfg).ServeHTTP,
 		Cluster: clusterView, Nodes: v.nodes.All, Owners: s.cache.Owners, LeaseEnd: s.purges.state.LeaseEnd,
 		Stats: v.cache.Stats, Held: v.cache.Held, Copies: v.copies.Of, Hottest: v.hottest.Lists,
-		Explain: v.explainer.Explain, Tail: v.tail.Poll, Clients: v.clients.Sum,
+		Explain: v.explainer.Explain, Tail: v.tail.Poll, Clients: v.clients.Sum, Find: s.find,
 		Folder: func(ctx context.Context, q admin.FolderQuery) (admin.Folder, error) {
 			return folder(ctx, s.cache, q)
 		},

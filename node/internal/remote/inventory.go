@@ -125,17 +125,37 @@ func (v Inventory) part(key object.Key, info *object.Info, from, to int64) *flig
 func (v Inventory) Has(ctx context.Context, key object.Key, info *object.Info, from, to int64) bool {
 	for ; from < to; from = object.ExtentEnd(from, to) {
 		p := v.part(key, info, from, to)
-		holds := func(node string) bool {
-			req := RequestFor(p, "")
-			req.Confirm = true
-			res, err := v.lookUp(ctx, node, req)
-			return err == nil && res.Outcome == object.Hit
-		}
+		holds := func(node string) bool { return v.holds(ctx, node, p) }
 		if ctx.Err() != nil || !slices.ContainsFunc(v.holders(key, object.ExtentOf(from), info.Size), holds) {
 			return false
 		}
 	}
 	return true
+}
+
+// OwnedBytes returns how many bytes of a version this node's clients can read without S3. Only whole extents count, and
+// only in the ring that owns them, because a read does not look in other zones.
+func (v Inventory) OwnedBytes(ctx context.Context, key object.Key, info *object.Info) (bytes int64) {
+	r := v.nodes
+	in := r.Rings.RingFor(key, info.Size).Load()
+	if len(in.Members()) == 0 {
+		in = r.Rings.Far.Load()
+	}
+	for from := int64(0); from < info.Size && ctx.Err() == nil; from += object.ExtentBytes {
+		p := v.part(key, info, from, info.Size)
+		holds := func(node string) bool { return (r.IsAlone() || in.Has(node)) && v.holds(ctx, node, p) }
+		if slices.ContainsFunc(v.holders(key, object.ExtentOf(from), info.Size), holds) {
+			bytes += p.To - p.From
+		}
+	}
+	return bytes
+}
+
+func (v Inventory) holds(ctx context.Context, node string, p *flight.Part) bool {
+	req := RequestFor(p, "")
+	req.Confirm = true
+	res, err := v.lookUp(ctx, node, req)
+	return err == nil && res.Outcome == object.Hit
 }
 
 // Open returns the stored bytes [from, to) of a version. The body fails with io.ErrUnexpectedEOF at the first byte

@@ -1,0 +1,55 @@
+package prewarm
+
+import (
+	"context"
+	"sync"
+
+	"rookery/internal/object"
+)
+
+// Finder returns what the cluster has cached of an object for this node's clients, without a request for the object.
+// It must be safe for concurrent use.
+type Finder func(ctx context.Context, bucket string, o object.Listed) Found
+
+// Found is what is cached of an object.
+type Found struct {
+	Bytes     int64
+	IsWhole   bool
+	IsExpired bool // its next read revalidates it
+}
+
+// check counts the cached objects of a list. This node asks their owners, so it does not wait for other tasks.
+func (t *task) check(l *list) error {
+	t.setState(Warming)
+	objects := make(chan object.Listed)
+	var finders sync.WaitGroup
+	for range t.order.Concurrency {
+		finders.Go(func() {
+			for o := range objects {
+				t.countFound(o.Name, t.finder(t.ctx, t.order.Bucket, o))
+			}
+		})
+	}
+	defer finders.Wait()
+	defer close(objects)
+	return l.each(t.ctx, func(o object.Listed) error {
+		objects <- o
+		return nil
+	})
+}
+
+func (t *task) countFound(name string, f Found) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	c := &t.own
+	c.Objects++
+	c.CachedBytes += f.Bytes
+	if f.IsWhole {
+		c.Cached++
+		if f.IsExpired {
+			c.Expired++
+		}
+	} else if c.Uncached++; len(c.Errors) < maxFailures {
+		c.Errors = append(c.Errors, Failure{Key: name, Error: "not cached", Node: t.name})
+	}
+}
