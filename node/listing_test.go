@@ -184,6 +184,13 @@ func TestWhichListsRenew(t *testing.T) {
 			"another replica": {s3test.Meta{}, func(l *object.Listing) { l.Replica = true }, false},
 			"another origin":  {s3test.Meta{}, func(l *object.Listing) { l.Place = 1 }, false},
 			"a tag count":     {header("X-Amz-Tagging-Count", "1"), func(*object.Listing) {}, false},
+			"an equal class":  {header("X-Amz-Storage-Class", "GLACIER_IR"), func(l *object.Listing) { entry(l).Class = "GLACIER_IR" }, true},
+			"a named default": {header("X-Amz-Storage-Class", "STANDARD"), func(*object.Listing) {}, true},
+			"no listed class": {header("X-Amz-Storage-Class", "STANDARD_IA"), func(*object.Listing) {}, false},
+			"a new class":     {s3test.Meta{}, func(l *object.Listing) { entry(l).Class = "GLACIER" }, false},
+			"a late expiry":   {header("X-Amz-Expiration", `expiry-date="Fri, 01 Jan 2100 00:00:00 GMT"`), func(*object.Listing) {}, true},
+			"an odd expiry":   {header("X-Amz-Expiration", "soon"), func(*object.Listing) {}, false},
+			"a restore":       {header("X-Amz-Restore", `ongoing-request="false"`), func(*object.Listing) {}, false},
 			"soft purge":      {s3test.Meta{}, func(l *object.Listing) { c.soft(objectScope(entry(l).Name)) }, false},
 			"hard purge":      {s3test.Meta{}, func(l *object.Listing) { c.purge(objectScope(entry(l).Name)) }, false},
 		}

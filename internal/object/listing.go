@@ -17,6 +17,8 @@ type Listing struct {
 	Scope *ListScope
 	// Page is zero for a list that a client has signed for S3, and for one from a node of 0.4.0.
 	Page PageID
+	// LacksClasses says that the entries' Class is unknown, as in a list from a node of 0.5.0.
+	LacksClasses bool
 }
 
 // ListScope is the names that begin with Prefix, and have no Delimiter after it. Delimiter may be "".
@@ -31,4 +33,33 @@ type ListEntry struct {
 	ETag         string    // with or without its quotes; "" if the list has none
 	Size         int64     // bytes; negative if the list has none
 	LastModified time.Time // zero if the list has none
+	Class        string    // the storage class, as ClassOf returns it
+}
+
+// ClassOf returns "" for the standard storage class, which S3 names in lists but not in headers. Others stay.
+func ClassOf(name string) string {
+	if name == "STANDARD" {
+		return ""
+	}
+	return name
+}
+
+// Class returns the object's storage class, as ClassOf does.
+func (i *Info) Class() string { return ClassOf(i.Get("X-Amz-Storage-Class")) }
+
+// IsRenewableAt reports whether a list from that time can confirm all headers, if its entry is equal. A list shows no
+// tags, locks, restores or replication. Expires and Age count from the time of their own response.
+func (i *Info) IsRenewableAt(at time.Time) bool {
+	for _, f := range i.Header {
+		switch f.Name {
+		case "X-Amz-Tagging-Count", "X-Amz-Replication-Status", "X-Amz-Restore", "Expires", "Age",
+			"X-Amz-Object-Lock-Mode", "X-Amz-Object-Lock-Retain-Until-Date", "X-Amz-Object-Lock-Legal-Hold":
+			return false
+		case "X-Amz-Expiration": // the lifetime ends at that date
+			if date, ok := i.Expiration(); !ok || !at.Before(date) {
+				return false
+			}
+		}
+	}
+	return true
 }

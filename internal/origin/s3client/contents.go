@@ -11,7 +11,7 @@ import (
 )
 
 // contents holds the fields of one object in a list, as S3 wrote them.
-type contents struct{ key, etag, size, lastModified []byte }
+type contents struct{ key, etag, size, lastModified, class []byte }
 
 // recordListField records the text of the innermost element, if entries needs it.
 func (s *scanner) recordListField(text []byte) {
@@ -30,6 +30,8 @@ func (s *scanner) recordListField(text []byte) {
 		c.size = text
 	case "LastModified":
 		c.lastModified = text
+	case "StorageClass":
+		c.class = text
 	}
 }
 
@@ -64,6 +66,9 @@ func (s *scanner) decodeKey(text []byte) (key string, ok bool) {
 // entry treats a malformed field as a missing one.
 func (c *contents) entry(name string) object.ListEntry {
 	e := object.ListEntry{Name: name, Size: -1, ETag: unescapeETag(c.etag)}
+	if object.ClassOf(string(c.class)) != "" { // the usual class needs no copy
+		e.Class = string(c.class)
+	}
 	if size, err := strconv.ParseInt(string(c.size), 10, 64); err == nil && size >= 0 {
 		e.Size = size
 	}

@@ -60,6 +60,7 @@ func (c *Client) Announce(ctx context.Context, l *object.Listing) {
 	m := &message{bucket: l.Bucket, body: appendListing(nil, l), sent: l.Sent, deadline: time.Now().Add(maxWait)}
 	m.unscoped, m.body = len(m.body), appendScope(m.body, l.Scope)
 	m.header = encodePageID(l.Page)
+	encodeClasses(m.header, l.Entries)
 	m.digest, m.isRepeat = c.recent.keep(m.body)
 	ctx, cancel := context.WithDeadline(ctx, m.deadline)
 	defer cancel()

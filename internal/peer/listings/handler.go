@@ -70,6 +70,7 @@ func (c *Client) applyEntries(n Node, r *http.Request) error {
 	}
 	c.recent.keep(listing)
 	l.Page = decodePageID(r.Header)
+	decodeClasses(r.Header, l)
 	n.ApplyListing(l)
 	return nil
 }
@@ -95,6 +96,7 @@ func (c *Client) applyDigest(n Node, r *http.Request) error {
 		return err
 	}
 	l.Page = decodePageID(r.Header)
+	decodeClasses(r.Header, l)
 	n.ApplyListing(l)
 	return nil
 }

@@ -53,7 +53,7 @@ func decodePageID(h http.Header) (id object.PageID) {
 	return id
 }
 
-// appendListing appends all fields but Sent, Scope and Page. Times of objects are in milliseconds, as in S3's lists.
+// appendListing appends all fields but Sent, Scope, Page and the classes. Times are in milliseconds, as in S3's lists.
 func appendListing(dst []byte, l *object.Listing) []byte {
 	dst = slices.Grow(dst, len(l.Entries)*usualEntryBytes)
 	dst = appendFlag(binary.AppendUvarint(wire.AppendText(dst, l.Bucket), l.Place), l.Replica)

@@ -6,6 +6,7 @@ import (
 	"sort"
 	"strings"
 	"sync"
+	"time"
 
 	"rookery/internal/lib/pause"
 	"rookery/internal/object"
@@ -134,7 +135,7 @@ func (l *Cache) compareStored(key object.Key, e *object.ListEntry, list *object.
 		l.o.Entries.MarkSuspect(key, info.Version)
 		l.o.Validity.Bucket(key).Count.ListedSuspect.Inc()
 		l.reportChange(key, &info, e, list)
-	case !list.Replica && list.Sent.Sub(info.Validated) >= timing.MinRenewal && isRenewable(&info, e) &&
+	case !list.Replica && list.Sent.Sub(info.Validated) >= timing.MinRenewal && isRenewable(&info, e, list.Sent) &&
 		l.o.Validity.CheckPurges(key, &info) == purge.Alive:
 		if l.Store.Extend(key, info.Version, list.Sent) == nil {
 			l.o.Validity.Bucket(key).Count.ListedRenewed.Inc()
@@ -175,10 +176,8 @@ func (l *Cache) compareCopies(key object.Key, e *object.ListEntry) {
 	}
 }
 
-// isRenewable reports whether an entry that does not differ confirms all of an info. A list cannot confirm
-// changing headers. Expires and Age count from the time of their own answer.
-func isRenewable(info *object.Info, e *object.ListEntry) bool {
+// isRenewable reports whether an entry that does not differ confirms all of an info.
+func isRenewable(info *object.Info, e *object.ListEntry, at time.Time) bool {
 	isFull := e.ETag != "" && e.Size >= 0 && !e.LastModified.IsZero() && info.Strong() && !info.LastModified.IsZero()
-	return isFull && !info.Replica && !validity.HasChangingHeaders(info) &&
-		info.Get("Expires") == "" && info.Get("Age") == ""
+	return isFull && !info.Replica && e.Class == info.Class() && info.IsRenewableAt(at)
 }
