@@ -60,7 +60,13 @@ func causeRows(c *savings.Counts, p *savings.Prices) []CauseRow {
 		}
 	}
 	for cause := range object.CauseCount {
-		add(savings.Causes[cause], c.Caused(cause), rates.Cost(cause, c.Caused(cause)))
+		caused := c.Caused(cause)
+		if cause == object.CausePrefetch {
+			var wasted savings.Caused
+			caused, wasted = c.Guesses()
+			add(savings.WastedGuesses, wasted, rates.Cost(cause, wasted))
+		}
+		add(savings.Causes[cause], caused, rates.Cost(cause, caused))
 	}
 	rest, cost := rates.Unexplained(c)
 	add(savings.CauseInfo{Name: UnknownCause, Title: "unknown, because an older release has counted it"}, rest, cost)

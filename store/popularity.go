@@ -17,6 +17,7 @@ type popularity struct {
 	onRead  func(hash uint64, bytes int, stored bool) // Options.OnRead
 	policy  *eviction.Policy
 	windows *windows
+	guessed guessedChunks
 	_       [64]byte // every hit writes the clock, so it is not in the cache line of the pointers
 
 	// clock is the number of chunks that were read, or were missing and then stored.
@@ -55,7 +56,7 @@ func (p *popularity) countRead(seg *segment, at location, entryKey []byte) {
 	if entryKey[0] == chunkPrefix {
 		of, now = kindChunk, p.countChunk(entryKey, int(at.payload))
 	}
-	if seg.isMarked(at.offset, of) || p.policy.IsNew(&seg.use, now) {
+	if now == 0 || seg.isMarked(at.offset, of) || p.policy.IsNew(&seg.use, now) {
 		return
 	}
 	wasFetchedAhead := of == kindChunk && p.windows.hasFetched(entryKey, seg.use.LastWrite())
@@ -71,9 +72,14 @@ func (p *popularity) markRead(seg *segment, at location, of kind) {
 	}
 }
 
-// countChunk counts a request for a chunk that the store has, also if it waits for the disk. It returns the time.
+// countChunk counts a request for a chunk that the store has, also if it waits for the disk. It returns the time, or
+// 0 if the request was counted when the chunk was fetched ahead.
 func (p *popularity) countChunk(entryKey []byte, bytes int) (now int64) {
-	hash, now := xxh3.Hash(entryKey), p.clock.Add(1)
+	hash := xxh3.Hash(entryKey)
+	if p.guessed.take(hash) {
+		return 0
+	}
+	now = p.clock.Add(1)
 	p.policy.Hit(hash, now)
 	p.onRead(hash, bytes, true)
 	return now

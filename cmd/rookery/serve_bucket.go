@@ -170,6 +170,7 @@ buckets:
 
 // localS3 has the bucket's keys for S3.
 const localS3 = `    anonymous_lists: true
+    cache: {prefetch: true}
     s3:
       bucket: "${BUCKET}"
       region: "${REGION}"

@@ -55,6 +55,7 @@ type Bucket struct {
 	Uploads     Uploads // in addition to the server's
 	OnWrite     OnWrite
 	WarmWrites  []WarmWrite
+	Prefetch    bool
 	Passthrough int // 0: none; 1: lists; 2: all requests
 
 	Hooks  Hooks
@@ -252,6 +253,9 @@ func (b *Bucket) cacheKeys(c *Config) keys {
 			"[Cache uploads](writes.md#cache-uploads-at-once) of up to 16 MiB, with `writes: true`. "+
 				"`true`: each upload costs a HEAD, and its first read no request. "+
 				"`lazy`: the first read costs that HEAD, in place of a GET"),
+		key("prefetch", boolean(&b.Prefetch, false), "true",
+			"[Fetch ahead](prefetch.md) of clients that read objects or ranges in order, "+
+				"and renew expired folders by a list"),
 		nested("warm_writes", list(&b.WarmWrites, (*WarmWrite).keys, (*WarmWrite).check)),
 		key("identity", text(&b.Identity, named, "").as("", "from `s3.endpoint` and `s3.bucket`"), "products-2026",
 			"Name of the bucket's cached objects. Nothing stored under one identity is served under another; "+

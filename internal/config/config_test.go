@@ -145,6 +145,7 @@ buckets:
       client_cache_control: true
       lists: 5s
       on_write: true
+      prefetch: true
       warm_writes: [{match: "*.orc", max_size: 1GiB, tail: 1MiB}]
       identity: products-1
       stale_without_lease: true
@@ -230,6 +231,7 @@ func TestEveryKeyArrives(t *testing.T) {
 			{
 				Name: "products", PathPrefix: "/shop/products", NameInPath: true, PlusIsSpace: true, Freshness: own,
 				ClientCacheControl: true, Lists: 5 * time.Second, OnWrite: OnWriteEager, AnonymousLists: true,
+				Prefetch:          true,
 				WarmWrites:        []WarmWrite{{"*.orc", 1 << 30, 1 << 20}},
 				Tiers:             object.Tiers{NoDisk: true, NoRedis: true},
 				StaleWithoutLease: true, TagHeaders: []string{"X-Amz-Meta-Tags", "Edge-Tag"},

@@ -34,6 +34,7 @@ const (
 	CauseDocument
 	CauseAbandoned
 	CauseCheck
+	CausePrefetch
 	// CauseCount is the number of causes.
 	CauseCount
 )

@@ -37,16 +37,23 @@ func openStore(ctx context.Context, e env, purges *purges, f *forecast.Forecast)
 	return s, nil
 }
 
+// cacheWatchers are the parts to which the cache reports.
+type cacheWatchers struct {
+	unseen      *unseenWriters
+	prefetching *prefetching
+}
+
 // openCache opens the part that reads objects from the disk, other nodes and the origins in use.
 func openCache(
-	e env, live *current, disk *store.Store, purges *purges, others otherNodes, unseen *unseenWriters,
+	e env, live *current, disk *store.Store, purges *purges, others otherNodes, watch cacheWatchers,
 ) (*node.Node, error) {
 	share := divideMemory(e.cfg.Cache.MemoryBytes)
 	o := node.Options{
 		Name: e.cfg.Node.Name, Zone: e.cfg.Node.Zone, Store: disk,
 		Ring: others.ring, AllZones: others.allZones,
 		OwnsNothing: e.cfg.Cluster.Weight == 0, Outsiders: others.outsiders,
-		Purges: purges.state, Purge: purges.purgeReplaced, Changed: unseen.changed, Buckets: live.get().nodeBuckets(),
+		Purges: purges.state, Purge: purges.purgeReplaced, Buckets: live.get().nodeBuckets(),
+		Changed: watch.unseen.changed, Renewed: watch.prefetching.all.Renewed,
 		FlightBytes: share.flights, FinishBytes: e.cfg.Cache.FinishAbandonedBytes, DocumentBytes: share.lists,
 		MaxWaiting: maxWaitingReads(e.cfg.Server.MaxConcurrentRequests), Log: e.log, Metrics: e.metrics,
 	}
@@ -54,6 +61,7 @@ func openCache(
 		o.Peers, o.Announcer, o.ListOwners = others.objects, others.lists, fastListOwners{others.lists, others.sick}
 		o.LacksS3 = others.sick.LacksS3
 	}
+	o.Announcer = ownLists{watch.prefetching, o.Announcer}
 	if e.cfg.Cluster.Spread == "auto" {
 		o.SharedSize = live.sharedSize
 	}

@@ -67,15 +67,17 @@ func (t *telemetry) adviceSettings(bucket string) (advice.Settings, bool) {
 	}, true
 }
 
-// listReceiver passes the lists of other nodes to the cache, and to the search for repeated lists.
+// listReceiver passes the lists of other nodes to the cache, the search for repeated lists and the prefetcher.
 type listReceiver struct {
 	*node.Node
-	causes *causes.Explainer
+	causes      *causes.Explainer
+	prefetching *prefetching
 }
 
 // ApplyListing implements listings.Node.
 func (r listReceiver) ApplyListing(l *object.Listing) {
 	r.causes.Listed(l)
+	r.prefetching.listed(l)
 	r.Node.ApplyListing(l)
 }
 

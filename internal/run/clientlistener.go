@@ -11,17 +11,19 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/lib/sendgate"
 	"rookery/internal/run/facade"
+	"rookery/internal/serve"
 	"rookery/node"
 )
 
 // gatewayParts are the parts that the gateway calls.
 type gatewayParts struct {
-	cache     *node.Node
-	writer    gateway.Writer
-	gate      *sendgate.Gate
-	telemetry *telemetry
-	facade    *facade.Facade // nil unless the configuration is one of Yatagarasu
-	isReady   func() bool    // for the probes of load balancers
+	cache       *node.Node
+	writer      gateway.Writer
+	gate        *sendgate.Gate
+	telemetry   *telemetry
+	prefetching *prefetching
+	facade      *facade.Facade // nil unless the configuration is one of Yatagarasu
+	isReady     func() bool    // for the probes of load balancers
 }
 
 // newGateway returns the part that answers the clients' requests.
@@ -33,7 +35,8 @@ func newGateway(e env, policy gateway.Policy, p gatewayParts) (*gateway.Core, er
 		Log: e.log, AccessLog: e.options.AccessLog, Metrics: e.metrics, Ready: p.isReady,
 		Audit: t.outputs.audit, Tracer: t.outputs.tracer, Ledger: readCounter{t.ledger, t.hottest},
 		Exemplar: t.exemplars.Add, Timed: t.durations.addRequest,
-		IsWatched: t.watches.IsWatched, Observers: t.observers,
+		IsWatched: t.watches.IsWatched,
+		Observers: func(r *serve.Route) []serve.Observer { return append(t.observers(r), p.prefetching.observer(r)) },
 	}
 	if p.facade != nil {
 		o.Answered = p.facade.Answered

@@ -59,6 +59,7 @@ var closingOrder = []string{
 	"cluster",
 	"listener for other nodes",
 	"listener for requests of other nodes",
+	"prefetching",
 	"probe of ffmpeg",
 	"workers",
 	"mirrors",

@@ -129,6 +129,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	telemetry := newTelemetry(e, live, membership, outputs, forecast, purges)
 	ledger := keepLedger(e, status.SavingsLedger, telemetry.ledger, disk, membership.mesh)
 	clientLedger := keepLedger(e, status.ClientLedger, telemetry.clients, disk, membership.mesh)
+	prefetching := newPrefetching(e, disk, purges, telemetry, membership.mesh)
 
 	// The cache, and its sources of bytes. Origins call the cache only for writes, which begin after it exists.
 	var cache *node.Node
@@ -141,7 +142,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	}
 	others := membership.connect(e, telemetry, newSickNodes(e, live, membership))
 	unseen := newUnseenWriters(e, live, purges, telemetry.ledger)
-	if cache, err = openCache(e, live, disk, purges, others, unseen); err != nil {
+	if cache, err = openCache(e, live, disk, purges, others, cacheWatchers{unseen, prefetching}); err != nil {
 		return nil, err
 	}
 	startMirrors(e, origins.mirrors, cache)
@@ -161,22 +162,23 @@ func start(ctx context.Context, e env) (*Node, error) {
 		reloader: reloader, ordered: certificate.ordered, withdrawal: withdrawal, unseen: unseen,
 		slow: others.sick.Slow,
 	})
+	warmer := &warmer{
+		live: live, cache: cache, gate: gate, ring: membership.ring, held: views.cache.Held,
+		diskBytes: e.cfg.Cache.TotalDiskBytes(),
+	}
+	prefetching.start(e, warmer)
 	var tasks atomic.Pointer[prewarm.Tasks] // nil until the node is in its cluster
 	views.register()
 	ledger.Register()
 	clientLedger.Register()
 	prewarm.Handle(membership.mesh.Mux(), tasks.Load)
-	others.lists.Handle(membership.mesh.Mux(), listReceiver{cache, telemetry.causes})
+	others.lists.Handle(membership.mesh.Mux(), listReceiver{cache, telemetry.causes, prefetching})
 	if err := membership.join(ctx, e, cache, gate, outputs.tracer); err != nil {
 		return nil, err
 	}
 	feed := openFeed(ctx, e, purges, disk)
 	if err := purges.join(ctx, e, councilParts{disk, membership.cluster, identity, feed, live}); err != nil {
 		return nil, err
-	}
-	warmer := &warmer{
-		live: live, cache: cache, gate: gate, ring: membership.ring, held: views.cache.Held,
-		diskBytes: e.cfg.Cache.TotalDiskBytes(),
 	}
 	writer := openWrites(e, live, disk, warmer, purges, telemetry.ledger)
 	tasks.Store(openPrewarm(e, warmer, membership.mesh))
@@ -206,6 +208,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	first.policy.Filler = cache.Buckets()
 	core, err := newGateway(e, first.policy, gatewayParts{
 		cache: cache, writer: writer, gate: gate, telemetry: telemetry, facade: facade, isReady: isReady,
+		prefetching: prefetching,
 	})
 	if err != nil {
 		return nil, err

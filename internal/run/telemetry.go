@@ -113,7 +113,7 @@ func keepLedger(e env, name string, ledger *savings.Ledger, disk *store.Store, o
 	return keeper
 }
 
-// observers implements gateway.Options.Observers.
+// observers returns the observers of a route for tail and for the ledger of clients.
 func (t *telemetry) observers(r *serve.Route) []serve.Observer {
 	all := []serve.Observer{observe.Tail(&t.watches)}
 	if r.Bucket != "" && !r.Unbilled {

@@ -58,13 +58,17 @@ type Event struct {
 	ReadFailed bool // the node or S3 refused the read of an object
 	// Cached says that the node has returned a result, which the rest of this block describes.
 	Cached              bool
-	IsDocument          bool  // it is a document from S3, such as a list
-	Made                bool  // this request has had a variant made
-	Changed, Requested  bool  // as in object.Result
+	IsDocument          bool // it is a document from S3, such as a list
+	Made                bool // this request has had a variant made
+	Changed, Requested  bool // as in object.Result
+	Collapsed           bool
+	Offset              int64
 	Size                int64 // of the whole object
 	Source, OwnerSource object.Source
 	Owner               string // the node that gave the bytes, if it is another one
 	Outcome             object.Outcome
+	// Header is the object's, as in its info.
+	Header []object.Field
 
 	Forwarded bool  // the request was passed on to S3, which accepted it
 	Received  int64 // bytes of its body

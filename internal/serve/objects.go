@@ -109,7 +109,8 @@ func (o *Objects) setResult(found *object.Result) {
 	o.response.found = found
 	e := o.event
 	e.Cached, e.Made, e.Size = true, found.Made, found.Info.Size
-	e.Changed, e.Requested = found.Changed, found.Requested
+	e.Changed, e.Requested, e.Collapsed = found.Changed, found.Requested, found.Collapsed
+	e.Offset, e.Header = found.Offset, found.Info.Header
 	e.Source, e.OwnerSource, e.Owner, e.Outcome = found.ShownSource(), found.OwnerSource, found.Owner, found.Outcome
 }
 

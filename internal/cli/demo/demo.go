@@ -148,14 +148,14 @@ buckets:
   - name: shop
     anonymous_lists: true
     events: true
-    cache: {identity: demo-shop}
+    cache: {identity: demo-shop, prefetch: true}
     s3: {bucket: %[15]s, endpoint: "http://127.0.0.1:%[9]d", access_key: %[10]s, secret_key: %[11]s}
     images: {enabled: true, allow: any}
     video: {enabled: true}
   - name: public
     path_prefix: /public
     anonymous_lists: true
-    cache: {identity: demo-public} # the port of S3 may change between runs
+    cache: {identity: demo-public, prefetch: true} # the port of S3 may change between runs
     s3:
       bucket: %[8]s
       region: us-east-1
@@ -165,7 +165,7 @@ buckets:
       path_style: true
   - name: private
     path_prefix: /private
-    cache: {identity: demo-private}
+    cache: {identity: demo-private, prefetch: true}
     s3:
       bucket: %[12]s
       region: us-east-1
@@ -175,7 +175,7 @@ buckets:
       path_style: true
     auth: {enabled: true, jwt: {claims: [{path: "/users/${sub}/**"}]}}
   - name: photos
-    cache: {identity: demo-photos}
+    cache: {identity: demo-photos, prefetch: true}
     s3: {bucket: %[14]s, endpoint: "http://127.0.0.1:%[9]d", access_key: %[10]s, secret_key: %[11]s}
     images:
       enabled: true

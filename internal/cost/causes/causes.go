@@ -47,6 +47,9 @@ type Purges interface {
 
 // Explainer finds the causes of one node's requests. Safe for concurrent use.
 type Explainer struct {
+	// IsGuess reports whether a GET is for prefetching. It may be set before the first request.
+	IsGuess func(key object.Key, offset, length int64) bool
+
 	o        Options
 	seed     maphash.Seed
 	repeats  repeats
@@ -68,6 +71,8 @@ func (e *Explainer) Explain(r *object.Reply) (cause object.Cause, avoidable floa
 	switch {
 	case r.Err != nil && !errors.Is(r.Err, object.ErrNotModified):
 		return e.explainError(r)
+	case r.Fetched != nil && e.IsGuess != nil && e.IsGuess(r.Key, r.Fetched.Offset, r.Fetched.Length):
+		return object.CausePrefetch, 0
 	case m == nil && r.Fetched == nil:
 		return object.CauseCheck, 0
 	case m == nil:

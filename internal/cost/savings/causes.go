@@ -40,6 +40,7 @@ var Causes = [object.CauseCount]CauseInfo{
 	object.CauseRepeatedList:  {"repeated_list", "a list that repeated an unchanged page", ItemList},
 	object.CauseDocument:      {"document", "attributes or tags", ItemList},
 	object.CausePrewarm:       {"prewarm", "prewarming", ItemGet},
+	object.CausePrefetch:      {"prefetch", "prefetched, and then read", ItemGet},
 	object.CauseAbandoned:     {"abandoned", "abandoned before its response", ItemGet},
 	object.CauseCheck:         {"check", "a probe or another check by the node", ItemGet},
 	object.CauseWrite:         {"write", "a write, or a request that was passed on", ""},
@@ -66,7 +67,24 @@ const (
 	maxCauses = 31
 )
 
-var _ [maxCauses - object.CauseCount]struct{} // the compiler checks that all causes have room
+// The part of object.CausePrefetch that clients have read. That is known only later and on another node, so it is no
+// cause of its own, but has the room of the last one.
+const (
+	UsedGuesses = firstCause + causeFigures*(maxCauses-1) + iota
+	UsedGuessBytes
+)
+
+// WastedGuesses describes the rest of object.CausePrefetch.
+var WastedGuesses = CauseInfo{"prefetch_wasted", "prefetched, but not read", ItemGet}
+
+// Guesses divides the figures of object.CausePrefetch.
+func (c *Counts) Guesses() (used, wasted Caused) {
+	all := c.Caused(object.CausePrefetch)
+	used = Caused{Requests: min(all.Requests, c[UsedGuesses]), Bytes: min(all.Bytes, c[UsedGuessBytes])}
+	return used, Caused{Requests: all.Requests - used.Requests, Bytes: all.Bytes - used.Bytes}
+}
+
+var _ [maxCauses - 1 - object.CauseCount]struct{} // the compiler checks that all causes have room
 
 func figureOf(c object.Cause, part Figure) Figure { return firstCause + causeFigures*Figure(c) + part }
 

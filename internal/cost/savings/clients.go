@@ -137,17 +137,12 @@ func (s Shares) divideBucket(total *Counts, all []demand) {
 	}
 }
 
-// ownCauses are the causes of requests that no client has asked for.
-var ownCauses = []object.Cause{object.CausePrewarm}
-
 // ownWork returns the part of a bucket's requests to S3 that stays with the nodes. It includes the failed ones, which
 // are free. A client's list causes at most one that succeeds.
 func ownWork(total *Counts, clientLists uint64) (own Counts) {
-	checks := total.Caused(object.CauseCheck)
-	gets, bytes := total[S3FailedReads], checks.Bytes
-	for _, cause := range ownCauses {
-		gets, bytes = gets+total.Caused(cause).Requests, bytes+total.Caused(cause).Bytes
-	}
+	checks, warmed := total.Caused(object.CauseCheck), total.Caused(object.CausePrewarm)
+	_, wasted := total.Guesses()
+	gets, bytes := total[S3FailedReads]+warmed.Requests+wasted.Requests, checks.Bytes+warmed.Bytes+wasted.Bytes
 	own[S3Gets] = min(gets, total[S3Gets])
 	own[S3Heads] = min(checks.Requests+gets-own[S3Gets], total[S3Heads])
 	own[S3Bytes] = min(bytes, total[S3Bytes])

@@ -5,8 +5,16 @@ import (
 	"rookery/internal/serve"
 )
 
-// ClientLedger is a Ledger whose names are those of clients: "" for anonymous ones, and otherwise the name, with a
-// zero byte and the issuer if there is one.
+// ClientKey returns "" for an anonymous client, and otherwise its name, with a zero byte and the issuer if it has one.
+func ClientKey(e *serve.Event) string {
+	client, issuer := clientOf(e)
+	if issuer == "" {
+		return client
+	}
+	return client + "\x00" + issuer
+}
+
+// ClientLedger is a Ledger whose names are those of ClientKey.
 type ClientLedger interface {
 	Ledger
 	// CountMiss also counts a request that needed S3, and the bytes that it got from there.
@@ -17,10 +25,7 @@ type ClientLedger interface {
 func Clients(ledger ClientLedger, r *serve.Route) serve.Observer {
 	counter := &ledgerCounter{ledger: ledger, isEvery: r.Bucket == object.Every}
 	return observerFunc(func(e *serve.Event) {
-		client, issuer := clientOf(e)
-		if issuer != "" {
-			client += "\x00" + issuer
-		}
+		client := ClientKey(e)
 		counter.count(e, client, client)
 		bucketExists := e.Cached || !counter.isEvery || isNotFound(e)
 		if !neededS3(e) || !bucketExists || e.Denied != "" {

@@ -1,0 +1,18 @@
+// Package prefetch watches finished reads, and fetches what their readers will probably read next. No read waits for
+// it, and any of its messages may be lost.
+//
+// A load balancer spreads one reader over all nodes, so the ring chooses one planner for each bucket and zone. Nodes
+// report their misses and revalidations to it, and their hits below the prefixes that it follows. Lists reach every
+// node anyway. The planner does no I/O, and has three rules:
+//
+//   - It follows the order of listed names, or of a number in them (order.go).
+//   - It follows consecutive ranges of one object (ranges.go).
+//   - It lists a folder to renew its expired objects, or to learn the names that a reader follows (folders.go).
+//
+// A guess is a background read at the object's owner, so purges and shared fetches apply as for any read. Only listed
+// names are guessed, because the cached 404 of an invented name would hide the next segment of a stream or a log. One
+// credit for each bucket limits the waste (credit.go).
+//
+// Fetching a whole folder after its list, a whole file at its first range, or the footers of Parquet files would cost
+// partial readers several times their bytes, or gain little.
+package prefetch

@@ -1,0 +1,96 @@
+package prefetch
+
+import (
+	"context"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"rookery/internal/object"
+)
+
+const (
+	// maxFetches is how many guesses a node fetches at once.
+	maxFetches = 128
+	// fetchTimeout limits a guess or a list.
+	fetchTimeout = time.Minute
+)
+
+// fetcher reads the guesses that this node owns. Safe for concurrent use.
+type fetcher struct {
+	node Node
+
+	mu      sync.Mutex
+	running []*outcome
+}
+
+// fetch returns when the bytes are cached.
+func (f *fetcher) fetch(ctx context.Context, s span) outcome {
+	o, key := &outcome{span: s}, s.Path.key()
+	if !f.node.MayGuess(key, s.Size) || !f.node.HasRoom(key, s.Size) || !f.begin(o) {
+		return outcome{span: s, IsSkipped: true}
+	}
+	res, err := f.read(ctx, s)
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.running = slices.DeleteFunc(f.running, func(other *outcome) bool { return other == o })
+	o.IsLost, o.IsShared = err != nil || res.Outcome == object.Bypass, res.Collapsed
+	if hasAsked := res.Outcome != object.Hit && !res.Collapsed; o.Requests == 0 && (hasAsked || o.IsLost) {
+		o.Requests, o.Bytes = 1, res.Length // the request has failed, or another node has sent it
+	}
+	return *o
+}
+
+func (f *fetcher) begin(o *outcome) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	hasRoom := len(f.running) < maxFetches
+	if hasRoom {
+		f.running = append(f.running, o)
+	}
+	return hasRoom
+}
+
+// read returns a result whose body is closed, or an empty one.
+func (f *fetcher) read(ctx context.Context, s span) (object.Result, error) {
+	ctx, cancel := inBackground(ctx)
+	defer cancel()
+	req := &object.ReadRequest{Key: s.Path.key(), NoReadAhead: true, RequestID: "prefetch"}
+	if !s.isWhole() {
+		req.Range, req.AcceptsPartial = object.Range{Kind: object.FromTo, First: s.From, Last: s.To - 1}, true
+	}
+	res, err := f.node.Open(ctx, req)
+	if err != nil {
+		return object.Result{}, err
+	}
+	defer res.CloseBody()
+	if res.Outcome != object.Miss || res.Body == nil {
+		return *res, nil
+	}
+	// The object may have grown since its list.
+	if _, err = io.CopyN(io.Discard, res.Body, min(res.Length, s.length())); err == nil && !res.Collapsed {
+		f.node.Guessed(req.Key, res.Info.Version, s.From, s.To)
+	}
+	return *res, err
+}
+
+// inBackground returns the context for a request to S3 that yields to those of clients.
+func inBackground(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(object.WithPriority(ctx, object.NewPriority(object.KindBackground)), fetchTimeout)
+}
+
+// claim implements Prefetcher.Claim.
+func (f *fetcher) claim(key object.Key, offset, length int64) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, o := range f.running {
+		own := o.Path.key()
+		if own.Name == key.Name && own.Bucket == key.Bucket && object.BlockStart(o.From) <= offset && offset < o.To {
+			o.Requests, o.Bytes = o.Requests+1, o.Bytes+length
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,155 @@
+package prefetch
+
+import (
+	"strconv"
+	"strings"
+)
+
+const (
+	// After leastRun neighbours, as many objects are fetched ahead as were read, up to maxRun.
+	leastRun, maxRun = 4, 32
+	// maxTurns is how many other objects of a folder may be read between two neighbours. It leaves room for many
+	// readers, while a random reader of a large folder seldom meets it.
+	maxTurns = 64
+	// Objects up to smallObject are fetched whole for any reader, and up to largestObject for a reader of whole
+	// objects. Larger ones take far longer than the round trip that a guess saves.
+	smallObject, largestObject = 256 << 10, 16 << 20
+	// maxNumbers is how many of the last numbers in a name may count a series.
+	maxNumbers = 5
+	// seriesToList is how many unlisted objects of a series are read before it is listed.
+	seriesToList = 8
+)
+
+// order returns the name that is some steps after a given one, or before it; "" for none.
+type order func(steps int) path
+
+// run is the neighbours that were read up to an object.
+type run struct {
+	order  order
+	length int
+	// folder contains all of them. A reader is followed beyond a folder only after it has left one.
+	folder      path
+	isReadWhole bool
+	series      *series // nil for the order of lists
+}
+
+// followOrder fetches the objects after one that was just read, if those before it were read too.
+func (p *planner) followOrder(at path) {
+	var best run
+	i, isListed := p.names.find(at)
+	isListed = isListed && p.now-p.names.sorted[i].listed <= listedFor
+	if isListed {
+		best = p.runOf(func(steps int) path {
+			if k := i + steps; k >= 0 && k < len(p.names.sorted) {
+				return p.names.sorted[k].path
+			}
+			return ""
+		})
+	}
+	for _, s := range seriesOf(at) {
+		if best.length == maxRun {
+			break
+		}
+		if r := p.runOf(s.name); r.length > best.length {
+			best = r
+			best.series = &s
+		}
+	}
+	if !isListed {
+		p.countUnlisted(at, &best)
+	} else if best.length >= leastRun {
+		p.fetchAhead(&best)
+	}
+}
+
+func (p *planner) runOf(o order) run {
+	later := o(0)
+	r, next := run{order: o, length: 1, folder: later.folder()}, p.trailOf(later)
+	for ; r.length < maxRun; r.length++ {
+		at := o(-r.length)
+		t, ok := p.trails.Get(at)
+		if !ok || at.key().Bucket != later.key().Bucket || !t.isNear(next, at.folder() == later.folder()) {
+			break
+		}
+		for !at.isBelow(r.folder) {
+			r.folder = r.folder.parent()
+		}
+		r.isReadWhole = r.isReadWhole || (r.length < leastRun && t.isReadWhole)
+		later, next = at, t
+	}
+	return r
+}
+
+// isNear reports whether two objects were read at about the same time. Parallel reads end in any order.
+func (t *trail) isNear(next *trail, isSameFolder bool) bool {
+	hasFewBetween := !isSameFolder || max(t.turn-next.turn, next.turn-t.turn) <= maxTurns
+	return hasFewBetween && next.began-t.last <= recent && t.began-next.last <= recent
+}
+
+func (p *planner) fetchAhead(r *run) {
+	p.follow(r.folder)
+	largest, bytes := int64(smallObject), int64(0)
+	if r.isReadWhole {
+		largest = largestObject
+	}
+	for step := 1; step <= r.length; step++ {
+		n := p.names.get(r.order(step))
+		if n == nil || !n.path.isBelow(r.folder) || p.now-n.listed > listedFor {
+			return
+		}
+		if bytes += n.size; bytes > maxAheadBytes {
+			return
+		}
+		t := p.trailOf(n.path)
+		if n.isDear || n.size > largest || p.isAtHand(t) || !p.mayGuess(n.path.key(), n.size) {
+			continue
+		}
+		t.guesses = nil
+		if !p.guess(t, span{Path: n.path, To: n.size, Size: n.size}) {
+			return
+		}
+	}
+}
+
+// isAtHand reports whether an object has just been read, or was guessed for a reader that may still come.
+func (p *planner) isAtHand(t *trail) bool {
+	isAwaited := len(t.guesses) > 0 && t.guessed >= t.last && p.now-t.guessed <= maxRun*recent
+	return isAwaited || p.now-t.last <= recent
+}
+
+// series is a name with one of its numbers as a counter.
+type series struct {
+	before, after path
+	number, width int // width is 0 without leading zeros
+}
+
+func (s series) name(steps int) path {
+	if s.number+steps < 0 {
+		return ""
+	}
+	digits := strconv.Itoa(s.number + steps)
+	return s.before + path(strings.Repeat("0", max(0, s.width-len(digits)))+digits) + s.after
+}
+
+// seriesOf returns the series to which a name may belong.
+func seriesOf(at path) (all []series) {
+	isDigit := func(i int) bool { return '0' <= at[i] && at[i] <= '9' }
+	for end := len(at); end > len(at.key().Bucket) && len(all) < maxNumbers; end-- {
+		start := end
+		for isDigit(start - 1) {
+			start--
+		}
+		if start == end {
+			continue
+		}
+		if number, err := strconv.Atoi(string(at[start:end])); err == nil {
+			s := series{before: at[:start], after: at[end:], number: number}
+			if at[start] == '0' {
+				s.width = end - start
+			}
+			all = append(all, s)
+		}
+		end = start
+	}
+	return all
+}

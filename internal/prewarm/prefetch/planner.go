@@ -1,0 +1,150 @@
+package prefetch
+
+import (
+	"time"
+
+	"rookery/internal/lib/cache"
+	"rookery/internal/object"
+)
+
+const (
+	// recent is the longest time between two reads of one reader.
+	recent = 3 * time.Second
+	// maxAheadBytes is the most that is fetched ahead of one reader.
+	maxAheadBytes = 64 << 20
+	// followFor is how long nodes report the hits below a prefix, unless the planner asks again.
+	followFor = 10 * time.Second
+	// The sizes of the tables. The entries that were used longest ago make room.
+	maxTrails, maxFolders, maxFollowed = 8192, 1024, 1024
+)
+
+// planner decides what to fetch and list. It is not safe for concurrent use.
+type planner struct {
+	mayGuess func(key object.Key, size int64) bool
+	now      time.Duration // the caller sets it; it begins well above recent
+	orders   orders        // the caller takes them
+
+	names    names
+	trails   cache.LRU[path, *trail]
+	folders  cache.LRU[path, *folder]
+	followed cache.LRU[path, time.Duration]
+	credits  map[string]*credit // by bucket. Only a bucket with objects gets one
+}
+
+// orders are the planner's decisions.
+type orders struct {
+	guesses []span
+	follow  []path
+	lists   []list
+	used    []Use
+}
+
+// trail is what was read and guessed of one object.
+type trail struct {
+	began, last time.Duration // of the reads that followed each other; 0 for none
+	turn        int           // of the first of them, among the objects of its folder
+	isReadWhole bool
+	covered     coverage
+	stream      stream
+	guesses     []*guess
+	guessed     time.Duration
+}
+
+func newPlanner(nameBytes int64, mayGuess func(object.Key, int64) bool) *planner {
+	p := &planner{mayGuess: mayGuess, names: names{maxBytes: nameBytes}, credits: map[string]*credit{}}
+	p.trails.Max, p.folders.Max, p.followed.Max = maxTrails, maxFolders, maxFollowed
+	return p
+}
+
+func (p *planner) creditOf(at path) *credit {
+	bucket := at.key().Bucket
+	if p.credits[bucket] == nil {
+		p.credits[bucket] = &credit{gets: maxCreditGets, bytes: maxCreditBytes}
+	}
+	return p.credits[bucket]
+}
+
+func (p *planner) trailOf(at path) *trail {
+	t, ok := p.trails.Get(at)
+	if !ok {
+		t = new(trail)
+		p.trails.Add(at, t)
+	}
+	return t
+}
+
+// read applies the rules to a finished read.
+func (p *planner) read(r *report) {
+	t := p.trailOf(r.Path)
+	isFirst := p.now-t.last > recent
+	if isFirst {
+		f := p.folderOf(r.Path.folder())
+		f.turns++
+		t.began, t.turn, t.covered = p.now, f.turns, coverage{}
+	}
+	whole := span{To: r.Size}
+	t.covered.add(&whole, &r.span)
+	t.last, t.isReadWhole = p.now, t.covered.bytes(&whole) >= r.Size-r.Size/10
+
+	wasGuessed := p.useGuesses(t, r)
+	p.earnBy(r, wasGuessed)
+	isCold := wasGuessed || r.Source == fromS3 || r.Source == fromShared
+	if !r.isWhole() && !r.IsDear {
+		p.followRanges(t, r, isCold)
+	}
+	switch {
+	case isFirst && isCold && !r.IsDear:
+		p.followOrder(r.Path)
+	case isFirst && r.Source == revalidated:
+		p.countRevalidation(r.Path)
+	}
+}
+
+// useGuesses reports whether a read has got bytes that a guess had to fetch, and that no other read has got.
+func (p *planner) useGuesses(t *trail, r *report) (wasGuessed bool) {
+	for _, g := range t.guesses {
+		before := g.covered.bytes(&g.span)
+		if before == g.length() || !g.covered.add(&g.span, &r.span) {
+			continue
+		}
+		if before == 0 {
+			g.first = *r
+		}
+		wasGuessed = wasGuessed || !g.wasCached()
+		p.settle(g)
+	}
+	return wasGuessed
+}
+
+func (p *planner) earnBy(r *report, wasGuessed bool) {
+	switch c, n := p.creditOf(r.Path), p.names.get(r.Path); {
+	case r.Source == fromS3 && !wasGuessed:
+		c.earn(missShare, missShare*float64(r.length()))
+	case r.Source == revalidated:
+		c.earn(revalidationShare, 0)
+	case r.Source == fromCache && n != nil && n.isRenewed:
+		n.isRenewed = false
+		c.earn(1, 0)
+	}
+}
+
+// maxGuesses is how many guesses of one object are remembered: twice the parts that can be ahead.
+const maxGuesses = 2 * maxAheadBytes / leastPart
+
+// guess orders a fetch. It returns false if the credit is too low.
+func (p *planner) guess(t *trail, s span) bool {
+	if !p.creditOf(s.Path).spend(1, float64(s.length())) {
+		return false
+	}
+	t.guesses = append(t.guesses[max(0, len(t.guesses)-maxGuesses):], &guess{span: s})
+	t.guessed, p.orders.guesses = p.now, append(p.orders.guesses, s)
+	return true
+}
+
+// follow has the nodes report their hits of an object, or below a folder.
+func (p *planner) follow(prefix path) {
+	if since, _ := p.followed.Get(prefix); p.now-since > followFor/2 {
+		p.followed.Add(prefix, p.now)
+		p.orders.follow = append(p.orders.follow, prefix)
+	}
+}

@@ -1,0 +1,238 @@
+package prefetch
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"rookery/internal/object"
+)
+
+// world is one bucket at an S3 that responds at once, with a cache and a planner.
+type world struct {
+	*planner
+	t               *testing.T
+	objects         []object.ListEntry
+	sizes           map[path]int64
+	cached, expired map[path]bool
+	refusesLists    bool
+	waits           int     // reads that needed S3
+	gets, bytes     float64 // at S3, without the clients' lists
+}
+
+func newWorld(t *testing.T) *world {
+	w := &world{t: t, sizes: map[path]int64{}, cached: map[path]bool{}, expired: map[path]bool{}}
+	w.planner = newPlanner(2<<20, func(key object.Key, _ int64) bool { return !strings.Contains(key.Name, "hidden") })
+	w.now = time.Hour
+	return w
+}
+
+// put adds objects, and returns their names in the order of their numbers. Multiples of a step are no series.
+func (w *world) put(format string, count, step int, e object.ListEntry) (names []string) {
+	for i := range count {
+		e.Name, e.Size = fmt.Sprintf(format, i*step), cmp.Or(e.Size, 1000)
+		w.objects, names, w.sizes[pathOf("b", e.Name)] = append(w.objects, e), append(names, e.Name), e.Size
+	}
+	slices.SortFunc(w.objects, func(a, b object.ListEntry) int { return cmp.Compare(a.Name, b.Name) })
+	return names
+}
+
+func (w *world) page(prefix, after string) (next string) {
+	l := &object.Listing{Bucket: "b"}
+	for _, e := range w.objects {
+		if strings.HasPrefix(e.Name, prefix) && e.Name > after && len(l.Entries) < object.MaxListKeys {
+			l.Entries = append(l.Entries, e)
+		}
+	}
+	w.now += time.Millisecond
+	w.names.add(l, w.now)
+	for _, e := range l.Entries {
+		if at := pathOf("b", e.Name); w.expired[at] {
+			delete(w.expired, at)
+			w.renewed(at)
+		}
+	}
+	if len(l.Entries) == object.MaxListKeys {
+		return l.Entries[len(l.Entries)-1].Name
+	}
+	return ""
+}
+
+func (w *world) listAll() {
+	for after := w.page("", ""); after != ""; {
+		after = w.page("", after)
+	}
+}
+
+func (w *world) readAll(names []string) {
+	for _, name := range names {
+		w.readStart(name, math.MaxInt64)
+	}
+}
+
+// readStart reads the first bytes of an object.
+func (w *world) readStart(name string, bytes int64) {
+	at := pathOf("b", name)
+	r := report{span: span{Path: at, To: min(bytes, w.sizes[at]), Size: w.sizes[at]}}
+	if w.expired[at] {
+		r.Source, w.waits, w.gets = revalidated, w.waits+1, w.gets+1
+	} else if !w.cached[at] {
+		r.Source, w.waits, w.gets, w.bytes = fromS3, w.waits+1, w.gets+1, w.bytes+float64(r.To)
+	}
+	w.cached[at], w.expired[at] = true, false
+	w.now, w.orders = w.now+5*time.Millisecond, orders{}
+	w.read(&r)
+	for _, s := range w.orders.guesses {
+		if w.sizes[s.Path] == 0 {
+			w.t.Errorf("%s is guessed, want only listed names", s.Path)
+		}
+		o := outcome{span: s}
+		if !w.cached[s.Path] {
+			o.Requests, o.Bytes, w.cached[s.Path] = 1, s.Size, true
+		}
+		w.gets, w.bytes = w.gets+float64(o.Requests), w.bytes+float64(o.Bytes)
+		w.ended(o)
+	}
+	for _, l := range w.orders.lists {
+		w.gets += listPrice
+		if w.refusesLists {
+			w.listEnded(l, "", &object.OriginError{Status: 403})
+		} else {
+			w.listEnded(l, w.page(l.prefix.key().Name, l.after), nil)
+		}
+	}
+}
+
+func (w *world) want(what string, waits int, gets float64) {
+	w.t.Helper()
+	if w.waits > waits || w.gets > gets {
+		w.t.Errorf("%s: %d waits at the price of %v GETs, want at most %d and %v", what, w.waits, w.gets, waits, gets)
+	}
+}
+
+func TestReadersInOrder(t *testing.T) {
+	for name, c := range map[string]struct {
+		format       string
+		count, step  int
+		isListed     bool
+		waits, lists int
+	}{
+		"a list":                      {format: "f/%07d", count: 200, step: 7, isListed: true, waits: 4},
+		"twenty pages":                {format: "f/%07d", count: 20_000, step: 7, isListed: true, waits: 4},
+		"more than the planner keeps": {format: "f/%0200d", count: 20_000, step: 7, isListed: true, waits: 300, lists: 20},
+		"a folder for each object":    {format: "f/%07d/a", count: 200, step: 7, isListed: true, waits: 4},
+		"listed, but read by number":  {format: "f/%d.ts", count: 200, step: 1, isListed: true, waits: 4},
+		"segments":                    {format: "f/720p-%d.m4s", count: 200, step: 1, waits: 9, lists: 1},
+		"many padded segments":        {format: "f/%05d.ts", count: 5000, step: 1, waits: 50, lists: 5},
+		"the steps of an array":       {format: "f/c/%d/0/0", count: 100, step: 1, waits: 9, lists: 1},
+		"a sorted manifest":           {format: "f/%07d", count: 200, step: 7, waits: 17, lists: 1},
+	} {
+		w := newWorld(t)
+		names := w.put(c.format, c.count, c.step, object.ListEntry{})
+		w.put("g/%d", 50, 1, object.ListEntry{}) // the next folder is not wanted
+		if c.isListed {
+			w.listAll()
+		}
+		w.readAll(names)
+		w.want(name, c.waits, float64(c.count)+listPrice*float64(c.lists))
+		if w.names.bytes > w.names.maxBytes {
+			t.Errorf("%s: the names have %d bytes, want at most %d", name, w.names.bytes, w.names.maxBytes)
+		}
+	}
+}
+
+func TestSixteenReadersOfOneFolder(t *testing.T) {
+	w := newWorld(t)
+	names := w.put("f/%07d", 3200, 7, object.ListEntry{})
+	w.listAll()
+	for i := range names {
+		w.readStart(names[i%16*200+i/16], math.MaxInt64)
+	}
+	w.want("in turn", 16*4, 3200)
+}
+
+func TestObjectsThatAreNotGuessed(t *testing.T) {
+	for format, e := range map[string]object.ListEntry{
+		"hidden/%d": {}, "ia/%d": {Class: "STANDARD_IA"}, "new/%d": {Class: "UNHEARD_OF"}, "large/%d": {Size: largestObject + 1},
+	} {
+		w := newWorld(t)
+		names := w.put(format, 50, 1, e)
+		w.listAll()
+		w.readAll(names[:20])
+		w.want(format, 20, 20)
+	}
+}
+
+func TestOneRefusedListIsTheLast(t *testing.T) {
+	w := newWorld(t)
+	w.refusesLists = true
+	w.readAll(w.put("a/%d", 50, 1, object.ListEntry{}))
+	w.readAll(w.put("b/%d", 50, 1, object.ListEntry{}))
+	w.want("two series", 100, 100+listPrice)
+}
+
+func TestExpiredFoldersAreListed(t *testing.T) {
+	for format, count := range map[string]int{"f/%d": 300, "large/%d": 20_000, "f/%d/only": 300} {
+		w := newWorld(t)
+		names := w.put(format, count, 7, object.ListEntry{})
+		for at := range w.sizes {
+			w.cached[at], w.expired[at] = true, true
+		}
+		rand.New(rand.NewPCG(1, 1)).Shuffle(count, func(i, k int) { names[i], names[k] = names[k], names[i] })
+		w.readAll(names)
+		w.want(format, count/20, float64(count)/10)
+	}
+}
+
+func TestWasteIsATenthWhateverClientsDo(t *testing.T) {
+	for seed := range uint64(12) {
+		w, random := newWorld(t), rand.New(rand.NewPCG(seed, 0))
+		names := w.put("f/%05d", 30_000, 1, object.ListEntry{Size: smallObject << (seed % 3)})
+		if seed%2 == 0 {
+			w.listAll()
+		}
+		needed := map[string]int64{}
+		for range 200 { // short runs, some of them again, and some of which read little
+			from, bytes := 100*random.IntN(290), int64(object.BlockBytes<<(4*random.IntN(2)))
+			for _, name := range names[from : from+random.IntN(8+4*int(seed))] {
+				w.readStart(name, bytes)
+				needed[name] = max(needed[name], min(bytes, w.sizes[pathOf("b", name)]))
+			}
+		}
+		most := float64(maxCreditBytes)
+		for _, bytes := range needed {
+			most += 1.1 * float64(bytes)
+		}
+		w.want(fmt.Sprint("seed ", seed), len(needed), maxCreditGets+1.1*float64(len(needed)))
+		if w.bytes > most {
+			t.Errorf("seed %d: S3 has sent %.0f bytes, want at most %.0f", seed, w.bytes, most)
+		}
+	}
+}
+
+func TestOnlyConsecutiveRangesAreFollowed(t *testing.T) {
+	const size, length = 500 << 20, 5 << 20
+	for _, c := range []struct {
+		stride int64
+		isDear bool
+		want   int64
+	}{{length, false, size - 2*length}, {2 * length, false, 0}, {length, true, 0}} {
+		w, guessed := newWorld(t), int64(0)
+		for from := int64(0); from < size; from += c.stride {
+			w.orders = orders{}
+			w.read(&report{span: span{"b/k", from, from + length, size}, Source: fromShared, IsDear: c.isDear})
+			for _, s := range w.orders.guesses {
+				guessed += s.length()
+				w.ended(outcome{span: s, Requests: 1, Bytes: s.length()})
+			}
+		}
+		if guessed != c.want {
+			t.Errorf("%+v: %d bytes are guessed", c, guessed)
+		}
+	}
+}

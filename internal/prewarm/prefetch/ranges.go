@@ -1,0 +1,43 @@
+package prefetch
+
+import (
+	"rookery/internal/object"
+)
+
+// leastPart is the smallest range that is guessed, and how much a reader must have read before that. A part is never
+// shorter than the reader's own ranges, so that S3 gets no more requests.
+const leastPart = 8 << 20
+
+// stream is a reader of consecutive ranges. It has read [from, to), and the bytes up to ahead were guessed.
+type stream struct {
+	from, to, ahead int64
+	isCold          bool // it has needed S3
+}
+
+// followRanges keeps twice the bytes under way that a reader has consumed.
+func (p *planner) followRanges(t *trail, r *report, isCold bool) {
+	s := &t.stream
+	// Among the guessed bytes, the reports of different nodes may overtake each other.
+	continues := r.From == s.to || (s.from < r.From && r.From < s.ahead)
+	if !continues || s.to == 0 {
+		*s = stream{from: r.From, to: r.To, isCold: isCold}
+		return
+	}
+	s.to, s.isCold = max(s.to, r.To), s.isCold || isCold
+	if !s.isCold || r.Size <= 2*leastPart || !p.mayGuess(r.Path.key(), r.Size) {
+		return
+	}
+	p.follow(r.Path)
+	consumed, part := s.to-s.from, max(leastPart, r.length())
+	if consumed < leastPart {
+		return
+	}
+	for s.ahead = max(s.ahead, s.to); s.ahead < r.Size; {
+		to := object.ExtentEnd(s.ahead, min(r.Size, s.ahead+part))
+		isTooFar := to > s.to+min(2*consumed, maxAheadBytes)
+		if isTooFar || !p.guess(t, span{Path: r.Path, From: s.ahead, To: to, Size: r.Size}) {
+			return
+		}
+		s.ahead = to
+	}
+}

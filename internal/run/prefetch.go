@@ -1,0 +1,160 @@
+package run
+
+import (
+	"context"
+	"net/http"
+	"sync"
+	"time"
+
+	"rookery/internal/config"
+	"rookery/internal/cost/savings"
+	"rookery/internal/object"
+	"rookery/internal/origin/s3client"
+	"rookery/internal/peer/mesh"
+	"rookery/internal/prewarm/prefetch"
+	"rookery/internal/purge"
+	"rookery/internal/s3api"
+	"rookery/internal/serve"
+	"rookery/internal/serve/observe"
+	"rookery/node"
+	"rookery/store"
+)
+
+// namesShare divides cache.memory into the memory for the listed names that may be prefetched.
+const namesShare = 128
+
+// prefetching connects the prefetcher to the node. It implements prefetch.Node. Safe for concurrent use.
+type prefetching struct {
+	all       *prefetch.Prefetcher
+	live      *current
+	disk      *store.Store
+	purges    *purge.State
+	telemetry *telemetry
+	hidden    sync.Map // has the serve.HiddenNames of each configured bucket, once clients are served
+	// warmer is set before the node joins its cluster. The cache needs the other fields first.
+	warmer *warmer
+}
+
+func newPrefetching(e env, disk *store.Store, purges *purges, t *telemetry, others *mesh.Mesh) *prefetching {
+	p := &prefetching{live: t.live, disk: disk, purges: purges.state, telemetry: t}
+	p.all = prefetch.New(p, others, e.cfg.Cache.MemoryBytes/namesShare)
+	t.causes.IsGuess = p.all.Claim
+	return p
+}
+
+func (p *prefetching) start(e env, w *warmer) {
+	p.warmer = w
+	e.life.onStop("prefetching", p.all.Close)
+}
+
+// settingsOf returns the settings of a bucket that is prefetched, or nil. With auth.s3 each read needs S3 anyway.
+func (p *prefetching) settingsOf(bucket string) *config.Bucket {
+	if b := p.live.config().Bucket(bucket); b != nil && b.Prefetch && !b.Auth.S3.Enabled && b.HuggingFace == nil {
+		return b
+	}
+	return nil
+}
+
+// hasLifetime reports whether an object is stored, and then served without S3 for a while.
+func hasLifetime(b *config.Bucket, name string, info *object.Info) bool {
+	life := b.Rules.For(name, &b.Freshness).Lifetime(info)
+	return life.Keep && life.Fresh > 0
+}
+
+// observer returns the observer of a route.
+func (p *prefetching) observer(r *serve.Route) serve.Observer {
+	p.hidden.Store(r.Bucket, serve.HiddenNamesOf(r))
+	return p
+}
+
+// Done implements serve.Observer.
+func (p *prefetching) Done(e *serve.Event) {
+	isWanted := e.Cached && (e.Outcome != object.Hit || p.all.WantsHit(&e.Key, e.Offset, e.Started))
+	if !isWanted || !isPlainDownload(e) {
+		return
+	}
+	b, info := p.settingsOf(e.Bucket), &object.Info{Size: e.Size, Header: e.Header, Validated: e.Started}
+	if b != nil && hasLifetime(b, e.Key.Name, info) && p.purges.Leased(e.Started) {
+		p.all.Report(&prefetch.Read{
+			Key: e.Key, Info: info, Offset: e.Offset, Length: e.Length,
+			Outcome: e.Outcome, Collapsed: e.Collapsed, Client: observe.ClientKey(e),
+		})
+	}
+}
+
+// isPlainDownload reports whether a client has got all that it requested of an object's current version, and a guess
+// could have served it.
+func isPlainDownload(e *serve.Event) bool {
+	isCurrent := !e.IsDocument && e.Key.Version == "" && e.Key.Part == 0 && e.Variant == 0
+	isComplete := e.Status <= http.StatusPartialContent && e.Sent > 0 && e.Sent == e.Length
+	return e.Kind == s3api.GetObject && isCurrent && isComplete && e.Outcome != object.Bypass && !e.Requested
+}
+
+func (p *prefetching) listed(l *object.Listing) {
+	if !l.Replica && p.settingsOf(l.Bucket) != nil {
+		p.all.Listed(l)
+	}
+}
+
+// ownLists passes this node's lists to the prefetcher, and then to the other nodes, if there are any.
+type ownLists struct {
+	prefetching *prefetching
+	others      node.Announcer
+}
+
+// Announce implements node.Announcer.
+func (o ownLists) Announce(ctx context.Context, l *object.Listing) {
+	o.prefetching.listed(l)
+	if o.others != nil {
+		o.others.Announce(ctx, l)
+	}
+}
+
+func (p *prefetching) MayGuess(key object.Key, size int64) bool {
+	b := p.settingsOf(key.Bucket)
+	if b == nil {
+		return false
+	}
+	stored, _ := p.hidden.Load(b.Name)
+	hidden, isKnown := stored.(serve.HiddenNames)
+	return isKnown && !hidden.Has(key.Name) && hasLifetime(b, key.Name, &object.Info{Size: size})
+}
+
+func (p *prefetching) HasRoom(key object.Key, size int64) bool {
+	isUsable := p.purges.Leased(time.Now()) && p.disk.Accepts(p.warmer.cache.Placed(key), size)
+	return isUsable && p.warmer.Busy(key.Bucket) == ""
+}
+
+func (p *prefetching) Owners(key object.Key, extent int64) []string {
+	return p.warmer.Ring().Owners(key, extent)
+}
+
+func (p *prefetching) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+	return p.warmer.Open(ctx, req)
+}
+
+func (p *prefetching) Guessed(key object.Key, v object.Version, from, to int64) {
+	p.disk.SkipNextRead(p.warmer.cache.Placed(key), v, from, to)
+}
+
+func (p *prefetching) List(ctx context.Context, q object.Query) (next string, err error) {
+	text, err := listAtS3(ctx, p.warmer.cache, q)
+	if err != nil {
+		return "", err
+	}
+	objects, token, err := s3client.ParseList(text)
+	if token != "" && len(objects) > 0 {
+		next = objects[len(objects)-1].Name
+	}
+	return next, err
+}
+
+func (p *prefetching) CountUse(u prefetch.Use) {
+	requests, bytes := uint64(u.Requests), uint64(u.Bytes)
+	p.telemetry.ledger.Add(u.Key.Bucket, u.Key.Name,
+		savings.Counts{savings.UsedGuesses: requests, savings.UsedGuessBytes: bytes})
+	if u.WasHit { // the client pays as for a miss
+		p.telemetry.clients.Add(u.Key.Bucket, u.Client,
+			savings.Counts{savings.S3Gets: requests, savings.S3Bytes: bytes})
+	}
+}
