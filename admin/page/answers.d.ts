@@ -34,6 +34,7 @@ interface Sources {
 interface Cost {
   s3_alone: number;
   paid: number;
+  saved: number;
   nodes: number;
   saved_after_nodes: number;
 }
@@ -56,8 +57,45 @@ interface SavingsRow {
   time?: string;
   requests: Sources;
   not_found: number;
-  s3: { gets: number; heads: number };
+  s3: { gets: number; heads: number; lists: number };
   cost: Cost;
+}
+
+/** A row of GET /admin/savings?by=client */
+interface ClientSavings extends SavingsRow {
+  kind: "client" | "anonymous" | "nodes" | "others" | "unknown";
+  client?: string;
+  issuer?: string;
+  bytes: Sources;
+  confirmed: number;
+}
+
+/** GET /admin/tail */
+interface Tail {
+  viewer: string;
+  lines: TailLine[];
+  lost: number;
+  began: string[];
+  missing: NodeFault[];
+}
+
+interface TailLine extends Record<`${"duration" | "auth" | "lookup" | "place" | "peer" | "s3" | "body" | "send"}_ms`, number> {
+  time: string;
+  node: string;
+  method: string;
+  bucket: string;
+  key: string;
+  path?: string;
+  range?: string;
+  remote: string;
+  client: string;
+  issuer?: string;
+  status: number;
+  bytes: number;
+  source: keyof Sources | "";
+  reason: string;
+  error?: string;
+  s3_error?: string;
 }
 
 /** GET /admin/savings/why */
@@ -96,7 +134,7 @@ interface TrafficDetails {
 /** GET /admin/objects */
 interface Folder {
   folders: string[];
-  objects: { name: string; size_bytes: number }[];
+  objects: { name: string; size_bytes: number; cached_bytes?: number }[];
   next: string;
 }
 
@@ -131,6 +169,7 @@ interface PastPurge {
   time: string;
   node: string;
   operator: string | null;
+  token?: string;
   kind: "key" | "prefix" | "tag" | "bucket" | "all";
   bucket?: string;
   names: string[];

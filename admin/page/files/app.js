@@ -5,12 +5,13 @@ import * as nodes from "./nodes.js";
 import * as objects from "./objects.js";
 import * as overview from "./overview.js";
 import * as purge from "./purge.js";
+import * as requests from "./requests.js";
 import { route } from "./route.js";
 import * as savings from "./savings.js";
 import { record } from "./traffic.js";
 import * as warm from "./warm.js";
 
-const pages = { overview, savings, nodes, objects, warm, purge };
+const pages = { overview, requests, savings, nodes, objects, warm, purge };
 // The time between refreshes, in milliseconds. The first few are quick, so that rates appear soon.
 const interval = 5000;
 const firstInterval = 1000;
@@ -32,7 +33,7 @@ async function login(event) {
   } catch (failure) {
     dropToken();
     say(byId("login-error"), failure.status === 401
-      ? "The node does not accept this token. Use the value of admin.token in its configuration, or an operator's token that has not expired."
+      ? "The node does not accept this token. Use the value of admin.token or of one of admin.tokens in its configuration, or an operator's token that has not expired."
       : failure.message);
     field.select();
     return;

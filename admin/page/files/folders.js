@@ -8,7 +8,7 @@ import { folderLink, go, objectLink } from "./route.js";
 
 /**
  * A folder on the screen, with the pages that have been requested so far.
- * @typedef {{bucket: string, prefix: string, rows: HTMLElement[], next: string}} Listing
+ * @typedef {{bucket: string, prefix: string, rows: HTMLElement[], objects: Folder["objects"], next: string}} Listing
  */
 
 /** @type {Listing | null} null while the buckets are shown */
@@ -36,8 +36,8 @@ export const isShown = (bucket, prefix) => listing?.bucket === bucket && listing
  * @param {string} prefix
  */
 export async function open(bucket, prefix) {
-  /** @type {HTMLElement | null} */ (byId("folder-rows").querySelector(":focus"))?.blur(); // so that the rows can be replaced
-  listing = bucket ? { bucket, prefix, rows: [], next: "" } : null;
+  releaseFocus();
+  listing = bucket ? { bucket, prefix, rows: [], objects: [], next: "" } : null;
   byId("folder-path").replaceChildren(...path(bucket, prefix));
   showWarnings(byId("folder-warnings"));
   say(byId("folder-count"), "");
@@ -48,6 +48,22 @@ export async function open(bucket, prefix) {
     await load(listing);
   }
 }
+
+/** reload requests the pages on the screen again, because a purge has changed what is cached. */
+export async function reload() {
+  if (!listing) {
+    return;
+  }
+  const shown = listing.rows.length;
+  /** @type {Listing} */
+  const again = { ...listing, rows: [], objects: [], next: "" };
+  listing = again;
+  releaseFocus();
+  await load(again, shown);
+}
+
+/** releaseFocus allows fill to replace the rows. */
+const releaseFocus = () => /** @type {HTMLElement | null} */ (byId("folder-rows").querySelector(":focus"))?.blur();
 
 /**
  * offer sets the configured buckets. "*" among them stands for all others.
@@ -62,7 +78,7 @@ function showBuckets() {
   otherBucket.hidden = listing !== null || !buckets.includes("*");
   if (!listing) {
     fill(byId("folder-rows"), buckets.filter((name) => name !== "*").map((name) =>
-      row(el("a", { class: "name folder", href: folderLink(name, "") }, name), [""], "")), "No buckets.");
+      row(el("a", { class: "name folder", href: folderLink(name, "") }, name), [""], [""], "")), "No buckets.");
   }
 }
 
@@ -85,11 +101,12 @@ function path(bucket, prefix) {
 /**
  * load adds the next page to a listing.
  * @param {Listing} to
+ * @param {number} [leastRows] further pages are added until the listing has so many rows
  */
-async function load(to) {
+async function load(to, leastRows = 0) {
   more.disabled = true;
   /** @type {Folder | Failure} */
-  const page = await get("admin/objects", { bucket: to.bucket, prefix: to.prefix, page: to.next }).catch((failure) => failure);
+  const page = await get("admin/objects", { bucket: to.bucket, prefix: to.prefix, page: to.next, cached: true }).catch((failure) => failure);
   if (to !== listing) {
     return; // the reader has opened another folder
   }
@@ -101,11 +118,41 @@ async function load(to) {
     return;
   }
   to.rows.push(...rowsOf(to, page));
+  to.objects.push(...page.objects);
   to.next = page.next;
+  if (to.next && to.rows.length < leastRows) {
+    await load(to, leastRows);
+    return;
+  }
   showWarnings(byId("folder-warnings"));
   fill(byId("folder-rows"), to.rows, "Nothing is here.");
-  say(byId("folder-count"), to.next ? `The first ${count(to.rows.length)} names.` : "");
+  say(byId("folder-count"), summary(to));
   more.hidden = !to.next;
+}
+
+/**
+ * summary says whether a listing has more names, and how much of its objects is cached.
+ * @param {Listing} folder
+ */
+function summary({ rows, objects, next }) {
+  const known = objects.filter((o) => o.cached_bytes !== undefined);
+  const sum = (/** @type {"cached_bytes" | "size_bytes"} */ field) => bytes(known.reduce((all, o) => all + (o[field] ?? 0), 0));
+  return [
+    next && `The first ${count(rows.length)} names.`,
+    known.length > 0 && `Cached: ${sum("cached_bytes")} of ${sum("size_bytes")} in the objects shown.`,
+  ].filter(Boolean).join(" ");
+}
+
+/**
+ * cachedPart says how much of an object is cached. Bytes do not show that for an empty object.
+ * @param {number | undefined} cached
+ * @param {number} size
+ */
+function cachedPart(cached, size) {
+  if (cached === 0) {
+    return size === 0 ? "–" : "none";
+  }
+  return cached === size ? el("span", { class: "good" }, "all") : bytes(cached);
 }
 
 /**
@@ -117,9 +164,10 @@ function rowsOf({ bucket, prefix }, page) {
   const short = (/** @type {string} */ name) => name.slice(parent(prefix).length) || name;
   return [
     ...page.folders.map((name) =>
-      row(el("a", { class: "name folder", href: folderLink(bucket, name) }, short(name)), [""], purgeButton(bucket, { prefix: name }))),
-    ...page.objects.map(({ name, size_bytes: size }) =>
-      row(el("a", { class: "name", href: objectLink(bucket, name) }, short(name)), [bytes(size)], purgeButton(bucket, { key: name }))),
+      row(el("a", { class: "name folder", href: folderLink(bucket, name) }, short(name)), [""], [""], purgeButton(bucket, { prefix: name }))),
+    ...page.objects.map(({ name, size_bytes: size, cached_bytes: cached }) =>
+      row(el("a", { class: "name", href: objectLink(bucket, name) }, short(name)), [bytes(size)], [cachedPart(cached, size)],
+        purgeButton(bucket, { key: name }))),
   ];
 }
 

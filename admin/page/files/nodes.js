@@ -2,15 +2,16 @@
 import { get } from "./api.js";
 import { byId, el, fill, heads, row } from "./dom.js";
 import { showFeatures } from "./features.js";
-import { bytes, count, share } from "./format.js";
+import { bytes, count, decimal, share } from "./format.js";
 import { showReserves } from "./reserves.js";
+import { ratesOf } from "./traffic.js";
 
 const name = (text) => el("span", { class: "name" }, text);
 const names = (list) => (list.length > 0 ? list.join(", ") : "none");
 
 // refresh shows the members, the council and the state of S3.
 export async function refresh(nodes) {
-  byId("nodes-head").replaceChildren(...heads("Node", "State", "Lease", ["Disk in use"], ["Memory in use"], "Zone", "Version"));
+  byId("nodes-head").replaceChildren(...heads("Node", "State", "Lease", ["Requests/s"], ["Sent/s"], ["Disk in use"], ["Memory in use"], "Zone", "Version"));
   fill(byId("nodes-rows"), nodes.flatMap(nodeRows), "There are no nodes.");
   showReserves(nodes);
   showFeatures(nodes);
@@ -32,13 +33,19 @@ function nodeRows(n) {
   const state = el("span", { class: good ? "good" : "bad" }, degraded ? `${n.state}, degraded` : n.state);
   const reasons = [n.unfit, n.reason, ...(s?.health.reasons ?? [])].filter(Boolean);
   const rows = [s
-    ? row(el("span", { class: "node" }, n.name), state, s.lease.held ? "held" : el("span", { class: "bad" }, "not held"), [used(s.disk)], [used(s.hot)], n.zone || "–", n.version)
-    : row(el("span", { class: "node" }, n.name), state, "unknown", ["unknown"], ["unknown"], n.zone || "–", n.version)];
+    ? row(el("span", { class: "node" }, n.name), state, s.lease.held ? "held" : el("span", { class: "bad" }, "not held"), ...load(n.name), [used(s.disk)], [used(s.hot)], n.zone || "–", n.version)
+    : row(el("span", { class: "node" }, n.name), state, "unknown", ...Array(4).fill(["unknown"]), n.zone || "–", n.version)];
   if (reasons.length > 0) {
     rows[0].classList.add("continued");
-    rows.push(el("tr", null, el("td", { colspan: 7 }, el("ul", null, ...reasons.map((reason) => el("li", null, reason))))));
+    rows.push(el("tr", null, el("td", { colspan: 9 }, el("ul", null, ...reasons.map((reason) => el("li", null, reason))))));
   }
   return rows;
+}
+
+// load returns the cells for a node's requests and throughput.
+function load(node) {
+  const rates = ratesOf(node);
+  return rates ? [[decimal(rates.requests)], [bytes(rates.bytes)]] : [["…"], ["…"]];
 }
 
 const used = (store) => `${bytes(store.used_bytes)} of ${bytes(store.capacity_bytes)}, ${share(store.used_bytes, store.capacity_bytes)}`;

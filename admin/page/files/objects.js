@@ -103,7 +103,7 @@ function purgeButton(bucket, scope) {
     if (await confirmed(body)) {
       byId("objects-purge").hidden = false;
       say(byId("objects-purge-name"), name);
-      show(() => progress.send(body).then(() => selected && showObject()));
+      show(() => progress.send(body).then(() => Promise.all([selected && showObject(), folders.reload()])));
     }
   };
   return el("button", { type: "button", class: "small", "aria-label": `Purge ${name}`, onclick }, "Purge…");

@@ -21,10 +21,18 @@ export async function refresh() {
   fill(byId("purges-rows"), history.purges.map((purge) => row(
     el("span", null, ...what(purge)),
     time(purge.time),
-    purge.operator === null ? "admin token" : el("span", { class: "name" }, purge.operator || "an operator"),
+    sender(purge),
     purge.node,
     purge.hidden ? "" : el("button", { type: "button", class: "small", onclick: () => onProgress(purge) }, "Progress"),
   )), "No purges yet.");
+}
+
+/** @param {PastPurge} purge */
+function sender({ token, operator }) {
+  if (token) {
+    return el("span", null, "token ", el("span", { class: "name" }, token));
+  }
+  return operator === null ? "admin token" : el("span", { class: "name" }, operator || "an operator");
 }
 
 /**

@@ -82,7 +82,8 @@ export class Progress {
     const id = `page-${Array.from(crypto.getRandomValues(new Uint8Array(12)), (b) => b.toString(16).padStart(2, "0")).join("")}`;
     this.#display("The purge is being stored…");
     const state = await post("admin/cache/purge", { ...body, id, wait: "0s" }).catch((/** @type {Failure} */ failure) => {
-      this.#display(failure.status === 400 ? "Nothing was purged." : "It is not known whether the purge was stored. Start it again.");
+      const isRefused = failure.status === 400 || failure.status === 403;
+      this.#display(isRefused ? `Nothing was purged: ${failure.message}` : "It is not known whether the purge was stored. Start it again.");
       throw failure;
     });
     await this.#follow(number, id, state);

@@ -2,6 +2,7 @@
 import { get } from "./api.js";
 import { showCauses } from "./causes.js";
 import { Chart } from "./chart.js";
+import { clientColumns, clientRow } from "./clients.js";
 import { byId, el, figures, fill, heads, row, say } from "./dom.js";
 import { exportSavings } from "./export.js";
 import { bytes, count, decimal, money, share, time } from "./format.js";
@@ -36,11 +37,20 @@ export async function refresh() {
   showTotal(sums.total.cost);
   byId("savings-assumptions").replaceChildren(...(sums.assumptions ?? []).map((text) => el("li", null, text)));
   showTimes(times, isDay);
-  byId("savings-head").replaceChildren(...heads(by === "bucket" ? "Bucket" : "Prefix",
-    ["Reads"], ["Hits"], ["Confirmed"], ["Sent"], ["From S3"], ["S3 alone"], ["Paid"], ["Saved"]));
+  showSums(sums);
   showCauses(why);
   showForecast(sums.synthetic ? null : forecast, sums.synthetic);
-  fill(byId("savings-rows"), sums.rows.map(savingsRow), "Nothing was read in this time.");
+}
+
+function showSums({ by, rows }) {
+  const isByClient = by === "client";
+  byId("savings-apportioned").hidden = !isByClient;
+  byId("savings-confirmed").hidden = isByClient;
+  const columns = isByClient
+    ? clientColumns
+    : [by === "bucket" ? "Bucket" : "Prefix", ["Reads"], ["Hits"], ["Confirmed"], ["Sent"], ["From S3"], ["S3 alone"], ["Paid"], ["Saved"]];
+  byId("savings-head").replaceChildren(...heads(...columns));
+  fill(byId("savings-rows"), rows.map((r) => (isByClient ? clientRow(r, currency) : savingsRow(r))), "Nothing was read in this time.");
 }
 
 // missing turns a 404 into null: an older node has no predictions or causes.
@@ -61,10 +71,12 @@ function showForecast(v, isSynthetic) {
   if (!isKnown) {
     return;
   }
-  byId("whatif-head").replaceChildren(...heads("Disks", ["Size"], ["Hit ratio"], ["GETs from S3"], ["Saved per month"]));
+  const nodesHavePrice = v.capacities.some((c) => c.saved_after_nodes_per_month < c.saved_per_month);
+  const ifPriced = (cell) => (nodesHavePrice ? [cell] : []);
+  byId("whatif-head").replaceChildren(...heads("Disks", ["Size"], ["Hit ratio"], ["GETs from S3"], ["Saved per month"], ...ifPriced(["After nodes"])));
   fill(byId("whatif-rows"), v.capacities.map((c) => row(c.factor === 1 ? el("strong", null, "as today") : `${decimal(c.factor)} × today's`,
     [bytes(c.disk_bytes)], [share(c.hit_ratio - (c.confirmed_ratio ?? 0), 1)], [count(c.s3_gets)],
-    [money(c.saved_per_month, v.currency)])), "");
+    [money(c.saved_per_month, v.currency)], ...ifPriced([money(c.saved_after_nodes_per_month, v.currency)]))), "");
 }
 
 function showTotal(cost) {

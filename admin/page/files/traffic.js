@@ -26,10 +26,23 @@ export function latest() {
   return first === last ? null : between(first, last);
 }
 
+// ratesOf returns a node's requests and sent bytes per second, for the time of latest. It is null before the node's
+// second sample. A node of 0.5.0 reports 0 bytes whatever it has served, so its bytes are null.
+export function ratesOf(node) {
+  const own = samples.filter((s) => samples.at(-1).at - s.at <= 61 && s.counters.has(node));
+  if (own.length < 2) {
+    return null;
+  }
+  const now = own.at(-1).counters.get(node);
+  const { requests, sent, seconds } = between(own[0], { at: own.at(-1).at, counters: new Map([[node, now]]) });
+  const hasBytes = now.sent_bytes > 0 || requests === 0;
+  return { requests: requests / seconds, bytes: hasBytes ? sent / seconds : null };
+}
+
 // between subtracts the counters of two samples. Those of a node that has restarted since count from
 // zero again, and a node that is missing in the first sample counts only in total.
 function between(before, after) {
-  const sum = { at: after.at, seconds: after.at - before.at, counts: [], bounds: [], ...split({ origin: 0, other: 0 }) };
+  const sum = { at: after.at, seconds: after.at - before.at, sent: 0, counts: [], bounds: [], ...split({ origin: 0, other: 0 }) };
   for (const [node, now] of after.counters) {
     const then = before.counters.get(node);
     if (!then && before.at > 0) {
@@ -41,6 +54,7 @@ function between(before, after) {
     for (const [name, n] of Object.entries(split(now))) {
       sum[name] += Math.max(0, n - (earlier?.[name] ?? 0));
     }
+    sum.sent += Math.max(0, (now.sent_bytes ?? 0) - (start?.sent_bytes ?? 0));
     (now.counts ?? []).forEach((n, i) => {
       sum.counts[i] = (sum.counts[i] ?? 0) + n - (start?.counts?.[i] ?? 0);
     });

@@ -22,21 +22,52 @@ function what(task) {
 function explain(task) {
   const pauses = task.nodes.filter((n) => n.pause).map((n) => `${n.node} pauses: ${n.pause}`);
   const left = task.seconds_left === undefined ? [] : [`about ${duration(task.seconds_left)} left`];
-  return [states[task.state] ?? task.state, ...(task.reason ? [task.reason] : []), ...left, ...pauses].join("; ");
+  return [stateOf(task, task.check), ...(task.reason ? [task.reason] : []), ...left, ...pauses].join("; ");
+}
+
+// stateOf describes a task, or one zone's part of it. A complete check shows its result.
+function stateOf(part, isCheck) {
+  if (!isCheck) {
+    return states[part.state] ?? part.state;
+  }
+  if (part.state !== "complete") {
+    return part.state === "warming" ? "checks" : stateOf(part, false);
+  }
+  if (part.objects === 0) {
+    return "no such objects";
+  }
+  const result = part.not_cached ? `${count(part.not_cached)} not cached` : "all cached";
+  return `${result}${part.expired ? `, ${count(part.expired)} expired` : ""}; ${bytes(part.cached_bytes ?? 0)} in the cache`;
+}
+
+// zonesOf returns a line for each zone of a task, or one with the zones that it has left out.
+function zonesOf(task) {
+  if (task.other_zones && !task.all_zones) {
+    return [el("div", { class: "bad" }, `Zones left out: ${task.other_zones.join(", ")}`)];
+  }
+  return (task.zones ?? []).map((part) => el("div", { class: "hint" }, `${part.zone}: ${stateOf(part, task.check)}`));
+}
+
+// change starts or cancels a task. A refusal stays beside the form, where the next refresh does not remove it.
+function change(send) {
+  say(byId("warm-text"), "");
+  showWarnings(byId("warm-warnings"));
+  show(async () => {
+    await send().catch((failure) => showWarnings(byId("warm-warnings"), [failure.message]));
+    await refresh();
+  });
 }
 
 function taskRow(task) {
   const cancel = task.ended ? null : el("button", {
     type: "button", onclick: (event) => {
       event.target.blur(); // so that the table can be replaced
-      show(async () => {
-        await remove(`admin/cache/prewarm/${task.id}`);
-        await refresh();
-      });
+      change(() => remove(`admin/cache/prewarm/${task.id}`));
     },
   }, "Cancel");
-  return row(el("span", { class: "name" }, what(task)), explain(task), [`${count(task.objects)} of ${count(task.listed.objects)}`],
-    [count(task.already_cached)], [bytes(task.bytes)], [count(task.failed)], cancel ?? "");
+  return row(el("span", null, task.check ? "Check of " : "", el("span", { class: "name" }, what(task))),
+    el("div", null, explain(task), ...zonesOf(task)), [`${count(task.objects)} of ${count(task.listed.objects)}`],
+    [count(task.already_cached)], [task.check ? "–" : bytes(task.bytes)], [count(task.failed)], cancel ?? "");
 }
 
 // refresh shows all tasks, and why objects could not be read.
@@ -47,21 +78,18 @@ export async function refresh() {
     row(el("span", { class: "name" }, `${task.bucket}/${failure.key}`), failure.node, failure.error))), "No errors.");
 }
 
-async function start() {
-  const { bucket, prefix } = form.elements;
+async function start(check) {
+  const { bucket, prefix, zones } = form.elements;
   const body = prefix.value ? { bucket: bucket.value, prefix: prefix.value } : { bucket: bucket.value };
-  say(byId("warm-text"), "");
-  showWarnings(byId("warm-warnings"));
-  const task = await post("admin/cache/prewarm", body);
-  say(byId("warm-text"), `Started: ${what(task)}.`);
+  const task = await post("admin/cache/prewarm", { ...body, check, all_zones: zones.checked });
+  say(byId("warm-text"), `Started${check ? " a check" : ""}: ${what(task)}.`);
   showWarnings(byId("warm-warnings"), task.warnings);
-  await refresh();
 }
 
 export function init(run) {
   show = run;
   form.addEventListener("submit", (event) => {
     event.preventDefault();
-    show(start);
+    change(() => start(event.submitter?.value === "check"));
   });
 }

@@ -59,6 +59,14 @@ func (b *browser) awaitRows(body string, want ...string) {
 	})
 }
 
+// expectScript checks the text that a script's promise returns.
+func (b *browser) expectScript(script, want string) {
+	b.t.Helper()
+	if got, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](script, chromedp.EvalAwaitPromise)); err != nil || got != want {
+		b.t.Errorf("got %q, %v, want %q", got, err, want)
+	}
+}
+
 // legend returns the values in the legend of a chart, without the time.
 func (b *browser) legend(chart string) []string {
 	b.t.Helper()

@@ -161,6 +161,11 @@ func TestPageOfASyntheticMonth(t *testing.T) {
 		}
 	})
 	b.step("the other pages", func(t *testing.T) {
+		b.groupByClient()
+		b.fits("month-clients")
+		b.open("requests")
+		b.await("#requests-rows", "GET shop/")
+		b.fits("month-requests")
 		b.open("nodes")
 		b.await("#council", "rook-2")
 		for _, feature := range []string{"Images", "Video", "Workers", "open streams: 0"} {

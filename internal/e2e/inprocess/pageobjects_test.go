@@ -64,6 +64,10 @@ func TestPageFoldersAndPurges(t *testing.T) {
 		if lists := len(c.s3.Queries(bucket)); lists != 4 || strings.Contains(b.text("#objects"), "Show more") {
 			t.Errorf("%d lists for 4 pages: %s", lists, b.screen())
 		}
+		c.read(0, c.put("many/229", 1, s3test.Meta{}))
+		c.awaitFetches()
+		b.expectScript(`import("/page/folders.js").then((m) => m.reload()).then(() => document.querySelector("#folder-count").innerText)`,
+			"Cached: 1 B of 230 B in the objects shown.")
 		b.do(chromedp.SendKeys(chromedp.CSS("#lookup input"), "22"))
 		b.press("#lookup", "Browse")
 		b.awaitRows("#folder-rows", many[220:]...)
@@ -84,12 +88,14 @@ func TestPageFoldersAndPurges(t *testing.T) {
 		}
 	})
 	b.step("and a purge button", func(t *testing.T) {
+		b.await("#folder-count", "Cached: 1,000 B of 1,000 B")
 		b.press("#folder-rows", "Purge b/"+odd.Key)
 		b.await("#confirm-text", odd.Key)
 		b.press("#confirm", "Purge")
 		b.await("#objects-purge", "Complete")
 		b.await("#found", "No node has this object")
 		b.await("#found-reasons", "purged or evicted")
+		b.await("#folder-count", "Cached: 0 B of 1,000 B")
 		b.fits("purged")
 	})
 	b.step("purges and prewarming show their warnings", func(t *testing.T) {
