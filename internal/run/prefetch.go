@@ -20,8 +20,9 @@ import (
 	"rookery/store"
 )
 
-// namesShare divides cache.memory into the memory for the listed names that may be prefetched.
-const namesShare = 128
+// The listed names that may be prefetched get a share of cache.memory, up to a size at which adding a page still takes
+// about a millisecond.
+const namesShare, maxNameBytes = 128, 16 << 20
 
 // prefetching connects the prefetcher to the node. It implements prefetch.Node. Safe for concurrent use.
 type prefetching struct {
@@ -37,13 +38,14 @@ type prefetching struct {
 
 func newPrefetching(e env, disk *store.Store, purges *purges, t *telemetry, others *mesh.Mesh) *prefetching {
 	p := &prefetching{live: t.live, disk: disk, purges: purges.state, telemetry: t}
-	p.all = prefetch.New(p, others, e.cfg.Cache.MemoryBytes/namesShare)
+	p.all = prefetch.New(p, others, min(e.cfg.Cache.MemoryBytes/namesShare, maxNameBytes))
 	t.causes.IsGuess = p.all.Claim
 	return p
 }
 
 func (p *prefetching) start(e env, w *warmer) {
 	p.warmer = w
+	p.all.Start()
 	e.life.onStop("prefetching", p.all.Close)
 }
 
@@ -69,25 +71,25 @@ func (p *prefetching) observer(r *serve.Route) serve.Observer {
 
 // Done implements serve.Observer.
 func (p *prefetching) Done(e *serve.Event) {
-	isWanted := e.Cached && (e.Outcome != object.Hit || p.all.WantsHit(&e.Key, e.Offset, e.Started))
+	isWanted := e.Cached && (e.Outcome != object.Hit || p.all.WantsHit(&e.Key, e.Offset, e.Sent, e.Started))
 	if !isWanted || !isPlainDownload(e) {
 		return
 	}
 	b, info := p.settingsOf(e.Bucket), &object.Info{Size: e.Size, Header: e.Header, Validated: e.Started}
 	if b != nil && hasLifetime(b, e.Key.Name, info) && p.purges.Leased(e.Started) {
 		p.all.Report(&prefetch.Read{
-			Key: e.Key, Info: info, Offset: e.Offset, Length: e.Length,
+			Key: e.Key, Info: info, Offset: e.Offset, Length: e.Sent,
 			Outcome: e.Outcome, Collapsed: e.Collapsed, Client: observe.ClientKey(e),
 		})
 	}
 }
 
-// isPlainDownload reports whether a client has got all that it requested of an object's current version, and a guess
+// isPlainDownload reports whether a client has got bytes of an object's current version, and a guess
 // could have served it.
 func isPlainDownload(e *serve.Event) bool {
 	isCurrent := !e.IsDocument && e.Key.Version == "" && e.Key.Part == 0 && e.Variant == 0
-	isComplete := e.Status <= http.StatusPartialContent && e.Sent > 0 && e.Sent == e.Length
-	return e.Kind == s3api.GetObject && isCurrent && isComplete && e.Outcome != object.Bypass && !e.Requested
+	hasBytes := e.Status <= http.StatusPartialContent && e.Sent > 0
+	return e.Kind == s3api.GetObject && isCurrent && hasBytes && e.Outcome != object.Bypass && !e.Requested
 }
 
 func (p *prefetching) listed(l *object.Listing) {
@@ -138,6 +140,9 @@ func (p *prefetching) Guessed(key object.Key, v object.Version, from, to int64) 
 }
 
 func (p *prefetching) List(ctx context.Context, q object.Query) (next string, err error) {
+	if at := p.live.origin(q.Key.Bucket); at == nil || !at.HasRoom() {
+		return "", object.ErrBusy
+	}
 	text, err := listAtS3(ctx, p.warmer.cache, q)
 	if err != nil {
 		return "", err

@@ -36,6 +36,10 @@ func (c *credit) spend(gets, bytes float64) bool {
 	return true
 }
 
+// window returns how many objects may be ahead of a reader. It shrinks with the credit, so that the first readers leave
+// enough for the lists and guesses of later ones.
+func (c *credit) window() int { return max(leastRun, int(c.gets-listPrice-guessReserve)) }
+
 // coverage estimates how many different bytes of a span were read. It has a bit for each 64th of the span.
 type coverage struct {
 	touched uint64
@@ -65,6 +69,7 @@ func (c *coverage) bytes(of *span) int64 {
 // guess is some bytes that an owner was asked to fetch. Its outcome and its use arrive in any order.
 type guess struct {
 	span
+	at        time.Duration
 	outcome   *outcome // nil until it has arrived
 	covered   coverage
 	first     report // the first read of its bytes
@@ -106,7 +111,9 @@ func (p *planner) settle(g *guess) {
 	}
 	g.isPaid, g.paidBytes = true, g.paidBytes+u.Bytes
 	p.creditOf(g.Path).earn(usedReturn*float64(u.Requests), usedReturn*float64(u.Bytes))
-	p.orders.used = append(p.orders.used, u)
+	if g.outcome.IsBilled {
+		p.orders.used = append(p.orders.used, u)
+	}
 }
 
 // ended corrects the credit by what a guess has really cost.

@@ -38,7 +38,10 @@ func (f *fetcher) fetch(ctx context.Context, s span) outcome {
 	f.running = slices.DeleteFunc(f.running, func(other *outcome) bool { return other == o })
 	o.IsLost, o.IsShared = err != nil || res.Outcome == object.Bypass, res.Collapsed
 	if hasAsked := res.Outcome != object.Hit && !res.Collapsed; o.Requests == 0 && (hasAsked || o.IsLost) {
-		o.Requests, o.Bytes = 1, res.Length // the request has failed, or another node has sent it
+		o.Requests = 1 // the request has failed or has only revalidated, or another node has sent it
+		if res.Outcome == object.Miss {
+			o.Bytes = res.Length
+		}
 	}
 	return *o
 }
@@ -87,8 +90,8 @@ func (f *fetcher) claim(key object.Key, offset, length int64) bool {
 	defer f.mu.Unlock()
 	for _, o := range f.running {
 		own := o.Path.key()
-		if own.Name == key.Name && own.Bucket == key.Bucket && object.BlockStart(o.From) <= offset && offset < o.To {
-			o.Requests, o.Bytes = o.Requests+1, o.Bytes+length
+		if own.Name == key.Name && own.Bucket == key.Bucket && o.From <= offset && offset < o.To {
+			o.Requests, o.Bytes, o.IsBilled = o.Requests+1, o.Bytes+min(length, o.To-offset), true
 			return true
 		}
 	}

@@ -2,6 +2,7 @@ package prefetch
 
 import (
 	"errors"
+	"net/http"
 	"time"
 
 	"rookery/internal/object"
@@ -18,7 +19,7 @@ const (
 	// refusedFor is how long a bucket gets no lists after S3 has refused one.
 	refusedFor = 24 * time.Hour
 	// guessReserve is the credit that a list leaves for guesses, in GETs.
-	guessReserve = 16
+	guessReserve = 8
 )
 
 // folder counts the reads below a prefix.
@@ -29,9 +30,12 @@ type folder struct {
 	isListing         bool
 	listed            time.Duration
 	next              string // the name after which the next page begins; "" after the last page
-	// lastPages counts the lists in a row that had no further page. Each doubles the reads before the next one, because
-	// the reader of a live stream is always at the end.
-	lastPages int
+	// fruitless counts the lists in a row that have not led a reader far, as at the end of a live stream. Each doubles
+	// the reads before the next one.
+	fruitless int
+	number    int // of the last unlisted read of a series
+	// owed is what the hits of renewed objects have yet to repay for lists. It adds to the price of the next one.
+	owed float64
 }
 
 // streak counts reads that follow each other closely.
@@ -64,7 +68,7 @@ func (p *planner) folderOf(prefix path) *folder {
 		p.folders.Add(prefix, f)
 	}
 	if p.now-f.listed > listedFor {
-		f.next, f.lastPages = "", 0
+		f.next, f.fruitless, f.owed = "", 0, 0
 	}
 	return f
 }
@@ -79,12 +83,20 @@ func (p *planner) countUnlisted(at path, r *run) {
 	}
 	f := p.folderOf(l.prefix)
 	f.unlisted.add(at, p.now)
-	if isSeries && r.series.width == 0 && r.series.number < object.MaxListKeys && f.next == "" {
-		l.after = "" // S3 lists 10 before 9
+	hasLedFar := f.next != ""
+	if isSeries {
+		hasLedFar, f.number = r.series.number-f.number > 2*maxRun, r.series.number
+		if r.series.width == 0 && f.number < object.MaxListKeys && f.next == "" {
+			l.after = "" // S3 lists 10 before 9
+		}
 	}
-	isLongSeries := r.length >= seriesToList && f.unlisted.count+1 >= seriesToList<<f.lastPages
-	if isLongSeries || f.unlisted.ascending >= ascendingToList<<f.lastPages {
-		p.list(f, l)
+	if hasLedFar {
+		f.fruitless = 0
+	}
+	isLongSeries := r.length >= seriesToList && f.unlisted.count+1 >= seriesToList<<f.fruitless
+	isDue := isLongSeries || f.unlisted.ascending >= ascendingToList<<f.fruitless
+	if isDue && p.list(f, l) {
+		f.fruitless++
 	}
 }
 
@@ -98,11 +110,12 @@ func (p *planner) countRevalidation(at path) {
 			continue
 		}
 		l.after = f.next
-		if f.next != "" && f.expired.ascending >= ascendingToList {
+		if f.expired.ascending >= ascendingToList {
 			l.after = at.key().Name
 		}
-		if f.expired.count >= revalidationsToList && p.list(f, l) {
-			p.follow(l.prefix) // the hits of renewed objects pay for the list
+		if f.expired.count >= revalidationsToList+int(f.owed) && p.list(f, l) {
+			f.owed += usedReturn * listPrice
+			p.follow(l.prefix)
 		}
 		return
 	}
@@ -115,21 +128,34 @@ func (p *planner) list(f *folder, l list) bool {
 		return false
 	}
 	c.earn(-listPrice, 0)
-	f.isListing, p.orders.lists = true, append(p.orders.lists, l)
+	f.isListing, f.listed, p.orders.lists = true, p.now, append(p.orders.lists, l)
 	return true
 }
 
 // listEnded takes the result of a list. next is the page's last name if another page follows.
 func (p *planner) listEnded(l list, next string, err error) {
 	f := p.folderOf(l.prefix)
-	lastPages := 0
-	if next == "" {
-		lastPages = min(f.lastPages+1, 10)
+	f.isListing, f.unlisted, f.expired = false, streak{}, streak{}
+	if err == nil {
+		f.next = next
 	}
-	*f = folder{turns: f.turns, listed: p.now, next: next, lastPages: lastPages}
-	if refused, ok := errors.AsType[*object.OriginError](err); ok && !refused.Temporary() {
+	refused, ok := errors.AsType[*object.OriginError](err)
+	if ok && !refused.Temporary() && refused.Status != http.StatusBadRequest { // a 400 may be about this prefix
 		p.creditOf(l.prefix).noListsUntil = p.now + refusedFor
 	}
+}
+
+// repayList returns the GETs that a saved revalidation pays for the planner's own lists.
+func (p *planner) repayList(at path) float64 {
+	for prefix := at.folder(); prefix != ""; prefix = prefix.parent() {
+		if f, ok := p.folders.Get(prefix); ok && f.owed > 0 {
+			paid := min(f.owed, 1)
+			f.owed -= paid
+			p.follow(prefix)
+			return paid
+		}
+	}
+	return 0
 }
 
 // renewed notes that a list has saved the next revalidation of an object.

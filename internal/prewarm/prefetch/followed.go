@@ -56,12 +56,13 @@ func (f *followed) has(key *object.Key, now time.Time) bool {
 }
 
 // isNew returns true about once in two seconds for each range, so that popular objects do not flood the planner.
-func (f *followed) isNew(key *object.Key, offset int64, now time.Time) bool {
+func (f *followed) isNew(key *object.Key, offset, length int64, now time.Time) bool {
 	type hit struct {
-		bucket, name   string
-		offset, period int64
+		bucket, name string
+		bytes        [2]int64
+		period       int64
 	}
-	hash := maphash.Comparable(f.seed, hit{key.Bucket, key.Name, offset, now.Unix() / 2})
+	hash := maphash.Comparable(f.seed, hit{key.Bucket, key.Name, [2]int64{offset, length}, now.Unix() / 2})
 	slot := &f.reported[hash%uint64(len(f.reported))]
 	return slot.Load() != hash && slot.Swap(hash) != hash
 }

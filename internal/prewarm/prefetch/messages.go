@@ -59,6 +59,7 @@ type outcome struct {
 	Requests, Bytes int64
 	IsSkipped       bool // the owner had no room, so the guess may be made again
 	IsShared        bool // a client had begun the fetch
+	IsBilled        bool // the ledger has its requests as guesses
 	IsLost          bool // nothing was stored
 }
 

@@ -65,14 +65,15 @@ func (s *names) add(l *object.Listing, now time.Duration) {
 	from, _ := s.find(page[0].path)
 	merged, to := make([]name, 0, len(page)), from
 	for _, n := range page {
-		for ; to < len(s.sorted) && s.sorted[to].path < n.path; to++ {
-			merged = append(merged, s.sorted[to])
+		for ; to < len(s.sorted) && s.sorted[to].path <= n.path; to++ {
+			// A list with a delimiter says nothing of other folders. In this one, a name is replaced or was deleted.
+			if old := s.sorted[to]; old.path.folder() != n.path.folder() {
+				merged = append(merged, old)
+			} else {
+				s.bytes -= int64(len(old.path)) + nameOverhead
+			}
 		}
-		if to < len(s.sorted) && s.sorted[to].path == n.path {
-			to++
-		} else {
-			s.bytes += int64(len(n.path)) + nameOverhead
-		}
+		s.bytes += int64(len(n.path)) + nameOverhead
 		merged = append(merged, n)
 	}
 	s.sorted = slices.Replace(s.sorted, from, to, merged...)

@@ -34,7 +34,7 @@ type run struct {
 }
 
 // followOrder fetches the objects after one that was just read, if those before it were read too.
-func (p *planner) followOrder(at path) {
+func (p *planner) followOrder(at path, size int64) {
 	var best run
 	i, isListed := p.names.find(at)
 	isListed = isListed && p.now-p.names.sorted[i].listed <= listedFor
@@ -55,9 +55,9 @@ func (p *planner) followOrder(at path) {
 			best.series = &s
 		}
 	}
-	if !isListed {
+	if !isListed && size <= largestObject {
 		p.countUnlisted(at, &best)
-	} else if best.length >= leastRun {
+	} else if isListed && best.length >= leastRun {
 		p.fetchAhead(&best)
 	}
 }
@@ -92,7 +92,7 @@ func (p *planner) fetchAhead(r *run) {
 	if r.isReadWhole {
 		largest = largestObject
 	}
-	for step := 1; step <= r.length; step++ {
+	for step := 1; step <= min(r.length, p.creditOf(r.folder).window()); step++ {
 		n := p.names.get(r.order(step))
 		if n == nil || !n.path.isBelow(r.folder) || p.now-n.listed > listedFor {
 			return
@@ -113,7 +113,7 @@ func (p *planner) fetchAhead(r *run) {
 
 // isAtHand reports whether an object has just been read, or was guessed for a reader that may still come.
 func (p *planner) isAtHand(t *trail) bool {
-	isAwaited := len(t.guesses) > 0 && t.guessed >= t.last && p.now-t.guessed <= maxRun*recent
+	isAwaited := len(t.guesses) > 0 && t.guesses[0].at >= t.last && p.now-t.guesses[0].at <= awaitFor
 	return isAwaited || p.now-t.last <= recent
 }
 

@@ -1,6 +1,7 @@
 package prefetch
 
 import (
+	"slices"
 	"time"
 
 	"rookery/internal/lib/cache"
@@ -14,6 +15,8 @@ const (
 	maxAheadBytes = 64 << 20
 	// followFor is how long nodes report the hits below a prefix, unless the planner asks again.
 	followFor = 10 * time.Second
+	// awaitFor is how long a guess waits for its reader.
+	awaitFor = maxRun * recent
 	// The sizes of the tables. The entries that were used longest ago make room.
 	maxTrails, maxFolders, maxFollowed = 8192, 1024, 1024
 )
@@ -28,6 +31,7 @@ type planner struct {
 	trails   cache.LRU[path, *trail]
 	folders  cache.LRU[path, *folder]
 	followed cache.LRU[path, time.Duration]
+	awaited  []*guess           // the latest ones
 	credits  map[string]*credit // by bucket. Only a bucket with objects gets one
 }
 
@@ -47,7 +51,6 @@ type trail struct {
 	covered     coverage
 	stream      stream
 	guesses     []*guess
-	guessed     time.Duration
 }
 
 func newPlanner(nameBytes int64, mayGuess func(object.Key, int64) bool) *planner {
@@ -76,17 +79,18 @@ func (p *planner) trailOf(at path) *trail {
 // read applies the rules to a finished read.
 func (p *planner) read(r *report) {
 	t := p.trailOf(r.Path)
-	isFirst := p.now-t.last > recent
+	isFirst, wasGuessed := p.now-t.last > recent, p.useGuesses(t, r)
 	if isFirst {
 		f := p.folderOf(r.Path.folder())
-		f.turns++
+		if !wasGuessed { // fast readers must not hide those that still wait for S3
+			f.turns++
+		}
 		t.began, t.turn, t.covered = p.now, f.turns, coverage{}
 	}
 	whole := span{To: r.Size}
 	t.covered.add(&whole, &r.span)
 	t.last, t.isReadWhole = p.now, t.covered.bytes(&whole) >= r.Size-r.Size/10
 
-	wasGuessed := p.useGuesses(t, r)
 	p.earnBy(r, wasGuessed)
 	isCold := wasGuessed || r.Source == fromS3 || r.Source == fromShared
 	if !r.isWhole() && !r.IsDear {
@@ -94,7 +98,7 @@ func (p *planner) read(r *report) {
 	}
 	switch {
 	case isFirst && isCold && !r.IsDear:
-		p.followOrder(r.Path)
+		p.followOrder(r.Path, r.Size)
 	case isFirst && r.Source == revalidated:
 		p.countRevalidation(r.Path)
 	}
@@ -104,7 +108,8 @@ func (p *planner) read(r *report) {
 func (p *planner) useGuesses(t *trail, r *report) (wasGuessed bool) {
 	for _, g := range t.guesses {
 		before := g.covered.bytes(&g.span)
-		if before == g.length() || !g.covered.add(&g.span, &r.span) {
+		cameFirst := g.isWhole() && !r.isWhole() && r.Source == fromS3 // the guess may still serve further ranges
+		if cameFirst || before == g.length() || !g.covered.add(&g.span, &r.span) {
 			continue
 		}
 		if before == 0 {
@@ -124,7 +129,7 @@ func (p *planner) earnBy(r *report, wasGuessed bool) {
 		c.earn(revalidationShare, 0)
 	case r.Source == fromCache && n != nil && n.isRenewed:
 		n.isRenewed = false
-		c.earn(1, 0)
+		c.earn(p.repayList(r.Path), 0)
 	}
 }
 
@@ -136,9 +141,23 @@ func (p *planner) guess(t *trail, s span) bool {
 	if !p.creditOf(s.Path).spend(1, float64(s.length())) {
 		return false
 	}
-	t.guesses = append(t.guesses[max(0, len(t.guesses)-maxGuesses):], &guess{span: s})
-	t.guessed, p.orders.guesses = p.now, append(p.orders.guesses, s)
+	g := &guess{span: s, at: p.now}
+	t.guesses = append(t.guesses[max(0, len(t.guesses)-maxGuesses):], g)
+	p.awaited = append(p.awaited[max(0, len(p.awaited)-maxFollowed/2):], g)
+	p.orders.guesses = append(p.orders.guesses, s)
 	return true
+}
+
+// followAwaited follows the guesses of readers that pause, one by one. Following their folder for so long would make
+// all its hits dearer. It must be called every few seconds.
+func (p *planner) followAwaited() {
+	p.awaited = slices.DeleteFunc(p.awaited, func(g *guess) bool {
+		return g.covered.read > 0 || g.wasCached() || p.now-g.at > awaitFor
+	})
+	for _, g := range p.awaited {
+		p.trails.Get(g.Path) // keeps it in the table
+		p.follow(g.Path)
+	}
 }
 
 // follow has the nodes report their hits of an object, or below a folder.

@@ -236,3 +236,19 @@ func TestOnlyConsecutiveRangesAreFollowed(t *testing.T) {
 		}
 	}
 }
+
+func TestGuessesWaitForAReaderThatPauses(t *testing.T) {
+	w := newWorld(t)
+	names := w.put("f/%d", 9, 1, object.ListEntry{})
+	w.listAll()
+	w.objects = slices.Delete(w.objects, 5, 6) // a later list lacks f/5
+	w.listAll()
+	w.readAll(names[:leastRun])
+	for _, want := range [][]path{{"b/f/4", "b/f/6", "b/f/7", "b/f/8"}, nil} {
+		w.now, w.orders = w.now+time.Minute, orders{}
+		w.followAwaited()
+		if !slices.Equal(w.orders.follow, want) {
+			t.Errorf("%q are followed, want %q", w.orders.follow, want)
+		}
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"rookery/internal/lib/pause"
 	"rookery/internal/object"
 	"rookery/internal/peer/mesh"
 )
@@ -69,6 +70,15 @@ func New(n Node, m *mesh.Mesh, nameBytes int64) *Prefetcher {
 	return p
 }
 
+// Start begins the work in the background.
+func (p *Prefetcher) Start() {
+	p.tasks.start(func() {
+		for pause.For(p.tasks.ctx, recent) == nil {
+			p.plan((*planner).followAwaited)
+		}
+	})
+}
+
 // Close ends all guesses, and waits for them.
 func (p *Prefetcher) Close() { p.tasks.close() }
 
@@ -83,8 +93,8 @@ type Read struct {
 }
 
 // WantsHit reports whether a hit should be passed to Report. It takes no lock.
-func (p *Prefetcher) WantsHit(key *object.Key, offset int64, now time.Time) bool {
-	return p.followed.has(key, now) && p.followed.isNew(key, offset, now)
+func (p *Prefetcher) WantsHit(key *object.Key, offset, length int64, now time.Time) bool {
+	return p.followed.has(key, now) && p.followed.isNew(key, offset, length, now)
 }
 
 // Report tells the planner of a read, without waiting for it.

@@ -32,8 +32,8 @@ func (p *planner) followRanges(t *trail, r *report, isCold bool) {
 	if consumed < leastPart {
 		return
 	}
-	for s.ahead = max(s.ahead, s.to); s.ahead < r.Size; {
-		to := object.ExtentEnd(s.ahead, min(r.Size, s.ahead+part))
+	for s.ahead = max(s.ahead, object.ChunkEnd(s.to-1, r.Size)); s.ahead < r.Size; {
+		to := object.ExtentEnd(s.ahead, object.ChunkEnd(s.ahead+part-1, r.Size))
 		isTooFar := to > s.to+min(2*consumed, maxAheadBytes)
 		if isTooFar || !p.guess(t, span{Path: r.Path, From: s.ahead, To: to, Size: r.Size}) {
 			return
