@@ -19,6 +19,7 @@ import (
 	"rookery/bench/images"
 	"rookery/bench/memory"
 	"rookery/bench/parts"
+	"rookery/bench/prefetch"
 	"rookery/bench/ratio"
 	"rookery/bench/slow"
 	"rookery/bench/traces"
@@ -43,6 +44,7 @@ func commands() []harness.Command {
 		images.Command(),
 		memory.Command(),
 		parts.Command(),
+		prefetch.Command(),
 		ratio.Command(),
 		slow.Command(),
 		traces.Command(),

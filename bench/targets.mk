@@ -81,6 +81,12 @@ bench-purge: ## Measure the duration of a purge on three nodes with real disks, 
 bench-parts: build-pgo ## Compare a cold object read in parts with the same reads from the origin
 	$(BENCH) parts $(ARGS)
 
+.PHONY: bench-prefetch
+bench-prefetch: build-pgo ## Compare real clients' first reads with prefetching and straight at S3; needs micromamba (ARGS='-only hls')
+	@bench/prefetch/install
+	@.tools/prefetch/bin/ruff check -q --no-cache bench/prefetch/testdata
+	$(BENCH) prefetch $(ARGS)
+
 .PHONY: bench-wire
 bench-wire: build-pgo ## Compare reads over links with delay and loss with plain downloads and 0.3.0; needs root (ARGS='-only hop')
 	$(BENCH) wire $(ARGS)

@@ -1,6 +1,7 @@
 package s3sim
 
 import (
+	"bytes"
 	"io"
 	"maps"
 	"net/http"
@@ -52,8 +53,11 @@ func (s *Server) open(r *http.Request, key string) (body io.ReadSeeker, etag str
 	}
 	s.mu.Lock()
 	object, exists := s.objects[key]
+	content := s.content[key]
 	s.mu.Unlock()
 	switch {
+	case content != nil:
+		return bytes.NewReader(content), s3test.ETag(object)
 	case exists:
 		return object.Reader(), s3test.ETag(object)
 	case s.options.Open != nil:

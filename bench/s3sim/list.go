@@ -1,6 +1,7 @@
 package s3sim
 
 import (
+	"cmp"
 	"encoding/xml"
 	"maps"
 	"net/url"
@@ -19,6 +20,7 @@ type listResult struct {
 	MaxKeys        int
 	EncodingType   string `xml:",omitempty"`
 	IsTruncated    bool
+	Next           string `xml:"NextContinuationToken,omitempty"`
 	Contents       []listedObject
 	CommonPrefixes []listedPrefix
 }
@@ -30,7 +32,7 @@ type listedObject struct {
 
 type listedPrefix struct{ Prefix string }
 
-// List returns the first page of the list that a query requests.
+// List returns the page that a query requests. A continuation token is the first key of its page.
 func (s *Server) List(query url.Values) []byte {
 	s.mu.Lock()
 	objects := maps.Clone(s.objects)
@@ -41,7 +43,9 @@ func (s *Server) List(query url.Values) []byte {
 	if most, err := strconv.Atoi(query.Get("max-keys")); err == nil {
 		page.MaxKeys = min(page.MaxKeys, most)
 	}
-	for _, key := range slices.Sorted(maps.Keys(objects)) {
+	keys := slices.Sorted(maps.Keys(objects))
+	first, _ := slices.BinarySearch(keys, query.Get("continuation-token"))
+	for _, key := range keys[first:] {
 		rest, below := strings.CutPrefix(key, prefix)
 		folder, _, nested := strings.Cut(rest, delimiter)
 		nested = nested && delimiter != ""
@@ -49,7 +53,7 @@ func (s *Server) List(query url.Values) []byte {
 		switch {
 		case !below, key <= query.Get("start-after"), nested && slices.Contains(page.CommonPrefixes, common):
 		case page.KeyCount >= page.MaxKeys:
-			page.IsTruncated = true
+			page.IsTruncated, page.Next = true, cmp.Or(page.Next, key)
 		case nested:
 			page.CommonPrefixes = append(page.CommonPrefixes, common)
 		default:

@@ -1,5 +1,5 @@
 // Package s3sim is the benchmarks' stand-in for S3. It serves GET and HEAD of objects, with ranges and conditions, and
-// ListObjectsV2 in one page. It has one bucket, ignores credentials, and stores no uploads. A Link gives each response
+// ListObjectsV2 with pages. It has one bucket, ignores credentials, and stores no uploads. A Link gives each response
 // a delay and a limited bandwidth. With Options, a benchmark supplies its own objects and checks uploads.
 package s3sim
 
@@ -67,12 +67,15 @@ type Server struct {
 
 	mu      sync.Mutex
 	objects map[string]pattern.Object // by key
+	content map[string][]byte         // of the objects that have no pattern
 	counts  Counts
 	running int // answers that have not ended
 }
 
 // New returns a server that is only an http.Handler, for a caller with its own listener.
-func New(o Options) *Server { return &Server{options: o, objects: map[string]pattern.Object{}} }
+func New(o Options) *Server {
+	return &Server{options: o, objects: map[string]pattern.Object{}, content: map[string][]byte{}}
+}
 
 // Start starts a server at an address. The caller closes it.
 func Start(address string, o Options) (s *Server, err error) {
@@ -103,6 +106,13 @@ func (s *Server) PutVersion(key string, size int64, version int) pattern.Object 
 	defer s.mu.Unlock()
 	s.objects[key] = object
 	return object
+}
+
+// PutContent adds an object with the given bytes. It must not be replaced.
+func (s *Server) PutContent(key string, content []byte) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.objects[key], s.content[key] = Object(key, int64(len(content))), content
 }
 
 // Object returns the object that Put adds.

@@ -34,12 +34,16 @@ func TestAnswers(t *testing.T) {
 		{"GET", "/bench/b", "", "", 404, "<Code>NoSuchKey</Code>", Counts{MissingGets: 1}},
 		{"GET", "/bench?list-type=2&prefix=a%2F", "", "", 200, "<Key>a/1</Key>", Counts{Others: 1}},
 		{"GET", "/bench?list-type=2&delimiter=%2F", "", "", 200, "<CommonPrefixes><Prefix>a/</Prefix>", Counts{Others: 1}},
+		{"GET", "/bench?list-type=2&max-keys=1", "", "", 200, "<NextContinuationToken>empty<", Counts{Others: 1}},
+		{"GET", "/bench?list-type=2&max-keys=1&continuation-token=empty", "", "", 200, "<Key>empty<", Counts{Others: 1}},
+		{"GET", "/bench/text", "", "", 200, "its bytes", Counts{Gets: 1}},
 		{"PUT", "/bench/a/1", "", "", 405, "<Code>MethodNotAllowed</Code>", Counts{Others: 1}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := New(Options{Link: Link{30 * time.Millisecond, 1e6}})
 			s.Put("a/1", 100_000)
 			s.Put("empty", 0)
+			s.PutContent("text", []byte("its bytes"))
 			request, w := httptest.NewRequest(c.method, c.path, nil), httptest.NewRecorder()
 			request.Header.Set(c.field, c.value)
 			began := time.Now()
