@@ -60,6 +60,9 @@ func (x *transfer) err() error { return x.attempts[len(x.attempts)-1].err }
 
 // do performs a read, and checks each byte.
 func (c *client) do(ctx context.Context, r read) *transfer {
+	if r.prepare != nil {
+		r.prepare()
+	}
 	if r.writeBefore {
 		r.object.write()
 	}

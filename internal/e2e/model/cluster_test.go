@@ -41,19 +41,28 @@ func needProgram(t *testing.T) string {
 // startNodes starts nodes with the smallest disk that is allowed, and returns their URLs.
 func startNodes(t *testing.T, s3 *origin, count int) []string {
 	t.Helper()
+	return urlsOf(startCluster(t, s3, count, "", ""))
+}
+
+// startCluster starts nodes with further keys for each bucket and for its section cache. Each key ends with a comma.
+func startCluster(t *testing.T, s3 *origin, count int, bucketKeys, cacheKeys string) []*nodes.Process {
+	t.Helper()
 	options := nodes.Options{Program: needProgram(t), Nodes: count, MemoryMiB: 128, DiskMiB: 512}
 	for _, b := range append(slices.Clone(buckets), unstored) {
-		cache := ""
+		cache := cacheKeys
 		if b.strict {
-			cache = ", cache: {profile: strict}"
+			cache += " profile: strict"
 		} else if b.unstored {
-			cache = ", cache: {freshness: {max_size: 1MiB}}"
+			cache += " freshness: {max_size: 1MiB}"
 		}
-		options.Buckets += fmt.Sprintf("  - {name: %s, s3: {bucket: %[1]s, endpoint: %q, access_key: a, secret_key: b}%s}\n",
-			b.name, s3.URL, cache)
+		options.Buckets += fmt.Sprintf("  - {name: %s, s3: {bucket: %[1]s, endpoint: %q, access_key: a, secret_key: b}, %s cache: {%s}}\n",
+			b.name, s3.URL, bucketKeys, cache)
 	}
-	var urls []string
-	for _, n := range nodes.Run(t, options) {
+	return nodes.Run(t, options)
+}
+
+func urlsOf(all []*nodes.Process) (urls []string) {
+	for _, n := range all {
 		urls = append(urls, "http://"+n.Client)
 	}
 	return urls

@@ -30,6 +30,13 @@
 //     MiB, at a byte that was evicted since: one of that extent, or one that S3 had sent to a node.
 //   - S3 hung or crawled, the reader gave up, and the rest of the body got 412. The same happens straight.
 //
+// # Prefetching
+//
+// The comparison runs once more with cache.prefetch. Twelve readers each read a folder in order, half of them after a
+// list. Two read a large object in consecutive ranges, and two read at random. About every 15 reads, a reader in order
+// replaces an object just ahead of it: through a node, or at S3 with a purge of the object or its folder. No read that
+// begins afterwards may get an older version. The test fails if no guess was used.
+//
 // # Outages
 //
 // Thirty downloads are under way, a third of them of objects that are not stored, through one node and through three.

@@ -27,15 +27,21 @@ const (
 type way struct {
 	name      string
 	objects   []*object
+	plan      func(p planner, reader int, objects []*object) []read
 	transfers []*transfer // by reader, and then in the order of its plan
 	took      time.Duration
 }
 
 func TestReadsSucceedAsAtS3(t *testing.T) {
 	s3 := startOrigin(t, true)
-	straight := &way{name: "straight", objects: addObjects(s3, "straight")}
-	through := &way{name: "nodes", objects: addObjects(s3, "nodes")}
-	urls := startNodes(t, s3, 3)
+	atRandom := func(p planner, _ int, objects []*object) []read { return p.plan(objects, readsEach) }
+	straight := &way{name: "straight", objects: addObjects(s3, "straight"), plan: atRandom}
+	through := &way{name: "nodes", objects: addObjects(s3, "nodes"), plan: atRandom}
+	compare(t, s3, straight, through, startNodes(t, s3, 3))
+}
+
+// compare runs both ways, and checks each read through the nodes, which have the given URLs.
+func compare(t *testing.T, s3 *origin, straight, through *way, urls []string) {
 	straight.run(t, []string{s3.URL})
 	through.run(t, urls)
 
@@ -71,7 +77,7 @@ func (w *way) run(t *testing.T, urls []string) {
 	for reader := range readers {
 		all.Go(func() {
 			p := planner{rand.New(rand.NewPCG(*seed, uint64(reader))), pause}
-			for i, r := range p.plan(w.objects, readsEach) {
+			for i, r := range w.plan(p, reader, w.objects) {
 				w.transfers[reader*readsEach+i] = c.do(t.Context(), r)
 			}
 		})

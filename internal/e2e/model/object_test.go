@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,16 +30,21 @@ type object struct {
 type version struct {
 	pattern.Object
 	replaced time.Time // when S3 had the next version; zero for the current one
+	purged   time.Time // when a later purge or upload through a node was complete; zero if none was
 }
 
 func (v version) replacedBefore(t time.Time) bool {
 	return !v.replaced.IsZero() && v.replaced.Before(t)
 }
 
+func (v version) purgedBefore(t time.Time) bool { return !v.purged.IsZero() && v.purged.Before(t) }
+
 func (o *object) path() string { return "/" + o.bucket.name + "/" + o.key }
 
 // write gives S3 a new version. No node is told.
-func (o *object) write() {
+func (o *object) write() { o.addVersion() }
+
+func (o *object) addVersion() pattern.Object {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	n := len(o.versions)
@@ -52,6 +58,22 @@ func (o *object) write() {
 		o.versions[n-1].replaced = time.Now()
 	}
 	o.versions = append(o.versions, version{Object: content})
+	return content
+}
+
+func (o *object) versionCount() int {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return len(o.versions)
+}
+
+// markPurged records that no read that begins from now on may get one of the first count versions.
+func (o *object) markPurged(count int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for i := range count {
+		o.versions[i].purged = cmp.Or(o.versions[i].purged, time.Now())
+	}
 }
 
 // version returns the version that has an ETag.

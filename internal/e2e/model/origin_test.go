@@ -58,7 +58,7 @@ func startOrigin(t *testing.T, faulty bool) *origin {
 	s.Limit(bandwidth)
 	s.Choose(func(r s3test.Request) s3test.Stub {
 		_ = nodes.Pause(t.Context(), latency) // fails only at the end of the test
-		if o, ok := s.objects.Load("/" + r.Bucket + "/" + r.Key); ok && faulty {
+		if o, ok := s.objects.Load("/" + r.Bucket + "/" + r.Key); ok && faulty && r.Method != http.MethodPut {
 			return s.nextStub(o.(*object), r)
 		}
 		return s3test.Stub{}

@@ -16,7 +16,8 @@ type read struct {
 	byteRange string // the Range header; "" for none
 	leaveAt   int64  // the reader closes the body after so many bytes; 0 for never
 
-	writeBefore bool // the object is overwritten before the read
+	writeBefore bool   // the object is overwritten before the read
+	prepare     func() // runs before the read, unless it is nil
 
 	// The reader stops after stopAt bytes, and again after each stopEvery more. It calls atStop if that is not nil.
 	stopAt, stopEvery int64

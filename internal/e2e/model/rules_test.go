@@ -49,6 +49,8 @@ func (x *transfer) judge(straight *transfer) (exceptions []string, err error) {
 		return nil, err
 	case x.object.bucket.strict && v.replacedBefore(x.attempts[0].began):
 		return nil, errors.New("the version was replaced before the read began")
+	case v.purgedBefore(x.attempts[0].began):
+		return nil, errors.New("the version was purged before the read began")
 	case err == nil || straight.err() != nil:
 		return exceptions, nil
 	case !errors.Is(err, errReplaced) || !v.replacedBefore(x.attempts[len(x.attempts)-1].ended):

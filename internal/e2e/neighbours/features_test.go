@@ -20,6 +20,8 @@ type feature struct {
 	streams []string
 	// excludes names the later rows that the configuration refuses in one bucket with this one.
 	excludes []string
+	// before, unless nil, runs while the bucket is still cold.
+	before func(*visit)
 
 	// Folders with rules. The client without credentials never gets the bytes in denies from this bucket, nor those in
 	// withholds from any. No client gets the bytes or names in hides from this bucket.
@@ -155,6 +157,7 @@ var features = []feature{
 		name: "second bucket", keys: otherRules, // an open bucket without any rule would be refused beside these
 		siblings: otherRules,
 	},
+	{name: "prefetch", keys: `cache: {prefetch: true}`, before: (*visit).causeGuesses},
 }
 
 // siblingWays are the requests to each further bucket.

@@ -80,6 +80,11 @@ func newVisit(t *testing.T, w *world, p *pair) *visit {
 }
 
 func (v *visit) run() {
+	for _, f := range v.pair.features {
+		if f.before != nil {
+			f.before(v)
+		}
+	}
 	ways := v.pair.ways(v.pair.features[0].directWays()...)
 	for _, c := range v.clients {
 		v.allowed[c.name] = v.learn(c, ways)

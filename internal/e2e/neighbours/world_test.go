@@ -38,6 +38,7 @@ type world struct {
 	started      time.Time
 	servers      *strings.Replacer // puts the servers' addresses into a configuration
 	certificates map[string]string // the values of Client-Cert, by name
+	s3           *s3test.Server
 	node         *run.Node
 	caches       []*cache
 	pairs        []*pair
@@ -45,13 +46,14 @@ type world struct {
 
 func start(t *testing.T) *world {
 	t.Helper()
-	w, s3 := &world{dir: t.TempDir(), started: time.Now()}, s3test.Start(t)
+	w := &world{dir: t.TempDir(), started: time.Now(), s3: s3test.Start(t)}
 	serve := func(h http.HandlerFunc) string {
 		server := httptest.NewServer(h)
 		t.Cleanup(server.Close)
 		return server.URL
 	}
-	w.servers = strings.NewReplacer("STORE", serve(checkingKeys(s3)), "SERVICE", serve(redact), "POLICY", serve(decide), "HUB", startHub(t))
+	w.servers = strings.NewReplacer(
+		"STORE", serve(checkingKeys(w.s3)), "SERVICE", serve(redact), "POLICY", serve(decide), "HUB", startHub(t))
 	ca := certtest.NewCA(t, "clients")
 	w.certificates = map[string]string{"staff": ca.Issue(t, "staff").Field(), "ann": ca.Issue(t, "ann").Field()}
 	if err := os.WriteFile(filepath.Join(w.dir, "ca.pem"), certtest.PEM(ca), 0o600); err != nil {
@@ -59,7 +61,7 @@ func start(t *testing.T) *world {
 	}
 	w.pairs = w.allPairs(t)
 	for _, p := range w.pairs {
-		putObjects(s3, p.bucket, p.objects)
+		putObjects(w.s3, p.bucket, p.objects)
 	}
 	cfg, err := w.load(w.pairs...)
 	if err != nil {
