@@ -44,7 +44,8 @@ func (h *handler) tail(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusServiceUnavailable, codeUnavailable, "this node cannot show its requests")
 	default:
 		f.Buckets = h.watchedBuckets(r.Context(), bucket, sees)
-		writeJSON(w, http.StatusOK, tailView(h.Tail(r.Context(), viewer, f), viewer))
+		token, _ := bearer(r.Header)
+		writeJSON(w, http.StatusOK, tailView(h.Tail(r.Context(), fingerprint(token)+"\x00"+viewer, f), viewer))
 	}
 }
 

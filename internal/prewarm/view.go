@@ -28,11 +28,11 @@ func (t *task) record() Record {
 
 // view returns the task for operators, with the progress of all nodes.
 func (t *task) view() Task {
-	own := t.record()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	v := Task{Order: t.order, State: t.state, Reason: t.reason, Listed: t.listed, Errors: []Failure{}}
-	shares := []Share{own.Share}
+	shares := []Share{t.own}
+	shares[0].State = t.state
 	for _, r := range t.others {
 		shares = append(shares, r.Share)
 		if r.Listed.Objects > v.Listed.Objects { // this node has not copied the list yet

@@ -1,6 +1,7 @@
 package prewarm
 
 import (
+	"errors"
 	"net/url"
 	"slices"
 
@@ -52,8 +53,8 @@ func (z *Zones) viewIn(zone, id string, replies []mesh.Reply[map[string]Task]) T
 			return v
 		case isKnown:
 			best = v
-		case r.Err != nil && best.ID == "" && slices.Contains(owners, r.Node): // it may respond next time
-			best = Task{State: Waiting}
+		case r.Err != nil && !errors.Is(r.Err, mesh.ErrNoPath) && best.ID == "" && slices.Contains(owners, r.Node):
+			best = Task{State: Waiting} // it may respond next time
 		}
 	}
 	return best

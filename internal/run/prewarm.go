@@ -135,7 +135,8 @@ func (w *warmer) find(ctx context.Context, bucket string, o object.Listed) (f pr
 	}
 	key = w.cache.Placed(key)
 	info := w.cache.Inventory().Info(ctx, key)
-	if info == nil || (o.Size >= 0 && o.Size != info.Size) {
+	isReplaced := info != nil && (info.Validated.IsZero() || (o.Size >= 0 && o.Size != info.Size)) // as a list says
+	if info == nil || isReplaced {
 		return f
 	}
 	f.Bytes = w.cache.Inventory().OwnedBytes(ctx, key, info)

@@ -110,6 +110,9 @@ func (a *Access) visible(ctx context.Context, buckets []*Bucket) (allowed []*Buc
 			denied = moreSpecific(denied, refused)
 			continue
 		}
+		if !who.Anonymous() {
+			a.event.Who = who
+		}
 		allowed = append(allowed, bucket)
 	}
 	if len(allowed) == 0 {

@@ -28,7 +28,7 @@ var quantityForm = whole(`\d+(\.\d+)?([KMGT]i?B|B)?|(\d+(\.\d+)?([nµm]?s|[mhdw]
 
 // choices lists the words that are kept for keys whose schema has no enum.
 var choices = map[string]map[string]bool{
-	"actions": setOf("read list write delete"), "tiers": setOf("memory disk redis"),
+	"actions": setOf("read list write delete view purge warm"), "tiers": setOf("memory disk redis"),
 	"encodings": setOf("gzip br zstd"), "formats": setOf("jpeg png gif webp avif"),
 }
 

@@ -8,6 +8,7 @@ package tail
 import (
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,7 +17,7 @@ import (
 const (
 	// MaxLines is how many lines a node keeps for a viewer between two polls. It counts further ones as lost.
 	MaxLines = 1000
-	// MaxViewers is how many watches a node has at once.
+	// MaxViewers is how many watches a node has at once. One caller may have half of them.
 	MaxViewers = 16
 	// Patience is how long a watch lasts without a poll.
 	Patience = 10 * time.Second
@@ -28,7 +29,7 @@ type Batch struct {
 	Lost  uint64 `json:"lost"`
 	// Began says that this poll has started the watch, so earlier requests are neither in Lines nor in Lost.
 	Began bool `json:"began"`
-	// IsFull says that the node has MaxViewers other watches.
+	// IsFull says that there is no room for another watch.
 	IsFull bool `json:"full"`
 }
 
@@ -83,7 +84,8 @@ func (w *watch) take() (b Batch) {
 	return b
 }
 
-// Poll returns a viewer's lines since its last poll. Another filter than last time replaces its watch.
+// Poll returns a viewer's lines since its last poll. Another filter than last time replaces its watch. A viewer
+// is the name of a caller, a zero byte, and an id that the caller has chosen.
 func (s *Watches) Poll(viewer string, f Filter) Batch {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -96,7 +98,11 @@ func (s *Watches) Poll(viewer string, f Filter) Batch {
 			return w.take()
 		}
 	}
-	if len(others) >= MaxViewers {
+	caller, _, _ := strings.Cut(viewer, "\x00")
+	own := slices.DeleteFunc(slices.Clone(others), func(w *watch) bool {
+		return !strings.HasPrefix(w.viewer, caller+"\x00")
+	})
+	if len(others) >= MaxViewers || len(own) >= MaxViewers/2 {
 		return Batch{IsFull: true}
 	}
 	w := &watch{viewer: viewer, filter: f}

@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"fmt"
 	"strconv"
 	"testing"
 	"testing/synctest"
@@ -72,6 +73,18 @@ func TestASlowViewerLosesLinesAndIsTold(t *testing.T) {
 			if got, want := s.Poll(strconv.Itoa(i), Filter{}).IsFull, i == MaxViewers-1; got != want {
 				t.Errorf("viewer %d is refused: %t, want %t", i+2, got, want)
 			}
+		}
+	})
+}
+
+func TestOneCallerLeavesRoomForOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s Watches
+		for i := range MaxViewers {
+			s.Poll(fmt.Sprint("ci\x00", i), Filter{})
+		}
+		if got := s.Poll("admin\x000", Filter{}); !got.Began {
+			t.Errorf("got %+v, want a new watch", got)
 		}
 	})
 }

@@ -15,6 +15,9 @@ const MaxBodyBytes = 16 << 20
 
 var errNoAddress = errors.New("the node's address is not known")
 
+// ErrNoPath says that the other node has responded with 404.
+var ErrNoPath = errors.New("404 Not Found: the node's release does not have this feature")
+
 // Request is a request to another node.
 type Request struct {
 	Method string
@@ -44,6 +47,9 @@ func (m *Mesh) Do(ctx context.Context, r Request) ([]byte, error) {
 	body, err := io.ReadAll(io.LimitReader(response.Body, MaxBodyBytes))
 	if err != nil {
 		return nil, err
+	}
+	if response.StatusCode == http.StatusNotFound {
+		return nil, ErrNoPath
 	}
 	if response.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("%s: %.200s", response.Status, body)

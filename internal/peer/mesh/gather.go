@@ -24,11 +24,22 @@ var errNodeFailed = errors.New("the node has failed")
 func (m *Mesh) GetFromOthers(
 	ctx context.Context, path string, query url.Values, use func(node string, body []byte) error,
 ) (used []string, missing map[string]string) {
+	used, errs := m.getFromOthers(ctx, path, query, use)
+	missing = map[string]string{}
+	for node, err := range errs {
+		missing[node] = err.Error()
+	}
+	return used, missing
+}
+
+func (m *Mesh) getFromOthers(
+	ctx context.Context, path string, query url.Values, use func(node string, body []byte) error,
+) (used []string, missing map[string]error) {
 	ctx, cancel := context.WithTimeout(ctx, gatherTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var others sync.WaitGroup
-	missing = map[string]string{}
+	missing = map[string]error{}
 	members, _ := m.Members().All()
 	for _, member := range members {
 		if member.Name == m.Self() {
@@ -45,7 +56,7 @@ func (m *Mesh) GetFromOthers(
 				err = use(member.Name, body)
 			}
 			if err != nil {
-				missing[member.Name] = err.Error()
+				missing[member.Name] = err
 				return
 			}
 			used = append(used, member.Name)
@@ -66,7 +77,7 @@ type Reply[T any] struct {
 // path with HandleJSON.
 func Gather[T any](ctx context.Context, m *Mesh, path string, query url.Values, own T) []Reply[T] {
 	all := []Reply[T]{{Node: m.Self(), Value: own}}
-	_, missing := m.GetFromOthers(ctx, path, query, func(node string, body []byte) error {
+	_, missing := m.getFromOthers(ctx, path, query, func(node string, body []byte) error {
 		r := Reply[T]{Node: node}
 		err := json.Unmarshal(body, &r.Value)
 		if err == nil {
@@ -75,7 +86,7 @@ func Gather[T any](ctx context.Context, m *Mesh, path string, query url.Values, 
 		return err
 	})
 	for node, reason := range missing {
-		all = append(all, Reply[T]{Node: node, Err: errors.New(reason)})
+		all = append(all, Reply[T]{Node: node, Err: reason})
 	}
 	slices.SortFunc(all, func(a, b Reply[T]) int { return strings.Compare(a.Node, b.Node) })
 	return all

@@ -54,7 +54,7 @@ func (t *Tail) Poll(ctx context.Context, viewer string, f tail.Filter) admin.Tai
 			v.Began = append(v.Began, a.Node)
 		}
 		if a.Value.IsFull {
-			reason := fmt.Sprintf("the node has %d other viewers", tail.MaxViewers)
+			reason := fmt.Sprintf("a node serves %d viewers, and half as many for one token", tail.MaxViewers)
 			v.Missing = append(v.Missing, admin.NodeFault{Node: a.Node, Reason: reason})
 		}
 	}

@@ -27,7 +27,7 @@ func Clients(ledger ClientLedger, r *serve.Route) serve.Observer {
 	return observerFunc(func(e *serve.Event) {
 		client := ClientKey(e)
 		counter.count(e, client, client)
-		bucketExists := e.Cached || !counter.isEvery || isNotFound(e)
+		bucketExists := e.Cached || !counter.isEvery || (isNotFound(e) && !e.Answered.IsZero())
 		if !neededS3(e) || !bucketExists || e.Denied != "" {
 			return
 		}

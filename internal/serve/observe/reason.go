@@ -37,6 +37,8 @@ func reasonOf(e *serve.Event) string {
 		return e.Denied
 	case e.Status >= http.StatusBadRequest:
 		return reasonOfError(e)
+	case e.Forwarded && !serve.IsWrite(e.Method):
+		return "not_storable"
 	case !e.Cached:
 		return ""
 	case e.Outcome != object.Hit:
@@ -77,7 +79,7 @@ func reasonOfError(e *serve.Event) string {
 		return "only_if_cached"
 	case isFromS3 && fromS3.Unsent:
 		return "s3_spared"
-	case isFromS3 && fromS3.Temporary():
+	case isFromS3 && fromS3.Temporary() && !aboutCredentials.MatchString(fromS3.Code):
 		return "s3_failed"
 	case isFromS3 && e.Status != http.StatusNotFound:
 		return "s3_refused"

@@ -22,7 +22,8 @@ func TestReasons(t *testing.T) {
 		neededS3 bool
 	}{
 		{serve.Event{Cached: true, Outcome: object.Hit}, "", false},
-		{serve.Event{Forwarded: true}, "", false},
+		{serve.Event{Forwarded: true, Method: "PUT"}, "", false},
+		{ofS3(502, object.OriginError{Code: "InvalidAccessKeyId"}), "s3_refused", true},
 		{serve.Event{Cached: true, Outcome: object.Hit, AskedPermission: true}, "permission", true},
 		{serve.Event{Cached: true, Outcome: object.Miss}, "uncached", true},
 		{serve.Event{Cached: true, Outcome: object.Miss, Changed: true}, "changed", true},

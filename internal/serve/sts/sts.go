@@ -67,10 +67,11 @@ type endpoint struct {
 // Serve implements serve.Handler. It makes its own error responses, because SDKs do not expect those of S3 here.
 func (e *endpoint) Serve(ctx context.Context, x *serve.Exchange) error {
 	made, who, refused := e.exchange(ctx, x)
+	x.Event.Who = who
 	if refused != nil {
 		e.refused.Inc()
 		e.record(&x.Event, audit.Entry{Event: audit.Denied, Status: refused.status, Reason: refused.reason}, who)
-		x.Event.Failure = refused.code
+		x.Event.Failure, x.Event.Denied = refused.code, refused.reason
 		e.respond(x, refused.status, e.failure(refused, x.Event.RequestID))
 		return nil
 	}

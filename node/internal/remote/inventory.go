@@ -141,9 +141,11 @@ func (v Inventory) OwnedBytes(ctx context.Context, key object.Key, info *object.
 	if len(in.Members()) == 0 {
 		in = r.Rings.Far.Load()
 	}
+	keepsAll := r.IsAlone() || r.Rings.OwnsNothing
+	isRead := func(node string) bool { return in.Has(node) || (keepsAll && node == r.Name) }
 	for from := int64(0); from < info.Size && ctx.Err() == nil; from += object.ExtentBytes {
 		p := v.part(key, info, from, info.Size)
-		holds := func(node string) bool { return (r.IsAlone() || in.Has(node)) && v.holds(ctx, node, p) }
+		holds := func(node string) bool { return isRead(node) && v.holds(ctx, node, p) }
 		if slices.ContainsFunc(v.holders(key, object.ExtentOf(from), info.Size), holds) {
 			bytes += p.To - p.From
 		}
