@@ -63,7 +63,7 @@ func TestGatherHasAValueOrAReasonForEachMember(t *testing.T) {
 		`draining: "node draining", <nil>`,
 		`failed: "", the node has failed`,
 		`nowhere: "", Get "http://nowhere/name?prefix=node+": the node's address is not known`,
-		`old: "", 404 Not Found: 404 page not found` + "\n",
+		`old: "", ` + mesh.ErrNoPath.Error(),
 		`ready: "node ready", <nil>`,
 		`self: "own", <nil>`,
 	}
