@@ -1,5 +1,9 @@
 package store
 
+import (
+	"testing"
+)
+
 func TestTheFirstReadOfAGuessDoesNotCountAgain(t *testing.T) {
 	opt, counted := small(t.TempDir(), newClock()), 0
 	opt.OnRead = func(uint64, int, bool) { counted++ }
