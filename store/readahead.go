@@ -13,9 +13,10 @@ const leastReadAhead = 128 << 10
 // ReadAhead starts to read the stored bytes [from, to) of a version from the disk, unless those of the first chunk are
 // in the page cache. The kernel's own read-ahead follows the file, whose next records often belong to other objects. It
 // stays idle for pages that were requested in this way. Beyond the first chunk, the disk's read-ahead limits the bytes.
-func (s *Store) ReadAhead(key object.Key, v object.Version, from, to int64) {
+// It returns the end of the requested bytes, which is from if there are none.
+func (s *Store) ReadAhead(key object.Key, v object.Version, from, to int64) (end int64) {
 	if to-from < leastReadAhead || s.tiers.isOffDisk(key) {
-		return
+		return from
 	}
 	var scratch [512]byte
 	canonical, hash := appendKey(scratch[:0], key)
@@ -30,7 +31,7 @@ func (s *Store) ReadAhead(key object.Key, v object.Version, from, to int64) {
 		case run.segment == 0:
 			most := s.segments.readAheadFor(next)
 			if most == 0 {
-				return
+				return from
 			}
 			run, to = next, object.ChunkEnd(from+most-1, to)
 		case next.segment == run.segment && next.from == run.to:
@@ -41,6 +42,7 @@ func (s *Store) ReadAhead(key object.Key, v object.Version, from, to int64) {
 		}
 	}
 	s.segments.request(run)
+	return from
 }
 
 // fileRange is the bytes [from, to) of a segment's file.

@@ -61,6 +61,7 @@ type Body struct {
 	admitted bool
 	// unreadable: the store can open the chunk at pos, but not read it.
 	unreadable bool
+	diskEnd    int64 // of the bytes that were requested from the disk
 	// isFillFreed: the chunk at pos has left the memory while the reader was in it.
 	isFillFreed bool
 	// sequential: the reader has read the ranges before this one in order.
@@ -255,13 +256,24 @@ func (b *Body) openStored() bool {
 	if b.unreadable {
 		return false
 	}
-	// The client may leave, so the disk reads about as many bytes ahead as it has taken.
-	ahead := min(b.part.Consumed+b.pos-b.part.From, maxDiskAhead-1)
-	b.table.store.ReadAhead(b.part.Key, b.part.Pin.Version, b.pos, object.ChunkEnd(b.pos+ahead, b.part.To))
+	b.readDiskAhead()
 	if b.chunk, b.start = b.table.open(&b.target, b.pos); b.chunk != nil {
 		b.end = b.start + int64(b.chunk.Len())
 	}
 	return b.chunk != nil
+}
+
+// readDiskAhead requests the next bytes from the disk if they are not in the page cache. It requests more before they
+// are used up, so that the disk works while the reader sends. The client may leave, so the disk reads at most about as
+// many bytes ahead as it has taken.
+func (b *Body) readDiskAhead() {
+	ahead := min(b.part.Consumed+b.pos-b.part.From, maxDiskAhead-1)
+	to := object.ChunkEnd(b.pos+ahead, b.part.To)
+	for from := max(b.pos, b.diskEnd); from <= b.pos+object.ChunkBytes; from = b.diskEnd {
+		if b.diskEnd = b.table.store.ReadAhead(b.part.Key, b.part.Pin.Version, from, to); b.diskEnd == from {
+			return
+		}
+	}
 }
 
 // awaitFetch waits until the byte at pos has arrived. It starts a fetch if there is none. If the fill is nil,
