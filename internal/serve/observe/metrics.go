@@ -105,7 +105,8 @@ func (m *meter) Done(e *serve.Event) {
 // hits from other reads as the ledger does.
 func (m *meter) timeFirstByte(e *serve.Event, source int) {
 	ownerMissed := e.Source == object.SourcePeer && e.OwnerSource == object.SourceOrigin
-	if ownerMissed || e.Outcome == object.Revalidated || e.AskedPermission {
+	isHeadFromS3 := e.Source == object.SourceNone
+	if ownerMissed || isHeadFromS3 || e.Outcome == object.Revalidated || e.AskedPermission {
 		source = int(object.SourceOrigin)
 	}
 	histogram := &m.firstByte[source]

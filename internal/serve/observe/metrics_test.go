@@ -24,6 +24,7 @@ func TestFirstBytesAreCountedByWhatTheyWaitedFor(t *testing.T) {
 		"owner's miss": {serve.Event{Cached: true, Source: object.SourcePeer, OwnerSource: object.SourceOrigin}, "origin"},
 		"confirmed":    {serve.Event{Cached: true, Source: object.SourceHot, Outcome: object.Revalidated}, "origin"},
 		"permitted":    {serve.Event{Cached: true, Source: object.SourceHot, AskedPermission: true}, "origin"},
+		"missed HEAD":  {serve.Event{Cached: true, Outcome: object.Miss}, "origin"},
 		"list":         {serve.Event{Cached: true, Source: object.SourceHot, IsDocument: true}, ""},
 		"error":        {serve.Event{Status: 503}, ""},
 	} {
