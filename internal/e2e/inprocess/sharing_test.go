@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
@@ -106,7 +105,9 @@ func TestWhoAndWhyInTailLogAndSavings(t *testing.T) {
 	}
 	forger := proxySigner
 	forger.Secret = "a guess"
-	forged := httptest.NewRequestWithContext(t.Context(), http.MethodGet, c.target(1, "a").String(), nil)
+	forged, err := http.NewRequestWithContext(t.Context(), http.MethodGet, c.target(1, "a").String(), nil)
+	testkit.Must(t, err)
+	forged.Header.Set("X-Amz-Checksum-Mode", "ENABLED") // send adds it
 	forger.Sign(forged)
 	poll(0)
 	c.sendSigned(http.MethodGet, 1, o, nil)

@@ -47,10 +47,9 @@ func (p *planner) followOrder(at path, size int64) {
 		})
 	}
 	for _, s := range seriesOf(at) {
-		if best.length == maxRun {
-			break
-		}
-		if r := p.runOf(s.name); r.length > best.length {
+		r := p.runOf(s.name)
+		winsTie := s.width == 0 && r.length == best.length // in a list, 100 does not follow 99
+		if r.length > best.length || winsTie {
 			best = r
 			best.series = &s
 		}
@@ -95,7 +94,7 @@ func (p *planner) fetchAhead(r *run) {
 	for step := 1; step <= min(r.length, p.creditOf(r.folder).window()); step++ {
 		n := p.names.get(r.order(step))
 		if n == nil || !n.path.isBelow(r.folder) || p.now-n.listed > listedFor {
-			return
+			continue
 		}
 		if bytes += n.size; bytes > maxAheadBytes {
 			return

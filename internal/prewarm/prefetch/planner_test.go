@@ -244,7 +244,7 @@ func TestGuessesWaitForAReaderThatPauses(t *testing.T) {
 	w.objects = slices.Delete(w.objects, 5, 6) // a later list lacks f/5
 	w.listAll()
 	w.readAll(names[:leastRun])
-	for _, want := range [][]path{{"b/f/4", "b/f/6", "b/f/7", "b/f/8"}, nil} {
+	for _, want := range [][]path{{"b/f/4", "b/f/6", "b/f/7"}, nil} {
 		w.now, w.orders = w.now+time.Minute, orders{}
 		w.followAwaited()
 		if !slices.Equal(w.orders.follow, want) {

@@ -43,7 +43,8 @@ func TestAccessLogAndMetrics(t *testing.T) {
 	agent := "Go-http-client/1.1"
 	want := []map[string]any{
 		{
-			"msg": "request", "request_id": "one", "method": "GET", "bucket": "public", "key": "o", "version": "none", "status": 404.0,
+			"reason": "missing",
+			"msg":    "request", "request_id": "one", "method": "GET", "bucket": "public", "key": "o", "version": "none", "status": 404.0,
 			"bytes": 184.0, "range": "", "path": "/public/o", "duration_ms": 0.0, "ttfb_ms": 0.0, "user_agent": agent, "error": "NoSuchKey",
 		},
 		{
@@ -52,7 +53,8 @@ func TestAccessLogAndMetrics(t *testing.T) {
 			"outcome": "HIT", "duration_ms": 0.0, "ttfb_ms": 0.0, "user_agent": strings.Repeat("u", 200),
 		},
 		{
-			"msg": "request", "request_id": "three", "method": "GET", "bucket": "",
+			"reason": "missing",
+			"msg":    "request", "request_id": "three", "method": "GET", "bucket": "",
 			"key": "", "version": "", "status": 404.0, "bytes": 193.0,
 			"range": "", "path": "/nowhere/o", "duration_ms": 0.0, "ttfb_ms": 0.0, "user_agent": agent, "error": "NoSuchBucket",
 		},
