@@ -23,7 +23,7 @@ var sampleResponses = map[string]http.HandlerFunc{
 	"sse-c":        s3test.Refusing(400, "InvalidRequest", ""),
 }
 
-// listingSamples is an S3 with the empty bucket a, and the keys in the bucket b. Each key is also its storage class. It
+// listingSamples is an S3 with the keys in each bucket except "bare". Each key is also its storage class. It
 // denies HeadBucket, as AWS does for rights below a prefix, and sends the keys of reads of one byte to reads.
 func listingSamples(keys string, reads chan<- string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -31,12 +31,12 @@ func listingSamples(keys string, reads chan<- string) http.HandlerFunc {
 		case r.Method == http.MethodHead:
 			w.WriteHeader(http.StatusForbidden)
 		case name == "/":
-			fmt.Fprint(w, bucketPage("a</Name></Bucket><Bucket><Name>b", ""))
+			fmt.Fprint(w, bucketPage("bare</Name></Bucket><Bucket><Name>full", ""))
 		case r.URL.Query().Has("list-type"):
 			fmt.Fprint(w, samplePage(name, r.URL.Query().Get("prefix"), keys))
 		default:
 			if name != ProbeKey && r.Header.Get("Range") == "bytes=0-0" {
-				reads <- strings.TrimPrefix(r.URL.Path, "/b/")
+				reads <- strings.SplitN(r.URL.Path, "/", 3)[2]
 			}
 			if respond := sampleResponses[name]; respond != nil {
 				respond(w, r)
@@ -52,7 +52,7 @@ func samplePage(bucket, prefix, keys string) string {
 		if strings.HasPrefix(key, "empty") {
 			size = 0
 		}
-		if bucket == "b" && strings.HasPrefix(key, prefix) {
+		if bucket != "bare" && strings.HasPrefix(key, prefix) {
 			fmt.Fprintf(&entries, "<Contents><Key>%s</Key><Size>%d</Size><StorageClass>%[1]s</StorageClass></Contents>", key, size)
 		}
 	}
@@ -61,6 +61,7 @@ func samplePage(bucket, prefix, keys string) string {
 }
 
 func TestCheckReadsAListedObject(t *testing.T) {
+	anonymous := func(o *Options) { o.Anonymous, o.AccessKey, o.SecretKey = true, "", "" }
 	for name, c := range map[string]struct {
 		keys, wantReads, want string
 		change                func(*Options)
@@ -78,7 +79,7 @@ func TestCheckReadsAListedObject(t *testing.T) {
 		"one other error":     {"sse-c x", "sse-c x", "ok", nil},
 		"only other errors":   {"sse-c", "sse-c", "InvalidRequest", nil},
 		"a prefix":            {"closed team/x", "team/x", "ok", func(o *Options) { o.Prefix = "team/" }},
-		"anonymous":           {"closed", "closed", "s3.anonymous", func(o *Options) { o.Anonymous, o.AccessKey = true, "" }},
+		"anonymous":           {"closed", "closed", "s3.anonymous", anonymous},
 		"every bucket":        {"closed", "closed", "s3:GetObject", func(o *Options) { o.Name, o.Bucket = object.Every, object.Every }},
 		"a web server":        {"closed", "", "ok", webServer},
 	} {
