@@ -229,7 +229,7 @@ func TestAdviceOnPermissionsSavesWhatItNames(t *testing.T) {
 		before.readAsAlice(client, o)
 		after.download(0, o)
 	}
-	wantSaving(before, after.testCluster, "permission", "sessions or keys of the cluster")
+	wantSaving(before, after.testCluster, "permission", "buckets[].auth.sessions")
 }
 
 func TestAdviceOnDisksSavesWhatItNames(t *testing.T) {
