@@ -139,7 +139,7 @@ func (r *Refusing) credentialsHint(nodes []NodeView) string {
 		}
 		for _, b := range n.Status.S3 {
 			if b.Bucket == r.Bucket && b.Refused != "" {
-				return fmt.Sprintf("S3 refuses the credentials of %s (%s), so run `rookery check --connect` there",
+				return fmt.Sprintf("S3 refuses the credentials of %s with %s, so run `rookery check --connect` there",
 					n.Name, b.Refused)
 			}
 		}

@@ -61,12 +61,12 @@ func TestARefusingBucketSaysWhoRefuses(t *testing.T) {
 		byS3   *admin.S3Denials
 		s3     admin.S3Bucket
 	}{
-		"the nodes refuse these clients":        {status: 403, byS3: &admin.S3Denials{Node: 9, Clients: 9}},
-		"S3 denies the nodes' own requests":     {status: 403, byS3: &admin.S3Denials{Node: 31}}, // counted a moment later
-		"S3 refuses the clients' own":           {status: 401, byS3: &admin.S3Denials{Node: 1, Clients: 20}},
-		"If rookery_denied_total does not rise": {status: 403}, // a node of 0.5.0
-		"credentials of rook-1 (ExpiredToken)":  {status: 503, s3: admin.S3Bucket{Bucket: "a", Refused: "ExpiredToken"}},
-		"check the nodes' health":               {status: 503, s3: admin.S3Bucket{Bucket: "other", Refused: "ExpiredToken"}},
+		"the nodes refuse these clients":          {status: 403, byS3: &admin.S3Denials{Node: 9, Clients: 9}},
+		"S3 denies the nodes' own requests":       {status: 403, byS3: &admin.S3Denials{Node: 31}}, // counted a moment later
+		"S3 refuses the clients' own":             {status: 401, byS3: &admin.S3Denials{Node: 1, Clients: 20}},
+		"If rookery_denied_total does not rise":   {status: 403}, // a node of 0.5.0
+		"credentials of rook-1 with ExpiredToken": {status: 503, s3: admin.S3Bucket{Bucket: "a", Refused: "ExpiredToken"}},
+		"check the nodes' health":                 {status: 503, s3: admin.S3Bucket{Bucket: "other", Refused: "ExpiredToken"}},
 	} {
 		o := fixture()
 		o.Nodes = func(context.Context) []admin.NodeView {

@@ -53,7 +53,7 @@ func dashboards(t *testing.T) (all []dashboard) {
 // variables are what Grafana replaces in a query.
 func variables(node string) *strings.Replacer {
 	return strings.NewReplacer("$job", ".+", "$node", node, "$__range_s", "3600", "$__range", "1h",
-		"$__rate_interval", "5s", "$__interval_ms", "1000", "$__interval", "1s")
+		"$__rate_interval", "8s", "$__interval_ms", "1000", "$__interval", "1s")
 }
 
 func TestDashboardsAndRules(t *testing.T) {

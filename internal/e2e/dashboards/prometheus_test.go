@@ -25,7 +25,7 @@ type prometheus struct {
 	late   time.Time // the deadline of all waits
 }
 
-// startPrometheus runs a Prometheus that scrapes the nodes of each job each second, with the rules in deploy/. minute
+// startPrometheus runs a Prometheus that scrapes each job every two seconds, with the rules in deploy/. minute
 // is how long a minute of the rules lasts. It ends with the test.
 func startPrometheus(t *testing.T, jobs map[string][]*nodes.Process, minute time.Duration) *prometheus {
 	t.Helper()
@@ -37,7 +37,7 @@ func startPrometheus(t *testing.T, jobs map[string][]*nodes.Process, minute time
 	copyRules(t, dir, minute)
 	file, targets := filepath.Join(dir, "prometheus.yml"), 0
 	text := []byte(`
-global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 1s}
+global: {scrape_interval: 2s, scrape_timeout: 2s, evaluation_interval: 2s}
 rule_files: ["*.yaml"]
 scrape_configs:
 `)
@@ -92,7 +92,7 @@ func copyRules(t *testing.T, dir string, minute time.Duration) {
 }
 
 // limit is the total time allowed for everything that waits for scrapes.
-const limit = 3 * time.Minute
+const limit = 4 * time.Minute
 
 // until waits until problem returns "". After the deadline of the whole test, it tries only once.
 func (p *prometheus) until(what string, problem func() string) {

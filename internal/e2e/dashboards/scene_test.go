@@ -42,7 +42,7 @@ type scene struct {
 	expected atomic.Int64 // responses with that status
 }
 
-// start starts the cluster and its load. Both end with the test.
+// start starts the cluster, which ends with the test.
 func (s *scene) start(t *testing.T, program string) {
 	t.Helper()
 	s.t, s.s3 = t, startS3(t)
@@ -57,16 +57,24 @@ func (s *scene) start(t *testing.T, program string) {
     s3: {bucket: %[1]s, region: us-east-1, endpoint: %[2]q, access_key: NODE, secret_key: secret, path_style: true}, %[3]s}
 `, bucket, s.s3.URL, s.keys),
 	})
-	var running sync.WaitGroup
 	t.Cleanup(func() {
-		running.Wait()
 		for _, n := range s.nodes {
 			_ = n.Kill() // the fault may have killed it
 		}
 	})
 	testkit.Must(t, err)
+}
+
+// play sends one request, causes the fault, and goes on with the load until the test ends.
+func (s *scene) play() {
+	s.load(s, 0)
+	if s.fault != nil {
+		s.fault(s)
+	}
+	var running sync.WaitGroup
+	s.t.Cleanup(running.Wait)
 	running.Go(func() {
-		for i := 0; nodes.Pause(t.Context(), 200*time.Millisecond) == nil; i++ {
+		for i := 1; nodes.Pause(s.t.Context(), 200*time.Millisecond) == nil; i++ {
 			s.load(s, i)
 		}
 	})
