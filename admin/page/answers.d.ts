@@ -1,4 +1,4 @@
-// The answers of the admin API, as far as the typed scripts use them. docs/admin.md describes them.
+// The answers of the admin API, as far as the typed scripts use them. docs/reference/admin.md describes them.
 
 interface NodeFault {
   node: string;

@@ -56,7 +56,7 @@ func (c *initCmd) Run(p *process) error {
 	}
 	if c.Public && (c.Writes || c.Exclusive) {
 		fmt.Fprintln(p.stderr, "Warning: anybody can read every object, even one that is uploaded with a private ACL. "+
-			"To honour ACLs, see docs/access.md#public-and-private-objects-in-one-bucket.")
+			"To honour ACLs, see docs/guide/access.md#public-and-private-objects-in-one-bucket.")
 	}
 	file := shellWord(files[0].Path(c.Dir))
 	if len(c.Nodes) > 1 {

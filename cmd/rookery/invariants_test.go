@@ -69,14 +69,16 @@ func TestEveryRowOfFreshnessNamesATest(t *testing.T) {
 
 // Pages for users name no tests. Those belong in docs/dev.
 func TestUsersPagesNameNoTests(t *testing.T) {
-	pages, err := filepath.Glob(filepath.Join("..", "..", "docs", "*.md"))
-	if err != nil || len(pages) == 0 {
-		t.Fatalf("no pages: %v", err)
-	}
-	for _, page := range pages {
-		page = "docs/" + filepath.Base(page)
-		if name := testName.FindString(readFile(t, page)); name != "" {
-			t.Errorf("%s names %s: move that to a page in docs/dev", page, name)
+	for _, folder := range []string{"docs", "docs/start", "docs/guide", "docs/features", "docs/reference"} {
+		pages, err := filepath.Glob(filepath.Join("..", "..", folder, "*.md"))
+		if err != nil || len(pages) == 0 {
+			t.Fatalf("no pages in %s: %v", folder, err)
+		}
+		for _, page := range pages {
+			page = folder + "/" + filepath.Base(page)
+			if name := testName.FindString(readFile(t, page)); name != "" {
+				t.Errorf("%s names %s: move that to a page in docs/dev", page, name)
+			}
 		}
 	}
 }

@@ -34,7 +34,7 @@ func newProcedures(t *testing.T) *procedures {
 	t.Helper()
 	var page manual.Text
 	for _, name := range []string{"operations.md", "capacity.md", "purge.md"} {
-		text, err := manual.Read("../../docs/" + name)
+		text, err := manual.Read("../../docs/guide/" + name)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,7 +11,8 @@ import (
 func TestTheManualsSignedSize(t *testing.T) {
 	const secret = "0123456789abcdef0123456789abcdef"
 	block := func(language string) string {
-		return regexp.MustCompile("(?s)### Signed sizes.*?```" + language + "\n(.*?)```").FindStringSubmatch(readFile(t, "docs/access.md"))[1]
+		page := readFile(t, "docs/reference/credentials.md")
+		return regexp.MustCompile("(?s)### Signed sizes.*?```" + language + "\n(.*?)```").FindStringSubmatch(page)[1]
 	}
 	env := map[string]string{"ROOKERY_SIGN_SECRET": secret}
 	sign := []string{"sign", "--size", "--key-id=web", "--bucket=photos", "--key=été/a b.jpg"}

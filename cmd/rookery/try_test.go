@@ -28,7 +28,7 @@ func tryWith(t *testing.T, text string, args ...string) result {
 }
 
 func TestTryPrintsWhatTheManualShows(t *testing.T) {
-	page, err := os.ReadFile("../../docs/hooks.md")
+	page, err := os.ReadFile("../../docs/features/hooks.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,5 +1,5 @@
 # The configuration of every node of docker-compose.cluster.yml. Running nodes apply most changes at
-# once; docs/configuration.md lists the keys that need a restart. A node is named after its container.
+# once; docs/reference/configuration.md lists the keys that need a restart. A node is named after its container.
 server:
   port: 8080
   trusted_proxies: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16] # HAProxy, in Docker's networks

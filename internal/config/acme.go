@@ -27,8 +27,9 @@ type ACME struct {
 func (a *ACME) keys() keys {
 	return keys{
 		key("domains", texts(&a.Domains, certifiedName).must(), "[cdn.example.com]",
-			"Names for a certificate that the nodes [order and renew](acme.md), in place of `cert` and `key`. "+
-				"Port 443 of each name must reach the nodes. At most 100, and no wildcards"),
+			"Names for a certificate that the nodes [order and renew](../features/acme.md), "+
+				"in place of `cert` and `key`. Port 443 of each name must reach the nodes. At most 100, "+
+				"and no wildcards"),
 		key("accept_terms", boolean(&a.AcceptTerms, false).must(), "true",
 			"Must be `true`: you agree to the CA's terms of service"),
 		key("email", text(&a.Email, emailAddress, ""), "ops@example.com", "Address at which the CA can reach you"),

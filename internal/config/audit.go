@@ -57,7 +57,7 @@ func (a *AuditLog) keys() keys {
 		key("enabled", boolean(&a.Enabled, false).after(off), "true", "Required in an `audit_log` section"),
 		key("outputs", a.outputs(), "[file, stderr]",
 			"Where each entry is written: one or more of `file`, `stderr`, `syslog` and `s3`. "+
-				"See [outputs](audit.md#outputs)"),
+				"See [outputs](../features/audit.md#outputs)"),
 		nested("file", part(a.File.keys()).shownIf(func() bool { return a.File.Path != "" })),
 		nested("syslog", part(a.Syslog.keys(), a.Syslog.check).shownIf(func() bool { return a.Syslog.Address != "" })),
 		nested("s3_export", part(a.S3.keys(), a.S3.check).shownIf(func() bool { return a.S3.Bucket != "" })),

@@ -37,7 +37,7 @@ func (c *Challenge) section() value {
 	return part(append(keys{
 		c.key(false,
 			"Answer to clients without a valid token: `s3` is 403 `AccessDenied`, `bearer` is 401 with "+
-				"`WWW-Authenticate: Bearer` (RFC 6750). See [401 instead of 403](access.md#401-instead-of-403)"),
+				"`WWW-Authenticate: Bearer` (RFC 6750). See [401 instead of 403](credentials.md#401-instead-of-403)"),
 	}, obsolete("auth")...))
 }
 
@@ -85,7 +85,8 @@ func (a *BucketAuth) keys(c *Config) keys {
 				"`jwt`, `sigv4`, `signed_urls`, `certificates` or `s3`"),
 		key("public", boolean(&a.Public, false).shownIf(on), "true",
 			"Clients without credentials may read too. Credentials that are sent are checked, so they can "+
-				"[sign the parameters of images](images.md#sign-the-parameters), lift watermarks or allow writes"),
+				"[sign the parameters of images](../features/images.md#sign-the-parameters), "+
+				"lift watermarks or allow writes"),
 		challenge,
 		nested("jwt", a.JWT.section(a, c).shownIf(on)),
 		a.sessionsKey(),
@@ -106,7 +107,7 @@ func (t *BucketJWT) section(a *BucketAuth, c *Config) value {
 			"[Conditions](#conditions) that tokens must meet for this bucket, in addition to `jwt.claims`"),
 		key("write_claims", conditions(&t.WriteClaims, 0), "[{claim: role, operator: equals, value: editor}]",
 			"[Conditions](#conditions) that a token must meet in addition to upload and change objects. "+
-				"Without any, no token may. See [who may write](writes.md#who-may-write)"),
+				"Without any, no token may. See [who may write](../guide/writes.md#who-may-write)"),
 		key("delete_claims", conditions(&t.DeleteClaims, 0), "[{claim: role, operator: equals, value: editor}]",
 			"The same for deleting objects"))
 	own = append(own, obsolete("buckets.auth.jwt")...)
@@ -138,13 +139,13 @@ func (k *SigV4Key) keys() keys {
 		key("access_key",
 			text(&k.AccessKey, accessKey, "").must().after(func(*section) { k.Subject = k.AccessKey }), "AKSHOP1",
 			"Clients sign requests and URLs with these credentials, and never hold those of S3. "+
-				"3 to 128 letters, digits and `._+@-`. See [signatures](access.md#signatures)"),
+				"3 to 128 letters, digits and `._+@-`. See [signatures](../guide/access.md#signatures)"),
 		key("subject", text(&k.Subject, plainText, "").as("", "the access key"), "shop",
 			"Who holds the credentials, for logs and limits"),
 		key("actions", texts(&k.Actions, action).as("", "`[read, list]`"), "[read, list, write, delete]",
 			"What the credentials allow: `read`, `list`, `write`, `delete` and `original`. "+
 				"`write` and `delete` need `writes` in the bucket. "+
-				"With `original` beside `read`, objects come without [watermarks](images.md#watermarks) "+
+				"With `original` beside `read`, objects come without [watermarks](../features/images.md#watermarks) "+
 				"and without the transforms that hooks enforce"),
 	}, orFile(secretKey, &k.SecretFile, "/secrets/shop-key")...)
 }
@@ -155,8 +156,8 @@ func (a *BucketAuth) signedURLKeys() keys {
 		key("max_expiry", duration(&a.SignedURLs.MaxExpiry, 24*time.Hour, time.Second, longest), "1h",
 			"No URL is valid for longer than this from now"),
 		key("sizes", boolean(&a.SignedURLs.Sizes, false).shownIf(func() bool { return a.SignedURLs.Sizes }), "true",
-			"Also accept [signatures of an image's parameters](images.md#sign-the-parameters), which do not expire "+
-				"and give no right to read"),
+			"Also accept [signatures of an image's parameters](../features/images.md#sign-the-parameters), "+
+				"which do not expire and give no right to read"),
 	}
 }
 
@@ -164,7 +165,7 @@ func (k *SignedURLKey) keys() keys {
 	return append(keys{
 		key("id", text(&k.ID, keyID, "").must(), "k1",
 			"Name of a key for Rookery's own signed URLs, which `rookery sign` makes. "+
-				"Several keys let you change them. See [signed URLs](access.md#signed-urls)"),
+				"Several keys let you change them. See [signed URLs](../guide/access.md#signed-urls)"),
 	}, orFile(key("secret", secret(&k.Secret, longEnough(32)).must(), "${SIGN_SECRET}", "32 characters or more"),
 		&k.SecretFile, "/secrets/url-key")...)
 }

@@ -46,7 +46,8 @@ func (a *Authorization) section() value {
 	kind := ""
 	own := key("type", choice(&kind, "", oneOf("opa", "openfga")...).must(), "opa",
 		"The server that decides on every read, in addition to `auth` or alone: "+
-			"an [Open Policy Agent](access.md#open-policy-agent) or [OpenFGA](access.md#openfga)")
+			"an [Open Policy Agent](../features/policy-servers.md#open-policy-agent) or "+
+			"[OpenFGA](../features/policy-servers.md#openfga)")
 	opa, openFGA := new(OPA).ownKeys(), new(OpenFGA).ownKeys()
 	return value{
 		field: a, keys: slices.Concat(keys{own}, opa.neededFor("opa"),
@@ -124,7 +125,8 @@ func (p *PolicyServer) failMode(name string) keySpec {
 	return key(name,
 		choice(&p.FailOpen, false, word[bool]{"closed", false}, word[bool]{"open", true}).after(warn), "closed",
 		"While the server does not answer, `closed` refuses all reads. "+
-			"`open` allows them, and gives a warning. See [without an answer](access.md#without-an-answer)")
+			"`open` allows them, and gives a warning. "+
+			"See [without an answer](../features/policy-servers.md#without-an-answer)")
 }
 
 func (o *OPA) keys() keys { return append(o.ownKeys(), o.PolicyServer.keys()...) }

@@ -132,7 +132,8 @@ func (b *Bucket) keys(c *Config) keys {
 		key("anonymous_versions",
 			boolean(&b.AnonymousVersions, true).shownIf(func() bool { return !b.AnonymousVersions }), "false",
 			"Clients without credentials may name a `versionId`, and so read objects that were replaced or deleted. "+
-				"`false`: such requests and lists of versions get 403. See [old versions](access.md#old-versions)"),
+				"`false`: such requests and lists of versions get 403. "+
+				"See [old versions](../guide/access.md#old-versions)"),
 		nested("huggingface", optional(&b.HuggingFace, (*HuggingFace).keys, (*HuggingFace).check)),
 		nested("s3",
 			part(b.S3.keys(), b.checkS3, func(s *section) { b.S3.checkRouting(s, &c.Node) }).shownIf(b.isOfS3)),
@@ -141,17 +142,17 @@ func (b *Bucket) keys(c *Config) keys {
 		nested("authorization", b.Authorization.section()),
 		key("writes", boolean(&b.Writes, false), "true",
 			"Accept uploads, deletions and the other requests that change the bucket, "+
-				"from clients with [the right to do so](writes.md#who-may-write)"),
+				"from clients with [the right to do so](../guide/writes.md#who-may-write)"),
 		key("passthrough",
 			choice(&b.Passthrough, 0, word[int]{"none", 0}, word[int]{"list", 1}, word[int]{"all", 2}), "list",
 			"Other requests that go to S3 and are never cached: "+
 				"`list` is ListObjectVersions and ListMultipartUploads, `all` is everything that S3 understands. "+
-				"See [Other requests](writes.md#other-requests)"),
+				"See [Other requests](write-requests.md#other-requests)"),
 		key("index_document",
 			text(&b.IndexDocument, matching("name", func(name string) bool { return !strings.Contains(name, "/") },
 				"%q: want a name without a slash: it is looked for in each folder"), ""), "index.html",
 			"The object that browsers get for the path of a folder: `docs/index.html` for `/docs/`. "+
-				"See [websites](clients.md#websites)"),
+				"See [websites](../guide/clients.md#websites)"),
 		key("error_document", text(&b.ErrorDocument, plainText, ""), "errors/404.html",
 			"The object that browsers get with a 404 or 403, in place of S3's XML"),
 		nested("cors", list(&b.CORS, (*CORSRule).keys, (*CORSRule).check)),
@@ -228,7 +229,7 @@ func (b *Bucket) cacheKeys(c *Config) keys {
 		key("profile", choice(&b.Profile, "",
 			oneOf(exclusiveProfile, immutableProfile, lakehouseProfile, strictProfile)...).after(b.applyProfile),
 			"lakehouse",
-			"A [named set](consistency.md#profiles) of freshness settings and rules. "+
+			"A [named set](../guide/freshness.md#profiles) of freshness settings and rules. "+
 				"It replaces the lifetimes of `cache.freshness`. The bucket's own `freshness` and `rules` override it"),
 		key("freshness", freshness.shownIf(b.isOfS3), "", ""),
 		nested("rules", list((*[]object.FreshnessRule)(&b.Rules), b.ruleKeys)),
@@ -250,11 +251,11 @@ func (b *Bucket) cacheKeys(c *Config) keys {
 				"A write or purge of a name with its prefix drops it, and without a lease S3 is asked. "+
 				"`0s`: S3 is asked each time. More than `5m` needs `profile: exclusive`"),
 		key("on_write", onWrite(&b.OnWrite), "lazy",
-			"[Cache uploads](writes.md#cache-uploads-at-once) of up to 16 MiB, with `writes: true`. "+
+			"[Cache uploads](../guide/writes.md#cache-uploads-at-once) of up to 16 MiB, with `writes: true`. "+
 				"`true`: each upload costs a HEAD, and its first read no request. "+
 				"`lazy`: the first read costs that HEAD, in place of a GET"),
 		key("prefetch", boolean(&b.Prefetch, false), "true",
-			"[Fetch ahead](prefetch.md) of clients that read objects or ranges in order, "+
+			"[Fetch ahead](../features/prefetch.md) of clients that read objects or ranges in order, "+
 				"and renew expired folders by a list"),
 		nested("warm_writes", list(&b.WarmWrites, (*WarmWrite).keys, (*WarmWrite).check)),
 		key("identity", text(&b.Identity, named, "").as("", "from `s3.endpoint` and `s3.bucket`"), "products-2026",

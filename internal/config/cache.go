@@ -85,7 +85,7 @@ func freshnessKeys(f *Freshness) keys {
 			"As `ignore_origin`, but `no-store` and `private` still apply"),
 		key("on_head", choice(&f.OnHead, object.ConfirmPartial, onHeadWords...), "always",
 			"When S3 confirms a client's HEAD of a fresh object. `partial`: if the object is only partly cached, "+
-				"or expires soon. See [consistency.md](consistency.md#ranges-and-heads)"),
+				"or expires soon. See [ranges and HEADs](consistency.md#ranges-and-heads)"),
 		key("immutable", boolean(&f.Immutable, false), "true",
 			"Treat objects as if S3 sent `Cache-Control: immutable`: "+
 				"while they are fresh, neither `on_head` nor a client's `max-age` causes a request to S3"),

@@ -22,10 +22,10 @@ type Certificates struct {
 func (c *ClientCAs) keys() keys {
 	return keys{
 		key("client_ca", text(&c.ClientCA, filePath, ""), "/tls/clients.crt",
-			"PEM file of the CAs that issue [certificates of clients](certificates.md). "+
+			"PEM file of the CAs that issue [certificates of clients](../features/certificates.md). "+
 				"The node then requests one, but clients without one can still connect"),
 		key("client_crl", text(&c.ClientCRL, filePath, ""), "/tls/clients.crl",
-			"File of these CAs' [revocation lists](certificates.md#revoke-a-certificate), as PEM or DER. "+
+			"File of these CAs' [revocation lists](../features/certificates.md#revoke-a-certificate), as PEM or DER. "+
 				"Changes of both files are used within 5 s, also on open connections"),
 		key("client_hosts", texts(&c.ClientHosts, hostName).as("", "all"), "[internal.example.com]",
 			"Host names on which the node requests a certificate. On other names, browsers show no dialog"),
@@ -35,10 +35,11 @@ func (c *ClientCAs) keys() keys {
 func (c *Certificates) keys() keys {
 	return keys{
 		key("required", boolean(&c.Required, false), "true",
-			"`false`: a [certificate](certificates.md) identifies a client that has no other credential. "+
+			"`false`: a [certificate](../features/certificates.md) identifies a client that has no other credential. "+
 				"`true`: every request needs one, in addition to the bucket's other credentials"),
 		key("claims", conditions(&c.Claims, 0), "[{claim: ou, operator: contains, value: render}]",
-			"[Conditions](#conditions) that the [fields of a certificate](certificates.md#claims) must meet"),
+			"[Conditions](#conditions) that the [fields of a certificate](../features/certificates.md#claims) must "+
+				"meet"),
 		key("write_claims", orEmpty(conditions(&c.WriteClaims, 0)), `[{path: "/hosts/${cn}/**"}]`,
 			"Conditions that a certificate must meet in addition to upload and change objects. "+
 				"Without any, a certificate alone allows no write"),

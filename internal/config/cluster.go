@@ -75,7 +75,7 @@ func (c *Cluster) keys() keys {
 		key("gossip_key_file", text(&c.GossipKeyFile, filePath, ""), "/keys/gossip",
 			"In place of `gossip_key`: a file with one key a line. The first encrypts, all decrypt. "+
 				"Changes are used while the node runs, "+
-				"so keys can be [changed](secrets.md#change-the-gossip-key) without a restart"),
+				"so keys can be [changed](../guide/access.md#change-the-gossip-key) without a restart"),
 		key("label", text(&c.Label, named, ""), "prod",
 			"Name of the cluster, the same on every node. "+
 				"Nodes with another label, or none, never join, whatever keys they have"),
@@ -85,9 +85,9 @@ func (c *Cluster) keys() keys {
 				"An owner that waits for S3 says so every 250 ms"),
 		key("weight", number(&c.Weight, 1, "number that is 0, or from 0.001 to 1000000", isWeight), "8",
 			"The node's share of the objects, in proportion to the other nodes' weights. "+
-				"Set it [by the size of its disks](capacity.md#disks-of-different-sizes), once all nodes have 0.5.0. "+
-				"With `0` it owns nothing, and "+
-				"[keeps what its own clients read](fanout.md#a-node-on-each-gpu-machine)"),
+				"Set it [by the size of its disks](../guide/capacity.md#disks-of-different-sizes), "+
+				"once all nodes have 0.5.0. With `0` it owns nothing, and "+
+				"[keeps what its own clients read](../features/fanout.md#a-node-on-each-gpu-machine)"),
 		key("copies", notNegative(&c.Copies, 0.2).as("number from 0 to 0.5", "").after(c.checkCopies), "0.1",
 			"Share of the disks for copies of other nodes' popular large objects, "+
 				"so that a node answers its readers itself. `0`: no copies"),
@@ -95,7 +95,8 @@ func (c *Cluster) keys() keys {
 			"`cluster`: each object has one owner in the cluster. "+
 				"`zone`: it has one in each zone (`node.zone`), so S3 sends it to each zone once, "+
 				"and no object travels between zones. `auto`: what costs less by `prices`, for the object's size; "+
-				"on a node without a zone it acts as `cluster`, with a warning. See [zones](zones.md)"),
+				"on a node without a zone it acts as `cluster`, with a warning. "+
+				"See [zones](../guide/savings.md#zones)"),
 		key("peer_encryption", choice(&c.PeerEncryption, "tls", oneOf("tls", "none")...), "none",
 			"`none` is for networks that are encrypted already: objects then travel between nodes in clear, "+
 				"if both nodes say so. Everything else stays encrypted, and nodes still prove who they are"),
@@ -103,7 +104,7 @@ func (c *Cluster) keys() keys {
 			"`false` needs `peer_encryption: none`, and takes effect if both nodes say so. A node then passes large "+
 				"objects on to clients without TLS unread, and only TCP's checksum protects them between the nodes. "+
 				"Bytes that a node keeps always have checksums. "+
-				"See [large objects](capacity.md#large-objects-between-nodes)"),
+				"See [large objects](resources.md#large-objects-between-nodes)"),
 		nested("peer_tls", optional(&c.PeerTLS, (*PeerTLS).keys, c.checkPeerTLS)),
 	})
 }

@@ -67,7 +67,7 @@ func (c *Condition) keys(depth int) keys {
 		key("path", c.path(), `"/users/${sub}/**"`,
 			"The object's name matches the pattern, or one of the list. `${…}` is a claim, written as in `claim` "+
 				"(nothing comes from the environment here), `*` one whole segment, `/**` at the end everything below. "+
-				"See [JWT](access.md#jwt)"),
+				"See [JWT](../guide/access.md#jwt)"),
 		key("and", conditions(&c.And, depth+1), "[{claim: n, operator: gt, value: 5}]", "All of them are met"),
 		key("or", conditions(&c.Or, depth+1), "[{claim: n, operator: lte, value: 5}]", "One of them is met"),
 		key("not", c.not(depth), "{claim: guest, operator: exists}",

@@ -11,7 +11,7 @@ func (c *Cluster) councilKeys() keys {
 		key("founder", text(&c.Founder, named,
 			"").as("", "the node itself if alone, else its name with its number replaced by 0"), "rook-5",
 			"The node that starts the council, which keeps the order of purges. The same on every node. "+
-				"If it is not set and the default is not there, the nodes [choose one](purge.md#the-first-council)"),
+				"If it is not set and the default is not there, the nodes [choose one](council.md#the-first-council)"),
 		key("expect", integer(&c.Expect, 1, 10000), "3",
 			"How many nodes the cluster has. A founder that would not wait for others gets a warning. "+
 				"A starting node waits for them, 10 s at most, before it takes its place in the ring; "+
@@ -20,11 +20,11 @@ func (c *Cluster) councilKeys() keys {
 		key("voter", boolean(&c.Voter, true), "false",
 			"`false` keeps the node from voting in the council, and from founding it. "+
 				"It is for spot and GPU machines. At least three other nodes should be able to vote. "+
-				"See [fleets](fleets.md)"),
+				"See [fleets](../guide/operations.md#keep-the-vote-on-stable-machines)"),
 		key("recover_after", duration(&c.RecoverAfter, 0, 10*time.Second, longest), "5m",
 			"If `expect` nodes that may vote have had no leader for this long, and most voters are gone, "+
 				"they found a new council. **Purges are then not guaranteed during a longer partition.** "+
-				"The same on every node. See [fleets](fleets.md#recover-from-a-lost-quorum)"),
+				"The same on every node. See [automatic recovery](../guide/operations.md#recover-automatically)"),
 		key("lease", duration(&c.Lease, 5*time.Second, time.Second, time.Minute), "6s",
 			"How long a node without contact to the council serves cached objects without asking S3. "+
 				"A purge may wait as long for such a node. The same on every node: the council's leader decides"),

@@ -4,7 +4,7 @@ import "github.com/goccy/go-yaml"
 
 // keys declares the keys of a section. Everything else follows from the declaration: how a
 // file is read, the defaults, what `rookery check` prints, which keys a reload may change,
-// the JSON Schema and the tables of docs/configuration.md.
+// the JSON Schema and the tables of docs/reference/configuration.md.
 type keys []keySpec
 
 // keySpec declares one key. Use key or nested to make one.

@@ -44,7 +44,7 @@ type Compress struct {
 
 func (c *Compress) section() value {
 	const doc = "Compress text and fonts for clients that send `Accept-Encoding`, once for the cluster. " +
-		"See [compression](compression.md)"
+		"See [compression](../features/compression.md)"
 	return switched(c, &c.Enabled, doc, keys{
 		key("encodings", someOf(&c.Encodings, "br", "zstd", "gzip"), "[gzip]",
 			"The encodings on offer. Of those that a client accepts equally, it gets the first"),

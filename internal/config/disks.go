@@ -31,7 +31,8 @@ func (c *Cache) TotalDiskBytes() int64 {
 func (d *Disk) keys() keys {
 	return keys{
 		key("path", text(&d.Path, filePath, "").must(), "/mnt/nvme1",
-			"A directory on a further disk for cached objects. See [several disks](disks.md)"),
+			"A directory on a further disk for cached objects. "+
+				"See [several disks](../guide/capacity.md#several-disks)"),
 		key("size", size(&d.Bytes, 0, minDiskBytes, largestDisk).must(), "3TiB",
 			"Disk for the cached objects in that directory, in addition to `cache.disk`"),
 	}

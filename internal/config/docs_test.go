@@ -13,7 +13,7 @@ import (
 )
 
 // manual has the tables of keys.
-const manual = "../../docs/configuration.md"
+const manual = "../../docs/reference/configuration.md"
 
 // longSecret is long enough for HS512.
 const longSecret = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
@@ -127,6 +127,8 @@ func inner(section map[string]any, name string) map[string]any {
 			child["name"], child["bucket"] = "r", "rb"
 		case "sqs":
 			orElse(child, map[string]any{"url": "https://sqs.example.test/1/q", "access_key": "a", "secret_key": "b"})
+		case "tokens":
+			child["name"], child["token"], child["actions"] = "ci", "${CI_TOKEN}", []any{"view"}
 		case "token_sources":
 			child["type"], child["name"] = "header", "X-Other"
 		case "keys":
@@ -383,12 +385,14 @@ var yamlBlock = regexp.MustCompile("(?ms)^```yaml\n(.*?)^```$")
 
 // Examples start a node, and warn only on the lines that say "no effect" or "the node warns".
 func TestExamplesInDocsLoad(t *testing.T) {
-	for path, want := range map[string]int{
-		manual: 3, "../../docs/start/one-node.md": 1, "../../docs/start/three-machines.md": 1,
-		"../../docs/origins.md": 2, "../../docs/access.md": 1, "../../docs/audit.md": 1, "../../docs/throttling.md": 1,
-		"../../docs/images.md": 3, "../../docs/compression.md": 1, "../../docs/graphql.md": 2,
-		"../../docs/tiers.md": 4, "../../docs/certificates.md": 2, "../../docs/image-recipes.md": 1,
+	for page, want := range map[string]int{
+		"start/one-node.md": 1, "start/three-machines.md": 1, "guide/access.md": 1,
+		"features/audit.md": 1, "features/certificates.md": 2, "features/compression.md": 1, "features/graphql.md": 2,
+		"features/images.md": 3, "features/policy-servers.md": 1, "features/s3-credentials.md": 1,
+		"features/throttling.md": 1, "features/tiers.md": 4,
+		"reference/configuration.md": 3, "reference/credentials.md": 1, "reference/origins.md": 2,
 	} {
+		path := "../../docs/" + page
 		blocks := yamlBlock.FindAllStringSubmatch(readText(t, path), -1)
 		if len(blocks) < want {
 			t.Errorf("%s has %d examples, want at least %d", path, len(blocks), want)

@@ -57,7 +57,7 @@ func (b *Bucket) requestHookKeys(h *RequestHook) keys {
 	return keys{
 		key("match", text(&h.Match, namePattern, "").as("", "every name"), `"old/*"`,
 			"Names of objects as the client sent them, in which `*` stands for any text, slashes included. "+
-				"The first hook that matches applies. See [hooks](hooks.md)"),
+				"The first hook that matches applies. See [hooks](../features/hooks.md)"),
 		key("deny", boolean(&h.Deny, false).shownIf(func() bool { return h.Deny }), "true",
 			"Refuse the request, with 403 or `status`"),
 		key("when", b.expression(&h.When, func() expr.Kind {

@@ -36,7 +36,7 @@ func (h *HuggingFace) keys() keys {
 			"Every client that may read the bucket can read what this token can")
 	return slices.Concat(keys{
 		key("endpoint", text(&h.Endpoint, hubEndpoint, DefaultHub), "https://hub.example.com",
-			"The Hub, or another mirror of it. See [Hugging Face](huggingface.md)"),
+			"The Hub, or another mirror of it. See [Hugging Face](../features/huggingface.md)"),
 	}, orFile(token, &h.TokenFile, "/secrets/hf/token"), keys{
 		key("repos", oneOrMore(&h.Repos, repoPattern).as("", "all; required with a token"), `["models/acme/*"]`,
 			"The repositories of the mirror, as `models/`, `datasets/`, `spaces/` or `kernels/` and the id, in which "+

@@ -65,14 +65,15 @@ const longestSide = 65535
 func (b *Bucket) imagesSection() value {
 	m := &b.Images
 	return switched(m, &m.Enabled, "Resize, convert and mark images on request, once for the cluster. "+
-		"See [images](images.md)", keys{
+		"See [images](../features/images.md)", keys{
 		key("allow", choice(&m.Allow, AllowPresets, oneOf(AllowPresets, AllowSigned, AllowAny)...), "signed",
 			"What clients may ask for. `presets`: only presets. `signed`: also parameters in "+
-				"[signed URLs](images.md#sign-the-parameters). `any`: all parameters"),
+				"[signed URLs](../features/images.md#sign-the-parameters). `any`: all parameters"),
 		key("presets", presetMap(&m.Presets), `{thumb: {w: 200, h: 200}, hero: "w=1600&fmt=auto"}`,
-			"Named sets of [parameters](images.md#parameters), each a map or a query. Clients write `?preset=thumb`"),
+			"Named sets of [parameters](../features/images.md#parameters), each a map or a query. "+
+				"Clients write `?preset=thumb`"),
 		key("engine", choice(&m.Engine, EngineGo, oneOf(EngineGo, EngineVips)...), "vips",
-			"`go` is built in. `vips` needs the program [`rookery-vips`](images.md#engines)"),
+			"`go` is built in. `vips` needs the program [`rookery-vips`](../features/images.md#engines)"),
 		key("quality", integer(&m.Quality, spec.DefaultJPEGQuality, 100), "70",
 			"The quality for requests without `q`. If it is set, it also applies to AVIF. "+
 				"A format's own key comes first"),
@@ -80,7 +81,8 @@ func (b *Bucket) imagesSection() value {
 		qualityKey("webp_quality", &m.Qualities.WebP, spec.DefaultWebPQuality, "WebP"),
 		qualityKey("avif_quality", &m.Qualities.AVIF, spec.DefaultAVIFQuality, "AVIF"),
 		key("keep_copyright", boolean(&m.KeepCopyright, false), "true",
-			"Results keep the source's [creator, copyright notice and credit](images.md#keep-the-copyright)"),
+			"Results keep the source's "+
+				"[creator, copyright notice and credit](../features/images.md#keep-the-copyright)"),
 		key("formats", someOf(&m.Formats, "jpeg", "png", "webp", "avif"), "[jpeg, png, webp]",
 			"The formats that `fmt` may name. WebP and AVIF are written only if they are listed"),
 		key("max_width", integer(&m.MaxWidth, 4096, spec.MaxSide), "2000", "The greatest width of a result, in pixels"),

@@ -74,7 +74,7 @@ func (i *Issuer) keys() keys {
 		key("secret_file", i.given("secret_file", "HS", func(k *TokenKey) value { return k.secretKeys()[1].value }),
 			"/secrets/jwt-secret",
 			"A file with `secret` alone, in place of that key. "+
-				"A changed file is [used while the node runs](secrets.md)"),
+				"A changed file is [used while the node runs](../guide/access.md#change-secrets-and-certificates)"),
 		key("rsa_public_key_path", i.given("rsa_public_key_path", "RS PS", keyPath), "/keys/rsa.pem",
 			"PEM file of a public key or a certificate, for the one RS… or PS… in `algorithm`. 2048 bits at least"),
 		key("ecdsa_public_key_path", i.given("ecdsa_public_key_path", "ES", keyPath), "/keys/ecdsa.pem",

@@ -82,7 +82,7 @@ func TestKubernetesPodsFitTheirConfiguration(t *testing.T) {
 				t.Errorf("%s: port %d is not the container's", path, n)
 			}
 		}
-		const closing = 10 * time.Second // docs/operations.md, "How long a stop takes"
+		const closing = 10 * time.Second // docs/guide/operations.md, "How long a stop takes"
 		grace := time.Duration(set.Spec.Template.Spec.Grace) * time.Second
 		if needs := c.Server.Drain + c.Server.BodyDrain + closing; grace < needs {
 			t.Errorf("%s: pods are killed after %s, and need %s", path, grace, needs)

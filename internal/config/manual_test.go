@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "update the tables in docs/configuration.md, and testdata/defaults.yaml")
+var update = flag.Bool("update", false, "update the tables in docs/reference/configuration.md, and testdata/defaults.yaml")
 
 // keysTable is a table in the manual with its two comments. The first names a section, or the
 // outcome of keys of Yatagarasu.
@@ -39,7 +39,7 @@ func TestManualIsCurrent(t *testing.T) {
 		name := keysTable.FindStringSubmatch(old)[1]
 		head := heads[name]
 		if head == "" {
-			head = "| key | type | default | example | reload | meaning |\n|---|---|---|---|---|---|\n"
+			head = "| key | type | default | example | meaning |\n|---|---|---|---|---|\n"
 		}
 		return "<!-- keys: " + name + " -->\n\n" + head + strings.Join(rows[name], "") + "\n<!-- end of keys -->"
 	})
@@ -156,14 +156,17 @@ func (d *declared) row() string {
 	if d.outcome != current {
 		return fmt.Sprintf("| `%s` | %s | %s |\n", d.path, example, d.reason())
 	}
-	initial, reload := d.initial, "restart"
+	initial, kind, restart := d.initial, d.kind, " *restart*"
 	if d.required {
 		initial = "required"
 	}
 	if d.live {
-		reload = "yes"
+		restart = ""
 	}
-	return fmt.Sprintf("| `%s` | %s | %s | %s | %s | %s |\n", d.path, d.kind, initial, example, reload, d.doc)
+	if kind == "true or false" {
+		kind, example = "boolean", ""
+	}
+	return fmt.Sprintf("| `%s`%s | %s | %s | %s | %s |\n", d.path, restart, kind, initial, example, d.doc)
 }
 
 // reason returns the last column for a key of Yatagarasu: the key to use or the reason, and the

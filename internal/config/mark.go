@@ -61,7 +61,7 @@ func (m *Mark) keys() keys {
 		key("tile_spacing", units(&m.TileSpacing, 1, mark.DefaultTileSpacing, 0, longestSide), "40",
 			"Pixels between repeated marks"),
 		key("text", text(&m.Text, checked("text", markTextProblem), "").as("", "required for `text`"),
-			`"© Example {{date}}"`, "One line, with [variables](images.md#variables)"),
+			`"© Example {{date}}"`, "One line, with [variables](../features/images.md#variables)"),
 		key("font_size", fontSize.shownIf(func() bool { return isText() && m.Scale == 0 }), "48",
 			"The text's height in pixels"),
 		key("color", text(&m.Color, colour, mark.DefaultColor).shownIf(isText), `"#FC0"`, "The text's colour"),

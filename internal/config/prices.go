@@ -35,7 +35,7 @@ func (p *Prices) keys() keys {
 	return keys{
 		key("preset", choice(&p.Preset, preset, names...).after(usePreset),
 			"internet",
-			"[Where nodes and readers are](savings.md#your-prices), seen from S3. "+
+			"[Where nodes and readers are](../guide/savings.md#your-prices), seen from S3. "+
 				"It sets `egress_per_gb`, `fetch_per_gb` and `serve_per_gb`"),
 		key("currency", text(&p.Currency, plainText, "USD"), "EUR", "A label. Give all prices in this currency"),
 		price("get_per_1000", &p.GetPer1000, 0.0004, "0.00043", "1,000 GETs and HEADs of S3"),

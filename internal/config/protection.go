@@ -51,7 +51,7 @@ func (r *Retry) keys() keys {
 		key("max_attempts", integer(&r.MaxAttempts, 3, 10), "5",
 			"How often a request is sent in all if S3 answers with 5xx or not at all. "+
 				"Second attempts are at most a fifth of the bucket's requests, and ten. "+
-				"A [download that has begun](operations.md#downloads-that-have-begun) gets more, unless this is `1`"),
+				"A [download that has begun](s3-failures.md#downloads-that-have-begun) gets more, unless this is `1`"),
 		key("initial_backoff_ms", units(&r.InitialBackoff, time.Millisecond, 100, 1, 60_000), "50",
 			"The longest wait before the second attempt. "+
 				"The wait is random, and its limit doubles with each attempt. "+

@@ -89,8 +89,8 @@ func (s *section) isBlank(key string) bool {
 func (r *Redis) keys() keys {
 	return slices.Concat(keys{
 		key("url", redisURL(&r.URL), "rediss://cache.internal:6379/0",
-			"A Redis or Valkey server as a [third tier](tiers.md). `rediss` is TLS, and the path is the database. "+
-				"It may have a user and a password. An empty text turns the tier off"),
+			"A Redis or Valkey server as a [third tier](../features/tiers.md). `rediss` is TLS, "+
+				"and the path is the database. It may have a user and a password. An empty text turns the tier off"),
 	}, redisUser(&r.Username, &r.Password, &r.PasswordFile, "Redis. It replaces the one in `url`"), keys{
 		key("ca_file", text(&r.CAFile, filePath, "").as("", "the system's"), "/etc/rookery/minio-ca.pem",
 			"PEM file of the CAs for the servers' certificates. It is read for each new connection"),
@@ -102,7 +102,8 @@ func (r *Redis) keys() keys {
 		})),
 	}, orFile(key("secret", secret(&r.Secret, longEnough(32)), "${REDIS_SECRET}",
 		"Seals the records, so that Redis can neither read nor forge them. 32 characters or more, the same on all "+
-			"nodes that share records. Without it, only [open buckets](tiers.md#without-a-secret) use Redis"),
+			"nodes that share records. Without it, "+
+			"only [open buckets](../features/tiers.md#without-a-secret) use Redis"),
 		&r.SecretFile, "/secrets/redis-secret"), keys{
 		key("prefix", text(&r.Prefix, plainText, "rookery:"), `"shop:"`, "The beginning of each name in Redis"),
 		key("ttl", duration(&r.TTL, 24*time.Hour, time.Second, longest), "7d",

@@ -20,8 +20,8 @@ type Reserve struct {
 func (r *Reserve) keys() keys {
 	return keys{
 		key("match", text(&r.Match, plainText, "").must(), `"models/llama/*"`,
-			"Names of the objects that a [reserve](reserves.md) keeps on the disk. `*` stands for any text, slashes "+
-				"included. The first reserve that matches applies"),
+			"Names of the objects that a [reserve](../guide/capacity.md#reserves) keeps on the disk. "+
+				"`*` stands for any text, slashes included. The first reserve that matches applies"),
 		key("size", size(&r.Bytes, 0, 1, math.MaxInt64).as("", "required"), "5GiB",
 			"How many of their bytes each node keeps. Further bytes are cached like all others. "+
 				"All reserves together may have 80 % of what the disks hold"),

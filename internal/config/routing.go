@@ -20,7 +20,7 @@ func (o *S3) routingKey() keySpec {
 	return key("routing", choice(&o.Routing, ByPriority, word[Routing]{"priority", ByPriority},
 		word[Routing]{"latency", ByLatency}, word[Routing]{"weighted", ByWeight}), "latency",
 		"Which replica sends the bytes of objects: the first one that works (`priority`), the fastest (`latency`), "+
-			"or each in the proportion of its `weight` (`weighted`). See [regions](regions.md)")
+			"or each in the proportion of its `weight` (`weighted`). See [regions](../features/regions.md)")
 }
 
 func (c *Choice) keys() keys {
@@ -29,7 +29,7 @@ func (c *Choice) keys() keys {
 			"The replica's share of the reads with `routing: weighted`, in proportion to the other weights"),
 		key("zone", text(&c.Zone, named, ""), "eu-1a",
 			"Nodes with this `node.zone` read bytes from the replica as long as it works, whatever `routing` says. "+
-				"See [zones](regions.md#replicas-in-a-zone)"),
+				"See [zones](../features/regions.md#replicas-in-a-zone)"),
 	}
 }
 

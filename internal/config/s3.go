@@ -80,7 +80,7 @@ func (o *S3) keys() keys {
 		key("prefix", text(&o.Prefix, keyPrefix, ""), "team-a/",
 			"Show only the objects whose keys at S3 begin with this text. "+
 				"Clients see and write names without it, and reach no other key. "+
-				"See [one S3 bucket for several teams](access.md#one-s3-bucket-for-several-teams)"),
+				"See [one S3 bucket for several teams](../guide/access.md#one-s3-bucket-for-several-teams)"),
 		key("web_server", boolean(&o.WebServer, false), "true",
 			"The origin is [a plain web server](origins.md#a-web-server). Names with a segment `..` get 400, "+
 				"and checks accept its error pages"),
@@ -90,7 +90,7 @@ func (o *S3) keys() keys {
 		key("connection_pool_size", integer(&o.MaxConns, 50, 10000), "200",
 			"Reads from S3 at once, and as many writes, unless the pool grows. "+
 				"Twenty times as many may wait, 10 s at most; further ones get 503 with `Retry-After`. "+
-				"See [requests at once](regions.md#requests-at-once)"),
+				"See [requests at once](origins.md#requests-at-once)"),
 		countsBodiesKey(&o.CountsBodies),
 		key("connection_pool_grows", boolean(&o.PoolGrows, true).as("", "false if `connection_pool_size` is set"),
 			"true", "The pool doubles while reads wait and S3 keeps its speed, and does not bound writes"),
@@ -138,7 +138,8 @@ func (o *Location) keys() keys {
 			"A file with the credentials, in place of both keys: "+
 				"AWS's shared credentials file with the profile `default` or a single one, "+
 				"or a directory with a file for each of `aws_access_key_id`, `aws_secret_access_key` and, "+
-				"if there is one, `aws_session_token`. A changed file is [used while the node runs](secrets.md)"),
+				"if there is one, `aws_session_token`. "+
+				"A changed file is [used while the node runs](../guide/access.md#change-secrets-and-certificates)"),
 		key("anonymous", boolean(&o.Anonymous, false), "true", "Do not sign requests"),
 		key("path_style", boolean(&o.PathStyle, false).as("", "`false`; with `endpoint` `true`"), "true",
 			"Ask S3 for `/<bucket>/<key>` instead of `<bucket>.<host>`"),

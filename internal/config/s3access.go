@@ -22,7 +22,7 @@ func (a *S3Access) keys() keys {
 	return keys{
 		key("enabled", boolean(&a.Enabled, false), "true",
 			"S3 decides: clients sign for S3 with credentials of their own, and the node sends S3 their requests. "+
-				"See [clients with credentials of S3](access.md#clients-with-credentials-of-s3)"),
+				"See [clients with credentials of S3](../features/s3-credentials.md#clients-with-credentials-of-s3)"),
 		key("hosts", oneOrMore(&a.Hosts, hostName).as("", "that of `s3.endpoint`, or AWS's for `s3.region`"),
 			"s3.example.com",
 			"Names of the endpoint for which clients sign, if the node itself reaches S3 under another one"),

@@ -50,7 +50,8 @@ func orFile(k keySpec, path *string, example string) keys {
 	return keys{
 		k, key(name, v, example,
 			"A file with `"+k.name+
-				"` alone, in place of that key. A changed file is [used while the node runs](secrets.md)"),
+				"` alone, in place of that key. A changed file is "+
+				"[used while the node runs](../guide/access.md#change-secrets-and-certificates)"),
 	}
 }
 

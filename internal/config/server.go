@@ -89,7 +89,7 @@ func (s *Server) listenerKeys() keys {
 		key("body_drain", duration(&s.BodyDrain, 30*time.Second, 0, time.Hour).live(), "5m",
 			"How long answers under way may take after `server.drain`, when the port is closed. "+
 				"Then the node cuts them off and ends. "+
-				"See [how long a stop takes](operations.md#how-long-a-stop-takes)"),
+				"See [how long a stop takes](../guide/operations.md#how-long-a-stop-takes)"),
 	}
 }
 
@@ -106,17 +106,17 @@ func (s *Server) limitKeys() keys {
 		nested("timeouts", part(s.Timeouts.keys())),
 		key("min_rate", size(&s.MinRate, 2*kib, 0, gib), "16KiB",
 			"Bytes a second that a client must read while an answer waits for it, "+
-				"or send in an [upload](writes.md#limits-on-uploads). "+
+				"or send in an [upload](../guide/writes.md#limits-on-uploads). "+
 				"It may be behind by `server.timeouts.stall`, or by what this rate needs for 512 KiB. "+
 				"`0`: the client must read each 128 KiB within `stall`. "+
-				"See [slow clients](throttling.md#slow-clients-and-large-requests)"),
+				"See [slow clients](../features/throttling.md#slow-clients-and-large-requests)"),
 		key("max_connections", integer(&s.MaxConnections, 0, mostConnections).live().
 			as("", "a quarter more than `server.max_concurrent_requests`: "+
 				"10240 for 512 MiB; less if the process may open few files"), "20000",
 			"Connections of clients at once. "+
 				"Beyond it the connection that has been idle longest is closed for the new one. "+
 				"A connection takes about 20 KiB, which is not part of `cache.memory`. "+
-				"See [many connections](throttling.md#many-connections)"),
+				"See [many connections](../features/throttling.md#many-connections)"),
 		key("max_connections_per_address", integer(&s.MaxConnectionsPerAddress, 0, mostConnections).live(), "200",
 			"Connections from one IPv4 address or /64 of IPv6; further ones are closed. Connections of "+
 				"`server.trusted_proxies`, and the balancers' own of `server.proxy_protocol`, do not count"),
@@ -132,18 +132,18 @@ func (s *Server) clientKeys() keys {
 		key("client_cert_header", boolean(&s.ClientCertHeader, false).live(), "true",
 			"Take the certificates of clients from the header `Client-Cert` (RFC 9440) of `trusted_proxies`. "+
 				"`server.tls` may then have only the CAs, and the port speaks plain HTTP. "+
-				"See [behind a proxy](certificates.md#behind-a-proxy)"),
+				"See [behind a proxy](../features/certificates.md#behind-a-proxy)"),
 		key("client_cert_header_name",
 			text(&s.ClientCertHeaderName, quoted("header name", headerProblem), "").as("", "`Client-Cert`").live(),
 			"X-Amzn-Mtls-Clientcert", "The header that `client_cert_header` reads in place of `Client-Cert`"),
 		nested("tls", optional(&s.TLS, (*TLS).keys, s.checkOwnCertificate, checkPair)),
 		key("proxy_protocol", networks(&s.ProxyProtocol), "[10.0.0.0/8]",
 			"Balancers whose connections begin with a header of the PROXY protocol, version 1 or 2. "+
-				"Connections without one are closed. See [the PROXY protocol](access.md#the-proxy-protocol)"),
+				"Connections without one are closed. See [the PROXY protocol](../guide/access.md#the-proxy-protocol)"),
 		key("trusted_proxies", networks(&s.TrustedProxies).live(), "[10.0.0.0/8]",
 			"Proxies whose `X-Forwarded-For`, `Forwarded`, `X-Forwarded-Proto` and `X-Forwarded-Host` are trusted: "+
 				"the client is the last address in them that is not one of these. "+
-				"See [addresses](access.md#addresses)"),
+				"See [addresses](../guide/access.md#addresses)"),
 		nested("ip_filter", part(s.IPFilter.keys()).live()),
 		nested("rate_limits", part(s.RateLimits.keys()).live()),
 		nested("uploads", part(s.Uploads.keys("to the node", mostUploads)).live()),
@@ -154,13 +154,14 @@ func (l *SecurityLimits) keys() keys {
 	return keys{
 		key("max_header_size", size(&l.MaxHeaderBytes, 64*kib, kib, mib), "32KB",
 			"Size of a request line and its header fields, as HTTP/1.1 writes them. "+
-				"Beyond it the client gets 431. See [large requests](throttling.md#slow-clients-and-large-requests)"),
+				"Beyond it the client gets 431. See "+
+				"[large requests](../features/throttling.md#slow-clients-and-large-requests)"),
 		key("max_uri_length", size(&l.MaxURIBytes, 8*kib, 256, 64*kib), "16KiB",
 			"Length of a path and its query, as they are sent. Beyond it the client gets 414. "+
 				"It is part of `max_header_size`, and no larger where only that is given"),
 		key("max_body_size", size(&l.MaxBodyBytes, 10*mib, 1, math.MaxInt64), "20MB",
 			"Size of a request's body. Reads have none, so a request with a body gets 400, "+
-				"and one with a larger body 413. See [one request](throttling.md#one-request-is-one-request)"),
+				"and one with a larger body 413. See [one request](../features/throttling.md#request-smuggling)"),
 	}
 }
 

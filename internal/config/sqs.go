@@ -35,7 +35,7 @@ func (q *Queue) keys() keys {
 	return keys{
 		key("url", text(&q.URL, queueURL, "").must().live(),
 			"https://sqs.eu-central-1.amazonaws.com/111122223333/rookery",
-			"A queue with [S3's notifications](purge.md#read-the-events-from-sqs). "+
+			"A queue with [S3's notifications](../guide/purge.md#read-the-events-from-sqs). "+
 				"Requests go to the URL's host. Each cluster needs its own queue"),
 		key("region", text(&q.Region, plainText, "").as("", "that in `url`, or else `us-east-1`").live(),
 			"eu-central-1", "The queue's region"),

@@ -30,7 +30,7 @@ func (t *Transform) keys() keys {
 	return keys{
 		key("url", secret(&t.URL, checkServiceURL).must(), "http://redact:8000/",
 			"The service, which gets each object in a POST. The URL may contain a secret: it is never printed. "+
-				"See [hooks](hooks.md)"),
+				"See [hooks](../features/hooks.md)"),
 		key("version", text(&t.Version, named, "1"), `"3"`,
 			"Change it when the service gives other results. Stored results of other versions and URLs are not used"),
 		key("params", mapOf(&t.Params, readParam, showParam).described("map of lists",

@@ -44,7 +44,7 @@ const (
 
 func (v *Video) section() value {
 	return switched(v, &v.Enabled, "Serve MP4 and MOV files as HLS with `?hls`, and their frames with `?poster`. "+
-		"See [video](video.md)", keys{
+		"See [video](../features/video.md)", keys{
 		key("renditions", renditionList(&v.Renditions), "[360, {height: 720, bitrate: 2500k}]",
 			"Sizes that ffmpeg transcodes to, beside the source. Each is a height, or a map of the keys below. "+
 				"A video is not offered in a size above its own"),

@@ -35,7 +35,7 @@ func (b *Bucket) watermarkKeys(w *Watermark) keys {
 	return keys{
 		key("match", text(&w.Match, namePattern, "").as("", "required, or `glob`"), `"previews/*"`,
 			"Names of objects, in which `*` stands for any text, slashes included. "+
-				"The first rule that matches applies. See [watermarks](images.md#watermarks)"),
+				"The first rule that matches applies. See [watermarks](../features/images.md#watermarks)"),
 		key("glob", oneOrMore(&w.Globs, namePattern), `["previews/**/*.jpg", "*.pn?"]`,
 			"Instead of `match`: `*` and `?` stop at a slash, and `**` does not"),
 		nested("marks", list(&w.Marks, (*Mark).keys, (*Mark).check, b.checkMarkClaims)),

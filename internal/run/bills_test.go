@@ -28,7 +28,7 @@ func billsIn(t *testing.T, path string) (rows [][]string) {
 // The worked bills follow from the nodes' own presets and formula, and the README repeats some of them.
 func TestTheManualsBills(t *testing.T) {
 	const seconds, nodes, balancerHour = estimate.HoursPerMonth * 3600, 3, 0.0225
-	rows, losses, amounts := billsIn(t, "../../docs/savings.md"), 0, map[string]bool{}
+	rows, losses, amounts := billsIn(t, "../../docs/guide/savings.md"), 0, map[string]bool{}
 	for _, row := range rows {
 		number := func(column int) float64 {
 			n, err := strconv.ParseFloat(strings.NewReplacer(",", "", "*", "", " %", "", "−", "-").Replace(row[column]), 64)

@@ -1,5 +1,5 @@
 # Put your own values into a file of your own: helm install rookery deploy/helm/rookery -f my-values.yaml
-# docs/kubernetes.md has the commands.
+# docs/guide/kubernetes.md has the commands.
 
 image:
   repository: rookery # make image builds it
@@ -14,7 +14,7 @@ imagePullSecrets: []
 # upgrade, and nodes with different keys do not find each other.
 existingSecret: ""
 
-# The nodes' configuration: any key of docs/configuration.md. The chart fills in node, admin, cluster
+# The nodes' configuration: any key of docs/reference/configuration.md. The chart fills in node, admin, cluster
 # and the sizes of the cache. cluster.spread is auto in a new install, and an upgrade keeps the present one.
 # At least one bucket is required:
 #   buckets:
@@ -24,7 +24,7 @@ existingSecret: ""
 config:
   buckets: []
 
-# Pods exchange their service account's token for S3 credentials: see docs/sessions.md. The chart fills in config.jwt
+# Pods exchange their service account's token for S3 credentials: see docs/features/sessions.md. The chart fills in config.jwt
 # and config.sessions. The Secret needs the key session_key, and each bucket auth.sessions: true.
 sessions:
   enabled: false
@@ -45,21 +45,21 @@ zoneSource: ""
 zoneLabel: "" # the pods' label in place of topology.kubernetes.io/zone. It implies zoneSource: pod
 
 # One StatefulSet for each of these zones, for example [eu-central-1a, eu-central-1b, eu-central-1c], in place of
-# zoneSource. Most clusters are better off without. Read "One StatefulSet for each zone" in docs/kubernetes.md first.
+# zoneSource. Most clusters are better off without. Read "One StatefulSet for each zone" in docs/guide/kubernetes.md first.
 zones: []
 
 # cache.memory is two thirds of the memory limit. The rest is for the process, and for sockets: see "Socket buffers"
-# in docs/capacity.md. If a bucket has images, compress,
+# in docs/guide/capacity.md. If a bucket has images, compress,
 # transforms or video, derive.memory (512MiB by default) is subtracted from the limit first.
 resources:
   requests: {cpu: 250m, memory: 1536Mi}
   limits: {memory: 1536Mi}
 
-# cache.disk is ten elevenths of the volume. To change the size, see "Grow the volumes" in docs/kubernetes.md.
+# cache.disk is ten elevenths of the volume. To change the size, see "Grow the volumes" in docs/guide/kubernetes.md.
 volume:
   size: 55Gi
   storageClass: "" # default: the cluster's
-  emptyDir: false # true: no claims. A pod's cache then ends with it; see "Pods without volumes" in docs/kubernetes.md
+  emptyDir: false # true: no claims. A pod's cache then ends with it; see "Pods without volumes" in docs/reference/helm.md
 
 # Further volumes for each pod, such as local disks. They become cache.disks, each with ten elevenths of its size.
 # Example: [{size: 3500Gi, storageClass: local-nvme}, {size: 3500Gi, storageClass: local-nvme}]
@@ -67,7 +67,7 @@ disks: []
 
 # A further node on each machine, which owns no objects and keeps what the machine's pods read. They reach it through
 # the Service NAME-local. The other values apply to these nodes too, except for those that this section has again.
-# Read "A node on each machine" in docs/kubernetes.md first.
+# Read "A node on each machine" in docs/guide/kubernetes.md first.
 daemonSet:
   enabled: false
   nodeSelector: {} # default: all machines
@@ -136,7 +136,7 @@ monitoring:
 # Before an upgrade, a Job runs "rookery check" on the new configuration with the new image. If it fails, nothing changes.
 checkUpgrades: true
 
-# Read "Autoscaling" in docs/kubernetes.md first.
+# Read "Autoscaling" in docs/guide/kubernetes.md first.
 autoscaling:
   enabled: false
   minReplicas: 3

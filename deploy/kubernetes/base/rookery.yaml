@@ -1,5 +1,5 @@
 # The configuration of every node. "rookery check --config" validates it. Running nodes apply most
-# changes without a restart; docs/configuration.md lists the keys that need one.
+# changes without a restart; docs/reference/configuration.md lists the keys that need one.
 node:
   name: ${POD_NAME}
 server:

@@ -155,6 +155,7 @@ buckets:
       client_cache_control: false
       lists: 0s
       on_write: false
+      prefetch: false
     writes: false
     passthrough: none
     s3_cors: false

@@ -9,5 +9,5 @@
 // sample of the chunks (sample.go).
 //
 // Without a range in the log, a part of 1 MiB or more is taken to follow the object's last part, and a smaller part to
-// be anywhere in the object. docs/estimate.md lists how each kind of request is simulated.
+// be anywhere in the object. docs/features/estimate.md lists how each kind of request is simulated.
 package estimate

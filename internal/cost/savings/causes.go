@@ -17,7 +17,7 @@ type CauseInfo struct {
 	Item Item
 }
 
-// Causes describes each cause. docs/savings.md has a row for each.
+// Causes describes each cause. docs/reference/savings.md has a row for each.
 var Causes = [object.CauseCount]CauseInfo{
 	object.CauseUncached:      {"uncached", "not cached yet", ItemGet},
 	object.CauseEvicted:       {"evicted", "evicted (estimate)", ItemGet},

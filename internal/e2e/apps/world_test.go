@@ -70,7 +70,7 @@ func newWorld(t *testing.T, buckets []string) *world {
 		t.Skip("ROOKERY_APPS and ROOKERY_APPS_TOOLS name no program and no directory of tools: see make test-apps")
 	}
 	var err error
-	w.page, err = manual.Read("../../../docs/applications.md")
+	w.page, err = manual.Read("../../../docs/reference/applications.md")
 	testkit.Must(t, err)
 	w.certificate = certtest.Write(t, t.TempDir(), 1, time.Now().Add(24*time.Hour))
 	w.https = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: w.certificate.Pool(t)}}}

@@ -23,7 +23,7 @@ func proxied(t *testing.T, proxy, listen string) (d *deployment, address, config
 	d = deploy(t, behindProxy+"tls: {"+ownCAs+"}")
 	address, err := ports.TakeAddress()
 	testkit.Must(t, err)
-	manual, err := os.ReadFile("../../../docs/certificates.md")
+	manual, err := os.ReadFile("../../../docs/features/certificates.md")
 	testkit.Must(t, err)
 	example := regexp.MustCompile("(?s)```" + proxy + "\n(.*?)```").FindSubmatch(manual)[1]
 	return d, address, strings.NewReplacer(listen, address, "rook-0:8080", d.address, "/tls/", "").Replace(string(example))

@@ -149,13 +149,13 @@ var curlLine = regexp.MustCompile(`(?m)^curl .*:8080/products/.*$`)
 // readme runs the manual's curl lines, in a directory of their own.
 func (p *project) readme() {
 	p.t.Helper()
-	text, err := os.ReadFile("../../../docs/install.md")
+	text, err := os.ReadFile("../../../docs/start/install.md")
 	if err != nil {
 		p.t.Fatal(err)
 	}
 	lines := curlLine.FindAllString(string(text), -1)
 	if len(lines) == 0 {
-		p.t.Fatal("docs/install.md has no curl line for docker compose")
+		p.t.Fatal("docs/start/install.md has no curl line for docker compose")
 	}
 	dir := p.t.TempDir()
 	for _, line := range lines {

@@ -41,7 +41,7 @@ func TestConfigurationFitsTheContainers(t *testing.T) {
 			t.Fatal(redisURL, err, warnings)
 		}
 	}
-	const closing = 10 * time.Second // docs/operations.md, "How long a stop takes"
+	const closing = 10 * time.Second // docs/guide/operations.md, "How long a stop takes"
 	if grace, err := time.ParseDuration(file.Node.Grace); err != nil || grace < c.Server.Drain+c.Server.BodyDrain+closing {
 		t.Errorf("nodes are killed after %s: %v", grace, err)
 	}

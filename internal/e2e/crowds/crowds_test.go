@@ -14,7 +14,7 @@ import (
 const (
 	// crowd is more than the 1,024 requests and the 1,280 connections that the node accepts.
 	crowd = 1300
-	// statedBytes is the memory that docs/capacity.md states for the node.
+	// statedBytes is the memory that docs/guide/capacity.md states for the node.
 	statedBytes = (memoryMiB+128+8)<<20 + 1280*20<<10
 	// stallFor is longer than the time for which any client may stall.
 	stallFor    = 11 * time.Second

@@ -60,7 +60,7 @@ func TestMcWatchGetsEveryEvent(t *testing.T) {
 // An EventSource gives up after the balancer's 502, so the page itself must reconnect.
 func TestTheManualsPageResumes(t *testing.T) {
 	need(t, "ROOKERY_BROWSER")
-	manual, err := os.ReadFile("../../../docs/events.md")
+	manual, err := os.ReadFile("../../../docs/features/events.md")
 	if err != nil {
 		t.Fatal(err)
 	}

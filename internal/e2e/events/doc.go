@@ -9,5 +9,6 @@
 // node that has returned. Three more clients each stay with one node. All six must have an event for every write, the
 // same messages in the same order, and no reset. The test reads each event's object as soon as a client reports it.
 //
-// Two more tests run mc watch with a filter and keys that need escapes, and the page of docs/events.md across a 502.
+// Two more tests run mc watch with a filter and keys that need escapes, and the page of docs/features/events.md across
+// a 502.
 package events

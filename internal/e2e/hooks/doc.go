@@ -1,3 +1,3 @@
-// Package hooks tests hooks and transforms through a node: the recipes of docs/hooks.md, with the YAML of that page;
-// that rookery try agrees with the node; and that Varnish in front gives no client the answer for another.
+// Package hooks tests hooks and transforms through a node: the recipes of docs/features/hooks.md, with the YAML of that
+// page; that rookery try agrees with the node; and that Varnish in front gives no client the answer for another.
 package hooks

@@ -37,13 +37,13 @@ const (
 // recipe returns the YAML below a heading of the manual.
 func recipe(t *testing.T, heading string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/hooks.md")
+	page, err := os.ReadFile("../../../docs/features/hooks.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	found := regexp.MustCompile("(?s)\n## " + heading + "\n\n```yaml\n(.*?)```").FindSubmatch(page)
 	if found == nil {
-		t.Fatalf("docs/hooks.md has no recipe %q", heading)
+		t.Fatalf("docs/features/hooks.md has no recipe %q", heading)
 	}
 	return string(found[1])
 }

@@ -19,7 +19,7 @@ import (
 	"rookery/internal/testkit/s3test"
 )
 
-// frontCaches are the caches with the settings in docs/access.md. Varnish has only its
+// frontCaches are the caches with the settings in docs/reference/caches-in-front.md. Varnish has only its
 // built-in rules.
 var frontCaches = map[string]struct {
 	program, file string

@@ -20,10 +20,10 @@ type manual struct {
 	env      []string        // with KUBECONFIG
 }
 
-// readManual returns the commands of docs/kubernetes.md.
+// readManual returns the commands of docs/guide/kubernetes.md.
 func readManual(t *testing.T, dir string, env []string) *manual {
 	t.Helper()
-	page, err := docs.Read("../../../docs/kubernetes.md")
+	page, err := docs.Read("../../../docs/guide/kubernetes.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,7 +38,7 @@ func readManual(t *testing.T, dir string, env []string) *manual {
 // sets are there for all later commands.
 func (m *manual) run(ctx context.Context, command string) (string, error) {
 	if _, known := m.commands[command]; !known {
-		return "", fmt.Errorf("docs/kubernetes.md lacks the command %q", command)
+		return "", fmt.Errorf("docs/guide/kubernetes.md lacks the command %q", command)
 	}
 	return m.other(ctx, command+"\ncode=$?; declare -p $(compgen -v | grep -xE 'old|new|NODE|ACCESS_KEY|SECRET_KEY') >variables.new; "+
 		"mv variables.new variables; exit $code")
@@ -82,13 +82,13 @@ func TestCommandsAreThoseOfTheManual(t *testing.T) {
 	}
 	for _, command := range commands {
 		if _, known := m.commands[command]; !known {
-			t.Errorf("docs/kubernetes.md lacks %q", command)
+			t.Errorf("docs/guide/kubernetes.md lacks %q", command)
 		}
 		m.commands[command] = true
 	}
 	for command, has := range m.commands {
 		if !has {
-			t.Errorf("the test lacks %q of docs/kubernetes.md", command)
+			t.Errorf("the test lacks %q of docs/guide/kubernetes.md", command)
 		}
 	}
 }

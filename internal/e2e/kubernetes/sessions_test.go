@@ -13,7 +13,7 @@ import (
 	"rookery/internal/testkit/sigtest"
 )
 
-// tokenPod mounts the token of a service account as docs/sessions.md does. The image has no shell, so the pod sends the
+// tokenPod mounts the token of a service account as docs/features/sessions.md does. The image has no shell, so the pod sends the
 // token to an address of the test, as a command of Rookery sends an operator's token.
 const tokenPod = `
 apiVersion: v1

@@ -4,5 +4,5 @@
 //
 // It uses no sockets. The real code of ring, cluster and memberlist runs over a network in memory, with a fake
 // clock (testing/synctest). The package therefore has only tests. Every test run simulates a small cluster; `make
-// bench-scale` prints the tables of docs/benchmarks.md, "Scale".
+// bench-scale` prints the tables of docs/dev/figures.md, "Scale".
 package scale

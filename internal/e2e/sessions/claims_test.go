@@ -12,7 +12,7 @@ import (
 )
 
 func TestManualsRuleGivesEachNamespaceItsFolder(t *testing.T) {
-	manual, err := os.ReadFile("../../../docs/sessions.md")
+	manual, err := os.ReadFile("../../../docs/features/sessions.md")
 	testkit.Must(t, err)
 	reference := regexp.MustCompile(`\$\{[^}]*namespace[^}]*\}`).Find(manual)
 	type object = map[string]any

@@ -11,7 +11,7 @@ import (
 	"rookery/internal/testkit/authtest"
 )
 
-// mc has the variables of docs/sessions.md. It refuses the name "ml" as too short, so it reads the bucket "lake".
+// mc has the variables of docs/features/sessions.md. It refuses the name "ml" as too short, so it reads the bucket "lake".
 func mc(t *testing.T, n *node, tokenFile string) reader {
 	program := os.Getenv("ROOKERY_SESSIONS_MC")
 	if program == "" {

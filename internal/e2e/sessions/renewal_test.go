@@ -109,7 +109,7 @@ func shortening(n *node, left time.Duration) string {
 	return front.URL
 }
 
-// environment returns the variables of docs/sessions.md for a route, or for its named profile.
+// environment returns the variables of docs/features/sessions.md for a route, or for its named profile.
 func environment(n *node, route, issuer, tokenFile string) []string {
 	const role = "arn:aws:iam::000000000000:role/rookery"
 	config := filepath.Join(n.dir, "aws-config")

@@ -27,7 +27,7 @@ func hasAnchor(page []byte, anchor string) bool {
 }
 
 func TestLinksOfTheDocumentation(t *testing.T) {
-	for _, folder := range []string{"", "docs", "docs/start", "docs/dev"} {
+	for _, folder := range []string{"", "docs", "docs/*"} {
 		pages, err := filepath.Glob(filepath.Join("../../..", folder, "*.md"))
 		testkit.Must(t, err)
 		for _, page := range pages {
@@ -48,6 +48,31 @@ func TestLinksOfTheDocumentation(t *testing.T) {
 					t.Errorf("%s: %s leads nowhere", page, link[1])
 				}
 			}
+		}
+	}
+}
+
+// Released binaries, charts and example files name these paths, so each must still lead to its topic.
+func TestReleasedPathsLeadToTheirTopics(t *testing.T) {
+	for released, want := range map[string]string{
+		"configuration.md": "reference/configuration.md",
+		"consistency.md":   "reference/consistency.md#ranges-and-heads",
+		"estimate.md#logs": "features/estimate.md#logs",
+		"install.md":       "start/install.md",
+		"kubernetes.md":    "guide/kubernetes.md",
+		"operations.md":    "guide/operations.md",
+		"sessions.md":      "features/sessions.md",
+		"tiers.md":         "features/tiers.md",
+		"zones.md":         "guide/savings.md#zones",
+	} {
+		path, anchor, _ := strings.Cut(released, "#")
+		page, err := os.ReadFile("../../../docs/" + path)
+		testkit.Must(t, err)
+		if !strings.Contains(string(page), "]("+want+")") {
+			t.Errorf("docs/%s is %q, want a link to %s", path, page, want)
+		}
+		if anchor != "" && !hasAnchor(page, anchor) {
+			t.Errorf("docs/%s is %q, want the heading #%s", path, page, anchor)
 		}
 	}
 }

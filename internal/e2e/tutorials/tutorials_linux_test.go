@@ -116,15 +116,15 @@ func TestARemovedCacheAsksForARestart(t *testing.T) {
 	testkit.Until(t, "the node names the cure", func() bool { return strings.Contains(m.must("rookery status"), "restart the node") })
 }
 
-// make test-k8s runs the commands of docs/kubernetes.md.
+// make test-k8s runs the commands of docs/guide/kubernetes.md.
 func TestTheTutorialForKubernetesHasTestedCommands(t *testing.T) {
-	tested, tutorial := page(t, "docs/kubernetes.md"), page(t, "docs/start/kubernetes.md")
+	tested, tutorial := page(t, "docs/guide/kubernetes.md"), page(t, "docs/start/kubernetes.md")
 	for _, command := range tutorial.Commands() {
 		if !slices.Contains(tested.Commands(), command) {
-			t.Errorf("docs/kubernetes.md lacks %q", command)
+			t.Errorf("docs/guide/kubernetes.md lacks %q", command)
 		}
 	}
 	if !strings.Contains(string(tested), blocks(tutorial, "yaml")[0]) {
-		t.Error("docs/kubernetes.md has other values")
+		t.Error("docs/guide/kubernetes.md has other values")
 	}
 }

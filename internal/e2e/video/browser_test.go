@@ -131,7 +131,7 @@ func TestChromiumPlaysSeeksAndChangesRenditions(t *testing.T) {
 	})
 	t.Run("the manual's page", func(t *testing.T) {
 		c := start(t, remuxed)
-		_, html, _ := strings.Cut(string(readFile(t, "../../../docs/video.md")), "```html\n")
+		_, html, _ := strings.Cut(string(readFile(t, "../../../docs/features/video.md")), "```html\n")
 		html, _, _ = strings.Cut(html, "```")
 		c.put("play.html", []byte(html))
 		c.put("hls.min.js", readFile(t, script))

@@ -11,8 +11,8 @@
 //     objects that are read again up to 20.
 //   - While the misses belong to a loop (package loops), the cache keeps what it has, and evicts the newest segment.
 //
-// Time is a count of requests, so a quiet night evicts nothing. docs/dev/eviction.md has the figures, and the designs
-// that did worse.
+// Time is a count of requests, so a quiet night evicts nothing. docs/dev/eviction.md has the figures, and the reasons
+// for the rules.
 package eviction
 
 import (

@@ -53,7 +53,7 @@ const (
 )
 
 // reasons are the formats of each state and of its cure, which share their arguments. People match on the beginning of
-// a state, so it must not change. docs/operations.md has a row for each.
+// a state, so it must not change. docs/reference/troubleshooting.md has a row for each.
 var reasons = [reasonCount]struct{ state, cure string }{
 	diskFails: {
 		"nothing can be stored, answers are not cached: %s",

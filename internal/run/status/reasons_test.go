@@ -9,7 +9,7 @@ import (
 
 func readDoc(t *testing.T, name string) string {
 	t.Helper()
-	text, err := os.ReadFile("../../../docs/" + name)
+	text, err := os.ReadFile("../../../docs/reference/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -18,7 +18,8 @@ func readDoc(t *testing.T, name string) string {
 
 // Each reason has a cure and a row in the manual, and the keys that it names exist.
 func TestEveryReasonNamesItsCure(t *testing.T) {
-	rows := regexp.MustCompile("(?m)^\\| `([^`]{20,})` \\|.* [^|]{8,} \\|$").FindAllStringSubmatch(readDoc(t, "operations.md"), -1)
+	page := readDoc(t, "troubleshooting.md")
+	rows := regexp.MustCompile("(?m)^\\| `([^`]{20,})` \\|.* [^|]{8,} \\|$").FindAllStringSubmatch(page, -1)
 	keys, verb := readDoc(t, "configuration.md"), regexp.MustCompile(`%[sd]`)
 	for r := range reasonCount {
 		var args []any
@@ -36,7 +37,7 @@ func TestEveryReasonNamesItsCure(t *testing.T) {
 			}
 		}
 		if found != 1 {
-			t.Errorf("docs/operations.md has %d rows for %q", found, text)
+			t.Errorf("docs/reference/troubleshooting.md has %d rows for %q", found, text)
 		}
 		for _, key := range regexp.MustCompile(`\b(node|cluster|cache|server)\.[a-z_]+`).FindAllString(text, -1) {
 			if !strings.Contains(keys, "`"+key) {

@@ -118,13 +118,13 @@
 {{- if .spec.volumeClaimTemplates }}
 {{- $present := (first .spec.volumeClaimTemplates).spec.resources.requests.storage }}
 {{- if ne (include "rookery.mebibytes" (list "the present volume" $present)) (include "rookery.mebibytes" (list "volume.size" $.Values.volume.size)) }}
-{{- fail (printf "volume.size is %v, but the StatefulSet %s has %s, which Kubernetes cannot change. Follow \"Grow the volumes\" in docs/kubernetes.md" $.Values.volume.size .metadata.name $present) }}
+{{- fail (printf "volume.size is %v, but the StatefulSet %s has %s, which Kubernetes cannot change. Follow \"Grow the volumes\" in docs/guide/kubernetes.md" $.Values.volume.size .metadata.name $present) }}
 {{- end }}
 {{- $have := list }}{{ $want := list }}
 {{- range rest .spec.volumeClaimTemplates }}{{ $have = append $have (include "rookery.mebibytes" (list "a present disk" .spec.resources.requests.storage)) }}{{ end }}
 {{- range $.Values.disks }}{{ $want = append $want (include "rookery.mebibytes" (list "disks[].size" .size)) }}{{ end }}
 {{- if ne (toJson $have) (toJson $want) }}
-{{- fail (printf "disks differs from the volumes of the StatefulSet %s, which Kubernetes cannot change. Follow \"Grow the volumes\" in docs/kubernetes.md" .metadata.name) }}
+{{- fail (printf "disks differs from the volumes of the StatefulSet %s, which Kubernetes cannot change. Follow \"Grow the volumes\" in docs/guide/kubernetes.md" .metadata.name) }}
 {{- end }}
 {{- end }}
 {{- end }}

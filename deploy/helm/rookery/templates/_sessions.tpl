@@ -6,7 +6,7 @@ issuers, the cluster's issuer must be among them. The values of an upgrade with 
 {{- $jwt := default dict .Values.config.jwt }}
 {{- range $key := list "secret" "secret_file" "keys" "rsa_public_key_path" "ecdsa_public_key_path" "jwks_url" }}
 {{- if hasKey $jwt $key }}
-{{- fail (printf "sessions.enabled makes the cluster the issuer of tokens, and config.jwt.%s is of another one: list both in config.jwt.issuers, as docs/sessions.md shows" $key) }}
+{{- fail (printf "sessions.enabled makes the cluster the issuer of tokens, and config.jwt.%s is of another one: list both in config.jwt.issuers, as docs/features/sessions.md shows" $key) }}
 {{- end }}
 {{- end -}}
 sessions:

@@ -1,4 +1,4 @@
-# Read "Autoscaling" in docs/kubernetes.md first. The HorizontalPodAutoscaler sets the number of
+# Read "Autoscaling" in docs/guide/kubernetes.md first. The HorizontalPodAutoscaler sets the number of
 # nodes, so remove "replicas" from your kustomization.yaml. Its target is 70 % of the pods' CPU
 # request, so request at least one core.
 apiVersion: kustomize.config.k8s.io/v1alpha1

@@ -220,6 +220,29 @@ spec:
         for: 2m
         labels:
           severity: critical
+      - alert: RookeryOriginRefusesCredentials
+        annotations:
+          runbook: docs/metrics.md#rookeryoriginrefusescredentials
+          summary: S3 refuses the credentials of {{ $labels.instance }} for bucket {{
+            $labels.bucket }}, replica {{ $labels.replica }}. /health has the reason.
+        expr: sum without (outcome) (rate(rookery_origin_access_total{outcome="bad_credentials"}[3m]))
+          / sum without (outcome) (rate(rookery_origin_access_total[3m])) > 0.5
+        for: 3m
+        labels:
+          severity: critical
+      - alert: RookeryOriginDeniesAccess
+        annotations:
+          runbook: docs/metrics.md#rookeryorigindeniesaccess
+          summary: S3 denies most requests of {{ $labels.instance }} for bucket {{ $labels.bucket
+            }}. The node lacks a right, or the objects are missing.
+        expr: |-
+          max by (job, instance, bucket) (
+            (sum without (outcome) (increase(rookery_origin_access_total{outcome="denied"}[5m])) >= 10)
+            / sum without (outcome) (increase(rookery_origin_access_total[5m]))
+          ) > 0.5 or (sum by (job, instance, bucket) (increase(rookery_origin_denied_responses_total[5m])) >= 10) / sum by (job, instance, bucket) (increase(rookery_requests_total[5m])) > 0.5
+        for: 5m
+        labels:
+          severity: warning
       - alert: RookerySQSNotPolled
         annotations:
           runbook: docs/metrics.md#rookerysqsnotpolled
@@ -299,29 +322,41 @@ spec:
           severity: warning
     - name: rookery-service-levels
       rules:
-      - expr: 1 - sum by (job) (rate(rookery_requests_total{bucket!="",code!="5xx"}[5m]))
-          / sum by (job) (rate(rookery_requests_total{bucket!=""}[5m]))
+      - expr: |-
+          (
+            sum by (job) (rate(rookery_requests_total{bucket!="",code="5xx"}[5m]))
+            or 0 * sum by (job) (rookery_requests_total{bucket!=""})
+          ) / sum by (job) (rate(rookery_requests_total{bucket!=""}[5m]))
         record: rookery:errors:ratio_rate5m
-      - expr: 1 - sum by (job) (rate(rookery_requests_total{bucket!="",code!="5xx"}[30m]))
-          / sum by (job) (rate(rookery_requests_total{bucket!=""}[30m]))
+      - expr: |-
+          (
+            sum by (job) (rate(rookery_requests_total{bucket!="",code="5xx"}[30m]))
+            or 0 * sum by (job) (rookery_requests_total{bucket!=""})
+          ) / sum by (job) (rate(rookery_requests_total{bucket!=""}[30m]))
         record: rookery:errors:ratio_rate30m
-      - expr: 1 - sum by (job) (rate(rookery_requests_total{bucket!="",code!="5xx"}[1h]))
-          / sum by (job) (rate(rookery_requests_total{bucket!=""}[1h]))
+      - expr: |-
+          (
+            sum by (job) (rate(rookery_requests_total{bucket!="",code="5xx"}[1h]))
+            or 0 * sum by (job) (rookery_requests_total{bucket!=""})
+          ) / sum by (job) (rate(rookery_requests_total{bucket!=""}[1h]))
         record: rookery:errors:ratio_rate1h
-      - expr: 1 - sum by (job) (rate(rookery_requests_total{bucket!="",code!="5xx"}[6h]))
-          / sum by (job) (rate(rookery_requests_total{bucket!=""}[6h]))
+      - expr: |-
+          (
+            sum by (job) (rate(rookery_requests_total{bucket!="",code="5xx"}[6h]))
+            or 0 * sum by (job) (rookery_requests_total{bucket!=""})
+          ) / sum by (job) (rate(rookery_requests_total{bucket!=""}[6h]))
         record: rookery:errors:ratio_rate6h
-      - expr: 1 - sum by (job) (rate(rookery_request_duration_seconds_bucket{source=~"hot|disk",le="0.5"}[5m]))
-          / sum by (job) (rate(rookery_request_duration_seconds_count{source=~"hot|disk"}[5m]))
+      - expr: 1 - sum by (job) (rate(rookery_first_byte_seconds_bucket{source=~"hot|disk",le="0.5"}[5m]))
+          / sum by (job) (rate(rookery_first_byte_seconds_count{source=~"hot|disk"}[5m]))
         record: rookery:slow_hits:ratio_rate5m
-      - expr: 1 - sum by (job) (rate(rookery_request_duration_seconds_bucket{source=~"hot|disk",le="0.5"}[30m]))
-          / sum by (job) (rate(rookery_request_duration_seconds_count{source=~"hot|disk"}[30m]))
+      - expr: 1 - sum by (job) (rate(rookery_first_byte_seconds_bucket{source=~"hot|disk",le="0.5"}[30m]))
+          / sum by (job) (rate(rookery_first_byte_seconds_count{source=~"hot|disk"}[30m]))
         record: rookery:slow_hits:ratio_rate30m
-      - expr: 1 - sum by (job) (rate(rookery_request_duration_seconds_bucket{source=~"hot|disk",le="0.5"}[1h]))
-          / sum by (job) (rate(rookery_request_duration_seconds_count{source=~"hot|disk"}[1h]))
+      - expr: 1 - sum by (job) (rate(rookery_first_byte_seconds_bucket{source=~"hot|disk",le="0.5"}[1h]))
+          / sum by (job) (rate(rookery_first_byte_seconds_count{source=~"hot|disk"}[1h]))
         record: rookery:slow_hits:ratio_rate1h
-      - expr: 1 - sum by (job) (rate(rookery_request_duration_seconds_bucket{source=~"hot|disk",le="0.5"}[6h]))
-          / sum by (job) (rate(rookery_request_duration_seconds_count{source=~"hot|disk"}[6h]))
+      - expr: 1 - sum by (job) (rate(rookery_first_byte_seconds_bucket{source=~"hot|disk",le="0.5"}[6h]))
+          / sum by (job) (rate(rookery_first_byte_seconds_count{source=~"hot|disk"}[6h]))
         record: rookery:slow_hits:ratio_rate6h
       - alert: RookeryErrorsFast
         annotations:
@@ -342,8 +377,8 @@ spec:
       - alert: RookerySlowHitsFast
         annotations:
           runbook: docs/metrics.md#rookeryslowhits
-          summary: '{{ $value | humanizePercentage }} of the answers from memory or disk
-            take longer than half a second.'
+          summary: '{{ $value | humanizePercentage }} of the hits from memory or disk
+            wait longer than half a second for their first byte.'
         expr: rookery:slow_hits:ratio_rate1h > 14.4 * 0.01 and rookery:slow_hits:ratio_rate5m
           > 14.4 * 0.01
         labels:
@@ -351,8 +386,8 @@ spec:
       - alert: RookerySlowHits
         annotations:
           runbook: docs/metrics.md#rookeryslowhits
-          summary: '{{ $value | humanizePercentage }} of the answers from memory or disk
-            take longer than half a second.'
+          summary: '{{ $value | humanizePercentage }} of the hits from memory or disk
+            wait longer than half a second for their first byte.'
         expr: rookery:slow_hits:ratio_rate6h > 6 * 0.01 and rookery:slow_hits:ratio_rate30m
           > 6 * 0.01
         labels:

@@ -3,7 +3,7 @@
 #   cp -r deploy/kubernetes/overlays/example deploy/kubernetes/overlays/mine
 #   kubectl apply -k deploy/kubernetes/overlays/mine
 #
-# The Secret "rookery" must exist: docs/kubernetes.md has the command.
+# The Secret "rookery" must exist: docs/guide/kubernetes.md has the command.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: default # that of the Secret

@@ -1,4 +1,4 @@
-# Any key of docs/configuration.md. Keep node, admin and cluster.
+# Any key of docs/reference/configuration.md. Keep node, admin and cluster.
 node: {name: "${POD_NAME}", zone_file: /zone/name}
 admin: {address: 0.0.0.0, token_file: /secrets/admin_token}
 cluster: {join: ["dns+rookery-nodes:7946"], gossip_key_file: /secrets/gossip_key, expect: 3, founder: rookery-0, spread: auto}

@@ -1,5 +1,5 @@
 # Only clients inside Kubernetes reach this Service. The bucket in rookery.yaml has no auth, so all of them may read it.
-# Read "Clients outside Kubernetes" in docs/kubernetes.md before you change the type.
+# Read "Clients outside Kubernetes" in docs/guide/kubernetes.md before you change the type.
 apiVersion: v1
 kind: Service
 metadata: {name: rookery}

@@ -9,8 +9,9 @@ var (
 	errFormat  = errors.New("not a line of a log of S3, CloudTrail, CloudFront or Rookery")
 	errBinary  = errors.New("has a zero byte: save the log as UTF-8 text, plain or with gzip")
 	errParquet = errors.New("is a Parquet file: have AWS deliver the log as text or JSON")
-	errBatch   = errors.New("is part of a batch of events: give one event a line, as docs/estimate.md#logs shows")
-	errReturn  = errors.New("has a carriage return in it: save the log with Unix or Windows line ends")
+	errBatch   = errors.New("is part of a batch of events: give one event a line, " +
+		"as docs/features/estimate.md#logs shows")
+	errReturn = errors.New("has a carriage return in it: save the log with Unix or Windows line ends")
 )
 
 // parser parses the lines of one file. Each line may have another format.
