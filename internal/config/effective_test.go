@@ -12,7 +12,11 @@ import (
 // unmasked returns the effective configuration with its secrets instead of the masks.
 func unmasked(t *testing.T, c *Config) string {
 	t.Helper()
-	secrets := []string{string(c.Admin.Token), encodeKey(c.Cluster.GossipKey)}
+	admin := []string{string(c.Admin.Token)}
+	for _, named := range c.Admin.Tokens {
+		admin = append(admin, string(named.Token))
+	}
+	var secrets []string
 	for _, b := range c.Buckets {
 		secrets = append(secrets, string(b.S3.AccessKey), string(b.S3.SecretKey))
 		for _, r := range b.S3.Replicas {
@@ -43,7 +47,7 @@ func unmasked(t *testing.T, c *Config) string {
 	if r := c.Cache.Redis; r != nil {
 		redis = []string{string(r.Password), string(r.Sentinel.Password), string(r.Secret)}
 	}
-	secrets = slices.Concat(secrets[:2], redis, queues, tokens, secrets[2:])
+	secrets = slices.Concat(admin, []string{encodeKey(c.Cluster.GossipKey)}, redis, queues, tokens, secrets)
 	text := string(c.Effective())
 	for _, secret := range secrets {
 		if secret != "" {
