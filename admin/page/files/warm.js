@@ -74,7 +74,8 @@ function taskRow(task) {
 export async function refresh() {
   const { tasks } = await get("admin/cache/prewarm/tasks");
   fill(byId("warm-rows"), tasks.map(taskRow), "No tasks yet.");
-  fill(byId("warm-errors"), tasks.flatMap((task) => task.errors.map((failure) =>
+  const lastCheck = tasks.find((task) => task.check);
+  fill(byId("warm-errors"), tasks.filter((task) => !task.check || task === lastCheck).flatMap((task) => task.errors.map((failure) =>
     row(el("span", { class: "name" }, `${task.bucket}/${failure.key}`), failure.node, failure.error))), "No errors.");
 }
 

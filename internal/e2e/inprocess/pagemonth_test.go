@@ -165,6 +165,7 @@ func TestPageOfASyntheticMonth(t *testing.T) {
 		b.fits("month-clients")
 		b.open("requests")
 		b.await("#requests-rows", "GET shop/")
+		b.press("#requests", "Pause") // so that the screenshots stay small
 		b.fits("month-requests")
 		b.open("nodes")
 		b.await("#council", "rook-2")

@@ -229,6 +229,7 @@ func TestPageOfZones(t *testing.T) {
 	b.await("#warm-rows tr", "z0: complete\nz1: complete\nz2: complete")
 	b.press("#warm-form", "Check")
 	b.await("#warm-rows tr", "all cached; 3 KiB in the cache")
+	b.await("#warm-errors", "No errors")
 	b.named("zones")
 	b.fits("zones")
 	b.quiet(host, token)
