@@ -51,6 +51,9 @@ func (h *handler) folder(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		writeError(w, http.StatusBadRequest, codeBadRequest, err.Error())
 		return
+	case isForeign(r.Context(), q.Bucket):
+		refuseRequest(w, errForeign)
+		return
 	case !allowed(r.Context(), auth.List, q.Bucket, q.Prefix):
 		writeError(w, http.StatusForbidden, codeForbidden,
 			"the access rules of bucket "+q.Bucket+" do not allow your token to list this folder")

@@ -83,7 +83,7 @@ func isForeign(ctx context.Context, bucket string) bool {
 	return v != nil && v.named != nil && !v.named.covers(bucket)
 }
 
-var errForeign = errors.New("your token is only for other buckets")
+var errForeign = errors.New("the request reaches beyond the buckets of your token")
 
 // checkOwn returns an error if a purge reaches beyond the buckets of a named token.
 func checkOwn(ctx context.Context, o *purge.Order) error {

@@ -38,6 +38,8 @@ func (h *handler) tail(w http.ResponseWriter, r *http.Request) {
 		badRequest(w, fmt.Errorf("viewer, prefix and client may have %d bytes each", object.MaxNameBytes))
 	case bucket != "" && !h.Settings().has(bucket):
 		badRequest(w, fmt.Errorf("no bucket %q is configured on this node", bucket))
+	case bucket != "" && isForeign(r.Context(), bucket):
+		refuseRequest(w, errForeign)
 	case bucket != "" && !sees(bucket):
 		refuseRequest(w, fmt.Errorf("the access rules of bucket %s %w", bucket, errMayNotList))
 	case h.Tail == nil:

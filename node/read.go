@@ -137,3 +137,6 @@ func (n *Node) Inventory() remote.Inventory { return n.parts.remote.Inventory() 
 
 // CopiedInfo returns the info that this node keeps of another node's object, or nil. The key must have its origin ID.
 func (n *Node) CopiedInfo(key object.Key) *object.Info { return n.parts.copies.Info(key) }
+
+// ForgetAbsence drops the 403 or 404 that this node has cached as a key's owner.
+func (n *Node) ForgetAbsence(key object.Key) { n.parts.entries.Negative.Remove(n.Placed(key)) }

@@ -85,7 +85,7 @@ func (z *Zones) startIn(zone string, nodes []string, order Order, l *list) (err 
 			return nil
 		}
 	}
-	return fmt.Errorf("no node of the zone %q starts the task (those of 0.5.0 cannot): %w", zone, err)
+	return fmt.Errorf("no node of the zone %q starts the task: %w", zone, err)
 }
 
 func (z *Zones) send(node string, o zoneOrder, l *list) error {

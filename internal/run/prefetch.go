@@ -132,7 +132,11 @@ func (p *prefetching) Owners(key object.Key, extent int64) []string {
 }
 
 func (p *prefetching) Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
-	return p.warmer.Open(ctx, req)
+	res, err := p.warmer.Open(ctx, req)
+	if err != nil {
+		p.warmer.cache.ForgetAbsence(req.Key)
+	}
+	return res, err
 }
 
 func (p *prefetching) Guessed(key object.Key, v object.Version, from, to int64) {

@@ -126,8 +126,8 @@ func (w *warmer) IsStored(key object.Key, info *object.Info, extent int64) bool 
 
 // find implements prewarm.Finder.
 func (w *warmer) find(ctx context.Context, bucket string, o object.Listed) (f prewarm.Found) {
-	key, settings := object.Key{Bucket: bucket, Name: o.Name}, w.live.config().Bucket(bucket)
-	if settings == nil || w.isHidden(bucket) {
+	key := object.Key{Bucket: bucket, Name: o.Name}
+	if w.live.config().Bucket(bucket) == nil || w.isHidden(bucket) {
 		return f
 	}
 	if m := w.live.get().mirrors[bucket]; m != nil {
@@ -141,7 +141,7 @@ func (w *warmer) find(ctx context.Context, bucket string, o object.Listed) (f pr
 	}
 	f.Bytes = w.cache.Inventory().OwnedBytes(ctx, key, info)
 	f.IsWhole = f.Bytes == info.Size
-	f.IsExpired = time.Since(info.Validated) >= settings.Rules.For(key.Name, &settings.Freshness).Lifetime(info).Fresh
+	f.IsExpired = !w.cache.Inventory().IsFresh(key, info)
 	return f
 }
 

@@ -13,6 +13,7 @@ import (
 	"rookery/gateway"
 	"rookery/internal/config"
 	"rookery/internal/lib/sendgate"
+	"rookery/internal/object"
 	"rookery/internal/peer/mesh"
 	"rookery/internal/prewarm"
 	"rookery/internal/run/reserves"
@@ -131,8 +132,9 @@ func start(ctx context.Context, e env) (*Node, error) {
 	clientLedger := keepLedger(e, status.ClientLedger, telemetry.clients, disk, membership.mesh)
 	prefetching := newPrefetching(e, disk, purges, telemetry, membership.mesh)
 
-	// The cache, and its sources of bytes. Origins call the cache only for writes, which begin after it exists.
+	// The cache, and its sources of bytes. Origins call the cache only for requests that begin after it exists.
 	var cache *node.Node
+	telemetry.causes.IsPrewarming = func(key object.Key) bool { return disk.IsPrewarming(cache.Placed(key)) }
 	origins := newOrigins(e, telemetry, func(bucket string, size int64) (free func(), ok bool) {
 		return cache.ReserveUpload(bucket, size)
 	})

@@ -47,8 +47,10 @@ type Purges interface {
 
 // Explainer finds the causes of one node's requests. Safe for concurrent use.
 type Explainer struct {
-	// IsGuess reports whether a GET is for prefetching. It may be set before the first request.
-	IsGuess func(key object.Key, offset, length int64) bool
+	// IsGuess reports whether a GET is for prefetching, and IsPrewarming whether a key is being prewarmed. They may be
+	// set before the first request.
+	IsGuess      func(key object.Key, offset, length int64) bool
+	IsPrewarming func(object.Key) bool
 
 	o        Options
 	seed     maphash.Seed
@@ -69,6 +71,8 @@ func (e *Explainer) Explain(r *object.Reply) (cause object.Cause, avoidable floa
 	}
 	m := r.Motive
 	switch {
+	case r.IsBackground && e.IsPrewarming != nil && e.IsPrewarming(r.Key):
+		return object.CausePrewarm, 0
 	case r.Err != nil && !errors.Is(r.Err, object.ErrNotModified):
 		return e.explainError(r)
 	case r.Fetched != nil && e.IsGuess != nil && e.IsGuess(r.Key, r.Fetched.Offset, r.Fetched.Length):

@@ -3,6 +3,8 @@ package inprocess
 import (
 	"fmt"
 	"net/http"
+	"slices"
+	"sync"
 	"testing"
 
 	"rookery/admin"
@@ -13,18 +15,60 @@ import (
 	"rookery/internal/testkit/s3test"
 )
 
-// TestPrefetchAcrossNodes reads until S3 gets a request that no client has sent, because a busy machine may need more
-// than four reads for that.
-func TestPrefetchAcrossNodes(t *testing.T) {
-	c := newCluster(t, 3, func(cfg *config.Config, o *run.Options) {
+// newPrefetching returns a cluster that has listed 900 objects.
+func newPrefetching(t *testing.T, nodes int) (c *testCluster, objects []pattern.Object) {
+	c = newCluster(t, nodes, func(cfg *config.Config, o *run.Options) {
 		longLeases(cfg, o)
 		cfg.Buckets[0].Prefetch = true
 	})
-	var objects []pattern.Object
 	for i := range 900 {
 		objects = append(objects, c.put(fmt.Sprintf("f/%04d", 7*i), 1000, s3test.Meta{}))
 	}
 	c.list(0, "list-type=2&prefix=f/")
+	return c, objects
+}
+
+// Tools such as s5cmd read every object by a range, and are often ahead of the guesses.
+func TestAGuessUsesWhatARangeHasFetched(t *testing.T) {
+	c, objects := newPrefetching(t, 1)
+	var readers sync.WaitGroup
+	for first := range 16 {
+		readers.Go(func() {
+			for i := first; i < 320; i += 16 {
+				c.do(0, http.MethodGet, c.target(0, objects[i].Key), http.Header{"Range": {"bytes=0-52428799"}})
+			}
+		})
+	}
+	readers.Wait()
+	for _, o := range objects[:320] {
+		c.requests(o.Key, 0, 1)
+	}
+}
+
+func TestAGuessLeavesNo404(t *testing.T) {
+	c, objects := newPrefetching(t, 1)
+	for some := range slices.Chunk(objects, 30) { // a machine that stalls for seconds needs another run
+		gone := some[29]
+		c.s3.Delete(bucket, gone.Key)
+		for _, o := range some[:29] {
+			c.read(0, o)
+		}
+		if slices.ContainsFunc(c.s3.Requests(), func(r s3test.Request) bool { return r.Key == gone.Key && r.Done }) {
+			c.s3.Put(gone, s3test.Meta{})
+			testkit.Until(t, "the new object is served long before a 404 would expire", func() bool {
+				response, _ := c.do(0, http.MethodGet, c.target(0, gone.Key), nil)
+				return response.StatusCode == http.StatusOK
+			})
+			return
+		}
+	}
+	t.Error("no deleted object was guessed, want one")
+}
+
+// TestPrefetchAcrossNodes reads until S3 gets a request that no client has sent, because a busy machine may need more
+// than four reads for that.
+func TestPrefetchAcrossNodes(t *testing.T) {
+	c, objects := newPrefetching(t, 3)
 	causes := func() map[string]uint64 {
 		var v admin.Why
 		c.getAdmin(0, "/admin/savings/why", &v)

@@ -173,3 +173,24 @@ func TestCheckAndWarmAllZones(t *testing.T) {
 	c.purged(0, `"key": "set/large"`)
 	check("a purge", 3)
 }
+
+func TestTheNodesPayForAllRequestsOfPrewarming(t *testing.T) {
+	c := newCluster(t, 1, longLeases)
+	c.read(0, c.put("a", 10, s3test.Meta{}))
+	c.put("private", 10, s3test.Meta{Header: http.Header{"Cache-Control": {"no-store"}}})
+	c.purged(0, `"key": "a", "soft": true`)
+	if got := c.warm(0, `{"bucket": "b", "keys": ["a"], "check": true}`); got.Expired != 1 {
+		t.Errorf("after a soft purge the check has %+v, want one expired object", got.Counts)
+	}
+	c.warm(0, `{"bucket": "b", "keys": ["a", "private", "missing"]}`)
+	requests := map[string]uint64{}
+	testkit.Until(t, "the bill has four requests", func() bool {
+		for _, r := range c.savings(0, "by=client").Rows {
+			requests[r.Kind] = r.S3.Gets + r.S3.Heads
+		}
+		return requests["anonymous"] > 0 && requests["anonymous"]+requests["nodes"] >= 4
+	})
+	if requests["anonymous"] != 1 {
+		t.Errorf("the requests are divided as %v, want one for the client", requests)
+	}
+}

@@ -34,7 +34,11 @@ func (m *Mesh) Open(ctx context.Context, r Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	return m.client.Do(request)
+	response, err := m.client.Do(request)
+	if withURL, ok := errors.AsType[*url.Error](err); ok { // operators see the error, and the URL tells them nothing
+		err = withURL.Err
+	}
+	return response, err
 }
 
 // Do sends a request, and returns up to MaxBodyBytes of the response's body. Any status but 200 is an error.

@@ -60,9 +60,10 @@ func (f *fetcher) begin(o *outcome) bool {
 func (f *fetcher) read(ctx context.Context, s span) (object.Result, error) {
 	ctx, cancel := inBackground(ctx)
 	defer cancel()
-	req := &object.ReadRequest{Key: s.Path.key(), NoReadAhead: true, RequestID: "prefetch"}
+	// With AcceptsPartial, a guess joins the GET of a client that reads ranges, and needs no HEAD after it.
+	req := &object.ReadRequest{Key: s.Path.key(), AcceptsPartial: true, NoReadAhead: true, RequestID: "prefetch"}
 	if !s.isWhole() {
-		req.Range, req.AcceptsPartial = object.Range{Kind: object.FromTo, First: s.From, Last: s.To - 1}, true
+		req.Range = object.Range{Kind: object.FromTo, First: s.From, Last: s.To - 1}
 	}
 	res, err := f.node.Open(ctx, req)
 	if err != nil {

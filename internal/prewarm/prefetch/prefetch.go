@@ -26,7 +26,7 @@ type Node interface {
 	HasRoom(key object.Key, size int64) bool
 	// Owners returns the owner of an extent in this node's zone, and its successors.
 	Owners(key object.Key, extent int64) []string
-	// Open reads an object as for a client.
+	// Open reads an object as for a client, but leaves no 403 or 404 in the cache.
 	Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
 	// Guessed says that the next read of the bytes [from, to) will be their first by a client.
 	Guessed(key object.Key, v object.Version, from, to int64)

@@ -133,6 +133,11 @@ func (v Inventory) Has(ctx context.Context, key object.Key, info *object.Info, f
 	return true
 }
 
+// IsFresh reports whether a result of Info is served without a revalidation.
+func (v Inventory) IsFresh(key object.Key, info *object.Info) bool {
+	return v.nodes.validity.IsFresh(key, info) && v.nodes.validity.CheckPurges(key, info) == purge.Alive
+}
+
 // OwnedBytes returns how many bytes of a version this node's clients can read without S3. Only whole extents count, and
 // only in the ring that owns them, because a read does not look in other zones.
 func (v Inventory) OwnedBytes(ctx context.Context, key object.Key, info *object.Info) (bytes int64) {
