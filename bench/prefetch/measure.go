@@ -116,7 +116,8 @@ func (t *trial) round(ctx context.Context, w *way, folder string) (result, error
 	return result{seen.ended.Sub(seen.began).Seconds(), float64(seen.waits), price}, err
 }
 
-// compareHits reads one folder in many short rounds. The round that warms up fills the caches.
+// compareHits reads one folder in many short rounds. The round that warms up fills the caches. The time with
+// prefetching is that of the baseline times the median ratio within a round, which other programs disturb least.
 func (t *trial) compareHits(ctx context.Context, ways [2]*way) (base, with result, err error) {
 	cpuOf := func(w *way) rounds.Way {
 		return func(ctx context.Context) (float64, error) {
@@ -130,5 +131,10 @@ func (t *trial) compareHits(ctx context.Context, ways [2]*way) (base, with resul
 	if err != nil {
 		return base, with, err
 	}
-	return result{seconds: median(all, 0)}, result{seconds: median(all, 1)}, nil
+	var ratios []float64
+	for _, round := range all {
+		ratios = append(ratios, round[1]/round[0])
+	}
+	base.seconds = median(all, 0)
+	return base, result{seconds: base.seconds * rounds.Median(ratios)}, nil
 }
