@@ -11,6 +11,7 @@ import (
 
 	"rookery/internal/auth"
 	"rookery/internal/object"
+	"rookery/internal/prewarm"
 )
 
 // FolderQuery selects a page of the names that have a prefix, up to their next slash.
@@ -70,14 +71,14 @@ func (h *handler) folder(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if q.Cached && h.Find != nil {
-		h.addCached(ctx, q.Bucket, v.Objects)
+		addCached(ctx, h.Find, q.Bucket, v.Objects)
 	}
 	v.Folders, v.Objects = listed(v.Folders), listed(v.Objects)
 	writeJSON(w, http.StatusOK, v)
 }
 
 // addCached sets CachedBytes of the objects that the sender of the request may read, until ctx ends.
-func (h *handler) addCached(ctx context.Context, bucket string, objects []FolderObject) {
+func addCached(ctx context.Context, find prewarm.Finder, bucket string, objects []FolderObject) {
 	var all sync.WaitGroup
 	for some := range slices.Chunk(objects, len(objects)/findersOfFolder+1) {
 		all.Go(func() {
@@ -85,7 +86,7 @@ func (h *handler) addCached(ctx context.Context, bucket string, objects []Folder
 				if !mayRead(ctx, object.Key{Bucket: bucket, Name: o.Name}) {
 					continue
 				}
-				if f := h.Find(ctx, bucket, object.Listed{Name: o.Name, Size: o.SizeBytes}); ctx.Err() == nil {
+				if f := find(ctx, bucket, object.Listed{Name: o.Name, Size: o.SizeBytes}); ctx.Err() == nil {
 					some[i].CachedBytes = &f.Bytes
 				}
 			}

@@ -60,7 +60,7 @@ func (h *handler) purgeHistory(w http.ResponseWriter, r *http.Request) {
 	var purges []history.Purge
 	var missing []NodeFault
 	if h.PurgeLog != nil {
-		purges, missing = h.newestPurges(r.Context(), limit+1)
+		purges, missing = newestPurges(r.Context(), h.PurgeLog, limit+1)
 	}
 	v := PurgeHistory{Purges: []PastPurge{}, More: len(purges) > limit, Missing: listed(missing)}
 	sees := sight(r.Context())
@@ -75,11 +75,11 @@ func (h *handler) purgeHistory(w http.ResponseWriter, r *http.Request) {
 }
 
 // newestPurges returns at least limit purges, if there are so many. A named token gets those that affect its buckets.
-func (h *handler) newestPurges(ctx context.Context, limit int) ([]history.Purge, []NodeFault) {
+func newestPurges(ctx context.Context, log PurgeLog, limit int) ([]history.Purge, []NodeFault) {
 	if isForeign(ctx, "") {
 		limit = history.MaxPurges
 	}
-	purges, missing := h.PurgeLog.Newest(ctx, limit)
+	purges, missing := log.Newest(ctx, limit)
 	isOfOthers := func(p history.Purge) bool { return p.Bucket != "" && isForeign(ctx, p.Bucket) }
 	return slices.DeleteFunc(purges, isOfOthers), missing
 }

@@ -45,7 +45,7 @@ func (h *handler) tail(w http.ResponseWriter, r *http.Request) {
 	case h.Tail == nil:
 		refuse(w, http.StatusServiceUnavailable, codeUnavailable, "this node cannot show its requests")
 	default:
-		f.Buckets = h.watchedBuckets(r.Context(), bucket, sees)
+		f.Buckets = h.Settings().watchedBuckets(r.Context(), bucket, sees)
 		token, _ := bearer(r.Header)
 		writeJSON(w, http.StatusOK, tailView(h.Tail(r.Context(), fingerprint(token)+"\x00"+viewer, f), viewer))
 	}
@@ -62,7 +62,7 @@ func tailView(v Tail, viewer string) Tail {
 
 // watchedBuckets returns the buckets for a filter. The nodes leave out all others, because even the count of lost lines
 // would show which names are read there. Rules may differ between the buckets of "*", so an operator names one of them.
-func (h *handler) watchedBuckets(ctx context.Context, wanted string, sees func(string) bool) []string {
+func (s *Settings) watchedBuckets(ctx context.Context, wanted string, sees func(string) bool) []string {
 	switch v := viewerOf(ctx); {
 	case wanted != "":
 		return []string{wanted}
@@ -72,7 +72,7 @@ func (h *handler) watchedBuckets(ctx context.Context, wanted string, sees func(s
 		return v.named.Buckets
 	}
 	isHidden := func(name string) bool { return name == object.Every || !sees(name) }
-	return listed(slices.DeleteFunc(slices.Sorted(maps.Keys(h.Settings().buckets)), isHidden))
+	return listed(slices.DeleteFunc(slices.Sorted(maps.Keys(s.buckets)), isHidden))
 }
 
 // tailFilter reads all of a filter but its buckets.

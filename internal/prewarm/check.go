@@ -26,7 +26,10 @@ func (t *task) check(l *list) error {
 	for range t.order.Concurrency {
 		finders.Go(func() {
 			for o := range objects {
-				t.countFound(o.Name, t.finder(t.ctx, t.order.Bucket, o))
+				found := t.finder(t.ctx, t.order.Bucket, o)
+				t.mu.Lock()
+				t.own.countFound(o.Name, found)
+				t.mu.Unlock()
 			}
 		})
 	}
@@ -38,18 +41,18 @@ func (t *task) check(l *list) error {
 	})
 }
 
-func (t *task) countFound(name string, f Found) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	c := &t.own
-	c.Objects++
-	c.CachedBytes += f.Bytes
+func (s *Share) countFound(name string, f Found) {
+	s.Objects++
+	s.CachedBytes += f.Bytes
 	if f.IsWhole {
-		c.Cached++
+		s.Cached++
 		if f.IsExpired {
-			c.Expired++
+			s.Expired++
 		}
-	} else if c.Uncached++; len(c.Errors) < maxFailures {
-		c.Errors = append(c.Errors, Failure{Key: name, Error: "not cached", Node: t.name})
+		return
+	}
+	s.Uncached++
+	if len(s.Errors) < maxFailures {
+		s.Errors = append(s.Errors, Failure{Key: name, Error: "not cached", Node: s.Node})
 	}
 }

@@ -81,10 +81,10 @@ func Handle(mux *http.ServeMux, current func() *Tasks) {
 		}
 	})
 	handle("GET "+zonePath, func(tasks *Tasks, w http.ResponseWriter, r *http.Request) {
-		_ = json.NewEncoder(w).Encode(tasks.byID(r.URL.Query()["id"])) // as above
+		_ = json.NewEncoder(w).Encode(zoneHost{tasks}.byID(r.URL.Query()["id"])) // as above
 	})
 	handle("POST "+zonePath, func(tasks *Tasks, w http.ResponseWriter, r *http.Request) {
-		if err := tasks.receive(r.Body); err != nil {
+		if err := (zoneHost{tasks}).receive(r.Body); err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		}
 	})

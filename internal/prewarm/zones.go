@@ -2,17 +2,14 @@ package prewarm
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"net/http"
 	"net/url"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 
@@ -106,26 +103,6 @@ func (z *Zones) send(node string, o zoneOrder, l *list) error {
 	defer cancel()
 	body := io.MultiReader(bytes.NewReader(head), keys)
 	_, err = z.Mesh.Do(ctx, mesh.Request{Method: http.MethodPost, Node: node, Path: zonePath, Body: body})
-	return err
-}
-
-// receive starts the task that Zones.send has sent.
-func (t *Tasks) receive(body io.Reader) (err error) {
-	var o zoneOrder
-	in := json.NewDecoder(body)
-	if err := in.Decode(&o); err != nil || !o.Order.isValid() {
-		return cmp.Or(err, errors.New("the order is invalid"))
-	}
-	if t.find(o.Order.ID) != nil { // another node of this zone has started it, but has not responded
-		return nil
-	}
-	var l *list
-	if err = os.MkdirAll(t.dir, 0o700); err == nil && o.Order.Keys {
-		l, err = receiveList(filepath.Join(t.dir, o.Order.ID), io.MultiReader(in.Buffered(), body), o.Listed)
-	}
-	if err == nil {
-		_, err = t.start(o.Order, l)
-	}
 	return err
 }
 

@@ -8,17 +8,6 @@ import (
 	"rookery/internal/peer/mesh"
 )
 
-// byID returns those of some tasks that this node has.
-func (t *Tasks) byID(ids []string) map[string]Task {
-	found := map[string]Task{}
-	for _, id := range ids {
-		if v, ok := t.Get(id); ok {
-			found[id] = v
-		}
-	}
-	return found
-}
-
 // addZones adds the progress of other zones to the tasks that span zones.
 func (z *Zones) addZones(tasks []Task) []Task {
 	query := url.Values{}

@@ -62,7 +62,7 @@ func TestGatherHasAValueOrAReasonForEachMember(t *testing.T) {
 	want := []string{
 		`draining: "node draining", <nil>`,
 		`failed: "", the node has failed`,
-		`nowhere: "", Get "http://nowhere/name?prefix=node+": the node's address is not known`,
+		`nowhere: "", the node's address is not known`,
 		`old: "", ` + mesh.ErrNoPath.Error(),
 		`ready: "node ready", <nil>`,
 		`self: "own", <nil>`,
